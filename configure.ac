@@ -1,5 +1,5 @@
 AC_PREREQ([2.71])
-AC_INIT([ringcache], [0.2.0])
+AC_INIT([ringcache], [0.3.0])
 AC_CONFIG_SRCDIR([slab/store.h])
 AC_CONFIG_AUX_DIR([build-aux])
 AC_CONFIG_HEADERS([config.h])
@@ -69,16 +69,25 @@ AC_ARG_ENABLE([fuzzers],
 AM_CONDITIONAL([FUZZERS], [test "x$enable_fuzzers" = xyes])
 AS_IF([test "x$enable_fuzzers" = xyes], [RC_SAN_CFLAGS="$RC_SAN_CFLAGS -fsanitize=fuzzer-no-link"])
 
+# Ringcache needs Linux and glibc 2.34. musl lacks both of these, and its sched_setscheduler always
+# fails, so the keeper would not get the real-time priority that prevents false failovers.
+AC_CHECK_HEADER([sys/queue.h], [], [rc_libc_lacks="$rc_libc_lacks sys/queue.h"])
+AC_CHECK_DECL([close_range], [], [rc_libc_lacks="$rc_libc_lacks close_range"], [[#include <unistd.h>]])
+AS_IF([test "x$rc_libc_lacks" != x],
+	[AC_MSG_ERROR([the C library lacks:$rc_libc_lacks. Ringcache requires glibc 2.34 or later; musl (Alpine) is not supported. Build on a glibc system, or use the Containerfile.])])
+
 PKG_CHECK_MODULES([LIBCRYPTO], [libssl >= 3.0 libcrypto >= 3.0])
 PKG_CHECK_MODULES([LIBEVENT], [libevent_core >= 2.1])
 PKG_CHECK_MODULES([LIBEVENT_EXTRA], [libevent_extra >= 2.1 libevent_openssl >= 2.1])
+PKG_CHECK_MODULES([HIREDIS], [hiredis >= 0.14])
+PKG_CHECK_MODULES([JANSSON], [jansson >= 2.13])
 PKG_CHECK_MODULES([XXHASH], [libxxhash >= 0.8])
 PKG_CHECK_MODULES([URCU], [liburcu-qsbr >= 0.13])
 PKG_CHECK_MODULES([CMOCKA], [cmocka >= 1.1.5], [have_cmocka=yes], [have_cmocka=no])
 AM_CONDITIONAL([HAVE_CMOCKA], [test "x$have_cmocka" = xyes])
 PKG_CHECK_MODULES([CRITERION], [criterion >= 2.4], [have_criterion=yes],
 	[have_criterion=no
-	 AC_MSG_NOTICE([criterion is missing: the tests of the rules of agreement are left out (Debian: libcriterion-dev)])])
+	 AC_MSG_NOTICE([criterion is missing: tests that use it will not be built (Debian: libcriterion-dev)])])
 AM_CONDITIONAL([HAVE_CRITERION], [test "x$have_criterion" = xyes])
 PKG_CHECK_MODULES([LIBMEMCACHED], [libmemcached], [have_libmemcached=yes], [have_libmemcached=no])
 AM_CONDITIONAL([HAVE_LIBMEMCACHED], [test "x$have_libmemcached" = xyes])
@@ -87,44 +96,37 @@ PKG_CHECK_MODULES([LIBURING], [liburing >= 2.3],
 	[have_liburing=yes
 	 AC_DEFINE([HAVE_LIBURING], [1], [Define where liburing is there.])],
 	[have_liburing=no
-	 AC_MSG_NOTICE([liburing is missing: nothing is built on io_uring (Debian: liburing-dev)])])
+	 AC_MSG_NOTICE([liburing is missing: building without io_uring support (Debian: liburing-dev)])])
 AM_CONDITIONAL([HAVE_LIBURING], [test "x$have_liburing" = xyes])
 
 # Header only: probes for bpftrace, perf, SystemTap and gdb.
 AC_CHECK_HEADERS([sys/sdt.h], [],
-	[AC_MSG_NOTICE([sys/sdt.h is missing: there are no static probes (Debian: systemtap-sdt-dev)])])
+	[AC_MSG_NOTICE([sys/sdt.h is missing: building without static probes (Debian: systemtap-sdt-dev)])])
 
 AC_ARG_ENABLE([sasl],
-	[AS_HELP_STRING([--enable-sasl], [let -S ask libsasl2 where no password file is given])])
+	[AS_HELP_STRING([--enable-sasl], [use libsasl2 for -S if no password file is given])])
 AS_IF([test "x$enable_sasl" = xyes],
 	[PKG_CHECK_MODULES([SASL], [libsasl2],
 		[AC_DEFINE([HAVE_SASL], [1], [Define to ask libsasl2 for passwords.])])])
 
-# The load generator, ringctl and what the keeper asks an etcd need jansson; the former reads compressed traces where there is libzstd.
-PKG_CHECK_MODULES([JANSSON], [jansson >= 2.13],
-	[have_jansson=yes
-	 AC_DEFINE([HAVE_JANSSON], [1], [Define where jansson is there.])],
-	[have_jansson=no
-	 AC_MSG_NOTICE([jansson is missing: ringbench and ringctl are not built, and the server knows no etcd (Debian: libjansson-dev)])])
-AM_CONDITIONAL([HAVE_JANSSON], [test "x$have_jansson" = xyes])
 PKG_CHECK_MODULES([ZSTD], [libzstd >= 1.4],
 	[AC_DEFINE([HAVE_ZSTD], [1], [Define where libzstd is there: ringbench reads compressed traces.])],
-	[AC_MSG_NOTICE([libzstd is missing: ringbench reads no compressed traces (Debian: libzstd-dev)])])
+	[AC_MSG_NOTICE([libzstd is missing: ringbench will not read compressed traces (Debian: libzstd-dev)])])
 
 AC_ARG_WITH([systemdsystemunitdir],
 	[AS_HELP_STRING([--with-systemdsystemunitdir@<:@=DIR@:>@],
-		[install a unit for systemd (into DIR, or where systemd looks for it)])],
+		[install the systemd unit into DIR (default: ask pkg-config)])],
 	[], [with_systemdsystemunitdir=no])
 AS_IF([test "x$with_systemdsystemunitdir" = xyes],
 	[PKG_CHECK_VAR([systemdsystemunitdir], [systemd], [systemdsystemunitdir], [],
-		[AC_MSG_ERROR([systemd's pkg-config file is missing; name the directory])])],
+		[AC_MSG_ERROR([systemd's pkg-config file is missing; specify the directory])])],
 	[test "x$with_systemdsystemunitdir" != xno],
 	[systemdsystemunitdir=$with_systemdsystemunitdir])
 AC_SUBST([systemdsystemunitdir])
 AM_CONDITIONAL([SYSTEMD], [test "x$systemdsystemunitdir" != x])
 AC_ARG_WITH([sysusersdir],
 	[AS_HELP_STRING([--with-sysusersdir=DIR],
-		[where the unit's user is described (PREFIX/lib/sysusers.d; installed with the unit)])],
+		[install the sysusers.d file for the unit into DIR (default: PREFIX/lib/sysusers.d)])],
 	[sysusersdir=$withval], [sysusersdir='${prefix}/lib/sysusers.d'])
 AC_SUBST([sysusersdir])
 

@@ -7,6 +7,7 @@
 #ifndef BASE_ATOMICS_H
 #define BASE_ATOMICS_H
 
+#include <stdbool.h>
 #include <stdint.h>
 
 #define load_relaxed(p)     __atomic_load_n((p), __ATOMIC_RELAXED)
@@ -42,6 +43,17 @@ bump_u32(uint32_t *p, uint32_t v)
 #else
 #define bump_relaxed(p, v) store_relaxed((p), load_relaxed(p) + (v))
 #endif
+
+/* Raises *P to V unless it is higher already. Any number of threads may do so at once. */
+static inline void
+raise_relaxed(uint64_t *p, uint64_t v)
+{
+	uint64_t old = load_relaxed(p);
+
+	while (old < v &&
+	    !__atomic_compare_exchange_n(p, &old, v, true, __ATOMIC_RELAXED, __ATOMIC_RELAXED))
+		;
+}
 
 /* Fences, for sequence locks and for threads that watch each other.
  *

@@ -16,6 +16,6 @@ panic_at(const char *file, int line, const char *func, const char *fmt, ...)
 	va_start(ap, fmt);
 	(void)vsnprintf(text, sizeof(text), fmt, ap);
 	va_end(ap);
-	log_write(LOG_LEVEL_ERROR, "panic at %s:%d (%s): %s", file, line, func, text);
+	log_last("panic at %s:%d (%s): %s", file, line, func, text);
 	abort();
 }

@@ -109,4 +109,38 @@ slice_advance(struct slice *s, size_t n)
 	s->len -= n;
 }
 
+static inline bool
+slice_has_prefix(struct slice s, const char *prefix)
+{
+	return s.len >= strlen(prefix) && memcmp(s.ptr, prefix, strlen(prefix)) == 0;
+}
+
+/* Takes PREFIX off the front of S. Returns false, and leaves S unchanged, if it is not there. */
+static inline bool
+slice_take_prefix(struct slice *s, const char *prefix)
+{
+	if (!slice_has_prefix(*s, prefix))
+		return false;
+	slice_advance(s, strlen(prefix));
+	return true;
+}
+
+/* Returns the part of S before the first C, and takes it off with C; all of S if it has no C. */
+static inline struct slice
+slice_take_until(struct slice *s, char c)
+{
+	const char *found = s->len > 0 ? memchr(s->ptr, c, s->len) : NULL;
+	struct slice head = found != NULL ? slice_of(s->ptr, (size_t)(found - s->ptr)) : *s;
+
+	slice_advance(s, found != NULL ? head.len + 1 : head.len);
+	return head;
+}
+
+/* Like isspace(3) in the C locale. */
+static inline bool
+byte_is_space(char c)
+{
+	return c == ' ' || (c >= '\t' && c <= '\r');
+}
+
 #endif

@@ -8,7 +8,7 @@
 #include <unistd.h>
 
 /* The byte-order mark in UTF-8. */
-#define MARK SLICE_LITERAL("\xEF\xBB\xBF")
+#define MARK "\xEF\xBB\xBF"
 
 /* ---------------------------------------------------------------- UTF-16 */
 
@@ -138,21 +138,6 @@ read_all(struct text_file *f, int fd, size_t limit)
 	return EFBIG;
 }
 
-bool
-file_is_same(const struct stat *before, const struct stat *now)
-{
-	return before->st_ino == now->st_ino && before->st_size == now->st_size &&
-	    before->st_mtim.tv_sec == now->st_mtim.tv_sec &&
-	    before->st_mtim.tv_nsec == now->st_mtim.tv_nsec;
-}
-
-static void
-skip_mark(struct slice *s)
-{
-	if (s->len >= MARK.len && memcmp(s->ptr, MARK.ptr, MARK.len) == 0)
-		slice_advance(s, MARK.len);
-}
-
 int
 text_file_init(struct text_file *f, const char *path, size_t limit)
 {
@@ -168,7 +153,7 @@ text_file_init(struct text_file *f, const char *path, size_t limit)
 		error = convert(f);
 	if (error != 0)
 		return error;
-	skip_mark(&f->text);
+	(void)slice_take_prefix(&f->text, MARK);
 	f->rest = f->text;
 	f->line_end =
 	    f->text.len > 0 && memchr(f->text.ptr, '\n', f->text.len) == NULL ? '\r' : '\n';
@@ -214,7 +199,7 @@ text_file_line(struct text_file *f, struct slice *line)
 		    slice_of(f->rest.ptr, end != NULL ? (size_t)(end - f->rest.ptr) : f->rest.len);
 		slice_advance(&f->rest, line->len + (end != NULL));
 		f->line++;
-		skip_mark(line);
+		(void)slice_take_prefix(line, MARK);
 		while (line->len > 0 && line->ptr[line->len - 1] == '\r')
 			line->len--;
 		if (text_trimmed(*line).len > 0)

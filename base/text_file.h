@@ -38,9 +38,6 @@ void text_file_fini(struct text_file *f);
  * left. */
 bool text_file_line(struct text_file *f, struct slice *line);
 
-/* Whether a file that was looked at twice is the same, and has not been written to between. */
-bool file_is_same(const struct stat *before, const struct stat *now);
-
 /* S without spaces, tabs and ends of lines at its ends. */
 struct slice text_trimmed(struct slice s);
 

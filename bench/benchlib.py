@@ -121,7 +121,8 @@ class Bench:
             *(str(o) for o in options),
         ]  # fmt: skip
         result = subprocess.run(command, stdout=subprocess.PIPE, text=True, check=False)
-        if result.returncode != 0:
+        # Error replies give status 1 and a result, whose counters the reports show.
+        if not result.stdout or result.returncode not in (0, 1) or json.loads(result.stdout)["counters"]["mismatches"]:
             server.give_up(f"failed: {shlex.join(command)}")
         return json.loads(result.stdout)
 

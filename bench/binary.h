@@ -23,6 +23,7 @@ enum binary_opcode {
 	BINARY_NOOP = 0x0a,
 	BINARY_GETK = 0x0c,
 	BINARY_GETKQ = 0x0d,
+	BINARY_SASL_AUTH = 0x21,
 };
 
 enum binary_status {

@@ -28,7 +28,7 @@ flights_push(struct flights *f)
 }
 
 void
-conn_init(struct conn *c, struct link link, uint32_t depth, enum wire wire, bool multi)
+conn_init(struct conn *c, struct channel link, uint32_t depth, enum wire wire, bool multi)
 {
 	memset(c, 0, sizeof(*c));
 	c->link = link;
@@ -40,7 +40,7 @@ conn_init(struct conn *c, struct link link, uint32_t depth, enum wire wire, bool
 void
 conn_fini(struct conn *c)
 {
-	link_close(&c->link);
+	channel_close(&c->link);
 	free(c->waiting.ring);
 	free(c->misses.ring);
 	free(c->out);

@@ -38,7 +38,7 @@ struct flights {
 };
 
 struct conn {
-	struct link link;
+	struct channel link;
 	bool out_armed;     /* epoll watches for room to write */
 	uint16_t carry_len; /* bytes of an event that is not whole yet */
 	uint32_t quota;     /* requests of this batch still to be made */
@@ -67,7 +67,7 @@ flights_front(const struct flights *f)
 }
 
 /* Takes over LINK. DEPTH is the most requests under way. Memory that cannot be had panics. */
-void conn_init(struct conn *c, struct link link, uint32_t depth, enum wire wire, bool multi);
+void conn_init(struct conn *c, struct channel link, uint32_t depth, enum wire wire, bool multi);
 void conn_fini(struct conn *c);
 
 /* Writes OP into the output and queues its flight. */

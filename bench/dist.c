@@ -25,7 +25,7 @@ parse_range(struct dist *d, const char *text, const char **why)
 {
 	const char *dash = strchr(text, '-');
 
-	*why = "a range is LOW-HIGH, two numbers up to 2^30";
+	*why = "expected a range LOW-HIGH, with numbers up to 2^30";
 	return dash != NULL && parse_value(text, (size_t)(dash - text), &d->low) &&
 	    parse_value(dash + 1, strlen(dash + 1), &d->high) && d->low <= d->high;
 }
@@ -43,7 +43,7 @@ parse_loguniform(struct dist *d, const char *text, const char **why)
 	d->kind = DIST_LOGUNIFORM;
 	if (!parse_range(d, text, why))
 		return false;
-	*why = "loguniform starts at 1 or above";
+	*why = "a loguniform range must start at 1 or above";
 	if (d->low == 0)
 		return false;
 	d->mu = log(d->low);
@@ -58,7 +58,7 @@ parse_lognormal(struct dist *d, const char *text, const char **why)
 	int end = 0;
 
 	*why =
-	    "lognormal takes MEDIAN,SIGMA or MEDIAN,SIGMA,MAX, the median at least 1, sigma not negative";
+	    "expected lognormal:MEDIAN,SIGMA[,MAX], with MEDIAN at least 1 and SIGMA not negative";
 	d->kind = DIST_LOGNORMAL;
 	d->high = DIST_VALUE_MAX;
 	if (sscanf(text, "%lf,%lf%n", &median, &sigma, &end) != 2 || !(median >= 1) ||
@@ -130,7 +130,7 @@ read_columns(struct dist *d, FILE *f, double *weights, const char **why)
 		uint32_t value = 0;
 		double weight;
 
-		*why = "a line of the file is not VALUE [WEIGHT]";
+		*why = "expected VALUE [WEIGHT] on each line of the file";
 		if (!parse_line(line, &value, &weight))
 			return false;
 		*why = "the file has too many lines";
@@ -143,7 +143,7 @@ read_columns(struct dist *d, FILE *f, double *weights, const char **why)
 			sum += weight;
 		}
 	}
-	*why = "the file holds no value";
+	*why = "the file contains no values";
 	if (d->column_count == 0)
 		return false;
 	build_alias(d, weights, sum);

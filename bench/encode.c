@@ -17,14 +17,7 @@ encode_bound(const struct op *op)
 }
 
 /* A literal without its terminator. */
-#define put_literal(p, s) put(p, s, sizeof(s) - 1)
-
-static char *
-put(char *p, const char *bytes, size_t len)
-{
-	memcpy(p, bytes, len);
-	return p + len;
-}
+#define put_literal(p, s) mempcpy(p, s, sizeof(s) - 1)
 
 static char *
 put_number(char *p, char before, uint64_t number)
@@ -149,7 +142,7 @@ binary_head(char *p, enum binary_opcode opcode, size_t key, size_t extras, size_
 	    .body_len = htobe32((uint32_t)(key + extras + value)),
 	};
 
-	return put(p, (const char *)&head, sizeof(head));
+	return mempcpy(p, (const char *)&head, sizeof(head));
 }
 
 static char *
@@ -178,9 +171,40 @@ binary_op(const struct encoder *e, char *p, const struct op *op)
 		return put_key(e, p, op, 0);
 	}
 	p = binary_head(p, BINARY_SET, op->key_size, sizeof(extras), op->value_size);
-	p = put(p, (const char *)extras, sizeof(extras));
+	p = mempcpy(p, (const char *)extras, sizeof(extras));
 	p = put_key(e, p, op, 0);
 	return put_value(e, p, op);
+}
+
+/* The head of a bulk string of SIZE bytes, behind the line end of what precedes it. */
+static char *
+resp_bulk(char *p, uint64_t size)
+{
+	p = number_format_u64(put_literal(p, "\r\n$"), size);
+	return put_literal(p, "\r\n");
+}
+
+static char *
+resp_set(const struct encoder *e, char *p, const struct op *op)
+{
+	p = op->ttl != 0 ? put_literal(p, "*5") : put_literal(p, "*3");
+	p = put_key(e, resp_bulk(put_literal(p, "\r\n$3\r\nSET"), op->key_size), op, 0);
+	p = put_value(e, resp_bulk(p, op->value_size), op);
+	if (op->ttl != 0) {
+		p = resp_bulk(put_literal(p, "\r\n$2\r\nEX"), number_length_u64(op->ttl));
+		p = number_format_u64(p, op->ttl);
+	}
+	return put_literal(p, "\r\n");
+}
+
+static char *
+resp_op(const struct encoder *e, char *p, const struct op *op)
+{
+	if (op->kind == OP_SET)
+		return resp_set(e, p, op);
+	p = op->kind == OP_GET ? put_literal(p, "*2\r\n$3\r\nGET")
+			       : put_literal(p, "*2\r\n$3\r\nDEL");
+	return put_literal(put_key(e, resp_bulk(p, op->key_size), op, 0), "\r\n");
 }
 
 char *
@@ -191,6 +215,8 @@ encode_op(const struct encoder *e, char *p, const struct op *op)
 		return text_op(e, p, op);
 	case WIRE_META:
 		return meta_op(e, p, op);
+	case WIRE_RESP:
+		return resp_op(e, p, op);
 	case WIRE_BINARY:
 		break;
 	}

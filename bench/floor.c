@@ -31,7 +31,7 @@ print_usage(void)
 static bool
 parse_number(const char *text, uint32_t most, uint32_t *out)
 {
-	return number_parse_u32(slice_of(text, strlen(text)), out) && *out <= most;
+	return number_parse_u32(slice_of_string(text), out) && *out <= most;
 }
 
 static bool

@@ -3,13 +3,6 @@
 #include "bench/histogram.h"
 
 #include <math.h>
-#include <string.h>
-
-void
-histogram_clear(struct histogram *h)
-{
-	memset(h, 0, sizeof(*h));
-}
 
 uint64_t
 histogram_bucket_top(uint32_t bucket)

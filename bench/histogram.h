@@ -49,8 +49,6 @@ histogram_record(struct histogram *h, uint64_t value)
 		store_relaxed(&h->max, value);
 }
 
-void histogram_clear(struct histogram *h);
-
 /* The largest value that falls into BUCKET. */
 uint64_t histogram_bucket_top(uint32_t bucket);
 

@@ -45,7 +45,7 @@ class Clients(threading.Thread):
 
     def run(self) -> None:
         while not self.ending:
-            result = json.loads(subprocess.run(self.command, stdout=subprocess.PIPE, check=True).stdout)
+            result = json.loads(subprocess.run(self.command, stdout=subprocess.PIPE, check=False).stdout)
             self.p99s.append(result["latency_us"]["all"]["p99"] / 1000)
             self.failed += result["counters"]["errors"] + result["counters"]["misses"]
 

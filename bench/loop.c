@@ -10,7 +10,7 @@
 #include <unistd.h>
 
 #include "base/assert.h"
-#include "bench/clock.h"
+#include "base/monotonic.h"
 
 #define INPUT_SIZE    (256u << 10)
 #define EVENTS_MAX    512
@@ -24,13 +24,13 @@ open_conn(struct loop *l, struct conn *c, uint32_t depth)
 {
 	const struct options *o = l->options;
 	struct epoll_event event = {.events = EPOLLIN, .data.ptr = c};
-	struct link link;
+	struct channel link;
 
 	if (!link_open(&link, l->control->address))
 		return false;
 	if (epoll_ctl(l->epoll, EPOLL_CTL_ADD, link.fd, &event) < 0) {
 		fprintf(stderr, "ringbench: cannot watch a connection: %s\n", strerror(errno));
-		link_close(&link);
+		channel_close(&link);
 		return false;
 	}
 	conn_init(c, link, depth, o->wire, o->multi > 1);
@@ -302,9 +302,9 @@ scan_window(struct loop *l, struct conn *c, struct slice window, uint64_t now)
 
 		if (event == SCAN_MORE)
 			return conn_keep(c, window) ||
-			    fail(l, "reply", "no reply of this protocol");
+			    fail(l, "reply", "invalid reply for this protocol");
 		if (event == SCAN_BAD || flights_count(&c->waiting) == 0)
-			return fail(l, "reply", "no reply of this protocol");
+			return fail(l, "reply", "invalid reply for this protocol");
 		if (event == SCAN_DONE) {
 			count_reply(l, c, &item, now);
 			continue;
@@ -323,10 +323,10 @@ handle_input(struct loop *l, struct conn *c, uint64_t *now)
 	ssize_t n = conn_receive(c, l->input, INPUT_SIZE, &window);
 
 	if (n == 0)
-		return fail(l, "receive", "the server hung up");
+		return fail(l, "receive", "the server closed the connection");
 	if (n < 0)
 		return errno == EAGAIN || fail(l, "receive", strerror(errno));
-	*now = clock_ns();
+	*now = monotonic_ns();
 	bump_relaxed(&l->tally->bytes_in, (uint64_t)n);
 	return scan_window(l, c, window, *now);
 }
@@ -350,7 +350,7 @@ handle_event(struct loop *l, const struct epoll_event *event)
 	if ((event->events & ~(uint32_t)EPOLLOUT) != 0 && !handle_input(l, c, &now))
 		return false;
 	if (now == 0)
-		now = clock_ns();
+		now = monotonic_ns();
 	if (l->replay == NULL && !l->open)
 		return fill(l, c, now);
 	push_misses(l, c, now);
@@ -366,11 +366,11 @@ wait_time(const struct loop *l)
 	uint64_t ns = IDLE_WAIT_NS;
 
 	if (l->replay != NULL) {
-		ns = (uint64_t)replay_timeout(l, clock_ns()) * 1000000u;
+		ns = (uint64_t)replay_timeout(l, monotonic_ns()) * 1000000u;
 	} else if (l->open && !l->exhausted &&
 	    l->outstanding < (uint64_t)l->conn_count * l->depth) {
 		uint64_t due = next_due(l);
-		uint64_t now = clock_ns();
+		uint64_t now = monotonic_ns();
 
 		ns = due <= now ? 0 : due - now < ns ? due - now : ns;
 	}
@@ -398,8 +398,8 @@ static bool
 dispatch(struct loop *l)
 {
 	if (l->open)
-		return dispatch_due(l, clock_ns());
-	return l->replay == NULL || replay_dispatch(l, clock_ns());
+		return dispatch_due(l, monotonic_ns());
+	return l->replay == NULL || replay_dispatch(l, monotonic_ns());
 }
 
 static bool
@@ -427,7 +427,7 @@ run(struct loop *l)
 		if (!turn(l))
 			return false;
 	}
-	l->ended = clock_ns();
+	l->ended = monotonic_ns();
 	return true;
 }
 
@@ -440,7 +440,7 @@ begin(struct loop *l, next_fn *next, void *source, uint32_t depth)
 	l->exhausted = false;
 	l->open = false;
 	l->replay = NULL;
-	l->start = clock_ns();
+	l->start = monotonic_ns();
 	follow_phase(l);
 }
 
@@ -449,7 +449,7 @@ loop_run(struct loop *l, next_fn *next, void *source, uint32_t depth)
 {
 	begin(l, next, source, depth);
 	for (uint32_t i = 0; i < l->conn_count; i++)
-		if (!fill(l, &l->conns[i], clock_ns()))
+		if (!fill(l, &l->conns[i], monotonic_ns()))
 			return false;
 	return run(l);
 }
@@ -476,7 +476,7 @@ loop_run_replay(struct loop *l, struct trace *trace)
 
 	begin(l, NULL, NULL, (uint32_t)l->options->depth);
 	l->replay = &replay;
-	ok = replay_dispatch(l, clock_ns()) && run(l);
+	ok = replay_dispatch(l, monotonic_ns()) && run(l);
 	l->replay = NULL;
 	error = trace_error(trace, &number);
 	if (ok && error != NULL) {

@@ -10,12 +10,14 @@
 #include <stdio.h>
 #include <string.h>
 #include <sys/un.h>
-#include <unistd.h>
 
+#include "base/host_port.h"
+#include "bench/login.h"
 #include "bench/tls.h"
+#include "net/tls_client.h"
 
-/* A server that has not answered a step of the handshake by then never will. */
-#define HANDSHAKE_SECONDS 30
+/* A server that has not answered a step of the handshake or the login by then never will. */
+#define HANDSHAKE_MS 30000
 
 static bool
 unix_init(struct address *a, const char *path)
@@ -23,7 +25,7 @@ unix_init(struct address *a, const char *path)
 	struct sockaddr_un *un = (struct sockaddr_un *)&a->sockaddr;
 
 	if (strlen(path) >= sizeof(un->sun_path)) {
-		fprintf(stderr, "ringbench: the path of a Unix socket has at most %zu bytes\n",
+		fprintf(stderr, "ringbench: the Unix socket path is longer than %zu bytes\n",
 		    sizeof(un->sun_path) - 1);
 		return false;
 	}
@@ -33,44 +35,24 @@ unix_init(struct address *a, const char *path)
 	return true;
 }
 
-/* Cuts SERVER at its last colon; HOST without brackets. False where there is none or no room. */
-static bool
-split_server(const char *server, char *host, size_t room, const char **port)
-{
-	const char *colon = strrchr(server, ':');
-	size_t len;
-
-	if (colon == NULL)
-		return false;
-	len = (size_t)(colon - server);
-	if (len >= 2 && server[0] == '[' && server[len - 1] == ']') {
-		server++;
-		len -= 2;
-	}
-	if (len == 0 || len >= room)
-		return false;
-	memcpy(host, server, len);
-	host[len] = '\0';
-	*port = colon + 1;
-	return true;
-}
-
 bool
 address_init(struct address *a, const char *server, const char *unix_path)
 {
 	struct addrinfo hints = {.ai_socktype = SOCK_STREAM};
 	struct addrinfo *list;
-	const char *port;
+	struct host_port parts;
 	int rc;
 
 	memset(a, 0, sizeof(*a));
 	if (unix_path != NULL)
 		return unix_init(a, unix_path);
-	if (!split_server(server, a->host, sizeof(a->host), &port)) {
+	parts = host_port_split(slice_of_string(server));
+	if (!parts.has_port || parts.host.len == 0 ||
+	    !host_copy(a->host, sizeof(a->host), parts.host)) {
 		fprintf(stderr, "ringbench: expected HOST:PORT, got '%s'\n", server);
 		return false;
 	}
-	rc = getaddrinfo(a->host, port, &hints, &list);
+	rc = getaddrinfo(a->host, parts.port.ptr, &hints, &list);
 	if (rc != 0) {
 		fprintf(stderr, "ringbench: %s: %s\n", server, gai_strerror(rc));
 		return false;
@@ -81,70 +63,58 @@ address_init(struct address *a, const char *server, const char *unix_path)
 	return true;
 }
 
-/* Returns a socket that is connected to A and blocks; -1 with errno. */
-static int
-connect_socket(const struct address *a)
+static bool
+connection_failed(const char *why)
 {
-	int one = 1;
-	int fd = socket(a->sockaddr.ss_family, SOCK_STREAM | SOCK_CLOEXEC, 0);
-
-	if (fd < 0)
-		return -1;
-	if (connect(fd, (const struct sockaddr *)&a->sockaddr, a->len) < 0) {
-		int saved = errno;
-
-		(void)close(fd);
-		errno = saved;
-		return -1;
-	}
-	if (a->sockaddr.ss_family != AF_UNIX)
-		(void)setsockopt(fd, IPPROTO_TCP, TCP_NODELAY, &one, sizeof(one));
-	return fd;
-}
-
-/* Returns OpenSSL's side of the connection of FD to A; NULL with *WHY. */
-static SSL *
-shake_hands(const struct address *a, int fd, const char **why)
-{
-	const struct timeval patience = {.tv_sec = HANDSHAKE_SECONDS};
-
-	(void)setsockopt(fd, SOL_SOCKET, SO_RCVTIMEO, &patience, sizeof(patience));
-	return tls_connect(a->tls, fd, a->host, why);
-}
-
-bool
-link_open(struct link *l, const struct address *a)
-{
-	const char *why = NULL;
-
-	*l = (struct link){.fd = connect_socket(a)};
-	if (l->fd >= 0 && a->tls != NULL)
-		l->ssl = shake_hands(a, l->fd, &why);
-	if (l->fd >= 0 && why == NULL && fcntl(l->fd, F_SETFL, O_NONBLOCK) == 0)
-		return true;
-	fprintf(stderr, "ringbench: cannot connect: %s\n", why != NULL ? why : strerror(errno));
-	link_close(l);
+	fprintf(stderr, "ringbench: cannot connect: %s\n", why);
 	return false;
 }
 
-void
-link_close(struct link *l)
+static const char *
+handshake_failure(const struct channel *l)
 {
-	SSL_free(l->ssl);
-	if (l->fd >= 0)
-		(void)close(l->fd);
-	*l = (struct link){.fd = -1};
+	if (l->ssl != NULL && SSL_get_verify_result(l->ssl) != X509_V_OK &&
+	    SSL_get_verify_mode(l->ssl) != SSL_VERIFY_NONE)
+		return X509_verify_cert_error_string(SSL_get_verify_result(l->ssl));
+	return tls_error_text(l->tls_error, "the TLS handshake was aborted or timed out");
+}
+
+/* Takes L from a socket that blocks to a link that is ready for the load. */
+static bool
+prepare(struct channel *l, const struct address *a)
+{
+	const int one = 1;
+
+	if (a->sockaddr.ss_family != AF_UNIX)
+		(void)setsockopt(l->fd, IPPROTO_TCP, TCP_NODELAY, &one, sizeof(one));
+	(void)channel_set_timeout(l, HANDSHAKE_MS);
+	if (a->tls != NULL && !channel_start_tls(l, a->tls, a->host))
+		return connection_failed(handshake_failure(l));
+	if (a->login != NULL && !link_log_in(l, a->wire, a->login))
+		return false;
+	return fcntl(l->fd, F_SETFL, O_NONBLOCK) == 0 || connection_failed(strerror(errno));
+}
+
+bool
+link_open(struct channel *l, const struct address *a)
+{
+	if (!channel_connect(l, (const struct sockaddr *)&a->sockaddr, a->len, 0))
+		return connection_failed(strerror(errno));
+	if (prepare(l, a))
+		return true;
+	channel_close(l);
+	return false;
 }
 
 ssize_t
-link_send(struct link *l, const char *bytes, size_t len)
+link_send(struct channel *l, const char *bytes, size_t len)
 {
 	return l->ssl != NULL ? tls_send(l->ssl, bytes, len)
 			      : send(l->fd, bytes, len, MSG_NOSIGNAL);
 }
 
 ssize_t
-link_receive(struct link *l, char *to, size_t room)
+link_receive(struct channel *l, char *to, size_t room)
 {
 	return l->ssl != NULL ? tls_receive(l->ssl, to, room) : recv(l->fd, to, room, 0);
 }

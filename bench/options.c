@@ -9,6 +9,7 @@
 #include <string.h>
 
 #include "base/assert.h"
+#include "base/long_options.h"
 #include "base/number.h"
 
 #define CONNECTIONS_MAX 60000u
@@ -34,7 +35,7 @@ parse_COUNT(const char *text, void *out, const char **why)
 	uint64_t scale = 1;
 	uint64_t *value = out;
 
-	*why = "expected a number, k, m or g behind it where wanted";
+	*why = "expected a number with an optional k, m or g suffix";
 	for (size_t i = 0; len > 1 && i < 3; i++) {
 		if (text[len - 1] == units[i]) {
 			for (size_t j = 0; j <= i; j++)
@@ -53,7 +54,7 @@ parse_REAL(const char *text, void *out, const char **why)
 	char *end;
 	double value = strtod(text, &end);
 
-	*why = "expected a number that is not negative";
+	*why = "expected a non-negative number";
 	if (end == text || *end != '\0' || !(value >= 0) || value > 1e15)
 		return false;
 	*(double *)out = value;
@@ -84,10 +85,12 @@ parse_DIST(const char *text, void *out, const char **why)
 static bool
 parse_WIRE(const char *text, void *out, const char **why)
 {
-	static const char *const names[] = {
-	    [WIRE_TEXT] = "text", [WIRE_META] = "meta", [WIRE_BINARY] = "binary"};
+	static const char *const names[] = {[WIRE_TEXT] = "text",
+	    [WIRE_META] = "meta",
+	    [WIRE_BINARY] = "binary",
+	    [WIRE_RESP] = "resp"};
 
-	*why = "expected text, meta or binary";
+	*why = "expected text, meta, binary or resp";
 	for (unsigned i = 0; i < sizeof(names) / sizeof(names[0]); i++) {
 		if (strcmp(text, names[i]) == 0) {
 			*(enum wire *)out = (enum wire)i;
@@ -106,7 +109,7 @@ parse_RATIO(const char *text, void *out, const char **why)
 	*why = "expected GETS:SETS, such as 9:1, 1:0 or 0:1, each up to a million";
 	return colon != NULL &&
 	    number_parse_u32(slice_of(text, (size_t)(colon - text)), &r->get_share) &&
-	    number_parse_u32(slice_of(colon + 1, strlen(colon + 1)), &r->set_share) &&
+	    number_parse_u32(slice_of_string(colon + 1), &r->set_share) &&
 	    r->get_share <= 1000000 && r->set_share <= 1000000 && r->get_share + r->set_share > 0;
 }
 
@@ -162,16 +165,25 @@ set_defaults(struct options *o)
 			ASSERT(set_row(o, &rows[i], rows[i].preset));
 }
 
+/* The long options that each release introduced. Their abbreviations stay valid. */
+static const char *const RELEASED[] = {
+    /* 0.1.0 */
+    "server unix protocol connections depth window threads time requests warmup rate burst "
+    "ratio multi-get keys key-size value-size resize popularity ttl prefill prefill-only refill "
+    "verify seed idle linger replay relabel speed server-pid json quiet help version",
+    /* 0.2.0 */
+    "tls ca",
+};
+
 /* What getopt_long wants: its value for a row is the row's number above all letters. */
 static void
-build_getopt(struct option *longs, char *letters)
+build_getopt(struct long_options *longs, char *letters)
 {
 	char *p = letters;
 
 	for (size_t i = 0; i < ROW_COUNT; i++) {
-		longs[i].name = rows[i].name;
-		longs[i].has_arg = rows[i].argument != NULL ? required_argument : no_argument;
-		longs[i].val = 256 + (int)i;
+		long_options_add(longs, rows[i].name,
+		    rows[i].argument != NULL ? required_argument : no_argument, 256 + (int)i);
 		if (rows[i].letter != 0) {
 			*p++ = (char)rows[i].letter;
 			if (rows[i].argument != NULL)
@@ -179,8 +191,7 @@ build_getopt(struct option *longs, char *letters)
 		}
 	}
 	*p = '\0';
-	/* --ca begins like it, and release 0.1.0 took it for short. */
-	longs[ROW_COUNT] = (struct option){"c", required_argument, NULL, 'c'};
+	long_options_keep_abbreviations(longs, RELEASED, sizeof(RELEASED) / sizeof(RELEASED[0]));
 }
 
 static const struct option_row *
@@ -201,17 +212,17 @@ check_keys(const struct options *o, const char **why)
 	*why = "there must be at least one key";
 	if (o->keys == 0)
 		return false;
-	*why = "a key has 1 to 250 bytes";
+	*why = "a key must be 1 to 250 bytes long";
 	return dist_max(&o->key_size) >= 1 && dist_max(&o->key_size) <= 250;
 }
 
 static bool
 check_load(const struct options *o, const char **why)
 {
-	*why = "--tls and --ca do not go with --unix";
+	*why = "--tls and --ca cannot be used with --unix";
 	if ((o->tls || o->ca != NULL) && o->unix_path != NULL)
 		return false;
-	*why = "connections: at least 1 and at most 60000; at least one a thread";
+	*why = "connections: 1 to 60000, and at least one per thread";
 	if (o->connections < 1 || o->connections > CONNECTIONS_MAX || o->connections < o->threads ||
 	    o->idle > CONNECTIONS_MAX)
 		return false;
@@ -227,7 +238,10 @@ check_load(const struct options *o, const char **why)
 	*why = "multi-get: 1 to 1000 keys";
 	if (o->multi < 1 || o->multi > MULTI_GET_MAX)
 		return false;
-	*why = "--refill does not go with --multi-get";
+	*why = "--protocol resp cannot be used with --multi-get, --verify or --user";
+	if (o->wire == WIRE_RESP && (o->multi != 1 || o->verify || o->user != NULL))
+		return false;
+	*why = "--refill cannot be used with --multi-get";
 	return !o->refill || o->multi == 1;
 }
 
@@ -236,7 +250,8 @@ check_replay(const struct options *o, const char **why)
 {
 	if (o->replay == NULL)
 		return true;
-	*why = "--replay runs in one thread, without --rate, --prefill and --multi-get";
+	*why =
+	    "--replay requires one thread and cannot be used with --rate, --prefill or --multi-get";
 	if (o->threads != 1 || o->rate > 0 || o->prefill || o->prefill_only || o->multi != 1)
 		return false;
 	*why = "--relabel: 1 to 1000 copies";
@@ -246,14 +261,14 @@ check_replay(const struct options *o, const char **why)
 bool
 options_parse(struct options *o, int argc, char **argv)
 {
-	struct option longs[ROW_COUNT + 2] = {0};
+	struct long_options longs = {0};
 	char letters[2 * ROW_COUNT + 1];
 	const char *why;
 	int c;
 
 	set_defaults(o);
-	build_getopt(longs, letters);
-	while ((c = getopt_long(argc, argv, letters, longs, NULL)) != -1) {
+	build_getopt(&longs, letters);
+	while ((c = getopt_long(argc, argv, letters, longs.rows, NULL)) != -1) {
 		const struct option_row *row = row_of(c);
 
 		if (row == NULL || !set_row(o, row, optarg))
@@ -262,7 +277,7 @@ options_parse(struct options *o, int argc, char **argv)
 	if (o->help || o->version)
 		return true;
 	if (optind < argc) {
-		fprintf(stderr, "ringbench: '%s' is no option\n", argv[optind]);
+		fprintf(stderr, "ringbench: unexpected argument '%s'\n", argv[optind]);
 		return false;
 	}
 	if (!check_keys(o, &why) || !check_load(o, &why) || !check_replay(o, &why)) {
@@ -284,7 +299,7 @@ void
 options_print_help(void)
 {
 	printf(
-	    "usage: ringbench [options]\n\nLoad generator and benchmark for memcached's protocols.\n\n");
+	    "usage: ringbench [options]\n\nLoad generator and benchmark for the memcached and Redis protocols.\n\n");
 	for (size_t i = 0; i < ROW_COUNT; i++) {
 		const struct option_row *row = &rows[i];
 		char left[64];

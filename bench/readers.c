@@ -19,8 +19,8 @@
 #include <unistd.h>
 
 #include "base/assert.h"
+#include "base/monotonic.h"
 #include "base/number.h"
-#include "bench/clock.h"
 #include "bench/random.h"
 #include "bench/zipf.h"
 #include "server/core/clock.h"
@@ -90,15 +90,6 @@ pin_to(const cpu_set_t *cores, unsigned n)
 			CPU_SET(cpu, &one);
 	}
 	ASSERT(pthread_setaffinity_np(pthread_self(), sizeof(one), &one) == 0);
-}
-
-static uint64_t
-cpu_ns(void)
-{
-	struct timespec t;
-
-	ASSERT(clock_gettime(CLOCK_THREAD_CPUTIME_ID, &t) == 0);
-	return (uint64_t)t.tv_sec * 1000000000u + (uint64_t)t.tv_nsec;
 }
 
 static void
@@ -179,7 +170,7 @@ reader_main(void *arg)
 	for (unsigned i = 0; i < 4 * BATCHES; i++)
 		turn(r, i % BATCHES);
 	(void)pthread_barrier_wait(&b->warm);
-	begin = cpu_ns();
+	begin = clock_read_ns(CLOCK_THREAD_CPUTIME_ID);
 	r->reads = 0;
 	/* On a busy machine the time may be over before a thread has begun: each has figures nevertheless. */
 	do {
@@ -187,7 +178,7 @@ reader_main(void *arg)
 		batch = (batch + 1) % BATCHES;
 		r->reads += DEPTH;
 	} while (!load_relaxed(&b->stop));
-	r->cpu_ns = cpu_ns() - begin;
+	r->cpu_ns = clock_read_ns(CLOCK_THREAD_CPUTIME_ID) - begin;
 	worker_turn_begin(r->worker);
 	store_thread_leave();
 	return NULL;
@@ -200,10 +191,10 @@ static void
 wait_seconds(struct bench *b)
 {
 	const struct timespec tick = {0, 10000000};
-	uint64_t begin = clock_ns(), end = begin + (uint64_t)(b->seconds * 1e9), now;
+	uint64_t begin = monotonic_ns(), end = begin + (uint64_t)(b->seconds * 1e9), now;
 	uint32_t clock = store_clock(b->server.store);
 
-	while ((now = clock_ns()) < end) {
+	while ((now = monotonic_ns()) < end) {
 		store_clock_set(b->server.store, clock + (uint32_t)((now - begin) / 1000000000u));
 		(void)nanosleep(&tick, NULL);
 	}
@@ -224,10 +215,10 @@ measure(struct bench *b, enum load load, unsigned threads)
 		ASSERT(pthread_create(&r->thread, NULL, reader_main, r) == 0);
 	}
 	(void)pthread_barrier_wait(&b->warm);
-	seconds = (double)clock_ns();
+	seconds = (double)monotonic_ns();
 	wait_seconds(b);
 	store_relaxed(&b->stop, true);
-	seconds = ((double)clock_ns() - seconds) / 1e9;
+	seconds = ((double)monotonic_ns() - seconds) / 1e9;
 	for (unsigned i = 0; i < threads; i++) {
 		struct reader *r = &b->readers[i];
 

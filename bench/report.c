@@ -91,7 +91,7 @@ report_text(const struct result *r)
 		printf("byte miss ratio %.4f\n", ratio(t->missed_bytes, t->asked_bytes));
 	if (r->has_server)
 		printf(
-		    "server CPU %.3f s (user %.2f, system %.2f): %.3f us a request; resident %.1f MiB\n",
+		    "server CPU %.3f s (user %.2f, system %.2f): %.3f us per request; resident %.1f MiB\n",
 		    r->server.cpu_seconds, r->server.user_seconds, r->server.system_seconds,
 		    server_us(r), (double)r->server.resident_bytes / 0x1p20);
 	printf("generator CPU: user %.2f s, system %.2f s\n", r->user_seconds, r->system_seconds);

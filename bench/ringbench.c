@@ -11,10 +11,9 @@
 #include <string.h>
 #include <sys/resource.h>
 #include <time.h>
-#include <unistd.h>
 
 #include "base/assert.h"
-#include "bench/clock.h"
+#include "base/monotonic.h"
 #include "bench/loop.h"
 #include "bench/report.h"
 #include "bench/source.h"
@@ -36,12 +35,13 @@ struct worker {
 struct bench {
 	struct options options;
 	struct address address;
+	struct login_file login;
 	struct content content;
 	struct control control;
 	struct trace *trace;
 	struct worker *workers;
 	pthread_barrier_t barrier;
-	struct link *idle;
+	struct channel *idle;
 	uint64_t idle_count;
 };
 
@@ -122,6 +122,22 @@ begin_tls(struct bench *b)
 }
 
 static bool
+read_login(struct bench *b)
+{
+	char error[LOGIN_ERROR_MAX];
+
+	if (b->options.user == NULL)
+		return true;
+	if (!login_file_read(&b->login, "--user", b->options.user, error)) {
+		fprintf(stderr, "ringbench: %s\n", error);
+		return false;
+	}
+	b->address.login = &b->login;
+	b->address.wire = b->options.wire;
+	return true;
+}
+
+static bool
 open_trace(struct bench *b)
 {
 	const char *why;
@@ -177,7 +193,7 @@ bench_init(struct bench *b)
 	b->control.content = &b->content;
 	b->control.address = &b->address;
 	return address_init(&b->address, o->server, o->unix_path) && begin_tls(b) &&
-	    open_trace(b) && open_idle(b);
+	    read_login(b) && open_trace(b) && open_idle(b);
 }
 
 static void
@@ -186,7 +202,7 @@ bench_fini(struct bench *b)
 	for (uint64_t i = 0; i < b->options.threads && b->workers != NULL; i++)
 		loop_fini(&b->workers[i].loop);
 	for (uint64_t i = 0; i < b->idle_count; i++)
-		link_close(&b->idle[i]);
+		channel_close(&b->idle[i]);
 	free(b->workers);
 	free(b->idle);
 	SSL_CTX_free(b->address.tls);
@@ -231,7 +247,7 @@ watch(struct bench *b, uint64_t start, uint64_t end)
 
 	ASSERT(now != NULL);
 	while (atomic_load(&b->control.finished) < b->options.threads) {
-		uint64_t t = clock_ns();
+		uint64_t t = monotonic_ns();
 
 		if (t >= end)
 			break;
@@ -301,13 +317,13 @@ static void
 measure(struct bench *b, struct result *r)
 {
 	const struct options *o = &b->options;
-	uint64_t start = clock_ns();
+	uint64_t start = monotonic_ns();
 
 	(void)pthread_barrier_wait(&b->barrier);
 	if (o->warmup > 0)
 		sleep_until(start + (uint64_t)(o->warmup * 1e9));
 	account(b, r, -1);
-	start = clock_ns();
+	start = monotonic_ns();
 	atomic_store(&b->control.phase, PHASE_MEASURE);
 	watch(b, start, has_end_of_its_own(o) ? UINT64_MAX : start + (uint64_t)(o->seconds * 1e9));
 	account(b, r, 1);
@@ -340,7 +356,7 @@ warn_of_prefill(const struct bench *b)
 	ASSERT(t != NULL);
 	sum_tallies(b, PHASE_BEFORE, t);
 	if (t->not_stored > 0)
-		fprintf(stderr, "ringbench: %llu of %llu sets of the prefill were not stored: %s\n",
+		fprintf(stderr, "ringbench: %llu of %llu prefill sets were not stored: %s\n",
 		    (unsigned long long)t->not_stored, (unsigned long long)t->set_requests,
 		    b->workers[0].loop.tallies[PHASE_BEFORE].error);
 	free(t);
@@ -354,7 +370,7 @@ bench_run(struct bench *b, struct result *r)
 
 	start_workers(b);
 	(void)pthread_barrier_wait(&b->barrier);
-	connected = clock_ns();
+	connected = monotonic_ns();
 	(void)pthread_barrier_wait(&b->barrier);
 	warn_of_prefill(b);
 	if (b->options.warmup <= 0 && !b->options.prefill_only)
@@ -362,6 +378,32 @@ bench_run(struct bench *b, struct result *r)
 	measure(b, r);
 	take_result(b, r, connected);
 	return !atomic_load(&b->control.failed);
+}
+
+/* Whether any request got an error reply, in the prefill and the warm-up too. Reports it if so. */
+static bool
+had_errors(const struct bench *b)
+{
+	unsigned long long errors = 0, requests = 0;
+	const char *first = NULL;
+
+	for (int phase = PHASE_BEFORE; phase <= PHASE_MEASURE; phase++) {
+		for (uint64_t i = 0; i < b->options.threads; i++) {
+			const struct tally *t = &b->workers[i].loop.tallies[phase];
+
+			errors += t->errors;
+			requests += tally_requests(t);
+			if (first == NULL && t->errors > 0)
+				first = t->error;
+		}
+	}
+	if (first == NULL)
+		return false;
+	fprintf(stderr, "ringbench: %llu of %llu requests failed; the first error was: %s\n",
+	    errors, requests, first);
+	if (errors == requests && b->options.user == NULL)
+		fprintf(stderr, "ringbench: if the server requires a login, use --user=FILE\n");
+	return true;
 }
 
 static int
@@ -379,8 +421,8 @@ run(struct bench *b)
 		report_text(r);
 	(void)fflush(stdout);
 	if (ok && b->options.linger > 0)
-		sleep_until(clock_ns() + (uint64_t)(b->options.linger * 1e9));
-	ok = ok && r->tally.mismatches == 0;
+		sleep_until(monotonic_ns() + (uint64_t)(b->options.linger * 1e9));
+	ok = ok && !had_errors(b) && r->tally.mismatches == 0;
 	bench_fini(b);
 	free(r);
 	return ok ? EXIT_SUCCESS : EXIT_FAILURE;

@@ -18,24 +18,6 @@ scan_init(struct scanner *s, enum wire wire, bool multi)
 	s->multi = multi;
 }
 
-static void
-take(struct slice *window, size_t n)
-{
-	window->ptr += n;
-	window->len -= n;
-}
-
-/* The next word of LINE up to a blank, taken off with the blank behind it. */
-static struct slice
-take_word(struct slice *line)
-{
-	const char *blank = memchr(line->ptr, ' ', line->len);
-	struct slice word = {line->ptr, blank != NULL ? (size_t)(blank - line->ptr) : line->len};
-
-	take(line, blank != NULL ? word.len + 1 : word.len);
-	return word;
-}
-
 /* Hands out what the window has of the value under way, and takes its line end when all is there. */
 static enum scan_event
 value_piece(struct scanner *s, struct slice *window, struct scan_item *item)
@@ -45,7 +27,7 @@ value_piece(struct scanner *s, struct slice *window, struct scan_item *item)
 	item->size = s->size;
 	item->offset = s->size - s->left;
 	item->piece = slice_of(window->ptr, n);
-	take(window, n);
+	slice_advance(window, n);
 	s->left -= n;
 	return SCAN_VALUE;
 }
@@ -58,7 +40,7 @@ value_tail(struct scanner *s, struct slice *window)
 		return SCAN_MORE;
 	if (window->ptr[0] != '\r' || window->ptr[1] != '\n')
 		return SCAN_BAD;
-	take(window, s->tail);
+	slice_advance(window, s->tail);
 	s->tail = 0;
 	return SCAN_DONE;
 }
@@ -87,9 +69,9 @@ text_value(struct scanner *s, struct slice *window, struct slice line, struct sc
 {
 	uint64_t size;
 
-	item->key = take_word(&line);
-	if (!number_parse_u32(take_word(&line), &item->flags) ||
-	    !number_parse_u64(take_word(&line), &size))
+	item->key = slice_take_until(&line, ' ');
+	if (!number_parse_u32(slice_take_until(&line, ' '), &item->flags) ||
+	    !number_parse_u64(slice_take_until(&line, ' '), &size))
 		return SCAN_BAD;
 	s->tail = 2;
 	return begin_value(s, window, item, size, false);
@@ -101,10 +83,10 @@ meta_value(struct scanner *s, struct slice *window, struct slice line, struct sc
 {
 	uint64_t size;
 
-	if (!number_parse_u64(take_word(&line), &size))
+	if (!number_parse_u64(slice_take_until(&line, ' '), &size))
 		return SCAN_BAD;
 	while (line.len > 0) {
-		struct slice word = take_word(&line);
+		struct slice word = slice_take_until(&line, ' ');
 
 		if (word.len > 0 && word.ptr[0] == 'k')
 			item->key = slice_of(word.ptr + 1, word.len - 1);
@@ -139,7 +121,7 @@ plain_line(struct slice line, struct scan_item *item)
 	};
 	struct slice word = line;
 
-	word = take_word(&word);
+	word = slice_take_until(&word, ' ');
 	item->text = line;
 	for (size_t i = 0; i < sizeof(known) / sizeof(known[0]); i++)
 		if (slice_is(word, known[i].text))
@@ -147,6 +129,27 @@ plain_line(struct slice line, struct scan_item *item)
 	if (slice_is(word, "SERVER_ERROR") || slice_is(word, "CLIENT_ERROR"))
 		return done(item, REPLY_ERROR);
 	return SCAN_BAD;
+}
+
+/* The replies to GET, SET and DEL. */
+static enum scan_event
+resp_line(struct scanner *s, struct slice *window, struct slice line, struct scan_item *item)
+{
+	uint64_t size;
+
+	item->text = line;
+	if (slice_is(line, "+OK") || slice_is(line, ":1"))
+		return done(item, REPLY_OK);
+	if (slice_is(line, ":0"))
+		return done(item, REPLY_NO);
+	if (slice_is(line, "$-1"))
+		return done(item, REPLY_END);
+	if (slice_take_prefix(&line, "-"))
+		return done(item, REPLY_ERROR);
+	if (!slice_take_prefix(&line, "$") || !number_parse_u64(line, &size))
+		return SCAN_BAD;
+	s->tail = 2;
+	return begin_value(s, window, item, size, true);
 }
 
 static enum scan_event
@@ -160,8 +163,10 @@ next_line(struct scanner *s, struct slice *window, struct scan_item *item)
 	line = slice_of(window->ptr, (size_t)(end - window->ptr));
 	if (line.len == 0 || line.len > LINE_MAX_LEN || line.ptr[line.len - 1] != '\r')
 		return SCAN_BAD;
-	take(window, line.len + 1);
+	slice_advance(window, line.len + 1);
 	line.len--;
+	if (s->wire == WIRE_RESP)
+		return resp_line(s, window, line, item);
 	if (line.len > 6 && memcmp(line.ptr, "VALUE ", 6) == 0)
 		return text_value(s, window, slice_of(line.ptr + 6, line.len - 6), item);
 	if (line.len > 3 && memcmp(line.ptr, "VA ", 3) == 0)
@@ -190,7 +195,7 @@ binary_value(struct scanner *s, struct slice *window, const struct binary_head *
 		memcpy(&flags, window->ptr + sizeof(*head), sizeof(flags));
 	item->flags = be32toh(flags);
 	item->key = slice_of(window->ptr + sizeof(*head) + head->extras_len, key_len);
-	take(window, front);
+	slice_advance(window, front);
 	return begin_value(s, window, item, body - head->extras_len - key_len,
 	    head->opcode == BINARY_GET || head->opcode == BINARY_GETK);
 }
@@ -206,7 +211,7 @@ binary_other(
 	if (window->len < sizeof(*head) + body)
 		return SCAN_MORE;
 	item->text = slice_of(window->ptr + sizeof(*head), body);
-	take(window, sizeof(*head) + body);
+	slice_advance(window, sizeof(*head) + body);
 	if (status == BINARY_OK)
 		return done(item, head->opcode == BINARY_NOOP ? REPLY_END : REPLY_OK);
 	if (status == BINARY_NOT_FOUND && is_get(head->opcode))

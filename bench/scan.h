@@ -1,4 +1,4 @@
-/* bench/scan.h: bytes of replies to events, in the three protocols.
+/* bench/scan.h: bytes of replies to events, in every protocol.
  *
  * The scanner keeps no bytes: it is given a window, takes whole events off its front and says when it needs more.
  * What it leaves then (below SCAN_LEFT_MAX bytes) must come again in front of what arrives next. Values are

@@ -31,7 +31,6 @@ struct simulation {
 	struct trace_line *lines;
 	size_t nlines;
 	struct store *store;
-	struct content content;
 	uint64_t requests, misses, bytes, missed_bytes, errors;
 	uint64_t upkeep_at;
 	char value[STORE_VALUE_MAX >> 10];

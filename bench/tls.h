@@ -15,9 +15,6 @@ SSL_CTX *tls_client(const char *ca);
 /* Returns what connections of clients begin with. FILE has the certificate and its private key, as PEM. NULL after a message on stderr. */
 SSL_CTX *tls_server(const char *file);
 
-/* Shakes hands over FD, which may block, with the server HOST, whose name or address its certificate has to have if it is checked. NULL with *WHY. */
-SSL *tls_connect(SSL_CTX *context, int fd, const char *host, const char **why);
-
 /* As send: the number of bytes sent, which is LEN; -1 with errno. After EAGAIN the same bytes have to be sent again, with more behind them or not. */
 ssize_t tls_send(SSL *ssl, const char *bytes, size_t len);
 

@@ -67,14 +67,14 @@ read_zstd(struct trace *t, char *p, size_t room)
 			t->in_len = in.size = fread(t->input, 1, INPUT_SIZE, t->file);
 			if (t->in_len == 0) {
 				if (t->frame_left != 0)
-					t->error = "the compressed file is cut short";
+					t->error = "the compressed file is truncated";
 				return 0;
 			}
 		}
 		result = ZSTD_decompressStream(t->stream, &out, &in);
 		t->in_at = in.pos;
 		if (ZSTD_isError(result)) {
-			t->error = "the compressed file is damaged";
+			t->error = "the compressed file is corrupt";
 			return 0;
 		}
 		t->frame_left = result;

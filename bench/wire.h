@@ -5,7 +5,7 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-enum wire { WIRE_TEXT, WIRE_META, WIRE_BINARY };
+enum wire { WIRE_TEXT, WIRE_META, WIRE_BINARY, WIRE_RESP };
 
 enum op_kind { OP_GET, OP_SET, OP_DELETE };
 

@@ -174,3 +174,15 @@ unchanged_follow(struct unchanged *since, const struct topology *from, const str
 		if (!changes.shared[i] && topology_find_id(from, topology_node(to, i)->id, &index))
 			since->shared[i] = before.shared[index];
 }
+
+bool
+changes_waits_skip_nobody(const struct topology *t)
+{
+	unsigned eligible = 0;
+
+	if (topology_options(t)->replicas == 1 && topology_replaced(t) == 0)
+		return true;
+	for (unsigned i = 0; i < topology_count(t); i++)
+		eligible += topology_node(t, i)->eligible && !topology_node(t, i)->witness;
+	return eligible <= 1;
+}

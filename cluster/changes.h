@@ -43,4 +43,8 @@ void unchanged_begin(struct unchanged *since, const struct topology *t);
 void unchanged_follow(struct unchanged *since, const struct topology *from,
     const struct topology *to, uint64_t node_id);
 
+/* Whether no wait under T can succeed without an ineligible replica: each key has just one replica,
+ * or no eligible one. Such a replica then lacks no confirmed write. */
+bool changes_waits_skip_nobody(const struct topology *t);
+
 #endif

@@ -4,8 +4,8 @@
 void
 flush_plan_init(struct flush_plan *plan)
 {
+	*plan = (struct flush_plan){0};
 	lock_init(&plan->lock, LOCK_CLUSTER);
-	plan->seqno = plan->due = 0;
 }
 
 void
@@ -67,4 +67,29 @@ flush_plan_done(struct flush_plan *plan, uint64_t seqno)
 		plan->due = 0;
 	lock_release(&plan->lock);
 	return done;
+}
+
+void
+flush_plan_note_receipt(
+    struct flush_plan *plan, unsigned node, uint64_t incarnation, uint64_t serial)
+{
+	ASSERT(node < TOPOLOGY_NODES_MAX);
+	lock_take(&plan->lock);
+	plan->receipts[node] = (struct flush_receipt){incarnation, serial};
+	lock_release(&plan->lock);
+}
+
+/* A process has several receipts if its index has changed. */
+uint64_t
+flush_plan_receipt(struct flush_plan *plan, uint64_t incarnation)
+{
+	uint64_t serial = 0;
+
+	lock_take(&plan->lock);
+	for (unsigned i = 0; i < TOPOLOGY_NODES_MAX; i++)
+		if (plan->receipts[i].incarnation == incarnation &&
+		    plan->receipts[i].serial > serial)
+			serial = plan->receipts[i].serial;
+	lock_release(&plan->lock);
+	return serial;
 }

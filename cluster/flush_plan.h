@@ -4,6 +4,8 @@
  * tell each other theirs when a link between them comes up, so a node that was away learns what it has missed. The
  * first node of the list carries out a due flush for all nodes; each other node does so itself where the first one does
  * not (server/forward/flush_news.c).
+ *
+ * The plan also keeps the peers' receipts for this node's flush marks (server/forward/marks.h).
  */
 #ifndef CLUSTER_FLUSH_PLAN_H
 #define CLUSTER_FLUSH_PLAN_H
@@ -12,11 +14,17 @@
 #include <stdint.h>
 
 #include "base/lock.h"
+#include "cluster/topology.h"
 
 struct flush_plan {
 	struct lock lock; /* guards the other fields */
 	uint64_t seqno;   /* sequence number of the last flush; 0 = there was none */
 	uint64_t due;     /* ms on the clock of link_now; 0 = the last flush is done */
+
+	/* The process INCARNATION has had the marks up to SERIAL. */
+	struct flush_receipt {
+		uint64_t incarnation, serial;
+	} receipts[TOPOLOGY_NODES_MAX];
 };
 
 void flush_plan_init(struct flush_plan *plan);
@@ -36,5 +44,12 @@ bool flush_plan_due(struct flush_plan *plan, uint64_t now, uint64_t *seqno);
 
 /* Notes that the flush SEQNO is done. False where it was done before, or a newer one has replaced it. */
 bool flush_plan_done(struct flush_plan *plan, uint64_t seqno);
+
+/* Notes a receipt of the process INCARNATION. It replaces the last receipt of the node with the index NODE. */
+void flush_plan_note_receipt(
+    struct flush_plan *plan, unsigned node, uint64_t incarnation, uint64_t serial);
+
+/* Returns the serial number up to which that process has had the marks, or 0. */
+uint64_t flush_plan_receipt(struct flush_plan *plan, uint64_t incarnation);
 
 #endif

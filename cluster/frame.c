@@ -99,15 +99,3 @@ frame_seal(struct frame_lane *lane, char *p, const struct frame *frame, size_t b
 	memcpy(p, &head, sizeof(head));
 	lane->number++;
 }
-
-const char *
-frame_name(unsigned type)
-{
-	static const char *const names[] = {
-#define FRAME(symbol, text) #symbol,
-#include "cluster/tbl/frames.h"
-#undef FRAME
-	};
-
-	return type < FRAME_TYPES ? names[type] : "?";
-}

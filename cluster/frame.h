@@ -39,11 +39,19 @@
  *	3   what reads may be answered from, in COMMAND and KEYS frames; the topologies that a node has missed, marked by a flag of
  *	    TOPOLOGY; no comparison after a topology that changes nothing between the two nodes
  *	4   connections of keepers: a node without one speaks version 3
+ *	5   the protocol and user of a forwarded command. Release 0.2.0 would take 5 for "has a keeper",
+ *	    so the answerer announces this version and later ones in its HELLO (cluster/handshake.h)
+ *	6   WARM frames
+ *	7   Redis data, prefix marks and their frames. Both ends learn it: see cluster/compat_state.h
  */
-#define FRAME_VERSION       2u
-#define FRAME_VERSION_0_2   3u /* that of release 0.2.0 */
-#define FRAME_VERSION_VOTES 4u
-#define FRAME_VERSION_MAX   4u
+#define FRAME_VERSION          2u
+#define FRAME_VERSION_0_2      3u /* that of release 0.2.0 */
+#define FRAME_VERSION_VOTES    4u
+#define FRAME_VERSION_MAX      4u /* in a GREET */
+#define FRAME_VERSION_ORIGIN   5u
+#define FRAME_VERSION_WARM     6u
+#define FRAME_VERSION_REDIS    7u
+#define FRAME_VERSION_ACCEPTED FRAME_VERSION_REDIS /* in a HELLO */
 
 #define FRAME_HEAD        32u
 #define FRAME_MAX         (128u << 10)
@@ -62,6 +70,16 @@ enum frame_flag {
 	FRAME_LAST = 1,     /* nothing more will come for this id */
 	FRAME_NOT_MINE = 2, /* not executed: in the sender's topology another node owns the key */
 	FRAME_WAITS = 8,    /* the credit is used up: the rest waits for a frame CREDIT */
+};
+
+/* Flags of PING and PONG. They need no version: a node that does not know them ignores the flags and
+ * the body of both frames, and copies the id of a PING into its PONG. */
+enum frame_ping_flag {
+	FRAME_STATUS = 1,      /* asks for, or carries, a status (server/replicate/freshness.c) */
+	FRAME_CATCHING_UP = 2, /* in a status: the sender is still loading its keys */
+	FRAME_CLOSING = 4,     /* a PONG without a PING: the sender is exiting (link_retire) */
+	FRAME_HANDOVER = 8,    /* in a PING: see server/replicate/handover.h */
+	FRAME_POSITIONS = 16,  /* the body has positions (server/replicate/position_table.h) */
 };
 
 /* A frame. The body of a received one points into the received bytes. */
@@ -92,8 +110,5 @@ enum frame_result frame_parse(
  * bytes of body FRAME_HEAD bytes behind P, and changes them no more; frame->body is not read. Frames are sent in the
  * order in which they are sealed. */
 void frame_seal(struct frame_lane *lane, char *p, const struct frame *frame, size_t body);
-
-/* Returns the symbol of a type, for messages; "?" for a number without a type. */
-const char *frame_name(unsigned type);
 
 #endif

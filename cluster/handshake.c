@@ -53,7 +53,8 @@ refusal_text(enum refusal refusal)
 #undef REFUSAL
 	};
 
-	return refusal < REFUSALS ? texts[refusal] : "refuses for a reason that is unknown here";
+	return refusal < REFUSALS ? texts[refusal]
+				  : "rejected the connection for an unknown reason";
 }
 
 /* ---------------------------------------------------------------- proofs */

@@ -19,7 +19,8 @@
  *	 |cluster  |node id|incarnation|epoch |digest|version|flushed|role | refusal | worker |started|
  *	 +---------+-------+-----------+------+------+-------+-------+-----+---------+--------+-------+
  *
- * The worker is that of the asker which owns the link. A GREET also has the highest version of frames that its sender
+ * The worker is that of the asker which owns the link. From release 0.3.0 on, an answering node puts
+ * FRAME_VERSION_ACCEPTED there: the asker may send it frames of that version. A GREET also has the highest version of frames that its sender
  * speaks; nodes of version 0.1.0 send 0 there, and do not read it. Each HMAC is an HMAC-SHA256 with the secret as its key, over a
  * label of its step and the transcript: all messages so far, those of the asker and of the answerer. Two more HMACs
  * over the transcript make the keys of the frames, one for each direction.
@@ -36,6 +37,7 @@
 #include "base/slice.h"
 #include "cluster/topology.h"
 
+#define HANDSHAKE_FIRST_BYTE 'r' /* of a GREET */
 #define HANDSHAKE_NONCE      32u
 #define HANDSHAKE_GREET      (16u + HANDSHAKE_NONCE)
 #define HANDSHAKE_HELLO      72u

@@ -10,12 +10,6 @@
 /* The longest part of a wrong node that a sentence repeats. */
 #define SHOWN_MAX 200
 
-static bool
-is_blank(char c)
-{
-	return c == ' ' || (c >= '\t' && c <= '\r');
-}
-
 /* Whether C holds two parts of one node together. */
 static bool
 joins(char c)
@@ -23,7 +17,8 @@ joins(char c)
 	return c == '=' || c == ':' || c == '/' || c == '@' || c == '*';
 }
 
-size_t
+/* Writes the strict form of LIST to TEXT, which has room for LIST's length, and returns its length. */
+static size_t
 node_list_write_strict(struct slice list, char *text)
 {
 	bool comma = false, blank = false;
@@ -33,8 +28,8 @@ node_list_write_strict(struct slice list, char *text)
 		char c = list.ptr[i];
 
 		comma |= c == ',';
-		blank |= is_blank(c);
-		if (c == ',' || is_blank(c))
+		blank |= byte_is_space(c);
+		if (c == ',' || byte_is_space(c))
 			continue;
 		if (n > 0 && (comma || (blank && !joins(text[n - 1]) && !joins(c))))
 			text[n++] = ',';
@@ -114,4 +109,80 @@ node_list_parse(
 		(void)snprintf(problem, NODE_LIST_PROBLEM_MAX, "%s", topology_status_text(status));
 	free(text);
 	return status;
+}
+
+/* Returns the offset in NODE, a strict entry, at which its port is missing, or 0. */
+static size_t
+missing_port_at(const char *node, size_t len)
+{
+	const char *end = node + len, *equals = memchr(node, '=', len);
+	const char *host = equals != NULL ? equals + 1 : node;
+	const char *bracket =
+	    host < end && *host == '[' ? memchr(host, ']', (size_t)(end - host)) : NULL;
+	const char *p = bracket != NULL ? bracket : host;
+
+	if (memchr(p, ':', (size_t)(end - p)) != NULL)
+		return 0;
+	while (p < end && strchr("/@*#!+~", *p) == NULL)
+		p++;
+	return p > host ? (size_t)(p - node) : 0;
+}
+
+/* Writes the strict list TEXT to OUT with the missing ports. Returns whether any was missing. */
+static bool
+write_with_ports(FILE *out, const char *text, uint16_t port)
+{
+	bool added = false;
+
+	while (*text != '\0') {
+		const size_t len = strcspn(text, ","), at = missing_port_at(text, len);
+		const size_t next = len + (text[len] == ',');
+
+		if (at > 0)
+			(void)fprintf(out, "%.*s:%u", (int)at, text, port);
+		(void)fwrite(text + at, 1, next - at, out);
+		added |= at > 0;
+		text += next;
+	}
+	return added;
+}
+
+char *
+node_list_add_ports(struct slice list, uint16_t port)
+{
+	char *strict = calloc(1, list.len + 1), *result = NULL;
+	size_t size;
+	FILE *out = strict != NULL ? open_memstream(&result, &size) : NULL;
+	bool added;
+
+	if (out == NULL) {
+		free(strict);
+		return NULL;
+	}
+	(void)node_list_write_strict(list, strict);
+	added = write_with_ports(out, strict, port);
+	free(strict);
+	if (fclose(out) == 0 && added)
+		return result;
+	free(result);
+	return added ? NULL : strndup(list.ptr, list.len);
+}
+
+/* The real default port is not known yet, so an added port proves no duplicate. */
+bool
+node_list_check(struct slice list, char *problem)
+{
+	const struct topology_options options = {
+	    .cluster = SLICE_LITERAL("any"), .epoch = 1, .kind = RING_NATIVE, .points = 1};
+	char *complete = node_list_add_ports(list, 11211);
+	enum topology_status status = TOPOLOGY_NO_MEMORY;
+	struct topology *t = NULL;
+
+	if (complete != NULL)
+		status = node_list_parse(&t, &options, slice_of_string(complete), problem);
+	if (status == TOPOLOGY_DUPLICATE && !slice_is(list, complete))
+		status = TOPOLOGY_OK;
+	topology_free(&t);
+	free(complete);
+	return !is_of_a_node(status);
 }

@@ -16,7 +16,12 @@
 enum topology_status node_list_parse(
     struct topology **t, const struct topology_options *options, struct slice list, char *problem);
 
-/* Writes the strict form of LIST to TEXT, which has room for LIST's length, and returns its length. */
-size_t node_list_write_strict(struct slice list, char *text);
+/* Returns LIST with PORT added to each node that has none; the caller frees it. A list in which
+ * every node has a port is copied as it is. NULL if memory is out. */
+char *node_list_add_ports(struct slice list, uint16_t port);
+
+/* Checks the nodes of LIST, which may be a part of a list and may omit ports. If one is wrong,
+ * returns false with PROBLEM as for node_list_parse(). */
+bool node_list_check(struct slice list, char *problem);
 
 #endif

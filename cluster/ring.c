@@ -36,7 +36,6 @@ struct ring {
 	unsigned shift;
 	size_t size;
 	size_t count;
-	enum ring_kind kind;
 	struct ring_node *nodes;
 	char *names; /* the bytes of all names in nodes */
 };
@@ -46,7 +45,6 @@ struct build {
 	const struct ring_options *options;
 	const struct ring_node *nodes;
 	size_t count, present; /* nodes, and those with points */
-	struct ring_hash *hash;
 	char (*labels)[RING_LABEL_MAX];
 	const char **sorted; /* labels by compare_labels */
 	uint64_t *points;    /* 32 bits of point, 16 of rank, 16 of node */
@@ -157,7 +155,7 @@ points_collect(struct build *b)
 		size_t n = ring_points_of(b->options, &b->nodes[i], b->present);
 		uint64_t low = (uint64_t)node_rank(b, i) << 16 | i;
 
-		ring_points_make(b->hash, b->options->kind, b->labels[i], b->own, n);
+		ring_points_make(b->options->kind, b->labels[i], b->own, n);
 		for (size_t j = 0; j < n; j++)
 			b->points[at++] = (uint64_t)b->own[j] << 32 | low;
 	}
@@ -236,7 +234,6 @@ nodes_copy(struct ring *r, const struct build *b)
 	for (size_t i = 0; i < b->count; i++)
 		bytes += b->nodes[i].name.len + b->nodes[i].host.len;
 	r->count = b->count;
-	r->kind = b->options->kind;
 	r->nodes = calloc(r->count, sizeof(r->nodes[0]));
 	r->names = at = malloc(bytes);
 	if (r->nodes == NULL || r->names == NULL)
@@ -254,9 +251,7 @@ build_begin(struct build *b)
 {
 	b->labels = calloc(b->count, sizeof(b->labels[0]));
 	b->sorted = calloc(b->count, sizeof(b->sorted[0]));
-	if (b->labels == NULL || b->sorted == NULL)
-		return RING_NO_MEMORY;
-	return ring_hash_new(&b->hash, b->options->kind);
+	return b->labels != NULL && b->sorted != NULL ? RING_OK : RING_NO_MEMORY;
 }
 
 static void
@@ -264,7 +259,6 @@ build_end(struct build *b)
 {
 	free(b->own);
 	free(b->points);
-	ring_hash_free(&b->hash);
 	free(b->sorted);
 	free(b->labels);
 }
@@ -321,12 +315,6 @@ ring_free(struct ring **ring)
 	free(r->jump);
 	free(r->vnodes);
 	free(r);
-}
-
-enum ring_kind
-ring_kind_of(const struct ring *ring)
-{
-	return ring->kind;
 }
 
 size_t

@@ -34,8 +34,19 @@ enum ring_kind {
 #define RING_KIND(symbol, name, points, text) RING_##symbol,
 #include "cluster/tbl/ring_kinds.h"
 #undef RING_KIND
-	RING_KINDS
+	RING_KINDS,
+
+	/* Added to the kind of a topology: database 0 honours hash tags too. It changes the points
+	 * of keys, so topologies that differ in it are of different kinds. */
+	RING_HASH_TAGS = 0x80
 };
+
+/* Returns KIND without RING_HASH_TAGS. */
+static inline enum ring_kind
+ring_kind_base(enum ring_kind kind)
+{
+	return (enum ring_kind)(kind & (RING_HASH_TAGS - 1));
+}
 
 enum ring_status {
 #define RING_STATUS(symbol, text) RING_##symbol,
@@ -68,11 +79,9 @@ struct ring_options {
 };
 
 struct ring;
-struct ring_hash;
 
-/* Return the name of a kind, as settings have it, and a line about it. */
+/* Returns the name of a kind, as settings have it, and with "+hash-tags" for RING_HASH_TAGS. */
 const char *ring_kind_name(enum ring_kind kind);
-const char *ring_kind_text(enum ring_kind kind);
 
 /* Finds the kind called NAME; false where there is none. */
 bool ring_kind_find(struct slice name, enum ring_kind *kind);
@@ -87,7 +96,6 @@ enum ring_status ring_new(struct ring **ring, const struct ring_options *options
 void ring_free(struct ring **ring);
 
 /* Return what the ring was made of. The node is valid as long as the ring. */
-enum ring_kind ring_kind_of(const struct ring *ring);
 size_t ring_count(const struct ring *ring);
 const struct ring_node *ring_node(const struct ring *ring, size_t index);
 
@@ -114,13 +122,9 @@ size_t ring_holders(const struct ring *ring, uint32_t point, uint16_t *holders, 
 size_t ring_place(const struct ring *ring, uint32_t point);
 unsigned ring_next(const struct ring *ring, size_t *place);
 
-/* Makes *HASH, which turns keys into points of all rings of KIND. One thread uses it at a time. Any status but RING_OK
- * leaves NULL in *HASH. */
-enum ring_status ring_hash_new(struct ring_hash **hash, enum ring_kind kind);
-
-void ring_hash_free(struct ring_hash **hash);
-
-/* Returns the point of KEY. The kinds that hash keys by MD5 take about 130 ns, nearly all of it in OpenSSL. */
-uint32_t ring_hash_key(struct ring_hash *hash, struct slice key);
+/* Returns the point of KEY, a name as in base/key_name.h, on every ring of KIND. Keys with the same
+ * hash tag have one point in databases 1 to 15, and with RING_HASH_TAGS in all. The kinds that hash
+ * keys by MD5 take about 130 ns, nearly all of it in OpenSSL. */
+uint32_t ring_hash_key(enum ring_kind kind, struct slice key);
 
 #endif

@@ -6,40 +6,15 @@
 #define OPENSSL_SUPPRESS_DEPRECATED
 #include <assert.h>
 #include <openssl/md5.h>
-#include <stdlib.h>
+#include <string.h>
 
-#include "base/assert.h"
+#include "base/key_name.h"
 #include "cluster/ring_impl.h"
 
 static_assert(MD5_DIGEST_LENGTH == RING_DIGEST_POINTS * sizeof(uint32_t), "four numbers");
 
 #define FNV_64_OFFSET UINT32_C(0x84222325) /* low half of the 64-bit offset basis */
 #define FNV_64_PRIME  UINT32_C(0x000001b3) /* low half of the 64-bit prime */
-
-struct ring_hash {
-	enum ring_kind kind;
-};
-
-enum ring_status
-ring_hash_new(struct ring_hash **hash, enum ring_kind kind)
-{
-	struct ring_hash *h = calloc(1, sizeof(*h));
-
-	ASSERT(kind < RING_KINDS);
-	*hash = NULL;
-	if (h == NULL)
-		return RING_NO_MEMORY;
-	h->kind = kind;
-	*hash = h;
-	return RING_OK;
-}
-
-void
-ring_hash_free(struct ring_hash **hash)
-{
-	free(*hash);
-	*hash = NULL;
-}
 
 static uint32_t
 little_endian(const unsigned char *p)
@@ -48,12 +23,11 @@ little_endian(const unsigned char *p)
 }
 
 void
-ring_hash_md5(struct ring_hash *hash, struct slice text, uint32_t words[RING_DIGEST_POINTS])
+ring_hash_md5(struct slice text, uint32_t words[RING_DIGEST_POINTS])
 {
 	unsigned char digest[MD5_DIGEST_LENGTH];
 	MD5_CTX state;
 
-	ASSERT(hash->kind != RING_KETAMA100);
 	(void)MD5_Init(&state);
 	(void)MD5_Update(&state, text.ptr, text.len);
 	(void)MD5_Final(digest, &state);
@@ -96,17 +70,58 @@ ring_hash_fnv1a_64(struct slice text)
 }
 
 uint32_t
-ring_hash_key(struct ring_hash *hash, struct slice key)
+ring_hash(enum ring_hash hash, struct slice text)
 {
 	uint32_t words[RING_DIGEST_POINTS];
 
-	switch (hash->kind) {
-	case RING_KETAMA100:
-		return ring_hash_one_at_a_time(key);
-	case RING_TWEMPROXY:
-		return ring_hash_fnv1a_64(key);
+	switch (hash) {
+	case RING_HASH_ONE_AT_A_TIME:
+		return ring_hash_one_at_a_time(text);
+	case RING_HASH_FNV1A_64:
+		return ring_hash_fnv1a_64(text);
 	default:
-		ring_hash_md5(hash, key, words);
+		ring_hash_md5(text, words);
 		return words[0];
 	}
+}
+
+struct slice
+ring_hash_tag(struct slice key)
+{
+	const char *open = key.len > 0 ? memchr(key.ptr, '{', key.len) : NULL, *close;
+
+	if (open == NULL)
+		return SLICE_LITERAL("");
+	close = memchr(open, '}', (size_t)(key.ptr + key.len - open));
+	return close != NULL ? slice_of(open + 1, (size_t)(close - open - 1)) : SLICE_LITERAL("");
+}
+
+static enum ring_hash
+hash_of(enum ring_kind kind)
+{
+	if (kind == RING_KETAMA100)
+		return RING_HASH_ONE_AT_A_TIME;
+	return kind == RING_TWEMPROXY ? RING_HASH_FNV1A_64 : RING_HASH_MD5;
+}
+
+/* The point of NAME in a database that honours hash tags. */
+static uint32_t
+tagged_point(enum ring_hash hash, struct slice name)
+{
+	const unsigned form = key_name_form(name);
+	struct slice tag;
+
+	if (form == KEY_FORM_LONG_TAGGED)
+		return little_endian(
+		    (const unsigned char *)name.ptr + KEY_AT_POINTS + hash * sizeof(uint32_t));
+	tag = form == KEY_FORM_LONG ? SLICE_LITERAL("") : ring_hash_tag(name);
+	return ring_hash(hash, tag.len > 0 ? tag : name);
+}
+
+uint32_t
+ring_hash_key(enum ring_kind kind, struct slice key)
+{
+	if (unlikely(kind & RING_HASH_TAGS) || key_name_db(key) != 0)
+		return tagged_point(hash_of(ring_kind_base(kind)), key);
+	return ring_hash(hash_of(kind), key);
 }

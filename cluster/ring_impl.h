@@ -13,7 +13,7 @@
 
 /* Writes the MD5 (RFC 1321) of TEXT to WORDS, as four little-endian numbers. HASH is of a kind that uses MD5: any but
  * ketama100. */
-void ring_hash_md5(struct ring_hash *hash, struct slice text, uint32_t words[RING_DIGEST_POINTS]);
+void ring_hash_md5(struct slice text, uint32_t words[RING_DIGEST_POINTS]);
 
 /* Returns Bob Jenkins' one-at-a-time hash (Dr. Dobb's Journal, September 1997) of TEXT. Like libhashkit with signed
  * characters, it takes bytes from 128 on for negative numbers. */
@@ -23,6 +23,15 @@ uint32_t ring_hash_one_at_a_time(struct slice text);
  * it takes bytes from 128 on for negative numbers. */
 uint32_t ring_hash_fnv1a_64(struct slice text);
 
+/* The functions that hash keys. The names of long keys depend on this list (base/key_name.h). */
+enum ring_hash { RING_HASH_MD5, RING_HASH_ONE_AT_A_TIME, RING_HASH_FNV1A_64, RING_HASHES };
+
+uint32_t ring_hash(enum ring_hash hash, struct slice text);
+
+/* Returns the hash tag of KEY, or an empty slice. As in Redis Cluster, the tag is the text between
+ * the first "{" and the next "}". */
+struct slice ring_hash_tag(struct slice key);
+
 /* Writes the label of NODE, terminated. False where a ring of KIND does not allow its names. */
 bool ring_label(enum ring_kind kind, const struct ring_node *node, char label[RING_LABEL_MAX]);
 
@@ -31,7 +40,6 @@ size_t ring_points_of(
     const struct ring_options *options, const struct ring_node *node, size_t count);
 
 /* Writes the N points of the node with this LABEL to POINTS. */
-void ring_points_make(
-    struct ring_hash *hash, enum ring_kind kind, const char *label, uint32_t *points, size_t n);
+void ring_points_make(enum ring_kind kind, const char *label, uint32_t *points, size_t n);
 
 #endif

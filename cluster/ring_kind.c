@@ -2,10 +2,10 @@
 #include "base/assert.h"
 #include "cluster/ring.h"
 
-static const struct {
-	const char *name, *text;
-} kinds[] = {
-#define RING_KIND(symbol, name, points, text) [RING_##symbol] = {name, text},
+#define TAGS_SUFFIX "+hash-tags"
+
+static const char *const names[][2] = {
+#define RING_KIND(symbol, name, points, text) [RING_##symbol] = {name, name TAGS_SUFFIX},
 #include "cluster/tbl/ring_kinds.h"
 #undef RING_KIND
 };
@@ -19,23 +19,18 @@ static const char *const statuses[] = {
 const char *
 ring_kind_name(enum ring_kind kind)
 {
-	ASSERT(kind < RING_KINDS);
-	return kinds[kind].name;
-}
-
-const char *
-ring_kind_text(enum ring_kind kind)
-{
-	ASSERT(kind < RING_KINDS);
-	return kinds[kind].text;
+	ASSERT(ring_kind_base(kind) < RING_KINDS);
+	return names[ring_kind_base(kind)][(kind & RING_HASH_TAGS) != 0];
 }
 
 bool
 ring_kind_find(struct slice name, enum ring_kind *kind)
 {
 	for (enum ring_kind k = 0; k < RING_KINDS; k++) {
-		if (slice_is(name, kinds[k].name)) {
-			*kind = k;
+		const bool has_tags = slice_is(name, names[k][1]);
+
+		if (has_tags || slice_is(name, names[k][0])) {
+			*kind = has_tags ? k | RING_HASH_TAGS : k;
 			return true;
 		}
 	}

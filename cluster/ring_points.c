@@ -134,8 +134,7 @@ ring_points_of(const struct ring_options *options, const struct ring_node *node,
 }
 
 void
-ring_points_make(
-    struct ring_hash *hash, enum ring_kind kind, const char *label, uint32_t *points, size_t n)
+ring_points_make(enum ring_kind kind, const char *label, uint32_t *points, size_t n)
 {
 	const size_t each = kind == RING_KETAMA100 ? 1 : RING_DIGEST_POINTS;
 	uint32_t words[RING_DIGEST_POINTS];
@@ -149,7 +148,7 @@ ring_points_make(
 		if (kind == RING_KETAMA100)
 			words[0] = ring_hash_one_at_a_time(slice_of(text, (size_t)len));
 		else
-			ring_hash_md5(hash, slice_of(text, (size_t)len), words);
+			ring_hash_md5(slice_of(text, (size_t)len), words);
 		memcpy(points + i * each, words, (left < each ? left : each) * sizeof(words[0]));
 	}
 }

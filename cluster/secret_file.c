@@ -98,7 +98,8 @@ choose(struct secrets *s, const struct text_file *f, const char *path)
 static bool
 fail(char *error, const char *path, const char *why)
 {
-	(void)snprintf(error, SECRET_FILE_ERROR_MAX, "cannot read the secret %s: %s", path, why);
+	(void)snprintf(
+	    error, SECRET_FILE_ERROR_MAX, "cannot read the secret file %s: %s", path, why);
 	return false;
 }
 
@@ -120,7 +121,7 @@ secret_file_init(struct secret_file *s, const char *path, char *error)
 	if (s->secrets->list[0].len >= HANDSHAKE_SECRET_MIN)
 		return true;
 	(void)snprintf(error, SECRET_FILE_ERROR_MAX,
-	    "the secret in %s is too short: %zu bytes, it needs %u", path, s->secrets->list[0].len,
+	    "the secret in %s is too short: %zu bytes, minimum %u", path, s->secrets->list[0].len,
 	    HANDSHAKE_SECRET_MIN);
 	return false;
 }

@@ -3,7 +3,6 @@
 #include "cluster/tombstone.h"
 
 #include <stdlib.h>
-#include <string.h>
 
 #include "base/atomics.h"
 #include "base/lock.h"
@@ -67,18 +66,6 @@ bucket_index(const struct tombstones *t, uint64_t hash)
 	return (hash >> 24) & t->mask;
 }
 
-/* Raises forgotten to SEQNO. */
-static void
-forget(struct tombstones *t, uint64_t seqno)
-{
-	uint64_t old = load_relaxed(&t->forgotten);
-
-	while (old < seqno &&
-	    !__atomic_compare_exchange_n(
-		&t->forgotten, &old, seqno, true, __ATOMIC_RELAXED, __ATOMIC_RELAXED))
-		;
-}
-
 void
 tombstone_put(struct tombstones *t, uint64_t hash, uint64_t seqno)
 {
@@ -99,7 +86,7 @@ tombstone_put(struct tombstones *t, uint64_t hash, uint64_t seqno)
 	if (b->seqno[slot] == 0)
 		(void)add_relaxed(&t->count, 1);
 	else if (b->hash[slot] != hash)
-		forget(t, b->seqno[slot] < seqno ? b->seqno[slot] : seqno);
+		raise_relaxed(&t->forgotten, b->seqno[slot] < seqno ? b->seqno[slot] : seqno);
 	if (b->seqno[slot] < seqno) {
 		b->hash[slot] = hash;
 		b->seqno[slot] = seqno;
@@ -121,6 +108,24 @@ tombstone_find(const struct tombstones *t, uint64_t hash)
 			seqno = b->seqno[i];
 	lock_release(lock);
 	return seqno;
+}
+
+void
+tombstones_clear(struct tombstones *t)
+{
+	for (size_t index = 0; index <= t->mask && tombstones_count(t) > 0; index++) {
+		struct tombstone_bucket *b = &t->buckets[index];
+
+		lock_take(&t->locks[index % LOCKS]);
+		for (unsigned i = 0; i < SLOTS; i++) {
+			if (b->seqno[i] == 0)
+				continue;
+			raise_relaxed(&t->forgotten, b->seqno[i]);
+			(void)sub_relaxed(&t->count, 1);
+			b->seqno[i] = 0;
+		}
+		lock_release(&t->locks[index % LOCKS]);
+	}
 }
 
 void

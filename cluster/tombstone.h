@@ -26,6 +26,9 @@ void tombstones_free(struct tombstones **t);
 void tombstone_put(struct tombstones *t, uint64_t hash, uint64_t seqno);
 uint64_t tombstone_find(const struct tombstones *t, uint64_t hash);
 
+/* Drops all entries; tombstones_forgotten then covers them. Any thread. */
+void tombstones_clear(struct tombstones *t);
+
 /* Fetches what the next call for HASH will touch into the cache. Any thread. */
 void tombstone_prefetch(const struct tombstones *t, uint64_t hash);
 

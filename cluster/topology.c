@@ -12,26 +12,13 @@
 #include <xxhash.h>
 
 #include "base/assert.h"
+#include "base/host_port.h"
 #include "base/number.h"
 #include "cluster/holders.h"
+#include "cluster/layout.h"
+#include "cluster/topology_impl.h"
 
 #define MAGIC "ringcache-topology 1 "
-
-struct topology {
-	struct topology_options options;
-	size_t count;
-	unsigned replaced; /* nodes with that mark */
-	unsigned zones;
-	struct topology_node *nodes;
-	struct slice *names;
-	struct ring *ring;
-	struct holders_table *holders; /* NULL = the holders are those of the ring */
-	uint64_t digest;
-	unsigned char cluster_id[TOPOLOGY_CLUSTER_ID];
-	char *labels; /* "host:port" of nodes without a name */
-	size_t text_len;
-	char text[TOPOLOGY_TEXT_MAX];
-};
 
 const char *
 topology_status_text(enum topology_status status)
@@ -86,17 +73,6 @@ parse_id(struct slice text, uint64_t *id)
 	return text.len == 16;
 }
 
-static bool
-parse_port(struct slice text, uint16_t *port)
-{
-	uint32_t number;
-
-	if (!number_parse_u32(text, &number) || number == 0 || number > UINT16_MAX)
-		return false;
-	*port = (uint16_t)number;
-	return true;
-}
-
 /* Whether NAME has only printable characters, and none that separates parts of lists, rings or protocol lines. */
 static bool
 good_name(struct slice name, size_t max)
@@ -108,21 +84,20 @@ good_name(struct slice name, size_t max)
 	return name.len <= max;
 }
 
-/* Reads a host; *HOST is without its brackets. */
-static enum topology_status
-parse_host(struct slice text, struct slice *host)
+static bool
+good_host(struct slice host)
 {
-	bool colon = memchr(text.ptr, ':', text.len) != NULL;
+	return host.len > 0 && good_name(host, TOPOLOGY_NAME_MAX) &&
+	    memchr(host.ptr, '/', host.len) == NULL && memchr(host.ptr, '[', host.len) == NULL;
+}
 
-	if (text.len >= 2 && text.ptr[0] == '[' && text.ptr[text.len - 1] == ']')
-		text = slice_of(text.ptr + 1, text.len - 2);
-	else if (colon)
-		return TOPOLOGY_BAD_NODE;
-	*host = text;
-	if (text.len == 0 || !good_name(text, TOPOLOGY_NAME_MAX) ||
-	    memchr(text.ptr, '/', text.len) != NULL || memchr(text.ptr, '[', text.len) != NULL)
-		return TOPOLOGY_BAD_NAME;
-	return TOPOLOGY_OK;
+bool
+topology_is_zone_name(struct slice name)
+{
+	for (size_t i = 0; i < name.len; i++)
+		if (strchr("/:@", name.ptr[i]) != NULL)
+			return false;
+	return name.len > 0 && good_name(name, TOPOLOGY_ZONE_MAX);
 }
 
 /* Takes "@zone" off the end of TEXT, which is an address. Names and hosts may have that character, too: a zone stands behind
@@ -137,33 +112,30 @@ parse_zone(struct slice *text, struct slice *zone)
 		return TOPOLOGY_OK;
 	*text = rest;
 	*zone = tail;
-	if (tail.len == 0 || !good_name(tail, TOPOLOGY_ZONE_MAX) ||
-	    memchr(tail.ptr, '/', tail.len) != NULL)
-		return TOPOLOGY_BAD_ZONE;
-	return TOPOLOGY_OK;
+	return topology_is_zone_name(tail) ? TOPOLOGY_OK : TOPOLOGY_BAD_ZONE;
 }
 
 /* Reads "host:port[/peer-port]". */
 static enum topology_status
 parse_address(struct slice text, struct topology_node *node)
 {
-	struct slice peer, port;
-	bool peer_given = false;
+	struct slice peer;
+	const bool peer_given = cut_tail(&text, '/', &peer);
+	const struct host_port parts = host_port_split(text);
 
-	if (cut_tail(&text, '/', &peer)) {
-		peer_given = true;
-		if (!parse_port(peer, &node->peer_port))
-			return TOPOLOGY_BAD_PORT;
-	}
-	if (!cut_tail(&text, ':', &port) || text.len == 0)
-		return TOPOLOGY_BAD_NODE;
-	if (!parse_port(port, &node->port))
+	if (peer_given && !host_port_number(peer, &node->peer_port))
 		return TOPOLOGY_BAD_PORT;
-	if (!peer_given && node->port > UINT16_MAX - TOPOLOGY_PEER_PORT)
+	if (!parts.has_port || (parts.host.len == 0 && parts.form == HOST_PLAIN))
+		return TOPOLOGY_BAD_NODE;
+	if (!host_port_number(parts.port, &node->port) ||
+	    (!peer_given && node->port > UINT16_MAX - TOPOLOGY_PEER_PORT))
 		return TOPOLOGY_BAD_PORT;
 	if (!peer_given)
 		node->peer_port = (uint16_t)(node->port + TOPOLOGY_PEER_PORT);
-	return parse_host(text, &node->host);
+	if (parts.form == HOST_AMBIGUOUS)
+		return TOPOLOGY_BAD_NODE;
+	node->host = parts.host;
+	return good_host(parts.host) ? TOPOLOGY_OK : TOPOLOGY_BAD_NAME;
 }
 
 /* Returns the id of a node that the list gives none. */
@@ -223,6 +195,17 @@ parse_node(struct slice text, struct topology_node *node)
 
 /* ---------------------------------------------------------------- making one */
 
+/* Returns an empty topology, or NULL. Clearing all of its text would take longer than parsing it. */
+static struct topology *
+topology_new(void)
+{
+	struct topology *t = malloc(sizeof(*t));
+
+	if (t != NULL)
+		memset(t, 0, offsetof(struct topology, text) + 1);
+	return t;
+}
+
 /* Bytes of "[host]:port" and the terminator. */
 #define LABEL_MAX (TOPOLOGY_NAME_MAX + 2 + 1 + 5 + 1)
 
@@ -268,8 +251,9 @@ find_zone(struct topology *t, size_t i)
 	t->zones++;
 }
 
+/* CHECKED says that LIST was parsed before, and has no duplicates. */
 static enum topology_status
-parse_nodes(struct topology *t, struct slice list)
+parse_nodes(struct topology *t, struct slice list, bool checked)
 {
 	size_t listed = 1;
 
@@ -295,7 +279,7 @@ parse_nodes(struct topology *t, struct slice list)
 		if (t->replaced > TOPOLOGY_REPLACED_MAX)
 			return TOPOLOGY_MANY_REPLACED;
 		name_node(t, t->count);
-		for (size_t i = 0; i < t->count; i++)
+		for (size_t i = 0; !checked && i < t->count; i++)
 			if (same_node(t, i, t->count))
 				return TOPOLOGY_DUPLICATE;
 	}
@@ -322,9 +306,10 @@ ring_error(enum ring_status status)
 }
 
 static enum topology_status
-make_ring(struct topology *t)
+make_ring(const struct topology *t, struct ring **ring)
 {
-	struct ring_options options = {.kind = t->options.kind, .points = t->options.points};
+	struct ring_options options = {
+	    .kind = ring_kind_base(t->options.kind), .points = t->options.points};
 	struct ring_node *nodes = calloc(t->count, sizeof(*nodes));
 	enum topology_status status;
 
@@ -338,18 +323,28 @@ make_ring(struct topology *t)
 		    .weight = t->nodes[i].weight,
 		    .absent = t->nodes[i].witness,
 		};
-	status = ring_error(ring_new(&t->ring, &options, nodes, t->count));
+	status = ring_error(ring_new(ring, &options, nodes, t->count));
 	free(nodes);
 	return status;
 }
 
 /* Finds the holders of all keys, unless the ring knows them as fast: the owner and the next node. */
 static enum topology_status
-make_holders(struct topology *t)
+make_holders(const struct topology *t, struct holders_table **holders)
 {
 	if (t->zones == 1 && t->replaced == 0 && t->options.replicas <= 1)
 		return TOPOLOGY_OK;
-	return holders_table_new(&t->holders, t) ? TOPOLOGY_OK : TOPOLOGY_NO_MEMORY;
+	return holders_table_new(holders, t) ? TOPOLOGY_OK : TOPOLOGY_NO_MEMORY;
+}
+
+static enum topology_status
+build_layout(void *topology, struct layout *layout)
+{
+	struct topology *t = topology;
+	enum topology_status status = make_ring(t, &layout->ring);
+
+	t->ring = layout->ring;
+	return status == TOPOLOGY_OK ? make_holders(t, &layout->holders) : status;
 }
 
 /* Appends to the text of T; false where it would be longer than TOPOLOGY_TEXT_MAX allows. */
@@ -422,7 +417,7 @@ make_draft(struct topology *t, const struct topology_options *options, struct sl
 
 	t->options = *options;
 	if (status == TOPOLOGY_OK)
-		status = parse_nodes(t, list);
+		status = parse_nodes(t, list, false);
 	if (status == TOPOLOGY_OK && !write_text(t))
 		status = TOPOLOGY_MANY_NODES;
 	return status;
@@ -463,11 +458,11 @@ make_cluster_id(struct topology *t)
 	return TOPOLOGY_OK;
 }
 
-/* Makes *OUT of the text of the draft FROM, so that it points to nothing but its own text. */
+/* Makes *OUT of TEXT, which write_text has made with DIGEST, so that it points to nothing but its own text. */
 static enum topology_status
-finish(struct topology **out, const struct topology *from)
+finish(struct topology **out, struct slice text, uint64_t digest)
 {
-	struct topology *t = calloc(1, sizeof(*t));
+	struct topology *t = topology_new();
 	struct topology_options options;
 	enum topology_status status;
 	struct slice list;
@@ -475,48 +470,69 @@ finish(struct topology **out, const struct topology *from)
 	*out = t;
 	if (t == NULL)
 		return TOPOLOGY_NO_MEMORY;
-	memcpy(t->text, from->text, from->text_len);
-	t->digest = from->digest;
-	status = read_text(slice_of(t->text, from->text_len), &options, &list);
+	memcpy(t->text, text.ptr, text.len);
+	t->text[text.len] = '\0';
+	t->digest = digest;
+	status = read_text(slice_of(t->text, text.len), &options, &list);
 	if (status != TOPOLOGY_OK)
 		return status;
 	t->options = options;
-	t->text_len = from->text_len;
-	status = parse_nodes(t, list);
+	t->text_len = text.len;
+	status = parse_nodes(t, list, true);
 	if (status == TOPOLOGY_OK)
 		status = make_cluster_id(t);
 	if (status == TOPOLOGY_OK)
-		status = make_ring(t);
-	return status == TOPOLOGY_OK ? make_holders(t) : status;
+		status = layout_hold(&t->layout, t, build_layout, t);
+	if (status != TOPOLOGY_OK)
+		return status;
+	t->ring = t->layout->ring;
+	t->holders = t->layout->holders;
+	return TOPOLOGY_OK;
 }
 
 enum topology_status
 topology_parse(struct topology **out, const struct topology_options *options, struct slice list)
 {
-	struct topology *draft = calloc(1, sizeof(*draft));
+	struct topology *draft = topology_new();
 	enum topology_status status = TOPOLOGY_NO_MEMORY;
 
 	*out = NULL;
 	if (draft != NULL)
 		status = make_draft(draft, options, list);
 	if (status == TOPOLOGY_OK)
-		status = finish(out, draft);
+		status = finish(out, topology_encode(draft), draft->digest);
 	topology_free(&draft);
 	if (status != TOPOLOGY_OK)
 		topology_free(out);
 	return status;
 }
 
+/* A thread gets the same text from many peers in a row. Text that it has just written itself needs
+ * no draft. */
 enum topology_status
 topology_decode(struct topology **t, struct slice bytes)
 {
+	static _Thread_local struct {
+		XXH128_hash_t hash;
+		uint64_t digest;
+	} last;
 	struct topology_options options;
 	enum topology_status status;
 	struct slice list;
 
 	*t = NULL;
-	status = read_text(bytes, &options, &list);
-	return status == TOPOLOGY_OK ? topology_parse(t, &options, list) : status;
+	if ((status = read_text(bytes, &options, &list)) != TOPOLOGY_OK)
+		return status;
+	if (XXH128_isEqual(XXH3_128bits(bytes.ptr, bytes.len), last.hash)) {
+		if ((status = finish(t, bytes, last.digest)) != TOPOLOGY_OK)
+			topology_free(t);
+		return status;
+	}
+	if ((status = topology_parse(t, &options, list)) == TOPOLOGY_OK) {
+		last.hash = XXH3_128bits((*t)->text, (*t)->text_len);
+		last.digest = (*t)->digest;
+	}
+	return status;
 }
 
 enum topology_status
@@ -536,7 +552,7 @@ topology_renew(struct topology **t, const struct topology *of, uint64_t epoch)
 static struct topology *
 draft_of(const struct topology_options *options, const struct topology_node *nodes, size_t count)
 {
-	struct topology *draft = calloc(1, sizeof(*draft));
+	struct topology *draft = topology_new();
 
 	if (draft == NULL)
 		return NULL;
@@ -593,9 +609,7 @@ topology_free(struct topology **out)
 	*out = NULL;
 	if (t == NULL)
 		return;
-	holders_table_free(&t->holders);
-	if (t->ring != NULL)
-		ring_free(&t->ring);
+	layout_release(&t->layout);
 	free(t->nodes);
 	free(t->names);
 	free(t->labels);
@@ -608,93 +622,6 @@ struct slice
 topology_encode(const struct topology *t)
 {
 	return slice_of(t->text, t->text_len);
-}
-
-const struct topology_options *
-topology_options(const struct topology *t)
-{
-	return &t->options;
-}
-
-size_t
-topology_count(const struct topology *t)
-{
-	return t->count;
-}
-
-const struct topology_node *
-topology_node(const struct topology *t, unsigned index)
-{
-	ASSERT(index < t->count);
-	return &t->nodes[index];
-}
-
-const struct topology_node *
-topology_nodes(const struct topology *t)
-{
-	return t->nodes;
-}
-
-const struct ring *
-topology_ring(const struct topology *t)
-{
-	return t->ring;
-}
-
-enum ring_kind
-topology_kind(const struct topology *t)
-{
-	return t->options.kind;
-}
-
-unsigned
-topology_replaced(const struct topology *t)
-{
-	return t->replaced;
-}
-
-unsigned
-topology_members(const struct topology *t)
-{
-	unsigned members = 0;
-
-	for (size_t i = 0; i < t->count; i++)
-		members += !t->nodes[i].witness;
-	return members;
-}
-
-unsigned
-topology_zones(const struct topology *t)
-{
-	return t->zones;
-}
-
-bool
-topology_is_plain(const struct topology *t)
-{
-	for (size_t i = 0; i < t->count; i++)
-		if (t->nodes[i].zone.len > 0 || t->nodes[i].replaced || t->nodes[i].witness)
-			return false;
-	return true;
-}
-
-struct slice
-topology_node_name(const struct topology *t, unsigned index)
-{
-	ASSERT(index < t->count);
-	return t->names[index];
-}
-
-uint64_t
-topology_digest(const struct topology *t)
-{
-	return t->digest;
-}
-
-void
-topology_cluster_id(const struct topology *t, unsigned char id[TOPOLOGY_CLUSTER_ID])
-{
-	memcpy(id, t->cluster_id, TOPOLOGY_CLUSTER_ID);
 }
 
 /* Whether A and B are the same host: the case of letters and a dot at the end of a name mean nothing. */
@@ -712,14 +639,11 @@ same_host(struct slice a, struct slice b)
 static bool
 is_address(const struct topology_node *node, struct slice name)
 {
-	struct slice port, host = name;
-	uint16_t number;
+	const struct host_port parts = host_port_split(name);
+	uint16_t port;
 
-	if (!cut_tail(&host, ':', &port) || !parse_port(port, &number) || number != node->port)
-		return false;
-	if (host.len >= 2 && host.ptr[0] == '[' && host.ptr[host.len - 1] == ']')
-		host = slice_of(host.ptr + 1, host.len - 2);
-	return same_host(host, node->host);
+	return host_port_number(parts.port, &port) && port == node->port &&
+	    same_host(parts.host, node->host);
 }
 
 bool
@@ -731,42 +655,4 @@ topology_find(const struct topology *t, struct slice name, unsigned *index)
 			return true;
 		}
 	return false;
-}
-
-bool
-topology_find_id(const struct topology *t, uint64_t id, unsigned *index)
-{
-	for (unsigned i = 0; i < t->count; i++)
-		if (t->nodes[i].id == id) {
-			*index = i;
-			return true;
-		}
-	return false;
-}
-
-unsigned
-topology_copies(const struct topology *t, uint32_t point, uint16_t holders[TOPOLOGY_HOLDERS_MAX])
-{
-	if (t->holders == NULL)
-		return (unsigned)ring_holders(t->ring, point, holders, t->options.replicas + 1);
-	return holders_table_find(t->holders, ring_place(t->ring, point), holders);
-}
-
-unsigned
-topology_holders(const struct topology *t, uint32_t point, uint16_t *holders, unsigned want)
-{
-	uint16_t all[TOPOLOGY_HOLDERS_MAX];
-	unsigned n = topology_copies(t, point, all);
-	unsigned first = 0, count = 1;
-
-	ASSERT(want <= TOPOLOGY_HOLDERS_MAX);
-	while (first < n && !t->nodes[all[first]].eligible)
-		first++;
-	if (first == n || want == 0)
-		return 0;
-	holders[0] = all[first];
-	for (unsigned i = 0; i < n && count < want; i++)
-		if (i != first)
-			holders[count++] = all[i];
-	return count;
 }

@@ -5,7 +5,8 @@
  *
  * The holders of a key are the first 1 + REPLICAS different nodes on the ring behind the point of the key. The first
  * eligible one of them is its primary. So when a node loses its eligibility, the next holder, which has the data, is
- * primary, and no point moves.
+ * primary, and no point moves. If there are replicas and no holder is eligible, the next eligible node of the ring is the
+ * primary. It starts empty: clients get misses instead of errors.
  *
  * A node that has been down for long is marked as replaced. It stays a holder, and the next node on the ring stands in for
  * it as one more.
@@ -36,6 +37,7 @@
 #include "cluster/ring.h"
 
 #define TOPOLOGY_NODES_MAX    256u
+#define TOPOLOGY_NODES_SMALL  8u /* in a larger cluster, idle nodes wake up less often */
 #define TOPOLOGY_REPLICAS_MAX 8u
 #define TOPOLOGY_REPLACED_MAX 7u /* nodes that are marked as replaced */
 #define TOPOLOGY_HOLDERS_MAX  (1 + TOPOLOGY_REPLICAS_MAX + TOPOLOGY_REPLACED_MAX)
@@ -70,10 +72,10 @@ struct topology_node {
 
 struct topology_options {
 	struct slice cluster;
-	uint64_t epoch; /* 1 to TOPOLOGY_EPOCH_MAX */
-	enum ring_kind kind;
-	unsigned points;   /* see struct ring_options */
-	unsigned replicas; /* copies beside that of the primary */
+	uint64_t epoch;      /* 1 to TOPOLOGY_EPOCH_MAX */
+	enum ring_kind kind; /* may have RING_HASH_TAGS */
+	unsigned points;     /* see struct ring_options */
+	unsigned replicas;   /* copies beside that of the primary */
 };
 
 struct topology;
@@ -144,6 +146,9 @@ unsigned topology_replaced(const struct topology *t);
 /* Returns how many nodes are no witnesses. */
 unsigned topology_members(const struct topology *t);
 
+/* Whether a node's zone may be called NAME. */
+bool topology_is_zone_name(struct slice name);
+
 /* Returns in how many zones the nodes are. */
 unsigned topology_zones(const struct topology *t);
 
@@ -175,7 +180,7 @@ unsigned topology_copies(
     const struct topology *t, uint32_t point, uint16_t holders[TOPOLOGY_HOLDERS_MAX]);
 
 /* Writes the holders of POINT to HOLDERS, the primary first, and returns how many: at most WANT, which is at most
- * TOPOLOGY_HOLDERS_MAX, and 0 where no holder is eligible. Holders that are not eligible follow the primary,
+ * TOPOLOGY_HOLDERS_MAX, and 0 where no node can be the primary. Holders that are not eligible follow the primary,
  * because they have copies. */
 unsigned topology_holders(
     const struct topology *t, uint32_t point, uint16_t *holders, unsigned want);

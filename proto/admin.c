@@ -117,10 +117,28 @@ parse_delay(const struct words *words, struct command *command)
 	return text_i32(words->word[1], &command->exptime) ? good : REPLY_BAD_EXPTIME;
 }
 
+/* As in `delete noreply`, a single word is the argument. */
+static struct slice
+parse_prefix(const struct words *words, struct command *command)
+{
+	command->noreply &= words->count > 2;
+	if (words->count != (command->noreply ? 3u : 2u) || words->word[1].len > PROTO_PREFIX_MAX)
+		return REPLY_BAD_PREFIX;
+	command->key = words->word[1];
+	return good;
+}
+
 static struct slice
 parse_level(const struct words *words, struct command *command)
 {
 	return word_u32(words, 1, &command->admin.numbers[0]) ? good : REPLY_BAD_FORMAT;
+}
+
+/* One word behind a name of two. */
+static struct slice
+parse_one_word(const struct words *words, struct command *command)
+{
+	return words->count == (command->noreply ? 4u : 3u) ? good : REPLY_ERROR;
 }
 
 static struct slice
@@ -293,6 +311,13 @@ parse_replicas_milliseconds(const struct words *words, struct command *command)
 }
 
 static struct slice
+parse_done(const struct words *words, struct command *command)
+{
+	command->admin.numbers[0] = word_is(words, 1, "done");
+	return words->count == 1 + command->admin.numbers[0] ? good : REPLY_BAD_FORMAT;
+}
+
+static struct slice
 parse_clock(const struct words *words, struct command *command)
 {
 	int64_t *seconds = &command->admin.numbers[0];
@@ -365,7 +390,7 @@ admin_parse(const struct text_line *line, struct command *command, struct parse_
 	unpadded = (command_infos[op].flags & CMD_UNPADDED) != 0;
 	if (unpadded && line->text.ptr[0] == ' ')
 		return refuse_unknown(line, &words, command, error);
-	command->op = (uint8_t)op;
+	command->op = (uint16_t)op;
 	command->used = line->used;
 	command->noreply = !unpadded && text_noreply(&words);
 	keep_words(op, line->text, &words, command);

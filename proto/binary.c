@@ -24,13 +24,14 @@ enum {
 
 /* FLAGS_OP_<symbol>: the flags of the BINARY commands as constants. */
 enum {
-#define COMMAND_BINARY(op, name, arguments, grammar, executor, flags, help) FLAGS_##op = (flags),
+#define COMMAND_BINARY(op, name, arguments, grammar, executor, flags, ...) FLAGS_##op = (flags),
 #include "proto/tbl/commands.h"
 };
 
 static const struct opcode_info {
 	bool known;
-	uint8_t op, flags, extras;
+	uint16_t op;
+	uint8_t flags, extras;
 	uint16_t command_flags; /* enum command_flag */
 	bool key_alone;         /* a key, and neither extras nor a value */
 } opcode_infos[256] = {
@@ -114,14 +115,6 @@ refuse_and_close(struct command *command, struct parse_error *error, uint16_t st
 	return PARSE_ERROR;
 }
 
-static enum parse_result
-need_more(struct command *command, size_t need)
-{
-	command->used = 0;
-	command->need = need;
-	return PARSE_MORE;
-}
-
 /* ---------------------------------------------------------------- parts of a request */
 
 static bool
@@ -185,7 +178,7 @@ take_value(struct slice window, const struct header *header, const struct parse_
 	if (size > limits->inline_value_max)
 		return PARSE_STREAM;
 	if (window.len - head < size)
-		return need_more(command, head + size);
+		return parse_need_more(command, head + size);
 	command->value = slice_of(window.ptr + head, size);
 	command->used = head + size;
 	return PARSE_COMMAND;
@@ -216,7 +209,7 @@ take_head(const struct request *request, struct command *command)
 
 	ASSERT(header->key_length <= PROTO_KEY_MAX && header->body_length <= BODY_MAX);
 	if (request->window.len < head) {
-		need_more(command, head);
+		parse_need_more(command, head);
 		return false;
 	}
 	command->op = info->op;
@@ -260,7 +253,12 @@ parse_delay(const struct request *request, struct command *command, struct parse
 static enum parse_result
 parse_group(const struct request *request, struct command *command, struct parse_error *error)
 {
-	return parse_head(request->header.extras_length == 0, request, command, error);
+	enum parse_result result =
+	    parse_head(request->header.extras_length == 0, request, command, error);
+
+	if (result == PARSE_COMMAND)
+		command->rest = command->key;
+	return result;
 }
 
 /* Whether REQUEST has a key, and extras as long as its opcode wants them. */
@@ -327,7 +325,7 @@ parse_credentials(const struct request *request, struct command *command, struct
 		return PARSE_ERROR;
 	}
 	if (request->window.len - head < size)
-		return need_more(command, head + size);
+		return parse_need_more(command, head + size);
 	command->size = request->header.value_length;
 	command->value = slice_of(request->window.ptr + head, size);
 	command->used = head + size;
@@ -356,7 +354,7 @@ parse_general(struct slice window, const struct parse_limits *limits, struct com
 		return PARSE_ERROR;
 	}
 	if (window.len < BINARY_HEADER_SIZE)
-		return need_more(command, BINARY_HEADER_SIZE);
+		return parse_need_more(command, BINARY_HEADER_SIZE);
 	command->noreply = false;
 	read_header(window.ptr, header, command);
 	if ((uint32_t)header->key_length + header->extras_length > header->body_length)

@@ -219,7 +219,7 @@ parse_line(struct slice window, size_t used, const struct parse_limits *limits,
 	ASSERT(used <= window.len && begin[used - 1] == '\n');
 	if (op == OP_COUNT)
 		return admin_parse(&line, command, error);
-	command->op = (uint8_t)op;
+	command->op = (uint16_t)op;
 	command->used = used;
 	command->noreply = false;
 	return parsers[op](&line, command, error);
@@ -248,14 +248,6 @@ hang_up(size_t used, struct command *command, struct parse_error *error)
 	return PARSE_ERROR;
 }
 
-static enum parse_result
-need_more(struct command *command, size_t need)
-{
-	command->used = 0;
-	command->need = need;
-	return PARSE_MORE;
-}
-
 enum parse_result
 text_parse(struct slice window, const struct parse_limits *limits, struct command *command,
     struct parse_error *error)
@@ -266,7 +258,7 @@ text_parse(struct slice window, const struct parse_limits *limits, struct comman
 	ASSERT(window.len > 0);
 	if (eol == NULL)
 		return window.len <= PROTO_LINE_MAX || may_be_long(window)
-		    ? need_more(command, 0)
+		    ? parse_need_more(command, 0)
 		    : hang_up(window.len, command, error);
 	used = (size_t)(eol + 1 - window.ptr);
 	if (used < 4)
@@ -325,7 +317,7 @@ fast_get(enum opcode op, struct slice window, const struct parse_limits *limits,
 	const char *stop = text_break(window.ptr, p, end);
 	size_t len = (size_t)(stop - p);
 
-	command->op = (uint8_t)op;
+	command->op = (uint16_t)op;
 	command->noreply = false;
 	if (unlikely(len - 1 >= PROTO_KEY_MAX || end - stop < 2))
 		return text_parse(window, limits, command, error);
@@ -510,7 +502,7 @@ parse_credentials(struct slice window, size_t head, size_t size, struct command 
 
 	ASSERT(head <= window.len && size <= PROTO_SASL_MAX);
 	if (window.len - head < size + 2)
-		return need_more(command, head + size + 2);
+		return parse_need_more(command, head + size + 2);
 	command->used = head + size + 2;
 	if (p[size] != '\r' || p[size + 1] != '\n')
 		return text_refuse(command, error, REPLY_AUTH_TERMINATION, command->used);
@@ -536,11 +528,11 @@ classic_parse_auth(struct slice window, struct command *command, struct parse_er
 
 	ASSERT(window.len > 0);
 	if (eol == NULL && window.len <= PROTO_LINE_MAX)
-		return need_more(command, 0);
+		return parse_need_more(command, 0);
 	if (eol == NULL)
 		return hang_up(window.len, command, error);
 	if (window.len < AUTH_LOOKED_AT)
-		return need_more(command, AUTH_LOOKED_AT);
+		return parse_need_more(command, AUTH_LOOKED_AT);
 	used = (size_t)(eol + 1 - window.ptr);
 	if (used <= AUTH_LINE_MIN)
 		return hang_up(used, command, error);

@@ -1,4 +1,4 @@
-/* proto/command.h: what the parsers of all three protocols make of bytes.
+/* proto/command.h: what the parsers of all protocols make of bytes.
  *
  * A parser is a pure function of a window: the bytes that came and are not done with. It looks at the first command of
  * the window and says that the command is whole, that the window must grow first, or that the command is bad, and how
@@ -18,44 +18,65 @@
 #include "base/slice.h"
 
 #define PROTO_KEY_MAX    250u
+#define PROTO_PREFIX_MAX 200u /* of flush_prefix */
 #define PROTO_OPAQUE_MAX 31u
 #define PROTO_LINE_MAX                                                                             \
 	2048u /* bytes without a line end that a text window may hold; get and gets: any number */
 #define PROTO_LINE_WHOLE                                                                           \
 	16384u /* bytes of a line whose end is in the window; get and gets: any number */
+#define PROTO_SHORT_REPLY_MAX                                                                      \
+	1056u /* bytes that a command with CMD_REPLICAS reserves for its reply */
 #define PROTO_VALUE_MAX 2147483645u
 #define PROTO_SASL_MAX  16384u /* bytes of a SASL message, or of "user password" with -Y */
 
-enum protocol { PROTOCOL_UNKNOWN, PROTOCOL_TEXT, PROTOCOL_BINARY };
+/* Nodes send each other these numbers, so a new protocol goes last. */
+enum protocol {
+	PROTOCOL_UNKNOWN,
+	PROTOCOL_TEXT,
+	PROTOCOL_BINARY,
+	PROTOCOL_REST,
+	PROTOCOL_RESP,
+	PROTOCOLS
+};
+#define PROTOCOL_FIRST PROTOCOL_TEXT
 
 /* A connection whose first byte is this one speaks the binary protocol, any other the text protocols. */
 #define PROTO_BINARY_MAGIC 0x80u
 
+/* OP_COUNT also stands for an unknown command. The opcodes of RESP follow it (proto/resp/table.h). */
 enum opcode {
 #define COMMAND(symbol, ...) OP_##symbol,
 #include "proto/tbl/commands.h"
 	OP_COUNT
 };
 
-/* What a command has, and what it needs. */
+/* What a command has, and what it does. */
 enum command_flag {
-	CMD_READ = 1u << 0,  /* looks items up */
-	CMD_WRITE = 1u << 1, /* may change items: needs the right to write */
-	CMD_KEY = 1u << 2,   /* has one key */
-	CMD_KEYS = 1u << 3,  /* has one key or more: see proto_token_next */
-	CMD_VALUE = 1u << 4, /* has a data block */
-	CMD_ADMIN = 1u << 5, /* changes or watches the server itself: needs an administrator */
+	CMD_READ = 1u << 0,            /* looks items up */
+	CMD_WRITE = 1u << 1,           /* may change items */
+	CMD_KEY = 1u << 2,             /* has one key */
+	CMD_KEYS = 1u << 3,            /* has one key or more: see proto_token_next */
+	CMD_VALUE = 1u << 4,           /* has a data block */
+	CMD_ADMIN = 1u << 5,           /* changes or watches the server itself, and is audited */
 	CMD_UNAUTHENTICATED = 1u << 6, /* allowed before authentication */
 	CMD_DEBUG = 1u << 7,           /* only where configured with --enable-debug-commands */
 	CMD_UNPADDED = 1u << 8,        /* ADMIN: takes no blank in front and no noreply */
 	CMD_SET = 1u << 9,             /* where its value is refused, what was there is removed */
-	CMD_FLUSH = 1u << 10,          /* forgets all items */
-	CMD_DUMP = 1u << 11,           /* lists keys */
-	CMD_WATCH = 1u << 12,          /* follows what others do */
-	CMD_HARMLESS = 1u << 13,       /* for every user */
+	CMD_REPLICAS = 1u << 10,       /* can ask to wait for replicas */
+	CMD_FENCE = 1u << 11,          /* only marks a place in a pipeline */
+	CMD_STATS = 1u << 12,          /* reports statistics */
+	CMD_ENDLESS = 1u << 13,        /* its reply never ends */
+	CMD_UNFORWARDED = 1u << 14,    /* only the key's primary accepts it */
 };
 
-enum surface { SURFACE_CLASSIC, SURFACE_META, SURFACE_ADMIN, SURFACE_BINARY };
+enum surface {
+	SURFACE_CLASSIC,
+	SURFACE_META,
+	SURFACE_ADMIN,
+	SURFACE_BINARY,
+	SURFACE_REST,
+	SURFACE_RESP
+};
 
 struct command_info {
 	const char *symbol, *name, *arguments, *help;
@@ -63,8 +84,8 @@ struct command_info {
 	uint8_t surface; /* enum surface */
 };
 
-/* The rows of the table, by enum opcode. */
-extern const struct command_info command_infos[OP_COUNT];
+/* The rows of all tables, by opcode. */
+extern const struct command_info command_infos[];
 
 /* What a parser says of the first command of its window.
  *
@@ -114,7 +135,7 @@ struct meta_request {
 	struct slice wire_key;         /* the key as it came (base64 with b) */
 	uint64_t compare_cas;          /* C */
 	uint64_t explicit_cas;         /* E */
-	uint64_t initial;              /* J; 0 without it */
+	uint64_t initial;              /* J; 0 without it. restore: p */
 	uint64_t delta;                /* D; 1 without it */
 	int32_t ttl;                   /* T */
 	int32_t vivify_ttl;            /* N */
@@ -157,6 +178,7 @@ enum shutdown_mode { SHUTDOWN_NOW, SHUTDOWN_GRACEFUL, SHUTDOWN_UNKNOWN };
  *	WATCH             numbers[0]: 1 << enum watch_stream of each; 0 = a word is unknown: REPLY_ERROR
  *	DEBUGTIME         words[0] is "p" or "r", or numbers[0] are seconds to add
  *	WAIT              numbers[0]: replicas; numbers[1]: milliseconds
+ *	BACKUP            numbers[0]: 1 with "done", else 0
  *	CRAWLER_CRAWL, CRAWLER_METADUMP, CRAWLER_MGDUMP    words[0], as it came
  */
 struct admin_request {
@@ -165,36 +187,79 @@ struct admin_request {
 	struct slice words[ADMIN_WORDS_MAX];
 };
 
+struct resp_call;
+
+/* A Redis command (proto/resp/parse.h). */
+struct resp_request {
+	struct slice bytes; /* as the client sent it */
+	uint32_t argc;      /* with the name */
+	uint16_t named;     /* its row, also if op is OP_RESP_INVALID; or RESP_OP_NONE */
+
+	/* The server sets these. */
+	bool queued;                   /* it is inside MULTI, and touches no key yet */
+	const struct resp_call *call;  /* while the command runs */
+	char key_bytes[PROTO_KEY_MAX]; /* command.key, if it differs from the client's key */
+};
+
 /* A command. Its exptime is as it came: relative, absolute or negative. It is set for storage commands, touch, gat,
  * gats, flush_all (0 without a delay), binary incr and decr (-1 = do not create), and for all of META: the time of T,
  * or that of N where an ms may create by appending, or 0. */
 struct command {
-	uint8_t op;   /* enum opcode; always */
+	uint16_t op;  /* enum opcode; always */
 	bool noreply; /* noreply, q or a quiet opcode; always, but for PARSE_ERROR and PARSE_MORE */
 	size_t used;  /* bytes of the window that are done with; always */
 	size_t need;  /* PARSE_MORE: bytes of the window to retry with; 0 = one '\n' more */
 	int32_t exptime;
 	uint32_t client_flags; /* CMD_VALUE, META (0 without F) */
 	uint32_t size;         /* CMD_VALUE: bytes of the value */
-	struct slice key;      /* the (first) key; empty for a binary command without a key */
-	struct slice rest;     /* CMD_KEYS: the line behind KEY; ADMIN: behind the first word */
-	struct slice value;    /* CMD_VALUE, SASL: the value; not after PARSE_STREAM */
-	uint64_t cas;          /* cas, binary: the CAS token to compare with; binary: 0 = none */
-	uint64_t delta;        /* incr, decr */
-	uint64_t initial;      /* binary incr, decr */
+	struct slice key;      /* the (first) key or the prefix; binary: empty without a key */
+	struct slice
+	    rest; /* CMD_KEYS: the line behind KEY; ADMIN: behind the first word; STAT: KEY */
+	struct slice value; /* CMD_VALUE, SASL: the value; not after PARSE_STREAM */
+	uint64_t cas;       /* cas, binary: the CAS token to compare with; binary: 0 = none */
+	uint64_t delta;     /* incr, decr */
+	uint64_t initial;   /* binary incr, decr */
 	union {
-		struct meta_request meta;     /* META */
+		struct meta_request meta;     /* META, REST */
 		struct binary_request binary; /* BINARY */
+		struct resp_request resp;     /* RESP */
 		struct admin_request admin;   /* ADMIN; not VERSION, STATS, FLUSH_ALL, QUIT */
 	};
 };
 
+/* Whether the item of CMD, which has a value, would exceed -I. */
+static inline bool
+command_is_too_large(const struct command *cmd, const struct parse_limits *limits)
+{
+	return (uint64_t)limits->item_overhead + (cmd->client_flags != 0 ? 4 : 0) + cmd->key.len +
+	    1 + cmd->size + 2 >
+	    limits->item_size_max;
+}
+
 /* Whether CMD changes no item. An mg may, but does so only where its flags ask for it. */
 bool command_only_reads(const struct command *cmd);
 
-/* Returns the groups that a user needs for CMD, as bits of enum user_group (base/users.h): none for what every user may. A `stats` needs what its
- * first word needs. */
-unsigned command_groups(const struct command *cmd);
+/* What remains of a command for a reply that is written later. */
+struct reply_to {
+	struct binary_request binary; /* BINARY */
+	uint16_t op;                  /* enum opcode */
+	bool noreply;
+};
+
+/* For parsers: the window ends within COMMAND. See command.need. */
+static inline enum parse_result
+parse_need_more(struct command *command, size_t need)
+{
+	command->used = 0;
+	command->need = need;
+	return PARSE_MORE;
+}
+
+static inline struct reply_to
+command_reply_to(const struct command *cmd)
+{
+	return (struct reply_to){cmd->binary, cmd->op, cmd->noreply};
+}
 
 /* Takes the next word off REST into *WORD; only blanks split words. False: there are no more. In the rest of a CMD_KEYS
  * command every word is a key of 1 to PROTO_KEY_MAX bytes. */

@@ -11,4 +11,8 @@
 /* Writes KEY, escaped, at P, which has room for ESCAPED_MAX(key.len) bytes. Returns the end. */
 char *escape_key(char *p, struct slice key);
 
+/* Decodes TEXT to KEY, which has ROOM bytes. Returns the length, or 0 if the key does not fit or a
+ * percent sign is not followed by two hexadecimal digits. */
+size_t unescape_key(char *key, size_t room, struct slice text);
+
 #endif

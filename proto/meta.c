@@ -7,7 +7,9 @@
 #include "proto/meta.h"
 
 #include "base/assert.h"
+#include "base/number.h"
 #include "proto/base64.h"
+#include "proto/escape.h"
 #include "proto/text.h"
 
 #define WORDS_MAX 22 /* behind the command's name */
@@ -293,6 +295,65 @@ parse_key_base64(const struct text_line *line, struct command *command, struct p
 	return PARSE_COMMAND;
 }
 
+#define RESTORE_WORDS_MAX 6u
+
+/* Reads one of the words that may follow the size of a restore. */
+static bool
+take_restore_flag(struct slice word, struct command *command)
+{
+	struct meta_request *meta = &command->meta;
+	const char letter = word.ptr[0];
+
+	if ((letter != 'b' && letter != 'd' && letter != 'p') || (meta->flags & META_FLAG(letter)))
+		return false;
+	meta->flags |= META_FLAG(letter);
+	slice_advance(&word, 1);
+	if (letter == 'p')
+		return number_parse_u64(word, &meta->initial) && meta->initial <= INT64_MAX / 2;
+	return word.len == 0 && (letter == 'b' || command->size == 0);
+}
+
+/* Reads the words of a restore, other than its size, as the ms in add mode that it stands for. */
+static bool
+take_restore(const struct words *words, struct command *command)
+{
+	struct meta_request *meta = &command->meta;
+	const struct slice key = words->word[0];
+
+	meta->flags = 0;
+	for (unsigned i = 4; i < words->count && i < RESTORE_WORDS_MAX; i++)
+		if (!take_restore_flag(words->word[i], command))
+			return false;
+	meta->tokens = slice_of(key.ptr, 0);
+	meta->wire_key = key;
+	meta->mode = 'E';
+	command->key = memchr(key.ptr, '%', key.len) == NULL
+	    ? key
+	    : slice_of(meta->key_bytes, unescape_key(meta->key_bytes, PROTO_KEY_MAX, key));
+	return words->count <= RESTORE_WORDS_MAX && command->key.len - 1 < PROTO_KEY_MAX &&
+	    text_u32(words->word[1], &command->client_flags) &&
+	    text_i32(words->word[2], &command->exptime);
+}
+
+static enum parse_result
+parse_escaped_data(const struct text_line *line, struct command *command, struct parse_error *error)
+{
+	struct words words;
+
+	text_split(line->args, &words);
+	if (words.count < 4 || !text_u32(words.word[3], &command->size) ||
+	    command->size > PROTO_VALUE_MAX) {
+		text_refuse(command, error, REPLY_BAD_FORMAT, line->used);
+		error->close = line->limits->strict;
+		return PARSE_ERROR;
+	}
+	if (take_restore(&words, command))
+		return text_data_block(line->window, line->limits, false, command, error);
+	text_refuse(command, error, REPLY_BAD_FORMAT, line->used);
+	error->swallow = (uint64_t)command->size + 2;
+	return PARSE_ERROR;
+}
+
 static enum parse_result
 parse_bare(const struct text_line *line, struct command *command, struct parse_error *error)
 {
@@ -469,7 +530,7 @@ fast_line(
 	if (len - 1 >= PROTO_KEY_MAX || stop == end || (eol = line_end(begin, stop, end)) == NULL ||
 	    eol - begin >= (ptrdiff_t)PROTO_LINE_WHOLE)
 		return false;
-	command->op = (uint8_t)op;
+	command->op = (uint16_t)op;
 	command->used = (size_t)(eol + 1 - begin);
 	command->key = slice_of(stop - len, len);
 	command->meta.wire_key = slice_of(stop - len, len);
@@ -521,4 +582,20 @@ meta_parse_mg(struct slice window, const struct parse_limits *limits, struct com
 		len - 1 < PROTO_KEY_MAX))
 		return take_plain_mg(window.ptr, p, stop, command);
 	return parse_mg(window, limits, command, error, stop, len);
+}
+
+unsigned
+meta_replicas(const struct command *cmd)
+{
+	const struct slice name = SLICE_LITERAL("Psync=");
+	struct slice rest = cmd->meta.tokens, flag;
+	uint32_t number;
+
+	if (likely(!(cmd->meta.flags & META_FLAG('P'))))
+		return 0;
+	while (proto_token_next(&rest, &flag))
+		if (flag.len > name.len && memcmp(flag.ptr, name.ptr, name.len) == 0 &&
+		    number_parse_u32(slice_of(flag.ptr + name.len, flag.len - name.len), &number))
+			return number;
+	return 0;
 }

@@ -35,4 +35,7 @@ meta_flag_next(struct slice *rest, struct slice *flag)
 	return flag->len > 0;
 }
 
+/* Returns N of the flag Psync=N: how many replicas must have the change before the reply. 0 without it. */
+unsigned meta_replicas(const struct command *cmd);
+
 #endif

@@ -26,13 +26,17 @@
 
 /* ---------------------------------------------------------------- text */
 
-/* Returns the end of the key at P, behind which two bytes can be read; NULL where there is no such key. */
+/* So many bytes can be read behind the key of a plain mg, so one comparison finds " v\r\n". An mg
+ * without flags that ends the input is therefore left to the parser. */
+#define PLAIN_MG_TAIL 4
+
+/* Returns the end of the key at P, behind which TAIL bytes can be read; NULL where there is no such key. */
 static ALWAYS_INLINE const char *
-plain_key_end(const char *begin, const char *p, const char *end)
+plain_key_end(const char *begin, const char *p, const char *end, ptrdiff_t tail)
 {
 	const char *stop = text_break(begin, p, end);
 
-	return likely((size_t)(stop - p) - 1 < PROTO_KEY_MAX && end - stop >= 2) ? stop : NULL;
+	return likely((size_t)(stop - p) - 1 < PROTO_KEY_MAX && end - stop >= tail) ? stop : NULL;
 }
 
 static ALWAYS_INLINE size_t
@@ -42,7 +46,7 @@ plain_get(const char *p, const char *end, struct slice *key)
 
 	if (unlikely(end - p < 7) || memcmp(p, "get ", 4) != 0)
 		return 0;
-	stop = plain_key_end(p, p + 4, end);
+	stop = plain_key_end(p, p + 4, end, 2);
 	if (unlikely(stop == NULL || !text_is_end(stop)))
 		return 0;
 	*key = slice_of(p + 4, (size_t)(stop - p) - 4);
@@ -56,12 +60,12 @@ plain_mg(const char *p, const char *end, struct slice *key)
 
 	if (unlikely(end - p < 6) || memcmp(p, "mg ", 3) != 0)
 		return 0;
-	stop = plain_key_end(p, p + 3, end);
+	stop = plain_key_end(p, p + 3, end, PLAIN_MG_TAIL);
 	if (unlikely(stop == NULL))
 		return 0;
 	*key = slice_of(p + 3, (size_t)(stop - p) - 3);
-	if (likely(end - stop >= 4 && memcmp(stop, " v\r\n", 4) == 0))
-		return (size_t)(stop + 4 - p);
+	if (likely(memcmp(stop, " v\r\n", PLAIN_MG_TAIL) == 0))
+		return (size_t)(stop + PLAIN_MG_TAIL - p);
 	stop = meta_plain_flags(stop, end);
 	return stop == NULL ? 0 : (size_t)(stop - p);
 }

@@ -86,6 +86,7 @@ static const uint64_t answered_flags[OP_COUNT] = {
 	META_FLAG('l') | META_FLAG('h'),
     [OP_MS] = ALWAYS_ANSWERED | META_FLAG('c') | META_FLAG('s'),
     [OP_MD] = ALWAYS_ANSWERED,
+    [OP_RESTORE] = ALWAYS_ANSWERED,
     [OP_MA] = ALWAYS_ANSWERED | META_FLAG('c') | META_FLAG('t'),
 };
 

@@ -131,7 +131,6 @@ char *reply_me(char *p, const struct command *command, const struct meta_facts *
 /* ---------------------------------------------------------------- binary */
 
 /* Writes the header of a reply to REQUEST. All numbers are in host order; body_length counts extras, key and value. */
-#define REPLY_BINARY_HEAD_MAX 24
 struct binary_reply {
 	uint16_t status;
 	uint16_t key_length;

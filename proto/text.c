@@ -40,12 +40,6 @@ text_i64(struct slice s, int64_t *out)
 	return s.len <= 22 && number_parse_i64(s, out);
 }
 
-static bool
-is_space(char c)
-{
-	return c == ' ' || (c >= '\t' && c <= '\r');
-}
-
 /* Finds the DIGITS of S behind the white space and the sign that strtol skips. False where memcached does not allow the
  * byte behind them. */
 static bool
@@ -53,7 +47,7 @@ trim(struct slice s, bool *negative, struct slice *digits)
 {
 	size_t i = 0;
 
-	while (i < s.len && is_space(s.ptr[i]))
+	while (i < s.len && byte_is_space(s.ptr[i]))
 		i++;
 	*negative = i < s.len && s.ptr[i] == '-';
 	if (i < s.len && (s.ptr[i] == '-' || s.ptr[i] == '+'))
@@ -62,7 +56,7 @@ trim(struct slice s, bool *negative, struct slice *digits)
 	while (i < s.len && s.ptr[i] >= '0' && s.ptr[i] <= '9')
 		i++;
 	digits->len = (size_t)(s.ptr + i - digits->ptr);
-	return i == s.len || is_space(s.ptr[i]) || s.ptr[i] == '\0';
+	return i == s.len || byte_is_space(s.ptr[i]) || s.ptr[i] == '\0';
 }
 
 /* Reads S as strtoull does. Like memcached, it refuses a negative number for which strtoull returns more than
@@ -135,13 +129,11 @@ text_any_data_block(struct slice window, const struct parse_limits *limits, bool
     struct command *command, struct parse_error *error)
 {
 	size_t head = command->used, size = command->size;
-	uint64_t total = (uint64_t)limits->item_overhead + (command->client_flags != 0 ? 4 : 0) +
-	    command->key.len + 1 + size + 2;
 	const char *tail;
 
 	ASSERT(head > 0 && head <= window.len);
 	ASSERT(command->key.len > 0 && command->key.len <= PROTO_KEY_MAX);
-	if (total > limits->item_size_max)
+	if (command_is_too_large(command, limits))
 		return refuse_too_large(quiet_errors, command, error);
 	if (size > limits->inline_value_max)
 		return PARSE_STREAM;

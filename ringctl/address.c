@@ -5,9 +5,9 @@
  * HOST is 127.0.0.1 where it is left out, and PORT 11211. "/PEER-PORT" may follow, as in the list of nodes. Several of
  * them are separated by commas: the first that answers is asked.
  */
-#include <arpa/inet.h>
 #include <string.h>
 
+#include "base/host_port.h"
 #include "base/number.h"
 #include "ringctl/ringctl.h"
 
@@ -17,46 +17,8 @@ _Noreturn static void
 refuse(struct slice text)
 {
 	die(STATUS_USAGE,
-	    "--server %.*s is not HOST:PORT: HOST is a name or an address (IPv6 in brackets), PORT a number from 1 to 65535; "
-	    "either may be left out",
+	    "invalid --server %.*s: expected HOST:PORT, with IPv6 addresses in brackets and a port from 1 to 65535; either part may be omitted",
 	    (int)text.len, text.ptr);
-}
-
-static bool
-is_ipv6(struct slice host)
-{
-	char text[INET6_ADDRSTRLEN];
-	unsigned char address[sizeof(struct in6_addr)];
-
-	if (host.len >= sizeof(text))
-		return false;
-	memcpy(text, host.ptr, host.len);
-	text[host.len] = '\0';
-	return inet_pton(AF_INET6, text, address) == 1;
-}
-
-static bool
-take_port(struct slice text, uint16_t *port)
-{
-	uint32_t number;
-
-	if (!number_parse_u32(text, &number) || number == 0 || number > UINT16_MAX)
-		return false;
-	*port = (uint16_t)number;
-	return true;
-}
-
-/* Cuts TEXT before the last BYTE in it, and puts what is behind that into REST. False where there is none. */
-static bool
-cut(struct slice *text, char byte, struct slice *rest)
-{
-	const char *at = memrchr(text->ptr, byte, text->len);
-
-	if (at == NULL)
-		return false;
-	*rest = slice_of(at + 1, (size_t)(text->ptr + text->len - at - 1));
-	text->len = (size_t)(at - text->ptr);
-	return true;
 }
 
 /* Takes a port alone, of this machine. A number above 2^24 is an IPv4 address, for the system to read. */
@@ -74,48 +36,31 @@ parse_number(uint32_t number, struct address *a)
 static bool
 parse_host_port(struct slice text, struct address *a)
 {
-	struct slice port;
+	const struct host_port parts = host_port_split(text);
 	uint32_t number;
 
 	a->host = text;
 	if (number_parse_u32(text, &number))
 		return parse_number(number, a);
-	if (text.ptr[text.len - 1] != ']' && cut(&a->host, ':', &port) &&
-	    !take_port(port, &a->port)) {
-		a->host = text;
-		return is_ipv6(text);
-	}
-	if (a->host.len == 0)
-		a->host = SLICE_LITERAL("127.0.0.1");
-	if (is_ipv6(a->host) ||
-	    (a->host.ptr[0] != '[' && memchr(a->host.ptr, ':', a->host.len) == NULL))
-		return true;
-	if (is_ipv6(text)) {
-		a->host = text;
-		a->port = DEFAULT_PORT;
-		return true;
-	}
-	if (a->host.len < 3 || a->host.ptr[0] != '[' || a->host.ptr[a->host.len - 1] != ']')
-		return false;
-	a->host = slice_of(a->host.ptr + 1, a->host.len - 2);
-	return is_ipv6(a->host);
+	if ((parts.form != HOST_PLAIN && !host_is_ipv6(parts.host)) ||
+	    (parts.has_port && !host_port_number(parts.port, &a->port)))
+		return host_is_ipv6(text);
+	a->host = parts.host.len > 0 ? parts.host : SLICE_LITERAL("127.0.0.1");
+	return true;
 }
 
 static void
 parse(struct slice text, struct address *a)
 {
-	struct slice rest = text, peer_port;
+	const char *slash = memrchr(text.ptr, '/', text.len);
+	const size_t len = slash != NULL ? (size_t)(slash - text.ptr) : text.len;
 
-	*a = (struct address){.port = DEFAULT_PORT};
-	if (text.len == 0)
-		refuse(text);
-	if (text.ptr[0] == '/') {
-		a->host = text;
+	*a = (struct address){.host = text, .port = DEFAULT_PORT};
+	if (text.len > 0 && text.ptr[0] == '/')
 		return;
-	}
-	if (cut(&rest, '/', &peer_port) && !take_port(peer_port, &a->peer_port))
-		refuse(text);
-	if (rest.len == 0 || !parse_host_port(rest, a))
+	if (len == 0 || !parse_host_port(slice_of(text.ptr, len), a) ||
+	    (slash != NULL &&
+		!host_port_number(slice_of(slash + 1, text.len - len - 1), &a->peer_port)))
 		refuse(text);
 	a->guessed = a->peer_port == 0;
 	if (a->guessed && a->port + TOPOLOGY_PEER_PORT <= UINT16_MAX)

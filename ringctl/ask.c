@@ -15,9 +15,8 @@ ask(void *answers, unsigned i)
 	all->stats[i] = client_group_at(all->o, &a, all->group, all->figure, &all->why[i]);
 }
 
-/* Asks the first server of the options that answers. */
-static void
-ask_one(struct answers *all)
+void
+answers_ask_one(struct answers *all)
 {
 	struct slice list = slice_of_string(all->o->server);
 	struct address a;
@@ -32,14 +31,11 @@ ask_one(struct answers *all)
 void
 answers_ask(struct answers *all)
 {
-	const char *why;
-	json_t *stats = client_cluster_try(all->o, &all->t, &why);
+	json_t *stats = client_cluster_if_any(all->o, &all->t);
 
-	if (stats == NULL && why != client_no_member)
-		client_give_up(all->o, why);
 	if (stats == NULL) {
 		all->t = NULL;
-		ask_one(all);
+		answers_ask_one(all);
 		return;
 	}
 	json_decref(stats);
@@ -65,8 +61,7 @@ answers_forget(struct answers *all)
 				"{s:o, s:s}", "name", answers_name(all, i), "why", all->why[i]));
 		json_decref(all->stats[i]);
 	}
-	if (all->t != NULL)
-		topology_free(&all->t);
+	topology_free(&all->t);
 	return not_asked;
 }
 
@@ -77,8 +72,7 @@ answers_print_missing(json_t *result)
 	size_t i;
 
 	json_array_foreach(json_object_get(result, "not_asked"), i, one)(void) fprintf(stderr,
-	    "ringctl: %s does not tell: %s\n", json_string_value(json_object_get(one, "name")),
-	    json_string_value(json_object_get(one, "why")));
+	    "ringctl: no statistics from %s: %s\n", text_in(one, "name"), text_in(one, "why"));
 }
 
 /* ---------------------------------------------------------------- what they tell */
@@ -90,10 +84,8 @@ answers_figure(const struct answers *all, unsigned i, unsigned rank, const char 
 	const char *text;
 
 	(void)snprintf(full, sizeof(full), "%s:%u:%s", all->group, rank, name);
-	text = json_string_value(json_object_get(all->stats[i], full));
-	return text != NULL
-	    ? text
-	    : json_string_value(json_object_get(all->stats[i], strchr(full, ':') + 1));
+	text = text_in(all->stats[i], full);
+	return text != NULL ? text : text_in(all->stats[i], strchr(full, ':') + 1);
 }
 
 long long
@@ -111,7 +103,8 @@ wanted_number(const struct arguments *a, uint32_t otherwise, uint32_t most, cons
 
 	if (a->count > 0 &&
 	    (!number_parse_u32(slice_of_string(a->words[0]), &n) || n == 0 || n > most))
-		die(STATUS_USAGE, "%s is not a number of %s from 1 to %u", a->words[0], what, most);
+		die(STATUS_USAGE, "invalid count %s: expected a number of %s from 1 to %u",
+		    a->words[0], what, most);
 	return n;
 }
 

@@ -6,41 +6,48 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "base/key_name.h"
+#include "base/long_options.h"
 #include "base/number.h"
+#include "base/quantity.h"
+#include "base/text_file.h"
+#include "ringctl/progress.h"
+#include "ringctl/remembered.h"
 #include "ringctl/ringctl.h"
+#include "ringctl/usage.h"
 
 #include "config.h"
 
-static const struct command {
-	const char *name, *arguments, *text;
-	int least, most;
-	command_run *run;
-	command_print *print;
-} commands[] = {
-#define COMMAND(symbol, name, arguments, least, most, text)                                        \
-	{name, arguments, text, least, most, run_##symbol, print_##symbol},
-#include "ringctl/tbl/commands.h"
-#undef COMMAND
-};
+#define WAIT_MAX     86400u /* seconds */
+#define MAX_TTL_MAX  (3650u * 86400)
+#define RATE_MAX     100000000u
+#define PARALLEL_MAX 64u
+#define COUNT_OF(a)  (sizeof(a) / sizeof((a)[0]))
 
-static const struct option_row {
-	int letter;
-	const char *name, *argument, *text;
-} option_rows[] = {
-#define OPTION(letter, name, argument, text) {letter, name, argument, text},
-#include "ringctl/tbl/options.h"
-#undef OPTION
-};
+/* Where the option that is being applied was set, or NULL for the command line. */
+static const char *option_place;
 
-#define WAIT_MAX    86400u /* seconds */
-#define COUNT_OF(a) (sizeof(a) / sizeof((a)[0]))
+static void (*die_hook)(void);
+
+void
+on_die(void (*clean_up)(void))
+{
+	die_hook = clean_up;
+}
 
 void
 die(enum status status, const char *format, ...)
 {
 	va_list arguments;
 
+	progress_erase();
+	/* Never unlocked: if several threads fail, only the first one reports. */
+	flockfile(stderr);
+	if (die_hook != NULL)
+		die_hook();
 	(void)fputs("ringctl: ", stderr);
+	if (option_place != NULL)
+		(void)fprintf(stderr, "%s: ", option_place);
 	va_start(arguments, format);
 	(void)vfprintf(stderr, format, arguments);
 	va_end(arguments);
@@ -50,29 +57,12 @@ die(enum status status, const char *format, ...)
 	_exit((int)status);
 }
 
-static void
-print_help(void)
+void *
+allocated(void *memory)
 {
-	char head[64];
-
-	(void)puts("usage: ringctl [option...] command [argument...]\n\nOptions:");
-	for (size_t i = 0; i < COUNT_OF(option_rows); i++) {
-		const struct option_row *row = &option_rows[i];
-
-		(void)snprintf(head, sizeof(head), "-%c, --%s%s%s", row->letter, row->name,
-		    row->argument != NULL ? "=" : "", row->argument != NULL ? row->argument : "");
-		(void)printf("  %-28s %s\n", head, row->text);
-	}
-	(void)puts("\nCommands:");
-	for (size_t i = 0; i < COUNT_OF(commands); i++) {
-		(void)snprintf(head, sizeof(head), "%s%s%s", commands[i].name,
-		    commands[i].arguments[0] != '\0' ? " " : "", commands[i].arguments);
-		(void)printf("  %-28s %s\n", head, commands[i].text);
-	}
-	(void)puts(
-	    "\nStatus: 0 done, 1 not found or refused, 2 wrong usage, 3 no answer from a server;\n"
-	    "of status --check and wait: 4 a node is down, 5 different lists of nodes, 6 a node is catching up,\n"
-	    "7 a node does not answer ringctl.");
+	if (memory == NULL)
+		die(STATUS_USAGE, "out of memory");
+	return memory;
 }
 
 /* Reads a length of time, in UNITs of MS milliseconds unless a unit stands behind it; returns it in these. */
@@ -95,24 +85,89 @@ time_of(const char *option, const char *text, uint32_t most, const char *unit, u
 			    units[i].ms == 0 ? read : ((uint64_t)read * units[i].ms + ms - 1) / ms;
 	}
 	if (number == 0 || number > most)
-		die(STATUS_USAGE, "--%s %s is not a number of %s from 1 to %u, nor one like 30s",
+		die(STATUS_USAGE,
+		    "invalid --%s %s: expected a number of %s from 1 to %u, or a duration such as 30s",
 		    option, text, unit, most);
 	return (int)number;
 }
 
+/* Reads a number of UNIT from 1 to MOST. */
+static uint32_t
+amount_of(const char *option, const char *text, const char *unit, uint32_t most)
+{
+	uint64_t number;
+
+	if (!quantity_parse(text_trimmed(slice_of_string(text)), unit, unit, &number) ||
+	    number == 0 || number > most)
+		die(STATUS_USAGE, "invalid --%s %s: expected a number of %s from 1 to %u%s", option,
+		    text, unit, most,
+		    strcmp(unit, "seconds") == 0 ? ", or a duration such as 12h" : "");
+	return (uint32_t)number;
+}
+
+static uint32_t
+database_of(const char *text)
+{
+	uint32_t number;
+
+	if (!number_parse_u32(slice_of_string(text), &number) || number >= KEY_DATABASES)
+		die(STATUS_USAGE, "invalid --redis-db %s: expected a number from 0 to %u", text,
+		    KEY_DATABASES - 1);
+	return number;
+}
+
+/* Returns false if LETTER is not an option of import. */
+static bool
+apply_to_import(struct import_options *o, int letter, const char *value)
+{
+	switch (letter) {
+	case 'T':
+		o->max_ttl = amount_of("max-ttl", value, "seconds", MAX_TTL_MAX);
+		return true;
+	case 'r':
+		o->rate = amount_of("rate", value, "keys per second", RATE_MAX);
+		return true;
+	case 'p':
+		o->has_parallel = true;
+		o->parallel = amount_of("parallel", value, "connections", PARALLEL_MAX);
+		return true;
+	case 'H':
+		o->hash = value;
+		return true;
+	case 'i':
+		o->user = value;
+		return true;
+	case 'k':
+		o->key = value;
+		return true;
+	case 'a':
+		o->ca = value;
+		break;
+	case 'e':
+		o->cert = value;
+		break;
+	case 'z':
+		break;
+	default:
+		return false;
+	}
+	o->tls = true;
+	return true;
+}
+
 static void
-apply(struct options *o, int letter)
+apply(struct options *o, int letter, const char *value)
 {
 	switch (letter) {
 	case 's':
-		address_check(optarg);
-		o->server = optarg;
+		address_check(value);
+		o->server = value;
 		return;
 	case 'S':
-		o->secret = optarg;
+		o->secret = value;
 		return;
 	case 'u':
-		o->user = optarg;
+		o->user = value;
 		return;
 	case 'L':
 		o->clear = true;
@@ -121,18 +176,21 @@ apply(struct options *o, int letter)
 		o->tls = true;
 		return;
 	case 'A':
-		o->ca = optarg;
+		o->ca = value;
 		o->tls = true;
 		return;
 	case 'C':
-		o->cert = optarg;
+		o->cert = value;
 		o->tls = true;
 		return;
 	case 'K':
-		o->key = optarg;
+		o->key = value;
+		return;
+	case 'F':
+		o->config = value;
 		return;
 	case 'U':
-		o->users = optarg;
+		o->users = value;
 		return;
 	case 'P':
 		o->no_password = true;
@@ -140,11 +198,15 @@ apply(struct options *o, int letter)
 	case 'j':
 		o->json = true;
 		return;
+	case 'D':
+		o->has_redis_db = true;
+		o->redis_db = database_of(value);
+		return;
 	case 't':
-		o->timeout_text = optarg;
+		o->timeout_text = value;
 		return;
 	case 'w':
-		o->wait = time_of("wait", optarg, WAIT_MAX, "seconds", 1000);
+		o->wait = time_of("wait", value, WAIT_MAX, "seconds", 1000);
 		return;
 	case 'n':
 		o->dry_run = true;
@@ -161,48 +223,129 @@ apply(struct options *o, int letter)
 	case 'N':
 		o->no_wait = true;
 		return;
-	case 'h':
-		print_help();
-		exit(STATUS_OK);
 	case 'V':
 		(void)puts("ringctl " PACKAGE_VERSION);
 		exit(STATUS_OK);
 	default:
-		(void)fputs("ringctl --help tells the options.\n", stderr);
+		(void)fputs("Run ringctl --help for usage.\n", stderr);
 		exit(STATUS_USAGE);
 	}
 }
 
-static void
-parse_options(struct options *o, int argc, char **argv)
+/* The long options that each release introduced. Their abbreviations stay valid. */
+static const char *const RELEASED[] = {
+    /* 0.1.0 */
+    "server secret json timeout wait force help version",
+    /* 0.2.0 */
+    "user tls ca cert no-tls key users no-password no-wait check dry-run back",
+};
+
+/* Prints the help for the command on the command line, if there is one. The remaining options are
+ * skipped, so that even an invalid one does not stand in the way. */
+_Noreturn static void
+exit_with_help(int argc, char **argv, const char *shorts, const struct option *longs)
 {
-	struct option longs[COUNT_OF(option_rows) + 2] = {0};
-	char shorts[2 * COUNT_OF(option_rows) + 1] = "";
+	opterr = 0;
+	while (getopt_long(argc, argv, shorts, longs, NULL) != -1)
+		;
+	usage_print(optind < argc ? command_find(argv[optind]) : NULL);
+	exit(STATUS_OK);
+}
+
+static void
+parse_options(struct options *o, bool given[OPTION_LETTERS], int argc, char **argv)
+{
+	struct long_options longs = {0};
+	char shorts[2 * OPTION_LETTERS + 1] = "";
 	size_t n = 0;
 	int letter;
 
-	for (size_t i = 0; i < COUNT_OF(option_rows); i++) {
-		const struct option_row *row = &option_rows[i];
-
-		longs[i] = (struct option){row->name,
-		    row->argument != NULL ? required_argument : no_argument, NULL, row->letter};
+	for (const struct option_row *row = option_rows; row->name != NULL; row++) {
+		long_options_add(&longs, row->name,
+		    row->argument != NULL ? required_argument : no_argument, row->letter);
 		shorts[n++] = (char)row->letter;
 		if (row->argument != NULL)
 			shorts[n++] = ':';
 	}
-	/* Of the options that begin so, --timeout was there first. */
-	longs[COUNT_OF(option_rows)] = (struct option){"t", required_argument, NULL, 't'};
-	while ((letter = getopt_long(argc, argv, shorts, longs, NULL)) != -1)
-		apply(o, letter);
+	long_options_keep_abbreviations(&longs, RELEASED, COUNT_OF(RELEASED));
+	while ((letter = getopt_long(argc, argv, shorts, longs.rows, NULL)) != -1) {
+		if (letter == 'h')
+			exit_with_help(argc, argv, shorts, longs.rows);
+		if (!apply_to_import(&o->import, letter, optarg))
+			apply(o, letter, optarg);
+		given[letter] = true;
+	}
 }
 
-static const struct command *
-find_command(const char *name)
+/* A remembered timeout is always the timeout per node, also for wait. */
+static void
+apply_remembered(struct options *o, const bool given[OPTION_LETTERS])
 {
-	for (size_t i = 0; i < COUNT_OF(commands); i++)
-		if (strcmp(commands[i].name, name) == 0)
-			return &commands[i];
-	die(STATUS_USAGE, "there is no command %s; ringctl --help tells which there are", name);
+	const struct remembered_option *options = remembered_read(o->config, given);
+
+	for (const struct option_row *row = option_rows; row->name != NULL; row++) {
+		const char *value = options[row->letter].value;
+
+		if (value == NULL)
+			continue;
+		option_place = options[row->letter].place;
+		if (row->letter == 't')
+			o->timeout = time_of("timeout", value, 600000, "milliseconds", 1);
+		else if (row->letter == 'Z' && strcmp(value, "no") == 0)
+			o->clear = true;
+		else
+			apply(o, row->letter, value);
+	}
+	option_place = NULL;
+	o->has_timeout = options['t'].value != NULL;
+}
+
+/* A command that is missing here, and in the row of --dry-run, refuses that option. */
+static bool
+only_reads(const struct command *command, const struct arguments *a)
+{
+	if (command->run == run_users)
+		return has_word("list check", a->words[0]);
+	return has_word(
+	    "status wait ready config jobs ring top latency hotkeys bigkeys slow misses get help",
+	    command->name);
+}
+
+/* Releases 0.1.0 and 0.2.0 accepted their options with commands that ignore them. */
+static bool
+may_be_ignored(const struct option_row *row)
+{
+	return has_word(RELEASED[0], row->name) || has_word(RELEASED[1], row->name);
+}
+
+_Noreturn static void
+refuse_option(const struct option_row *row)
+{
+	const char *last = strrchr(row->commands, ' ');
+
+	if (row->scope != SCOPE_SOME)
+		die(STATUS_USAGE, "--%s applies only to commands that connect to a server",
+		    row->name);
+	if (last == NULL)
+		die(STATUS_USAGE, "--%s applies only to ringctl %s", row->name, row->commands);
+	die(STATUS_USAGE, "--%s applies only to ringctl %.*s and%s", row->name,
+	    (int)(last - row->commands), row->commands, last);
+}
+
+/* If it ignored the option, `flush-prefix --redis-db 2` would delete the wrong keys. */
+static void
+refuse_unused_options(
+    const bool given[OPTION_LETTERS], const struct command *command, const struct arguments *a)
+{
+	for (const struct option_row *row = option_rows; row->name != NULL; row++) {
+		if (!given[row->letter] || option_applies(row, command))
+			continue;
+		if (row->letter == 'n' && !only_reads(command, a))
+			die(STATUS_USAGE, "%s does not support --dry-run; nothing was changed",
+			    command->name);
+		if (!may_be_ignored(row))
+			refuse_option(row);
+	}
 }
 
 /* What depends on the command: wait is all about one time, so --timeout is that. */
@@ -212,13 +355,14 @@ fit_options(struct options *o, const struct command *command)
 	bool waits = command->run == run_wait;
 
 	if (o->check && command->run != run_status)
-		die(STATUS_USAGE, "--check is an option of ringctl status");
+		die(STATUS_USAGE, "--check applies only to ringctl status");
 	if (o->back && command->run != run_failover)
-		die(STATUS_USAGE, "--back is an option of ringctl failover");
+		die(STATUS_USAGE, "--back applies only to ringctl failover");
 	if (o->timeout_text != NULL && waits)
 		o->wait = time_of("timeout", o->timeout_text, WAIT_MAX, "seconds", 1000);
 	else if (o->timeout_text != NULL)
 		o->timeout = time_of("timeout", o->timeout_text, 600000, "milliseconds", 1);
+	o->has_timeout |= o->timeout_text != NULL;
 	o->job_wait = o->wait == 0 ? 600 : o->wait;
 	if (o->wait == 0)
 		o->wait = waits ? 600 : 60;
@@ -227,26 +371,29 @@ fit_options(struct options *o, const struct command *command)
 int
 main(int argc, char **argv)
 {
-	struct options options = {.server = "127.0.0.1:11211", .timeout = 3000};
+	struct options options = {
+	    .server = "127.0.0.1:11211", .timeout = 3000, .import.parallel = 4};
 	const struct command *command;
 	enum status status = STATUS_OK;
 	struct arguments arguments;
+	bool given[OPTION_LETTERS] = {false};
 	json_t *result;
 
-	parse_options(&options, argc, argv);
+	parse_options(&options, given, argc, argv);
 	if (optind == argc) {
-		print_help();
+		usage_print(NULL);
 		return STATUS_USAGE;
 	}
-	command = find_command(argv[optind]);
+	command = command_require(argv[optind]);
 	arguments = (struct arguments){argc - optind - 1, argv + optind + 1};
 	if (arguments.count < command->least || arguments.count > command->most)
 		die(STATUS_USAGE, "usage: ringctl %s%s%s", command->name,
 		    command->arguments[0] != '\0' ? " " : "", command->arguments);
+	refuse_unused_options(given, command, &arguments);
+	if (command_is_remote(command))
+		apply_remembered(&options, given);
 	fit_options(&options, command);
-	result = command->run(&options, &arguments, &status);
-	if (result == NULL)
-		die(STATUS_USAGE, "out of memory");
+	result = allocated(command->run(&options, &arguments, &status));
 	if (options.json) {
 		(void)json_dumpf(result, stdout, JSON_INDENT(2) | JSON_PRESERVE_ORDER);
 		(void)putchar('\n');

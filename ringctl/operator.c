@@ -4,89 +4,46 @@
  * asked here: for its list of nodes (TOPOLOGY), its figures (STATS), or what any command says (COMMAND).
  */
 #include <pthread.h>
-#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-#include <sys/random.h>
-#include <sys/socket.h>
-#include <sys/time.h>
-#include <unistd.h>
 
 #include "base/assert.h"
-#include "cluster/frame.h"
-#include "cluster/handshake.h"
 #include "ringctl/ringctl.h"
 
 #define ANSWER_MAX ((size_t)1 << 30)
 #define WHOLE_MAX  1024u  /* bytes of a command that one frame has; longer ones have a value */
 #define PART_MAX   32768u /* bytes of a value that one frame has */
 
-struct peer_conn {
-	struct secure io;
-	struct frame_lane in, out;
-	uint64_t node_id, incarnation;
-	uint64_t epoch;        /* of its list of nodes */
-	char bytes[FRAME_MAX]; /* the last frame that was received */
-};
-
 static const char unknown_port[] =
-    "it asks for a password, and nothing answers at its peer port, which is 10000 above the other unless --server names it: "
-    "HOST:PORT/PEER-PORT";
-static const char broken[] = "it broke the connection, or gave no whole answer in time";
+    "authentication required, and the peer port is not responding. The default peer port is port + 10000; specify a different one with "
+    "--server=HOST:PORT/PEER-PORT";
+static const char broken[] = "the connection was closed or timed out before a complete reply";
 
 /* ---------------------------------------------------------------- the handshake */
 
-/* Whoever knows the secret is taken at its word. */
-static enum refusal
-judge(void *context, const struct hello *theirs)
-{
-	(void)context;
-	(void)theirs;
-	return REFUSAL_NONE;
-}
-
-/* NULL where both sides are satisfied, else why not. */
 static const char *
-shake_hands(struct secure *io, struct handshake *h)
+handshake_failure(const struct handshake *h)
 {
-	unsigned char bytes[HANDSHAKE_PROVE];
-	size_t want;
-
-	do {
-		if (!secure_send(io, handshake_output(h)))
-			return "it broke the connection";
-		want = handshake_wants(h);
-		if (want == 0)
-			break;
-		if (secure_receive_all(io, bytes, want))
-			handshake_take(h, bytes);
-		else
-			handshake_closed(h);
-	} while (h->state == HANDSHAKE_GOING);
-	(void)secure_send(io, handshake_output(h));
-	return h->state == HANDSHAKE_DONE ? NULL : refusal_text(h->refusal);
+	if (h->state == HANDSHAKE_GOING)
+		return "the node closed the connection";
+	if (h->refusal == REFUSAL_NOT_A_NODE)
+		return "does not speak the Ringcache peer protocol (with --peer-tls=require, pass a node's certificate with --cert)";
+	return refusal_text(h->refusal);
 }
 
-/* One try with this secret, of the cluster whose id H has. False, and why, where there is no connection. */
+/* Connects, and sends MINE with SECRET. If the connection fails, OP's handshake is all zeros. */
 static bool
-try_handshake(struct secure *io, const struct options *o, const struct address *a,
-    struct slice secret, struct handshake *h, const char **why)
+try_handshake(struct peer_client *op, const struct options *o, const struct address *a,
+    const struct hello *mine, struct slice secret, const char **why)
 {
-	unsigned char nonce[HANDSHAKE_NONCE];
-
-	if (!secure_open_peer(io, o, a, why))
+	op->handshake = (struct handshake){0};
+	if (!secure_open_peer(&op->channel, o, a, why))
 		return false;
-	h->secret = secret;
-	h->mine.role = HANDSHAKE_OPERATOR;
-	h->judge = judge;
-	h->asks = true;
-	ASSERT(getrandom(nonce, sizeof(nonce), 0) == (ssize_t)sizeof(nonce));
-	handshake_begin(h, nonce);
-	if ((*why = shake_hands(io, h)) == NULL)
+	*why = NULL;
+	if (peer_client_handshake(op, mine, secret))
 		return true;
-	if (io->why != NULL)
-		*why = io->why;
-	secure_close(io);
+	*why = secure_failure(&op->channel, handshake_failure(&op->handshake));
+	channel_close(&op->channel);
 	return false;
 }
 
@@ -127,119 +84,67 @@ remember_cluster(const unsigned char id[TOPOLOGY_CLUSTER_ID])
 
 /* Shakes hands with SECRET. A node of another cluster says which one, and is asked again as one of that. */
 static bool
-open_with(struct secure *io, const struct options *o, const struct address *a, struct slice secret,
-    struct handshake *h, const char **why)
+open_with(struct peer_client *op, const struct options *o, const struct address *a,
+    struct slice secret, const char **why)
 {
-	bool opened;
+	const struct handshake *h = &op->handshake;
+	struct hello mine = {0};
 
-	*h = (struct handshake){0};
-	recall_cluster(h->mine.cluster);
-	opened = try_handshake(io, o, a, secret, h, why);
-	if (!opened && h->state == HANDSHAKE_FAILED && h->by_them &&
-	    h->refusal == REFUSAL_CLUSTER) {
-		struct hello theirs = h->theirs;
-
-		*h = (struct handshake){0};
-		memcpy(h->mine.cluster, theirs.cluster, TOPOLOGY_CLUSTER_ID);
-		if ((opened = try_handshake(io, o, a, secret, h, why)))
-			remember_cluster(theirs.cluster);
-	}
-	return opened;
+	recall_cluster(mine.cluster);
+	if (try_handshake(op, o, a, &mine, secret, why))
+		return true;
+	if (!h->by_them || h->refusal != REFUSAL_CLUSTER)
+		return false;
+	memcpy(mine.cluster, h->theirs.cluster, TOPOLOGY_CLUSTER_ID);
+	if (!try_handshake(op, o, a, &mine, secret, why))
+		return false;
+	remember_cluster(mine.cluster);
+	return true;
 }
 
-struct peer_conn *
+struct peer_client *
 operator_open(const struct options *o, const struct address *a, const char **why)
 {
 	const struct secrets *secrets = secret_of(o);
 	unsigned tried = 0;
-	struct peer_conn *op;
-	struct secure io;
-	struct handshake h;
-	bool opened;
+	struct peer_client *op;
 
 	if (a->peer_port == 0) {
 		*why = unknown_port;
 		return NULL;
 	}
-	do
-		opened = open_with(&io, o, a, secrets->list[tried++], &h, why);
-	while (!opened && h.refusal == REFUSAL_SECRET && tried < secrets->count);
-	if (!opened && a->guessed && h.transcript_len == 0)
+	op = allocated(calloc(1, sizeof(*op)));
+	op->silence_is_close = true;
+	do {
+		if (open_with(op, o, a, secrets->list[tried++], why)) {
+			op->epoch = op->handshake.theirs.epoch;
+			return op;
+		}
+	} while (op->handshake.refusal == REFUSAL_SECRET && tried < secrets->count);
+	if (a->guessed && op->handshake.transcript_len == 0)
 		*why = unknown_port;
-	if (!opened)
-		return NULL;
-	if ((op = calloc(1, sizeof(*op))) == NULL)
-		die(STATUS_USAGE, "out of memory");
-	op->io = io;
-	op->in.key = h.key_in;
-	op->out.key = h.key_out;
-	op->node_id = h.theirs.node_id;
-	op->incarnation = h.theirs.incarnation;
-	op->epoch = h.theirs.epoch;
-	return op;
+	if (o->secret == NULL && *why == refusal_text(REFUSAL_SECRET))
+		*why = "the peer port requires the cluster secret; use --secret=FILE";
+	free(op);
+	return NULL;
 }
 
 void
-operator_set_timeout(struct peer_conn *op, int milliseconds)
+operator_close(struct peer_client **op)
 {
-	const struct timeval limit = {milliseconds / 1000, milliseconds % 1000 * 1000};
-
-	(void)setsockopt(op->io.fd, SOL_SOCKET, SO_RCVTIMEO, &limit, sizeof(limit));
-}
-
-void
-operator_close(struct peer_conn **op)
-{
-	secure_close(&(*op)->io);
+	if (*op == NULL)
+		return;
+	channel_close(&(*op)->channel);
 	free(*op);
 	*op = NULL;
 }
 
 /* ---------------------------------------------------------------- frames */
 
-static bool
-send_frame(struct peer_conn *op, enum frame_type type, uint64_t id, struct slice body)
-{
-	const struct frame frame = {.epoch = op->epoch, .type = (uint8_t)type, .id = id};
-	char *bytes = malloc(FRAME_HEAD + body.len);
-	bool sent;
-
-	if (bytes == NULL)
-		return false;
-	if (body.len > 0)
-		memcpy(bytes + FRAME_HEAD, body.ptr, body.len);
-	frame_seal(&op->out, bytes, &frame, body.len);
-	sent = secure_send(&op->io, slice_of(bytes, FRAME_HEAD + body.len));
-	free(bytes);
-	return sent;
-}
-
-/* Waits for a frame of this type and id, and passes over others: a node also tells what nobody has asked for. */
-static bool
-receive_frame(struct peer_conn *op, enum frame_type type, uint64_t id, struct frame *frame)
-{
-	for (;;) {
-		size_t len = 0, need = FRAME_HEAD;
-		enum frame_result result;
-
-		do {
-			if (need > sizeof(op->bytes) ||
-			    !secure_receive_all(&op->io, op->bytes + len, need - len))
-				return false;
-			len = need;
-			result = frame_parse(&op->in, slice_of(op->bytes, len), frame, &need);
-		} while (result == FRAME_MORE);
-		if (result == FRAME_BAD)
-			return false;
-		if (frame->type == type && frame->id == id)
-			return true;
-	}
-}
-
 /* Collects the answer to the request ID, which is the caller's and ends with a zero. NULL, and why, where there is
  * none. */
 static char *
-collect(struct peer_conn *op, uint64_t id, size_t *len, const char **why)
+collect(struct peer_client *op, uint64_t id, size_t *len, const char **why)
 {
 	struct frame frame = {0};
 	char *answer = NULL;
@@ -249,7 +154,7 @@ collect(struct peer_conn *op, uint64_t id, size_t *len, const char **why)
 	while (!(frame.flags & FRAME_LAST)) {
 		char *more = NULL;
 
-		if (receive_frame(op, FRAME_REPLY, id, &frame) &&
+		if (peer_client_receive(op, FRAME_REPLY, id, &frame) &&
 		    *len + frame.body.len < ANSWER_MAX)
 			more = realloc(answer, *len + frame.body.len + 1);
 		if (more == NULL) {
@@ -264,32 +169,33 @@ collect(struct peer_conn *op, uint64_t id, size_t *len, const char **why)
 	if (*len > 0)
 		return answer;
 	free(answer);
-	*why = frame.flags & FRAME_NOT_MINE ? "by its list of nodes it does not own the key"
-					    : "it refuses that";
+	*why = frame.flags & FRAME_NOT_MINE
+	    ? "the node is not the key's primary in its own topology"
+	    : "the node rejected the request";
 	return NULL;
 }
 
 static char *
-ask(struct peer_conn *op, enum frame_type type, struct slice body, size_t *len, const char **why)
+ask(struct peer_client *op, enum frame_type type, struct slice body, size_t *len, const char **why)
 {
 	*why = broken;
-	return send_frame(op, type, 1, body) ? collect(op, 1, len, why) : NULL;
+	return peer_client_send(op, type, 1, body) ? collect(op, 1, len, why) : NULL;
 }
 
 /* Sends BODY as a part of the stream with the number 0, of which there is one on a connection. */
 static bool
-send_part(struct peer_conn *op, enum frame_type type, struct slice body)
+send_part(struct peer_client *op, enum frame_type type, struct slice body)
 {
 	char bytes[sizeof(uint64_t) + PART_MAX] = {0};
 
 	ASSERT(body.len <= PART_MAX);
 	memcpy(bytes + sizeof(uint64_t), body.ptr, body.len);
-	return send_frame(op, type, 1, slice_of(bytes, sizeof(uint64_t) + body.len));
+	return peer_client_send(op, type, 1, slice_of(bytes, sizeof(uint64_t) + body.len));
 }
 
 /* Has a command with a value executed, however long that is: its line, then the value in parts, then the end. */
 static char *
-ask_in_parts(struct peer_conn *op, struct slice request, size_t *len, const char **why)
+ask_in_parts(struct peer_client *op, struct slice request, size_t *len, const char **why)
 {
 	const char *end = memchr(request.ptr, '\n', request.len);
 	size_t line = (size_t)(end + 1 - request.ptr);
@@ -310,66 +216,41 @@ ask_in_parts(struct peer_conn *op, struct slice request, size_t *len, const char
 /* ---------------------------------------------------------------- questions */
 
 struct topology *
-operator_topology(struct peer_conn *op, const char **why)
+operator_topology(struct peer_client *op, const char **why)
 {
 	struct topology *t;
-	struct frame frame;
+	struct slice text;
 
 	*why = broken;
-	if (!send_frame(op, FRAME_TOPOLOGY, 0, SLICE_LITERAL("")) ||
-	    !receive_frame(op, FRAME_TOPOLOGY, 0, &frame))
+	if (!peer_client_topology(op, &text))
 		return NULL;
-	*why = "it sends a list of nodes that is none";
-	return topology_decode(&t, frame.body) == TOPOLOGY_OK ? t : NULL;
-}
-
-uint64_t
-operator_node_id(const struct peer_conn *op)
-{
-	return op->node_id;
-}
-
-uint64_t
-operator_incarnation(const struct peer_conn *op)
-{
-	return op->incarnation;
+	*why = "the node sent an invalid topology";
+	return topology_decode(&t, text) == TOPOLOGY_OK ? t : NULL;
 }
 
 char *
-operator_figures(struct peer_conn *op, struct slice group, size_t *len, const char **why)
+operator_figures(struct peer_client *op, struct slice group, size_t *len, const char **why)
 {
 	return ask(op, FRAME_STATS, group, len, why);
 }
 
 char *
-operator_command(struct peer_conn *op, struct slice request, size_t *len, const char **why)
+operator_command(struct peer_client *op, struct slice request, size_t *len, const char **why)
 {
 	return request.len <= WHOLE_MAX ? ask(op, FRAME_COMMAND, request, len, why)
 					: ask_in_parts(op, request, len, why);
 }
 
-/* The PING behind it comes back when the node has read both. */
-static const char *
-tell(struct peer_conn *op, enum frame_type type, struct slice body)
+const char *
+operator_give(struct peer_client *op, const struct topology *t)
 {
-	struct frame frame;
-
-	return send_frame(op, type, 0, body) && send_frame(op, FRAME_PING, 1, SLICE_LITERAL("")) &&
-		receive_frame(op, FRAME_PONG, 1, &frame)
-	    ? NULL
-	    : broken;
+	return peer_client_deliver(op, FRAME_TOPOLOGY, topology_encode(t)) ? NULL : broken;
 }
 
 const char *
-operator_give(struct peer_conn *op, const struct topology *t)
+operator_ask_for_job(struct peer_client *op, struct slice body)
 {
-	return tell(op, FRAME_TOPOLOGY, topology_encode(t));
-}
-
-const char *
-operator_ask_for_job(struct peer_conn *op, struct slice body)
-{
-	return tell(op, FRAME_JOB, body);
+	return peer_client_deliver(op, FRAME_JOB, body) ? NULL : broken;
 }
 
 const char *
@@ -377,7 +258,7 @@ operator_offer(const struct options *o, const struct topology_node *node, const 
 {
 	const struct address a = address_of(node);
 	const char *why;
-	struct peer_conn *op = operator_open(o, &a, &why);
+	struct peer_client *op = operator_open(o, &a, &why);
 
 	if (op == NULL)
 		return why;

@@ -8,16 +8,18 @@
 #define RINGCTL_RINGCTL_H
 
 #include <jansson.h>
-#include <openssl/types.h>
 #include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 #include <sys/types.h>
 
+#include "auth/login_file.h"
+#include "base/monotonic.h"
 #include "base/slice.h"
 #include "cluster/moves.h"
 #include "cluster/secret_file.h"
 #include "cluster/topology.h"
+#include "net/peer_client.h"
 
 enum status {
 #define STATUS(symbol, text) STATUS_##symbol,
@@ -25,8 +27,18 @@ enum status {
 #undef STATUS
 };
 
+/* The options of `import`. */
+struct import_options {
+	const char *user, *ca, *cert, *key; /* paths for the source, or NULL */
+	const char *hash;                   /* how clients spread keys over the source, or NULL */
+	bool tls, has_parallel;
+	uint32_t max_ttl;  /* seconds; 0: no limit */
+	uint32_t rate;     /* keys per second; 0: no limit */
+	uint32_t parallel; /* connections that read from each server */
+};
+
 struct options {
-	const char *server;
+	const char *server, *config;
 	const char *secret, *user, *users; /* paths, or NULL */
 	const char *ca, *cert, *key;       /* the same, for TLS */
 	int timeout;                       /* ms */
@@ -34,7 +46,11 @@ struct options {
 	int wait;                          /* seconds */
 	int job_wait;                      /* the same for a job */
 	bool json, force, check, dry_run, back, no_wait, no_password;
-	bool tls, clear; /* at the port of clients; CLEAR counts */
+	bool has_timeout; /* TIMEOUT is not the default */
+	bool tls, clear;  /* at the port of clients; CLEAR counts */
+	bool has_redis_db;
+	uint32_t redis_db;
+	struct import_options import;
 };
 
 /* The words behind the command. */
@@ -46,6 +62,12 @@ struct arguments {
 /* Ends the program. */
 _Noreturn void die(enum status status, const char *format, ...)
     __attribute__((format(printf, 2, 3)));
+
+/* Has die call CLEAN_UP first. A later call replaces the function. */
+void on_die(void (*clean_up)(void));
+
+/* Returns MEMORY, the result of an allocation. Dies if it is NULL. */
+void *allocated(void *memory);
 
 /* ---------------------------------------------------------------- address.c */
 
@@ -68,7 +90,7 @@ struct address address_of(const struct topology_node *node);
 
 /* ---------------------------------------------------------------- secrets.c */
 
-#define USER_MAX 512u
+#define USER_MAX LOGIN_TEXT_MAX
 
 /* Return the secret of the file that --secret names, and "name password" of that of --user. Die where it has none. */
 const struct secrets *secret_of(const struct options *o);
@@ -87,39 +109,25 @@ const char *user_of(const struct options *o);
 
 /* ---------------------------------------------------------------- secure.c */
 
-/* A connection to a node. */
-struct secure {
-	int fd;
-	SSL *ssl;        /* NULL: without TLS */
-	const char *why; /* what TLS did not like when a call failed, or NULL */
-};
-
 /* Connects to the server at A, with TLS where the options want it. False where that fails, and *WHY says why. The caller closes it. */
 bool secure_open(
-    struct secure *s, const struct options *o, const struct address *a, const char **why);
-void secure_close(struct secure *s);
+    struct channel *s, const struct options *o, const struct address *a, const char **why);
 
 /* The same for the peer port: nodes speak TLS there to who has a certificate (--cert), that of a node. */
 bool secure_open_peer(
-    struct secure *s, const struct options *o, const struct address *a, const char **why);
+    struct channel *s, const struct options *o, const struct address *a, const char **why);
 
 /* Whether WHY, which came of this file, says that a server has refused the certificate of --cert, or misses it. */
 bool secure_is_refusal(const char *why);
 
-/* As client_send and recv(2). */
-bool secure_send(struct secure *s, struct slice bytes);
-ssize_t secure_receive(struct secure *s, char *to, size_t size);
+/* The client port has required a login, and the peer port has failed with WHY. Returns the reason
+ * to report: a client certificate was never meant for the peer port. */
+const char *secure_blame_login(const char *why);
 
-/* Receives SIZE bytes. False where the connection ends, or breaks, before that. */
-bool secure_receive_all(struct secure *s, void *to, size_t size);
+/* Returns why the last call on S has failed, or OTHERWISE if TLS is not the cause. */
+const char *secure_failure(const struct channel *s, const char *otherwise);
 
 /* ---------------------------------------------------------------- client.c */
-
-/* A connection, blocking with the timeout; -1 where there is none and *WHY says why. */
-int client_connect(const struct options *o, struct slice host, uint16_t port, const char **why);
-
-/* Sends all of BYTES; false where the connection is broken, or takes nothing in time. */
-bool client_send(int fd, struct slice bytes);
 
 /* Sends REQUEST to the server at A and reads until ENDS says that the answer of LEN bytes is whole; logs in first
  * where the server wants that and --user is there. The answer is the caller's, from malloc; NULL where there is
@@ -128,18 +136,24 @@ typedef bool client_ends(const char *answer, size_t len);
 char *client_ask_at(const struct options *o, const struct address *a, struct slice request,
     client_ends *ends, size_t *len, const char **why);
 
+/* Ends an answer of one line. */
+client_ends client_line_end;
+
+/* Writes the request that logs in as --user to TEXT. Send it only if the server requires it. */
+#define CLIENT_LOGIN_MAX (USER_MAX + 64)
+struct slice client_login(const struct options *o, char text[CLIENT_LOGIN_MAX]);
+
 /* Whether a server that gave no answer for the reason WHY may give one to who has the secret. */
 bool client_needs_secret(const char *why);
 
 /* Whether WHY will not change by waiting: the server answers, and does not do what it is asked for. */
-extern const char client_no_member[];
+extern const char client_no_member[], client_refused[];
 bool client_is_refusal(const char *why);
 
 /* Ends the program: no server of the options answers. */
 _Noreturn void client_give_up(const struct options *o, const char *why);
 
-/* Milliseconds, monotonic. */
-uint64_t now_ms(void);
+/* Sleeps. */
 void rest(unsigned milliseconds);
 
 /* ---------------------------------------------------------------- stats.c */
@@ -147,9 +161,22 @@ void rest(unsigned milliseconds);
 /* BYTES as a JSON text; where they are not UTF-8, those above 127 as \xHH. NULL where memory is out. */
 json_t *json_of(struct slice bytes);
 
-/* Return what OBJECT has under NAME: 0 and "-" where it has nothing. */
+/* Return what OBJECT has under NAME: 0, NULL and "-" if it has nothing. */
 long long number_in(json_t *object, const char *name);
+const char *text_in(json_t *object, const char *name);
 const char *string_in(json_t *object, const char *name);
+
+/* Returns the first object of LIST whose member NAME is the text VALUE, or NULL. */
+json_t *find_by(json_t *list, const char *name, struct slice value);
+
+/* Returns the statistic "NODE:NAME" of STATS, or NULL. */
+const char *node_figure(json_t *stats, struct slice node, const char *name);
+
+/* Returns the highest value of the statistic NAME that a node of T reports. */
+long long highest_figure(const struct topology *t, json_t *stats, const char *name);
+
+/* Returns the state of NODE, an element of the nodes in `status`, as people read it: "up" or "down". */
+const char *node_state(json_t *node);
 
 /* Writes which part of the keys was found, "-" where none were asked for. Returns TEXT. */
 #define HIT_RATIO_MAX 16u
@@ -158,6 +185,9 @@ const char *hit_ratio(char text[HIT_RATIO_MAX], long long hits, long long misses
 /* `stats cluster`, as an object of its lines; and the topology in it. Dies where the server is no member of a
  * cluster. */
 json_t *client_cluster(const struct options *o, struct topology **t);
+
+/* The same, but returns NULL for a standalone server. */
+json_t *client_cluster_if_any(const struct options *o, struct topology **t);
 
 /* The same; NULL where no server of the options answers as a member, and *WHY says why. */
 json_t *client_cluster_try(const struct options *o, struct topology **t, const char **why);
@@ -182,6 +212,10 @@ json_t *client_replication_at(
 json_t *client_group_at(const struct options *o, const struct address *a, const char *group,
     const char *figure, const char **why);
 
+/* The same at the peer port. With an empty GROUP, the statistics that nodes tell each other. */
+json_t *operator_group(
+    const struct options *o, const struct address *a, const char *group, const char **why);
+
 /* ---------------------------------------------------------------- ask.c */
 
 /* What all nodes, or a server by itself, tell of a GROUP of statistics. */
@@ -196,6 +230,9 @@ struct answers {
 
 /* Asks all at a time. Dies where none answers. */
 void answers_ask(struct answers *all);
+
+/* Asks only the first server in --server that answers. Dies if none does. */
+void answers_ask_one(struct answers *all);
 
 /* Returns the name of the node that has given the answer I; it is empty for a server by itself. */
 json_t *answers_name(const struct answers *all, unsigned i);
@@ -223,36 +260,29 @@ json_t *first_of(json_t *all, size_t n, const char *name);
 
 /* A connection to the peer port of a node, which the caller closes. Unless a comment says otherwise, a function that
  * returns NULL has put the reason into *WHY (static storage). */
-struct peer_conn;
-struct peer_conn *operator_open(const struct options *o, const struct address *a, const char **why);
-void operator_close(struct peer_conn **op);
+struct peer_client *operator_open(
+    const struct options *o, const struct address *a, const char **why);
+void operator_close(struct peer_client **op);
 
 /* Two operators at once: the list of the other one holds, with this epoch. */
-#define LIST_OVERTAKEN                                                                                                                      \
-	"somebody else has given the cluster a list of nodes at the same time, and that one holds, as epoch %llu; ringctl nodes shows it. " \
-	"Give the command again"
-
-/* An answer may take so long from now on; at first it is the --timeout of the options. */
-void operator_set_timeout(struct peer_conn *op, int milliseconds);
-
-/* Return the id of the node, and that of its process. */
-uint64_t operator_node_id(const struct peer_conn *op);
-uint64_t operator_incarnation(const struct peer_conn *op);
+#define LIST_OVERTAKEN                                                                             \
+	"a concurrent change won and became topology epoch %llu; check it with ringctl nodes. "    \
+	"Then repeat the command"
 
 /* Returns the list of nodes that the node has. */
-struct topology *operator_topology(struct peer_conn *op, const char **why);
+struct topology *operator_topology(struct peer_client *op, const char **why);
 
 /* Return what `stats cluster` has of the node, or, with the GROUP "replication", what `stats replication` has, as
  * lines "name value"; and the answer to a command of the text protocol that has one key and is no "get". Both from
  * malloc, with a zero behind the LEN bytes. */
-char *operator_figures(struct peer_conn *op, struct slice group, size_t *len, const char **why);
-char *operator_command(struct peer_conn *op, struct slice request, size_t *len, const char **why);
+char *operator_figures(struct peer_client *op, struct slice group, size_t *len, const char **why);
+char *operator_command(struct peer_client *op, struct slice request, size_t *len, const char **why);
 
 /* Asks the node of OP for a job, by the body of a frame JOB (cluster/tbl/frames.h). NULL, or why not. */
-const char *operator_ask_for_job(struct peer_conn *op, struct slice body);
+const char *operator_ask_for_job(struct peer_client *op, struct slice body);
 
 /* Hands T to the node of OP. NULL, or why not. */
-const char *operator_give(struct peer_conn *op, const struct topology *t);
+const char *operator_give(struct peer_client *op, const struct topology *t);
 
 /* Hands T to NODE. NULL, or why not. */
 const char *operator_offer(
@@ -280,6 +310,10 @@ void health_holders(
 /* Returns the lowest status of TROUBLES, or STATUS_OK. */
 enum status health_status(json_t *troubles);
 
+/* Describes a journal in STATE, which may be NULL. False if nothing is wrong with it. */
+#define JOURNAL_TROUBLE_MAX 128
+bool health_of_journal(const char *state, long long behind_seconds, char text[JOURNAL_TROUBLE_MAX]);
+
 /* Writes one of them as a sentence. */
 void health_tell(json_t *trouble, char *text, size_t size);
 
@@ -289,18 +323,29 @@ void health_tell(json_t *trouble, char *text, size_t size);
  * of `stats cluster`. */
 json_t *advice_of(json_t *troubles, const struct topology *t, json_t *stats);
 
+/* Warns on stderr if the change from NOW to NEXT ends replication or automatic failover. STATS are
+ * those of `stats cluster`, or NULL. */
+void advice_on_change(const struct topology *now, const struct topology *next, json_t *stats);
+
 /* Whether the node NAME is of version 0.1.0, by STATS of `stats cluster`: such a node can read plain lists only. */
 bool is_old_node(json_t *stats, struct slice name);
 
 /* ---------------------------------------------------------------- catch_up.c */
 
 /* *T becomes the latest list that its nodes, or those of OTHERS (may be NULL), know of the same cluster; tells where
- * it was not. */
-void latest_topology(const struct options *o, struct topology **t, const struct topology *others);
+ * it was not. STATS are `stats cluster` of the node that *T came from. */
+void latest_topology(
+    const struct options *o, json_t *stats, struct topology **t, const struct topology *others);
 
 /* Waits until the nodes of T that answer have what T says that they hold, and tells for whom. Dies where that takes
  * too long; does nothing with --force. */
 void await_comparisons(const struct options *o, const struct topology *t);
+
+/* Whether that is so now, and the nodes in UP answer. If not, TEXT says what is missing. */
+#define AWAITED_MAX 512u
+struct map_set;
+bool have_resynced(
+    const struct options *o, const struct topology *t, const struct map_set *up, char *text);
 
 /* ---------------------------------------------------------------- lists.c */
 
@@ -312,6 +357,10 @@ struct topology *next_list(const struct topology *now, const struct arguments *a
 
 /* Reads a LIST of nodes, of the next epoch of the cluster that has NOW. Dies where it is none. */
 struct topology *list_parse(const struct topology *now, const char *list);
+
+/* Returns T with other NODES, as many as it has, as a list of EPOCH. Dies if that fails. */
+struct topology *list_with_nodes(
+    const struct topology *t, const struct topology_node *nodes, uint64_t epoch);
 
 /* Returns the index of the node of this name, or at this host and port. Dies where there is none. */
 unsigned find_node(const struct topology *t, const char *name);
@@ -336,17 +385,45 @@ json_t *change_nodes(const struct options *o, const struct arguments *a, enum st
 void check_new_nodes(
     const struct options *o, const struct topology *now, const struct topology *next);
 
+/* Reports on stderr how many keys PLAN copies and loses. */
+void tell_plan(const struct plan *plan);
+
+/* Keeps the nodes drained in *NEXT that are drained in NOW and lack their items. */
+void keep_marks(const struct options *o, const struct topology *now, struct topology **next);
+
 /* Return the result of a change where there is nothing to change, or where nothing was. */
 json_t *list_is_so_already(const struct topology *t);
 json_t *dry_run_result(const struct topology *next, const struct plan *plan);
 
 /* ---------------------------------------------------------------- give.c */
 
+/* Offers NEXT to the nodes of both topologies. Returns how many nodes of NEXT received it, and adds
+ * those that did not to FAILED. */
+unsigned offer_list(const struct options *o, const struct topology *now,
+    const struct topology *next, json_t *failed);
+
 /* Gives NEXT to the nodes of both lists. *STATUS is STATUS_LISTS where they have made another one meanwhile, by a vote. */
 json_t *give_list(const struct options *o, const struct topology *now, const struct topology *next,
     const struct plan *plan, enum status *status);
 
+/* ---------------------------------------------------------------- steps.c */
+
+struct steps;
+
+/* Plans the way from NOW to NEXT, which the words A ask for, in a cluster without voters. NULL if
+ * NEXT is to be published at once: that loses nothing, or the steps are impossible. */
+struct steps *steps_new(const struct options *o, const struct arguments *a,
+    const struct topology *now, const struct topology *next);
+
+/* Carries out the steps, or with --dry-run describes them. Returns the command's result. */
+json_t *steps_run(struct steps *s, enum status *status);
+
+void steps_free(struct steps **s);
+
 /* ---------------------------------------------------------------- jobs.c */
+
+/* What a job does that leads from NOW to GOAL. */
+struct plan job_plan(const struct topology *now, const struct topology *goal);
 
 /* Whether the nodes of T vote about their list, by STATS of `stats cluster`. */
 bool cluster_votes(const struct topology *t, json_t *stats);

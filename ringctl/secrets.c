@@ -1,15 +1,10 @@
 /* ringctl/secrets.c: what ringctl proves who asks with: the secret of the cluster, or a user's name and password.
  * Each file is read when it is first needed, by whichever thread that is. */
-#include <errno.h>
 #include <pthread.h>
-#include <stdio.h>
 #include <string.h>
 
-#include "base/text_file.h"
 #include "cluster/secrets.h"
 #include "ringctl/ringctl.h"
-
-#define USER_FILE_MAX 65536u
 
 static pthread_mutex_t lock = PTHREAD_MUTEX_INITIALIZER;
 
@@ -20,9 +15,8 @@ secret_of(const struct options *o)
 	char error[SECRET_FILE_ERROR_MAX];
 
 	(void)pthread_mutex_lock(&lock);
-	if (o->secret == NULL && file.secrets == NULL &&
-	    (file.secrets = secrets_of_certificates()) == NULL)
-		die(STATUS_USAGE, "out of memory");
+	if (o->secret == NULL && file.secrets == NULL)
+		file.secrets = allocated(secrets_of_certificates());
 	if (file.secrets == NULL && !secret_file_init(&file, o->secret, error))
 		die(STATUS_USAGE, "%s", error);
 	(void)pthread_mutex_unlock(&lock);
@@ -35,28 +29,23 @@ need_operator(const struct options *o, const char *command)
 {
 	if (!is_operator(o))
 		die(STATUS_USAGE,
-		    "%s needs --secret: the file with the secret of the cluster; where its nodes have certificates alone, --cert and --key with those of a node",
+		    "%s requires --secret=FILE with the cluster secret. If the cluster uses only certificates, pass a node's certificate with --cert "
+		    "and --key",
 		    command);
 }
 
 static void
 read_user(const char *path, char user[USER_MAX])
 {
-	struct text_file file;
-	struct slice line;
-	const char *colon;
-	int error = text_file_init(&file, path, USER_FILE_MAX);
+	struct login_file login;
+	char error[LOGIN_ERROR_MAX];
+	char *p;
 
-	if (error != 0)
-		die(STATUS_USAGE, "cannot read %s, the file of --user: %s", path, strerror(error));
-	if (!text_file_line(&file, &line) || line.len >= USER_MAX ||
-	    (colon = memchr(line.ptr, ':', line.len)) == NULL)
-		die(STATUS_USAGE,
-		    "%s, the file of --user, does not begin with a line NAME:PASSWORD", path);
-	memcpy(user, line.ptr, line.len);
-	user[line.len] = '\0';
-	user[colon - line.ptr] = ' ';
-	text_file_fini(&file);
+	if (!login_file_read(&login, "--user", path, error))
+		die(STATUS_USAGE, "%s", error);
+	p = mempcpy(user, login.name, strlen(login.name));
+	*p++ = ' ';
+	memcpy(p, login.password, strlen(login.password) + 1);
 }
 
 const char *

@@ -15,13 +15,19 @@ stats_end(const char *answer, size_t len)
 	return len >= 5 && memcmp(answer + len - 5, end, 5) == 0;
 }
 
-/* "STAT name value" lines as an object. */
+/* Sends REQUEST to the client port at A. Returns the "STAT name value" lines as an object, or NULL
+ * with the reason in *WHY. */
 static json_t *
-stats_object(char *answer)
+ask_stats(const struct options *o, const struct address *a, const char *request, const char **why)
 {
-	json_t *object = json_object();
+	size_t len;
+	char *answer = client_ask_at(o, a, slice_of_string(request), stats_end, &len, why);
 	char *rest = NULL;
+	json_t *object;
 
+	if (answer == NULL)
+		return NULL;
+	object = json_object();
 	for (char *line = strtok_r(answer, "\r\n", &rest); line != NULL;
 	     line = strtok_r(NULL, "\r\n", &rest)) {
 		char *name = line + 5, *value = strchr(name, ' ');
@@ -31,6 +37,7 @@ stats_object(char *answer)
 		*value++ = '\0';
 		(void)json_object_set_new_nocheck(object, name, json_string_nocheck(value));
 	}
+	free(answer);
 	return object;
 }
 
@@ -63,11 +70,51 @@ number_in(json_t *object, const char *name)
 }
 
 const char *
+text_in(json_t *object, const char *name)
+{
+	return json_string_value(json_object_get(object, name));
+}
+
+const char *
 string_in(json_t *object, const char *name)
 {
-	const char *text = json_string_value(json_object_get(object, name));
+	const char *text = text_in(object, name);
 
 	return text == NULL ? "-" : text;
+}
+
+json_t *
+find_by(json_t *list, const char *name, struct slice value)
+{
+	for (size_t i = 0; i < json_array_size(list); i++) {
+		const char *text = text_in(json_array_get(list, i), name);
+
+		if (text != NULL && slice_is(value, text))
+			return json_array_get(list, i);
+	}
+	return NULL;
+}
+
+const char *
+node_figure(json_t *stats, struct slice node, const char *name)
+{
+	char full[TOPOLOGY_NAME_MAX + 64];
+
+	(void)snprintf(full, sizeof(full), "%.*s:%s", (int)node.len, node.ptr, name);
+	return text_in(stats, full);
+}
+
+long long
+highest_figure(const struct topology *t, json_t *stats, const char *name)
+{
+	long long most = 0;
+
+	for (unsigned i = 0; i < topology_count(t); i++) {
+		long long value = figure_number(node_figure(stats, topology_node_name(t, i), name));
+
+		most = value > most ? value : most;
+	}
+	return most;
 }
 
 const char *
@@ -115,7 +162,7 @@ read_lines(char *text, json_t *stats, struct slice node)
 
 /* Adds what OP's node says of itself to STATS, as `stats cluster` has it. */
 static bool
-add_figures(json_t *stats, struct slice node, struct peer_conn *op, const char **why)
+add_figures(json_t *stats, struct slice node, struct peer_client *op, const char **why)
 {
 	size_t len;
 	char *text = operator_figures(op, SLICE_LITERAL(""), &len, why);
@@ -125,12 +172,24 @@ add_figures(json_t *stats, struct slice node, struct peer_conn *op, const char *
 	return text != NULL;
 }
 
+/* Connects to the peer port after the client port has failed with *WHY. */
+static struct peer_client *
+open_instead(const struct options *o, const struct address *a, const char **why)
+{
+	const bool needs_login = client_is_refusal(*why);
+	struct peer_client *op = operator_open(o, a, why);
+
+	if (op == NULL && needs_login && o->secret == NULL)
+		*why = secure_blame_login(*why);
+	return op;
+}
+
 /* The figures of GROUP of the node at A. A node that does not know GROUP answers with others. */
-static json_t *
+json_t *
 operator_group(
     const struct options *o, const struct address *a, const char *group, const char **why)
 {
-	struct peer_conn *op = operator_open(o, a, why);
+	struct peer_client *op = open_instead(o, a, why);
 	json_t *stats;
 	char *text;
 	size_t len;
@@ -146,6 +205,21 @@ operator_group(
 	return stats;
 }
 
+/* Like operator_group, but fails if the node does not know GROUP. */
+static json_t *
+operator_known_group(
+    const struct options *o, const struct address *a, const char *group, const char **why)
+{
+	json_t *stats = operator_group(o, a, group, why);
+
+	if (json_object_get(stats, "forwarded_in") == NULL)
+		return stats;
+	json_decref(stats);
+	*why =
+	    "authentication required; use --user=FILE (the peer port does not provide these statistics)";
+	return NULL;
+}
+
 /* `stats replication` of the node at A. Nodes of version 0.1.0 answer with other figures, without "marked". */
 static json_t *
 operator_replication(const struct options *o, const struct address *a, const char **why)
@@ -156,7 +230,7 @@ operator_replication(const struct options *o, const struct address *a, const cha
 		return stats;
 	json_decref(stats);
 	*why =
-	    "its version does not tell over the peer port whether it has caught up; with -Y, --user=FILE asks it elsewhere";
+	    "this node's version does not report resync progress on the peer port; with -Y, use --user=FILE to query the client port";
 	return NULL;
 }
 
@@ -165,7 +239,7 @@ static json_t *
 operator_cluster(
     const struct options *o, const struct address *a, struct topology **t, const char **why)
 {
-	struct peer_conn *op = operator_open(o, a, why);
+	struct peer_client *op = open_instead(o, a, why);
 	json_t *stats = json_object();
 	unsigned self;
 	bool whole;
@@ -174,7 +248,7 @@ operator_cluster(
 
 	*t = op == NULL ? NULL : operator_topology(op, why);
 	whole = *t != NULL;
-	if (whole && topology_find_id(*t, operator_node_id(op), &self)) {
+	if (whole && topology_find_id(*t, op->handshake.theirs.node_id, &self)) {
 		struct slice name = topology_node_name(*t, self);
 
 		(void)json_object_set_new(stats, "self", json_stringn_nocheck(name.ptr, name.len));
@@ -183,12 +257,10 @@ operator_cluster(
 	}
 	if (whole && (text = operator_figures(op, SLICE_LITERAL("job"), &len, why)) != NULL)
 		read_lines(text, stats, SLICE_LITERAL(""));
-	if (op != NULL)
-		operator_close(&op);
+	operator_close(&op);
 	if (whole)
 		return stats;
-	if (*t != NULL)
-		topology_free(t);
+	topology_free(t);
 	json_decref(stats);
 	return NULL;
 }
@@ -205,19 +277,16 @@ ask_other(void *others, unsigned i)
 	struct others *all = others;
 	struct slice name = topology_node_name(all->t, i);
 	struct address a = address_of(topology_node(all->t, i));
-	struct peer_conn *op;
+	struct peer_client *op;
 	const char *why;
-	char state[TOPOLOGY_NAME_MAX + 16];
 
-	(void)snprintf(state, sizeof(state), "%.*s:state", (int)name.len, name.ptr);
-	if (json_object_get(all->stats, state) != NULL)
+	if (node_figure(all->stats, name, "state") != NULL)
 		return;
 	all->figures[i] = json_object();
 	op = operator_open(all->o, &a, &why);
 	set_figure(all->figures[i], name, "state",
 	    op != NULL && add_figures(all->figures[i], name, op, &why) ? "linked" : "unreachable");
-	if (op != NULL)
-		operator_close(&op);
+	operator_close(&op);
 }
 
 /* Adds to STATS the figures of those nodes of T that it lacks. */
@@ -242,17 +311,10 @@ json_t *
 client_replication_at(const struct options *o, const struct topology_node *node, const char **why)
 {
 	const struct address a = address_of(node);
-	json_t *stats;
-	size_t len;
-	char *answer =
-	    client_ask_at(o, &a, SLICE_LITERAL("stats replication\r\n"), stats_end, &len, why);
+	json_t *stats = ask_stats(o, &a, "stats replication\r\n", why);
 
-	if (answer == NULL && is_operator(o) && client_needs_secret(*why))
+	if (stats == NULL && is_operator(o) && client_needs_secret(*why))
 		return operator_replication(o, &a, why);
-	if (answer == NULL)
-		return NULL;
-	stats = stats_object(answer);
-	free(answer);
 	return stats;
 }
 
@@ -262,58 +324,42 @@ client_group_at(const struct options *o, const struct address *a, const char *gr
 {
 	char request[64];
 	json_t *stats;
-	size_t len;
-	char *answer;
+	bool at_peer_port;
 
-	(void)snprintf(request, sizeof(request), "stats %s\r\n", group);
-	answer = client_ask_at(o, a, slice_of_string(request), stats_end, &len, why);
-	if (answer != NULL)
-		stats = stats_object(answer);
-	else if (is_operator(o) && client_needs_secret(*why))
-		stats = operator_group(o, a, group, why);
-	else
-		return NULL;
+	(void)snprintf(
+	    request, sizeof(request), "stats%s%s\r\n", group[0] != '\0' ? " " : "", group);
+	stats = ask_stats(o, a, request, why);
+	at_peer_port = stats == NULL && is_operator(o) && client_needs_secret(*why);
+	if (at_peer_port)
+		stats = operator_known_group(o, a, group, why);
 	if (stats != NULL && figure != NULL && json_object_get(stats, figure) == NULL) {
 		json_decref(stats);
 		stats = NULL;
-		*why = answer != NULL ? "it was started with -X, or its version cannot tell"
-				      : "it tells this to users only: --user=FILE";
+		*why = !at_peer_port
+		    ? "the node was started with -X, or its version does not support this command"
+		    : "authentication required; use --user=FILE";
 	}
-	free(answer);
 	return stats;
-}
-
-static json_t *
-cluster_of(char *answer, struct topology **t)
-{
-	json_t *stats = stats_object(answer);
-	const char *text = json_string_value(json_object_get(stats, "full_topology"));
-
-	free(answer);
-	if (text == NULL)
-		text = json_string_value(json_object_get(stats, "topology"));
-	if (text != NULL && topology_decode(t, slice_of(text, strlen(text))) == TOPOLOGY_OK)
-		return stats;
-	json_decref(stats);
-	return NULL;
 }
 
 json_t *
 client_cluster_at(
     const struct options *o, const struct address *a, struct topology **t, const char **why)
 {
-	json_t *stats;
-	size_t len;
-	char *answer =
-	    client_ask_at(o, a, SLICE_LITERAL("stats cluster\r\n"), stats_end, &len, why);
+	json_t *stats = ask_stats(o, a, "stats cluster\r\n", why);
+	const char *text = text_in(stats, "full_topology");
 
-	if (answer == NULL && is_operator(o) && client_needs_secret(*why))
+	if (stats == NULL && is_operator(o) && client_needs_secret(*why))
 		return operator_cluster(o, a, t, why);
-	if (answer == NULL)
+	if (stats == NULL)
 		return NULL;
-	if ((stats = cluster_of(answer, t)) == NULL)
-		*why = client_no_member;
-	return stats;
+	if (text == NULL)
+		text = text_in(stats, "topology");
+	if (text != NULL && topology_decode(t, slice_of_string(text)) == TOPOLOGY_OK)
+		return stats;
+	json_decref(stats);
+	*why = client_no_member;
+	return NULL;
 }
 
 json_t *
@@ -376,6 +422,17 @@ client_cluster(const struct options *o, struct topology **t)
 	json_t *stats = client_cluster_try(o, t, &why);
 
 	if (stats == NULL)
+		client_give_up(o, why);
+	return stats;
+}
+
+json_t *
+client_cluster_if_any(const struct options *o, struct topology **t)
+{
+	const char *why;
+	json_t *stats = client_cluster_try(o, t, &why);
+
+	if (stats == NULL && why != client_no_member)
 		client_give_up(o, why);
 	return stats;
 }

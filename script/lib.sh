@@ -38,7 +38,7 @@ build_tree() {
 	(
 		flock 9
 		if [ ! -x configure ] || [ configure.ac -nt configure ] || [ ! -e Makefile.in ] ||
-			[ Makefile.am -nt Makefile.in ]; then
+			[ -n "$(find . -path './build*' -prune -o \( -name Makefile.am -o -name Makefile.inc \) -newer Makefile.in -print)" ]; then
 			autoreconf -fi || exit
 		fi
 		source_of_builds >build/.source

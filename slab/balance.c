@@ -11,6 +11,8 @@
  * one that nobody hit lately, of which nobody missed what it evicted, and whose next item in line
  * is older than that of the claimant.
  *
+ * A class that is being written gives up its last page only to a class that has no memory at all.
+ *
  * Pages that a class no longer needs go back to the pool, from where the next class gets them
  * without delay.
  */
@@ -32,12 +34,14 @@
 #define NOISE_FACTOR     2 /* ghost hits up to so many times those by chance count for nothing */
 #define CLAIM_MOST       32768 /* units of work for a chunk that cannot come in another way */
 #define CLAIM_TRIES      16
-#define REST_FULL        10 /* milliseconds between two slices of maintenance */
-#define REST             20 /* the same while memory is not full */
-#define REST_MOVER       1  /* the same while another thread has the mover */
+#define REST_FULL        10  /* milliseconds between two slices of maintenance */
+#define REST             20  /* the same while memory is not full */
+#define REST_UNUSED      100 /* the same while less than half of the memory has ever been used */
+#define REST_MOVER       1   /* the same while another thread has the mover */
 #define QUIET_SHARE      16 /* a class is idle if this share of the limit is written without a hit */
 #define LOSS_OF_ONLY     1e30 /* above any worth and rate */
 #define LOOSE_PAGES_X2   5    /* half pages of free chunks that a class may keep, as in memcached */
+#define KEEP_SECONDS     10   /* a class keeps its only page for so long after a write */
 #define AGE_RATIO_NUM    3
 #define AGE_RATIO_DEN    2
 
@@ -83,8 +87,11 @@ mark_turn(struct store *st, uint64_t bytes) REQUIRES(st->mover.lock)
 		return;
 	for (uint32_t id = 1; id <= st->nclasses; id++) {
 		struct slab_class *c = &st->classes[id];
-		uint64_t hits = thread_hits(st, id);
+		uint64_t hits = thread_hits(st, id), sets = thread_sets(st, id);
 
+		if (sets != c->mark_sets)
+			c->written = load_relaxed(&st->now);
+		c->mark_sets = sets;
 		c->quiet = hits == c->mark_hits;
 		c->mark_hits = hits;
 	}
@@ -167,13 +174,24 @@ donor_with_spare(struct store *st, const struct slab_class *to)
 	return 0;
 }
 
+/* Whether C is being written and has a single page. A flood of large values turns the windows within
+ * milliseconds, so that C looks idle before any client can read what it has just stored. */
+static bool
+class_keeps_page(const struct store *st, const struct slab_class *c) REQUIRES(st->mover.lock)
+{
+	return load_relaxed(&c->npages) == 1 &&
+	    (thread_sets(st, c->id) != c->mark_sets ||
+		(c->written != 0 && load_relaxed(&st->now) - c->written < KEEP_SECONDS));
+}
+
 /* Whether C is of no use beside TO: nobody missed what it evicted, and it was hit much less in the
  * last window, or not at all between the last two marks and since. */
 static bool
 class_idle(const struct store *st, struct slab_class *c, const struct slab_class *to)
     REQUIRES(st->mover.lock)
 {
-	if (load_relaxed(&c->npages) == 0 || load_relaxed(&c->ghost_rate) != 0)
+	if (load_relaxed(&c->npages) == 0 || load_relaxed(&c->ghost_rate) != 0 ||
+	    class_keeps_page(st, c))
 		return false;
 	return load_relaxed(&c->hit_rate) * 2 <= load_relaxed(&to->hit_rate) ||
 	    (c->quiet && thread_hits(st, c->id) == c->mark_hits);
@@ -416,7 +434,7 @@ balance_claim(struct store *st, struct slab_class *c, enum claim how)
 
 /* The classes that would gain most and lose least by a move; false = no move is worth it. */
 static bool
-balance_choose(struct store *st, uint32_t *from, uint32_t *to)
+balance_choose(struct store *st, uint32_t *from, uint32_t *to) REQUIRES(st->mover.lock)
 {
 	double best = 0, poorest = INFINITY;
 
@@ -429,7 +447,7 @@ balance_choose(struct store *st, uint32_t *from, uint32_t *to)
 			best = worth;
 			*to = id;
 		}
-		if (worth < poorest && load_relaxed(&c->npages) > 0) {
+		if (worth < poorest && load_relaxed(&c->npages) > 0 && !class_keeps_page(st, c)) {
 			poorest = worth;
 			*from = id;
 		}
@@ -521,7 +539,10 @@ balance_maintenance(struct store *st)
 	/* A page that the mover gave up may stay busy for long, so it does not try again at once. */
 	if (left != 0 || state != MOVE_GIVEN_UP)
 		return 0;
-	return load_relaxed(&st->limit_kept) ? REST_FULL : REST;
+	if (load_relaxed(&st->limit_kept))
+		return REST_FULL;
+	return load_relaxed(&st->pages_made) < load_relaxed(&st->pages_limit) / 2 ? REST_UNUSED
+										  : REST;
 }
 
 /* Gives class TO a page of the pool. */

@@ -77,6 +77,13 @@ store_key(const struct store *st, const char *data, size_t len)
 	return (struct store_key){data, (uint16_t)len, 0, hash_of(st, data, len), &hint_none};
 }
 
+void
+store_key_hide(struct store_key *key)
+{
+	key->hash = ~key->hash;
+	key->hint = &hint_none;
+}
+
 struct store_key
 item_key(const struct store *st, const struct item *it)
 {

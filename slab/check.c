@@ -1,7 +1,7 @@
 /* slab/check.c: checks all invariants of a store that no other thread uses. */
-#include <stdlib.h>
 
 #include "slab/index.h"
+#include "slab/keyspace.h"
 #include "slab/queue.h"
 #include "slab/release.h"
 #include "slab/sampled.h"
@@ -25,7 +25,8 @@ check_queue(
 		ASSERT(index_find(st, &key, &slot) == ref);
 		ASSERT(slot.bucket->tags[slot.n] == hash_tag(key.hash));
 		ASSERT(item_expiry(it) == 0 ||
-		    load_relaxed(&st->pages[ref_page(st, ref)].earliest) <= item_expiry(it));
+		    load_relaxed(&st->pages[ref_page(st, ref)].earliest) <=
+			item_expiry(it) + (item_ms(it) != 0));
 		*bytes += item_asks(it);
 		prev = ref;
 	}
@@ -101,14 +102,40 @@ check_class(struct store *st, struct slab_class *c, uint64_t *items)
 	ASSERT(bytes == c->bytes);
 }
 
-struct copies {
-	uint64_t count, bytes;
+struct census {
+	uint64_t copies, copy_bytes;
+	struct store_keyspace keyspace[KEY_DATABASES];
 };
+
+static void
+census_add(struct census *census, struct item *it)
+{
+	struct store_keyspace *db = &census->keyspace[key_name_db(slice_of(it->data, it->nkey))];
+
+	if (item_is_copy(it)) {
+		census->copies++;
+		census->copy_bytes += item_asks(it);
+	}
+	db->keys += item_tally(it) != TALLY_NONE;
+	db->expiring += item_tally(it) == TALLY_EXPIRING;
+}
+
+static void
+check_census(const struct store *st, const struct census *census)
+{
+	ASSERT(census->copies == st->copies && census->copy_bytes == st->copy_bytes);
+	for (unsigned db = 0; db < KEY_DATABASES; db++) {
+		const struct store_keyspace counted = thread_keyspace(st, db);
+
+		ASSERT(counted.keys == census->keyspace[db].keys);
+		ASSERT(counted.expiring == census->keyspace[db].expiring);
+	}
+}
 
 /* Each reference of a bucket in chain N names a linked item that belongs there, and only the last
  * bucket has gaps. Returns how many items there are. */
 static uint64_t
-check_bucket(struct store *st, const struct bucket *b, uint32_t n, struct copies *copies)
+check_bucket(struct store *st, const struct bucket *b, uint32_t n, struct census *census)
 {
 	uint64_t items = 0;
 
@@ -121,10 +148,7 @@ check_bucket(struct store *st, const struct bucket *b, uint32_t n, struct copies
 		ASSERT(
 		    bucket_number(item_key(st, item_at(st, b->refs[i])).hash, st->nbuckets) == n);
 		ASSERT(queue_holds(st, b->refs[i]));
-		if (item_is_copy(item_at(st, b->refs[i]))) {
-			copies->count++;
-			copies->bytes += item_asks(item_at(st, b->refs[i]));
-		}
+		census_add(census, item_at(st, b->refs[i]));
 	}
 	return items;
 }
@@ -133,20 +157,20 @@ static uint64_t
 check_index(struct store *st)
 {
 	uint64_t items = 0, overflow = 0;
-	struct copies copies = {0};
+	struct census census = {0};
 
 	for (uint32_t n = 0; n < st->nbuckets; n++) {
 		const struct bucket *b = &st->buckets[n];
 
-		items += check_bucket(st, b, n, &copies);
+		items += check_bucket(st, b, n, &census);
 		while (b->next != 0) {
 			b = (struct bucket *)(void *)st->overflow.base + b->next;
-			items += check_bucket(st, b, n, &copies);
+			items += check_bucket(st, b, n, &census);
 			overflow++;
 		}
 	}
 	ASSERT(overflow == st->overflow_used);
-	ASSERT(copies.count == st->copies && copies.bytes == st->copy_bytes);
+	check_census(st, &census);
 	return items;
 }
 

@@ -145,18 +145,31 @@ class_random(struct slab_class *c)
 
 /* ---------------------------------------------------------------- the pool */
 
-/* How many pages classes may hold, so that the pool keeps back what RESERVE does not allow. */
-static uint32_t
-pages_allowed(const struct store *st, enum page_reserve reserve) REQUIRES(st->pages_lock)
+uint32_t
+pages_allowed(const struct store *st, enum page_reserve reserve)
 {
+	const uint32_t usable = st->pages_limit - st->pages_charged;
 	uint32_t kept = st->eviction == STORE_EVICT_NONE ? 0 : st->pages_limit / RESERVE_SHARE;
 
 	ASSERT(lock_is_held(&st->pages_lock));
 	if (kept > RESERVE_MOST)
 		kept = RESERVE_MOST;
 	if (reserve == RESERVE_SOME)
-		return st->pages_limit - (kept + 1) / 2;
-	return st->pages_limit - (reserve == RESERVE_ALL ? 0 : kept);
+		return usable - (kept + 1) / 2;
+	return usable - (reserve == RESERVE_ALL ? 0 : kept);
+}
+
+/* Takes a page that was never used; NONE = there is no memory. */
+static uint32_t
+page_pool_make(struct store *st) REQUIRES(st->pages_lock)
+{
+	const uint32_t page = st->pages_made;
+
+	if (page == st->pages_max ||
+	    !reserve_grow(&st->arena, (((size_t)page + 1) << st->page_shift) + READ_MARGIN))
+		return NONE;
+	store_relaxed(&st->pages_made, page + 1);
+	return page;
 }
 
 /* Takes a free page, or one that was never used; NONE = there is no memory. */
@@ -165,15 +178,12 @@ page_pool_next(struct store *st) REQUIRES(st->pages_lock)
 {
 	uint32_t page = st->free_page;
 
-	if (page != NONE) {
-		st->free_page = st->pages[page].next;
-		st->free_pages--;
-	} else if (st->pages_made < st->pages_max &&
-	    reserve_grow(
-		&st->arena, (((size_t)st->pages_made + 1) << st->page_shift) + READ_MARGIN)) {
-		page = st->pages_made;
-		store_relaxed(&st->pages_made, page + 1);
-	}
+	if (page == NONE)
+		return page_pool_make(st);
+	st->free_page = st->pages[page].next;
+	st->free_pages--;
+	if (st->free_released > st->free_pages)
+		st->free_released = st->free_pages;
 	return page;
 }
 
@@ -182,7 +192,8 @@ pages_prefault_size(const struct store *st)
 {
 	uint32_t made = load_relaxed(&st->pages_made), limit = load_relaxed(&st->pages_limit);
 	uint32_t pages = made / PREFAULT_GROWTH, most = limit / PREFAULT_SHARE + 1;
-	uint32_t left = limit > made ? limit - made : 0;
+	uint32_t spoken_for = made + load_relaxed(&st->pages_charged);
+	uint32_t left = limit > spoken_for ? limit - spoken_for : 0;
 
 	if (most > PREFAULT_MOST >> st->page_shift)
 		most = (uint32_t)(PREFAULT_MOST >> st->page_shift);
@@ -225,10 +236,51 @@ page_pool_release(struct store *st, uint32_t page)
 	p->state = PAGE_FREE;
 	p->next = st->free_page;
 	st->free_page = page;
-	st->free_pages++;
+	if (st->free_pages++ == 0)
+		st->free_last = page;
 	store_relaxed(&st->pages_held, st->pages_held - 1);
 	store_relaxed(&st->limit_kept, st->pages_held >= pages_allowed(st, RESERVE_KEPT));
 	lock_release(&st->pages_lock);
+}
+
+/* Takes a page that has memory but is not needed: a prefaulted page or a free one. NONE = none. */
+static uint32_t
+page_pool_surplus(struct store *st) REQUIRES(st->pages_lock)
+{
+	const size_t prefaulted = reserve_round(load_relaxed(&st->arena.touched)) >> st->page_shift;
+	uint32_t touched = prefaulted < st->pages_limit ? (uint32_t)prefaulted : st->pages_limit;
+
+	if (touched < st->pages_made)
+		touched = st->pages_made;
+	if (touched - st->free_released <= pages_allowed(st, RESERVE_ALL))
+		return NONE;
+	if (touched > st->pages_made)
+		return page_pool_make(st);
+	return st->free_pages > st->free_released ? page_pool_next(st) : NONE;
+}
+
+bool
+page_pool_trim(struct store *st)
+{
+	uint32_t page;
+
+	lock_take(&st->pages_lock);
+	page = page_pool_surplus(st);
+	lock_release(&st->pages_lock);
+	if (page == NONE)
+		return false;
+	reserve_release(&st->arena, (size_t)page << st->page_shift, st->page_size);
+	lock_take(&st->pages_lock);
+	st->pages[page].state = PAGE_FREE;
+	st->pages[page].next = NONE;
+	if (st->free_pages++ == 0)
+		st->free_page = page;
+	else
+		st->pages[st->free_last].next = page;
+	st->free_last = page;
+	st->free_released++;
+	lock_release(&st->pages_lock);
+	return true;
 }
 
 uint32_t
@@ -327,7 +379,7 @@ class_add_page(struct store *st, struct slab_class *c, uint32_t page)
 	p->slot = c->npages;
 	store_relaxed(&p->earliest, NONE);
 	store_relaxed(&p->walked, load_relaxed(&st->now));
-	store_relaxed(&p->flushed, load_relaxed(&st->flush_seqno));
+	store_relaxed(&p->flushed, load_relaxed(&st->flushes));
 	p->state = PAGE_ACTIVE;
 	p->roomy = false;
 	c->pages[c->npages] = page;

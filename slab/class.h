@@ -25,7 +25,7 @@ struct page {
 	uint32_t slot;       /* its place in PAGES of its class */
 	uint32_t earliest;   /* no item of this page expires before; NONE = no item expires */
 	uint32_t walked;     /* the clock at the last walk over the page */
-	uint64_t flushed;    /* the store's FLUSH_SEQNO at that walk */
+	uint64_t flushed;    /* the store's FLUSHES at that walk */
 	enum page_state state;
 	bool roomy; /* the class lists it among its pages with room */
 };
@@ -83,10 +83,12 @@ struct slab_class {
 
 	/* The mover's lock guards these, any thread reads them; see balance.c. */
 	uint64_t window_ghost_hits, window_hits, window_sets; /* counters when the window began */
-	double worth;         /* smoothed marginal hits of one more page, weighted */
-	uint64_t hit_rate;    /* hits per page in the last window */
-	uint64_t ghost_rate;  /* ghost hits in the last window */
-	uint64_t mark_hits;   /* hits until the last mark */
+	double worth;        /* smoothed marginal hits of one more page, weighted */
+	uint64_t hit_rate;   /* hits per page in the last window */
+	uint64_t ghost_rate; /* ghost hits in the last window */
+	uint64_t mark_hits;  /* hits until the last mark */
+	uint64_t mark_sets;  /* writes until the last mark */
+	uint32_t written; /* the clock at the last mark that found new writes; 0 = there was none */
 	uint32_t claim_after; /* chunks evicted after which the class claims a page; atomic */
 	bool quiet;           /* nobody hit the class between the last two marks */
 } __attribute__((aligned(CACHE_LINE)));
@@ -152,6 +154,13 @@ void page_pool_release(struct store *st, uint32_t page);
 
 /* How many bytes behind the pages used so far maintenance prefaults. */
 size_t pages_prefault_size(const struct store *st);
+
+/* How many pages classes may hold, so that the pool keeps back what RESERVE does not allow. */
+uint32_t pages_allowed(const struct store *st, enum page_reserve reserve) REQUIRES(st->pages_lock);
+
+/* If more pages have memory than classes may hold, releases the memory of one free page, which is
+ * then reused last. Returns whether it did. */
+bool page_pool_trim(struct store *st);
 
 /* How many pages the classes hold beyond the limit, less what the pool keeps back. */
 uint32_t page_pool_excess(struct store *st);

@@ -1,4 +1,4 @@
-/* slab/concat.c: append and prepend.
+/* slab/concat.c: append and prepend, and store_expire, which also copies the old value.
  *
  * The thread makes a new value of the old one and the added one, and links it if the item is still
  * the same. It copies the old value without the lock of its stripe, so a try is lost where the item
@@ -103,7 +103,7 @@ concat_link(struct store *st, const struct store_key *key, struct store_pending 
 	store_enter(st, key, &entry);
 	same = entry.found && store_view_seqno(&entry.view) == old->seqno;
 	if (same) {
-		item_life_change(item_at(st, joined->ref), LIFE_EXPIRY, entry.view.exptime);
+		item_set_expiry(item_at(st, joined->ref), entry.view.exptime, entry.view.ms);
 		*result = store_entry_put(&entry, joined, put->version, put->marks)
 		    ? STORE_OK
 		    : STORE_NO_MEMORY;
@@ -129,6 +129,7 @@ concat_try(struct store *st, const struct store_key *key, struct store_pending *
 		return true;
 	head = (struct store_head){.flags = old.view.flags,
 	    .exptime = old.view.exptime,
+	    .ms = old.view.ms,
 	    .size = (size_t)old.view.size + added->size,
 	    .versioned = put->version != 0,
 	    .tagged = old.view.marks & STORE_TAGGED};
@@ -170,5 +171,62 @@ concat_put(struct store *st, const struct store_key *key, struct store_pending *
 	while (tries++ < CONCAT_TRIES && !concat_try(st, key, pending, put, version, &result))
 		;
 	lock_release(turn);
+	return result;
+}
+
+/* ---------------------------------------------------------------- room for milliseconds */
+
+/* Makes COPY of the item OLD with HEAD. COPY is empty if memory is out. */
+static void
+copy_make(struct store *st, const struct store_key *key, const struct store_head *head,
+    const struct old_value *old, struct store_pending *copy)
+{
+	thread_protected = old->view.ref;
+	if (store_alloc(st, copy, key, head) == STORE_OK)
+		(void)write_old(st, copy, old);
+	thread_protected = 0;
+}
+
+/* Links COPY if the item still has SEQNO. */
+static enum store_result
+copy_link(struct store *st, const struct store_key *key, const struct store_head *head,
+    uint64_t seqno, struct store_pending *copy)
+{
+	enum store_result result = STORE_OK;
+	struct store_entry entry;
+
+	store_enter(st, key, &entry);
+	if (!entry.found)
+		result = STORE_NOT_FOUND;
+	else if (store_view_seqno(&entry.view) != seqno)
+		result = STORE_EXISTS;
+	else if (copy->ref == 0)
+		store_entry_touch_ms(&entry, head->exptime, head->ms);
+	else
+		(void)store_entry_put(
+		    &entry, copy, 0, entry.view.marks & (STORE_STALE | STORE_WON));
+	store_leave(&entry);
+	return result;
+}
+
+enum store_result
+store_expire(struct store *st, const struct store_key *key, uint64_t seqno, uint64_t at)
+{
+	struct store_pending copy = {0};
+	struct store_head head;
+	struct old_value old;
+	enum store_result result;
+
+	if (old_value_take(st, key, &(struct store_put){0}, &old) != STORE_OK)
+		return STORE_NOT_FOUND;
+	head = (struct store_head){.flags = old.view.flags,
+	    .size = old.view.size,
+	    .tagged = old.view.marks & STORE_TAGGED};
+	store_head_expire(&head, at);
+	if (old.seqno == seqno)
+		copy_make(st, key, &head, &old, &copy);
+	result = old.seqno == seqno ? copy_link(st, key, &head, seqno, &copy) : STORE_EXISTS;
+	store_abort(st, &copy);
+	old_value_release(st, &old);
 	return result;
 }

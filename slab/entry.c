@@ -6,8 +6,10 @@
  */
 #include "slab/entry.h"
 #include "slab/expire.h"
+#include "slab/flush.h"
 #include "slab/ghost.h"
 #include "slab/hot.h"
+#include "slab/keyspace.h"
 #include "slab/large.h"
 #include "slab/observe.h"
 #include "slab/queue.h"
@@ -15,16 +17,6 @@
 #include "slab/sampled.h"
 #include "slab/seqno.h"
 #include "slab/unlink.h"
-
-void
-entry_tell(const struct store_entry *entry, enum store_event event, uint64_t version)
-{
-	const struct store *st = entry->store;
-
-	if (observed(st))
-		observers_tell(st, event, entry->key, &entry->view, version,
-		    queue_class(st, entry->view.item)->id);
-}
 
 /* ---------------------------------------------------------------- entering */
 
@@ -61,6 +53,7 @@ entry_open(
 
 	entry->store = st;
 	entry->key = key;
+	entry->origin = STORE_FROM_CLIENT;
 	stripe_lock(s);
 	it = index_find_item(st, key, &slot);
 	entry->found = it != NULL;
@@ -68,9 +61,10 @@ entry_open(
 	entry->slot_number = slot.n;
 	entry->view.stripe = s;
 	entry->view.ref = it == NULL ? 0 : ref_of(st, it);
-	if (it != NULL && unlikely(item_dead(st, it))) {
+	if (it != NULL && unlikely(item_dead(st, it)) && !keylock_spares(st, s, key->hash, it)) {
 		count_found_dead(st, it);
-		item_unlink(st, key, entry->view.ref, entry_slot(entry), UNLINK_EXPIRED);
+		item_unlink(
+		    st, key, entry->view.ref, entry_slot(entry), UNLINK_EXPIRED, STORE_FROM_SELF);
 		entry->found = false;
 	}
 }
@@ -107,7 +101,7 @@ version_choose(struct store *st, struct item *it, uint64_t version)
 	if (version == 0)
 		return seqno_next(st);
 	if (!numbered &&
-	    (version <= load_relaxed(&st->flush_seqno) || version >= explicit ||
+	    (version <= store_flushed_ever(st) || version >= explicit ||
 		(replicated && version <= item_version(it))))
 		return seqno_next(st);
 	if (version < explicit)
@@ -126,24 +120,74 @@ version_change(struct store *st, struct item *it, uint64_t version)
 
 /* ---------------------------------------------------------------- changing */
 
-void
-store_entry_touch(struct store_entry *entry, uint32_t exptime)
+static void
+entry_set_expiry(struct store_entry *entry, uint32_t exptime, uint16_t ms)
 {
 	struct store *st = entry->store;
 	struct item *it = item_at(st, entry->view.ref);
 	struct slab_class *c = queue_class(st, it);
+	const enum tally before = item_tally(it);
 
-	ASSERT(entry->found);
-	if (exptime > LIFE_EXPIRY)
-		exptime = LIFE_EXPIRY;
 	stripe_change(entry->view.stripe);
-	item_life_change(it, LIFE_EXPIRY, exptime);
+	item_set_expiry(it, exptime, ms);
 	item_note_expiry(st, entry->view.ref);
-	entry->view.exptime = exptime;
+	keyspace_count(st, it, before, tally_of(before == TALLY_NONE, exptime));
+	entry->view.exptime = item_expiry(it);
+	entry->view.ms = ms != 0 ? item_ms(it) : 0;
 	lock_take(&c->lock);
 	c->n.touches++;
 	lock_release(&c->lock);
+}
+
+void
+store_entry_touch_ms(struct store_entry *entry, uint32_t exptime, uint16_t ms)
+{
+	ASSERT(entry->found);
+	entry_set_expiry(entry, exptime, ms);
 	entry_tell(entry, STORE_EVENT_TOUCH, entry->view.version);
+}
+
+void
+store_entry_touch(struct store_entry *entry, uint32_t exptime)
+{
+	store_entry_touch_ms(entry, exptime, 0);
+}
+
+/* Gives the changed item IT of ENTRY a version, as version_choose says, and reports it as a new
+ * item. Such an item is no copy. */
+static void
+entry_renew(struct store_entry *entry, struct item *it, uint64_t version)
+{
+	struct store *st = entry->store;
+
+	if (unlikely(item_is_copy(it))) {
+		item_count_copy(st, it, false);
+		keyspace_count(st, it, TALLY_NONE, tally_of(false, item_expiry(it)));
+	}
+	version_change(st, it, version);
+	item_set_copy(it, false);
+	entry->view.version = item_version(it);
+	entry->view.marks &= (uint8_t)~STORE_COPY;
+	entry_tell(entry, STORE_EVENT_SET, entry->view.version);
+}
+
+bool
+store_entry_expire(struct store_entry *entry, uint64_t at)
+{
+	struct item *it = item_at(entry->store, entry->view.ref);
+	struct store_head head;
+
+	ASSERT(entry->found);
+	store_head_expire(&head, at);
+	if (head.ms == 0) {
+		store_entry_touch(entry, head.exptime);
+		return true;
+	}
+	if (!(item_ext_kind(it) & EXT_MS))
+		return false;
+	entry_set_expiry(entry, head.exptime, head.ms);
+	entry_renew(entry, it, 0);
+	return true;
 }
 
 void
@@ -160,8 +204,10 @@ store_entry_mark(struct store_entry *entry, uint8_t set, uint8_t clear, uint64_t
 		version_change(entry->store, it, version == STORE_VERSION_NEXT ? 0 : version);
 	entry->view.marks = (uint8_t)((entry->view.marks & ~clear) | set);
 	item_set_copy(it, entry->view.marks & STORE_COPY);
-	if (item_is_copy(it) != copy)
+	if (item_is_copy(it) != copy) {
 		item_count_copy(entry->store, it, !copy);
+		keyspace_count(entry->store, it, tally_of(copy, item_expiry(it)), item_tally(it));
+	}
 	entry->view.version = item_version(it);
 	if ((set | clear) & (uint8_t)~STORE_COPY)
 		entry_tell(entry, STORE_EVENT_MARK, entry->view.version);
@@ -179,14 +225,8 @@ store_entry_overwrite(struct store_entry *entry, const char *value, size_t size,
 	if (version != 0 && !(item_ext_kind(it) & EXT_SEQNO))
 		return false;
 	stripe_change(entry->view.stripe);
-	if (unlikely(item_is_copy(it)))
-		item_count_copy(st, it, false);
 	chunk_write(item_value(it), value, size);
-	version_change(st, it, version);
-	item_set_copy(it, false);
-	entry->view.version = item_version(it);
-	entry->view.marks &= (uint8_t)~STORE_COPY;
-	entry_tell(entry, STORE_EVENT_SET, entry->view.version);
+	entry_renew(entry, it, version);
 	return true;
 }
 
@@ -199,8 +239,9 @@ entry_delete(struct store_entry *entry, uint64_t version)
 
 	ASSERT(entry->found);
 	stripe_change(entry->view.stripe);
-	if (observed(st))
-		entry_tell(entry, STORE_EVENT_DELETE, version != 0 ? version : seqno_next(st));
+	if (version == 0 && observed(st))
+		version = seqno_next(st);
+	entry_tell(entry, STORE_EVENT_DELETE, version);
 	sampled_gone(st, entry->key->hash, item_at(st, entry->view.ref), FATE_DELETED);
 	item_unindex(st, entry->key->hash, entry_slot(entry), item_at(st, entry->view.ref));
 	item_dequeue(st, entry->view.ref, true);
@@ -226,7 +267,8 @@ void
 entry_evict(struct store_entry *entry)
 {
 	ASSERT(entry->found);
-	item_unlink(entry->store, entry->key, entry->view.ref, entry_slot(entry), UNLINK_EVICTED);
+	item_unlink(entry->store, entry->key, entry->view.ref, entry_slot(entry), UNLINK_EVICTED,
+	    entry->origin);
 	entry->found = false;
 }
 
@@ -253,16 +295,22 @@ item_enqueue(struct store *st, struct slab_class *c, uint32_t ref, const struct 
 }
 
 /* Queues and counts the item REF, which the index names in place of OLD (0 = of none), and releases
- * OLD. */
+ * OLD. COPY: the item has STORE_COPY. */
 static void
-item_replace(struct store *st, uint32_t ref, uint32_t old, uint64_t hash)
+item_replace(struct store *st, uint32_t ref, uint32_t old, uint64_t hash, bool copy)
 {
 	struct item *it = item_at(st, ref), *gone = old != 0 ? item_at(st, old) : NULL;
 	struct slab_class *c = queue_class(st, it);
+	enum tally before = TALLY_NONE;
 	bool rest = old != 0;
 
 	if (unlikely(rest && item_is_copy(gone)))
 		item_count_copy(st, gone, false);
+	else if (rest)
+		before = tally_of(false, item_expiry(gone));
+	if (unlikely(copy))
+		item_count_copy(st, it, true);
+	keyspace_count(st, it, before, tally_of(copy, item_expiry(it)));
 	thread_count_set(st, c->id, item_asks(it));
 	lock_take(&c->lock);
 	item_enqueue(st, c, ref, gone, hash);
@@ -289,6 +337,7 @@ entry_index(struct store_entry *entry, uint32_t ref)
 		return true;
 	}
 	entry->slot = NULL;
+	stripe_note_database(entry->view.stripe, entry->key);
 	return index_insert(entry->store, entry->key->hash, ref);
 }
 
@@ -315,14 +364,14 @@ entry_put(struct store_entry *entry, struct store_pending *pending, uint64_t seq
 		item_life_change(it, 0, life_marks(marks));
 		item_set_copy(it, marks & STORE_COPY);
 	}
-	if (unlikely(item_is_copy(it)))
-		item_count_copy(st, it, true);
-	item_replace(st, ref, old, entry->key->hash);
+	item_replace(st, ref, old, entry->key->hash, marks & STORE_COPY);
 	sampled_put(st, entry->key->hash, it);
 	item_note_expiry(st, ref);
 	entry->found = true;
 	item_view(st, ref, &entry->view);
-	entry_tell(entry, STORE_EVENT_SET, entry->view.version);
+	interests_tell(entry->view.stripe, entry->key->hash, STORE_EVENT_SET);
+	if (observed(st))
+		observers_tell_put(entry, old == 0);
 	return true;
 }
 

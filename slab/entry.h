@@ -19,7 +19,4 @@ void entry_delete(struct store_entry *entry, uint64_t version);
 /* Unlinks the item of ENTRY as an evicted one. */
 void entry_evict(struct store_entry *entry);
 
-/* Tells observers of EVENT with the present view of ENTRY. */
-void entry_tell(const struct store_entry *entry, enum store_event event, uint64_t version);
-
 #endif

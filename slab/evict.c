@@ -87,6 +87,12 @@ policy_wants_expiry(enum store_eviction e)
 	    e == STORE_EVICT_VOLATILE_RANDOM || e == STORE_EVICT_VOLATILE_TTL;
 }
 
+bool
+eviction_takes_any(enum store_eviction e)
+{
+	return e != STORE_EVICT_NONE && !policy_wants_expiry(e);
+}
+
 /* How much the policy wants to evict IT; 0 = it never does. */
 static uint64_t
 item_cost(const struct store *st, const struct item *it)

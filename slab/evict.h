@@ -29,6 +29,9 @@ void chunk_reserve(struct store *st, struct store_pending *pending);
  * stripe and no class. */
 bool evict_one(struct store *st, struct slab_class *c);
 
+/* Whether policy E may evict every item. */
+bool eviction_takes_any(enum store_eviction e);
+
 /* Whether the policy ever evicts IT. The caller holds the item's stripe or the class that guards
  * its links. */
 bool evictable(const struct store *st, const struct item *it);

@@ -16,6 +16,7 @@
  * (expire_class).
  */
 #include "slab/expire.h"
+#include "slab/notes.h"
 #include "slab/queue.h"
 #include "slab/release.h"
 #include "slab/unlink.h"
@@ -51,6 +52,8 @@ look_at(struct store *st, uint32_t ref, struct findings *f)
 		f->dead[f->ndead++] = ref;
 		return;
 	}
+	/* The page would otherwise be due during all of the item's last second. */
+	expiry += expiry != 0 && item_ms(it) != 0;
 	if (expiry != 0 && expiry < f->earliest)
 		f->earliest = expiry;
 	if ((uint16_t)(now - load_relaxed(&it->atime)) > AGE_MAX)
@@ -100,8 +103,12 @@ unlink_if_dead(struct store *st, uint32_t ref)
 
 	stripe_lock(s);
 	dead = index_find_ref(st, key.hash, ref, &slot) && item_dead(st, it);
+	if (dead && keylock_spares(st, s, key.hash, it)) {
+		item_note_expiry(st, ref);
+		dead = false;
+	}
 	if (dead)
-		item_unlink(st, &key, ref, slot, UNLINK_WALKED);
+		item_unlink(st, &key, ref, slot, UNLINK_WALKED, STORE_FROM_SELF);
 	stripe_unlock(s);
 	deferred_free(st);
 	return dead;
@@ -124,7 +131,7 @@ look_at_batch(struct store *st, struct slab_class *c, uint32_t page, uint32_t n,
 		if (n == 0) {
 			store_relaxed(&p->earliest, NONE);
 			store_relaxed(&p->walked, load_relaxed(&st->now));
-			store_relaxed(&p->flushed, load_relaxed(&st->flush_seqno));
+			store_relaxed(&p->flushed, load_relaxed(&st->flushes));
 			fence_all(&p->earliest);
 		}
 		for (uint32_t i = n; i < end; i++)
@@ -162,7 +169,7 @@ page_due(const struct store *st, uint32_t page)
 	uint32_t now = load_relaxed(&st->now);
 
 	return load_relaxed(&p->earliest) <= now || now - load_relaxed(&p->walked) >= WALK_ALL ||
-	    load_relaxed(&p->flushed) != load_relaxed(&st->flush_seqno);
+	    load_relaxed(&p->flushed) != load_relaxed(&st->flushes);
 }
 
 /* The next page of C that is due, among a few. It stays the next until allocations have looked at

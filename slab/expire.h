@@ -8,20 +8,26 @@
 #include "slab/class.h"
 #include "slab/item.h"
 
+/* Whether IT, whose second of expiry has come, has milliseconds left (timed.c). */
+__attribute__((cold)) bool item_lingers(const struct store *st, const struct item *it);
+
 static inline bool
 item_expired(const struct store *st, const struct item *it)
 {
 	uint32_t expiry = item_expiry(it);
 
-	return expiry != 0 && expiry <= load_relaxed(&st->now);
+	return expiry != 0 && expiry <= load_relaxed(&st->now) && !item_lingers(st, it);
 }
+
+/* item_flushed for an item at or below FLUSH_HORIZON (flush_marks.c). */
+bool item_is_marked(const struct store *st, const struct item *it);
 
 static inline bool
 item_flushed(const struct store *st, const struct item *it)
 {
-	uint64_t flushed = load_relaxed(&st->flush_seqno);
+	uint64_t horizon = load_relaxed(&st->flush_horizon);
 
-	return unlikely(flushed != 0) && item_seqno(it) <= flushed;
+	return unlikely(horizon != 0) && item_seqno(it) <= horizon && item_is_marked(st, it);
 }
 
 static inline bool

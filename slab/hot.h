@@ -190,6 +190,7 @@ view_fill_meta(
 	static_assert(VERSION_COPY >> 59 == EXT_COPY, "bits");
 	static_assert(EXT_TAGGED == STORE_TAGGED && EXT_COPY == STORE_COPY, "bits");
 	view->exptime = life & LIFE_EXPIRY;
+	view->ms = unlikely(kind & EXT_MS) ? ext_ms(it->data + load_relaxed(&it->nkey)) : 0;
 	view->marks = (uint8_t)(((life & LIFE_STALE) ? STORE_STALE : 0) |
 	    ((life & LIFE_WON) ? STORE_WON : 0) | (kind & (STORE_TAGGED | STORE_COPY)));
 	view->fetched = load_relaxed(&it->heat) & HEAT_FETCHED;

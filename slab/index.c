@@ -319,6 +319,18 @@ index_split_some(struct store *st)
 }
 
 void
+store_expect(struct store *st, uint64_t items)
+{
+	const uint64_t most = ((uint64_t)st->pages_limit << st->page_shift) / HEAD_MIN;
+	const uint64_t buckets = (items < most ? items : most) / INDEX_LOAD;
+
+	ASSERT(load_relaxed(&st->items) == 0);
+	if (buckets > st->nbuckets && buckets <= 1u << 31 &&
+	    reserve_grow(&st->table, buckets * sizeof(struct bucket)))
+		st->nbuckets = (uint32_t)buckets;
+}
+
+void
 index_prefault(struct store *st)
 {
 	reserve_prefault(&st->table, table_bytes(st), prefault_size(st));
@@ -375,10 +387,11 @@ index_init(struct store *st)
 		return -ENOMEM;
 	st->stripe_bits = HASH_LINES(stripes - 1);
 	for (uint32_t i = 0; i < stripes; i++) {
+		st->stripes[i] = (struct stripe){0};
 		lock_init(&st->stripes[i].lock, LOCK_STRIPE);
-		st->stripes[i].sequence = 0;
 	}
 	lock_init(&st->grow_lock, LOCK_GROW);
+	lock_init(&st->claims_lock, LOCK_CLAIMS);
 	for (unsigned i = 0; i < JOIN_LOCKS; i++)
 		lock_init(&st->joins[i], LOCK_JOIN);
 	lock_init(&st->overflow_lock, LOCK_OVERFLOW);

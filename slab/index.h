@@ -5,6 +5,7 @@
 
 #include "base/assert.h"
 #include "base/atomics.h"
+#include "base/key_name.h"
 #include "slab/item.h"
 #include "slab/state.h"
 
@@ -32,12 +33,33 @@ struct bucket {
 static_assert(sizeof(struct bucket) == CACHE_LINE, "one line");
 static_assert(offsetof(struct bucket, refs) == 16, "layout");
 
-/* LOCK guards the buckets that belong to the stripe, and their items. SEQUENCE is odd while the
- * holder of LOCK changes them. */
+/* Key locks or interests by the hash of their key: see notes.c. */
+struct note_table {
+	union {
+		struct key_note *only;     /* MASK is 0 */
+		struct key_note **buckets; /* MASK + 1 of them */
+	};
+	uint32_t mask, count; /* COUNT: keys */
+};
+
+/* LOCK guards the buckets that belong to the stripe, their items and its tables. SEQUENCE is odd
+ * while the holder of LOCK changes buckets or items, and while a key of the stripe is locked. */
 struct stripe {
 	struct lock lock;
 	uint32_t sequence;
+	uint32_t databases; /* a bit for each database from 1 on that it may have; see sweep.c */
+	uint32_t held;      /* atomic: 1 while LOCKS is not empty, else 0 */
+	uint32_t noted;     /* keys in both tables */
+	struct note_table locks, interests;
 } __attribute__((aligned(CACHE_LINE)));
+
+/* Notes that S, which is locked, has an item under KEY from now on. */
+static inline void
+stripe_note_database(struct stripe *s, const struct store_key *key)
+{
+	if (unlikely(key->data[0] == KEY_MAGIC[0]))
+		s->databases |= 1u << key_name_db(slice_of(key->data, key->len));
+}
 
 /* A place in the index. */
 struct slot {
@@ -151,7 +173,7 @@ stripe_unlock(struct stripe *s)
 	uint32_t sequence = load_relaxed(&s->sequence);
 
 	if (sequence & 1)
-		store_release(&s->sequence, sequence + 1);
+		store_release(&s->sequence, (sequence + 1) | s->held);
 	lock_release(&s->lock);
 }
 

@@ -18,7 +18,7 @@
  *	vlen     value length; VLEN_LARGE: aux holds the length, pieces hold the value
  *	atime    low 16 bits of the time of the last access
  *	ext      only with the top bit of the version: a byte of EXT_ bits, then the client's flags
- *	         (4 bytes), then the sequence number (8)
+ *	         (4 bytes), then the sequence number (8), then the milliseconds of the expiry (2)
  *	aux      only with values above PIN_MIN, aligned to 4: holds, length, first piece (4 bytes each)
  *
  * A piece of a large value, and a free chunk:
@@ -127,8 +127,9 @@ struct aux {
 #define EXT_FLAGS        1u
 #define EXT_SEQNO        2u
 #define EXT_TAGGED       4u /* the item has STORE_TAGGED; takes no room */
-#define EXT_ALL          7u /* all bits but EXT_COPY */
 #define EXT_COPY         8u /* a copy; only beside other bits */
+#define EXT_MS           16u
+#define EXT_ALL          23u /* all bits but EXT_COPY */
 
 static_assert(LIFE_EXPIRY == STORE_EXPTIME_MAX, "expiry field");
 static_assert(VERSION_COPY == VERSION_EXPLICIT, "the bit is free: such versions need EXT_SEQNO");
@@ -229,7 +230,12 @@ item_set_version(struct item *it, uint64_t version)
 static inline uint32_t
 item_ext_size(unsigned kind)
 {
-	return kind == 0 ? 0 : 1u + ((kind & EXT_FLAGS) ? 4u : 0u) + ((kind & EXT_SEQNO) ? 8u : 0u);
+	static const uint8_t sizes[2 * EXT_MS] = {
+	    0, 5, 9, 13, 1, 5, 9, 13, 1, 5, 9, 13, 1, 5, 9, 13,    /* without EXT_MS */
+	    3, 7, 11, 15, 3, 7, 11, 15, 3, 7, 11, 15, 3, 7, 11, 15 /* with it */
+	};
+
+	return sizes[kind % (2 * EXT_MS)];
 }
 
 static inline unsigned
@@ -269,6 +275,43 @@ ext_flags(const char *ext)
 	if (load_relaxed((const unsigned char *)ext) & EXT_FLAGS)
 		chunk_read(&flags, ext + 1, sizeof(flags));
 	return flags;
+}
+
+/* Reads and writes store_head.ms in the ext at EXT. It is 0 without EXT_MS. */
+static inline uint16_t
+ext_ms(const char *ext)
+{
+	const unsigned kind = load_relaxed((const unsigned char *)ext);
+	uint16_t ms = 0;
+
+	if (kind & EXT_MS)
+		chunk_read(&ms, ext + item_ext_size(kind) - sizeof(ms), sizeof(ms));
+	return ms;
+}
+
+static inline void
+ext_set_ms(char *ext, uint16_t ms)
+{
+	const unsigned kind = load_relaxed((const unsigned char *)ext);
+
+	if (kind & EXT_MS)
+		chunk_write(ext + item_ext_size(kind) - sizeof(ms), &ms, sizeof(ms));
+}
+
+/* Writes what HEAD has for the ext at EXT, whose bits are those of ext_kind_of. */
+static inline void
+ext_fill(char *ext, const struct store_head *head)
+{
+	if (head->flags != 0)
+		chunk_write(ext + 1, &head->flags, sizeof(head->flags));
+	if (head->ms != 0)
+		ext_set_ms(ext, head->ms);
+}
+
+static inline uint16_t
+item_ms(const struct item *it)
+{
+	return item_has_ext(it) ? ext_ms(it->data + load_relaxed(&it->nkey)) : 0;
 }
 
 /* The sequence number of IT: its version, unless a client chose that. */
@@ -326,13 +369,6 @@ item_is_large(const struct item *it)
 	return load_relaxed(&it->vlen) == VLEN_LARGE;
 }
 
-/* Bytes of the value. Not for readers without a lock: aux may be another item's by then. */
-static inline uint32_t
-item_value_size(struct item *it)
-{
-	return item_is_large(it) ? item_aux(it)->size : load_relaxed(&it->vlen);
-}
-
 /* Bytes that the item takes of its own chunk. */
 static inline uint32_t
 item_head_size(const struct item *it)
@@ -376,8 +412,8 @@ item_expiry(const struct item *it)
 	return load_relaxed(&it->life) & LIFE_EXPIRY;
 }
 
-/* Clears and sets bits of life. Two locks guard one half each. */
-static inline void
+/* Clears and sets bits of life, and returns it as it was. Two locks guard one half each. */
+static inline uint32_t
 item_life_change(struct item *it, uint32_t clear, uint32_t set)
 {
 	uint32_t old = load_relaxed(&it->life);
@@ -385,6 +421,18 @@ item_life_change(struct item *it, uint32_t clear, uint32_t set)
 	while (!__atomic_compare_exchange_n(
 	    &it->life, &old, (old & ~clear) | set, true, __ATOMIC_RELAXED, __ATOMIC_RELAXED))
 		;
+	return old;
+}
+
+/* Sets the expiry as in struct store_head. An item without room for MS lives a little longer. */
+static inline void
+item_set_expiry(struct item *it, uint32_t exptime, uint16_t ms)
+{
+	if (item_ext_kind(it) & EXT_MS)
+		ext_set_ms(it->data + it->nkey, ms);
+	else if (ms != 0 && exptime < LIFE_EXPIRY)
+		exptime++;
+	item_life_change(it, LIFE_EXPIRY, exptime < LIFE_EXPIRY ? exptime : LIFE_EXPIRY);
 }
 
 /* ---------------------------------------------------------------- what an item shall be */
@@ -398,8 +446,10 @@ expiry_of(const struct store_head *head)
 static inline unsigned
 ext_kind_of(const struct store_head *head)
 {
+	if (likely((head->flags | head->versioned | head->tagged | head->ms) == 0))
+		return 0;
 	return (head->flags != 0 ? EXT_FLAGS : 0) | (head->versioned ? EXT_SEQNO : 0) |
-	    (head->tagged ? EXT_TAGGED : 0);
+	    (head->tagged ? EXT_TAGGED : 0) | (head->ms != 0 ? EXT_MS : 0);
 }
 
 static inline uint32_t

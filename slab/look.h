@@ -49,7 +49,7 @@ look_of(struct store *st)
 	    .hits = thread_counters(st)->hits,
 	    .stripe_bits = st->stripe_bits,
 	    .page_shift = st->page_shift,
-	    .mortal = load_relaxed(&st->flush_seqno) == 0,
+	    .mortal = load_relaxed(&st->flush_horizon) == 0,
 	    .now = (uint16_t)load_relaxed(&st->now),
 	    .heat_full = st->heat_full,
 	};
@@ -109,6 +109,44 @@ look_plain(
 	if (how & STORE_READ_META)
 		view_fill_meta(look->store, it, version, view);
 	return likely(item_expiry(it) < look->mortal) || !look_is_dead(look->store, it);
+}
+
+/* look_plain for protocols that set expiries in milliseconds: it also accepts an item whose ext has
+ * nothing else. */
+static ALWAYS_INLINE bool
+look_timed(
+    const struct look *look, const struct store_key *key, unsigned how, struct store_view *view)
+{
+	const char *data = key->data;
+	size_t len = key->len, ext_size = 0;
+	struct stripe *s = stripe_at(look->stripes, key->hash, look->stripe_bits);
+	uint32_t sequence = load_acquire(&s->sequence) & ~UINT32_C(1);
+	struct item *it = key->hint;
+	uint64_t version = version_load_first(it);
+
+	if (unlikely(version << 1 == 0 || load_relaxed(&it->nkey) != len ||
+		!bytes_equal(it->data, data, len) || version_load_last(it) != version))
+		return false;
+	if (version & VERSION_EXT) {
+		const unsigned kind = load_relaxed((const unsigned char *)it->data + len);
+
+		if (unlikely((how & LOOK_OWN ? kind : kind & ~EXT_COPY) != EXT_MS))
+			return false;
+		ext_size = item_ext_size(EXT_MS);
+	} else if (unlikely((how & LOOK_OWN) && (version & VERSION_COPY))) {
+		return false;
+	}
+	*view = (struct store_view){
+	    .version = version & ~(VERSION_EXT | VERSION_COPY),
+	    .size = load_relaxed(&it->vlen),
+	    .value = it->data + len + ext_size,
+	    .stripe = s,
+	    .sequence = sequence,
+	    .item = it,
+	};
+	if (how & STORE_READ_META)
+		view_fill_meta(look->store, it, version, view);
+	return item_expiry(it) < look->mortal || !look_is_dead(look->store, it);
 }
 
 enum look_result {

@@ -7,7 +7,9 @@
  */
 #include "slab/maintenance.h"
 #include "slab/balance.h"
+#include "slab/budget.h"
 #include "slab/expire.h"
+#include "slab/flush_marks.h"
 #include "slab/ghost.h"
 #include "slab/index.h"
 #include "slab/release.h"
@@ -31,6 +33,17 @@ memory_prefault(struct store *st)
 	reserve_touched(&st->arena, used);
 	if (reserve_grow(&st->arena, used + ahead + READ_MARGIN))
 		reserve_prefault(&st->arena, used, ahead);
+}
+
+/* It leaves the arena's count of prefaulted bytes to memory_prefault, which then finds them there. */
+void
+store_prefault(struct store *st)
+{
+	const size_t used = (size_t)load_relaxed(&st->pages_made) << st->page_shift;
+	const size_t ahead = pages_prefault_size(st);
+
+	if (reserve_grow(&st->arena, used + ahead))
+		reserve_touch(&st->arena, used, ahead);
 }
 
 void
@@ -67,7 +80,7 @@ prefault_request(struct store *st)
 unsigned
 store_maintenance(struct store *st)
 {
-	unsigned delay, moves;
+	unsigned delay, sweeps, moves;
 	bool freed;
 
 	ASSERT(thread_number != 0);
@@ -75,11 +88,15 @@ store_maintenance(struct store *st)
 	memory_prefault(st);
 	freed = lazyfree_some(st, FREED_SLICE);
 	delay = freed ? 0 : expire_maintenance(st);
+	if ((sweeps = sweep_maintenance(st)) < delay)
+		delay = sweeps;
 	if (lock_try(&st->grow_lock)) {
 		ghost_grow(st);
 		lock_release(&st->grow_lock);
 	}
 	sampled_maintenance(st);
+	if (budget_maintenance(st))
+		delay = 0;
 	moves = balance_maintenance(st);
 	return delay < moves ? delay : moves;
 }

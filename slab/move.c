@@ -387,7 +387,9 @@ chunk_occupant(struct store *st, struct slab_class *c, uint32_t ref, bool mainte
 		o.kind = owned ? CHUNK_OWNED : CHUNK_ITEM;
 		o.dead = item_dead(st, it);
 		o.part = !o.dead && item_is_large(it) && q != c;
-		o.worth = o.part ? PART_WORTH : (load_relaxed(&it->heat) & HEAT_COUNT) > 0;
+		/* A page mixes pieces of old and new values, so even an unread value is worth the
+		 * eviction of the one that is next in line. */
+		o.worth = o.part ? PART_WORTH : owned || (load_relaxed(&it->heat) & HEAT_COUNT) > 0;
 		o.evictable = evictable(st, it);
 		if (!owned && !maintenance && pieces_many(st, it))
 			o.kind = CHUNK_WAITS;

@@ -5,23 +5,20 @@
  */
 #include "slab/observe.h"
 #include "slab/index.h"
+#include "slab/queue.h"
 #include "slab/read.h"
 #include "slab/ref.h"
 #include "slab/thread.h"
 
-void
-observers_tell(const struct store *st, enum store_event event, const struct store_key *key,
-    const struct store_view *view, uint64_t version, uint32_t slab_class)
-{
-	struct store_mutation m = {.event = event,
-	    .key = key,
-	    .view = view,
-	    .version = version,
-	    .slab_class = (int)slab_class};
+static struct lock changes = LOCK_INITIALIZER(OBSERVERS);
 
+/* "inline" saves the callers in this file a call on the path of every write. */
+inline void
+observers_tell(const struct store *st, const struct store_mutation *m)
+{
 	for (unsigned i = 0; i < load_acquire(&st->nobservers); i++)
 		if (load_acquire(&st->observers[i].on))
-			st->observers[i].call(st->observers[i].context, &m);
+			st->observers[i].call(st->observers[i].context, m);
 }
 
 /* The slot of this observer, or a new one. A thread that calls observers finds the old one there,
@@ -51,8 +48,10 @@ observers_count(struct store *st)
 void
 store_observe(struct store *st, store_observer *observer, void *context)
 {
-	struct observer *slot = observer_slot(st, observer, context);
+	struct observer *slot;
 
+	lock_take(&changes);
+	slot = observer_slot(st, observer, context);
 	/* Other threads may still read the slot of an observer that comes back, so it is not
 	 * written again. */
 	if (slot->call == NULL) {
@@ -61,13 +60,16 @@ store_observe(struct store *st, store_observer *observer, void *context)
 	}
 	store_release(&slot->on, true);
 	observers_count(st);
+	lock_release(&changes);
 }
 
 void
 store_unobserve(struct store *st, store_observer *observer, void *context)
 {
+	lock_take(&changes);
 	store_release(&observer_slot(st, observer, context)->on, false);
 	observers_count(st);
+	lock_release(&changes);
 }
 
 void
@@ -76,7 +78,38 @@ observers_tell_set(const struct store *st, const struct store_key *key, uint32_t
 	struct store_view view;
 
 	item_view(st, ref, &view);
-	observers_tell(st, STORE_EVENT_SET, key, &view, view.version, ref_class(st, ref));
+	observers_tell(st,
+	    &(struct store_mutation){.event = STORE_EVENT_SET,
+		.origin = STORE_FROM_CLIENT,
+		.key = key,
+		.view = &view,
+		.version = view.version,
+		.slab_class = (int)ref_class(st, ref)});
+}
+
+static inline void
+tell_entry(const struct store_entry *entry, enum store_event event, uint64_t version, bool created)
+{
+	observers_tell(entry->store,
+	    &(struct store_mutation){.event = event,
+		.origin = entry->origin,
+		.key = entry->key,
+		.view = &entry->view,
+		.version = version,
+		.slab_class = (int)queue_class(entry->store, entry->view.item)->id,
+		.created = created});
+}
+
+void
+observers_tell_entry(const struct store_entry *entry, enum store_event event, uint64_t version)
+{
+	tell_entry(entry, event, version, false);
+}
+
+void
+observers_tell_put(const struct store_entry *entry, bool created)
+{
+	tell_entry(entry, STORE_EVENT_SET, entry->view.version, created);
 }
 
 /* ---------------------------------------------------------------- heat */
@@ -137,4 +170,43 @@ store_heat(struct store *st, const struct store_key *key)
 	if (load_relaxed(&it->atime) != now)
 		store_relaxed(&it->atime, now);
 	return true;
+}
+
+/* Clients get so many seconds to read a new item. */
+#define COLD_AFTER 2u
+
+uint8_t
+store_entry_warmth(const struct store_entry *entry)
+{
+	const struct store *st = entry->store;
+	const struct item *it = item_at(st, entry->view.ref);
+	unsigned hits = load_relaxed(&it->heat) & HEAT_COUNT;
+
+	ASSERT(entry->found);
+	/* The hits that took an item to the main queue were spent there. */
+	if (st->eviction == STORE_EVICT_S3FIFO && (load_relaxed(&it->life) & LIFE_MAIN) &&
+	    hits < st->options.promote_hits)
+		hits = st->options.promote_hits;
+	if (hits == 0 && (uint16_t)(load_relaxed(&st->now) - load_relaxed(&it->atime)) < COLD_AFTER)
+		return STORE_WARMTH_UNKNOWN;
+	return (uint8_t)(STORE_COLD + hits);
+}
+
+void
+store_warm(struct store *st, const struct store_key *key, uint8_t warmth)
+{
+	const unsigned most = st->lfu ? HEAT_COUNT : HITS_MAX;
+	unsigned hits = warmth > STORE_COLD ? warmth - (unsigned)STORE_COLD : 0, heat;
+	struct store_entry entry;
+	struct item *it;
+
+	hits = hits < most ? hits : most;
+	store_enter(st, key, &entry);
+	if (entry.found) {
+		it = item_at(st, entry.view.ref);
+		heat = load_relaxed(&it->heat);
+		if (hits > (heat & HEAT_COUNT))
+			store_relaxed(&it->heat, (uint8_t)((heat & HEAT_FETCHED) | hits));
+	}
+	store_leave(&entry);
 }

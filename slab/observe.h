@@ -4,6 +4,7 @@
 #define SLAB_OBSERVE_H
 
 #include "base/atomics.h"
+#include "slab/notes.h"
 #include "slab/state.h"
 
 /* Whether any observer is on: else callers need not make a view for it. */
@@ -13,13 +14,26 @@ observed(const struct store *st)
 	return load_acquire(&st->nobservers) > 0;
 }
 
-/* Calls all observers. The caller holds the stripe of KEY; for the arguments see struct
- * store_mutation. */
-void observers_tell(const struct store *st, enum store_event event, const struct store_key *key,
-    const struct store_view *view, uint64_t version, uint32_t slab_class);
+/* Calls all observers. The caller holds the stripe of M's key, if M has a key. */
+void observers_tell(const struct store *st, const struct store_mutation *m);
 
-/* Tells all observers that the item REF has got a new value in place. The caller holds its stripe;
- * the item is not large. */
+/* Tells all observers that a client has overwritten the item REF in place. The caller holds its
+ * stripe; the item is not large. */
 void observers_tell_set(const struct store *st, const struct store_key *key, uint32_t ref);
+
+void observers_tell_entry(
+    const struct store_entry *entry, enum store_event event, uint64_t version);
+
+/* The same for the item that was just linked. CREATED: it has replaced none. */
+void observers_tell_put(const struct store_entry *entry, bool created);
+
+/* Tells interests and observers of EVENT with the present view of ENTRY. */
+static inline void
+entry_tell(const struct store_entry *entry, enum store_event event, uint64_t version)
+{
+	interests_tell(entry->view.stripe, entry->key->hash, event);
+	if (observed(entry->store))
+		observers_tell_entry(entry, event, version);
+}
 
 #endif

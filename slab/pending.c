@@ -21,7 +21,7 @@ heat_new(const struct store *st)
 }
 
 static void
-item_init(const struct store *st, uint32_t ref, const struct store_key *key,
+item_init(struct store *st, uint32_t ref, const struct store_key *key,
     const struct store_head *head, unsigned ext, uint32_t vlen)
 {
 	struct item *it = item_at(st, ref);
@@ -41,8 +41,9 @@ item_init(const struct store *st, uint32_t ref, const struct store_key *key,
 	chunk_write(it->data, key->data, key->len);
 	if (ext != 0) {
 		store_relaxed((unsigned char *)p, (unsigned char)ext);
-		if (ext & EXT_FLAGS)
-			chunk_write(p + 1, &head->flags, sizeof(head->flags));
+		ext_fill(p, head);
+		if ((ext & EXT_MS) && !load_relaxed(&st->was_timed))
+			store_relaxed(&st->was_timed, true);
 	}
 	if (vlen_pinnable(vlen))
 		chunk_write(aux_at(it, key->len, item_ext_size(ext)), &aux, sizeof(aux));
@@ -69,6 +70,19 @@ store_alloc(struct store *st, struct store_pending *pending, const struct store_
 		return STORE_NO_MEMORY;
 	item_init(st, pending->ref, key, head, ext, vlen);
 	return STORE_OK;
+}
+
+bool
+store_would_evict(
+    const struct store *st, const struct store_key *key, const struct store_head *head)
+{
+	const uint32_t size = head->size < st->chunk_max ? (uint32_t)head->size : st->chunk_max;
+	const uint32_t id =
+	    class_for(st, value_offset(key->len, item_ext_size(ext_kind_of(head)), size) + size);
+	const struct slab_class *c = &st->classes[id != 0 ? id : st->piece_class];
+
+	return load_relaxed(&st->limit_kept) && st->eviction != STORE_EVICT_NONE &&
+	    load_relaxed(&c->used) >= (uint64_t)load_relaxed(&c->npages) * c->per_page;
 }
 
 enum store_result

@@ -8,6 +8,7 @@
 #include "slab/hot.h"
 #include "slab/queue.h"
 #include "slab/release.h"
+#include "slab/tail.h"
 
 #define TRIES_MAX 4
 #define HOW_SOUND 0x80u /* in VIEW.how: the view needs no check at the end */
@@ -84,6 +85,21 @@ store_view_seqno(const struct store_view *view)
 	return item_seqno(view->item);
 }
 
+unsigned
+store_view_hits(const struct store *st, const struct store_view *view)
+{
+	const struct item *it = view->item;
+	const unsigned hits = load_relaxed(&it->heat) & HEAT_COUNT;
+
+	if (st->lfu)
+		return hits > LFU_NEW ? hits - LFU_NEW : 0;
+	/* The hits that took an item to the main queue were spent there. */
+	if (st->eviction == STORE_EVICT_S3FIFO && (load_relaxed(&it->life) & LIFE_MAIN) &&
+	    hits < st->options.promote_hits)
+		return st->options.promote_hits;
+	return hits;
+}
+
 void
 item_view(const struct store *st, uint32_t ref, struct store_view *view)
 {
@@ -112,6 +128,15 @@ item_pin(struct item *it)
 }
 
 struct store_pin *
+store_view_pin(const struct store_view *view)
+{
+	struct item *it = view->item;
+
+	ASSERT(view->locked && vlen_pinnable(it->vlen));
+	return pin_for_view(item_pin(it), view);
+}
+
+struct store_pin *
 store_entry_pin(struct store_entry *entry)
 {
 	struct item *it = item_at(entry->store, entry->view.ref);
@@ -124,9 +149,11 @@ bool
 store_pin_next(
     struct store *st, struct store_pin *pin, uint32_t *cursor, const char **data, size_t *len)
 {
-	struct item *it = (struct item *)pin;
+	struct item *it = pin_item(pin);
 	struct piece *piece;
 
+	if (unlikely(pin_hides_tail(pin)) && *cursor == 0)
+		return tail_skip(st, it, cursor, data, len);
 	if (!item_is_large(it)) {
 		*data = item_value(it);
 		*len = it->vlen;
@@ -144,7 +171,7 @@ store_pin_next(
 void
 store_unpin(struct store *st, struct store_pin *pin)
 {
-	item_release(st, ref_of(st, pin));
+	item_release(st, ref_of(st, pin_item(pin)));
 }
 
 /* ---------------------------------------------------------------- reading */

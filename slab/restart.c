@@ -18,15 +18,17 @@
 
 #include <xxhash.h>
 
+#include "slab/flush_marks.h"
 #include "slab/index.h"
+#include "slab/keyspace.h"
 #include "slab/queue.h"
 #include "slab/restart.h"
 
-#define META_MAGIC  "RCSTORE\n"
-#define META_FORMAT 4u
+#define META_MAGIC "RCSTORE\n"
 
 /* FILE.meta: a head, CLASSES classes (from 1), PAGES pages (from 0), in native byte order. With
- * another byte order FORMAT is wrong. */
+ * another byte order FORMAT is wrong. In format 5, sections follow up to the end of the file: each
+ * is a struct meta_section and its bytes, padded with zeros to a multiple of 8. */
 struct meta_head {
 	char magic[8];
 	uint32_t format;
@@ -47,13 +49,18 @@ struct meta_page {
 	uint64_t sum; /* of the carved bytes */
 };
 
+struct meta_section {
+	uint32_t type, size;
+};
+
 static_assert(sizeof(struct meta_head) == 80 && sizeof(struct meta_page) == 16, "layout");
 
 struct meta {
 	struct meta_head *head;
 	struct meta_class *classes; /* [0] is class 1 */
 	struct meta_page *pages;
-	size_t size;
+	char *sections;
+	size_t size, sections_size;
 };
 
 static bool
@@ -64,16 +71,19 @@ meta_path(const struct store *st, const char *suffix, char *path, size_t room)
 	return n > 0 && (size_t)n < room;
 }
 
-/* Allocates one block for all three parts. */
+/* Allocates one block for all parts. */
 static bool
-meta_alloc(struct meta *m, uint32_t classes, uint32_t pages)
+meta_alloc(struct meta *m, uint32_t classes, uint32_t pages, size_t sections)
 {
-	m->size = sizeof(*m->head) + sizeof(*m->classes) * classes + sizeof(*m->pages) * pages;
+	m->size =
+	    sizeof(*m->head) + sizeof(*m->classes) * classes + sizeof(*m->pages) * pages + sections;
+	m->sections_size = sections;
 	m->head = calloc(1, m->size);
 	if (m->head == NULL)
 		return false;
 	m->classes = (struct meta_class *)(void *)(m->head + 1);
 	m->pages = (struct meta_page *)(void *)(m->classes + classes);
+	m->sections = (char *)(m->pages + pages);
 	return true;
 }
 
@@ -94,23 +104,125 @@ page_sum(const struct store *st, uint32_t page, size_t bytes)
 	return XXH3_64bits(st->arena.base + ((size_t)page << st->page_shift), bytes);
 }
 
+/* ---------------------------------------------------------------- sections */
+
+static size_t
+section_room(size_t size)
+{
+	return sizeof(struct meta_section) + (size + 7) / 8 * 8;
+}
+
+/* Writes the COUNT SECTIONS to TO, which is zeroed, unless it is NULL. Returns their size. */
+static size_t
+sections_write(const struct store_section *sections, unsigned count, char *to)
+{
+	size_t size = 0;
+
+	for (const struct store_section *s = sections; count-- > 0; s++) {
+		const struct meta_section head = {s->type, (uint32_t)s->bytes.len};
+
+		if (s->bytes.len > 0 && to != NULL) {
+			memcpy(to + size, &head, sizeof(head));
+			memcpy(to + size + sizeof(head), s->bytes.ptr, s->bytes.len);
+		}
+		size += s->bytes.len > 0 ? section_room(s->bytes.len) : 0;
+	}
+	return size;
+}
+
+/* Takes the first section off REST. False if REST does not begin with a whole one. */
+static bool
+section_take(struct slice *rest, struct store_section *section)
+{
+	struct meta_section head;
+
+	if (rest->len < sizeof(head))
+		return false;
+	memcpy(&head, rest->ptr, sizeof(head));
+	if (section_room(head.size) > rest->len)
+		return false;
+	*section = (struct store_section){head.type, slice_of(rest->ptr + sizeof(head), head.size)};
+	slice_advance(rest, section_room(head.size));
+	return true;
+}
+
+/* Keeps the sections of M in the store. NULL, or why the items cannot be loaded. */
+static const char *
+sections_load(struct store *st, const struct meta *m)
+{
+	struct slice rest = slice_of(m->sections, m->sections_size);
+	struct store_section section;
+
+	while (section_take(&rest, &section))
+		if ((section.type & STORE_SECTION_REQUIRED) && section.type != STORE_SECTION_EPOCH)
+			return "the memory file uses a feature of a later release";
+	if (rest.len > 0)
+		return "the .meta file is corrupt";
+	if ((st->sections = malloc(m->sections_size + 1)) == NULL)
+		return "out of memory for the .meta file";
+	memcpy(st->sections, m->sections, m->sections_size);
+	st->sections_size = m->sections_size;
+	return NULL;
+}
+
+static struct slice
+section_find(const struct store *st, uint32_t type)
+{
+	struct slice rest = slice_of(st->sections, st->sections_size);
+	struct store_section section;
+
+	while (section_take(&rest, &section))
+		if (section.type == type)
+			return section.bytes;
+	return SLICE_LITERAL("");
+}
+
+struct slice
+store_section(const struct store *st, uint32_t type)
+{
+	return st->restarted ? section_find(st, type) : SLICE_LITERAL("");
+}
+
 /* ---------------------------------------------------------------- saving */
+
+static bool
+queue_is_timed(const struct store *st, const struct queue *q)
+{
+	for (uint32_t ref = q->head; ref != 0; ref = item_at(st, ref)->next)
+		if (item_ext_kind(item_at(st, ref)) & EXT_MS)
+			return true;
+	return false;
+}
+
+/* The section is there exactly if an item has EXT_MS, which earlier releases would misread. */
+static struct store_section
+epoch_section(const struct store *st)
+{
+	struct store_section section = {.type = STORE_SECTION_EPOCH};
+
+	for (uint32_t id = 1; st->was_timed && id <= st->nclasses && section.bytes.len == 0; id++)
+		if (queue_is_timed(st, &st->classes[id].small) ||
+		    queue_is_timed(st, &st->classes[id].main))
+			section.bytes = slice_of((const char *)&st->epoch_ms, sizeof(st->epoch_ms));
+	return section;
+}
 
 static void
 meta_fill(const struct store *st, struct meta *m, uint64_t wall)
 {
-	*m->head = (struct meta_head){.format = META_FORMAT,
-	    .page_shift = st->page_shift,
-	    .page_ref_shift = st->page_ref_shift,
-	    .classes = st->nclasses,
-	    .pages = st->pages_made,
-	    .pages_limit = st->pages_limit,
-	    .now = st->now,
-	    .flush_at = st->flush_at,
-	    .wall = wall,
-	    .seqno = st->seqno,
-	    .flush_seqno = st->flush_seqno,
-	    .item_size_max = st->options.item_size_max};
+	*m->head =
+	    (struct meta_head){.format = m->sections_size > 0 ? STORE_FORMAT : STORE_FORMAT_PLAIN,
+		.page_shift = st->page_shift,
+		.page_ref_shift = st->page_ref_shift,
+		.classes = st->nclasses,
+		.pages = st->pages_made,
+		.pages_limit = st->pages_limit,
+		.now = st->now,
+		.flush_at = st->flush_at,
+		.wall = wall,
+		.seqno = st->seqno,
+		.flush_seqno = st->flush_seqno,
+		.item_size_max = st->options.item_size_max};
 	memcpy(m->head->magic, META_MAGIC, sizeof(m->head->magic));
 	for (uint32_t id = 1; id <= st->nclasses; id++) {
 		const struct slab_class *c = &st->classes[id];
@@ -169,21 +281,43 @@ meta_write(const struct store *st, const struct meta *m)
 	return error;
 }
 
-int
-store_save(struct store *st, uint64_t wall)
+static int
+save_with(struct store *st, uint64_t wall, const struct store_section *sections, unsigned count,
+    const struct store_section *marks)
 {
+	const struct store_section own[] = {epoch_section(st), *marks};
+	const size_t size = sections_write(sections, count, NULL);
 	struct meta m;
+	int error;
+
+	if (msync(st->arena.base, st->arena.committed, MS_SYNC) != 0)
+		return -errno;
+	if (!meta_alloc(&m, st->nclasses, st->pages_made, size + sections_write(own, 2, NULL)))
+		return -ENOMEM;
+	(void)sections_write(sections, count, m.sections);
+	(void)sections_write(own, 2, m.sections + size);
+	meta_fill(st, &m, wall);
+	error = meta_write(st, &m);
+	free(m.head);
+	return error;
+}
+
+/* After the sweep, the file has no item of a flush mark. So a reader may skip the marks. */
+int
+store_save(struct store *st, uint64_t wall, const struct store_section *sections, unsigned count)
+{
+	char *marks;
+	size_t size;
 	int error;
 
 	if (st->options.memory_file == NULL)
 		return -EINVAL;
-	if (msync(st->arena.base, st->arena.committed, MS_SYNC) != 0)
-		return -errno;
-	if (!meta_alloc(&m, st->nclasses, st->pages_made))
+	store_sweep_all(st);
+	if (!flush_marks_save(st, &marks, &size))
 		return -ENOMEM;
-	meta_fill(st, &m, wall);
-	error = meta_write(st, &m);
-	free(m.head);
+	error = save_with(st, wall, sections, count,
+	    &(struct store_section){STORE_SECTION_FLUSH_MARKS, slice_of(marks, size)});
+	free(marks);
 	return error;
 }
 
@@ -200,17 +334,17 @@ meta_read(const struct store *st, struct meta *m)
 
 	m->head = NULL;
 	if (!meta_path(st, "", path, sizeof(path)))
-		return "the memory file's name is too long";
+		return "the memory file's path is too long";
 	fd = open(path, O_RDONLY | O_CLOEXEC);
 	if (fd < 0)
-		return "there is no .meta file beside the memory file: the last process did not save";
+		return "the .meta file is missing; the previous process did not shut down cleanly";
 	(void)unlink(path);
 	if (fstat(fd, &info) != 0 || info.st_size < (off_t)sizeof(struct meta_head) ||
 	    info.st_size > 1 << 30)
-		error = "the .meta file has no sound size";
+		error = "the .meta file has an invalid size";
 	m->size = (size_t)info.st_size;
 	if (error == NULL && (m->head = malloc(m->size)) == NULL)
-		error = "no memory for the .meta file";
+		error = "out of memory for the .meta file";
 	if (error == NULL && read(fd, m->head, m->size) != (ssize_t)m->size)
 		error = "the .meta file cannot be read";
 	(void)close(fd);
@@ -222,24 +356,27 @@ static const char *
 meta_check(const struct store *st, struct meta *m)
 {
 	const struct meta_head *h = m->head;
+	const size_t fixed = sizeof(*h) + sizeof(struct meta_class) * h->classes +
+	    sizeof(struct meta_page) * h->pages;
 
-	if (memcmp(h->magic, META_MAGIC, sizeof(h->magic)) != 0 || h->format != META_FORMAT)
-		return "the .meta file is of another version";
+	if (memcmp(h->magic, META_MAGIC, sizeof(h->magic)) != 0 ||
+	    (h->format != STORE_FORMAT && h->format != STORE_FORMAT_PLAIN))
+		return "the .meta file has an unsupported format version";
 	if (h->classes != st->nclasses || h->pages > st->pages_max ||
 	    h->page_shift != st->page_shift || h->page_ref_shift != st->page_ref_shift ||
 	    h->pages_limit != st->pages_limit || h->item_size_max != st->options.item_size_max)
-		return "the memory file was made with another memory limit or item size";
-	if (m->size !=
-	    sizeof(*h) + sizeof(struct meta_class) * h->classes +
-		sizeof(struct meta_page) * h->pages)
-		return "the .meta file is torn";
+		return "the memory file was created with a different memory limit (-m) or item size (-I)";
+	if (m->size < fixed || (m->size > fixed && h->format == STORE_FORMAT_PLAIN))
+		return "the .meta file is incomplete";
 	m->classes = (struct meta_class *)(void *)(m->head + 1);
 	m->pages = (struct meta_page *)(void *)(m->classes + h->classes);
+	m->sections = (char *)m->head + fixed;
+	m->sections_size = m->size - fixed;
 	if (meta_sum(m) != h->sum)
-		return "the .meta file is damaged";
+		return "the .meta file is corrupt";
 	for (uint32_t i = 0; i < h->classes; i++)
 		if (m->classes[i].chunk_size != st->classes[i + 1].chunk_size)
-			return "the memory file was made with other size classes";
+			return "the memory file was created with different slab classes (-f, -n)";
 	return NULL;
 }
 
@@ -253,11 +390,11 @@ pages_check(struct store *st, const struct meta *m)
 
 		if (p->slab_class > st->nclasses ||
 		    (p->slab_class != 0 && p->carved > st->classes[p->slab_class].per_page))
-			return "the .meta file is damaged";
+			return "the .meta file is corrupt";
 		if (p->slab_class != 0 &&
 		    page_sum(st, page, (size_t)p->carved * st->classes[p->slab_class].chunk_size) !=
 			p->sum)
-			return "the memory file is damaged or was changed after it was saved";
+			return "the memory file is corrupt or was modified after it was saved";
 	}
 	return NULL;
 }
@@ -347,14 +484,16 @@ pieces_reach(const struct store *st, uint64_t *reached, uint32_t ref)
 }
 
 static bool
-item_index(struct store *st, uint64_t hash, uint32_t ref)
+item_index(struct store *st, uint32_t ref)
 {
-	struct stripe *s = stripe_of(st, hash);
+	const struct store_key key = item_key(st, item_at(st, ref));
+	struct stripe *s = stripe_of(st, key.hash);
 	bool done;
 
 	stripe_lock(s);
 	stripe_change(s);
-	done = index_insert(st, hash, ref);
+	stripe_note_database(s, &key);
+	done = index_insert(st, key.hash, ref);
 	stripe_unlock(s);
 	return done;
 }
@@ -373,12 +512,13 @@ item_load(struct store *st, struct slab_class *c, uint64_t *reached, uint32_t re
 	if (item_is_large(it) && !pieces_reach(st, reached, ref))
 		return false;
 	c->bytes += item_asks(it);
-	if (!item_index(st, item_key(st, it).hash, ref))
+	if (!item_index(st, ref))
 		return false;
 	if (item_is_copy(it)) {
 		st->copies++;
 		st->copy_bytes += item_asks(it);
 	}
+	keyspace_count(st, it, TALLY_NONE, item_tally(it));
 	index_grow(st);
 	return true;
 }
@@ -436,12 +576,18 @@ items_load(struct store *st, const struct meta *m)
 static void
 clock_load(struct store *st, const struct meta_head *h, uint64_t wall)
 {
+	const struct slice epoch = section_find(st, STORE_SECTION_EPOCH);
 	uint64_t away = wall > h->wall ? wall - h->wall : 0;
+	int64_t epoch_ms = 0;
 
-	st->now = away < LIFE_EXPIRY - h->now ? h->now + (uint32_t)away : LIFE_EXPIRY;
+	st->was_timed = epoch.len > 0;
+	if (epoch.len == sizeof(epoch_ms))
+		memcpy(&epoch_ms, epoch.ptr, sizeof(epoch_ms));
+	if (!store_epoch_resume(st, epoch_ms, h->now, wall))
+		st->now = away < LIFE_EXPIRY - h->now ? h->now + (uint32_t)away : LIFE_EXPIRY;
 	st->flush_at = h->flush_at;
 	st->seqno = h->seqno;
-	st->flush_seqno = h->flush_seqno;
+	st->flush_horizon = st->flush_seqno = h->flush_seqno;
 }
 
 const char *
@@ -454,13 +600,15 @@ restart_load(struct store *st, bool *broken)
 	if (error == NULL)
 		error = meta_check(st, &m);
 	if (error == NULL)
+		error = sections_load(st, &m);
+	if (error == NULL)
 		error = pages_check(st, &m);
 	if (error == NULL) {
 		clock_load(st, m.head, st->options.wall);
 		pages_load(st, &m);
 		*broken = !items_load(st, &m);
 		if (*broken)
-			error = "the memory file is not sound";
+			error = "the memory file failed its consistency check";
 	}
 	free(m.head);
 	return error;
@@ -470,7 +618,8 @@ bool
 restart_reserve(const struct store *st)
 {
 	size_t size = sizeof(struct meta_head) + sizeof(struct meta_class) * CLASSES_MAX +
-	    sizeof(struct meta_page) * st->pages_max;
+	    sizeof(struct meta_page) * st->pages_max + section_room(sizeof(st->epoch_ms)) +
+	    (st->options.has_sections ? STORE_SECTIONS_ROOM : 0);
 	char path[4096];
 	bool good;
 	int fd;
@@ -520,4 +669,21 @@ store_restarted(const struct store *st, const char **why)
 {
 	*why = st->restart_error;
 	return st->restarted;
+}
+
+unsigned
+store_saved_format(const char *path)
+{
+	struct meta_head head;
+	char name[4096];
+	int n = snprintf(name, sizeof(name), "%s.meta", path);
+	int fd = n > 0 && (size_t)n < sizeof(name) ? open(name, O_RDONLY | O_CLOEXEC) : -1;
+	bool saved;
+
+	if (fd < 0)
+		return 0;
+	saved = read(fd, &head, sizeof(head)) == (ssize_t)sizeof(head) &&
+	    memcmp(head.magic, META_MAGIC, sizeof(head.magic)) == 0;
+	(void)close(fd);
+	return saved ? head.format : 0;
 }

@@ -15,7 +15,6 @@
 #include <limits.h>
 #include <stdlib.h>
 
-#include "slab/expire.h"
 #include "slab/miniature.h"
 #include "slab/queue.h"
 #include "slab/sampled.h"

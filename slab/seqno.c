@@ -14,14 +14,7 @@
 void
 seqno_raise(struct store *st, uint64_t seqno)
 {
-	uint64_t old = load_relaxed(&st->seqno);
-
-	if (seqno > RAISED_MAX)
-		seqno = RAISED_MAX;
-	while (old < seqno &&
-	    !__atomic_compare_exchange_n(
-		&st->seqno, &old, seqno, true, __ATOMIC_RELAXED, __ATOMIC_RELAXED))
-		;
+	raise_relaxed(&st->seqno, seqno < RAISED_MAX ? seqno : RAISED_MAX);
 }
 
 /* Moves *LAST, which is atomic, on to the next number with OFFSET of a stride of MASK + 1. */
@@ -48,7 +41,8 @@ seqno_next_strided(struct store *st)
 	do {
 		next = (old & ~mask) | (stride & mask);
 		if (unlikely(old >= load_relaxed(&st->version_stride_until))) {
-			if (load_relaxed(&st->version_late) != 0)
+			/* A late version at or below the flush mark would be dead when it is issued. */
+			if (load_relaxed(&st->version_late) > load_relaxed(&st->flush_seqno))
 				return advance(&st->version_late, mask, stride & mask);
 			next |= (mask + 1) >> 1;
 		}

@@ -82,7 +82,8 @@ struct store {
 	uint8_t *page_class; /* the class of each page; 0 = none */
 	uint16_t *page_cut;  /* BY_PAGE: CHUNK_UNITs from one chunk of a page to the next */
 	struct thread_counters *threads;
-	uint64_t flush_seqno; /* items up to this sequence number are gone */
+	uint64_t
+	    flush_horizon;    /* no item above this sequence number is flushed; see flush_marks.c */
 	uint64_t stripe_bits; /* the bits of a hash that choose its stripe */
 	uint32_t page_shift, page_size;
 	uint32_t page_ref_shift; /* a page has 2^PAGE_REF_SHIFT references */
@@ -90,9 +91,11 @@ struct store {
 	uint32_t now;
 	uint32_t nbuckets;
 	enum store_eviction eviction;
-	uint32_t heat_full; /* a hit does not raise an item's hit counter from here on */
-	bool lfu;           /* hit counters are those of LFU */
-	bool replicated;    /* atomic; see store_replicated */
+	uint32_t heat_full;   /* a hit does not raise an item's hit counter from here on */
+	bool lfu;             /* hit counters are those of LFU */
+	bool replicated;      /* atomic; see store_replicated */
+	uint64_t flush_seqno; /* items up to this sequence number are gone */
+	uint64_t flushes;     /* how often FLUSH_SEQNO or a flush mark has risen */
 	char hash_secret[HASH_SECRET_SIZE] __attribute__((aligned(CACHE_LINE)));
 
 	/* Each writer writes these. */
@@ -107,6 +110,9 @@ struct store {
 	/* Set when the store is made. */
 	struct store_options options __attribute__((aligned(CACHE_LINE)));
 	struct sampled *sampled;
+	struct flush_marks *marks;
+	store_clock_source *clock_source; /* NULL = the clock has no milliseconds */
+	void *clock_context;
 	uint32_t nclasses, piece_class, chunk_max;
 	uint32_t pages_max;         /* pages that there are addresses for */
 	uint8_t *size_class;        /* the class for a size in CHUNK_UNITs, rounded up */
@@ -125,13 +131,20 @@ struct store {
 	uint32_t pages_made;  /* pages below this number have been used at least once */
 	uint32_t free_page;   /* the first of the free pages, which form a list */
 	uint32_t free_pages;
-	uint32_t pages_held; /* pages in classes, or on their way from one to another */
-	bool limit_kept;     /* memory is full: a class gets no new page */
+	uint32_t free_last;     /* the end of that list, unless it is empty */
+	uint32_t free_released; /* pages at the end of that list that have no memory */
+	uint32_t released_at;   /* when those pages were last released anew; see budget.c */
+	uint32_t pages_charged; /* pages of the limit that the tables use; see budget.h */
+	uint32_t pages_held;    /* pages in classes, or on their way from one to another */
+	bool limit_kept;        /* memory is full: a class gets no new page */
 
 	/* The hash of a key chooses one; see concat_put. */
 	struct lock joins[JOIN_LOCKS] __attribute__((aligned(CACHE_LINE)));
 
 	struct lock grow_lock __attribute__((aligned(CACHE_LINE)));
+
+	struct lock claims_lock __attribute__((aligned(CACHE_LINE)));
+	uint32_t claims_fence; /* stands for the fences of keylock.c under ThreadSanitizer */
 
 	/* OVERFLOW guards these. */
 	struct lock overflow_lock __attribute__((aligned(CACHE_LINE)));
@@ -139,6 +152,7 @@ struct store {
 
 	uint32_t ghost_buckets __attribute__((aligned(CACHE_LINE))); /* changes under GROW */
 	uint32_t flush_at; /* when the next flush is due; 0 = none is */
+	uint32_t flushing; /* threads between clearing FLUSH_AT and raising FLUSH_SEQNO */
 	unsigned automove;
 	/* atomic: wakes the maintenance thread; NULL = there is no such thread */
 	store_waker *wake;
@@ -152,8 +166,13 @@ struct store {
 
 	bool huge_pages; /* the arena lies in explicit huge pages */
 
+	int64_t epoch_ms; /* atomic; see store_epoch */
+	bool was_timed;   /* atomic: some item has had EXT_MS */
+
 	/* Whether the memory file was loaded, and why not. */
 	bool restarted;
+	char *sections; /* that were loaded, as FILE.meta has them; from malloc */
+	size_t sections_size;
 	const char *restart_error;
 
 	struct ages ages;

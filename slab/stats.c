@@ -200,3 +200,17 @@ store_stats_reset(struct store *st)
 	note(&st->expired_at_reset, thread_found_expired(st));
 	note(&st->flushed_at_reset, thread_found_flushed(st));
 }
+
+/* The threads' counters are read one after the other, so a sum may be below zero for a moment. */
+void
+store_keyspace(const struct store *st, struct store_keyspace out[KEY_DATABASES])
+{
+	for (unsigned db = 0; db < KEY_DATABASES; db++) {
+		const struct store_keyspace sum = thread_keyspace(st, db);
+
+		out[db].keys = (int64_t)sum.keys < 0 ? 0 : sum.keys;
+		out[db].expiring = (int64_t)sum.expiring < 0 ? 0 : sum.expiring;
+		if (out[db].expiring > out[db].keys)
+			out[db].expiring = out[db].keys;
+	}
+}

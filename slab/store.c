@@ -4,14 +4,15 @@
 #include <sys/resource.h>
 #include <unistd.h>
 
+#include "slab/flush_marks.h"
 #include "slab/ghost.h"
 #include "slab/index.h"
+#include "slab/observe.h"
 #include "slab/restart.h"
 #include "slab/sampled.h"
 #include "slab/seqno.h"
 #include "slab/thread.h"
 
-#define PAGE_SIZE_MIN (16u << 10)
 #define PAGE_SIZE_MAX (1u << 20)
 #define PAGES_WANTED  256u
 #define LIMIT_MIN     (1u << 20)
@@ -74,9 +75,9 @@ options_error(const struct store_options *o)
 	if (o->item_size_max < 1024 || o->item_size_max > STORE_VALUE_MAX)
 		return "the item size limit is not between 1 KB and 1 GB";
 	if (o->index_power > 32)
-		return "the index cannot start with more than 2^32 items";
+		return "the initial hash table size exceeds 2^32 items";
 	if (o->growth_factor != 0 && !(o->growth_factor > 1.0))
-		return "the growth factor is not above 1";
+		return "the growth factor must be greater than 1";
 	return NULL;
 }
 
@@ -184,7 +185,7 @@ memory_prepare(struct store *st)
 	st->huge_pages = st->options.huge_pages && reserve_huge(&st->arena);
 	if (st->options.preallocate) {
 		if (!reserve_grow(&st->arena, all + READ_MARGIN))
-			return "the memory cannot be had at once";
+			return "cannot preallocate the memory";
 		reserve_prefault(&st->arena, all, 0);
 	}
 	return NULL;
@@ -196,10 +197,10 @@ parts_init(struct store *st, const char **error)
 {
 	int result = pages_init(st);
 
-	*error = "the memory file cannot be had at the size of the memory limit";
+	*error = "cannot allocate the memory file at the size of the memory limit";
 	if (result != 0 && st->options.memory_file != NULL)
 		return result;
-	*error = "no addresses or memory for a store of this size (-m; see ulimit -v)";
+	*error = "not enough memory or address space for this memory limit (-m; check ulimit -v)";
 	if (result == 0)
 		result = classes_init(st);
 	if (result == 0)
@@ -208,6 +209,8 @@ parts_init(struct store *st, const char **error)
 		result = ghost_init(st);
 	if (result == 0)
 		result = sampled_init(st);
+	if (result == 0)
+		result = flush_marks_init(st);
 	if (result == 0) {
 		*error = memory_prepare(st);
 		result = *error == NULL ? 0 : -ENOMEM;
@@ -233,6 +236,7 @@ store_restart(struct store **stp, const struct store_options *options, const cha
 	if (result == 0) {
 		(*stp)->restarted = why == NULL;
 		(*stp)->restart_error = (*stp)->memory_is_new ? NULL : why;
+		flush_marks_load(*stp, store_section(*stp, STORE_SECTION_FLUSH_MARKS));
 	}
 	return result;
 }
@@ -243,7 +247,7 @@ store_new(struct store **out, const struct store_options *options, const char **
 	struct store *st = aligned_alloc(CACHE_LINE, sizeof(*st));
 	int result;
 
-	*error = "no memory";
+	*error = "out of memory";
 	*out = NULL;
 	if (st == NULL)
 		return -ENOMEM;
@@ -278,6 +282,7 @@ store_free(struct store **stp)
 
 	if (st == NULL)
 		return;
+	flush_marks_fini(st);
 	sampled_fini(st);
 	ghost_fini(st);
 	index_fini(st);
@@ -289,6 +294,7 @@ store_free(struct store **stp)
 	free(st->page_class);
 	free(st->page_cut);
 	free(st->pages);
+	free(st->sections);
 	free(st);
 	*stp = NULL;
 }
@@ -313,38 +319,80 @@ store_item_max(const struct store *st)
 
 /* ---------------------------------------------------------------- clock and flush */
 
-/* Makes all items up to SEQNO dead. The walk over the pages frees their memory. */
 static void
-flush_to(struct store *st, uint64_t seqno)
+tell_flush(
+    const struct store *st, enum store_event event, uint64_t version, enum store_origin origin)
 {
-	uint64_t old = load_relaxed(&st->flush_seqno);
-
-	while (old < seqno &&
-	    !__atomic_compare_exchange_n(
-		&st->flush_seqno, &old, seqno, true, __ATOMIC_RELAXED, __ATOMIC_RELAXED))
-		;
-	for (uint32_t id = 1; id <= st->nclasses; id++)
-		store_relaxed(&st->classes[id].earliest, 1u);
+	observers_tell(
+	    st, &(struct store_mutation){.event = event, .origin = origin, .version = version});
 }
 
-static void
-flush_now(struct store *st)
-{
-	flush_to(st, load_relaxed(&st->seqno));
-}
-
+/* The walk over the pages frees the memory of flushed items. */
 void
-store_flush_seqno(struct store *st, uint64_t seqno)
+store_flush_seqno(struct store *st, uint64_t seqno, enum store_origin origin)
 {
+	bool is_news;
+
 	ASSERT(seqno <= STORE_SEQNO_MAX);
+	flush_marks_lock(st);
 	seqno_raise(st, seqno);
-	flush_to(st, seqno);
+	is_news = flush_marks_overtake(st, seqno);
+	lock_release(&st->marks->lock);
+	if (is_news)
+		tell_flush(st, STORE_EVENT_FLUSH, seqno, origin);
+}
+
+uint64_t
+store_flush_now(struct store *st, enum store_origin origin)
+{
+	uint64_t before, highest;
+
+	flush_marks_lock(st);
+	before = store_flushed(st);
+	highest = flush_marks_overtake_writers(st);
+	lock_release(&st->marks->lock);
+	if (highest > before)
+		tell_flush(st, STORE_EVENT_FLUSH, highest, origin);
+	return highest;
 }
 
 uint64_t
 store_flushed(const struct store *st)
 {
 	return load_relaxed(&st->flush_seqno);
+}
+
+/* The acquires and releases on FLUSH_AT and FLUSHING pair with those in store_flush_due. */
+static void
+flush_begin(struct store *st)
+{
+	(void)add_relaxed(&st->flushing, 1);
+}
+
+static void
+flush_end(struct store *st)
+{
+	(void)__atomic_fetch_sub(&st->flushing, 1, __ATOMIC_RELEASE);
+}
+
+uint32_t
+store_flush_due(const struct store *st)
+{
+	const uint32_t at = load_acquire(&st->flush_at);
+
+	return load_acquire(&st->flushing) > 0 ? 1 : at;
+}
+
+/* Several threads may see that the time AT has come. Only one flushes: a second flush would take
+ * what was stored since. */
+static void
+flush_when_due(struct store *st, uint32_t at)
+{
+	flush_begin(st);
+	if (__atomic_compare_exchange_n(
+		&st->flush_at, &at, 0u, false, __ATOMIC_RELEASE, __ATOMIC_RELAXED))
+		(void)store_flush_now(st, STORE_FROM_SELF);
+	flush_end(st);
 }
 
 void
@@ -356,12 +404,8 @@ store_clock_set(struct store *st, uint32_t now)
 	    !__atomic_compare_exchange_n(
 		&st->now, &old, now, true, __ATOMIC_RELAXED, __ATOMIC_RELAXED))
 		;
-	/* Several threads may see that the time has come. Only one flushes: a second flush would
-	 * take what was stored since. */
-	if (unlikely(at != 0 && at <= load_relaxed(&st->now)) &&
-	    __atomic_compare_exchange_n(
-		&st->flush_at, &at, 0u, false, __ATOMIC_RELAXED, __ATOMIC_RELAXED))
-		flush_now(st);
+	if (unlikely(at != 0 && at <= load_relaxed(&st->now)))
+		flush_when_due(st, at);
 }
 
 uint32_t
@@ -373,11 +417,16 @@ store_clock(const struct store *st)
 void
 store_flush(struct store *st, uint32_t at)
 {
-	bool now = at <= load_relaxed(&st->now);
+	const uint32_t due = at <= load_relaxed(&st->now) ? 0u : at;
 
-	store_relaxed(&st->flush_at, now ? 0u : at);
-	if (now)
-		flush_now(st);
+	if (due == 0)
+		flush_begin(st);
+	if (__atomic_exchange_n(&st->flush_at, due, __ATOMIC_RELEASE) != due)
+		tell_flush(st, STORE_EVENT_FLUSH_AT, due, STORE_FROM_CLIENT);
+	if (due == 0) {
+		(void)store_flush_now(st, STORE_FROM_CLIENT);
+		flush_end(st);
+	}
 }
 
 /* ---------------------------------------------------------------- the limit */
@@ -393,6 +442,7 @@ store_limit_set(struct store *st, size_t bytes)
 		return false;
 	lock_take(&st->pages_lock);
 	store_relaxed(&st->pages_limit, pages);
+	store_relaxed(&st->pages_charged, 0u);
 	store_relaxed(&st->limit_kept, false);
 	lock_release(&st->pages_lock);
 	return true;

@@ -1,7 +1,7 @@
 /* slab/store.h: the store, whole: memory, items, index, expiry, eviction. Other folders include
  * this header and no other of slab/. The exceptions are the two loops that look at many prepared
  * keys in line: they also include slab/look.h, a second face of the store for the fast path.
- * t/house/layers.py names them.
+ * t/house/layers.py names them. slab/flush.h adds flushes by prefix.
  *
  * A store keeps items (key, value, 32-bit client flags, expiry, version) within a memory limit. It
  * knows no socket, no protocol and no other node, starts no thread and reads no clock: its owner
@@ -9,6 +9,7 @@
  * function at any time, unless the function says otherwise.
  *
  * Times are seconds on the store's own clock, which begins at 1; 0 as an expiry means never.
+ * An expiry may also have milliseconds: see "milliseconds".
  * Versions are 63-bit numbers that only grow for a key; they are the CAS tokens.
  */
 #ifndef SLAB_STORE_H
@@ -20,7 +21,10 @@
 
 #include "base/advice.h"
 #include "base/assert.h"
+#include "base/key_name.h"
 #include "base/slice.h"
+#include "slab/store_options.h"
+#include "slab/store_stats.h"
 
 #define STORE_KEY_MAX     250u
 #define STORE_VALUE_MAX   (1u << 30) /* bytes; the highest item_size_max that store_new takes */
@@ -32,65 +36,44 @@ struct store;
 
 /* ---------------------------------------------------------------- making one */
 
-/* EVICTION(symbol, name, text): each policy, once. */
-#define STORE_EVICTIONS(EVICTION)                                                                  \
-	EVICTION(S3FIFO, "s3fifo", "S3-FIFO: a small queue filters what is read once")             \
-	EVICTION(LRU, "lru", "the least recently read of a sample")                                \
-	EVICTION(LFU, "lfu", "the least often read of a sample, with decay")                       \
-	EVICTION(RANDOM, "random", "a random item")                                                \
-	EVICTION(VOLATILE_LRU, "volatile-lru", "as lru, among items with an expiry")               \
-	EVICTION(VOLATILE_LFU, "volatile-lfu", "as lfu, among items with an expiry")               \
-	EVICTION(VOLATILE_RANDOM, "volatile-random", "as random, among items with an expiry")      \
-	EVICTION(VOLATILE_TTL, "volatile-ttl", "the soonest to expire of a sample")                \
-	EVICTION(NONE, "noeviction", "refuse what does not fit")
-
-enum store_eviction {
-#define EVICTION(symbol, name, text) STORE_EVICT_##symbol,
-	STORE_EVICTIONS(EVICTION)
-#undef EVICTION
-};
-
-/* What a hit weighs when classes compete for pages: the chunk size of the class to the power of 1/2
- * (hits count most), 3/4 (balanced) or 1 (bytes). */
-enum store_balance { STORE_BALANCE_HITS, STORE_BALANCE_BALANCED, STORE_BALANCE_BYTES };
-
-struct store_options {
-	size_t memory_limit;  /* bytes for pages; the index comes on top */
-	size_t memory_max;    /* bytes that store_limit_set may raise it to; 0 = see there */
-	size_t item_size_max; /* bytes; the largest item: key, value and ITEM_OVERHEAD; 0 = 1 MiB */
-	/* what the limit counts beside key and value; 4 more for flags above 0 */
-	unsigned item_overhead;
-	unsigned index_power; /* the index starts with room for about 2^index_power items; 0 = 16 */
-	unsigned threads;     /* threads that will call, to choose the number of stripes; 0 = 4 */
-	unsigned chunk_min;   /* bytes; the smallest chunk, header included; 0 = 48 */
-	/* chunk size of a class over that of the one before; 0 = the built-in sizes */
-	double growth_factor;
-	enum store_eviction eviction;
-	unsigned eviction_samples; /* for the sampling policies; 0 = 5 */
-	/* hits by which an item leaves the small queue for the main one; 1 to 3; 0 = 1 */
-	unsigned promote_hits;
-	enum store_balance balance;
-	/* explicit huge pages where the system has some; it always asks for transparent ones */
-	bool huge_pages;
-	bool preallocate;   /* fault in all memory at once */
-	bool by_page;       /* name chunks as stores above 8 GiB do; for tests of small stores */
-	uint64_t hash_seed; /* random in production, so that no client can aim at one bucket */
-	/* holds the pages, so that the next process can load them; NULL = anonymous memory */
-	const char *memory_file;
-	uint64_t wall; /* with a memory file: the wall clock, in seconds */
-};
-
 /* Makes a store for the caller, who frees it. Returns 0, or a negative errno with a sentence for
  * the operator in *ERROR (static storage). store_free takes NULL as well; no other thread may call
  * the store by then. */
 int store_new(struct store **out, const struct store_options *options, const char **error);
 void store_free(struct store **st);
 
-/* Saves the items of a store with a memory file; the next store on the same file loads them. No
- * other thread may call the store, and after this nobody changes it any more. WALL is the wall
- * clock in seconds: the time until the next start counts for expiry. Returns 0 or a negative
- * errno. */
-int store_save(struct store *st, uint64_t wall);
+/* What the owner of a store saves with the items. The store does not look into it. A reader skips a
+ * section of an unknown type, unless the type has the bit STORE_SECTION_REQUIRED: then the items
+ * are not loaded. */
+enum store_section_type {
+	STORE_SECTION_CLUSTER = 1,
+	STORE_SECTION_FLUSH_MARKS /* the store's own */
+};
+#define STORE_SECTION_REQUIRED (1u << 31)
+#define STORE_SECTION_EPOCH    (STORE_SECTION_REQUIRED | 1u) /* the store's own */
+#define STORE_SECTIONS_ROOM    ((size_t)68 << 10) /* bytes that store_can_save vouches for */
+
+struct store_section {
+	uint32_t type;
+	struct slice bytes; /* an empty section is not saved */
+};
+
+/* Saves the items of a store with a memory file, and COUNT SECTIONS; the next store on the same
+ * file loads them. No other thread may call the store, and after this nobody changes it any more.
+ * WALL is the wall clock in seconds: the time until the next start counts for expiry. Returns 0 or
+ * a negative errno. */
+int store_save(
+    struct store *st, uint64_t wall, const struct store_section *sections, unsigned count);
+
+/* Returns the section of TYPE that was loaded with the items, valid as long as the store. It is
+ * empty if there was none. */
+struct slice store_section(const struct store *st, uint32_t type);
+
+/* Returns the format in which the memory file PATH was saved, without loading it; 0 if it was not
+ * saved. A file without sections has format 4, which releases before 0.3.0 read and write. */
+#define STORE_FORMAT_PLAIN 4u
+#define STORE_FORMAT       5u
+unsigned store_saved_format(const char *path);
 
 /* Whether the file system had room, when the store was made, for what store_save writes beside the
  * memory file. */
@@ -139,6 +122,10 @@ struct store_key {
 	void *hint;
 };
 
+/* Makes reads of KEY, which is prepared, miss. With every bit inverted, the hash leads to other
+ * buckets and has another tag. Do not write with KEY afterwards. */
+void store_key_hide(struct store_key *key);
+
 /* Hashes a key of 1 to STORE_KEY_MAX bytes. */
 struct store_key store_key(const struct store *st, const char *data, size_t len);
 
@@ -172,14 +159,15 @@ struct store_view {
 	uint32_t age;          /* seconds since the last access; exact below STORE_AGE_EXACT */
 	uint8_t marks;         /* STORE_STALE and the others */
 	bool fetched;          /* an earlier read has counted */
+	uint16_t ms;           /* as in struct store_head */
 
 	/* The store's own. */
 	uint8_t how;
 	bool locked;
 	uint32_t sequence;
+	uint32_t ref; /* of entries only */
 	void *stripe;
 	void *item;
-	uint32_t ref; /* of entries only */
 };
 
 #define STORE_AGE_EXACT 36000u
@@ -187,7 +175,7 @@ struct store_view {
 enum {
 	STORE_READ_VALUE = 1u, /* the caller wants the value */
 	STORE_READ_COUNT = 2u, /* this is an access: count a hit and note the time */
-	STORE_READ_META = 4u,  /* the caller wants EXPTIME, AGE, MARKS and FETCHED */
+	STORE_READ_META = 4u,  /* the caller wants EXPTIME, MS, AGE, MARKS and FETCHED */
 };
 
 /* Reads without a lock, in this pattern:
@@ -237,7 +225,19 @@ enum store_event {
 	STORE_EVENT_TOUCH,
 	STORE_EVENT_MARK,
 	STORE_EVENT_EVICT,
-	STORE_EVENT_EXPIRE
+	STORE_EVENT_EXPIRE,
+	STORE_EVENT_FLUSH,      /* all items up to a sequence number are dead */
+	STORE_EVENT_FLUSH_AT,   /* a delayed flush was scheduled or cancelled */
+	STORE_EVENT_FLUSH_MARK, /* see slab/flush.h for these two */
+	STORE_EVENT_FLUSH_MARK_DROP,
+};
+
+/* Who caused a change. The store only passes it on to observers. */
+enum store_origin {
+	STORE_FROM_CLIENT, /* a command; the default for functions that take no origin */
+	STORE_FROM_PEER,   /* another node reported the change */
+	STORE_FROM_DISK,   /* the change was read from a file */
+	STORE_FROM_SELF,   /* this node: eviction, expiry, a due flush, removal of stale items */
 };
 
 enum store_result {
@@ -247,6 +247,7 @@ enum store_result {
 	STORE_EXISTS, /* the item has another version, or a newer sequence number */
 	STORE_TOO_LARGE,
 	STORE_NO_MEMORY,
+	STORE_BUSY, /* the key is locked, and the caller was not admitted: see slab/keylock.h */
 };
 
 /* What an item is to be. */
@@ -256,6 +257,7 @@ struct store_head {
 	size_t size;      /* bytes of the value */
 	bool versioned;   /* the caller will choose a version in the put */
 	bool tagged;      /* its views bear STORE_TAGGED */
+	uint16_t ms;      /* it lives so many milliseconds beyond EXPTIME, up to 1000 */
 };
 
 /* An item in the making: room for a value, which no other thread sees until it is put. The struct
@@ -320,6 +322,7 @@ struct store_newer {
 	bool or_equal; /* also where both numbers are the same */
 	store_guard *guard;
 	void *guard_context;
+	enum store_origin origin;
 };
 
 struct store_put {
@@ -347,19 +350,36 @@ enum store_result store_put(struct store *st, const struct store_key *key,
 enum store_result store_set(struct store *st, const struct store_key *key,
     const struct store_head *head, const char *value);
 
+/* What an item was in an earlier process. */
+struct store_former {
+	uint64_t seqno;   /* 1 to STORE_SEQNO_MAX */
+	uint64_t version; /* for a versioned head; 0 = SEQNO */
+	uint8_t marks;
+	uint8_t hits; /* see store_view_hits */
+};
+
+/* Like store_put without a condition, but the item is as FORMER says, even if the present item is
+ * newer. After STORE_NO_MEMORY the present item is unchanged. */
+enum store_result store_restore(struct store *st, const struct store_key *key,
+    struct store_pending *pending, const struct store_former *former);
+
 /* Deletes the item under KEY: STORE_OK or STORE_NOT_FOUND. */
 enum store_result store_delete(struct store *st, const struct store_key *key);
 
 /* Unlinks the item under KEY if its sequence number is at most SEQNO: STORE_OK, STORE_NOT_FOUND, or
  * STORE_EXISTS where the item is newer. EVENT says how: STORE_EVENT_DELETE, of which observers are
  * told SEQNO as the version, or STORE_EVENT_EVICT. */
-enum store_result store_unlink_older(
-    struct store *st, const struct store_key *key, uint64_t seqno, enum store_event event);
+enum store_result store_unlink_older(struct store *st, const struct store_key *key, uint64_t seqno,
+    enum store_event event, enum store_origin origin);
 
 /* The sequence number of the item in VIEW, by which nodes compare their copies of a key. Each
  * change but marks and expiry gives the item a higher one. It is the version, unless a client chose
  * that. For views under the stripe's lock: of an entry, an observer or a walk. */
 uint64_t store_view_seqno(const struct store_view *view);
+
+/* The standing in eviction of the item in VIEW: 0 if nobody has read it, else its recent hits. For
+ * the same views. Like store_view_seqno, observers and visitors may call it. */
+unsigned store_view_hits(const struct store *st, const struct store_view *view);
 
 /* ---------------------------------------------------------------- reading and writing under the lock */
 
@@ -369,6 +389,7 @@ uint64_t store_view_seqno(const struct store_view *view);
  * pin (store_entry_pin). */
 struct store_entry {
 	bool found;
+	enum store_origin origin; /* of the changes made through this entry */
 	struct store_view view;
 
 	/* The store's own. */
@@ -382,6 +403,15 @@ struct store_entry {
  * KEY must stay until store_leave. */
 void store_enter(struct store *st, const struct store_key *key, struct store_entry *entry);
 void store_leave(struct store_entry *entry);
+
+/* Like store_enter, for changes that do not come from a client. */
+static inline void
+store_enter_from(struct store *st, const struct store_key *key, struct store_entry *entry,
+    enum store_origin origin)
+{
+	store_enter(st, key, entry);
+	entry->origin = origin;
+}
 
 /* These five need FOUND. store_entry_mark sets and clears marks and gives the item VERSION; 0 = the
  * version stays, STORE_VERSION_NEXT = the next. */
@@ -407,6 +437,103 @@ bool store_entry_put(
 
 /* Holds the value beyond store_leave, until store_unpin; only where SIZE > 0 and VALUE is NULL. */
 struct store_pin *store_entry_pin(struct store_entry *entry);
+
+/* ---------------------------------------------------------------- milliseconds */
+
+/* AT is the last millisecond of an item's life on the store's clock, as in Redis; 0 = never. An item
+ * needs 3 more bytes for it. store_entry_touch sets whole seconds again. */
+#define STORE_EXPIRY_MS_MAX (STORE_EXPTIME_MAX * UINT64_C(1000) - 1)
+
+static inline void
+store_head_expire(struct store_head *head, uint64_t at)
+{
+	if (at > STORE_EXPIRY_MS_MAX)
+		at = STORE_EXPIRY_MS_MAX;
+	/* The clock begins at second 1, so an earlier time is over. */
+	head->exptime = at < 1000 ? at != 0 : (uint32_t)(at / 1000);
+	head->ms = at < 1000 ? 0 : (uint16_t)(at % 1000 + 1);
+}
+
+/* Returns AT for any item. VIEW needs STORE_READ_META. */
+static inline uint64_t
+store_view_expiry(const struct store_view *view)
+{
+	return view->exptime == 0 ? 0 : view->exptime * UINT64_C(1000) + view->ms - 1;
+}
+
+/* Gives the item of ENTRY the expiry AT and a new sequence number, so observers see a SET. AT 0 is a
+ * plain touch. False, and nothing is changed, if the item has no room: call store_expire. */
+bool store_entry_expire(struct store_entry *entry, uint64_t at);
+
+/* Does the same by copying the item, if it still has SEQNO: STORE_OK, STORE_EXISTS or
+ * STORE_NOT_FOUND. Without memory for the copy, AT is rounded up to a whole second. The caller holds
+ * no entry. */
+enum store_result store_expire(
+    struct store *st, const struct store_key *key, uint64_t seqno, uint64_t at);
+
+/* store_entry_touch with MS as in struct store_head, for a change that was decided elsewhere. An item
+ * without room lives until the next whole second. */
+void store_entry_touch_ms(struct store_entry *entry, uint32_t exptime, uint16_t ms);
+
+/* Tells the store how to read its clock in milliseconds. It asks only about items whose last second
+ * has come, from any thread and with locks held. Call this before other threads use the store.
+ * Without a source the clock moves in whole seconds. */
+typedef uint64_t store_clock_source(void *context);
+void store_clock_source_set(struct store *st, store_clock_source *read, void *context);
+uint64_t store_clock_ms(const struct store *st);
+
+/* The Unix time in milliseconds at which the store's clock was 0, or 0 if that is not known. The
+ * store only keeps it: files have it, so that expiries in milliseconds stay exact over a restart. Any
+ * thread. */
+void store_epoch_set(struct store *st, int64_t epoch_ms);
+int64_t store_epoch(const struct store *st);
+
+/* Takes EPOCH_MS from a file that was written when the clock showed SAVED, and moves the clock to the
+ * Unix second WALL. False, and nothing is changed, if the wall clock was set back or too far ahead. */
+bool store_epoch_resume(struct store *st, int64_t epoch_ms, uint32_t saved, uint64_t wall);
+
+/* Makes store_clock_ms return MS to the calling thread, until the next call with 0. */
+void store_clock_hold(uint64_t ms);
+
+/* Whether release 0.2.0 cannot hold the item: it has room for milliseconds, or an encoded name. For
+ * views under the stripe's lock. */
+bool store_view_is_extended(const struct store_key *key, const struct store_view *view);
+
+/* ---------------------------------------------------------------- long keys */
+
+/* The tail of a long key is stored in front of the value (base/key_name.h). The other functions, and
+ * so replication and all files, treat both as one value. These hide the tail. */
+
+struct store_view store_view_skip(const struct store_view *view, size_t tail_len);
+
+/* Returns VIEW without the tail of KEY. The copy's PIN, or one that store_view_pin makes of the copy,
+ * yields the value only. Unpin one of the two views, and give the original to store_read_end. VALUE
+ * may be NULL even if SIZE is small. */
+static inline struct store_view
+store_value_view(const struct store_key *key, const struct store_view *view)
+{
+	if (likely(key->len != KEY_NAME_MAX))
+		return *view;
+	return store_view_skip(view, key_name_parse(slice_of(key->data, key->len)).tail_len);
+}
+
+/* Copies N bytes of the value from OFFSET on. If VALUE is NULL, VIEW must be under the stripe's lock
+ * or have a PIN. Observers and visitors may call this function and the next. */
+void store_view_read(
+    const struct store *st, const struct store_view *view, size_t offset, char *to, size_t n);
+
+/* Writes the client's whole key to TO and returns its length, which is that of
+ * key_name_parse. VIEW is an original, as for store_view_read. */
+size_t store_view_key(
+    const struct store *st, const struct store_key *key, const struct store_view *view, char *to);
+
+/* store_alloc and store_offer for a key with TAIL, which may be empty. HEAD->size does not count the
+ * tail. Both may allocate. */
+enum store_result store_alloc_value(struct store *st, struct store_pending *pending,
+    const struct store_key *key, const struct store_head *head, struct slice tail);
+enum store_result store_offer_value(struct store *st, struct store_pending *pending,
+    const struct store_key *key, const struct store_head *head, struct slice tail,
+    const char *value);
 
 /* ---------------------------------------------------------------- whole-store operations */
 
@@ -435,12 +562,24 @@ void store_version_late(struct store *st, uint64_t after);
 /* store_flush_seqno makes all items dead whose sequence number is at most SEQNO (at most
  * STORE_SEQNO_MAX), and lets store_put.newer refuse such ones from then on. store_flushed is the
  * highest such number so far. */
-void store_flush_seqno(struct store *st, uint64_t seqno);
+void store_flush_seqno(struct store *st, uint64_t seqno, enum store_origin origin);
 uint64_t store_flushed(const struct store *st);
 
 /* Makes all items dead at the time AT that were stored before it; 0 or a past time = now. A later
  * call replaces a flush that is not due yet. */
 void store_flush(struct store *st, uint32_t at);
+
+/* When the next flush is due, or 0. One that is being carried out is due at 1. A flush is always
+ * in this result or in that of a later call of store_flushed. */
+uint32_t store_flush_due(const struct store *st);
+
+/* Sizes the index of an empty store for so many ITEMS, which saves growing it. No other thread may
+ * call the store. */
+void store_expect(struct store *st, uint64_t items);
+
+/* Has the system provide the memory that the next items will use. Any thread may call it, to take
+ * that work from a thread that fills the store and also calls store_maintenance. */
+void store_prefault(struct store *st);
 
 /* Changes the memory limit while the store serves; store_maintenance gives pages back. False where
  * BYTES is below 1 MiB or above memory_max, or where others have taken the room of a memory file
@@ -486,19 +625,24 @@ void store_automove_set(struct store *st, unsigned level);
 
 struct store_mutation {
 	enum store_event event;
-	const struct store_key *key;
-	const struct store_view
-	    *view;        /* the new state; for the last two events the state that is gone */
-	uint64_t version; /* of the change; a deletion has one of its own */
+	enum store_origin origin;
+	const struct store_key *key;   /* NULL for the flush events */
+	const struct store_view *view; /* likewise; the new state, or the last of a removed item */
+
+	/* Of the change; a deletion has one of its own. For FLUSH, the highest dead sequence number.
+	 * For FLUSH_AT, the due time on the store's clock, or 0 if the flush was cancelled. */
+	uint64_t version;
 	int slab_class;
+	bool created; /* STORE_EVENT_SET: the key had no item */
 };
 
 /* Called for each mutation with the stripe locked: it must not block, and of the store it may call
- * store_view_seqno, store_seqno and store_seqno_take only. A change of STORE_COPY alone is no
- * mutation. */
+ * store_view_seqno, store_view_hits, store_clock, store_seqno and store_seqno_take only. A change of
+ * STORE_COPY alone is no mutation. Flush events arrive with no stripe locked, so concurrent ones
+ * may be out of order. A flush that does not raise store_flushed is not reported. */
 typedef void store_observer(void *context, const struct store_mutation *mutation);
 
-/* Adds and removes observers; one thread at a time. A store takes at most STORE_OBSERVERS_MAX
+/* Adds and removes observers, from any thread. A store takes at most STORE_OBSERVERS_MAX
  * different ones in its life; one that was removed can come back. Without observers mutations cost
  * less. Other threads may call a removed observer a last few times, so CONTEXT must outlive the
  * store. */
@@ -520,63 +664,45 @@ unsigned store_heat_take(struct store *st, store_heat_visitor *visit, void *cont
  * is no copy. */
 bool store_heat(struct store *st, const struct store_key *key);
 
+/* Warmth carries an item's standing in eviction to another store: STORE_COLD for an item that nobody
+ * has read, and one more for each hit. An unread item that was just written has STORE_WARMTH_UNKNOWN.
+ * store_entry_warmth needs FOUND. store_warm raises the hit counter of the item under KEY. */
+enum { STORE_WARMTH_UNKNOWN, STORE_COLD };
+uint8_t store_entry_warmth(const struct store_entry *entry);
+void store_warm(struct store *st, const struct store_key *key, uint8_t warmth);
+
+/* Whether a new item with KEY and HEAD would evict another. An estimate that takes no lock. */
+bool store_would_evict(
+    const struct store *st, const struct store_key *key, const struct store_head *head);
+
 /* ---------------------------------------------------------------- walking */
 
 /* Visits all live items, in no order: *CURSOR is 0 at first; false after the last. Each call visits
- * the items of a few buckets with their stripe locked. Items that are stored or moved meanwhile may
- * be missed or seen twice. The visitor must not call the store. */
+ * the items of a few buckets with their stripe locked. An item that exists throughout is never
+ * missed, because the index moves items only to later buckets; it may be seen twice. The visitor must not call the store. */
 typedef void store_visitor(
     void *context, const struct store_key *key, const struct store_view *view, int slab_class);
 bool store_walk(struct store *st, uint64_t *cursor, store_visitor *visit, void *context);
 
-/* ---------------------------------------------------------------- figures */
-
-struct store_stats {
-	uint64_t items, bytes;       /* bytes: what the items ask for, headers included */
-	uint64_t copies, copy_bytes; /* of the items, those with STORE_COPY */
-	uint64_t total_items;        /* values stored so far */
-	uint64_t evictions, evicted_unfetched, evicted_active;
-	uint64_t reclaimed, expired_unfetched; /* dead items that were unlinked */
-	uint64_t walked;                       /* of those, the ones that a walk found */
-	uint64_t no_memory;                    /* allocations that failed */
-	uint64_t pages_moved;
-	uint64_t rescued, rescued_pieces; /* live chunks of emptied pages, which were copied */
-	uint64_t reclaimed_in_moves;      /* dead items in them */
-	uint64_t busy_in_moves;           /* chunks that were in use when the mover came */
-	bool moving;                      /* the mover empties a page */
-	uint64_t ghost_hits, promotions, direct_reclaims;
-	uint64_t memory_limit, memory_used,
-	    memory_free; /* bytes of pages: all, in classes, in the pool */
-	/* bytes of pages used at least once; all of the limit when only the reserve is left */
-	uint64_t memory_taken;
-	uint64_t index_bytes, index_buckets, overflow_buckets;
-	uint64_t read_retries;                 /* torn reads */
-	uint64_t found_expired, found_flushed; /* look-ups of any verb that met a dead item */
-	size_t page_size;
-	unsigned classes;
-};
-void store_stats(struct store *st, struct store_stats *stats);
-
-struct store_class_stats {
-	uint32_t chunk_size, chunks_per_page;
-	uint64_t pages, used_chunks, free_chunks;
-	uint64_t items, bytes;            /* bytes: what they ask for */
-	uint64_t small_items, main_items; /* items in each queue */
-	uint64_t evicted, evicted_nonzero, evicted_unfetched, evicted_active, no_memory, reclaimed,
-	    walked, expired_unfetched;
-	uint64_t evicted_time; /* seconds for which the item evicted last had not been read */
-	/* Means over the last few hundred evicted items: seconds since they were written, seconds
-	 * since they were read or written (up to STORE_AGE_EXACT), and the share that was never
-	 * read. */
-	double evicted_age, evicted_idle, evicted_unread;
-	uint64_t ghost_hits, promotions, direct_reclaims, pages_in, pages_out;
-	uint64_t sets, hits, deletes, touches; /* counted by the store */
-	uint32_t age; /* seconds for which the item next in line has not been read */
+/* A walk that visits each key at most once, also while the index grows. It visits every key that
+ * has an item during the whole scan. Zero it before the first call. */
+struct store_scan {
+	uint32_t next, steps;
 };
 
-/* Fills *STATS for class number SLAB_CLASS, 1 to store_stats.classes; false for any other
- * number. */
-bool store_class_stats(struct store *st, unsigned slab_class, struct store_class_stats *stats);
+/* Visits the items of one step, usually one bucket, with their stripe locked. Returns false after
+ * the last step. Of the store, the visitor may call store_view_seqno and store_view_pin only. */
+bool store_scan(struct store *st, struct store_scan *scan, store_visitor *visit, void *context);
+
+/* The STEPS that a scan would have if it began now. */
+uint32_t store_scan_steps(const struct store *st);
+
+/* Whether a scan can go on with STEPS, which came from outside. False also if the index has grown so
+ * much since the scan began that a step would hold its stripe for long. */
+bool store_scan_is_valid(const struct store *st, uint32_t steps);
+
+/* store_entry_pin for a view of a walk. */
+struct store_pin *store_view_pin(const struct store_view *view);
 
 /* ---------------------------------------------------------------- why reads miss */
 

@@ -5,6 +5,10 @@
 
 #include "slab/thread.h"
 
+#if defined(TSAN_BUILD)
+#include <sanitizer/tsan_interface.h>
+#endif
+
 static struct lock numbers_lock = LOCK_INITIALIZER(THREADS);
 static bool numbers_taken[THREADS_MAX];
 static unsigned numbers_used; /* no number above was ever taken */
@@ -14,6 +18,17 @@ _Thread_local uint16_t thread_lapses;
 _Thread_local uint32_t thread_protected;
 _Thread_local uint64_t thread_worked;
 _Thread_local uint64_t thread_share;
+
+/* liburcu is not instrumented, so these annotations show the thread sanitizer its ordering: all
+ * that a reader did before its quiescent point precedes the end of the wait. */
+#if defined(TSAN_BUILD)
+static char grace_period;
+#define annotate_quiescent()    __tsan_release(&grace_period)
+#define annotate_grace_period() __tsan_acquire(&grace_period)
+#else
+#define annotate_quiescent()    ((void)0)
+#define annotate_grace_period() ((void)0)
+#endif
 
 void
 store_thread_join(void)
@@ -39,6 +54,7 @@ void
 store_thread_leave(void)
 {
 	ASSERT(thread_number != 0);
+	annotate_quiescent();
 	urcu_qsbr_unregister_thread();
 	lock_take(&numbers_lock);
 	numbers_taken[thread_number - 1] = false;
@@ -50,6 +66,7 @@ void
 store_thread_quiescent(void)
 {
 	thread_lapses++;
+	annotate_quiescent();
 	urcu_qsbr_quiescent_state();
 }
 
@@ -57,6 +74,7 @@ void
 store_thread_pause(void)
 {
 	thread_lapses++;
+	annotate_quiescent();
 	urcu_qsbr_thread_offline();
 }
 
@@ -71,7 +89,15 @@ thread_await_readers(void)
 {
 	lock_assert_below(LOCK_STRIPE);
 	thread_lapses++;
+	annotate_quiescent();
 	urcu_qsbr_synchronize_rcu();
+	annotate_grace_period();
+}
+
+unsigned
+thread_count(void)
+{
+	return load_relaxed(&numbers_used);
 }
 
 /* Adds up, over all threads, the counter that lies OFFSET bytes into struct thread_counters. */
@@ -137,4 +163,14 @@ uint64_t
 thread_found_flushed(const struct store *st)
 {
 	return sum_of(st, offsetof(struct thread_counters, found_flushed));
+}
+
+struct store_keyspace
+thread_keyspace(const struct store *st, unsigned db)
+{
+	const size_t at =
+	    offsetof(struct thread_counters, keyspace) + db * sizeof(struct store_keyspace);
+
+	return (struct store_keyspace){sum_of(st, at + offsetof(struct store_keyspace, keys)),
+	    sum_of(st, at + offsetof(struct store_keyspace, expiring))};
 }

@@ -16,8 +16,10 @@ struct thread_counters {
 	uint64_t sets[CLASSES_MAX];
 	uint64_t set_bytes;
 	uint64_t read_retries;
-	uint64_t found_expired, found_flushed; /* look-ups that met a dead item */
-	uint32_t failed;                       /* torn reads in a row */
+	uint64_t found_expired, found_flushed;         /* look-ups that met a dead item */
+	uint64_t admitted;                             /* its command on one key: see keylock.c */
+	struct store_keyspace keyspace[KEY_DATABASES]; /* modulo 2^64; only the sums make sense */
+	uint32_t failed;                               /* torn reads in a row */
 
 	/* The last HEATED_MAX items whose hit counter this thread raised, and how many there were
 	 * in all. */
@@ -72,6 +74,9 @@ thread_count_set(const struct store *st, uint32_t slab_class, uint64_t bytes)
 	bump_relaxed(&mine->set_bytes, bytes);
 }
 
+/* No thread has a number above this. */
+unsigned thread_count(void);
+
 /* Sums over all threads. */
 uint64_t thread_hits(const struct store *st, uint32_t slab_class);
 uint64_t thread_sets(const struct store *st, uint32_t slab_class);
@@ -80,5 +85,6 @@ uint64_t thread_requests(const struct store *st); /* hits and sets of all classe
 uint64_t thread_retries(const struct store *st);
 uint64_t thread_found_expired(const struct store *st);
 uint64_t thread_found_flushed(const struct store *st);
+struct store_keyspace thread_keyspace(const struct store *st, unsigned db);
 
 #endif

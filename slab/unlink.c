@@ -9,6 +9,7 @@
 #include "base/probes.h"
 #include "slab/expire.h"
 #include "slab/ghost.h"
+#include "slab/keyspace.h"
 #include "slab/observe.h"
 #include "slab/queue.h"
 #include "slab/read.h"
@@ -76,6 +77,8 @@ item_unindex(struct store *st, uint64_t hash, struct slot slot, struct item *it)
 {
 	if (unlikely(item_is_copy(it)))
 		item_count_copy(st, it, false);
+	else
+		keyspace_count(st, it, tally_of(false, item_expiry(it)), TALLY_NONE);
 	index_remove(st, hash, slot);
 }
 
@@ -115,19 +118,26 @@ item_dequeue(struct store *st, uint32_t ref, bool deleted)
  * clears the slot and counts. */
 static void
 item_leave_index(struct store *st, const struct store_key *key, uint32_t ref, struct slot slot,
-    enum unlink_reason reason)
+    enum unlink_reason reason, enum store_origin origin)
 {
 	struct item *it = item_at(st, ref);
 	struct slab_class *c = queue_class(st, it);
+	const enum store_event event =
+	    reason == UNLINK_EVICTED ? STORE_EVENT_EVICT : STORE_EVENT_EXPIRE;
 	struct store_view view;
 
 	ASSERT(item_version(it) != 0);
 	stripe_change(stripe_of(st, key->hash));
+	interests_tell(stripe_of(st, key->hash), key->hash, event);
 	if (observed(st)) {
 		item_view(st, ref, &view);
 		observers_tell(st,
-		    reason == UNLINK_EVICTED ? STORE_EVENT_EVICT : STORE_EVENT_EXPIRE, key, &view,
-		    view.version, c->id);
+		    &(struct store_mutation){.event = event,
+			.origin = origin,
+			.key = key,
+			.view = &view,
+			.version = view.version,
+			.slab_class = (int)c->id});
 	}
 	if (reason == UNLINK_EVICTED)
 		PROBE_FIRE(3, evict, c->id, key->data, key->len);
@@ -142,9 +152,9 @@ item_leave_index(struct store *st, const struct store_key *key, uint32_t ref, st
 
 void
 item_unlink(struct store *st, const struct store_key *key, uint32_t ref, struct slot slot,
-    enum unlink_reason reason)
+    enum unlink_reason reason, enum store_origin origin)
 {
-	item_leave_index(st, key, ref, slot, reason);
+	item_leave_index(st, key, ref, slot, reason, origin);
 	item_dequeue(st, ref, false);
 }
 
@@ -159,7 +169,7 @@ item_unlink_detached(struct store *st, uint32_t ref, enum unlink_reason reason)
 	ASSERT(item_detached(ref, it));
 	stripe_lock(s);
 	if (index_find_ref(st, key.hash, ref, &slot)) {
-		item_leave_index(st, &key, ref, slot, reason);
+		item_leave_index(st, &key, ref, slot, reason, STORE_FROM_SELF);
 		item_set_version(it, 0);
 	}
 	stripe_unlock(s);

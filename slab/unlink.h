@@ -15,7 +15,7 @@ enum unlink_reason {
 /* Unlinks the item REF, which stands in SLOT under KEY, and releases it. The caller holds the
  * stripe of KEY; it unlocks that and calls deferred_free. */
 void item_unlink(struct store *st, const struct store_key *key, uint32_t ref, struct slot slot,
-    enum unlink_reason reason);
+    enum unlink_reason reason, enum store_origin origin);
 
 /* Unlinks the item REF, which this thread has detached, unless another thread did so meanwhile, and
  * releases it. The caller holds no stripe. */

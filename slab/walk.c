@@ -5,6 +5,7 @@
 #include "slab/read.h"
 
 #define WALK_BUCKETS 16 /* buckets visited in one call */
+#define STEP_BUCKETS 32 /* a valid scan visits less than twice as many in one step */
 
 /* Fetches the items of a bucket into the cache before it is visited. The stripe is not locked: a reference may be gone by
  * then, which costs a useless fetch. */
@@ -21,13 +22,11 @@ fetch_items(const struct store *st, uint32_t number)
 	}
 }
 
+/* The caller holds the bucket's stripe. */
 static void
-visit_bucket(struct store *st, uint32_t number, store_visitor *visit, void *context)
+visit_chain(struct store *st, uint32_t number, store_visitor *visit, void *context)
 {
-	struct stripe *s = stripe_of_bucket(st, number);
-
 	ASSERT(number < load_relaxed(&st->nbuckets));
-	stripe_lock(s);
 	for (const struct bucket *b = &st->buckets[number]; b != NULL;
 	     b = b->next == 0 ? NULL : (struct bucket *)(void *)st->overflow.base + b->next) {
 		for (unsigned i = 0; i < BUCKET_SLOTS; i++) {
@@ -41,6 +40,15 @@ visit_bucket(struct store *st, uint32_t number, store_visitor *visit, void *cont
 			visit(context, &key, &view, (int)queue_class(st, view.item)->id);
 		}
 	}
+}
+
+static void
+visit_bucket(struct store *st, uint32_t number, store_visitor *visit, void *context)
+{
+	struct stripe *s = stripe_of_bucket(st, number);
+
+	stripe_lock(s);
+	visit_chain(st, number, visit, context);
 	stripe_unlock(s);
 }
 
@@ -57,4 +65,40 @@ store_walk(struct store *st, uint64_t *cursor, store_visitor *visit, void *conte
 		visit_bucket(st, (uint32_t)(*cursor)++, visit, context);
 	}
 	return *cursor < load_relaxed(&st->nbuckets);
+}
+
+uint32_t
+store_scan_steps(const struct store *st)
+{
+	return 1u << (31 - __builtin_clz(load_acquire(&st->nbuckets)));
+}
+
+bool
+store_scan_is_valid(const struct store *st, uint32_t steps)
+{
+	const uint32_t most = store_scan_steps(st);
+
+	return (steps & (steps - 1)) == 0 && steps <= most && steps >= most / STEP_BUCKETS &&
+	    steps > 0 && stripe_of_bucket(st, steps) == stripe_of_bucket(st, 0);
+}
+
+/* STEPS is the largest power of two within the first size of the table. A split moves items between
+ * buckets whose numbers are equal modulo STEPS, and such buckets share a stripe. One step visits all
+ * of them under that lock, so no item can move from a visited bucket to an unvisited one. */
+bool
+store_scan(struct store *st, struct store_scan *scan, store_visitor *visit, void *context)
+{
+	const uint32_t nbuckets = load_acquire(&st->nbuckets);
+	struct stripe *s = stripe_of_bucket(st, scan->next);
+
+	if (scan->steps == 0)
+		scan->steps = store_scan_steps(st);
+	ASSERT(scan->next < scan->steps);
+	for (uint64_t n = scan->next + UINT64_C(1); n < nbuckets; n += scan->steps)
+		fetch_items(st, (uint32_t)n);
+	stripe_lock(s);
+	for (uint64_t n = scan->next; n < load_acquire(&st->nbuckets); n += scan->steps)
+		visit_chain(st, (uint32_t)n, visit, context);
+	stripe_unlock(s);
+	return ++scan->next < scan->steps;
 }

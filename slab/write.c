@@ -7,7 +7,9 @@
 #include "slab/concat.h"
 #include "slab/entry.h"
 #include "slab/expire.h"
+#include "slab/flush.h"
 #include "slab/hot.h"
+#include "slab/keyspace.h"
 #include "slab/observe.h"
 #include "slab/seqno.h"
 #include "slab/unlink.h"
@@ -20,7 +22,7 @@ newer_condition(const struct store_entry *entry, const struct store_newer *newer
 	struct store *st = entry->store;
 
 	ASSERT(newer->seqno > 0 && newer->seqno <= STORE_SEQNO_MAX);
-	if (newer->seqno <= load_relaxed(&st->flush_seqno))
+	if (newer->seqno <= store_flushed_key(st, entry->key))
 		return STORE_EXISTS;
 	if (entry->found) {
 		uint64_t present = item_seqno(item_at(st, entry->view.ref));
@@ -37,6 +39,10 @@ newer_condition(const struct store_entry *entry, const struct store_newer *newer
 static enum store_result
 put_condition(const struct store_entry *entry, const struct store_put *put)
 {
+	struct stripe *s = entry->view.stripe;
+
+	if (unlikely(s->held) && keylock_bars(s, entry->key->hash))
+		return STORE_BUSY;
 	if (put->compare) {
 		if (!entry->found)
 			return STORE_NOT_FOUND;
@@ -64,25 +70,35 @@ fits_in_place(const struct item *it, const struct store_head *head, bool copy)
 	    item_ext_kind(it) == kind;
 }
 
+/* Counts that IT, which had the expiry BEFORE, is overwritten; COPY as below. */
+static __attribute__((noinline)) void
+recount(struct store *st, struct item *it, uint32_t before, bool copy)
+{
+	if (item_is_copy(it))
+		item_count_copy(st, it, false);
+	keyspace_count(st, it, tally_of(item_is_copy(it), before), tally_of(copy, item_expiry(it)));
+}
+
 /* Overwrites the value of IT, which fits and whose stripe is locked. To clients this is a new item;
- * but it keeps its place in the queue, and gets one more hit. */
+ * but it keeps its place in the queue, and gets one more hit. COPY: the caller will mark it so. */
 static ALWAYS_INLINE void
 overwrite(struct store *st, struct stripe *s, struct item *it, const struct store_head *head,
-    const char *value, uint64_t version, uint8_t marks)
+    const char *value, uint64_t version, uint8_t marks, bool copy)
 {
-	uint32_t expiry = expiry_of(head);
+	uint32_t expiry = expiry_of(head), before;
 	unsigned hits = load_relaxed(&it->heat) & HEAT_COUNT;
 	char *to = item_value(it);
 
 	stripe_change(s);
 	chunk_write(to, value, head->size);
-	if (head->flags != 0)
-		chunk_write(it->data + it->nkey + 1, &head->flags, sizeof(head->flags));
-	item_life_change(it, LIFE_EXPIRY | LIFE_STALE | LIFE_WON, expiry | life_marks(marks));
+	if (item_has_ext(it))
+		ext_fill(it->data + it->nkey, head);
+	before = LIFE_EXPIRY &
+	    item_life_change(it, LIFE_EXPIRY | LIFE_STALE | LIFE_WON, expiry | life_marks(marks));
 	store_relaxed(&it->heat, (uint8_t)(hits < HITS_MAX ? hits + 1 : hits));
 	store_relaxed(&it->atime, (uint16_t)load_relaxed(&st->now));
-	if (unlikely(item_is_copy(it)))
-		item_count_copy(st, it, false);
+	if (unlikely(item_is_copy(it) || copy || (before == 0) != (expiry == 0)))
+		recount(st, it, before, copy);
 	item_set_version(it, version);
 	if (expiry != 0)
 		item_note_expiry(st, ref_of(st, it));
@@ -103,7 +119,8 @@ put_in_place(struct store *st, const struct store_key *key, const struct store_h
 	    fits_in_place(item_at(st, entry.view.ref), head, false)) {
 		*version = seqno_next(st);
 		overwrite(st, entry.view.stripe, item_at(st, entry.view.ref), head, value, *version,
-		    put->marks);
+		    put->marks, false);
+		interests_tell(entry.view.stripe, key->hash, STORE_EVENT_SET);
 		if (unlikely(observed(st)))
 			observers_tell_set(st, key, entry.view.ref);
 	} else {
@@ -113,7 +130,8 @@ put_in_place(struct store *st, const struct store_key *key, const struct store_h
 	return done;
 }
 
-/* Sets the value in place without a condition; false = there is no item that it fits. */
+/* Sets the value in place without a condition; false = there is no item that it fits, or the stripe
+ * has key locks or interests. */
 static bool
 set_in_place(
     struct store *st, const struct store_key *key, const struct store_head *head, const char *value)
@@ -125,9 +143,9 @@ set_in_place(
 
 	stripe_lock(s);
 	it = index_find_item(st, key, &slot);
-	fits = it != NULL && fits_in_place(it, head, false) && !item_dead(st, it);
+	fits = it != NULL && fits_in_place(it, head, false) && !item_dead(st, it) && s->noted == 0;
 	if (likely(fits)) {
-		overwrite(st, s, it, head, value, seqno_next(st), 0);
+		overwrite(st, s, it, head, value, seqno_next(st), 0, false);
 		if (unlikely(observed(st)))
 			observers_tell_set(st, key, ref_of(st, it));
 	}
@@ -192,12 +210,12 @@ newer_in_place(struct store *st, const struct store_key *key, const struct store
 	struct store_entry entry;
 	bool done = true;
 
-	store_enter(st, key, &entry);
+	store_enter_from(st, key, &entry, put->newer->origin);
 	*result = newer_condition(&entry, put->newer);
 	if (*result == STORE_OK && entry.found &&
 	    fits_in_place(item_at(st, entry.view.ref), &pending->head, copy)) {
 		overwrite(st, entry.view.stripe, item_at(st, entry.view.ref), &pending->head,
-		    pending->offer, put->newer->seqno, put->marks);
+		    pending->offer, put->newer->seqno, put->marks, copy);
 		item_set_copy(item_at(st, entry.view.ref), copy);
 		if (copy)
 			item_count_copy(st, item_at(st, entry.view.ref), true);
@@ -227,7 +245,7 @@ put_newer(struct store *st, const struct store_key *key, struct store_pending *p
 	}
 	if (result != STORE_OK)
 		return result;
-	store_enter(st, key, &entry);
+	store_enter_from(st, key, &entry, put->newer->origin);
 	result = newer_condition(&entry, put->newer);
 	if (result == STORE_OK &&
 	    !entry_put(&entry, pending, put->newer->seqno, put->version, put->marks))
@@ -287,14 +305,38 @@ store_set(
 {
 	static const struct store_put always = {.mode = STORE_SET};
 	struct store_pending pending;
-	enum store_result result = store_offer(st, &pending, key, head, value);
 	uint64_t version;
 
-	if (unlikely(result != STORE_OK))
-		return result;
+	/* A value that fits in place is as large as one that was accepted. */
 	if (looks_alike(st, key, head) && set_in_place(st, key, head, value))
 		return STORE_OK;
+	if (unlikely(store_offer(st, &pending, key, head, value) != STORE_OK))
+		return STORE_TOO_LARGE;
 	return store_put(st, key, &pending, &always, &version);
+}
+
+enum store_result
+store_restore(struct store *st, const struct store_key *key, struct store_pending *pending,
+    const struct store_former *former)
+{
+	const unsigned hits = former->hits < HITS_MAX ? former->hits : HITS_MAX;
+	enum store_result result =
+	    pending->offer != NULL ? offer_alloc(st, key, pending) : STORE_OK;
+	struct store_entry entry;
+
+	ASSERT(former->seqno > 0 && former->seqno <= STORE_SEQNO_MAX);
+	if (result != STORE_OK)
+		return result;
+	seqno_raise(st, former->seqno);
+	entry_open(st, key, &entry);
+	entry.origin = STORE_FROM_DISK;
+	if (entry_put(&entry, pending, former->seqno, former->version, former->marks))
+		store_relaxed(
+		    &item_at(st, entry.view.ref)->heat, (uint8_t)(hits + (st->lfu ? LFU_NEW : 0)));
+	else
+		result = STORE_NO_MEMORY;
+	store_leave(&entry);
+	return result;
 }
 
 enum store_result
@@ -313,15 +355,15 @@ store_delete(struct store *st, const struct store_key *key)
 }
 
 enum store_result
-store_unlink_older(
-    struct store *st, const struct store_key *key, uint64_t seqno, enum store_event event)
+store_unlink_older(struct store *st, const struct store_key *key, uint64_t seqno,
+    enum store_event event, enum store_origin origin)
 {
 	struct store_entry entry;
 	enum store_result result = STORE_NOT_FOUND;
 
 	ASSERT(seqno <= STORE_SEQNO_MAX);
 	ASSERT(event == STORE_EVENT_DELETE || event == STORE_EVENT_EVICT);
-	store_enter(st, key, &entry);
+	store_enter_from(st, key, &entry, origin);
 	if (entry.found && store_view_seqno(&entry.view) > seqno) {
 		result = STORE_EXISTS;
 	} else if (entry.found) {

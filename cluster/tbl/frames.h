@@ -1,7 +1,7 @@
 /* cluster/tbl/frames.h: the types of frames between nodes, once.
  *
  * FRAME(symbol, text). The id of a request names it, and its REPLY has the same id. The numbers are on the wire: a new
- * type goes to the end, takes a new FRAME_VERSION_MAX, and is sent only on links that have that version (link_version).
+ * type goes to the end, takes a new FRAME_VERSION_ACCEPTED, and is sent only on links that have that version (link_version).
  */
 FRAME(PING, "asks whether the node answers")
 FRAME(PONG, "the answer to PING")
@@ -26,5 +26,14 @@ FRAME(WAIT, "asks for an answer when what the sender has changed here is on repl
 FRAME(TOPOLOGY, "a topology; without a body: asks for one")
 FRAME(STATS, "asks for the figures of a node; with the body \"replication\": for those of its copies")
 FRAME(CREDIT, "allows more of an answer; the id is that of its request")
-FRAME(VOTE, "a message of the agreement (cluster/vote.h), between keepers alone")
+FRAME(VOTE, "a message of the agreement (cluster/agreement/vote.h), between keepers alone")
 FRAME(JOB, "an operator wants a job: the text of the list that it ends with, after \"return \" where nodes get back what operators have taken from them; or, after \"cancel \", the id of the one to end")
+FRAME(WARM, "which old servers of --warm-from the sender trusts; without a body: it does not warm")
+FRAME(COMPAT, "the id is a state of cluster/compat_state.h, which the receiver adopts if it is higher")
+FRAME(SURVEY, "a question of server/forward/survey.h")
+FRAME(TXN, "a message of a transaction, or a part of one (server/txn/impl.h)")
+FRAME(SUBSCRIPTIONS, "channels and patterns of the sender's subscribers; see server/fanout/wire.h")
+FRAME(PUBLISH, "a published message, or a part of one")
+FRAME(MISSED, "the receiver has not got a message, and never will")
+FRAME(NOTIFY_SETTING, "the value of notify-keyspace-events that a client has set")
+FRAME(FLUSH_MARKS, "flush marks, or a step of their sweep: see server/forward/marks.h")

@@ -1,4 +1,4 @@
-# Alerts for Ringcache, by the metrics that its nodes serve with --http. README.md tells what to do about each.
+# Prometheus alerting rules for the metrics that Ringcache serves with --http. See doc/monitoring.md.
 groups:
   - name: ringcache
     rules:
@@ -8,8 +8,25 @@ groups:
         labels:
           severity: critical
         annotations:
-          summary: "{{ $labels.instance }} does not answer"
-          description: "Prometheus has not reached this node for a minute. Others answer for its keys where the cluster votes."
+          summary: "{{ $labels.instance }} is down"
+          description: "Prometheus has been unable to scrape this node for a minute. With automatic failover, replicas serve its keys. Run ringctl status and restart the node."
+
+      - alert: RingcacheNotReady
+        expr: ringcache_health{state!~"ok|starting|stopping"} == 1
+        for: 1m
+        labels:
+          severity: critical
+        annotations:
+          summary: "{{ $labels.instance }} cannot do its job: {{ $labels.state }}"
+          description: "Run ringctl status, or request /readyz from the node, to see the reason."
+
+      - alert: RingcacheLogBlocked
+        expr: increase(ringcache_log_lines_dropped_total[10m]) > 0
+        labels:
+          severity: warning
+        annotations:
+          summary: "{{ $labels.instance }} is dropping log lines"
+          description: "The node's stderr or syslog is blocked or failing. Check the log collector and the disk."
 
       - alert: RingcacheNoFailover
         expr: ringcache_cluster_voters == 0 and on (job, instance) ringcache_cluster_nodes > 1
@@ -17,8 +34,8 @@ groups:
         labels:
           severity: warning
         annotations:
-          summary: "Nobody takes over the keys of a node that is lost ({{ $labels.instance }})"
-          description: "The nodes do not vote: there are fewer than three, they keep no copies, or one of them has --failover=off. ringctl status says why."
+          summary: "Automatic failover is off on {{ $labels.instance }}"
+          description: "The cluster has fewer than three nodes, no replicas, or a node with --failover=off. Run ringctl status to see which."
 
       - alert: RingcacheTooFewVoters
         expr: ringcache_cluster_voters > 1 and 2 * (ringcache_cluster_voters_heard - 1) <= ringcache_cluster_voters
@@ -26,8 +43,8 @@ groups:
         labels:
           severity: critical
         annotations:
-          summary: "{{ $labels.instance }} hears too few voters"
-          description: "When one more voter is lost, no node takes over the keys of another, and writes may fail."
+          summary: "{{ $labels.instance }} has lost quorum or is about to"
+          description: "This node has no spare voter in reach. Without quorum, failover stops and writes may fail. Restore the missing voters before you stop any node."
 
       - alert: RingcacheNoAuthority
         expr: ringcache_cluster_voters == 1 and ringcache_cluster_voters_heard == 0
@@ -35,8 +52,8 @@ groups:
         labels:
           severity: warning
         annotations:
-          summary: "{{ $labels.instance }} does not reach the etcd that keeps who owns which keys"
-          description: "The nodes go on as long as all of them answer each other. When one is lost, no other one takes over its keys."
+          summary: "{{ $labels.instance }} cannot reach etcd"
+          description: "The cluster keeps working while all nodes can reach each other, but automatic failover is suspended. Check etcd and the node's log."
 
       - alert: RingcacheCopiesBehind
         expr: max by (job, instance, node) (ringcache_replication_lag_seconds) > 1
@@ -44,16 +61,16 @@ groups:
         labels:
           severity: warning
         annotations:
-          summary: "The copies on {{ $labels.node }} are behind {{ $labels.instance }}"
-          description: "For {{ $value | humanizeDuration }} it has not confirmed a change. What it lacks is lost if {{ $labels.instance }} is lost."
+          summary: "Replication from {{ $labels.instance }} to {{ $labels.node }} is lagging"
+          description: "The replication lag is {{ $value | humanizeDuration }}. Unreplicated writes are lost if {{ $labels.instance }} fails. Check the replica's load and the network."
 
       - alert: RingcacheCatchesUp
         expr: max by (job, instance) (ringcache_cluster_due_seconds) > 600
         labels:
           severity: warning
         annotations:
-          summary: "{{ $labels.instance }} has not caught up for {{ $value | humanizeDuration }}"
-          description: "It has not compared with all other nodes what they hold. Do not stop another node meanwhile."
+          summary: "{{ $labels.instance }} has been catching up for {{ $value | humanizeDuration }}"
+          description: "A resync with another node has not finished. Do not stop other nodes until it does; ringctl status shows the progress."
 
       - alert: RingcacheMissesRise
         expr: |
@@ -68,8 +85,8 @@ groups:
         labels:
           severity: warning
         annotations:
-          summary: "{{ $value | humanizePercentage }} of the gets miss"
-          description: "A day ago they were far fewer. What stands behind the cache gets the difference."
+          summary: "{{ $value | humanizePercentage }} of gets are misses"
+          description: "The miss ratio is much higher than a day ago, which adds load to the backend. Run ringctl misses to see why."
 
       - alert: RingcacheMemoryTooSmall
         expr: |
@@ -79,8 +96,8 @@ groups:
         labels:
           severity: info
         annotations:
-          summary: "{{ $labels.instance }} evicts what is wanted again"
-          description: "More than a tenth of the items stored had been evicted shortly before. More memory (-m) would bring hits."
+          summary: "{{ $labels.instance }} is evicting items that are still needed"
+          description: "More than 10% of the stored items had been evicted shortly before. More memory (-m) would raise the hit ratio."
 
       - alert: RingcacheRefusesItems
         expr: rate(memcached_item_no_memory_total[5m]) > 0
@@ -88,8 +105,8 @@ groups:
         labels:
           severity: warning
         annotations:
-          summary: "{{ $labels.instance }} refuses items for want of memory"
-          description: "Evictions are off (-M, --eviction=noeviction), or clients send many long values at once."
+          summary: "{{ $labels.instance }} is rejecting writes for lack of memory"
+          description: "Eviction is off (-M, --eviction=noeviction), or clients are sending many large values at once. Raise -m or enable eviction."
 
       - alert: RingcacheRefusesConnections
         expr: rate(memcached_connections_rejected_total[5m]) > 0 or rate(memcached_connections_listener_disabled_total[5m]) > 0
@@ -97,5 +114,137 @@ groups:
         labels:
           severity: warning
         annotations:
-          summary: "{{ $labels.instance }} has no room for more connections"
-          description: "The limit (-c) is reached. stats conns shows who holds the connections."
+          summary: "{{ $labels.instance }} has reached its connection limit"
+          description: "New connections are rejected or delayed. Raise -c, or find the clients with stats conns."
+
+      - alert: RingcacheKeysUnserved
+        expr: max by (job) (ringcache_cluster_unserved_ratio) > 0
+        for: 1m
+        labels:
+          severity: critical
+        annotations:
+          summary: "{{ $value | humanizePercentage }} of the keys have no reachable primary"
+          description: "Writes to these keys fail. Run ringctl status, then start the node that is down or run ringctl failover NODE."
+
+      - alert: RingcacheHighLatency
+        expr: |
+          histogram_quantile(0.99, sum by (job, instance, le) (rate(ringcache_request_duration_seconds_bucket{request!="other"}[5m]))) > 0.01
+            and sum by (job, instance) (rate(ringcache_request_duration_seconds_count{request!="other"}[5m])) > 10
+        for: 10m
+        labels:
+          severity: warning
+        annotations:
+          summary: "The p99 latency of {{ $labels.instance }} is {{ $value | humanizeDuration }}"
+          description: "Run ringctl slow to see where requests spend their time."
+
+      - alert: RingcacheMemoryPressure
+        expr: |
+          sum by (job, instance) (increase(memcached_items_evicted_total{job="ringcache"}[10m]))
+            > sum by (job, instance) (memcached_current_items{job="ringcache"})
+        for: 15m
+        labels:
+          severity: warning
+        annotations:
+          summary: "{{ $labels.instance }} evicts as many items as it holds every ten minutes"
+          description: "Items are evicted soon after they are stored. Run ringctl misses to see what more memory would gain, then raise -m or add nodes."
+
+      - alert: RingcacheMemoryOverBudget
+        expr: |
+          memcached_process_resident_memory_bytes{job="ringcache"}
+            > on (job, instance) 1.2 * memcached_limit_bytes{job="ringcache"} + 192 * 1024 * 1024
+        for: 5m
+        labels:
+          severity: warning
+        annotations:
+          summary: "{{ $labels.instance }} uses {{ $value | humanize1024 }}B, far more than -m"
+          description: "The process may be killed for lack of memory. Look in stats conns for too many connections or clients that do not read."
+
+      - alert: RingcacheHotKey
+        expr: ringcache_hotkeys_top_rate > 5000 and ringcache_hotkeys_top_rate > 0.25 * ringcache_hotkeys_key_rate
+        for: 5m
+        labels:
+          severity: warning
+        annotations:
+          summary: "One key on {{ $labels.instance }} gets {{ $value | humanize }} requests per second"
+          description: "Run ringctl hotkeys to find the key. Cache it briefly in the application, or split it."
+
+      - alert: RingcacheLargeKey
+        expr: quantile_over_time(0.5, ringcache_hotkeys_largest_value_bytes[10m]) > 512 * 1024
+        for: 10m
+        labels:
+          severity: warning
+        annotations:
+          summary: "A frequently used value on {{ $labels.instance }} has {{ $value | humanize1024 }}B"
+          description: "Run ringctl hotkeys and ringctl bigkeys to find the key. Compress or split the value."
+
+      - alert: RingcacheItemTooLarge
+        expr: rate(memcached_item_too_large_total{job="ringcache"}[10m]) > 0
+        for: 15m
+        labels:
+          severity: warning
+        annotations:
+          summary: "{{ $labels.instance }} keeps rejecting oversized values"
+          description: "These values are never cached. Compress or split them, or raise -I."
+
+      - alert: RingcacheUnevenLoad
+        expr: |
+          sum by (job, instance) (rate(memcached_commands_total{job="ringcache"}[5m])) > 1000
+            > on (job) group_left 2 * quantile by (job) (0.5, sum by (job, instance) (rate(memcached_commands_total{job="ringcache"}[5m])) > 0)
+        for: 15m
+        labels:
+          severity: warning
+        annotations:
+          summary: "{{ $labels.instance }} has more than twice the median load"
+          description: "Run ringctl hotkeys. If no key stands out, compare the nodes' shares with ringctl ring."
+
+      - alert: RingcacheJournalBehind
+        expr: ringcache_journal_behind_seconds > 10 or ringcache_journal_healthy == 0
+        for: 2m
+        labels:
+          severity: warning
+        annotations:
+          summary: "The journal of {{ $labels.instance }} is behind"
+          description: "The disk is slow, full or failing, so a crash would undo more writes than --sync allows. See stats journal and the node's log."
+
+      - alert: RingcacheWritesNotSynced
+        expr: rate(ringcache_journal_refused_writes_total[5m]) + rate(ringcache_journal_sync_timeouts_total[5m]) > 0
+        for: 5m
+        labels:
+          severity: critical
+        annotations:
+          summary: "Writes on {{ $labels.instance }} fail because of its disk"
+          description: "With --sync=always, a write fails unless it can be synced. Repair the disk, or drain the node with ringctl failover NODE."
+
+      # A restart resets the timestamp to 0, hence the long range. Without any backup this never fires.
+      - alert: RingcacheBackupTooOld
+        expr: time() - (max by (job) (max_over_time(ringcache_last_backup_timestamp_seconds[7d])) > 0) > 26 * 3600
+        labels:
+          severity: warning
+        annotations:
+          summary: "The last complete backup is {{ $value | humanizeDuration }} old"
+          description: "Check the job that runs ringctl backup. This rule expects one backup a day."
+
+      - alert: RingcacheWarmingStopped
+        expr: max by (job) (ringcache_warm_servers_stopped) > 0
+        for: 2m
+        labels:
+          severity: warning
+        annotations:
+          summary: "Warming has stopped for {{ $value }} servers of --warm-from"
+          description: "Their keys are misses. Read the reason in stats warm, then follow Resume warming in migration.md."
+
+      - alert: RingcacheCertificateExpiring
+        expr: ringcache_ssl_cert_ends_seconds - time() < 14 * 86400
+        labels:
+          severity: warning
+        annotations:
+          summary: "The certificate of {{ $labels.instance }} expires in {{ $value | humanizeDuration }}"
+          description: "Renew the certificate. If it has been renewed, the node's log says why the new files were not loaded."
+
+      - alert: RingcacheCertificateAboutToExpire
+        expr: ringcache_ssl_cert_ends_seconds - time() < 2 * 86400
+        labels:
+          severity: critical
+        annotations:
+          summary: "The certificate of {{ $labels.instance }} has expired or expires within two days"
+          description: "Clients and peers reject an expired certificate. Renew it now; no restart is needed."

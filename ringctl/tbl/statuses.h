@@ -3,11 +3,12 @@
  * STATUS(symbol, text). Scripts rely on the numbers, so a new row goes to the end. Where several of those from DOWN on hold, the
  * lowest is given.
  */
-STATUS(OK,          "Done. Of status --check and wait: all nodes are up, agree, and have what the list of nodes gives them.")
-STATUS(REFUSED,     "There is no such key, or a node has refused, or not all nodes have the new list in time.")
-STATUS(USAGE,       "Wrong usage: options, arguments, a list or a secret that is none.")
-STATUS(NO_SERVER,   "No connection to the server of --server, or no answer.")
-STATUS(DOWN,        "status --check and wait: a node is down, or others cannot reach it.")
-STATUS(LISTS,       "status --check and wait: nodes have different lists of nodes.")
-STATUS(CATCHING_UP, "status --check and wait: a node is catching up: it has not yet all that the list of nodes gives it.")
-STATUS(NOT_ASKED,   "status --check and wait: a node serves the others, and does not answer ringctl.")
+STATUS(OK,          "Success. For status --check and wait: all nodes are up, have the same topology and have caught up.")
+STATUS(REFUSED,     "The key was not found, a node rejected the request, a backup could not be written or read, or some nodes did not apply the new topology in time.")
+STATUS(USAGE,       "Usage error: an invalid option, argument, node list or secret.")
+STATUS(NO_SERVER,   "The server in --server is unreachable or not responding.")
+STATUS(DOWN,        "status --check and wait: a node is down, or other nodes cannot reach it.")
+STATUS(LISTS,       "status --check and wait: nodes have different topologies.")
+STATUS(CATCHING_UP, "status --check and wait: a node is catching up and does not have all of its items yet.")
+STATUS(NOT_ASKED,   "status --check and wait: a node is up but does not respond to ringctl.")
+STATUS(NOT_READY,   "status --check, wait and ready: a node is up but reports a fault, such as no quorum or a failed state directory.")

@@ -13,6 +13,7 @@
 #include "base/assert.h"
 #include "base/atomics.h"
 #include "base/log.h"
+#include "base/monotonic.h"
 #include "proto/reply.h"
 #include "server/core/listen.h"
 #include "server/core/settings.h"
@@ -56,6 +57,12 @@ acceptor_new(const struct listen *listen, const struct settings *s, uint32_t mos
 }
 
 void
+acceptor_set_limit(struct acceptor *a, uint32_t most)
+{
+	a->most = most;
+}
+
+void
 acceptor_free(struct acceptor **acceptor)
 {
 	struct acceptor *a = *acceptor;
@@ -65,15 +72,6 @@ acceptor_free(struct acceptor **acceptor)
 	free(a);
 }
 
-static uint64_t
-microseconds(void)
-{
-	struct timespec ts;
-
-	ASSERT(clock_gettime(CLOCK_MONOTONIC, &ts) == 0);
-	return (uint64_t)ts.tv_sec * 1000000u + (uint64_t)ts.tv_nsec / 1000u;
-}
-
 static void
 stop_accepting(struct acceptor *a, const char *why)
 {
@@ -81,7 +79,7 @@ stop_accepting(struct acceptor *a, const char *why)
 		return;
 	log_debug("not accepting connections: %s", why);
 	bump_relaxed(&a->disabled_num, 1);
-	store_relaxed(&a->disabled_since, microseconds());
+	store_relaxed(&a->disabled_since, monotonic_us());
 }
 
 static void
@@ -90,7 +88,7 @@ accept_again(struct acceptor *a)
 	if (a->disabled_since == 0)
 		return;
 	log_debug("accepting connections again");
-	bump_relaxed(&a->disabled_us, microseconds() - a->disabled_since);
+	bump_relaxed(&a->disabled_us, monotonic_us() - a->disabled_since);
 	store_relaxed(&a->disabled_since, (uint64_t)0);
 }
 
@@ -149,7 +147,8 @@ accept_failed(struct acceptor *a, int error)
 	case EMFILE:
 	case ENFILE:
 		if (a->disabled_since == 0)
-			log_warn("Too many open connections: no descriptors left");
+			log_warn(
+			    "Too many open connections: out of file descriptors; raise ulimit -n or lower -c");
 		break;
 	default:
 		if (a->disabled_since == 0)
@@ -169,7 +168,7 @@ accept_round(struct acceptor *a, const struct listener *listener, const struct a
 		int fd;
 
 		if (full && !a->settings->maxconns_fast) {
-			stop_accepting(a, "all connections are in use");
+			stop_accepting(a, "the connection limit (-c) is reached");
 			return false;
 		}
 		fd = accept4(listener->fd, NULL, NULL, SOCK_NONBLOCK | SOCK_CLOEXEC);
@@ -229,5 +228,5 @@ acceptor_stats(const struct acceptor *a, struct accept_stats *stats)
 	stats->disabled_us = load_relaxed(&a->disabled_us);
 	stats->accepting = since == 0;
 	if (since != 0)
-		stats->disabled_us += microseconds() - since;
+		stats->disabled_us += monotonic_us() - since;
 }

@@ -39,6 +39,9 @@ struct accept_stats {
 struct acceptor *acceptor_new(const struct listen *listen, const struct settings *s, uint32_t most);
 void acceptor_free(struct acceptor **acceptor);
 
+/* Changes MOST. Open connections stay. Only for the thread that calls acceptor_run(). */
+void acceptor_set_limit(struct acceptor *a, uint32_t most);
+
 /* Accepts connections for SINK until WAKE_FD becomes readable. One thread at a time, which is no worker. */
 void acceptor_run(struct acceptor *a, const struct accept_sink *sink, int wake_fd);
 

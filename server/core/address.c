@@ -1,8 +1,7 @@
 /* server/core/address.c: see address.h. */
 #include "server/core/address.h"
 
-#include <arpa/inet.h>
-
+#include "base/host_port.h"
 #include "base/number.h"
 
 static bool
@@ -15,7 +14,7 @@ is_comma(char c)
 static bool
 is_between(char c)
 {
-	return is_comma(c) || c == ' ' || (c >= '\t' && c <= '\r') || c == '"' || c == '\'';
+	return is_comma(c) || byte_is_space(c) || c == '"' || c == '\'';
 }
 
 bool
@@ -62,17 +61,6 @@ take_prefix(struct slice *text, const char *name, struct slice *inside)
 }
 
 static bool
-take_word(struct slice *text, const char *word)
-{
-	size_t len = strlen(word);
-
-	if (text->len < len || memcmp(text->ptr, word, len) != 0)
-		return false;
-	*text = slice_of(text->ptr + len, text->len - len);
-	return true;
-}
-
-static bool
 parse_protocol(struct slice name, struct address *out, char *error)
 {
 	out->protocol_given = true;
@@ -80,11 +68,16 @@ parse_protocol(struct slice name, struct address *out, char *error)
 		out->protocol = BINDING_ASCII;
 	else if (slice_is(name, "binary"))
 		out->protocol = BINDING_BINARY;
+	else if (slice_is(name, "memcached"))
+		out->protocol = BINDING_MEMCACHED;
+	else if (slice_is(name, "resp"))
+		out->protocol = BINDING_RESP;
 	else if (slice_is(name, "negotiating") || slice_is(name, "auto"))
 		out->protocol = BINDING_AUTO;
 	else
-		return refuse(
-		    error, "Invalid protocol of an address (ascii, binary or negotiating)", name);
+		return refuse(error,
+		    "Invalid protocol in address (expected ascii, binary, memcached, resp or negotiating)",
+		    name);
 	return true;
 }
 
@@ -92,7 +85,7 @@ static bool
 parse_tag(struct slice name, struct address *out, char *error)
 {
 	if (name.len == 0 || name.len > ADDRESS_TAG_MAX)
-		return refuse(error, "Invalid tag of an address (1 to 8 bytes)", name);
+		return refuse(error, "Invalid tag in address (expected 1 to 8 bytes)", name);
 	out->tag = 0;
 	for (size_t i = 0; i < name.len; i++)
 		out->tag |= (uint64_t)(unsigned char)name.ptr[i] << (8 * i);
@@ -108,7 +101,7 @@ take_tls(struct slice *text, struct address *out)
 	} words[] = {{"notls:", TLS_OFF}, {"btls:", TLS_BASIC}, {"mtls:", TLS_MUTUAL}};
 
 	for (size_t i = 0; i < sizeof(words) / sizeof(words[0]); i++) {
-		if (!take_word(text, words[i].word))
+		if (!slice_take_prefix(text, words[i].word))
 			continue;
 		out->tls_given = true;
 		out->tls = words[i].mode;
@@ -150,71 +143,26 @@ parse_port(struct slice text, struct address *out, char *error)
 static bool
 take_host(struct slice host, struct address *out, char *error)
 {
-	out->host[0] = '\0';
-	if (host.len == 0 || host.len >= ADDRESS_HOST_MAX ||
-	    memchr(host.ptr, '[', host.len) != NULL)
+	if (host.len == 0 || memchr(host.ptr, '[', host.len) != NULL ||
+	    (!slice_is(host, "*") && !host_copy(out->host, sizeof(out->host), host)))
 		return refuse(error, "Invalid address", host);
-	if (slice_is(host, "*"))
-		return true;
-	memcpy(out->host, host.ptr, host.len);
-	out->host[host.len] = '\0';
 	return true;
-}
-
-/* "[v6]" or "[v6]:port" */
-static bool
-parse_bracketed(struct slice text, struct address *out, char *error)
-{
-	const char *end = memchr(text.ptr, ']', text.len);
-	size_t host_len;
-
-	if (end == NULL)
-		return refuse(error, "Invalid IPV6 address", text);
-	host_len = (size_t)(end - text.ptr) - 1;
-	if (!take_host(slice_of(text.ptr + 1, host_len), out, error))
-		return false;
-	text = slice_of(end + 1, text.len - host_len - 2);
-	if (text.len == 0)
-		return true;
-	if (*text.ptr != ':')
-		return refuse(error, "Invalid IPV6 address", text);
-	return parse_port(slice_of(text.ptr + 1, text.len - 1), out, error);
-}
-
-/* Tells whether HOST is an IPv6 address, with or without an interface: fe80::1%eth0. */
-static bool
-is_bare_ipv6(const char *host)
-{
-	size_t len = strcspn(host, "%");
-	char text[INET6_ADDRSTRLEN];
-	struct in6_addr ignored;
-
-	if (len >= sizeof(text))
-		return false;
-	memcpy(text, host, len);
-	text[len] = '\0';
-	return inet_pton(AF_INET6, text, &ignored) == 1;
 }
 
 bool
 address_parse(struct slice text, struct address *out, char *error)
 {
-	struct slice whole;
-	const char *colon;
-	size_t host_len;
+	struct host_port parts;
 
 	*out = (struct address){.port = 0};
 	if (!parse_prefixes(&text, out, error))
 		return false;
-	if (text.len > 0 && *text.ptr == '[')
-		return parse_bracketed(text, out, error);
-	whole = text;
-	colon = memchr(text.ptr, ':', text.len);
-	if (colon == NULL)
-		return take_host(whole, out, error);
-	if (take_host(whole, out, error) && is_bare_ipv6(out->host))
-		return true;
-	host_len = (size_t)(colon - text.ptr);
-	return take_host(slice_of(text.ptr, host_len), out, error) &&
-	    parse_port(slice_of(colon + 1, text.len - host_len - 1), out, error);
+	if (host_is_ipv6(host_without_interface(text)))
+		return take_host(text, out, error);
+	parts = host_port_split(text);
+	if (parts.form == HOST_AMBIGUOUS ||
+	    (parts.form == HOST_BRACKETED && memchr(parts.host.ptr, ']', parts.host.len) != NULL))
+		return refuse(error, "Invalid IPV6 address", text);
+	return take_host(parts.host, out, error) &&
+	    (!parts.has_port || parse_port(parts.port, out, error));
 }

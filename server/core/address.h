@@ -14,7 +14,7 @@
 
 /* An address as it was written:
  *
- *	{notls: | btls: | mtls: | proto[ascii|binary|negotiating]: | tag[up to 8 bytes]:} host [:port]
+ *	{notls: | btls: | mtls: | proto[ascii|binary|memcached|resp|negotiating]: | tag[up to 8 bytes]:} host [:port]
  *
  * where host is a name, an IPv4 address, [IPv6 address] or *. An IPv6 address without a port needs no brackets; one that
  * is link-local bears its interface: fe80::1%eth0. */

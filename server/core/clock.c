@@ -1,59 +1,132 @@
 /* server/core/clock.c: see clock.h. now = monotonic - monotonic_zero + shift; the wall clock is taken anew only where
- * it differs by two seconds or more from what we count, so that the two clocks' ticks, which fall at different
- * fractions of a second, never make a moment waver. */
+ * it differs by two units or more from what we count, so that the two clocks' ticks, which fall at different
+ * fractions of a unit, never make a moment waver. */
 #include "server/core/clock.h"
 
 #include <time.h>
 
 #include "base/assert.h"
 
-static int64_t
-read_seconds(clockid_t id)
-{
-	struct timespec ts;
+#define NS_PER_MS    1000000
+#define OFFSET_TRIES 8
 
-	ASSERT(clock_gettime(id, &ts) == 0);
-	return (int64_t)ts.tv_sec;
+/* The wall clock minus the monotonic clock, in milliseconds. A thread that is preempted between its
+ * readings tries again. */
+static int64_t
+wall_offset_ms(void)
+{
+	int64_t before, wall, after;
+	int tries = 0;
+
+	do {
+		before = (int64_t)monotonic_ns();
+		wall = (int64_t)clock_read_ns(CLOCK_REALTIME);
+		after = (int64_t)monotonic_ns();
+	} while (after - before > NS_PER_MS / 4 && ++tries < OFFSET_TRIES);
+	return (wall - after) / NS_PER_MS;
+}
+
+/* Truncating would let two nodes disagree by two seconds about when an item expires. */
+static int64_t
+nearest_second(int64_t ms)
+{
+	return (ms + (ms < 0 ? -500 : 500)) / 1000;
+}
+
+static void
+start(struct clock *c, int64_t monotonic_zero, int64_t epoch_ms, uint32_t begin)
+{
+	*c = (struct clock){
+	    .now = begin,
+	    .wall_zero = nearest_second(epoch_ms),
+	    .epoch_ms = epoch_ms,
+	    .monotonic_zero = monotonic_zero,
+	    .begin = begin,
+	};
 }
 
 void
 clock_init(struct clock *c, uint32_t begin)
 {
-	*c = (struct clock){
-	    .now = begin,
-	    .wall_zero = read_seconds(CLOCK_REALTIME) - (int64_t)begin,
-	    .monotonic_zero = read_seconds(CLOCK_MONOTONIC) - (int64_t)begin,
-	    .begin = begin,
-	};
+	const int64_t zero = ((int64_t)(monotonic_ms() / 1000) - (int64_t)begin) * 1000;
+
+	start(c, zero, zero + wall_offset_ms(), begin);
 }
 
-/* The clock without the debugging shift. */
-static int64_t
-unshifted(const struct clock *c)
+void
+clock_resume(struct clock *c, int64_t epoch_ms, uint32_t least)
 {
-	return read_seconds(CLOCK_MONOTONIC) - c->monotonic_zero;
+	const int64_t zero = epoch_ms - wall_offset_ms();
+	const int64_t now = ((int64_t)monotonic_ms() - zero) / 1000;
+
+	if (now < least || now > UINT32_MAX)
+		clock_init(c, least);
+	else
+		start(c, zero, epoch_ms, (uint32_t)now);
+}
+
+/* What the clock would show if it were never paused or held back, in milliseconds. */
+static int64_t
+running_ms(const struct clock *c)
+{
+	return (int64_t)monotonic_ms() - c->monotonic_zero + load_relaxed(&c->shift) * 1000;
 }
 
 static void
-follow_wall(struct clock *c, int64_t plain)
+follow(int64_t *field, int64_t value)
 {
-	int64_t zero = read_seconds(CLOCK_REALTIME) - plain;
-	int64_t old = load_relaxed(&c->wall_zero);
+	const int64_t old = load_relaxed(field);
 
-	if (zero - old >= 2 || old - zero >= 2)
-		store_relaxed(&c->wall_zero, zero);
+	if (value - old >= 2 || old - value >= 2)
+		store_relaxed(field, value);
+}
+
+static void
+follow_wall(struct clock *c)
+{
+	const int64_t epoch_ms = c->monotonic_zero + wall_offset_ms();
+
+	follow(&c->epoch_ms, epoch_ms);
+	follow(&c->wall_zero, nearest_second(epoch_ms));
+}
+
+static void
+advance(struct clock *c, int64_t seconds)
+{
+	const uint32_t now = seconds < 0 ? 0
+	    : seconds < UINT32_MAX       ? (uint32_t)seconds
+					 : UINT32_MAX;
+	uint32_t old = clock_now(c);
+
+	while (old < now &&
+	    !__atomic_compare_exchange_n(
+		&c->now, &old, now, true, __ATOMIC_RELAXED, __ATOMIC_RELAXED))
+		;
+}
+
+uint32_t
+clock_catch_up(struct clock *c)
+{
+	if (!load_relaxed(&c->paused))
+		advance(c, running_ms(c) / 1000);
+	return clock_now(c);
 }
 
 uint32_t
 clock_tick(struct clock *c)
 {
-	int64_t plain = unshifted(c);
-	int64_t now = plain + load_relaxed(&c->shift);
+	follow_wall(c);
+	return clock_catch_up(c);
+}
 
-	follow_wall(c, plain);
-	if (!load_relaxed(&c->paused) && now > (int64_t)clock_now(c))
-		store_relaxed(&c->now, now < UINT32_MAX ? (uint32_t)now : UINT32_MAX);
-	return clock_now(c);
+uint64_t
+clock_ms(const struct clock *c)
+{
+	const int64_t least = clock_now(c) * INT64_C(1000);
+	const int64_t ms = unlikely(load_relaxed(&c->paused)) ? least + load_relaxed(&c->paused_ms)
+							      : running_ms(c);
+
+	return (uint64_t)(ms > least ? ms : least);
 }
 
 uint32_t
@@ -86,21 +159,14 @@ clock_shift(struct clock *c, int64_t seconds)
 	int64_t now = (int64_t)clock_now(c) + seconds;
 
 	(void)add_relaxed(&c->shift, seconds);
-	if (now > (int64_t)clock_now(c))
-		store_relaxed(&c->now, now < UINT32_MAX ? (uint32_t)now : UINT32_MAX);
+	advance(c, now);
 }
 
 void
 clock_pause(struct clock *c, bool pause)
 {
+	const uint64_t within = clock_ms(c) - clock_now(c) * UINT64_C(1000);
+
+	store_relaxed(&c->paused_ms, within < 1000 ? (uint32_t)within : 999u);
 	store_relaxed(&c->paused, pause);
-}
-
-uint64_t
-monotonic_ms(void)
-{
-	struct timespec ts;
-
-	ASSERT(clock_gettime(CLOCK_MONOTONIC, &ts) == 0);
-	return (uint64_t)ts.tv_sec * 1000 + (uint64_t)ts.tv_nsec / 1000000;
 }

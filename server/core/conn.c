@@ -12,7 +12,9 @@
 #include <string.h>
 
 #include "base/assert.h"
+#include "server/core/input_budget.h"
 #include "server/core/logins.h"
+#include "server/core/protocol.h"
 #include "server/core/report.h"
 #include "server/core/settings.h"
 #include "server/core/tls_conn.h"
@@ -28,9 +30,13 @@
  * many. */
 #define INPUT_MAX ((size_t)64 << 20)
 
-static_assert(2 * INPUT_MAX <= UINT32_MAX, "a struct conn_buffer counts in 32 bits");
+/* Room for what surrounds a value in its command, and for what arrives with the command's end. */
+#define INPUT_SLACK ((size_t)1 << 20)
+
+static_assert(2 * (STORE_VALUE_MAX + 2 * INPUT_SLACK) <= UINT32_MAX,
+    "a struct conn_buffer counts in 32 bits");
 static_assert(KEPT_COPIED < WORKER_RECEIVE / 2, "most of the receive buffer is free");
-static_assert(sizeof(struct conn) <= 192, "an idle connection is small");
+static_assert(sizeof(struct conn) <= 200, "an idle connection is small");
 
 /* ---------------------------------------------------------------- life */
 
@@ -39,7 +45,11 @@ static uint8_t
 conn_protocol(const struct listener *from)
 {
 	if (from == NULL || from->protocol == BINDING_AUTO)
+		return from != NULL ? from->speaks : PROTOCOL_UNKNOWN;
+	if (from->protocol == BINDING_MEMCACHED || from->with_resp)
 		return PROTOCOL_UNKNOWN;
+	if (from->protocol == BINDING_RESP)
+		return PROTOCOL_RESP;
 	return from->protocol == BINDING_BINARY ? PROTOCOL_BINARY : PROTOCOL_TEXT;
 }
 
@@ -81,11 +91,13 @@ conn_new(struct worker *w, int fd, const struct listener *from, size_t io_size)
 struct conn *
 conn_inner_new(struct worker *w, enum protocol protocol)
 {
-	struct conn *c = calloc(1, sizeof(*c));
+	struct conn_front *front = calloc(1, sizeof(*front) + sizeof(struct conn));
+	struct conn *c;
 
 	ASSERT(worker_is_own(w));
-	if (c == NULL)
+	if (front == NULL)
 		return NULL;
+	c = (void *)(front + 1);
 	c->worker = w;
 	c->fd = -1;
 	c->protocol = (uint8_t)protocol;
@@ -103,6 +115,8 @@ input_release(struct conn *c)
 	struct conn_buffer *in = &c->in;
 
 	ASSERT(in->at <= in->len && in->len <= in->capacity);
+	if (unlikely(c->session != NULL))
+		input_budget_resize(c, 0);
 	pool_release(&c->worker->pool, in->data, in->capacity);
 	in->data = NULL;
 	in->at = in->len = in->capacity = 0;
@@ -128,6 +142,7 @@ conn_inner_reset(struct conn *c)
 	c->waiting = true;
 	c->not_owner = false;
 	c->expects = 0;
+	conn_front(c)->user = NULL;
 }
 
 void
@@ -147,10 +162,12 @@ conn_free(struct conn **conn)
 		w->server->cluster_hooks->conn_closed(c);
 	state_release(c);
 	input_release(c);
+	if (unlikely(c->session != NULL))
+		protocol_of(c)->free_session(c);
 	outq_clear(&c->out, &w->source);
 	if (unlikely(conn_is_secure(c)))
 		tls_end(c);
-	free((char *)c - (c->inner ? 0 : front_size(w)));
+	free((char *)c - (c->inner ? sizeof(struct conn_front) : front_size(w)));
 }
 
 /* ---------------------------------------------------------------- the loop */
@@ -202,7 +219,7 @@ conn_handlers_init(struct conn_handler handlers[CONN_STATES])
 static ALWAYS_INLINE bool
 work(struct conn *c, struct slice *input)
 {
-	uint32_t budget = c->worker->server->settings->reqs_per_event;
+	uint32_t budget = load_relaxed(&c->worker->server->settings->reqs_per_event);
 
 	if (unlikely(conn_full(c)))
 		return false;
@@ -258,7 +275,7 @@ conn_work(struct conn *c, struct slice *input, const char *begin)
 {
 	store_relaxed(&c->in.need, 0u);
 	if (unlikely(c->worker->cluster != NULL) && !c->inner)
-		c->worker->server->cluster_hooks->conn_input(c);
+		c->worker->server->cluster_hooks->conn_input(c, input);
 	c->waiting = work(c, input);
 	if (unlikely(c->out.broken) && c->state != CONN_CLOSING)
 		memory_failed(c);
@@ -273,8 +290,22 @@ conn_work(struct conn *c, struct slice *input, const char *begin)
 
 /* ---------------------------------------------------------------- input */
 
+size_t
+conn_command_max(const struct conn *c)
+{
+	const size_t largest = c->worker->server->limits.item_size_max + INPUT_SLACK;
+
+	return largest > INPUT_MAX ? largest : INPUT_MAX;
+}
+
+static size_t
+input_max(const struct conn *c)
+{
+	return c->session != NULL ? conn_command_max(c) + INPUT_SLACK : INPUT_MAX;
+}
+
 /* Makes the own buffer of C large enough for N more bytes. False where memory is out, or C would keep more than
- * INPUT_MAX. */
+ * input_max. */
 static bool
 input_reserve(struct conn *c, size_t n)
 {
@@ -286,13 +317,14 @@ input_reserve(struct conn *c, size_t n)
 	ASSERT(in->at <= in->len && in->len <= in->capacity);
 	if (in->capacity - in->len >= n)
 		return true;
-	if (held + n > INPUT_MAX)
+	if (held + n > input_max(c))
 		return false;
 	if (in->at > 0) {
 		memmove(in->data, in->data + in->at, held);
 		in->at = 0;
 		in->len = (uint32_t)held;
-		if (capacity - held >= n)
+		/* A connection that reads ahead would soon move all of its bytes again. */
+		if (capacity - held >= n && (c->session == NULL || capacity - held >= held / 4))
 			return true;
 	}
 	data = in->data == NULL
@@ -300,6 +332,8 @@ input_reserve(struct conn *c, size_t n)
 	    : pool_grow(pool, in->data, held, held + (n > held ? n : held), &capacity);
 	if (data == NULL)
 		return false;
+	if (c->session != NULL)
+		input_budget_resize(c, capacity);
 	in->data = data;
 	in->capacity = (uint32_t)capacity;
 	return true;
@@ -309,7 +343,7 @@ input_reserve(struct conn *c, size_t n)
 static void
 input_keep(struct conn *c, const char *bytes, size_t n)
 {
-	if (n == 0)
+	if (n == 0 || c->state == CONN_CLOSING)
 		return;
 	if (!input_reserve(c, n)) {
 		memory_failed(c);
@@ -389,7 +423,9 @@ conn_receive_buffer(struct conn *c, size_t *size)
 	size_t held = c->in.len - c->in.at;
 	char *receive = c->worker->receive;
 
-	ASSERT(c->waiting && worker_is_own(c->worker));
+	ASSERT((c->waiting || c->session != NULL) && worker_is_own(c->worker));
+	if (!c->waiting)
+		held = 0; /* it reads ahead */
 	if (held <= KEPT_COPIED) {
 		if (held > 0)
 			memcpy(receive, c->in.data + c->in.at, held);
@@ -451,9 +487,10 @@ conn_received(struct conn *c, size_t n)
 {
 	size_t held = c->in.len - c->in.at;
 
-	ASSERT(c->waiting);
 	note_input(c, n);
-	if (likely(held == 0))
+	if (unlikely(!c->waiting))
+		input_keep(c, c->worker->receive, n);
+	else if (likely(held == 0))
 		received_first(c, slice_of(c->worker->receive, n));
 	else
 		received_more(c, n, held);
@@ -473,9 +510,10 @@ void
 conn_wake(struct conn *c)
 {
 	ASSERT(worker_is_own(c->worker));
-	if (c->state != CONN_REPORT && c->state != CONN_STREAM)
+	if (c->state != CONN_REPORT && c->state != CONN_STREAM &&
+	    (c->state != CONN_COMMANDS || !c->paused))
 		return;
-	if (c->state == CONN_STREAM) /* it was not read, so its client was not idle */
+	if (c->state != CONN_REPORT) /* it was not read, so its client was not idle */
 		store_relaxed(&c->last_active, c->worker->now);
 	c->waiting = false;
 	c->paused = false;
@@ -488,7 +526,25 @@ conn_eof(struct conn *c)
 	conn_close(c, CONN_NORMAL);
 }
 
+void
+conn_end_of_input(struct conn *c)
+{
+	if (c->session != NULL)
+		c->input_ended = true;
+	if (c->session == NULL || (c->waiting && !conn_full(c)))
+		conn_eof(c);
+}
+
 /* ---------------------------------------------------------------- what comes next */
+
+bool
+conn_reads_ahead(const struct conn *c)
+{
+	if (c->session == NULL || c->input_ended)
+		return false;
+	return c->state == CONN_CLOSING ? c->lingers > 0
+					: conn_full(c) && input_budget_reads_ahead(c);
+}
 
 unsigned
 conn_want(const struct conn *c)
@@ -499,10 +555,13 @@ conn_want(const struct conn *c)
 		return CONN_WANT_CLOSE;
 	if (unlikely(c->out.blocked > 0) && c->worker->server->cluster_hooks->conn_can_resume(c))
 		want |= CONN_WANT_TURN;
-	if (unlikely(c->state == CONN_CLOSING))
+	if (unlikely(c->state == CONN_CLOSING)) {
+		if (conn_reads_ahead(c))
+			return want | CONN_WANT_INPUT;
 		return LIST_EMPTY(&c->forwards) ? want | CONN_WANT_CLOSE : want;
+	}
 	if (unlikely(conn_full(c) || c->paused))
-		return want;
+		return conn_reads_ahead(c) ? want | CONN_WANT_INPUT : want;
 	return want | (c->waiting ? CONN_WANT_INPUT : CONN_WANT_TURN);
 }
 
@@ -514,6 +573,17 @@ conn_close(struct conn *c, enum conn_reason reason)
 		c->reason = reason;
 	state_release(c);
 	conn_set_state(c, CONN_CLOSING);
+}
+
+void
+conn_give_up(struct conn *c)
+{
+	counter_add(c->worker, read_buf_oom, c->state != CONN_CLOSING);
+	conn_close(c, CONN_ERROR);
+	input_release(c);
+	if (conn_full(c))
+		input_budget_linger(c);
+	worker_queue_turn(c->worker, c);
 }
 
 void

@@ -44,8 +44,10 @@ struct conn_report;
 struct conn_stream;
 struct forward;
 struct forward_relay;
+struct hold;
 struct link;
 struct listener;
+struct resp_session;
 struct user;
 struct worker;
 
@@ -95,10 +97,10 @@ struct conn_buffer {
 
 /* The multi-get that the connection is in. */
 struct conn_keys {
-	uint32_t left; /* bytes of its line that are not executed yet, line end included */
-	uint16_t tail; /* bytes of the line end */
-	uint8_t op;    /* enum opcode */
-	bool failed;   /* it was answered with an error: the keys that are left are dropped */
+	uint32_t left;    /* bytes of its line that are not executed yet, line end included */
+	uint16_t tail;    /* bytes of the line end */
+	uint16_t op : 15; /* enum opcode */
+	bool failed : 1;  /* it was answered with an error: the keys that are left are dropped */
 };
 
 /* A connection of a client or of another node, or an inner one, which has no socket and executes for this node what
@@ -122,7 +124,18 @@ struct conn {
 		struct conn_report *report;  /* CONN_REPORT: core */
 		uint64_t swallow;            /* CONN_SWALLOW: core; bytes that are left to drop */
 	};
-	int32_t keys_exptime; /* CONN_KEYS: exec; the exptime of gat and gats */
+
+	/* The front end of the protocol. */
+	struct resp_session *session; /* NULL: the protocol has none, or no command has arrived */
+	union {
+		int32_t keys_exptime;       /* CONN_KEYS: exec; the exptime of gat and gats */
+		struct {                    /* with a session */
+			uint8_t dialect;    /* atomic: what a peer must know to execute a command */
+			bool input_ended;   /* core: the client has stopped sending */
+			bool input_counted; /* core: see input_budget.h */
+			uint8_t lingers;    /* core: seconds for which it may yet drop input */
+		};
+	};
 
 	/* link: connections with other nodes, and what a client has changed through them (write_tracking.h). */
 	uint32_t links_written; /* a bit for each link */
@@ -137,7 +150,7 @@ struct conn {
 	bool not_owner : 1; /* inner: asked for a key of another node; else see conn_has_executed */
 
 	/* exec: how the client speaks, and whether it may read and write whatever key; without, it is asked with each
-	 * command (auth_allows). Core and link set both for connections that need not be asked. */
+	 * command (authorize). Core and link set both for connections that need not be asked. */
 	uint8_t protocol; /* enum protocol */
 	bool authenticated : 1;
 
@@ -156,14 +169,17 @@ struct conn {
 	TAILQ_ENTRY(conn) turn;      /* in the worker's list TURNS */
 	TAILQ_ENTRY(conn) all;       /* in the worker's list CONNS, under its lock */
 
-	/* forward: requests to other nodes that are not answered yet. */
-	LIST_HEAD(conn_forwards, forward) forwards;
+	/* The replies that are not ready. Core asks FORWARDS whether there are any of either kind. */
+	union {
+		LIST_HEAD(conn_forwards, forward) forwards; /* forward: in a cluster */
+		LIST_HEAD(conn_holds, hold) holds;          /* command: on a standalone server */
+	};
 };
 
-/* What stands in front of a connection where there are users (worker.users): see logins.h. Servers without have no byte of it. */
+/* What stands in front of a connection where there are users (worker.users), and of every inner one: see logins.h. */
 struct conn_front {
 	_Alignas(16) const struct user *user; /* of worker.users; NULL: nobody */
-	uint32_t keys_allowed;                /* CONN_KEYS, exec: see auth_allows_keys */
+	uint32_t keys_allowed;                /* CONN_KEYS, exec: see multiget.c */
 };
 
 static inline struct conn_front *
@@ -209,7 +225,7 @@ void conn_free(struct conn **conn);
  * caller hands it commands by conn_input, takes its output and frees it. */
 struct conn *conn_inner_new(struct worker *w, enum protocol protocol);
 
-/* Ends what the inner connection C is in the middle of: its next bytes are a command. */
+/* Ends what the inner connection C is in the middle of: its next bytes are a command, of no user. */
 void conn_inner_reset(struct conn *c);
 
 /* Takes N bytes that arrived, from a buffer of the caller. worker.more_input says whether the caller has more of
@@ -232,13 +248,24 @@ void conn_wake(struct conn *c);
 /* The other end sends nothing more. C still sends its answers, then wants to be closed. */
 void conn_eof(struct conn *c);
 
+/* The same where the driver has read the end of the input. If C has read ahead, it executes that first,
+ * and then wants input again, so that the driver finds the end once more. */
+void conn_end_of_input(struct conn *c);
+
+/* Whether C wants input although its output is full, or it lingers: see input_budget.h. */
+bool conn_reads_ahead(const struct conn *c);
+
 /* Returns what C wants of its driver: bits of enum conn_want. */
 unsigned conn_want(const struct conn *c);
 
 /* ---------------------------------------------------------------- for handlers and executors */
 
-/* While more bytes than this wait to be sent, a connection executes and reads nothing. */
+/* While more bytes than this wait to be sent, a connection executes nothing. It also reads nothing, unless
+ * conn_reads_ahead. */
 #define CONN_OUTPUT_LIMIT ((size_t)256 << 10)
+
+/* The most bytes of a command that has to be whole before it is executed. */
+size_t conn_command_max(const struct conn *c);
 
 /* Tells whether C has reached the limit of its output. */
 static inline bool
@@ -257,6 +284,9 @@ conn_set_state(struct conn *c, enum conn_state state)
 
 /* Ends C: it drops further input, sends what is queued, and then wants to be closed. The first REASON counts. */
 void conn_close(struct conn *c, enum conn_reason reason);
+
+/* Closes C because of the memory of its input, and frees that memory. Not from a handler of C. */
+void conn_give_up(struct conn *c);
 
 /* Says that C is not read and takes no input until conn_wake, or that it is read again. The handler of its state waits for
  * something else than bytes. */

@@ -10,6 +10,7 @@
 
 #include "base/assert.h"
 #include "server/core/accept.h"
+#include "server/core/logins.h"
 #include "server/core/server.h"
 #include "server/core/worker.h"
 
@@ -36,6 +37,8 @@ sum_all(const struct server *server, struct counters *sum)
 #include "server/core/tbl/counters.h"
 #undef COUNTER
 	}
+	if (server->logins != NULL)
+		logins_add_counters(server->logins, sum);
 }
 
 void

@@ -37,4 +37,13 @@ void counters_accept(const struct server *server, struct accept_stats *stats);
 /* `stats reset`: makes both functions above count from 0 again. Any thread. */
 void counters_reset(struct server *server);
 
+/* Returns the requests for items among N: those of clients, and those that peers forwarded. */
+static inline uint64_t
+counters_requests(const struct counters *n)
+{
+	return n->get_hits + n->get_misses + n->cmd_set + n->cmd_touch + n->cmd_meta +
+	    n->delete_hits + n->delete_misses + n->incr_hits + n->incr_misses + n->decr_hits +
+	    n->decr_misses + n->forwarded_out;
+}
+
 #endif

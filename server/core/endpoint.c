@@ -2,12 +2,13 @@
 #include "server/core/endpoint.h"
 
 #include <arpa/inet.h>
+#include <stdbool.h>
 #include <stdio.h>
 #include <string.h>
 #include <sys/socket.h>
 
-void
-endpoint_of(int fd, struct endpoint *endpoint)
+static void
+ask_kernel(int fd, bool local, struct endpoint *endpoint)
 {
 	union {
 		struct sockaddr any;
@@ -18,7 +19,9 @@ endpoint_of(int fd, struct endpoint *endpoint)
 	socklen_t len = sizeof(address);
 
 	*endpoint = (struct endpoint){.transport = ENDPOINT_UNKNOWN};
-	if (fd < 0 || getpeername(fd, &address.any, &len) != 0)
+	if (fd < 0 ||
+	    (local ? getsockname(fd, &address.any, &len) : getpeername(fd, &address.any, &len)) !=
+		0)
 		return;
 	if (address.any.sa_family == AF_INET) {
 		endpoint->transport = ENDPOINT_TCP;
@@ -31,6 +34,18 @@ endpoint_of(int fd, struct endpoint *endpoint)
 	} else if (address.any.sa_family == AF_UNIX) {
 		endpoint->transport = ENDPOINT_UNIX;
 	}
+}
+
+void
+endpoint_of(int fd, struct endpoint *endpoint)
+{
+	ask_kernel(fd, false, endpoint);
+}
+
+void
+endpoint_local(int fd, struct endpoint *endpoint)
+{
+	ask_kernel(fd, true, endpoint);
 }
 
 void

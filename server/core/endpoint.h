@@ -17,6 +17,9 @@ struct endpoint {
 /* Asks the kernel. A descriptor that is no socket, or no more connected, is ENDPOINT_UNKNOWN. */
 void endpoint_of(int fd, struct endpoint *endpoint);
 
+/* The same for this end of the socket. */
+void endpoint_local(int fd, struct endpoint *endpoint);
+
 /* The address; empty where there is none. */
 void endpoint_host(const struct endpoint *endpoint, char text[INET6_ADDRSTRLEN]);
 

@@ -18,7 +18,7 @@ static const struct io_driver *const uring = &io_uring;
 static const char lacking[] = "the kernel is older than 6.0";
 #else
 static const struct io_driver *const uring = NULL;
-static const char lacking[] = "it was not built in, liburing was missing";
+static const char lacking[] = "this build has no liburing support";
 
 static int
 uring_probe(void)
@@ -33,12 +33,12 @@ uring_refusal(int rc)
 {
 	switch (-rc) {
 	case ENOSYS:
-		return "the kernel has none";
+		return "the kernel does not support it";
 	case EPERM:
 	case EACCES:
-		return "it is forbidden here (kernel.io_uring_disabled, or a container's profile)";
+		return "blocked by kernel.io_uring_disabled or a container's seccomp profile";
 	case ENOMEM:
-		return "there is not enough memory that may be locked (ulimit -l)";
+		return "the locked memory limit is too low (ulimit -l)";
 	case EINVAL:
 	case EOPNOTSUPP:
 		return lacking;
@@ -52,7 +52,7 @@ uring_refusal(int rc)
 static void
 log_refusal(int rc)
 {
-	static const char text[] = "connections are served by libevent; no io_uring";
+	static const char text[] = "connections are served by libevent; io_uring is unavailable";
 
 	if (rc == -ENOMEM)
 		log_warn("%s: %s", text, uring_refusal(rc));
@@ -65,7 +65,8 @@ refuse_choice(int rc)
 {
 	static char text[160];
 
-	(void)snprintf(text, sizeof(text), "--io=uring: no io_uring: %s", uring_refusal(rc));
+	(void)snprintf(
+	    text, sizeof(text), "--io=uring: io_uring is unavailable: %s", uring_refusal(rc));
 	return text;
 }
 

@@ -224,7 +224,9 @@ event_receive(struct conn *c)
 		n = receive_call(c->fd, room, size);
 		if (likely(n > 0))
 			conn_received(c, (size_t)n);
-		else if (n == 0 || (errno != EAGAIN && errno != EINTR))
+		else if (n == 0)
+			conn_end_of_input(c);
+		else if (errno != EAGAIN && errno != EINTR)
 			conn_eof(c);
 	}
 	if (likely(event_answer(c)))
@@ -254,7 +256,8 @@ serve_ready(struct conn *c, uint32_t events)
 	const struct event_conn *ec = conn_io(c);
 
 	/* It may have been poked in this turn. */
-	if (likely((events & ~(uint32_t)EPOLLOUT) && (ec->watched & EPOLLIN) && c->waiting))
+	if (likely((events & ~(uint32_t)EPOLLOUT) && (ec->watched & EPOLLIN) &&
+		(likely(c->waiting) || conn_reads_ahead(c))))
 		event_receive(c);
 	else
 		event_serve(c);

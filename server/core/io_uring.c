@@ -330,7 +330,7 @@ uring_serve(struct conn *c)
 		return;
 	}
 	if (unlikely(uc->ended) && (want & CONN_WANT_INPUT)) {
-		conn_eof(c);
+		conn_end_of_input(c);
 		want = conn_want(c);
 	}
 	if (unlikely(want == CONN_WANT_CLOSE)) {
@@ -586,9 +586,9 @@ submit_and_wait(struct worker *w, bool block)
 	if (!block)
 		rc = io_uring_submit_and_get_events(&loop->ring.io);
 	else
-		rc = io_uring_submit_and_wait(&loop->ring.io, 1);
+		rc = uring_ring_submit_and_wait(&loop->ring);
 	if (rc < 0 && rc != -EINTR && rc != -EAGAIN && rc != -EBUSY)
-		panic("the ring of worker %u failed: %s", w->id, strerror(-rc));
+		panic("io_uring failed in worker %u: %s", w->id, strerror(-rc));
 	pieces_release(loop);
 }
 
@@ -632,7 +632,7 @@ uring_run(struct worker *w)
 	int rc = uring_ring_begin(&loop->ring);
 
 	if (rc != 0)
-		panic("the ring of worker %u cannot begin: %s", w->id, strerror(-rc));
+		panic("cannot start io_uring in worker %u: %s", w->id, strerror(-rc));
 	while (!load_acquire(&w->stopping))
 		(void)turn(w, true);
 	worker_close_all(w);

@@ -6,10 +6,10 @@
 
 #include <stdlib.h>
 #include <string.h>
-#include <time.h>
 
 #include "base/assert.h"
 #include "base/lock.h"
+#include "base/monotonic.h"
 #include "server/core/worker.h"
 
 #define SECONDS 11u /* the last ten, and where they begin */
@@ -33,15 +33,6 @@ struct latency_history {
 	struct sums tens[TENS] GUARDED_BY(lock);       /* by tenth second modulo TENS */
 };
 
-static uint64_t
-nanoseconds(void)
-{
-	struct timespec ts;
-
-	ASSERT(clock_gettime(CLOCK_MONOTONIC, &ts) == 0);
-	return (uint64_t)ts.tv_sec * 1000000000u + (uint64_t)ts.tv_nsec;
-}
-
 struct latency_history *
 latency_history_new(void)
 {
@@ -51,7 +42,7 @@ latency_history_new(void)
 		return NULL;
 	lock_init(&h->lock, LOCK_LATENCY);
 	h->first_ticks = latency_ticks();
-	h->first_ns = nanoseconds();
+	h->first_ns = monotonic_ns();
 	return h;
 }
 
@@ -71,7 +62,7 @@ latency_history_free(struct latency_history **history)
 static double
 measure_tick(const struct latency_history *h)
 {
-	uint64_t ticks = latency_ticks() - h->first_ticks, ns = nanoseconds() - h->first_ns;
+	uint64_t ticks = latency_ticks() - h->first_ticks, ns = monotonic_ns() - h->first_ns;
 
 	return ticks > 0 && ns > 0 ? (double)ns / (double)ticks : 1;
 }

@@ -14,9 +14,9 @@
 #include <stdbool.h>
 #include <stdint.h>
 #include <string.h>
-#include <time.h>
 
 #include "base/atomics.h"
+#include "base/monotonic.h"
 
 enum latency_kind {
 #define LATENCY(symbol, name, text) LATENCY_##symbol,
@@ -25,7 +25,13 @@ enum latency_kind {
 	LATENCY_KINDS
 };
 
-enum latency_protocol { LATENCY_TEXT, LATENCY_META, LATENCY_BINARY, LATENCY_PROTOCOLS };
+enum latency_protocol {
+	LATENCY_TEXT,
+	LATENCY_META,
+	LATENCY_BINARY,
+	LATENCY_RESP,
+	LATENCY_PROTOCOLS
+};
 
 /* What is counted apart: a kind of a protocol. */
 #define LATENCY_CLASSES ((unsigned)LATENCY_PROTOCOLS * (unsigned)LATENCY_KINDS)
@@ -74,10 +80,7 @@ latency_ticks(void)
 	__asm__ volatile("mrs %0, cntvct_el0" : "=r"(ticks));
 	return ticks;
 #else
-	struct timespec ts;
-
-	(void)clock_gettime(CLOCK_MONOTONIC, &ts);
-	return (uint64_t)ts.tv_sec * 1000000000u + (uint64_t)ts.tv_nsec;
+	return monotonic_ns();
 #endif
 }
 

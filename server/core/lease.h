@@ -8,10 +8,10 @@
 
 #include <stdbool.h>
 #include <stdint.h>
-#include <time.h>
 
-#include "base/assert.h"
 #include "base/atomics.h"
+#include "base/monotonic.h"
+#include "cluster/agreement/serve.h"
 
 /* Another process writes it: see server/keeper/page.h. */
 struct answer_lease {
@@ -24,10 +24,7 @@ struct answer_lease {
 static inline uint64_t
 answer_clock(void)
 {
-	struct timespec ts;
-
-	ASSERT(clock_gettime(CLOCK_BOOTTIME, &ts) == 0);
-	return (uint64_t)ts.tv_sec * 1000000000u + (uint64_t)ts.tv_nsec;
+	return clock_read_ns(CLOCK_BOOTTIME);
 }
 
 /* Whether answers by the topology of EPOCH may leave. */
@@ -37,7 +34,7 @@ answer_may_leave(const struct answer_lease *l, uint64_t epoch)
 	/* The order pairs with that of keeper_page. */
 	uint64_t until = load_acquire(&l->until);
 
-	return load_relaxed(&l->epoch) == epoch && answer_clock() < until;
+	return serve_may_send(epoch, load_relaxed(&l->epoch), until, answer_clock());
 }
 
 #endif

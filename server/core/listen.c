@@ -37,13 +37,15 @@ add_listener(struct listen *l, int fd)
 {
 	struct listener *all = realloc(l->sockets, (l->count + 1) * sizeof(*all));
 
-	ASSERT(fd >= 0);
+	ASSERT(fd >= 0 || l->settings->check_config);
 	if (all == NULL) {
 		(void)close(fd);
 		return NULL;
 	}
 	l->sockets = all;
-	all[l->count] = (struct listener){.fd = fd, .protocol = l->settings->protocol};
+	all[l->count] = (struct listener){.fd = fd,
+	    .protocol = l->settings->protocol,
+	    .with_resp = !l->settings->given[SETTING_protocol]};
 	return &all[l->count++];
 }
 
@@ -197,6 +199,14 @@ is_covered(const struct listen *l, const struct sockaddr *want)
 	return false;
 }
 
+static enum tls_mode
+tls_mode_of(const struct listen *l, const struct address *address)
+{
+	if (address->tls_given)
+		return address->tls;
+	return l->settings->ssl_enabled ? TLS_ON : TLS_OFF;
+}
+
 /* Opens a socket for AI, one of those that ADDRESS stands for. Zero, also where L has one that takes its connections; or
  * an errno. */
 static int
@@ -213,12 +223,12 @@ open_one(
 		return -fd;
 	if ((added = add_listener(l, fd)) == NULL)
 		return ENOMEM;
-	if (address->protocol_given)
+	if (address->protocol_given) {
 		added->protocol = address->protocol;
+		added->with_resp = false;
+	}
 	added->tag = address->tag;
-	added->tls = address->tls_given ? address->tls
-	    : l->settings->ssl_enabled  ? TLS_ON
-					: TLS_OFF;
+	added->tls = tls_mode_of(l, address);
 	name_tcp(added, port_file);
 	return 0;
 }
@@ -231,7 +241,7 @@ log_refusal(const struct address *address, int port, int error)
 
 	if (error == EINVAL && inet_pton(AF_INET6, address->host, &in6) == 1 &&
 	    IN6_IS_ADDR_LINKLOCAL(&in6))
-		more = ": a link-local address needs its interface, as in fe80::1%eth0";
+		more = ": a link-local address requires an interface, as in fe80::1%eth0";
 	log_error("failed to listen on TCP port %d%s%s: %s%s", port,
 	    address->host[0] != '\0' ? " of " : "", address->host, strerror(error), more);
 }
@@ -271,6 +281,21 @@ open_address(struct listen *l, const struct address *address, FILE *port_file)
 	return error;
 }
 
+/* For --check-config: adds a listener without a socket. Zero or an errno. */
+static int
+plan_address(struct listen *l, const struct address *address)
+{
+	struct listener *added = add_listener(l, -1);
+
+	if (added == NULL)
+		return ENOMEM;
+	added->tls = tls_mode_of(l, address);
+	(void)snprintf(added->name, sizeof(added->name), "tcp:%.100s:%d",
+	    address->host[0] != '\0' ? address->host : "*",
+	    address->port_given ? address->port : l->port);
+	return 0;
+}
+
 /* Opens the addresses of L, in their order. Command lines name IPv6 addresses on systems that
  * have no IPv6 as well: these are left out where there is any other. */
 static bool
@@ -289,13 +314,14 @@ open_list(struct listen *l, FILE *port_file)
 			log_error("%s", error);
 			return false;
 		}
-		result = open_address(l, &address, port_file);
+		result = l->settings->check_config ? plan_address(l, &address)
+						   : open_address(l, &address, port_file);
 		if (result != 0 && result != EAFNOSUPPORT)
 			return false;
 		lacking = lacking || result != 0;
 	}
 	if (lacking && l->count == 0)
-		log_error("failed to listen: none of the addresses %s can be had", l->addresses);
+		log_error("failed to listen: none of the addresses %s is available", l->addresses);
 	return !lacking || l->count > 0;
 }
 
@@ -439,7 +465,7 @@ listen_new(struct listen **out, const struct settings *s)
 	if (s->unix_socket != NULL)
 		good = open_unix(*out);
 	else if (s->port != 0)
-		good = open_network(*out);
+		good = s->check_config ? open_list(*out, NULL) : open_network(*out);
 	if (good)
 		return 0;
 	listen_free(out);
@@ -467,7 +493,8 @@ listen_free(struct listen **listen)
 	for (size_t i = 0; i < l->count; i++) {
 		const struct listener *listener = &l->sockets[i];
 
-		(void)close(listener->fd);
+		if (listener->fd >= 0)
+			(void)close(listener->fd);
 		if (listener->local && lstat(l->settings->unix_socket, &st) == 0 &&
 		    st.st_dev == l->file_device && st.st_ino == l->file_inode)
 			(void)unlink(l->settings->unix_socket);

@@ -13,10 +13,12 @@
 struct listener {
 	int fd;
 	enum binding protocol; /* what its clients speak: -B, or the proto[] prefix of -l */
+	bool with_resp;        /* Redis clients are accepted even if -S or -Y has forced PROTOCOL */
 	bool local;            /* a Unix socket */
 	enum tls_mode tls;
 	bool
 	    trusted; /* its clients need not log in: they are parts of this process, which have asked who they act for */
+	uint8_t speaks; /* enum protocol; with BINDING_AUTO, it can be set for such clients */
 	uint64_t tag;   /* up to 8 bytes of the tag[] prefix, the first one lowest; 0 = none */
 	char name[128]; /* in `stats conns`: tcp:127.0.0.1:11211, tcp6:[::]:11211, unix:/path */
 };
@@ -24,7 +26,8 @@ struct listener {
 struct listen;
 
 /* Opens the sockets that S names, which outlives them, and listens on them. Zero; or an exit status of sysexits.h after
- * it has logged the reason. The caller is the only thread: the mask of new files changes for a moment. */
+ * it has logged the reason. The caller is the only thread: the mask of new files changes for a moment.
+ * With --check-config, TCP addresses are only parsed, and their listeners have the descriptor -1. */
 int listen_new(struct listen **out, const struct settings *s);
 
 /* The same for ADDRESSES alone, which are written as for -l and outlive it; PORT is that of addresses without one. */

@@ -11,20 +11,18 @@
 #include <errno.h>
 #include <poll.h>
 #include <pthread.h>
-#include <semaphore.h>
 #include <stdlib.h>
 #include <string.h>
-#include <sys/queue.h>
+#include <sys/eventfd.h>
 #include <sys/resource.h>
-#include <sys/stat.h>
 
+#include "auth/auth_sasl.h"
+#include "auth/password.h"
 #include "base/assert.h"
 #include "base/atomics.h"
-#include "base/audit.h"
-#include "base/lock.h"
 #include "base/log.h"
-#include "base/login_cache.h"
-#include "base/password.h"
+#include "server/core/logins_impl.h"
+#include "server/core/user_changes.h"
 #include "server/core/worker.h"
 
 #define NICENESS  10   /* of the thread: nice(2) */
@@ -33,50 +31,6 @@
 /* The hash of no password, for files in which nobody has one. */
 #define NO_HASH                                                                                    \
 	"scrypt:14:8:1:00000000000000000000000000000000:0000000000000000000000000000000000000000000000000000000000000000"
-
-enum login_state {
-	LOGIN_QUEUED,    /* in logins.queue */
-	LOGIN_HASHES,    /* the thread has it */
-	LOGIN_ABANDONED, /* the same, and its connection has ended */
-	LOGIN_OVER,      /* in logins.over */
-	LOGIN_TOLD,      /* the worker knows that it is over */
-};
-
-struct login {
-	struct logins *logins;
-	TAILQ_ENTRY(login) entry;
-	struct conn *conn;
-	struct endpoint from;
-	enum login_state state; /* under the lock */
-	bool exists;            /* there is such a user, and the hash is its own */
-	bool right, given_up;   /* OVER, TOLD */
-	bool waited;            /* QUEUED: a second ago, too; under the lock */
-	unsigned name_len, password_len;
-	char name[USER_TEXT_MAX], password[USER_TEXT_MAX];
-	char hash[PASSWORD_HASH_MAX];
-};
-
-TAILQ_HEAD(login_queue, login);
-
-struct logins {
-	const char *path;
-	pthread_t thread;
-	sem_t wanted;  /* counts what was queued, and the wish to end */
-	bool stopping; /* atomic */
-
-	/* logins_second */
-	struct stat looked_at; /* a second ago */
-
-	struct lock lock;
-	struct server *server GUARDED_BY(
-	    lock); /* NULL: it has no workers, or they are about to end */
-	const struct user_list *list GUARDED_BY(lock); /* atomic: workers compare it with theirs */
-	struct stat loaded GUARDED_BY(lock);
-	struct login_queue queue GUARDED_BY(lock), over GUARDED_BY(lock);
-	uint32_t over_count;                     /* atomic */
-	struct endpoint served GUARDED_BY(lock); /* who was served last */
-	struct login_cache cache;                /* under the lock, but for its key */
-};
 
 /* ---------------------------------------------------------------- the list of users */
 
@@ -87,7 +41,8 @@ logins_take(struct logins *l)
 
 	lock_take(&l->lock);
 	list = (struct user_list *)(uintptr_t)l->list;
-	list->references++;
+	if (list != NULL)
+		list->references++;
 	lock_release(&l->lock);
 	return list;
 }
@@ -111,9 +66,9 @@ logins_release(struct logins *l, const struct user_list **out)
 	free(list);
 }
 
-/* Puts LIST, read from a file that was SEEN, in the place of the old one, and tells the workers. */
+/* Puts LIST in the place of the old one, and tells the workers. */
 static void
-publish(struct logins *l, struct user_list *list, const struct stat *seen)
+publish(struct logins *l, struct user_list *list)
 {
 	const struct user_list *old;
 
@@ -121,15 +76,16 @@ publish(struct logins *l, struct user_list *list, const struct stat *seen)
 	lock_take(&l->lock);
 	old = l->list;
 	store_release(&l->list, list);
-	l->loaded = *seen;
 	for (uint32_t i = 0; l->server != NULL && i < l->server->worker_count; i++)
 		worker_wake(l->server->workers[i]);
 	lock_release(&l->lock);
+	if (old != NULL)
+		user_changes_log(&old->users, &list->users, l->path);
 	logins_release(l, &old);
 }
 
 static bool
-load(struct logins *l, char error[USERS_ERROR_MAX])
+load_users(struct logins *l, char error[USERS_ERROR_MAX])
 {
 	struct user_list *list = calloc(1, sizeof(*list));
 
@@ -142,43 +98,80 @@ load(struct logins *l, char error[USERS_ERROR_MAX])
 		return false;
 	}
 	if (list->users.count == 0) {
-		(void)snprintf(error, USERS_ERROR_MAX, "the users' file %s has no user", l->path);
+		(void)snprintf(
+		    error, USERS_ERROR_MAX, "the users file %s contains no users", l->path);
 		users_fini(&list->users);
 		free(list);
 		return false;
 	}
-	publish(l, list, &list->users.file.stat);
+	if (list->users.odd_line > 0)
+		log_warn("line %u of the users file %s: a key prefix looks like a pattern, but is "
+			 "compared literally; only a trailing * is a wildcard",
+		    list->users.odd_line, l->path);
+	publish(l, list);
+	return true;
+}
+
+/* ---------------------------------------------------------------- loading */
+
+static bool
+load_passwords(struct logins *l, bool starting)
+{
+	struct password_file fresh, old;
+
+	if (!password_file_init(&fresh, l->path, l->source == LOGINS_PWDB))
+		return false;
+	if (!starting)
+		log_notice("read %u users from %s, owned by uid %u", fresh.count, l->path,
+		    (unsigned)fresh.owner);
+	lock_take(&l->lock);
+	old = l->passwords;
+	l->passwords = fresh;
+	lock_release(&l->lock);
+	password_file_fini(&old);
+	return true;
+}
+
+/* On failure, logs why and keeps the current users. */
+static bool
+load(struct logins *l, bool starting)
+{
+	char error[USERS_ERROR_MAX];
+
+	lock_assert_held(&l->reload_lock);
+	file_watch_reset(&l->file, l->path);
+	if (l->source == LOGINS_LIBSASL)
+		return starting && auth_sasl_init();
+	if (l->source != LOGINS_USERS)
+		return load_passwords(l, starting);
+	if (!load_users(l, error)) {
+		log_error("%s%s",
+		    starting ? "" : "cannot reload the users, keeping the current ones: ", error);
+		return false;
+	}
+	if (!starting)
+		log_notice("reloaded the users from %s", l->path);
 	return true;
 }
 
 void
 logins_reload(struct logins *l)
 {
-	char error[USERS_ERROR_MAX];
-
-	if (load(l, error))
-		log_info("read the users again from %s", l->path);
-	else
-		log_error("the users stay as they were: %s", error);
+	lock_take(&l->reload_lock);
+	(void)load(l, false);
+	lock_release(&l->reload_lock);
 }
 
-/* An editor may write a file in pieces, so one that changes is not read yet. */
-static void
-follow_file(struct logins *l)
+/* An editor may write the users file in pieces, and a missing user would be disconnected. A change
+ * to the file of -S applies at once, as in memcached. */
+void
+logins_follow_file(struct logins *l)
 {
-	struct stat now = {0};
-	bool rests, is_new;
-
-	(void)stat(l->path, &now);
-	rests = file_is_same(&l->looked_at, &now);
-	l->looked_at = now;
-	lock_take(&l->lock);
-	is_new = rests && !file_is_same(&l->loaded, &now);
-	if (is_new)
-		l->loaded = now; /* a wrong file is told of once */
-	lock_release(&l->lock);
-	if (is_new)
-		logins_reload(l);
+	lock_take(&l->reload_lock);
+	if (l->source == LOGINS_USERS ? file_watch_settled(&l->file, l->path)
+				      : file_watch_changed(&l->file, l->path) && l->file.exists)
+		(void)load(l, false);
+	lock_release(&l->reload_lock);
 }
 
 /* ---------------------------------------------------------------- what is remembered */
@@ -265,11 +258,18 @@ take_next(struct logins *l)
 	return next;
 }
 
-/* LOGIN is over, and its worker is to know. */
+/* LOGIN is over: wakes the thread that waits for it. */
 static void
 tell(struct logins *l, struct login *login)
 {
 	lock_assert_held(&l->lock);
+	if (login->conn == NULL) {
+		login->state = LOGIN_TOLD;
+		(void)add_relaxed(&l->auth_cmds, (uint64_t)1);
+		(void)add_relaxed(&l->auth_errors, (uint64_t)!login->right);
+		(void)eventfd_write(login->wake_fd, 1);
+		return;
+	}
 	login->state = LOGIN_OVER;
 	TAILQ_INSERT_TAIL(&l->over, login, entry);
 	(void)add_relaxed(&l->over_count, 1u);
@@ -363,7 +363,7 @@ look_for_gone(struct logins *l)
 	lock_take(&l->lock);
 	for (login = TAILQ_FIRST(&l->queue); login != NULL; login = next) {
 		next = TAILQ_NEXT(login, entry);
-		if (login->waited) {
+		if (login->waited && login->conn != NULL) {
 			ends[n] = (struct pollfd){.fd = login->conn->fd, .events = POLLRDHUP};
 			some[n++] = login;
 		}
@@ -379,49 +379,55 @@ look_for_gone(struct logins *l)
 void
 logins_second(struct logins *l)
 {
-	follow_file(l);
+	if (l->source != LOGINS_USERS)
+		return;
+	logins_follow_file(l);
 	look_for_gone(l);
 }
 
 /* ---------------------------------------------------------------- logins */
 
 struct login *
-logins_begin(struct conn *c, struct slice name, struct slice password)
+login_new(struct logins *l, const struct user_list *list, struct slice name, struct slice password,
+    size_t size)
 {
-	struct worker *w = c->worker;
-	struct logins *l = w->server->logins;
-	struct login *login = calloc(1, sizeof(*login));
+	struct login *login = calloc(1, sizeof(*login) + size);
 	struct slice hash;
 
-	ASSERT(worker_is_own(w) && name.len <= USER_TEXT_MAX && password.len <= USER_TEXT_MAX);
+	ASSERT(name.len <= USER_TEXT_MAX && password.len <= USER_TEXT_MAX);
 	if (login == NULL)
 		return NULL;
 	login->logins = l;
-	login->conn = c;
-	login->from = c->endpoint;
-	login->exists = find(l, w->users, name, &hash) != NULL;
+	login->exists = find(l, list, name, &hash) != NULL;
 	login->name_len = (unsigned)name.len;
 	login->password_len = (unsigned)password.len;
 	bytes_copy(login->name, name.ptr, name.len);
 	bytes_copy(login->password, password.ptr, password.len);
 	bytes_copy(login->hash, hash.ptr, hash.len);
+	return login;
+}
+
+void
+logins_enqueue(struct logins *l, struct login *login)
+{
 	lock_take(&l->lock);
 	TAILQ_INSERT_TAIL(&l->queue, login, entry);
 	lock_release(&l->lock);
 	(void)sem_post(&l->wanted);
-	return login;
 }
 
-enum login_progress
-login_look(struct login *login)
+struct login *
+logins_begin(struct logins *l, struct slice name, struct slice password, int wake_fd)
 {
-	enum login_progress progress = LOGIN_WAITS;
+	const struct user_list *list = logins_take(l);
+	struct login *login = login_new(l, list, name, password, 0);
 
-	lock_take(&login->logins->lock);
-	if (login->state >= LOGIN_OVER)
-		progress = login->given_up ? LOGIN_GIVEN_UP : LOGIN_CHECKED;
-	lock_release(&login->logins->lock);
-	return progress;
+	logins_release(l, &list);
+	if (login == NULL)
+		return NULL;
+	login->wake_fd = wake_fd;
+	logins_enqueue(l, login);
+	return login;
 }
 
 /* Takes LOGIN out of the queue that it is in. False where the thread has it, which frees it then. */
@@ -445,176 +451,56 @@ take_back(struct login *login)
 	return mine;
 }
 
-/* The list may have changed since the password was hashed. */
-const struct user *
+enum login_answer
 login_end(struct login **out)
 {
 	struct login *login = *out;
-	struct conn *c = login->conn;
-	const struct user *user = NULL;
+	enum login_answer answer = LOGIN_NEW;
 
-	ASSERT(worker_is_own(c->worker));
 	*out = NULL;
 	if (!take_back(login))
-		return NULL;
-	if (login->right)
-		user = users_find(&c->worker->users->users, slice_of(login->name, login->name_len));
-	if (user != NULL && !slice_is(user->hash, login->hash))
-		user = NULL;
+		return answer;
+	if (login->state >= LOGIN_OVER)
+		answer = login->right ? LOGIN_RIGHT : LOGIN_WRONG;
 	explicit_bzero(login, sizeof(*login));
 	free(login);
-	return user;
-}
-
-/* ---------------------------------------------------------------- connections */
-
-/* Whether C has a place for its user: connections within the process and links have none, or need none. */
-static bool
-has_place(const struct conn *c)
-{
-	return c->worker->users != NULL && !c->inner && !c->linked &&
-	    (c->from == NULL || !c->from->trusted);
-}
-
-const struct user *
-conn_user(const struct conn *c)
-{
-	return has_place(c) ? conn_front(c)->user : NULL;
-}
-
-enum log_level
-audit_level(const struct server *server)
-{
-	return server->auth_required ? LOG_LEVEL_WARN : LOG_LEVEL_INFO;
+	return answer;
 }
 
 void
-conn_audit(const struct conn *c, const char *format, ...)
+logins_add_counters(const struct logins *l, struct counters *sum)
 {
-	const struct user *user = conn_user(c);
-	char from[ENDPOINT_TEXT_MAX];
-	va_list arguments;
-
-	/* server/http tells of its clients itself. */
-	if (c->from != NULL && c->from->fd < 0)
-		return;
-	endpoint_text(&c->endpoint, from);
-	va_start(arguments, format);
-	audit_va(audit_level(c->worker->server), user != NULL ? user->name : slice_of("", 0), from,
-	    format, arguments);
-	va_end(arguments);
-}
-
-/* Clients that have not logged in are asked with their first command whether they want to, even where they may do all. */
-static void
-set_user(struct conn *c, const struct user *user)
-{
-	conn_front(c)->user = user;
-	c->authenticated =
-	    user != NULL && user_is_free(user) && !slice_is(user->name, USER_ANYBODY);
-}
-
-bool
-conn_set_user(struct conn *c, struct slice name)
-{
-	const struct users *users = &c->worker->users->users;
-	const struct user *user = name.len > 0 ? users_find(users, name) : NULL;
-
-	ASSERT(has_place(c));
-	set_user(c, user != NULL ? user : users_anybody(users));
-	return user != NULL;
-}
-
-/* C follows the list USERS. A client that is not in it any more is hung up on, and so is one that watches others and may not. */
-static void
-follow(struct conn *c, const struct users *users)
-{
-	const struct user *old = conn_front(c)->user, *user;
-
-	if (old == NULL) {
-		set_user(c, users_anybody(users));
-		return;
-	}
-	user = users_find(users, old->name);
-	if ((user == NULL && !slice_is(old->name, USER_ANYBODY)) ||
-	    (user_has(old, USER_WATCH) && (user == NULL || !user_has(user, USER_WATCH)))) {
-		conn_close(c, CONN_NORMAL);
-		worker_queue_turn(c->worker, c);
-	}
-	set_user(c, user);
-}
-
-static void
-follow_list(struct worker *w)
-{
-	const struct user_list *old = w->users;
-	const struct user_list *list = logins_take(w->server->logins);
-	struct conn *c;
-
-	TAILQ_FOREACH(c, &w->conns, all) {
-		if (has_place(c))
-			follow(c, &list->users);
-	}
-	w->users = list;
-	logins_release(w->server->logins, &old);
-}
-
-static void
-wake_conns(struct logins *l, const struct worker *w)
-{
-	struct login *login, *next;
-
-	lock_take(&l->lock);
-	for (login = TAILQ_FIRST(&l->over); login != NULL; login = next) {
-		next = TAILQ_NEXT(login, entry);
-		if (login->conn->worker != w)
-			continue;
-		TAILQ_REMOVE(&l->over, login, entry);
-		login->state = LOGIN_TOLD;
-		(void)sub_relaxed(&l->over_count, 1u);
-		conn_wake(login->conn);
-	}
-	lock_release(&l->lock);
-}
-
-void
-logins_turn(struct worker *w)
-{
-	struct logins *l = w->server->logins;
-
-	ASSERT(worker_is_own(w));
-	if (l == NULL)
-		return;
-	if (load_acquire(&l->list) != w->users)
-		follow_list(w);
-	if (load_relaxed(&l->over_count) > 0)
-		wake_conns(l, w);
+	sum->auth_cmds += load_relaxed(&l->auth_cmds);
+	sum->auth_errors += load_relaxed(&l->auth_errors);
 }
 
 /* ---------------------------------------------------------------- their life */
 
 bool
-logins_new(struct logins **out, const char *path, char error[USERS_ERROR_MAX])
+logins_new(struct logins **out, enum login_source source, const char *path)
 {
 	struct logins *l = calloc(1, sizeof(*l));
+	bool good;
 
-	if (l == NULL || !login_cache_init(&l->cache)) {
-		(void)snprintf(error, USERS_ERROR_MAX, "out of memory");
+	if (l == NULL || (source == LOGINS_USERS && !login_cache_init(&l->cache))) {
+		log_error("out of memory");
 		free(l);
 		return false;
 	}
+	l->source = source;
 	l->path = path;
+	lock_init(&l->reload_lock, LOCK_AUTH_RELOAD);
 	lock_init(&l->lock, LOCK_AUTH);
 	TAILQ_INIT(&l->queue);
 	TAILQ_INIT(&l->over);
 	ASSERT(sem_init(&l->wanted, 0, 0) == 0);
 	*out = l;
-	if (load(l, error)) {
-		l->looked_at = l->loaded;
-		return true;
-	}
-	logins_free(out);
-	return false;
+	lock_take(&l->reload_lock);
+	good = load(l, true);
+	lock_release(&l->reload_lock);
+	if (!good)
+		logins_free(out);
+	return good;
 }
 
 void
@@ -627,8 +513,12 @@ logins_free(struct logins **logins)
 		return;
 	ASSERT(TAILQ_EMPTY(&l->queue) && TAILQ_EMPTY(&l->over));
 	logins_release(l, &l->list);
+	password_file_fini(&l->passwords);
+	if (l->source == LOGINS_LIBSASL)
+		auth_sasl_fini();
 	(void)sem_destroy(&l->wanted);
 	lock_fini(&l->lock);
+	lock_fini(&l->reload_lock);
 	explicit_bzero(l, sizeof(*l));
 	free(l);
 }
@@ -638,6 +528,8 @@ logins_start(struct logins *l, struct server *server)
 {
 	int error;
 
+	if (l->source != LOGINS_USERS)
+		return 0;
 	store_relaxed(&l->stopping, false);
 	error = pthread_create(&l->thread, NULL, logins_main, l);
 	if (error != 0)
@@ -654,6 +546,8 @@ logins_start(struct logins *l, struct server *server)
 void
 logins_stop(struct logins *l)
 {
+	if (l->source != LOGINS_USERS)
+		return;
 	lock_take(&l->lock);
 	l->server = NULL;
 	lock_release(&l->lock);

@@ -1,13 +1,15 @@
-/* server/core/logins.h: who clients are, where --users is given.
+/* server/core/logins.h: authenticates the clients of every protocol, with --users, -Y or -S.
+ *
+ * -Y and -S check a password at once. They have no ACLs: a client that has logged in may do
+ * everything, and its connection has no user. The rest of this comment is about --users.
  *
  * A password takes tens of milliseconds to check, so no worker does it. What was found out is remembered by a keyed digest: a login that was
  * there before is answered at once.
  *
  *	worker                                              thread "logins"
- *	logins_recall    has it been there before?
- *	logins_begin     if not: queues the login   ---->   hashes the passwords, one at a time
+ *	conn_log_in      answers from the cache,
+ *	                 or queues the login        ---->   hashes the passwords, one at a time
  *	logins_turn      wakes the connection       <----   wakes the worker
- *	login_end        who it is
  *
  * The file is read again when it has changed. Each worker has the list of users by which it serves, and moves its connections to the new one
  * at once: users lose at that moment what they may no longer do.
@@ -18,12 +20,13 @@
 #include <stdbool.h>
 #include <stdint.h>
 
+#include "auth/login_cache.h"
+#include "auth/users.h"
 #include "base/log.h"
-#include "base/login_cache.h"
 #include "base/slice.h"
-#include "base/users.h"
 
 struct conn;
+struct counters;
 struct login;
 struct logins;
 struct server;
@@ -35,11 +38,18 @@ struct user_list {
 	uint32_t references; /* under the lock of the logins */
 };
 
-/* Reads the file PATH, which outlives *OUT. False with a sentence in ERROR. */
-bool logins_new(struct logins **out, const char *path, char error[USERS_ERROR_MAX]);
+enum login_source {
+	LOGINS_USERS,     /* --users */
+	LOGINS_AUTH_FILE, /* -Y */
+	LOGINS_PWDB,      /* -S with a file, which is reloaded at the next login if it changes */
+	LOGINS_LIBSASL,   /* -S without a file */
+};
+
+/* PATH is the file of SOURCE, and outlives *OUT. On failure, logs why and returns false. */
+bool logins_new(struct logins **out, enum login_source source, const char *path);
 void logins_free(struct logins **logins);
 
-/* Starts the thread, when SERVER has workers. Zero or an errno. It ends before they do. */
+/* Starts the thread of --users, when SERVER has workers. Zero or an errno. It ends before they do. */
 int logins_start(struct logins *logins, struct server *server);
 void logins_stop(struct logins *logins);
 
@@ -52,7 +62,7 @@ void logins_reload(struct logins *logins);
  * have waited for a second or two and whose clients have hung up. */
 void logins_second(struct logins *logins);
 
-/* The list that holds. It is valid until it is released, which leaves NULL. */
+/* The current list, or NULL without --users. It is valid until it is released, which leaves NULL. */
 const struct user_list *logins_take(struct logins *logins);
 void logins_release(struct logins *logins, const struct user_list **list);
 
@@ -60,20 +70,34 @@ void logins_release(struct logins *logins, const struct user_list **list);
 enum login_answer logins_recall(struct logins *logins, const struct user_list *list,
     struct slice name, struct slice password, const struct user **user);
 
+/* For a client without a struct conn: queues a login that logins_recall does not know. The eventfd
+ * WAKE_FD is signalled when the password has been checked. Returns NULL if out of memory. */
+struct login *logins_begin(
+    struct logins *logins, struct slice name, struct slice password, int wake_fd);
+
+/* Ends such a login, at any time, and leaves NULL. Returns LOGIN_NEW if it was not checked yet. */
+enum login_answer login_end(struct login **login);
+
+/* Adds those logins to auth_cmds and auth_errors, because no worker counts them. */
+void logins_add_counters(const struct logins *logins, struct counters *sum);
+
 /* ---------------------------------------------------------------- the worker that owns the connection */
 
-/* Has the password checked, which logins_recall does not know. C is paused until then (REPORT_PAUSE). NULL where memory is out. */
-struct login *logins_begin(struct conn *c, struct slice name, struct slice password);
+/* Writes the protocol's reply to a login. */
+typedef void login_reply(struct conn *c, const void *request, bool right);
 
-enum login_progress {
-	LOGIN_WAITS,
-	LOGIN_CHECKED,  /* see login_end */
-	LOGIN_GIVEN_UP, /* the client has hung up */
-};
-enum login_progress login_look(struct login *login);
+/* Logs C's client out, and in as NAME if PASSWORD is right. Counts and audits the attempt, and calls
+ * REPLY. With protocol_ops.keeps_login, a wrong password changes nothing. If the password must be
+ * hashed, C is paused (report.h), and REPLY is called later with a copy of the SIZE bytes at
+ * REQUEST, unless the client hangs up. */
+void conn_log_in(struct conn *c, struct slice name, struct slice password, login_reply *reply,
+    const void *request, size_t size);
 
-/* Ends LOGIN, at any time, and leaves NULL. Returns the user, or NULL where the password is wrong or was not checked. */
-const struct user *login_end(struct login **login);
+/* Logs C's client out, if clients have to log in. */
+void conn_log_out(struct conn *c);
+
+/* Logs C's client out, and counts and audits a failed login: its request was malformed. */
+void conn_refuse_login(struct conn *c);
 
 /* Another thread has woken W: connections whose login is over go on, and all follow a new list. */
 void logins_turn(struct worker *w);
@@ -82,10 +106,30 @@ void logins_turn(struct worker *w);
  * not asked. */
 const struct user *conn_user(const struct conn *c);
 
-/* Writes a line of audit (base/audit.h) about C's client. Where clients have to log in it is there at any level of the log, else from -v on. */
-void conn_audit(const struct conn *c, const char *format, ...)
-    __attribute__((format(printf, 2, 3)));
+/* Whether C's client has yet to authenticate. */
+bool conn_is_stranger(const struct conn *c);
+
+/* Whether C's next command may be a login, and so may contain a password. */
+bool conn_may_log_in(const struct conn *c);
+
+/* Whether C's client may win the right to refill a stale item (the meta flag W). A user who cannot
+ * write, or a REST client, would never refill it, and would keep others from doing so. */
+bool conn_may_refill(const struct conn *c);
+
+/* The level at which administrative commands are audited: without -v if clients must authenticate
+ * or --audit-keys is set. */
 enum log_level audit_level(const struct server *server);
+
+/* Writes an audit line (auth/audit.h) about C's client. */
+void conn_audit(const struct conn *c, enum log_level level, const char *format, ...)
+    __attribute__((format(printf, 3, 4)));
+
+/* Logs the access and returns true if --audit-keys selects KEY. Only the node that the client is
+ * connected to does so. */
+bool conn_audit_key(const struct conn *c, const char *command, struct slice key, bool refused);
+
+/* C, an inner connection, executes what ringctl sends to the peer port. No other node audits that. */
+void conn_audit_as_operator(struct conn *c);
 
 /* C's client is the user NAME from now on; false where there is none. An empty name: it is nobody. */
 bool conn_set_user(struct conn *c, struct slice name);

@@ -314,3 +314,26 @@ outq_end_group(struct outq *q, struct outq_source *src)
 		q->last->ends_group = true;
 	return true;
 }
+
+char *
+outq_take(struct outq *q, struct outq_source *src, char *p, size_t n)
+{
+	struct iovec iov[16];
+
+	while (n > 0) {
+		unsigned pieces = outq_gather(q, src, iov, 16);
+		size_t taken = 0;
+
+		for (unsigned i = 0; i < pieces && taken < n; i++) {
+			size_t part = iov[i].iov_len < n - taken ? iov[i].iov_len : n - taken;
+
+			memcpy(p, iov[i].iov_base, part);
+			p += part;
+			taken += part;
+		}
+		ASSERT(taken > 0);
+		outq_sent(q, src, taken);
+		n -= taken;
+	}
+	return p;
+}

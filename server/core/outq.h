@@ -210,6 +210,9 @@ outq_sent(struct outq *q, struct outq_source *src, size_t n)
 	q->block = q->open = q->at = q->end = NULL;
 }
 
+/* Moves the first N bytes of Q, in which no slot is open, to P. Returns the end. */
+char *outq_take(struct outq *q, struct outq_source *src, char *p, size_t n);
+
 /* ---------------------------------------------------------------- slots, see outq_slot.c */
 
 /* Appends an open slot of WEIGHT. The caller fills and closes it; the queue owns it, and outq_clear frees it. NULL
@@ -252,5 +255,8 @@ void outq_slot_flush_now(struct segment *slot);
 /* Makes the open SLOT the last part of its reply: drops the parts behind it, up to outq_end_group. Open slots among
  * them stay and ignore what they are filled with. False where the reply has not ended yet. */
 bool outq_cut_group(struct outq *q, struct outq_source *src, struct segment *slot);
+
+/* Drops all that follows the open SLOT. Open slots there stay, and ignore what they are filled with. */
+void outq_cut(struct outq *q, struct outq_source *src, struct segment *slot);
 
 #endif

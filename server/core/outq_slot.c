@@ -262,3 +262,12 @@ outq_cut_group(struct outq *q, struct outq_source *src, struct segment *slot)
 	}
 	return true;
 }
+
+void
+outq_cut(struct outq *q, struct outq_source *src, struct segment *slot)
+{
+	ASSERT(slot->kind == SEGMENT_SLOT);
+	for (struct segment *seg = slot->next; seg != NULL; seg = seg->next)
+		segment_drop(q, src, seg);
+	q->at = q->open;
+}

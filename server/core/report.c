@@ -3,6 +3,7 @@
 
 #include "base/assert.h"
 #include "server/core/conn.h"
+#include "server/core/protocol.h"
 
 void
 report_begin(struct conn *c, struct conn_report *report)
@@ -18,6 +19,8 @@ report_step(struct conn *c, struct slice *input)
 	case REPORT_DONE:
 		report_free(&c->report);
 		conn_set_state(c, CONN_COMMANDS);
+		if (c->session != NULL)
+			protocol_of(c)->report_ended(c);
 		return true;
 	case REPORT_MORE:
 		return true;

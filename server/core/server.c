@@ -3,6 +3,7 @@
 
 #include <stdlib.h>
 
+#include "auth/audited_keys.h"
 #include "base/assert.h"
 #include "server/core/counters.h"
 #include "server/core/settings.h"
@@ -12,6 +13,7 @@ bool
 server_init(struct server *server)
 {
 	const struct settings *s = server->settings;
+	const bool audits = s->audit_keys != NULL && s->audit_keys[0] != '\0';
 
 	ASSERT(worker_running == NULL);
 	server->limits = (struct parse_limits){
@@ -19,15 +21,17 @@ server_init(struct server *server)
 	    .item_overhead = settings_item_overhead(s),
 	    .inline_value_max = SERVER_INLINE_VALUE_MAX,
 	    .strict = s->strict,
-	    .sasl = s->sasl || server->logins != NULL,
+	    .sasl = s->sasl || s->users != NULL,
 	};
-	server->auth_required = s->sasl || s->auth_file != NULL || server->logins != NULL;
+	server->auth_required = server->logins != NULL;
 	server->workers = NULL;
 	server->worker_count = 0;
 	conn_handlers_init(server->handlers);
 	server->baseline = counter_baseline_new();
 	server->latency = latency_history_new();
-	return server->baseline != NULL && server->latency != NULL;
+	server->audited = audits ? audited_keys_new(slice_of_string(s->audit_keys)) : NULL;
+	return server->baseline != NULL && server->latency != NULL &&
+	    (!audits || server->audited != NULL);
 }
 
 void
@@ -37,4 +41,5 @@ server_fini(struct server *server)
 	free(server->baseline);
 	server->baseline = NULL;
 	latency_history_free(&server->latency);
+	audited_keys_free(&server->audited);
 }

@@ -2,7 +2,7 @@
  * it.
  *
  * A server begins in this order, while its owner's thread is the only one: the owner (main, or a test) fills in the
- * first part of struct server and calls exec_init; in a cluster membership_attach follows; then workers_start. It ends
+ * first part of struct server and calls exec_init and resp_init; in a cluster membership_attach follows; then workers_start. It ends
  * in the reverse order.
  */
 #ifndef SERVER_CORE_SERVER_H
@@ -14,7 +14,9 @@
 #include "base/lock.h"
 #include "base/slice.h"
 #include "proto/command.h"
+#include "server/core/commit.h"
 #include "server/core/conn.h"
+#include "server/core/health.h"
 #include "slab/store.h"
 
 /* The release of memcached that the server says it is. Clients choose by it which commands they send. */
@@ -24,24 +26,32 @@
 #define SERVER_INLINE_VALUE_MAX (16u << 10)
 
 struct acceptor;
+struct audited_keys;
 struct clock;
 struct cluster;
 struct command;
+struct command_routes;
 struct counter_baseline;
 struct errand;
-struct exec_routes;
+struct flush_request;
+struct journal;
 struct link_start;
 struct listen;
 struct logins;
 struct prefixes;
+struct protocol_ops;
+struct push;
 struct recent;
+struct resp_server;
 struct settings;
 struct slow_log;
 struct stats_group;
+struct stats_sink;
 struct store;
 struct store_key;
 struct tls;
 struct uploads;
+struct warm;
 struct watchers;
 struct worker;
 
@@ -51,10 +61,13 @@ struct server_hooks {
 	/* Begins the end of the process, as SIGINT does; with GRACEFUL, as SIGUSR1 does. */
 	void (*shutdown)(void *context, bool graceful);
 
-	/* Tells whether PASSWORD is right for USER. */
-	bool (*authenticate)(void *context, struct slice user, struct slice password);
-
 	void *context;
+};
+
+struct watch_stats {
+	uint64_t lines;         /* lines made */
+	uint64_t sent, skipped; /* those that watchers got, and those that they lost */
+	uint32_t watchers;
 };
 
 /* What core tells the front end that speaks memcached (server/exec/). The worker that is named, or owns C, calls
@@ -64,9 +77,18 @@ struct front_hooks {
 	void (*closed)(struct conn *c);  /* a client's connection is about to be freed */
 	void (*woken)(struct worker *w); /* another thread has called worker_wake */
 
+	/* W's thread begins (RUNS) or ends its event loop. */
+	void (*runs)(struct worker *w, bool runs);
+
+	/* On a standalone server: the log may have been synced further, see commit_check. */
+	void (*synced)(struct worker *w);
+
 	/* The worker was busy with C until NOW, in ticks (latency.h), and the answers of this turn are late, or C is or was in the middle of a request.
 	 * INPUT is what was executed. */
 	void (*slow)(struct conn *c, struct slice input, uint64_t now);
+
+	/* For server/stats: the counters of `watch`. */
+	void (*watch_stats)(struct watchers *watchers, struct watch_stats *stats);
 };
 
 /* What a cluster adds to a server. The worker that is named, or owns C, calls these. Where w->cluster is NULL it calls
@@ -85,13 +107,16 @@ struct cluster_hooks {
 	 * the changes that were made here. ROUND counts the calls, a millisecond apart. */
 	bool (*busy)(struct worker *w, unsigned round);
 
+	/* The log may have been synced further, see commit_check. */
+	void (*synced)(struct worker *w);
+
 	/* Takes the link of worker_hand_over_link, and frees START. */
 	void (*adopt)(struct worker *w, struct link_start *start);
 
 	/* The connection of a client is new; is about to execute input; is about to be freed with requests to other
 	 * nodes that are not answered. */
 	void (*conn_opened)(struct conn *c);
-	void (*conn_input)(struct conn *c);
+	void (*conn_input)(struct conn *c, const struct slice *input);
 	void (*conn_closed)(struct conn *c);
 
 	/* For connections whose output has a blocked slot: the first tells whether C may get more of the reply, the
@@ -100,19 +125,37 @@ struct cluster_hooks {
 	void (*conn_resume)(struct conn *c);
 
 	/* Execute the commands that concern the whole cluster. */
-	void (*flush)(struct conn *c, const struct command *cmd, int64_t delay);
-	void (*wait)(struct conn *c, const struct command *cmd);
+	void (*flush)(struct conn *c, struct reply_to to, const struct flush_request *request);
+	void (*wait)(struct conn *c, struct reply_to to, unsigned replicas, uint64_t milliseconds);
 	void (*config)(struct conn *c, const struct command *cmd);
 
-	/* Deletes KEY, which a delete has not found here, at the nodes that may still have it. STORE_OK where KEY has
-	 * come to this node meanwhile, and was deleted. */
+	/* Deletes KEY, which a delete has not found here, at the nodes that may still have it. STORE_EXISTS, and
+	 * nothing is deleted, if KEY has come to this node meanwhile. */
 	enum store_result (*delete_missing)(struct worker *w, const struct store_key *key);
 
-	/* Groups of statistics (server/exec/stats.h), up to one whose name is NULL. */
+	/* See compat_permits in compat.h. */
+	bool (*permits)(struct worker *w, bool writes, char *why);
+
+	/* Groups of statistics (server/stats/stats.h), up to one whose name is NULL. */
 	const struct stats_group *stats_groups;
 
-	/* Executes commands for keys of other nodes, see server/exec/routes.h. */
-	const struct exec_routes *routes;
+	/* Executes commands for keys of other nodes, see server/command/routes.h. */
+	const struct command_routes *routes;
+};
+
+/* What commands ask of --warm-from (server/warm/). Any worker calls these. */
+struct warm_hooks {
+	/* Stops warming. Call it before a client's flush takes effect. */
+	void (*flush)(struct warm *warm);
+
+	/* `warm resume NAME`. Returns NULL, or the line with which it is refused. */
+	const char *(*resume)(struct warm *warm, struct slice name);
+
+	void (*stats)(struct conn *c, struct stats_sink *sink);
+
+	/* Called in each ROUND of a graceful stop. Takes the old pool's replies, and returns whether
+	 * any worker still has commands that wait for them. */
+	bool (*drain)(struct worker *w, unsigned round);
 };
 
 /* But for the atomic fields nothing here changes while there are workers. */
@@ -122,21 +165,27 @@ struct server {
 	struct settings *settings;
 	struct clock *clock;
 	struct tls *tls;                 /* NULL: no socket wants TLS */
-	struct logins *logins;           /* NULL: --users is not given */
+	struct logins *logins;           /* NULL: no --users, -Y or -S */
 	const struct listen *listen;     /* NULL: `stats conns` shows no listening sockets */
 	const struct acceptor *acceptor; /* NULL: its statistics are 0 */
+	struct journal *journal;         /* NULL: no --data-dir */
 	struct server_hooks hooks;
 
 	/* membership sets these; NULL: the node is by itself. */
 	struct cluster *cluster;
 	const struct cluster_hooks *cluster_hooks;
+	uint32_t compat; /* atomic: see server/membership/compat.h; 0 on a standalone server */
 
 	/* How connections take their input, by enum conn_state. Each room sets the handlers of its states. */
 	struct conn_handler handlers[CONN_STATES];
 
+	/* By enum protocol. Each front end sets the tables of its protocols. */
+	const struct protocol_ops *protocols[PROTOCOLS];
+
 	/* core, by server_init. */
 	struct parse_limits limits;
 	bool auth_required;                /* -Y, -S, --users: clients must authenticate first */
+	struct audited_keys *audited;      /* NULL: --audit-keys is not given */
 	struct counter_baseline *baseline; /* see counters.c */
 	struct latency_history *latency;   /* see latency.c */
 	struct errand *errand; /* atomic: what another thread wants of a worker, see errand.h */
@@ -149,11 +198,37 @@ struct server {
 	struct recent *recent;     /* the prefixes that were read lately */
 	struct uploads *uploads;   /* long values that wait for memory */
 	struct slow_log *slow;
+	struct push *push;     /* pub/sub */
+	uint32_t notify_flags; /* atomic: see server/push/notify.h */
+	uint64_t last_backup;  /* atomic: Unix time of the last `backup done`; 0 = none */
+
+	/* resp, by resp_init; NULL: Redis clients are not recognised. */
+	struct resp_server *resp;
 
 	/* core, by workers_start. A test may set one worker of worker_new. */
 	struct worker **workers;
 	uint32_t worker_count;
+	uint32_t awaiting_workers; /* atomic: those that look for key locks (command/await.h) */
+
+	/* warm, by warm_new; NULL: --warm-from is not given. */
+	struct warm *warm;
+	const struct warm_hooks *warm_hooks;
+
+	size_t input_held; /* atomic: bytes of large input buffers, see input_budget.h */
+	size_t txn_held;   /* atomic: bytes of large transactions, see server/txn/budget.h */
+
+	struct commit_stats commits;
+
+	struct health health; /* has its own lock */
 };
+
+/* A client's flush is about to take effect. */
+static inline void
+server_will_flush(const struct server *server)
+{
+	if (server->warm != NULL)
+		server->warm_hooks->flush(server->warm);
+}
 
 /* Sets core's part of a server whose owner has set its own. False where memory is out. exec_init calls it, exec_fini
  * the other. */

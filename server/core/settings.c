@@ -5,7 +5,6 @@
 
 #include <errno.h>
 #include <math.h>
-#include <stdarg.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -15,6 +14,7 @@
 #include "base/atomics.h"
 #include "base/number.h"
 #include "base/quantity.h"
+#include "server/core/settings_error.h"
 
 enum kind {
 	KIND_BOOL,
@@ -39,6 +39,8 @@ enum kind {
 	KIND_MINORITY,
 	KIND_LOG,
 	KIND_PEERTLS,
+	KIND_SYNC,
+	KIND_SCOPE,
 	KIND_MAX
 };
 
@@ -47,7 +49,7 @@ static const struct setting_row rows[SETTING_COUNT] = {
 #define SETTING(                                                                                   \
     symbol, kind, place, effect, letter, name, dflt, min, max, unit, stat, refusal, text)          \
 	{#symbol, name, text, unit, stat, refusal, min, max, offsetof(struct settings, symbol),    \
-	    KIND_##kind, PLACE_##place, EFFECT_##effect, letter},
+	    sizeof(SETTING_TYPE_##kind), KIND_##kind, PLACE_##place, EFFECT_##effect, letter},
 #include "server/core/tbl/settings.h"
 #undef SETTING
 };
@@ -72,6 +74,8 @@ static const struct setting_choice failovers[] = {SETTINGS_FAILOVERS(CHOICE) END
 static const struct setting_choice minorities[] = {SETTINGS_MINORITIES(CHOICE) END_OF_CHOICES};
 static const struct setting_choice log_formats[] = {SETTINGS_LOG_FORMATS(CHOICE) END_OF_CHOICES};
 static const struct setting_choice peer_tls[] = {SETTINGS_PEER_TLS(CHOICE) END_OF_CHOICES};
+static const struct setting_choice syncs[] = {JOURNAL_SYNCS(CHOICE) END_OF_CHOICES};
+static const struct setting_choice scopes[] = {JOURNAL_SCOPES(CHOICE) END_OF_CHOICES};
 
 static const struct setting_choice *const choices_of[KIND_MAX] = {
     [KIND_PROTOCOL] = protocols,
@@ -84,6 +88,8 @@ static const struct setting_choice *const choices_of[KIND_MAX] = {
     [KIND_MINORITY] = minorities,
     [KIND_LOG] = log_formats,
     [KIND_PEERTLS] = peer_tls,
+    [KIND_SYNC] = syncs,
+    [KIND_SCOPE] = scopes,
 };
 
 const struct setting_row *
@@ -103,6 +109,24 @@ bool
 settings_is_flag(enum setting_id id)
 {
 	return settings_row(id)->kind <= KIND_COUNT;
+}
+
+bool
+settings_is_string(enum setting_id id)
+{
+	return settings_row(id)->kind == KIND_STRING || settings_is_list(id);
+}
+
+bool
+settings_is_list(enum setting_id id)
+{
+	return settings_row(id)->kind == KIND_LIST;
+}
+
+bool
+settings_is_size(enum setting_id id)
+{
+	return settings_row(id)->kind == KIND_SIZE;
 }
 
 void
@@ -126,16 +150,6 @@ settings_fini(struct settings *s)
 			*string = NULL;
 		}
 	}
-}
-
-static bool __attribute__((format(printf, 2, 3))) fail(char *error, const char *fmt, ...)
-{
-	va_list ap;
-
-	va_start(ap, fmt);
-	(void)vsnprintf(error, SETTINGS_ERROR_MAX, fmt, ap);
-	va_end(ap);
-	return false;
 }
 
 /* How the operator writes the option, without a value. */
@@ -174,8 +188,8 @@ refuse_generic(const struct setting_row *row, const char *text, char *error)
 		break;
 	case KIND_SIZE:
 		(void)snprintf(wanted, sizeof(wanted),
-		    "a number of %s from %.0f to %.0f, or one with k, m or g behind it", row->unit,
-		    row->min / (double)quantity_unit_bytes(row->unit),
+		    "a number of %s from %.0f to %.0f, or a size with a k, m or g suffix",
+		    row->unit, row->min / (double)quantity_unit_bytes(row->unit),
 		    row->max / (double)quantity_unit_bytes(row->unit));
 		break;
 	case KIND_DOUBLE:
@@ -185,7 +199,7 @@ refuse_generic(const struct setting_row *row, const char *text, char *error)
 		break;
 	default:
 		(void)snprintf(
-		    wanted, sizeof(wanted), "a whole number from %.0f to %.0f", row->min, row->max);
+		    wanted, sizeof(wanted), "an integer from %.0f to %.0f", row->min, row->max);
 		break;
 	}
 	if (choices_of[row->kind] != NULL)
@@ -366,14 +380,14 @@ set_field(const struct setting_row *row, void *field, const char *text)
 	}
 }
 
-/* The flags that a row has by default, to turn them round. */
-static bool
-default_flag(enum setting_id id)
+bool
+settings_flag_on(enum setting_id id)
 {
 	struct settings s;
 
 	settings_init(&s);
-	return *(const bool *)((const char *)&s + rows[id].offset);
+	return rows[id].place != PLACE_OPTION ||
+	    !*(const bool *)((const char *)&s + rows[id].offset);
 }
 
 /* What setting ID does to others. */
@@ -422,7 +436,7 @@ settings_set(struct settings *s, enum setting_id id, const char *text, char *err
 	if (row->kind == KIND_COUNT) {
 		*(uint32_t *)field += 1;
 	} else if (settings_is_flag(id)) {
-		*(bool *)field = row->place == PLACE_OPTION ? !default_flag(id) : true;
+		*(bool *)field = settings_flag_on(id);
 	} else if (text == NULL && id == SETTING_slab_automove) {
 		s->slab_automove = 1;
 	} else if (text == NULL && id != SETTING_resp_obj_mem_limit) {
@@ -454,18 +468,6 @@ settings_unset(struct settings *s, enum setting_id id, char *error)
 	return true;
 }
 
-static bool
-check_sizes(const struct settings *s, char *error)
-{
-	if (s->item_size_max < 1024)
-		return fail(error, "Item max size cannot be less than 1024 bytes.");
-	if (s->item_size_max > s->memory_limit / 2)
-		return fail(error, "Cannot set item size limit higher than 1/2 of memory max.");
-	if (s->item_size_max > STORE_VALUE_MAX)
-		return fail(error, "Cannot set item size limit higher than a gigabyte.");
-	return true;
-}
-
 static const char *
 choice_name(const struct setting_choice *choice, int value)
 {
@@ -473,101 +475,6 @@ choice_name(const struct setting_choice *choice, int value)
 		choice++;
 	ASSERT(choice->name != NULL && choice->value == value);
 	return choice->name;
-}
-
-/* Each way to authenticate is of one protocol, and forces it. */
-static bool
-check_authentication(struct settings *s, char *error)
-{
-	bool chosen = s->given[SETTING_protocol];
-
-	if (s->sasl && s->auth_file != NULL)
-		return fail(error, "-S and -Y contradict each other");
-	if (s->users != NULL && (s->sasl || s->auth_file != NULL))
-		return fail(error,
-		    "--users takes the place of -Y and -S, for the text and the binary protocol: give it alone");
-	if (s->sasl && chosen && s->protocol != BINDING_BINARY)
-		return fail(error, "ERROR: You cannot allow the ASCII protocol while using SASL.");
-	if (s->auth_file != NULL && chosen && s->protocol != BINDING_ASCII)
-		return fail(error,
-		    "ERROR: You cannot allow the BINARY protocol while using ascii authentication "
-		    "tokens.");
-	if (s->sasl)
-		s->protocol = BINDING_BINARY;
-	else if (s->auth_file != NULL)
-		s->protocol = BINDING_ASCII;
-	return true;
-}
-
-/* Whether what is said of an authority outside of the cluster goes together. */
-static bool
-check_authority(const struct settings *s, char *error)
-{
-	static const enum setting_id ids[] = {SETTING_authority_ca, SETTING_authority_cert,
-	    SETTING_authority_key, SETTING_authority_login};
-
-	for (size_t i = 0; s->authority == NULL && i < sizeof(ids) / sizeof(ids[0]); i++)
-		if (s->given[ids[i]])
-			return fail(error, "--%s needs --authority: the etcd that it is for",
-			    rows[ids[i]].name);
-	if (s->authority_key != NULL && s->authority_cert == NULL)
-		return fail(
-		    error, "--authority-key needs --authority-cert: the certificate of that key");
-	if (s->authority != NULL && s->failover == FAILOVER_OFF)
-		return fail(error,
-		    "--authority and --failover=off contradict each other: the etcd is there to decide who takes over");
-	return true;
-}
-
-/* Whether what is said of a cluster goes together. */
-static bool
-check_cluster(const struct settings *s, char *error)
-{
-	static const enum setting_id ids[] = {SETTING_node, SETTING_secret, SETTING_cluster_id,
-	    SETTING_ring, SETTING_ring_points, SETTING_replicas, SETTING_read_replicas,
-	    SETTING_min_replicas, SETTING_replication_backlog, SETTING_refill_rate,
-	    SETTING_peer_timeout, SETTING_failover_wait, SETTING_replace_after, SETTING_failover,
-	    SETTING_witness, SETTING_minority, SETTING_state_dir, SETTING_authority,
-	    SETTING_authority_ca, SETTING_authority_cert, SETTING_authority_key,
-	    SETTING_authority_login};
-
-	const char *option = s->join != NULL ? "join" : "peers";
-
-	for (size_t i = 0; s->peers == NULL && s->join == NULL && i < sizeof(ids) / sizeof(ids[0]);
-	     i++)
-		if (s->given[ids[i]])
-			return fail(
-			    error, "--%s is for a cluster: it needs --peers", rows[ids[i]].name);
-	if (s->peers == NULL && s->join == NULL)
-		return true;
-	if (s->peer_tls != PEER_TLS_OFF && s->ssl_ca_cert == NULL)
-		return fail(error,
-		    "--peer-tls needs -o ssl_ca_cert: the certificates of the authorities of the nodes");
-	if (s->secret == NULL && s->peer_tls != PEER_TLS_REQUIRE)
-		return fail(
-		    error, "--%s needs --secret: a file with the secret of the cluster", option);
-	if (s->min_replicas > s->replicas)
-		return fail(error, "--min-replicas cannot be more than --replicas, which is %u",
-		    s->replicas);
-	return check_authority(s, error);
-}
-
-bool
-settings_check(struct settings *s, char *error)
-{
-	if (!check_sizes(s, error) || !check_authentication(s, error) || !check_cluster(s, error))
-		return false;
-	if (s->hot_lru_pct + s->warm_lru_pct > 80)
-		return fail(error, "hot_lru_pct + warm_lru_pct cannot be more than 80%% combined");
-	if (s->temp_lru && !s->lru_maintainer)
-		return fail(error, "temporary_ttl requires lru_maintainer to be enabled");
-	if (!s->evictions && s->given[SETTING_eviction] && s->eviction != STORE_EVICT_NONE)
-		return fail(error, "-M and --eviction=%s contradict each other",
-		    choice_name(evictions, (int)s->eviction));
-	if (!s->evictions)
-		s->eviction = STORE_EVICT_NONE;
-	s->evictions = s->eviction != STORE_EVICT_NONE;
-	return true;
 }
 
 /* What memcached prints for a string that is not set. */
@@ -662,7 +569,7 @@ settings_stats(const struct settings *s, settings_visitor *visit, void *context)
 enum log_level
 settings_log_level(uint32_t verbosity)
 {
-	static const enum log_level levels[] = {LOG_LEVEL_WARN, LOG_LEVEL_INFO, LOG_LEVEL_DEBUG};
+	static const enum log_level levels[] = {LOG_LEVEL_NOTICE, LOG_LEVEL_INFO, LOG_LEVEL_DEBUG};
 
 	return levels[verbosity < 2 ? verbosity : 2];
 }
@@ -674,11 +581,24 @@ chunk_min(const struct settings *s)
 	return s->chunk_size < 4096 ? s->chunk_size : 4096;
 }
 
+/* Estimates the memory outside the store: the program, its threads, and in a cluster the backlog and
+ * the keeper. Connections come on top. */
+static size_t
+process_overhead(const struct settings *s)
+{
+	const size_t program = ((size_t)12 + s->threads) << 20, keeper = (size_t)5 << 20;
+
+	if (s->peers == NULL && s->join == NULL)
+		return program;
+	return program + keeper + s->replication_backlog;
+}
+
 void
 settings_store_options(const struct settings *s, struct store_options *options)
 {
 	*options = (struct store_options){
 	    .memory_limit = s->memory_limit,
+	    .process_overhead = process_overhead(s),
 	    .item_size_max = s->item_size_max,
 	    /* The key's NUL and the value's line end count there as well. */
 	    .item_overhead = settings_item_overhead(s) + 3,

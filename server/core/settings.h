@@ -3,7 +3,8 @@
  * One struct, made from the rows of server/core/tbl/settings.h. main() fills it before any thread is started; from then
  * on it does not move and its strings do not change. A few numbers and flags change while serving (verbosity,
  * memory_limit, detail_enabled, track_sizes, slow_threshold, oldest_live, those of slabs automove, lru and lru_crawler): these are read
- * by load_relaxed and written by store_relaxed by whoever executes the command.
+ * by load_relaxed and written by store_relaxed by whoever executes the command. A reload changes the
+ * LIVE rows in the same way.
  */
 #ifndef SERVER_CORE_SETTINGS_H
 #define SERVER_CORE_SETTINGS_H
@@ -14,49 +15,57 @@
 
 #include "base/log.h"
 #include "cluster/ring.h"
+#include "server/journal/journal.h"
 #include "slab/store.h"
 
 /* CHOICE(symbol, name, text): the enumerations of the table beside STORE_EVICTIONS. */
 #define SETTINGS_PROTOCOLS(CHOICE)                                                                 \
-	CHOICE(BINDING_AUTO, "auto", "by the first byte of a connection")                          \
-	CHOICE(BINDING_ASCII, "ascii", "text and meta only")                                       \
-	CHOICE(BINDING_BINARY, "binary", "binary only")
+	CHOICE(                                                                                    \
+	    BINDING_AUTO, "auto", "detect the protocol from the first bytes of each connection")   \
+	CHOICE(BINDING_ASCII, "ascii", "text and meta protocols only")                             \
+	CHOICE(BINDING_BINARY, "binary", "binary protocol only")                                   \
+	CHOICE(BINDING_MEMCACHED, "memcached",                                                     \
+	    "text, meta and binary protocols, but no Redis clients")                               \
+	CHOICE(BINDING_RESP, "resp", "Redis protocol (RESP2 and RESP3) only")
 
 #define SETTINGS_HASHES(CHOICE)                                                                    \
 	CHOICE(HASH_XXH3, "xxh3", "XXH3")                                                          \
-	CHOICE(HASH_MURMUR3, "murmur3", "accepted, XXH3 is used")                                  \
-	CHOICE(HASH_JENKINS, "jenkins", "accepted, XXH3 is used")
+	CHOICE(HASH_MURMUR3, "murmur3", "accepted, but XXH3 is used")                              \
+	CHOICE(HASH_JENKINS, "jenkins", "accepted, but XXH3 is used")
 
 #define SETTINGS_BALANCES(CHOICE)                                                                  \
-	CHOICE(STORE_BALANCE_HITS, "hits", "as many requests answered as can be")                  \
-	CHOICE(STORE_BALANCE_BALANCED, "balanced", "between the two")                              \
-	CHOICE(STORE_BALANCE_BYTES, "bytes", "as many bytes answered as can be")
+	CHOICE(STORE_BALANCE_HITS, "hits", "maximize the hit ratio")                               \
+	CHOICE(STORE_BALANCE_BALANCED, "balanced", "balance the hit ratio and the byte hit ratio") \
+	CHOICE(STORE_BALANCE_BYTES, "bytes", "maximize the byte hit ratio")
 
 #define SETTINGS_IOS(CHOICE)                                                                       \
-	CHOICE(IO_AUTO, "auto", "the best that the system allows")                                 \
+	CHOICE(IO_AUTO, "auto", "use the best backend available")                                  \
 	CHOICE(IO_EVENT, "event", "libevent")                                                      \
 	CHOICE(IO_URING, "uring", "io_uring")
 
 #define SETTINGS_FAILOVERS(CHOICE)                                                                 \
-	CHOICE(FAILOVER_OFF, "off", "by ringctl failover alone")                                   \
-	CHOICE(FAILOVER_AUTO, "auto", "by itself, a second after a node is silent")                \
+	CHOICE(FAILOVER_OFF, "off", "fail over only manually, with ringctl failover")              \
+	CHOICE(FAILOVER_AUTO, "auto",                                                              \
+	    "fail over automatically, about 0.8 s after a node stops responding")                  \
 	CHOICE(FAILOVER_FAST, "fast",                                                              \
-	    "the same after half a second; for machines that are never busy")
+	    "fail over after about 0.5 s; only for hosts that are never overloaded")
 
 #define SETTINGS_MINORITIES(CHOICE)                                                                \
-	CHOICE(MINORITY_READONLY, "readonly", "reads, which may be old, and no changes")           \
-	CHOICE(MINORITY_REFUSE, "refuse", "nothing")                                               \
-	CHOICE(MINORITY_SERVE, "serve", "everything: changes of one side are lost")
+	CHOICE(                                                                                    \
+	    MINORITY_READONLY, "readonly", "serve reads, which may be stale, and reject writes")   \
+	CHOICE(MINORITY_REFUSE, "refuse", "reject reads and writes")                               \
+	CHOICE(MINORITY_SERVE, "serve",                                                            \
+	    "serve reads and writes; one side's writes are lost when the partition heals")
 
 #define SETTINGS_LOG_FORMATS(CHOICE)                                                               \
-	CHOICE(LOG_FORMAT_TEXT, "text", "lines for people")                                        \
-	CHOICE(LOG_FORMAT_JSON, "json", "a JSON object a line, with the time")
+	CHOICE(LOG_FORMAT_TEXT, "text", "plain text")                                              \
+	CHOICE(LOG_FORMAT_JSON, "json", "one JSON object per line, with a timestamp")
 
 #define SETTINGS_PEER_TLS(CHOICE)                                                                  \
-	CHOICE(PEER_TLS_OFF, "off", "in clear text")                                               \
+	CHOICE(PEER_TLS_OFF, "off", "use plaintext")                                               \
 	CHOICE(PEER_TLS_ALLOW, "allow",                                                            \
-	    "over TLS, and in clear text with nodes that do not: while nodes change one by one")   \
-	CHOICE(PEER_TLS_REQUIRE, "require", "over TLS alone; then there may be no --secret")
+	    "use TLS, but accept plaintext peers; for enabling TLS with a rolling restart")        \
+	CHOICE(PEER_TLS_REQUIRE, "require", "require TLS; --secret becomes optional")
 
 #define CHOICE(symbol, name, text) symbol,
 enum binding { SETTINGS_PROTOCOLS(CHOICE) };
@@ -91,6 +100,8 @@ enum peer_tls { SETTINGS_PEER_TLS(CHOICE) };
 #define SETTING_TYPE_MINORITY enum minority_choice
 #define SETTING_TYPE_LOG      enum log_format
 #define SETTING_TYPE_PEERTLS  enum peer_tls
+#define SETTING_TYPE_SYNC     enum journal_sync
+#define SETTING_TYPE_SCOPE    enum journal_scope
 
 enum setting_id {
 #define SETTING(symbol, ...) SETTING_##symbol,
@@ -146,7 +157,7 @@ void settings_store_options(const struct settings *s, struct store_options *opti
 /* ---------------------------------------------------------------- the rows, for help and manual */
 
 enum setting_place { PLACE_OPTION, PLACE_SUB, PLACE_OWN, PLACE_OWNSUB, PLACE_STATE };
-enum setting_effect { EFFECT_ACTS, EFFECT_COMPAT, EFFECT_UNNAMED, EFFECT_ABSENT };
+enum setting_effect { EFFECT_ACTS, EFFECT_LIVE, EFFECT_COMPAT, EFFECT_UNNAMED, EFFECT_ABSENT };
 
 struct setting_choice {
 	const char *name;
@@ -162,7 +173,7 @@ struct setting_row {
 	const char *stat;
 	const char *refusal;
 	double min, max;
-	size_t offset;
+	size_t offset, size; /* of the field in struct settings */
 	uint8_t kind;
 	uint8_t place;  /* enum setting_place */
 	uint8_t effect; /* enum setting_effect */
@@ -177,6 +188,17 @@ const struct setting_choice *settings_choices(enum setting_id id);
 /* Whether the row is a flag without a value. */
 bool settings_is_flag(enum setting_id id);
 
+/* Whether the row is a STRING or a LIST; a LIST; a SIZE. */
+bool settings_is_string(enum setting_id id);
+bool settings_is_list(enum setting_id id);
+bool settings_is_size(enum setting_id id);
+
+/* Whether the option makes the program do something other than serve, as --help does. */
+bool settings_is_action(enum setting_id id);
+
+/* The value of a flag's field if the option is on: false for an option such as disable-cas. */
+bool settings_flag_on(enum setting_id id);
+
 /* What the number counts by which `stats settings` shows the row's value: for sizes "bytes". "" where it shows a
  * text. */
 const char *settings_stat_unit(const struct setting_row *row);
@@ -188,5 +210,18 @@ void settings_stats(const struct settings *s, settings_visitor *visit, void *con
 /* The value as text, as `stats settings` would show it; BUFFER has SETTINGS_ERROR_MAX bytes. Returns BUFFER or a string
  * of the settings'. */
 const char *settings_text(const struct settings *s, enum setting_id id, char *buffer);
+
+/* The value as the configuration file spells it, or "NULL" if it is not set. Secrets are hidden.
+ * BUFFER and the result are as for settings_text(). Any thread. */
+const char *settings_spell(const struct settings *s, enum setting_id id, char *buffer);
+
+/* The value of a STRING or a LIST. NULL if it is not set, or of another kind. */
+const char *settings_string(const struct settings *s, enum setting_id id);
+
+bool settings_equal(const struct settings *a, const struct settings *b, enum setting_id id);
+
+/* Copies one value, but not its entry in GIVEN. Other threads may be reading a LIVE setting of TO.
+ * False if memory is out. */
+bool settings_copy(struct settings *to, const struct settings *from, enum setting_id id);
 
 #endif

@@ -21,6 +21,7 @@ struct slow_log {
 	uint32_t used GUARDED_BY(lock); /* entries of SECOND */
 	uint64_t count GUARDED_BY(
 	    lock); /* entries that were ever added; the next one stands at COUNT modulo LENGTH */
+	uint64_t next_id GUARDED_BY(lock);
 	uint64_t second GUARDED_BY(lock); /* atomic */
 	uint64_t least GUARDED_BY(lock);  /* atomic: a request of SECOND must weigh more */
 	struct slow_entry entries[] GUARDED_BY(lock);
@@ -92,6 +93,13 @@ lightest(struct slow_log *log) REQUIRES(log->lock)
 	return least;
 }
 
+static void
+put(struct slow_log *log, struct slow_entry *place, const struct slow_entry *e) REQUIRES(log->lock)
+{
+	*place = *e;
+	place->id = log->next_id++;
+}
+
 void
 slow_log_add(struct slow_log *log, const struct slow_entry *e)
 {
@@ -106,9 +114,9 @@ slow_log_add(struct slow_log *log, const struct slow_entry *e)
 	if (log->used < log->share) {
 		log->used++;
 		log->count++;
-		*entry_at(log, 1) = *e;
+		put(log, entry_at(log, 1), e);
 	} else if (lightest(log)->weight < e->weight) {
-		*lightest(log) = *e;
+		put(log, lightest(log), e);
 	}
 	if (log->used == log->share)
 		store_relaxed(&log->least, lightest(log)->weight);

@@ -29,6 +29,7 @@ enum slow_place {
 #define SLOW_SECONDS 64u
 
 struct slow_entry {
+	uint64_t id;                 /* slow_log_add counts them, also across resets */
 	uint64_t ended;              /* Unix time, in microseconds */
 	uint64_t spent[SLOW_PLACES]; /* in microseconds */
 	uint64_t weight;             /* see slow_log_wants */
@@ -36,7 +37,7 @@ struct slow_entry {
 	uint64_t bytes;              /* of the value to store */
 	struct endpoint client;      /* who asked */
 	bool of_node;                /* that is another node */
-	uint8_t op;                  /* enum opcode; OP_COUNT: it is not known */
+	uint16_t op;                 /* enum opcode; OP_COUNT: it is not known */
 	uint16_t key_len;            /* of the whole key */
 	char key[SLOW_KEY_MAX];
 
@@ -47,7 +48,7 @@ struct slow_entry {
 /* Notes KEY, or what there is room for, in E. */
 void slow_key_set(struct slow_entry *e, struct slice key);
 
-/* ---------------------------------------------------------------- what a worker knows: server/exec/slow.c */
+/* ---------------------------------------------------------------- what a worker knows: server/stats/slow.c */
 
 /* Requests that go on over several turns, of a worker; a power of 2. */
 #define SLOW_OPEN 64u

@@ -1,38 +1,68 @@
 /* server/core/tls.c: see tls.h.
  *
- * An SSL_CTX has all that connections begin with, and is not changed after it was made: other files lead to another one. Connections hold the
- * one that they have begun with (SSL_new(3)). Keys of tickets pass to the next one, so that clients resume their sessions; not where the
- * authorities have changed, since a client that resumes one shows no certificate again. */
+ * Client ports share one SSL_CTX, and the peer port has another, which never resumes a session. A
+ * context does not change after it is made: a reload makes new ones, and each connection keeps the
+ * context that it began with (SSL_new(3)). Ticket keys pass to the new context unless the CA files
+ * have changed. */
 #include "server/core/tls.h"
 
 #include <openssl/err.h>
 #include <openssl/ssl.h>
 #include <openssl/x509.h>
-#include <openssl/x509v3.h>
 #include <stdlib.h>
 #include <string.h>
-#include <sys/stat.h>
 #include <time.h>
 
 #include "base/assert.h"
 #include "base/atomics.h"
+#include "base/file_watch.h"
 #include "base/lock.h"
 #include "base/log.h"
-#include "base/text_file.h"
+#include "net/pem.h"
+#include "net/tls_client.h"
 #include "server/core/clock.h"
+#include "server/core/listen.h"
 #include "server/core/settings.h"
+#include "server/core/tls_options.h"
+#include "server/core/tls_trust.h"
 
-enum { CERTIFICATE, KEY, AUTHORITIES, FILES };
+/* A failed reload is retried after this time, even if no file has changed. */
+#define RETRY_MS 3000u
+
+enum { CERTIFICATE, KEY, CLIENT_CAS, NODE_CAS, FILES };
+
+/* The server's certificate chain and its key. */
+struct identity {
+	struct pem chain;
+	EVP_PKEY *key;
+};
+
+/* What new connections begin with. */
+struct contexts {
+	SSL_CTX *clients;
+	SSL_CTX *peers; /* NULL without --peer-tls */
+	unsigned char trust_digest[SHA256_DIGEST_LENGTH];
+	bool has_node_ca;
+	uint64_t revoked;
+};
 
 struct tls {
 	const struct settings *settings;
+
+	struct lock reload_lock;
+	struct identity identity GUARDED_BY(reload_lock);
+	struct file_watch files[FILES] GUARDED_BY(reload_lock);
+	uint64_t tried GUARDED_BY(reload_lock);             /* monotonic_ms */
+	char logged[TLS_ERROR_MAX] GUARDED_BY(reload_lock); /* a retry does not repeat this error */
+
 	struct lock lock;
-	SSL_CTX *context GUARDED_BY(lock);
-	struct stat seen[FILES] GUARDED_BY(lock); /* the files when they were looked at last */
-	uint64_t loaded GUARDED_BY(lock);         /* monotonic_ms */
-	uint64_t ends GUARDED_BY(lock);
-	uint64_t failures; /* atomic */
-	uint64_t sessions; /* atomic: those of contexts that are gone */
+	struct contexts contexts GUARDED_BY(lock);
+	uint64_t loaded GUARDED_BY(lock); /* monotonic_ms */
+
+	bool reload_failed;   /* atomic */
+	uint32_t crl_version; /* atomic; changes under the lock, with the contexts */
+	uint64_t failures;    /* atomic */
+	uint64_t sessions;    /* atomic */
 };
 
 /* ---------------------------------------------------------------- errors */
@@ -41,18 +71,22 @@ struct tls {
 static bool
 refuse(char error[TLS_ERROR_MAX], const char *what, const char *file)
 {
-	const unsigned long code = ERR_peek_error();
-	const char *reason = ERR_reason_error_string(code);
+	const char *reason = tls_error_text(ERR_peek_error(), NULL);
 
-	if (ERR_SYSTEM_ERROR(code))
-		reason = strerror(ERR_GET_REASON(code));
 	(void)snprintf(error, TLS_ERROR_MAX, "%s%s%s%s%s", what, file != NULL ? " " : "",
 	    file != NULL ? file : "", reason != NULL ? ": " : "", reason != NULL ? reason : "");
 	ERR_clear_error();
 	return false;
 }
 
-/* ---------------------------------------------------------------- a context */
+static bool
+refuse_file(char error[TLS_ERROR_MAX], const char *what, const char *file, const char *cause)
+{
+	(void)snprintf(error, TLS_ERROR_MAX, "cannot load the %s %s: %s", what, file, cause);
+	return false;
+}
+
+/* ---------------------------------------------------------------- settings */
 
 int
 tls_verify_flags(uint32_t mode)
@@ -71,138 +105,124 @@ key_file(const struct settings *s)
 	return s->ssl_key != NULL ? s->ssl_key : s->ssl_chain_cert;
 }
 
-/* Whether WORD is one of the two names, in whatever letters. */
+/* ---------------------------------------------------------------- the certificate */
+
+static X509 *
+leaf_of(const struct identity *identity)
+{
+	return sk_X509_value(identity->chain.certificates, 0);
+}
+
+/* IDENTITY, which is zeroed, needs identity_fini in either case. */
 static bool
-is_named(const char *word, const char *name, const char *number)
-{
-	return strcasecmp(word, name) == 0 || strcmp(word, number) == 0;
-}
-
-int
-tls_key_format(const struct settings *s)
-{
-	if (s->ssl_keyformat == NULL || is_named(s->ssl_keyformat, "PEM", "1"))
-		return SSL_FILETYPE_PEM;
-	return is_named(s->ssl_keyformat, "DER", "2") ? SSL_FILETYPE_ASN1 : -1;
-}
-
-static const struct version {
-	const char *name, *number;
-	int version;
-} versions[] = {{"tlsv1.0", "0", TLS1_VERSION}, {"tlsv1.1", "1", TLS1_1_VERSION},
-    {"tlsv1.2", "2", TLS1_2_VERSION}, {"tlsv1.3", "3", TLS1_3_VERSION}};
-
-/* Returns the oldest version to speak; NULL where its name is none. */
-static const struct version *
-oldest_version(const struct settings *s)
-{
-	const char *name = s->ssl_min_version != NULL ? s->ssl_min_version : "tlsv1.2";
-
-	for (size_t i = 0; i < sizeof(versions) / sizeof(versions[0]); i++)
-		if (is_named(name, versions[i].name, versions[i].number))
-			return &versions[i];
-	return NULL;
-}
-
-const char *
-tls_min_version(const struct settings *s)
-{
-	return oldest_version(s)->name;
-}
-
-static bool
-load_files(SSL_CTX *context, const struct settings *s, char error[TLS_ERROR_MAX])
+identity_init(
+    struct identity *identity, const struct settings *s, bool may_prompt, char error[TLS_ERROR_MAX])
 {
 	const int format = tls_key_format(s);
+	const unsigned flags =
+	    (format == SSL_FILETYPE_ASN1 ? PEM_KEY_DER : 0u) | (may_prompt ? PEM_KEY_PROMPT : 0u);
+	char cause[PEM_ERROR_MAX];
 
-	ERR_clear_error();
-	if (format < 0)
-		return refuse(error, "ssl_keyformat is PEM or DER, not", s->ssl_keyformat);
-	if (SSL_CTX_use_certificate_chain_file(context, s->ssl_chain_cert) != 1)
-		return refuse(error, "cannot load the certificate", s->ssl_chain_cert);
-	if (SSL_CTX_use_PrivateKey_file(context, key_file(s), format) != 1)
-		return refuse(error, "cannot load the private key", key_file(s));
-	if (SSL_CTX_check_private_key(context) != 1)
-		return refuse(
-		    error, "the private key does not belong to the certificate", s->ssl_chain_cert);
-	if (s->ssl_ca_cert == NULL)
+	if (!tls_check_key_format(s, error))
+		return false;
+	if (!pem_init(&identity->chain, s->ssl_chain_cert, cause))
+		return refuse_file(error, "certificate", s->ssl_chain_cert, cause);
+	identity->key = pem_read_key(key_file(s), flags, cause);
+	return identity->key != NULL || refuse_file(error, "private key", key_file(s), cause);
+}
+
+static void
+identity_fini(struct identity *identity)
+{
+	pem_fini(&identity->chain);
+	EVP_PKEY_free(identity->key);
+	identity->key = NULL;
+}
+
+/* Whether CERTIFICATE is valid now. If not, writes why. */
+static bool
+is_current(const X509 *certificate, char cause[PEM_ERROR_MAX])
+{
+	const bool expired = X509_cmp_current_time(X509_get0_notAfter(certificate)) < 0;
+	const ASN1_TIME *start = X509_get0_notBefore(certificate);
+	struct tm parts = {0};
+	char when[32] = "";
+
+	if (!expired && X509_cmp_current_time(start) <= 0)
 		return true;
-	if (SSL_CTX_load_verify_locations(context, s->ssl_ca_cert, NULL) != 1)
-		return refuse(error, "cannot load the certificates of authorities", s->ssl_ca_cert);
-	SSL_CTX_set_client_CA_list(context, SSL_load_client_CA_file(s->ssl_ca_cert));
-	return true;
+	if (ASN1_TIME_to_tm(expired ? X509_get0_notAfter(certificate) : start, &parts) == 1)
+		(void)strftime(when, sizeof(when), "%Y-%m-%d %H:%M:%S UTC", &parts);
+	(void)snprintf(cause, PEM_ERROR_MAX, "%s %s",
+	    expired ? "it expired on" : "it is not valid before", when);
+	return false;
+}
+
+/* ---------------------------------------------------------------- contexts */
+
+/* Makes *OUT with what all ports have in common. The caller frees it in either case. */
+static bool
+context_init(SSL_CTX **out, const struct settings *s, const struct identity *identity,
+    char error[TLS_ERROR_MAX])
+{
+	char cause[PEM_ERROR_MAX];
+
+	if ((*out = SSL_CTX_new(TLS_method())) == NULL)
+		return refuse(error, "cannot initialize OpenSSL", NULL);
+	if (!tls_set_options(*out, s, error))
+		return false;
+	if (!pem_use_chain(*out, &identity->chain, cause))
+		return refuse_file(error, "certificate", s->ssl_chain_cert, cause);
+	return pem_use_key(*out, identity->key, cause) ||
+	    refuse_file(error, "private key", key_file(s), cause);
 }
 
 static bool
-set_options(SSL_CTX *context, const struct settings *s, char error[TLS_ERROR_MAX])
+serve_clients(SSL_CTX *context, const struct settings *s, const struct tls_trust *trust,
+    char error[TLS_ERROR_MAX])
 {
-	const struct version *oldest = oldest_version(s);
-
-	ERR_clear_error();
-	if (oldest == NULL || SSL_CTX_set_min_proto_version(context, oldest->version) != 1)
-		return refuse(error,
-		    "ssl_min_version is a number from 0 (TLS 1.0) to 3 (TLS 1.3), not",
-		    s->ssl_min_version);
-	/* The list is of TLS 1.2; the ciphers of 1.3 have a list of their own. */
-	if (s->ssl_ciphers != NULL && SSL_CTX_set_cipher_list(context, s->ssl_ciphers) != 1 &&
-	    SSL_CTX_set_ciphersuites(context, s->ssl_ciphers) != 1)
-		return refuse(error, "no cipher is known of ssl_ciphers", s->ssl_ciphers);
-	(void)SSL_CTX_set_options(context,
-	    SSL_OP_NO_RENEGOTIATION | SSL_OP_CIPHER_SERVER_PREFERENCE |
-		SSL_OP_IGNORE_UNEXPECTED_EOF | (s->ssl_kernel_tls ? SSL_OP_ENABLE_KTLS : 0));
-	(void)SSL_CTX_set_mode(context,
-	    SSL_MODE_ENABLE_PARTIAL_WRITE | SSL_MODE_ACCEPT_MOVING_WRITE_BUFFER |
-		SSL_MODE_RELEASE_BUFFERS);
 	SSL_CTX_set_read_ahead(context, 1);
 	SSL_CTX_set_verify(context, tls_verify_flags(s->ssl_verify_mode), NULL);
 	(void)SSL_CTX_set_session_cache_mode(
 	    context, s->ssl_session_cache ? SSL_SESS_CACHE_SERVER : SSL_SESS_CACHE_OFF);
-	return true;
+	return tls_trust_clients(context, trust) ||
+	    refuse(error, "cannot initialize OpenSSL", NULL);
 }
 
-/* OpenSSL notes in a certificate what it finds there when that is first used: here, before threads share it. */
+/* Read-ahead stays off: the keeper, another process, may read what follows the handshake. */
+static bool
+serve_peers(SSL_CTX *context, const struct tls_trust *trust, char error[TLS_ERROR_MAX])
+{
+	static const unsigned char id[] = "peers";
+
+	(void)SSL_CTX_set_options(context, SSL_OP_NO_TICKET);
+	(void)SSL_CTX_set_num_tickets(context, 0);
+	(void)SSL_CTX_set_session_cache_mode(context, SSL_SESS_CACHE_OFF);
+	(void)SSL_CTX_set_session_id_context(context, id, sizeof(id));
+	return tls_trust_peers(context, trust) || refuse(error, "cannot initialize OpenSSL", NULL);
+}
+
+/* C needs contexts_fini in either case. IN_USE: see tls_trust_check_node. */
+static bool
+contexts_init(struct contexts *c, const struct settings *s, const struct identity *identity,
+    const struct tls_trust *trust, bool in_use, char error[TLS_ERROR_MAX])
+{
+	*c = (struct contexts){
+	    .has_node_ca = tls_trust_has_node_ca(trust), .revoked = tls_trust_revoked(trust)};
+	memcpy(c->trust_digest, trust->digest, sizeof(c->trust_digest));
+	if (!context_init(&c->clients, s, identity, error) ||
+	    !serve_clients(c->clients, s, trust, error))
+		return false;
+	if (s->peer_tls == PEER_TLS_OFF || (s->peers == NULL && s->join == NULL))
+		return true;
+	return context_init(&c->peers, s, identity, error) && serve_peers(c->peers, trust, error) &&
+	    tls_trust_check_node(c->peers, &identity->chain, s, in_use, error);
+}
+
 static void
-prepare_certificates(SSL_CTX *context)
+contexts_fini(struct contexts *c)
 {
-	const STACK_OF(X509_OBJECT) *known =
-	    X509_STORE_get0_objects(SSL_CTX_get_cert_store(context));
-
-	(void)X509_check_purpose(SSL_CTX_get0_certificate(context), -1, 0);
-	for (int i = 0; i < sk_X509_OBJECT_num(known); i++) {
-		X509 *authority = X509_OBJECT_get0_X509(sk_X509_OBJECT_value(known, i));
-
-		if (authority != NULL)
-			(void)X509_check_purpose(authority, -1, 0);
-	}
-}
-
-static SSL_CTX *
-context_new(const struct settings *s, char error[TLS_ERROR_MAX])
-{
-	SSL_CTX *context = SSL_CTX_new(TLS_method());
-
-	if (context == NULL) {
-		(void)refuse(error, "OpenSSL cannot begin", NULL);
-		return NULL;
-	}
-	if (set_options(context, s, error) && load_files(context, s, error)) {
-		prepare_certificates(context);
-		return context;
-	}
-	SSL_CTX_free(context);
-	return NULL;
-}
-
-/* Returns when the certificate of CONTEXT ends, as Unix time. */
-static uint64_t
-end_of(const SSL_CTX *context)
-{
-	const X509 *certificate = SSL_CTX_get0_certificate(context);
-	struct tm end = {0};
-
-	if (certificate == NULL || ASN1_TIME_to_tm(X509_get0_notAfter(certificate), &end) != 1)
-		return 0;
-	return (uint64_t)timegm(&end);
+	SSL_CTX_free(c->clients);
+	SSL_CTX_free(c->peers);
 }
 
 /* Clients go on with the sessions that they have. */
@@ -220,65 +240,185 @@ pass_ticket_keys(SSL_CTX *from, SSL_CTX *to)
 
 /* ---------------------------------------------------------------- loading */
 
-/* Reads what the system says of the files of T into FILES. */
-static void
-look_at_files(const struct tls *t, struct stat files[FILES])
+static bool
+is_trust_loaded(struct tls *t, const struct tls_trust *trust)
 {
-	const char *const paths[FILES] = {
-	    t->settings->ssl_chain_cert, key_file(t->settings), t->settings->ssl_ca_cert};
+	bool same;
 
-	memset(files, 0, FILES * sizeof(files[0]));
-	for (unsigned i = 0; i < FILES; i++)
-		if (paths[i] != NULL)
-			(void)stat(paths[i], &files[i]);
+	lock_take(&t->lock);
+	same = memcmp(t->contexts.trust_digest, trust->digest, sizeof(trust->digest)) == 0;
+	lock_release(&t->lock);
+	return same;
+}
+
+/* Makes new connections use IDENTITY and TRUST. On failure nothing changes. */
+static bool
+install(struct tls *t, const struct identity *identity, const struct tls_trust *trust, bool in_use,
+    char error[TLS_ERROR_MAX])
+{
+	const bool same_trust = is_trust_loaded(t, trust);
+	struct contexts fresh, old;
+
+	if (!contexts_init(&fresh, t->settings, identity, trust, in_use, error)) {
+		contexts_fini(&fresh);
+		return false;
+	}
+	lock_take(&t->lock);
+	old = t->contexts;
+	t->contexts = fresh;
+	if (same_trust)
+		pass_ticket_keys(old.clients, fresh.clients);
+	else if (fresh.revoked > 0)
+		(void)add_relaxed(&t->crl_version, 1u);
+	lock_release(&t->lock);
+	contexts_fini(&old);
+	if (!same_trust)
+		tls_trust_warn(trust, t->settings);
+	return true;
+}
+
+/* Installs FRESH, which is zeroed, from the files. An invalid certificate never replaces another. */
+static bool
+install_identity(
+    struct tls *t, struct identity *fresh, const struct tls_trust *trust, char error[TLS_ERROR_MAX])
+{
+	const char *path = t->settings->ssl_chain_cert;
+	char cause[PEM_ERROR_MAX];
+	bool starting, in_use, current;
+
+	lock_assert_held(&t->reload_lock);
+	starting = t->identity.key == NULL;
+	if (!identity_init(fresh, t->settings, starting, error))
+		return false;
+	in_use = !starting && X509_cmp(leaf_of(fresh), leaf_of(&t->identity)) == 0;
+	current = is_current(leaf_of(fresh), cause);
+	if (!current && !starting && !in_use)
+		return refuse_file(error, "certificate", path, cause);
+	if (!install(t, fresh, trust, in_use, error))
+		return false;
+	if (!current)
+		log_warn("clients will reject the certificate %s: %s", path, cause);
+	return true;
+}
+
+static bool
+load_identity(struct tls *t, const struct tls_trust *trust, char error[TLS_ERROR_MAX])
+{
+	struct identity fresh = {0};
+
+	lock_assert_held(&t->reload_lock);
+	if (!install_identity(t, &fresh, trust, error)) {
+		identity_fini(&fresh);
+		return false;
+	}
+	identity_fini(&t->identity);
+	t->identity = fresh;
+	lock_take(&t->lock);
+	t->loaded = monotonic_ms();
+	lock_release(&t->lock);
+	return true;
+}
+
+/* A revocation must take effect even if the certificate cannot be reloaded, for example because
+ * only root can read its key. */
+static void
+load_trust_alone(struct tls *t, const struct tls_trust *trust)
+{
+	char error[TLS_ERROR_MAX];
+
+	lock_assert_held(&t->reload_lock);
+	if (t->identity.key != NULL && !is_trust_loaded(t, trust) &&
+	    install(t, &t->identity, trust, true, error))
+		log_notice("reloaded the CA certificates and CRLs");
+}
+
+/* Whether a file has changed since the last call. Sets *SPECIAL to the path of a pipe or device. */
+static bool
+look_at_files(struct tls *t, const char **special)
+{
+	const struct settings *s = t->settings;
+	const char *const paths[FILES] = {
+	    s->ssl_chain_cert, key_file(s), s->ssl_ca_cert, s->peer_ca};
+	bool changed = false;
+
+	lock_assert_held(&t->reload_lock);
+	*special = NULL;
+	for (unsigned i = 0; i < FILES; i++) {
+		changed |= file_watch_changed(&t->files[i], paths[i]);
+		if (t->files[i].exists && !S_ISREG(t->files[i].status.st_mode))
+			*special = paths[i];
+	}
+	return changed;
+}
+
+static bool
+load(struct tls *t, char error[TLS_ERROR_MAX])
+{
+	struct tls_trust trust = {0};
+	const char *special;
+	bool good = false;
+
+	lock_assert_held(&t->reload_lock);
+	(void)look_at_files(t, &special);
+	/* Reading a pipe again could block forever. */
+	if (special != NULL && t->identity.key != NULL)
+		(void)refuse_file(error, "file", special, "only a regular file can be reloaded");
+	else if (tls_trust_init(&trust, t->settings, error) &&
+	    !(good = load_identity(t, &trust, error)))
+		load_trust_alone(t, &trust);
+	tls_trust_fini(&trust);
+	t->tried = monotonic_ms();
+	store_relaxed(&t->reload_failed, !good);
+	if (good)
+		t->logged[0] = '\0';
+	return good;
 }
 
 bool
 tls_load(struct tls *t, char error[TLS_ERROR_MAX])
 {
-	struct stat files[FILES];
-	SSL_CTX *fresh, *old;
-	bool same_authorities;
+	bool good;
 
-	look_at_files(t, files);
-	fresh = context_new(t->settings, error);
-	lock_take(&t->lock);
-	same_authorities = file_is_same(&t->seen[AUTHORITIES], &files[AUTHORITIES]);
-	memcpy(t->seen, files, sizeof(files));
-	old = t->context;
-	if (fresh != NULL) {
-		if (old != NULL && same_authorities)
-			pass_ticket_keys(old, fresh);
-		t->context = fresh;
-		t->loaded = monotonic_ms();
-		t->ends = end_of(fresh);
+	lock_take(&t->reload_lock);
+	good = load(t, error);
+	lock_release(&t->reload_lock);
+	return good;
+}
+
+/* Reloads, and logs the result unless a retry has failed for the same reason. */
+static void
+reload(struct tls *t, bool is_retry)
+{
+	char error[TLS_ERROR_MAX];
+
+	lock_assert_held(&t->reload_lock);
+	if (load(t, error)) {
+		log_notice("reloaded the certificate %s", t->settings->ssl_chain_cert);
+	} else if (!is_retry || strcmp(error, t->logged) != 0) {
+		log_error("cannot reload the certificate, keeping the current one: %s", error);
+		memcpy(t->logged, error, strlen(error) + 1);
 	}
-	lock_release(&t->lock);
-	if (fresh != NULL && old != NULL) {
-		(void)add_relaxed(&t->sessions, (uint64_t)SSL_CTX_sess_accept_good(old));
-		SSL_CTX_free(old);
-	}
-	return fresh != NULL;
+}
+
+void
+tls_reload(struct tls *t)
+{
+	lock_take(&t->reload_lock);
+	reload(t, false);
+	lock_release(&t->reload_lock);
 }
 
 void
 tls_follow_files(struct tls *t)
 {
-	struct stat files[FILES];
-	char error[TLS_ERROR_MAX];
-	bool same = true;
+	const char *special;
 
-	look_at_files(t, files);
-	lock_take(&t->lock);
-	for (unsigned i = 0; i < FILES; i++)
-		same = same && file_is_same(&t->seen[i], &files[i]);
-	lock_release(&t->lock);
-	if (same)
-		return;
-	if (tls_load(t, error))
-		log_info("loaded the certificate %s again", t->settings->ssl_chain_cert);
-	else
-		log_error("the certificate stays as it was: %s", error);
+	lock_take(&t->reload_lock);
+	if (look_at_files(t, &special))
+		reload(t, false);
+	else if (load_relaxed(&t->reload_failed) && monotonic_ms() - t->tried >= RETRY_MS)
+		reload(t, true);
+	lock_release(&t->reload_lock);
 }
 
 bool
@@ -287,10 +427,12 @@ tls_new(struct tls **out, const struct settings *settings, char error[TLS_ERROR_
 	struct tls *t;
 
 	if (settings->ssl_chain_cert == NULL)
-		return refuse(error, "TLS needs a certificate: -o ssl_chain_cert=FILE", NULL);
+		return refuse(
+		    error, "TLS requires a certificate; set -o ssl_chain_cert=FILE", NULL);
 	if ((t = calloc(1, sizeof(*t))) == NULL)
 		return refuse(error, "out of memory", NULL);
 	t->settings = settings;
+	lock_init(&t->reload_lock, LOCK_TLS_RELOAD);
 	lock_init(&t->lock, LOCK_TLS);
 	if (tls_load(t, error)) {
 		*out = t;
@@ -308,132 +450,132 @@ tls_free(struct tls **tls)
 	*tls = NULL;
 	if (t == NULL)
 		return;
-	SSL_CTX_free(t->context);
+	lock_take(&t->reload_lock);
+	lock_take(&t->lock);
+	contexts_fini(&t->contexts);
+	identity_fini(&t->identity);
+	lock_release(&t->lock);
+	lock_release(&t->reload_lock);
 	lock_fini(&t->lock);
+	lock_fini(&t->reload_lock);
 	free(t);
+}
+
+bool
+tls_has_node_ca(struct tls *t)
+{
+	bool has;
+
+	lock_take(&t->lock);
+	has = t->contexts.has_node_ca;
+	lock_release(&t->lock);
+	return has;
+}
+
+bool
+tls_covers_host(struct tls *t, struct slice host)
+{
+	bool covers;
+
+	lock_take(&t->lock);
+	covers = tls_trust_covers_host(SSL_CTX_get0_certificate(t->contexts.clients), host);
+	lock_release(&t->lock);
+	return covers;
 }
 
 /* ---------------------------------------------------------------- connections */
 
-SSL *
-tls_accept(struct tls *t, enum tls_mode mode, int fd)
+/* Attaches FD to SSL, which may be NULL. Frees SSL and returns NULL on failure. */
+static SSL *
+attach(SSL *ssl, int fd)
 {
-	int verify;
-	SSL *ssl;
-
-	ASSERT(mode != TLS_OFF);
-	lock_take(&t->lock);
-	ssl = SSL_new(t->context);
-	lock_release(&t->lock);
-	if (ssl == NULL || (fd >= 0 && SSL_set_fd(ssl, fd) != 1)) {
-		SSL_free(ssl);
-		return NULL;
-	}
-	verify = mode == TLS_ON ? SSL_get_verify_mode(ssl)
-				: tls_verify_flags(mode == TLS_MUTUAL ? 2 : 0);
-	SSL_set_verify(ssl, verify, NULL);
-	/* Who has shown no certificate at one port resumes no session with it at another one, which wants certificates. */
-	(void)SSL_set_session_id_context(ssl, (const unsigned char *)&verify, sizeof(verify));
-	SSL_set_accept_state(ssl);
-	return ssl;
-}
-
-/* Nodes are servers; clients have certificates of the same authorities. */
-static int
-check_node(int good, X509_STORE_CTX *store)
-{
-	if (good != 1 || X509_STORE_CTX_get_error_depth(store) > 0 ||
-	    X509_check_purpose(
-		X509_STORE_CTX_get_current_cert(store), X509_PURPOSE_SSL_SERVER, 0) == 1)
-		return good;
-	X509_STORE_CTX_set_error(store, X509_V_ERR_INVALID_PURPOSE);
-	return 0;
-}
-
-/* Has SSL, which connects, accept a certificate for HOST alone. */
-static bool
-expect_host(SSL *ssl, const char *host)
-{
-	SSL_set_connect_state(ssl);
-	return X509_VERIFY_PARAM_set1_ip_asc(SSL_get0_param(ssl), host) == 1 ||
-	    (SSL_set1_host(ssl, host) == 1 && SSL_set_tlsext_host_name(ssl, host) == 1);
-}
-
-SSL *
-tls_between(struct tls *t, const char *host, int fd)
-{
-	SSL *ssl = tls_accept(t, TLS_MUTUAL, fd);
-
-	if (ssl == NULL)
-		return NULL;
-	SSL_set_verify(ssl, tls_verify_flags(2), check_node);
-	/* Whoever reads what follows may be another process. */
-	SSL_set_read_ahead(ssl, 0);
-	(void)SSL_set_num_tickets(ssl, 0);
-	if (host == NULL || expect_host(ssl, host))
+	if (ssl != NULL && (fd < 0 || SSL_set_fd(ssl, fd) == 1))
 		return ssl;
 	SSL_free(ssl);
 	return NULL;
 }
 
-/* Writes the common name of CERTIFICATE as UTF-8. */
-static struct slice
-common_name(const X509 *certificate, char *text, size_t size)
+/* The same for the server's side of a connection. */
+static SSL *
+accepting(SSL *ssl, int fd)
 {
-	const X509_NAME *subject = X509_get_subject_name(certificate);
-	int at = X509_NAME_get_index_by_NID(subject, NID_commonName, -1), len = -1;
-	unsigned char *name = NULL;
-	struct slice result = {text, 0};
-
-	if (at >= 0)
-		len = ASN1_STRING_to_UTF8(
-		    &name, X509_NAME_ENTRY_get_data(X509_NAME_get_entry(subject, at)));
-	if (len > 0 && (size_t)len <= size) {
-		memcpy(text, name, (size_t)len);
-		result.len = (size_t)len;
-	}
-	OPENSSL_free(name);
-	return result;
+	if (ssl != NULL)
+		SSL_set_accept_state(ssl);
+	return attach(ssl, fd);
 }
 
-struct slice
-tls_client_name(const SSL *ssl, char *text, size_t size)
+SSL *
+tls_accept(struct tls *t, const struct listener *from, int fd)
 {
-	X509 *certificate = SSL_get_peer_certificate(ssl);
-	struct slice name = {text, 0};
+	/* A session resumes only at the same port, and only while the CAs and CRLs are the same. */
+	const uintptr_t port = (uintptr_t)from;
+	unsigned char id[SSL_MAX_SID_CTX_LENGTH];
+	SSL *ssl;
 
-	if (certificate != NULL && SSL_get_verify_result(ssl) == X509_V_OK)
-		name = common_name(certificate, text, size);
-	X509_free(certificate);
-	return name;
+	ASSERT(from->tls != TLS_OFF);
+	memcpy(id, &port, sizeof(port));
+	lock_take(&t->lock);
+	ssl = SSL_new(t->contexts.clients);
+	memcpy(id + sizeof(port), t->contexts.trust_digest, sizeof(id) - sizeof(port));
+	lock_release(&t->lock);
+	if ((ssl = accepting(ssl, fd)) == NULL)
+		return NULL;
+	if (from->tls != TLS_ON)
+		SSL_set_verify(ssl, tls_verify_flags(from->tls == TLS_MUTUAL ? 2 : 0),
+		    SSL_get_verify_callback(ssl));
+	(void)SSL_set_session_id_context(ssl, id, sizeof(id));
+	return ssl;
 }
 
-/* Returns why the handshake of SSL has failed. */
-static const char *
-reason_of(const SSL *ssl)
+SSL_CTX *
+tls_hold_peer_context(struct tls *t)
 {
-	const unsigned long code = ERR_peek_error();
+	SSL_CTX *context;
 
-	if (code == 0)
-		return "it has not gone on with it";
-	if (ERR_GET_LIB(code) != ERR_LIB_SSL)
-		return ERR_reason_error_string(code);
-	switch (ERR_GET_REASON(code)) {
-	case SSL_R_WRONG_VERSION_NUMBER:
-	case SSL_R_HTTP_REQUEST:
-		return "it sends plain text";
-	case SSL_R_PEER_DID_NOT_RETURN_A_CERTIFICATE:
-		return "it shows no certificate";
-	case SSL_R_CERTIFICATE_VERIFY_FAILED:
-		return X509_verify_cert_error_string(SSL_get_verify_result(ssl));
-	case SSL_R_TLSV1_ALERT_UNKNOWN_CA:
-	case SSL_R_SSLV3_ALERT_BAD_CERTIFICATE:
-	case SSL_R_SSLV3_ALERT_CERTIFICATE_EXPIRED:
-	case SSL_R_SSLV3_ALERT_CERTIFICATE_UNKNOWN:
-		return "it does not accept the certificate of this server";
-	default:
-		return ERR_reason_error_string(code);
-	}
+	lock_take(&t->lock);
+	context = t->contexts.peers;
+	if (context != NULL && SSL_CTX_up_ref(context) != 1)
+		context = NULL;
+	lock_release(&t->lock);
+	return context;
+}
+
+SSL *
+tls_between(struct tls *t, const char *host, int fd)
+{
+	SSL *ssl;
+
+	lock_take(&t->lock);
+	ssl = host != NULL ? tls_client_begin(t->contexts.peers, host) : SSL_new(t->contexts.peers);
+	lock_release(&t->lock);
+	return host != NULL ? attach(ssl, fd) : accepting(ssl, fd);
+}
+
+static bool
+is_revoked(struct tls *t, X509 *certificate, const STACK_OF(X509) * chain, uint32_t *checked)
+{
+	bool revoked;
+
+	if (load_relaxed(&t->crl_version) == *checked)
+		return false;
+	lock_take(&t->lock);
+	revoked = tls_trust_revokes(t->contexts.clients, certificate, chain);
+	if (!revoked)
+		*checked = load_relaxed(&t->crl_version);
+	lock_release(&t->lock);
+	return revoked;
+}
+
+bool
+tls_is_revoked(struct tls *t, const SSL *ssl, uint32_t *checked)
+{
+	return is_revoked(t, SSL_get0_peer_certificate(ssl), SSL_get0_verified_chain(ssl), checked);
+}
+
+bool
+tls_is_chain_revoked(struct tls *t, const STACK_OF(X509) * chain, uint32_t *checked)
+{
+	return is_revoked(t, sk_X509_value(chain, 0), chain, checked);
 }
 
 /* Whether this second has had no line yet. */
@@ -452,13 +594,20 @@ may_log(void)
 void
 tls_note_failure(struct tls *t, const SSL *ssl, const char *name)
 {
-	const char *reason = reason_of(ssl);
+	const char *reason = tls_failure_reason(ssl);
 
 	(void)add_relaxed(&t->failures, (uint64_t)1);
 	if ((!SSL_is_server(ssl) || BIO_number_read(SSL_get_rbio(ssl)) > 0) && may_log())
-		log_warn("no TLS with %s: %s", name,
-		    reason != NULL ? reason : "OpenSSL gives no reason");
+		log_warn("TLS handshake with %s failed: %s", name,
+		    reason != NULL ? reason : "unknown OpenSSL error");
 	ERR_clear_error();
+}
+
+void
+tls_note_handshake(struct tls *t, const SSL *ssl)
+{
+	if (!SSL_session_reused(ssl))
+		(void)add_relaxed(&t->sessions, (uint64_t)1);
 }
 
 void
@@ -466,7 +615,7 @@ tls_note_stray(const char *name)
 {
 	if (may_log())
 		log_warn(
-		    "%s begins TLS at a port that speaks none: -Z is missing here, or it has to take another port",
+		    "%s tried TLS on a plaintext port; start the server with -Z, or connect to a TLS port",
 		    name);
 }
 
@@ -475,8 +624,10 @@ tls_figures(struct tls *t, struct tls_figures *f)
 {
 	lock_take(&t->lock);
 	f->failures = load_relaxed(&t->failures);
-	f->sessions = load_relaxed(&t->sessions) + (uint64_t)SSL_CTX_sess_accept_good(t->context);
+	f->sessions = load_relaxed(&t->sessions);
 	f->loaded = (monotonic_ms() - t->loaded) / 1000;
-	f->ends = t->ends;
+	f->ends = tls_unix_time(X509_get0_notAfter(SSL_CTX_get0_certificate(t->contexts.clients)));
+	f->revoked = t->contexts.revoked;
+	f->reload_failed = load_relaxed(&t->reload_failed);
 	lock_release(&t->lock);
 }

@@ -11,6 +11,7 @@
 #include <sys/socket.h>
 
 #include "base/assert.h"
+#include "base/log.h"
 #include "server/core/conn.h"
 #include "server/core/conn_io.h"
 #include "server/core/logins.h"
@@ -35,10 +36,11 @@
 struct tls_session {
 	SSL *ssl;
 	int fd;
-	bool ready;       /* hands are shaken */
-	bool keeps;       /* it keeps its buffers, and counts in the worker's tls_keepers */
-	bool emptied;     /* the last receive has left nothing in the socket */
-	unsigned blocked; /* what OpenSSL waits for, as bits of enum conn_want */
+	bool ready;            /* hands are shaken */
+	bool keeps;            /* it keeps its buffers, and counts in the worker's tls_keepers */
+	bool emptied;          /* the last receive has left nothing in the socket */
+	unsigned blocked;      /* what OpenSSL waits for, as bits of enum conn_want */
+	uint32_t crls_checked; /* see tls_is_revoked */
 };
 
 static size_t
@@ -175,7 +177,7 @@ tls_begin(struct conn *c)
 	const bool kernel = server->settings->ssl_kernel_tls;
 	struct tls_session *t = session_of(c);
 
-	t->ssl = tls_accept(server->tls, c->from->tls, kernel ? c->fd : -1);
+	t->ssl = tls_accept(server->tls, c->from, kernel ? c->fd : -1);
 	return t->ssl != NULL && (kernel || set_socket(t, c->fd));
 }
 
@@ -265,6 +267,7 @@ shake_hands(struct conn *c, struct tls_session *t)
 	result = SSL_do_handshake(t->ssl);
 	if (result == 1) {
 		t->ready = true;
+		tls_note_handshake(c->worker->server->tls, t->ssl);
 		take_user(c, t);
 		return 0;
 	}
@@ -275,6 +278,22 @@ shake_hands(struct conn *c, struct tls_session *t)
 	}
 	note_failure(c, t);
 	return CONN_WANT_CLOSE;
+}
+
+bool
+tls_conn_is_revoked(struct conn *c)
+{
+	struct tls_session *t = conn_is_secure(c) ? session_of(c) : NULL;
+	char name[USER_TEXT_MAX];
+	struct slice subject;
+
+	if (t == NULL || t->ssl == NULL || !t->ready ||
+	    !tls_is_revoked(c->worker->server->tls, t->ssl, &t->crls_checked))
+		return false;
+	subject = tls_client_name(t->ssl, name, sizeof(name));
+	log_info("closing a connection of the revoked certificate '%.*s'", (int)subject.len,
+	    subject.ptr);
+	return true;
 }
 
 bool
@@ -326,7 +345,7 @@ receive(struct conn *c, struct tls_session *t)
 			continue;
 		}
 		if (!waits(t, result))
-			conn_eof(c);
+			conn_end_of_input(c);
 		return false;
 	}
 	return true;

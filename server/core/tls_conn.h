@@ -40,6 +40,9 @@ void tls_end(struct conn *c);
  * CONN_WANT_TURN C goes on in the next turn whatever comes; CONN_WANT_CLOSE: close it. */
 unsigned tls_serve(struct conn *c);
 
+/* Whether C uses TLS with a certificate that a reloaded CRL lists. The caller then closes C. */
+bool tls_conn_is_revoked(struct conn *c);
+
 /* To be called each second for C, which has no turn coming: frees what it does not need while it is idle. True where its client takes too long for
  * the handshake. That has failed then, and the caller closes C. */
 bool tls_sweep(struct conn *c);

@@ -12,6 +12,7 @@
 #include <unistd.h>
 
 #include "base/assert.h"
+#include "base/atomics.h"
 
 #define PROBE_ENTRIES 8u
 #define PROBE_SIZE    4096u
@@ -120,6 +121,29 @@ uring_ring_end(struct uring_ring *r)
 	if (r->registered)
 		(void)io_uring_unregister_ring_fd(&r->io);
 	r->registered = false;
+}
+
+/* The kernel counts a thread that waits for completions as waiting for a disk (iowait), unless it
+ * gets this flag: io_uring_enter(2), since Linux 6.15. liburing 2.3 cannot pass it. */
+#ifndef IORING_FEAT_NO_IOWAIT
+#define IORING_FEAT_NO_IOWAIT  (1U << 17)
+#define IORING_ENTER_NO_IOWAIT (1U << 7)
+#endif
+
+int
+uring_ring_submit_and_wait(struct uring_ring *r)
+{
+	struct io_uring_sq *sq = &r->io.sq;
+
+	if (!(r->io.features & IORING_FEAT_NO_IOWAIT))
+		return io_uring_submit_and_wait(&r->io, 1);
+	sq->sqe_head = sq->sqe_tail;
+	store_release(sq->ktail, sq->sqe_tail);
+	return io_uring_enter((unsigned)r->io.enter_ring_fd, sq->sqe_tail - load_relaxed(sq->khead),
+	    1,
+	    IORING_ENTER_GETEVENTS | IORING_ENTER_NO_IOWAIT |
+		(r->registered ? IORING_ENTER_REGISTERED_RING : 0),
+	    NULL);
 }
 
 void

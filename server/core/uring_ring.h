@@ -42,6 +42,9 @@ void uring_ring_fini(struct uring_ring *r);
 int uring_ring_begin(struct uring_ring *r);
 void uring_ring_end(struct uring_ring *r);
 
+/* As io_uring_submit_and_wait for one completion, but the wait counts as idle time, not as iowait. */
+int uring_ring_submit_and_wait(struct uring_ring *r);
+
 /* The bytes of buffer ID of GROUP. */
 static inline char *
 uring_ring_bytes(const struct uring_ring *r, enum uring_group group, unsigned id)

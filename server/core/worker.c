@@ -1,6 +1,7 @@
 /* server/core/worker.c: see worker.h. A worker reads the counters and, for `stats conns`, the list of connections of
  * the others. It touches nothing else of theirs. */
 #include "server/core/worker.h"
+#include "server/core/clock.h"
 
 #include <errno.h>
 #include <sched.h>
@@ -13,6 +14,7 @@
 #include "base/assert.h"
 #include "base/log.h"
 #include "server/core/logins.h"
+#include "server/core/protocol.h"
 #include "server/core/settings.h"
 #include "server/core/slow.h"
 #include "server/core/tls_conn.h"
@@ -51,6 +53,13 @@ worker_new(struct server *server, uint32_t id)
 	pool_init(&w->pool);
 	outq_source_init(&w->source, &w->pool, w->store);
 	TAILQ_INIT(&w->turns);
+	TAILQ_INIT(&w->commit.holds);
+	TAILQ_INIT(&w->awaits.early);
+	TAILQ_INIT(&w->awaits.grants);
+	lock_init(&w->awaits.lock, LOCK_GRANTS);
+	w->commit.journal = commit_is_on(server) ? server->journal : NULL;
+	w->holds_writes = commit_is_on(server) ||
+	    (server->cluster_hooks != NULL && server->settings->sync_replicas > 0);
 	lock_init(&w->handoff_lock, LOCK_HANDOFF);
 	lock_init(&w->conns_lock, LOCK_CONNS);
 	TAILQ_INIT(&w->conns);
@@ -74,6 +83,7 @@ worker_free(struct worker **worker)
 		w->server->cluster_hooks->worker_fini(w);
 	if (w->users != NULL)
 		logins_release(w->server->logins, &w->users);
+	lock_fini(&w->awaits.lock);
 	lock_fini(&w->conns_lock);
 	lock_fini(&w->handoff_lock);
 	outq_source_fini(&w->source);
@@ -83,6 +93,17 @@ worker_free(struct worker **worker)
 	free(w->latencies);
 	free(w->slow);
 	free(w);
+}
+
+uint64_t
+worker_clock_ms(struct worker *w)
+{
+	w->now_ms = store_clock_ms(w->store);
+	if (unlikely(w->now_ms / 1000 > store_clock(w->store))) {
+		store_clock_set(w->store, clock_catch_up(w->server->clock));
+		w->now = store_clock(w->store);
+	}
+	return w->now_ms;
 }
 
 bool
@@ -176,6 +197,8 @@ worker_turn_end(struct worker *w)
 	if (unlikely(w->cluster != NULL))
 		w->wait_us = w->server->cluster_hooks->turn_end(w);
 	if (!TAILQ_EMPTY(&w->turns) || unlikely(w->wait_us == 0)) {
+		if (unlikely(w->commit.due))
+			commit_turn_end(w);
 		store_thread_quiescent();
 		w->now = store_clock(w->store);
 		if (unlikely(w->cluster != NULL))
@@ -190,7 +213,8 @@ worker_turn_end(struct worker *w)
 bool
 worker_sweeps(const struct worker *w)
 {
-	return w->server->settings->idle_timeout > 0 || w->server->tls != NULL;
+	return w->server->settings->idle_timeout > 0 || w->server->tls != NULL ||
+	    commit_is_on(w->server);
 }
 
 /* Whether C has sent nothing for longer than the idle_timeout. */
@@ -200,7 +224,24 @@ is_idle(const struct worker *w, const struct conn *c)
 	const uint32_t limit = w->server->settings->idle_timeout;
 
 	return limit > 0 && w->now - c->last_active > limit &&
-	    !(c->paused && c->state == CONN_STREAM);
+	    !(c->paused && c->state == CONN_STREAM) &&
+	    !(c->session != NULL &&
+		((c->paused && c->state == CONN_COMMANDS) || protocol_of(c)->is_subscribed(c)));
+}
+
+/* Whether the sweep closes C, a client. */
+static bool
+is_to_close(struct worker *w, struct conn *c)
+{
+	if (tls_conn_is_revoked(c))
+		return true;
+	/* Who has a turn coming waits for us. */
+	if (c->queued)
+		return false;
+	if (!is_idle(w, c))
+		return conn_is_secure(c) && tls_sweep(c);
+	counter_add(w, idle_kicks, 1);
+	return true;
 }
 
 void
@@ -209,31 +250,42 @@ worker_sweep(struct worker *w)
 	struct conn *c, *next;
 
 	ASSERT(worker_is_own(w) && w->awake);
+	commit_check(w);
 	for (c = TAILQ_FIRST(&w->conns); c != NULL; c = next) {
 		next = TAILQ_NEXT(c, all);
-		/* Who has a turn coming waits for us. */
-		if (c->timed_out || c->linked || c->queued)
-			continue;
-		if (is_idle(w, c))
-			counter_add(w, idle_kicks, 1);
-		else if (!conn_is_secure(c) || !tls_sweep(c))
+		if (c->timed_out || c->linked || !is_to_close(w, c))
 			continue;
 		c->timed_out = true;
 		w->driver->close(c);
 	}
 }
 
-/* Answers what has arrived. In a cluster it also waits, up to twice the peer_timeout, for the answers of other nodes,
- * and until these have their answers and copies. */
+/* With --sync=always: long enough for every held reply to be released or to fail. */
+#define DRAIN_SYNC_ROUNDS 10000u
+
+/* Whether W, which is to end, still waits for the disk, other nodes or the old pool. A round takes
+ * a millisecond. */
+static bool
+is_busy(struct worker *w, unsigned round)
+{
+	const bool warms = w->server->warm != NULL && w->server->warm_hooks->drain(w, round);
+
+	commit_check(w);
+	if (w->cluster != NULL && round < 2 * w->server->settings->peer_timeout &&
+	    w->server->cluster_hooks->busy(w, round))
+		return true;
+	return warms || (commit_is_pending(&w->commit) && round < DRAIN_SYNC_ROUNDS);
+}
+
+/* Answers what has arrived. It also waits for the sync of --sync=always and, up to twice the
+ * peer_timeout, for the answers of other nodes, and until these have their answers and copies. */
 static void
 drain(struct worker *w)
 {
 	const struct timespec moment = {0, 1000000};
-	unsigned rounds = 2 * w->server->settings->peer_timeout;
 
 	w->driver->drain(w, false);
-	for (unsigned i = 0;
-	     i < rounds && w->cluster != NULL && w->server->cluster_hooks->busy(w, i); i++) {
+	for (unsigned i = 0; is_busy(w, i); i++) {
 		(void)worker_turn_end(w);
 		(void)nanosleep(&moment, NULL);
 		worker_turn_begin(w);
@@ -241,6 +293,9 @@ drain(struct worker *w)
 	}
 	(void)worker_turn_end(w);
 	worker_turn_begin(w);
+	/* io_uring has only queued the replies that the last sync has released. */
+	if (w->commit.journal != NULL)
+		w->driver->drain(w, true);
 }
 
 void
@@ -328,7 +383,7 @@ adopt_client(struct worker *w, const struct handoff *handoff)
 		conn_free(&c);
 	else
 		(void)sub_relaxed(&w->connections, 1);
-	log_error("no memory for a connection");
+	log_error("out of memory for a new connection");
 	(void)close(handoff->fd);
 }
 
@@ -341,6 +396,7 @@ worker_adopt(struct worker *w)
 
 	ASSERT(worker_is_own(w) && w->awake);
 	ASSERT(n == (ssize_t)sizeof(count) || errno == EAGAIN);
+	bump_relaxed(&w->pulse.beats, 1);
 	while (handoff_pop(w, &handoff)) {
 		if (handoff.link != NULL)
 			w->server->cluster_hooks->adopt(w, handoff.link);
@@ -348,6 +404,7 @@ worker_adopt(struct worker *w)
 			adopt_client(w, &handoff);
 	}
 	logins_turn(w);
+	commit_check(w);
 	w->server->front->woken(w);
 }
 
@@ -423,7 +480,7 @@ pin_to_core(const struct worker *w)
 		CPU_ZERO(&one);
 		CPU_SET(cpu, &one);
 		if (pthread_setaffinity_np(pthread_self(), sizeof(one), &one) != 0)
-			log_warn("cannot pin worker %u to core %u", w->id, cpu);
+			log_warn("cannot pin worker %u to CPU %u", w->id, cpu);
 		return;
 	}
 }
@@ -441,7 +498,9 @@ worker_main(void *arg)
 		pin_to_core(w);
 	store_thread_join();
 	w->awake = true;
+	w->server->front->runs(w, true);
 	w->driver->run(w);
+	w->server->front->runs(w, false);
 	store_thread_leave();
 	return NULL;
 }
@@ -452,10 +511,10 @@ make_loop(struct worker *w, const struct io_driver *driver, const char **error)
 {
 	ASSERT(!w->started && w->loop == NULL);
 	w->driver = driver;
-	*error = "cannot make an eventfd";
+	*error = "cannot create an eventfd";
 	if (w->wake_fd < 0 && (w->wake_fd = eventfd(0, EFD_NONBLOCK | EFD_CLOEXEC)) < 0)
 		return -errno;
-	*error = "cannot make the event loop of a worker";
+	*error = "cannot create a worker's event loop";
 	return driver->start(w);
 }
 
@@ -490,7 +549,7 @@ worker_start(struct worker *w, const char **error)
 {
 	int rc = pthread_create(&w->thread, NULL, worker_main, w);
 
-	*error = "cannot start the thread of a worker";
+	*error = "cannot start a worker thread";
 	w->started = rc == 0;
 	return -rc;
 }
@@ -501,7 +560,7 @@ workers_start(struct server *server, const struct io_driver *driver, uint32_t n,
 	int rc = 0;
 
 	ASSERT(worker_running == NULL && n > 0 && server->worker_count == 0);
-	*error = "no memory for the workers";
+	*error = "out of memory for the workers";
 	if ((server->workers = calloc(n, sizeof(struct worker *))) == NULL)
 		return -ENOMEM;
 	for (server->worker_count = 0; server->worker_count < n; server->worker_count++) {
@@ -515,6 +574,8 @@ workers_start(struct server *server, const struct io_driver *driver, uint32_t n,
 	}
 	if (rc == 0)
 		rc = make_loops(server, driver, error);
+	if (rc == 0)
+		commit_start(server);
 	for (uint32_t i = 0; rc == 0 && i < n; i++)
 		rc = worker_start(server->workers[i], error);
 	if (rc != 0)
@@ -554,6 +615,7 @@ workers_stop(struct server *server, bool drain)
 			(void)pthread_join(server->workers[i]->thread, NULL);
 	}
 	/* Not before all threads have ended: a worker that runs reads the counters and connections of the others. */
+	commit_stop(server);
 	free_loops(server);
 	for (uint32_t i = 0; i < server->worker_count; i++) {
 		struct worker *w = server->workers[i];

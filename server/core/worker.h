@@ -17,8 +17,10 @@
 #include "base/lock.h"
 #include "proto/classic.h"
 #include "proto/command.h"
+#include "server/core/commit.h"
 #include "server/core/conn.h"
 #include "server/core/counters.h"
+#include "server/core/health.h"
 #include "server/core/hotkeys.h"
 #include "server/core/io.h"
 #include "server/core/latency.h"
@@ -42,6 +44,20 @@ struct handoff {
 	struct link_start *link;     /* link: what the handshake has found; else NULL */
 };
 
+/* Commands and transactions that wait for locked keys: see server/command/await.h. */
+struct worker_awaits {
+	bool on; /* commands look for locks */
+	TAILQ_HEAD(, key_wait) early;
+	LIST_HEAD(, conn_wait) conns;
+	bool yielded; /* a wait wants its next turn after the other connections */
+	const struct conn *resumed, *barred;
+	uint64_t barred_hash;
+
+	struct lock lock; /* other threads grant keys */
+	TAILQ_HEAD(, key_wait) grants GUARDED_BY(lock);
+	bool serving GUARDED_BY(lock); /* the worker is working through GRANTS */
+};
+
 struct worker {
 	/* For the worker's thread alone. Core sets these, and membership CLUSTER (server/link/cluster.h). */
 	struct server *server;
@@ -57,6 +73,8 @@ struct worker {
 	const struct answer_lease *lease;
 	uint64_t lease_epoch;
 	bool lease_over; /* it was over when an answer was to leave */
+
+	bool holds_writes; /* their replies wait: --sync=always, or --sync-replicas in a cluster */
 
 	struct pool pool;
 	struct outq_source source;
@@ -80,10 +98,19 @@ struct worker {
 	size_t ends[WORKER_BATCH]; /* the offset in the input at which each command ends */
 	struct hotkeys hotkeys;    /* the keys that it is asked for; others read them */
 
+	uint64_t now_ms; /* the last result of worker_clock_ms */
+
+	struct commit_worker commit;
+	struct worker_awaits awaits;
+
 	/* The worker's thread writes these, other threads read them. */
 	_Alignas(64) struct counters counters; /* atomic */
 	struct latencies *latencies;
-	uint32_t id; /* its index in server->workers */
+	struct health_pulse pulse;
+	bool input_starved; /* atomic: a connection waits for the budget of input_budget.h */
+	bool input_due;     /* atomic: it is to look for stalled connections, see there */
+	bool input_lingers; /* atomic: it may have connections that linger, see there */
+	uint32_t id;        /* its index in server->workers */
 	pthread_t thread;
 	bool started; /* THREAD runs, or is to be joined */
 
@@ -226,6 +253,14 @@ worker_turn_begin(struct worker *w)
 		w->server->cluster_hooks->turn_begin(w);
 }
 
+/* Whether W may have stood still until its lease was over. What it has to do was asked before that: the next owner may have
+ * changed the keys since. */
+static inline bool
+worker_lease_has_ended(const struct worker *w)
+{
+	return w->lease_over || (w->lease != NULL && !answer_may_leave(w->lease, w->lease_epoch));
+}
+
 /* Whether what C has to say may leave: to be asked after the last command that it answers was executed, and before the first byte is
  * given to the kernel. Where it may not, the driver closes C. Requests to other nodes may always leave, and so may what is left of
  * answers that were let go. */
@@ -238,6 +273,10 @@ worker_may_send(struct worker *w, struct conn *c)
 	conn_note_executed(c, w->lease_over);
 	return !w->lease_over;
 }
+
+/* Reads the clock in milliseconds into W->now_ms and returns it. The store's seconds catch up, so that
+ * expiries are exact even if the maintenance thread is late. The caller holds no entry. */
+uint64_t worker_clock_ms(struct worker *w);
 
 /* Ends a turn, in which the driver has served all that was ready: goes on with the connections in W->turns. True where
  * some have still work left, or the cluster has: the driver's next wait must not block. Otherwise it may take W->wait_us
@@ -268,5 +307,13 @@ bool worker_verbose(const struct worker *w);
  * has put it. */
 void worker_list(struct worker *w, struct conn *c);
 void worker_unlist(struct worker *w, struct conn *c);
+
+/* The size that memcached would report for an item: its own header, the suffix, key and value. */
+static inline uint64_t
+item_total(const struct worker *w, const struct store_key *key, const struct store_view *view)
+{
+	return (uint64_t)w->server->limits.item_overhead + (view->flags != 0 ? 4u : 0u) + key->len +
+	    1 + view->size + 2;
+}
 
 #endif

@@ -3,55 +3,44 @@
  *
  * Settings that steer what memcached does in another way are remembered for `stats settings` and have no effect.
  */
-#include <inttypes.h>
 #include <stdlib.h>
 #include <string.h>
 
 #include "base/assert.h"
 #include "base/log.h"
 #include "proto/reply.h"
+#include "server/command/flush.h"
+#include "server/command/outcome.h"
 #include "server/core/clock.h"
 #include "server/core/settings.h"
 #include "server/core/tls.h"
+#include "server/core/tune.h"
 #include "server/core/worker.h"
 #include "server/exec/exec.h"
 #include "server/exec/impl.h"
 
-/* ---------------------------------------------------------------- flush_all, in text and binary */
+/* ---------------------------------------------------------------- flushes */
 
-void
-exec_flushed(struct worker *w, uint32_t at)
+static void
+flush(struct conn *c, const struct command *cmd, struct flush_request request, struct slice refusal)
 {
-	ASSERT(worker_is_own(w));
-	counter_add(w, cmd_flush, 1);
-	store_relaxed(&w->server->settings->oldest_live, (at != 0 ? at : w->now) - 1);
-}
+	const enum flush_result result = command_flush(c, command_reply_to(cmd), &request);
 
-enum flush_result
-admin_flush(struct conn *c, const struct command *cmd, int64_t delay)
-{
-	struct worker *w = c->worker;
-	uint32_t at;
-
-	if (!w->server->settings->flush_enabled)
-		return FLUSH_REFUSED;
-	if (w->cluster != NULL) {
-		w->server->cluster_hooks->flush(c, cmd, delay);
-		return FLUSH_UNDER_WAY;
-	}
-	at = delay > 0 ? exec_exptime(w, delay) : 0;
-	store_flush(w->store, at);
-	exec_flushed(w, at);
-	return FLUSH_DONE;
+	if (result != FLUSH_ANSWERED)
+		exec_reply_unless_quiet(c, cmd, result == FLUSH_DONE ? REPLY_OK : refusal);
 }
 
 void
 exec_flush_all(struct conn *c, const struct command *cmd, const struct store_key *key UNUSED)
 {
-	enum flush_result result = admin_flush(c, cmd, cmd->exptime);
+	flush(c, cmd, (struct flush_request){.delay = cmd->exptime}, REPLY_FLUSH_OFF);
+}
 
-	if (result != FLUSH_UNDER_WAY)
-		exec_reply_unless_quiet(c, cmd, result == FLUSH_DONE ? REPLY_OK : REPLY_FLUSH_OFF);
+void
+exec_flush_prefix(struct conn *c, const struct command *cmd, const struct store_key *key UNUSED)
+{
+	flush(c, cmd, (struct flush_request){.by_mark = true, .prefix = cmd->key},
+	    REPLY_FLUSH_PREFIX_OFF);
 }
 
 /* ---------------------------------------------------------------- the connection and the process */
@@ -71,10 +60,7 @@ exec_quit(struct conn *c, const struct command *cmd UNUSED, const struct store_k
 void
 exec_verbosity(struct conn *c, const struct command *cmd, const struct store_key *key UNUSED)
 {
-	int64_t level = cmd->admin.numbers[0] > 2 ? 2 : cmd->admin.numbers[0];
-
-	store_relaxed(&c->worker->server->settings->verbosity, (uint32_t)level);
-	log_set_level(settings_log_level((uint32_t)level));
+	tune_verbosity(c->worker->server, (uint64_t)cmd->admin.numbers[0]);
 	exec_reply_unless_quiet(c, cmd, REPLY_OK);
 }
 
@@ -83,7 +69,7 @@ exec_shutdown(struct conn *c, const struct command *cmd, const struct store_key 
 {
 	const struct server *server = c->worker->server;
 
-	if (!server->settings->shutdown_command) {
+	if (!load_relaxed(&server->settings->shutdown_command)) {
 		exec_reply(c, REPLY_SHUTDOWN_OFF);
 		return;
 	}
@@ -144,16 +130,47 @@ exec_refresh_certs(struct conn *c, const struct command *cmd, const struct store
 	exec_reply(c, slice_of(line, (size_t)n));
 }
 
+void
+exec_snapshot(struct conn *c, const struct command *cmd, const struct store_key *key UNUSED)
+{
+	struct journal *journal = c->worker->server->journal;
+
+	if (journal != NULL)
+		journal_snapshot(journal);
+	exec_reply_unless_quiet(c, cmd, journal != NULL ? REPLY_OK : REPLY_ERROR);
+}
+
+void
+exec_warm_resume(struct conn *c, const struct command *cmd, const struct store_key *key UNUSED)
+{
+	const struct server *server = c->worker->server;
+	const char *refusal = "ERROR\r\n";
+
+	if (server->warm != NULL)
+		refusal = server->warm_hooks->resume(server->warm, cmd->admin.words[0]);
+	exec_reply_unless_quiet(c, cmd, refusal != NULL ? slice_of_string(refusal) : REPLY_OK);
+}
+
 /* ---------------------------------------------------------------- the cluster */
+
+void
+exec_slow_threshold(struct conn *c, const struct command *cmd, const struct store_key *key UNUSED)
+{
+	tune_slow_threshold(c->worker->server, (uint64_t)cmd->admin.numbers[0]);
+	exec_reply_unless_quiet(c, cmd, REPLY_OK);
+}
 
 /* A node by itself has no replicas to wait for. */
 void
 exec_wait(struct conn *c, const struct command *cmd, const struct store_key *key UNUSED)
 {
+	const struct reply_to to = {.op = OP_WAIT};
+
 	if (c->worker->cluster == NULL)
-		exec_reply(c, SLICE_LITERAL("WAIT 0\r\n"));
+		outcome_reply(c, to, (struct outcome){.kind = OUTCOME_REPLICAS});
 	else
-		c->worker->server->cluster_hooks->wait(c, cmd);
+		c->worker->server->cluster_hooks->wait(
+		    c, to, (unsigned)cmd->admin.numbers[0], (uint64_t)cmd->admin.numbers[1]);
 }
 
 void
@@ -170,16 +187,10 @@ exec_config(struct conn *c, const struct command *cmd, const struct store_key *k
 void
 exec_memory_limit(struct conn *c, const struct command *cmd, const struct store_key *key UNUSED)
 {
-	struct settings *settings = c->worker->server->settings;
-	uint64_t bytes = (uint64_t)cmd->admin.numbers[0] << 20;
+	const bool is_set =
+	    tune_memory_limit(c->worker->server, (uint64_t)cmd->admin.numbers[0] << 20);
 
-	if (!store_limit_set(c->worker->store, bytes)) {
-		exec_reply_unless_quiet(c, cmd, REPLY_MEMLIMIT_REFUSED);
-		return;
-	}
-	store_relaxed(&settings->memory_limit, bytes);
-	log_info("memory limit set to %" PRId64 " megabytes", cmd->admin.numbers[0]);
-	exec_reply_unless_quiet(c, cmd, REPLY_OK);
+	exec_reply_unless_quiet(c, cmd, is_set ? REPLY_OK : REPLY_MEMLIMIT_REFUSED);
 }
 
 void

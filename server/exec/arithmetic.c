@@ -20,12 +20,6 @@
 #define COMPARED_LEN_MAX (512u << 10)
 
 static bool
-is_blank(char ch)
-{
-	return ch == ' ' || (ch >= '\t' && ch <= '\r');
-}
-
-static bool
 is_digit(char ch)
 {
 	return ch >= '0' && ch <= '9';
@@ -40,7 +34,7 @@ parse_number(struct slice value, uint64_t *number)
 	bool negative = false;
 	uint64_t n = 0;
 
-	while (i < value.len && is_blank(value.ptr[i]))
+	while (i < value.len && byte_is_space(value.ptr[i]))
 		i++;
 	if (i < value.len && (value.ptr[i] == '+' || value.ptr[i] == '-'))
 		negative = value.ptr[i++] == '-';
@@ -48,7 +42,7 @@ parse_number(struct slice value, uint64_t *number)
 		if (__builtin_mul_overflow(n, 10u, &n) ||
 		    __builtin_add_overflow(n, (uint64_t)(value.ptr[i] - '0'), &n))
 			return false;
-	if (i == first || (i < value.len && !is_blank(value.ptr[i]) && value.ptr[i] != '\0'))
+	if (i == first || (i < value.len && !byte_is_space(value.ptr[i]) && value.ptr[i] != '\0'))
 		return false;
 	if (negative)
 		n = 0 - n;
@@ -126,6 +120,7 @@ spare_make(struct worker *w, const struct store_key *key, const struct delta *de
 	struct store_head head = {
 	    .flags = spare->found ? spare->view.flags : 0,
 	    .exptime = spare->found ? spare->view.exptime : delta->create_exptime,
+	    .ms = spare->found ? spare->view.ms : 0,
 	    .size = text->len,
 	    .versioned = delta->version != 0,
 	    .tagged = spare->found ? (spare->view.marks & STORE_TAGGED) != 0 : delta->tagged,
@@ -143,7 +138,7 @@ spare_fits(const struct spare *spare, const struct store_entry *entry)
 		return false;
 	return !entry->found ||
 	    (spare->view.version == entry->view.version &&
-		spare->view.exptime == entry->view.exptime);
+		store_view_expiry(&spare->view) == store_view_expiry(&entry->view));
 }
 
 /* Puts SPARE in the place of what ENTRY holds. As in memcached, a number that has grown is a new item: not stale,

@@ -4,8 +4,10 @@
 #include "proto/binary.h"
 
 #include "base/assert.h"
-#include "base/number.h"
+#include "base/log.h"
 #include "proto/reply.h"
+#include "server/command/flush.h"
+#include "server/command/outcome.h"
 #include "server/core/settings.h"
 #include "server/core/worker.h"
 #include "server/exec/exec.h"
@@ -233,7 +235,7 @@ exec_binary_delete(struct conn *c, const struct command *cmd, const struct store
 
 	note_lookup(c, key);
 	note_item(c, key, &item);
-	result = cmd->cas == 0 ? exec_remove(w, key) : delete_version(w, key, cmd->cas);
+	result = cmd->cas == 0 ? command_remove(w, key) : delete_version(w, key, cmd->cas);
 	if (result != STORE_EXISTS)
 		count_delete(w, result == STORE_OK);
 	note_delete(c, cmd, key, result == STORE_OK, &item);
@@ -284,7 +286,8 @@ void
 exec_binary_flush(struct conn *c, const struct command *cmd, const struct store_key *key UNUSED)
 {
 	int64_t delay = cmd->binary.has_extras ? (uint32_t)cmd->exptime : 0;
-	enum flush_result result = admin_flush(c, cmd, delay);
+	enum flush_result result =
+	    command_flush(c, command_reply_to(cmd), &(struct flush_request){.delay = delay});
 
 	if (result == FLUSH_REFUSED)
 		binary_status(c, cmd, BINARY_STATUS_AUTH_ERROR, 0);
@@ -310,3 +313,72 @@ exec_binary_version(struct conn *c, const struct command *cmd, const struct stor
 {
 	binary_text(c, cmd, SLICE_LITERAL(SERVER_VERSION));
 }
+
+/* ---------------------------------------------------------------- the table of functions */
+
+static enum parse_result
+parse(struct conn *c, struct slice window, struct command *cmd, struct parse_error *error)
+{
+	return binary_parse(window, &c->worker->server->limits, cmd, error);
+}
+
+static void
+reject(struct conn *c, const struct command *cmd, const struct parse_error *error)
+{
+	if (error->status != 0)
+		binary_status(c, cmd, error->status, 0);
+}
+
+static char *
+write_outcome(char *p, const struct reply_to *to, const struct outcome *outcome)
+{
+	const struct command asked = {.op = to->op, .binary = to->binary};
+	char text[OUTCOME_TEXT_MAX];
+
+	if (outcome->kind == OUTCOME_OK)
+		return to->noreply ? p : reply_binary_status(p, &asked, BINARY_STATUS_OK, 0);
+	if (outcome->kind == OUTCOME_NOT_PERMITTED)
+		return reply_binary_status(p, &asked, BINARY_STATUS_AUTH_ERROR, 0);
+	return reply_binary_failure(
+	    p, &to->binary, BINARY_STATUS_TEMPORARY, outcome_text(outcome, text));
+}
+
+void
+binary_log_request(const struct conn *c, const struct command *cmd, struct slice bytes UNUSED)
+{
+	log_debug(
+	    "<%d %s %.*s", c->fd, command_infos[cmd->op].name, (int)cmd->key.len, cmd->key.ptr);
+}
+
+void
+binary_log_invalid(
+    const struct conn *c, struct slice bytes UNUSED, const struct parse_error *error UNUSED)
+{
+	log_debug("<%d invalid request", c->fd);
+}
+
+void
+binary_log_reply(const struct conn *c, struct slice bytes)
+{
+	log_debug(">%d Writing %zu bytes", c->fd, bytes.len);
+}
+
+static exec_function *const executors[OP_COUNT] = {
+#define COMMAND(symbol, surface, name, arguments, grammar, executor, ...)                          \
+	[OP_##symbol] = exec_##executor,
+#include "proto/tbl/binary_commands.h"
+#undef COMMAND
+};
+
+const struct protocol_ops binary_protocol = {
+    .parse = parse,
+    .reject = reject,
+    .run = command_run,
+    .executors = executors,
+    .store = storage_end,
+    .write_outcome = write_outcome,
+    .log_request = binary_log_request,
+    .log_invalid = binary_log_invalid,
+    .log_reply = binary_log_reply,
+    .latency = LATENCY_BINARY,
+};

@@ -232,7 +232,7 @@ exec_delete(struct conn *c, const struct command *cmd, const struct store_key *k
 
 	note_lookup(c, key);
 	note_item(c, key, &item);
-	found = exec_remove(w, key) == STORE_OK;
+	found = command_remove(w, key) == STORE_OK;
 	count_delete(w, found);
 	note_delete(c, cmd, key, found, &item);
 	exec_reply_unless_quiet(c, cmd, found ? REPLY_DELETED : REPLY_NOT_FOUND);

@@ -7,8 +7,8 @@
 #include "server/core/settings.h"
 #include "server/core/worker.h"
 #include "server/exec/impl.h"
-#include "server/exec/prefix.h"
 #include "server/exec/watch.h"
+#include "server/stats/prefix.h"
 
 void
 count_cas(struct worker *w, enum store_result result)

@@ -6,7 +6,6 @@
  * commands only change what `stats settings` shows.
  */
 #include <stdlib.h>
-#include <string.h>
 
 #include "base/assert.h"
 #include "base/number.h"
@@ -18,7 +17,6 @@
 #include "server/core/settings.h"
 #include "server/core/worker.h"
 #include "server/exec/impl.h"
-#include "server/exec/step.h"
 
 /* Calls of store_walk in one piece of a dump. */
 #define STEPS 64u
@@ -152,18 +150,13 @@ parse_classes(struct store *st, struct slice text, struct classes *classes)
 	store_stats(st, &stats);
 	*classes = (struct classes){.all = slice_is(text, "all") || slice_is(text, "hash")};
 	while (!classes->all && text.len > 0) {
-		const char *comma = memchr(text.ptr, ',', text.len);
-		size_t len = comma != NULL ? (size_t)(comma - text.ptr) : text.len;
 		uint32_t id;
 
-		if (!number_parse_u32(slice_of(text.ptr, len), &id) || id == 0 ||
+		if (!number_parse_u32(slice_take_until(&text, ','), &id) || id == 0 ||
 		    (id > CLASSES_LEAST && id > stats.classes))
 			return false;
 		if (id / 64 < 4)
 			classes->bits[id / 64] |= UINT64_C(1) << id % 64;
-		text = slice_of(text.ptr + len, text.len - len);
-		if (text.len > 0)
-			text = slice_of(text.ptr + 1, text.len - 1);
 	}
 	return true;
 }
@@ -178,7 +171,7 @@ dump_refusal(const struct conn *c, const struct command *cmd, struct classes *cl
 	ASSERT(as_commands || cmd->op == OP_CRAWLER_METADUMP);
 	if (!load_relaxed(&settings->lru_crawler))
 		return REPLY_CRAWLER_OFF;
-	if (!settings->dump_enabled)
+	if (!load_relaxed(&settings->dump_enabled))
 		return as_commands ? REPLY_MGDUMP_OFF : REPLY_METADUMP_OFF;
 	if (behind_others(c))
 		return as_commands ? REPLY_MGDUMP_PIPELINED : REPLY_METADUMP_PIPELINED;

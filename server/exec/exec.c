@@ -1,4 +1,4 @@
-/* server/exec/exec.c: the memcached front end of a server: its life, which executor carries a command out, and what
+/* server/exec/exec.c: the memcached front end of a server: its life, and what
  * follows from a request that the parser refuses.
  */
 #include "server/exec/exec.h"
@@ -7,19 +7,23 @@
 
 #include "base/assert.h"
 #include "proto/reply.h"
+#include "server/command/authorize.h"
+#include "server/command/await.h"
+#include "server/command/hold.h"
 #include "server/core/errand.h"
+#include "server/core/input_budget.h"
 #include "server/core/logins.h"
 #include "server/core/server.h"
 #include "server/core/settings.h"
 #include "server/core/tls.h"
 #include "server/core/worker.h"
 #include "server/exec/impl.h"
-#include "server/exec/prefix.h"
-#include "server/exec/routes.h"
-#include "server/exec/slow.h"
 #include "server/exec/step.h"
 #include "server/exec/uploads.h"
 #include "server/exec/watch.h"
+#include "server/push/push.h"
+#include "server/stats/prefix.h"
+#include "server/stats/slow.h"
 
 /* ---------------------------------------------------------------- life */
 
@@ -28,7 +32,10 @@ woken(struct worker *w)
 {
 	watch_wake(w);
 	uploads_wake(w);
+	push_woken(w);
+	input_budget_wake(w);
 	errand_take(w);
+	await_wake(w);
 }
 
 static void
@@ -36,13 +43,19 @@ closed(struct conn *c)
 {
 	watch_closed(c);
 	slow_closed(c);
+	await_conn_closed(c);
+	if (c->worker->cluster == NULL)
+		holds_drop(c);
 }
 
 static const struct front_hooks hooks = {
     .opened = watch_opened,
     .closed = closed,
     .woken = woken,
+    .runs = push_worker_runs,
+    .synced = holds_check,
     .slow = slow_served,
+    .watch_stats = watch_stats,
 };
 
 bool
@@ -51,6 +64,11 @@ exec_init(struct server *server)
 	bool good = server_init(server);
 
 	server->front = &hooks;
+	server->protocols[PROTOCOL_UNKNOWN] = &unknown_protocol;
+	server->protocols[PROTOCOL_TEXT] = &text_protocol;
+	server->protocols[PROTOCOL_BINARY] = &binary_protocol;
+	server->protocols[PROTOCOL_REST] = &rest_protocol;
+	server->watched = server->audited != NULL ? WATCHED_BY_AUDIT : 0;
 	server->handlers[CONN_COMMANDS] =
 	    (struct conn_handler){"conn_read", exec_step_commands, NULL};
 	server->handlers[CONN_KEYS] = (struct conn_handler){"conn_parse_cmd", exec_step_keys, NULL};
@@ -61,7 +79,8 @@ exec_init(struct server *server)
 	server->watchers = watchers_new(server->store, server->clock, &server->watched);
 	server->uploads = uploads_new();
 	server->slow = slow_log_new(server->settings->slow_length);
-	if (good && server->prefixes != NULL && server->recent != NULL &&
+	server->push = push_new(server);
+	if (good && server->push != NULL && server->prefixes != NULL && server->recent != NULL &&
 	    server->watchers != NULL && server->uploads != NULL && server->slow != NULL) {
 		latency_set_limit(server->latency, server->settings->slow_threshold);
 		return true;
@@ -73,6 +92,7 @@ exec_init(struct server *server)
 void
 exec_fini(struct server *server)
 {
+	push_free(&server->push);
 	slow_log_free(&server->slow);
 	uploads_free(&server->uploads);
 	watchers_free(&server->watchers);
@@ -84,64 +104,17 @@ exec_fini(struct server *server)
 void
 exec_second(void *server)
 {
-	const struct server *s = server;
+	struct server *s = server;
 
+	health_second(s);
 	uploads_second(s->uploads, store_clock(s->store));
+	input_budget_second(s);
 	latency_second(s->latency);
 	if (s->tls != NULL)
 		tls_follow_files(s->tls);
 	if (s->logins != NULL)
 		logins_second(s->logins);
 	recent_second(s->recent, s->latency, store_clock(s->store));
-}
-
-/* ---------------------------------------------------------------- the dispatch */
-
-static exec_function *const executors[OP_COUNT] = {
-#define COMMAND(symbol, surface, name, arguments, grammar, executor, ...)                          \
-	[OP_##symbol] = exec_##executor,
-#include "proto/tbl/commands.h"
-};
-
-/* What the latency of a command is counted as; gets that find nothing have their own kind. */
-static enum latency_kind
-kind_of(const struct command *cmd)
-{
-	unsigned flags = command_infos[cmd->op].flags;
-	exec_function *executor = executors[cmd->op];
-
-	if (flags & CMD_VALUE)
-		return LATENCY_SET;
-	if (!(flags & (CMD_KEY | CMD_KEYS)))
-		return LATENCY_OTHER;
-	if (executor == exec_delete || executor == exec_meta_delete ||
-	    executor == exec_binary_delete)
-		return LATENCY_DELETE;
-	if (executor == exec_touch || executor == exec_binary_touch)
-		return LATENCY_TOUCH;
-	return flags & CMD_READ ? LATENCY_GET_HIT : LATENCY_COUNT;
-}
-
-static enum latency_protocol
-protocol_of(const struct conn *c, const struct command *cmd)
-{
-	if (c->protocol == PROTOCOL_BINARY)
-		return LATENCY_BINARY;
-	return cmd->op >= OP_MG && cmd->op <= OP_ME ? LATENCY_META : LATENCY_TEXT;
-}
-
-void
-exec_command(struct conn *c, const struct command *cmd, const struct store_key *key)
-{
-	enum latency_kind kind = kind_of(cmd);
-
-	if (kind == LATENCY_GET_HIT)
-		worker_begin_reads(c->worker, protocol_of(c, cmd));
-	ASSERT(worker_is_own(c->worker) && c->state == CONN_COMMANDS);
-	ASSERT(!(command_infos[cmd->op].flags & (CMD_KEY | CMD_KEYS)) || key->data == cmd->key.ptr);
-	executors[cmd->op](c, cmd, key);
-	if (kind != LATENCY_GET_HIT)
-		latency_count(&c->worker->tally, LATENCY_CLASS(protocol_of(c, cmd), kind), 1);
 }
 
 /* ---------------------------------------------------------------- what executors share */
@@ -164,25 +137,6 @@ behind_others(const struct conn *c)
 	    memcmp(last.ptr + last.len - line.len, line.ptr, line.len) != 0;
 }
 
-enum store_result
-exec_remove(struct worker *w, const struct store_key *key)
-{
-	enum store_result result = store_delete(w->store, key);
-
-	if (result == STORE_NOT_FOUND && w->cluster != NULL)
-		result = w->server->cluster_hooks->delete_missing(w, key);
-	return result;
-}
-
-void
-exec_unlink(struct conn *c, const struct store_key *key)
-{
-	if (c->worker->cluster != NULL)
-		exec_routes(c->worker)->unlink(c, key);
-	else
-		(void)exec_remove(c->worker, key);
-}
-
 /* ---------------------------------------------------------------- requests that the parser refuses */
 
 /* Counts and reports a storage command whose value is too large. With DROP it also removes the item that the value
@@ -196,10 +150,11 @@ refuse_too_large(struct conn *c, const struct command *cmd, bool drop)
 	note_set(c, cmd, &key, STORE_TOO_LARGE);
 	note_lookup(c, &key);
 	if (drop)
-		exec_unlink(c, &key);
+		command_unlink(c, cmd, &key);
 }
 
-void
+/* Counts a storage command whose value is not followed by a line end. */
+static void
 exec_bad_data(struct conn *c, const struct command *cmd)
 {
 	struct store_key key = store_key(c->worker->store, cmd->key.ptr, cmd->key.len);
@@ -208,29 +163,20 @@ exec_bad_data(struct conn *c, const struct command *cmd)
 	note_refused(c, &key);
 }
 
-/* Whether CMD is a flush_all with a bad delay that -F forbids anyway. memcached looks at -F first, so its answer is
- * that of -F. */
-static bool
-is_forbidden_flush(const struct conn *c, const struct command *cmd, const struct parse_error *error)
-{
-	return slice_equal(error->reply, REPLY_BAD_EXPTIME) && cmd->op == OP_FLUSH_ALL &&
-	    !c->worker->server->settings->flush_enabled;
-}
-
 void
 exec_error(struct conn *c, const struct command *cmd, const struct parse_error *error)
 {
 	ASSERT(worker_is_own(c->worker) && c->state == CONN_COMMANDS);
-	if (error->too_large && !auth_look(c, cmd, error->silent))
+	if (error->too_large &&
+	    !authorize_any(c, cmd, (struct reply_to){cmd->binary, cmd->op, error->silent}))
 		return;
+	/* A refused set still deletes the old value. */
+	if (error->too_large && error->drop_key)
+		authorize_audit(c, cmd);
 	if (error->too_large)
 		refuse_too_large(c, cmd, error->drop_key);
 	else if (slice_equal(error->reply, REPLY_BAD_DATA_CHUNK))
 		exec_bad_data(c, cmd);
-	if (error->silent)
-		return;
-	if (c->protocol == PROTOCOL_BINARY && error->status != 0)
-		binary_status(c, cmd, error->status, 0);
-	else if (c->protocol != PROTOCOL_BINARY)
-		exec_reply(c, is_forbidden_flush(c, cmd, error) ? REPLY_FLUSH_OFF : error->reply);
+	if (!error->silent)
+		protocol_of(c)->reject(c, cmd, error);
 }

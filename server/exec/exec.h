@@ -1,5 +1,5 @@
-/* server/exec/exec.h: the memcached front end for the rooms above it: its life, reading and storing by key, and what
- * answers are made with.
+/* server/exec/exec.h: the memcached front end for the directories above it: its life, the fast path, and
+ * what replies are made with.
  *
  * All functions but exec_init and exec_fini are called by the worker that owns the connection. They write their answers
  * into its output, never wait, and never touch its input.
@@ -11,6 +11,7 @@
 
 #include "proto/classic.h"
 #include "proto/command.h"
+#include "server/command/keys.h"
 #include "server/core/clock.h"
 #include "server/core/conn.h"
 #include "server/core/settings.h"
@@ -64,7 +65,7 @@ exec_fast_path(const struct conn *c)
 
 	return c->authenticated && load_relaxed(&settings->verbosity) <= 1 &&
 	    !load_relaxed(&settings->detail_enabled) &&
-	    !watch_wanted_any(w, 1u << WATCH_FETCHERS | 1u << WATCH_MUTATIONS);
+	    !watch_wanted_any(w, 1u << WATCH_FETCHERS | 1u << WATCH_MUTATIONS | WATCHED_BY_AUDIT);
 }
 
 /* Answers up to N (at least 1) reads in a row. KEYS are prepared and lie in the requests. Returns how many are
@@ -80,27 +81,15 @@ unsigned exec_reads_own(
 /* The same as exec_reads for one read; false where it is not simple. */
 bool exec_read_one(struct conn *c, enum read_form form, const struct store_key *key);
 
-/* The same as exec_reads for READ_KEY and READ_GET, or with OWN as exec_reads_own; also writes the bytes of each answer to
- * SIZES. */
-unsigned exec_reads_sized(struct conn *c, enum read_form form, const struct store_key *keys,
-    unsigned n, uint32_t *sizes, bool own);
+/* These functions as a table, for READ_KEY and READ_GET. */
+extern const struct key_runs exec_key_runs;
 
 /* Stores SETS[i] under KEYS[i], N of them. Returns how many are stored and answered: the next one needs the parser's
  * way. */
 unsigned exec_sets(
     struct conn *c, const struct plain_set *sets, const struct store_key *keys, unsigned n);
 
-/* ---------------------------------------------------------------- changes */
-
-/* Stores PENDING, which has the whole value of the storage command CMD, and answers. */
-void exec_stream_end(struct conn *c, const struct command *cmd, const struct store_key *key,
-    struct store_pending *pending);
-
-/* Deletes KEY here, and on other nodes that may have it although it is not here. STORE_OK or STORE_NOT_FOUND. */
-enum store_result exec_remove(struct worker *w, const struct store_key *key);
-
-/* Counts a flush of this node that takes effect AT on the store's clock (0 = now). */
-void exec_flushed(struct worker *w, uint32_t at);
+/* ---------------------------------------------------------------- time */
 
 /* An expiry as clients write it (0, relative up to 30 days, absolute, negative) on the store's clock, where 0 is
  * never. What is in the past is 1: the clock begins there, so it has passed at once. */

@@ -8,11 +8,16 @@
 
 #include "base/assert.h"
 #include "proto/reply.h"
+#include "server/core/compat.h"
+#include "server/core/logins.h"
 #include "server/core/worker.h"
 #include "server/exec/exec.h"
 #include "server/exec/impl.h"
 #include "server/exec/value.h"
 #include "server/exec/watch.h"
+
+static_assert(
+    REPLY_META_MAX + REPLY_NUMBER_MAX <= PROTO_SHORT_REPLY_MAX, "a reply can be held back");
 
 static bool
 has(const struct command *cmd, char flag)
@@ -27,6 +32,19 @@ wanted_version(const struct command *cmd)
 	return has(cmd, 'E') ? cmd->meta.explicit_cas & STORE_VERSION_MAX : 0;
 }
 
+/* The REST API shares these executors, and differs only in its replies. */
+static bool
+is_rest(const struct command *cmd)
+{
+	return unlikely(command_infos[cmd->op].surface == SURFACE_REST);
+}
+
+static char *
+write_reply(char *p, enum meta_code code, const struct command *cmd, const struct meta_facts *facts)
+{
+	return is_rest(cmd) ? rest_reply_meta(p, code, facts) : reply_meta(p, code, cmd, facts);
+}
+
 /* Answers with CODE and what FACTS say to the flags. */
 static void
 reply_code(
@@ -37,7 +55,7 @@ reply_code(
 	if (reply_meta_quiet(cmd, code))
 		return;
 	if ((p = outq_reserve(&c->out, &c->worker->source, REPLY_META_MAX)) != NULL)
-		outq_commit(&c->out, reply_meta(p, code, cmd, facts));
+		outq_commit(&c->out, write_reply(p, code, cmd, facts));
 }
 
 /* ---------------------------------------------------------------- time to live */
@@ -139,11 +157,12 @@ mg_head(char *p, const void *context, const struct store_view *view)
 	struct meta_facts facts;
 
 	if (mg->facts != NULL)
-		return reply_meta(p, mg->code, mg->command, mg->facts);
-	if (likely(mg->command->meta.flags == META_FLAG('v') && view->marks == 0))
+		return write_reply(p, mg->code, mg->command, mg->facts);
+	if (likely(mg->command->meta.flags == META_FLAG('v') && view->marks == 0 &&
+		!is_rest(mg->command)))
 		return reply_meta_size(p, view->size);
 	meta_facts_of(mg->worker, view, &facts);
-	return reply_meta(p, mg->code, mg->command, &facts);
+	return write_reply(p, mg->code, mg->command, &facts);
 }
 
 static struct value_format
@@ -153,7 +172,8 @@ mg_format(const struct mg_context *mg)
 	    .head = mg_head,
 	    .context = mg,
 	    .head_max = REPLY_META_MAX,
-	    .tail = mg->code == META_VA ? SLICE_LITERAL("\r\n") : SLICE_LITERAL(""),
+	    .tail = mg->code == META_VA && !is_rest(mg->command) ? SLICE_LITERAL("\r\n")
+								 : SLICE_LITERAL(""),
 	    .omit = mg->code != META_VA,
 	};
 }
@@ -209,9 +229,10 @@ mg_make_empty(struct worker *w, const struct command *cmd, const struct store_ke
 /* Changes the item of ENTRY as the flags ask, and fills in FACTS for the answer, with hits and age as they were
  * before this access. SEEN is what mg_read has found, which has counted the access already, or NULL. */
 static void
-mg_change(struct worker *w, const struct command *cmd, struct store_entry *entry, bool created,
+mg_change(struct conn *c, const struct command *cmd, struct store_entry *entry, bool created,
     const struct store_view *seen, struct meta_facts *facts)
 {
+	struct worker *w = c->worker;
 	struct expiry expiry;
 
 	work_expiry(w, cmd, created, created ? 0 : entry->view.exptime, &expiry);
@@ -222,7 +243,9 @@ mg_change(struct worker *w, const struct command *cmd, struct store_entry *entry
 		facts->fetched = seen->fetched;
 	}
 	facts->others_won = !created && (entry->view.marks & STORE_WON) != 0;
-	facts->won = created || (!facts->others_won && (facts->stale || expiry.recache));
+	facts->won = created ||
+	    (!facts->others_won && (facts->stale || expiry.recache) && !is_rest(cmd) &&
+		conn_may_refill(c));
 	if (expiry.changed)
 		store_entry_touch(entry, expiry.after);
 	if (facts->won && !created)
@@ -255,7 +278,7 @@ mg_locked(struct conn *c, const struct command *cmd, const struct store_key *key
 		store_abort(w->store, &pending);
 		return false;
 	}
-	mg_change(w, cmd, &entry, created, seen, &facts);
+	mg_change(c, cmd, &entry, created, seen, &facts);
 	view = entry.view;
 	mg.facts = &facts;
 	mg.code = has(cmd, 'v') && !(has(cmd, 'C') && cmd->meta.compare_cas == facts.cas) ? META_VA
@@ -332,12 +355,12 @@ put_stale(struct worker *w, const struct command *cmd, const struct store_key *k
 	} else {
 		bool stale = asked < entry.view.version;
 		uint8_t marks = stale ? (entry.view.marks & STORE_WON) | STORE_STALE : 0;
-		uint32_t exptime = entry.view.exptime;
+		const struct store_view old = entry.view;
 
 		if (!store_entry_put(&entry, pending, wanted_version(cmd), marks))
 			result = STORE_NO_MEMORY;
 		else if (stale)
-			store_entry_touch(&entry, exptime);
+			store_entry_touch_ms(&entry, old.exptime, old.ms);
 		*version = entry.view.version;
 	}
 	store_leave(&entry);
@@ -442,12 +465,58 @@ meta_refuse(struct conn *c, const struct command *cmd UNUSED, bool too_large)
 }
 
 const struct storage meta_storage = {meta_item, meta_put, meta_refuse};
+const struct storage rest_storage = {meta_item, meta_put, rest_refuse};
 
 /* put_stale, which I may need, takes no offer. */
 void
 exec_meta_set(struct conn *c, const struct command *cmd, const struct store_key *key)
 {
 	storage_store(c, cmd, key, !has(cmd, 'I'));
+}
+
+/* ---------------------------------------------------------------- restore */
+
+static struct store_head
+restore_item(const struct worker *w, const struct command *cmd)
+{
+	struct store_head head = meta_item(w, cmd);
+
+	if (has(cmd, 'p')) {
+		const int64_t at = (int64_t)cmd->meta.initial - clock_epoch_ms(w->server->clock);
+
+		store_head_expire(&head, at > 0 ? (uint64_t)at : 1);
+	}
+	return head;
+}
+
+/* Items of Redis clients must not reach a node of release 0.2.0. */
+static enum store_result
+restore_put(struct conn *c, const struct command *cmd, const struct store_key *key,
+    struct store_pending *pending)
+{
+	char why[COMPAT_WHY_MAX];
+
+	if ((!has(cmd, 'p') && key_name_form(cmd->key) == 0) ||
+	    compat_permits(c->worker, COMPAT_WRITES, why))
+		return meta_put(c, cmd, key, pending);
+	store_abort(c->worker->store, pending);
+	exec_reply(c, SLICE_LITERAL("SERVER_ERROR "));
+	exec_reply(c, slice_of_string(why));
+	exec_reply(c, SLICE_LITERAL("\r\n"));
+	return STORE_NOT_STORED;
+}
+
+const struct storage restore_storage = {restore_item, restore_put, meta_refuse};
+
+void
+exec_restore(struct conn *c, const struct command *cmd, const struct store_key *key)
+{
+	if (!has(cmd, 'd'))
+		storage_store(c, cmd, key, true);
+	else if (command_remove(c->worker, key) == STORE_OK)
+		exec_reply(c, SLICE_LITERAL("HD\r\n"));
+	else
+		exec_reply(c, SLICE_LITERAL("NF\r\n"));
 }
 
 /* ---------------------------------------------------------------- md */
@@ -516,7 +585,7 @@ exec_meta_delete(struct conn *c, const struct command *cmd, const struct store_k
 	if (result == STORE_OK)
 		result = md_locked(w, cmd, key, &emptied);
 	if (result == STORE_NOT_FOUND && !has(cmd, 'C'))
-		result = exec_remove(w, key);
+		result = command_remove(w, key);
 	store_abort(w->store, &emptied);
 	if (result == STORE_NO_MEMORY) {
 		exec_reply(c, REPLY_NO_MEMORY_OTHER);

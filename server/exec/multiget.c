@@ -10,10 +10,14 @@
  */
 #include "base/assert.h"
 #include "proto/text.h"
+#include "server/command/authorize.h"
+#include "server/core/logins.h"
 #include "server/exec/exec.h"
 #include "server/exec/impl.h"
-#include "server/exec/routes.h"
 #include "server/exec/step.h"
+
+/* A line may have millions of keys, and others have their turn between. */
+#define KEYS_AT_ONCE 1024u
 
 void
 multiget_begin(struct conn *c, enum opcode op, int32_t exptime, struct slice keys, size_t tail)
@@ -22,12 +26,13 @@ multiget_begin(struct conn *c, enum opcode op, int32_t exptime, struct slice key
 	c->keys = (struct conn_keys){
 	    .left = (uint32_t)(keys.len + tail),
 	    .tail = (uint16_t)tail,
-	    .op = (uint8_t)op,
+	    .op = op & INT16_MAX,
 	};
 	c->keys_exptime = exptime;
 	conn_set_state(c, CONN_KEYS);
+	worker_begin_reads(c->worker, LATENCY_TEXT);
 	if (unlikely(!c->authenticated))
-		auth_begin_keys(c);
+		conn_front(c)->keys_allowed = conn_user(c)->prefix_count > 0 ? 0 : UINT32_MAX;
 }
 
 size_t
@@ -42,27 +47,47 @@ multiget_begin_at(
 	return (size_t)(first - input.ptr);
 }
 
-size_t
-exec_keys_begin(struct conn *c, const struct command *cmd, struct slice input, size_t end)
+/* A multi-get is authorized as a whole, so no key is answered while this returns false: not all of
+ * KEYS have been checked yet, or one was refused (c->keys.failed). */
+static bool
+authorize_keys(struct conn *c, struct slice keys)
 {
-	return multiget_begin_at(c, cmd, input, cmd->rest.ptr, end);
+	uint32_t *allowed = &conn_front(c)->keys_allowed; /* bytes of KEYS; UINT32_MAX: all */
+	struct slice key;
+
+	if (*allowed == UINT32_MAX)
+		return true;
+	slice_advance(&keys, *allowed);
+	for (unsigned i = 0; i < KEYS_AT_ONCE; i++) {
+		const char *from = keys.ptr;
+
+		if (!proto_token_next(&keys, &key)) {
+			*allowed = UINT32_MAX;
+			return true;
+		}
+		if (!authorize_key(c, (enum opcode)c->keys.op, key)) {
+			c->keys.failed = true;
+			return false;
+		}
+		*allowed += (uint32_t)(keys.ptr - from);
+	}
+	return false;
 }
 
-/* Answers the N keys of a chunk, or as many as there is room for; returns how many. */
+/* Answers the N keys of a chunk, or as many as there is room for, and audits them. Returns how many. */
 static unsigned
 answer_chunk(struct conn *c, unsigned n)
 {
 	struct worker *w = c->worker;
-	bool fast = exec_fast_path(c);
-	unsigned i = 0;
+	struct key_plan plan = {.op = c->keys.op, .exptime = c->keys_exptime};
+	unsigned answered;
 
-	if (unlikely(w->cluster != NULL) && n > 0)
-		return exec_routes(w)->keys(c, n, fast);
-	if (n > 0 && c->keys.op == OP_GET && fast)
-		i = exec_reads(c, READ_KEY, w->keys, n);
-	for (; i < n && !conn_full(c); i++)
-		exec_key(c, (enum opcode)c->keys.op, &w->keys[i], c->keys_exptime);
-	return i;
+	protocol_of(c)->plan_keys(c, &plan);
+	answered = command_keys(c, w->keys, n, &plan);
+	for (unsigned i = 0; unlikely(w->server->audited != NULL) && i < answered; i++)
+		(void)conn_audit_key(c, command_infos[plan.op].name,
+		    slice_of(w->keys[i].data, w->keys[i].len), false);
+	return answered;
 }
 
 /* Takes the line's end off INPUT and ends the answer. One that another node has failed to complete has ended with an
@@ -76,7 +101,7 @@ end_line(struct conn *c, struct slice *input)
 	conn_set_state(c, CONN_COMMANDS);
 	if (likely(!c->keys.failed))
 		exec_keys_end(c);
-	if (unlikely(w->cluster != NULL) && !outq_is_plain(&c->out))
+	if (unlikely(!outq_is_plain(&c->out)) && (w->cluster != NULL || w->holds_writes))
 		(void)outq_end_group(&c->out, &w->source);
 }
 
@@ -109,7 +134,7 @@ exec_step_keys(struct conn *c, struct slice *input)
 		end_line(c, input);
 		return true;
 	}
-	if (unlikely(!c->authenticated) && !auth_allows_keys(c, rest))
+	if (unlikely(!c->authenticated) && !authorize_keys(c, rest))
 		return true;
 	text_words(&rest, put_key, &room);
 	n = (unsigned)(room.next - w->keys);

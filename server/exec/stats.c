@@ -1,7 +1,5 @@
-/* server/exec/stats.c: the `stats` command: its groups, what it does beside telling figures, and the sink of
- * memcached's lines. */
-#include "server/exec/stats.h"
-
+/* server/exec/stats.c: the `stats` command. It writes the groups of server/stats as memcached's
+ * lines, and has subcommands that change settings or list keys. */
 #include <stdio.h>
 #include <stdlib.h>
 
@@ -9,10 +7,33 @@
 #include "proto/binary.h"
 #include "proto/reply.h"
 #include "server/core/counters.h"
+#include "server/core/settings.h"
 #include "server/core/slow.h"
 #include "server/core/worker.h"
 #include "server/exec/impl.h"
-#include "server/exec/prefix.h"
+#include "server/stats/prefix.h"
+
+/* The sink of memcached's lines. */
+struct stats_out {
+	struct stats_sink sink;
+	const struct stats_format *format;
+	struct conn *conn; /* its output takes the lines */
+
+	/* The command that is answered. Its slices are not valid: a long answer outlives them. */
+	struct command command;
+};
+
+/* The differences between the text and the binary protocol. */
+struct stats_format {
+	/* Writes one statistic at P and returns the end. */
+	char *(*line)(char *p, const struct command *cmd, struct slice name, struct slice value);
+
+	/* Ends the reply: the text protocol with TEXT, the binary protocol with STATUS. */
+	void (*finish)(struct stats_out *out, struct slice text, uint16_t status);
+
+	void (*detail_dump)(struct stats_out *out, const struct stats_group *group);
+	void (*cachedump)(struct stats_out *out, struct slice arguments); /* NULL: not supported */
+};
 
 /* ---------------------------------------------------------------- memcached's lines */
 
@@ -27,13 +48,8 @@ put_line(struct stats_out *out, struct slice name, struct slice value)
 	size_t room = BINARY_HEADER_SIZE + REPLY_STAT_EXTRA + name.len + value.len;
 	char *p = outq_reserve(&c->out, &c->worker->source, room);
 
-	if (p == NULL)
-		return;
-	if (c->protocol == PROTOCOL_BINARY)
-		p = reply_binary_stat(p, &out->command, name, value);
-	else
-		p = reply_stat(p, name, value);
-	outq_commit(&c->out, p);
+	if (p != NULL)
+		outq_commit(&c->out, out->format->line(p, &out->command, name, value));
 }
 
 /* Makes memcached's name of a figure, in TEXT where it has a label: "evictions", "items:3:number", "31:addr",
@@ -63,38 +79,27 @@ line_text(struct stats_sink *sink, const struct stats_figure *figure,
 }
 
 static void
-line_number(struct stats_sink *sink, const struct stats_figure *figure,
-    const struct stats_label *label, uint64_t value)
+succeed(struct stats_out *out, struct slice text)
 {
-	char text[NUMBER_U64_MAX_LEN];
-	char *end = number_format_u64(text, value);
+	out->format->finish(out, text, BINARY_STATUS_OK);
+}
 
-	line_text(sink, figure, label, slice_of(text, (size_t)(end - text)));
+static void
+refuse(struct stats_out *out, struct slice text)
+{
+	out->format->finish(out, text, BINARY_STATUS_KEY_ENOENT);
+}
+
+static void
+no_memory(struct stats_out *out)
+{
+	out->format->finish(out, REPLY_NO_MEMORY_OTHER, BINARY_STATUS_ENOMEM);
 }
 
 static void
 lines_end(struct stats_sink *sink)
 {
-	struct stats_out *out = (struct stats_out *)sink;
-
-	if (out->conn->protocol == PROTOCOL_BINARY)
-		put_line(out, slice_of("", 0), slice_of("", 0));
-	else
-		exec_reply(out->conn, REPLY_END);
-}
-
-void
-stats_error(struct stats_out *out, struct slice text, uint16_t status)
-{
-	struct conn *c = out->conn;
-	char *p;
-
-	if (c->protocol != PROTOCOL_BINARY) {
-		exec_reply(c, text);
-		return;
-	}
-	if ((p = outq_reserve(&c->out, &c->worker->source, REPLY_BINARY_STATUS_MAX)) != NULL)
-		outq_commit(&c->out, reply_binary_status(p, &out->command, status, 0));
+	succeed((struct stats_out *)sink, REPLY_END);
 }
 
 /* ---------------------------------------------------------------- an answer with figures */
@@ -137,14 +142,15 @@ answer_long(struct stats_out *out)
 
 	if (cursor == NULL) {
 		free(r);
-		stats_error(out, REPLY_NO_MEMORY_OTHER, BINARY_STATUS_ENOMEM);
+		no_memory(out);
 		return;
 	}
 	*r = (struct figures_report){{figures_more, figures_free}, *out, cursor};
 	report_begin(out->conn, &r->report);
 }
 
-void
+/* Tells OUT the figures of GROUP and ends the answer, at once or as a report of the connection. */
+static void
 stats_answer(struct stats_out *out, const struct stats_group *group)
 {
 	ASSERT(worker_is_own(out->conn->worker));
@@ -158,95 +164,299 @@ stats_answer(struct stats_out *out, const struct stats_group *group)
 	out->sink.end(&out->sink);
 }
 
-/* ---------------------------------------------------------------- what there is */
+/* ---------------------------------------------------------------- detail dump
 
-/* The groups that any server has. "detail dump" is never the first word of a command: stats_detail asks for that
- * group. */
-static const struct stats_group groups[] = {
-    {.name = "", .tell = stats_general},
-    {.name = "settings", .tell = stats_settings},
-    {.name = "items", .prefix = "items:", .tell = stats_items},
-    {.name = "slabs", .tell = stats_slabs},
-    {.name = "sizes", .begin = stats_sizes},
-    {.name = "conns", .begin = stats_conns},
-    {.name = "threads", .tell = stats_threads},
-    {.name = "latency", .tell = stats_latency},
-    {.name = "detail dump", .begin = stats_prefixes},
-    {.name = "misses", .tell = stats_misses},
-    {.name = "evictions", .prefix = "evictions:", .tell = stats_evictions},
-    {.name = "hotkeys", .prefix = "hotkeys:", .begin = stats_hotkeys, .brief = true},
-    {.name = "slow", .prefix = "slow:", .begin = stats_slow, .brief = true},
-    {.name = NULL},
+ * memcached shows the counts of a prefix in one line, so the dump has sinks of its own. In the text protocol its
+ * lines go out piece by piece; in the binary protocol all of them are the value of one figure, and so made whole. */
+
+/* "PREFIX <name> get <n> hit <n> set <n> del <n>\r\n" */
+#define LINE_MAX_BYTES (7 + PROTO_KEY_MAX + 4 * (5 + NUMBER_U64_MAX_LEN) + 2)
+
+/* Adds one count to the line of its prefix at P, which has room for a line; returns the end. The first figure begins
+ * the line, the last one ends it. */
+static char *
+put_count(
+    char *p, const struct stats_figure *figure, const struct stats_label *prefix, uint64_t count)
+{
+	ASSERT(figure >= prefix_figures && figure < prefix_figures + PREFIX_FIGURES);
+	if (figure == prefix_figures)
+		p = reply_slice(reply_slice(p, SLICE_LITERAL("PREFIX ")), prefix->value);
+	*p++ = ' ';
+	p = reply_slice(p, slice_of_string(figure->name));
+	*p++ = ' ';
+	p = number_format_u64(p, count);
+	return figure == prefix_figures + PREFIX_FIGURES - 1 ? reply_slice(p, SLICE_LITERAL("\r\n"))
+							     : p;
+}
+
+/* For a struct stats_out in the text protocol, in place of its own function. */
+static void
+number_to_conn(struct stats_sink *sink, const struct stats_figure *figure,
+    const struct stats_label *prefix, uint64_t count)
+{
+	struct conn *c = ((struct stats_out *)sink)->conn;
+	char *p = outq_reserve(&c->out, &c->worker->source, LINE_MAX_BYTES);
+
+	if (p != NULL)
+		outq_commit(&c->out, put_count(p, figure, prefix, count));
+}
+
+static void
+dump_lines(struct stats_out *out, const struct stats_group *group)
+{
+	out->sink.number = number_to_conn;
+	stats_answer(out, group);
+}
+
+/* A sink that writes the lines into memory, which has room for those of PREFIXES_MAX prefixes. */
+struct dump_text {
+	struct stats_sink sink;
+	char *end;
 };
 
-const struct stats_group *
-stats_group_next(const struct worker *w, const struct stats_group *group)
+static void
+number_to_text(struct stats_sink *sink, const struct stats_figure *figure,
+    const struct stats_label *prefix, uint64_t count)
 {
-	const struct stats_group *next = group == NULL ? groups : group + 1;
-	bool is_last = next == &groups[sizeof(groups) / sizeof(groups[0]) - 1];
+	struct dump_text *text = (struct dump_text *)sink;
 
-	if (is_last && w->cluster != NULL)
-		next = w->server->cluster_hooks->stats_groups;
-	return next->name != NULL ? next : NULL;
+	text->end = put_count(text->end, figure, prefix, count);
 }
 
-const struct stats_group *
-stats_group_find(const struct worker *w, struct slice name)
+/* Answers in the binary protocol. */
+static void
+dump_whole(struct stats_out *out, const struct stats_group *group)
 {
-	const struct stats_group *group = NULL;
+	static const struct stats_figure detailed = {
+	    "detailed", STATS_TEXT, "", "the lines of stats detail dump", false};
+	char *begin = malloc(PREFIXES_MAX * LINE_MAX_BYTES + REPLY_END.len);
+	struct dump_text text = {.sink = {.number = number_to_text}, .end = begin};
+	struct stats_cursor *cursor = begin != NULL ? group->begin(out->conn) : NULL;
 
-	while ((group = stats_group_next(w, group)) != NULL)
-		if (slice_is(name, group->name))
-			return group;
-	return NULL;
-}
-
-/* Groups ask a connection for its worker, and for nothing else. */
-bool
-stats_group_tell(struct worker *w, const struct stats_group *group, struct stats_sink *sink)
-{
-	struct conn *c = conn_inner_new(w, PROTOCOL_TEXT);
-	struct stats_cursor *cursor = NULL;
-
-	ASSERT(worker_is_own(w) && (group->begin == NULL || group->brief));
-	if (c == NULL)
-		return false;
-	sink->group = group;
-	if (group->begin == NULL)
-		group->tell(c, sink);
-	else if ((cursor = group->begin(c)) != NULL) {
-		while (cursor->more(cursor, sink) == REPORT_MORE)
-			;
-		cursor->free(cursor);
+	if (cursor == NULL) {
+		free(begin);
+		no_memory(out);
+		return;
 	}
-	conn_free(&c);
-	return group->begin == NULL || cursor != NULL;
+	while (cursor->more(cursor, &text.sink) == REPORT_MORE)
+		;
+	cursor->free(cursor);
+	text.end = reply_slice(text.end, REPLY_END);
+	stats_text(&out->sink, &detailed, NULL, slice_of(begin, (size_t)(text.end - begin)));
+	free(begin);
+	out->sink.end(&out->sink);
+}
+
+/* ---------------------------------------------------------------- cachedump
+
+ * A list of keys, in the text protocol only: these are no figures, and no other sink has them. */
+
+/* Calls of store_walk in one piece: each visits a few buckets. */
+#define STEPS 64u
+
+/* memcached fills one page with lines and no more. */
+#define DUMP_BYTES ((size_t)2 << 20)
+
+/* "ITEM <key> [<size> b; <expiry> s]\r\n" */
+#define DUMP_LINE_MAX (5 + PROTO_KEY_MAX + 2 + 10 + 4 + NUMBER_U64_MAX_LEN + 5)
+
+struct dump_report {
+	struct conn_report report;
+	struct conn *conn;
+	uint64_t cursor;
+	uint32_t slab_class;
+	uint32_t limit, shown; /* items; 0 = no limit */
+	size_t bytes;
+	int64_t wall_zero; /* the wall clock's second when the store's clock was 0 */
+};
+
+/* memcached's last class stands for those behind it, too: libmemcached asks for no others when it wants all keys. */
+#define LAST_OF_MEMCACHED 63u
+
+static bool
+is_dumped(const struct dump_report *r, int slab_class)
+{
+	return slab_class == (int)r->slab_class ||
+	    (r->slab_class == LAST_OF_MEMCACHED && slab_class > (int)LAST_OF_MEMCACHED);
+}
+
+static void
+dump_visit(
+    void *context, const struct store_key *key, const struct store_view *view, int slab_class)
+{
+	struct dump_report *r = context;
+	struct conn *c = r->conn;
+	char *p, *begin;
+
+	if (!is_dumped(r, slab_class) || (r->limit != 0 && r->shown >= r->limit))
+		return;
+	/* A line cannot hold a key with a line feed, which every encoded name has. */
+	if (r->bytes + DUMP_LINE_MAX > DUMP_BYTES || memchr(key->data, '\n', key->len) != NULL)
+		return;
+	if ((begin = outq_reserve(&c->out, &c->worker->source, DUMP_LINE_MAX)) == NULL)
+		return;
+	p = reply_slice(begin, SLICE_LITERAL("ITEM "));
+	p = reply_slice(p, slice_of(key->data, key->len));
+	p = reply_slice(p, SLICE_LITERAL(" ["));
+	p = number_format_u64(p, view->size);
+	p = reply_slice(p, SLICE_LITERAL(" b; "));
+	p = number_format_u64(p, view->exptime == 0 ? 0 : (uint64_t)(r->wall_zero + view->exptime));
+	p = reply_slice(p, SLICE_LITERAL(" s]\r\n"));
+	outq_commit(&c->out, p);
+	r->bytes += (size_t)(p - begin);
+	r->shown++;
+}
+
+static enum report_result
+dump_more(struct conn *c, struct conn_report *report)
+{
+	struct dump_report *r = (struct dump_report *)report;
+	bool more = true;
+
+	ASSERT(c == r->conn && worker_is_own(c->worker));
+	for (unsigned i = 0; i < STEPS && more && !conn_full(c); i++)
+		more = store_walk(c->worker->store, &r->cursor, dump_visit, r) &&
+		    (r->limit == 0 || r->shown < r->limit) &&
+		    r->bytes + DUMP_LINE_MAX <= DUMP_BYTES;
+	if (!more)
+		exec_reply(c, REPLY_END);
+	return more ? REPORT_MORE : REPORT_DONE;
+}
+
+static void
+dump_free(struct conn_report *report)
+{
+	free(report);
+}
+
+static void
+dump_begin(struct stats_out *out, uint32_t slab_class, uint32_t limit)
+{
+	const struct clock *clock = out->conn->worker->server->clock;
+	struct dump_report *r = malloc(sizeof(*r));
+
+	if (r == NULL) {
+		no_memory(out);
+		return;
+	}
+	*r = (struct dump_report){
+	    .report = {.more = dump_more, .free = dump_free},
+	    .conn = out->conn,
+	    .slab_class = slab_class,
+	    .limit = limit,
+	    .wall_zero = clock_wall(clock) - (int64_t)clock_now(clock),
+	};
+	report_begin(out->conn, &r->report);
+}
+
+/* The numbers of memcached's classes end at 63; this server's may go further. */
+static bool
+is_class(const struct worker *w, uint64_t id)
+{
+	struct store_class_stats stats;
+
+	return id <= LAST_OF_MEMCACHED ||
+	    (id <= UINT32_MAX && store_class_stats(w->store, (unsigned)id, &stats));
+}
+
+static void
+dump_class(struct stats_out *out, struct slice arguments)
+{
+	struct slice id_word, limit_word;
+	uint64_t id;
+	uint32_t limit;
+
+	if (!proto_token_next(&arguments, &id_word) || !proto_token_next(&arguments, &limit_word))
+		refuse(out, REPLY_BAD_LINE);
+	else if (!number_parse_u64(id_word, &id) || !number_parse_u32(limit_word, &limit))
+		refuse(out, REPLY_BAD_FORMAT);
+	else if (!is_class(out->conn->worker, id))
+		refuse(out, REPLY_BAD_SLAB_ID);
+	else
+		dump_begin(out, (uint32_t)id, limit);
+}
+
+/* ---------------------------------------------------------------- subcommands */
+
+static bool
+may_dump(const struct stats_out *out)
+{
+	return load_relaxed(&out->conn->worker->server->settings->dump_enabled);
+}
+
+static void
+cachedump(struct stats_out *out, struct slice arguments)
+{
+	if (!may_dump(out))
+		refuse(out, REPLY_CACHEDUMP_OFF);
+	else if (out->format->cachedump == NULL)
+		refuse(out, REPLY_ERROR);
+	else
+		out->format->cachedump(out, arguments);
+}
+
+static void
+bigkeys(struct stats_out *out, struct slice arguments UNUSED)
+{
+	if (may_dump(out))
+		stats_answer(out, &stats_bigkeys);
+	else
+		refuse(out, REPLY_BIGKEYS_OFF);
+}
+
+static void
+detail(struct stats_out *out, struct slice arguments)
+{
+	const struct worker *w = out->conn->worker;
+	struct slice what;
+
+	(void)proto_token_next(&arguments, &what);
+	if (!may_dump(out)) {
+		refuse(out, REPLY_DETAIL_OFF);
+	} else if (slice_is(what, "on") || slice_is(what, "off")) {
+		store_relaxed(&w->server->settings->detail_enabled, slice_is(what, "on"));
+		succeed(out, REPLY_OK);
+	} else if (slice_is(what, "dump")) {
+		out->format->detail_dump(out, stats_group_find(w, SLICE_LITERAL("detail dump")));
+	} else {
+		refuse(out, REPLY_STATS_DETAIL_USAGE);
+	}
+}
+
+/* As in memcached, no END follows in the text protocol. */
+static void
+track_sizes(struct stats_out *out, bool on)
+{
+	store_relaxed(&out->conn->worker->server->settings->track_sizes, on);
+	stats_sizes_status(&out->sink, on);
+	succeed(out, SLICE_LITERAL(""));
+}
+
+static void
+sizes_enable(struct stats_out *out, struct slice arguments UNUSED)
+{
+	track_sizes(out, true);
+}
+
+static void
+sizes_disable(struct stats_out *out, struct slice arguments UNUSED)
+{
+	track_sizes(out, false);
 }
 
 static void
 reset(struct stats_out *out, struct slice arguments UNUSED)
 {
-	struct server *server = out->conn->worker->server;
-
-	counters_reset(server);
-	store_stats_reset(server->store);
-	prefixes_reset(server->prefixes);
-	slow_log_reset(server->slow);
-	recent_reset(server->recent);
-	if (out->conn->protocol == PROTOCOL_BINARY)
-		lines_end(&out->sink);
-	else
-		exec_reply(out->conn, REPLY_RESET);
+	stats_reset(out->conn->worker->server);
+	succeed(out, REPLY_RESET);
 }
 
-/* As a memcached that is built with external storage and has none. */
+/* As a memcached that is built with external storage and has none: an empty list in the text
+ * protocol, an error in the binary protocol. */
 static void
 no_extstore(struct stats_out *out, struct slice arguments UNUSED)
 {
-	if (out->conn->protocol == PROTOCOL_BINARY)
-		stats_error(out, REPLY_ERROR, BINARY_STATUS_KEY_ENOENT);
-	else
-		lines_end(&out->sink);
+	refuse(out, REPLY_END);
 }
 
 /* A node by itself has no other nodes to tell of. One of a cluster has a group of this name, which is found first. */
@@ -261,22 +471,24 @@ static const struct {
 	const char *name;
 	void (*run)(struct stats_out *out, struct slice arguments);
 } commands[] = {
-    {"sizes_enable", stats_sizes_enable},
-    {"sizes_disable", stats_sizes_disable},
+    {"sizes_enable", sizes_enable},
+    {"sizes_disable", sizes_disable},
     {"reset", reset},
-    {"detail", stats_detail},
-    {"cachedump", stats_cachedump},
-    {"bigkeys", stats_bigkeys},
+    {"detail", detail},
+    {"cachedump", cachedump},
+    {"bigkeys", bigkeys},
     {"extstore", no_extstore},
     {"replication", no_replication},
 };
 
 /* Answers CMD. LINE is the text behind its name: in the binary protocol its key. */
 static void
-answer_line(struct conn *c, const struct command *cmd, struct slice line)
+answer_line(
+    struct conn *c, const struct stats_format *format, const struct command *cmd, struct slice line)
 {
 	struct stats_out out = {
-	    .sink = {.number = line_number, .text = line_text, .end = lines_end},
+	    .sink = {.number = stats_number_as_text, .text = line_text, .end = lines_end},
+	    .format = format,
 	    .conn = c,
 	    .command = *cmd,
 	};
@@ -294,17 +506,46 @@ answer_line(struct conn *c, const struct command *cmd, struct slice line)
 			return;
 		}
 	}
-	stats_error(&out, REPLY_ERROR, BINARY_STATUS_KEY_ENOENT);
+	refuse(&out, REPLY_ERROR);
+}
+
+/* ---------------------------------------------------------------- the two protocols */
+
+static char *
+text_line(char *p, const struct command *cmd UNUSED, struct slice name, struct slice value)
+{
+	return reply_stat(p, name, value);
+}
+
+static void
+text_finish(struct stats_out *out, struct slice text, uint16_t status UNUSED)
+{
+	if (text.len > 0)
+		exec_reply(out->conn, text);
 }
 
 void
 exec_stats(struct conn *c, const struct command *cmd, const struct store_key *key UNUSED)
 {
-	answer_line(c, cmd, cmd->rest);
+	static const struct stats_format format = {text_line, text_finish, dump_lines, dump_class};
+
+	answer_line(c, &format, cmd, cmd->rest);
+}
+
+static void
+binary_finish(struct stats_out *out, struct slice text UNUSED, uint16_t status)
+{
+	if (status == BINARY_STATUS_OK)
+		put_line(out, slice_of("", 0), slice_of("", 0));
+	else
+		binary_status(out->conn, &out->command, status, 0);
 }
 
 void
 exec_binary_stat(struct conn *c, const struct command *cmd, const struct store_key *key UNUSED)
 {
-	answer_line(c, cmd, cmd->key);
+	static const struct stats_format format = {
+	    reply_binary_stat, binary_finish, dump_whole, NULL};
+
+	answer_line(c, &format, cmd, cmd->key);
 }

@@ -10,8 +10,9 @@
 
 #include "proto/classic.h"
 #include "proto/plain_read.h"
+#include "server/command/await.h"
+#include "server/core/protocol.h"
 #include "server/exec/exec.h"
-#include "server/exec/routes.h"
 
 /* Recognises a plain read between P and END: see proto/plain_read.h. */
 typedef size_t plain_read(const char *p, const char *end, struct slice *key);
@@ -33,7 +34,7 @@ cut_reads(struct worker *w, struct slice input, plain_read *read)
 	return n;
 }
 
-/* Answers a get that is not simple as an executor does. */
+/* Answers a get that is not simple as an executor does. Not once keys may be locked. */
 static void
 answer_get(struct conn *c, const struct store_key *key)
 {
@@ -48,14 +49,14 @@ run_one(struct conn *c, enum read_form form, const struct store_key *key)
 {
 	if (likely(exec_read_one(c, form, key)))
 		return true;
-	if (form != READ_GET)
+	if (form != READ_GET || await_is_on(c->worker))
 		return false;
 	answer_get(c, key);
 	return true;
 }
 
 static ALWAYS_INLINE enum latency_protocol
-protocol_of(enum read_form form)
+latency_of(enum read_form form)
 {
 	return form == READ_MG ? LATENCY_META : form == READ_BINARY ? LATENCY_BINARY : LATENCY_TEXT;
 }
@@ -64,7 +65,8 @@ protocol_of(enum read_form form)
 static inline bool
 is_here(struct conn *c, const struct store_key *key)
 {
-	return likely(c->worker->cluster == NULL) || exec_routes(c->worker)->is_here(c, key);
+	return likely(c->worker->cluster == NULL) ||
+	    (!c->inner && command_routes(c->worker)->primary(c->worker, key, true) == ROUTE_LOCAL);
 }
 
 /* Answers the reads of FORM, which READ recognises, that INPUT begins with. False where there are none, or where the
@@ -80,7 +82,7 @@ run_reads(struct conn *c, struct slice *input, enum read_form form, plain_read *
 	used = read(input->ptr, input->ptr + input->len, &key);
 	if (used == 0)
 		return false;
-	worker_begin_reads(w, protocol_of(form));
+	worker_begin_reads(w, latency_of(form));
 	if (used == input->len) {
 		key_set(&w->keys[0], key);
 		store_prepare_one(w->store, &w->keys[0]);
@@ -94,8 +96,8 @@ run_reads(struct conn *c, struct slice *input, enum read_form form, plain_read *
 	n = cut_reads(w, *input, read);
 	store_prepare(w->store, w->keys, n);
 	n = likely(w->cluster == NULL) ? exec_reads(c, form, w->keys, n)
-				       : exec_routes(w)->reads(c, form, n, *input);
-	if (unlikely(n == 0) && form == READ_GET) {
+				       : routed_reads(c, form, n, *input);
+	if (unlikely(n == 0) && form == READ_GET && !await_is_on(w)) {
 		answer_get(c, &w->keys[0]);
 		n = 1;
 	}
@@ -123,7 +125,9 @@ run_sets(struct conn *c, struct slice input)
 		return 0;
 	store_prepare(w->store, w->keys, n);
 	if (unlikely(w->cluster != NULL))
-		return exec_routes(w)->sets(c, n, input);
+		return routed_sets(c, n, input);
+	if (unlikely(w->holds_writes))
+		return held_sets(c, n);
 	n = exec_sets(c, w->sets, w->keys, n);
 	latency_count(&w->tally, LATENCY_CLASS(LATENCY_TEXT, LATENCY_SET), n);
 	return n;
@@ -153,8 +157,10 @@ run(struct conn *c, struct slice *input)
 {
 	unsigned n;
 
-	if (c->protocol == PROTOCOL_BINARY)
-		return run_reads(c, input, READ_BINARY, plain_binary);
+	if (c->protocol != PROTOCOL_TEXT)
+		return c->protocol == PROTOCOL_BINARY
+		    ? run_reads(c, input, READ_BINARY, plain_binary)
+		    : protocol_of(c)->fast_path != NULL && protocol_of(c)->fast_path(c, input);
 	if (input->ptr[0] == 'g')
 		return run_reads(c, input, READ_GET, plain_get) || run_keys(c, input);
 	if (input->ptr[0] == 'm')
@@ -170,7 +176,7 @@ exec_step_commands(struct conn *c, struct slice *input)
 {
 	if (input->len == 0)
 		return false;
-	if (c->protocol != PROTOCOL_UNKNOWN && exec_fast_path(c) && run(c, input))
+	if (exec_fast_path(c) && run(c, input))
 		return true;
 	return batch_step(c, input);
 }

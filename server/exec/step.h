@@ -15,6 +15,7 @@
 #include "base/slice.h"
 #include "server/core/conn.h"
 #include "server/core/worker.h"
+#include "server/exec/exec.h"
 #include "slab/store.h"
 
 bool exec_step_commands(struct conn *c, struct slice *input);
@@ -30,12 +31,33 @@ key_set(struct store_key *key, struct slice bytes)
 	key->len = (uint16_t)bytes.len;
 }
 
-/* ---------------------------------------------------------------- batch.c */
+/* ---------------------------------------------------------------- routed.c */
 
-/* Parses the first command of WINDOW in the protocol that C speaks. The first byte of a connection decides which
- * that is. */
-enum parse_result batch_parse_one(
-    struct conn *c, struct slice window, struct command *command, struct parse_error *error);
+/* The fast path in a cluster. These answer the N reads or sets that INPUT begins with, here or at
+ * their primaries. The requests are in the worker's arrays. They return how many are answered:
+ * fewer if the output is full, or if the next request needs the parser. */
+unsigned routed_reads(struct conn *c, enum read_form form, unsigned n, struct slice input);
+unsigned routed_sets(struct conn *c, unsigned n, struct slice input);
+
+/* The same for sets on a standalone server with --sync=always. */
+unsigned held_sets(struct conn *c, unsigned n);
+
+/* Sends request I of the run to NODE. A peer's request is refused instead. */
+static inline void
+routed_forward(
+    struct conn *c, unsigned i, struct slice input, int node, const struct forward_how *how)
+{
+	const struct worker *w = c->worker;
+	const size_t begin = i > 0 ? w->ends[i - 1] : 0;
+
+	if (c->inner)
+		c->not_owner = true;
+	else
+		command_routes(w)->forward(c, slice_of(w->keys[i].data, w->keys[i].len),
+		    (unsigned)node, slice_of(input.ptr + begin, w->ends[i] - begin), how);
+}
+
+/* ---------------------------------------------------------------- batch.c */
 
 /* Parses a batch of commands and executes it. The same result as a handler's. */
 bool batch_step(struct conn *c, struct slice *input);

@@ -15,10 +15,12 @@ storage_of(const struct command *cmd)
 	    [SURFACE_CLASSIC] = &classic_storage,
 	    [SURFACE_META] = &meta_storage,
 	    [SURFACE_BINARY] = &binary_storage,
+	    [SURFACE_REST] = &rest_storage,
 	};
 
 	ASSERT(command_infos[cmd->op].flags & CMD_VALUE);
-	return storages[command_infos[cmd->op].surface];
+	return unlikely(cmd->op == OP_RESTORE) ? &restore_storage
+					       : storages[command_infos[cmd->op].surface];
 }
 
 bool
@@ -41,7 +43,7 @@ refuse(struct conn *c, const struct command *cmd, const struct store_key *key,
 	else
 		counter_add(c->worker, store_no_memory, 1);
 	if (command_infos[cmd->op].flags & CMD_SET)
-		exec_unlink(c, key);
+		command_unlink(c, cmd, key);
 	note_set(c, cmd, key, result);
 	storage_of(cmd)->refuse(c, cmd, result == STORE_TOO_LARGE);
 }
@@ -137,7 +139,7 @@ storage_fail(struct conn *c, const struct command *cmd, const struct store_key *
 }
 
 void
-exec_stream_end(struct conn *c, const struct command *cmd, const struct store_key *key,
+storage_end(struct conn *c, const struct command *cmd, const struct store_key *key,
     struct store_pending *pending)
 {
 	ASSERT(worker_is_own(c->worker) && pending->written == pending->size);

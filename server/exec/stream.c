@@ -2,7 +2,7 @@
  *
  * The head of the command (all in front of the value) leaves the receive buffer long before the value is complete. So
  * it is copied, and the copy is parsed again, so that the slices of the command point into the copy. Behind the value
- * come two bytes more in text, which must be "\r\n".
+ * comes the protocol's trailer.
  */
 #include "server/exec/step.h"
 
@@ -11,9 +11,8 @@
 
 #include "base/assert.h"
 #include "proto/reply.h"
-#include "server/exec/exec.h"
+#include "server/command/await.h"
 #include "server/exec/impl.h"
-#include "server/exec/routes.h"
 #include "server/exec/uploads.h"
 
 struct conn_stream {
@@ -24,7 +23,7 @@ struct conn_stream {
 	size_t left;     /* bytes of the value that have not come yet */
 	size_t capacity; /* bytes of memory from the worker's pool */
 	uint8_t tail;    /* bytes behind the value that have not come yet */
-	bool bad;        /* the value does not end with "\r\n" */
+	bool bad;        /* the value is not followed by the trailer */
 	char head[];
 };
 
@@ -41,14 +40,15 @@ stream_new(struct conn *c, struct slice head)
 	if (s == NULL)
 		return NULL;
 	memcpy(s->head, head.ptr, head.len);
-	if (batch_parse_one(c, slice_of(s->head, head.len), &s->command, &error) != PARSE_STREAM)
+	if (protocol_of(c)->parse(c, slice_of(s->head, head.len), &s->command, &error) !=
+	    PARSE_STREAM)
 		panic("a command parses in two ways");
 	s->key = store_key(w->store, s->command.key.ptr, s->command.key.len);
 	s->pending = (struct store_pending){0};
-	s->upload = (struct upload){.conn = c};
+	s->upload = (struct upload){.conn = c, .give_up = stream_give_up};
 	s->left = s->command.size;
 	s->capacity = capacity;
-	s->tail = c->protocol == PROTOCOL_TEXT ? 2 : 0;
+	s->tail = (uint8_t)protocol_of(c)->trailer.len;
 	s->bad = false;
 	return s;
 }
@@ -131,41 +131,46 @@ stream_write(struct conn *c, struct conn_stream *s, struct slice *input)
 	return answer;
 }
 
-/* The value and its end have come: stores it and answers. */
-static void
+/* The value and its end have come: stores it and answers. False if its key is locked. */
+static bool
 stream_finish(struct conn *c, struct conn_stream *s)
 {
+	const struct command *cmd = &s->command;
+
 	conn_set_state(c, CONN_COMMANDS);
-	if (!s->bad && likely(c->worker->cluster == NULL)) {
-		exec_stream_end(c, &s->command, &s->key, &s->pending);
-	} else if (!s->bad) {
-		exec_routes(c->worker)->stream_end(c, &s->command, &s->key, &s->pending);
-	} else {
-		exec_bad_data(c, &s->command);
-		if (!s->command.noreply || s->command.op == OP_MS)
-			outq_append_slice(&c->out, &c->worker->source, REPLY_BAD_DATA_CHUNK);
+	if (s->bad)
+		exec_error(c, cmd,
+		    &(struct parse_error){
+			.reply = REPLY_BAD_DATA_CHUNK, .silent = cmd->noreply && cmd->op != OP_MS});
+	else
+		command_end_value(
+		    c, &(struct command_call){.cmd = cmd, .key = &s->key, .pending = &s->pending});
+	if (await_is_on(c->worker) && command_waits(c)) {
+		conn_set_state(c, CONN_STREAM);
+		return false;
 	}
 	stream_drop(c, s);
+	return true;
 }
 
 bool
 exec_step_stream(struct conn *c, struct slice *input)
 {
 	struct conn_stream *s = c->stream;
+	const struct slice trailer = protocol_of(c)->trailer;
 	enum upload_answer answer = UPLOAD_GO;
 
-	ASSERT(c->state == CONN_STREAM && s->left + s->tail > 0);
+	ASSERT(c->state == CONN_STREAM);
 	if (s->left > 0 && input->len > 0)
 		answer = stream_write(c, s, input);
 	if (answer != UPLOAD_GO)
 		return answer == UPLOAD_REFUSED;
 	while (s->left == 0 && s->tail > 0 && input->len > 0) {
-		s->bad |= input->ptr[0] != "\n\r"[s->tail - 1];
+		s->bad |= input->ptr[0] != trailer.ptr[trailer.len - s->tail];
 		s->tail--;
 		slice_advance(input, 1);
 	}
 	if (s->left > 0 || s->tail > 0)
 		return false;
-	stream_finish(c, s);
-	return true;
+	return stream_finish(c, s);
 }

@@ -9,7 +9,6 @@
 #include <stdlib.h>
 
 #include "base/assert.h"
-#include "server/exec/step.h"
 
 /* The term of a grant: so many seconds, and one more for each MiB that is yet to come. */
 #define TERM_LEAST 3u
@@ -84,14 +83,13 @@ set_waiting(struct uploads *all, struct upload *u, uint32_t now)
 }
 
 static void
-set_granted(
-    struct uploads *all, struct upload *u, const struct store_pending *pending, uint32_t now)
+set_granted(struct uploads *all, struct upload *u, size_t size, size_t left, uint32_t now)
 {
 	set_free(all, u);
 	u->state = UPLOAD_GRANTED;
-	u->size = pending->size;
+	u->size = (uint32_t)size;
 	u->since = now;
-	u->term = TERM_LEAST + ((pending->size - pending->written) >> 20);
+	u->term = TERM_LEAST + (uint32_t)(left >> 20);
 	TAILQ_INSERT_TAIL(&all->granted, u, entry);
 	all->size += u->size;
 }
@@ -122,7 +120,7 @@ wake_next(struct uploads *all, const struct worker *w)
 
 /* The share is taken, or U has waited: says what becomes of it. */
 static enum upload_answer
-settle(struct conn *c, struct upload *u, const struct store_pending *pending, bool fits)
+settle(struct conn *c, struct upload *u, size_t size, size_t left, bool fits)
 {
 	struct uploads *all = c->worker->server->uploads;
 	uint64_t limit = store_limit(c->worker->store);
@@ -131,8 +129,8 @@ settle(struct conn *c, struct upload *u, const struct store_pending *pending, bo
 	lock_take(&all->lock);
 	if (fits)
 		set_free(all, u);
-	else if (can_grant(all, u, pending->size, limit))
-		set_granted(all, u, pending, c->worker->now);
+	else if (can_grant(all, u, size, limit))
+		set_granted(all, u, size, left, c->worker->now);
 	else
 		set_waiting(all, u, c->worker->now);
 	waits = u->state == UPLOAD_WAITS;
@@ -141,6 +139,14 @@ settle(struct conn *c, struct upload *u, const struct store_pending *pending, bo
 	lock_release(&all->lock);
 	conn_pause(c, waits);
 	return waits ? UPLOAD_WAIT : UPLOAD_GO;
+}
+
+enum upload_answer
+uploads_take_turn(struct conn *c, struct upload *u, size_t size, size_t left, bool fits)
+{
+	if (u->state == UPLOAD_GRANTED || likely(fits && u->state == UPLOAD_FREE))
+		return UPLOAD_GO;
+	return settle(c, u, size, left, fits);
 }
 
 enum upload_answer
@@ -156,9 +162,7 @@ uploads_ask(struct conn *c, struct upload *u, const struct store_pending *pendin
 	fits = store_may_hold(st, pending, n, c->inner ? 3 * quarter : quarter);
 	if (c->inner)
 		return fits ? UPLOAD_GO : UPLOAD_REFUSED;
-	if (likely(fits && u->state == UPLOAD_FREE))
-		return UPLOAD_GO;
-	return settle(c, u, pending, fits);
+	return uploads_take_turn(c, u, pending->size, pending->size - pending->written, fits);
 }
 
 /* ---------------------------------------------------------------- waking */
@@ -189,30 +193,29 @@ is_overdue(const struct uploads *all, const struct upload *u, uint32_t now)
 }
 
 /* The next value of W whose term is over; NULL where there is none. */
-static struct conn *
+static const struct upload *
 overdue(struct uploads *all, const struct worker *w)
 {
-	struct conn *c = NULL;
-	const struct upload *u;
+	const struct upload *u, *found = NULL;
 
 	lock_take(&all->lock);
 	TAILQ_FOREACH(u, &all->granted, entry)
 		if (u->conn->worker == w && is_overdue(all, u, w->now))
-			c = u->conn;
+			found = u;
 	lock_release(&all->lock);
-	return c;
+	return found;
 }
 
 void
 uploads_wake(struct worker *w)
 {
 	struct uploads *all = w->server->uploads;
-	struct conn *c;
+	const struct upload *u;
 
 	if (likely(load_relaxed(&all->count) == 0))
 		return;
-	while ((c = overdue(all, w)) != NULL)
-		stream_give_up(c);
+	while ((u = overdue(all, w)) != NULL)
+		u->give_up(u->conn);
 	lock_take(&all->lock);
 	if (all->count > 0 && TAILQ_FIRST(&all->waiting)->conn->worker == w)
 		conn_wake(TAILQ_FIRST(&all->waiting)->conn);

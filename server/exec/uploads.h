@@ -6,6 +6,8 @@
  * one at least: so values never wait for each other in a circle, and unfinished ones take three quarters of the memory at most.
  * While others wait a grant has a term. A client that stops in the middle of its value is then refused, as if memory was out.
  *
+ * Long Redis commands, which are buffered whole, have a share of their own and take the same turns.
+ *
  * A value that another node forwards does not wait, because all clients of that node share one link. It is refused where
  * unfinished values take three quarters of the memory.
  */
@@ -20,10 +22,11 @@
 #include "server/core/worker.h"
 #include "slab/store.h"
 
-/* A long value that a client sends. It belongs to the stream of its connection; uploads.c alone looks into it. */
+/* A long value that a client sends. Its owner sets CONN and GIVE_UP; uploads.c alone looks at the rest. */
 struct upload {
 	TAILQ_ENTRY(upload) entry; /* in the list of its state */
 	struct conn *conn;
+	void (*give_up)(struct conn *c); /* its term is over: it must call uploads_leave */
 	enum { UPLOAD_FREE, UPLOAD_WAITS, UPLOAD_GRANTED } state;
 	uint32_t since, term; /* GRANTED: from when, and for how many seconds */
 	uint32_t size;        /* bytes of the value */
@@ -41,6 +44,11 @@ void uploads_free(struct uploads **uploads);
  * turn when it is to ask again. The worker of C calls this, and uploads_leave. */
 enum upload_answer uploads_ask(
     struct conn *c, struct upload *u, const struct store_pending *pending, size_t n);
+
+/* The same for SIZE bytes in other memory than the store's, of which LEFT are yet to come. FITS says whether
+ * that memory has room. */
+enum upload_answer uploads_take_turn(
+    struct conn *c, struct upload *u, size_t size, size_t left, bool fits);
 
 /* U has ended, in whichever way, and its memory does not count any more. */
 void uploads_leave(struct conn *c, struct upload *u);

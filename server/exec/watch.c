@@ -251,7 +251,8 @@ store_name(const struct command *cmd)
 	    [OP_BIN_APPEND] = "append",
 	    [OP_BIN_PREPEND] = "prepend",
 	};
-	char mode = cmd->op == OP_MS ? cmd->meta.mode : 0;
+	const bool is_ms = cmd->op == OP_MS || cmd->op == OP_REST_PUT;
+	char mode = is_ms ? cmd->meta.mode : 0;
 
 	if (mode == 'E')
 		return "add";
@@ -259,11 +260,11 @@ store_name(const struct command *cmd)
 		return "append";
 	if (mode == 'P' || cmd->op == OP_BIN_PREPEND)
 		return "prepend";
-	if (cmd->op == OP_MS && (cmd->meta.flags & META_FLAG('C')))
+	if (is_ms && (cmd->meta.flags & META_FLAG('C')))
 		return "cas";
-	if (cmd->op == OP_MS)
+	if (is_ms)
 		return mode == 'R' ? "replace" : "set";
-	if (names[cmd->op] != NULL)
+	if (cmd->op < OP_COUNT && names[cmd->op] != NULL)
 		return cmd->cas != 0 ? "cas" : names[cmd->op];
 	return command_infos[cmd->op].name;
 }
@@ -302,8 +303,9 @@ watch_delete(struct conn *c, const struct command *cmd, const struct store_key *
 
 	line_begin(all, &line, "deleted");
 	line_key(&line, key);
-	line_add(&line, " cmd=%s clsid=%u size=%u", cmd->op == OP_MD ? "md" : "delete",
-	    item->slab_class, item->size);
+	line_add(&line, " cmd=%s clsid=%u size=%u",
+	    cmd->op == OP_BIN_DELETE ? "delete" : command_infos[cmd->op].name, item->slab_class,
+	    item->size);
 	line_tell(all, &line, WATCH_DELETIONS);
 }
 
@@ -407,7 +409,7 @@ watch_more(struct conn *c, struct conn_report *report)
 static void
 update_wanted(struct watchers *all)
 {
-	uint32_t wanted = 0;
+	uint32_t wanted = load_relaxed(all->wanted) & WATCHED_BY_AUDIT;
 	bool evictions;
 
 	ASSERT(lock_is_held(&all->lock));
@@ -490,7 +492,7 @@ exec_watch(struct conn *c, const struct command *cmd, const struct store_key *ke
 	struct server *server = c->worker->server;
 	struct watch *watch;
 
-	if (!server->settings->watch_enabled) {
+	if (!load_relaxed(&server->settings->watch_enabled)) {
 		exec_reply(c, REPLY_WATCH_OFF);
 		return;
 	}

@@ -22,20 +22,17 @@
 /* memcached has as many. */
 #define WATCHERS_MAX 20u
 
+/* Stays set in server.watched under --audit-keys, so that exec_fast_path needs no test of its own. */
+#define WATCHED_BY_AUDIT (1u << WATCH_COUNT)
+
 struct clock;
 struct watchers;
 
-/* Makes the list of watchers, which keeps the streams that some connection watches in *WATCHED (0 at first). NULL
+/* Makes the list of watchers, which keeps the streams that some connection watches in *WATCHED. NULL
  * where memory is out. While a connection watches evictions the list observes ST, so it is freed when no thread
  * calls ST any more. */
 struct watchers *watchers_new(struct store *st, const struct clock *clock, uint32_t *watched);
 void watchers_free(struct watchers **watchers);
-
-struct watch_stats {
-	uint64_t lines;         /* lines made */
-	uint64_t sent, skipped; /* those that watchers got, and those that they lost */
-	uint32_t watchers;
-};
 
 /* Any thread. */
 void watch_stats(struct watchers *watchers, struct watch_stats *stats);

@@ -1,6 +1,6 @@
 /* server/forward/answer.c: the answering side of an incoming link: executes what another node has forwarded.
  *
- * Commands are executed on inner connections of the link: one that speaks text, one that speaks binary, and one for
+ * Commands are executed on inner connections of the link: one for each protocol, and one for
  * each long value that is under way. What a command answers is taken from the inner connection's output and sent back
  * in as many frames as it needs (remainder.c); then the inner connection is as new. What this node does not own is
  * refused before it is executed.
@@ -10,9 +10,17 @@
 #include <string.h>
 
 #include "base/assert.h"
+#include "server/command/await.h"
+#include "server/command/command.h"
+#include "server/core/logins.h"
 #include "server/forward/answer.h"
 #include "server/forward/impl.h"
+#include "server/forward/locked.h"
+#include "server/forward/origin.h"
 #include "server/forward/request.h"
+#include "server/forward/sync.h"
+#include "server/forward/warming.h"
+#include "server/replicate/replicate.h"
 #include "server/replicate/wait.h"
 
 /* Long values under way on one link. */
@@ -24,11 +32,15 @@
 struct stream {
 	LIST_ENTRY(stream) entry;
 	uint64_t number; /* that the other node has given it */
+	uint64_t since;  /* the backlog position before its last bytes, which execute it */
+	uint64_t hash;   /* of its key, if LOCKED */
+	bool locked;     /* the value is complete, but its key was locked */
 	struct conn *conn;
+	struct user user; /* of the client, if it has one */
+	char name[];
 };
 
-/* The answering part of L, made when it is needed; NULL where memory is out. */
-static struct answerer *
+struct answerer *
 answerer_make(struct link *l)
 {
 	struct answerer **a = (void *)link_context(l);
@@ -55,11 +67,14 @@ forward_link_closed(struct link *l)
 	struct answerer *a = answerer_of(l);
 
 	remainders_free(l);
+	sync_link_closed(l);
+	warming_link_closed(l);
+	locked_link_closed(l);
 	if (a == NULL)
 		return;
 	while (!LIST_EMPTY(&a->streams))
 		stream_free(a, LIST_FIRST(&a->streams));
-	for (unsigned i = 0; i < 2; i++)
+	for (unsigned i = 0; i < PROTOCOLS; i++)
 		if (a->inner[i] != NULL)
 			conn_free(&a->inner[i]);
 	free(a);
@@ -68,32 +83,37 @@ forward_link_closed(struct link *l)
 
 /* Makes an inner connection for the other end of L; NULL where memory is out. */
 static struct conn *
-inner_new(struct link *l, bool binary)
+inner_new(struct link *l, enum protocol protocol)
 {
-	struct conn *v = conn_inner_new(link_worker(l), binary ? PROTOCOL_BINARY : PROTOCOL_TEXT);
+	struct conn *v = conn_inner_new(link_worker(l), protocol);
 
-	if (v != NULL)
-		v->endpoint = link_conn(l)->endpoint;
+	if (v == NULL)
+		return NULL;
+	v->endpoint = link_conn(l)->endpoint;
+	if (link_role(l) == HANDSHAKE_OPERATOR)
+		conn_audit_as_operator(v);
 	return v;
 }
 
 /* The inner connection of L for a protocol; NULL where memory is out. */
 static struct conn *
-inner_of(struct link *l, bool binary)
+inner_of(struct link *l, enum protocol protocol)
 {
 	struct answerer *a = answerer_make(l);
 
 	if (a == NULL)
 		return NULL;
-	if (a->inner[binary] == NULL)
-		a->inner[binary] = inner_new(l, binary);
-	return a->inner[binary];
+	if (a->inner[protocol] == NULL)
+		a->inner[protocol] = inner_new(l, protocol);
+	return a->inner[protocol];
 }
 
-/* V has got the request ID of L: sends what it answers, CREDIT KiB of it at first, or why it did not execute it. */
+/* V has got REQUEST from L: sends what it answers, or why it did not execute it. */
 static void
-reply_command(struct link *l, uint64_t id, struct conn *v, uint16_t credit)
+reply_command(struct link *l, const struct frame *request, struct conn *v)
 {
+	const uint64_t id = request->id;
+
 	ASSERT(v->inner && v->worker == link_worker(l));
 	if (unlikely(v->state == CONN_REPORT) && replicate_hold_take_over(l, id, v))
 		return;
@@ -104,8 +124,8 @@ reply_command(struct link *l, uint64_t id, struct conn *v, uint16_t credit)
 		outq_clear(&v->out, &v->worker->source);
 		v->out.broken = false;
 		reply_flags(l, id, FORWARD_REFUSES);
-	} else {
-		reply_from(l, id, SLICE_LITERAL(""), v, credit);
+	} else if (!sync_is_on(v->worker) || !sync_defer(l, request, SLICE_LITERAL(""), v)) {
+		reply_from(l, id, SLICE_LITERAL(""), v, request->credit);
 	}
 }
 
@@ -115,7 +135,7 @@ reply_command(struct link *l, uint64_t id, struct conn *v, uint16_t credit)
 static enum reader_right
 right_of(const struct frame *frame)
 {
-	unsigned right = frame->flags >> FORWARD_RIGHT_SHIFT;
+	unsigned right = (frame->flags & ~(unsigned)FORWARD_FLAG_ORIGIN) >> FORWARD_RIGHT_SHIFT;
 
 	return right < READER_ALL ? (enum reader_right)right : READER_ALL;
 }
@@ -132,21 +152,61 @@ refuses_all(struct link *l, const struct frame *frame)
 	return true;
 }
 
+/* V has refused FRAME, a COMMAND. If that was for a key lock, FRAME waits, and is counted when it
+ * runs. */
+static bool
+defers_command(struct link *l, const struct frame *frame, struct conn *v)
+{
+	uint64_t hash;
+
+	if (!await_take_barred(v, &hash))
+		return false;
+	conn_inner_reset(v);
+	(void)locked_defer(l, frame, forward_on_command, &hash, 1);
+	return true;
+}
+
+/* The same for KEYS, which are in the worker's array. */
+static bool
+defers_keys(struct link *l, const struct frame *frame, struct conn *v, unsigned count)
+{
+	uint64_t hashes[WORKER_BATCH];
+
+	if (!await_take_barred(v, &hashes[0]))
+		return false;
+	for (unsigned i = 0; i < count; i++)
+		hashes[i] = v->worker->keys[i].hash;
+	(void)locked_defer(l, frame, forward_on_keys, hashes, count);
+	return true;
+}
+
 bool
 forward_on_command(struct link *l, const struct frame *frame)
 {
-	struct conn *v = inner_of(l, frame->flags & FORWARD_FLAG_BINARY);
+	struct slice command = frame->body;
+	struct origin origin;
+	struct conn *v;
 
+	if (!origin_read(frame->flags, &command, &origin))
+		return false;
+	v = inner_of(l, origin.protocol);
 	if (refuses_all(l, frame))
 		return true;
-	counter_add(link_worker(l), forwarded_in, 1);
 	if (v == NULL) {
 		reply_flags(l, frame->id, FORWARD_REFUSES);
 		return true;
 	}
 	reader_set_right(v, right_of(frame));
-	conn_input(v, frame->body.ptr, frame->body.len);
-	reply_command(l, frame->id, v, frame->credit);
+	if (sync_is_on(v->worker))
+		sync_mark(v->worker);
+	if (unlikely(origin.user.name.len > 0))
+		conn_front(v)->user = &origin.user;
+	v->dialect = origin.dialect;
+	conn_input(v, command.ptr, command.len);
+	if (unlikely(v->not_owner) && defers_command(l, frame, v))
+		return true;
+	counter_add(link_worker(l), forwarded_in, 1);
+	reply_command(l, frame, v);
 	conn_inner_reset(v);
 	return true;
 }
@@ -154,30 +214,35 @@ forward_on_command(struct link *l, const struct frame *frame)
 bool
 forward_on_keys(struct link *l, const struct frame *frame)
 {
-	struct conn *v = inner_of(l, false);
 	uint32_t sizes[WORKER_BATCH];
 	struct keys_body keys;
+	struct slice head;
+	struct conn *v;
 
 	if (!keys_body_read(frame->body, &keys))
 		return false;
+	v = inner_of(l, command_rows[keys.op].protocol);
 	if (refuses_all(l, frame))
 		return true;
-	counter_add(link_worker(l), forwarded_in, keys.count);
 	if (v == NULL) {
 		reply_flags(l, frame->id, FORWARD_REFUSES);
 		return true;
 	}
+	if (sync_is_on(v->worker))
+		sync_mark(v->worker);
 	if (!keys_execute(v, &keys, right_of(frame), sizes)) {
-		reply_flags(l, frame->id, FRAME_NOT_MINE);
+		if (!defers_keys(l, frame, v, keys.count))
+			reply_flags(l, frame->id, FRAME_NOT_MINE);
 		return true;
 	}
+	counter_add(link_worker(l), forwarded_in, keys.count);
 	for (unsigned i = 0; i < keys.count; i++)
 		sizes[i] = htole32(sizes[i]);
-	if (likely(!v->out.broken))
-		reply_from(l, frame->id,
-		    slice_of((const char *)sizes, keys.count * sizeof(sizes[0])), v, frame->credit);
-	else
-		reply_command(l, frame->id, v, frame->credit);
+	head = slice_of((const char *)sizes, keys.count * sizeof(sizes[0]));
+	if (unlikely(v->out.broken))
+		reply_command(l, frame, v);
+	else if (!sync_is_on(v->worker) || !sync_defer(l, frame, head, v))
+		reply_from(l, frame->id, head, v, frame->credit);
 	return true;
 }
 
@@ -194,36 +259,66 @@ stream_find(const struct answerer *a, uint64_t number)
 	return NULL;
 }
 
+static void
+stream_input(struct stream *s, struct slice bytes)
+{
+	s->since = replicate_position(s->conn->worker->cluster->replicate);
+	if (unlikely(s->locked)) {
+		s->conn->waiting = false;
+		conn_resume(s->conn);
+	} else {
+		conn_input(s->conn, bytes.ptr, bytes.len);
+	}
+	s->locked = await_take_barred(s->conn, &s->hash);
+}
+
 /* HEAD is the command without its value. Where the stream cannot be had the other node learns it when the value
  * ends: no stream has that number then. */
 static void
-stream_begin(struct link *l, struct answerer *a, uint64_t number, bool binary, struct slice head)
+stream_begin(struct link *l, struct answerer *a, uint64_t number, const struct origin *origin,
+    struct slice head)
 {
-	struct stream *s = a->stream_count < STREAMS_MAX ? calloc(1, sizeof(*s)) : NULL;
+	const struct slice name = origin->user.name;
+	struct stream *s = a->stream_count < STREAMS_MAX ? calloc(1, sizeof(*s) + name.len) : NULL;
 
 	if (s == NULL)
 		return;
 	s->number = number;
-	s->conn = inner_new(l, binary);
+	s->conn = inner_new(l, origin->protocol);
 	if (s->conn == NULL) {
 		free(s);
 		return;
 	}
+	s->conn->dialect = origin->dialect;
+	if (name.len > 0) {
+		s->user = origin->user;
+		s->user.name.ptr = memcpy(s->name, name.ptr, name.len);
+		conn_front(s->conn)->user = &s->user;
+	}
 	LIST_INSERT_HEAD(&a->streams, s, entry);
 	a->stream_count++;
-	conn_input(s->conn, head.ptr, head.len);
+	stream_input(s, head);
 }
 
-/* Answers the question FRAME, with which the value of S ends; S is NULL where stream_begin found no memory. */
+/* Answers the question FRAME, with which the value of S ends; S is NULL where stream_begin found no memory. If the
+ * key is still locked, FRAME waits and comes here again. */
 static void
 stream_answer(struct link *l, struct answerer *a, const struct frame *frame, struct stream *s)
 {
+	if (s != NULL && s->locked)
+		stream_input(s, SLICE_LITERAL(""));
+	if (s != NULL && s->locked) {
+		if (!locked_defer(l, frame, forward_on_stream, &s->hash, 1))
+			stream_free(a, s);
+		return;
+	}
 	counter_add(link_worker(l), forwarded_in, 1);
 	if (s == NULL) {
 		reply_flags(l, frame->id, FORWARD_REFUSES);
 		return;
 	}
-	reply_command(l, frame->id, s->conn, frame->credit);
+	sync_mark_since(link_worker(l), s->since);
+	reply_command(l, frame, s->conn);
 	stream_free(a, s);
 }
 
@@ -231,6 +326,7 @@ bool
 forward_on_stream(struct link *l, const struct frame *frame)
 {
 	struct answerer *a = answerer_make(l);
+	struct origin origin;
 	struct slice bytes;
 	struct stream *s;
 	uint64_t number;
@@ -244,12 +340,12 @@ forward_on_stream(struct link *l, const struct frame *frame)
 	bytes = slice_of(frame->body.ptr + NUMBER_SIZE, frame->body.len - NUMBER_SIZE);
 	s = stream_find(a, number);
 	if (frame->type == FRAME_STREAM_BEGIN) {
-		if (s != NULL)
+		if (s != NULL || !origin_read(frame->flags, &bytes, &origin))
 			return false;
-		stream_begin(l, a, number, frame->flags & FORWARD_FLAG_BINARY, bytes);
+		stream_begin(l, a, number, &origin, bytes);
 	} else if (frame->type == FRAME_STREAM_DATA) {
 		if (s != NULL)
-			conn_input(s->conn, bytes.ptr, bytes.len);
+			stream_input(s, bytes);
 	} else if (!(frame->flags & FORWARD_FLAG_ABORT)) {
 		if (!refuses_all(l, frame))
 			stream_answer(l, a, frame, s);

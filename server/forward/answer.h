@@ -16,17 +16,30 @@
 #include "server/link/link.h"
 #include "slab/store.h"
 
+struct locked;
+struct parked;
 struct remainder;
 struct stream;
 
 #define ANSWERER_CHAINS 64u
 
 struct answerer {
-	struct conn *inner[2]; /* text, binary; NULL until they are needed */
+	struct conn *inner[PROTOCOLS]; /* NULL until they are needed */
 	LIST_HEAD(, stream) streams;
 	uint32_t stream_count;
 	LIST_HEAD(, remainder) waiting[ANSWERER_CHAINS]; /* for credit; by the id of the question */
+
+	/* Frames that wait for the old pool, oldest first (warming.c). */
+	struct parked *parked, *last_parked;
+	size_t parked_bytes;
+
+	/* Requests that wait for locked keys (locked.c). */
+	LIST_HEAD(, locked) locked;
+	size_t locked_bytes;
 };
+
+/* The answering part of L, made when it is needed; NULL where memory is out. */
+struct answerer *answerer_make(struct link *l);
 
 /* NULL where L has answered nothing yet. */
 static inline struct answerer *
@@ -54,7 +67,7 @@ void remainders_free(struct link *l);
 
 /* The body of a KEYS frame. */
 struct keys_body {
-	enum opcode op;
+	uint16_t op; /* enum opcode; the frame has room for the first 256 */
 	bool ends;
 	bool unlink; /* the keys are removed, and nothing is answered */
 	uint16_t count;
@@ -70,14 +83,15 @@ char *keys_body_write(char *p, const struct keys_body *keys);
 /* False where BYTES are no such body. */
 bool keys_body_read(struct slice bytes, struct keys_body *keys);
 
-/* Answers KEY, which is this node's, on C. */
-void keys_answer_one(struct conn *c, const struct store_key *key, const struct forward_get *how);
+/* Takes the next key off KEYS; there is one. */
+struct slice keys_body_next(struct keys_body *keys);
 
 /* Does with KEY, which is this node's, what ASKED says. V is an inner connection. */
-void keys_execute_one(struct conn *v, const struct store_key *key, const struct keys_body *asked);
+void keys_execute_one(struct conn *v, struct store_key *key, const struct keys_body *asked);
 
 /* The same with all keys of a body; the bytes of each answer go to SIZES. RIGHT is that of the one who asks. False where this
- * node may not answer for a key: nothing was done then. */
+ * node may not answer for a key: nothing was done then. Also false if a key is locked (command_waits); the
+ * keys are in the worker's array then. */
 bool keys_execute(struct conn *v, struct keys_body *keys, enum reader_right right, uint32_t *sizes);
 
 #endif

@@ -1,10 +1,10 @@
-/* server/forward/answer_keys.c: keys of gets, answered by the node that owns them: for its own clients, and in a KEYS
- * frame for another node.
+/* server/forward/answer_keys.c: keys of gets, answered by the node that owns them, in a KEYS frame for another
+ * node.
  *
  *	KEYS frame   [op 1][flags 1][count 2][exptime 4]  then COUNT times  [length 1][key]
  *	its REPLY    [size 4] x COUNT, then the answers of those sizes, in as many frames as they need
  *
- * An answer is what the client gets for that key: its VALUE line and value, with END where each get is a command of its
+ * An answer is what the client gets for that key, with the end of the reply where each get is a command of its
  * own; nothing for a key of a multi-get that is not there. A frame may also ask to remove its keys; the answers are
  * empty then.
  */
@@ -12,10 +12,10 @@
 #include <string.h>
 
 #include "base/assert.h"
-#include "proto/reply.h"
-#include "server/exec/exec.h"
+#include "server/command/await.h"
+#include "server/command/command.h"
+#include "server/core/protocol.h"
 #include "server/forward/answer.h"
-#include "server/forward/gate.h"
 #include "server/forward/impl.h"
 #include "server/forward/route.h"
 
@@ -63,19 +63,18 @@ keys_body_read(struct slice bytes, struct keys_body *keys)
 	memcpy(&exptime, bytes.ptr + 4, sizeof(exptime));
 	flags = (unsigned char)bytes.ptr[1];
 	*keys = (struct keys_body){
-	    .op = (enum opcode)(unsigned char)bytes.ptr[0],
+	    .op = (unsigned char)bytes.ptr[0],
 	    .ends = flags & KEYS_ENDS,
 	    .unlink = flags & KEYS_UNLINK,
 	    .count = le16toh(count),
 	    .exptime = (int32_t)le32toh(exptime),
 	    .keys = slice_of(bytes.ptr + KEYS_HEAD, bytes.len - KEYS_HEAD),
 	};
-	return keys->op <= OP_GATS && keys->count > 0 && keys->count <= WORKER_BATCH &&
-	    keys_whole(keys->keys, keys->count);
+	return keys->op < OP_COUNT && (command_infos[keys->op].flags & CMD_KEYS) &&
+	    keys->count > 0 && keys->count <= WORKER_BATCH && keys_whole(keys->keys, keys->count);
 }
 
-/* Takes the next key off KEYS; there is one. */
-static struct slice
+struct slice
 keys_body_next(struct keys_body *keys)
 {
 	size_t len = (unsigned char)keys->keys.ptr[0];
@@ -87,48 +86,43 @@ keys_body_next(struct keys_body *keys)
 
 /* ---------------------------------------------------------------- executing */
 
-void
-keys_answer_one(struct conn *c, const struct store_key *key, const struct forward_get *how)
-{
-	if (how->quick && how->op == OP_GET &&
-	    likely(exec_read_one(c, how->ends ? READ_GET : READ_KEY, key)))
-		return;
-	if (unlikely(command_infos[how->op].flags & CMD_WRITE)) {
-		struct slice refusal = gate_refusal(c->worker, GATE_TOUCH, key);
-
-		if (refusal.len > 0) {
-			exec_reply(c, refusal);
-			return;
-		}
-	}
-	exec_key(c, how->op, key, how->exptime);
-	if (how->ends)
-		exec_keys_end(c);
-}
-
-static struct forward_get
+static struct key_plan
 how_of(const struct conn *v, const struct keys_body *keys)
 {
-	return (struct forward_get){keys->op, keys->exptime, keys->ends, exec_fast_path(v)};
+	struct key_plan plan = {.op = keys->op, .exptime = keys->exptime, .ends = keys->ends};
+
+	if (likely(!keys->unlink))
+		protocol_of(v)->plan_keys(v, &plan);
+	return plan;
+}
+
+/* A removal must not overtake a write of its client that waits for the key. */
+static void
+unlink_one(struct conn *v, const struct store_key *key)
+{
+	if (!await_admit(v, key))
+		return;
+	command_unlink_here(v->worker, key);
+	store_dismiss(v->worker->store);
 }
 
 /* Answers KEY, or removes it; returns the bytes of the answer. */
 static uint32_t
-execute_one(struct conn *v, const struct store_key *key, const struct forward_get *how, bool unlink)
+execute_one(struct conn *v, struct store_key *key, const struct key_plan *how, bool unlink)
 {
 	size_t before = outq_bytes(&v->out);
 
 	if (likely(!unlink))
-		keys_answer_one(v, key, how);
-	else if (gate_refusal(v->worker, GATE_UNLINK, key).len == 0)
-		(void)exec_remove(v->worker, key);
+		(void)command_key_here(v, key, how);
+	else
+		unlink_one(v, key);
 	return (uint32_t)(outq_bytes(&v->out) - before);
 }
 
 void
-keys_execute_one(struct conn *v, const struct store_key *key, const struct keys_body *asked)
+keys_execute_one(struct conn *v, struct store_key *key, const struct keys_body *asked)
 {
-	const struct forward_get how = how_of(v, asked);
+	const struct key_plan how = how_of(v, asked);
 
 	ASSERT(v->inner && worker_is_own(v->worker));
 	(void)execute_one(v, key, &how, asked->unlink);
@@ -136,10 +130,10 @@ keys_execute_one(struct conn *v, const struct store_key *key, const struct keys_
 
 /* Whether this node may do with KEY what ASKED says. */
 static bool
-may_execute(struct worker *w, const struct store_key *key, const struct keys_body *asked,
-    enum reader_right right)
+may_execute(
+    struct worker *w, struct store_key *key, const struct keys_body *asked, enum reader_right right)
 {
-	bool reads = !asked->unlink && (asked->op == OP_GET || asked->op == OP_GETS);
+	bool reads = !asked->unlink && keys_only_read(asked->op);
 
 	return likely(route(w, key, reads) == ROUTE_LOCAL) ||
 	    (reads && reader_may_answer(w, key, right));
@@ -149,9 +143,7 @@ bool
 keys_execute(struct conn *v, struct keys_body *keys, enum reader_right right, uint32_t *sizes)
 {
 	struct worker *w = v->worker;
-	const struct forward_get how = how_of(v, keys);
-	const bool runs = how.quick && how.op == OP_GET && !keys->unlink;
-	const enum read_form form = how.ends ? READ_GET : READ_KEY;
+	const struct key_plan how = how_of(v, keys);
 	unsigned done = 0;
 
 	ASSERT(v->inner && keys->count <= WORKER_BATCH && outq_bytes(&v->out) == 0);
@@ -162,8 +154,8 @@ keys_execute(struct conn *v, struct keys_body *keys, enum reader_right right, ui
 		w->keys[i].len = (uint16_t)key.len;
 	}
 	store_prepare(w->store, w->keys, keys->count);
-	if (runs && likely(route_is_marked(w)))
-		done = exec_reads_sized(v, form, w->keys, keys->count, sizes, true);
+	if (how.runs != NULL && likely(route_is_marked(w)))
+		done = how.runs->reads_sized(v, how.form, w->keys, keys->count, sizes, true);
 	for (unsigned i = done; i < keys->count; i++)
 		route_prefetch(w->cluster->forward->routes, &w->keys[i]);
 	for (unsigned i = done; i < keys->count; i++)
@@ -172,12 +164,16 @@ keys_execute(struct conn *v, struct keys_body *keys, enum reader_right right, ui
 			return false;
 		}
 	for (unsigned i = done; i < keys->count;) {
-		if (runs)
-			i += exec_reads_sized(
-			    v, form, &w->keys[i], keys->count - i, &sizes[i], false);
+		if (how.runs != NULL)
+			i += how.runs->reads_sized(
+			    v, how.form, &w->keys[i], keys->count - i, &sizes[i], false);
 		if (i == keys->count)
 			break;
 		sizes[i] = execute_one(v, &w->keys[i], &how, keys->unlink);
+		if (unlikely(v->not_owner)) {
+			outq_clear(&v->out, &w->source);
+			return false;
+		}
 		i++;
 	}
 	return true;

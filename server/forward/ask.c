@@ -9,12 +9,15 @@
 #include <string.h>
 
 #include "base/assert.h"
-#include "proto/reply.h"
+#include "server/command/await.h"
+#include "server/core/logins.h"
 #include "server/core/settings.h"
 #include "server/forward/impl.h"
 #include "server/forward/readers.h"
 #include "server/forward/request.h"
 #include "server/forward/route.h"
+#include "server/forward/sync.h"
+#include "server/forward/warming.h"
 #include "server/link/write_tracking.h"
 #include "server/replicate/wait.h"
 
@@ -23,7 +26,7 @@ static const struct pending_call_kind call_kind;
 /* ---------------------------------------------------------------- later */
 
 void
-forward_retry_later(struct forward *f, enum forward_error error)
+forward_retry_later(struct forward *f, enum outcome_kind error)
 {
 	struct conn *c = f->conn;
 
@@ -32,21 +35,22 @@ forward_retry_later(struct forward *f, enum forward_error error)
 	forward_rewind(f);
 	outq_slot_weigh(&c->out, f->slot, FORWARD_BLOCKS);
 	f->error = (uint8_t)error;
+	f->outdated = f->failing = false;
 	f->state = FORWARD_AWAITS_RETRY;
 	TAILQ_INSERT_TAIL(&c->worker->cluster->forward->retries, f, retry);
 }
 
 void
-forward_fail_later(struct forward *f, enum forward_error error)
+forward_fail_later(struct forward *f, enum outcome_kind error)
 {
 	forward_retry_later(f, error);
 	f->deadline = 0;
+	f->failing = true;
 	f->conn->worker->cluster->forward->some_failed = true;
 }
 
-/* How long a request waits for a node, in milliseconds. Where nodes vote it is not less than they may take to give the keys to others. */
-static uint64_t
-patience(const struct worker *w)
+uint64_t
+forward_patience(const struct worker *w)
 {
 	const struct settings *s = w->server->settings;
 
@@ -61,14 +65,14 @@ forward_node_timed_out(struct worker *w, unsigned node)
 
 	/* No node owns the key; or none does for a moment, until the next topology or a lease is there. */
 	if (node >= TOPOLOGY_NODES_MAX && w->cluster->standing != CLUSTER_ANSWERS)
-		return link_now(w) - w->cluster->lapsed >= patience(w);
+		return link_now(w) - w->cluster->lapsed >= forward_patience(w);
 	if (node >= TOPOLOGY_NODES_MAX && !w->cluster->votes)
 		return w->cluster->next == NULL;
 	/* Where nodes vote, one that has the items gets the keys with the next list. */
 	down = &w->cluster->forward->down[node < TOPOLOGY_NODES_MAX ? node : TOPOLOGY_NODES_MAX];
 	if (*down == 0)
 		*down = now;
-	return now - *down >= patience(w);
+	return now - *down >= forward_patience(w);
 }
 
 /* The node of F cannot be reached. Requests wait for it until it has been away for the peer timeout; later ones fail
@@ -76,23 +80,95 @@ forward_node_timed_out(struct worker *w, unsigned node)
 static void
 await_node(struct forward *f)
 {
-	if (!f->reads)
+	const struct link *l = link_to(f->conn->worker, f->node);
+
+	if (!f->reads && (l == NULL || !link_up(l)))
 		forward_hold(f);
-	else if (!f->resendable || forward_node_timed_out(f->conn->worker, f->node))
-		forward_fail_later(f, FORWARD_DOWN);
+	else if (f->reads && (!f->resendable || forward_node_timed_out(f->conn->worker, f->node)))
+		forward_fail_later(f, OUTCOME_PEER_DOWN);
 	else
-		forward_retry_later(f, FORWARD_DOWN);
+		forward_retry_later(f, OUTCOME_PEER_DOWN);
 }
 
 /* Whether F, whose deadline is over, is a read that has had no answer: it has a last try. */
 static bool
 has_last_try(struct forward *f)
 {
-	if (!f->reads || f->late || (f->error != FORWARD_DOWN && f->error != FORWARD_SILENT))
+	if (!f->reads || f->late ||
+	    (f->error != OUTCOME_PEER_DOWN && f->error != OUTCOME_PEER_SILENT))
 		return false;
 	f->late = true;
 	f->deadline = 0;
 	return true;
+}
+
+static bool
+share_a_key(const struct forward *a, const struct forward *b)
+{
+	struct slice key, other;
+
+	for (unsigned i = 0; (key = a->ops->key(a, i)).len > 0; i++)
+		for (unsigned j = 0; (other = b->ops->key(b, j)).len > 0; j++)
+			if (slice_equal(key, other))
+				return true;
+	return false;
+}
+
+/* Whether F must not overtake an earlier request of its connection: one that is still to be retried,
+ * unless both are reads; or a write that is with a node which may have lost its key. */
+static bool
+follows_retry(const struct forward *f)
+{
+	for (const struct forward *e = LIST_NEXT(f, entry); e != NULL; e = LIST_NEXT(e, entry)) {
+		if (e->state == FORWARD_AWAITS_RETRY && !(e->reads && f->reads))
+			return true;
+		if (e->state == FORWARD_ASKED && e->outdated && f->ops->key != NULL &&
+		    share_a_key(e, f))
+			return true;
+	}
+	return false;
+}
+
+/* Whether A and B are writes of one key. */
+static bool
+conflict(const struct forward *a, const struct forward *b)
+{
+	return !a->reads && !b->reads && a->ops->key != NULL && b->ops->key != NULL &&
+	    share_a_key(a, b);
+}
+
+/* Whether a later write of F's key is under way. If its node executes it, F must not follow. */
+static bool
+may_be_overtaken(const struct forward *f)
+{
+	for (const struct forward *l = LIST_FIRST(&f->conn->forwards); l != f;
+	     l = LIST_NEXT(l, entry))
+		if (l->state == FORWARD_ASKED && conflict(f, l))
+			return true;
+	return false;
+}
+
+/* WRITE may have been executed. A retry of an earlier write of its key would undo it. */
+static void
+fail_overtaken(const struct forward *write)
+{
+	for (struct forward *e = LIST_NEXT(write, entry); e != NULL; e = LIST_NEXT(e, entry))
+		if (e->state == FORWARD_AWAITS_RETRY && !e->failing && conflict(e, write))
+			forward_fail_later(e, OUTCOME_PEER_CHANGING);
+}
+
+void
+forward_pause_writers(struct worker *w)
+{
+	struct forward *f;
+	struct conn *c;
+
+	TAILQ_FOREACH(c, &w->conns, all)
+		LIST_FOREACH(f, &c->forwards, entry) {
+			f->outdated = !f->reads && f->state == FORWARD_ASKED;
+			if (f->outdated && f->remainder == 0)
+				outq_slot_weigh(&c->out, f->slot, FORWARD_BLOCKS);
+		}
 }
 
 void
@@ -110,13 +186,14 @@ forward_work_retries(struct worker *w, bool again)
 		ASSERT(f->state == FORWARD_AWAITS_RETRY);
 		f->round = fw->round;
 		TAILQ_REMOVE(&fw->retries, f, retry);
-		if (now < f->deadline && !again) {
+		if ((now < f->deadline && !again) ||
+		    (!f->failing && (follows_retry(f) || may_be_overtaken(f)))) {
 			TAILQ_INSERT_TAIL(&fw->retries, f, retry);
 			continue;
 		}
 		f->state = FORWARD_IDLE;
 		if (now >= f->deadline && !has_last_try(f))
-			forward_fail(f, (enum forward_error)f->error);
+			forward_fail(f, (enum outcome_kind)f->error);
 		else
 			f->ops->again(f);
 	}
@@ -138,9 +215,12 @@ forward_call(struct forward *f, struct link *l, const struct frame *frame)
 	if (likely(id != 0))
 		f->state = FORWARD_ASKED;
 	if (unlikely(id == 0 || (p = link_frame(l, frame->body.len)) == NULL)) {
-		forward_fail_later(f, FORWARD_BUSY);
+		forward_fail_later(f, OUTCOME_PEER_BUSY);
 		return false;
 	}
+	/* A node that is behind may refuse this write, catch up, and execute the next one first. */
+	if (!f->reads && unlikely(link_is_behind(l)))
+		outq_slot_weigh(&f->conn->out, f->slot, FORWARD_BLOCKS);
 	memcpy(p, frame->body.ptr, frame->body.len);
 	link_frame_end_credit(
 	    l, (enum frame_type)frame->type, frame->flags, id, frame->credit, p + frame->body.len);
@@ -154,15 +234,21 @@ has_copies(const struct worker *w)
 	return topology_options(w->cluster->topology)->replicas > 0;
 }
 
-/* Whether F can be sent on L, the link to its node. Where there are copies a read is not left to a silent node: it stays here
- * until any holder of its key is heard. */
+/* Whether F can be sent on L, the link to its node. A request stays here while the node is silent
+ * if another node may soon take it: a replica takes a read, and a new primary takes a write. Once
+ * sent, a write could never be retried. */
 static bool
 can_send(const struct forward *f, const struct link *l)
 {
+	const struct worker *w = f->conn->worker;
+
 	if (unlikely(l == NULL))
 		return false;
-	return likely(link_answers(l)) ||
-	    (link_up(l) && !(f->reads && has_copies(f->conn->worker)));
+	if (likely(link_answers(l)))
+		return true;
+	if (!link_up(l) || !f->resendable)
+		return link_up(l);
+	return !link_retires(l) && !(f->reads ? has_copies(w) : w->cluster->votes);
 }
 
 void
@@ -175,7 +261,7 @@ forward_ask(struct forward *f)
 	if (unlikely(f->held) && l != NULL && link_up(l))
 		forward_unhold(f);
 	if (f->deadline == 0)
-		f->deadline = link_now(w) + patience(w);
+		f->deadline = link_now(w) + forward_patience(w);
 	if (likely(can_send(f, l)))
 		f->ops->send(f, l);
 	else
@@ -196,29 +282,49 @@ forward_ask_owner(struct forward *f, struct slice key)
 		forward_ask(f);
 		return NULL;
 	}
-	v = forward_inner(w, c->protocol == PROTOCOL_BINARY);
+	if (w->server->warm != NULL && warming_delays(f, key))
+		return NULL;
+	v = forward_inner(w, (enum protocol)c->protocol);
 	if (v == NULL) {
-		forward_fail(f, FORWARD_MEMORY);
+		forward_fail(f, OUTCOME_PEER_MEMORY);
 		return NULL;
 	}
-	reader_set_right(v, READER_ALL);
+	reader_set_right(v, READER_CHOSEN);
+	conn_front(v)->user = conn_user(c);
 	replicate_track_conn(c);
+	sync_mark(w);
 	return v;
+}
+
+bool
+forward_meets_lock(struct forward *f, struct conn *v)
+{
+	uint64_t hash;
+
+	if (!await_take_barred(v, &hash))
+		return false;
+	conn_inner_reset(v);
+	forward_retry_later(f, OUTCOME_KEY_LOCKED);
+	return true;
 }
 
 void
 forward_answer_here(struct forward *f, struct conn *v)
 {
 	ASSERT(f->state == FORWARD_IDLE && v->inner);
+	if (forward_meets_lock(f, v))
+		return;
 	/* A change that V would hold back until it is copied: too much time has passed to wait for that as well. */
 	if (v->state == CONN_REPORT) {
 		conn_inner_reset(v);
-		outq_append_slice(&v->out, &v->worker->source, REPLY_NOT_COPIED);
+		outcome_reply(v, f->reply_to, (struct outcome){.kind = OUTCOME_NOT_REPLICATED});
 	}
-	if (forward_fill_from(f, v))
-		forward_answered(f);
-	else
+	if (!forward_fill_from(f, v))
 		forward_break(f->conn);
+	else if (sync_is_on(v->worker))
+		sync_answer(f);
+	else
+		forward_answered(f);
 }
 
 /* ---------------------------------------------------------------- what comes back */
@@ -232,20 +338,46 @@ of_call(struct pending_call *call)
 	return f;
 }
 
+/* WRITE was refused. A node that is handing keys over still answers reads, so later reads of
+ * the key would not see WRITE: takes them back, to be sent again after WRITE. */
+static void
+recall_reads(const struct forward *write)
+{
+	struct forward *later;
+
+	LIST_FOREACH(later, &write->conn->forwards, entry) {
+		if (later == write)
+			return;
+		if (later->reads && later->state == FORWARD_ASKED && later->node == write->node &&
+		    !later->partial && share_a_key(write, later))
+			forward_retry_later(later, OUTCOME_PEER_CHANGING);
+	}
+}
+
 /* The other node does not own the key, or has no copy that can be believed. */
 static void
 on_refusal(struct forward *f)
 {
 	if (f->partial || !f->resendable) {
-		forward_fail(f, FORWARD_CHANGING);
+		forward_fail(f, OUTCOME_PEER_CHANGING);
 	} else if (f->right == READER_OWNS) {
 		f->declined = f->reads;
-		forward_retry_later(f, FORWARD_CHANGING);
+		forward_retry_later(f, OUTCOME_PEER_CHANGING);
+		if (!f->reads)
+			recall_reads(f);
 	} else {
 		if (f->refusals < UINT8_MAX)
 			f->refusals++;
-		forward_retry_later(f, FORWARD_DOWN);
+		forward_retry_later(f, OUTCOME_PEER_DOWN);
 	}
+}
+
+static enum outcome_kind
+outcome_of_refusal(uint8_t flags)
+{
+	if (flags & FORWARD_UNSYNCED)
+		return OUTCOME_NOT_SYNCED;
+	return flags & FORWARD_UNREPLICATED ? OUTCOME_NOT_REPLICATED : OUTCOME_PEER_REFUSED;
 }
 
 static void
@@ -260,10 +392,13 @@ on_reply(struct pending_call *call, uint8_t flags, struct slice body, bool last)
 		on_refusal(f);
 		return;
 	}
-	if (last && !f->reads)
+	if (last && !f->reads) {
 		write_tracking_note(f->conn, f->link_bit);
+		if (unlikely(!TAILQ_EMPTY(&f->conn->worker->cluster->forward->retries)))
+			fail_overtaken(f);
+	}
 	if (unlikely(flags & FORWARD_REFUSES))
-		forward_fail(f, FORWARD_REFUSED);
+		forward_fail(f, outcome_of_refusal(flags));
 	else
 		f->ops->reply(f, body, last);
 }
@@ -285,12 +420,14 @@ on_failure(struct pending_call *call, enum link_failure why)
 	/* A write that has not left waits for an owner, however long its link was silent before it broke. */
 	if (why == LINK_UNSENT && !f->reads)
 		f->deadline = link_now(w) + w->server->settings->peer_timeout;
+	if (why != LINK_UNSENT)
+		fail_overtaken(f);
 	if (why == LINK_UNSENT && !f->resendable)
-		forward_fail(f, FORWARD_CUT);
+		forward_fail(f, OUTCOME_PEER_CUT);
 	else if (f->partial || (why != LINK_UNSENT && !f->idempotent))
-		forward_fail(f, FORWARD_SILENT);
+		forward_fail(f, OUTCOME_PEER_SILENT);
 	else
-		forward_retry_later(f, FORWARD_SILENT);
+		forward_retry_later(f, OUTCOME_PEER_SILENT);
 }
 
 /* Whether the client has sent a write behind F that is with the same node: after it F would find another value. */
@@ -308,14 +445,16 @@ precedes_write(const struct forward *f)
 	return false;
 }
 
-/* A read need not wait for the node: it is sent again with this tick. */
+/* A read need not wait for the node: it is sent again with this tick. One that must see an earlier
+ * write of its pipeline does wait. */
 static void
 on_silence(struct pending_call *call)
 {
 	struct forward *f = of_call(call);
 
-	if (f->reads && !f->partial && has_copies(f->conn->worker) && !precedes_write(f))
-		forward_retry_later(f, FORWARD_SILENT);
+	if (f->reads && !f->partial && !f->follows_write && has_copies(f->conn->worker) &&
+	    !precedes_write(f))
+		forward_retry_later(f, OUTCOME_PEER_SILENT);
 }
 
 static const struct pending_call_kind call_kind = {

@@ -1,4 +1,4 @@
-/* server/forward/flush.c: the kind of request that is a flush_all for the whole cluster.
+/* server/forward/flush.c: the kind of request that is a flush for the whole cluster.
  *
  * It begins when the earlier requests of its connection are answered, and the connection is not read until it has
  * ended. It goes in two rounds, because versions order all changes of all nodes:
@@ -8,19 +8,33 @@
  *
  * With a delay there is one round, in which every node notes when it is due: flush_news.c.
  *
- * A node that has just been lost may be back soon: the flush waits for it, up to the peer timeout after the loss. Then the others
- * flush without it, and the client gets its answer. The node hears of the flush when it is reached (flush_news.c).
+ * A flush of a prefix or a database takes the same two rounds with a mark in place of the bare
+ * version (marks.h). If the client waits for the clean-up, SWEEP rounds follow, in each of which
+ * every node does one slice. The flush has succeeded by then, so a node that fails is left out.
+ *
+ * With automatic failover, the client gets OK only if every node that has keys has answered each
+ * round. Otherwise the flush starts again, until the missing node is back or has failed over, or
+ * --failover-wait is over. A node without keys serves nothing, and learns of the flush from its
+ * first link (flush_news.c).
+ *
+ * Without automatic failover, the flush waits for a lost node for up to the peer timeout after the
+ * loss. Then it goes ahead without that node, unless most nodes are unreachable. Under
+ * --minority=refuse it goes ahead only if the lost node has exited.
  */
 #include <assert.h>
 #include <stddef.h>
 
 #include "base/assert.h"
-#include "proto/reply.h"
+#include "server/command/flush.h"
+#include "server/core/clock.h"
+#include "server/core/protocol.h"
 #include "server/core/settings.h"
-#include "server/exec/exec.h"
 #include "server/forward/flush_news.h"
 #include "server/forward/impl.h"
+#include "server/forward/marks.h"
 #include "server/forward/request.h"
+#include "server/forward/sync.h"
+#include "server/replicate/attach.h"
 
 struct flush;
 
@@ -31,17 +45,22 @@ struct flush_ask {
 	uint64_t node_id;
 	bool open;   /* its answer is still to come */
 	bool silent; /* it could not be asked, or did not answer */
+	bool swept;
+	uint64_t ticket; /* of its sweep; 0 = not begun */
 };
 
 struct flush {
 	struct forward head;
-	int64_t delay; /* as the client sent it */
-	bool quiet;    /* the client wants no answer if all nodes flush */
+	struct flush_request request; /* its prefix lies in PREFIX */
+	char prefix[STORE_PREFIX_MAX];
+	uint64_t ticket; /* of this node's sweep */
+	bool swept;
 
 	/* Until then (ms, as link_now; 0 = not set yet) it waits for nodes that cannot be reached. */
 	uint64_t timeout;
 
-	uint8_t round;    /* enum flush_flag that was sent last; 0 = it has not begun */
+	uint8_t round;    /* the flag that was sent last; 0 = it has not begun */
+	uint64_t asked;   /* this node's highest version when the first round began */
 	uint64_t version; /* the highest that another node has answered */
 	unsigned open;    /* how many of ASKS are */
 	unsigned count;
@@ -65,16 +84,13 @@ finish(struct flush *flush)
 {
 	struct forward *f = &flush->head;
 	struct conn *c = f->conn;
-	const struct command asked = {.op = OP_BIN_FLUSH, .binary = f->binary};
-	char reply[REPLY_BINARY_STATUS_MAX];
-	struct slice answer = REPLY_OK;
+	char reply[OUTCOME_REPLY_MAX];
+	const char *end = protocol_of(c)->write_outcome(
+	    reply, &f->reply_to, &(struct outcome){.kind = OUTCOME_OK});
 
 	ASSERT(flush->open == 0 && f->state == FORWARD_IDLE);
-	if (c->protocol == PROTOCOL_BINARY)
-		answer = slice_of(reply,
-		    (size_t)(reply_binary_status(reply, &asked, BINARY_STATUS_OK, 0) - reply));
-	if (flush->quiet || forward_fill(f, answer))
-		forward_answered(f);
+	if (end == reply || forward_fill(f, slice_of(reply, (size_t)(end - reply))))
+		sync_answer_flush(f);
 	else
 		forward_break(c);
 }
@@ -92,10 +108,27 @@ link_of(const struct flush_ask *ask)
 	if (!topology_find_id(w->cluster->topology, ask->node_id, &node))
 		return NULL;
 	l = link_to(w, node);
+	if (ask->flush->request.by_mark)
+		return marks_can_send(l) ? l : NULL;
 	return l != NULL && link_up(l) ? l : NULL;
 }
 
-/* Sends one FLUSH. False where no answer will come: where the link is up, it has to be made anew then, since the node hears of
+static struct store_flush_mark
+mark_of(const struct flush *flush, uint64_t version)
+{
+	return (struct store_flush_mark){version, flush->request.database, flush->request.prefix};
+}
+
+static bool
+send_round(const struct flush *flush, struct link *l, uint64_t id, const struct flush_news *news)
+{
+	const struct store_flush_mark mark = mark_of(flush, news->version);
+
+	return flush->request.by_mark ? marks_send(l, flush->round, id, &mark)
+				      : flush_send(l, flush->round, id, news);
+}
+
+/* Sends one frame. False where no answer will come: where the link is up, it has to be made anew then, since the node hears of
  * the flush only with that. */
 static bool
 ask_send(struct flush_ask *ask, uint8_t flag, const struct flush_news *news)
@@ -106,14 +139,13 @@ ask_send(struct flush_ask *ask, uint8_t flag, const struct flush_news *news)
 	ASSERT(!ask->open);
 	if (l == NULL)
 		return false;
-	ask->call.kind = &call_kind;
 	ask->call.deadline = 0;
 	id = ask->silent ? 0 : link_expect(l, &ask->call);
-	if (flush_send(l, flag, id, news))
+	if (send_round(ask->flush, l, id, news))
 		return id != 0;
 	link_cancel(&ask->call);
 	if (flag != FLUSH_FLAG_ASK)
-		link_break(l, "no room to tell of a flush");
+		link_break(l, "no buffer space to send a flush");
 	return false;
 }
 
@@ -132,23 +164,178 @@ ask_all(struct flush *flush, uint8_t flag, const struct flush_news *news)
 	}
 }
 
+/* Starts FLUSH again at the next tick, or fails it with ERROR if its time is over. */
+static void
+start_again(struct flush *flush, enum outcome_kind error)
+{
+	struct forward *f = &flush->head;
+
+	flush->round = 0;
+	for (unsigned i = 0; i < flush->count; i++)
+		flush->asks[i].silent = false;
+	if (link_now(f->conn->worker) < flush->timeout)
+		forward_retry_later(f, error);
+	else
+		forward_fail_later(f, error);
+}
+
+/* Whether the node with this id has answered the last round. */
+static bool
+has_answered(const struct flush *flush, uint64_t node_id)
+{
+	for (unsigned i = 0; i < flush->count; i++)
+		if (flush->asks[i].node_id == node_id)
+			return !flush->asks[i].silent;
+	return false;
+}
+
+/* Whether every other node that has keys has answered the last round. If not, names one in the
+ * request, for the error. With ONLY_NEEDED, nodes count only if flush_needs them. */
+static bool
+all_have_answered(struct flush *flush, bool only_needed)
+{
+	struct worker *w = flush->head.conn->worker;
+	const struct cluster_worker *cw = w->cluster;
+
+	for (unsigned i = 0; i < topology_count(cw->topology); i++) {
+		const struct topology_node *node = topology_node(cw->topology, i);
+
+		if (i != cw->self && node->eligible && !node->witness &&
+		    (!only_needed || flush_needs(w, i)) && !has_answered(flush, node->id)) {
+			forward_to(&flush->head, i);
+			return false;
+		}
+	}
+	return true;
+}
+
+/* Whether more than half of the nodes may be running and have not answered the last round. A link
+ * stays up for a while after it has gone silent, so flush_has_quorum does not see that yet. */
+static bool
+most_are_silent(const struct flush *flush)
+{
+	const struct worker *w = flush->head.conn->worker;
+	const struct topology *t = w->cluster->topology;
+	unsigned silent = 0;
+
+	for (unsigned i = 0; i < topology_count(t); i++)
+		silent += i != w->cluster->self && topology_node(t, i)->eligible &&
+		    !has_answered(flush, topology_node(t, i)->id) && !replicate_has_exited(w, i);
+	return 2 * silent > topology_count(t);
+}
+
+/* ---------------------------------------------------------------- the sweep */
+
+static bool
+ask_to_sweep(struct flush_ask *ask)
+{
+	struct link *l = link_of(ask);
+	uint64_t id;
+
+	ask->call.deadline = 0;
+	if (ask->swept || !marks_can_send(l) || (id = link_expect(l, &ask->call)) == 0)
+		return false;
+	if (marks_send_sweep(l, id, ask->ticket, flush_databases(&ask->flush->request)))
+		return true;
+	link_cancel(&ask->call);
+	return false;
+}
+
+/* The peers' replies drive the rounds. So while this node is not done it asks them all the same. */
+static void
+sweep_round(struct flush *flush)
+{
+	flush->swept = flush->swept || store_sweep(flush->head.conn->worker->store, flush->ticket);
+	if (flush->request.slices-- == 0) {
+		finish(flush);
+		return;
+	}
+	for (struct flush_ask *ask = flush->asks; ask < flush->asks + flush->count; ask++) {
+		ask->swept &= flush->swept;
+		ask->open = !ask->silent && ask_to_sweep(ask);
+		flush->open += ask->open;
+	}
+	if (flush->open == 0 && flush->swept)
+		finish(flush);
+	else if (flush->open == 0)
+		forward_retry_later(&flush->head, OUTCOME_PEER_SILENT);
+}
+
+static void
+sweep_all(struct flush *flush)
+{
+	flush->round = MARKS_FLAG_SWEEP;
+	flush->ticket =
+	    store_sweep_begin(flush->head.conn->worker->store, flush_databases(&flush->request));
+	sweep_round(flush);
+}
+
+/* BODY is the reply to a SWEEP. A ticket that is done stays done. */
+static void
+note_sweep(struct flush_ask *ask, struct slice body)
+{
+	uint64_t ticket = 0;
+
+	flush_note_version(&ticket, body);
+	ask->swept = ticket == 0;
+	ask->ticket = ticket != 0 ? ticket : 1;
+}
+
+/* ---------------------------------------------------------------- the end of a round */
+
+static void round_done(struct flush *flush);
+
+/* Returns false if the flush has to start again. */
+static bool
+apply_here(struct flush *flush, const struct flush_news *news)
+{
+	struct worker *w = flush->head.conn->worker;
+	const struct store_flush_mark mark = mark_of(flush, news->version);
+
+	if (flush->request.by_mark)
+		return marks_set(w, &mark, STORE_FROM_CLIENT);
+	flush_hear(w, news);
+	return true;
+}
+
+/* The first round is over: flushes this node, and tells the others. */
+static void
+tell_all(struct flush *flush, bool complete)
+{
+	struct worker *w = flush->head.conn->worker;
+	struct flush_news news = {0};
+
+	news.version = news.order = flush_version(w, flush->version, complete);
+	if (!apply_here(flush, &news)) {
+		start_again(flush, OUTCOME_NO_QUORUM);
+		return;
+	}
+	ask_all(flush, FLUSH_FLAG_TELL, &news);
+	if (flush->open == 0)
+		round_done(flush);
+}
+
 /* All nodes have answered the round, or cannot. */
 static void
 round_done(struct flush *flush)
 {
 	struct worker *w = flush->head.conn->worker;
-	struct flush_news news = {0};
 
-	if (flush->round != FLUSH_FLAG_ASK) {
-		finish(flush);
-		return;
+	if (flush->round == MARKS_FLAG_SWEEP) {
+		sweep_round(flush);
+	} else if (!flush_has_quorum(w) || (!w->cluster->votes && most_are_silent(flush))) {
+		start_again(flush, OUTCOME_NO_QUORUM);
+	} else if (!all_have_answered(flush, true)) {
+		start_again(flush, OUTCOME_PEER_SILENT);
+	} else if (flush->round != FLUSH_FLAG_ASK) {
+		(flush->request.slices > 0 ? sweep_all : finish)(flush);
+	} else if (flush_is_outdated(flush->asked, flush->version) &&
+	    link_now(w) < flush->timeout) {
+		store_seqno_raise(w->store, flush->version);
+		start_again(flush, OUTCOME_PEER_SILENT);
+	} else {
+		tell_all(flush, all_have_answered(flush, false));
 	}
-	store_seqno_raise(w->store, flush->version);
-	news.version = news.order = store_seqno_take(w->store);
-	flush_hear(w, &news);
-	ask_all(flush, FLUSH_FLAG_TELL, &news);
-	if (flush->open == 0)
-		finish(flush);
 }
 
 static void
@@ -174,8 +361,12 @@ on_reply(struct pending_call *call, uint8_t flags, struct slice body, bool last)
 {
 	struct flush_ask *ask = of_call(call);
 
-	(void)flags;
-	flush_note_version(&ask->flush->version, body);
+	/* The node has flushed, but could not sync its log, or is in an earlier epoch. */
+	ask->silent |= (flags & FORWARD_REFUSES) != 0;
+	if (ask->flush->round == MARKS_FLAG_SWEEP)
+		note_sweep(ask, body);
+	else
+		flush_note_version(&ask->flush->version, body);
 	if (last)
 		answered(ask);
 }
@@ -186,7 +377,8 @@ on_failure(struct pending_call *call, enum link_failure why)
 	struct flush_ask *ask = of_call(call);
 
 	(void)why;
-	ask->silent = true;
+	ask->silent |=
+	    ask->flush->round != MARKS_FLAG_SWEEP; /* a sweep goes on while the link is up */
 	answered(ask);
 }
 
@@ -218,9 +410,30 @@ must_wait(const struct flush *flush)
 static uint64_t
 milliseconds_to(const struct worker *w, int64_t delay)
 {
-	uint32_t at = delay > 0 ? exec_exptime(w, delay) : 0;
+	uint32_t at = delay > 0 ? clock_exptime(w->server->clock, delay) : 0;
 
 	return at > w->now ? (uint64_t)(at - w->now) * 1000 : 0;
+}
+
+/* Whether FLUSH cannot begin now. It is then set to try again, or to fail. */
+static bool
+is_postponed(struct flush *flush)
+{
+	struct forward *f = &flush->head;
+	struct worker *w = f->conn->worker;
+	unsigned node;
+
+	if (!flush_has_quorum(w)) {
+		start_again(flush, OUTCOME_NO_QUORUM);
+	} else if (w->cluster->votes && flush_find_unreachable(w, &node)) {
+		forward_to(f, node);
+		start_again(flush, OUTCOME_PEER_DOWN);
+	} else if (link_now(w) < flush->timeout && must_wait(flush)) {
+		forward_retry_later(f, OUTCOME_PEER_DOWN);
+	} else {
+		return false;
+	}
+	return true;
 }
 
 /* F is the only request of its connection, and has not begun. */
@@ -229,24 +442,34 @@ flush_begin(struct forward *f)
 {
 	struct flush *flush = of(f);
 	struct worker *w = f->conn->worker;
-	struct flush_news news = {.milliseconds = milliseconds_to(w, flush->delay)};
+	struct flush_news news = {.milliseconds = milliseconds_to(w, flush->request.delay)};
 
 	ASSERT(LIST_NEXT(f, entry) == NULL && flush->round == 0);
 	if (flush->timeout == 0)
-		flush->timeout = link_now(w) + w->server->settings->peer_timeout;
-	if (link_now(w) < flush->timeout && must_wait(flush)) {
-		forward_retry_later(f, FORWARD_DOWN);
+		flush->timeout = link_now(w) + forward_patience(w);
+	if (is_postponed(flush))
 		return;
-	}
 	if (news.milliseconds > 0) {
 		news.order = store_seqno_take(w->store);
 		flush_hear(w, &news);
 		ask_all(flush, FLUSH_FLAG_TELL, &news);
 	} else {
+		news.version = flush->asked = flush->version = flush->request.by_mark
+		    ? marks_so_far(w, mark_of(flush, 0), STORE_FROM_CLIENT)
+		    : flush_so_far(w);
 		ask_all(flush, FLUSH_FLAG_ASK, &news);
 	}
 	if (flush->open == 0)
 		round_done(flush);
+}
+
+static void
+flush_again(struct forward *f)
+{
+	if (of(f)->round == MARKS_FLAG_SWEEP)
+		sweep_round(of(f));
+	else
+		flush_begin(f);
 }
 
 static void
@@ -259,21 +482,14 @@ flush_free(struct forward *f)
 			link_cancel(&flush->asks[i].call);
 }
 
-static void
-flush_describe(const struct forward *f, struct slow_entry *e)
-{
-	e->op = f->conn->protocol == PROTOCOL_BINARY ? OP_BIN_FLUSH : OP_FLUSH_ALL;
-}
-
 static const struct forward_ops flush_ops = {
-    .again = flush_begin,
-    .describe = flush_describe,
+    .again = flush_again,
     .fail = forward_fail_one,
     .free = flush_free,
 };
 
 void
-forward_flush(struct conn *c, const struct command *cmd, int64_t delay)
+forward_flush(struct conn *c, struct reply_to to, const struct flush_request *request)
 {
 	const struct cluster_worker *cw = c->worker->cluster;
 	unsigned nodes = (unsigned)topology_count(cw->topology);
@@ -291,15 +507,15 @@ forward_flush(struct conn *c, const struct command *cmd, int64_t delay)
 	}
 	f->begins_alone = true;
 	f->deadline = UINT64_MAX; /* it begins in any case, and ends by itself */
-	if (c->protocol == PROTOCOL_BINARY)
-		f->binary = cmd->binary;
-	f->silent = cmd->noreply && c->protocol != PROTOCOL_BINARY;
-	flush->quiet = cmd->noreply;
-	flush->delay = delay;
+	f->reply_to = to;
+	flush->request = *request;
+	flush->request.prefix.ptr = flush->prefix;
+	bytes_copy(flush->prefix, request->prefix.ptr, request->prefix.len);
 	for (unsigned i = 0; i < nodes; i++)
 		if (i != cw->self)
-			flush->asks[flush->count++] = (struct flush_ask){
-			    .flush = flush, .node_id = topology_node(cw->topology, i)->id};
+			flush->asks[flush->count++] = (struct flush_ask){.call.kind = &call_kind,
+			    .flush = flush,
+			    .node_id = topology_node(cw->topology, i)->id};
 	if (LIST_NEXT(f, entry) == NULL)
 		flush_begin(f);
 }

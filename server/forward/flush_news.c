@@ -8,7 +8,8 @@
  * reaches them in time.
  *
  * A node that was away hears of the last flush when it is reached: in the handshake, and when the link is up, because a
- * flush may come between the two.
+ * flush may come between the two. Every node also passes on each flush that is new to it, so a flush
+ * reaches any node that has a path to the others.
  */
 #include <assert.h>
 #include <endian.h>
@@ -16,29 +17,23 @@
 #include <string.h>
 
 #include "base/assert.h"
+#include "server/command/flush.h"
 #include "server/core/settings.h"
-#include "server/exec/exec.h"
 #include "server/forward/flush_news.h"
 #include "server/forward/impl.h"
+#include "server/forward/sync.h"
 #include "server/link/link.h"
+#include "server/replicate/attach.h"
 
 static_assert(sizeof(struct flush_news) == 24, "layout");
-
-/* The longest delay that a frame may bear. */
-#define DELAY_MAX ((uint64_t)UINT32_MAX * 1000)
 
 bool
 flush_send(struct link *l, uint8_t flag, uint64_t id, const struct flush_news *news)
 {
 	const struct flush_news body = {
 	    htole64(news->version), htole64(news->order), htole64(news->milliseconds)};
-	char *p = link_frame(l, sizeof(body));
 
-	if (p == NULL)
-		return false;
-	memcpy(p, &body, sizeof(body));
-	link_frame_end(l, FRAME_FLUSH, flag, id, p + sizeof(body));
-	return true;
+	return link_write(l, FRAME_FLUSH, flag, id, slice_of((const char *)&body, sizeof(body)));
 }
 
 /* As link_now, and the same for all workers. */
@@ -59,10 +54,10 @@ flush_hear(struct worker *w, const struct flush_news *news)
 	ASSERT(worker_is_own(w));
 	store_seqno_raise(w->store, news->order);
 	if (news->version > store_flushed(w->store)) {
-		store_flush_seqno(w->store, news->version);
-		exec_flushed(w, 0);
+		store_flush_seqno(w->store, news->version, STORE_FROM_PEER);
+		command_flushed(w, 0);
 	} else if (later && seconds > 0) {
-		exec_flushed(w, w->now + (uint32_t)seconds);
+		command_flushed(w, w->now + (uint32_t)seconds);
 	}
 }
 
@@ -79,17 +74,130 @@ flush_note_version(uint64_t *highest, struct slice body)
 		*highest = version;
 }
 
-void
-forward_link_up(struct link *l)
+bool
+flush_has_quorum(struct worker *w)
 {
-	struct worker *w = link_worker(l);
+	const struct cluster_worker *cw = w->cluster;
+	const struct keeper_page *page = cw->cluster->keeper.page;
+	unsigned nodes = (unsigned)topology_count(cw->topology), unreachable = 0;
+
+	if (cw->standing != CLUSTER_ANSWERS)
+		return false;
+	if (cw->votes)
+		return page == NULL || !load_relaxed(&page->minority);
+	for (unsigned i = 0; i < nodes; i++) {
+		const struct link *l = link_to(w, i);
+
+		unreachable += l != NULL && !link_up(l) &&
+		    topology_node(cw->topology, i)->eligible && !replicate_has_exited(w, i);
+	}
+	return 2 * unreachable <= nodes;
+}
+
+bool
+flush_needs(struct worker *w, unsigned node)
+{
+	const struct topology_node *n = topology_node(w->cluster->topology, node);
+
+	return n->eligible && !n->witness &&
+	    (w->cluster->votes ||
+		(w->server->settings->minority == MINORITY_REFUSE &&
+		    !replicate_has_exited(w, node)));
+}
+
+bool
+flush_find_unreachable(struct worker *w, unsigned *node)
+{
+	const struct topology *t = w->cluster->topology;
+
+	for (*node = 0; *node < topology_count(t); ++*node) {
+		const struct link *l = link_to(w, *node);
+
+		if (l != NULL && !link_answers(l) && topology_node(t, *node)->eligible &&
+		    !topology_node(t, *node)->witness)
+			return true;
+	}
+	return false;
+}
+
+uint64_t
+flush_version(struct worker *w, uint64_t highest, bool complete)
+{
+	store_seqno_raise(w->store, highest);
+	highest = store_seqno(w->store);
+	if (!complete && highest < STORE_SEQNO_MAX - FLUSH_UNASKED_VERSIONS)
+		store_seqno_raise(w->store, highest + FLUSH_UNASKED_VERSIONS);
+	return store_seqno_take(w->store);
+}
+
+uint64_t
+flush_so_far(struct worker *w)
+{
+	server_will_flush(w->server);
+	return store_flush_now(w->store, STORE_FROM_CLIENT);
+}
+
+bool
+flush_is_outdated(uint64_t asked, uint64_t highest)
+{
+	return highest > asked + FLUSH_UNASKED_VERSIONS / 2;
+}
+
+/* Answers the first round, whose sender was at the version ASKED. The frame may have been stuck in
+ * a partition while the flush ended without this node; later writes must survive it. */
+static uint64_t
+answer_first_round(struct worker *w, uint64_t asked)
+{
+	uint64_t highest;
+
+	server_will_flush(w->server);
+	highest = store_seqno(w->store);
+	return flush_is_outdated(asked, highest) ? highest
+						 : store_flush_now(w->store, STORE_FROM_PEER);
+}
+
+/* What this node knows of the last flush. */
+static struct flush_news
+last_news(struct worker *w)
+{
 	struct flush_news news = {.version = store_flushed(w->store)};
 
 	news.order = flush_plan_last(&w->cluster->cluster->flush, clock_of(w), &news.milliseconds);
-	/* Requests are numbered from 1 on, so the link ignores the reply to 0. */
-	if (link_outgoing(l) && (news.version > 0 || news.order > 0) &&
-	    !flush_send(l, FLUSH_FLAG_TELL, 0, &news))
-		link_break(l, "no memory to tell of a flush");
+	return news;
+}
+
+/* Sends NEWS without waiting for a reply: requests are numbered from 1 on, so the link ignores the
+ * reply to 0. If L has no room, a new link will carry the news. */
+static void
+pass_on(struct link *l, const struct flush_news *news)
+{
+	if (!flush_send(l, news->milliseconds > 0 ? FLUSH_FLAG_TELL : FLUSH_FLAG_DONE, 0, news))
+		link_break(l, "cannot send a flush: the link's output is full");
+}
+
+static void
+pass_on_to_all(struct worker *w)
+{
+	struct flush_news *passed = &w->cluster->forward->passed_on, news = last_news(w);
+
+	if (news.version == passed->version && news.order == passed->order)
+		return;
+	*passed = news;
+	for (unsigned i = 0; i < topology_count(w->cluster->topology); i++) {
+		struct link *l = link_to(w, i);
+
+		if (l != NULL && link_up(l))
+			pass_on(l, &news);
+	}
+}
+
+void
+forward_link_up(struct link *l)
+{
+	struct flush_news news = last_news(link_worker(l));
+
+	if (link_outgoing(l) && (news.version > 0 || news.order > 0))
+		pass_on(l, &news);
 }
 
 bool
@@ -98,7 +206,7 @@ forward_on_flush(struct link *l, const struct frame *frame)
 	struct worker *w = link_worker(l);
 	struct flush_news news;
 	uint64_t version;
-	char *p;
+	const struct slice reply = {(const char *)&version, sizeof(version)};
 
 	if (frame->body.len != sizeof(news))
 		return false;
@@ -109,17 +217,16 @@ forward_on_flush(struct link *l, const struct frame *frame)
 	    frame->flags != FLUSH_FLAG_DONE)
 		return false;
 	if (news.version > STORE_SEQNO_MAX || news.order > STORE_SEQNO_MAX ||
-	    news.milliseconds > DELAY_MAX)
+	    news.milliseconds > FLUSH_DELAY_MAX)
 		return false;
 	if (frame->flags == FLUSH_FLAG_DONE)
 		(void)flush_plan_done(&w->cluster->cluster->flush, news.order);
 	if (frame->flags != FLUSH_FLAG_ASK)
 		flush_hear(w, &news);
-	version = htole64(store_seqno(w->store));
-	if ((p = link_frame(l, sizeof(version))) == NULL)
-		return true;
-	memcpy(p, &version, sizeof(version));
-	link_frame_end(l, FRAME_REPLY, FRAME_LAST, frame->id, p + sizeof(version));
+	version = htole64(frame->flags == FLUSH_FLAG_ASK ? answer_first_round(w, news.version)
+							 : store_seqno(w->store));
+	if (frame->flags != FLUSH_FLAG_TELL || !sync_defer_flush(l, frame, reply))
+		(void)link_write(l, FRAME_REPLY, FRAME_LAST, frame->id, reply);
 	return true;
 }
 
@@ -134,6 +241,7 @@ struct flush_due {
 	struct worker *worker;
 	struct flush_news news; /* VERSION: the highest that was answered */
 	unsigned open;          /* answers that are still to come */
+	bool failed;            /* a node that was asked has not answered */
 	unsigned count;
 	struct due_ask asks[];
 };
@@ -155,19 +263,17 @@ due_done(struct flush_due *due)
 {
 	struct worker *w = due->worker;
 	struct flush_news news = due->news;
+	unsigned node;
+	const bool complete = !due->failed && !flush_find_unreachable(w, &node);
 
 	flush_due_free(w);
+	/* A version that misses some primary would pass for the whole flush: try again. */
+	if (w->cluster->votes && (!complete || !flush_has_quorum(w)))
+		return;
 	if (!flush_plan_done(&w->cluster->cluster->flush, news.order))
 		return;
-	store_seqno_raise(w->store, news.version);
-	news.version = store_seqno_take(w->store);
-	store_flush_seqno(w->store, news.version);
-	for (unsigned i = 0; i < topology_count(w->cluster->topology); i++) {
-		struct link *l = link_to(w, i);
-
-		if (l != NULL && link_up(l) && !flush_send(l, FLUSH_FLAG_DONE, 0, &news))
-			link_break(l, "no room to tell of a flush");
-	}
+	store_flush_seqno(w->store, flush_version(w, news.version, complete), STORE_FROM_SELF);
+	pass_on_to_all(w);
 }
 
 static void
@@ -199,6 +305,7 @@ static void
 on_failure(struct pending_call *call, enum link_failure why)
 {
 	(void)why;
+	of_call(call)->failed = true;
 	due_answered(of_call(call));
 }
 
@@ -217,6 +324,7 @@ due_begin(struct worker *w, uint64_t order)
 	w->cluster->forward->due = due;
 	due->worker = w;
 	due->news.order = order;
+	due->news.version = flush_so_far(w);
 	due->open = 1; /* until all were asked */
 	for (unsigned i = 0; i < nodes; i++) {
 		struct due_ask *one = &due->asks[due->count];
@@ -254,8 +362,17 @@ flush_tick(struct worker *w)
 	struct flush_plan *plan = &w->cluster->cluster->flush;
 	uint64_t now = clock_of(w), order;
 	uint64_t late = 2 * (uint64_t)w->server->settings->peer_timeout;
+	unsigned node;
 
-	if (w->id != 0 || w->cluster->forward->due != NULL || !flush_plan_due(plan, now, &order))
+	if (w->id != 0)
+		return;
+	pass_on_to_all(w);
+	if (w->cluster->forward->due != NULL || !flush_plan_due(plan, now, &order))
+		return;
+	if (w->cluster->votes && (!flush_has_quorum(w) || flush_find_unreachable(w, &node)))
+		return;
+	/* A node that has just loaded the flush would carry it out before it has met its peers. */
+	if (!w->cluster->votes && load_acquire(&w->cluster->cluster->withheld))
 		return;
 	/* The others carry it out when they have not heard of its end for so long. */
 	if (is_first(w) || (now > late && flush_plan_due(plan, now - late, &order)))

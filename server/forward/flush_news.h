@@ -10,6 +10,13 @@
 struct link;
 struct worker;
 
+/* The longest delay that a frame may bear. */
+#define FLUSH_DELAY_MAX ((uint64_t)UINT32_MAX * 1000)
+
+/* A node that could not be asked may have issued higher versions than any other node. It cannot be
+ * this far ahead. */
+#define FLUSH_UNASKED_VERSIONS (UINT64_C(1) << 30)
+
 /* The flag of a FLUSH frame. */
 enum flush_flag {
 	FLUSH_FLAG_ASK = 1,  /* wants the highest version of the node, and no more */
@@ -33,7 +40,29 @@ void flush_hear(struct worker *w, const struct flush_news *news);
 /* BODY is the answer to a FLUSH frame: raises *HIGHEST to the version in it. */
 void flush_note_version(uint64_t *highest, struct slice body);
 
-/* Each 20 ms: begins the delayed flush_all that is due, in one worker of one node. */
+/* Whether this node may flush the cluster: it has its lease, or, without automatic failover, it is
+ * not partitioned from most nodes. */
+bool flush_has_quorum(struct worker *w);
+
+/* Whether a flush must fail if NODE does not answer. */
+bool flush_needs(struct worker *w, unsigned node);
+
+/* Finds a NODE that has keys and does not answer W. */
+bool flush_find_unreachable(struct worker *w, unsigned *node);
+
+/* The first round of a flush: removes the items up to this node's highest version, and returns that
+ * version. Otherwise an incr between the rounds would carry a flushed value into a new version. */
+uint64_t flush_so_far(struct worker *w);
+
+/* Whether a node whose highest version is HIGHEST is too far ahead of a first round that began at
+ * the version ASKED. Such a node answers the round, but removes nothing. */
+bool flush_is_outdated(uint64_t asked, uint64_t highest);
+
+/* Returns the version up to which a flush removes items. HIGHEST is the highest that a peer has
+ * reported. COMPLETE: every node that has keys has reported. */
+uint64_t flush_version(struct worker *w, uint64_t highest, bool complete);
+
+/* Each 20 ms: passes new flushes on to the peers, and begins the delayed flush_all that is due, in one worker of one node. */
 void flush_tick(struct worker *w);
 
 /* Frees what W has under way of that, where there is any. */

@@ -15,7 +15,7 @@
  * Reads are asked again where a link breaks; what may have changed something is never sent twice. All of it ends within
  * the peer timeout: then the client gets an error in place of the answer.
  *
- * This header is for server/membership/, which hangs these functions into the tables of core, exec and link. All are
+ * This header is for server/membership/, which hangs these functions into the tables of core and link. All are
  * called by the worker that owns the connection or link, and only where it has a cluster (w->cluster is not NULL).
  */
 #ifndef SERVER_FORWARD_FORWARD_H
@@ -28,9 +28,11 @@
 #include "proto/command.h"
 #include "server/core/conn.h"
 
-struct exec_routes;
+struct command_routes;
+struct flush_request;
 struct frame;
 struct link;
+struct topology;
 struct worker;
 
 /* ---------------------------------------------------------------- for the worker */
@@ -44,6 +46,12 @@ void forward_fini(struct worker *w);
 
 /* W has taken another topology in this turn. */
 void forward_turn_begin(struct worker *w);
+
+/* W's topology has replaced FROM, and its placement is about to follow: see wait_on_topology. */
+void forward_on_topology(struct worker *w, const struct topology *from);
+
+/* Whether replies of W wait for replicas (--sync-replicas). */
+bool forward_is_syncing(const struct worker *w);
 
 /* The next topology takes keys from this node, as w->cluster->next has it: changes of these wait from now on. */
 void forward_on_release(struct worker *w);
@@ -59,8 +67,8 @@ void forward_tick(struct worker *w);
 
 /* ---------------------------------------------------------------- for connections of clients */
 
-/* What the front end asks for each command: see server/exec/routes.h. */
-extern const struct exec_routes forward_routes;
+/* What server/command asks for: see server/command/routes.h. */
+extern const struct command_routes forward_routes;
 
 /* C is new. */
 void forward_conn_opened(struct conn *c);
@@ -78,9 +86,9 @@ void forward_resume(struct conn *c);
 bool forward_relay_input(struct conn *c, struct slice *input);
 void forward_relay_release(struct conn *c);
 
-/* Does CMD, a flush_all with DELAY (as it came), for the whole cluster, after all that C has asked for before, and
+/* Does the flush REQUEST for the whole cluster, after all that C has asked for before, and
  * answers it. C is not read until then. */
-void forward_flush(struct conn *c, const struct command *cmd, int64_t delay);
+void forward_flush(struct conn *c, struct reply_to to, const struct flush_request *request);
 
 /* ---------------------------------------------------------------- for links */
 
@@ -90,6 +98,12 @@ bool forward_on_keys(struct link *l, const struct frame *frame);
 bool forward_on_stream(struct link *l, const struct frame *frame);
 bool forward_on_credit(struct link *l, const struct frame *frame);
 bool forward_on_flush(struct link *l, const struct frame *frame);
+
+/* The same on any link. */
+bool forward_on_flush_marks(struct link *l, const struct frame *frame);
+
+/* L is up: sends the flush marks that the other node may lack. */
+void forward_send_marks(struct link *l);
 
 /* L is up: tells the other node of the last flush. */
 void forward_link_up(struct link *l);

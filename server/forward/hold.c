@@ -59,12 +59,12 @@ forward_hold(struct forward *f)
 
 	ASSERT(f->state == FORWARD_IDLE && !f->reads);
 	if (!f->resendable || end == 0) {
-		forward_fail_later(f, FORWARD_DOWN);
+		forward_fail_later(f, OUTCOME_PEER_DOWN);
 	} else if (!count(f)) {
-		forward_fail_later(f, FORWARD_CROWDED);
+		forward_fail_later(f, OUTCOME_PEER_CROWDED);
 	} else {
 		f->deadline = end;
-		forward_retry_later(f, FORWARD_DOWN);
+		forward_retry_later(f, OUTCOME_PEER_DOWN);
 	}
 }
 

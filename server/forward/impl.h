@@ -8,14 +8,17 @@
 
 #include "cluster/topology.h"
 #include "server/core/worker.h"
+#include "server/forward/filled.h"
+#include "server/forward/flush_news.h"
 #include "server/forward/forward.h"
 #include "server/link/cluster.h"
 
 struct flush_due;
 struct forward_name;
+struct marks_courier;
 struct remainder;
-struct ring_hash;
 struct route_cache;
+struct sync_hold;
 
 TAILQ_HEAD(forward_list, forward);
 TAILQ_HEAD(remainder_list, remainder);
@@ -23,12 +26,14 @@ TAILQ_HEAD(remainder_list, remainder);
 struct forward_worker {
 	/* Routes: see route.h. */
 	struct route_cache *routes;
-	struct ring_hash *hash;
+	enum ring_kind ring;
 	bool copies_lack; /* ROUTES has keys whose copies could not be believed yet */
+	struct filled filled;
+	bool distrusted[TOPOLOGY_NODES_MAX]; /* by node: reader_trusts failed at the last tick */
 
-	/* Inner connections, text and binary, for commands whose key has become this node's while they waited to be
+	/* Inner connections by protocol, for commands whose key has become this node's while they waited to be
 	 * sent again. */
-	struct conn *inner[2];
+	struct conn *inner[PROTOCOLS];
 
 	/* Requests to other nodes (request.h): those that will be asked again, and those that output waits for.
 	 * SOME_FAILED: requests in RETRIES have lost their deadline, and end with this turn. ROUND counts the walks
@@ -57,8 +62,17 @@ struct forward_worker {
 	/* Memory of the writes that wait for an owner (hold.c). */
 	size_t held;
 
+	/* Replies that wait for replicas (sync.c), and the backlog position at sync_mark. */
+	TAILQ_HEAD(, sync_hold) syncing;
+	uint64_t sync_since;
+	bool sync_ran_write; /* since sync_mark, even if the command changed nothing */
+
+	/* The last flush that worker 0 has passed on to the peers (flush_news.c). */
+	struct flush_news passed_on;
+
 	/* The delayed flush_all that this worker carries out (flush_news.c); NULL = none. */
 	struct flush_due *due;
+	struct marks_courier *courier; /* worker 0: see marks.c; NULL until the first mark */
 
 	/* Nodes by their index in the topology: their names (names.c), and since when they cannot be reached, in ms
 	 * (0 = they can). */
@@ -69,6 +83,6 @@ struct forward_worker {
 };
 
 /* The inner connection of W for a protocol. NULL where memory is out. */
-struct conn *forward_inner(struct worker *w, bool binary);
+struct conn *forward_inner(struct worker *w, enum protocol protocol);
 
 #endif

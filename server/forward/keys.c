@@ -2,7 +2,7 @@
  * answer_keys.c.
  *
  * Keys in a row that one node owns share one reply slot. This node checks that each answer is for the key that was
- * asked for before it passes a byte on: a VALUE line must name the key. A reply that does not fit fails what is left of
+ * asked for before it passes a byte on: the protocol knows how. A reply that does not fit fails what is left of
  * the request.
  *
  * Before such a request is sent again its keys may have got different owners, so each key becomes a request of its own.
@@ -13,12 +13,16 @@
 #include <string.h>
 
 #include "base/assert.h"
+#include "server/command/command.h"
+#include "server/core/protocol.h"
 #include "server/forward/answer.h"
 #include "server/forward/impl.h"
 #include "server/forward/kinds.h"
 #include "server/forward/readers.h"
 #include "server/forward/request.h"
 #include "server/forward/route.h"
+#include "server/forward/sync.h"
+#include "server/forward/warming.h"
 #include "server/replicate/wait.h"
 
 /* One key that is asked for. */
@@ -80,9 +84,10 @@ request_new(struct conn *c, const struct keys_body *asked, size_t len)
 	r->body = (char *)&r->keys[asked->count];
 	r->size = (uint32_t)(keys_body_write(r->body, asked) - r->body);
 	r->ends = asked->ends;
-	r->head.reads = !asked->unlink && (asked->op == OP_GET || asked->op == OP_GETS);
+	r->head.reads = !asked->unlink && keys_only_read(asked->op);
 	r->head.idempotent = r->head.reads || asked->unlink;
 	r->head.silent = asked->unlink;
+	r->head.reply_to.op = asked->op;
 	return r;
 }
 
@@ -105,7 +110,7 @@ request_add(struct keys_request *r, struct segment *slot, struct slice key)
 
 void
 keys_ask(struct conn *c, const struct store_key *keys, uint32_t mask, unsigned node,
-    const struct forward_get *how, struct segment *const *slots)
+    const struct key_plan *how, struct segment *const *slots)
 {
 	const struct keys_body asked = {
 	    .op = how->op,
@@ -117,7 +122,7 @@ keys_ask(struct conn *c, const struct store_key *keys, uint32_t mask, unsigned n
 	struct keys_request *r;
 	size_t len = 0;
 
-	ASSERT(mask != 0 && asked.op <= OP_GATS);
+	ASSERT(mask != 0);
 	for (uint32_t left = mask; left != 0; left &= left - 1)
 		len += keys[__builtin_ctz(left)].len;
 	r = request_new(c, &asked, len);
@@ -135,14 +140,15 @@ keys_ask(struct conn *c, const struct store_key *keys, uint32_t mask, unsigned n
 }
 
 void
-keys_unlink(struct conn *c, const struct store_key *key, unsigned node)
+keys_unlink(struct conn *c, const struct command *cmd, const struct store_key *key, unsigned node)
 {
-	const struct keys_body asked = {.op = OP_GET, .unlink = true, .count = 1};
+	const struct keys_body asked = {.unlink = true, .count = 1};
 	struct segment *slot = outq_slot(&c->out, &c->worker->source, FORWARD_WEIGHT);
 	struct keys_request *r;
 
 	if (slot == NULL || (r = request_new(c, &asked, key->len)) == NULL)
 		return;
+	r->head.reply_to.op = cmd->op;
 	request_add(r, slot, slice_of(key->data, key->len));
 	forward_to(&r->head, node);
 	forward_ask(&r->head);
@@ -168,29 +174,6 @@ take_sizes(struct keys_request *r, struct slice *body)
 	*body = slice_of(body->ptr + table, body->len - table);
 	r->sized = true;
 	return true;
-}
-
-/* Whether BYTES, which begin AT bytes into the answer of KEY, can be a part of it: the VALUE line names the key, or
- * there is an END alone. */
-static bool
-is_answer(const struct keys_request *r, const struct asked_key *key, size_t at, struct slice bytes)
-{
-	static const char value[] = "VALUE ", end[] = "END\r\n";
-	char head[sizeof(value) + STORE_KEY_MAX];
-	size_t head_len = sizeof(value) - 1 + key->len + 1u, n;
-
-	if (key->size == 0)
-		return true;
-	if (key->size == sizeof(end) - 1)
-		return r->ends && bytes.len <= sizeof(end) - 1 - at &&
-		    memcmp(bytes.ptr, end + at, bytes.len) == 0;
-	if (at >= head_len)
-		return true;
-	memcpy(head, value, sizeof(value) - 1);
-	memcpy(head + sizeof(value) - 1, r->body + key->at, key->len);
-	head[head_len - 1] = ' ';
-	n = bytes.len < head_len - at ? bytes.len : head_len - at;
-	return key->size > head_len && memcmp(bytes.ptr, head + at, n) == 0;
 }
 
 /* The answer of the key at INDEX is whole: the next one comes. */
@@ -220,6 +203,7 @@ static bool
 take_answers(struct keys_request *r, struct slice bytes)
 {
 	struct forward *f = &r->head;
+	const struct protocol_ops *protocol = protocol_of(f->conn);
 
 	while (r->index < r->count) {
 		const struct asked_key *key = &r->keys[r->index];
@@ -228,7 +212,9 @@ take_answers(struct keys_request *r, struct slice bytes)
 
 		if (part.len == 0 && left > 0)
 			return true;
-		if (!is_answer(r, key, f->received, part))
+		if (key->size > 0 &&
+		    !protocol->is_key_reply(slice_of(r->body + key->at, key->len), r->ends,
+			key->size, f->received, part))
 			return false;
 		if (!forward_fill(f, part))
 			return true;
@@ -253,7 +239,7 @@ keys_reply(struct forward *f, struct slice body, bool last)
 		forward_note_latency(f, r->count);
 		forward_end(f);
 	} else if (unlikely(!right || last)) {
-		forward_fail(f, FORWARD_WRONG);
+		forward_fail(f, OUTCOME_PEER_WRONG);
 	} else if (f->remainder > 0) {
 		uint32_t left = r->keys[r->index].size - f->received;
 
@@ -293,7 +279,8 @@ static bool
 leaves_out(const struct forward *f, bool ends)
 {
 	return !ends && !f->reads &&
-	    (f->error == FORWARD_DOWN || f->error == FORWARD_SILENT || f->error == FORWARD_CROWDED);
+	    (f->error == OUTCOME_PEER_DOWN || f->error == OUTCOME_PEER_SILENT ||
+		f->error == OUTCOME_PEER_CROWDED);
 }
 
 /* One error for each command: of a command with several keys the first is the last word. */
@@ -322,20 +309,25 @@ keys_fail(struct forward *f, struct slice error)
 
 /* Answers KEY, which has become this node's, into the slot of F, and ends F. */
 static void
-answer_here(struct forward *f, const struct store_key *key, const struct keys_body *asked)
+answer_here(struct forward *f, struct store_key *key, const struct keys_body *asked)
 {
-	struct conn *c = f->conn, *v = forward_inner(c->worker, false);
+	struct conn *c = f->conn, *v = forward_inner(c->worker, command_rows[asked->op].protocol);
 
 	if (v == NULL) {
 		c->out.broken = true;
 		return;
 	}
 	replicate_track_conn(c);
+	sync_mark(c->worker);
 	keys_execute_one(v, key, asked);
-	if (forward_fill_from(f, v))
-		forward_answered(f);
-	else
+	if (forward_meets_lock(f, v))
+		return;
+	if (!forward_fill_from(f, v))
 		c->out.broken = true;
+	else if (sync_is_on(c->worker))
+		sync_answer(f);
+	else
+		forward_answered(f);
 }
 
 /* Makes a request of the key at INDEX of R alone, whose answer goes to SLOT. */
@@ -353,18 +345,24 @@ key_again(struct keys_request *r, unsigned index, struct segment *slot, struct k
 	if (one == NULL)
 		return;
 	request_add(one, slot, slice_of(key.data, key.len));
+	one->head.reply_to = r->head.reply_to;
 	one->head.begun = r->head.begun;
 	one->head.deadline = r->head.deadline;
 	one->head.round = r->head.round;
 	one->head.refusals = r->head.refusals;
 	one->head.late = r->head.late;
+	one->head.follows_write = r->head.follows_write;
 	one->head.declined = r->head.declined;
+	one->head.warming = r->head.warming; /* only a request for one key has it */
+	r->head.warming = NULL;
 	/* It takes the place of R among the requests of C. */
 	LIST_REMOVE(&one->head, entry);
 	LIST_INSERT_AFTER(&r->head, &one->head, entry);
 	node = one->head.reads ? reader_again(&one->head, &key) : route(c->worker, &key, false);
 	if (node == ROUTE_LOCAL) {
-		answer_here(&one->head, &key, &asked);
+		if (c->worker->server->warm == NULL ||
+		    !warming_delays(&one->head, slice_of(key.data, key.len)))
+			answer_here(&one->head, &key, &asked);
 		return;
 	}
 	forward_to(&one->head, (unsigned)node);
@@ -402,15 +400,19 @@ keys_again(struct forward *f)
 		forward_end(f);
 }
 
+static struct slice
+keys_key(const struct forward *f, unsigned i)
+{
+	const struct keys_request *r = (const void *)f;
+
+	return i < r->count ? slice_of(r->body + r->keys[i].at, r->keys[i].len) : SLICE_LITERAL("");
+}
+
 static void
 keys_describe(const struct forward *f, struct slow_entry *e)
 {
 	const struct keys_request *r = (const void *)f;
-	struct keys_body asked;
 
-	if (!keys_body_read(slice_of(r->body, r->size), &asked))
-		return;
-	e->op = asked.unlink ? OP_DELETE : (uint8_t)asked.op;
 	e->keys = r->count;
 	slow_key_set(e, slice_of(r->body + r->keys[0].at, r->keys[0].len));
 }
@@ -419,6 +421,7 @@ static const struct forward_ops keys_ops = {
     .send = keys_send,
     .reply = keys_reply,
     .again = keys_again,
+    .key = keys_key,
     .describe = keys_describe,
     .fail = keys_fail,
 };

@@ -2,16 +2,21 @@
 #include "server/forward/readers.h"
 
 #include "base/assert.h"
-#include "cluster/map.h"
+#include "cluster/agreement/map.h"
 #include "cluster/ring.h"
 #include "cluster/topology.h"
+#include "server/core/settings.h"
 #include "server/core/worker.h"
 #include "server/forward/impl.h"
 #include "server/forward/request.h"
 #include "server/forward/route.h"
 #include "server/link/cluster.h"
 #include "server/link/link.h"
+#include "server/replicate/attach.h"
 #include "server/replicate/replicate.h"
+
+/* A replica that keeps up has a write within this many milliseconds. */
+#define REPLICATED_MS 40u
 
 static bool
 is_there(struct worker *w, unsigned node)
@@ -25,23 +30,6 @@ static int
 with_right(unsigned node, enum reader_right right)
 {
 	return (int)(node | (unsigned)right << READER_SHIFT);
-}
-
-/* Whether the next topology takes KEY from this node, and others may go by that already. */
-static bool
-is_given(const struct worker *w, const struct store_key *key)
-{
-	const struct cluster_worker *cw = w->cluster;
-	struct map_roles next;
-
-	if (likely(!cw->given))
-		return false;
-	next =
-	    map_roles_of(cw->next, ring_hash_key(cw->forward->hash, slice_of(key->data, key->len)));
-	return (next.owner == MAP_NOBODY ||
-		   topology_node(cw->next, next.owner)->id != cw->cluster->node_id) &&
-	    (next.copy == MAP_NOBODY ||
-		topology_node(cw->next, next.copy)->id != cw->cluster->node_id);
 }
 
 /* Whether this node may answer for keys of its own: others may own them otherwise, and have newer items. */
@@ -59,18 +47,130 @@ is_voted(const struct worker *w)
 	return w->cluster->votes && w->cluster->standing != CLUSTER_READS;
 }
 
-/* The same where keepers vote: the next owner of KEY, if it is there. All others may lack changes that clients have waited
- * for, and wait until the voters have chosen. */
+/* Whether NODE answers, or has been silent for less than a lease. */
+static bool
+is_reached(struct worker *w, unsigned node)
+{
+	const struct link *l = link_to(w, node);
+
+	return l != NULL && link_up(l) &&
+	    (link_answers(l) || link_now(w) - link_heard(l) < w->cluster->cluster->lease / 1000000);
+}
+
+/* Whether this node reaches no majority of the nodes. */
+static bool
+lacks_quorum(struct worker *w)
+{
+	unsigned nodes = (unsigned)topology_count(w->cluster->topology), reached = 1;
+
+	for (unsigned i = 0; i < nodes; i++)
+		reached += is_reached(w, i);
+	return 2 * reached <= nodes;
+}
+
+bool
+reader_trusts(struct worker *w, unsigned primary)
+{
+	const struct cluster_worker *cw = w->cluster;
+
+	if (!replicate_is_current(cw->replicate, primary))
+		return false;
+	if (primary == cw->self || cw->standing == CLUSTER_READS || replicate_is_fresh(w, primary))
+		return true;
+	if (cw->votes)
+		return false;
+	return w->server->settings->read_replicas || replicate_has_exited(w, primary) ||
+	    (w->server->settings->minority != MINORITY_REFUSE && lacks_quorum(w));
+}
+
+/* Whether an item of KEY that this node has is recent enough to be served. */
+static bool
+is_recent(struct worker *w, const struct store_key *key)
+{
+	uint16_t holders[TOPOLOGY_HOLDERS_MAX];
+
+	return replicate_holders(w->cluster->replicate, key, holders) == 0 ||
+	    reader_trusts(w, holders[0]);
+}
+
+static uint32_t
+point_of(const struct worker *w, const struct store_key *key)
+{
+	return ring_hash_key(w->cluster->forward->ring, slice_of(key->data, key->len));
+}
+
+/* Whether this node is a holder of KEY that has the items of its range. */
+static bool
+has_range(struct worker *w, const struct store_key *key)
+{
+	return replicate_has_copy(w->cluster->replicate, key) ||
+	    filled_state(w, point_of(w, key)) == FILLED_KEPT;
+}
+
+bool
+reader_has_copy(struct worker *w, const struct store_key *key)
+{
+	return has_range(w, key) && is_recent(w, key);
+}
+
+/* No other node can answer for KEY, so this one does. If its item may be stale, the read must miss.
+ * The item itself stays, since a failover may need it. */
+static void
+hide_if_stale(struct worker *w, struct store_key *key)
+{
+	if (is_recent(w, key))
+		return;
+	counter_add(w, stale_replica_misses, 1);
+	store_key_hide(key);
+}
+
+/* Whether this node, as the first replica, may answer reads at POINT, which has these ROLES. */
+static bool
+reads_as_replica(struct worker *w, uint32_t point, struct map_roles roles)
+{
+	const struct cluster_worker *cw = w->cluster;
+
+	return roles.copy != MAP_NOBODY && roles.copy == cw->self && may_answer(w) &&
+	    reader_trusts(w, roles.owner) &&
+	    cluster_role(cw, point,
+		replicate_has_resynced(cw->replicate, roles.owner) ||
+		    filled_state(w, point) != FILLED_NOT) != SERVE_NOTHING;
+}
+
+/* Whether OWNER may still be writing, two leases after this node last heard it. Only the link from
+ * here may be dead, and then the replica stays fresh but is always a moment behind. */
+static bool
+is_long_unheard(struct worker *w, int owner)
+{
+	const struct link *l = link_to(w, (unsigned)owner);
+
+	return l != NULL &&
+	    link_now(w) - link_heard(l) >= 2 * w->cluster->cluster->lease / 1000000 &&
+	    !replicate_has_exited(w, (unsigned)owner);
+}
+
+/* Who answers for OWNER with automatic failover: the first replica of KEY, if it is available.
+ * Other replicas may lack waited writes. */
 static int
 successor(struct worker *w, const struct store_key *key, int owner)
 {
-	unsigned node;
+	const uint32_t point = point_of(w, key);
+	const struct map_roles roles = map_roles_of(w->cluster->topology, point);
 
-	if (replicate_is_successor(w->cluster->replicate, key, &node) && may_answer(w) &&
-	    !is_given(w, key))
+	if (reads_as_replica(w, point, roles))
 		return ROUTE_LOCAL;
-	return node != w->cluster->self && is_there(w, node) ? with_right(node, READER_COPIES)
-							     : owner;
+	if (!is_there(w, roles.copy) || is_long_unheard(w, owner))
+		return owner;
+	return with_right(roles.copy, READER_COPIES);
+}
+
+/* Whether OWNER has answered on a retired link so recently that its replicas may lack that write. */
+static bool
+is_just_retired(struct worker *w, int owner)
+{
+	const struct link *l = link_to(w, (unsigned)owner);
+
+	return l != NULL && link_was_retired(l) && link_now(w) - link_heard(l) < REPLICATED_MS;
 }
 
 /* The next holder of KEY in place of OWNER, which is away or refuses. REFUSALS of them have refused already. OWNER where there
@@ -82,6 +182,8 @@ next_holder(struct worker *w, const struct store_key *key, int owner, unsigned r
 	unsigned n = replicate_holders(w->cluster->replicate, key, holders);
 	int last_resort = owner;
 
+	if (is_just_retired(w, owner))
+		return owner;
 	if (is_voted(w))
 		return successor(w, key, owner);
 	for (unsigned i = 0; i < n; i++) {
@@ -89,7 +191,7 @@ next_holder(struct worker *w, const struct store_key *key, int owner, unsigned r
 
 		if (here && !may_answer(w))
 			continue;
-		if (here && replicate_has_copy(w->cluster->replicate, key))
+		if (here && reader_has_copy(w, key))
 			return ROUTE_LOCAL;
 		if (!here &&
 		    (holders[i] == owner || !is_there(w, holders[i]) ||
@@ -123,8 +225,45 @@ is_lost(struct worker *w, int node)
 	    forward_node_timed_out(w, (unsigned)node);
 }
 
+/* Without voters, a node that has only just become a holder of KEY is tried too, as a last resort.
+ * It leaves the read to a primary that is up. */
+static bool
+awaits_copy(struct worker *w, const struct store_key *key, unsigned primary)
+{
+	return !w->cluster->votes && is_there(w, primary) && !has_range(w, key);
+}
+
+/* Whether this node, the last that could answer for KEY, leaves the read to the primary after all:
+ * its own item may be stale or missing, and the primary is up or may be reached in a moment. */
+static bool
+awaits_primary(struct worker *w, const struct store_key *key)
+{
+	uint16_t holders[TOPOLOGY_HOLDERS_MAX];
+	const struct link *l;
+
+	if (replicate_holders(w->cluster->replicate, key, holders) == 0 ||
+	    (reader_trusts(w, holders[0]) && !awaits_copy(w, key, holders[0])))
+		return false;
+	l = link_to(w, holders[0]);
+	if (l != NULL && link_up(l))
+		return link_answers(l) || link_retires(l);
+	return !forward_node_timed_out(w, holders[0]);
+}
+
+/* Returns READER, or OWNER if this node is the READER and must not answer yet. */
+static int
+confirm(struct worker *w, struct store_key *key, int owner, int reader)
+{
+	if (reader != ROUTE_LOCAL)
+		return reader;
+	if (awaits_primary(w, key))
+		return owner;
+	hide_if_stale(w, key);
+	return ROUTE_LOCAL;
+}
+
 int
-reader_of(struct conn *c, const struct store_key *key, int owner)
+reader_of(struct conn *c, struct store_key *key, int owner)
 {
 	int reader;
 
@@ -133,11 +272,13 @@ reader_of(struct conn *c, const struct store_key *key, int owner)
 	    awaits_write(LIST_FIRST(&c->forwards), owner))
 		return owner;
 	reader = next_holder(c->worker, key, owner, 0);
-	return reader == owner && is_lost(c->worker, owner) ? ROUTE_LOCAL : reader;
+	if (reader == owner && is_lost(c->worker, owner))
+		reader = ROUTE_LOCAL;
+	return confirm(c->worker, key, owner, reader);
 }
 
 int
-reader_again(struct forward *f, const struct store_key *key)
+reader_again(struct forward *f, struct store_key *key)
 {
 	struct worker *w = f->conn->worker;
 	int owner = route(w, key, true), reader;
@@ -153,21 +294,30 @@ reader_again(struct forward *f, const struct store_key *key)
 		return owner;
 	}
 	reader = next_holder(w, key, owner, f->refusals);
-	return reader == owner && ((f->late && may_answer(w) && !is_voted(w)) || is_lost(w, owner))
-	    ? ROUTE_LOCAL
-	    : reader;
+	if (reader == owner && ((f->late && may_answer(w) && !is_voted(w)) || is_lost(w, owner)))
+		reader = ROUTE_LOCAL;
+	return confirm(w, key, owner, reader);
 }
 
 bool
-reader_may_answer(struct worker *w, const struct store_key *key, enum reader_right right)
+reader_may_answer(struct worker *w, struct store_key *key, enum reader_right right)
 {
-	unsigned node;
-
 	ASSERT(worker_is_own(w));
-	if (is_voted(w))
-		return right != READER_OWNS && may_answer(w) &&
-		    replicate_is_successor(w->cluster->replicate, key, &node) && !is_given(w, key);
-	return may_answer(w) &&
-	    (right == READER_ALL ||
-		(right == READER_COPIES && replicate_has_copy(w->cluster->replicate, key)));
+	if (right == READER_CHOSEN) {
+		hide_if_stale(w, key);
+		return true;
+	}
+	if (right == READER_OWNS || !may_answer(w))
+		return false;
+	if (is_voted(w)) {
+		const uint32_t point = point_of(w, key);
+
+		return reads_as_replica(w, point, map_roles_of(w->cluster->topology, point));
+	}
+	if (right == READER_COPIES)
+		return reader_has_copy(w, key);
+	if (awaits_primary(w, key))
+		return false;
+	hide_if_stale(w, key);
+	return true;
 }

@@ -1,7 +1,7 @@
 /* server/forward/relay.c: the kind of request that stores a long value: its bytes pass to the owner of the key as they
  * arrive.
  *
- *	STREAM_BEGIN  [number 8][the command's head]
+ *	STREAM_BEGIN  [number 8][origin][the command's head]
  *	STREAM_DATA   [number 8][some of the value and what ends it]      as many as there are
  *	STREAM_END    [number 8]                                          its REPLY is what the command answers
  *
@@ -24,9 +24,11 @@
 #include <string.h>
 
 #include "base/assert.h"
+#include "server/core/protocol.h"
 #include "server/core/settings.h"
 #include "server/forward/impl.h"
 #include "server/forward/kinds.h"
+#include "server/forward/origin.h"
 #include "server/forward/request.h"
 #include "server/forward/route.h"
 
@@ -59,8 +61,8 @@ struct forward_relay {
 	char *copy;
 	size_t copy_len, copy_capacity;
 
-	uint32_t command_len, key_len;
-	char command[]; /* the command without its value, the key */
+	uint32_t origin_len, command_len, key_len;
+	char command[]; /* COMMAND_LEN bytes of origin and command without its value; the key */
 };
 
 static_assert(offsetof(struct forward_relay, head) == 0, "a request begins with its head");
@@ -69,6 +71,13 @@ static struct forward_relay *
 of(struct forward *f)
 {
 	return (void *)f;
+}
+
+/* The command without its value. */
+static struct slice
+head_of(const struct forward_relay *r)
+{
+	return slice_of(r->command + r->origin_len, r->command_len - r->origin_len);
 }
 
 static struct slice
@@ -123,11 +132,12 @@ send_part(const struct forward_relay *r, struct link *l, enum frame_type type, u
 static bool
 send_begin(struct forward_relay *r, struct link *l)
 {
+	struct slice body = {r->command, r->command_len};
+	const uint8_t flags = origin_flags(r->head.conn, l, r->origin_len, &body);
+
 	r->begun = true;
 	r->generation = link_generation(l);
-	return send_part(r, l, FRAME_STREAM_BEGIN,
-	    r->head.conn->protocol == PROTOCOL_BINARY ? FORWARD_FLAG_BINARY : 0,
-	    slice_of(r->command, r->command_len));
+	return origin_is_known(r->head.conn, l) && send_part(r, l, FRAME_STREAM_BEGIN, flags, body);
 }
 
 /* Has the other node free what it has of the stream. */
@@ -334,10 +344,12 @@ relay_send(struct forward *f, struct link *l)
 	    .body = slice_of((const char *)&number, sizeof(number)),
 	};
 
-	if (!sent && f->resendable)
-		forward_retry_later(f, FORWARD_BUSY);
+	if (!origin_is_known(f->conn, l))
+		forward_fail_later(f, OUTCOME_PEER_TOO_OLD);
+	else if (!sent && f->resendable)
+		forward_retry_later(f, OUTCOME_PEER_BUSY);
 	else if (!sent)
-		forward_fail_later(f, FORWARD_CUT);
+		forward_fail_later(f, OUTCOME_PEER_CUT);
 	else if (forward_call(f, l, &frame))
 		counter_add(f->conn->worker, forwarded_out, 1);
 }
@@ -350,17 +362,22 @@ relay_again(struct forward *f)
 
 	if (v == NULL)
 		return;
-	conn_input(v, r->command, r->command_len);
+	v->dialect = origin_dialect(r->command, r->origin_len);
+	conn_input(v, head_of(r).ptr, head_of(r).len);
 	conn_input(v, r->copy, r->copy_len);
 	forward_answer_here(f, v);
+}
+
+static struct slice
+relay_key(const struct forward *f, unsigned i)
+{
+	return i == 0 ? key_of((const void *)f) : SLICE_LITERAL("");
 }
 
 static void
 relay_describe(const struct forward *f, struct slow_entry *e)
 {
-	const struct forward_relay *r = (const void *)f;
-
-	slow_describe(f->conn, slice_of(r->command, r->command_len), e);
+	slow_describe(f->conn, head_of((const void *)f), e);
 }
 
 static void
@@ -374,6 +391,7 @@ static const struct forward_ops relay_ops = {
     .send = relay_send,
     .reply = forward_reply,
     .again = relay_again,
+    .key = relay_key,
     .describe = relay_describe,
     .fail = forward_fail_one,
     .free = relay_free,
@@ -399,10 +417,12 @@ finish(struct forward_relay *r)
 		send_abort(r, link_of(r));
 		r->is_over = true;
 	}
-	if (r->is_over && !f->resendable && moved)
-		forward_fail_later(f, FORWARD_CHANGING);
+	if (!moved && link_of(r) != NULL && !origin_is_known(f->conn, link_of(r)))
+		forward_fail_later(f, OUTCOME_PEER_TOO_OLD);
+	else if (r->is_over && !f->resendable && moved)
+		forward_fail_later(f, OUTCOME_PEER_CHANGING);
 	else if (r->is_over && !f->resendable)
-		forward_fail_later(f, r->begun ? FORWARD_CUT : FORWARD_DOWN);
+		forward_fail_later(f, r->begun ? OUTCOME_PEER_CUT : OUTCOME_PEER_DOWN);
 	else if (moved)
 		relay_again(f);
 	else
@@ -411,20 +431,14 @@ finish(struct forward_relay *r)
 
 /* ---------------------------------------------------------------- the client's connection */
 
-/* Bytes behind a value that end it. */
-static unsigned
-terminator_of(const struct conn *c)
-{
-	return c->protocol == PROTOCOL_TEXT ? 2 : 0;
-}
-
 /* A relay for CMD of C, to NODE, which there may not be; NULL where memory is out. COMMAND is CMD without its value. */
 static struct forward_relay *
 relay_new(struct conn *c, const struct command *cmd, struct slice command, unsigned node)
 {
 	struct worker *w = c->worker;
-	struct forward_relay *r =
-	    forward_alloc(c, &relay_ops, sizeof(*r), command.len + cmd->key.len);
+	char origin[ORIGIN_MAX];
+	const size_t origin_len = origin_write(c, origin), len = origin_len + command.len;
+	struct forward_relay *r = forward_alloc(c, &relay_ops, sizeof(*r), len + cmd->key.len);
 	struct forward *f;
 
 	if (r == NULL)
@@ -432,17 +446,17 @@ relay_new(struct conn *c, const struct command *cmd, struct slice command, unsig
 	f = &r->head;
 	forward_to(f, node);
 	f->resendable = cmd->size <= FORWARD_WHOLE_MAX;
-	f->silent = cmd->noreply && command_infos[cmd->op].surface == SURFACE_CLASSIC;
-	if (c->protocol == PROTOCOL_BINARY)
-		f->binary = cmd->binary;
+	f->reply_to = command_reply_to(cmd);
 	r->number = ++w->cluster->forward->streams;
-	r->left = cmd->size + terminator_of(c);
+	r->left = cmd->size + protocol_of(c)->trailer.len;
 	r->node_id = node_id_of(w, node);
 	r->link_timeout = link_now(w) + w->server->settings->peer_timeout;
-	r->command_len = (uint32_t)command.len;
+	r->origin_len = (uint32_t)origin_len;
+	r->command_len = (uint32_t)len;
 	r->key_len = (uint32_t)cmd->key.len;
-	memcpy(r->command, command.ptr, command.len);
-	memcpy(r->command + command.len, cmd->key.ptr, cmd->key.len);
+	memcpy(r->command, origin, origin_len);
+	memcpy(r->command + origin_len, command.ptr, command.len);
+	memcpy(r->command + len, cmd->key.ptr, cmd->key.len);
 	f->slot = outq_slot(&c->out, &w->source, FORWARD_WEIGHT);
 	if (f->slot == NULL) {
 		forward_release(f);
@@ -453,28 +467,16 @@ relay_new(struct conn *c, const struct command *cmd, struct slice command, unsig
 	return r;
 }
 
-bool
-relay_begin(struct conn *c, const struct command *cmd, struct slice command)
+void
+relay_begin(struct conn *c, const struct command *cmd, unsigned node, struct slice command)
 {
-	struct worker *w = c->worker;
-	struct store_key key = store_key(w->store, cmd->key.ptr, cmd->key.len);
-	int node;
-
 	ASSERT(c->state == CONN_COMMANDS);
-	if ((node = route(w, &key, false)) == ROUTE_LOCAL)
-		return false;
-	if (c->inner) {
-		c->not_owner = true;
-		conn_swallow(c, cmd->size + terminator_of(c));
-		return true;
-	}
-	if ((c->relay = relay_new(c, cmd, command, (unsigned)node)) == NULL) {
+	if ((c->relay = relay_new(c, cmd, command, node)) == NULL) {
 		conn_close(c, CONN_ERROR);
-		return true;
+		return;
 	}
 	conn_set_state(c, CONN_RELAY);
 	begin(c->relay);
-	return true;
 }
 
 void

@@ -95,34 +95,7 @@ remainders_free(struct link *l)
 void
 reply_flags(struct link *l, uint64_t id, uint8_t flags)
 {
-	char *p = link_frame(l, 0);
-
-	if (p != NULL)
-		link_frame_end(l, FRAME_REPLY, (uint8_t)(flags | FRAME_LAST), id, p);
-}
-
-/* Moves N bytes of Q, which has them, to P; returns the end. */
-static char *
-take(struct outq_source *src, struct outq *q, char *p, size_t n)
-{
-	struct iovec iov[16];
-
-	while (n > 0) {
-		unsigned pieces = outq_gather(q, src, iov, 16);
-		size_t taken = 0;
-
-		for (unsigned i = 0; i < pieces && taken < n; i++) {
-			size_t part = iov[i].iov_len < n - taken ? iov[i].iov_len : n - taken;
-
-			memcpy(p, iov[i].iov_base, part);
-			p += part;
-			taken += part;
-		}
-		ASSERT(taken > 0);
-		outq_sent(q, src, taken);
-		n -= taken;
-	}
-	return p;
+	(void)link_write(l, FRAME_REPLY, (uint8_t)(flags | FRAME_LAST), id, SLICE_LITERAL(""));
 }
 
 static size_t
@@ -160,7 +133,7 @@ reply_some(struct link *l, uint64_t id, struct slice head, struct outq *q, size_
 		waits = left > 0 && *credit == 0;
 		link_frame_end_credit(l, FRAME_REPLY,
 		    (uint8_t)((left == 0 ? FRAME_LAST : 0) | (waits ? FRAME_WAITS : 0)), id,
-		    waits ? units(left) : 0, take(src, q, p + head.len, n));
+		    waits ? units(left) : 0, outq_take(q, src, p + head.len, n));
 		head.len = 0;
 	} while (left > 0 && *credit > 0 && link_unsent(l) <= UNSENT_MAX);
 	if (p != NULL && left > 0)
@@ -187,7 +160,7 @@ reply_from(struct link *l, uint64_t id, struct slice head, struct conn *v, uint1
 	if (likely(reply_some(l, id, head, &v->out, &bytes)))
 		return;
 	if ((r = calloc(1, sizeof(*r))) == NULL) {
-		link_break(l, "no memory for an answer");
+		link_break(l, "out of memory for a reply");
 		outq_clear(&v->out, &w->source);
 		return;
 	}

@@ -5,8 +5,11 @@
 
 #include "base/assert.h"
 #include "base/probes.h"
+#include "server/core/protocol.h"
 #include "server/forward/impl.h"
 #include "server/forward/request.h"
+#include "server/forward/sync.h"
+#include "server/forward/warming.h"
 
 static struct forward_worker *
 part_of(const struct forward *f)
@@ -42,7 +45,7 @@ static __attribute__((noinline)) void
 tell_slow(const struct forward *f)
 {
 	uint64_t now = latency_ticks(), all = now - f->begun, unread = f->unread;
-	struct slow_entry e = {0};
+	struct slow_entry e = {.op = f->reply_to.op};
 	struct slice name = forward_name_text(f->name);
 
 	if ((int64_t)unread < 0)
@@ -51,7 +54,8 @@ tell_slow(const struct forward *f)
 	e.spent[SLOW_NODE] = all - e.spent[SLOW_CLIENT];
 	if (f->name != NULL && name.len < sizeof(e.node))
 		memcpy(e.node, name.ptr, name.len);
-	f->ops->describe(f, &e);
+	if (f->ops->describe != NULL)
+		f->ops->describe(f, &e);
 	slow_tell(f->conn, &e);
 }
 
@@ -64,6 +68,10 @@ forward_release(struct forward *f)
 		tell_slow(f);
 	if (unlikely(f->held))
 		forward_unhold(f);
+	if (unlikely(f->sync != NULL))
+		sync_cancel(f);
+	if (unlikely(f->warming != NULL))
+		warming_cancel(f);
 	if (f->ops->free != NULL)
 		f->ops->free(f);
 	pool_release(&f->conn->worker->pool, (char *)f, f->capacity);
@@ -73,8 +81,10 @@ void
 forward_enlist(struct forward *f)
 {
 	struct forward_worker *fw = part_of(f);
+	const struct forward *before = LIST_FIRST(&f->conn->forwards);
 
 	ASSERT(f->state == FORWARD_IDLE && !f->is_delaying);
+	f->follows_write = before != NULL && (!before->reads || before->follows_write);
 	f->born = fw->ticks;
 	f->is_delaying = true;
 	LIST_INSERT_HEAD(&f->conn->forwards, f, entry);
@@ -146,6 +156,8 @@ forward_end(struct forward *f)
 	left = LIST_FIRST(&c->forwards);
 	if (left != NULL && unlikely(left->begins_alone) && LIST_NEXT(left, entry) == NULL)
 		left->ops->again(left);
+	if (unlikely(c->paused) && c->state == CONN_REPORT && LIST_EMPTY(&c->forwards))
+		conn_wake(c);
 	worker_queue_turn(c->worker, c);
 }
 
@@ -223,7 +235,7 @@ forward_note_latency(const struct forward *f, uint32_t n)
 	const struct conn *c = f->conn;
 
 	latency_note_late(c->worker->latencies,
-	    LATENCY_CLASS(c->protocol == PROTOCOL_BINARY ? LATENCY_BINARY : LATENCY_TEXT,
+	    LATENCY_CLASS(protocol_of(c)->latency,
 		f->reads ? LATENCY_FORWARDED_READ : LATENCY_FORWARDED_CHANGE),
 	    f->begun, n);
 }

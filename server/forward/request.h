@@ -22,9 +22,10 @@
 #include "base/slice.h"
 #include "cluster/frame.h"
 #include "proto/command.h"
+#include "server/command/outcome.h"
 #include "server/core/conn.h"
-#include "server/exec/slow.h"
 #include "server/link/link.h"
+#include "server/stats/slow.h"
 
 /* The least weight of a reply slot: no connection has more than 256 of them open. */
 #define FORWARD_WEIGHT (CONN_OUTPUT_LIMIT / 256)
@@ -36,24 +37,27 @@
  * middle of a longer one, the client's connection ends. */
 #define FORWARD_WHOLE_MAX ((size_t)4 << 20)
 
-/* Flags of COMMAND and STREAM_BEGIN frames, and of STREAM_END. In COMMAND and KEYS frames the two bits above them are an
- * enum reader_right: what a node that does not own the keys may answer reads from. */
-enum { FORWARD_FLAG_BINARY = 1, FORWARD_FLAG_ABORT = 2 };
+/* A flag of STREAM_END frames. origin.h has those of COMMAND and STREAM_BEGIN. */
+enum { FORWARD_FLAG_ABORT = 2 };
+
+/* Two bits of the flags of COMMAND and KEYS frames are an enum reader_right: what a node that does
+ * not own the keys may answer reads from. */
 #define FORWARD_RIGHT_SHIFT 2u
 
 /* A flag of REPLY frames, beside those of cluster/frame.h: the command was not executed, for want of memory. */
 enum { FORWARD_REFUSES = 4 };
 
+/* With FORWARD_REFUSES: the command was executed, but --sync-replicas was not met. */
+enum { FORWARD_UNREPLICATED = 16 };
+
+/* With both of these: the cause was the primary's own disk (--sync=always). */
+enum { FORWARD_UNSYNCED = 32 };
+
 struct forward;
 struct forward_name;
 struct forward_worker;
-
-/* Why a request has no answer. */
-enum forward_error {
-#define FORWARD_ERROR(symbol, text) FORWARD_##symbol,
-#include "server/forward/tbl/errors.h"
-#undef FORWARD_ERROR
-};
+struct sync_hold;
+struct warming;
 
 enum forward_state {
 	FORWARD_IDLE,         /* it is being made, answered or freed; a flush also while it asks */
@@ -72,10 +76,13 @@ struct forward_ops {
 	/* Asks again, or executes F here if this node owns its key by now. F is IDLE, and its slot is empty. */
 	void (*again)(struct forward *f);
 
-	/* Notes what F asks for, for the slow log. */
+	/* Returns the key of F with the number I; empty after the last. NULL if SEND is. */
+	struct slice (*key)(const struct forward *f, unsigned i);
+
+	/* Notes what F asks for, for the slow log. NULL if the opcode says it all. */
 	void (*describe)(const struct forward *f, struct slow_entry *e);
 
-	/* Closes all reply slots of F with ERROR, a whole line or binary reply, in them. The caller frees F. */
+	/* Closes all reply slots of F with ERROR, a reply in the client's protocol, in them. The caller frees F. */
 	void (*fail)(struct forward *f, struct slice error);
 
 	/* Frees what F owns beside its own buffer. NULL: nothing. */
@@ -108,7 +115,7 @@ struct forward {
 	 * again. ROUND is the last walk over RETRIES that has seen it. */
 	uint64_t deadline;
 	uint32_t round;
-	uint8_t error; /* enum forward_error */
+	uint8_t error; /* enum outcome_kind */
 
 	/* The place of its answer in the client's output, which stops there. Since tick BORN, while IS_DELAYING,
 	 * little output in front of the slot waits to be sent along with the answer. */
@@ -120,17 +127,22 @@ struct forward {
 	 * CREDIT still to come of what it may send, all of which stays here until the answer is whole. */
 	uint32_t received, remainder, credit;
 
-	/* Of a binary client: the head of the request that an error answers. */
-	struct binary_request binary;
+	struct reply_to reply_to; /* for an outcome in place of the answer */
 
-	bool begins_alone; /* OPS->AGAIN is called when the earlier requests of CONN have ended */
-	bool reads;        /* it changes nothing */
-	bool declined;     /* it reads, and the owner of the key has just refused it */
-	bool late;         /* it reads, and its deadline has passed once: it has a last try */
-	bool idempotent;   /* it may be executed twice */
-	bool resendable;   /* all bytes to send are here */
-	bool silent;       /* the client gets no error */
-	bool held;         /* it waits for an owner: see hold.c */
+	struct sync_hold *sync;  /* its reply waits for replicas (sync.h); NULL otherwise */
+	struct warming *warming; /* it has asked the old pool (warming.h); NULL otherwise */
+
+	bool begins_alone;  /* OPS->AGAIN is called when the earlier requests of CONN have ended */
+	bool reads;         /* it changes nothing */
+	bool follows_write; /* it is pipelined behind a write, which replicas may still lack */
+	bool declined;      /* it reads, and the owner of the key has just refused it */
+	bool late;          /* it reads, and its deadline has passed once: it has a last try */
+	bool idempotent;    /* it may be executed twice */
+	bool resendable;    /* all bytes to send are here */
+	bool silent;        /* no client waits for it, so it has no error */
+	bool outdated;      /* it writes, and was sent before the last topology change */
+	bool failing;       /* see forward_fail_later */
+	bool held;          /* it waits for an owner: see hold.c */
 	bool partial; /* the client may have a part of the answer: no error can take its place */
 };
 
@@ -152,11 +164,11 @@ void *forward_new(struct conn *c, const struct forward_ops *ops, size_t fixed, s
 /* Takes F out of all lists and releases it. Its reply slot stays as it is. */
 void forward_free(struct forward *f);
 
-/* F has answered N requests of its client, whose latency counts: all of them in the text protocol where it is not the binary one. */
+/* F has answered N requests of its client, whose latency counts. */
 void forward_note_latency(const struct forward *f, uint32_t n);
 
 /* Frees F, whose reply slots are closed, and gives its connection a turn. Begins the connection's next request if that
- * waited for F. */
+ * waited for F, or wakes its report if F was the last. */
 void forward_end(struct forward *f);
 
 /* Frees all requests of C and closes C: no answer would make sense any more. */
@@ -194,22 +206,32 @@ void forward_ask(struct forward *f);
 bool forward_call(struct forward *f, struct link *l, const struct frame *frame);
 
 /* F is sent again at the next tick. If it is still in this state at its deadline, it fails with ERROR. */
-void forward_retry_later(struct forward *f, enum forward_error error);
+void forward_retry_later(struct forward *f, enum outcome_kind error);
 
 /* F fails with ERROR at the end of this turn, when no caller is in the middle of its connection. */
-void forward_fail_later(struct forward *f, enum forward_error error);
+void forward_fail_later(struct forward *f, enum outcome_kind error);
 
 /* Walks over RETRIES: fails requests whose deadline is over and, with AGAIN, sends the others again. A read has a last try
  * instead, which ends with what is here if nobody else can be asked. */
 void forward_work_retries(struct worker *w, bool again);
+
+/* The topology has changed. A write that is under way may be refused, while later commands would go
+ * to the new primary. So its connection executes nothing more until the write is answered. */
+void forward_pause_writers(struct worker *w);
 
 /* For forward_ops.again: sends F to the owner of KEY and returns NULL. If the owner is this node, returns an inner
  * connection: the caller has it execute the command, then calls forward_answer_here. Returns NULL also where memory
  * is out: F has failed then. */
 struct conn *forward_ask_owner(struct forward *f, struct slice key);
 
-/* V has executed F: its output is the answer. Ends F. */
+/* If V has not executed F because its key is locked, F is tried again at the next tick: true then. */
+bool forward_meets_lock(struct forward *f, struct conn *v);
+
+/* V has executed F: its output is the answer. Ends F, unless forward_meets_lock. */
 void forward_answer_here(struct forward *f, struct conn *v);
+
+/* How many milliseconds a request waits for a node. With automatic failover that covers a failover. */
+uint64_t forward_patience(const struct worker *w);
 
 /* Whether NODE, to which there is no link at the moment, has been without one for longer than the peer timeout. */
 bool forward_node_timed_out(struct worker *w, unsigned node);
@@ -229,7 +251,7 @@ void forward_unhold(struct forward *f);
 /* ---------------------------------------------------------------- errors.c */
 
 /* Ends F with an error in place of its answer. Breaks the connection where a part of the answer is with the client. */
-void forward_fail(struct forward *f, enum forward_error error);
+void forward_fail(struct forward *f, enum outcome_kind error);
 
 /* Closes SLOT of F with TIMES copies of ERROR in place of what it holds. */
 void forward_fail_slot(struct forward *f, struct segment *slot, struct slice error, unsigned times);

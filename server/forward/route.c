@@ -4,12 +4,12 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "cluster/map.h"
 #include "cluster/ring.h"
 #include "cluster/topology.h"
 #include "server/core/settings.h"
 #include "server/core/worker.h"
 #include "server/forward/impl.h"
+#include "server/forward/readers.h"
 #include "server/link/cluster.h"
 #include "server/replicate/replicate.h"
 #include "slab/look.h"
@@ -36,26 +36,21 @@ route_cache_clear(struct route_cache *cache)
 	memset(cache, 0, sizeof(*cache));
 }
 
+/* The lower 16 bits of the slot of a key at POINT whose primary is this node. A command that this
+ * node may not execute is routed to ROUTE_NODE, where it waits. */
 static uint64_t
-id_of(const struct topology *t, uint16_t index)
+own_slot(const struct cluster_worker *cw, uint32_t point)
 {
-	return index == MAP_NOBODY ? 0 : topology_node(t, index)->id;
-}
+	enum serve_role role;
 
-/* Whether changes of the keys at POINT, which this node owns, wait for the next topology: it has another owner for them. Where
- * keepers vote, also if it has another first copy, which has to have all that clients wait for. Reads go on here until others may
- * have the keys. */
-static bool
-is_released(const struct cluster_worker *cw, uint32_t point)
-{
-	struct map_roles now, next;
-
-	if (!cw->votes)
-		return !cluster_owns(cw->cluster, cw->next, point);
-	now = map_roles_of(cw->topology, point);
-	next = map_roles_of(cw->next, point);
-	return id_of(cw->topology, now.owner) != id_of(cw->next, next.owner) ||
-	    id_of(cw->topology, now.copy) != id_of(cw->next, next.copy);
+	/* Without a lease another node may be the primary. --minority can still allow reads. */
+	if (unlikely(cw->standing != CLUSTER_ANSWERS))
+		role = cw->standing == CLUSTER_READS ? SERVE_READS : SERVE_NOTHING;
+	else
+		role = cluster_role(cw, point, false);
+	if (likely(role == SERVE_ALL))
+		return cw->self + 1u;
+	return role == SERVE_READS ? ROUTE_COPY | ROUTE_NODE : ROUTE_NODE;
 }
 
 /* Asks the ring who owns KEY; returns the lower 16 bits of its slot. Where the topology has no node for KEY it is
@@ -66,7 +61,7 @@ ask_ring(struct worker *w, const struct store_key *key)
 	const struct cluster_worker *cw = w->cluster;
 	bool copies = w->server->settings->read_replicas;
 	uint16_t holders[TOPOLOGY_HOLDERS_MAX];
-	uint32_t point = ring_hash_key(cw->forward->hash, slice_of(key->data, key->len));
+	uint32_t point = ring_hash_key(cw->forward->ring, slice_of(key->data, key->len));
 	unsigned n =
 	    topology_holders(cw->topology, point, holders, copies ? TOPOLOGY_HOLDERS_MAX : 1);
 	uint64_t copy = 0;
@@ -77,18 +72,13 @@ ask_ring(struct worker *w, const struct store_key *key)
 	for (unsigned i = 1; i < n; i++) {
 		if (holders[i] != cw->self)
 			continue;
-		if (replicate_has_copy(cw->replicate, key))
+		if (reader_has_copy(w, key))
 			copy = ROUTE_COPY;
 		else
 			cw->forward->copies_lack = true;
 	}
-	/* Without a lease others may own it; reads of a minority go on here. */
-	if (unlikely(cw->standing != CLUSTER_ANSWERS) && n > 0 && holders[0] == cw->self)
-		return cw->standing == CLUSTER_READS ? ROUTE_COPY | ROUTE_NODE : ROUTE_NODE;
-	if (unlikely(cw->next != NULL) && n > 0 && holders[0] == cw->self && is_released(cw, point))
-		return cw->given && !cluster_owns(cw->cluster, cw->next, point)
-		    ? ROUTE_NODE
-		    : ROUTE_COPY | ROUTE_NODE;
+	if (n > 0 && holders[0] == cw->self)
+		return own_slot(cw, point);
 	return copy | (n > 0 ? holders[0] + 1u : ROUTE_NODE);
 }
 

@@ -16,11 +16,10 @@
 #include <stdint.h>
 
 #include "base/assert.h"
+#include "server/command/routes.h"
 #include "slab/store.h"
 
 struct worker;
-
-enum { ROUTE_LOCAL = -1 };
 
 #define ROUTE_SETS 65536u
 #define ROUTE_WAYS 4u
@@ -53,12 +52,5 @@ int route(struct worker *w, const struct store_key *key, bool reads);
 
 /* Whether the marks of all items (STORE_COPY) are those of W's topology: an item without one is this node's own. */
 bool route_is_marked(const struct worker *w);
-
-/* Whether this node owns KEY. */
-static inline bool
-route_is_ours(struct worker *w, const struct store_key *key)
-{
-	return route(w, key, false) == ROUTE_LOCAL;
-}
 
 #endif

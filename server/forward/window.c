@@ -195,5 +195,5 @@ forward_resume(struct conn *c)
 	f->unread += latency_ticks();
 	f->remainder = 0;
 	if (unlikely(!link_resume(&f->call, units(credit))))
-		forward_fail_later(f, FORWARD_BUSY);
+		forward_fail_later(f, OUTCOME_PEER_BUSY);
 }

@@ -3,13 +3,15 @@
 #include <string.h>
 
 #include "base/assert.h"
-#include "cluster/ring.h"
+#include "server/core/settings.h"
 #include "server/forward/answer.h"
 #include "server/forward/flush_news.h"
 #include "server/forward/impl.h"
 #include "server/forward/kinds.h"
+#include "server/forward/marks.h"
 #include "server/forward/request.h"
 #include "server/forward/route.h"
+#include "server/forward/sync.h"
 
 bool
 forward_init(struct worker *w)
@@ -22,12 +24,13 @@ forward_init(struct worker *w)
 	TAILQ_INIT(&fw->delaying);
 	TAILQ_INIT(&fw->blocked);
 	TAILQ_INIT(&fw->remainders);
+	TAILQ_INIT(&fw->syncing);
 	SLIST_INIT(&fw->names);
 	w->cluster->forward = fw;
 	forward_names_take(w);
 	fw->routes = route_cache_new();
-	return fw->routes != NULL &&
-	    ring_hash_new(&fw->hash, topology_kind(w->cluster->topology)) == RING_OK;
+	fw->ring = topology_kind(w->cluster->topology);
+	return fw->routes != NULL;
 }
 
 void
@@ -40,24 +43,24 @@ forward_fini(struct worker *w)
 	ASSERT(TAILQ_EMPTY(&fw->retries) && TAILQ_EMPTY(&fw->delaying));
 	ASSERT(TAILQ_EMPTY(&fw->blocked) && fw->kept == 0 && fw->credit == 0 && fw->held == 0);
 	flush_due_free(w);
-	for (unsigned i = 0; i < 2; i++)
+	marks_free(w);
+	for (unsigned i = 0; i < PROTOCOLS; i++)
 		if (fw->inner[i] != NULL)
 			conn_free(&fw->inner[i]);
-	if (fw->hash != NULL)
-		ring_hash_free(&fw->hash);
 	route_cache_free(&fw->routes);
+	filled_free(&fw->filled);
 	forward_names_free(fw);
 	free(fw);
 	w->cluster->forward = NULL;
 }
 
 struct conn *
-forward_inner(struct worker *w, bool binary)
+forward_inner(struct worker *w, enum protocol protocol)
 {
-	struct conn **v = &w->cluster->forward->inner[binary];
+	struct conn **v = &w->cluster->forward->inner[protocol];
 
 	if (*v == NULL)
-		*v = conn_inner_new(w, binary ? PROTOCOL_BINARY : PROTOCOL_TEXT);
+		*v = conn_inner_new(w, protocol);
 	return *v;
 }
 
@@ -69,7 +72,9 @@ forward_turn_begin(struct worker *w)
 	ASSERT(worker_is_own(w));
 	route_cache_clear(fw->routes);
 	forward_names_take(w);
+	forward_pause_writers(w);
 	memset(fw->down, 0, sizeof(fw->down));
+	memset(fw->distrusted, 0, sizeof(fw->distrusted));
 }
 
 void
@@ -95,6 +100,10 @@ forward_turn_end(struct worker *w)
 		relay_unblock_ready(w);
 	if (unlikely(!TAILQ_EMPTY(&fw->remainders)))
 		remainders_send(w);
+	if (unlikely(!TAILQ_EMPTY(&fw->syncing)) && w->cluster->acked) {
+		w->cluster->acked = false;
+		sync_check(w);
+	}
 	if (unlikely(fw->some_failed))
 		forward_work_retries(w, false);
 }
@@ -124,14 +133,36 @@ look_for_copies(struct forward_worker *fw)
 	route_cache_clear(fw->routes);
 }
 
+/* With --read-replicas the routes say which keys are read locally. Clears them when this node
+ * stops trusting a primary. */
+static void
+forget_stale_copies(struct worker *w)
+{
+	struct forward_worker *fw = w->cluster->forward;
+	bool lost = false;
+
+	for (unsigned i = 0; i < topology_count(w->cluster->topology); i++) {
+		bool trusted = reader_trusts(w, i);
+
+		lost |= !trusted && !fw->distrusted[i];
+		fw->distrusted[i] = !trusted;
+	}
+	if (lost)
+		route_cache_clear(fw->routes);
+}
+
 void
 forward_tick(struct worker *w)
 {
 	ASSERT(worker_is_own(w));
 	note_reached(w);
 	flush_tick(w);
+	marks_tick(w);
+	sync_check(w);
 	forward_end_delays(w);
 	w->cluster->forward->ticks++;
 	look_for_copies(w->cluster->forward);
+	if (w->server->settings->read_replicas)
+		forget_stale_copies(w);
 	forward_work_retries(w, true);
 }

@@ -6,68 +6,34 @@
  *	without          clients of the cache need no password: who reaches the port reads and writes as on the port of the cache;
  *	                 with -Y or -S nobody does. The administration's paths answer on this machine only
  *
- * Web sites of others can have a browser ask an address that only the browser reaches. Browsers name the site (Origin), and the name
- * by which they have found the address (Host): both are looked at.
+ * A request without credentials must also pass the checks of origin.h.
  */
 #include <event2/bufferevent.h>
 #include <event2/bufferevent_ssl.h>
 #include <stdlib.h>
 #include <string.h>
-#include <sys/socket.h>
 
+#include "auth/audit.h"
+#include "auth/audited_keys.h"
 #include "base/assert.h"
-#include "base/audit.h"
-#include "proto/base64.h"
+#include "base/log.h"
+#include "server/command/authorize.h"
+#include "server/command/command.h"
 #include "server/core/logins.h"
 #include "server/core/server.h"
+#include "server/core/settings.h"
 #include "server/core/tls.h"
+#include "server/http/basic.h"
 #include "server/http/exchange.h"
 #include "server/http/impl.h"
+#include "server/http/origin.h"
 #include "server/http/reply.h"
 #include "server/http/tokens.h"
-#include "server/link/local.h"
 
-/* Whether the client is on this machine, and no proxy that asks for others. */
-static bool
-is_local(struct evhttp_request *request)
+static const char *
+authorization(struct evhttp_request *request)
 {
-	static const char *const proxies[] = {"Forwarded", "X-Forwarded-For", "X-Real-IP", "Via"};
-	struct evkeyvalq *headers = evhttp_request_get_input_headers(request);
-	struct evhttp_connection *connection = evhttp_request_get_connection(request);
-	struct sockaddr_storage from;
-	socklen_t len = sizeof(from);
-
-	for (size_t i = 0; i < sizeof(proxies) / sizeof(proxies[0]); i++)
-		if (evhttp_find_header(headers, proxies[i]) != NULL)
-			return false;
-	return getpeername(bufferevent_getfd(evhttp_connection_get_bufferevent(connection)),
-		   (struct sockaddr *)&from, &len) == 0 &&
-	    local_is_loopback((struct sockaddr *)&from);
-}
-
-/* Whether HOST, with or without a port, is an address or localhost. Any other name may be that of a site which has led a browser here. */
-static bool
-is_own_name(const char *host)
-{
-	size_t len = strspn(host, "0123456789.");
-
-	if (host[0] == '[')
-		return true;
-	if (len == 0 && strncasecmp(host, "localhost", 9) == 0)
-		len = 9;
-	return len > 0 && (host[len] == '\0' || host[len] == ':');
-}
-
-/* Whether a web site of others may have made the browser ask. */
-static bool
-is_of_other_site(struct evhttp_request *request)
-{
-	struct evkeyvalq *headers = evhttp_request_get_input_headers(request);
-	const char *origin = evhttp_find_header(headers, "Origin");
-	const char *host = evhttp_find_header(headers, "Host");
-	const char *site = origin != NULL ? strstr(origin, "://") : NULL;
-
-	return origin != NULL && (site == NULL || host == NULL || strcasecmp(site + 3, host) != 0);
+	return evhttp_find_header(evhttp_request_get_input_headers(request), "Authorization");
 }
 
 /* Whether REQUEST has a token that is right. */
@@ -75,8 +41,7 @@ static bool
 has_token(struct http_site *site, struct evhttp_request *request)
 {
 	static const char bearer[] = "Bearer ";
-	const char *given =
-	    evhttp_find_header(evhttp_request_get_input_headers(request), "Authorization");
+	const char *given = authorization(request);
 
 	if (given == NULL || strncasecmp(given, bearer, sizeof(bearer) - 1) != 0)
 		return false;
@@ -91,64 +56,31 @@ refuse(struct evhttp_request *request, const char *why)
 	return false;
 }
 
-/* Whether REQUEST comes from this machine, and not from a site that has led a browser here. */
-static bool
-is_at_home(struct evhttp_request *request)
+/* Returns why REQUEST, which has no credentials, is refused; NULL if it is not. */
+static const char *
+anonymous_refusal(const struct http_site *site, struct evhttp_request *request, enum access access)
 {
-	const char *host = evhttp_find_header(evhttp_request_get_input_headers(request), "Host");
-
-	if (is_local(request) && (host == NULL || is_own_name(host)))
-		return true;
-	return refuse(request,
-	    "without --http-token, or a user, this answers at an address of this machine alone, to clients on it");
+	if (access == ACCESS_ADMIN && !origin_is_local(request))
+		return "without --http-token or a user login, this route accepts only local requests to a local address";
+	if (origin_is_rebound(request, site->server->settings->http_hosts))
+		return "unknown name in the Host header; use localhost or an IP address, or add the name to --http-hosts";
+	return NULL;
 }
 
 /* ---------------------------------------------------------------- users */
 
-/* Who has sent a request, as far as the request says it. */
-struct credentials {
-	char text[2 * USER_TEXT_MAX + 2];
-	struct slice name, password;
-	bool by_password; /* else by the certificate, or nobody */
-};
-
-/* The values that HTTP's Basic authentication (RFC 7617) has for longer names and passwords are none of ours. */
-#define BASIC_MAX BASE64_ENCODED_LEN(2 * USER_TEXT_MAX + 1)
-
-/* Takes a name and a password from the header VALUE. False where it has none that a user could have. */
-static bool
-take_basic(struct credentials *c, const char *value)
-{
-	static const char basic[] = "Basic ";
-	struct slice encoded, all;
-	const char *colon;
-
-	if (strncasecmp(value, basic, sizeof(basic) - 1) != 0)
-		return false;
-	encoded = slice_of_string(value + sizeof(basic) - 1);
-	if (encoded.len > BASIC_MAX)
-		return false;
-	all = slice_of(c->text, base64_decode(c->text, encoded));
-	colon = all.len > 0 ? memchr(all.ptr, ':', all.len) : NULL;
-	if (colon == NULL)
-		return false;
-	c->name = slice_of(all.ptr, (size_t)(colon - all.ptr));
-	c->password = slice_of(colon + 1, all.len - c->name.len - 1);
-	c->by_password = true;
-	/* To a worker a blank would end the name. */
-	return c->name.len > 0 && memchr(c->name.ptr, ' ', c->name.len) == NULL;
-}
-
-/* Takes the name of the certificate of the client, if it has one. */
-static void
-take_certificate(struct credentials *c, struct evhttp_request *request)
+/* Returns the user that the client's certificate names, or NULL. */
+static const struct user *
+certificate_user(const struct users *users, struct evhttp_request *request)
 {
 	struct bufferevent *io =
 	    evhttp_connection_get_bufferevent(evhttp_request_get_connection(request));
 	const SSL *ssl = bufferevent_openssl_get_ssl(io);
+	char text[2 * USER_TEXT_MAX + 2];
+	const struct slice name =
+	    ssl != NULL ? tls_client_name(ssl, text, sizeof(text)) : slice_of("", 0);
 
-	if (ssl != NULL)
-		c->name = tls_client_name(ssl, c->text, sizeof(c->text));
+	return name.len > 0 ? users_find(users, name) : NULL;
 }
 
 /* Returns the groups that a user needs for REQUEST. */
@@ -159,8 +91,9 @@ groups_of(struct evhttp_request *request, enum access access, const char *rest)
 
 	switch (access) {
 	case ACCESS_ITEM:
-		return evhttp_request_get_command(request) == EVHTTP_REQ_GET ? USER_READ
-									     : USER_WRITE;
+		return command_rows[items_command(request)].permission;
+	case ACCESS_PREFIX:
+		return command_rows[OP_REST_FLUSH_PREFIX].permission;
 	case ACCESS_STATS:
 		return command_groups(&stats);
 	case ACCESS_KEYS:
@@ -184,16 +117,90 @@ has_key(const struct user *user, const char *key)
 	return has;
 }
 
-static void
-note(const struct http_site *site, struct evhttp_request *request, struct slice user,
-    const char *what)
+void
+access_client(struct evhttp_request *request, char from[ACCESS_CLIENT_MAX])
 {
-	char from[128], *address = NULL;
+	char *address = NULL;
 	ev_uint16_t port = 0;
 
 	evhttp_connection_get_peer(evhttp_request_get_connection(request), &address, &port);
-	(void)snprintf(from, sizeof(from), "http:%s:%u", address != NULL ? address : "?", port);
-	audit(audit_level(site->server), user, from, "%s%s", evhttp_request_get_uri(request), what);
+	(void)snprintf(
+	    from, ACCESS_CLIENT_MAX, "http:%s:%u", address != NULL ? address : "?", port);
+}
+
+/* Logs only the path: the rest of a URI may contain a password or a token. */
+static void
+note(const struct http_site *site, struct evhttp_request *request, struct slice user, bool refused)
+{
+	char from[ACCESS_CLIENT_MAX];
+
+	access_client(request, from);
+	audit(refused ? LOG_LEVEL_WARN : audit_level(site->server), user, from, "%s%s",
+	    evhttp_uri_get_path(evhttp_request_get_evhttp_uri(request)), refused ? " refused" : "");
+}
+
+static const char *
+method_name(struct evhttp_request *request)
+{
+	switch (evhttp_request_get_command(request)) {
+	case EVHTTP_REQ_PUT:
+		return "PUT";
+	case EVHTTP_REQ_DELETE:
+		return "DELETE";
+	case EVHTTP_REQ_HEAD:
+		return "HEAD";
+	default:
+		return "GET";
+	}
+}
+
+/* Logs the access and returns true if --audit-keys selects KEY, which is written as in a URI. */
+static bool
+note_item(const struct http_site *site, struct evhttp_request *request, struct slice user,
+    const char *key, bool refused)
+{
+	struct audited_keys *audited = site->server->audited;
+	char from[ACCESS_CLIENT_MAX];
+	size_t len = 0;
+	char *decoded = audited != NULL ? evhttp_uridecode(key, 0, &len) : NULL;
+	const struct key_access access = {
+	    user, from, method_name(request), slice_of(decoded, len), refused};
+	const bool selected =
+	    decoded != NULL && len <= PROTO_KEY_MAX && audited_keys_match(audited, access.key);
+
+	if (selected) {
+		access_client(request, from);
+		audited_keys_log(audited, &access);
+	}
+	free(decoded);
+	return selected;
+}
+
+/* Audits a REQUEST that is allowed. Returns true. */
+static bool
+admit(const struct http_site *site, struct evhttp_request *request, struct slice user,
+    enum access access, const char *rest)
+{
+	if (access == ACCESS_ADMIN || access == ACCESS_PREFIX)
+		note(site, request, user, false);
+	else if (access == ACCESS_ITEM)
+		(void)note_item(site, request, user, rest, false);
+	return true;
+}
+
+/* The name in the header GIVEN is logged only if it is a user's: it may be a password or a token. */
+static void
+note_failed_login(const struct http_site *site, struct evhttp_request *request, const char *given)
+{
+	const struct user_list *list = logins_take(site->server->logins);
+	struct basic_login c;
+	const struct user *user =
+	    basic_parse(&c, slice_of_string(given)) ? users_find(&list->users, c.name) : NULL;
+	char from[ACCESS_CLIENT_MAX];
+
+	access_client(request, from);
+	audit_failed_login(from, user != NULL ? user->name : SLICE_LITERAL(""));
+	logins_release(site->server->logins, &list);
 }
 
 /* Says by what a client may log in. A browser would then ask its reader for a name and a password; the page does so itself, and says so by the
@@ -214,30 +221,20 @@ invite(const struct http_site *site, struct evhttp_request *request)
 static void
 refuse_login(const struct http_site *site, struct evhttp_request *request)
 {
-	const char *given =
-	    evhttp_find_header(evhttp_request_get_input_headers(request), "Authorization");
-	struct credentials c = {.name = {"", 0}};
-	char what[USER_TEXT_MAX + 32];
+	const char *given = authorization(request);
 
-	if (given != NULL) {
-		(void)take_basic(&c, given);
-		(void)snprintf(
-		    what, sizeof(what), ": login of '%.*s' refused", (int)c.name.len, c.name.ptr);
-		note(site, request, slice_of("", 0), what);
-	}
+	if (given != NULL)
+		note_failed_login(site, request, given);
 	invite(site, request);
-	reply_error(request, REPLY_UNAUTHORIZED, "this takes the name and the password of a user");
+	reply_error(
+	    request, REPLY_UNAUTHORIZED, "authentication required: send a user name and password");
 }
 
-/* A worker knows whether the password is right. If so, that is remembered, and the request begins anew. */
+/* A right password is now in the cache, so the request begins anew. */
 static void
-on_login(struct http_site *site, struct evhttp_request *request, struct evbuffer *answer)
+on_login(struct http_site *site, struct evhttp_request *request, bool right)
 {
-	static const char stored[] = "STORED";
-	char line[sizeof(stored)] = "";
-
-	(void)evbuffer_copyout(answer, line, sizeof(stored) - 1);
-	if (strcmp(line, stored) == 0)
+	if (right)
 		answer_request(site, request);
 	else
 		refuse_login(site, request);
@@ -248,7 +245,6 @@ static void
 refuse_user(const struct http_site *site, struct evhttp_request *request, const struct user *user,
     unsigned missing)
 {
-	note(site, request, user->name, " refused");
 	/* Who has no name yet may have one. */
 	if (slice_is(user->name, USER_ANYBODY)) {
 		refuse_login(site, request);
@@ -256,11 +252,13 @@ refuse_user(const struct http_site *site, struct evhttp_request *request, const 
 	}
 	invite(site, request);
 	if (missing != 0)
-		reply_error(request, REPLY_FORBIDDEN, "%.*s may not do that: it takes the group %s",
-		    (int)user->name.len, user->name.ptr, user_group_name(missing));
+		reply_error(request, REPLY_FORBIDDEN,
+		    "permission denied: user %.*s lacks the %s permission", (int)user->name.len,
+		    user->name.ptr, user_group_name(missing));
 	else
-		reply_error(request, REPLY_FORBIDDEN, "%.*s may not touch this key",
-		    (int)user->name.len, user->name.ptr);
+		reply_error(request, REPLY_FORBIDDEN,
+		    "permission denied: user %.*s may not access this key", (int)user->name.len,
+		    user->name.ptr);
 }
 
 /* Whether USER, who has sent REQUEST, may do what it asks for; NULL: nobody. */
@@ -268,6 +266,7 @@ static bool
 user_may(struct http_site *site, struct evhttp_request *request, const struct user *user,
     enum access access, const char *rest)
 {
+	const char *refusal;
 	unsigned missing;
 
 	if (user == NULL) {
@@ -275,48 +274,42 @@ user_may(struct http_site *site, struct evhttp_request *request, const struct us
 		return false;
 	}
 	missing = groups_of(request, access, rest) & ~user->groups;
-	if (missing != 0 || (access == ACCESS_ITEM && !has_key(user, rest))) {
+	if (missing != 0 ||
+	    ((access == ACCESS_ITEM || access == ACCESS_PREFIX) && !has_key(user, rest))) {
+		if (access != ACCESS_ITEM || !note_item(site, request, user->name, rest, true))
+			note(site, request, user->name, true);
 		refuse_user(site, request, user, missing);
 		return false;
 	}
-	if (access == ACCESS_ADMIN && slice_is(user->name, USER_ANYBODY) && !is_at_home(request))
-		return false;
-	if (access == ACCESS_ADMIN)
-		note(site, request, user->name, "");
-	return true;
+	refusal =
+	    slice_is(user->name, USER_ANYBODY) ? anonymous_refusal(site, request, access) : NULL;
+	if (refusal != NULL) {
+		invite(site, request);
+		return refuse(request, refusal);
+	}
+	return admit(site, request, user->name, access, rest);
 }
 
-/* The same by LIST, for the user that REQUEST names. */
-static bool
-list_allows(struct http_site *site, struct evhttp_request *request, const struct user_list *list,
-    enum access access, const char *rest)
+/* Sets *USER to the sender of REQUEST: by its password, else by its certificate, else the user "*"
+ * or NULL. With LOGIN_NEW the password is being hashed, and CHECKED is called later. */
+static enum login_answer
+identify(struct http_site *site, struct evhttp_request *request, const struct user_list *list,
+    exchange_checked *checked, const struct user **user)
 {
-	const struct users *users = &list->users;
-	const char *given =
-	    evhttp_find_header(evhttp_request_get_input_headers(request), "Authorization");
-	struct credentials c = {.name = {"", 0}};
-	const struct user *user = NULL;
+	struct basic_login c;
+	enum login_answer answer;
 
-	if (given != NULL && !take_basic(&c, given)) {
-		refuse_login(site, request);
-		return false;
+	if (authorization(request) == NULL) {
+		if ((*user = certificate_user(&list->users, request)) == NULL)
+			*user = users_anybody(&list->users);
+		return LOGIN_RIGHT;
 	}
-	if (given == NULL) {
-		take_certificate(&c, request);
-		user = c.name.len > 0 ? users_find(users, c.name) : NULL;
-		return user_may(
-		    site, request, user != NULL ? user : users_anybody(users), access, rest);
-	}
-	switch (logins_recall(site->server->logins, list, c.name, c.password, &user)) {
-	case LOGIN_RIGHT:
-		return user_may(site, request, user, access, rest);
-	case LOGIN_NEW:
-		exchange_log_in(site, request, c.name, c.password, on_login);
-		return false;
-	default:
-		refuse_login(site, request);
-		return false;
-	}
+	if (!basic_parse(&c, slice_of_string(authorization(request))))
+		return LOGIN_WRONG;
+	answer = logins_recall(site->server->logins, list, c.name, c.password, user);
+	if (answer == LOGIN_NEW)
+		exchange_log_in(site, request, c.name, c.password, checked);
+	return answer;
 }
 
 /* ---------------------------------------------------------------- all of them */
@@ -326,33 +319,135 @@ users_allow(
     struct http_site *site, struct evhttp_request *request, enum access access, const char *rest)
 {
 	const struct user_list *list = logins_take(site->server->logins);
-	bool allowed = list_allows(site, request, list, access, rest);
+	const struct user *user = NULL;
+	const enum login_answer answer = identify(site, request, list, on_login, &user);
+	const bool allowed = answer != LOGIN_NEW &&
+	    user_may(site, request, answer == LOGIN_RIGHT ? user : NULL, access, rest);
 
 	logins_release(site->server->logins, &list);
 	return allowed;
+}
+
+/* A kept-alive connection may be older than the CRL that lists its certificate. */
+static bool
+is_revoked(const struct http_site *site, struct evhttp_request *request)
+{
+	const SSL *ssl = bufferevent_openssl_get_ssl(
+	    evhttp_connection_get_bufferevent(evhttp_request_get_connection(request)));
+	uint32_t checked = 0;
+
+	return ssl != NULL && tls_is_revoked(site->server->tls, ssl, &checked);
+}
+
+/* Returns false. A request that has tried no credentials is not audited. */
+static bool
+refuse_token(struct evhttp_request *request)
+{
+	char from[ACCESS_CLIENT_MAX];
+
+	access_client(request, from);
+	if (authorization(request) != NULL)
+		audit(LOG_LEVEL_WARN, SLICE_LITERAL(""), from, "token refused");
+	reply_header(request, "WWW-Authenticate", "Bearer");
+	reply_error(request, REPLY_UNAUTHORIZED,
+	    "authentication required: send the header Authorization: Bearer TOKEN");
+	return false;
 }
 
 bool
 access_allows(
     struct http_site *site, struct evhttp_request *request, enum access access, const char *rest)
 {
+	const char *refusal;
+
 	ASSERT(access <= ACCESS_ADMIN);
 	if (access == ACCESS_ALL)
 		return true;
-	if (is_of_other_site(request))
-		return refuse(request, "another web site asks");
+	if (is_revoked(site, request))
+		return refuse(request, "the client certificate is revoked");
+	if (origin_is_other_site(request))
+		return refuse(request, "cross-origin requests are not allowed");
 	if (site->tokens != NULL && has_token(site, request))
-		return true;
-	if (site->server->logins != NULL)
+		return admit(site, request, SLICE_LITERAL("(token)"), access, rest);
+	if (site->server->settings->users != NULL)
 		return users_allow(site, request, access, rest);
-	if (site->tokens != NULL) {
-		reply_header(request, "WWW-Authenticate", "Bearer");
-		reply_error(request, REPLY_UNAUTHORIZED,
-		    "this takes a token: the header Authorization: Bearer TOKEN");
-		return false;
-	}
+	if (site->tokens != NULL)
+		return refuse_token(request);
 	if (site->server->auth_required)
 		return refuse(request,
-		    "clients of this server have a password, and --http-token is not given");
-	return access != ACCESS_ADMIN || is_at_home(request);
+		    "this server requires passwords (-Y or -S); start it with --http-token to use this route");
+	refusal = anonymous_refusal(site, request, access);
+	if (refusal != NULL)
+		return refuse(request, refusal);
+	return admit(site, request, SLICE_LITERAL(""), access, rest);
+}
+
+/* Whether a local client can use /v1/admin without credentials. */
+static bool
+trusts_local_clients(const struct http_site *site)
+{
+	const struct user_list *list;
+	const struct user *anybody;
+	bool trusts;
+
+	if (site->server->settings->users == NULL)
+		return site->tokens == NULL && !site->server->auth_required;
+	list = logins_take(site->server->logins);
+	anybody = users_anybody(&list->users);
+	trusts = anybody != NULL && (anybody->groups & USER_ADMINISTER) != 0;
+	logins_release(site->server->logins, &list);
+	return trusts;
+}
+
+void
+access_warn_of_proxies(const struct http_site *site)
+{
+	if (trusts_local_clients(site))
+		log_warn(
+		    "--http accepts /v1/admin requests from this machine without credentials. Behind a reverse "
+		    "proxy, every visitor may count as local: require --http-token or a login there");
+}
+
+/* ---------------------------------------------------------------- routes that need no login */
+
+static void
+on_optional_login(struct http_site *site, struct evhttp_request *request, bool right)
+{
+	if (!right)
+		(void)evhttp_remove_header(
+		    evhttp_request_get_input_headers(request), "Authorization");
+	answer_request(site, request);
+}
+
+static enum key_listing
+listing_by(struct http_site *site, struct evhttp_request *request, const struct user_list *list)
+{
+	const struct user *user = NULL;
+	const enum login_answer answer = identify(site, request, list, on_optional_login, &user);
+	struct basic_login c;
+
+	if (answer == LOGIN_NEW)
+		return KEYS_UNDECIDED;
+	if (answer == LOGIN_WRONG) {
+		if (basic_parse(&c, slice_of_string(authorization(request))))
+			note_failed_login(site, request, authorization(request));
+		user = users_anybody(&list->users);
+	}
+	return user != NULL && user_has(user, USER_DUMP) ? KEYS_SHOWN : KEYS_HIDDEN;
+}
+
+enum key_listing
+access_key_listing(struct http_site *site, struct evhttp_request *request)
+{
+	const struct user_list *list;
+	enum key_listing listing;
+
+	if (!site->server->auth_required || (site->tokens != NULL && has_token(site, request)))
+		return KEYS_SHOWN;
+	if (site->server->settings->users == NULL || is_revoked(site, request))
+		return KEYS_HIDDEN;
+	list = logins_take(site->server->logins);
+	listing = listing_by(site, request, list);
+	logins_release(site->server->logins, &list);
+	return listing;
 }

@@ -1,7 +1,7 @@
 /* server/http/answer.c: what is at which path, and who may ask for it. libevent itself answers what is no HTTP, or too long. */
 #include <string.h>
 
-#include "base/atomics.h"
+#include "server/core/server.h"
 #include "server/http/files.h"
 #include "server/http/impl.h"
 #include "server/http/reply.h"
@@ -9,25 +9,23 @@
 static void
 tell_health(struct http_site *site, struct evhttp_request *request, const char *rest)
 {
-	(void)site;
 	(void)rest;
-	reply_text(request, HTTP_OK, REPLY_TEXT, SLICE_LITERAL("alive\n"));
+	if (health_is_alive(site->server))
+		reply_text(request, HTTP_OK, REPLY_TEXT, SLICE_LITERAL("alive\n"));
+	else
+		reply_error(request, HTTP_SERVUNAVAIL, "%s", health_read(site->server).reason);
 }
 
 static void
 tell_readiness(struct http_site *site, struct evhttp_request *request, const char *rest)
 {
-	static const char *const why_not[] = {
-	    [HTTP_STARTS] = "the node does not have the items of its keys yet",
-	    [HTTP_ENDS] = "the node is about to end",
-	};
-	enum http_phase phase = load_relaxed(site->phase);
+	const struct health_report health = health_read(site->server);
 
 	(void)rest;
-	if (phase == HTTP_WHOLE)
+	if (health_is_ready(health.state))
 		reply_text(request, HTTP_OK, REPLY_TEXT, SLICE_LITERAL("ready\n"));
 	else
-		reply_error(request, HTTP_SERVUNAVAIL, "%s", why_not[phase]);
+		reply_error(request, HTTP_SERVUNAVAIL, "%s", health.reason);
 }
 
 /* ---------------------------------------------------------------- paths */
@@ -39,18 +37,20 @@ static const struct path {
 	enum access access;
 	void (*answer)(struct http_site *site, struct evhttp_request *request, const char *rest);
 } paths[] = {
-    {"/", "GET", ACCESS_ALL, files_page},
-    {"/metrics", "GET", ACCESS_ALL, metrics_answer},
-    {"/healthz", "GET", ACCESS_ALL, tell_health},
-    {"/readyz", "GET", ACCESS_ALL, tell_readiness},
-    {"/v1/openapi.json", "GET", ACCESS_ALL, files_openapi},
-    {"/v1/cache/", "GET, PUT, DELETE", ACCESS_ITEM, items_answer},
-    {"/v1/cluster", "GET", ACCESS_CLIENT, view_cluster},
-    {"/v1/overview", "GET", ACCESS_KEYS, view_overview},
-    {"/v1/stats", "GET", ACCESS_CLIENT, view_stats},
-    {"/v1/stats/", "GET", ACCESS_STATS, view_stats},
+    {"/", "GET, HEAD", ACCESS_ALL, files_page},
+    {"/metrics", "GET, HEAD", ACCESS_ALL, metrics_answer},
+    {"/healthz", "GET, HEAD", ACCESS_ALL, tell_health},
+    {"/readyz", "GET, HEAD", ACCESS_ALL, tell_readiness},
+    {"/v1/openapi.json", "GET, HEAD", ACCESS_ALL, files_openapi},
+    {ITEMS_PATH, "GET, HEAD, PUT, DELETE", ACCESS_ITEM, items_answer},
+    {"/v1/prefixes/", "DELETE", ACCESS_PREFIX, prefixes_answer},
+    {"/v1/cluster", "GET, HEAD", ACCESS_CLIENT, view_cluster},
+    {"/v1/overview", "GET, HEAD", ACCESS_KEYS, view_overview},
+    {"/v1/activity", "GET, HEAD", ACCESS_KEYS, view_activity},
+    {"/v1/stats", "GET, HEAD", ACCESS_CLIENT, view_stats},
+    {"/v1/stats/", "GET, HEAD", ACCESS_STATS, view_stats},
     {"/v1/admin/cluster/rebalance", "POST", ACCESS_ADMIN, jobs_rebalance},
-    {"/v1/admin/jobs/", "GET", ACCESS_ADMIN, jobs_answer},
+    {"/v1/admin/jobs/", "GET, HEAD", ACCESS_ADMIN, jobs_answer},
 };
 
 /* Returns what is at PATH, and in *REST what follows; NULL where there is nothing. */
@@ -74,6 +74,7 @@ is_allowed(const char *allow, enum evhttp_cmd_type method)
 {
 	switch (method) {
 	case EVHTTP_REQ_GET:
+	case EVHTTP_REQ_HEAD:
 		return strncmp(allow, "GET", 3) == 0;
 	case EVHTTP_REQ_PUT:
 		return strstr(allow, "PUT") != NULL;
@@ -86,6 +87,14 @@ is_allowed(const char *allow, enum evhttp_cmd_type method)
 	}
 }
 
+bool
+request_is_read(const struct evhttp_request *request)
+{
+	const enum evhttp_cmd_type method = evhttp_request_get_command(request);
+
+	return method == EVHTTP_REQ_GET || method == EVHTTP_REQ_HEAD;
+}
+
 void
 answer_request(struct http_site *site, struct evhttp_request *request)
 {
@@ -95,14 +104,16 @@ answer_request(struct http_site *site, struct evhttp_request *request)
 
 	if (path == NULL) {
 		reply_error(request, HTTP_NOTFOUND,
-		    "nothing is here: see /, /metrics, /healthz, /readyz and /v1/openapi.json");
+		    "not found; see /, /metrics, /healthz, /readyz and /v1/openapi.json");
 		return;
 	}
 	if (!is_allowed(path->allow, evhttp_request_get_command(request))) {
 		reply_header(request, "Allow", path->allow);
-		reply_error(request, HTTP_BADMETHOD, "this path takes %s", path->allow);
+		reply_error(request, HTTP_BADMETHOD, "method not allowed; use %s", path->allow);
 		return;
 	}
-	if (access_allows(site, request, path->access, rest))
+	if (site->probes_only && path->answer != tell_health)
+		tell_readiness(site, request, rest);
+	else if (access_allows(site, request, path->access, rest))
 		path->answer(site, request, rest);
 }

@@ -6,11 +6,17 @@
 
 #include <event2/bufferevent.h>
 #include <stdlib.h>
+#include <sys/eventfd.h>
+#include <unistd.h>
 
 #include "base/assert.h"
+#include "server/core/logins.h"
+#include "server/core/server.h"
 #include "server/http/impl.h"
 #include "server/http/inside.h"
 #include "server/http/reply.h"
+
+#define LOGIN_TIMEOUT 10 /* seconds */
 
 struct exchange {
 	struct http_site *site;
@@ -20,6 +26,9 @@ struct exchange {
 	struct event *timer; /* or NULL */
 	exchange_again *again;
 	uint64_t note;
+	struct login *login; /* or NULL */
+	int login_fd;        /* its eventfd, or -1 */
+	exchange_checked *checked;
 };
 
 static void
@@ -29,6 +38,10 @@ release(struct exchange *x)
 		inside_cancel(&x->inside);
 	if (x->timer != NULL)
 		event_free(x->timer);
+	if (x->login != NULL)
+		(void)login_end(&x->login);
+	if (x->login_fd >= 0)
+		(void)close(x->login_fd);
 	free(x);
 }
 
@@ -51,6 +64,7 @@ begin(struct http_site *site, struct evhttp_request *request)
 		return NULL;
 	x->site = site;
 	x->request = request;
+	x->login_fd = -1;
 	(void)bufferevent_disable(evhttp_connection_get_bufferevent(connection), EV_READ);
 	evhttp_connection_set_closecb(connection, on_close, x);
 	return x;
@@ -70,7 +84,7 @@ end(struct exchange *x)
 static void
 refuse(struct evhttp_request *request)
 {
-	reply_error(request, HTTP_SERVUNAVAIL, "the server is too busy to answer");
+	reply_error(request, HTTP_SERVUNAVAIL, "the server is too busy; try again later");
 }
 
 /* ---------------------------------------------------------------- a question */
@@ -92,9 +106,9 @@ on_answer(void *exchange, struct evbuffer *answer)
 		refuse(request);
 }
 
-static void
-ask(struct http_site *site, struct evhttp_request *request, struct evbuffer *question, bool trusted,
-    exchange_answer *answer)
+void
+exchange_begin(struct http_site *site, struct evhttp_request *request, enum protocol protocol,
+    struct evbuffer *question, exchange_answer *answer)
 {
 	struct exchange *x = begin(site, request);
 
@@ -103,35 +117,47 @@ ask(struct http_site *site, struct evhttp_request *request, struct evbuffer *que
 		return;
 	}
 	x->answer = answer;
-	x->inside = inside_ask(site->base, site->server, question, trusted, on_answer, x);
+	x->inside = inside_ask(site->base, site->server, protocol, question, on_answer, x);
 	if (x->inside == NULL)
 		refuse(end(x));
 }
 
-void
-exchange_begin(struct http_site *site, struct evhttp_request *request, struct evbuffer *question,
-    exchange_answer *answer)
+/* ---------------------------------------------------------------- a login */
+
+static void
+on_checked(evutil_socket_t fd, short what, void *exchange)
 {
-	ask(site, request, question, true, answer);
+	struct exchange *x = exchange;
+	struct http_site *site = x->site;
+	exchange_checked *checked = x->checked;
+	const enum login_answer answer = login_end(&x->login);
+
+	(void)fd;
+	(void)what;
+	if (answer == LOGIN_NEW)
+		refuse(end(x));
+	else
+		checked(site, end(x), answer == LOGIN_RIGHT);
 }
 
 void
 exchange_log_in(struct http_site *site, struct evhttp_request *request, struct slice name,
-    struct slice password, exchange_answer *answer)
+    struct slice password, exchange_checked *checked)
 {
-	struct evbuffer *question = evbuffer_new();
+	const struct timeval timeout = {LOGIN_TIMEOUT, 0};
+	struct exchange *x = begin(site, request);
 
-	if (question == NULL) {
+	if (x == NULL) {
 		refuse(request);
 		return;
 	}
-	(void)evbuffer_add_printf(question, "set auth 0 0 %zu\r\n", name.len + 1 + password.len);
-	(void)evbuffer_add(question, name.ptr, name.len);
-	(void)evbuffer_add(question, " ", 1);
-	(void)evbuffer_add(question, password.ptr, password.len);
-	(void)evbuffer_add(question, "\r\n", 2);
-	ask(site, request, question, false, answer);
-	evbuffer_free(question);
+	x->checked = checked;
+	if ((x->login_fd = eventfd(0, EFD_NONBLOCK | EFD_CLOEXEC)) >= 0)
+		x->timer = event_new(site->base, x->login_fd, EV_READ, on_checked, x);
+	if (x->timer != NULL && event_add(x->timer, &timeout) == 0)
+		x->login = logins_begin(site->server->logins, name, password, x->login_fd);
+	if (x->login == NULL)
+		refuse(end(x));
 }
 
 /* ---------------------------------------------------------------- a pause */

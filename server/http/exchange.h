@@ -10,6 +10,7 @@
 #include <stdint.h>
 
 #include "base/slice.h"
+#include "proto/command.h"
 
 struct http_site;
 
@@ -17,13 +18,15 @@ struct http_site;
 typedef void exchange_answer(
     struct http_site *site, struct evhttp_request *request, struct evbuffer *answer);
 
-/* Has a worker answer QUESTION, one command of the text protocol, and then calls ANSWER. Where no worker answers, REQUEST gets an error. */
-void exchange_begin(struct http_site *site, struct evhttp_request *request,
+/* Has a worker answer QUESTION, one command in PROTOCOL, and then calls ANSWER. Where no worker answers, REQUEST gets an error. */
+void exchange_begin(struct http_site *site, struct evhttp_request *request, enum protocol protocol,
     struct evbuffer *question, exchange_answer *answer);
 
-/* The same with a login, which a worker answers as one of its own clients. */
+/* Has the password hashed (logins_begin), and then calls CHECKED. If that takes too long, REQUEST
+ * gets an error. */
+typedef void exchange_checked(struct http_site *site, struct evhttp_request *request, bool right);
 void exchange_log_in(struct http_site *site, struct evhttp_request *request, struct slice name,
-    struct slice password, exchange_answer *answer);
+    struct slice password, exchange_checked *checked);
 
 /* Calls AGAIN with NOTE after MILLISECONDS, unless the client goes away before. */
 typedef void exchange_again(struct http_site *site, struct evhttp_request *request, uint64_t note);

@@ -222,7 +222,11 @@ static bool
 is_ours(const struct figures *f, const struct family *family)
 {
 	const struct stats_figure *figure = &family->figure;
+	const char *label = figures_sample(f, family->first)->label_name;
 
+	/* A rank among the hot keys stands for another key at each scrape. */
+	if (label != NULL && strcmp(label, "rank") == 0)
+		return false;
 	return !family->written && !figure->absent && figure->kind != STATS_TEXT &&
 	    (strcmp(family->group, "node") != 0 || figures_find(f, "", figure->name) == NULL);
 }
@@ -252,6 +256,15 @@ put_own(const struct figures *f, const struct family *family, FILE *out)
 		else
 			(void)fprintf(out, "%.*s\n", (int)value.len, value.ptr);
 	}
+}
+
+void
+exposition_omit(struct figures *f, const char *group)
+{
+	struct family *families = f->families.data;
+
+	for (uint32_t i = 0; i < f->families.count; i++)
+		families[i].written |= strcmp(families[i].group, group) == 0;
 }
 
 void

@@ -15,4 +15,7 @@ struct figures;
  * Times are told in seconds. Texts are left out, and so is what never happens in this server. */
 void exposition_write(struct figures *f, FILE *out);
 
+/* Makes exposition_write leave out GROUP, which has none of the memcached exporter's metrics. */
+void exposition_omit(struct figures *f, const char *group);
+
 #endif

@@ -5,6 +5,9 @@
 #include "server/core/conn.h"
 #include "server/core/worker.h"
 
+/* So long a worker may take to begin with a group. */
+#define PATIENCE_MS 500
+
 /* ---------------------------------------------------------------- memory */
 
 /* Returns COUNT new elements of SIZE bytes at the end of A; NULL where memory is out. */
@@ -118,16 +121,6 @@ take_text(struct stats_sink *sink, const struct stats_figure *figure,
 	family->last = index;
 }
 
-static void
-take_number(struct stats_sink *sink, const struct stats_figure *figure,
-    const struct stats_label *label, uint64_t value)
-{
-	char text[NUMBER_U64_MAX_LEN];
-
-	take_text(
-	    sink, figure, label, slice_of(text, (size_t)(number_format_u64(text, value) - text)));
-}
-
 /* ---------------------------------------------------------------- in a worker */
 
 /* Tells the group that F wants. */
@@ -148,7 +141,7 @@ tell(struct errand *errand, struct worker *w)
 bool
 figures_init(struct figures *f)
 {
-	*f = (struct figures){.sink = {.number = take_number, .text = take_text}};
+	*f = (struct figures){.sink = {.number = stats_number_as_text, .text = take_text}};
 	return errand_init(&f->errand, tell);
 }
 
@@ -168,9 +161,14 @@ figures_clear(struct figures *f)
 	f->incomplete = f->told = false;
 }
 
+/* Each group is an errand of its own, so that a worker is never away for long. */
 bool
-figures_gather(struct figures *f, struct server *server, const char *group, int milliseconds)
+figures_gather(struct figures *f, struct server *server, const char *const *groups, size_t count)
 {
-	f->wanted = group;
-	return errand_run(server, &f->errand, milliseconds) && !f->incomplete;
+	for (size_t i = 0; i < count; i++) {
+		f->wanted = groups[i];
+		if (!errand_run(server, &f->errand, PATIENCE_MS) || f->incomplete)
+			return false;
+	}
+	return true;
 }

@@ -13,7 +13,7 @@
 
 #include "base/slice.h"
 #include "server/core/errand.h"
-#include "server/exec/stats.h"
+#include "server/stats/stats.h"
 
 /* Longer texts are left out: lists of nodes. A key has 750 bytes at most when it is escaped. */
 #define FIGURES_TEXT_MAX 1024u
@@ -62,9 +62,10 @@ void figures_fini(struct figures *f);
 /* Forgets all figures. */
 void figures_clear(struct figures *f);
 
-/* Has a worker tell the figures of GROUP, if that is short work. False where it has not begun within MILLISECONDS, or where memory ran
- * out. A group that the server does not have, or that may be long, tells nothing. */
-bool figures_gather(struct figures *f, struct server *server, const char *group, int milliseconds);
+/* Adds the statistics of COUNT GROUPS to F. False if no worker responds in time, or memory ran out.
+ * A group that the server does not have, or that may be long, tells nothing. */
+bool figures_gather(
+    struct figures *f, struct server *server, const char *const *groups, size_t count);
 
 /* Returns the family of the figure NAME of GROUP; NULL: it was not told. */
 struct family *figures_find(const struct figures *f, const char *group, const char *name);

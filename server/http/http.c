@@ -6,8 +6,9 @@
  *	rounds[1]   32 connections, all accepted
  *	rounds[2]   7 connections, accepts            the newest
  *
- * A connection lives for one request. It is gone long before a hundred others have come, unless somebody floods the port: then
- * those go first that have been there longest, but each has LIFE_MIN_MS, so scrapers and probes still get their answers.
+ * A connection is reused only while its round is one of the two newest, so a busy client reconnects
+ * before its round is freed. In a flood the oldest connections go first, but each has LIFE_MIN_MS,
+ * so scrapers and probes still get their answers.
  *
  * evhttp keeps a request until it is whole. Where those of all connections take more than ARRIVING_MAX, the newest round ends before it is
  * full, and the oldest goes as well. A connection that was closed within its request still counts, until its round goes: nobody says so.
@@ -35,15 +36,15 @@
 #include "server/core/settings.h"
 #include "server/core/tls.h"
 #include "server/http/impl.h"
+#include "server/http/origin.h"
+#include "server/http/reply.h"
+#include "server/http/session.h"
 
 #define ROUNDS      4u
 #define ROUND_CONNS (HTTP_CONNS_MAX / ROUNDS)
 
 /* So long the last connection of a round lives at least, in milliseconds: meanwhile others wait to be accepted. */
 #define LIFE_MIN_MS 10u
-
-/* Seconds in which a client has to send or take something. */
-#define SILENCE_MAX 5
 
 /* Bytes of a request: its first lines; and its body, for a server with values up to ITEM_MAX. A client whose value is somewhat too large is told
  * so in a sentence of ours. What comes beyond is not read. */
@@ -59,7 +60,7 @@
 /* A connection, which may be closed already. */
 struct arrival {
 	struct http *http;
-	const struct bufferevent *io;
+	struct session session;
 	size_t bytes; /* that have come of a request, as long as it is not whole */
 };
 
@@ -104,20 +105,41 @@ forget(struct arrival *arrival)
 	arrival->bytes = 0;
 }
 
+/* Returns the connection that uses IO, and in *AGE how many rounds began after it; NULL if there is
+ * none. The search starts with the newest, since IO may have the address of a closed connection. */
+static struct arrival *
+find_arrival(struct http *h, const struct bufferevent *io, unsigned *age)
+{
+	for (*age = 0; *age < ROUNDS; ++*age) {
+		struct round *round = &h->rounds[(h->newest + ROUNDS - *age) % ROUNDS];
+
+		for (unsigned i = round->accepted; i-- > 0;)
+			if (round->arrivals[i].session.io == io)
+				return &round->arrivals[i];
+	}
+	return NULL;
+}
+
 static void
 on_request(struct evhttp_request *request, void *http)
 {
-	const struct bufferevent *io =
+	struct bufferevent *io =
 	    evhttp_connection_get_bufferevent(evhttp_request_get_connection(request));
 	struct http *h = http;
+	unsigned age;
+	struct arrival *arrival = find_arrival(h, io, &age);
 
-	for (unsigned i = 0; i < HTTP_CONNS_MAX; i++) {
-		struct round *round = &h->rounds[i / ROUND_CONNS];
-
-		if (i % ROUND_CONNS < round->accepted && round->arrivals[i % ROUND_CONNS].io == io)
-			forget(&round->arrivals[i % ROUND_CONNS]);
+	if (arrival == NULL) {
+		reply_header(request, "Connection", "close");
+		reply_error(request, HTTP_SERVUNAVAIL, "the server is out of memory");
+		return;
 	}
-	answer_request(&h->site, request);
+	/* Pipelined requests still count. */
+	forget(arrival);
+	arrival->bytes = evbuffer_get_length(bufferevent_get_input(io));
+	h->arriving += arrival->bytes;
+	if (session_begin_request(&arrival->session, request, age < 2))
+		answer_request(&h->site, request);
 }
 
 static void
@@ -125,13 +147,6 @@ accept_no_more(struct evhttp_bound_socket *socket, void *context)
 {
 	(void)context;
 	(void)evconnlistener_disable(evhttp_bound_socket_get_listener(socket));
-}
-
-static void
-accept_again(struct evhttp_bound_socket *socket, void *context)
-{
-	(void)context;
-	(void)evconnlistener_enable(evhttp_bound_socket_get_listener(socket));
 }
 
 /* The newest round accepts no more, and there will be another one as soon as the oldest may go. */
@@ -160,6 +175,9 @@ on_bytes(struct evbuffer *input, const struct evbuffer_cb_info *info, void *arri
 	struct http *h = a->http;
 
 	(void)input;
+	if (info->n_added == 0)
+		return;
+	session_received(&a->session, info->n_added);
 	a->bytes += info->n_added;
 	h->arriving += info->n_added;
 	if (h->arriving > ARRIVING_MAX(h->site.server->settings->item_size_max))
@@ -174,7 +192,7 @@ io_new(struct event_base *base, const struct http *h, const struct listener *soc
 
 	if (socket->tls == TLS_OFF)
 		return bufferevent_socket_new(base, -1, 0);
-	if ((ssl = tls_accept(h->site.server->tls, socket->tls, -1)) == NULL)
+	if ((ssl = tls_accept(h->site.server->tls, socket, -1)) == NULL)
 		return NULL;
 	/* libevent waits for the socket, whatever OpenSSL has read ahead. */
 	SSL_set_read_ahead(ssl, 0);
@@ -191,13 +209,15 @@ on_connection(struct event_base *base, void *entrance)
 	struct http *h = e->http;
 	struct round *round = &h->rounds[h->newest];
 	struct bufferevent *io = io_new(base, h, e->socket);
-	struct arrival *arrival = &round->arrivals[round->accepted];
+	struct arrival *arrival = &round->arrivals[round->accepted], *older;
+	unsigned age;
 
 	ASSERT(round->accepted < ROUND_CONNS);
-	if (arrival->http != NULL)
-		forget(arrival);
-	*arrival = (struct arrival){.http = h, .io = io};
+	if (io != NULL && (older = find_arrival(h, io, &age)) != NULL)
+		forget(older);
+	*arrival = (struct arrival){.http = h};
 	if (io != NULL) {
+		session_init(&arrival->session, io);
 		bufferevent_setwatermark(
 		    io, EV_READ, 0, HEAD_MAX + BODY_MAX(h->site.server->settings->item_size_max));
 		(void)evbuffer_add_cb(bufferevent_get_input(io), on_bytes, arrival);
@@ -249,7 +269,7 @@ server_new(struct http *h, struct entrance *e)
 	evconnlistener_set_error_cb(listener, on_accept_error);
 	evhttp_set_gencb(server, on_request, h);
 	evhttp_set_bevcb(server, on_connection, e);
-	evhttp_set_timeout(server, SILENCE_MAX);
+	evhttp_set_timeout(server, SESSION_STALL_MAX);
 	evhttp_set_max_headers_size(server, HEAD_MAX);
 	evhttp_set_max_body_size(server, body_max);
 	evhttp_set_allowed_methods(server, UINT16_MAX);
@@ -280,21 +300,19 @@ begin_round(struct http *h)
 static void
 on_next(evutil_socket_t fd, short what, void *http)
 {
+	const struct timeval retry = {0, 50000};
 	struct http *h = http;
 
 	(void)fd;
 	(void)what;
 	ASSERT(h->ending);
-	h->ending = false;
-	if (begin_round(h)) {
-		if (h->arriving > ARRIVING_MAX(h->site.server->settings->item_size_max))
-			end_round(h);
+	if (!begin_round(h)) {
+		(void)event_add(h->next, &retry);
 		return;
 	}
-	/* Better a few more connections than none. */
-	h->rounds[h->newest].accepted = 0;
-	for (size_t i = 0; i < h->entrance_count; i++)
-		evhttp_foreach_bound_socket(h->rounds[h->newest].servers[i], accept_again, NULL);
+	h->ending = false;
+	if (h->arriving > ARRIVING_MAX(h->site.server->settings->item_size_max))
+		end_round(h);
 }
 
 /* ---------------------------------------------------------------- the thread */
@@ -371,19 +389,32 @@ make_entrances(struct http *h, const struct listen *listen)
 	return 0;
 }
 
-int
-http_start(struct http **out, struct server *server, const struct listen *listen,
-    struct tokens *tokens, const enum http_phase *phase)
+static void
+announce(const struct http *h)
+{
+	bool on_loopback = false;
+
+	for (size_t i = 0; i < h->entrance_count; i++) {
+		const struct listener *socket = h->entrances[i].socket;
+
+		/* A name is "tcp:" or "tcp6:" and the address. */
+		log_info("metrics and health at http%s://%s", socket->tls != TLS_OFF ? "s" : "",
+		    strchr(socket->name, ':') + 1);
+		on_loopback |= origin_listens_on_loopback(socket->fd);
+	}
+	if (on_loopback)
+		access_warn_of_proxies(&h->site);
+}
+
+static int
+start(struct http **out, const struct http_site *site, const struct listen *listen)
 {
 	struct http *h = calloc(1, sizeof(*h));
 	int error;
 
 	if (h == NULL)
 		return -ENOMEM;
-	h->site.server = server;
-	h->site.phase = phase;
-	h->site.tokens = tokens;
-	h->site.started = (uint64_t)time(NULL) - clock_uptime(server->clock);
+	h->site = *site;
 	error = make_entrances(h, listen);
 	if (error == 0)
 		error = prepare(h);
@@ -394,15 +425,27 @@ http_start(struct http **out, struct server *server, const struct listen *listen
 		return -error;
 	}
 	(void)pthread_setname_np(h->thread, "http");
-	/* A name is "tcp:" or "tcp6:" and the address. */
-	for (size_t i = 0; i < h->entrance_count; i++) {
-		const struct listener *socket = h->entrances[i].socket;
-
-		log_info("metrics and health at http%s://%s", socket->tls != TLS_OFF ? "s" : "",
-		    strchr(socket->name, ':') + 1);
-	}
 	*out = h;
 	return 0;
+}
+
+int
+http_start(
+    struct http **out, struct server *server, const struct listen *listen, struct tokens *tokens)
+{
+	const uint64_t started = (uint64_t)time(NULL) - clock_uptime(server->clock);
+	const int result = start(out,
+	    &(struct http_site){.server = server, .tokens = tokens, .started = started}, listen);
+
+	if (result == 0)
+		announce(*out);
+	return result;
+}
+
+int
+http_start_probes(struct http **out, struct server *server, const struct listen *listen)
+{
+	return start(out, &(struct http_site){.server = server, .probes_only = true}, listen);
 }
 
 void

@@ -18,13 +18,14 @@ struct tokens;
 /* No more connections are open at a time. */
 #define HTTP_CONNS_MAX 128u
 
-/* How far the process is. /readyz answers 200 while the node is whole. */
-enum http_phase { HTTP_STARTS, HTTP_WHOLE, HTTP_ENDS };
+/* Starts the thread, which answers on the sockets of LISTEN. SERVER, whose workers run, LISTEN and TOKENS (may be NULL: see tokens.h)
+ * outlive it. Zero, or a negative errno. */
+int http_start(
+    struct http **out, struct server *server, const struct listen *listen, struct tokens *tokens);
 
-/* Starts the thread, which answers on the sockets of LISTEN. SERVER, whose workers run, LISTEN, TOKENS (may be NULL: see tokens.h) and PHASE
- * (atomic) outlive it. Zero, or a negative errno. */
-int http_start(struct http **out, struct server *server, const struct listen *listen,
-    struct tokens *tokens, const enum http_phase *phase);
+/* The same for a server that is still loading, and has only its settings, TLS and health. The thread
+ * answers /healthz and /readyz, and any other path with 503 and the health's reason. */
+int http_start_probes(struct http **out, struct server *server, const struct listen *listen);
 
 /* Ends the thread and closes its connections, while the workers still run. Leaves NULL. */
 void http_stop(struct http **http);

@@ -7,6 +7,7 @@
 #include <stdbool.h>
 #include <stdint.h>
 
+#include "proto/command.h"
 #include "server/http/figures.h"
 #include "server/http/http.h"
 #include "server/http/latencies.h"
@@ -17,22 +18,26 @@ struct tokens;
 /* What answers need. */
 struct http_site {
 	struct server *server;
-	const enum http_phase *phase; /* atomic */
-	struct tokens *tokens;        /* NULL: --http-token is not given */
-	uint64_t started;             /* when the process began, as Unix time */
-	struct event_base *base;      /* of the thread */
+	struct tokens *tokens;   /* NULL: --http-token is not given */
+	uint64_t started;        /* when the process began, as Unix time */
+	struct event_base *base; /* of the thread */
+	bool probes_only;        /* see http_start_probes */
 
 	/* metrics.c and view.c: of workers, for the answer at hand */
 	struct figures figures;
 
 	/* metrics.c */
 	struct latencies_scale latencies;
-	struct shared_text *metrics; /* the last answer; NULL: there was none */
-	uint64_t metrics_at;         /* when its figures were told, in milliseconds */
+	struct last_metrics {
+		struct shared_text *text; /* NULL: there was none */
+		uint64_t at;              /* when its figures were told, in milliseconds */
+	} metrics[2];                     /* the last answers, without and with key prefixes */
 
 	/* view.c */
 	struct shared_text *overview; /* the same */
 	uint64_t overview_at;
+	struct shared_text *activity;
+	uint64_t activity_at;
 	struct shares *shares; /* of the nodes by the last list, or NULL */
 };
 
@@ -41,11 +46,15 @@ struct http_site {
 /* Answers REQUEST, whatever it asks for. */
 void answer_request(struct http_site *site, struct evhttp_request *request);
 
+/* Whether REQUEST is a GET or a HEAD. */
+bool request_is_read(const struct evhttp_request *request);
+
 /* ---------------------------------------------------------------- access.c */
 
 enum access {
 	ACCESS_ALL,    /* whoever reaches the port */
 	ACCESS_ITEM,   /* who may read or write the item of the key that ends the path */
+	ACCESS_PREFIX, /* who may flush the prefix that ends the path */
 	ACCESS_CLIENT, /* any client of the cache */
 	ACCESS_STATS, /* the same, but for groups of statistics with keys, by the end of the path */
 	ACCESS_KEYS,  /* who may list keys */
@@ -56,6 +65,18 @@ enum access {
  * checked first, and then answer_request is called again. */
 bool access_allows(
     struct http_site *site, struct evhttp_request *request, enum access access, const char *rest);
+
+/* For a route that anyone may read: whether the answer may contain keys or key prefixes. With
+ * KEYS_UNDECIDED a password is being checked, and answer_request is called again. */
+enum key_listing { KEYS_HIDDEN, KEYS_SHOWN, KEYS_UNDECIDED };
+enum key_listing access_key_listing(struct http_site *site, struct evhttp_request *request);
+
+/* Writes the client's address for the log, as in http:10.0.0.1:4711. */
+#define ACCESS_CLIENT_MAX 64u
+void access_client(struct evhttp_request *request, char from[ACCESS_CLIENT_MAX]);
+
+/* Logs a warning if a proxy on this machine would open /v1/admin to its visitors. Any thread. */
+void access_warn_of_proxies(const struct http_site *site);
 
 /* ---------------------------------------------------------------- metrics.c */
 
@@ -70,6 +91,15 @@ void metrics_answer(struct http_site *site, struct evhttp_request *request, cons
 
 /* Reads, stores or deletes the item of KEY, which is written as in a URI. */
 void items_answer(struct http_site *site, struct evhttp_request *request, const char *key);
+#define ITEMS_PATH "/v1/cache/"
+
+/* The row of proto/tbl/rest_commands.h that executes REQUEST, which is for ITEMS_PATH. */
+enum opcode items_command(struct evhttp_request *request);
+
+/* ---------------------------------------------------------------- prefixes.c */
+
+/* Removes all keys that begin with PREFIX, which is written as in a URI. */
+void prefixes_answer(struct http_site *site, struct evhttp_request *request, const char *prefix);
 
 /* ---------------------------------------------------------------- view.c */
 
@@ -77,6 +107,9 @@ void items_answer(struct http_site *site, struct evhttp_request *request, const 
 void view_cluster(struct http_site *site, struct evhttp_request *request, const char *rest);
 void view_overview(struct http_site *site, struct evhttp_request *request, const char *rest);
 void view_stats(struct http_site *site, struct evhttp_request *request, const char *group);
+
+/* Reports the hot keys, latency, miss reasons and slow log of every node. */
+void view_activity(struct http_site *site, struct evhttp_request *request, const char *rest);
 void view_fini(struct http_site *site);
 
 /* ---------------------------------------------------------------- jobs.c */

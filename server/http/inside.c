@@ -10,6 +10,7 @@
 #include "base/assert.h"
 #include "base/number.h"
 #include "base/slice.h"
+#include "proto/rest.h"
 #include "server/core/listen.h"
 #include "server/core/worker.h"
 
@@ -23,13 +24,15 @@ struct inside {
 	struct bufferevent *io;
 	inside_done *done;
 	void *context;
+	enum protocol protocol;
 };
 
-/* Where the connections of this file come from, for the worker. Those of strangers have to log in as others have. */
-static const struct listener here = {
-    .fd = -1, .protocol = BINDING_ASCII, .local = true, .trusted = true, .name = "http"};
-static const struct listener here_as_stranger = {
-    .fd = -1, .protocol = BINDING_ASCII, .local = true, .name = "http"};
+/* Where the connections of this file come from, for the worker. */
+#define HERE(protocol)                                                                             \
+	{                                                                                          \
+		.fd = -1, .speaks = (protocol), .local = true, .trusted = true, .name = "http"     \
+	}
+static const struct listener text_here = HERE(PROTOCOL_TEXT), rest_here = HERE(PROTOCOL_REST);
 
 /* ---------------------------------------------------------------- where an answer ends */
 
@@ -37,17 +40,11 @@ static const struct listener here_as_stranger = {
 static size_t
 value_after(struct slice line)
 {
-	const struct slice begin = SLICE_LITERAL("VA ");
-	const char *end;
 	uint64_t size;
 
-	if (line.len < begin.len || memcmp(line.ptr, begin.ptr, begin.len) != 0)
+	if (!slice_take_prefix(&line, "VA "))
 		return 0;
-	slice_advance(&line, begin.len);
-	end = memchr(line.ptr, ' ', line.len);
-	if (end != NULL)
-		line.len = (size_t)(end - line.ptr);
-	return number_parse_u64(line, &size) ? (size_t)size + 2 : 0;
+	return number_parse_u64(slice_take_until(&line, ' '), &size) ? (size_t)size + 2 : 0;
 }
 
 /* Whether the last line of ANSWER, which has COUNT bytes, is END. */
@@ -85,6 +82,15 @@ is_whole(struct evbuffer *answer)
 	    (size_t)line_end.pos + line_end_len + value_after(slice_of(line, (size_t)n));
 }
 
+static bool
+is_whole_rest(struct evbuffer *answer)
+{
+	char head[REST_HEAD];
+
+	return evbuffer_copyout(answer, head, REST_HEAD) == REST_HEAD &&
+	    evbuffer_get_length(answer) - REST_HEAD >= rest_read_reply(head).size;
+}
+
 /* ---------------------------------------------------------------- events */
 
 static void
@@ -96,11 +102,12 @@ finish(struct inside *inside, struct evbuffer *answer)
 }
 
 static void
-on_read(struct bufferevent *io, void *inside)
+on_read(struct bufferevent *io, void *context)
 {
+	struct inside *inside = context;
 	struct evbuffer *answer = bufferevent_get_input(io);
 
-	if (is_whole(answer))
+	if (inside->protocol == PROTOCOL_REST ? is_whole_rest(answer) : is_whole(answer))
 		finish(inside, answer);
 }
 
@@ -139,12 +146,12 @@ connect_inside(struct event_base *base, struct server *server, const struct list
 }
 
 struct inside *
-inside_ask(struct event_base *base, struct server *server, struct evbuffer *question, bool trusted,
-    inside_done *done, void *context)
+inside_ask(struct event_base *base, struct server *server, enum protocol protocol,
+    struct evbuffer *question, inside_done *done, void *context)
 {
 	struct inside *inside = malloc(sizeof(*inside));
 	struct bufferevent *io = inside != NULL
-	    ? connect_inside(base, server, trusted ? &here : &here_as_stranger)
+	    ? connect_inside(base, server, protocol == PROTOCOL_REST ? &rest_here : &text_here)
 	    : NULL;
 
 	if (io == NULL) {
@@ -152,7 +159,7 @@ inside_ask(struct event_base *base, struct server *server, struct evbuffer *ques
 		return NULL;
 	}
 	ASSERT(done != NULL && evbuffer_get_length(question) > 0);
-	*inside = (struct inside){io, done, context};
+	*inside = (struct inside){io, done, context, protocol};
 	bufferevent_setcb(io, on_read, NULL, on_event, inside);
 	(void)bufferevent_write_buffer(io, question);
 	(void)bufferevent_enable(io, EV_READ | EV_WRITE);

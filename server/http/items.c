@@ -1,13 +1,14 @@
 /* server/http/items.c: /v1/cache/{key}: the items of the cache for clients that speak no memcached.
  *
- *	GET      mg <key> v f c t     the value, and of the item its version (ETag), flags and time to live
- *	PUT      ms <key> <size> c    ?ttl=SECONDS and ?flags=NUMBER; If-Match: a version, If-None-Match: *
- *	DELETE   md <key>             If-Match: a version
+ *	HEAD     as GET, without the value
+ *	GET      the value, and of the item its version (ETag), flags and time to live
+ *	PUT      ?ttl=SECONDS and ?flags=NUMBER; If-Match: a version or *, If-None-Match: *
+ *	DELETE   If-Match: a version; with If-None-Match: * it only tells whether the item exists
  *
- * A key that is no word, since it has blanks or control characters, goes to the worker in base64 (the flag b), which clients of the meta protocol
- * do as well.
+ * A worker executes the request like any other command (proto/rest.h).
  */
 #include <event2/keyvalq_struct.h>
+#include <inttypes.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/queue.h>
@@ -20,25 +21,13 @@
 #include "server/core/settings.h"
 #include "server/http/exchange.h"
 #include "server/http/impl.h"
+#include "server/http/old_peers.h"
 #include "server/http/reply.h"
 
 /* Longer times to live are points in time to memcached's protocol. */
 #define RELATIVE_MAX (60 * 60 * 24 * 30)
 
-/* A first line of an answer is no longer. */
-#define FIRST_LINE_MAX 1024u
-
 /* ---------------------------------------------------------------- what is asked for */
-
-struct wish {
-	char key[STORE_KEY_MAX + 1];
-	const char *encoding; /* " b": KEY is in base64; else "" */
-	uint64_t version;     /* 0 = any */
-	bool only_new;        /* If-None-Match: * */
-	bool only_old;        /* If-Match: * */
-	uint64_t ttl;         /* 0 = for ever */
-	uint32_t flags;
-};
 
 /* Whether KEY is a word of the text protocol. */
 static bool
@@ -52,22 +41,20 @@ is_word(struct slice key)
 
 /* Takes the KEY of a path, as a URI has it. Returns what is wrong with it, or NULL. */
 static const char *
-take_key(struct wish *wish, const char *key)
+take_key(struct rest_request *wish, const char *key)
 {
 	const char *wrong = NULL;
 	size_t len;
 	char *decoded = evhttp_uridecode(key, 0, &len);
 
 	if (decoded == NULL || len == 0 || len > STORE_KEY_MAX) {
-		wrong = "a key has 1 to 250 bytes";
-	} else if (is_word(slice_of(decoded, len))) {
-		wish->encoding = "";
-		(void)snprintf(wish->key, sizeof(wish->key), "%.*s", (int)len, decoded);
-	} else if (BASE64_ENCODED_LEN(len) > STORE_KEY_MAX) {
-		wrong = "a key with blanks or control characters has 1 to 186 bytes";
+		wrong = "a key must be 1 to 250 bytes long";
+	} else if (!is_word(slice_of(decoded, len)) && BASE64_ENCODED_LEN(len) > STORE_KEY_MAX) {
+		wrong = "a key with spaces or control characters must be 1 to 186 bytes long";
 	} else {
-		wish->encoding = " b";
-		*base64_encode(wish->key, slice_of(decoded, len)) = '\0';
+		wish->tagged = !is_word(slice_of(decoded, len));
+		wish->key_len = (uint8_t)len;
+		memcpy(wish->key, decoded, len);
 	}
 	free(decoded);
 	return wrong;
@@ -75,241 +62,259 @@ take_key(struct wish *wish, const char *key)
 
 /* Reads an entity tag: a version in quotes, as answers have it; people forget the quotes. */
 static bool
-take_version(const char *tag, uint64_t *version)
+take_version(struct slice text, uint64_t *version)
 {
-	struct slice text = slice_of_string(tag);
-
 	if (text.len >= 2 && text.ptr[0] == '"' && text.ptr[text.len - 1] == '"')
 		text = slice_of(text.ptr + 1, text.len - 2);
 	return number_parse_u64(text, version) && *version > 0;
 }
 
+/* Whether LIST, the value of If-Match, matches the version CURRENT. A weak tag never does. */
+static bool
+has_tag(const char *list, uint64_t current)
+{
+	uint64_t version;
+
+	while (*(list += strspn(list, ", ")) != '\0') {
+		const struct slice one = slice_of(list, strcspn(list, ", "));
+
+		if (slice_is(one, "*") || (take_version(one, &version) && version == current))
+			return true;
+		list += one.len;
+	}
+	return false;
+}
+
 /* Takes the conditions of REQUEST. Returns what is wrong with them, or NULL. */
 static const char *
-take_conditions(struct wish *wish, struct evhttp_request *request)
+take_conditions(struct rest_request *wish, struct evhttp_request *request)
 {
 	struct evkeyvalq *headers = evhttp_request_get_input_headers(request);
 	const char *match = evhttp_find_header(headers, "If-Match");
 	const char *none = evhttp_find_header(headers, "If-None-Match");
 
-	wish->only_old = match != NULL && strcmp(match, "*") == 0;
-	wish->only_new = none != NULL && strcmp(none, "*") == 0;
-	if (match != NULL && !wish->only_old && !take_version(match, &wish->version))
-		return "If-Match is * or the ETag of an answer";
-	if (none != NULL && !wish->only_new)
-		return "If-None-Match is * here";
-	return wish->only_old && wish->only_new ? "If-Match and If-None-Match exclude each other"
-						: NULL;
+	if (match != NULL && strcmp(match, "*") == 0)
+		wish->condition = REST_IF_PRESENT;
+	else if (match != NULL && !take_version(slice_of_string(match), &wish->version))
+		return "If-Match must be * or an ETag from a previous response";
+	if (none != NULL && strcmp(none, "*") != 0)
+		return "If-None-Match must be *";
+	if (none != NULL)
+		wish->condition = REST_IF_ABSENT;
+	return match != NULL && none != NULL ? "If-Match and If-None-Match cannot be used together"
+					     : NULL;
+}
+
+/* Returns TTL as an exptime. The protocol's last point in time is in January 2038; a cache may
+ * drop an item early, so a longer TTL ends there. */
+static int32_t
+exptime_of(uint64_t ttl)
+{
+	const uint64_t now = (uint64_t)time(NULL);
+
+	if (ttl <= RELATIVE_MAX)
+		return (int32_t)ttl;
+	if (now + RELATIVE_MAX >= INT32_MAX)
+		return RELATIVE_MAX;
+	return ttl < INT32_MAX - now ? (int32_t)(now + ttl) : INT32_MAX;
 }
 
 /* Takes what stands behind the question mark of a PUT. Returns what is wrong with it, or NULL. */
 static const char *
-take_query(struct wish *wish, struct evhttp_request *request)
+take_query(struct rest_request *wish, struct evhttp_request *request)
 {
 	const char *query = evhttp_uri_get_query(evhttp_request_get_evhttp_uri(request));
 	const char *wrong = NULL;
 	const struct evkeyval *one;
 	struct evkeyvalq all;
+	uint64_t ttl = 0;
 
 	if (query == NULL || query[0] == '\0')
 		return NULL;
 	if (evhttp_parse_query_str(query, &all) != 0)
-		return "what follows the question mark is name=value&name=value";
+		return "malformed query string; expected name=value&name=value";
 	TAILQ_FOREACH(one, &all, next) {
 		const struct slice value = slice_of_string(one->value);
 
-		if (strcmp(one->key, "ttl") == 0 && !number_parse_u64(value, &wish->ttl))
-			wrong = "ttl is a number of seconds; 0 = for ever";
+		if (strcmp(one->key, "ttl") == 0 && !number_parse_u64(value, &ttl))
+			wrong = "ttl must be a number of seconds; 0 means no expiry";
 		else if (strcmp(one->key, "flags") == 0 && !number_parse_u32(value, &wish->flags))
-			wrong = "flags is a number below 4294967296";
+			wrong = "flags must be a number below 4294967296";
 		else if (strcmp(one->key, "ttl") != 0 && strcmp(one->key, "flags") != 0)
-			wrong = "only ttl and flags may follow the question mark";
+			wrong = "unknown query parameter; only ttl and flags are supported";
 	}
 	evhttp_clear_headers(&all);
+	wish->exptime = exptime_of(ttl);
+	return wrong;
+}
+
+enum opcode
+items_command(struct evhttp_request *request)
+{
+	const struct evkeyvalq *headers = evhttp_request_get_input_headers(request);
+
+	if (request_is_read(request))
+		return OP_REST_GET;
+	if (evhttp_request_get_command(request) == EVHTTP_REQ_PUT)
+		return OP_REST_PUT;
+	return evhttp_find_header(headers, "If-None-Match") != NULL ? OP_REST_EXISTS
+								    : OP_REST_DELETE;
+}
+
+/* Reads REQUEST, which is for KEY, into WISH. Returns what is wrong with it, or NULL. */
+static const char *
+take_request(struct rest_request *wish, struct evhttp_request *request, const char *key)
+{
+	const char *wrong;
+
+	*wish = (struct rest_request){.op = items_command(request)};
+	if ((wrong = take_key(wish, key)) != NULL || wish->op == OP_REST_GET ||
+	    (wrong = take_conditions(wish, request)) != NULL || wish->op != OP_REST_PUT)
+		return wrong;
+	wish->size = (uint32_t)evbuffer_get_length(evhttp_request_get_input_buffer(request));
+	if ((wrong = take_query(wish, request)) == NULL &&
+	    evhttp_find_header(evhttp_request_get_input_headers(request), "Content-Range") != NULL)
+		wrong = "Content-Range is not supported; send the whole value";
 	return wrong;
 }
 
 /* ---------------------------------------------------------------- answers of workers */
 
-/* Takes the first line off ANSWER, without its end. */
-static struct slice
-first_line(struct evbuffer *answer, char text[FIRST_LINE_MAX])
-{
-	size_t end_len;
-	const struct evbuffer_ptr end =
-	    evbuffer_search_eol(answer, NULL, &end_len, EVBUFFER_EOL_CRLF_STRICT);
-	const size_t len = (size_t)end.pos < FIRST_LINE_MAX ? (size_t)end.pos : FIRST_LINE_MAX;
-
-	ASSERT(end.pos >= 0);
-	(void)evbuffer_copyout(answer, text, len);
-	(void)evbuffer_drain(answer, (size_t)end.pos + end_len);
-	return slice_of(text, len);
-}
-
-static bool
-begins_with(struct slice line, const char *word)
-{
-	return line.len >= strlen(word) && memcmp(line.ptr, word, strlen(word)) == 0;
-}
-
-/* Answers what is the same for all methods: LINE is no success. */
+/* MESSAGE is that of REST_FAILED. */
 static void
-answer_failure(struct evhttp_request *request, struct slice line)
+answer_failure(struct evhttp_request *request, enum rest_status status, struct evbuffer *message)
 {
-	if (begins_with(line, "EN") || begins_with(line, "NF"))
-		reply_error(request, HTTP_NOTFOUND, "there is no such key");
-	else if (begins_with(line, "EX"))
-		reply_error(request, REPLY_PRECONDITION, "the item has changed since");
-	else if (begins_with(line, "NS"))
-		reply_error(request, REPLY_PRECONDITION, "the condition does not hold");
-	else if (begins_with(line, "SERVER_ERROR object too large"))
-		reply_error(request, HTTP_ENTITYTOOLARGE, "the value is larger than -I allows");
-	else if (begins_with(line, "CLIENT_ERROR"))
-		reply_error(request, HTTP_BADREQUEST, "%.*s", (int)line.len, line.ptr);
+	if (status == REST_NOT_FOUND)
+		reply_error(request, HTTP_NOTFOUND, "key not found");
+	else if (status == REST_CHANGED)
+		reply_error(
+		    request, REPLY_PRECONDITION, "the item has changed: its ETag does not match");
+	else if (status == REST_NOT_STORED)
+		reply_error(request, REPLY_PRECONDITION, "precondition failed");
+	else if (status == REST_TOO_LARGE)
+		reply_error(
+		    request, HTTP_ENTITYTOOLARGE, "the value exceeds the maximum item size (-I)");
 	else
-		reply_error(request, HTTP_SERVUNAVAIL, "%.*s", (int)line.len, line.ptr);
-}
-
-/* Adds the headers that tell the flags of LINE: c123 the version, f0 the flags, t59 the time to live. */
-static void
-add_headers(struct evhttp_request *request, struct slice line)
-{
-	char text[FIRST_LINE_MAX + 4], *word, *rest = text;
-
-	(void)snprintf(text, sizeof(text), "%.*s", (int)line.len, line.ptr);
-	while ((word = strsep(&rest, " ")) != NULL) {
-		char tag[32];
-
-		(void)snprintf(tag, sizeof(tag), "\"%s\"", word + (word[0] != '\0'));
-		if (word[0] == 'c')
-			reply_header(request, "ETag", tag);
-		else if (word[0] == 'f')
-			reply_header(request, "Ringcache-Flags", word + 1);
-		else if (word[0] == 't' && word[1] != '-')
-			reply_header(request, "Ringcache-TTL", word + 1);
-	}
+		reply_error(request, HTTP_SERVUNAVAIL, "%.*s", (int)evbuffer_get_length(message),
+		    (const char *)evbuffer_pullup(message, -1));
 }
 
 static void
-answer_value(struct http_site *site, struct evhttp_request *request, struct evbuffer *answer)
+add_number(struct evhttp_request *request, const char *name, uint64_t number, const char *quote)
 {
-	char text[FIRST_LINE_MAX];
-	const struct slice line = first_line(answer, text);
-	struct evbuffer *body;
+	char text[NUMBER_U64_MAX_LEN + 3];
 
-	(void)site;
-	if (!begins_with(line, "VA ")) {
-		answer_failure(request, line);
-		return;
+	(void)snprintf(text, sizeof(text), "%s%" PRIu64 "%s", quote, number, quote);
+	reply_header(request, name, text);
+}
+
+/* Answers a read whose item exists. For the preconditions see RFC 9110, section 13.2.2. An ETag in
+ * If-None-Match never matches: versions repeat after a restart, so 304 could confirm a stale value. */
+static void
+answer_value(struct evhttp_request *request, const struct rest_reply *reply, struct evbuffer *value)
+{
+	const struct evkeyvalq *headers = evhttp_request_get_input_headers(request);
+	const char *match = evhttp_find_header(headers, "If-Match");
+	const char *none = evhttp_find_header(headers, "If-None-Match");
+
+	add_number(request, "Ringcache-Flags", reply->flags, "");
+	add_number(request, "ETag", reply->version, "\"");
+	if (reply->ttl != REST_NO_TTL)
+		add_number(request, "Ringcache-TTL", reply->ttl, "");
+	if (match != NULL && !has_tag(match, reply->version))
+		answer_failure(request, REST_CHANGED, NULL);
+	else if (none != NULL && strcmp(none, "*") == 0)
+		reply_body(request, HTTP_NOTMODIFIED, NULL, NULL);
+	else
+		reply_body(request, HTTP_OK, REPLY_BYTES, value);
+}
+
+/* Answers REQUEST by REPLY. ANSWER begins with the bytes that follow REPLY. */
+static void
+answer_reply(
+    struct evhttp_request *request, const struct rest_reply *reply, struct evbuffer *answer)
+{
+	const enum opcode op = items_command(request);
+	struct evbuffer *body = evbuffer_new();
+
+	if (body == NULL || evbuffer_remove_buffer(answer, body, reply->size) < 0) {
+		reply_error(request, HTTP_SERVUNAVAIL, "the server is out of memory");
+	} else if (reply->status != REST_OK) {
+		answer_failure(request, (enum rest_status)reply->status, body);
+	} else if (op == OP_REST_GET) {
+		answer_value(request, reply, body);
+	} else if (op == OP_REST_PUT) {
+		add_number(request, "ETag", reply->version, "\"");
+		reply_body(request, HTTP_NOCONTENT, NULL, NULL);
+	} else if (op == OP_REST_EXISTS) {
+		answer_failure(request, REST_NOT_STORED, NULL);
+	} else {
+		reply_body(request, HTTP_NOCONTENT, NULL, NULL);
 	}
-	add_headers(request, line);
-	/* Behind the value is a line end. */
-	body = evbuffer_new();
-	if (body != NULL)
-		(void)evbuffer_remove_buffer(answer, body, evbuffer_get_length(answer) - 2);
-	reply_body(request, HTTP_OK, REPLY_BYTES, body);
 	if (body != NULL)
 		evbuffer_free(body);
 }
 
 static void
-answer_change(struct http_site *site, struct evhttp_request *request, struct evbuffer *answer)
+on_meta_answer(
+    struct http_site *site UNUSED, struct evhttp_request *request, struct evbuffer *answer)
 {
-	char text[FIRST_LINE_MAX];
-	const struct slice line = first_line(answer, text);
+	const struct rest_reply reply = old_peer_reply(answer);
 
-	(void)site;
-	if (!begins_with(line, "HD")) {
-		answer_failure(request, line);
-		return;
-	}
-	add_headers(request, line);
-	reply_body(request, HTTP_NOCONTENT, NULL, NULL);
+	answer_reply(request, &reply, answer);
+}
+
+static void ask(struct http_site *site, struct evhttp_request *request, const char *key,
+    enum protocol protocol);
+
+static void
+on_answer(struct http_site *site, struct evhttp_request *request, struct evbuffer *answer)
+{
+	const char *path = evhttp_uri_get_path(evhttp_request_get_evhttp_uri(request));
+	char head[REST_HEAD] = {0};
+	struct rest_reply reply;
+
+	(void)evbuffer_remove(answer, head, REST_HEAD);
+	reply = rest_read_reply(head);
+	if (reply.status == REST_PEER_TOO_OLD)
+		ask(site, request, path + strlen(ITEMS_PATH), PROTOCOL_TEXT);
+	else
+		answer_reply(request, &reply, answer);
 }
 
 /* ---------------------------------------------------------------- questions */
 
-/* Appends the flag by which an item is changed only where it has the version of WISH. */
+/* The value stays in REQUEST, because an old peer may need it again. */
 static void
-add_version(struct evbuffer *question, const struct wish *wish)
+ask(struct http_site *site, struct evhttp_request *request, const char *key, enum protocol protocol)
 {
-	if (wish->version > 0)
-		(void)evbuffer_add_printf(question, " C%llu", (unsigned long long)wish->version);
-}
+	struct evbuffer *value = evhttp_request_get_input_buffer(request), *question = NULL;
+	char head[REST_HEAD + PROTO_KEY_MAX];
+	struct rest_request wish;
+	const char *wrong = take_request(&wish, request, key);
 
-static void
-add_mode(struct evbuffer *question, const struct wish *wish)
-{
-	if (wish->only_new)
-		(void)evbuffer_add_printf(question, " ME");
-	else if (wish->only_old)
-		(void)evbuffer_add_printf(question, " MR");
-}
-
-static void
-add_ms(struct evbuffer *question, const struct wish *wish, struct evbuffer *value)
-{
-	uint64_t ttl = wish->ttl > RELATIVE_MAX ? wish->ttl + (uint64_t)time(NULL) : wish->ttl;
-
-	(void)evbuffer_add_printf(question, "ms %s %zu c F%u%s", wish->key,
-	    evbuffer_get_length(value), wish->flags, wish->encoding);
-	if (ttl > 0)
-		(void)evbuffer_add_printf(question, " T%llu", (unsigned long long)ttl);
-	add_version(question, wish);
-	add_mode(question, wish);
-	(void)evbuffer_add_printf(question, "\r\n");
-	(void)evbuffer_add_buffer(question, value);
-	(void)evbuffer_add(question, "\r\n", 2);
-}
-
-static void
-ask(struct http_site *site, struct evhttp_request *request, const struct wish *wish)
-{
-	struct evbuffer *question = evbuffer_new();
-
-	ASSERT(wish->key[0] != '\0');
-	if (question == NULL) {
+	if (wrong != NULL) {
+		reply_error(request, HTTP_BADREQUEST, "%s", wrong);
+	} else if (evbuffer_get_length(value) > site->server->settings->item_size_max) {
+		answer_failure(request, REST_TOO_LARGE, NULL);
+	} else if ((question = evbuffer_new()) == NULL) {
 		reply_error(request, HTTP_SERVUNAVAIL, "the server is out of memory");
-		return;
+	} else if (protocol == PROTOCOL_TEXT) {
+		old_peer_ask(question, &wish, value);
+		exchange_begin(site, request, protocol, question, on_meta_answer);
+	} else {
+		(void)evbuffer_add(
+		    question, head, (size_t)(rest_write_request(head, &wish) - head));
+		if (wish.op == OP_REST_PUT)
+			(void)evbuffer_add_buffer_reference(question, value);
+		exchange_begin(site, request, protocol, question, on_answer);
 	}
-	switch (evhttp_request_get_command(request)) {
-	case EVHTTP_REQ_PUT:
-		add_ms(question, wish, evhttp_request_get_input_buffer(request));
-		exchange_begin(site, request, question, answer_change);
-		break;
-	case EVHTTP_REQ_DELETE:
-		(void)evbuffer_add_printf(question, "md %s%s", wish->key, wish->encoding);
-		add_version(question, wish);
-		(void)evbuffer_add_printf(question, "\r\n");
-		exchange_begin(site, request, question, answer_change);
-		break;
-	default:
-		(void)evbuffer_add_printf(
-		    question, "mg %s v f c t%s\r\n", wish->key, wish->encoding);
-		exchange_begin(site, request, question, answer_value);
-	}
-	evbuffer_free(question);
+	if (question != NULL)
+		evbuffer_free(question);
 }
 
 void
 items_answer(struct http_site *site, struct evhttp_request *request, const char *key)
 {
-	const enum evhttp_cmd_type method = evhttp_request_get_command(request);
-	struct wish wish = {0};
-	const char *wrong = take_key(&wish, key);
-
-	if (wrong == NULL && method != EVHTTP_REQ_GET)
-		wrong = take_conditions(&wish, request);
-	if (wrong == NULL && method == EVHTTP_REQ_PUT)
-		wrong = take_query(&wish, request);
-	if (wrong != NULL) {
-		reply_error(request, HTTP_BADREQUEST, "%s", wrong);
-		return;
-	}
-	if (evbuffer_get_length(evhttp_request_get_input_buffer(request)) >
-	    site->server->settings->item_size_max) {
-		reply_error(request, HTTP_ENTITYTOOLARGE, "the value is larger than -I allows");
-		return;
-	}
-	ask(site, request, &wish);
+	ask(site, request, key, PROTOCOL_REST);
 }

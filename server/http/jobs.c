@@ -1,9 +1,8 @@
-/* server/http/jobs.c: /v1/admin: has the nodes of a cluster take their keys again, and tells of jobs (cluster/job.h).
+/* server/http/jobs.c: /v1/admin: has the nodes of a cluster take their keys again, and tells of jobs (cluster/agreement/job.h).
  *
  * A node owns no keys where an operator has given them to others (ringctl failover), or where it came back and nobody has said since that
  * it may. A job whose goal is the present list with all nodes in their places gives them back, step by step. */
 #include <stdlib.h>
-#include <string.h>
 
 #include "base/assert.h"
 #include "base/json.h"
@@ -74,11 +73,11 @@ jobs_answer(struct http_site *site, struct evhttp_request *request, const char *
 	uint64_t wanted;
 
 	if (!number_parse_u64(slice_of_string(id), &wanted) || wanted == 0) {
-		reply_error(request, HTTP_BADREQUEST, "the id of a job is a number");
+		reply_error(request, HTTP_BADREQUEST, "the job ID must be a number");
 		return;
 	}
 	if (site->server->cluster == NULL) {
-		reply_error(request, HTTP_NOTFOUND, "this server is no node of a cluster");
+		reply_error(request, HTTP_NOTFOUND, "this server is not part of a cluster");
 		return;
 	}
 	job = last_job(site);
@@ -88,7 +87,7 @@ jobs_answer(struct http_site *site, struct evhttp_request *request, const char *
 	}
 	free(job.goal);
 	reply_error(request, HTTP_NOTFOUND,
-	    job.id > wanted ? "another job has followed that one" : "there was no such job");
+	    job.id > wanted ? "that job has been superseded by a newer one" : "job not found");
 }
 
 /* ---------------------------------------------------------------- a new one */
@@ -136,7 +135,7 @@ look(struct http_site *site, struct evhttp_request *request, uint64_t note)
 		exchange_wait(site, request, LOOK_MS, look, note + TOPOLOGY_EPOCH_MAX + 1);
 	else
 		reply_error(request, HTTP_SERVUNAVAIL,
-		    "the voters have not begun the job: ringctl status tells whether most of them are heard");
+		    "the cluster did not start the job; check for quorum with ringctl status");
 }
 
 /* Asks the voters for a job that ends with all nodes of LIST in their places. */
@@ -163,21 +162,25 @@ void
 jobs_rebalance(struct http_site *site, struct evhttp_request *request, const char *rest)
 {
 	struct cluster *cl = site->server->cluster;
+	char client[ACCESS_CLIENT_MAX];
 	struct topology *list;
 	struct job before;
 
 	(void)rest;
 	if (cl == NULL || !votes_rule(cl)) {
 		reply_error(request, REPLY_CONFLICT,
-		    cl == NULL ? "this server is no node of a cluster"
-			       : "the nodes do not vote about their list: ringctl changes it");
+		    cl == NULL
+			? "this server is not part of a cluster"
+			: "rebalance requires automatic failover, which is off; use ringctl failover --back NODE instead");
 		return;
 	}
 	before = last_job(site);
 	free(before.goal);
 	list = present_list(site);
+	access_client(request, client);
+	membership_thread_note_request(cl->thread, client, SLICE_LITERAL(""));
 	if (list == NULL || !ask_voters(cl, list))
-		reply_error(request, HTTP_SERVUNAVAIL, "the server is too busy to answer");
+		reply_error(request, HTTP_SERVUNAVAIL, "the server is too busy; try again later");
 	else
 		look(site, request, before.id);
 	topology_free(&list);

@@ -3,7 +3,6 @@
 
 #include "base/assert.h"
 #include "base/atomics.h"
-#include "server/core/clock.h"
 #include "server/core/latency.h"
 #include "server/core/worker.h"
 
@@ -19,7 +18,8 @@ static const struct {
 	[LATENCY_CLASS(                                                                            \
 	    LATENCY_TEXT, LATENCY_##symbol)] = {"text", name},                                     \
 			  [LATENCY_CLASS(LATENCY_META, LATENCY_##symbol)] = {"meta", name},        \
-			  [LATENCY_CLASS(LATENCY_BINARY, LATENCY_##symbol)] = {"binary", name},
+			  [LATENCY_CLASS(LATENCY_BINARY, LATENCY_##symbol)] = {"binary", name},    \
+			  [LATENCY_CLASS(LATENCY_RESP, LATENCY_##symbol)] = {"resp", name},
 #include "server/core/tbl/latencies.h"
 #undef LATENCY
 };
@@ -92,8 +92,8 @@ latencies_write(struct latencies_scale *scale, const struct server *server, FILE
 
 	if (!is_known(scale))
 		return;
-	(void)fputs("# HELP " NAME " time from the arrival of requests to their answers\n"
-		    "# TYPE " NAME " histogram\n",
+	(void)fputs("# HELP " NAME " request latency, from arrival to reply\n# TYPE " NAME
+		    " histogram\n",
 	    out);
 	for (uint32_t i = 0; i < server->worker_count; i++)
 		used |= load_relaxed(&server->workers[i]->latencies->used);

@@ -1,20 +1,17 @@
 /* server/http/metrics.c: the answer to /metrics. The text of the last answer is kept: scrapers that come at the same time get the same one, so
  * however many ask, workers are asked a few times a second at most. */
 #include "server/core/clock.h"
+#include "server/core/health.h"
 #include "server/http/exposition.h"
 #include "server/http/impl.h"
-#include "server/http/process.h"
 #include "server/http/reply.h"
+#include "server/stats/process.h"
 
 /* So old the figures of an answer may be, in milliseconds. */
 #define FRESH_MS 100u
 
-/* So long a worker may take to begin with a group. */
-#define PATIENCE_MS 500
-
-/* Each of them is an errand of its own, so that a worker is never away for long. */
-static const char *const groups[] = {
-    "", "settings", "items", "slabs", "misses", "evictions", "node", "replication"};
+static const char *const groups[] = {"", "settings", "items", "slabs", "misses", "evictions",
+    "hotkeys", "journal", "warm", "pubsub", "node", "replication"};
 
 static bool
 gather(struct http_site *site)
@@ -23,10 +20,30 @@ gather(struct http_site *site)
 
 	figures_clear(f);
 	process_tell(&f->sink, site->started);
-	for (size_t i = 0; i < sizeof(groups) / sizeof(groups[0]); i++)
-		if (!figures_gather(f, site->server, groups[i], PATIENCE_MS))
-			return false;
-	return true;
+	return figures_gather(f, site->server, groups, sizeof(groups) / sizeof(groups[0]));
+}
+
+/* One sample for each state, so that an alert can name the fault. */
+static void
+write_health(struct server *server, FILE *out)
+{
+	const enum health_state now = health_read(server).state;
+
+	(void)fputs("# HELP ringcache_health 1 for the node's current health state, otherwise 0\n"
+		    "# TYPE ringcache_health gauge\n",
+	    out);
+	for (enum health_state state = 0; state < HEALTH_STATES; state++)
+		(void)fprintf(
+		    out, "ringcache_health{state=\"%s\"} %d\n", health_name(state), state == now);
+}
+
+static void
+write_release(FILE *out)
+{
+	(void)fputs("# HELP ringcache_build_info always 1; the label is the Ringcache release\n"
+		    "# TYPE ringcache_build_info gauge\n"
+		    "ringcache_build_info{release=\"" PACKAGE_VERSION "\"} 1\n",
+	    out);
 }
 
 static void
@@ -35,32 +52,40 @@ write_metrics(void *context, FILE *out)
 	struct http_site *site = context;
 
 	exposition_write(&site->figures, out);
+	write_health(site->server, out);
+	write_release(out);
 	latencies_write(&site->latencies, site->server, out);
 }
 
-/* Whether there is an answer, which may have to be made. */
-static bool
-is_fresh(struct http_site *site)
+/* Returns the answer, which may have to be made; NULL if that fails. */
+static struct shared_text *
+fresh_metrics(struct http_site *site, bool with_prefixes)
 {
+	struct last_metrics *last = &site->metrics[with_prefixes];
 	struct shared_text *fresh;
 
-	if (site->metrics != NULL && monotonic_ms() - site->metrics_at < FRESH_MS)
-		return true;
-	fresh = gather(site) ? shared_text_new(write_metrics, site) : NULL;
-	if (fresh == NULL)
-		return false;
-	shared_text_release(&site->metrics);
-	site->metrics = fresh;
-	site->metrics_at = monotonic_ms();
-	return true;
+	if (last->text != NULL && monotonic_ms() - last->at < FRESH_MS)
+		return last->text;
+	if (!gather(site))
+		return NULL;
+	if (!with_prefixes)
+		exposition_omit(&site->figures, "prefixes");
+	if ((fresh = shared_text_new(write_metrics, site)) == NULL)
+		return NULL;
+	shared_text_release(&last->text);
+	*last = (struct last_metrics){fresh, monotonic_ms()};
+	return fresh;
 }
 
 void
 metrics_answer(struct http_site *site, struct evhttp_request *request, const char *rest)
 {
+	const enum key_listing listing = access_key_listing(site, request);
+
 	(void)rest;
-	reply_shared(request, HTTP_OK, "text/plain; version=0.0.4; charset=utf-8",
-	    is_fresh(site) ? site->metrics : NULL);
+	if (listing != KEYS_UNDECIDED)
+		reply_shared(request, HTTP_OK, "text/plain; version=0.0.4; charset=utf-8",
+		    fresh_metrics(site, listing == KEYS_SHOWN));
 }
 
 bool
@@ -73,6 +98,7 @@ metrics_init(struct http_site *site)
 void
 metrics_fini(struct http_site *site)
 {
-	shared_text_release(&site->metrics);
+	shared_text_release(&site->metrics[false].text);
+	shared_text_release(&site->metrics[true].text);
 	figures_fini(&site->figures);
 }

@@ -28,7 +28,13 @@ reply_body(struct evhttp_request *request, int status, const char *type, struct 
 	/* No browser takes a value of the cache for a page, and none keeps an answer. */
 	reply_header(request, "X-Content-Type-Options", "nosniff");
 	reply_header(request, "Cache-Control", "no-store");
-	reply_header(request, "Connection", "close");
+	if (body != NULL && evhttp_request_get_command(request) == EVHTTP_REQ_HEAD) {
+		char length[24];
+
+		(void)snprintf(length, sizeof(length), "%zu", evbuffer_get_length(body));
+		reply_header(request, "Content-Length", length);
+		body = NULL;
+	}
 	evhttp_send_reply(request, status, NULL, body);
 }
 
@@ -37,8 +43,7 @@ reply_text(struct evhttp_request *request, int status, const char *type, struct 
 {
 	struct evbuffer *body = evbuffer_new();
 
-	/* The answer to a HEAD has none. Where memory is out there is none, either. */
-	if (body != NULL && evhttp_request_get_command(request) != EVHTTP_REQ_HEAD)
+	if (body != NULL)
 		(void)evbuffer_add(body, text.ptr, text.len);
 	reply_body(request, status, type, body);
 	if (body != NULL)
@@ -53,7 +58,7 @@ reply_shared(struct evhttp_request *request, int status, const char *type, struc
 	if (body != NULL && text != NULL && shared_text_send(text, body))
 		reply_body(request, status, type, body);
 	else
-		reply_error(request, HTTP_SERVUNAVAIL, "the server is too busy to answer");
+		reply_error(request, HTTP_SERVUNAVAIL, "the server is too busy; try again later");
 	if (body != NULL)
 		evbuffer_free(body);
 }

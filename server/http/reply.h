@@ -1,4 +1,4 @@
-/* server/http/reply.h: how answers are sent. Each connection has one request: so none is idle. */
+/* server/http/reply.h: how answers are sent. */
 #ifndef SERVER_HTTP_REPLY_H
 #define SERVER_HTTP_REPLY_H
 
@@ -21,7 +21,8 @@
 /* Adds a header to the answer to REQUEST. The value may be any text: a line end in it ends it. */
 void reply_header(struct evhttp_request *request, const char *name, const char *value);
 
-/* Sends BODY, of TYPE, which is moved out of it; NULL: there is none. */
+/* Sends BODY, of TYPE, which is moved out of it; NULL: there is none. A HEAD request gets only
+ * its length. */
 void reply_body(
     struct evhttp_request *request, int status, const char *type, struct evbuffer *body);
 

@@ -5,9 +5,9 @@
 #include <openssl/evp.h>
 #include <stdlib.h>
 #include <string.h>
-#include <sys/stat.h>
 
 #include "base/assert.h"
+#include "base/file_watch.h"
 #include "base/log.h"
 #include "base/text_file.h"
 
@@ -18,9 +18,11 @@
 
 struct tokens {
 	const char *path;
-	struct stat seen; /* the file as it was read last */
+	struct file_watch file;
 	unsigned count;
-	unsigned char digests[TOKENS_MAX][DIGEST];
+
+	/* Each token without its quotes, and as written: clients of 0.2.0 send the quotes. */
+	unsigned char digests[TOKENS_MAX][2][DIGEST];
 };
 
 static bool
@@ -39,6 +41,16 @@ is_token(struct slice token)
 	return token.len > 0;
 }
 
+static struct slice
+unquoted(struct slice token)
+{
+	const char quote = token.ptr[0];
+
+	if (token.len < 2 || (quote != '"' && quote != '\'') || token.ptr[token.len - 1] != quote)
+		return token;
+	return slice_of(token.ptr + 1, token.len - 2);
+}
+
 /* Reads the lines of F into T. False, with the reason in the log, where one is wrong or none has a token. */
 static bool
 parse(struct tokens *t, struct text_file *f)
@@ -50,9 +62,9 @@ parse(struct tokens *t, struct text_file *f)
 
 		if (token.ptr[0] == '#')
 			continue;
-		if (!is_token(token)) {
+		if (!is_token(unquoted(token))) {
 			log_error(
-			    "line %u of %s is no token: a token is one word of letters, digits and signs of ASCII",
+			    "invalid token in line %u of %s: a token must be one word of printable ASCII characters",
 			    f->line, t->path);
 			return false;
 		}
@@ -60,11 +72,13 @@ parse(struct tokens *t, struct text_file *f)
 			log_error("%s has more than %u tokens", t->path, TOKENS_MAX);
 			return false;
 		}
-		if (!digest(token, t->digests[t->count++]))
+		if (!digest(unquoted(token), t->digests[t->count][0]) ||
+		    !digest(token, t->digests[t->count][1]))
 			return false;
+		t->count++;
 	}
 	if (t->count == 0)
-		log_error("%s has no token", t->path);
+		log_error("%s contains no tokens", t->path);
 	return t->count > 0;
 }
 
@@ -77,7 +91,6 @@ load(struct tokens *t)
 
 	if (error != 0)
 		log_error("cannot read the tokens in %s: %s", t->path, strerror(error));
-	t->seen = f.stat;
 	text_file_fini(&f);
 	return good;
 }
@@ -86,17 +99,15 @@ load(struct tokens *t)
 static void
 follow_file(struct tokens *t)
 {
-	struct stat now;
 	struct tokens *fresh;
 
-	if (stat(t->path, &now) != 0 || file_is_same(&t->seen, &now))
-		return;
-	t->seen = now;
-	if (!tokens_new(&fresh, t->path))
+	if (!file_watch_changed(&t->file, t->path) || !t->file.exists ||
+	    !tokens_new(&fresh, t->path))
 		return;
 	*t = *fresh;
 	tokens_free(&fresh);
-	log_info("read %u tokens from %s", t->count, t->path);
+	log_notice("read %u tokens from %s, owned by uid %u", t->count, t->path,
+	    (unsigned)t->file.status.st_uid);
 }
 
 bool
@@ -109,8 +120,8 @@ tokens_has(struct tokens *t, struct slice token)
 	follow_file(t);
 	if (!digest(token, asked))
 		return false;
-	for (unsigned i = 0; i < t->count; i++)
-		found |= CRYPTO_memcmp(asked, t->digests[i], DIGEST) == 0;
+	for (unsigned i = 0; i < 2 * t->count; i++)
+		found |= CRYPTO_memcmp(asked, t->digests[i / 2][i % 2], DIGEST) == 0;
 	return found != 0;
 }
 
@@ -124,6 +135,7 @@ tokens_new(struct tokens **out, const char *path)
 		return false;
 	}
 	t->path = path;
+	file_watch_reset(&t->file, path);
 	if (load(t)) {
 		*out = t;
 		return true;

@@ -1,12 +1,14 @@
 /* server/http/view.c: the cluster and its nodes, and the figures of this one, as JSON. The page at / shows them.
  *
- * What the nodes tell comes from `stats cluster`, for which a worker asks them all. The other figures are those of this node. */
+ * What the nodes tell comes from `stats cluster`, for which a worker asks them all. So does `stats activity`.
+ * The other figures are those of this node. */
 #include <stdlib.h>
 #include <string.h>
 #include <time.h>
 
 #include "base/assert.h"
 #include "base/json.h"
+#include "base/printable.h"
 #include "cluster/moves.h"
 #include "server/core/clock.h"
 #include "server/core/server.h"
@@ -16,9 +18,6 @@
 
 /* So old an overview may be, in milliseconds: whoever looks at the same time gets the same one. */
 #define FRESH_MS 200u
-
-/* So long a worker may take to begin with a group. */
-#define PATIENCE_MS 500
 
 /* What part of the keys each node owns by the list with this digest. */
 struct shares {
@@ -36,12 +35,10 @@ struct line {
 static bool
 next_line(struct slice *text, struct line *line)
 {
-	const struct slice begin = SLICE_LITERAL("STAT ");
 	const char *end = text->len > 0 ? memchr(text->ptr, '\r', text->len) : NULL, *blank;
 
-	if (end == NULL || text->len < begin.len || memcmp(text->ptr, begin.ptr, begin.len) != 0)
+	if (end == NULL || !slice_take_prefix(text, "STAT "))
 		return false;
-	slice_advance(text, begin.len);
 	blank = memchr(text->ptr, ' ', (size_t)(end - text->ptr));
 	if (blank == NULL)
 		return false;
@@ -98,6 +95,17 @@ shares_of(struct http_site *site, const struct topology *t)
 	return site->shares;
 }
 
+/* Whether the value of LINE is a string in JSON. An id is, because it may exceed JavaScript's
+ * integers. */
+static bool
+is_text(const struct line *line)
+{
+	for (size_t i = 0; i < line->value.len; i++)
+		if (line->value.ptr[i] < '0' || line->value.ptr[i] > '9')
+			return true;
+	return line->value.len == 0 || slice_is(line->name, "failover_node");
+}
+
 /* Tells the figures of NODE, which come next in TEXT. One that does not answer has none. */
 static void
 tell_figures(struct json *j, struct slice node, struct slice *text)
@@ -116,8 +124,7 @@ tell_figures(struct json *j, struct slice node, struct slice *text)
 		if (!open)
 			json_open(j, "stats", '{');
 		open = true;
-		/* An id may be above the numbers that JavaScript has. */
-		json_member(j, line.name, line.value, slice_is(line.name, "failover_node"));
+		json_member(j, line.name, line.value, is_text(&line));
 	}
 	if (open)
 		json_close(j, '}');
@@ -189,6 +196,27 @@ tell_cluster(struct json *j, struct http_site *site, struct slice text)
 
 /* ---------------------------------------------------------------- figures of this node */
 
+static bool
+has_suffix(struct slice name, const char *suffix)
+{
+	const size_t len = strlen(suffix);
+
+	return name.len >= len && memcmp(name.ptr + name.len - len, suffix, len) == 0;
+}
+
+/* Writes one statistic. A URI-encoded "key" is followed by its readable form, "key_text". */
+static void
+put_statistic(struct json *j, struct slice name, struct slice value, bool quoted)
+{
+	char member[64], text[PRINTABLE_KEY_MAX(FIGURES_TEXT_MAX)];
+
+	json_member(j, name, value, quoted);
+	if (!has_suffix(name, ":key") || value.len > FIGURES_TEXT_MAX)
+		return;
+	(void)snprintf(member, sizeof(member), "%.*s_text", (int)name.len, name.ptr);
+	json_put_string(j, member, printable_key(text, value));
+}
+
 /* Tells the figures of GROUP as members, by the names that `stats` has for them. */
 static void
 tell_group(struct json *j, const struct figures *f, const char *group)
@@ -210,7 +238,7 @@ tell_group(struct json *j, const struct figures *f, const char *group)
 			    family->figure.name);
 
 			ASSERT(n > 0 && n < (int)sizeof(name));
-			json_member(j, slice_of(name, (size_t)n), figures_value(f, s),
+			put_statistic(j, slice_of(name, (size_t)n), figures_value(f, s),
 			    family->figure.kind == STATS_TEXT);
 			at = s->next;
 		}
@@ -218,24 +246,98 @@ tell_group(struct json *j, const struct figures *f, const char *group)
 }
 
 /* What an overview has beside the nodes. */
-static const struct {
-	const char *member, *group;
-} parts[] = {
-    {"stats", ""},
-    {"latency", "latency"},
-    {"slabs", "slabs"},
-    {"items", "items"},
-    {"hotkeys", "hotkeys"},
-};
+static const char *const parts[] = {"", "latency", "slabs", "items", "hotkeys", "journal"};
+
+#define PARTS (sizeof(parts) / sizeof(parts[0]))
 
 static bool
-gather(struct http_site *site)
+gather(struct http_site *site, const char *const *groups, size_t count)
 {
 	figures_clear(&site->figures);
-	for (size_t i = 0; i < sizeof(parts) / sizeof(parts[0]); i++)
-		if (!figures_gather(&site->figures, site->server, parts[i].group, PATIENCE_MS))
-			return false;
-	return true;
+	return figures_gather(&site->figures, site->server, groups, count);
+}
+
+/* ---------------------------------------------------------------- activity of all nodes */
+
+static const char *const activity_groups[] = {"hotkeys", "latency", "misses", "slow"};
+
+#define ACTIVITY_GROUPS (sizeof(activity_groups) / sizeof(activity_groups[0]))
+
+/* Removes the first part of NAME and its colon, and returns that part. */
+static struct slice
+take_part(struct slice *name)
+{
+	const char *colon = memchr(name->ptr, ':', name->len);
+	const struct slice part =
+	    slice_of(name->ptr, colon != NULL ? (size_t)(colon - name->ptr) : name->len);
+
+	slice_advance(name, part.len + (colon != NULL));
+	return part;
+}
+
+/* Whether a line of `stats activity` has a number. A key or a node's name may look like one. */
+static bool
+has_number(const struct line *line)
+{
+	struct slice whole = line->value, fraction = SLICE_LITERAL("0");
+	const char *dot = memchr(whole.ptr, '.', whole.len);
+
+	if (dot != NULL) {
+		whole.len = (size_t)(dot - whole.ptr);
+		fraction = slice_of(dot + 1, line->value.len - whole.len - 1);
+	}
+	return !has_suffix(line->name, ":key") && !has_suffix(line->name, ":node") &&
+	    !is_text(&(struct line){line->name, whole}) &&
+	    !is_text(&(struct line){line->name, fraction});
+}
+
+/* Writes the lines of GROUP that come next in TEXT, under the names that `stats GROUP` uses. */
+static void
+put_activity_group(struct json *j, const char *group, struct slice *text)
+{
+	struct slice rest = *text, name;
+	struct line line;
+
+	json_open(j, group, '{');
+	for (; next_line(&rest, &line); *text = rest) {
+		(void)take_part(&line.name);
+		name = line.name;
+		if (!slice_is(take_part(&name), group))
+			break;
+		/* An entry of a list keeps the group in its name. */
+		if (name.len > 0 && name.ptr[0] >= '0' && name.ptr[0] <= '9')
+			name = line.name;
+		put_statistic(j, name, line.value, !has_number(&line));
+	}
+	json_close(j, '}');
+}
+
+/* TEXT is the reply to `stats activity`. */
+static void
+put_activity(struct json *j, struct slice text)
+{
+	struct line name;
+
+	while (next_line(&text, &name)) {
+		json_open(j, NULL, '{');
+		json_put_string(j, "name", name.value);
+		for (size_t i = 0; i < ACTIVITY_GROUPS; i++)
+			put_activity_group(j, activity_groups[i], &text);
+		json_close(j, '}');
+	}
+}
+
+static void
+put_own_activity(struct json *j, const struct figures *figures)
+{
+	json_open(j, NULL, '{');
+	json_put_string(j, "name", slice_of("", 0));
+	for (size_t i = 0; i < ACTIVITY_GROUPS; i++) {
+		json_open(j, activity_groups[i], '{');
+		tell_group(j, figures, activity_groups[i]);
+		json_close(j, '}');
+	}
+	json_close(j, '}');
 }
 
 /* ---------------------------------------------------------------- answers */
@@ -243,7 +345,7 @@ gather(struct http_site *site)
 /* What an answer is written from. */
 struct source {
 	struct http_site *site;
-	struct slice cluster; /* `stats cluster` */
+	struct slice cluster; /* `stats cluster` or `stats activity` */
 	const char *group;
 };
 
@@ -271,11 +373,28 @@ write_overview(void *context, FILE *out)
 	json_put_real(&j, "time", (double)now.tv_sec + (double)now.tv_nsec / 1e9);
 	json_put_string(&j, "release", slice_of_string(PACKAGE_VERSION));
 	tell_cluster(&j, source->site, source->cluster);
-	for (size_t i = 0; i < sizeof(parts) / sizeof(parts[0]); i++) {
-		json_open(&j, parts[i].member, '{');
-		tell_group(&j, &source->site->figures, parts[i].group);
+	for (size_t i = 0; i < PARTS; i++) {
+		json_open(&j, parts[i][0] != '\0' ? parts[i] : "stats", '{');
+		tell_group(&j, &source->site->figures, parts[i]);
 		json_close(&j, '}');
 	}
+	json_close(&j, '}');
+	(void)fputc('\n', out);
+}
+
+static void
+write_activity(void *context, FILE *out)
+{
+	const struct source *source = context;
+	struct json j = {out, false};
+
+	json_open(&j, NULL, '{');
+	json_open(&j, "nodes", '[');
+	if (source->site->server->cluster != NULL)
+		put_activity(&j, source->cluster);
+	else
+		put_own_activity(&j, &source->site->figures);
+	json_close(&j, ']');
 	json_close(&j, '}');
 	(void)fputc('\n', out);
 }
@@ -292,20 +411,20 @@ write_group(void *context, FILE *out)
 	(void)fputc('\n', out);
 }
 
-/* Returns ANSWER in one piece. */
+/* Returns ANSWER in one piece; empty if ANSWER is NULL. */
 static struct slice
 text_of(struct evbuffer *answer)
 {
-	const size_t len = evbuffer_get_length(answer);
-	const unsigned char *bytes = evbuffer_pullup(answer, -1);
+	const unsigned char *bytes = answer != NULL ? evbuffer_pullup(answer, -1) : NULL;
 
-	return bytes != NULL ? slice_of((const char *)bytes, len) : slice_of("", 0);
+	return bytes != NULL ? slice_of((const char *)bytes, evbuffer_get_length(answer))
+			     : slice_of("", 0);
 }
 
 static void
 send_cluster(struct http_site *site, struct evhttp_request *request, struct evbuffer *answer)
 {
-	struct source source = {site, answer != NULL ? text_of(answer) : slice_of("", 0), NULL};
+	struct source source = {site, text_of(answer), NULL};
 	struct shared_text *text = shared_text_new(write_cluster, &source);
 
 	reply_shared(request, HTTP_OK, REPLY_JSON, text);
@@ -315,19 +434,33 @@ send_cluster(struct http_site *site, struct evhttp_request *request, struct evbu
 static void
 send_overview(struct http_site *site, struct evhttp_request *request, struct evbuffer *answer)
 {
-	struct source source = {site, answer != NULL ? text_of(answer) : slice_of("", 0), NULL};
+	struct source source = {site, text_of(answer), NULL};
 
 	ASSERT((answer != NULL) == (site->server->cluster != NULL));
 	shared_text_release(&site->overview);
-	if (gather(site))
+	if (gather(site, parts, PARTS))
 		site->overview = shared_text_new(write_overview, &source);
 	site->overview_at = monotonic_ms();
 	reply_shared(request, HTTP_OK, REPLY_JSON, site->overview);
 }
 
-/* Has ANSWER tell what the nodes say, if there are others. */
 static void
-ask_nodes(struct http_site *site, struct evhttp_request *request, exchange_answer *answer)
+send_activity(struct http_site *site, struct evhttp_request *request, struct evbuffer *answer)
+{
+	struct source source = {site, text_of(answer), NULL};
+
+	shared_text_release(&site->activity);
+	if (answer != NULL ? has_suffix(source.cluster, "END\r\n")
+			   : gather(site, activity_groups, ACTIVITY_GROUPS))
+		site->activity = shared_text_new(write_activity, &source);
+	site->activity_at = monotonic_ms();
+	reply_shared(request, HTTP_OK, REPLY_JSON, site->activity);
+}
+
+/* Has ANSWER tell what the nodes say to `stats GROUP`, if there are others. */
+static void
+ask_nodes(struct http_site *site, struct evhttp_request *request, const char *group,
+    exchange_answer *answer)
 {
 	struct evbuffer *question;
 
@@ -336,10 +469,10 @@ ask_nodes(struct http_site *site, struct evhttp_request *request, exchange_answe
 		return;
 	}
 	question = evbuffer_new();
-	if (question == NULL || evbuffer_add_printf(question, "stats cluster\r\n") < 0)
+	if (question == NULL || evbuffer_add_printf(question, "stats %s\r\n", group) < 0)
 		reply_error(request, HTTP_SERVUNAVAIL, "the server is out of memory");
 	else
-		exchange_begin(site, request, question, answer);
+		exchange_begin(site, request, PROTOCOL_TEXT, question, answer);
 	if (question != NULL)
 		evbuffer_free(question);
 }
@@ -348,7 +481,7 @@ void
 view_cluster(struct http_site *site, struct evhttp_request *request, const char *rest)
 {
 	(void)rest;
-	ask_nodes(site, request, send_cluster);
+	ask_nodes(site, request, "cluster", send_cluster);
 }
 
 void
@@ -358,7 +491,17 @@ view_overview(struct http_site *site, struct evhttp_request *request, const char
 	if (site->overview != NULL && monotonic_ms() - site->overview_at < FRESH_MS)
 		reply_shared(request, HTTP_OK, REPLY_JSON, site->overview);
 	else
-		ask_nodes(site, request, send_overview);
+		ask_nodes(site, request, "cluster", send_overview);
+}
+
+void
+view_activity(struct http_site *site, struct evhttp_request *request, const char *rest)
+{
+	(void)rest;
+	if (site->activity != NULL && monotonic_ms() - site->activity_at < FRESH_MS)
+		reply_shared(request, HTTP_OK, REPLY_JSON, site->activity);
+	else
+		ask_nodes(site, request, "activity", send_activity);
 }
 
 void
@@ -367,13 +510,12 @@ view_stats(struct http_site *site, struct evhttp_request *request, const char *g
 	struct source source = {site, slice_of("", 0), group};
 	struct shared_text *text;
 
-	figures_clear(&site->figures);
-	if (!figures_gather(&site->figures, site->server, group, PATIENCE_MS)) {
+	if (!gather(site, &group, 1)) {
 		reply_shared(request, HTTP_OK, REPLY_JSON, NULL);
 		return;
 	}
 	if (!site->figures.told) {
-		reply_error(request, HTTP_NOTFOUND, "there are no statistics of this name here");
+		reply_error(request, HTTP_NOTFOUND, "unknown statistics group");
 		return;
 	}
 	text = shared_text_new(write_group, &source);
@@ -385,6 +527,7 @@ void
 view_fini(struct http_site *site)
 {
 	shared_text_release(&site->overview);
+	shared_text_release(&site->activity);
 	free(site->shares);
 	site->shares = NULL;
 }

@@ -127,7 +127,7 @@ note_answer(struct etcd *e, struct endpoint *p)
 			etcd_member_close(&e->endpoints[i].member);
 	if (p->said[0] == '\0' || !may_log(p))
 		return;
-	log_warn("etcd: %s answers again", etcd_url_text(p->member.url, url));
+	log_warn("etcd: %s is responding again", etcd_url_text(p->member.url, url));
 	p->said[0] = '\0';
 }
 
@@ -157,7 +157,7 @@ on_replied(struct etcd_member *m, const struct etcd_reply *reply)
 	}
 	if (error == ETCD_ERROR_NONE)
 		(void)snprintf(trouble, sizeof(trouble),
-		    "answers something that cannot be used (HTTP status %d)", reply->status);
+		    "sent an invalid response (HTTP status %d)", reply->status);
 	note_trouble(e, p, trouble);
 	finish(e, NULL);
 }
@@ -249,7 +249,7 @@ on_deadline(evutil_socket_t fd, short what, void *etcd)
 	(void)what;
 	if (p != NULL) {
 		etcd_member_close(&p->member);
-		note_trouble(e, p, "does not answer in time");
+		note_trouble(e, p, "timed out");
 	}
 	finish(e, NULL);
 }
@@ -272,10 +272,11 @@ etcd_ask(struct etcd *e, const struct registry_request *r, uint64_t timeout)
 
 /* ---------------------------------------------------------------- life */
 
-static struct etcd_tls_files
+static struct tls_client_options
 files_of(const struct etcd_options *options)
 {
-	return (struct etcd_tls_files){options->ca, options->cert, options->key};
+	return (struct tls_client_options){
+	    .ca = options->ca, .cert = options->cert, .key = options->key};
 }
 
 static bool
@@ -295,7 +296,7 @@ endpoint_init(struct etcd *e, unsigned i)
 bool
 etcd_check(const struct etcd_options *options, char error[ETCD_ERROR_MAX])
 {
-	const struct etcd_tls_files files = files_of(options);
+	const struct tls_client_options files = files_of(options);
 	char *login;
 
 	if (!etcd_tls_check(&files, error))

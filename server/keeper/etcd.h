@@ -11,7 +11,7 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-#include "cluster/registry.h"
+#include "cluster/agreement/registry.h"
 #include "server/keeper/etcd_url.h"
 
 struct event_base;

@@ -48,11 +48,11 @@ reason_of(const struct etcd_http *h, const SSL *ssl, bool refused, int error)
 	    error == EACCES || error == EPERM)
 		return strerror(error);
 	if (ssl != NULL && !SSL_is_init_finished(ssl))
-		return "closes the connection where TLS begins: does its URL begin with http://?";
+		return "closed the connection during the TLS handshake; if it does not use TLS, use an http:// URL";
 	if (h->error == EVREQ_HTTP_INVALID_HEADER || h->error == EVREQ_HTTP_DATA_TOO_LONG)
-		return "answers too much, or no HTTP";
-	return h->known ? "closes the connection"
-			: "closes the connection at once: does its URL begin with https://?";
+		return "sent a response that is too large or is not HTTP";
+	return h->known ? "closed the connection"
+			: "closed the connection immediately; if it uses TLS, use an https:// URL";
 }
 
 /* Says why there is no answer. */
@@ -130,7 +130,8 @@ on_finished(evutil_socket_t fd, short what, void *http)
 	h->asked = false;
 	h->body = evbuffer_new();
 	if (h->body == NULL)
-		reply = (struct etcd_reply){.trouble = "memory is out", .closed = true};
+		reply = (struct etcd_reply){
+		    .trouble = "cannot be queried: out of memory", .closed = true};
 	h->replied(h->context, &reply);
 	evbuffer_free(body);
 }
@@ -171,17 +172,20 @@ send_at_once(struct etcd_http *h)
 void
 etcd_http_post(struct etcd_http *h, const char *path, const char *token, struct slice body)
 {
-	ASSERT(!h->asked && !h->closed);
+	ASSERT(!h->asked);
 	h->asked = true;
 	h->status = 0;
 	h->patient = false;
 	h->error = EVREQ_HTTP_EOF;
 	h->trouble[0] = h->place[0] = '\0';
-	if (make_request(h, path, token, body)) {
+	/* The connection may have ended in this turn of the event loop, before on_finished has run. */
+	if (h->closed) {
+		errno = ECONNRESET;
+	} else if (make_request(h, path, token, body)) {
 		send_at_once(h);
 		return;
 	}
-	(void)snprintf(h->trouble, sizeof(h->trouble), "cannot be asked: %s", strerror(errno));
+	(void)snprintf(h->trouble, sizeof(h->trouble), "cannot be queried: %s", strerror(errno));
 	event_active(h->finished, 0, 0);
 }
 

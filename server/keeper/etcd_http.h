@@ -9,8 +9,8 @@
 #include <stdint.h>
 
 #include "base/slice.h"
+#include "net/resolve.h"
 #include "server/keeper/etcd_url.h"
-#include "server/keeper/resolve.h"
 
 struct event_base;
 struct etcd_http;

@@ -267,19 +267,19 @@ static const struct {
 	enum etcd_error error;
 	const char *text;
 } errors[] = {
-    {"invalid auth token", ETCD_ERROR_TOKEN, "does not know its own token"},
-    {"auth store is old", ETCD_ERROR_TOKEN, "does not know its own token"},
-    {"user name is empty", ETCD_ERROR_TOKEN, "wants a user and a password (--authority-login)"},
+    {"invalid auth token", ETCD_ERROR_TOKEN, "rejected the authentication token that it issued"},
+    {"auth store is old", ETCD_ERROR_TOKEN, "rejected the authentication token that it issued"},
+    {"user name is empty", ETCD_ERROR_TOKEN, "requires a user and password; set --authority-login"},
     {"invalid user ID or password", ETCD_ERROR_PASSWORD,
-	"refuses the user or the password of --authority-login"},
-    {"authentication is not enabled", ETCD_ERROR_NO_USERS, "has no users"},
+	"rejected the user or password in --authority-login"},
+    {"authentication is not enabled", ETCD_ERROR_NO_USERS, "does not have authentication enabled"},
     {"permission denied", ETCD_ERROR_OTHER,
-	"denies permission: its user needs a role that reads and writes the keys of --authority"},
+	"denied permission; grant the etcd user read and write access to the --authority key prefix"},
     {"database space exceeded", ETCD_ERROR_OTHER,
-	"is full, and takes no writes (mvcc: database space exceeded)"},
+	"is full and rejects writes (mvcc: database space exceeded)"},
     {"no leader", ETCD_ERROR_OTHER, "has no leader"},
     {GATEWAY_NAMES, ETCD_ERROR_OTHER,
-	"has users, and then wants a certificate whose subject has no common name, CN (--authority-cert)"},
+	"has authentication enabled, which requires a client certificate without a common name (CN); check --authority-cert"},
 };
 
 static enum etcd_error
@@ -290,7 +290,7 @@ explain(const char *said, char *text, size_t size)
 			(void)snprintf(text, size, "%s", errors[i].text);
 			return errors[i].error;
 		}
-	(void)snprintf(text, size, "answers with an error: %s", said);
+	(void)snprintf(text, size, "returned an error: %s", said);
 	return ETCD_ERROR_OTHER;
 }
 

@@ -5,7 +5,7 @@
 #ifndef SERVER_KEEPER_ETCD_JSON_H
 #define SERVER_KEEPER_ETCD_JSON_H
 
-#include "cluster/registry.h"
+#include "cluster/agreement/registry.h"
 
 /* What a request has asked for: by it its answer is read. */
 struct etcd_shape {

@@ -12,7 +12,7 @@
 static char *
 refuse(char error[ETCD_ERROR_MAX], const char *file, const char *why)
 {
-	(void)snprintf(error, ETCD_ERROR_MAX, "cannot log in with %s: %s", file, why);
+	(void)snprintf(error, ETCD_ERROR_MAX, "cannot use the etcd login file %s: %s", file, why);
 	return NULL;
 }
 
@@ -26,12 +26,12 @@ request_of(struct slice line, const char *file, char error[ETCD_ERROR_MAX])
 	char *text;
 
 	if (user == 0 || user + 1 == line.len)
-		return refuse(error, file, "its line is no user:password");
+		return refuse(error, file, "expected user:password");
 	body = json_pack(
 	    "{s:s%, s:s%}", "name", line.ptr, user, "password", colon + 1, line.len - user - 1);
 	text = body != NULL ? json_dumps(body, JSON_COMPACT) : NULL;
 	json_decref(body);
-	return text != NULL ? text : refuse(error, file, "it is no text in UTF-8");
+	return text != NULL ? text : refuse(error, file, "the file is not UTF-8 text");
 }
 
 char *
@@ -45,9 +45,9 @@ etcd_login_request(const char *file, char error[ETCD_ERROR_MAX])
 	if (status != 0)
 		body = refuse(error, file, strerror(status));
 	else if (!text_file_line(&f, &line))
-		body = refuse(error, file, "it is empty");
+		body = refuse(error, file, "the file is empty");
 	else if (text_file_line(&f, &more))
-		body = refuse(error, file, "it has more than one line");
+		body = refuse(error, file, "the file has more than one line");
 	else
 		body = request_of(text_trimmed(line), file, error);
 	text_file_fini(&f);

@@ -16,7 +16,7 @@
 /* How long each step may take until an address is ready. */
 static const struct timeval PATIENCE = {2, 0};
 
-static const char CLOSES[] = "closes the connection behind each answer";
+static const char CLOSES[] = "closes the connection after every response";
 
 static void connect_next(struct etcd_member *m);
 
@@ -62,9 +62,9 @@ on_impatient(evutil_socket_t fd, short what, void *member)
 	if (refused[0] != '\0')
 		fail(m, refused, true);
 	else if (m->state == MEMBER_RESOLVING)
-		fail(m, "has a name for which no name server answers", false);
+		fail(m, "cannot be resolved: no DNS server responded", false);
 	else
-		next_or_fail(m, "does not answer", false);
+		next_or_fail(m, "is not responding", false);
 }
 
 /* ---------------------------------------------------------------- logging in */
@@ -114,7 +114,8 @@ take_token(struct etcd_member *m, const struct etcd_reply *reply)
 	if (error == ETCD_ERROR_NO_USERS)
 		be_ready(m);
 	else
-		fail(m, error == ETCD_ERROR_NONE ? "gives no token that can be used" : trouble,
+		fail(m,
+		    error == ETCD_ERROR_NONE ? "returned an invalid authentication token" : trouble,
 		    error == ETCD_ERROR_PASSWORD);
 }
 
@@ -127,13 +128,13 @@ tell_stranger(const struct etcd_reply *reply, char *text, size_t size)
 	const char *place = reply->place;
 
 	if (reply->body.len > 0 && memmem(reply->body.ptr, reply->body.len, "HTTPS", 5) != NULL)
-		(void)snprintf(text, size, "speaks TLS: its URL begins with https://");
+		(void)snprintf(text, size, "uses TLS; use an https:// URL");
 	else if (reply->status == 404)
 		(void)snprintf(text, size,
-		    "is no etcd from 3.4 on, or its option enable-grpc-gateway is off (HTTP status 404)");
+		    "is not etcd 3.4 or later, or has enable-grpc-gateway turned off (HTTP status 404)");
 	else
-		(void)snprintf(text, size, "is no etcd from 3.4 on (HTTP status %d%s%s)",
-		    reply->status, place != NULL ? ", which sends us to " : "",
+		(void)snprintf(text, size, "is not etcd 3.4 or later (HTTP status %d%s%s)",
+		    reply->status, place != NULL ? ", redirect to " : "",
 		    place != NULL ? place : "");
 }
 
@@ -217,7 +218,7 @@ on_resolved(void *member, const struct address_list *list)
 	if (list->count > 0)
 		connect_next(m);
 	else
-		fail(m, "has a name that no name server knows", false);
+		fail(m, "cannot be resolved: unknown host name", false);
 }
 
 void

@@ -6,20 +6,16 @@
 
 #include <openssl/ssl.h>
 #include <stdbool.h>
-#include <sys/stat.h>
 
+#include "base/file_watch.h"
+#include "net/tls_client.h"
 #include "server/keeper/etcd_url.h"
 
-/* Files of PEM; NULL = none. */
-struct etcd_tls_files {
-	const char *ca; /* certificates of authorities; none: those that the system trusts */
-	const char *cert, *key; /* what this side shows; without KEY, CERT has the key, too */
-};
-
 struct etcd_tls {
-	struct etcd_tls_files files;
-	SSL_CTX *context; /* NULL = not yet loaded */
-	struct stat seen[3];
+	struct tls_client_options files;
+	SSL_CTX *context;   /* NULL = not yet loaded */
+	bool reload_failed; /* the next connection retries it */
+	struct file_watch seen[3];
 };
 
 /* Returns this side of a connection to URL, for SSL_free; with the files as they are, or as they were where they have become wrong. NULL with a
@@ -27,7 +23,7 @@ struct etcd_tls {
 SSL *etcd_tls_begin(struct etcd_tls *t, const struct etcd_url *url, char error[ETCD_ERROR_MAX]);
 
 /* Whether the files can be used. False with a message in ERROR. */
-bool etcd_tls_check(const struct etcd_tls_files *files, char error[ETCD_ERROR_MAX]);
+bool etcd_tls_check(const struct tls_client_options *files, char error[ETCD_ERROR_MAX]);
 void etcd_tls_fini(struct etcd_tls *t);
 
 /* Writes why SSL has failed to TEXT; CODE is OpenSSL's error, or 0. False where TLS is not the reason. */

@@ -1,13 +1,13 @@
 /* server/keeper/etcd_url.c: see etcd_url.h. */
 #include "server/keeper/etcd_url.h"
 
-#include <arpa/inet.h>
 #include <ctype.h>
 #include <stdarg.h>
 #include <stdio.h>
 #include <string.h>
 #include <strings.h>
 
+#include "base/host_port.h"
 #include "base/number.h"
 #include "base/text_file.h"
 
@@ -37,17 +37,6 @@ skip_word(struct slice *s, const char *word)
 	return true;
 }
 
-/* Returns what stands before the first C of S, and takes it off with C; all where there is none. */
-static struct slice
-take_until(struct slice *s, char c)
-{
-	const char *found = s->len > 0 ? memchr(s->ptr, c, s->len) : NULL;
-	struct slice head = found != NULL ? slice_of(s->ptr, (size_t)(found - s->ptr)) : *s;
-
-	slice_advance(s, found != NULL ? head.len + 1 : head.len);
-	return head;
-}
-
 /* ---------------------------------------------------------------- hosts */
 
 static bool
@@ -72,64 +61,26 @@ is_number(struct slice s)
 static bool
 is_ipv6(struct slice s)
 {
-	struct slice address = take_until(&s, '%');
-	struct in6_addr parsed;
-	char text[INET6_ADDRSTRLEN];
+	const struct slice address = slice_take_until(&s, '%');
 
-	if (address.len >= sizeof(text) || (s.len > 0 && !is_name(s)))
-		return false;
-	memcpy(text, address.ptr, address.len);
-	text[address.len] = '\0';
-	return strlen(text) == address.len && inet_pton(AF_INET6, text, &parsed) == 1;
+	return host_is_ipv6(address) && (s.len == 0 || is_name(s));
 }
 
 /* ---------------------------------------------------------------- one URL */
 
+/* Explains why TEXT, the host and port of the URL WHOLE, is HOST_AMBIGUOUS. */
 static bool
-set_host(struct etcd_url *url, struct slice host)
+refuse_ambiguous(struct slice text, struct slice whole, char *error)
 {
-	if (host.len > ETCD_HOST_MAX)
-		return false;
-	memcpy(url->host, host.ptr, host.len);
-	url->host[host.len] = '\0';
-	return true;
-}
-
-/* Takes an address in brackets off the front of REST, behind the first bracket. */
-static bool
-take_ipv6(struct slice *rest, struct slice whole, struct etcd_url *url, char *error)
-{
-	struct slice host;
-
-	if (memchr(rest->ptr, ']', rest->len) == NULL)
-		return refuse(error, "\"%.*s\" lacks a ] behind the IPv6 address", SHOWN(whole));
-	host = take_until(rest, ']');
-	return (is_ipv6(host) && set_host(url, host)) ||
-	    refuse(error, "\"%.*s\": \"%.*s\" is no IPv6 address", SHOWN(whole), SHOWN(host));
-}
-
-/* Takes the host off the front of REST, which is left with what stands behind it: nothing, or a colon and a port. */
-static bool
-take_host(struct slice *rest, struct slice whole, struct etcd_url *url, char *error)
-{
-	struct slice port = *rest, host;
-
-	if (rest->len > 0 && rest->ptr[0] == '[') {
-		slice_advance(rest, 1);
-		return take_ipv6(rest, whole, url, error);
-	}
-	host = take_until(&port, ':');
-	if (host.len == 0 && port.len == 0)
-		return refuse(error, "\"%.*s\" names no host", SHOWN(whole));
-	if (port.len > 0 && memchr(port.ptr, ':', port.len) != NULL)
+	if (text.ptr[0] != '[')
 		return refuse(error,
-		    "\"%.*s\": an IPv6 address stands in brackets, as in https://[::1]:%u",
+		    "\"%.*s\": put an IPv6 address in brackets, as in https://[::1]:%u",
 		    SHOWN(whole), ETCD_PORT);
-	if (host.len == 0)
-		return refuse(error, "\"%.*s\" names no host", SHOWN(whole));
-	slice_advance(rest, host.len);
-	return (is_name(host) && !is_number(host) && set_host(url, host)) ||
-	    refuse(error, "\"%.*s\": \"%.*s\" is no name of a host", SHOWN(whole), SHOWN(host));
+	if (memchr(text.ptr, ']', text.len) == NULL)
+		return refuse(error, "\"%.*s\": missing ] after the IPv6 address", SHOWN(whole));
+	(void)slice_take_until(&text, ']');
+	return refuse(
+	    error, "\"%.*s\": unexpected \"%.*s\" after the host", SHOWN(whole), SHOWN(text));
 }
 
 /* Parses ONE, a URL without its path. */
@@ -137,26 +88,27 @@ static bool
 parse_one(struct slice one, struct etcd_url *url, char *error)
 {
 	struct slice rest = one;
-	uint32_t port = ETCD_PORT;
+	struct host_port parts;
+	bool ipv6, valid;
 
 	url->tls = skip_word(&rest, "https://");
 	if (!url->tls && !skip_word(&rest, "http://") &&
 	    memmem(rest.ptr, rest.len, "://", 3) != NULL)
-		return refuse(
-		    error, "\"%.*s\" begins neither with https:// nor with http://", SHOWN(one));
-	if (!take_host(&rest, one, url, error))
-		return false;
-	if (rest.len > 0 && rest.ptr[0] != ':')
-		return refuse(
-		    error, "\"%.*s\": what is \"%.*s\" behind the host?", SHOWN(one), SHOWN(rest));
-	if (rest.len > 1) {
-		slice_advance(&rest, 1);
-		if (!number_parse_u32(rest, &port) || port == 0 || port > UINT16_MAX)
-			return refuse(error, "\"%.*s\": \"%.*s\" is no port: 1 to 65535",
-			    SHOWN(one), SHOWN(rest));
-	}
-	url->port = (uint16_t)port;
-	return true;
+		return refuse(error, "\"%.*s\" must start with https:// or http://", SHOWN(one));
+	parts = host_port_split(rest);
+	if (parts.form == HOST_AMBIGUOUS)
+		return refuse_ambiguous(rest, one, error);
+	if (parts.host.len == 0)
+		return refuse(error, "\"%.*s\": missing host", SHOWN(one));
+	ipv6 = parts.form == HOST_BRACKETED;
+	valid = ipv6 ? is_ipv6(parts.host) : is_name(parts.host) && !is_number(parts.host);
+	if (!valid || !host_copy(url->host, sizeof(url->host), parts.host))
+		return refuse(error, "\"%.*s\": \"%.*s\" is not a valid %s", SHOWN(one),
+		    SHOWN(parts.host), ipv6 ? "IPv6 address" : "host name");
+	url->port = ETCD_PORT;
+	return parts.port.len == 0 || host_port_number(parts.port, &url->port) ||
+	    refuse(error, "\"%.*s\": \"%.*s\" is not a valid port (1 to 65535)", SHOWN(one),
+		SHOWN(parts.port));
 }
 
 /* ---------------------------------------------------------------- the path */
@@ -170,7 +122,7 @@ cut_path(struct slice *one)
 
 	if (begin != NULL)
 		slice_advance(&path, (size_t)(begin - one->ptr) + 3);
-	host = take_until(&path, '/');
+	host = slice_take_until(&path, '/');
 	if (host.ptr + host.len == one->ptr + one->len)
 		return slice_of(NULL, 0);
 	one->len = (size_t)(host.ptr + host.len - one->ptr);
@@ -187,12 +139,12 @@ set_prefix(struct etcd_urls *out, struct slice path, char *error)
 	if (path.len == 0)
 		path = SLICE_LITERAL(ETCD_PREFIX);
 	if (path.len > ETCD_PREFIX_MAX)
-		return refuse(error, "the path \"%.*s...\" has more than %u bytes", SHOWN(path),
+		return refuse(error, "the path \"%.*s...\" is longer than %u bytes", SHOWN(path),
 		    ETCD_PREFIX_MAX);
 	for (size_t i = 0; i < path.len; i++)
 		if (path.ptr[i] != '/' && path.ptr[i] != '~' && !is_name(slice_of(path.ptr + i, 1)))
 			return refuse(error,
-			    "the path \"%.*s\" may have letters, digits and -._~/ alone",
+			    "the path \"%.*s\" may contain only letters, digits and -._~/",
 			    SHOWN(path));
 	memcpy(out->prefix, path.ptr, path.len);
 	out->prefix[path.len] = '\0';
@@ -208,13 +160,13 @@ add_url(struct etcd_urls *out, struct slice one, struct slice *path, char *error
 	struct slice former = *path;
 
 	if (out->count == ETCD_URLS_MAX)
-		return refuse(error, "there are more than %u URLs", ETCD_URLS_MAX);
+		return refuse(error, "too many URLs (at most %u)", ETCD_URLS_MAX);
 	*path = cut_path(&one);
 	if (!parse_one(one, &out->at[out->count++], error))
 		return false;
 	return former.len == 0 || slice_equal(former, *path) ||
 	    refuse(error,
-		"URLs end with \"%.*s\" and \"%.*s\": the path behind the last one is for all",
+		"the URLs have different paths, \"%.*s\" and \"%.*s\"; put one path after the last URL",
 		SHOWN(former), SHOWN(*path));
 }
 
@@ -226,18 +178,19 @@ etcd_urls_parse(struct slice text, struct etcd_urls *out, char error[ETCD_ERROR_
 	memset(out, 0, sizeof(*out));
 	if (rest.len > 0 && memchr(rest.ptr, '@', rest.len) != NULL)
 		return refuse(error,
-		    "a URL takes no user and password, which others would see in the list of processes: give --authority-login=FILE");
+		    "a user and password in the URL would be visible in the process list; use --authority-login=FILE");
 	if (rest.len > 1 && rest.ptr[0] == '"' && rest.ptr[rest.len - 1] == '"')
 		rest = text_trimmed(slice_of(rest.ptr + 1, rest.len - 2));
 	(void)skip_word(&rest, "etcd:");
 	while (rest.len > 0) {
-		struct slice one = text_trimmed(take_until(&rest, ','));
+		struct slice one = text_trimmed(slice_take_until(&rest, ','));
 
 		if (one.len > 0 && !add_url(out, one, &path, error))
 			return false;
 	}
 	if (out->count == 0)
-		return refuse(error, "there is no URL, as in etcd:https://host:%u", ETCD_PORT);
+		return refuse(
+		    error, "missing URL; expected something like etcd:https://host:%u", ETCD_PORT);
 	return set_prefix(out, path, error);
 }
 

@@ -6,9 +6,10 @@
 #include <event2/event.h>
 #include <sys/queue.h>
 
-#include "cluster/agreement.h"
+#include "cluster/agreement/agreement.h"
 #include "cluster/frame.h"
 #include "server/keeper/keeper.h"
+#include "server/keeper/vote_file.h"
 
 struct keeper_link;
 
@@ -19,8 +20,10 @@ struct keeper_process {
 	pid_t child; /* the process of the server, where it is a child of this one; else 0 */
 	struct event_base *base;
 	struct event *hear, *tick, *guards, *signals;
-	int guards_fd; /* see guards_watch; 0 = not yet */
+	const struct timeval *interval; /* of TICK: see pace.c */
+	int guards_fd;                  /* see guards_watch; 0 = not yet */
 	struct agreement agreement;
+	struct vote_file *file; /* NULL = there is no state directory */
 	TAILQ_HEAD(keeper_links, keeper_link) links;
 	/* How many connections this node has made to each other one. */
 	struct keeper_dials {
@@ -67,6 +70,11 @@ void keeper_write_page(struct keeper_process *k);
 /* No thread of the server is left: the others hear it for a moment, then this process ends. */
 void keeper_server_ended(struct keeper_process *k);
 
+/* ---------------------------------------------------------------- pace.c */
+
+/* Sets the interval of K's ticks to what its state needs. False if memory is out. */
+bool keeper_pace(struct keeper_process *k);
+
 /* ---------------------------------------------------------------- parent.c */
 
 /* Begins to take the signals of a process whose child the server is. False where the system has no descriptor or memory left. */
@@ -82,21 +90,14 @@ bool keeper_receive(int socket, struct keeper_message *m, int *fd, bool *ended);
 /* Takes over the connection FD, which M describes. */
 void peers_take(struct keeper_process *k, const struct keeper_message *m, int fd);
 
+/* Closes the OUTGOING or incoming connection with NODE, if there is one. */
+void peers_close(struct keeper_process *k, uint64_t node, bool outgoing);
+
 /* Sends M to the keeper of a node, or loses it. */
 void peers_send(struct keeper_process *k, uint64_t node, const struct vote_message *m);
 
 /* Ends connections that have gone silent, and asks the server for those that are missing. */
 void peers_tick(struct keeper_process *k, uint64_t now);
-void peers_free(struct keeper_process *k);
-
-/* ---------------------------------------------------------------- vote_file.c */
-
-/* Reads the file of the voter of a node in DIR; NULL = there is none. Where there is none that can be read, VOTE is a new
- * voter. */
-void vote_file_load(const char *dir, uint64_t node, struct vote *vote);
-
-/* Writes it. True when it is on the disk. */
-bool vote_file_save(const char *dir, uint64_t node, const struct vote *vote);
 
 /* ---------------------------------------------------------------- registry.c */
 

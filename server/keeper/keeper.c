@@ -2,12 +2,12 @@
 #include "server/keeper/keeper.h"
 
 #include <errno.h>
+#include <signal.h>
 #include <string.h>
 #include <sys/mman.h>
 #include <sys/socket.h>
 #include <unistd.h>
 
-#include "base/log.h"
 #include "server/keeper/impl.h"
 
 /* ---------------------------------------------------------------- start and end */
@@ -74,6 +74,9 @@ keeper_stop(struct keeper *k)
 {
 	if (k->page == NULL)
 		return;
+	/* A hung keeper could wake up later and overwrite the state file of its successor. */
+	if (k->down && k->pid > 1)
+		(void)kill(k->pid, SIGKILL);
 	(void)close(k->fd);
 	(void)munmap(k->page, sizeof(*k->page));
 	*k = (struct keeper){.fd = -1};

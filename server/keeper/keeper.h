@@ -1,5 +1,5 @@
 /* server/keeper/keeper.h: the keeper: a process beside the server that votes with those of other nodes, and says until when the
- * server may answer for its keys (cluster/agreement.h has the rules).
+ * server may answer for its keys (cluster/agreement/agreement.h has the rules).
  *
  * It is a process of its own because the server may crash or stand still: the keeper sees that at once, and tells the others. It is
  * forked before the server takes its memory. The two share a page (page.h) and a socket, over which the server also hands it its
@@ -17,7 +17,7 @@
 #include <sys/types.h>
 
 #include "base/slice.h"
-#include "cluster/map.h"
+#include "cluster/agreement/map.h"
 #include "server/keeper/etcd.h"
 #include "server/keeper/page.h"
 #include "server/keeper/seal.h"
@@ -35,11 +35,24 @@ enum keeper_message_type {
 	KEEPER_READY, /* the server has all items of its keys, by the topology of EPOCH */
 	KEEPER_LEAVE, /* the server is about to end: others are to own its keys */
 	KEEPER_RELEASED, /* no thread answers any more for what the map with DIGEST takes from this node */
+	KEEPER_DEAD_LINKS, /* the server has no direct link to NODES of the topology of EPOCH */
+	KEEPER_UNLINK,     /* close the connection with NODE: the outgoing one if FLAG is set */
+	KEEPER_WAIT_AGAIN, /* see agreement_wait_again */
 
 	/* To the server. */
 	KEEPER_DIAL, /* there is no connection to the keeper of NODE; there have been COUNT ones */
 	KEEPER_RELEASE, /* give up the keys that the topology TEXT, whose map has DIGEST, takes */
 	KEEPER_FOLLOW, /* go by the topology TEXT, behind which the goal of JOB stands; FLAG: this node has lost its keys, or has none yet, and may get them */
+};
+
+/* Why a node is not a primary, as far as this keeper has heard. For the log only. */
+enum failover_cause {
+	CAUSE_UNKNOWN,
+	CAUSE_DRAINED,
+	CAUSE_JOB,
+	CAUSE_SHUTDOWN,
+	CAUSE_EXITED,
+	CAUSE_SILENT,
 };
 
 struct keeper_message {
@@ -48,9 +61,16 @@ struct keeper_message {
 	uint32_t count;
 	uint64_t node, incarnation, key_out, key_in;
 	uint64_t epoch, digest;
+	struct map_set nodes; /* FOLLOW: those whose last process was of release 0.3.0 or later */
+	/* FOLLOW: of the map. INCARNATION is the one that the map names for this node. */
+	uint64_t history;
 	uint64_t job;       /* the id of the last one */
 	uint32_t job_state; /* enum map_job_state */
-	bool sealed;        /* LINK: nodes speak TLS, and these are the keys of seal.h */
+	/* FOLLOW, by node index: enum failover_cause, and the time from a failed node's last message to
+	 * the decision. */
+	uint8_t causes[TOPOLOGY_NODES_MAX];
+	uint16_t silent_ms[TOPOLOGY_NODES_MAX];
+	bool sealed; /* LINK: nodes speak TLS, and these are the keys of seal.h */
 	unsigned char seal_out[SEAL_KEY], seal_in[SEAL_KEY];
 	uint32_t goal;   /* so many of the bytes of TEXT are the goal of the job */
 	uint32_t length; /* of TEXT */
@@ -62,11 +82,15 @@ struct keeper_message {
 struct keeper_options {
 	uint64_t node, incarnation;
 	uint64_t lease;        /* nanoseconds */
+	uint64_t recover_wait; /* nanoseconds; see struct agreement_options */
+	uint64_t save_wait;    /* the same */
+	bool logs;             /* the same */
 	bool witness;          /* the node votes, and holds no items */
 	const char *state_dir; /* where the file of the voter is; NULL = it lives in memory */
 	const struct etcd_options
 	    *etcd;         /* the authority outside of the cluster; NULL = nodes vote */
 	struct slice list; /* the first topology, as text */
+	bool configured;   /* LIST is that of --peers, and was not fetched by --join */
 	bool confined;     /* see base/confine.h */
 	bool
 	    to_syslog; /* where the server logs, too: as a daemon, which may not hold the terminal that started it */
@@ -77,6 +101,10 @@ struct keeper {
 	struct keeper_page *page;
 	int fd;    /* the socket */
 	pid_t pid; /* of the other process */
+
+	/* Atomic; the cluster thread sets them (server/membership/supervise.h). */
+	bool down;   /* the keeper has exited or is hung */
+	bool failed; /* the server is stopping for that reason */
 };
 
 /* Starts the keeper. The caller is the only thread of its process, and returns from this as the server: where it was the first

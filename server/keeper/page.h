@@ -14,6 +14,7 @@
 #include <stdint.h>
 
 #include "base/assert.h"
+#include "cluster/agreement/map.h"
 #include "server/core/lease.h"
 
 #define KEEPER_LEASES  4u /* a place for each of the last epochs */
@@ -31,15 +32,24 @@ struct keeper_page {
 	/* The keeper writes these, atomically. */
 	struct answer_lease leases[KEEPER_LEASES];
 	uint32_t rule;     /* enum keeper_rule */
+	uint32_t outlived; /* bool: see struct agreement */
 	uint32_t minority; /* bool: most voters do not answer */
 	uint32_t voters, voters_heard;
-	uint32_t authority; /* bool: the voter is an authority outside of the cluster */
-	uint64_t lease_us;  /* how long the present one lasts yet */
+	uint32_t authority;        /* bool: the voter is an authority outside of the cluster */
+	uint32_t state_dir_failed; /* bool */
+	uint64_t ticks;            /* shows that the keeper runs */
+	uint64_t voter_nodes[MAP_VOTERS_MAX]; /* node ids; VOTERS of them are valid */
+	uint64_t lease_us;                    /* how long the present one lasts yet */
 
 	/* Nodes that have lost their keys because they were gone, as far as this one has seen: how many since it was started, and of the last
 	 * one its id, whether its process had ended, the time from its last sign to the decision, and when that was, as time(2). */
 	uint64_t failovers, failover_node, failover_us, failover_at;
 	uint32_t failover_ended;
+
+	/* For each node of the map that was followed last: when a voter last granted it a lease, by answer_clock. */
+	struct {
+		uint64_t node, at;
+	} leased[TOPOLOGY_NODES_MAX];
 
 	/* The workers write these. */
 	_Alignas(64) uint32_t threads;  /* atomic: that there are */
@@ -53,6 +63,16 @@ static inline const struct answer_lease *
 keeper_lease(const struct keeper_page *p, uint64_t epoch)
 {
 	return &p->leases[epoch % KEEPER_LEASES];
+}
+
+/* When NODE was last granted a lease, as far as the keeper knows; 0 = never. */
+static inline uint64_t
+keeper_leased_at(const struct keeper_page *p, uint64_t node)
+{
+	for (unsigned i = 0; i < TOPOLOGY_NODES_MAX; i++)
+		if (load_relaxed(&p->leased[i].node) == node)
+			return load_relaxed(&p->leased[i].at);
+	return 0;
 }
 
 #endif

@@ -2,12 +2,10 @@
  * the keeper that stays, and the server its child. To the outside it is the server: it passes on signals, and ends with the
  * server's exit status. It also reaps processes that have lost their parent (pid_namespaces(7)). */
 #include <signal.h>
-#include <stdlib.h>
 #include <sys/signalfd.h>
 #include <sys/wait.h>
 #include <unistd.h>
 
-#include "base/log.h"
 #include "server/keeper/impl.h"
 
 /* Returns what a shell makes of it. */

@@ -87,6 +87,7 @@ on_input(struct bufferevent *io, void *link)
 	while (!l->broken && take_frame(l, input))
 		;
 	keeper_write_page(l->keeper);
+	(void)keeper_pace(l->keeper);
 	if (l->broken)
 		link_free(l);
 }
@@ -150,6 +151,18 @@ peers_take(struct keeper_process *k, const struct keeper_message *m, int fd)
 	TAILQ_INSERT_HEAD(&k->links, l, entry);
 	bufferevent_setcb(io, on_input, NULL, on_end, l);
 	(void)bufferevent_enable(io, EV_READ | EV_WRITE);
+}
+
+void
+peers_close(struct keeper_process *k, uint64_t node, bool outgoing)
+{
+	struct keeper_link *l;
+
+	TAILQ_FOREACH(l, &k->links, entry)
+		if (l->node == node && l->outgoing == outgoing)
+			break;
+	if (l != NULL)
+		link_free(l);
 }
 
 static struct keeper_link *
@@ -217,11 +230,4 @@ peers_tick(struct keeper_process *k, uint64_t now)
 		return;
 	k->dialled = now;
 	dial_missing(k);
-}
-
-void
-peers_free(struct keeper_process *k)
-{
-	while (!TAILQ_EMPTY(&k->links))
-		link_free(TAILQ_FIRST(&k->links));
 }

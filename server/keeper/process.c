@@ -3,7 +3,6 @@
 #include <fcntl.h>
 #include <sched.h>
 #include <signal.h>
-#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/eventfd.h>
@@ -16,13 +15,16 @@
 #include "base/confine.h"
 #include "base/log.h"
 #include "base/probes.h"
+#include "cluster/agreement/ballots.h"
+#include "cluster/compat_state.h"
 #include "server/core/lease.h"
 #include "server/keeper/impl.h"
 
-static const struct timeval TICK = {0, 10000};
-
 /* The others are told for so many nanoseconds that the server has ended. */
 #define LAST_WORDS UINT64_C(100000000)
+
+/* The keeper waits for a write for this fraction of a lease, which lets no lease expire. */
+#define DISK_WAIT_PART 4u
 
 /* ---------------------------------------------------------------- the page */
 
@@ -50,9 +52,14 @@ write_figures(struct keeper_process *k, uint64_t now)
 	struct keeper_page *p = k->page;
 	uint32_t heard = 0;
 
-	for (unsigned i = 0; i < map->voter_count; i++)
-		heard += agreement_hears(&k->agreement, map->voters[i].node, now);
-	store_relaxed(&p->voters, map->voter_count);
+	for (unsigned i = 0; i < map->voter_count; i++) {
+		const uint64_t node = map->voters[i].node;
+
+		heard += agreement_hears(&k->agreement, node, now) &&
+		    !agreement_abstains(&k->agreement, node, now);
+		store_relaxed(&p->voter_nodes[i], node);
+	}
+	store_release(&p->voters, map->voter_count);
 	store_relaxed(&p->voters_heard, heard);
 	store_relaxed(&p->authority, map_authority(map) != 0);
 	store_relaxed(&p->lease_us, until == UINT64_MAX || until <= now ? 0 : (until - now) / 1000);
@@ -93,6 +100,7 @@ keeper_write_page(struct keeper_process *k)
 		: !a->told || !agreement_goes_by_list(a) ? KEEPER_UNKNOWN
 		: a->possible                            ? KEEPER_LISTS
 							 : KEEPER_NONE);
+	store_relaxed(&k->page->outlived, a->outlived);
 	store_relaxed(&k->page->minority, agreement_is_minority(a));
 }
 
@@ -109,7 +117,7 @@ on_save(void *keeper, const struct vote *vote)
 {
 	struct keeper_process *k = keeper;
 
-	return vote_file_save(k->options->state_dir, k->options->node, vote);
+	return k->file == NULL || vote_file_save(k->file, vote);
 }
 
 /* Makes a message with the topology of MAP. NULL where memory is out. */
@@ -167,16 +175,69 @@ add_job(struct keeper_message *m, const struct map_job *job)
 	m->length += m->goal;
 }
 
+static enum failover_cause
+cause_of(const struct agreement *a, const struct agreement_peer *peer, uint64_t incarnation)
+{
+	if (incarnation == MAP_MARKED)
+		return CAUSE_DRAINED;
+	if ((incarnation & MAP_PROCESS) == 0)
+		return CAUSE_JOB;
+	if (peer->leaving == incarnation)
+		return CAUSE_SHUTDOWN;
+	if (peer->lost <= peer->back)
+		return CAUSE_UNKNOWN;
+	if (a->failover.node == peer->node)
+		return a->failover.ended ? CAUSE_EXITED : CAUSE_SILENT;
+	return peer->ended > peer->back ? CAUSE_EXITED : CAUSE_SILENT;
+}
+
+static void
+add_causes(struct keeper_message *m, struct agreement *a, const struct map *map)
+{
+	for (unsigned i = 0; i < topology_count(map->topology); i++) {
+		const struct agreement_peer *peer =
+		    agreement_peer(a, topology_node(map->topology, i)->id);
+		uint64_t silent = peer->lost > peer->heard ? peer->lost - peer->heard : 0;
+
+		if (a->failover.node == peer->node)
+			silent = a->failover.after;
+		silent /= 1000000;
+		m->causes[i] = (uint8_t)cause_of(a, peer, map->incarnations[i]);
+		if (m->causes[i] == CAUSE_EXITED || m->causes[i] == CAUSE_SILENT)
+			m->silent_ms[i] = (uint16_t)(silent < UINT16_MAX ? silent : UINT16_MAX);
+	}
+}
+
+static void
+add_releases(struct keeper_message *m, const struct map *map)
+{
+	for (unsigned i = 0; i < topology_count(map->topology); i++)
+		if (compat_is_signed(map->incarnations[i]))
+			map_set_add(&m->nodes, i);
+}
+
 static void
 on_follow(void *keeper, const struct map *map)
 {
 	struct keeper_process *k = keeper;
+	unsigned self;
 
+	for (unsigned i = 0; i < topology_count(map->topology); i++) {
+		const uint64_t node = topology_node(map->topology, i)->id;
+
+		store_relaxed(&k->page->leased[i].at, agreement_peer(&k->agreement, node)->leased);
+		store_relaxed(&k->page->leased[i].node, node);
+	}
 	free(k->follow);
 	k->follow = message_with(KEEPER_FOLLOW, map);
 	if (k->follow != NULL) {
 		k->follow->flag = agreement_has_lost(&k->agreement, map);
+		k->follow->history = map->history;
+		if (topology_find_id(map->topology, k->agreement.options.node, &self))
+			k->follow->incarnation = map->incarnations[self];
 		add_job(k->follow, &map->job);
+		add_causes(k->follow, &k->agreement, map);
+		add_releases(k->follow, map);
 	}
 	/* The lease is in the page before the server goes by the map. */
 	keeper_write_page(k);
@@ -205,6 +266,9 @@ keeper_take_message(struct keeper_process *k, const struct keeper_message *m, in
 		if (fd >= 0)
 			peers_take(k, m, fd);
 		break;
+	case KEEPER_UNLINK:
+		peers_close(k, m->node, m->flag);
+		break;
 	case KEEPER_LIST:
 		agreement_list(&k->agreement, t, m->flag, now);
 		break;
@@ -225,6 +289,12 @@ keeper_take_message(struct keeper_process *k, const struct keeper_message *m, in
 		break;
 	case KEEPER_LEAVE:
 		agreement_leave(&k->agreement, now);
+		break;
+	case KEEPER_WAIT_AGAIN:
+		agreement_wait_again(&k->agreement, now);
+		break;
+	case KEEPER_DEAD_LINKS:
+		dead_links_report(&k->agreement, k->options->node, m->epoch, &m->nodes, now);
 		break;
 	case KEEPER_RELEASED:
 		agreement_released(&k->agreement, m->digest, now);
@@ -261,6 +331,7 @@ on_message(evutil_socket_t socket, short what, void *keeper)
 		keeper_server_ended(k);
 	}
 	keeper_write_page(k);
+	(void)keeper_pace(k);
 }
 
 /* ---------------------------------------------------------------- how the server does */
@@ -273,6 +344,7 @@ on_guards(evutil_socket_t fd, short what, void *keeper)
 	(void)what;
 	(void)eventfd_read(fd, &count);
 	keeper_server_ended(keeper);
+	(void)keeper_pace(keeper);
 }
 
 /* Begins to wait for the guards, once each worker holds its own. */
@@ -331,22 +403,35 @@ watch_server(struct keeper_process *k, uint64_t now)
 	for (unsigned i = 0; i < KEEPER_LEASES; i++)
 		store_release(&k->page->leases[i].until, 0);
 	ASSERT(getrandom(&incarnation, sizeof(incarnation), 0) == (ssize_t)sizeof(incarnation));
-	agreement_gone(&k->agreement, incarnation | MAP_PROCESS, now);
-	log_warn("this node stood still for %llu ms: others answer for its keys",
+	agreement_gone(&k->agreement, compat_sign(incarnation) | MAP_PROCESS, now);
+	log_warn("this node was paused for %llu ms; its keys fail over to other nodes",
 	    (unsigned long long)stood / 1000000);
 }
 
 /* ---------------------------------------------------------------- time */
 
+static void
+watch_disk(struct keeper_process *k, uint64_t now)
+{
+	if (k->file == NULL)
+		return;
+	vote_file_tick(k->file, &k->agreement.voter.vote, now);
+	agreement_set_abstains(&k->agreement, vote_file_abstains(k->file), now);
+	store_relaxed(&k->page->state_dir_failed, vote_file_has_failed(k->file));
+}
+
 void
 keeper_tick(struct keeper_process *k, uint64_t now)
 {
-	if (k->ended == 0)
+	if (k->ended == 0) {
 		watch_server(k, now);
+		watch_disk(k, now);
+	}
 	agreement_tick(&k->agreement, now);
 	tell_follow(k);
 	keeper_write_page(k);
 	write_figures(k, now);
+	bump_relaxed(&k->page->ticks, 1);
 }
 
 static void
@@ -364,6 +449,7 @@ on_tick(evutil_socket_t fd, short what, void *keeper)
 	watch_guards(k);
 	peers_tick(k, now);
 	keeper_tick(k, now);
+	(void)keeper_pace(k);
 }
 
 /* ---------------------------------------------------------------- life */
@@ -388,7 +474,6 @@ become_keeper(int socket, const struct keeper_options *options)
 	sigset_t all;
 
 	(void)prctl(PR_SET_NAME, "keeper", 0, 0, 0);
-	(void)sched_setscheduler(0, SCHED_RR, &first);
 	(void)sigfillset(&all);
 	(void)sigprocmask(SIG_BLOCK, &all, NULL);
 	for (int fd = STDERR_FILENO + 1; fd < socket; fd++)
@@ -396,8 +481,26 @@ become_keeper(int socket, const struct keeper_options *options)
 	(void)close_range((unsigned)socket + 1, ~0u, 0);
 	if (options->to_syslog)
 		log_to_syslog();
+	if (!log_start())
+		log_warn("cannot start the keeper's log thread; a blocked log will block failover");
+	(void)sched_setscheduler(0, SCHED_RR, &first);
 	if (options->confined)
 		(void)confine();
+}
+
+/* False if memory or threads are out. */
+static bool
+load_voter(struct keeper_process *k, const struct topology *list, struct vote *vote)
+{
+	const struct keeper_options *o = k->options;
+
+	if (o->state_dir == NULL) {
+		vote_file_new_voter(vote);
+		return true;
+	}
+	k->file = vote_file_open(
+	    o->state_dir, o->node, o->configured ? list : NULL, o->lease / DISK_WAIT_PART, vote);
+	return k->file != NULL;
 }
 
 /* Makes the agreement, and the events that drive it. */
@@ -408,6 +511,9 @@ begin(struct keeper_process *k)
 	struct agreement_options options = {.node = o->node,
 	    .incarnation = o->incarnation,
 	    .lease = o->lease,
+	    .recover_wait = o->recover_wait,
+	    .save_wait = o->save_wait,
+	    .logs = o->logs,
 	    .witness = o->witness,
 	    .authority = o->etcd != NULL,
 	    .caller = &keeper_caller,
@@ -420,15 +526,15 @@ begin(struct keeper_process *k)
 	    (ssize_t)sizeof(options.random));
 	if (topology_decode(&list, o->list) != TOPOLOGY_OK)
 		return false;
-	vote_file_load(o->state_dir, o->node, &vote);
-	good = agreement_init(&k->agreement, &options, &vote, list, answer_clock());
+	good = load_voter(k, list, &vote) &&
+	    agreement_init(&k->agreement, &options, &vote, list, answer_clock());
 	topology_free(&list);
 	if (!good || (k->base = event_base_new()) == NULL)
 		return false;
 	k->hear = event_new(k->base, k->server, EV_READ | EV_PERSIST, on_message, k);
 	k->tick = event_new(k->base, -1, EV_PERSIST, on_tick, k);
 	return registry_begin(k) && k->hear != NULL && k->tick != NULL &&
-	    event_add(k->hear, NULL) == 0 && event_add(k->tick, &TICK) == 0;
+	    event_add(k->hear, NULL) == 0 && keeper_pace(k);
 }
 
 _Noreturn void
@@ -442,10 +548,13 @@ keeper_run(struct keeper_page *page, int socket, const struct keeper_options *op
 	ASSERT(socket > STDERR_FILENO && options->lease > 0 && options->incarnation != 0);
 	become_keeper(socket, options);
 	if (!begin(&k) || (server > 0 && !parent_begin(&k))) {
-		log_error("no memory for the keeper: this node owns no keys");
+		log_error(
+		    "out of memory in the keeper (the failover agent); this node cannot be a primary");
+		log_stop();
 		_exit(EXIT_FAILURE);
 	}
 	keeper_write_page(&k);
 	(void)event_base_dispatch(k.base);
+	log_stop();
 	_exit(k.status);
 }

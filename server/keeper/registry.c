@@ -1,4 +1,4 @@
-/* server/keeper/registry.c: the authority outside of the cluster (cluster/authority.h), where the node has been given one: brings the agreement's
+/* server/keeper/registry.c: the authority outside of the cluster (cluster/agreement/authority.h), where the node has been given one: brings the agreement's
  * requests there, and writes a list of the nodes beside each map, for others to read:
  *
  *	{"cluster":{"id":"main","epoch":7,"ring":"ketama","replicas":1},
@@ -105,24 +105,23 @@ tell_what_is_there(struct keeper_process *k)
 
 	if (o->replaced && !k->replaced)
 		log_error(
-		    "another process has been started as this node: it owns no keys any more");
+		    "another process was started as this node, so this process is no longer a primary; stop one of the two");
 	k->replaced = o->replaced;
 	if (o->has == k->has)
 		return;
 	if (o->has == AUTHORITY_HAS_FOREIGN)
 		log_error(
 		    "%s/" AUTHORITY_KEY_MAP
-		    " has the map of another cluster: nobody takes over keys here. Give this cluster another prefix, "
-		    "or delete that key if nobody uses it any more",
+		    " in etcd holds another cluster's topology, so automatic failover is suspended. Use a different key prefix in --authority, or "
+		    "delete the key if it is unused",
 		    k->options->etcd->urls.prefix);
 	else if (o->has == AUTHORITY_HAS_GARBAGE)
 		log_error(
-		    "somebody else has written to %s/" AUTHORITY_KEY_MAP
-		    ", and it is no map: this cluster writes its own again as soon as all nodes "
-		    "answer",
+		    "another etcd client overwrote %s/" AUTHORITY_KEY_MAP
+		    " with an invalid topology; the cluster restores the key once all nodes respond",
 		    k->options->etcd->urls.prefix);
 	else if (o->has == AUTHORITY_HAS_OURS)
-		log_info("%s/" AUTHORITY_KEY_MAP " has the map of this cluster",
+		log_info("%s/" AUTHORITY_KEY_MAP " in etcd holds this cluster's topology",
 		    k->options->etcd->urls.prefix);
 	k->has = o->has;
 }

@@ -150,7 +150,7 @@ link_resume(struct pending_call *call, uint16_t credit)
 static void
 refuse_remainder(struct link *l, uint64_t id)
 {
-	link_send(l, FRAME_CREDIT, id, SLICE_LITERAL(""));
+	(void)link_write(l, FRAME_CREDIT, 0, id, SLICE_LITERAL(""));
 }
 
 void

@@ -9,29 +9,56 @@
 #include <stdint.h>
 #include <sys/queue.h>
 
+#include "base/atomics.h"
+#include "base/lock.h"
 #include "base/slice.h"
+#include "cluster/agreement/job_board.h"
+#include "cluster/agreement/serve.h"
 #include "cluster/changes.h"
 #include "cluster/flush_plan.h"
 #include "cluster/history.h"
-#include "cluster/job_board.h"
 #include "cluster/topology.h"
 #include "server/core/tls.h"
 #include "server/keeper/keeper.h"
 
+struct announcer;
 struct discovery;
+struct fanout_worker;
 struct forward_worker;
 struct link_hooks;
 struct link_set;
 struct membership_thread;
+struct recovery;
 struct replicate;
 struct replicate_worker;
 struct secrets;
 struct server;
 struct stale_ownership;
+struct txn_worker;
 struct waiter;
 
 /* Stands for the index of a node that a topology does not list. */
 #define CLUSTER_NOT_LISTED UINT16_MAX
+
+/* In server->compat: this node may have data that release 0.2.0 cannot hold, and keeps it out. */
+#define COMPAT_HOLDS (UINT32_C(1) << 31)
+
+/* The walk of server/membership/downgrade.h. Worker 0 writes it. */
+struct cluster_downgrade {
+	uint32_t state;         /* for which the walk runs */
+	uint64_t epoch, cursor; /* it begins again in a new epoch */
+	uint32_t done;          /* atomic: the last DROPPING state whose walk has ended */
+	uint64_t deleted;       /* atomic */
+};
+
+/* What the workers share of pub/sub between nodes: see server/fanout/. */
+struct fanout_node {
+	bool is_used; /* atomic: a client or a peer has used pub/sub since this node started */
+
+	struct lock lock;
+	LIST_HEAD(, announcer) announcers GUARDED_BY(lock); /* whose subscriptions are all known */
+	uint64_t version; /* atomic: raised with each change of ANNOUNCERS */
+};
 
 /* One for the process: server->cluster. */
 struct cluster {
@@ -40,6 +67,7 @@ struct cluster {
 	const struct link_hooks *hooks;   /* what the rooms above do for links */
 	uint64_t node_id;                 /* of this node */
 	uint64_t incarnation;             /* of this process: a random number, new at each start */
+	uint64_t lease;                   /* nanoseconds; set even if automatic failover is off */
 	struct membership_thread *thread; /* the cluster's thread; NULL in tests that have none */
 	struct replicate *replicate;
 	struct discovery *discovery; /* what clients are told of the nodes */
@@ -53,7 +81,7 @@ struct cluster {
 
 	/* Written by the cluster's thread, read by the workers: see server/membership/publish.c. */
 	const struct topology *topology; /* atomic; never NULL */
-	struct stale_ownership *stale;   /* see cluster/stale.h; NULL = nothing is stale */
+	struct stale_ownership *stale; /* see cluster/agreement/stale.h; NULL = nothing is stale */
 	struct stale_ownership *retired; /* to be freed once no worker reads it; NULL = none */
 	struct unchanged unchanged;      /* workers read it while they take TOPOLOGY */
 
@@ -72,14 +100,47 @@ struct cluster {
 	/* Atomic; the cluster's thread sets it: this node answers others. See server/membership/settle.h. */
 	bool settled;
 
+	/* Atomic; the cluster thread sets it: this node is loading its keys, and is not stopping. */
+	bool catching_up;
+
+	/* Atomic; workers set it and the cluster thread clears it: see replicate_want_replica. */
+	bool replica_wanted;
+
+	/* Atomic; the cluster thread writes them: the ids of the peers that this node reaches through
+	 * a third node (server/membership/detour.h), in any order; 0 = none. */
+	uint64_t relayed[TOPOLOGY_NODES_MAX];
+
+	/* Atomic; the cluster thread writes them: the id of a member that runs a release before 0.3.0,
+	 * and of one whose release is unknown; 0 = none. See server/membership/compat.h. */
+	uint64_t old_member, unknown_member;
+	struct cluster_downgrade downgrade;
+
+	uint32_t unserved_points; /* atomic: see server/membership/coverage.h */
+
 	/* Atomic; the cluster's thread sets them where keepers vote: others own the keys of this node until it has all items; and the epoch
 	 * of which there are two lists, the voters' and one that this node goes by. */
 	bool returning;
 	uint64_t disputed;
 
+	/* See server/membership/recovery.h. */
+	struct recovery *recovery; /* NULL in tests that attach no cluster */
+	uint64_t
+	    loaded_version; /* the last version of the loaded memory file; 0 = none was loaded */
+	bool withheld;      /* atomic: this node answers for none of its keys */
+	bool alone;         /* atomic: it serves without having met all of its peers */
+
+	/* The cluster's thread sets it for one publish_topology: the items are those of this topology,
+	 * and the topologies since do not matter. NULL = they are those of TOPOLOGY. */
+	const struct topology *resumes_from;
+
+	/* Atomic: the delayed flush in the journal's last note, or 0. The cluster's thread stores it
+	 * with release after the note, so the journal position of a reader covers the note. */
+	uint64_t noted_flush;
+
 	/* These have locks of their own. */
 	struct flush_plan flush;
 	struct job_board job;
+	struct fanout_node fanout;
 	struct history history; /* of topologies */
 };
 
@@ -104,7 +165,8 @@ struct cluster_worker {
 	const struct topology *next;
 	bool given;
 
-	uint64_t offered; /* the last of CLUSTER->offered that this worker has sent */
+	uint64_t offered;     /* the last of CLUSTER->offered that this worker has sent */
+	uint32_t compat_told; /* atomic: the same of server->compat */
 
 	enum cluster_standing standing; /* see server/membership/standing.c */
 	bool
@@ -116,15 +178,46 @@ struct cluster_worker {
 	uint64_t now;     /* 0 = not read in this turn */
 	uint64_t clock;   /* what the system's clock said when it was last read */
 	uint64_t stalled; /* the sum of what link_now leaves out */
+	uint64_t resumed; /* when the last long pause ended, as link_now; 0 = there was none */
 
 	/* Atomic: the cluster's thread sets it every 20 ms, this worker clears it in its next turn. */
 	bool tick;
 
+	/* See server/membership/idle.h. */
+	bool idle; /* atomic */
+	uint64_t
+	    work_frames; /* frames received, without pings, pongs and requests for statistics */
+	uint64_t work_seen, worked_at;
+
 	struct link_set *links;
 	struct forward_worker *forward;
+	struct fanout_worker *fanout;
+	struct txn_worker *txn;
 	struct replicate_worker *replicate;
+	bool acked; /* replicate sets it when a peer acknowledges writes; forward clears it */
 	LIST_HEAD(, waiter) waiters; /* see server/replicate/wait.h */
 };
+
+/* Whether this node reaches the peer NODE_ID through a third node. */
+static inline bool
+cluster_relays_to(const struct cluster *cl, uint64_t node_id)
+{
+	for (unsigned i = 0; i < TOPOLOGY_NODES_MAX; i++)
+		if (load_relaxed(&cl->relayed[i]) == node_id)
+			return true;
+	return false;
+}
+
+/* How many peers it reaches that way. */
+static inline unsigned
+cluster_relayed_peers(const struct cluster *cl)
+{
+	unsigned count = 0;
+
+	for (unsigned i = 0; i < TOPOLOGY_NODES_MAX; i++)
+		count += load_relaxed(&cl->relayed[i]) != 0;
+	return count;
+}
 
 /* Whether this node owns the keys at POINT of the ring by T. */
 static inline bool
@@ -134,6 +227,19 @@ cluster_owns(const struct cluster *cl, const struct topology *t, uint32_t point)
 
 	return topology_holders(t, point, &owner, 1) > 0 &&
 	    topology_node(t, owner)->id == cl->node_id;
+}
+
+/* What the node of CW may answer for the keys at POINT in this turn: see serve_role. */
+static inline enum serve_role
+cluster_role(const struct cluster_worker *cw, uint32_t point, bool marked)
+{
+	const struct serve_view view = {.node = cw->cluster->node_id,
+	    .topology = cw->topology,
+	    .next = cw->next,
+	    .given = cw->given,
+	    .votes = cw->votes};
+
+	return serve_role(&view, point, marked);
 }
 
 /* Whether the node of CW has keys by the topology of this turn. */

@@ -5,41 +5,39 @@
  */
 #include "server/link/consult.h"
 
-#include <openssl/err.h>
 #include <openssl/ssl.h>
 #include <poll.h>
 #include <pthread.h>
 #include <stdlib.h>
 #include <string.h>
-#include <sys/random.h>
 #include <sys/socket.h>
 #include <unistd.h>
 
-#include "base/assert.h"
-#include "cluster/frame.h"
-#include "cluster/handshake.h"
 #include "cluster/secrets.h"
+#include "net/peer_client.h"
+#include "net/resolve.h"
 #include "server/core/clock.h"
 #include "server/core/tls.h"
-#include "server/keeper/resolve.h"
 
 /* The most nodes that are asked. */
 #define ASKED_MAX 15u
 
-/* The seconds for which a thread waits for each step of the other node. */
-#define STEP_SECONDS 2
+/* How long a thread waits for each step of the other node. */
+#define STEP_MS 2000
 
 /* What a thread needs, which frees it. */
 struct question {
-	int fd; /* the thread sends the list there, and closes it */
+	int fd; /* the thread sends the list there, or REFUSAL as one byte, and closes it */
+	uint8_t refusal; /* enum refusal: why the other node has rejected a try */
 	char host[TOPOLOGY_NAME_MAX + 1];
 	uint16_t port;
 	struct hello mine;
 	struct secrets *secrets; /* which the thread holds */
-	SSL *ssl;                /* NULL: in clear text */
-	bool clear;              /* in clear text where that fails */
-	size_t offered;          /* the length of OFFER; 0 = the other node is asked for its list */
-	char offer[];            /* a list for the other node */
+	struct peer_client client;
+	SSL_CTX *tls;   /* NULL: in clear text */
+	bool clear;     /* in clear text where that fails */
+	size_t offered; /* the length of OFFER; 0 = the other node is asked for its list */
+	char offer[];   /* a list for the other node */
 };
 
 static void
@@ -47,181 +45,42 @@ question_free(struct question *q)
 {
 	if (q == NULL)
 		return;
-	SSL_free(q->ssl);
+	SSL_CTX_free(q->tls);
 	secrets_release(&q->secrets);
 	free(q);
 }
 
 /* ---------------------------------------------------------------- the thread */
 
-static enum refusal
-judge(void *context, const struct hello *theirs)
-{
-	(void)context;
-	return theirs->role == HANDSHAKE_PEER ? REFUSAL_NONE : REFUSAL_BYTES;
-}
-
-/* A connection: SSL, where it is not NULL, is TLS over FD. */
-struct way {
-	int fd;
-	SSL *ssl;
-};
-
+/* Passes on the node's topology, or offers the node another one. */
 static bool
-send_all(const struct way *way, struct slice bytes)
+ask(struct question *q, struct slice secret)
 {
-	size_t n;
+	struct peer_client *p = &q->client;
+	struct slice text;
 
-	if (bytes.len == 0)
-		return true;
-	if (way->ssl != NULL)
-		return SSL_write_ex(way->ssl, bytes.ptr, bytes.len, &n) == 1 && n == bytes.len;
-	return send(way->fd, bytes.ptr, bytes.len, MSG_NOSIGNAL) == (ssize_t)bytes.len;
-}
-
-/* Receives up to SIZE bytes, as recv(2). */
-static ssize_t
-receive_some(const struct way *way, void *to, size_t size)
-{
-	size_t n;
-
-	if (way->ssl != NULL)
-		return SSL_read_ex(way->ssl, to, size, &n) == 1 ? (ssize_t)n : -1;
-	return recv(way->fd, to, size, 0);
-}
-
-static bool
-receive_all(const struct way *way, unsigned char *to, size_t size)
-{
-	while (size > 0) {
-		ssize_t n = receive_some(way, to, size);
-
-		if (n <= 0)
-			return false;
-		to += n;
-		size -= (size_t)n;
-	}
-	return true;
-}
-
-static bool
-shake_hands(const struct way *way, struct handshake *h)
-{
-	unsigned char nonce[HANDSHAKE_NONCE], bytes[HANDSHAKE_PROVE];
-	size_t want;
-
-	ASSERT(getrandom(nonce, sizeof(nonce), 0) == (ssize_t)sizeof(nonce));
-	handshake_begin(h, nonce);
-	while (send_all(way, handshake_output(h)) && (want = handshake_wants(h)) > 0) {
-		if (!receive_all(way, bytes, want))
-			return false;
-		handshake_take(h, bytes);
-	}
-	return h->state == HANDSHAKE_DONE;
-}
-
-/* Receives frames up to one with a list, or, for TYPE FRAME_PONG, up to such a one. BYTES has room for FRAME_MAX. */
-static bool
-receive(const struct way *way, const struct handshake *h, char *bytes, enum frame_type type,
-    struct slice *body)
-{
-	struct frame_lane in = {.key = h->key_in};
-	struct slice rest = {bytes, 0};
-	struct frame frame;
-	size_t used;
-
-	for (;;) {
-		enum frame_result result = frame_parse(&in, rest, &frame, &used);
-		ssize_t n;
-
-		if (result == FRAME_BAD)
-			return false;
-		*body = frame.body;
-		if (result == FRAME_WHOLE && frame.type == type &&
-		    (type == FRAME_PONG || frame.body.len > 0))
-			return true;
-		if (result == FRAME_WHOLE) {
-			memmove(bytes, bytes + used, rest.len - used);
-			rest.len -= used;
-			continue;
-		}
-		n = receive_some(way, bytes + rest.len, FRAME_MAX - rest.len);
-		if (n <= 0)
-			return false;
-		rest.len += (size_t)n;
-	}
-}
-
-static bool
-send_frame(const struct way *way, struct frame_lane *out, char *bytes, const struct frame *frame)
-{
-	memcpy(bytes + FRAME_HEAD, frame->body.ptr, frame->body.len);
-	frame_seal(out, bytes, frame, frame->body.len);
-	return send_all(way, slice_of(bytes, FRAME_HEAD + frame->body.len));
-}
-
-/* Asks the node at the other end of WAY, as one that knows SECRET, for its list; or gives it one. The PING behind that comes back when
- * the node has read both. */
-static bool
-ask(const struct question *q, const struct way *way, struct slice secret)
-{
-	struct handshake h = {.secret = secret, .mine = q->mine, .judge = judge, .asks = true};
-	const struct frame list = {
-	    .epoch = q->mine.epoch, .type = FRAME_TOPOLOGY, .body = slice_of(q->offer, q->offered)};
-	const struct frame ping = {
-	    .epoch = q->mine.epoch, .type = FRAME_PING, .id = 1, .body = SLICE_LITERAL("")};
-	struct frame_lane out;
-	struct slice body;
-	char *bytes;
-	bool done;
-
-	if (!shake_hands(way, &h) || (bytes = malloc(FRAME_MAX)) == NULL)
+	if (!peer_client_handshake(p, &q->mine, secret)) {
+		if (p->handshake.by_them)
+			q->refusal = (uint8_t)p->handshake.refusal;
 		return false;
-	out = (struct frame_lane){.key = h.key_out};
-	done = send_frame(way, &out, bytes, &list);
+	}
+	p->epoch = q->mine.epoch;
 	if (q->offered > 0)
-		done = done && send_frame(way, &out, bytes, &ping) &&
-		    receive(way, &h, bytes, FRAME_PONG, &body);
-	else
-		done = done && receive(way, &h, bytes, FRAME_TOPOLOGY, &body) &&
-		    send(q->fd, body.ptr, body.len, MSG_NOSIGNAL) == (ssize_t)body.len;
-	free(bytes);
-	return done;
+		return peer_client_deliver(p, FRAME_TOPOLOGY, slice_of(q->offer, q->offered));
+	return peer_client_topology(p, &text) &&
+	    send(q->fd, text.ptr, text.len, MSG_NOSIGNAL) == (ssize_t)text.len;
 }
 
-/* Connects to the address with the index I of LIST; -1 where that fails. */
-static int
-connect_to(const struct address_list *list, unsigned i)
-{
-	const struct timeval limit = {STEP_SECONDS, 0};
-	const struct sockaddr *to = (const struct sockaddr *)&list->at[i].address;
-	int fd = socket(to->sa_family, SOCK_STREAM | SOCK_CLOEXEC, 0);
-
-	if (fd < 0)
-		return -1;
-	(void)setsockopt(fd, SOL_SOCKET, SO_SNDTIMEO, &limit, sizeof(limit));
-	(void)setsockopt(fd, SOL_SOCKET, SO_RCVTIMEO, &limit, sizeof(limit));
-	if (connect(fd, to, list->at[i].len) == 0)
-		return fd;
-	(void)close(fd);
-	return -1;
-}
-
-/* Connects to the address with the index I, and asks as one that knows SECRET: over TLS, or in clear text. */
+/* Connects to TO and asks with SECRET. If TLS is NULL, uses plaintext. */
 static bool
-try(const struct question *q, const struct address_list *list, unsigned i, struct slice secret,
-    bool clear)
+try(struct question *q, const struct resolved_address *to, struct slice secret, SSL_CTX *tls)
 {
-	const struct way way = {connect_to(list, i), clear ? NULL : q->ssl};
-	bool passed;
+	struct channel *c = &q->client.channel;
+	const bool passed =
+	    channel_connect(c, (const struct sockaddr *)&to->address, to->len, STEP_MS) &&
+	    (tls == NULL || channel_start_tls(c, tls, q->host)) && ask(q, secret);
 
-	if (way.fd < 0)
-		return false;
-	passed =
-	    (way.ssl == NULL || (SSL_clear(way.ssl) == 1 && SSL_set_fd(way.ssl, way.fd) == 1)) &&
-	    ask(q, &way, secret);
-	ERR_clear_error();
-	(void)close(way.fd);
+	channel_close(c);
 	return passed;
 }
 
@@ -236,11 +95,13 @@ thread_main(void *arg)
 	resolve_now(q->host, q->port, &list);
 	for (unsigned i = 0; i < q->secrets->count * list.count && !passed; i++) {
 		const struct slice secret = q->secrets->list[i % q->secrets->count];
-		const unsigned at = i / q->secrets->count;
+		const struct resolved_address *to = &list.at[i / q->secrets->count];
 
-		passed = try(q, &list, at, secret, q->ssl == NULL) ||
-		    (q->ssl != NULL && q->clear && try(q, &list, at, secret, true));
+		passed = try(q, to, secret, q->tls) ||
+		    (q->tls != NULL && q->clear && try(q, to, secret, NULL));
 	}
+	if (q->fd >= 0 && !passed && q->refusal != REFUSAL_NONE)
+		(void)send(q->fd, &q->refusal, 1, MSG_NOSIGNAL);
 	if (q->fd >= 0)
 		(void)close(q->fd);
 	question_free(q);
@@ -275,13 +136,11 @@ question_new(
 	/* With its id, another node's log tells of a refusal of this node once, and not of an operator's, too. */
 	q->mine = (struct hello){.node_id = p->self,
 	    .epoch = topology_epoch(p->mine),
-	    .digest = topology_digest(p->mine),
-	    .role = HANDSHAKE_OPERATOR};
+	    .digest = topology_digest(p->mine)};
 	topology_cluster_id(p->mine, q->mine.cluster);
 	q->secrets = secrets_hold(p->secrets);
 	q->clear = p->tls.mode != PEER_TLS_REQUIRE;
-	if (p->tls.mode != PEER_TLS_OFF &&
-	    (q->ssl = tls_between(p->tls.tls, q->host, -1)) == NULL) {
+	if (p->tls.mode != PEER_TLS_OFF && (q->tls = tls_hold_peer_context(p->tls.tls)) == NULL) {
 		question_free(q);
 		return NULL;
 	}
@@ -420,7 +279,7 @@ consult(const struct topology *mine, uint64_t self, struct secrets *secrets, str
 
 struct topology *
 consult_node(const struct topology *t, unsigned node, struct secrets *secrets, struct node_tls tls,
-    unsigned milliseconds)
+    unsigned milliseconds, enum refusal *refusal)
 {
 	const struct poll_of_nodes p = {.mine = t, .secrets = secrets, .tls = tls};
 	struct pollfd answer = {.fd = begin(&p, topology_node(t, node)), .events = POLLIN};
@@ -428,12 +287,15 @@ consult_node(const struct topology *t, unsigned node, struct secrets *secrets, s
 	char bytes[TOPOLOGY_TEXT_MAX];
 	ssize_t n = 0;
 
+	*refusal = REFUSAL_NONE;
 	if (answer.fd < 0)
 		return NULL;
 	if (poll(&answer, 1, (int)milliseconds) > 0)
 		n = recv(answer.fd, bytes, sizeof(bytes), 0);
 	(void)close(answer.fd);
-	if (n > 0)
+	if (n == 1)
+		*refusal = (enum refusal)bytes[0];
+	else if (n > 0)
 		(void)topology_decode(&theirs, slice_of(bytes, (size_t)n));
 	return theirs;
 }

@@ -5,6 +5,7 @@
 
 #include <stdint.h>
 
+#include "cluster/handshake.h"
 #include "cluster/topology.h"
 #include "server/core/tls.h"
 
@@ -17,9 +18,9 @@ struct topology *consult(const struct topology *mine, uint64_t self, struct secr
     struct node_tls tls, unsigned milliseconds);
 
 /* Returns the list that a node of T has, where that is of the same cluster; the caller frees it. NULL where no answer comes
- * within MILLISECONDS. */
+ * within MILLISECONDS. *REFUSAL is why the node has rejected this one, or REFUSAL_NONE. */
 struct topology *consult_node(const struct topology *t, unsigned node, struct secrets *secrets,
-    struct node_tls tls, unsigned milliseconds);
+    struct node_tls tls, unsigned milliseconds, enum refusal *refusal);
 
 /* Offers T to one of its nodes, as an operator would, and does not wait for that. */
 void consult_offer(

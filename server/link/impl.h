@@ -24,6 +24,7 @@ struct link {
 	/* The connection; link.c. */
 	struct conn *conn;     /* NULL while the link is down */
 	const char *broken;    /* why the connection is to end in this turn, or NULL */
+	bool relayed;          /* the connection goes through a third node */
 	uint32_t generation;   /* connections so far */
 	uint64_t incarnation;  /* of the other node */
 	uint32_t version;      /* of the frames */
@@ -46,6 +47,7 @@ struct link {
 
 	/* Topologies; input.c: the epochs of both nodes when one last sent the other its topology. 0 = never. */
 	uint64_t epoch_ours, epoch_theirs;
+	uint64_t epoch_heard; /* of the last frame that has arrived */
 
 	/* Upkeep; links.c. Times are those of link_now. */
 	LIST_ENTRY(link) entry; /* in the set's list of its direction */
@@ -58,11 +60,16 @@ struct link {
 	uint64_t
 	    silence; /* outgoing: for how long the other node had owed an answer in silence at the last tick */
 	bool silent; /* outgoing: see link_answers */
+	bool
+	    probed; /* outgoing: it was pinged because of its silence, and nothing has come since */
+	/* Outgoing: when link_retire was called. Incoming: when FRAME_CLOSING was sent. 0 = not yet. */
+	uint64_t retired;
 
 	/* Of the rooms above: see link_context. */
 	void *context;
 	struct replica_session *session;
 	uint32_t waiters;
+	struct announcer *announcer;
 };
 
 /* A worker's links: w->cluster->links. */
@@ -95,11 +102,6 @@ void link_dial(const struct link *l);
 
 /* The outgoing link of SET to the node, or NULL. */
 struct link *links_find(const struct link_set *set, uint64_t node_id);
-
-/* ---------------------------------------------------------------- output.c */
-
-/* Writes a whole frame to which no reply is expected. Nothing happens where link_frame would return NULL. */
-void link_send(struct link *l, enum frame_type type, uint64_t id, struct slice body);
 
 /* ---------------------------------------------------------------- input.c */
 

@@ -14,15 +14,16 @@ enum { TOPOLOGY_MISSED = 1 };
 bool
 link_on_ping(struct link *l, const struct frame *frame)
 {
-	link_send(l, FRAME_PONG, frame->id, SLICE_LITERAL(""));
+	(void)link_write(l, FRAME_PONG, 0, frame->id, SLICE_LITERAL(""));
 	return true;
 }
 
-/* There is nothing to do: link_input has noted that bytes have come. Only outgoing links are pinged. */
+/* link_input has already noted the sign of life. Only outgoing links are pinged. */
 bool
 link_on_pong(struct link *l, const struct frame *frame)
 {
-	(void)frame;
+	if (l->outgoing && (frame->flags & FRAME_CLOSING))
+		link_retire(l);
 	return l->outgoing;
 }
 
@@ -69,7 +70,7 @@ send_topology(struct link *l, uint64_t theirs)
 	}
 	if (l->role == HANDSHAKE_PEER && link_version(l) >= FRAME_VERSION_0_2 && theirs > 0)
 		send_missed(l, theirs, topology_epoch(t));
-	link_send(l, FRAME_TOPOLOGY, 0, topology_encode(t));
+	(void)link_write(l, FRAME_TOPOLOGY, 0, 0, topology_encode(t));
 }
 
 /* The other node sends a topology, or, without a body, asks for this node's. */
@@ -98,7 +99,7 @@ exchange_topologies(struct link *l, uint64_t theirs)
 	l->epoch_ours = ours;
 	l->epoch_theirs = theirs;
 	if (theirs > ours)
-		link_send(l, FRAME_TOPOLOGY, 0, SLICE_LITERAL(""));
+		(void)link_write(l, FRAME_TOPOLOGY, 0, 0, SLICE_LITERAL(""));
 	else
 		send_topology(l, theirs);
 }
@@ -112,7 +113,7 @@ is_request(uint8_t type)
 {
 	return type == FRAME_COMMAND || type == FRAME_KEYS || type == FRAME_STREAM_BEGIN ||
 	    type == FRAME_STREAM_DATA || type == FRAME_STREAM_END || type == FRAME_FLUSH ||
-	    type == FRAME_STATS || type == FRAME_WAIT || type == FRAME_CREDIT;
+	    type == FRAME_STATS || type == FRAME_WAIT || type == FRAME_CREDIT || type == FRAME_TXN;
 }
 
 bool
@@ -122,6 +123,9 @@ link_dispatch(struct link *l, const struct frame *frame)
 
 	ASSERT(frame->type < FRAME_TYPES);
 	handler = hooks_of(l)->frames[frame->type];
+	l->epoch_heard = frame->epoch;
+	l->worker->cluster->work_frames +=
+	    frame->type != FRAME_PING && frame->type != FRAME_PONG && frame->type != FRAME_STATS;
 	if (unlikely(frame->epoch != topology_epoch(l->worker->cluster->topology)))
 		exchange_topologies(l, frame->epoch);
 	if (unlikely(l->outgoing) && is_request(frame->type))
@@ -141,7 +145,8 @@ link_input(struct conn *c, struct slice *input)
 		return true;
 	}
 	l->heard = link_now(c->worker);
-	l->silent = false;
+	l->silent = l->retired != 0;
+	l->probed = false;
 	while (input->len > 0) {
 		struct frame frame;
 		size_t used;
@@ -152,8 +157,8 @@ link_input(struct conn *c, struct slice *input)
 			return false;
 		}
 		if (result == FRAME_BAD || !link_dispatch(l, &frame)) {
-			l->broken = result == FRAME_BAD ? "a frame is damaged"
-							: "a frame that makes no sense";
+			l->broken = result == FRAME_BAD ? "received a corrupt frame"
+							: "received an unexpected frame";
 			conn_close(c, CONN_ERROR);
 			return true;
 		}

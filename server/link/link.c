@@ -11,8 +11,10 @@
  */
 #include "server/link/link.h"
 
+#include <linux/sockios.h>
 #include <openssl/ssl.h>
 #include <stdlib.h>
+#include <sys/ioctl.h>
 #include <unistd.h>
 
 #include "base/log.h"
@@ -33,10 +35,44 @@ link_answers(const struct link *l)
 	return l->conn != NULL && l->broken == NULL && !l->silent;
 }
 
+bool
+link_has_delivered(const struct link *l)
+{
+	int unacknowledged;
+
+	return link_up(l) && ioctl(l->conn->fd, SIOCOUTQ, &unacknowledged) == 0 &&
+	    unacknowledged == 0;
+}
+
+bool
+link_is_behind(const struct link *l)
+{
+	return l->epoch_heard < topology_epoch(l->worker->cluster->topology);
+}
+
+bool
+link_was_retired(const struct link *l)
+{
+	return l->retired != 0;
+}
+
+bool
+link_retires(const struct link *l)
+{
+	return link_up(l) && l->retired != 0;
+}
+
 const struct conn *
 link_conn(const struct link *l)
 {
 	return l->conn;
+}
+
+void
+link_note_executed(struct link *l)
+{
+	if (l->conn != NULL)
+		conn_note_executed(l->conn, true);
 }
 
 bool
@@ -61,6 +97,12 @@ uint64_t
 link_lost(const struct link *l)
 {
 	return l->lost;
+}
+
+uint64_t
+link_heard(const struct link *l)
+{
+	return l->heard;
 }
 
 uint64_t
@@ -109,6 +151,12 @@ uint32_t *
 link_waiters(struct link *l)
 {
 	return &l->waiters;
+}
+
+struct announcer **
+link_announcer(struct link *l)
+{
+	return &l->announcer;
 }
 
 /* The other node's name, for the log. */
@@ -191,13 +239,15 @@ link_begin(struct link *l, struct link_start *start)
 	l->out = (struct frame_lane){start->key_out, 0};
 	l->incarnation = start->incarnation;
 	l->role = start->role;
+	l->relayed = start->relayed;
 	l->version = start->version;
 	l->their_worker = start->worker;
 	l->written = l->pinged = 0;
 	l->epoch_ours = l->epoch_theirs = 0;
 	l->heard = link_now(w);
 	l->silence = 0;
-	l->silent = false;
+	l->silent = l->probed = false;
+	l->retired = 0;
 	l->generation++;
 	c->link = l;
 	conn_set_state(c, CONN_LINK);
@@ -223,7 +273,7 @@ break_older(const struct link_list *links, const struct link_start *start)
 		return;
 	LIST_FOREACH(l, links, entry)
 		if (l->node_id == start->node_id && l->incarnation != start->incarnation)
-			link_break(l, "the node has started anew");
+			link_break(l, "the peer restarted");
 }
 
 /* A worker of another node has one link to this worker. Where BY is a new one, the other node has given up what is
@@ -239,7 +289,7 @@ break_replaced(const struct link_list *incoming, const struct link *by)
 	LIST_FOREACH(l, incoming, entry)
 		if (l != by && l->role == HANDSHAKE_PEER && l->node_id == by->node_id &&
 		    l->their_worker == by->their_worker)
-			link_break(l, "another has taken its place");
+			link_break(l, "replaced by a new link");
 }
 
 void
@@ -296,7 +346,7 @@ link_conn_closed(struct conn *c)
 	if (l->broken != NULL) {
 		struct slice name = name_of(l);
 
-		log_info("link %s %.*s ends: %s", l->outgoing ? "to" : "from", (int)name.len,
+		log_info("link %s %.*s closed: %s", l->outgoing ? "to" : "from", (int)name.len,
 		    name.ptr, l->broken);
 	}
 	l->broken = NULL;

@@ -25,6 +25,7 @@
 #include "cluster/frame.h"
 #include "cluster/handshake.h"
 
+struct announcer;
 struct cluster;
 struct conn;
 struct link;
@@ -40,6 +41,7 @@ struct worker;
 struct link_start {
 	int fd;
 	bool outgoing;                 /* this node has connected */
+	bool relayed;                  /* through a third node */
 	uint64_t node_id, incarnation; /* of the other node */
 	uint8_t role;                  /* enum handshake_role, of the other end */
 	uint16_t worker;          /* incoming: the other node's worker that owns the other end */
@@ -88,6 +90,9 @@ bool link_up(const struct link *l);
  * where it owes an answer and nothing at all has come from it for 100 ms, and stays so until something comes. */
 bool link_answers(const struct link *l);
 
+/* Whether the other node's host has acknowledged all that was written to the socket of L. */
+bool link_has_delivered(const struct link *l);
+
 const struct conn *link_conn(const struct link *l); /* NULL while the link has none */
 bool link_outgoing(const struct link *l);
 struct worker *link_worker(const struct link *l);
@@ -95,8 +100,11 @@ uint64_t link_node_id(const struct link *l);     /* of the other node */
 uint64_t link_incarnation(const struct link *l); /* of the other node, as its last handshake said */
 enum handshake_role link_role(const struct link *l); /* of the other end */
 
-/* The version of frames that both ends know, FRAME_VERSION to FRAME_VERSION_MAX: what a later version has added is not
- * sent. 0 before the first connection; while the link is down, that of the last one. */
+/* Whether the other node had an older topology than this one when it last sent a frame. */
+bool link_is_behind(const struct link *l);
+
+/* The version of frames that the other end accepts: up to FRAME_VERSION_ACCEPTED on an outgoing link, and up to
+ * FRAME_VERSION_REDIS on an incoming one. What a later version has added is not sent. 0 before the first connection; while the link is down, that of the last one. */
 uint32_t link_version(const struct link *l);
 
 /* The number of the link's connection, from 1 on; 0 while it is down. Where the number has changed, frames that were
@@ -106,15 +114,19 @@ uint32_t link_generation(const struct link *l);
 /* When the last connection of the link ended, as link_now; 0 where it had none so far. */
 uint64_t link_lost(const struct link *l);
 
+/* When the other node last sent something on this link, as link_now; 0 if it never has. */
+uint64_t link_heard(const struct link *l);
+
 /* The link's bit for server/link/write_tracking.h; 0 while it is down. */
 uint32_t link_write_bit(const struct link *l);
 
 /* Places where the rooms above keep what belongs to a link; zero at first. The room that sets one clears it: forward
  * the context, when an incoming link closes; replicate its session, when the link goes down, and the count of those
- * that wait for the other node. */
+ * that wait for the other node; fanout its announcer, when an incoming link closes. */
 void **link_context(struct link *l);
 struct replica_session **link_session(struct link *l);
 uint32_t *link_waiters(struct link *l);
+struct announcer **link_announcer(struct link *l);
 
 /* ---------------------------------------------------------------- writing frames */
 
@@ -127,16 +139,31 @@ char *link_frame(struct link *l, size_t body_max);
 void link_frame_end(
     struct link *l, enum frame_type type, uint8_t flags, uint64_t id, const char *end);
 
-/* The same with CREDIT in units of FRAME_CREDIT_UNIT bytes: in a request, how much of the reply may be sent at first
+/* Writes a whole frame with BODY. False, and nothing is written, if link_frame would return NULL. */
+bool link_write(
+    struct link *l, enum frame_type type, uint8_t flags, uint64_t id, struct slice body);
+
+/* Like link_frame_end, with CREDIT in units of FRAME_CREDIT_UNIT bytes: in a request, how much of the reply may be sent at first
  * (0 = all); in a reply with FRAME_WAITS, how much of it is left. */
 void link_frame_end_credit(struct link *l, enum frame_type type, uint8_t flags, uint64_t id,
     uint16_t credit, const char *end);
+
+/* L carries the late reply to a command, so the lease must be checked before the send. */
+void link_note_executed(struct link *l);
 
 /* Bytes of output that the kernel has not taken yet. */
 size_t link_unsent(const struct link *l);
 
 /* Ends the connection of L at the end of this turn; link_up is false from now on. WHY is for the log, and static. */
 void link_break(struct link *l, const char *why);
+
+/* Ends the connection of the outgoing link L without losing a reply: link_answers is false from now
+ * on, so new requests wait or go elsewhere, and the connection ends after the pending calls. */
+void link_retire(struct link *l);
+bool link_retires(const struct link *l);
+
+/* Whether the present or the last connection of L was retired. */
+bool link_was_retired(const struct link *l);
 
 /* ---------------------------------------------------------------- pending calls */
 
@@ -196,6 +223,9 @@ void link_cancel(struct pending_call *call);
  * did not run W, because W could not read what arrived meanwhile: no deadline passes for that. */
 uint64_t link_now(struct worker *w);
 
+/* Whether W has just resumed after a pause of a second or more, *AGO milliseconds ago. */
+bool link_worker_was_paused(struct worker *w, uint64_t *ago);
+
 /* What link_now returns when the system's clock says CLOCK milliseconds, which never goes back. For tests that play
  * the clock. */
 uint64_t link_time(struct worker *w, uint64_t clock);
@@ -225,6 +255,10 @@ void links_flush(struct worker *w);
 /* To be called every 20 ms: fails calls whose deadline has passed, pings silent nodes, and ends links on which no
  * sign of life came. */
 void links_tick(struct worker *w);
+
+/* W is about to exit: asks each peer to retire its links to W. Returns whether requests may still
+ * arrive; call it again until it returns false. UNDERSTANDS tells which peers know the request. */
+bool links_announce_exit(struct worker *w, bool (*understands)(struct link *l));
 
 /* Frees W's links, whose connections are closed. */
 void links_free(struct worker *w);

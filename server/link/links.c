@@ -2,10 +2,13 @@
  * keeps the worker's time. */
 #include <stdlib.h>
 #include <string.h>
-#include <time.h>
 #include <xxhash.h>
 
+#include "base/monotonic.h"
+#include "server/core/clock.h"
+#include "server/core/server.h"
 #include "server/core/settings.h"
+#include "server/core/tls_conn.h"
 #include "server/link/impl.h"
 
 /* An incoming link on which nothing has come for so many peer timeouts is dead: the other node pings far more often. */
@@ -24,6 +27,10 @@
  * has not run it, and what is above them does not count. */
 #define GAP_MAX 100u
 
+/* A worker that did not run for so many milliseconds was paused. For as long again, it may still be
+ * reading what its peers sent before they gave up on it. */
+#define PAUSE_MS 1000u
+
 /* ---------------------------------------------------------------- time */
 
 uint64_t
@@ -33,6 +40,11 @@ link_time(struct worker *w, uint64_t clock)
 
 	if (cw->clock != 0 && clock - cw->clock > GAP_MAX)
 		cw->stalled += clock - cw->clock - GAP_MAX;
+	if (cw->clock != 0 && clock - cw->clock > PAUSE_MS) {
+		cw->resumed = clock - cw->stalled;
+		/* Peers would take a clock that has missed its ticks for one that is set wrong. */
+		store_clock_set(w->store, clock_catch_up(w->server->clock));
+	}
 	cw->clock = clock;
 	return clock - cw->stalled;
 }
@@ -41,13 +53,19 @@ uint64_t
 link_now(struct worker *w)
 {
 	struct cluster_worker *cw = w->cluster;
-	struct timespec ts;
 
-	if (cw->now == 0) {
-		(void)clock_gettime(CLOCK_MONOTONIC, &ts);
-		cw->now = link_time(w, (uint64_t)ts.tv_sec * 1000 + (uint64_t)ts.tv_nsec / 1000000);
-	}
+	if (cw->now == 0)
+		cw->now = link_time(w, monotonic_ms());
 	return cw->now;
+}
+
+bool
+link_worker_was_paused(struct worker *w, uint64_t *ago)
+{
+	const uint64_t now = link_now(w);
+
+	*ago = now - w->cluster->resumed;
+	return w->cluster->resumed != 0 && *ago < PAUSE_MS;
 }
 
 /* ---------------------------------------------------------------- links by node */
@@ -104,10 +122,11 @@ update_link(struct worker *w, const struct topology_node *node)
 			return NULL;
 		link_dial(l);
 	} else if (l->address != address) {
-		link_break(l, "the node has another address now");
-	} else if (!node->eligible && l->silent) {
-		/* Who waits for its answers need not wait any longer. */
-		link_break(l, "the node does not answer, and others own its keys");
+		link_break(l, "the peer's address changed");
+	} else if (!node->eligible && l->silent && l->retired == 0 && !l->relayed) {
+		/* Who waits for its answers need not wait any longer. A relayed peer is drained while
+		 * it is up, and its answers may only be slow. */
+		link_break(l, "the peer is not responding and has failed over");
 	}
 	l->address = address;
 	l->leaving = false;
@@ -168,7 +187,7 @@ links_tell_topology(struct worker *w)
 
 	ASSERT(worker_is_own(w));
 	LIST_FOREACH(l, &w->cluster->links->outgoing, entry)
-		link_send(l, FRAME_TOPOLOGY, 0, topology_encode(w->cluster->topology));
+		(void)link_write(l, FRAME_TOPOLOGY, 0, 0, topology_encode(w->cluster->topology));
 }
 
 void
@@ -181,7 +200,7 @@ links_offer_topology(struct worker *w, uint64_t epoch)
 	ASSERT(worker_is_own(w));
 	LIST_FOREACH(l, &w->cluster->links->outgoing, entry)
 		if (len > 0 && link_up(l) && link_version(l) >= FRAME_VERSION_0_2)
-			link_send(l, FRAME_TOPOLOGY, 0, slice_of(text, len));
+			(void)link_write(l, FRAME_TOPOLOGY, 0, 0, slice_of(text, len));
 }
 
 void
@@ -191,7 +210,7 @@ links_tell_epoch(struct worker *w)
 
 	ASSERT(worker_is_own(w));
 	LIST_FOREACH(l, &w->cluster->links->outgoing, entry)
-		link_send(l, FRAME_PING, 0, SLICE_LITERAL(""));
+		(void)link_write(l, FRAME_PING, 0, 0, SLICE_LITERAL(""));
 }
 
 void
@@ -208,7 +227,67 @@ links_free(struct worker *w)
 	w->cluster->links = NULL;
 }
 
+/* ---------------------------------------------------------------- closing without errors */
+
+/* A retired link waits for its pending calls for such a part of the peer timeout. */
+#define RETIRE_PART 2u
+
+static void
+end_if_retired(struct link *l, uint64_t now)
+{
+	if (l->retired != 0 &&
+	    (l->count == 0 ||
+		now - l->retired > l->worker->server->settings->peer_timeout / RETIRE_PART))
+		link_break(l, "the peer is exiting, or a better path to it is available");
+}
+
+void
+link_retire(struct link *l)
+{
+	ASSERT(worker_is_own(l->worker) && l->outgoing);
+	if (!link_up(l) || l->retired != 0)
+		return;
+	l->retired = link_now(l->worker);
+	l->silent = true;
+	end_if_retired(l, l->retired);
+}
+
+/* How many milliseconds an exiting node waits for a peer to close its link. */
+#define CLOSE_WAIT 500u
+
+/* A peer that does not know FRAME_CLOSING never does. Its link must be idle for this long. */
+#define CLOSE_IDLE 50u
+
+bool
+links_announce_exit(struct worker *w, bool (*understands)(struct link *l))
+{
+	const uint64_t now = link_now(w);
+	bool open = false;
+	struct link *l;
+
+	LIST_FOREACH(l, &w->cluster->links->incoming, entry) {
+		if (!link_up(l) || l->role != HANDSHAKE_PEER)
+			continue;
+		if (l->retired == 0) {
+			(void)link_write(l, FRAME_PONG, FRAME_CLOSING, 0, SLICE_LITERAL(""));
+			l->retired = now;
+		}
+		open |= now - l->retired < CLOSE_WAIT &&
+		    (understands(l) || now - l->retired < CLOSE_IDLE ||
+			now - l->heard < CLOSE_IDLE);
+	}
+	return open;
+}
+
 /* ---------------------------------------------------------------- every 20 ms */
+
+/* Returns after how many silent milliseconds the worker of L pings. An idle worker, which only
+ * large clusters have, waits longer, but stays well below SILENCE_MAX. */
+static uint64_t
+ping_interval(const struct link *l, uint64_t timeout)
+{
+	return load_relaxed(&l->worker->cluster->idle) ? SILENCE_MAX * timeout / 2 : timeout / 2;
+}
 
 /* Pings the other node of L where nothing has come for half a peer timeout; ends L where no sign of life follows.
  * Incoming links are not pinged: the other node does that. */
@@ -217,21 +296,32 @@ watch(struct link *l, uint64_t now)
 {
 	uint64_t timeout = l->worker->server->settings->peer_timeout;
 
+	if (tls_conn_is_revoked(l->conn)) {
+		link_break(l, "the peer's certificate is revoked");
+		return;
+	}
+	if (unlikely(l->version < FRAME_VERSION_REDIS) && l->role == HANDSHAKE_PEER &&
+	    (load_relaxed(&l->worker->server->compat) & COMPAT_HOLDS)) {
+		link_break(l, "the peer's release cannot hold Redis data");
+		return;
+	}
 	if (!l->outgoing) {
 		if (now - l->heard > SILENCE_MAX * timeout)
-			link_break(l, "nothing was heard for too long");
+			link_break(l, "idle timeout");
 		return;
 	}
 	if (l->pinged != 0 && l->heard < l->pinged && now - l->pinged > timeout) {
-		link_break(l, "the node does not answer");
-	} else if (now - l->heard > timeout / 2 && (l->pinged == 0 || l->heard >= l->pinged)) {
+		link_break(l, "the peer is not responding");
+	} else if (now - l->heard > ping_interval(l, timeout) &&
+	    (l->pinged == 0 || l->heard >= l->pinged)) {
 		l->pinged = now;
-		link_send(l, FRAME_PING, 0, SLICE_LITERAL(""));
+		(void)link_write(l, FRAME_PING, 0, 0, SLICE_LITERAL(""));
 	}
 }
 
-/* Notices that the other node of L is silent. The ping brings a sign of life as soon as the node goes on, whatever its
- * calls do. After a long pause between two ticks the worker first reads what has come. */
+/* Notices that the other node of L is silent. It is pinged after half the time, because a healthy
+ * node can owe an answer for long, for example to a `wait`. After a long pause between two ticks
+ * the worker first reads what has come. */
 static void
 listen_to(struct link *l, uint64_t now)
 {
@@ -239,11 +329,14 @@ listen_to(struct link *l, uint64_t now)
 	uint64_t before = l->silence;
 
 	l->silence = owed < quiet ? owed : quiet;
-	if (likely(l->silence < SILENCE) || l->silent ||
-	    (before < SILENCE && l->silence - before > TICK_MAX))
+	if (likely(l->silence < SILENCE / 2) || l->silent)
+		return;
+	if (!l->probed)
+		(void)link_write(l, FRAME_PING, 0, 0, SLICE_LITERAL(""));
+	l->probed = true;
+	if (l->silence < SILENCE || (before < SILENCE && l->silence - before > TICK_MAX))
 		return;
 	l->silent = true;
-	link_send(l, FRAME_PING, 0, SLICE_LITERAL(""));
 	link_calls_silent(l);
 }
 
@@ -257,6 +350,16 @@ dial_again(struct link *l, uint64_t now)
 	link_dial(l);
 }
 
+/* Whether L is relayed although the direct path works again, or is an unresponsive direct link to a
+ * peer that other workers already reach through a relay. A write sent on the latter would fail. */
+static bool
+takes_wrong_path(const struct link *l)
+{
+	if (likely(!l->relayed && l->heard >= l->pinged))
+		return false;
+	return l->relayed != cluster_relays_to(l->worker->cluster->cluster, l->node_id);
+}
+
 static void
 tick_outgoing(struct link *l, uint64_t now)
 {
@@ -266,6 +369,9 @@ tick_outgoing(struct link *l, uint64_t now)
 		dial_again(l, now);
 	} else {
 		link_calls_expire(l, now);
+		if (takes_wrong_path(l))
+			link_retire(l);
+		end_if_retired(l, now);
 		listen_to(l, now);
 		watch(l, now);
 	}

@@ -29,6 +29,8 @@ link_break(struct link *l, const char *why)
 	if (l->conn == NULL || l->broken != NULL)
 		return;
 	l->broken = why;
+	/* Writes are held from now on, although the socket is closed only at the end of the turn. */
+	l->lost = link_now(l->worker);
 	mark_dirty(l);
 }
 
@@ -45,7 +47,7 @@ link_frame(struct link *l, size_t body_max)
 		return NULL;
 	l->frame = outq_reserve(&l->conn->out, &w->source, FRAME_HEAD + body_max);
 	if (unlikely(l->frame == NULL)) {
-		link_break(l, "no memory for its output");
+		link_break(l, "out of memory for the output buffer");
 		return NULL;
 	}
 	return l->frame + FRAME_HEAD;
@@ -79,15 +81,14 @@ link_frame_end_credit(struct link *l, enum frame_type type, uint8_t flags, uint6
 	mark_dirty(l);
 }
 
-void
-link_send(struct link *l, enum frame_type type, uint64_t id, struct slice body)
+bool
+link_write(struct link *l, enum frame_type type, uint8_t flags, uint64_t id, struct slice body)
 {
 	char *p = link_frame(l, body.len);
 
-	if (p == NULL)
-		return;
-	memcpy(p, body.ptr, body.len);
-	link_frame_end(l, type, 0, id, p + body.len);
+	if (p != NULL)
+		link_frame_end(l, type, flags, id, mempcpy(p, body.ptr, body.len));
+	return p != NULL;
 }
 
 /* ---------------------------------------------------------------- the end of a turn */

@@ -6,14 +6,13 @@
 #include <netinet/in.h>
 #include <stdio.h>
 #include <string.h>
-#include <strings.h>
 #include <sys/socket.h>
 #include <unistd.h>
 
 #include "base/assert.h"
 #include "base/log.h"
+#include "net/local.h"
 #include "server/core/settings.h"
-#include "server/link/local.h"
 
 #define BACKLOG 256
 
@@ -60,7 +59,7 @@ add_socket(struct port *p, const struct sockaddr *address, socklen_t len)
 	p->fds[p->count++] = fd;
 	if (getnameinfo(address, len, host, sizeof(host), port, sizeof(port),
 		NI_NUMERICHOST | NI_NUMERICSERV) == 0)
-		log_info("the peer port is open at %s%s%s:%s",
+		log_info("listening for peers on %s%s%s:%s",
 		    address->sa_family == AF_INET6 ? "[" : "", host,
 		    address->sa_family == AF_INET6 ? "]" : "", port);
 	return 0;
@@ -133,12 +132,12 @@ why_anywhere(const struct topology *t, unsigned self, const struct address_list 
 		loopback &= local_is_loopback(address);
 	}
 	if (list->count == 0)
-		return "has no address yet";
+		return "does not resolve yet";
 	if (!own)
-		return "is no address of this machine";
+		return "is not a local address";
 	if (loopback && !is_everybodys_own(topology_node(t, self)->host) &&
 	    has_other_machines(t, self))
-		return "means this machine itself here, and other machines cannot use that address";
+		return "resolves to a loopback address, which other hosts cannot reach";
 	return NULL;
 }
 
@@ -156,9 +155,10 @@ port_open(struct port *p, const struct topology *t, unsigned self, char *error)
 	host[node->host.len] = '\0';
 	resolve_wait(&query, 1, LOOKUP_MS);
 	why = why_anywhere(t, self, &query.found);
+	p->anywhere = why != NULL;
 	if (why != NULL)
-		log_info(
-		    "%s %s: the peer port %u is open at all addresses", host, why, node->peer_port);
+		log_info("%s %s; listening for peers on port %u on all interfaces", host, why,
+		    node->peer_port);
 	result = why == NULL ? listen_at_own(p, &query.found) : listen_anywhere(p, node->peer_port);
 	if (result == 0 && p->count > 0)
 		return true;

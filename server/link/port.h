@@ -5,7 +5,7 @@
 #include <stdbool.h>
 
 #include "cluster/topology.h"
-#include "server/keeper/resolve.h"
+#include "net/resolve.h"
 
 #define PORT_SOCKETS RESOLVE_ADDRESSES
 
@@ -13,6 +13,7 @@
 struct port {
 	unsigned count;
 	int fds[PORT_SOCKETS];
+	bool anywhere; /* they listen at all addresses of the machine */
 };
 
 /* Fills in P with sockets that listen on the peer port of the node SELF of T: at each address of its host that this

@@ -17,8 +17,7 @@ free_bits(struct worker *w, uint32_t bits)
 		if (!(c->links_written & bits))
 			continue;
 		c->links_written &= ~bits | SHARED;
-		c->unconfirmed = true;
-		c->reported = false;
+		write_tracking_lose(c);
 	}
 }
 
@@ -66,6 +65,13 @@ write_tracking_note(struct conn *c, uint32_t bit)
 	c->links_written |= bit;
 	if (unlikely(c->reported))
 		c->unconfirmed = c->reported = false;
+}
+
+void
+write_tracking_lose(struct conn *c)
+{
+	c->unconfirmed = true;
+	c->reported = false;
 }
 
 void

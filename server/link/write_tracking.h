@@ -39,6 +39,9 @@ void write_tracking_end(struct worker *w, uint32_t bit);
 /* The node at the other end of the link with BIT has executed a command of C that may have changed something. */
 void write_tracking_note(struct conn *c, uint32_t bit);
 
+/* The same for a link that has no bit any more. */
+void write_tracking_lose(struct conn *c);
+
 /* A `wait` of C is over. With CONFIRMED all that C has written is on all replicas, and C begins anew. Otherwise the
  * client has been told that it is not; changes that are unconfirmed by then count again in each `wait` until C writes
  * through a link once more. */

@@ -12,10 +12,10 @@
 static void
 check_authorities(const struct settings *s, const struct listener *socket)
 {
-	if (s->ssl_ca_cert == NULL &&
+	if (s->ssl_ca_cert == NULL && s->peer_ca == NULL &&
 	    (socket->tls == TLS_MUTUAL || (socket->tls == TLS_ON && s->ssl_verify_mode > 1)))
 		log_warn(
-		    "no client gets in at %s: it has to show a certificate, and -o ssl_ca_cert names no authority",
+		    "no client can connect to %s: client certificates are required, but no CA is set with -o ssl_ca_cert",
 		    socket->name);
 }
 
@@ -46,13 +46,4 @@ certificate_load(struct tls **tls, const struct settings *settings, const struct
 		return 0;
 	log_error("%s", error);
 	return EX_USAGE;
-}
-
-void
-certificate_load_again(struct tls *tls)
-{
-	char error[TLS_ERROR_MAX];
-
-	if (!tls_load(tls, error))
-		log_error("the certificate stays as it was: %s", error);
 }

@@ -11,7 +11,4 @@ struct tls;
 int certificate_load(struct tls **tls, const struct settings *settings, const struct listen *listen,
     const struct listen *http);
 
-/* Loads the files again, and logs the reason where they are wrong. */
-void certificate_load_again(struct tls *tls);
-
 #endif

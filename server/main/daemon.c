@@ -76,13 +76,16 @@ other_nodes(const struct settings *s)
 }
 
 /* Descriptors beside those of connections: standard ones, listening sockets, a few for each worker, and in either direction a
- * link of each worker with each other node, whose workers may be as many; connections of --http. */
+ * link of each worker with each other node, whose workers may be as many; connections of --http and --warm-from. */
 static rlim_t
 own_descriptors(const struct settings *s)
 {
 	rlim_t http = s->http != NULL ? HTTP_CONNS_MAX : 0;
+	rlim_t old_servers = s->warm_from != NULL;
 
-	return 64 + http + (rlim_t)s->threads * (8 + 2 * other_nodes(s));
+	for (const char *p = s->warm_from; p != NULL && *p != '\0'; p++)
+		old_servers += *p == ',';
+	return 64 + http + old_servers + (rlim_t)s->threads * (8 + 2 * other_nodes(s));
 }
 
 /* Raises the limit of descriptors to WANTED, or as far as that is allowed; returns what it is then. */
@@ -197,7 +200,7 @@ daemon_drop_privileges(const struct settings *s)
 		return 0;
 	user = getpwnam(s->user);
 	if (user == NULL) {
-		log_error("can't find the user %s any more", s->user);
+		log_error("the user %s no longer exists", s->user);
 		return EX_OSERR;
 	}
 	if (user->pw_uid != 0 && become(user) != 0)
@@ -280,8 +283,8 @@ daemon_is_notified(void)
 	return getenv("NOTIFY_SOCKET") != NULL;
 }
 
-void
-daemon_notify(const char *state)
+static void
+notify(const char *state, int flags)
 {
 	const char *path = getenv("NOTIFY_SOCKET");
 	struct sockaddr_un to = {.sun_family = AF_UNIX};
@@ -296,11 +299,23 @@ daemon_notify(const char *state)
 	fd = socket(AF_UNIX, SOCK_DGRAM | SOCK_CLOEXEC, 0);
 	if (fd < 0)
 		return;
-	if (sendto(fd, state, strlen(state), MSG_NOSIGNAL, (const struct sockaddr *)&to,
+	if (sendto(fd, state, strlen(state), MSG_NOSIGNAL | flags, (const struct sockaddr *)&to,
 		(socklen_t)(offsetof(struct sockaddr_un, sun_path) + len)) < 0)
-		log_warn(
-		    "the service manager at %s is not told %s: %s", path, state, strerror(errno));
+		log_warn("cannot notify the service manager at %s of %s: %s", path, state,
+		    strerror(errno));
 	(void)close(fd);
+}
+
+void
+daemon_notify(const char *state)
+{
+	notify(state, 0);
+}
+
+void
+daemon_notify_status(const char *state)
+{
+	notify(state, MSG_DONTWAIT);
 }
 
 /* ---------------------------------------------------------------- signals */
@@ -322,6 +337,22 @@ daemon_catch_signals(void)
 	return signalfd(-1, &set, SFD_NONBLOCK | SFD_CLOEXEC);
 }
 
+/* The process signals itself for the shutdown command and after the loss of its keeper, and logs
+ * those separately. A terminal, or a process outside the container, has no pid. */
+static void
+log_shutdown(const struct signalfd_siginfo *info)
+{
+	const char *name = info->ssi_signo == SIGTERM ? "SIGTERM"
+	    : info->ssi_signo == SIGINT               ? "SIGINT"
+						      : "SIGUSR1";
+
+	if (info->ssi_pid == 0 || info->ssi_pid == (uint32_t)getpid())
+		log_notice("shutting down (%s)", name);
+	else
+		log_notice("shutting down (%s), requested by pid %u, uid %u", name, info->ssi_pid,
+		    info->ssi_uid);
+}
+
 enum daemon_event
 daemon_next_event(int signal_fd)
 {
@@ -334,7 +365,8 @@ daemon_next_event(int signal_fd)
 		log_info("Signal handled: %s.", strsignal(SIGHUP));
 		return DAEMON_RELOAD;
 	}
-	log_warn("Signal handled: %s.", strsignal((int)info.ssi_signo));
+	log_info("Signal handled: %s.", strsignal((int)info.ssi_signo));
+	log_shutdown(&info);
 	switch (info.ssi_signo) {
 	case SIGUSR1:
 		return DAEMON_STOP_GRACEFULLY;

@@ -40,6 +40,9 @@ void daemon_ready(const struct settings *s, int ready_fd);
  * $NOTIFY_SOCKET names no socket. */
 void daemon_notify(const char *state);
 
+/* The same for a message that may be lost: never waits for a service manager that does not read. */
+void daemon_notify_status(const char *state);
+
 /* Whether such a manager has started this process. */
 bool daemon_is_notified(void);
 

@@ -5,7 +5,7 @@
 
 #include "base/assert.h"
 #include "base/log.h"
-#include "server/link/local.h"
+#include "net/local.h"
 
 /* Whether others than this machine reach SOCKET. */
 static bool
@@ -32,12 +32,13 @@ exposure_warn(const struct settings *s, const struct listener *sockets, size_t c
 
 	ASSERT(sockets != NULL || count == 0);
 	if (count == 0)
-		log_warn("listening on nothing");
+		log_warn("not listening on any address");
 	for (size_t i = 0; i < count && !asks; i++) {
 		if (is_certified(s, &sockets[i]) || !is_public(&sockets[i]))
 			continue;
 		log_warn(
-		    "whoever reaches %s may read, change and remove all items: give --users, or an address of this machine alone (-l 127.0.0.1)",
+		    "no authentication on %s: anyone who can connect can read, write and delete all items. Use --users, or listen on loopback only (-l "
+		    "127.0.0.1)",
 		    sockets[i].name);
 		return;
 	}

@@ -40,8 +40,8 @@ options_license(FILE *out)
 	(void)fprintf(
 	    out, "Copyright (c) the Ringcache authors. All rights reserved.\n\n%s\n", license);
 	(void)fprintf(out,
-	    "It uses libevent (BSD-3-Clause), OpenSSL's libcrypto (Apache-2.0), userspace RCU\n"
-	    "(LGPL-2.1) and xxHash (BSD-2-Clause); where they were there when it was built, also\n"
+	    "Uses libevent (BSD-3-Clause), OpenSSL's libcrypto (Apache-2.0), userspace RCU\n"
+	    "(LGPL-2.1) and xxHash (BSD-2-Clause). Depending on the build, also uses\n"
 	    "liburing (LGPL-2.1 or MIT) and libsasl2 (BSD-3-Clause-Attribution).\n");
 }
 
@@ -76,7 +76,7 @@ spell_option(enum setting_id id, char *out, size_t room)
 
 	if (row->letter != 0)
 		(void)snprintf(letter, sizeof(letter), "-%c, ", row->letter);
-	if (row->place == PLACE_OWN && settings_is_flag(id))
+	if (row->place == PLACE_OWN && settings_is_flag(id) && !settings_is_action(id))
 		(void)snprintf(out, room, "--%s, --no-%s", row->name, row->name);
 	else if (settings_is_flag(id))
 		(void)snprintf(out, room, "%s%s%s", letter, dashes, row->name);
@@ -105,7 +105,7 @@ spell_default(enum setting_id id, char *out)
 		return false;
 	if (id == SETTING_item_size_max)
 		text = "1m";
-	else if (is_size(row) && row->max > UINT32_MAX / 4)
+	else if (is_size(row) && settings_is_size(id))
 		(void)snprintf(out, SETTINGS_ERROR_MAX, "%llu",
 		    strtoull(text, NULL, 10) >> (row->unit[0] == 'm' ? 20 : 10));
 	if (text != out)
@@ -123,7 +123,7 @@ spell_choices(enum setting_id id, char *out, size_t room)
 	out[0] = '\0';
 	for (; choice != NULL && choice->name != NULL && len < room; choice++)
 		len += (size_t)snprintf(
-		    out + len, room - len, "%s%s", len == 0 ? ": " : ", ", choice->name);
+		    out + len, room - len, "%s%s", len == 0 ? "; one of: " : ", ", choice->name);
 }
 
 static void
@@ -136,9 +136,10 @@ help_row(FILE *out, enum setting_id id)
 	spell_option(id, option, sizeof(option));
 	spell_choices(id, choices, sizeof(choices));
 	if (row->effect == EFFECT_ABSENT)
-		(void)snprintf(text, sizeof(text), "%s (not in this build: refused)", row->text);
+		(void)snprintf(text, sizeof(text), "%s (not supported by this build)", row->text);
 	else if (row->effect == EFFECT_COMPAT)
-		(void)snprintf(text, sizeof(text), "%s (accepted for compatibility)", row->text);
+		(void)snprintf(
+		    text, sizeof(text), "%s (ignored; accepted for compatibility)", row->text);
 	else if (spell_default(id, value))
 		(void)snprintf(text, sizeof(text), "%s%s (default: %s)", row->text, choices, value);
 	else
@@ -180,7 +181,7 @@ help_compat(FILE *out)
 			len += (size_t)snprintf(names + len, sizeof(names) - len, "%s%s",
 			    len == 0 ? "" : " ", row->name);
 	}
-	(void)fprintf(out, "%-*s", TEXT_COLUMN, "accepted, without effect:");
+	(void)fprintf(out, "%-*s", TEXT_COLUMN, "accepted but ignored:");
 	print_wrapped(out, names, TEXT_COLUMN);
 }
 
@@ -189,9 +190,9 @@ options_help(FILE *out)
 {
 	(void)fprintf(out, "ringcached %s\n", PACKAGE_VERSION);
 	help_place(out, PLACE_OPTION);
-	(void)fprintf(out, "%-*sextended options, separated by commas; see below\n", TEXT_COLUMN,
+	(void)fprintf(out, "%-*scomma-separated extended options; see below\n", TEXT_COLUMN,
 	    "-o, --extended=<list>");
-	(void)fprintf(out, "\nOptions that memcached does not have:\n");
+	(void)fprintf(out, "\nRingcache options (not in memcached):\n");
 	help_place(out, PLACE_OWN);
 	(void)fprintf(out, "\nExtended options (-o name, -o name=value, -o no_name):\n");
 	help_place(out, PLACE_SUB);
@@ -262,9 +263,11 @@ man_row(FILE *out, enum setting_id id)
 	man_text(out, row->text + 1);
 	(void)fputs(".\n", out);
 	if (row->effect == EFFECT_COMPAT || row->effect == EFFECT_UNNAMED)
-		(void)fputs("Accepted for compatibility, without effect.\n", out);
+		(void)fputs("Ignored; accepted for compatibility.\n", out);
 	else if (row->effect == EFFECT_ABSENT)
-		(void)fputs("Not in this build: the option is refused.\n", out);
+		(void)fputs("Not supported by this build.\n", out);
+	else if (row->effect == EFFECT_LIVE)
+		(void)fputs("A reload applies a change.\n", out);
 	man_range(out, id);
 	man_choices(out, id);
 }
@@ -274,70 +277,106 @@ man_place(FILE *out, enum setting_place place, enum setting_effect effect)
 {
 	for (unsigned id = 0; id < SETTING_COUNT; id++) {
 		const struct setting_row *row = settings_row(id);
+		const unsigned listed_as = row->effect == EFFECT_LIVE ? EFFECT_ACTS : row->effect;
 
-		if (row->place == place && (place == PLACE_OPTION || row->effect == effect))
+		if (row->place == place && (place == PLACE_OPTION || listed_as == effect))
 			man_row(out, id);
 	}
 }
 
 static const char man_head[] =
-    ".\\\" Made from the table of settings: make manual.\n"
+    ".\\\" Generated from the settings table by make manual.\n"
     ".TH RINGCACHED 1\n"
     ".SH NAME\n"
-    "ringcached \\- cache server that speaks memcached's protocols\n"
+    "ringcached \\- distributed in\\-memory cache that speaks the memcached and Redis protocols\n"
     ".SH SYNOPSIS\n"
     ".B ringcached\n"
     ".RI [ options ]\n"
     ".SH DESCRIPTION\n"
-    "A cache of keys and values in memory. Any client of memcached works with it unchanged, and memcached's\n"
-    "command line options mean the same here. Without options it listens on port 11211 of all interfaces and\n"
-    "keeps 64 megabytes of items.\n"
+    "On one machine, ringcached is a drop\\-in replacement for memcached, with the same clients and options.\n"
+    "Redis clients connect to the same port, and see the same items.\n"
+    "With \\-\\-peers or \\-\\-join, several nodes form one replicated cache in which any node serves any key.\n"
+    "By default, ringcached listens on port 11211 on all interfaces and uses 64 megabytes for items.\n"
     ".SH OPTIONS\n";
 
 static const char man_tail[] =
     ".SH VALUES\n"
-    "Blanks and quotes around a value mean nothing, and the value may stand in one word with its option, as in\n"
-    "\"\\-m 1024\". A size takes k, m, g or t behind the number (64m, 64MB, 1.5g), a time us, ms, s, min, h or d.\n"
-    "A file whose name ends with a blank is found as long as it is there.\n"
+    "Spaces and quotes around a value are ignored. An option and its value may be passed as one argument, as in\n"
+    "\"\\-m 1024\". Sizes accept the suffixes k, m, g and t (64m, 64MB, 1.5g). Times accept us, ms, s, min, h and d.\n"
+    "A file name keeps its trailing space if a file with that exact name exists.\n"
+    ".SH CONFIGURATION FILE\n"
+    "The file of \\-\\-config has one option per line, by its long name: \"memory\\-limit 4096\" or \"memory\\-limit = 4096\".\n"
+    "Extended options are written in the same way. A flag takes yes or no, or stands alone. # starts a comment, and\n"
+    "\"include PATH\" reads other files; PATH may end in a wildcard. Relative paths start at the file's directory.\n"
+    "Lines such as \"\\-m 64\" work too, so Debian's /etc/memcached.conf needs no changes; its \\-d and logfile are ignored.\n"
+    "The limit is 1 MiB and 4096 options, including all included files.\n"
     ".SH SIGNALS\n"
     ".TP\n"
     ".B SIGTERM, SIGINT\n"
-    "Stop at once. A node of a cluster that fails over by itself first has others own its keys, for \\-\\-peer\\-timeout at\n"
-    "most, and answers what has arrived.\n"
+    "Shut down immediately. With automatic failover, a cluster node first hands its keys over to other nodes, waiting\n"
+    "up to \\-\\-peer\\-timeout, and answers the requests that it has received.\n"
     ".TP\n"
     ".B SIGUSR1\n"
-    "Stop gracefully: answer what has arrived first; in a cluster also wait for the answers of other nodes, and until\n"
-    "changes are copied, for about twice \\-\\-peer\\-timeout at most.\n"
+    "Shut down gracefully, after answering the requests already received. A cluster node also waits for forwarded\n"
+    "requests and for replication, up to about twice \\-\\-peer\\-timeout.\n"
+    "With \\-e, all three signals save the cache.\n"
     ".TP\n"
     ".B SIGHUP\n"
-    "Reads the file of users (\\-Y, \\-S) and that of \\-\\-secret again, as the user that \\-u names. Where the secret has changed,\n"
-    "the node connects by the new one, and takes the one before, too, until the next SIGHUP.\n"
+    "Reload the \\-\\-config file, the users (\\-\\-users, \\-Y, \\-S), the TLS certificate and the \\-\\-secret file, as the\n"
+    "\\-u user. If the \\-\\-config file has an error, nothing is reloaded. Changes that need a restart are logged.\n"
+    "If the secret has changed, the node connects with the new secret and also accepts the previous one until the\n"
+    "next SIGHUP.\n"
     ".SH ENVIRONMENT\n"
     ".TP\n"
     ".B MEMCACHED_PORT_FILENAME\n"
-    "A file to which the ports that are listened on are written, a line each, such as \"TCP INET: 11211\".\n"
+    "Write the listening ports to this file, one per line, such as \"TCP INET: 11211\".\n"
     ".TP\n"
     ".B MEMCACHED_SASL_PWDB\n"
-    "A file of users for \\-S, a line each of user:password.\n"
+    "File of user:password lines for \\-S.\n"
     ".TP\n"
     ".B NOTIFY_SOCKET\n"
-    "Where systemd is told that it serves, and that it stops.\n"
+    "Socket for notifying systemd of readiness and shutdown.\n"
+    ".TP\n"
+    ".B RINGCACHE_OPT_*\n"
+    "One option each, such as RINGCACHE_OPT_MEMORY_LIMIT=4096. Empty variables are ignored.\n"
+    ".TP\n"
+    ".B STATE_DIRECTORY\n"
+    "Default for \\-\\-state\\-dir on a cluster node. systemd sets it.\n"
     ".SH EXIT STATUS\n"
-    "0 after a stop by signal or by the shutdown command; 64 for options that contradict each other or ask for\n"
-    "what this build does not have; 67 for an unknown user; 69 for \\-\\-io=uring where the system has no io_uring;\n"
-    "71 where the system refuses something, such as a port that is in use; 75 where no node of \\-\\-join answers; 78 for a list of nodes, a name of a\n"
-    "node or a secret that cannot be used; 1 for a bad value of an option and all else.\n"
+    ".TP\n"
+    ".B 0\n"
+    "Stopped by a signal or the shutdown command.\n"
+    ".TP\n"
+    ".B 1\n"
+    "Invalid option value, or any error not listed here.\n"
+    ".TP\n"
+    ".B 64\n"
+    "Conflicting options, or an option that this build does not support.\n"
+    ".TP\n"
+    ".B 67\n"
+    "Unknown user.\n"
+    ".TP\n"
+    ".B 69\n"
+    "io_uring is unavailable, but \\-\\-io=uring was given.\n"
+    ".TP\n"
+    ".B 70\n"
+    "The keeper (failover agent) exited or hung. Restart the node.\n"
+    ".TP\n"
+    ".B 71\n"
+    "Operating system error, such as a port that is already in use.\n"
+    ".TP\n"
+    ".B 75\n"
+    "No \\-\\-join node responded.\n"
+    ".TP\n"
+    ".B 78\n"
+    "Invalid configuration file, RINGCACHE_OPT_* variable, peer list, node name or secret.\n"
     ".SH NOTES\n"
-    "The log goes to stderr; with\n"
-    ".B \\-d\n"
-    "and without\n"
-    ".B \\-v\n"
-    "it goes to syslog. With\n"
-    ".B \\-d\n"
-    "the command returns when the server is ready, or has failed.\n"
+    "The log goes to standard error, or to syslog if \\-d is given without \\-v.\n"
+    "With \\-d, the command returns once the server is ready or has failed to start.\n"
     ".SH SEE ALSO\n"
     ".BR memcached (1),\n"
-    ".BR ringctl (1)\n";
+    ".BR ringctl (1),\n"
+    ".BR ringbench (1)\n";
 
 void
 options_manual(FILE *out)
@@ -345,15 +384,15 @@ options_manual(FILE *out)
 	(void)fputs(man_head, out);
 	man_place(out, PLACE_OPTION, EFFECT_ACTS);
 	(void)fputs(
-	    ".TP\n.B \\-o, \\-\\-extended=<list>\nExtended options, separated by commas; see below.\n",
+	    ".TP\n.B \\-o, \\-\\-extended=<list>\nComma\\-separated extended options; see below.\n",
 	    out);
-	(void)fputs(".SH OPTIONS THAT MEMCACHED DOES NOT HAVE\n", out);
+	(void)fputs(".SH RINGCACHE OPTIONS\n", out);
 	man_place(out, PLACE_OWN, EFFECT_ACTS);
 	(void)fputs(
-	    ".SH EXTENDED OPTIONS\nA flag is turned off by\n.B no_\nin front of its name.\n", out);
+	    ".SH EXTENDED OPTIONS\nTo turn a flag off, prefix its name with\n.BR no_ .\n", out);
 	man_place(out, PLACE_SUB, EFFECT_ACTS);
 	man_place(out, PLACE_OWNSUB, EFFECT_ACTS);
-	(void)fputs(".SH EXTENDED OPTIONS WITHOUT EFFECT\n", out);
+	(void)fputs(".SH IGNORED EXTENDED OPTIONS\n", out);
 	man_place(out, PLACE_SUB, EFFECT_COMPAT);
 	man_place(out, PLACE_SUB, EFFECT_UNNAMED);
 	(void)fputs(man_tail, out);

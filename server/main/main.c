@@ -1,13 +1,11 @@
 /* server/main/main.c: the process. STEPS is its whole life: up in this order, down in the reverse. */
 #include <errno.h>
 #include <signal.h>
-#include <sys/random.h>
 #include <sysexits.h>
 #include <time.h>
 #include <unistd.h>
 
 #include "base/assert.h"
-#include "base/atomics.h"
 #include "base/confine.h"
 #include "base/log.h"
 #include "server/core/accept.h"
@@ -21,36 +19,14 @@
 #include "server/exec/exec.h"
 #include "server/http/http.h"
 #include "server/http/tokens.h"
-#include "server/main/auth.h"
+#include "server/journal/journal.h"
 #include "server/main/certificate.h"
 #include "server/main/daemon.h"
 #include "server/main/exposure.h"
 #include "server/main/maintenance.h"
-#include "server/main/options.h"
+#include "server/main/process.h"
 #include "server/membership/membership.h"
-#include "slab/store.h"
-
-struct process {
-	struct settings settings;
-	struct clock clock;
-	struct store *store;
-	struct listen *listen;
-	struct listen *http_listen; /* NULL = --http was not given */
-	struct tokens *tokens;      /* NULL = --http-token was not given */
-	struct acceptor *acceptor;
-	struct tls *tls;         /* NULL = no socket wants TLS */
-	struct auth *auth;       /* NULL = neither -Y nor -S was given */
-	struct logins *logins;   /* NULL = --users was not given */
-	struct cluster *cluster; /* NULL = a node by itself */
-	struct server server;
-	struct maintain *maintain;
-	struct http *http;
-	int signal_fd;
-	int ready_fd;     /* -1 in the foreground */
-	uint32_t clients; /* as many as may be connected */
-	bool has_pid_file;
-	bool drain; /* stop gracefully */
-};
+#include "server/resp/resp.h"
 
 static int
 open_standard(struct process *p)
@@ -78,7 +54,7 @@ detach(struct process *p)
 	/* The manager waits for word of the process that it has started, and takes no other's (sd_notify(3), NotifyAccess=main). */
 	if (p->settings.daemonize && daemon_is_notified()) {
 		log_warn(
-		    "-d is ignored: the service manager waits for this process itself (Type=notify)");
+		    "ignoring -d: the service manager expects this process to stay in the foreground (Type=notify)");
 		p->settings.daemonize = false;
 	}
 	return p->settings.daemonize ? daemon_detach(&p->settings, &p->ready_fd) : 0;
@@ -107,6 +83,7 @@ listen_privileged(struct process *p)
 	return p->settings.unix_socket == NULL ? listen_new(&p->listen, &p->settings) : 0;
 }
 
+/* Before the client ports: a supervisor takes their port file as the sign that all ports are open. */
 static int
 listen_http(struct process *p)
 {
@@ -127,17 +104,14 @@ static int
 open_auth(struct process *p)
 {
 	const char *pwdb = getenv("MEMCACHED_SASL_PWDB");
-	char error[USERS_ERROR_MAX];
 	bool good = true;
 
-	if (p->settings.users != NULL && !logins_new(&p->logins, p->settings.users, error)) {
-		log_error("%s", error);
+	if (p->settings.users != NULL && !logins_new(&p->logins, LOGINS_USERS, p->settings.users))
 		return EX_CONFIG;
-	}
 	if (p->settings.auth_file != NULL)
-		good = auth_new(&p->auth, AUTH_FILE, p->settings.auth_file);
+		good = logins_new(&p->logins, LOGINS_AUTH_FILE, p->settings.auth_file);
 	else if (p->settings.sasl)
-		good = auth_new(&p->auth, pwdb != NULL ? AUTH_PWDB : AUTH_SASL, pwdb);
+		good = logins_new(&p->logins, pwdb != NULL ? LOGINS_PWDB : LOGINS_LIBSASL, pwdb);
 	if (good && p->settings.http_token != NULL)
 		good = tokens_new(&p->tokens, p->settings.http_token);
 	return good ? 0 : EXIT_FAILURE;
@@ -146,7 +120,6 @@ open_auth(struct process *p)
 static void
 close_auth(struct process *p)
 {
-	auth_free(&p->auth);
 	logins_free(&p->logins);
 	tokens_free(&p->tokens);
 }
@@ -174,6 +147,10 @@ open_cluster(struct process *p)
 	p->cluster = membership_new(&p->settings, p->listen, p->tls, error);
 	if (p->cluster != NULL)
 		return 0;
+	if (errno == ECANCELED) {
+		log_notice("%s", error);
+		return STEP_STOPPED;
+	}
 	log_error("%s", error);
 	return p->settings.join != NULL && errno == ETIMEDOUT ? EX_TEMPFAIL : EX_CONFIG;
 }
@@ -200,11 +177,12 @@ logs_to_syslog(const struct process *p)
 static int
 start_keeper(struct process *p)
 {
+	const bool has_log = p->journal != NULL && journal_exists(p->journal);
 	char error[SETTINGS_ERROR_MAX];
 	int status;
 
 	if (p->cluster == NULL ||
-	    membership_keep(p->cluster, &p->settings, logs_to_syslog(p), error))
+	    membership_keep(p->cluster, &p->settings, has_log, logs_to_syslog(p), error))
 		return 0;
 	status = errno == EINVAL ? EX_CONFIG : EX_OSERR;
 	log_error("%s", error);
@@ -225,100 +203,12 @@ listen_end(struct process *p)
 		listen_free(&p->listen);
 }
 
-/* What became of the memory file. The clock goes on where the saved items' was. */
-static void
-take_up_clock(struct process *p)
-{
-	const char *why;
-	bool restarted = store_restarted(p->store, &why);
-	struct store_stats stats;
-
-	clock_init(&p->clock, restarted ? store_clock(p->store) : CLOCK_BEGIN);
-	if (restarted) {
-		store_stats(p->store, &stats);
-		log_info("restarted with %llu items from %s", (unsigned long long)stats.items,
-		    p->settings.memory_file);
-	} else if (why != NULL) {
-		log_warn("starting empty on %s: %s", p->settings.memory_file, why);
-	}
-}
-
-/* What a start may take that takes over a memory file: a million items need half a second (sd_notify(3)). */
-#define TAKE_OVER_TIME "EXTEND_TIMEOUT_USEC=3600000000"
-
-static int
-open_store(struct process *p)
-{
-	struct store_options options;
-	const char *error = "";
-	int result;
-
-	settings_store_options(&p->settings, &options);
-	options.wall = (uint64_t)time(NULL);
-	ASSERT(getrandom(&options.hash_seed, sizeof(options.hash_seed), 0) ==
-	    (ssize_t)sizeof(options.hash_seed));
-	if (options.memory_file != NULL)
-		daemon_notify(TAKE_OVER_TIME);
-	store_thread_join();
-	result = store_new(&p->store, &options, &error);
-	if (result == 0) {
-		if (options.memory_file != NULL && !store_can_save(p->store))
-			log_warn(
-			    "there is no room for %s.meta: the items will be lost at the stop; give the tmpfs some megabytes more than -m",
-			    options.memory_file);
-		take_up_clock(p);
-		store_clock_set(p->store, clock_now(&p->clock));
-		store_automove_set(p->store, p->settings.slab_automove);
-		if (p->settings.large_pages && !store_has_huge_pages(p->store))
-			log_warn(
-			    "-L: no explicit huge pages are to be had, transparent ones are used");
-	} else {
-		log_error("cannot make the store: %s: %s", error, strerror(-result));
-	}
-	store_thread_leave();
-	return result == 0 ? 0 : EXIT_FAILURE;
-}
-
-/* Completes the memory file, if there is one, for the next start. Every stop does that, also that of a start which has failed:
- * the file was taken over and would be worth nothing otherwise. */
-static void
-save_store(struct process *p)
-{
-	int result;
-
-	if (p->settings.memory_file == NULL)
-		return;
-	result = store_save(p->store, (uint64_t)time(NULL));
-	if (result == 0)
-		log_info("saved the items for a restart in %s", p->settings.memory_file);
-	else
-		log_error(
-		    "cannot save the items in %s: %s", p->settings.memory_file, strerror(-result));
-}
-
-static void
-close_store(struct process *p)
-{
-	store_thread_join();
-	save_store(p);
-	store_free(&p->store);
-	store_thread_leave();
-}
-
 /* The shutdown command. */
 static void
 stop_by_command(void *context, bool graceful)
 {
 	(void)context;
 	(void)kill(getpid(), graceful ? SIGUSR1 : SIGINT);
-}
-
-static bool
-authenticate(void *context, struct slice user, struct slice password)
-{
-	struct process *p = context;
-
-	return auth_check(p->auth, user, password);
 }
 
 static int
@@ -341,15 +231,19 @@ static int
 make_server(struct process *p)
 {
 	p->server.store = p->store;
+	p->server.journal = p->journal;
 	p->server.settings = &p->settings;
 	p->server.clock = &p->clock;
 	p->server.tls = p->tls;
 	p->server.logins = p->logins;
 	p->server.listen = p->listen;
 	p->server.acceptor = p->acceptor;
-	p->server.hooks = (struct server_hooks){stop_by_command, authenticate, p};
-	if (exec_init(&p->server))
-		return 0;
+	p->server.hooks = (struct server_hooks){stop_by_command, p};
+	if (exec_init(&p->server)) {
+		if (resp_init(&p->server))
+			return 0;
+		exec_fini(&p->server);
+	}
 	log_error("out of memory");
 	return EX_OSERR;
 }
@@ -357,6 +251,7 @@ make_server(struct process *p)
 static void
 end_server(struct process *p)
 {
+	resp_fini(&p->server);
 	exec_fini(&p->server);
 }
 
@@ -380,6 +275,10 @@ start_workers(struct process *p)
 	int result;
 
 	log_init("ringcached", settings_log_level(p->settings.verbosity), logs_to_syslog(p));
+	if (!log_start()) {
+		(void)fprintf(stderr, "cannot start the log thread\n");
+		return EX_OSERR;
+	}
 	driver = io_choose(p->settings.io, &error);
 	if (driver == NULL) {
 		(void)fprintf(stderr, "%s\n", error);
@@ -409,7 +308,7 @@ start_logins(struct process *p)
 {
 	if (p->logins == NULL || logins_start(p->logins, &p->server) == 0)
 		return 0;
-	(void)fprintf(stderr, "cannot start the thread of --users\n");
+	(void)fprintf(stderr, "cannot start the authentication thread (--users)\n");
 	return EX_OSERR;
 }
 
@@ -425,7 +324,7 @@ start_cluster(struct process *p)
 {
 	if (p->cluster == NULL || membership_start(p->cluster))
 		return 0;
-	(void)fprintf(stderr, "cannot start the thread of the cluster\n");
+	(void)fprintf(stderr, "cannot start the cluster thread\n");
 	return EXIT_FAILURE;
 }
 
@@ -436,20 +335,17 @@ stop_cluster(struct process *p)
 		membership_stop(p->cluster);
 }
 
-/* How far the process is, for /readyz. Atomic: the thread of the cluster tells when the node is whole. */
-static enum http_phase phase;
-
 static int
 start_http(struct process *p)
 {
 	int result = 0;
 
 	if (p->http_listen != NULL)
-		result = http_start(&p->http, &p->server, p->http_listen, p->tokens, &phase);
+		result = http_start(&p->http, &p->server, p->http_listen, p->tokens);
 
 	if (result == 0)
 		return 0;
-	(void)fprintf(stderr, "cannot start the thread of --http: %s\n", strerror(-result));
+	(void)fprintf(stderr, "cannot start the HTTP thread: %s\n", strerror(-result));
 	return EXIT_FAILURE;
 }
 
@@ -483,8 +379,7 @@ write_pid_file(struct process *p)
 	const char *path = p->settings.pid_file;
 
 	if (path != NULL && !(p->has_pid_file = daemon_write_pid(path)) && p->ready_fd >= 0)
-		(void)fprintf(stderr,
-		    "cannot write %s, as the user that -u names: there is no pid file\n", path);
+		(void)fprintf(stderr, "cannot write the pid file %s as the -u user\n", path);
 	return 0;
 }
 
@@ -508,7 +403,7 @@ meet_peers(struct process *p)
 	if (p->cluster == NULL)
 		return 0;
 	if (!membership_wait(p->cluster, MEET_MS)) {
-		log_warn("starting without having spoken to all peers");
+		log_notice("starting although some peers have not connected yet");
 		membership_begin_alone(p->cluster, (uint64_t)time(NULL));
 	}
 	membership_settle(p->cluster, SETTLE_MS);
@@ -518,17 +413,41 @@ meet_peers(struct process *p)
 /* Who starts nodes one after the other (systemd, or a script that calls it) is to go on when this one has its items: until then they may
  * be nowhere else. */
 static void
-tell_whole(bool whole)
+tell_whole(struct server *server, bool whole)
 {
-	enum http_phase before = HTTP_STARTS;
-
-	/* Not where the end has begun meanwhile. */
 	if (whole)
-		(void)__atomic_compare_exchange_n(
-		    &phase, &before, HTTP_WHOLE, false, __ATOMIC_RELAXED, __ATOMIC_RELAXED);
-	daemon_notify(whole
-		? "READY=1\nSTATUS=has the items of its keys"
-		: "EXTEND_TIMEOUT_USEC=60000000\nSTATUS=gets the items of its keys from other nodes");
+		health_has_items(server);
+	else if (health_read(server).state == HEALTH_STARTING)
+		daemon_notify(
+		    "EXTEND_TIMEOUT_USEC=60000000\nSTATUS=Catching up with the other nodes");
+}
+
+/* Keeps `systemctl status` up to date. */
+static void
+notify_health(const struct health_report *report, bool first_ready)
+{
+	char text[HEALTH_REASON_MAX + 32];
+
+	if (report->state == HEALTH_OK)
+		(void)snprintf(text, sizeof(text), "%sSTATUS=Up", first_ready ? "READY=1\n" : "");
+	else
+		(void)snprintf(text, sizeof(text), "%sSTATUS=%s: %s",
+		    first_ready ? "READY=1\n" : "",
+		    health_is_ready(report->state) ? "Up" : "Not ready", report->reason);
+	if (first_ready)
+		daemon_notify(text);
+	else
+		daemon_notify_status(text);
+}
+
+/* A single node is ready as soon as it listens. */
+static void
+notify_single(const struct health_report *report, bool first_ready)
+{
+	if (first_ready)
+		daemon_notify("READY=1");
+	else
+		notify_health(report, false);
 }
 
 static int
@@ -539,17 +458,20 @@ become_ready(struct process *p)
 
 	daemon_lock_memory(&p->settings);
 	if (p->settings.drop_privileges && !confine())
-		log_info("the kernel takes no filter of system calls: %s", strerror(errno));
+		log_info("cannot install the system call filter: %s", strerror(errno));
 	for (size_t i = 0; i < count; i++)
 		log_info("listening on %s", sockets[i].name);
+	log_notice("started release %s as %s (pid %d)", PACKAGE_VERSION,
+	    p->cluster != NULL ? "a cluster node" : "a standalone server", (int)getpid());
 	exposure_warn(&p->settings, sockets, count);
 	if (p->ready_fd >= 0)
 		daemon_ready(&p->settings, p->ready_fd);
 	if (p->cluster != NULL) {
+		health_start(&p->server, notify_health);
 		membership_tell(p->cluster, tell_whole);
 	} else {
-		store_relaxed(&phase, HTTP_WHOLE);
-		daemon_notify("READY=1");
+		health_has_items(&p->server);
+		health_start(&p->server, notify_single);
 	}
 	return 0;
 }
@@ -584,6 +506,20 @@ leave_cluster(struct process *p, const struct accept_sink *sink)
 	p->drain = true;
 }
 
+/* After an error in the configuration file, nothing else is reloaded either. */
+static void
+reload(struct process *p)
+{
+	if (!reload_settings(p))
+		return;
+	if (p->logins != NULL)
+		logins_reload(p->logins);
+	if (p->tls != NULL)
+		tls_reload(p->tls);
+	if (p->cluster != NULL)
+		membership_reload(p->cluster);
+}
+
 /* Accepts connections until a signal ends it. */
 static int
 serve(struct process *p)
@@ -595,48 +531,50 @@ serve(struct process *p)
 	do {
 		acceptor_run(p->acceptor, &sink, p->signal_fd);
 		event = daemon_next_event(p->signal_fd);
-		if (event == DAEMON_RELOAD && p->auth != NULL)
-			auth_reload(p->auth);
-		if (event == DAEMON_RELOAD && p->logins != NULL)
-			logins_reload(p->logins);
-		if (event == DAEMON_RELOAD && p->tls != NULL)
-			certificate_load_again(p->tls);
-		if (event == DAEMON_RELOAD && p->cluster != NULL)
-			membership_reload(p->cluster);
+		if (event == DAEMON_RELOAD)
+			reload(p);
 	} while (event != DAEMON_STOP && event != DAEMON_STOP_GRACEFULLY);
-	store_relaxed(&phase, HTTP_ENDS);
-	daemon_notify(
-	    p->settings.memory_file != NULL ? "STOPPING=1\n" TAKE_OVER_TIME : "STOPPING=1");
+	health_stop(&p->server);
+	daemon_notify(p->settings.memory_file != NULL || p->journal != NULL
+		? "STOPPING=1\n" TAKE_OVER_TIME
+		: "STOPPING=1");
 	p->drain = event == DAEMON_STOP_GRACEFULLY;
 	if (p->drain)
 		log_info("Gracefully stopping");
+	if (p->cluster != NULL && membership_keeper_failed(p->cluster))
+		return EX_SOFTWARE;
 	leave_cluster(p, &sink);
 	return 0;
 }
 
 static const struct step {
-	int (*up)(struct process *p); /* zero or the exit status */
+	int (*up)(struct process *p); /* zero, the exit status or STEP_STOPPED */
 	void (*down)(struct process *p);
 } steps[] = {
     {open_standard, NULL},
     {raise_limits, NULL},
     {check_user, NULL},
+    {check_warm, NULL},
     {detach, NULL},
     {catch_signals, release_signals},
-    {listen_privileged, listen_end},
     {listen_http, listen_http_end},
+    {listen_privileged, listen_end},
     {open_auth, close_auth},
     {load_certificate, free_certificate},
     {open_cluster, close_cluster},
     {drop_privileges, NULL},
+    {open_journal, close_journal},
     {start_keeper, NULL},
     {listen_unprivileged, listen_end},
     {open_store, close_store},
     {make_acceptor, end_acceptor},
     {make_server, end_server},
     {attach_cluster, NULL},
+    {open_warm, close_warm},
     {start_maintenance, stop_maintenance},
     {start_workers, stop_workers},
+    {start_journal, NULL},
+    {start_warm, detach_warm},
     {start_logins, stop_logins},
     {start_cluster, stop_cluster},
     {start_http, stop_http},
@@ -646,27 +584,52 @@ static const struct step {
     {serve, NULL},
 };
 
+/* With --check-config, the listeners have no sockets. */
+static const struct step check_steps[] = {
+    {check_given_user, NULL},
+    {listen_http, listen_http_end},
+    {listen_privileged, listen_end},
+    {open_auth, close_auth},
+    {load_certificate, free_certificate},
+    {check_cluster, NULL},
+    {check_warm, NULL},
+    {check_directories, NULL},
+    {report_valid, NULL},
+};
+
+static int
+run(struct process *p, const struct step *list, size_t count)
+{
+	size_t done = 0;
+	int status = EXIT_SUCCESS;
+
+	log_init("ringcached", settings_log_level(p->settings.verbosity), false);
+	log_set_json(p->settings.log_format == LOG_FORMAT_JSON);
+	configuration_log_notes(&p->configuration);
+	while (done < count && status == 0) {
+		status = list[done].up(p);
+		done += status == 0;
+	}
+	while (done-- > 0) {
+		if (list[done].down != NULL)
+			list[done].down(p);
+	}
+	log_stop();
+	return status == STEP_STOPPED ? EXIT_SUCCESS : status;
+}
+
 int
 main(int argc, char **argv)
 {
 	static struct process process;
-	size_t count = sizeof(steps) / sizeof(steps[0]);
-	size_t done = 0;
 	int status = EXIT_SUCCESS;
 
 	settings_init(&process.settings);
-	if (options_parse(&process.settings, argc, argv, &status)) {
-		log_init("ringcached", settings_log_level(process.settings.verbosity), false);
-		log_set_json(process.settings.log_format == LOG_FORMAT_JSON);
-		while (done < count && status == 0) {
-			status = steps[done].up(&process);
-			done += status == 0;
-		}
-	}
-	while (done-- > 0) {
-		if (steps[done].down != NULL)
-			steps[done].down(&process);
-	}
+	if (configuration_init(&process.configuration, &process.settings, argc, argv, &status))
+		status = process.settings.check_config
+		    ? run(&process, check_steps, sizeof(check_steps) / sizeof(check_steps[0]))
+		    : run(&process, steps, sizeof(steps) / sizeof(steps[0]));
+	configuration_fini(&process.configuration);
 	settings_fini(&process.settings);
 	return status;
 }

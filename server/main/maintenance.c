@@ -22,14 +22,11 @@ struct maintain {
 	void *context;
 };
 
-/* Milliseconds to the next second of CLOCK_MONOTONIC, and a little. */
+/* Milliseconds to the next second of the clock, and a little. */
 static int
-to_next_second(void)
+to_next_second(const struct clock *clock)
 {
-	struct timespec ts;
-
-	ASSERT(clock_gettime(CLOCK_MONOTONIC, &ts) == 0);
-	return (int)(1000 - ts.tv_nsec / 1000000);
+	return (int)(1000 - clock_ms(clock) % 1000);
 }
 
 /* The store's own call, from any thread. */
@@ -47,7 +44,7 @@ static bool
 rest(const struct maintain *m, unsigned wanted)
 {
 	struct pollfd woken = {.fd = m->wake_fd, .events = POLLIN};
-	int second = to_next_second();
+	int second = to_next_second(m->clock);
 	int timeout = wanted < (unsigned)second ? (int)wanted : second;
 	eventfd_t ignored;
 
@@ -71,6 +68,8 @@ maintenance_main(void *arg)
 		before = now;
 		now = clock_tick(m->clock);
 		store_clock_set(m->store, now);
+		if (store_epoch(m->store) != clock_epoch_ms(m->clock))
+			store_epoch_set(m->store, clock_epoch_ms(m->clock));
 		if (now != before && m->second != NULL)
 			m->second(m->context);
 		wanted = store_maintenance(m->store);

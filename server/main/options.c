@@ -5,29 +5,36 @@
 #include <getopt.h>
 #include <stdlib.h>
 #include <string.h>
-#include <strings.h>
 #include <sysexits.h>
 
 #include "base/assert.h"
+#include "base/closest.h"
+#include "base/config_line.h"
+#include "base/long_options.h"
+#include "server/core/settings_error.h"
+#include "server/main/named_option.h"
 #include "server/main/value.h"
 
 /* What getopt_long returns: a letter, or one of these plus the setting's id. */
 #define VALUE_OWN 0x1000
 #define VALUE_NOT 0x2000
 
-/* What release 0.1.0 took for short is taken still, where a later option begins like it. */
-static const struct {
-	const char *name;
-	enum setting_id id;
-} SHORT[] = {{"mi", SETTING_min_replicas}, {"min", SETTING_min_replicas},
-    {"lo", SETTING_lock_memory}, {"us", SETTING_user}, {"use", SETTING_user},
-    {"peer-", SETTING_peer_timeout}, {"peer-t", SETTING_peer_timeout}, {"a", SETTING_auth_file},
-    {"au", SETTING_auth_file}, {"aut", SETTING_auth_file}, {"auth", SETTING_auth_file}};
-
-#define SHORT_COUNT (sizeof(SHORT) / sizeof(SHORT[0]))
-
-/* Two per setting at most, -o, the short names, and the end. */
-#define LONG_MAX_COUNT (2 * SETTING_COUNT + 2 + SHORT_COUNT)
+/* The long options that each release introduced. Their abbreviations stay valid. */
+static const char *const RELEASED[] = {
+    /* 0.1.0 */
+    "memory-limit conn-limit port udp-port listen verbose disable-evictions unix-socket "
+    "unix-mask enable-shutdown slab-growth-factor slab-min-size threads prefix-delimiter "
+    "max-reqs-per-event disable-cas listen-backlog protocol enable-sasl auth-file max-item-size "
+    "disable-flush-all disable-dumping disable-watch enable-ssl napi-ids memory-file daemon "
+    "enable-coredumps user lock-memory enable-largepages pidfile help license version eviction "
+    "eviction-samples balance promote-hits pin no-pin io peers node secret cluster-id ring "
+    "ring-points replicas read-replicas no-read-replicas min-replicas replication-backlog "
+    "peer-timeout extended",
+    /* 0.2.0 */
+    "http http-token users join peer-tls refill-rate failover-wait failover witness no-witness "
+    "minority state-dir authority authority-ca authority-cert authority-key authority-login "
+    "replace-after slow-threshold slow-length log-format",
+};
 
 /* Blanks behind a flag, as in "-d ", are letters to getopt. */
 #define BLANKS " \t\r\n"
@@ -35,16 +42,9 @@ static const struct {
 struct getopt_tables {
 	char letters[2 * SETTING_COUNT + 3 + sizeof(BLANKS)];
 	char no_names[SETTING_COUNT][40];
-	struct option longs[LONG_MAX_COUNT];
-	size_t letter_count, long_count;
+	struct long_options longs;
+	size_t letter_count;
 };
-
-static void
-add_long(struct getopt_tables *t, const char *name, int argument, int value)
-{
-	ASSERT(t->long_count < LONG_MAX_COUNT - 1);
-	t->longs[t->long_count++] = (struct option){name, argument, NULL, value};
-}
 
 static void
 add_letter(struct getopt_tables *t, char letter, bool argument)
@@ -64,32 +64,42 @@ add_row(struct getopt_tables *t, enum setting_id id)
 
 	if (row->place == PLACE_OPTION) {
 		add_letter(t, row->letter, !flag);
-		add_long(t, row->name, id == SETTING_verbosity ? optional_argument : argument,
-		    row->letter);
+		long_options_add(&t->longs, row->name,
+		    id == SETTING_verbosity ? optional_argument : argument, row->letter);
 	} else if (row->place == PLACE_OWN) {
-		add_long(t, row->name, argument, VALUE_OWN + (int)id);
-		if (flag) {
+		long_options_add(&t->longs, row->name, argument, VALUE_OWN + (int)id);
+		if (flag && !settings_is_action(id)) {
 			(void)snprintf(
 			    t->no_names[id], sizeof(t->no_names[id]), "no-%s", row->name);
-			add_long(t, t->no_names[id], no_argument, VALUE_NOT + (int)id);
+			long_options_add(
+			    &t->longs, t->no_names[id], no_argument, VALUE_NOT + (int)id);
 		}
 	}
 }
 
+/* The letters start with ':', which keeps getopt_long() from printing errors. */
 static void
 fill_tables(struct getopt_tables *t)
 {
-	memset(t, 0, sizeof(*t));
+	add_letter(t, ':', false);
 	for (unsigned id = 0; id < SETTING_COUNT; id++)
 		add_row(t, id);
 	add_letter(t, 'o', true);
 	for (const char *blank = BLANKS; *blank != '\0'; blank++)
 		add_letter(t, *blank, false);
-	add_long(t, "extended", required_argument, 'o');
-	for (size_t i = 0; i < SHORT_COUNT; i++)
-		add_long(t, SHORT[i].name,
-		    settings_is_flag(SHORT[i].id) ? no_argument : required_argument,
-		    VALUE_OWN + (int)SHORT[i].id);
+	long_options_add(&t->longs, "extended", required_argument, 'o');
+	long_options_keep_abbreviations(
+	    &t->longs, RELEASED, sizeof(RELEASED) / sizeof(RELEASED[0]));
+}
+
+static const struct getopt_tables *
+getopt_tables(void)
+{
+	static struct getopt_tables tables;
+
+	if (tables.letter_count == 0)
+		fill_tables(&tables);
+	return &tables;
 }
 
 static enum setting_id
@@ -129,57 +139,88 @@ refusal_status(enum setting_id id)
 	}
 }
 
-/* Zero or the exit status. */
+/* The functions that set an option return zero, or the exit status with the message in ERROR. */
 static int
-report(bool good, enum setting_id id, const char *error)
+status_of(bool good, enum setting_id id)
 {
-	if (good)
-		return 0;
-	(void)fprintf(stderr, "%s\n", error);
-	return refusal_status(id);
+	return good ? 0 : refusal_status(id);
 }
 
-/* Sets ID to what TEXT says, which is NULL where there is no value. Zero or the exit status. */
-static int
-set_value(struct settings *s, enum setting_id id, const char *text)
+static void
+add_suggestion(const struct closest *c, char *error)
 {
-	char error[SETTINGS_ERROR_MAX];
+	const size_t len = strlen(error);
+
+	if (closest_is_near(c))
+		(void)snprintf(
+		    error + len, SETTINGS_ERROR_MAX - len, "; did you mean \"%.64s\"?", c->name);
+}
+
+static void
+suggest_choice(enum setting_id id, const char *text, char *error)
+{
+	struct closest c;
+
+	closest_init(&c, text);
+	for (const struct setting_choice *choice = settings_choices(id);
+	     choice != NULL && choice->name != NULL; choice++)
+		closest_offer(&c, choice->name);
+	add_suggestion(&c, error);
+}
+
+int
+options_set_value(struct settings *s, enum setting_id id, const char *text, char *error)
+{
 	char *copy = text != NULL ? strdup(text) : NULL;
-	int status;
+	const char *value = copy != NULL ? value_tidy(id, copy) : NULL;
+	bool good;
 
 	ASSERT(id < SETTING_COUNT);
 	if (text != NULL && copy == NULL)
-		return report(false, id, "out of memory");
-	status = report(
-	    settings_set(s, id, copy != NULL ? value_tidy(id, copy) : NULL, error), id, error);
+		return status_of(fail(error, "out of memory"), id);
+	good = settings_set(s, id, value, error);
+	if (!good && value != NULL)
+		suggest_choice(id, value, error);
 	free(copy);
-	return status;
+	return status_of(good, id);
 }
 
 /* A flag with a value. memcached takes any value and turns the flag on, so only those that mean this are taken. */
 static int
-set_flag(struct settings *s, enum setting_id id, char *value)
+set_flag(struct settings *s, enum setting_id id, char *value, char *error)
 {
-	static const char *const on[] = {"1", "yes", "true", "on"};
 	const char *name = settings_row(id)->name;
+	bool on;
 
 	ASSERT(settings_is_flag(id));
 	value = value_trim(value);
-	for (size_t i = 0; i < sizeof(on) / sizeof(on[0]); i++) {
-		if (strcasecmp(value, on[i]) == 0)
-			return set_value(s, id, NULL);
-	}
-	(void)fprintf(stderr,
-	    "-o %s takes no value, but has \"%s\": -o %s turns it on, -o no_%s off\n", name, value,
-	    name, name);
+	if (config_parse_bool(value, &on) && on)
+		return options_set_value(s, id, NULL, error);
+	(void)fail(error,
+	    "-o %s does not accept a value (got \"%.100s\"); use -o %s to turn it on or -o no_%s to turn it off",
+	    name, value, name, name);
+	return EXIT_FAILURE;
+}
+
+static int
+refuse_suboption(const char *name, const char *value, char *error)
+{
+	struct closest c;
+
+	(void)fail(error, "Illegal suboption \"%.100s%s%.200s\"", name, value != NULL ? "=" : "",
+	    value != NULL ? value : "");
+	closest_init(&c, name);
+	for (unsigned id = 0; id < SETTING_COUNT; id++)
+		if (settings_row(id)->place == PLACE_SUB || settings_row(id)->place == PLACE_OWNSUB)
+			closest_offer(&c, settings_row(id)->name);
+	add_suggestion(&c, error);
 	return EXIT_FAILURE;
 }
 
 /* One suboption, "name" or "name=value"; TEXT is changed. */
 static int
-set_suboption(struct settings *s, char *text)
+set_suboption(struct settings *s, char *text, char *error)
 {
-	char error[SETTINGS_ERROR_MAX];
 	char *value = strchr(text, '=');
 	enum setting_id id;
 
@@ -190,85 +231,80 @@ set_suboption(struct settings *s, char *text)
 		return 0;
 	id = find_suboption(text);
 	if (id != SETTING_COUNT && value != NULL && settings_is_flag(id))
-		return set_flag(s, id, value);
+		return set_flag(s, id, value, error);
 	if (id != SETTING_COUNT)
-		return set_value(s, id, value);
+		return options_set_value(s, id, value, error);
 	if (strncmp(text, "no_", 3) == 0)
 		id = find_suboption(text + 3);
 	if (id != SETTING_COUNT && value == NULL)
-		return report(settings_unset(s, id, error), id, error);
-	(void)fprintf(stderr, "Illegal suboption \"%s%s%s\"\n", text, value != NULL ? "=" : "",
-	    value != NULL ? value : "");
-	return EXIT_FAILURE;
+		return status_of(settings_unset(s, id, error), id);
+	return refuse_suboption(text, value, error);
 }
 
-static int
-set_suboptions(struct settings *s, const char *list)
+int
+options_set_extended(struct settings *s, const char *list, char *error)
 {
 	char *copy = strdup(list);
 	char *rest;
 	int status = 0;
 
 	if (copy == NULL) {
-		(void)fprintf(stderr, "out of memory\n");
+		(void)fail(error, "out of memory");
 		return EXIT_FAILURE;
 	}
 	rest = value_trim(copy);
 	if (rest[0] == '=' && rest[1] != '\0')
 		rest++;
 	while (status == 0 && rest != NULL)
-		status = set_suboption(s, strsep(&rest, ","));
+		status = set_suboption(s, strsep(&rest, ","), error);
 	free(copy);
 	return status;
 }
 
 static int
-set_option(struct settings *s, int value, const char *text)
+set_option(struct settings *s, int value, const char *text, char *error)
 {
-	char error[SETTINGS_ERROR_MAX];
 	enum setting_id id;
 
 	if (value == 'o')
-		return set_suboptions(s, text);
+		return options_set_extended(s, text, error);
 	if (value < VALUE_OWN && strchr(BLANKS, value) != NULL)
 		return 0;
 	if (value >= VALUE_NOT) {
 		id = (enum setting_id)(value - VALUE_NOT);
-		return report(settings_unset(s, id, error), id, error);
+		return status_of(settings_unset(s, id, error), id);
 	}
 	id = value >= VALUE_OWN ? (enum setting_id)(value - VALUE_OWN) : find_letter(value);
 	if (id == SETTING_COUNT) {
-		(void)fprintf(stderr, "Illegal argument \"%c\"\n", value);
+		(void)fail(error, "Illegal argument \"%c\"", value);
 		return EXIT_FAILURE;
 	}
-	return set_value(s, id, text);
+	return options_set_value(s, id, text, error);
 }
 
-/* What was asked for and has no effect is said to whoever asks for more words. */
-static void
-warn_about(const struct settings *s)
+/* After getopt_long() has returned '?': the name of the long option that it did not recognize,
+ * without its value, or NULL if the error is another. */
+static const char *
+unknown_long_option(char **argv)
 {
-	if (s->threads > 64)
-		(void)fprintf(stderr,
-		    "WARNING: Setting a high number of worker threads is not recommended.\n"
-		    " Set this value to the number of cores in your machine or less.\n");
-	for (unsigned id = 0; id < SETTING_COUNT && s->verbosity > 0; id++) {
-		const struct setting_row *row = settings_row(id);
+	char *word = argv[optind - 1];
 
-		if (s->given[id] && (row->effect == EFFECT_COMPAT || row->effect == EFFECT_UNNAMED))
-			(void)fprintf(stderr, "%s has no effect here: accepted for compatibility\n",
-			    row->name);
-	}
+	if (optopt != 0 || strncmp(word, "--", 2) != 0)
+		return NULL;
+	word[strcspn(word, "=")] = '\0';
+	return word + 2;
 }
 
-/* Command lines that ask for UDP are older than the attacks that it was used for; their clients that speak TCP are served. */
 static void
-ignore_udp(struct settings *s)
+suggest_long_option(const char *name, char *error)
 {
-	if (s->udp_port == 0)
-		return;
-	(void)fprintf(stderr, "WARNING: UDP is not supported, -U %d is ignored\n", s->udp_port);
-	s->udp_port = 0;
+	struct closest c;
+
+	closest_init(&c, name);
+	for (unsigned id = 0; id < SETTING_COUNT; id++)
+		if (settings_row(id)->place == PLACE_OPTION || settings_row(id)->place == PLACE_OWN)
+			closest_offer(&c, settings_row(id)->name);
+	add_suggestion(&c, error);
 }
 
 /* Whether a flag that only prints something was given, which is done then. */
@@ -289,28 +325,59 @@ print_and_end(const struct settings *s)
 bool
 options_parse(struct settings *s, int argc, char **argv, int *status)
 {
-	struct getopt_tables tables;
+	const struct getopt_tables *t = getopt_tables();
 	char error[SETTINGS_ERROR_MAX];
 	int value;
 
-	fill_tables(&tables);
 	for (int i = 1; i < argc; i++)
 		value_join(argv[i]);
 	optind = 0;
 	*status = EXIT_SUCCESS;
-	while ((value = getopt_long(argc, argv, tables.letters, tables.longs, NULL)) != -1) {
-		*status = set_option(s, value, optarg);
+	while ((value = getopt_long(argc, argv, t->letters + 1, t->longs.rows, NULL)) != -1) {
+		const char *unknown = value == '?' ? unknown_long_option(argv) : NULL;
+
+		*status = set_option(s, value, optarg, error);
+		if (unknown != NULL)
+			suggest_long_option(unknown, error);
+		if (*status != 0)
+			(void)fprintf(stderr, "%s\n", error);
 		if (*status != 0 || print_and_end(s))
 			return false;
 	}
 	for (int i = optind; i < argc; i++)
 		(void)fprintf(stderr, "WARNING: ignoring the argument \"%s\"\n", argv[i]);
-	if (!settings_check(s, error)) {
-		(void)fprintf(stderr, "%s\n", error);
-		*status = EX_USAGE;
-		return false;
-	}
-	ignore_udp(s);
-	warn_about(s);
 	return true;
+}
+
+/* Explains why getopt_long() has returned '?'. */
+static bool
+refuse_word(char **argv, char *error)
+{
+	const char *unknown = unknown_long_option(argv);
+
+	if (unknown != NULL)
+		return named_option_unknown(unknown, error);
+	if (optopt < VALUE_OWN && find_letter(optopt) == SETTING_COUNT)
+		return fail(error, "unknown option -%c", optopt);
+	return fail(error, "%.100s: this option does not accept a value", argv[optind - 1]);
+}
+
+bool
+options_parse_words(struct settings *s, int argc, char **argv, char *error)
+{
+	const struct getopt_tables *t = getopt_tables();
+	int value;
+
+	optind = 0;
+	while ((value = getopt_long(argc, argv, t->letters, t->longs.rows, NULL)) != -1) {
+		if (value == ':')
+			return fail(error, "%.100s requires a value", argv[optind - 1]);
+		if (value == '?')
+			return refuse_word(argv, error);
+		if (set_option(s, value, optarg, error) != 0)
+			return false;
+	}
+	return optind >= argc ||
+	    fail(error, "unexpected word \"%.100s\"; put quotes around a value that has spaces",
+		argv[optind]);
 }

@@ -7,10 +7,19 @@
 
 #include "server/core/settings.h"
 
-/* Fills S, which settings_init has made, from the command line and checks it. True where the server should go on.
+/* Fills S, which settings_init has made, from the command line alone. True where the server should go on.
  * False where it should end with *STATUS: after --help, --version or --license have been printed, or with a message
  * on stderr where something is refused: 1 or EX_USAGE, the one that memcached takes for it. */
 bool options_parse(struct settings *s, int argc, char **argv, int *status);
+
+/* The same for the words of one line of a configuration file. Prints nothing: returns false with the
+ * reason in ERROR, which has SETTINGS_ERROR_MAX bytes. */
+bool options_parse_words(struct settings *s, int argc, char **argv, char *error);
+
+/* Set one option to TEXT (NULL: no value), and the extended options in LIST, as the command line
+ * does. They return zero, or the exit status with the reason in ERROR. */
+int options_set_value(struct settings *s, enum setting_id id, const char *text, char *error);
+int options_set_extended(struct settings *s, const char *list, char *error);
 
 /* What --help prints. */
 void options_help(FILE *out);

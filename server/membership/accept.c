@@ -6,7 +6,9 @@
 #include <errno.h>
 #include <sys/socket.h>
 
+#include "cluster/frame.h"
 #include "server/membership/impl.h"
+#include "server/membership/recovery.h"
 
 #define SESSIONS_MAX 64u
 
@@ -19,14 +21,18 @@ accept_session_ended(struct session *s, enum session_end end)
 	ASSERT(s->dial == NULL && t->accepted_count > 0);
 	TAILQ_REMOVE(&t->accepted, s, entry);
 	t->accepted_count--;
+	if (s->tls_failed)
+		t->known.tls_failed_at = monotonic_ms();
 	if (end == SESSION_DONE)
 		handed = admit(t, s);
 	else if (end == SESSION_REFUSED && s->handshake.theirs.node_id != 0)
 		known_outcome(&t->known, s->handshake.theirs.node_id, s, s->handshake.refusal);
 	else if (end == SESSION_REFUSED)
 		known_refused_unknown(&t->known, s);
-	if (end == SESSION_REFUSED && s->handshake.refusal == REFUSAL_RING)
+	if (end == SESSION_REFUSED && s->handshake.refusal == REFUSAL_RING) {
 		join_on_other_list(t, &s->handshake.theirs);
+		recovery_on_tie(t, &s->handshake.theirs);
+	}
 	session_free(s, !handed);
 }
 
@@ -59,6 +65,7 @@ accept_on_connection(evutil_socket_t listener, short what, void *thread)
 	if (t->accepted_count == SESSIONS_MAX)
 		accept_session_ended(TAILQ_FIRST(&t->accepted), SESSION_UNREACHABLE);
 	admit_socket(t, fd);
+	mine.worker = FRAME_VERSION_ACCEPTED;
 	if ((s = session_new(t, t->base, fd, NULL, &mine)) == NULL)
 		return;
 	session_set_address(s, (struct sockaddr *)&from, len);

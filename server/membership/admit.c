@@ -6,12 +6,14 @@
 #include <stdlib.h>
 #include <sys/socket.h>
 
+#include "cluster/compat_state.h"
 #include "server/core/server.h"
 #include "server/core/settings.h"
 #include "server/core/worker.h"
 #include "server/link/link.h"
 #include "server/membership/discovery.h"
 #include "server/membership/impl.h"
+#include "server/membership/recovery.h"
 
 /* ---------------------------------------------------------------- before the handshake */
 
@@ -63,13 +65,17 @@ session_judge(void *context, const struct hello *theirs)
 		return REFUSAL_BYTES;
 	if (theirs->node_id == cl->node_id)
 		return REFUSAL_SELF;
+	/* See compat.h. Older releases have a text for this refusal, and none for a new one. */
+	if (!compat_is_signed(theirs->incarnation) &&
+	    (load_relaxed(&cl->server->compat) & COMPAT_HOLDS))
+		return REFUSAL_PROTOCOL;
 	if (theirs->epoch == topology_epoch(cl->topology) &&
 	    theirs->digest != topology_digest(cl->topology))
 		return REFUSAL_RING;
 	/* It would own keys by an older list for ever: see replace.h. */
 	if (s->handshake.version < FRAME_VERSION_0_2 && !topology_is_plain(cl->topology))
 		return REFUSAL_RING;
-	if (s->dial != NULL && s->dial->node_id != theirs->node_id)
+	if (s->dial != NULL && dial_peer(s->dial) != theirs->node_id)
 		return REFUSAL_NODE;
 	return REFUSAL_NONE;
 }
@@ -89,7 +95,9 @@ learn(struct membership_thread *t, const struct session *s)
 	store_seqno_raise(
 	    store, theirs->version < STORE_SEQNO_MAX ? theirs->version : STORE_SEQNO_MAX);
 	if (theirs->flushed > store_flushed(store) && theirs->flushed <= STORE_SEQNO_MAX)
-		store_flush_seqno(store, theirs->flushed);
+		store_flush_seqno(store, theirs->flushed, STORE_FROM_PEER);
+	if (theirs->epoch == 1)
+		recovery_on_new_peer(t);
 	discovery_learn(t, s);
 	join_on_node(t, theirs);
 	known_epoch(&t->known, theirs->epoch);
@@ -97,6 +105,7 @@ learn(struct membership_thread *t, const struct session *s)
 		dial_node_at_once(t, theirs->node_id);
 	known_outcome(&t->known, theirs->node_id, s, REFUSAL_NONE);
 	known_told(&t->known, theirs->node_id, theirs->epoch);
+	compat_review(t);
 	thread_note_met(t);
 }
 
@@ -123,6 +132,15 @@ is_for_keeper(const struct session *s)
 	    (s->dial != NULL ? s->dial->worker : s->handshake.theirs.worker) == KEEPER_WORKER;
 }
 
+/* The version of frames that the other end accepts. */
+static uint32_t
+accepted_version(const struct handshake *h)
+{
+	if (h->asks)
+		return h->theirs.worker > h->version ? h->theirs.worker : h->version;
+	return compat_is_signed(h->theirs.incarnation) ? FRAME_VERSION_REDIS : h->version;
+}
+
 static bool
 hand_over(struct membership_thread *t, struct session *s)
 {
@@ -137,13 +155,14 @@ hand_over(struct membership_thread *t, struct session *s)
 	*start = (struct link_start){
 	    .fd = s->fd,
 	    .outgoing = s->dial != NULL,
+	    .relayed = s->dial != NULL && s->dial->via != 0,
 	    .node_id = h->theirs.node_id,
 	    .incarnation = h->theirs.incarnation,
 	    .role = h->theirs.role,
 	    .worker = h->theirs.worker,
 	    .key_out = h->key_out,
 	    .key_in = h->key_in,
-	    .version = h->version,
+	    .version = accepted_version(h),
 	    .ssl = s->ssl,
 	};
 	/* The worker may close the socket before worker_hand_over_link returns: this thread's events on it end first. */
@@ -160,10 +179,12 @@ bool
 admit(struct membership_thread *t, struct session *s)
 {
 	ASSERT(membership_thread_is_own(t) && s->handshake.state == HANDSHAKE_DONE);
+	if (tunnel_is_requested(s))
+		return tunnel_open(t, s);
 	learn(t, s);
 	if (!is_for_keeper(s))
 		return hand_over(t, s);
 	session_stop(s);
-	s->passed = votes_take_session(t, s);
+	s->passed = keeper_certs_hand_over(t, s);
 	return s->passed;
 }

@@ -2,7 +2,6 @@
 #include "server/membership/bootstrap.h"
 
 #include <limits.h>
-#include <stdarg.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -10,47 +9,34 @@
 #include <unistd.h>
 
 #include "base/assert.h"
-#include "base/log.h"
-#include "base/number.h"
+#include "base/host_port.h"
 #include "cluster/node_list.h"
+#include "net/local.h"
+#include "net/resolve.h"
 #include "server/core/listen.h"
 #include "server/core/settings.h"
-#include "server/keeper/resolve.h"
+#include "server/core/settings_error.h"
 #include "server/link/cluster.h"
-#include "server/link/local.h"
 #include "server/membership/ring_names.h"
 
 /* The milliseconds for which the start waits for the addresses of the nodes, to find this one by its own. */
 #define LOOKUP_MS 5000u
 
-bool
-bootstrap_fail(char *error, const char *format, ...)
-{
-	va_list arguments;
-
-	va_start(arguments, format);
-	(void)vsnprintf(error, SETTINGS_ERROR_MAX, format, arguments);
-	va_end(arguments);
-	return false;
-}
-
 static bool
-make_topology(struct cluster *cl, const struct settings *s, char *error)
+make_topology(struct topology **t, const struct settings *s, char *error)
 {
 	const char *id = s->cluster_id != NULL ? s->cluster_id : "ringcache";
 	struct topology_options options = {
 	    .cluster = slice_of(id, strlen(id)),
 	    .epoch = 1,
-	    .kind = s->ring,
+	    .kind = s->hash_tags ? s->ring | RING_HASH_TAGS : s->ring,
 	    .points = s->ring_points,
 	    .replicas = s->replicas,
 	};
 	char problem[NODE_LIST_PROBLEM_MAX];
-	struct topology *t;
 
-	if (node_list_parse(&t, &options, slice_of_string(s->peers), problem) != TOPOLOGY_OK)
-		return bootstrap_fail(error, "--peers: %s", problem);
-	cl->topology = t;
+	if (node_list_parse(t, &options, slice_of_string(s->peers), problem) != TOPOLOGY_OK)
+		return fail(error, "--peers: %s", problem);
 	return true;
 }
 
@@ -64,12 +50,10 @@ listens_at(const struct listen *listen, uint16_t port)
 	const struct listener *sockets = listen == NULL ? NULL : listen_sockets(listen, &count);
 
 	for (size_t i = 0; i < count; i++) {
-		const char *colon = sockets[i].local ? NULL : strrchr(sockets[i].name, ':');
-		uint32_t number;
+		const struct host_port parts = host_port_split(slice_of_string(sockets[i].name));
+		uint16_t number;
 
-		if (colon != NULL &&
-		    number_parse_u32(slice_of(colon + 1, strlen(colon + 1)), &number) &&
-		    number == port)
+		if (!sockets[i].local && host_port_number(parts.port, &number) && number == port)
 			return true;
 	}
 	return false;
@@ -104,6 +88,42 @@ is_host_name(const char *host)
 	len = strlen(name);
 	return len > 0 && strncasecmp(host, name, len) == 0 &&
 	    (host[len] == '.' || host[len] == '\0');
+}
+
+/* Whether one of this server's client sockets is bound to exactly an address and port of LIST. */
+static bool
+is_bound_to(const struct listen *listen, const struct address_list *list)
+{
+	size_t count;
+	const struct listener *sockets = listen_sockets(listen, &count);
+
+	for (size_t i = 0; i < count; i++) {
+		struct sockaddr_storage bound = {0};
+		socklen_t len = sizeof(bound);
+
+		if (getsockname(sockets[i].fd, (struct sockaddr *)&bound, &len) != 0)
+			continue;
+		for (uint32_t j = 0; j < list->count; j++)
+			if (list->at[j].len == len &&
+			    memcmp(&list->at[j].address, &bound, len) == 0)
+				return true;
+	}
+	return false;
+}
+
+/* If several nodes share this machine, the addresses of -l decide. */
+static bool
+find_by_listener(const struct candidate *candidates, const struct resolve_query *queries,
+    unsigned count, const struct listen *listen, uint64_t *id)
+{
+	unsigned found = 0;
+
+	for (unsigned i = 0; i < count; i++)
+		if (is_bound_to(listen, &queries[i].found)) {
+			*id = candidates[i].node->id;
+			found++;
+		}
+	return found == 1;
 }
 
 /* Finds this node among COUNT candidates, whose QUERIES are answered. Returns how many it can be; *ID is the last. */
@@ -161,15 +181,28 @@ find_self(struct cluster *cl, const struct listen *listen, char *error)
 
 		resolve_wait(queries, count, LOOKUP_MS);
 		found = find_among(candidates, queries, count, &cl->node_id);
+		if (found > 1 && find_by_listener(candidates, queries, count, listen, &cl->node_id))
+			found = 1;
 	}
 	free(candidates);
 	free(queries);
 	if (found == 1)
 		return true;
-	return bootstrap_fail(error,
-	    "%s of --peers has an address of this machine and a port that this server listens on: say by --node which "
-	    "it is",
-	    found == 0 ? "none" : "more than one");
+	return fail(error,
+	    "%s entry in --peers matches a local address and listening port; use --node to identify this node",
+	    found == 0 ? "no" : "more than one");
+}
+
+/* --node is a node's name, its host:port, or its host if it has the port of -p. */
+static bool
+find_named(const struct topology *t, const struct settings *s, unsigned *self, char *error)
+{
+	char address[2 * TOPOLOGY_NAME_MAX];
+
+	(void)snprintf(address, sizeof(address), "%s:%d", s->node, s->port);
+	return topology_find(t, slice_of_string(s->node), self) ||
+	    topology_find(t, slice_of_string(address), self) ||
+	    fail(error, "--node %s is not listed in --peers", s->node);
 }
 
 static bool
@@ -179,8 +212,8 @@ choose_self(struct cluster *cl, const struct settings *s, const struct listen *l
 
 	if (s->node == NULL)
 		return find_self(cl, listen, error);
-	if (!topology_find(cl->topology, slice_of(s->node, strlen(s->node)), &self))
-		return bootstrap_fail(error, "--node %s is not one of --peers", s->node);
+	if (!find_named(cl->topology, s, &self, error))
+		return false;
 	cl->node_id = topology_node(cl->topology, self)->id;
 	return true;
 }
@@ -189,9 +222,28 @@ bool
 bootstrap_topology(
     struct cluster *cl, const struct settings *settings, const struct listen *listen, char *error)
 {
+	struct topology *t;
+
 	ASSERT(cl->topology == NULL && cl->thread == NULL);
-	if (!make_topology(cl, settings, error) || !choose_self(cl, settings, listen, error))
+	if (!make_topology(&t, settings, error))
+		return false;
+	cl->topology = t;
+	if (!choose_self(cl, settings, listen, error))
 		return false;
 	ring_names_check(cl->topology);
 	return true;
+}
+
+bool
+bootstrap_check(const struct settings *settings, char *error)
+{
+	struct topology *t;
+	unsigned self;
+	bool good;
+
+	if (!make_topology(&t, settings, error))
+		return false;
+	good = settings->node == NULL || find_named(t, settings, &self, error);
+	topology_free(&t);
+	return good;
 }

@@ -12,12 +12,12 @@ struct cluster;
 struct listen;
 struct settings;
 
-/* Writes the sentence. Returns false, always. */
-bool bootstrap_fail(char *error, const char *format, ...) __attribute__((format(printf, 2, 3)));
-
 /* Sets cl->topology to the nodes of --peers, with epoch 1, and cl->node_id to that of this node: the one that --node
  * names, or else the one with an address of this machine and a port of LISTEN (NULL: there are no sockets). */
 bool bootstrap_topology(
     struct cluster *cl, const struct settings *settings, const struct listen *listen, char *error);
+
+/* Checks --peers and --node without looking at this machine's addresses. */
+bool bootstrap_check(const struct settings *settings, char *error);
 
 #endif

@@ -4,6 +4,8 @@
  * After a failure it pauses, about twice as long each time, and takes the next address. It also pauses where a link
  * broke that it had just made: a node that accepts and fails at once is not asked without end. A host name is looked up
  * for each try, since nodes move; where name servers have no answer, the node may still be where it was.
+ *
+ * A relayed try (detour.h) has two handshakes on one socket: with the relay, then with the node.
  */
 #include <errno.h>
 #include <stdlib.h>
@@ -14,8 +16,9 @@
 
 #include "base/log.h"
 #include "cluster/secrets.h"
-#include "server/keeper/resolve.h"
+#include "net/resolve.h"
 #include "server/membership/impl.h"
+#include "server/replicate/attach.h"
 
 /* The pause after a failure, in milliseconds: the first, and the longest. */
 #define BACKOFF_MIN 10u
@@ -33,6 +36,9 @@
 #define LOOKUPS_MAX   16u
 #define LOOKUPS_PAUSE 100u
 
+/* A try that has had no answer for so many milliseconds is stuck. */
+#define STUCK 250u
+
 /* ---------------------------------------------------------------- pauses */
 
 static void
@@ -41,7 +47,7 @@ pause_for(struct dial *d, uint32_t milliseconds)
 	const struct timeval wait = {milliseconds / 1000, milliseconds % 1000 * 1000};
 
 	if (event_add(d->timer, &wait) != 0)
-		log_error("no memory to try a peer again");
+		log_error("cannot schedule a reconnect to a peer: out of memory");
 }
 
 /* D has failed: it pauses for a random time, so that the workers of many nodes do not come back all at once. */
@@ -52,8 +58,35 @@ back_off(struct dial *d)
 
 	ASSERT(d->session == NULL && d->lookup == NULL);
 	ASSERT(getrandom(&jitter, sizeof(jitter), 0) == (ssize_t)sizeof(jitter));
+	/* A peer that starts dials this node, which ends the pause. Quick retries would only slow down
+	 * the start of a large cluster. */
+	if (cluster_is_large(d->thread) && d->worker != DIAL_PROBE &&
+	    known_is_unreachable(&d->thread->known, d->node_id))
+		d->backoff = BACKOFF_MAX;
 	pause_for(d, d->backoff / 2 + jitter % (d->backoff / 2 + 1));
 	d->backoff = d->backoff * 2 < BACKOFF_MAX ? d->backoff * 2 : BACKOFF_MAX;
+}
+
+/* Returns D's node as --peers has it, if the topology has another address for it. */
+static const struct topology_node *
+alternative_of(const struct dial *d)
+{
+	const struct topology *topology = d->thread->cluster->topology;
+	unsigned node;
+
+	return topology_find_id(topology, d->node_id, &node)
+	    ? addresses_alternative(d->thread, topology_node(topology, node))
+	    : NULL;
+}
+
+/* D's try has failed: the next one goes to another address, after a pause. */
+static void
+try_elsewhere(struct dial *d)
+{
+	d->alternative = !d->alternative && alternative_of(d) != NULL;
+	d->tries += !d->alternative;
+	if (d->worker != DIAL_PROBE)
+		back_off(d);
 }
 
 /* Ends the look-up or the session of D. */
@@ -104,6 +137,9 @@ dial_all_at_once(struct membership_thread *t)
 	TAILQ_FOREACH(d, &t->dials, entry) {
 		bool trying = d->session != NULL || d->lookup != NULL;
 
+		/* Hundreds of handshakes are too many to repeat for each epoch. */
+		if (cluster_is_large(t) && d->session != NULL && d->session->connected)
+			continue;
 		if (!trying && !event_pending(d->timer, EV_TIMEOUT, NULL))
 			continue;
 		abandon(d);
@@ -113,47 +149,101 @@ dial_all_at_once(struct membership_thread *t)
 
 /* ---------------------------------------------------------------- a try */
 
-/* Begins to connect to one of the addresses of LIST, by the number of D's tries. Returns the socket, or -1. */
-static int
-connect_to(const struct dial *d, const struct address_list *list)
+int
+dial_connect(const struct membership_thread *t, const struct resolved_address *to)
 {
-	unsigned i = list->count == 0 ? 0 : d->tries % list->count;
-	const struct sockaddr_storage *to = &list->at[i].address;
-	int fd = list->count == 0
-	    ? -1
-	    : socket(to->ss_family, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0);
+	int fd = socket(to->address.ss_family, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0);
 
 	if (fd < 0)
 		return -1;
-	admit_socket(d->thread, fd);
-	if (connect(fd, (const struct sockaddr *)to, list->at[i].len) == 0 || errno == EINPROGRESS)
+	admit_socket(t, fd);
+	if (connect(fd, (const struct sockaddr *)&to->address, to->len) == 0 ||
+	    errno == EINPROGRESS)
 		return fd;
 	(void)close(fd);
 	return -1;
 }
 
-/* LIST has the addresses of D's node, or none. */
-static void
-begin_session(struct dial *d, const struct address_list *list)
+/* Begins D's next handshake on FD, which may be -1. Returns false if there is no session. */
+static bool
+shake_hands(struct dial *d, int fd)
 {
 	struct membership_thread *t = d->thread;
 	struct hello mine = admit_hello(t->cluster);
-	int fd = connect_to(d, list);
+	unsigned index = 0;
 
 	ASSERT(d->session == NULL && d->lookup == NULL);
-	mine.worker = (uint16_t)d->worker;
+	(void)topology_find_id(t->cluster->topology, d->node_id, &index);
+	if (d->tunnelling)
+		mine.worker = (uint16_t)(TUNNEL_WORKER + index);
+	else if (d->worker == DIAL_PROBE)
+		mine.role = HANDSHAKE_OPERATOR; /* a link in this role replaces no other */
+	else
+		mine.worker = (uint16_t)d->worker;
 	if (fd >= 0)
 		d->session = session_new(t, t->base, fd, d, &mine);
-	if (d->session == NULL) {
-		known_outcome(&t->known, d->node_id, NULL,
-		    list->count == 0 ? KNOWN_NO_ADDRESS : KNOWN_UNREACHABLE);
-		d->tries++;
-		back_off(d);
-		return;
+	return d->session != NULL;
+}
+
+/* D's try has failed with OUTCOME (known_outcome). S is its session, or NULL. */
+static void
+try_failed(struct dial *d, const struct session *s, unsigned outcome)
+{
+	struct membership_thread *t = d->thread;
+
+	try_elsewhere(d);
+	if (d->worker == DIAL_PROBE) {
+		detour_probed(t, d->node_id, d->via, false);
+	} else if (d->via != 0) {
+		detour_failed(t, d->node_id);
+	} else {
+		known_outcome(&t->known, d->node_id, s, outcome);
+		/* A node that refuses this one would do the same through a relay. */
+		d->failed = outcome >= REFUSALS ? monotonic_ms() : 0;
 	}
-	session_set_address(d->session,
-	    (const struct sockaddr *)&list->at[d->tries % list->count].address,
-	    list->at[d->tries % list->count].len);
+}
+
+/* LIST has the addresses of D's node or of its relay, or none. */
+static void
+begin_session(struct dial *d, const struct address_list *list)
+{
+	const struct resolved_address *to =
+	    &list->at[list->count == 0 ? 0 : d->tries % list->count];
+
+	if (list->count == 0)
+		try_failed(d, NULL, KNOWN_NO_ADDRESS);
+	else if (!shake_hands(d, dial_connect(d->thread, to)))
+		try_failed(d, NULL, KNOWN_UNREACHABLE);
+	else
+		session_set_address(d->session, (const struct sockaddr *)&to->address, to->len);
+}
+
+const struct resolved_address *
+dial_address(const struct membership_thread *t, uint64_t node_id)
+{
+	const struct resolved_address *found = NULL;
+	const struct dial *d;
+
+	TAILQ_FOREACH(d, &t->dials, entry) {
+		if (d->node_id != node_id || d->worker == DIAL_PROBE)
+			continue;
+		if (!d->up || d->via != 0)
+			return NULL;
+		found = d->reached.len > 0 ? &d->reached : found;
+	}
+	return found;
+}
+
+/* Begins a try through the relay of D. */
+static void
+begin_relayed(struct dial *d)
+{
+	const struct resolved_address *relay = dial_address(d->thread, d->via);
+	struct address_list list = {.count = relay != NULL};
+
+	if (relay != NULL)
+		list.at[0] = *relay;
+	begin_session(d, &list);
 }
 
 static void
@@ -225,10 +315,18 @@ on_timer(evutil_socket_t nothing, short what, void *dial)
 	(void)nothing;
 	(void)what;
 	ASSERT(membership_thread_is_own(d->thread));
+	d->up = false;
+	if (d->worker != DIAL_PROBE)
+		d->via = detour_via(d->thread, d->node_id);
+	d->tunnelling = d->via != 0;
 	if (!topology_find_id(topology, d->node_id, &node))
 		dial_free(d);
-	else if (is_crowded(d))
+	else if (d->worker != DIAL_PROBE && is_crowded(d))
 		pause_for(d, DIALS_PAUSE);
+	else if (d->tunnelling)
+		begin_relayed(d);
+	else if (d->alternative && alternative_of(d) != NULL)
+		begin_lookup(d, alternative_of(d));
 	else
 		begin_lookup(d, topology_node(topology, node));
 }
@@ -271,6 +369,12 @@ is_on_its_way(const struct dial *d, uint32_t links)
 	return d->up_since != 0 && d->links == links && monotonic_ms() - d->up_since < STEADY;
 }
 
+bool
+dial_is_trying(const struct dial *d)
+{
+	return d->session != NULL || d->lookup != NULL || event_pending(d->timer, EV_TIMEOUT, NULL);
+}
+
 void
 dial_request(struct membership_thread *t, uint32_t worker, uint64_t node_id, uint32_t links)
 {
@@ -278,13 +382,13 @@ dial_request(struct membership_thread *t, uint32_t worker, uint64_t node_id, uin
 
 	ASSERT(membership_thread_is_own(t));
 	if (d == NULL && (d = dial_new(t, worker, node_id)) == NULL) {
-		log_error("no memory to connect to a peer");
+		log_error("cannot connect to a peer: out of memory");
 		return;
 	}
-	if (d->session != NULL || d->lookup != NULL || event_pending(d->timer, EV_TIMEOUT, NULL) ||
-	    is_on_its_way(d, links))
+	if (dial_is_trying(d) || is_on_its_way(d, links))
 		return;
 	d->links = links;
+	d->up = false;
 	if (d->up_since != 0 && monotonic_ms() - d->up_since >= STEADY)
 		d->backoff = BACKOFF_MIN;
 	if (d->up_since == 0) {
@@ -293,6 +397,67 @@ dial_request(struct membership_thread *t, uint32_t worker, uint64_t node_id, uin
 	}
 	known_link_lost(&t->known, node_id);
 	back_off(d);
+}
+
+void
+dial_probe(struct membership_thread *t, uint64_t node_id, uint64_t via)
+{
+	struct dial *d = dial_find(t, DIAL_PROBE, node_id);
+
+	if ((d == NULL && (d = dial_new(t, DIAL_PROBE, node_id)) == NULL) || dial_is_trying(d))
+		return;
+	d->via = via;
+	pause_for(d, 0);
+}
+
+/* Whether D's session has had no answer for STUCK milliseconds after SINCE. A node that accepts
+ * its first connection may be slow to answer because it is starting. */
+static bool
+is_unanswered(const struct dial *d, uint64_t since)
+{
+	const struct session *s = d->session;
+
+	return s != NULL && (!s->connected || (!s->heard && d->up_since != 0)) &&
+	    monotonic_ms() >= (s->begun > since ? s->begun : since) + STUCK;
+}
+
+bool
+dial_is_stuck(const struct membership_thread *t, uint64_t node_id, uint64_t since)
+{
+	const struct dial *d;
+
+	TAILQ_FOREACH(d, &t->dials, entry)
+		if (d->node_id == node_id && d->worker != DIAL_PROBE && d->via == 0 &&
+		    (d->failed > since || is_unanswered(d, since)))
+			return true;
+	return false;
+}
+
+void
+dial_report_hung(struct membership_thread *t)
+{
+	const struct dial *d;
+
+	if (votes_rule(t->cluster))
+		return;
+	TAILQ_FOREACH(d, &t->dials, entry)
+		if (d->worker != DIAL_PROBE && d->via == 0 && is_unanswered(d, 0) &&
+		    d->session->connected)
+			replicate_note_hung(t->cluster, d->node_id);
+}
+
+void
+dial_reroute(struct membership_thread *t, uint64_t node_id)
+{
+	struct dial *d;
+
+	TAILQ_FOREACH(d, &t->dials, entry) {
+		if (d->node_id != node_id || d->worker == DIAL_PROBE ||
+		    (!dial_is_trying(d) && (d->worker != KEEPER_WORKER || d->via == 0)))
+			continue;
+		abandon(d);
+		try_at_once(d);
+	}
 }
 
 /* FD is the socket of a link to D's node. */
@@ -315,6 +480,64 @@ turn_to_next_secret(struct dial *d, const struct session *s, enum session_end en
 	return d->secret != 0;
 }
 
+/* Returns what known_outcome is to hear of S, which has failed. */
+static unsigned
+outcome_of(const struct session *s, enum session_end end)
+{
+	switch (end) {
+	case SESSION_REFUSED:
+		return s->handshake.refusal == REFUSAL_NOT_A_NODE && !s->heard
+		    ? KNOWN_DROPPED
+		    : s->handshake.refusal;
+	case SESSION_TIMED_OUT:
+		return KNOWN_TIMED_OUT;
+	case SESSION_DROPPED:
+		return KNOWN_DROPPED;
+	case SESSION_NO_TLS:
+		return KNOWN_NO_TLS;
+	default:
+		return KNOWN_UNREACHABLE;
+	}
+}
+
+/* The relay has accepted S. The same socket leads to D's node from now on. */
+static void
+enter_tunnel(struct dial *d, struct session *s)
+{
+	char address[sizeof(s->address)];
+	int fd = s->fd;
+
+	memcpy(address, s->address, sizeof(address));
+	session_free(s, false);
+	d->tunnelling = false;
+	if (shake_hands(d, fd))
+		memcpy(d->session->address, address, sizeof(address));
+	else
+		try_failed(d, NULL, KNOWN_UNREACHABLE);
+}
+
+/* The handshake S of D has succeeded. Frees S and returns true, unless nobody takes the link. */
+static bool
+take_session(struct dial *d, struct session *s)
+{
+	if (d->tunnelling) {
+		enter_tunnel(d, s);
+	} else if (d->worker == DIAL_PROBE) {
+		session_free(s, true);
+		detour_probed(d->thread, d->node_id, d->via, true);
+	} else if (admit(d->thread, s)) {
+		d->up_since = monotonic_ms();
+		d->up = true;
+		d->failed = 0;
+		if (d->via == 0)
+			remember_address(d, s->fd);
+		session_free(s, false);
+	} else {
+		return false;
+	}
+	return true;
+}
+
 void
 dial_session_ended(struct session *s, enum session_end end)
 {
@@ -323,6 +546,8 @@ dial_session_ended(struct session *s, enum session_end end)
 
 	ASSERT(membership_thread_is_own(t) && d->session == s);
 	d->session = NULL;
+	if (d->worker != DIAL_PROBE)
+		replicate_note_dial(t->cluster, d->node_id, s->port_closed && d->via == 0);
 	/* A node may not speak TLS yet. */
 	d->clear = t->cluster->tls.mode == PEER_TLS_ALLOW && end != SESSION_DONE && !d->clear &&
 	    s->connected;
@@ -331,20 +556,15 @@ dial_session_ended(struct session *s, enum session_end end)
 		pause_for(d, 0);
 		return;
 	}
-	if (end == SESSION_DONE && admit(t, s)) {
-		d->up_since = monotonic_ms();
-		remember_address(d, s->fd);
-		session_free(s, false);
+	if (end == SESSION_DONE && take_session(d, s))
 		return;
-	}
 	if (end == SESSION_REFUSED && s->handshake.refusal == REFUSAL_RING)
 		join_on_other_list(t, &s->handshake.theirs);
 	if (end != SESSION_DONE)
-		known_outcome(&t->known, d->node_id, s,
-		    end == SESSION_REFUSED ? (unsigned)s->handshake.refusal : KNOWN_UNREACHABLE);
+		try_failed(d, s, outcome_of(s, end));
+	else
+		try_elsewhere(d);
 	session_free(s, true);
-	d->tries++;
-	back_off(d);
 }
 
 void

@@ -1,19 +1,20 @@
 /* server/membership/discovery.c: see discovery.h. */
 #include "server/membership/discovery.h"
 
-#include <arpa/inet.h>
 #include <netdb.h>
 #include <stdlib.h>
 #include <string.h>
 #include <time.h>
 
 #include "base/atomics.h"
+#include "base/host_port.h"
+#include "base/monotonic.h"
 #include "base/number.h"
 #include "cluster/topology.h"
+#include "net/local.h"
 #include "proto/reply.h"
 #include "server/core/worker.h"
 #include "server/exec/exec.h"
-#include "server/link/local.h"
 #include "server/membership/impl.h"
 
 /* Times count quarters of a second from the begin of 2025: 31 bits, which some clients have for the version, last until
@@ -56,11 +57,8 @@ struct discovery {
 static uint32_t
 present(void)
 {
-	struct timespec now;
-	uint64_t ms;
+	const uint64_t ms = clock_read_ns(CLOCK_REALTIME) / 1000000;
 
-	(void)clock_gettime(CLOCK_REALTIME, &now);
-	ms = (uint64_t)now.tv_sec * 1000 + (uint64_t)now.tv_nsec / 1000000;
 	return ms < BEGIN_MS ? 0 : (uint32_t)((ms - BEGIN_MS) / UNIT_MS);
 }
 
@@ -150,7 +148,8 @@ discovery_learn(struct membership_thread *t, const struct session *s)
 	unsigned index;
 
 	ASSERT(membership_thread_is_own(t));
-	if (s->dial != NULL && getpeername(s->fd, (struct sockaddr *)&there, &there_len) == 0 &&
+	if (s->dial != NULL && s->dial->via == 0 &&
+	    getpeername(s->fd, (struct sockaddr *)&there, &there_len) == 0 &&
 	    getsockname(s->fd, (struct sockaddr *)&here, &here_len) == 0) {
 		note_address(d, theirs->node_id, &there);
 		/* Others reach this node where it reaches them from, unless that is the same machine. */
@@ -233,17 +232,6 @@ find_named(struct discovery *d, const struct topology *t, bool named[TOPOLOGY_NO
 
 /* ---------------------------------------------------------------- the answer */
 
-static bool
-is_address(struct slice host)
-{
-	char text[TOPOLOGY_NAME_MAX + 1];
-	unsigned char address[sizeof(struct in6_addr)];
-
-	memcpy(text, host.ptr, host.len);
-	text[host.len] = '\0';
-	return inet_pton(AF_INET, text, address) == 1 || inet_pton(AF_INET6, text, address) == 1;
-}
-
 /* Writes the address of NODE at P: some clients take it and not the host. Where it is not known they look up the host. */
 static char *
 write_address(char *p, const struct conn *c, const struct topology_node *node)
@@ -253,7 +241,7 @@ write_address(char *p, const struct conn *c, const struct topology_node *node)
 	socklen_t len = sizeof(here);
 	char address[ADDRESS_MAX] = "";
 
-	if (is_address(node->host))
+	if (host_is_address(node->host))
 		return reply_slice(p, node->host);
 	copy_address(cl->discovery, node->id, address);
 	/* A node that is alone knows of itself only where this client has reached it. */

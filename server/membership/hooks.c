@@ -3,26 +3,51 @@
  */
 #include "base/assert.h"
 #include "base/atomics.h"
+#include "cluster/compat_state.h"
+#include "server/command/await.h"
 #include "server/core/server.h"
 #include "server/core/worker.h"
-#include "server/exec/stats.h"
+#include "server/fanout/fanout.h"
 #include "server/forward/forward.h"
+#include "server/forward/keyspace.h"
+#include "server/forward/survey.h"
+#include "server/forward/warming.h"
 #include "server/link/link.h"
+#include "server/membership/activity.h"
+#include "server/membership/compat.h"
 #include "server/membership/discovery.h"
 #include "server/membership/membership.h"
 #include "server/membership/stats.h"
 #include "server/membership/thread.h"
+#include "server/membership/votes.h"
 #include "server/replicate/attach.h"
 #include "server/replicate/replicate.h"
 #include "server/replicate/wait.h"
+#include "server/stats/stats.h"
+#include "server/txn/txn.h"
+#include "server/warm/warm.h"
+#include "slab/flush.h"
 
 /* ---------------------------------------------------------------- links */
 
+/* The peer must keep old nodes out before it gets any data. The flush marks precede replication: a
+ * restarted peer serves its items once replication has greeted it. */
 static void
 on_link_up(struct link *l)
 {
+	compat_link_up(l);
+	forward_send_marks(l);
 	replicate_on_link_up(l);
 	forward_link_up(l);
+	fanout_link_up(l);
+}
+
+static void
+on_link_closed(struct link *l)
+{
+	txn_link_closed(l);
+	forward_link_closed(l);
+	fanout_link_closed(l);
 }
 
 /* Tests have no cluster's thread, and connect the links themselves. */
@@ -40,6 +65,26 @@ offer(struct cluster *cl, uint64_t from, struct slice bytes)
 		membership_thread_offer(cl->thread, from, bytes);
 }
 
+static void
+note_request(struct link *l, struct slice topology)
+{
+	struct membership_thread *thread = link_worker(l)->cluster->cluster->thread;
+	char client[ENDPOINT_TEXT_MAX];
+
+	if (thread == NULL)
+		return;
+	endpoint_text(&link_conn(l)->endpoint, client);
+	membership_thread_note_request(thread, client, topology);
+}
+
+static bool
+on_topology(struct link *l, const struct frame *frame)
+{
+	if (link_role(l) == HANDSHAKE_OPERATOR && frame->body.len > 0)
+		note_request(l, frame->body);
+	return link_on_topology(l, frame);
+}
+
 /* An operator asks for a job. */
 static bool
 on_job(struct link *l, const struct frame *frame)
@@ -48,16 +93,29 @@ on_job(struct link *l, const struct frame *frame)
 
 	if (link_role(l) != HANDSHAKE_OPERATOR)
 		return false;
+	note_request(l, SLICE_LITERAL(""));
 	if (thread != NULL)
 		membership_thread_ask_for_job(thread, frame->body);
 	return true;
 }
 
+static bool
+on_survey(struct link *l, const struct frame *frame)
+{
+	static const struct survey_topic *const topics[] = {
+	    &keyspace_counts_topic,
+	    &keyspace_scan_topic,
+	    NULL,
+	};
+
+	return survey_on_frame(l, frame, topics);
+}
+
 static const struct link_hooks link_hooks = {
     .frames =
 	{
-	    [FRAME_PING] = link_on_ping,
-	    [FRAME_PONG] = link_on_pong,
+	    [FRAME_PING] = replicate_on_ping,
+	    [FRAME_PONG] = replicate_on_pong,
 	    [FRAME_COMMAND] = forward_on_command,
 	    [FRAME_KEYS] = forward_on_keys,
 	    [FRAME_STREAM_BEGIN] = forward_on_stream,
@@ -65,6 +123,7 @@ static const struct link_hooks link_hooks = {
 	    [FRAME_STREAM_END] = forward_on_stream,
 	    [FRAME_REPLY] = link_on_reply,
 	    [FRAME_FLUSH] = forward_on_flush,
+	    [FRAME_FLUSH_MARKS] = forward_on_flush_marks,
 	    [FRAME_REPLICATE] = replicate_on_frame,
 	    [FRAME_ACK] = replicate_on_frame,
 	    [FRAME_WALL_CLOCK] = replicate_on_frame,
@@ -76,19 +135,62 @@ static const struct link_hooks link_hooks = {
 	    [FRAME_GONE] = replicate_on_frame,
 	    [FRAME_COMPARED] = replicate_on_frame,
 	    [FRAME_WAIT] = replicate_on_wait,
-	    [FRAME_TOPOLOGY] = link_on_topology,
+	    [FRAME_TOPOLOGY] = on_topology,
 	    [FRAME_STATS] = membership_on_stats,
 	    [FRAME_CREDIT] = forward_on_credit,
 	    [FRAME_JOB] = on_job,
+	    [FRAME_WARM] = warm_on_frame,
+	    [FRAME_TXN] = txn_on_frame,
+	    [FRAME_COMPAT] = compat_on_frame,
+	    [FRAME_SURVEY] = on_survey,
+	    [FRAME_SUBSCRIPTIONS] = fanout_on_subscriptions,
+	    [FRAME_PUBLISH] = fanout_on_publish,
+	    [FRAME_MISSED] = fanout_on_missed,
+	    [FRAME_NOTIFY_SETTING] = fanout_on_setting,
 	},
     .up = on_link_up,
     .down = replicate_on_link_down,
-    .closed = forward_link_closed,
+    .closed = on_link_closed,
     .dial = dial,
     .offer = offer,
 };
 
+/* With --warm-from, clients' requests first wait for the old pool. */
+static const struct link_hooks *
+warming_hooks(void)
+{
+	static const enum frame_type requests[] = {FRAME_COMMAND, FRAME_KEYS, FRAME_STREAM_BEGIN,
+	    FRAME_STREAM_DATA, FRAME_STREAM_END, FRAME_WAIT};
+	static struct link_hooks hooks;
+
+	hooks = link_hooks;
+	for (size_t i = 0; i < sizeof(requests) / sizeof(requests[0]); i++)
+		hooks.frames[requests[i]] = warming_on_request;
+	return &hooks;
+}
+
 /* ---------------------------------------------------------------- the server */
+
+/* Whether INPUT is a single stats command, or C only continues a report. */
+static bool
+only_reports(const struct conn *c, const struct slice *input)
+{
+	const struct slice stats = SLICE_LITERAL("stats");
+
+	if (input->len == 0)
+		return c->state == CONN_REPORT;
+	return input->len > stats.len && memcmp(input->ptr, stats.ptr, stats.len) == 0 &&
+	    c->state == CONN_COMMANDS &&
+	    memchr(input->ptr, '\n', input->len) == input->ptr + input->len - 1;
+}
+
+/* Statistics need no lease, so a monitor keeps its connection in the moment that a lease ends. */
+static void
+conn_input_begins(struct conn *c, const struct slice *input)
+{
+	if (likely(!only_reports(c, input)))
+		replicate_track_conn(c);
+}
 
 /* Whether W, which is to end, has clients without an answer, other nodes that wait for copies, or replicas that are
  * behind. ROUND milliseconds have passed since the first call. The cluster's thread has ended by then, so the ticks
@@ -100,10 +202,22 @@ busy(struct worker *w, unsigned round)
 
 	if (round % 20 == 0)
 		store_relaxed(&w->cluster->tick, true);
+	await_wake(w);
 	TAILQ_FOREACH(c, &w->conns, all)
 		if (!LIST_EMPTY(&c->forwards) || c->paused)
 			return true;
-	return !LIST_EMPTY(&w->cluster->waiters) || replicate_is_behind(w->cluster->replicate);
+	if (!LIST_EMPTY(&w->cluster->waiters) || forward_is_syncing(w) || txn_is_busy(w) ||
+	    replicate_is_behind(w->cluster->replicate))
+		return true;
+	return links_announce_exit(w, replicate_sends_status);
+}
+
+/* Replies that wait for the disk are checked like those that wait for a replica. */
+static void
+synced(struct worker *w)
+{
+	w->cluster->acked = true;
+	wait_check_all(w);
 }
 
 /* KEY is to be deleted and was not found here: deletes it at nodes that may still have it. */
@@ -115,6 +229,7 @@ delete_missing(struct worker *w, const struct store_key *key)
 
 static const struct stats_group stats_groups[] = {
     {.name = "cluster", .begin = membership_stats},
+    {.name = "activity", .begin = membership_activity},
     {.name = "node", .tell = membership_tell_node},
     {.name = "replication", .tell = replicate_tell_stats},
     {.name = NULL},
@@ -126,9 +241,10 @@ static const struct cluster_hooks cluster_hooks = {
     .turn_begin = membership_turn_begin,
     .turn_end = membership_turn_end,
     .busy = busy,
+    .synced = synced,
     .adopt = link_adopt,
     .conn_opened = forward_conn_opened,
-    .conn_input = replicate_track_conn,
+    .conn_input = conn_input_begins,
     .conn_closed = forward_conn_closed,
     .conn_can_resume = forward_can_resume,
     .conn_resume = forward_resume,
@@ -136,6 +252,7 @@ static const struct cluster_hooks cluster_hooks = {
     .wait = replicate_exec_wait,
     .config = discovery_config,
     .delete_missing = delete_missing,
+    .permits = compat_ask,
     .stats_groups = stats_groups,
     .routes = &forward_routes,
 };
@@ -147,9 +264,12 @@ membership_join(struct cluster *cl, struct server *server)
 {
 	ASSERT(server->worker_count == 0 || server->workers[0]->cluster == NULL);
 	cl->server = server;
-	cl->hooks = &link_hooks;
+	cl->hooks = server->settings->warm_from != NULL ? warming_hooks() : &link_hooks;
+	cl->lease = votes_lease(server->settings);
 	server->cluster = cl;
 	server->cluster_hooks = &cluster_hooks;
+	server->compat = COMPAT_STATE_FIRST;
+	store_keep_flush_marks(server->store, true);
 	server->handlers[CONN_RELAY] =
 	    (struct conn_handler){"conn_nread", forward_relay_input, forward_relay_release};
 	server->handlers[CONN_LINK] =

@@ -21,16 +21,30 @@
 #include "server/core/clock.h"
 #include "server/link/cluster.h"
 #include "server/link/port.h"
+#include "server/membership/addresses.h"
+#include "server/membership/compat.h"
+#include "server/membership/detour.h"
+#include "server/membership/diagnosis.h"
+#include "server/membership/events.h"
 #include "server/membership/join.h"
+#include "server/membership/keeper_certs.h"
 #include "server/membership/known.h"
 #include "server/membership/leave.h"
+#include "server/membership/loaders.h"
 #include "server/membership/replace.h"
+#include "server/membership/secret.h"
 #include "server/membership/session.h"
 #include "server/membership/settle.h"
+#include "server/membership/supervise.h"
 #include "server/membership/thread.h"
+#include "server/membership/tunnel.h"
 #include "server/membership/votes.h"
+#include "server/membership/zone.h"
 
 struct resolve;
+
+/* In place of a worker's number: the dial makes probes (detour.h), not links. */
+#define DIAL_PROBE UINT32_MAX
 
 /* Keeps a worker connected to a node: from the first time that the worker asks until the node leaves the topology. It
  * waits for TIMER, or for LOOKUP, or for SESSION, or, while the worker has the link, for nothing. */
@@ -43,13 +57,25 @@ struct dial {
 	uint32_t tries;    /* so far: each takes the next of the node's addresses */
 	unsigned secret;   /* which of cluster->secrets the next try proves */
 	bool clear;        /* the next try is in clear text, since one over TLS has failed */
+	bool alternative;  /* the next try is at the address in --peers: see addresses.h */
 	uint32_t links;    /* that the worker had had when it last asked */
 	uint64_t up_since; /* when the worker last got a link, as monotonic_ms; 0 = never */
 	struct resolved_address reached; /* where the node last was; no length = nowhere yet */
 	struct resolve *lookup;          /* of the node's host name, or NULL */
 	struct session *session;         /* connecting or shaking hands, or NULL */
+	uint64_t via;    /* the node that relays this try, or the last link; 0 = none (detour.h) */
+	bool tunnelling; /* SESSION is with VIA, and asks for the tunnel */
+	bool up;         /* the last try succeeded, and nobody has asked for another link since */
+	uint64_t failed; /* when a direct try last failed, as monotonic_ms; 0 = not since UP */
 	TAILQ_ENTRY(dial) entry;
 };
+
+/* The id of the node that D's session talks to. */
+static inline uint64_t
+dial_peer(const struct dial *d)
+{
+	return d->tunnelling ? d->via : d->node_id;
+}
 
 struct membership_thread {
 	/* Constant while the thread runs. */
@@ -68,12 +94,25 @@ struct membership_thread {
 	unsigned accepted_count;
 	uint32_t next_worker; /* which gets the next operator */
 	bool accept_paused;   /* until the next tick: no descriptors or memory were left */
+	uint64_t ticks;
 	struct known known;
+	struct compat compat;
+	struct addresses addresses;
+	struct diagnosis diagnosis;
+	struct events events;
 	struct join join;
 	struct settle settle;
 	struct leave leave;
+	struct loaders loaders;
 	struct replace replace;
+	struct detours detours;
+	struct tunnels tunnels;
 	struct votes votes;
+	struct keeper_certs keeper_certs;
+	struct supervision supervision;
+	struct zone_request zone;
+	struct secret_watch secret_watch;
+	uint64_t coverage_due;      /* as monotonic_ms */
 	struct topology *postponed; /* see thread_take_offer; NULL = none */
 	uint64_t postponed_at;      /* as monotonic_ms */
 	unsigned waited;            /* milliseconds for which the start has waited for others */
@@ -84,7 +123,17 @@ struct membership_thread {
 	int met_fd;       /* an eventfd: readable once this node has met all others */
 	struct lock lock; /* guards the requests */
 	STAILQ_HEAD(, request) requests;
+
+	/* Atomic: the epoch of CLUSTER->topology, for the main thread. That thread must not read the
+	 * topology, which may be freed as soon as the workers have adopted the next one. */
+	uint64_t epoch;
 };
+
+static inline bool
+cluster_is_large(const struct membership_thread *t)
+{
+	return topology_count(t->cluster->topology) > TOPOLOGY_NODES_SMALL;
+}
 
 /* ---------------------------------------------------------------- thread.c */
 
@@ -124,6 +173,29 @@ void dial_node_at_once(struct membership_thread *t, uint64_t node_id);
 
 /* The topology has changed, so nodes may have moved: begins all tries that are under way anew. */
 void dial_all_at_once(struct membership_thread *t);
+
+/* Whether D's worker or keeper has no connection, and D is making one. */
+bool dial_is_trying(const struct dial *d);
+
+/* Tries one handshake with the node, through VIA unless that is 0, and calls detour_probed. Does
+ * nothing while an earlier probe of the node is under way. */
+void dial_probe(struct membership_thread *t, uint64_t node_id, uint64_t via);
+
+/* At each tick: tells replication of the nodes that accept connections and do not answer. */
+void dial_report_hung(struct membership_thread *t);
+
+/* Whether a direct dial of the node has failed or gone unanswered after SINCE (monotonic_ms). */
+bool dial_is_stuck(const struct membership_thread *t, uint64_t node_id, uint64_t since);
+
+/* The result of detour_via has changed: restarts the tries that are under way, and replaces the
+ * keeper's relayed link. */
+void dial_reroute(struct membership_thread *t, uint64_t node_id);
+
+/* Returns the address at which all dials reach the node directly; NULL if they do not. */
+const struct resolved_address *dial_address(const struct membership_thread *t, uint64_t node_id);
+
+/* Begins to connect to a peer port. Returns the socket, or -1. */
+int dial_connect(const struct membership_thread *t, const struct resolved_address *to);
 
 /* The session S of a dial has ended. Frees S. */
 void dial_session_ended(struct session *s, enum session_end end);

@@ -25,8 +25,8 @@ wait_to_be_listed(struct membership_thread *t, struct topology *mine, uint64_t e
 	if (t->cluster->server->settings->join != NULL)
 		return;
 	log_warn(
-	    "the cluster's list of nodes does not name this node yet: it asks the others for all keys, and waits for "
-	    "`ringctl nodes add` or for nodes that are started with its list");
+	    "this node is not in the cluster's topology yet and forwards all requests; add it with `ringctl nodes add`, or restart the other "
+	    "nodes with the same --peers");
 }
 
 /* Returns the list of any node of MINE that answers, if it does not name this one. */
@@ -35,12 +35,13 @@ ask_one(const struct cluster *cl, const struct topology *mine)
 {
 	const uint64_t end = monotonic_ms() + 2 * CONSULT_MS, self = cl->node_id;
 	struct topology *theirs = NULL;
+	enum refusal refusal;
 	unsigned index;
 
 	for (unsigned i = 0; i < topology_count(mine) && theirs == NULL && monotonic_ms() < end;
 	     i++)
 		if (topology_node(mine, i)->id != self)
-			theirs = consult_node(mine, i, cl->secrets, cl->tls, CONSULT_MS);
+			theirs = consult_node(mine, i, cl->secrets, cl->tls, CONSULT_MS, &refusal);
 	/* One that has not begun either may be the next to ask this node. */
 	if (theirs != NULL &&
 	    (topology_find_id(theirs, self, &index) ||

@@ -42,6 +42,8 @@ struct join {
 	    offer_at; /* not to offer that before, as monotonic_ms, while the cluster has its first list */
 	uint64_t again;  /* when to offer it next */
 	unsigned offers; /* so far */
+
+	uint64_t seen, epoch_at; /* the epoch at the last tick, and when it was first seen */
 };
 
 /* Asks the others for their list, and begins with that where it does not name this node. There are no workers yet. Returns for

@@ -3,20 +3,22 @@
 
 #include <errno.h>
 #include <netdb.h>
+#include <signal.h>
 #include <stdio.h>
 #include <string.h>
 #include <time.h>
 #include <unistd.h>
 
+#include "base/host_port.h"
 #include "base/log.h"
-#include "cluster/agreement.h"
+#include "cluster/agreement/agreement.h"
 #include "cluster/node_list.h"
+#include "net/resolve.h"
 #include "server/core/listen.h"
 #include "server/core/server.h"
 #include "server/core/settings.h"
-#include "server/keeper/resolve.h"
+#include "server/core/settings_error.h"
 #include "server/link/consult.h"
-#include "server/membership/bootstrap.h"
 #include "server/membership/impl.h"
 
 /* Milliseconds for which the start waits for a node that answers, and for each answer. */
@@ -31,6 +33,9 @@
 
 /* Without votes a node is in the list for good after so much time: somebody else may have made another one at the same time. */
 #define STAYS_MS 3000u
+
+/* A node waits this long (ms) for the next step of another node's change. */
+#define TURN_MS 60000u
 
 #define ENTRY_MAX (3 * TOPOLOGY_NAME_MAX)
 
@@ -71,21 +76,22 @@ own_place(const struct listen *listen, const struct topology_node *node, char te
 	size_t count = 0, i = 0;
 	const struct listener *sockets = listen == NULL ? NULL : listen_sockets(listen, &count);
 	char address[TOPOLOGY_NAME_MAX];
-	const char *host, *colon;
+	struct host_port own;
+	const char *place;
 
 	while (i < count && sockets[i].local)
 		i++;
-	if (i == count || (host = strchr(sockets[i].name, ':')) == NULL ||
-	    (colon = strrchr(++host, ':')) == NULL)
+	if (i == count || (place = strchr(sockets[i].name, ':')) == NULL)
 		return false;
-	if (strncmp(host, "0.0.0.0:", 8) != 0 && strncmp(host, "[::]:", 5) != 0) {
-		(void)snprintf(text, ENTRY_MAX, "%s", host);
+	own = host_port_split(slice_of_string(++place));
+	if (!slice_is(own.host, "0.0.0.0") && !slice_is(own.host, "::")) {
+		(void)snprintf(text, ENTRY_MAX, "%s", place);
 		return true;
 	}
 	if (!own_address(node, address))
 		return false;
-	(void)snprintf(
-	    text, ENTRY_MAX, strchr(address, ':') != NULL ? "[%s]%s" : "%s%s", address, colon);
+	(void)snprintf(text, ENTRY_MAX, strchr(address, ':') != NULL ? "[%s]:%s" : "%s:%s", address,
+	    own.port.ptr);
 	return true;
 }
 
@@ -101,11 +107,11 @@ own_entry(const struct settings *s, const struct listen *listen, const struct to
 		return true;
 	}
 	if (!own_place(listen, node, place))
-		return bootstrap_fail(error,
-		    "--join: the other nodes need an address of this one: say it by --node=NAME=HOST:PORT");
+		return fail(error,
+		    "--join: cannot determine this node's address; specify it with --node=NAME=HOST:PORT");
 	return snprintf(text, ENTRY_MAX, "%s%s%s", s->node != NULL ? s->node : "",
 		   s->node != NULL ? "=" : "", place) < (int)ENTRY_MAX ||
-	    bootstrap_fail(error, "--node: the name is too long");
+	    fail(error, "--node: the name is too long");
 }
 
 /* ---------------------------------------------------------------- the first list */
@@ -121,33 +127,72 @@ make_targets(struct topology **t, const struct settings *s, char *error)
 
 	if (node_list_parse(t, &options, slice_of_string(s->join), problem) == TOPOLOGY_OK)
 		return true;
-	return bootstrap_fail(error, "--join: %s", problem);
+	return fail(error, "--join: %s", problem);
 }
 
-/* Returns the list of a node of TARGETS. NULL where none answers in time. */
+/* The process blocks these signals, and reads them only once it serves. */
+static bool
+stop_is_pending(void)
+{
+	sigset_t set;
+
+	return sigpending(&set) == 0 &&
+	    (sigismember(&set, SIGTERM) == 1 || sigismember(&set, SIGINT) == 1 ||
+		sigismember(&set, SIGUSR1) == 1);
+}
+
+/* Asks each node of TARGETS once, and returns the first topology. Describes a rejection in ERROR. */
 static struct topology *
-ask(const struct topology *targets, const struct cluster *cl)
+ask_each(const struct topology *targets, const struct cluster *cl, char *error)
+{
+	struct topology *theirs = NULL;
+
+	for (unsigned i = 0; i < topology_count(targets) && theirs == NULL && !stop_is_pending();
+	     i++) {
+		const struct slice name = topology_node_name(targets, i);
+		enum refusal refusal;
+
+		theirs = consult_node(targets, i, cl->secrets, cl->tls, ANSWER_MS, &refusal);
+		if (refusal != REFUSAL_NONE)
+			(void)fail(error, "--join: %.*s rejected this node: it %s", (int)name.len,
+			    name.ptr, refusal_text(refusal));
+	}
+	return theirs;
+}
+
+/* Returns the topology of a node of TARGETS, which --join lists as JOIN. If there is none in time,
+ * or a signal stops the wait, returns NULL with the reason in ERROR. */
+static struct topology *
+ask(const struct topology *targets, const struct cluster *cl, const char *join, char *error)
 {
 	const struct timespec rest = {0, ANSWER_MS / 2 * 1000000};
 	uint64_t end = monotonic_ms() + PATIENCE_MS;
-	bool told = false;
+	bool told = false, told_rejection = false;
 
+	error[0] = '\0';
 	while (monotonic_ms() < end) {
 		uint64_t begun = monotonic_ms();
+		struct topology *theirs = ask_each(targets, cl, error);
 
-		for (unsigned i = 0; i < topology_count(targets); i++) {
-			struct topology *theirs =
-			    consult_node(targets, i, cl->secrets, cl->tls, ANSWER_MS);
-
-			if (theirs != NULL)
-				return theirs;
+		if (theirs != NULL)
+			return theirs;
+		if (stop_is_pending()) {
+			(void)fail(error, "--join: stopped by a signal before joining");
+			return NULL;
 		}
-		if (!told)
-			log_warn("--join: waiting for a node that answers");
+		if (error[0] != '\0' && !told_rejection)
+			log_warn("%s; still trying", error);
+		else if (!told)
+			log_notice("--join: waiting for a node to respond");
 		told = true;
+		told_rejection = error[0] != '\0';
 		if (monotonic_ms() - begun < ANSWER_MS)
 			(void)nanosleep(&rest, NULL);
 	}
+	if (error[0] == '\0')
+		(void)fail(error,
+		    "--join: no node responded at %s. If a node is running there, check its log, its peer port and --peer-tls",
+		    join);
 	return NULL;
 }
 
@@ -155,15 +200,9 @@ ask(const struct topology *targets, const struct cluster *cl)
 static bool
 forget_marks(struct topology **t)
 {
-	struct topology_node nodes[TOPOLOGY_NODES_MAX];
 	struct topology *plain;
 
-	for (unsigned i = 0; i < topology_count(*t); i++) {
-		nodes[i] = *topology_node(*t, i);
-		nodes[i].eligible = true;
-		nodes[i].replaced = false;
-	}
-	if (topology_with_nodes(&plain, *t, nodes, 1) != TOPOLOGY_OK)
+	if (topology_unmarked(&plain, *t, 1) != TOPOLOGY_OK)
 		return false;
 	topology_free(t);
 	*t = plain;
@@ -186,8 +225,8 @@ is_self(
 
 	if (slice_equal(there->host, self->host) && there->port == self->port)
 		return true;
-	return bootstrap_fail(error,
-	    "--join: %.*s is a node already, at %.*s:%u: choose another name by --node, or take that node out by ringctl nodes remove",
+	return fail(error,
+	    "--join: node %.*s already exists at %.*s:%u; choose another name with --node, or remove that node with ringctl nodes remove",
 	    (int)name.len, name.ptr, (int)there->host.len, there->host.ptr, there->port);
 }
 
@@ -202,7 +241,7 @@ add_self(struct cluster *cl, const struct topology *theirs, const char *entry, c
 	unsigned index;
 
 	if (node_list_parse(&self, &options, slice_of_string(entry), problem) != TOPOLOGY_OK)
-		return bootstrap_fail(error, "--node: %s", problem);
+		return fail(error, "--node: %s", problem);
 	cl->node_id = topology_node(self, 0)->id;
 	listed = topology_find_id(theirs, cl->node_id, &index);
 	if (listed)
@@ -212,9 +251,19 @@ add_self(struct cluster *cl, const struct topology *theirs, const char *entry, c
 		return false;
 	(void)snprintf(list, sizeof(list), listed ? "%s" : "%s,%s", nodes_of(theirs), entry);
 	if (node_list_parse(&all, &options, slice_of_string(list), problem) != TOPOLOGY_OK)
-		return bootstrap_fail(error, "--join: %s", problem);
+		return fail(error, "--join: %s", problem);
 	cl->topology = all;
 	return true;
+}
+
+/* A new node takes the ring of the cluster, but must not ignore --hash-tags silently. */
+static bool
+has_wanted_tags(const struct topology *theirs, const struct settings *s, char *error)
+{
+	return !s->hash_tags || (topology_kind(theirs) & RING_HASH_TAGS) ||
+	    fail(error,
+		"--hash-tags: the cluster was bootstrapped without this option, and that cannot be "
+		"changed; remove the option");
 }
 
 bool
@@ -227,15 +276,12 @@ joining_topology(
 
 	if (!make_targets(&targets, s, error))
 		return false;
-	theirs = ask(targets, cl);
-	good = theirs != NULL
-	    ? (forget_marks(&theirs) || bootstrap_fail(error, "--join: out of memory")) &&
-		own_entry(s, listen, topology_node(targets, 0), entry, error) &&
-		add_self(cl, theirs, entry, error)
-	    : bootstrap_fail(error,
-		  "--join: no node of the cluster answers at %s, or it has another secret or --cluster-id; its log tells that",
-		  s->join);
-	errno = theirs == NULL ? ETIMEDOUT : 0;
+	theirs = ask(targets, cl, s->join, error);
+	good = theirs != NULL && has_wanted_tags(theirs, s, error) &&
+	    (forget_marks(&theirs) || fail(error, "--join: out of memory")) &&
+	    own_entry(s, listen, topology_node(targets, 0), entry, error) &&
+	    add_self(cl, theirs, entry, error);
+	errno = theirs != NULL ? 0 : stop_is_pending() ? ECANCELED : ETIMEDOUT;
 	topology_free(&targets);
 	topology_free(&theirs);
 	return good;
@@ -271,11 +317,25 @@ note_listed(struct membership_thread *t, unsigned self)
 {
 	const struct topology *top = t->cluster->topology;
 
-	log_info("this node has joined the cluster, and gets its items");
-	if (votes_may_rule(t->cluster) || topology_node(top, self)->eligible)
-		return;
-	t->settle.state = SETTLE_MARKED;
-	t->settle.marked = topology_epoch(top);
+	log_notice("this node joined the cluster and is catching up");
+	if (!votes_may_rule(t->cluster) && !topology_node(top, self)->eligible)
+		settle_join(t);
+}
+
+/* Without voters, nodes join in turn. An offer could otherwise get the same epoch as the topology by
+ * which another new node takes its keys, and these would have two primaries for a moment. */
+static bool
+awaits_turn(const struct membership_thread *t, uint64_t now)
+{
+	const struct topology *top = t->cluster->topology;
+
+	if (votes_may_rule(t->cluster) || now - t->join.epoch_at >= TURN_MS)
+		return false;
+	for (unsigned i = 0; i < topology_count(top); i++)
+		if (topology_node(top, i)->replaced &&
+		    !known_is_unreachable(&t->known, topology_node(top, i)->id))
+			return true;
+	return false;
 }
 
 bool
@@ -302,13 +362,16 @@ joining_tick(struct membership_thread *t)
 			agreement_suits(present, t->cluster->server->settings->authority != NULL)
 		    ? now + FOUNDING_MS
 		    : now;
+	if (j->seen != topology_epoch(present))
+		j->epoch_at = now;
+	j->seen = topology_epoch(present);
 	if (topology_find_id(present, t->cluster->node_id, &self)) {
 		if (j->named == 0)
 			note_listed(t, self);
 		j->named = j->named == 0 ? now : j->named;
 		j->joined = votes_rule(t->cluster) || now - j->named >= STAYS_MS;
 	} else if ((now >= j->offer_at || topology_epoch(present) > 1) && now >= j->again &&
-	    (next = with_self(t)) != NULL) {
+	    !awaits_turn(t, now) && (next = with_self(t)) != NULL) {
 		j->named = 0;
 		j->again = now + AGAIN_MS;
 		consult_offer(next, j->offers++ % (unsigned)topology_count(present),

@@ -15,9 +15,9 @@ struct cluster;
 struct listen;
 struct membership_thread;
 struct settings;
-struct topology;
 
-/* Does what bootstrap_topology does. Waits until a node answers, for half a minute at most. */
+/* Does what bootstrap_topology does. Waits until a node answers, for half a minute at most.
+ * If none does, errno is ETIMEDOUT; if a stop signal ends the wait, ECANCELED. */
 bool joining_topology(
     struct cluster *cl, const struct settings *settings, const struct listen *listen, char *error);
 

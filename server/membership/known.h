@@ -18,16 +18,25 @@ struct session;
 
 /* Beside a refusal: how else an attempt to meet a node can end. */
 #define KNOWN_UNREACHABLE REFUSALS
-#define KNOWN_NO_ADDRESS  (REFUSALS + 1) /* its host name cannot be resolved */
+#define KNOWN_TIMED_OUT                                                                            \
+	(REFUSALS + 1) /* it accepted the connection, and did not finish the handshake */
+#define KNOWN_DROPPED    (REFUSALS + 2) /* it accepted the connection, and closed it */
+#define KNOWN_NO_TLS     (REFUSALS + 3) /* the TLS handshake failed */
+#define KNOWN_NO_ADDRESS (REFUSALS + 4) /* its host name cannot be resolved */
+
+enum known_release { KNOWN_NO_RELEASE, KNOWN_OLD_RELEASE, KNOWN_NEW_RELEASE };
 
 struct known_node {
 	uint64_t node_id;
 	bool met;          /* a handshake has succeeded since this process started */
+	bool warned;       /* the log has warned that it stays down */
 	uint8_t outcome;   /* of the last attempt: enum refusal, or one of those above */
+	uint8_t release;   /* enum known_release */
 	uint32_t version;  /* of the frames that it knew when it last proved itself; 0 = not yet */
 	uint32_t replaced; /* so many times since this process started */
 	uint64_t replaced_at; /* the last time, as monotonic_ms */
 	uint64_t epoch;       /* the highest that the node has told of its topology */
+	const char *mismatch; /* see known_mismatch */
 	struct notice notice;
 	TAILQ_ENTRY(known_node) entry;
 };
@@ -40,7 +49,9 @@ struct unknown_sender {
 
 struct known {
 	const struct cluster *cluster;
-	uint64_t epoch; /* the highest of which another node has a topology */
+	uint64_t epoch;         /* the highest of which another node has a topology */
+	uint64_t begun;         /* as monotonic_ms */
+	uint64_t tls_failed_at; /* when TLS last made an accepted connection fail; 0 = never */
 	TAILQ_HEAD(, known_node) nodes;
 	struct unknown_sender senders[KNOWN_SENDERS];
 };
@@ -61,6 +72,13 @@ void known_tick(struct known *k);
 /* The other end of S was refused before it proved which node it is. */
 void known_refused_unknown(struct known *k, const struct session *s);
 
+/* If the node is up and its configuration does not match this node's, returns a phrase such as "has
+ * a different secret". Otherwise returns NULL. */
+const char *known_mismatch(const struct known *k, uint64_t node_id);
+
+/* Whether this process is too young to tell if the node is down or rejects it. */
+bool known_is_undecided(const struct known *k, uint64_t node_id);
+
 /* Whether the last handshake with the node has failed. */
 bool known_is_failing(const struct known *k, uint64_t node_id);
 
@@ -75,6 +93,9 @@ bool known_is_older(const struct known *k, uint64_t node_id, uint32_t version);
 
 /* Whether it knew them. */
 bool known_speaks(const struct known *k, uint64_t node_id, uint32_t version);
+
+/* Whether the node ran a release before 0.3.0 when it was last admitted, if it ever was. */
+enum known_release known_release(const struct known *k, uint64_t node_id);
 
 /* Whether the node has been away for AFTER milliseconds, and is to be replaced (replace.h). Once it was, that takes twice as
  * long each time: a node that others reach and this one does not would come and go for ever. */
@@ -94,6 +115,9 @@ bool known_lags(const struct known *k, uint64_t node_id, uint64_t epoch);
 
 /* Another node has a topology of EPOCH. */
 void known_epoch(struct known *k, uint64_t epoch);
+
+/* Whether a handshake with the node has succeeded since this process started. */
+bool known_has_met(const struct known *k, uint64_t node_id);
 
 /* Whether a handshake with any node has succeeded. */
 bool known_has_met_any(const struct known *k);

@@ -2,37 +2,27 @@
 #include "server/membership/leave.h"
 
 #include <sys/eventfd.h>
-#include <unistd.h>
 
 #include "base/atomics.h"
 #include "base/log.h"
 #include "server/membership/impl.h"
 #include "server/membership/publish.h"
+#include "server/replicate/attach.h"
 
 /* Nobody waits longer for a node that ends. */
 #define LEAVE_MS 3000u
 
-bool
-leave_init(struct membership_thread *t)
-{
-	t->leave.fd = eventfd(0, EFD_NONBLOCK | EFD_CLOEXEC);
-	return t->leave.fd >= 0;
-}
-
-void
-leave_fini(struct membership_thread *t)
-{
-	if (t->leave.fd >= 0)
-		(void)close(t->leave.fd);
-}
+/* Before that, it waits at most this long for a peer that is loading its keys. Together they stay
+ * below the 10 s after which Docker kills a container. */
+#define PEER_WAIT_MS 6000u
 
 int
 leave_begin(struct membership_thread *t, unsigned milliseconds)
 {
-	if (!t->started || !votes_rule(t->cluster))
+	if (!t->started || (!votes_rule(t->cluster) && !replicate_peer_catches_up(t->cluster)))
 		return -1;
-	store_release(
-	    &t->leave.until, monotonic_ms() + (milliseconds < LEAVE_MS ? milliseconds : LEAVE_MS));
+	t->leave.limit = milliseconds < LEAVE_MS ? milliseconds : LEAVE_MS;
+	store_release(&t->leave.begun, monotonic_ms());
 	return t->leave.fd;
 }
 
@@ -65,23 +55,45 @@ has_heirs(const struct cluster *cl)
 	return votes_rule(cl) && others > 0 && 2 * votes.voters_heard > votes.voters;
 }
 
+/* Whether this node must stay because a peer is loading its keys. Until that peer has them, this
+ * node may hold the only copy of some, and its vote may be needed for a quorum. */
+static bool
+is_needed(struct membership_thread *t, uint64_t begun)
+{
+	struct leave *l = &t->leave;
+
+	if (!has_keys(t->cluster) || t->settle.lost || monotonic_ms() - begun >= PEER_WAIT_MS ||
+	    !replicate_peer_catches_up(t->cluster))
+		return false;
+	if (!l->delayed)
+		log_info("delaying the shutdown until a restarted peer has loaded its keys");
+	l->delayed = true;
+	return true;
+}
+
 void
 leave_tick(struct membership_thread *t)
 {
 	struct leave *l = &t->leave;
-	uint64_t until = load_acquire(&l->until);
+	uint64_t begun = load_acquire(&l->begun);
 
 	ASSERT(membership_thread_is_own(t));
-	if (until == 0 || l->done)
+	store_relaxed(&t->cluster->catching_up,
+	    begun == 0 && (t->settle.state != SETTLE_DONE || t->settle.lost));
+	if (begun == 0 || l->done || (l->until == 0 && is_needed(t, begun)))
 		return;
-	if (has_keys(t->cluster) && has_heirs(t->cluster) && monotonic_ms() < until) {
+	if (l->until == 0)
+		l->until = monotonic_ms() + l->limit;
+	/* Without heirs the voters must know too, so that they wait for the memory file. */
+	if (has_keys(t->cluster) && votes_rule(t->cluster))
 		votes_leave(t);
+	if (has_keys(t->cluster) && has_heirs(t->cluster) && monotonic_ms() < l->until)
 		return;
-	}
 	if (has_keys(t->cluster))
-		log_info("this node ends, and no other one has taken its keys");
+		log_info(
+		    "shutting down without a handover: no other node took over this node's keys");
 	else
-		log_info("other nodes own the keys of this one, which ends");
+		log_info("handed this node's keys over to other nodes; shutting down");
 	l->done = true;
 	(void)eventfd_write(l->fd, 1);
 }

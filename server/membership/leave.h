@@ -2,11 +2,13 @@
  *
  *	owner of the process          cluster's thread                     keepers
  *
- *	leave_begin    -until->       leave_tick     -votes_leave->        decide a list without these keys
+ *	leave_begin    -begun->       leave_tick     -votes_leave->        decide a list without these keys
  *	               <-fd----       by that list others own the keys
  *
  * Meanwhile the workers answer as ever, and what comes later they ask the others. So clients notice nothing before their
  * connections end. Where no keepers vote, the node ends as it is, and others answer its reads.
+ *
+ * In either mode the node first waits for any peer that has just restarted and is loading its keys.
  */
 #ifndef SERVER_MEMBERSHIP_LEAVE_H
 #define SERVER_MEMBERSHIP_LEAVE_H
@@ -17,16 +19,15 @@
 struct membership_thread;
 
 struct leave {
-	uint64_t until; /* atomic: as monotonic_ms; 0 = the node goes on */
+	uint64_t begun; /* atomic: as monotonic_ms; 0 = the node goes on */
+	unsigned limit; /* milliseconds for the handover; written before BEGUN */
+	uint64_t until; /* the deadline of the handover; 0 = it has not begun */
+	bool delayed;   /* the log has reported that the node waits for a peer */
 	bool done;
 	int fd; /* an eventfd: readable when others own the keys, or no time is left */
 };
 
-/* False where the system has no descriptor left. */
-bool leave_init(struct membership_thread *t);
-void leave_fini(struct membership_thread *t);
-
-/* See membership_leave; it takes 3 s at most. For the owner of the process. */
+/* See membership_leave; it takes 9 s at most. For the owner of the process. */
 int leave_begin(struct membership_thread *t, unsigned milliseconds);
 
 /* Goes on, every 20 ms. The cluster's thread. */

@@ -3,20 +3,24 @@
 
 #include <errno.h>
 #include <stdlib.h>
-#include <string.h>
 #include <sys/random.h>
 
 #include "base/assert.h"
 #include "base/atomics.h"
+#include "cluster/agreement/stale.h"
+#include "cluster/compat_state.h"
+#include "cluster/node_list.h"
 #include "cluster/secrets.h"
-#include "cluster/stale.h"
 #include "server/core/server.h"
 #include "server/core/settings.h"
+#include "server/core/settings_error.h"
 #include "server/membership/bootstrap.h"
 #include "server/membership/discovery.h"
 #include "server/membership/impl.h"
 #include "server/membership/joining.h"
+#include "server/membership/peer_identity.h"
 #include "server/membership/publish.h"
+#include "server/membership/recovery.h"
 #include "server/membership/secret.h"
 #include "server/membership/thread.h"
 #include "server/replicate/attach.h"
@@ -32,7 +36,7 @@ membership_new(
 	int why;
 
 	if (cl == NULL) {
-		(void)bootstrap_fail(error, "no memory for the cluster");
+		(void)fail(error, "cannot set up the cluster: out of memory");
 		return NULL;
 	}
 	flush_plan_init(&cl->flush);
@@ -40,16 +44,18 @@ membership_new(
 	job_board_init(&cl->job);
 	ASSERT(getrandom(&cl->incarnation, sizeof(cl->incarnation), 0) ==
 	    (ssize_t)sizeof(cl->incarnation));
-	cl->incarnation |= MAP_PROCESS;
+	cl->incarnation = compat_sign(cl->incarnation) | MAP_PROCESS;
 	cl->tls = (struct node_tls){tls, settings->peer_tls};
 	cl->discovery = discovery_new();
 	errno = 0;
 	if (cl->discovery == NULL)
-		(void)bootstrap_fail(error, "no memory for the cluster");
+		(void)fail(error, "cannot set up the cluster: out of memory");
 	else if ((cl->secrets = secret_of(settings, error)) != NULL &&
 	    (settings->peers == NULL ? joining_topology : bootstrap_topology)(
-		cl, settings, listen, error))
+		cl, settings, listen, error)) {
+		peer_identity_warn(cl, settings);
 		return cl;
+	}
 	why = errno;
 	membership_free(&cl);
 	errno = why;
@@ -57,19 +63,43 @@ membership_new(
 }
 
 bool
-membership_keep(struct cluster *cl, const struct settings *settings, bool to_syslog, char *error)
+membership_check(const struct settings *settings, char *error)
 {
-	return votes_start(cl, settings, to_syslog, error);
+	struct secrets *secrets = secret_of(settings, error);
+	char problem[NODE_LIST_PROBLEM_MAX];
+
+	if (secrets == NULL)
+		return false;
+	secrets_release(&secrets);
+	if (settings->join != NULL && !node_list_check(slice_of_string(settings->join), problem))
+		return fail(error, "--join: %s", problem);
+	return (settings->peers == NULL || bootstrap_check(settings, error)) &&
+	    votes_check(settings, error);
+}
+
+bool
+membership_keep(
+    struct cluster *cl, const struct settings *settings, bool has_log, bool to_syslog, char *error)
+{
+	return votes_start(cl, settings, has_log, to_syslog, error);
+}
+
+bool
+membership_keeper_failed(const struct cluster *cl)
+{
+	return load_acquire(&cl->keeper.failed);
 }
 
 bool
 membership_attach(struct cluster *cl, struct server *server, char *error)
 {
 	membership_join(cl, server);
+	if (!recovery_load(cl))
+		return fail(error, "cannot set up the cluster: out of memory");
 	publish_version_stride(cl, cl->topology);
 	store_seqno_raise(server->store, topology_epoch(cl->topology) << TOPOLOGY_EPOCH_SHIFT);
-	if (!replicate_start(cl))
-		return bootstrap_fail(error, "no memory for replication");
+	if (!replicate_start(cl) || !recovery_begin(cl))
+		return fail(error, "cannot set up replication: out of memory");
 	cl->thread = membership_thread_new(cl, error);
 	if (cl->thread != NULL)
 		cl->thread->waited = join_at_start(cl->thread);
@@ -82,6 +112,7 @@ membership_start(struct cluster *cl)
 	ASSERT(cl->server->worker_count > 0);
 	if (cl->keeper.page != NULL)
 		store_release(&cl->keeper.page->threads, cl->server->worker_count);
+	store_relaxed(&cl->thread->epoch, topology_epoch(cl->topology));
 	return membership_thread_start(cl->thread);
 }
 
@@ -109,10 +140,11 @@ membership_tell(struct cluster *cl, membership_whole *whole)
 void
 membership_begin_alone(struct cluster *cl, uint64_t seconds)
 {
-	uint64_t epoch = topology_epoch(cl->topology) << TOPOLOGY_EPOCH_SHIFT;
+	uint64_t epoch = load_relaxed(&cl->thread->epoch) << TOPOLOGY_EPOCH_SHIFT;
 	uint64_t since = (seconds < UINT32_MAX ? seconds : UINT32_MAX) * VERSIONS_A_SECOND;
 
 	store_seqno_raise(cl->server->store, epoch + since);
+	store_relaxed(&cl->alone, true);
 }
 
 int
@@ -127,6 +159,12 @@ membership_stop(struct cluster *cl)
 	membership_thread_stop(cl->thread);
 }
 
+struct slice
+membership_save(struct cluster *cl, const struct store *st)
+{
+	return cl->replicate != NULL ? recovery_save(cl) : store_section(st, STORE_SECTION_CLUSTER);
+}
+
 void
 membership_free(struct cluster **cluster)
 {
@@ -138,6 +176,7 @@ membership_free(struct cluster **cluster)
 		return;
 	if (cl->thread != NULL)
 		membership_thread_free(&cl->thread);
+	recovery_free(cl);
 	replicate_stop(cl);
 	votes_stop(cl);
 	t = (struct topology *)(uintptr_t)cl->topology;

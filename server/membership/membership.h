@@ -10,11 +10,14 @@
 #include <stdbool.h>
 #include <stdint.h>
 
+#include "base/slice.h"
+
 #include "server/link/cluster.h"
 
 struct listen;
 struct server;
 struct settings;
+struct store;
 struct worker;
 
 /* ---------------------------------------------------------------- the owner of the process, in this order */
@@ -25,10 +28,18 @@ struct worker;
 struct cluster *membership_new(
     const struct settings *settings, const struct listen *listen, struct tls *tls, char *error);
 
-/* Starts the keeper of this node, where SETTINGS want one, before the process has other threads or much memory. TO_SYSLOG: the
- * server logs there. False with a sentence in ERROR; errno is EINVAL then where SETTINGS are wrong. */
-bool membership_keep(
-    struct cluster *cluster, const struct settings *settings, bool to_syslog, char *error);
+/* For --check-config: checks the cluster options and reads their files, without using the network.
+ * False with a sentence in ERROR. */
+bool membership_check(const struct settings *settings, char *error);
+
+/* Starts the keeper of this node, where SETTINGS want one, before the process has other threads or
+ * much memory. HAS_LOG: --data-dir holds a log. TO_SYSLOG: the server logs there. False with a
+ * sentence in ERROR; errno is EINVAL then where SETTINGS are wrong. */
+bool membership_keep(struct cluster *cluster, const struct settings *settings, bool has_log,
+    bool to_syslog, char *error);
+
+/* Whether the server has asked for its own shutdown because the keeper exited or hung. */
+bool membership_keeper_failed(const struct cluster *cluster);
 
 /* Makes CLUSTER a part of SERVER, which has a store and no workers yet, and opens the peer port. False with a
  * sentence in ERROR. */
@@ -54,7 +65,7 @@ void membership_settle(struct cluster *cluster, unsigned milliseconds);
 
 /* From now on the cluster's thread calls WHOLE: with true once, when this node has all that others which answer have of its keys; with
  * false every few seconds until then. */
-typedef void membership_whole(bool whole);
+typedef void membership_whole(struct server *server, bool whole);
 void membership_tell(struct cluster *cluster, membership_whole *whole);
 
 /* Has others own the keys of this node, which is about to end, while its workers run. Returns a descriptor that is readable when
@@ -84,5 +95,9 @@ void membership_turn_begin(struct worker *w);
 /* Ends a turn of W: sends what the turn has left for other nodes. Returns after how many microseconds the cluster needs
  * another turn, see struct cluster_hooks. */
 uint32_t membership_turn_end(struct worker *w);
+
+/* Returns the cluster's section for store_save of ST, valid until membership_free. Call it after
+ * the workers have stopped. With a journal, it writes the last note there instead. */
+struct slice membership_save(struct cluster *cl, const struct store *st);
 
 #endif

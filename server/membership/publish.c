@@ -7,10 +7,14 @@
 #include "base/atomics.h"
 #include "base/log.h"
 #include "base/probes.h"
-#include "cluster/stale.h"
+#include "cluster/agreement/agreement.h"
+#include "cluster/agreement/stale.h"
 #include "server/core/server.h"
+#include "server/core/settings.h"
 #include "server/core/worker.h"
 #include "server/link/cluster.h"
+#include "server/membership/impl.h"
+#include "server/membership/inherit.h"
 #include "server/membership/release.h"
 #include "server/membership/thread.h"
 #include "server/membership/votes.h"
@@ -72,7 +76,7 @@ follows(const struct topology *old, const struct topology *t)
 	if (slice_equal(topology_options(t)->cluster, topology_options(old)->cluster) &&
 	    topology_kind(t) == topology_kind(old))
 		return true;
-	log_warn("a topology of epoch %llu is refused: it is of another cluster or kind of ring",
+	log_warn("rejected topology epoch %llu: it has a different cluster ID or ring type",
 	    (unsigned long long)topology_epoch(t));
 	return false;
 }
@@ -92,21 +96,60 @@ pass(struct passage *p, struct topology *from, const struct topology *to)
 {
 	uint64_t until = topology_epoch(to);
 	struct stale_ownership *stale;
+	struct map_set dropped;
+	const bool drops = inherit(p->cl, from, to, &dropped);
 	bool same;
 
 	unchanged_follow(&p->unchanged, from, to, p->cl->node_id);
 	same = p->unchanged.own < until;
-	if (p->clean || same) {
+	if ((p->clean || same) && !drops) {
 		p->clean &= same;
 		topology_free(&from);
 		return true;
 	}
 	stale = stale_ownership_new(p->stale, from, p->cl->node_id, until);
-	if (stale == NULL)
+	if (stale == NULL) {
 		topology_free(&from);
-	else
-		p->stale = stale;
-	return stale != NULL;
+		return false;
+	}
+	stale_ownership_distrust(stale, &dropped);
+	p->stale = stale;
+	p->clean = false;
+	return true;
+}
+
+/* Whether this node's items are newer than the topologies that it has missed. That is so if it
+ * started empty and accepted writes with a majority that had forgotten them too. Voters give no keys
+ * back to a process that they never heard, so if others served its keys since, it is ineligible. */
+static bool
+is_newer_than_history(const struct cluster *cl)
+{
+	return topology_epoch(cl->topology) == 1 && cl->loaded_version == 0 &&
+	    cl->keeper.page != NULL && replicate_wrote_alone(cl->replicate) &&
+	    agreement_suits(cl->topology, cl->server->settings->authority != NULL);
+}
+
+/* Passes straight from FROM to T. */
+static bool
+pass_resumed(struct passage *p, const struct topology *from, const struct topology *t)
+{
+	struct topology *copy;
+
+	if (from != p->cl->topology)
+		unchanged_begin(&p->unchanged, topology_epoch(from) < topology_epoch(t) ? from : t);
+	if (topology_epoch(from) >= topology_epoch(t))
+		return true;
+	return topology_renew(&copy, from, topology_epoch(from)) == TOPOLOGY_OK && pass(p, copy, t);
+}
+
+/* Passes from FROM, which is the function's, to T, over topologies that this node cannot learn. */
+static bool
+pass_unknown(struct passage *p, struct topology *from, const struct topology *t)
+{
+	unchanged_begin(&p->unchanged, t);
+	replicate_refill(p->cl->replicate, topology_epoch(t));
+	p->stale = stale_ownership_unknown(from, topology_epoch(t));
+	return p->stale != NULL;
 }
 
 /* Passes from FROM, which is the function's, over the topologies that this node has missed to T. False where memory is
@@ -148,7 +191,8 @@ retire(struct cluster *cl, const struct topology *t)
 {
 	struct topology *old = (struct topology *)(uintptr_t)cl->topology, *copy;
 	uint64_t epoch = topology_epoch(old);
-	bool known = knows_all_until(cl, old, t);
+	const struct topology *resumed = is_newer_than_history(cl) ? old : cl->resumes_from;
+	bool known = resumed != NULL || knows_all_until(cl, old, t);
 	uint64_t since = cl->unchanged.epoch == epoch ? cl->unchanged.own : epoch;
 	bool clean = replicate_marked_epoch(cl->replicate) >= since, goes_on = known && !clean;
 	struct passage p = {cl, cl->unchanged, goes_on ? cl->stale : NULL, clean};
@@ -156,15 +200,12 @@ retire(struct cluster *cl, const struct topology *t)
 	bool passed;
 
 	ASSERT(cl->retired == NULL);
-	if (topology_renew(&copy, old, epoch) != TOPOLOGY_OK)
+	if (resumed != NULL)
+		passed = pass_resumed(&p, resumed, t);
+	else if (topology_renew(&copy, old, epoch) != TOPOLOGY_OK)
 		return false;
-	if (known) {
-		passed = pass_all(&p, copy, t);
-	} else {
-		unchanged_begin(&p.unchanged, t);
-		p.stale = stale_ownership_unknown(copy, topology_epoch(t));
-		passed = p.stale != NULL;
-	}
+	else
+		passed = known ? pass_all(&p, copy, t) : pass_unknown(&p, copy, t);
 	if (passed)
 		retired = stale_ownership_new(
 		    goes_on ? NULL : cl->stale, old, cl->node_id, topology_epoch(t));
@@ -224,12 +265,12 @@ log_topology(const struct cluster *cl, const struct topology *t)
 {
 	unsigned self;
 
-	log_info("topology of epoch %llu: %zu nodes", (unsigned long long)topology_epoch(t),
+	log_info("topology epoch %llu: %zu nodes", (unsigned long long)topology_epoch(t),
 	    topology_count(t));
 	PROBE_FIRE(2, nodes, topology_epoch(t), topology_count(t));
 	if (!topology_find_id(t, cl->node_id, &self))
-		log_warn(
-		    "this node is not in the list of nodes of epoch %llu: it holds nothing and asks the others for all keys",
+		log_notice(
+		    "this node is not in topology epoch %llu; it stores no items and forwards all requests",
 		    (unsigned long long)topology_epoch(t));
 }
 
@@ -237,6 +278,8 @@ bool
 publish_topology(struct cluster *cl, struct topology *t)
 {
 	const struct timespec moment = {0, 1000000};
+	const struct topology *before = cl->topology; /* valid until the next publish_reap */
+	const uint64_t begun = monotonic_ms();
 
 	ASSERT(membership_thread_is_own(cl->thread));
 	if (!follows(cl->topology, t)) {
@@ -246,7 +289,7 @@ publish_topology(struct cluster *cl, struct topology *t)
 	while (!publish_reap(cl))
 		(void)nanosleep(&moment, NULL);
 	if (!retire(cl, t)) {
-		log_error("no memory for a change of the topology");
+		log_error("cannot apply a topology change: out of memory");
 		topology_free(&t);
 		return false;
 	}
@@ -258,8 +301,10 @@ publish_topology(struct cluster *cl, struct topology *t)
 	/* No worker may give a version of the epoch before for a key that it holds by T: the versions come first. */
 	publish_version_stride(cl, t);
 	store_seqno_raise(cl->server->store, topology_epoch(t) << TOPOLOGY_EPOCH_SHIFT);
+	store_relaxed(&cl->thread->epoch, topology_epoch(t));
 	store_release(&cl->topology, t);
 	wake_workers(cl);
+	events_on_topology(cl->thread, before, t, begun);
 	log_topology(cl, t);
 	return true;
 }

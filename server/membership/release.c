@@ -12,7 +12,9 @@
 #include "server/forward/forward.h"
 #include "server/link/link.h"
 #include "server/membership/impl.h"
+#include "server/replicate/handover.h"
 #include "server/replicate/replicate.h"
+#include "server/txn/txn.h"
 
 /* The last changes are waited for so long at most. */
 #define RELEASE_MS 100u
@@ -193,7 +195,8 @@ heirs_lack(struct cluster *cl, const struct topology *t, uint64_t milliseconds)
 		    !topology_find_id(cl->topology, node->id, &index))
 			continue;
 		replicate_stats(cl->replicate, node->id, &stats);
-		if (stats.links == 0 || lacks(cl, node, milliseconds))
+		if (stats.links == 0 || lacks(cl, node, milliseconds) ||
+		    replicate_would_drop(cl->replicate, node->id))
 			return true;
 	}
 	return false;
@@ -214,6 +217,7 @@ void
 release_give(struct cluster *cl, const struct topology *t)
 {
 	ASSERT(membership_thread_is_own(cl->thread) && cl->next == NULL);
+	handover_complete(cl, t);
 	call_workers(cl, t, true);
 	store_release(&cl->next, (const struct topology *)NULL);
 }
@@ -268,8 +272,10 @@ release_take(struct worker *w)
 	/* What was released stays so until the worker takes the topology, or is asked for keys that the present one takes: there are none. */
 	if (next == NULL && cw->next == cw->topology)
 		store_release(&cw->next, next);
-	if (next == NULL || (next == cw->next && given == cw->given))
+	if (next == NULL || (next == cw->next && given == cw->given) || !txn_lets_go(w))
 		return;
+	if (given)
+		handover_announce(w, next);
 	store_relaxed(&cw->given, given);
 	store_release(&cw->next, next);
 	forward_on_release(w);

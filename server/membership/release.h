@@ -8,6 +8,8 @@
  *	               the others have all changes
  *	publish_topology                              the changes that wait go to the next owner
  *
+ * A worker first lets the transactions end that hold locks (txn_lets_go).
+ *
  * Reads go on: nobody changes the keys meanwhile. Where keepers vote they end as well when voters may count on the release. It takes some milliseconds, and RELEASE_MS where another node is slow to take
  * the last changes. A node that is dead releases nothing, and nobody waits for it.
  *

@@ -9,11 +9,15 @@
 #include "server/core/server.h"
 #include "server/core/settings.h"
 #include "server/membership/impl.h"
+#include "server/replicate/attach.h"
 #include "server/replicate/replicate.h"
 
 /* So many milliseconds lie between two looks at the nodes, and between two tries to make a list that an old one can read. */
 #define LOOK_MS  100u
 #define AGAIN_MS 1000u
+
+/* An eligible node keeps an operator's mark for this long (ms) after the last offer. */
+#define HOLD_MS 10000u
 
 /* Gives the cluster the present list with NODES. */
 static bool
@@ -81,15 +85,15 @@ make_plain(struct membership_thread *t, unsigned old)
 		return;
 	if (keeps_all_items(t, next)) {
 		log_warn(
-		    "peer %.*s is of version 0.1.0: the list has no zones any more, and no node stands in for another one",
+		    "peer %.*s runs version 0.1.0, so zones and re-replication have been removed from the topology",
 		    (int)name.len, name.ptr);
 		thread_publish_own(t, next);
 		return;
 	}
 	if (!t->replace.told)
 		log_warn(
-		    "peer %.*s is of version 0.1.0 and cannot read the list of nodes; a list that it can read would cost items: "
-		    "give it a later version, or stop it and take it out of the list",
+		    "peer %.*s runs version 0.1.0 and cannot read the topology, and a compatible topology would lose items. Upgrade the peer, or stop "
+		    "and remove it",
 		    (int)name.len, name.ptr);
 	t->replace.told = true;
 	t->replace.next += AGAIN_MS;
@@ -117,6 +121,26 @@ has_caught_up(const struct membership_thread *t, unsigned self)
 	return true;
 }
 
+void
+replace_heed(struct membership_thread *t, const struct topology *top)
+{
+	unsigned self;
+
+	ASSERT(membership_thread_is_own(t));
+	if (topology_epoch(top) >= topology_epoch(t->cluster->topology) &&
+	    topology_find_id(top, t->cluster->node_id, &self))
+		t->replace.held = topology_node(top, self)->replaced ? monotonic_ms() : 0;
+}
+
+/* Whether the mark of this node, SELF, is part of an operator's change. */
+static bool
+is_held(const struct membership_thread *t, unsigned self)
+{
+	return t->replace.held != 0 && !votes_may_rule(t->cluster) &&
+	    (!topology_node(t->cluster->topology, self)->eligible ||
+		monotonic_ms() - t->replace.held < HOLD_MS);
+}
+
 /* This node counts among the holders of its keys again. It may come to hold more then, in place of others: no list may have it own what it does
  * not have yet. A job does this for all nodes at once. */
 static void
@@ -126,18 +150,23 @@ count_again(struct membership_thread *t, unsigned self)
 	struct topology_node nodes[TOPOLOGY_NODES_MAX];
 	struct topology *next;
 
+	/* A primary that is still loading may lack items that only the stand-ins have. */
 	if (t->settle.state != SETTLE_DONE || job_board_runs(&t->cluster->job) ||
-	    !has_caught_up(t, self))
+	    is_held(t, self) || !has_caught_up(t, self) || replicate_peer_catches_up(t->cluster))
 		return;
 	copy_nodes(nodes, top);
 	nodes[self].replaced = false;
 	if (topology_with_nodes(&next, top, nodes, topology_epoch(top) + 1) != TOPOLOGY_OK)
 		return;
-	if (votes_rule(t->cluster) && !changes_keep_owners(top, next)) {
+	if (!changes_keep_owners(top, next)) {
 		topology_free(&next);
 		return;
 	}
-	log_info("this node has caught up: the copies that others kept in its place go");
+	if (t->replace.logged != topology_epoch(top))
+		log_info(
+		    "this node has caught up; other nodes drop the replicas that they kept in its place");
+	t->replace.logged = topology_epoch(top);
+	t->replace.held = 0;
 	thread_publish_own(t, next);
 }
 
@@ -166,30 +195,76 @@ log_replaced(const struct membership_thread *t, unsigned index)
 	const struct topology *top = t->cluster->topology;
 	struct slice name = topology_node_name(top, index);
 
-	log_warn("peer %.*s has been down for %llu s: other nodes get copies of its keys",
+	log_warn("peer %.*s has been down for %llu s; re-replicating its items to other nodes",
 	    (int)name.len, name.ptr,
 	    (unsigned long long)known_away(&t->known, topology_node(top, index)->id) / 1000);
 }
 
-/* Marks all nodes that are due, as long as there are others to take their place. */
 static void
-replace_lost(struct membership_thread *t)
+log_wanted(const struct membership_thread *t, unsigned index)
+{
+	struct slice name = topology_node_name(t->cluster->topology, index);
+
+	log_warn(
+	    "re-replicating the keys of node %.*s early because writes are waiting for replicas",
+	    (int)name.len, name.ptr);
+}
+
+/* If writes wait for a node without keys, it is replaced when the topology is this old (ms). */
+#define WANTED_MS 200u
+
+/* A primary that is down cannot fill a new replica, and the voters would take the empty replica as
+ * a reason not to wait for that primary's memory file. */
+static bool
+are_primaries_up(const struct membership_thread *t)
 {
 	const struct topology *top = t->cluster->topology;
-	uint64_t after = UINT64_C(1000) * t->cluster->server->settings->replace_after;
+
+	for (unsigned i = 0; i < topology_count(top); i++) {
+		const struct topology_node *node = topology_node(top, i);
+
+		if (node->eligible && !node->witness && node->id != t->cluster->node_id &&
+		    !known_is_there(&t->known, node->id))
+			return false;
+	}
+	return true;
+}
+
+/* Whether NODE is to be replaced now. WANTED: writes on this node lack a replica. FIRST: this node
+ * is the one that applies --replace-after. */
+static bool
+is_due(const struct membership_thread *t, const struct topology_node *node, bool wanted, bool first)
+{
+	const uint64_t after = UINT64_C(1000) * t->cluster->server->settings->replace_after;
+
+	if (wanted && !node->eligible && monotonic_ms() - t->replace.epoch_at >= WANTED_MS)
+		return true;
+	return first && known_is_overdue(&t->known, node->id, after);
+}
+
+/* Marks all nodes that are due, as long as there are others to take their place. */
+static void
+replace_lost(struct membership_thread *t, bool wanted, bool first)
+{
+	const struct topology *top = t->cluster->topology;
 	unsigned replaced = topology_replaced(top), before = replaced;
 	unsigned most = (unsigned)topology_count(top) - replaced;
+	const bool is_news = t->replace.logged != topology_epoch(top);
 	struct topology_node nodes[TOPOLOGY_NODES_MAX];
 
 	copy_nodes(nodes, top);
 	for (unsigned i = 0; i < topology_count(top); i++) {
 		if (nodes[i].replaced || nodes[i].witness ||
 		    most <= topology_options(top)->replicas + 1 ||
-		    replaced == TOPOLOGY_REPLACED_MAX ||
-		    !known_is_overdue(&t->known, nodes[i].id, after))
+		    replaced == TOPOLOGY_REPLACED_MAX || !is_due(t, &nodes[i], wanted, first))
 			continue;
-		log_replaced(t, i);
-		known_replaced(&t->known, nodes[i].id);
+		if (is_news && wanted && !nodes[i].eligible)
+			log_wanted(t, i);
+		else if (is_news)
+			log_replaced(t, i);
+		t->replace.logged = topology_epoch(top);
+		if (known_away(&t->known, nodes[i].id) > 0)
+			known_replaced(&t->known, nodes[i].id);
 		nodes[i].replaced = true;
 		replaced++;
 		most--;
@@ -204,11 +279,17 @@ replace_tick(struct membership_thread *t)
 	const struct topology *top = t->cluster->topology;
 	uint64_t now = monotonic_ms();
 	unsigned self, old;
+	bool wanted;
 
 	ASSERT(membership_thread_is_own(t));
 	if (now < t->replace.next || !topology_find_id(top, t->cluster->node_id, &self))
 		return;
 	t->replace.next = now + LOOK_MS;
+	wanted = __atomic_exchange_n(&t->cluster->replica_wanted, false, __ATOMIC_RELAXED) &&
+	    votes_rule(t->cluster) && !job_board_runs(&t->cluster->job) && are_primaries_up(t);
+	if (t->replace.epoch != topology_epoch(top))
+		t->replace.epoch_at = now;
+	t->replace.epoch = topology_epoch(top);
 	if (find_old(t, &old)) {
 		if (!topology_is_plain(top))
 			make_plain(t, old);
@@ -220,6 +301,6 @@ replace_tick(struct membership_thread *t)
 	    (topology_node(top, self)->eligible || !votes_may_rule(t->cluster)))
 		count_again(t, self);
 	else if (t->cluster->server->settings->replace_after > 0 &&
-	    topology_options(top)->replicas > 0 && is_first_of_most(t, self))
-		replace_lost(t);
+	    topology_options(top)->replicas > 0)
+		replace_lost(t, wanted, is_first_of_most(t, self));
 }

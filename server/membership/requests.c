@@ -1,5 +1,6 @@
 /* server/membership/requests.c: what other threads ask of the cluster's thread: a queue under a lock, and an eventfd
  * that wakes it. */
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/eventfd.h>
@@ -10,7 +11,7 @@
 #include "server/membership/impl.h"
 #include "server/membership/secret.h"
 
-enum request_kind { REQUEST_DIAL, REQUEST_OFFER, REQUEST_JOB, REQUEST_SECRET };
+enum request_kind { REQUEST_DIAL, REQUEST_OFFER, REQUEST_JOB, REQUEST_SECRET, REQUEST_NOTE };
 
 struct request {
 	enum request_kind kind;
@@ -25,7 +26,10 @@ struct request {
 	/* SECRET: what has been read again, which the request holds. */
 	struct secrets *secrets;
 
-	/* OFFER: a topology as bytes. JOB: the body of its frame. */
+	/* NOTE. */
+	char client[EVENT_CLIENT_MAX];
+
+	/* OFFER, NOTE: a topology as bytes. JOB: the body of its frame. */
 	size_t len;
 	char bytes[];
 };
@@ -79,7 +83,8 @@ membership_thread_dial(
 }
 
 static void
-send_bytes(struct membership_thread *t, enum request_kind kind, uint64_t from, struct slice bytes)
+send_bytes(struct membership_thread *t, enum request_kind kind, uint64_t from, const char *client,
+    struct slice bytes)
 {
 	struct request *r = calloc(1, sizeof(*r) + bytes.len);
 
@@ -87,6 +92,7 @@ send_bytes(struct membership_thread *t, enum request_kind kind, uint64_t from, s
 		return;
 	r->kind = kind;
 	r->node_id = from;
+	(void)snprintf(r->client, sizeof(r->client), "%s", client);
 	r->len = bytes.len;
 	memcpy(r->bytes, bytes.ptr, bytes.len);
 	request_send(t, r);
@@ -95,13 +101,19 @@ send_bytes(struct membership_thread *t, enum request_kind kind, uint64_t from, s
 void
 membership_thread_offer(struct membership_thread *t, uint64_t from, struct slice bytes)
 {
-	send_bytes(t, REQUEST_OFFER, from, bytes);
+	send_bytes(t, REQUEST_OFFER, from, "", bytes);
 }
 
 void
 membership_thread_ask_for_job(struct membership_thread *t, struct slice body)
 {
-	send_bytes(t, REQUEST_JOB, 0, body);
+	send_bytes(t, REQUEST_JOB, 0, "", body);
+}
+
+void
+membership_thread_note_request(struct membership_thread *t, const char *client, struct slice bytes)
+{
+	send_bytes(t, REQUEST_NOTE, 0, client, bytes);
 }
 
 void
@@ -110,7 +122,8 @@ membership_thread_renew_secret(struct membership_thread *t, struct secrets *fres
 	struct request *r = calloc(1, sizeof(*r));
 
 	if (r == NULL) {
-		log_error("the secret of the cluster stays as it was: out of memory");
+		log_error(
+		    "cannot reload the cluster secret, keeping the current one: out of memory");
 		secrets_release(&fresh);
 		return;
 	}
@@ -151,6 +164,8 @@ requests_on_wake(evutil_socket_t fd, short what, void *thread)
 			thread_take_offer(t, r->node_id, slice_of(r->bytes, r->len));
 		else if (r->kind == REQUEST_JOB)
 			votes_ask_for_job(t, slice_of(r->bytes, r->len));
+		else if (r->kind == REQUEST_NOTE)
+			events_on_request(t, r->client, slice_of(r->bytes, r->len));
 		else
 			secret_take(t, r->secrets);
 		free(r);

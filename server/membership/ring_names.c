@@ -6,7 +6,7 @@
 #include "base/assert.h"
 #include "base/log.h"
 #include "cluster/topology.h"
-#include "server/keeper/resolve.h"
+#include "net/resolve.h"
 
 /* The milliseconds for which the start waits to know whether a name is that of a host. */
 #define LOOKUP_MS 500u
@@ -55,7 +55,7 @@ lacks_address(const struct topology_node *node)
 void
 ring_names_check(const struct topology *t)
 {
-	enum ring_kind kind = topology_kind(t);
+	enum ring_kind kind = ring_kind_base(topology_kind(t));
 
 	if (kind == RING_NATIVE || kind == RING_TWEMPROXY)
 		return;
@@ -65,16 +65,16 @@ ring_names_check(const struct topology *t)
 		int host_len = (int)node->host.len;
 
 		if (kind == RING_SPYMEMCACHED && lacks_address(node)) {
-			log_warn("--ring=%s: clients will look for keys at other nodes: list %.*s "
-				 "with its address, as %.*s=10.0.0.1:%u",
+			log_warn(
+			    "--ring=%s: client-side sharding will pick the wrong nodes; list %.*s in --peers with its IP address, as in %.*s=10.0.0.1:%u",
 			    ring_kind_name(kind), (int)name.len, name.ptr, host_len, node->host.ptr,
 			    node->port);
 			return;
 		}
 		if (has_no_clients_name(node)) {
 			log_warn(
-			    "--ring=%s: clients will look for keys at other nodes, unless they call "
-			    "node %.*s \"%.*s:%u\": list it as they do, as %.*s:%u without a name",
+			    "--ring=%s: client-side sharding will pick the wrong nodes unless clients know node %.*s as \"%.*s:%u\"; list it in --peers as "
+			    "clients do, as %.*s:%u without a name",
 			    ring_kind_name(kind), (int)name.len, name.ptr, (int)name.len, name.ptr,
 			    node->port, host_len, node->host.ptr, node->port);
 			return;

@@ -11,7 +11,7 @@
 #include "cluster/secret_file.h"
 #include "server/core/server.h"
 #include "server/core/settings.h"
-#include "server/membership/bootstrap.h"
+#include "server/core/settings_error.h"
 #include "server/membership/impl.h"
 #include "server/membership/membership.h"
 
@@ -29,12 +29,12 @@ secret_read(const char *path, char *error)
 	if (secret_file_is_guarded(&file))
 		secrets = secrets_hold(file.secrets);
 	else
-		(void)bootstrap_fail(error,
-		    "the secret %s has the mode %04o and belongs to user %u: others can change it. chmod 600 it",
+		(void)fail(error,
+		    "the secret file %s (mode %04o, owner %u) can be modified by other users; run chmod 600 on it",
 		    path, (unsigned)file.mode & 07777u, (unsigned)file.owner);
 	if (secrets != NULL && (file.mode & S_IROTH) != 0)
 		log_warn(
-		    "everybody on this machine can read the secret %s: chmod 600 it, or 440 for a group",
+		    "the secret file %s is world-readable; run chmod 600 on it, or chmod 440 to share it with a group",
 		    path);
 	secret_file_fini(&file);
 	return secrets;
@@ -48,7 +48,7 @@ secret_of(const struct settings *s, char *error)
 	if (s->secret != NULL || s->peer_tls != PEER_TLS_REQUIRE)
 		return secret_read(s->secret, error);
 	if ((secrets = secrets_of_certificates()) == NULL)
-		(void)bootstrap_fail(error, "out of memory");
+		(void)fail(error, "out of memory");
 	return secrets;
 }
 
@@ -61,12 +61,12 @@ read_again(const char *path, char *error)
 	struct stat now;
 
 	if (stat(path, &now) == 0 && !S_ISREG(now.st_mode)) {
-		(void)bootstrap_fail(error, "%s is no file that can be read again", path);
+		(void)fail(error, "%s is not a regular file and cannot be reloaded", path);
 		return NULL;
 	}
 	if (faccessat(AT_FDCWD, path, R_OK, AT_EACCESS) != 0 && errno == EACCES) {
-		(void)bootstrap_fail(error,
-		    "user %u, as whom this process runs (-u), may not read the secret %s: make it the file's owner",
+		(void)fail(error,
+		    "user %u (-u) cannot read the secret file %s; make that user the file's owner",
 		    (unsigned)geteuid(), path);
 		return NULL;
 	}
@@ -84,7 +84,7 @@ membership_reload(struct cluster *cl)
 		return;
 	fresh = read_again(path, error);
 	if (fresh == NULL)
-		log_error("the secret of the cluster stays as it was: %s", error);
+		log_error("cannot reload the cluster secret, keeping the current one: %s", error);
 	else
 		membership_thread_renew_secret(cl->thread, fresh);
 }
@@ -100,19 +100,48 @@ secret_take(struct membership_thread *t, struct secrets *fresh)
 	secrets_keep(fresh, before);
 	same = fresh->count == fresh->present && before->count == before->present;
 	if (fresh->count > fresh->present)
-		log_warn(
-		    "the secret in %s is new: this node connects by it, and takes the one before, too. When all nodes "
-		    "have been reloaded, reload each once more to drop that",
+		log_notice(
+		    "loaded a new secret from %s; the previous secret is still accepted. After reloading all nodes, reload each node again to drop it",
 		    path);
 	else if (before->count > before->present)
-		log_warn(
-		    "the secret in %s is the only one that this node takes: the one before is dropped",
-		    path);
+		log_notice("dropped the previous secret; only the secret in %s is accepted", path);
 	else
-		log_info("the secret in %s is the same as before", path);
+		log_info("the secret in %s is unchanged", path);
 	t->cluster->secrets = fresh;
 	secrets_release(&before);
 	/* SIGHUP may mean the file of users alone: handshakes that are under way go on then. */
 	if (!same)
 		dial_all_at_once(t);
+}
+
+/* ---------------------------------------------------------------- --watch-secret */
+
+#define WATCH_MS 1000u
+
+void
+secret_tick(struct membership_thread *t)
+{
+	const struct settings *s = t->cluster->server->settings;
+	struct secret_watch *w = &t->secret_watch;
+	char error[SETTINGS_ERROR_MAX];
+	struct secrets *fresh;
+	bool changed;
+
+	if (!s->watch_secret || monotonic_ms() < w->next)
+		return;
+	w->next = monotonic_ms() + WATCH_MS;
+	changed = file_watch_changed(&w->file, s->secret);
+	if (!w->file.exists || !(changed || w->failed))
+		return;
+	fresh = read_again(s->secret, error);
+	w->failed = fresh == NULL;
+	if (w->failed && changed)
+		log_error("cannot reload the cluster secret, keeping the current one: %s", error);
+	if (w->failed)
+		return;
+	/* Taking the same secret again would drop the previous one. */
+	if (slice_equal(fresh->list[0], t->cluster->secrets->list[0]))
+		secrets_release(&fresh);
+	else
+		secret_take(t, fresh);
 }

@@ -16,38 +16,90 @@
 #include "cluster/secrets.h"
 #include "server/core/tls.h"
 #include "server/membership/impl.h"
+#include "server/membership/peer_identity.h"
 
-static const struct timeval LIMIT = {2, 0};
+/* A node of a large cluster has hundreds of handshakes under way when all nodes start together. */
+static const struct timeval LIMIT = {2, 0}, LIMIT_LARGE = {5, 0};
+
+/* A node of version 0.2.0 closes a handshake in order when its own LIMIT has passed. A close that
+ * comes later than so many milliseconds is taken for that. */
+#define LATE_MS 1500u
+
+/* Only a refusal closes a handshake in order, because a silent close is how a wrong secret is
+ * answered. Any other end, including a timeout and the exit of the process, resets the connection:
+ * see SO_LINGER in socket(7). */
+static void
+reset_on_close(struct session *s, bool reset)
+{
+	const struct linger linger = {.l_onoff = reset};
+
+	s->resets = reset;
+	(void)setsockopt(s->fd, SOL_SOCKET, SO_LINGER, &linger, sizeof(linger));
+}
 
 static void
 finish(struct session *s, enum session_end how)
 {
+	if (how == SESSION_DONE || how == SESSION_REFUSED || how == SESSION_NO_TLS)
+		reset_on_close(s, false);
 	if (s->dial != NULL)
 		dial_session_ended(s, how);
 	else
 		accept_session_ended(s, how);
 }
 
+static bool
+is_late(const struct session *s)
+{
+	return monotonic_ms() - s->begun >= LATE_MS;
+}
+
+/* The connection of S has failed, or has made no progress. */
+static void
+give_up(struct session *s)
+{
+	if (!s->connected)
+		finish(s, SESSION_UNREACHABLE);
+	else if (s->tls_failed)
+		finish(s, SESSION_NO_TLS);
+	else
+		finish(s, is_late(s) ? SESSION_TIMED_OUT : SESSION_DROPPED);
+}
+
 /* ---------------------------------------------------------------- TLS */
+
+/* Whether S runs through a relay. A relay that cannot reach the target just closes the connection,
+ * which says nothing about the TLS setup of either node. */
+static bool
+is_in_tunnel(const struct session *s)
+{
+	return s->dial != NULL && s->dial->via != 0 && !s->dial->tunnelling;
+}
 
 /* A call of OpenSSL has returned RESULT, which is a failure: does as one of the system's does. */
 static ssize_t
 fail(struct session *s, int result)
 {
+	const bool is_reset = errno == ECONNRESET || errno == EPIPE;
 	const int error = SSL_get_error(s->ssl, result);
 	char name[sizeof(s->address) + 8];
 
 	s->waits = error == SSL_ERROR_WANT_READ ? EV_READ
 	    : error == SSL_ERROR_WANT_WRITE     ? EV_WRITE
 						: 0;
-	(void)snprintf(name, sizeof(name), "node %s", s->address);
-	if (s->waits == 0 && error != SSL_ERROR_ZERO_RETURN)
+	s->tls_failed = error == SSL_ERROR_SSL && BIO_number_read(SSL_get_rbio(s->ssl)) > 0 &&
+	    ERR_GET_REASON(ERR_peek_error()) != SSL_R_UNEXPECTED_EOF_WHILE_READING;
+	(void)snprintf(name, sizeof(name), "peer %s", s->address);
+	/* A node that exits resets its handshakes (reset_on_close), which is no fault of TLS. */
+	if (s->waits == 0 && error != SSL_ERROR_ZERO_RETURN && !is_in_tunnel(s) &&
+	    !(error == SSL_ERROR_SYSCALL && is_reset))
 		tls_note_failure(s->thread->cluster->tls.tls, s->ssl, name);
+	ERR_clear_error();
 	errno = s->waits != 0 ? EAGAIN : EPROTO;
 	return error == SSL_ERROR_ZERO_RETURN ? 0 : -1;
 }
 
-/* As send(2). */
+/* As send(2). A write that finds the connection closed during the TLS handshake is an error. */
 static ssize_t
 put(struct session *s, struct slice bytes)
 {
@@ -59,7 +111,10 @@ put(struct session *s, struct slice bytes)
 	ERR_clear_error();
 	s->waits = 0;
 	result = SSL_write_ex(s->ssl, bytes.ptr, bytes.len, &n);
-	return result == 1 ? (ssize_t)n : fail(s, result);
+	if (result == 1)
+		return (ssize_t)n;
+	(void)fail(s, result);
+	return -1;
 }
 
 /* As recv(2). */
@@ -92,9 +147,11 @@ look(struct session *s)
 		return true;
 	s->looks = false;
 	if (n == 1 && first == TLS_HANDSHAKE)
-		return (s->ssl = tls_between(cl->tls.tls, NULL, s->fd)) != NULL;
+		return (s->ssl = peer_identity_accept(s->thread->cluster, s->fd)) != NULL;
+	s->tls_failed = first == HANDSHAKE_FIRST_BYTE && cl->tls.mode == PEER_TLS_REQUIRE;
 	if (n == 1 && cl->tls.mode == PEER_TLS_REQUIRE)
-		log_warn("%s speaks no TLS at the peer port, and --peer-tls=require is given",
+		log_warn(
+		    "rejected %s on the peer port: it does not use TLS, and --peer-tls=require is set",
 		    s->address);
 	return cl->tls.mode != PEER_TLS_REQUIRE;
 }
@@ -112,7 +169,7 @@ begin_tls(struct session *s)
 	s->looks = s->dial == NULL;
 	if (s->looks || s->dial->clear)
 		return true;
-	if (!topology_find_id(cl->topology, s->dial->node_id, &node))
+	if (!topology_find_id(cl->topology, dial_peer(s->dial), &node))
 		return false;
 	(void)snprintf(host, sizeof(host), "%.*s", (int)topology_node(cl->topology, node)->host.len,
 	    topology_node(cl->topology, node)->host.ptr);
@@ -152,10 +209,14 @@ receive(struct session *s)
 		n = take(s, s->in + s->in_len, want - s->in_len);
 		if (n < 0)
 			return errno == EAGAIN || errno == EINTR;
+		if (n == 0 && s->heard && is_late(s))
+			return false;
 		if (n == 0) {
+			s->closed = true;
 			handshake_closed(&s->handshake);
 			return true;
 		}
+		s->tls_failed |= !s->heard && s->ssl == NULL && s->in[0] == TLS_HANDSHAKE;
 		s->heard = true;
 		s->in_len += (size_t)n;
 		if (s->in_len < want)
@@ -176,6 +237,7 @@ has_connected(struct session *s)
 	socklen_t len = sizeof(error);
 
 	s->connected = getsockopt(s->fd, SOL_SOCKET, SO_ERROR, &error, &len) == 0 && error == 0;
+	s->port_closed = error == ECONNREFUSED;
 	return s->connected;
 }
 
@@ -201,7 +263,7 @@ on_io(evutil_socket_t fd, short what, void *arg)
 	ASSERT(membership_thread_is_own(s->thread));
 	if ((!s->connected && !has_connected(s)) || (s->looks && !look(s)) || !send_out(s) ||
 	    !receive(s)) {
-		finish(s, SESSION_UNREACHABLE);
+		give_up(s);
 		return;
 	}
 	if (s->out_at == s->out.len && s->handshake.state != HANDSHAKE_GOING)
@@ -220,7 +282,7 @@ on_timeout(evutil_socket_t fd, short what, void *arg)
 
 	(void)fd;
 	(void)what;
-	finish(s, SESSION_UNREACHABLE);
+	give_up(s);
 }
 
 /* ---------------------------------------------------------------- life */
@@ -240,6 +302,8 @@ session_new(struct membership_thread *t, struct event_base *base, int fd, struct
 	s->dial = dial;
 	s->fd = fd;
 	s->connected = dial == NULL;
+	s->begun = monotonic_ms();
+	reset_on_close(s, true);
 	s->secrets = secrets_hold(t->cluster->secrets);
 	ASSERT(dial == NULL || dial->secret < s->secrets->count);
 	s->handshake.secret = s->secrets->list[dial == NULL ? 0 : dial->secret];
@@ -256,7 +320,7 @@ session_new(struct membership_thread *t, struct event_base *base, int fd, struct
 	s->io = event_new(base, fd, EV_READ | (dial != NULL ? EV_WRITE : 0) | EV_PERSIST, on_io, s);
 	s->timeout = event_new(base, -1, 0, on_timeout, s);
 	if (s->io != NULL && s->timeout != NULL && begin_tls(s) && event_add(s->io, NULL) == 0 &&
-	    event_add(s->timeout, &LIMIT) == 0)
+	    event_add(s->timeout, cluster_is_large(t) ? &LIMIT_LARGE : &LIMIT) == 0)
 		return s;
 	session_free(s, true);
 	return NULL;
@@ -287,7 +351,7 @@ session_free(struct session *s, bool close_socket)
 	if (s->timeout != NULL)
 		event_free(s->timeout);
 	/* That this is the end of what we say is an answer, too: see handshake_closed. */
-	if (close_socket && s->ssl != NULL && SSL_is_init_finished(s->ssl))
+	if (close_socket && !s->resets && s->ssl != NULL && SSL_is_init_finished(s->ssl))
 		(void)SSL_shutdown(s->ssl);
 	SSL_free(s->ssl);
 	if (close_socket || s->passed)

@@ -2,7 +2,8 @@
  * thread.
  *
  * cluster/handshake.h says what the two ends send each other; this moves the bytes. A session reads no byte more than
- * the handshake wants, because frames follow, and has two seconds in all. Only the cluster's thread calls these.
+ * the handshake wants, because frames follow, and has two seconds in all
+ * (five in a large cluster). Only the cluster's thread calls these.
  */
 #ifndef SERVER_MEMBERSHIP_SESSION_H
 #define SERVER_MEMBERSHIP_SESSION_H
@@ -21,9 +22,12 @@ struct membership_thread;
 
 /* How a session ends. It calls dial_session_ended or accept_session_ended, which frees it. */
 enum session_end {
-	SESSION_DONE,    /* the handshake has succeeded; the socket can go to a worker */
-	SESSION_REFUSED, /* one side has refused the other: s->handshake says which, and why */
-	SESSION_UNREACHABLE /* there was no connection, or no answer in time, or the connection broke */
+	SESSION_DONE,        /* the handshake has succeeded; the socket can go to a worker */
+	SESSION_REFUSED,     /* one side has refused the other: s->handshake says which, and why */
+	SESSION_UNREACHABLE, /* there was no connection, or this node gave it up */
+	SESSION_TIMED_OUT,   /* there was a connection, but the handshake did not finish in time */
+	SESSION_DROPPED, /* the connection broke, or was closed before the other end said anything */
+	SESSION_NO_TLS   /* the TLS handshake failed, or only one end uses TLS */
 };
 
 struct session {
@@ -34,8 +38,13 @@ struct session {
 	bool looks;  /* the first byte is to tell whether the other end speaks TLS */
 	short waits; /* what OpenSSL waits for: EV_READ, EV_WRITE, or 0 */
 	bool connected;
-	bool heard;  /* the other end has sent something */
-	bool passed; /* another process has the socket, too */
+	bool port_closed; /* the connection was refused: nothing listens at the address */
+	bool tls_failed;  /* the other end has sent something that TLS does not accept */
+	bool resets;      /* closing the socket resets the connection */
+	uint64_t begun;   /* as monotonic_ms */
+	bool heard;       /* the other end has sent something */
+	bool closed;      /* the other end has closed the connection during the handshake */
+	bool passed;      /* another process has the socket, too */
 	struct event *io, *timeout;
 	struct secrets *secrets; /* which this session holds, for the handshake */
 	struct handshake handshake;

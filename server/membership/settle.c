@@ -3,13 +3,13 @@
 
 #include <poll.h>
 #include <sys/eventfd.h>
-#include <unistd.h>
 
 #include "base/atomics.h"
 #include "base/log.h"
 #include "cluster/changes.h"
 #include "server/membership/impl.h"
 #include "server/membership/joining.h"
+#include "server/membership/recovery.h"
 #include "server/replicate/replicate.h"
 
 /* A node that had no link for so many milliseconds is away, as at the start (main.c). */
@@ -27,20 +27,6 @@
  * no two lists of one epoch. */
 #define TURN_MS 60u
 #define TURNS   8u
-
-bool
-settle_init(struct membership_thread *t)
-{
-	t->settle.fd = eventfd(0, EFD_NONBLOCK | EFD_CLOEXEC);
-	return t->settle.fd >= 0;
-}
-
-void
-settle_fini(struct membership_thread *t)
-{
-	if (t->settle.fd >= 0)
-		(void)close(t->settle.fd);
-}
 
 void
 settle_wait(const struct membership_thread *t, unsigned milliseconds)
@@ -70,30 +56,74 @@ is_away(const struct membership_thread *t, uint64_t node_id)
 	    (known_is_unreachable(&t->known, node_id) || stats.down_us > HEAR_MS * UINT64_C(1000));
 }
 
-/* What this node lacks of the items of the others that live, for comparisons since EPOCH. AWAY tells which do not. */
+/* ---------------------------------------------------------------- nodes that need not be waited for */
+
+static bool
+is_down(const void *thread, const struct topology_node *node)
+{
+	return is_away(thread, node->id);
+}
+
+/* By the source rule, an ineligible node has nothing that this one may take. */
+static bool
+is_ineligible(const void *thread, const struct topology_node *node)
+{
+	(void)thread;
+	return !node->eligible;
+}
+
+static bool
+is_ineligible_and_down(const void *thread, const struct topology_node *node)
+{
+	return !node->eligible && is_away(thread, node->id);
+}
+
+/* What this node lacks of the others, for rounds SINCE an epoch: see replicate_lacks_any. */
 static enum replicate_lack
-look_around(const struct membership_thread *t, uint64_t epoch, bool *away)
+lacks(const struct membership_thread *t, uint64_t since, bool compared,
+    bool (*can_do_without)(const void *thread, const struct topology_node *node))
+{
+	const struct replicate_need need = {
+	    t->cluster->node_id, since, compared, can_do_without, t};
+
+	return replicate_lacks_any(t->cluster->replicate, t->cluster->topology, &need);
+}
+
+/* ---------------------------------------------------------------- without voters */
+
+/* What this node lacks of the items of the others that live, for comparisons since EPOCH. */
+static enum replicate_lack
+look_around(const struct membership_thread *t, uint64_t epoch)
+{
+	/* The list of the others is on its way. */
+	if (t->known.epoch > topology_epoch(t->cluster->topology) &&
+	    monotonic_ms() - t->settle.begun < HEAR_MS)
+		return REPLICATE_UNKNOWN;
+	return lacks(t, epoch, false, is_down);
+}
+
+/* The same for a node that joins. It must resync with every peer by the present topology: a peer
+ * that was empty when the link came up may have items by now, and the source rule deletes whatever
+ * a new primary lacks. */
+static enum replicate_lack
+lack_of_new_node(const struct membership_thread *t)
 {
 	const struct cluster *cl = t->cluster;
-	const struct topology *top = cl->topology;
-	enum replicate_lack all = REPLICATE_LACKS_NONE;
+	const uint64_t epoch = topology_epoch(cl->topology);
 
-	/* The list of the others is on its way. */
-	if (t->known.epoch > topology_epoch(top) && monotonic_ms() - t->settle.begun < HEAR_MS)
+	if (t->known.epoch > epoch || replicate_marked_epoch(cl->replicate) != epoch)
 		return REPLICATE_UNKNOWN;
-	for (unsigned i = 0; i < topology_count(top); i++) {
-		uint64_t id = topology_node(top, i)->id;
-		enum replicate_lack one;
+	return lacks(t, epoch, true, is_down);
+}
 
-		away[i] = false;
-		if (id == cl->node_id)
-			continue;
-		one = replicate_lacks(cl->replicate, id, epoch);
-		away[i] = one == REPLICATE_UNKNOWN && is_away(t, id);
-		if (!away[i] && one < all)
-			all = one;
-	}
-	return all;
+void
+settle_join(struct membership_thread *t)
+{
+	ASSERT(membership_thread_is_own(t));
+	t->settle.marked = topology_epoch(t->cluster->topology);
+	t->settle.unmarked = 0;
+	t->settle.joins = true;
+	open_to_all(t, SETTLE_MARKED);
 }
 
 /* Gives the cluster a list in which this node, SELF, is eligible or not. */
@@ -110,14 +140,19 @@ publish_mark(struct membership_thread *t, unsigned self, bool eligible)
 
 /* This node lacks items of keys that it owns: has the next holders own them, where there are any. */
 static void
-hand_over(struct membership_thread *t, unsigned self, const bool *away)
+hand_over(struct membership_thread *t, unsigned self)
 {
+	const struct topology *top = t->cluster->topology;
+	bool away[TOPOLOGY_NODES_MAX];
+
+	for (unsigned i = 0; i < topology_count(top); i++)
+		away[i] = i != self && is_away(t, topology_node(top, i)->id);
 	if (changes_need(t->cluster->topology, self, away)) {
 		log_warn(
-		    "no other node can answer for some keys of this one: what it has not got back yet is missed");
+		    "no other node can serve some of this node's keys; reads of them miss until the resync restores them");
 		open_to_all(t, SETTLE_DONE);
 	} else if (publish_mark(t, self, false)) {
-		log_info("other nodes answer for the keys of this one until it has their items");
+		log_info("other nodes serve this node's keys until it has caught up");
 		t->settle.marked = topology_epoch(t->cluster->topology);
 		open_to_all(t, SETTLE_MARKED);
 	}
@@ -127,8 +162,8 @@ hand_over(struct membership_thread *t, unsigned self, const bool *away)
 static void
 stay_marked(struct membership_thread *t)
 {
-	log_warn(
-	    "the list of nodes has a mark (~) on this one: others answer for its keys until ringctl failover --back returns them");
+	log_notice(
+	    "this node is drained (~ in the topology); other nodes serve its keys until you run ringctl failover --back");
 	open_to_all(t, SETTLE_DONE);
 }
 
@@ -140,7 +175,7 @@ take_back(struct membership_thread *t, unsigned self)
 	    topology_node(t->cluster->topology, self)->eligible) {
 		open_to_all(t, SETTLE_DONE);
 	} else if (t->postponed == NULL && publish_mark(t, self, true)) {
-		log_info("this node has the items of the others and answers for its keys");
+		log_info("this node has caught up and is the primary for its keys");
 		t->settle.unmarked = monotonic_ms();
 	}
 }
@@ -161,7 +196,8 @@ settle_heed(struct membership_thread *t, const struct topology *top)
 	if (!topology_node(present, now)->eligible &&
 	    topology_digest(top) != topology_digest(present))
 		return;
-	log_info("an operator decides from now on whether this node answers for its keys");
+	log_info(
+	    "an operator has taken control of this node's failover; it will not fail back automatically");
 	open_to_all(t, SETTLE_DONE);
 }
 
@@ -196,9 +232,9 @@ settle_on_vote(struct membership_thread *t, bool lost)
 
 	ASSERT(membership_thread_is_own(t));
 	if (lost && !s->lost)
-		log_info("other nodes answer for the keys of this one until it has their items");
+		log_info("other nodes serve this node's keys until it has caught up");
 	else if (!lost && s->lost)
-		log_info("this node has the items of the others and answers for its keys");
+		log_info("this node has caught up and is the primary for its keys");
 	/* A node that owns keys since a moment may have got items only after this one has compared with it, and those who had them
 	 * before need not keep them. */
 	if (lost && owners != s->owners) {
@@ -209,42 +245,22 @@ settle_on_vote(struct membership_thread *t, bool lost)
 	s->lost = lost;
 }
 
-/* Whether this node, which owns nothing, has compared with NODE what they hold both by the present list: since then, and since
- * another node began to own keys. */
-static bool
-has_compared(const struct membership_thread *t, const struct topology_node *node)
-{
-	const struct cluster *cl = t->cluster;
-	struct replicate_stats stats;
-
-	replicate_stats(cl->replicate, node->id, &stats);
-	return stats.compared >= topology_epoch(cl->topology) &&
-	    replicate_lacks(cl->replicate, node->id, t->settle.marked) == REPLICATE_LACKS_NONE;
-}
-
-/* Whether this node has what the others have: all that own some keys, and those that live and own none, which may have the only copy of
- * an item where an operator has marked them. */
+/* Whether this node has what the eligible nodes have. One that waits for its keys has compared
+ * with each of them by the present list. */
 static bool
 has_all_items(const struct membership_thread *t)
 {
 	const struct cluster *cl = t->cluster;
-	const struct topology *top = cl->topology;
-	bool lost = t->settle.lost;
+	const uint64_t epoch = topology_epoch(cl->topology);
 
+	if (recovery_is_source(cl))
+		return true;
+	if (!t->settle.lost)
+		return lacks(t, 1, false, is_ineligible) == REPLICATE_LACKS_NONE;
 	/* Until then items may go that have just come (server/replicate/mark.c). */
-	if (lost && replicate_marked_epoch(cl->replicate) != topology_epoch(top))
-		return false;
-	for (unsigned i = 0; i < topology_count(top); i++) {
-		const struct topology_node *node = topology_node(top, i);
-
-		if (node->id == cl->node_id || node->witness ||
-		    (!node->eligible && is_away(t, node->id)))
-			continue;
-		if (lost ? !has_compared(t, node)
-			 : replicate_lacks(cl->replicate, node->id, 1) != REPLICATE_LACKS_NONE)
-			return false;
-	}
-	return true;
+	return replicate_marked_epoch(cl->replicate) == epoch &&
+	    !replicate_discards(cl->replicate) &&
+	    lacks(t, epoch, true, is_ineligible) == REPLICATE_LACKS_NONE;
 }
 
 /* The same as settle_tick where keepers vote: who has lost its keys asks for them, and takes clients at once, since others answer for
@@ -259,7 +275,7 @@ settle_by_vote(struct membership_thread *t)
 	if (s->state == SETTLE_DONE && !s->lost)
 		return;
 	has_all = has_all_items(t);
-	if (has_all && s->lost)
+	if (has_all && s->lost && recovery_may_ask_for_keys(t->cluster))
 		votes_ready(t);
 	if (s->state != SETTLE_DONE && (has_all || monotonic_ms() - s->begun >= SETTLE_MS))
 		open_to_all(t, SETTLE_DONE);
@@ -269,22 +285,10 @@ bool
 settle_has_caught_up(const struct membership_thread *t)
 {
 	const struct cluster *cl = t->cluster;
-	const struct topology *top = cl->topology;
+	const uint64_t epoch = topology_epoch(cl->topology);
 
-	if (replicate_marked_epoch(cl->replicate) != topology_epoch(top))
-		return false;
-	for (unsigned i = 0; i < topology_count(top); i++) {
-		const struct topology_node *node = topology_node(top, i);
-		struct replicate_stats stats;
-
-		if (node->id == cl->node_id || node->witness)
-			continue;
-		replicate_stats(cl->replicate, node->id, &stats);
-		if (stats.links == 0 ? node->eligible || !is_away(t, node->id)
-				     : stats.compared < topology_epoch(top))
-			return false;
-	}
-	return true;
+	return replicate_marked_epoch(cl->replicate) == epoch &&
+	    lacks(t, epoch, true, is_ineligible_and_down) == REPLICATE_LACKS_NONE;
 }
 
 /* ---------------------------------------------------------------- word for the service manager */
@@ -303,6 +307,27 @@ is_to_hear(const struct membership_thread *t)
 	return votes_may_rule(t->cluster) && (epoch > 1 || t->known.epoch > 1);
 }
 
+/* Whether this node can get no further before more nodes are started. It must not hold up whoever
+ * starts them one after the other. */
+static bool
+awaits_start_of_others(const struct membership_thread *t)
+{
+	const struct cluster *cl = t->cluster;
+	const struct topology *top = cl->topology;
+	const bool stuck =
+	    recovery_is_pending(cl) || (votes_rule(cl) && load_relaxed(&cl->keeper.page->minority));
+	bool awaited = false;
+
+	for (unsigned i = 0; i < topology_count(top); i++) {
+		const struct topology_node *node = topology_node(top, i);
+
+		awaited |= node->id != cl->node_id && (stuck || node->eligible) &&
+		    !known_has_met(&t->known, node->id) && is_away(t, node->id);
+	}
+	return awaited &&
+	    (stuck || (t->settle.lost && lacks(t, 1, false, is_down) == REPLICATE_LACKS_NONE));
+}
+
 /* Whether this node has all that those which answer have of its keys, and owns these. */
 static bool
 is_whole(const struct membership_thread *t)
@@ -310,27 +335,22 @@ is_whole(const struct membership_thread *t)
 	const struct cluster *cl = t->cluster;
 	const struct topology *top = cl->topology;
 
-	if (is_to_hear(t))
+	if (awaits_start_of_others(t))
+		return true;
+	if (is_to_hear(t) || load_relaxed(&cl->withheld))
 		return false;
 	/* One that owns nothing by an operator's word gets no keys, and waits for nothing. */
 	if (t->settle.state != SETTLE_DONE || t->settle.lost || joining_goes_on(t) ||
 	    replicate_marked_epoch(cl->replicate) != topology_epoch(top))
 		return false;
-	for (unsigned i = 0; i < topology_count(top); i++) {
-		const struct topology_node *node = topology_node(top, i);
-
-		if (node->id != cl->node_id && !node->witness && !is_away(t, node->id) &&
-		    replicate_lacks(cl->replicate, node->id, 1) != REPLICATE_LACKS_NONE)
-			return false;
-	}
-	return true;
+	return lacks(t, 1, false, is_down) == REPLICATE_LACKS_NONE;
 }
 
 void
 settle_tell(struct membership_thread *t)
 {
 	struct settle *s = &t->settle;
-	void (*tell)(bool) = load_acquire(&s->whole);
+	void (*tell)(struct server *, bool) = load_acquire(&s->whole);
 	uint64_t now = monotonic_ms();
 	bool whole;
 
@@ -341,9 +361,10 @@ settle_tell(struct membership_thread *t)
 	if (!whole && now - s->told < TELL_MS)
 		return;
 	s->told = now;
-	tell(whole);
+	s->was_whole = whole;
+	tell(t->cluster->server, whole);
 	if (whole)
-		store_relaxed(&s->whole, (void (*)(bool))NULL);
+		store_relaxed(&s->whole, (void (*)(struct server *, bool))NULL);
 }
 
 /* ---------------------------------------------------------------- ticks */
@@ -354,7 +375,7 @@ settle_tick(struct membership_thread *t)
 	const struct topology *top = t->cluster->topology;
 	struct settle *s = &t->settle;
 	uint64_t now = monotonic_ms();
-	bool away[TOPOLOGY_NODES_MAX], owns;
+	bool owns;
 	enum replicate_lack lack;
 	unsigned self;
 
@@ -366,10 +387,12 @@ settle_tick(struct membership_thread *t)
 		return;
 	}
 	store_relaxed(&t->cluster->returning, false);
-	if (s->state == SETTLE_DONE)
+	if (s->state == SETTLE_DONE || recovery_is_pending(t->cluster))
 		return;
 	if (!topology_find_id(top, t->cluster->node_id, &self) ||
-	    topology_options(top)->replicas == 0) {
+	    (!s->joins &&
+		(topology_options(top)->replicas == 0 ||
+		    (recovery_is_source(t->cluster) && topology_node(top, self)->eligible)))) {
 		open_to_all(t, SETTLE_DONE);
 		return;
 	}
@@ -379,12 +402,12 @@ settle_tick(struct membership_thread *t)
 			open_to_all(t, SETTLE_DONE);
 		return;
 	}
-	lack = look_around(t, s->marked > 0 ? s->marked : 1, away);
+	lack = s->joins ? lack_of_new_node(t) : look_around(t, s->marked > 0 ? s->marked : 1);
 	if (lack == REPLICATE_LACKS_NONE)
 		take_back(t, self);
 	else if (lack == REPLICATE_LACKS && !owns && s->state == SETTLE_LEARNS)
 		stay_marked(t);
 	else if (lack == REPLICATE_LACKS && owns &&
 	    (s->marked > 0 || now - s->begun >= SETTLE_MS + TURN_MS * (self % TURNS)))
-		hand_over(t, self, away);
+		hand_over(t, self);
 }

@@ -21,23 +21,23 @@
 #include <stdint.h>
 
 struct membership_thread;
+struct server;
 struct topology;
 
 struct settle {
 	enum settle_state { SETTLE_LEARNS, SETTLE_MARKED, SETTLE_DONE } state;
-	uint64_t begun;      /* when the thread first looked, as monotonic_ms; 0 = not yet */
-	uint64_t marked;     /* the epoch of the list with this node's own mark */
-	uint64_t unmarked;   /* when it last took the mark away, as monotonic_ms; 0 = not yet */
-	bool lost;           /* see settle_on_vote */
-	uint64_t owners;     /* while that is so: which nodes own keys */
-	void (*whole)(bool); /* atomic: see membership_tell; NULL = nobody asks */
-	uint64_t told;       /* when it was last called, as monotonic_ms */
-	int fd;              /* an eventfd: readable once clients can be taken */
+	uint64_t begun;    /* when the thread first looked, as monotonic_ms; 0 = not yet */
+	uint64_t marked;   /* the epoch of the list with this node's own mark */
+	uint64_t unmarked; /* when it last took the mark away, as monotonic_ms; 0 = not yet */
+	bool joins;        /* see settle_join */
+	bool lost;         /* see settle_on_vote */
+	uint64_t owners;   /* while that is so: which nodes own keys */
+	void (*whole)(struct server *server,
+	    bool whole); /* atomic: see membership_tell; NULL = nobody asks */
+	uint64_t told;   /* when it was last called, as monotonic_ms */
+	bool was_whole;  /* it was called with true */
+	int fd;          /* an eventfd: readable once clients can be taken */
 };
-
-/* False where the system has no descriptor left. */
-bool settle_init(struct membership_thread *t);
-void settle_fini(struct membership_thread *t);
 
 /* Goes on, every 20 ms. */
 void settle_tick(struct membership_thread *t);
@@ -48,6 +48,10 @@ void settle_tell(struct membership_thread *t);
 /* The server goes by a list that was voted on. LOST: this node owns none of its keys by that, and gets them back when it has
  * their items. */
 void settle_on_vote(struct membership_thread *t, bool lost);
+
+/* This node has added itself, ineligible, to a cluster without voters. It takes the mark away when
+ * it has all items of its ranges. */
+void settle_join(struct membership_thread *t);
 
 /* An operator gives the list TOP, which is published next if it is newer. */
 void settle_heed(struct membership_thread *t, const struct topology *top);

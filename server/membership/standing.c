@@ -50,8 +50,9 @@ standing_look(struct worker *w)
 	struct cluster_worker *cw = w->cluster;
 	const struct cluster *cl = cw->cluster;
 	uint64_t epoch = topology_epoch(cw->topology);
-	const struct answer_lease *lease = keeper_lease(cl->keeper.page, epoch);
-	uint32_t rule = load_relaxed(&cl->keeper.page->rule);
+	const struct keeper_page *page = cl->keeper.page;
+	const struct answer_lease *lease = page != NULL ? keeper_lease(page, epoch) : NULL;
+	uint32_t rule = page != NULL ? load_relaxed(&page->rule) : KEEPER_NONE;
 	bool needs_lease = rule != KEEPER_NONE && cluster_has_keys(cw);
 	enum cluster_standing standing = CLUSTER_ANSWERS;
 
@@ -60,7 +61,7 @@ standing_look(struct worker *w)
 	cw->votes = rule == KEEPER_VOTES;
 	w->lease = NULL;
 	w->lease_over = false;
-	if (cw->votes && load_relaxed(&cl->disputed) == epoch)
+	if (load_acquire(&cl->withheld) || (cw->votes && load_relaxed(&cl->disputed) == epoch))
 		standing = CLUSTER_WAITS;
 	else if (needs_lease && !answer_may_leave(lease, epoch))
 		standing = without_lease(w);

@@ -9,19 +9,23 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "cluster/compat_state.h"
 #include "cluster/topology.h"
-#include "proto/reply.h"
 #include "server/core/clock.h"
 #include "server/core/counters.h"
 #include "server/core/report.h"
+#include "server/core/tls.h"
 #include "server/core/worker.h"
 #include "server/exec/exec.h"
-#include "server/exec/stats.h"
 #include "server/link/link.h"
+#include "server/membership/compat.h"
+#include "server/membership/coverage.h"
+#include "server/membership/downgrade.h"
 #include "server/membership/membership.h"
 #include "server/membership/votes.h"
 #include "server/replicate/attach.h"
 #include "server/replicate/replicate.h"
+#include "server/stats/stats.h"
 
 /* Room for the lines of one node. */
 #define FIGURES_MAX 2048u
@@ -39,6 +43,7 @@ worst_lag(const struct cluster_worker *cw)
 		if (i == cw->self)
 			continue;
 		replicate_stats(cw->cluster->replicate, topology_node(cw->topology, i)->id, &one);
+		replicate_stats_hide_down(&one);
 		if (one.lag_operations > worst.lag_operations)
 			worst.lag_operations = one.lag_operations;
 		if (one.lag_us > worst.lag_us)
@@ -58,6 +63,31 @@ less(uint64_t all, uint64_t some)
 	return all > some ? all - some : 0;
 }
 
+static uint64_t
+certificate_expiry(const struct server *server)
+{
+	struct tls_figures tls = {0};
+
+	if (server->tls != NULL)
+		tls_figures(server->tls, &tls);
+	return tls.ends;
+}
+
+/* Writes the lines about JOURNAL, which may be NULL, to TEXT with SIZE bytes; returns their length. */
+static size_t
+write_journal_figures(struct journal *journal, char *text, size_t size)
+{
+	struct journal_stats s;
+
+	if (journal == NULL)
+		return 0;
+	journal_stats(journal, &s);
+	return (size_t)snprintf(text, size,
+	    "journal_state %s\njournal_behind_seconds %llu\njournal_bytes %llu\n",
+	    journal_state_name(s.state), (unsigned long long)s.behind_seconds,
+	    (unsigned long long)s.bytes);
+}
+
 /* Writes the lines of W's node; returns their length. */
 static size_t
 write_figures(const struct worker *w, char text[FIGURES_MAX])
@@ -65,6 +95,7 @@ write_figures(const struct worker *w, char text[FIGURES_MAX])
 	const struct server *server = w->server;
 	struct replicate_stats lag = worst_lag(w->cluster);
 	struct votes_figures votes = votes_figures(server->cluster);
+	const struct health_report health = health_read(w->server);
 	struct store_stats store;
 	struct counters sum;
 	size_t len = 0;
@@ -77,6 +108,10 @@ write_figures(const struct worker *w, char text[FIGURES_MAX])
 	    text + len, FIGURES_MAX - len, #name " %llu\n", (unsigned long long)(value));
 #include "server/membership/tbl/node_stats.h"
 #undef NODE_STAT
+	len += write_journal_figures(server->journal, text + len, FIGURES_MAX - len);
+	len += (size_t)snprintf(text + len, FIGURES_MAX - len,
+	    "health %s\nhealth_reason %s\nrelease " PACKAGE_VERSION "\n", health_name(health.state),
+	    health.state == HEALTH_OK ? "none" : health.reason);
 	ASSERT(len < FIGURES_MAX);
 	return len;
 }
@@ -91,11 +126,11 @@ tell_job(struct stats_sink *sink, struct job_board *board)
 	char *goal;
 	uint64_t id = job_board_read(board, &state, &goal);
 
-	STAT(job, GAUGE, "number", id, "the last change of the list in steps, 0: there was none");
+	STAT(job, GAUGE, "number", id, "ID of the latest membership change; 0 if there was none");
 	STAT_TEXT(job_state, TEXT, "", slice_of_string(job_state_name(state)),
-	    "whether it runs, is done or was cancelled");
+	    "state of that change: runs, done or cancelled");
 	STAT_TEXT(job_goal, TEXT, "", slice_of_string(goal != NULL ? goal : ""),
-	    "the list that it ends with, while it runs");
+	    "target topology of the running change");
 	free(goal);
 }
 
@@ -113,12 +148,7 @@ struct reply_sink {
 static void
 send_lines(struct reply_sink *r, uint8_t flags)
 {
-	char *p = link_frame(r->link, r->len);
-
-	if (p != NULL) {
-		memcpy(p, r->text, r->len);
-		link_frame_end(r->link, FRAME_REPLY, flags, r->id, p + r->len);
-	}
+	(void)link_write(r->link, FRAME_REPLY, flags, r->id, slice_of(r->text, r->len));
 	r->len = 0;
 }
 
@@ -138,34 +168,34 @@ send_text(struct stats_sink *sink, const struct stats_figure *figure,
 	    label != NULL ? ":" : "", figure->name, (int)value.len, value.ptr);
 }
 
-static void
-send_number(struct stats_sink *sink, const struct stats_figure *figure,
-    const struct stats_label *label, uint64_t value)
-{
-	char text[NUMBER_U64_MAX_LEN];
-
-	send_text(
-	    sink, figure, label, slice_of(text, (size_t)(number_format_u64(text, value) - text)));
-}
+static void tell_voters(struct stats_sink *sink, const struct cluster_worker *cw);
 
 /* Without a body the frame asks for the figures that `stats cluster` has of each node; that is what other nodes ask
- * for. An operator may ask for "replication", "job", "hotkeys", "misses" or "slow", which nodes that do not know them take for the same question. */
+ * for. An operator may ask for "replication", "compat", "job" (which includes the voters), "latency",
+ * "hotkeys", "misses", "slow", "settings" or "config", which nodes that do not know them take for
+ * the same question. */
 bool
 membership_on_stats(struct link *l, const struct frame *frame)
 {
-	struct reply_sink r = {
-	    .sink = {.number = send_number, .text = send_text}, .link = l, .id = frame->id};
+	struct reply_sink r = {.sink = {.number = stats_number_as_text, .text = send_text},
+	    .link = l,
+	    .id = frame->id};
 
-	if (slice_is(frame->body, "replication"))
+	if (slice_is(frame->body, "replication")) {
 		replicate_tell_figures(link_worker(l), &r.sink);
-	else if (slice_is(frame->body, "job"))
+	} else if (slice_is(frame->body, "compat")) {
+		downgrade_tell(link_worker(l)->cluster->cluster, &r.sink);
+	} else if (slice_is(frame->body, "job")) {
 		tell_job(&r.sink, &link_worker(l)->cluster->cluster->job);
-	else if (slice_is(frame->body, "hotkeys") || slice_is(frame->body, "misses") ||
-	    slice_is(frame->body, "slow"))
+		tell_voters(&r.sink, link_worker(l)->cluster);
+	} else if (slice_is(frame->body, "latency") || slice_is(frame->body, "hotkeys") ||
+	    slice_is(frame->body, "misses") || slice_is(frame->body, "slow") ||
+	    slice_is(frame->body, "settings") || slice_is(frame->body, "config")) {
 		(void)stats_group_tell(
 		    link_worker(l), stats_group_find(link_worker(l), frame->body), &r.sink);
-	else
+	} else {
 		r.len = write_figures(link_worker(l), r.text);
+	}
 	send_lines(&r, FRAME_LAST);
 	return true;
 }
@@ -223,22 +253,17 @@ on_fail(struct pending_call *t, enum link_failure why)
 
 static const struct pending_call_kind answers = {.reply = on_reply, .fail = on_fail};
 
-/* Asks the node with the index NODE for its figures. False where it cannot be asked. */
-static bool
-ask(struct worker *w, unsigned node, struct node_answer *a)
+bool
+membership_ask_stats(struct link *l, struct pending_call *call, struct slice group)
 {
-	struct link *l = link_to(w, node);
 	uint64_t id;
-	char *p;
 
-	if (l == NULL || !link_up(l) || (id = link_expect(l, &a->pending_call)) == 0)
+	if (l == NULL || !link_up(l) || (id = link_expect(l, call)) == 0)
 		return false;
-	if ((p = link_frame(l, 0)) == NULL) {
-		link_cancel(&a->pending_call);
-		return false;
-	}
-	link_frame_end(l, FRAME_STATS, 0, id, p);
-	return true;
+	if (link_write(l, FRAME_STATS, 0, id, group))
+		return true;
+	link_cancel(call);
+	return false;
 }
 
 /* ---------------------------------------------------------------- telling their figures */
@@ -247,6 +272,13 @@ static const struct stats_figure node_figures[] = {
 #define NODE_STAT(name, kind, unit, value, help) {#name, STATS_##kind, unit, help, false},
 #include "server/membership/tbl/node_stats.h"
 #undef NODE_STAT
+    {"journal_state", STATS_TEXT, "", "state of the journal: ok, behind, full or failed", false},
+    {"journal_behind_seconds", STATS_GAUGE, "seconds",
+	"age of the oldest write that the journal has not synced", false},
+    {"journal_bytes", STATS_GAUGE, "bytes", "size of the log in --data-dir", false},
+    {"health", STATS_TEXT, "", "ok, or the name of the node's fault", false},
+    {"health_reason", STATS_TEXT, "", "the fault in words, or none", false},
+    {"release", STATS_TEXT, "", "Ringcache release", false},
 };
 
 /* Tells one line of a node. A node of another version may have figures that this one does not know: these are told
@@ -257,10 +289,14 @@ tell_line(
 {
 	char text[64];
 	const struct stats_figure unknown = {
-	    text, STATS_TEXT, "", "a figure of another version", false};
+	    text, STATS_TEXT, "", "statistic reported by a different version", false};
 	uint64_t number;
 
 	for (size_t i = 0; i < sizeof(node_figures) / sizeof(node_figures[0]); i++) {
+		if (slice_is(name, node_figures[i].name) && node_figures[i].kind == STATS_TEXT) {
+			stats_text(sink, &node_figures[i], node, value);
+			return;
+		}
 		if (slice_is(name, node_figures[i].name) && number_parse_u64(value, &number)) {
 			stats_number(sink, &node_figures[i], node, number);
 			return;
@@ -270,20 +306,28 @@ tell_line(
 	stats_text(sink, &unknown, node, value);
 }
 
+bool
+membership_next_stat(struct slice *text, struct slice *name, struct slice *value)
+{
+	const char *end = text->len > 0 ? memchr(text->ptr, '\n', text->len) : NULL;
+	const char *space = end != NULL ? memchr(text->ptr, ' ', (size_t)(end - text->ptr)) : NULL;
+
+	if (space == NULL)
+		return false;
+	*name = slice_of(text->ptr, (size_t)(space - text->ptr));
+	*value = slice_of(space + 1, (size_t)(end - space - 1));
+	slice_advance(text, (size_t)(end + 1 - text->ptr));
+	return true;
+}
+
 /* Tells all lines, up to one that is none. */
 static void
 tell_lines(struct stats_sink *sink, const struct stats_label *node, struct slice text)
 {
-	while (text.len > 0) {
-		const char *blank = memchr(text.ptr, ' ', text.len);
-		const char *end = memchr(text.ptr, '\n', text.len);
+	struct slice name, value;
 
-		if (blank == NULL || end == NULL || end < blank)
-			return;
-		tell_line(sink, node, slice_of(text.ptr, (size_t)(blank - text.ptr)),
-		    slice_of(blank + 1, (size_t)(end - blank - 1)));
-		slice_advance(&text, (size_t)(end + 1 - text.ptr));
-	}
+	while (membership_next_stat(&text, &name, &value))
+		tell_line(sink, node, name, value);
 }
 
 static void
@@ -302,9 +346,9 @@ tell_node(struct stats_sink *sink, const struct cluster_worker *cw, const struct
 	ASSERT(a->state != ANSWER_AWAITED);
 	(void)snprintf(
 	    id, sizeof(id), "%016llx", (unsigned long long)topology_node(cw->topology, index)->id);
-	STAT_TEXT(id, TEXT, "", slice_of_string(id), "what the cluster knows the node by");
+	STAT_TEXT(id, TEXT, "", slice_of_string(id), "the node's ID in the cluster");
 	STAT_TEXT(state, TEXT, "", slice_of_string(state),
-	    "self, linked, or unreachable: then it has no other figures");
+	    "self or linked if the node is up; unreachable if it is down, in which case it has no other statistics");
 	tell_lines(sink, label, slice_of(a->text, a->len));
 }
 
@@ -320,10 +364,60 @@ tell_list(struct stats_sink *sink, const struct topology *t)
 		full = list;
 		list = slice_of(text, topology_write_plain(t, topology_epoch(t), text));
 	}
-	STAT_TEXT(topology, TEXT, "", list, "the list, without zones and marks of replaced nodes");
+	STAT_TEXT(topology, TEXT, "", list, "the topology, without zones and re-replication marks");
 	STAT_TEXT(full_topology, TEXT, "", full,
-	    "the list as nodes tell it to each other, if it has any");
+	    "the full topology, if it has zones or re-replication marks");
 	free(text);
+}
+
+/* Returns the zone whose failure would end the quorum; empty if there is none, or only one zone. */
+static struct slice
+majority_zone(const struct topology *t, const struct map_set *voters, uint64_t count)
+{
+	unsigned seats[TOPOLOGY_NODES_MAX] = {0};
+
+	for (unsigned i = 0; i < topology_count(t) && topology_zones(t) > 1; i++) {
+		const struct topology_node *node = topology_node(t, i);
+
+		if (map_set_has(voters, i) && ++seats[node->zone_index] > count / 2)
+			return node->zone.len > 0 ? node->zone : SLICE_LITERAL("(none)");
+	}
+	return SLICE_LITERAL("");
+}
+
+static void
+tell_voters(struct stats_sink *sink, const struct cluster_worker *cw)
+{
+	const struct topology *t = cw->topology;
+	const struct map_set voters = votes_voters(cw->cluster, t);
+	const struct stats_label *label = NULL;
+	char names[MAP_VOTERS_MAX * (TOPOLOGY_NAME_MAX + sizeof(",[]:65535"))];
+	size_t len = 0;
+
+	for (unsigned i = 0; i < topology_count(t); i++) {
+		const struct slice name = topology_node_name(t, i);
+
+		if (map_set_has(&voters, i))
+			len += (size_t)snprintf(names + len, sizeof(names) - len, "%s%.*s",
+			    len > 0 ? "," : "", (int)name.len, name.ptr);
+	}
+	STAT_TEXT(
+	    voter_names, TEXT, "", slice_of(names, len), "nodes that vote, separated by commas");
+	STAT_TEXT(voter_majority_zone, TEXT, "",
+	    majority_zone(t, &voters, votes_figures(cw->cluster).voters),
+	    "zone that holds a majority of the voters, if any: its failure stops all writes");
+}
+
+static void
+tell_coverage(struct stats_sink *sink, const struct cluster *cl)
+{
+	const struct stats_label *label = NULL;
+	char ratio[16];
+
+	(void)snprintf(ratio, sizeof(ratio), "%.4f",
+	    (double)load_relaxed(&cl->unserved_points) / COVERAGE_POINTS);
+	STAT_TEXT(unserved_ratio, GAUGE, "ratio", slice_of_string(ratio),
+	    "share of the keys that have no primary that this node can reach");
 }
 
 static void
@@ -336,14 +430,21 @@ tell_cluster(struct stats_sink *sink, const struct cluster_worker *cw)
 
 	if (cw->self != CLUSTER_NOT_LISTED)
 		self = topology_node_name(t, cw->self);
-	STAT_TEXT(cluster_id, TEXT, "", o->cluster, "name of the cluster");
-	STAT(epoch, GAUGE, "number", o->epoch, "epoch of the list of nodes");
-	STAT_TEXT(ring, TEXT, "", slice_of_string(ring_kind_name(o->kind)), "how keys are placed");
-	STAT(replicas, GAUGE, "copies", o->replicas, "copies of each item beside the primary's");
-	STAT(nodes, GAUGE, "nodes", topology_count(t), "nodes in the list");
-	STAT_TEXT(self, TEXT, "", self, "name of this node, where it is in the list");
+	STAT_TEXT(cluster_id, TEXT, "", o->cluster, "cluster name");
+	STAT(epoch, GAUGE, "number", o->epoch, "topology epoch");
+	STAT_TEXT(
+	    ring, TEXT, "", slice_of_string(ring_kind_name(o->kind)), "consistent hashing scheme");
+	STAT(replicas, GAUGE, "copies", o->replicas,
+	    "replicas per item, in addition to the primary");
+	STAT(nodes, GAUGE, "nodes", topology_count(t), "nodes in the topology");
+	STAT_TEXT(self, TEXT, "", self, "this node's name, if it is in the topology");
 	tell_list(sink, t);
 	tell_job(sink, &cw->cluster->job);
+	tell_voters(sink, cw);
+	tell_coverage(sink, cw->cluster);
+	STAT_TEXT(upgrade_phase, TEXT, "",
+	    slice_of_string(compat_phase_name(compat_phase(compat_state(cw->cluster)))),
+	    "unmarked; marked once nodes of 0.2.0 are rejected; dropping or closed after ringctl downgrade");
 }
 
 void
@@ -420,7 +521,8 @@ membership_stats(struct conn *c)
 		if (i == w->cluster->self) {
 			a->len = write_figures(w, a->text);
 			a->state = ANSWER_HERE;
-		} else if (ask(w, i, a)) {
+		} else if (membership_ask_stats(
+			       link_to(w, i), &a->pending_call, SLICE_LITERAL(""))) {
 			cursor->awaited++;
 		} else {
 			a->state = ANSWER_NONE;

@@ -15,10 +15,13 @@
 #include "base/log.h"
 #include "server/core/server.h"
 #include "server/core/worker.h"
+#include "server/membership/coverage.h"
 #include "server/membership/discovery.h"
+#include "server/membership/idle.h"
 #include "server/membership/impl.h"
 #include "server/membership/joining.h"
 #include "server/membership/publish.h"
+#include "server/membership/recovery.h"
 #include "server/membership/release.h"
 #include "server/membership/votes.h"
 
@@ -49,10 +52,12 @@ thread_note_met(struct membership_thread *t)
 void
 thread_publish(struct membership_thread *t, struct topology *top)
 {
+	recovery_check_voters(t->cluster);
 	if (!publish_topology(t->cluster, top))
 		return;
 	t->votes.next = 0;
 	votes_tick(t);
+	compat_review(t);
 	dial_all_at_once(t);
 	thread_note_met(t);
 }
@@ -105,7 +110,9 @@ thread_publish_own(struct membership_thread *t, struct topology *top)
 {
 	/* Where this node does not know yet how the cluster decides, the list is made again later. */
 	if (votes_may_rule(t->cluster)) {
-		if (votes_rule(t->cluster))
+		/* A topology that is made from a disputed one would carry its marks along. */
+		if (votes_rule(t->cluster) &&
+		    load_relaxed(&t->cluster->disputed) != topology_epoch(t->cluster->topology))
 			votes_wish(t, top);
 		topology_free(&top);
 		return;
@@ -149,11 +156,15 @@ take_offer_to_vote(struct membership_thread *t, uint64_t from, struct topology *
 		topology_free(&top);
 		top = next;
 	}
-	if (from == 0)
+	if (from == 0) {
 		votes_wish(t, top);
-	else
-		known_told(&t->known, from, topology_epoch(top));
-	topology_free(&top);
+		topology_free(&top);
+		return;
+	}
+	known_told(&t->known, from, topology_epoch(top));
+	/* The keeper may skip this epoch, and an unknown topology would cost all items. */
+	history_learn(&t->cluster->history, topology_encode(top));
+	supervise_offer(t, top);
 }
 
 void
@@ -164,7 +175,7 @@ thread_take_offer(struct membership_thread *t, uint64_t from, struct slice bytes
 
 	ASSERT(membership_thread_is_own(t));
 	if (status != TOPOLOGY_OK) {
-		log_warn("a topology is refused: %s", topology_status_text(status));
+		log_warn("rejected a topology: %s", topology_status_text(status));
 		return;
 	}
 	if (votes_rule(t->cluster)) {
@@ -172,16 +183,20 @@ thread_take_offer(struct membership_thread *t, uint64_t from, struct slice bytes
 		return;
 	}
 	if (from == 0 && votes_may_rule(t->cluster)) {
-		log_warn("a new list of nodes is refused: this node has not met enough others yet");
+		log_warn(
+		    "rejected a new topology: this node has not connected to enough peers yet");
 		topology_free(&top);
 		return;
 	}
-	if (from == 0)
+	if (from == 0) {
+		t->votes.operators = topology_epoch(top);
 		settle_heed(t, top);
-	else
+		replace_heed(t, top);
+	} else {
 		known_told(&t->known, from, topology_epoch(top));
+	}
 	if (topology_settle_tie(&top, t->cluster->topology))
-		log_warn("two lists of nodes of epoch %llu: one of them is epoch %llu now",
+		log_warn("two different topologies have epoch %llu; one of them becomes epoch %llu",
 		    (unsigned long long)topology_epoch(top) - 1,
 		    (unsigned long long)topology_epoch(top));
 	if (topology_epoch(top) > topology_epoch(t->cluster->topology) && must_wait(t, top))
@@ -205,7 +220,8 @@ thread_renew_epoch(struct membership_thread *t)
 	if (given < due || given >> TOPOLOGY_EPOCH_SHIFT > epoch ||
 	    topology_renew(&next, present, epoch + 1) != TOPOLOGY_OK)
 		return;
-	log_info("most versions of epoch %llu are given: the next one begins with the same list",
+	log_info(
+	    "epoch %llu is running out of version numbers; starting a new epoch with the same topology",
 	    (unsigned long long)epoch);
 	thread_publish_own(t, next);
 }
@@ -222,18 +238,32 @@ on_tick(evutil_socket_t fd, short what, void *thread)
 	(void)what;
 	accept_resume(t);
 	known_tick(&t->known);
+	compat_tick(t);
 	discovery_tick(t);
 	join_tick(t);
 	joining_tick(t);
+	addresses_tick(t);
 	publish_postponed(t);
+	recovery_tick(t);
 	settle_tick(t);
+	diagnosis_tick(t);
 	settle_tell(t);
 	leave_tick(t);
 	replace_tick(t);
+	zone_tick(t);
+	coverage_tick(t);
+	secret_tick(t);
+	keeper_certs_tick(t);
+	detour_tick(t);
+	dial_report_hung(t);
+	supervise_tick(t);
 	votes_tick(t);
 	thread_renew_epoch(t);
 	(void)publish_reap(t->cluster);
+	t->ticks++;
 	for (uint32_t i = 0; i < server->worker_count; i++) {
+		if (!idle_needs_tick(server->workers[i], t->ticks))
+			continue;
 		store_relaxed(&server->workers[i]->cluster->tick, true);
 		worker_wake(server->workers[i]);
 	}
@@ -257,9 +287,11 @@ make_events(struct membership_thread *t)
 {
 	t->wake_fd = eventfd(0, EFD_NONBLOCK | EFD_CLOEXEC);
 	t->met_fd = eventfd(0, EFD_NONBLOCK | EFD_CLOEXEC);
+	t->settle.fd = eventfd(0, EFD_NONBLOCK | EFD_CLOEXEC);
+	t->leave.fd = eventfd(0, EFD_NONBLOCK | EFD_CLOEXEC);
 	t->base = event_base_new();
-	if (t->wake_fd < 0 || t->met_fd < 0 || t->base == NULL || !settle_init(t) ||
-	    !leave_init(t) || !votes_init(t))
+	if (t->wake_fd < 0 || t->met_fd < 0 || t->settle.fd < 0 || t->leave.fd < 0 ||
+	    t->base == NULL || !votes_init(t) || !addresses_init(t))
 		return false;
 	t->wake = event_new(t->base, t->wake_fd, EV_READ | EV_PERSIST, requests_on_wake, t);
 	t->tick = event_new(t->base, -1, EV_PERSIST, on_tick, t);
@@ -272,20 +304,22 @@ membership_thread_new(struct cluster *cl, char *error)
 {
 	struct membership_thread *t = calloc(1, sizeof(*t));
 
-	(void)snprintf(error, SETTINGS_ERROR_MAX, "no memory for the thread of the cluster");
+	(void)snprintf(error, SETTINGS_ERROR_MAX, "cannot start the cluster thread: out of memory");
 	if (t == NULL)
 		return NULL;
 	t->cluster = cl;
+	store_relaxed(&cl->catching_up, true); /* until leave_tick knows better */
 	t->wake_fd = t->met_fd = t->settle.fd = t->leave.fd = -1;
 	TAILQ_INIT(&t->accepted);
 	TAILQ_INIT(&t->dials);
 	known_init(&t->known, cl);
+	compat_review(t);
 	requests_init(t);
 	if (!open_port(t, error)) {
 		membership_thread_free(&t);
 		return NULL;
 	}
-	(void)snprintf(error, SETTINGS_ERROR_MAX, "no memory for the thread of the cluster");
+	(void)snprintf(error, SETTINGS_ERROR_MAX, "cannot start the cluster thread: out of memory");
 	if (!make_events(t))
 		membership_thread_free(&t);
 	else
@@ -299,6 +333,7 @@ thread_main(void *thread)
 	struct membership_thread *t = thread;
 
 	running = t;
+	t->known.begun = monotonic_ms();
 	(void)pthread_setname_np(pthread_self(), "cluster");
 	(void)event_base_dispatch(t->base);
 	return NULL;
@@ -336,17 +371,20 @@ membership_thread_free(struct membership_thread **thread)
 {
 	struct membership_thread *t = *thread;
 	struct event *events[] = {t->wake, t->tick};
-	int fds[] = {t->wake_fd, t->met_fd};
+	int fds[] = {t->wake_fd, t->met_fd, t->settle.fd, t->leave.fd};
 
 	ASSERT(!t->started);
 	*thread = NULL;
 	topology_free(&t->postponed);
 	accept_fini(t);
 	dial_fini(t);
+	addresses_fini(t);
+	tunnels_fini(t);
+	events_fini(&t->events);
 	join_fini(t);
-	settle_fini(t);
-	leave_fini(t);
+	loaders_fini(&t->loaders);
 	votes_fini(t);
+	keeper_certs_fini(&t->keeper_certs);
 	known_fini(&t->known);
 	requests_fini(t);
 	for (size_t i = 0; i < 2; i++)
@@ -354,7 +392,7 @@ membership_thread_free(struct membership_thread **thread)
 			event_free(events[i]);
 	if (t->base != NULL)
 		event_base_free(t->base);
-	for (size_t i = 0; i < 2; i++)
+	for (size_t i = 0; i < sizeof(fds) / sizeof(fds[0]); i++)
 		if (fds[i] >= 0)
 			(void)close(fds[i]);
 	free(t);

@@ -50,6 +50,11 @@ void membership_thread_offer(struct membership_thread *t, uint64_t from, struct 
 /* Asks for a job, by the BODY of a frame JOB. The rest is the same. */
 void membership_thread_ask_for_job(struct membership_thread *t, struct slice body);
 
+/* For the log: the operator at the address CLIENT is about to offer the topology BYTES, or to ask
+ * for a job if BYTES is empty. */
+void membership_thread_note_request(
+    struct membership_thread *t, const char *client, struct slice bytes);
+
 /* Has T's cluster take FRESH, which is T's from then on, for its secrets: see secret.h. */
 void membership_thread_renew_secret(struct membership_thread *t, struct secrets *fresh);
 

@@ -2,6 +2,7 @@
 #include "server/membership/votes.h"
 
 #include <errno.h>
+#include <limits.h>
 #include <openssl/ssl.h>
 #include <stdio.h>
 #include <string.h>
@@ -9,7 +10,7 @@
 #include "base/atomics.h"
 #include "base/log.h"
 #include "base/number.h"
-#include "cluster/agreement.h"
+#include "cluster/agreement/agreement.h"
 #include "cluster/frame.h"
 #include "server/core/server.h"
 #include "server/core/settings.h"
@@ -17,13 +18,19 @@
 #include "server/keeper/keeper.h"
 #include "server/membership/impl.h"
 #include "server/membership/publish.h"
+#include "server/membership/recovery.h"
 #include "server/membership/release.h"
+#include "server/membership/saved.h"
 
 /* How long a node may answer without most of the voters, in nanoseconds: with --failover=auto, and =fast. */
 #define LEASE_AUTO      UINT64_C(800000000)
 #define LEASE_FAST      UINT64_C(500000000)
 /* The same with an etcd, of which the others hear less often. */
 #define LEASE_AUTHORITY UINT64_C(1500000000)
+
+/* Nodes with logs wait --recover-wait for each other before they ask for their keys. The keeper
+ * waits so many seconds longer. */
+#define LOG_MARGIN 2u
 
 /* Between two looks at whether a vote is possible, in milliseconds. */
 #define LOOK_MS 100u
@@ -52,25 +59,52 @@ find_authority(struct etcd_options *e, const struct settings *settings, char *er
 	return false;
 }
 
-static uint64_t
-lease_of(const struct settings *s)
+bool
+votes_check(const struct settings *settings, char *error)
+{
+	struct etcd_options etcd;
+
+	return find_authority(&etcd, settings, error);
+}
+
+uint64_t
+votes_lease(const struct settings *s)
 {
 	if (s->authority != NULL)
 		return LEASE_AUTHORITY;
 	return s->failover == FAILOVER_FAST ? LEASE_FAST : LEASE_AUTO;
 }
 
-bool
-votes_start(struct cluster *cl, const struct settings *settings, bool to_syslog, char *error)
+/* How long the keeper waits for the saved items of other nodes, in nanoseconds. */
+static uint64_t
+save_wait_of(const struct settings *s)
 {
+	if (s->recover_wait == 0 || (s->memory_file == NULL && s->data_dir == NULL))
+		return 0;
+	return (s->recover_wait + (s->data_dir != NULL ? LOG_MARGIN : 0)) * UINT64_C(1000000000);
+}
+
+bool
+votes_start(
+    struct cluster *cl, const struct settings *settings, bool has_log, bool to_syslog, char *error)
+{
+	const uint64_t wait = save_wait_of(settings);
+	const bool loads = has_log ||
+	    (wait > 0 && settings->memory_file != NULL &&
+		store_saved_format(settings->memory_file) != 0);
+	char beside_file[PATH_MAX];
 	struct etcd_options etcd;
 	const struct keeper_options options = {.etcd = settings->authority != NULL ? &etcd : NULL,
 	    .node = cl->node_id,
 	    .incarnation = cl->incarnation,
-	    .lease = lease_of(settings),
+	    .lease = votes_lease(settings),
 	    .witness = settings->witness,
-	    .state_dir = settings->state_dir,
+	    .recover_wait = loads ? wait : 0,
+	    .save_wait = wait,
+	    .logs = settings->data_dir != NULL,
+	    .state_dir = saved_state_dir(settings, beside_file, sizeof(beside_file)),
 	    .list = topology_encode(cl->topology),
+	    .configured = settings->peers != NULL,
 	    .to_syslog = to_syslog,
 	    .confined = settings->drop_privileges};
 
@@ -78,8 +112,8 @@ votes_start(struct cluster *cl, const struct settings *settings, bool to_syslog,
 		return false;
 	if (settings->failover == FAILOVER_OFF || keeper_start(&cl->keeper, &options))
 		return true;
-	(void)snprintf(
-	    error, SETTINGS_ERROR_MAX, "cannot start the keeper of this node: %s", strerror(errno));
+	(void)snprintf(error, SETTINGS_ERROR_MAX,
+	    "cannot start the keeper (the failover agent): %s", strerror(errno));
 	return false;
 }
 
@@ -104,24 +138,50 @@ votes_may_rule(const struct cluster *cl)
 	return rule == KEEPER_VOTES || rule == KEEPER_UNKNOWN;
 }
 
+bool
+votes_await_bootstrap(const struct cluster *cl)
+{
+	uint32_t rule =
+	    cl->keeper.page != NULL ? load_relaxed(&cl->keeper.page->rule) : KEEPER_NONE;
+
+	return rule == KEEPER_LISTS || rule == KEEPER_UNKNOWN;
+}
+
 struct votes_figures
 votes_figures(const struct cluster *cl)
 {
 	const struct keeper_page *p = cl->keeper.page;
+	const bool down = load_relaxed(&cl->keeper.down);
 
 	if (p == NULL)
 		return (struct votes_figures){0};
 	return (struct votes_figures){
+	    .keeper_down = down,
+	    .state_dir_failed = load_relaxed(&p->state_dir_failed),
 	    .voters = load_relaxed(&p->voters),
-	    .voters_heard = load_relaxed(&p->voters_heard),
+	    .voters_heard = down ? 0 : load_relaxed(&p->voters_heard),
 	    .authority = load_relaxed(&p->authority),
-	    .lease_us = load_relaxed(&p->lease_us),
+	    .lease_us = down ? 0 : load_relaxed(&p->lease_us),
 	    .failovers = load_acquire(&p->failovers),
 	    .failover_node = load_relaxed(&p->failover_node),
 	    .failover_us = load_relaxed(&p->failover_us),
 	    .failover_ended = load_relaxed(&p->failover_ended),
 	    .failover_at = load_relaxed(&p->failover_at),
 	};
+}
+
+struct map_set
+votes_voters(const struct cluster *cl, const struct topology *t)
+{
+	const struct keeper_page *p = cl->keeper.page;
+	const uint32_t count = p != NULL ? load_acquire(&p->voters) : 0;
+	struct map_set voters = {{0}};
+	unsigned index;
+
+	for (uint32_t i = 0; i < count; i++)
+		if (topology_find_id(t, load_relaxed(&p->voter_nodes[i]), &index))
+			map_set_add(&voters, index);
+	return voters;
 }
 
 /* ---------------------------------------------------------------- to the keeper */
@@ -158,18 +218,6 @@ votes_wish(struct membership_thread *t, const struct topology *top)
 	(void)tell_list(t, KEEPER_WISH, top, false);
 }
 
-/* Takes WORD off the front of BODY. False where it does not begin with that. */
-static bool
-take_word(struct slice *body, const char *word)
-{
-	const size_t len = strlen(word);
-
-	if (body->len <= len || memcmp(body->ptr, word, len) != 0)
-		return false;
-	slice_advance(body, len);
-	return true;
-}
-
 void
 votes_ask_for_job(struct membership_thread *t, struct slice body)
 {
@@ -179,13 +227,13 @@ votes_ask_for_job(struct membership_thread *t, struct slice body)
 
 	if (!votes_rule(t->cluster))
 		return;
-	if (take_word(&body, "cancel ")) {
+	if (slice_take_prefix(&body, "cancel ")) {
 		m = begin(t, KEEPER_JOB);
 		if (number_parse_u64(body, &m->epoch))
 			(void)keeper_tell(&t->cluster->keeper, m, -1);
 		return;
 	}
-	returns = take_word(&body, "return ");
+	returns = slice_take_prefix(&body, "return ");
 	if (topology_decode(&goal, body) == TOPOLOGY_OK) {
 		(void)tell_list(t, KEEPER_JOB, goal, returns);
 		topology_free(&goal);
@@ -215,9 +263,25 @@ votes_ready(struct membership_thread *t)
 }
 
 void
+votes_wait_again(struct membership_thread *t)
+{
+	(void)keeper_tell(&t->cluster->keeper, begin(t, KEEPER_WAIT_AGAIN), -1);
+}
+
+void
 votes_leave(struct membership_thread *t)
 {
 	(void)keeper_tell(&t->cluster->keeper, begin(t, KEEPER_LEAVE), -1);
+}
+
+void
+votes_dead_links(struct membership_thread *t, const struct map_set *nodes)
+{
+	struct keeper_message *m = begin(t, KEEPER_DEAD_LINKS);
+
+	m->epoch = topology_epoch(t->cluster->topology);
+	m->nodes = *nodes;
+	(void)keeper_tell(&t->cluster->keeper, m, -1);
 }
 
 static void
@@ -263,6 +327,16 @@ votes_take_session(struct membership_thread *t, const struct session *s)
 	return t->cluster->keeper.page != NULL && keeper_tell(&t->cluster->keeper, m, s->fd);
 }
 
+bool
+votes_close_link(struct membership_thread *t, uint64_t node, bool outgoing)
+{
+	struct keeper_message *m = begin(t, KEEPER_UNLINK);
+
+	m->node = node;
+	m->flag = outgoing;
+	return keeper_tell(&t->cluster->keeper, m, -1);
+}
+
 /* Whether the nodes of the present list can decide what follows it. */
 static bool
 is_possible(const struct membership_thread *t)
@@ -288,12 +362,12 @@ tell_why_not(struct membership_thread *t)
 		return;
 	t->votes.explained = true;
 	log_write(s->given[SETTING_failover] ? LOG_LEVEL_WARN : LOG_LEVEL_INFO,
-	    "nodes that are gone keep their keys until `ringctl failover` gives them to others: %s",
+	    "automatic failover is off: %s. If a node goes down, run `ringctl failover NODE` to promote its replicas",
 	    agreement_suits(top, s->authority != NULL)
-		? "a node of the list has --failover=off, or is of version 0.1.0"
-		: topology_options(top)->replicas == 0 ? "there are no copies"
-		: s->authority != NULL                 ? "it takes two nodes to decide that"
-						       : "it takes three nodes to decide that");
+		? "a node has --failover=off or runs version 0.1.0"
+		: topology_options(top)->replicas == 0 ? "the cluster has no replicas"
+		: s->authority != NULL                 ? "it requires at least two nodes"
+						       : "it requires at least three nodes");
 }
 
 /* ---------------------------------------------------------------- from the keeper */
@@ -357,6 +431,25 @@ end_release(struct membership_thread *t)
 	v->reported = false;
 }
 
+/* Returns this node's topology for EPOCH, or NULL. The voters treat a node that it drains as
+ * drained by an operator, for good. So it drains no node of TOP unless an operator has done that. */
+static struct topology *
+renew_own(const struct membership_thread *t, const struct topology *top, uint64_t epoch)
+{
+	const struct topology *own = t->cluster->topology;
+	struct topology_node nodes[TOPOLOGY_NODES_MAX];
+	struct topology *next;
+	unsigned index;
+
+	for (unsigned i = 0; i < topology_count(own); i++) {
+		nodes[i] = *topology_node(own, i);
+		if (t->votes.operators != topology_epoch(own) &&
+		    topology_find_id(top, nodes[i].id, &index))
+			nodes[i].eligible |= topology_node(top, index)->eligible;
+	}
+	return topology_with_nodes(&next, own, nodes, epoch) == TOPOLOGY_OK ? next : NULL;
+}
+
 /* The voters have decided TOP, and this node goes by another list of the same epoch: an operator's, which was made at the same time.
  * That becomes the next one. Until then this node answers for no keys, since others go by TOP. */
 static void
@@ -367,13 +460,25 @@ dispute(struct membership_thread *t, const struct topology *top)
 	struct topology *again;
 
 	if (topology_digest(top) == topology_digest(cl->topology) ||
-	    topology_renew(&again, cl->topology, epoch + 1) != TOPOLOGY_OK)
+	    (again = renew_own(t, top, epoch + 1)) == NULL)
 		return;
-	log_warn("two lists of nodes of epoch %llu: this node's becomes epoch %llu",
+	log_warn("two different topologies have epoch %llu; this node's becomes epoch %llu",
 	    (unsigned long long)epoch, (unsigned long long)epoch + 1);
 	store_relaxed(&cl->disputed, epoch);
 	votes_wish(t, again);
 	topology_free(&again);
+}
+
+/* The voters are behind this node, which may have its topology from a memory file that is newer
+ * than their state. It can follow them only after they have passed its epoch. */
+static void
+urge_voters(struct membership_thread *t, const struct topology *top)
+{
+	struct topology *next = NULL;
+
+	if (topology_renew(&next, top, topology_epoch(top) + 1) == TOPOLOGY_OK)
+		votes_wish(t, next);
+	topology_free(&next);
 }
 
 static void
@@ -381,9 +486,8 @@ note_job(struct membership_thread *t, const struct keeper_message *m)
 {
 	struct slice goal = slice_of(m->text + m->length - m->goal, m->goal);
 
-	if (job_board_write(&t->cluster->job, m->job, m->job_state, goal) && m->job > 0)
-		log_info("job %llu, a change of the list of nodes: %s", (unsigned long long)m->job,
-		    job_state_name(m->job_state));
+	if (job_board_write(&t->cluster->job, m->job, m->job_state, goal))
+		events_on_job(t, m->job, m->job_state, goal);
 }
 
 static void
@@ -392,15 +496,24 @@ on_follow(struct membership_thread *t, const struct keeper_message *m)
 	uint64_t epoch = topology_epoch(t->cluster->topology);
 	struct topology *top;
 
-	if (m->epoch >= epoch &&
-	    topology_decode(&top, slice_of(m->text, m->length - m->goal)) == TOPOLOGY_OK) {
+	if (topology_decode(&top, slice_of(m->text, m->length - m->goal)) != TOPOLOGY_OK) {
+		top = NULL;
+	} else if (m->epoch < epoch) {
+		urge_voters(t, top);
+	} else {
+		compat_on_map(t, top, &m->nodes);
+		recovery_on_follow(t, m, top);
 		if (m->epoch > epoch) {
+			t->events.decision = m;
 			thread_publish(t, top);
+			t->events.decision = NULL;
+			top = NULL;
 		} else {
 			dispute(t, top);
-			topology_free(&top);
 		}
+		t->cluster->resumes_from = NULL;
 	}
+	topology_free(&top);
 	/* Who reads that a job is done finds the list with which it has ended. */
 	note_job(t, m);
 	settle_on_vote(t, m->flag);
@@ -426,8 +539,7 @@ on_message(evutil_socket_t fd, short what, void *thread)
 	}
 	if (!ended)
 		return;
-	log_error(
-	    "the keeper of this node has ended: the node owns no keys until it is started again");
+	supervise_keeper_exited(t);
 	(void)event_del(t->votes.hear);
 }
 
@@ -472,4 +584,5 @@ votes_fini(struct membership_thread *t)
 	if (t->votes.hear != NULL)
 		event_free(t->votes.hear);
 	topology_free(&t->votes.released);
+	supervise_fini(t);
 }

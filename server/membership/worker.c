@@ -6,9 +6,14 @@
 #include "base/atomics.h"
 #include "server/core/server.h"
 #include "server/core/worker.h"
+#include "server/fanout/fanout.h"
+#include "server/forward/filled.h"
 #include "server/forward/forward.h"
 #include "server/link/cluster.h"
 #include "server/link/link.h"
+#include "server/membership/compat.h"
+#include "server/membership/downgrade.h"
+#include "server/membership/idle.h"
 #include "server/membership/membership.h"
 #include "server/membership/publish.h"
 #include "server/membership/release.h"
@@ -17,6 +22,8 @@
 #include "server/replicate/attach.h"
 #include "server/replicate/replicate.h"
 #include "server/replicate/wait.h"
+#include "server/txn/txn.h"
+#include "server/warm/warm.h"
 
 bool
 membership_worker_init(struct worker *w)
@@ -28,15 +35,20 @@ membership_worker_init(struct worker *w)
 		return false;
 	w->cluster = cw;
 	cw->cluster = w->server->cluster;
+	if (load_acquire(&cw->cluster->withheld))
+		cw->standing = CLUSTER_WAITS;
 	publish_take(cw);
 	publish_taken(cw);
-	return links_update(w) && forward_init(w) && replicate_worker_start(w);
+	return links_update(w) && forward_init(w) && txn_worker_init(w) && fanout_init(w) &&
+	    replicate_worker_start(w);
 }
 
 void
 membership_worker_fini(struct worker *w)
 {
 	ASSERT(worker_is_own(w) && TAILQ_EMPTY(&w->conns));
+	fanout_fini(w);
+	txn_worker_fini(w);
 	forward_fini(w);
 	replicate_worker_stop(w);
 	links_free(w);
@@ -49,18 +61,27 @@ static void
 take_topology(struct worker *w)
 {
 	struct cluster_worker *cw = w->cluster;
-	bool released = cw->next != NULL, owned = cluster_has_keys(cw);
+	const struct topology *before = cw->topology;
+	bool released = cw->next != NULL;
 
+	/* Waits that are met by now must not fail because their keys move. */
+	wait_check_all(w);
 	publish_take(cw);
+	idle_update(w);
 	(void)links_update(w);
 	forward_turn_begin(w);
+	filled_follow(w, before);
+	if (votes_rule(cw->cluster)) {
+		wait_on_topology(w, before);
+		forward_on_topology(w, before);
+	}
 	replicate_on_topology(w);
-	if (votes_rule(cw->cluster) && (released || (owned && !cluster_has_keys(cw))))
-		wait_lose_keys(w);
 	if (load_relaxed(&w->cluster->cluster->made) == topology_epoch(w->cluster->topology))
 		links_tell_topology(w);
 	else if (released)
 		links_tell_epoch(w);
+	if (w->server->warm != NULL)
+		warm_on_topology(w);
 	publish_taken(w->cluster);
 }
 
@@ -76,28 +97,18 @@ show_life(struct worker *w)
 	keeper_beat(cw->cluster->keeper.page, w->id);
 }
 
-/* Whether W may have stood still until its lease was over. What it has to do was asked before that: the next owner may have
- * changed the keys since. */
-static bool
-lease_has_ended(const struct worker *w)
-{
-	return w->lease_over || (w->lease != NULL && !answer_may_leave(w->lease, w->lease_epoch));
-}
-
 void
 membership_turn_begin(struct worker *w)
 {
 	struct cluster_worker *cw = w->cluster;
-	bool kept = cw->cluster->keeper.page != NULL;
 
 	ASSERT(worker_is_own(w));
 	cw->now = 0;
 	if (unlikely(publish_is_due(cw))) {
 		take_topology(w);
-		if (kept)
-			standing_look(w);
+		standing_look(w);
 	}
-	if (unlikely(lease_has_ended(w)) || unlikely(cw->standing != CLUSTER_ANSWERS))
+	if (unlikely(worker_lease_has_ended(w)) || unlikely(cw->standing != CLUSTER_ANSWERS))
 		standing_look(w);
 	if (unlikely(cw->stale != NULL) &&
 	    replicate_marked_epoch(cw->cluster->replicate) == topology_epoch(cw->topology)) {
@@ -107,14 +118,19 @@ membership_turn_begin(struct worker *w)
 	replicate_on_turn_begin(w);
 	if (unlikely(load_relaxed(&cw->tick))) {
 		store_relaxed(&cw->tick, false);
-		if (kept) {
+		if (cw->cluster->keeper.page != NULL)
 			show_life(w);
-			standing_look(w);
-		}
+		standing_look(w);
 		release_take(w);
+		idle_update(w);
 		links_tick(w);
 		replicate_on_tick(w);
 		forward_tick(w);
+		txn_tick(w);
+		downgrade_tick(w);
+		fanout_tick(w);
+		if (w->server->warm != NULL)
+			warm_tick(w);
 	}
 }
 
@@ -125,8 +141,13 @@ membership_turn_end(struct worker *w)
 	bool left;
 
 	ASSERT(worker_is_own(w));
+	if (unlikely(w->cluster->compat_told != load_relaxed(&w->server->compat)))
+		compat_tell(w);
 	left = replicate_on_turn_end(w);
 	forward_turn_end(w);
+	txn_turn_end(w);
 	links_flush(w);
+	if (unlikely(w->commit.due))
+		commit_turn_end(w);
 	return unlikely(left) ? replicate_next_turn(w->cluster->replicate) : WORKER_WAITS;
 }

@@ -6,9 +6,9 @@
  *	                <-- DIFFER(partitions) --
  *	lists its items of these partitions        likewise
  *	                <-- LIST, COMPARED(lists) -->
- *	asks for the items listed that are newer than its own
+ *	asks for the listed items that it needs
  *	                <-- WANT -->               answered with DATA
- *	reports each item listed that was deleted
+ *	reports each listed item that must go
  *	                <-- GONE -->
  *	                <-- COMPARED(wants) -->    has asked for all that it wants
  *	                <-- COMPARED(sent) -->     has sent all that the other wanted: over
@@ -56,8 +56,13 @@
 #define QUEUE_BYTES ((size_t)4 << 20)
 #define QUEUE_LISTS ((size_t)256 << 10)
 
-/* A flag of DIGESTS and DIFFER: the sender answers each LIST frame. */
-enum { ROUND_ANSWERS = 1 };
+enum {
+	ROUND_ANSWERS = 1,    /* a flag of DIGESTS and DIFFER: the sender answers each LIST frame */
+	ROUND_BACKGROUND = 2, /* a flag of DIGESTS */
+};
+
+/* The clocks of two nodes may differ by so many seconds when an item expires. */
+#define EXPIRY_SKEW 2u
 
 /* What a COMPARED frame says in its one byte: the sender has listed all,
  * asked for all, sent all. */
@@ -73,9 +78,9 @@ enum anti_entropy_state {
 /* One round, of one session. */
 struct anti_entropy {
 	struct replica_session *session;
-	bool initiator;
+	struct lacks_round round;
 	bool repeat;    /* something is left for another round */
-	uint64_t epoch; /* of the placement when it began */
+	uint64_t seqno; /* of the store when it began: later writes may still be in flight */
 	enum anti_entropy_state state;
 	bool ends_sent[END_KINDS], ends_received[END_KINDS];
 	bool answers;        /* the peer answers each LIST frame */
@@ -99,29 +104,20 @@ struct anti_entropy {
 /* ---------------------------------------------------------------- begin and end */
 
 void
-anti_entropy_due(struct replicate_peer *peer)
-{
-	if (load_relaxed(&peer->compared) != 0 || load_relaxed(&peer->due_since) == 0)
-		store_relaxed(&peer->due_since, peer->transport->clock());
-}
-
-void
-anti_entropy_request(struct replicate_peer *peer)
-{
-	anti_entropy_due(peer);
-	store_relaxed(&peer->compared, 0);
-	(void)add_relaxed(&peer->anti_entropy_wanted, 1);
-}
-
-void
 anti_entropy_repeat(struct replica_session *session)
 {
 	ASSERT(replicate_worker_is_own(session->worker));
 	session->anti_entropy->repeat = true;
 }
 
+bool
+anti_entropy_is_outdated(const struct replica_session *session)
+{
+	return session->anti_entropy->round.epoch < placement_since(session->worker, session->node);
+}
+
 static struct anti_entropy *
-anti_entropy_new(struct replica_session *session, uint64_t seed, bool initiator)
+anti_entropy_new(struct replica_session *session, uint64_t seed, bool initiator, bool background)
 {
 	struct anti_entropy *ae = calloc(1, sizeof(*ae));
 
@@ -130,15 +126,16 @@ anti_entropy_new(struct replica_session *session, uint64_t seed, bool initiator)
 		free(ae);
 		return NULL;
 	}
-	ae->initiator = initiator;
+	ae->round = (struct lacks_round){.initiator = initiator, .background = background};
 	ae->session = session;
 	ae->inbox.session = session;
 	ae->inbox.initiator = initiator;
-	ae->epoch = session->worker->placement.epoch;
+	ae->seqno = store_seqno(session->worker->replicate->store);
 	digest_init(&ae->mine, seed);
 	session->anti_entropy = ae;
-	(void)add_relaxed(&session->peer->rounds, 1);
-	bump_relaxed(&session->counts.comparisons, 1);
+	lacks_round_begin(session, &ae->round);
+	if (!background)
+		bump_relaxed(&session->counts.comparisons, 1);
 	return ae;
 }
 
@@ -149,21 +146,35 @@ anti_entropy_free(struct replica_session *session)
 
 	stream_rewind(session, &ae->stream);
 	backlog_fini(&ae->queue);
+	lacks_round_end(session, &ae->round);
 	free(ae);
-	(void)add_relaxed(&session->peer->rounds, UINT64_MAX);
 	session->anti_entropy = NULL;
 }
 
 void
-anti_entropy_begin(struct replica_session *session)
+anti_entropy_begin(struct replica_session *session, bool background)
 {
 	uint64_t seed = add_relaxed(&session->worker->replicate->random, 0x9e3779b97f4a7c15u);
 
 	ASSERT(session->worker->id == 0 && session->outgoing && session_is_up(session));
-	store_relaxed(
-	    &session->peer->anti_entropy_begun, load_relaxed(&session->peer->anti_entropy_wanted));
-	if (anti_entropy_new(session, seed, true) == NULL)
+	ASSERT(!anti_entropy_runs(session, false));
+	anti_entropy_abort(session);
+	if (anti_entropy_new(session, seed, true, background) == NULL)
 		anti_entropy_request(session->peer);
+}
+
+bool
+anti_entropy_runs(const struct replica_session *session, bool background)
+{
+	return session->anti_entropy != NULL &&
+	    session->anti_entropy->round.background == background;
+}
+
+void
+anti_entropy_repaired(struct replica_session *session, uint64_t seqno)
+{
+	if (anti_entropy_runs(session, true) && seqno <= session->anti_entropy->seqno)
+		bump_relaxed(&session->counts.differences, 1);
 }
 
 void
@@ -173,7 +184,7 @@ anti_entropy_abort(struct replica_session *session)
 
 	if (ae == NULL)
 		return;
-	if (ae->initiator || ae->ends_sent[END_SENT])
+	if (!ae->round.background && (ae->round.initiator || ae->ends_sent[END_SENT]))
 		anti_entropy_request(session->peer);
 	anti_entropy_free(session);
 }
@@ -193,13 +204,7 @@ send_frame(struct anti_entropy *ae, enum frame_type type, const void *body, size
 {
 	uint8_t flags = type == FRAME_DIFFER ? ROUND_ANSWERS : 0;
 
-	char *to = transport_of(ae)->frame(ae->session->link, n);
-
-	if (to == NULL)
-		return false;
-	memcpy(to, body, n);
-	transport_of(ae)->frame_end(ae->session->link, type, flags, ae->mine.seed, to + n);
-	return true;
+	return replica_session_send(ae->session, type, flags, ae->mine.seed, body, n);
 }
 
 static bool
@@ -207,7 +212,7 @@ send_digests(struct anti_entropy *ae)
 {
 	char *body = transport_of(ae)->frame(ae->session->link, DIGEST_BODY);
 
-	ASSERT(ae->initiator && ae->state == ANTI_ENTROPY_DIGESTS);
+	ASSERT(ae->round.initiator && ae->state == ANTI_ENTROPY_DIGESTS);
 	if (body == NULL)
 		return false;
 	for (unsigned i = 0; i < DIGEST_PARTS; i++) {
@@ -215,8 +220,9 @@ send_digests(struct anti_entropy *ae)
 
 		memcpy(body + sizeof(part) * i, &part, sizeof(part));
 	}
-	transport_of(ae)->frame_end(
-	    ae->session->link, FRAME_DIGESTS, ROUND_ANSWERS, ae->mine.seed, body + DIGEST_BODY);
+	transport_of(ae)->frame_end(ae->session->link, FRAME_DIGESTS,
+	    ROUND_ANSWERS | (ae->round.background ? ROUND_BACKGROUND : 0), ae->mine.seed,
+	    body + DIGEST_BODY);
 	return true;
 }
 
@@ -241,7 +247,7 @@ send_differ(struct anti_entropy *ae)
 	struct digest_set set;
 	unsigned differing = digest_differ(&ae->mine, &ae->theirs, &ae->differing);
 
-	ASSERT(!ae->initiator && ae->state == ANTI_ENTROPY_DIGESTS);
+	ASSERT(!ae->round.initiator && ae->state == ANTI_ENTROPY_DIGESTS);
 	for (unsigned i = 0; i < DIGEST_PARTS / 64; i++)
 		set.bits[i] = htole64(ae->differing.bits[i]);
 	if (send_frame(ae, FRAME_DIFFER, &set, sizeof(set)))
@@ -280,7 +286,7 @@ digest_visit(void *context, const struct store_key *key, const struct store_view
 	struct digest_item item;
 
 	(void)id;
-	if (compare_describe(ae->session, ae->initiator, key, view, &item))
+	if (compare_describe(ae->session, ae->round.initiator, key, view, &item))
 		digest_add(&ae->mine, &item);
 }
 
@@ -293,8 +299,9 @@ list_visit(void *context, const struct store_key *key, const struct store_view *
 
 	(void)id;
 	if (!digest_set_has(&ae->differing, part) ||
-	    !compare_describe(ae->session, ae->initiator, key, view, &item))
+	    !compare_describe(ae->session, ae->round.initiator, key, view, &item))
 		return;
+	compare_add_trust(ae->session, &item);
 	if (ae->listed + LISTED_HEAD + key->len > LIST_BODY)
 		ae->repeat = true;
 	else
@@ -374,6 +381,20 @@ receive_want(struct replica_session *session, const struct frame *frame)
 
 /* ---------------------------------------------------------------- what the peer reports */
 
+/* Whether the item of KEY is about to expire, which the peer may have seen first. */
+static bool
+expires_now(struct store *st, const struct store_key *key)
+{
+	struct store_entry entry;
+	bool expires;
+
+	store_enter(st, key, &entry);
+	expires = entry.found && entry.view.exptime != 0 &&
+	    entry.view.exptime <= store_clock(st) + EXPIRY_SKEW;
+	store_leave(&entry);
+	return expires;
+}
+
 /* The body is a key that was deleted, the id the sequence number up to which its items are gone. A
  * peer with an older topology by which the two shared something else does not count: the round that comes with the new
  * one will tell. */
@@ -383,7 +404,7 @@ receive_gone(struct replica_session *session, const struct frame *frame)
 	struct replicate_worker *w = session->worker;
 	struct slice name = frame->body;
 	struct store_key key;
-	bool deleted;
+	bool deleted, silent;
 
 	if (name.len == 0 || name.len > STORE_KEY_MAX || frame->id == 0 ||
 	    frame->id > STORE_SEQNO_MAX)
@@ -391,10 +412,16 @@ receive_gone(struct replica_session *session, const struct frame *frame)
 	if (frame->epoch < placement_since(w, session->node))
 		return true;
 	key = store_key(w->replicate->store, name.ptr, name.len);
-	replicate_applying = true;
-	deleted = apply_delete(w->replicate, &key, frame->id);
-	replicate_applying = false;
-	if (deleted && placement_is_primary(w, name, w->placement.self))
+	silent = anti_entropy_runs(session, true) && !expires_now(w->replicate->store, &key);
+	if (frame->flags & GONE_UNTRUSTED)
+		deleted = apply_drop(w->replicate, &key, frame->id, frame->id - 1);
+	else
+		deleted = apply_delete(w->replicate, &key, frame->id);
+	if (deleted && silent)
+		anti_entropy_repaired(session, frame->id);
+	/* Two nodes may each take itself for the primary. The other's distrust is no deletion. */
+	if (deleted && !(frame->flags & GONE_UNTRUSTED) &&
+	    placement_is_primary(w, name, w->placement.self))
 		mutation_propagate(w, BACKLOG_DELETE, name, frame->id);
 	return true;
 }
@@ -405,11 +432,11 @@ receive_digests(struct replica_session *session, const struct frame *frame)
 {
 	struct anti_entropy *ae = session->anti_entropy;
 
-	if (frame->body.len != DIGEST_BODY || (ae != NULL && ae->initiator))
+	if (frame->body.len != DIGEST_BODY || (ae != NULL && ae->round.initiator))
 		return false;
 	if (ae != NULL)
 		anti_entropy_free(session);
-	ae = anti_entropy_new(session, frame->id, false);
+	ae = anti_entropy_new(session, frame->id, false, frame->flags & ROUND_BACKGROUND);
 	if (ae == NULL)
 		return false;
 	ae->answers = frame->flags & ROUND_ANSWERS;
@@ -479,7 +506,7 @@ static void
 continue_walk(struct anti_entropy *ae, uint64_t until)
 {
 	if (ae->state == ANTI_ENTROPY_DIGESTS && walk(ae, digest_visit, until)) {
-		if (!ae->initiator)
+		if (!ae->round.initiator)
 			send_differ(ae);
 		else if (send_digests(ae))
 			ae->state = ANTI_ENTROPY_WAITS;
@@ -506,26 +533,14 @@ answer_peer(struct anti_entropy *ae, uint64_t until)
 	bump_relaxed(&session->counts.compared_sent, session->counts.sent - sent);
 }
 
-/* The round is complete. The nodes are equal as of its epoch, and of those since that changed nothing
- * between them, unless something is left for another round. */
 static void
 finish(struct anti_entropy *ae)
 {
 	struct replica_session *session = ae->session;
-	struct replicate_peer *peer = session->peer;
-	const struct replicate_worker *w = session->worker;
-	bool lasts = ae->epoch >= placement_since(w, session->node);
-	bool again = ae->repeat || ae->inbox.failed || ae->inbox.leaves;
 
-	store_relaxed(&peer->listed, ae->epoch);
-	store_relaxed(&peer->left_to_others, ae->inbox.leaves);
-	if (again)
-		anti_entropy_request(peer);
-	else
-		store_relaxed(&peer->caught_up, ae->epoch);
-	if (!again &&
-	    load_relaxed(&peer->anti_entropy_wanted) == load_relaxed(&peer->anti_entropy_begun))
-		store_relaxed(&peer->compared, lasts ? w->placement.epoch : ae->epoch);
+	lacks_round_finish(session, &ae->round, ae->repeat || ae->inbox.failed, ae->inbox.leaves);
+	if (ae->round.background)
+		bump_relaxed(&session->counts.checks, 1);
 	anti_entropy_free(session);
 }
 
@@ -533,7 +548,10 @@ finish(struct anti_entropy *ae)
 static bool
 waits_for_marks(const struct anti_entropy *ae)
 {
-	return ae->state == ANTI_ENTROPY_DIGESTS && ae->session->worker->placement.stale != NULL;
+	const struct replicate_worker *w = ae->session->worker;
+
+	return (ae->state == ANTI_ENTROPY_DIGESTS && w->placement.stale != NULL) ||
+	    load_acquire(&w->replicate->suspended) || replicate_discards(w->replicate);
 }
 
 void

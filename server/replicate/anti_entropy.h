@@ -1,32 +1,34 @@
-/* server/replicate/anti_entropy.h: rounds in which two nodes compare what both hold, and each gets
- * what the other has newer.
+/* server/replicate/anti_entropy.h: rounds in which two nodes compare what both hold, and repair
+ * differences by the source rule (cluster/agreement/source.h).
  *
  * A round runs on one link. The node that wants one begins it on an outgoing session of its worker
  * 0. The other node may begin one of its own at the same time, on a link that it has made.
  *
- * All calls but the first two are the worker's thread's.
+ * A background round looks for differences that no event has announced. Both nodes work on it only
+ * at ticks, and count what it repairs.
+ *
+ * All calls are the worker's thread's.
  */
 #ifndef SERVER_REPLICATE_ANTI_ENTROPY_H
 #define SERVER_REPLICATE_ANTI_ENTROPY_H
 
 #include <stdbool.h>
+#include <stdint.h>
 
 #include "cluster/frame.h"
+#include "server/replicate/lacks.h"
 
 struct replica_session;
-struct replicate_peer;
 
-/* Notes since when a comparison with PEER is due, for the figures. To be called before the epoch of the
- * placement or PEER's COMPARED says so. Any thread. */
-void anti_entropy_due(struct replicate_peer *peer);
+/* Begins a round on SESSION, which is outgoing and up, in place of a background round if there is
+ * one. If memory is out it requests another. */
+void anti_entropy_begin(struct replica_session *session, bool background);
 
-/* Asks for a round with PEER, because changes may be missing there or here. Worker 0 begins it at
- * one of its next ticks; requests until then are one. Any thread. */
-void anti_entropy_request(struct replicate_peer *peer);
+/* Whether SESSION has a round of that kind. */
+bool anti_entropy_runs(const struct replica_session *session, bool background);
 
-/* Begins a round on SESSION, which is outgoing and up and has none. Where memory is out
- * it asks for another. */
-void anti_entropy_begin(struct replica_session *session);
+/* A record of the round on SESSION has replaced or added an item with the version SEQNO. */
+void anti_entropy_repaired(struct replica_session *session, uint64_t seqno);
 
 /* Continues the round on SESSION until the time UNTIL on the transport's clock, or until the peer must do something
  * first. The round may be over then. */
@@ -41,6 +43,9 @@ bool anti_entropy_receive(struct replica_session *session, const struct frame *f
 
 /* The placement has changed: the round on SESSION, which has one, is followed by another. */
 void anti_entropy_repeat(struct replica_session *session);
+
+/* Whether the round on SESSION began before the last change in what the two nodes share. */
+bool anti_entropy_is_outdated(const struct replica_session *session);
 
 /* Gives up the round on SESSION, if there is one. Asks for another where this node began it, or
  * where the peer may take it for complete. */

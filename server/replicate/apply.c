@@ -6,8 +6,8 @@
  * the links of different workers, bear stamps that tell which one is later. The table of stamps has
  * a fixed size; a stamp that it has forgotten counts as lower.
  *
- * A replica never passes a record on. The observer is silent while records are applied
- * (replicate_applying), but for evictions, which hit other keys.
+ * A replica never passes a record on. Records are applied with the origin STORE_FROM_PEER, which
+ * the observer ignores. Evictions that make room for a record hit other keys, and are reported.
  */
 #include "server/replicate/apply.h"
 
@@ -17,11 +17,13 @@
 #include "base/atomics.h"
 #include "base/probes.h"
 #include "server/replicate/anti_entropy.h"
+#include "server/replicate/compare.h"
 #include "server/replicate/mutation.h"
 #include "server/replicate/placement.h"
 #include "server/replicate/session.h"
 #include "server/replicate/state.h"
 #include "server/replicate/wall_clock.h"
+#include "slab/flush.h"
 
 /* The marks that a record can change. The others are fixed when an item is made. */
 #define MARKS_MUTABLE (STORE_STALE | STORE_WON)
@@ -37,10 +39,27 @@ struct apply_context {
 	bool anti_entropy;      /* the record belongs to a round of anti-entropy */
 	bool self_is_primary;   /* this node is the primary of the key */
 	bool sender_is_primary; /* the peer is; only then its stamps count */
+	bool late;              /* the peer was the primary in the previous epoch, and is not now */
 	uint64_t deleted;       /* the tombstone of the key, where is_newer has looked */
 };
 
 /* ---------------------------------------------------------------- sets */
+
+/* Whether a record may fill a key that has no item here. A later write may have expired or been
+ * evicted already: of the primary's records the stamps tell that, of others the source rule. */
+static bool
+may_fill(const struct apply_context *ctx)
+{
+	const struct replicate_worker *w = ctx->session->worker;
+
+	if (ctx->late || ctx->self_is_primary) {
+		const struct source_memory memory = {
+		    ctx->deleted, lacks_forgotten(ctx->session, ctx->record->key)};
+
+		return source_may_fill(ctx->record->seqno, &memory);
+	}
+	return tombstone_find(w->replicate->stamps, ctx->key.hash) <= ctx->record->stamp;
+}
 
 /* The last question before the item of a record is stored, or touched: whether the record is later
  * than the tombstone and, where it has the sequence number of the present item, later than the last
@@ -54,7 +73,7 @@ is_newer(void *context, const struct store_entry *entry)
 	const struct record *record = ctx->record;
 
 	ctx->deleted = tombstone_find(r->deleted, ctx->key.hash);
-	if (ctx->deleted >= record->seqno)
+	if (ctx->deleted >= record->seqno || (!entry->found && !may_fill(ctx)))
 		return false;
 	if (entry->found && store_view_seqno(&entry->view) == record->seqno) {
 		if (!ctx->sender_is_primary ||
@@ -70,11 +89,17 @@ is_newer(void *context, const struct store_entry *entry)
 static struct store_head
 head_of(const struct replica_session *session, const struct record *record)
 {
-	return (struct store_head){.flags = record->flags,
-	    .exptime = expiry_from_wall(session->worker->replicate, session, record->expiry),
+	const struct replicate *r = session->worker->replicate;
+	struct store_head head = {.flags = record->flags,
 	    .size = record->size,
 	    .versioned = record->version != 0,
 	    .tagged = record->marks & STORE_TAGGED};
+
+	if (record->in_ms)
+		expiry_ms_from_record(r, session, record, &head);
+	else
+		head.exptime = expiry_from_wall(r, session, record->expiry);
+	return head;
 }
 
 static void
@@ -86,6 +111,20 @@ count_result(struct replica_session *session, enum store_result result)
 		bump_relaxed(&session->counts.stale, 1);
 	else
 		bump_relaxed(&session->counts.refused, 1);
+}
+
+/* The item of a record cannot be stored. The value that it overwrites must not stay, and the
+ * primary must not count this node as a replica that has the write. */
+static void
+refuse(const struct apply_context *ctx, enum store_result why)
+{
+	(void)apply_delete(ctx->session->worker->replicate, &ctx->key, ctx->record->seqno - 1);
+	ctx->session->ack.refuses |= !ctx->anti_entropy;
+	/* What the primary lacks is deleted. Replicas would otherwise pass the item back and forth. */
+	if (ctx->anti_entropy && ctx->self_is_primary)
+		(void)replica_session_send_gone(
+		    ctx->session, ctx->record->key, ctx->record->seqno, GONE_UNTRUSTED);
+	count_result(ctx->session, why);
 }
 
 /* Asks for a round of anti-entropy with the key's primary. One replica has got the item from
@@ -116,8 +155,11 @@ put(struct apply_context *ctx, struct store_pending *pending)
 {
 	struct store *st = ctx->session->worker->replicate->store;
 	const struct record *record = ctx->record;
-	struct store_newer newer = {
-	    .seqno = record->seqno, .or_equal = true, .guard = is_newer, .guard_context = ctx};
+	struct store_newer newer = {.seqno = record->seqno,
+	    .or_equal = true,
+	    .guard = is_newer,
+	    .guard_context = ctx,
+	    .origin = STORE_FROM_PEER};
 	struct store_put how = {.mode = STORE_SET,
 	    .newer = &newer,
 	    .version = record->version,
@@ -125,10 +167,18 @@ put(struct apply_context *ctx, struct store_pending *pending)
 	uint64_t version;
 	enum store_result result = store_put(st, &ctx->key, pending, &how, &version);
 
+	if (result == STORE_NO_MEMORY || result == STORE_TOO_LARGE) {
+		refuse(ctx, result);
+		return;
+	}
 	count_result(ctx->session, result);
+	if (unlikely(record->warmth > STORE_COLD) && result == STORE_OK)
+		store_warm(st, &ctx->key, record->warmth);
+	if (result == STORE_OK && ctx->anti_entropy)
+		anti_entropy_repaired(ctx->session, record->seqno);
 	/* The peer does not know of the deletion: it has lost its tombstone. */
 	if (result == STORE_EXISTS && ctx->deleted >= record->seqno)
-		replica_session_send_gone(ctx->session, record->key, ctx->deleted);
+		replica_session_send_gone(ctx->session, record->key, ctx->deleted, 0);
 	if (result == STORE_OK && !ctx->self_is_primary && !ctx->sender_is_primary)
 		request_from_primary(ctx);
 	/* The primary has got back an item that it had lost. Its other
@@ -151,7 +201,7 @@ apply_set(struct apply_context *ctx)
 	if (result == STORE_OK)
 		put(ctx, &pending);
 	else
-		count_result(ctx->session, result);
+		refuse(ctx, result);
 }
 
 /* ---------------------------------------------------------------- long values */
@@ -181,11 +231,12 @@ assembly_begin(struct apply_context *ctx, struct assembly *as)
 	enum store_result result = store_alloc(st, &as->pending, &ctx->key, &head);
 
 	as->active = result == STORE_OK;
+	as->refused = !as->active;
 	as->record = *ctx->record;
 	memcpy(as->key, ctx->key.data, ctx->key.len);
 	as->record.key.ptr = as->key;
 	if (!as->active)
-		count_result(ctx->session, result);
+		refuse(ctx, result);
 }
 
 /* Whether RECORD is the next piece of the value that is under way. */
@@ -211,12 +262,17 @@ apply_set_piece(struct apply_context *ctx)
 	} else if (!assembly_continues(as, record)) {
 		assembly_abort(ctx->session, as);
 	}
-	if (!as->active)
+	/* Only the ACK for the last piece covers the write. */
+	if (!as->active) {
+		ctx->session->ack.refuses |=
+		    as->refused && !ctx->anti_entropy && as->record.seqno == record->seqno;
 		return;
+	}
 	if (store_pending_write(st, &as->pending, record->value.ptr, record->value.len) !=
 	    STORE_OK) {
 		as->active = false;
-		count_result(ctx->session, STORE_NO_MEMORY);
+		as->refused = true;
+		refuse(ctx, STORE_NO_MEMORY);
 	} else if (as->pending.written == as->pending.size) {
 		put(ctx, &as->pending);
 		as->active = false;
@@ -231,7 +287,7 @@ apply_delete(struct replicate *r, const struct store_key *key, uint64_t seqno)
 	struct store_entry entry;
 	bool deleted;
 
-	store_enter(r->store, key, &entry);
+	store_enter_from(r->store, key, &entry, STORE_FROM_PEER);
 	tombstone_put(r->deleted, key->hash, seqno);
 	deleted = entry.found && store_view_seqno(&entry.view) <= seqno;
 	if (deleted)
@@ -239,6 +295,23 @@ apply_delete(struct replicate *r, const struct store_key *key, uint64_t seqno)
 	store_leave(&entry);
 	store_seqno_raise(r->store, seqno);
 	return deleted;
+}
+
+bool
+apply_drop(struct replicate *r, const struct store_key *key, uint64_t seqno, uint64_t deleted)
+{
+	struct store_entry entry;
+	bool dropped;
+
+	ASSERT(deleted < seqno);
+	store_enter_from(r->store, key, &entry, STORE_FROM_PEER);
+	if (deleted != 0)
+		tombstone_put(r->deleted, key->hash, deleted);
+	dropped = entry.found && store_view_seqno(&entry.view) <= seqno;
+	if (dropped)
+		store_entry_drop(&entry);
+	store_leave(&entry);
+	return dropped;
 }
 
 /* Asks the peer to send the item of the record's key once more. */
@@ -267,12 +340,14 @@ apply_touch(struct apply_context *ctx)
 	uint64_t present;
 	bool touched;
 
-	store_enter(r->store, &ctx->key, &entry);
+	store_enter_from(r->store, &ctx->key, &entry, STORE_FROM_PEER);
 	present =
 	    entry.found ? store_view_seqno(&entry.view) : tombstone_find(r->deleted, ctx->key.hash);
 	touched = entry.found && present == record->seqno && is_newer(ctx, &entry);
 	if (touched) {
-		store_entry_touch(&entry, expiry_from_wall(r, ctx->session, record->expiry));
+		const struct store_head head = head_of(ctx->session, record);
+
+		store_entry_touch_ms(&entry, head.exptime, head.ms);
 		store_entry_mark(&entry, record->marks & MARKS_MUTABLE,
 		    (uint8_t)~record->marks & MARKS_MUTABLE, 0);
 	}
@@ -280,7 +355,7 @@ apply_touch(struct apply_context *ctx)
 	count_result(ctx->session, touched ? STORE_OK : STORE_EXISTS);
 	if (touched && ctx->self_is_primary)
 		mutation_propagate(ctx->session->worker, BACKLOG_TOUCH, record->key, record->seqno);
-	if (present < record->seqno && record->seqno > store_flushed(r->store))
+	if (present < record->seqno && record->seqno > store_flushed_key(r->store, &ctx->key))
 		ask_for_set(ctx);
 }
 
@@ -295,6 +370,33 @@ apply_delete_record(struct apply_context *ctx)
 		    ctx->session->worker, BACKLOG_DELETE, ctx->record->key, ctx->record->seqno);
 }
 
+/* A full replica evicts a cold item of a resync on arrival, instead of an item that is in use. As
+ * with any eviction of a replica, the primary follows. An item that is here already is overwritten
+ * as usual, and the tombstone keeps out an older value that is still in flight. */
+static bool
+decline(const struct apply_context *ctx)
+{
+	struct replicate_worker *w = ctx->session->worker;
+	const struct record *record = ctx->record;
+	const struct store_head head = head_of(ctx->session, record);
+	struct store_entry entry;
+	bool declined;
+
+	if (!ctx->anti_entropy || !ctx->sender_is_primary || record->offset != 0 ||
+	    !store_would_evict(w->replicate->store, &ctx->key, &head))
+		return false;
+	store_enter(w->replicate->store, &ctx->key, &entry);
+	declined = !entry.found;
+	if (declined && record->seqno > 1)
+		tombstone_put(w->replicate->deleted, ctx->key.hash, record->seqno - 1);
+	store_leave(&entry);
+	if (declined) {
+		mutation_propagate(w, BACKLOG_EVICT_COPY, record->key, record->seqno);
+		bump_relaxed(&ctx->session->counts.declined, 1);
+	}
+	return declined;
+}
+
 static void
 apply_record(struct apply_context *ctx)
 {
@@ -303,6 +405,8 @@ apply_record(struct apply_context *ctx)
 
 	switch (record->kind) {
 	case RECORD_SET:
+		if (unlikely(record->warmth == STORE_COLD) && decline(ctx))
+			break;
 		if (record->value.len == record->size)
 			apply_set(ctx);
 		else
@@ -315,10 +419,9 @@ apply_record(struct apply_context *ctx)
 		apply_touch(ctx);
 		break;
 	case RECORD_EVICT:
-		replicate_evicting = true;
 		count_result(ctx->session,
-		    store_unlink_older(r->store, &ctx->key, record->seqno, STORE_EVENT_EVICT));
-		replicate_evicting = false;
+		    store_unlink_older(
+			r->store, &ctx->key, record->seqno, STORE_EVENT_EVICT, STORE_FROM_PEER));
 		break;
 	}
 }
@@ -344,6 +447,7 @@ is_authorised_by_last_epoch(struct apply_context *ctx)
 	if (here == n)
 		return false;
 	ctx->self_is_primary = here == 0;
+	ctx->late = there != 0;
 	return there == 0 || ctx->record->kind != RECORD_EVICT;
 }
 
@@ -359,27 +463,45 @@ is_authorised(struct apply_context *ctx, const struct frame *frame)
 	bool alike = frame->epoch >= w->placement.epoch ||
 	    frame->epoch >= placement_since(w, ctx->session->node);
 
-	ctx->self_is_primary = false;
+	ctx->self_is_primary = ctx->late = false;
 	ctx->sender_is_primary = true;
 	if (ctx->anti_entropy) {
 		ctx->self_is_primary = placement_is_primary(w, ctx->record->key, w->placement.self);
 		ctx->sender_is_primary =
 		    placement_is_primary(w, ctx->record->key, ctx->session->node);
-		return alike && placement_both_hold(w, ctx->record->key, ctx->session->node);
+		/* This node has asked by its own topology, in which the peer may have another role. */
+		return alike && frame->epoch <= w->placement.epoch &&
+		    placement_both_hold(w, ctx->record->key, ctx->session->node);
 	}
-	return alike ||
-	    (frame->epoch + 1 == w->placement.epoch && is_authorised_by_last_epoch(ctx));
+	/* A process that was no replica of the peer knows nothing of the writes since. */
+	if (alike || !lacks_has_ever_resynced(ctx->session->peer))
+		return alike;
+	if (frame->epoch + 1 == w->placement.epoch)
+		return is_authorised_by_last_epoch(ctx);
+	/* A primary that shuts down follows no more epochs, and must not leave older values here. */
+	if (!is_authorised_by_last_epoch(ctx) || ctx->late)
+		return false;
+	ctx->late = true;
+	return true;
 }
 
 static void
 apply_if_authorised(struct apply_context *ctx, const struct frame *frame)
 {
+	bool authorised;
+
 	ctx->deleted = 0;
 	replicate_remove_if_stale(ctx->session->worker, &ctx->key);
-	if (is_authorised(ctx, frame))
+	authorised = is_authorised(ctx, frame);
+	if (authorised)
 		apply_record(ctx);
 	else
 		bump_relaxed(&ctx->session->counts.refused, 1);
+	/* A primary that is several epochs behind must not confirm a write that may not be applied. */
+	if (unlikely(!authorised || ctx->late) && !ctx->anti_entropy &&
+	    ctx->record->kind != RECORD_EVICT &&
+	    frame->epoch + 1 < ctx->session->worker->placement.epoch)
+		ctx->session->ack.refuses = ctx->session->ack.ignores = true;
 }
 
 /* Takes up to APPLIED_TOGETHER records off REST, and has what their keys will touch fetched into the cache. Returns how
@@ -415,12 +537,11 @@ apply_data(struct replica_session *session, const struct frame *frame)
 	uint64_t stamp = 0;
 	bool valid = rest.len >= DATA_HEAD;
 
-	ASSERT(session_is_up(session) && !replicate_applying && !replicate_evicting);
+	ASSERT(session_is_up(session));
 	if (!valid)
 		return false;
-	memcpy(&session->ack_time, rest.ptr, sizeof(session->ack_time));
+	memcpy(&session->ack.time, rest.ptr, sizeof(session->ack.time));
 	rest = slice_of(rest.ptr + DATA_HEAD, rest.len - DATA_HEAD);
-	replicate_applying = true;
 	while (valid && rest.len > 0) {
 		unsigned n = read_records(r, &rest, records, keys, &valid);
 
@@ -431,13 +552,14 @@ apply_data(struct replica_session *session, const struct frame *frame)
 			apply_if_authorised(&ctx, frame);
 		}
 	}
-	replicate_applying = false;
 	/* If this node becomes the primary, its own stamps must be above those of the peer. */
 	store_seqno_raise(r->store, stamp);
 	PROBE_FIRE(2, copies_taken, session->peer->id, frame->body.len);
 	if (!ctx.anti_entropy) {
-		session->ack_position = frame->id;
-		session->ack_due = true;
+		session->ack.position = frame->id;
+		session->ack.due = true;
+		if (unlikely(r->positions != NULL))
+			raise_relaxed(&session->peer->stream_version, stamp);
 	}
 	return valid;
 }

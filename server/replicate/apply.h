@@ -16,6 +16,7 @@ struct replicate;
 /* A long value that arrives in pieces. */
 struct assembly {
 	bool active;                  /* PENDING is there */
+	bool refused;                 /* there was no memory for the value of RECORD */
 	struct store_pending pending; /* the pieces so far */
 	struct record record;         /* the first one */
 	char key[STORE_KEY_MAX];
@@ -29,8 +30,11 @@ bool apply_data(struct replica_session *session, const struct frame *frame);
 void assemblies_abort(struct replica_session *session);
 
 /* KEY is deleted, as far as its items have a sequence number up to SEQNO: leaves a
- * tombstone, and removes the item if it is not newer. True where it did. Set
- * replicate_applying around the call. */
+ * tombstone, and removes the item if it is not newer. True where it did. */
 bool apply_delete(struct replicate *r, const struct store_key *key, uint64_t seqno);
+
+/* Removes the item of KEY if its sequence number is at most SEQNO, and returns whether it did. The
+ * tombstone, if not 0, covers only the versions up to DELETED, so the item may come again. */
+bool apply_drop(struct replicate *r, const struct store_key *key, uint64_t seqno, uint64_t deleted);
 
 #endif

@@ -3,15 +3,16 @@
 #include "server/replicate/attach.h"
 
 #include <sys/random.h>
-#include <time.h>
 
 #include "base/assert.h"
-#include "cluster/stale.h"
+#include "base/monotonic.h"
+#include "cluster/agreement/stale.h"
 #include "server/core/clock.h"
 #include "server/core/settings.h"
 #include "server/core/worker.h"
 #include "server/link/cluster.h"
 #include "server/link/link.h"
+#include "server/replicate/position_table.h"
 #include "server/replicate/replicate.h"
 #include "server/replicate/wait.h"
 
@@ -35,36 +36,43 @@ transport_unsent(const void *link)
 	return link_unsent(link);
 }
 
-static uint64_t
-transport_clock(void)
-{
-	struct timespec ts;
-
-	(void)clock_gettime(CLOCK_MONOTONIC, &ts);
-	return (uint64_t)ts.tv_sec * 1000000 + (uint64_t)ts.tv_nsec / 1000;
-}
-
 /* Asked of clients here, or by other nodes for theirs. */
 static uint64_t
 transport_requests(void)
 {
-	const struct counters *n;
-
 	if (worker_running == NULL) /* a test plays the worker */
 		return 0;
-	n = &worker_running->counters;
-	return n->get_hits + n->get_misses + n->cmd_set + n->cmd_touch + n->cmd_meta +
-	    n->delete_hits + n->delete_misses + n->incr_hits + n->incr_misses + n->decr_hits +
-	    n->decr_misses + n->forwarded_out;
+	return counters_requests(&worker_running->counters);
 }
 
 static const struct replicate_transport transport = {
-    transport_frame, transport_frame_end, transport_unsent, transport_clock, transport_requests};
+    transport_frame, transport_frame_end, transport_unsent, monotonic_us, transport_requests};
+
+static uint64_t
+disk_position(void *link)
+{
+	return commit_position(link_worker(link));
+}
+
+static bool
+disk_is_synced(void *link, uint64_t position)
+{
+	return commit_is_synced(link_worker(link), position);
+}
+
+static const struct replicate_disk disk = {disk_position, disk_is_synced};
 
 static unsigned
 holders(const void *topology, uint32_t point, uint16_t *to, unsigned want)
 {
-	return topology_holders(topology, point, to, want);
+	(void)want; /* a range whose holders are all ineligible has more than usual */
+	return topology_holders(topology, point, to, TOPOLOGY_HOLDERS_MAX);
+}
+
+static bool
+drained(const void *topology, unsigned node)
+{
+	return !topology_node(topology, node)->eligible;
 }
 
 static bool
@@ -81,10 +89,13 @@ replicate_start(struct cluster *cl)
 	const struct server *server = cl->server;
 	struct replicate_options options = {.store = server->store,
 	    .transport = &transport,
+	    .disk = commit_is_on(server) ? &disk : NULL,
 	    .backlog = server->settings->replication_backlog,
 	    .refill_rate = server->settings->refill_rate,
 	    .workers = server->settings->threads,
 	    .wall_clock = load_relaxed(&server->clock->wall_zero),
+	    .resync_interval = server->settings->resync_interval * UINT64_C(1000000),
+	    .loaded_version = cl->loaded_version,
 	    .min_replicas = server->settings->min_replicas};
 
 	ASSERT(getrandom(&options.seed, sizeof(options.seed), 0) == (ssize_t)sizeof(options.seed));
@@ -95,10 +106,22 @@ replicate_start(struct cluster *cl)
 void
 replicate_stop(struct cluster *cl)
 {
+	if (cl->replicate != NULL)
+		position_table_free(cl->replicate);
 	replicate_free(&cl->replicate);
 }
 
 /* ---------------------------------------------------------------- workers */
+
+/* False also while it is not known yet who decides. */
+static bool
+serves_without_voters(const struct worker *w)
+{
+	const struct keeper_page *page = w->cluster->cluster->keeper.page;
+	const uint32_t rule = page != NULL ? load_relaxed(&page->rule) : KEEPER_NONE;
+
+	return rule == KEEPER_NONE || rule == KEEPER_LISTS;
+}
 
 void
 replicate_on_topology(struct worker *w)
@@ -110,6 +133,7 @@ replicate_on_topology(struct worker *w)
 	bool last[TOPOLOGY_NODES_MAX], some_last = false;
 	struct replicate_placement placement = {.topology = t,
 	    .holders = holders,
+	    .is_drained = drained,
 	    .epoch = topology_epoch(t),
 	    .kind = topology_kind(t),
 	    .count = (unsigned)topology_count(t),
@@ -129,7 +153,8 @@ replicate_on_topology(struct worker *w)
 		const struct topology_node *node = topology_node(t, i);
 
 		ids[i] = node->id;
-		last[i] = !node->eligible || node->replaced;
+		/* Voters promote an eligible node in its place on the ring, replaced or not. */
+		last[i] = !node->eligible || (node->replaced && serves_without_voters(w));
 		some_last |= last[i];
 	}
 	placement.last = some_last ? last : NULL;
@@ -139,7 +164,10 @@ replicate_on_topology(struct worker *w)
 static void
 on_acked(void *context)
 {
-	wait_check_all(context);
+	struct worker *w = context;
+
+	w->cluster->acked = true;
+	wait_check_all(w);
 }
 
 bool
@@ -172,6 +200,9 @@ replicate_on_turn_end(struct worker *w)
 	ASSERT(worker_is_own(w));
 	if (unlikely(load_relaxed(&w->stopping)))
 		replicate_hurry(w->cluster->replicate);
+	/* Not the writes that --minority=serve accepts: they lose against those of the majority. */
+	if (unlikely(load_relaxed(&w->cluster->cluster->alone)) && serves_without_voters(w))
+		replicate_note_alone(w->cluster->replicate);
 	return replicate_turn_end(w->cluster->replicate);
 }
 
@@ -180,6 +211,7 @@ replicate_on_tick(struct worker *w)
 {
 	(void)replicate_tick(w->cluster->replicate);
 	wait_check_all(w);
+	replicate_ask_status(w);
 }
 
 /* ---------------------------------------------------------------- links */
@@ -200,9 +232,11 @@ replicate_on_link_up(struct link *l)
 	*session = replica_session_up(
 	    w->cluster->replicate, l, node, node_id, link_incarnation(l), link_outgoing(l));
 	if (*session == NULL)
-		link_break(l, "no memory for replication");
+		link_break(l, "out of memory for replication");
 	else if (link_version(l) < FRAME_VERSION_0_2)
 		replica_session_compares_always(*session);
+	position_table_on_link_up(l);
+	replicate_ask_status(w);
 }
 
 void
@@ -212,8 +246,10 @@ replicate_on_link_down(struct link *l)
 
 	ASSERT(worker_is_own(link_worker(l)));
 	wait_link_down(l);
-	if (*session != NULL)
-		replica_session_down(*session);
+	replicate_status_link_down(l);
+	if (*session == NULL)
+		return;
+	replica_session_down(*session);
 	*session = NULL;
 }
 

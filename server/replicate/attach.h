@@ -60,4 +60,39 @@ void replicate_on_link_down(struct link *l);
  * breaks the protocol. */
 bool replicate_on_frame(struct link *l, const struct frame *frame);
 
+/* ---------------------------------------------------------------- freshness.c */
+
+/* The handlers of PING and PONG, which carry requests for a status and their answers. */
+bool replicate_on_ping(struct link *l, const struct frame *frame);
+bool replicate_on_pong(struct link *l, const struct frame *frame);
+
+/* Asks peers for their status if that is due. Call it at each tick and when a link comes up. */
+void replicate_ask_status(struct worker *w);
+
+/* L is down, and still has its session. */
+void replicate_status_link_down(struct link *l);
+
+/* An attempt to connect to the node has ended. REFUSED: its host reported that nothing listens on
+ * the peer port. The cluster thread. */
+void replicate_note_dial(struct cluster *cl, uint64_t node_id, bool refused);
+
+/* The node's host has accepted a connection on which the node does not answer. The cluster thread. */
+void replicate_note_hung(struct cluster *cl, uint64_t node_id);
+
+/* Whether NODE_ID still had its lease more than two leases after this node last had all of its
+ * writes. The voters tell that even if this node cannot reach it. The cluster thread. */
+bool replicate_was_cut_off(const struct cluster *cl, uint64_t node_id);
+
+/* Whether this node provably has every write that NODE made until two leases ago. */
+bool replicate_is_fresh(const struct worker *w, unsigned node);
+
+/* Whether NODE is not running, and this node was fresh when it exited. */
+bool replicate_has_exited(const struct worker *w, unsigned node);
+
+/* Whether the peer of L knows enum frame_ping_flag. */
+bool replicate_sends_status(struct link *l);
+
+/* Whether a connected peer reports that it is still loading its keys. Any thread. */
+bool replicate_peer_catches_up(const struct cluster *cl);
+
 #endif

@@ -4,6 +4,8 @@
 #include <assert.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/mman.h>
+#include <unistd.h>
 
 #include "base/assert.h"
 #include "base/atomics.h"
@@ -75,7 +77,7 @@ backlog_append(
 	entry->what = (uint8_t)what;
 	entry->nkey = (uint8_t)key.len;
 	entry->has_point = false;
-	entry->zero = 0;
+	entry->refused = false;
 	entry->seqno = seqno;
 	entry->time = 0;
 	entry->writer = writer;
@@ -83,6 +85,29 @@ backlog_append(
 	memcpy(entry->key, key.ptr, key.len);
 	store_relaxed(&b->head, b->head + size);
 	return entry;
+}
+
+/* Frees the whole pages among the LEN bytes at AT. Locked memory (-k) stays. */
+static void
+release_pages(char *at, uint64_t len)
+{
+	const uintptr_t page = (uintptr_t)sysconf(_SC_PAGESIZE), skip = -(uintptr_t)at % page;
+
+	if (len >= skip + page)
+		(void)madvise(at + skip, (len - skip) / page * page, MADV_DONTNEED);
+}
+
+void
+backlog_release(struct backlog *b, uint64_t position)
+{
+	const uint64_t size = b->mask + 1, from = b->head & b->mask;
+	const uint64_t unused = size - (b->head - position);
+
+	ASSERT(position >= b->tail && position <= b->head);
+	store_relaxed(&b->tail, position);
+	release_pages(b->ring + from, unused < size - from ? unused : size - from);
+	if (unused > size - from)
+		release_pages(b->ring, unused - (size - from));
 }
 
 struct backlog_entry *

@@ -8,7 +8,7 @@
  *
  *	 0        4    5    6    7    8        16       24       28       32       40
  *	 +--------+----+----+----+----+--------+--------+--------+--------+--------+-----+
- *	 | size   |what| nk |has | 0  | seqno  | time   | point  | writer | number | key |
+ *	 | size   |what| nk |has |ref | seqno  | time   | point  | writer | number | key |
  *	 +--------+----+----+----+----+--------+--------+--------+--------+--------+-----+
  *
  * SIZE is that of the whole entry, a multiple of 8. An entry never wraps: where it does not fit
@@ -39,8 +39,8 @@ struct backlog_entry {
 	uint32_t size;
 	uint8_t what; /* enum backlog_what */
 	uint8_t nkey;
-	bool has_point; /* POINT is known */
-	uint8_t zero;
+	bool has_point;  /* POINT is known */
+	bool refused;    /* a replica could not store this change, or one sent with it */
 	uint64_t seqno;  /* of the item, or of its deletion; 0 = not known */
 	uint64_t time;   /* microseconds of the transport's clock; 0 = not known yet */
 	uint32_t point;  /* of the key on the ring */
@@ -67,6 +67,10 @@ void backlog_fini(struct backlog *b);
 /* Appends an entry and returns it. Where there is no space, it overwrites the oldest ones. */
 struct backlog_entry *backlog_append(
     struct backlog *b, enum backlog_what what, struct slice key, uint64_t seqno, uint32_t writer);
+
+/* Gives up the entries before POSITION, which is from TAIL to HEAD, and returns the memory that no
+ * entry uses to the kernel. */
+void backlog_release(struct backlog *b, uint64_t position);
 
 /* Returns the entry at *POSITION, which is from TAIL to HEAD, and moves *POSITION behind it; NULL
  * at the head. The entry is valid until the next append. */

@@ -6,9 +6,16 @@
 
 #include "base/assert.h"
 #include "base/atomics.h"
+#include "server/replicate/lacks.h"
 #include "server/replicate/placement.h"
 #include "server/replicate/state.h"
 #include "server/replicate/wall_clock.h"
+#include "slab/flush.h"
+
+#define TRUST_SHIFT 6u /* of the marks of a listed item */
+
+/* Stands for any expiry in milliseconds, which differs a little from node to node. */
+#define EXPIRY_IN_MS INT64_MAX
 
 /* ---------------------------------------------------------------- listed items */
 
@@ -62,9 +69,21 @@ compare_describe(struct replica_session *session, bool initiator, const struct s
 	item->seqno = store_view_seqno(view);
 	if (placement_is_stale(w, item->key, item->seqno))
 		return false;
-	item->expiry = expiry_to_wall(w->replicate, initiator ? NULL : session, view->exptime);
+	item->expiry = view->ms != 0
+	    ? EXPIRY_IN_MS
+	    : expiry_to_wall(w->replicate, initiator ? NULL : session, view->exptime);
 	item->marks = view->marks & (STORE_STALE | STORE_WON | STORE_TAGGED);
 	return true;
+}
+
+void
+compare_add_trust(struct replica_session *session, struct digest_item *item)
+{
+	struct replicate_worker *w = session->worker;
+	unsigned primary = placement_primary(w, item->key);
+
+	if (primary != NODE_NONE)
+		item->marks |= (uint8_t)(lacks_trust_of(w, primary) << TRUST_SHIFT);
 }
 
 bool
@@ -98,26 +117,47 @@ is_left_to_other(const struct replica_session *session, struct slice key)
 	return false;
 }
 
-/* This node has no item for THEIRS. A tombstone or a flush tells that it was deleted. The tombstone
- * may be forgotten where THEIRS is not newer than the highest forgotten one. Then the primary says
- * that the item was deleted; a replica takes what it is given. */
+/* Returns what this node remembers about KEY in case it has no item. */
+static struct source_memory
+compare_memory(const struct replica_session *session, const struct store_key *key)
+{
+	const struct replicate_worker *w = session->worker;
+	const uint64_t deleted = tombstone_find(w->replicate->deleted, key->hash);
+	const uint64_t flushed = store_flushed_key(w->replicate->store, key);
+
+	return (struct source_memory){deleted > flushed ? deleted : flushed,
+	    lacks_forgotten(session, slice_of(key->data, key->len))};
+}
+
+/* The two nodes have different versions of KEY; SEQNO is this node's, or 0 if it has no item. */
 static enum verdict
-compare_missing(struct replica_session *session, const struct store_key *key,
-    const struct digest_item *theirs, uint64_t *deleted)
+compare_versions(struct replica_session *session, const struct store_key *key, uint64_t seqno,
+    const struct digest_item *listed, uint64_t *deleted)
 {
 	struct replicate_worker *w = session->worker;
-	const struct replicate *r = w->replicate;
-	uint64_t forgotten = tombstones_forgotten(r->deleted);
+	const unsigned primary = placement_primary(w, listed->key), self = w->placement.self;
+	const struct source_memory memory = compare_memory(session, key);
+	const struct source_side ours = {seqno, primary == self, placement_is_eligible(w, self),
+	    primary != NODE_NONE ? lacks_trust_of(w, primary) : SOURCE_BEHIND};
+	const enum source_trust trust = listed->marks >> TRUST_SHIFT;
+	/* A peer that doubts its item is not the primary by its own topology. */
+	const struct source_side theirs = {listed->seqno,
+	    !ours.primary && primary == session->node && trust == SOURCE_CURRENT,
+	    placement_is_eligible(w, session->node), trust};
 
-	*deleted = tombstone_find(r->deleted, key->hash);
-	if (*deleted < store_flushed(r->store))
-		*deleted = store_flushed(r->store);
-	if (*deleted < forgotten && theirs->seqno <= forgotten &&
-	    placement_is_primary(w, theirs->key, w->placement.self))
-		*deleted = forgotten;
-	if (theirs->seqno <= *deleted)
-		return VERDICT_DELETED;
-	return is_left_to_other(session, theirs->key) ? VERDICT_LEAVE : VERDICT_WANT;
+	switch (source_judge(&ours, &theirs, &memory)) {
+	case SOURCE_DELETE:
+		*deleted = memory.deleted > listed->seqno ? memory.deleted : listed->seqno;
+		return memory.deleted >= listed->seqno ? VERDICT_DELETED : VERDICT_UNTRUSTED;
+	case SOURCE_REPLACE:
+		(void)apply_drop(w->replicate, key, seqno, 0);
+		return VERDICT_WANT;
+	case SOURCE_FETCH:
+		return seqno == 0 && is_left_to_other(session, listed->key) ? VERDICT_LEAVE
+									    : VERDICT_WANT;
+	default:
+		return VERDICT_NOTHING;
+	}
 }
 
 /* Items with the same sequence number differ where the expiry or the marks have changed: then the
@@ -137,10 +177,8 @@ compare_listed(struct replica_session *session, bool initiator, const struct sto
 	store_leave(&entry);
 	if (!found && !placement_both_hold(w, theirs->key, session->node))
 		return VERDICT_NOTHING;
-	if (!found)
-		return compare_missing(session, key, theirs, deleted);
-	if (ours.seqno != theirs->seqno)
-		return ours.seqno < theirs->seqno ? VERDICT_WANT : VERDICT_NOTHING;
+	if (!found || ours.seqno != theirs->seqno)
+		return compare_versions(session, key, found ? ours.seqno : 0, theirs, deleted);
 	if (ours.expiry == theirs->expiry && ours.marks == theirs->marks)
 		return VERDICT_NOTHING;
 	return placement_is_primary(w, theirs->key, session->node) ? VERDICT_WANT : VERDICT_NOTHING;

@@ -7,6 +7,7 @@
  *	 | seqno  | expiry |mark| nk | key |      little endian; NK is the length of the key
  *	 +--------+--------+----+----+-----+
  *
+ * The two highest bits of MARK are the enum source_trust of the node that lists the item.
  * EXPIRY is in seconds of the wall clock of the node that began the round; so are those of both
  * digests. INITIATOR says below whether that is this node. All calls are the worker's thread's.
  */
@@ -18,10 +19,12 @@
 #include <stdint.h>
 
 #include "base/slice.h"
+#include "cluster/agreement/source.h"
 #include "cluster/digest.h"
 #include "slab/store.h"
 
 struct replica_session;
+struct replicate_worker;
 
 #define LISTED_HEAD 18u /* bytes of a listed item before its key */
 
@@ -38,6 +41,9 @@ bool listed_read(struct slice *rest, struct digest_item *item);
 bool compare_describe(struct replica_session *session, bool initiator, const struct store_key *key,
     const struct store_view *view, struct digest_item *item);
 
+/* Adds to ITEM, which is about to be listed, how far this node trusts it. */
+void compare_add_trust(struct replica_session *session, struct digest_item *item);
+
 /* Whether the node of SESSION is yet to list what it shares with this one, for the first time since that is so, and has not
  * lost its own items. */
 bool compare_will_list(const struct replica_session *session);
@@ -46,14 +52,15 @@ bool compare_will_list(const struct replica_session *session);
  * still to list theirs the last one on the ring, so the owner only where no copy lives. What the others list is left to that one.
  * They are asked for another round when it has ended, or its link has, and that round leaves nothing to others. */
 enum verdict {
-	VERDICT_NOTHING, /* this node has the same item or a newer one; the peer sees that in our list */
-	VERDICT_WANT,    /* the peer's item is newer */
-	VERDICT_LEAVE,   /* another node is to send this item */
-	VERDICT_DELETED, /* the peer's item was deleted */
+	VERDICT_NOTHING,   /* the peer's item is of no use here; the peer judges ours by our list */
+	VERDICT_WANT,      /* this node needs the peer's item */
+	VERDICT_LEAVE,     /* another node is to send this item */
+	VERDICT_DELETED,   /* the peer's item was deleted */
+	VERDICT_UNTRUSTED, /* it may have been: the peer must drop it */
 };
 
 /* Compares THEIRS, which the peer has listed, with what the store has under its key, which is KEY. With
- * VERDICT_DELETED *DELETED is the sequence number up to which items of the key are deleted. */
+ * the last two verdicts *DELETED is the sequence number up to which items of the key are deleted. */
 enum verdict compare_listed(struct replica_session *session, bool initiator,
     const struct store_key *key, const struct digest_item *theirs, uint64_t *deleted);
 

@@ -8,6 +8,7 @@
 #include "base/assert.h"
 #include "base/atomics.h"
 #include "server/replicate/placement.h"
+#include "server/replicate/session.h"
 #include "server/replicate/state.h"
 
 #define HEAT_BODY   ((size_t)16 << 10) /* bytes of hints for one peer and turn; the rest is dropped */
@@ -61,17 +62,13 @@ heat_send(struct replica_session *session)
 {
 	const struct replicate_transport *transport = session->worker->replicate->transport;
 	size_t n = (size_t)(session->heat_end - session->heat);
-	char *body;
 
 	ASSERT(session_is_up(session) && n <= HEAT_BODY);
 	if (n == 0)
 		return;
 	session->heat_end = session->heat;
-	if (transport->unsent(session->link) > HEAT_UNSENT ||
-	    (body = transport->frame(session->link, n)) == NULL)
-		return;
-	memcpy(body, session->heat, n);
-	transport->frame_end(session->link, FRAME_HEAT, 0, 0, body + n);
+	if (transport->unsent(session->link) <= HEAT_UNSENT)
+		(void)replica_session_send(session, FRAME_HEAT, 0, 0, session->heat, n);
 }
 
 bool

@@ -68,8 +68,9 @@ compare_items(struct inbox *in, const struct digest_item *items, unsigned n, str
 
 		if (verdict == VERDICT_WANT)
 			wants_add(in, wants, items[i].key);
-		else if (verdict == VERDICT_DELETED &&
-		    !replica_session_send_gone(in->session, items[i].key, deleted))
+		else if ((verdict == VERDICT_DELETED || verdict == VERDICT_UNTRUSTED) &&
+		    !replica_session_send_gone(in->session, items[i].key, deleted,
+			verdict == VERDICT_UNTRUSTED ? GONE_UNTRUSTED : 0))
 			in->failed = true;
 		in->leaves |= verdict == VERDICT_LEAVE;
 	}

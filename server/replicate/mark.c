@@ -4,7 +4,7 @@
  *
  * A removed item leaves no tombstone: it is not deleted, only of no use here. Topologies may
  * follow each other so fast that no walk ends in between. Then an item may be stale: this
- * node did not hold its key in one of them and may have missed changes (cluster/stale.h).
+ * node did not hold its key in one of them and may have missed changes (cluster/agreement/stale.h).
  * The walk removes stale items too, and until it ends, each key is checked before it is
  * looked at (replicate_remove_if_stale). Items that came from nodes with a later topology
  * stay: those nodes know better.
@@ -24,7 +24,6 @@
 #include "base/assert.h"
 #include "base/atomics.h"
 #include "server/replicate/anti_entropy.h"
-#include "server/replicate/mutation.h"
 #include "server/replicate/placement.h"
 #include "server/replicate/state.h"
 
@@ -32,13 +31,15 @@
 #define SLICE_STALE_US 1000u               /* as long as items may be stale */
 #define KEYS_BYTES     ((size_t)128 << 10) /* for the keys that one step of the walk finds */
 
-enum mark { MARK_PRIMARY, MARK_COPY, MARK_REMOVE };
+enum mark { MARK_PRIMARY, MARK_COPY, MARK_REMOVE, MARK_ANY };
 
 /* The visitor must not change items. It collects the keys whose items are not as they should be,
  * each behind its length in one byte. */
 struct mark_walk {
 	struct replicate_worker *worker;
-	uint64_t epoch; /* of the placement that it is for */
+	uint64_t epoch;   /* of the placement that it is for */
+	uint64_t discard; /* the number of the replicate_discard that it carries out; 0 = none */
+	const struct replicate_ranges *ranges; /* that it discards; NULL = all */
 	uint64_t cursor;
 	bool repeat; /* there was no space for some keys: the walk goes round once more */
 	size_t size;
@@ -66,17 +67,14 @@ void
 replicate_remove_if_stale(struct replicate_worker *w, const struct store_key *key)
 {
 	struct slice name = slice_of(key->data, key->len);
-	bool applying = replicate_applying;
 	struct store_entry entry;
 
 	if (w->placement.stale == NULL)
 		return;
-	store_enter(w->replicate->store, key, &entry);
-	replicate_applying = true;
+	store_enter_from(w->replicate->store, key, &entry, STORE_FROM_SELF);
 	if (entry.found && placement_is_stale(w, name, store_view_seqno(&entry.view)))
 		store_entry_drop(&entry);
 	store_leave(&entry);
-	replicate_applying = applying;
 }
 
 /* ---------------------------------------------------------------- marks */
@@ -86,10 +84,17 @@ static enum mark
 wanted_mark(struct replicate_worker *w, struct slice key, uint64_t seqno)
 {
 	uint64_t next_epoch = (w->placement.epoch + 1) << TOPOLOGY_EPOCH_SHIFT;
+	const struct replicate_ranges *ranges = w->mark_walk->ranges;
 	uint16_t holders[HOLDERS_MAX];
-	uint32_t point = placement_point(w, key);
-	unsigned n = placement_holders(w, point, holders);
+	uint32_t point;
+	unsigned n;
 
+	if (w->mark_walk->discard != 0 && ranges == NULL)
+		return MARK_REMOVE;
+	point = placement_point(w, key);
+	if (ranges != NULL)
+		return ranges->has(ranges->context, point) ? MARK_REMOVE : MARK_ANY;
+	n = placement_holders(w, point, holders);
 	if (w->placement.stale != NULL && w->placement.is_stale(w->placement.stale, point, seqno))
 		return MARK_REMOVE;
 	if (n > 0 && holders[0] == w->placement.self)
@@ -108,7 +113,7 @@ visit(void *context, const struct store_key *key, const struct store_view *view,
 	    wanted_mark(m->worker, slice_of(key->data, key->len), store_view_seqno(view));
 
 	(void)id;
-	if (mark == (view->marks & STORE_COPY ? MARK_COPY : MARK_PRIMARY))
+	if (mark == MARK_ANY || mark == (view->marks & STORE_COPY ? MARK_COPY : MARK_PRIMARY))
 		return;
 	if (m->size + 1 + key->len > KEYS_BYTES) {
 		m->repeat = true;
@@ -127,7 +132,7 @@ set_mark(struct replicate_worker *w, struct slice key, struct store_entry *entry
 
 	if (mark == MARK_REMOVE)
 		store_entry_drop(entry);
-	else
+	else if (mark != MARK_ANY)
 		store_entry_mark(entry, mark == MARK_COPY ? STORE_COPY : 0,
 		    mark == MARK_COPY ? 0 : STORE_COPY, 0);
 }
@@ -138,20 +143,18 @@ mark_collected(struct mark_walk *m)
 {
 	struct store *st = m->worker->replicate->store;
 
-	ASSERT(!replicate_applying && m->size <= KEYS_BYTES);
-	replicate_applying = true;
+	ASSERT(m->size <= KEYS_BYTES);
 	for (size_t at = 0; at < m->size;) {
 		size_t len = (unsigned char)m->keys[at];
 		struct store_key key = store_key(st, m->keys + at + 1, len);
 		struct store_entry entry;
 
-		store_enter(st, &key, &entry);
+		store_enter_from(st, &key, &entry, STORE_FROM_SELF);
 		if (entry.found)
 			set_mark(m->worker, slice_of(key.data, len), &entry);
 		store_leave(&entry);
 		at += 1 + len;
 	}
-	replicate_applying = false;
 	m->size = 0;
 }
 
@@ -172,12 +175,14 @@ all_workers_have_placement(struct replicate_worker *w)
 }
 
 static bool
-mark_begin(struct replicate_worker *w)
+mark_begin(struct replicate_worker *w, uint64_t discard)
 {
 	if (w->mark_walk == NULL && (w->mark_walk = calloc(1, sizeof(*w->mark_walk))) == NULL)
 		return false;
 	w->mark_walk->worker = w;
 	w->mark_walk->epoch = w->placement.epoch;
+	w->mark_walk->discard = discard;
+	w->mark_walk->ranges = discard != 0 ? load_acquire(&w->replicate->discarded) : NULL;
 	w->mark_walk->cursor = 0;
 	w->mark_walk->repeat = false;
 	return true;
@@ -188,11 +193,15 @@ mark_begin(struct replicate_worker *w)
 static void
 mark_finish(struct replicate_worker *w)
 {
+	const uint64_t discard = w->mark_walk->discard;
 	struct replica_session *session;
 
-	store_release(&w->replicate->marked_epoch, w->placement.epoch);
+	if (discard != 0)
+		store_release(&w->replicate->discards_done, discard);
+	else
+		store_release(&w->replicate->marked_epoch, w->placement.epoch);
 	LIST_FOREACH(session, &w->sessions, entry)
-		if (w->placement.stale != NULL && session->outgoing)
+		if ((discard != 0 || w->placement.stale != NULL) && session->outgoing)
 			anti_entropy_request(session->peer);
 	mark_free(w);
 }
@@ -226,12 +235,53 @@ mark_free(struct replicate_worker *w)
 	w->mark_walk = NULL;
 }
 
+void
+replicate_suspend(struct replicate *r, bool suspended)
+{
+	store_release(&r->suspended, suspended);
+}
+
+/* The release pairs with the acquire in discard_slice: a walk never has a later number than ranges. */
+void
+replicate_discard_ranges(struct replicate *r, const struct replicate_ranges *ranges)
+{
+	store_release(&r->discarded, ranges);
+	(void)__atomic_add_fetch(&r->discards, 1, __ATOMIC_RELEASE);
+}
+
+void
+replicate_discard(struct replicate *r)
+{
+	replicate_discard_ranges(r, NULL);
+}
+
+bool
+replicate_discards(const struct replicate *r)
+{
+	return load_acquire(&r->discards_done) != load_relaxed(&r->discards);
+}
+
+/* Begins or continues the walk that removes all items, in place of any other. */
+static void
+discard_slice(struct replicate_worker *w)
+{
+	const uint64_t number = load_acquire(&w->replicate->discards);
+
+	if ((w->mark_walk != NULL && w->mark_walk->discard == number) || mark_begin(w, number))
+		mark_continue(w, w->replicate->transport->clock() + SLICE_STALE_US);
+}
+
 bool
 mark_slice(struct replicate_worker *w)
 {
 	ASSERT(replicate_worker_is_own(w));
-	if (w->id != 0 || w->hash == NULL ||
-	    load_relaxed(&w->replicate->marked_epoch) == w->placement.epoch)
+	if (w->id != 0 || !w->has_placement || load_acquire(&w->replicate->suspended))
+		return false;
+	if (replicate_discards(w->replicate)) {
+		discard_slice(w);
+		return true;
+	}
+	if (load_relaxed(&w->replicate->marked_epoch) == w->placement.epoch)
 		return false;
 	if (!all_workers_have_placement(w))
 		return true;
@@ -240,7 +290,7 @@ mark_slice(struct replicate_worker *w)
 		return false;
 	}
 	if ((w->mark_walk == NULL || w->mark_walk->epoch < w->placement.own_since) &&
-	    !mark_begin(w))
+	    !mark_begin(w, 0))
 		return true;
 	mark_continue(w,
 	    w->replicate->transport->clock() +
@@ -253,8 +303,10 @@ bool
 mark_go_on(struct replicate_worker *w, uint64_t until)
 {
 	ASSERT(replicate_worker_is_own(w));
-	if (w->mark_walk == NULL || w->mark_walk->epoch < w->placement.own_since ||
-	    !all_workers_have_placement(w))
+	if (w->mark_walk == NULL)
+		return false;
+	if (w->mark_walk->discard == 0 &&
+	    (w->mark_walk->epoch < w->placement.own_since || !all_workers_have_placement(w)))
 		return false;
 	mark_continue(w, until);
 	return w->mark_walk != NULL;

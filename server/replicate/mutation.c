@@ -1,12 +1,13 @@
 /* server/replicate/mutation.c: see mutation.h.
  *
  * Only the primary of a key changes it by commands, so the observer sees each change once
- * in the cluster. What a peer reported is applied with the observer silent, or it would
+ * in the cluster. The observer ignores writes that do not come from a client, or they would
  * go round in circles.
  *
  * A node that evicts a copy tells the key's primary, which then evicts the item as well, and the
  * other way round: if one of them has no memory for an item, the other's is of no use after a
- * failover. So the nodes share their memory by one order of eviction.
+ * failover. So the nodes share their memory by one order of eviction. Each node sees for itself
+ * which items have expired.
  */
 #include "server/replicate/mutation.h"
 
@@ -14,13 +15,19 @@
 #include "base/atomics.h"
 #include "server/replicate/state.h"
 
+/* Evictions come roughly in the order of versions. Rounding up keeps workers from writing the
+ * shared maximum for each of them. */
+#define EVICTED_GRAIN 1023u
+
 _Thread_local struct replicate_worker *replicate_current;
-_Thread_local bool replicate_applying;
-_Thread_local bool replicate_evicting;
 
 void
 replicate_worker_enter(struct replicate_worker *w)
 {
+	if (unlikely(w->discards != load_relaxed(&w->replicate->discards))) {
+		w->discards = load_relaxed(&w->replicate->discards);
+		replicate_fail_writes(w);
+	}
 	w->turn_began = unlikely(w->busy) ? w->replicate->transport->clock() : 0;
 	w->turn_head = w->backlog.head;
 	replicate_current = w;
@@ -61,6 +68,11 @@ mutation_append(
 	struct slice name = slice_of(key->data, key->len);
 
 	if (w != NULL && w->replicate == r) {
+		if (unlikely(!w->has_written) && what < BACKLOG_EVICT) {
+			w->has_written = true;
+			store_relaxed(&r->has_written, true);
+			store_relaxed(&r->has_history, true);
+		}
 		track_write(w);
 		set_cached_point(w, backlog_append(&w->backlog, what, name, seqno, w->writer), key);
 		return;
@@ -85,15 +97,22 @@ void
 mutation_observe(void *context, const struct store_mutation *m)
 {
 	struct replicate *r = context;
-	bool copy = m->view->marks & STORE_COPY;
 
+	if (m->event == STORE_EVENT_EXPIRE) {
+		raise_relaxed(&r->vanished, store_view_seqno(m->view));
+		return;
+	}
 	if (m->event == STORE_EVENT_EVICT) {
-		if (!replicate_evicting || !copy)
+		bool copy = m->view->marks & STORE_COPY;
+
+		raise_relaxed(&r->vanished, store_view_seqno(m->view) | EVICTED_GRAIN);
+		/* A replica does not report an eviction back to the primary that ordered it. */
+		if (m->origin != STORE_FROM_PEER || !copy)
 			mutation_append(r, copy ? BACKLOG_EVICT_COPY : BACKLOG_EVICT, m->key,
 			    store_view_seqno(m->view));
 		return;
 	}
-	if (replicate_applying)
+	if (m->origin != STORE_FROM_CLIENT)
 		return;
 	switch (m->event) {
 	case STORE_EVENT_DELETE:
@@ -111,7 +130,7 @@ mutation_observe(void *context, const struct store_mutation *m)
 	case STORE_EVENT_SET:
 		mutation_append(r, BACKLOG_SET, m->key, store_view_seqno(m->view));
 		break;
-	default: /* each node sees by itself which items have expired */
+	default: /* flushes travel in frames of their own */
 		break;
 	}
 }

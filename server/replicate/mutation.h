@@ -12,15 +12,6 @@
 struct replicate;
 struct replicate_worker;
 
-/* Set while this thread applies what a peer reported, or removes what this node does not hold: the
- * observer appends nothing but evictions, which hit other keys. */
-extern _Thread_local bool replicate_applying;
-
-/* Set while this thread applies an eviction that a peer reported, so that the observer does
- * not report the eviction of a copy back to the key's primary. The primary itself still
- * reports it to all replicas. */
-extern _Thread_local bool replicate_evicting;
-
 /* Observes the store for the process CONTEXT (struct replicate). The store calls it with the
  * key's stripe locked. */
 void mutation_observe(void *context, const struct store_mutation *mutation);

@@ -2,6 +2,7 @@
 #include "server/replicate/placement.h"
 
 #include "base/assert.h"
+#include "base/atomics.h"
 
 unsigned
 placement_node(const struct replicate_worker *w, uint64_t id)
@@ -15,7 +16,7 @@ placement_node(const struct replicate_worker *w, uint64_t id)
 uint32_t
 placement_point(struct replicate_worker *w, struct slice key)
 {
-	return ring_hash_key(w->hash, key);
+	return ring_hash_key(w->placement.kind, key);
 }
 
 uint32_t
@@ -72,11 +73,27 @@ placement_successors(const struct replicate_worker *w, uint32_t point, uint16_t 
 }
 
 bool
-placement_is_primary(struct replicate_worker *w, struct slice key, unsigned node)
+placement_changes_shared(const struct replica_session *session)
+{
+	const struct replicate_worker *w = session->worker;
+
+	return placement_since(w, session->node) > w->previous_epoch ||
+	    placement_since(w, session->node) == w->placement.epoch ||
+	    load_relaxed(&session->peer->compares_always);
+}
+
+unsigned
+placement_primary(struct replicate_worker *w, struct slice key)
 {
 	uint16_t holders[HOLDERS_MAX];
 
-	return placement_holders(w, placement_point(w, key), holders) > 0 && holders[0] == node;
+	return placement_holders(w, placement_point(w, key), holders) > 0 ? holders[0] : NODE_NONE;
+}
+
+bool
+placement_is_primary(struct replicate_worker *w, struct slice key, unsigned node)
+{
+	return node != NODE_NONE && placement_primary(w, key) == node;
 }
 
 bool
@@ -88,9 +105,6 @@ placement_both_hold(struct replicate_worker *w, struct slice key, unsigned node)
 	if (placement_all_hold(w))
 		return true;
 	n = placement_holders(w, placement_point(w, key), holders);
-	/* Nobody owns the key: it goes to the first of these that has all its items again. */
-	if (n == 0)
-		n = topology_copies(w->placement.topology, placement_point(w, key), holders);
 	for (unsigned i = 0; i < n; i++)
 		found += holders[i] == node || holders[i] == w->placement.self;
 	return found == 2;

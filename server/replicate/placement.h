@@ -33,6 +33,18 @@ placement_since(const struct replicate_worker *w, unsigned node)
 	return node < w->placement.count ? w->shared_since[node] : w->placement.epoch;
 }
 
+/* Whether the placement, which is new, calls for a round with the peer of SESSION. */
+bool placement_changes_shared(const struct replica_session *session);
+
+/* Whether the node at index NODE is in the placement and can be a primary. */
+static inline bool
+placement_is_eligible(const struct replicate_worker *w, unsigned node)
+{
+	return node < w->placement.count &&
+	    (w->placement.is_drained == NULL ||
+		!w->placement.is_drained(w->placement.topology, node));
+}
+
 /* Whether every node holds every key. Then nobody needs to ask the ring. */
 static inline bool
 placement_all_hold(const struct replicate_worker *w)
@@ -40,6 +52,9 @@ placement_all_hold(const struct replicate_worker *w)
 	return w->placement.count <= 1 + w->placement.copies &&
 	    w->placement.self < w->placement.count;
 }
+
+/* Returns the index of the primary of KEY, or NODE_NONE. */
+unsigned placement_primary(struct replicate_worker *w, struct slice key);
 
 /* Whether the node at index NODE is the primary of KEY. */
 bool placement_is_primary(struct replicate_worker *w, struct slice key, unsigned node);

@@ -9,11 +9,13 @@
 #include "base/assert.h"
 #include "slab/store.h"
 
+#define MARK_IN_MS 16u
+
 struct record_head {
 	uint32_t length;
-	uint8_t kind, nkey, marks, zero;
+	uint8_t kind, nkey, marks, warmth;
 	uint64_t seqno, stamp, version, expiry;
-	uint32_t flags, size, offset, zero_too;
+	uint32_t flags, size, offset, sent;
 };
 
 static_assert(sizeof(struct record_head) == RECORD_HEAD, "layout");
@@ -28,14 +30,16 @@ record_write(char *to, const struct record *r)
 	struct record_head head = {.length = htole32((uint32_t)length),
 	    .kind = (uint8_t)r->kind,
 	    .nkey = (uint8_t)r->key.len,
-	    .marks = r->marks,
+	    .marks = (uint8_t)(r->marks | (r->in_ms ? MARK_IN_MS : 0)),
+	    .warmth = r->warmth,
 	    .seqno = htole64(r->seqno),
 	    .stamp = htole64(r->stamp),
 	    .version = htole64(r->version),
 	    .expiry = htole64((uint64_t)r->expiry),
 	    .flags = htole32(r->flags),
 	    .size = htole32(r->size),
-	    .offset = htole32(r->offset)};
+	    .offset = htole32(r->offset),
+	    .sent = htole32(r->sent)};
 
 	ASSERT(r->key.len > 0 && r->key.len <= STORE_KEY_MAX);
 	ASSERT(r->seqno > 0 && r->seqno <= STORE_SEQNO_MAX);
@@ -74,7 +78,10 @@ record_read(struct slice *from, struct record *r)
 	if (length > from->len || length < sizeof(head) + head.nkey)
 		return false;
 	*r = (struct record){.kind = head.kind,
-	    .marks = head.marks,
+	    .marks = head.marks & (uint8_t)~MARK_IN_MS,
+	    .in_ms = head.marks & MARK_IN_MS,
+	    .sent = le32toh(head.sent),
+	    .warmth = head.warmth,
 	    .key = slice_of(from->ptr + sizeof(head), head.nkey),
 	    .seqno = le64toh(head.seqno),
 	    .stamp = le64toh(head.stamp),

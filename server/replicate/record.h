@@ -2,12 +2,12 @@
  *
  *	 0        4    5    6    7    8        16       24       32       40      44      48      52   56
  *	 +--------+----+----+----+----+--------+--------+--------+--------+-------+-------+-------+----+-----+-------+
- *	 | length |kind| nk |mark| 0  | seqno  | stamp  |version | expiry | flags | size  |offset | 0  | key | value |
+ *	 | length |kind| nk |mark|warm| seqno  | stamp  |version | expiry | flags | size  |offset |sent| key | value |
  *	 +--------+----+----+----+----+--------+--------+--------+--------+-------+-------+-------+----+-----+-------+
  *
  * Little endian. LENGTH is of the whole record, NK of the key, SIZE of the whole value. A
  * value that is longer than a frame comes in pieces: records in a row that differ in
- * OFFSET and VALUE alone.
+ * OFFSET and VALUE alone. Bit 4 of MARK is IN_MS; release 0.2.0 refuses such a record.
  */
 #ifndef SERVER_REPLICATE_RECORD_H
 #define SERVER_REPLICATE_RECORD_H
@@ -24,11 +24,15 @@ enum record_kind { RECORD_SET = 1, RECORD_DELETE, RECORD_TOUCH, RECORD_EVICT };
 struct record {
 	enum record_kind kind;
 	uint8_t marks; /* STORE_STALE, STORE_WON, STORE_TAGGED */
+	uint8_t
+	    warmth; /* in a resync: see store_entry_warmth. Release 0.2.0 sends 0 and ignores it */
 	struct slice key;
 	uint64_t seqno;   /* of the item; RECORD_DELETE: of the last item that is deleted */
 	uint64_t stamp;   /* of two records with one SEQNO, the later one has the higher stamp */
 	uint64_t version; /* what clients see, where a client chose it; 0 = SEQNO */
 	int64_t expiry;   /* seconds of the sender's wall clock; 0 = never */
+	bool in_ms;       /* EXPIRY is in milliseconds, and SENT is set; see wall_clock.h */
+	uint32_t sent;    /* the low bits of that clock when the record was written */
 	uint32_t flags;
 	uint32_t size;   /* bytes of the whole value */
 	uint32_t offset; /* where in the whole value VALUE begins */

@@ -32,6 +32,7 @@
 #include <stdint.h>
 
 #include "base/slice.h"
+#include "cluster/agreement/source.h"
 #include "cluster/frame.h"
 #include "cluster/ring.h"
 #include "slab/store.h"
@@ -39,6 +40,8 @@
 struct replicate;
 struct replicate_worker;
 struct replica_session;
+struct topology;
+struct topology_node;
 
 /* ---------------------------------------------------------------- what the caller brings */
 
@@ -53,6 +56,13 @@ struct replicate_transport {
 
 	/* How many requests of clients the thread's worker has served. */
 	uint64_t (*requests)(void);
+};
+
+/* With --sync=always: commit_position and commit_is_synced (server/core/commit.h) for the worker at
+ * this end of LINK. A replica acknowledges only what it has synced. */
+struct replicate_disk {
+	uint64_t (*position)(void *link);
+	bool (*is_synced)(void *link, uint64_t position);
 };
 
 /* Which nodes hold which keys, by the topology of one epoch. */
@@ -75,13 +85,16 @@ struct replicate_placement {
 	 * NULL: none is so. */
 	const bool *last;
 
+	/* Whether NODE has no keys in TOPOLOGY. NULL: all nodes have keys. */
+	bool (*is_drained)(const void *topology, unsigned node);
+
 	/* The epochs since which nothing has changed in what this node holds, and in what it shares with each of the COUNT
 	 * nodes (cluster/changes.h). NULL: since EPOCH, and OWN_SINCE means nothing. */
 	const uint64_t *shared_since;
 	uint64_t own_since;
 
 	/* Tells which items are stale: this node has them from a topology before, and may have
-	 * missed changes since (cluster/stale.h). STALE is NULL where none are. */
+	 * missed changes since (cluster/agreement/stale.h). STALE is NULL where none are. */
 	const void *stale;
 	bool (*is_stale)(const void *stale, uint32_t point, uint64_t seqno);
 };
@@ -89,12 +102,16 @@ struct replicate_placement {
 struct replicate_options {
 	struct store *store;
 	const struct replicate_transport *transport;
-	size_t backlog; /* bytes, for all workers together */
+	const struct replicate_disk *disk; /* NULL: acknowledgements do not wait for it */
+	size_t backlog;                    /* bytes, for all workers together */
 	size_t
 	    refill_rate; /* bytes a second for nodes that have much to catch up on; 0 = no limit */
 	unsigned workers;
-	int64_t wall_clock;    /* seconds of the wall clock when the store's clock was 0 */
-	uint64_t seed;         /* of the digests' seeds */
+	int64_t wall_clock;       /* seconds of the wall clock when the store's clock was 0 */
+	uint64_t seed;            /* of the digests' seeds */
+	uint64_t resync_interval; /* microseconds between background rounds with a peer; 0 = none */
+	uint64_t
+	    loaded_version;    /* the last version of the loaded memory file; 0 = none was loaded */
 	unsigned min_replicas; /* see replicate_refuses */
 };
 
@@ -170,32 +187,107 @@ unsigned replicate_holders(
  * another node that does. Before that it may lack the item, or have an old one. */
 bool replicate_has_copy(struct replicate_worker *w, const struct store_key *key);
 
-/* Finds the NODE that owns KEY after its owner. True where this is it, and has compared with the owner since that is so: then
- * it has all changes that clients have waited for. */
-bool replicate_is_successor(
-    struct replicate_worker *w, const struct store_key *key, unsigned *node);
+/* Whether this node has completed a resync with NODE since the keys that they share last changed. */
+bool replicate_has_resynced(const struct replicate_worker *w, unsigned node);
 
 /* Whether a write to KEY is refused: fewer than --min-replicas of the key's replicas are
  * connected and up to date. */
 bool replicate_refuses(struct replicate_worker *w, const struct store_key *key);
 
-/* Deletes KEY, which was not found here, at the other nodes. This node may have lost the item and a
- * peer may still have it: without a deletion the item would come back. STORE_NOT_FOUND, or STORE_OK
- * where the item has come back already and was deleted here. */
+/* Deletes KEY, which was not found here, at the other nodes: a replica may still have an item that
+ * has expired, was evicted or was lost here. STORE_NOT_FOUND, or STORE_EXISTS if an item has
+ * arrived meanwhile: nothing is deleted then. */
 enum store_result replicate_delete_missing(struct replicate_worker *w, const struct store_key *key);
 
-/* What this node may lack of the items that it shares with a peer. */
+/* ---------------------------------------------------------------- what this node lacks
+ *
+ * See lacks.h. Any thread may call the functions that take the process.
+ */
+
+/* What this node may lack of the items that it shares with a peer, worst first. */
 enum replicate_lack {
 	REPLICATE_UNKNOWN,   /* no link is up, or the peer has not said whether it has items */
 	REPLICATE_LACKS,     /* the two have not compared since the epoch */
 	REPLICATE_LACKS_NONE /* they have, or the peer had nothing when its link came up */
 };
 
-/* Tells it of the node NODE_ID, for comparisons since EPOCH. Any thread. */
-enum replicate_lack replicate_lacks(struct replicate *r, uint64_t node_id, uint64_t epoch);
+/* Tells it of the node NODE_ID, for rounds since EPOCH. With COMPARED only a round counts, even if
+ * the peer had nothing. */
+enum replicate_lack replicate_lacks(
+    struct replicate *r, uint64_t node_id, uint64_t epoch, bool compared);
 
-/* Has this node compare all that it shares with the node NODE_ID, whether the two have done so or not. Any thread. */
+/* The same question about all nodes of a topology except SELF, witnesses, and those that the caller
+ * can do without. */
+struct replicate_need {
+	uint64_t self, since;
+	bool compared;
+	bool (*can_do_without)(const void *context, const struct topology_node *node);
+	const void *context;
+};
+
+/* Returns the worst answer. */
+enum replicate_lack replicate_lacks_any(
+    struct replicate *r, const struct topology *t, const struct replicate_need *need);
+
+/* Has this node compare all that it shares with the node NODE_ID, whether the two have done so or not. */
 void replicate_compare(struct replicate *r, uint64_t node_id);
+
+/* How far this node's items can be trusted in the ranges whose primary is NODE_ID. replicate_doubt
+ * lowers that to TRUST until a resync with the node is complete; replicate_vouch restores it. */
+enum source_trust replicate_trust(struct replicate *r, uint64_t node_id);
+void replicate_doubt(struct replicate *r, uint64_t node_id, enum source_trust trust);
+void replicate_vouch(struct replicate *r, uint64_t node_id);
+
+/* The same as replicate_vouch, for replicas that were loaded from a log. This node keeps them if it
+ * takes over their ranges, although it has not resynced with NODE_ID yet. */
+void replicate_vouch_for_log(struct replicate *r, uint64_t node_id);
+
+/* Whether there is no doubt about the ranges whose primary has the index PRIMARY. */
+bool replicate_is_current(struct replicate_worker *w, unsigned primary);
+
+/* Whether this process has ever completed a resync with the node NODE_ID, or has vouched for its
+ * log. */
+bool replicate_was_replica(struct replicate *r, uint64_t node_id);
+
+/* Whether the node NODE_ID would drop its replicas of this node's keys if it became their primary. */
+bool replicate_would_drop(struct replicate *r, uint64_t node_id);
+
+/* This node becomes the primary of ranges whose items it has as a replica. */
+void replicate_inherit(struct replicate *r);
+
+/* In EPOCH this node becomes the primary of ranges whose items it lacks, and which a live node has. */
+void replicate_refill(struct replicate *r, uint64_t epoch);
+
+/* As a primary, this node takes no missing item with a version up to VERSION from its replicas. */
+void replicate_take_nothing_until(struct replicate *r, uint64_t version);
+
+/* While SOURCE is set, this node takes every missing item of its own ranges from NODE_ID, if that is
+ * their first eligible replica. It must accept no writes meanwhile. */
+void replicate_set_source(struct replicate *r, uint64_t node_id, bool source);
+
+/* What a peer can know about the time before this process started. */
+enum replicate_past {
+	REPLICATE_NOT_MET,
+	REPLICATE_STARTED_EMPTY,
+	REPLICATE_LOADED,    /* it has loaded a memory file */
+	REPLICATE_STAYED_UP, /* it has met an earlier process of this node */
+};
+
+/* Tells it of the node NODE_ID, with the last version of the file that it has loaded, or 0. */
+enum replicate_past replicate_past(struct replicate *r, uint64_t node_id, uint64_t *loaded_version);
+
+/* Whether the node runs release 0.2.0 or earlier. In a resync such a node takes every item that it
+ * lacks, even from a node that doubts the item. False until the node has greeted this one. */
+bool replicate_takes_union(struct replicate *r, uint64_t node_id);
+
+/* This node serves without having met all of its peers. Call it before replicate_turn_end: if
+ * clients have written in this turn, each peer that is met later is told so. Its items of this
+ * node's ranges are void then, and replicate_peer_wrote_alone returns true there once. */
+void replicate_note_alone(struct replicate_worker *w);
+bool replicate_peer_wrote_alone(struct replicate *r);
+
+/* Whether replicate_note_alone has ever found a write. */
+bool replicate_wrote_alone(const struct replicate *r);
 
 /* ---------------------------------------------------------------- write tracking */
 
@@ -214,6 +306,7 @@ struct replicate_wait {
 	uint32_t writer;
 	unsigned need;
 	bool tracked;     /* BEGIN comes from write tracking, which learns from the result */
+	bool refused;     /* a replica could not store one of the changes: the wait has failed */
 	uint64_t begin;   /* the first change may be here; UINT64_MAX = there is none */
 	uint64_t checked; /* changes before this position are on NEED replicas */
 	uint64_t end;
@@ -225,10 +318,23 @@ struct replicate_wait {
 void replicate_wait_begin(struct replicate_worker *w, struct replicate_wait *wait, uint32_t writer,
     unsigned need, uint64_t since);
 
-/* Whether each of the changes is on NEED replicas. Ask again when a peer has acknowledged
+/* Whether each of the changes is on NEED replicas, or a replica has refused one. Ask again when a peer has acknowledged
  * something (replicate_notify_acked), and from time to time, since one call looks at a
  * limited number of changes. */
 bool replicate_wait_done(struct replicate_worker *w, struct replicate_wait *wait);
+
+/* Whether the wait can continue when the topology TO follows FROM: every write that it still waits
+ * for keeps its primary. Call it before W gets the placement of TO.
+ * HANDED_OVER: see handover.h. */
+bool replicate_wait_survives(struct replicate_worker *w, struct replicate_wait *wait,
+    const struct topology *from, const struct topology *to, bool handed_over);
+
+/* This node was failed over or discards its items, so its unconfirmed writes may be lost: no later
+ * wait confirms them. */
+void replicate_fail_writes(struct replicate_worker *w);
+
+/* A write of the tracked writer was not executed, and the writer cannot know: its next wait fails. */
+void replicate_fail_writer(struct replicate_worker *w);
 
 /* Ends the wait, done or not. Returns on how many replicas each of the changes is, at the least. */
 unsigned replicate_wait_end(struct replicate_worker *w, const struct replicate_wait *wait);
@@ -254,6 +360,24 @@ void replicate_remove_if_stale(struct replicate_worker *w, const struct store_ke
  * which the caller may then free. */
 void replicate_release_stale(struct replicate_worker *w);
 
+/* While SUSPENDED, no round and no walk goes on: it is not known yet whether the items are valid.
+ * Any thread. */
+void replicate_suspend(struct replicate *r, bool suspended);
+
+/* Has worker 0 remove all items. Rounds wait while replicate_discards is true. Any thread. */
+void replicate_discard(struct replicate *r);
+bool replicate_discards(const struct replicate *r);
+
+/* Some ranges of the ring. Worker 0 calls HAS. */
+struct replicate_ranges {
+	bool (*has)(const void *context, uint32_t point);
+	const void *context;
+};
+
+/* The same as replicate_discard for the items of RANGES, which must outlive the workers. No other
+ * discard may be under way. */
+void replicate_discard_ranges(struct replicate *r, const struct replicate_ranges *ranges);
+
 /* ---------------------------------------------------------------- figures */
 
 /* The figures of one other node, all workers together. */
@@ -270,6 +394,9 @@ struct replicate_totals {
 
 /* Any thread. */
 void replicate_stats(struct replicate *r, uint64_t node_id, struct replicate_stats *stats);
+
+/* Clears the lag of a peer that is down, for display: down_us reports such a peer. */
+void replicate_stats_hide_down(struct replicate_stats *stats);
 void replicate_totals(struct replicate *r, struct replicate_totals *totals);
 
 #endif

@@ -16,20 +16,29 @@
 #include "base/atomics.h"
 #include "server/replicate/anti_entropy.h"
 #include "server/replicate/heat.h"
+#include "server/replicate/lacks.h"
 #include "server/replicate/placement.h"
 #include "server/replicate/wall_clock.h"
+
+/* Flags of ACK frames. Nodes of 0.2.0 neither send nor read them. */
+enum {
+	ACK_REFUSED = 1, /* the replica could not store one of the items that it acknowledges */
+	ACK_UNFIT = 2,   /* it would drop the items in a failover, so waits must not count it yet */
+	ACK_IGNORED = 4, /* with ACK_REFUSED: deletes and touches may not be applied either */
+};
 
 /* ---------------------------------------------------------------- making and freeing */
 
 /* A session with the node NODE_ID, down. NULL where memory is out. */
 static struct replica_session *
-session_new(struct replicate_worker *w, uint64_t node_id)
+session_new(struct replicate_worker *w, uint64_t node_id, bool outgoing)
 {
 	struct replica_session *session = calloc(1, sizeof(*session));
 
 	if (session == NULL)
 		return NULL;
 	session->worker = w;
+	session->outgoing = outgoing; /* Other workers read it once the session is in the list. */
 	session->peer = replicate_peer_get(w->replicate, node_id);
 	if (session->peer == NULL) {
 		free(session);
@@ -62,48 +71,45 @@ replica_session_free(struct replica_session *session)
 
 /* ---------------------------------------------------------------- up and down */
 
-/* Notes the INCARNATION that the peer has. True for the one worker that finds it new. */
-static bool
-is_new_incarnation(struct replicate_peer *peer, uint64_t incarnation)
-{
-	uint64_t before = load_relaxed(&peer->incarnation);
-
-	while (before != incarnation)
-		if (__atomic_compare_exchange_n(&peer->incarnation, &before, incarnation, true,
-			__ATOMIC_RELAXED, __ATOMIC_RELAXED))
-			return true;
-	return false;
-}
-
-/* Sets the position from which the stream continues, and asks for anti-entropy where
- * changes may be missing. Of the two nodes, the one with the lower index begins the round
- * for a new incarnation. */
+/* Sets the position from which the stream continues. A process that this worker has not met before
+ * gets a round anyway, unless other workers have met it long ago. */
 static void
 stream_start(struct replica_session *session, uint64_t incarnation)
 {
 	struct replicate_worker *w = session->worker;
-	struct replicate_peer *peer = session->peer;
+	const bool met = session->incarnation == incarnation;
 
-	if (session->incarnation == incarnation && session->stream.acked >= w->backlog.tail) {
+	if (met && session->stream.acked >= w->backlog.tail) {
 		bump_relaxed(&session->counts.resumes, 1);
+	} else if (met) {
+		replica_session_skip_overwritten(session);
+	} else if (load_acquire(&w->replicate->suspended) && w->backlog.head > 0) {
+		/* The items may be stale, and a new process would serve them as their replica. */
+		session->stream.acked = w->backlog.head;
+		lacks_gap(session->peer);
 	} else {
 		session->stream.acked = w->backlog.tail;
-		if (session->incarnation == incarnation) {
-			bump_relaxed(&session->counts.overruns, 1);
-			anti_entropy_request(peer);
-		}
+		session->unfit = false;
+		store_relaxed(&session->peer->unfit, false);
+		if (w->backlog.tail > 0 &&
+		    load_relaxed(&session->peer->incarnation) == incarnation &&
+		    load_relaxed(&session->peer->listed) != 0)
+			lacks_gap(session->peer);
 	}
 	stream_rewind(session, &session->stream);
 	session->incarnation = incarnation;
-	if (!is_new_incarnation(peer, incarnation))
-		return;
-	store_relaxed(&peer->compares_always, false);
-	store_relaxed(&peer->listed, 0);
-	store_relaxed(&peer->has_told, false);
-	anti_entropy_due(peer);
-	store_relaxed(&peer->compared, 0);
-	if (session->node > w->placement.self)
-		anti_entropy_request(peer);
+	session->replay_end = w->backlog.head;
+	session->replay_limited = w->replicate->options.refill_rate != 0;
+}
+
+void
+replica_session_skip_overwritten(struct replica_session *session)
+{
+	session->stream.acked = session->worker->backlog.tail;
+	stream_rewind(session, &session->stream);
+	bump_relaxed(&session->counts.overruns, 1);
+	lacks_gap(session->peer);
+	session->greeting_due = true;
 }
 
 static struct replica_session *
@@ -125,19 +131,20 @@ replica_session_up(struct replicate_worker *w, void *link, unsigned node, uint64
 
 	ASSERT(replicate_worker_is_own(w));
 	if (session == NULL)
-		session = session_new(w, node_id);
+		session = session_new(w, node_id, outgoing);
 	if (session == NULL)
 		return NULL;
 	ASSERT(!session_is_up(session));
 	session->node = node < w->placement.count ? node : NODE_NONE;
 	session->link = link;
-	session->outgoing = outgoing;
+	session->peer_incarnation = incarnation;
 	store_relaxed(&session->counts.links, outgoing);
 	if (outgoing) {
 		if (session->node != NODE_NONE)
 			w->outgoing[session->node] = session;
 		stream_start(session, incarnation);
 	}
+	lacks_link_up(session, incarnation);
 	wall_clock_send(session);
 	return session;
 }
@@ -155,8 +162,9 @@ replica_session_down(struct replica_session *session)
 
 	ASSERT(replicate_worker_is_own(session->worker) && session_is_up(session));
 	replica_session_abort(session);
+	lacks_link_down(session);
 	session->link = NULL;
-	session->ack_due = session->gathers = false;
+	session->ack.due = session->held_ack.due = session->gathers = false;
 	session->heat_end = session->heat;
 	store_relaxed(&session->counts.links, 0);
 	if (session->outgoing) {
@@ -205,33 +213,91 @@ receive_ack(struct replica_session *session, const struct frame *frame)
 
 	if (!session->outgoing || frame->body.len != sizeof(changed) || frame->id > s->framed)
 		return false;
+	if (unlikely(session->unfit != ((frame->flags & ACK_UNFIT) != 0))) {
+		session->unfit = !session->unfit;
+		session->worker->acked = true;
+		store_relaxed(&session->peer->unfit, session->unfit);
+	}
 	if (frame->id <= s->acked)
 		return true;
 	if (!is_entry_end(&session->worker->backlog, s->acked, frame->id))
 		return false;
 	memcpy(&changed, frame->body.ptr, sizeof(changed));
+	if (unlikely(frame->flags & ACK_REFUSED))
+		stream_mark_refused(session, frame->id, frame->flags & ACK_IGNORED);
 	s->acked = frame->id == s->framed ? s->sent : frame->id;
 	session->worker->acked = true;
 	count_delay(session, changed);
 	return true;
 }
 
+/* ACK stays due if the link has no room. */
+static void
+write_ack(struct replica_session *session, struct replica_ack *ack)
+{
+	const struct replicate_transport *transport = session->worker->replicate->transport;
+	char *body = transport->frame(session->link, sizeof(ack->time));
+
+	if (body == NULL)
+		return;
+	memcpy(body, &ack->time, sizeof(ack->time));
+	session->ack_sent = true;
+	session->ack_was_fit = lacks_is_fit(session->peer);
+	transport->frame_end(session->link, FRAME_ACK,
+	    (ack->refuses ? ACK_REFUSED : 0) | (ack->ignores ? ACK_IGNORED : 0) |
+		(session->ack_was_fit ? 0 : ACK_UNFIT),
+	    ack->position, body + sizeof(ack->time));
+	ack->due = ack->refuses = ack->ignores = false;
+}
+
+static void
+write_held_ack(struct replica_session *session, const struct replicate_disk *disk)
+{
+	if (session->held_ack.due && disk->is_synced(session->link, session->held_until))
+		write_ack(session, &session->held_ack);
+}
+
+/* One ACK at a time waits for the disk. It does not follow later records, or a steady stream would
+ * keep it waiting for ever. The session's own ACK stays due meanwhile. */
+static void
+send_synced_ack(struct replica_session *session, const struct replicate_disk *disk)
+{
+	struct replica_ack *ack = &session->ack, *held = &session->held_ack;
+	const bool is_news = !held->due || ack->position != held->position || ack->refuses;
+
+	write_held_ack(session, disk);
+	if (!held->due && is_news) {
+		*held = *ack;
+		ack->refuses = ack->ignores = false;
+		session->held_until = disk->position(session->link);
+		write_held_ack(session, disk);
+	}
+	ack->due = held->due;
+}
+
 void
 replica_session_send_ack(struct replica_session *session)
 {
-	const struct replicate_transport *transport = session->worker->replicate->transport;
-	char *body;
+	const struct replicate_disk *disk;
 
-	if (!session->ack_due)
+	if (!session->ack.due)
 		return;
 	ASSERT(session_is_up(session));
-	body = transport->frame(session->link, sizeof(session->ack_time));
-	if (body == NULL)
+	disk = session->worker->replicate->options.disk;
+	if (unlikely(disk != NULL))
+		send_synced_ack(session, disk);
+	else
+		write_ack(session, &session->ack);
+}
+
+void
+replica_session_report_fit(struct replica_session *session)
+{
+	if (session->outgoing ||
+	    (session->ack_sent && session->ack_was_fit == lacks_is_fit(session->peer)))
 		return;
-	memcpy(body, &session->ack_time, sizeof(session->ack_time));
-	transport->frame_end(
-	    session->link, FRAME_ACK, 0, session->ack_position, body + sizeof(session->ack_time));
-	session->ack_due = false;
+	session->ack.due = true;
+	replica_session_send_ack(session);
 }
 
 /* ---------------------------------------------------------------- frames */
@@ -306,30 +372,28 @@ replica_session_receive(struct replica_session *session, const struct frame *fra
 }
 
 bool
-replica_session_send_gone(struct replica_session *session, struct slice key, uint64_t seqno)
+replica_session_send(struct replica_session *session, enum frame_type type, uint8_t flags,
+    uint64_t id, const void *body, size_t len)
 {
 	const struct replicate_transport *transport = session->worker->replicate->transport;
-	char *body = session_is_up(session) ? transport->frame(session->link, key.len) : NULL;
+	char *p = session_is_up(session) ? transport->frame(session->link, len) : NULL;
 
+	if (p != NULL)
+		transport->frame_end(session->link, type, flags, id, mempcpy(p, body, len));
+	return p != NULL;
+}
+
+bool
+replica_session_send_gone(
+    struct replica_session *session, struct slice key, uint64_t seqno, uint8_t flags)
+{
 	ASSERT(key.len <= STORE_KEY_MAX && seqno > 0 && seqno <= STORE_SEQNO_MAX);
-	if (body == NULL)
-		return false;
-	memcpy(body, key.ptr, key.len);
-	transport->frame_end(session->link, FRAME_GONE, 0, seqno, body + key.len);
-	return true;
+	return replica_session_send(session, FRAME_GONE, flags, seqno, key.ptr, key.len);
 }
 
 bool
 replica_session_send_want(struct replica_session *session, struct slice keys, uint8_t flags)
 {
-	const struct replicate_transport *transport = session->worker->replicate->transport;
-	char *body = session_is_up(session) ? transport->frame(session->link, keys.len) : NULL;
-
 	ASSERT(keys.len <= FRAME_BODY_MAX);
-	if (body == NULL)
-		return false;
-	if (keys.len > 0)
-		memcpy(body, keys.ptr, keys.len);
-	transport->frame_end(session->link, FRAME_WANT, flags, 0, body + keys.len);
-	return true;
+	return replica_session_send(session, FRAME_WANT, flags, 0, keys.ptr, keys.len);
 }

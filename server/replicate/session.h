@@ -21,9 +21,21 @@ void replica_session_free(struct replica_session *session);
 /* Sends an ACK where DATA frames were applied since the last one. */
 void replica_session_send_ack(struct replica_session *session);
 
+/* At each tick: repeats the last ACK if lacks_is_fit has changed since. */
+void replica_session_report_fit(struct replica_session *session);
+
+/* Sends a frame with the LEN bytes at BODY. False if the link is down or full. */
+bool replica_session_send(struct replica_session *session, enum frame_type type, uint8_t flags,
+    uint64_t id, const void *body, size_t len);
+
 /* Tells the peer that KEY was deleted: no item of it with a sequence number up to SEQNO may stay.
  * False where the link is down or takes nothing more. */
-bool replica_session_send_gone(struct replica_session *session, struct slice key, uint64_t seqno);
+bool replica_session_send_gone(
+    struct replica_session *session, struct slice key, uint64_t seqno, uint8_t flags);
+
+/* A flag of GONE frames: the sender knows of no deletion, it only does not take the item from this
+ * node. So the receiver must not tell others that this version was deleted. */
+enum { GONE_UNTRUSTED = 1 };
 
 /* Asks the peer for the items of KEYS, each behind its length in one byte. FLAGS say why; without WANT_ALONE the
  * question is a part of the round of anti-entropy. False where the link is down or takes nothing more. */
@@ -32,5 +44,9 @@ enum {
 	WANT_LISTED = 2 /* this answers a LIST frame, and nothing more follows for it */
 };
 bool replica_session_send_want(struct replica_session *session, struct slice keys, uint8_t flags);
+
+/* The backlog has overwritten entries that the peer of SESSION, which is outgoing, has not got. The
+ * stream continues with the oldest entry, after the peer has been told of the gap. */
+void replica_session_skip_overwritten(struct replica_session *session);
 
 #endif

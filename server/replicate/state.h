@@ -20,12 +20,15 @@
 #include "cluster/topology.h"
 #include "server/replicate/apply.h"
 #include "server/replicate/backlog.h"
+#include "server/replicate/handover.h"
 #include "server/replicate/pace.h"
+#include "server/replicate/reclaim.h"
 #include "server/replicate/replicate.h"
 #include "server/replicate/stream.h"
 
 struct anti_entropy;
 struct mark_walk;
+struct position_table;
 
 /* ---------------------------------------------------------------- peers */
 
@@ -37,7 +40,8 @@ struct peer_counts {
 	/* Sums. counts_add adds all fields before LAG_OPERATIONS. */
 	uint64_t sent, applied, stale, refused, resumes, overruns;
 	uint64_t comparisons, parts_compared, parts_differing, compared_sent;
-	uint64_t heat_sent, heat_applied;
+	uint64_t heat_sent, heat_applied, declined;
+	uint64_t checks, differences;
 	uint64_t delays[DELAYS];
 
 	/* The present state. */
@@ -46,6 +50,22 @@ struct peer_counts {
 
 /* Adds the sums of COUNTS to SUM. */
 void counts_add(struct peer_counts *sum, const struct peer_counts *counts);
+
+/* See freshness.c. Times are those of answer_clock. All fields but ASKED are atomic. */
+struct freshness {
+	/* This node as the peer's replica. */
+	uint64_t asked;       /* worker 0 only: when it last asked for the status; 0 = never */
+	uint64_t answered;    /* when the last answered request was made; 0 = the link is down */
+	uint8_t flags;        /* of that answer */
+	uint64_t complete_at; /* this node has every write that the peer made before; 0 = unknown */
+	uint64_t reported_at; /* the same, but only by the peer's own answers */
+	uint64_t quiet_at;    /* when this node, being idle and connected, last chose not to ask */
+	bool exited;          /* the peer's host refuses connections to the peer port */
+	bool lagged;          /* worker 0 only: the last answer had a lag of two leases or more */
+	bool lapsed;    /* the peer may have made writes for two leases that this node lacks */
+	bool sole;      /* there are voters, and changes_waits_skip_nobody */
+	bool unwatched; /* LAPSED, and no voters could tell whether the peer was running */
+};
 
 /* What this process knows of another node. It is made when the first session with the node is
  * (or the first question for its figures) and stays as long as the process, so any thread may
@@ -66,21 +86,56 @@ struct replicate_peer {
 	uint64_t due_since;   /* when COMPARED fell due, by the transport's clock */
 	uint64_t down_since;  /* when a stream to the peer last broke; 0 = never */
 	uint64_t rounds;      /* of anti-entropy that are under way */
+	uint64_t replays;     /* workers that replay their backlog at the refill rate */
 	bool compares_always; /* see replica_session_compares_always */
 	bool has_told;  /* a link of the present incarnation has said whether the peer has items */
 	bool has_items; /* and it has, or may have */
 
+	/* Atomic; see lacks.h. Events are counted, and the second field of a pair tells how many of
+	 * them a round has repaired. */
+	uint64_t doubts, doubts_cleared;
+	uint64_t gaps, gaps_closed;
+	uint64_t last_void; /* the number of the last doubt of the kind SOURCE_VOID */
+	uint64_t finished;  /* when a round last ran to its end, by the transport's clock */
+
+	/* Atomic; from the first contact with the peer, and from its last greeting. */
+	uint64_t first_incarnation; /* 0 = there was no contact */
+	bool unfit;                 /* its last ACK, on any link, had ACK_UNFIT */
+	uint64_t last_incarnation;  /* of the last link in either direction */
+	bool wrote_alone; /* this node accepted writes before, and no round has ended since */
+	enum replicate_past past;
+	uint64_t loaded_version;
+	bool has_positions; /* it runs with --data-dir */
+	bool takes_union;   /* see replicate_takes_union */
+
+	/* Atomic; only with --data-dir. */
+	uint64_t stream_version; /* the highest stamp in the peer's stream */
+	bool logged;             /* see replicate_vouch_for_log */
+	bool is_source;          /* see replicate_set_source */
+
 	/* Atomic; worker 0 writes it: what ANTI_ENTROPY_WANTED was when the last round began. */
 	uint64_t anti_entropy_begun;
 
+	struct freshness freshness;
+	struct handover handover; /* the last one that the peer has announced */
+
 	/* Guarded by the lock. */
 	struct peer_counts closed; /* sums of the sessions that were freed */
+	uint64_t unlogged;         /* its last incarnation that ran without --data-dir */
 	LIST_ENTRY(replicate_peer) entry;
 };
 
 /* ---------------------------------------------------------------- sessions */
 
 #define NODE_NONE UINT_MAX /* the index of a peer that the placement does not have */
+
+/* What an ACK frame says. */
+struct replica_ack {
+	uint64_t position, time;
+	bool due;
+	bool refuses; /* a record since the last ACK could not be stored */
+	bool ignores; /* the same for deletes and touches */
+};
 
 /* This node's side of a link between one of its workers and one of the peer's. An outgoing session
  * sends the worker's changes, and stays while its link is down, so that the stream can go on. An
@@ -95,19 +150,28 @@ struct replica_session {
 	void *link;    /* NULL = down */
 	unsigned node; /* the peer's index in the worker's placement, or NODE_NONE */
 	struct anti_entropy *anti_entropy; /* the round under way, or NULL */
+	uint64_t peer_incarnation;         /* at the other end of LINK */
+	bool greeting_due;                 /* it must go out before the stream continues */
 
 	/* Of an outgoing session. */
 	struct stream stream;
 	uint64_t incarnation;  /* of the peer that acknowledged STREAM.ACKED; 0 = none */
 	char *heat, *heat_end; /* keys for the next HEAT frame; see heat.c */
 	uint64_t sent_at;      /* when changes or hints last went out, by the transport's clock */
-	bool gathers;          /* what there is waits for more: see turn.c */
+	uint64_t replay_end;   /* the backlog's head when the link came up */
+	bool replay_limited;   /* see refill.h */
+	bool replays; /* the stream is before REPLAY_END, and counted in the peer's REPLAYS */
+	bool gathers; /* what there is waits for more: see turn.c */
+	bool unfit;   /* the peer's last ACK had ACK_UNFIT */
 
 	/* Of what the peer sends. The pieces of its stream and those of anti-entropy mix, so there
 	 * is an assembly for each: [0] and [1]. */
 	struct assembly assemblies[2];
-	uint64_t ack_position, ack_time; /* what the next ACK says */
-	bool ack_due;
+	struct replica_ack ack;      /* of all that was applied */
+	struct replica_ack held_ack; /* --sync=always: it waits until the log is synced, */
+	uint64_t held_until;         /* up to this position */
+	bool ack_sent,
+	    ack_was_fit; /* whether there was an ACK on this link; what the last one said */
 
 	/* The worker writes; others read with the lock held. */
 	struct peer_counts counts;
@@ -146,8 +210,16 @@ struct tracked_writes {
 	uint64_t unconfirmed; /* where the first change is that may be missing; UINT64_MAX = none */
 	uint64_t confirmed;   /* changes before this position are on at least COPIES replicas */
 	uint64_t others;      /* as UNCONFIRMED, of the writers that had the place before */
+	uint64_t refused;     /* a wait up to this position has reported a refusal; 0 = none has */
+	uint64_t refused_at;  /* when, by the transport's clock */
 	uint32_t writer;
 	uint32_t copies;
+};
+
+/* A writer that a failover may have cost a write. */
+struct loser {
+	uint32_t writer;  /* 0 = this place is free */
+	uint64_t told_at; /* when a wait first reported it, by the transport's clock */
 };
 
 struct replicate_worker {
@@ -159,28 +231,38 @@ struct replicate_worker {
 	uint64_t ids[RING_NODES_MAX];          /* PLACEMENT.ids */
 	bool last[RING_NODES_MAX];             /* PLACEMENT.last */
 	uint64_t shared_since[RING_NODES_MAX]; /* PLACEMENT.shared_since */
-	struct ring_hash *hash;           /* of PLACEMENT.kind; NULL = there is no placement yet */
+	bool has_placement;
 	struct cached_point *point_cache; /* POINT_CACHE places, all of one kind of ring */
 	struct replica_session *outgoing[RING_NODES_MAX]; /* by node */
 	struct mark_walk *mark_walk;                      /* worker 0's; NULL = none is under way */
 	bool marks;                                       /* it can go on in the next turn */
+	bool has_written; /* a client's write was executed on this worker */
+	bool eligible;    /* this node is, by PLACEMENT */
+	bool checks;      /* a background round that this worker began is under way */
 
 	/* Entries up to this number were appended under an earlier placement, or while items could
 	 * be stale: whether a peer is to get them must be asked of the ring. */
 	uint64_t old_entries;
+	uint64_t previous_epoch; /* of the placement before; epochs in between were skipped */
+	uint64_t placed_at;      /* the head of BACKLOG when PLACEMENT was set */
 
 	/* Something is left to be sent or compared since the last turn. Only then the clock is read when a turn begins. */
 	bool busy;
 	uint64_t turn_began; /* microseconds of the transport's clock; 0 = it was not read */
 	uint64_t turn_head;  /* of BACKLOG, when the turn began */
 	struct pace pace;
+	struct reclaim reclaim;
 	uint64_t worked; /* when this turn has last worked as PACE allows; 0 = it has not */
 
 	uint32_t writer; /* the writer whose changes this thread makes */
 	struct tracked_writes writes[TRACKED_WRITERS];
-	uint64_t timed; /* entries before this position have their time */
-	bool hurries;   /* see replicate_hurry */
-	bool acked;     /* a peer has acknowledged something in this turn */
+	struct loser losers[TRACKED_WRITERS];
+	bool has_losers;   /* there has been one */
+	uint64_t discards; /* how many of the process's discards have failed this worker's writes */
+	uint64_t refused;  /* the position behind the last entry that a replica has refused */
+	uint64_t timed;    /* entries before this position have their time */
+	bool hurries;      /* see replicate_hurry */
+	bool acked;        /* a peer has acknowledged something in this turn */
 	void (*on_acked)(void *context);
 	void *on_acked_context;
 
@@ -201,7 +283,8 @@ struct replicate {
 	struct replicate_options options;
 	struct store *store;
 	const struct replicate_transport *transport;
-	uint64_t begun; /* by the transport's clock */
+	uint64_t begun;                   /* by the transport's clock */
+	struct position_table *positions; /* NULL without --data-dir */
 
 	/* Any thread; they have locks of their own. */
 	struct tombstones *deleted;
@@ -212,7 +295,18 @@ struct replicate {
 	uint64_t marked_epoch; /* see replicate_marked_epoch */
 	uint64_t
 	    copied_until; /* by --refill-rate: when what was sent so far would be over, by the transport's clock */
-	bool background_pending; /* BACKGROUND has entries that worker 0 has not taken */
+	bool has_written;                 /* a client's write was executed on some worker */
+	uint64_t vanished;                /* the highest version that has expired or was evicted */
+	uint64_t floor;                   /* see replicate_take_nothing_until */
+	uint64_t refill_epoch;            /* see replicate_refill */
+	uint64_t discards, discards_done; /* see replicate_discard */
+	const struct replicate_ranges *discarded; /* by the last discard; NULL = all items */
+	bool has_history;         /* it has executed a write, or see replicate_inherit */
+	bool suspended;           /* see replicate_suspend */
+	bool wrote_alone;         /* see replicate_note_alone */
+	bool peer_wrote_alone;    /* see replicate_peer_wrote_alone */
+	bool background_pending;  /* BACKGROUND has entries that worker 0 has not taken */
+	struct handover handover; /* the last one by this node */
 
 	struct lock lock; /* guards what follows */
 	struct replicate_worker **workers;

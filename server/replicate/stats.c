@@ -5,10 +5,10 @@
 #include "base/assert.h"
 #include "base/atomics.h"
 #include "server/core/worker.h"
-#include "server/exec/stats.h"
 #include "server/link/cluster.h"
 #include "server/replicate/attach.h"
 #include "server/replicate/state.h"
+#include "server/stats/stats.h"
 
 void
 counts_add(struct peer_counts *sum, const struct peer_counts *counts)
@@ -115,10 +115,20 @@ replicate_stats(struct replicate *r, uint64_t node_id, struct replicate_stats *s
 	stats->parts_compared = sum.parts_compared;
 	stats->parts_differing = sum.parts_differing;
 	stats->compared_sent = sum.compared_sent;
+	stats->checks = sum.checks;
+	stats->differences = sum.differences;
 	stats->heat_sent = sum.heat_sent;
 	stats->heat_applied = sum.heat_applied;
+	stats->declined = sum.declined;
 	stats->lag_p50_us = quantile(sum.delays, 50);
 	stats->lag_p99_us = quantile(sum.delays, 99);
+}
+
+void
+replicate_stats_hide_down(struct replicate_stats *stats)
+{
+	if (stats->links == 0)
+		stats->lag_operations = stats->lag_us = 0;
 }
 
 void
@@ -159,16 +169,17 @@ tell_totals(struct stats_sink *sink, const struct cluster_worker *cw)
 	struct replicate_totals totals;
 
 	replicate_totals(r, &totals);
-	STAT(backlog_bytes, GAUGE, "bytes", totals.backlog_bytes, "memory of the backlog");
+	STAT(
+	    backlog_bytes, GAUGE, "bytes", totals.backlog_bytes, "size of the replication backlog");
 	STAT(backlog_used, GAUGE, "bytes", totals.backlog_used,
-	    "memory that changes take in the backlog");
-	STAT(tombstones, GAUGE, "keys", totals.tombstones, "deletions that are remembered");
+	    "memory in use in the replication backlog");
+	STAT(tombstones, GAUGE, "keys", totals.tombstones, "tombstones of deleted keys");
 	STAT(forgotten, GAUGE, "number", totals.forgotten,
-	    "highest version of the deletions that are forgotten");
-	STAT(epoch, GAUGE, "number", topology_epoch(cw->topology), "epoch of the list of nodes");
+	    "highest version among discarded tombstones");
+	STAT(epoch, GAUGE, "number", topology_epoch(cw->topology), "topology epoch");
 	STAT(marked, GAUGE, "number",
 	    load_relaxed(&cw->cluster->returning) ? 0 : replicate_marked_epoch(r),
-	    "epoch of the list of nodes for which all items are marked (0: this node waits for its keys)");
+	    "topology epoch for which all items are marked as primary or replica; 0 while this node waits for its keys");
 }
 
 void
@@ -184,6 +195,7 @@ replicate_tell_figures(const struct worker *w, struct stats_sink *sink)
 		if (i == cw->self)
 			continue;
 		replicate_stats(cw->cluster->replicate, topology_node(t, i)->id, &stats);
+		replicate_stats_hide_down(&stats);
 		tell_peer(sink, topology_node_name(t, i), &stats);
 	}
 }

@@ -12,6 +12,8 @@
 #include "base/assert.h"
 #include "base/atomics.h"
 #include "base/probes.h"
+#include "server/replicate/anti_entropy.h"
+#include "server/replicate/lacks.h"
 #include "server/replicate/placement.h"
 #include "server/replicate/state.h"
 #include "server/replicate/wall_clock.h"
@@ -188,7 +190,10 @@ describe(struct replicate *r, const struct store_view *view, struct record *reco
 	record->stamp = store_seqno(r->store);
 	record->version = view->version != record->seqno ? view->version : 0;
 	record->marks = view->marks & (STORE_STALE | STORE_WON | STORE_TAGGED);
-	record->expiry = expiry_to_wall(r, NULL, view->exptime);
+	if (view->ms == 0)
+		record->expiry = expiry_to_wall(r, NULL, view->exptime);
+	else
+		expiry_ms_to_record(r, view, record);
 	record->flags = view->flags;
 	record->size = view->size;
 }
@@ -209,10 +214,27 @@ deleted_up_to(const struct replicate_worker *w, const struct backlog_entry *e)
 static void
 write_deleted(struct frame_writer *f, const struct backlog_entry *e)
 {
-	struct record record = {.kind = RECORD_DELETE,
-	    .key = slice_of(e->key, e->nkey),
-	    .seqno = deleted_up_to(f->session->worker, e)};
+	struct replicate_worker *w = f->session->worker;
+	struct record record = {
+	    .kind = RECORD_DELETE, .key = slice_of(e->key, e->nkey), .seqno = deleted_up_to(w, e)};
 
+	/* A process that has executed no write has only dropped this item, as it may while it loads.
+	 * Other nodes may have valid copies, so only older versions count as deleted. */
+	if (!load_relaxed(&w->replicate->has_written) && e->what == BACKLOG_SET) {
+		if (e->seqno == 0) {
+			anti_entropy_request(f->session->peer);
+			return;
+		}
+		record.seqno = e->seqno - 1;
+	}
+	/* This node has listed the item under an earlier topology, and may have dropped it since. */
+	if (e->seqno == 0 && f->anti_entropy && anti_entropy_is_outdated(f->session)) {
+		anti_entropy_request(f->session->peer);
+		return;
+	}
+	/* The peer has asked for an item that is gone meanwhile, and may have an older one. */
+	if (e->seqno == 0 && placement_is_primary(w, record.key, w->placement.self))
+		record.seqno = store_seqno(w->replicate->store);
 	if (record.seqno != 0)
 		f->at = record_write(f->at, &record);
 }
@@ -229,6 +251,9 @@ write_item(
 	size_t room = (size_t)(f->limit - f->at), size;
 
 	describe(f->session->worker->replicate, &entry->view, &record);
+	record.warmth = f->anti_entropy || f->stream->sent < f->session->replay_end
+	    ? store_entry_warmth(entry)
+	    : STORE_WARMTH_UNKNOWN;
 	size = record.kind == RECORD_SET ? record.size : 0;
 	*need = RECORD_HEAD + record.key.len + size;
 	if (*need > DATA_BODY_MAX || (*need <= room && entry->view.value == NULL && size > 0)) {
@@ -359,6 +384,20 @@ stream_send(struct replica_session *session, struct stream *s, const struct back
 	frame_close(&f);
 	if (s->acked >= s->framed || anti_entropy)
 		s->acked = s->framed = s->sent;
+}
+
+void
+stream_mark_refused(struct replica_session *session, uint64_t position, bool all)
+{
+	const struct backlog *b = &session->worker->backlog;
+	uint64_t at = session->stream.acked < b->tail ? b->tail : session->stream.acked;
+	struct backlog_entry *e;
+
+	while (at < position && (e = backlog_next(b, &at)) != NULL)
+		if ((all || e->what == BACKLOG_SET) && is_for_peer(session, e))
+			e->refused = true;
+	if (session->worker->refused < position)
+		session->worker->refused = position;
 }
 
 void

@@ -8,10 +8,18 @@
  * only if all peers have them.
  */
 #include "base/assert.h"
+#include "cluster/agreement/map.h"
+#include "cluster/agreement/serve.h"
+#include "cluster/arcs.h"
+#include "server/replicate/lacks.h"
 #include "server/replicate/placement.h"
 #include "server/replicate/state.h"
 
 #define WAIT_ENTRIES_MAX 4096u /* entries that one call looks at */
+
+/* All clients behind one link are one writer. So after a wait has reported a refused write, the
+ * waits of that writer go on failing for so many microseconds. */
+#define REFUSED_US 2000000u
 
 void
 replicate_track_writer(struct replicate_worker *w, uint32_t writer)
@@ -34,29 +42,51 @@ replicate_position(const struct replicate_worker *w)
 
 /* ---------------------------------------------------------------- what is acknowledged */
 
-/* On how many replicas the entry E is, which ends at POSITION. They count from the successor on, which answers when the
- * primary is lost: where it lacks the change, copies at later ones would not be seen. Those that the topology marks answer
- * after all others, so they end no count. */
+/* A peer that has a gap or is unfit would drop its items if it became the primary, so it has no
+ * write for sure. */
+static bool
+is_in_sync(const struct replica_session *session)
+{
+	return session_is_up(session) && !session->unfit && !lacks_has_gap(session->peer);
+}
+
+/* Whether NODE has the entry that ends at POSITION. A stream skips the entries that are not for its
+ * peer. So if NODE may have become a replica after the write, only a resync brings it the item. */
+static bool
+has_entry(const struct replicate_worker *w, unsigned node, uint64_t position)
+{
+	const struct replica_session *session = w->outgoing[node];
+
+	return session != NULL && is_in_sync(session) && session->stream.acked >= position &&
+	    (position > w->placed_at || replicate_has_resynced(w, node));
+}
+
+/* How many replicas count for the entry E, which ends at POSITION. An ineligible node is never
+ * promoted with its items, so its copies protect nothing. A key can have an extra holder for a
+ * while. That holder can be promoted too, so the last replica counts only if it has the write. */
 static unsigned
 replicas_of_entry(struct replicate_worker *w, struct backlog_entry *e, uint64_t position)
 {
 	uint16_t holders[HOLDERS_MAX];
-	unsigned n = placement_successors(w, placement_entry_point(w, e), holders), acked = 0;
+	struct serve_copy copies[HOLDERS_MAX];
+	unsigned n = placement_holders(w, placement_entry_point(w, e), holders), count = 0;
+	bool lacking = false;
 
 	for (unsigned i = 0; i < n; i++) {
-		const struct replica_session *session = w->outgoing[holders[i]];
-		bool has =
-		    session != NULL && session_is_up(session) && session->stream.acked >= position;
-
-		if (!has && holders[i] != w->placement.self &&
-		    (w->placement.last == NULL || !w->placement.last[holders[i]]))
-			break;
-		acked += has;
+		if (holders[i] == w->placement.self || !placement_is_eligible(w, holders[i]))
+			continue;
+		copies[count] = (struct serve_copy){.has = has_entry(w, holders[i], position),
+		    .last = w->placement.last != NULL && w->placement.last[holders[i]]};
+		lacking |= !copies[count].has && !copies[count].last;
+		count++;
 	}
-	return acked;
+	n = e->refused ? 0 : serve_copies(copies, count);
+	if (lacking && n >= w->placement.copies)
+		return w->placement.copies > 0 ? w->placement.copies - 1 : 0;
+	return n;
 }
 
-/* The position that all peers have acknowledged; 0 where one of them is not connected. */
+/* The position that all peers have acknowledged. If one is not connected, only what was released counts. */
 static uint64_t
 acked_by_all(const struct replicate_worker *w)
 {
@@ -66,8 +96,8 @@ acked_by_all(const struct replicate_worker *w)
 	LIST_FOREACH(session, &w->sessions, entry) {
 		if (!session->outgoing || session->node == NODE_NONE)
 			continue;
-		if (!session_is_up(session))
-			return 0;
+		if (!is_in_sync(session))
+			return w->reclaim.released;
 		if (session->stream.acked < acked)
 			acked = session->stream.acked;
 	}
@@ -79,6 +109,62 @@ static bool
 is_waited_for(const struct replicate_wait *wait, const struct backlog_entry *e)
 {
 	return e->writer == wait->writer && e->what < BACKLOG_EVICT;
+}
+
+/* ---------------------------------------------------------------- writes lost in a failover */
+
+/* Two writers can share a place in w->writes, and then a lost write of the first is forgotten. So
+ * w->losers lists the writers themselves, each in one of LOSER_PLACES neighbouring places. */
+#define LOSER_PLACES 16u
+
+/* Returns the place near WRITER's own that holds WANTED, or NULL. */
+static struct loser *
+find_loser(struct replicate_worker *w, uint32_t writer, uint32_t wanted)
+{
+	for (uint32_t i = 0; i < LOSER_PLACES; i++) {
+		struct loser *place = &w->losers[(writer + i) % TRACKED_WRITERS];
+
+		if (place->writer == wanted)
+			return place;
+	}
+	return NULL;
+}
+
+static void
+add_loser(struct replicate_worker *w, uint32_t writer)
+{
+	struct loser *place = find_loser(w, writer, writer);
+
+	if (place == NULL)
+		place = find_loser(w, writer, 0);
+	if (place == NULL)
+		place = &w->losers[writer % TRACKED_WRITERS];
+	*place = (struct loser){.writer = writer};
+	w->has_losers = true;
+}
+
+void
+replicate_fail_writer(struct replicate_worker *w)
+{
+	ASSERT(replicate_worker_is_own(w));
+	add_loser(w, w->writer);
+}
+
+/* Whether a wait of WRITER must report a lost write. Waits do so for REFUSED_US. */
+static bool
+report_loss(struct replicate_worker *w, uint32_t writer)
+{
+	struct loser *loser = w->has_losers && writer != 0 ? find_loser(w, writer, writer) : NULL;
+	uint64_t now;
+
+	if (loser == NULL)
+		return false;
+	now = w->replicate->transport->clock();
+	if (loser->told_at == 0)
+		loser->told_at = now;
+	if (now - loser->told_at >= REFUSED_US)
+		loser->writer = 0;
+	return loser->writer != 0;
 }
 
 /* ---------------------------------------------------------------- waits */
@@ -95,6 +181,20 @@ forget_acked_others(const struct replicate_worker *w, struct tracked_writes *wri
 		writes->others = acked;
 }
 
+/* A refused write never reaches its replica. Later waits must not fail for ever because of it. */
+static void
+forget_refused(const struct replicate_worker *w, struct tracked_writes *writes)
+{
+	if (likely(writes->refused == 0) ||
+	    w->replicate->transport->clock() < writes->refused_at + REFUSED_US)
+		return;
+	if (writes->unconfirmed < writes->refused)
+		writes->unconfirmed = writes->refused;
+	if (writes->others < writes->refused)
+		writes->others = writes->refused;
+	writes->refused = 0;
+}
+
 void
 replicate_wait_begin(struct replicate_worker *w, struct replicate_wait *wait, uint32_t writer,
     unsigned need, uint64_t since)
@@ -106,10 +206,12 @@ replicate_wait_begin(struct replicate_worker *w, struct replicate_wait *wait, ui
 	*wait = (struct replicate_wait){.writer = writer,
 	    .need = need,
 	    .tracked = since == 0,
+	    .refused = since == 0 && report_loss(w, writer),
 	    .begin = since,
 	    .end = w->backlog.head,
 	    .before = replicate_copies(w)};
 	forget_acked_others(w, writes);
+	forget_refused(w, writes);
 	if (wait->tracked && writes->writer != writer) {
 		wait->begin = writes->others;
 	} else if (wait->tracked) {
@@ -123,21 +225,156 @@ replicate_wait_begin(struct replicate_worker *w, struct replicate_wait *wait, ui
 	wait->checked = wait->begin;
 }
 
+/* Whether a connected peer is still to be resynced after a change of the placement. */
+static bool
+awaits_resync(const struct replicate_worker *w)
+{
+	for (unsigned i = 0; i < w->placement.count; i++)
+		if (w->outgoing[i] != NULL && session_is_up(w->outgoing[i]) &&
+		    !replicate_has_resynced(w, i))
+			return true;
+	return false;
+}
+
+/* Whether the writes that have left the backlog are on all their replicas. Nobody knows their keys
+ * any more, so a peer that is down may have been their replica: it must have been re-replicated. */
+static bool
+has_replicas_before_tail(const struct replicate_worker *w)
+{
+	unsigned down = 0;
+
+	for (unsigned i = 0; i < w->placement.count; i++) {
+		if (w->outgoing[i] == NULL || session_is_up(w->outgoing[i]))
+			continue;
+		if (w->placement.last == NULL || !w->placement.last[i])
+			return false;
+		down++;
+	}
+	return down <= w->placement.replaced && acked_by_all(w) >= w->backlog.tail &&
+	    (w->reclaim.released == 0 || !awaits_resync(w));
+}
+
+/* WAIT has writes from before the present placement, and a resync can take minutes. Appends them to
+ * the backlog again, so that new replicas get them at once, and waits for these entries instead.
+ * Keys that were handed over are left out: their heirs have the writes, and may have newer ones.
+ * Does nothing if they would overwrite the entries that it reads. */
+static void
+resend(struct replicate_worker *w, struct replicate_wait *wait)
+{
+	struct backlog *b = &w->backlog;
+	const uint64_t head = b->head, size = b->mask + 1;
+
+	if (head - wait->checked > size / 4)
+		return;
+	for (uint64_t position = wait->checked; position < wait->end;) {
+		const struct backlog_entry *e = backlog_next(b, &position);
+
+		wait->refused |= e->refused && is_waited_for(wait, e);
+		if (is_waited_for(wait, e) && !e->refused &&
+		    placement_is_primary(w, slice_of(e->key, e->nkey), w->placement.self))
+			(void)backlog_append(b, (enum backlog_what)e->what,
+			    slice_of(e->key, e->nkey), e->seqno, e->writer);
+	}
+	wait->begin = wait->checked = head;
+	wait->end = b->head;
+	replicate_hurry(w);
+}
+
+/* Whether the primary of POINT by TO was one of its holders by FROM, and so was sent the writes. */
+static bool
+heir_was_replica(const struct topology *from, const struct topology *to, uint32_t point)
+{
+	const uint16_t heir = map_roles_of(to, point).owner;
+	unsigned primary;
+
+	return heir != MAP_NOBODY && map_holds(from, point, topology_node(to, heir)->id, &primary);
+}
+
+/* Whether any range has another primary by TO than by FROM. */
+static bool
+moves_primaries(const struct topology *from, const struct topology *to)
+{
+	struct arcs arcs = arcs_of(from, to);
+
+	while (arcs_next(&arcs))
+		if (!serve_waits(from, to, (uint32_t)arcs.begin))
+			return true;
+	return false;
+}
+
+bool
+replicate_wait_survives(struct replicate_worker *w, struct replicate_wait *wait,
+    const struct topology *from, const struct topology *to, bool handed_over)
+{
+	uint64_t position = wait->checked;
+
+	/* Every peer had acknowledged what was released. */
+	if (position < w->reclaim.released)
+		position = w->reclaim.released;
+	if (position < w->backlog.tail)
+		return false;
+	for (unsigned looks = 0; position < wait->end; looks++) {
+		struct backlog_entry *e = backlog_next(&w->backlog, &position);
+
+		if (looks == WAIT_ENTRIES_MAX && !handed_over)
+			return !moves_primaries(from, to);
+		if (!is_waited_for(wait, e) || serve_waits(from, to, placement_entry_point(w, e)))
+			continue;
+		if (!handed_over || !heir_was_replica(from, to, placement_entry_point(w, e)))
+			return false;
+	}
+	return true;
+}
+
+/* Whether a wait has found E, which ends at POSITION, on all its replicas. */
+static bool
+was_confirmed(const struct replicate_worker *w, const struct backlog_entry *e, uint64_t position)
+{
+	const struct tracked_writes *writes = &w->writes[e->writer % TRACKED_WRITERS];
+
+	return writes->writer == e->writer && position <= writes->unconfirmed &&
+	    position <= writes->others;
+}
+
+void
+replicate_fail_writes(struct replicate_worker *w)
+{
+	const uint64_t acked = acked_by_all(w);
+	struct backlog_entry *e;
+
+	for (uint64_t position = w->backlog.tail;
+	     (e = backlog_next(&w->backlog, &position)) != NULL;) {
+		if (position > acked && !e->refused && e->what < BACKLOG_EVICT &&
+		    !was_confirmed(w, e, position))
+			add_loser(w, e->writer);
+		e->refused = true;
+	}
+	w->refused = w->backlog.head;
+}
+
 bool
 replicate_wait_done(struct replicate_worker *w, struct replicate_wait *wait)
 {
 	ASSERT(replicate_worker_is_own(w) && wait->end <= w->backlog.head);
 	if (wait->checked < w->backlog.tail) {
-		if (acked_by_all(w) < w->backlog.tail)
+		if (wait->checked < w->refused)
+			return wait->refused = true;
+		if (!has_replicas_before_tail(w))
 			return false;
 		wait->checked = w->backlog.tail;
 	}
+	if (unlikely(wait->checked < w->placed_at) && wait->checked < wait->end && awaits_resync(w))
+		resend(w, wait);
+	if (unlikely(wait->refused))
+		return true;
 	for (unsigned looks = 0; wait->checked < wait->end; looks++) {
 		uint64_t after = wait->checked;
 		struct backlog_entry *e = backlog_next(&w->backlog, &after);
 
 		if (looks == WAIT_ENTRIES_MAX)
 			return false;
+		if (unlikely(e->refused) && is_waited_for(wait, e))
+			return wait->refused = true;
 		if (is_waited_for(wait, e) && replicas_of_entry(w, e, after) < wait->need)
 			return false;
 		wait->checked = after;
@@ -154,9 +391,11 @@ replicas_of_all(struct replicate_worker *w, const struct replicate_wait *wait)
 	unsigned least = wait->before, acked, known;
 	uint64_t position = wait->begin;
 
+	if (wait->refused)
+		return 0;
 	known = wait->checked < wait->end ? 0 : wait->need < least ? wait->need : least;
 	if (position < w->backlog.tail) {
-		if (acked_by_all(w) < w->backlog.tail)
+		if (!has_replicas_before_tail(w))
 			return known;
 		position = w->backlog.tail;
 	}
@@ -170,7 +409,27 @@ replicas_of_all(struct replicate_worker *w, const struct replicate_wait *wait)
 		acked = replicas_of_entry(w, e, position);
 		least = acked < least ? acked : least;
 	}
-	return least;
+	/* A new placement does not take back what the replicas have confirmed. */
+	return least > known ? least : known;
+}
+
+/* Returns where the next change of WAIT's writer may be; UINT64_MAX if it has made none since WAIT
+ * began. Its next wait then does not depend on entries of others that have left the backlog. */
+static uint64_t
+next_unconfirmed(const struct replicate_worker *w, const struct replicate_wait *wait)
+{
+	enum { LOOKS = 64 };
+	uint64_t position = wait->end;
+
+	for (unsigned looks = 0; looks < LOOKS && position >= w->backlog.tail; looks++) {
+		const struct backlog_entry *e = backlog_next(&w->backlog, &position);
+
+		if (e == NULL)
+			return UINT64_MAX;
+		if (e->writer == wait->writer)
+			break;
+	}
+	return wait->end;
 }
 
 unsigned
@@ -182,8 +441,11 @@ replicate_wait_end(struct replicate_worker *w, const struct replicate_wait *wait
 	ASSERT(replicate_worker_is_own(w));
 	if (!wait->tracked || writes->writer != wait->writer)
 		return acked;
-	if (acked == replicate_copies(w)) {
-		writes->unconfirmed = wait->end == w->backlog.head ? UINT64_MAX : wait->end;
+	if (wait->refused && writes->refused == 0) {
+		writes->refused = wait->end;
+		writes->refused_at = w->replicate->transport->clock();
+	} else if (acked == replicate_copies(w)) {
+		writes->unconfirmed = next_unconfirmed(w, wait);
 	} else if (acked > 0) {
 		writes->confirmed = wait->end;
 		writes->copies = acked;

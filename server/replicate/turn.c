@@ -3,21 +3,21 @@
 #include "base/assert.h"
 #include "base/atomics.h"
 #include "server/replicate/anti_entropy.h"
-#include "server/replicate/compare.h"
 #include "server/replicate/heat.h"
 #include "server/replicate/mark.h"
 #include "server/replicate/pace.h"
-#include "server/replicate/placement.h"
+#include "server/replicate/refill.h"
 #include "server/replicate/session.h"
 #include "server/replicate/state.h"
+#include "server/replicate/wall_clock.h"
 
 /* A busy worker sends its changes and hints together, at most so often: by itself each frame would cost both nodes as much as
  * a request of a client. What has grown to so many bytes of the backlog goes out at once. */
 #define GATHER_US    1000u
 #define GATHER_BYTES 4096u
 
-/* A node begins a round itself where its peer should have, after so many microseconds. */
-#define OVERDUE_US 5000000u
+/* A background round gets so many microseconds of each tick: one percent of a worker. */
+#define BACKGROUND_SLICE_US 200u
 
 /* ---------------------------------------------------------------- the backlog */
 
@@ -63,6 +63,25 @@ set_entry_times(struct replicate_worker *w)
 		e->time = now;
 }
 
+void
+replicate_note_alone(struct replicate_worker *w)
+{
+	uint64_t position = w->timed < w->backlog.tail ? w->backlog.tail : w->timed;
+	const struct backlog_entry *e;
+
+	ASSERT(replicate_worker_is_own(w));
+	while (!load_relaxed(&w->replicate->wrote_alone) &&
+	    (e = backlog_next(&w->backlog, &position)) != NULL)
+		if (e->writer != 0 && e->what < BACKLOG_EVICT)
+			store_relaxed(&w->replicate->wrote_alone, true);
+}
+
+bool
+replicate_wrote_alone(const struct replicate *r)
+{
+	return load_relaxed(&r->wrote_alone);
+}
+
 /* Has the pace know whether clients are there. Returns the time. */
 static uint64_t
 note_clients(struct replicate_worker *w)
@@ -100,17 +119,6 @@ written_since(const struct replica_session *session, size_t before)
 }
 
 /* ---------------------------------------------------------------- streams */
-
-/* Entries that the peer has not got were overwritten: the stream continues with the oldest one that
- * is there, and a round of anti-entropy finds the others. */
-static void
-skip_overwritten(struct replica_session *session)
-{
-	session->stream.acked = session->worker->backlog.tail;
-	stream_rewind(session, &session->stream);
-	bump_relaxed(&session->counts.overruns, 1);
-	anti_entropy_request(session->peer);
-}
 
 /* Publishes how far the peer is behind. */
 static void
@@ -167,8 +175,14 @@ send_gathered(struct replica_session *session)
 		return;
 	session->sent_at = now;
 	if (s->sent < b->tail)
-		skip_overwritten(session);
-	if (unlikely(s->sent < session->worker->turn_head && !gathered))
+		replica_session_skip_overwritten(session);
+	if (unlikely(session->greeting_due))
+		wall_clock_send(session);
+	if (unlikely(session->greeting_due))
+		return;
+	if (unlikely(session->replays))
+		refill_replay(session, now);
+	else if (unlikely(s->sent < session->worker->turn_head && !gathered))
 		catch_up(session);
 	else if (s->sent < b->head)
 		stream_send(session, s, b, false, UINT64_MAX);
@@ -183,6 +197,8 @@ send_changes(struct replica_session *session)
 	const struct stream *s = &session->stream;
 
 	ASSERT(session->outgoing && s->acked <= s->sent && s->sent <= b->head);
+	if (unlikely(session->replay_limited))
+		refill_update(session);
 	if (session_is_up(session) && session->node != NODE_NONE &&
 	    (s->sent < b->head || session->heat_end != session->heat))
 		send_gathered(session);
@@ -190,32 +206,6 @@ send_changes(struct replica_session *session)
 		session->gathers = false;
 	count_lag(session);
 	return session_is_up(session) && s->sent < b->head && !session->gathers;
-}
-
-/* ---------------------------------------------------------------- --refill-rate */
-
-/* What is sent at once may be so far ahead. */
-#define COPY_AHEAD_US 10000u
-
-static void
-count_copied(struct replicate *r, size_t bytes, uint64_t now)
-{
-	uint64_t until = load_relaxed(&r->copied_until);
-
-	if (r->options.refill_rate == 0 || bytes == 0)
-		return;
-	/* Several workers may do so at the same time, and one count is lost then: the next ones make up for it. */
-	store_relaxed(&r->copied_until,
-	    (until > now ? until : now) + bytes * UINT64_C(1000000) / r->options.refill_rate);
-}
-
-/* How long nothing more may be copied from NOW on; 0 = something may. */
-static uint64_t
-copy_rest(const struct replicate *r, uint64_t now)
-{
-	uint64_t until = load_relaxed(&r->copied_until);
-
-	return until > now + COPY_AHEAD_US ? until - now - COPY_AHEAD_US : 0;
 }
 
 /* ---------------------------------------------------------------- turns and ticks */
@@ -228,18 +218,19 @@ continue_rounds(struct replicate_worker *w)
 	struct replica_session *session;
 	size_t bytes = 0;
 
-	if (pace_rest(&w->pace, now) > 0 || copy_rest(w->replicate, now) > 0)
+	if (pace_rest(&w->pace, now) > 0 || refill_rest(w->replicate, now) > 0)
 		return;
 	LIST_FOREACH(session, &w->sessions, entry) {
 		size_t before = unsent_of(session);
 
-		if (session->anti_entropy == NULL)
+		if (!anti_entropy_runs(session, false))
 			continue;
-		anti_entropy_slice(session, now + PACE_SLICE_US);
+		if (!refill_holds_round(session))
+			anti_entropy_slice(session, now + PACE_SLICE_US);
 		bytes += written_since(session, before);
 	}
 	w->marks = mark_go_on(w, w->replicate->transport->clock() + PACE_SLICE_US);
-	count_copied(w->replicate, bytes, now);
+	refill_count(w->replicate, bytes, now);
 	count_work(w, PACE_COMPARING, now);
 }
 
@@ -257,7 +248,7 @@ replicate_turn_end(struct replicate_worker *w)
 	bool more = false, rounds = w->mark_walk != NULL, gathers = false;
 
 	ASSERT(replicate_worker_is_own(w));
-	if (w->hash == NULL)
+	if (!w->has_placement)
 		return false;
 	take_background(w);
 	set_entry_times(w);
@@ -267,7 +258,7 @@ replicate_turn_end(struct replicate_worker *w)
 			more |= send_changes(session);
 		gathers |= session->gathers;
 		replica_session_send_ack(session);
-		rounds |= session->anti_entropy != NULL;
+		rounds |= session->anti_entropy != NULL && anti_entropy_runs(session, false);
 	}
 	if (unlikely(rounds))
 		continue_rounds(w);
@@ -306,55 +297,30 @@ replicate_next_turn(struct replicate_worker *w)
 			    ? session->sent_at + GATHER_US - now
 			    : 0;
 		else if (has_changes(session))
-			left = pace_rest(&w->pace, now);
-		else if (session_is_up(session) && session->anti_entropy != NULL &&
-		    anti_entropy_can_go_on(session))
-			left = pace_rest(&w->pace, now) + copy_rest(w->replicate, now);
+			left = session->replays ? refill_rest(w->replicate, now)
+						: pace_rest(&w->pace, now);
+		else if (!refill_holds_round(session) && session_is_up(session) &&
+		    anti_entropy_runs(session, false) && anti_entropy_can_go_on(session))
+			left = pace_rest(&w->pace, now) + refill_rest(w->replicate, now);
 		else
-			continue;
+			continue; /* the next tick looks again at a round that is held back */
 		wait = left < wait ? left : wait;
 	}
 	return (uint32_t)wait;
 }
 
-/* Whether the peer was to begin a round and has not. It may know another list before the present one, by which nothing
- * has changed between the two nodes. */
-static bool
-is_overdue(const struct replica_session *session)
+/* Begins the round that is due on SESSION, which is up, and continues a background round. */
+static void
+tick_round(struct replica_session *session)
 {
-	const struct replicate_worker *w = session->worker;
-	const struct replicate_peer *peer = session->peer;
+	const struct replicate_transport *transport = session->worker->replicate->transport;
+	enum lacks_round_kind due =
+	    anti_entropy_runs(session, false) ? LACKS_NO_ROUND : lacks_round_due(session);
 
-	return load_relaxed(&peer->compared) < placement_since(w, session->node) &&
-	    load_relaxed(&peer->rounds) == 0 &&
-	    w->replicate->transport->clock() > load_relaxed(&peer->due_since) + OVERDUE_US;
-}
-
-/* Whether the peer's items were left to others that have not listed theirs yet. */
-static bool
-waits_for_others(const struct replica_session *session)
-{
-	const struct replica_session *other;
-
-	if (!load_relaxed(&session->peer->left_to_others) || compare_will_list(session))
-		return false;
-	LIST_FOREACH(other, &session->worker->sessions, entry)
-		if (other->outgoing && other != session && compare_will_list(other))
-			return true;
-	return false;
-}
-
-/* Whether a round of anti-entropy is to begin on SESSION. Worker 0 begins all of this node's. */
-static bool
-is_anti_entropy_due(const struct replica_session *session)
-{
-	const struct replicate_peer *peer = session->peer;
-
-	return session->worker->id == 0 && session->outgoing && session->node != NODE_NONE &&
-	    session->anti_entropy == NULL &&
-	    (load_relaxed(&peer->anti_entropy_wanted) != peer->anti_entropy_begun ||
-		is_overdue(session)) &&
-	    !waits_for_others(session);
+	if (due != LACKS_NO_ROUND)
+		anti_entropy_begin(session, due == LACKS_BACKGROUND_ROUND);
+	if (anti_entropy_runs(session, true))
+		anti_entropy_slice(session, transport->clock() + BACKGROUND_SLICE_US);
 }
 
 bool
@@ -364,13 +330,15 @@ replicate_tick(struct replicate_worker *w)
 	bool more;
 
 	ASSERT(replicate_worker_is_own(w));
+	reclaim_tick(w);
 	more = mark_slice(w);
 	LIST_FOREACH(session, &w->sessions, entry) {
 		if (!session_is_up(session))
 			continue;
-		if (is_anti_entropy_due(session))
-			anti_entropy_begin(session);
-		more |= session->anti_entropy != NULL;
+		lacks_tick(session);
+		tick_round(session);
+		replica_session_report_fit(session);
+		more |= anti_entropy_runs(session, false);
 	}
 	return more;
 }

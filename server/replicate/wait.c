@@ -7,29 +7,28 @@
 #include "server/replicate/wait.h"
 
 #include <endian.h>
+#include <poll.h>
 #include <stddef.h>
-#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
 #include "base/assert.h"
-#include "base/number.h"
-#include "proto/reply.h"
+#include "server/command/outcome.h"
+#include "server/core/protocol.h"
 #include "server/core/report.h"
 #include "server/core/settings.h"
-#include "server/exec/exec.h"
 #include "server/link/cluster.h"
 #include "server/link/link.h"
 #include "server/link/write_tracking.h"
+#include "server/replicate/handover.h"
 #include "server/replicate/replicate.h"
 
 #define WAITERS_MAX 16384u /* of the other end of one link */
 #define REPLY_MS                                                                                   \
 	60u /* milliseconds that another node answers before the deadline, so that its answer comes in time */
 
-/* Bytes that are reserved for an answer that may be held back. A command with Psync reserves no
- * more for its answer, so the answer lies where these begin. */
-#define HELD_MAX ((size_t)REPLY_META_MAX + REPLY_NUMBER_MAX)
+/* How often a waiting Redis client is checked for having left, in milliseconds. */
+#define LOOK_MS 1000u
 
 struct waiter;
 
@@ -50,17 +49,24 @@ struct waiter {
 	struct link *link;
 	uint64_t id;
 
+	/* How a client gets it. */
+	const struct protocol_ops *protocol;
+	struct reply_to reply_to;
+
 	/* What it waits for: see replicate_wait_begin. */
 	struct replicate_wait wait;
 	uint32_t writer;
 	uint64_t since;
 	unsigned need;
-	uint64_t deadline; /* as link_now */
+	uint64_t position;       /* of this node's log: see commit_position */
+	uint64_t made, deadline; /* as link_now */
+	uint64_t looked;         /* the same: see client_has_left */
 
 	/* How far it is. */
 	bool begun;       /* WAIT has begun, and other nodes are asked */
 	bool done;        /* ACKED is the result */
 	bool unconfirmed; /* nobody can say where some of the changes are: the result is 0 */
+	bool unsynced;    /* this node's disk was too late: the result is 0 */
 	unsigned acked;   /* the changes are on at most so many replicas, by the answers so far */
 
 	/* The questions to other nodes, of which UNANSWERED have no answer yet. */
@@ -70,7 +76,7 @@ struct waiter {
 	/* Psync: the answer that is held back. Otherwise the answer is ACKED. */
 	bool holds;
 	uint32_t held_size;
-	char held[]; /* HELD_MAX bytes where HOLDS */
+	char held[]; /* PROTO_SHORT_REPLY_MAX bytes where HOLDS */
 };
 
 /* The number by which write tracking knows a connection. What inner connections execute for another
@@ -90,13 +96,47 @@ replicate_track_conn(struct conn *c)
 	replicate_track_writer(c->worker->cluster->replicate, writer_of(c));
 }
 
+void
+replicate_track_link(struct link *l)
+{
+	link_note_executed(l);
+	replicate_track_writer(link_worker(l)->cluster->replicate, writer_of(link_conn(l)));
+}
+
+/* ---------------------------------------------------------------- missing replicas */
+
+/* A replica that is up acknowledges within this many milliseconds. */
+#define STALLED_MS 50u
+
+void
+replicate_want_replica(struct worker *w)
+{
+	bool *wanted = &w->cluster->cluster->replica_wanted;
+
+	if (!load_relaxed(wanted))
+		store_relaxed(wanted, true);
+}
+
+void
+replicate_note_waiting(struct worker *w, uint64_t milliseconds)
+{
+	if (milliseconds >= STALLED_MS)
+		replicate_want_replica(w);
+}
+
+uint64_t
+replicate_hold_limit(const struct worker *w)
+{
+	return (uint64_t)w->server->settings->peer_timeout * 3 / 4;
+}
+
 /* ---------------------------------------------------------------- making and freeing */
 
 /* A waiter in W's list that has not begun. NULL where memory is out. */
 static struct waiter *
 waiter_new(struct worker *w, unsigned need, uint64_t milliseconds, bool holds)
 {
-	struct waiter *waiter = calloc(1, sizeof(*waiter) + (holds ? HELD_MAX : 0));
+	struct waiter *waiter = calloc(1, sizeof(*waiter) + (holds ? PROTO_SHORT_REPLY_MAX : 0));
 
 	ASSERT(worker_is_own(w));
 	if (waiter == NULL)
@@ -105,7 +145,8 @@ waiter_new(struct worker *w, unsigned need, uint64_t milliseconds, bool holds)
 	waiter->need = need;
 	waiter->holds = holds;
 	waiter->acked = replicate_copies(w->cluster->replicate);
-	waiter->deadline = link_now(w) + milliseconds;
+	waiter->made = waiter->looked = link_now(w);
+	waiter->deadline = waiter->made + milliseconds;
 	LIST_INSERT_HEAD(&w->cluster->waiters, waiter, entry);
 	return waiter;
 }
@@ -129,16 +170,18 @@ waiter_free(struct conn_report *report)
 
 /* The answer to a client, which may lie in TEXT. */
 static struct slice
-waiter_reply(const struct waiter *waiter, char *text, size_t size)
+waiter_reply(const struct waiter *waiter, char text[OUTCOME_REPLY_MAX])
 {
-	int n;
+	const enum outcome_kind failure =
+	    waiter->unsynced ? OUTCOME_NOT_SYNCED : OUTCOME_NOT_REPLICATED;
+	const struct outcome outcome = {
+	    .kind = waiter->holds ? failure : OUTCOME_REPLICAS, .replicas = waiter->acked};
 
 	ASSERT(waiter->done);
-	if (waiter->holds)
-		return waiter->acked >= waiter->need ? slice_of(waiter->held, waiter->held_size)
-						     : REPLY_NOT_COPIED;
-	n = snprintf(text, size, "WAIT %u\r\n", waiter->acked);
-	return slice_of(text, (size_t)n);
+	if (waiter->holds && waiter->acked >= waiter->need)
+		return slice_of(waiter->held, waiter->held_size);
+	return slice_of(text,
+	    (size_t)(waiter->protocol->write_outcome(text, &waiter->reply_to, &outcome) - text));
 }
 
 /* Answers the other end of the link and frees the waiter. The reply to a FRAME_WAIT is the number
@@ -147,25 +190,40 @@ static void
 reply_to_link(struct waiter *waiter)
 {
 	uint32_t acked = htole32(waiter->acked);
-	char text[32];
-	struct slice body = waiter->holds ? waiter_reply(waiter, text, sizeof(text))
+	char text[OUTCOME_REPLY_MAX];
+	struct slice body = waiter->holds ? waiter_reply(waiter, text)
 					  : slice_of((const char *)&acked, sizeof(acked));
-	char *p = link_frame(waiter->link, body.len);
 
-	if (p != NULL) {
-		memcpy(p, body.ptr, body.len);
-		link_frame_end(waiter->link, FRAME_REPLY, FRAME_LAST, waiter->id, p + body.len);
-	}
+	link_note_executed(waiter->link);
+	(void)link_write(waiter->link, FRAME_REPLY, FRAME_LAST, waiter->id, body);
 	waiter_free(&waiter->report);
+}
+
+/* A Redis client can wait without a timeout, and its connection is not read meanwhile. Clients that
+ * give up and reconnect would use up the connection limit while a replica is down. */
+static bool
+client_has_left(struct waiter *waiter)
+{
+	const struct conn *c = waiter->conn;
+	struct pollfd end;
+
+	if (c == NULL || c->session == NULL || link_now(waiter->worker) < waiter->looked + LOOK_MS)
+		return false;
+	waiter->looked = link_now(waiter->worker);
+	end = (struct pollfd){.fd = c->fd, .events = POLLRDHUP};
+	return poll(&end, 1, 0) > 0;
 }
 
 /* Whether nothing can change the result any more. */
 static bool
 waiter_is_over(struct waiter *waiter)
 {
-	if (link_now(waiter->worker) >= waiter->deadline || waiter->unconfirmed)
+	if (link_now(waiter->worker) >= waiter->deadline || waiter->unconfirmed ||
+	    client_has_left(waiter))
 		return true;
 	return waiter->begun && waiter->unanswered == 0 &&
+	    commit_is_synced(waiter->worker, waiter->position) &&
+	    waiter->worker->cluster->standing == CLUSTER_ANSWERS &&
 	    replicate_wait_done(waiter->worker->cluster->replicate, &waiter->wait);
 }
 
@@ -177,10 +235,15 @@ waiter_finish(struct waiter *waiter)
 
 	ASSERT(!waiter->done);
 	waiter->done = true;
+	waiter->unsynced = !commit_is_synced(waiter->worker, waiter->position);
 	if (acked < waiter->acked)
 		waiter->acked = acked;
-	if (waiter->unanswered > 0 || waiter->unconfirmed)
+	/* Without a lease, another primary may have overwritten the keys. */
+	if (waiter->unanswered > 0 || waiter->unconfirmed || waiter->unsynced ||
+	    waiter->worker->cluster->standing != CLUSTER_ANSWERS)
 		waiter->acked = 0;
+	if (waiter->acked < waiter->need && waiter->need <= replicate_copies(r))
+		replicate_want_replica(waiter->worker);
 }
 
 /* Answers WAITER where it is over, which may free it. A connection is only woken: its report
@@ -193,6 +256,8 @@ waiter_check(struct waiter *waiter)
 
 	if (!waiter->done && waiter_is_over(waiter))
 		waiter_finish(waiter);
+	if (!waiter->done && waiter->need <= waiter->acked)
+		replicate_note_waiting(waiter->worker, link_now(waiter->worker) - waiter->made);
 	if (c == NULL && waiter->done)
 		reply_to_link(waiter);
 	else if (c != NULL && !c->inner && (waiter->done || !waiter->begun))
@@ -212,14 +277,23 @@ wait_check_all(struct worker *w)
 }
 
 void
-wait_lose_keys(struct worker *w)
+wait_on_topology(struct worker *w, const struct topology *from)
 {
+	const struct cluster_worker *cw = w->cluster;
+	const bool planned = handover_was_planned(w, from);
 	struct waiter *waiter;
+	unsigned self;
 
 	ASSERT(worker_is_own(w));
-	LIST_FOREACH(waiter, &w->cluster->waiters, entry)
-		waiter->unconfirmed |= waiter->begun && !waiter->done;
-	wait_check_all(w);
+	if (!planned && !cluster_has_keys(cw) &&
+	    topology_find_id(from, cw->cluster->node_id, &self) &&
+	    topology_node(from, self)->eligible)
+		replicate_fail_writes(cw->replicate);
+	LIST_FOREACH(waiter, &cw->waiters, entry)
+		if (waiter->begun && !waiter->done &&
+		    !replicate_wait_survives(
+			cw->replicate, &waiter->wait, from, cw->topology, planned))
+			waiter->unconfirmed = true;
 }
 
 /* ---------------------------------------------------------------- other nodes */
@@ -275,19 +349,17 @@ ask(struct waiter *waiter, struct wait_question *question, struct link *l)
 	uint32_t there = left - (left / 2 < REPLY_MS ? left / 2 : REPLY_MS);
 	uint32_t body[2] = {htole32(waiter->need), htole32(there)};
 	struct pending_call *call = &question->pending_call;
-	char *p;
 
 	question->waiter = waiter;
 	call->kind = &question_kind;
 	call->deadline = waiter->deadline + waiter->worker->server->settings->peer_timeout;
 	id = link_expect(l, call);
-	if (id == 0 || (p = link_frame(l, sizeof(body))) == NULL) {
+	if (id == 0 ||
+	    !link_write(l, FRAME_WAIT, 0, id, slice_of((const char *)body, sizeof(body)))) {
 		link_cancel(call);
 		waiter->unconfirmed = true;
 		return;
 	}
-	memcpy(p, body, sizeof(body));
-	link_frame_end(l, FRAME_WAIT, 0, id, p + sizeof(body));
 	waiter->unanswered++;
 }
 
@@ -322,6 +394,7 @@ waiter_begin(struct waiter *waiter)
 	ASSERT(!waiter->begun);
 	replicate_wait_begin(waiter->worker->cluster->replicate, &waiter->wait, waiter->writer,
 	    waiter->need, waiter->since);
+	waiter->position = commit_position(waiter->worker);
 	waiter->begun = true;
 	if (c != NULL && !waiter->holds && (c->links_written != 0 || c->unconfirmed))
 		ask_other_nodes(waiter);
@@ -334,7 +407,7 @@ static enum report_result
 wait_more(struct conn *c, struct conn_report *report)
 {
 	struct waiter *waiter = (struct waiter *)report;
-	char text[32];
+	char text[OUTCOME_REPLY_MAX];
 
 	ASSERT(waiter->conn == c && worker_is_own(c->worker));
 	if (!waiter->begun && LIST_EMPTY(&c->forwards)) {
@@ -343,17 +416,20 @@ wait_more(struct conn *c, struct conn_report *report)
 	}
 	if (!waiter->done)
 		return REPORT_PAUSE;
+	conn_note_executed(c, true); /* so the lease is checked before the send */
 	if (!waiter->holds)
 		write_tracking_settle(
 		    c, waiter->acked == replicate_copies(c->worker->cluster->replicate));
-	exec_reply(c, waiter_reply(waiter, text, sizeof(text)));
+	outq_append_slice(&c->out, &c->worker->source, waiter_reply(waiter, text));
 	return REPORT_DONE;
 }
 
 /* Makes WAITER the report of C. */
 static void
-wait_for_conn(struct conn *c, struct waiter *waiter)
+wait_for_conn(struct conn *c, struct reply_to to, struct waiter *waiter)
 {
+	waiter->protocol = protocol_of(c);
+	waiter->reply_to = to;
 	waiter->report = (struct conn_report){.more = wait_more, .free = waiter_free};
 	waiter->conn = c;
 	waiter->writer = replicate_tracked_writer(c->worker->cluster->replicate);
@@ -374,47 +450,29 @@ wait_for_link(struct waiter *waiter, struct link *l, uint64_t id)
 }
 
 void
-replicate_exec_wait(struct conn *c, const struct command *cmd)
+replicate_exec_wait(struct conn *c, struct reply_to to, unsigned replicas, uint64_t milliseconds)
 {
-	struct waiter *waiter = waiter_new(
-	    c->worker, (unsigned)cmd->admin.numbers[0], (uint64_t)cmd->admin.numbers[1], false);
+	struct waiter *waiter = waiter_new(c->worker, replicas, milliseconds, false);
 
 	if (waiter == NULL)
-		exec_reply(c, REPLY_NO_MEMORY_OTHER);
+		outcome_reply(c, to, (struct outcome){.kind = OUTCOME_NO_MEMORY});
 	else
-		wait_for_conn(c, waiter);
+		wait_for_conn(c, to, waiter);
 }
 
 /* ---------------------------------------------------------------- Psync */
-
-unsigned
-replicate_hold_wanted(const struct command *cmd)
-{
-	const struct slice name = SLICE_LITERAL("Psync=");
-	struct slice rest = cmd->meta.tokens, flag;
-	uint32_t number;
-
-	if (likely(!(cmd->meta.flags & META_FLAG('P'))) ||
-	    (cmd->op != OP_MS && cmd->op != OP_MD && cmd->op != OP_MA))
-		return 0;
-	while (proto_token_next(&rest, &flag))
-		if (flag.len > name.len && memcmp(flag.ptr, name.ptr, name.len) == 0 &&
-		    number_parse_u32(slice_of(flag.ptr + name.len, flag.len - name.len), &number))
-			return number;
-	return 0;
-}
 
 void
 replicate_hold_begin(struct conn *c, unsigned need, struct replicate_hold *hold)
 {
 	ASSERT(need > 0);
 	*hold = (struct replicate_hold){.need = need,
-	    .at = outq_reserve(&c->out, &c->worker->source, HELD_MAX),
+	    .at = outq_reserve(&c->out, &c->worker->source, PROTO_SHORT_REPLY_MAX),
 	    .position = replicate_position(c->worker->cluster->replicate)};
 	hold->block = c->out.block;
 }
 
-/* Moves what the command has put into C's output to TO, which has HELD_MAX bytes.
+/* Moves what the command has put into C's output to TO, which has PROTO_SHORT_REPLY_MAX bytes.
  * Returns how much that is. */
 static size_t
 take_back(struct conn *c, const struct replicate_hold *hold, char *to)
@@ -424,36 +482,38 @@ take_back(struct conn *c, const struct replicate_hold *hold, char *to)
 	if (hold->at == NULL || c->out.block != hold->block)
 		return 0;
 	n = (size_t)(c->out.at - hold->at);
-	ASSERT(n <= HELD_MAX);
+	ASSERT(n <= PROTO_SHORT_REPLY_MAX);
 	memcpy(to, hold->at, n);
 	c->out.at -= n;
 	return n;
 }
 
-/* A command that has changed nothing here is answered at once; so is one that wants more replicas
- * than there are, with an error. */
+/* A command that has changed nothing here is answered once the log is synced. One that wants more
+ * replicas than there are gets an error at once. */
 void
-replicate_hold_end(struct conn *c, const struct replicate_hold *hold)
+replicate_hold_end(struct conn *c, struct reply_to to, const struct replicate_hold *hold)
 {
 	struct worker *w = c->worker;
 	struct waiter *waiter;
 
-	if (c->state != CONN_COMMANDS || c->out.broken ||
-	    replicate_position(w->cluster->replicate) == hold->position)
+	if (c->state != CONN_COMMANDS || c->out.broken)
 		return;
-	waiter = waiter_new(w, hold->need, w->server->settings->peer_timeout * 3 / 4, true);
+	if (replicate_position(w->cluster->replicate) == hold->position &&
+	    commit_is_synced(w, commit_position(w)))
+		return;
+	waiter = waiter_new(w, hold->need, replicate_hold_limit(w), true);
 	if (waiter == NULL) {
-		char ignored[HELD_MAX];
+		char ignored[PROTO_SHORT_REPLY_MAX];
 
 		(void)take_back(c, hold, ignored);
-		exec_reply(c, REPLY_NOT_COPIED);
+		outcome_reply(c, to, (struct outcome){.kind = OUTCOME_NOT_REPLICATED});
 		return;
 	}
 	waiter->held_size = (uint32_t)take_back(c, hold, waiter->held);
 	waiter->since = hold->position;
 	if (hold->need > waiter->acked)
 		waiter->deadline = 0;
-	wait_for_conn(c, waiter);
+	wait_for_conn(c, to, waiter);
 }
 
 bool

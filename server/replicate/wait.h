@@ -19,27 +19,36 @@
 
 struct conn;
 struct link;
-struct store_key;
+struct topology;
 struct worker;
 
 /* The changes that C's worker makes from now on are C's. Called before C's
  * commands are executed, which C notes. */
 void replicate_track_conn(struct conn *c);
 
-/* Executes wait <replicas> <milliseconds>: answers WAIT <n>, where N replicas
- * have all changes of C. */
-void replicate_exec_wait(struct conn *c, const struct command *cmd);
+/* The same for the requests from the incoming link L, which is up, when one is executed late. */
+void replicate_track_link(struct link *l);
+
+/* Replies with the number of replicas that have all writes of C, as soon as that is REPLICAS or
+ * MILLISECONDS have passed. */
+void replicate_exec_wait(
+    struct conn *c, struct reply_to to, unsigned replicas, uint64_t milliseconds);
+
+/* A write lacks a replica: asks for re-replication without waiting for --replace-after. */
+void replicate_want_replica(struct worker *w);
+
+/* A write has waited for its replicas for MILLISECONDS: calls the above if that is long. */
+void replicate_note_waiting(struct worker *w, uint64_t milliseconds);
+
+/* How many milliseconds a reply is held for replicas. It is less than a peer waits for it. */
+uint64_t replicate_hold_limit(const struct worker *w);
 
 /* ---------------------------------------------------------------- Psync
  *
  *	replicate_hold_begin(c, need, &hold);
  *	... execute one command ...
- *	replicate_hold_end(c, &hold);
+ *	replicate_hold_end(c, to, &hold);
  */
-
-/* How many replicas must have the change of CMD before its answer: N of the flag
- * Psync=N, 0 without one. */
-unsigned replicate_hold_wanted(const struct command *cmd);
 
 /* Where C's output was before the command. */
 struct replicate_hold {
@@ -49,9 +58,9 @@ struct replicate_hold {
 };
 
 /* Holds back the answer to the command until NEED replicas have its change. Where they do not in
- * time, the answer is an error. The command's answer is short (HELD_MAX in wait.c). */
+ * time, the answer is an error. The command's answer is short (PROTO_SHORT_REPLY_MAX). */
 void replicate_hold_begin(struct conn *c, unsigned need, struct replicate_hold *hold);
-void replicate_hold_end(struct conn *c, const struct replicate_hold *hold);
+void replicate_hold_end(struct conn *c, struct reply_to to, const struct replicate_hold *hold);
 
 /* The inner connection V has executed a command for the node at the other end of L. True
  * where its answer is held back: then it will be sent as the reply to ID, and V is free
@@ -68,9 +77,9 @@ bool replicate_on_wait(struct link *l, const struct frame *frame);
 /* L is down: frees the waiters of its other end. */
 void wait_link_down(struct link *l);
 
-/* This node has lost keys: of changes that W's waiters wait for nobody can say any longer where they are. An acknowledgement that comes when
- * the keys are back would tell of changes that are gone. */
-void wait_lose_keys(struct worker *w);
+/* W's topology has replaced FROM, and its placement is about to follow. Fails the waits for keys
+ * that have another primary now (serve_waits), unless they were handed over (handover.h). */
+void wait_on_topology(struct worker *w, const struct topology *from);
 
 /* Answers those of W's waiters that are done or late. Called when a peer has acknowledged
  * something, and every 20 ms. */

@@ -5,12 +5,16 @@
 
 #include "base/assert.h"
 #include "base/atomics.h"
+#include "server/replicate/lacks.h"
+#include "server/replicate/record.h"
+#include "server/replicate/session.h"
 #include "server/replicate/state.h"
 
-/* A flag of WALL_CLOCK frames: the sender has items. Nodes of version 0.1.0 never say so. */
-enum { WALL_CLOCK_ITEMS = 1 };
-
 #define SKEW_GRAIN 4 /* seconds: a smaller difference of two wall clocks counts as none */
+
+/* The most that two wall clocks differ after the skew is taken off. A record that looks older has
+ * waited for a paused node, and that wait does not prolong its item's life. */
+#define LAG_MAX_MS ((2 * SKEW_GRAIN + 2) * 1000)
 
 int64_t
 expiry_to_wall(const struct replicate *r, const struct replica_session *session, uint32_t expiry)
@@ -36,6 +40,36 @@ expiry_from_wall(const struct replicate *r, const struct replica_session *sessio
 	return expiry > STORE_EXPTIME_MAX ? STORE_EXPTIME_MAX : (uint32_t)expiry;
 }
 
+void
+expiry_ms_to_record(const struct replicate *r, const struct store_view *view, struct record *record)
+{
+	const int64_t zero = r->options.wall_clock * 1000;
+
+	record->in_ms = true;
+	record->expiry = zero + (int64_t)store_view_expiry(view);
+	record->sent = (uint32_t)((uint64_t)zero + store_clock_ms(r->store));
+}
+
+void
+expiry_ms_from_record(const struct replicate *r, const struct replica_session *session,
+    const struct record *record, struct store_head *head)
+{
+	int64_t zero, lag, at;
+
+	/* The peer's wall clock when this store's clock was 0. A faulty peer may send any skew. */
+	if (__builtin_mul_overflow(
+		r->options.wall_clock - load_relaxed(&session->peer->skew), 1000, &zero) ||
+	    __builtin_sub_overflow(record->expiry, zero, &at) || at > INT64_MAX / 2) {
+		store_head_expire(head, STORE_EXPIRY_MS_MAX);
+		return;
+	}
+	/* Both clocks are truncated, hence one more. */
+	lag = (int32_t)(uint32_t)((uint64_t)zero + store_clock_ms(r->store) + 1 - record->sent);
+	if (lag > LAG_MAX_MS)
+		lag = LAG_MAX_MS;
+	store_head_expire(head, at > -lag ? (uint64_t)(at + lag) : 1);
+}
+
 static int64_t
 wall_clock_now(const struct replicate *r)
 {
@@ -45,25 +79,18 @@ wall_clock_now(const struct replicate *r)
 void
 wall_clock_send(struct replica_session *session)
 {
-	const struct replicate_transport *transport = session->worker->replicate->transport;
 	int64_t now = wall_clock_now(session->worker->replicate);
-	struct store_stats stats;
-	char *body;
+	struct frame greeting;
 
 	ASSERT(session_is_up(session));
-	store_stats(session->worker->replicate->store, &stats);
-	body = transport->frame(session->link, sizeof(now));
-	if (body == NULL)
-		return;
-	memcpy(body, &now, sizeof(now));
-	transport->frame_end(session->link, FRAME_WALL_CLOCK,
-	    stats.items > 0 ? WALL_CLOCK_ITEMS : 0, 0, body + sizeof(now));
+	lacks_greet(session, &greeting);
+	session->greeting_due = !replica_session_send(
+	    session, FRAME_WALL_CLOCK, greeting.flags, greeting.id, &now, sizeof(now));
 }
 
 bool
 wall_clock_receive(struct replica_session *session, const struct frame *frame)
 {
-	struct replicate_peer *peer = session->peer;
 	struct slice body = frame->body;
 	int64_t theirs, skew, before = load_relaxed(&session->peer->skew);
 
@@ -72,9 +99,7 @@ wall_clock_receive(struct replica_session *session, const struct frame *frame)
 	memcpy(&theirs, body.ptr, sizeof(theirs));
 	if (theirs < 0 || theirs > INT64_MAX / 2)
 		return false;
-	store_relaxed(&peer->has_items,
-	    (frame->flags & WALL_CLOCK_ITEMS) || load_relaxed(&peer->compares_always));
-	store_release(&peer->has_told, true);
+	lacks_take_greeting(session, frame);
 	skew = wall_clock_now(session->worker->replicate) - theirs;
 	if (skew > -SKEW_GRAIN && skew < SKEW_GRAIN)
 		skew = 0;

@@ -3,6 +3,11 @@
  * A store counts seconds from its own start, and wall clocks of two nodes may differ by hours. So
  * records and lists carry expiries in seconds of a wall clock, and each node tells its own as the
  * first frame on each link: the difference is the peer's skew.
+ *
+ * That is too coarse for an expiry in milliseconds. Its record also says when it was written, and
+ * the receiver takes the time that was left then. So a replica's item expires late by the record's
+ * time in transit, and never early. Such an expiry changes only with the sequence number, so lists
+ * leave it out.
  */
 #ifndef SERVER_REPLICATE_WALL_CLOCK_H
 #define SERVER_REPLICATE_WALL_CLOCK_H
@@ -11,8 +16,10 @@
 #include <stdint.h>
 
 #include "base/slice.h"
+#include "slab/store.h"
 
 struct frame;
+struct record;
 struct replica_session;
 struct replicate;
 
@@ -26,6 +33,13 @@ int64_t expiry_to_wall(
  * STORE_EXPTIME_MAX. Any thread. */
 uint32_t expiry_from_wall(
     const struct replicate *r, const struct replica_session *session, int64_t wall);
+
+/* Write the expiry of VIEW, which has milliseconds, to RECORD; and that of RECORD, which is IN_MS, to
+ * HEAD. Any thread. */
+void expiry_ms_to_record(
+    const struct replicate *r, const struct store_view *view, struct record *record);
+void expiry_ms_from_record(const struct replicate *r, const struct replica_session *session,
+    const struct record *record, struct store_head *head);
 
 /* Tells the peer this node's wall clock, and whether it has any items; the peer's word has come. False
  * where FRAME breaks the protocol. The worker's thread, with the session up. */

@@ -57,7 +57,6 @@ replicate_worker_free(struct replicate_worker **wp)
 		replica_session_free(session);
 	lock_release(&w->replicate->lock);
 	mark_free(w);
-	ring_hash_free(&w->hash);
 	backlog_fini(&w->backlog);
 	free(w->point_cache);
 	free(w);
@@ -72,16 +71,6 @@ replicate_notify_acked(struct replicate_worker *w, void (*call)(void *context), 
 
 /* ---------------------------------------------------------------- placements */
 
-/* Gives W the hash of another kind of ring, which has other points for all keys. */
-static void
-set_ring(struct replicate_worker *w, enum ring_kind kind)
-{
-	ring_hash_free(&w->hash);
-	memset(w->point_cache, 0, POINT_CACHE * sizeof(w->point_cache[0]));
-	if (ring_hash_new(&w->hash, kind) != RING_OK)
-		panic("no memory for a digest");
-}
-
 /* The points in the entries may be of another kind of ring. */
 static void
 forget_entry_points(struct replicate_worker *w)
@@ -93,42 +82,17 @@ forget_entry_points(struct replicate_worker *w)
 		e->has_point = false;
 }
 
-/* The new placement changes nothing in what this node shares with PEER, which has not changed since the epoch SINCE. If
- * the two have compared that, they have for the new placement as well; if not, a round is under way or was asked for. */
-static void
-peer_stays_compared(struct replicate_peer *peer, uint64_t since, uint64_t epoch)
-{
-	uint64_t compared = load_relaxed(&peer->compared);
-
-	/* Another worker may be asking for a round: that sets COMPARED to 0, which must stay. */
-	if (compared >= since)
-		(void)__atomic_compare_exchange_n(
-		    &peer->compared, &compared, epoch, false, __ATOMIC_RELAXED, __ATOMIC_RELAXED);
-}
-
-/* Of two nodes, the one with the lower index begins the round of anti-entropy that a new
- * placement makes due, if it changes what the two share. */
 static void
 session_take_placement(struct replica_session *session)
 {
 	struct replicate_worker *w = session->worker;
-	uint64_t since;
 
 	session->node = placement_node(w, session->peer->id);
-	since = placement_since(w, session->node);
 	stream_unpin(session, &session->stream);
 	if (session->outgoing && session->node != NODE_NONE)
 		w->outgoing[session->node] = session;
-	if (since < w->placement.epoch && !load_relaxed(&session->peer->compares_always)) {
-		if (session->outgoing && w->id == 0)
-			peer_stays_compared(session->peer, since, w->placement.epoch);
-		return;
-	}
-	if (session->outgoing && w->id == 0 && session->node > w->placement.self)
-		anti_entropy_request(session->peer);
-	else if (session->outgoing && w->id == 0)
-		anti_entropy_due(session->peer);
-	if (session->anti_entropy != NULL)
+	lacks_new_placement(session);
+	if (session->anti_entropy != NULL && placement_changes_shared(session))
 		anti_entropy_repeat(session);
 }
 
@@ -149,13 +113,16 @@ take_changes(struct replicate_worker *w, const struct replicate_placement *place
 void
 replicate_set_placement(struct replicate_worker *w, const struct replicate_placement *placement)
 {
-	bool first = w->hash == NULL, other_ring = first || placement->kind != w->placement.kind;
+	bool first = !w->has_placement, other_ring = first || placement->kind != w->placement.kind;
 	struct replica_session *session;
 
 	ASSERT(replicate_worker_is_own(w));
 	ASSERT(placement->count <= RING_NODES_MAX && placement->epoch >= w->placement.epoch);
+	/* Another kind of ring has other points for all keys. */
 	if (other_ring)
-		set_ring(w, placement->kind);
+		memset(w->point_cache, 0, POINT_CACHE * sizeof(w->point_cache[0]));
+	w->has_placement = true;
+	w->previous_epoch = w->placement.epoch;
 	w->placement = *placement;
 	memcpy(w->ids, placement->ids, placement->count * sizeof(*placement->ids));
 	w->placement.ids = w->ids;
@@ -163,8 +130,11 @@ replicate_set_placement(struct replicate_worker *w, const struct replicate_place
 		memcpy(w->last, placement->last, placement->count * sizeof(*placement->last));
 		w->placement.last = w->last;
 	}
+	w->eligible = placement_is_eligible(w, placement->self);
 	take_changes(w, placement);
-	if (w->placement.own_since == placement->epoch)
+	w->placed_at = w->backlog.head;
+	if (w->placement.own_since > w->previous_epoch ||
+	    w->placement.own_since == placement->epoch)
 		w->old_entries = w->backlog.number;
 	store_release(&w->epoch, placement->epoch);
 	memset(w->outgoing, 0, sizeof(w->outgoing));

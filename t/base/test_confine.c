@@ -4,9 +4,11 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <pthread.h>
+#include <sched.h>
 #include <sys/mount.h>
 #include <sys/ptrace.h>
 #include <sys/socket.h>
+#include <sys/syscall.h>
 #include <unistd.h>
 
 #include "base/confine.h"
@@ -42,6 +44,54 @@ Test(confine, leaves_the_rest)
 	cr_assert_eq(write(fds[0], "a", 1), 1);
 	cr_assert((file = open("/proc/self/status", O_RDONLY)) >= 0);
 	(void)close(file);
+}
+
+/* CLONE_SIGHAND without CLONE_VM is invalid, so no call creates anything, with or without a filter. */
+static int
+clone_error(unsigned long flags)
+{
+	return syscall(SYS_clone, flags | CLONE_SIGHAND, 0, 0, 0, 0) < 0 ? errno : 0;
+}
+
+Test(confine, refuses_new_namespaces)
+{
+	static const unsigned long flags[] = {CLONE_NEWNS, CLONE_NEWCGROUP, CLONE_NEWUTS,
+	    CLONE_NEWIPC, CLONE_NEWUSER, CLONE_NEWPID, CLONE_NEWNET};
+
+	if (!confine())
+		cr_skip_test("this kernel takes no filter");
+	for (size_t i = 0; i < sizeof(flags) / sizeof(flags[0]); i++)
+		cr_assert_eq(clone_error(flags[i]), EPERM, "flag %#lx", flags[i]);
+	cr_assert_eq(clone_error(0), EINVAL);
+	cr_assert(syscall(SYS_clone3, NULL, 0) < 0 && errno == ENOSYS);
+}
+
+Test(confine, refuses_the_mount_api)
+{
+	static const long calls[] = {SYS_fsopen, SYS_fsconfig, SYS_fsmount, SYS_fspick,
+	    SYS_move_mount, SYS_open_tree, SYS_mount_setattr, SYS_quotactl_fd, SYS_pidfd_getfd};
+
+	if (!confine())
+		cr_skip_test("this kernel takes no filter");
+	for (size_t i = 0; i < sizeof(calls) / sizeof(calls[0]); i++)
+		cr_assert(syscall(calls[i], -1L, 0L, -1L, 0L, -1L) < 0 && errno == EPERM,
+		    "system call %ld", calls[i]);
+}
+
+static void *
+do_nothing(void *argument)
+{
+	return argument;
+}
+
+Test(confine, lets_threads_start)
+{
+	pthread_t thread;
+
+	if (!confine())
+		cr_skip_test("this kernel takes no filter");
+	cr_assert_eq(pthread_create(&thread, NULL, do_nothing, NULL), 0);
+	cr_assert_eq(pthread_join(thread, NULL), 0);
 }
 
 static int begin[2];

@@ -20,6 +20,7 @@ say_one_of_each(void *arg)
 	log_init("name", *(enum log_level *)arg, false);
 	log_error("e %d", 1);
 	log_warn("w %d", 2);
+	log_notice("n");
 	log_info("i %d", 3);
 	log_debug("d %d", 4);
 }
@@ -30,9 +31,11 @@ levels_drop_what_is_above(void **state)
 	static const char *const want[] = {
 	    [LOG_LEVEL_ERROR] = "name: error: e 1\n",
 	    [LOG_LEVEL_WARN] = "name: error: e 1\nname: warning: w 2\n",
-	    [LOG_LEVEL_INFO] = "name: error: e 1\nname: warning: w 2\nname: info: i 3\n",
+	    [LOG_LEVEL_NOTICE] = "name: error: e 1\nname: warning: w 2\nname: notice: n\n",
+	    [LOG_LEVEL_INFO] =
+		"name: error: e 1\nname: warning: w 2\nname: notice: n\nname: info: i 3\n",
 	    [LOG_LEVEL_DEBUG] =
-		"name: error: e 1\nname: warning: w 2\nname: info: i 3\nname: debug: d 4\n",
+		"name: error: e 1\nname: warning: w 2\nname: notice: n\nname: info: i 3\nname: debug: d 4\n",
 	};
 
 	(void)state;
@@ -190,6 +193,51 @@ errno_survives(void **state)
 	assert_true(child_returned(&end));
 }
 
+static void
+flood_and_panic(void *arg)
+{
+	(void)arg;
+	log_init("n", LOG_LEVEL_INFO, false);
+	if (!log_start())
+		_exit(1);
+	for (int i = 0; i < 20; i++)
+		log_info("line %d", i);
+	panic("the end");
+}
+
+static void
+a_panic_flushes_the_queue(void **state)
+{
+	(void)state;
+	assert_true(child_run(flood_and_panic, NULL, &end));
+	assert_true(child_aborted(&end));
+	assert_non_null(strstr(end.err, "n: info: line 19\nn: error: panic at "));
+}
+
+static void
+panic_into_a_full_pipe(void *arg)
+{
+	int ends[2];
+
+	(void)arg;
+	log_init("n", LOG_LEVEL_INFO, false);
+	if (pipe(ends) != 0 || dup2(ends[1], STDERR_FILENO) < 0 || !log_start())
+		_exit(1);
+	for (int i = 0; i < 2000; i++)
+		log_info("%900d", i);
+	if (log_dropped() == 0)
+		_exit(1);
+	panic("the end");
+}
+
+static void
+a_blocked_log_stops_neither_callers_nor_a_panic(void **state)
+{
+	(void)state;
+	assert_true(child_run(panic_into_a_full_pipe, NULL, &end));
+	assert_true(child_aborted(&end));
+}
+
 static unsigned evaluated;
 
 static bool
@@ -250,6 +298,8 @@ main(void)
 	    cmocka_unit_test(long_names_are_cut),
 	    cmocka_unit_test(control_bytes_are_shown),
 	    cmocka_unit_test(errno_survives),
+	    cmocka_unit_test(a_panic_flushes_the_queue),
+	    cmocka_unit_test(a_blocked_log_stops_neither_callers_nor_a_panic),
 	    cmocka_unit_test(panic_says_where_and_why),
 	    cmocka_unit_test(assert_evaluates_once),
 	};

@@ -14,15 +14,12 @@ from pathlib import Path
 
 sys.path.insert(0, str(Path(__file__).resolve().parent.parent / "lib"))
 from certificates import Certificates, SecureServer  # noqa: E402
-from testlib import PATIENCE, Server, skip  # noqa: E402
+from testlib import PATIENCE, Server, skip_part  # noqa: E402
 
 build = Path(os.environ.get("RC_BUILDDIR", "."))
 source = Path(os.environ.get("srcdir", "."))
 ringbench = build / "ringbench"
 failures = 0
-
-if not ringbench.exists():
-    skip("ringbench is not built")
 
 
 def check(name, good, detail=""):
@@ -52,7 +49,8 @@ class Floor:
             self.process.wait(0.3)
         except subprocess.TimeoutExpired:
             return True
-        print("left out:", self.process.stderr.read().strip())
+        print(self.process.stderr.read().strip())
+        skip_part("no io_uring here")
         return False
 
     def stop(self):
@@ -157,7 +155,7 @@ def strange_error():
     with socket.create_server(("127.0.0.1", 0)) as listener:
         thread = threading.Thread(target=serve, daemon=True)
         thread.start()
-        result = run(listener.getsockname()[1], "-n", 3, "-c", 1, "-R", "1:0")
+        result = run(listener.getsockname()[1], "-n", 3, "-c", 1, "-R", "1:0", status=1)
         thread.join(PATIENCE)
     check("an error that is no text", result and result["first_error"] == "SERVER_ERROR ??", result)
 

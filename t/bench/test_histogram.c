@@ -53,7 +53,7 @@ quantiles_match_sorted_values(void **state)
 
 	(void)state;
 	random_init(&r, 7);
-	histogram_clear(&histogram);
+	histogram = (struct histogram){0};
 	for (size_t i = 0; i < VALUES; i++) {
 		values[i] = random_u64(&r) >> (25 + random_below(&r, 38));
 		histogram_record(&histogram, values[i]);
@@ -74,7 +74,7 @@ static void
 empty_gives_zero(void **state)
 {
 	(void)state;
-	histogram_clear(&histogram);
+	histogram = (struct histogram){0};
 	assert_int_equal(histogram_quantile(&histogram, 0.99), 0);
 	assert_true(histogram_mean(&histogram) <= 0);
 }
@@ -85,9 +85,9 @@ differences_are_what_came_since(void **state)
 	static struct histogram earlier;
 
 	(void)state;
-	histogram_clear(&histogram);
+	histogram = (struct histogram){0};
 	histogram_record(&histogram, 1000000);
-	histogram_clear(&earlier);
+	earlier = (struct histogram){0};
 	histogram_add(&earlier, &histogram);
 	histogram_record(&histogram, 50);
 	histogram_record(&histogram, 70);

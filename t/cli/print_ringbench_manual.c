@@ -15,24 +15,24 @@ static const struct row {
 };
 
 static const char head[] =
-    ".\\\" Made from ringbench's table of options: make manual.\n"
+    ".\\\" Generated from ringbench's option table by make manual.\n"
     ".TH RINGBENCH 1\n"
     ".SH NAME\n"
-    "ringbench \\- load generator for servers that speak memcached's protocols\n"
+    "ringbench \\- load generator for memcached and Redis servers\n"
     ".SH SYNOPSIS\n"
     ".B ringbench\n"
     ".RI [ option ...]\n"
     ".SH DESCRIPTION\n"
-    "Sends gets and sets to a server and prints requests per second, latency, hits and errors. It ends with a status other\n"
-    "than 0 where the server refuses, closes, or with\n"
+    "Sends gets and sets to a server and prints requests per second, latency, hits and errors. Exits with\n"
+    "status 1 if a connection or a login fails, if any request gets an error reply, or if\n"
     ".B \\-\\-verify\n"
-    "gives a wrong value.\n"
+    "finds a wrong value. A miss is not an error. An invalid option gives status 2.\n"
     ".SH OPTIONS\n";
 
 static const char tail[] =
     ".SH DISTRIBUTIONS\n"
-    "A size or a time is a number, uniform:LOW\\-HIGH, loguniform:LOW\\-HIGH, lognormal:MEDIAN,SIGMA[,MAX], or file:PATH, a\n"
-    "file with lines \"VALUE [WEIGHT]\".\n"
+    "A size or a time is a number, uniform:LOW\\-HIGH, loguniform:LOW\\-HIGH, lognormal:MEDIAN,SIGMA[,MAX], or file:PATH.\n"
+    "Each line of the file is \"VALUE [WEIGHT]\".\n"
     ".SH EXAMPLES\n"
     ".nf\n"
     "ringbench \\-s 10.0.0.1:11211 \\-\\-prefill \\-k 1m \\-v 100 \\-c 50 \\-T 30\n"

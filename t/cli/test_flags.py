@@ -32,8 +32,6 @@ SAME = [
     ["-f", "0.5"],
     ["-f", "x"],
     ["-D", ""],
-    ["-B", "x"],
-    ["-B", ""],
     ["-I", "1"],
     ["-I", "1023"],
     ["-I", "40m"],
@@ -119,6 +117,12 @@ class Flags(unittest.TestCase):
                 self.assertEqual(status, other_status)
 
     @unittest.skipUnless(MEMCACHED, "no memcached to compare with")
+    def test_more_protocols_follow_those_of_memcached(self):
+        for name in ("x", "", "redis"):
+            status, text = run(*USER, "-B", name, program=MEMCACHED)
+            self.assertEqual(run(*USER, "-B", name), (status, text + " -- or resp (only Redis clients), or memcached (no Redis clients)\n"))
+
+    @unittest.skipUnless(MEMCACHED, "no memcached to compare with")
     def test_same_status(self):
         for args in SAME_STATUS:
             with self.subTest(args=args):
@@ -170,6 +174,12 @@ class Flags(unittest.TestCase):
         status, text = run("-i")
         self.assertEqual(status, 0)
         self.assertIn("Redistribution", text)
+
+    def test_default_sizes_are_in_the_unit_of_their_option(self):
+        entries = [" ".join(entry.split()) for entry in re.split(r"\n(?=\S)", run("--help")[1])]
+        defaults = dict(match.groups() for entry in entries if (match := re.search(r"(--[a-z-]+)=<megabytes> .*\(default: (\d+)\)", entry)))
+        self.assertEqual((defaults["--memory-limit"], defaults["--subscriber-buffer"]), ("64", "32"))
+        self.assertLessEqual(max(map(int, defaults.values())), 65536, defaults)
 
     @unittest.skipUnless(MEMCACHED, "no memcached to compare with")
     def test_every_option_of_memcached_is_known(self):

@@ -1,4 +1,4 @@
-"""t/cli/test_limits.py: one connection too many, and no descriptors left."""
+"""t/cli/test_limits.py: one connection too many, and out of file descriptors."""
 
 import ctypes
 import os
@@ -102,7 +102,7 @@ class Limit(unittest.TestCase):
                 self.assertEqual(clients[0].ask(b"version\r\n"), VERSION)
                 time.sleep(0.05)
             self.assertLess(server.cpu() - before, 0.25)
-            self.assertEqual(server.output().count("no descriptors left"), 1)
+            self.assertEqual(server.output().count("out of file descriptors"), 1)
             clients.pop().close()
             self.assertEqual(waiting[0].until(b"\r\n"), VERSION)
             resource.prlimit(server.pid, resource.RLIMIT_NOFILE, (min(4096, old[1]), 4096))
@@ -119,15 +119,16 @@ class Limit(unittest.TestCase):
             cluster.wait()
             most = int(re.search(r"only (\d+) connections can be open", full.output())[1])
             self.assertGreater(most, 100)
-            wait_for(lambda: full.stats()["curr_connections"] == "1", "end of other connections")
-            clients = self.fill(full, most)
+            first = full.connect()  # stays open: a connection that was just closed may still be counted
+            wait_for(lambda: first.stats()["curr_connections"] == "1", "end of other connections")
+            clients = [first, *self.fill(full, most - 1)]
             self.assertEqual(full.connect().until(b"\r\n"), TOO_MANY)
             self.assertEqual(clients[0].stats("settings")["maxconns"], "1000")
             other.restart()
             keys = b" ".join(b"key:%d" % n for n in range(50))
             for client in clients[:20]:
                 wait_for(lambda: client.ask(b"get %s\r\nmn\r\n" % keys, b"MN\r\n") == b"END\r\nMN\r\n", "links of both nodes")
-            self.assertNotIn("no descriptors left", full.output())
+            self.assertNotIn("out of file descriptors", full.output())
 
     def test_many_come_and_go(self):
         with Server("-c", "50", "-t", "2") as server:
@@ -150,7 +151,7 @@ class Limit(unittest.TestCase):
         with Server("-L", "-m", "32", "-t", "1").wait_ready() as server:
             self.assertEqual(server.connect().ask(b"set a 0 0 1\r\n1\r\n"), b"STORED\r\n")
             if free == 0:
-                self.assertIn("no explicit huge pages are to be had", server.output())
+                self.assertIn("explicit huge pages are unavailable", server.output())
                 self.assertGreater(server.rss(), 32 << 20)
 
 

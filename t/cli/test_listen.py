@@ -99,7 +99,7 @@ class Tcp(unittest.TestCase):
 
     def test_no_port(self):
         with Server("-p", "0", listen=False) as server:
-            server.wait_output("listening on nothing")
+            server.wait_output("not listening on any address")
             self.assertEqual(server.stop(), 0)
 
     def test_a_udp_port_is_ignored_aloud(self):
@@ -197,7 +197,7 @@ class Hosts(unittest.TestCase):
                 self.assertEqual(said.count("listening on tcp"), 1, said)
                 self.assertIn("listening on tcp:127.0.0.1:11211", said)
                 self.assertEqual("this system has no IPv6" in said, "::1" in listen, said)
-        self.assertIn("none of the addresses ::1 can be had", self.refused(self.NO_IPV6, "-l", "::1"))
+        self.assertIn("none of the addresses ::1 is available", self.refused(self.NO_IPV6, "-l", "::1"))
 
     def test_an_address_that_is_not_there_is_missed(self):
         """It may come a moment later, and then clients look for the server there."""
@@ -212,7 +212,7 @@ class Hosts(unittest.TestCase):
         said = self.said(self.TWO_LINKS, "-l", "fe80::1%eth7,fe80::1%eth8,[fe80::1%eth8]:11212,fe80::1%eth7")
         self.assertEqual(re.findall(r"listening on (.*)", said), [
             "tcp6:[fe80::1%eth7]:11211", "tcp6:[fe80::1%eth8]:11211", "tcp6:[fe80::1%eth8]:11212"])
-        self.assertIn("needs its interface", self.refused(self.TWO_LINKS, "-l", "fe80::1"))
+        self.assertIn("requires an interface", self.refused(self.TWO_LINKS, "-l", "fe80::1"))
 
     def test_a_name_with_several_addresses(self):
         """Those that this host has are taken, the others are those of other hosts."""

@@ -77,17 +77,30 @@ class Restart(unittest.TestCase):
         with self.start() as server:
             self.assertNotIn("starting empty", server.output())
 
+    def test_flush_falls_due_while_down(self):
+        with self.start() as server:
+            client = server.connect()
+            self.assertEqual(client.ask(b"set a 0 0 1\r\n1\r\n"), b"STORED\r\n")
+            self.assertEqual(client.ask(b"flush_all 2\r\n"), b"OK\r\n")
+            self.assertEqual(server.stop(signal.SIGUSR1), 0)
+        time.sleep(3)
+        with self.start() as server:
+            client = server.connect()
+            self.assertEqual(client.ask(b"get a\r\n", b"END\r\n"), b"END\r\n")
+            self.assertEqual(client.ask(b"set a 0 0 1\r\n2\r\n"), b"STORED\r\n")
+            self.assertEqual(client.ask(b"mg a\r\n"), b"HD\r\n")
+
     def test_items_are_there(self):
         with self.start() as server:
             client = server.connect()
             items = fill(client)
             before = versions(client, items)
-            count = int(client.stats()["curr_items"])
             self.assertEqual(server.stop(signal.SIGUSR1), 0)
         time.sleep(2.1)  # what is to expire expires while nobody serves
         with self.start() as server:
             client = server.connect()
-            self.assertIn(f"restarted with {count} items", server.output())
+            # Beside ITEMS there is "stale", and "gone" unless it expired before the stop.
+            self.assertRegex(server.output(), f"restarted with ({len(items) + 1}|{len(items) + 2}) items")
             self.assertEqual(versions(client, items), before)
             for key, (flags, value) in items.items():
                 expected = b"VALUE %s %d %d\r\n%s\r\nEND\r\n" % (key, flags, len(value), value)
@@ -160,14 +173,14 @@ class Restart(unittest.TestCase):
         for args in (["-m", "128"], ["-m", "64", "-I", "2m"]):
             with self.subTest(args=args):
                 self.saved()
-                self.refused("another memory limit or item size", *args)
+                self.refused("a different memory limit (-m) or item size (-I)", *args)
 
     def test_torn(self):
         self.saved()
         self.assertTrue(self.meta(), "nothing beside the pages")
         size = os.path.getsize(self.meta()[0])
         os.truncate(self.meta()[0], size // 2)
-        self.refused("torn")
+        self.refused("incomplete")
 
     def test_another_version(self):
         self.saved()
@@ -176,7 +189,7 @@ class Restart(unittest.TestCase):
             head[8] ^= 0xFF
             f.seek(0)
             f.write(head)
-        self.refused("another version")
+        self.refused("unsupported format version")
 
     def test_a_flipped_bit(self):
         self.saved()
@@ -184,7 +197,7 @@ class Restart(unittest.TestCase):
             at = f.read().find(b"value 1999 value 1999")
         self.assertGreater(at, 0)
         self.damage(at + 3, b"#")
-        self.refused("damaged")
+        self.refused("corrupt")
 
 
 if __name__ == "__main__":

@@ -15,7 +15,7 @@ sys.path.insert(0, os.path.join(os.path.dirname(__file__), "..", "lib"))
 from testlib import IS_ROOT, PATIENCE, die_with_parent, ringcached_path, skip, wait_for  # noqa: E402
 
 SCRIPTS = os.path.join(os.environ.get("srcdir", "."), "script")
-BOTH = "ringcached listens on 127.0.0.1 port 11211"
+BOTH = "ringcached is listening on 127.0.0.1 port 11211"
 
 
 class Tree(unittest.TestCase):
@@ -45,7 +45,7 @@ class Tree(unittest.TestCase):
 class Server(Tree):
     """Each on a host of its own, a network namespace, where port 11211 is free or taken."""
 
-    TAKEN = '"$0" -u nobody -l 127.0.0.1 -p 11211 & until (exec 3<>/dev/tcp/127.0.0.1/11211) 2>/dev/null; do sleep 0.01; done; '
+    TAKEN = '"$0" -u nobody -l 127.0.0.1 -p 11211 2>/dev/null & until (exec 3<>/dev/tcp/127.0.0.1/11211) 2>/dev/null; do sleep 0.01; done; '
 
     def setUp(self):
         super().setUp()
@@ -71,7 +71,7 @@ class Server(Tree):
         process.wait(PATIENCE)
 
     def test_it_says_where_it_listens(self):
-        for arguments, said in (([], BOTH), (["--cluster", "2"], "2 nodes on 127.0.0.1, ports 11211 to 11212, are one cache")):
+        for arguments, said in (([], BOTH), (["--cluster", "2"], "a cluster of 2 nodes on 127.0.0.1, ports 11211 to 11212")):
             with self.subTest(arguments=arguments):
                 process = self.start("", *arguments)
                 wait_for(lambda: said in self.read("said") or process.poll() is not None, "its greeting")
@@ -86,7 +86,7 @@ class Server(Tree):
     def test_a_port_in_use_ends_a_cluster(self):
         process = self.start(self.TAKEN, "--cluster", "2")
         self.assertEqual(process.wait(PATIENCE), 71)
-        self.assertNotIn("one cache", self.read("said"))
+        self.assertNotIn("Started a cluster", self.read("said"))
 
 
 class Build(Tree):

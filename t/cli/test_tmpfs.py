@@ -57,7 +57,7 @@ class Tmpfs(unittest.TestCase):
         size = self.size_of_file()
         self.mount(size)
         with self.start() as server:
-            self.assertIn("there is no room for", server.output())
+            self.assertIn("not enough space for", server.output())
 
     def test_a_limit_that_others_took_is_refused(self):
         """Pages that a lower limit gives back are holes in the file: a touch of one on a full tmpfs would end the process."""

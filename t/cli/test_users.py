@@ -18,12 +18,13 @@ import unittest
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "lib"))
 import testlib  # noqa: E402
+import timing  # noqa: E402
 from passwords import hashed  # noqa: E402
 
 GROUPS = ["read", "write", "flush", "dump", "watch", "administer"]
 REFUSED = b"CLIENT_ERROR not permitted\r\n"
 FAILURE = b"CLIENT_ERROR authentication failure\r\n"
-COMMANDS = os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "..", "proto", "tbl", "commands.h")
+TABLES = os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "..", "proto", "tbl")
 
 # For each command of the table: requests, and the groups that they need. Those of text end where their answer does, by an mn behind them.
 TEXT = {
@@ -48,11 +49,14 @@ TEXT = {
     "MA": [("ma k", "write")],
     "MN": [("mn", "")],
     "ME": [("me k", "read")],
+    "RESTORE": [("restore k 0 0 1\r\n1", "write")],
     "VERSION": [("version", "")],
     "VERBOSITY": [("verbosity 1", "administer")],
     "SLOW_THRESHOLD": [("slow_threshold 0", "administer")],
     "STATS": [("stats", ""), ("stats settings", ""), ("stats reset", "administer"), ("stats detail off", "administer"), ("stats detail dump", "dump"),
-              ("stats cachedump 1 1", "dump"), ("stats hotkeys", "dump"), ("stats slow", "dump"), ("stats bigkeys", "dump")],
+              ("stats cachedump 1 1", "dump"), ("stats hotkeys", "dump"), ("stats slow", "dump"), ("stats bigkeys", "dump"),
+              ("stats misses", "dump")],
+    "FLUSH_PREFIX": [("flush_prefix k", "flush"), ("flush_prefix k noreply", "flush")],
     "FLUSH_ALL": [("flush_all", "flush"), ("flush_all 0 noreply", "flush")],
     "QUIT": [("quit", "")],
     "SHUTDOWN": [("shutdown", "administer")],
@@ -70,10 +74,13 @@ TEXT = {
     "CRAWLER_TOCRAWL": [("lru_crawler tocrawl 1", "administer")],
     "CRAWLER_SLEEP": [("lru_crawler sleep 1", "administer")],
     "WATCH": [("watch evictions", "watch")],
+    "SNAPSHOT": [("snapshot", "administer")],
+    "WARM_RESUME": [("warm resume all", "administer")],
     "REFRESH_CERTS": [("refresh_certs", "administer")],
     "EXTSTORE": [("extstore item_size 1", "")],  # an error for everybody
     "CONFIG_GET": [("config get cluster", "")],
     "WAIT": [("wait 0 1", "")],
+    "BACKUP": [("backup", "dump read"), ("backup done", "dump read")],
     "DEBUGTIME": [("debugtime 0", "administer")],
 }
 # The same of the binary protocol: opcode, extras, whether there is a key, value, groups.
@@ -181,8 +188,8 @@ def refusal_of(request):
 
 def rows_of_the_table():
     """Symbols and flags of all commands."""
-    with open(COMMANDS, encoding="ascii") as f:
-        return re.findall(r"^COMMAND\((\w+),.*?\n {4}(CMD_[^,]*),", f.read(), re.M | re.S)
+    with open(TABLES + "/text_commands.h", encoding="ascii") as text, open(TABLES + "/binary_commands.h", encoding="ascii") as binary:
+        return re.findall(r"^COMMAND\((\w+),.*?\n {4}(0|CMD_[^,]*),", text.read() + binary.read(), re.M | re.S)
 
 
 class Commands(unittest.TestCase):
@@ -313,6 +320,7 @@ class Keys(unittest.TestCase):
 
     def test_three_nodes(self):
         with testlib.Cluster(3, [File(*self.FILE).option(), "-m", "64", "-t", "2"]) as cluster:
+            cluster.wait_linked()
             self.check(cluster)
 
 
@@ -371,7 +379,7 @@ class Logins(unittest.TestCase):
                 begin = time.monotonic()
                 self.assertEqual(client.ask(b"get k\r\n"), b"END\r\n")
                 times.append(time.monotonic() - begin)
-            self.assertLess(statistics.median(times), 0.01)
+            timing.check(statistics.median(times) < 0.01, "the median get took %.3f s" % statistics.median(times))
             with socket.create_connection(("127.0.0.1", server.port), testlib.PATIENCE, ("127.0.0.2", 0)) as other:
                 other.sendall(b"set x 0 0 10\r\nbob secret\r\n")
                 self.assertEqual(other.recv(100), b"STORED\r\n")
@@ -406,9 +414,10 @@ class Logins(unittest.TestCase):
     def test_lines_of_audit_are_few(self):
         with testlib.Server(File("alice %s read" % hashed("secret")).option(), verbose=0) as server:
             client = logged_in(server, "alice")
-            for n in range(500):
-                self.assertEqual(client.set(b"k%d" % n, b"1"), REFUSED)
-            self.assertEqual(client.ask(b"flush_all\r\n"), REFUSED)
+            # One pipeline, because the limit is per second.
+            client.send(b"".join(b"set k%d 0 0 1\r\n1\r\n" % n for n in range(500)) + b"flush_all\r\n")
+            self.assertEqual(client.exactly(501 * len(REFUSED)), 501 * REFUSED)
+            self.assertEqual(server.stop(), 0)  # completes the log
             lines = [line for line in server.output().split("\n") if "audit:" in line]
             self.assertRegex(lines[0], r"audit: alice at tcp:127.0.0.1:\d+: set k0 refused")
             self.assertLess(len(lines), 250)
@@ -430,10 +439,10 @@ class Changes(unittest.TestCase):
             self.assertEqual(log_in(server.connect(), "alice", "other"), b"STORED\r\n")
             self.assertEqual(server.connect().ask(b"get public:x\r\n"), b"END\r\n")
             file.write("alice %s read,wriet" % hashed("other"))
-            server.wait_output("the users stay as they were: line 1 of the users' file %s" % file.path)
+            server.wait_output("cannot reload the users, keeping the current ones: line 1 of the users file %s" % file.path)
             self.assertEqual(alice.set(b"k", b"1"), b"STORED\r\n")
             os.unlink(file.path)
-            server.wait_output("cannot read the users' file")
+            server.wait_output("cannot read the users file")
             self.assertEqual(alice.set(b"k", b"1"), b"STORED\r\n")
             file.write("alice %s read" % hashed("other"))
             os.kill(server.pid, signal.SIGHUP)
@@ -441,7 +450,7 @@ class Changes(unittest.TestCase):
 
     def test_a_password_that_waits_while_it_is_changed(self):
         """It was right when it was sent, and is not when its turn comes."""
-        file = File("alice %s read" % DEAR)
+        file, changed = File("alice %s read" % DEAR), "alice %s read" % hashed("other", 14)
         with testlib.Server(file.option(), "-t", "1") as server:
             before = [server.connect() for _ in range(15)]
             for n, client in enumerate(before):
@@ -449,9 +458,9 @@ class Changes(unittest.TestCase):
             alice = server.connect()
             alice.send(b"set x 0 0 12\r\nalice secret\r\n")
             self.assertEqual(server.connect().ask(b"stats\r\n"), b"CLIENT_ERROR unauthenticated\r\n")  # the worker has read the others
-            file.write("alice %s read" % hashed("other", 14))
+            file.write(changed)
             os.kill(server.pid, signal.SIGHUP)
-            server.wait_output("read the users again")
+            server.wait_output("reloaded the users")
             self.assertEqual(alice.line(), FAILURE)
 
     def test_who_may_no_longer_watch_is_hung_up_on(self):
@@ -466,7 +475,7 @@ class Changes(unittest.TestCase):
             bob.until(b"type=conn_new")
 
     def test_a_start_with_a_wrong_file_fails(self):
-        for lines, words in ((["alice secret read"], "line 1 of the users' file"), (["# nobody"], "has no user")):
+        for lines, words in ((["alice secret read"], "line 1 of the users file"), (["# nobody"], "contains no users")):
             status, said = testlib.run(*(["-u", "nobody"] if testlib.IS_ROOT else []), File(*lines).option(), "-l", "127.0.0.1", "-p", "0")
             self.assertEqual(status, 78)
             self.assertIn(words, said)
@@ -475,7 +484,7 @@ class Changes(unittest.TestCase):
     def test_not_with_other_passwords(self):
         status, said = testlib.run(File("a read").option(), "-Y", "/dev/null")
         self.assertNotEqual(status, 0)
-        self.assertIn("--users takes the place of -Y and -S", said)
+        self.assertIn("--users cannot be used with -Y or -S", said)
 
 
 class Http(unittest.TestCase):
@@ -506,16 +515,25 @@ class Http(unittest.TestCase):
                 with self.subTest(method=method, path=path, user=user):
                     self.assertEqual(self.ask(method, path, user, b"1" if method == "PUT" else None), status)
             self.assertNotIn(self.ask("POST", "/v1/admin/cluster/rebalance", "ops:secret"), (401, 403))
+            self.assertEqual(server.stop(), 0)  # completes the log
             self.assertRegex(server.output(), r"audit: alice at http:127.0.0.1:\d+: /v1/cache/other:1 refused")
             self.assertRegex(server.output(), r"audit: ops at http:127.0.0.1:\d+: /v1/admin/cluster/rebalance")
+
+    def test_logins_are_counted(self):
+        """Each password counts when it is hashed, not with every request."""
+        file = File(*Keys.FILE)
+        self.port = testlib.free_ports(1)[0]
+        with testlib.Server(file.option(), "--http=127.0.0.1:%d" % self.port) as server:
+            for user, status in ("alice:wrong", 401), ("alice:secret", 200), ("alice:secret", 200):
+                self.assertEqual(self.ask("GET", "/v1/stats", user), status)
+            stats = server.connect().stats()
+            self.assertEqual((stats["auth_cmds"], stats["auth_errors"]), ("2", "1"))
 
 
 class Ringctl(unittest.TestCase):
     """ringctl users."""
 
     def setUp(self):
-        if testlib.ringctl_path() is None:
-            self.skipTest("ringctl is not built: there is no jansson")
         self.path = os.path.join(tempfile.mkdtemp(prefix="ringcache-"), "users")
 
     def run_users(self, *arguments, password="", options=()):
@@ -566,7 +584,7 @@ class Ringctl(unittest.TestCase):
         self.assertEqual(self.run_users("add", "alice", "read", password="hunter2")[0], 0)
         before = self.read()
         for arguments, status in ((["add", "alice", "read"], 1), (["add", "a b", "read"], 2), (["add", "bob", "raed"], 2), (["add", "a:b", "read"], 2),
-                                  (["add", "bob", "flush", "x:"], 2), (["add", "bob", "read", "x y"], 2), (["remove", "bob"], 1),
+                                  (["add", "bob", "dump", "x:"], 2), (["add", "bob", "read", "x y"], 2), (["remove", "bob"], 1),
                                   (["password", "bob"], 1), (["add", "bob"], 2), (["add", "#bob", "read"], 2)):
             with self.subTest(arguments=arguments):
                 self.assertEqual(self.run_users(*arguments, password="hunter2")[0], status)
@@ -574,6 +592,10 @@ class Ringctl(unittest.TestCase):
                 self.assertEqual(os.listdir(os.path.dirname(self.path)), ["users"])
         self.assertEqual(self.run_users("add", "bob", "read")[0], 2, "an empty password is taken")
 
+    def test_arguments_are_blamed_before_the_password_is_read(self):
+        self.assertEqual(self.run_users("add", "r", "read,dump", "cache:"),
+                         (2, "ringctl: invalid arguments for users add: dump and watch apply to all keys and cannot be combined with key prefixes\n"))
+
 
 if __name__ == "__main__":
-    unittest.main()
+    timing.run(unittest.main)

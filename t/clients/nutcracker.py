@@ -2,6 +2,7 @@
 """nutcracker (twemproxy) in front of three servers with ketama, one of which is killed."""
 
 from client import MANY, check, testlib
+import twemproxy
 
 CONFIGURATION = """ring:
   listen: 127.0.0.1:%d
@@ -45,13 +46,13 @@ def use(port, servers):
 
 
 def main():
-    if not testlib.nutcracker_path():
+    if not twemproxy.nutcracker_path():
         testlib.skip("there is no nutcracker")
     servers = [testlib.ringcached(["-m", "64", "-t", "1"]) for _ in range(3)]
     port = testlib.free_ports(1)[0]
     with testlib.without_tls(*(s.port for s in servers)) as ports:
         places = "".join("   - 127.0.0.1:%d:1 node%d\n" % (one, n) for n, one in enumerate(ports))
-        with testlib.nutcracker(CONFIGURATION % (port, places), [port]):
+        with twemproxy.nutcracker(CONFIGURATION % (port, places), [port]):
             use(port, servers)
     for s in servers[1:]:
         s.stop()

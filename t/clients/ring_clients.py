@@ -8,6 +8,7 @@ import shutil
 import subprocess
 
 from client import MANY, check, testlib
+import twemproxy
 
 NODES = 4
 PHP = """
@@ -55,7 +56,7 @@ def php_client(options):
 def through_nutcracker(ports):
     port = testlib.free_ports(1)[0]
     servers = "".join("   - 127.0.0.1:%d:1 n%d\n" % (one, n) for n, one in enumerate(ports))
-    with testlib.nutcracker(NUTCRACKER % (port, servers), [port]), testlib.Connection(port) as c:
+    with twemproxy.nutcracker(NUTCRACKER % (port, servers), [port]), testlib.Connection(port) as c:
         for n in range(MANY):
             check(c.set(b"proxy%d" % n, b"value%d" % n) == b"STORED\r\n", "set through the proxy")
         c.send(b"get " + b" ".join(b"proxy%d" % n for n in range(MANY)) + b"\r\n")
@@ -86,14 +87,14 @@ MATCHING = (
     (has_pylibmc, "ketama100", False, KETAMA),
     (has_php, "libmemcached", False, PHP_COMPATIBLE),
     (has_php, "ketama100", False, PHP_CONSISTENT),
-    (testlib.nutcracker_path, "twemproxy", True, through_nutcracker),
+    (twemproxy.nutcracker_path, "twemproxy", True, through_nutcracker),
 )
 OTHERS = (
     (has_pylibmc, "native", True, WEIGHTED),
     (has_pylibmc, "native", True, pylibmc_client({})),
     (has_pylibmc, "libmemcached", False, KETAMA),
     (has_php, "native", True, php_client("")),
-    (testlib.nutcracker_path, "native", True, through_nutcracker),
+    (twemproxy.nutcracker_path, "native", True, through_nutcracker),
 )
 
 
@@ -111,7 +112,10 @@ def main():
     done = 0
     for rows, right in ((MATCHING, lambda n: n == 0), (OTHERS, lambda n: n > MANY / 4)):
         for number, row in enumerate(rows):
-            if not row[0]() or (testlib.SPEAKS_TLS and not row[2]):
+            if not row[0]():
+                testlib.skip_part("the client of row %d is not installed" % number)
+                continue
+            if testlib.SPEAKS_TLS and not row[2]:
                 continue
             count = forwarded(row)
             check(right(count), "row %d, ring %s: %d forwarded" % (number, row[1], count))

@@ -62,17 +62,6 @@ ring_of(enum ring_kind kind, const struct ring_node *nodes, size_t count)
 	return ring;
 }
 
-static inline struct ring_hash *
-hash_of(enum ring_kind kind)
-{
-	struct ring_hash *hash;
-	enum ring_status status = ring_hash_new(&hash, kind);
-
-	if (status != RING_OK)
-		panic("%s", ring_status_text(status));
-	return hash;
-}
-
 struct random_key {
 	char bytes[250];
 	size_t len;

@@ -12,6 +12,7 @@ import threading
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "lib"))
 import testlib
+import twemproxy
 
 OWNERS = os.path.join(os.environ.get("RC_BUILDDIR", "."), "t/cluster/owners")
 COUNTS = (1, 2, 3, 7, 16, 25, 33, 47, 50, 64)  # 25, 47 and 50 have 39 digests a server
@@ -131,13 +132,13 @@ def elided_servers():
 
 
 def main():
-    if not testlib.nutcracker_path():
+    if not twemproxy.nutcracker_path():
         testlib.skip("there is no nutcracker")
     chance = testlib.arguments_of(__doc__).chance
     keys = sorted({key_of(chance) for _ in range(KEYS)})
     servers = Servers([("127.0.0.1", 0)] * max(COUNTS))
     pools = {name: (testlib.free_ports(1)[0], nodes) for name, nodes in pools_of(servers, elided_servers())}
-    with testlib.nutcracker(configure(pools), [port for port, _ in pools.values()]):
+    with twemproxy.nutcracker(configure(pools), [port for port, _ in pools.values()]):
         for name, (port, nodes) in pools.items():
             compare(name, port, nodes, keys)
     print("ok")

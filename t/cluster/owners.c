@@ -28,7 +28,7 @@ node_read(struct ring_node *node, const char *text)
 }
 
 static void
-owners_print(const struct ring *ring, struct ring_hash *hash)
+owners_print(const struct ring *ring, enum ring_kind kind)
 {
 	char *line = NULL;
 	size_t room = 0;
@@ -37,7 +37,7 @@ owners_print(const struct ring *ring, struct ring_hash *hash)
 	while ((n = getline(&line, &room, stdin)) > 0) {
 		size_t len = (size_t)n - (line[n - 1] == '\n');
 
-		(void)printf("%u\n", ring_owner(ring, ring_hash_key(hash, slice_of(line, len))));
+		(void)printf("%u\n", ring_owner(ring, ring_hash_key(kind, slice_of(line, len))));
 	}
 	free(line);
 }
@@ -48,7 +48,6 @@ main(int argc, char **argv)
 	static struct ring_node nodes[RING_NODES_MAX];
 	struct ring_options options = {0};
 	struct ring *ring = NULL;
-	struct ring_hash *hash = NULL;
 	enum ring_status status;
 	size_t count = argc > 2 ? (size_t)argc - 2 : 0;
 
@@ -65,12 +64,9 @@ main(int argc, char **argv)
 	}
 	status = ring_new(&ring, &options, nodes, count);
 	if (status == RING_OK)
-		status = ring_hash_new(&hash, options.kind);
-	if (status == RING_OK)
-		owners_print(ring, hash);
+		owners_print(ring, options.kind);
 	else
 		(void)fprintf(stderr, "%s\n", ring_status_text(status));
-	ring_hash_free(&hash);
 	ring_free(&ring);
 	return status == RING_OK ? 0 : 1;
 }

@@ -122,14 +122,6 @@ lengths_are_bounded(void **state)
 	}
 }
 
-static void
-types_have_names(void **state)
-{
-	(void)state;
-	assert_string_equal(frame_name(FRAME_PING), "PING");
-	assert_string_equal(frame_name(FRAME_TYPES), "?");
-}
-
 int
 main(void)
 {
@@ -139,7 +131,6 @@ main(void)
 	    cmocka_unit_test(frames_have_one_place),
 	    cmocka_unit_test(only_some_have_room),
 	    cmocka_unit_test(lengths_are_bounded),
-	    cmocka_unit_test(types_have_names),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);

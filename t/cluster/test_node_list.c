@@ -42,13 +42,13 @@ the_wrong_node_is_named(void **state)
 	static const struct {
 		const char *list, *named;
 	} rows[] = {
-	    {"a=h:1, b=h, c=h:3", "in \"b=h\": a node is not [name=]host:port"},
+	    {"a=h:1, b=h, c=h:3", "in \"b=h\": expected [name=]host:port"},
 	    {"a=h:1;b=h:2", "in \"a=h:1;b=h:2\": "},
 	    {"a=h:1,b=h:2,c=h:x", "in \"c=h:x\": a node's port"},
 	    {"a=h:1,b=h:2,b=i:2,c=i:3,d=i:4", "in \"b=i:2\": two nodes have the same"},
 	    {"h,a=h:1,b=h:2", "in \"h\": "},
 	    {"a=h:1*7,b=h:2*101", "in \"b=h:2*101\": a node's weight"},
-	    {" ,\n", "the list names no node"},
+	    {" ,\n", "the list contains no nodes"},
 	};
 	char problem[NODE_LIST_PROBLEM_MAX];
 	struct topology *t;

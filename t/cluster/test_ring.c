@@ -14,21 +14,16 @@
 static void
 md5_as_published(void **state)
 {
-	struct ring_hash *hash = hash_of(RING_NATIVE);
 	uint32_t words[RING_DIGEST_POINTS];
 
 	(void)state;
-	ring_hash_md5(hash, SLICE_LITERAL(""), words);
+	ring_hash_md5(SLICE_LITERAL(""), words);
 	assert_true(words[0] == 0xd98c1dd4 && words[1] == 0x04b2008f && words[2] == 0x980980e9 &&
 	    words[3] == 0x7e42f8ec);
-	ring_hash_md5(hash, SLICE_LITERAL("message digest"), words);
+	ring_hash_md5(SLICE_LITERAL("message digest"), words);
 	assert_true(words[0] == 0x7d696bf9 && words[1] == 0x8d93b77c && words[2] == 0x312f5a52 &&
 	    words[3] == 0xd061f1aa);
-	assert_int_equal(ring_hash_key(hash, SLICE_LITERAL("abc")), 0x98500190);
-	assert_int_equal(ring_hash_key(hash, SLICE_LITERAL("abc")), 0x98500190);
-	ring_hash_free(&hash);
-	assert_null(hash);
-	ring_hash_free(&hash);
+	assert_int_equal(ring_hash_key(RING_NATIVE, SLICE_LITERAL("abc")), 0x98500190);
 }
 
 /* FNV: the low halves of the test vectors of its authors; one-at-a-time: those of Wikipedia. */
@@ -152,7 +147,6 @@ edges_of_points(void **state)
 {
 	static struct node_list l;
 	uint32_t points[150];
-	struct ring_hash *hash = hash_of(RING_NATIVE);
 	struct ring *ring;
 
 	(void)state;
@@ -160,7 +154,7 @@ edges_of_points(void **state)
 	nodes_add_many(&l, 3, 11211);
 	ring = ring_of(RING_NATIVE, l.nodes, l.count);
 	for (size_t n = 0; n < l.count; n++) {
-		ring_points_make(hash, RING_NATIVE, l.text[n], points, 150);
+		ring_points_make(RING_NATIVE, l.text[n], points, 150);
 		for (size_t i = 0; i < 150; i++) {
 			assert_int_equal(ring_owner(ring, points[i]), n);
 			assert_int_equal(ring_owner(ring, points[i] - 1),
@@ -172,7 +166,6 @@ edges_of_points(void **state)
 	assert_int_equal(ring_owner(ring, 0), owner_by_definition(&l, 0));
 	assert_int_equal(ring_owner(ring, UINT32_MAX), owner_by_definition(&l, UINT32_MAX));
 	ring_free(&ring);
-	ring_hash_free(&hash);
 }
 
 #define CANDIDATES 4096u
@@ -200,7 +193,6 @@ few_points(void **state)
 {
 	static struct node_list l;
 	const struct ring_options options = {.kind = RING_NATIVE, .points = 1};
-	struct ring_hash *hash = hash_of(RING_NATIVE);
 	struct random_state r;
 
 	(void)state;
@@ -214,7 +206,7 @@ few_points(void **state)
 		assert_int_equal(ring_new(&ring, &options, l.nodes, count), RING_OK);
 		assert_int_equal(ring_size(ring), count);
 		for (size_t n = 0; n < count; n++)
-			ring_points_make(hash, RING_NATIVE, l.text[n], &points[n], 1);
+			ring_points_make(RING_NATIVE, l.text[n], &points[n], 1);
 		for (unsigned i = 0; i < 1000; i++) {
 			uint32_t point = i < 2 ? i - 1 : (uint32_t)random_next(&r);
 			uint16_t holders[20];
@@ -226,7 +218,6 @@ few_points(void **state)
 		}
 		ring_free(&ring);
 	}
-	ring_hash_free(&hash);
 }
 
 /* One node often has both the last point and the first. The other node is still its heir. */
@@ -235,7 +226,6 @@ around_the_end(void **state)
 {
 	static struct node_list l;
 	const struct ring_options options = {.kind = RING_NATIVE, .points = 3};
-	struct ring_hash *hash = hash_of(RING_NATIVE);
 
 	(void)state;
 	for (size_t i = 0; i < 200; i += 2) {
@@ -249,7 +239,7 @@ around_the_end(void **state)
 		for (size_t n = 0; n < 2; n++) {
 			uint32_t points[3];
 
-			ring_points_make(hash, RING_NATIVE, l.text[n], points, 3);
+			ring_points_make(RING_NATIVE, l.text[n], points, 3);
 			for (size_t j = 0; j < 3; j++) {
 				assert_int_equal(ring_holders(ring, points[j], holders, 2), 2);
 				assert_true(holders[0] == n && holders[1] == 1 - n);
@@ -260,7 +250,6 @@ around_the_end(void **state)
 		assert_int_equal(ring_owner(ring, 0), holders[0]);
 		ring_free(&ring);
 	}
-	ring_hash_free(&hash);
 }
 
 /* In the largest ring some points are exactly where a part of the jump table begins. */
@@ -271,7 +260,6 @@ as_many_points_as_can_be(void **state)
 	static uint64_t all[RING_NODES_MAX * RING_NODE_POINTS_MAX];
 	static uint32_t points[RING_NODE_POINTS_MAX];
 	const struct ring_options options = {.kind = RING_NATIVE, .points = RING_NODE_POINTS_MAX};
-	struct ring_hash *hash = hash_of(RING_NATIVE);
 	struct ring *ring;
 	size_t n = 0, at_begin = 0;
 
@@ -280,7 +268,7 @@ as_many_points_as_can_be(void **state)
 	nodes_add_many(&l, RING_NODES_MAX, 11211);
 	assert_int_equal(ring_new(&ring, &options, l.nodes, l.count), RING_OK);
 	for (size_t i = 0; i < l.count; i++) {
-		ring_points_make(hash, RING_NATIVE, l.text[i], points, RING_NODE_POINTS_MAX);
+		ring_points_make(RING_NATIVE, l.text[i], points, RING_NODE_POINTS_MAX);
 		for (size_t j = 0; j < RING_NODE_POINTS_MAX; j++)
 			all[n++] = (uint64_t)points[j] << 32 | i;
 	}
@@ -297,7 +285,6 @@ as_many_points_as_can_be(void **state)
 	}
 	assert_true(at_begin > 0);
 	ring_free(&ring);
-	ring_hash_free(&hash);
 }
 
 /* The order of the list does not change the owners. */
@@ -334,7 +321,6 @@ find_tie(enum ring_kind kind, size_t *first, size_t *second)
 {
 	static uint64_t all[CANDIDATES * 160];
 	static struct node_list l;
-	struct ring_hash *hash = hash_of(kind);
 	size_t n = 0, each = kind == RING_NATIVE ? 150 : kind == RING_KETAMA100 ? 100 : 160;
 	uint32_t points[160];
 
@@ -344,11 +330,10 @@ find_tie(enum ring_kind kind, size_t *first, size_t *second)
 		l.count = 0;
 		candidate(&l, i);
 		assert_true(ring_label(kind, &l.nodes[0], label));
-		ring_points_make(hash, kind, label, points, each);
+		ring_points_make(kind, label, points, each);
 		for (size_t j = 0; j < each; j++)
 			all[n++] = (uint64_t)points[j] << 32 | i;
 	}
-	ring_hash_free(&hash);
 	qsort(all, n, sizeof(all[0]), compare_numbers);
 	for (size_t i = 1; i < n; i++) {
 		*first = (uint32_t)all[i - 1];
@@ -439,7 +424,6 @@ spymemcached_as_published(void **state)
 	    {five, sizeof(five) / sizeof(five[0]), 5},
 	    {eight, sizeof(eight) / sizeof(eight[0]), 8}};
 	static struct node_list l;
-	struct ring_hash *hash = hash_of(RING_SPYMEMCACHED);
 
 	(void)state;
 	for (size_t s = 0; s < 3; s++) {
@@ -459,12 +443,12 @@ spymemcached_as_published(void **state)
 			const struct vector *v = &sets[s].vectors[i];
 
 			assert_int_equal(
-			    ring_owner(ring, ring_hash_key(hash, slice_of(v->key, strlen(v->key)))),
+			    ring_owner(ring,
+				ring_hash_key(RING_SPYMEMCACHED, slice_of(v->key, strlen(v->key)))),
 			    v->node);
 		}
 		ring_free(&ring);
 	}
-	ring_hash_free(&hash);
 }
 
 /* The owners of key:0 to key:19999 among the first 1 to MOST nodes, in this order, as 64-bit FNV-1a of their
@@ -472,7 +456,6 @@ spymemcached_as_published(void **state)
 static uint64_t
 owners_digest(const struct ring_node *nodes, size_t most)
 {
-	struct ring_hash *hash = hash_of(RING_SPYMEMCACHED);
 	uint64_t digest = 0xcbf29ce484222325;
 
 	for (size_t count = 1; count <= most; count++) {
@@ -482,12 +465,12 @@ owners_digest(const struct ring_node *nodes, size_t most)
 			char key[16];
 			int len = snprintf(key, sizeof(key), "key:%u", i);
 
-			digest ^= ring_owner(ring, ring_hash_key(hash, slice_of(key, (size_t)len)));
+			digest ^= ring_owner(
+			    ring, ring_hash_key(RING_SPYMEMCACHED, slice_of(key, (size_t)len)));
 			digest *= 0x100000001b3;
 		}
 		ring_free(&ring);
 	}
-	ring_hash_free(&hash);
 	return digest;
 }
 
@@ -652,7 +635,6 @@ nodes_are_copied(void **state)
 	memset(name, 'x', 6);
 	memset(host, 'x', 8);
 	assert_int_equal(ring_count(ring), 1);
-	assert_int_equal(ring_kind_of(ring), RING_NATIVE);
 	assert_true(slice_is(ring_node(ring, 0)->name, "cache1") &&
 	    slice_is(ring_node(ring, 0)->host, "10.0.0.1"));
 	assert_true(ring_node(ring, 0)->port == 11299 && ring_node(ring, 0)->weight == 7);
@@ -674,7 +656,6 @@ kinds_by_name(void **state)
 		const char *name = ring_kind_name(kind);
 
 		assert_true(ring_kind_find(slice_of(name, strlen(name)), &found) && found == kind);
-		assert_true(strlen(ring_kind_text(kind)) > 0);
 	}
 	assert_false(ring_kind_find(SLICE_LITERAL("ketama"), &found));
 	assert_false(ring_kind_find(SLICE_LITERAL(""), &found));

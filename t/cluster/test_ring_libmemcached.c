@@ -68,13 +68,12 @@ static void
 compare_list(enum ring_kind kind, const struct node_list *l, size_t keys, struct random_state *r)
 {
 	struct ring *ring = ring_of(kind, l->nodes, l->count);
-	struct ring_hash *hash = hash_of(kind);
 	memcached_st *client = client_new(kind, l);
 
 	for (size_t i = 0; i < keys; i++) {
 		struct random_key room;
 		struct slice key = key_random(&room, r);
-		unsigned ours = ring_owner(ring, ring_hash_key(hash, key));
+		unsigned ours = ring_owner(ring, ring_hash_key(kind, key));
 		unsigned theirs = memcached_generate_hash(client, key.ptr, key.len);
 
 		if (ours != theirs)
@@ -83,7 +82,6 @@ compare_list(enum ring_kind kind, const struct node_list *l, size_t keys, struct
 			    ours, theirs);
 	}
 	memcached_free(client);
-	ring_hash_free(&hash);
 	ring_free(&ring);
 }
 

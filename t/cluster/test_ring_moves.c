@@ -217,7 +217,7 @@ joins_at_a_change_of_points(void **state)
 
 /* Returns the highest number of keys of a node, divided by the mean. */
 static double
-imbalance_of_keys(const struct ring *ring, struct ring_hash *hash)
+imbalance_of_keys(const struct ring *ring, enum ring_kind kind)
 {
 	static size_t loads[RING_NODES_MAX];
 	size_t most = 0;
@@ -226,7 +226,7 @@ imbalance_of_keys(const struct ring *ring, struct ring_hash *hash)
 	for (unsigned i = 0; i < POINTS; i++) {
 		char key[NAME_ROOM];
 		int len = snprintf(key, sizeof(key), "user:%u:profile", i);
-		unsigned owner = ring_owner(ring, ring_hash_key(hash, slice_of(key, (size_t)len)));
+		unsigned owner = ring_owner(ring, ring_hash_key(kind, slice_of(key, (size_t)len)));
 
 		loads[owner]++;
 		most = loads[owner] > most ? loads[owner] : most;
@@ -260,20 +260,17 @@ balance(void **state)
 	(void)state;
 	nodes_add_many(&l, 100, 11311);
 	for (enum ring_kind kind = 0; kind < RING_KINDS; kind++) {
-		struct ring_hash *hash = hash_of(kind);
-
 		(void)printf("max/mean of shares (of %u keys) %s:", POINTS, ring_kind_name(kind));
 		for (size_t i = 0; i < sizeof(counts) / sizeof(counts[0]); i++) {
 			struct ring *ring = ring_of(kind, l.nodes, counts[i]);
 			double most = imbalance(ring);
 
 			(void)printf(
-			    "  %zu: %.2f (%.2f)", counts[i], most, imbalance_of_keys(ring, hash));
+			    "  %zu: %.2f (%.2f)", counts[i], most, imbalance_of_keys(ring, kind));
 			assert_true(most < 1.5);
 			ring_free(&ring);
 		}
 		(void)printf("\n");
-		ring_hash_free(&hash);
 	}
 }
 
@@ -353,19 +350,17 @@ cost(void **state)
 		ring_free(&ring);
 	}
 	for (enum ring_kind kind = 0; kind < RING_KINDS; kind++) {
-		struct ring_hash *hash = hash_of(kind);
 		char key[] = "user:12345678:profile";
 		uint32_t sum = 0;
 		double begin = now();
 
 		for (unsigned i = 0; i < KEYS; i++) {
 			key[5] = (char)('a' + i % 26);
-			sum += ring_hash_key(hash, SLICE_LITERAL(key));
+			sum += ring_hash_key(kind, SLICE_LITERAL(key));
 		}
 		sink = sum;
 		(void)printf(
 		    "%s: a key's point %.1f ns\n", ring_kind_name(kind), (now() - begin) / KEYS);
-		ring_hash_free(&hash);
 	}
 }
 

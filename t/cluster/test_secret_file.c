@@ -100,10 +100,10 @@ short_and_missing_ones_are_refused(void **state)
 	(void)state;
 	save("too short \r\n\r\n\r\n", 16);
 	assert_false(secret_file_init(&s, path, error));
-	assert_non_null(strstr(error, "too short: 9 bytes, it needs 16"));
+	assert_non_null(strstr(error, "too short: 9 bytes, minimum 16"));
 	secret_file_fini(&s);
 	assert_false(secret_file_init(&s, "/tmp", error));
-	assert_non_null(strstr(error, "cannot read the secret /tmp: Is a directory"));
+	assert_non_null(strstr(error, "cannot read the secret file /tmp: Is a directory"));
 	secret_file_fini(&s);
 }
 

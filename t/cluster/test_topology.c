@@ -4,6 +4,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "cluster/layout.h"
 #include "cluster/topology.h"
 #include "t/lib/random.h"
 #include "t/lib/unit.h"
@@ -462,6 +463,106 @@ without_a_tie_nothing_is_settled(void **state)
 	topology_free(&of_last);
 }
 
+static void
+a_ring_is_built_once(void **state)
+{
+	struct topology *first = topology_of("a=once:1,b=once:2,c=once:3"), *next;
+	const struct ring *ring = topology_ring(first);
+	uint64_t builds = layout_builds();
+
+	(void)state;
+	assert_int_equal(topology_with_mark(&next, first, 1, false), TOPOLOGY_OK);
+	assert_ptr_equal(topology_ring(next), ring);
+	topology_free(&first);
+	topology_free(&next);
+	next = topology_of("a=once:1,b=once:2,c=once:3~");
+	assert_int_equal(layout_builds(), builds);
+	topology_free(&next);
+}
+
+/* There are more lists than the cache keeps, so the first ones outlive their cache entries. */
+static void
+other_placements_share_no_ring(void **state)
+{
+	static const char *const lists[] = {"a=h:1,b=h:2,c=h:3", "a=h:1,c=h:3,b=h:2",
+	    "a=h:1,b=h:2,c=h:3*2", "a=h:1,b=h:2,c=h:3!", "a=h:1,b=h:2,c=h:3+~",
+	    "a=h:1@x,b=h:2@x,c=h:3@y", "a=h:1@x,b=h:2@y,c=h:3@y", "a=h:1,b=h:2,c=h:4",
+	    "a=h:1,b=h:2,c=i:3", "a=h:1,b=h:2,d=h:3"};
+	enum { COUNT = sizeof(lists) / sizeof(lists[0]) };
+	struct topology *all[COUNT];
+
+	(void)state;
+	for (unsigned i = 0; i < COUNT; i++) {
+		uint64_t builds = layout_builds();
+
+		all[i] = topology_of(lists[i]);
+		assert_int_equal(layout_builds(), builds + 1);
+	}
+	for (unsigned i = 0; i < COUNT; i++) {
+		assert_int_equal(ring_count(topology_ring(all[i])), 3);
+		topology_free(&all[i]);
+	}
+}
+
+static unsigned
+primary_of(const struct topology *t, uint32_t point)
+{
+	uint16_t primary;
+
+	assert_int_equal(topology_holders(t, point, &primary, 1), 1);
+	return primary;
+}
+
+/* Nodes 0, 1 and 2 of five are ineligible. */
+static void
+a_range_without_an_eligible_holder_goes_to_the_next_node(void **state)
+{
+	struct topology *all = topology_of("a=h:1,b=h:2,c=h:3,d=h:4,e=h:5");
+	struct topology *t = topology_of("a=h:1~,b=h:2~,c=h:3~,d=h:4,e=h:5");
+	unsigned by_count[6] = {0};
+
+	(void)state;
+	for (uint32_t i = 0; i < 1000; i++) {
+		const uint32_t point = i * (UINT32_MAX / 1000);
+		uint16_t order[5], holders[TOPOLOGY_HOLDERS_MAX];
+		const unsigned n = topology_copies(t, point, holders);
+		unsigned first = 0;
+
+		assert_int_equal(ring_holders(topology_ring(all), point, order, 5), 5);
+		while (order[first] < 3)
+			first++;
+		assert_int_equal(n, first < 2 ? 2 : first + 1);
+		assert_memory_equal(holders, order, n * sizeof(holders[0]));
+		assert_int_equal(primary_of(t, point), order[first]);
+		by_count[n]++;
+	}
+	assert_true(by_count[2] > 0 && by_count[3] > 0 && by_count[4] > 0);
+	topology_free(&t);
+	topology_free(&all);
+}
+
+static void
+a_range_has_no_primary_without_eligible_nodes_or_replicas(void **state)
+{
+	struct topology_options unreplicated = usual;
+	struct topology *none = topology_of("a=h:1~,b=h:2~,c=h:3~"), *single;
+
+	(void)state;
+	unreplicated.replicas = 0;
+	assert_int_equal(parse(&single, &unreplicated, "a=h:1~,b=h:2,c=h:3"), TOPOLOGY_OK);
+	for (uint32_t i = 0; i < 1000; i++) {
+		const uint32_t point = i * (UINT32_MAX / 1000);
+		uint16_t holders[TOPOLOGY_HOLDERS_MAX], primary;
+
+		assert_int_equal(topology_copies(none, point, holders), 2);
+		assert_int_equal(topology_holders(none, point, &primary, 1), 0);
+		assert_int_equal(topology_copies(single, point, holders), 1);
+		assert_int_equal(topology_holders(single, point, &primary, 1), holders[0] != 0);
+	}
+	topology_free(&single);
+	topology_free(&none);
+}
+
 int
 main(void)
 {
@@ -473,11 +574,15 @@ main(void)
 	    cmocka_unit_test(the_digest_tells_placements),
 	    cmocka_unit_test(renewed_is_the_same_in_another_epoch),
 	    cmocka_unit_test(a_node_is_marked),
+	    cmocka_unit_test(a_ring_is_built_once),
+	    cmocka_unit_test(other_placements_share_no_ring),
 	    cmocka_unit_test(a_tie_is_settled_alike_everywhere),
 	    cmocka_unit_test(without_a_tie_nothing_is_settled),
 	    cmocka_unit_test(holders_follow_the_ring),
 	    cmocka_unit_test(holders_are_as_many_and_as_far_apart_as_can_be),
 	    cmocka_unit_test(no_key_moves_that_need_not),
+	    cmocka_unit_test(a_range_without_an_eligible_holder_goes_to_the_next_node),
+	    cmocka_unit_test(a_range_has_no_primary_without_eligible_nodes_or_replicas),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);

@@ -17,6 +17,8 @@ import sys
 import tempfile
 import threading
 
+import yaml
+
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "lib"))
 import testlib
 
@@ -27,8 +29,9 @@ ODD = "--pidfile=it's \"a\": {b} #c \\ é <&>"
 class Helm:
     """The program, with a home of its own, so that it knows no cluster."""
 
-    def __init__(self, directory):
+    def __init__(self, directory, chart=CHART):
         self.directory = directory
+        self.chart = chart
         self.values = os.path.join(directory, "values.json")
         self.environment = {"PATH": os.environ["PATH"], "HOME": directory, "KUBECONFIG": os.path.join(directory, "none")}
 
@@ -36,7 +39,7 @@ class Helm:
         """Its status, and what it says of a release with VALUES."""
         with open(self.values, "w", encoding="utf-8") as f:
             json.dump(values, f)
-        return testlib.run(*arguments, CHART, "--values=" + self.values, program=shutil.which("helm"), env=self.environment)
+        return testlib.run(*arguments, self.chart, "--values=" + self.values, program=shutil.which("helm"), env=self.environment)
 
     def render(self, *options, release="cache", **values):
         """The objects of the release by their kinds, as texts. Where there are two of a kind, the text has both."""
@@ -55,16 +58,25 @@ class Helm:
         assert status != 0 and all(word in text for word in words), (values, text)
 
 
-def arguments_of(objects, number=0):
+def parsed(objects, kind):
+    """Of two objects of a kind, the last one."""
+    return yaml.safe_load(objects[kind])
+
+
+def pod_of(objects):
+    return parsed(objects, "StatefulSet")["spec"]["template"]
+
+
+def container_of(objects):
+    return pod_of(objects)["spec"]["containers"][0]
+
+
+def arguments_of(objects, number=0, zone=""):
     """The command line of pod NUMBER, as Kubernetes makes it."""
-    pod = objects["StatefulSet"]
-    name = re.search(r"(?m)^  name: (\S+)$", pod).group(1)
-    block = re.search(r"(?m)^          args:\n((?:            .*\n)+)", pod).group(1)
-    found = [json.loads(line[14:]) for line in block.splitlines() if not line.lstrip().startswith("#")]
-    known = {"$(POD_NAME)": "%s-%d" % (name, number), "$(PEERS)": json.loads(re.search(r"(?m)^  peers: (.*)$", objects["ConfigMap"]).group(1))}
-    for variable, value in known.items():
-        found = [one.replace(variable, value) for one in found]
-    return found
+    known = {"POD_NAME": "%s-%d" % (parsed(objects, "StatefulSet")["metadata"]["name"], number),
+             "PEERS": parsed(objects, "ConfigMap")["data"]["peers"], "ZONE": zone}
+    defined = {one["name"] for one in container_of(objects)["env"]}
+    return [re.sub(r"\$\((\w+)\)", lambda m: known[m[1]] if m[1] in defined else m[0], one) for one in container_of(objects)["args"]]
 
 
 def value_of(arguments, option):
@@ -74,22 +86,19 @@ def value_of(arguments, option):
 
 def assert_taken(helm, objects, nodes):
     """Each of the pods is in the list, and the server gets past all options: it refuses nothing but a name that the test adds."""
-    files = {"/etc/ringcache/secret": "a secret of 16 bytes or more", "/etc/ringcache/users": "user:password"}
-    for path, text in files.items():
-        files[path] = os.path.join(helm.directory, os.path.basename(path))
-        with open(files[path], "w", encoding="ascii") as f:
-            f.write(text)
+    files = {"secret": "a secret of 16 bytes or more", "users": "user:password", **parsed(objects, "ConfigMap")["data"]}
+    for name, text in files.items():
+        with open(os.path.join(helm.directory, name), "w", encoding="utf-8") as f:
+            f.write(text.replace("/etc/ringcache", helm.directory).replace("/var/lib/ringcached", helm.directory))
         os.chmod(f.name, 0o600)
     listed = value_of(arguments_of(objects), "--peers").split(",")
     assert len(listed) == nodes, listed
-    for number, place in enumerate(listed):
+    for number, place in list(enumerate(listed))[::max(1, nodes // 5)]:
         name = value_of(arguments_of(objects, number), "--node")
         assert place == "%s=%s.%s.shop.svc:11211" % (name, name, re.search(r"(?m)^  serviceName: (\S+)$", objects["StatefulSet"]).group(1)), place
-    arguments = arguments_of(objects)
-    for path, there in files.items():
-        arguments = [one.replace(path, there) for one in arguments]
+    arguments = [one.replace("/etc/ringcache", helm.directory).replace("*:9150", "127.0.0.1:0") for one in arguments_of(objects)]
     status, said = testlib.run(*arguments, "--node=nobody", "-u", "root", "-l", "127.0.0.1", "-p", "-1")
-    assert status != 0 and said.strip().endswith("--node nobody is not one of --peers"), (status, said)
+    assert status != 0 and said.strip().endswith("--node nobody is not listed in --peers"), (status, said)
 
 
 # ---------------------------------------------------------------- stories
@@ -99,6 +108,8 @@ def as_it_comes(helm, chance):
     assert set(objects) == {"ConfigMap", "NetworkPolicy", "PodDisruptionBudget", "Secret", "Service", "StatefulSet"}, objects.keys()
     assert_taken(helm, objects, 3)
     assert "publishNotReadyAddresses: true" in objects["Service"] and "podManagementPolicy: Parallel" in objects["StatefulSet"]
+    assert re.search(r"(?s)readinessProbe:.* ready;.*livenessProbe:", objects["StatefulSet"]), objects["StatefulSet"]
+    assert not any(one.startswith("--http") for one in arguments_of(objects))
     assert "memory: 1536Mi" in objects["StatefulSet"]
 
 
@@ -131,10 +142,113 @@ def metrics(helm, chance):
     assert "port: 9150" in objects["NetworkPolicy"] and 'b: "2"' in objects["NetworkPolicy"], objects["NetworkPolicy"]
 
 
+def passes_startup_probe(objects, port):
+    _, flags, script = container_of(objects)["startupProbe"]["exec"]["command"]
+    return testlib.run(flags, script.replace("11211", str(port)), program=shutil.which("bash"))[0] == 0
+
+
+def items_on_a_volume(helm, chance):
+    """A node that is loading its journal accepts connections, but does not answer yet."""
+    assert "data-dir" not in helm.render(persistence={"enabled": True})["ConfigMap"]
+    objects = helm.render(persistence={"enabled": True, "items": True, "size": "5Gi", "sync": "always", "loadTimeoutSeconds": 3600})
+    assert {"data-dir /var/lib/ringcached", "sync always"} <= set(parsed(objects, "ConfigMap")["data"]["ringcached.conf"].splitlines())
+    assert_taken(helm, objects, 3)
+    claim, = parsed(objects, "StatefulSet")["spec"]["volumeClaimTemplates"]
+    assert {"name": claim["metadata"]["name"], "mountPath": "/var/lib/ringcached"} in container_of(objects)["volumeMounts"]
+    probe = container_of(objects)["startupProbe"]
+    assert probe["periodSeconds"] * probe["failureThreshold"] == 3600
+    with testlib.Server() as server:
+        with server.standing_still():
+            assert not passes_startup_probe(objects, server.port)
+        testlib.wait_for(lambda: passes_startup_probe(objects, server.port), "a start-up probe that succeeds")
+    assert not passes_startup_probe(objects, testlib.free_ports(1)[0])
+
+
 def pods_stay_as_they_are(helm, chance):
     """Another number of nodes changes nothing in the pods, so that Kubernetes restarts none."""
     few, many = [re.sub(r"(?m)^  replicas: .*", "", helm.render(nodes=n)["StatefulSet"]) for n in (3, 5)]
     assert few == many
+
+
+def as_a_dependency(helm, chance):
+    parent = os.path.join(helm.directory, "shop")
+    shutil.copytree(CHART, os.path.join(parent, "charts", "ringcache"), copy_function=shutil.copyfile)
+    with open(os.path.join(parent, "Chart.yaml"), "w", encoding="ascii") as f:
+        json.dump({"apiVersion": "v2", "name": "shop", "version": "1.0.0",
+                   "dependencies": [{"name": "ringcache", "version": "*", "condition": "ringcache.enabled"}]}, f)
+    shop = Helm(helm.directory, parent)
+    assert_taken(helm, shop.render(ringcache={"enabled": True, "nodes": 4}), 4)
+    assert not shop.render(ringcache={"enabled": False})
+
+
+def digits_stay_text(helm, chance):
+    objects = helm.render("--namespace=1234", fullnameOverride="no", image={"tag": 20260101}, podLabels={"build": 20260101, "canary": True},
+                          podAnnotations={"port": 9150}, nodeSelector={"rack": 7}, priorityClassName=1000)
+    pod = pod_of(objects)
+    assert container_of(objects)["image"] == "ringcached:20260101" and pod["spec"]["priorityClassName"] == "1000"
+    assert pod["metadata"]["labels"].items() >= {"build": "20260101", "canary": "true"}.items()
+    assert pod["metadata"]["annotations"]["port"] == "9150" and pod["spec"]["nodeSelector"] == {"rack": "7"}
+    for kind in objects:
+        metadata = parsed(objects, kind)["metadata"]
+        assert metadata["namespace"] == "1234" and metadata["name"] in ("no", "no-nodes"), (kind, metadata)
+
+
+def pods_avoid_each_other(helm, chance):
+    def affinity(**values):
+        return pod_of(helm.render(**values))["spec"]["affinity"]
+    term = {"topologyKey": "kubernetes.io/hostname", "labelSelector": parsed(helm.render(), "StatefulSet")["spec"]["selector"]}
+    assert affinity(affinity={"nodeAffinity": {}}) == {
+        "nodeAffinity": {}, "podAntiAffinity": {"preferredDuringSchedulingIgnoredDuringExecution": [{"weight": 100, "podAffinityTerm": term}]}}
+    assert affinity(hostAntiAffinity="required") == {"podAntiAffinity": {"requiredDuringSchedulingIgnoredDuringExecution": [term]}}
+    assert affinity(affinity={"podAntiAffinity": {}}) == {"podAntiAffinity": {}}
+
+
+def only_configuration_restarts_pods(helm, chance):
+    """Two runs of `helm template` differ in the generated secret alone, and with clusterSecret not at all."""
+    assert helm.render()["StatefulSet"] == helm.render()["StatefulSet"]
+    assert helm.render(clusterSecret="mine") == helm.render(clusterSecret="mine")
+    pods = [pod_of(helm.render(**values)) for values in ({}, {"threads": 2}, {"config": "conn-limit 4096"})]
+    assert pods[0] != pods[1] != pods[2] != pods[0]
+
+
+def cert_manager(helm, chance):
+    issuer = {"name": "my-ca", "kind": "ClusterIssuer"}
+    tls = {"enabled": True, "certManager": {"issuerRef": issuer, "dnsNames": ["cache.example.org"]}}
+    objects = helm.render(tls=tls, metrics={"enabled": True})
+    spec = parsed(objects, "Certificate")["spec"]
+    assert spec["issuerRef"] == issuer and {"server auth", "client auth"} <= set(spec["usages"])
+    assert {"*.cache-ringcache-nodes.shop.svc", "cache-ringcache.shop.svc", "cache.example.org"} <= set(spec["dnsNames"])
+    assert 'name: "%s"' % spec["secretName"] in objects["StatefulSet"]
+    for objects in (objects, helm.render(extraArgs=["-Z"], metrics={"enabled": True})):
+        assert container_of(objects)["livenessProbe"]["httpGet"]["scheme"] == "HTTPS"
+    assert "httpGet" not in helm.render(tls={**tls, "requireClientCertificate": True}, metrics={"enabled": True})["StatefulSet"]
+    for line, has_http_probes in (("ssl_verify_mode 2", False), ("SSL-VERIFY-MODE = '3'", False), ("# ssl_verify_mode 2", True)):
+        objects = helm.render(tls=tls, config="conn-limit 200\n" + line, metrics={"enabled": True})
+        assert ("httpGet" in objects["StatefulSet"]) == has_http_probes, line
+
+
+def zone_lookup(helm, chance):
+    """The init container's script, with a shell function in place of kubectl."""
+    objects = helm.render(zones={"enabled": True, "lookupImage": "kubectl"})
+    assert {"ServiceAccount", "ClusterRole", "ClusterRoleBinding"} <= set(objects) and "api-token" not in str(container_of(objects))
+    assert "include /run/ringcache/zone.conf" in objects["ConfigMap"]
+    shell, flags, script = pod_of(objects)["spec"]["initContainers"][0]["command"]
+    for kubectl, status, line in (("printf east", 0, "zone east"), (":", 0, ""), ("false", 1, "")):
+        got = testlib.run(flags, "kubectl() { %s; }\n%s" % (kubectl, script.replace(">/run/ringcache/zone.conf", "")), program=shutil.which(shell))
+        assert (got[0], got[1].strip()) == (status, line), got
+
+
+def values_of_release_0_2(helm, chance):
+    """`helm upgrade --reuse-values` replaces the chart's defaults with those of the earlier chart, and may keep its image."""
+    chart = os.path.join(helm.directory, "reused")
+    shutil.copytree(CHART, chart, copy_function=shutil.copyfile)
+    shutil.copyfile(os.path.join(os.path.dirname(os.path.abspath(__file__)), "values-0.2.0.yaml"), os.path.join(chart, "values.yaml"))
+    reused = Helm(helm.directory, chart)
+    assert reused.render()["StatefulSet"] == helm.render()["StatefulSet"]
+    assert "enable-ssl" in reused.render(tls={"enabled": True, "existingSecret": "mine"})["ConfigMap"]
+    assert arguments_of(reused.render(image={"tag": "0.2.0"}, passwords={"existingSecret": "mine"}))[3:] == [
+        "--memory-limit=1024", "--threads=4", "--no-pin", "--replicas=1", "--secret=/etc/ringcache/secret",
+        "--state-dir=/var/lib/ringcached", "--auth-file=/etc/ringcache/users"]
 
 
 def wrong_values(helm, chance):
@@ -143,6 +257,16 @@ def wrong_values(helm, chance):
     helm.refuse("memroy", memroy=1024)
     helm.refuse("passwords", "secret", passwords={"secret": "users"})
     helm.refuse("extraArgs", extraArgs="-v")
+    helm.refuse("exactly one of tls.existingSecret", tls={"enabled": True})
+    helm.refuse("without tls.enabled", tls={"existingSecret": "mine"})
+    helm.refuse("only one of", users={"existingSecret": "a"}, passwords={"existingSecret": "b"})
+    helm.refuse("set tls.enabled", config="threads 2\nENABLE_SSL")
+    helm.refuse("0.3.0 or later", image={"tag": "0.2.0"}, config="threads 2")
+    helm.refuse("requires persistence.enabled", persistence={"items": True, "size": "5Gi"})
+    helm.refuse("16Mi is smaller", "4608Mi", persistence={"enabled": True, "items": True})
+    helm.refuse("1G is smaller", persistence={"enabled": True, "items": True, "size": "1G"})
+    helm.refuse("without persistence.items", persistence={"enabled": True, "sync": "always"})
+    helm.refuse("podLabels", podLabels={"app.kubernetes.io/name": "other"})
     helm.refuse("too long for a node", "fullnameOverride", fullnameOverride="a" * 60)
 
 
@@ -211,7 +335,9 @@ def main():
         testlib.skip("there is no helm")
     with tempfile.TemporaryDirectory(prefix="ringcache-helm-") as directory:
         helm = Helm(directory)
-        stories = [as_it_comes, all_that_can_be_said, metrics, pods_stay_as_they_are, wrong_values, no_complaints, secrets_are_kept]
+        stories = [as_it_comes, all_that_can_be_said, metrics, pods_stay_as_they_are, wrong_values, no_complaints, secrets_are_kept,
+                   as_a_dependency, digits_stay_text, pods_avoid_each_other, only_configuration_restarts_pods, cert_manager, zone_lookup,
+                   values_of_release_0_2, items_on_a_volume]
         testlib.tell(stories, arguments, lambda story: contextlib.nullcontext(helm))
 
 

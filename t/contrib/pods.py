@@ -4,7 +4,7 @@
     pods.py [--items N] [--only NAME] [--seed N]
 
 They start at the same time, before they have names. An update takes one after the other as a StatefulSet does it: the pod ends, has another address
-when it is back, and the next one follows as soon as its port is open. A client at another pod sees no error, no miss and no lost write meanwhile.
+when it is back, and the next one follows as soon as it is ready. A client at another pod sees no error, no miss and no lost write meanwhile.
 
 --only more_and_fewer changes the number of pods. It does not run by itself: on a busy machine ringctl may give up, and says so.
 """
@@ -27,15 +27,22 @@ PORT = 11211
 MACHINES = 6  # one more than there are pods: a pod that starts again goes to the free one
 BATCH = 50  # reads at a time
 COUNTERS = 50
-# The machine may be busy, and the nodes have to be patient with each other.
-MORE = ["-u", "root", "-v", "--peer-timeout=30000", "--failover-wait=30000"]
+MORE = ["-u", "root", "-v"]
 
 
-def lines_of_the_chart(what):
-    """The strings of a list in the template of the pods, up to the first that depends on a value."""
+def lines_of_the_chart(what, after=""):
+    """The strings of a list in the template of the pods, up to the first that depends on a value. The list follows the text AFTER."""
     with open(os.path.join(CHART, "templates", "statefulset.yaml"), encoding="utf-8") as f:
-        block = re.search(r"(?m)^ *%s:\n((?: *(?:- \".*\"|#.*)\n)+)" % what, f.read()).group(1)
+        text = f.read()
+    block = re.search(r"(?m)^ *%s:\n((?: *(?:- \".*\"|#.*)\n)+)" % what, text[text.index(after):]).group(1)
     return re.findall(r'(?m)^ *- "(.*)"$', block)
+
+
+def config_of_the_chart():
+    """The lines of the configuration file that every pod of this release has."""
+    with open(os.path.join(CHART, "templates", "_config.tpl"), encoding="utf-8") as f:
+        text = f.read()
+    return re.sub(r"(?m)^{{-.*\n", "", text[text.index("{{- define"):text.index("{{- if .Values.")])
 
 
 class Pods:
@@ -68,11 +75,13 @@ class Pods:
         known = {"{{ int64 .Values.memory }}": "64", "{{ int .Values.threads }}": "2", "{{ int .Values.replicas }}": "1",
                  "{{ $nodes }}.{{ .Release.Namespace }}": "cache-nodes.shop", "$(POD_NAME)": "cache-%d" % pod, "$(PEERS)": peers,
                  "/etc/ringcache/secret": self.secret.name, "/var/lib/ringcached": self.path("state%d" % self.free[0])}
-        options = lines_of_the_chart("args")
+        options = [config_of_the_chart(), *lines_of_the_chart("args")]
         for text, value in known.items():
             options = [one.replace(text, value) for one in options]
         assert not any("{{" in one or "$(" in one for one in options), options
-        return options + MORE
+        with open(self.path("config%d" % pod), "w", encoding="utf-8") as f:
+            f.write(options.pop(0))
+        return ["--config=" + f.name, *options, *MORE]
 
     def start(self, pod, count, named=True):
         """On the machine that was free for the longest time."""
@@ -97,7 +106,7 @@ class Pods:
         return testlib.Connection(self.lab.connect(machine, self.lab.address(machine), PORT))
 
     def wait_open(self, pod):
-        """Until the probes of the chart find it ready."""
+        """Until the startup probe of the chart succeeds."""
         def is_open():
             assert self.processes[pod].poll() is None, self.output(pod)[-4000:]
             try:
@@ -116,9 +125,16 @@ class Pods:
             env=dict(os.environ, PATH=os.path.dirname(testlib.ringctl_path()) + ":" + os.environ["PATH"]), timeout=3 * testlib.PATIENCE)
         return done.returncode, done.stdout.decode()
 
+    def run_hook(self, pod, name):
+        """Runs the command that the chart has under NAME."""
+        return self.run(pod, *[one.replace("/etc/ringcache/secret", self.secret.name) for one in lines_of_the_chart("command", name)])
+
+    def is_ready(self, pod):
+        return self.run_hook(pod, "readinessProbe:")[0] == 0
+
     def end(self, pod):
         """Kubernetes first runs the command of the chart for that."""
-        status, said = self.run(pod, *[one.replace("/etc/ringcache/secret", self.secret.name) for one in lines_of_the_chart("command")])
+        status, said = self.run_hook(pod, "preStop:")
         assert status == 0, said
         self.processes[pod].terminate()
         status = self.processes.pop(pod).wait(testlib.PATIENCE)
@@ -202,7 +218,7 @@ def found_cluster(pods):
     for pod in range(3):
         pods.start(pod, 3, named=False)
     for pod in range(3):
-        testlib.wait_for(lambda: "has an address" in pods.output(pod), "a pod that looks for names")
+        testlib.wait_for(lambda: "cannot resolve its host name" in pods.output(pod), "a pod that looks for names")
     pods.publish()
     for pod in range(3):
         pods.wait_open(pod)
@@ -228,9 +244,25 @@ def all_are_replaced(pods, chance, items):
         ended = time.monotonic()
         pods.start(pod, 3)
         pods.wait_open(pod)
+        testlib.wait_for(lambda pod=pod: pods.is_ready(pod), "a ready pod")
         print("pod %d ended after %.1f s and was open after %.1f s" % (pod, ended - begun, time.monotonic() - ended), flush=True)
         client.finish()
     pods.wait_owned()
+
+
+def a_wrong_secret_stops_the_update(pods, chance, items):
+    """The first pod with the new secret never becomes ready, and the other pods stay ready."""
+    found_cluster(pods)
+    pods.end(2)
+    right, pods.secret = pods.secret, testlib.Secret()
+    pods.start(2, 3)
+    pods.wait_open(2)
+    for _ in range(10):
+        status, said = pods.run_hook(2, "readinessProbe:")
+        assert status != 0 and "not ready" in said, (status, said)
+        time.sleep(0.3)
+    pods.secret = right
+    testlib.wait_for(lambda: pods.is_ready(0) and pods.is_ready(1), "the other pods to be ready")
 
 
 def more_and_fewer(pods, chance, items):
@@ -270,10 +302,10 @@ def kubernetes(story):
 
 def main():
     arguments = testlib.arguments_of(__doc__, items=20000)
-    reason = netlab.skip_reason() or (None if testlib.ringctl_path() else "ringctl is not built: there is no jansson")
+    reason = netlab.skip_reason()
     if reason:
         testlib.skip(reason)
-    testlib.tell([all_are_replaced, *([more_and_fewer] if arguments.only else [])], arguments, kubernetes, arguments.items)
+    testlib.tell([all_are_replaced, a_wrong_secret_stops_the_update, *([more_and_fewer] if arguments.only else [])], arguments, kubernetes, arguments.items)
 
 
 if __name__ == "__main__":

@@ -31,6 +31,8 @@ static const struct {
     {"notls:127.0.0.1:1", "127.0.0.1", 1, -1, ""},
     {"proto[ascii]:a:1", "a", 1, BINDING_ASCII, ""},
     {"proto[binary]:[::1]:1", "::1", 1, BINDING_BINARY, ""},
+    {"proto[resp]:a:1", "a", 1, BINDING_RESP, ""},
+    {"proto[memcached]:a:1", "a", 1, BINDING_MEMCACHED, ""},
     {"proto[negotiating]:a", "a", NO_PORT, BINDING_AUTO, ""},
     {"tag[b]:a", "a", NO_PORT, -1, "b"},
     {"tag[12345678]:a", "a", NO_PORT, -1, "12345678"},

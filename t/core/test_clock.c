@@ -66,9 +66,9 @@ test_ticks_with_the_monotonic_clock(void **state)
 
 	(void)state;
 	clock_init(&c, CLOCK_BEGIN);
-	c.monotonic_zero -= 10;
+	c.monotonic_zero -= 10000;
 	assert_in_range(clock_tick(&c), CLOCK_BEGIN + 10, CLOCK_BEGIN + 11);
-	c.monotonic_zero += 100;
+	c.monotonic_zero += 100000;
 	assert_in_range(clock_tick(&c), CLOCK_BEGIN + 10, CLOCK_BEGIN + 11);
 }
 
@@ -88,6 +88,20 @@ test_follows_a_wall_clock_that_jumps(void **state)
 }
 
 static void
+test_resumes_from_an_epoch(void **state)
+{
+	const int64_t wall_ms = (int64_t)(clock_read_ns(CLOCK_REALTIME) / 1000000);
+	struct clock c;
+
+	(void)state;
+	clock_resume(&c, wall_ms - 500123, 400);
+	assert_int_equal(clock_epoch_ms(&c), wall_ms - 500123);
+	assert_true(clock_ms(&c) >= 500122 && clock_now(&c) >= 500);
+	clock_resume(&c, wall_ms, 4000);
+	assert_int_equal(clock_now(&c), 4000);
+}
+
+static void
 test_shift_and_pause(void **state)
 {
 	struct clock c;
@@ -98,7 +112,7 @@ test_shift_and_pause(void **state)
 	assert_int_equal(clock_now(&c), CLOCK_BEGIN + 100);
 	assert_in_range(clock_tick(&c), CLOCK_BEGIN + 100, CLOCK_BEGIN + 101);
 	clock_pause(&c, true);
-	c.monotonic_zero -= 50;
+	c.monotonic_zero -= 50000;
 	assert_in_range(clock_tick(&c), CLOCK_BEGIN + 100, CLOCK_BEGIN + 101);
 	clock_pause(&c, false);
 	assert_in_range(clock_tick(&c), CLOCK_BEGIN + 150, CLOCK_BEGIN + 151);
@@ -117,6 +131,7 @@ main(void)
 	    cmocka_unit_test(test_begin),
 	    cmocka_unit_test(test_ticks_with_the_monotonic_clock),
 	    cmocka_unit_test(test_follows_a_wall_clock_that_jumps),
+	    cmocka_unit_test(test_resumes_from_an_epoch),
 	    cmocka_unit_test(test_shift_and_pause),
 	};
 

@@ -205,7 +205,7 @@ test_choices(void **state)
 		assert_refused(id, "auto auto");
 		assert_refused(id, NULL);
 	}
-	assert_int_equal(tried, 3 + 3 + 9 + 3 + 3 + 3 + 5 + 3 + 3 + 2);
+	assert_int_equal(tried, 5 + 3 + 9 + 3 + 3 + 3 + 5 + 3 + 3 + 2 + 3 + 2);
 }
 
 static void
@@ -380,7 +380,7 @@ test_settings_agree_with_each_other(void **state)
 	assert_string_equal(check(SETTING_hot_lru_pct, "41", SETTING_warm_lru_pct, "40"),
 	    "hot_lru_pct + warm_lru_pct cannot be more than 80% combined");
 	assert_string_equal(check(SETTING_evictions, NULL, SETTING_eviction, "lru"),
-	    "-M and --eviction=lru contradict each other");
+	    "-M and --eviction=lru cannot be used together");
 	assert_null(check(SETTING_evictions, NULL, SETTING_eviction, "noeviction"));
 }
 
@@ -391,14 +391,14 @@ test_authority(void **state)
 	assert_null(check_node(SETTING_authority, "etcd:http://h", SETTING_authority_ca, "f"));
 	assert_null(check_node(SETTING_authority, "etcd:http://h", SETTING_authority_cert, "f"));
 	assert_string_equal(check(SETTING_authority, "etcd:http://h", SETTING_authority_ca, "f"),
-	    "--authority is for a cluster: it needs --peers");
+	    "--authority applies only to a cluster and requires --peers or --join");
 	assert_string_equal(check_node(SETTING_authority_login, "f", SETTING_minority, "serve"),
-	    "--authority-login needs --authority: the etcd that it is for");
+	    "--authority-login requires --authority");
 	assert_string_equal(
 	    check_node(SETTING_authority, "etcd:http://h", SETTING_authority_key, "f"),
-	    "--authority-key needs --authority-cert: the certificate of that key");
+	    "--authority-key requires --authority-cert");
 	assert_string_equal(check_node(SETTING_authority, "etcd:http://h", SETTING_failover, "off"),
-	    "--authority and --failover=off contradict each other: the etcd is there to decide who takes over");
+	    "--authority and --failover=off cannot be used together: etcd coordinates automatic failover");
 }
 
 static void
@@ -450,12 +450,15 @@ test_stats(void **state)
 	    "idle_timeout 0\nwatcher_logbuf_size 262144\nworker_logbuf_size 65536\nread_buf_mem_limit 0\n"
 	    "track_sizes no\ninline_ascii_response no\nslab_automove_freeratio 0.010\nssl_enabled no\n"
 	    "num_napi_ids 0\nmemory_file (null)\n"
-	    "eviction s3fifo\neviction_samples 5\nbalance hits\npromote_hits 1\npin yes\nio auto\nhttp NULL\nhttp_token NULL\nusers NULL\n"
-	    "peers NULL\njoin NULL\nnode NULL\nsecret NULL\npeer_tls off\ncluster_id NULL\nring native\nring_points 0\nreplicas 1\nread_replicas no\n"
-	    "min_replicas 0\nreplication_backlog 67108864\nrefill_rate 0\npeer_timeout 1000\nfailover_wait 2000\nfailover auto\n"
+	    "eviction s3fifo\neviction_samples 5\nbalance hits\npromote_hits 1\npin yes\nio auto\nhttp NULL\nhttp_token NULL\nhttp_hosts NULL\n"
+	    "warm_from NULL\nwarm_hash NULL\nwarm_timeout 400\nwarm_max_ttl 0\nusers NULL\n"
+	    "data_dir NULL\nsync second\njournal all\n"
+	    "peers NULL\njoin NULL\nnode NULL\nzone NULL\nsecret NULL\nwatch_secret no\npeer_tls off\npeer_ca NULL\npeer_names NULL\n"
+	    "cluster_id NULL\nring native\nring_points 0\nhash_tags no\nreplicas 1\nread_replicas no\n"
+	    "min_replicas 0\nsync_replicas 0\nreplication_backlog 67108864\nrefill_rate 0\npeer_timeout 1000\nfailover_wait 2000\nfailover auto\n"
 	    "witness no\nminority readonly\nstate_dir NULL\nauthority NULL\nauthority_ca NULL\nauthority_cert NULL\nauthority_key NULL\n"
-	    "authority_login NULL\nreplace_after 60\n"
-	    "slow_threshold 10000\nslow_length 256\nlog_format text\n";
+	    "authority_login NULL\nreplace_after 60\nresync_interval 3600\nrecover_wait 10\n"
+	    "slow_threshold 10000\nslow_length 256\nsubscriber_buffer 33554432\nlog_format text\n";
 	struct stats_seen seen = {.len = 0};
 	struct settings s;
 
@@ -500,11 +503,11 @@ test_refusals_are_memcacheds(void **state)
 	} cases[] = {
 	    {SETTING_threads, "0", "Number of threads must be greater than 0"},
 	    {SETTING_threads, "4x",
-		"Invalid value for --threads: \"4x\" (must be a whole number from 1 to 250)"},
+		"Invalid value for --threads: \"4x\" (must be an integer from 1 to 250)"},
 	    {SETTING_port, "80/tcp",
-		"Invalid value for --port: \"80/tcp\" (must be a whole number from -1 to 65535)"},
+		"Invalid value for --port: \"80/tcp\" (must be an integer from -1 to 65535)"},
 	    {SETTING_threads, "251",
-		"Invalid value for --threads: \"251\" (must be a whole number from 1 to 250)"},
+		"Invalid value for --threads: \"251\" (must be an integer from 1 to 250)"},
 	    {SETTING_conn_limit, "0", "Maximum connections must be greater than 0"},
 	    {SETTING_reqs_per_event, "0", "Number of requests per event must be greater than 0"},
 	    {SETTING_growth_factor, "1", "Factor must be greater than 1"},
@@ -517,19 +520,20 @@ test_refusals_are_memcacheds(void **state)
 	    {SETTING_hashpower, NULL, "Missing hashpower argument"},
 	    {SETTING_protocol, "x",
 		"Invalid value for binding protocol: x\n"
-		" -- should be one of auto, binary, or ascii"},
+		" -- should be one of auto, binary, or ascii\n"
+		" -- or resp (only Redis clients), or memcached (no Redis clients)"},
 	    {SETTING_eviction, "x",
 		"Invalid value for --eviction: \"x\" (must be s3fifo, lru, lfu, random, volatile-lru, "
 		"volatile-lfu, volatile-random, volatile-ttl or noeviction)"},
 	    {SETTING_promote_hits, "4",
-		"Invalid value for --promote-hits: \"4\" (must be a whole number from 1 to 3)"},
+		"Invalid value for --promote-hits: \"4\" (must be an integer from 1 to 3)"},
 	    {SETTING_idle_timeout, "x",
-		"Invalid value for -o idle_timeout: \"x\" (must be a whole number from 0 to 2147483647)"},
+		"Invalid value for -o idle_timeout: \"x\" (must be an integer from 0 to 2147483647)"},
 	    {SETTING_unix_mask, "8",
 		"Invalid value for --unix-mask: \"8\" (must be an octal number up to 777)"},
 	    {SETTING_memory_limit, "x",
 		"Invalid value for --memory-limit: \"x\" (must be a number of megabytes from 1 to 16777216, or "
-		"one with k, m or g behind it)"},
+		"a size with a k, m or g suffix)"},
 	};
 	char error[SETTINGS_ERROR_MAX];
 	struct settings s;

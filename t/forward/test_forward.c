@@ -334,7 +334,7 @@ fill(struct nodes *ns)
 }
 
 /* What a get of one key may lead to. */
-enum outcome { OUTCOME_VALUE, OUTCOME_MISS, OUTCOME_ERROR, OUTCOME_KINDS };
+enum answer_kind { ANSWER_VALUE, ANSWER_MISS, ANSWER_ERROR, ANSWER_KINDS };
 
 static size_t
 starts(const struct answer *a, size_t at, const char *text, size_t n)
@@ -343,7 +343,7 @@ starts(const struct answer *a, size_t at, const char *text, size_t n)
 }
 
 /* Reads the answer at *AT, which must be KEY's value, a miss or an error, and moves *AT behind it. */
-static enum outcome
+static enum answer_kind
 read_answer(const struct answer *a, size_t *at, unsigned key)
 {
 	char wanted[150200], value[150100];
@@ -355,25 +355,25 @@ read_answer(const struct answer *a, size_t *at, unsigned key)
 	memcpy(wanted + head + n, "\r\nEND\r\n", 7);
 	if ((used = starts(a, *at, wanted, (size_t)head + n + 7)) > 0) {
 		*at += used;
-		return OUTCOME_VALUE;
+		return ANSWER_VALUE;
 	}
 	if ((used = starts(a, *at, "END\r\n", 5)) > 0) {
 		*at += used;
-		return OUTCOME_MISS;
+		return ANSWER_MISS;
 	}
 	end = memchr(a->bytes + *at, '\n', a->len - *at);
 	if (starts(a, *at, "SERVER_ERROR peer ", 18) == 0 || end == NULL)
 		fail_msg("k%u: %.*s", key, (int)(a->len - *at < 100 ? a->len - *at : 100),
 		    a->bytes + *at);
 	*at = (size_t)(end + 1 - a->bytes);
-	return OUTCOME_ERROR;
+	return ANSWER_ERROR;
 }
 
 /* Asks NODE for N random keys, while DISTURB is called each turn, and counts the OUTCOMES. All answers are there
  * within 2000 turns. The client reads READS bytes a turn; 0 = all. */
 static void
 ask_slowly(struct nodes *ns, unsigned node, unsigned n, size_t reads,
-    void (*disturb)(struct nodes *ns, unsigned turn), unsigned outcomes[OUTCOME_KINDS])
+    void (*disturb)(struct nodes *ns, unsigned turn), unsigned outcomes[ANSWER_KINDS])
 {
 	struct client client = client_of(ns, node);
 	struct answer asked = {0};
@@ -402,7 +402,7 @@ ask_slowly(struct nodes *ns, unsigned node, unsigned n, size_t reads,
 
 static void
 ask(struct nodes *ns, unsigned node, unsigned n, void (*disturb)(struct nodes *ns, unsigned turn),
-    unsigned outcomes[OUTCOME_KINDS])
+    unsigned outcomes[ANSWER_KINDS])
 {
 	ask_slowly(ns, node, n, 0, disturb, outcomes);
 }
@@ -417,7 +417,7 @@ undisturbed(struct nodes *ns, unsigned turn)
 static void
 test_reads_outlive_links(void **state)
 {
-	unsigned outcomes[OUTCOME_KINDS] = {0};
+	unsigned outcomes[ANSWER_KINDS] = {0};
 	struct nodes *ns = calloc(1, sizeof(*ns));
 	struct random_state r;
 
@@ -428,14 +428,14 @@ test_reads_outlive_links(void **state)
 	fill(ns);
 	for (unsigned round = 0; round < 50; round++)
 		ask(ns, round % 3, 100, links_break, outcomes);
-	print_message("%u values, %u misses, %u errors\n", outcomes[OUTCOME_VALUE],
-	    outcomes[OUTCOME_MISS], outcomes[OUTCOME_ERROR]);
-	assert_int_equal(outcomes[OUTCOME_MISS], 0);
-	assert_true(outcomes[OUTCOME_VALUE] > 4 * outcomes[OUTCOME_ERROR]);
+	print_message("%u values, %u misses, %u errors\n", outcomes[ANSWER_VALUE],
+	    outcomes[ANSWER_MISS], outcomes[ANSWER_ERROR]);
+	assert_int_equal(outcomes[ANSWER_MISS], 0);
+	assert_true(outcomes[ANSWER_VALUE] > 4 * outcomes[ANSWER_ERROR]);
 	memset(outcomes, 0, sizeof(outcomes));
 	links_mend(ns);
 	ask(ns, 0, 200, undisturbed, outcomes);
-	assert_int_equal(outcomes[OUTCOME_VALUE], 200);
+	assert_int_equal(outcomes[ANSWER_VALUE], 200);
 	nodes_fini(ns);
 	free(ns);
 }
@@ -445,7 +445,7 @@ test_reads_outlive_links(void **state)
 static void
 test_unread_answers_outlive_links(void **state)
 {
-	unsigned outcomes[OUTCOME_KINDS] = {0};
+	unsigned outcomes[ANSWER_KINDS] = {0};
 	struct nodes *ns = calloc(1, sizeof(*ns));
 	struct random_state r;
 
@@ -459,9 +459,9 @@ test_unread_answers_outlive_links(void **state)
 		    ns, round % 3, 100, random_below(&ns->r, 50000) + 5000, links_break, outcomes);
 		links_mend(ns);
 	}
-	print_message("%u values, %u errors\n", outcomes[OUTCOME_VALUE], outcomes[OUTCOME_ERROR]);
-	assert_int_equal(outcomes[OUTCOME_MISS], 0);
-	assert_true(outcomes[OUTCOME_VALUE] > 4 * outcomes[OUTCOME_ERROR]);
+	print_message("%u values, %u errors\n", outcomes[ANSWER_VALUE], outcomes[ANSWER_ERROR]);
+	assert_int_equal(outcomes[ANSWER_MISS], 0);
+	assert_true(outcomes[ANSWER_VALUE] > 4 * outcomes[ANSWER_ERROR]);
 	for (unsigned i = 0; i < ns->count; i++) {
 		assert_int_equal(node_worker(ns, i)->cluster->forward->waiting, 0);
 		assert_int_equal(node_worker(ns, i)->cluster->forward->credit, 0);
@@ -475,7 +475,7 @@ test_unread_answers_outlive_links(void **state)
 static void
 test_a_node_stands_still(void **state)
 {
-	unsigned outcomes[OUTCOME_KINDS] = {0};
+	unsigned outcomes[ANSWER_KINDS] = {0};
 	struct nodes *ns = calloc(1, sizeof(*ns));
 	struct random_state r;
 
@@ -487,16 +487,16 @@ test_a_node_stands_still(void **state)
 	ns->nodes[2].stands = true;
 	for (unsigned round = 0; round < 5; round++)
 		ask(ns, round % 2, 100, undisturbed, outcomes);
-	assert_int_equal(outcomes[OUTCOME_ERROR], 0);
-	print_message("%u values, %u misses\n", outcomes[OUTCOME_VALUE], outcomes[OUTCOME_MISS]);
-	assert_true(outcomes[OUTCOME_VALUE] > 200 && outcomes[OUTCOME_MISS] > 50);
+	assert_int_equal(outcomes[ANSWER_ERROR], 0);
+	print_message("%u values, %u misses\n", outcomes[ANSWER_VALUE], outcomes[ANSWER_MISS]);
+	assert_true(outcomes[ANSWER_VALUE] > 200 && outcomes[ANSWER_MISS] > 50);
 	ns->nodes[2].stands = false;
 	for (unsigned turn = 0; turn < 10; turn++)
 		nodes_turn(ns, 20);
 	links_mend(ns);
 	memset(outcomes, 0, sizeof(outcomes));
 	ask(ns, 0, 200, undisturbed, outcomes);
-	assert_int_equal(outcomes[OUTCOME_VALUE], 200);
+	assert_int_equal(outcomes[ANSWER_VALUE], 200);
 	nodes_fini(ns);
 	free(ns);
 }
@@ -554,7 +554,7 @@ test_no_change_is_made_twice(void **state)
 static void
 test_keys_that_move(void **state)
 {
-	unsigned outcomes[OUTCOME_KINDS] = {0};
+	unsigned outcomes[ANSWER_KINDS] = {0};
 	struct nodes *ns = calloc(1, sizeof(*ns));
 	struct random_state r;
 
@@ -575,7 +575,7 @@ test_keys_that_move(void **state)
 		fill(ns);
 		memset(outcomes, 0, sizeof(outcomes));
 		ask(ns, epoch % 3, 100, undisturbed, outcomes);
-		assert_int_equal(outcomes[OUTCOME_VALUE], 100);
+		assert_int_equal(outcomes[ANSWER_VALUE], 100);
 	}
 	nodes_fini(ns);
 	free(ns);
@@ -627,7 +627,7 @@ static void
 test_clients_vanish(void **state)
 {
 	struct nodes *ns = calloc(1, sizeof(*ns));
-	unsigned outcomes[OUTCOME_KINDS] = {0};
+	unsigned outcomes[ANSWER_KINDS] = {0};
 	struct random_state r;
 
 	(void)state;
@@ -652,7 +652,7 @@ test_clients_vanish(void **state)
 		nodes_turn(ns, 0);
 	fill(ns);
 	ask(ns, 0, 200, undisturbed, outcomes);
-	assert_int_equal(outcomes[OUTCOME_VALUE], 200);
+	assert_int_equal(outcomes[ANSWER_VALUE], 200);
 	nodes_fini(ns);
 	free(ns);
 }

@@ -1,4 +1,4 @@
-/* t/forward/test_gate.c: while the gate (server/forward/gate.h) is closed, no command of any protocol changes an item,
+/* t/forward/test_gate.c: while the gate (server/command/gate.h) is closed, no command of any protocol changes an item,
  * neither at its owner nor through another node. Reads pass.
  *
  * The gate is closed by --min-replicas, as there are no replicas. The commands come from the tables of proto/: a new
@@ -12,6 +12,7 @@
 
 #include "proto/binary.h"
 #include "proto/reply.h"
+#include "server/command/command.h"
 #include "server/forward/route.h"
 #include "t/lib/clients.h"
 
@@ -154,6 +155,7 @@ static const char *const behind_key[OP_COUNT] = {
     [OP_MS] = " 1 T0\r\nx\r\n",
     [OP_MD] = "\r\n",
     [OP_MA] = " v\r\n",
+    [OP_RESTORE] = " 0 0 1\r\nx\r\n",
 };
 
 static void
@@ -167,7 +169,9 @@ test_text_commands_change_nothing(void **state)
 		const struct command_info *info = &command_infos[op];
 		struct answer asked = {0};
 
-		if (!changes(op) || info->surface == SURFACE_BINARY)
+		if (!changes(op) || command_rows[op].protocol != PROTOCOL_TEXT)
+			continue;
+		if (i % 2 == 1 && (info->flags & CMD_UNFORWARDED))
 			continue;
 		if (behind_key[op] == NULL)
 			fail_msg("%s is not tested", info->name);

@@ -6,6 +6,7 @@
 #include <string.h>
 
 #include "server/forward/impl.h"
+#include "server/forward/request.h"
 #include "server/forward/route.h"
 #include "t/lib/clients.h"
 
@@ -180,6 +181,25 @@ test_they_wait_once(void **state)
 	scene_free(s);
 }
 
+/* It counts from the latest loss, also in the turn in which the link breaks. */
+static void
+test_an_earlier_loss_does_not_count(void **state)
+{
+	struct scene *s = scene_new();
+	struct link *l = link_to(node_worker(&s->ns, 0), 2);
+
+	(void)state;
+	link_break(l, "the test breaks it");
+	for (unsigned passed = 0; passed < 2 * WAIT; passed += TURN)
+		nodes_turn(&s->ns, TURN);
+	nodes_link(&s->ns, 0, 2);
+	assert_true(link_up(l));
+	link_break(l, "the test breaks it again");
+	assert_int_not_equal(forward_node_awaited(node_worker(&s->ns, 0), 2, 0), 0);
+	nodes_turn(&s->ns, TURN);
+	scene_free(s);
+}
+
 /* A gat of several keys answers for those whose owners live. */
 static void
 test_a_gat_answers_what_it_can(void **state)
@@ -258,6 +278,7 @@ main(void)
 	const struct CMUnitTest tests[] = {
 	    cmocka_unit_test(test_they_go_to_the_next_owner),
 	    cmocka_unit_test(test_they_wait_once),
+	    cmocka_unit_test(test_an_earlier_loss_does_not_count),
 	    cmocka_unit_test(test_a_gat_answers_what_it_can),
 	    cmocka_unit_test(test_their_memory_has_a_bound),
 	};

@@ -84,7 +84,7 @@ test_long_values_outlive_links(void **state)
 		char *value = malloc(size + 100);
 
 		assert_non_null(value);
-		(void)value_of(n, size, value);
+		(void)value_of(n, (unsigned)size, value);
 		value[size] = '\0';
 		add(&half, "set long:%u 0 0 %zu\r\n", n, size);
 		answer_add(&half, value, size / 2);

@@ -7,8 +7,8 @@
 
 #include "proto/binary.h"
 #include "server/forward/impl.h"
+#include "server/forward/readers.h"
 #include "server/forward/route.h"
-#include "server/replicate/mutation.h"
 #include "server/replicate/state.h"
 #include "t/lib/clients.h"
 
@@ -154,19 +154,17 @@ start_anew(struct scene *s, unsigned node)
 	for (unsigned n = 0; n < s->ns.count; n++)
 		if (n != node)
 			store_relaxed(&w->cluster->replicate->outgoing[n]->peer->caught_up, false);
-	replicate_applying = true;
 	for (unsigned i = 0; i < KEYS; i++) {
 		char text[16];
 		struct store_key key =
 		    store_key(w->store, text, (size_t)snprintf(text, sizeof(text), "k%u", i));
 		struct store_entry entry;
 
-		store_enter(w->store, &key, &entry);
+		store_enter_from(w->store, &key, &entry, STORE_FROM_PEER);
 		if (entry.found)
 			store_entry_delete(&entry);
 		store_leave(&entry);
 	}
-	replicate_applying = false;
 }
 
 /* Gives all copies another value than their owners have. */
@@ -175,13 +173,13 @@ spoil_copies(struct scene *s)
 {
 	const struct store_head head = {.size = 3};
 
-	replicate_applying = true;
 	for (unsigned i = 0; i < s->ns.count * KEYS; i++) {
 		struct store *st = node_worker(&s->ns, i / KEYS)->store;
 		char text[16];
 		struct store_key key =
 		    store_key(st, text, (size_t)snprintf(text, sizeof(text), "k%u", i % KEYS));
 		struct store_entry entry;
+		struct store_pending old;
 		bool copy;
 
 		store_enter(st, &key, &entry);
@@ -189,12 +187,12 @@ spoil_copies(struct scene *s)
 		store_leave(&entry);
 		if (!copy)
 			continue;
-		assert_int_equal(store_set(st, &key, &head, "old"), STORE_OK);
-		store_enter(st, &key, &entry);
-		store_entry_mark(&entry, STORE_COPY, 0, 0);
+		assert_int_equal(store_alloc(st, &old, &key, &head), STORE_OK);
+		assert_int_equal(store_pending_write(st, &old, "old", head.size), STORE_OK);
+		store_enter_from(st, &key, &entry, STORE_FROM_PEER);
+		assert_true(store_entry_put(&entry, &old, 0, STORE_COPY));
 		store_leave(&entry);
 	}
-	replicate_applying = false;
 }
 
 /* ---------------------------------------------------------------- reads */
@@ -325,10 +323,13 @@ test_copies_answer_before_a_short_timeout(void **state)
 	struct scene *s = scene_new(3, 1, 0, false);
 
 	(void)state;
+	/* The link ends 1.5 timeouts after the peer was last heard, so fix that moment. */
+	read_all(s, 0, true, 60);
+	s->ns.nodes[LOST].stands = true;
+	nodes_turn(&s->ns, 20);
 	for (unsigned i = 0; i < s->ns.count; i++)
 		s->ns.nodes[i].m.settings.peer_timeout = 60;
 	s->overtaking = true;
-	s->ns.nodes[LOST].stands = true;
 	read_everywhere(s, 100);
 	scene_free(s);
 }
@@ -353,6 +354,37 @@ test_a_node_that_is_heard_is_not_silent(void **state)
 		client_free(&client);
 		answer_free(&asked);
 	}
+	scene_free(s);
+}
+
+/* A node that has quorum must not turn to stale replicas because a peer pauses. */
+static void
+test_a_short_silence_is_no_loss_of_quorum(void **state)
+{
+	struct scene *s = scene_new(3, 1, 0, false);
+	struct worker *w = node_worker(&s->ns, 0);
+	struct client client = client_of(&s->ns, 0);
+	struct answer asked = {0};
+
+	(void)state;
+	s->ns.nodes[0].m.settings.minority = MINORITY_READONLY;
+	lose(s, LOST);
+	w->cluster->replicate->outgoing[LOST]->peer->freshness.complete_at = 0;
+	assert_false(reader_trusts(w, LOST));
+	s->ns.nodes[1].stands = true;
+	s->unread[0] = s->unread[LOST] = true;
+	add_text_reads(s, &asked);
+	assert_true(machine_receive(client.c, asked.bytes, asked.len));
+	for (unsigned turn = 0; link_answers(link_to(w, 1)); turn++) {
+		assert_true(turn < 100);
+		nodes_turn(&s->ns, 20);
+	}
+	assert_false(reader_trusts(w, LOST));
+	for (unsigned turn = 0; turn < 40; turn++)
+		nodes_turn(&s->ns, 20);
+	assert_true(reader_trusts(w, LOST));
+	client_free(&client);
+	answer_free(&asked);
 	scene_free(s);
 }
 
@@ -433,6 +465,43 @@ write_and_read(bool down)
 		nodes_turn(&s->ns, 20);
 		(void)client_serve(&client);
 	}
+	compare(&client.received, &wanted);
+	client_free(&client);
+	answer_free(&asked);
+	answer_free(&wanted);
+	scene_free(s);
+}
+
+/* The primary has acknowledged a write, and pauses in the middle of the reply to the next read. Its
+ * replica may lack the write, so the read waits. */
+static void
+test_a_read_behind_a_write_stays_with_the_primary(void **state)
+{
+	static const char value[900000];
+	struct scene *s = scene_new(3, 1, 0, false);
+	struct client client = client_of(&s->ns, 0);
+	struct answer asked = {0}, wanted = {0};
+	unsigned key = 0;
+
+	(void)state;
+	while (owner_of(s, key) != LOST)
+		key++;
+	add(&asked, "set k%u 0 0 %zu\r\n", key, sizeof(value));
+	answer_add(&asked, value, sizeof(value));
+	add(&asked, "\r\nget k%u\r\n", key);
+	ask_alone(s, &asked, &wanted);
+	assert_true(machine_receive(client.c, asked.bytes, asked.len));
+	for (unsigned turn = 0; turn < 1000 && client.received.len == 0; turn++) {
+		nodes_turn(&s->ns, 1);
+		(void)client_serve(&client);
+	}
+	s->ns.nodes[LOST].stands = true;
+	for (unsigned turn = 0; turn < 20; turn++) {
+		nodes_turn(&s->ns, 20);
+		(void)client_serve(&client);
+	}
+	s->ns.nodes[LOST].stands = false;
+	client_finish(&s->ns, &client, &wanted);
 	compare(&client.received, &wanted);
 	client_free(&client);
 	answer_free(&asked);
@@ -553,10 +622,12 @@ main(void)
 	    cmocka_unit_test(test_copies_answer_for_a_node_that_stands_still),
 	    cmocka_unit_test(test_copies_answer_before_a_short_timeout),
 	    cmocka_unit_test(test_a_node_that_is_heard_is_not_silent),
+	    cmocka_unit_test(test_a_short_silence_is_no_loss_of_quorum),
 	    cmocka_unit_test(test_copies_answer_for_a_node_that_has_just_started),
 	    cmocka_unit_test(test_without_copies_keys_are_missed),
 	    cmocka_unit_test(test_who_has_not_compared_is_not_believed),
 	    cmocka_unit_test(test_reads_do_not_overtake_writes),
+	    cmocka_unit_test(test_a_read_behind_a_write_stays_with_the_primary),
 	    cmocka_unit_test(test_copies_are_read_when_they_are_there),
 	    cmocka_unit_test(test_runs_are_not_answered_from_copies),
 	    cmocka_unit_test(test_older_nodes_are_not_asked_for_copies),

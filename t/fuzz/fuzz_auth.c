@@ -6,8 +6,8 @@
 #include <sys/mman.h>
 #include <unistd.h>
 
+#include "auth/password_file.h"
 #include "base/assert.h"
-#include "server/main/auth.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 
@@ -24,8 +24,8 @@ file_of(const uint8_t *data, size_t size, char *path, size_t path_size)
 }
 
 /* Takes the bytes for a name and a password, divided at the first colon. */
-static bool
-enters(struct auth *auth, const uint8_t *data, size_t size)
+static enum password_match
+enters(const struct password_file *file, const uint8_t *data, size_t size)
 {
 	struct slice user = slice_of((const char *)data, size), password = slice_of("", 0);
 
@@ -35,19 +35,19 @@ enters(struct auth *auth, const uint8_t *data, size_t size)
 		user.len = i;
 		password = slice_of((const char *)data + i + 1, size - i - 1);
 	}
-	return auth_check(auth, user, password);
+	return password_file_check(file, user, password);
 }
 
-/* auth_new, while what is logged is dropped. */
+/* password_file_init, while what is logged is dropped. */
 static bool
-read_quietly(struct auth **auth, enum auth_kind kind, const char *path)
+read_quietly(struct password_file *file, const char *path, bool pwdb)
 {
 	int err = dup(STDERR_FILENO), nowhere = open("/dev/null", O_WRONLY | O_CLOEXEC);
 	bool good;
 
 	ASSERT(err >= 0 && nowhere >= 0);
 	(void)dup2(nowhere, STDERR_FILENO);
-	good = auth_new(auth, kind, path);
+	good = password_file_init(file, path, pwdb);
 	(void)dup2(err, STDERR_FILENO);
 	(void)close(nowhere);
 	(void)close(err);
@@ -55,18 +55,16 @@ read_quietly(struct auth **auth, enum auth_kind kind, const char *path)
 }
 
 static void
-look(const char *path, enum auth_kind kind, const uint8_t *data, size_t size)
+look(const char *path, bool pwdb, const uint8_t *data, size_t size)
 {
-	struct auth *auth;
-	bool entered;
+	struct password_file file, again;
 
-	if (!read_quietly(&auth, kind, path))
+	if (!read_quietly(&file, path, pwdb))
 		return;
-	entered = enters(auth, data, size);
-	auth_reload(auth);
-	ASSERT(enters(auth, data, size) == entered);
-	auth_free(&auth);
-	ASSERT(auth == NULL);
+	ASSERT(read_quietly(&again, path, pwdb));
+	ASSERT(enters(&again, data, size) == enters(&file, data, size));
+	password_file_fini(&again);
+	password_file_fini(&file);
 }
 
 int
@@ -78,7 +76,7 @@ LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 	if (size == 0)
 		return 0;
 	fd = file_of(data + 1, size - 1, path, sizeof(path));
-	look(path, data[0] % 2 == 0 ? AUTH_FILE : AUTH_PWDB, data + 1, size - 1);
+	look(path, data[0] % 2 != 0, data + 1, size - 1);
 	(void)close(fd);
 	return 0;
 }

@@ -44,11 +44,12 @@ parse(int argc, char **argv)
 {
 	struct store_options options;
 	struct settings settings;
+	char error[SETTINGS_ERROR_MAX];
 	size_t length = 0;
 	int status = 0;
 
 	settings_init(&settings);
-	if (options_parse(&settings, argc, argv, &status)) {
+	if (options_parse(&settings, argc, argv, &status) && settings_check(&settings, error)) {
 		settings_store_options(&settings, &options);
 		settings_stats(&settings, look, &length);
 		ASSERT(length > 0 && options.memory_limit > 0);

@@ -2,13 +2,15 @@
  * the file. */
 #include <stdint.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 #include <sys/mman.h>
 #include <unistd.h>
 
+#include "auth/audited_keys.h"
+#include "auth/password.h"
+#include "auth/users.h"
 #include "base/assert.h"
-#include "base/password.h"
-#include "base/users.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 
@@ -27,6 +29,23 @@ look(const struct users *users)
 	}
 }
 
+/* The same bytes as the list of --audit-keys. A prefix that follows them must still be found. */
+static void
+parse_as_audited_keys(const uint8_t *data, size_t size)
+{
+	static const char last[] = ",last:*";
+	char *list = malloc(size + sizeof(last));
+	struct audited_keys *keys;
+
+	ASSERT(list != NULL);
+	bytes_copy(list, (const char *)data, size);
+	memcpy(list + size, last, sizeof(last));
+	keys = audited_keys_new(slice_of(list, size + sizeof(last) - 1));
+	free(list);
+	ASSERT(audited_keys_match(keys, SLICE_LITERAL("last:1")));
+	audited_keys_free(&keys);
+}
+
 int
 LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
@@ -43,5 +62,6 @@ LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 		ASSERT(strstr(error, path) != NULL);
 	}
 	(void)close(fd);
+	parse_as_audited_keys(data, size);
 	return 0;
 }

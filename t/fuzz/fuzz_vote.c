@@ -7,7 +7,7 @@
 #include <xxhash.h>
 
 #include "base/assert.h"
-#include "cluster/vote.h"
+#include "cluster/agreement/vote.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 

@@ -62,8 +62,13 @@ def no_newline():
                 c.socket.setblocking(True)
                 check(closed(c), "a line of a megabyte that begins with %r is still awaited" % start)
         ends = [raw(w.port) for _ in range(20)]
-        for s in ends:  # these a server may take, within bounds
-            push(s, b"get " + b"k " * (MIB // 2), 0.3)
+        # These a server may take, within bounds. They come one after the other, because buffers
+        # that grow in turns leave holes in the heap, whose size depends on the scheduler.
+        with w.connect() as c:
+            for s in ends:
+                read = int(c.stats()["bytes_read"])
+                read += push(s, b"get " + b"k " * (MIB // 2), 0.3)
+                hostile.testlib.wait_for(lambda: int(c.stats()["bytes_read"]) >= read, "a line that was read")
         drain(ends)
     return w
 

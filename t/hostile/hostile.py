@@ -20,6 +20,7 @@ sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), ".."
 import multiprocessing
 
 import testlib
+import timing
 
 FORK = multiprocessing.get_context("fork")
 MIB = 1 << 20
@@ -207,9 +208,13 @@ def main(attacks, description):
     parser = argparse.ArgumentParser(description=description)
     parser.add_argument("--only", default="", help="attacks whose name contains this")
     arguments = parser.parse_args()
+    timing.run(lambda: _run_all(attacks, arguments.only))
+
+
+def _run_all(attacks, only):
     failures = count = 0
     for attack in attacks:
-        if arguments.only not in attack.__name__:
+        if only not in attack.__name__:
             continue
         count += 1
         failures += _run(attack)
@@ -219,13 +224,12 @@ def main(attacks, description):
 
 def _run(attack):
     begun = time.monotonic()
-    for _ in range(TRIES):
+    for _ in timing.attempts(TRIES, attack.__name__):
         w = attack()
         w.finish()
         if w.problems or not w.slow:
             break
-    if w.slow:
-        w.problems.append("the other client waited too long, in %d tries" % TRIES)
+    timing.check(not w.slow, "%s: the other client waited too long, in %d tries" % (attack.__name__, TRIES))
     print("%-28s %s, %.1f s%s" % (attack.__name__, w.text, time.monotonic() - begun,
                                   "   FAILED" if w.problems else ""))
     for p in w.problems:

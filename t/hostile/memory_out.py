@@ -87,7 +87,7 @@ def pipeline(port, misses=False):
 
 def store(c, key, text):
     """Again, where another node did not answer in time."""
-    testlib.wait_for(lambda: c.set(key, text) == b"STORED\r\n", "%r that is stored" % key)
+    testlib.wait_for_reply(lambda: c.set(key, text), b"STORED\r\n", "%r that is stored" % key)
 
 
 def store_long(node):

@@ -1,4 +1,4 @@
-"""t/house/calls.py: no room of the server calls one above it, by what the object files of the build say.
+"""t/house/calls.py: no library calls one above it, by what the object files of the build say.
 
 The linker finds most upward calls by itself, as each library stands before those below it. It misses a call to an object that was taken
 already; this finds all."""
@@ -26,15 +26,16 @@ def symbols(library):
     return defined, needed
 
 
-libraries = {room: build / "server" / room / f"lib{room}.a" for room in house.ROOMS}
+directories = [directory for directory in house.LIBRARIES if house.files([directory], {".c"})]
+libraries = {directory: build / directory / f"lib{Path(directory).name}.a" for directory in directories}
 missing = [str(path) for path in libraries.values() if not path.exists()]
 if missing:
     house.skip(f"not built: {', '.join(missing)}")
-found = {room: symbols(path) for room, path in libraries.items()}
-for i, room in enumerate(house.ROOMS):
-    for above in house.ROOMS[i + 1 :]:
-        for name, where in sorted(found[room][1].items()):
-            if name in found[above][0] and name not in found[room][0]:
-                house.find(f"server/{room}/{where.replace('.o', '.c')}", 1, f"calls {name} of {above}")
-print(f"{len(house.ROOMS)} rooms")
+found = {directory: symbols(path) for directory, path in libraries.items()}
+for i, directory in enumerate(directories):
+    for above in directories[i + 1:]:
+        for name, where in sorted(found[directory][1].items()):
+            if name in found[above][0] and name not in found[directory][0]:
+                house.find(f"{directory}/{where.replace('.o', '.c')}", 1, f"calls {name} of {above}")
+print(f"{len(directories)} libraries")
 house.finish()

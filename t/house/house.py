@@ -8,9 +8,12 @@ import re
 import sys
 from pathlib import Path
 
-LAYERS = ("base", "slab", "proto", "cluster", "server")
+LAYERS = ("base", "slab", "proto", "cluster", "auth", "net", "server")
 # The rooms of server/, from the bottom up: each uses those before it.
-ROOMS = ("core", "keeper", "exec", "link", "replicate", "forward", "membership", "http", "main")
+ROOMS = ("journal", "core", "keeper", "push", "stats", "command", "exec", "link",
+         "warm", "replicate", "forward", "txn", "fanout", "resp", "membership", "http", "main")
+# The directories that are built as libraries, from the bottom up.
+LIBRARIES = ("base", "slab", "proto", "cluster", "cluster/agreement", "auth", "net", *(f"server/{room}" for room in ROOMS))
 CODE = LAYERS + ("ringctl", "t", "bench")
 ALL = CODE + ("script", "doc", "contrib", ".ci")
 TOP_FILES = ("README.md", "Makefile.am", "configure.ac")

@@ -1,6 +1,6 @@
 """t/house/layers.py: nothing points up, and what is a layer's own stays in it.
 
-base <- slab, proto <- cluster <- server; the rooms of server use each other in the order of house.ROOMS, from the bottom up. Inner
+base <- slab, proto <- cluster <- cluster/agreement <- auth, net <- server; the rooms of server use each other in the order of house.ROOMS, from the bottom up. Inner
 headers stay in their folder: those that FACES does not name, and each impl.h. Includes are written from the top; slab, proto and
 cluster know no socket and read no clock, proto knows no thread. slab/look.h, the store's face for the fast path, is for the files
 of FAST alone: all others take slab/store.h."""
@@ -9,33 +9,42 @@ import re
 
 import house
 
-BELOW = {"base", "slab", "proto", "cluster"}
+BELOW = {"base", "slab", "proto", "cluster", "agreement", "auth", "net"}
 MAY = {
     "base": {"base"},
     "slab": {"base", "slab"},
     "proto": {"base", "proto"},
-    "cluster": BELOW,
-    "ringctl": {"base", "cluster", "ringctl"},
+    "cluster": {"base", "slab", "proto", "cluster"},
+    "agreement": {"base", "slab", "proto", "cluster", "agreement"},
+    "auth": {"base", "auth"},
+    "net": {"base", "cluster", "auth", "net"},
+    "ringctl": {"base", "cluster", "agreement", "auth", "net", "ringctl"},
     "bench": BELOW | set(house.ROOMS) | {"bench"},
 }
 MAY |= {room: BELOW | set(house.ROOMS[: i + 1]) for i, room in enumerate(house.ROOMS)}
 FACES = {
-    "slab": {"slab/store.h", "slab/look.h"},
-    "replicate": {f"server/replicate/{name}.h" for name in ("attach", "replicate", "wait")},
+    "slab": {"slab/store.h", "slab/flush.h", "slab/look.h", "slab/keylock.h"},
+    "replicate": {f"server/replicate/{name}.h" for name in ("attach", "handover", "position_table", "replicate", "wait")},
 }
-FAST = {"slab/look.h": {"server/exec/runs.c", "server/forward/route.c"}}
+FAST = {"slab/look.h": {"server/exec/read_loop.h", "server/forward/route.c"}}
 SOCKETS = r"(sys/socket|sys/epoll|netinet/.*|arpa/.*|netdb|event2/.*|event|liburing)\.h"
 NOT_FOR = {
     "slab": SOCKETS,
     "proto": SOCKETS + r"|pthread\.h|threads\.h|urcu.*|base/lock\.h",
     "cluster": SOCKETS,
 }
-CLOCKS = re.compile(r"\b(clock_gettime|gettimeofday|time|clock_nanosleep|nanosleep|usleep)\s*\(")
+# These directories serve every protocol through its table (server/core/protocol.h).
+NEUTRAL = {"link", "replicate", "forward", "txn", "stats"}
+FRONT_END = r"server/exec/.*|proto/(reply|classic|meta|binary|rest|text|plain_read)\.h"
+OF_A_PROTOCOL = re.compile(r"\b(PROTOCOL_(?!FIRST)|SURFACE_|OP_(?!COUNT))[A-Z]")
+CLOCKS = re.compile(r"\b(clock_gettime|clock_read_ns|monotonic_[mun]s|gettimeofday|time|clock_nanosleep|nanosleep|usleep)\s*\(")
 INCLUDE = re.compile(r'\s*#\s*include\s+(["<])([^">]+)[">]')
 
 
 def layer_of(parts):
-    """The folder that holds a file; a room of server is one of its own."""
+    """The folder that holds a file; a room of server is one of its own, and so is cluster/agreement."""
+    if tuple(parts[:2]) == ("cluster", "agreement"):
+        return "agreement"
     return parts[1] if parts[0] == "server" and len(parts) > 2 else parts[0]
 
 
@@ -44,7 +53,7 @@ def user_of(path):
     parts = path.parts
     if parts[0] != "t":
         return layer_of(parts)
-    return parts[1] if len(parts) > 2 and parts[1] in house.LAYERS else None
+    return parts[1] if len(parts) > 2 and parts[1] in BELOW else None
 
 
 def check_quoted(path, number, name):
@@ -74,6 +83,7 @@ for path in house.files(house.CODE, {".c", ".h"}):
     if own == "server" and layer_of(path.parts) not in house.ROOMS:
         house.find(path, 1, "stands in no room of server")
         continue
+    is_neutral = own == "server" and layer_of(path.parts) in NEUTRAL
     for number, line in house.lines(path):
         match = INCLUDE.match(line)
         if not match:
@@ -83,6 +93,11 @@ for path in house.files(house.CODE, {".c", ".h"}):
             check_quoted(path, number, name)
         if own in NOT_FOR and re.fullmatch(NOT_FOR[own], name):
             house.find(path, number, f"{own} must not use {name}")
+        if is_neutral and re.fullmatch(FRONT_END, name):
+            house.find(path, number, f'"{name}" belongs to one protocol')
+    for number, line in house.code_lines(path) if is_neutral else ():
+        if OF_A_PROTOCOL.search(line):
+            house.find(path, number, "names a protocol or one of its commands")
     if own in NOT_FOR:
         for number, line in house.code_lines(path):
             if CLOCKS.search(line):

@@ -40,7 +40,7 @@ for path in [*house.files(house.ALL, {".md"}), Path("README.md")]:
     if (house.root / path).exists():
         check(str(path), (house.root / path).read_text(encoding="utf-8"), house.root)
 
-makefile = house.root / "Makefile.am"
+makefile = house.root / "doc" / "Makefile.inc"
 listed = re.search(r"^nobase_dist_doc_DATA = ((?:.*\\\n)*.*)", makefile.read_text(encoding="utf-8"), flags=re.M) if makefile.exists() else None
 readme = Path(os.environ.get("RC_BUILDDIR", ".")) / "doc" / "installed" / "README.md"
 if listed and readme.exists():

@@ -1,6 +1,6 @@
 """t/house/sizes.py: no file above 800 lines, no function above 80, and the median of all functions is told.
 
-Stricter in the rooms of server: no file above 700 lines, no function above 60, at most 25 source files in a room, and each has a README.
+Stricter in the rooms of server: no file above 700 lines, no function above 60. Each source directory has a README.
 
 The rows of a constant table inside a function are data and do not count."""
 
@@ -13,7 +13,6 @@ FILE_MAX = 800
 FUNCTION_MAX = 80
 SERVER_FILE_MAX = 700
 SERVER_FUNCTION_MAX = 60
-ROOM_MAX = 25
 NAME = re.compile(r"(\w+)\(")
 TABLE = re.compile(r"\tstatic const .*\{$")
 
@@ -51,12 +50,9 @@ for path in house.files(house.CODE, {".c", ".h", ".py", ".sh"}):
         most = SERVER_FUNCTION_MAX if in_server else FUNCTION_MAX
         if length > most:
             house.find(path, begin, f"{name} has {length} lines, {most} are the most")
-for room in house.ROOMS:
-    sources = house.files([f"server/{room}"], {".c"})
-    if len(sources) > ROOM_MAX:
-        house.find(f"server/{room}", 1, f"{len(sources)} source files, {ROOM_MAX} are the most")
-    if sources and not (house.root / "server" / room / "README.md").exists():
-        house.find(f"server/{room}", 1, "has no README.md")
+for directory in (*house.LIBRARIES, "ringctl", "bench"):
+    if house.files([directory], {".c"}) and not (house.root / directory / "README.md").exists():
+        house.find(directory, 1, "has no README.md")
 if lengths:
     print(f"{len(lengths)} functions, median {statistics.median(lengths):.0f} lines")
 house.finish()

@@ -122,3 +122,269 @@ tests:
             value: 1
           - labels: '{alertname="RingcacheRefusesConnections"}'
             value: 1
+
+  - name: a slow p99 counts, but not on an idle node or for administrative commands
+    interval: 1m
+    input_series:
+      - series: 'ringcache_request_duration_seconds_bucket{job="ringcache", instance="slow", request="get_hit", le="0.008192"}'
+        values: 0+58000x60
+      - series: 'ringcache_request_duration_seconds_bucket{job="ringcache", instance="slow", request="get_hit", le="0.065536"}'
+        values: 0+60000x60
+      - series: 'ringcache_request_duration_seconds_bucket{job="ringcache", instance="slow", request="get_hit", le="+Inf"}'
+        values: 0+60000x60
+      - series: 'ringcache_request_duration_seconds_count{job="ringcache", instance="slow", request="get_hit"}'
+        values: 0+60000x60
+      - series: 'ringcache_request_duration_seconds_bucket{job="ringcache", instance="fast", request="get_hit", le="0.008192"}'
+        values: 0+59700x60
+      - series: 'ringcache_request_duration_seconds_bucket{job="ringcache", instance="fast", request="get_hit", le="0.065536"}'
+        values: 0+60000x60
+      - series: 'ringcache_request_duration_seconds_bucket{job="ringcache", instance="fast", request="get_hit", le="+Inf"}'
+        values: 0+60000x60
+      - series: 'ringcache_request_duration_seconds_count{job="ringcache", instance="fast", request="get_hit"}'
+        values: 0+60000x60
+      - series: 'ringcache_request_duration_seconds_bucket{job="ringcache", instance="fast", request="other", le="0.008192"}'
+        values: 0+0x60
+      - series: 'ringcache_request_duration_seconds_bucket{job="ringcache", instance="fast", request="other", le="0.065536"}'
+        values: 0+6000x60
+      - series: 'ringcache_request_duration_seconds_bucket{job="ringcache", instance="fast", request="other", le="+Inf"}'
+        values: 0+6000x60
+      - series: 'ringcache_request_duration_seconds_count{job="ringcache", instance="fast", request="other"}'
+        values: 0+6000x60
+      - series: 'ringcache_request_duration_seconds_bucket{job="ringcache", instance="idle", request="get_hit", le="0.008192"}'
+        values: 0+0x60
+      - series: 'ringcache_request_duration_seconds_bucket{job="ringcache", instance="idle", request="get_hit", le="0.065536"}'
+        values: 0+6x60
+      - series: 'ringcache_request_duration_seconds_bucket{job="ringcache", instance="idle", request="get_hit", le="+Inf"}'
+        values: 0+6x60
+      - series: 'ringcache_request_duration_seconds_count{job="ringcache", instance="idle", request="get_hit"}'
+        values: 0+6x60
+    promql_expr_test:
+      - expr: count by (alertname, instance) (ALERTS{alertstate="firing"})
+        eval_time: 30m
+        exp_samples:
+          - labels: '{alertname="RingcacheHighLatency", instance="slow"}'
+            value: 1
+
+  - name: fast turnover is memory pressure, and steady eviction is not
+    interval: 1m
+    input_series:
+      - series: 'memcached_items_evicted_total{job="ringcache", instance="churning"}'
+        values: 0+20000x60
+      - series: 'memcached_items_evicted_total{job="ringcache", instance="steady"}'
+        values: 0+2000x60
+      - series: 'memcached_current_items{job="ringcache", instance="churning"}'
+        values: 100000x60
+      - series: 'memcached_current_items{job="ringcache", instance="steady"}'
+        values: 100000x60
+    promql_expr_test:
+      - expr: count by (alertname, instance) (ALERTS{alertstate="firing"})
+        eval_time: 40m
+        exp_samples:
+          - labels: '{alertname="RingcacheMemoryPressure", instance="churning"}'
+            value: 1
+
+  - name: a process outgrows its memory budget
+    interval: 1m
+    input_series:
+      - series: 'memcached_process_resident_memory_bytes{job="ringcache", instance="bloated"}'
+        values: 1550000000x60
+      - series: 'memcached_process_resident_memory_bytes{job="ringcache", instance="full"}'
+        values: 1280000000x60
+      - series: 'memcached_limit_bytes{job="ringcache", instance="bloated"}'
+        values: 1073741824x60
+      - series: 'memcached_limit_bytes{job="ringcache", instance="full"}'
+        values: 1073741824x60
+    promql_expr_test:
+      - expr: count by (alertname, instance) (ALERTS{alertstate="firing"})
+        eval_time: 20m
+        exp_samples:
+          - labels: '{alertname="RingcacheMemoryOverBudget", instance="bloated"}'
+            value: 1
+
+  - name: a key is hot by both its rate and its share
+    interval: 1m
+    input_series:
+      - series: 'ringcache_hotkeys_top_rate{job="ringcache", instance="hot"}'
+        values: 20000x60
+      - series: 'ringcache_hotkeys_top_rate{job="ringcache", instance="busy"}'
+        values: 20000x60
+      - series: 'ringcache_hotkeys_top_rate{job="ringcache", instance="quiet"}'
+        values: 90x60
+      - series: 'ringcache_hotkeys_key_rate{job="ringcache", instance="hot"}'
+        values: 40000x60
+      - series: 'ringcache_hotkeys_key_rate{job="ringcache", instance="busy"}'
+        values: 400000x60
+      - series: 'ringcache_hotkeys_key_rate{job="ringcache", instance="quiet"}'
+        values: 100x60
+    promql_expr_test:
+      - expr: count by (alertname, instance) (ALERTS{alertstate="firing"})
+        eval_time: 20m
+        exp_samples:
+          - labels: '{alertname="RingcacheHotKey", instance="hot"}'
+            value: 1
+
+  - name: oversized values count if they keep coming
+    interval: 1m
+    input_series:
+      - series: 'ringcache_hotkeys_largest_value_bytes{job="ringcache", instance="often"}'
+        values: 900000x60
+      - series: 'ringcache_hotkeys_largest_value_bytes{job="ringcache", instance="once"}'
+        values: 100x25 900000 100x30
+      - series: 'memcached_item_too_large_total{job="ringcache", instance="often"}'
+        values: 0+1x60
+      - series: 'memcached_item_too_large_total{job="ringcache", instance="once"}'
+        values: 0x25 1x30
+    promql_expr_test:
+      - expr: count by (alertname, instance) (ALERTS{alertstate="firing"})
+        eval_time: 30m
+        exp_samples:
+          - labels: '{alertname="RingcacheLargeKey", instance="often"}'
+            value: 1
+          - labels: '{alertname="RingcacheItemTooLarge", instance="often"}'
+            value: 1
+
+  - name: one node has over twice the median load, which a witness does not lower
+    interval: 1m
+    input_series:
+      - series: 'memcached_commands_total{job="ringcache", instance="a", command="get", status="hit"}'
+        values: 0+500000x60
+      - series: 'memcached_commands_total{job="ringcache", instance="b", command="get", status="hit"}'
+        values: 0+600000x60
+      - series: 'memcached_commands_total{job="ringcache", instance="c", command="get", status="hit"}'
+        values: 0+700000x60
+      - series: 'memcached_commands_total{job="ringcache", instance="d", command="get", status="hit"}'
+        values: 0+1250000x60
+      - series: 'memcached_commands_total{job="ringcache", instance="e", command="get", status="hit"}'
+        values: 0+1500000x60
+      - series: 'memcached_commands_total{job="ringcache", instance="witness", command="get", status="hit"}'
+        values: 0x60
+      - series: 'memcached_commands_total{job="ringcache", instance="spare", command="get", status="hit"}'
+        values: 0x60
+    promql_expr_test:
+      - expr: count by (alertname, instance) (ALERTS{alertstate="firing"})
+        eval_time: 30m
+        exp_samples:
+          - labels: '{alertname="RingcacheUnevenLoad", instance="e"}'
+            value: 1
+
+  - name: keys stay without a primary
+    interval: 1m
+    input_series:
+      - series: 'ringcache_cluster_unserved_ratio{job="ringcache", instance="a"}'
+        values: 0x10 0.33x20
+      - series: 'ringcache_cluster_unserved_ratio{job="ringcache", instance="b"}'
+        values: 0x30
+    promql_expr_test:
+      - expr: count by (alertname, instance) (ALERTS{alertstate="firing"})
+        eval_time: 20m
+        exp_samples:
+          - labels: '{alertname="RingcacheKeysUnserved"}'
+            value: 1
+
+  - name: certificates expire in 1, 10 and 60 days
+    interval: 1m
+    input_series:
+      - series: 'ringcache_ssl_cert_ends_seconds{job="ringcache", instance="urgent"}'
+        values: 86400x30
+      - series: 'ringcache_ssl_cert_ends_seconds{job="ringcache", instance="soon"}'
+        values: 864000x30
+      - series: 'ringcache_ssl_cert_ends_seconds{job="ringcache", instance="fresh"}'
+        values: 5184000x30
+    promql_expr_test:
+      - expr: count by (alertname, instance) (ALERTS{alertstate="firing"})
+        eval_time: 10m
+        exp_samples:
+          - labels: '{alertname="RingcacheCertificateExpiring", instance="urgent"}'
+            value: 1
+          - labels: '{alertname="RingcacheCertificateExpiring", instance="soon"}'
+            value: 1
+          - labels: '{alertname="RingcacheCertificateAboutToExpire", instance="urgent"}'
+            value: 1
+
+  - name: a node is not ready and drops log lines
+    interval: 1m
+    input_series:
+      - series: 'ringcache_health{job="ringcache", instance="a", state="no_quorum"}'
+        values: 1x30
+      - series: 'ringcache_health{job="ringcache", instance="b", state="no_quorum"}'
+        values: 0x30
+      - series: 'ringcache_health{job="ringcache", instance="a", state="ok"}'
+        values: 0x30
+      - series: 'ringcache_health{job="ringcache", instance="b", state="ok"}'
+        values: 1x30
+      - series: 'ringcache_log_lines_dropped_total{job="ringcache", instance="a"}'
+        values: 0+5x30
+      - series: 'ringcache_log_lines_dropped_total{job="ringcache", instance="b"}'
+        values: 7x30
+    promql_expr_test:
+      - expr: count by (alertname, instance) (ALERTS{alertstate="firing"})
+        eval_time: 20m
+        exp_samples:
+          - labels: '{alertname="RingcacheNotReady", instance="a"}'
+            value: 1
+          - labels: '{alertname="RingcacheLogBlocked", instance="a"}'
+            value: 1
+
+  - name: one journal is behind, one has a full disk and refuses writes, and one is healthy
+    interval: 1m
+    input_series:
+      - series: 'ringcache_journal_behind_seconds{job="ringcache", instance="a:9150"}'
+        values: 0+60x30
+      - series: 'ringcache_journal_healthy{job="ringcache", instance="b:9150"}'
+        values: 0x30
+      - series: 'ringcache_journal_refused_writes_total{job="ringcache", instance="b:9150"}'
+        values: 0+10x30
+      - series: 'ringcache_journal_sync_timeouts_total{job="ringcache", instance="b:9150"}'
+        values: 0x30
+      - series: 'ringcache_journal_behind_seconds{job="ringcache", instance="c:9150"}'
+        values: 1x30
+      - series: 'ringcache_journal_healthy{job="ringcache", instance="c:9150"}'
+        values: 1x30
+      - series: 'ringcache_journal_refused_writes_total{job="ringcache", instance="c:9150"}'
+        values: 7x30
+      - series: 'ringcache_journal_sync_timeouts_total{job="ringcache", instance="c:9150"}'
+        values: 0x30
+    promql_expr_test:
+      - expr: count by (alertname, instance) (ALERTS{alertstate="firing"})
+        eval_time: 20m
+        exp_samples:
+          - labels: '{alertname="RingcacheJournalBehind", instance="a:9150"}'
+            value: 1
+          - labels: '{alertname="RingcacheJournalBehind", instance="b:9150"}'
+            value: 1
+          - labels: '{alertname="RingcacheWritesNotSynced", instance="b:9150"}'
+            value: 1
+
+  - name: one cluster stops warming from an old server; another resumes at once
+    interval: 1m
+    input_series:
+      - series: 'ringcache_warm_servers_stopped{job="ringcache", instance="a:9150"}'
+        values: 0x5 1x30
+      - series: 'ringcache_warm_servers_stopped{job="ringcache", instance="b:9150"}'
+        values: 0x5 1x30
+      - series: 'ringcache_warm_servers_stopped{job="other", instance="c:9150"}'
+        values: 0x19 1 0x15
+    promql_expr_test:
+      - expr: count by (alertname, job) (ALERTS{alertstate="firing"})
+        eval_time: 20m
+        exp_samples:
+          - labels: '{alertname="RingcacheWarmingStopped", job="ringcache"}'
+            value: 1
+
+  - name: backups stop, and the node restarts; another cluster has never had a backup
+    interval: 1h
+    input_series:
+      - series: 'ringcache_last_backup_timestamp_seconds{job="ringcache", instance="a:9150"}'
+        values: 0 3600x5 0x30
+      - series: 'ringcache_last_backup_timestamp_seconds{job="other", instance="b:9150"}'
+        values: 0x36
+    promql_expr_test:
+      - expr: count(ALERTS) or vector(0)
+        eval_time: 26h
+        exp_samples:
+          - value: 0
+      - expr: count by (alertname, job) (ALERTS{alertstate="firing"})
+        eval_time: 28h
+        exp_samples:
+          - labels: '{alertname="RingcacheBackupTooOld", job="ringcache"}'
+            value: 1

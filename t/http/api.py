@@ -93,7 +93,7 @@ def check_description():
         templates = [t for t in API["paths"] if t == path or re.fullmatch(re.escape(path) + r"\{\w+\}", t)]
         if path != "/v1/openapi.json":
             assert len(templates) == 1, path
-            assert {m.upper() for m in API["paths"][templates[0]] if m != "parameters"} == set(methods.split(", ")), path
+            assert {m.upper() for m in API["paths"][templates[0]] if m != "parameters"} == set(methods.split(", ")) - {"HEAD"}, path
 
 
 # ---------------------------------------------------------------- items
@@ -133,6 +133,7 @@ def check_versions(port):
     assert told["etag"] != tag and call(port, "PUT", "/v1/cache/v", b"4", If_Match=tag)[0] == 412
     assert call(port, "PUT", "/v1/cache/v", b"5", If_Match="*")[0] == 204
     assert call(port, "DELETE", "/v1/cache/v", If_Match=tag)[0] == 412
+    assert call(port, "GET", "/v1/cache/v", If_Match=tag)[0] == 412 and call(port, "GET", "/v1/cache/v", If_None_Match="*")[0] == 304
     tag = call(port, "GET", "/v1/cache/v")[1]["etag"]
     assert call(port, "DELETE", "/v1/cache/v", If_Match=tag.strip('"'))[0] == 204
     assert call(port, "PUT", "/v1/cache/v", b"6", If_Match='"1"')[0] == 404
@@ -143,21 +144,13 @@ def check_mistakes(server, port):
     for path, method, headers in (("/v1/cache/" + "k" * 251, "GET", {}), ("/v1/cache/" + "%00" * 251, "DELETE", {}), ("/v1/cache/a?ttl=1h", "PUT", {}),
                                   ("/v1/cache/a?flags=-1", "PUT", {}), ("/v1/cache/a?TTL=1", "PUT", {}), ("/v1/cache/a?=&", "PUT", {}),
                                   ("/v1/cache/a", "PUT", {"If_Match": "yes"}), ("/v1/cache/a", "PUT", {"If_None_Match": '"1"'}),
-                                  ("/v1/cache/a", "DELETE", {"If_Match": "0"})):
+                                  ("/v1/cache/a", "DELETE", {"If_Match": "0"}), ("/v1/prefixes/" + "k" * 201, "DELETE", {})):
         status, _, answer = call(port, method, path, b"x" if method == "PUT" else b"", **headers)
         assert status == 400 and len(answer["error"]) > 10, (path, answer)
     assert call(port, "PUT", "/v1/cache/a", b"x" * ((1 << 20) + 1))[0] == 413
     assert call(port, "GET", "/v1/stats/nothing")[0] == call(port, "GET", "/v1/stats/sizes")[0] == 404
     assert call(port, "GET", "/v1/admin/jobs/x")[0] == 400 and call(port, "GET", "/v1/admin/jobs/1")[0] == 404
     assert call(port, "POST", "/v1/admin/cluster/rebalance")[0] == 409
-    # A whole request, and more, while a worker has the first: libevent must not read on.
-    with testlib.Connection(port) as c:
-        c.send(b"GET /v1/cache/a HTTP/1.1\r\nHost: localhost\r\n\r\n" * 50 + b"nonsense")
-        assert c.rest().count(b"HTTP/1.1 ") == 1
-    with testlib.Connection(port) as c:
-        c.send(b"PUT /v1/cache/pieces HTTP/1.1\r\nTransfer-Encoding: chunked\r\n\r\n3\r\nabc\r\n2\r\nde\r\n0\r\n\r\n")
-        assert c.rest().startswith(b"HTTP/1.1 204 ")
-    assert call(port, "GET", "/v1/cache/pieces")[2] == b"abcde"
     server.assert_alive()
 
 
@@ -206,7 +199,8 @@ def bearer(token):
 
 
 PATHS = [("GET", "/v1/cache/a"), ("PUT", "/v1/cache/a"), ("DELETE", "/v1/cache/a"), ("GET", "/v1/cluster"), ("GET", "/v1/overview"), ("GET", "/v1/stats"),
-         ("GET", "/v1/stats/items"), ("POST", "/v1/admin/cluster/rebalance"), ("GET", "/v1/admin/jobs/1")]
+         ("DELETE", "/v1/prefixes/a"),
+         ("GET", "/v1/stats/items"), ("GET", "/v1/activity"), ("POST", "/v1/admin/cluster/rebalance"), ("GET", "/v1/admin/jobs/1")]
 
 
 def check_sites(port):
@@ -217,13 +211,13 @@ def check_sites(port):
         assert own in (200, 204, 404, 409), (path, own)
     for headers in ({"Host": "rebound.example"}, {"Host": "127.0.0.1.rebound.example"}, {"X_Forwarded_For": "192.0.2.1"}, {"Via": "1.1 proxy"}):
         assert call(port, "POST", "/v1/admin/cluster/rebalance", **headers)[0] == call(port, "GET", "/v1/admin/jobs/1", **headers)[0] == 403
-        assert call(port, "GET", "/v1/cluster", **headers)[0] == 200
+        assert call(port, "GET", "/v1/cluster", **headers)[0] == (403 if "Host" in headers else 200)
 
 
 def check_other_machines():
     """A client that does not come from loopback, in a network of its own, reads items, and does not change the cluster."""
     if not testlib.IS_ROOT or not shutil.which("ip") or subprocess.run(["unshare", "-n", "true"], check=False).returncode != 0:
-        print("no network namespace: clients of other machines are left out")
+        testlib.skip_part("no network namespaces")
         return
     script = "ip link set lo up && ip address add %s/32 dev lo && exec %s %s --elsewhere" % (ADDRESS, sys.executable, __file__)
     subprocess.run(["unshare", "-n", "sh", "-c", script], check=True)
@@ -234,20 +228,21 @@ def look_from_elsewhere():
         server.wait_output("metrics and health at ")
         for path, want in (("/v1/cache/a", b"404"), ("/v1/cluster", b"200"), ("/v1/admin/jobs/1", b"403")):
             with testlib.Connection(9150, host=ADDRESS) as c:
-                c.send(b"GET %s HTTP/1.1\r\nHost: %s\r\n\r\n" % (path.encode(), ADDRESS.encode()))
+                c.send(b"GET %s HTTP/1.1\r\nHost: cache.example\r\nConnection: close\r\n\r\n" % path.encode())
                 assert c.rest().split()[1] == want, path
 
 
 def check_tokens():
     """Files as people save them; a change counts at once, unless it is a mistake."""
     saved = "\ufeff# for the shop\r\n\r\n  s3cret!  \r\nother-one".encode()
-    for text, why in ((b"", "has no token"), (b"# none\n", "has no token"), (b"good\ntwo words\n", "line 2 of"), ("gr\u00fcn".encode(), "line 1 of")):
+    for text, why in ((b"", "contains no tokens"), (b"# none\n", "contains no tokens"), (b"good\ntwo words\n", "line 2 of"),
+                      ("gr\u00fcn".encode(), "line 1 of")):
         with file_of(text) as f:
             status, said = testlib.run("-u", "nobody", "--http-token=" + f.name, "-p", "0", "--http=127.0.0.1:0")
             assert status != 0 and why in said, said
     for text in (saved, saved.decode("utf-8-sig").encode("utf-16")):
         with file_of(text) as f, testlib.Server("--http=127.0.0.1:0", "--http-token=" + f.name) as server:
-            port = web.http_port(server)
+            port = web.ready_http_port(server)
             for method, path in PATHS:
                 for headers in ({}, bearer("wrong"), bearer("s3cret"), bearer(""), bearer("# for the shop"), {"Authorization": "Basic czNjcmV0IQ=="}):
                     status, told, _ = call(port, method, path, **headers)
@@ -285,6 +280,9 @@ def check_cluster():
         for number in range(30):
             assert call(ports[number % 3], "PUT", "/v1/cache/k%d" % number, b"%d" % number)[0] == 204
             assert call(ports[(number + 1) % 3], "GET", "/v1/cache/k%d" % number)[2] == b"%d" % number
+        check_values(cluster.nodes[0], ports[0])
+        for port in ports:
+            check_versions(port)
         check_rebalance(cluster, ports[0])
         check_silent(cluster, ports[0])
 

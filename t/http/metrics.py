@@ -1,7 +1,7 @@
 #!/usr/bin/python3
 """HTTP: /metrics has all names and types that dashboards and alerts for memcached read (exporter.tsv) and figures that are right, whatever nodes
 are called; /healthz and /readyz say how the process is. Clients that flood the port, do not read or never finish are not felt by the cache, nor by
-those who ask as they should. promtool reads metrics and alerts."""
+those who ask as they should. promtool reads the metrics."""
 
 import collections
 import contextlib
@@ -16,15 +16,16 @@ import socket
 import statistics
 import subprocess
 import sys
+import tempfile
 import time
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "lib"))
 import testlib
-from web import ask, http_port
+import timing
+from web import ask, http_port, ready_http_port
 
 HERE = os.path.dirname(os.path.abspath(__file__))
 CONTRIB = os.path.join(HERE, "..", "..", "contrib")
-RULES = os.path.join(CONTRIB, "prometheus", "ringcache.rules.yml")
 DASHBOARD = os.path.join(CONTRIB, "grafana", "ringcache.json")
 # What the exporter leaves out as well, where a memcached has no external storage, no proxy and no queue for items of a short life.
 LEFT_OUT = re.compile(r"memcached_(extstore_|proxy_|slab_temporary_items)")
@@ -119,9 +120,7 @@ def check_paths(port):
                                ("/nothing", "PUT", 404), ("/readyz", "PATCH", 405), ("/metrics", "ANYTHING", 405)):
         status, headers, body = ask(port, path, method, b"x" * 100)
         assert status == want and headers["content-type"] == "application/json" and json.loads(body)["error"], (path, method, status, body)
-        assert (want == 405) == (headers.get("allow") == "GET"), headers
-    status, _, body = ask(port, "/metrics", "HEAD")
-    assert status == 405 and not body
+        assert (want == 405) == (headers.get("allow") == "GET, HEAD"), headers
     for line in (b"nonsense\r\n\r\n", b"GET\r\n\r\n", b"\0\xff\r\n\r\n", b"GET /metrics HTTP/1.1\r\nno header\r\n\r\n"):
         with testlib.Connection(port) as c:
             c.send(line)
@@ -134,6 +133,7 @@ def check_nodes():
     ports = testlib.free_ports(6)
     secret = testlib.Secret()
     peers = "--peers=%s=127.0.0.1:%d/%d,n1=127.0.0.1:%d/%d" % (odd, *ports[:4])
+    # The first node has to serve alone, which a node with automatic failover refuses.
     options = [peers, "--secret=" + secret.name, "--peer-timeout=3000", "--failover=off", "-m", "64", "-t", "2"]
     first = testlib.Node(ports[0], ["--node=" + odd, "--http=127.0.0.1:%d" % ports[4], *options])
     seen = []
@@ -154,12 +154,14 @@ def check_nodes():
 
 
 def check_contrib(port):
-    """A voting cluster has all metrics that our alerts and our dashboard read. Latencies come after a second."""
+    """A voting cluster and a journal have all metrics that our dashboard reads. Latencies come after a second."""
     types = testlib.wait_for(lambda: "ringcache_request_duration_seconds" in scrape(port)[0] and scrape(port)[0], "latencies")
-    for path in (RULES, DASHBOARD):
-        with open(path, encoding="utf-8") as f:
-            names = {re.sub("_bucket$", "", name) for name in re.findall(r"\b(?:memcached|ringcache)_[a-z_]+", f.read())}
-        assert len(names) > 5 and names <= set(types), (path, names - set(types))
+    with tempfile.TemporaryDirectory(prefix="ringcache-") as directory, \
+            testlib.Server("--http=127.0.0.1:0", "--data-dir=" + directory, user="root") as server:
+        types |= {name: kind for name, kind in scrape(http_port(server))[0].items() if name.startswith("ringcache_journal_")}
+    with open(DASHBOARD, encoding="utf-8") as f:
+        names = {re.sub("_bucket$", "", name) for name in re.findall(r"\b(?:memcached|ringcache)_[a-z_]+", f.read())}
+    assert len(names) > 5 and names <= set(types), names - set(types)
     with open(DASHBOARD, encoding="utf-8") as f:
         assert json.load(f)["title"] == "Ringcache"
 
@@ -237,7 +239,7 @@ def check_disturbers(server, port):
             count = int(disturber.stdout.readline())
             longest = statistics.median(longest_get(client) for _ in range(9))
             print("beside %d disturbers a get takes %.1f ms at most" % (count, 1000 * longest), flush=True)
-            assert longest < 0.05, "the cache feels it"
+            timing.check(longest < 0.05, "a get took %.3f s" % longest)
             for _ in range(5):
                 assert ask(port, "/healthz")[0] == 200 and scrape(port)
                 assert sockets_of(server) <= sockets + CONNS_MAX + 8, "%d sockets" % sockets_of(server)
@@ -254,8 +256,6 @@ def check_promtool(port):
     said = (done.stdout + done.stderr).decode()
     wrong = [line for line in said.splitlines() if not line.startswith("memcached_")]
     assert done.returncode in (0, 3) and not wrong, said
-    subprocess.run(["promtool", "check", "rules", RULES], check=True)
-    subprocess.run(["promtool", "test", "rules", os.path.join(HERE, "alerts.yml")], check=True)
 
 
 def timed(story, *arguments):
@@ -266,7 +266,7 @@ def timed(story, *arguments):
 
 def main():
     with testlib.Server("--http=127.0.0.1:0", "-m", "64", "-t", "1") as server:
-        port = http_port(server)
+        port = ready_http_port(server)
         with server.connect() as c:
             assert c.set(b"a", b"0") == b"STORED\r\n"
         testlib.wait_for(lambda: scrape(port)[1]["memcached_current_items"] == 1, "an item")
@@ -286,4 +286,4 @@ def main():
 if __name__ == "__main__":
     if sys.argv[1:2] == ["--disturb"]:
         disturb(int(sys.argv[2]))
-    main()
+    timing.run(main)

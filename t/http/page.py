@@ -3,6 +3,7 @@
 dark, takes names and keys for what they are, asks for a token or a user where the server wants one, and needs nobody but the server. Screenshots lie beside the
 log: page-*.png."""
 
+import http.server
 import os
 import signal
 import sys
@@ -18,7 +19,6 @@ from passwords import hashed  # noqa: E402
 
 SCREENSHOTS = os.path.join(os.environ.get("RC_BUILDDIR", "."), "t", "http")
 ITEMS = 300
-# Some of them belong to the node that is asked, which has them among its hot keys.
 HOT = [b"<img/src=x/onerror=document.title='owned'>&amp;\"\\%d" % n for n in range(4)] + [b"user:" + b"x" * 240 + b":%04d" % n for n in range(4)]
 HIT_RATIO = len(HOT) / (len(HOT) + 2)
 
@@ -44,12 +44,22 @@ while (walker.nextNode()) {
 return [texts, faint];
 """
 
+# The colours in use whose hue is red or amber.
+WARM = """
+const used = [...document.querySelectorAll("body *")].filter(element => element.getClientRects().length)
+    .flatMap(element => ["color", "backgroundColor", "fill", "stroke"].map(name => getComputedStyle(element)[name]));
+return [...new Set(used)].filter(colour => {
+    const [red, green, blue] = (colour.match(/[0-9.]+/g) || []).map(Number);
+    return red > blue + 30 && red >= green;
+});
+"""
+
 # From now on answers are as CHANGE makes them.
 DISGUISE = """
 const ask = window.fetch, change = new Function("now", arguments[0]);
 window.fetch = async (...question) => {
     const answer = await ask(...question), now = await answer.json();
-    change(now);
+    if (now.time) change(now);
     return new Response(JSON.stringify(now));
 };
 """
@@ -113,19 +123,36 @@ class Load:
 def check_figures(page, cluster):
     """What is on the page is what the nodes tell. Nobody writes meanwhile."""
     told = cluster.nodes[0].stats("cluster")
-    page.wait_for("return document.querySelector('#figures').innerText.match(/Hit ratio\\s+[0-9]/) && document.querySelectorAll('#keys tr').length > 1")
+    page.wait_for("return document.querySelector('#figures').innerText.match(/Hit ratio\\s+[0-9]/) && document.querySelectorAll('#keys tr').length > 8")
     rows = page.rows("#rows")
     assert [row[:2] for row in rows] == [["n%d" % i, "up"] for i in range(3)], rows
     for row in rows:
-        assert row[7:] == [told["%s:%s_items" % (row[0], kind)] for kind in ("own", "copy")], (row, told)
-        assert row[6].endswith(" of 64 MB")
-    assert abs(sum(float(row[2].split()[0]) for row in rows) - 100) < 0.5, rows
-    assert abs(float(page.figure("Hit ratio").split()[0]) - 100 * HIT_RATIO) < 5
-    assert page.text("#up") == "3" and page.text("#of") == "of 3 up" and "300 of 300 copies" in page.text("figcaption")
-    keys = {row[0].encode() for row in page.rows("#keys")}
-    keys = {key for key in keys if not key.startswith(b"probe:")}  # testlib has asked whether the nodes are ready
-    assert keys <= {*HOT, b"nothing"} and keys & set(HOT[:4]) and keys & set(HOT[4:]), keys
-    assert page.run("return document.images.length") == 0 and page.run("return document.title") == "All is well \u2013 Ringcache"
+        assert row[7:9] == [told["%s:%s_items" % (row[0], kind)] for kind in ("own", "copy")], (row, told)
+        assert row[6].endswith(" of 64 MB") and row[9].endswith(" of 1.0 k"), row
+    assert abs(sum(float(row[2].rstrip("%")) for row in rows) - 100) < 0.5, rows
+    assert abs(float(page.figure("Hit ratio").split("%")[0]) - 100 * HIT_RATIO) < 5
+    assert page.text("#count") == "3 of 3 up" and page.figure("Items").split() == "300 and 300 replicas".split()
+    assert page.run("return [...document.querySelectorAll('#figures svg')].filter(chart => /^0.*[0-9].* agonow$/.test(chart.textContent)).length") == 8
+    assert not page.run(WARM), page.run(WARM)
+    assert page.run("return document.images.length") == 0 and page.run("return document.title") == "The cluster is healthy \u2013 Ringcache"
+
+
+def check_activity(page, cluster):
+    """The lists cover the other nodes too: their hot keys, their latency, their misses and their slow log."""
+    primaries = {key.decode(): cluster.holders(key)[0] for key in HOT}
+    shown = page.wait_for("""
+        const nodes = Object.fromEntries([...document.querySelectorAll("#keys tr")].map(row => [row.firstChild.textContent, row.lastChild.textContent]));
+        return arguments[0].every(key => nodes[key]) && nodes;""", list(primaries))
+    assert set(primaries.values()) - {"n0"} and all(node in shown[key].split(", ") for key, node in primaries.items()), (shown, primaries)
+    assert page.text("#hot .scope") == "all nodes"
+    with cluster.nodes[0].connect() as first, cluster.nodes[1].connect() as other, cluster.nodes[2].connect() as last:
+        for c, threshold in ((first, 60000000), (other, 1), (last, 60000000)):
+            assert c.ask(b"slow_threshold %d\r\n" % threshold) == b"OK\r\n"
+        page.wait_for("return document.querySelector('#slow tr')?.children[1].textContent === 'n1'")
+        # Only n1 gets meta deletes from a client.
+        key = next(key for key in (b"absent:%d" % n for n in range(100)) if cluster.holders(key)[0] == "n1")
+        testlib.wait_for(lambda: other.ask(b"md %s\r\n" % key) and ["meta delete", "n1"] in [row[::5] for row in page.rows("#kinds")], "the latency of n1")
+    assert [row[1] != "0" for row in page.rows("#reasons") if row[0].startswith("Missed again")] == [True], page.rows("#reasons")
 
 
 def check_looks(page):
@@ -156,11 +183,12 @@ def check_loss(page, cluster):
     for _ in range(3):
         seconds = seconds_to_see(page, cluster.nodes[1])
         print("the page says after %.2f s that a node is gone" % seconds, flush=True)
+        page.wait_for("return document.querySelector('#hot .scope').textContent === '2 of 3 nodes' && document.querySelector('#keys tr')")
         page.keep("down")
-        assert page.rows("#rows")[1][:2] == ["n1", "down"] and page.text("#up") == "2"
+        assert page.rows("#rows")[1][:2] == ["n1", "down"] and page.text("#count") == "2 of 3 up" and page.run(WARM)
         page.check_contrast()
         cluster.nodes[1].start()
-        page.wait_headline("All is well")
+        page.wait_headline("The cluster is healthy")
         if seconds < 1:
             return
     raise AssertionError("the page is late each time")
@@ -169,10 +197,46 @@ def check_loss(page, cluster):
 def check_silence(page, node):
     """The page says that its own node stands still, and goes on with it."""
     node.process.send_signal(signal.SIGSTOP)
-    page.wait_headline("n0 does not answer")
+    page.wait_headline("n0 is not responding")
     page.keep("silent")
     node.process.send_signal(signal.SIGCONT)
-    page.wait_for("return document.querySelector('h1').textContent !== 'n0 does not answer'")
+    page.wait_for("return document.querySelector('h1').textContent !== 'n0 is not responding'")
+
+
+def check_warnings(page):
+    """An expiring certificate and a nearly exhausted connection limit on another node reach the headline."""
+    assert page.run("return document.querySelector('#persistence').hidden")
+    page.run(DISGUISE, "if (now.nodes[2].stats) window.alter?.(now.nodes[2].stats, now.time);")
+    for change, headline, column, text in (("s.ssl_cert_ends = time + 3.5 * 86400", "The certificate of n2 expires in 3\u00a0days", 10, "in 3 days"),
+                                           ("s.ssl_cert_ends = time - 1", "The certificate of n2 has expired", 10, "expired"),
+                                           ("s.curr_connections = 950", "Few connections are left on n2", 9, "950 of 1.0 k"),
+                                           ("s.journal_state = 'failed'", "The journal is behind on n2", 1, "up"),
+                                           ("s.ssl_cert_ends = time + 90.5 * 86400", "The cluster is healthy", 10, "in 90 days")):
+        page.run("window.alter = (s, time) => { %s };" % change)
+        page.wait_headline(headline)
+        assert page.rows("#rows")[2][column] == text, page.rows("#rows")
+
+
+def check_not_ready(page):
+    """A node that is up but reports a fault keeps the cluster from being shown as healthy."""
+    page.wait_headline("The cluster is healthy")
+    page.run(DISGUISE, "if (now.nodes[2].stats?.ready === 1) now.nodes[2].stats.ready = 0;")
+    page.wait_headline("n2 is not ready")
+    assert page.rows("#rows")[2][:2] == ["n2", "not ready"]
+
+
+def check_persistence(page):
+    """The panel of a standalone server. A journal in trouble reaches the headline."""
+    with tempfile.TemporaryDirectory(prefix="ringcache-page-") as directory, \
+            testlib.Server("--http=127.0.0.1:0", "--data-dir=" + directory, user="root") as server:
+        page.open("http://127.0.0.1:%d/" % web.http_port(server))
+        page.wait_for("return document.querySelector('#journals').innerText.startsWith('ok')")
+        assert page.text("#backup").startswith("No backup") and page.rows("#journals")[0][3].endswith("B")
+        assert testlib.run("-s", "127.0.0.1:%d" % server.port, "backup", directory + "/backup", program=testlib.ringctl_path())[0] == 0
+        page.wait_for("return document.querySelector('#backup').innerText.startsWith('Last backup')")
+        page.run(DISGUISE, "now.stats.journal_state = 'full';")
+        page.wait_headline("The journal is behind on the server")
+        page.keep("persistence")
 
 
 def check_crowd(page):
@@ -203,13 +267,37 @@ def check_token(page):
         tokens.flush()
         with testlib.Server("-m", "64", "-t", "1", "--http=127.0.0.1:0", "--http-token=" + tokens.name, user="root") as server:
             page.open("http://127.0.0.1:%d/" % web.http_port(server))
-            page.wait_headline("The node asks for its token")
+            page.wait_headline("Enter an API token to see the dashboard")
             page.keep("token")
-            for token, headline in (("wrong", "That is not the token"), ("a-token-for-the-page-of-this-test", "The server is up")):
+            assert not page.run(WARM)
+            for token, headline in (("wrong", "Invalid token"), ("a-token-for-the-page-of-this-test", "The server is up")):
                 page.run("document.querySelector('#token').value = arguments[0]; document.querySelector('button').click()", token)
                 page.wait_headline(headline)
             page.resize(1280, 844)
+            page.wait_for("return document.querySelectorAll('#reasons tr').length === 6")
+            assert page.text("h1") == "The server is up"
             page.keep("alone")
+
+
+def check_sub_path(page):
+    """A proxy serves the page and the API under /cache, with or without a final slash."""
+    class Proxy(http.server.BaseHTTPRequestHandler):
+        def do_GET(self):
+            status, headers, body = web.ask(port, self.path[len("/cache"):] or "/") if self.path.startswith("/cache") else (404, {}, b"")
+            self.send_response_only(status)
+            for header in headers.items():
+                self.send_header(*header)
+            self.end_headers()
+            self.wfile.write(body)
+
+    with testlib.Server("-m", "64", "-t", "1", "--http=127.0.0.1:0") as server, http.server.ThreadingHTTPServer(("127.0.0.1", 0), Proxy) as proxy:
+        port = web.http_port(server)
+        threading.Thread(target=proxy.serve_forever, daemon=True).start()
+        for path in ("/cache", "/cache/"):
+            page.open("http://127.0.0.1:%d%s" % (proxy.server_port, path))
+            page.wait_headline("The server is up")
+        page.open("about:blank")
+        proxy.shutdown()
 
 
 def log_in(page, user, password, headline):
@@ -228,16 +316,16 @@ def check_users(page):
         for more in ([], ["--http-token=" + tokens.name]):
             with testlib.Server("-m", "64", "-t", "1", "--http=127.0.0.1:0", "--users=" + users.name, *more, user="root") as server:
                 page.open("http://127.0.0.1:%d/" % web.http_port(server))
-                page.wait_headline("The node asks who you are")
+                page.wait_headline("Log in to see the dashboard")
                 page.keep("users")
-                log_in(page, "j\u00f6rg", "sesame", "The node does not know this user and password")
-                log_in(page, "clerk", "secret", "This user may not see the page")
-                assert page.text("#notes") == "clerk may not do that: it takes the group dump"
+                log_in(page, "j\u00f6rg", "sesame", "Wrong user name or password")
+                log_in(page, "clerk", "secret", "Permission denied")
+                assert page.text("#notes") == "permission denied: user clerk lacks the dump permission"
                 log_in(page, "j\u00f6rg", "s\u00e9same", "The server is up")
                 if more:
                     page.run("sessionStorage.clear()")
                     page.open("http://127.0.0.1:%d/" % web.http_port(server))
-                    page.wait_headline("The node asks who you are")
+                    page.wait_headline("Log in to see the dashboard")
                     log_in(page, "", "a-token-for-the-page-of-this-test", "The server is up")
 
 
@@ -255,18 +343,23 @@ def main():
         with Load([cluster.nodes[0], cluster.nodes[2]]):
             page.resize(1280, 844)
             page.open(site)
-            page.wait_headline("All is well")
+            page.wait_headline("The cluster is healthy")
             timed(check_figures, page, cluster)
+            timed(check_activity, page, cluster)
             timed(check_looks, page)
             timed(check_loss, page, cluster)
             messages = page.messages()
             assert not messages, messages[:5]
         timed(check_silence, page, cluster.nodes[0])
+        timed(check_warnings, page)
+        timed(check_not_ready, page)
         timed(check_crowd, page)
         asked = page.requests()
         assert len(asked) > 5 and all(address.startswith((site, "data:")) for address in asked), set(asked)
         timed(check_token, page)
         timed(check_users, page)
+        timed(check_sub_path, page)
+        timed(check_persistence, page)
 
 
 if __name__ == "__main__":

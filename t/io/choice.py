@@ -59,10 +59,10 @@ def can_forbid():
     return True
 
 
-LIMIT = "there is not enough memory that may be locked (ulimit -l)"
+LIMIT = "the locked memory limit is too low (ulimit -l)"
 FORBIDDEN = {
-    errno.EPERM: "it is forbidden here (kernel.io_uring_disabled, or a container's profile)",
-    errno.ENOSYS: "the kernel has none",
+    errno.EPERM: "blocked by kernel.io_uring_disabled or a container's seccomp profile",
+    errno.ENOSYS: "the kernel does not support it",
     errno.ENOMEM: LIMIT,
 }
 
@@ -85,18 +85,18 @@ class Choice(unittest.TestCase):
     def test_auto_says_why_it_took_libevent(self):
         for error, why in FORBIDDEN.items():
             with Server("--io=auto", preexec_fn=forbid(error)) as server:
-                self.serves(server, "connections are served by libevent; no io_uring: ")
-                self.assertEqual(server.output().count("no io_uring"), 1)
-                if "not built in" not in server.output():
-                    self.assertIn(f"no io_uring: {why}\n", server.output())
+                self.serves(server, "connections are served by libevent; io_uring is unavailable: ")
+                self.assertEqual(server.output().count("io_uring is unavailable"), 1)
+                if "no liburing support" not in server.output():
+                    self.assertIn(f"io_uring is unavailable: {why}\n", server.output())
 
     def test_uring_that_is_forbidden_is_an_error(self):
         for error, why in FORBIDDEN.items():
             status, text = run("-p", "-1", "--io=uring", *USER, preexec_fn=forbid(error))
             self.assertNotEqual(status, 0)
-            self.assertTrue(text.startswith("--io=uring: no io_uring: "), text)
-            if "not built in" not in text:
-                self.assertEqual(text, f"--io=uring: no io_uring: {why}\n")
+            self.assertTrue(text.startswith("--io=uring: io_uring is unavailable: "), text)
+            if "no liburing support" not in text:
+                self.assertEqual(text, f"--io=uring: io_uring is unavailable: {why}\n")
 
     def test_too_little_memory_for_all_workers(self):
         """It is enough for the probe, and not for 16 rings: then all workers are served by libevent."""
@@ -113,10 +113,10 @@ class Choice(unittest.TestCase):
         if "served by io_uring" in said:
             self.skipTest("this kernel does not count the memory of rings")
         self.assertEqual(said.count("served by"), 1)
-        self.assertIn(f"warning: connections are served by libevent; no io_uring: {LIMIT}\n", said)
+        self.assertIn(f"warning: connections are served by libevent; io_uring is unavailable: {LIMIT}\n", said)
         status, text = run("-p", "-1", "-t", "16", "--io=uring", *USER, preexec_fn=limit)
         self.assertEqual(status, 69)
-        self.assertIn(f"--io=uring: no io_uring: {LIMIT}", text)
+        self.assertIn(f"--io=uring: io_uring is unavailable: {LIMIT}", text)
 
     def test_what_is_no_driver_is_refused(self):
         status, text = run("--io=poll")

@@ -11,6 +11,7 @@ import unittest
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "lib"))
 import testlib  # noqa: E402
+import timing  # noqa: E402
 
 ROUNDS = 20
 DELAYED = 0.03  # seconds; the kernel delays an acknowledgement for 40 ms
@@ -50,7 +51,8 @@ class Silent(unittest.TestCase):
     def check(self, server):
         for name, form in FORMS.items():
             with self.subTest(form=name):
-                self.assertLess(self.seconds(server, *form), DELAYED)
+                took = self.seconds(server, *form)
+                timing.check(took < DELAYED, "%s took %.3f s" % (name, took))
 
     def test_one_node(self):
         with testlib.Server("-m", "64") as server:
@@ -64,4 +66,4 @@ class Silent(unittest.TestCase):
 
 
 if __name__ == "__main__":
-    unittest.main()
+    timing.run(unittest.main)

@@ -7,11 +7,36 @@ import ssl
 import subprocess
 import sys
 import tempfile
+import time
 import unittest
 
-from testlib import PATIENCE, Connection, Server, ringctl_path, run, skip
+from testlib import PATIENCE, Connection, Server, ringctl_path, run
 
 KEY = ["-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:P-256", "-nodes"]
+BOTH_USES = "extendedKeyUsage=serverAuth,clientAuth"
+LOOPBACK = "subjectAltName=IP:127.0.0.1,DNS:localhost"
+IS_CA = "basicConstraints=critical,CA:TRUE"
+DAY = 86400
+# The first message on the peer port: see cluster/handshake.h.
+PEER_GREETING = b"ringpeer".ljust(48, b"\0")
+CA_CONFIG = """[ca]
+default_ca = own
+[own]
+database = {0}.index
+new_certs_dir = {1}
+certificate = {0}.pem
+private_key = {0}.key
+default_md = sha256
+rand_serial = yes
+unique_subject = no
+policy = any
+[any]
+commonName = supplied
+"""
+
+
+def openssl_time(seconds):
+    return time.strftime("%y%m%d%H%M%SZ", time.gmtime(seconds))
 
 
 class Certificates:
@@ -23,8 +48,6 @@ class Certificates:
 
     def make(self, *names):
         """Has ringctl certify NAMES."""
-        if ringctl_path() is None:
-            skip("ringctl is not built: there is no jansson")
         status, said = run("certs", self.path, *names, program=ringctl_path())
         assert status == 0, said
         # Tests run the server as another user.
@@ -53,6 +76,40 @@ class Certificates:
         self.openssl("x509", "-req", "-in", request, "-CA", self.file("ca.pem"), "-CAkey", self.file("ca.key"), "-days", "-1",
                      "-out", self.file(name + ".pem"))
         os.chmod(self.file(name + ".key"), 0o644)
+
+    def issue(self, name, *extensions, user=None, ca="ca", start=-DAY, end=DAY):
+        """Signs a certificate for USER with CA, valid from START to END seconds from now. Returns its expiry time."""
+        request, config = self.file(name + ".request"), self.write(name + ".extensions", "\n".join(["subjectKeyIdentifier=hash", *extensions]))
+        self.openssl("req", "-new", *KEY, "-keyout", self.file(name + ".key"), "-out", request, "-subj", "/CN=" + (user or name))
+        now = int(time.time())
+        self.openssl_ca(ca, "-batch", "-notext", "-in", request, "-extfile", config, "-out", self.file(name + ".pem"),
+                        "-startdate", openssl_time(now + start), "-enddate", openssl_time(now + end))
+        os.chmod(self.file(name + ".key"), 0o644)
+        return now + end
+
+    def revoke(self, *names, ca="ca", next_update=DAY):
+        """Revokes NAMES, and returns the CRL of CA."""
+        for name in names:
+            self.openssl_ca(ca, "-revoke", self.file(name + ".pem"))
+        self.openssl_ca(ca, "-gencrl", "-out", self.file(ca + ".crl"), "-crl_lastupdate", openssl_time(time.time() - 2 * DAY),
+                        "-crl_nextupdate", openssl_time(time.time() + next_update))
+        return self.read(ca + ".crl")
+
+    def openssl_ca(self, ca, *arguments):
+        open(self.file(ca + ".index"), "ab").close()
+        self.openssl("ca", "-config", self.write(ca + ".config", CA_CONFIG.format(self.file(ca), self.path)), *arguments)
+
+    def read(self, name):
+        with open(self.file(name), encoding="ascii") as f:
+            return f.read()
+
+    def write(self, name, content):
+        """Replaces the file NAME atomically, and returns its path."""
+        with open(self.file("next"), "wb") as f:
+            f.write(content.encode() if isinstance(content, str) else content)
+        os.chmod(self.file("next"), 0o644)
+        os.rename(self.file("next"), self.file(name))
+        return self.file(name)
 
     @staticmethod
     def openssl(*arguments):

@@ -38,6 +38,7 @@ class History:
     def __init__(self, copies=1, misses=False):
         self.copies = copies
         self.misses = misses
+        self.without_quorum = None  # a node that may serve stale reads in this round (--minority=readonly)
         self.round = 0
         self.answers = {}
         self.deleted = []
@@ -55,6 +56,7 @@ class History:
             return [c.line() for _ in keys] == [b"STORED\r\n"] * len(keys) and c.line() == b"WAIT %d\r\n" % self.copies
         testlib.wait_for(made, "keys that are copied")
         self.answers = {key: [] for key in keys}
+        self.without_quorum = None
 
     def summary(self):
         answers = [a for some in self.answers.values() for a in some]
@@ -74,6 +76,7 @@ class History:
         assert not self.wrong, "\n".join(self.wrong[:5])
         lost = []
         for key, answers in self.answers.items():
+            answers = [a for a in answers if a.written or a.node != self.without_quorum]
             check_order(key, answers)
             check_values(key, answers)
             if key.startswith(b"counter"):
@@ -156,7 +159,7 @@ class Client(threading.Thread):
         if self.history.deleted and self.chance.random() < 0.7:
             key = self.chance.choice(self.history.deleted)
             answer = c.ask(b"mg %s c\r\n" % key)
-            if answer.startswith(b"HD"):
+            if answer.startswith(b"HD") and self.node != self.history.without_quorum:
                 self.history.wrong.append("%r is back at node %s: %r" % (key, self.node, answer))
             return
         self.number += 1

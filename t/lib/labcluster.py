@@ -23,7 +23,7 @@ PROBES = b"".join(b"touch probe:%d 0\r\n" % n for n in range(30)) + b"mn\r\n"
 class LabCluster:
     """Three servers in the namespaces of LAB."""
 
-    def __init__(self, lab, replicas, port, secret, log):
+    def __init__(self, lab, replicas, port, secret, log, options):
         self.lab = lab
         self.port = port
         self.copies = replicas + 1
@@ -31,8 +31,8 @@ class LabCluster:
         self.processes = [None] * len(NODES)
         self.probes = []
         peers = ",".join("n%d=%s:%d/%d" % (n, lab.address(n), port, port + 1) for n in NODES)
-        self.options = ["-p", str(port), "-U", "0", "-u", "root", "-m", "64", "-t", "2", "--peer-timeout=300", "--failover=off",
-                        "--read-replicas", "--replicas=%d" % replicas, "--peers=" + peers, "--secret=" + secret]
+        self.options = ["-p", str(port), "-U", "0", "-u", "root", "-m", "64", "-t", "2", "--read-replicas",
+                        "--replicas=%d" % replicas, "--peers=" + peers, "--secret=" + secret, *options]
         for n in NODES:
             self.start(n)
         self.renew_probes()
@@ -61,9 +61,15 @@ class LabCluster:
         return testlib.Connection(testlib.secured(testlib.wait_for(connected, "node %d that serves" % node), self.port))
 
     def linked(self):
-        for c in self.probes:
-            c.send(PROBES)
-        return not any([b"ERROR" in c.until(b"MN\r\n") for c in self.probes])
+        try:
+            for c in self.probes:
+                c.send(PROBES)
+            return not any([b"ERROR" in c.until(b"MN\r\n") for c in self.probes])
+        except (EOFError, ConnectionResetError):
+            # A node drops unsent replies with their connections when its lease ends.
+            assert all(process.poll() is None for process in self.processes), "a node has exited"
+            self.renew_probes()
+            return False
 
     def wait_linked(self):
         testlib.wait_for(self.linked, "links of all workers")
@@ -114,8 +120,10 @@ class LabCluster:
 
 
 @contextlib.contextmanager
-def in_lab(seed, replicas):
-    """A Lab and a LabCluster for each number of REPLICAS, all linked; at the end all must end well."""
+def in_lab(seed, replicas, options=()):
+    """A Lab and a LabCluster for each number of REPLICAS, all linked; at the end all must end well.
+
+    The nodes run with OPTIONS and with --read-replicas, which LabCluster.items() needs."""
     reason = netlab.skip_reason()
     if reason:
         testlib.skip(reason)
@@ -123,7 +131,7 @@ def in_lab(seed, replicas):
     with netlab.Lab(len(NODES), seed) as lab, tempfile.TemporaryFile() as log:
         clusters = []
         try:
-            clusters = [LabCluster(lab, count, 11211 + 10 * count, secret.name, log) for count in replicas]
+            clusters = [LabCluster(lab, count, 11211 + 10 * count, secret.name, log, options) for count in replicas]
             for cluster in clusters:
                 cluster.wait_linked()
             yield lab, clusters

@@ -149,7 +149,8 @@ class Lab:
 
     def rule(self, source, target, **rule):
         """Packets from SOURCE to TARGET (None = all) are dropped and repeated with the probabilities drop and repeat, and
-        arrive delay (ms), and up to jitter (ms) more, later; each rule adds to those that there are."""
+        arrive delay (ms), and up to jitter (ms) more, later; each rule adds to those that there are.
+        TCP connections with a port in the list spare are exempt."""
         self._say(rule=rule, source=source, target=target)
 
     def partition(self, *groups):
@@ -254,6 +255,8 @@ class _Switch:
             return
         self.seen += 1
         rule = self.rules.get((source, target), {})
+        if "spare" in rule and not set(rule["spare"]).isdisjoint(_tcp_ports(packet)):
+            rule = {}
         if self.random.random() < rule.get("drop", 0) or (self.ports and not self.ports.isdisjoint(_tcp_ports(packet))):
             self.dropped += 1
             return

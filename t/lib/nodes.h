@@ -7,11 +7,15 @@
 #include <stdio.h>
 
 #include "cluster/topology.h"
+#include "server/command/await.h"
+#include "server/fanout/fanout.h"
 #include "server/forward/forward.h"
 #include "server/link/link.h"
 #include "server/membership/membership.h"
+#include "server/push/push.h"
 #include "server/replicate/attach.h"
 #include "server/replicate/state.h"
+#include "server/txn/txn.h"
 #include "t/lib/machine.h"
 #include "t/lib/random.h"
 
@@ -43,7 +47,7 @@ struct nodes {
 	unsigned min_replicas; /* of each node; set before nodes_init */
 	unsigned replicas;     /* copies of each key; set before nodes_init */
 	size_t backlog;        /* of each node, in bytes; 0 = as the server has it */
-	uint32_t version;      /* of links that are made from now on; 0 = FRAME_VERSION_MAX */
+	uint32_t version;      /* of links that are made from now on; 0 = FRAME_VERSION_ACCEPTED */
 };
 
 static uint64_t nodes_microseconds;
@@ -117,7 +121,7 @@ adopt(struct nodes *ns, unsigned node, unsigned other, bool outgoing, uint64_t o
 					    : 0, /* new ones compare what they hold */
 	    .key_out = out,
 	    .key_in = in,
-	    .version = ns->version != 0 ? ns->version : FRAME_VERSION_MAX,
+	    .version = ns->version != 0 ? ns->version : FRAME_VERSION_ACCEPTED,
 	};
 	link_adopt(w, start);
 	return newest(w);
@@ -320,6 +324,8 @@ node_turn(struct nodes *ns, unsigned i)
 	struct conn *c;
 
 	w->cluster->now = link_time(w, ns->now);
+	await_wake(w);
+	push_woken(w);
 	forward_turn_end(w);
 	for (unsigned n = 0; n < 1000 && (c = TAILQ_FIRST(&w->turns)) != NULL; n++) {
 		TAILQ_REMOVE(&w->turns, c, turn);
@@ -355,6 +361,8 @@ nodes_turn(struct nodes *ns, uint64_t milliseconds)
 		if (ns->replicas > 0)
 			replicate_on_tick(w);
 		forward_tick(w);
+		txn_tick(w);
+		fanout_tick(w);
 		membership_turn_end(w);
 	}
 }

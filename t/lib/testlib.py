@@ -28,7 +28,9 @@ import tempfile
 import time
 import urllib.parse
 
-SKIPPED = 77
+import timing
+from skips import SKIPPED, skip, skip_part  # noqa: F401
+
 PATIENCE = 60.0
 MORE_ARGS = os.environ.get("RINGCACHED_ARGS", "").split()
 ORACLE_OPTIONS = ["-o", "no_lru_maintainer,no_lru_crawler"]
@@ -36,14 +38,13 @@ IS_ROOT = os.geteuid() == 0
 # Below the ports that the system gives to connections: free when a server starts again.
 PORT_BLOCKS = range(12000, 32000, 100)
 
+# The developer's own connection settings must not reach the ringctl under test.
+for _name in [name for name in os.environ if name.startswith("RINGCTL_")]:
+    del os.environ[_name]
+os.environ["RINGCTL_CONFIG"] = os.devnull
+
 _libc = ctypes.CDLL(None, use_errno=True)
 _PR_SET_PDEATHSIG = 1
-
-
-def skip(why):
-    """Ends the test as skipped."""
-    print("skipped: %s" % why)
-    sys.exit(SKIPPED)
 
 
 def ringcached_path():
@@ -56,10 +57,8 @@ def ringcached_path():
 
 
 def ringctl_path():
-    """The program beside the server, or None where it is not built. With $RINGCACHED_TLS it trusts the servers of these tests."""
+    """The program beside the server. With $RINGCACHED_TLS it trusts the servers of these tests."""
     path = os.path.join(os.path.dirname(ringcached_path()), "ringctl", "ringctl")
-    if not os.access(path, os.X_OK):
-        return None
     return _trusting(path) if SPEAKS_TLS else path
 
 
@@ -85,6 +84,15 @@ def wait_for(condition, what):
         if time.monotonic() > end:
             raise AssertionError("not after %g s: %s" % (PATIENCE, what() if callable(what) else what))
         time.sleep(0.005)
+
+
+def wait_for_reply(ask, expected, what):
+    """Repeats ASK while it returns SERVER_ERROR, as a cluster does during a fault. Any other reply must be EXPECTED."""
+    def answered():
+        reply = ask()
+        assert reply == expected or reply.startswith(b"SERVER_ERROR"), "%s: %r instead of %r" % (what, reply, expected)
+        return reply == expected
+    wait_for(answered, what)
 
 
 def free_ports(count):
@@ -122,6 +130,8 @@ class _Ports:
 
 
 _ports = _Ports()
+# A forked child takes a block of its own, or it would share ports with its siblings.
+os.register_at_fork(after_in_child=lambda: _ports.left.clear())
 
 
 # ---------------------------------------------------------------- TLS
@@ -479,20 +489,24 @@ class Cluster:
     """COUNT nodes that are one cache, with the face of one server: each connection goes to a node of chance."""
 
     def __init__(self, count, options=(), seed=0, named=True, program=None, zones=None):
-        """Without names the nodes are called what clients call them, host:port. They are patient with each other, unless the
-        options say otherwise: the machine may be busy. Nor do they vote, but for those of another PROGRAM: the list of nodes is what
-        the test makes it. ZONES has the zone of each node."""
+        """The nodes run with the product's defaults, except for OPTIONS. A test that needs --failover=off or
+        another timeout passes the option itself, with the reason. If NAMED is false, a node's name is its
+        host:port. ZONES has the zone of each node. PROGRAM replaces the server under test."""
         self.secret = Secret()
         ports = free_ports(2 * count)
         names = ["n%d" % i if named else "127.0.0.1:%d" % ports[2 * i] for i in range(count)]
         self.list = ["%s127.0.0.1:%d/%d%s" % (names[i] + "=" if named else "", ports[2 * i], ports[2 * i + 1], "@" + zones[i] if zones else "")
                      for i in range(count)]
-        common = ["--peers=" + ",".join(self.list), "--secret=" + self.secret.name, "--peer-timeout=60000",
-                  *([] if program else ["--failover=off"]), *options]
+        common = ["--peers=" + ",".join(self.list), "--secret=" + self.secret.name, *options]
         self._hold([Node(ports[2 * i], ["--node=" + names[i], *common], program=program) for i in range(count)], seed)
         self.wait()
-        if count > 2 and "--failover=auto" in options and "--replicas=0" not in options:
+        if count > 2 and self._can_fail_over():
             wait_for(lambda: all(node.votes() for node in self.nodes), "nodes that vote")
+
+    def _can_fail_over(self):
+        """Release 0.1.0 has no automatic failover, and so no such setting."""
+        settings = self.nodes[0].stats("settings")
+        return settings.get("failover", "off") != "off" and settings["replicas"] != "0"
 
     def _hold(self, nodes, seed):
         self.nodes = nodes
@@ -506,11 +520,28 @@ class Cluster:
         return self
 
     def wait(self):
-        """Until each worker of each node has its link to every other node."""
+        """Until every node serves, and answers reads of any key. A replica may be answering them."""
         for node in self.nodes:
             node.wait_serving()
         for node in self.nodes:
             wait_for(lambda: self._all_linked(node), "links of all nodes")
+
+    def wait_linked(self):
+        """Until each worker of each node has its link to every other node."""
+        def linked(node):
+            links = {value for name, value in node.stats("replication").items() if name.endswith(":links")}
+            return links == {node.stats()["threads"]}
+        wait_for(lambda: all(map(linked, self.nodes)), "links of all workers")
+
+    def wait_recovered(self):
+        """Until every node has its keys back and no resync is due. Only then is the next failure a single one."""
+        def recovered():
+            views = [node.stats("cluster") for node in self.nodes]
+            topologies = {view["topology"] for view in views}
+            return len(topologies) == 1 and "~" not in min(topologies) and all(
+                value != "unreachable" and (value == "0" or not name.endswith(":due_us"))
+                for view in views for name, value in view.items())
+        wait_for(recovered, "a cluster that has recovered")
 
     @staticmethod
     def _all_linked(node):
@@ -547,8 +578,6 @@ class Cluster:
 
     def ringctl(self, *arguments):
         """What ringctl prints as JSON, asked at a node that lives."""
-        if ringctl_path() is None:
-            skip("ringctl is not built: there is no jansson")
         node = next(node for node in self.nodes if node.alive())
         done = subprocess.run([ringctl_path(), "-j", "-t", "60000", "-s", "127.0.0.1:%d" % node.port, "-S", self.secret.name, *arguments],
                               stdout=subprocess.PIPE, check=True)
@@ -711,33 +740,6 @@ class Connection:
         self.close()
 
 
-# ---------------------------------------------------------------- nutcracker
-
-def nutcracker_path():
-    return shutil.which("nutcracker") or shutil.which("nutcracker", path="/usr/sbin:/sbin")
-
-
-@contextlib.contextmanager
-def nutcracker(configuration, ports):
-    """The proxy, while the body of the with statement runs: it answers on all PORTS of its CONFIGURATION."""
-    if not nutcracker_path():
-        skip("there is no nutcracker")
-    with tempfile.TemporaryDirectory() as directory:
-        path = os.path.join(directory, "nutcracker.yml")
-        with open(path, "w", encoding="utf-8") as f:
-            f.write(configuration)
-        proxy = subprocess.Popen(
-            [nutcracker_path(), "-c", path, "-s", str(free_ports(1)[0]), "-a", "127.0.0.1", "-m", "16384",
-             "-o", os.path.join(directory, "log")], preexec_fn=die_with_parent)
-        try:
-            for port in ports:
-                wait_for(lambda: listens(port), "nutcracker on its port")
-            yield proxy
-        finally:
-            proxy.kill()
-            proxy.wait()
-
-
 def listens(port):
     try:
         Connection(port).close()
@@ -778,15 +780,16 @@ def tell(stories, arguments, setting, *more):
 def run_again(tests, **environment):
     """Runs the TESTS, each a file below t/ with its options, with more in the ENVIRONMENT. Ends the test where one fails."""
     folder = os.path.join(os.path.dirname(os.path.abspath(__file__)), "..")
-    failed = []
+    failed = {}
     for name, *options in tests:
         begun = time.monotonic()
         status = subprocess.run([sys.executable, os.path.join(folder, name), *options], env=dict(os.environ, **environment), check=False).returncode
         print("%s: %s, %.1f s" % (name, "skipped" if status == SKIPPED else status, time.monotonic() - begun), flush=True)
         if status not in (0, SKIPPED):
-            failed.append(name)
+            failed[name] = status
     if failed:
-        sys.exit("failed with %s: %s" % (environment, ", ".join(failed)))
+        print("failed with %s: %s" % (environment, ", ".join(failed)))
+        sys.exit(timing.TOO_SLOW if set(failed.values()) == {timing.TOO_SLOW} else 1)
 
 
 def seed_from(arguments):

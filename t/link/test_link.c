@@ -405,8 +405,8 @@ test_a_changed_byte_ends_that_link_alone(void **state)
 		struct answer bytes = {0};
 		struct conn *to = NULL;
 
-		link_send(l, FRAME_PING, 7, SLICE_LITERAL("hello"));
-		link_send(l, FRAME_PING, 8, SLICE_LITERAL(""));
+		(void)link_write(l, FRAME_PING, 0, 7, SLICE_LITERAL("hello"));
+		(void)link_write(l, FRAME_PING, 0, 8, SLICE_LITERAL(""));
 		(void)machine_take(l->conn, &bytes, SIZE_MAX);
 		assert_int_equal(bytes.len, 2 * FRAME_HEAD + 5);
 		bytes.bytes[at] ^= (char)(1 << random_below(&ns->r, 8));

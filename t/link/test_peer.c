@@ -7,6 +7,7 @@
 #include <string.h>
 
 #include "server/forward/impl.h"
+#include "server/forward/origin.h"
 #include "server/forward/request.h"
 #include "server/forward/route.h"
 #include "server/replicate/replicate.h"
@@ -140,7 +141,7 @@ key_of(struct scene *s, bool ours, char key[16])
 
 		(void)snprintf(key, 16, "key%u", i);
 		k = store_key(w->store, key, strlen(key));
-		if (route_is_ours(w, &k) == ours)
+		if ((route(w, &k, false) == ROUTE_LOCAL) == ours)
 			return;
 	}
 }
@@ -186,6 +187,65 @@ test_answers_before_half_a_value(void **state)
 	scene_free(s);
 }
 
+/* The primary refuses a write without its lease, and executes the next one with it. */
+static void
+test_a_refused_write_does_not_undo_the_next(void **state)
+{
+	struct scene *s = scene_new();
+	struct conn *c = machine_conn(&s->ns.nodes[0].m);
+	char key[16], line[96];
+	uint64_t first, second;
+
+	(void)state;
+	key_of(s, false, key);
+	/* Writes are pipelined only to a peer that has shown the same epoch. */
+	send_frame(s, &s->outgoing, FRAME_REPLY, FRAME_LAST, 0, SLICE_LITERAL(""));
+	(void)snprintf(line, sizeof(line), "ms %s 3\r\nold\r\nmd %s\r\n", key, key);
+	client_sends(s, c, line);
+	first = receive(s, &s->outgoing, FRAME_COMMAND).id;
+	second = receive(s, &s->outgoing, FRAME_COMMAND).id;
+	send_frame(
+	    s, &s->outgoing, FRAME_REPLY, FRAME_LAST | FRAME_NOT_MINE, first, SLICE_LITERAL(""));
+	client_gets(s, c, "");
+	send_frame(s, &s->outgoing, FRAME_REPLY, FRAME_LAST, second, SLICE_LITERAL("HD\r\n"));
+	client_gets(
+	    s, c, "SERVER_ERROR peer b does not own this key: the cluster is changing\r\nHD\r\n");
+	conn_free(&c);
+	scene_free(s);
+}
+
+/* The primary is silent, so the read is taken back. Then it wakes up, the key moves, and the write
+ * is refused. */
+static void
+test_a_retried_read_stays_behind_its_write(void **state)
+{
+	const struct topology_options options = {
+	    .cluster = SLICE_LITERAL("test"), .epoch = 3, .replicas = 1};
+	struct scene *s = scene_new();
+	struct conn *c = machine_conn(&s->ns.nodes[0].m);
+	char key[16], line[96];
+	struct topology *t;
+	uint64_t write;
+
+	(void)state;
+	key_of(s, false, key);
+	send_frame(s, &s->outgoing, FRAME_REPLY, FRAME_LAST, 0, SLICE_LITERAL(""));
+	(void)snprintf(line, sizeof(line), "ms %s 3\r\nnew\r\nmg %s v\r\n", key, key);
+	client_sends(s, c, line);
+	write = receive(s, &s->outgoing, FRAME_COMMAND).id;
+	for (unsigned i = 0; i < 3; i++)
+		client_gets(s, c, "");
+	send_frame(s, &s->outgoing, FRAME_REPLY, FRAME_LAST, 0, SLICE_LITERAL(""));
+	assert_int_equal(topology_parse(&t, &options, SLICE_LITERAL("a=x:1,b=x:2~")), TOPOLOGY_OK);
+	node_take(&s->ns, 0, t);
+	client_gets(s, c, "");
+	send_frame(
+	    s, &s->outgoing, FRAME_REPLY, FRAME_LAST | FRAME_NOT_MINE, write, SLICE_LITERAL(""));
+	client_gets(s, c, "HD\r\nVA 3\r\nnew\r\n");
+	conn_free(&c);
+	scene_free(s);
+}
+
 static void
 test_acknowledgement_of_half_an_entry(void **state)
 {
@@ -222,6 +282,23 @@ test_commands_of_no_key(void **state)
 		    receive(s, &s->incoming, FRAME_REPLY).flags, FRAME_LAST | FRAME_NOT_MINE);
 	}
 	scene_free(s);
+}
+
+/* An origin that is cut, or names no protocol, ends the link. */
+static void
+test_bad_origins(void **state)
+{
+	const struct slice origins[] = {
+	    SLICE_LITERAL("\0\1"), SLICE_LITERAL("\0\1\5user"), SLICE_LITERAL("\177\1\0mn\r\n")};
+
+	(void)state;
+	for (unsigned i = 0; i < sizeof(origins) / sizeof(origins[0]); i++) {
+		struct scene *s = scene_new();
+
+		send_frame(s, &s->incoming, FRAME_COMMAND, FORWARD_FLAG_ORIGIN, 1, origins[i]);
+		assert_null(s->incoming.conn);
+		scene_free(s);
+	}
 }
 
 static void
@@ -481,8 +558,11 @@ main(void)
 	const struct CMUnitTest tests[] = {
 	    cmocka_unit_test(test_bytes_behind_the_last_key),
 	    cmocka_unit_test(test_answers_before_half_a_value),
+	    cmocka_unit_test(test_a_refused_write_does_not_undo_the_next),
+	    cmocka_unit_test(test_a_retried_read_stays_behind_its_write),
 	    cmocka_unit_test(test_acknowledgement_of_half_an_entry),
 	    cmocka_unit_test(test_commands_of_no_key),
+	    cmocka_unit_test(test_bad_origins),
 	    cmocka_unit_test(test_requests_on_an_outgoing_link),
 	    cmocka_unit_test(test_replies_wait_for_credit),
 	    cmocka_unit_test(test_blocked_replies_are_bounded),

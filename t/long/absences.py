@@ -5,7 +5,7 @@ import os
 import subprocess
 import sys
 
-source = os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "cluster")
+source = os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "replicate")
 for zones in ("aaaaa", "aabbc"):
     status = subprocess.run([sys.executable, os.path.join(source, "absences.py"), "--rounds", "100", "--zones", zones], check=False).returncode
     if status != 0:

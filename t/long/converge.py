@@ -5,5 +5,5 @@ import os
 import subprocess
 import sys
 
-source = os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "cluster")
+source = os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "replicate")
 sys.exit(subprocess.run([sys.executable, os.path.join(source, "converge.py"), "--rounds", "2000"], check=False).returncode)

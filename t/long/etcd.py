@@ -9,4 +9,4 @@ sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), ".."
 from testlib import run_again  # noqa: E402
 
 if __name__ == "__main__":
-    run_again([("cluster/authority.py", "--away", "200"), ("cluster/faults.py", "--rounds", "20")], RINGCACHED_ETCD="1", FAULTS_AWAY="60")
+    run_again([("keeper/authority.py", "--away", "200"), ("keeper/faults.py", "--rounds", "20")], RINGCACHED_ETCD="1", FAULTS_AWAY="60")

@@ -5,5 +5,5 @@ import os
 import subprocess
 import sys
 
-source = os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "cluster")
+source = os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "keeper")
 sys.exit(subprocess.run([sys.executable, os.path.join(source, "faults.py"), "--rounds", "20"], check=False).returncode)

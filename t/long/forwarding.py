@@ -1,12 +1,12 @@
 #!/usr/bin/python3
-"""Forwarding for long: all stories of t/cluster/forward.py with many seeds, and the differential tests through three nodes
+"""Forwarding for long: all stories of t/forward/forward.py with many seeds, and the differential tests through three nodes
 with half a million commands of each protocol."""
 
 import os
 import subprocess
 import sys
 
-HERE = os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "cluster")
+HERE = os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "forward")
 ROUNDS = int(os.environ.get("FORWARD_ROUNDS", "20"))
 
 

@@ -1,45 +1,129 @@
 #!/usr/bin/python3
-"""Nodes that fail over by themselves have faults of all kinds at once, for two hours: in pieces of ten minutes.
+"""Random faults in clusters of real processes, for an hour: no stale value, no lost write, no needless outage.
 
-What was done, and with which seeds, stands in t/long/random_faults.txt of the build directory. Run again, it goes on behind the last piece
-that passed; when all have, it begins anew.
+    random_faults.py [--seconds S] [--seed N] [--only FAULT[,FAULT...]]
+
+Each cluster has a random setup (size, replicas, -e, --state-dir, --minority) and goes through a few
+faults of fault_kinds.py under a light load. The checks:
+
+- No read returns a deleted, overwritten, flushed or expired value, except as t/lib/ledger.py lists.
+- No write that was waited for is lost to a single failure.
+- All keys are writable while a majority of the voters is up and connected.
+- The cluster recovers completely after each fault, and no node crashes.
+
+The seed fixes the setups and the faults, but not their timing. The run goes on after a violation,
+and keeps that cluster's logs. Several runs can share a machine.
 """
 
+import collections
+import itertools
 import os
 import random
-import re
-import subprocess
+import shutil
 import sys
+import tempfile
+import time
 
-PIECES = 12
-ROUNDS = 15  # in each piece, with files of voters and without
-PATH = os.path.join(os.environ.get("RC_BUILDDIR", "."), "t", "long", "random_faults.txt")
+sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "lib"))
+import netlab
+import testlib
+from fault_kinds import FAULTS, FINAL_FAULTS
+from fault_trial import Stuck, Trial
+from faultcluster import FaultCluster, Setup
+
+FAULTS_PER_CLUSTER = 4
+EXAMPLES = 2  # violations of each kind that are printed for one fault
 
 
-def passed():
-    """How many pieces have, by what the file says."""
+def random_setup(chance):
+    return Setup(nodes=chance.choice((3, 3, 5)), replicas=chance.choice((1, 1, 2)), threads=chance.choice((1, 2)),
+                 memory_file=chance.random() < 0.5, state_dir=chance.random() < 0.5, minority=chance.choice(("readonly", "refuse")))
+
+
+def deck(faults, chance):
+    """Yields FAULTS endlessly, each once before any comes again."""
+    while True:
+        yield from chance.sample(faults, len(faults))
+
+
+class Report:
+    def __init__(self):
+        self.faults, self.requests, self.excused, self.violations = (collections.Counter() for _ in range(4))
+
+    def add_fault(self, name, trial, seconds):
+        """Prints the fault's result, and takes the violations out of TRIAL."""
+        violations, trial.violations = trial.violations, []
+        kinds = collections.Counter(violation.kind for violation in violations)
+        self.faults[name] += 1
+        self.violations += kinds
+        print("  %-36s %5.1f s  %s" % (name, seconds, "VIOLATED: " + listing(kinds) if kinds else "ok"))
+        if kinds:
+            examples = [text for kind in kinds for text in [v.text for v in violations if v.kind == kind][:EXAMPLES]]
+            print("".join("      %s\n" % line for line in trial.steps + examples), end="")
+        sys.stdout.flush()
+        return not kinds
+
+    def show(self, seconds):
+        print("ran for %.0f s" % seconds)
+        for label, counts in (("faults", self.faults), ("excused stale reads", self.excused)):
+            print("%s: %d (%s)" % (label, counts.total(), listing(counts)))
+        requests = {kind: self.requests.pop(kind, 0) for kind in ("get", "set", "expire", "delete", "flush_all", "filler")}
+        print("requests: %d (%s)" % (sum(requests.values()), listing(requests)))
+        print("also counted: " + listing(self.requests))
+        print("violations: %d (%s)" % (self.violations.total(), listing(self.violations)))
+
+
+def listing(counts):
+    return ", ".join("%s %d" % pair for pair in sorted(counts.items())) or "none"
+
+
+def run_faults(trial, faults, end, report):
+    """Starts the cluster and runs FAULTS until one causes a violation. Returns whether none did."""
+    trial.start(*trial.nodes)
     try:
-        with open(PATH, encoding="utf-8") as f:
-            return len(re.findall("^passed: piece", f.read(), re.MULTILINE))
-    except FileNotFoundError:
-        return 0
+        trial.settle()
+    except Stuck:
+        return report.add_fault("first start", trial, 0)
+    for fault in faults:
+        begin = time.monotonic()
+        trial.run(fault)
+        if not report.add_fault(fault.__name__, trial, time.monotonic() - begin):
+            return False
+        if fault in FINAL_FAULTS or time.monotonic() > end:
+            break
+    return True
+
+
+def run_cluster(seed, faults, end, report):
+    chance = random.Random(seed)
+    setup, directory = random_setup(chance), tempfile.mkdtemp(prefix="ringcache-faults-")
+    print(setup, flush=True)
+    with FaultCluster(setup, directory, seed) as cluster:
+        trial = Trial(cluster, chance)
+        good = run_faults(trial, faults, end, report)
+    report.requests += trial.counts
+    report.excused += trial.ledger.excused
+    if good:
+        shutil.rmtree(directory, ignore_errors=True)
+    else:
+        print("      logs of the nodes: " + directory)
 
 
 def main():
-    program = os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "cluster", "faults.py")
-    first = passed() % PIECES
-    os.makedirs(os.path.dirname(PATH), exist_ok=True)
-    with open(PATH, "a" if first else "w", encoding="utf-8") as f:
-        for piece in range(first, PIECES):
-            seed = random.SystemRandom().randrange(1 << 32)
-            status = subprocess.run([sys.executable, program, "--only", "anything_at_once", "--rounds", str(ROUNDS), "--seed", str(seed)],
-                                    stdout=f, stderr=f, check=False).returncode
-            word = {0: "passed", 77: "skipped"}.get(status, "FAILED")
-            for out in (f, sys.stdout):
-                print("%s: piece %d of %d, seed %d" % (word, piece + 1, PIECES, seed), file=out, flush=True)
-            if status != 0:
-                print("see %s" % PATH)
-                sys.exit(status)
+    arguments = testlib.arguments_of(__doc__, seconds=3600.0)
+    by_name = {fault.__name__: fault for fault in FAULTS}
+    names = arguments.only.split(",") if arguments.only else list(by_name)
+    if not set(names) <= set(by_name):
+        sys.exit("--only takes these faults: " + ", ".join(by_name))
+    reason = netlab.skip_reason()
+    if reason:
+        testlib.skip(reason)
+    faults = deck([by_name[name] for name in names], random.Random(arguments.chance.random()))
+    report, begin = Report(), time.monotonic()
+    while time.monotonic() < begin + arguments.seconds:
+        run_cluster(arguments.chance.getrandbits(32), itertools.islice(faults, FAULTS_PER_CLUSTER), begin + arguments.seconds, report)
+    report.show(time.monotonic() - begin)
+    sys.exit(1 if report.violations else 0)
 
 
 if __name__ == "__main__":

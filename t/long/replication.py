@@ -6,7 +6,7 @@ import subprocess
 import sys
 
 builddir = os.environ.get("RC_BUILDDIR", ".")
-source = os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "cluster")
+source = os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "replicate")
 environment = dict(os.environ, REPLICATION_ROUNDS="60")
 subprocess.run([os.path.join(builddir, "t/replicate/test_converge")], env=environment, check=True)
 subprocess.run(

@@ -11,7 +11,7 @@ import sys
 import tempfile
 import time
 
-sys.path[:0] = [os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", name) for name in ("lib", "cluster")]
+sys.path[:0] = [os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", name) for name in ("lib", "membership")]
 import growing  # noqa: E402
 import testlib  # noqa: E402
 
@@ -26,7 +26,8 @@ def main():
         options = ["-m", "512", "-t", "2", "--failover=auto", "--replicas=1", "--state-dir=" + directory]
         cluster = testlib.Cluster(NODES, options + ["--peer-timeout=3000"], arguments.seed)
         begun = time.monotonic()
-        growing.hold(cluster, lambda cluster: growing.restarted_under_load(cluster, arguments.chance, arguments.rounds))
+        with cluster:
+            growing.restarted_under_load(cluster, arguments.chance, arguments.rounds)
         print("%.0f s in all" % (time.monotonic() - begun))
 
 

@@ -15,7 +15,7 @@ import sys
 import threading
 import time
 
-sys.path[:0] = [os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", name) for name in ("lib", "cluster")]
+sys.path[:0] = [os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", name) for name in ("lib", "membership")]
 import growing  # noqa: E402
 import testlib  # noqa: E402
 
@@ -126,10 +126,9 @@ def story(cluster, arguments):
 
 def main():
     arguments = testlib.arguments_of(__doc__, items=100000, increments=100000, share=3, strict=0)
-    if testlib.ringctl_path() is None:
-        testlib.skip("ringctl is not built: there is no jansson")
     testlib.PATIENCE = 600.0
-    growing.hold(testlib.Cluster(3, growing.OPTIONS, arguments.seed), lambda cluster: story(cluster, arguments))
+    with testlib.Cluster(3, growing.OPTIONS, arguments.seed) as cluster:
+        story(cluster, arguments)
 
 
 if __name__ == "__main__":

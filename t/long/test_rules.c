@@ -1,5 +1,5 @@
-/* t/long/test_rules.c: the rules of agreement in more orders of events than t/cluster/test_rules.c tries. */
-#include "t/cluster/search.h"
+/* t/long/test_rules.c: the rules of agreement in more orders of events than t/agreement/test_rules.c tries. */
+#include "t/agreement/search.h"
 
 int
 main(int argc, char **argv)

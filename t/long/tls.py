@@ -8,20 +8,19 @@ sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), ".."
 
 from testlib import WITH_TLS, run_again  # noqa: E402
 
-FOLDERS = ("wire", "diff", "exec", "consistency", "clients", "cluster", "hostile")
+FOLDERS = ("wire", "diff", "exec", "stats", "consistency", "clients", "cluster", "link", "replicate", "forward", "keeper", "membership", "hostile")
 LEFT_OUT = {
     "clients/client.py": "a part of tests",
     "clients/steady.py": "a part of tests",
-    "cluster/etcd_client.py": "has no server of ours",
     "cluster/nutcracker.py": "has no server of ours",
-    "cluster/operator_page.py": "types what a page has, which speaks of no TLS",
-    "cluster/tls.py": "says itself who speaks TLS",
     "diff/differ.py": "a part of tests",
     "exec/probes.py": "starts a server under gdb",
     "hostile/hostile.py": "a part of tests",
+    "keeper/etcd_client.py": "has no server of ours",
+    "link/tls.py": "says itself who speaks TLS",
 }
 # They speak to the peer ports themselves, in clear text.
-CLIENTS_ALONE = ("cluster/link.py",)
+CLIENTS_ALONE = ("link/link.py",)
 OPTIONS = {
     "diff/binary.py": ("--commands", "20000"),
     "diff/classic.py": ("--commands", "20000"),

@@ -2,21 +2,31 @@
 #include "t/lib/unit.h"
 
 #include <stdio.h>
+#include <sys/mman.h>
+#include <unistd.h>
 
+#include "server/core/logins.h"
 #include "t/lib/machine.h"
-
-static bool
-knows(void *context, struct slice user, struct slice password)
-{
-	(void)context;
-	return slice_is(user, "bob") && slice_is(password, "secret");
-}
 
 struct fixture {
 	struct machine m;
 	struct conn *c;
 	struct answer answer;
+	char path[64];
 };
+
+static struct logins *
+logins_of_bob(struct fixture *f)
+{
+	const int fd = memfd_create("passwords", MFD_CLOEXEC);
+	struct logins *logins;
+
+	assert_true(dprintf(fd, "bob:secret\n") > 0);
+	(void)snprintf(f->path, sizeof(f->path), "/proc/self/fd/%d", fd);
+	assert_true(logins_new(&logins, LOGINS_AUTH_FILE, f->path));
+	(void)close(fd);
+	return logins;
+}
 
 static int
 set_up(void **state)
@@ -26,7 +36,7 @@ set_up(void **state)
 	if (f == NULL)
 		return -1;
 	machine_init(&f->m, (size_t)64 << 20);
-	f->m.server.hooks.authenticate = knows;
+	f->m.server.logins = logins_of_bob(f);
 	f->m.server.auth_required = true;
 	f->m.server.limits.sasl = true;
 	f->c = machine_conn(&f->m);
@@ -42,6 +52,7 @@ tear_down(void **state)
 	conn_free(&f->c);
 	answer_free(&f->answer);
 	machine_fini(&f->m);
+	logins_free(&f->m.server.logins);
 	free(f);
 	return 0;
 }

@@ -9,6 +9,7 @@
 #include <sysexits.h>
 #include <unistd.h>
 
+#include "server/main/configuration.h"
 #include "server/main/options.h"
 
 #define ARGS_MAX 32
@@ -62,6 +63,7 @@ parse_words(const char *line, const char *end)
 	char name[] = "ringcached";
 	char *argv[ARGS_MAX] = {name};
 	int argc = 1;
+	struct configuration configuration;
 	int saved[2];
 	int fd;
 
@@ -72,7 +74,9 @@ parse_words(const char *line, const char *end)
 	}
 	settings_init(&outcome.settings);
 	fd = capture(saved);
-	outcome.go_on = options_parse(&outcome.settings, argc, argv, &outcome.status);
+	outcome.go_on =
+	    configuration_init(&configuration, &outcome.settings, argc, argv, &outcome.status);
+	configuration_fini(&configuration);
 	release(fd, saved);
 	free(copy);
 }
@@ -204,7 +208,7 @@ test_suboptions(void **state)
 	assert_true(s->strict && s->track_sizes);
 	finish();
 	assert_bad("-o strict=0", EXIT_FAILURE,
-	    "-o strict takes no value, but has \"0\": -o strict turns it on, -o no_strict off\n");
+	    "-o strict does not accept a value (got \"0\"); use -o strict to turn it on or -o no_strict to turn it off\n");
 	assert_bad("-o no_strict=1", EXIT_FAILURE, "Illegal suboption \"no_strict=1\"\n");
 	assert_bad("-o no_hashpower", EXIT_FAILURE, "-o hashpower cannot be turned off\n");
 	assert_bad("-o idle_timeout", EXIT_FAILURE, "Missing idle_timeout argument\n");
@@ -293,9 +297,9 @@ test_units(void **state)
 	finish();
 	assert_bad("-m 1,024", EXIT_FAILURE,
 	    "Invalid value for --memory-limit: \"1,024\" (must be a number of megabytes from 1 to 16777216, or "
-	    "one with k, m or g behind it)\n");
+	    "a size with a k, m or g suffix)\n");
 	assert_bad("-t 4x", EXIT_FAILURE,
-	    "Invalid value for --threads: \"4x\" (must be a whole number from 1 to 250)\n");
+	    "Invalid value for --threads: \"4x\" (must be an integer from 1 to 250)\n");
 }
 
 /* A file that is there keeps its name; a new one has no blanks around it. Blanks inside a name stay. */
@@ -353,7 +357,8 @@ test_refusals(void **state)
 	assert_bad("-t 0", EXIT_FAILURE, "Number of threads must be greater than 0\n");
 	assert_bad("-c 0", EXIT_FAILURE, "Maximum connections must be greater than 0\n");
 	assert_bad("-B x", EX_USAGE,
-	    "Invalid value for binding protocol: x\n -- should be one of auto, binary, or ascii\n");
+	    "Invalid value for binding protocol: x\n -- should be one of auto, binary, or ascii\n"
+	    " -- or resp (only Redis clients), or memcached (no Redis clients)\n");
 	assert_bad("-p 65536", EX_USAGE, "ERROR: Invalid port number 65536.\n");
 	assert_bad("-U 65536", EX_USAGE, "ERROR: Invalid port number 65536.\n");
 	assert_bad("-p x", EX_USAGE, "ERROR: Invalid port number x.\n");
@@ -363,7 +368,7 @@ test_refusals(void **state)
 	    "ERROR: You cannot allow the ASCII protocol while using SASL.\n");
 	assert_bad("-Y f -B auto", EX_USAGE,
 	    "ERROR: You cannot allow the BINARY protocol while using ascii authentication tokens.\n");
-	assert_bad("-S -Y f", EX_USAGE, "-S and -Y contradict each other\n");
+	assert_bad("-S -Y f", EX_USAGE, "-S and -Y cannot be used together\n");
 	assert_bad(
 	    "-Q", EXIT_FAILURE, "ringcached: invalid option -- 'Q'\nIllegal argument \"?\"\n");
 	assert_bad("-p", EXIT_FAILURE,
@@ -390,8 +395,7 @@ test_warnings(void **state)
 	assert_string_equal(outcome.printed, "");
 	finish();
 	assert_good("-v -N 4");
-	assert_string_equal(
-	    outcome.printed, "napi-ids has no effect here: accepted for compatibility\n");
+	assert_string_equal(outcome.printed, "napi-ids is ignored; accepted for compatibility\n");
 	finish();
 }
 

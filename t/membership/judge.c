@@ -1,399 +1,285 @@
-/* t/membership/judge.c: see judge.h. */
+/* t/membership/judge.c: watches the nodes for what the rule's exceptions depend on, and reports
+ * violations. See judge.h. */
 #include "t/membership/judge.h"
 
-#include <inttypes.h>
-#include <limits.h>
 #include <stdarg.h>
 #include <stdio.h>
-#include <stdlib.h>
-#include <string.h>
+#include <unistd.h>
 
-#include "base/assert.h"
+#include "base/number.h"
+#include "cluster/ring.h"
+#include "server/forward/flush_news.h"
 
-/* A client waits so long for an answer. */
-#define PATIENCE (6000 * MILLISECOND)
+/* The cluster waits --recover-wait for nodes that have stopped cleanly with the only copy of a range.
+ * It counts from their last message, shortly before their exit. */
+#define ORDERLY_GRACE (9800 * MILLISECOND)
 
-static bool
-is_counter(unsigned key)
+uint64_t
+judge_now(struct judge *j)
 {
-	return key >= JUDGE_KEYS / 2;
+	j->stamp = j->all->now > j->stamp ? j->all->now : j->stamp + 1;
+	return j->stamp;
 }
 
-/* Returns the version of KEY's item at a node; 0 = it has none. VALUE, which has 16 bytes, gets its value. */
-static uint64_t
-version_at(const struct judge *j, unsigned node, unsigned key, char *value)
+/* ---------------------------------------------------------------- violations */
+
+uint64_t
+judge_peek(const struct judge *j, unsigned node, unsigned key, char *value)
 {
-	struct worker *w = node_worker(&j->all->ns, node);
-	char text[16];
-	struct store_key k =
-	    store_key(w->store, text, (size_t)snprintf(text, sizeof(text), "k%u", key));
+	struct store *store = j->all->nodes[node].m.server.store;
 	struct store_entry entry;
+	struct store_key k;
 	uint64_t version;
 
-	store_enter(w->store, &k, &entry);
+	value[0] = '\0';
+	if (j->all->nodes[node].phase == WHOLE_DOWN)
+		return 0;
+	k = store_key(store, j->keys[key], strlen(j->keys[key]));
+	store_enter(store, &k, &entry);
 	version = entry.found ? entry.view.version : 0;
-	(void)snprintf(value, 16, "%.*s", entry.found ? (int)entry.view.size : 0,
-	    entry.found ? entry.view.value : "");
+	if (entry.found && entry.view.value != NULL)
+		(void)snprintf(value, 16, "%.*s", entry.view.size < 15 ? (int)entry.view.size : 15,
+		    entry.view.value);
 	store_leave(&entry);
 	return version;
 }
 
-static void
-tell_copies(const struct judge *j, unsigned key)
+void
+judge_fail(const struct judge *j, unsigned key, const char *format, ...)
 {
-	for (unsigned i = 0; i < j->all->ns.count; i++) {
-		char value[16];
-		uint64_t version = j->all->nodes[i].runs ? version_at(j, i, key, value) : 0;
-
-		if (version != 0)
-			(void)fprintf(stderr, "k%u at node %u: version %" PRIx64 ", value %s\n",
-			    key, i, version, value);
-	}
-}
-
-static void __attribute__((format(printf, 3, 4), noreturn))
-fail_run(const struct judge *j, unsigned key, const char *format, ...)
-{
+	char text[512], value[16];
 	va_list args;
 
 	va_start(args, format);
-	(void)vfprintf(stderr, format, args);
+	(void)vsnprintf(text, sizeof(text), format, args);
 	va_end(args);
-	(void)fprintf(stderr, "\n");
-	tell_copies(j, key);
-	whole_tell(j->all);
-	panic("at %" PRIu64 " ms: clients saw what they must not", j->all->now / MILLISECOND);
+	whole_print(j->all);
+	if (key < JUDGE_KEYS)
+		write_history_print(&j->history, key);
+	for (unsigned i = 0; key < JUDGE_KEYS && i < j->all->options.count; i++) {
+		uint64_t version = judge_peek(j, i, key, value);
+
+		if (version != 0)
+			(void)fprintf(stderr, "%c has %s, version %" PRIx64 "%s\n", 'a' + i, value,
+			    version, j->nodes[i].keys >> key & 1 ? ", as the primary" : "");
+	}
+	(void)printf("violation at %" PRIu64 " ms: %s\n", j->all->now / MILLISECOND, text);
+	(void)fflush(stdout);
+	_exit(JUDGE_VIOLATION);
 }
 
-/* ---------------------------------------------------------------- what is asked */
+/* ---------------------------------------------------------------- faults */
+
+void
+judge_note_failure(struct judge *j, unsigned failed, enum judge_failure how)
+{
+	j->failed |= failed;
+	j->undrained |= failed;
+	j->disorderly |= how != JUDGE_ORDERLY;
+	write_history_fault(&j->history,
+	    j->disorderly ? (unsigned)__builtin_popcount(j->failed) : 0, how != JUDGE_UNNOTICED,
+	    judge_now(j));
+}
+
+void
+judge_note_lost_votes(struct judge *j)
+{
+	if (__builtin_popcount(j->failed) > 1)
+		write_history_votes_lost(&j->history, (unsigned)__builtin_popcount(j->failed));
+}
+
+void
+judge_note_lost_links(struct judge *j, unsigned nodes)
+{
+	for (unsigned i = 0; i < WHOLE_NODES; i++)
+		if (nodes >> i & 1)
+			j->nodes[i].lost_link = j->all->now;
+}
+
+static void
+on_evicted(void *judge, struct slice key)
+{
+	struct judge *j = judge;
+
+	for (unsigned i = 0; i < JUDGE_KEYS && key.ptr[0] == 'k'; i++)
+		if (slice_equal(key, slice_of_string(j->keys[i])))
+			j->history.evicted[i] = judge_now(j);
+}
+
+/* ---------------------------------------------------------------- watching the nodes */
 
 static uint32_t
-write_new(struct judge *j, unsigned key)
+keys_of(const struct judge *j, const struct topology *t, uint64_t id)
 {
-	if (j->count == j->room) {
-		j->room = j->room == 0 ? 1024 : 2 * j->room;
-		j->writes = realloc(j->writes, j->room * sizeof(j->writes[0]));
-		ASSERT(j->writes != NULL);
+	uint32_t keys = 0;
+
+	for (unsigned key = 0; key < JUDGE_KEYS; key++) {
+		uint16_t owner = map_roles_of(t, j->points[key]).owner;
+
+		if (owner != MAP_NOBODY && topology_node(t, owner)->id == id)
+			keys |= 1u << key;
 	}
-	j->writes[j->count] =
-	    (struct judge_write){.key = key, .begun = j->all->now, .ended = UINT64_MAX};
-	return j->count++;
+	return keys;
+}
+
+/* Under -M, KEYS are handed to the owners by T. An owner that has refused items may lack them. */
+static void
+note_hand_over(struct judge *j, const struct topology *t, uint32_t keys)
+{
+	for (unsigned i = 0; i < j->all->options.count; i++) {
+		const struct whole_node *n = &j->all->nodes[i];
+		struct store_stats stats;
+		uint32_t taken;
+
+		if (n->phase == WHOLE_DOWN)
+			continue;
+		store_stats(n->m.server.store, &stats);
+		taken = stats.no_memory > 0 ? keys & keys_of(j, t, n->id) : 0;
+		for (unsigned key = 0; key < JUDGE_KEYS; key++)
+			if (taken >> key & 1)
+				j->history.evicted[key] = judge_now(j);
+	}
+}
+
+/* NODE has taken the topology T. Nodes that are behind lose the keys that T gives to others. */
+static void
+note_topology(struct judge *j, unsigned node, const struct topology *t)
+{
+	for (unsigned i = 0; i < j->all->options.count; i++) {
+		struct judge_node *n = &j->nodes[i];
+		uint32_t keys;
+
+		if (i != node && n->epoch >= topology_epoch(t))
+			continue;
+		keys = keys_of(j, t, j->all->nodes[i].id);
+		if (n->keys & ~keys)
+			write_history_failover(&j->history, i, n->keys & ~keys, judge_now(j));
+		if (n->answers && j->all->options.no_eviction)
+			note_hand_over(j, t, n->keys & ~keys);
+		if (i == node)
+			n->keys = keys;
+	}
+	j->nodes[node].epoch = topology_epoch(t);
+	j->changed = true;
+}
+
+/* Once every node that answers goes by a topology without the failed nodes, the failover is over. */
+static void
+note_drained(struct judge *j)
+{
+	unsigned drained = 0, owning = 0;
+
+	for (unsigned i = 0; i < j->all->options.count; i++) {
+		for (unsigned k = 0; k < j->all->options.count && j->nodes[i].answers; k++) {
+			const struct topology *t = j->all->nodes[i].cluster->topology;
+			unsigned index;
+
+			if (topology_find_id(t, j->all->nodes[k].id, &index) &&
+			    topology_node(t, index)->eligible)
+				owning |= 1u << k;
+			else
+				drained |= 1u << k;
+		}
+	}
+	j->undrained &= ~(drained & ~owning);
+	if (j->undrained == 0)
+		write_history_decided(&j->history);
+}
+
+static bool
+has_leased_node(const struct judge *j)
+{
+	for (unsigned i = 0; i < j->all->options.count; i++)
+		if (j->nodes[i].answers)
+			return true;
+	return false;
+}
+
+/* Without replicas nobody votes, and a node has no quorum if it reaches less than most nodes. */
+static bool
+reads_without_quorum(const struct judge *j, struct worker *w)
+{
+	const struct whole_options *o = &j->all->options;
+
+	const struct keeper_page *page = w->cluster->cluster->keeper.page;
+
+	/* A paused worker learns of its standing only when it resumes. */
+	return w->cluster->standing == CLUSTER_READS ||
+	    (!o->refuses && w->cluster->votes && page != NULL && load_relaxed(&page->minority)) ||
+	    (o->replicas == 0 && !o->refuses && j->failed != 0 && !flush_has_quorum(w));
 }
 
 static void
-ask(struct judge *j, struct judge_client *client, enum judge_kind kind, unsigned key)
+watch(struct judge *j, unsigned node)
 {
-	char text[128], value[16];
-	int n, size;
+	const struct whole_node *real = &j->all->nodes[node];
+	struct judge_node *n = &j->nodes[node];
+	bool up = real->phase != WHOLE_DOWN;
+	bool same = up && real->cluster->incarnation == n->incarnation;
+	bool answers =
+	    whole_is_running(real) && real->m.worker->cluster->standing == CLUSTER_ANSWERS;
 
-	client->kind =
-	    is_counter(key) && kind != JUDGE_READ && kind != JUDGE_CREATE ? JUDGE_COUNT : kind;
-	client->key = key;
-	client->begun = j->all->now;
-	if (client->kind == JUDGE_WRITE || client->kind == JUDGE_WAIT || client->kind == JUDGE_SYNC)
-		client->value = write_new(j, key);
-	size = snprintf(value, sizeof(value), "%u", client->value);
-	switch (client->kind) {
-	case JUDGE_CREATE:
-		client->value = 0;
-		n = snprintf(text, sizeof(text), "ms k%u 1 Psync=1\r\n0\r\n", key);
-		break;
-	case JUDGE_READ:
-		n = snprintf(text, sizeof(text), "get k%u\r\n", key);
-		break;
-	case JUDGE_WRITE:
-		n = snprintf(text, sizeof(text), "set k%u 0 0 %d\r\n%s\r\n", key, size, value);
-		break;
-	case JUDGE_WAIT:
-		n = snprintf(text, sizeof(text), "set k%u 0 0 %d\r\n%s\r\nwait 1 1000\r\n", key,
-		    size, value);
-		break;
-	case JUDGE_SYNC:
-		n = snprintf(text, sizeof(text), "ms k%u %d Psync=1\r\n%s\r\n", key, size, value);
-		break;
-	default:
-		j->asked[key]++;
-		n = snprintf(text, sizeof(text), "incr k%u 1\r\nwait 1 1000\r\n", key);
-	}
-	client->least = j->acknowledged[key];
-	client->c->asked.len = client->c->answered.len = client->c->at = 0;
-	answer_add(&client->c->asked, text, (size_t)n);
-}
-
-/* ---------------------------------------------------------------- what is answered */
-
-/* The answer is there as a whole: as many lines as the question has, or the end of a get. */
-static bool
-is_whole(const struct judge_client *client, const struct answer *a)
-{
-	unsigned lines = 0,
-		 wanted = client->kind == JUDGE_WAIT || client->kind == JUDGE_COUNT ? 2 : 1;
-
-	for (size_t i = 0; i < a->len; i++)
-		lines += a->bytes[i] == '\n';
-	if (client->kind == JUDGE_READ && a->len > 5 && memcmp(a->bytes, "VALUE", 5) == 0)
-		wanted = 3;
-	return lines >= wanted;
-}
-
-/* When the last waited write has begun that was over before TIME. 0 = there was none. */
-static uint64_t
-last_waited(const struct judge *j, unsigned key, uint64_t time)
-{
-	uint64_t last = 0;
-
-	for (uint32_t i = 0; i < j->count; i++) {
-		const struct judge_write *w = &j->writes[i];
-
-		if (w->key == key && w->waited && w->ended < time && w->begun > last)
-			last = w->begun;
-	}
-	return last;
-}
-
-/* Whether the cluster votes, as far as the node of CLIENT knows. Else any copy answers where the owner is slow, and none is there
- * where an operator has taken the keys from all holders (server/forward/readers.c). */
-static bool
-is_voted(const struct judge *j, const struct judge_client *client)
-{
-	return j->all->nodes[client->c->node].page.rule == KEEPER_VOTES;
-}
-
-static void
-judge_register(const struct judge *j, const struct judge_client *client, const char *text)
-{
-	uint64_t last = is_voted(j, client) ? last_waited(j, client->key, client->begun) : 0;
-	uint32_t value;
-
-	if (text == NULL) {
-		if (last > 0)
-			fail_run(j, client->key,
-			    "k%u is missed at node %u: a waited write of %" PRIu64 " ms is lost",
-			    client->key, client->c->node, last / MILLISECOND);
+	if (n->answers && !(answers && same))
+		write_history_failover(&j->history, node, n->keys, judge_now(j));
+	/* A paused node reaches nobody, and without voters no lease stops it when it resumes. */
+	if (same && answers && !n->answers && j->all->options.replicas == 0 &&
+	    !j->all->options.refuses)
+		n->without_quorum = j->all->now;
+	n->answers = answers;
+	if (!same)
+		n->keys = 0;
+	if (!up)
+		n->lost_link = 0; /* a link of an earlier process excuses nothing */
+	if (!up && !j->disorderly && (j->undrained >> node & 1) &&
+	    j->all->now > n->last_up + ORDERLY_GRACE && has_leased_node(j))
+		judge_note_failure(j, 1u << node, JUDGE_NOTICED);
+	if (!up)
 		return;
-	}
-	value = (uint32_t)strtoul(text, NULL, 10);
-	if (value >= j->count || j->writes[value].key != client->key)
-		fail_run(j, client->key, "k%u is %u, which nobody wrote", client->key, value);
-	if (j->writes[value].ended < last)
-		fail_run(j, client->key,
-		    "k%u is %u at node %u, written from %" PRIu64 " to %" PRIu64
-		    " ms: a waited write has begun at %" PRIu64 " ms, and the read at %" PRIu64
-		    " ms",
-		    client->key, value, client->c->node, j->writes[value].begun / MILLISECOND,
-		    j->writes[value].ended / MILLISECOND, last / MILLISECOND,
-		    client->begun / MILLISECOND);
+	n->last_up = j->all->now;
+	n->incarnation = real->cluster->incarnation;
+	if (!same || topology_epoch(real->cluster->topology) != n->epoch)
+		note_topology(j, node, real->cluster->topology);
+	if (reads_without_quorum(j, real->m.worker))
+		n->without_quorum = j->all->now;
 }
 
 static void
-judge_counter(const struct judge *j, const struct judge_client *client, const char *text)
+trace_item(struct judge *j, unsigned node)
 {
-	uint64_t value = text == NULL ? 0 : strtoull(text, NULL, 10);
+	char value[16];
+	uint64_t version = judge_peek(j, node, j->traced, value);
 
-	if ((value < client->least && is_voted(j, client)) || value > j->asked[client->key])
-		fail_run(j, client->key,
-		    "counter k%u is %" PRIu64 " at node %u: %" PRIu64
-		    " increments had a copy when the client asked, %" PRIu64 " were asked for",
-		    client->key, value, client->c->node, client->least, j->asked[client->key]);
+	if (version != j->versions[node])
+		whole_note(j->all, "    %c has k%u = %s, version %" PRIx64, 'a' + node, j->traced,
+		    version != 0 ? value : "nothing", version);
+	j->versions[node] = version;
 }
 
-static bool
-take_read(struct judge *j, const struct judge_client *client, const char *text)
-{
-	const char *value = strchr(text, '\n');
-
-	if (strncmp(text, "VALUE", 5) != 0 && strncmp(text, "END", 3) != 0) {
-		return false;
-	}
-	value = text[0] == 'V' ? value + 1 : NULL;
-	if (is_counter(client->key))
-		judge_counter(j, client, value);
-	else
-		judge_register(j, client, value);
-	return true;
-}
-
-static bool
-take_write(struct judge *j, const struct judge_client *client, const char *text)
-{
-	struct judge_write *w = &j->writes[client->value];
-
-	if (strncmp(text, "STORED", 6) != 0 && strncmp(text, "HD", 2) != 0)
-		return false;
-	w->ended = j->all->now;
-	w->waited = client->kind == JUDGE_SYNC || strstr(text, "WAIT 1") != NULL ||
-	    strstr(text, "WAIT 2") != NULL;
-	return true;
-}
-
-static bool
-take_count(struct judge *j, const struct judge_client *client, const char *text)
-{
-	if (text[0] < '0' || text[0] > '9') {
-		if (strncmp(text, "NOT_FOUND", 9) == 0)
-			judge_counter(j, client, NULL);
-		return false;
-	}
-	judge_counter(j, client, text);
-	if (strtoull(text, NULL, 10) <= client->least)
-		fail_run(j, client->key, "counter k%u was not higher than before", client->key);
-	if (strstr(text, "WAIT 1") != NULL || strstr(text, "WAIT 2") != NULL)
-		j->acknowledged[client->key]++;
-	return true;
-}
-
-/* Judges the answer. False where it is an error. */
-static bool
-take_answer(struct judge *j, struct judge_client *client)
-{
-	char text[256];
-	const struct answer *a = &client->c->answered;
-	bool good;
-
-	(void)snprintf(text, sizeof(text), "%.*s", (int)a->len, a->bytes);
-	if (j->traced == client->key)
-		(void)fprintf(stderr, "%" PRIu64 " to %" PRIu64 " ms, node %u: %.*s-> %s",
-		    client->begun / MILLISECOND, j->all->now / MILLISECOND, client->c->node,
-		    (int)client->c->asked.len, client->c->asked.bytes, text);
-	j->answers++;
-	if (client->kind == JUDGE_READ)
-		good = take_read(j, client, text);
-	else if (client->kind == JUDGE_COUNT)
-		good = take_count(j, client, text);
-	else
-		good = take_write(j, client, text);
-	j->failures += !good;
-	client->begun = 0;
-	return good;
-}
-
-/* ---------------------------------------------------------------- clients */
-
-static void
-leave(struct judge_client *client)
-{
-	whole_close(client->c);
-	client->c = NULL;
-	client->begun = 0;
-}
-
-static void
-client_run(struct judge *j, struct judge_client *client)
+void
+judge_step(struct judge *j, uint64_t limit)
 {
 	struct whole *a = j->all;
 
-	if (client->c != NULL && client->begun > 0 && is_whole(client, &client->c->answered))
-		(void)take_answer(j, client);
-	if (client->c != NULL &&
-	    (client->c->c == NULL || (client->begun > 0 && a->now - client->begun > PATIENCE))) {
-		j->failures += client->begun > 0;
-		leave(client);
+	whole_step(a, j->due < limit ? j->due : limit);
+	for (unsigned i = 0; i < a->options.count; i++) {
+		watch(j, i);
+		if (j->traced < JUDGE_KEYS)
+			trace_item(j, i);
 	}
-	if (j->rests || client->begun > 0 || random_below(&a->r, 4) > 0)
-		return;
-	if (client->c != NULL && random_below(&a->r, 20) == 0)
-		leave(client);
-	if (client->c == NULL)
-		client->c = whole_connect(a, (unsigned)random_below(&a->r, a->ns.count));
-	if (client->c != NULL)
-		ask(j, client, (enum judge_kind)random_below(&a->r, JUDGE_COUNT),
-		    (unsigned)random_below(&a->r, JUDGE_KEYS));
-}
-
-/* Prints what has changed of the traced key since the last call. */
-static void
-trace_copies(const struct judge *j)
-{
-	static uint64_t versions[NODES_MAX];
-
-	for (unsigned i = 0; i < j->all->ns.count && j->traced != UINT_MAX; i++) {
-		char value[16] = "";
-		uint64_t version = j->all->nodes[i].runs ? version_at(j, i, j->traced, value) : 0;
-
-		if (version != versions[i])
-			(void)fprintf(stderr,
-			    "%" PRIu64 " ms, node %u has version %" PRIx64 ": %s\n",
-			    j->all->now / MILLISECOND, i, version, value);
-		versions[i] = version;
-	}
+	if (j->changed && j->undrained != 0)
+		note_drained(j);
+	j->changed = false;
+	if (a->replied || a->now >= j->due)
+		judge_clients_run(j);
 }
 
 void
 judge_run(struct judge *j, uint64_t milliseconds)
 {
-	for (uint64_t i = 0; i < milliseconds; i++) {
-		whole_run(j->all, 1);
-		trace_copies(j);
-		for (unsigned c = 0; c < JUDGE_CLIENTS; c++)
-			client_run(j, &j->clients[c]);
-	}
-}
+	uint64_t end = j->all->now + milliseconds * MILLISECOND;
 
-/* ---------------------------------------------------------------- when all is healed */
-
-/* Has a client of NODE ask one thing until UNTIL. False where it has no good answer. */
-static bool
-succeeds(struct judge *j, unsigned node, enum judge_kind kind, unsigned key, uint64_t until)
-{
-	struct judge_client client = {.c = whole_connect(j->all, node)};
-	bool good;
-
-	if (client.c == NULL)
-		return false;
-	ask(j, &client, kind, key);
-	while (
-	    client.c->c != NULL && !is_whole(&client, &client.c->answered) && j->all->now < until)
-		judge_run(j, 1);
-	good = is_whole(&client, &client.c->answered) && take_answer(j, &client);
-	whole_close(client.c);
-	return good;
-}
-
-/* Whether as many nodes as there should be have the same item of KEY, and no other one has any. */
-static bool
-is_copied(const struct judge *j, unsigned key)
-{
-	const struct topology *t = j->all->ns.nodes[0].cluster.topology;
-	uint64_t first = 0;
-	unsigned copies = 0;
-
-	for (unsigned i = 0; i < j->all->ns.count; i++) {
-		char value[16];
-		uint64_t version = version_at(j, i, key, value);
-
-		if (version != 0 && first != 0 && version != first)
-			return false;
-		copies += version != 0;
-		first = version != 0 ? version : first;
-	}
-	/* Nodes that are replaced, as an operator's marked ones may be, have one more. */
-	return copies > topology_options(t)->replicas &&
-	    copies <= topology_options(t)->replicas + 1 + topology_replaced(t);
-}
-
-uint64_t
-judge_settle(struct judge *j, uint64_t milliseconds)
-{
-	uint64_t begun = j->all->now, until = begun + milliseconds * MILLISECOND;
-
-	for (unsigned key = 0; key < JUDGE_KEYS; key++)
-		for (unsigned node = 0; node < j->all->ns.count; node++)
-			while (!succeeds(j, node, JUDGE_SYNC, key, until) ||
-			    !succeeds(j, node, JUDGE_READ, key, until)) {
-				if (j->all->now >= until)
-					fail_run(j, key,
-					    "k%u cannot be read and written at node %u", key, node);
-				judge_run(j, 1);
-			}
-	j->rests = true;
-	for (unsigned key = 0; key < JUDGE_KEYS; key++)
-		while (!is_copied(j, key)) {
-			if (j->all->now >= until)
-				fail_run(j, key, "copies are not the same");
-			judge_run(j, 1);
-		}
-	j->rests = false;
-	return (j->all->now - begun) / MILLISECOND;
+	while (j->all->now < end)
+		judge_step(j, end);
 }
 
 /* ---------------------------------------------------------------- life */
@@ -401,20 +287,33 @@ judge_settle(struct judge *j, uint64_t milliseconds)
 void
 judge_begin(struct judge *j, struct whole *a)
 {
-	*j = (struct judge){.all = a, .traced = UINT_MAX};
-	if (getenv("TRACE") != NULL)
-		j->traced = (unsigned)strtoul(getenv("TRACE"), NULL, 10);
-	/* The value 0 is nobody's. */
-	(void)write_new(j, JUDGE_KEYS);
-	j->rests = true;
-	for (unsigned key = JUDGE_KEYS / 2; key < JUDGE_KEYS; key++)
-		while (!succeeds(j, 0, JUDGE_CREATE, key, UINT64_MAX))
-			whole_run(a, 10);
-	j->rests = false;
+	const char *trace = getenv("TRACE");
+	unsigned salt = (unsigned)random_below(&a->r, 100000);
+	uint32_t traced;
+
+	*j = (struct judge){.all = a, .traced = JUDGE_KEYS, .rests = true};
+	if (trace != NULL && number_parse_u32(slice_of_string(trace), &traced))
+		j->traced = traced;
+	write_history_init(&j->history, &a->options);
+	a->evicted = on_evicted;
+	a->context = j;
+	a->keys = j->keys;
+	a->key_count = JUDGE_KEYS;
+	for (unsigned key = 0; key < JUDGE_KEYS; key++) {
+		(void)snprintf(j->keys[key], sizeof(j->keys[key]), "k%u.%u", key, salt);
+		j->points[key] = ring_hash_key(
+		    topology_kind(a->nodes[0].cluster->topology), slice_of_string(j->keys[key]));
+	}
 }
 
 void
 judge_end(struct judge *j)
 {
-	free(j->writes);
+	for (size_t i = 0; i < sizeof(j->clients) / sizeof(j->clients[0]); i++) {
+		whole_disconnect(j->all, &j->clients[i].connection);
+		answer_free(&j->clients[i].connection.request);
+		answer_free(&j->clients[i].connection.reply);
+	}
+	j->all->evicted = NULL;
+	write_history_fini(&j->history);
 }

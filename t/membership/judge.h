@@ -1,65 +1,157 @@
-/* t/membership/judge.h: clients of whole nodes (whole.h), and what they may see. Each asks one thing at a time, of any node.
+/* t/membership/judge.h: the clients of simulated nodes (whole.h). Each has one request under way,
+ * and every reply is judged by the rule of judge_history.h. A violation prints the story of the
+ * simulation and ends the process.
  *
- *	registers   a read returns a value that somebody wrote, and none that was over before a waited write began which was over
- *	            before the read began; a miss neither
- *	counters    are at least as high as the number of increments that were acknowledged with a copy, and not higher than
- *	            the number that was asked for
- *
- * A write without an answer may happen at any time, or never. */
+ * A few clients use the hot keys all the time. The other keys change only when a test asks for
+ * that, so a stale value stays until it is read. The last keys are counters: a counter is never
+ * lower than after an increment that all replicas have confirmed.
+ */
 #ifndef T_MEMBERSHIP_JUDGE_H
 #define T_MEMBERSHIP_JUDGE_H
 
-#include "t/membership/whole.h"
+#include "t/membership/judge_history.h"
 
-#define JUDGE_KEYS    24u /* the first half are registers, the others counters */
-#define JUDGE_CLIENTS 10u
+/* Sets of keys, a bit each. */
+#define JUDGE_ALL      0xffffffu
+#define JUDGE_HOT      0xff0000u
+#define JUDGE_COLD     (JUDGE_ALL & ~JUDGE_HOT)
+#define JUDGE_COUNTERS 0xc00000u
 
-enum judge_kind {
-	JUDGE_READ,
-	JUDGE_WRITE,
-	JUDGE_WAIT, /* a write and `wait 1` */
-	JUDGE_SYNC, /* one with Psync=1 */
-	JUDGE_COUNT,
-	JUDGE_KINDS,
-	JUDGE_CREATE = JUDGE_KINDS /* a counter that is 0 */
+#define JUDGE_BACKGROUND 3u /* clients */
+#define JUDGE_ANY_NODE   WHOLE_NODES
+
+/* The size of a large value. */
+#define JUDGE_LARGE 7000u
+
+/* In a set of failed nodes: failures of the network that are no single node's. */
+#define JUDGE_NETWORK   (1u << WHOLE_NODES)
+#define JUDGE_NETWORK_2 (2u << WHOLE_NODES)
+
+/* The exit status after a violation. */
+#define JUDGE_VIOLATION 3
+
+enum judge_request {
+	JUDGE_GET,
+	JUDGE_SET,        /* with `wait` or Psync */
+	JUDGE_SET_PLAIN,  /* not waited for; under -M a delete, which needs no memory */
+	JUDGE_SET_BRIEF,  /* with a TTL of a second, waited for or not */
+	JUDGE_DELETE,     /* with `wait` or Psync */
+	JUDGE_ANY_CHANGE, /* any set, delete, touch or incr, waited for or not */
+	JUDGE_FLUSH,
+	JUDGE_FILL,
 };
 
-/* A value of a register. */
-struct judge_write {
-	unsigned key;
-	bool waited; /* a copy is acknowledged */
-	uint64_t begun, ended;
+enum judge_failure {
+	JUDGE_ORDERLY,   /* a clean stop that keeps all files: alone, it may lose nothing */
+	JUDGE_NOTICED,   /* a process ends */
+	JUDGE_UNNOTICED, /* a pause, a partition, or a machine that is gone */
 };
 
 struct judge_client {
-	struct whole_client *c;
-	enum judge_kind kind;
+	struct whole_client connection;
+	enum judge_request request;
 	unsigned key;
-	uint64_t begun; /* when it asked; 0 = it has not */
-	uint32_t value; /* that it writes */
-	uint64_t least; /* of a counter: the value that the increment gives at least */
+	uint64_t begun; /* 0 = idle */
+	uint64_t due;   /* when it gives up, or when a background client sends again */
+	uint32_t write; /* the id of its write; that of a flush is the first of JUDGE_KEYS */
+	unsigned sync;  /* N of Psync=N */
+	bool waits;     /* `wait` follows the command */
+	bool replied;   /* the reply to the command is judged */
+	bool succeeded; /* the last request has */
+	uint64_t least; /* of a counter, when the request began */
+};
+
+/* What the judge knows of a node. */
+struct judge_node {
+	bool answers; /* it runs, and has a lease if it needs one */
+	uint64_t epoch, incarnation;
+	uint32_t keys;                      /* of which it is the primary, by its own topology */
+	uint64_t without_quorum, lost_link; /* the last time; 0 = never */
+	uint64_t last_up;
 };
 
 struct judge {
 	struct whole *all;
-	struct judge_client clients[JUDGE_CLIENTS];
-	struct judge_write *writes;
-	uint32_t count, room;
-	uint64_t acknowledged[JUDGE_KEYS], asked[JUDGE_KEYS];
-	uint64_t answers, failures;
-	bool rests;      /* clients ask nothing new */
-	unsigned traced; /* the key of $TRACE, whose answers are printed */
+	struct write_history history;
+	struct judge_node nodes[WHOLE_NODES];
+	unsigned failed;    /* nodes since the cluster last settled, a bit each */
+	unsigned undrained; /* those of them that no topology has drained since */
+	bool changed;       /* a node has taken a topology in this step */
+	bool disorderly;    /* one of the failures was not JUDGE_ORDERLY */
+
+	/* One client for each key, the background clients, and one for flushes and filling. */
+	struct judge_client clients[JUDGE_KEYS + JUDGE_BACKGROUND + 1];
+	uint64_t due, stamp;
+	unsigned large; /* the percentage of values that are large */
+	bool rests;     /* background clients send nothing */
+
+	char keys[JUDGE_KEYS][16];
+	uint32_t points[JUDGE_KEYS];
+	uint64_t counters[JUDGE_KEYS]; /* the highest value that all replicas have confirmed */
+	unsigned increments[JUDGE_KEYS], fillers;
+
+	uint64_t answers, errors;
+	unsigned traced; /* the key of $TRACE */
+	uint64_t versions[WHOLE_NODES];
 };
 
-/* Waits until all nodes of A take clients, and makes the counters. */
+/* ---------------------------------------------------------------- judge.c */
+
 void judge_begin(struct judge *j, struct whole *a);
 void judge_end(struct judge *j);
 
-/* Lets time pass for the nodes and their clients. */
+/* Lets time pass for the nodes and their clients; the second until the next event, or LIMIT. */
 void judge_run(struct judge *j, uint64_t milliseconds);
+void judge_step(struct judge *j, uint64_t limit);
 
-/* All faults are healed: waits until each key can be read and written at each node, and all copies are the same. Fails where that
- * takes longer than MILLISECONDS. Returns how long it took. */
-uint64_t judge_settle(struct judge *j, uint64_t milliseconds);
+/* Reports that the nodes FAILED, a bit each, fail now. */
+void judge_note_failure(struct judge *j, unsigned failed, enum judge_failure how);
+
+/* Reports that a node starts without its voter's state. If several nodes have failed, the cluster
+ * may bootstrap again, and a node that stayed up then drops even its latest items. */
+void judge_note_lost_votes(struct judge *j);
+
+/* Reports that NODES, a bit each, lose a link now. */
+void judge_note_lost_links(struct judge *j, unsigned nodes);
+
+/* Returns the version of KEY's item at a node, or 0. VALUE, of 16 bytes, gets its beginning. */
+uint64_t judge_peek(const struct judge *j, unsigned node, unsigned key, char *value);
+
+/* Returns a time that is later than all that it has returned before. */
+uint64_t judge_now(struct judge *j);
+
+/* Reports a violation that concerns KEY, or no key if that is JUDGE_KEYS. */
+_Noreturn void judge_fail(const struct judge *j, unsigned key, const char *format, ...)
+    __attribute__((format(printf, 3, 4)));
+
+/* ---------------------------------------------------------------- judge_clients.c */
+
+/* Sends a request for each of KEYS through NODE, and does not wait for the replies. */
+void judge_send(struct judge *j, unsigned node, uint32_t keys, enum judge_request request);
+void judge_send_flush(struct judge *j, unsigned node);
+
+/* Sets COUNT other keys to values of SIZE bytes, and waits until that has ended. */
+void judge_fill(struct judge *j, unsigned node, unsigned count, unsigned size);
+
+/* Judges the replies that have arrived, and lets background clients send. */
+void judge_clients_run(struct judge *j);
+
+/* ---------------------------------------------------------------- judge_health.c */
+
+/* Repeats a request for each of KEYS until it has succeeded. Failing for MILLISECONDS is a
+ * violation. */
+void judge_insist(struct judge *j, unsigned node, uint32_t keys, enum judge_request request,
+    unsigned milliseconds);
+
+/* If a majority of the voters is up and connected, the cluster must accept writes within
+ * MILLISECONDS. Returns whether there is such a majority. */
+bool judge_check_writable(struct judge *j, unsigned milliseconds);
+
+/* All faults are healed. The cluster must accept writes, all nodes must get their keys back, and
+ * the replicas must agree. Reads every key. */
+void judge_settle(struct judge *j);
+
+/* The cluster must accept writes so long after a fault has begun or ended. */
+#define JUDGE_WRITABLE_MS 5000u
 
 #endif

@@ -5,7 +5,7 @@
 #include <sys/eventfd.h>
 #include <unistd.h>
 
-#include "cluster/stale.h"
+#include "cluster/agreement/stale.h"
 #include "server/membership/impl.h"
 #include "server/membership/publish.h"
 #include "t/lib/nodes.h"

@@ -59,6 +59,23 @@ the_mark_goes_again_where_it_comes_back(void **state)
 	scene_end(&s);
 }
 
+/* A node that joins before it has settled must not refuse its new keys for STAND_MS. */
+static void
+a_new_node_answers_before_it_has_keys(void **state)
+{
+	struct scene s;
+
+	(void)state;
+	begin(&s);
+	s.thread.settle.state = SETTLE_LEARNS;
+	s.cluster->settled = false;
+	settle_join(&s.thread);
+	assert_false(owns(&s));
+	assert_true(s.cluster->settled);
+	assert_int_equal(s.thread.settle.state, SETTLE_MARKED);
+	scene_end(&s);
+}
+
 /* Others own A's keys: they get the list first, and A takes it when they have. */
 static void
 the_keys_are_released_first(void **state)
@@ -123,6 +140,7 @@ main(void)
 {
 	const struct CMUnitTest tests[] = {
 	    cmocka_unit_test(the_mark_goes_again_where_it_comes_back),
+	    cmocka_unit_test(a_new_node_answers_before_it_has_keys),
 	    cmocka_unit_test(the_keys_are_released_first),
 	    cmocka_unit_test(an_operator_may_mean_the_mark),
 	};

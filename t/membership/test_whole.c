@@ -1,254 +1,369 @@
-/* t/membership/test_whole.c: whole nodes (whole.h) with all that can happen to them, and what clients see of it (judge.h).
+/* t/membership/test_whole.c: runs simulated nodes (whole.h) through faults (faults.h), and judges
+ * what their clients see (judge.h).
  *
- *	test_whole [ROUNDS]
+ *	[SEED=first] [TRACE=key] test_whole [ROUNDS [NAME...]]
  *
- * Each round has a seed of its own, and a process, so that it can be had again by itself.
+ * Round N has the seed SEED + N. It draws the options of a cluster and one fault, or two that follow
+ * each other; two of three faults overlap with another. A NAME is one of these:
+ *
+ *	a family of faults   only the named families happen
+ *	a variant            every round has this option; "no-" in front means that none has
+ *	a scenario           every round plays it instead of random faults
+ *
+ * Without arguments, each scenario is played as well. TRACE prints the logs of the nodes, and with the
+ * number of a key also its requests and items. A round that fails prints its story to stderr, and
+ * the violation and the command that repeats it to stdout.
  */
+#include <ftw.h>
 #include <limits.h>
-#include <stdlib.h>
-#include <string.h>
+#include <malloc.h>
+#include <sys/mman.h>
 #include <sys/personality.h>
+#include <sys/resource.h>
 #include <sys/wait.h>
 #include <unistd.h>
 
-#include "base/log.h"
-#include "t/membership/judge.h"
+#include "t/membership/faults.h"
 
-/* All keys can be read and written so long after the last fault is healed, in milliseconds. */
-#define HEALED 5000u
+#define ROUNDS          100u
+#define SCENARIO_ROUNDS 4u
 
-/* A job takes so long at most: it waits for nodes that are lost. */
-#define JOB_MS 30000u
+/* Rounds that share a process. A failure ends the process, and the next one goes on behind it. */
+#define BATCH 200u
 
-#define ROUNDS 8u
-#define TIMES  5u /* that something happens in a round */
+/* A batch that takes so many seconds of CPU time is in an endless loop. */
+#define BATCH_SECONDS 600u
 
-static struct whole all;
-static struct topology *home; /* the first list, which has all nodes */
-static struct judge judge;
+enum variant {
+	STATE_DIR,
+	MEMORY_FILE,
+	REFUSE,
+	SMALL_MEMORY,
+	NO_EVICTION,
+	REPLICAS_0,
+	REPLICAS_2,
+	N_FAILURES
+};
 
-static unsigned
-any_node(void)
+static const struct {
+	const char *name;
+	unsigned percent; /* of the rounds */
+} variants[] = {
+    [STATE_DIR] = {"state-dir", 60},
+    [MEMORY_FILE] = {"memory-file", 35},
+    [REFUSE] = {"refuse", 50},
+    [SMALL_MEMORY] = {"small-memory", 5},
+    [NO_EVICTION] = {"no-eviction", 4},
+    [REPLICAS_0] = {"replicas-0", 8},
+    [REPLICAS_2] = {"replicas-2", 25},
+    [N_FAILURES] = {"n-failures", 0}, /* a stricter judge: see judge_history.h */
+};
+
+/* What the command line asks for. The sets have a bit for each row of their table. */
+struct plan {
+	unsigned families, always, never;
+	const struct scenario *scenario;
+	char names[512];
+};
+
+/* Shared with the processes that run the rounds. */
+struct totals {
+	uint64_t seed; /* of the round that runs */
+	uint64_t rounds, violations, answers, errors, simulated;
+	uint64_t faults[FAMILIES_MAX], excepted[HISTORY_NO_EXCEPTION];
+};
+
+static struct totals *totals;
+static char directory[128];
+
+/* ---------------------------------------------------------------- a round */
+
+static bool
+draw_variant(const struct plan *p, struct random_state *r, enum variant v)
 {
-	return (unsigned)random_below(&all.r, all.ns.count);
+	bool drawn = random_below(r, 100) < variants[v].percent;
+
+	return (drawn || (p->always >> v & 1)) && !(p->never >> v & 1);
+}
+
+static struct whole_options
+draw_options(const struct plan *p, struct random_state *r)
+{
+	static const unsigned counts[] = {3, 3, 3, 4, 5};
+	struct whole_options o = {.count = counts[random_below(r, 5)]};
+
+	o.replicas = draw_variant(p, r, REPLICAS_2) ? 2 : 1;
+	if (draw_variant(p, r, REPLICAS_0) && !(p->always >> REPLICAS_2 & 1))
+		o.replicas = 0;
+	o.state_dir = draw_variant(p, r, STATE_DIR);
+	o.memory_file = draw_variant(p, r, MEMORY_FILE);
+	o.refuses = draw_variant(p, r, REFUSE);
+	o.no_eviction = draw_variant(p, r, NO_EVICTION);
+	if (draw_variant(p, r, SMALL_MEMORY) || o.no_eviction)
+		o.small_memory = 1 + (unsigned)random_below(r, (1u << o.count) - 1);
+	return o;
+}
+
+/* Returns NULL if the plan has no family that suits. */
+static const struct family *
+draw_family(const struct plan *p, struct round *r, bool overlaps)
+{
+	const struct family *drawn = NULL;
+	unsigned weights = 0;
+
+	for (const struct family *f = families; f->name != NULL; f++) {
+		if ((p->families != 0 && !(p->families >> (f - families) & 1)) ||
+		    (overlaps && !f->overlaps) || (f->needs_votes && r->all.options.replicas == 0))
+			continue;
+		weights += f->weight;
+		if (random_below(&r->all.r, weights) < f->weight)
+			drawn = f;
+	}
+	return drawn;
+}
+
+static void
+play_faults(const struct plan *p, struct round *r)
+{
+	unsigned count = random_below(&r->all.r, 4) == 0 ? 2 : 1;
+	const struct family *f;
+
+	if (r->all.options.small_memory != 0) {
+		act_fill_memory(r, JUDGE_ANY_NODE);
+		r->judge.large = 70;
+	}
+	while (count-- > 0 && (f = draw_family(p, r, false)) != NULL) {
+		r->overlap = random_below(&r->all.r, 3) > 0 ? draw_family(p, r, true) : NULL;
+		fault_happen(r, f);
+		judge_settle(&r->judge);
+	}
 }
 
 static bool
-maybe(void)
+has_bootstrapped(const struct whole *a)
 {
-	return random_below(&all.r, 2) == 0;
+	for (unsigned i = 0; i < a->options.count; i++)
+		if (!a->nodes[i].ready ||
+		    (a->options.replicas > 0 && !votes_rule(a->nodes[i].cluster)))
+			return false;
+	return true;
 }
 
-/* One node ends and starts again. */
+/* Sets all keys. No write may fail because of the first vote. */
 static void
-crash(void)
+bootstrap(struct round *r)
 {
-	unsigned node = any_node();
-
-	whole_kill(&all, node, maybe());
-	judge_run(&judge, random_below(&all.r, 3000));
-	whole_start(&all, node, maybe());
-}
-
-/* Nodes stand still and go on, one at a time. */
-static void
-freeze(void)
-{
-	for (uint64_t n = random_below(&all.r, 3); n < 3; n++) {
-		uint64_t milliseconds = random_below(&all.r, 3000);
-
-		whole_freeze(&all, any_node(), maybe(), (enum whole_part)random_below(&all.r, 3),
-		    milliseconds);
-		judge_run(&judge, milliseconds + random_below(&all.r, 1000));
+	act_await_ready(r, all_nodes(r), JUDGE_WRITABLE_MS);
+	judge_insist(&r->judge, JUDGE_ANY_NODE, JUDGE_HOT, JUDGE_SET_PLAIN, 0);
+	while (!has_bootstrapped(&r->all)) {
+		if (r->all.now > 10 * SECOND)
+			judge_fail(
+			    &r->judge, JUDGE_KEYS, "unsettled: the nodes do not begin to vote");
+		judge_run(&r->judge, 20);
 	}
-}
-
-/* Packets from one node to others are lost, or to it, or both: no link of these goes on. */
-static void
-cut(void)
-{
-	unsigned node = any_node(), ways = 1 + (unsigned)random_below(&all.r, 3);
-	uint64_t milliseconds = random_below(&all.r, 3000);
-	bool whole = maybe();
-
-	for (unsigned i = 0; i < all.ns.count; i++) {
-		if (i == node || (!whole && maybe()))
-			continue;
-		all.cut[node][i] = ways & 1;
-		all.cut[i][node] = ways & 2;
-		all.apart[node][i] = all.apart[i][node] = true;
-		whole_still(&all, node, i, milliseconds);
-	}
-	judge_run(&judge, milliseconds);
-	memset(all.cut, 0, sizeof(all.cut));
-	memset(all.apart, 0, sizeof(all.apart));
-}
-
-/* Keepers hear each other late, twice or not at all, and links break. */
-static void
-disturb(void)
-{
-	all.lost = (unsigned)random_below(&all.r, 30);
-	all.twice = (unsigned)random_below(&all.r, 30);
-	all.delay = random_below(&all.r, 100) * MILLISECOND;
-	for (uint64_t n = random_below(&all.r, 8); n < 8; n++) {
-		whole_break(&all, any_node(), any_node());
-		judge_run(&judge, random_below(&all.r, 500));
-	}
-	all.lost = all.twice = 0;
-	all.delay = MILLISECOND;
-}
-
-/* The node that knows the latest list of all. */
-static struct cluster *
-latest(void)
-{
-	struct cluster *found = &all.ns.nodes[0].cluster;
-
-	for (unsigned i = 1; i < all.ns.count; i++)
-		if (all.nodes[i].runs &&
-		    topology_epoch(all.ns.nodes[i].cluster.topology) >
-			topology_epoch(found->topology))
-			found = &all.ns.nodes[i].cluster;
-	return found;
-}
-
-/* An operator takes the keys from a node, and gives them back: that is asked for until it is so. */
-static void
-mark(void)
-{
-	unsigned node = any_node(), index;
-
-	whole_mark(&all, any_node(), node, false);
-	judge_run(&judge, random_below(&all.r, 2000));
-	do {
-		whole_mark(&all, any_node(), node, true);
-		judge_run(&judge, random_below(&all.r, 200));
-	} while (topology_find_id(latest()->topology, all.nodes[node].id, &index) &&
-	    !topology_node(latest()->topology, index)->eligible);
-}
-
-/* Asks for a job that ends with three nodes or more, with other shares; or with ALL nodes, and the same share of each. */
-static void
-ask_for_job(bool all_nodes)
-{
-	static struct topology_node nodes[TOPOLOGY_NODES_MAX];
-	struct topology_options options = *topology_options(latest()->topology);
-	unsigned count = all.ns.count, first = any_node(), n = 0;
-	struct topology *goal;
-
-	for (unsigned i = 0; i < count; i++) {
-		if (!all_nodes && count - i + n > 3 && maybe())
-			continue;
-		nodes[n] = *topology_node(home, (first + i) % count);
-		nodes[n++].weight = all_nodes || maybe() ? 1 : 2;
-	}
-	options.epoch++;
-	ASSERT(topology_of_nodes(&goal, &options, nodes, n) == TOPOLOGY_OK);
-	whole_ask_for_job(&all, any_node(), topology_encode(goal));
-	topology_free(&goal);
-}
-
-/* Waits until no job runs. */
-static void
-end_job(void)
-{
-	for (unsigned passed = 0; job_board_runs(&latest()->job); passed += 10) {
-		ASSERT(passed < JOB_MS);
-		judge_run(&judge, 10);
-	}
-}
-
-/* Nodes leave and get other shares; one may be lost meanwhile, or the job is cancelled half-way. Then all are there again. */
-static void
-change(void)
-{
-	char body[32];
-
-	ask_for_job(false);
-	judge_run(&judge, random_below(&all.r, 3000));
-	if (maybe())
-		crash();
-	if (maybe()) {
-		(void)snprintf(body, sizeof(body), "cancel %" PRIu64, latest()->job.id);
-		whole_ask_for_job(&all, any_node(), slice_of_string(body));
-	}
-	end_job();
-	do {
-		ask_for_job(true);
-		judge_run(&judge, 1000);
-		end_job();
-	} while (topology_count(latest()->topology) < all.ns.count);
+	judge_insist(&r->judge, JUDGE_ANY_NODE, JUDGE_ALL, JUDGE_SET, JUDGE_WRITABLE_MS);
+	r->judge.rests = false;
+	judge_run(&r->judge, 20 + random_below(&r->all.r, 200));
 }
 
 static void
-run_round(uint64_t seed)
+run_round(const struct plan *p, uint64_t seed)
 {
-	static void (*const faults[])(void) = {crash, freeze, cut, disturb, mark, change};
-	struct random_state r = {seed};
-	unsigned count = 3 + (unsigned)random_below(&r, 3);
-	uint64_t worst = 0;
+	static struct round r;
+	struct random_state random = {seed};
+	struct whole_options o;
 
-	whole_begin(&all, count, 1 + (unsigned)random_below(&r, 2), r);
-	ASSERT(topology_renew(&home, all.ns.nodes[0].cluster.topology, 1) == TOPOLOGY_OK);
-	judge_begin(&judge, &all);
-	if (maybe()) {
-		judge_run(&judge, 3000);
-		/* Clients don't notice that a cluster begins to decide by itself. */
-		ASSERT(judge.failures == 0);
+	random.state = random_next(&random);
+	o = p->scenario != NULL ? p->scenario->options : draw_options(p, &random);
+	/* Few points are quick, and give each round another ring. */
+	o.ring_points = 8 + (unsigned)random_below(&random, 16);
+	o.directory = directory;
+	r.counts = totals->faults;
+	whole_begin(&r.all, &o, random);
+	whole_note(&r.all, "seed %" PRIu64 ": %u nodes, --replicas=%u%s%s%s%s%s", seed, o.count,
+	    o.replicas, o.state_dir ? " --state-dir" : "", o.memory_file ? " -e" : "",
+	    o.refuses ? " --minority=refuse" : "", o.small_memory ? " -m 1" : "",
+	    o.no_eviction ? " -M" : "");
+	judge_begin(&r.judge, &r.all);
+	r.judge.history.n_failures = p->always >> N_FAILURES & 1;
+	bootstrap(&r);
+	if (p->scenario != NULL) {
+		p->scenario->play(&r);
+		judge_settle(&r.judge);
 	} else {
-		judge_run(&judge, random_below(&all.r, 3000));
-		mark();
+		play_faults(p, &r);
 	}
-	while (topology_epoch(all.ns.nodes[0].cluster.topology) == 1)
-		judge_run(&judge, 1);
-	for (unsigned i = 0; i < TIMES; i++) {
-		uint64_t took;
-
-		faults[random_below(&all.r, sizeof(faults) / sizeof(faults[0]))]();
-		took = judge_settle(&judge, HEALED);
-		worst = took > worst ? took : worst;
-	}
-	printf("seed %" PRIu64 ": %u nodes, %" PRIu64 " answers, %" PRIu64
-	       " errors, healed after %" PRIu64 " ms at worst\n",
-	    seed, count, judge.answers, judge.failures, worst);
-	judge_end(&judge);
-	whole_end(&all);
-	topology_free(&home);
+	totals->answers += r.judge.answers;
+	totals->errors += r.judge.errors;
+	totals->simulated += r.all.now;
+	for (unsigned i = 0; i < HISTORY_NO_EXCEPTION; i++)
+		totals->excepted[i] += r.judge.history.excepted[i];
+	judge_end(&r.judge);
+	whole_end(&r.all);
 }
 
-/* Runs it in a process of its own. False where it fails. */
-static bool
-try_round(uint64_t seed)
-{
-	int status = 0;
-	pid_t child;
+/* ---------------------------------------------------------------- many rounds */
 
-	(void)fflush(stdout);
-	if ((child = fork()) == 0) {
-		run_round(seed);
-		exit(EXIT_SUCCESS);
+static _Noreturn void
+run_batch(const struct plan *p, uint64_t first, uint64_t count)
+{
+	const struct rlimit limit = {BATCH_SECONDS, BATCH_SECONDS};
+
+	(void)setrlimit(RLIMIT_CPU, &limit);
+	for (uint64_t i = 0; i < count; i++) {
+		totals->seed = first + i;
+		totals->rounds++;
+		run_round(p, first + i);
 	}
-	if (child > 0 && waitpid(child, &status, 0) == child && status == 0)
-		return true;
-	printf("failed: SEED=%" PRIu64 " test_whole 1 repeats it\n", seed);
-	return false;
+	exit(EXIT_SUCCESS);
+}
+
+static void
+run_rounds(const struct plan *p, uint64_t seed, uint64_t count)
+{
+	while (count > 0) {
+		int status = 0;
+		pid_t child;
+
+		(void)fflush(stdout);
+		if ((child = fork()) == 0)
+			run_batch(p, seed, count < BATCH ? count : BATCH);
+		ASSERT(child > 0 && waitpid(child, &status, 0) == child);
+		if (status != 0) {
+			totals->violations++;
+			printf("%s: SEED=%" PRIu64 " test_whole 1%s\n",
+			    WIFEXITED(status) && WEXITSTATUS(status) == JUDGE_VIOLATION ? "failed"
+											: "crashed",
+			    totals->seed, p->names);
+		}
+		count -= totals->seed + 1 - seed;
+		seed = totals->seed + 1;
+	}
+}
+
+static void
+print_totals(void)
+{
+	static const char *const exceptions[] = {
+#define EXCEPTION(symbol, name) name,
+	    HISTORY_EXCEPTIONS(EXCEPTION)
+#undef EXCEPTION
+	};
+
+	printf("seeds=%" PRIu64 " violations=%" PRIu64 " answers=%" PRIu64 " errors=%" PRIu64
+	       " simulated-seconds=%" PRIu64 " faults:",
+	    totals->rounds, totals->violations, totals->answers, totals->errors,
+	    totals->simulated / SECOND);
+	for (const struct family *f = families; f->name != NULL; f++)
+		printf(" %s=%" PRIu64, f->name, totals->faults[f - families]);
+	printf(" stale-by-exception:");
+	for (unsigned i = 0; i < HISTORY_NO_EXCEPTION; i++)
+		printf(" %s=%" PRIu64, exceptions[i], totals->excepted[i]);
+	printf("\n");
+}
+
+/* ---------------------------------------------------------------- the command line */
+
+/* False if nothing has that name. */
+static bool
+plan_add(struct plan *p, const char *name)
+{
+	const struct plan before = *p;
+	size_t used = strlen(p->names);
+
+	for (const struct family *f = families; f->name != NULL; f++)
+		p->families |= (unsigned)(strcmp(name, f->name) == 0) << (f - families);
+	for (unsigned v = 0; v < sizeof(variants) / sizeof(variants[0]); v++) {
+		p->always |= (unsigned)(strcmp(name, variants[v].name) == 0) << v;
+		if (strncmp(name, "no-", 3) == 0 && strcmp(name + 3, variants[v].name) == 0)
+			p->never |= 1u << v;
+	}
+	for (const struct scenario *s = scenarios; s->name != NULL; s++)
+		if (strcmp(name, s->name) == 0)
+			p->scenario = s;
+	(void)snprintf(p->names + used, sizeof(p->names) - used, " %s", name);
+	return p->families != before.families || p->always != before.always ||
+	    p->never != before.never || p->scenario != before.scenario;
+}
+
+static int
+usage(const char *name)
+{
+	(void)fprintf(stderr, "unknown or repeated name '%s'\nfamilies:", name);
+	for (const struct family *f = families; f->name != NULL; f++)
+		(void)fprintf(stderr, " %s", f->name);
+	(void)fprintf(stderr, "\nvariants, also with no- in front:");
+	for (unsigned v = 0; v < sizeof(variants) / sizeof(variants[0]); v++)
+		(void)fprintf(stderr, " %s", variants[v].name);
+	(void)fprintf(stderr, "\nscenarios:");
+	for (const struct scenario *s = scenarios; s->name != NULL; s++)
+		(void)fprintf(stderr, " %s", s->name);
+	(void)fprintf(stderr, "\n");
+	return 2;
+}
+
+/* The run of `make check`, with the same seeds each time. */
+static void
+run_default(void)
+{
+	const struct plan everything = {0};
+
+	for (const struct scenario *s = scenarios; s->name != NULL; s++) {
+		struct plan p = {0};
+
+		(void)plan_add(&p, s->name);
+		run_rounds(&p, 1, SCENARIO_ROUNDS);
+	}
+	run_rounds(&everything, 1, ROUNDS);
+}
+
+/* ---------------------------------------------------------------- the process */
+
+static void
+make_directory(void)
+{
+	(void)snprintf(directory, sizeof(directory), "%s/test_whole.XXXXXX",
+	    access("/dev/shm", W_OK) == 0 ? "/dev/shm" : "/tmp");
+	ASSERT(mkdtemp(directory) != NULL);
+}
+
+static int
+remove_file(const char *path, const struct stat *info, int kind, struct FTW *place)
+{
+	(void)info;
+	(void)kind;
+	(void)place;
+	return remove(path);
 }
 
 int
 main(int argc, char **argv)
 {
-	unsigned rounds = argc > 1 ? (unsigned)strtoul(argv[1], NULL, 10) : ROUNDS, failed = 0;
-	struct random_state first;
 	int flags = personality(UINT_MAX);
+	struct random_state first;
+	struct plan plan = {0};
 
-	/* Some hashes are of addresses: they are to be the same each time. */
+	/* Some hashes are of addresses, which must be the same each time. */
 	if (flags >= 0 && !(flags & ADDR_NO_RANDOMIZE) &&
 	    personality((unsigned long)flags | ADDR_NO_RANDOMIZE) >= 0)
 		(void)execv("/proc/self/exe", argv);
-	log_set_level(getenv("TRACE") != NULL ? LOG_LEVEL_INFO : LOG_LEVEL_ERROR);
-	random_init(&first);
-	for (unsigned i = 0; i < rounds; i++)
-		failed += !try_round(first.state + i);
-	return failed == 0 ? EXIT_SUCCESS : EXIT_FAILURE;
+	for (int i = 2; i < argc; i++)
+		if (!plan_add(&plan, argv[i]))
+			return usage(argv[i]);
+	/* Nodes that start reuse the memory of those that have ended, without page faults. */
+	(void)mallopt(M_MMAP_THRESHOLD, 32 << 20);
+	(void)mallopt(M_TRIM_THRESHOLD, 1 << 30);
+	totals =
+	    mmap(NULL, sizeof(*totals), PROT_READ | PROT_WRITE, MAP_SHARED | MAP_ANONYMOUS, -1, 0);
+	ASSERT(totals != MAP_FAILED);
+	make_directory();
+	if (argc > 1) {
+		random_init(&first);
+		run_rounds(&plan, first.state, strtoull(argv[1], NULL, 10));
+	} else {
+		run_default();
+	}
+	(void)nftw(directory, remove_file, 4, FTW_DEPTH | FTW_PHYS);
+	print_totals();
+	return totals->violations == 0 ? EXIT_SUCCESS : EXIT_FAILURE;
 }

@@ -1,15 +1,16 @@
-/* t/membership/whole.h: whole nodes in one thread: the real worker, links, forwarding, replication and cluster's thread of each, with
- * the real keeper (server/keeper/process.c) and its agreement. Sockets, clocks and files are played. One seed decides all of it.
+/* t/membership/whole.h: simulates whole nodes in one thread. Each node runs the real start-up,
+ * store, worker, links, forwarding, replication, cluster thread and keeper. Sockets, handshakes,
+ * clocks and the event loop are simulated, and one seed decides everything.
  *
- *	clients --> worker --pipes--> workers of the others     break, stand still, and are made anew
+ *	clients --> worker --links--> other workers     break, stall, and are dialled again
  *	              |  page, turns
- *	            the cluster's thread
- *	              |  a socket pair
- *	            keeper --mail--> keepers of the others      is lost, late, repeated, or cut in one direction
+ *	            cluster thread
+ *	              |  socket pair
+ *	            keeper --mail--> other keepers      is lost, late, repeated, or blocked one way
  *
- * The program is linked with --wrap: what the server asks of clock_gettime, nanosleep, time and getrandom is answered here. So the
- * lease is looked at as the server does it, by the clock of its node. The cluster's thread waits for workers in nanosleep: all
- * but the threads of the other nodes goes on meanwhile.
+ * The program is linked with --wrap (WHOLE_WRAPPED in Makefile.inc) and opens no socket. Time moves
+ * in milliseconds and jumps to the next event. While a cluster thread sleeps, everything except the
+ * other cluster threads goes on.
  */
 #ifndef T_MEMBERSHIP_WHOLE_H
 #define T_MEMBERSHIP_WHOLE_H
@@ -19,30 +20,64 @@
 
 #include "server/keeper/impl.h"
 #include "server/membership/impl.h"
+#include "t/lib/machine.h"
 #include "t/lib/mail.h"
-#include "t/lib/nodes.h"
+#include "t/lib/random.h"
 
-#define MILLISECOND   UINT64_C(1000000)
-#define WHOLE_CLIENTS 32u
-#define WHOLE_PIPES   (2 * NODES_MAX * NODES_MAX)
+#define MILLISECOND UINT64_C(1000000)
+#define SECOND      (1000 * MILLISECOND)
+#define NEVER       UINT64_MAX
 
-struct whole;
+#define WHOLE_NODES       5u
+#define WHOLE_DESCRIPTORS 16u /* per node */
 
-/* One direction of a link between two workers. What was sent arrives also when the sender's end is closed. */
-struct pipe {
-	struct conn *from, *to; /* NULL = closed */
-	struct answer bytes;
-	size_t at;
-	uint64_t still; /* nothing arrives before */
+/* The options with which all nodes are started. */
+struct whole_options {
+	unsigned count, replicas, ring_points;
+	bool state_dir;        /* --state-dir */
+	bool memory_file;      /* -e */
+	bool refuses;          /* --minority=refuse instead of the default */
+	unsigned small_memory; /* the nodes, a bit each, that have -m 1 instead of -m 4 */
+	bool no_eviction;      /* -M */
+	const char *directory; /* holds the memory files */
 };
 
-/* A connection of a client. */
+/* A client connection. The caller owns the struct; a zeroed one is not connected. */
 struct whole_client {
 	struct conn *c; /* NULL = closed */
 	unsigned node;
-	struct answer asked, answered;
-	size_t at; /* so much of ASKED has arrived */
-	bool left; /* the client has gone: when C is closed, another one can have this place */
+	struct answer request, reply;
+	size_t at; /* bytes of REQUEST that have arrived */
+	LIST_ENTRY(whole_client) entry;
+};
+
+/* One end of a link between two workers. Bytes that were sent arrive even if PEER has closed. */
+struct whole_end {
+	struct conn *c;
+	struct whole_end *peer;         /* NULL = closed */
+	unsigned other;                 /* the node of PEER */
+	const struct whole_node *relay; /* NULL = the link is direct */
+	struct answer input;
+	size_t at; /* bytes of INPUT that have arrived */
+	LIST_ENTRY(whole_end) entry;
+};
+
+/* An eventfd, or one end of the socket pair between a server and its keeper. */
+struct whole_descriptor {
+	bool readable, ended;
+	struct whole_descriptor *peer;
+	struct mail *messages;
+};
+
+/* Stands for a struct event, as a node stands for its struct event_base. */
+struct whole_event {
+	struct whole_node *node; /* NULL = no event loop runs it: its owner looks at DUE */
+	int fd;                  /* -1 = only a timer */
+	bool persists, added;
+	uint64_t due, period;
+	event_callback_fn callback;
+	void *argument;
+	LIST_ENTRY(whole_event) entry;
 };
 
 /* What a worker does next. */
@@ -52,96 +87,219 @@ enum whole_part {
 	WHOLE_ANSWERS,  /* sends */
 };
 
+/* The life of a server process, in the order of server/main/main.c. */
+enum whole_phase {
+	WHOLE_DOWN,
+	WHOLE_MEETS,   /* waits for its peers */
+	WHOLE_SETTLES, /* waits for its items */
+	WHOLE_SERVES,
+	WHOLE_LEAVES, /* hands its keys over after SIGTERM, and still serves */
+	WHOLE_DRAINS, /* has no cluster thread, and answers what it has accepted */
+};
+
 struct whole_node {
-	struct keeper_process keeper; /* the first one: the agreement knows it as its context */
+	struct keeper_process keeper; /* first, because the agreement has it as its context */
+	struct keeper_options keeper_options;
 	struct keeper_page page;
+	bool keeper_runs;
+	struct mail *keeper_mail; /* has arrived during a pause */
+	struct whole_event keeper_tick;
+	uint64_t keeper_paused; /* it does nothing before */
+	char *vote_file;        /* NULL = none */
+	size_t vote_file_size;
+
+	/* The machine. */
 	struct whole *all;
 	unsigned index;
-	uint64_t id, clock, rate; /* nanoseconds; the clock is faster by RATE each millisecond */
-	int ends[2]; /* the server's end of its socket to the keeper, and the keeper's */
+	uint64_t id;
+	uint64_t boot, rate; /* the clock begins at BOOT and gains RATE ns each millisecond */
+	uint64_t last_reading;
+	bool machine_is_down;
+	size_t memory;
+	char name[2], memory_file[256];
 
-	bool runs;       /* the process of the server */
-	bool keeps;      /* that of the keeper */
-	uint64_t frozen; /* the server does nothing before */
-	uint64_t stands; /* nor does the keeper */
-	uint64_t begun;
-	bool met, open; /* it has met all others; it takes clients */
+	/* The server process. */
+	enum whole_phase phase;
+	uint64_t phase_began, paused; /* it does nothing before PAUSED */
+	bool ready;                   /* it has told the service manager that it has its items */
+	int leave_fd;
+	struct machine m;
+	struct cluster *cluster;
+	uint64_t maintenance_due;
+	unsigned met; /* a bit for each node with whose present process it has shaken hands */
 
-	/* The worker stands still for STOPS when it comes to that part of a turn; 0 = it does not. */
-	enum whole_part part, stops_at;
-	uint64_t stops;
+	/* Its cluster thread. */
+	struct whole_descriptor descriptors[WHOLE_DESCRIPTORS];
+	unsigned descriptor_count;
+	LIST_HEAD(, whole_event) events;
+	TAILQ_HEAD(, session) sessions;
+	uint64_t thread_due;
 
-	struct membership_thread thread;
-	char offer[TOPOLOGY_TEXT_MAX]; /* a list that an operator has sent */
-	size_t offer_size;             /* 0 = none */
-	char job[TOPOLOGY_TEXT_MAX];   /* what an operator asks for: the body of a frame JOB */
-	size_t job_size;               /* 0 = nothing */
-	char *file;                    /* of the voter; NULL = none */
-	size_t file_size;
+	/* Its worker, which pauses for PAUSE_FOR when it gets to PAUSE_AT. */
+	LIST_HEAD(, whole_end) ends;
+	LIST_HEAD(, whole_client) clients;
+	enum whole_part part, pause_at;
+	uint64_t worker_due, pause_for;
 };
 
 struct whole {
-	struct nodes ns;
-	struct whole_node nodes[NODES_MAX];
+	struct whole_options options;
+	struct whole_node nodes[WHOLE_NODES];
 	struct random_state r;
 	uint64_t now;
-	struct whole_node *asked; /* whose clock is read; NULL = nobody's */
-	struct whole_node *busy;  /* whose cluster's thread waits */
-	struct pipe pipes[WHOLE_PIPES];
-	struct whole_client clients[WHOLE_CLIENTS];
+	struct whole_node *current; /* whose code runs; NULL = the test's */
+	bool sleeping;              /* a cluster thread is in nanosleep */
+	bool replied;               /* a client has got bytes or lost its connection; reset it */
+	uint64_t link_keys;
 
-	/* Faults: parts of a hundred of the mail that are lost and sent twice, the longest delay, and which keepers FROM do not reach
-	 * TO. Workers whose pipes are CUT get no new ones. */
+	/* All keys that clients have used, if the test knows them; KEY_COUNT is 0 otherwise. */
+	char (*keys)[16];
+	unsigned key_count;
+
+	/* Is called for each item that a node evicts. */
+	void (*evicted)(void *context, struct slice key);
+	void *context;
+
+	/* Faults: the percentages of keepers' mail that are lost and repeated, its longest delay,
+	 * and how many rules block packets from one node to another. */
 	struct mail *mail;
 	unsigned lost, twice;
 	uint64_t delay;
-	bool cut[NODES_MAX][NODES_MAX], apart[NODES_MAX][NODES_MAX];
+	unsigned blocked[WHOLE_NODES][WHOLE_NODES];
+	uint64_t blocked_since[WHOLE_NODES][WHOLE_NODES];
+
+	bool traces;         /* events and the nodes' logs go to stderr as they happen */
+	struct answer story; /* the events so far, a line each */
 };
 
-/* Starts COUNT nodes with REPLICAS copies of each key. */
-void whole_begin(struct whole *a, unsigned count, unsigned replicas, struct random_state r);
+/* The simulation that runs; NULL = time and chance are the system's. */
+extern struct whole *world;
+
+/* ---------------------------------------------------------------- whole.c */
+
+/* Starts all nodes. */
+void whole_begin(struct whole *a, const struct whole_options *options, struct random_state r);
 void whole_end(struct whole *a);
 
-/* Lets time pass. */
-void whole_run(struct whole *a, uint64_t milliseconds);
+/* Moves time to the next event, by at least a millisecond and otherwise not beyond LIMIT. */
+void whole_step(struct whole *a, uint64_t limit);
 
-/* The process of a server ends, and its keeper says so; or with MACHINE both are gone. */
-void whole_kill(struct whole *a, unsigned node, bool machine);
+/* Adds a line to the story. */
+void whole_note(struct whole *a, const char *format, ...) __attribute__((format(printf, 2, 3)));
 
-/* The node starts anew, with the file of its voter or without. */
-void whole_start(struct whole *a, unsigned node, bool with_file);
+/* Prints the story and the state of each node. */
+void whole_print(const struct whole *a);
 
-/* The server stands still before it comes to that part of a turn, or with MACHINE also its keeper. */
-void whole_freeze(
+/* Pauses the server when it gets to PART of a turn, and with MACHINE its keeper too. */
+void whole_pause(
     struct whole *a, unsigned node, bool machine, enum whole_part part, uint64_t milliseconds);
 
-/* An operator asks a node for a job, by the BODY of its frame. */
-void whole_ask_for_job(struct whole *a, unsigned node, struct slice body);
+/* Ends a pause early. */
+void whole_resume(struct whole *a, unsigned node);
 
-/* An operator has some nodes, NODE among them, take the list of that with a mark on another one, or without it. */
+/* Adds or removes a rule that drops packets from one node to another. */
+void whole_block(struct whole *a, unsigned from, unsigned to, bool blocked);
+
+/* An operator sends NODE, and some other nodes, a topology that drains or fails back MARKED. */
 void whole_mark(struct whole *a, unsigned node, unsigned marked, bool eligible);
 
-/* Breaks the links between two workers, or has them stand still. */
+/* An operator asks NODE for a job, given as the BODY of its frame. */
+void whole_ask_for_job(struct whole *a, unsigned node, struct slice body);
+
+static inline bool
+whole_is_running(const struct whole_node *n)
+{
+	return n->phase != WHOLE_DOWN && n->all->now >= n->paused;
+}
+
+static inline bool
+whole_is_apart(const struct whole *a, unsigned node, unsigned other)
+{
+	return a->blocked[node][other] > 0 || a->blocked[other][node] > 0;
+}
+
+/* Whether bytes get from NODE to OTHER and back: through RELAY, or directly if that is NULL. */
+static inline bool
+whole_has_path(const struct whole *a, unsigned node, unsigned other, const struct whole_node *relay)
+{
+	if (relay == NULL)
+		return !whole_is_apart(a, node, other);
+	return whole_is_running(relay) && !whole_is_apart(a, node, relay->index) &&
+	    !whole_is_apart(a, relay->index, other);
+}
+
+/* ---------------------------------------------------------------- whole_process.c */
+
+/* Starts a node that is down, with the files that it has. */
+void whole_start(struct whole *a, unsigned node);
+
+/* SIGKILL. The keeper reports it, unless the MACHINE is gone. */
+void whole_kill(struct whole *a, unsigned node, bool machine);
+
+/* SIGTERM. The node is down some steps later. */
+void whole_stop(struct whole *a, unsigned node);
+
+/* Removes the voter's file or the memory file of a node that is down. */
+void whole_lose_vote_file(struct whole *a, unsigned node);
+void whole_lose_memory_file(struct whole *a, unsigned node);
+
+/* Does what the main thread and the maintenance thread have to do now. */
+void whole_process_run(struct whole_node *n);
+
+/* ---------------------------------------------------------------- whole_worker.c */
+
+extern const struct io_driver whole_driver;
+
+/* Connects CLIENT, which is closed. False if the node accepts no client now. */
+bool whole_connect(struct whole *a, unsigned node, struct whole_client *client);
+
+/* Sends the bytes of client->request, and forgets the last reply. */
+void whole_send(struct whole *a, struct whole_client *client);
+
+/* Closes CLIENT. Its node notices when it runs. */
+void whole_disconnect(struct whole *a, struct whole_client *client);
+
+/* Breaks the links between two workers, in the middle of what they carry. */
 void whole_break(struct whole *a, unsigned node, unsigned other);
-void whole_still(struct whole *a, unsigned node, unsigned other, uint64_t milliseconds);
 
-/* Connects a client, which then has asked nothing. NULL where the node takes none. */
-struct whole_client *whole_connect(struct whole *a, unsigned node);
+/* Gives the worker of N a link to OTHER. NULL if the worker refuses it. */
+struct whole_end *whole_adopt(struct whole_node *n, unsigned other, struct link_start *start);
 
-/* The client goes. Its node notices that when it runs. */
-void whole_close(struct whole_client *client);
+/* Whether N has a link to OTHER that works through a relay. */
+bool whole_is_relayed(const struct whole_node *n, unsigned other);
 
-/* Tells of all nodes how they are. */
-void whole_tell(const struct whole *a);
+void whole_worker_run(struct whole_node *n);
+void whole_worker_close_all(struct whole_node *n);
 
-/* ---------------------------------------------------------------- whole_keepers.c, for whole.c */
+/* ---------------------------------------------------------------- whole_sessions.c */
 
-/* The keeper of a node whose server starts, or goes on, or has gone with its machine. */
-void whole_keeper_begin(struct whole_node *n, bool with_file);
+/* Goes on with the handshakes that N has begun. */
+void whole_sessions_run(struct whole_node *n);
+
+/* ---------------------------------------------------------------- whole_keepers.c */
+
+/* Returns when the keeper of N has something to do. */
+uint64_t whole_keeper_due(const struct whole_node *n);
+
 void whole_keeper_run(struct whole_node *n);
 void whole_keeper_end(struct whole_node *n);
 
-/* Keepers take the mail that is due. */
+/* Gives keepers the mail that is due. */
 void whole_deliver(struct whole *a);
+
+/* ---------------------------------------------------------------- whole_system.c */
+
+/* Reads the monotonic clock of N, in nanoseconds. No two readings are equal. */
+uint64_t whole_clock(struct whole_node *n);
+
+/* Makes a descriptor that lasts until N starts again, and finds one by its number. */
+int whole_descriptor_new(struct whole_node *n);
+struct whole_descriptor *whole_descriptor(int fd);
+void whole_descriptors_free(struct whole_node *n);
+
+/* Runs the events of N's cluster thread that are due, and sets n->thread_due. */
+void whole_events_run(struct whole_node *n);
+
+void whole_mail_free(struct mail **list);
 
 #endif

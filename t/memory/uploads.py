@@ -9,12 +9,12 @@ import time
 import unittest
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "lib"))
+import fill  # noqa: E402
 import testlib  # noqa: E402
 
 MIB = 1 << 20
 VALUE = bytes(range(256)) * (4 * MIB // 256)
 OPTIONS = ["-m", "100", "-I", "5m", "-t", "2"]
-FIXED = 40 * MIB  # as in fill.py
 
 
 def text(line):
@@ -116,8 +116,13 @@ def answered(got):
 
 
 class Together(unittest.TestCase):
+    def start(self, *options):
+        server = testlib.Server(*options)
+        self.fixed = fill.fixed_bytes(server.rss())
+        return server
+
     def check_memory(self, server):
-        self.assertLess(server.rss(), 100 * MIB + int(server.stats()["hash_bytes"]) + FIXED)
+        self.assertLess(server.rss(), 100 * MIB + fill.table_bytes(server) + self.fixed)
 
     def check_stored(self, server, keys):
         """Sets KEYS at the same time."""
@@ -127,7 +132,7 @@ class Together(unittest.TestCase):
         uploads.close()
 
     def test_every_form(self):
-        with testlib.Server(*OPTIONS) as server:
+        with self.start(*OPTIONS) as server:
             for number, (name, (request, is_stored, before)) in enumerate(FORMS.items()):
                 keys = [b"%d-%d" % (number, i) for i in range(16)]
                 for key in keys if before else []:
@@ -141,7 +146,7 @@ class Together(unittest.TestCase):
 
     def test_halves(self):
         """30 clients are in the middle of their values before one of them ends."""
-        with testlib.Server(*OPTIONS) as server:
+        with self.start(*OPTIONS) as server:
             keys = [b"%d" % i for i in range(30)]
             uploads = Uploads(server, [text(b"set %s 0 0 %d")(key) for key in keys])
             uploads.push(lambda c: len(c.left) <= len(VALUE) // 2, quiet=0.2)
@@ -155,7 +160,7 @@ class Together(unittest.TestCase):
 
     def test_clients_that_stop(self):
         """They do not hold up the others for ever, wherever in their values they stop."""
-        with testlib.Server(*OPTIONS) as server:
+        with self.start(*OPTIONS) as server:
             stopped = Uploads(server, [text(b"set %s 0 0 %d")(b"stopped%d" % i)[: -1000 - i * 100000] for i in range(30)])
             stopped.push(lambda c: not c.left, quiet=0.2)
             self.check_stored(server, [b"%d" % i for i in range(8)])
@@ -164,7 +169,7 @@ class Together(unittest.TestCase):
             self.check_stored(server, [b"%d" % i for i in range(16)])
 
     def test_crowd_that_stops_at_once(self):
-        with testlib.Server(*OPTIONS) as server:
+        with self.start(*OPTIONS) as server:
             for i in range(500):
                 server.connect().send(b"set crowd%d 0 0 200000\r\nv" % i)
             self.check_stored(server, [b"%d" % i for i in range(8)])
@@ -181,6 +186,7 @@ class Together(unittest.TestCase):
 
     def test_clients_of_a_cluster(self):
         with testlib.Cluster(3, OPTIONS) as cluster:
+            cluster.wait_linked()
             self.check_stored(cluster, [b"%d" % i for i in range(16)])
 
 

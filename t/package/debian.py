@@ -23,12 +23,13 @@ mount --make-rprivate /
 mount --rbind "$0" "$0"
 cd "$0"
 mount -t proc proc proc
+mount --bind -o ro proc/sys proc/sys
 mount -t sysfs -o ro sysfs sys
 mount -t tmpfs tmpfs run
 mount -t tmpfs -o mode=755 tmpfs dev
 for name in null zero full random urandom tty; do
-	: >dev/$name
-	mount --bind /dev/$name dev/$name
+    : >dev/$name
+    mount --bind /dev/$name dev/$name
 done
 mkdir dev/shm dev/pts
 mount -t tmpfs tmpfs dev/shm
@@ -36,12 +37,12 @@ mount -t devpts -o newinstance,ptmxmode=0666 devpts dev/pts
 ln -s pts/ptmx dev/ptmx
 mount -t tmpfs -o mode=755 tmpfs sys/fs/cgroup
 if mount -t cgroup -o none,name=systemd cgroup sys/fs/cgroup/systemd 2>/dev/null || {
-	mkdir sys/fs/cgroup/systemd && mount -t cgroup -o none,name=systemd cgroup sys/fs/cgroup/systemd 2>/dev/null; }; then
-	mkdir -p sys/fs/cgroup/unified
-	mount -t cgroup2 cgroup2 sys/fs/cgroup/unified
+    mkdir sys/fs/cgroup/systemd && mount -t cgroup -o none,name=systemd cgroup sys/fs/cgroup/systemd 2>/dev/null; }; then
+    mkdir -p sys/fs/cgroup/unified
+    mount -t cgroup2 cgroup2 sys/fs/cgroup/unified
 else
-	umount sys/fs/cgroup
-	mount -t cgroup2 cgroup2 sys/fs/cgroup
+    umount sys/fs/cgroup
+    mount -t cgroup2 cgroup2 sys/fs/cgroup
 fi
 export container=test
 exec chroot "$0" "$@"

@@ -58,8 +58,8 @@ def main():
             # The machine's port 11211 may be taken: the network is shared.
             sample = subprocess.run(["dpkg-deb", "--fsys-tarfile", package], stdout=subprocess.PIPE, check=True).stdout
             sample = subprocess.run(["tar", "-xO", "./etc/default/ringcached"], input=sample, stdout=subprocess.PIPE, check=True).stdout
-            options = sample.replace(b'OPTIONS="', b'OPTIONS="-p %d ' % PORT)
-            assert options != sample
+            options = sample + b"RINGCACHE_OPT_PORT=%d\n" % PORT
+            assert b'OPTIONS=""' in sample
             with open(root + "/etc/default/ringcached", "wb") as file:
                 file.write(options)
             print(system.run("dpkg", "--force-confold", "-i", "/new.deb"))
@@ -80,6 +80,13 @@ def story(system):
     system.run("systemctl", "restart", "ringcached")
     assert ask(b"get fruit\r\n") == b"VALUE fruit 7 5\r\n", "gone with a restart"
 
+    # A reload applies the file, and fails if the file has an error.
+    assert "is valid" in system.run("ringcached", "--config=/etc/ringcached.conf", "--check-config")
+    system.run("sh", "-c", "echo disable-flush-all >>/etc/ringcached.conf && systemctl reload ringcached")
+    debian.wait_for(lambda: "changed disable-flush-all" in system.run("journalctl", "-u", "ringcached"), "the reload")
+    system.run("sh", "-c", "echo nonsense >>/etc/ringcached.conf && ! systemctl reload ringcached && sed -i /nonsense/d /etc/ringcached.conf")
+    assert b"ERROR" in ask(b"flush_all\r\n")
+
     # An upgrade runs the same scripts as the package of today installed over itself.
     system.run("dpkg", "--force-confold", "-i", "/new.deb")
     debian.wait_for(lambda: ask(b"version\r\n").startswith(b"VERSION"), "the server after the upgrade")
@@ -87,13 +94,21 @@ def story(system):
 
     # The manual pages, and a server that stays down once it is stopped.
     listing = system.run("dpkg", "-L", "ringcached")
-    for name in ("ringcached.1", "ringctl.1", "ringbench.1", "ringcached.service", "sysusers.d"):
+    for name in ("ringcached.1", "ringctl.1", "ringbench.1", "ringcached.service", "sysusers.d", "bash-completion/completions/ringctl"):
         assert name in listing, name
     system.run("systemctl", "stop", "ringcached")
     time.sleep(0.5)
     assert system.run("systemctl", "is-active", "ringcached", check=False).strip() == "inactive"
     system.run("systemctl", "start", "ringcached")
     assert ask(b"get fruit\r\n") == b"VALUE fruit 7 5\r\n", "gone with a stop and a start"
+
+    # The sample's data directory is writable under the unit, and its journal survives a crash.
+    system.run("sed", "-i", "/^memory-file/d; s/^#data-dir/data-dir/; s/^#sync .*/sync always/", "/etc/ringcached.conf")
+    system.run("systemctl", "restart", "ringcached")
+    assert ask(b"set berry 0 0 3\r\nred\r\n") == b"STORED\r\n"
+    system.run("systemctl", "kill", "--signal=KILL", "ringcached")
+    debian.wait_for(lambda: system.run("systemctl", "show", "--value", "-p", "NRestarts", "ringcached").strip() == "1", "a restart")
+    debian.wait_for(lambda: ask(b"get berry\r\n") == b"VALUE berry 0 3\r\n", "the item after a crash")
 
 
 main()

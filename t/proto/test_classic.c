@@ -405,6 +405,8 @@ administration_of_eviction(void **state)
 	    ROW("watch mutations deletions\r\n", "WATCH mutations deletions #18"),
 	    ROW("watch fetchers bogus\r\n", "WATCH fetchers bogus #0"),
 	    ROW("refresh_certs\r\n", "REFRESH_CERTS"),
+	    ROW("warm resume all\r\n", "WARM_RESUME all"),
+	    ROW("warm resume\r\n", "!ERROR"),
 	    ROW("extstore item_size 5\r\n", "!ERROR"),
 	};
 

@@ -97,6 +97,8 @@ agree(struct slice bytes)
 		assert_int_equal(command.rest.len, 0);
 	used = plain_mg(p, end, &key);
 	agrees_text(window, used, key, OP_MG);
+	if (used > 0)
+		assert_true(end - (key.ptr + key.len) >= PLAIN_MG_TAIL);
 	agrees_keys(window);
 	agrees_set(window);
 	agrees_binary(window);

@@ -42,7 +42,7 @@ struct sim_link {
 	struct sim_side side[2];
 };
 
-/* The topologies that ended before a walk over the store did, as in cluster/stale.h. */
+/* The topologies that ended before a walk over the store did, as in cluster/agreement/stale.h. */
 struct sim_stale_ownership {
 	unsigned count, self, nodes, copies;
 	unsigned shifts[SIM_STALE];
@@ -67,7 +67,6 @@ struct sim {
 	unsigned min_replicas;
 	struct sim_node nodes[SIM_NODES];
 	struct sim_link links[SIM_LINKS];
-	struct ring_hash *hash;
 	struct random_state chance;
 	uint64_t incarnations;
 	unsigned shift; /* by how many nodes all keys have moved, in the last topology */
@@ -149,7 +148,7 @@ sim_holders(const void *topology, uint32_t point, uint16_t *holders, unsigned wa
 static inline unsigned
 sim_primary(struct sim *sim, struct slice key)
 {
-	return (ring_hash_key(sim->hash, key) + sim->shift) % sim->count;
+	return (ring_hash_key(RING_NATIVE, key) + sim->shift) % sim->count;
 }
 
 static inline bool
@@ -162,7 +161,7 @@ sim_holds(struct sim *sim, struct slice key, unsigned node)
 static inline bool
 sim_is_primary(struct sim *sim, struct slice key, unsigned node)
 {
-	return (ring_hash_key(sim->hash, key) + sim->nodes[node].shift) % sim->count == node;
+	return (ring_hash_key(RING_NATIVE, key) + sim->nodes[node].shift) % sim->count == node;
 }
 
 /* Nodes that give versions at the same time have different lanes, in each topology others. */
@@ -246,7 +245,7 @@ sim_greet(struct store *a, struct store *b)
 
 	store_seqno_raise(a, high);
 	if (flushed > store_flushed(a))
-		store_flush_seqno(a, flushed);
+		store_flush_seqno(a, flushed, STORE_FROM_PEER);
 }
 
 static inline void
@@ -301,7 +300,6 @@ sim_start(struct sim *sim)
 	sim_epoch = 1;
 	memset(sim_same, 0, sizeof(sim_same));
 	sim_fullness.state = random_next(&sim->chance);
-	assert_int_equal(ring_hash_new(&sim->hash, RING_NATIVE), RING_OK);
 	for (unsigned i = 0; i < sim->count; i++)
 		sim_node_start(sim, i);
 	for (unsigned from = 0; from < sim->count; from++) {
@@ -325,7 +323,6 @@ sim_stop(struct sim *sim)
 			sim_link_down(sim, &sim->links[i]);
 	for (unsigned i = 0; i < sim->count; i++)
 		sim_node_stop(sim, i);
-	ring_hash_free(&sim->hash);
 }
 
 static inline bool

@@ -137,7 +137,7 @@ do_flush(struct load *l)
 		if (store_seqno(sim->nodes[i].store) > highest)
 			highest = store_seqno(sim->nodes[i].store);
 	for (unsigned i = 0; i < sim->count; i++)
-		store_flush_seqno(sim->nodes[i].store, highest + 1);
+		store_flush_seqno(sim->nodes[i].store, highest + 1, STORE_FROM_PEER);
 	for (unsigned i = 0; i < KEYS; i++)
 		l->wanted[i].there = false;
 }

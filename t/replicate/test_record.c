@@ -19,6 +19,8 @@ some(struct random_state *r, char *key)
 	    .stamp = random_below(r, STORE_SEQNO_MAX),
 	    .version = random_next(r) >> 1,
 	    .expiry = (int64_t)random_below(r, 1u << 31),
+	    .in_ms = random_below(r, 2),
+	    .sent = (uint32_t)random_next(r),
 	    .flags = (uint32_t)random_next(r)};
 
 	for (size_t i = 0; i < record.key.len; i++)
@@ -58,6 +60,7 @@ come_back(void **state)
 		assert_true(slice_equal(out.key, in.key));
 		assert_true(out.seqno == in.seqno && out.stamp == in.stamp);
 		assert_true(out.version == in.version && out.expiry == in.expiry);
+		assert_true(out.in_ms == in.in_ms && out.sent == in.sent);
 		assert_true(out.marks == in.marks && out.flags == in.flags);
 		assert_true(out.size == in.size && out.offset == in.offset);
 		assert_int_equal(out.value.len, in.value.len);

@@ -5,7 +5,7 @@
 #include "cluster/ring.h"
 #include "server/replicate/anti_entropy.h"
 #include "server/replicate/placement.h"
-#include "t/replicate/keys.h"
+#include "t/replicate/steps.h"
 
 /* What a node has under NAME, as a command would find it there. */
 static struct found
@@ -18,37 +18,6 @@ ask(struct sim *sim, unsigned node, struct slice name)
 	replicate_worker_enter(n->workers[1]);
 	replicate_remove_if_stale(n->workers[1], &key);
 	return look(sim, node, name, value);
-}
-
-static void
-put_by(struct sim *sim, unsigned node, unsigned worker, struct slice name, uint32_t flags)
-{
-	struct store *st = sim->nodes[node].store;
-	struct store_key key = store_key(st, name.ptr, name.len);
-	struct store_head head = {.size = 5, .flags = flags};
-	struct store_put how = {.mode = STORE_SET};
-	struct store_pending pending;
-	uint64_t version;
-
-	replicate_worker_enter(sim->nodes[node].workers[worker]);
-	assert_int_equal(store_offer(st, &pending, &key, &head, "value"), STORE_OK);
-	assert_int_equal(store_put(st, &key, &pending, &how, &version), STORE_OK);
-}
-
-static void
-put(struct sim *sim, unsigned node, struct slice name, uint32_t flags)
-{
-	put_by(sim, node, 0, name, flags);
-}
-
-static struct slice
-name_of_primary(struct sim *sim, unsigned node, char *name)
-{
-	unsigned n = 0;
-
-	while (sim_primary(sim, name_of(n, name)) != node)
-		n++;
-	return name_of(n, name);
 }
 
 /* Primaries that have the last topology have the items of the last change (FLAGS 2,
@@ -114,15 +83,6 @@ with_keys_that_come_back(void **state)
 		nothing_is_old(&sim);
 		sim_stop(&sim);
 	}
-}
-
-/* Starts the nodes of SIM, and waits until they are quiet. */
-static void
-sim_begin(struct sim *sim)
-{
-	random_init(&sim->chance);
-	sim_start(sim);
-	assert_true(sim_settle(sim));
 }
 
 /* The primary has acknowledged a change and sent it. Before it arrives, all nodes take a topology
@@ -407,20 +367,6 @@ with_a_round_between_ticks(void **state)
 	sim_stop(&sim);
 }
 
-/* Worker 0 of node FROM ends its turn, and its frames arrive at node TO. */
-static void
-arrive(struct sim *sim, unsigned from, unsigned to)
-{
-	sim_turn(sim, from, 0);
-	for (unsigned i = 0; i < SIM_LINKS; i++) {
-		struct sim_link *link = &sim->links[i];
-
-		while (link->used && link->side[0].node == from && link->side[1].node == to &&
-		    link->side[0].worker == 0 && sim_deliver(sim, link, 0))
-			;
-	}
-}
-
 /* Changes that are not for a peer count as acknowledged, also those behind the last acknowledgement. */
 static void
 with_changes_for_others(void **state)
@@ -476,64 +422,31 @@ with_two_primaries(void **state)
 	sim_stop(&sim);
 }
 
-/* The changes of node FROM's worker 0 arrive at node TO, and the acknowledgement comes back. */
+/* Every node holds every key. One has an unsent write, and skips the topology that moves its keys.
+ * It must not send that write as if it were still the primary. */
 static void
-copy_to(struct sim *sim, unsigned from, unsigned to)
+with_a_skipped_topology(void **state)
 {
-	arrive(sim, from, to);
-	for (unsigned w = 0; w < SIM_WORKERS; w++)
-		sim_turn(sim, to, w);
-	for (unsigned i = 0; i < SIM_LINKS; i++) {
-		struct sim_link *link = &sim->links[i];
-
-		while (link->used && link->side[0].node == from && link->side[1].node == to &&
-		    sim_deliver(sim, link, 1))
-			;
-	}
-}
-
-/* A wait for a change of node 0, for whose keys node 1 answers next, then node 2: on how many replicas it is when TO has it. */
-static unsigned
-copied_after(struct sim *sim, const unsigned *to, unsigned count)
-{
-	struct replicate_worker *w = sim->nodes[0].workers[0];
-	uint64_t since = replicate_position(w);
-	struct replicate_wait wait;
-	char name[NAME_ROOM];
-	bool done;
-	unsigned acked;
-
-	replicate_worker_enter(w);
-	replicate_track_writer(w, 7);
-	put(sim, 0, name_of_primary(sim, 0, name), 1);
-	replicate_wait_begin(w, &wait, 7, 1, since);
-	for (unsigned i = 0; i < count; i++)
-		copy_to(sim, 0, to[i]);
-	replicate_worker_enter(w);
-	done = replicate_wait_done(w, &wait);
-	acked = replicate_wait_end(w, &wait);
-	assert_int_equal(done, acked > 0);
-	assert_true(sim_settle(sim));
-	return acked;
-}
-
-/* Replicas count from the successor on. One that the topology marks is the last to answer, and in nobody's way. */
-static void
-with_a_successor_that_lacks_the_change(void **state)
-{
-	static const bool marked[SIM_NODES] = {false, true, false};
 	struct sim sim = {.count = 3, .copies = 2, .memory = 16u << 20, .backlog = 1 << 16};
+	char name[NAME_ROOM];
+	struct slice key;
 
 	(void)state;
 	sim_begin(&sim);
-	assert_int_equal(copied_after(&sim, (unsigned[]){2}, 1), 0);
-	assert_int_equal(copied_after(&sim, (unsigned[]){1}, 1), 1);
-	assert_int_equal(copied_after(&sim, (unsigned[]){2, 1}, 2), 2);
-	sim.nodes[0].placement.last = marked;
-	replicate_worker_enter(sim.nodes[0].workers[0]);
-	replicate_set_placement(sim.nodes[0].workers[0], &sim.nodes[0].placement);
-	assert_int_equal(copied_after(&sim, (unsigned[]){1}, 1), 0);
-	assert_int_equal(copied_after(&sim, (unsigned[]){2}, 1), 1);
+	key = name_of_primary(&sim, 0, name);
+	put(&sim, 0, key, 1);
+	sim.shift++;
+	sim_same[++sim_epoch] = false;
+	for (unsigned i = 1; i < sim.count; i++)
+		sim_take_topology(&sim, i);
+	/* The node knows the skipped topology from its peers' history, but its workers never take it. */
+	sim.nodes[0].placement.epoch = sim_epoch;
+	sim.nodes[0].placement.own_since = sim_epoch;
+	sim_same[++sim_epoch] = true;
+	for (unsigned i = 0; i < sim.count; i++)
+		sim_take_topology(&sim, i);
+	copy_to(&sim, 0, 1);
+	assert_false(ask(&sim, 1, key).there);
 	sim_stop(&sim);
 }
 
@@ -667,20 +580,16 @@ points_are_remembered(void **state)
 	placement = sim.nodes[0].placement;
 	replicate_worker_enter(w);
 	for (unsigned kind = 0; kind < 2; kind++) {
-		struct ring_hash *hash;
-
 		placement.kind = kind == 0 ? placement.kind : RING_KETAMA100;
 		replicate_set_placement(w, &placement);
-		assert_int_equal(ring_hash_new(&hash, placement.kind), RING_OK);
 		for (unsigned n = 0; n < 2 * MANY; n++) {
 			char text[NAME_ROOM];
 			struct slice name = name_of(n % 7 == 0 ? n / 7 : n % MANY, text);
 			struct store_key key = store_key(sim.nodes[0].store, name.ptr, name.len);
 
 			assert_int_equal(
-			    placement_point_cached(w, &key), ring_hash_key(hash, name));
+			    placement_point_cached(w, &key), ring_hash_key(placement.kind, name));
 		}
-		ring_hash_free(&hash);
 	}
 	sim_stop(&sim);
 }
@@ -698,7 +607,7 @@ main(void)
 	    cmocka_unit_test(with_a_round_between_ticks),
 	    cmocka_unit_test(with_changes_for_others),
 	    cmocka_unit_test(with_two_primaries),
-	    cmocka_unit_test(with_a_successor_that_lacks_the_change),
+	    cmocka_unit_test(with_a_skipped_topology),
 	    cmocka_unit_test(with_a_value_that_expires_unsent),
 	    cmocka_unit_test(copies_come_from_replicas),
 	    cmocka_unit_test(with_a_replica_lost_while_it_sends),

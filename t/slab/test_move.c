@@ -2,6 +2,7 @@
  * stay where they are, and memory above the limit goes back to the system.
  */
 #include "slab/class.h"
+#include "slab/index.h"
 #include "slab/move.h"
 #include "slab/ref.h"
 #include "t/slab/model.h"
@@ -188,6 +189,35 @@ values_with_moved_heads_keep_their_turn(void **state)
 	world_fini(&w);
 }
 
+/* A page holds pieces of old and new values side by side. When the class loses the page, only the
+ * oldest values may be evicted for it. */
+static void
+large_values_are_evicted_oldest_first(void **state)
+{
+	enum { LARGE = 300, MOVES = 20 };
+	struct world w;
+	uint32_t n = 0;
+
+	(void)state;
+	world_init(&w, 32u << 20, STORE_EVICT_S3FIFO);
+	for (uint32_t key = 0; key < LARGE; key++) {
+		w.sizes[key] = 500000;
+		assert_int_equal(put(&w, key, w.sizes[key]), STORE_OK);
+	}
+	for (int i = 0; i < MOVES; i++) {
+		settle(w.st);
+		assert_int_equal(
+		    store_reassign(w.st, (int)w.st->piece_class, 1), STORE_REASSIGN_OK);
+	}
+	settle(w.st);
+	while (n < LARGE && !sound(&w, n))
+		n++;
+	assert_in_range(n, 1, LARGE - 30);
+	for (; n < LARGE; n++)
+		assert_true(sound(&w, n));
+	world_fini(&w);
+}
+
 /* Pins the values of keys 0 to N-1, which are larger than PIN_MIN. */
 static void
 pin_all(struct world *w, struct store_pin **pins, uint32_t n)
@@ -348,6 +378,39 @@ what_cannot_be_given_back_is_left(void **state)
 	world_fini(&w);
 }
 
+static void
+maintain(struct store *st)
+{
+	for (int i = 0; i < 200; i++)
+		(void)store_maintenance(st);
+}
+
+/* khugepaged gives memory to a released page whose neighbour is in use. */
+static void
+charged_pages_are_released_again(void **state)
+{
+	struct world w;
+	char *page;
+
+	(void)state;
+	world_init(&w, 64u << 20, STORE_EVICT_S3FIFO);
+	w.st->options.process_overhead = 16u << 20;
+	/* As if the index had grown to 8 MiB, and all pages had been in use. */
+	w.st->overflow_made += (8u << 20) / (uint32_t)sizeof(struct bucket);
+	assert_true(reserve_grow(&w.st->arena, 64u << 20));
+	reserve_touched(&w.st->arena, 64u << 20);
+	for (unsigned round = 0; round < 3; round++) {
+		store_clock_set(w.st, store_clock(w.st) + 10);
+		maintain(w.st);
+		assert_true(w.st->free_released > 0);
+		page = w.st->arena.base + ((size_t)w.st->free_last << w.st->page_shift);
+		assert_int_equal(page[0], 0);
+		page[0] = 1;
+	}
+	w.st->overflow_made -= (8u << 20) / (uint32_t)sizeof(struct bucket);
+	world_fini(&w);
+}
+
 int
 main(void)
 {
@@ -355,10 +418,12 @@ main(void)
 	    cmocka_unit_test(moved_items_are_whole),
 	    cmocka_unit_test(the_dead_are_not_moved),
 	    cmocka_unit_test(values_with_moved_heads_keep_their_turn),
+	    cmocka_unit_test(large_values_are_evicted_oldest_first),
 	    cmocka_unit_test(pinned_values_stay),
 	    cmocka_unit_test(items_in_the_making_stay),
 	    cmocka_unit_test(the_limit_goes_down_and_up),
 	    cmocka_unit_test(what_cannot_be_given_back_is_left),
+	    cmocka_unit_test(charged_pages_are_released_again),
 	};
 
 	return cmocka_run_group_tests(tests, model_join, model_leave);

@@ -80,9 +80,9 @@ verify(struct store *st)
 	}
 }
 
-/* Makes and saves a store of ITEMS items. */
+/* Makes a store of ITEMS items, and saves it with COUNT SECTIONS. */
 static void
-save_filled(void)
+save_with(const struct store_section *sections, unsigned count)
 {
 	const char *why;
 	bool restarted;
@@ -90,8 +90,14 @@ save_filled(void)
 
 	store_clock_set(st, 10);
 	fill(st);
-	assert_int_equal(store_save(st, 1000), 0);
+	assert_int_equal(store_save(st, 1000, sections, count), 0);
 	store_free(&st);
+}
+
+static void
+save_filled(void)
+{
+	save_with(NULL, 0);
 }
 
 static void
@@ -139,7 +145,7 @@ a_start_without_saving_is_cold(void **state)
 	store_free(&st);
 	st = start(32u << 20, &restarted, &why);
 	assert_false(restarted);
-	assert_non_null(strstr(why, "did not save"));
+	assert_non_null(strstr(why, "did not shut down cleanly"));
 	store_free(&st);
 }
 
@@ -154,7 +160,7 @@ another_size_is_refused(void **state)
 	save_filled();
 	st = start(64u << 20, &restarted, &why);
 	assert_false(restarted);
-	assert_non_null(strstr(why, "another memory limit"));
+	assert_non_null(strstr(why, "different memory limit"));
 	store_check(st);
 	store_free(&st);
 }
@@ -243,6 +249,125 @@ a_damaged_meta_file_is_refused(void **state)
 	}
 }
 
+/* ---------------------------------------------------------------- sections (format 5) */
+
+#define UNKNOWN_TYPE 77u
+
+static const struct store_section two_sections[] = {
+    {UNKNOWN_TYPE, {"of a later release", 18}}, {STORE_SECTION_CLUSTER, {"a\0b", 3}}};
+
+static struct store *
+start_warm(void)
+{
+	const char *why;
+	bool restarted;
+	struct store *st = start(32u << 20, &restarted, &why);
+
+	assert_true(restarted);
+	verify(st);
+	return st;
+}
+
+/* Checks that the store starts without items and sections, and returns the reason. */
+static const char *
+start_cold(void)
+{
+	const char *why;
+	bool restarted;
+	struct store *st = start(32u << 20, &restarted, &why);
+	struct store_stats stats;
+
+	assert_false(restarted);
+	store_stats(st, &stats);
+	assert_int_equal(stats.items, 0);
+	assert_int_equal(store_section(st, STORE_SECTION_CLUSTER).len, 0);
+	store_free(&st);
+	return why;
+}
+
+static void
+sections_of_any_size_are_there_again(void **state)
+{
+	static char bytes[STORE_SECTIONS_ROOM - 8];
+	const size_t sizes[] = {1, 7, 8, 9, sizeof(bytes)};
+
+	(void)state;
+	model_fill(bytes, sizeof(bytes), 1);
+	for (size_t i = 0; i < sizeof(sizes) / sizeof(sizes[0]); i++) {
+		const struct store_section saved = {STORE_SECTION_CLUSTER, {bytes, sizes[i]}};
+		struct store *st;
+
+		save_with(&saved, 1);
+		assert_int_equal(store_saved_format(file), STORE_FORMAT);
+		st = start_warm();
+		assert_true(slice_equal(store_section(st, STORE_SECTION_CLUSTER), saved.bytes));
+		assert_int_equal(store_section(st, UNKNOWN_TYPE).len, 0);
+		store_free(&st);
+	}
+}
+
+static void
+an_empty_section_keeps_format_4(void **state)
+{
+	const struct store_section empty = {STORE_SECTION_CLUSTER, {"", 0}};
+	struct store *st;
+
+	(void)state;
+	save_with(&empty, 1);
+	assert_int_equal(store_saved_format(file), STORE_FORMAT_PLAIN);
+	st = start_warm();
+	assert_int_equal(store_section(st, STORE_SECTION_CLUSTER).len, 0);
+	store_free(&st);
+}
+
+static void
+an_unknown_optional_section_is_skipped(void **state)
+{
+	struct store *st;
+
+	(void)state;
+	save_with(two_sections, 2);
+	st = start_warm();
+	assert_true(slice_equal(store_section(st, STORE_SECTION_CLUSTER), two_sections[1].bytes));
+	store_free(&st);
+}
+
+static void
+an_unknown_required_section_is_refused(void **state)
+{
+	const struct store_section sections[] = {
+	    two_sections[1], {UNKNOWN_TYPE | STORE_SECTION_REQUIRED, two_sections[0].bytes}};
+
+	(void)state;
+	save_with(sections, 2);
+	assert_non_null(strstr(start_cold(), "later release"));
+}
+
+/* The two sections are the last 48 bytes of the file, with their heads and padding. */
+static void
+a_damaged_section_is_refused(void **state)
+{
+	(void)state;
+	for (off_t back = 1; back <= 48; back++) {
+		struct stat info;
+		char byte;
+		int fd;
+
+		save_with(two_sections, 2);
+		fd = open(meta, O_RDWR | O_CLOEXEC);
+		assert_int_equal(fstat(fd, &info), 0);
+		assert_int_equal(pread(fd, &byte, 1, info.st_size - back), 1);
+		byte ^= 1;
+		assert_int_equal(pwrite(fd, &byte, 1, info.st_size - back), 1);
+		assert_int_equal(close(fd), 0);
+		(void)start_cold();
+
+		save_with(two_sections, 2);
+		assert_int_equal(truncate(meta, info.st_size - back), 0);
+		(void)start_cold();
+	}
+}
+
 static int
 set_up(void **state)
 {
@@ -273,6 +398,11 @@ main(void)
 	    cmocka_unit_test(another_size_is_refused),
 	    cmocka_unit_test(a_flipped_bit_of_the_data_gives_no_wrong_value),
 	    cmocka_unit_test(a_damaged_meta_file_is_refused),
+	    cmocka_unit_test(sections_of_any_size_are_there_again),
+	    cmocka_unit_test(an_empty_section_keeps_format_4),
+	    cmocka_unit_test(an_unknown_optional_section_is_skipped),
+	    cmocka_unit_test(an_unknown_required_section_is_refused),
+	    cmocka_unit_test(a_damaged_section_is_refused),
 	};
 
 	return cmocka_run_group_tests(tests, set_up, tear_down);

@@ -169,14 +169,18 @@ older_is_lost(void **state)
 
 	(void)state;
 	store_observe(st, tells, seen);
-	assert_int_equal(store_unlink_older(st, &key, 10, STORE_EVENT_DELETE), STORE_NOT_FOUND);
+	assert_int_equal(
+	    store_unlink_older(st, &key, 10, STORE_EVENT_DELETE, STORE_FROM_PEER), STORE_NOT_FOUND);
 	assert_int_equal(put(st, 1, &head, 1, &how), STORE_OK);
-	assert_int_equal(store_unlink_older(st, &key, 49, STORE_EVENT_DELETE), STORE_EXISTS);
-	assert_int_equal(store_unlink_older(st, &key, 60, STORE_EVENT_DELETE), STORE_OK);
+	assert_int_equal(
+	    store_unlink_older(st, &key, 49, STORE_EVENT_DELETE, STORE_FROM_PEER), STORE_EXISTS);
+	assert_int_equal(
+	    store_unlink_older(st, &key, 60, STORE_EVENT_DELETE, STORE_FROM_PEER), STORE_OK);
 	assert_int_equal(seen[3], STORE_EVENT_DELETE);
 	assert_int_equal(seen[1], 60);
 	assert_int_equal(put(st, 1, &head, 1, &how), STORE_OK);
-	assert_int_equal(store_unlink_older(st, &key, 50, STORE_EVENT_EVICT), STORE_OK);
+	assert_int_equal(
+	    store_unlink_older(st, &key, 50, STORE_EVENT_EVICT, STORE_FROM_PEER), STORE_OK);
 	assert_int_equal(seen[3], STORE_EVENT_EVICT);
 	store_stats(st, &stats);
 	assert_int_equal(stats.evictions, 1);
@@ -202,7 +206,7 @@ flush_reaches_a_version(void **state)
 		assert_int_equal(put(st, n, &head, n, &how), STORE_OK);
 		assert_int_equal(look(st, n, &view), 1000 + n);
 	}
-	store_flush_seqno(st, 1010);
+	store_flush_seqno(st, 1010, STORE_FROM_PEER);
 	assert_int_equal(store_flushed(st), 1010);
 	for (uint32_t n = 1; n <= 20; n++)
 		assert_int_equal(look(st, n, &view), n <= 10 ? 0 : 1000 + n);
@@ -211,7 +215,7 @@ flush_reaches_a_version(void **state)
 	assert_int_equal(put(st, 1, &plain, 1, &how), STORE_EXISTS);
 	newer.seqno = 1011;
 	assert_int_equal(put(st, 1, &plain, 1, &how), STORE_OK);
-	store_flush_seqno(st, 50000);
+	store_flush_seqno(st, 50000, STORE_FROM_PEER);
 	assert_true(store_seqno(st) >= 50000);
 	assert_int_equal(
 	    model_put(st, 1, &plain, 1, &(struct store_put){.mode = STORE_SET}, &version),

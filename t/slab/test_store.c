@@ -31,6 +31,8 @@ count_event(void *context, const struct store_mutation *m)
 {
 	struct world *w = context;
 
+	if (m->event == STORE_EVENT_FLUSH || m->event == STORE_EVENT_FLUSH_AT)
+		return;
 	assert_true(m->version != 0 && m->key->len > 0 && m->slab_class > 0);
 	w->events[m->event]++;
 }

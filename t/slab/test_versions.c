@@ -263,8 +263,9 @@ move_pages(void *arg)
 		(void)store_maintenance(t->st);
 		if (random_below(&chance, 256) == 0)
 			store_clock_set(t->st, ++now);
+		/* Not store_flush, which may skip more versions than low_half leaves room for. */
 		if (random_below(&chance, 4096) == 0)
-			store_flush(t->st, 0);
+			store_flush_seqno(t->st, store_seqno(t->st), STORE_FROM_SELF);
 		store_thread_quiescent();
 	}
 	store_thread_leave();

@@ -13,7 +13,7 @@ TESTS = (
     ("wire/admin.py",),
     ("consistency/single_key.py", "--seconds", "0.3", "--only", "torn"),
     ("clients/php_session.py",),
-    ("cluster/forward.py", "--only", "each_node_answers"),
+    ("forward/forward.py", "--only", "each_node_answers"),
 )
 
 

@@ -50,7 +50,7 @@ class Renewal(Story):
         self.renew(lambda server, client: server.process.send_signal(signal.SIGHUP))
 
     def test_changed_file(self):
-        self.renew(lambda server, client: server.wait_output("loaded the certificate"))
+        self.renew(lambda server, client: server.wait_output("reloaded the certificate"))
 
     def test_bad_files(self):
         """They are refused with the reason, and the old certificate stays."""
@@ -66,9 +66,9 @@ class Renewal(Story):
             self.assertIn(reason, answer)
             self.assertEqual(self.shown(server), "n1")
         server.process.send_signal(signal.SIGHUP)
-        server.wait_output("the certificate stays as it was: cannot load the private key")
+        server.wait_output("cannot reload the certificate, keeping the current one: cannot load the private key")
         os.unlink(self.own.file("live.pem"))
-        server.wait_output("the certificate stays as it was: cannot load the certificate %s: No such file" % self.own.file("live.pem"))
+        server.wait_output("cannot reload the certificate, keeping the current one: cannot load the certificate %s: No such file" % self.own.file("live.pem"))
         self.assertEqual(self.shown(server), "n1")
 
     def read(self, name):

@@ -10,7 +10,7 @@ import unittest
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "lib"))
 from certificates import Certificates, SecureServer  # noqa: E402
-from testlib import ringctl_path, run, skip  # noqa: E402
+from testlib import ringctl_path, run  # noqa: E402
 
 
 def ringctl(*arguments):
@@ -66,17 +66,17 @@ class Making(unittest.TestCase):
             self.assertIn(words, said)
 
         for name in ("a/b", "", "..", "a b", "n=1.2.3.4:11211", "n=a/b", "n" * 65, "client:a/b", "ü"):
-            refused("host" if "=" in name else "bytes" if "nn" in name else "is not NAME", name)
-        refused("is taken", "ca")
-        refused("is taken", "n1", "client")
-        refused("named twice", "n1", "n1=10.0.0.1")
+            refused("host" if "=" in name else "bytes" if "nn" in name else "expected NAME", name)
+        refused("is reserved", "ca")
+        refused("is reserved", "n1", "client")
+        refused("listed twice", "n1", "n1=10.0.0.1")
         self.assertFalse(os.path.exists(self.path))
         ringctl("certs", self.path, "n1")
         before = {name: self.read(name) for name in os.listdir(self.path)}
-        refused("has an authority already")
-        refused("is there already", "n2", "n1")
+        refused("already contains a CA")
+        refused("already exists", "n2", "n1")
         os.unlink(os.path.join(self.path, "n1.pem"))
-        refused("is there already", "n1")
+        refused("already exists", "n1")
         os.unlink(os.path.join(self.path, "ca.key"))
         refused("ca.key", "n3")
         self.assertEqual({name: self.read(name) for name in os.listdir(self.path)},
@@ -119,23 +119,21 @@ class Speaking(unittest.TestCase):
 
         ca = "--ca=" + self.own.file("ca.pem")
         foreign = ["--cert=" + self.other.file("client.pem"), "--key=" + self.other.file("client.key")]
-        refused(3, "not of an authority", 0, "--tls")
-        refused(3, "not of an authority", 0, "--ca=" + self.other.file("ca.pem"))
-        refused(3, "--tls is missing", 0)
-        refused(3, "speaks no TLS", 2, ca)
-        refused(3, "wants a certificate", 1, ca)
-        refused(3, "does not accept the certificate", 1, ca, *foreign)
+        refused(3, "not signed by a trusted CA", 0, "--tls")
+        refused(3, "not signed by a trusted CA", 0, "--ca=" + self.other.file("ca.pem"))
+        refused(3, "add --tls", 0)
+        refused(3, "does not use TLS", 2, ca)
+        refused(3, "requires a client certificate", 1, ca)
+        refused(3, "rejected the --cert certificate", 1, ca, *foreign)
         refused(2, "No such file", 0, "--ca=/nowhere")
         refused(2, "key values mismatch", 0, ca, "--cert=" + self.own.file("client.pem"), "--key=" + self.own.file("n1.key"))
 
     def test_another_name(self):
         self.own.make_alone("far", "IP:10.0.0.1,DNS:localhost")
         with SecureServer(["127.0.0.1"], *self.own.options(name="far")) as server:
-            for host, words in (("127.0.0.1", "another name or address"), ("localhost", "no such key")):
+            for host, words in (("127.0.0.1", "does not match the name or address"), ("localhost", "key not found")):
                 self.assertIn(words, ringctl("-s", "%s:%d" % (host, server.port), "--ca=" + self.own.file("far.pem"), "get", "a")[1])
 
 
 if __name__ == "__main__":
-    if ringctl_path() is None:
-        skip("ringctl is not built: there is no jansson")
     unittest.main()

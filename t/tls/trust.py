@@ -10,7 +10,7 @@ from http.client import HTTPSConnection
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "lib"))
 from certificates import Certificates, SecureServer, Story, each_driver  # noqa: E402
-from testlib import PATIENCE, free_ports, memcached_path  # noqa: E402
+from testlib import PATIENCE, free_ports, memcached_path, wait_for  # noqa: E402
 
 VERSIONS = (ssl.TLSVersion.TLSv1_2, ssl.TLSVersion.TLSv1_3)
 ALL = {"none", "good", "foreign", "expired", "alone"}
@@ -50,7 +50,10 @@ class Trust(Story):
         for mode, expected in enumerate(BY_MODE):
             server = self.serve(*self.own.options("ssl_verify_mode=%d" % mode))
             self.assertEqual(self.let_in(server), expected, mode)
-            self.assertEqual(int(self.stats(server)["ssl_handshake_errors"]), 2 * len(ALL - expected))
+            # A failure is counted after the client has got the alert.
+            refused = 2 * len(ALL - expected)
+            wait_for(lambda: int(self.stats(server)["ssl_handshake_errors"]) >= refused, "the count of failed handshakes")
+            self.assertEqual(int(self.stats(server)["ssl_handshake_errors"]), refused)
 
     def stats(self, server, what=""):
         return server.join(self.context("good")).stats(what)
@@ -106,16 +109,16 @@ class Trust(Story):
     def test_no_authority(self):
         """Nobody could get in: the log says so at the start."""
         options = ["-Z", "-o", "ssl_chain_cert=%s,ssl_key=%s" % (self.own.file("n1.pem"), self.own.file("n1.key"))]
-        self.serve(*options, addresses=("127.0.0.1", "mtls:127.0.0.1")).wait_output("no client gets in at tcp:127.0.0.1")
-        self.serve(*options, "-o", "ssl_verify_mode=2").wait_output("no client gets in")
+        self.serve(*options, addresses=("127.0.0.1", "mtls:127.0.0.1")).wait_output("no client can connect to tcp:127.0.0.1")
+        self.serve(*options, "-o", "ssl_verify_mode=2").wait_output("no client can connect")
         self.assertNotIn("no client", self.serve(*options, "-o", "ssl_verify_mode=1").wait_ready().output())
 
     def test_reasons(self):
         """The log says why."""
-        for client, reason in (("none", "shows no certificate"), ("expired", "has expired"), ("foreign", "issuer"), ("alone", "self-signed")):
+        for client, reason in (("none", "no certificate was presented"), ("expired", "has expired"), ("foreign", "issuer"), ("alone", "self-signed")):
             server = self.serve(*self.own.options("ssl_verify_mode=2"))
             self.assertFalse(self.enters(server, None, client, None))
-            server.wait_output("no TLS with client tcp:127.0.0.1:").wait_output(reason)
+            server.wait_output("TLS handshake with client tcp:127.0.0.1:").wait_output(reason)
 
 
 if __name__ == "__main__":

@@ -46,20 +46,20 @@ class Unfinished(Story):
             with self.server.connect() as c:
                 c.send(text)
                 self.assertNotIn(b"ERROR", c.rest())
-        self.server.wait_output("it sends plain text")
+        self.server.wait_output("sent plaintext")
         self.answers()
 
     def test_tls_at_a_plain_port(self):
         with self.assertRaises(ssl.SSLError):
             self.server.join(self.own.context(), self.server.at[1])
-        self.server.wait_output("begins TLS at a port that speaks none")
+        self.server.wait_output("tried TLS on a plaintext port")
         first, begun = hello(), time.monotonic()
         for _ in range(200):
             with self.server.connect(port=self.server.at[1]) as c:
                 c.send(first)
                 self.assertEqual(c.rest(), b"ERROR\r\n")
         # One line a second.
-        self.assertLess(self.server.output().count("begins TLS"), time.monotonic() - begun + 3)
+        self.assertLess(self.server.output().count("tried TLS"), time.monotonic() - begun + 3)
         with self.server.connect(port=self.server.at[1]) as c:
             self.assertEqual(c.ask(b"\x16\x03\r\n"), b"ERROR\r\n")
             self.assertTrue(c.ask(b"version\r\n").startswith(b"VERSION"))
@@ -92,7 +92,7 @@ class Unfinished(Story):
         self.assertGreater(time.monotonic() - begun, 8)
         wait_for(lambda: int(steady.stats()["curr_connections"]) < 20, "a server without them")
         self.assertEqual(int(steady.stats()["ssl_handshake_errors"]), MANY)
-        self.server.wait_output("it has not gone on with it")
+        self.server.wait_output("the handshake did not complete")
 
     def test_together(self):
         """Many that do finish come through, though a turn has only some of their steps, and nothing else happens meanwhile."""

@@ -93,8 +93,6 @@ def ringctls(old, cluster):
 
 def fail_over(cluster, round_):
     """Others own the keys of each node for a while, whichever release they are of."""
-    if ringctl_path() is None:
-        return
     for i in range(len(cluster.nodes)):
         for back in ([], ["--back"]):
             cluster.ringctl("failover", *back, "n%d" % i)
@@ -133,7 +131,7 @@ def main():
         check(cluster, 3)
         with cluster.connect() as client:
             assert client.ask(b"flush_all\r\n") == b"OK\r\n"
-        wait_for(lambda: all(n.stats()["curr_items"] == "0" or n.connect().get(b"k1") is None for n in cluster.nodes), "the flush")
+        assert [node.connect().get(b"k1") for node in cluster.nodes] == [None] * 3
 
 
 main()

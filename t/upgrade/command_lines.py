@@ -1,4 +1,4 @@
-"""t/upgrade/command_lines.py: command lines of release 0.1.0 go on working: every option, every abbreviation of it, and what it sets."""
+"""t/upgrade/command_lines.py: command lines of every release keep their meaning: options, abbreviations and settings."""
 
 import os
 import re
@@ -9,7 +9,7 @@ import sys
 sys.path.insert(0, os.path.dirname(os.path.abspath(__file__)))
 
 import release  # noqa: E402
-from testlib import Server, ringcached_path, ringctl_path  # noqa: E402
+from testlib import Secret, Server, free_ports, ringcached_path  # noqa: E402
 
 # Command lines as unit files, charts and scripts have them; `stats settings` must say the same of each.
 LINES = r"""
@@ -35,69 +35,85 @@ LINES = r"""
 -L -m 64
 """.strip().splitlines()
 
-# A value that each option takes, by what --help calls it.
-VALUES = {"megabytes": "64", "connections": "64", "port": "0", "address": "127.0.0.1", "file": "/nowhere", "mode": "700", "factor": "1.25",
-          "bytes": "100", "threads": "2", "character": ":", "requests": "20", "name": "auto", "number": "0", "user": "nobody",
-          "list": "modern", "policy": "lru", "items": "5", "goal": "hits", "hits": "1", "driver": "event", "nodes": "a=127.0.0.1:1",
-          "kind": "native", "points": "150", "copies": "1", "milliseconds": "1000"}
-# Of these the help says other things.
-SPECIAL = {"--max-item-size": "2m", "--cluster-id": "x", "--node": "a"}
+# The same for cluster options. {cluster} stands for those that make the server a cluster of one node.
+CLUSTER_LINES = r"""
+{cluster} --failover=off --failover-wait=500 --minority=refuse --replace-after=5 --refill-rate=7
+{cluster} --failover-=300 --mino=serve --repla=0 --ref=3 --slow-t=20 --slow-l=16 --log=json
+{cluster} --mi=1 --peer-=700 --replicat=8 --read --no-w
+""".strip().splitlines()
+PROGRAMS = ("ringcached", "ringctl/ringctl", "ringbench")
 
 
 def settings(program, line):
     """What the server says of itself when it is started by LINE; what a machine or a release gives by chance left out."""
-    with Server(*shlex.split(line), program=program, verbose=0) as server:
+    with Server(*shlex.split(line), program=program, user="root", verbose=0) as server:
         protocol = re.search(r"-B (\w+)", line)
         if protocol and protocol.group(1) == "binary":
             return {}
         return {name: value for name, value in server.stats("settings").items() if name not in ("tcpport", "udpport", "inter")}
 
 
+def output(program, *arguments):
+    done = subprocess.run([program, *arguments], stdin=subprocess.DEVNULL, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True,
+                          timeout=60, check=False, env=dict(os.environ, LC_ALL="C"))
+    return done.returncode, done.stdout
+
+
 def long_options(program):
-    """The long options of PROGRAM with a value each, out of its --help."""
-    text = subprocess.run([program, "--help"], stdout=subprocess.PIPE, text=True, check=True).stdout
-    for name, value in re.findall(r"(--[a-z][a-z-]+)(?:(?:=| (?=[A-Z]))<?([a-zA-Z]+)(?:[a-zA-Z: ]*)>?)?", text):
-        yield name, value
+    """Every name in PROGRAM's getopt table: getopt lists them as the possible meanings of an empty name."""
+    return re.findall(r"'(--[^']+)'", output(program, "--=")[1].split("possibilities:")[1].splitlines()[0])
 
 
-def is_known(program, option, tail):
-    """Whether getopt knows OPTION: it is followed by one that only prints something."""
-    done = subprocess.run([program, option, *tail], stdin=subprocess.DEVNULL, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True,
-                          timeout=60, check=False)
-    return re.search(r"ambiguous|unrecognized|unknown option|invalid option", done.stdout) is None, done
+def abbreviations(names):
+    """Each word that getopt accepts with a table of NAMES, mapped to the name that it stands for."""
+    prefixes = {name[:end] for name in names for end in range(3, len(name))}
+    matches = {prefix: [name for name in names if name.startswith(prefix)] for prefix in prefixes}
+    return {**{prefix: found[0] for prefix, found in matches.items() if len(found) == 1}, **{name: name for name in names}}
 
 
-def compare_abbreviations(old, new, tail):
-    """The shortest beginning of each long option that OLD takes means the same to NEW: then longer ones do, too."""
-    tried = 0
-    for name, kind in dict(long_options(old)).items():
-        if name in ("--help", "--license", "--version"):
-            continue
-        value = SPECIAL.get(name) or VALUES.get(kind.lower(), "1")
-        for end in range(3, len(name) + 1):
-            option = name[:end] + ("=" + value if kind else "")
-            known, said = is_known(old, option, tail)
-            if known and said.returncode == 0:
-                still, now = is_known(new, option, tail)
-                assert still and now.returncode == 0, "%s is not taken any more: %s" % (option, now.stdout)
-                tried += 1
-                break
-    return tried
+def effect(program, option):
+    """What PROGRAM does with OPTION. The invalid value makes most options name themselves in an error."""
+    status, text = output(program, option, "?", "--version")
+    assert not re.search(r"ambiguous|unrecognized", text), "%s: %s" % (option, text)
+    return status, text
+
+
+def compare_abbreviations(old, new, meanings):
+    """Checks that NEW understands each word as OLD does. MEANINGS has the words of earlier releases, and is extended."""
+    for word, name in abbreviations(long_options(old)).items():
+        meanings.setdefault(word, name)
+    today = abbreviations(long_options(new))
+    for word, name in meanings.items():
+        assert word in today, "%s does not accept %s for %s" % (new, word, name)
+        # A word that is in the table itself is an alias, and only its effect shows which option it stands for.
+        if today[word] != name:
+            assert today[word] == word and effect(new, word) == effect(new, name), "%s: %s does not mean %s" % (new, word, name)
+    return len(meanings)
+
+
+def compare_settings(old, lines):
+    for line in lines:
+        before, after = settings(old, line), settings(ringcached_path(), line)
+        # In a cluster, the default size of the backlog follows -m.
+        if "--peers" in line and "--replicat" not in line:
+            del before["replication_backlog"]
+        gone = {name: (value, after.get(name)) for name, value in before.items() if after.get(name) != value}
+        assert not gone, "%s: (before, after) %s" % (line, gone)
+    return len(lines)
 
 
 def main():
-    old = release.programs()
-    for line in LINES:
-        before, after = settings(old + "/ringcached", line), settings(ringcached_path(), line)
-        gone = {name: (value, after.get(name)) for name, value in before.items() if after.get(name) != value}
-        assert not gone, "%s: (before, after) %s" % (line, gone)
-    print("%d command lines set the same" % len(LINES))
-    print("%d abbreviations of ringcached" % compare_abbreviations(old + "/ringcached", ringcached_path(), ["--version"]))
-    if ringctl_path() is not None and os.access(old + "/ringctl/ringctl", os.X_OK):
-        print("%d of ringctl" % compare_abbreviations(old + "/ringctl/ringctl", ringctl_path(), ["--version"]))
-    bench = os.path.join(os.path.dirname(ringcached_path()), "ringbench")
-    if os.access(bench, os.X_OK):
-        print("%d of ringbench" % compare_abbreviations(old + "/ringbench", bench, ["--version"]))
+    meanings = {program: {} for program in PROGRAMS}
+    secret = Secret()
+    cluster = "--node=a --peers=a=127.0.0.1:%d/%d --secret=%s" % (*free_ports(2), secret.name)
+    for version, lines in (("0.1.0", LINES), ("0.2.0", LINES + [line.format(cluster=cluster) for line in CLUSTER_LINES])):
+        old = release.programs(version)
+        for program in PROGRAMS:
+            new = os.path.join(os.path.dirname(ringcached_path()), program)
+            if os.access(new, os.X_OK):
+                count = compare_abbreviations(os.path.join(old, program), new, meanings[program])
+                print("%s: %d options and abbreviations of %s" % (version, count, program))
+        print("%s: %d command lines have the same settings" % (version, compare_settings(old + "/ringcached", lines)))
 
 
 if __name__ == "__main__":

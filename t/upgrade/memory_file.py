@@ -19,9 +19,11 @@ HERE = os.path.dirname(os.path.abspath(__file__))
 ARGS = ("-m", "2", "-I", "1m", "-t", "2")
 EXPIRES = 2145916800  # the first day of 2038: an expiry has 31 bits
 
+
 def value(size, seed):
     """Bytes that no compression shortens much would make the fixture large: a pattern that differs at each place."""
     return b"".join(b"%08d" % (n * 7919 + seed) for n in range(size // 8 + 1))[:size]
+
 
 # key: (client flags, value, flags of ms)
 ITEMS = {
@@ -37,6 +39,7 @@ ITEMS = {
 }
 ITEMS.update({b"n%d" % n: (n, value(n, n), b"") for n in range(300)})
 
+
 def store(client):
     for key, (flags, data, more) in ITEMS.items():
         answer = client.ask(b"ms %s %d F%d%s\r\n%s\r\n" % (key, len(data), flags, more, data))
@@ -44,6 +47,7 @@ def store(client):
     assert client.ask(b"ms c3RhbGU= 3 b\r\nold\r\n") == b"HD\r\n"
     assert client.ask(b"md stale I\r\n") == b"HD\r\n"
     assert client.ask(b"set expires 0 %d 1\r\n1\r\n" % EXPIRES) == b"STORED\r\n"
+
 
 def make(program, target):
     """Writes the fixture: the pages and what stands beside them, in one stream."""
@@ -61,6 +65,7 @@ def make(program, target):
     finally:
         shutil.rmtree(directory)
 
+
 def unpack(directory):
     path = os.path.join(directory, "items")
     with lzma.open(os.path.join(HERE, "memory_file_4.xz")) as packed:
@@ -73,6 +78,7 @@ def unpack(directory):
         os.chmod(name, 0o666)
     return path
 
+
 def check(client):
     for key, (flags, data, more) in ITEMS.items():
         expected = b"VALUE %s %d %d\r\n%s\r\nEND\r\n" % (key, flags, len(data), data)
@@ -83,6 +89,7 @@ def check(client):
     if time.time() < EXPIRES:
         left = int(client.ask(b"mg expires t\r\n").split(b" t")[1])
         assert abs(time.time() + left - EXPIRES) < 60, left
+
 
 def main():
     if len(sys.argv) == 4 and sys.argv[1] == "--make":
@@ -98,6 +105,7 @@ def main():
     finally:
         shutil.rmtree(directory)
     print("all items are there")
+
 
 if __name__ == "__main__":
     main()

@@ -14,15 +14,15 @@ import subprocess
 import sys
 import time
 
-sys.path[:0] = [os.path.join(os.path.dirname(os.path.abspath(__file__)), name) for name in ("", "../cluster")]
+sys.path[:0] = [os.path.join(os.path.dirname(os.path.abspath(__file__)), name) for name in ("", "../membership")]
 
 import growing  # noqa: E402
 import release  # noqa: E402
-from testlib import Cluster, arguments_of, ringcached_path, ringctl_path, skip, wait_for  # noqa: E402
+from testlib import Cluster, arguments_of, ringcached_path, ringctl_path, wait_for  # noqa: E402
 
 # A node of 0.1.0 that ends gracefully may wait for others in vain, for twice the time of --peer-timeout.
 OPTIONS = ["-t", "2", "-m", "64", "--replicas=1", "--peer-timeout=2000"]
-OLD = "a node is of version 0.1.0"
+OLD = "a node runs version 0.1.0"
 ITEMS = 5000
 
 
@@ -53,8 +53,6 @@ def replace(cluster, number, program):
 
 def main():
     arguments = arguments_of(__doc__, rounds=1)
-    if ringctl_path() is None:
-        skip("ringctl is not built: there is no jansson")
     old = release.programs() + "/ringcached"
     growing.ITEMS = ITEMS
     with Cluster(3, OPTIONS, arguments.seed, program=old) as cluster:

@@ -8,7 +8,7 @@ import sys
 sys.path.insert(0, os.path.dirname(os.path.abspath(__file__)))
 
 import release  # noqa: E402
-from testlib import Cluster, ringcached_path, ringctl_path, skip, wait_for  # noqa: E402
+from testlib import Cluster, ringcached_path, ringctl_path, wait_for  # noqa: E402
 
 KEYS = [b"key:%d" % n for n in range(2000)]
 
@@ -32,8 +32,6 @@ def change(cluster, *words):
 
 
 def main():
-    if ringctl_path() is None:
-        skip("ringctl is not built: there is no jansson")
     old = release.programs()
     with Cluster(4, ["-t", "2", "-m", "64", "--replicas=1", "--peer-timeout=1000"], zones="aabb") as cluster:
         *others, last = cluster.nodes
@@ -50,7 +48,7 @@ def main():
         last.program = old + "/ringcached"
         last.options = [one.replace("@a", "").replace("@b", "") for one in last.options if not one.startswith("--failover")]
         last.launch()
-        wait_for(lambda: "n3 is of version 0.1.0 and cannot read the list" in cluster.output(), "a node that is refused")
+        wait_for(lambda: "n3 runs version 0.1.0 and cannot read the topology" in cluster.output(), "a node that is refused")
         assert not any(missed(node) for node in others)
         last.kill()
         change(cluster, "remove", "n3")
@@ -61,15 +59,15 @@ def main():
         cluster.wait()
         assert not any(missed(node) for node in cluster.nodes)
         status, text = ringctl(cluster, "nodes", "set", ",".join(cluster.list))
-        assert status != 0 and "n3 is of version 0.1.0" in text, (status, text)
-        assert "a node is of version 0.1.0" in ringctl(cluster, "status")[1]
+        assert status != 0 and "n3 runs version 0.1.0" in text, (status, text)
+        assert "a node runs version 0.1.0" in ringctl(cluster, "status")[1]
         last.kill()
         last.program = ringcached_path()
         last.launch()
         cluster.wait()
         change(cluster, "set", ",".join(cluster.list))
         assert not any(missed(node) for node in cluster.nodes)
-        assert all("@b" in node.stats("cluster")["full_topology"] for node in cluster.nodes)
+        wait_for(lambda: all("@b" in node.stats("cluster").get("full_topology", "") for node in cluster.nodes), "zones at all nodes")
 
 
 main()

@@ -1,7 +1,7 @@
 apiVersion: v2
 name: ringcache
-description: A cache of several nodes that speaks memcached's protocols
+description: A distributed, replicated in-memory cache that speaks the memcached and Redis protocols
 type: application
-version: 0.1.0
-appVersion: "0.2.0"
+version: 0.3.0
+appVersion: "0.3.0"
 kubeVersion: ">=1.21.0-0"

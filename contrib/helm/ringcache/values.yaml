@@ -1,70 +1,117 @@
-# Nodes of the cluster, each in a pod. Of three or more, the others take over the keys of one that is lost.
+# Number of nodes (pods). Automatic failover requires at least three.
 nodes: 3
-# Megabytes for items in each node, copies included.
+# Item memory per node in megabytes, including replicas.
 memory: 1024
-# Copies of each item beside the owner's.
+# Replicas of each item, in addition to the primary. This is not the number of pods.
 replicas: 1
-# Threads of each node that serve clients.
+# Worker threads per node.
 threads: 4
-# Options of ringcached that follow those of the chart, such as ["-c", "4096", "-v"].
+# More lines for the configuration file, such as "conn-limit 4096". A change restarts the pods.
+config: ""
+# Command-line options, such as ["-v"]. They override the configuration file.
 extraArgs: []
 
 image:
-  # The image that the Containerfile makes, in your registry.
+  # Image built from the Containerfile and pushed to your registry.
   repository: ringcached
-  # The version of the chart's application, where this is empty.
+  # Defaults to the chart's appVersion. Quote a tag such as "1.10" or "0123", which YAML reads as a number.
   tag: ""
-  # When nodes of Kubernetes fetch it: Always, IfNotPresent or Never.
+  # Always, IfNotPresent or Never.
   pullPolicy: IfNotPresent
-# Names of secrets for that registry.
+# Names of image pull secrets.
 imagePullSecrets: []
 
-# A secret that exists and has the cluster's secret as "secret"; where this is empty, the chart makes one and keeps it.
+# Name of an existing Secret with the cluster secret under the key "secret".
+# If empty, the chart generates one and keeps it across upgrades.
 clusterSecret: ""
 
-passwords:
-  # A secret that exists and has a file of users for -Y; where this is empty, clients need no password.
+users:
+  # Name of an existing Secret with a file from `ringctl users`. Changes apply without a restart.
   existingSecret: ""
-  # The name of the file there.
+  # Key of that file in the Secret.
+  key: users
+
+tls:
+  # Use TLS on the client, peer and metrics ports. Requires existingSecret or certManager.issuerRef.
+  enabled: false
+  # Name of an existing Secret with tls.crt, tls.key and ca.crt. The certificate must allow server
+  # and client authentication, and cover the names in doc/kubernetes.md.
+  existingSecret: ""
+  # DNS domain of the Kubernetes cluster.
+  clusterDomain: cluster.local
+  certManager:
+    # Issuer of the certificate, such as {name: my-ca, kind: ClusterIssuer}. It must provide ca.crt.
+    issuerRef: {}
+    # Names that clients use, in addition to those of the Services.
+    dnsNames: []
+  # Refuse clients and scrapers that have no certificate from the CA.
+  requireClientCertificate: false
+  # Accept peers without TLS. Set this for the one upgrade that enables TLS on a running cluster.
+  allowPlaintextPeers: false
+
+zones:
+  # Pass each pod's topology.kubernetes.io/zone to its node, so that replicas are in other zones.
+  enabled: false
+  # If Kubernetes does not copy that label to pods (before 1.35): an image with sh and kubectl.
+  # An init container then reads the label, and the chart grants it permission to get nodes.
+  lookupImage: ""
+
+passwords:
+  # Name of an existing Secret with a user:password file for memcached's -Y, in place of users.
+  existingSecret: ""
+  # Key of that file in the Secret.
   key: users
 
 persistence:
-  # Keep how a node has voted in a persistent volume: most nodes may then be lost at once, and vote when they are back.
+  # Keep each node's voting state in a persistent volume, so that the cluster regains quorum as
+  # soon as a majority of the voters has restarted.
   enabled: false
-  # The class of the volume; the default of Kubernetes, where this is empty.
+  # Keep the items there too (--data-dir), so that the cluster is warm after all pods were down.
+  items: false
+  # With items: when the journal is synced (--sync): second, always or never.
+  sync: second
+  # With items: how long a pod may take to load its journal before it is restarted.
+  loadTimeoutSeconds: 900
+  # If empty, the default storage class is used.
   storageClass: ""
-  # The size of the volume; the file takes some kilobytes.
+  # Volume size. The state needs only a few kilobytes. With items, allow four times memory.
   size: 16Mi
 
 metrics:
-  # Answer Prometheus and the probes over HTTP at port 9150 of each pod. A pod is then ready when it has the items of its keys.
+  # Serve Prometheus metrics and HTTP probes on port 9150.
   enabled: false
 
 service:
   # ClusterIP, NodePort or LoadBalancer.
   type: ClusterIP
-  # Annotations of the service for clients.
+  # Annotations for the client Service.
   annotations: {}
 
 networkPolicy:
-  # Let only pods of this release reach the port of the nodes among themselves.
+  # Allow only this release's pods to reach the peer port (21211).
   enabled: true
-  # Who reaches port 11211, as in "from" of a NetworkPolicy; everybody, where this is empty.
+  # Sources allowed to reach port 11211, as in a NetworkPolicy's "from". If empty, all are allowed.
   clients: []
-  # Who reaches the metrics, in the same way.
+  # Sources allowed to reach the metrics port, in the same format.
   scrapers: []
 
-# Requests and limits in place of those that follow from memory.
+# Resource requests and limits. If empty, they are derived from memory.
 resources: {}
-# Seconds that a pod has for its end: it first waits until another one, which came shortly before, has its items.
+# Time allowed for shutdown. A pod first waits for any recently restarted pod to catch up.
 terminationGracePeriodSeconds: 300
-# Labels of the machines that may have pods.
+# Labels of the Kubernetes nodes on which pods may run.
 nodeSelector: {}
 # Taints that the pods tolerate.
 tolerations: []
-# Rules for the places of pods, beside the spread over zones and machines.
+# Whether one pod per machine is "preferred" or "required".
+hostAntiAffinity: preferred
+# Affinity rules. A podAntiAffinity here replaces hostAntiAffinity.
 affinity: {}
-# Annotations of the pods.
+# Priority class of the pods.
+priorityClassName: ""
+# Additional pod labels.
+podLabels: {}
+# Pod annotations.
 podAnnotations: {}
-# The name of all objects; that of the release, where this is empty.
+# Name for all objects. If empty, it is derived from the release name.
 fullnameOverride: ""

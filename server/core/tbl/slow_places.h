@@ -2,9 +2,9 @@
  *
  * SLOW_PLACE(symbol, name, text): NAME is the figure of `stats slow`, in microseconds.
  */
-SLOW_PLACE(WORK, execute_us, "time in which this node worked on it")
-SLOW_PLACE(OTHERS, others_us, "time in which it waited while the worker was busy with others")
-SLOW_PLACE(NODE, node_us, "time in which it waited for another node")
-SLOW_PLACE(COPIES, copies_us, "time in which it waited until its changes were on copies")
-SLOW_PLACE(MEMORY, memory_us, "time in which its long value waited for memory")
-SLOW_PLACE(CLIENT, client_us, "time in which it waited for its client to send the rest, or to read")
+SLOW_PLACE(WORK, execute_us, "time spent executing on this node")
+SLOW_PLACE(OTHERS, others_us, "time spent queued behind other requests")
+SLOW_PLACE(NODE, node_us, "time spent waiting for another node")
+SLOW_PLACE(COPIES, copies_us, "time spent waiting for replicas")
+SLOW_PLACE(MEMORY, memory_us, "time spent waiting for memory for a large value")
+SLOW_PLACE(CLIENT, client_us, "time spent waiting for the client to send or read data")

@@ -34,9 +34,99 @@ helm.sh/chart: {{ printf "%s-%s" .Chart.Name .Chart.Version | quote }}
 {{- $pod := printf "%s-%d" (include "ringcache.name" $) $i -}}
 {{- $host := printf "%s.%s.%s.svc" $pod (include "ringcache.nodes" $) $.Release.Namespace -}}
 {{- if gt (len $host) 127 -}}
-{{- fail (printf "the name %s is too long for a node: choose a shorter fullnameOverride" $host) -}}
+{{- fail (printf "the name %s is too long for a node; set a shorter fullnameOverride" $host) -}}
 {{- end -}}
 {{- $peers = append $peers (printf "%s=%s:11211" $pod $host) -}}
 {{- end -}}
 {{- join "," $peers -}}
+{{- end }}
+
+{{/* A scalar as text. Helm reads 20260101 as a float, which would print as 2.0260101e+07. */}}
+{{- define "ringcache.string" -}}
+{{- if kindIs "string" . }}{{ . }}{{ else }}{{ toJson . }}{{ end -}}
+{{- end }}
+
+{{/* A map whose values Kubernetes requires to be strings. */}}
+{{- define "ringcache.strings" -}}
+{{- $strings := dict -}}
+{{- range $key, $value := . -}}
+{{- $_ := set $strings $key (include "ringcache.string" $value) -}}
+{{- end -}}
+{{- toYaml $strings -}}
+{{- end }}
+
+{{- define "ringcache.tag" -}}
+{{- include "ringcache.string" (.Values.image.tag | default .Chart.AppVersion) -}}
+{{- end }}
+
+{{/* Not empty if the image is of a release that has no --config. */}}
+{{- define "ringcache.oldImage" -}}
+{{- if regexMatch "^v?0\\.[12]($|[^0-9])" (include "ringcache.tag" .) }}true{{ end -}}
+{{- end }}
+
+{{- define "ringcache.domain" -}}
+{{- (.Values.tls).clusterDomain | default "cluster.local" -}}
+{{- end }}
+
+{{/* The Secret with tls.crt, tls.key and ca.crt. */}}
+{{- define "ringcache.tlsSecret" -}}
+{{- (.Values.tls).existingSecret | default (printf "%s-tls" (include "ringcache.name" .)) -}}
+{{- end }}
+
+{{/* How kubelet reaches the HTTP port: HTTP, HTTPS, or empty if it cannot. It has no certificate. */}}
+{{- define "ringcache.probeScheme" -}}
+{{- $args := .Values.extraArgs | default list -}}
+{{- if not .Values.metrics.enabled -}}
+{{- else if and (.Values.tls).enabled (.Values.tls).requireClientCertificate -}}
+{{- else if regexMatch "ssl_verify_mode=[23]" (join " " $args) -}}
+{{- else if regexMatch "(?im)^[^#\\n]*ssl[-_]verify[-_]mode\\W+[23]" (.Values.config | default "") -}}
+{{- else if or (.Values.tls).enabled (has "-Z" $args) (has "--enable-ssl" $args) -}}
+HTTPS
+{{- else -}}
+HTTP
+{{- end -}}
+{{- end }}
+
+{{/* persistence.size in whole MiB. */}}
+{{- define "ringcache.volumeMiB" -}}
+{{- $size := .Values.persistence.size -}}
+{{- $units := dict "" 1 "K" 1000 "M" 1000000 "G" 1000000000 "Ki" 1024 "Mi" 1048576 "Gi" 1073741824 -}}
+{{- div (mul (atoi (regexFind "^[0-9]+" $size)) (get $units (regexFind "[A-Za-z]*$" $size))) 1048576 -}}
+{{- end }}
+
+{{/* Refuses values that conflict. */}}
+{{- define "ringcache.check" -}}
+{{- $tls := .Values.tls | default dict -}}
+{{- $issuer := (($tls.certManager).issuerRef).name -}}
+{{- if and $tls.enabled (eq (empty $tls.existingSecret) (empty $issuer)) -}}
+{{- fail "tls.enabled requires exactly one of tls.existingSecret and tls.certManager.issuerRef.name" -}}
+{{- end -}}
+{{- if and (not $tls.enabled) (or $tls.existingSecret $issuer $tls.requireClientCertificate) -}}
+{{- fail "the tls values have no effect without tls.enabled=true; set it, or remove them" -}}
+{{- end -}}
+{{- if and (.Values.users).existingSecret .Values.passwords.existingSecret -}}
+{{- fail "set only one of users.existingSecret and passwords.existingSecret" -}}
+{{- end -}}
+{{- if regexMatch "(?im)^\\s*(-Z|(--)?enable[-_]ssl)\\b" (.Values.config | default "") -}}
+{{- fail "config must not turn on TLS, because the probes would not use it; set tls.enabled" -}}
+{{- end -}}
+{{- if and (include "ringcache.oldImage" .) (or $tls.enabled .Values.config (.Values.zones).enabled) -}}
+{{- fail (printf "tls, config and zones require image.tag 0.3.0 or later, not %s" (include "ringcache.tag" .)) -}}
+{{- end -}}
+{{- if .Values.persistence.items -}}
+{{- if not .Values.persistence.enabled -}}
+{{- fail "persistence.items requires persistence.enabled=true" -}}
+{{- else if include "ringcache.oldImage" . -}}
+{{- fail (printf "persistence.items requires image.tag 0.3.0 or later, not %s" (include "ringcache.tag" .)) -}}
+{{- else if lt (atoi (include "ringcache.volumeMiB" .)) (int .Values.memory) -}}
+{{- fail (printf "persistence.size %s is smaller than memory; with persistence.items, set it to %dMi or more" .Values.persistence.size (add (mul 4 .Values.memory) 512)) -}}
+{{- end -}}
+{{- else if ne (.Values.persistence.sync | default "second") "second" -}}
+{{- fail "persistence.sync has no effect without persistence.items=true; set it, or remove persistence.sync" -}}
+{{- end -}}
+{{- range $key, $_ := include "ringcache.selector" . | fromYaml -}}
+{{- if hasKey ($.Values.podLabels | default dict) $key -}}
+{{- fail (printf "podLabels must not set %s, which selects the release's pods" $key) -}}
+{{- end -}}
+{{- end -}}
 {{- end }}

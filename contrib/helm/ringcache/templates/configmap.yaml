@@ -3,8 +3,11 @@ apiVersion: v1
 kind: ConfigMap
 metadata:
   name: {{ include "ringcache.nodes" . }}
-  namespace: {{ .Release.Namespace }}
+  namespace: {{ .Release.Namespace | quote }}
   labels:
     {{- include "ringcache.labels" . | nindent 4 }}
 data:
   peers: {{ include "ringcache.peers" . | toJson }}
+  ringcached.conf: |
+    {{- include "ringcache.config" . | nindent 4 }}
+  extra.conf: {{ .Values.config | default "" | toJson }}

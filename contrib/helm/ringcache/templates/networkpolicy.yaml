@@ -2,8 +2,8 @@
 apiVersion: networking.k8s.io/v1
 kind: NetworkPolicy
 metadata:
-  name: {{ include "ringcache.name" . }}
-  namespace: {{ .Release.Namespace }}
+  name: {{ include "ringcache.name" . | quote }}
+  namespace: {{ .Release.Namespace | quote }}
   labels:
     {{- include "ringcache.labels" . | nindent 4 }}
 spec:

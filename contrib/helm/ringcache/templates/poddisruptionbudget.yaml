@@ -1,8 +1,8 @@
 apiVersion: policy/v1
 kind: PodDisruptionBudget
 metadata:
-  name: {{ include "ringcache.name" . }}
-  namespace: {{ .Release.Namespace }}
+  name: {{ include "ringcache.name" . | quote }}
+  namespace: {{ .Release.Namespace | quote }}
   labels:
     {{- include "ringcache.labels" . | nindent 4 }}
 spec:

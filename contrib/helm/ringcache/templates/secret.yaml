@@ -4,12 +4,13 @@
 apiVersion: v1
 kind: Secret
 metadata:
-  name: {{ $name }}
-  namespace: {{ .Release.Namespace }}
+  name: {{ $name | quote }}
+  namespace: {{ .Release.Namespace | quote }}
   labels:
     {{- include "ringcache.labels" . | nindent 4 }}
 type: Opaque
 data:
-  # An upgrade finds the secret and keeps it. Without a cluster to look at, as in `helm template`, each run makes another one: name one by clusterSecret there.
+  # An upgrade keeps the existing secret. `helm template` cannot look it up and generates a new one,
+  # which running nodes load (watch-secret). Set clusterSecret for a stable result.
   secret: {{ if and $old $old.data (hasKey $old.data "secret") }}{{ $old.data.secret | quote }}{{ else }}{{ randAlphaNum 43 | b64enc | quote }}{{ end }}
 {{- end }}

@@ -2,13 +2,13 @@
 apiVersion: v1
 kind: Service
 metadata:
-  name: {{ include "ringcache.name" . }}
-  namespace: {{ .Release.Namespace }}
+  name: {{ include "ringcache.name" . | quote }}
+  namespace: {{ .Release.Namespace | quote }}
   labels:
     {{- include "ringcache.labels" . | nindent 4 }}
   {{- with .Values.service.annotations }}
   annotations:
-    {{- toYaml . | nindent 4 }}
+    {{- include "ringcache.strings" . | nindent 4 }}
   {{- end }}
 spec:
   type: {{ .Values.service.type }}
@@ -24,7 +24,7 @@ apiVersion: v1
 kind: Service
 metadata:
   name: {{ include "ringcache.nodes" . }}
-  namespace: {{ .Release.Namespace }}
+  namespace: {{ .Release.Namespace | quote }}
   labels:
     {{- include "ringcache.labels" . | nindent 4 }}
 spec:

@@ -1,10 +1,15 @@
 {{- $name := include "ringcache.name" . }}
 {{- $nodes := include "ringcache.nodes" . }}
+{{- $tls := (.Values.tls).enabled }}
+{{- $zones := (.Values.zones).enabled }}
+{{- $zoneLookup := and $zones (.Values.zones).lookupImage }}
+{{- $scheme := include "ringcache.probeScheme" . }}
+{{- include "ringcache.check" . }}
 apiVersion: apps/v1
 kind: StatefulSet
 metadata:
-  name: {{ $name }}
-  namespace: {{ .Release.Namespace }}
+  name: {{ $name | quote }}
+  namespace: {{ .Release.Namespace | quote }}
   labels:
     {{- include "ringcache.labels" . | nindent 4 }}
 spec:
@@ -19,11 +24,17 @@ spec:
     metadata:
       labels:
         {{- include "ringcache.selector" . | nindent 8 }}
-      {{- with .Values.podAnnotations }}
+        {{- with .Values.podLabels }}
+        {{- include "ringcache.strings" . | nindent 8 }}
+        {{- end }}
       annotations:
-        {{- toYaml . | nindent 8 }}
-      {{- end }}
+        {{- /* A changed configuration starts a rolling restart. */}}
+        {{- $checksum := print (include "ringcache.config" .) (.Values.config | default "") | sha256sum }}
+        {{- include "ringcache.strings" (merge (dict "checksum/ringcached.conf" $checksum) (.Values.podAnnotations | default dict)) | nindent 8 }}
     spec:
+      {{- with .Values.priorityClassName }}
+      priorityClassName: {{ include "ringcache.string" . | quote }}
+      {{- end }}
       automountServiceAccountToken: false
       enableServiceLinks: false
       terminationGracePeriodSeconds: {{ int .Values.terminationGracePeriodSeconds }}
@@ -42,16 +53,28 @@ spec:
       {{- end }}
       {{- with .Values.nodeSelector }}
       nodeSelector:
-        {{- toYaml . | nindent 8 }}
+        {{- include "ringcache.strings" . | nindent 8 }}
       {{- end }}
       {{- with .Values.tolerations }}
       tolerations:
         {{- toYaml . | nindent 8 }}
       {{- end }}
-      {{- with .Values.affinity }}
       affinity:
+        {{- with .Values.affinity }}
         {{- toYaml . | nindent 8 }}
-      {{- end }}
+        {{- end }}
+        {{- if not (hasKey (.Values.affinity | default dict) "podAntiAffinity") }}
+        # The scheduler ignores both spread constraints below on machines without a zone label.
+        podAntiAffinity:
+          {{- $term := dict "topologyKey" "kubernetes.io/hostname" "labelSelector" (dict "matchLabels" (include "ringcache.selector" . | fromYaml)) }}
+          {{- if eq (.Values.hostAntiAffinity | default "preferred") "required" }}
+          requiredDuringSchedulingIgnoredDuringExecution:
+            {{- toYaml (list $term) | nindent 12 }}
+          {{- else }}
+          preferredDuringSchedulingIgnoredDuringExecution:
+            {{- toYaml (list (dict "weight" 100 "podAffinityTerm" $term)) | nindent 12 }}
+          {{- end }}
+        {{- end }}
       topologySpreadConstraints:
         {{- range list "topology.kubernetes.io/zone" "kubernetes.io/hostname" }}
         - topologyKey: {{ . }}
@@ -61,9 +84,40 @@ spec:
             matchLabels:
               {{- include "ringcache.selector" $ | nindent 14 }}
         {{- end }}
+      {{- if $zoneLookup }}
+      serviceAccountName: {{ $name | quote }}
+      initContainers:
+        - name: zone
+          image: {{ .Values.zones.lookupImage | quote }}
+          command:
+            - sh
+            - -ec
+            - |
+              zone=$(kubectl get node "$NODE_NAME" -o 'jsonpath={.metadata.labels.topology\.kubernetes\.io/zone}')
+              echo "${zone:+zone $zone}" >/run/ringcache/zone.conf
+          env:
+            - name: NODE_NAME
+              valueFrom:
+                fieldRef:
+                  fieldPath: spec.nodeName
+          resources:
+            requests: {cpu: 100m, memory: 128Mi}
+            limits: {memory: 128Mi}
+          securityContext:
+            allowPrivilegeEscalation: false
+            readOnlyRootFilesystem: true
+            capabilities:
+              drop: [ALL]
+          volumeMounts:
+            - name: zone
+              mountPath: /run/ringcache
+            - name: api-token
+              mountPath: /var/run/secrets/kubernetes.io/serviceaccount
+              readOnly: true
+      {{- end }}
       containers:
         - name: ringcached
-          image: {{ printf "%s:%s" .Values.image.repository (.Values.image.tag | default .Chart.AppVersion) | quote }}
+          image: {{ printf "%s:%s" .Values.image.repository (include "ringcache.tag" .) | quote }}
           imagePullPolicy: {{ .Values.image.pullPolicy }}
           env:
             - name: POD_NAME
@@ -75,23 +129,41 @@ spec:
                 configMapKeyRef:
                   name: {{ $nodes }}
                   key: peers
+            - name: RINGCTL_SECRET
+              value: /etc/ringcache/secret
+            # The peer port, which ringctl needs if logins are required, may listen on the pod's
+            # address alone. This name is in the pod's /etc/hosts, so probes do not depend on DNS.
+            - name: RINGCTL_SERVER
+              value: "$(POD_NAME){{ if $tls }}.{{ $nodes }}.{{ .Release.Namespace }}.svc.{{ include "ringcache.domain" . }}{{ end }}"
+            {{- if $tls }}
+            - name: RINGCTL_CA
+              value: /etc/ringcache/ca.crt
+            - name: RINGCTL_CERT
+              value: /etc/ringcache/tls.crt
+            - name: RINGCTL_KEY
+              value: /etc/ringcache/tls.key
+            {{- end }}
+            {{- if and $zones (not $zoneLookup) }}
+            - name: ZONE
+              valueFrom:
+                fieldRef:
+                  fieldPath: metadata.labels['topology.kubernetes.io/zone']
+            {{- end }}
+          # Lists stay on the command line, where extraArgs adds to them instead of replacing them.
           args:
-            - "-m"
-            - "{{ int64 .Values.memory }}"
-            - "-t"
-            - "{{ int .Values.threads }}"
-            # Other pods share the cores.
-            - "--no-pin"
-            - "--replicas={{ int .Values.replicas }}"
             - "--node=$(POD_NAME)"
             - "--peers=$(PEERS)"
             # A pod that comes later has itself added to the cluster that runs.
             - "--join={{ $nodes }}.{{ .Release.Namespace }}.svc:11211"
-            - "--secret=/etc/ringcache/secret"
-            - "--state-dir=/var/lib/ringcached"
-            {{- if .Values.passwords.existingSecret }}
-            - "-Y"
-            - "/etc/ringcache/users"
+            {{- if include "ringcache.oldImage" . }}
+            {{- range splitList "\n" (include "ringcache.config" .) }}
+            - "--{{ replace " " "=" . }}"
+            {{- end }}
+            {{- else }}
+            - "--config=/etc/ringcache/ringcached.conf"
+            {{- end }}
+            {{- if and $zones (not $zoneLookup) }}
+            - "--zone=$(ZONE)"
             {{- end }}
             {{- if .Values.metrics.enabled }}
             - "--http=*:9150"
@@ -108,30 +180,48 @@ spec:
             - name: metrics
               containerPort: 9150
             {{- end }}
-          # A node opens its port when it can answer for all keys. A connection is all that the probes ask for, where there is no HTTP: passwords and a full table of connections
-          # do not disturb them. `ringctl status --check` is no probe: it fails at every node while any one is down, so the loss of one would take the
-          # others out of the service, or restart them.
+          # `ringctl status --check` is no probe: it fails on every pod while any one is down.
           startupProbe:
+            {{- if .Values.persistence.items }}
+            # The port is open while the journal is loading, so this waits for a reply. An error
+            # counts, and so does the close of a port that expects TLS.
+            exec:
+              command:
+                - "bash"
+                - "-c"
+                - "exec 3<>/dev/tcp/127.0.0.1/11211 && echo version >&3 && { read -t 1 -n 1 <&3; [ $? -le 128 ]; }"
+            timeoutSeconds: 5
+            periodSeconds: 2
+            failureThreshold: {{ div (add1 (int (.Values.persistence.loadTimeoutSeconds | default 900))) 2 }}
+            {{- else }}
             tcpSocket:
               port: memcached
             periodSeconds: 1
             failureThreshold: 120
+            {{- end }}
           readinessProbe:
-            {{- if .Values.metrics.enabled }}
+            {{- if $scheme }}
             httpGet:
               path: /readyz
               port: metrics
-            timeoutSeconds: 5
+              scheme: {{ $scheme }}
             {{- else }}
-            tcpSocket:
-              port: memcached
+            # Status 8 means "not ready". If ringctl cannot ask (an older image, TLS in extraArgs, a
+            # full connection table), the pod is ready unless its port is closed.
+            exec:
+              command:
+                - "bash"
+                - "-c"
+                - "ringctl -S /etc/ringcache/secret -t 2000 ready; [ $? != 8 ] && : </dev/tcp/127.0.0.1/11211"
             {{- end }}
+            timeoutSeconds: 5
             periodSeconds: 5
           livenessProbe:
-            {{- if .Values.metrics.enabled }}
+            {{- if $scheme }}
             httpGet:
               path: /healthz
               port: metrics
+              scheme: {{ $scheme }}
             {{- else }}
             tcpSocket:
               port: memcached
@@ -172,6 +262,11 @@ spec:
               readOnly: true
             - name: state
               mountPath: /var/lib/ringcached
+            {{- if $zoneLookup }}
+            - name: zone
+              mountPath: /run/ringcache
+              readOnly: true
+            {{- end }}
       volumes:
         - name: secrets
           projected:
@@ -182,13 +277,43 @@ spec:
                   items:
                     - key: secret
                       path: secret
-              {{- if .Values.passwords.existingSecret }}
-              - secret:
-                  name: {{ .Values.passwords.existingSecret | quote }}
+              - configMap:
+                  name: {{ $nodes }}
                   items:
-                    - key: {{ .Values.passwords.key | quote }}
+                    - key: ringcached.conf
+                      path: ringcached.conf
+                    - key: extra.conf
+                      path: extra.conf
+              {{- range list .Values.passwords (.Values.users | default dict) }}
+              {{- if .existingSecret }}
+              - secret:
+                  name: {{ .existingSecret | quote }}
+                  items:
+                    - key: {{ .key | default "users" | quote }}
                       path: users
               {{- end }}
+              {{- end }}
+              {{- if $tls }}
+              - secret:
+                  name: {{ include "ringcache.tlsSecret" . | quote }}
+                  items:
+                    {{- range list "tls.crt" "tls.key" "ca.crt" }}
+                    - key: {{ . }}
+                      path: {{ . }}
+                    {{- end }}
+              {{- end }}
+        {{- if $zoneLookup }}
+        - name: zone
+          emptyDir: {}
+        # Only the init container mounts the token.
+        - name: api-token
+          projected:
+            sources:
+              - serviceAccountToken:
+                  path: token
+              - configMap:
+                  name: kube-root-ca.crt
+        {{- end }}
         {{- if not .Values.persistence.enabled }}
         - name: state
           emptyDir: {}

@@ -1,0 +1,12 @@
+noinst_LIBRARIES += auth/libauth.a
+auth_libauth_a_SOURCES = \
+	auth/audit.c auth/audit.h \
+	auth/audited_keys.c auth/audited_keys.h \
+	auth/auth_sasl.c auth/auth_sasl.h \
+	auth/login_cache.c auth/login_cache.h \
+	auth/login_file.c auth/login_file.h \
+	auth/password.c auth/password.h \
+	auth/password_file.c auth/password_file.h \
+	auth/users.c auth/users.h \
+	auth/tbl/groups.h
+EXTRA_DIST += auth/README.md

@@ -1,0 +1,29 @@
+/* auth/password_file.h: memcached's password files, with one user:password per line. Spaces around
+ * either part are ignored. A loaded file never changes, so any thread may use it.
+ */
+#ifndef AUTH_PASSWORD_FILE_H
+#define AUTH_PASSWORD_FILE_H
+
+#include <stdbool.h>
+#include <sys/types.h>
+
+#include "base/slice.h"
+
+struct password_file {
+	unsigned count;
+	uid_t owner;
+	struct password_entry *list;
+};
+
+enum password_match { PASSWORD_NO_USER, PASSWORD_WRONG, PASSWORD_RIGHT };
+
+/* Reads the file of -Y, or with PWDB the file of -S, in which a second ':' ends the password. If
+ * the file is unreadable or malformed, logs why, leaves FILE empty and returns false. */
+bool password_file_init(struct password_file *file, const char *path, bool pwdb);
+void password_file_fini(struct password_file *file);
+
+/* The time taken reveals neither whether USER exists nor how much of PASSWORD is right. */
+enum password_match password_file_check(
+    const struct password_file *file, struct slice user, struct slice password);
+
+#endif

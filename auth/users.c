@@ -1,0 +1,385 @@
+/* auth/users.c: see users.h. */
+#include "auth/users.h"
+
+#include <errno.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <strings.h>
+
+#include "auth/password.h"
+#include "base/assert.h"
+
+#define FILE_MAX ((size_t)1 << 20)
+
+static const struct {
+	const char *name;
+	bool of_keys;
+} groups[USER_GROUPS] = {
+#define GROUP(symbol, name, of_keys, text) {name, of_keys},
+#include "auth/tbl/groups.h"
+#undef GROUP
+};
+
+/* ---------------------------------------------------------------- words */
+
+/* Returns how many bytes the blank has with which TEXT begins; 0 where it begins with none. Text that is copied from web pages has no-break
+ * spaces. */
+static size_t
+blank_length(struct slice text)
+{
+	if (slice_has_prefix(text, "\xC2\xA0"))
+		return 2;
+	return text.len > 0 && memchr(" \t\r\v\f", text.ptr[0], 5) != NULL;
+}
+
+/* Takes the next word off REST; it is empty where none is left. */
+static struct slice
+next_word(struct slice *rest)
+{
+	const char *begin;
+	size_t blank;
+
+	while ((blank = blank_length(*rest)) > 0)
+		slice_advance(rest, blank);
+	begin = rest->ptr;
+	while (rest->len > 0 && blank_length(*rest) == 0)
+		slice_advance(rest, 1);
+	return slice_of(begin, (size_t)(rest->ptr - begin));
+}
+
+/* The same of a list, which goes on behind a comma: "read, write" is one. */
+static struct slice
+next_list(struct slice *rest)
+{
+	struct slice list = next_word(rest);
+
+	for (;;) {
+		struct slice ahead = *rest, more = next_word(&ahead);
+
+		if (list.len == 0 || more.len == 0 ||
+		    (list.ptr[list.len - 1] != ',' && more.ptr[0] != ','))
+			return list;
+		list.len = (size_t)(more.ptr + more.len - list.ptr);
+		*rest = ahead;
+	}
+}
+
+/* Whether TEXT begins with a quotation mark, straight or curved. */
+static bool
+is_quoted(struct slice text)
+{
+	return slice_has_prefix(text, "\"") || slice_has_prefix(text, "'") ||
+	    slice_has_prefix(text, "`") ||
+	    (slice_has_prefix(text, "\xE2\x80") && text.len > 2 &&
+		(unsigned char)text.ptr[2] >= 0x98 && (unsigned char)text.ptr[2] <= 0x9F);
+}
+
+/* Returns the bits of the group NAME; 0 where there is none. */
+static unsigned
+group_of(struct slice name)
+{
+	if (name.len == 3 && strncasecmp(name.ptr, "all", 3) == 0)
+		return USER_ALL;
+	for (unsigned i = 0; i < USER_GROUPS; i++)
+		if (name.len == strlen(groups[i].name) &&
+		    strncasecmp(name.ptr, groups[i].name, name.len) == 0)
+			return 1u << i;
+	return 0;
+}
+
+bool
+user_groups_parse(struct slice text, unsigned *out)
+{
+	*out = 0;
+	while (text.len > 0) {
+		struct slice words = slice_take_until(&text, ',');
+		const struct slice name = next_word(&words);
+		const unsigned group = group_of(name);
+
+		if ((name.len > 0 && group == 0) || next_word(&words).len > 0)
+			return false;
+		*out |= group;
+	}
+	return *out != 0;
+}
+
+const char *
+user_group_name(unsigned bits)
+{
+	ASSERT(bits != 0 && (bits & ~USER_ALL) == 0);
+	return groups[__builtin_ctz(bits)].name;
+}
+
+/* ---------------------------------------------------------------- lines */
+
+/* Whether GROUPS has one that no prefix can bound. */
+static bool
+is_about_all_keys(unsigned bits)
+{
+	for (unsigned i = 0; i < USER_GROUPS; i++)
+		if ((bits & 1u << i) && !groups[i].of_keys)
+			return true;
+	return false;
+}
+
+/* Returns what is wrong with the name and the hash of U, or NULL. */
+static const char *
+check_name(const struct user *u)
+{
+	if (u->name.len > USER_TEXT_MAX)
+		return "the user name is longer than 255 bytes";
+	if (memchr(u->name.ptr, '\0', u->name.len) != NULL)
+		return "the file is not UTF-8 text";
+	if (memchr(u->name.ptr, ':', u->name.len) != NULL)
+		return "a user name must not contain a colon. To convert a name:password line from -Y or -S, use ringctl users add";
+	if (u->hash.len > 0 && !password_is_hash(u->hash))
+		return "invalid password hash; generate a new one with ringctl users add";
+	if (u->hash.len > 0 && slice_is(u->name, USER_ANYBODY))
+		return "* applies to unauthenticated clients and cannot have a password";
+	return NULL;
+}
+
+/* Returns what is wrong with the prefix WORD, or NULL. People write what they mean with other marks between the words. */
+static const char *
+check_prefix(struct slice word)
+{
+	if (word.ptr[0] == '#')
+		return "a key prefix must not start with '#'; put comments on a separate line";
+	if (group_of(word) != 0)
+		return "separate permissions with commas; a key prefix must not be the name of a permission";
+	if (memchr(word.ptr, ',', word.len) != NULL)
+		return "separate key prefixes with spaces, not commas";
+	if (is_quoted(word) && is_quoted(slice_of(word.ptr + word.len - 1, 1)))
+		return "do not put quotes around key prefixes";
+	return NULL;
+}
+
+struct slice
+key_prefix_of(struct slice word)
+{
+	while (word.len > 0 && word.ptr[word.len - 1] == '*')
+		word.len--;
+	return word;
+}
+
+/* Whether a prefix of U looks like a glob, a regular expression or a Redis key pattern. Keys may
+ * contain those characters, so this is no error. */
+static bool
+has_pattern(const struct user *u)
+{
+	for (unsigned i = 0; i < u->prefix_count; i++) {
+		const struct slice p = u->prefixes[i];
+
+		if (p.ptr[0] == '~' || p.ptr[0] == '^' || memchr(p.ptr, '*', p.len) != NULL ||
+		    (p.len >= 2 && memcmp(p.ptr + p.len - 2, ":.", 2) == 0))
+			return true;
+	}
+	return false;
+}
+
+/* Reads the rest of a LINE into the prefixes of U. Returns what is wrong with it, or NULL. */
+static const char *
+parse_prefixes(struct slice line, struct user *u, struct slice *prefixes)
+{
+	bool all_keys = false;
+	struct slice word;
+	const char *wrong;
+
+	while ((word = next_word(&line)).len > 0) {
+		if ((wrong = check_prefix(word)) != NULL)
+			return wrong;
+		prefixes[u->prefix_count] = key_prefix_of(word);
+		all_keys |= prefixes[u->prefix_count++].len == 0;
+	}
+	if (all_keys)
+		u->prefix_count = 0;
+	u->prefixes = u->prefix_count > 0 ? prefixes : NULL;
+	if (u->prefix_count > 0 && is_about_all_keys(u->groups))
+		return "dump and watch apply to all keys and cannot be combined with key prefixes";
+	return NULL;
+}
+
+/* Reads LINE into U, with its prefixes at PREFIXES. Returns what is wrong with it, or NULL. */
+static const char *
+parse_line(struct slice line, struct user *u, struct slice *prefixes)
+{
+	struct slice list, ahead;
+	const char *wrong;
+
+	u->name = next_word(&line);
+	ahead = line;
+	if (slice_has_prefix(next_word(&ahead), "scrypt:"))
+		u->hash = next_word(&line);
+	if ((wrong = check_name(u)) != NULL)
+		return wrong;
+	list = next_list(&line);
+	if (is_quoted(u->name) || is_quoted(list))
+		return "do not put quotes around names, hashes or permissions";
+	if (list.len == 0)
+		return "missing permissions: expected read, write, flush, dump, watch, administer or all";
+	if (!user_groups_parse(list, &u->groups))
+		return "expected comma-separated permissions after the name or password hash: read, write, flush, dump, watch, administer or all. To hash "
+		       "a password, use ringctl users add";
+	return parse_prefixes(line, u, prefixes);
+}
+
+const char *
+user_line_check(struct slice line)
+{
+	struct slice *prefixes = calloc(line.len / 2 + 1, sizeof(*prefixes));
+	struct user u = {0};
+	const char *wrong = prefixes != NULL ? parse_line(line, &u, prefixes) : "out of memory";
+
+	free(prefixes);
+	return wrong;
+}
+
+/* ---------------------------------------------------------------- the file */
+
+static int
+compare_names(struct slice a, struct slice b)
+{
+	int order = memcmp(a.ptr, b.ptr, a.len < b.len ? a.len : b.len);
+
+	return order != 0 ? order : (a.len > b.len) - (a.len < b.len);
+}
+
+static int
+compare_users(const void *a, const void *b)
+{
+	const struct user *one = a, *other = b;
+	int order = compare_names(one->name, other->name);
+
+	return order != 0 ? order : (one->line > other->line) - (one->line < other->line);
+}
+
+/* Reads all lines. Returns what is wrong with file.line, or NULL. */
+static const char *
+parse(struct users *users)
+{
+	struct slice line, ahead, word, *prefixes = users->prefixes;
+	const char *wrong = NULL;
+
+	while (wrong == NULL && text_file_line(&users->file, &line)) {
+		struct user *u = &users->list[users->count];
+
+		ahead = line;
+		word = next_word(&ahead);
+		if (word.len == 0 || word.ptr[0] == '#')
+			continue;
+		*u = (struct user){.line = users->file.line};
+		wrong = parse_line(line, u, prefixes);
+		if (wrong == NULL && users->odd_line == 0 && has_pattern(u))
+			users->odd_line = u->line;
+		prefixes += u->prefix_count;
+		users->count++;
+	}
+	return wrong;
+}
+
+/* Sorts the users. Returns what is wrong with LINE, or NULL. */
+static const char *
+sort(struct users *users, unsigned *line)
+{
+	if (users->count > 0)
+		qsort(users->list, users->count, sizeof(users->list[0]), compare_users);
+	for (unsigned i = 1; i < users->count; i++) {
+		*line = users->list[i].line;
+		if (slice_equal(users->list[i - 1].name, users->list[i].name))
+			return "duplicate user; already defined on an earlier line";
+	}
+	return NULL;
+}
+
+/* Makes room for what FILE can have at most: a user takes two words of at least a byte, a prefix one. False where memory is out. */
+static bool
+reserve(struct users *users)
+{
+	size_t lines = 1, words = users->file.text.len / 2 + 1;
+
+	for (size_t i = 0; i < users->file.text.len; i++)
+		lines += users->file.text.ptr[i] == '\n' || users->file.text.ptr[i] == '\r';
+	users->list = calloc(lines, sizeof(users->list[0]));
+	users->prefixes = calloc(words, sizeof(users->prefixes[0]));
+	return users->list != NULL && users->prefixes != NULL;
+}
+
+bool
+users_init(struct users *users, const char *path, char error[USERS_ERROR_MAX])
+{
+	int status;
+	const char *wrong;
+	unsigned line;
+
+	*users = (struct users){0};
+	status = text_file_init(&users->file, path, FILE_MAX);
+	if (status == 0 && !reserve(users))
+		status = ENOMEM;
+	if (status != 0) {
+		(void)snprintf(error, USERS_ERROR_MAX, "cannot read the users file %s: %s", path,
+		    strerror(status));
+		users_fini(users);
+		return false;
+	}
+	wrong = parse(users);
+	line = users->file.line;
+	if (wrong == NULL)
+		wrong = sort(users, &line);
+	if (wrong != NULL)
+		(void)snprintf(
+		    error, USERS_ERROR_MAX, "line %u of the users file %s: %s", line, path, wrong);
+	else
+		return true;
+	users_fini(users);
+	return false;
+}
+
+void
+users_fini(struct users *users)
+{
+	free(users->list);
+	free(users->prefixes);
+	text_file_fini(&users->file);
+	*users = (struct users){0};
+}
+
+/* ---------------------------------------------------------------- looking up */
+
+const struct user *
+users_find(const struct users *users, struct slice name)
+{
+	unsigned from = 0, to = users->count;
+
+	while (from < to) {
+		unsigned middle = from + (to - from) / 2;
+		int order = compare_names(name, users->list[middle].name);
+
+		if (order == 0)
+			return &users->list[middle];
+		if (order < 0)
+			to = middle;
+		else
+			from = middle + 1;
+	}
+	return NULL;
+}
+
+const struct user *
+users_anybody(const struct users *users)
+{
+	return users_find(users, SLICE_LITERAL(USER_ANYBODY));
+}
+
+bool
+user_has_key(const struct user *user, struct slice key)
+{
+	for (unsigned i = 0; i < user->prefix_count; i++) {
+		struct slice prefix = user->prefixes[i];
+
+		ASSERT(prefix.len > 0);
+		if (key.len >= prefix.len && memcmp(key.ptr, prefix.ptr, prefix.len) == 0)
+			return true;
+	}
+	return user->prefix_count == 0;
+}

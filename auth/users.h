@@ -1,0 +1,101 @@
+/* auth/users.h: the file of --users: who may log in, and what each may do.
+ *
+ *	# name   hash          groups          prefixes of keys; none: all keys
+ *	alice    scrypt:14:... read,write      user: session:
+ *	ops      scrypt:14:... all
+ *	worker7                read,write      queue:
+ *	*                      read            public:
+ *
+ * Blanks and tabs divide the words. A user without a hash logs in by a certificate. The line * is for clients that have not logged in. A file
+ * is read as people and their editors save it (base/text_file.h), and as a whole: where one line is wrong, all of it is.
+ *
+ * Any thread may look users up while nobody frees them.
+ */
+#ifndef AUTH_USERS_H
+#define AUTH_USERS_H
+
+#include <stdbool.h>
+
+#include "base/slice.h"
+#include "base/text_file.h"
+
+enum {
+#define GROUP(symbol, ...) USER_INDEX_##symbol,
+#include "auth/tbl/groups.h"
+#undef GROUP
+	USER_GROUPS
+};
+
+/* Groups of commands: bits. */
+enum user_group {
+#define GROUP(symbol, ...) USER_##symbol = 1u << USER_INDEX_##symbol,
+#include "auth/tbl/groups.h"
+#undef GROUP
+};
+#define USER_ALL ((1u << USER_GROUPS) - 1)
+
+/* A longer name or password, in bytes, is none. */
+#define USER_TEXT_MAX 255u
+
+/* The name of clients that have not logged in. */
+#define USER_ANYBODY "*"
+
+#define USERS_ERROR_MAX 512u
+
+struct user {
+	struct slice name;
+	struct slice hash; /* see password.h; empty: no password fits */
+	unsigned groups;   /* bits of enum user_group */
+	unsigned line;     /* of the file */
+	unsigned prefix_count;
+	const struct slice *prefixes; /* NULL: all keys */
+};
+
+struct users {
+	struct user *list; /* in the order of their names */
+	unsigned count;
+	unsigned odd_line; /* the first line with a prefix that looks like a pattern; 0 = none */
+	/* for users.c alone */
+	struct text_file file; /* which the slices point into */
+	struct slice *prefixes;
+};
+
+/* Reads the file PATH. False, with a sentence in ERROR that names file and line and has nothing that may be a password. Then
+ * nothing is left. */
+bool users_init(struct users *users, const char *path, char error[USERS_ERROR_MAX]);
+void users_fini(struct users *users);
+
+/* Return the user NAME, and the line for those who have not logged in; NULL where there is none. */
+const struct user *users_find(const struct users *users, struct slice name);
+const struct user *users_anybody(const struct users *users);
+
+/* Returns what is wrong with LINE as a user's line in the file, or NULL. */
+const char *user_line_check(struct slice line);
+
+/* Reads a list such as "read,write" into *GROUPS. False where a word of it is no group. */
+bool user_groups_parse(struct slice text, unsigned *groups);
+
+/* Whether all of GROUPS are granted to USER, for whatever keys. */
+static inline bool
+user_has(const struct user *user, unsigned groups)
+{
+	return (user->groups & groups) == groups;
+}
+
+/* Returns the name of the first of GROUPS, which is one at least. */
+const char *user_group_name(unsigned groups);
+
+/* Returns the key prefix that WORD specifies: "user:*" means "user:", and "*" the empty prefix. */
+struct slice key_prefix_of(struct slice word);
+
+/* Whether USER may touch KEY at all. */
+bool user_has_key(const struct user *user, struct slice key);
+
+/* Whether USER may read and write all keys. */
+static inline bool
+user_is_free(const struct user *user)
+{
+	return user_has(user, USER_READ | USER_WRITE) && user->prefix_count == 0;
+}
+
+#endif

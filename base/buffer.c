@@ -1,0 +1,151 @@
+/* base/buffer.c: see buffer.h. */
+#include "base/buffer.h"
+
+#include <endian.h>
+#include <stdarg.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "base/assert.h"
+
+#define CAPACITY_MIN 256u
+
+void
+buffer_fini(struct buffer *b)
+{
+	free(b->data);
+	*b = (struct buffer){0};
+}
+
+static bool
+make_room(struct buffer *b, size_t n)
+{
+	size_t capacity = b->capacity < CAPACITY_MIN ? CAPACITY_MIN : 2 * b->capacity;
+	char *data;
+
+	if (b->data != NULL && b->capacity - b->len >= n)
+		return true;
+	if (n > SIZE_MAX / 4 - b->len)
+		return false;
+	if (capacity < b->len + n)
+		capacity = b->len + n;
+	if ((data = realloc(b->data, capacity)) == NULL)
+		return false;
+	b->data = data;
+	b->capacity = capacity;
+	return true;
+}
+
+char *
+buffer_extend(struct buffer *b, size_t n)
+{
+	b->failed = b->failed || !make_room(b, n);
+	if (b->failed)
+		return NULL;
+	b->len += n;
+	return b->data + b->len - n;
+}
+
+void
+buffer_append(struct buffer *b, struct slice bytes)
+{
+	char *p = bytes.len > 0 ? buffer_extend(b, bytes.len) : NULL;
+
+	if (p != NULL)
+		memcpy(p, bytes.ptr, bytes.len);
+}
+
+void
+buffer_printf(struct buffer *b, const char *format, ...)
+{
+	va_list arguments;
+	char *p;
+	int n;
+
+	va_start(arguments, format);
+	n = vsnprintf(NULL, 0, format, arguments);
+	va_end(arguments);
+	b->failed |= n < 0;
+	if ((p = buffer_extend(b, (size_t)n + 1)) == NULL)
+		return;
+	va_start(arguments, format);
+	(void)vsnprintf(p, (size_t)n + 1, format, arguments);
+	va_end(arguments);
+	b->len--;
+}
+
+void
+buffer_append_u64(struct buffer *b, uint64_t number)
+{
+	const uint64_t bytes = htole64(number);
+
+	buffer_append(b, slice_of((const char *)&bytes, sizeof(bytes)));
+}
+
+char *
+buffer_extend_counted(struct buffer *b, size_t n)
+{
+	const uint32_t len = htole32((uint32_t)n);
+
+	ASSERT(n <= UINT32_MAX);
+	buffer_append(b, slice_of((const char *)&len, sizeof(len)));
+	return buffer_extend(b, n);
+}
+
+void
+buffer_append_counted(struct buffer *b, struct slice bytes)
+{
+	char *p = buffer_extend_counted(b, bytes.len);
+
+	if (p != NULL && bytes.len > 0)
+		memcpy(p, bytes.ptr, bytes.len);
+}
+
+size_t
+buffer_begin_counted(struct buffer *b)
+{
+	(void)buffer_extend_counted(b, 0);
+	return b->len;
+}
+
+void
+buffer_end_counted(struct buffer *b, size_t begin)
+{
+	const uint32_t len = htole32((uint32_t)(b->len - begin));
+
+	b->failed |= b->len - begin > UINT32_MAX;
+	if (!b->failed)
+		memcpy(b->data + begin - sizeof(len), &len, sizeof(len));
+}
+
+static bool
+take(struct slice *from, void *to, size_t n)
+{
+	if (from->len < n)
+		return false;
+	memcpy(to, from->ptr, n);
+	slice_advance(from, n);
+	return true;
+}
+
+bool
+slice_take_u64(struct slice *from, uint64_t *number)
+{
+	if (!take(from, number, sizeof(*number)))
+		return false;
+	*number = le64toh(*number);
+	return true;
+}
+
+bool
+slice_take_counted(struct slice *from, struct slice *bytes)
+{
+	uint32_t len;
+
+	if (!take(from, &len, sizeof(len)) || from->len < le32toh(len))
+		return false;
+	*bytes = slice_of(from->ptr, le32toh(len));
+	slice_advance(from, bytes->len);
+	return true;
+}

@@ -1,0 +1,144 @@
+/* base/glob.c: see glob.h.
+ *
+ * Everything but a star matches exactly one byte. So after a mismatch it is enough to give one more
+ * byte to the last star; earlier stars are never tried again (Russ Cox, "Glob Matching Can Be Simple
+ * And Fast Too", 2017).
+ */
+#include "base/glob.h"
+
+#include <stdint.h>
+
+static unsigned
+byte_of(char c, bool nocase)
+{
+	const unsigned byte = (unsigned char)c;
+
+	return nocase && byte >= 'A' && byte <= 'Z' ? byte - 'A' + 'a' : byte;
+}
+
+/* Takes one member or range off the front of SET. Returns whether it has BYTE. */
+static bool
+take_member(struct slice *set, unsigned byte, bool nocase)
+{
+	const bool escaped = set->len >= 2 && set->ptr[0] == '\\';
+	const bool range = !escaped && set->len >= 3 && set->ptr[1] == '-';
+	const unsigned from = byte_of(set->ptr[escaped], nocase);
+	const unsigned to = range ? byte_of(set->ptr[2], nocase) : from;
+
+	slice_advance(set, range ? 3 : escaped ? 2 : 1);
+	return (from <= byte && byte <= to) || (to <= byte && byte <= from);
+}
+
+/* Takes a set, whose "[" is gone, off the front of PATTERN. Returns whether BYTE matches it. */
+static bool
+take_set(struct slice *pattern, unsigned byte, bool nocase)
+{
+	const bool negated = slice_take_prefix(pattern, "^");
+	bool found = false;
+
+	while (pattern->len > 0 && !slice_take_prefix(pattern, "]"))
+		found |= take_member(pattern, byte, nocase);
+	return found != negated;
+}
+
+/* Takes the element for one byte off the front of PATTERN. Returns whether BYTE matches it. */
+static bool
+take_one(struct slice *pattern, unsigned byte, bool nocase)
+{
+	char c = pattern->ptr[0];
+
+	slice_advance(pattern, 1);
+	if (c == '?')
+		return true;
+	if (c == '[')
+		return take_set(pattern, byte, nocase);
+	if (c == '\\' && pattern->len > 0) {
+		c = pattern->ptr[0];
+		slice_advance(pattern, 1);
+	}
+	return byte_of(c, nocase) == byte;
+}
+
+/* Takes all stars off the front of PATTERN. Returns whether there were any. */
+static bool
+take_stars(struct slice *pattern)
+{
+	const size_t before = pattern->len;
+
+	while (pattern->len > 0 && pattern->ptr[0] == '*')
+		slice_advance(pattern, 1);
+	return pattern->len < before;
+}
+
+static void
+spend(size_t *budget, size_t steps)
+{
+	*budget -= steps < *budget ? steps : *budget;
+}
+
+static inline bool
+match(struct slice pattern, struct slice text, bool nocase, size_t *budget)
+{
+	struct slice after_star = {NULL, 0};
+	size_t star_end = 0; /* the last star has matched TEXT up to here */
+	bool fits;
+
+	if (text.len == 0)
+		return pattern.len == 0;
+	for (size_t at = 0; *budget != 0 && at < text.len;) {
+		const size_t before = pattern.len;
+
+		if (take_stars(&pattern)) {
+			after_star = pattern;
+			star_end = at;
+			if (pattern.len == 0)
+				return true;
+		}
+		fits = pattern.len > 0 && take_one(&pattern, byte_of(text.ptr[at], nocase), nocase);
+		spend(budget, 1 + before - pattern.len);
+		if (fits) {
+			at++;
+		} else if (after_star.len > 0) {
+			pattern = after_star;
+			at = ++star_end;
+		} else {
+			return false;
+		}
+	}
+	(void)take_stars(&pattern);
+	return pattern.len == 0;
+}
+
+bool
+glob_match(struct slice pattern, struct slice text)
+{
+	return match(pattern, text, false, &(size_t){SIZE_MAX});
+}
+
+bool
+glob_match_nocase(struct slice pattern, struct slice text)
+{
+	return match(pattern, text, true, &(size_t){SIZE_MAX});
+}
+
+bool
+glob_match_within(struct slice pattern, struct slice text, size_t *budget)
+{
+	return match(pattern, text, false, budget);
+}
+
+static bool
+is_special(char c)
+{
+	return c == '*' || c == '?' || c == '[' || c == '\\';
+}
+
+size_t
+glob_prefix(struct slice pattern)
+{
+	size_t n = 0;
+
+	while (n < pattern.len && !is_special(pattern.ptr[n]))
+		n++;
+	return n;
+}

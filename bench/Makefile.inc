@@ -1,0 +1,68 @@
+# The load generator's parts, apart from its main, for its tests.
+noinst_LIBRARIES += bench/libbench.a
+bench_libbench_a_CPPFLAGS = $(AM_CPPFLAGS) $(ZSTD_CFLAGS)
+bench_libbench_a_SOURCES = \
+	bench/binary.h \
+	bench/conn.c bench/conn.h \
+	bench/content.c bench/content.h \
+	bench/dist.c bench/dist.h \
+	bench/encode.c bench/encode.h \
+	bench/histogram.c bench/histogram.h \
+	bench/login.c bench/login.h \
+	bench/loop.c bench/loop.h \
+	bench/net.c bench/net.h \
+	bench/options.c bench/options.h \
+	bench/procstat.c bench/procstat.h \
+	bench/random.h \
+	bench/replay.c \
+	bench/scan.c bench/scan.h \
+	bench/source.c bench/source.h \
+	bench/tally.h \
+	bench/tls.c bench/tls.h \
+	bench/tbl/counters.h \
+	bench/tbl/options.h \
+	bench/trace.c bench/trace.h \
+	bench/wire.h \
+	bench/zipf.c bench/zipf.h
+
+LIBS_BENCH = bench/libbench.a net/libnet.a $(LIBS_AUTH) $(ZSTD_LIBS) -lm
+
+bin_PROGRAMS += ringbench
+ringbench_SOURCES = bench/report.c bench/report.h bench/ringbench.c
+ringbench_LDADD = $(LIBS_BENCH) $(JANSSON_LIBS)
+
+# What any server could reach: finds line ends, answers constants.
+noinst_PROGRAMS += bench/floor
+bench_floor_SOURCES = \
+	bench/binary.h \
+	bench/floor.c bench/floor.h \
+	bench/floor_answer.c \
+	bench/floor_epoll.c \
+	bench/floor_uring.c
+bench_floor_LDADD = bench/libbench.a net/libnet.a $(LIBS_AUTH) $(LIBURING_LIBS)
+
+# What the store makes of a trace, without server and sockets.
+noinst_PROGRAMS += bench/readers
+bench_readers_SOURCES = bench/readers.c
+bench_readers_LDADD = bench/libbench.a $(LIBS_SERVER) -lm
+noinst_PROGRAMS += bench/simulate
+bench_simulate_SOURCES = bench/simulate.c
+bench_simulate_LDADD = bench/libbench.a $(LIBS_SLAB) $(ZSTD_LIBS) -lm
+
+EXTRA_DIST += \
+	bench/README.md \
+	bench/all \
+	bench/benchlib.py \
+	bench/cluster \
+	bench/clusters.py \
+	bench/compare \
+	bench/connections \
+	bench/density \
+	bench/failover \
+	bench/hitratio \
+	bench/instructions \
+	bench/joining.py \
+	bench/persistence \
+	bench/persistent.py \
+	bench/redis \
+	bench/scaling

@@ -1,0 +1,37 @@
+noinst_LIBRARIES += cluster/libcluster.a
+cluster_libcluster_a_SOURCES = \
+	cluster/arcs.h \
+	cluster/backup_reader.c cluster/backup_reader.h \
+	cluster/changes.c cluster/changes.h \
+	cluster/compat_state.h \
+	cluster/digest.c cluster/digest.h \
+	cluster/flush_plan.c cluster/flush_plan.h \
+	cluster/frame.c cluster/frame.h \
+	cluster/handshake.c cluster/handshake.h \
+	cluster/history.c cluster/history.h \
+	cluster/holders.c cluster/holders.h \
+	cluster/key_encode.c cluster/key_encode.h \
+	cluster/layout.c cluster/layout.h \
+	cluster/logfile.c cluster/logfile.h \
+	cluster/moves.c cluster/moves.h \
+	cluster/next_topology.c \
+	cluster/node_list.c cluster/node_list.h \
+	cluster/ring.c cluster/ring.h \
+	cluster/ring_hash.c \
+	cluster/ring_impl.h \
+	cluster/ring_kind.c \
+	cluster/ring_points.c \
+	cluster/secret_file.c cluster/secret_file.h \
+	cluster/secrets.c cluster/secrets.h \
+	cluster/sharding.c cluster/sharding.h \
+	cluster/tombstone.c cluster/tombstone.h \
+	cluster/topology.c cluster/topology.h \
+	cluster/topology_impl.h \
+	cluster/topology_query.c \
+	cluster/tbl/frames.h \
+	cluster/tbl/refusals.h \
+	cluster/tbl/ring_kinds.h \
+	cluster/tbl/ring_statuses.h \
+	cluster/tbl/shardings.h \
+	cluster/tbl/topology_statuses.h
+EXTRA_DIST += cluster/README.md

@@ -1,0 +1,652 @@
+/* cluster/agreement/next_map.c: see next_map.h. */
+#include "cluster/agreement/next_map.h"
+
+#include <string.h>
+
+#include "base/assert.h"
+#include "cluster/agreement/ballots.h"
+#include "cluster/agreement/job.h"
+#include "cluster/agreement/next_voters.h"
+#include "cluster/changes.h"
+
+/* What becomes a map. */
+struct draft {
+	struct topology_node nodes[TOPOLOGY_NODES_MAX];
+	struct map form;
+};
+
+/* ---------------------------------------------------------------- nodes that are gone */
+
+/* Whether the node INDEX is to lose its keys. A ballot knows what the voters say that have promised; before there is one, this
+ * node's own must do. */
+static bool
+is_silent(struct agreement *a, unsigned index, uint64_t now)
+{
+	const struct map *map = a->voter.vote.map;
+	const struct topology_node *node = topology_node(map->topology, index);
+
+	if (!node->eligible || node->witness || node->id == a->options.node ||
+	    (agreement_peer(a, node->id)->expected > now && !map_set_has(&a->voter.gone, index)))
+		return false;
+	if (a->phase != AGREEMENT_RESTS)
+		return proposer_can_take(&a->proposer, index);
+	return voter_can_take(&a->voter, index, now) &&
+	    (map_authority(map) == 0 || a->unanimous || map_set_has(&a->voter.gone, index) ||
+		authority_can_take(&a->authority, index, now));
+}
+
+/* ---------------------------------------------------------------- nodes that are back */
+
+/* A node that comes and goes gets its keys back later each time, up to so many leases: each time all others turn to another list. One
+ * that only runs now and then does not get them before it runs for a lease. */
+#define LATER_LEASES 16u
+
+static bool
+is_let_back(const struct agreement *a, const struct agreement_peer *peer, uint64_t now)
+{
+	unsigned leases = peer->flaps == 0 ? 0
+	    : peer->flaps < 5              ? 1u << (peer->flaps - 1)
+					   : LATER_LEASES;
+
+	return now >= peer->lost + leases * a->options.lease &&
+	    now >= peer->steady + a->options.lease;
+}
+
+/* Whether the node INDEX has what it needs for keys that it does not own. */
+static bool
+is_ready(struct agreement *a, unsigned index, uint64_t now)
+{
+	const struct map *map = a->voter.vote.map;
+	const struct topology_node *node = topology_node(map->topology, index);
+	const struct agreement_peer *peer = agreement_peer(a, node->id);
+
+	return peer->ready != 0 && peer->ready == peer->incarnation &&
+	    peer->ready != peer->leaving && is_let_back(a, peer, now) &&
+	    (node->eligible || !dead_links_hold(a, node->id, now)) &&
+	    (node->eligible || map_gives_back(map, index)) &&
+	    !lease_is_for(map, index, peer->ready);
+}
+
+/* Whether the node INDEX gets its items for a job. */
+static bool
+is_of_job(const struct map *map, unsigned index)
+{
+	const struct topology_node *node = topology_node(map->topology, index);
+
+	return map->job.state == MAP_JOB_RUNS && !node->eligible && !node->witness &&
+	    (map->incarnations[index] == MAP_JOINS || map->incarnations[index] == MAP_RETURNS);
+}
+
+/* Whether more nodes of a job may be ready soon. After each map nodes compare what they have, so these get their keys together. */
+static bool
+awaits_others(struct agreement *a, uint64_t now)
+{
+	const struct map *map = a->voter.vote.map;
+	unsigned ready = 0, others = 0;
+
+	for (unsigned i = 0; i < topology_count(map->topology); i++) {
+		if (!is_of_job(map, i))
+			continue;
+		if (is_ready(a, i, now))
+			ready++;
+		else
+			others++;
+	}
+	if (ready > 0 && a->first_ready == 0)
+		a->first_ready = now;
+	return ready > 0 && others > 0 && now - a->first_ready < a->options.lease;
+}
+
+/* Whether a primary has restarted and is ready. Nobody serves its keys meanwhile. */
+static bool
+has_ready_primary(struct agreement *a, uint64_t now)
+{
+	const struct topology *t = a->voter.vote.map->topology;
+
+	for (unsigned i = 0; i < topology_count(t); i++)
+		if (topology_node(t, i)->eligible && is_ready(a, i, now))
+			return true;
+	return false;
+}
+
+/* Restarted primaries go first: a failback needs releases, which can depend on those primaries. */
+static bool
+return_keys(struct agreement *a, struct draft *d, uint64_t now)
+{
+	const bool waits = awaits_others(a, now), only_primaries = has_ready_primary(a, now);
+	bool any = false;
+
+	for (unsigned i = 0; i < topology_count(a->voter.vote.map->topology); i++) {
+		if (!is_ready(a, i, now) || (only_primaries && !d->nodes[i].eligible) ||
+		    (waits && is_of_job(a->voter.vote.map, i)))
+			continue;
+		d->nodes[i].eligible = any = true;
+		d->form.incarnations[i] = agreement_peer(a, d->nodes[i].id)->ready;
+	}
+	return any;
+}
+
+/* ---------------------------------------------------------------- nodes that may be back soon */
+
+/* While the cluster recovers, a node that has restarted is awaited unless it is silent for so many
+ * leases. It may be loading its file. */
+#define GRACE_LEASES 3u
+
+static bool
+is_leaving(struct agreement *a, unsigned index)
+{
+	const struct map *map = a->voter.vote.map;
+
+	return map->incarnations[index] != 0 &&
+	    agreement_peer(a, topology_node(map->topology, index)->id)->leaving ==
+	    map->incarnations[index];
+}
+
+/* Whether the node INDEX has keys for which no other holder stays: the others are ineligible in D,
+ * silent, or stopping too. Without memory files, one of several that stop may as well go first. */
+static bool
+is_needed(struct agreement *a, const struct draft *d, unsigned index, uint64_t now)
+{
+	const struct topology *t = a->voter.vote.map->topology;
+	bool away[TOPOLOGY_NODES_MAX];
+
+	for (unsigned i = 0; i < topology_count(t); i++)
+		away[i] = !d->nodes[i].eligible || is_silent(a, i, now) ||
+		    (a->options.save_wait > 0 && is_leaving(a, i));
+	return changes_need(t, index, away);
+}
+
+/* Nanoseconds for a node that is back to hear the logs of its peers, and to reload from its replicas
+ * what its own log lacks. That time grows with the cache. */
+#define REFILL_WAIT (UINT64_C(600) * 1000000000)
+
+/* Whether the silent node INDEX may return with a log that no live node can replace. */
+static bool
+is_log_awaited(struct agreement *a, const struct draft *d, unsigned index, uint64_t now)
+{
+	const struct agreement_peer *peer = agreement_peer(a, d->nodes[index].id);
+	const bool is_back = peer->incarnation != a->voter.vote.map->incarnations[index] &&
+	    agreement_hears(a, peer->node, now);
+	const uint64_t wait =
+	    a->options.save_wait + (is_back && a->options.save_wait > 0 ? REFILL_WAIT : 0);
+	uint64_t since = a->voter.vote.map->incarnations[index] == peer->incarnation
+	    ? peer->heard
+	    : peer->started;
+
+	since = since > a->regained ? since : a->regained;
+	return a->options.logs && now < since + wait && is_silent(a, index, now) &&
+	    is_needed(a, d, index, now);
+}
+
+/* Whether the silent node INDEX may return with a memory file that no live node can replace. */
+static bool
+is_awaited(struct agreement *a, const struct draft *d, unsigned index, uint64_t now)
+{
+	const struct agreement_peer *peer = agreement_peer(a, d->nodes[index].id);
+	const uint64_t wait = a->options.save_wait;
+	const uint64_t back = peer->started > peer->steady ? peer->started : peer->steady;
+	const uint64_t last_sign = peer->incarnation == peer->leaving ? peer->heard : back;
+
+	if (is_log_awaited(a, d, index, now))
+		return true;
+	if (wait > 0 && is_leaving(a, index) &&
+	    (now < last_sign + wait || now < a->regained + wait) && is_needed(a, d, index, now))
+		return true;
+	if (a->options.recover_wait == 0 ||
+	    (a->quorate != 0 && now >= a->quorate + a->options.recover_wait))
+		return false;
+	return peer->heard == 0 ||
+	    (!peer->resumed && peer->incarnation != a->voter.vote.map->incarnations[index] &&
+		now < peer->heard + GRACE_LEASES * a->options.lease);
+}
+
+/* ---------------------------------------------------------------- failover */
+
+/* Gives the node INDEX its keys back if it is up, without asking whether it has caught up. */
+static bool
+promote(struct agreement *a, struct draft *d, unsigned index, uint64_t now)
+{
+	struct topology_node *node = &d->nodes[index];
+	const struct agreement_peer *peer = agreement_peer(a, node->id);
+	const uint64_t incarnation =
+	    peer->node == a->options.node ? a->options.incarnation : peer->incarnation;
+
+	if (node->eligible || node->witness || !map_gives_back(a->voter.vote.map, index) ||
+	    incarnation == 0 || incarnation == peer->leaving ||
+	    !agreement_hears(a, peer->node, now) ||
+	    (peer->heard < peer->ended + a->options.lease / 4 && peer->started <= peer->ended))
+		return false;
+	node->eligible = true;
+	d->form.incarnations[index] = incarnation;
+	return true;
+}
+
+/* No eligible node is left, so there is nothing to wait for: the nodes that are up get the keys at
+ * once. They drop the items that they cannot vouch for. Returns how many there are. */
+static unsigned
+promote_living(struct agreement *a, struct draft *d, uint64_t now)
+{
+	unsigned promoted = 0;
+
+	for (unsigned i = 0; i < topology_count(a->voter.vote.map->topology); i++)
+		promoted += promote(a, d, i, now);
+	return promoted;
+}
+
+/* Whether some keys of the nodes SILENT have no holder that is eligible in D. */
+static bool
+leaves_orphans(const struct agreement *a, const struct draft *d, const struct map_set *silent)
+{
+	const struct topology *t = a->voter.vote.map->topology;
+	bool away[TOPOLOGY_NODES_MAX], any = false;
+
+	for (unsigned i = 0; i < topology_count(t); i++)
+		away[i] = !d->nodes[i].eligible;
+	for (unsigned i = 0; i < topology_count(t); i++)
+		any = any || (map_set_has(silent, i) && changes_need(t, i, away));
+	return any;
+}
+
+/* A node that has failed over and is back may have the only copies of the keys of SILENT, and an
+ * empty primary would delete them. So it fails back in the same map. The live primaries refuse to
+ * release their keys to it if it has not caught up; then the failover goes ahead without it. */
+static void
+rescue_orphans(struct agreement *a, struct draft *d, const struct map_set *silent, uint64_t now)
+{
+	const struct map *map = a->voter.vote.map;
+
+	if (now < a->plan_pause || !changes_waits_skip_nobody(map->topology) ||
+	    !leaves_orphans(a, d, silent))
+		return;
+	for (unsigned i = 0; i < topology_count(map->topology); i++)
+		if (!topology_node(map->topology, i)->eligible &&
+		    (map->incarnations[i] & MAP_PROCESS))
+			(void)promote(a, d, i, now);
+}
+
+/* Takes the keys of all silent nodes from them, unless no other node is up. One that is back already gets them at once. */
+static bool
+drop_silent(struct agreement *a, struct draft *d, uint64_t now)
+{
+	unsigned count = (unsigned)topology_count(a->voter.vote.map->topology), left = 0;
+	struct map_set silent = {{0}};
+	bool any = false;
+
+	for (unsigned i = 0; i < count; i++) {
+		if (is_silent(a, i, now) && !is_ready(a, i, now) && !is_awaited(a, d, i, now)) {
+			map_set_add(&silent, i);
+			any = true;
+		} else {
+			left += d->nodes[i].eligible && !d->nodes[i].witness;
+		}
+	}
+	if (!any || (left == 0 && promote_living(a, d, now) == 0))
+		return false;
+	for (unsigned i = 0; i < count; i++)
+		d->nodes[i].eligible &= !map_set_has(&silent, i);
+	rescue_orphans(a, d, &silent, now);
+	return true;
+}
+
+/* Takes the keys from the nodes whose processes are about to end, as long as each key keeps a
+ * primary that has its item. */
+static bool
+let_go(struct agreement *a, struct draft *d, uint64_t now)
+{
+	const struct topology *t = a->voter.vote.map->topology;
+	bool any = false;
+
+	for (unsigned i = 0; i < topology_count(t); i++) {
+		if (!topology_node(t, i)->eligible || d->nodes[i].witness || !is_leaving(a, i) ||
+		    d->form.incarnations[i] != a->voter.vote.map->incarnations[i] ||
+		    is_needed(a, d, i, now))
+			continue;
+		d->nodes[i].eligible = false;
+		any = true;
+	}
+	return any;
+}
+
+/* ---------------------------------------------------------------- the map */
+
+static const struct map *
+make(struct agreement *a, const struct topology *t, const struct map *form)
+{
+	struct map *map;
+
+	return map_new(&map, t, form) == TOPOLOGY_OK ? agreement_hold(a, map) : NULL;
+}
+
+/* Whether the cluster cannot vote any longer: the last map names no voters. */
+static bool
+is_last(const struct agreement *a, const struct topology *t)
+{
+	return a->told && (!a->possible || !agreement_suits(t, a->decides != AUTHORITY_NONE));
+}
+
+/* FORM is that of the last map, which has the list T: nobody goes on with a job. */
+static void
+end_votes(struct map *form, const struct topology *t)
+{
+	form->voter_count = 0;
+	memset(form->voters, 0, sizeof(form->voters));
+	if (form->job.state == MAP_JOB_RUNS)
+		form->job = (struct map_job){.id = form->job.id,
+		    .state = job_is_reached(t, form->job.goal) ? MAP_JOB_DONE : MAP_JOB_CANCELLED};
+}
+
+/* ---------------------------------------------------------------- jobs */
+
+/* Whether all nodes that live have what the map gives them. */
+static bool
+all_are_whole(struct agreement *a, uint64_t now)
+{
+	const struct map *map = a->voter.vote.map;
+
+	for (unsigned i = 0; i < topology_count(map->topology); i++) {
+		const struct topology_node *node = topology_node(map->topology, i);
+
+		if (!node->witness && agreement_peer(a, node->id)->whole != map_epoch(map) &&
+		    (node->eligible || agreement_hears(a, node->id, now)))
+			return false;
+	}
+	return true;
+}
+
+/* What a job waits for comes with another map. */
+static bool
+job_is_due(struct agreement *a, uint64_t now)
+{
+	const struct map *map = a->voter.vote.map;
+
+	if (map->job.state != MAP_JOB_RUNS || a->stuck == map_epoch(map) || now < a->plan_pause ||
+	    !all_are_whole(a, now))
+		return false;
+	if (job_next(map, NULL, NULL) != JOB_WAITS)
+		return true;
+	a->stuck = map_epoch(map);
+	return false;
+}
+
+/* Returns the map of NEXT, which goes. */
+static const struct map *
+make_step(struct agreement *a, struct topology *next, struct map *form)
+{
+	const struct map *map;
+
+	if (next == NULL)
+		return NULL;
+	if (is_last(a, next))
+		end_votes(form, next);
+	map = make(a, next, form);
+	topology_free(&next);
+	return map;
+}
+
+static const struct map *
+go_on_with_job(struct agreement *a, struct map *form)
+{
+	struct topology *next = NULL;
+
+	(void)job_next(a->voter.vote.map, &next, form);
+	return make_step(a, next, form);
+}
+
+static const struct map *
+cancel_job(struct agreement *a, struct map *form)
+{
+	struct topology *next;
+
+	job_cancel(a->voter.vote.map, &next, form);
+	return make_step(a, next, form);
+}
+
+/* ---------------------------------------------------------------- wishes */
+
+/* Whether the wish re-replicates the keys of another node, or fails a node back. */
+static bool
+wish_adds_holder(const struct agreement *a)
+{
+	const struct topology *t = a->voter.vote.map->topology, *wished = a->wish->topology;
+	unsigned index;
+
+	for (unsigned i = 0; i < topology_count(t); i++)
+		if (!topology_node(t, i)->eligible &&
+		    topology_find_id(wished, topology_node(t, i)->id, &index) &&
+		    topology_node(wished, index)->eligible)
+			return true;
+	return topology_replaced(wished) > topology_replaced(t);
+}
+
+/* A wish can give a range a holder without items, and then the node with the only copy would not be
+ * awaited. So such a wish waits while a primary restarts with its memory file. */
+static bool
+wish_endangers_file(struct agreement *a, const struct draft *d, uint64_t now)
+{
+	const struct map *map = a->voter.vote.map;
+
+	for (unsigned i = 0; a->options.save_wait > 0 && i < topology_count(map->topology); i++) {
+		bool restarts;
+
+		if (!d->nodes[i].eligible || d->nodes[i].witness)
+			continue;
+		restarts = d->nodes[i].id == a->options.node && !is_leaving(a, i)
+		    ? !lease_is_for(map, i, a->options.incarnation)
+		    : is_awaited(a, d, i, now);
+		if (restarts && wish_adds_holder(a))
+			return true;
+	}
+	return a->options.save_wait > 0 && has_ready_primary(a, now);
+}
+
+/* The job that is to end may have done so. */
+static bool
+wish_is_due(struct agreement *a, const struct draft *d, uint64_t now)
+{
+	const struct map_job *job = &a->voter.vote.map->job;
+
+	return a->wish != NULL && now >= a->plan_pause && !wish_endangers_file(a, d, now) &&
+	    (a->wish->job.state != MAP_JOB_CANCELLED ||
+		(job->state == MAP_JOB_RUNS && job->id == a->wish->job.id));
+}
+
+/* FORM gets the job that is wished for, as a part of the one that runs. That gets what the list of the wish changes. False where memory is
+ * out. *MADE is to be freed. */
+static bool
+follow_wish(const struct agreement *a, struct map *form, struct topology **made)
+{
+	const struct map *map = a->voter.vote.map;
+	uint64_t id = map->job.id;
+
+	*made = NULL;
+	if (a->wish->job.state == MAP_JOB_RUNS) {
+		form->job = a->wish->job;
+		form->job.id = map->job.state == MAP_JOB_RUNS ? id : form->job.id;
+		return true;
+	}
+	if (map->job.state != MAP_JOB_RUNS)
+		return true;
+	*made = form->job.goal = job_merge(map->job.goal, map->topology, a->wish->topology);
+	return *made != NULL;
+}
+
+/* A node that this one has never heard gets an incarnation that no process has, and then asks for
+ * its keys. With 0 it would count as drained by an operator. */
+static uint64_t
+incarnation_of(struct agreement *a, uint64_t node)
+{
+	const uint64_t known =
+	    node == a->options.node ? a->options.incarnation : agreement_peer(a, node)->incarnation;
+
+	return known != 0 ? known : MAP_PROCESS;
+}
+
+/* The list of an operator, or of a node, is to be the next. */
+static const struct map *
+make_wish(struct agreement *a, struct map *form)
+{
+	const struct map *map = a->voter.vote.map, *next = NULL;
+	const struct topology *t = a->wish->topology;
+	struct topology *goal;
+
+	if (a->wish->job.state == MAP_JOB_CANCELLED)
+		return cancel_job(a, form);
+	for (unsigned i = 0; i < topology_count(t); i++) {
+		const struct topology_node *node = topology_node(t, i);
+		unsigned old;
+		bool listed = topology_find_id(map->topology, node->id, &old);
+		bool had = listed && topology_node(map->topology, old)->eligible;
+
+		if (listed && had == node->eligible)
+			form->incarnations[i] = map->incarnations[old] != MAP_MARKED
+			    ? map->incarnations[old]
+			    : a->wish->incarnations[i];
+		else if (!listed && !node->eligible)
+			form->incarnations[i] = MAP_JOINS;
+		else if (node->eligible)
+			form->incarnations[i] = incarnation_of(a, node->id);
+		else
+			form->incarnations[i] = MAP_MARKED;
+	}
+	if (follow_wish(a, form, &goal)) {
+		if (is_last(a, t))
+			end_votes(form, t);
+		next = make(a, t, form);
+	}
+	topology_free(&goal);
+	return next;
+}
+
+/* The first map that names voters. */
+static const struct map *
+found(struct agreement *a, struct draft *d, uint64_t now)
+{
+	const struct topology *t = a->voter.vote.map->topology;
+	const struct map *next;
+	struct topology *renewed;
+
+	a->random = (a->random + topology_epoch(t)) * UINT64_C(0x9e3779b97f4a7c15);
+	d->form.history = a->random | 1;
+	d->form.voter_count = 0;
+	(void)next_voters(a, &d->form, now);
+	for (unsigned i = 0; i < topology_count(t); i++)
+		d->form.incarnations[i] = d->nodes[i].id == a->options.node
+		    ? a->options.incarnation
+		    : agreement_peer(a, d->nodes[i].id)->incarnation;
+	if (topology_renew(&renewed, t, topology_epoch(t) + 1) != TOPOLOGY_OK)
+		return NULL;
+	next = make(a, renewed, &d->form);
+	topology_free(&renewed);
+	return next;
+}
+
+static void
+begin_draft(const struct agreement *a, struct draft *d)
+{
+	const struct map *map = a->voter.vote.map;
+
+	memcpy(d->nodes, topology_nodes(map->topology),
+	    topology_count(map->topology) * sizeof(d->nodes[0]));
+	d->form =
+	    (struct map){.history = map->history, .voter_count = map->voter_count, .job = map->job};
+	memcpy(d->form.voters, map->voters, sizeof(map->voters));
+	memcpy(d->form.incarnations, map->incarnations, sizeof(map->incarnations));
+}
+
+/* Whether a vote of this node's voter, or one that others have told, may have stopped leases without a decision. */
+static bool
+is_undecided(const struct agreement *a)
+{
+	return a->voter.vote.proposal != NULL ||
+	    (a->phase != AGREEMENT_RESTS && a->proposer.voted != NULL);
+}
+
+/* Returns the map of D, which has the nodes of the present list. */
+static const struct map *
+make_draft(struct agreement *a, const struct draft *d)
+{
+	const struct topology *t = a->voter.vote.map->topology;
+	const struct map *map;
+	struct topology *next;
+
+	if (topology_with_nodes(&next, t, d->nodes, topology_epoch(t) + 1) != TOPOLOGY_OK)
+		return NULL;
+	map = make(a, next, &d->form);
+	topology_free(&next);
+	return map;
+}
+
+/* Nodes that hold nothing, by their own word, get no keys. */
+static bool
+name_witnesses(struct agreement *a, struct draft *d)
+{
+	unsigned count = (unsigned)topology_count(a->voter.vote.map->topology);
+	unsigned members = topology_members(a->voter.vote.map->topology);
+	bool any = false;
+
+	for (unsigned i = 0; i < count && members > 1; i++) {
+		if (d->nodes[i].witness || !agreement_peer(a, d->nodes[i].id)->witness)
+			continue;
+		d->nodes[i].witness = any = true;
+		members--;
+	}
+	return any;
+}
+
+/* Whether no node waits for keys: after the last vote nobody would give them back. */
+static bool
+all_have_keys(const struct map *map)
+{
+	for (unsigned i = 0; i < topology_count(map->topology); i++)
+		if (!topology_node(map->topology, i)->eligible && map_gives_back(map, i))
+			return false;
+	return true;
+}
+
+/* Makes D what can wait, and needs the consent of nodes that live. False where there is nothing to change. */
+static bool
+plan(struct agreement *a, struct draft *d, uint64_t now)
+{
+	bool changed;
+
+	if (now < a->plan_pause)
+		return false;
+	if (is_last(a, a->voter.vote.map->topology) &&
+	    (!a->possible || all_have_keys(a->voter.vote.map))) {
+		end_votes(&d->form, a->voter.vote.map->topology);
+		return true;
+	}
+	changed = name_witnesses(a, d);
+	changed |= return_keys(a, d, now);
+	changed |= let_go(a, d, now);
+	changed |= dead_links_drain(a, d->nodes, now);
+	return next_voters(a, &d->form, now) || changed;
+}
+
+const struct map *
+next_map(struct agreement *a, uint64_t now)
+{
+	struct draft d;
+
+	ASSERT(a->phase == AGREEMENT_PREPARES);
+	begin_draft(a, &d);
+	if (a->founds)
+		return found(a, &d, now);
+	if (drop_silent(a, &d, now) || a->renews)
+		return make_draft(a, &d);
+	if (wish_is_due(a, &d, now))
+		return make_wish(a, &d.form);
+	if (plan(a, &d, now) || is_undecided(a))
+		return make_draft(a, &d);
+	return job_is_due(a, now) ? go_on_with_job(a, &d.form) : NULL;
+}
+
+bool
+next_map_is_due(struct agreement *a, uint64_t now)
+{
+	struct draft d;
+
+	begin_draft(a, &d);
+	return is_undecided(a) || a->renews || drop_silent(a, &d, now) || wish_is_due(a, &d, now) ||
+	    plan(a, &d, now) || job_is_due(a, now);
+}

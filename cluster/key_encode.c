@@ -1,0 +1,63 @@
+/* cluster/key_encode.c: see key_encode.h. It uses OpenSSL's deprecated digest functions for the
+ * reason given in ring_hash.c. */
+#define OPENSSL_SUPPRESS_DEPRECATED
+#include "cluster/key_encode.h"
+
+#include <assert.h>
+#include <endian.h>
+#include <openssl/sha.h>
+#include <string.h>
+
+#include "cluster/ring_impl.h"
+
+static_assert(KEY_AT_DIGEST + SHA256_DIGEST_LENGTH == KEY_NAME_MAX, "layout");
+static_assert(KEY_AT_POINTS + RING_HASHES * sizeof(uint32_t) == KEY_AT_DIGEST, "layout");
+static_assert(KEY_BYTES_MAX - KEY_HEAD_MAX <= UINT16_MAX, "the length of a tail has two bytes");
+
+static void
+write_digest(char *name, struct slice key)
+{
+	SHA256_CTX state;
+
+	(void)SHA256_Init(&state);
+	(void)SHA256_Update(&state, key.ptr, key.len);
+	(void)SHA256_Final((unsigned char *)name + KEY_AT_DIGEST, &state);
+}
+
+/* A name must not depend on the cluster, so it has the tag's point for every hash function. */
+static void
+write_points(char *name, struct slice tag)
+{
+	for (enum ring_hash hash = 0; hash < RING_HASHES; hash++) {
+		const uint32_t point = tag.len > 0 ? htole32(ring_hash(hash, tag)) : 0;
+
+		memcpy(name + KEY_AT_POINTS + hash * sizeof(point), &point, sizeof(point));
+	}
+}
+
+static struct slice
+encode_long(char *name, unsigned db, struct slice key)
+{
+	const uint16_t tail_len = htole16((uint16_t)(key.len - KEY_HEAD_MAX));
+	const struct slice tag = ring_hash_tag(key);
+
+	name[KEY_AT_FORM] = (char)((tag.len > 0 ? KEY_FORM_LONG_TAGGED : KEY_FORM_LONG) | db);
+	memcpy(name + KEY_AT_HEAD, key.ptr, KEY_HEAD_MAX);
+	memcpy(name + KEY_AT_TAIL_LEN, &tail_len, sizeof(tail_len));
+	write_points(name, tag);
+	write_digest(name, key);
+	return slice_of(name, KEY_NAME_MAX);
+}
+
+struct slice
+key_encode_any(char buffer[KEY_NAME_MAX], unsigned db, struct slice key)
+{
+	ASSERT(db < KEY_DATABASES && key.len <= KEY_BYTES_MAX);
+	memcpy(buffer, KEY_MAGIC, KEY_AT_FORM);
+	if (unlikely(key.len > KEY_NAME_MAX - KEY_AT_HEAD))
+		return encode_long(buffer, db, key);
+	buffer[KEY_AT_FORM] = (char)(KEY_FORM_SHORT | db);
+	if (key.len > 0)
+		memcpy(buffer + KEY_AT_HEAD, key.ptr, key.len);
+	return slice_of(buffer, KEY_AT_HEAD + key.len);
+}

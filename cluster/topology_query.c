@@ -1,0 +1,164 @@
+/* cluster/topology_query.c: queries on a finished topology: its nodes, and the holders of a key.
+ * See topology.h. Nothing here allocates memory or parses text. */
+#include <string.h>
+
+#include "base/assert.h"
+#include "cluster/holders.h"
+#include "cluster/topology_impl.h"
+
+const struct topology_options *
+topology_options(const struct topology *t)
+{
+	return &t->options;
+}
+
+size_t
+topology_count(const struct topology *t)
+{
+	return t->count;
+}
+
+const struct topology_node *
+topology_node(const struct topology *t, unsigned index)
+{
+	ASSERT(index < t->count);
+	return &t->nodes[index];
+}
+
+const struct topology_node *
+topology_nodes(const struct topology *t)
+{
+	return t->nodes;
+}
+
+const struct ring *
+topology_ring(const struct topology *t)
+{
+	return t->ring;
+}
+
+enum ring_kind
+topology_kind(const struct topology *t)
+{
+	return t->options.kind;
+}
+
+unsigned
+topology_replaced(const struct topology *t)
+{
+	return t->replaced;
+}
+
+unsigned
+topology_members(const struct topology *t)
+{
+	unsigned members = 0;
+
+	for (size_t i = 0; i < t->count; i++)
+		members += !t->nodes[i].witness;
+	return members;
+}
+
+unsigned
+topology_zones(const struct topology *t)
+{
+	return t->zones;
+}
+
+bool
+topology_is_plain(const struct topology *t)
+{
+	for (size_t i = 0; i < t->count; i++)
+		if (t->nodes[i].zone.len > 0 || t->nodes[i].replaced || t->nodes[i].witness)
+			return false;
+	return true;
+}
+
+struct slice
+topology_node_name(const struct topology *t, unsigned index)
+{
+	ASSERT(index < t->count);
+	return t->names[index];
+}
+
+uint64_t
+topology_digest(const struct topology *t)
+{
+	return t->digest;
+}
+
+void
+topology_cluster_id(const struct topology *t, unsigned char id[TOPOLOGY_CLUSTER_ID])
+{
+	memcpy(id, t->cluster_id, TOPOLOGY_CLUSTER_ID);
+}
+
+bool
+topology_find_id(const struct topology *t, uint64_t id, unsigned *index)
+{
+	for (unsigned i = 0; i < t->count; i++)
+		if (t->nodes[i].id == id) {
+			*index = i;
+			return true;
+		}
+	return false;
+}
+
+/* If none of the N HOLDERS is eligible, the next nodes of the ring hold the keys as well, up to the
+ * first eligible one. Returns how many holders there are then. */
+static unsigned
+add_successors(const struct topology *t, uint32_t point, uint16_t *holders, unsigned n)
+{
+	size_t place = ring_place(t->ring, point);
+	bool seen[TOPOLOGY_NODES_MAX] = {false};
+	unsigned count = n;
+
+	for (unsigned i = 0; i < n; i++) {
+		if (t->nodes[holders[i]].eligible)
+			return n;
+		seen[holders[i]] = true;
+	}
+	for (size_t left = ring_size(t->ring); left > 0 && n < TOPOLOGY_HOLDERS_MAX; left--) {
+		unsigned node = ring_next(t->ring, &place);
+
+		if (t->nodes[node].eligible) {
+			holders[count] = (uint16_t)node;
+			return count + 1;
+		}
+		if (!seen[node] && count + 1 < TOPOLOGY_HOLDERS_MAX)
+			holders[count++] = (uint16_t)node;
+		seen[node] = true;
+	}
+	return n;
+}
+
+unsigned
+topology_copies(const struct topology *t, uint32_t point, uint16_t holders[TOPOLOGY_HOLDERS_MAX])
+{
+	unsigned n = t->holders == NULL
+	    ? (unsigned)ring_holders(t->ring, point, holders, t->options.replicas + 1)
+	    : holders_table_find(t->holders, ring_place(t->ring, point), holders);
+
+	return likely(n == 0 || t->nodes[holders[0]].eligible) || t->options.replicas == 0
+	    ? n
+	    : add_successors(t, point, holders, n);
+}
+
+unsigned
+topology_holders(const struct topology *t, uint32_t point, uint16_t *holders, unsigned want)
+{
+	uint16_t all[TOPOLOGY_HOLDERS_MAX];
+	unsigned n = topology_copies(t, point, all);
+	unsigned first = 0, count = 1;
+
+	ASSERT(want <= TOPOLOGY_HOLDERS_MAX);
+	while (first < n && !t->nodes[all[first]].eligible)
+		first++;
+	if (first == n || want == 0)
+		return 0;
+	holders[0] = all[first];
+	for (unsigned i = 0; i < n && count < want; i++)
+		if (i != first)
+			holders[count++] = all[i];
+	return count;
+}

@@ -1,0 +1,42 @@
+bashcompletiondir = $(datadir)/bash-completion/completions
+bashcompletion_DATA = contrib/completions/ringctl
+prometheusdir = $(pkgdatadir)/prometheus
+dist_prometheus_DATA = contrib/prometheus/ringcache.rules.yml
+grafanadir = $(pkgdatadir)/grafana
+dist_grafana_DATA = contrib/grafana/ringcache.json
+
+if SYSTEMD
+systemdsystemunit_DATA = contrib/ringcached.service
+sysusers_DATA = contrib/ringcached.conf
+pkgdata_SCRIPTS = contrib/install-config
+pkgdata_DATA = contrib/ringcached.conf.sample
+
+# The unit needs its user. A package makes it by scripts of its own.
+install-data-hook:
+	$(MKDIR_P) $(DESTDIR)$(sysconfdir)
+	$(SHELL) $(srcdir)/contrib/install-config $(srcdir)/contrib/ringcached.conf.sample \
+		$(DESTDIR)$(sysconfdir)/ringcached.conf $(DESTDIR)/etc/default/ringcached
+	@test -n "$(DESTDIR)" || systemd-sysusers $(sysusersdir)/ringcached.conf 2>/dev/null || \
+		echo "the unit ringcached.service runs as the user ringcached: make it, if it is not there (useradd --system ringcached)"
+
+# An edited configuration stays.
+uninstall-hook:
+	! cmp -s $(srcdir)/contrib/ringcached.conf.sample $(DESTDIR)$(sysconfdir)/ringcached.conf || \
+		rm -f $(DESTDIR)$(sysconfdir)/ringcached.conf
+endif
+contrib/ringcached.conf: contrib/ringcached.sysusers
+	@$(MKDIR_P) contrib
+	$(AM_V_GEN)cp $(srcdir)/contrib/ringcached.sysusers $@
+contrib/ringcached.service: contrib/ringcached.service.in Makefile
+	@$(MKDIR_P) contrib
+	$(AM_V_GEN)$(SED) 's,@bindir[@],$(bindir),; s,@sysconfdir[@],$(sysconfdir),' $(srcdir)/contrib/ringcached.service.in >$@
+CLEANFILES += contrib/ringcached.conf contrib/ringcached.service
+EXTRA_DIST += \
+	contrib/completions/ringctl \
+	contrib/grafana/README.md \
+	contrib/helm \
+	contrib/install-config \
+	contrib/prometheus/README.md \
+	contrib/ringcached.conf.sample \
+	contrib/ringcached.service.in \
+	contrib/ringcached.sysusers

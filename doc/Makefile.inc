@@ -1,0 +1,39 @@
+# Documents for users keep their folders, so that their links work where they are installed. README is installed without the lines that
+# lead to documents about the code.
+nobase_dist_doc_DATA = \
+	LICENSE \
+	bench/README.md \
+	doc/backup.md \
+	doc/changes.md \
+	doc/cluster.md \
+	doc/configuration.md \
+	doc/dashboard.png \
+	doc/formats.md \
+	doc/guarantees.md \
+	doc/install.md \
+	doc/kubernetes.md \
+	doc/memcached.md \
+	doc/migration.md \
+	doc/monitoring.md \
+	doc/persistence.md \
+	doc/protocol.md \
+	doc/recipes.md \
+	doc/redis-commands.md \
+	doc/redis.md \
+	doc/security.md \
+	doc/upgrading.md
+doc_DATA = doc/installed/README.md
+EXTRA_DIST += README.md doc/architecture.md doc/decisions.md doc/testing.md
+CLEANFILES += doc/installed/README.md
+doc/installed/README.md: README.md
+	@$(MKDIR_P) doc/installed
+	$(AM_V_GEN)$(SED) '/(doc.\(architecture\|decisions\|testing\).md)/d' $(srcdir)/README.md >$@
+
+dist_man_MANS = doc/ringbench.1 doc/ringcached.1 doc/ringctl.1
+
+# Rewrites the manual pages from the tables of settings, options and commands.
+manual: t/cli/print_manual t/cli/print_ringbench_manual t/cli/print_ringctl_manual
+	./t/cli/print_manual > $(srcdir)/doc/ringcached.1
+	./t/cli/print_ringbench_manual > $(srcdir)/doc/ringbench.1
+	./t/cli/print_ringctl_manual > $(srcdir)/doc/ringctl.1
+.PHONY: manual

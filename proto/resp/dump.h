@@ -1,0 +1,50 @@
+/* proto/resp/dump.h: the payload of DUMP and RESTORE, which is a string in Redis' RDB encoding.
+ *
+ *	[type: 1][length: 1 to 9][the string][RDB version: 2][CRC-64 of all before it: 8]
+ *	'---------- head --------'           '------------------ tail -----------------'
+ *
+ * Redis may also encode the string as an integer, or compress it with LZF. Both are read, and
+ * neither is written.
+ */
+#ifndef PROTO_RESP_DUMP_H
+#define PROTO_RESP_DUMP_H
+
+#include <stdbool.h>
+#include <stddef.h>
+#include <stdint.h>
+
+#include "base/slice.h"
+
+#define DUMP_HEAD_MAX  6u
+#define DUMP_TAIL_SIZE 10u
+
+/* Continues the checksum CRC, which starts at 0, over BYTES. */
+uint64_t dump_checksum(uint64_t crc, struct slice bytes);
+
+/* Write at P and return the end. SIZE is that of the string; CRC covers the head and the string. */
+char *dump_write_head(char *p, uint32_t size);
+char *dump_write_tail(char *p, uint64_t crc);
+
+enum dump_result {
+	DUMP_OK,
+	DUMP_BAD_CHECKSUM,
+	DUMP_BAD_FORMAT,
+	DUMP_NOT_A_STRING,
+};
+
+/* The string of a payload. */
+struct dump_string {
+	size_t size;        /* when it is decoded */
+	struct slice bytes; /* in the payload */
+	enum { DUMP_PLAIN, DUMP_INTEGER, DUMP_COMPRESSED } encoding;
+	int32_t integer;
+};
+
+/* Checks PAYLOAD and finds its string. The RDB version does not matter: all versions of Redis and
+ * Valkey encode strings alike. */
+enum dump_result dump_parse(struct slice payload, struct dump_string *string);
+
+/* Writes string->size bytes to OUT. False if the compressed data is corrupt. */
+bool dump_decode(const struct dump_string *string, char *out);
+
+#endif

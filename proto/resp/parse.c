@@ -1,0 +1,360 @@
+/* proto/resp/parse.c: see parse.h. */
+#include "proto/resp/parse.h"
+
+#include <string.h>
+
+#include "base/assert.h"
+#include "base/number.h"
+#include "proto/resp/table.h"
+
+#define PROTOCOL_ERROR(text) SLICE_LITERAL("-ERR Protocol error: " text "\r\n")
+
+/* The longest line with a length: a type, a sign, 19 digits and CRLF. */
+#define LENGTH_LINE_MAX 23u
+
+/* The shortest argument is "$0\r\n\r\n". */
+#define BULK_MIN 6u
+
+#define BYTE_ORDER_MARK "\xef\xbb\xbf"
+
+bool
+resp_parse_integer(struct slice s, int64_t *out)
+{
+	const size_t sign = s.len > 0 && s.ptr[0] == '-';
+
+	if (s.len > 1 && s.ptr[sign] == '0')
+		return false;
+	return number_parse_i64(s, out);
+}
+
+static enum parse_result
+fail(struct parse_error *error, struct slice reply)
+{
+	*error = (struct parse_error){.reply = reply, .close = true};
+	return PARSE_ERROR;
+}
+
+/* ---------------------------------------------------------------- arrays */
+
+/* Takes a line such as "$12\r\n" off the front of REST, which is not empty. */
+static enum parse_result
+take_length(struct slice *rest, int64_t *length)
+{
+	const size_t most = rest->len < LENGTH_LINE_MAX ? rest->len : LENGTH_LINE_MAX;
+	size_t n = 1;
+
+	while (n < most && rest->ptr[n] != '\n')
+		n++;
+	if (n == most)
+		return most == LENGTH_LINE_MAX ? PARSE_ERROR : PARSE_MORE;
+	if (rest->ptr[n - 1] != '\r' || !resp_parse_integer(slice_of(rest->ptr + 1, n - 2), length))
+		return PARSE_ERROR;
+	slice_advance(rest, n + 1);
+	return PARSE_COMMAND;
+}
+
+/* The error names the byte, and must lie in static storage. */
+static struct slice
+expected_dollar(unsigned char got)
+{
+#define LINE(c)                                                                                    \
+	{                                                                                          \
+		"-ERR Protocol error: expected '$', got '", (c), "'\r\n"                           \
+	}
+#define LINES_4(c)  LINE(c), LINE((c) + 1), LINE((c) + 2), LINE((c) + 3)
+#define LINES_16(c) LINES_4(c), LINES_4((c) + 4), LINES_4((c) + 8), LINES_4((c) + 12)
+	static const struct {
+		char before[40], got, after[3];
+	} lines[] = {
+	    LINES_16(32), LINES_16(48), LINES_16(64), LINES_16(80), LINES_16(96), LINES_16(112)};
+#undef LINES_16
+#undef LINES_4
+#undef LINE
+	const size_t i = got > ' ' && got < 127 ? (size_t)got - ' ' : 0;
+
+	return slice_of((const char *)&lines[i], sizeof(lines[i]));
+}
+
+/* Checks the argument at p->at of WINDOW, and moves P behind it. PARSE_MORE sets *NEED. */
+static enum parse_result
+check_bulk(struct slice window, const struct resp_limits *limits, struct resp_progress *p,
+    size_t *need, struct parse_error *error)
+{
+	struct slice rest = {window.ptr + p->at, window.len - p->at};
+	enum parse_result result;
+	int64_t length = 0;
+	size_t end;
+
+	*need = window.len + 1;
+	if (rest.len == 0)
+		return PARSE_MORE;
+	if (rest.ptr[0] != '$')
+		return fail(error, expected_dollar((unsigned char)rest.ptr[0]));
+	if ((result = take_length(&rest, &length)) == PARSE_MORE)
+		return result;
+	if (result == PARSE_ERROR || length < 0 || (uint64_t)length > limits->command_max)
+		return fail(error, PROTOCOL_ERROR("invalid bulk length"));
+	if (limits->stranger && length > RESP_STRANGER_BULK_MAX)
+		return fail(error, PROTOCOL_ERROR("unauthenticated bulk length"));
+	*need = end = window.len - rest.len + (size_t)length + 2;
+	if (end + (size_t)(p->left - 1) * BULK_MIN > limits->command_max)
+		return fail(error, PROTOCOL_ERROR("too big request"));
+	if (end > window.len)
+		return PARSE_MORE;
+	if (memcmp(window.ptr + end - 2, "\r\n", 2) != 0)
+		return fail(error, PROTOCOL_ERROR("invalid CRLF in request"));
+	p->at = (uint32_t)end;
+	p->left--;
+	return PARSE_COMMAND;
+}
+
+static enum parse_result
+check_bulks(struct slice window, const struct resp_limits *limits, struct resp_progress *p,
+    size_t *need, struct parse_error *error)
+{
+	enum parse_result result = PARSE_COMMAND;
+
+	while (p->left > 0 && result == PARSE_COMMAND)
+		result = check_bulk(window, limits, p, need, error);
+	return result;
+}
+
+/* Checks the whole array, and sets cmd->resp.argc. On success p->at is its length. */
+static enum parse_result
+check_array(struct slice window, const struct resp_limits *limits, struct resp_progress *p,
+    struct command *cmd, struct parse_error *error)
+{
+	struct slice rest = window;
+	int64_t count = 0;
+	const enum parse_result result = take_length(&rest, &count);
+
+	*p = (struct resp_progress){0};
+	if (result == PARSE_MORE)
+		return parse_need_more(cmd, window.len + 1);
+	if (result == PARSE_ERROR || count > RESP_ARGUMENTS_MAX)
+		return fail(error, PROTOCOL_ERROR("invalid multibulk length"));
+	if (limits->stranger && count > RESP_STRANGER_ARGUMENTS_MAX)
+		return fail(error, PROTOCOL_ERROR("unauthenticated multibulk length"));
+	p->at = (uint32_t)(window.len - rest.len);
+	p->left = cmd->resp.argc = count > 0 ? (uint32_t)count : 0;
+	return check_bulks(window, limits, p, &cmd->need, error);
+}
+
+/* ---------------------------------------------------------------- inline commands */
+
+static int
+hex_digit(char c)
+{
+	if (c >= '0' && c <= '9')
+		return c - '0';
+	return (c | 0x20) >= 'a' && (c | 0x20) <= 'f' ? (c | 0x20) - 'a' + 10 : -1;
+}
+
+/* Takes one byte of a string in QUOTE off REST, which is not empty, and decodes an escape. */
+static char
+take_quoted(struct slice *rest, char quote)
+{
+	static const char letters[] = "nrtba", bytes[] = "\n\r\t\b\a";
+	const char *p = rest->ptr, *letter;
+
+	if (p[0] != '\\' || rest->len < 2 || (quote == '\'' && p[1] != '\'')) {
+		slice_advance(rest, 1);
+		return p[0];
+	}
+	if (p[1] == 'x' && rest->len >= 4 && hex_digit(p[2]) >= 0 && hex_digit(p[3]) >= 0) {
+		slice_advance(rest, 4);
+		return (char)(hex_digit(p[2]) * 16 + hex_digit(p[3]));
+	}
+	slice_advance(rest, 2);
+	letter = memchr(letters, p[1], sizeof(letters) - 1);
+	return *(letter != NULL ? &bytes[letter - letters] : &p[1]);
+}
+
+/* Skips white space, and returns whether a word follows. */
+static bool
+has_word(struct resp_reader *r)
+{
+	while (r->rest.len > 0 && byte_is_space(r->rest.ptr[0]))
+		slice_advance(&r->rest, 1);
+	return r->rest.len > 0;
+}
+
+/* Decodes the word that R is at. False if a quote is not closed, or not at the end of the word. */
+static bool
+take_word(struct resp_reader *r, struct slice *word)
+{
+	struct slice *rest = &r->rest;
+	char quote = '\0';
+
+	*word = slice_of(r->text, 0);
+	while (quote == '\0' && rest->len > 0 && !byte_is_space(rest->ptr[0])) {
+		if (rest->ptr[0] == '"' || rest->ptr[0] == '\'')
+			quote = rest->ptr[0];
+		else
+			r->text[word->len++] = rest->ptr[0];
+		slice_advance(rest, 1);
+	}
+	while (quote != '\0' && rest->len > 0 && rest->ptr[0] != quote)
+		r->text[word->len++] = take_quoted(rest, quote);
+	r->text += word->len;
+	if (quote == '\0' || rest->len == 0)
+		return quote == '\0';
+	slice_advance(rest, 1);
+	return rest->len == 0 || byte_is_space(rest->ptr[0]);
+}
+
+/* Whether the first WORDS, of COUNT, are a line of an HTTP request. A web page can make a browser
+ * send such a request to any port, with commands in its body. */
+static bool
+is_http(const struct slice words[3], uint32_t count)
+{
+	if (count == 3 && slice_has_prefix(words[2], "HTTP/") &&
+	    (slice_has_prefix(words[1], "/") || slice_has_prefix(words[1], "http://")))
+		return true;
+	return count > 0 && (resp_word_is(words[0], "post") || resp_word_is(words[0], "host:"));
+}
+
+/* ---------------------------------------------------------------- arguments */
+
+struct resp_reader
+resp_reader_of(struct slice bytes, char *text)
+{
+	int64_t count;
+
+	if (resp_is_inline(bytes)) {
+		(void)slice_take_prefix(&bytes, BYTE_ORDER_MARK);
+		return (struct resp_reader){bytes, text};
+	}
+	(void)take_length(&bytes, &count);
+	return (struct resp_reader){bytes, NULL};
+}
+
+struct slice
+resp_read(struct resp_reader *reader)
+{
+	const char *p = reader->rest.ptr + 1;
+	struct slice word = {0};
+
+	if (unlikely(reader->text != NULL)) {
+		if (!has_word(reader) || !take_word(reader, &word))
+			panic("an inline command parses in two ways");
+		return word;
+	}
+	while (*p != '\r')
+		word.len = word.len * 10 + (size_t)(*p++ - '0');
+	word.ptr = p + 2;
+	slice_advance(&reader->rest, (size_t)(word.ptr - reader->rest.ptr) + word.len + 2);
+	return word;
+}
+
+/* ---------------------------------------------------------------- commands */
+
+/* Completes CMD, which is BYTES, by its first arguments. */
+static enum parse_result
+identify(struct command *cmd, struct slice bytes, char *text)
+{
+	struct resp_reader reader = resp_reader_of(bytes, text);
+	const uint32_t argc = cmd->resp.argc;
+	unsigned op = argc > 0 ? resp_find(RESP_OP_NONE, resp_read(&reader)) : OP_RESP_EMPTY;
+
+	cmd->resp.named = (uint16_t)op;
+	if (op != RESP_OP_NONE && (resp_row(op)->flags & RESP_CONTAINER) && argc > 1)
+		op = resp_find(op, resp_read(&reader));
+	if (op != RESP_OP_NONE)
+		cmd->resp.named = (uint16_t)op;
+	if (op == RESP_OP_NONE || !resp_row_accepts(resp_row(op), argc))
+		op = OP_RESP_INVALID;
+	cmd->op = (uint16_t)op;
+	cmd->used = bytes.len;
+	cmd->resp.bytes = bytes;
+	return PARSE_COMMAND;
+}
+
+/* Not inlined, because of its large stack frame. */
+static __attribute__((noinline)) enum parse_result
+parse_inline(struct slice window, struct command *cmd, struct parse_error *error)
+{
+	const size_t most = window.len < RESP_INLINE_MAX ? window.len : RESP_INLINE_MAX;
+	const char *end = memchr(window.ptr, '\n', most);
+	const struct slice line = {window.ptr, end != NULL ? (size_t)(end - window.ptr) + 1 : 0};
+	struct slice words[4] = {{0}};
+	char text[RESP_INLINE_MAX];
+	struct resp_reader reader;
+	uint32_t n = 0;
+
+	if (end == NULL && most < RESP_INLINE_MAX)
+		return parse_need_more(cmd, window.len + 1);
+	if (end == NULL)
+		return fail(error, PROTOCOL_ERROR("too big inline request"));
+	reader = resp_reader_of(line, text);
+	for (; has_word(&reader); n++)
+		if (!take_word(&reader, &words[n < 3 ? n : 3]))
+			return fail(error, PROTOCOL_ERROR("unbalanced quotes in request"));
+	if (is_http(words, n))
+		return fail(error, SLICE_LITERAL(""));
+	cmd->resp.argc = n;
+	return identify(cmd, line, text);
+}
+
+/* PROGRESS only shows that the command is still incomplete. Then all of it is checked once more. */
+static enum parse_result
+parse_array(struct slice window, const struct resp_limits *limits, struct resp_progress *progress,
+    struct command *cmd, struct parse_error *error)
+{
+	enum parse_result result;
+
+	if (progress->left > 0 && progress->at <= window.len &&
+	    check_bulks(window, limits, progress, &cmd->need, error) == PARSE_MORE)
+		return PARSE_MORE;
+	result = check_array(window, limits, progress, cmd, error);
+	if (result == PARSE_COMMAND)
+		return identify(cmd, slice_of(window.ptr, progress->at), NULL);
+	return result;
+}
+
+enum parse_result
+resp_parse(struct slice window, const struct resp_limits *limits, struct resp_progress *progress,
+    struct command *cmd, struct parse_error *error)
+{
+	struct resp_progress none = {0};
+	enum parse_result result;
+
+	ASSERT(window.len > 0 && limits->command_max <= INT32_MAX);
+	cmd->op = OP_RESP_INVALID;
+	cmd->noreply = false;
+	cmd->exptime = 0;
+	cmd->size = cmd->client_flags = 0;
+	cmd->key = cmd->rest = cmd->value = SLICE_LITERAL("");
+	if (unlikely(resp_is_inline(window)))
+		result = parse_inline(window, cmd, error);
+	else
+		result =
+		    parse_array(window, limits, progress != NULL ? progress : &none, cmd, error);
+	if (result != PARSE_COMMAND)
+		cmd->used = result == PARSE_ERROR ? window.len : 0;
+	return result;
+}
+
+bool
+resp_parse_head(struct slice head, unsigned *op, struct slice *key)
+{
+	const struct resp_limits limits = {.command_max = INT32_MAX};
+	struct resp_progress progress;
+	struct resp_reader reader;
+	struct parse_error error;
+	struct command cmd;
+	uint32_t whole;
+
+	if (head.len == 0 || resp_is_inline(head) ||
+	    check_array(head, &limits, &progress, &cmd, &error) != PARSE_MORE ||
+	    progress.left == 0 || (whole = cmd.resp.argc - progress.left) < 2)
+		return false;
+	(void)identify(&cmd, head, NULL);
+	*op = cmd.op;
+	if (!(resp_row(*op)->flags & CMD_KEY) || (uint32_t)resp_row(*op)->first >= whole)
+		return false;
+	reader = resp_reader_of(head, NULL);
+	for (int i = 0; i <= resp_row(*op)->first; i++)
+		*key = resp_read(&reader);
+	return true;
+}

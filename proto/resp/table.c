@@ -1,0 +1,92 @@
+/* proto/resp/table.c: see table.h. */
+#include "proto/resp/table.h"
+
+#include <assert.h>
+#include <string.h>
+
+#include "base/assert.h"
+
+const struct resp_row resp_rows[RESP_OP_END - OP_RESP_INVALID] = {
+#define RESP(symbol, name, group, arity, first, last, step, flags, needs, latency, executor,       \
+    arguments, help)                                                                               \
+	{name, arguments, help, (flags) | RESP_COMMAND_FLAGS(first, flags), arity, last, first,    \
+	    step, RESP_GROUP_##group},
+#include "proto/resp/tbl/commands.h"
+};
+
+#define SLOTS    2048u
+#define WORD_MAX 32u
+
+static_assert(RESP_OP_END < SLOTS / 2, "the index is at most half full");
+
+/* An index with linear probing. It does not change after the start of the process. */
+static struct slot {
+	const char *word; /* NULL: the slot is empty */
+	uint16_t parent, op;
+} slots[SLOTS];
+
+static char
+lower_of(char c)
+{
+	return (char)(c >= 'A' && c <= 'Z' ? c - 'A' + 'a' : c);
+}
+
+bool
+resp_word_is(struct slice word, const char *lower)
+{
+	size_t i = 0;
+
+	while (i < word.len && lower[i] != '\0' && lower_of(word.ptr[i]) == lower[i])
+		i++;
+	return i == word.len && lower[i] == '\0';
+}
+
+/* Returns the slot of WORD, or the empty slot where it belongs. */
+static struct slot *
+slot_of(unsigned parent, struct slice word)
+{
+	unsigned hash = parent;
+
+	for (size_t i = 0; i < word.len; i++)
+		hash = hash * 31 + ((unsigned char)word.ptr[i] | 0x20u);
+	for (;; hash++) {
+		struct slot *s = &slots[hash % SLOTS];
+
+		if (s->word == NULL || (s->parent == parent && resp_word_is(word, s->word)))
+			return s;
+	}
+}
+
+unsigned
+resp_find(unsigned parent, struct slice word)
+{
+	const struct slot *s = word.len <= WORD_MAX ? slot_of(parent, word) : NULL;
+
+	return s != NULL && s->word != NULL ? s->op : RESP_OP_NONE;
+}
+
+static void
+index_row(unsigned op, unsigned parent, const char *word)
+{
+	struct slot *s = slot_of(parent, slice_of_string(word));
+
+	ASSERT(s->word == NULL && strlen(word) <= WORD_MAX);
+	*s = (struct slot){word, (uint16_t)parent, (uint16_t)op};
+}
+
+static __attribute__((constructor)) void
+index_rows(void)
+{
+	for (unsigned op = RESP_OP_FIRST; op < RESP_OP_END; op++)
+		if (strchr(resp_row(op)->name, '|') == NULL)
+			index_row(op, RESP_OP_NONE, resp_row(op)->name);
+	for (unsigned op = RESP_OP_FIRST; op < RESP_OP_END; op++) {
+		struct slice word = slice_of_string(resp_row(op)->name);
+		const unsigned parent = resp_find(RESP_OP_NONE, slice_take_until(&word, '|'));
+
+		ASSERT(parent == op ||
+		    (parent != RESP_OP_NONE && (resp_row(parent)->flags & RESP_CONTAINER)));
+		if (parent != op)
+			index_row(op, parent, word.ptr);
+	}
+}

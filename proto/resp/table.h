@@ -1,0 +1,89 @@
+/* proto/resp/table.h: the table of Redis commands (tbl/commands.h) as data. Any thread.
+ *
+ * Their opcodes follow OP_COUNT, and are valid indexes of command_infos and command_rows.
+ */
+#ifndef PROTO_RESP_TABLE_H
+#define PROTO_RESP_TABLE_H
+
+#include <stdbool.h>
+#include <stdint.h>
+
+#include "base/slice.h"
+#include "proto/command.h"
+
+/* These share a column with enum command_flag. */
+enum resp_flag {
+	RESP_CONTAINER = 1u << 20,  /* its first argument names a subcommand */
+	RESP_FAST = 1u << 21,       /* Redis calls it fast: it takes constant time */
+	RESP_SUBSCRIBED = 1u << 22, /* a subscriber may send it in RESP2 */
+	RESP_UNQUEUED = 1u << 23,   /* it runs at once inside MULTI */
+	RESP_NO_MULTI = 1u << 24,   /* it is refused inside MULTI */
+	RESP_CHANNELS = 1u << 25,   /* its keys are channels: they are authorized, but not routed */
+	RESP_SECRET = 1u << 26,     /* its arguments are never logged */
+	RESP_GET_OPTION = 1u << 27, /* with the option GET it also needs the permission `read` */
+};
+
+enum resp_group {
+	RESP_GROUP_STRING,
+	RESP_GROUP_GENERIC,
+	RESP_GROUP_CONNECTION,
+	RESP_GROUP_SERVER,
+	RESP_GROUP_PUBSUB,
+	RESP_GROUP_TRANSACTIONS,
+};
+
+/* The real commands are RESP_OP_FIRST to RESP_OP_END - 1. */
+enum resp_opcode {
+	RESP_OP_NONE = OP_COUNT,
+#define RESP(symbol, ...) OP_RESP_##symbol,
+#include "proto/resp/tbl/commands.h"
+	RESP_OP_END,
+	RESP_OP_FIRST = OP_RESP_EMPTY + 1,
+};
+
+/* The command_info.flags of a row. */
+#define RESP_COMMAND_FLAGS(first, flags)                                                           \
+	(((flags) & (RESP_CONTAINER - 1)) | ((first) > 0 && !((flags)&RESP_CHANNELS) ? CMD_KEY : 0))
+
+struct resp_row {
+	const char *name, *arguments, *help;
+	uint32_t flags; /* enum command_flag, enum resp_flag */
+	int8_t arity, last;
+	uint8_t first, step;
+	uint8_t group; /* enum resp_group */
+};
+
+extern const struct resp_row resp_rows[RESP_OP_END - OP_RESP_INVALID];
+
+static inline const struct resp_row *
+resp_row(unsigned op)
+{
+	return &resp_rows[op - OP_RESP_INVALID];
+}
+
+/* Returns the subcommand WORD of the container PARENT, or the command WORD if PARENT is
+ * RESP_OP_NONE. Case is ignored. RESP_OP_NONE if there is none. */
+unsigned resp_find(unsigned parent, struct slice word);
+
+/* Whether ROW accepts ARGC words. */
+static inline bool
+resp_row_accepts(const struct resp_row *row, uint32_t argc)
+{
+	return row->arity >= 0 ? argc == (uint32_t)row->arity : argc >= (uint32_t)-row->arity;
+}
+
+/* How many of ARGC words, which ROW accepts, are keys or channels. */
+static inline uint32_t
+resp_row_keys(const struct resp_row *row, uint32_t argc)
+{
+	const int64_t last = row->last >= 0 ? row->last : (int64_t)argc + row->last;
+
+	if (row->first == 0 || last < row->first || (uint32_t)row->first >= argc)
+		return 0;
+	return (uint32_t)(last - row->first) / (uint32_t)row->step + 1;
+}
+
+/* Whether WORD is LOWER, which is in lower case, if case is ignored. */
+bool resp_word_is(struct slice word, const char *lower);
+
+#endif

@@ -1,0 +1,20 @@
+/* proto/resp/tbl/connection.h: commands about the connection. commands.h explains the columns. */
+RESP(AUTH, "auth", CONNECTION, -2, 0, 0, 0,
+    CMD_UNAUTHENTICATED | RESP_FAST | RESP_SECRET | RESP_NO_MULTI, NOTHING, OTHER, auth,
+    "[username] password", "Authenticates the connection.")
+RESP(ECHO, "echo", CONNECTION, 2, 0, 0, 0, CMD_FENCE | RESP_FAST, NOTHING, OTHER, echo,
+    "message", "Returns the message.")
+RESP(HELLO, "hello", CONNECTION, -1, 0, 0, 0,
+    CMD_UNAUTHENTICATED | RESP_FAST | RESP_SECRET | RESP_NO_MULTI, NOTHING, OTHER, hello,
+    "[protover [AUTH username password] [SETNAME clientname]]",
+    "Selects RESP2 or RESP3, and describes the server.")
+RESP(PING, "ping", CONNECTION, -1, 0, 0, 0, CMD_FENCE | RESP_FAST | RESP_SUBSCRIBED, NOTHING, OTHER,
+    ping, "[message]", "Returns PONG, or the message.")
+RESP(QUIT, "quit", CONNECTION, -1, 0, 0, 0,
+    CMD_UNAUTHENTICATED | RESP_FAST | RESP_SUBSCRIBED | RESP_UNQUEUED, NOTHING, OTHER, quit,
+    "", "Closes the connection.")
+RESP(RESET, "reset", CONNECTION, 1, 0, 0, 0,
+    CMD_UNAUTHENTICATED | RESP_FAST | RESP_SUBSCRIBED | RESP_UNQUEUED, NOTHING, OTHER, reset,
+    "", "Returns the connection to its initial state, and logs out.")
+RESP(SELECT, "select", CONNECTION, 2, 0, 0, 0, RESP_FAST, NOTHING, OTHER, select,
+    "index", "Selects one of the databases 0 to 15.")

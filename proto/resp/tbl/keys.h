@@ -1,0 +1,56 @@
+/* proto/resp/tbl/keys.h: commands on keys and their expiry. commands.h explains the columns. */
+RESP(DEL, "del", GENERIC, -2, 1, -1, 1, CMD_WRITE, WRITE, DELETE, del,
+    "key [key ...]", "Deletes keys, and returns how many existed.")
+RESP(DUMP, "dump", GENERIC, 2, 1, 1, 1, CMD_READ, READ, GET_HIT, dump,
+    "key", "Returns a value in the format of RESTORE.")
+RESP(EXISTS, "exists", GENERIC, -2, 1, -1, 1, CMD_READ | RESP_FAST, READ, OTHER, exists,
+    "key [key ...]", "Returns how many of the keys exist.")
+RESP(EXPIRE, "expire", GENERIC, -3, 1, 1, 1, CMD_WRITE | RESP_FAST, WRITE, TOUCH, expire,
+    "key seconds [NX | XX | GT | LT]", "Lets a key expire after some seconds.")
+RESP(EXPIREAT, "expireat", GENERIC, -3, 1, 1, 1, CMD_WRITE | RESP_FAST, WRITE, TOUCH, expireat,
+    "key unix-seconds [NX | XX | GT | LT]", "Lets a key expire at a Unix time in seconds.")
+RESP(EXPIRETIME, "expiretime", GENERIC, 2, 1, 1, 1, CMD_READ | RESP_FAST, READ, OTHER, expiretime,
+    "key", "Returns a key's expiry as a Unix time in seconds.")
+RESP(OBJECT, "object", GENERIC, -2, 0, 0, 0, RESP_CONTAINER, NOTHING, OTHER, container,
+    "", "Describes a key.")
+RESP(OBJECT_ENCODING, "object|encoding", GENERIC, 3, 2, 2, 1, CMD_READ, READ, OTHER, object_encoding,
+    "key", "Returns int, embstr or raw, depending on the value.")
+RESP(OBJECT_FREQ, "object|freq", GENERIC, 3, 2, 2, 1, CMD_READ, READ, OTHER, object_freq,
+    "key", "Returns the recent reads of a key that count for eviction.")
+RESP(OBJECT_HELP, "object|help", GENERIC, 2, 0, 0, 0, 0, NOTHING, OTHER, help,
+    "", "Lists the subcommands.")
+RESP(OBJECT_IDLETIME, "object|idletime", GENERIC, 3, 2, 2, 1, CMD_READ, READ, OTHER, object_idletime,
+    "key", "Returns the seconds since a key was last read or written.")
+RESP(OBJECT_REFCOUNT, "object|refcount", GENERIC, 3, 2, 2, 1, CMD_READ, READ, OTHER, object_refcount,
+    "key", "Returns 1 if the key exists.")
+RESP(PERSIST, "persist", GENERIC, 2, 1, 1, 1, CMD_WRITE | RESP_FAST, WRITE, TOUCH, persist,
+    "key", "Removes a key's expiry.")
+RESP(PEXPIRE, "pexpire", GENERIC, -3, 1, 1, 1, CMD_WRITE | RESP_FAST, WRITE, TOUCH, pexpire,
+    "key milliseconds [NX | XX | GT | LT]", "Lets a key expire after some milliseconds.")
+RESP(PEXPIREAT, "pexpireat", GENERIC, -3, 1, 1, 1, CMD_WRITE | RESP_FAST, WRITE, TOUCH, pexpireat,
+    "key unix-milliseconds [NX | XX | GT | LT]", "Lets a key expire at a Unix time in milliseconds.")
+RESP(PEXPIRETIME, "pexpiretime", GENERIC, 2, 1, 1, 1, CMD_READ | RESP_FAST, READ, OTHER, pexpiretime,
+    "key", "Returns a key's expiry as a Unix time in milliseconds.")
+RESP(PTTL, "pttl", GENERIC, 2, 1, 1, 1, CMD_READ | RESP_FAST, READ, OTHER, pttl,
+    "key", "Returns the milliseconds until a key expires.")
+RESP(RESTORE, "restore", GENERIC, -4, 1, 1, 1, CMD_WRITE, WRITE, SET, restore,
+    "key ttl payload [REPLACE] [ABSTTL] [IDLETIME seconds] [FREQ frequency]",
+    "Stores a string from the output of DUMP, also of Redis or Valkey.")
+RESP(TOUCH, "touch", GENERIC, -2, 1, -1, 1, CMD_READ | RESP_FAST, READ, OTHER, touch,
+    "key [key ...]", "Counts a read of the keys for eviction, and returns how many exist.")
+RESP(TTL, "ttl", GENERIC, 2, 1, 1, 1, CMD_READ | RESP_FAST, READ, OTHER, ttl,
+    "key", "Returns the seconds until a key expires.")
+RESP(TYPE, "type", GENERIC, 2, 1, 1, 1, CMD_READ | RESP_FAST, READ, OTHER, type,
+    "key", "Returns string, or none if the key does not exist.")
+RESP(UNLINK, "unlink", GENERIC, -2, 1, -1, 1, CMD_WRITE | RESP_FAST, WRITE, DELETE, del,
+    "key [key ...]", "The same as DEL.")
+
+/* See server/resp/gathered.h. */
+RESP(COPY, "copy", GENERIC, -3, 1, 2, 1, CMD_WRITE, READ_WRITE, SET, gathered,
+    "source destination [DB database] [REPLACE]", "Copies a value and its expiry to another key.")
+RESP(MOVE, "move", GENERIC, 3, 1, 1, 1, CMD_WRITE | RESP_FAST, READ_WRITE, SET, gathered,
+    "key database", "Moves a key to another database.")
+RESP(RENAME, "rename", GENERIC, 3, 1, 2, 1, CMD_WRITE, READ_WRITE, SET, gathered,
+    "key newkey", "Renames a key, and replaces the destination.")
+RESP(RENAMENX, "renamenx", GENERIC, 3, 1, 2, 1, CMD_WRITE | RESP_FAST, READ_WRITE, SET, gathered,
+    "key newkey", "Renames a key if the destination does not exist.")

@@ -1,0 +1,50 @@
+/* proto/resp/tbl/strings.h: commands on strings. commands.h explains the columns. */
+RESP(GET, "get", STRING, 2, 1, 1, 1, CMD_READ | RESP_FAST, READ, GET_HIT, get,
+    "key", "Returns the value of a key.")
+RESP(SET, "set", STRING, -3, 1, 1, 1, CMD_WRITE | RESP_GET_OPTION, WRITE, SET, set,
+    "key value [NX | XX] [GET] [EX seconds | PX milliseconds | EXAT unix-seconds | PXAT unix-milliseconds | KEEPTTL]",
+    "Sets the value of a key.")
+RESP(APPEND, "append", STRING, 3, 1, 1, 1, CMD_WRITE | RESP_FAST, WRITE, SET, append,
+    "key value", "Appends to a value, and returns its new length.")
+RESP(DECR, "decr", STRING, 2, 1, 1, 1, CMD_WRITE | RESP_FAST, WRITE, COUNT, decr,
+    "key", "Subtracts 1 from an integer. A missing key counts as 0.")
+RESP(DECRBY, "decrby", STRING, 3, 1, 1, 1, CMD_WRITE | RESP_FAST, WRITE, COUNT, decrby,
+    "key decrement", "Subtracts from an integer. A missing key counts as 0.")
+RESP(GETDEL, "getdel", STRING, 2, 1, 1, 1, CMD_WRITE | RESP_FAST, READ_WRITE, GET_HIT, getdel,
+    "key", "Deletes a key, and returns its value.")
+RESP(GETEX, "getex", STRING, -2, 1, 1, 1, CMD_READ | CMD_WRITE | RESP_FAST, READ_WRITE, GET_HIT, getex,
+    "key [EX seconds | PX milliseconds | EXAT unix-seconds | PXAT unix-milliseconds | PERSIST]",
+    "Returns the value of a key, and changes its expiry.")
+RESP(GETRANGE, "getrange", STRING, 4, 1, 1, 1, CMD_READ, READ, GET_HIT, getrange,
+    "key start end", "Returns a part of a value.")
+RESP(GETSET, "getset", STRING, 3, 1, 1, 1, CMD_WRITE | RESP_FAST, READ_WRITE, SET, getset,
+    "key value", "Sets a value, and returns the previous one.")
+RESP(INCR, "incr", STRING, 2, 1, 1, 1, CMD_WRITE | RESP_FAST, WRITE, COUNT, incr,
+    "key", "Adds 1 to an integer. A missing key counts as 0.")
+RESP(INCRBY, "incrby", STRING, 3, 1, 1, 1, CMD_WRITE | RESP_FAST, WRITE, COUNT, incrby,
+    "key increment", "Adds to an integer. A missing key counts as 0.")
+RESP(INCRBYFLOAT, "incrbyfloat", STRING, 3, 1, 1, 1, CMD_WRITE | RESP_FAST, WRITE, COUNT, incrbyfloat,
+    "key increment", "Adds to a floating-point number. A missing key counts as 0.")
+RESP(MGET, "mget", STRING, -2, 1, -1, 1, CMD_READ | RESP_FAST, READ, GET_HIT, mget,
+    "key [key ...]", "Returns the values of several keys.")
+RESP(MSET, "mset", STRING, -3, 1, -1, 2, CMD_WRITE, WRITE, SET, mset,
+    "key value [key value ...]", "Sets several keys.")
+RESP(PSETEX, "psetex", STRING, 4, 1, 1, 1, CMD_WRITE, WRITE, SET, psetex,
+    "key milliseconds value", "Sets a value that expires after some milliseconds.")
+RESP(SETEX, "setex", STRING, 4, 1, 1, 1, CMD_WRITE, WRITE, SET, setex,
+    "key seconds value", "Sets a value that expires after some seconds.")
+RESP(SETNX, "setnx", STRING, 3, 1, 1, 1, CMD_WRITE | RESP_FAST, WRITE, SET, setnx,
+    "key value", "Sets a key if it does not exist.")
+RESP(SETRANGE, "setrange", STRING, 4, 1, 1, 1, CMD_WRITE, WRITE, SET, setrange,
+    "key offset value", "Overwrites a part of a value. A gap is filled with zero bytes.")
+RESP(STRLEN, "strlen", STRING, 2, 1, 1, 1, CMD_READ | RESP_FAST, READ, OTHER, strlen,
+    "key", "Returns the length of a value.")
+RESP(SUBSTR, "substr", STRING, 4, 1, 1, 1, CMD_READ, READ, GET_HIT, getrange,
+    "key start end", "The same as GETRANGE.")
+
+/* See server/resp/gathered.h. */
+RESP(LCS, "lcs", STRING, -3, 1, 2, 1, CMD_READ, READ, OTHER, gathered,
+    "key1 key2 [LEN] [IDX] [MINMATCHLEN length] [WITHMATCHLEN]",
+    "Returns the longest common subsequence of two values.")
+RESP(MSETNX, "msetnx", STRING, -3, 1, -1, 2, CMD_WRITE, WRITE, SET, gathered,
+    "key value [key value ...]", "Sets several keys if none of them exists.")

@@ -1,0 +1,147 @@
+/* proto/resp/tbl/tools.h: commands for tools and operators. commands.h explains the columns. */
+
+/* The keys of all nodes. */
+RESP(DBSIZE, "dbsize", SERVER, 1, 0, 0, 0, CMD_READ | CMD_STATS | RESP_FAST, NOTHING, OTHER, dbsize,
+    "", "Returns the number of keys in the database, on all nodes.")
+RESP(KEYS, "keys", GENERIC, 2, 0, 0, 0, CMD_READ | CMD_ADMIN, DUMP, OTHER, keys,
+    "pattern", "Returns the keys that match a pattern, from all nodes.")
+RESP(RANDOMKEY, "randomkey", GENERIC, 1, 0, 0, 0, CMD_READ | CMD_ADMIN, DUMP, OTHER, randomkey,
+    "", "Returns a random key of any node.")
+RESP(SCAN, "scan", GENERIC, -2, 0, 0, 0, CMD_READ, DUMP, OTHER, scan,
+    "cursor [MATCH pattern] [COUNT count] [TYPE type]", "Iterates over the keys of all nodes.")
+RESP(WAIT, "wait", GENERIC, 3, 0, 0, 0, 0, NOTHING, OTHER, wait,
+    "numreplicas timeout", "Waits until the connection's writes are on replicas.")
+
+/* This node. */
+RESP(BGSAVE, "bgsave", SERVER, -1, 0, 0, 0, CMD_ADMIN, ADMINISTER, OTHER, bgsave,
+    "[SCHEDULE]", "Begins a snapshot of this node. Requires --data-dir.")
+RESP(CLUSTER, "cluster", SERVER, -2, 0, 0, 0, 0, NOTHING, OTHER, cluster,
+    "subcommand [argument ...]", "Not supported: use a standalone client, which reaches all keys through any node.")
+RESP(INFO, "info", SERVER, -1, 0, 0, 0, CMD_STATS, NOTHING, OTHER, info,
+    "[section ...]", "Returns statistics of this node, and the number of keys on all nodes.")
+RESP(LASTSAVE, "lastsave", SERVER, 1, 0, 0, 0, RESP_FAST, NOTHING, OTHER, lastsave,
+    "", "Returns the Unix time of this node's last snapshot, or of its start.")
+RESP(READONLY, "readonly", CONNECTION, 1, 0, 0, 0, RESP_FAST, NOTHING, OTHER, no_effect,
+    "", "Has no effect.")
+RESP(READWRITE, "readwrite", CONNECTION, 1, 0, 0, 0, RESP_FAST, NOTHING, OTHER, no_effect,
+    "", "Has no effect.")
+RESP(ROLE, "role", SERVER, 1, 0, 0, 0, RESP_FAST, NOTHING, OTHER, role,
+    "", "Returns the role master, because every node accepts writes.")
+RESP(TIME, "time", SERVER, 1, 0, 0, 0, RESP_FAST, NOTHING, OTHER, time,
+    "", "Returns this node's Unix time, in seconds and microseconds.")
+
+RESP(ACL, "acl", SERVER, -2, 0, 0, 0, RESP_CONTAINER, NOTHING, OTHER, container,
+    "", "Commands about users. The file of --users defines them.")
+RESP(ACL_CAT, "acl|cat", SERVER, -2, 0, 0, 0, 0, NOTHING, OTHER, acl_cat,
+    "[category]", "Lists Redis' categories of commands, or the commands in one.")
+RESP(ACL_GENPASS, "acl|genpass", SERVER, -2, 0, 0, 0, 0, NOTHING, OTHER, acl_genpass,
+    "[bits]", "Returns a random password.")
+RESP(ACL_HELP, "acl|help", SERVER, 2, 0, 0, 0, 0, NOTHING, OTHER, help,
+    "", "Lists the subcommands.")
+RESP(ACL_WHOAMI, "acl|whoami", SERVER, 2, 0, 0, 0, 0, NOTHING, OTHER, acl_whoami,
+    "", "Returns the connection's user.")
+
+RESP(CLIENT, "client", CONNECTION, -2, 0, 0, 0, RESP_CONTAINER, NOTHING, OTHER, container,
+    "", "Commands about connections.")
+RESP(CLIENT_GETNAME, "client|getname", CONNECTION, 2, 0, 0, 0, 0, NOTHING, OTHER, client_getname,
+    "", "Returns the connection's name.")
+RESP(CLIENT_HELP, "client|help", CONNECTION, 2, 0, 0, 0, 0, NOTHING, OTHER, help,
+    "", "Lists the subcommands.")
+RESP(CLIENT_ID, "client|id", CONNECTION, 2, 0, 0, 0, 0, NOTHING, OTHER, client_id,
+    "", "Returns the connection's ID.")
+RESP(CLIENT_INFO, "client|info", CONNECTION, 2, 0, 0, 0, 0, NOTHING, OTHER, client_info,
+    "", "Describes the connection.")
+RESP(CLIENT_KILL, "client|kill", CONNECTION, -3, 0, 0, 0, CMD_ADMIN, ADMINISTER, OTHER, client_kill,
+    "<address | [ID id] [TYPE type] [USER user] [ADDR address] [LADDR address] [SKIPME <YES | NO>]>",
+    "Closes Redis connections of this node.")
+RESP(CLIENT_LIST, "client|list", CONNECTION, -2, 0, 0, 0, 0, NOTHING, OTHER, client_list,
+    "[TYPE type | ID id [id ...]]", "Describes the Redis connections of this node.")
+RESP(CLIENT_NO_EVICT, "client|no-evict", CONNECTION, 3, 0, 0, 0, 0, NOTHING, OTHER, client_no_evict,
+    "<ON | OFF>", "Only sets a flag, because clients are never evicted.")
+RESP(CLIENT_NO_TOUCH, "client|no-touch", CONNECTION, 3, 0, 0, 0, 0, NOTHING, OTHER, client_no_touch,
+    "<ON | OFF>", "Keeps the connection's reads from counting as accesses for eviction.")
+RESP(CLIENT_REPLY, "client|reply", CONNECTION, 3, 0, 0, 0, RESP_NO_MULTI, NOTHING, OTHER, client_reply,
+    "<ON | OFF | SKIP>", "Turns replies on or off, or skips the next reply.")
+RESP(CLIENT_SETINFO, "client|setinfo", CONNECTION, 4, 0, 0, 0, 0, NOTHING, OTHER, client_setinfo,
+    "<LIB-NAME name | LIB-VER version>", "Sets the name or the version of the client library.")
+RESP(CLIENT_SETNAME, "client|setname", CONNECTION, 3, 0, 0, 0, 0, NOTHING, OTHER, client_setname,
+    "name", "Sets the connection's name.")
+RESP(CLIENT_TRACKING, "client|tracking", CONNECTION, -3, 0, 0, 0, 0, NOTHING, OTHER, client_tracking,
+    "<ON | OFF> [option ...]", "Not supported: there is no client-side caching. OFF is accepted.")
+
+RESP(COMMAND, "command", SERVER, -1, 0, 0, 0, RESP_CONTAINER, NOTHING, OTHER, command_info,
+    "", "Describes all commands.")
+RESP(COMMAND_COUNT, "command|count", SERVER, 2, 0, 0, 0, 0, NOTHING, OTHER, command_count,
+    "", "Returns the number of commands.")
+RESP(COMMAND_DOCS, "command|docs", SERVER, -2, 0, 0, 0, 0, NOTHING, OTHER, command_docs,
+    "[command ...]", "Returns the summary and the arguments of commands.")
+RESP(COMMAND_GETKEYS, "command|getkeys", SERVER, -3, 0, 0, 0, 0, NOTHING, OTHER, command_getkeys,
+    "command [argument ...]", "Returns the keys among a command's arguments.")
+RESP(COMMAND_GETKEYSANDFLAGS, "command|getkeysandflags", SERVER, -3, 0, 0, 0, 0, NOTHING, OTHER, command_getkeys,
+    "command [argument ...]", "Returns the keys among a command's arguments, and how it uses them.")
+RESP(COMMAND_HELP, "command|help", SERVER, 2, 0, 0, 0, 0, NOTHING, OTHER, help,
+    "", "Lists the subcommands.")
+RESP(COMMAND_INFO, "command|info", SERVER, -2, 0, 0, 0, 0, NOTHING, OTHER, command_info,
+    "[command ...]", "Returns the arity, flags and key positions of commands.")
+RESP(COMMAND_LIST, "command|list", SERVER, -2, 0, 0, 0, 0, NOTHING, OTHER, command_list,
+    "[FILTERBY <MODULE name | ACLCAT category | PATTERN pattern>]", "Returns the names of commands.")
+
+RESP(CONFIG, "config", SERVER, -2, 0, 0, 0, RESP_CONTAINER, NOTHING, OTHER, container,
+    "", "Commands about settings.")
+RESP(CONFIG_GET, "config|get", SERVER, -3, 0, 0, 0, 0, NOTHING, OTHER, config_get,
+    "pattern [pattern ...]", "Returns settings of this node, under Redis' names.")
+RESP(CONFIG_HELP, "config|help", SERVER, 2, 0, 0, 0, 0, NOTHING, OTHER, help,
+    "", "Lists the subcommands.")
+RESP(CONFIG_RESETSTAT, "config|resetstat", SERVER, 2, 0, 0, 0, CMD_ADMIN, ADMINISTER, OTHER, config_resetstat,
+    "", "Resets the statistics of this node.")
+RESP(CONFIG_SET, "config|set", SERVER, -4, 0, 0, 0, CMD_ADMIN, NOTHING, OTHER, config_set,
+    "parameter value [parameter value ...]",
+    "Changes settings. notify-keyspace-events requires the permission watch, and all others administer.")
+
+RESP(LATENCY, "latency", SERVER, -2, 0, 0, 0, RESP_CONTAINER, NOTHING, OTHER, container,
+    "", "Commands about latency spikes. The only event is command, taken from the slow log.")
+RESP(LATENCY_DOCTOR, "latency|doctor", SERVER, 2, 0, 0, 0, 0, NOTHING, OTHER, latency_doctor,
+    "", "Reports where the time of slow requests went.")
+RESP(LATENCY_HELP, "latency|help", SERVER, 2, 0, 0, 0, 0, NOTHING, OTHER, help,
+    "", "Lists the subcommands.")
+RESP(LATENCY_HISTOGRAM, "latency|histogram", SERVER, -2, 0, 0, 0, 0, NOTHING, OTHER, latency_histogram,
+    "[command ...]", "Returns the distribution of each command's execution time on this node.")
+RESP(LATENCY_HISTORY, "latency|history", SERVER, 3, 0, 0, 0, 0, NOTHING, OTHER, latency_history,
+    "event", "Returns the slowest request of each second that had a slow one, in milliseconds.")
+RESP(LATENCY_LATEST, "latency|latest", SERVER, 2, 0, 0, 0, 0, NOTHING, OTHER, latency_latest,
+    "", "Returns the latest and the highest latency spike.")
+RESP(LATENCY_RESET, "latency|reset", SERVER, -2, 0, 0, 0, CMD_ADMIN, ADMINISTER, OTHER, latency_reset,
+    "[event ...]", "Forgets the latency spikes so far.")
+
+RESP(MEMORY, "memory", SERVER, -2, 0, 0, 0, RESP_CONTAINER, NOTHING, OTHER, container,
+    "", "Commands about memory.")
+RESP(MEMORY_DOCTOR, "memory|doctor", SERVER, 2, 0, 0, 0, 0, NOTHING, OTHER, memory_doctor,
+    "", "Reports how full this node is.")
+RESP(MEMORY_HELP, "memory|help", SERVER, 2, 0, 0, 0, 0, NOTHING, OTHER, help,
+    "", "Lists the subcommands.")
+RESP(MEMORY_MALLOC_STATS, "memory|malloc-stats", SERVER, 2, 0, 0, 0, 0, NOTHING, OTHER, memory_malloc_stats,
+    "", "Returns the use of each slab class.")
+RESP(MEMORY_PURGE, "memory|purge", SERVER, 2, 0, 0, 0, 0, NOTHING, OTHER, no_effect,
+    "", "Has no effect.")
+RESP(MEMORY_STATS, "memory|stats", SERVER, 2, 0, 0, 0, 0, NOTHING, OTHER, memory_stats,
+    "", "Returns the memory use of this node.")
+RESP(MEMORY_USAGE, "memory|usage", SERVER, -3, 2, 2, 1, CMD_READ, READ, OTHER, memory_usage,
+    "key [SAMPLES count]", "Returns the bytes that a key takes on its primary.")
+
+RESP(MODULE, "module", SERVER, -2, 0, 0, 0, RESP_CONTAINER, NOTHING, OTHER, container,
+    "", "Commands about modules.")
+RESP(MODULE_HELP, "module|help", SERVER, 2, 0, 0, 0, 0, NOTHING, OTHER, help,
+    "", "Lists the subcommands.")
+RESP(MODULE_LIST, "module|list", SERVER, 2, 0, 0, 0, 0, NOTHING, OTHER, module_list,
+    "", "Returns an empty list.")
+
+RESP(SLOWLOG, "slowlog", SERVER, -2, 0, 0, 0, RESP_CONTAINER, NOTHING, OTHER, container,
+    "", "Commands about this node's slow log, which covers all protocols.")
+RESP(SLOWLOG_GET, "slowlog|get", SERVER, -2, 0, 0, 0, 0, DUMP, OTHER, slowlog_get,
+    "[count]", "Returns the newest slow requests, each with its command and its first key.")
+RESP(SLOWLOG_HELP, "slowlog|help", SERVER, 2, 0, 0, 0, 0, NOTHING, OTHER, help,
+    "", "Lists the subcommands.")
+RESP(SLOWLOG_LEN, "slowlog|len", SERVER, 2, 0, 0, 0, 0, NOTHING, OTHER, slowlog_len,
+    "", "Returns the number of entries in the slow log.")
+RESP(SLOWLOG_RESET, "slowlog|reset", SERVER, 2, 0, 0, 0, CMD_ADMIN, ADMINISTER, OTHER, slowlog_reset,
+    "", "Empties the slow log.")

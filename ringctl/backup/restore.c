@@ -1,0 +1,476 @@
+/* ringctl/backup/restore.c: ringctl restore.
+ *
+ * A regular file is checked to its end before the first item is sent. A pipe can be read only once,
+ * so its blocks are checked as they arrive. Several threads take turns at reading a block, and send
+ * its items in parallel.
+ */
+#include <errno.h>
+#include <fcntl.h>
+#include <inttypes.h>
+#include <pthread.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/stat.h>
+#include <time.h>
+#include <unistd.h>
+
+#include "cluster/backup_reader.h"
+#include "ringctl/fleet.h"
+#include "ringctl/progress.h"
+#include "ringctl/writer.h"
+
+#define LANES    4u
+#define TEXT_MAX 160u
+
+struct restore {
+	const struct options *o;
+	const char *name; /* for messages */
+	int fd;
+	off_t start;   /* of the backup in a regular file; -1 for a pipe */
+	uint64_t size; /* bytes of a regular file */
+	struct writer *writer;
+
+	pthread_mutex_t lock;
+	struct backup_reader reader;
+	uint64_t offset; /* bytes read so far */
+	enum backup_status status;
+	uint64_t unsupported; /* items of a type that this release does not know */
+	uint64_t expired;     /* by the last check */
+};
+
+/* ---------------------------------------------------------------- the file */
+
+static size_t
+read_bytes(void *restore, char *to, size_t size)
+{
+	struct restore *r = restore;
+	size_t have = 0;
+
+	while (have < size) {
+		const ssize_t n = read(r->fd, to + have, size - have);
+
+		if (n == 0)
+			break;
+		if (n < 0 && errno != EINTR)
+			die(STATUS_REFUSED, "cannot read %s: %s", r->name, strerror(errno));
+		have += n < 0 ? 0 : (size_t)n;
+	}
+	r->offset += have;
+	return have;
+}
+
+/* Returns why the reader has stopped. The text may be in TEXT. */
+static const char *
+describe_fault(const struct restore *r, char text[TEXT_MAX])
+{
+	const uint64_t at = r->reader.position;
+
+	switch (r->status) {
+	case BACKUP_JOURNAL:
+		return "is a journal segment, not a backup; use it with --data-dir";
+	case BACKUP_FOREIGN:
+		return "is not a Ringcache backup; if it is compressed, decompress it first";
+	case BACKUP_NO_MEMORY:
+		return "has a value that does not fit into memory";
+	case BACKUP_TRUNCATED:
+		(void)snprintf(text, TEXT_MAX,
+		    "is truncated: it ends after %" PRIu64 " bytes, before the end of the backup",
+		    r->offset);
+		return r->offset == 0 ? "is empty" : text;
+	case BACKUP_TRAILING:
+		(void)snprintf(text, TEXT_MAX,
+		    "has other data after the end of the backup, from byte %" PRIu64, at);
+		return text;
+	case BACKUP_NEWER:
+		(void)snprintf(text, TEXT_MAX,
+		    "has format version %u, and this ringctl reads up to version %u; use a newer ringctl",
+		    r->reader.head.version, LOGFILE_VERSION);
+		return text;
+	default:
+		(void)snprintf(text, TEXT_MAX,
+		    "is corrupt: the %s at byte %" PRIu64 " is not valid",
+		    at == 0 ? "header" : "block", at);
+		return text;
+	}
+}
+
+/* Dies unless the reader has stopped with EXPECTED. */
+static void
+expect(const struct restore *r, enum backup_status expected)
+{
+	const uint64_t stored = r->writer != NULL ? writer_counts(r->writer).stored : 0;
+	char text[TEXT_MAX], count[HUMAN_MAX];
+	const char *fault;
+
+	if (r->status == expected)
+		return;
+	fault = describe_fault(r, text);
+	if (stored == 0)
+		die(STATUS_REFUSED, "%s %s. Nothing was restored", r->name, fault);
+	die(STATUS_REFUSED, "%s %s. %s intact items from before that point were restored", r->name,
+	    fault, human_count(count, stored));
+}
+
+static void
+read_from_start(struct restore *r)
+{
+	backup_reader_fini(&r->reader);
+	if (r->start >= 0 && lseek(r->fd, r->start, SEEK_SET) < 0)
+		die(STATUS_REFUSED, "cannot read %s: %s", r->name, strerror(errno));
+	r->offset = r->unsupported = 0;
+	r->status = backup_reader_init(&r->reader, read_bytes, r);
+	expect(r, BACKUP_OK);
+}
+
+static void
+open_backup(struct restore *r, const char *path)
+{
+	const bool is_stdin = strcmp(path, "-") == 0;
+	struct stat status;
+
+	r->name = is_stdin ? "standard input" : path;
+	r->fd = is_stdin ? STDIN_FILENO : open(path, O_RDONLY | O_CLOEXEC | O_NOCTTY);
+	if (r->fd < 0 || fstat(r->fd, &status) != 0)
+		die(STATUS_REFUSED, "cannot open %s: %s", r->name, strerror(errno));
+	if (isatty(r->fd))
+		die(STATUS_USAGE, "%s is a terminal; pipe a backup into it, or name a file",
+		    r->name);
+	r->start = S_ISREG(status.st_mode) ? lseek(r->fd, 0, SEEK_CUR) : -1;
+	r->size =
+	    r->start >= 0 && status.st_size > r->start ? (uint64_t)(status.st_size - r->start) : 0;
+	read_from_start(r);
+}
+
+static uint64_t
+age_of(uint64_t created)
+{
+	const uint64_t now = (uint64_t)time(NULL);
+
+	return now > created ? now - created : 0;
+}
+
+/* Writes "from 2026-03-01 02:00:00 UTC (3 h 12 min old)". */
+static const char *
+describe_age(char text[TEXT_MAX], uint64_t created)
+{
+	const time_t when = (time_t)created;
+	char age[HUMAN_MAX];
+	struct tm parts;
+	const size_t len = strftime(text, TEXT_MAX, "from %F %T UTC", gmtime_r(&when, &parts));
+
+	(void)snprintf(
+	    text + len, TEXT_MAX - len, " (%s old)", human_duration(age, age_of(created)));
+	return text;
+}
+
+/* ---------------------------------------------------------------- passes over the file */
+
+static void
+begin_pass(const struct restore *r, const char *label)
+{
+	progress_begin(label);
+	if (r->start >= 0)
+		progress_expect(PROGRESS_BYTES, r->size);
+	else
+		progress_expect(PROGRESS_ITEMS, r->reader.head.items);
+}
+
+static bool
+read_chunk(struct restore *r, struct backup_chunk *chunk)
+{
+	const uint64_t items = r->reader.totals.items, offset = r->offset;
+
+	r->status = backup_read(&r->reader, chunk);
+	progress_add(r->reader.totals.items - items, r->offset - offset);
+	return r->status == BACKUP_OK;
+}
+
+static bool
+is_supported(const struct logfile_record *item)
+{
+	return item->type == LOGFILE_STRING && !(item->marks & LOGFILE_STALE);
+}
+
+static void
+check_all(struct restore *r)
+{
+	struct backup_chunk *chunk = allocated(malloc(sizeof(*chunk)));
+	const uint64_t now = (uint64_t)time(NULL);
+	struct logfile_record item;
+
+	begin_pass(r, "check");
+	while (read_chunk(r, chunk))
+		while (r->o->dry_run && backup_chunk_next(chunk, &item)) {
+			r->unsupported += !is_supported(&item);
+			r->expired += is_supported(&item) && item.expiry != 0 &&
+			    (uint64_t)item.expiry + (item.ms != 0) <= now;
+		}
+	progress_end();
+	free(chunk);
+	expect(r, BACKUP_END);
+}
+
+/* Returns how many items of CHUNK are not supported. */
+static uint64_t
+send_chunk(struct writer_lane *lane, struct backup_chunk *chunk)
+{
+	struct logfile_record item;
+	uint64_t unsupported = 0;
+
+	while (backup_chunk_next(chunk, &item))
+		if (is_supported(&item))
+			writer_put(lane,
+			    &(struct writer_item){.key = item.key,
+				.value = item.value,
+				.flags = item.flags,
+				.expires = item.expiry,
+				.ms = item.ms,
+				.base64 = (item.marks & LOGFILE_TAGGED) != 0});
+		else
+			unsupported++;
+	return unsupported;
+}
+
+static void
+run_lane(void *restore, unsigned i)
+{
+	struct restore *r = restore;
+	struct backup_chunk *chunk = allocated(malloc(sizeof(*chunk)));
+	struct writer_lane *lane = writer_lane_new(r->writer);
+
+	(void)i;
+	(void)pthread_mutex_lock(&r->lock);
+	while (read_chunk(r, chunk)) {
+		uint64_t unsupported;
+
+		/* A large value is in the reader's memory, so no other thread may read meanwhile. */
+		if (chunk->is_large) {
+			r->unsupported += send_chunk(lane, chunk);
+			continue;
+		}
+		(void)pthread_mutex_unlock(&r->lock);
+		unsupported = send_chunk(lane, chunk);
+		(void)pthread_mutex_lock(&r->lock);
+		r->unsupported += unsupported;
+	}
+	(void)pthread_mutex_unlock(&r->lock);
+	writer_lane_free(&lane);
+	free(chunk);
+}
+
+static struct writer_counts
+send_all(struct restore *r)
+{
+	struct writer_counts counts;
+	char age[TEXT_MAX];
+
+	progress_note("restoring a backup %s", describe_age(age, r->reader.head.wall));
+	begin_pass(r, "restore");
+	in_parallel(LANES, run_lane, r);
+	progress_end();
+	expect(r, BACKUP_END);
+	counts = writer_counts(r->writer);
+	writer_free(&r->writer);
+	return counts;
+}
+
+/* ---------------------------------------------------------------- the target */
+
+struct census {
+	struct fleet fleet;
+	long long items[TOPOLOGY_NODES_MAX], evictions[TOPOLOGY_NODES_MAX];
+	const char *why[TOPOLOGY_NODES_MAX]; /* NULL if the node has answered */
+	unsigned silent;                     /* with TARGET_UNKNOWN, a node that has not */
+};
+
+enum target { TARGET_EMPTY, TARGET_HAS_ITEMS, TARGET_UNKNOWN };
+
+static void
+count_one(void *census, unsigned node)
+{
+	struct census *c = census;
+	const struct address address = fleet_address(&c->fleet, node);
+	const char *why;
+	json_t *stats = client_group_at(c->fleet.o, &address, "", "curr_items", &why);
+
+	c->why[node] = stats == NULL ? why : NULL;
+	c->items[node] = figure_number(text_in(stats, "curr_items"));
+	c->evictions[node] = figure_number(text_in(stats, "evictions"));
+	json_decref(stats);
+}
+
+/* A witness or a node that has failed over need not answer. */
+static enum target
+take_census(struct census *c)
+{
+	enum target target = TARGET_EMPTY;
+
+	in_parallel(fleet_count(&c->fleet), count_one, c);
+	for (unsigned i = 0; i < fleet_count(&c->fleet); i++) {
+		if (c->items[i] > 0)
+			return TARGET_HAS_ITEMS;
+		if (c->why[i] != NULL && fleet_has_keys(&c->fleet, i)) {
+			target = TARGET_UNKNOWN;
+			c->silent = i;
+		}
+	}
+	return target;
+}
+
+/* Takes the first census. Without --force, it dies unless the target is empty. */
+static void
+check_target(const struct restore *r, struct census *census)
+{
+	const enum target target = take_census(census);
+	const struct slice name = fleet_name(&census->fleet, census->silent);
+	char age[TEXT_MAX];
+
+	if (r->o->force)
+		return;
+	if (target == TARGET_UNKNOWN)
+		die(STATUS_NO_SERVER,
+		    "cannot check that the target is empty: %.*s: %s. Nothing was restored; repeat the "
+		    "command, or use --force to skip the check",
+		    (int)name.len, name.ptr, census->why[census->silent]);
+	if (target == TARGET_HAS_ITEMS)
+		die(STATUS_REFUSED,
+		    "the target already has items. A restore keeps them, but brings back every key that "
+		    "was deleted since the backup %s. Use --force to restore anyway",
+		    describe_age(age, r->reader.head.wall));
+}
+
+/* Counts the nodes that answer both times. */
+static uint64_t
+evictions_since(const struct census *before)
+{
+	struct census now = {.fleet = before->fleet};
+	uint64_t sum = 0;
+
+	(void)take_census(&now);
+	for (unsigned i = 0; i < fleet_count(&now.fleet); i++)
+		if (before->why[i] == NULL && now.evictions[i] > before->evictions[i])
+			sum += (uint64_t)(now.evictions[i] - before->evictions[i]);
+	return sum;
+}
+
+/* ---------------------------------------------------------------- the command */
+
+static void
+put_count(json_t *result, const char *name, uint64_t count)
+{
+	(void)json_object_set_new(result, name, json_integer((json_int_t)count));
+}
+
+/* A dry run needs no server, so that a backup can be checked anywhere. */
+static void
+dry_run(struct restore *r, json_t *result)
+{
+	struct census census = {0};
+	enum target target;
+	const char *why;
+
+	check_all(r);
+	put_count(result, "expired", r->expired);
+	target = fleet_try(&census.fleet, r->o, &why) ? take_census(&census) : TARGET_UNKNOWN;
+	(void)json_object_set_new(result, "target_has_items",
+	    target == TARGET_UNKNOWN ? json_null() : json_boolean(target == TARGET_HAS_ITEMS));
+	fleet_fini(&census.fleet);
+}
+
+static enum status
+restore(struct restore *r, json_t *result)
+{
+	struct census census = {0};
+	struct writer_counts counts;
+
+	r->writer = writer_new(r->o);
+	fleet_init(&census.fleet, r->o);
+	check_target(r, &census);
+	if (r->start >= 0) {
+		check_all(r);
+		read_from_start(r);
+	}
+	counts = send_all(r);
+	put_count(result, "stored", counts.stored);
+	put_count(result, "existing", counts.existing);
+	put_count(result, "expired", counts.expired);
+	put_count(result, "too_large", counts.too_large);
+	put_count(result, "no_memory", counts.no_memory);
+	put_count(result, "unconfirmed", counts.unconfirmed);
+	put_count(result, "evicted", evictions_since(&census));
+	fleet_fini(&census.fleet);
+	return counts.too_large + counts.no_memory + r->unsupported > 0 ? STATUS_REFUSED
+									: STATUS_OK;
+}
+
+json_t *
+run_restore(const struct options *o, const struct arguments *a, enum status *status)
+{
+	struct restore r = {.o = o, .lock = PTHREAD_MUTEX_INITIALIZER};
+	const uint64_t began = monotonic_ms();
+	json_t *result = allocated(json_pack(
+	    "{s:o, s:b}", "file", json_of(slice_of_string(a->words[0])), "dry_run", o->dry_run));
+
+	open_backup(&r, a->words[0]);
+	put_count(result, "created", r.reader.head.wall);
+	put_count(result, "age_seconds", age_of(r.reader.head.wall));
+	if (o->dry_run)
+		dry_run(&r, result);
+	else
+		*status = restore(&r, result);
+	put_count(result, "unsupported", r.unsupported);
+	put_count(result, "items", r.reader.totals.items);
+	put_count(result, "bytes", r.reader.totals.bytes);
+	(void)json_object_set_new(
+	    result, "seconds", json_real((double)(monotonic_ms() - began) / 1000));
+	backup_reader_fini(&r.reader);
+	(void)close(r.fd);
+	return result;
+}
+
+static void
+print_exceptions(json_t *result)
+{
+	static const struct {
+		const char *name, *text;
+	} rows[] = {
+	    {"existing", "skipped, because the target already has the key"},
+	    {"expired", "expired since the backup"},
+	    {"too_large", "refused as too large; raise the target's -I"},
+	    {"no_memory", "refused, because the target is full; raise its -m"},
+	    {"unsupported", "of a type that only a newer ringctl can restore"},
+	    {"unconfirmed", "stored, but not confirmed by the replicas; check ringctl status"},
+	    {"evicted", "evicted by the target meanwhile, because it is full; raise its -m"},
+	};
+	char count[HUMAN_MAX];
+
+	for (size_t i = 0; i < sizeof(rows) / sizeof(rows[0]); i++)
+		if (number_in(result, rows[i].name) > 0)
+			(void)printf("%s %s\n",
+			    human_count(count, (uint64_t)number_in(result, rows[i].name)),
+			    rows[i].text);
+}
+
+void
+print_restore(json_t *result)
+{
+	json_t *target = json_object_get(result, "target_has_items");
+	char items[HUMAN_MAX], other[HUMAN_MAX], age[TEXT_MAX];
+
+	(void)human_count(items, (uint64_t)number_in(result, "items"));
+	if (target == NULL)
+		(void)printf("restored %s of %s items in %.1f s\n",
+		    human_count(other, (uint64_t)number_in(result, "stored")), items,
+		    json_real_value(json_object_get(result, "seconds")));
+	else
+		(void)printf("the backup %s is intact: %s items, %s\n",
+		    describe_age(age, (uint64_t)number_in(result, "created")), items,
+		    human_bytes(other, (uint64_t)number_in(result, "bytes")));
+	print_exceptions(result);
+	if (target != NULL)
+		(void)printf("dry run: nothing was restored; the target %s\n",
+		    json_is_null(target)       ? "could not be checked"
+			: json_is_true(target) ? "has items, so a restore needs --force"
+					       : "is empty");
+}

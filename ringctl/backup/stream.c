@@ -1,0 +1,173 @@
+/* ringctl/backup/stream.c: see stream.h. */
+#include "ringctl/backup/stream.h"
+
+#include "base/number.h"
+
+_Noreturn static void
+reject(const struct stream *s, struct slice line)
+{
+	const struct slice name = fleet_name(s->fleet, s->node);
+
+	if (slice_is(line, "CLIENT_ERROR backup not allowed"))
+		die(STATUS_REFUSED, "%.*s was started with -X, which forbids dumps and backups",
+		    (int)name.len, name.ptr);
+	session_reject(s->fleet->o, name, "backup", "the dump and read permissions", line);
+}
+
+/* Handles a LINE that ends the stream early. */
+static void
+fail(struct stream *s, struct slice line)
+{
+	if (slice_has_prefix(line, "SERVER_ERROR the cluster is changing"))
+		s->why = "the node has lost its lease or some of its keys";
+	else if (slice_has_prefix(line, "SERVER_ERROR out of memory"))
+		s->why = "the node is out of memory";
+	else if (slice_has_prefix(line, "ERROR Too many"))
+		s->why = "too many open connections";
+	else
+		reject(s, line);
+}
+
+/* Takes "WORD N1 N2 ...", with COUNT numbers, off the front of LINE. */
+static bool
+take_numbers(struct slice *line, struct slice word, uint64_t *numbers, unsigned count)
+{
+	if (!slice_equal(slice_take_until(line, ' '), word))
+		return false;
+	for (unsigned i = 0; i < count; i++)
+		if (!number_parse_u64(slice_take_until(line, ' '), &numbers[i]))
+			return false;
+	return true;
+}
+
+static bool
+is_expected(const struct stream *s, uint64_t digest, uint64_t node_id)
+{
+	const struct topology *t = s->fleet->topology;
+
+	if (t == NULL)
+		return digest == 0 && node_id == 0;
+	return digest == topology_digest(t) && node_id == topology_node(t, s->node)->id;
+}
+
+void
+stream_begin(struct stream *s)
+{
+	const struct address address = fleet_address(s->fleet, s->node);
+	const struct slice name = fleet_name(s->fleet, s->node);
+	struct slice line, rest;
+	uint64_t numbers[3];
+
+	if (!session_open(&s->session, s->fleet->o, &address, SLICE_LITERAL("backup\r\n"), &line)) {
+		s->why = s->session.why;
+		if (session_was_refused(&s->session))
+			die(STATUS_REFUSED, "%.*s: %s", (int)name.len, name.ptr, s->why);
+		return;
+	}
+	rest = line;
+	if (!take_numbers(&rest, SLICE_LITERAL("OK"), numbers, 3))
+		fail(s, line);
+	else if (!is_expected(s, numbers[0], numbers[1]))
+		s->why = "the node has another topology";
+	else
+		s->estimate = numbers[2];
+	if (s->why != NULL)
+		session_close(&s->session);
+}
+
+/* Reads a word that follows the numbers of an ITEM line. */
+static bool
+parse_extra(struct slice word, struct logfile_record *item)
+{
+	uint64_t at;
+
+	if (slice_is(word, "b")) {
+		item->marks = LOGFILE_TAGGED;
+		return true;
+	}
+	if (!slice_take_prefix(&word, "p") || !number_parse_u64(word, &at) || at < 1000)
+		return false;
+	item->expiry = at / 1000 < UINT32_MAX ? (uint32_t)(at / 1000) : UINT32_MAX;
+	item->ms = (uint16_t)(at % 1000 + 1);
+	return true;
+}
+
+/* Reads an ITEM line into ITEM, with the lengths of key and value but not their bytes. */
+static bool
+parse_item(struct slice line, struct logfile_record *item)
+{
+	uint64_t n[4];
+
+	if (!take_numbers(&line, SLICE_LITERAL("ITEM"), n, 4) || n[0] - 1 >= LOGFILE_KEY_MAX ||
+	    n[1] > UINT32_MAX || n[3] > LOGFILE_VALUE_MAX)
+		return false;
+	*item = (struct logfile_record){
+	    .kind = LOGFILE_PUT,
+	    .cause = LOGFILE_BY_SNAPSHOT,
+	    .key.len = (size_t)n[0],
+	    .flags = (uint32_t)n[1],
+	    .expiry = n[2] < UINT32_MAX ? (uint32_t)n[2] : UINT32_MAX,
+	    .value.len = (size_t)n[3],
+	};
+	while (line.len > 0)
+		if (!parse_extra(slice_take_until(&line, ' '), item))
+			return false;
+	return true;
+}
+
+static bool
+read_bytes(struct stream *s, struct logfile_record *item)
+{
+	struct slice bytes;
+
+	if (!session_bytes(&s->session, item->key.len + item->value.len + 2, &bytes))
+		return false;
+	item->key.ptr = bytes.ptr;
+	item->value.ptr = bytes.ptr + item->key.len;
+	return memcmp(bytes.ptr + bytes.len - 2, "\r\n", 2) == 0 ||
+	    session_fail(&s->session, "a value does not have the announced length");
+}
+
+/* Returns false at the end of the stream, whether that is complete or not. */
+static bool
+next_item(struct stream *s, struct logfile_record *item)
+{
+	struct slice line;
+
+	while (session_line(&s->session, &line)) {
+		if (parse_item(line, item)) {
+			if (read_bytes(s, item))
+				return true;
+		} else if (!slice_is(line, "MORE")) {
+			if (!slice_is(line, "END"))
+				fail(s, line);
+			return false;
+		}
+	}
+	s->why = s->session.why;
+	return false;
+}
+
+void
+stream_copy(struct stream *s, const struct coverage *coverage, struct output *out)
+{
+	struct output_batch batch = {0};
+	struct logfile_record item;
+
+	while (next_item(s, &item)) {
+		if (!coverage_lacks(coverage, s->fleet, item.key))
+			continue;
+		if (s->fleet->topology != NULL)
+			coverage_hash(&s->hashes, item.key);
+		output_add(out, &batch, &item);
+	}
+	session_close(&s->session);
+	output_flush(out, &batch);
+}
+
+void
+stream_fini(struct stream *s)
+{
+	session_close(&s->session);
+	buffer_fini(&s->hashes);
+}

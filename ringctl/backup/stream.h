@@ -1,0 +1,32 @@
+/* ringctl/backup/stream.h: one node's reply to the backup command (doc/protocol.md).
+ *
+ * A failure that another attempt may cure is left in WHY. Any other failure ends the program.
+ * Streams of different nodes may run in parallel.
+ */
+#ifndef RINGCTL_BACKUP_STREAM_H
+#define RINGCTL_BACKUP_STREAM_H
+
+#include "ringctl/backup/coverage.h"
+#include "ringctl/backup/output.h"
+#include "ringctl/session.h"
+
+struct stream {
+	/* The caller sets these, and zeroes the rest. */
+	const struct fleet *fleet;
+	unsigned node;
+
+	struct session session;
+	const char *why;      /* NULL unless the stream has failed; static storage */
+	uint64_t estimate;    /* of the node's items */
+	struct buffer hashes; /* in a cluster, of the keys that were saved: see coverage_remember */
+};
+
+/* Sends the command, and checks that the node uses the fleet's topology. */
+void stream_begin(struct stream *s);
+
+/* Passes the items that COVERAGE lacks to OUT, and closes the connection. */
+void stream_copy(struct stream *s, const struct coverage *coverage, struct output *out);
+
+void stream_fini(struct stream *s);
+
+#endif

@@ -1,0 +1,234 @@
+/* ringctl/commands/advice.c: what an operator has to know, and may do, while a node is down or owns nothing. */
+#include <stdarg.h>
+#include <stdio.h>
+#include <string.h>
+
+#include "cluster/agreement/agreement.h"
+#include "cluster/compat_state.h"
+#include "cluster/moves.h"
+#include "ringctl/ringctl.h"
+
+static void __attribute__((format(printf, 2, 3))) add(json_t *advice, const char *format, ...)
+{
+	char text[1024];
+	va_list arguments;
+
+	va_start(arguments, format);
+	(void)vsnprintf(text, sizeof(text), format, arguments);
+	va_end(arguments);
+	(void)json_array_append_new(advice, json_of(slice_of_string(text)));
+}
+
+static double
+percent(uint64_t share)
+{
+	return 100.0 * (double)share / (double)RING_SPACE;
+}
+
+/* What is wrong with the node INDEX: the status of its trouble, or STATUS_OK. *ANSWERS: it answers ringctl. */
+static enum status
+status_of(json_t *troubles, const struct topology *t, unsigned index, bool *answers)
+{
+	json_t *trouble = find_by(troubles, "node", topology_node_name(t, index));
+
+	*answers = trouble == NULL || json_object_get(trouble, "answers") != NULL;
+	return trouble != NULL ? (enum status)number_in(trouble, "status") : STATUS_OK;
+}
+
+static void
+advise(json_t *advice, const struct topology *t, unsigned i, enum status status, bool answers)
+{
+	static const bool none[TOPOLOGY_NODES_MAX];
+	struct slice name = topology_node_name(t, i);
+	double owned = percent(moves_irreplaceable(t, i, none));
+	int len = (int)name.len;
+
+	if (status == STATUS_DOWN && answers)
+		add(advice,
+		    "%.*s is running, but some nodes cannot reach it. Check that all nodes have the same secret and that its peer port is open; the "
+		    "logs have details",
+		    len, name.ptr);
+	else if (!topology_node(t, i)->eligible && status == STATUS_OK)
+		add(advice,
+		    "%.*s has caught up but is still drained. To fail back, run: ringctl failover --back %.*s",
+		    len, name.ptr, len, name.ptr);
+	else if (!topology_node(t, i)->eligible && status == STATUS_DOWN)
+		add(advice,
+		    "%.*s is down and has failed over. Restart it, or remove it permanently with: ringctl nodes remove %.*s",
+		    len, name.ptr, len, name.ptr);
+	else if (!topology_node(t, i)->eligible)
+		add(advice,
+		    "%.*s has failed over. If it does not fail back after catching up, run: ringctl failover --back %.*s",
+		    len, name.ptr, len, name.ptr);
+	else if (status == STATUS_DOWN && owned > 0)
+		add(advice,
+		    "%.*s is down, so writes to %.1f%% of the keys fail. Promote its replicas with: ringctl failover %.*s; or remove it permanently "
+		    "with: ringctl nodes remove %.*s",
+		    len, name.ptr, owned, len, name.ptr, len, name.ptr);
+}
+
+/* It answers, and lacks a figure that later versions have. */
+bool
+is_old_node(json_t *stats, struct slice name)
+{
+	return node_figure(stats, name, "epoch") != NULL &&
+	    node_figure(stats, name, "due_us") == NULL;
+}
+
+/* Tells which share of the keys has too few copies, and when that ends. LIVES: the nodes that are up and have caught up. */
+static void
+advise_copies(json_t *advice, const struct topology *t, const bool *lives, const char *next)
+{
+	unsigned replicas = topology_options(t)->replicas;
+	uint64_t few = moves_short(t, lives);
+
+	if (few == 0 || replicas == 0)
+		return;
+	if (replicas == 1)
+		add(advice, "%.1f%% of the keys have no replica%s", percent(few), next);
+	else
+		add(advice, "%.1f%% of the keys have fewer than %u replicas%s", percent(few),
+		    replicas, next);
+}
+
+static bool
+lacks_quorum(const struct topology *t, json_t *stats)
+{
+	const long long voters = highest_figure(t, stats, "voters");
+	bool waits = false;
+
+	if (highest_figure(t, stats, "authority") > 0)
+		return false;
+	if (voters > 0)
+		return 2 * highest_figure(t, stats, "voters_heard") <= voters;
+	/* Before the first vote there are no voters to count. */
+	for (unsigned i = 0; i < topology_count(t); i++) {
+		const char *health = node_figure(stats, topology_node_name(t, i), "health");
+
+		waits |= health != NULL &&
+		    (strcmp(health, "no_quorum") == 0 || strcmp(health, "waiting_for_peers") == 0);
+	}
+	return waits;
+}
+
+/* Any node may be a voter if STATS name none: before the first vote, and in release 0.2.0. */
+static bool
+may_vote(json_t *stats, struct slice node)
+{
+	const char *names = text_in(stats, "voter_names");
+
+	if (names == NULL || *names == '\0')
+		return true;
+	while (*names != '\0') {
+		size_t len = strcspn(names, ",");
+
+		if (slice_equal(node, slice_of(names, len)))
+			return true;
+		names += len + (names[len] == ',');
+	}
+	return false;
+}
+
+/* If voters are down and the rest have no quorum, says which to start and returns true. No other
+ * advice applies then, because failovers and membership changes need a quorum. */
+static bool
+advise_quorum(json_t *advice, json_t *troubles, const struct topology *t, json_t *stats)
+{
+	char down[768];
+	size_t len = 0;
+
+	if (!lacks_quorum(t, stats))
+		return false;
+	for (unsigned i = 0; i < topology_count(t) && len < sizeof(down); i++) {
+		struct slice name = topology_node_name(t, i);
+		bool answers;
+
+		if (status_of(troubles, t, i, &answers) == STATUS_DOWN && !answers &&
+		    may_vote(stats, name))
+			len += (size_t)snprintf(down + len, sizeof(down) - len, "%s%.*s",
+			    len > 0 ? ", " : "", (int)name.len, name.ptr);
+	}
+	if (len > 0)
+		add(advice,
+		    "the cluster has no quorum, so all writes fail. Start these nodes, or restore the network to them: %s",
+		    down);
+	return len > 0;
+}
+
+static void
+advise_rollback(json_t *advice, json_t *stats)
+{
+	const char *phase = string_in(stats, "upgrade_phase");
+
+	if (strcmp(phase, compat_phase_name(COMPAT_DROPPING)) == 0)
+		add(advice,
+		    "Redis commands are refused, and ringctl downgrade has not finished. Repeat it before a rollback, "
+		    "or accept Redis commands again with: ringctl upgrade");
+	else if (strcmp(phase, compat_phase_name(COMPAT_CLOSED)) == 0)
+		add(advice,
+		    "Redis commands are refused, because the cluster is prepared for a rollback to 0.2.0. "
+		    "To accept them again, run: ringctl upgrade");
+}
+
+json_t *
+advice_of(json_t *troubles, const struct topology *t, json_t *stats)
+{
+	bool lives[TOPOLOGY_NODES_MAX], old = false, waits = false, late = false;
+	json_t *advice = json_array();
+
+	if (advise_quorum(advice, troubles, t, stats))
+		return advice;
+	for (unsigned i = 0; i < topology_count(t); i++) {
+		bool answers;
+		enum status status = status_of(troubles, t, i, &answers);
+
+		lives[i] = status != STATUS_DOWN && status != STATUS_CATCHING_UP;
+		waits |= status == STATUS_DOWN && !topology_node(t, i)->replaced;
+		late |= status == STATUS_CATCHING_UP;
+		old |= is_old_node(stats, topology_node_name(t, i));
+		advise(advice, t, i, status, answers);
+	}
+	if (late && !waits)
+		add(advice,
+		    "all keys will be fully replicated once every node has caught up; to wait for that, run: ringctl wait");
+	else
+		advise_copies(advice, t, lives,
+		    waits && !old
+			? "; re-replication starts after --replace-after seconds if a majority of the nodes is up"
+			: "");
+	if (old)
+		add(advice,
+		    "a node runs version 0.1.0; zones and re-replication are unavailable until it is upgraded");
+	advise_rollback(advice, stats);
+	return advice;
+}
+
+/* Returns how many replicas a key has in T, which may have too few nodes for --replicas. */
+static unsigned
+replicas_in(const struct topology *t)
+{
+	uint16_t holders[TOPOLOGY_HOLDERS_MAX];
+	unsigned copies = topology_copies(t, 0, holders), wanted = topology_options(t)->replicas;
+
+	return copies > wanted ? wanted : copies - (copies > 0);
+}
+
+void
+advice_on_change(const struct topology *now, const struct topology *next, json_t *stats)
+{
+	const unsigned before = replicas_in(now), after = replicas_in(next);
+
+	if (after < before && after == 0)
+		(void)fputs(
+		    "ringctl: warning: replication will end, so a node that fails loses its items\n",
+		    stderr);
+	else if (after < before && after < topology_options(next)->replicas)
+		(void)fprintf(stderr,
+		    "ringctl: warning: the remaining nodes can hold only %u of %u replicas\n",
+		    after, (unsigned)topology_options(next)->replicas);
+	if (cluster_votes(now, stats) &&
+	    !agreement_suits(next, highest_figure(now, stats, "authority") > 0))
+		(void)fputs(
+		    "ringctl: warning: automatic failover will end; it requires replicas and three nodes (two with etcd)\n",
+		    stderr);
+}

@@ -1,0 +1,247 @@
+/* ringctl/commands/config.c: the effective settings of all nodes, and how they differ.
+ *
+ * Nodes report their options in `stats config`, without secrets. Releases before 0.3.0 have only
+ * `stats settings`, with other names and units. If any node is that old, all nodes are asked for
+ * `stats settings`, so that the values can be compared. */
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <unistd.h>
+
+#include "base/closest.h"
+#include "ringctl/key_text.h"
+#include "ringctl/ringctl.h"
+
+/* Settings that identify a node or its machine, by their names in either group. */
+static const char *const per_node_names[] = {"node", "zone", "witness", "peers", "join", "listen",
+    "inter", "port", "tcpport", "udp-port", "udpport", "unix-socket", "domain_socket", "http",
+    "config", "pidfile", "memory-file", "state-dir", "ssl_chain_cert", "ssl_key", "authority-cert",
+    "authority-key", "oldest"};
+
+static bool
+is_among(const char *name, const char *const *names, size_t count)
+{
+	for (size_t i = 0; i < count; i++)
+		if (closest_same_name(name, names[i]))
+			return true;
+	return false;
+}
+
+/* ---------------------------------------------------------------- asking */
+
+static void
+ask_for_settings(struct answers *all)
+{
+	bool has_old_node = false;
+
+	answers_ask(all);
+	for (unsigned i = 0; i < all->count; i++)
+		has_old_node |= all->stats[i] != NULL && json_object_size(all->stats[i]) == 0;
+	if (!has_old_node)
+		return;
+	json_decref(answers_forget(all));
+	*all = (struct answers){.o = all->o, .group = "settings", .figure = "maxbytes"};
+	answers_ask(all);
+}
+
+/* Returns the settings in STATS that A names, or all of them if A is empty. */
+static json_t *
+select_settings(json_t *stats, const struct arguments *a)
+{
+	json_t *settings = json_object(), *value;
+	const char *name;
+
+	json_object_foreach(stats, name, value)
+	{
+		if (a->count == 0 ||
+		    is_among(name, (const char *const *)a->words, (size_t)a->count))
+			(void)json_object_set_new(settings, name,
+			    printable_text(slice_of_string(json_string_value(value))));
+	}
+	return settings;
+}
+
+/* ---------------------------------------------------------------- comparing */
+
+/* Returns {setting: {value: [node, ...]}}. A node whose release lacks a setting is not listed. */
+static json_t *
+group_by_value(json_t *nodes)
+{
+	json_t *groups = json_object(), *node, *value;
+	const char *name;
+	size_t i;
+
+	json_array_foreach(nodes, i, node)
+	{
+		json_object_foreach(json_object_get(node, "settings"), name, value)
+		{
+			const char *text = json_string_value(value);
+			json_t *values;
+
+			if (json_object_get(groups, name) == NULL)
+				(void)json_object_set_new(groups, name, json_object());
+			values = json_object_get(groups, name);
+			if (json_object_get(values, text) == NULL)
+				(void)json_object_set_new(values, text, json_array());
+			(void)json_array_append(
+			    json_object_get(values, text), json_object_get(node, "name"));
+		}
+	}
+	return groups;
+}
+
+static void
+require_known(json_t *groups, const char *wanted, const char *source)
+{
+	const char *name;
+	json_t *values;
+
+	json_object_foreach(groups, name, values)
+	{
+		if (closest_same_name(name, wanted))
+			return;
+	}
+	die(STATUS_USAGE, "no node has a setting %s in `stats %s`; run ringctl config to list them",
+	    wanted, source);
+}
+
+/* Sorts the settings of GROUPS into the three sections of RESULT. */
+static void
+add_sections(json_t *result, json_t *groups)
+{
+	json_t *common = json_object(), *per_node = json_object(), *differences = json_object();
+	const char *name;
+	json_t *values;
+
+	json_object_foreach(groups, name, values)
+	{
+		if (json_object_size(values) == 1)
+			(void)json_object_set_new(common, name,
+			    json_string(json_object_iter_key(json_object_iter(values))));
+		else if (is_among(name, per_node_names,
+			     sizeof(per_node_names) / sizeof(per_node_names[0])))
+			(void)json_object_set(per_node, name, values);
+		else
+			(void)json_object_set(differences, name, values);
+	}
+	(void)json_object_set_new(result, "common", common);
+	(void)json_object_set_new(result, "per_node", per_node);
+	(void)json_object_set_new(result, "differences", differences);
+}
+
+json_t *
+run_config(const struct options *o, const struct arguments *a, enum status *status)
+{
+	struct answers all = {.o = o, .group = "config"};
+	json_t *nodes = json_array(), *result, *groups;
+
+	(void)status;
+	ask_for_settings(&all);
+	for (unsigned i = 0; i < all.count; i++)
+		if (all.stats[i] != NULL)
+			(void)json_array_append_new(nodes,
+			    json_pack("{s:o, s:o}", "name",
+				all.t != NULL ? answers_name(&all, i)
+					      : json_of(slice_of_string(o->server)),
+				"settings", select_settings(all.stats[i], a)));
+	if (json_array_size(nodes) == 0)
+		client_give_up(o, all.why[0]);
+	groups = group_by_value(nodes);
+	for (int i = 0; i < a->count; i++)
+		require_known(groups, a->words[i], all.group);
+	result = json_pack("{s:s, s:o}", "source", all.group, "nodes", nodes);
+	add_sections(result, groups);
+	json_decref(groups);
+	(void)json_object_set_new(result, "not_asked", answers_forget(&all));
+	return result;
+}
+
+/* ---------------------------------------------------------------- printing */
+
+static bool
+uses_color(void)
+{
+	const char *no_color = getenv("NO_COLOR"), *terminal = getenv("TERM");
+
+	return isatty(STDOUT_FILENO) && (no_color == NULL || no_color[0] == '\0') &&
+	    terminal != NULL && strcmp(terminal, "dumb") != 0;
+}
+
+static void
+print_common(json_t *settings, const char *title)
+{
+	const char *name;
+	json_t *value;
+
+	if (json_object_size(settings) > 0)
+		(void)printf("%s:\n", title);
+	json_object_foreach(settings, name, value)
+	{
+		(void)printf("  %-26s %s\n", name, json_string_value(value));
+	}
+	if (json_object_size(settings) > 0)
+		(void)putchar('\n');
+}
+
+static void
+print_value(const char *name, const char *value, json_t *nodes, bool highlight)
+{
+	const bool color = highlight && uses_color();
+
+	(void)printf(
+	    "%s%c %-26s %-20s", color ? "\033[1;33m" : "", highlight ? '*' : ' ', name, value);
+	for (size_t i = 0; i < json_array_size(nodes); i++)
+		(void)printf(
+		    "%s%s", i == 0 ? " on " : ", ", json_string_value(json_array_get(nodes, i)));
+	(void)puts(color ? "\033[0m" : "");
+}
+
+static void
+print_values(const char *name, json_t *values, bool highlight)
+{
+	const char *value;
+	json_t *nodes;
+
+	json_object_foreach(values, value, nodes)
+	{
+		print_value(name, value, nodes, highlight);
+	}
+}
+
+static void
+print_groups(json_t *groups, const char *title, bool highlight)
+{
+	const char *name;
+	json_t *values;
+
+	if (json_object_size(groups) == 0)
+		return;
+	(void)printf("%s:\n", title);
+	json_object_foreach(groups, name, values)
+	{
+		print_values(name, values, highlight);
+	}
+	(void)putchar('\n');
+}
+
+/* The differences come last, so that they stay on the screen. */
+void
+print_config(json_t *result)
+{
+	const size_t nodes = json_array_size(json_object_get(result, "nodes"));
+	const size_t missing = json_array_size(json_object_get(result, "not_asked"));
+	json_t *differences = json_object_get(result, "differences");
+	const size_t count = json_object_size(differences);
+
+	print_common(
+	    json_object_get(result, "common"), nodes > 1 ? "Same on all nodes" : "Settings");
+	print_groups(json_object_get(result, "per_node"), "Specific to each node", false);
+	print_groups(differences, "Different", true);
+	if (strcmp(string_in(result, "source"), "settings") == 0)
+		(void)puts(
+		    "A node is older than 0.3.0, so these are the values of `stats settings`.");
+	if (nodes + missing > 1)
+		(void)printf("%zu of %zu nodes compared: %zu setting%s\n", nodes, nodes + missing,
+		    count, count == 1 ? " differs" : "s differ");
+	answers_print_missing(result);
+}

@@ -1,0 +1,156 @@
+/* ringctl/commands/import.c: `import`. The work is done in ringctl/import. */
+#include <limits.h>
+#include <openssl/ssl.h>
+#include <signal.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <sys/resource.h>
+
+#include "base/host_port.h"
+#include "net/tls_client.h"
+#include "ringctl/import/copy.h"
+#include "ringctl/import/file.h"
+#include "ringctl/progress.h"
+#include "ringctl/ringctl.h"
+
+#define SOURCE_TIMEOUT_MS 10000
+
+/* The file of --source-user overrides the URL, which overrides the environment. */
+static void
+choose_login(const struct import_options *o, struct login_file *login)
+{
+	const char *password = getenv("RINGCTL_SOURCE_PASSWORD");
+	char error[LOGIN_ERROR_MAX];
+
+	if (o->user != NULL) {
+		if (!login_file_read(login, "--source-user", o->user, error))
+			die(STATUS_USAGE, "%s", error);
+	} else if (login->password[0] == '\0' && password != NULL &&
+	    !host_copy(login->password, sizeof(login->password), slice_of_string(password))) {
+		die(STATUS_USAGE, "RINGCTL_SOURCE_PASSWORD is longer than %u bytes",
+		    LOGIN_TEXT_MAX - 1);
+	}
+}
+
+static SSL_CTX *
+make_tls(const struct import_options *o)
+{
+	const struct tls_client_options options = {
+	    .ca = o->ca, .cert = o->cert, .key = o->key, .may_prompt = true};
+	char error[PATH_MAX];
+	SSL_CTX *context = tls_client_context(&options, error, sizeof(error));
+
+	if (context == NULL)
+		die(STATUS_USAGE, "cannot load the source's %s", error);
+	(void)signal(SIGPIPE, SIG_IGN);
+	return context;
+}
+
+/* Overwrites the login in TEXT, an argument of the process, so that ps does not show it. */
+static void
+read_settings(const struct options *o, char *text, struct upstream_settings *settings)
+{
+	struct url *url = &settings->url;
+	const char *why = url_parse(slice_of_string(text), url);
+
+	if (why != NULL)
+		die(STATUS_USAGE, "invalid source URL: %s", why);
+	if (url->userinfo.len > 0)
+		memset(text + (url->userinfo.ptr - text), '*', url->userinfo.len);
+	if (o->import.key != NULL && o->import.cert == NULL)
+		die(STATUS_USAGE, "--source-key requires --source-cert");
+	if (o->import.hash != NULL && url->protocol != URL_MEMCACHED)
+		die(STATUS_USAGE, "--source-hash applies only to memcached://");
+	if (o->has_redis_db && url->protocol != URL_REDIS)
+		die(STATUS_USAGE, "--redis-db applies only to redis://");
+	url->has_database |= o->has_redis_db;
+	choose_login(&o->import, &url->login);
+	settings->tls = url->tls || o->import.tls ? make_tls(&o->import) : NULL;
+	settings->timeout = o->has_timeout ? o->timeout : SOURCE_TIMEOUT_MS;
+	settings->busy_wait = o->wait;
+}
+
+/* Each thread has a connection to every node of the target. */
+static void
+raise_file_limit(void)
+{
+	struct rlimit limit;
+
+	if (getrlimit(RLIMIT_NOFILE, &limit) == 0) {
+		limit.rlim_cur = limit.rlim_max;
+		(void)setrlimit(RLIMIT_NOFILE, &limit);
+	}
+}
+
+static struct sink *
+import_servers(const struct options *o, char *url)
+{
+	struct upstream_settings settings;
+	struct sink *sink;
+
+	read_settings(o, url, &settings);
+	raise_file_limit();
+	sink = sink_new(o);
+	copy_servers(o, &settings, sink);
+	SSL_CTX_free(settings.tls);
+	return sink;
+}
+
+static struct sink *
+import_file(const struct options *o, const char *path)
+{
+	const int fd = file_open(path);
+	struct sink *sink;
+
+	if (o->has_redis_db)
+		die(STATUS_USAGE, "--redis-db applies only to redis://");
+	if (o->import.has_parallel || o->import.hash != NULL || o->import.user != NULL ||
+	    o->import.tls || o->import.key != NULL)
+		die(STATUS_USAGE,
+		    "--parallel and the --source options apply only to memcached:// and redis://");
+	sink = sink_new(o);
+	file_import(fd, path, sink);
+	return sink;
+}
+
+json_t *
+run_import(const struct options *o, const struct arguments *a, enum status *status)
+{
+	char *source = a->words[0];
+	struct sink *sink = url_has_scheme(slice_of_string(source)) ? import_servers(o, source)
+								    : import_file(o, source);
+	json_t *result = sink_result(sink, status);
+
+	sink_free(&sink);
+	return result;
+}
+
+static void
+print_count(const char *what, long long count, const char *why)
+{
+	char text[HUMAN_MAX];
+
+	if (count > 0)
+		(void)printf("%s %s: %s\n", what, human_count(text, (uint64_t)count), why);
+}
+
+void
+print_import(json_t *result)
+{
+	const long long imported = number_in(result, "imported");
+	json_t *skipped = json_object_get(result, "skipped");
+	char count[HUMAN_MAX], bytes[HUMAN_MAX], duration[HUMAN_MAX];
+
+	(void)printf("%s %s item%s (%s read in %s)\n",
+	    json_is_true(json_object_get(result, "dry_run")) ? "would import" : "imported",
+	    human_count(count, (uint64_t)imported), imported == 1 ? "" : "s",
+	    human_bytes(bytes, (uint64_t)number_in(result, "bytes_read")),
+	    human_duration(duration, (uint64_t)(number_in(result, "milliseconds") + 999) / 1000));
+#define SKIP(symbol, name, text) print_count("skipped", number_in(skipped, name), text);
+#include "ringctl/tbl/skips.h"
+#undef SKIP
+	print_count("deleted", number_in(result, "taken_back"),
+	    "changed in the source during the copy, or could not be checked");
+	print_count("unconfirmed", number_in(result, "unconfirmed"),
+	    "stored, but replicas did not confirm in time");
+}

@@ -1,0 +1,430 @@
+/* ringctl/commands/show.c: status and ring: what the cluster is, and who owns what. */
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <time.h>
+
+#include "cluster/key_encode.h"
+#include "ringctl/commands/standalone.h"
+#include "ringctl/ringctl.h"
+
+/* Whether the figure NAME is the id of a node: it may be above the numbers of JSON, and is text there. */
+static bool
+is_id(const char *name)
+{
+	return strcmp(name, "id") == 0 || strcmp(name, "failover_node") == 0;
+}
+
+/* The figure NAME of a node as a number where it is one, else as text; NULL where it is not there. */
+static json_t *
+figure(json_t *stats, struct slice node, const char *name)
+{
+	const char *text = node_figure(stats, node, name);
+	long long number;
+	char *end;
+
+	if (text == NULL)
+		return NULL;
+	number = strtoll(text, &end, 10);
+	if (*end == '\0' && end != text && !is_id(name))
+		return json_integer(number);
+	return json_of(slice_of_string(text));
+}
+
+/* ---------------------------------------------------------------- votes */
+
+static long long
+figure_or_0(json_t *stats, struct slice node, const char *name)
+{
+	return figure_number(node_figure(stats, node, name));
+}
+
+/* Which node the last failover was of, as the node INDEX has seen it: false where it has seen none. */
+static bool
+last_failover(const struct topology *t, json_t *stats, unsigned index, json_t **told)
+{
+	struct slice by = topology_node_name(t, index);
+	const char *text = node_figure(stats, by, "failover_node");
+	uint64_t id = text == NULL ? 0 : strtoull(text, NULL, 10);
+	unsigned node;
+
+	if (figure_or_0(stats, by, "failovers") == 0 || !topology_find_id(t, id, &node))
+		return false;
+	*told = json_pack("{s:o, s:s, s:I, s:I}", "node", json_of(topology_node_name(t, node)),
+	    "reason",
+	    figure_or_0(stats, by, "failover_ended") != 0 ? "its process ended" : "it was silent",
+	    "us", (json_int_t)figure_or_0(stats, by, "failover_us"), "at",
+	    (json_int_t)figure_or_0(stats, by, "failover_at"));
+	return true;
+}
+
+/* Why operators alone change the list. */
+static const char *
+why_no_votes(const struct topology *t, json_t *stats)
+{
+	if (topology_count(t) < 3)
+		return "the cluster has fewer than three nodes and no etcd coordinator (--authority)";
+	if (topology_options(t)->replicas == 0)
+		return "the cluster has no replicas";
+	for (unsigned i = 0; i < topology_count(t); i++)
+		if (is_old_node(stats, topology_node_name(t, i)))
+			return "a node runs version 0.1.0";
+	return "some nodes have not connected yet, or were started with --failover=off";
+}
+
+/* Adds the voters' names to VOTES, and the zone that holds most of them. Release 0.2.0 reports
+ * neither. */
+static void
+add_voter_names(json_t *votes, json_t *stats)
+{
+	const char *names = text_in(stats, "voter_names");
+	json_t *zone = json_object_get(stats, "voter_majority_zone"), *list;
+
+	if (names == NULL)
+		return;
+	list = json_array();
+	while (*names != '\0') {
+		size_t len = strcspn(names, ",");
+
+		(void)json_array_append_new(list, json_of(slice_of(names, len)));
+		names += len + (names[len] == ',');
+	}
+	(void)json_object_set_new(votes, "names", list);
+	if (json_string_length(zone) > 0)
+		(void)json_object_set(votes, "majority_zone", zone);
+}
+
+/* How the cluster decides who owns the keys of a node that is gone. */
+static json_t *
+votes_of(const struct topology *t, json_t *stats)
+{
+	const long long voters = highest_figure(t, stats, "voters");
+	const long long heard = highest_figure(t, stats, "voters_heard");
+	const bool authority = highest_figure(t, stats, "authority") > 0;
+	long long latest = 0;
+	json_t *last = NULL, *one, *votes;
+
+	for (unsigned i = 0; i < topology_count(t); i++) {
+		long long at = figure_or_0(stats, topology_node_name(t, i), "failover_at");
+
+		if (at <= latest || !last_failover(t, stats, i, &one))
+			continue;
+		json_decref(last);
+		last = one;
+		latest = at;
+	}
+	votes = json_pack("{s:I, s:I, s:b}", "voters", (json_int_t)voters, "heard",
+	    (json_int_t)heard, "authority", authority);
+	add_voter_names(votes, stats);
+	if (voters == 0)
+		(void)json_object_set_new(votes, "why_not", json_string(why_no_votes(t, stats)));
+	if (last != NULL)
+		(void)json_object_set_new(votes, "last_failover", last);
+	return votes;
+}
+
+/* ---------------------------------------------------------------- status */
+
+/* Returns the release of the node NAME, or NULL if the node is down. Only two releases do not report
+ * theirs, and their statistics tell them apart. */
+static json_t *
+release_of(json_t *stats, struct slice name)
+{
+	json_t *release = figure(stats, name, "release");
+
+	if (release == NULL && node_figure(stats, name, "epoch") != NULL)
+		release = json_string(is_old_node(stats, name) ? "0.1.0" : "0.2.0");
+	return release;
+}
+
+static json_t *
+look(const struct options *o, enum status *status)
+{
+	static const char *const names[] = {"id", "state", "epoch", "uptime", "threads",
+	    "curr_connections", "curr_items", "bytes", "own_items", "own_bytes", "copy_items",
+	    "copy_bytes", "limit_maxbytes", "evictions", "cmd_set", "get_hits", "get_misses",
+	    "forwarded_out", "forwarded_in", "forward_errors", "lag_operations", "lag_us", "voters",
+	    "voters_heard", "authority", "lease_us", "failovers", "keeper_down", "state_dir_failed",
+	    "ready", "health"};
+	struct topology *t;
+	json_t *stats = client_cluster_if_any(o, &t), *result, *nodes, *troubles;
+	unsigned long long job;
+
+	if (stats == NULL)
+		return standalone_status(o, status);
+	result = json_object();
+	nodes = json_array();
+	if (job_runs(stats, &job))
+		(void)json_object_set_new(result, "job", json_integer((json_int_t)job));
+	(void)json_object_set_new(result, "cluster_id", json_of(topology_options(t)->cluster));
+	(void)json_object_set_new(result, "epoch", json_integer((json_int_t)topology_epoch(t)));
+	(void)json_object_set_new(result, "ring", json_string(ring_kind_name(topology_kind(t))));
+	(void)json_object_set_new(result, "replicas", json_integer(topology_options(t)->replicas));
+	(void)json_object_set_new(result, "zones", json_integer(topology_zones(t)));
+	for (unsigned i = 0; i < topology_count(t); i++) {
+		const struct topology_node *node = topology_node(t, i);
+		json_t *one = json_object(), *release = release_of(stats, topology_node_name(t, i));
+
+		(void)json_object_set_new(one, "name", json_of(topology_node_name(t, i)));
+		(void)json_object_set_new(one, "host", json_of(node->host));
+		(void)json_object_set_new(one, "port", json_integer(node->port));
+		(void)json_object_set_new(one, "zone", json_of(node->zone));
+		for (size_t j = 0; j < sizeof(names) / sizeof(names[0]); j++) {
+			json_t *value = figure(stats, topology_node_name(t, i), names[j]);
+
+			if (value != NULL)
+				(void)json_object_set_new(one, names[j], value);
+		}
+		if (release != NULL)
+			(void)json_object_set_new(one, "release", release);
+		(void)json_array_append_new(nodes, one);
+	}
+	(void)json_object_set_new(result, "nodes", nodes);
+	(void)json_object_set_new(result, "votes", votes_of(t, stats));
+	troubles = health_troubles(o, t, stats, o->check);
+	(void)json_object_set_new(result, "troubles", troubles);
+	(void)json_object_set_new(result, "advice", advice_of(troubles, t, stats));
+	if (o->check)
+		*status = health_status(troubles);
+	json_decref(stats);
+	topology_free(&t);
+	return result;
+}
+
+/* While nodes turn to another list, some of them have it already. That takes some milliseconds: who asks then is to hear of no trouble. */
+#define LOOKS   5u
+#define REST_MS 100
+
+json_t *
+run_status(const struct options *o, const struct arguments *a, enum status *status)
+{
+	json_t *result = look(o, status);
+
+	(void)a;
+	for (unsigned i = 1; i < LOOKS && *status == STATUS_LISTS; i++) {
+		rest(REST_MS);
+		json_decref(result);
+		*status = STATUS_OK;
+		result = look(o, status);
+	}
+	return result;
+}
+
+const char *
+node_state(json_t *node)
+{
+	const char *state = string_in(node, "state");
+
+	if (strcmp(state, "self") == 0 || strcmp(state, "linked") == 0)
+		return "up";
+	return strcmp(state, "unreachable") == 0 ? "down" : state;
+}
+
+/* The JSON value of the reason is a stable interface; this is its wording for people. */
+static const char *
+failover_reason(json_t *failover)
+{
+	return strcmp(string_in(failover, "reason"), "its process ended") == 0
+	    ? "process exited"
+	    : "stopped responding";
+}
+
+static void
+print_voter_names(json_t *votes)
+{
+	json_t *names = json_object_get(votes, "names");
+
+	for (size_t i = 0; i < json_array_size(names); i++)
+		(void)printf("%s%s%s", i == 0 ? "voters: " : ", ",
+		    json_string_value(json_array_get(names, i)),
+		    i + 1 == json_array_size(names) ? "\n" : "");
+	if (json_object_get(votes, "majority_zone") != NULL)
+		(void)printf(
+		    "Warning: zone %s has a majority of the voters. If it fails, all writes "
+		    "stop.\nKeep nodes running in at least three zones; a --witness is enough "
+		    "for the third.\n",
+		    string_in(votes, "majority_zone"));
+}
+
+static void
+print_votes(json_t *votes)
+{
+	json_t *last = json_object_get(votes, "last_failover");
+
+	if (number_in(votes, "voters") == 0) {
+		(void)printf(
+		    "\n"
+		    "Automatic failover is off: %s.\n"
+		    "If a node goes down, run `ringctl failover NODE` to promote its replicas.\n",
+		    string_in(votes, "why_not"));
+		return;
+	}
+	if (json_is_true(json_object_get(votes, "authority")))
+		(void)printf("\ncoordinator: etcd%s",
+		    number_in(votes, "heard") > 0
+			? ""
+			: " is unreachable, so automatic failover is suspended");
+	else
+		(void)printf("\n%lld of %lld voters reachable", number_in(votes, "heard"),
+		    number_in(votes, "voters"));
+	if (last != NULL)
+		(void)printf("; last failover: %s, %lld s ago, took %.3f s (%s)",
+		    string_in(last, "node"), (long long)time(NULL) - number_in(last, "at"),
+		    (double)number_in(last, "us") / 1e6, failover_reason(last));
+	(void)printf("\n");
+	print_voter_names(votes);
+}
+
+static void
+print_troubles(json_t *troubles)
+{
+	char text[1024];
+
+	for (size_t i = 0; i < json_array_size(troubles); i++) {
+		health_tell(json_array_get(troubles, i), text, sizeof(text));
+		(void)printf("%s%s\n", i == 0 ? "\n" : "", text);
+	}
+}
+
+void
+print_status(json_t *result)
+{
+	json_t *nodes = json_object_get(result, "nodes"), *one;
+	size_t i;
+
+	if (json_is_true(json_object_get(result, "standalone"))) {
+		standalone_print_status(result);
+		return;
+	}
+	(void)printf("cluster %s, epoch %lld, %zu nodes", string_in(result, "cluster_id"),
+	    number_in(result, "epoch"), json_array_size(nodes));
+	if (number_in(result, "zones") > 1)
+		(void)printf(" in %lld zones", number_in(result, "zones"));
+	(void)printf(", ring %s, %lld replica%s\n\n", string_in(result, "ring"),
+	    number_in(result, "replicas"), number_in(result, "replicas") == 1 ? "" : "s");
+	(void)printf("%-20s %-12s %6s %8s %6s %10s %10s %8s %7s %8s %9s  %s\n", "node", "state",
+	    "epoch", "uptime", "conns", "primary", "replica", "used MB", "max MB", "lag ms",
+	    "hit ratio", "release");
+	json_array_foreach(nodes, i, one)
+	{
+		char ratio[HIT_RATIO_MAX];
+
+		if (json_object_get(one, "epoch") == NULL) {
+			(void)printf("%-20s %-12s\n", string_in(one, "name"), node_state(one));
+			continue;
+		}
+		(void)printf(
+		    "%-20s %-12s %6lld %8lld %6lld %10lld %10lld %8lld %7lld %8.1f %9s  %s\n",
+		    string_in(one, "name"), node_state(one), number_in(one, "epoch"),
+		    number_in(one, "uptime"), number_in(one, "curr_connections"),
+		    number_in(one, "own_items"), number_in(one, "copy_items"),
+		    number_in(one, "bytes") >> 20, number_in(one, "limit_maxbytes") >> 20,
+		    (double)number_in(one, "lag_us") / 1000,
+		    hit_ratio(ratio, number_in(one, "get_hits"), number_in(one, "get_misses")),
+		    string_in(one, "release"));
+	}
+	print_votes(json_object_get(result, "votes"));
+	if (json_object_get(result, "job") != NULL)
+		(void)printf(
+		    "\nmembership change in progress (job %lld); run `ringctl jobs` for details\n",
+		    number_in(result, "job"));
+	print_troubles(json_object_get(result, "troubles"));
+	json_array_foreach(json_object_get(result, "advice"), i, one)(void)
+	    printf("%s%s\n", i == 0 ? "\n" : "", json_string_value(one));
+}
+
+/* ---------------------------------------------------------------- ring */
+
+static json_t *
+shares(const struct topology *t)
+{
+	static const bool none[TOPOLOGY_NODES_MAX];
+	json_t *nodes = json_array();
+
+	for (unsigned i = 0; i < topology_count(t); i++) {
+		uint64_t share = moves_irreplaceable(t, i, none);
+
+		(void)json_array_append_new(nodes,
+		    json_pack("{s:o, s:i, s:f}", "name", json_of(topology_node_name(t, i)),
+			"weight", (int)topology_node(t, i)->weight, "share",
+			(double)share / (double)RING_SPACE));
+	}
+	return json_pack("{s:s, s:o}", "ring", ring_kind_name(topology_kind(t)), "nodes", nodes);
+}
+
+/* Writes the holders of KEY to HOLDERS, its owner first; returns how many. */
+static unsigned
+find_holders(const struct topology *t, struct slice key, uint32_t *point,
+    uint16_t holders[TOPOLOGY_HOLDERS_MAX])
+{
+	unsigned n;
+
+	*point = ring_hash_key(topology_kind(t), key);
+	n = topology_holders(t, *point, holders, TOPOLOGY_HOLDERS_MAX);
+	if (n == 0)
+		die(STATUS_REFUSED, "no node is currently available as a primary");
+	return n;
+}
+
+unsigned
+owner_of(const struct topology *t, struct slice key)
+{
+	uint16_t holders[TOPOLOGY_HOLDERS_MAX];
+	uint32_t point;
+
+	(void)find_holders(t, key, &point, holders);
+	return holders[0];
+}
+
+static json_t *
+holders_of(const struct topology *t, unsigned db, const char *key)
+{
+	uint16_t holders[TOPOLOGY_HOLDERS_MAX];
+	json_t *copies = json_array();
+	char name[KEY_NAME_MAX];
+	uint32_t point;
+	unsigned n;
+
+	if (strlen(key) > KEY_BYTES_MAX)
+		die(STATUS_USAGE, "a key has at most %u bytes", KEY_BYTES_MAX);
+	n = find_holders(t, key_encode(name, db, slice_of_string(key)), &point, holders);
+	for (unsigned i = 1; i < n; i++)
+		(void)json_array_append_new(copies, json_of(topology_node_name(t, holders[i])));
+	return json_pack("{s:o, s:I, s:o, s:o}", "key", json_of(slice_of_string(key)), "point",
+	    (json_int_t)point, "owner", json_of(topology_node_name(t, holders[0])), "copies",
+	    copies);
+}
+
+json_t *
+run_ring(const struct options *o, const struct arguments *a, enum status *status)
+{
+	struct topology *t;
+	json_t *stats, *result;
+
+	(void)status;
+	if (o->has_redis_db && a->count == 0)
+		die(STATUS_USAGE, "ring --redis-db requires a KEY");
+	stats = client_cluster(o, &t);
+	result = a->count == 0 ? shares(t) : holders_of(t, o->redis_db, a->words[0]);
+	json_decref(stats);
+	topology_free(&t);
+	return result;
+}
+
+void
+print_ring(json_t *result)
+{
+	json_t *list = json_object_get(result, "nodes"), *one;
+	size_t i;
+
+	if (list == NULL) {
+		(void)printf("primary  %s\n", string_in(result, "owner"));
+		json_array_foreach(json_object_get(result, "copies"), i, one)(void)
+		    printf("replica  %s\n", json_string_value(one));
+		return;
+	}
+	(void)printf("%-20s %7s %8s\n", "node", "weight", "share");
+	json_array_foreach(list, i, one)(void)
+	    printf("%-20s %7lld %7.2f%%\n", string_in(one, "name"), number_in(one, "weight"),
+		100.0 * json_real_value(json_object_get(one, "share")));
+}

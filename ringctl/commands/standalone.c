@@ -1,0 +1,105 @@
+/* ringctl/commands/standalone.c: see standalone.h. */
+#include "ringctl/commands/standalone.h"
+
+#include <stdio.h>
+
+/* Returns a node, as `status` has it for a cluster, from the server's `stats`. */
+static json_t *
+ask_server(const struct options *o)
+{
+	static const char *const numbers[] = {"uptime", "threads", "curr_connections", "curr_items",
+	    "bytes", "limit_maxbytes", "evictions", "cmd_set", "get_hits", "get_misses", "ready"};
+	static const char *const texts[] = {"health", "release", "journal_state"};
+	struct answers all = {.o = o, .group = "", .figure = "uptime"};
+	json_t *node =
+	    json_pack("{s:o, s:s}", "name", json_of(slice_of_string(o->server)), "state", "self");
+
+	answers_ask_one(&all);
+	for (size_t i = 0; i < sizeof(numbers) / sizeof(numbers[0]); i++)
+		if (json_object_get(all.stats[0], numbers[i]) != NULL)
+			(void)json_object_set_new(node, numbers[i],
+			    json_integer(figure_number(string_in(all.stats[0], numbers[i]))));
+	for (size_t i = 0; i < sizeof(texts) / sizeof(texts[0]); i++)
+		if (json_object_get(all.stats[0], texts[i]) != NULL)
+			(void)json_object_set_new(node, texts[i],
+			    json_of(slice_of_string(string_in(all.stats[0], texts[i]))));
+	json_decref(answers_forget(&all));
+	return node;
+}
+
+/* A server older than 0.3.0 reports no health, and is ready if it answers. */
+static bool
+is_ready(json_t *node)
+{
+	return json_object_get(node, "ready") == NULL || number_in(node, "ready") != 0;
+}
+
+static void
+judge_journal(const struct options *o, json_t *node, json_t *troubles)
+{
+	struct answers all = {.o = o, .group = "journal", .figure = "state"};
+	char text[JOURNAL_TROUBLE_MAX];
+
+	if (text_in(node, "journal_state") == NULL)
+		return;
+	answers_ask_one(&all);
+	if (health_of_journal(text_in(all.stats[0], "state"),
+		figure_number(text_in(all.stats[0], "behind_seconds")), text))
+		(void)json_array_append_new(troubles,
+		    json_pack("{s:s, s:i, s:s, s:b}", "node", string_in(node, "name"), "status",
+			STATUS_NOT_READY, "text", text, "journal", true));
+	json_decref(answers_forget(&all));
+}
+
+json_t *
+standalone_status(const struct options *o, enum status *status)
+{
+	json_t *node = ask_server(o), *troubles = json_array();
+
+	if (!is_ready(node))
+		(void)json_array_append_new(troubles,
+		    json_pack("{s:s, s:i, s:s+}", "node", string_in(node, "name"), "status",
+			STATUS_NOT_READY, "text", "is not ready: ", string_in(node, "health")));
+	judge_journal(o, node, troubles);
+	if (o->check)
+		*status = health_status(troubles);
+	return json_pack("{s:b, s:[o], s:o, s:[]}", "standalone", true, "nodes", node, "troubles",
+	    troubles, "advice");
+}
+
+json_t *
+standalone_ready(const struct options *o, enum status *status)
+{
+	json_t *node = ask_server(o), *health = json_object_get(node, "health");
+	json_t *result = json_pack(
+	    "{s:b, s:O?, s:O?}", "ready", is_ready(node), "health", health, "reason", health);
+
+	*status = is_ready(node) ? STATUS_OK : STATUS_NOT_READY;
+	json_decref(node);
+	return result;
+}
+
+void
+standalone_print_status(json_t *result)
+{
+	json_t *node = json_array_get(json_object_get(result, "nodes"), 0);
+	json_t *troubles = json_object_get(result, "troubles");
+	char ratio[HIT_RATIO_MAX];
+
+	(void)printf("standalone server, not part of a cluster\n\n"
+		     "%-15s %-5s %8s %5s %9s %7s %6s %9s %s\n",
+	    "server", "state", "uptime", "conns", "items", "used MB", "max MB", "hit ratio",
+	    "release");
+	(void)printf("%-15s %-5s %8lld %5lld %9lld %7lld %6lld %9s %s\n", string_in(node, "name"),
+	    node_state(node), number_in(node, "uptime"), number_in(node, "curr_connections"),
+	    number_in(node, "curr_items"), number_in(node, "bytes") >> 20,
+	    number_in(node, "limit_maxbytes") >> 20,
+	    hit_ratio(ratio, number_in(node, "get_hits"), number_in(node, "get_misses")),
+	    string_in(node, "release"));
+	if (!is_ready(node))
+		(void)printf("\nThe server is not ready: %s\n", string_in(node, "health"));
+	for (size_t i = 0; i < json_array_size(troubles); i++)
+		if (json_object_get(json_array_get(troubles, i), "journal") != NULL)
+			(void)printf(
+			    "\nThe server %s\n", string_in(json_array_get(troubles, i), "text"));
+}

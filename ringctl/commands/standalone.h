@@ -1,0 +1,14 @@
+/* ringctl/commands/standalone.h: `status` and `ready` for a server that is not part of a cluster. */
+#ifndef RINGCTL_COMMANDS_STANDALONE_H
+#define RINGCTL_COMMANDS_STANDALONE_H
+
+#include "ringctl/ringctl.h"
+
+/* Return the result of the command for the first server in O that answers. */
+json_t *standalone_status(const struct options *o, enum status *status);
+json_t *standalone_ready(const struct options *o, enum status *status);
+
+/* Prints a result of standalone_status(). */
+void standalone_print_status(json_t *result);
+
+#endif

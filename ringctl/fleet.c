@@ -1,0 +1,156 @@
+/* ringctl/fleet.c: see fleet.h. */
+#include "ringctl/fleet.h"
+
+#include <stdio.h>
+#include <string.h>
+
+#define REFRESH_PAUSE 100u /* milliseconds */
+
+/* Reads the topology of F->server, on the client port only: the peer port carries no bulk data. */
+static bool
+ask_server(struct fleet *f, const char **why)
+{
+	struct options client = *f->o;
+	json_t *stats;
+
+	client.secret = NULL;
+	stats = client_cluster_at(&client, &f->server, &f->topology, why);
+	json_decref(stats);
+	if (stats == NULL)
+		f->topology = NULL;
+	return stats != NULL || *why == client_no_member;
+}
+
+bool
+fleet_try(struct fleet *f, const struct options *o, const char **why)
+{
+	struct slice list = slice_of_string(o->server);
+
+	*f = (struct fleet){.o = o};
+	while (address_next(&list, &f->server)) {
+		const struct slice host = f->server.host;
+
+		(void)snprintf(f->name, sizeof(f->name), host.ptr[0] == '/' ? "%.*s" : "%.*s:%u",
+		    (int)host.len, host.ptr, f->server.port);
+		if (ask_server(f, why))
+			return true;
+	}
+	return false;
+}
+
+void
+fleet_init(struct fleet *f, const struct options *o)
+{
+	const char *why = "no server is given";
+
+	if (fleet_try(f, o, &why))
+		return;
+	if (!client_needs_secret(why))
+		client_give_up(o, why);
+	if (client_is_refusal(why))
+		die(STATUS_REFUSED,
+		    "%s: authentication required; use --user=FILE with a NAME:PASSWORD line",
+		    o->server);
+	die(STATUS_NO_SERVER,
+	    "%s: the server closed the connection without a reply. If it uses TLS, add --tls. This "
+	    "command needs the text protocol, which -S and -B binary turn off",
+	    o->server);
+}
+
+void
+fleet_copy(struct fleet *to, const struct fleet *from)
+{
+	const struct topology *t = from->topology;
+
+	*to = *from;
+	if (t != NULL && topology_renew(&to->topology, t, topology_epoch(t)) != TOPOLOGY_OK)
+		die(STATUS_USAGE, "out of memory");
+}
+
+void
+fleet_fini(struct fleet *f)
+{
+	topology_free(&f->topology);
+}
+
+/* Returns the topology of the next node that answers as a member of the same cluster, or NULL. */
+static struct topology *
+ask_next(struct fleet *f)
+{
+	const struct slice cluster = topology_options(f->topology)->cluster;
+
+	for (unsigned tried = 0; tried < fleet_count(f); tried++) {
+		struct fleet other = {.o = f->o};
+		const char *why;
+
+		f->asked = (f->asked + 1) % fleet_count(f);
+		other.server = fleet_address(f, f->asked);
+		if (ask_server(&other, &why) && other.topology != NULL &&
+		    slice_equal(topology_options(other.topology)->cluster, cluster))
+			return other.topology;
+		fleet_fini(&other);
+	}
+	return NULL;
+}
+
+bool
+fleet_refresh(struct fleet *f)
+{
+	struct topology *t;
+
+	rest(REFRESH_PAUSE);
+	if (f->topology == NULL || (t = ask_next(f)) == NULL)
+		return false;
+	if (topology_epoch(t) < topology_epoch(f->topology) ||
+	    slice_equal(topology_encode(t), topology_encode(f->topology))) {
+		topology_free(&t);
+		return false;
+	}
+	topology_free(&f->topology);
+	f->topology = t;
+	return true;
+}
+
+unsigned
+fleet_count(const struct fleet *f)
+{
+	return f->topology != NULL ? (unsigned)topology_count(f->topology) : 1;
+}
+
+struct address
+fleet_address(const struct fleet *f, unsigned node)
+{
+	return f->topology != NULL ? address_of(topology_node(f->topology, node)) : f->server;
+}
+
+struct slice
+fleet_name(const struct fleet *f, unsigned node)
+{
+	return f->topology != NULL ? topology_node_name(f->topology, node)
+				   : slice_of_string(f->name);
+}
+
+bool
+fleet_has_keys(const struct fleet *f, unsigned node)
+{
+	const struct topology *t = f->topology;
+
+	return t == NULL || (topology_node(t, node)->eligible && !topology_node(t, node)->witness);
+}
+
+uint32_t
+fleet_point(const struct fleet *f, struct slice key)
+{
+	return f->topology != NULL ? ring_hash_key(topology_kind(f->topology), key) : 0;
+}
+
+bool
+fleet_primary(const struct fleet *f, uint32_t point, unsigned *node)
+{
+	uint16_t primary = 0;
+	const bool found =
+	    f->topology == NULL || topology_holders(f->topology, point, &primary, 1) > 0;
+
+	*node = primary;
+	return found;
+}

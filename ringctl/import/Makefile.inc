@@ -1,0 +1,27 @@
+EXTRA_DIST += ringctl/import/README.md
+
+# The parsers do no I/O, and are a library so that tests and fuzzers can link them.
+noinst_LIBRARIES += ringctl/import/libparsers.a
+ringctl_import_libparsers_a_SOURCES = \
+	ringctl/import/decode.c ringctl/import/decode.h \
+	ringctl/import/item.h \
+	ringctl/import/json_item.c ringctl/import/json_item.h \
+	ringctl/import/lines.c ringctl/import/lines.h \
+	ringctl/import/memcached_reply.c ringctl/import/memcached_reply.h \
+	ringctl/import/url.c ringctl/import/url.h
+
+# Only this file gets hiredis's flags. They define _FILE_OFFSET_BITS, which renames functions of
+# libc that tests replace with --wrap.
+noinst_LIBRARIES += ringctl/import/libredis.a
+ringctl_import_libredis_a_SOURCES = ringctl/import/redis.c
+ringctl_import_libredis_a_CPPFLAGS = $(AM_CPPFLAGS) $(HIREDIS_CFLAGS)
+
+ringctl_ringctl_SOURCES += \
+	ringctl/import/copy.c ringctl/import/copy.h \
+	ringctl/import/file.c ringctl/import/file.h \
+	ringctl/import/interrupt.c ringctl/import/interrupt.h \
+	ringctl/import/memcached.c \
+	ringctl/import/sink.c ringctl/import/sink.h \
+	ringctl/import/source.h \
+	ringctl/import/spool.c ringctl/import/spool.h \
+	ringctl/import/upstream.c ringctl/import/upstream.h

@@ -1,0 +1,263 @@
+/* ringctl/import/sink.c: see sink.h. */
+#include "ringctl/import/sink.h"
+
+#include <pthread.h>
+#include <stdarg.h>
+#include <stdio.h>
+#include <stdlib.h>
+
+#include "cluster/key_encode.h"
+#include "ringctl/buffer.h"
+#include "ringctl/import/interrupt.h"
+#include "ringctl/key_text.h"
+#include "ringctl/progress.h"
+#include "ringctl/writer.h"
+
+#define STEPS_PER_SECOND 10u
+#define NAP_MS           100u
+#define NS_PER_MS        UINT64_C(1000000)
+
+struct sink {
+	const struct options *o;
+	struct writer *writer; /* NULL in a dry run */
+	uint64_t started_ms;
+
+	pthread_mutex_t lock;  /* guards the rest */
+	uint64_t items, bytes; /* that were put */
+	uint64_t taken_back;
+	uint64_t skipped[SKIP_COUNT];
+	uint64_t next_turn_ns; /* when --rate allows the next key */
+	enum status status;
+	json_t *errors;
+};
+
+struct sink *
+sink_new(const struct options *o)
+{
+	struct sink *s = allocated(calloc(1, sizeof(*s)));
+
+	s->o = o;
+	s->writer = o->dry_run ? NULL : writer_new(o);
+	s->started_ms = monotonic_ms();
+	s->errors = allocated(json_array());
+	(void)pthread_mutex_init(&s->lock, NULL);
+	return s;
+}
+
+void
+sink_free(struct sink **s)
+{
+	if ((*s)->writer != NULL)
+		writer_free(&(*s)->writer);
+	json_decref((*s)->errors);
+	(void)pthread_mutex_destroy(&(*s)->lock);
+	free(*s);
+	*s = NULL;
+}
+
+void
+sink_lane_init(struct sink_lane *lane, struct sink *s)
+{
+	*lane = (struct sink_lane){.sink = s,
+	    .shows_bytes = true,
+	    .writer = s->writer != NULL ? writer_lane_new(s->writer) : NULL};
+}
+
+void
+sink_lane_fini(struct sink_lane *lane)
+{
+	sink_flush(lane);
+	if (lane->writer != NULL)
+		writer_lane_free(&lane->writer);
+}
+
+/* Only an item of Redis keeps its milliseconds. Others are rounded down, so that they never outlive
+ * their original. Returns false if the item has expired. */
+static bool
+set_expiry(struct writer_item *stored, const struct import_item *item, uint32_t max_ttl)
+{
+	const uint64_t now = import_now_ms(), latest = now + max_ttl * UINT64_C(1000);
+	uint64_t at = item->expires_ms;
+
+	if (max_ttl > 0 && (at == 0 || at > latest))
+		at = latest;
+	stored->expires = at / 1000;
+	stored->ms = item->is_redis && at != 0 ? (uint16_t)(at % 1000 + 1) : 0;
+	return item->expires_ms == 0 || stored->expires * 1000 + stored->ms > now;
+}
+
+static unsigned
+database_of(const struct sink *s, const struct import_item *item)
+{
+	return s->o->has_redis_db ? s->o->redis_db : item->database;
+}
+
+static struct slice
+name_of(const struct sink *s, const struct import_item *item, char buffer[KEY_NAME_MAX])
+{
+	return item->is_redis ? key_encode(buffer, database_of(s, item), item->key) : item->key;
+}
+
+/* Queues STORED with TAIL, the rest of a long key, in front of its value. */
+static void
+put_with_tail(struct writer_lane *writer, struct writer_item stored, struct slice tail)
+{
+	struct buffer whole = {0};
+
+	if (tail.len > 0) {
+		buffer_append(&whole, tail.ptr, tail.len);
+		buffer_append(&whole, stored.value.ptr, stored.value.len);
+		stored.value = buffer_slice(&whole);
+	}
+	writer_put(writer, &stored);
+	buffer_fini(&whole);
+}
+
+bool
+sink_put(struct sink_lane *lane, const struct import_item *item)
+{
+	struct sink *s = lane->sink;
+	char name[KEY_NAME_MAX];
+	struct writer_item stored = {
+	    .key = name_of(s, item, name), .value = item->value, .flags = item->flags};
+
+	stored.base64 = key_name_form(stored.key) == 0 && key_needs_base64(stored.key);
+	if (!item->is_redis && !key_fits_meta(item->key)) {
+		sink_skip(s, SKIP_KEY_LENGTH);
+		return false;
+	}
+	if (!set_expiry(&stored, item, s->o->import.max_ttl)) {
+		sink_skip(s, SKIP_EXPIRED);
+		return false;
+	}
+	if (lane->writer != NULL)
+		put_with_tail(lane->writer, stored,
+		    item->is_redis ? key_tail(database_of(s, item), item->key) : SLICE_LITERAL(""));
+	lane->items++;
+	lane->bytes += item->key.len + item->value.len;
+	return true;
+}
+
+void
+sink_take_back(struct sink_lane *lane, const struct import_item *item)
+{
+	struct sink *s = lane->sink;
+	char name[KEY_NAME_MAX];
+
+	writer_remove(lane->writer, name_of(s, item, name));
+	(void)pthread_mutex_lock(&s->lock);
+	s->taken_back++;
+	(void)pthread_mutex_unlock(&s->lock);
+}
+
+void
+sink_flush(struct sink_lane *lane)
+{
+	struct sink *s = lane->sink;
+
+	if (lane->writer != NULL)
+		writer_flush(lane->writer);
+	progress_add(lane->items, lane->shows_bytes ? lane->bytes : 0);
+	(void)pthread_mutex_lock(&s->lock);
+	s->items += lane->items;
+	s->bytes += lane->bytes;
+	(void)pthread_mutex_unlock(&s->lock);
+	lane->items = lane->bytes = 0;
+}
+
+void
+sink_skip(struct sink *s, enum skip why)
+{
+	progress_add(1, 0);
+	(void)pthread_mutex_lock(&s->lock);
+	s->skipped[why]++;
+	(void)pthread_mutex_unlock(&s->lock);
+}
+
+size_t
+sink_step(const struct sink *s, size_t most)
+{
+	const size_t step = s->o->import.rate / STEPS_PER_SECOND;
+
+	return s->o->import.rate == 0 || step > most ? most : step > 0 ? step : 1;
+}
+
+/* Time that was not used earns no credit, so a pause is not followed by a burst. */
+bool
+sink_pace(struct sink *s, size_t count)
+{
+	const uint32_t rate = s->o->import.rate;
+	uint64_t now = monotonic_ns(), turn;
+
+	(void)pthread_mutex_lock(&s->lock);
+	turn = s->next_turn_ns > now ? s->next_turn_ns : now;
+	s->next_turn_ns = rate > 0 ? turn + count * 1000 * NS_PER_MS / rate : 0;
+	(void)pthread_mutex_unlock(&s->lock);
+	for (; !interrupt_pending(); now = monotonic_ns()) {
+		const uint64_t ms = turn > now ? (turn - now) / NS_PER_MS : 0;
+
+		if (ms == 0)
+			return true;
+		rest(ms < NAP_MS ? (unsigned)ms : NAP_MS);
+	}
+	return false;
+}
+
+void
+sink_fail(struct sink *s, enum status status, const char *format, ...)
+{
+	va_list arguments;
+	char *text;
+
+	va_start(arguments, format);
+	text = allocated(vasprintf(&text, format, arguments) < 0 ? NULL : text);
+	va_end(arguments);
+	progress_note("%s", text);
+	(void)pthread_mutex_lock(&s->lock);
+	s->status = s->status == STATUS_OK ? status : s->status;
+	(void)json_array_append_new(s->errors, json_of(slice_of_string(text)));
+	(void)pthread_mutex_unlock(&s->lock);
+	free(text);
+}
+
+bool
+sink_has_stored(struct sink *s)
+{
+	return s->writer != NULL && writer_counts(s->writer).stored > 0;
+}
+
+/* Moves the items that the target did not store from ITEMS to SKIPPED. */
+static uint64_t
+settle(struct sink *s)
+{
+	const struct writer_counts counts = writer_counts(s->writer);
+
+	s->items = counts.stored;
+	s->skipped[SKIP_EXISTS] += counts.existing;
+	s->skipped[SKIP_EXPIRED] += counts.expired;
+	s->skipped[SKIP_TOO_LARGE] += counts.too_large;
+	s->skipped[SKIP_NO_MEMORY] += counts.no_memory;
+	return counts.unconfirmed;
+}
+
+json_t *
+sink_result(struct sink *s, enum status *status)
+{
+	static const char *const names[] = {
+#define SKIP(symbol, name, text) name,
+#include "ringctl/tbl/skips.h"
+#undef SKIP
+	};
+	const uint64_t unconfirmed = s->writer != NULL ? settle(s) : 0;
+	json_t *skipped = allocated(json_object());
+
+	for (size_t i = 0; i < SKIP_COUNT; i++)
+		(void)json_object_set_new(
+		    skipped, names[i], json_integer((json_int_t)s->skipped[i]));
+	*status = s->status;
+	return json_pack("{s:b, s:I, s:o, s:I, s:I, s:I, s:I, s:O}", "dry_run", s->o->dry_run,
+	    "imported", (json_int_t)s->items, "skipped", skipped, "taken_back",
+	    (json_int_t)s->taken_back, "unconfirmed", (json_int_t)unconfirmed, "bytes_read",
+	    (json_int_t)s->bytes, "milliseconds", (json_int_t)(monotonic_ms() - s->started_ms),
+	    "errors", s->errors);
+}

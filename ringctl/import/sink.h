@@ -1,0 +1,58 @@
+/* ringctl/import/sink.h: where the items of any source go.
+ *
+ * The sink applies --max-ttl, --rate and --dry-run, hands items to ringctl/writer.h, and keeps the
+ * counts and errors that become the command's result. Any thread may call any function, except
+ * that one thread at a time uses a lane.
+ */
+#ifndef RINGCTL_IMPORT_SINK_H
+#define RINGCTL_IMPORT_SINK_H
+
+#include "ringctl/import/item.h"
+#include "ringctl/ringctl.h"
+
+struct sink;
+
+/* One thread's way into the sink. */
+struct sink_lane {
+	struct sink *sink;
+	struct writer_lane *writer; /* NULL in a dry run */
+	uint64_t items, bytes;      /* since the last flush */
+	bool shows_bytes;           /* clear it to report other bytes to the progress display */
+};
+
+/* Contacts the target, except in a dry run, and dies if that fails. O must outlive the sink. */
+struct sink *sink_new(const struct options *o);
+void sink_free(struct sink **s);
+
+void sink_lane_init(struct sink_lane *lane, struct sink *s);
+void sink_lane_fini(struct sink_lane *lane);
+
+/* Queues ITEM, which is stored unless the target has its key. Returns false, and counts a skip, if
+ * it has expired or no command could name its key. */
+bool sink_put(struct sink_lane *lane, const struct import_item *item);
+
+/* Queues the deletion of the key of ITEM, which was put and flushed before, and counts it. */
+void sink_take_back(struct sink_lane *lane, const struct import_item *item);
+
+/* Returns when the target has applied all that was queued. */
+void sink_flush(struct sink_lane *lane);
+
+void sink_skip(struct sink *s, enum skip why);
+
+/* Returns how many keys, at most MOST, to read between two calls of sink_pace. */
+size_t sink_step(const struct sink *s, size_t most);
+
+/* Waits until --rate allows COUNT more keys. Returns false if the import has been interrupted. */
+bool sink_pace(struct sink *s, size_t count);
+
+/* Reports an error on standard error and in the result. The first STATUS is the exit status. */
+void sink_fail(struct sink *s, enum status status, const char *format, ...)
+    __attribute__((format(printf, 3, 4)));
+
+/* Whether the target has acknowledged any item. */
+bool sink_has_stored(struct sink *s);
+
+/* Returns the result of the command, after all lanes have ended. */
+json_t *sink_result(struct sink *s, enum status *status);
+
+#endif

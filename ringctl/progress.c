@@ -1,0 +1,214 @@
+/* ringctl/progress.c: see progress.h. */
+#include "ringctl/progress.h"
+
+#include <inttypes.h>
+#include <pthread.h>
+#include <stdarg.h>
+#include <stdbool.h>
+#include <stdio.h>
+#include <string.h>
+#include <sys/ioctl.h>
+#include <unistd.h>
+
+#include "base/monotonic.h"
+
+#define TERMINAL_PERIOD 200u /* milliseconds */
+#define LOG_PERIOD      5000u
+#define LINE_BYTES      200u
+
+static pthread_mutex_t lock = PTHREAD_MUTEX_INITIALIZER;
+static pthread_cond_t ended = PTHREAD_COND_INITIALIZER;
+
+/* All under LOCK. */
+static struct display {
+	const char *label;
+	pthread_t thread;
+	bool has_thread, running, on_terminal, drawn;
+	uint64_t began;          /* monotonic_ms */
+	uint64_t done[2], total; /* DONE by enum progress_unit */
+	enum progress_unit unit;
+} display;
+
+/* ---------------------------------------------------------------- numbers for people */
+
+const char *
+human_count(char text[HUMAN_MAX], uint64_t count)
+{
+	char digits[HUMAN_MAX], *p = text;
+	const int len = snprintf(digits, sizeof(digits), "%" PRIu64, count);
+
+	for (int i = 0; i < len; i++) {
+		if (i > 0 && (len - i) % 3 == 0)
+			*p++ = ',';
+		*p++ = digits[i];
+	}
+	*p = '\0';
+	return text;
+}
+
+const char *
+human_bytes(char text[HUMAN_MAX], uint64_t bytes)
+{
+	static const char *const units[] = {"B", "KiB", "MiB", "GiB", "TiB", "PiB", "EiB"};
+	double value = (double)bytes;
+	unsigned unit = 0;
+
+	for (; value >= 1024; unit++)
+		value /= 1024;
+	(void)snprintf(text, HUMAN_MAX, "%.*f %s", unit > 0, value, units[unit]);
+	return text;
+}
+
+const char *
+human_duration(char text[HUMAN_MAX], uint64_t seconds)
+{
+	const uint64_t minutes = seconds / 60, hours = minutes / 60;
+
+	if (minutes == 0)
+		(void)snprintf(text, HUMAN_MAX, "%" PRIu64 " s", seconds);
+	else if (hours == 0)
+		(void)snprintf(
+		    text, HUMAN_MAX, "%" PRIu64 " min %" PRIu64 " s", minutes, seconds % 60);
+	else if (hours < 24)
+		(void)snprintf(
+		    text, HUMAN_MAX, "%" PRIu64 " h %" PRIu64 " min", hours, minutes % 60);
+	else
+		(void)snprintf(
+		    text, HUMAN_MAX, "%" PRIu64 " d %" PRIu64 " h", hours / 24, hours % 24);
+	return text;
+}
+
+/* ---------------------------------------------------------------- the line */
+
+static void
+describe(char line[LINE_BYTES])
+{
+	const double seconds = (double)(monotonic_ms() - display.began + 1) / 1000;
+	const uint64_t items = display.done[PROGRESS_ITEMS], done = display.done[display.unit];
+	char count[HUMAN_MAX], bytes[HUMAN_MAX], rate[HUMAN_MAX], time[HUMAN_MAX];
+	char percent[HUMAN_MAX] = "", left[2 * HUMAN_MAX] = "";
+
+	/* The total is an estimate, which the work may exceed. */
+	if (done > 0 && done < display.total) {
+		const double part = (double)done / (double)display.total;
+
+		(void)snprintf(percent, sizeof(percent), "%u%%, ", (unsigned)(100 * part));
+		(void)snprintf(left, sizeof(left), ", %s left",
+		    human_duration(time, (uint64_t)(seconds / part - seconds) + 1));
+	}
+	(void)snprintf(line, LINE_BYTES, "%s: %s items, %s, %s%s items/s%s", display.label,
+	    human_count(count, items), human_bytes(bytes, display.done[PROGRESS_BYTES]), percent,
+	    human_count(rate, (uint64_t)((double)items / seconds)), left);
+}
+
+static void
+draw(void)
+{
+	struct winsize size = {0};
+	char line[LINE_BYTES];
+
+	describe(line);
+	if (!display.on_terminal) {
+		(void)fprintf(stderr, "%s\n", line);
+		return;
+	}
+	/* A line that wraps could not be redrawn. */
+	(void)ioctl(STDERR_FILENO, TIOCGWINSZ, &size);
+	(void)fprintf(stderr, "\r%.*s\033[K", size.ws_col > 0 ? size.ws_col - 1 : 79, line);
+	display.drawn = true;
+}
+
+static void
+erase(void)
+{
+	if (display.drawn)
+		(void)fputs("\r\033[K", stderr);
+	display.drawn = false;
+}
+
+static void *
+keep_drawing(void *unused)
+{
+	(void)pthread_mutex_lock(&lock);
+	while (display.running) {
+		const uint64_t due =
+		    monotonic_ms() + (display.on_terminal ? TERMINAL_PERIOD : LOG_PERIOD);
+		const struct timespec until = {(time_t)(due / 1000), (long)(due % 1000) * 1000000};
+
+		if (pthread_cond_clockwait(&ended, &lock, CLOCK_MONOTONIC, &until) != 0 &&
+		    display.running)
+			draw();
+	}
+	(void)pthread_mutex_unlock(&lock);
+	return unused;
+}
+
+/* ---------------------------------------------------------------- the interface */
+
+void
+progress_begin(const char *label)
+{
+	(void)pthread_mutex_lock(&lock);
+	display = (struct display){
+	    .label = label,
+	    .running = true,
+	    .on_terminal = isatty(STDERR_FILENO) == 1,
+	    .began = monotonic_ms(),
+	};
+	display.has_thread = pthread_create(&display.thread, NULL, keep_drawing, NULL) == 0;
+	(void)pthread_mutex_unlock(&lock);
+}
+
+void
+progress_erase(void)
+{
+	(void)pthread_mutex_lock(&lock);
+	erase();
+	display.running = false;
+	(void)pthread_cond_signal(&ended);
+	(void)pthread_mutex_unlock(&lock);
+}
+
+void
+progress_end(void)
+{
+	progress_erase();
+	if (display.has_thread)
+		(void)pthread_join(display.thread, NULL);
+	display.has_thread = false;
+}
+
+void
+progress_expect(enum progress_unit unit, uint64_t amount)
+{
+	(void)pthread_mutex_lock(&lock);
+	display.unit = unit;
+	display.total += amount;
+	(void)pthread_mutex_unlock(&lock);
+}
+
+void
+progress_add(uint64_t items, uint64_t bytes)
+{
+	(void)pthread_mutex_lock(&lock);
+	display.done[PROGRESS_ITEMS] += items;
+	display.done[PROGRESS_BYTES] += bytes;
+	(void)pthread_mutex_unlock(&lock);
+}
+
+void
+progress_note(const char *format, ...)
+{
+	va_list arguments;
+
+	(void)pthread_mutex_lock(&lock);
+	erase();
+	flockfile(stderr);
+	(void)fputs("ringctl: ", stderr);
+	va_start(arguments, format);
+	(void)vfprintf(stderr, format, arguments);
+	va_end(arguments);
+	(void)fputc('\n', stderr);
+	funlockfile(stderr);
+	(void)pthread_mutex_unlock(&lock);
+}

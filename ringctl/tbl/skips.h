@@ -1,0 +1,17 @@
+/* ringctl/tbl/skips.h: why `ringctl import` skips a key. The names are keys of its JSON output.
+ *
+ * SKIP(symbol, name, text)
+ */
+SKIP(EXISTS,     "exists",      "already in the target")
+SKIP(GONE,       "gone",        "deleted, evicted or expired before it was read")
+SKIP(EXPIRED,    "expired",     "expired before it was stored")
+SKIP(CHANGED,    "changed",     "changed in the source after it was listed")
+SKIP(STALE,      "stale",       "marked as stale, or reserved for a refill")
+SKIP(MISPLACED,  "misplaced",   "on a server where --source-hash does not place it")
+SKIP(TOO_LARGE,  "too_large",   "larger than the target's -I")
+SKIP(KEY_LENGTH, "key_length",  "key is above 250 bytes (186 with white space; 64 KiB from Redis)")
+SKIP(TYPE,       "not_a_string", "Redis type other than string")
+SKIP(MOVED,      "moved",       "moved to another Redis Cluster node; import again")
+SKIP(UNREADABLE, "unreadable",  "the source refused to return it")
+SKIP(NO_MEMORY,  "no_memory",   "the target is full and does not evict")
+SKIP(INVALID,    "invalid",     "invalid line")

@@ -1,0 +1,155 @@
+/* ringctl/usage.c: see usage.h. */
+#include "ringctl/usage.h"
+
+#include <stdio.h>
+#include <string.h>
+
+static const struct command commands[] = {
+#define COMMAND(symbol, name, arguments, least, most, text)                                        \
+	{name, arguments, text, least, most, run_##symbol, print_##symbol},
+#include "ringctl/tbl/commands.h"
+#undef COMMAND
+    {0},
+};
+
+const struct option_row option_rows[] = {
+#define OPTION(letter, name, argument, scope, commands, text)                                      \
+	{letter, SCOPE_##scope, name, argument, commands, text},
+#include "ringctl/tbl/options.h"
+#undef OPTION
+    {0},
+};
+
+const struct command *
+command_find(const char *name)
+{
+	for (const struct command *row = commands; row->name != NULL; row++)
+		if (strcmp(row->name, name) == 0)
+			return row;
+	return NULL;
+}
+
+const struct command *
+command_require(const char *name)
+{
+	const struct command *command = command_find(name);
+
+	if (command == NULL)
+		die(STATUS_USAGE, "unknown command %s; run ringctl --help for usage", name);
+	return command;
+}
+
+bool
+command_is_remote(const struct command *command)
+{
+	return command->run != run_certs && command->run != run_users && command->run != run_help;
+}
+
+bool
+has_word(const char *list, const char *word)
+{
+	while (*list != '\0') {
+		const size_t len = strcspn(list, " ");
+
+		if (slice_is(slice_of(list, len), word))
+			return true;
+		list += len + (list[len] == ' ');
+	}
+	return false;
+}
+
+bool
+option_applies(const struct option_row *row, const struct command *command)
+{
+	if (row->scope == SCOPE_SOME)
+		return has_word(row->commands, command->name);
+	return row->scope == SCOPE_ANY || command_is_remote(command);
+}
+
+static void
+print_options(const struct command *command)
+{
+	char head[64];
+
+	(void)puts("\nOptions:");
+	for (const struct option_row *row = option_rows; row->name != NULL; row++) {
+		if (command != NULL && !option_applies(row, command))
+			continue;
+		(void)snprintf(head, sizeof(head), "-%c, --%s%s%s", row->letter, row->name,
+		    row->argument != NULL ? "=" : "", row->argument != NULL ? row->argument : "");
+		(void)printf("  %-28s %s\n", head, row->text);
+	}
+}
+
+static void
+print_commands(const struct command *command)
+{
+	char head[64];
+
+	for (const struct command *row = commands; row->name != NULL; row++) {
+		if (command != NULL && row->run != command->run)
+			continue;
+		(void)snprintf(head, sizeof(head), "%s%s%s", row->name,
+		    row->arguments[0] != '\0' ? " " : "", row->arguments);
+		(void)printf("  %-28s %s\n", head, row->text);
+	}
+}
+
+static void
+print_overview(void)
+{
+	(void)puts("usage: ringctl [option...] command [argument...]");
+	print_options(NULL);
+	(void)puts("\nCommands:");
+	print_commands(NULL);
+	(void)puts(
+	    "\n"
+	    "The options from --server to --timeout can also be set as RINGCTL_SERVER and so on, or in the --config file.\n"
+	    "The command line overrides the environment, which overrides the file.\n"
+	    "\n"
+	    "Exit status: 0 success, 1 not found or rejected, 2 usage error, 3 server not responding.\n"
+	    "status --check and wait also use: 4 a node is down, 5 topologies differ, 6 a node is catching up,\n"
+	    "7 a node is up but does not respond to ringctl, 8 a node is up but not ready.");
+}
+
+void
+usage_print(const struct command *command)
+{
+	if (command == NULL) {
+		print_overview();
+		return;
+	}
+	(void)printf("usage: ringctl [option...] %s%s\n\n", command->name,
+	    command->most > 0 ? " [argument...]" : "");
+	print_commands(command);
+	print_options(command);
+}
+
+json_t *
+run_help(const struct options *o, const struct arguments *a, enum status *status)
+{
+	const struct command *command = a->count > 0 ? command_require(a->words[0]) : NULL;
+	json_t *rows = json_array(), *options = json_array();
+
+	(void)o;
+	(void)status;
+	for (const struct command *row = commands; row->name != NULL; row++)
+		if (command == NULL || row->run == command->run)
+			(void)json_array_append_new(rows,
+			    json_pack("{s:s, s:s, s:s}", "name", row->name, "arguments",
+				row->arguments, "text", row->text));
+	for (const struct option_row *row = option_rows; row->name != NULL; row++)
+		if (command == NULL || option_applies(row, command))
+			(void)json_array_append_new(options,
+			    json_pack("{s:s, s:s#, s:s?, s:s}", "name", row->name, "letter",
+				&(char){(char)row->letter}, 1, "argument", row->argument, "text",
+				row->text));
+	return json_pack("{s:s?, s:o, s:o}", "command", command != NULL ? command->name : NULL,
+	    "commands", rows, "options", options);
+}
+
+void
+print_help(json_t *result)
+{
+	usage_print(command_find(string_in(result, "command")));
+}

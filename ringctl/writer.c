@@ -1,0 +1,595 @@
+/* ringctl/writer.c: see writer.h.
+ *
+ * A lane has a pipe to each node. A pipe fills one batch while the node executes the batch before.
+ * A batch stays in memory until each of its commands is answered. Commands that may succeed later
+ * move to the lane's batch AGAIN, and are placed anew once the topology has been read again.
+ */
+#include "ringctl/writer.h"
+
+#include <pthread.h>
+#include <stdio.h>
+#include <time.h>
+
+#include "base/number.h"
+#include "cluster/compat_state.h"
+#include "ringctl/buffer.h"
+#include "ringctl/fleet.h"
+#include "ringctl/progress.h"
+#include "ringctl/session.h"
+
+/* Even as errors, the replies to a batch fit the server's output limit. The server therefore reads
+ * the whole batch while the lane is still sending. */
+#define BATCH_ITEMS     2048u
+#define BATCH_BYTES_MAX ((size_t)256 << 10)
+#define BATCH_BYTES_MIN ((size_t)16 << 10)
+#define LANE_BYTES      ((size_t)2 << 20) /* for the filling batches of all pipes */
+
+#define KEY_MAX          250u
+#define VALUE_MAX        ((size_t)1 << 30) /* the highest -I */
+#define COMMAND_LINE_MAX (16 + 3 * KEY_MAX + 4 * (2 + NUMBER_U64_MAX_LEN))
+
+#define WAIT_MS       2000   /* for the replicas of a batch */
+#define WAIT_PAUSE_MS 10000u /* after a wait has failed, so that a lost replica costs little time */
+#define TROUBLE_MAX   1024u
+
+struct writer {
+	struct fleet fleet;
+	pthread_mutex_t lock;
+	struct writer_counts counts; /* under LOCK */
+	uint64_t noted;              /* under LOCK: when a lane last reported a retry */
+};
+
+struct entry {
+	uint32_t len;   /* bytes of the command with its value */
+	uint32_t point; /* of its key on the ring */
+	bool is_removal;
+};
+
+struct batch {
+	struct buffer commands;
+	struct buffer entries; /* one struct entry for each command */
+};
+
+struct pipe {
+	struct session session;
+	struct batch filling, sent;
+	bool waits;          /* a `wait` follows SENT */
+	uint64_t wait_after; /* monotonic_ms before which no `wait` is sent */
+};
+
+struct writer_lane {
+	struct writer *writer;
+	struct fleet fleet;
+	struct pipe *pipes; /* one for each node of FLEET */
+	unsigned pipe_count;
+	unsigned replicas; /* to wait for */
+	size_t batch_bytes;
+	struct batch again;
+	char trouble[TROUBLE_MAX];   /* why the last command went to AGAIN */
+	struct writer_counts counts; /* not yet added to the writer's */
+};
+
+/* ---------------------------------------------------------------- batches */
+
+static size_t
+batch_count(const struct batch *b)
+{
+	return b->entries.len / sizeof(struct entry);
+}
+
+static struct entry
+batch_entry(const struct batch *b, size_t i)
+{
+	struct entry entry;
+
+	memcpy(&entry, b->entries.data + i * sizeof(entry), sizeof(entry));
+	return entry;
+}
+
+static void
+batch_add(struct batch *b, const char *command, struct entry entry)
+{
+	buffer_append(&b->commands, command, entry.len);
+	buffer_append(&b->entries, &entry, sizeof(entry));
+}
+
+static void
+batch_clear(struct batch *b)
+{
+	buffer_clear(&b->commands, 4 * BATCH_BYTES_MAX);
+	b->entries.len = 0;
+}
+
+static void
+batch_fini(struct batch *b)
+{
+	buffer_fini(&b->commands);
+	buffer_fini(&b->entries);
+}
+
+/* ---------------------------------------------------------------- commands */
+
+static char *
+put_key(char *p, struct slice key)
+{
+	static const char hex[] = "0123456789ABCDEF";
+
+	for (size_t i = 0; i < key.len; i++) {
+		const unsigned char byte = (unsigned char)key.ptr[i];
+
+		if (byte > ' ' && byte != '%') {
+			*p++ = (char)byte;
+		} else {
+			*p++ = '%';
+			*p++ = hex[byte >> 4];
+			*p++ = hex[byte & 15];
+		}
+	}
+	return p;
+}
+
+static char *
+put_number(char *p, uint64_t number)
+{
+	*p++ = ' ';
+	return number_format_u64(p, number);
+}
+
+static char *
+put_slice(char *p, struct slice bytes)
+{
+	return bytes.len > 0 ? mempcpy(p, bytes.ptr, bytes.len) : p;
+}
+
+static void
+batch_add_item(struct batch *b, const struct writer_item *item, uint32_t point)
+{
+	char *begin = buffer_reserve(&b->commands, COMMAND_LINE_MAX + item->value.len + 2);
+	char *p = put_key(put_slice(begin, SLICE_LITERAL("restore ")), item->key);
+	struct entry entry = {.point = point};
+
+	p = put_number(p, item->flags);
+	p = put_number(p, item->expires < INT32_MAX ? item->expires : INT32_MAX);
+	p = put_number(p, item->value.len);
+	if (item->base64)
+		p = put_slice(p, SLICE_LITERAL(" b"));
+	if (item->ms != 0)
+		p = number_format_u64(
+		    put_slice(p, SLICE_LITERAL(" p")), item->expires * 1000 + item->ms - 1);
+	p = put_slice(p, SLICE_LITERAL("\r\n"));
+	p = put_slice(put_slice(p, item->value), SLICE_LITERAL("\r\n"));
+	entry.len = (uint32_t)(p - begin);
+	b->commands.len += entry.len;
+	buffer_append(&b->entries, &entry, sizeof(entry));
+}
+
+/* `md` would take a binary key only up to 186 bytes. */
+static void
+batch_add_removal(struct batch *b, struct slice key, uint32_t point)
+{
+	char command[COMMAND_LINE_MAX];
+	char *p = put_key(put_slice(command, SLICE_LITERAL("restore ")), key);
+
+	p = put_slice(p, SLICE_LITERAL(" 0 0 0 d\r\n\r\n"));
+	batch_add(b, command, (struct entry){(uint32_t)(p - command), point, true});
+}
+
+/* ---------------------------------------------------------------- pipes */
+
+static void
+note_trouble(struct writer_lane *lane, unsigned node, struct slice why)
+{
+	const struct slice name = fleet_name(&lane->fleet, node);
+	char text[SESSION_QUOTE_MAX];
+
+	(void)snprintf(lane->trouble, sizeof(lane->trouble), "%.*s: %s", (int)name.len, name.ptr,
+	    session_quote(text, why));
+}
+
+_Noreturn static void
+reject(const struct writer_lane *lane, unsigned node, struct slice line)
+{
+	session_reject(lane->fleet.o, fleet_name(&lane->fleet, node), "restore",
+	    "the write permission for each key", line);
+}
+
+/* Connects with a probe: the first key of the batch, with an empty item that has already expired.
+ * A server that does not know `restore` would execute the lines of a real value as commands. */
+static void
+pipe_open(struct writer_lane *lane, unsigned node)
+{
+	struct pipe *p = &lane->pipes[node];
+	const struct address address = fleet_address(&lane->fleet, node);
+	const struct slice name = fleet_name(&lane->fleet, node);
+	struct slice first = buffer_slice(&p->sent.commands), line;
+	char probe[COMMAND_LINE_MAX], *end = put_slice(probe, SLICE_LITERAL("restore "));
+
+	slice_advance(&first, (size_t)(end - probe));
+	end = put_slice(end, slice_take_until(&first, ' '));
+	end = put_slice(end, SLICE_LITERAL(" 0 -1 0\r\n\r\n"));
+	if (!session_open(&p->session, lane->fleet.o, &address,
+		slice_of(probe, (size_t)(end - probe)), &line)) {
+		if (session_was_refused(&p->session))
+			die(STATUS_REFUSED, "%.*s: %s", (int)name.len, name.ptr, p->session.why);
+	} else if (slice_has_prefix(line, "ERROR ")) {
+		(void)session_fail(&p->session, "too many open connections");
+	} else if (!slice_is(line, "HD") && !slice_is(line, "NS") &&
+	    !slice_has_prefix(line, "SERVER_ERROR ")) {
+		reject(lane, node, line);
+	}
+}
+
+/* Counts the reply LINE of NODE. Returns false if the command must be sent again. */
+static bool
+count_reply(struct writer_lane *lane, unsigned node, struct slice line)
+{
+	struct writer_counts *counts = &lane->counts;
+
+	if (slice_is(line, "HD")) {
+		counts->stored++;
+	} else if (slice_is(line, "NS")) {
+		counts->existing++;
+	} else if (slice_has_prefix(line, "SERVER_ERROR object too large")) {
+		counts->too_large++;
+	} else if (slice_has_prefix(line, "SERVER_ERROR out of memory")) {
+		counts->no_memory++;
+	} else if (slice_has_prefix(line, "SERVER_ERROR stored here")) {
+		counts->stored++;
+		counts->unconfirmed++;
+	} else if (slice_is(line, "SERVER_ERROR " COMPAT_ROLLBACK_ERROR)) {
+		die(STATUS_REFUSED,
+		    "the target refuses Redis items since ringctl downgrade, so the load is incomplete. "
+		    "Run ringctl upgrade, then repeat the command");
+	} else if (slice_has_prefix(line, "SERVER_ERROR ")) {
+		slice_advance(&line, strlen("SERVER_ERROR "));
+		note_trouble(lane, node, line);
+		return false;
+	} else {
+		reject(lane, node, line);
+	}
+	return true;
+}
+
+/* Reads the replies of NODE to ENTRY. Returns false if the entry must be sent again. */
+static bool
+read_replies(struct writer_lane *lane, unsigned node, struct entry entry)
+{
+	struct session *session = &lane->pipes[node].session;
+	struct slice line;
+
+	if (!session_line(session, &line))
+		return false;
+	if (!entry.is_removal)
+		return count_reply(lane, node, line);
+	if (slice_is(line, "HD") || slice_is(line, "NF"))
+		return true;
+	if (!slice_take_prefix(&line, "SERVER_ERROR "))
+		reject(lane, node, line);
+	note_trouble(lane, node, line);
+	return false;
+}
+
+/* Reads the reply to the `wait` behind a batch. Returns whether the replicas have the batch. */
+static bool
+is_confirmed(const struct writer_lane *lane, struct pipe *p)
+{
+	struct slice line;
+	uint32_t replicas;
+
+	if (!p->waits)
+		return lane->replicas == 0;
+	if (!session_line(&p->session, &line))
+		return false;
+	if (slice_is(slice_take_until(&line, ' '), "WAIT") && number_parse_u32(line, &replicas) &&
+	    replicas >= lane->replicas)
+		return true;
+	p->wait_after = monotonic_ms() + WAIT_PAUSE_MS;
+	return false;
+}
+
+static void
+publish_counts(struct writer_lane *lane)
+{
+	struct writer_counts *all = &lane->writer->counts, *own = &lane->counts;
+
+	(void)pthread_mutex_lock(&lane->writer->lock);
+	all->stored += own->stored;
+	all->existing += own->existing;
+	all->expired += own->expired;
+	all->too_large += own->too_large;
+	all->no_memory += own->no_memory;
+	all->unconfirmed += own->unconfirmed;
+	(void)pthread_mutex_unlock(&lane->writer->lock);
+	*own = (struct writer_counts){0};
+}
+
+/* The node may have died with items that it had stored but not replicated, so all of BATCH is sent
+ * again. BEFORE has the lengths that AGAIN had without any command of BATCH. */
+static void
+repeat_all(struct writer_lane *lane, const struct batch *batch, const struct batch *before)
+{
+	const char *command = batch->commands.data;
+
+	lane->counts = (struct writer_counts){.expired = lane->counts.expired};
+	lane->again.commands.len = before->commands.len;
+	lane->again.entries.len = before->entries.len;
+	for (size_t i = 0; i < batch_count(batch); i++) {
+		batch_add(&lane->again, command, batch_entry(batch, i));
+		command += batch_entry(batch, i).len;
+	}
+}
+
+/* Reads the replies to the batch that was sent to NODE. */
+static void
+pipe_collect(struct writer_lane *lane, unsigned node)
+{
+	const struct batch before = lane->again;
+	struct pipe *p = &lane->pipes[node];
+	const char *command = p->sent.commands.data;
+
+	if (batch_count(&p->sent) == 0)
+		return;
+	for (size_t i = 0; i < batch_count(&p->sent); i++) {
+		const struct entry entry = batch_entry(&p->sent, i);
+
+		if (!read_replies(lane, node, entry))
+			batch_add(&lane->again, command, entry);
+		command += entry.len;
+	}
+	if (!is_confirmed(lane, p))
+		lane->counts.unconfirmed = lane->counts.stored;
+	if (!p->session.is_open)
+		note_trouble(lane, node, slice_of_string(p->session.why));
+	if (!p->session.is_open && lane->replicas > 0)
+		repeat_all(lane, &p->sent, &before);
+	batch_clear(&p->sent);
+	publish_counts(lane);
+}
+
+/* Sends the batch that was filled for NODE. A failure shows when its replies are collected. */
+static void
+pipe_send(struct writer_lane *lane, unsigned node)
+{
+	struct pipe *p = &lane->pipes[node];
+	const struct options *o = lane->fleet.o;
+	const struct batch full = p->filling;
+	const int limit = o->has_timeout && o->timeout / 2 < WAIT_MS ? o->timeout / 2 : WAIT_MS;
+	char wait[64];
+
+	if (batch_count(&full) == 0)
+		return;
+	pipe_collect(lane, node);
+	p->filling = p->sent;
+	p->sent = full;
+	if (!p->session.is_open)
+		pipe_open(lane, node);
+	p->waits = lane->replicas > 0 && monotonic_ms() >= p->wait_after;
+	if (p->waits)
+		buffer_append(&p->sent.commands, wait,
+		    (size_t)snprintf(wait, sizeof(wait), "wait %u %d\r\n", lane->replicas, limit));
+	(void)session_send(&p->session, buffer_slice(&p->sent.commands));
+}
+
+/* Returns how many replicas can confirm a write. */
+static unsigned
+replicas_of(const struct fleet *f)
+{
+	const unsigned replicas = f->topology != NULL ? topology_options(f->topology)->replicas : 0;
+	unsigned holders = 0;
+
+	for (unsigned i = 0; i < fleet_count(f); i++)
+		holders += fleet_has_keys(f, i);
+	return holders > replicas ? replicas : holders - (holders > 0);
+}
+
+static void
+pipes_init(struct writer_lane *lane)
+{
+	const unsigned count = fleet_count(&lane->fleet);
+	const size_t share =
+	    LANE_BYTES / count < BATCH_BYTES_MAX ? LANE_BYTES / count : BATCH_BYTES_MAX;
+
+	lane->pipes = allocated(calloc(count, sizeof(*lane->pipes)));
+	lane->pipe_count = count;
+	lane->batch_bytes = share > BATCH_BYTES_MIN ? share : BATCH_BYTES_MIN;
+	lane->replicas = replicas_of(&lane->fleet);
+}
+
+static void
+pipes_fini(struct writer_lane *lane)
+{
+	for (unsigned i = 0; i < lane->pipe_count; i++) {
+		session_close(&lane->pipes[i].session);
+		batch_fini(&lane->pipes[i].filling);
+		batch_fini(&lane->pipes[i].sent);
+	}
+	free(lane->pipes);
+}
+
+/* ---------------------------------------------------------------- placing */
+
+/* Returns the batch that takes a command for POINT. Sends it first if it is full. */
+static struct batch *
+batch_for(struct writer_lane *lane, uint32_t point)
+{
+	struct batch *b;
+	unsigned node;
+
+	if (!fleet_primary(&lane->fleet, point, &node)) {
+		(void)snprintf(lane->trouble, sizeof(lane->trouble), "some keys have no primary");
+		return &lane->again;
+	}
+	b = &lane->pipes[node].filling;
+	if (b->commands.len >= lane->batch_bytes || batch_count(b) == BATCH_ITEMS)
+		pipe_send(lane, node);
+	return b;
+}
+
+/* Empties all pipes. What was not stored is in AGAIN afterwards. */
+static void
+drain(struct writer_lane *lane)
+{
+	for (unsigned i = 0; i < lane->pipe_count; i++)
+		pipe_send(lane, i);
+	for (unsigned i = 0; i < lane->pipe_count; i++)
+		pipe_collect(lane, i);
+}
+
+static void
+send_again(struct writer_lane *lane)
+{
+	struct batch batch = lane->again;
+	const char *command = batch.commands.data;
+
+	lane->again = (struct batch){0};
+	for (size_t i = 0; i < batch_count(&batch); i++) {
+		const struct entry entry = batch_entry(&batch, i);
+
+		batch_add(batch_for(lane, entry.point), command, entry);
+		command += entry.len;
+	}
+	batch_fini(&batch);
+	drain(lane);
+}
+
+/* Reports the retries of all lanes at most once in five seconds. */
+static void
+note_retry(struct writer_lane *lane)
+{
+	struct writer *w = lane->writer;
+	const uint64_t now = monotonic_ms();
+	bool is_due;
+
+	(void)pthread_mutex_lock(&w->lock);
+	is_due = w->noted == 0 || now >= w->noted + 5000;
+	w->noted = is_due ? now : w->noted;
+	(void)pthread_mutex_unlock(&w->lock);
+	if (is_due)
+		progress_note("%s; retrying", lane->trouble);
+}
+
+void
+writer_flush(struct writer_lane *lane)
+{
+	const int patience = lane->fleet.o->wait;
+	uint64_t deadline;
+
+	drain(lane);
+	deadline = monotonic_ms() + 1000 * (uint64_t)patience;
+	while (batch_count(&lane->again) > 0) {
+		if (monotonic_ms() > deadline)
+			die(STATUS_NO_SERVER,
+			    "%s; gave up after %d s (--wait). Some items were not loaded: check the "
+			    "target with ringctl status, and repeat the command",
+			    lane->trouble, patience);
+		note_retry(lane);
+		if (fleet_refresh(&lane->fleet)) {
+			pipes_fini(lane);
+			pipes_init(lane);
+		}
+		send_again(lane);
+	}
+	publish_counts(lane);
+}
+
+void
+writer_put(struct writer_lane *lane, const struct writer_item *item)
+{
+	uint32_t point;
+
+	ASSERT(item->key.len > 0 && item->key.len <= KEY_MAX);
+	if (item->expires != 0 &&
+	    item->expires * 1000 + item->ms <= clock_read_ns(CLOCK_REALTIME) / 1000000) {
+		lane->counts.expired++;
+		return;
+	}
+	if (item->value.len > VALUE_MAX) {
+		lane->counts.too_large++;
+		return;
+	}
+	point = fleet_point(&lane->fleet, item->key);
+	batch_add_item(batch_for(lane, point), item, point);
+	/* Flushing after a large value keeps one of them in memory, and not two for each node. */
+	if (batch_count(&lane->again) > 0 || item->value.len > 4 * BATCH_BYTES_MAX)
+		writer_flush(lane);
+}
+
+void
+writer_remove(struct writer_lane *lane, struct slice key)
+{
+	const uint32_t point = fleet_point(&lane->fleet, key);
+
+	batch_add_removal(batch_for(lane, point), key, point);
+}
+
+/* ---------------------------------------------------------------- life */
+
+struct writer_lane *
+writer_lane_new(struct writer *w)
+{
+	struct writer_lane *lane = allocated(calloc(1, sizeof(*lane)));
+
+	lane->writer = w;
+	fleet_copy(&lane->fleet, &w->fleet);
+	pipes_init(lane);
+	return lane;
+}
+
+void
+writer_lane_free(struct writer_lane **lane)
+{
+	writer_flush(*lane);
+	pipes_fini(*lane);
+	batch_fini(&(*lane)->again);
+	fleet_fini(&(*lane)->fleet);
+	free(*lane);
+	*lane = NULL;
+}
+
+/* A node with --warm-from deletes every key that it is sent from the old pool, which is the way back
+ * if the migration fails. An import from that pool would then delete its copies too. */
+static void
+refuse_if_warming(void *fleet, unsigned node)
+{
+	const struct fleet *f = fleet;
+	const struct address address = fleet_address(f, node);
+	const struct slice name = fleet_name(f, node);
+	const char *why;
+
+	if (client_group_at(f->o, &address, "warm", "servers", &why) != NULL)
+		die(STATUS_REFUSED,
+		    "%.*s runs with --warm-from, and would delete every loaded key from the old "
+		    "pool. Nothing was loaded; restart the target without that option first",
+		    (int)name.len, name.ptr);
+}
+
+struct writer *
+writer_new(const struct options *o)
+{
+	struct writer *w = allocated(calloc(1, sizeof(*w)));
+
+	fleet_init(&w->fleet, o);
+	in_parallel(fleet_count(&w->fleet), refuse_if_warming, &w->fleet);
+	(void)pthread_mutex_init(&w->lock, NULL);
+	return w;
+}
+
+void
+writer_free(struct writer **w)
+{
+	(void)pthread_mutex_destroy(&(*w)->lock);
+	fleet_fini(&(*w)->fleet);
+	free(*w);
+	*w = NULL;
+}
+
+struct writer_counts
+writer_counts(struct writer *w)
+{
+	struct writer_counts counts;
+
+	(void)pthread_mutex_lock(&w->lock);
+	counts = w->counts;
+	(void)pthread_mutex_unlock(&w->lock);
+	return counts;
+}

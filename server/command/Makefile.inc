@@ -1,0 +1,13 @@
+noinst_LIBRARIES += server/command/libcommand.a
+server_command_libcommand_a_SOURCES = \
+	server/command/authorize.c server/command/authorize.h \
+	server/command/await.c server/command/await.h \
+	server/command/command.c server/command/command.h \
+	server/command/flush.c server/command/flush.h \
+	server/command/gate.c server/command/gate.h \
+	server/command/hold.c server/command/hold.h \
+	server/command/keys.c server/command/keys.h \
+	server/command/outcome.c server/command/outcome.h \
+	server/command/routes.h \
+	server/command/tbl/outcomes.h
+EXTRA_DIST += server/command/README.md

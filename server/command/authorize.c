@@ -1,0 +1,151 @@
+/* server/command/authorize.c: see authorize.h. */
+#include "server/command/authorize.h"
+
+#include "base/printable.h"
+#include "server/command/command.h"
+#include "server/command/outcome.h"
+#include "server/core/logins.h"
+#include "server/core/protocol.h"
+
+/* Returns what `stats` needs with LINE behind it. */
+static unsigned
+groups_of_stats(struct slice line)
+{
+	static const struct {
+		const char *word, *next; /* NULL: any */
+		unsigned groups;
+	} rows[] = {
+	    {"cachedump", NULL, USER_DUMP},
+	    {"bigkeys", NULL, USER_DUMP},
+	    {"hotkeys", NULL, USER_DUMP},
+	    {"misses", NULL, USER_DUMP},
+	    {"slow", NULL, USER_DUMP},
+	    {"activity", NULL, USER_DUMP},
+	    {"detail", "dump", USER_DUMP},
+	    {"detail", NULL, USER_ADMINISTER},
+	    {"reset", NULL, USER_ADMINISTER},
+	    {"sizes_enable", NULL, USER_ADMINISTER},
+	    {"sizes_disable", NULL, USER_ADMINISTER},
+	};
+	struct slice word, next;
+
+	(void)proto_token_next(&line, &word);
+	(void)proto_token_next(&line, &next);
+	for (size_t i = 0; i < sizeof(rows) / sizeof(rows[0]); i++)
+		if (slice_is(word, rows[i].word) &&
+		    (rows[i].next == NULL || slice_is(next, rows[i].next)))
+			return rows[i].groups;
+	return 0;
+}
+
+unsigned
+command_groups(const struct command *cmd)
+{
+	const unsigned needs = command_rows[cmd->op].permission;
+
+	if (needs == NEEDS_BY_GROUP)
+		return groups_of_stats(cmd->rest);
+	return needs == NEEDS_READ_WRITE && command_only_reads(cmd) ? NEEDS_READ : needs;
+}
+
+bool
+command_is_flush(const struct command *cmd)
+{
+	return command_rows[cmd->op].permission == NEEDS_FLUSH;
+}
+
+void
+authorize_note_refusal(const struct conn *c, const char *name, struct slice key)
+{
+	if (key.len == 0 || !conn_audit_key(c, name, key, true))
+		conn_audit(c, LOG_LEVEL_WARN, "%s%s%.*s refused", name, key.len > 0 ? " " : "",
+		    (int)key.len, key.ptr);
+}
+
+/* Replies that the client may not run the command, and audits the attempt. KEY may be empty. */
+static void
+refuse(struct conn *c, struct reply_to to, struct slice key)
+{
+	outcome_reply(c, to, (struct outcome){.kind = OUTCOME_NOT_PERMITTED});
+	authorize_note_refusal(c, command_infos[to.op].name, key);
+}
+
+/* The log always shows who has stopped the server. */
+static enum log_level
+admin_level(const struct server *server, const struct command *cmd)
+{
+	return cmd->op == OP_SHUTDOWN ? LOG_LEVEL_NOTICE : audit_level(server);
+}
+
+/* What the user's key prefixes must cover: the first key, or the prefix of a flush. */
+static struct slice
+scope_of(const struct command *cmd)
+{
+	const bool has_key = (command_infos[cmd->op].flags & (CMD_KEY | CMD_KEYS)) != 0;
+
+	return has_key || cmd->op == OP_FLUSH_PREFIX ? cmd->key : SLICE_LITERAL("");
+}
+
+void
+authorize_note_admin(
+    const struct conn *c, enum log_level level, const char *name, struct slice prefix)
+{
+	char text[PRINTABLE_MAX(PROTO_PREFIX_MAX)];
+
+	prefix.len = prefix.len < PROTO_PREFIX_MAX ? prefix.len : PROTO_PREFIX_MAX;
+	prefix = printable_write(text, prefix);
+	conn_audit(
+	    c, level, "%s%s%.*s", name, prefix.len > 0 ? " " : "", (int)prefix.len, prefix.ptr);
+}
+
+bool
+authorize_any(struct conn *c, const struct command *cmd, struct reply_to to)
+{
+	const struct command_info *info = &command_infos[cmd->op];
+	const struct protocol_ops *protocol = protocol_of(c);
+	const bool has_key = (info->flags & (CMD_KEY | CMD_KEYS)) != 0;
+	const struct user *user = conn_user(c);
+
+	if (protocol->log_in != NULL && conn_may_log_in(c) && protocol->log_in(c, cmd))
+		return false;
+	if (info->flags & CMD_UNAUTHENTICATED)
+		return true;
+	if (user == NULL && !c->authenticated) {
+		outcome_reply(c, to, (struct outcome){.kind = OUTCOME_NOT_PERMITTED});
+		conn_close(c, CONN_ERROR);
+		return false;
+	}
+	if (user != NULL &&
+	    (!user_has(user, command_groups(cmd)) ||
+		((has_key || command_is_flush(cmd)) && !user_has_key(user, scope_of(cmd))))) {
+		refuse(c, to, scope_of(cmd));
+		return false;
+	}
+	/* From here on, a command is never taken for a login. */
+	c->authenticated |= user != NULL && has_key && user_is_free(user);
+	if (info->flags & CMD_ADMIN)
+		authorize_note_admin(
+		    c, admin_level(c->worker->server, cmd), info->name, scope_of(cmd));
+	return true;
+}
+
+/* A reload may have removed the user in the middle of the command. */
+bool
+authorize_key(struct conn *c, enum opcode op, struct slice key)
+{
+	const struct user *user = conn_user(c);
+
+	if (user != NULL && user_has_key(user, key))
+		return true;
+	refuse(c, (struct reply_to){.op = (uint16_t)op}, key);
+	return false;
+}
+
+void
+authorize_audit(const struct conn *c, const struct command *cmd)
+{
+	const struct command_info *info = &command_infos[cmd->op];
+
+	if (info->flags & (CMD_KEY | CMD_KEYS))
+		(void)conn_audit_key(c, info->name, cmd->key, false);
+}

@@ -1,0 +1,287 @@
+/* server/command/await.c: see await.h. */
+#include "server/command/await.h"
+
+#include <stdlib.h>
+
+#include "base/assert.h"
+
+/* So many grants are served in a row before the worker turns to its sockets. */
+#define GRANTS_AT_ONCE 256u
+
+/* A client's command that waits for its key. */
+struct conn_wait {
+	struct key_wait wait; /* the first member */
+	struct store_lock lock;
+	struct conn *conn;
+	struct segment *slot; /* empty; its weight makes the connection full */
+	LIST_ENTRY(conn_wait) entry;
+};
+
+/* Tests play workers that have no eventfd, and call await_wake in each turn. */
+static void
+wake(struct worker *w)
+{
+	if (w->wake_fd >= 0)
+		worker_wake(w);
+}
+
+/* ---------------------------------------------------------------- the first claim */
+
+static bool
+all_look_for_locks(const struct server *server)
+{
+	/* Pairs with the addition in look_for_locks: those workers have finished their commands. */
+	return load_acquire(&server->awaiting_workers) >= server->worker_count;
+}
+
+/* The first worker tells the others to follow, and the last one tells them that all have. */
+static void
+look_for_locks(struct worker *w)
+{
+	struct server *server = w->server;
+	const uint32_t count = __atomic_add_fetch(&server->awaiting_workers, 1, __ATOMIC_ACQ_REL);
+
+	w->awaits.on = true;
+	if (count != 1 && count != server->worker_count)
+		return;
+	for (uint32_t i = 0; i < server->worker_count; i++)
+		wake(server->workers[i]);
+}
+
+/* ---------------------------------------------------------------- grants */
+
+/* Any thread. */
+static void
+on_granted(struct store_claim *claim)
+{
+	struct key_wait *wait = (struct key_wait *)claim;
+	struct worker_awaits *a = &wait->worker->awaits;
+	bool asleep;
+
+	lock_take(&a->lock);
+	asleep = TAILQ_EMPTY(&a->grants) && !a->serving;
+	wait->ready = true;
+	TAILQ_INSERT_TAIL(&a->grants, wait, entry);
+	lock_release(&a->lock);
+	if (asleep)
+		wake(wait->worker);
+}
+
+bool
+key_wait_begin(struct worker *w, struct key_wait *wait)
+{
+	ASSERT(worker_is_own(w) && wait->worker == NULL);
+	if (unlikely(!w->awaits.on))
+		look_for_locks(w);
+	wait->worker = w;
+	wait->claim.granted = on_granted;
+	wait->ready = false;
+	wait->early = !all_look_for_locks(w->server);
+	if (likely(!wait->early))
+		return store_claim_begin(w->store, &wait->claim);
+	TAILQ_INSERT_TAIL(&w->awaits.early, wait, entry);
+	return false;
+}
+
+/* After store_claim_end no other thread touches WAIT, so READY can be read without the lock. */
+void
+key_wait_end(struct key_wait *wait)
+{
+	struct worker *w = wait->worker;
+
+	if (w == NULL)
+		return;
+	if (unlikely(wait->early))
+		TAILQ_REMOVE(&w->awaits.early, wait, entry);
+	else
+		store_claim_end(w->store, &wait->claim);
+	if (wait->ready) {
+		lock_take(&w->awaits.lock);
+		TAILQ_REMOVE(&w->awaits.grants, wait, entry);
+		lock_release(&w->awaits.lock);
+	}
+	wait->worker = NULL;
+}
+
+void
+key_wait_yield(struct key_wait *wait)
+{
+	ASSERT(!wait->early && !wait->ready);
+	wait->worker->awaits.yielded = true;
+	on_granted(&wait->claim);
+}
+
+static void
+queue_early(struct worker *w)
+{
+	struct key_wait *wait;
+
+	while ((wait = TAILQ_FIRST(&w->awaits.early)) != NULL) {
+		TAILQ_REMOVE(&w->awaits.early, wait, entry);
+		wait->early = false;
+		if (store_claim_begin(w->store, &wait->claim))
+			on_granted(&wait->claim);
+	}
+}
+
+/* Takes the oldest grant. NULL if there is none, or if the worker has had ENOUGH. */
+static struct key_wait *
+next_grant(struct worker *w, bool enough)
+{
+	struct worker_awaits *a = &w->awaits;
+	struct key_wait *wait;
+
+	lock_take(&a->lock);
+	wait = TAILQ_FIRST(&a->grants);
+	a->serving = wait != NULL && !enough;
+	if (a->serving) {
+		TAILQ_REMOVE(&a->grants, wait, entry);
+		wait->ready = false;
+	}
+	lock_release(&a->lock);
+	if (wait != NULL && enough)
+		wake(w);
+	return enough ? NULL : wait;
+}
+
+void
+await_wake(struct worker *w)
+{
+	struct key_wait *wait;
+
+	ASSERT(worker_is_own(w));
+	if (likely(load_relaxed(&w->server->awaiting_workers) == 0))
+		return;
+	if (!w->awaits.on)
+		look_for_locks(w);
+	if (all_look_for_locks(w->server))
+		queue_early(w);
+	w->awaits.yielded = false;
+	for (unsigned n = 0;
+	     (wait = next_grant(w, n == GRANTS_AT_ONCE || w->awaits.yielded)) != NULL; n++)
+		wait->granted(wait);
+}
+
+/* ---------------------------------------------------------------- commands */
+
+/* The newest wait is the first in the list, and is what callers usually look for. */
+static struct conn_wait *
+wait_of(const struct conn *c)
+{
+	struct conn_wait *cw;
+
+	if (!conn_full(c))
+		return NULL;
+	LIST_FOREACH(cw, &c->worker->awaits.conns, entry)
+		if (cw->conn == c)
+			return cw;
+	return NULL;
+}
+
+static void
+wait_free(struct conn_wait *cw)
+{
+	key_wait_end(&cw->wait);
+	free(cw);
+}
+
+/* The connection holds the key while it runs, and never waits with it. */
+static void
+resume(struct key_wait *wait)
+{
+	struct conn_wait *cw = (struct conn_wait *)wait;
+	struct conn *c = cw->conn;
+	struct worker *w = c->worker;
+
+	LIST_REMOVE(cw, entry);
+	if (!c->out.broken && c->state != CONN_CLOSING) {
+		struct store_claim *outer = store_claim_enter(w->store, &wait->claim);
+
+		outq_slot_close(&c->out, &w->source, cw->slot);
+		w->awaits.resumed = c;
+		c->waiting = false;
+		conn_resume(c);
+		w->awaits.resumed = NULL;
+		store_claim_leave(outer);
+	} else if (!c->out.broken) {
+		outq_slot_close(&c->out, &w->source, cw->slot);
+	}
+	wait_free(cw);
+	worker_queue_turn(w, c);
+}
+
+static void
+wait_for_key(struct conn *c, uint64_t hash)
+{
+	struct worker *w = c->worker;
+	struct segment *slot = outq_slot(&c->out, &w->source, CONN_OUTPUT_LIMIT + 1);
+	struct conn_wait *cw = slot != NULL ? malloc(sizeof(*cw)) : NULL;
+
+	if (cw == NULL) {
+		c->out.broken = true;
+		return;
+	}
+	outq_slot_flush_now(slot);
+	*cw = (struct conn_wait){
+	    .wait = {.claim = {.locks = &cw->lock, .count = 1}, .granted = resume},
+	    .lock.note.hash = hash,
+	    .conn = c,
+	    .slot = slot,
+	};
+	LIST_INSERT_HEAD(&w->awaits.conns, cw, entry);
+	counter_add(w, lock_waits, 1);
+	if (key_wait_begin(w, &cw->wait))
+		on_granted(&cw->wait.claim);
+}
+
+bool
+await_admit(struct conn *c, const struct store_key *key)
+{
+	struct worker *w = c->worker;
+
+	w->awaits.resumed = NULL;
+	if (likely(store_admit(w->store, key)))
+		return true;
+	if (c->inner) {
+		(void)outq_slot(&c->out, &w->source, CONN_OUTPUT_LIMIT + 1);
+		c->not_owner = true;
+		w->awaits.barred = c;
+		w->awaits.barred_hash = key->hash;
+	} else if (wait_of(c) == NULL) {
+		wait_for_key(c, key->hash);
+	}
+	return false;
+}
+
+bool
+command_waits(const struct conn *c)
+{
+	return c->inner ? c->not_owner && c->worker->awaits.barred == c : wait_of(c) != NULL;
+}
+
+bool
+await_take_barred(struct conn *v, uint64_t *hash)
+{
+	ASSERT(v->inner);
+	if (!command_waits(v))
+		return false;
+	*hash = v->worker->awaits.barred_hash;
+	v->worker->awaits.barred = NULL;
+	v->not_owner = false;
+	outq_clear(&v->out, &v->worker->source);
+	return true;
+}
+
+/* The output of C may have been cleared, so it need not be full. */
+void
+await_conn_closed(struct conn *c)
+{
+	struct conn_wait *cw;
+
+	LIST_FOREACH(cw, &c->worker->awaits.conns, entry)
+		if (cw->conn == c) {
+			LIST_REMOVE(cw, entry);
+			wait_free(cw);
+			return;
+		}
+}

@@ -1,0 +1,80 @@
+/* server/command/await.h: waiting for locked keys (slab/keylock.h) without blocking the worker.
+ *
+ * A command whose key is locked is not executed. It stays in its connection's input, and a claim
+ * takes its place in the key's queue. When the claim is granted, the connection runs again. So
+ * commands and transactions get a key in the order in which they have asked for it.
+ *
+ * Until the first claim of the process, commands do not look for locks. That claim waits until
+ * every worker has begun to look.
+ *
+ * The worker that owns the connection or the wait calls all functions.
+ */
+#ifndef SERVER_COMMAND_AWAIT_H
+#define SERVER_COMMAND_AWAIT_H
+
+#include <stdbool.h>
+#include <stdint.h>
+#include <sys/queue.h>
+
+#include "server/core/worker.h"
+#include "slab/keylock.h"
+
+/* ---------------------------------------------------------------- claims of a worker */
+
+struct key_wait {
+	struct store_claim claim; /* the caller sets LOCKS and COUNT */
+
+	/* Called on the worker, between commands. It may end the wait and free it. */
+	void (*granted)(struct key_wait *wait);
+
+	/* await.c's own. */
+	struct worker *worker; /* NULL: it has not begun, or has ended */
+	TAILQ_ENTRY(key_wait) entry;
+	bool early; /* not queued yet, because some workers do not look for locks */
+	bool ready; /* in the worker's list of grants */
+};
+
+/* Queues WAIT for its keys. True if it has them at once; otherwise GRANTED is called later. */
+bool key_wait_begin(struct worker *w, struct key_wait *wait);
+
+/* Releases the keys of WAIT, or gives up waiting. Harmless for a zeroed or ended wait. */
+void key_wait_end(struct key_wait *wait);
+
+/* WAIT keeps its keys, and GRANTED is called again after the worker has served its sockets. */
+void key_wait_yield(struct key_wait *wait);
+
+/* W was woken: calls GRANTED for the waits that have got their keys. */
+void await_wake(struct worker *w);
+
+/* ---------------------------------------------------------------- commands */
+
+/* Whether commands of W must be admitted to their keys. */
+static inline bool
+await_is_on(const struct worker *w)
+{
+	return unlikely(w->awaits.on);
+}
+
+/* store_admit for a command of C. If KEY is locked, C's output counts as full (conn_full) until the
+ * command can be run again. An inner connection has no claim: it also gets not_owner, and whoever owns
+ * it calls await_take_barred. */
+bool await_admit(struct conn *c, const struct store_key *key);
+
+/* Whether the last command of C has met a lock, so that it has to stay in the input. */
+bool command_waits(const struct conn *c);
+
+/* Whether the command that C is about to run has been audited before it had to wait. */
+static inline bool
+command_has_waited(const struct conn *c)
+{
+	return c->worker->awaits.resumed == c;
+}
+
+/* Whether the inner connection V has met a lock. If so, stores the key's hash, and empties the
+ * output of V. The command is still in its input. */
+bool await_take_barred(struct conn *v, uint64_t *hash);
+
+/* C, a client's connection, is about to be freed. */
+void await_conn_closed(struct conn *c);
+
+#endif

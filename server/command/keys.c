@@ -1,0 +1,44 @@
+/* server/command/keys.c: see keys.h. */
+#include "server/command/keys.h"
+
+#include "server/command/await.h"
+#include "server/command/command.h"
+
+/* False if KEY is locked. */
+static __attribute__((noinline)) bool
+run_key(struct conn *c, struct store_key *key, const struct key_plan *plan)
+{
+	struct command cmd; /* large, so only the fields of CMD_KEYS are set */
+
+	cmd.op = plan->op;
+	cmd.noreply = false;
+	cmd.exptime = plan->exptime;
+	cmd.key = slice_of(key->data, key->len);
+	cmd.binary = (struct binary_request){0};
+	return command_run_here(
+		   c, &(struct command_call){.cmd = &cmd, .key = key, .more_keys = !plan->ends}) ||
+	    !command_waits(c);
+}
+
+bool
+command_key_here(struct conn *c, struct store_key *key, const struct key_plan *plan)
+{
+	return (plan->runs != NULL && likely(plan->runs->read_one(c, plan->form, key))) ||
+	    run_key(c, key, plan);
+}
+
+unsigned
+command_keys(struct conn *c, struct store_key *keys, unsigned n, const struct key_plan *plan)
+{
+	unsigned i = 0;
+
+	if (n == 0)
+		return 0;
+	if (unlikely(c->worker->cluster != NULL))
+		return command_routes(c->worker)->split(c, keys, n, plan);
+	if (plan->runs != NULL)
+		i = plan->runs->reads(c, plan->form, keys, n);
+	while (i < n && !conn_full(c) && run_key(c, &keys[i], plan))
+		i++;
+	return i;
+}

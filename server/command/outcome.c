@@ -1,0 +1,43 @@
+/* server/command/outcome.c: see outcome.h. */
+#include "server/command/outcome.h"
+
+#include <stdio.h>
+
+#include "base/assert.h"
+#include "server/core/protocol.h"
+
+static const struct {
+	bool of_peer;
+	const char *text;
+} outcomes[] = {
+#define OUTCOME(symbol, of_peer, text) [OUTCOME_##symbol] = {of_peer, text},
+#include "server/command/tbl/outcomes.h"
+#undef OUTCOME
+};
+
+struct slice
+outcome_text(const struct outcome *outcome, char text[OUTCOME_TEXT_MAX])
+{
+	ASSERT(outcome->kind < sizeof(outcomes) / sizeof(outcomes[0]));
+	if (outcome->kind == OUTCOME_REFUSED)
+		return slice_of(outcome->why.ptr,
+		    outcome->why.len < OUTCOME_TEXT_MAX ? outcome->why.len : OUTCOME_TEXT_MAX);
+	if (!outcomes[outcome->kind].of_peer)
+		return slice_of_string(outcomes[outcome->kind].text);
+	if (outcome->peer.len == 0)
+		return slice_of_string(outcomes[OUTCOME_NO_NODE].text);
+	(void)snprintf(text, OUTCOME_TEXT_MAX, "peer %.*s %s", (int)outcome->peer.len,
+	    outcome->peer.ptr, outcomes[outcome->kind].text);
+	return slice_of_string(text);
+}
+
+void
+outcome_reply(struct conn *c, struct reply_to to, struct outcome outcome)
+{
+	char reply[OUTCOME_REPLY_MAX];
+	const char *end = protocol_of(c)->write_outcome(reply, &to, &outcome);
+
+	if (end > reply)
+		outq_append_slice(
+		    &c->out, &c->worker->source, slice_of(reply, (size_t)(end - reply)));
+}

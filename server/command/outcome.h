@@ -1,0 +1,39 @@
+/* server/command/outcome.h: replies that shared code decides on, in no particular protocol.
+ *
+ * The code that refuses, forwards or delays a command ends it with an outcome. Only the client's
+ * protocol turns the outcome into bytes (protocol_ops.write_outcome).
+ */
+#ifndef SERVER_COMMAND_OUTCOME_H
+#define SERVER_COMMAND_OUTCOME_H
+
+#include <stdint.h>
+
+#include "base/slice.h"
+#include "proto/command.h"
+
+struct conn;
+
+enum outcome_kind {
+#define OUTCOME(symbol, ...) OUTCOME_##symbol,
+#include "server/command/tbl/outcomes.h"
+#undef OUTCOME
+};
+
+struct outcome {
+	enum outcome_kind kind;
+	struct slice peer; /* OUTCOME_PEER_...: the node's name; empty if the key has no node */
+	struct slice why;  /* OUTCOME_REFUSED: the message */
+	unsigned replicas; /* OUTCOME_REPLICAS: how many have the connection's writes */
+};
+
+/* A longer message is cut. */
+#define OUTCOME_TEXT_MAX  256u
+#define OUTCOME_REPLY_MAX (OUTCOME_TEXT_MAX + 64u)
+
+/* Returns the error message of OUTCOME, which lies in TEXT. */
+struct slice outcome_text(const struct outcome *outcome, char text[OUTCOME_TEXT_MAX]);
+
+/* Appends the reply for OUTCOME to C's output. */
+void outcome_reply(struct conn *c, struct reply_to to, struct outcome outcome);
+
+#endif

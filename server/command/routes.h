@@ -1,0 +1,100 @@
+/* server/command/routes.h: what a command needs from a cluster, where its key's primary executes
+ * it. server/forward fills in the table; a standalone server has none.
+ *
+ * The worker that owns C calls all functions. Replies reach C's output in the order of the calls.
+ */
+#ifndef SERVER_COMMAND_ROUTES_H
+#define SERVER_COMMAND_ROUTES_H
+
+#include <stdbool.h>
+
+#include "base/slice.h"
+#include "proto/command.h"
+#include "server/core/worker.h"
+
+struct command_call;
+struct key_plan;
+struct key_share;
+
+/* In place of a node's number: this node. */
+enum { ROUTE_LOCAL = -1 };
+
+struct forward_how {
+	struct reply_to reply_to;
+	bool reads; /* the command changes nothing */
+};
+
+/* A share is the set of keys whose primary this node was at one moment. A backup reads it. */
+struct share_ops {
+	/* Returns the present share, or NULL if memory is out. Writes the digest of the topology that
+	 * defines the share, and this node's id. */
+	struct key_share *(*take)(struct worker *w, uint64_t *digest, uint64_t *node_id);
+	void (*free)(struct key_share **share);
+
+	/* Whether this node may answer for all keys of SHARE in this turn. */
+	bool (*is_intact)(struct worker *w, struct key_share *share);
+
+	/* Whether KEY is in SHARE, which is intact, and its item may be read. For store visitors. */
+	bool (*has)(const struct worker *w, const struct key_share *share,
+	    const struct store_key *key, const struct store_view *view);
+};
+
+struct command_routes {
+	/* The primary of KEY. With READS also ROUTE_LOCAL if --read-replicas lets this node answer. */
+	int (*primary)(struct worker *w, const struct store_key *key, bool reads);
+
+	/* The node that answers a read of KEY, given that PRIMARY is another node. */
+	int (*reader)(struct conn *c, struct store_key *key, int primary);
+
+	/* Whether an item without the mark STORE_COPY shows that this node is its primary. */
+	bool (*is_marked)(const struct worker *w);
+
+	/* Has NODE execute a whole command. */
+	void (*forward)(struct conn *c, struct slice key, unsigned node, struct slice bytes,
+	    const struct forward_how *how);
+
+	/* The same for CMD, whose value is the next input of C. HEAD is CMD without the value. */
+	void (*forward_value)(
+	    struct conn *c, const struct command *cmd, unsigned node, struct slice head);
+
+	/* command_unlink for a key of NODE. */
+	void (*forward_unlink)(
+	    struct conn *c, const struct command *cmd, const struct store_key *key, unsigned node);
+
+	/* command_keys in a cluster, for 1 to WORKER_BATCH keys. It answers at least one, unless the first
+	 * is locked. */
+	unsigned (*split)(
+	    struct conn *c, struct store_key *keys, unsigned n, const struct key_plan *plan);
+
+	/* Whether a write of KEY would reach too few replicas. */
+	bool (*lacks_replicas)(struct worker *w, const struct store_key *key);
+
+	/* The running command was refused and has no reply to say so: its writer's next `wait` fails. */
+	void (*refused_silently)(struct worker *w);
+
+	/* Calls command_execute, and delays the reply until the write is on REPLICAS replicas, or on
+	 * --sync-replicas if that is more. */
+	void (*execute_replicated)(
+	    struct conn *c, const struct command_call *call, unsigned replicas);
+
+	const struct share_ops *share;
+};
+
+/* The routes of W, which must have a cluster. */
+static inline const struct command_routes *
+command_routes(const struct worker *w)
+{
+	return w->server->cluster_hooks->routes;
+}
+
+/* The node that executes a command of C for KEY, in a cluster. With READS it changes nothing. */
+static ALWAYS_INLINE int
+command_route(struct conn *c, struct store_key *key, bool reads)
+{
+	const struct command_routes *routes = command_routes(c->worker);
+	const int primary = routes->primary(c->worker, key, reads);
+
+	return likely(primary == ROUTE_LOCAL) || !reads ? primary : routes->reader(c, key, primary);
+}
+
+#endif

@@ -1,0 +1,39 @@
+/* server/core/compat.h: may a command use what release 0.2.0 does not know? That is Redis data,
+ * prefix marks, and the frames of FRAME_VERSION_REDIS. server/membership/compat.h has the rules.
+ */
+#ifndef SERVER_CORE_COMPAT_H
+#define SERVER_CORE_COMPAT_H
+
+#include <stdbool.h>
+
+#include "base/atomics.h"
+#include "cluster/compat_state.h"
+#include "server/core/server.h"
+#include "server/core/worker.h"
+
+#define COMPAT_WHY_MAX 320u
+
+enum compat_use {
+	COMPAT_READS,  /* it needs new frames, and leaves nothing behind */
+	COMPAT_WRITES, /* it may leave an item or a mark that 0.2.0 cannot hold */
+};
+
+/* Whether compat_permits would return true, whatever the use. True on a standalone server. */
+static inline bool
+compat_is_settled(const struct server *server)
+{
+	return compat_phase(load_relaxed(&server->compat)) == COMPAT_MARKED;
+}
+
+/* Returns whether every member can take such a command. If not, WHY, which has COMPAT_WHY_MAX
+ * bytes, gets a sentence for the client that names the node. With COMPAT_WRITES, a result of true
+ * also marks the cluster, which keeps old nodes out from now on; nothing has to be waited for.
+ * Call it on the client's node, and again on the node that executes a forwarded write. */
+static inline bool
+compat_permits(struct worker *w, enum compat_use use, char *why)
+{
+	return likely(compat_is_settled(w->server)) ||
+	    w->server->cluster_hooks->permits(w, use == COMPAT_WRITES, why);
+}
+
+#endif

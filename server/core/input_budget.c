@@ -1,0 +1,145 @@
+/* server/core/input_budget.c: see input_budget.h.
+ *
+ * No wake-up is lost: a worker sets input_starved and then reads input_held, and whoever frees memory
+ * lowers input_held and then reads input_starved. All four are sequentially consistent, so at least
+ * one of the two sees the other's write.
+ */
+#include "server/core/input_budget.h"
+
+#include <assert.h>
+
+#include "server/core/logins.h"
+#include "server/core/protocol.h"
+#include "server/core/worker.h"
+
+static_assert(INPUT_AHEAD_STRANGER_MAX - WORKER_RECEIVE >= POOL_LARGEST,
+    "a connection at its limit has a large buffer");
+
+static void
+wake_starved(const struct server *server)
+{
+	for (uint32_t i = 0; i < server->worker_count; i++) {
+		struct worker *w = server->workers[i];
+
+		if (__atomic_load_n(&w->input_starved, __ATOMIC_SEQ_CST) && w->wake_fd >= 0)
+			worker_wake(w);
+	}
+}
+
+/* An inner connection's buffer is limited by the node that forwards to it. */
+void
+input_budget_resize(struct conn *c, size_t capacity)
+{
+	struct server *server = c->worker->server;
+	const size_t before = c->input_counted ? c->in.capacity : 0;
+
+	c->input_counted = capacity > POOL_LARGEST && !c->inner;
+	if (!c->input_counted)
+		capacity = 0;
+	if (capacity == before)
+		return;
+	(void)__atomic_add_fetch(&server->input_held, capacity - before, __ATOMIC_SEQ_CST);
+	if (capacity < before && !load_relaxed(&c->worker->stopping))
+		wake_starved(server);
+}
+
+bool
+input_budget_has_room(const struct server *server)
+{
+	const size_t held = __atomic_load_n(&server->input_held, __ATOMIC_SEQ_CST);
+
+	return held < INPUT_BUDGET_MIN || held < store_limit(server->store) / 4;
+}
+
+bool
+input_budget_is_at_limit(const struct conn *c)
+{
+	const size_t most = conn_is_stranger(c) ? INPUT_AHEAD_STRANGER_MAX : INPUT_AHEAD_MAX;
+
+	return c->in.len - c->in.at + WORKER_RECEIVE > most;
+}
+
+/* Bytes that fit into a large buffer need no more memory. */
+bool
+input_budget_reads_ahead(const struct conn *c)
+{
+	struct worker *w = c->worker;
+
+	if (c->inner || !outq_sendable(&c->out) || input_budget_is_at_limit(c))
+		return false;
+	if (c->in.capacity - c->in.len >= WORKER_RECEIVE || input_budget_has_room(w->server))
+		return true;
+	__atomic_store_n(&w->input_starved, true, __ATOMIC_SEQ_CST);
+	return input_budget_has_room(w->server);
+}
+
+void
+input_budget_linger(struct conn *c)
+{
+	ASSERT(c->state == CONN_CLOSING && c->session != NULL);
+	c->lingers = INPUT_STALL_SECONDS;
+	store_relaxed(&c->worker->input_lingers, true);
+}
+
+/* A client that never stops writing must learn that its commands are dropped, so its connection is
+ * reset in the end. */
+static void
+check_lingering(struct conn *c)
+{
+	if (c->worker->now > c->last_active + 1)
+		c->lingers = 0;
+	else if (--c->lingers == 0)
+		c->out.broken = true;
+	else
+		store_relaxed(&c->worker->input_lingers, true);
+	worker_queue_turn(c->worker, c);
+}
+
+static void
+check_stalls(struct worker *w)
+{
+	struct conn *c;
+
+	store_relaxed(&w->input_due, false);
+	store_relaxed(&w->input_lingers, false);
+	TAILQ_FOREACH(c, &w->conns, all) {
+		if (c->session != NULL && c->lingers > 0)
+			check_lingering(c);
+		else if (c->session != NULL && c->input_counted)
+			protocol_of(c)->check_stall(c);
+	}
+}
+
+void
+input_budget_wake(struct worker *w)
+{
+	struct conn *c;
+
+	if (unlikely(load_relaxed(&w->input_due)))
+		check_stalls(w);
+	if (likely(!load_relaxed(&w->input_starved)) || !input_budget_has_room(w->server))
+		return;
+	store_relaxed(&w->input_starved, false);
+	TAILQ_FOREACH(c, &w->conns, all)
+		if (c->session != NULL && conn_full(c))
+			worker_queue_turn(w, c);
+}
+
+static void
+request_check(void *context UNUSED, struct worker *w)
+{
+	if (load_relaxed(&w->server->input_held) == 0 && !load_relaxed(&w->input_lingers))
+		return;
+	store_relaxed(&w->input_due, true);
+	if (w->wake_fd >= 0)
+		worker_wake(w);
+}
+
+void
+input_budget_second(const struct server *server)
+{
+	uint32_t number = 0;
+
+	while (latency_with_worker(server->latency, number, request_check, NULL))
+		number++;
+}

@@ -1,0 +1,86 @@
+/* server/core/logins_audit.c: what follows from a connection's user: audit lines and the right to
+ * refill. See logins.h. */
+#include "auth/audit.h"
+#include "auth/audited_keys.h"
+#include "base/assert.h"
+#include "base/key_name.h"
+#include "server/core/listen.h"
+#include "server/core/logins.h"
+#include "server/core/worker.h"
+
+/* The origin of inner connections that execute the commands of ringctl. */
+static const struct listener operators = {.fd = -1};
+
+/* Whether C carries a request of server/http, which checks and audits its clients itself. */
+static bool
+is_http(const struct conn *c)
+{
+	return c->from != NULL && c->from != &operators && c->from->fd < 0;
+}
+
+void
+conn_audit_as_operator(struct conn *c)
+{
+	ASSERT(c->inner);
+	c->from = &operators;
+}
+
+bool
+conn_may_log_in(const struct conn *c)
+{
+	const struct user *user = conn_user(c);
+
+	return !c->authenticated && (user == NULL || slice_is(user->name, USER_ANYBODY));
+}
+
+bool
+conn_may_refill(const struct conn *c)
+{
+	const struct user *user = conn_user(c);
+
+	return !is_http(c) && (user == NULL || user_has(user, USER_WRITE));
+}
+
+enum log_level
+audit_level(const struct server *server)
+{
+	return server->auth_required || server->audited != NULL ? LOG_LEVEL_NOTICE : LOG_LEVEL_INFO;
+}
+
+static struct slice
+user_name(const struct conn *c)
+{
+	const struct user *user = conn_user(c);
+
+	if (c->from == &operators)
+		return SLICE_LITERAL("(operator)");
+	return user != NULL ? user->name : SLICE_LITERAL("");
+}
+
+void
+conn_audit(const struct conn *c, enum log_level level, const char *format, ...)
+{
+	char from[ENDPOINT_TEXT_MAX];
+	va_list arguments;
+
+	if (is_http(c))
+		return;
+	endpoint_text(&c->endpoint, from);
+	va_start(arguments, format);
+	audit_va(level, user_name(c), from, format, arguments);
+	va_end(arguments);
+}
+
+bool
+conn_audit_key(const struct conn *c, const char *command, struct slice key, bool refused)
+{
+	struct audited_keys *audited = c->worker->server->audited;
+	char from[ENDPOINT_TEXT_MAX];
+
+	if ((c->inner && c->from != &operators) || is_http(c) ||
+	    !audited_keys_match(audited, key_name_parse(key).head))
+		return false;
+	endpoint_text(&c->endpoint, from);
+	audited_keys_log(audited, &(struct key_access){user_name(c), from, command, key, refused});
+	return true;
+}

@@ -1,0 +1,238 @@
+/* server/core/logins_conn.c: the user of a connection, and how it logs in. See logins.h. */
+#include "auth/audit.h"
+#include "auth/auth_sasl.h"
+#include "base/assert.h"
+#include "server/core/logins_impl.h"
+#include "server/core/protocol.h"
+#include "server/core/worker.h"
+
+/* Whether C has a place for its user: connections within the process and links have none, or need none. */
+static bool
+has_place(const struct conn *c)
+{
+	return c->worker->users != NULL && !c->inner && !c->linked &&
+	    (c->from == NULL || !c->from->trusted);
+}
+
+const struct user *
+conn_user(const struct conn *c)
+{
+	return has_place(c) || c->inner ? conn_front(c)->user : NULL;
+}
+
+bool
+conn_is_stranger(const struct conn *c)
+{
+	return !c->authenticated && conn_user(c) == NULL;
+}
+
+/* Clients that have not logged in are asked with their first command whether they want to, even where they may do all. */
+static void
+set_user(struct conn *c, const struct user *user)
+{
+	conn_front(c)->user = user;
+	c->authenticated =
+	    user != NULL && user_is_free(user) && !slice_is(user->name, USER_ANYBODY);
+}
+
+bool
+conn_set_user(struct conn *c, struct slice name)
+{
+	const struct users *users = &c->worker->users->users;
+	const struct user *user = name.len > 0 ? users_find(users, name) : NULL;
+
+	ASSERT(has_place(c));
+	set_user(c, user != NULL ? user : users_anybody(users));
+	return user != NULL;
+}
+
+/* C follows the list USERS. A client that is not in it any more is hung up on, and so is one that watches others and may not. */
+static void
+follow(struct conn *c, const struct users *users)
+{
+	const struct user *old = conn_front(c)->user, *user;
+
+	if (old == NULL) {
+		set_user(c, users_anybody(users));
+		return;
+	}
+	user = users_find(users, old->name);
+	if ((user == NULL && !slice_is(old->name, USER_ANYBODY)) ||
+	    (user_has(old, USER_WATCH) && (user == NULL || !user_has(user, USER_WATCH)))) {
+		conn_close(c, CONN_NORMAL);
+		worker_queue_turn(c->worker, c);
+	}
+	set_user(c, user);
+}
+
+static void
+follow_list(struct worker *w)
+{
+	const struct user_list *old = w->users;
+	const struct user_list *list = logins_take(w->server->logins);
+	struct conn *c;
+
+	TAILQ_FOREACH(c, &w->conns, all) {
+		if (has_place(c))
+			follow(c, &list->users);
+	}
+	w->users = list;
+	logins_release(w->server->logins, &old);
+}
+
+static void
+wake_conns(struct logins *l, const struct worker *w)
+{
+	struct login *login, *next;
+
+	lock_take(&l->lock);
+	for (login = TAILQ_FIRST(&l->over); login != NULL; login = next) {
+		next = TAILQ_NEXT(login, entry);
+		if (login->conn->worker != w)
+			continue;
+		TAILQ_REMOVE(&l->over, login, entry);
+		login->state = LOGIN_TOLD;
+		(void)sub_relaxed(&l->over_count, 1u);
+		conn_wake(login->conn);
+	}
+	lock_release(&l->lock);
+}
+
+void
+logins_turn(struct worker *w)
+{
+	struct logins *l = w->server->logins;
+
+	ASSERT(worker_is_own(w));
+	if (l == NULL)
+		return;
+	if (load_acquire(&l->list) != w->users)
+		follow_list(w);
+	if (load_relaxed(&l->over_count) > 0)
+		wake_conns(l, w);
+}
+
+/* ---------------------------------------------------------------- logging in */
+
+/* A client that has not logged in sends ordinary sets too, and their values are read as "NAME
+ * PASSWORD". People also swap the two. So the log gets a NAME only if such a user EXISTS. */
+static void
+note_failure(struct conn *c, struct slice name, bool exists)
+{
+	char from[ENDPOINT_TEXT_MAX];
+
+	counter_add(c->worker, auth_errors, 1);
+	endpoint_text(&c->endpoint, from);
+	audit_failed_login(from, exists ? name : SLICE_LITERAL(""));
+}
+
+/* Applies the result of a login with --users. Returns RIGHT. */
+static bool
+conclude(struct conn *c, struct slice name, bool right)
+{
+	if (right)
+		(void)conn_set_user(c, name);
+	else
+		note_failure(c, name, users_find(&c->worker->users->users, name) != NULL);
+	return right;
+}
+
+static enum report_result
+login_more(struct conn *c, struct conn_report *report)
+{
+	struct login *login = (struct login *)(void *)report;
+	const struct slice name = slice_of(login->name, login->name_len);
+	const struct user *user = users_find(&c->worker->users->users, name);
+	bool over;
+
+	lock_take(&login->logins->lock);
+	over = login->state >= LOGIN_OVER;
+	lock_release(&login->logins->lock);
+	if (!over)
+		return REPORT_PAUSE;
+	if (login->given_up)
+		return REPORT_CLOSE;
+	/* The list may have changed since the password was hashed. */
+	login->reply(c, login->request,
+	    conclude(c, name, login->right && user != NULL && slice_is(user->hash, login->hash)));
+	return REPORT_DONE;
+}
+
+static void
+login_free(struct conn_report *report)
+{
+	struct login *login = (struct login *)(void *)report;
+
+	(void)login_end(&login);
+}
+
+/* Applies a login with -Y or -S. Returns whether PASSWORD is right. */
+static bool
+log_in_at_once(struct logins *l, struct conn *c, struct slice name, struct slice password)
+{
+	enum password_match match;
+
+	if (l->source == LOGINS_PWDB)
+		logins_follow_file(l);
+	lock_take(&l->lock);
+	if (l->source == LOGINS_LIBSASL)
+		match = auth_sasl_check(name, password) ? PASSWORD_RIGHT : PASSWORD_NO_USER;
+	else
+		match = password_file_check(&l->passwords, name, password);
+	lock_release(&l->lock);
+	if (match == PASSWORD_RIGHT)
+		c->authenticated = true;
+	else
+		note_failure(c, name, match == PASSWORD_WRONG);
+	return match == PASSWORD_RIGHT;
+}
+
+void
+conn_log_in(struct conn *c, struct slice name, struct slice password, login_reply *reply,
+    const void *request, size_t size)
+{
+	struct worker *w = c->worker;
+	struct logins *l = w->server->logins;
+	const struct user *user;
+	enum login_answer answer;
+	struct login *login;
+
+	ASSERT(worker_is_own(w) && l != NULL);
+	counter_add(w, auth_cmds, 1);
+	if (!protocol_of(c)->keeps_login)
+		conn_log_out(c);
+	if (l->source != LOGINS_USERS) {
+		reply(c, request, log_in_at_once(l, c, name, password));
+		return;
+	}
+	answer = logins_recall(l, w->users, name, password, &user);
+	if (answer != LOGIN_NEW || (login = login_new(l, w->users, name, password, size)) == NULL) {
+		reply(c, request, conclude(c, name, answer == LOGIN_RIGHT));
+		return;
+	}
+	login->report = (struct conn_report){login_more, login_free};
+	login->conn = c;
+	login->from = c->endpoint;
+	login->reply = reply;
+	memcpy(login->request, request, size);
+	report_begin(c, &login->report);
+	logins_enqueue(l, login);
+}
+
+void
+conn_log_out(struct conn *c)
+{
+	if (c->worker->server->logins == NULL)
+		return;
+	if (c->worker->users != NULL)
+		(void)conn_set_user(c, SLICE_LITERAL(""));
+	c->authenticated = false;
+}
+
+void
+conn_refuse_login(struct conn *c)
+{
+	conn_log_out(c);
+	counter_add(c->worker, auth_cmds, 1);
+	note_failure(c, SLICE_LITERAL(""), false);
+}

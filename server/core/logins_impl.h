@@ -1,0 +1,74 @@
+/* server/core/logins_impl.h: what logins.c and logins_conn.c share. */
+#ifndef SERVER_CORE_LOGINS_IMPL_H
+#define SERVER_CORE_LOGINS_IMPL_H
+
+#include <semaphore.h>
+#include <sys/queue.h>
+
+#include "auth/password.h"
+#include "auth/password_file.h"
+#include "base/file_watch.h"
+#include "base/lock.h"
+#include "server/core/endpoint.h"
+#include "server/core/logins.h"
+#include "server/core/report.h"
+
+enum login_state {
+	LOGIN_QUEUED,    /* in logins.queue */
+	LOGIN_HASHES,    /* the thread has it */
+	LOGIN_ABANDONED, /* the same, and its connection has ended */
+	LOGIN_OVER,      /* in logins.over */
+	LOGIN_TOLD,      /* the worker knows that it is over */
+};
+
+struct login {
+	struct conn_report report;
+	struct logins *logins;
+	TAILQ_ENTRY(login) entry;
+	struct conn *conn; /* NULL: see logins_begin */
+	int wake_fd;
+	struct endpoint from;
+	enum login_state state; /* under the lock */
+	bool exists;            /* there is such a user, and the hash is its own */
+	bool right, given_up;   /* OVER, TOLD */
+	bool waited;            /* QUEUED: a second ago, too; under the lock */
+	unsigned name_len, password_len;
+	char name[USER_TEXT_MAX], password[USER_TEXT_MAX];
+	char hash[PASSWORD_HASH_MAX];
+	login_reply *reply;
+	max_align_t request[];
+};
+
+TAILQ_HEAD(login_queue, login);
+
+struct logins {
+	enum login_source source;
+	const char *path;
+	pthread_t thread;
+	sem_t wanted;                    /* counts what was queued, and the wish to end */
+	bool stopping;                   /* atomic */
+	uint64_t auth_cmds, auth_errors; /* atomic; see logins_add_counters */
+
+	struct lock reload_lock;
+	struct file_watch file GUARDED_BY(reload_lock);
+
+	struct lock lock;
+	struct server *server GUARDED_BY(
+	    lock); /* NULL: it has no workers, or they are about to end */
+	const struct user_list *list GUARDED_BY(lock); /* atomic: workers compare it with theirs */
+	struct password_file passwords GUARDED_BY(lock);
+	struct login_queue queue GUARDED_BY(lock), over GUARDED_BY(lock);
+	uint32_t over_count;                     /* atomic */
+	struct endpoint served GUARDED_BY(lock); /* who was served last */
+	struct login_cache cache;                /* under the lock, but for its key */
+};
+
+/* Returns a login with room for a request of SIZE bytes, or NULL if out of memory. */
+struct login *login_new(struct logins *l, const struct user_list *list, struct slice name,
+    struct slice password, size_t size);
+void logins_enqueue(struct logins *l, struct login *login);
+
+/* Reloads the file if it has changed. */
+void logins_follow_file(struct logins *l);
+
+#endif

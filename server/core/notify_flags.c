@@ -1,0 +1,37 @@
+/* server/core/notify_flags.c: see notify_flags.h. */
+#include "server/core/notify_flags.h"
+
+static const char letters[] = NOTIFY_LETTERS;
+
+bool
+notify_flags_parse(struct slice text, uint32_t *flags)
+{
+	uint32_t found = 0;
+
+	for (size_t i = 0; i < text.len; i++) {
+		const char *letter = memchr(letters, text.ptr[i], sizeof(letters) - 1);
+
+		if (letter == NULL && text.ptr[i] != 'A')
+			return false;
+		found |= letter != NULL ? 1u << (letter - letters) : NOTIFY_CLASS_ALL;
+	}
+	*flags = found;
+	return true;
+}
+
+struct slice
+notify_flags_text(uint32_t flags, char out[NOTIFY_TEXT_MAX])
+{
+	char *p = out;
+
+	if ((flags & NOTIFY_CLASS_ALL) == NOTIFY_CLASS_ALL) {
+		*p++ = 'A';
+		/* Redis does not show "n" beside "A", although "A" does not include it. */
+		flags &= ~(uint32_t)(NOTIFY_CLASS_ALL | NOTIFY_CLASS_NEW);
+	}
+	for (size_t i = 0; i < sizeof(letters) - 1; i++)
+		if (flags & (1u << i))
+			*p++ = letters[i];
+	*p = '\0';
+	return slice_of(out, (size_t)(p - out));
+}

@@ -1,0 +1,111 @@
+/* server/core/protocol.h: the table of functions by which shared code speaks to a client.
+ *
+ * A protocol is one such table and one table of commands (proto/tbl/commands.h). Its front end puts
+ * the table into server->protocols. Code outside the front end and the fast path never asks which
+ * protocol a connection speaks.
+ *
+ * The worker that owns the connection calls all functions.
+ */
+#ifndef SERVER_CORE_PROTOCOL_H
+#define SERVER_CORE_PROTOCOL_H
+
+#include <stdbool.h>
+#include <stddef.h>
+#include <stdint.h>
+
+#include "base/slice.h"
+#include "proto/command.h"
+#include "server/core/worker.h"
+
+struct command_call;
+struct key_plan;
+struct outcome;
+
+/* Executes CMD and writes the reply into C's output. KEY is its key, hashed, if it has one. An
+ * executor never waits and never touches the input; a long reply is a report (report.h). */
+typedef void exec_function(struct conn *c, const struct command *cmd, const struct store_key *key);
+
+enum recognition { RECOGNITION_NO, RECOGNITION_YES, RECOGNITION_UNDECIDED };
+
+struct protocol_ops {
+	/* Whether WINDOW, the first bytes of a connection, is this protocol. Only RESP is asked. */
+	enum recognition (*recognise)(struct slice window);
+
+	/* Parses the first command of WINDOW (proto/command.h), and replies to a parse error. */
+	enum parse_result (*parse)(
+	    struct conn *c, struct slice window, struct command *cmd, struct parse_error *error);
+	void (*reject)(struct conn *c, const struct command *cmd, const struct parse_error *error);
+
+	/* Sets op and key of CMD by HEAD, the beginning of a command (COMMAND_HEAD_MAX), or returns
+	 * false. NULL if PARSE returns PARSE_STREAM for long commands. */
+	bool (*parse_head)(const struct conn *c, struct slice head, struct command *cmd);
+
+	/* Answers the plain requests that INPUT begins with, and takes them off. False if there are
+	 * none. Called while exec_fast_path is true. NULL if server/exec/step.c does it, or nobody. */
+	bool (*fast_path)(struct conn *c, struct slice *input);
+
+	/* The input is HELD bytes of a long command that has at least NEED. May pause C. Returns with how
+	 * many bytes to parse again. May be NULL. */
+	size_t (*incomplete)(struct conn *c, size_t held, size_t need);
+
+	/* command_run, or a function with further checks that ends in command_dispatch. */
+	bool (*run)(struct conn *c, const struct command_call *call);
+
+	/* By enum opcode. STORE replaces the executor if the value has been streamed into PENDING. */
+	exec_function *const *executors;
+	void (*store)(struct conn *c, const struct command *cmd, const struct store_key *key,
+	    struct store_pending *pending);
+
+	/* Writes the reply for OUTCOME at P, which has OUTCOME_REPLY_MAX bytes, and returns its end.
+	 * It writes nothing if the client has asked for no such reply. */
+	char *(*write_outcome)(char *p, const struct reply_to *to, const struct outcome *outcome);
+
+	/* Write the -vv lines for a request, a request that does not parse, and a reply. */
+	void (*log_request)(const struct conn *c, const struct command *cmd, struct slice bytes);
+	void (*log_invalid)(
+	    const struct conn *c, struct slice bytes, const struct parse_error *error);
+	void (*log_reply)(const struct conn *c, struct slice bytes);
+
+	/* If CMD is a login in the guise of another command, handles it and returns true. Called
+	 * while conn_may_log_in. NULL if the protocol has commands for logging in. */
+	bool (*log_in)(struct conn *c, const struct command *cmd);
+
+	/* For CMD_REPLICAS: the number of replicas that CMD wants to wait for. */
+	unsigned (*replicas)(const struct command *cmd);
+
+	/* For CMD_KEYS (server/command/keys.h). PLAN_KEYS lets PLAN use the fast path if it can.
+	 * END_KEYS ends the reply after the last key. IS_KEY_REPLY checks that BYTES, which lie AT
+	 * bytes into a peer's reply of SIZE bytes, belong to KEY. */
+	void (*plan_keys)(const struct conn *c, struct key_plan *plan);
+	void (*end_keys)(struct conn *c);
+	bool (*is_key_reply)(
+	    struct slice key, bool ends, size_t size, size_t at, struct slice bytes);
+
+	/* Executes STEP of a transaction (server/txn/txn.h) on the inner connection C, and replies.
+	 * The keys are locked and have passed the gate. NULL if the protocol has no transactions. */
+	void (*run_step)(struct conn *c, struct slice step);
+
+	/* For protocols with a conn.session. IS_SUBSCRIBED tells whether the client waits for messages,
+	 * and so is never idle. REPORT_ENDED is called after the last piece of a report. */
+	bool (*is_subscribed)(const struct conn *c);
+	void (*report_ended)(struct conn *c);
+
+	/* Called each second while C, which has a session, has a large input buffer: input_budget.h. */
+	void (*check_stall)(struct conn *c);
+
+	/* Frees conn.session. NULL if the protocol has none. */
+	void (*free_session)(struct conn *c);
+
+	uint32_t frame_version; /* the lowest with which a peer can execute its commands */
+	struct slice trailer;   /* the bytes that follow a value */
+	uint8_t latency;        /* enum latency_protocol of forwarded commands */
+	bool keeps_login;       /* a failed login does not end the previous one */
+};
+
+static inline const struct protocol_ops *
+protocol_of(const struct conn *c)
+{
+	return c->worker->server->protocols[c->protocol];
+}
+
+#endif

@@ -1,0 +1,197 @@
+/* server/core/settings_check.c: rejects settings that conflict, and derives the values that depend
+ * on other settings. Runs once, after all options are parsed. See settings.h. */
+#include "cluster/topology.h"
+#include "server/core/notify_flags.h"
+#include "server/core/settings.h"
+#include "server/core/settings_error.h"
+
+static bool
+check_sizes(const struct settings *s, char *error)
+{
+	if (s->item_size_max < 1024)
+		return fail(error, "Item max size cannot be less than 1024 bytes.");
+	if (s->item_size_max > s->memory_limit / 2)
+		return fail(error, "Cannot set item size limit higher than 1/2 of memory max.");
+	if (s->item_size_max > STORE_VALUE_MAX)
+		return fail(error, "Cannot set item size limit higher than a gigabyte.");
+	return true;
+}
+
+static bool
+check_journal(const struct settings *s, char *error)
+{
+	if (s->data_dir == NULL && (s->given[SETTING_sync] || s->given[SETTING_journal]))
+		return fail(
+		    error, "--%s requires --data-dir", s->given[SETTING_sync] ? "sync" : "journal");
+	if (s->data_dir != NULL && s->data_dir[0] == '\0')
+		return fail(error, "--data-dir is empty; omit it to run without a journal");
+	if (s->data_dir != NULL && s->memory_file != NULL)
+		return fail(error,
+		    "--data-dir and -e cannot be used together; the journal also covers a clean restart");
+	if (s->sync == JOURNAL_SYNC_ALWAYS && s->journal == JOURNAL_KEYS)
+		return fail(error,
+		    "--sync=always and --journal=keys cannot be used together: a crash would lose acknowledged values");
+	return true;
+}
+
+static bool
+check_notifications(const struct settings *s, char *error)
+{
+	uint32_t flags;
+
+	if (s->notify_keyspace_events == NULL ||
+	    notify_flags_parse(slice_of_string(s->notify_keyspace_events), &flags))
+		return true;
+	return fail(error,
+	    "--notify-keyspace-events accepts only the letters A%s; for example, Ex reports expired keys",
+	    NOTIFY_LETTERS);
+}
+
+/* -S and -Y each belong to one memcached protocol, and exclude the other. Both cover RESP. */
+static bool
+check_authentication(struct settings *s, char *error)
+{
+	bool chosen = s->given[SETTING_protocol];
+
+	if (s->sasl && s->auth_file != NULL)
+		return fail(error, "-S and -Y cannot be used together");
+	if (s->users != NULL && (s->sasl || s->auth_file != NULL))
+		return fail(error,
+		    "--users cannot be used with -Y or -S; it covers both the text and the binary protocol");
+	if (chosen && s->protocol == BINDING_RESP)
+		return true;
+	if (s->sasl && chosen && s->protocol != BINDING_BINARY)
+		return fail(error, "ERROR: You cannot allow the ASCII protocol while using SASL.");
+	if (s->auth_file != NULL && chosen && s->protocol != BINDING_ASCII)
+		return fail(error,
+		    "ERROR: You cannot allow the BINARY protocol while using ascii authentication "
+		    "tokens.");
+	if (s->sasl)
+		s->protocol = BINDING_BINARY;
+	else if (s->auth_file != NULL)
+		s->protocol = BINDING_ASCII;
+	return true;
+}
+
+/* Whether what is said of an authority outside of the cluster goes together. */
+static bool
+check_authority(const struct settings *s, char *error)
+{
+	static const enum setting_id ids[] = {SETTING_authority_ca, SETTING_authority_cert,
+	    SETTING_authority_key, SETTING_authority_login};
+
+	for (size_t i = 0; s->authority == NULL && i < sizeof(ids) / sizeof(ids[0]); i++)
+		if (s->given[ids[i]])
+			return fail(error, "--%s requires --authority", settings_row(ids[i])->name);
+	if (s->authority_key != NULL && s->authority_cert == NULL)
+		return fail(error, "--authority-key requires --authority-cert");
+	if (s->authority != NULL && s->failover == FAILOVER_OFF)
+		return fail(error,
+		    "--authority and --failover=off cannot be used together: etcd coordinates automatic failover");
+	return true;
+}
+
+static bool
+check_zone(const struct settings *s, char *error)
+{
+	if (s->zone == NULL || s->zone[0] == '\0')
+		return true;
+	if (!topology_is_zone_name(slice_of_string(s->zone)))
+		return fail(error,
+		    "--zone: a zone has at most %u ASCII characters, and no spaces or any of ,=*#~|/:@",
+		    TOPOLOGY_ZONE_MAX);
+	if (s->failover == FAILOVER_OFF)
+		return fail(error,
+		    "--zone requires automatic failover; with --failover=off, list the zones in --peers");
+	return true;
+}
+
+/* Whether what is said of a cluster goes together. */
+static bool
+check_cluster(const struct settings *s, char *error)
+{
+	static const enum setting_id ids[] = {SETTING_node, SETTING_secret, SETTING_cluster_id,
+	    SETTING_ring, SETTING_ring_points, SETTING_hash_tags, SETTING_replicas,
+	    SETTING_read_replicas, SETTING_min_replicas, SETTING_sync_replicas,
+	    SETTING_replication_backlog, SETTING_refill_rate, SETTING_peer_timeout,
+	    SETTING_failover_wait, SETTING_replace_after, SETTING_failover, SETTING_witness,
+	    SETTING_minority, SETTING_authority, SETTING_authority_ca, SETTING_authority_cert,
+	    SETTING_authority_key, SETTING_authority_login, SETTING_zone, SETTING_watch_secret};
+
+	const char *option = s->join != NULL ? "join" : "peers";
+
+	for (size_t i = 0; s->peers == NULL && s->join == NULL && i < sizeof(ids) / sizeof(ids[0]);
+	     i++)
+		if (s->given[ids[i]])
+			return fail(error,
+			    "--%s applies only to a cluster and requires --peers or --join",
+			    settings_row(ids[i])->name);
+	if (s->peers == NULL && s->join == NULL)
+		return true;
+	if (s->peer_tls != PEER_TLS_OFF && s->ssl_ca_cert == NULL && s->peer_ca == NULL)
+		return fail(error,
+		    "--peer-tls requires -o ssl_ca_cert=FILE or --peer-ca=FILE with the CA that signed the nodes' certificates");
+	if (s->peer_tls == PEER_TLS_OFF && (s->peer_ca != NULL || s->peer_names != NULL))
+		return fail(
+		    error, "--peer-%s requires --peer-tls", s->peer_ca != NULL ? "ca" : "names");
+	if (s->secret == NULL && s->peer_tls != PEER_TLS_REQUIRE)
+		return fail(
+		    error, "--%s requires --secret=FILE with the cluster's shared secret", option);
+	if (s->sync_replicas > s->replicas)
+		return fail(error, "--sync-replicas cannot exceed --replicas (%u)", s->replicas);
+	if (s->min_replicas > s->replicas)
+		return fail(error, "--min-replicas cannot exceed --replicas (%u)", s->replicas);
+	if (s->watch_secret && s->secret == NULL)
+		return fail(error, "--watch-secret requires --secret=FILE");
+	return check_zone(s, error) && check_authority(s, error);
+}
+
+static bool
+check_warming(const struct settings *s, char *error)
+{
+	static const enum setting_id ids[] = {
+	    SETTING_warm_hash, SETTING_warm_timeout, SETTING_warm_max_ttl};
+
+	for (size_t i = 0; s->warm_from == NULL && i < sizeof(ids) / sizeof(ids[0]); i++)
+		if (s->given[ids[i]])
+			return fail(error, "--%s requires --warm-from", settings_row(ids[i])->name);
+	if (s->warm_from != NULL && s->read_replicas)
+		return fail(error,
+		    "--warm-from and --read-replicas cannot be used together: only a key's primary fetches from the old pool");
+	return true;
+}
+
+/* The default backlog is an eighth of -m, from 4 MiB up to the default in the table. */
+static void
+scale_backlog(struct settings *s)
+{
+	const uint64_t least = UINT64_C(4) << 20, share = s->memory_limit / 8;
+
+	if ((s->peers != NULL || s->join != NULL) && !s->given[SETTING_replication_backlog] &&
+	    share < s->replication_backlog)
+		s->replication_backlog = share > least ? share : least;
+}
+
+bool
+settings_check(struct settings *s, char *error)
+{
+	char buffer[SETTINGS_ERROR_MAX];
+
+	if (!check_sizes(s, error) || !check_authentication(s, error) || !check_cluster(s, error) ||
+	    !check_journal(s, error))
+		return false;
+	if (!check_warming(s, error) || !check_notifications(s, error))
+		return false;
+	if (s->hot_lru_pct + s->warm_lru_pct > 80)
+		return fail(error, "hot_lru_pct + warm_lru_pct cannot be more than 80%% combined");
+	if (s->temp_lru && !s->lru_maintainer)
+		return fail(error, "temporary_ttl requires lru_maintainer to be enabled");
+	if (!s->evictions && s->given[SETTING_eviction] && s->eviction != STORE_EVICT_NONE)
+		return fail(error, "-M and --eviction=%s cannot be used together",
+		    settings_text(s, SETTING_eviction, buffer));
+	if (!s->evictions)
+		s->eviction = STORE_EVICT_NONE;
+	s->evictions = s->eviction != STORE_EVICT_NONE;
+	scale_backlog(s);
+	return true;
+}

@@ -1,0 +1,91 @@
+/* server/core/user_changes.c: see user_changes.h. */
+#include "server/core/user_changes.h"
+
+#include <stdio.h>
+
+#include "base/log.h"
+
+/* A longer description of a user's rights is cut. */
+#define RIGHTS_MAX 300u
+
+/* The file cannot tell who edited it. Its owner is the closest that the server knows. */
+struct origin {
+	const char *path;
+	unsigned owner;
+};
+
+static void
+append(char text[RIGHTS_MAX], const char *separator, struct slice word)
+{
+	const size_t len = strlen(text);
+
+	(void)snprintf(text + len, RIGHTS_MAX - len, "%s%.*s", len > 0 ? separator : "",
+	    (int)word.len, word.ptr);
+}
+
+/* Writes the permissions and key prefixes of USER, as in "read,write on user: session:". */
+static const char *
+describe_rights(const struct user *user, char text[RIGHTS_MAX])
+{
+	text[0] = '\0';
+	for (unsigned bit = 1; bit < USER_ALL; bit <<= 1)
+		if (user_has(user, bit))
+			append(text, ",", slice_of_string(user_group_name(bit)));
+	append(
+	    text, " ", user->prefix_count > 0 ? SLICE_LITERAL("on") : SLICE_LITERAL("on all keys"));
+	for (unsigned i = 0; i < user->prefix_count; i++)
+		append(text, " ", user->prefixes[i]);
+	return text;
+}
+
+static bool
+have_same_rights(const struct user *a, const struct user *b)
+{
+	if (a->groups != b->groups || a->prefix_count != b->prefix_count)
+		return false;
+	for (unsigned i = 0; i < a->prefix_count; i++)
+		if (!slice_equal(a->prefixes[i], b->prefixes[i]))
+			return false;
+	return true;
+}
+
+static void
+log_change(const struct user *user, const char *change, const struct origin *origin)
+{
+	log_notice("user %.*s %s (users file %s, owned by uid %u)", (int)user->name.len,
+	    user->name.ptr, change, origin->path, origin->owner);
+}
+
+/* BEFORE is NULL if USER is new. */
+static void
+log_user(const struct user *before, const struct user *user, const struct origin *origin)
+{
+	char change[2 * RIGHTS_MAX + 64], old[RIGHTS_MAX], new[RIGHTS_MAX];
+
+	if (before == NULL) {
+		(void)snprintf(
+		    change, sizeof(change), "was added with %s", describe_rights(user, new));
+		log_change(user, change, origin);
+		return;
+	}
+	if (!have_same_rights(before, user)) {
+		(void)snprintf(change, sizeof(change), "has new permissions: %s, instead of %s",
+		    describe_rights(user, new), describe_rights(before, old));
+		log_change(user, change, origin);
+	}
+	if (!slice_equal(before->hash, user->hash))
+		log_change(
+		    user, user->hash.len > 0 ? "has a new password" : "has no password", origin);
+}
+
+void
+user_changes_log(const struct users *before, const struct users *after, const char *path)
+{
+	const struct origin origin = {path, (unsigned)after->file.stat.st_uid};
+
+	for (unsigned i = 0; i < before->count; i++)
+		if (users_find(after, before->list[i].name) == NULL)
+			log_change(&before->list[i], "was removed", &origin);
+	for (unsigned i = 0; i < after->count; i++)
+		log_user(users_find(before, after->list[i].name), &after->list[i], &origin);
+}

@@ -1,0 +1,11 @@
+/* server/core/user_changes.h: logs what a reload of the users file has changed. */
+#ifndef SERVER_CORE_USER_CHANGES_H
+#define SERVER_CORE_USER_CHANGES_H
+
+#include "auth/users.h"
+
+/* Logs a notice for each user that was added, removed or changed between BEFORE and AFTER, which
+ * was read from PATH. Hashes are never logged. Any thread. */
+void user_changes_log(const struct users *before, const struct users *after, const char *path);
+
+#endif

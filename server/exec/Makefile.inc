@@ -1,0 +1,28 @@
+noinst_LIBRARIES += server/exec/libexec.a
+server_exec_libexec_a_SOURCES = \
+	server/exec/admin.c \
+	server/exec/arithmetic.c \
+	server/exec/backup.c \
+	server/exec/batch.c \
+	server/exec/binary.c \
+	server/exec/classic.c \
+	server/exec/count.c server/exec/count.h \
+	server/exec/crawler.c \
+	server/exec/exec.c server/exec/exec.h \
+	server/exec/impl.h \
+	server/exec/login.c \
+	server/exec/meta.c \
+	server/exec/multiget.c \
+	server/exec/read_loop.h \
+	server/exec/rest.c \
+	server/exec/routed.c \
+	server/exec/runs.c \
+	server/exec/stats.c \
+	server/exec/step.c server/exec/step.h \
+	server/exec/storage.c \
+	server/exec/stream.c \
+	server/exec/text.c \
+	server/exec/uploads.c server/exec/uploads.h \
+	server/exec/value.h \
+	server/exec/watch.c server/exec/watch.h
+EXTRA_DIST += server/exec/README.md

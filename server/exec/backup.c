@@ -1,0 +1,170 @@
+/* server/exec/backup.c: the backup command. doc/protocol.md describes the reply.
+ *
+ * The reply is a report: the store is scanned a few buckets at a time, as fast as the client reads.
+ * The scan counts no hit and changes no item. Large values are sent from the store without a copy.
+ */
+#include <stdlib.h>
+
+#include "base/number.h"
+#include "server/command/outcome.h"
+#include "server/command/routes.h"
+#include "server/core/report.h"
+#include "server/exec/impl.h"
+
+#define PIECE_STEPS     64u /* steps of the scan in one piece of the report */
+#define HEARTBEAT_STEPS 16384u
+#define HEAD_MAX        (16 + 5 * (1 + NUMBER_U64_MAX_LEN)) /* a line with five numbers */
+
+struct backup {
+	struct conn_report report;
+	struct conn *conn;
+	struct store_scan scan;
+	const struct share_ops *ops; /* NULL on a standalone server */
+	struct key_share *share;
+	int64_t wall_zero; /* Unix time at which the store's clock was 0 */
+	int64_t epoch_ms;  /* the same in milliseconds */
+};
+
+static char *
+put_number(char *p, uint64_t number)
+{
+	*p++ = ' ';
+	return number_format_u64(p, number);
+}
+
+/* Writes the line of an item, and its key. */
+static char *
+put_head(
+    char *p, const struct backup *b, const struct store_key *key, const struct store_view *view)
+{
+	p = put_number(reply_slice(p, SLICE_LITERAL("ITEM")), key->len);
+	p = put_number(p, view->flags);
+	p = put_number(p, view->exptime == 0 ? 0 : (uint64_t)(b->wall_zero + view->exptime));
+	p = put_number(p, view->size);
+	if (view->marks & STORE_TAGGED)
+		p = reply_slice(p, SLICE_LITERAL(" b"));
+	if (view->ms != 0)
+		p = number_format_u64(reply_slice(p, SLICE_LITERAL(" p")),
+		    (uint64_t)b->epoch_ms + store_view_expiry(view));
+	return reply_slice(reply_line_end(p), slice_of(key->data, key->len));
+}
+
+/* Whether the item was invalidated, or only reserves its key for a client that computes the value.
+ * Restored, either would pass for a valid value. */
+static bool
+is_provisional(const struct store_view *view)
+{
+	return (view->marks & STORE_STALE) || ((view->marks & STORE_WON) && view->size == 0);
+}
+
+static void
+visit(void *context, const struct store_key *key, const struct store_view *view,
+    int slab_class UNUSED)
+{
+	const struct backup *b = context;
+	struct conn *c = b->conn;
+	struct worker *w = c->worker;
+	const bool is_large = view->value == NULL && view->size > 0;
+	const size_t copied = is_large ? 0 : view->size;
+	char *p;
+
+	if (is_provisional(view) || (b->ops != NULL && !b->ops->has(w, b->share, key, view)))
+		return;
+	if ((p = outq_reserve(&c->out, &w->source, HEAD_MAX + key->len + copied + 2)) == NULL)
+		return;
+	p = put_head(p, b, key, view);
+	if (is_large) {
+		outq_commit(&c->out, p);
+		outq_pin(&c->out, &w->source, store_view_pin(view), view->size);
+		exec_reply(c, SLICE_LITERAL("\r\n"));
+	} else {
+		outq_commit(&c->out, reply_line_end(reply_slice(p, slice_of(view->value, copied))));
+	}
+}
+
+static enum report_result
+backup_more(struct conn *c, struct conn_report *report)
+{
+	struct backup *b = (struct backup *)report;
+
+	ASSERT(worker_is_own(c->worker) && c == b->conn);
+	/* A client that keeps reading is not idle. */
+	store_relaxed(&c->last_active, c->worker->now);
+	if (b->ops != NULL && !b->ops->is_intact(c->worker, b->share)) {
+		outcome_reply(c, (struct reply_to){.op = OP_BACKUP},
+		    (struct outcome){.kind = OUTCOME_KEY_MOVED});
+		return REPORT_DONE;
+	}
+	for (unsigned i = 0; i < PIECE_STEPS && !conn_full(c); i++) {
+		if (!store_scan(c->worker->store, &b->scan, visit, b)) {
+			exec_reply(c, REPLY_END);
+			return REPORT_DONE;
+		}
+		if (b->scan.next % HEARTBEAT_STEPS == 0)
+			exec_reply(c, SLICE_LITERAL("MORE\r\n"));
+	}
+	return REPORT_MORE;
+}
+
+static void
+backup_free(struct conn_report *report)
+{
+	struct backup *b = (struct backup *)report;
+
+	if (b->ops != NULL)
+		b->ops->free(&b->share);
+	free(b);
+}
+
+static void
+reply_first_line(struct conn *c, uint64_t digest, uint64_t node_id)
+{
+	char line[HEAD_MAX], *p = reply_slice(line, SLICE_LITERAL("OK"));
+	struct store_stats stats;
+
+	store_stats(c->worker->store, &stats);
+	p = put_number(put_number(p, digest), node_id);
+	p = put_number(p, stats.items > stats.copies ? stats.items - stats.copies : 0);
+	exec_reply(c, slice_of(line, (size_t)(reply_line_end(p) - line)));
+}
+
+/* Returns false if memory is out. */
+static bool
+backup_begin(struct conn *c)
+{
+	struct worker *w = c->worker;
+	struct backup *b = malloc(sizeof(*b));
+	uint64_t digest = 0, node_id = 0;
+
+	if (b == NULL)
+		return false;
+	*b = (struct backup){
+	    .report = {.more = backup_more, .free = backup_free},
+	    .conn = c,
+	    .ops = w->cluster != NULL ? command_routes(w)->share : NULL,
+	    .wall_zero = load_relaxed(&w->server->clock->wall_zero),
+	    .epoch_ms = clock_epoch_ms(w->server->clock),
+	};
+	if (b->ops != NULL && (b->share = b->ops->take(w, &digest, &node_id)) == NULL) {
+		free(b);
+		return false;
+	}
+	reply_first_line(c, digest, node_id);
+	report_begin(c, &b->report);
+	return true;
+}
+
+void
+exec_backup(struct conn *c, const struct command *cmd, const struct store_key *key UNUSED)
+{
+	struct server *server = c->worker->server;
+
+	if (!load_relaxed(&server->settings->dump_enabled)) {
+		exec_reply(c, REPLY_BACKUP_OFF);
+	} else if (cmd->admin.numbers[0] != 0) {
+		store_relaxed(&server->last_backup, (uint64_t)clock_wall(server->clock));
+		exec_reply(c, REPLY_OK);
+	} else if (!backup_begin(c)) {
+		exec_reply(c, REPLY_NO_MEMORY_OTHER);
+	}
+}

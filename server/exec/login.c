@@ -1,0 +1,77 @@
+/* server/exec/login.c: logins in the memcached protocols, and their replies. */
+#include <string.h>
+
+#include "proto/binary.h"
+#include "proto/reply.h"
+#include "server/core/logins.h"
+#include "server/exec/impl.h"
+
+/* Answers the login COMMAND, whose slices may no longer be valid. */
+static void
+answer_login(struct conn *c, const void *command, bool right)
+{
+	const struct command *cmd = command;
+
+	if (c->protocol == PROTOCOL_TEXT)
+		exec_reply(c, right ? REPLY_STORED : REPLY_AUTH_FAILURE);
+	else if (right)
+		binary_text(c, cmd, SLICE_LITERAL("Authenticated"));
+	else
+		binary_status(c, cmd, BINARY_STATUS_AUTH_ERROR, 0);
+}
+
+void
+begin_login(struct conn *c, const struct command *cmd, struct slice name, struct slice password)
+{
+	conn_log_in(c, name, password, answer_login, cmd, sizeof(*cmd));
+}
+
+/* Splits a message of PLAIN (RFC 4616): an identity to act for, which is ignored, NUL, user, NUL, password. */
+static bool
+split_plain(struct slice message, struct slice *user, struct slice *password)
+{
+	const char *end = message.ptr + message.len;
+	const char *first = message.len > 0 ? memchr(message.ptr, '\0', message.len) : NULL;
+	const char *second;
+
+	if (first == NULL)
+		return false;
+	second = memchr(first + 1, '\0', (size_t)(end - first - 1));
+	if (second == NULL)
+		return false;
+	*user = slice_of(first + 1, (size_t)(second - first - 1));
+	*password = slice_of(second + 1, (size_t)(end - second - 1));
+	return true;
+}
+
+/* Answers a request that logs nobody in, and counts it as a failure. The client has to log in again. */
+static void
+refuse(struct conn *c, const struct command *cmd)
+{
+	conn_refuse_login(c);
+	answer_login(c, cmd, false);
+}
+
+void
+exec_sasl_mechanisms(struct conn *c, const struct command *cmd, const struct store_key *key UNUSED)
+{
+	binary_text(c, cmd, SLICE_LITERAL("PLAIN"));
+}
+
+void
+exec_sasl_auth(struct conn *c, const struct command *cmd, const struct store_key *key UNUSED)
+{
+	struct slice user, password;
+
+	if (slice_is(cmd->key, "PLAIN") && split_plain(cmd->value, &user, &password))
+		begin_login(c, cmd, user, password);
+	else
+		refuse(c, cmd);
+}
+
+/* PLAIN has one step. */
+void
+exec_sasl_step(struct conn *c, const struct command *cmd, const struct store_key *key UNUSED)
+{
+	refuse(c, cmd);
+}

@@ -1,0 +1,89 @@
+/* server/exec/routed.c: the fast path in a cluster and with --sync=always: see step.h. Its instructions are counted. */
+#include "proto/plain_read.h"
+#include "server/command/gate.h"
+#include "server/command/hold.h"
+#include "server/command/keys.h"
+#include "server/exec/step.h"
+
+static __attribute__((noinline)) unsigned
+routed_others(struct conn *c, enum read_form form, unsigned n, struct slice input)
+{
+	struct forward_how how = {
+	    .reply_to.op = form == READ_MG ? OP_MG : OP_BIN_GET, .reads = true};
+	struct worker *w = c->worker;
+	unsigned i = 0;
+
+	/* The caller has already looked up a single key. */
+	if (n > 1 && likely(command_routes(w)->is_marked(w)))
+		i = exec_reads_own(c, form, w->keys, n);
+	if (i > 0 && unlikely(conn_full(c)))
+		return i;
+	for (; i < n; i++) {
+		struct store_key *key = &w->keys[i];
+		int node = command_route(c, key, true);
+
+		if (node == ROUTE_LOCAL && !exec_read_one(c, form, key))
+			return i;
+		if (node != ROUTE_LOCAL && form == READ_BINARY)
+			how.reply_to.binary = plain_binary_request(slice_of(key->data, key->len));
+		if (node != ROUTE_LOCAL)
+			routed_forward(c, i, input, node, &how);
+		if (unlikely(conn_full(c)))
+			return i + 1;
+	}
+	return n;
+}
+
+unsigned
+routed_reads(struct conn *c, enum read_form form, unsigned n, struct slice input)
+{
+	static const struct key_plan plan = {
+	    .op = OP_GET, .ends = true, .runs = &exec_key_runs, .form = READ_GET};
+
+	if (form != READ_GET)
+		return routed_others(c, form, n, input);
+	if (likely(!c->inner))
+		return command_routes(c->worker)->split(c, c->worker->keys, n, &plan);
+	c->not_owner = true;
+	return n;
+}
+
+unsigned
+routed_sets(struct conn *c, unsigned n, struct slice input)
+{
+	static const struct forward_how how = {.reply_to.op = OP_SET};
+	struct worker *w = c->worker;
+	const struct command_routes *routes = command_routes(w);
+
+	if (!gate_is_open(w))
+		return 0;
+	for (unsigned i = 0; i < n; i++) {
+		int node = routes->primary(w, &w->keys[i], false);
+
+		if (node != ROUTE_LOCAL)
+			routed_forward(c, i, input, node, &how);
+		else if (exec_sets(c, &w->sets[i], &w->keys[i], 1) == 0)
+			return i;
+		else
+			latency_count(&w->tally, LATENCY_CLASS(LATENCY_TEXT, LATENCY_SET), 1);
+		if (unlikely(conn_full(c)))
+			return i + 1;
+	}
+	return n;
+}
+
+/* A standalone server's gate does not depend on the key, so the first set stands for all. */
+unsigned
+held_sets(struct conn *c, unsigned n)
+{
+	struct worker *w = c->worker;
+	struct hold *h;
+
+	if (gate_refusal(w, GATE_WRITE, &w->keys[0]) != OUTCOME_OK)
+		return 0;
+	h = hold_begin(c);
+	n = exec_sets(c, w->sets, w->keys, n);
+	hold_end(h, (struct reply_to){.op = OP_SET}, n, true);
+	latency_count(&w->tally, LATENCY_CLASS(LATENCY_TEXT, LATENCY_SET), n);
+	return n;
+}

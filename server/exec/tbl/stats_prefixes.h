@@ -1,8 +1,0 @@
-/* server/exec/tbl/stats_prefixes.h: what `stats detail` counts by prefix of key.
- *
- * PREFIX_COUNT(name, unit, text): name is a member of struct prefix_counts, too.
- */
-PREFIX_COUNT(get, "keys",     "keys asked for by reading commands")
-PREFIX_COUNT(hit, "keys",     "keys found by reading commands")
-PREFIX_COUNT(set, "commands", "storage commands")
-PREFIX_COUNT(del, "commands", "deletes")

@@ -1,0 +1,34 @@
+noinst_LIBRARIES += server/forward/libforward.a
+server_forward_libforward_a_SOURCES = \
+	server/forward/answer.c server/forward/answer.h \
+	server/forward/answer_keys.c \
+	server/forward/ask.c \
+	server/forward/command.c \
+	server/forward/errors.c \
+	server/forward/filled.c server/forward/filled.h \
+	server/forward/flush.c \
+	server/forward/marks.c server/forward/marks.h \
+	server/forward/flush_news.c server/forward/flush_news.h \
+	server/forward/forward.h \
+	server/forward/hold.c \
+	server/forward/impl.h \
+	server/forward/keys.c \
+	server/forward/keyspace.c server/forward/keyspace.h \
+	server/forward/kinds.h \
+	server/forward/locked.c server/forward/locked.h \
+	server/forward/names.c \
+	server/forward/origin.c server/forward/origin.h \
+	server/forward/readers.c server/forward/readers.h \
+	server/forward/relay.c \
+	server/forward/remainder.c \
+	server/forward/request.c server/forward/request.h \
+	server/forward/route.c server/forward/route.h \
+	server/forward/share.c server/forward/share.h \
+	server/forward/split.c \
+	server/forward/survey.c server/forward/survey.h \
+	server/forward/survey_round.c server/forward/survey_round.h \
+	server/forward/sync.c server/forward/sync.h \
+	server/forward/warming.c server/forward/warming.h \
+	server/forward/window.c \
+	server/forward/worker.c
+EXTRA_DIST += server/forward/README.md

@@ -1,0 +1,333 @@
+/* server/forward/keyspace.c: see keyspace.h. All numbers in questions and answers have 8 bytes.
+ *
+ *	counts   nothing                                 -->  [is estimate], for each database: [keys][expiring]
+ *	scan     the fields of struct request, pattern   -->  counted keys, [position][seal][work]
+ *
+ *	cursor   [check 15][node 8][position 30]     check = epoch + seal
+ *
+ * The check detects each of the next 32,767 epochs for certain. It misses one in 32,768 restarts of
+ * the node that is being scanned, and only those that come without a new epoch.
+ */
+#include "server/forward/keyspace.h"
+
+#include <assert.h>
+
+#include "base/assert.h"
+#include "base/glob.h"
+#include "cluster/agreement/stale.h"
+#include "server/core/worker.h"
+#include "server/forward/route.h"
+#include "server/link/cluster.h"
+
+#define POSITION_BITS 30u
+#define NODE_BITS     8u
+#define CHECK_BITS    15u
+#define MASK(bits)    ((UINT32_C(1) << (bits)) - 1)
+
+static_assert(POSITION_BITS + NODE_BITS + CHECK_BITS == 53, "a double holds a cursor");
+static_assert(TOPOLOGY_NODES_MAX <= 1u << NODE_BITS, "a cursor holds a node");
+
+/* The work of a slice. A connection does several slices of its own node in one turn. */
+#define SLICE_WORK       16384u
+#define SLICE_WORK_LOCAL 1024u
+
+/* Bytes of keys, and steps of a match, that count as one unit of work. */
+#define BYTES_PER_WORK 64u
+
+/* In place of a position: the one that was asked for is no longer valid. */
+#define POSITION_LOST UINT64_MAX
+
+#define TRAILER_SIZE (3 * sizeof(uint64_t))
+
+/* ---------------------------------------------------------------- counts */
+
+static bool
+answer_counts(struct worker *w, struct slice question UNUSED, struct buffer *answer)
+{
+	struct store_keyspace counts[KEY_DATABASES] = {{0}};
+
+	buffer_append_u64(answer, w->cluster != NULL && !route_is_marked(w));
+	if (w->cluster == NULL || cluster_has_keys(w->cluster))
+		store_keyspace(w->store, counts);
+	for (unsigned db = 0; db < KEY_DATABASES; db++) {
+		buffer_append_u64(answer, counts[db].keys);
+		buffer_append_u64(answer, counts[db].expiring);
+	}
+	return true;
+}
+
+const struct survey_topic keyspace_counts_topic = {SURVEY_KEY_COUNTS, answer_counts};
+
+void
+keyspace_ask_counts(struct survey *s, enum survey_mode mode)
+{
+	survey_ask(s, &keyspace_counts_topic, SLICE_LITERAL(""), SURVEY_EVERY_NODE, mode);
+}
+
+bool
+keyspace_merge_counts(struct keyspace_counts *sum, struct slice answer)
+{
+	uint64_t is_estimate, keys, expiring;
+
+	if (!slice_take_u64(&answer, &is_estimate))
+		return false;
+	sum->is_estimate |= is_estimate != 0;
+	for (unsigned db = 0; db < KEY_DATABASES; db++) {
+		if (!slice_take_u64(&answer, &keys) || !slice_take_u64(&answer, &expiring))
+			return false;
+		sum->databases[db].keys += keys;
+		sum->databases[db].expiring += expiring;
+	}
+	return true;
+}
+
+/* ---------------------------------------------------------------- a slice, on the node that is asked */
+
+struct request {
+	uint64_t db, position, seal, rotation, wanted, work;
+};
+
+struct walk {
+	struct worker *worker;
+	struct request asked;
+	struct slice pattern;
+	size_t prefix;       /* see glob_prefix */
+	bool is_marked;      /* see route_is_marked */
+	struct buffer found; /* in one step, before they are matched */
+	uint64_t count, work;
+};
+
+/* Two stores put keys into the same buckets only if they have the same hash seed. */
+static uint32_t
+seal_of(const struct store *st)
+{
+	return (uint32_t)(store_key(st, "seal", 4).hash >> 32) & MASK(CHECK_BITS);
+}
+
+static bool
+is_own(const struct walk *walk, struct slice name, const struct store_view *view)
+{
+	const struct cluster_worker *cw = walk->worker->cluster;
+	uint32_t point;
+
+	if (cw == NULL || (walk->is_marked && !(view->marks & STORE_COPY)))
+		return true;
+	point = ring_hash_key(topology_kind(cw->topology), name);
+	return cluster_owns(cw->cluster, cw->topology, point) &&
+	    !stale_ownership_covers(cw->stale, point, store_view_seqno(view));
+}
+
+/* A match may take long, so only the pattern's prefix is compared while the stripe is locked. */
+static void
+visit(void *context, const struct store_key *key, const struct store_view *view,
+    int slab_class UNUSED)
+{
+	struct walk *walk = context;
+	const struct slice name = slice_of(key->data, key->len);
+	const struct key_parts parts = key_name_parse(name);
+	const size_t common = walk->prefix < parts.head.len ? walk->prefix : parts.head.len;
+	char *p;
+
+	walk->work += KEYSPACE_ITEM_WORK;
+	if (parts.db != walk->asked.db || memcmp(parts.head.ptr, walk->pattern.ptr, common) != 0 ||
+	    !is_own(walk, name, view))
+		return;
+	if ((p = buffer_extend_counted(&walk->found, parts.head.len + parts.tail_len)) != NULL)
+		(void)store_view_key(walk->worker->store, key, view, p);
+}
+
+static void
+match_found(struct walk *walk, struct buffer *answer)
+{
+	struct slice found = buffer_bytes(&walk->found), key;
+	const bool takes_all = slice_is(walk->pattern, "*");
+
+	answer->failed |= walk->found.failed;
+	while (slice_take_counted(&found, &key)) {
+		walk->work += key.len * walk->pattern.len / BYTES_PER_WORK;
+		if (!takes_all && !glob_match(walk->pattern, key))
+			continue;
+		buffer_append_counted(answer, key);
+		walk->count++;
+	}
+	walk->found.len = 0;
+}
+
+/* Appends the keys of one slice. Returns the next position, or 0 after the last step. */
+static uint64_t
+walk_slice(struct walk *walk, uint32_t steps, uint32_t next, struct buffer *answer)
+{
+	const struct request *asked = &walk->asked;
+
+	do {
+		struct store_scan step = {(uint32_t)((next + asked->rotation) % steps), steps};
+
+		(void)store_scan(walk->worker->store, &step, visit, walk);
+		walk->work++;
+		match_found(walk, answer);
+	} while (++next < steps && walk->count < asked->wanted && walk->work < asked->work);
+	return next < steps ? steps + next : 0;
+}
+
+static uint64_t
+walk_from_position(struct walk *walk, struct buffer *answer)
+{
+	const struct store *st = walk->worker->store;
+	const uint32_t position = (uint32_t)walk->asked.position, most = 1u << (POSITION_BITS - 1);
+	uint32_t steps = store_scan_steps(st);
+
+	if (position == 0)
+		return walk_slice(walk, steps < most ? steps : most, 0, answer);
+	steps = 1u << (31 - __builtin_clz(position));
+	if (walk->asked.seal != seal_of(st) || !store_scan_is_valid(st, steps))
+		return POSITION_LOST;
+	return walk_slice(walk, steps, position - steps, answer);
+}
+
+static bool
+request_read(struct slice *from, struct request *r)
+{
+	return slice_take_u64(from, &r->db) && slice_take_u64(from, &r->position) &&
+	    slice_take_u64(from, &r->seal) && slice_take_u64(from, &r->rotation) &&
+	    slice_take_u64(from, &r->wanted) && slice_take_u64(from, &r->work) &&
+	    r->position <= MASK(POSITION_BITS) && r->work <= SLICE_WORK &&
+	    from->len <= KEYSPACE_PATTERN_MAX;
+}
+
+static bool
+answer_scan(struct worker *w, struct slice question, struct buffer *answer)
+{
+	struct walk walk = {.worker = w, .is_marked = w->cluster != NULL && route_is_marked(w)};
+
+	if (!request_read(&question, &walk.asked))
+		return false;
+	walk.pattern = question;
+	walk.prefix = glob_prefix(question);
+	buffer_append_u64(answer, walk_from_position(&walk, answer));
+	buffer_append_u64(answer, seal_of(w->store));
+	buffer_append_u64(answer, walk.work);
+	buffer_fini(&walk.found);
+	return true;
+}
+
+const struct survey_topic keyspace_scan_topic = {SURVEY_KEY_SCAN, answer_scan};
+
+/* ---------------------------------------------------------------- the node that asks */
+
+static uint64_t
+epoch_of(const struct worker *w)
+{
+	return w->cluster != NULL ? topology_epoch(w->cluster->topology) : 0;
+}
+
+static unsigned
+index_of(const struct keyspace_scan *scan, const struct worker *w)
+{
+	return (unsigned)((scan->place.node + (scan->rotation >> 32)) % survey_node_count(w));
+}
+
+static void
+start_over(struct keyspace_scan *scan, uint64_t epoch)
+{
+	scan->place = (struct keyspace_place){.epoch = epoch};
+	if (scan->is_exact)
+		scan->keys.len = scan->count = 0;
+}
+
+void
+keyspace_scan_begin(struct keyspace_scan *scan, const struct worker *w, uint64_t cursor)
+{
+	struct keyspace_place *place = &scan->place;
+
+	place->epoch = epoch_of(w);
+	place->position = (uint32_t)cursor & MASK(POSITION_BITS);
+	place->node = (uint32_t)(cursor >> POSITION_BITS) & MASK(NODE_BITS);
+	place->seal =
+	    (uint32_t)((cursor >> (POSITION_BITS + NODE_BITS)) - place->epoch) & MASK(CHECK_BITS);
+	/* A node that has failed over is not asked, so it cannot notice that the epoch has changed. */
+	if (keyspace_scan_cursor(scan) != cursor || place->node >= survey_node_count(w) ||
+	    (place->position != 0 && !survey_needs(w, place->node)))
+		start_over(scan, place->epoch);
+}
+
+void
+keyspace_scan_fini(struct keyspace_scan *scan)
+{
+	buffer_fini(&scan->pattern);
+	buffer_fini(&scan->keys);
+}
+
+uint64_t
+keyspace_scan_cursor(const struct keyspace_scan *scan)
+{
+	const struct keyspace_place *place = &scan->place;
+	const uint64_t check =
+	    (place->epoch + (place->position != 0 ? place->seal : 0)) & MASK(CHECK_BITS);
+
+	if (place->node == 0 && place->position == 0)
+		return 0;
+	return (check << NODE_BITS | place->node) << POSITION_BITS | place->position;
+}
+
+bool
+keyspace_scan_next(struct keyspace_scan *scan, const struct worker *w)
+{
+	struct keyspace_place *place = &scan->place;
+
+	if (place->epoch != epoch_of(w))
+		start_over(scan, epoch_of(w));
+	while (place->node < survey_node_count(w) && !survey_needs(w, index_of(scan, w))) {
+		place->node++;
+		place->position = 0;
+	}
+	return place->node < survey_node_count(w);
+}
+
+void
+keyspace_ask_slice(struct survey *s, const struct keyspace_scan *scan)
+{
+	const struct worker *w = s->conn->worker;
+	const unsigned node = index_of(scan, w);
+	const bool is_local = w->cluster == NULL || node == w->cluster->self;
+	struct buffer question = {0};
+
+	buffer_append_u64(&question, scan->db);
+	buffer_append_u64(&question, scan->place.position);
+	buffer_append_u64(&question, scan->place.seal);
+	buffer_append_u64(&question, scan->rotation);
+	buffer_append_u64(&question, scan->wanted > scan->count ? scan->wanted - scan->count : 1);
+	buffer_append_u64(&question, is_local ? SLICE_WORK_LOCAL : SLICE_WORK);
+	buffer_append(&question, buffer_bytes(&scan->pattern));
+	if (question.failed || scan->pattern.failed || scan->keys.failed)
+		survey_fail(s, OUTCOME_NO_MEMORY);
+	else
+		survey_ask(
+		    s, &keyspace_scan_topic, buffer_bytes(&question), node, SURVEY_PRIMARIES);
+	buffer_fini(&question);
+}
+
+bool
+keyspace_merge_slice(struct keyspace_scan *scan, struct slice answer)
+{
+	struct slice keys = {answer.ptr, answer.len - TRAILER_SIZE}, key;
+	uint64_t position, seal, work;
+
+	if (answer.len < TRAILER_SIZE)
+		return false;
+	slice_advance(&answer, keys.len);
+	if (!slice_take_u64(&answer, &position) || !slice_take_u64(&answer, &seal) ||
+	    !slice_take_u64(&answer, &work))
+		return false;
+	if (position == POSITION_LOST) {
+		start_over(scan, scan->place.epoch);
+		return true;
+	}
+	buffer_append(&scan->keys, keys);
+	while (slice_take_counted(&keys, &key))
+		scan->count++;
+	scan->work += work;
+	scan->place.node += position == 0;
+	scan->place.position = (uint32_t)position;
+	scan->place.seal = (uint32_t)seal;
+	return keys.len == 0 && position <= MASK(POSITION_BITS);
+}

@@ -1,0 +1,82 @@
+/* server/forward/keyspace.h: the surveys (survey.h) that count and list the keys of all nodes.
+ *
+ * Each node reports only the keys whose primary it is. A scan goes node by node, in slices, and no
+ * node keeps any state for it: a struct keyspace_place says where it is. A place is valid for one
+ * epoch and one order of the node's hash table. If either has changed, keys may have moved to
+ * places that the scan has passed, so the scan starts over. It therefore finds every key that exists
+ * from its beginning to its end; and each only once, unless it has started over.
+ */
+#ifndef SERVER_FORWARD_KEYSPACE_H
+#define SERVER_FORWARD_KEYSPACE_H
+
+#include <stdbool.h>
+#include <stdint.h>
+
+#include "base/buffer.h"
+#include "base/key_name.h"
+#include "base/slice.h"
+#include "server/forward/survey.h"
+#include "slab/store.h"
+
+extern const struct survey_topic keyspace_counts_topic, keyspace_scan_topic;
+
+/* ---------------------------------------------------------------- counts */
+
+struct keyspace_counts {
+	struct store_keyspace databases[KEY_DATABASES];
+
+	/* The topology has changed, and a node has yet to mark which of its items are replicas. */
+	bool is_estimate;
+};
+
+/* Begins a round that counts the keys of each database. */
+void keyspace_ask_counts(struct survey *s, enum survey_mode mode);
+
+/* For survey_ops.merge: adds ANSWER to SUM. */
+bool keyspace_merge_counts(struct keyspace_counts *sum, struct slice answer);
+
+/* ---------------------------------------------------------------- scans */
+
+/* The time of a match grows with the length of the pattern times that of the key. */
+#define KEYSPACE_PATTERN_MAX 4096u
+
+/* A bucket of the hash table is one unit of work, and an item is this many. */
+#define KEYSPACE_ITEM_WORK 4u
+
+struct keyspace_place {
+	uint64_t epoch;
+	unsigned node;     /* how many nodes are behind the scan */
+	uint32_t position; /* on that node: STEPS + NEXT of a store_scan; 0 = at its beginning */
+	uint32_t seal;     /* of the order of that node's hash table, unless POSITION is 0 */
+};
+
+/* Zero it, fill in the first part, and call keyspace_scan_begin. */
+struct keyspace_scan {
+	unsigned db;
+	struct buffer pattern; /* a glob, of at most KEYSPACE_PATTERN_MAX bytes */
+	uint64_t wanted;       /* a slice ends soon after COUNT has reached this */
+	uint64_t rotation;     /* chooses the first node, and the first bucket on each node */
+	bool is_exact;         /* drop the keys found if the scan starts over */
+
+	struct buffer keys; /* those found: see slice_take_counted */
+	uint64_t count;     /* of KEYS */
+	uint64_t work;      /* done so far */
+	struct keyspace_place place;
+};
+
+/* CURSOR is 0, or a result of keyspace_scan_cursor on any node. Any other number is like 0. */
+void keyspace_scan_begin(struct keyspace_scan *scan, const struct worker *w, uint64_t cursor);
+void keyspace_scan_fini(struct keyspace_scan *scan);
+
+/* Call it before the next two functions. Returns false if the scan is complete. */
+bool keyspace_scan_next(struct keyspace_scan *scan, const struct worker *w);
+
+/* Returns the place of SCAN as a number below 2^53, which JavaScript does not round. It is 0 only at
+ * the very beginning. */
+uint64_t keyspace_scan_cursor(const struct keyspace_scan *scan);
+
+/* Begins the round for the next slice, and takes its answer. */
+void keyspace_ask_slice(struct survey *s, const struct keyspace_scan *scan);
+bool keyspace_merge_slice(struct keyspace_scan *scan, struct slice answer);
+
+#endif

@@ -1,0 +1,90 @@
+/* server/forward/locked.c: see locked.h. */
+#include "server/forward/locked.h"
+
+#include <stdlib.h>
+#include <string.h>
+
+#include "server/command/await.h"
+#include "server/forward/answer.h"
+#include "server/forward/request.h"
+#include "server/replicate/wait.h"
+
+/* Bytes of the requests of one link. */
+#define LOCKED_MAX ((size_t)128 << 20)
+
+struct locked {
+	struct key_wait wait; /* the first member */
+	LIST_ENTRY(locked) entry;
+	struct link *link;
+	link_handler *handler;
+	struct frame frame;
+	size_t size;
+	struct store_lock locks[]; /* followed by the body of FRAME */
+};
+
+static void
+locked_free(struct locked *r)
+{
+	LIST_REMOVE(r, entry);
+	answerer_of(r->link)->locked_bytes -= r->size;
+	key_wait_end(&r->wait);
+	free(r);
+}
+
+static void
+on_granted(struct key_wait *wait)
+{
+	struct locked *r = (struct locked *)wait;
+	struct store_claim *outer;
+
+	if (link_up(r->link)) {
+		outer = store_claim_enter(link_worker(r->link)->store, &wait->claim);
+		replicate_track_link(r->link);
+		if (!r->handler(r->link, &r->frame))
+			link_break(r->link, "received an unexpected frame");
+		store_claim_leave(outer);
+	}
+	locked_free(r);
+}
+
+bool
+locked_defer(struct link *l, const struct frame *frame, link_handler *handler,
+    const uint64_t *hashes, unsigned n)
+{
+	const size_t size = sizeof(struct locked) + n * sizeof(struct store_lock) + frame->body.len;
+	struct answerer *a = answerer_of(l);
+	struct locked *r = a->locked_bytes + size <= LOCKED_MAX ? malloc(size) : NULL;
+
+	if (r == NULL) {
+		reply_flags(l, frame->id, FORWARD_REFUSES);
+		return false;
+	}
+	*r = (struct locked){
+	    .wait = {.claim = {.locks = r->locks, .count = n}, .granted = on_granted},
+	    .link = l,
+	    .handler = handler,
+	    .frame = *frame,
+	    .size = size,
+	};
+	r->frame.body.ptr = memcpy(&r->locks[n], frame->body.ptr, frame->body.len);
+	for (unsigned i = 0; i < n; i++)
+		r->locks[i].note.hash = hashes[i];
+	LIST_INSERT_HEAD(&a->locked, r, entry);
+	a->locked_bytes += size;
+	counter_add(link_worker(l), lock_waits, 1);
+	if (key_wait_begin(link_worker(l), &r->wait))
+		on_granted(&r->wait);
+	return true;
+}
+
+void
+locked_link_closed(struct link *l)
+{
+	struct answerer *a = answerer_of(l);
+	struct locked *r, *next;
+
+	for (r = a != NULL ? LIST_FIRST(&a->locked) : NULL; r != NULL; r = next) {
+		next = LIST_NEXT(r, entry);
+		locked_free(r);
+	}
+}

@@ -1,0 +1,24 @@
+/* server/forward/locked.h: requests of other nodes that have met a key lock.
+ *
+ * Such a request waits beside its link, with a claim in the queues of its keys
+ * (server/command/await.h), and the link goes on. Later requests for these keys find them locked
+ * and queue behind it, so each key still sees a client's commands in order.
+ *
+ * The worker that owns the link calls all functions.
+ */
+#ifndef SERVER_FORWARD_LOCKED_H
+#define SERVER_FORWARD_LOCKED_H
+
+#include <stdint.h>
+
+#include "server/link/link.h"
+
+/* Copies FRAME, a request from L, and passes it to HANDLER again once the N keys with HASHES are
+ * free. If too many requests wait, refuses it and returns false. */
+bool locked_defer(struct link *l, const struct frame *frame, link_handler *handler,
+    const uint64_t *hashes, unsigned n);
+
+/* Drops the requests of the incoming link L, which has closed. */
+void locked_link_closed(struct link *l);
+
+#endif

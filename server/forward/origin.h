@@ -1,0 +1,62 @@
+/* server/forward/origin.h: the protocol and the user of a forwarded command.
+ *
+ * With FORWARD_FLAG_ORIGIN, they precede the command in a COMMAND or STREAM_BEGIN frame:
+ *
+ *	[protocol 1][permissions 1][length 1][user name][dialect 1]
+ *
+ * The dialect (conn.dialect) is there only if it is not 0. The protocol then has its highest bit set.
+ *
+ * Protocols are numbered from 0 here. A client without a user usually needs no such bytes, because
+ * the numbers 0 and 1 fit into the frame's lowest flag. Peers before FRAME_VERSION_ORIGIN know only
+ * that flag.
+ *
+ * The sender has authorized the command. The primary does not look the name up in its own users.
+ */
+#ifndef SERVER_FORWARD_ORIGIN_H
+#define SERVER_FORWARD_ORIGIN_H
+
+#include <stdbool.h>
+#include <stddef.h>
+#include <stdint.h>
+
+#include "auth/users.h"
+#include "base/slice.h"
+#include "server/core/conn.h"
+#include "server/core/worker.h"
+
+struct link;
+
+enum { FORWARD_FLAG_PROTOCOL = 1, FORWARD_FLAG_ORIGIN = 128 };
+
+#define ORIGIN_MAX (4u + USER_TEXT_MAX)
+
+struct origin {
+	enum protocol protocol;
+	uint8_t dialect;
+	struct user user; /* its name is empty if the client has no user, and lies in the frame */
+};
+
+/* The number of C's protocol between nodes. */
+static inline unsigned
+origin_protocol(const struct conn *c)
+{
+	return c->protocol - (unsigned)PROTOCOL_FIRST;
+}
+
+/* Writes the origin of C's commands to BYTES. Returns its length: 0 if the flag says it all. */
+size_t origin_write(const struct conn *c, char bytes[ORIGIN_MAX]);
+
+/* *BODY begins with LEN bytes of origin_write. Returns the frame's flags for L, and takes the bytes
+ * off *BODY if the peer does not understand them. */
+uint8_t origin_flags(const struct conn *c, const struct link *l, size_t len, struct slice *body);
+
+/* The dialect in LEN BYTES of origin_write. The client may have changed its own since. */
+uint8_t origin_dialect(const char *bytes, size_t len);
+
+/* Whether the peer at L can execute the commands of C. */
+bool origin_is_known(const struct conn *c, const struct link *l);
+
+/* Takes the origin off the front of *BODY. False if it is malformed. */
+bool origin_read(uint8_t flags, struct slice *body, struct origin *origin);
+
+#endif

@@ -1,0 +1,475 @@
+/* server/forward/sync.c: see sync.h. */
+#include "server/forward/sync.h"
+
+#include <stdlib.h>
+#include <string.h>
+
+#include "base/assert.h"
+#include "server/command/hold.h"
+#include "server/core/settings.h"
+#include "server/forward/answer.h"
+#include "server/forward/impl.h"
+#include "server/forward/request.h"
+#include "server/replicate/handover.h"
+#include "server/replicate/replicate.h"
+#include "server/replicate/wait.h"
+
+/* A reply that waits for replicas or the disk, in the worker's list SYNCING. */
+struct sync_hold {
+	TAILQ_ENTRY(sync_hold) entry;
+	struct replicate_wait wait;
+	uint64_t position; /* of the log: see commit_position */
+	uint64_t begun;    /* as link_now */
+	bool is_flush;     /* it waits for no replica, and needs no lease */
+	bool awaits_note;  /* POSITION is not known yet: see flush_is_noted */
+	bool hopeless;     /* the key has moved, or the cluster has too few nodes */
+
+	/* For a client: its request, or a waiter. If both are NULL: for the request ID from LINK. */
+	struct forward *forward;
+	struct write_waiter *waiter;
+	struct link *link;
+	uint64_t id;
+	uint16_t credit;
+	struct worker *worker; /* of WAITER */
+	struct outq out;
+	size_t head_len;
+	char head[];
+};
+
+/* The kind of request that is a client's write on this node. Its slot stays empty: the reply
+ * follows the slot. */
+static const struct forward_ops local_ops;
+
+/* ---------------------------------------------------------------- holds */
+
+void
+sync_mark(struct worker *w)
+{
+	w->cluster->forward->sync_since = replicate_position(w->cluster->replicate);
+	w->cluster->forward->sync_ran_write = false;
+}
+
+void
+sync_mark_since(struct worker *w, uint64_t position)
+{
+	w->cluster->forward->sync_since = position;
+	w->cluster->forward->sync_ran_write = true;
+}
+
+static bool
+has_written(const struct worker *w)
+{
+	return w->cluster->forward->sync_since != replicate_position(w->cluster->replicate);
+}
+
+static bool
+log_is_synced(struct worker *w)
+{
+	return commit_is_synced(w, commit_position(w));
+}
+
+/* Whether the reply to what was executed since sync_mark must wait. */
+static bool
+must_wait(struct worker *w)
+{
+	return has_written(w) || (w->cluster->forward->sync_ran_write && !log_is_synced(w));
+}
+
+/* A failover would lose a write that is only on the primary's disk. */
+static unsigned
+replicas_needed(const struct worker *w)
+{
+	const unsigned least =
+	    w->commit.journal != NULL && replicate_copies(w->cluster->replicate) > 0;
+	const unsigned asked = w->server->settings->sync_replicas;
+
+	return asked > least ? asked : least;
+}
+
+/* Begins to wait for the writes since sync_mark. NULL if memory is out. */
+static struct sync_hold *
+hold_new(struct worker *w, size_t head_len)
+{
+	struct replicate_worker *r = w->cluster->replicate;
+	struct forward_worker *fw = w->cluster->forward;
+	const unsigned need = replicas_needed(w);
+	struct sync_hold *h = calloc(1, sizeof(*h) + head_len);
+
+	ASSERT(worker_is_own(w) && sync_is_on(w));
+	counter_add(w, sync_writes, 1);
+	if (h == NULL) {
+		counter_add(w, sync_failures, 1);
+		return NULL;
+	}
+	replicate_wait_begin(r, &h->wait, replicate_tracked_writer(r), need, fw->sync_since);
+	h->position = commit_position(w);
+	h->begun = link_now(w);
+	h->hopeless = need > replicate_copies(r);
+	h->head_len = head_len;
+	outq_init(&h->out);
+	TAILQ_INSERT_TAIL(&fw->syncing, h, entry);
+	return h;
+}
+
+static void
+hold_free(struct worker *w, struct sync_hold *h)
+{
+	TAILQ_REMOVE(&w->cluster->forward->syncing, h, entry);
+	if (h->forward != NULL)
+		h->forward->sync = NULL;
+	if (h->waiter != NULL)
+		h->waiter->hold = NULL;
+	outq_clear(&h->out, &w->source);
+	free(h);
+}
+
+void
+sync_cancel(struct forward *f)
+{
+	hold_free(f->conn->worker, f->sync);
+}
+
+void
+sync_link_closed(struct link *l)
+{
+	struct worker *w = link_worker(l);
+	struct sync_hold *h, *next;
+
+	for (h = TAILQ_FIRST(&w->cluster->forward->syncing); h != NULL; h = next) {
+		next = TAILQ_NEXT(h, entry);
+		if (h->link == l)
+			hold_free(w, h);
+	}
+}
+
+void
+forward_on_topology(struct worker *w, const struct topology *from)
+{
+	const struct cluster_worker *cw = w->cluster;
+	const bool planned = handover_was_planned(w, from);
+	struct sync_hold *h;
+
+	TAILQ_FOREACH(h, &cw->forward->syncing, entry)
+		if (!h->is_flush &&
+		    !replicate_wait_survives(cw->replicate, &h->wait, from, cw->topology, planned))
+			h->hopeless = true;
+}
+
+bool
+forward_is_syncing(const struct worker *w)
+{
+	return !TAILQ_EMPTY(&w->cluster->forward->syncing);
+}
+
+/* ---------------------------------------------------------------- replies for clients */
+
+/* Lets the reply of F leave. */
+static void
+succeed(struct forward *f)
+{
+	struct conn *c = f->conn;
+
+	conn_note_executed(c, true); /* so the lease is checked before the send */
+	if (f->ops != &local_ops) {
+		forward_answered(f);
+		return;
+	}
+	outq_slot_close(&c->out, &c->worker->source, f->slot);
+	forward_end(f);
+}
+
+static void
+local_fail(struct forward *f, struct slice error)
+{
+	struct conn *c = f->conn;
+
+	if (!outq_cut_group(&c->out, &c->worker->source, f->slot) && c->state == CONN_KEYS)
+		c->keys.failed = true;
+	forward_fail_one(f, error);
+}
+
+static const struct forward_ops local_ops = {.fail = local_fail};
+
+/* Returns NULL if C is an inner connection or memory is out. */
+static struct forward *
+sync_begin(struct conn *c, const struct command *cmd)
+{
+	struct forward *f = c->inner ? NULL : forward_new(c, &local_ops, sizeof(*f), 0);
+
+	if (f == NULL)
+		return NULL;
+	f->slot = outq_slot(&c->out, &c->worker->source, FORWARD_WEIGHT);
+	if (f->slot == NULL) {
+		forward_free(f);
+		return NULL;
+	}
+	f->node = (uint16_t)c->worker->cluster->self;
+	f->reply_to = command_reply_to(cmd);
+	sync_mark(c->worker);
+	return f;
+}
+
+void
+sync_answer(struct forward *f)
+{
+	struct worker *w = f->conn->worker;
+
+	ASSERT(f->state == FORWARD_IDLE && f->sync == NULL);
+	if (!must_wait(w))
+		succeed(f);
+	else if ((f->sync = hold_new(w, 0)) != NULL)
+		f->sync->forward = f;
+	else
+		f->conn->out.broken = true;
+}
+
+void
+sync_execute(struct conn *c, const struct command_call *call, unsigned replicas)
+{
+	const unsigned least = replicas_needed(c->worker);
+	struct replicate_hold hold;
+	struct forward *f;
+
+	if (replicas > 0) {
+		replicate_hold_begin(c, replicas > least ? replicas : least, &hold);
+		command_execute(c, call);
+		replicate_hold_end(c, command_reply_to(call->cmd), &hold);
+		return;
+	}
+	f = sync_begin(c, call->cmd);
+	command_execute(c, call);
+	c->worker->cluster->forward->sync_ran_write = true;
+	if (f != NULL && !call->more_keys)
+		(void)outq_end_group(&c->out, &c->worker->source);
+	if (f != NULL)
+		sync_answer(f);
+}
+
+static void
+cancel_waiter(struct write_waiter *waiter)
+{
+	struct sync_hold *h = waiter->hold;
+
+	hold_free(h->worker, h);
+}
+
+void
+sync_wait(struct worker *w, uint64_t position, struct write_waiter *waiter)
+{
+	struct sync_hold *h;
+
+	sync_mark_since(w, position);
+	if (!must_wait(w)) {
+		waiter->done(waiter, OUTCOME_OK);
+	} else if ((h = hold_new(w, 0)) == NULL) {
+		waiter->done(waiter, OUTCOME_NOT_REPLICATED);
+	} else {
+		h->worker = w;
+		h->waiter = waiter;
+		waiter->hold = h;
+		waiter->cancel = cancel_waiter;
+	}
+}
+
+/* ---------------------------------------------------------------- replies for peers */
+
+/* A peer that does not know a flag reports the more general error. */
+static void
+reply_failure(struct link *l, uint64_t id, enum outcome_kind why)
+{
+	reply_flags(l, id,
+	    FORWARD_REFUSES | FORWARD_UNREPLICATED |
+		(why == OUTCOME_NOT_SYNCED ? FORWARD_UNSYNCED : 0));
+}
+
+/* Makes H the reply to REQUEST from L, which begins with HEAD. */
+static void
+address_hold(struct sync_hold *h, struct link *l, const struct frame *request, struct slice head)
+{
+	h->link = l;
+	h->id = request->id;
+	h->credit = request->credit;
+	memcpy(h->head, head.ptr, head.len);
+}
+
+bool
+sync_defer(struct link *l, const struct frame *request, struct slice head, struct conn *v)
+{
+	struct worker *w = v->worker;
+	struct sync_hold *h;
+
+	if (!must_wait(w))
+		return false;
+	if ((h = hold_new(w, head.len)) == NULL) {
+		outq_clear(&v->out, &w->source);
+		reply_failure(l, request->id, OUTCOME_NOT_REPLICATED);
+		return true;
+	}
+	address_hold(h, l, request, head);
+	h->out = v->out;
+	outq_init(&v->out);
+	return true;
+}
+
+static void
+reply_to_peer(struct worker *w, struct sync_hold *h, enum outcome_kind result)
+{
+	struct conn *v = result == OUTCOME_OK ? forward_inner(w, PROTOCOL_FIRST) : NULL;
+
+	link_note_executed(h->link);
+	if (v == NULL) {
+		reply_failure(h->link, h->id, result);
+		return;
+	}
+	outq_clear(&v->out, &w->source);
+	v->out = h->out;
+	outq_init(&h->out);
+	reply_from(h->link, h->id, slice_of(h->head, h->head_len), v, h->credit);
+}
+
+/* ---------------------------------------------------------------- flushes */
+
+/* A delayed flush is not in the store. It reaches the log with the node's next note, at a tick of
+ * the cluster's thread, and so does its cancellation by another flush. */
+static bool
+flush_is_noted(struct worker *w)
+{
+	struct cluster *cl = w->cluster->cluster;
+	uint64_t left;
+	const uint64_t order = flush_plan_last(&cl->flush, 0, &left);
+
+	return w->commit.journal == NULL ||
+	    load_acquire(&cl->noted_flush) == (left > 0 ? order : 0);
+}
+
+static bool
+flush_is_synced(struct worker *w)
+{
+	return flush_is_noted(w) && log_is_synced(w);
+}
+
+static struct sync_hold *
+flush_hold_new(struct worker *w, size_t head_len)
+{
+	const bool is_noted = flush_is_noted(w); /* before hold_new takes the position */
+	struct sync_hold *h;
+
+	sync_mark(w);
+	if ((h = hold_new(w, head_len)) != NULL) {
+		h->is_flush = true;
+		h->awaits_note = !is_noted;
+		h->hopeless = false;
+	}
+	return h;
+}
+
+void
+sync_answer_flush(struct forward *f)
+{
+	struct worker *w = f->conn->worker;
+
+	ASSERT(f->state == FORWARD_IDLE && f->sync == NULL);
+	if (flush_is_synced(w))
+		forward_answered(f);
+	else if ((f->sync = flush_hold_new(w, 0)) != NULL)
+		f->sync->forward = f;
+	else
+		forward_break(f->conn);
+}
+
+bool
+sync_defer_flush(struct link *l, const struct frame *request, struct slice body)
+{
+	struct worker *w = link_worker(l);
+	struct sync_hold *h;
+
+	if (request->id == 0 || link_outgoing(l) || flush_is_synced(w))
+		return false;
+	if ((h = flush_hold_new(w, body.len)) != NULL)
+		address_hold(h, l, request, body);
+	else
+		reply_failure(l, request->id, OUTCOME_NOT_SYNCED);
+	return true;
+}
+
+/* ---------------------------------------------------------------- the check */
+
+static void
+finish(struct worker *w, struct sync_hold *h, enum outcome_kind result)
+{
+	struct forward *f = h->forward;
+	struct write_waiter *waiter = h->waiter;
+
+	if (result == OUTCOME_NOT_SYNCED)
+		(void)add_relaxed(&w->server->commits.timeouts, 1);
+	else if (result != OUTCOME_OK)
+		counter_add(w, sync_failures, 1);
+	if (h->link != NULL)
+		reply_to_peer(w, h, result);
+	hold_free(w, h);
+	if (waiter != NULL)
+		waiter->done(waiter, result);
+	else if (f != NULL && result == OUTCOME_OK)
+		succeed(f);
+	else if (f != NULL)
+		forward_fail(f, result);
+}
+
+static enum outcome_kind
+replication_result(struct replicate_worker *r, const struct replicate_wait *wait)
+{
+	return replicate_wait_end(r, wait) >= wait->need ? OUTCOME_OK : OUTCOME_NOT_REPLICATED;
+}
+
+static bool
+is_on_disk(struct worker *w, struct sync_hold *h)
+{
+	if (h->awaits_note && flush_is_noted(w)) {
+		h->awaits_note = false;
+		h->position = commit_position(w);
+	}
+	return !h->awaits_note && commit_is_synced(w, h->position);
+}
+
+/* Finishes H if its result is known. */
+static void
+check(struct worker *w, struct sync_hold *h)
+{
+	struct cluster_worker *cw = w->cluster;
+	const uint64_t waited = link_now(w) - h->begun;
+	const bool overdue = waited >= replicate_hold_limit(w);
+
+	if (!h->hopeless && !is_on_disk(w, h)) {
+		if (overdue)
+			finish(w, h, OUTCOME_NOT_SYNCED);
+		return;
+	}
+	if (h->is_flush)
+		finish(w, h, OUTCOME_OK);
+	else if (!h->hopeless && cw->standing == CLUSTER_ANSWERS &&
+	    replicate_wait_done(cw->replicate, &h->wait))
+		finish(w, h, replication_result(cw->replicate, &h->wait));
+	else if (h->hopeless || overdue)
+		finish(w, h, OUTCOME_NOT_REPLICATED);
+	else
+		replicate_note_waiting(w, waited);
+}
+
+/* A failure can close a connection, which frees other holds. So the walk takes the first hold each
+ * time and moves it to the end, until it meets its own marker. */
+void
+sync_check(struct worker *w)
+{
+	struct forward_worker *fw = w->cluster->forward;
+	static _Thread_local struct sync_hold marker;
+	struct sync_hold *h;
+
+	ASSERT(worker_is_own(w));
+	TAILQ_INSERT_TAIL(&fw->syncing, &marker, entry);
+	while ((h = TAILQ_FIRST(&fw->syncing)) != &marker) {
+		TAILQ_REMOVE(&fw->syncing, h, entry);
+		TAILQ_INSERT_TAIL(&fw->syncing, h, entry);
+		check(w, h);
+	}
+	TAILQ_REMOVE(&fw->syncing, &marker, entry);
+}

@@ -1,0 +1,246 @@
+/* server/forward/warming.c: see warming.h. */
+#include "server/forward/warming.h"
+
+#include "base/assert.h"
+#include "server/command/keys.h"
+#include "server/core/protocol.h"
+#include "server/forward/answer.h"
+#include "server/forward/impl.h"
+#include "server/forward/origin.h"
+#include "server/forward/request.h"
+#include "server/replicate/wait.h"
+#include "server/warm/warm.h"
+
+/* A link is not read while its parked frames take more memory. The second limit applies while the
+ * first frame waits for the peers' reports, because these arrive behind the peers' requests. */
+#define PARKED_MAX      ((size_t)16 << 20)
+#define PARKED_HELD_MAX ((size_t)256 << 20)
+
+struct parked {
+	struct warm_wait wait; /* the first member */
+	struct parked *next;
+	struct link *link;
+	struct frame frame;
+	char body[];
+};
+
+struct warming {
+	struct warm_wait wait; /* the first member */
+	struct worker *worker;
+};
+
+/* ---------------------------------------------------------------- the keys of a frame */
+
+/* A malformed frame needs nothing here: its handler rejects it. */
+static void
+ask_for_command(struct worker *w, struct warm_wait *wait, uint8_t flags, struct slice body)
+{
+	enum parse_result result;
+	struct parse_error error;
+	struct origin origin;
+	struct command cmd;
+	struct conn *v;
+	unsigned needs;
+
+	if (!origin_read(flags, &body, &origin) || body.len == 0)
+		return;
+	if ((v = forward_inner(w, origin.protocol)) == NULL) {
+		wait->refused = true;
+		return;
+	}
+	v->dialect = origin.dialect;
+	result = protocol_of(v)->parse(v, body, &cmd, &error);
+	if (result == PARSE_MORE && protocol_of(v)->parse_head != NULL &&
+	    protocol_of(v)->parse_head(v, body, &cmd))
+		result = PARSE_STREAM;
+	if ((needs = warm_needs(result, &cmd, &error)) != 0)
+		warm_ask(w, wait, cmd.key, needs);
+}
+
+static void
+ask_for_keys(struct worker *w, struct warm_wait *wait, struct slice body)
+{
+	struct keys_body keys;
+	unsigned needs = WARM_DROP;
+
+	if (!keys_body_read(body, &keys))
+		return;
+	if (!keys.unlink)
+		needs = keys_only_read(keys.op) ? WARM_FETCH : WARM_FETCH | WARM_DROP;
+	for (unsigned i = 0; i < keys.count; i++)
+		warm_ask(w, wait, keys_body_next(&keys), needs);
+}
+
+static void
+ask(struct parked *p)
+{
+	struct worker *w = link_worker(p->link);
+	struct slice body = p->frame.body;
+
+	warm_begin(w, &p->wait);
+	if (p->frame.type == FRAME_KEYS) {
+		ask_for_keys(w, &p->wait, body);
+	} else if (p->frame.type == FRAME_COMMAND) {
+		ask_for_command(w, &p->wait, p->frame.flags, body);
+	} else if (p->frame.type == FRAME_STREAM_BEGIN && body.len > sizeof(uint64_t)) {
+		slice_advance(&body, sizeof(uint64_t));
+		ask_for_command(w, &p->wait, p->frame.flags, body);
+	}
+	warm_submit(w);
+}
+
+/* ---------------------------------------------------------------- parked frames */
+
+static struct conn *
+conn_of(const struct link *l)
+{
+	return (struct conn *)(uintptr_t)link_conn(l);
+}
+
+/* A refused stream is not begun, so its last frame is refused. */
+static bool
+execute(const struct parked *p)
+{
+	if (p->wait.refused) {
+		if (p->frame.type != FRAME_STREAM_BEGIN)
+			reply_flags(p->link, p->frame.id, FORWARD_REFUSES);
+		return true;
+	}
+	switch (p->frame.type) {
+	case FRAME_COMMAND:
+		return forward_on_command(p->link, &p->frame);
+	case FRAME_KEYS:
+		return forward_on_keys(p->link, &p->frame);
+	case FRAME_WAIT:
+		return replicate_on_wait(p->link, &p->frame);
+	default:
+		return forward_on_stream(p->link, &p->frame);
+	}
+}
+
+static void
+free_first(struct answerer *a)
+{
+	struct parked *p = a->parked;
+
+	a->parked = p->next;
+	a->parked_bytes -= sizeof(*p) + p->frame.body.len;
+	warm_cancel(&p->wait);
+	free(p);
+}
+
+/* Executes the frames of L that need not wait any longer. False if one breaks the protocol. */
+static bool
+unpark(struct link *l)
+{
+	struct answerer *a = answerer_of(l);
+	struct worker *w = link_worker(l);
+	bool good = true;
+
+	while (good && a->parked != NULL && !warm_waits(&a->parked->wait)) {
+		if (warm_is_current(w, &a->parked->wait)) {
+			good = execute(a->parked);
+			free_first(a);
+			continue;
+		}
+		for (struct parked *p = a->parked; p != NULL; p = p->next)
+			if (!warm_is_current(w, &p->wait))
+				ask(p);
+	}
+	conn_pause(conn_of(l),
+	    a->parked != NULL &&
+		a->parked_bytes > (a->parked->wait.held ? PARKED_HELD_MAX : PARKED_MAX));
+	return good;
+}
+
+static void
+on_parked_done(struct warm_wait *wait)
+{
+	struct link *l = ((struct parked *)wait)->link;
+
+	if (!link_up(l))
+		return;
+	replicate_track_conn(conn_of(l));
+	worker_queue_turn(link_worker(l), conn_of(l));
+	if (!unpark(l))
+		link_break(l, "received an unexpected frame");
+}
+
+bool
+warming_on_request(struct link *l, const struct frame *frame)
+{
+	struct answerer *a = answerer_make(l);
+	struct parked *p = a != NULL ? malloc(sizeof(*p) + frame->body.len) : NULL;
+
+	if (p == NULL) {
+		link_break(l, "out of memory for a request");
+		return true;
+	}
+	*p = (struct parked){.wait.done = on_parked_done, .link = l, .frame = *frame};
+	p->frame.body.ptr = memcpy(p->body, frame->body.ptr, frame->body.len);
+	*(a->parked != NULL ? &a->last_parked->next : &a->parked) = p;
+	a->last_parked = p;
+	a->parked_bytes += sizeof(*p) + frame->body.len;
+	ask(p);
+	return unpark(l);
+}
+
+void
+warming_link_closed(struct link *l)
+{
+	struct answerer *a = answerer_of(l);
+
+	while (a != NULL && a->parked != NULL)
+		free_first(a);
+}
+
+/* ---------------------------------------------------------------- retries on this node */
+
+static void
+on_retry_done(struct warm_wait *wait)
+{
+	forward_work_retries(((struct warming *)wait)->worker, true);
+}
+
+static void
+ask_for_retry(struct forward *f, struct slice key)
+{
+	struct worker *w = f->conn->worker;
+
+	f->warming->worker = w;
+	f->warming->wait.done = on_retry_done;
+	warm_begin(w, &f->warming->wait);
+	warm_ask(w, &f->warming->wait, key, f->reads ? WARM_FETCH : WARM_FETCH | WARM_DROP);
+	warm_submit(w);
+}
+
+bool
+warming_delays(struct forward *f, struct slice key)
+{
+	struct worker *w = f->conn->worker;
+	const bool first = f->warming == NULL;
+
+	if (f->late)
+		return false;
+	if (first && (f->warming = calloc(1, sizeof(*f->warming))) == NULL) {
+		forward_fail_later(f, OUTCOME_NO_MEMORY);
+		return true;
+	}
+	if (first)
+		f->deadline = link_now(w) + forward_patience(w);
+	if (first || !warm_is_current(w, &f->warming->wait))
+		ask_for_retry(f, key);
+	if (warm_waits(&f->warming->wait))
+		forward_retry_later(f, f->reads ? OUTCOME_PEER_SILENT : OUTCOME_NOT_INVALIDATED);
+	else if (f->warming->wait.refused)
+		forward_fail_later(f, OUTCOME_NOT_INVALIDATED);
+	return f->state != FORWARD_IDLE;
+}
+
+void
+warming_cancel(struct forward *f)
+{
+	warm_cancel(&f->warming->wait);
+	free(f->warming);
+	f->warming = NULL;
+}

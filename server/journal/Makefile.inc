@@ -1,0 +1,20 @@
+noinst_LIBRARIES += server/journal/libjournal.a
+server_journal_libjournal_a_SOURCES = \
+	server/journal/bell.h \
+	server/journal/buffer.c server/journal/buffer.h \
+	server/journal/disk.c server/journal/disk.h \
+	server/journal/impl.h \
+	server/journal/journal.c server/journal/journal.h \
+	server/journal/key_list.c server/journal/key_list.h \
+	server/journal/load.c \
+	server/journal/observe.c \
+	server/journal/plan.c \
+	server/journal/prefetch.c server/journal/prefetch.h \
+	server/journal/reader.c server/journal/reader.h \
+	server/journal/replay.c server/journal/replay.h \
+	server/journal/saver.c \
+	server/journal/segments.c \
+	server/journal/state.c \
+	server/journal/syncer.c \
+	server/journal/writer.c
+EXTRA_DIST += server/journal/README.md

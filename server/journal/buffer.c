@@ -1,0 +1,93 @@
+/* server/journal/buffer.c: see buffer.h. */
+#include "server/journal/buffer.h"
+
+#include <sys/mman.h>
+
+static size_t
+mapped_size(const struct buffer *b)
+{
+	return b->size + BUFFER_RECORD_MAX + 4096;
+}
+
+bool
+buffer_init(struct buffer *b, size_t size)
+{
+	void *bytes;
+
+	ASSERT(size > 0 && (size & (size - 1)) == 0);
+	*b = (struct buffer){.size = size};
+	bytes =
+	    mmap(NULL, mapped_size(b), PROT_READ | PROT_WRITE, MAP_PRIVATE | MAP_ANONYMOUS, -1, 0);
+	if (bytes == MAP_FAILED)
+		return false;
+	b->bytes = bytes;
+	/* A page fault under the lock of a stripe would delay other requests. */
+	(void)madvise(bytes, size, MADV_HUGEPAGE);
+	for (size_t at = 0; at < size; at += 4096)
+		store_relaxed(&b->bytes[at], 0);
+	return true;
+}
+
+void
+journal_buffer_fini(struct buffer *b)
+{
+	if (b->bytes != NULL)
+		(void)munmap(b->bytes, mapped_size(b));
+	b->bytes = NULL;
+}
+
+void
+buffer_overflow(struct buffer *b)
+{
+	if (!buffer_has_overflowed(b))
+		(void)__atomic_fetch_or(&b->head, BUFFER_OVERFLOWED, __ATOMIC_SEQ_CST);
+}
+
+struct slice
+buffer_peek(const struct buffer *b, size_t most, bool *has_deferred)
+{
+	const size_t offset = b->tail & (b->size - 1);
+	const size_t reserved = buffer_used(b) & ~(size_t)BUFFER_OVERFLOWED;
+	const char *first = b->bytes + offset;
+	size_t n = 0;
+
+	*has_deferred = false;
+	while (n < reserved && offset + n < b->size) {
+		const size_t size = logfile_padded(
+		    le32toh(load_acquire((const uint32_t *)(const void *)(first + n))));
+
+		if (size == 0 || (n > 0 && n + size > most))
+			break;
+		__builtin_prefetch(first + n + 1024);
+		*has_deferred |= logfile_record_kind(first + n) == LOGFILE_DEFERRED;
+		n += size;
+	}
+	return slice_of(first, n);
+}
+
+void
+buffer_take(struct buffer *b, size_t n)
+{
+	memset(b->bytes + (b->tail & (b->size - 1)), 0, n);
+	store_release(&b->tail, b->tail + n);
+}
+
+bool
+buffer_discard(struct buffer *b)
+{
+	const uint64_t head = load_relaxed(&b->head), end = head & ~(uint64_t)BUFFER_OVERFLOWED;
+	bool has_deferred;
+
+	while (b->tail < end) {
+		const size_t n = buffer_peek(b, b->size, &has_deferred).len;
+
+		if (n == 0)
+			return false;
+		buffer_take(b, n);
+	}
+	if (head != end) {
+		store_release(&b->tail, logfile_padded(head));
+		store_release(&b->head, logfile_padded(head));
+	}
+	return true;
+}

@@ -1,0 +1,84 @@
+/* server/journal/buffer.h: the ring buffer between the threads that change the store and the writer.
+ *
+ * Any thread reserves room by moving HEAD, fills it, and publishes the record by storing its length
+ * with release order. Free room is all zeros, so the one consumer stops at the first length of 0.
+ * It zeroes what it has taken and then moves TAIL, also with release order. Both are byte counts
+ * that only grow. A record that would wrap continues into spare bytes behind the ring instead.
+ *
+ * A record that does not fit is lost. Its thread sets the lowest bit of HEAD, which refuses all
+ * later records too, and which puts the loss at a position that no written record reaches. */
+#ifndef SERVER_JOURNAL_BUFFER_H
+#define SERVER_JOURNAL_BUFFER_H
+
+#include <endian.h>
+
+#include "base/atomics.h"
+#include "cluster/logfile.h"
+
+#define BUFFER_RECORD_MAX ((size_t)128 << 10)
+#define BUFFER_OVERFLOWED 1u
+
+struct buffer {
+	char *bytes;
+	size_t size; /* a power of two */
+	_Alignas(64) uint64_t head;
+	_Alignas(64) uint64_t tail;
+};
+
+bool buffer_init(struct buffer *b, size_t size);
+void journal_buffer_fini(struct buffer *b);
+
+static inline size_t
+buffer_used(const struct buffer *b)
+{
+	const uint64_t tail = load_acquire(&b->tail), head = load_relaxed(&b->head);
+
+	return head > tail ? (size_t)(head - tail) : 0;
+}
+
+/* Appends R unless the buffer would then hold more than LIMIT bytes. The exchange is sequentially
+ * consistent for the sake of a sleeping writer: see journal_append. */
+static inline bool
+buffer_append(struct buffer *b, const struct logfile_record *r, size_t limit)
+{
+	const size_t length = logfile_record_length(r), size = logfile_padded(length);
+	uint64_t head = load_relaxed(&b->head);
+	char *to;
+
+	ASSERT(size <= BUFFER_RECORD_MAX);
+	do {
+		if (unlikely(
+			(head & BUFFER_OVERFLOWED) || head + size > load_acquire(&b->tail) + limit))
+			return false;
+	} while (!__atomic_compare_exchange_n(
+	    &b->head, &head, head + size, true, __ATOMIC_SEQ_CST, __ATOMIC_RELAXED));
+	to = b->bytes + (head & (b->size - 1));
+	logfile_record_fill(to, r);
+	store_release((uint32_t *)(void *)to, htole32((uint32_t)length));
+	__builtin_prefetch(to + 1024, 1);
+	__builtin_prefetch(to + 1024 + 64, 1);
+	return true;
+}
+
+/* Reports a lost record. */
+void buffer_overflow(struct buffer *b);
+
+static inline bool
+buffer_has_overflowed(const struct buffer *b)
+{
+	return load_relaxed(&b->head) & BUFFER_OVERFLOWED;
+}
+
+/* ---------------------------------------------------------------- for the consumer */
+
+/* Returns published records from the tail on: at most MOST bytes, unless the first record alone is
+ * longer. *HAS_DEFERRED tells whether one of them is a LOGFILE_DEFERRED. */
+struct slice buffer_peek(const struct buffer *b, size_t most, bool *has_deferred);
+
+/* Frees the first N bytes, which buffer_peek has returned. */
+void buffer_take(struct buffer *b, size_t n);
+
+/* Drops the published records, and ends an overflow. False if a record is still being filled. */
+bool buffer_discard(struct buffer *b);
+
+#endif

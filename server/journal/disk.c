@@ -1,0 +1,325 @@
+/* server/journal/disk.c: see disk.h. */
+#include "server/journal/disk.h"
+
+#include <dirent.h>
+#include <errno.h>
+#include <fcntl.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <sys/file.h>
+#include <sys/stat.h>
+#include <sys/statvfs.h>
+#include <sys/uio.h>
+#include <unistd.h>
+
+#include "base/monotonic.h"
+#include "base/number.h"
+
+#define NAME_SIZE 32
+
+/* Bytes that an allocation leaves free, for the voter's file in the same directory. */
+#define HEADROOM ((uint64_t)512 << 10)
+
+struct real_disk {
+	struct journal_disk calls;
+	int directory; /* holds the lock */
+};
+
+static int
+directory_of(const struct journal_disk *d)
+{
+	return ((const struct real_disk *)d)->directory;
+}
+
+static int
+result_of(int result)
+{
+	return result < 0 ? -errno : result;
+}
+
+static const char *
+name_of(uint32_t number, char name[NAME_SIZE])
+{
+	(void)snprintf(name, NAME_SIZE, SEGMENT_NAME, number);
+	return name;
+}
+
+/* Returns 0 for any name that name_of does not make. */
+static uint32_t
+number_of(const char *name)
+{
+	struct slice rest = slice_of_string(name);
+	char expected[NAME_SIZE];
+	uint32_t number;
+
+	(void)slice_take_until(&rest, '-');
+	if (!number_parse_u32(slice_take_until(&rest, '.'), &number))
+		return 0;
+	return strcmp(name, name_of(number, expected)) == 0 ? number : 0;
+}
+
+static int
+visit_entries(DIR *dir, segment_visitor *visit, void *context)
+{
+	for (int result = 0;;) {
+		const struct dirent *entry;
+
+		errno = 0;
+		if ((entry = readdir(dir)) == NULL)
+			return -errno;
+		if (number_of(entry->d_name) != 0)
+			result = visit(context, number_of(entry->d_name));
+		if (result != 0)
+			return result;
+	}
+}
+
+static int
+list_segments(struct journal_disk *d, segment_visitor *visit, void *context)
+{
+	const int fd = openat(directory_of(d), ".", O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+	DIR *dir = fd >= 0 ? fdopendir(fd) : NULL;
+	const int result = dir != NULL ? visit_entries(dir, visit, context) : -errno;
+
+	if (dir != NULL)
+		(void)closedir(dir);
+	else if (fd >= 0)
+		(void)close(fd);
+	return result;
+}
+
+static int
+open_segment(struct journal_disk *d, uint32_t number, uint64_t *size)
+{
+	char name[NAME_SIZE];
+	const int fd =
+	    openat(directory_of(d), name_of(number, name), O_RDWR | O_NOFOLLOW | O_CLOEXEC);
+	struct stat info;
+	int error;
+
+	if (fd < 0)
+		return -errno;
+	error = fstat(fd, &info) != 0 ? errno : S_ISREG(info.st_mode) ? 0 : EINVAL;
+	if (error != 0) {
+		(void)close(fd);
+		return -error;
+	}
+	*size = (uint64_t)info.st_size;
+	(void)posix_fadvise(fd, 0, 0, POSIX_FADV_SEQUENTIAL);
+	return fd;
+}
+
+static int
+create_segment(struct journal_disk *d, uint32_t number)
+{
+	char name[NAME_SIZE];
+
+	return result_of(openat(
+	    directory_of(d), name_of(number, name), O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0600));
+}
+
+static int
+remove_segment(struct journal_disk *d, uint32_t number)
+{
+	char name[NAME_SIZE];
+
+	return unlinkat(directory_of(d), name_of(number, name), 0) == 0 || errno == ENOENT ? 0
+											   : -errno;
+}
+
+/* Some network file systems cannot sync a directory. */
+static int
+sync_directory(struct journal_disk *d)
+{
+	return fsync(directory_of(d)) == 0 || errno == EINVAL ? 0 : -errno;
+}
+
+/* Without fallocate, a full disk shows in the free space or in a later write. */
+static int
+allocate_segment(struct journal_disk *d, int fd, uint64_t size)
+{
+	struct statvfs space;
+
+	(void)d;
+	if (fstatvfs(fd, &space) == 0 && space.f_blocks > 0 &&
+	    (uint64_t)space.f_bavail * space.f_frsize < size + HEADROOM)
+		return -ENOSPC;
+	if (fallocate(fd, FALLOC_FL_KEEP_SIZE, 0, (off_t)size) == 0)
+		return 0;
+	return errno == ENOSPC || errno == EDQUOT ? -errno : 0;
+}
+
+static uint64_t
+shrink_segment(struct journal_disk *d, int fd)
+{
+	struct stat info;
+
+	(void)d;
+	if (fstat(fd, &info) != 0)
+		return 0;
+	if (ftruncate(fd, info.st_size) != 0)
+		errno = 0; /* the space returns when the segment is deleted */
+	return (uint64_t)info.st_size;
+}
+
+static ssize_t
+read_segment(struct journal_disk *d, int fd, char *to, size_t n, uint64_t offset)
+{
+	size_t done = 0;
+
+	(void)d;
+	while (done < n) {
+		const ssize_t got = pread(fd, to + done, n - done, (off_t)(offset + done));
+
+		if (got == 0)
+			break;
+		if (got < 0 && errno != EINTR)
+			return -errno;
+		done += got > 0 ? (size_t)got : 0;
+	}
+	return (ssize_t)done;
+}
+
+static struct iovec
+vector_of(struct slice bytes)
+{
+	return (struct iovec){(void *)(uintptr_t)bytes.ptr, bytes.len};
+}
+
+static int
+write_segment(struct journal_disk *d, int fd, struct slice head, struct slice body, uint64_t offset)
+{
+	(void)d;
+	while (head.len + body.len > 0) {
+		const struct iovec parts[] = {vector_of(head), vector_of(body)};
+		const ssize_t result = pwritev(fd, parts, 2, (off_t)offset);
+		const size_t n = result > 0 ? (size_t)result : 0;
+
+		if (result == 0 || (result < 0 && errno != EINTR))
+			return result == 0 ? -EIO : -errno;
+		if (n > head.len)
+			slice_advance(&body, n - head.len);
+		slice_advance(&head, n < head.len ? n : head.len);
+		offset += n;
+	}
+	return 0;
+}
+
+static int
+sync_segment(struct journal_disk *d, int fd)
+{
+	(void)d;
+	return result_of(fdatasync(fd));
+}
+
+/* Cached pages count against a container's memory limit. */
+static void
+forget_segment(struct journal_disk *d, int fd, uint64_t size)
+{
+	(void)d;
+	(void)posix_fadvise(fd, 0, (off_t)size, POSIX_FADV_DONTNEED);
+}
+
+static void
+prefetch_segment(struct journal_disk *d, int fd, uint64_t offset, size_t n)
+{
+	(void)d;
+	(void)posix_fadvise(fd, (off_t)offset, (off_t)n, POSIX_FADV_WILLNEED);
+}
+
+static void
+close_segment(struct journal_disk *d, int fd)
+{
+	(void)d;
+	(void)close(fd);
+}
+
+static uint64_t
+read_monotonic(struct journal_disk *d)
+{
+	(void)d;
+	return monotonic_us();
+}
+
+static uint32_t
+read_wall(struct journal_disk *d)
+{
+	(void)d;
+	return (uint32_t)(clock_read_ns(CLOCK_REALTIME) / 1000000000u);
+}
+
+static const struct journal_disk real_calls = {
+    .list = list_segments,
+    .open = open_segment,
+    .create = create_segment,
+    .remove = remove_segment,
+    .sync_directory = sync_directory,
+    .allocate = allocate_segment,
+    .shrink = shrink_segment,
+    .read = read_segment,
+    .write = write_segment,
+    .sync = sync_segment,
+    .forget = forget_segment,
+    .close = close_segment,
+    .now_us = read_monotonic,
+    .wall = read_wall,
+    .prefetch = prefetch_segment,
+};
+
+/* A new directory survives a power loss only if its parent is synced. */
+static void
+sync_parent(int directory)
+{
+	const int parent = openat(directory, "..", O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+
+	if (parent >= 0) {
+		(void)fsync(parent);
+		(void)close(parent);
+	}
+}
+
+static int
+open_directory(const char *path)
+{
+	const bool created = mkdir(path, 0700) == 0;
+	const int why_not = errno;
+	const int fd = open(path, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+	int error;
+
+	if (fd < 0)
+		return errno == ENOENT && !created ? -why_not : -errno;
+	if (created)
+		sync_parent(fd);
+	if (access(path, R_OK | W_OK | X_OK) == 0 && flock(fd, LOCK_EX | LOCK_NB) == 0)
+		return fd;
+	error = errno;
+	(void)close(fd);
+	return -error;
+}
+
+int
+journal_disk_new(struct journal_disk **out, const char *path)
+{
+	const int fd = open_directory(path);
+	struct real_disk *d;
+
+	if (fd < 0)
+		return fd;
+	if ((d = malloc(sizeof(*d))) == NULL) {
+		(void)close(fd);
+		return -ENOMEM;
+	}
+	*d = (struct real_disk){real_calls, fd};
+	*out = &d->calls;
+	return 0;
+}
+
+void
+journal_disk_free(struct journal_disk **disk)
+{
+	if (*disk == NULL)
+		return;
+	(void)close(directory_of(*disk));
+	free(*disk);
+	*disk = NULL;
+}

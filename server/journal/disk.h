@@ -1,0 +1,59 @@
+/* server/journal/disk.h: all that the journal asks of the system: segment files and the time.
+ *
+ * disk.c is the real thing. Tests bring a disk that tears writes, fails and crashes. Segments are
+ * known by their number. An int result is 0 or a descriptor, or a negative errno. */
+#ifndef SERVER_JOURNAL_DISK_H
+#define SERVER_JOURNAL_DISK_H
+
+#include <stddef.h>
+#include <stdint.h>
+#include <sys/types.h>
+
+#include "base/slice.h"
+
+#define SEGMENT_NAME "journal-%010u.log"
+
+/* Returns 0 to go on, or the result for `list`. */
+typedef int segment_visitor(void *context, uint32_t number);
+
+struct journal_disk {
+	int (*list)(struct journal_disk *d, segment_visitor *visit, void *context);
+	int (*open)(struct journal_disk *d, uint32_t number, uint64_t *size);
+	int (*create)(struct journal_disk *d, uint32_t number);
+	int (*remove)(struct journal_disk *d, uint32_t number);
+	int (*sync_directory)(struct journal_disk *d);
+
+	/* Reserves space for SIZE bytes without changing the size of the file. Fails unless so many
+	 * bytes are free, even if the file has them already. */
+	int (*allocate)(struct journal_disk *d, int fd, uint64_t size);
+
+	/* Gives unused reserved space back, and returns the size of the file. */
+	uint64_t (*shrink)(struct journal_disk *d, int fd);
+
+	/* Returns fewer than N bytes only at the end of the file. */
+	ssize_t (*read)(struct journal_disk *d, int fd, char *to, size_t n, uint64_t offset);
+
+	/* Writes HEAD and then BODY. After an error, any part of them may be in the file. */
+	int (*write)(
+	    struct journal_disk *d, int fd, struct slice head, struct slice body, uint64_t offset);
+
+	int (*sync)(struct journal_disk *d, int fd);
+
+	/* The first SIZE bytes are synced and will not be read again. */
+	void (*forget)(struct journal_disk *d, int fd, uint64_t size);
+
+	void (*close)(struct journal_disk *d, int fd);
+
+	uint64_t (*now_us)(struct journal_disk *d); /* monotonic */
+	uint32_t (*wall)(struct journal_disk *d);   /* Unix time */
+
+	/* Starts reading N bytes into the cache. NULL if only one thread may call this disk. */
+	void (*prefetch)(struct journal_disk *d, int fd, uint64_t offset, size_t n);
+};
+
+/* Creates PATH if it is missing and locks it. Returns 0, -EWOULDBLOCK if another process holds the
+ * lock, or another negative errno. */
+int journal_disk_new(struct journal_disk **out, const char *path);
+void journal_disk_free(struct journal_disk **disk);
+
+#endif

@@ -1,0 +1,355 @@
+/* server/journal/impl.h: what the files of the journal share. README.md has the whole picture.
+ *
+ * The writer, the syncer and the saver are step functions, which return true if they did something.
+ * Each has its own thread while the server runs. At the start, at the end and in tests, one thread
+ * calls all three.
+ *
+ * A "position" counts the bytes that have entered the buffer. A "place" is in the files: the number
+ * of a segment in its upper half and an offset in its lower half. */
+#ifndef SERVER_JOURNAL_IMPL_H
+#define SERVER_JOURNAL_IMPL_H
+
+#include <pthread.h>
+#include <sys/queue.h>
+
+#include "base/lock.h"
+#include "server/journal/bell.h"
+#include "server/journal/buffer.h"
+#include "server/journal/disk.h"
+#include "server/journal/journal.h"
+#include "server/journal/key_list.h"
+#include "slab/flush.h"
+#include "slab/store.h"
+
+#define SECOND_US UINT64_C(1000000)
+
+static inline uint64_t
+place_of(uint32_t segment, uint32_t offset)
+{
+	return (uint64_t)segment << 32 | offset;
+}
+
+static inline uint32_t
+place_segment(uint64_t place)
+{
+	return (uint32_t)(place >> 32);
+}
+
+static inline uint32_t
+place_offset(uint64_t place)
+{
+	return (uint32_t)place;
+}
+
+/* How far the log is written or synced. */
+struct mark {
+	uint64_t position, place;
+	uint64_t bytes; /* written by this process */
+	uint64_t as_of; /* all changes before this time, in microseconds, are included */
+	uint32_t base;  /* see struct logfile_block */
+};
+
+/* A run is an unbroken series of changes in the files. A failure ends it, and the next one begins. */
+enum phase {
+	PHASE_FRESH, /* the writer waits for a segment to begin a run */
+	PHASE_RUNNING,
+	PHASE_BROKEN,   /* the writer has yet to let go of its segment */
+	PHASE_RELEASED, /* the syncer has yet to clean up */
+};
+
+enum snapshot_stage {
+	SNAPSHOT_NONE,
+	SNAPSHOT_WALKING,
+	SNAPSHOT_WALKED,  /* all of it is in the buffer */
+	SNAPSHOT_WRITTEN, /* once that is synced, the older segments can go */
+};
+
+struct segment {
+	uint32_t number;
+	int fd;        /* -1 once it is complete and synced */
+	uint64_t size; /* valid if FD is -1 */
+	bool unused;   /* the load has found that it is no part of the log */
+
+	/* For the load. */
+	bool has_head, unreadable, is_unsynced;
+	struct logfile_head head;
+	uint32_t limit; /* the offset from which the next segment continues; 0 = unknown */
+};
+
+/* A large value that has yet to be logged, or to be synced. */
+struct deferred {
+	STAILQ_ENTRY(deferred) link;
+	uint64_t position; /* of its LOGFILE_DEFERRED */
+	uint64_t end;      /* the position behind its PUT; 0 until then */
+	uint64_t seqno;
+	uint8_t len;
+	char key[];
+};
+
+struct writer {
+	int fd; /* -1 between runs */
+	uint64_t place;
+	struct logfile_head head; /* of the segment; it is written at offset 0 */
+	uint64_t ceiling, bytes;
+	uint32_t base;
+	uint64_t block_at;                 /* when the last block was written */
+	uint64_t probe_position, probe_at; /* what the buffer's head was, and when */
+};
+
+struct syncer {
+	struct segment *segments; /* all files, oldest first */
+	size_t count, room;
+	uint32_t next_number;
+	bool has_unused, run_synced;
+	uint64_t forgotten; /* the place up to which pages have left the cache */
+	uint64_t broken_at, retry_at, space_check_at;
+};
+
+struct saver {
+	/* The large value that is being logged, if PIN is set. */
+	struct store_pin *pin;
+	struct logfile_record piece;
+	const void *item;
+	uint32_t pin_cursor;
+	char key[STORE_KEY_MAX];
+	struct deferred *source; /* NULL if the snapshot wants the value */
+
+	/* The snapshot. */
+	bool marks_saved, walked, paced;
+	uint64_t mark_serial; /* the flush marks up to this one are saved */
+	uint64_t cursor;
+	struct key_list postponed;
+	uint64_t first_position, bytes, items, items_expected;
+
+	bool is_busy, is_snapshots_turn;
+};
+
+struct journal {
+	/* Set before the store is observed. */
+	struct journal_options options;
+	struct journal_disk *disk, *own_disk;
+	struct store *store;
+	uint64_t id;
+	int64_t zero;           /* the log's clock minus the store's */
+	struct key_list *drops; /* during the load: takes the keys of evicted items */
+	struct journal_loaded loaded;
+	char *loaded_note;
+	bool exists;
+
+	/* Atomic, and rarely written. */
+	size_t put_limit; /* above so many bytes in the buffer, a REMOVE replaces a PUT */
+	bool has_holes;   /* that has happened since the last snapshot began */
+	uint32_t
+	    logged_time; /* on the store's clock: the block of some record has at least this time */
+	bool writer_asleep;
+	bool stopping;
+	enum journal_state state;
+
+	struct buffer buffer;
+
+	/* Atomic. */
+	_Alignas(64) uint64_t wanted; /* the position of journal_hurry */
+	struct bell writer_bell, syncer_bell, saver_bell;
+	_Alignas(64) uint64_t safe; /* journal_synced */
+	uint64_t disk_bytes, segment_count, dropped_segments, skipped_values, snapshot_percent;
+
+	/* Each belongs to the thread that calls its step function. */
+	_Alignas(64) struct writer writer;
+	_Alignas(64) struct syncer syncer;
+	_Alignas(64) struct saver saver;
+	pthread_t threads[3];
+	unsigned thread_count;
+	bool settling;        /* one thread calls all steps, and waits for them */
+	uint64_t alone_since; /* see journal_take_clock */
+	uint32_t alone_clock;
+
+	struct lock listener_lock;
+	journal_listener *listener GUARDED_BY(listener_lock);
+	void *listener_context GUARDED_BY(listener_lock);
+
+	/* LOCK guards all that follows. Nobody holds it while calling the disk or the store. */
+	_Alignas(64) struct lock lock;
+	enum phase phase;
+	uint64_t run;          /* counts the failures */
+	uint32_t run_base;     /* the first segment of the run */
+	uint64_t may_begin_at; /* the earliest time for the next run */
+	struct mark written, synced;
+	uint64_t sync_began_at;
+	bool sync_now;
+	int spare_fd; /* the next segment, which exists on the disk; -1 = none */
+	uint32_t spare_number;
+	bool no_space;   /* the last segment could not be allocated, or only by dropping one */
+	bool write_full; /* the writer waits for space */
+	bool lagging;    /* the writer waits for a spare segment, or soon will */
+	bool broken;     /* changes were lost, and no snapshot has replaced the log since */
+
+	enum snapshot_stage stage;
+	bool snapshot_wanted;
+	bool filling_holes; /* the log has holes until the snapshot is written */
+	uint32_t snapshot_base;
+	uint64_t snapshot_end; /* a position */
+	uint64_t snapshot_began_at, snapshot_ended_at, bytes_after_snapshot;
+
+	STAILQ_HEAD(, deferred) deferred;
+	struct deferred *next_deferred; /* the first that the saver has not finished */
+	size_t deferred_count;
+
+	char *note;
+	size_t note_len;
+	bool note_is_doubtful; /* it was loaded after a crash, and has not been replaced */
+
+	struct journal_stats stats; /* the counters */
+};
+
+static inline uint64_t
+journal_now(const struct journal *j)
+{
+	return j->disk->now_us(j->disk);
+}
+
+static inline bool
+journal_is_strict(const struct journal *j)
+{
+	return j->options.sync == JOURNAL_SYNC_ALWAYS;
+}
+
+/* A time of the store on the log's clock. 0 stays 0: never. */
+static inline uint32_t
+journal_log_time(const struct journal *j, uint32_t time)
+{
+	const int64_t result = j->zero + time;
+
+	if (time == 0)
+		return 0;
+	return result < 1 ? 1 : result > UINT32_MAX ? UINT32_MAX : (uint32_t)result;
+}
+
+/* The reverse. */
+static inline uint32_t
+journal_store_time(const struct journal *j, uint32_t time)
+{
+	const int64_t result = time - j->zero;
+
+	if (time == 0)
+		return 0;
+	return result < 1 ? 1 : result > STORE_EXPTIME_MAX ? STORE_EXPTIME_MAX : (uint32_t)result;
+}
+
+/* ---------------------------------------------------------------- state.c */
+
+/* Ends the run, because ACTION ("write") has failed with the errno ERROR. */
+void journal_fail(struct journal *j, const char *action, int error);
+
+/* Releases the lock after a change that may concern journal_state, and calls the listener. */
+void journal_unlock_and_tell(struct journal *j) RELEASES(j->lock);
+
+/* Appends the last note again. */
+void journal_repeat_note(struct journal *j) REQUIRES(j->lock);
+
+/* ---------------------------------------------------------------- observe.c */
+
+store_observer journal_observe;
+
+/* Appends R, or reports an overflow. */
+void journal_append(struct journal *j, const struct logfile_record *r);
+
+static inline struct logfile_record
+journal_record_of_mark(
+    const struct store_flush_mark *mark, enum logfile_kind kind, enum logfile_cause cause)
+{
+	return (struct logfile_record){.kind = (uint8_t)kind,
+	    .cause = (uint8_t)cause,
+	    .flags = mark->database,
+	    .seqno = mark->seqno,
+	    .value = mark->prefix};
+}
+
+/* The PUT for an item. Its value is empty if the item is large. The stripe is locked. */
+static inline struct logfile_record
+journal_record_of(const struct journal *j, const struct store_key *key,
+    const struct store_view *view, enum logfile_cause cause)
+{
+	const uint64_t seqno = store_view_seqno(view);
+	const unsigned hits = store_view_hits(j->store, view);
+
+	return (struct logfile_record){
+	    .kind = LOGFILE_PUT,
+	    .cause = (uint8_t)cause,
+	    .marks = view->marks,
+	    .warmth = (uint8_t)(hits < LOGFILE_WARMTH_MAX ? hits : LOGFILE_WARMTH_MAX),
+	    .expiry = journal_log_time(j, view->exptime),
+	    .ms = view->ms,
+	    .flags = view->flags,
+	    .seqno = seqno,
+	    .version = view->version != seqno ? view->version : 0,
+	    .key = slice_of(key->data, key->len),
+	    .value = slice_of(view->value, view->value != NULL ? view->size : 0),
+	};
+}
+
+/* ---------------------------------------------------------------- the steps */
+
+bool writer_step(struct journal *j);
+bool syncer_step(struct journal *j);
+bool saver_step(struct journal *j); /* its thread has joined the store */
+
+/* Each returns for how many microseconds its thread may sleep after a step that did nothing. */
+uint64_t writer_rest(struct journal *j);
+uint64_t syncer_rest(struct journal *j);
+uint64_t saver_rest(struct journal *j);
+
+/* Writes the block that marks an orderly stop, if all changes are written. */
+void writer_finish(struct journal *j);
+
+bool syncer_is_due(const struct journal *j, uint64_t now) REQUIRES(j->lock);
+
+/* Queues the large values of RECORDS, which begin at POSITION. */
+void saver_defer(struct journal *j, struct slice records, uint64_t position);
+
+/* Returns how much of SYNCED, a position, lacks no large value. */
+uint64_t saver_confirm(struct journal *j, uint64_t synced) REQUIRES(j->lock);
+
+void saver_fini(struct journal *j);
+
+/* From now on nobody else moves the store's clock, so journal_settle does. */
+void journal_take_clock(struct journal *j);
+
+/* Calls the steps until they have synced all that they can. No other thread may use the store. */
+void journal_settle(struct journal *j);
+
+/* ---------------------------------------------------------------- segments.c, for the syncer */
+
+/* Only the last three segments can be open: the previous one, the current one and the spare. */
+static inline size_t
+segments_first_open(const struct syncer *s)
+{
+	return s->count > 3 ? s->count - 3 : 0;
+}
+
+/* Returns a new last entry for NUMBER, or NULL if memory is out. */
+struct segment *segments_add(struct journal *j, uint32_t number);
+
+/* Tries to provide the spare segment. False if it is too early for another attempt. */
+bool segments_make_spare(struct journal *j, bool fresh);
+
+/* Looks once a second whether a full disk has room for another segment. FD is the spare. */
+void segments_check_space(struct journal *j, int fd);
+
+/* Deletes the oldest segment to gain space. False if there is none, or with --sync=always. */
+bool segments_drop_oldest(struct journal *j);
+
+/* Deletes the segments before BASE and the unused ones. Returns 0 or a negative errno. */
+int segments_trim(struct journal *j, uint32_t base);
+
+/* Closes the segments before NUMBER. */
+void segments_close_before(struct journal *j, uint32_t number);
+
+/* Deletes the segments from FIRST up to but not including END. False if they may come back. */
+bool segments_remove(struct journal *j, uint32_t first, uint32_t end);
+
+/* ---------------------------------------------------------------- plan.c */
+
+/* Lists the segments, reads their heads and marks those that are no part of the log. */
+bool plan_make(struct journal *j, char error[JOURNAL_ERROR_MAX]);
+
+#endif

@@ -1,0 +1,151 @@
+/* server/journal/observe.c: turns the store's mutations into records.
+ *
+ * The stripe is locked meanwhile, so the log has the changes of each key in their true order. */
+#include <assert.h>
+
+#include "server/journal/impl.h"
+
+static_assert((int)STORE_STALE == LOGFILE_STALE && (int)STORE_WON == LOGFILE_WON &&
+	(int)STORE_TAGGED == LOGFILE_TAGGED && (int)STORE_COPY == LOGFILE_COPY,
+    "marks are logged as they are");
+static_assert(STORE_KEY_MAX == LOGFILE_KEY_MAX && STORE_SEQNO_MAX == LOGFILE_SEQNO_MAX &&
+	STORE_VALUE_MAX == LOGFILE_VALUE_MAX,
+    "the log takes every item, and the store every record");
+
+/* The writer sets WRITER_ASLEEP and then reads the buffer's head; here the order is the reverse. All
+ * four accesses are sequentially consistent, so one of the two threads sees the other. */
+static inline void
+wake_writer(struct journal *j)
+{
+	if (unlikely(__atomic_load_n(&j->writer_asleep, __ATOMIC_SEQ_CST))) {
+		store_relaxed(&j->writer_asleep, false);
+		bell_ring(&j->writer_bell);
+	}
+}
+
+void
+journal_append(struct journal *j, const struct logfile_record *r)
+{
+	if (unlikely(!buffer_append(&j->buffer, r, j->buffer.size)))
+		buffer_overflow(&j->buffer);
+	wake_writer(j);
+}
+
+static enum logfile_cause
+cause_of(const struct store_mutation *m)
+{
+	if (m->origin == STORE_FROM_CLIENT)
+		return LOGFILE_BY_CLIENT;
+	return m->origin == STORE_FROM_PEER ? LOGFILE_BY_PEER : LOGFILE_BY_EVICTION;
+}
+
+static void
+log_key(struct journal *j, const struct store_mutation *m, enum logfile_kind kind)
+{
+	journal_append(j,
+	    &(struct logfile_record){
+		.kind = (uint8_t)kind,
+		.cause =
+		    (uint8_t)(m->event == STORE_EVENT_EVICT ? LOGFILE_BY_EVICTION : cause_of(m)),
+		.expiry = journal_log_time(j, m->view->exptime),
+		.ms = m->view->ms,
+		.seqno = store_view_seqno(m->view),
+		.key = slice_of(m->key->data, m->key->len),
+	    });
+}
+
+/* The key becomes a miss in the log until the next snapshot. */
+static void
+log_hole(struct journal *j, const struct store_mutation *m)
+{
+	if (!load_relaxed(&j->has_holes))
+		store_relaxed(&j->has_holes, true);
+	if (j->options.scope == JOURNAL_ALL)
+		(void)add_relaxed(&j->skipped_values, 1);
+	log_key(j, m, LOGFILE_REMOVE);
+}
+
+static void
+log_item(struct journal *j, const struct store_mutation *m)
+{
+	const struct logfile_record put = journal_record_of(j, m->key, m->view, cause_of(m));
+
+	if (unlikely(put.value.len != m->view->size) && j->options.scope == JOURNAL_ALL)
+		log_key(j, m, LOGFILE_DEFERRED);
+	else if (likely(buffer_append(&j->buffer, &put, load_relaxed(&j->put_limit))))
+		wake_writer(j);
+	else if (journal_is_strict(j))
+		journal_append(j, &put);
+	else
+		log_hole(j, m);
+}
+
+/* The log's clock never goes back, so an expired item stays expired once a block with a later time
+ * is synced. Empty blocks cause no sync, so one record stands for all expiries of a second. An
+ * expiry in milliseconds needs a record of its own. */
+static void
+log_expiry(struct journal *j, const struct store_mutation *m)
+{
+	const uint32_t now = store_clock(j->store), exptime = m->view->exptime;
+
+	if (m->view->ms != 0 && exptime <= now) {
+		log_key(j, m, LOGFILE_REMOVE);
+		return;
+	}
+	if (exptime <= load_acquire(&j->logged_time) || exptime > now)
+		return;
+	journal_append(
+	    j, &(struct logfile_record){.kind = LOGFILE_FLUSH, .cause = LOGFILE_BY_EVICTION});
+	store_release(&j->logged_time, now);
+}
+
+/* A write in flight can be logged behind the mark that makes it dead. So the record of the drop
+ * repeats the mark, and a tail of the log that has the write has the mark too. */
+static void
+log_flush_mark(struct journal *j, const struct store_mutation *m, enum logfile_kind kind)
+{
+	const struct logfile_record r =
+	    journal_record_of_mark(store_mutation_mark(m), kind, cause_of(m));
+
+	journal_append(j, &r);
+}
+
+/* Evictions are logged because a later delete of the key finds nothing and tells no observer. */
+void
+journal_observe(void *context, const struct store_mutation *m)
+{
+	struct journal *j = context;
+
+	if (unlikely(j->drops != NULL)) {
+		if (m->event == STORE_EVENT_EVICT)
+			key_list_add(j->drops, slice_of(m->key->data, m->key->len));
+		return;
+	}
+	switch (m->event) {
+	case STORE_EVENT_SET:
+	case STORE_EVENT_MARK:
+		log_item(j, m);
+		break;
+	case STORE_EVENT_DELETE:
+	case STORE_EVENT_EVICT:
+		log_key(j, m, LOGFILE_REMOVE);
+		break;
+	case STORE_EVENT_TOUCH:
+		log_key(j, m, LOGFILE_TOUCH);
+		break;
+	case STORE_EVENT_FLUSH:
+	case STORE_EVENT_FLUSH_AT:
+		journal_append(j,
+		    &(struct logfile_record){.kind = LOGFILE_FLUSH, .cause = (uint8_t)cause_of(m)});
+		break;
+	case STORE_EVENT_FLUSH_MARK:
+		log_flush_mark(j, m, LOGFILE_FLUSH_MARK);
+		break;
+	case STORE_EVENT_FLUSH_MARK_DROP:
+		log_flush_mark(j, m, LOGFILE_FLUSH_MARK_DROP);
+		break;
+	case STORE_EVENT_EXPIRE:
+		log_expiry(j, m);
+		break;
+	}
+}

@@ -1,0 +1,274 @@
+/* server/journal/replay.c: see replay.h. */
+#include "server/journal/replay.h"
+
+#define BATCH 16u /* records whose keys are fetched together */
+
+/* The store's clock follows the log's, so that expired items make room. It stays so many seconds
+ * behind, because a touch may have waited in the buffer while its item was due. */
+#define CLOCK_LAG 10u
+
+void
+replay_init(struct replay *r, struct journal *j)
+{
+	*r = (struct replay){.journal = j, .store = j->store, .now = store_clock(j->store)};
+}
+
+static void
+abort_parts(struct replay *r)
+{
+	if (r->key_len > 0)
+		store_abort(r->store, &r->pending);
+	r->key_len = 0;
+}
+
+void
+replay_fini(struct replay *r)
+{
+	abort_parts(r);
+	key_list_fini(&r->drops);
+}
+
+/* ---------------------------------------------------------------- items */
+
+static struct store_head
+head_of(const struct replay *r, const struct logfile_record *record)
+{
+	return (struct store_head){
+	    .flags = record->flags,
+	    .exptime = journal_store_time(r->journal, record->expiry),
+	    .ms = record->ms,
+	    .size = record->size,
+	    .versioned = record->version != 0,
+	    .tagged = record->marks & LOGFILE_TAGGED,
+	};
+}
+
+static bool
+is_live(const struct replay *r, const struct store_key *key, const struct logfile_record *record,
+    uint32_t exptime)
+{
+	return record->type == LOGFILE_STRING && record->seqno > store_flushed_key(r->store, key) &&
+	    (exptime == 0 || exptime + (record->ms != 0) > r->now);
+}
+
+/* A value that does not fit still replaces the one before it. */
+static void
+drop(struct replay *r, const struct store_key *key)
+{
+	(void)store_delete(r->store, key);
+	key_list_add(&r->drops, slice_of(key->data, key->len));
+}
+
+static void
+restore(struct replay *r, const struct store_key *key, const struct logfile_record *record,
+    struct store_pending *pending)
+{
+	const struct store_former former = {record->seqno, record->version,
+	    record->marks & (uint8_t)~LOGFILE_TAGGED, record->warmth};
+
+	if (store_restore(r->store, key, pending, &former) != STORE_OK)
+		drop(r, key);
+}
+
+static void
+put(struct replay *r, const struct store_key *key, const struct logfile_record *record)
+{
+	const struct store_head head = head_of(r, record);
+	struct store_pending pending;
+
+	if (unlikely(!is_live(r, key, record, head.exptime)))
+		(void)store_delete(r->store, key);
+	else if (likely(store_offer(r->store, &pending, key, &head, record->value.ptr) == STORE_OK))
+		restore(r, key, record, &pending);
+	else
+		drop(r, key);
+}
+
+static void
+touch(struct replay *r, const struct store_key *key, const struct logfile_record *record)
+{
+	struct store_entry entry;
+
+	store_enter_from(r->store, key, &entry, STORE_FROM_DISK);
+	if (entry.found && store_view_seqno(&entry.view) == record->seqno)
+		store_entry_touch_ms(
+		    &entry, journal_store_time(r->journal, record->expiry), record->ms);
+	store_leave(&entry);
+}
+
+/* ---------------------------------------------------------------- values in parts */
+
+static void
+begin_parts(struct replay *r, const struct store_key *key, const struct logfile_record *record)
+{
+	struct store_head head = head_of(r, record);
+
+	abort_parts(r);
+	head.exptime = head.ms != 0 ? STORE_EXPTIME_MAX - 1 : 0; /* the PUT has the latest */
+	if (store_alloc(r->store, &r->pending, key, &head) != STORE_OK) {
+		drop(r, key);
+		return;
+	}
+	memcpy(r->key, key->data, key->len);
+	r->key_len = key->len;
+	r->seqno = record->seqno;
+	r->versioned = head.versioned;
+}
+
+static bool
+continues(const struct replay *r, const struct logfile_record *record)
+{
+	return slice_equal(record->key, slice_of(r->key, r->key_len)) &&
+	    record->seqno == r->seqno && record->size == r->pending.size &&
+	    record->offset == r->pending.written && (record->version != 0) == r->versioned;
+}
+
+static void
+end_parts(struct replay *r, const struct store_key *key, const struct logfile_record *record)
+{
+	if (is_live(r, key, record, head_of(r, record).exptime)) {
+		restore(r, key, record, &r->pending);
+		touch(r, key, record);
+	} else {
+		(void)store_delete(r->store, key);
+	}
+	abort_parts(r);
+}
+
+/* Parts without their beginning change nothing: a DEFERRED has removed any older value. */
+static void
+add_part(struct replay *r, const struct store_key *key, const struct logfile_record *record)
+{
+	if (record->offset == 0)
+		begin_parts(r, key, record);
+	if (!continues(r, record))
+		return;
+	if (record->value.len > 0 &&
+	    store_pending_write(r->store, &r->pending, record->value.ptr, record->value.len) !=
+		STORE_OK) {
+		abort_parts(r);
+		drop(r, key);
+	} else if (record->kind == LOGFILE_PUT) {
+		end_parts(r, key, record);
+	}
+}
+
+/* ---------------------------------------------------------------- blocks */
+
+static void
+apply(struct replay *r, const struct store_key *key, const struct logfile_record *record)
+{
+	if (unlikely(record->in_parts))
+		add_part(r, key, record);
+	else if (likely(record->kind == LOGFILE_PUT))
+		put(r, key, record);
+	else if (record->kind == LOGFILE_TOUCH)
+		touch(r, key, record);
+	else
+		(void)store_delete(r->store, key);
+}
+
+static bool
+apply_flush_mark(struct replay *r, const struct logfile_record *record)
+{
+	const struct store_flush_mark mark = {record->seqno, record->flags, record->value};
+
+	if (mark.database >= KEY_DATABASES || mark.prefix.len > STORE_PREFIX_MAX)
+		return false;
+	(void)store_flush_prefix(r->store, &mark, STORE_FROM_DISK);
+	if (record->kind == LOGFILE_FLUSH_MARK_DROP)
+		store_release_flush_mark(r->store, &mark);
+	return true;
+}
+
+static bool
+apply_keyless(struct replay *r, const struct logfile_record *record)
+{
+	if (record->kind == LOGFILE_FLUSH_MARK || record->kind == LOGFILE_FLUSH_MARK_DROP)
+		return apply_flush_mark(r, record);
+	if (record->kind != LOGFILE_NOTE)
+		return record->kind == LOGFILE_FLUSH;
+	if (record->value.len > JOURNAL_NOTE_MAX)
+		return false;
+	memcpy(r->journal->note, record->value.ptr, record->value.len);
+	r->journal->note_len = record->value.len;
+	return true;
+}
+
+static bool
+replay_batch(struct replay *r, struct slice *bytes)
+{
+	struct logfile_record records[BATCH];
+	struct store_key keys[BATCH];
+	unsigned n = 0;
+
+	while (n < BATCH && bytes->len > 0) {
+		if (logfile_record_decode(&records[n], bytes) != LOGFILE_OK)
+			return false;
+		keys[n] = (struct store_key){
+		    .data = records[n].key.ptr, .len = (uint16_t)records[n].key.len};
+		if (keys[n].len > 0)
+			n++;
+		else if (!apply_keyless(r, &records[n]))
+			return false;
+	}
+	if (n > 0)
+		store_prepare(r->store, keys, n);
+	for (unsigned i = 0; i < n; i++)
+		apply(r, &keys[i], &records[i]);
+	return true;
+}
+
+bool
+replay_block(struct replay *r, const struct logfile_block *block)
+{
+	const uint32_t time = journal_store_time(r->journal, block->time);
+	struct slice bytes = block->payload;
+
+	if (block->flushed > store_flushed(r->store))
+		store_flush_seqno(r->store, block->flushed, STORE_FROM_DISK);
+	if (store_flush_stats(r->store).marks > 2 * STORE_FLUSH_MARKS_MAX)
+		store_sweep_all(r->store);
+	while (bytes.len > 0)
+		if (!replay_batch(r, &bytes))
+			return false;
+	if (time > r->now + CLOCK_LAG) {
+		r->now = time - CLOCK_LAG;
+		store_clock_set(r->store, r->now);
+	}
+	return true;
+}
+
+/* ---------------------------------------------------------------- starting over */
+
+static void
+collect(void *context, const struct store_key *key, const struct store_view *view, int slab_class)
+{
+	(void)view;
+	(void)slab_class;
+	key_list_add(context, slice_of(key->data, key->len));
+}
+
+/* A flush will not do: snapshots that follow have items with old sequence numbers. */
+bool
+replay_forget(struct replay *r)
+{
+	struct key_list found = {0};
+	uint64_t cursor = 0;
+	bool more = true, complete;
+	struct slice name;
+
+	replay_fini(r);
+	r->journal->note_len = 0;
+	while (more) {
+		more = store_walk(r->store, &cursor, collect, &found);
+		while (key_list_take(&found, &name)) {
+			const struct store_key key = store_key(r->store, name.ptr, name.len);
+
+			(void)store_delete(r->store, &key);
+		}
+	}
+	complete = !found.incomplete;
+	key_list_fini(&found);
+	return complete;
+}

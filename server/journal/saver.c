@@ -1,0 +1,425 @@
+/* server/journal/saver.c: logs what no observer can: snapshots and large values.
+ *
+ * A snapshot walks the store and appends every item to the log, among the other changes. Once it is
+ * synced, the segments from before its start are of no more use.
+ *
+ * An observer cannot read a value that is in pieces, so it logs a DEFERRED, which removes the key.
+ * The saver pins the value, appends it in parts, and ends with a PUT if the item is still the same.
+ *
+ * The saver uses only the first quarter of the buffer, so it never causes clients' changes to be
+ * left out. */
+#include <errno.h>
+#include <stdlib.h>
+
+#include "server/journal/impl.h"
+
+#define DEFERRED_MAX 65536u
+
+/* A snapshot that nobody waits for writes so many bytes a microsecond, and twice what clients do. */
+#define PACE_BYTES  32u
+#define PACE_FACTOR 2u
+
+#define KEYS_INTERVAL_US  (300 * SECOND_US) /* between snapshots with --journal=keys */
+#define HOLES_INTERVAL_US (10 * SECOND_US)  /* between snapshots that a slow disk calls for */
+#define BUSY_REST_US      1000u
+#define WALK_CALLS        8 /* in one step */
+
+/* ---------------------------------------------------------------- the queue of large values */
+
+static bool
+enqueue(struct journal *j, const struct logfile_record *r, uint64_t position)
+{
+	struct deferred *d = malloc(sizeof(*d) + r->key.len);
+	bool fits;
+
+	if (d == NULL)
+		return false;
+	*d = (struct deferred){.position = position, .seqno = r->seqno, .len = (uint8_t)r->key.len};
+	memcpy(d->key, r->key.ptr, r->key.len);
+	lock_take(&j->lock);
+	if ((fits = j->deferred_count < DEFERRED_MAX)) {
+		STAILQ_INSERT_TAIL(&j->deferred, d, link);
+		j->deferred_count++;
+		if (j->next_deferred == NULL)
+			j->next_deferred = d;
+	}
+	lock_release(&j->lock);
+	if (!fits)
+		free(d);
+	return fits;
+}
+
+void
+saver_defer(struct journal *j, struct slice records, uint64_t position)
+{
+	const uint64_t end = position + records.len;
+	struct logfile_record r;
+
+	for (; logfile_record_decode(&r, &records) == LOGFILE_OK; position = end - records.len) {
+		if (r.kind != LOGFILE_DEFERRED || enqueue(j, &r, position))
+			continue;
+		(void)add_relaxed(&j->skipped_values, 1);
+		store_relaxed(&j->has_holes, true);
+		if (journal_is_strict(j))
+			journal_fail(j, "keep up with large values", ENOBUFS);
+	}
+	bell_ring(&j->saver_bell);
+}
+
+uint64_t
+saver_confirm(struct journal *j, uint64_t synced)
+{
+	struct deferred *d;
+
+	while ((d = STAILQ_FIRST(&j->deferred)) != NULL && d->end != 0 && d->end <= synced) {
+		STAILQ_REMOVE_HEAD(&j->deferred, link);
+		j->deferred_count--;
+		free(d);
+	}
+	return d != NULL && d->position < synced ? d->position : synced;
+}
+
+/* With --sync=always, the entry holds journal_synced back until the value is synced too. The FLUSH
+ * record changes nothing, but makes sure that there is something to sync. */
+static void
+finish_deferred(struct journal *j, struct deferred *d)
+{
+	if (journal_is_strict(j))
+		journal_append(j,
+		    &(struct logfile_record){.kind = LOGFILE_FLUSH, .cause = LOGFILE_BY_SNAPSHOT});
+	lock_take(&j->lock);
+	d->end = journal_position(j);
+	j->next_deferred = STAILQ_NEXT(d, link);
+	if (!journal_is_strict(j))
+		(void)saver_confirm(j, UINT64_MAX);
+	lock_release(&j->lock);
+	if (journal_is_strict(j))
+		journal_hurry(j);
+}
+
+/* ---------------------------------------------------------------- one item */
+
+static void
+append(struct journal *j, const struct logfile_record *r)
+{
+	journal_append(j, r);
+	if (j->saver.source == NULL)
+		j->saver.bytes += logfile_record_size(r);
+}
+
+/* Logs the item under KEY, or pins its value. SEQNO 0 accepts any item. */
+static void
+begin_item(struct journal *j, struct slice name, uint64_t seqno)
+{
+	struct saver *s = &j->saver;
+	struct store_entry entry;
+	struct store_key key;
+
+	memcpy(s->key, name.ptr, name.len);
+	key = store_key(j->store, s->key, name.len);
+	store_enter_from(j->store, &key, &entry, STORE_FROM_SELF);
+	if (entry.found && (seqno == 0 || seqno == store_view_seqno(&entry.view))) {
+		s->piece = journal_record_of(j, &key, &entry.view, LOGFILE_BY_SNAPSHOT);
+		if (s->piece.value.len == entry.view.size) {
+			append(j, &s->piece);
+		} else {
+			s->piece.kind = LOGFILE_PIECE;
+			s->piece.in_parts = true;
+			s->piece.size = entry.view.size;
+			s->item = entry.view.item;
+			s->pin = store_entry_pin(&entry);
+			s->pin_cursor = 0;
+		}
+	}
+	store_leave(&entry);
+}
+
+/* A pinned item keeps its address. If the key has another item by now, that has its own record. */
+static void
+end_item(struct journal *j)
+{
+	struct saver *s = &j->saver;
+	const struct store_key key = store_key(j->store, s->key, s->piece.key.len);
+	struct store_entry entry;
+
+	store_enter_from(j->store, &key, &entry, STORE_FROM_SELF);
+	if (entry.found && entry.view.item == s->item &&
+	    store_view_seqno(&entry.view) == s->piece.seqno) {
+		struct logfile_record put =
+		    journal_record_of(j, &key, &entry.view, LOGFILE_BY_SNAPSHOT);
+
+		put.in_parts = true;
+		put.size = put.offset = s->piece.size;
+		append(j, &put);
+	}
+	store_leave(&entry);
+	store_unpin(j->store, s->pin);
+	s->pin = NULL;
+}
+
+static void
+log_piece(struct journal *j)
+{
+	struct saver *s = &j->saver;
+	struct slice *value = &s->piece.value;
+
+	if (!store_pin_next(j->store, s->pin, &s->pin_cursor, &value->ptr, &value->len)) {
+		end_item(j);
+		return;
+	}
+	append(j, &s->piece);
+	s->piece.offset += (uint32_t)value->len;
+}
+
+/* Continues the large value in progress, or begins NEXT. */
+static void
+step_large(struct journal *j, struct deferred *next)
+{
+	struct saver *s = &j->saver;
+
+	if (s->pin != NULL) {
+		log_piece(j);
+	} else {
+		s->source = next;
+		begin_item(j, slice_of(next->key, next->len), next->seqno);
+	}
+	if (s->pin == NULL && s->source != NULL) {
+		finish_deferred(j, s->source);
+		s->source = NULL;
+	}
+}
+
+/* ---------------------------------------------------------------- when a snapshot begins */
+
+/* What the other threads had said when a step began. */
+struct orders {
+	bool may_append, is_walking, may_begin;
+	bool wanted, broken, full;
+	struct deferred *deferred;
+	uint64_t since_begin, since_end, bytes_after_snapshot;
+};
+
+static struct orders
+read_orders(struct journal *j)
+{
+	const uint64_t now = journal_now(j);
+	struct orders o;
+
+	lock_take(&j->lock);
+	o = (struct orders){
+	    .may_append = j->phase == PHASE_RUNNING &&
+		place_segment(j->written.place) >= j->run_base &&
+		(j->spare_fd >= 0 || place_offset(j->written.place) < j->options.segment_size),
+	    .is_walking = j->stage == SNAPSHOT_WALKING,
+	    .may_begin = j->stage == SNAPSHOT_NONE,
+	    .wanted = j->snapshot_wanted,
+	    .broken = j->broken,
+	    .full = j->no_space,
+	    .deferred = j->next_deferred,
+	    .since_begin = now - j->snapshot_began_at,
+	    .since_end = now > j->snapshot_ended_at ? now - j->snapshot_ended_at : 0,
+	    .bytes_after_snapshot = j->bytes_after_snapshot,
+	};
+	lock_release(&j->lock);
+	return o;
+}
+
+/* A snapshot halves a log that is twice the live data. On a full disk, any gain is worth it. Each
+ * restart adds a segment, however small. */
+static bool
+has_outgrown(const struct journal *j, const struct orders *o)
+{
+	const uint64_t bytes = load_relaxed(&j->disk_bytes), segment = j->options.segment_size;
+	struct store_stats live;
+
+	if (load_relaxed(&j->segment_count) > 2 * (bytes / segment) + 16)
+		return true;
+	if (bytes < o->bytes_after_snapshot + segment || (bytes < 4 * segment && !o->full))
+		return false;
+	store_stats(j->store, &live);
+	return bytes > (o->full ? 1 : 2) * live.bytes + segment;
+}
+
+static bool
+is_due(const struct journal *j, const struct orders *o)
+{
+	const uint64_t interval =
+	    j->options.scope == JOURNAL_KEYS ? KEYS_INTERVAL_US : HOLES_INTERVAL_US;
+
+	if (o->wanted || j->settling)
+		return o->wanted;
+	return o->broken || (load_relaxed(&j->has_holes) && o->since_end >= interval) ||
+	    has_outgrown(j, o);
+}
+
+static void
+begin_snapshot(struct journal *j, const struct orders *o)
+{
+	struct saver *s = &j->saver;
+	const uint64_t now = journal_now(j);
+	struct store_stats live;
+
+	store_stats(j->store, &live);
+	key_list_fini(&s->postponed);
+	s->marks_saved = s->walked = false;
+	s->paced = !o->wanted && !(o->broken && journal_is_strict(j));
+	s->mark_serial = s->cursor = s->bytes = s->items = 0;
+	s->items_expected = live.items;
+	s->first_position = journal_position(j);
+	store_relaxed(&j->snapshot_percent, 0);
+	lock_take(&j->lock);
+	if (j->phase == PHASE_RUNNING && place_segment(j->written.place) >= j->run_base) {
+		j->stage = SNAPSHOT_WALKING;
+		j->snapshot_wanted &= !o->wanted;
+		j->snapshot_base = place_segment(j->written.place);
+		j->snapshot_began_at = now;
+		j->filling_holes |= __atomic_exchange_n(&j->has_holes, false, __ATOMIC_RELAXED);
+	}
+	lock_release(&j->lock);
+}
+
+/* ---------------------------------------------------------------- the walk */
+
+static void
+visit(void *context, const struct store_key *key, const struct store_view *view, int slab_class)
+{
+	struct journal *j = context;
+	const struct logfile_record put = journal_record_of(j, key, view, LOGFILE_BY_SNAPSHOT);
+
+	(void)slab_class;
+	j->saver.items++;
+	if (likely(put.value.len == view->size &&
+		buffer_append(&j->buffer, &put, j->buffer.size / 8 * 3)))
+		j->saver.bytes += logfile_record_size(&put);
+	else
+		key_list_add(&j->saver.postponed, put.key);
+}
+
+static bool
+save_mark(void *context, const struct store_flush_mark *mark)
+{
+	struct journal *j = context;
+	const struct logfile_record r =
+	    journal_record_of_mark(mark, LOGFILE_FLUSH_MARK, LOGFILE_BY_SNAPSHOT);
+
+	j->saver.marks_saved = buffer_append(&j->buffer, &r, j->buffer.size / 8 * 3);
+	return j->saver.marks_saved;
+}
+
+/* The segments with the marks' first records will be deleted. */
+static void
+save_marks(struct journal *j)
+{
+	struct saver *s = &j->saver;
+
+	s->marks_saved = true;
+	s->mark_serial = store_visit_flush_marks(j->store, s->mark_serial, save_mark, j);
+	bell_ring(&j->writer_bell);
+}
+
+static void
+walk(struct journal *j)
+{
+	struct saver *s = &j->saver;
+
+	for (int i = 0; i < WALK_CALLS && !s->walked && s->postponed.taken == s->postponed.used;
+	     i++)
+		s->walked = !store_walk(j->store, &s->cursor, visit, j);
+	store_relaxed(&j->snapshot_percent,
+	    s->items < s->items_expected ? 100 * s->items / s->items_expected : 99);
+	if (load_relaxed(&j->writer_asleep))
+		bell_ring(&j->writer_bell);
+}
+
+/* A snapshot that ran out of memory is dropped, and begins again. */
+static void
+end_snapshot(struct journal *j)
+{
+	const bool complete = !j->saver.postponed.incomplete;
+
+	lock_take(&j->lock);
+	if (j->stage == SNAPSHOT_WALKING) {
+		j->stage = complete ? SNAPSHOT_WALKED : SNAPSHOT_NONE;
+		j->snapshot_wanted |= !complete && !j->settling;
+		j->snapshot_end = journal_position(j);
+	}
+	lock_release(&j->lock);
+	bell_ring(&j->writer_bell);
+}
+
+static bool
+is_ahead(const struct journal *j, const struct orders *o)
+{
+	const struct saver *s = &j->saver;
+	const uint64_t all = journal_position(j) - s->first_position;
+	const uint64_t others = all > s->bytes ? all - s->bytes : 0;
+
+	return s->paced && !o->wanted &&
+	    s->bytes > PACE_BYTES * o->since_begin + PACE_FACTOR * others;
+}
+
+static bool
+step_snapshot(struct journal *j, const struct orders *o)
+{
+	struct slice key;
+
+	if (is_ahead(j, o))
+		return false;
+	if (key_list_take(&j->saver.postponed, &key))
+		begin_item(j, key, 0);
+	else if (!j->saver.marks_saved)
+		save_marks(j);
+	else if (!j->saver.walked)
+		walk(j);
+	else
+		end_snapshot(j);
+	return true;
+}
+
+/* ---------------------------------------------------------------- the step */
+
+/* Large values and the snapshot take turns, so that neither starves. */
+bool
+saver_step(struct journal *j)
+{
+	struct saver *s = &j->saver;
+	const struct orders o = read_orders(j);
+
+	s->is_busy = s->pin != NULL || o.deferred != NULL || o.is_walking || o.wanted || o.broken;
+	if (!o.may_append || buffer_used(&j->buffer) > j->buffer.size / 4)
+		return false;
+	if (s->pin == NULL && o.may_begin && is_due(j, &o)) {
+		begin_snapshot(j, &o);
+		return true;
+	}
+	s->is_snapshots_turn = !s->is_snapshots_turn;
+	if (s->pin == NULL && o.is_walking && (o.deferred == NULL || s->is_snapshots_turn) &&
+	    step_snapshot(j, &o))
+		return true;
+	if (s->pin == NULL && o.deferred == NULL)
+		return false;
+	step_large(j, o.deferred);
+	return true;
+}
+
+uint64_t
+saver_rest(struct journal *j)
+{
+	if (!j->saver.is_busy)
+		return SECOND_US;
+	return journal_state(j) == JOURNAL_OK ? BUSY_REST_US : 10 * BUSY_REST_US;
+}
+
+void
+saver_fini(struct journal *j)
+{
+	struct deferred *d;
+
+	if (j->saver.pin != NULL)
+		store_unpin(j->store, j->saver.pin);
+	key_list_fini(&j->saver.postponed);
+	while ((d = STAILQ_FIRST(&j->deferred)) != NULL) {
+		STAILQ_REMOVE_HEAD(&j->deferred, link);
+		free(d);
+	}
+}

@@ -1,0 +1,388 @@
+/* server/journal/writer.c: writes the buffer to the current segment, in blocks.
+ *
+ * The writer never waits for a sync and creates no file: the syncer hands it a spare segment. */
+#include <errno.h>
+
+#include "server/journal/impl.h"
+
+#define TICK_US    5000u /* the longest that a change waits in the buffer of an idle writer */
+#define HURRIED_US 100u
+
+/* A standalone server reserves so many sequence numbers, and renews that when half are used. After
+ * a crash it continues above them, so no CAS token is given twice. */
+#define RESERVED_SEQNOS (UINT64_C(1) << 26)
+
+/* While a slow sync delays the spare, a segment grows beyond its size. After so many buffers' worth,
+ * only keys are logged, and then the writer waits. */
+#define EXCESS_LAGGING 2u
+#define EXCESS_MAX     6u
+
+/* What the other threads had said when a step began. */
+struct orders {
+	enum phase phase;
+	uint64_t synced_place;
+	bool has_spare, is_partial;
+	bool ends_snapshot; /* all of the snapshot is written */
+	uint32_t snapshot_base;
+};
+
+static struct orders
+read_orders(struct journal *j)
+{
+	struct orders o;
+
+	lock_take(&j->lock);
+	o = (struct orders){
+	    .phase = j->phase,
+	    .synced_place = j->synced.place,
+	    .has_spare = j->spare_fd >= 0,
+	    .ends_snapshot = j->stage == SNAPSHOT_WALKED && j->buffer.tail >= j->snapshot_end,
+	    .snapshot_base = j->snapshot_base,
+	};
+	o.is_partial = (j->broken || j->filling_holes) && !o.ends_snapshot;
+	lock_release(&j->lock);
+	return o;
+}
+
+static bool
+exceeds(const struct journal *j, unsigned buffers)
+{
+	return place_offset(j->writer.place) > j->options.segment_size + buffers * j->buffer.size;
+}
+
+/* ---------------------------------------------------------------- writing */
+
+static void
+set_write_full(struct journal *j, bool full)
+{
+	lock_take(&j->lock);
+	j->write_full = full;
+	journal_unlock_and_tell(j);
+	bell_ring(&j->syncer_bell);
+}
+
+/* After a full disk, the same place is written again. */
+static bool
+write_bytes(struct journal *j, struct slice head, struct slice body)
+{
+	struct writer *w = &j->writer;
+	const int result = j->disk->write(j->disk, w->fd, head, body, place_offset(w->place));
+
+	if (result == -ENOSPC || result == -EDQUOT)
+		set_write_full(j, true);
+	else if (result != 0)
+		journal_fail(j, "write", -result);
+	if (result != 0)
+		return false;
+	w->place += head.len + body.len;
+	w->bytes += head.len + body.len;
+	(void)add_relaxed(&j->disk_bytes, head.len + body.len);
+	return true;
+}
+
+static uint64_t
+next_ceiling(const struct journal *j)
+{
+	const uint64_t seqno = store_seqno(j->store);
+
+	if (j->options.clustered || seqno > STORE_SEQNO_MAX - RESERVED_SEQNOS)
+		return seqno;
+	return seqno + RESERVED_SEQNOS / 2 > j->writer.ceiling ? seqno + RESERVED_SEQNOS
+							       : j->writer.ceiling;
+}
+
+static bool
+write_head(struct journal *j)
+{
+	struct logfile_head *head = &j->writer.head;
+	char bytes[LOGFILE_HEAD];
+	struct store_stats live;
+
+	store_stats(j->store, &live);
+	head->items = live.items;
+	head->bytes = live.bytes;
+	head->ceiling = next_ceiling(j);
+	head->time = journal_log_time(j, store_clock(j->store));
+	head->wall = j->disk->wall(j->disk);
+	logfile_head_encode(bytes, head);
+	return write_bytes(j, slice_of(bytes, sizeof(bytes)), slice_of(NULL, 0));
+}
+
+/* Says when the store's second NOW began, relative to the Unix second WALL. */
+static uint16_t
+phase_of(const struct journal *j, uint32_t now, uint32_t wall)
+{
+	const int64_t phase =
+	    store_epoch(j->store) + ((int64_t)now - wall) * 1000 + LOGFILE_PHASE_ZERO;
+
+	return phase > 0 && phase < 2 * LOGFILE_PHASE_ZERO ? (uint16_t)phase : 0;
+}
+
+/* The store is read after PAYLOAD was taken, so the block has the effect of every flush in it. */
+static struct logfile_block
+block_of(const struct journal *j, const struct orders *o, struct slice payload)
+{
+	const uint32_t now = store_clock(j->store);
+	struct logfile_block block = {
+	    .position = j->writer.place,
+	    .payload = payload,
+	    .synced = o->synced_place,
+	    .time = journal_log_time(j, now),
+	    .wall = j->disk->wall(j->disk),
+	    .base = o->ends_snapshot ? o->snapshot_base : j->writer.base,
+	    .flags = o->is_partial || load_relaxed(&j->has_holes) ? LOGFILE_PARTIAL : 0,
+	};
+
+	block.phase = phase_of(j, now, block.wall);
+	block.flush_at = journal_log_time(j, store_flush_due(j->store));
+	block.flushed = store_flushed(j->store);
+	block.ceiling = next_ceiling(j);
+	return block;
+}
+
+static bool
+write_block(struct journal *j, const struct logfile_block *block)
+{
+	char head[LOGFILE_BLOCK_HEAD];
+
+	logfile_block_seal(head, block, j->id);
+	return write_bytes(j, slice_of(head, sizeof(head)), block->payload);
+}
+
+/* ---------------------------------------------------------------- telling the others */
+
+/* Dates the marks, for the seconds by which the journal is behind. */
+static void
+probe(struct journal *j, uint64_t now) REQUIRES(j->lock)
+{
+	struct writer *w = &j->writer;
+
+	if (j->written.position < w->probe_position)
+		return;
+	j->written.as_of = w->probe_at;
+	w->probe_position = journal_position(j);
+	w->probe_at = now;
+	if (j->written.position == w->probe_position)
+		j->written.as_of = now;
+	if (j->synced.position == j->written.position)
+		j->synced.as_of = j->written.as_of;
+}
+
+/* Reports that BLOCK is written. */
+static void
+publish(struct journal *j, const struct logfile_block *block, bool ends_snapshot)
+{
+	struct writer *w = &j->writer;
+	const bool lagging = exceeds(j, EXCESS_LAGGING);
+	bool changed;
+
+	w->block_at = journal_now(j);
+	w->base = block->base;
+	lock_take(&j->lock);
+	j->sync_now |= ends_snapshot ||
+	    place_segment(w->place) != place_segment(j->written.place) ||
+	    (block->ceiling != w->ceiling && !j->options.clustered) ||
+	    (block->flags & LOGFILE_CLEAN);
+	w->ceiling = block->ceiling;
+	j->written = (struct mark){j->buffer.tail, w->place, w->bytes, j->written.as_of, w->base};
+	probe(j, w->block_at);
+	if (ends_snapshot && j->stage == SNAPSHOT_WALKED) {
+		j->stage = SNAPSHOT_WRITTEN;
+		j->filling_holes = false;
+	}
+	changed = j->write_full || j->lagging != lagging;
+	j->write_full = false;
+	j->lagging = lagging;
+	if (changed)
+		journal_unlock_and_tell(j);
+	else
+		lock_release(&j->lock);
+}
+
+static void
+wake_syncer_if_due(struct journal *j)
+{
+	const uint64_t now = journal_now(j);
+	bool due;
+
+	lock_take(&j->lock);
+	due = syncer_is_due(j, now);
+	lock_release(&j->lock);
+	if (due)
+		bell_ring(&j->syncer_bell);
+}
+
+/* ---------------------------------------------------------------- segments and runs */
+
+/* Every segment gets the note, so that it outlives the older segments. */
+static void
+take_spare(struct journal *j, uint64_t previous, uint8_t flags) REQUIRES(j->lock)
+{
+	struct writer *w = &j->writer;
+
+	w->fd = j->spare_fd;
+	w->place = place_of(j->spare_number, 0);
+	w->head = (struct logfile_head){.purpose = LOGFILE_JOURNAL,
+	    .flags = flags,
+	    .id = j->id,
+	    .position = w->place,
+	    .previous = previous};
+	j->spare_fd = -1;
+	journal_repeat_note(j);
+}
+
+/* The seal tells a later load that the next segment must exist. */
+static bool
+rotate(struct journal *j, struct orders *o)
+{
+	struct logfile_block seal;
+
+	o->ends_snapshot = false;
+	seal = block_of(j, o, slice_of(NULL, 0));
+	seal.flags |= LOGFILE_SEALED;
+	if (!write_block(j, &seal))
+		return false;
+	lock_take(&j->lock);
+	if (j->phase == PHASE_RUNNING)
+		take_spare(j, j->writer.place, 0);
+	lock_release(&j->lock);
+	bell_ring(&j->saver_bell);
+	return true;
+}
+
+/* After a failure the old log lacks deletes, so the new run does not continue it. With
+ * --sync=always it does: no missing change was acknowledged, and the old log has all that were. */
+static void
+begin_run(struct journal *j) REQUIRES(j->lock)
+{
+	const uint64_t previous = j->broken && !journal_is_strict(j) ? 0 : j->synced.place;
+
+	take_spare(j, previous, j->broken && previous != 0 ? LOGFILE_AFTER_GAP : 0);
+	j->writer.base = previous != 0 ? j->synced.base : j->spare_number;
+	j->run_base = j->spare_number;
+	j->phase = PHASE_RUNNING;
+}
+
+static bool
+step_between_runs(struct journal *j)
+{
+	const uint64_t now = journal_now(j);
+	bool broken, is_empty, worked = true;
+
+	lock_take(&j->lock);
+	broken = j->broken;
+	lock_release(&j->lock);
+	is_empty = !broken || buffer_discard(&j->buffer);
+	lock_take(&j->lock);
+	if (j->phase == PHASE_BROKEN) {
+		j->writer.fd = -1;
+		j->write_full = j->lagging = false;
+		j->phase = PHASE_RELEASED;
+	} else if (j->phase == PHASE_FRESH && j->spare_fd >= 0 && is_empty &&
+	    now >= j->may_begin_at) {
+		begin_run(j);
+	} else {
+		worked = false;
+	}
+	lock_release(&j->lock);
+	if (worked)
+		bell_ring(&j->syncer_bell);
+	return worked;
+}
+
+/* ---------------------------------------------------------------- the step */
+
+static size_t
+payload_max(const struct journal *j)
+{
+	const size_t share = j->options.segment_size / 16;
+
+	return share < LOGFILE_PAYLOAD_MAX ? share : LOGFILE_PAYLOAD_MAX;
+}
+
+/* An empty block once a second records the time, and vouches for what is synced. */
+static bool
+needs_empty_block(const struct journal *j, const struct orders *o)
+{
+	const struct writer *w = &j->writer;
+
+	return o->ends_snapshot || place_offset(w->place) == LOGFILE_HEAD ||
+	    (!j->settling && journal_now(j) - w->block_at >= SECOND_US);
+}
+
+static bool
+write_records(struct journal *j, const struct orders *o)
+{
+	bool has_deferred;
+	const struct slice records = buffer_peek(&j->buffer, payload_max(j), &has_deferred);
+	struct logfile_block block;
+
+	if (records.len == 0 && !needs_empty_block(j, o))
+		return false;
+	block = block_of(j, o, records);
+	if (!write_block(j, &block))
+		return false;
+	if (has_deferred)
+		saver_defer(j, records, j->buffer.tail);
+	buffer_take(&j->buffer, records.len);
+	publish(j, &block, o->ends_snapshot);
+	return true;
+}
+
+static bool
+step_in_run(struct journal *j, struct orders *o)
+{
+	const uint32_t offset = place_offset(j->writer.place), size = j->options.segment_size;
+
+	if (buffer_has_overflowed(&j->buffer)) {
+		journal_fail(j, "keep up with the writes", ENOBUFS);
+		return true;
+	}
+	if (offset == 0)
+		return write_head(j);
+	if (o->has_spare && offset + payload_max(j) + 2 * (size_t)LOGFILE_BLOCK_HEAD > size)
+		return rotate(j, o);
+	return !exceeds(j, EXCESS_MAX) && write_records(j, o);
+}
+
+bool
+writer_step(struct journal *j)
+{
+	struct orders o = read_orders(j);
+	const bool worked = o.phase == PHASE_RUNNING ? step_in_run(j, &o) : step_between_runs(j);
+
+	wake_syncer_if_due(j);
+	return worked;
+}
+
+uint64_t
+writer_rest(struct journal *j)
+{
+	const uint64_t quiet = journal_now(j) - j->writer.block_at, tail = j->buffer.tail;
+
+	/* A thread is still filling a record that a client waits for. */
+	if (load_relaxed(&j->wanted) > tail && journal_state(j) == JOURNAL_OK)
+		return HURRIED_US;
+	if (quiet < 2 * (uint64_t)TICK_US || quiet >= SECOND_US)
+		return TICK_US;
+	__atomic_store_n(&j->writer_asleep, true, __ATOMIC_SEQ_CST);
+	return __atomic_load_n(&j->buffer.head, __ATOMIC_SEQ_CST) == tail ? SECOND_US - quiet
+									  : TICK_US;
+}
+
+void
+writer_finish(struct journal *j)
+{
+	const struct orders o = read_orders(j);
+	struct logfile_block block;
+
+	if (o.phase != PHASE_RUNNING || place_offset(j->writer.place) == 0 ||
+	    buffer_used(&j->buffer) > 0)
+		return;
+	block = block_of(j, &o, slice_of(NULL, 0));
+	block.ceiling = store_seqno(j->store);
+	if (!j->note_is_doubtful && !j->broken)
+		block.flags |= LOGFILE_CLEAN;
+	if (write_block(j, &block))
+		publish(j, &block, false);
+}

@@ -1,0 +1,133 @@
+/* server/keeper/state_dir.c: see state_dir.h. Helpers return 0 or an errno. */
+#include "server/keeper/state_dir.h"
+
+#include <endian.h>
+#include <errno.h>
+#include <fcntl.h>
+#include <inttypes.h>
+#include <limits.h>
+#include <stdio.h>
+#include <unistd.h>
+
+static int
+name_file(const struct state_dir *d, const char *kind, const char *suffix, char path[PATH_MAX])
+{
+	int len =
+	    snprintf(path, PATH_MAX, "%s/%s-%016" PRIx64 "%s", d->path, kind, d->node, suffix);
+
+	return len > 0 && len < PATH_MAX ? 0 : ENAMETOOLONG;
+}
+
+/* *SIZE is the room in BYTES, and then the length that was read. */
+static int
+read_file(const struct state_dir *d, const char *kind, char *bytes, size_t *size)
+{
+	char path[PATH_MAX];
+	int fd, error = name_file(d, kind, "", path);
+	size_t have = 0;
+	ssize_t n;
+
+	if (error != 0)
+		return error;
+	if ((fd = open(path, O_RDONLY | O_CLOEXEC)) < 0)
+		return errno;
+	while ((n = read(fd, bytes + have, *size - have)) > 0)
+		have += (size_t)n;
+	error = n < 0 ? errno : 0;
+	(void)close(fd);
+	*size = have;
+	return error;
+}
+
+static int
+write_file(const char *path, const char *bytes, size_t size, bool sync)
+{
+	int fd = open(path, O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, 0600), error = 0;
+
+	if (fd < 0)
+		return errno;
+	for (size_t done = 0; done < size && error == 0;) {
+		ssize_t n = write(fd, bytes + done, size - done);
+
+		if (n > 0)
+			done += (size_t)n;
+		else
+			error = n < 0 ? errno : EIO;
+	}
+	if (error == 0 && sync && fsync(fd) != 0)
+		error = errno;
+	return close(fd) != 0 && error == 0 ? errno : error;
+}
+
+/* A rename is on the disk once its directory is. */
+static int
+sync_directory(const char *path)
+{
+	int fd = open(path, O_RDONLY | O_DIRECTORY | O_CLOEXEC), error;
+
+	if (fd < 0)
+		return errno;
+	error = fsync(fd) != 0 ? errno : 0;
+	(void)close(fd);
+	return error;
+}
+
+int
+state_dir_probe(void *arg)
+{
+	char path[PATH_MAX];
+	int error = name_file(arg, "probe", "", path);
+
+	if (error != 0)
+		return error;
+	error = write_file(path, "\n", 1, false);
+	(void)unlink(path);
+	return error;
+}
+
+int
+state_dir_read(void *arg)
+{
+	struct state_dir *d = arg;
+	uint64_t peers = 0;
+	size_t size = sizeof(peers);
+
+	if (read_file(d, "peers", (char *)&peers, &size) == 0 && size == sizeof(peers))
+		d->saved_peers = le64toh(peers);
+	d->size = sizeof(d->bytes);
+	d->read_error = read_file(d, "voter", d->bytes, &d->size);
+	return state_dir_probe(d);
+}
+
+/* If a crash truncates this file, the next start keeps the voter's file. */
+static int
+store_peers(struct state_dir *d)
+{
+	const uint64_t peers = htole64(d->peers);
+	char path[PATH_MAX];
+	int error = name_file(d, "peers", "", path);
+
+	if (error == 0)
+		error = write_file(path, (const char *)&peers, sizeof(peers), true);
+	if (error == 0)
+		d->saved_peers = d->peers;
+	return error;
+}
+
+int
+state_dir_store(void *arg)
+{
+	struct state_dir *d = arg;
+	char path[PATH_MAX], fresh[PATH_MAX];
+	int error = name_file(d, "voter", ".new", fresh);
+
+	if (error == 0)
+		error = name_file(d, "voter", "", path);
+	if (error == 0)
+		error = write_file(fresh, d->bytes, d->size, true);
+	if (error == 0 && rename(fresh, path) != 0)
+		error = errno;
+	if (error == 0)
+		error = sync_directory(d->path);
+	return error == 0 && d->peers != d->saved_peers ? store_peers(d) : error;
+}

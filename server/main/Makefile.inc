@@ -1,0 +1,24 @@
+noinst_LIBRARIES += server/main/libmain.a
+server_main_libmain_a_SOURCES = \
+	server/main/certificate.c server/main/certificate.h \
+	server/main/configuration.c server/main/configuration.h \
+	server/main/daemon.c server/main/daemon.h \
+	server/main/exposure.c server/main/exposure.h \
+	server/main/help.c \
+	server/main/maintenance.c server/main/maintenance.h \
+	server/main/named_option.c server/main/named_option.h \
+	server/main/options.c server/main/options.h \
+	server/main/sources.c server/main/sources.h \
+	server/main/value.c server/main/value.h
+EXTRA_DIST += server/main/README.md
+
+bin_PROGRAMS += ringcached
+ringcached_SOURCES = \
+	server/main/main.c \
+	server/main/process.h \
+	server/main/process_check.c \
+	server/main/process_journal.c \
+	server/main/process_reload.c \
+	server/main/process_store.c \
+	server/main/process_warm.c
+ringcached_LDADD = $(LIBS_SERVER)

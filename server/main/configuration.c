@@ -1,0 +1,261 @@
+/* server/main/configuration.c: see configuration.h. */
+#include "server/main/configuration.h"
+
+#include <stdlib.h>
+#include <string.h>
+#include <sys/stat.h>
+#include <sysexits.h>
+#include <unistd.h>
+
+#include "base/config_file.h"
+#include "base/log.h"
+#include "base/number.h"
+#include "cluster/node_list.h"
+#include "server/core/settings_error.h"
+#include "server/main/options.h"
+#include "server/main/sources.h"
+#include "server/main/value.h"
+
+/* What was asked for and has no effect is said to whoever asks for more words. */
+static void
+warn_about(const struct settings *s)
+{
+	if (s->threads > 64)
+		(void)fprintf(stderr,
+		    "WARNING: Setting a high number of worker threads is not recommended.\n"
+		    " Set this value to the number of cores in your machine or less.\n");
+	for (unsigned id = 0; id < SETTING_COUNT && s->verbosity > 0; id++) {
+		const struct setting_row *row = settings_row(id);
+
+		if (s->given[id] && (row->effect == EFFECT_COMPAT || row->effect == EFFECT_UNNAMED))
+			(void)fprintf(
+			    stderr, "%s is ignored; accepted for compatibility\n", row->name);
+	}
+}
+
+/* Command lines that ask for UDP are older than the attacks that it was used for; their clients that speak TCP are served. */
+static void
+ignore_udp(struct settings *s)
+{
+	if (s->udp_port == 0)
+		return;
+	(void)fprintf(stderr, "WARNING: UDP is not supported, -U %d is ignored\n", s->udp_port);
+	s->udp_port = 0;
+}
+
+/* Returns the state directories that systemd has made for this very process, or NULL. A process
+ * that another service has started inherits that service's variables (systemd.exec(5)). */
+static const char *
+state_directories(void)
+{
+	const char *owner = getenv("SYSTEMD_EXEC_PID");
+	uint32_t pid;
+
+	if (owner != NULL &&
+	    !(number_parse_u32(slice_of_string(owner), &pid) && (pid_t)pid == getpid()))
+		return NULL;
+	return getenv("STATE_DIRECTORY");
+}
+
+/* A cluster node, or a server that warms, uses systemd's first state directory by default. An empty --state-dir means none. */
+static void
+choose_state_dir(struct settings *s)
+{
+	const char *directories = state_directories();
+
+	if (s->state_dir == NULL && directories != NULL &&
+	    (s->peers != NULL || s->join != NULL || s->warm_from != NULL))
+		s->state_dir = strndup(directories, strcspn(directories, ":"));
+	if (s->state_dir != NULL && s->state_dir[0] == '\0') {
+		free(s->state_dir);
+		s->state_dir = NULL;
+	}
+}
+
+/* Gives the port of -p to the nodes in *LIST that have none. */
+static bool
+add_ports(char **list, int32_t port)
+{
+	char *complete;
+
+	if (*list == NULL || port <= 0)
+		return true;
+	complete = node_list_add_ports(slice_of_string(*list), (uint16_t)port);
+	if (complete == NULL)
+		return false;
+	free(*list);
+	*list = complete;
+	return true;
+}
+
+/* With --join alone, --node may be a whole entry of --peers. */
+static bool
+complete_nodes(struct settings *s)
+{
+	const bool node_is_entry =
+	    s->peers == NULL && s->node != NULL && strchr(s->node, '=') != NULL;
+
+	return add_ports(&s->peers, s->port) && add_ports(&s->join, s->port) &&
+	    (!node_is_entry || add_ports(&s->node, s->port));
+}
+
+static bool
+copy_all(struct settings *to, const struct settings *from)
+{
+	bool good = true;
+
+	for (unsigned id = 0; id < SETTING_COUNT && good; id++)
+		good = settings_copy(to, from, id);
+	memcpy(to->given, from->given, sizeof(to->given));
+	return good;
+}
+
+/* -d changes the working directory before the journal is opened. */
+static bool
+anchor_data_dir(const struct configuration *c, struct settings *s, char *error)
+{
+	char *path;
+
+	if (!s->daemonize || s->data_dir == NULL || s->data_dir[0] == '/' || s->data_dir[0] == '\0')
+		return true;
+	if (c->directory == NULL || (path = config_file_resolve(c->directory, s->data_dir)) == NULL)
+		return fail(error, "cannot resolve --data-dir; give an absolute path");
+	free(s->data_dir);
+	s->data_dir = path;
+	return true;
+}
+
+/* Returns zero or the exit status. */
+static int
+read_sources(const struct configuration *c, struct sources *sources, char *error)
+{
+	if ((c->path != NULL && !sources_add_file(sources, c->path, error)) ||
+	    !sources_add_environment(sources, environ, error) ||
+	    !sources_add_command_line(sources, &c->command_line, error) ||
+	    !anchor_data_dir(c, &sources->merged, error) || !sources_check_files(sources, error))
+		return EX_CONFIG;
+	if (!sources_check_conflicts(sources, error))
+		return EX_USAGE;
+	choose_state_dir(&sources->merged);
+	return 0;
+}
+
+/* Returns zero or the exit status. */
+static int
+load(struct configuration *c, struct settings *s, char *error)
+{
+	struct sources sources;
+	size_t size;
+	FILE *notes;
+	int status;
+
+	free(c->notes);
+	c->notes = NULL;
+	(void)fail(error, "out of memory");
+	notes = open_memstream(&c->notes, &size);
+	if (notes == NULL)
+		return EX_OSERR;
+	sources_init(&sources, notes);
+	status = read_sources(c, &sources, error);
+	if (status == 0 && !(complete_nodes(&sources.merged) && copy_all(s, &sources.merged)))
+		status = EX_OSERR;
+	sources_fini(&sources);
+	(void)fclose(notes);
+	return status;
+}
+
+static char *
+working_directory(void)
+{
+	char *directory = getcwd(NULL, 0), *with_slash;
+
+	if (directory == NULL || asprintf(&with_slash, "%s/", directory) < 0)
+		with_slash = NULL;
+	free(directory);
+	return with_slash;
+}
+
+/* The path is made absolute, because -d changes the working directory before a reload. */
+static bool
+choose_file(struct configuration *c)
+{
+	const char *given = c->command_line.config != NULL ? c->command_line.config
+							   : getenv(SOURCES_PREFIX "CONFIG");
+	char *copy = strdup(given != NULL ? given : "");
+	const char *path = copy != NULL ? value_tidy(SETTING_config, copy) : NULL;
+	bool good = path != NULL;
+
+	if (good && path[0] != '\0') {
+		c->path = config_file_resolve(c->directory != NULL ? c->directory : "", path);
+		good = c->path != NULL;
+	}
+	free(copy);
+	return good;
+}
+
+/* The message quotes the file, which may hold anything. */
+static void
+make_printable(char *text)
+{
+	for (; *text != '\0'; text++)
+		if ((unsigned char)*text < ' ' || *text == 0x7f)
+			*text = *text == '\n' ? ' ' : '?';
+}
+
+bool
+configuration_init(struct configuration *c, struct settings *s, int argc, char **argv, int *status)
+{
+	char error[CONFIG_ERROR_MAX] = "out of memory";
+
+	*c = (struct configuration){.directory = working_directory()};
+	settings_init(&c->command_line);
+	settings_init(&c->applied);
+	if (!options_parse(&c->command_line, argc, argv, status))
+		return false;
+	*status = choose_file(c) ? load(c, &c->applied, error) : EX_OSERR;
+	if (*status == 0 && !copy_all(s, &c->applied))
+		*status = EX_OSERR;
+	if (*status != 0) {
+		make_printable(error);
+		(void)fprintf(stderr, "%s\n", error);
+		return false;
+	}
+	ignore_udp(s);
+	warn_about(s);
+	return true;
+}
+
+void
+configuration_fini(struct configuration *c)
+{
+	settings_fini(&c->command_line);
+	settings_fini(&c->applied);
+	free(c->path);
+	free(c->directory);
+	free(c->notes);
+}
+
+/* A pipe could block the thread that accepts connections. */
+bool
+configuration_reload(struct configuration *c, struct settings *s, char *error)
+{
+	struct stat info;
+
+	if (c->path != NULL && stat(c->path, &info) == 0 && !S_ISREG(info.st_mode))
+		return fail(error, "%.400s is not a regular file", c->path);
+	if (load(c, s, error) == 0)
+		return true;
+	make_printable(error);
+	return false;
+}
+
+void
+configuration_log_notes(const struct configuration *c)
+{
+	for (const char *line = c->notes; line != NULL && *line != '\0';) {
+		const size_t len = strcspn(line, "\n");
+
+		log_notice("%.*s", (int)len, line);
+		line += len + (line[len] == '\n');
+	}
+}

@@ -1,0 +1,35 @@
+/* server/main/configuration.h: produces the settings from the command line, the environment and the
+ * configuration file, at startup and for each reload. The main thread only. */
+#ifndef SERVER_MAIN_CONFIGURATION_H
+#define SERVER_MAIN_CONFIGURATION_H
+
+#include "base/config_file.h"
+#include "server/core/settings.h"
+
+struct configuration {
+	struct settings command_line;
+
+	/* What the sources gave, for those settings that the server has applied. Commands such as
+	 * cache_memlimit change the server's settings, but not these. */
+	struct settings applied;
+
+	char *path;      /* of the file, absolute; NULL if there is none */
+	char *directory; /* the working directory at the start, with a final slash; may be NULL */
+	char *notes;     /* lines for the log, from the last load */
+};
+
+/* Fills S, which has its defaults, and checks it. Returns false if the process should exit with
+ * *STATUS: after --help, --version or --license, or after printing an error. C needs
+ * configuration_fini() in either case. */
+bool configuration_init(
+    struct configuration *c, struct settings *s, int argc, char **argv, int *status);
+void configuration_fini(struct configuration *c);
+
+/* Reads the sources again into S, which has its defaults. On an error, returns false with the
+ * reason in ERROR (CONFIG_ERROR_MAX bytes). */
+bool configuration_reload(struct configuration *c, struct settings *s, char *error);
+
+/* Logs the overrides and the ignored lines of the last load. */
+void configuration_log_notes(const struct configuration *c);
+
+#endif

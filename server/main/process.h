@@ -1,0 +1,86 @@
+/* server/main/process.h: the state that the startup and shutdown steps share. main.c has the table
+ * of steps. */
+#ifndef SERVER_MAIN_PROCESS_H
+#define SERVER_MAIN_PROCESS_H
+
+#include "server/core/clock.h"
+#include "server/core/server.h"
+#include "server/core/settings.h"
+#include "server/main/configuration.h"
+
+/* What a start may take that takes over a memory file: a million items need half a second (sd_notify(3)). */
+#define TAKE_OVER_TIME "EXTEND_TIMEOUT_USEC=3600000000"
+
+/* Result of a step: a signal has stopped the start, and the process exits with status 0. */
+#define STEP_STOPPED (-1)
+
+struct process {
+	struct configuration configuration;
+	struct settings settings;
+	struct clock clock;
+	struct store *store;
+	struct journal *journal; /* NULL = no --data-dir */
+	struct listen *listen;
+	struct listen *http_listen; /* NULL = --http was not given */
+	struct tokens *tokens;      /* NULL = --http-token was not given */
+	struct acceptor *acceptor;
+	struct tls *tls;         /* NULL = no socket wants TLS */
+	struct logins *logins;   /* NULL = no --users, -Y or -S */
+	struct cluster *cluster; /* NULL = a node by itself */
+	struct server server;
+	struct maintain *maintain;
+	struct http *http;
+	int signal_fd;
+	int ready_fd;     /* -1 in the foreground */
+	uint32_t clients; /* as many as may be connected */
+	bool has_pid_file;
+	bool drain; /* stop gracefully */
+};
+
+/* ---------------------------------------------------------------- process_store.c */
+
+/* Creates the store, restores it from the memory file or the journal, and starts the clock.
+ * Returns 0, or the exit status after logging the error. */
+int open_store(struct process *p);
+
+/* Saves the store to the memory file or the journal, and frees it. All other threads that use the
+ * store must have stopped. */
+void close_store(struct process *p);
+
+/* ---------------------------------------------------------------- process_warm.c */
+
+/* The steps of --warm-from, which do nothing without the option. They return 0, or the exit status
+ * after logging the error. */
+int check_warm(struct process *p);
+int open_warm(struct process *p);
+void close_warm(struct process *p);
+int start_warm(struct process *p);
+void detach_warm(struct process *p);
+
+/* ---------------------------------------------------------------- process_journal.c */
+
+/* Steps that lock --data-dir, start the journal's threads, and close the journal. Without that
+ * option they do nothing. */
+int open_journal(struct process *p);
+int start_journal(struct process *p);
+void close_journal(struct process *p);
+
+/* Loads the journal into the new store, and meanwhile answers health probes and signals. Returns
+ * what a step returns. */
+int load_journal(struct process *p);
+
+/* ---------------------------------------------------------------- process_reload.c */
+
+/* Rereads the configuration file, applies the LIVE settings that changed in it, and logs the changes
+ * that need a restart. On an error, logs it, changes nothing and returns false. */
+bool reload_settings(struct process *p);
+
+/* ---------------------------------------------------------------- process_check.c */
+
+/* Steps of --check-config. They return 0, or the exit status after logging the error. */
+int check_given_user(struct process *p);
+int check_cluster(struct process *p);
+int check_directories(struct process *p);
+int report_valid(struct process *p);
+
+#endif

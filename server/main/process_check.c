@@ -1,0 +1,93 @@
+/* server/main/process_check.c: the steps that --check-config takes in place of those that would
+ * open a port or create a file. See process.h. */
+#include <errno.h>
+#include <libgen.h>
+#include <limits.h>
+#include <string.h>
+#include <sys/stat.h>
+#include <sys/un.h>
+#include <sysexits.h>
+
+#include "base/log.h"
+#include "server/main/daemon.h"
+#include "server/main/process.h"
+#include "server/membership/membership.h"
+
+static bool
+is_clustered(const struct settings *s)
+{
+	return s->peers != NULL || s->join != NULL;
+}
+
+/* Root may check the file of a service that systemd starts as another user, without -u. */
+int
+check_given_user(struct process *p)
+{
+	return p->settings.user != NULL ? daemon_check_user(&p->settings) : 0;
+}
+
+int
+check_cluster(struct process *p)
+{
+	char error[SETTINGS_ERROR_MAX];
+
+	if (!is_clustered(&p->settings) || membership_check(&p->settings, error))
+		return 0;
+	log_error("%s", error);
+	return EX_CONFIG;
+}
+
+/* Logs at LEVEL if the option ID specifies a path whose directory is missing. */
+static bool
+has_directory(const struct settings *s, enum setting_id id, enum log_level level)
+{
+	const char *path = settings_string(s, id), *directory;
+	char copy[PATH_MAX];
+	struct stat info;
+
+	if (path == NULL)
+		return true;
+	(void)snprintf(copy, sizeof(copy), "%s", path);
+	directory = id == SETTING_state_dir ? copy : dirname(copy);
+	errno = ENOTDIR;
+	if (stat(directory, &info) == 0 && S_ISDIR(info.st_mode))
+		return true;
+	log_write(level, "%s: cannot use the directory %s: %s", settings_row(id)->name, directory,
+	    strerror(errno));
+	return false;
+}
+
+/* A server starts without a pid file or a state directory, so these only cause warnings. */
+int
+check_directories(struct process *p)
+{
+	const struct settings *s = &p->settings;
+	struct sockaddr_un address;
+	struct stat info;
+
+	(void)has_directory(s, SETTING_pid_file, LOG_LEVEL_WARN);
+	if (is_clustered(s))
+		(void)has_directory(s, SETTING_state_dir, LOG_LEVEL_WARN);
+	if (s->data_dir != NULL && stat(s->data_dir, &info) == 0 && !S_ISDIR(info.st_mode)) {
+		log_error("data-dir: %s is not a directory", s->data_dir);
+		return EX_CONFIG;
+	}
+	if (s->unix_socket != NULL && strlen(s->unix_socket) >= sizeof(address.sun_path)) {
+		log_error(
+		    "unix-socket: the path is longer than %zu bytes", sizeof(address.sun_path) - 1);
+		return EX_CONFIG;
+	}
+	return has_directory(s, SETTING_unix_socket, LOG_LEVEL_ERROR) &&
+		has_directory(s, SETTING_data_dir, LOG_LEVEL_ERROR) &&
+		has_directory(s, SETTING_memory_file, LOG_LEVEL_ERROR)
+	    ? 0
+	    : EX_CONFIG;
+}
+
+int
+report_valid(struct process *p)
+{
+	(void)p;
+	(void)printf("the configuration is valid\n");
+	return 0;
+}

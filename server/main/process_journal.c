@@ -1,0 +1,162 @@
+/* server/main/process_journal.c: opens, loads and starts the journal (--data-dir). See process.h. */
+#include <errno.h>
+#include <signal.h>
+#include <stdio.h>
+#include <string.h>
+#include <sysexits.h>
+#include <unistd.h>
+
+#include "base/log.h"
+#include "base/monotonic.h"
+#include "server/http/http.h"
+#include "server/journal/journal.h"
+#include "server/main/daemon.h"
+#include "server/main/process.h"
+
+#define LOOK_MS   100u  /* between two looks for a signal */
+#define REPORT_MS 2000u /* between two lines of progress */
+
+int
+open_journal(struct process *p)
+{
+	const struct settings *s = &p->settings;
+	const struct journal_options options = {
+	    .directory = s->data_dir,
+	    .sync = s->sync,
+	    .scope = s->journal,
+	    .clustered = p->cluster != NULL,
+	    .memory_limit = s->memory_limit,
+	};
+	char error[JOURNAL_ERROR_MAX];
+
+	if (s->data_dir == NULL)
+		return 0;
+	/* A limit on the size of files is a failing disk, and no reason to end the process. */
+	(void)signal(SIGXFSZ, SIG_IGN);
+	if ((p->journal = journal_open(&options, error)) != NULL)
+		return 0;
+	log_error("--data-dir: %s", error);
+	return EX_CONFIG;
+}
+
+void
+close_journal(struct process *p)
+{
+	journal_close(&p->journal);
+}
+
+/* ---------------------------------------------------------------- loading */
+
+struct loading {
+	struct process *process;
+	uint64_t began_at, looked_at, reported_at;
+	bool reload_wanted;
+
+	/* Probes get their answers from a server that has only a health state. */
+	struct server stand_in;
+	struct http *http;
+};
+
+static void
+describe(char text[HEALTH_REASON_MAX], uint64_t done, uint64_t total, uint64_t milliseconds)
+{
+	const double rate = (double)done / (double)(milliseconds + 1) * 1000;
+
+	(void)snprintf(text, HEALTH_REASON_MAX,
+	    "loading the journal: %.0f%% of %llu MB, %.0f MB/s, %.0f s left",
+	    100.0 * (double)done / (double)total, (unsigned long long)(total >> 20),
+	    rate / (1 << 20), (double)(total > done ? total - done : 0) / rate);
+}
+
+static void
+report(const char *progress)
+{
+	char status[HEALTH_REASON_MAX + 64];
+
+	log_notice("%s", progress);
+	(void)snprintf(status, sizeof(status), "STATUS=Not ready: %s", progress);
+	daemon_notify_status(status);
+}
+
+static bool
+on_progress(void *context, uint64_t done, uint64_t total)
+{
+	struct loading *l = context;
+	struct health_report health = {HEALTH_STARTING, ""};
+	const uint64_t now = monotonic_ms();
+	enum daemon_event event;
+
+	if (now - l->looked_at < LOOK_MS)
+		return true;
+	l->looked_at = now;
+	describe(health.reason, done, total, now - l->began_at);
+	health_set_cluster(&l->stand_in, &health);
+	if (now - l->reported_at >= REPORT_MS) {
+		l->reported_at = now;
+		report(health.reason);
+	}
+	event = daemon_next_event(l->process->signal_fd);
+	l->reload_wanted |= event == DAEMON_RELOAD;
+	return event == DAEMON_NOTHING || event == DAEMON_RELOAD;
+}
+
+static void
+begin_answering(struct loading *l)
+{
+	struct process *p = l->process;
+	const struct health_report health = {HEALTH_STARTING, "loading the journal"};
+	int result;
+
+	if (p->http_listen == NULL || !journal_exists(p->journal))
+		return;
+	l->stand_in.settings = &p->settings;
+	l->stand_in.tls = p->tls;
+	health_set_cluster(&l->stand_in, &health);
+	if ((result = http_start_probes(&l->http, &l->stand_in, p->http_listen)) != 0)
+		log_warn("cannot answer health probes while loading: %s", strerror(-result));
+}
+
+static void
+report_loaded(const struct process *p)
+{
+	const struct journal_loaded *loaded = journal_loaded(p->journal);
+
+	if (loaded->found)
+		log_notice("loaded %llu items from %s in %.2f s%s",
+		    (unsigned long long)loaded->items, p->settings.data_dir,
+		    (double)loaded->milliseconds / 1000,
+		    loaded->clean ? "" : "; the last run did not stop cleanly");
+}
+
+int
+load_journal(struct process *p)
+{
+	const uint64_t now = monotonic_ms();
+	struct loading l = {.process = p, .began_at = now, .looked_at = now, .reported_at = now};
+	int result;
+
+	daemon_notify(TAKE_OVER_TIME);
+	begin_answering(&l);
+	result = journal_load(p->journal, p->store, on_progress, &l);
+	if (l.http != NULL)
+		http_stop(&l.http);
+	if (l.reload_wanted)
+		(void)kill(getpid(), SIGHUP);
+	if (result == 0)
+		report_loaded(p);
+	else if (result != -ECANCELED)
+		log_error(
+		    "cannot load the journal in %s: %s", p->settings.data_dir, strerror(-result));
+	return result == 0 ? 0 : result == -ECANCELED ? STEP_STOPPED : EX_OSERR;
+}
+
+int
+start_journal(struct process *p)
+{
+	const int result = p->journal != NULL ? journal_start(p->journal) : 0;
+
+	if (result == 0)
+		return 0;
+	(void)fprintf(stderr, "cannot start the journal's threads: %s\n", strerror(-result));
+	return EXIT_FAILURE;
+}

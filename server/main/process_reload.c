@@ -1,0 +1,130 @@
+/* server/main/process_reload.c: applies a changed configuration file to the running server. See
+ * process.h.
+ *
+ * Only settings that changed in the file are applied. A reload for a new certificate therefore does
+ * not undo a command such as cache_memlimit. */
+#include <errno.h>
+#include <string.h>
+#include <unistd.h>
+
+#include "base/atomics.h"
+#include "base/log.h"
+#include "server/core/accept.h"
+#include "server/core/latency.h"
+#include "server/core/settings_error.h"
+#include "server/main/daemon.h"
+#include "server/main/process.h"
+
+/* The only change that can fail, so it comes before all others. */
+static bool
+resize_store(struct process *p, uint64_t bytes, char *error)
+{
+	if (bytes == p->configuration.applied.memory_limit)
+		return true;
+	if (bytes / 2 < p->settings.item_size_max)
+		return fail(error,
+		    "memory-limit must be at least twice the max-item-size that the server started with");
+	return store_limit_set(p->store, bytes) ||
+	    fail(error, "memory-limit cannot grow to %llu MB while the server runs; restart it",
+		(unsigned long long)bytes >> 20);
+}
+
+/* Passes a new value on to the subsystems that keep a copy. */
+static void
+propagate(struct process *p, const struct settings *fresh, enum setting_id id)
+{
+	switch (id) {
+	case SETTING_verbosity:
+		log_set_level(settings_log_level(fresh->verbosity));
+		break;
+	case SETTING_conn_limit:
+		(void)daemon_raise_limits(&p->settings, &p->clients);
+		acceptor_set_limit(p->acceptor, p->clients);
+		break;
+	case SETTING_slab_automove:
+		store_automove_set(p->store, fresh->slab_automove);
+		break;
+	case SETTING_slow_threshold:
+		latency_set_limit(p->server.latency, fresh->slow_threshold);
+		break;
+	default:
+		break;
+	}
+}
+
+static void
+apply(struct process *p, const struct settings *fresh, enum setting_id id)
+{
+	char old_value[SETTINGS_ERROR_MAX], new_value[SETTINGS_ERROR_MAX];
+
+	log_notice("changed %s from %s to %s", settings_row(id)->name,
+	    settings_spell(&p->settings, id, old_value), settings_spell(fresh, id, new_value));
+	(void)settings_copy(&p->configuration.applied, fresh, id);
+	(void)settings_copy(&p->settings, fresh, id);
+	propagate(p, fresh, id);
+}
+
+static void
+log_restart(const struct settings *running, const struct settings *fresh, enum setting_id id)
+{
+	char old_value[SETTINGS_ERROR_MAX], new_value[SETTINGS_ERROR_MAX];
+
+	log_warn("%s needs a restart to change from %.400s to %.400s", settings_row(id)->name,
+	    settings_spell(running, id, old_value), settings_spell(fresh, id, new_value));
+}
+
+/* Values that only follow from other options, such as the default backlog, are not reported. */
+static void
+apply_all(struct process *p, const struct settings *fresh)
+{
+	const struct settings *applied = &p->configuration.applied;
+	uint32_t changed = 0, waiting = 0;
+
+	for (unsigned id = 0; id < SETTING_COUNT; id++) {
+		if (settings_equal(applied, fresh, id))
+			continue;
+		if (settings_row(id)->effect == EFFECT_LIVE) {
+			apply(p, fresh, id);
+			changed++;
+		} else if (applied->given[id] || fresh->given[id]) {
+			log_restart(applied, fresh, id);
+			waiting++;
+		}
+	}
+	store_relaxed(&p->settings.config_restart_needed, waiting);
+	log_notice("reloaded %s: %u changed, %u waiting for a restart", p->configuration.path,
+	    changed, waiting);
+}
+
+static void
+log_failure(const char *error)
+{
+	log_error("cannot reload the configuration, keeping the current one: %s", error);
+	if (strstr(error, strerror(EACCES)) != NULL)
+		log_error("a reload runs as user %u (-u); let that user read the configuration",
+		    (unsigned)geteuid());
+}
+
+bool
+reload_settings(struct process *p)
+{
+	char error[CONFIG_ERROR_MAX];
+	struct settings fresh;
+	bool good;
+
+	if (p->configuration.path == NULL)
+		return true;
+	settings_init(&fresh);
+	good = configuration_reload(&p->configuration, &fresh, error) &&
+	    resize_store(p, fresh.memory_limit, error);
+	if (good) {
+		configuration_log_notes(&p->configuration);
+		apply_all(p, &fresh);
+	} else {
+		log_failure(error);
+	}
+	settings_fini(&fresh);
+	store_relaxed(&p->settings.config_reload_failed, !good);
+	store_relaxed(&p->settings.config_reloads, p->settings.config_reloads + 1);
+	return good;
+}

@@ -1,0 +1,122 @@
+/* server/main/process_store.c: opens the item store at startup and saves it at shutdown. See
+ * process.h. */
+#include <stdlib.h>
+#include <string.h>
+#include <sys/random.h>
+#include <time.h>
+
+#include "base/assert.h"
+#include "base/log.h"
+#include "server/main/daemon.h"
+#include "server/main/process.h"
+#include "server/membership/membership.h"
+#include "slab/store.h"
+
+static uint64_t
+read_clock(void *clock)
+{
+	return clock_ms(clock);
+}
+
+/* What became of the memory file. The clock goes on where the saved items' was. */
+static void
+take_up_clock(struct process *p)
+{
+	const char *why;
+	bool restarted = store_restarted(p->store, &why);
+	struct store_stats stats;
+
+	if (store_epoch(p->store) != 0)
+		clock_resume(&p->clock, store_epoch(p->store), store_clock(p->store));
+	else
+		clock_init(&p->clock,
+		    restarted || p->journal != NULL ? store_clock(p->store) : CLOCK_BEGIN);
+	store_epoch_set(p->store, clock_epoch_ms(&p->clock));
+	if (restarted) {
+		store_stats(p->store, &stats);
+		log_info("restarted with %llu items from %s", (unsigned long long)stats.items,
+		    p->settings.memory_file);
+	} else if (why != NULL) {
+		log_warn("cannot restore the cache from %s, starting empty: %s",
+		    p->settings.memory_file, why);
+	}
+}
+
+/* Returns what a step returns. */
+static int
+prepare_store(struct process *p)
+{
+	const struct settings *s = &p->settings;
+	int status;
+
+	if (s->memory_file != NULL && !store_can_save(p->store))
+		log_warn(
+		    "not enough space for %s.meta, so the cache will not survive a restart; make the tmpfs a few megabytes larger than -m",
+		    s->memory_file);
+	store_automove_set(p->store, s->slab_automove);
+	if (p->journal != NULL && (status = load_journal(p)) != 0) {
+		store_free(&p->store);
+		return status;
+	}
+	take_up_clock(p);
+	store_clock_set(p->store, clock_now(&p->clock));
+	store_clock_source_set(p->store, read_clock, &p->clock);
+	if (s->large_pages && !store_has_huge_pages(p->store))
+		log_warn("-L: explicit huge pages are unavailable; using transparent huge pages");
+	return 0;
+}
+
+int
+open_store(struct process *p)
+{
+	struct store_options options;
+	const char *error = "";
+	int result;
+
+	settings_store_options(&p->settings, &options);
+	options.has_sections = p->cluster != NULL;
+	options.wall = (uint64_t)time(NULL);
+	ASSERT(getrandom(&options.hash_seed, sizeof(options.hash_seed), 0) ==
+	    (ssize_t)sizeof(options.hash_seed));
+	if (options.memory_file != NULL)
+		daemon_notify(TAKE_OVER_TIME);
+	store_thread_join();
+	result = store_new(&p->store, &options, &error);
+	if (result != 0)
+		log_error("cannot create the item store: %s: %s", error, strerror(-result));
+	result = result == 0 ? prepare_store(p) : EXIT_FAILURE;
+	store_thread_leave();
+	return result;
+}
+
+/* Completes the memory file, if there is one, for the next start. Every stop does that, also that of a start which has failed:
+ * the file was taken over and would be worth nothing otherwise. */
+static void
+save_store(struct process *p)
+{
+	struct store_section cluster = {.type = STORE_SECTION_CLUSTER};
+	int result;
+
+	if (p->settings.memory_file == NULL)
+		return;
+	if (p->cluster != NULL)
+		cluster.bytes = membership_save(p->cluster, p->store);
+	result = store_save(p->store, (uint64_t)time(NULL), &cluster, 1);
+	if (result == 0)
+		log_info("saved the cache to %s for a warm restart", p->settings.memory_file);
+	else
+		log_error(
+		    "cannot save the cache to %s: %s", p->settings.memory_file, strerror(-result));
+}
+
+void
+close_store(struct process *p)
+{
+	store_thread_join();
+	save_store(p);
+	if (p->journal != NULL && p->cluster != NULL)
+		(void)membership_save(p->cluster, p->store);
+	close_journal(p);
+	store_free(&p->store);
+	store_thread_leave();
+}

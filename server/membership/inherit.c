@@ -1,0 +1,135 @@
+/* server/membership/inherit.c: see inherit.h. */
+#include "server/membership/inherit.h"
+
+#include "base/log.h"
+#include "cluster/arcs.h"
+#include "cluster/changes.h"
+#include "server/link/cluster.h"
+#include "server/membership/impl.h"
+#include "server/replicate/attach.h"
+#include "server/replicate/handover.h"
+#include "server/replicate/replicate.h"
+
+/* What one topology change means for this node. */
+struct heritage {
+	struct cluster *cl;
+	const struct topology *from, *to;
+	enum source_trust trust[TOPOLOGY_NODES_MAX]; /* by index in FROM */
+	enum source_trust moved[TOPOLOGY_NODES_MAX]; /* by index in TO */
+	bool keeps[TOPOLOGY_NODES_MAX]; /* by index in FROM: the items of the node's ranges */
+	struct map_set *dropped;
+	bool refills;
+};
+
+static bool
+is_eligible(const struct topology *t, uint64_t id)
+{
+	unsigned index;
+
+	return topology_find_id(t, id, &index) && topology_node(t, index)->eligible;
+}
+
+/* A process that has just started goes from its command line's topology to the voters'. It has
+ * next to no items yet, so what it takes over must still be filled by the replicas. */
+static bool
+is_first_from_voters(const struct cluster *cl)
+{
+	return votes_rule(cl) && !cl->thread->votes.followed;
+}
+
+static void
+pass_range(struct heritage *h, uint32_t point)
+{
+	const uint64_t self = h->cl->node_id;
+	unsigned before, after;
+	const bool held = map_holds(h->from, point, self, &before);
+	uint64_t previous;
+
+	if (!map_holds(h->to, point, self, &after) || before == MAP_NOBODY || after == MAP_NOBODY)
+		return;
+	previous = topology_node(h->from, before)->id;
+	if (previous == topology_node(h->to, after)->id)
+		return;
+	if (topology_node(h->to, after)->id != self) {
+		if (held && h->trust[before] > h->moved[after])
+			h->moved[after] = h->trust[before];
+		return;
+	}
+	if (held && h->keeps[before]) {
+		if (!is_first_from_voters(h->cl))
+			replicate_inherit(h->cl->replicate);
+		return;
+	}
+	if (held)
+		map_set_add(h->dropped, before);
+	h->refills |= is_eligible(h->to, previous);
+}
+
+static bool
+warn_of_drops(const struct heritage *h)
+{
+	bool any = false;
+
+	for (unsigned i = 0; i < topology_count(h->from); i++) {
+		struct slice name = topology_node_name(h->from, i);
+
+		if (!map_set_has(h->dropped, i))
+			continue;
+		if (replicate_was_replica(h->cl->replicate, topology_node(h->from, i)->id))
+			log_warn(
+			    "this node takes over keys of %.*s and may have missed some of its writes; "
+			    "it drops these items rather than serve stale values",
+			    (int)name.len, name.ptr);
+		any = true;
+	}
+	return any;
+}
+
+void
+inherit_doubt_all(struct cluster *cl, const struct topology *t, enum source_trust trust)
+{
+	for (unsigned i = 0; i < topology_count(t); i++)
+		if (topology_node(t, i)->id != cl->node_id && !topology_node(t, i)->witness)
+			replicate_doubt(cl->replicate, topology_node(t, i)->id, trust);
+}
+
+/* A process that has just started may have stray records of a primary that was failed over. */
+static void
+judge_primary(struct heritage *h, unsigned index)
+{
+	const uint64_t id = topology_node(h->from, index)->id;
+
+	h->trust[index] = replicate_trust(h->cl->replicate, id);
+	h->keeps[index] = source_keeps_items(h->trust[index]) &&
+	    replicate_was_replica(h->cl->replicate, id) && !replicate_was_cut_off(h->cl, id);
+}
+
+bool
+inherit(struct cluster *cl, const struct topology *from, const struct topology *to,
+    struct map_set *dropped)
+{
+	struct heritage h = {.cl = cl, .from = from, .to = to, .dropped = dropped};
+	struct arcs arcs = arcs_of(from, to);
+
+	*dropped = (struct map_set){{0}};
+	for (unsigned i = 0; i < topology_count(from); i++)
+		if (topology_node(from, i)->id != cl->node_id)
+			handover_conclude(cl, topology_node(from, i)->id, to);
+	if (topology_digest(from) == topology_digest(to))
+		return false;
+	for (unsigned i = 0; i < topology_count(from); i++)
+		if (topology_node(from, i)->id != cl->node_id)
+			judge_primary(&h, i);
+	while (arcs_next(&arcs))
+		pass_range(&h, (uint32_t)arcs.begin);
+	for (unsigned i = 0; i < topology_count(to); i++)
+		if (h.moved[i] != SOURCE_CURRENT)
+			replicate_doubt(cl->replicate, topology_node(to, i)->id, h.moved[i]);
+	if (!is_eligible(to, cl->node_id) &&
+	    (is_eligible(from, cl->node_id) ||
+		(changes_waits_skip_nobody(from) && !changes_waits_skip_nobody(to))))
+		inherit_doubt_all(cl, to, SOURCE_BEHIND);
+	if (h.refills)
+		replicate_refill(cl->replicate, topology_epoch(to));
+	return warn_of_drops(&h);
+}

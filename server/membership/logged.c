@@ -1,0 +1,643 @@
+/* server/membership/logged.c: see logged.h. */
+#include "server/membership/logged.h"
+
+#include <assert.h>
+#include <endian.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "base/atomics.h"
+#include "base/log.h"
+#include "cluster/agreement/positions.h"
+#include "cluster/agreement/stale.h"
+#include "server/core/server.h"
+#include "server/core/settings.h"
+#include "server/journal/journal.h"
+#include "server/membership/impl.h"
+#include "server/membership/inherit.h"
+#include "server/membership/saved.h"
+#include "server/replicate/position_table.h"
+#include "server/replicate/replicate.h"
+
+#define NOTE_FORMAT 1u
+#define NOTE_HEAD   16u
+#define NOTE_MAX    (NOTE_HEAD + POSITIONS_MAX + SAVED_MAX)
+
+/* Flags of a note. */
+#define NOTE_HAS_STALE    1u /* the log still has items that the node had found to be stale */
+#define NOTE_HAS_OLD_PEER 2u /* see has_old_peer */
+
+#define OLD_PEER_FAULT "a peer runs release 0.2.0 or earlier, which cannot confirm the journal"
+
+/* Milliseconds between two notes, while the store changes and while it does not. With
+ * --sync=always a change is noted at the next tick. */
+#define NOTE_BUSY_MS 100u
+#define NOTE_IDLE_MS 500u
+
+/* Milliseconds that a power loss can take off a log: the sync interval, the intervals of notes and
+ * of status requests, and some time for the sync itself. */
+#define WINDOW_MS       2500u
+#define WINDOW_NEVER_MS 35000u
+
+/* The lost end of a log has used fewer versions. */
+#define LOST_VERSIONS (UINT64_C(1) << 32)
+
+#define HEAR_MIN_MS  1000u /* the wait for peers with --recover-wait=0 */
+#define ARRIVE_MS    5000u /* so much longer for a peer that is connecting */
+#define SYNC_WAIT_MS 1000u /* see logged_may_ask_for_keys */
+
+static_assert(NOTE_MAX <= JOURNAL_NOTE_MAX, "a note fits into the journal");
+static_assert(WINDOW_NEVER_MS < POSITIONS_LEAP, "a start outdates earlier logs");
+
+/* What makes a note due at once when it changes. */
+struct note_state {
+	uint64_t epoch, incarnation, process, flush;
+	uint64_t flags; /* enum logged_flag, and more above them */
+};
+
+struct logged {
+	struct cluster *cl;
+	struct journal *journal;
+	enum { LOGGED_IDLE, LOGGED_HEARS, LOGGED_REFILLS } state;
+
+	/* From the loaded note. LOG.NODE is 0 if there was none. */
+	struct positions log;
+	struct slice section;
+	uint64_t loaded_process;
+	uint32_t loaded_flags;
+	const struct topology *topology;
+	unsigned self; /* this node's index in TOPOLOGY */
+
+	/* By index in TOPOLOGY. Worker 0 reads the last two after replicate_discard_ranges. */
+	struct map_set vouched;  /* primaries whose replicas this node has kept so far */
+	struct map_set outdated; /* primaries whose replicas it drops */
+	struct map_set sources;  /* replicas that refill its own ranges */
+	struct replicate_ranges dropped;
+
+	uint64_t refilled_at; /* when a source last had a link, as monotonic_ms */
+
+	uint64_t process;
+	uint64_t asked_at;       /* when PROCESS was set, as monotonic_ms */
+	uint64_t asked_position; /* behind the first note with it; 0 = there is none yet */
+
+	struct note_state noted;
+	uint64_t noted_at, noted_version;
+	uint64_t stale_epoch; /* the epoch for which HAS_STALE was worked out */
+	bool has_stale;
+
+	struct positions scratch;
+	char note[NOTE_MAX];
+};
+
+static bool
+is_exact(const struct logged *l)
+{
+	return l->cl->server->settings->sync == JOURNAL_SYNC_ALWAYS;
+}
+
+/* A node of release 0.2.0 records no positions, so it cannot tell that a log is outdated. It also
+ * takes the log's items in a resync. Beside such a node only the log of a clean stop is used. */
+static bool
+has_old_peer(const struct logged *l)
+{
+	const struct topology *top = l->cl->topology;
+
+	for (unsigned i = 0; i < topology_count(top); i++)
+		if (topology_node(top, i)->id != l->cl->node_id &&
+		    replicate_takes_union(l->cl->replicate, topology_node(top, i)->id))
+			return true;
+	return false;
+}
+
+/* ---------------------------------------------------------------- starting */
+
+static void
+decode_note(struct logged *l, struct slice note)
+{
+	uint64_t head[NOTE_HEAD / sizeof(uint64_t)];
+
+	if (note.len < NOTE_HEAD)
+		return;
+	memcpy(head, note.ptr, NOTE_HEAD);
+	slice_advance(&note, NOTE_HEAD);
+	if ((uint32_t)le64toh(head[0]) != NOTE_FORMAT || !positions_decode(&l->scratch, &note) ||
+	    l->scratch.node != l->cl->node_id || l->scratch.version > STORE_SEQNO_MAX)
+		return;
+	l->loaded_flags = (uint32_t)(le64toh(head[0]) >> 32);
+	l->loaded_process = le64toh(head[1]);
+	l->log = l->scratch;
+	l->log.flags &= POSITIONS_CLEAN;
+	l->section = note;
+}
+
+struct logged *
+logged_new(struct cluster *cl)
+{
+	struct logged *l = calloc(1, sizeof(*l));
+
+	if (l == NULL)
+		return NULL;
+	l->cl = cl;
+	l->journal = cl->server->journal;
+	decode_note(l, journal_loaded(l->journal)->note);
+	if (!journal_loaded(l->journal)->complete && cl->server->settings->journal == JOURNAL_ALL)
+		l->log.flags |= POSITIONS_PARTIAL;
+	store_seqno_raise(cl->server->store, l->log.version);
+	return l;
+}
+
+void
+logged_free(struct logged **l)
+{
+	free(*l);
+	*l = NULL;
+}
+
+bool
+logged_has_loaded(const struct logged *l)
+{
+	return l->log.node != 0 || journal_loaded(l->journal)->items > 0;
+}
+
+struct slice
+logged_section(const struct logged *l)
+{
+	return l->section;
+}
+
+/* Without voters no new epoch follows a restart, and a CAS token must never be given twice. */
+void
+logged_skip_lost_versions(const struct logged *l)
+{
+	struct store *st = l->cl->server->store;
+
+	if (!(l->log.flags & POSITIONS_CLEAN) && store_seqno(st) < STORE_SEQNO_MAX - LOST_VERSIONS)
+		store_seqno_raise(st, store_seqno(st) + LOST_VERSIONS);
+}
+
+static const char *
+find_fault(const struct logged *l, bool from_saved)
+{
+	if (l->topology == NULL)
+		return "the journal was not written by this node in this cluster";
+	if (l->loaded_flags & NOTE_HAS_STALE)
+		return "the node stopped before it had removed outdated items from its journal";
+	if (l->loaded_flags & NOTE_HAS_OLD_PEER)
+		return OLD_PEER_FAULT;
+	if (journal_loaded(l->journal)->has_gap)
+		return "the node stopped while its disk was failing";
+	if (!from_saved && !(l->log.flags & POSITIONS_CLEAN))
+		return "--peers has changed since the node crashed";
+	return NULL;
+}
+
+/* The voters' map arrives before the peers' positions, and may give this node the ranges of a node
+ * that has failed. So the replicas are kept until the log is judged, and may be dropped then. */
+static void
+vouch_for_replicas(struct logged *l)
+{
+	for (unsigned i = 0; i < topology_count(l->topology); i++) {
+		const uint64_t id = topology_node(l->topology, i)->id;
+
+		if (i == l->self || !positions_cover(&l->log, id, &l->log))
+			continue;
+		map_set_add(&l->vouched, i);
+		replicate_vouch_for_log(l->cl->replicate, id);
+	}
+}
+
+bool
+logged_begin(struct logged *l, const struct saved *saved, bool from_saved, const char **fault)
+{
+	struct positions *start = &l->scratch;
+
+	l->topology = saved->topology;
+	*fault = logged_has_loaded(l) ? find_fault(l, from_saved) : NULL;
+	*start = l->log;
+	start->node = l->cl->node_id;
+	if (l->topology != NULL)
+		start->flags |= POSITIONS_LOADED;
+	if (l->topology != NULL && *fault == NULL) {
+		ASSERT(topology_find_id(l->topology, l->cl->node_id, &l->self));
+		l->state = LOGGED_HEARS;
+		start->flags |= POSITIONS_UNDECIDED;
+		if (from_saved)
+			vouch_for_replicas(l);
+	}
+	return position_table_new(l->cl->replicate, start,
+	    l->cl->server->settings->sync == JOURNAL_SYNC_NEVER ? WINDOW_NEVER_MS : WINDOW_MS);
+}
+
+/* ---------------------------------------------------------------- hearing the peers */
+
+bool
+logged_hears(const struct logged *l)
+{
+	return l != NULL && l->state == LOGGED_HEARS;
+}
+
+bool
+logged_is_busy(const struct logged *l)
+{
+	return l != NULL && l->state != LOGGED_IDLE;
+}
+
+bool
+logged_names(const struct logged *l, uint64_t incarnation)
+{
+	return l != NULL && l->loaded_process != 0 && l->loaded_process == incarnation;
+}
+
+/* Whether the node has been running since before this one stopped. */
+static bool
+has_stayed_up(const struct logged *l, uint64_t id)
+{
+	const struct positions *report = position_table_report(l->cl->replicate, id);
+	uint64_t version;
+
+	return replicate_past(l->cl->replicate, id, &version) == REPLICATE_STAYED_UP &&
+	    (report == NULL || !(report->flags & POSITIONS_UNDECIDED));
+}
+
+/* Counts of the other nodes. Primaries are those that may have keys. */
+struct census {
+	unsigned others, unheard;
+	unsigned arriving; /* they have shaken hands, and their positions are on the way */
+	unsigned informed; /* they have loaded a log or have stayed up */
+	unsigned primaries, unheard_primaries, unreachable_primaries, running_primaries;
+};
+
+static void
+count_node(const struct logged *l, const struct membership_thread *t,
+    const struct topology_node *node, struct census *c)
+{
+	const bool heard = position_table_has_heard(l->cl->replicate, node->id);
+	const bool stayed_up = heard && has_stayed_up(l, node->id);
+	const struct positions *report = position_table_report(l->cl->replicate, node->id);
+
+	c->others++;
+	c->unheard += !heard;
+	c->arriving +=
+	    !heard && known_has_met(&t->known, node->id) && !known_is_failing(&t->known, node->id);
+	c->informed += stayed_up || (report != NULL && (report->flags & POSITIONS_LOADED));
+	if (!node->eligible || node->witness)
+		return;
+	c->primaries++;
+	c->unheard_primaries += !heard;
+	c->unreachable_primaries += !heard && known_is_unreachable(&t->known, node->id);
+	c->running_primaries += stayed_up;
+}
+
+static struct census
+count_nodes(const struct logged *l, const struct membership_thread *t)
+{
+	const struct topology *top = l->cl->topology;
+	struct census c = {0};
+
+	for (unsigned i = 0; i < topology_count(top); i++)
+		if (topology_node(top, i)->id != l->cl->node_id)
+			count_node(l, t, topology_node(top, i), &c);
+	return c;
+}
+
+static bool
+lacks_quorum(const struct cluster *cl)
+{
+	const struct votes_figures votes = votes_figures(cl);
+
+	return votes_may_rule(cl) &&
+	    (load_relaxed(&cl->keeper.page->minority) ||
+		(votes.voters > 0 && 2 * votes.voters_heard <= votes.voters));
+}
+
+static uint64_t
+wait_ms(const struct logged *l)
+{
+	const uint64_t wanted = l->cl->server->settings->recover_wait * UINT64_C(1000);
+
+	return wanted > HEAR_MIN_MS ? wanted : HEAR_MIN_MS;
+}
+
+/* With voters the time counts from the quorum, as it does for the keeper. */
+static bool
+is_overdue(const struct logged *l, const struct membership_thread *t, const struct census *c)
+{
+	const uint64_t waited = position_table_waited(l->cl->replicate, lacks_quorum(l->cl));
+
+	return !t->loaders.awaited && waited >= wait_ms(l) + (c->arriving > 0 ? ARRIVE_MS : 0);
+}
+
+/* Any peer may be the only one to know that this node's log is an old copy, so the node waits for
+ * all of them. */
+static bool
+has_heard_enough(const struct logged *l, const struct membership_thread *t, const struct census *c)
+{
+	if (is_overdue(l, t, c))
+		return true;
+	if (votes_may_rule(l->cl) && t->known.epoch > topology_epoch(l->cl->topology))
+		return false;
+	if (c->unheard == 0 || (c->unheard_primaries == 0 && c->informed > 0))
+		return true;
+	return c->running_primaries > 0 && c->unheard_primaries == c->unreachable_primaries;
+}
+
+/* ---------------------------------------------------------------- choosing the sources */
+
+/* Whether the node ID has later writes of this node than the log. A node that has stayed up has
+ * lost none, whatever its own log was like, so it outranks the log even by a single write. With
+ * --sync=always it must also have resynced, or acknowledged writes would be lost. */
+static bool
+is_outranked_by(const struct logged *l, uint64_t id, const struct positions *known)
+{
+	const struct positions *report = position_table_report(l->cl->replicate, id);
+	const bool survived = has_stayed_up(l, id) && !(l->log.flags & POSITIONS_CLEAN);
+
+	if (topology_options(l->topology)->replicas == 0)
+		return false;
+	if (report == NULL)
+		return survived;
+	if (survived && positions_of(report, l->log.node).version > l->log.version &&
+	    (!is_exact(l) || positions_cover(report, l->log.node, known)))
+		return true;
+	return positions_outrank(report, &l->log, known, is_exact(l));
+}
+
+/* Returns how many sources there are. */
+static unsigned
+choose_sources(struct logged *l, const struct positions *known)
+{
+	unsigned count = 0;
+
+	for (unsigned i = 0; i < topology_count(l->topology); i++) {
+		const struct topology_node *node = topology_node(l->topology, i);
+
+		if (i == l->self || !node->eligible || node->witness ||
+		    !is_outranked_by(l, node->id, known))
+			continue;
+		map_set_add(&l->sources, i);
+		count++;
+	}
+	return count;
+}
+
+static bool
+may_stand_in(const struct logged *l, uint64_t primary, const struct positions *known)
+{
+	const struct positions *report = position_table_report(l->cl->replicate, primary);
+
+	return positions_cover(&l->log, primary, known) &&
+	    (report == NULL || !positions_trail(&l->log, report));
+}
+
+/* Withdraws the trust in replicas that KNOWN, or nobody if it is NULL, shows to be outdated.
+ * Returns whether some must be dropped, because this node may have become their primary. */
+static bool
+judge_replicas(struct logged *l, const struct positions *known)
+{
+	const bool moved = topology_digest(l->topology) != topology_digest(l->cl->topology);
+	bool drops = false;
+
+	for (unsigned i = 0; i < topology_count(l->topology); i++) {
+		const uint64_t id = topology_node(l->topology, i)->id;
+		const struct slice name = topology_node_name(l->topology, i);
+
+		if (!map_set_has(&l->vouched, i) || (known != NULL && may_stand_in(l, id, known)))
+			continue;
+		replicate_doubt(l->cl->replicate, id, SOURCE_VOID);
+		if (!moved)
+			continue;
+		log_warn("dropping the journal's replicas of %.*s: they may lack its last writes",
+		    (int)name.len, name.ptr);
+		map_set_add(&l->outdated, i);
+		drops = true;
+	}
+	return drops;
+}
+
+static bool
+is_dropped(const void *logged, uint32_t point)
+{
+	const struct logged *l = logged;
+	const struct map_roles roles = map_roles_of(l->topology, point);
+
+	if (roles.owner == l->self)
+		return roles.copy != MAP_NOBODY && map_set_has(&l->sources, roles.copy);
+	return roles.owner != MAP_NOBODY && map_set_has(&l->outdated, roles.owner);
+}
+
+static void
+set_sources(const struct logged *l, bool source)
+{
+	for (unsigned i = 0; i < topology_count(l->topology); i++) {
+		const struct slice name = topology_node_name(l->topology, i);
+
+		if (!map_set_has(&l->sources, i))
+			continue;
+		replicate_set_source(l->cl->replicate, topology_node(l->topology, i)->id, source);
+		if (source)
+			log_notice("replica %.*s has writes that this node's journal lacks; "
+				   "reloading the keys that they share from the replica",
+			    (int)name.len, name.ptr);
+	}
+}
+
+static void
+end(struct logged *l)
+{
+	set_sources(l, false);
+	position_table_thaw(l->cl->replicate);
+	l->state = LOGGED_IDLE;
+}
+
+/* Whether the peers can tell what has happened since the log's end. An old copy cannot speak for a
+ * missing node: the two may have gone on without this one. */
+static bool
+is_informed(const struct logged *l, const struct census *c, const struct positions *known)
+{
+	unsigned outdated = 0;
+
+	for (unsigned i = 0; c->unheard > 0 && i < topology_count(l->topology); i++) {
+		const struct positions *report =
+		    position_table_report(l->cl->replicate, topology_node(l->topology, i)->id);
+
+		outdated += report != NULL && (report->flags & POSITIONS_UNDECIDED) &&
+		    positions_are_outdated(report, known);
+	}
+	return c->informed > outdated || c->others == 0;
+}
+
+/* Voters confirm that the log of a clean stop is the last one, even if no peer remembers the node.
+ * Without voters nobody serves the keys during a refill, so a node whose peers are all running
+ * starts empty, and they stand in for it. */
+static const char *
+judge(struct logged *l, const struct census *c)
+{
+	const struct positions *known = &l->scratch;
+	const bool votes = votes_may_rule(l->cl);
+	unsigned sources;
+	bool informed;
+
+	if (!(l->log.flags & POSITIONS_CLEAN) && has_old_peer(l))
+		return OLD_PEER_FAULT;
+	position_table_known(l->cl->replicate, &l->scratch);
+	informed = is_informed(l, c, known);
+	if (!informed && !(l->log.flags & POSITIONS_CLEAN))
+		return "no peer can confirm that the journal is current";
+	if (positions_are_outdated(&l->log, known))
+		return "the journal is outdated: peers saw this node accept writes after its end";
+	sources = choose_sources(l, known);
+	if (!votes && sources > 0 && c->running_primaries == c->primaries &&
+	    (sources == c->primaries || !is_exact(l)))
+		return "the replicas have stayed up and may have later writes than the journal";
+	if (!judge_replicas(l, informed ? known : NULL) && sources == 0) {
+		end(l);
+		return NULL;
+	}
+	l->dropped = (struct replicate_ranges){is_dropped, l};
+	replicate_discard_ranges(l->cl->replicate, &l->dropped);
+	set_sources(l, true);
+	l->state = LOGGED_REFILLS;
+	l->refilled_at = monotonic_ms();
+	return NULL;
+}
+
+/* A source that is down again has the only log of the dropped ranges, so it gets --recover-wait. */
+static bool
+is_refilled(struct logged *l)
+{
+	bool awaits = false;
+
+	for (unsigned i = 0; i < topology_count(l->topology); i++) {
+		const uint64_t id = topology_node(l->topology, i)->id;
+		unsigned index;
+		enum replicate_lack lack;
+
+		if (!map_set_has(&l->sources, i) || !topology_find_id(l->cl->topology, id, &index))
+			continue;
+		lack = replicate_lacks(l->cl->replicate, id, 1, true);
+		if (lack == REPLICATE_LACKS)
+			l->refilled_at = monotonic_ms();
+		awaits |= lack != REPLICATE_LACKS_NONE;
+	}
+	return !awaits || monotonic_ms() - l->refilled_at >= wait_ms(l) + ARRIVE_MS;
+}
+
+void
+logged_abandon(struct logged *l)
+{
+	if (!logged_is_busy(l))
+		return;
+	inherit_doubt_all(l->cl, l->topology, SOURCE_VOID);
+	inherit_doubt_all(l->cl, l->cl->topology, SOURCE_VOID);
+	end(l);
+}
+
+const char *
+logged_tick(struct logged *l, const struct membership_thread *t)
+{
+	struct census c;
+
+	if (!logged_is_busy(l))
+		return NULL;
+	if (l->state == LOGGED_HEARS) {
+		c = count_nodes(l, t);
+		return has_heard_enough(l, t, &c) ? judge(l, &c) : NULL;
+	}
+	if (!replicate_discards(l->cl->replicate) && is_refilled(l))
+		end(l);
+	return NULL;
+}
+
+/* ---------------------------------------------------------------- writing notes */
+
+static bool
+has_stale_items(struct logged *l)
+{
+	const struct cluster *cl = l->cl;
+
+	if (cl->stale == NULL)
+		return false;
+	if (l->stale_epoch != topology_epoch(cl->topology))
+		l->has_stale = stale_ownership_affects(cl->stale, cl->topology, cl->node_id);
+	l->stale_epoch = topology_epoch(cl->topology);
+	return l->has_stale;
+}
+
+static bool
+is_due(const struct logged *l, const struct note_state *state, uint64_t now)
+{
+	const bool changed = store_seqno(l->cl->server->store) != l->noted_version;
+
+	if (memcmp(state, &l->noted, sizeof(*state)) != 0)
+		return true;
+	if (state->flags & LOGGED_UNDECIDED)
+		return false;
+	return (changed && is_exact(l)) ||
+	    now - l->noted_at >= (changed ? NOTE_BUSY_MS : NOTE_IDLE_MS);
+}
+
+static const struct positions *
+present_positions(struct logged *l, unsigned flags)
+{
+	if (flags & LOGGED_UNDECIDED)
+		return &l->log;
+	position_table_read(l->cl->replicate, l->cl->topology, &l->scratch);
+	l->scratch.flags = flags & LOGGED_CLEAN ? POSITIONS_CLEAN : 0;
+	return &l->scratch;
+}
+
+/* At a clean stop the caller has removed the stale items. */
+static unsigned
+note_flags(struct logged *l, unsigned flags)
+{
+	const bool has_stale = (flags & LOGGED_DOOMED) || (flags == 0 && has_stale_items(l));
+
+	return (has_stale ? NOTE_HAS_STALE : 0) |
+	    (!(flags & LOGGED_CLEAN) && has_old_peer(l) ? NOTE_HAS_OLD_PEER : 0);
+}
+
+void
+logged_write(struct logged *l, const struct saved *saved, unsigned flags)
+{
+	const unsigned faults = note_flags(l, flags);
+	const struct note_state state = {topology_epoch(saved->topology), saved->incarnation,
+	    flags & LOGGED_UNDECIDED ? l->loaded_process : l->process, saved->flush.order,
+	    flags | (unsigned)saved->forgetful << 8 | faults << 9 | (uint64_t)saved->compat << 32};
+	const uint64_t head[] = {
+	    htole64(NOTE_FORMAT | (uint64_t)faults << 32), htole64(state.process)};
+	const uint64_t now = monotonic_ms();
+	size_t len = NOTE_HEAD;
+	uint64_t position;
+
+	if (!is_due(l, &state, now))
+		return;
+	l->noted_version = store_seqno(l->cl->server->store);
+	memcpy(l->note, head, NOTE_HEAD);
+	len += positions_encode(present_positions(l, flags), l->note + len);
+	len += saved_encode(saved, l->note + len);
+	position = journal_note(l->journal, slice_of(l->note, len));
+	store_release(&l->cl->noted_flush, saved->flush.order);
+	if (memcmp(&state, &l->noted, sizeof(state)) != 0)
+		journal_hurry(l->journal);
+	if (l->asked_position == 0 && l->process != 0 && state.process == l->process)
+		l->asked_position = position;
+	l->noted = state;
+	l->noted_at = now;
+}
+
+bool
+logged_may_ask_for_keys(struct logged *l)
+{
+	if (l->process == 0) {
+		l->process = l->cl->incarnation;
+		l->asked_at = monotonic_ms();
+	}
+	return (l->asked_position != 0 && journal_synced(l->journal) >= l->asked_position) ||
+	    monotonic_ms() - l->asked_at >= SYNC_WAIT_MS;
+}
+
+void
+logged_has_keys(struct logged *l)
+{
+	l->process = l->asked_position = 0;
+}

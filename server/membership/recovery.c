@@ -1,0 +1,656 @@
+/* server/membership/recovery.c: see recovery.h. */
+#include "server/membership/recovery.h"
+
+#include <stdlib.h>
+
+#include "base/atomics.h"
+#include "base/log.h"
+#include "cluster/agreement/job.h"
+#include "server/core/server.h"
+#include "server/core/settings.h"
+#include "server/membership/impl.h"
+#include "server/membership/inherit.h"
+#include "server/membership/logged.h"
+#include "server/membership/saved.h"
+#include "server/replicate/position_table.h"
+#include "server/replicate/replicate.h"
+
+/* Versions of a later epoch usually mean that its topology is on its way. After so many
+ * milliseconds the node raises the epoch itself; later if its keeper follows the voters. */
+#define AHEAD_MS       200u
+#define AHEAD_VOTED_MS 2000u
+
+/* In a tie, the node with the lower digest lets its peer go first for so many milliseconds. */
+#define TIE_MS 500u
+
+/* The epoch is raised by one at a time, which keeps all items, unless it is further behind. */
+#define STEPS_MAX (HISTORY_LENGTH * 3 / 4)
+
+struct recovery {
+	enum { RECOVERY_DONE, RECOVERY_PENDING, RECOVERY_RESUMES } state;
+	struct saved saved;      /* from the file; a file of format 4 has no topology */
+	struct logged *logged;   /* NULL without --data-dir */
+	uint64_t peers;          /* the digest of the command line's topology */
+	bool has_begun;          /* recovery_begin has succeeded */
+	bool from_saved;         /* the process has started with the saved topology */
+	bool source;             /* see recovery_is_source */
+	bool forgetful;          /* see struct saved */
+	uint64_t loaded_version; /* for cl->loaded_version */
+	uint64_t begun;          /* as monotonic_ms */
+
+	uint64_t incarnation; /* see struct saved */
+	uint64_t history;     /* of the last map that was followed; 0 = none */
+	bool exposed;  /* the lease is over, and a majority may have decided without this node */
+	bool misleads; /* while EXPOSED: see recovery_on_new_peer */
+
+	uint64_t
+	    ahead_since; /* since when the store has versions of a later epoch; 0 = it has not */
+	bool catches_up; /* writes wait until the epoch has been raised */
+
+	uint64_t tied_epoch, tied_at; /* the last tie with a member, and when it was first seen */
+
+	char section[SAVED_MAX];
+};
+
+static uint64_t
+epoch_of(uint64_t version)
+{
+	return version >> TOPOLOGY_EPOCH_SHIFT;
+}
+
+static bool
+is_eligible(const struct cluster *cl, const struct topology *t)
+{
+	unsigned self;
+
+	return topology_find_id(t, cl->node_id, &self) && topology_node(t, self)->eligible &&
+	    !topology_node(t, self)->witness;
+}
+
+/* The cluster carries out a due flush only after this node has begun to answer again. */
+static void
+apply_due_flush(struct cluster *cl)
+{
+	struct store *st = cl->server->store;
+	uint64_t order;
+
+	if (load_relaxed(&cl->withheld) && store_flushed(st) < cl->loaded_version &&
+	    flush_plan_due(&cl->flush, monotonic_ms(), &order))
+		store_flush_seqno(st, cl->loaded_version, STORE_FROM_SELF);
+}
+
+/* Tells the workers and replication what the state allows. */
+static void
+apply_state(struct cluster *cl)
+{
+	struct recovery *r = cl->recovery;
+
+	apply_due_flush(cl);
+	r->misleads &= r->exposed;
+	store_release(&cl->withheld,
+	    r->state != RECOVERY_DONE || r->catches_up || r->misleads ||
+		logged_is_busy(r->logged) || replicate_discards(cl->replicate));
+	replicate_suspend(
+	    cl->replicate, r->state == RECOVERY_PENDING || r->exposed || logged_hears(r->logged));
+}
+
+/* A log that has not been judged may still be discarded, and the node refilled. */
+static void
+keep_items(struct cluster *cl)
+{
+	if (logged_hears(cl->recovery->logged))
+		return;
+	cl->recovery->source = true;
+	replicate_take_nothing_until(cl->replicate, cl->loaded_version);
+}
+
+static void
+discard_items(struct cluster *cl, const char *why)
+{
+	log_warn("discarding all items rather than serve stale values: %s", why);
+	cl->recovery->state = RECOVERY_DONE;
+	cl->recovery->source = false;
+	if (cl->recovery->logged != NULL)
+		cl->recovery->incarnation = 0;
+	logged_abandon(cl->recovery->logged);
+	inherit_doubt_all(cl, cl->topology, SOURCE_VOID);
+	replicate_discard(cl->replicate);
+}
+
+/* Copies that replicas took from this node are as doubtful as its own items. */
+static void
+discard_forgotten(struct cluster *cl)
+{
+	discard_items(
+	    cl, "most nodes restarted without their state and forgot this node's topology");
+	replicate_take_nothing_until(cl->replicate, store_seqno(cl->server->store));
+}
+
+/* What the peers can tell about the time since this node stopped. */
+struct testimony {
+	unsigned nodes, met, informed; /* each counts this node, too */
+	bool stayed_up;
+	uint64_t newest; /* the last version of all memory files */
+};
+
+static struct testimony
+hear_peers(const struct cluster *cl)
+{
+	struct testimony all = {1, 1, 1, false, cl->loaded_version};
+
+	for (unsigned i = 0; i < topology_count(cl->topology); i++) {
+		const struct topology_node *node = topology_node(cl->topology, i);
+		enum replicate_past past;
+		uint64_t version;
+
+		if (node->id == cl->node_id || node->witness)
+			continue;
+		past = replicate_past(cl->replicate, node->id, &version);
+		all.nodes++;
+		all.met += past != REPLICATE_NOT_MET;
+		all.informed += past >= REPLICATE_LOADED;
+		all.stayed_up |= past == REPLICATE_STAYED_UP;
+		all.newest = version > all.newest ? version : all.newest;
+	}
+	return all;
+}
+
+/* ---------------------------------------------------------------- start and stop */
+
+/* Whether the saved topology is of this node and this cluster. */
+static bool
+is_ours(const struct cluster *cl, const struct saved *saved)
+{
+	unsigned self;
+
+	return saved->node == cl->node_id &&
+	    topology_find_id(saved->topology, cl->node_id, &self) &&
+	    topology_kind(saved->topology) == topology_kind(cl->topology) &&
+	    slice_equal(topology_options(saved->topology)->cluster,
+		topology_options(cl->topology)->cluster);
+}
+
+/* If the operator has changed --peers to something else, the node starts with that. */
+static bool
+starts_from_saved(const struct cluster *cl, const struct saved *saved)
+{
+	return cl->server->settings->peers == NULL ||
+	    saved->peers == topology_digest(cl->topology) ||
+	    job_is_reached(saved->topology, cl->topology);
+}
+
+static void
+forget_saved(struct recovery *r)
+{
+	struct topology *t = (struct topology *)(uintptr_t)r->saved.topology;
+
+	topology_free(&t);
+	r->saved = (struct saved){0};
+}
+
+/* Whether the store has loaded a memory file or a log, and the cluster's SECTION of that. */
+static bool
+has_loaded(const struct cluster *cl, struct slice *section)
+{
+	const struct logged *logged = cl->recovery->logged;
+	const char *why;
+
+	if (logged != NULL) {
+		*section = logged_section(logged);
+		return logged_has_loaded(logged);
+	}
+	if (!store_restarted(cl->server->store, &why))
+		return false;
+	*section = store_section(cl->server->store, STORE_SECTION_CLUSTER);
+	return true;
+}
+
+bool
+recovery_load(struct cluster *cl)
+{
+	const struct store *st = cl->server->store;
+	struct recovery *r = cl->recovery = calloc(1, sizeof(*r));
+	struct topology *first = (struct topology *)(uintptr_t)cl->topology, *copy;
+	struct slice section;
+
+	if (r == NULL || (cl->server->journal != NULL && (r->logged = logged_new(cl)) == NULL))
+		return false;
+	r->peers = topology_digest(first);
+	r->forgetful = true;
+	if (!has_loaded(cl, &section))
+		return true;
+	r->state = RECOVERY_PENDING;
+	r->loaded_version = store_seqno(st) > 0 ? store_seqno(st) : 1;
+	if (saved_decode(&r->saved, section)) {
+		saved_resume_flush(cl, &r->saved, is_eligible(cl, r->saved.topology));
+		if (!is_ours(cl, &r->saved))
+			forget_saved(r);
+	}
+	compat_load(cl, r->saved.compat, r->saved.topology != NULL && r->logged == NULL);
+	if (r->logged != NULL) {
+		logged_skip_lost_versions(r->logged);
+		r->loaded_version = store_seqno(st) > 0 ? store_seqno(st) : 1;
+		r->saved.forgetful |= r->saved.topology == NULL;
+	}
+	/* Replication greets the peers with this. A forgetful file must not confirm theirs. */
+	r->forgetful = r->saved.forgetful;
+	cl->loaded_version = r->forgetful ? 0 : r->loaded_version;
+	r->incarnation = r->saved.incarnation;
+	r->from_saved = r->saved.topology != NULL && starts_from_saved(cl, &r->saved);
+	if (!r->from_saved)
+		return true;
+	if (topology_renew(&copy, r->saved.topology, topology_epoch(r->saved.topology)) !=
+	    TOPOLOGY_OK)
+		return false;
+	topology_free(&first);
+	cl->topology = copy;
+	return true;
+}
+
+bool
+recovery_begin(struct cluster *cl)
+{
+	struct recovery *r = cl->recovery;
+	const char *fault = NULL;
+
+	r->begun = monotonic_ms();
+	cl->loaded_version = r->loaded_version;
+	if (r->state == RECOVERY_PENDING)
+		inherit_doubt_all(cl, cl->topology, SOURCE_VOID);
+	if (r->logged != NULL && !logged_begin(r->logged, &r->saved, r->from_saved, &fault))
+		return false;
+	if (fault != NULL)
+		discard_items(cl, fault);
+	apply_state(cl);
+	r->has_begun = true;
+	return true;
+}
+
+/* A peer that has met this node has learned that it started empty, and has judged its own file. */
+static void
+note_meetings(struct cluster *cl)
+{
+	if (cl->recovery->forgetful) {
+		const struct testimony all = hear_peers(cl);
+
+		cl->recovery->forgetful = all.met < all.nodes;
+	}
+}
+
+/* Whether a peer has told this undecided node that it started empty. It may not say so again. */
+static bool
+is_unconfirmable(const struct cluster *cl)
+{
+	const struct testimony all = hear_peers(cl);
+
+	return cl->recovery->state == RECOVERY_PENDING && !votes_may_rule(cl) &&
+	    all.informed < all.met;
+}
+
+/* Until its log is judged, a node passes on what it has loaded. */
+static void
+write_note(struct cluster *cl, unsigned flags)
+{
+	const struct recovery *r = cl->recovery;
+	const bool undecided = r->state == RECOVERY_PENDING || logged_is_busy(r->logged);
+	struct saved saved = {cl->node_id, r->incarnation, r->peers, undecided, r->forgetful,
+	    saved_pending_flush(cl), cl->topology, load_relaxed(&cl->server->compat)};
+
+	if (undecided) {
+		saved.peers = r->saved.peers;
+		saved.topology = r->saved.topology;
+		flags |= LOGGED_UNDECIDED;
+	}
+	if (undecided ? is_unconfirmable(cl) : replicate_discards(cl->replicate))
+		flags |= LOGGED_DOOMED;
+	logged_write(r->logged, &saved, flags);
+}
+
+static void
+save_log(struct cluster *cl)
+{
+	if (!cl->recovery->has_begun)
+		return;
+	saved_purge(cl, false);
+	note_meetings(cl);
+	write_note(cl, LOGGED_CLEAN);
+}
+
+/* A node that never left PENDING passes on the topology that it has loaded. */
+struct slice
+recovery_save(struct cluster *cl)
+{
+	struct recovery *r = cl->recovery;
+	struct saved saved;
+
+	if (r->logged != NULL) {
+		save_log(cl);
+		return SLICE_LITERAL("");
+	}
+	saved_purge(cl, replicate_discards(cl->replicate) || is_unconfirmable(cl));
+	if (r->state == RECOVERY_PENDING && !r->from_saved && topology_epoch(cl->topology) == 1)
+		return store_section(cl->server->store, STORE_SECTION_CLUSTER);
+	note_meetings(cl);
+	saved = (struct saved){cl->node_id, r->incarnation, r->peers, r->state == RECOVERY_PENDING,
+	    r->forgetful, saved_pending_flush(cl), cl->topology, load_relaxed(&cl->server->compat)};
+	return slice_of(r->section, saved_encode(&saved, r->section));
+}
+
+void
+recovery_free(struct cluster *cl)
+{
+	if (cl->recovery != NULL) {
+		logged_free(&cl->recovery->logged);
+		forget_saved(cl->recovery);
+	}
+	free(cl->recovery);
+	cl->recovery = NULL;
+}
+
+bool
+recovery_is_pending(const struct cluster *cl)
+{
+	return cl->recovery != NULL &&
+	    (cl->recovery->state == RECOVERY_PENDING || logged_is_busy(cl->recovery->logged));
+}
+
+bool
+recovery_is_source(const struct cluster *cl)
+{
+	return cl->recovery != NULL && cl->recovery->source &&
+	    !logged_is_busy(cl->recovery->logged);
+}
+
+bool
+recovery_awaits_logs(const struct cluster *cl)
+{
+	return cl->recovery != NULL && logged_hears(cl->recovery->logged);
+}
+
+bool
+recovery_may_ask_for_keys(struct cluster *cl)
+{
+	struct logged *logged = cl->recovery != NULL ? cl->recovery->logged : NULL;
+
+	return logged == NULL || (!logged_is_busy(logged) && logged_may_ask_for_keys(logged));
+}
+
+/* ---------------------------------------------------------------- with voters */
+
+/* Whether the map of M gives keys to the very process that saved the file. A file of format 4 does
+ * not name its process, but its versions tell the epoch in which it was saved. */
+static bool
+names_saved_process(const struct cluster *cl, const struct keeper_message *m)
+{
+	const struct saved *saved = &cl->recovery->saved;
+
+	if (saved->topology != NULL)
+		return (saved->incarnation != 0 && m->incarnation == saved->incarnation) ||
+		    logged_names(cl->recovery->logged, m->incarnation);
+	return m->flag && epoch_of(cl->loaded_version) == m->epoch;
+}
+
+/* Nobody else has served the ranges of a node that stayed eligible. So the topologies that it has
+ * missed do not matter, only the last one that it had. */
+static void
+resume(struct cluster *cl, const struct topology *top)
+{
+	struct recovery *r = cl->recovery;
+
+	if (r->state == RECOVERY_RESUMES || r->from_saved)
+		cl->resumes_from = cl->topology;
+	else
+		cl->resumes_from = r->saved.topology != NULL ? r->saved.topology : top;
+	if (r->state == RECOVERY_PENDING && !r->from_saved)
+		inherit_doubt_all(cl, cl->resumes_from, SOURCE_VOID);
+	r->state = RECOVERY_RESUMES;
+	keep_items(cl);
+}
+
+static void
+judge_by_map(struct cluster *cl, const struct keeper_message *m, const struct topology *top)
+{
+	struct recovery *r = cl->recovery;
+
+	if (!is_eligible(cl, top)) {
+		r->state = RECOVERY_DONE;
+		logged_abandon(r->logged);
+	} else if (names_saved_process(cl, m)) {
+		if (r->logged != NULL)
+			r->incarnation = m->incarnation;
+		resume(cl, top);
+	} else if (r->state == RECOVERY_RESUMES && !m->flag) {
+		if (topology_digest(top) == topology_digest(cl->topology))
+			cl->resumes_from = cl->topology;
+		r->state = RECOVERY_DONE;
+	} else {
+		discard_items(cl,
+		    r->logged != NULL
+			? "the journal is not from this node's last run in the cluster"
+			: "the memory file is not from this node's last run in the cluster");
+	}
+}
+
+void
+recovery_on_follow(
+    struct membership_thread *t, const struct keeper_message *m, const struct topology *top)
+{
+	struct cluster *cl = t->cluster;
+	struct recovery *r = cl->recovery;
+	const bool has_keys = is_eligible(cl, top) && !m->flag;
+
+	if (r == NULL || !votes_rule(cl))
+		return;
+	if (r->history != 0 && r->history != m->history &&
+	    (r->exposed || r->state == RECOVERY_RESUMES))
+		discard_forgotten(cl);
+	if (r->state != RECOVERY_DONE)
+		judge_by_map(cl, m, top);
+	r->history = m->history;
+	r->source &= r->state == RECOVERY_RESUMES;
+	r->exposed &= has_keys;
+	if (r->state == RECOVERY_DONE)
+		r->incarnation = has_keys ? m->incarnation : 0;
+	if (r->logged != NULL && has_keys)
+		logged_has_keys(r->logged);
+	apply_state(cl);
+	if (r->logged != NULL)
+		write_note(cl, 0);
+}
+
+void
+recovery_on_new_peer(struct membership_thread *t)
+{
+	struct cluster *cl = t->cluster;
+
+	if (cl->recovery == NULL || cl->server->settings->minority != MINORITY_READONLY)
+		return;
+	cl->recovery->misleads = true;
+	apply_state(cl);
+}
+
+void
+recovery_check_voters(struct cluster *cl)
+{
+	if (cl->recovery == NULL || !cl->recovery->exposed || !votes_await_bootstrap(cl))
+		return;
+	discard_forgotten(cl);
+	cl->recovery->exposed = false;
+	apply_state(cl);
+}
+
+/* A node without a lease may have been failed over, unless it saw most voters exit first. */
+static void
+watch_lease(struct membership_thread *t)
+{
+	struct cluster *cl = t->cluster;
+	struct recovery *r = cl->recovery;
+	const uint64_t epoch = topology_epoch(cl->topology);
+	const bool leased = !votes_rule(cl) || !t->votes.followed || t->settle.lost ||
+	    !is_eligible(cl, cl->topology) ||
+	    answer_may_leave(keeper_lease(cl->keeper.page, epoch), epoch);
+
+	recovery_check_voters(cl);
+	r->exposed = !leased && (r->exposed || !load_relaxed(&cl->keeper.page->outlived));
+	if (replicate_peer_wrote_alone(cl->replicate) &&
+	    (!leased || r->state == RECOVERY_RESUMES)) {
+		discard_forgotten(cl);
+		r->exposed = false;
+	}
+}
+
+/* ---------------------------------------------------------------- without voters */
+
+/* Files without a usable topology do not tell who was the primary. If the topology ever changed,
+ * only the nodes that saw the last write keep their items, as replicas too. */
+static void
+judge_by_versions(struct cluster *cl, const struct testimony *all)
+{
+	if (cl->loaded_version < all->newest) {
+		discard_items(cl, "other nodes went on after this one stopped");
+		return;
+	}
+	for (unsigned i = 0; i < topology_count(cl->topology); i++)
+		replicate_vouch(cl->replicate, topology_node(cl->topology, i)->id);
+	keep_items(cl);
+}
+
+/* A single node can flush the cluster, so each peer must remember the time since this node stopped,
+ * unless one has stayed up. Topologies that they tell of have made the affected items stale. */
+static void
+judge_by_peers(struct membership_thread *t, bool overdue)
+{
+	struct cluster *cl = t->cluster;
+	struct recovery *r = cl->recovery;
+	const struct testimony all = hear_peers(cl);
+	const bool behind = t->known.epoch > topology_epoch(cl->topology);
+	const bool vouched = all.stayed_up && !r->saved.unverified;
+	const bool replicated = topology_options(cl->topology)->replicas > 0;
+
+	if (logged_hears(r->logged))
+		return;
+	if (!overdue && (behind || (!vouched && all.met < all.nodes)))
+		return;
+	r->state = RECOVERY_DONE;
+	if (behind || (!vouched && all.informed < all.nodes))
+		discard_items(cl,
+		    r->logged != NULL
+			? "too few peers can confirm that the journal is current"
+			: "too few peers can confirm that the memory file is current");
+	else if (!vouched && replicated && !r->from_saved && epoch_of(all.newest) > 1)
+		judge_by_versions(cl, &all);
+	else
+		keep_items(cl);
+}
+
+/* ---------------------------------------------------------------- the epoch */
+
+static void
+raise_epoch(struct membership_thread *t, uint64_t now)
+{
+	struct cluster *cl = t->cluster;
+	struct recovery *r = cl->recovery;
+	const uint64_t epoch = topology_epoch(cl->topology);
+	const uint64_t seen = epoch_of(store_seqno(cl->server->store));
+	struct topology *next;
+
+	r->catches_up = seen > epoch &&
+	    (r->catches_up || !votes_rule(cl) || epoch_of(cl->loaded_version) > epoch);
+	if (seen <= epoch || r->ahead_since == 0)
+		r->ahead_since = seen > epoch ? now : 0;
+	if (seen <= epoch || t->known.epoch > epoch || recovery_is_pending(cl) ||
+	    now - r->ahead_since < (r->catches_up ? AHEAD_MS : AHEAD_VOTED_MS))
+		return;
+	if (topology_renew(&next, cl->topology,
+		seen - epoch > STEPS_MAX && !votes_rule(cl) ? seen : epoch + 1) == TOPOLOGY_OK)
+		thread_publish_own(t, next);
+}
+
+void
+recovery_on_tie(struct membership_thread *t, const struct hello *theirs)
+{
+	const struct topology *present = t->cluster->topology;
+	const uint64_t epoch = topology_epoch(present), now = monotonic_ms();
+	struct recovery *r = t->cluster->recovery;
+	struct topology *next;
+	unsigned index;
+
+	if (r == NULL || epoch == 1 || theirs->epoch != epoch ||
+	    theirs->digest == topology_digest(present) || !votes_await_bootstrap(t->cluster) ||
+	    !topology_find_id(present, theirs->node_id, &index))
+		return;
+	if (r->tied_epoch != epoch)
+		r->tied_at = now;
+	r->tied_epoch = epoch;
+	if ((theirs->digest < topology_digest(present) || now - r->tied_at >= TIE_MS) &&
+	    topology_renew(&next, present, epoch + 1) == TOPOLOGY_OK)
+		thread_publish_own(t, next);
+}
+
+/* ---------------------------------------------------------------- with --data-dir */
+
+static void
+judge_log(struct membership_thread *t)
+{
+	struct cluster *cl = t->cluster;
+	struct recovery *r = cl->recovery;
+	const bool heard = logged_hears(r->logged);
+	const char *fault;
+
+	if (r->saved.topology != NULL && loaders_tick(t))
+		r->begun = monotonic_ms();
+	if ((fault = logged_tick(r->logged, t)) != NULL)
+		discard_items(cl, fault);
+	else if (heard && r->state != RECOVERY_PENDING)
+		keep_items(cl);
+	/* A source that is failed over refills nothing, and it may be busy with its own refill. */
+	if (!heard && logged_is_busy(r->logged) && votes_may_rule(cl))
+		votes_wait_again(t);
+}
+
+static bool
+accepts_writes(const struct cluster *cl)
+{
+	const uint64_t epoch = topology_epoch(cl->topology);
+
+	return !load_relaxed(&cl->withheld) && load_relaxed(&cl->settled) &&
+	    is_eligible(cl, cl->topology) &&
+	    (!votes_may_rule(cl) || answer_may_leave(keeper_lease(cl->keeper.page, epoch), epoch));
+}
+
+/* ---------------------------------------------------------------- ticks */
+
+void
+recovery_tick(struct membership_thread *t)
+{
+	struct cluster *cl = t->cluster;
+	struct recovery *r = cl->recovery;
+	const struct settings *s = cl->server->settings;
+	const uint64_t now = monotonic_ms();
+	bool overdue;
+
+	if (r == NULL)
+		return;
+	overdue = now - r->begun >= s->recover_wait * UINT64_C(1000) + AHEAD_MS;
+	if (r->logged != NULL)
+		judge_log(t);
+	if (r->state == RECOVERY_PENDING && !votes_may_rule(cl))
+		judge_by_peers(t, overdue);
+	else if (r->state == RECOVERY_RESUMES && !votes_may_rule(cl))
+		r->state = RECOVERY_DONE;
+	else if (r->state != RECOVERY_DONE && overdue && s->minority == MINORITY_SERVE &&
+	    load_relaxed(&cl->keeper.page->minority))
+		discard_items(cl,
+		    r->logged != NULL ? "no quorum has confirmed that the journal is current"
+				      : "no quorum has confirmed that the memory file is current");
+	note_meetings(cl);
+	watch_lease(t);
+	raise_epoch(t, now);
+	if (votes_rule(cl))
+		store_relaxed(&cl->alone, false);
+	apply_state(cl);
+	if (r->logged == NULL)
+		return;
+	position_table_set_serving(cl->replicate, accepts_writes(cl));
+	write_note(cl, 0);
+}

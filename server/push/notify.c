@@ -1,0 +1,301 @@
+/* server/push/notify.c: see notify.h. */
+#include "base/key_name.h"
+#include "base/log.h"
+#include "base/monotonic.h"
+#include "base/number.h"
+#include "server/core/settings.h"
+#include "server/push/impl.h"
+#include "server/push/rights.h"
+
+/* "__keyspace@15__:" */
+#define HEAD_MAX 16u
+
+_Thread_local enum notify_change notify_change;
+
+static const struct {
+	uint32_t class;
+	const char *written, *deleted;
+} changes[NOTIFY_CHANGES] = {
+#define CHANGE(symbol, class, written, deleted)                                                    \
+	[NOTIFY_##symbol] = {NOTIFY_CLASS_##class, written, deleted},
+#include "server/push/tbl/notify_changes.h"
+#undef CHANGE
+};
+
+/* The key that an event is about. */
+struct subject {
+	struct push *push;
+	unsigned db;
+	struct slice head; /* all of the key, or the start of a long one */
+	size_t tail_len;
+	const struct store_mutation *mutation; /* has the tail */
+};
+
+/* ---------------------------------------------------------------- messages */
+
+static char *
+write_key(char *p, const struct subject *s)
+{
+	const struct store *st = s->push->server->store;
+
+	if (s->tail_len > 0)
+		return p + store_view_key(st, s->mutation->key, s->mutation->view, p);
+	bytes_copy(p, s->head.ptr, s->head.len);
+	return p + s->head.len;
+}
+
+/* Makes "__keyspace@0__:KEY" EVENT, or with BY_EVENT "__keyevent@0__:EVENT" KEY. */
+static struct push_message *
+message_new(const struct subject *s, struct slice event, bool by_event)
+{
+	const size_t key_len = s->head.len + s->tail_len;
+	char head[HEAD_MAX + NUMBER_U64_MAX_LEN], *p;
+	struct push_message *m;
+	size_t head_len;
+
+	p = mempcpy(head, by_event ? PUSH_KEYEVENT : PUSH_KEYSPACE, sizeof(PUSH_KEYSPACE) - 1);
+	p = mempcpy(number_format_u64(p, s->db), "__:", 3);
+	head_len = (size_t)(p - head);
+	m = push_message_alloc(PUSH_CHANNEL, head_len + (by_event ? event.len : key_len),
+	    by_event ? key_len : event.len);
+	if (m == NULL)
+		return NULL;
+	m->is_event = true;
+	p = mempcpy(m->bytes, head, head_len);
+	if (by_event)
+		(void)write_key(mempcpy(p, event.ptr, event.len), s);
+	else
+		memcpy(write_key(p, s), event.ptr, event.len);
+	return m;
+}
+
+/* Whether the worker ID takes notifications to the peers. It is always the same one, so that they
+ * arrive in order. */
+static bool
+relays(const struct push *push, uint32_t id)
+{
+	return id == 0 && load_relaxed(&push->relay) != NULL;
+}
+
+static bool
+is_wanted_by(const struct push *push, uint32_t id)
+{
+	return relays(push, id) || load_relaxed(&push->workers[id].listeners) > 0;
+}
+
+/* The caller may hold a stripe, so the workers do the matching. It may also be the maintenance
+ * thread, which must not read the server's list of workers. */
+static void
+post(const struct subject *s, struct slice event, bool by_event)
+{
+	struct push *push = s->push;
+	struct push_message *m = NULL;
+
+	for (uint32_t id = 0; id < push->server->settings->threads; id++) {
+		const bool relay = relays(push, id);
+
+		if (!is_wanted_by(push, id))
+			continue;
+		if (m == NULL && (m = message_new(s, event, by_event)) != NULL)
+			(void)add_relaxed(&push->notifications, 1);
+		if (m != NULL)
+			mailbox_post(push, id, m, MAILBOX_WAKE | (relay ? MAILBOX_RELAY : 0));
+		else
+			mailbox_report(push, id,
+			    &(struct losses){
+				.event = monotonic_ns(), .relay = relay ? monotonic_ns() : 0});
+	}
+	push_message_release(&m);
+}
+
+static void
+report(const struct subject *s, uint32_t class, const char *event)
+{
+	const struct server *server = s->push->server;
+	const uint32_t flags = notify_flags(server);
+
+	if (!(flags & class) || !load_relaxed(&server->settings->watch_enabled))
+		return;
+	if (flags & NOTIFY_KEYSPACE)
+		post(s, slice_of_string(event), false);
+	if (flags & NOTIFY_KEYEVENT)
+		post(s, slice_of_string(event), true);
+}
+
+void
+notify_report_miss(struct worker *w, unsigned db, struct slice key)
+{
+	const struct subject s = {.push = w->server->push, .db = db, .head = key};
+
+	report(&s, NOTIFY_CLASS_MISS, "keymiss");
+}
+
+/* ---------------------------------------------------------------- the observer */
+
+static void
+report_plain(const struct subject *s, const struct store_mutation *m)
+{
+	if (m->event == STORE_EVENT_DELETE) {
+		report(s, NOTIFY_CLASS_GENERIC, "del");
+		return;
+	}
+	if (m->event == STORE_EVENT_SET)
+		report(s, NOTIFY_CLASS_STRING, "set");
+	if (m->view->exptime != 0)
+		report(s, NOTIFY_CLASS_GENERIC, "expire");
+	else if (m->event == STORE_EVENT_TOUCH)
+		report(s, NOTIFY_CLASS_GENERIC, "persist");
+}
+
+/* In Redis, these commands delete the key that they replace. */
+static bool
+makes_new_key(const struct store_mutation *m)
+{
+	return m->event == STORE_EVENT_SET &&
+	    (notify_change == NOTIFY_RENAME || notify_change == NOTIFY_COPY ||
+		notify_change == NOTIFY_RESTORE);
+}
+
+static void
+report_write(const struct subject *s, const struct store_mutation *m)
+{
+	if (m->origin != STORE_FROM_CLIENT || notify_change == NOTIFY_SILENT)
+		return;
+	if (m->created || makes_new_key(m))
+		report(s, NOTIFY_CLASS_NEW, "new");
+	if (notify_change == NOTIFY_PLAIN)
+		report_plain(s, m);
+	else if (m->event == STORE_EVENT_DELETE)
+		report(s, NOTIFY_CLASS_GENERIC, changes[notify_change].deleted);
+	else
+		report(s, changes[notify_change].class, changes[notify_change].written);
+}
+
+/* Replicas remove their copies too, and the store also reports flushed items as expired. */
+static void
+report_removal(const struct subject *s, const struct store_mutation *m)
+{
+	const uint32_t exptime = m->view->exptime;
+
+	if (m->view->marks & STORE_COPY)
+		return;
+	if (m->event == STORE_EVENT_EVICT)
+		report(s, NOTIFY_CLASS_EVICTED, "evicted");
+	else if (exptime != 0 && exptime <= store_clock(s->push->server->store))
+		report(s, NOTIFY_CLASS_EXPIRED, "expired");
+}
+
+static void
+observe(void *push, const struct store_mutation *m)
+{
+	struct key_parts parts;
+	struct subject s;
+
+	if (m->key == NULL || m->event == STORE_EVENT_MARK)
+		return;
+	parts = key_name_parse(slice_of(m->key->data, m->key->len));
+	s = (struct subject){push, parts.db, parts.head, parts.tail_len, m};
+	if (m->event == STORE_EVENT_EVICT || m->event == STORE_EVENT_EXPIRE)
+		report_removal(&s, m);
+	else
+		report_write(&s, m);
+}
+
+/* ---------------------------------------------------------------- the setting */
+
+static bool
+needs_observer(uint32_t flags)
+{
+	const uint32_t channels = NOTIFY_KEYSPACE | NOTIFY_KEYEVENT;
+
+	return (flags & channels) != 0 && (flags & ~(channels | NOTIFY_CLASS_MISS)) != 0;
+}
+
+static void
+apply(struct push *push, const struct notify_setting *setting) REQUIRES(push->setting_lock)
+{
+	struct server *server = push->server;
+	const bool had = needs_observer(push->setting.flags), has = needs_observer(setting->flags);
+	char text[NOTIFY_TEXT_MAX];
+
+	if (setting->stamp != 0 && setting->flags != push->setting.flags)
+		log_notice("notify-keyspace-events is now \"%s\"",
+		    notify_flags_text(setting->flags, text).ptr);
+	push->setting = *setting;
+	bump_relaxed(&push->setting_changes, setting->stamp != 0);
+	store_relaxed(&server->notify_flags, setting->flags);
+	if (has && !had)
+		store_observe(server->store, observe, push);
+	else if (had && !has)
+		store_unobserve(server->store, observe, push);
+}
+
+static void
+reset(struct push *push, uint32_t flags)
+{
+	lock_take(&push->setting_lock);
+	apply(push, &(struct notify_setting){.flags = flags});
+	lock_release(&push->setting_lock);
+}
+
+void
+notify_init(struct push *push)
+{
+	const char *option = push->server->settings->notify_keyspace_events;
+	uint32_t flags = 0;
+
+	lock_init(&push->setting_lock, LOCK_NOTIFY);
+	if (option != NULL && notify_flags_parse(slice_of_string(option), &flags))
+		reset(push, flags);
+}
+
+void
+notify_fini(struct push *push)
+{
+	reset(push, 0);
+	lock_fini(&push->setting_lock);
+}
+
+struct notify_setting
+notify_setting(struct server *server)
+{
+	struct push *push = server->push;
+	struct notify_setting setting;
+
+	lock_take(&push->setting_lock);
+	setting = push->setting;
+	lock_release(&push->setting_lock);
+	return setting;
+}
+
+uint64_t
+notify_setting_changes(const struct server *server)
+{
+	return load_relaxed(&server->push->setting_changes);
+}
+
+/* The wall clock orders changes that have not heard of each other. */
+void
+notify_change_setting(struct server *server, uint32_t flags, uint64_t node_id)
+{
+	struct notify_setting setting = {flags, clock_read_ns(CLOCK_REALTIME) / 1000, node_id};
+	struct push *push = server->push;
+
+	lock_take(&push->setting_lock);
+	if (setting.stamp <= push->setting.stamp)
+		setting.stamp = push->setting.stamp + 1;
+	apply(push, &setting);
+	lock_release(&push->setting_lock);
+}
+
+void
+notify_learn_setting(struct server *server, const struct notify_setting *setting)
+{
+	struct push *push = server->push;
+
+	lock_take(&push->setting_lock);
+	if (setting->stamp > push->setting.stamp ||
+	    (setting->stamp == push->setting.stamp && setting->node_id > push->setting.node_id))
+		apply(push, setting);
+	lock_release(&push->setting_lock);
+}

@@ -1,0 +1,33 @@
+noinst_LIBRARIES += server/replicate/libreplicate.a
+server_replicate_libreplicate_a_SOURCES = \
+	server/replicate/anti_entropy.c server/replicate/anti_entropy.h \
+	server/replicate/apply.c server/replicate/apply.h \
+	server/replicate/attach.c server/replicate/attach.h \
+	server/replicate/backlog.c server/replicate/backlog.h \
+	server/replicate/compare.c server/replicate/compare.h \
+	server/replicate/copies.c \
+	server/replicate/freshness.c \
+	server/replicate/handover.c server/replicate/handover.h \
+	server/replicate/heat.c server/replicate/heat.h \
+	server/replicate/inbox.c server/replicate/inbox.h \
+	server/replicate/lacks.c server/replicate/lacks.h \
+	server/replicate/mark.c server/replicate/mark.h \
+	server/replicate/mutation.c server/replicate/mutation.h \
+	server/replicate/pace.c server/replicate/pace.h \
+	server/replicate/placement.c server/replicate/placement.h \
+	server/replicate/position_table.c server/replicate/position_table.h \
+	server/replicate/reclaim.c server/replicate/reclaim.h \
+	server/replicate/record.c server/replicate/record.h \
+	server/replicate/refill.c server/replicate/refill.h \
+	server/replicate/replicate.c server/replicate/replicate.h \
+	server/replicate/session.c server/replicate/session.h \
+	server/replicate/state.h \
+	server/replicate/stats.c \
+	server/replicate/stream.c server/replicate/stream.h \
+	server/replicate/tracking.c \
+	server/replicate/turn.c \
+	server/replicate/wait.c server/replicate/wait.h \
+	server/replicate/wall_clock.c server/replicate/wall_clock.h \
+	server/replicate/worker.c \
+	server/replicate/tbl/stats.h
+EXTRA_DIST += server/replicate/README.md

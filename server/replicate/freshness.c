@@ -1,0 +1,399 @@
+/* server/replicate/freshness.c: how old this node's replicas of each peer's keys can be.
+ *
+ * A link that looks healthy proves nothing. It can be silent, one of several can be dead, and the
+ * stream on it can be far behind. So worker 0 asks each peer for its status several times a lease:
+ *
+ *	replica                                    primary
+ *	PING, FRAME_STATUS, id = my clock    -->
+ *	                                     <--   PONG, the same id, [lag 8]
+ *
+ * LAG is the age in microseconds of the primary's oldest write that the replica has not
+ * acknowledged, over all workers. The replica therefore has every write made before ID - LAG. That
+ * time is on the replica's own clock, so a delayed PONG cannot make the replica look fresh. The
+ * replica is fresh for two leases from then.
+ *
+ * Without voters no failover ends the wait, so a replica also stays fresh while the primary's host
+ * answers and its process does not: a process that has exited or is hung makes no writes.
+ *
+ * A node of release 0.2.0 or earlier sends a PONG without a lag, which counts as 0.
+ */
+#include <endian.h>
+#include <string.h>
+
+#include "base/assert.h"
+#include "base/atomics.h"
+#include "cluster/changes.h"
+#include "server/core/lease.h"
+#include "server/core/server.h"
+#include "server/core/worker.h"
+#include "server/link/cluster.h"
+#include "server/link/link.h"
+#include "server/replicate/attach.h"
+#include "server/replicate/lacks.h"
+#include "server/replicate/position_table.h"
+#include "server/replicate/state.h"
+
+#define FRESH_LEASES 2u
+#define ASKS         5u /* requests in FRESH_LEASES */
+#define ASKS_STALE   25u
+
+/* A stale replica has caught up when its lag is below this. */
+#define CAUGHT_UP_US 100000u
+
+#define LAG_UNKNOWN UINT64_MAX
+
+/* In nanoseconds, like all times of answer_clock. */
+static uint64_t
+fresh_for(const struct cluster *cl)
+{
+	return FRESH_LEASES * cl->lease;
+}
+
+static bool
+is_fresh(const struct cluster *cl, const struct replicate_peer *peer, uint64_t now)
+{
+	uint64_t complete_at = load_relaxed(&peer->freshness.complete_at);
+
+	return complete_at != 0 && now < complete_at + fresh_for(cl);
+}
+
+/* An idle node does not ask. That keeps it from serving reads, but it is no sign of a lost link. */
+static bool
+is_in_touch(const struct cluster *cl, const struct replicate_peer *peer, uint64_t now)
+{
+	uint64_t quiet_at = load_relaxed(&peer->freshness.quiet_at);
+
+	return is_fresh(cl, peer, now) || (quiet_at != 0 && now < quiet_at + fresh_for(cl));
+}
+
+/* This node has every write that PEER made before the time AT. */
+static void
+note_complete(struct replicate_peer *peer, uint64_t at)
+{
+	if (at > load_relaxed(&peer->freshness.complete_at))
+		store_relaxed(&peer->freshness.complete_at, at);
+}
+
+/* ---------------------------------------------------------------- the primary */
+
+/* What the streams of all workers to one peer have in common. */
+struct streams {
+	unsigned intact; /* how many are up and within their backlog */
+	uint64_t oldest; /* when the oldest unacknowledged write was made; UINT64_MAX = none */
+};
+
+static void
+add_stream(struct streams *all, const struct replica_session *session)
+{
+	const struct peer_counts *counts = &session->counts;
+	uint64_t since = load_relaxed(&counts->lag_since);
+
+	all->intact += load_relaxed(&counts->links) > 0 &&
+	    load_relaxed(&counts->lag_bytes) <= session->worker->backlog.mask;
+	if (since != 0 && since < all->oldest)
+		all->oldest = since;
+}
+
+static struct streams
+streams_to(struct replicate *r, const struct replicate_peer *peer)
+{
+	struct streams all = {.oldest = UINT64_MAX};
+	const struct replica_session *session;
+
+	lock_take(&r->lock);
+	for (unsigned i = 0; i < r->options.workers; i++) {
+		if (r->workers[i] == NULL)
+			continue;
+		LIST_FOREACH(session, &r->workers[i]->sessions, entry)
+			if (session->outgoing && session->peer == peer) {
+				add_stream(&all, session);
+				break;
+			}
+	}
+	lock_release(&r->lock);
+	return all;
+}
+
+static uint64_t
+lag_of(struct replicate *r, struct replicate_peer *peer)
+{
+	const struct streams all = streams_to(r, peer);
+	const uint64_t now = r->transport->clock();
+
+	if (lacks_has_gap(peer) || all.intact < r->options.workers)
+		return LAG_UNKNOWN;
+	return now > all.oldest ? now - all.oldest : 0;
+}
+
+bool
+replicate_on_ping(struct link *l, const struct frame *frame)
+{
+	const struct cluster *cl = link_worker(l)->cluster->cluster;
+	struct replica_session *session = *link_session(l);
+	uint64_t lag;
+
+	if ((frame->flags & FRAME_HANDOVER) && session != NULL)
+		return handover_receive(session, frame);
+	if ((frame->flags & FRAME_POSITIONS) && session != NULL)
+		return position_table_receive(l, frame);
+	if (!(frame->flags & FRAME_STATUS) || session == NULL)
+		return link_on_ping(l, frame);
+	position_table_on_status(session, frame->body);
+	lag = htole64(lag_of(cl->replicate, session->peer));
+	(void)link_write(l, FRAME_PONG,
+	    FRAME_STATUS | (load_relaxed(&cl->catching_up) ? FRAME_CATCHING_UP : 0), frame->id,
+	    slice_of((const char *)&lag, sizeof(lag)));
+	return true;
+}
+
+/* ---------------------------------------------------------------- the replica */
+
+/* PEER has answered the request made at ASKED with LAG. */
+static void
+take_lag(const struct cluster *cl, struct replicate_peer *peer, uint64_t asked, uint64_t lag)
+{
+	const bool lags = lag != LAG_UNKNOWN && lag >= fresh_for(cl) / 1000;
+
+	/* So many writes are not just in flight if the primary fails now. The first answer on a new
+	 * link does not count, because the writes from the moment of the break are being replayed. */
+	if (lags && peer->freshness.lagged && lacks_trust(peer) == SOURCE_CURRENT)
+		lacks_doubt(peer, SOURCE_BEHIND);
+	peer->freshness.lagged = lags;
+	if (lag >= fresh_for(cl) / 1000 || lag * 1000 >= asked)
+		return;
+	store_relaxed(&peer->freshness.reported_at, asked - lag * 1000);
+	if (is_in_touch(cl, peer, answer_clock()) ||
+	    (lag < CAUGHT_UP_US && load_relaxed(&peer->rounds) == 0))
+		note_complete(peer, asked - lag * 1000);
+}
+
+bool
+replicate_on_pong(struct link *l, const struct frame *frame)
+{
+	const struct replica_session *session = *link_session(l);
+	struct freshness *f;
+	uint64_t lag = 0;
+
+	if (!link_on_pong(l, frame))
+		return false;
+	if ((frame->flags & FRAME_POSITIONS) && session != NULL)
+		return position_table_receive(l, frame);
+	if (frame->id == 0 || session == NULL || frame->id > answer_clock())
+		return true;
+	if (frame->body.len >= sizeof(lag))
+		memcpy(&lag, frame->body.ptr, sizeof(lag));
+	f = &session->peer->freshness;
+	store_relaxed(&f->flags, frame->flags);
+	store_relaxed(&f->answered, frame->id);
+	take_lag(link_worker(l)->cluster->cluster, session->peer, frame->id, le64toh(lag));
+	return true;
+}
+
+/* Whether W's node belongs to a large cluster with automatic failover and has nothing to do
+ * (server/membership/idle.h). Its replicas may then go stale: a read waits for the failover. */
+static bool
+node_is_idle(const struct worker *w)
+{
+	for (uint32_t i = 0; i < w->server->worker_count; i++)
+		if (!load_relaxed(&w->server->workers[i]->cluster->idle))
+			return false;
+	return w->cluster->votes;
+}
+
+/* A replica that is stale, or half-way there, asks again soon after each answer. It then serves,
+ * and can be promoted, as soon as it has caught up. */
+static uint64_t
+interval_of(const struct cluster *cl, const struct replicate_peer *peer, uint64_t now)
+{
+	const bool answered = load_relaxed(&peer->freshness.answered) == peer->freshness.asked;
+
+	return fresh_for(cl) /
+	    (answered && !is_fresh(cl, peer, now + fresh_for(cl) / 2) ? ASKS_STALE : ASKS);
+}
+
+/* The peer's host has the last request, and the peer has not answered it. */
+static bool
+is_hung(const struct replica_session *session)
+{
+	const struct freshness *f = &session->peer->freshness;
+
+	return load_relaxed(&f->answered) != f->asked && link_has_delivered(session->link);
+}
+
+/* What the requests of one turn have in common. */
+struct asking {
+	uint64_t now;
+	bool idle;
+	bool at_once;      /* BODY has news */
+	struct slice body; /* see position_table.h */
+};
+
+static void
+watch_peer(struct worker *w, const struct replica_session *session, const struct asking *ask)
+{
+	const uint64_t now = ask->now;
+	const struct cluster *cl = w->cluster->cluster;
+	struct freshness *f = &session->peer->freshness;
+	bool lapsed;
+
+	/* This node's first link to the peer. Reads also need a resync, which follows. */
+	if (f->asked == 0 && session_is_up(session))
+		note_complete(session->peer, now);
+	lapsed = !is_in_touch(cl, session->peer, now);
+	store_relaxed(&f->lapsed, lapsed);
+	store_relaxed(&f->unwatched, lapsed && !w->cluster->votes && !load_relaxed(&f->exited));
+	store_relaxed(
+	    &f->sole, w->cluster->votes && changes_waits_skip_nobody(w->cluster->topology));
+	if (!session_is_up(session))
+		return;
+	if (ask->idle && !lapsed && !(load_relaxed(&f->flags) & FRAME_CATCHING_UP)) {
+		store_relaxed(&f->quiet_at, now);
+	} else if (ask->at_once || now - f->asked >= interval_of(cl, session->peer, now)) {
+		if (!w->cluster->votes && !lapsed && is_hung(session))
+			note_complete(session->peer, f->asked);
+		f->asked = now;
+		(void)link_write(session->link, FRAME_PING, FRAME_STATUS, now, ask->body);
+	}
+}
+
+void
+replicate_ask_status(struct worker *w)
+{
+	const struct replicate_worker *rw = w->cluster->replicate;
+	struct asking ask;
+	uint64_t log_time;
+
+	if (w->id != 0)
+		return;
+	ask.idle = load_relaxed(&w->cluster->idle) && node_is_idle(w);
+	ask.now = answer_clock();
+	ask.body = position_table_announce(rw->replicate, ask.idle, &log_time, &ask.at_once);
+	for (unsigned i = 0; i < rw->placement.count; i++)
+		if (rw->outgoing[i] != NULL)
+			watch_peer(w, rw->outgoing[i], &ask);
+}
+
+void
+replicate_note_dial(struct cluster *cl, uint64_t node_id, bool refused)
+{
+	struct replicate_peer *peer = replicate_peer_get(cl->replicate, node_id);
+	const uint64_t now = answer_clock();
+	struct freshness *f;
+
+	if (peer == NULL)
+		return;
+	f = &peer->freshness;
+	/* A process that is not running makes no writes. A replica that was stale stays stale. */
+	refused = refused && streams_to(cl->replicate, peer).intact == 0 &&
+	    (load_relaxed(&f->exited) || load_relaxed(&f->complete_at) == 0 ||
+		is_fresh(cl, peer, now));
+	store_relaxed(&f->exited, refused);
+	if (refused)
+		note_complete(peer, now);
+}
+
+void
+replicate_note_hung(struct cluster *cl, uint64_t node_id)
+{
+	struct replicate_peer *peer = replicate_peer_get(cl->replicate, node_id);
+	const uint64_t now = answer_clock();
+
+	if (peer != NULL && is_fresh(cl, peer, now))
+		note_complete(peer, now);
+}
+
+/* ---------------------------------------------------------------- questions */
+
+/* NULL if memory is out. */
+static const struct replicate_peer *
+peer_at(const struct worker *w, unsigned node)
+{
+	const struct replicate_worker *rw = w->cluster->replicate;
+
+	ASSERT(worker_is_own(w) && node < rw->placement.count);
+	return rw->outgoing[node] != NULL ? rw->outgoing[node]->peer
+					  : replicate_peer_get(rw->replicate, rw->ids[node]);
+}
+
+bool
+replicate_is_fresh(const struct worker *w, unsigned node)
+{
+	const struct replicate_peer *peer = peer_at(w, node);
+
+	return peer != NULL && is_fresh(w->cluster->cluster, peer, answer_clock());
+}
+
+/* A resync that has just ended counts, because the peer's next status may be yet to come. */
+bool
+replicate_was_cut_off(const struct cluster *cl, uint64_t node_id)
+{
+	const struct replicate_peer *peer = replicate_peer_get(cl->replicate, node_id);
+	const uint64_t leased =
+	    cl->keeper.page != NULL ? keeper_leased_at(cl->keeper.page, node_id) : 0;
+	uint64_t since_resync;
+
+	if (peer == NULL || leased == 0 || is_in_touch(cl, peer, leased))
+		return false;
+	since_resync = (cl->replicate->transport->clock() - load_relaxed(&peer->finished)) * 1000;
+	return answer_clock() + fresh_for(cl) < leased + since_resync;
+}
+
+bool
+replicate_has_exited(const struct worker *w, unsigned node)
+{
+	const struct replicate_peer *peer = peer_at(w, node);
+
+	return peer != NULL && load_relaxed(&peer->freshness.exited);
+}
+
+bool
+replicate_sends_status(struct link *l)
+{
+	const struct replica_session *session = *link_session(l);
+
+	return session != NULL && (load_relaxed(&session->peer->freshness.flags) & FRAME_STATUS);
+}
+
+bool
+replicate_peer_catches_up(const struct cluster *cl)
+{
+	struct replicate *r = cl->replicate;
+	const uint64_t now = answer_clock();
+	const struct replicate_peer *peer;
+	bool any = false;
+
+	lock_take(&r->lock);
+	LIST_FOREACH(peer, &r->peers, entry)
+		any |= (load_relaxed(&peer->freshness.flags) & FRAME_CATCHING_UP) &&
+		    now < load_relaxed(&peer->freshness.answered) + fresh_for(cl);
+	lock_release(&r->lock);
+	return any;
+}
+
+/* Whether W has just resumed, and PEER has not confirmed since that W's node has its writes. */
+static bool
+has_slept_through(struct worker *w, const struct replicate_peer *peer)
+{
+	uint64_t ago;
+
+	return link_worker_was_paused(w, &ago) &&
+	    load_relaxed(&peer->freshness.reported_at) + ago * 1000000 < answer_clock();
+}
+
+void
+replicate_status_link_down(struct link *l)
+{
+	const struct replica_session *session = *link_session(l);
+
+	if (session == NULL)
+		return;
+	/* Without voters, nobody else notices that this node was paused while its primary went on. */
+	if (!link_worker(l)->cluster->votes && has_slept_through(link_worker(l), session->peer))
+		lacks_doubt(session->peer, SOURCE_BEHIND);
+	if (!link_outgoing(l) || link_worker(l)->id != 0)
+		return;
+	store_relaxed(&session->peer->freshness.answered, 0);
+	/* The next link asks at once. 0 would stand for the first link. */
+	if (session->peer->freshness.asked != 0)
+		session->peer->freshness.asked = 1;
+}

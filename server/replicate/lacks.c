@@ -1,0 +1,573 @@
+/* server/replicate/lacks.c: see lacks.h. */
+#include "server/replicate/lacks.h"
+
+#include "base/assert.h"
+#include "base/atomics.h"
+#include "server/replicate/compare.h"
+#include "server/replicate/placement.h"
+#include "server/replicate/state.h"
+
+/* A node begins a round itself if its peer should have, after so many microseconds. */
+#define OVERDUE_US 5000000u
+
+/* Flags of the first frame on a link. Nodes of 0.2.0 know only GREETING_ITEMS. */
+enum {
+	GREETING_ITEMS = 1,      /* the sender has items */
+	GREETING_SOURCE = 2,     /* the sender knows the flags below */
+	GREETING_GAP = 4,        /* the receiver has missed writes of the sender */
+	GREETING_ALONE = 8,      /* the sender accepted writes before it first met the receiver */
+	GREETING_KNOWN = 16,     /* the sender met an earlier process of the receiver */
+	GREETING_LOADED = 32,    /* the sender loaded a memory file; the id is its last version */
+	GREETING_POSITIONS = 64, /* the sender has a table of positions, and will report them */
+};
+
+/* ---------------------------------------------------------------- events */
+
+/* Notes since when a resync with PEER is due, for the statistics. Call it before the epoch of the
+ * placement or PEER's COMPARED says so. */
+static void
+anti_entropy_due(struct replicate_peer *peer)
+{
+	if (load_relaxed(&peer->compared) != 0 || load_relaxed(&peer->due_since) == 0)
+		store_relaxed(&peer->due_since, peer->transport->clock());
+}
+
+void
+anti_entropy_request(struct replicate_peer *peer)
+{
+	anti_entropy_due(peer);
+	store_relaxed(&peer->compared, 0);
+	(void)add_relaxed(&peer->anti_entropy_wanted, 1);
+}
+
+void
+lacks_doubt(struct replicate_peer *peer, enum source_trust trust)
+{
+	uint64_t number = add_relaxed(&peer->doubts, 1) + 1;
+
+	ASSERT(trust != SOURCE_CURRENT);
+	if (trust == SOURCE_VOID)
+		raise_relaxed(&peer->last_void, number);
+	anti_entropy_request(peer);
+}
+
+void
+lacks_gap(struct replicate_peer *peer)
+{
+	(void)add_relaxed(&peer->gaps, 1);
+	anti_entropy_request(peer);
+}
+
+void
+replicate_doubt(struct replicate *r, uint64_t node_id, enum source_trust trust)
+{
+	struct replicate_peer *peer = replicate_peer_get(r, node_id);
+
+	if (peer == NULL)
+		panic("out of memory for the state of a peer");
+	lacks_doubt(peer, trust);
+}
+
+void
+replicate_vouch(struct replicate *r, uint64_t node_id)
+{
+	struct replicate_peer *peer = replicate_peer_get(r, node_id);
+
+	if (peer != NULL)
+		raise_relaxed(&peer->doubts_cleared, load_relaxed(&peer->doubts));
+}
+
+void
+replicate_vouch_for_log(struct replicate *r, uint64_t node_id)
+{
+	struct replicate_peer *peer = replicate_peer_get(r, node_id);
+
+	replicate_vouch(r, node_id);
+	if (peer != NULL)
+		store_relaxed(&peer->logged, true);
+}
+
+void
+replicate_compare(struct replicate *r, uint64_t node_id)
+{
+	struct replicate_peer *peer = replicate_peer_get(r, node_id);
+
+	if (peer != NULL)
+		anti_entropy_request(peer);
+}
+
+/* ---------------------------------------------------------------- links */
+
+/* Notes the peer's INCARNATION in *KNOWN. Returns the one before; of several workers, only one
+ * finds it changed. */
+static uint64_t
+exchange_incarnation(uint64_t *known, uint64_t incarnation)
+{
+	return __atomic_exchange_n(known, incarnation, __ATOMIC_RELAXED);
+}
+
+/* Writes that this node accepted alone may have lower versions than older items of the peer. */
+static void
+note_contact(struct replicate *r, struct replicate_peer *peer, uint64_t incarnation)
+{
+	lock_take(&r->lock);
+	if (peer->first_incarnation == 0) {
+		store_relaxed(&peer->first_incarnation, incarnation);
+		store_relaxed(&peer->wrote_alone, load_relaxed(&r->wrote_alone));
+		if (peer->wrote_alone)
+			lacks_gap(peer);
+	}
+	lock_release(&r->lock);
+}
+
+/* A primary that restarts empty is refilled by its replicas. If this node had lost touch with the
+ * previous process, that process may have deleted or overwritten any of the items. */
+static void
+note_restart(struct replicate_peer *peer, uint64_t incarnation)
+{
+	const uint64_t before = exchange_incarnation(&peer->last_incarnation, incarnation);
+
+	if (before != 0 && before != incarnation && load_relaxed(&peer->freshness.unwatched))
+		lacks_doubt(peer, SOURCE_BEHIND);
+}
+
+/* Of two nodes, the one with the lower index begins the round for a new incarnation. */
+void
+lacks_link_up(struct replica_session *session, uint64_t incarnation)
+{
+	const struct replicate_worker *w = session->worker;
+	struct replicate_peer *peer = session->peer;
+
+	note_contact(w->replicate, peer, incarnation);
+	note_restart(peer, incarnation);
+	if (!session->outgoing ||
+	    exchange_incarnation(&peer->incarnation, incarnation) == incarnation)
+		return;
+	store_relaxed(&peer->compares_always, false);
+	store_relaxed(&peer->listed, 0);
+	store_relaxed(&peer->has_told, false);
+	anti_entropy_due(peer);
+	store_relaxed(&peer->compared, 0);
+	if (session->node > w->placement.self)
+		anti_entropy_request(peer);
+}
+
+/* Nobody waits for an ineligible node, so it can miss confirmed writes unnoticed. A sole replica
+ * cannot, and the voters tell whether it was cut off for too long (replicate_was_cut_off). */
+void
+lacks_link_down(struct replica_session *session)
+{
+	if (!session->worker->eligible && !load_relaxed(&session->peer->freshness.sole) &&
+	    !handover_excuses_break(session))
+		lacks_doubt(session->peer, SOURCE_BEHIND);
+}
+
+void
+lacks_greet(const struct replica_session *session, struct frame *frame)
+{
+	struct replicate *r = session->worker->replicate;
+	const struct replicate_peer *peer = session->peer;
+	struct store_stats stats;
+
+	store_stats(r->store, &stats);
+	frame->id = r->options.loaded_version;
+	frame->flags = GREETING_SOURCE;
+	if (stats.items > 0)
+		frame->flags |= GREETING_ITEMS;
+	if (lacks_has_gap(peer))
+		frame->flags |= GREETING_GAP;
+	if (load_relaxed(&peer->wrote_alone))
+		frame->flags |= GREETING_ALONE;
+	if (load_relaxed(&peer->first_incarnation) != session->peer_incarnation)
+		frame->flags |= GREETING_KNOWN;
+	if (r->options.loaded_version != 0)
+		frame->flags |= GREETING_LOADED;
+	if (r->positions != NULL)
+		frame->flags |= GREETING_POSITIONS;
+}
+
+static enum replicate_past
+past_of(uint8_t flags)
+{
+	if (!(flags & GREETING_SOURCE) || (flags & GREETING_KNOWN))
+		return REPLICATE_STAYED_UP;
+	return flags & GREETING_LOADED ? REPLICATE_LOADED : REPLICATE_STARTED_EMPTY;
+}
+
+void
+lacks_take_greeting(struct replica_session *session, const struct frame *frame)
+{
+	struct replicate *r = session->worker->replicate;
+	struct replicate_peer *peer = session->peer;
+
+	if (frame->flags & GREETING_ALONE) {
+		lacks_doubt(peer, SOURCE_VOID);
+		tombstones_clear(r->deleted);
+		store_relaxed(&r->peer_wrote_alone, true);
+	} else if (frame->flags & GREETING_GAP) {
+		lacks_doubt(peer, SOURCE_BEHIND);
+	}
+	store_relaxed(&peer->has_items,
+	    (frame->flags & GREETING_ITEMS) || load_relaxed(&peer->compares_always));
+	store_relaxed(&peer->loaded_version, frame->id);
+	store_relaxed(&peer->has_positions, (frame->flags & GREETING_POSITIONS) != 0);
+	store_relaxed(&peer->takes_union, !(frame->flags & GREETING_SOURCE));
+	store_release(&peer->past, past_of(frame->flags));
+	store_release(&peer->has_told, true);
+}
+
+enum replicate_past
+replicate_past(struct replicate *r, uint64_t node_id, uint64_t *loaded_version)
+{
+	const struct replicate_peer *peer = replicate_peer_get(r, node_id);
+	enum replicate_past past = peer != NULL ? load_acquire(&peer->past) : REPLICATE_NOT_MET;
+
+	*loaded_version = past == REPLICATE_LOADED ? load_relaxed(&peer->loaded_version) : 0;
+	return past;
+}
+
+bool
+replicate_takes_union(struct replicate *r, uint64_t node_id)
+{
+	const struct replicate_peer *peer = replicate_peer_get(r, node_id);
+
+	return peer != NULL && load_relaxed(&peer->takes_union);
+}
+
+bool
+replicate_peer_wrote_alone(struct replicate *r)
+{
+	return __atomic_exchange_n(&r->peer_wrote_alone, false, __ATOMIC_RELAXED);
+}
+
+/* ---------------------------------------------------------------- placements */
+
+/* The new placement changes nothing in what this node shares with PEER, which has not changed since the epoch SINCE. If
+ * the two have compared that, they have for the new placement as well; if not, a round is under way or was asked for. */
+static void
+peer_stays_compared(struct replicate_peer *peer, uint64_t since, uint64_t epoch)
+{
+	uint64_t compared = load_relaxed(&peer->compared);
+
+	/* Another worker may be asking for a round: that sets COMPARED to 0, which must stay. */
+	if (compared >= since && compared < epoch)
+		(void)__atomic_compare_exchange_n(
+		    &peer->compared, &compared, epoch, false, __ATOMIC_RELAXED, __ATOMIC_RELAXED);
+}
+
+/* Of two nodes, the one with the lower index begins the round that a new placement makes due. */
+void
+lacks_new_placement(struct replica_session *session)
+{
+	const struct replicate_worker *w = session->worker;
+	const uint64_t since = placement_since(w, session->node);
+
+	if (!session->outgoing || w->id != 0)
+		return;
+	if (!placement_changes_shared(session))
+		peer_stays_compared(session->peer, since, w->placement.epoch);
+	else if (session->node > w->placement.self)
+		anti_entropy_request(session->peer);
+	else
+		anti_entropy_due(session->peer);
+}
+
+void
+lacks_tick(struct replica_session *session)
+{
+	const struct replicate_worker *w = session->worker;
+
+	if (session->outgoing && w->id == 0 && session->node != NODE_NONE &&
+	    !placement_changes_shared(session))
+		peer_stays_compared(
+		    session->peer, placement_since(w, session->node), w->placement.epoch);
+}
+
+/* ---------------------------------------------------------------- questions */
+
+enum source_trust
+lacks_trust(const struct replicate_peer *peer)
+{
+	const uint64_t cleared = load_relaxed(&peer->doubts_cleared);
+
+	if (cleared >= load_relaxed(&peer->doubts))
+		return SOURCE_CURRENT;
+	return cleared < load_relaxed(&peer->last_void) ? SOURCE_VOID : SOURCE_BEHIND;
+}
+
+enum source_trust
+replicate_trust(struct replicate *r, uint64_t node_id)
+{
+	const struct replicate_peer *peer = replicate_peer_get(r, node_id);
+
+	return peer != NULL ? lacks_trust(peer) : SOURCE_BEHIND;
+}
+
+enum source_trust
+lacks_trust_of(struct replicate_worker *w, unsigned node)
+{
+	if (node == w->placement.self)
+		return SOURCE_CURRENT;
+	if (w->outgoing[node] != NULL)
+		return lacks_trust(w->outgoing[node]->peer);
+	return replicate_trust(w->replicate, w->placement.ids[node]);
+}
+
+bool
+replicate_is_current(struct replicate_worker *w, unsigned primary)
+{
+	return lacks_trust_of(w, primary) == SOURCE_CURRENT;
+}
+
+bool
+lacks_has_gap(const struct replicate_peer *peer)
+{
+	return load_relaxed(&peer->gaps_closed) < load_relaxed(&peer->gaps);
+}
+
+bool
+lacks_has_ever_resynced(const struct replicate_peer *peer)
+{
+	return load_relaxed(&peer->caught_up) != 0;
+}
+
+bool
+lacks_is_fit(const struct replicate_peer *peer)
+{
+	return lacks_trust(peer) == SOURCE_CURRENT && lacks_has_ever_resynced(peer) &&
+	    !load_relaxed(&peer->freshness.lapsed);
+}
+
+bool
+replicate_was_replica(struct replicate *r, uint64_t node_id)
+{
+	const struct replicate_peer *peer = replicate_peer_get(r, node_id);
+
+	return peer != NULL && (lacks_has_ever_resynced(peer) || load_relaxed(&peer->logged));
+}
+
+bool
+replicate_would_drop(struct replicate *r, uint64_t node_id)
+{
+	const struct replicate_peer *peer = replicate_peer_get(r, node_id);
+
+	return peer == NULL || lacks_has_gap(peer) || load_relaxed(&peer->unfit);
+}
+
+bool
+replicate_has_resynced(const struct replicate_worker *w, unsigned node)
+{
+	const struct replica_session *session = w->outgoing[node];
+	const uint64_t epoch = session != NULL ? load_relaxed(&session->peer->caught_up) : 0;
+
+	return epoch != 0 && epoch >= placement_since(w, node);
+}
+
+/* Whether the peer of SESSION refills this node's range of KEY: see replicate_set_source. */
+static bool
+is_source(const struct replica_session *session, struct slice key)
+{
+	struct replicate_worker *w = session->worker;
+	uint16_t holders[HOLDERS_MAX];
+	unsigned n, first = 1;
+
+	if (!load_relaxed(&session->peer->is_source))
+		return false;
+	n = placement_holders(w, placement_point(w, key), holders);
+	while (first < n && !placement_is_eligible(w, holders[first]))
+		first++;
+	return first < n && holders[0] == w->placement.self && holders[first] == session->node;
+}
+
+/* What a node forgets as a replica of other ranges does not matter to a primary that is refilled:
+ * from its replicas after a restart, or from the previous primary. */
+uint64_t
+lacks_forgotten(const struct replica_session *session, struct slice key)
+{
+	const struct replicate_worker *w = session->worker;
+	const struct replicate *r = w->replicate;
+	const uint64_t refilled = load_relaxed(&r->refill_epoch), floor = load_relaxed(&r->floor);
+	uint64_t version = tombstones_forgotten(r->deleted);
+
+	if (unlikely(is_source(session, key)))
+		return 0;
+	if (version < load_relaxed(&r->vanished))
+		version = load_relaxed(&r->vanished);
+	if (!load_relaxed(&r->has_history) ||
+	    (refilled >= w->placement.own_since && version < refilled << TOPOLOGY_EPOCH_SHIFT))
+		version = 0;
+	return version > floor ? version : floor;
+}
+
+void
+replicate_inherit(struct replicate *r)
+{
+	store_relaxed(&r->has_history, true);
+}
+
+void
+replicate_refill(struct replicate *r, uint64_t epoch)
+{
+	store_relaxed(&r->refill_epoch, epoch);
+}
+
+void
+replicate_take_nothing_until(struct replicate *r, uint64_t version)
+{
+	raise_relaxed(&r->floor, version);
+}
+
+void
+replicate_set_source(struct replicate *r, uint64_t node_id, bool source)
+{
+	struct replicate_peer *peer = replicate_peer_get(r, node_id);
+
+	if (peer != NULL)
+		store_relaxed(&peer->is_source, source);
+}
+
+enum replicate_lack
+replicate_lacks(struct replicate *r, uint64_t node_id, uint64_t epoch, bool compared)
+{
+	const struct replicate_peer *peer = replicate_peer_get(r, node_id);
+	struct replicate_stats stats;
+
+	replicate_stats(r, node_id, &stats);
+	if (peer == NULL || stats.links == 0 || !load_acquire(&peer->has_told))
+		return REPLICATE_UNKNOWN;
+	if (lacks_trust(peer) != SOURCE_CURRENT ||
+	    ((compared || load_relaxed(&peer->has_items)) && stats.compared < epoch))
+		return REPLICATE_LACKS;
+	return REPLICATE_LACKS_NONE;
+}
+
+enum replicate_lack
+replicate_lacks_any(
+    struct replicate *r, const struct topology *t, const struct replicate_need *need)
+{
+	enum replicate_lack worst = REPLICATE_LACKS_NONE;
+
+	for (unsigned i = 0; i < topology_count(t); i++) {
+		const struct topology_node *node = topology_node(t, i);
+		enum replicate_lack lack;
+
+		if (node->id == need->self || node->witness)
+			continue;
+		lack = replicate_lacks(r, node->id, need->since, need->compared);
+		if (lack < worst && !need->can_do_without(need->context, node))
+			worst = lack;
+	}
+	return worst;
+}
+
+/* ---------------------------------------------------------------- rounds */
+
+/* Whether the peer was to begin a round and has not. It may know another list before the present one, by which nothing
+ * has changed between the two nodes. */
+static bool
+is_overdue(const struct replica_session *session)
+{
+	const struct replicate_worker *w = session->worker;
+	const struct replicate_peer *peer = session->peer;
+
+	return load_relaxed(&peer->compared) < placement_since(w, session->node) &&
+	    load_relaxed(&peer->rounds) == 0 &&
+	    w->replicate->transport->clock() > load_relaxed(&peer->due_since) + OVERDUE_US;
+}
+
+/* Whether the peer's items were left to others that have not listed theirs yet. */
+static bool
+waits_for_others(const struct replica_session *session)
+{
+	const struct replica_session *other;
+
+	if (!load_relaxed(&session->peer->left_to_others) || compare_will_list(session))
+		return false;
+	LIST_FOREACH(other, &session->worker->sessions, entry)
+		if (other->outgoing && other != session && compare_will_list(other))
+			return true;
+	return false;
+}
+
+/* The node with the lower index checks a pair of nodes, and it checks one pair at a time. */
+static bool
+is_background_due(const struct replica_session *session)
+{
+	const struct replicate_worker *w = session->worker;
+	const uint64_t interval = w->replicate->options.resync_interval;
+
+	return interval != 0 && !w->checks && session->node > w->placement.self &&
+	    w->placement.copies > 0 && load_relaxed(&session->peer->compared) != 0 &&
+	    w->replicate->transport->clock() >= load_relaxed(&session->peer->finished) + interval;
+}
+
+/* Worker 0 begins all rounds of this node. */
+enum lacks_round_kind
+lacks_round_due(const struct replica_session *session)
+{
+	const struct replicate_peer *peer = session->peer;
+
+	if (session->worker->id != 0 || !session->outgoing || session->node == NODE_NONE)
+		return LACKS_NO_ROUND;
+	if (load_relaxed(&peer->anti_entropy_wanted) != peer->anti_entropy_begun ||
+	    is_overdue(session))
+		return waits_for_others(session) ? LACKS_NO_ROUND : LACKS_ROUND;
+	return is_background_due(session) ? LACKS_BACKGROUND_ROUND : LACKS_NO_ROUND;
+}
+
+void
+lacks_round_begin(struct replica_session *session, struct lacks_round *round)
+{
+	struct replicate_peer *peer = session->peer;
+
+	round->epoch = session->worker->placement.epoch;
+	if (round->background) {
+		session->worker->checks |= round->initiator;
+		return;
+	}
+	if (round->initiator)
+		store_relaxed(&peer->anti_entropy_begun, load_relaxed(&peer->anti_entropy_wanted));
+	round->doubts = load_relaxed(&peer->doubts);
+	round->gaps = load_relaxed(&peer->gaps);
+	(void)add_relaxed(&peer->rounds, 1);
+}
+
+/* The nodes are equal as of the round's epoch, and of those since that changed nothing between
+ * them, unless something is left for another round. */
+void
+lacks_round_finish(
+    struct replica_session *session, const struct lacks_round *round, bool repeat, bool leaves)
+{
+	const struct replicate_worker *w = session->worker;
+	struct replicate_peer *peer = session->peer;
+	const bool lasts = round->epoch >= placement_since(w, session->node);
+
+	store_relaxed(&peer->finished, peer->transport->clock());
+	if (round->background)
+		return;
+	store_relaxed(&peer->listed, round->epoch);
+	store_relaxed(&peer->left_to_others, leaves);
+	if (repeat || leaves) {
+		anti_entropy_request(peer);
+		return;
+	}
+	store_relaxed(&peer->caught_up, round->epoch);
+	if (load_relaxed(&peer->anti_entropy_wanted) != load_relaxed(&peer->anti_entropy_begun))
+		return;
+	if (round->initiator) {
+		raise_relaxed(&peer->doubts_cleared, round->doubts);
+		raise_relaxed(&peer->gaps_closed, round->gaps);
+		store_relaxed(&peer->wrote_alone, false);
+	}
+	if (lacks_trust(peer) == SOURCE_CURRENT && !lacks_has_gap(peer))
+		store_relaxed(&peer->compared, lasts ? w->placement.epoch : round->epoch);
+}
+
+void
+lacks_round_end(struct replica_session *session, const struct lacks_round *round)
+{
+	if (!round->background)
+		(void)add_relaxed(&session->peer->rounds, UINT64_MAX);
+	else if (round->initiator)
+		session->worker->checks = false;
+}

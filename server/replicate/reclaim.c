@@ -1,0 +1,40 @@
+/* server/replicate/reclaim.c: see reclaim.h. */
+#include "server/replicate/reclaim.h"
+
+#include "server/replicate/state.h"
+
+#define LOOK_US 1000000u
+
+/* A worker that appends more bytes between two looks is busy, and less is not worth releasing. */
+#define BUSY_BYTES ((uint64_t)256 << 10)
+
+static uint64_t
+lowest_acked(const struct replicate_worker *w)
+{
+	uint64_t acked = w->timed;
+	const struct replica_session *session;
+
+	LIST_FOREACH(session, &w->sessions, entry)
+		if (session->outgoing && session->node != NODE_NONE &&
+		    session->stream.acked < acked)
+			acked = session->stream.acked;
+	return acked;
+}
+
+void
+reclaim_tick(struct replicate_worker *w)
+{
+	struct reclaim *r = &w->reclaim;
+	uint64_t appended = w->backlog.head - r->head, now, acked;
+
+	if (w->backlog.head - w->backlog.tail < BUSY_BYTES ||
+	    (now = w->replicate->transport->clock()) < r->next)
+		return;
+	r->next = now + LOOK_US;
+	r->head = w->backlog.head;
+	acked = lowest_acked(w);
+	if (appended >= BUSY_BYTES || acked < w->backlog.tail + BUSY_BYTES)
+		return;
+	backlog_release(&w->backlog, acked);
+	r->released = acked;
+}

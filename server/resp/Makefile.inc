@@ -1,0 +1,43 @@
+noinst_LIBRARIES += server/resp/libresp.a
+server_resp_libresp_a_SOURCES = \
+	server/resp/call.c server/resp/call.h \
+	server/resp/catalog.c \
+	server/resp/clients.c \
+	server/resp/config.c \
+	server/resp/connection.c \
+	server/resp/counters.c \
+	server/resp/dump.c \
+	server/resp/exec.c \
+	server/resp/expiry.c server/resp/expiry.h \
+	server/resp/fast.c \
+	server/resp/flush.c \
+	server/resp/gather.c \
+	server/resp/gathered.c server/resp/gathered.h \
+	server/resp/get.c \
+	server/resp/impl.h \
+	server/resp/info.c \
+	server/resp/item.c server/resp/item.h \
+	server/resp/keys.c \
+	server/resp/lcs.c \
+	server/resp/mget.c \
+	server/resp/multi.c server/resp/multi.h \
+	server/resp/mute.c server/resp/mute.h \
+	server/resp/plan.c server/resp/plan.h \
+	server/resp/portions.c \
+	server/resp/pubsub.c server/resp/pubsub.h \
+	server/resp/ranges.c \
+	server/resp/recognise.c \
+	server/resp/reply.c server/resp/reply.h \
+	server/resp/resp.c server/resp/resp.h \
+	server/resp/rights.c \
+	server/resp/run.c \
+	server/resp/scan.c \
+	server/resp/session.c server/resp/session.h \
+	server/resp/set.c \
+	server/resp/several.c server/resp/several.h \
+	server/resp/slowlog.c \
+	server/resp/stall.c \
+	server/resp/step.c \
+	server/resp/tally.c server/resp/tally.h \
+	server/resp/tools.c server/resp/tools.h
+EXTRA_DIST += server/resp/README.md

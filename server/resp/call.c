@@ -1,0 +1,90 @@
+/* server/resp/call.c: see call.h. */
+#include "server/resp/call.h"
+
+#include "cluster/key_encode.h"
+#include "server/core/worker.h"
+
+/* Returns room for the arguments of CALL, and in *TEXT for their bytes if the command is inline. */
+static struct slice *
+make_room(struct resp_call *call, char **text)
+{
+	const struct slice bytes = call->cmd->resp.bytes;
+	const size_t size = call->argc * sizeof(struct slice);
+	const bool is_inline = resp_is_inline(bytes);
+
+	call->memory = *text = NULL;
+	if (likely(call->argc <= RESP_CALL_WORDS && !is_inline))
+		return call->words;
+	call->memory = pool_take(
+	    &call->conn->worker->pool, size + (is_inline ? bytes.len : 0), &call->capacity);
+	if (call->memory != NULL && is_inline)
+		*text = call->memory + size;
+	return (void *)call->memory;
+}
+
+bool
+resp_call_init_hashed(
+    struct resp_call *call, struct conn *c, struct command *cmd, struct store_key *key)
+{
+	struct resp_reader reader;
+	struct slice *argv;
+	char *text;
+
+	call->conn = c;
+	call->session = c->session;
+	call->row = resp_row(cmd->op);
+	call->cmd = cmd;
+	call->argc = cmd->resp.argc;
+	call->key = call->row->flags & CMD_KEY ? key : NULL;
+	if ((call->argv = argv = make_room(call, &text)) == NULL) {
+		resp_memory_error(c);
+		return false;
+	}
+	reader = resp_reader_of(cmd->resp.bytes, text);
+	for (uint32_t i = 0; i < call->argc; i++)
+		argv[i] = resp_read(&reader);
+	cmd->resp.call = call;
+	(void)worker_clock_ms(c->worker);
+	return true;
+}
+
+bool
+resp_call_init(struct resp_call *call, struct conn *c, struct command *cmd, struct store_key *key)
+{
+	if (resp_row(cmd->op)->flags & CMD_KEY)
+		*key = store_key(c->worker->store, cmd->key.ptr, cmd->key.len);
+	return resp_call_init_hashed(call, c, cmd, key);
+}
+
+void
+resp_call_fini(struct resp_call *call)
+{
+	call->cmd->resp.call = NULL;
+	if (unlikely(call->memory != NULL))
+		pool_release(&call->conn->worker->pool, call->memory, call->capacity);
+}
+
+void
+resp_key_init(struct resp_key *k, const struct conn *c, struct slice key)
+{
+	const struct slice name = key_encode(k->name, resp_db(c), key);
+
+	k->key = store_key(c->worker->store, name.ptr, name.len);
+}
+
+bool
+resp_integer_arg(const struct resp_call *call, uint32_t i, int64_t *out)
+{
+	ASSERT(i < call->argc);
+	if (resp_parse_integer(call->argv[i], out))
+		return true;
+	resp_error(call->conn, RESP_NOT_AN_INTEGER);
+	return false;
+}
+
+void
+resp_arity_error(const struct resp_call *call)
+{
+	resp_error(call->conn, "ERR wrong number of arguments for '%s' command",
+	    resp_row(call->cmd->resp.named)->name);
+}

@@ -1,0 +1,106 @@
+/* server/resp/call.h: one Redis command with its arguments, as its executor gets it.
+ *
+ * An executor writes one reply (reply.h). It never blocks: it begins a report
+ * (server/core/report.h) to wait or to write a long reply. The arguments are valid until it
+ * returns. The worker that owns the connection calls all functions.
+ */
+#ifndef SERVER_RESP_CALL_H
+#define SERVER_RESP_CALL_H
+
+#include <stdbool.h>
+#include <stdint.h>
+
+#include "base/slice.h"
+#include "proto/resp/parse.h"
+#include "proto/resp/table.h"
+#include "server/resp/reply.h"
+#include "server/resp/session.h"
+#include "slab/store.h"
+
+#define RESP_CALL_WORDS 16u
+
+struct resp_call {
+	struct conn *conn;
+	struct resp_session *session;
+	const struct resp_row *row;
+	struct command *cmd;
+	uint32_t argc;
+	const struct slice *argv; /* argv[0] is the name */
+	struct store_key *key;    /* the first key, encoded and hashed; NULL if there is none */
+
+	/* For call.c: the arguments lie in WORDS, or in MEMORY from the worker's pool. */
+	struct slice words[RESP_CALL_WORDS];
+	char *memory;
+	size_t capacity;
+};
+
+typedef void resp_executor(const struct resp_call *call);
+
+#define RESP(symbol, name, group, arity, first, last, step, flags, needs, latency, executor, ...)  \
+	resp_executor resp_exec_##executor;
+#include "proto/resp/tbl/commands.h"
+
+/* Makes a call of CMD, which C's protocol has parsed. If CMD has a key, its hash is put into KEY.
+ * False if memory is out: the error has been replied then, and CALL needs no resp_call_fini. */
+bool resp_call_init(
+    struct resp_call *call, struct conn *c, struct command *cmd, struct store_key *key);
+void resp_call_fini(struct resp_call *call);
+
+/* The same for a KEY that is hashed already. */
+bool resp_call_init_hashed(
+    struct resp_call *call, struct conn *c, struct command *cmd, struct store_key *key);
+
+/* The number of keys, or of channels with RESP_CHANNELS. */
+static inline uint32_t
+resp_key_count(const struct resp_call *call)
+{
+	return resp_row_keys(call->row, call->argc);
+}
+
+/* The index in argv of key I. */
+static inline uint32_t
+resp_key_index(const struct resp_call *call, uint32_t i)
+{
+	return (uint32_t)call->row->first + i * (uint32_t)call->row->step;
+}
+
+/* A key as the store knows it. KEY points into NAME or into the client's key. */
+struct resp_key {
+	struct store_key key;
+	char name[STORE_KEY_MAX];
+};
+
+/* Encodes KEY, of at most KEY_BYTES_MAX bytes, for C's database, and hashes it. */
+void resp_key_init(struct resp_key *k, const struct conn *c, struct slice key);
+
+/* Parses argument I. If it is not an integer, replies and returns false. */
+bool resp_integer_arg(const struct resp_call *call, uint32_t i, int64_t *out);
+
+/* Replies that CALL has the wrong number of arguments. */
+void resp_arity_error(const struct resp_call *call);
+
+/* The precision for "%.*s" that shows at most 128 bytes of an argument in an error. */
+static inline int
+resp_shown(struct slice argument)
+{
+	return argument.len < 128 ? (int)argument.len : 128;
+}
+
+/* ---------------------------------------------------------------- run.c */
+
+/* Takes CALL, whose keys are this node's, through gate, executor and statistics, and delays the
+ * reply for --sync-replicas and --sync=always. False if the gate has refused it. */
+bool resp_run_here(const struct resp_call *call);
+
+/* Only executes and counts CALL. */
+void resp_execute(const struct resp_call *call);
+
+/* ---------------------------------------------------------------- several.c */
+
+/* Whether CALL has several keys, is WATCH, or is a read that follows a WATCH in a cluster. */
+bool resp_needs_locks(const struct resp_call *call);
+
+/* Routes and executes such a CALL, which is authorized. */
+void resp_run_several(const struct resp_call *call);
+
+#endif

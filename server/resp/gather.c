@@ -1,0 +1,141 @@
+/* server/resp/gather.c: runs the commands of gathered.h: what plan.c needs of them, and their
+ * executor for keys that are all on this node. */
+#include <stdlib.h>
+
+#include "server/core/worker.h"
+#include "server/resp/item.h"
+#include "server/resp/several.h"
+
+#define VALUES_MAX 2u
+
+static const struct {
+	resp_gathered *decide;
+	uint32_t values; /* it needs those of so many of its first items */
+} commands[RESP_OP_END] = {
+    [OP_RESP_RENAME] = {resp_gathered_rename, 1},
+    [OP_RESP_RENAMENX] = {resp_gathered_renamenx, 1},
+    [OP_RESP_COPY] = {resp_gathered_copy, 1},
+    [OP_RESP_MOVE] = {resp_gathered_move, 1},
+    [OP_RESP_LCS] = {resp_gathered_lcs, VALUES_MAX},
+    [OP_RESP_MSETNX] = {resp_gathered_msetnx, 0},
+};
+
+bool
+is_gathered(unsigned op)
+{
+	return commands[op].decide != NULL;
+}
+
+bool
+gather_needs_value(unsigned op, uint32_t i)
+{
+	return i < commands[op].values;
+}
+
+struct resp_item *
+gather_items(const struct resp_call *call)
+{
+	const uint32_t n = stored_key_count(call);
+	const unsigned db = resp_db(call->conn);
+	struct resp_item *items = calloc(n, sizeof(*items));
+
+	for (uint32_t i = 0; items != NULL && i < n; i++) {
+		items[i].name = call->argv[resp_key_index(call, i < resp_key_count(call) ? i : 0)];
+		items[i].db = i == 1 ? resp_gathered_target_db(call, db) : db;
+	}
+	return items;
+}
+
+/* The reply is kept out of the connection's output, because a write may yet fail. */
+void
+gather_decide(const struct resp_call *call, struct resp_item *items, struct buffer *reply)
+{
+	struct conn *c = call->conn;
+	const struct outq before = c->out;
+	char *p;
+
+	outq_init(&c->out);
+	commands[call->cmd->op].decide(call, items, stored_key_count(call));
+	reply->failed |= c->out.broken;
+	if ((p = buffer_extend(reply, outq_bytes(&c->out))) != NULL)
+		(void)outq_take(&c->out, &c->worker->source, p, outq_bytes(&c->out));
+	outq_clear(&c->out, &c->worker->source);
+	c->out = before;
+}
+
+/* The keys of MSETNX did not exist, so deleting them restores what was there. */
+bool
+gather_takes_back(unsigned op)
+{
+	return op == OP_RESP_MSETNX;
+}
+
+void
+gather_cancel(unsigned op, struct resp_item *items, uint32_t n)
+{
+	for (uint32_t i = 0; i < n; i++)
+		items[i].change = gather_takes_back(op) ? ITEM_DELETE : ITEM_KEEP;
+}
+
+/* ---------------------------------------------------------------- on one node */
+
+static bool
+read_items(const struct resp_call *call, struct resp_item *items, char *copies[VALUES_MAX])
+{
+	for (uint32_t i = 0; i < stored_key_count(call); i++) {
+		const bool with_value = gather_needs_value(call->cmd->op, i);
+
+		if (!resp_item_read(
+			call->conn, &items[i], with_value, with_value ? &copies[i] : NULL))
+			return false;
+	}
+	return true;
+}
+
+/* Applies the changes of the kind CHANGE, and returns the first refusal. */
+static enum store_result
+apply(const struct resp_call *call, const struct resp_item *items, enum item_change change)
+{
+	enum store_result first = STORE_OK;
+
+	for (uint32_t i = 0; i < stored_key_count(call); i++) {
+		const enum store_result result =
+		    items[i].change == change ? resp_item_apply(call->conn, &items[i]) : STORE_OK;
+
+		first = first != STORE_OK ? first : result;
+	}
+	return first;
+}
+
+/* A source is deleted only after its target has been stored. */
+static enum store_result
+apply_all(const struct resp_call *call, struct resp_item *items)
+{
+	const enum store_result result = apply(call, items, ITEM_PUT);
+
+	if (result != STORE_OK)
+		gather_cancel(call->cmd->op, items, stored_key_count(call));
+	(void)apply(call, items, ITEM_DELETE);
+	return result;
+}
+
+void
+resp_exec_gathered(const struct resp_call *call)
+{
+	struct resp_item *items = gather_items(call);
+	char *copies[VALUES_MAX] = {NULL};
+	enum store_result result = STORE_NO_MEMORY;
+	struct buffer reply = {0};
+
+	if (items != NULL && read_items(call, items, copies)) {
+		gather_decide(call, items, &reply);
+		if (!reply.failed)
+			result = apply_all(call, items);
+	}
+	if (!item_reply_refusal(call->conn, result))
+		resp_raw(call->conn, buffer_bytes(&reply));
+	for (unsigned i = 0; i < VALUES_MAX; i++)
+		free(copies[i]);
+	buffer_fini(&reply);
+	free(items);
+}

@@ -1,0 +1,69 @@
+/* server/resp/get.c: GET and MGET. */
+#include "proto/resp/write.h"
+#include "server/core/conn.h"
+#include "server/exec/value.h"
+#include "server/resp/item.h"
+#include "server/resp/reply.h"
+
+/* The most bytes that one MGET copies into its reply. Large values are pinned, and do not count.
+ * This bounds the memory inside a transaction; elsewhere mget.c streams a long reply. */
+#define MGET_COPIED_MAX ((size_t)256 << 20)
+
+static bool
+reply_long_key(const struct target *t)
+{
+	struct snapshot s;
+
+	snapshot_read(&s, t, target_access(t));
+	if (s.found)
+		snapshot_reply(&s, t);
+	return s.found;
+}
+
+static void
+reply_value(const struct resp_call *call, uint32_t i)
+{
+	struct target t;
+	bool hit;
+
+	target_of(&t, call, i);
+	if (unlikely(t.tail.len > 0))
+		hit = reply_long_key(&t);
+	else
+		hit = value_read(
+		    t.conn, &t.key, STORE_READ_VALUE | target_access(&t), &resp_value_format);
+	if (!hit)
+		resp_null(t.conn);
+	item_count_read(&t, hit);
+}
+
+void
+resp_exec_get(const struct resp_call *call)
+{
+	reply_value(call, 0);
+}
+
+/* Returns how many bytes it has copied. */
+static size_t
+reply_element(const struct resp_call *call, uint32_t i)
+{
+	const size_t before = outq_bytes(&call->conn->out);
+	size_t added;
+
+	reply_value(call, i);
+	added = outq_bytes(&call->conn->out) - before;
+	return added <= SNAPSHOT_COPY_MAX + RESP_HEAD_MAX ? added : 0;
+}
+
+void
+resp_exec_mget(const struct resp_call *call)
+{
+	size_t copied = 0;
+
+	resp_array(call->conn, call->argc - 1);
+	for (uint32_t i = 0; i < call->argc - 1; i++)
+		if (copied < MGET_COPIED_MAX)
+			copied += reply_element(call, i);
+		else
+			resp_error(call->conn, "ERR reply too large");
+}

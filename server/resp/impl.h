@@ -1,0 +1,58 @@
+/* server/resp/impl.h: between the files that take a Redis command from the input to its executor.
+ * The worker that owns the connection calls all functions. */
+#ifndef SERVER_RESP_IMPL_H
+#define SERVER_RESP_IMPL_H
+
+#include "server/command/command.h"
+#include "server/core/protocol.h"
+#include "server/resp/call.h"
+
+/* The long command that C was receiving, if any, is whole or is given up. */
+static inline void
+resp_upload_end(struct conn *c)
+{
+	if (likely(c->session->upload.conn == NULL))
+		return;
+	uploads_leave(c, &c->session->upload);
+	c->session->upload.conn = NULL;
+}
+
+/* ---------------------------------------------------------------- fast.c */
+
+/* protocol_ops.fast_path. */
+bool resp_fast_path(struct conn *c, struct slice *input);
+
+/* ---------------------------------------------------------------- run.c */
+
+/* protocol_ops.run and protocol_ops.executors. */
+bool resp_run(struct conn *c, const struct command_call *call);
+extern exec_function *const resp_executors[RESP_OP_END];
+
+/* Replies with an error in place of CALL, which is neither executed nor queued. Returns false. */
+bool resp_refuse(const struct resp_call *call, const char *format, ...)
+    __attribute__((format(printf, 2, 3)));
+
+/* ---------------------------------------------------------------- rights.c */
+
+/* Whether C's client has PERMISSIONS (enum user_group). resp_requires also refuses CALL if not. */
+bool resp_has_permission(const struct conn *c, unsigned permissions);
+bool resp_requires(const struct resp_call *call, unsigned permissions);
+
+/* Whether the client may run CALL, with all of its keys. If not, refuses CALL. Writes the audit
+ * lines in both cases. */
+bool resp_authorize(const struct resp_call *call);
+
+/* The same question without a reply and without audit lines. */
+bool resp_is_permitted(const struct resp_call *call);
+
+/* ---------------------------------------------------------------- stall.c */
+
+/* protocol_ops.check_stall. */
+void resp_check_stall(struct conn *c);
+
+/* ---------------------------------------------------------------- recognise.c */
+
+/* protocol_ops.recognise. */
+enum recognition resp_recognise(struct slice window);
+
+#endif

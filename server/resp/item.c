@@ -1,0 +1,323 @@
+/* server/resp/item.c: see item.h. */
+#include "server/resp/item.h"
+
+#include <string.h>
+
+#include "base/assert.h"
+#include "base/key_name.h"
+#include "cluster/key_encode.h"
+#include "server/command/command.h"
+#include "server/core/conn.h"
+#include "server/core/worker.h"
+#include "server/exec/count.h"
+#include "server/exec/watch.h"
+#include "server/push/notify.h"
+#include "server/resp/reply.h"
+
+/* Watchers see every write and removal under memcached's name for it. */
+static const struct command as_set = {.op = OP_SET}, as_delete = {.op = OP_DELETE};
+
+static void
+set_name(struct target *t, struct conn *c, unsigned db, struct slice name)
+{
+	t->conn = c;
+	t->store = c->worker->store;
+	t->db = db;
+	t->name = name;
+	t->tail = key_tail(db, name);
+}
+
+void
+target_init(struct target *t, struct conn *c, unsigned db, struct slice name)
+{
+	const struct slice stored = key_encode(t->buffer, db, name);
+
+	set_name(t, c, db, name);
+	t->key = store_key(t->store, stored.ptr, stored.len);
+}
+
+void
+target_of(struct target *t, const struct resp_call *call, uint32_t i)
+{
+	const struct slice name = call->argv[resp_key_index(call, i)];
+
+	if (i > 0) {
+		target_init(t, call->conn, resp_db(call->conn), name);
+		return;
+	}
+	set_name(t, call->conn, resp_db(call->conn), name);
+	t->key = *call->key;
+}
+
+/* ---------------------------------------------------------------- reading */
+
+bool
+item_peek(const struct target *t, unsigned how, struct store_view *view)
+{
+	do {
+		if (!store_read_begin(t->store, &t->key, how | STORE_READ_META, view))
+			return false;
+	} while (!store_read_end(t->store, view));
+	*view = store_value_view(&t->key, view);
+	return true;
+}
+
+bool
+item_inspect(const struct target *t, unsigned how, struct store_view *view)
+{
+	const bool found = item_peek(t, how, view);
+
+	note_keys(t->conn, &t->key, 1, HOTKEYS_READ, !found);
+	if (!found)
+		notify_miss(t->conn->worker, t->db, t->name);
+	return found;
+}
+
+void
+item_count_read(const struct target *t, bool hit)
+{
+	count_get(t->conn->worker, &t->key, hit);
+	note_get(t->conn, &t->key, hit);
+	if (!hit)
+		notify_miss(t->conn->worker, t->db, t->name);
+}
+
+void
+snapshot_take(struct snapshot *s, const struct target *t, struct store_entry *entry)
+{
+	s->found = entry->found;
+	if (!entry->found) {
+		s->seqno = 0;
+		s->view = (struct store_view){.value = s->copy};
+		return;
+	}
+	s->seqno = store_view_seqno(&entry->view);
+	s->view = store_value_view(&t->key, &entry->view);
+	s->view.pin = NULL;
+	if (s->view.size > sizeof(s->copy)) {
+		s->view.pin = store_view_pin(&s->view);
+		return;
+	}
+	store_view_read(t->store, &s->view, 0, s->copy, s->view.size);
+	s->view.value = s->copy;
+}
+
+void
+snapshot_read(struct snapshot *s, const struct target *t, unsigned how)
+{
+	struct store_entry entry;
+
+	store_enter(t->store, &t->key, &entry);
+	if (entry.found && (how & STORE_READ_COUNT))
+		store_entry_count(&entry);
+	snapshot_take(s, t, &entry);
+	store_leave(&entry);
+}
+
+void
+snapshot_release(struct snapshot *s, const struct target *t)
+{
+	if (s->view.pin != NULL)
+		store_unpin(t->store, s->view.pin);
+	s->view.pin = NULL;
+}
+
+bool
+snapshot_visit(const struct snapshot *s, const struct target *t, size_t offset, size_t len,
+    snapshot_visitor *visit, void *context)
+{
+	uint32_t cursor = 0;
+	struct slice part;
+
+	ASSERT(offset + len <= s->view.size);
+	if (s->view.pin == NULL)
+		return len == 0 || visit(context, slice_of(s->copy + offset, len));
+	while (len > 0 && store_pin_next(t->store, s->view.pin, &cursor, &part.ptr, &part.len)) {
+		const size_t skipped = offset < part.len ? offset : part.len;
+
+		slice_advance(&part, skipped);
+		offset -= skipped;
+		part.len = len < part.len ? len : part.len;
+		len -= part.len;
+		if (part.len > 0 && !visit(context, part))
+			return false;
+	}
+	return true;
+}
+
+static bool
+copy_part(void *context, struct slice part)
+{
+	char **to = context;
+
+	memcpy(*to, part.ptr, part.len);
+	*to += part.len;
+	return true;
+}
+
+void
+snapshot_copy(const struct snapshot *s, const struct target *t, char *to)
+{
+	(void)snapshot_visit(s, t, 0, s->view.size, copy_part, &to);
+}
+
+static bool
+reply_part(void *context, struct slice part)
+{
+	resp_raw(context, part);
+	return true;
+}
+
+void
+snapshot_reply_range(struct snapshot *s, const struct target *t, size_t offset, size_t len)
+{
+	struct conn *c = t->conn;
+
+	resp_bulk_head(c, len);
+	if (s->view.pin != NULL && len == s->view.size) {
+		outq_pin(&c->out, &c->worker->source, s->view.pin, len);
+		s->view.pin = NULL;
+	} else {
+		(void)snapshot_visit(s, t, offset, len, reply_part, c);
+		snapshot_release(s, t);
+	}
+	resp_raw(c, SLICE_LITERAL("\r\n"));
+}
+
+void
+snapshot_reply(struct snapshot *s, const struct target *t)
+{
+	if (s->found)
+		snapshot_reply_range(s, t, 0, s->view.size);
+	else
+		resp_null(t->conn);
+}
+
+/* ---------------------------------------------------------------- writing */
+
+struct store_head
+item_head_like(const struct store_view *view, size_t size)
+{
+	return (struct store_head){
+	    .flags = view->flags,
+	    .exptime = view->exptime,
+	    .ms = view->ms,
+	    .size = size,
+	    .tagged = (view->marks & STORE_TAGGED) != 0,
+	};
+}
+
+enum store_result
+item_make(const struct target *t, const struct store_head *head, const char *value,
+    struct store_pending *pending)
+{
+	const enum store_result result =
+	    store_alloc_value(t->store, pending, &t->key, head, t->tail);
+
+	return result != STORE_OK ? result
+				  : store_pending_write(t->store, pending, value, head->size);
+}
+
+enum store_result
+item_set(
+    const struct target *t, const struct store_head *head, const char *value, enum store_mode mode)
+{
+	struct store_pending pending;
+	enum store_result result;
+	uint64_t version;
+
+	note_lookup(t->conn, &t->key);
+	result = store_offer_value(t->store, &pending, &t->key, head, t->tail, value);
+	if (result == STORE_OK)
+		result = store_put(
+		    t->store, &t->key, &pending, &(struct store_put){.mode = mode}, &version);
+	item_count_set(t, mode, result);
+	return result;
+}
+
+void
+item_count_change(const struct target *t, enum store_result result)
+{
+	struct worker *w = t->conn->worker;
+
+	counter_add(w, cmd_set, result != STORE_TOO_LARGE);
+	counter_add(w, store_too_large, result == STORE_TOO_LARGE);
+	counter_add(w, store_no_memory, result == STORE_NO_MEMORY);
+	note_set(t->conn, &as_set, &t->key, result);
+}
+
+void
+item_count_set(const struct target *t, enum store_mode mode, enum store_result result)
+{
+	if (unlikely(item_is_refused(result)) && mode != STORE_ADD) {
+		notify_end(); /* this is a plain `del`, whatever the command is */
+		command_unlink_here(t->conn->worker, &t->key);
+	}
+	item_count_change(t, result);
+}
+
+/* A new expiry in seconds does not change the sequence number. */
+static bool
+is_unchanged(const struct snapshot *old, const struct store_entry *entry)
+{
+	if (!entry->found || !old->found)
+		return entry->found == old->found;
+	return store_view_seqno(&entry->view) == old->seqno &&
+	    store_view_expiry(&entry->view) == store_view_expiry(&old->view);
+}
+
+enum store_result
+item_replace(const struct target *t, const struct snapshot *old, struct store_pending *pending)
+{
+	enum store_result result = STORE_EXISTS;
+	struct store_entry entry;
+
+	store_enter(t->store, &t->key, &entry);
+	if (is_unchanged(old, &entry))
+		result = store_entry_put(&entry, pending, 0, 0) ? STORE_OK : STORE_NO_MEMORY;
+	store_leave(&entry);
+	store_abort(t->store, pending);
+	return result;
+}
+
+static bool
+take_away(const struct target *t, struct snapshot *last)
+{
+	struct store_entry entry;
+
+	do {
+		store_enter(t->store, &t->key, &entry);
+		snapshot_take(last, t, &entry);
+		if (entry.found)
+			store_entry_delete(&entry);
+		store_leave(&entry);
+	} while (!last->found && !command_remove_missing(t->conn->worker, &t->key));
+	return last->found;
+}
+
+bool
+item_delete(const struct target *t, struct snapshot *last)
+{
+	struct conn *c = t->conn;
+	struct watch_item item;
+	bool found;
+
+	note_lookup(c, &t->key);
+	note_item(c, &t->key, &item);
+	found = last != NULL ? take_away(t, last) : command_remove(c->worker, &t->key) == STORE_OK;
+	count_delete(c->worker, found);
+	note_delete(c, &as_delete, &t->key, found, &item);
+	return found;
+}
+
+bool
+item_reply_refusal(struct conn *c, enum store_result result)
+{
+	if (result == STORE_TOO_LARGE)
+		resp_error(c,
+		    "ERR string exceeds maximum allowed size (--max-item-size is %zu bytes)",
+		    store_item_max(c->worker->store));
+	else if (result == STORE_NO_MEMORY)
+		resp_error(c, "OOM command not allowed when used memory > 'maxmemory'.");
+	return item_is_refused(result);
+}

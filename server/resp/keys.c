@@ -1,0 +1,177 @@
+/* server/resp/keys.c: the commands that remove keys or describe them. */
+#include "server/core/conn.h"
+#include "server/resp/item.h"
+#include "server/resp/reply.h"
+
+/* Redis reports a string of up to this length as "embstr". */
+#define EMBEDDED_MAX 44u
+
+void
+resp_exec_del(const struct resp_call *call)
+{
+	int64_t deleted = 0;
+	struct target t;
+
+	for (uint32_t i = 0; i < call->argc - 1; i++) {
+		target_of(&t, call, i);
+		deleted += item_delete(&t, NULL);
+	}
+	resp_integer(call->conn, deleted);
+}
+
+void
+resp_exec_getdel(const struct resp_call *call)
+{
+	struct snapshot last;
+	struct target t;
+
+	target_of(&t, call, 0);
+	item_count_read(&t, item_delete(&t, &last));
+	snapshot_reply(&last, &t);
+}
+
+static void
+reply_present(const struct resp_call *call, unsigned how)
+{
+	struct store_view view;
+	int64_t present = 0;
+	struct target t;
+
+	for (uint32_t i = 0; i < call->argc - 1; i++) {
+		target_of(&t, call, i);
+		present += item_inspect(&t, how, &view);
+	}
+	resp_integer(call->conn, present);
+}
+
+void
+resp_exec_exists(const struct resp_call *call)
+{
+	reply_present(call, 0);
+}
+
+void
+resp_exec_touch(const struct resp_call *call)
+{
+	reply_present(call, STORE_READ_COUNT);
+}
+
+void
+resp_exec_type(const struct resp_call *call)
+{
+	struct store_view view;
+	struct target t;
+
+	target_of(&t, call, 0);
+	resp_simple(t.conn, item_inspect(&t, 0, &view) ? "string" : "none");
+}
+
+/* ---------------------------------------------------------------- OBJECT and MEMORY USAGE */
+
+struct object {
+	uint32_t idle_seconds;
+	uint32_t stored; /* bytes of the value, with the tail of a long key */
+	unsigned hits, slab_class;
+};
+
+/* Does not count as an access. If there is no such key, replies and returns false. */
+static bool
+describe(const struct resp_call *call, struct object *object)
+{
+	struct store_entry entry;
+	struct target t;
+
+	target_of(&t, call, 0);
+	store_enter(t.store, &t.key, &entry);
+	if (entry.found)
+		*object = (struct object){
+		    .idle_seconds = entry.view.age,
+		    .stored = entry.view.size,
+		    .hits = store_view_hits(t.store, &entry.view),
+		    .slab_class = store_view_class(t.store, &entry.view),
+		};
+	store_leave(&entry);
+	if (!entry.found)
+		resp_null(t.conn);
+	return entry.found;
+}
+
+/* The store has one encoding. This is what Redis would choose after a SET of the same value. */
+void
+resp_exec_object_encoding(const struct resp_call *call)
+{
+	struct snapshot s;
+	struct target t;
+	int64_t number;
+
+	target_of(&t, call, 0);
+	snapshot_read(&s, &t, 0);
+	snapshot_release(&s, &t);
+	if (!s.found)
+		resp_null(t.conn);
+	else if (s.view.size > EMBEDDED_MAX)
+		resp_bulk_string(t.conn, "raw");
+	else if (resp_parse_integer(slice_of(s.copy, s.view.size), &number))
+		resp_bulk_string(t.conn, "int");
+	else
+		resp_bulk_string(t.conn, "embstr");
+}
+
+void
+resp_exec_object_refcount(const struct resp_call *call)
+{
+	struct object object;
+
+	if (describe(call, &object))
+		resp_integer(call->conn, 1);
+}
+
+void
+resp_exec_object_idletime(const struct resp_call *call)
+{
+	struct object object;
+
+	if (describe(call, &object))
+		resp_integer(call->conn, object.idle_seconds);
+}
+
+void
+resp_exec_object_freq(const struct resp_call *call)
+{
+	struct object object;
+
+	if (describe(call, &object))
+		resp_integer(call->conn, object.hits);
+}
+
+/* SAMPLES means nothing for a string, but is checked. False after an error reply. */
+static bool
+check_samples(const struct resp_call *call)
+{
+	for (uint32_t i = 3; i < call->argc; i += 2) {
+		int64_t samples = -1;
+
+		if (resp_word_is(call->argv[i], "samples") && i + 1 < call->argc &&
+		    !resp_integer_arg(call, i + 1, &samples))
+			return false;
+		if (samples < 0) {
+			resp_syntax_error(call->conn);
+			return false;
+		}
+	}
+	return true;
+}
+
+/* The item's chunk. A value that does not fit into it lies in pieces, which come on top. */
+void
+resp_exec_memory_usage(const struct resp_call *call)
+{
+	struct store_class_stats class = {0};
+	struct object object;
+
+	if (!check_samples(call) || !describe(call, &object))
+		return;
+	(void)store_class_stats(call->conn->worker->store, object.slab_class, &class);
+	resp_integer(call->conn,
+	    (int64_t) class.chunk_size + (object.stored < class.chunk_size ? 0 : object.stored));
+}

@@ -1,0 +1,536 @@
+/* server/resp/plan.c: see plan.h.
+ *
+ * A round has the steps of as many commands as possible: up to the reads of the next gathered one.
+ * Each primary executes its steps in order, and steps at different primaries share no key.
+ *
+ * The replies of the last round stay in the transaction, and are joined as the client reads them.
+ */
+#include "server/resp/plan.h"
+
+#include <stdlib.h>
+#include <string.h>
+
+#include "proto/resp/write.h"
+#include "server/core/worker.h"
+#include "server/resp/several.h"
+
+struct planned {
+	size_t at, len; /* in resp_plan.bytes */
+	size_t first_key;
+	uint32_t keys;
+	uint16_t op;
+	uint8_t dialect;
+	bool is_whole;
+};
+
+/* What the steps of the last round were for. */
+enum stage { STAGE_NONE, STAGE_READ, STAGE_PUT, STAGE_DELETE };
+
+/* The gathered command that is under way. */
+struct gathering {
+	enum stage stage;
+	const struct planned *command;
+	struct stored_call parsed;
+	struct resp_item *items;
+	struct buffer reply;
+	bool failed; /* REPLY is an error */
+};
+
+struct resp_plan {
+	struct worker *worker;
+	struct conn *client; /* NULL: it has gone, and the plan frees itself */
+	struct conn *parser; /* an inner connection */
+	struct txn *txn;
+	bool started, over;
+
+	struct buffer bytes, commands; /* COMMANDS: an array of struct planned */
+	size_t keys;
+	size_t planned, joined; /* commands that have steps; that have a reply */
+	struct gathering gathering;
+
+	uint32_t elements;          /* of the reply that is being joined: pieces that were taken */
+	char number[RESP_HEAD_MAX]; /* a piece that no primary has sent */
+
+	struct buffer replies; /* counted: those of earlier rounds */
+	struct slice unsent;   /* of REPLIES */
+	struct slice piece;    /* what is left of the piece that is being sent */
+};
+
+static size_t
+command_count(const struct resp_plan *p)
+{
+	return p->commands.len / sizeof(struct planned);
+}
+
+static struct planned *
+command_at(const struct resp_plan *p, size_t i)
+{
+	return (struct planned *)(void *)p->commands.data + i;
+}
+
+static unsigned
+part_of(const struct resp_plan *p, const struct planned *command, uint32_t key)
+{
+	return txn_part_of(p->txn, command->first_key + key);
+}
+
+/* If this fails, so does the transaction. */
+static bool
+parse(struct resp_plan *p, const struct planned *command, struct stored_call *parsed)
+{
+	if (p->parser == NULL)
+		p->parser = conn_inner_new(p->worker, PROTOCOL_RESP);
+	if (p->parser != NULL) {
+		p->parser->dialect = command->dialect;
+		if (stored_call_init(
+			parsed, p->parser, slice_of(p->bytes.data + command->at, command->len)))
+			return true;
+	}
+	txn_lacks_memory(p->txn);
+	return false;
+}
+
+static bool
+is_error(struct slice reply)
+{
+	return reply.len > 0 && reply.ptr[0] == '-';
+}
+
+/* ---------------------------------------------------------------- split commands */
+
+static void
+split(struct resp_plan *p, const struct planned *command)
+{
+	struct stored_call parsed;
+	const struct resp_call *call = &parsed.call;
+
+	if (!parse(p, command, &parsed))
+		return;
+	for (uint32_t i = 0; i < command->keys; i++) {
+		const struct slice *key = &call->argv[resp_key_index(call, i)];
+		const unsigned n = call->row->step == 1 ? 2 : 3;
+		const struct slice words[] = {call->argv[0], key[0], key[n - 2]};
+		char *to = step_add_command(
+		    p->txn, part_of(p, command, i), command->dialect, words_size(words, n));
+
+		if (to != NULL)
+			write_words(to, words, n);
+	}
+	resp_call_fini(&parsed.call);
+}
+
+/* The head of the array, and then its elements. Each step has answered with an array of one element,
+ * or an error. */
+static struct slice
+next_element(struct resp_plan *p, const struct planned *command)
+{
+	const uint32_t taken = p->elements;
+	struct slice reply;
+
+	p->elements = taken < command->keys ? taken + 1 : 0;
+	if (taken == 0)
+		return slice_of(p->number,
+		    (size_t)(resp_write_head(p->number, '*', command->keys) - p->number));
+	reply = txn_next_reply(p->txn, part_of(p, command, taken - 1));
+	(void)slice_take_prefix(&reply, "*1\r\n");
+	return reply;
+}
+
+/* Each reply is 0, 1, OK or an error. The first error counts. */
+static struct slice
+join_counts(struct resp_plan *p, const struct planned *command)
+{
+	struct slice joined = SLICE_LITERAL("");
+	int64_t sum = 0;
+
+	for (uint32_t i = 0; i < command->keys; i++) {
+		const struct slice reply = txn_next_reply(p->txn, part_of(p, command, i));
+
+		sum += slice_is(reply, ":1\r\n");
+		joined = is_error(joined) ? joined : reply;
+	}
+	if (joined.len == 0 || joined.ptr[0] != ':')
+		return joined;
+	return slice_of(p->number, (size_t)(resp_write_integer(p->number, sum) - p->number));
+}
+
+/* ---------------------------------------------------------------- gathered commands */
+
+static void
+gathering_end(struct gathering *g)
+{
+	if (g->stage == STAGE_NONE)
+		return;
+	resp_call_fini(&g->parsed.call);
+	free(g->items);
+	buffer_fini(&g->reply);
+	g->stage = STAGE_NONE;
+}
+
+static void
+gathering_begin(struct resp_plan *p, const struct planned *command)
+{
+	struct gathering *g = &p->gathering;
+
+	if (!parse(p, command, &g->parsed))
+		return;
+	g->stage = STAGE_READ;
+	g->command = command;
+	g->failed = false;
+	if ((g->items = gather_items(&g->parsed.call)) == NULL)
+		txn_lacks_memory(p->txn);
+	for (uint32_t i = 0; g->items != NULL && i < command->keys; i++)
+		step_add_read(p->txn, part_of(p, command, i), &g->items[i],
+		    gather_needs_value(command->op, i));
+}
+
+static void
+gathering_fail(struct gathering *g, struct slice reply)
+{
+	if (g->failed)
+		return;
+	g->failed = true;
+	buffer_fini(&g->reply);
+	buffer_append(&g->reply,
+	    is_error(reply) ? reply : SLICE_LITERAL("-ERR a peer gave a wrong answer\r\n"));
+}
+
+static bool
+has_step(const struct gathering *g, enum stage stage, uint32_t item)
+{
+	return stage == STAGE_READ ||
+	    g->items[item].change == (stage == STAGE_PUT ? ITEM_PUT : ITEM_DELETE);
+}
+
+/* The first stage after AFTER that has steps, or STAGE_NONE. */
+static enum stage
+next_stage(const struct gathering *g, enum stage after)
+{
+	for (unsigned stage = after + 1u; stage <= STAGE_DELETE; stage++)
+		for (uint32_t i = 0; i < g->command->keys; i++)
+			if (has_step(g, (enum stage)stage, i))
+				return (enum stage)stage;
+	return STAGE_NONE;
+}
+
+/* Takes the replies of the last stage, and adds the steps of the next one, or ends the command. */
+static void
+gathering_advance(struct resp_plan *p)
+{
+	struct gathering *g = &p->gathering;
+	enum stage next;
+
+	for (uint32_t i = 0; i < g->command->keys; i++) {
+		struct slice reply;
+
+		if (!has_step(g, g->stage, i))
+			continue;
+		reply = txn_next_reply(p->txn, part_of(p, g->command, i));
+		if (g->stage == STAGE_READ ? !step_take_item(reply, &g->items[i]) : is_error(reply))
+			gathering_fail(g, reply);
+	}
+	if (g->stage == STAGE_READ && !g->failed)
+		gather_decide(&g->parsed.call, g->items, &g->reply);
+	if (g->stage == STAGE_PUT && g->failed)
+		gather_cancel(g->command->op, g->items, g->command->keys);
+	if ((next = next_stage(g, g->stage)) == STAGE_NONE) {
+		buffer_append_counted(&p->replies, buffer_bytes(&g->reply));
+		p->replies.failed |= g->reply.failed;
+		p->joined++;
+		gathering_end(g);
+		return;
+	}
+	g->stage = next;
+	for (uint32_t i = 0; i < g->command->keys; i++)
+		if (has_step(g, next, i))
+			step_add_change(p->txn, part_of(p, g->command, i), &g->items[i]);
+}
+
+/* ---------------------------------------------------------------- rounds */
+
+static bool
+runs_whole(const struct resp_plan *p, const struct planned *command)
+{
+	for (uint32_t i = 1; i < command->keys; i++)
+		if (part_of(p, command, i) != part_of(p, command, 0))
+			return false;
+	return command->keys <= PLAN_WHOLE_MAX || is_gathered(command->op);
+}
+
+static void
+add_steps(struct resp_plan *p, struct planned *command)
+{
+	char *to;
+
+	command->is_whole = runs_whole(p, command);
+	if (command->is_whole) {
+		to = step_add_command(
+		    p->txn, part_of(p, command, 0), command->dialect, command->len);
+		if (to != NULL)
+			memcpy(to, p->bytes.data + command->at, command->len);
+	} else if (is_gathered(command->op)) {
+		gathering_begin(p, command);
+	} else {
+		split(p, command);
+	}
+}
+
+/* Whether a whole or split command of the round that has ended still lacks its reply. */
+static bool
+has_pieces(const struct resp_plan *p)
+{
+	return p->joined + (p->gathering.stage != STAGE_NONE) < p->planned;
+}
+
+/* The next piece of that reply. It is the last one if p->elements is 0 afterwards. */
+static struct slice
+next_piece(struct resp_plan *p)
+{
+	const struct planned *command = command_at(p, p->joined);
+	struct slice piece;
+
+	if (command->is_whole)
+		piece = txn_next_reply(p->txn, part_of(p, command, 0));
+	else if (command->op == OP_RESP_MGET)
+		piece = next_element(p, command);
+	else
+		piece = join_counts(p, command);
+	p->joined += p->elements == 0;
+	return piece;
+}
+
+/* Saves the replies of the round that has ended, because another one follows. */
+static void
+join(struct resp_plan *p)
+{
+	while (has_pieces(p)) {
+		const size_t begin = buffer_begin_counted(&p->replies);
+
+		do {
+			buffer_append(&p->replies, next_piece(p));
+		} while (p->elements > 0);
+		buffer_end_counted(&p->replies, begin);
+	}
+	if (p->gathering.stage != STAGE_NONE)
+		gathering_advance(p);
+}
+
+static bool
+needs_another_round(const struct gathering *g)
+{
+	if (g->stage != STAGE_PUT)
+		return g->stage == STAGE_READ;
+	return gather_takes_back(g->command->op) || next_stage(g, g->stage) != STAGE_NONE;
+}
+
+static bool
+on_plan(void *context, unsigned round)
+{
+	struct resp_plan *p = context;
+	const struct gathering *g = &p->gathering;
+
+	if (round == 0) {
+		gathering_end(&p->gathering);
+		buffer_fini(&p->replies);
+		p->planned = p->joined = 0;
+	}
+	if (p->bytes.failed || p->commands.failed) {
+		txn_lacks_memory(p->txn);
+		return true;
+	}
+	join(p);
+	while (g->stage == STAGE_NONE && p->planned < command_count(p))
+		add_steps(p, command_at(p, p->planned++));
+	return p->planned == command_count(p) && !needs_another_round(g);
+}
+
+/* ---------------------------------------------------------------- life */
+
+static void
+plan_free(struct resp_plan *p)
+{
+	gathering_end(&p->gathering);
+	txn_free(&p->txn);
+	if (p->parser != NULL)
+		conn_free(&p->parser);
+	buffer_fini(&p->bytes);
+	buffer_fini(&p->commands);
+	buffer_fini(&p->replies);
+	free(p);
+}
+
+static void
+on_done(void *context)
+{
+	struct resp_plan *p = context;
+
+	if (p->client == NULL) {
+		plan_free(p);
+		return;
+	}
+	p->unsent = buffer_bytes(&p->replies);
+	p->over = true;
+	if (p->client->paused)
+		conn_wake(p->client);
+}
+
+struct resp_plan *
+resp_plan_new(struct conn *c)
+{
+	static const struct txn_ops ops = {.plan = on_plan, .done = on_done};
+	struct resp_plan *p = calloc(1, sizeof(*p));
+
+	if (p == NULL || (p->txn = txn_new(c, &ops, p)) == NULL) {
+		free(p);
+		return NULL;
+	}
+	p->worker = c->worker;
+	p->client = c;
+	return p;
+}
+
+struct resp_plan *
+resp_plan_of(const struct resp_call *call)
+{
+	const unsigned op = call->cmd->op;
+	struct resp_plan *p = resp_plan_new(call->conn);
+
+	if (p == NULL)
+		return NULL;
+	resp_plan_add(p, call, call->conn->dialect);
+	if (op == OP_RESP_MGET || op == OP_RESP_EXISTS || op == OP_RESP_TOUCH)
+		txn_loosen(p->txn);
+	return p;
+}
+
+void
+resp_plan_free(struct resp_plan **plan)
+{
+	struct resp_plan *p = *plan;
+
+	*plan = NULL;
+	if (p == NULL)
+		return;
+	p->client = NULL;
+	if (p->started && !p->over)
+		txn_abandon(p->txn);
+	else
+		plan_free(p);
+}
+
+struct txn *
+resp_plan_txn(struct resp_plan *p)
+{
+	return p->txn;
+}
+
+void
+resp_plan_add(struct resp_plan *p, const struct resp_call *call, uint8_t dialect)
+{
+	const struct planned command = {.at = p->bytes.len,
+	    .len = call->cmd->resp.bytes.len,
+	    .first_key = p->keys,
+	    .keys = stored_key_count(call),
+	    .op = call->cmd->op,
+	    .dialect = dialect};
+	char name[STORE_KEY_MAX];
+
+	ASSERT(!p->started && call->key != NULL);
+	buffer_append(&p->bytes, call->cmd->resp.bytes);
+	buffer_append(&p->commands, slice_of((const char *)&command, sizeof(command)));
+	for (uint32_t i = 0; i < command.keys; i++)
+		txn_add_key(p->txn, stored_key_name(call, dialect & RESP_DIALECT_DB, i, name),
+		    call->row->flags & CMD_WRITE);
+	p->keys += command.keys;
+}
+
+bool
+resp_plan_run(struct resp_plan *p)
+{
+	if (!p->started && txn_may_start(p->client)) {
+		p->started = true;
+		txn_start(p->txn);
+	}
+	return p->over;
+}
+
+/* ---------------------------------------------------------------- replies */
+
+bool
+resp_plan_has_failed(const struct resp_plan *p)
+{
+	struct outcome why;
+
+	return txn_result(p->txn, &why) != TXN_DONE || p->replies.failed;
+}
+
+/* An outcome may claim that nothing was changed, which holds only for the last portion. */
+static void
+reply_interrupted(struct conn *c, const struct outcome *why)
+{
+	static const char claim[] = ": nothing was changed";
+	char text[OUTCOME_TEXT_MAX];
+	const struct slice reason = outcome_text(why, text);
+	const char *end = memmem(reason.ptr, reason.len, claim, sizeof(claim) - 1);
+
+	resp_error(c, "ERR interrupted, and any of the writes may have been applied: %.*s",
+	    (int)(end != NULL ? (size_t)(end - reason.ptr) : reason.len), reason.ptr);
+}
+
+void
+resp_plan_reply_failure(struct resp_plan *p, bool is_portion)
+{
+	struct outcome why;
+	const enum txn_result result = txn_result(p->txn, &why);
+
+	if (result == TXN_DONE)
+		why.kind = OUTCOME_NO_MEMORY;
+	if (result == TXN_CONFLICT)
+		resp_null_array(p->client);
+	else if (!is_portion && (result == TXN_REFUSED || result == TXN_UNCONFIRMED))
+		outcome_reply(p->client, (struct reply_to){0}, why);
+	else
+		reply_interrupted(p->client, &why);
+}
+
+/* Earlier rounds come first, and a gathered command is the last of its round. */
+static struct slice
+next_output(struct resp_plan *p)
+{
+	struct slice piece = SLICE_LITERAL("");
+
+	if (p->unsent.len == 0 && has_pieces(p))
+		return next_piece(p);
+	if (p->unsent.len == 0) {
+		ASSERT(p->gathering.stage != STAGE_NONE);
+		buffer_fini(&p->replies);
+		gathering_advance(p);
+		p->unsent = buffer_bytes(&p->replies);
+	}
+	if (p->replies.failed || !slice_take_counted(&p->unsent, &piece))
+		p->client->out.broken = true;
+	return piece;
+}
+
+bool
+resp_plan_reply_next(struct resp_plan *p)
+{
+	do {
+		size_t n;
+
+		if (p->piece.len == 0)
+			p->piece = next_output(p);
+		n = p->piece.len < OUTQ_BLOCK ? p->piece.len : OUTQ_BLOCK;
+		resp_raw(p->client, slice_of(p->piece.ptr, n));
+		slice_advance(&p->piece, n);
+		if (p->piece.len == 0 && p->elements == 0)
+			return true;
+	} while (!conn_full(p->client));
+	return false;
+}
+
+struct slice
+resp_plan_short_reply(struct resp_plan *p)
+{
+	return next_output(p);
+}

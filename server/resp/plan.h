@@ -1,0 +1,58 @@
+/* server/resp/plan.h: commands with keys, run as one transaction (server/txn/txn.h).
+ *
+ * A plan turns its commands into steps for their keys' primaries, and joins the replies:
+ *
+ *	whole      all keys of the command have one primary, which executes it as it is
+ *	split      MGET, MSET, DEL, UNLINK, EXISTS, TOUCH: the same command for each key on its own
+ *	gathered   the others (gathered.h): a round each to read the items, to put, and to delete
+ *
+ * The worker that owns the connection calls all functions.
+ */
+#ifndef SERVER_RESP_PLAN_H
+#define SERVER_RESP_PLAN_H
+
+#include <stdbool.h>
+
+#include "server/resp/call.h"
+#include "server/txn/txn.h"
+
+/* A command with more keys is split even at one primary, so that other clients get their turns. */
+#define PLAN_WHOLE_MAX 4096u
+
+/* The keys of one plan. They are routed in one turn, and locked in one. */
+#define PLAN_KEYS_MAX 250000u
+
+struct resp_plan;
+
+/* NULL if memory is out. */
+struct resp_plan *resp_plan_new(struct conn *c);
+
+/* A plan of just CALL, which is not in a MULTI. NULL if memory is out. */
+struct resp_plan *resp_plan_of(const struct resp_call *call);
+
+/* Takes NULL too. A plan that has begun to execute goes on by itself. */
+void resp_plan_free(struct resp_plan **plan);
+
+/* For what has to be set before the start. */
+struct txn *resp_plan_txn(struct resp_plan *p);
+
+/* Copies CALL, which has keys. It will run with the database and version of DIALECT. */
+void resp_plan_add(struct resp_plan *p, const struct resp_call *call, uint8_t dialect);
+
+/* Starts P as soon as its connection may, and returns whether it is over. Call it from the
+ * connection's report, which is woken when there is news. */
+bool resp_plan_run(struct resp_plan *p);
+
+/* Whether P, which is over, has failed or has found a watched key changed; and the reply for that.
+ * IS_PORTION: P has only some of the command's writes. */
+bool resp_plan_has_failed(const struct resp_plan *p);
+void resp_plan_reply_failure(struct resp_plan *p, bool is_portion);
+
+/* Replies to the next command of P, which has not failed. Returns false if the connection's output
+ * has become full in the middle: the next call goes on. */
+bool resp_plan_reply_next(struct resp_plan *p);
+
+/* Takes the next reply instead, which is not that of an MGET. It is valid until the next call. */
+struct slice resp_plan_short_reply(struct resp_plan *p);
+
+#endif

@@ -1,0 +1,27 @@
+/* server/resp/pubsub.h: what the rest of the Redis front end calls of pub/sub (pubsub.c). The
+ * worker that owns C calls all functions. */
+#ifndef SERVER_RESP_PUBSUB_H
+#define SERVER_RESP_PUBSUB_H
+
+#include <stdbool.h>
+#include <stdint.h>
+
+struct conn;
+struct resp_call;
+
+bool resp_is_subscribed(const struct conn *c);
+
+/* Ends all of C's subscriptions, without a reply. */
+void resp_unsubscribe_all(struct conn *c);
+
+/* Writes the messages that are due to C, which is between two replies. A subscriber thus gets a
+ * message before the reply to any command that it sends after the publisher got its own reply. */
+void resp_catch_up(struct conn *c);
+
+/* Whether the client may change notify-keyspace-events. If not, replies. */
+bool resp_may_set_notify_flags(const struct resp_call *call);
+
+/* Sets notify-keyspace-events on all nodes, and replies OK when the linked ones have it. */
+void resp_set_notify_flags(const struct resp_call *call, uint32_t flags);
+
+#endif

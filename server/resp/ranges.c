@@ -1,0 +1,197 @@
+/* server/resp/ranges.c: the commands for a part of a value.
+ *
+ * Readers take no lock, so a value never grows in place. APPEND and SETRANGE build a new item, and
+ * start again if another writer was faster.
+ */
+#include "server/core/conn.h"
+#include "server/exec/count.h"
+#include "server/push/notify.h"
+#include "server/resp/item.h"
+#include "server/resp/reply.h"
+
+/* A writer that loses this often in a row gives up, so that it cannot block its worker for ever. */
+#define TRIES_MAX 1000
+
+/* Redis' own limit. Beyond it, the error is Redis' own too. */
+#define REDIS_VALUE_MAX (UINT64_C(512) << 20)
+
+void
+resp_exec_strlen(const struct resp_call *call)
+{
+	struct store_view view;
+	struct target t;
+
+	target_of(&t, call, 0);
+	resp_integer(t.conn, item_inspect(&t, target_access(&t), &view) ? view.size : 0);
+}
+
+/* A negative index counts from the end. */
+static int64_t
+position_of(int64_t index, int64_t size)
+{
+	if (index >= 0)
+		return index;
+	return index + size > 0 ? index + size : 0;
+}
+
+static void
+reply_range(struct snapshot *s, const struct target *t, int64_t start, int64_t end)
+{
+	const int64_t size = s->view.size, first = position_of(start, size);
+	const int64_t last = end < size ? position_of(end, size) : size - 1;
+
+	if (size == 0 || first > last || (start < 0 && end < start))
+		snapshot_reply_range(s, t, 0, 0);
+	else
+		snapshot_reply_range(s, t, (size_t)first, (size_t)(last - first + 1));
+}
+
+void
+resp_exec_getrange(const struct resp_call *call)
+{
+	struct snapshot s;
+	struct target t;
+	int64_t start, end;
+
+	if (!resp_integer_arg(call, 2, &start) || !resp_integer_arg(call, 3, &end))
+		return;
+	target_of(&t, call, 0);
+	snapshot_read(&s, &t, target_access(&t));
+	item_count_read(&t, s.found);
+	reply_range(&s, &t, start, end);
+}
+
+/* ---------------------------------------------------------------- writing */
+
+struct edit {
+	struct target target;
+	struct slice bytes;
+	uint64_t offset;
+	uint64_t size; /* of the new value */
+	struct store_pending pending;
+};
+
+/* One try. STORE_EXISTS if the item has changed meanwhile. */
+typedef enum store_result edit_function(struct edit *edit);
+
+static void
+run_edit(
+    const struct resp_call *call, struct edit *edit, edit_function *try, enum notify_change change)
+{
+	enum store_result result = STORE_EXISTS;
+	struct conn *c = call->conn;
+
+	target_of(&edit->target, call, 0);
+	note_lookup(c, &edit->target.key);
+	notify_begin(change);
+	for (unsigned i = 0; i < TRIES_MAX && result == STORE_EXISTS; i++)
+		result = try(edit);
+	notify_end();
+	item_count_change(&edit->target, result);
+	if (result == STORE_EXISTS)
+		resp_error(c, "TRYAGAIN other clients keep changing the key");
+	else if (result == STORE_TOO_LARGE && edit->size > REDIS_VALUE_MAX)
+		resp_error(c, "ERR string exceeds maximum allowed size (proto-max-bulk-len)");
+	else if (!item_reply_refusal(c, result))
+		resp_integer(c, (int64_t)edit->size);
+}
+
+/* The store joins the values. Comparing the version makes the reported length exact. */
+static enum store_result
+try_append(struct edit *edit)
+{
+	const struct target *t = &edit->target;
+	const struct store_head head = {.size = edit->bytes.len};
+	struct store_put put = {.mode = STORE_ADD};
+	struct slice tail = t->tail;
+	enum store_result result;
+	struct store_view view;
+	uint64_t version;
+
+	edit->size = edit->bytes.len;
+	if (item_peek(t, STORE_READ_COUNT, &view)) {
+		put = (struct store_put){
+		    .mode = STORE_APPEND, .compare = true, .compare_to = view.version};
+		edit->size += view.size;
+		tail.len = 0;
+	}
+	result = store_offer_value(t->store, &edit->pending, &t->key, &head, tail, edit->bytes.ptr);
+	if (result == STORE_OK)
+		result = store_put(t->store, &t->key, &edit->pending, &put, &version);
+	return result == STORE_NOT_STORED || result == STORE_NOT_FOUND ? STORE_EXISTS : result;
+}
+
+void
+resp_exec_append(const struct resp_call *call)
+{
+	run_edit(call, &(struct edit){.bytes = call->argv[2]}, try_append, NOTIFY_APPEND);
+}
+
+static bool
+write_part(void *context, struct slice part)
+{
+	struct edit *edit = context;
+
+	return store_pending_write(edit->target.store, &edit->pending, part.ptr, part.len) ==
+	    STORE_OK;
+}
+
+static bool
+write_zeros(struct edit *edit, size_t n)
+{
+	static const char zeros[4096];
+
+	for (; n > sizeof(zeros); n -= sizeof(zeros))
+		if (!write_part(edit, slice_of(zeros, sizeof(zeros))))
+			return false;
+	return write_part(edit, slice_of(zeros, n));
+}
+
+static enum store_result
+splice(struct edit *edit, const struct snapshot *old)
+{
+	const struct target *t = &edit->target;
+	const size_t size = old->view.size, end = edit->offset + edit->bytes.len;
+	const size_t before = edit->offset < size ? edit->offset : size;
+	const struct store_head head = item_head_like(&old->view, edit->size);
+	const enum store_result result =
+	    store_alloc_value(t->store, &edit->pending, &t->key, &head, t->tail);
+
+	if (result != STORE_OK)
+		return result;
+	if (!snapshot_visit(old, t, 0, before, write_part, edit) ||
+	    !write_zeros(edit, edit->offset - before) || !write_part(edit, edit->bytes) ||
+	    (end < size && !snapshot_visit(old, t, end, size - end, write_part, edit)))
+		return STORE_NO_MEMORY;
+	return item_replace(t, old, &edit->pending);
+}
+
+static enum store_result
+try_setrange(struct edit *edit)
+{
+	const uint64_t end = edit->offset + edit->bytes.len;
+	enum store_result result;
+	struct snapshot old;
+
+	snapshot_read(&old, &edit->target, STORE_READ_COUNT);
+	edit->size = end > old.view.size ? end : old.view.size;
+	result = edit->size > STORE_VALUE_MAX ? STORE_TOO_LARGE : splice(edit, &old);
+	snapshot_release(&old, &edit->target);
+	return result;
+}
+
+void
+resp_exec_setrange(const struct resp_call *call)
+{
+	int64_t offset;
+
+	if (!resp_integer_arg(call, 2, &offset))
+		return;
+	if (offset < 0)
+		resp_error(call->conn, "ERR offset is out of range");
+	else if (call->argv[3].len == 0)
+		resp_exec_strlen(call);
+	else
+		run_edit(call, &(struct edit){.bytes = call->argv[3], .offset = (uint64_t)offset},
+		    try_setrange, NOTIFY_SETRANGE);
+}

@@ -1,0 +1,255 @@
+/* server/resp/resp.c: the Redis protocol's table of functions, and the life of the front end. */
+#include "server/resp/resp.h"
+
+#include <stdlib.h>
+
+#include "base/key_name.h"
+#include "base/log.h"
+#include "cluster/frame.h"
+#include "cluster/key_encode.h"
+#include "proto/escape.h"
+#include "proto/resp/write.h"
+#include "server/command/outcome.h"
+#include "server/core/input_budget.h"
+#include "server/core/logins.h"
+#include "server/resp/impl.h"
+#include "server/resp/mute.h"
+#include "server/resp/pubsub.h"
+#include "server/resp/several.h"
+#include "server/resp/tally.h"
+#include "server/resp/tools.h"
+
+/* Progress is kept only for a command that is too long to leave its connection's own buffer. */
+#define PROGRESS_MIN WORKER_RECEIVE
+
+/* ---------------------------------------------------------------- requests */
+
+/* Sets cmd->key to the store's name for KEY. A key that is too long is refused before it is used. */
+static void
+name_key(const struct conn *c, struct command *cmd, struct slice key)
+{
+	key.len = key.len < KEY_BYTES_MAX ? key.len : KEY_BYTES_MAX;
+	cmd->key = key_encode(cmd->resp.key_bytes, resp_db(c), key);
+}
+
+static struct slice
+first_key(const struct command *cmd, char *text)
+{
+	struct resp_reader reader = resp_reader_of(cmd->resp.bytes, text);
+
+	for (int i = 0; i < resp_row(cmd->op)->first; i++)
+		(void)resp_read(&reader);
+	return resp_read(&reader);
+}
+
+/* Not inlined, because of its large stack frame. */
+static __attribute__((noinline)) void
+name_inline_key(const struct conn *c, struct command *cmd)
+{
+	char text[RESP_INLINE_MAX];
+
+	name_key(c, cmd, first_key(cmd, text));
+	cmd->key.ptr = memmove(cmd->resp.key_bytes, cmd->key.ptr, cmd->key.len);
+}
+
+/* Returns the progress of the command that WINDOW begins with, or NULL if none is kept. */
+static struct resp_progress *
+progress_of(const struct conn *c, struct slice window)
+{
+	if (likely(window.len <= PROGRESS_MIN) || c->in.data == NULL ||
+	    window.ptr != c->in.data + c->in.at)
+		return NULL;
+	return &c->session->progress;
+}
+
+static enum parse_result
+parse(struct conn *c, struct slice window, struct command *cmd, struct parse_error *error)
+{
+	const struct resp_limits limits = {conn_command_max(c), conn_is_stranger(c)};
+	enum parse_result result;
+
+	if (unlikely(resp_session_of(c) == NULL)) {
+		cmd->used = window.len;
+		*error = (struct parse_error){.close = true};
+		return PARSE_ERROR;
+	}
+	result = resp_parse(window, &limits, progress_of(c, window), cmd, error);
+	cmd->resp.queued = c->session->divert != NULL;
+	if (result != PARSE_COMMAND || !(resp_row(cmd->op)->flags & CMD_KEY))
+		return result;
+	if (unlikely(resp_is_inline(window)))
+		name_inline_key(c, cmd);
+	else
+		name_key(c, cmd, first_key(cmd, NULL));
+	return result;
+}
+
+static bool
+parse_head(const struct conn *c, struct slice head, struct command *cmd)
+{
+	struct slice key;
+	unsigned op;
+
+	if (!resp_parse_head(head, &op, &key))
+		return false;
+	cmd->op = (uint16_t)op;
+	name_key(c, cmd, key);
+	return true;
+}
+
+static void
+reject(struct conn *c, const struct command *cmd UNUSED, const struct parse_error *error)
+{
+	resp_raw(c, error->reply);
+}
+
+/* ---------------------------------------------------------------- long commands */
+
+/* The command cannot be skipped without parsing all of it, so the connection ends. */
+static void
+give_up(struct conn *c)
+{
+	resp_error(c, "OOM the request has arrived too slowly, and others wait for its memory");
+	conn_give_up(c);
+}
+
+/* The budget is asked whenever the command has grown by a quarter. The length of a command is not
+ * known before its end, so its grant is for the longest. */
+static size_t
+incomplete(struct conn *c, size_t held, size_t need)
+{
+	const size_t next = held + held / 4 + WORKER_RECEIVE;
+	struct upload *u = &c->session->upload;
+
+	if (c->inner)
+		return need;
+	if (held > POOL_LARGEST) {
+		u->conn = c;
+		u->give_up = give_up;
+		(void)uploads_take_turn(c, u, conn_command_max(c), need - held,
+		    input_budget_has_room(c->worker->server));
+	}
+	return need < next ? need : next;
+}
+
+/* conn_handler.release of CONN_COMMANDS, for connections of all protocols. */
+static void
+release_commands(struct conn *c)
+{
+	if (c->session != NULL)
+		resp_upload_end(c);
+}
+
+/* ---------------------------------------------------------------- replies */
+
+/* Clients act on an error's first word, so it is Redis' word if Redis has one. */
+static const char *
+code_of(enum outcome_kind kind)
+{
+	switch (kind) {
+	case OUTCOME_NOT_PERMITTED:
+		return "-NOPERM ";
+	case OUTCOME_NO_MEMORY:
+		return "-OOM ";
+	case OUTCOME_TOO_FEW_REPLICAS:
+		return "-NOREPLICAS ";
+	case OUTCOME_DISK_BEHIND:
+	case OUTCOME_DISK_FULL:
+	case OUTCOME_DISK_FAILED:
+		return "-MISCONF ";
+	default:
+		return "-ERR ";
+	}
+}
+
+static char *
+write_outcome(char *p, const struct reply_to *to UNUSED, const struct outcome *outcome)
+{
+	char text[OUTCOME_TEXT_MAX];
+
+	if (outcome->kind == OUTCOME_OK)
+		return resp_write_raw(p, RESP_OK);
+	if (outcome->kind == OUTCOME_REPLICAS)
+		return resp_write_integer(p, outcome->replicas);
+	p = resp_write_raw(p, slice_of_string(code_of(outcome->kind)));
+	p = resp_write_text(p, outcome_text(outcome, text));
+	return resp_write_raw(p, SLICE_LITERAL("\r\n"));
+}
+
+/* ---------------------------------------------------------------- the log of -vv */
+
+/* Shows the command and its first key, but no value and no password. */
+static void
+log_request(const struct conn *c, const struct command *cmd, struct slice bytes UNUSED)
+{
+	char key[ESCAPED_MAX(STORE_KEY_MAX)];
+	const int len = (int)(escape_key(key, cmd->key) - key);
+
+	log_debug("<%d %s%s%.*s", c->fd, command_infos[cmd->op].name, len > 0 ? " " : "", len, key);
+}
+
+/* Shows the type of the reply only: an error may quote a password. */
+static void
+log_reply(const struct conn *c, struct slice bytes)
+{
+	log_debug(">%d (%s)", c->fd, bytes.ptr[0] == '-' ? "error" : "reply");
+}
+
+static void
+log_invalid(const struct conn *c, struct slice bytes UNUSED, const struct parse_error *error)
+{
+	const int len = error->reply.len > 2 ? (int)error->reply.len - 2 : 0;
+
+	log_debug("<%d invalid request %.*s", c->fd, len, len > 0 ? error->reply.ptr : "");
+}
+
+/* ---------------------------------------------------------------- life */
+
+static const struct protocol_ops resp_protocol = {
+    .recognise = resp_recognise,
+    .parse = parse,
+    .parse_head = parse_head,
+    .reject = reject,
+    .fast_path = resp_fast_path,
+    .incomplete = incomplete,
+    .run = resp_run,
+    .executors = resp_executors,
+    .write_outcome = write_outcome,
+    .log_request = log_request,
+    .log_invalid = log_invalid,
+    .log_reply = log_reply,
+    .is_subscribed = resp_is_subscribed,
+    .report_ended = resp_catch_up,
+    .run_step = resp_run_step,
+    .check_stall = resp_check_stall,
+    .free_session = resp_session_free,
+    .latency = LATENCY_RESP,
+    .frame_version = FRAME_VERSION_REDIS,
+    .keeps_login = true,
+};
+
+bool
+resp_init(struct server *server)
+{
+	if ((server->resp = calloc(1, sizeof(*server->resp))) == NULL)
+		return false;
+	server->resp->tallies = resp_tallies_new(server);
+	if (server->resp->tallies == NULL ||
+	    !resp_random_digits(server->resp->run_id, sizeof(server->resp->run_id) - 1)) {
+		resp_fini(server);
+		return false;
+	}
+	server->handlers[CONN_REPORT].input = resp_report_step;
+	server->protocols[PROTOCOL_RESP] = &resp_protocol;
+	server->handlers[CONN_COMMANDS].release = release_commands;
+	return true;
+}
+
+void
+resp_fini(struct server *server)
+{
+	if (server->resp != NULL)
+		free(server->resp->tallies);
+	free(server->resp);
+	server->resp = NULL;
+}

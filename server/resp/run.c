@@ -1,0 +1,244 @@
+/* server/resp/run.c: takes a Redis command to the steps of server/command.
+ *
+ *	admit --> authorize --> session.divert --+--> command_dispatch     no key, or one
+ *	                        (MULTI)          '--> resp_run_several     more keys
+ */
+#include <ctype.h>
+#include <stdarg.h>
+#include <stdio.h>
+
+#include "base/key_name.h"
+#include "server/core/compat.h"
+#include "server/resp/impl.h"
+#include "server/resp/multi.h"
+#include "server/resp/mute.h"
+#include "server/resp/pubsub.h"
+#include "server/resp/tally.h"
+
+/* ---------------------------------------------------------------- executors */
+
+static resp_executor *const executors[RESP_OP_END - OP_RESP_INVALID] = {
+#define RESP(symbol, name, group, arity, first, last, step, flags, needs, latency, executor, ...)  \
+	resp_exec_##executor,
+#include "proto/resp/tbl/commands.h"
+};
+
+static void
+execute(struct conn *c, const struct command *cmd, const struct store_key *key UNUSED)
+{
+	const struct resp_tally *all = resp_tally_of(c->worker);
+	struct resp_command_tally *tally = resp_tally_command(c->worker, cmd->op);
+	const uint64_t errors = all->all_errors, begun = latency_ticks();
+
+	ASSERT(cmd->resp.call != NULL && cmd->resp.call->conn == c);
+	executors[cmd->op - OP_RESP_INVALID](cmd->resp.call);
+	resp_tally_calls(tally, 1, begun);
+	if (unlikely(all->all_errors != errors))
+		bump_relaxed(&tally->failed, 1);
+}
+
+exec_function *const resp_executors[RESP_OP_END] = {
+#define RESP(symbol, ...) [OP_RESP_##symbol] = execute,
+#include "proto/resp/tbl/commands.h"
+};
+
+/* The executor of rows that are never executed: the parser accepts a container only with a
+ * subcommand. */
+void
+resp_exec_container(const struct resp_call *call)
+{
+	panic("the row %s was executed", call->row->name);
+}
+
+static struct command_call
+command_call_of(const struct resp_call *call)
+{
+	return (struct command_call){
+	    .cmd = call->cmd, .key = call->key, .bytes = call->cmd->resp.bytes};
+}
+
+bool
+resp_run_here(const struct resp_call *call)
+{
+	const struct command_call steps = command_call_of(call);
+
+	ASSERT(call->row->flags & CMD_KEY);
+	return command_run_here(call->conn, &steps);
+}
+
+void
+resp_execute(const struct resp_call *call)
+{
+	const struct command_call steps = command_call_of(call);
+
+	command_execute(call->conn, &steps);
+}
+
+/* ---------------------------------------------------------------- refusals */
+
+bool
+resp_refuse(const struct resp_call *call, const char *format, ...)
+{
+	char text[RESP_ERROR_MAX];
+	va_list arguments;
+
+	va_start(arguments, format);
+	(void)vsnprintf(text, sizeof(text), format, arguments);
+	va_end(arguments);
+	call->session->refused = true;
+	resp_tally_refusal(call->conn->worker, call->cmd->resp.named);
+	if (call->cmd->resp.named == OP_RESP_EXEC)
+		resp_multi_abort(call->conn, text);
+	else
+		resp_error(call->conn, "%s", text);
+	return false;
+}
+
+/* Redis quotes about 128 bytes of the arguments. */
+static bool
+refuse_unknown(const struct resp_call *call)
+{
+	char shown[128 + 4] = "";
+	int n = 0;
+
+	for (uint32_t i = 1; i < call->argc && n < 128; i++) {
+		const int len = resp_shown(call->argv[i]);
+
+		n += snprintf(shown + n, sizeof(shown) - (size_t)n, "'%.*s' ",
+		    len < 128 - n ? len : 128 - n, call->argv[i].ptr);
+	}
+	return resp_refuse(call, "ERR unknown command '%.*s', with args beginning with: %s",
+	    resp_shown(call->argv[0]), call->argv[0].ptr, shown);
+}
+
+static bool
+refuse_subcommand(const struct resp_call *call, const char *container)
+{
+	char upper[64] = "";
+
+	for (size_t i = 0; container[i] != '\0' && i < sizeof(upper) - 1; i++)
+		upper[i] = (char)toupper((unsigned char)container[i]);
+	return resp_refuse(call, "ERR unknown subcommand '%.*s'. Try %s HELP.",
+	    resp_shown(call->argv[1]), call->argv[1].ptr, upper);
+}
+
+static bool
+refuse_invalid(const struct resp_call *call)
+{
+	const unsigned named = call->cmd->resp.named;
+
+	if (named == RESP_OP_NONE)
+		return refuse_unknown(call);
+	if ((resp_row(named)->flags & RESP_CONTAINER) && call->argc > 1)
+		return refuse_subcommand(call, resp_row(named)->name);
+	return resp_refuse(
+	    call, "ERR wrong number of arguments for '%s' command", resp_row(named)->name);
+}
+
+static bool
+has_valid_keys(const struct resp_call *call)
+{
+	if (likely(call->cmd->used <= KEY_BYTES_MAX) || call->key == NULL)
+		return true;
+	for (uint32_t i = 0, n = resp_key_count(call); i < n; i++)
+		if (call->argv[resp_key_index(call, i)].len > KEY_BYTES_MAX)
+			return resp_refuse(
+			    call, "ERR key is longer than %u bytes", (unsigned)KEY_BYTES_MAX);
+	return true;
+}
+
+/* Commands of the connection and of this node's tools need no other node, and work in any cluster. */
+static bool
+suits_all_members(const struct resp_call *call)
+{
+	const struct resp_row *row = call->row;
+	const bool writes = row->flags & CMD_WRITE;
+	char why[COMPAT_WHY_MAX];
+
+	if (!writes && call->key == NULL && row->group != RESP_GROUP_GENERIC &&
+	    row->group != RESP_GROUP_PUBSUB)
+		return true;
+	return compat_permits(call->conn->worker, writes ? COMPAT_WRITES : COMPAT_READS, why) ||
+	    resp_refuse(call, "ERR %s", why);
+}
+
+/* Whether CALL may be executed or queued. If not, replies. The order of the checks is Redis'. */
+static bool
+admit(const struct resp_call *call)
+{
+	const unsigned flags = call->row->flags;
+
+	if (unlikely(call->cmd->op == OP_RESP_INVALID))
+		return refuse_invalid(call);
+	store_relaxed(&call->session->last_op, call->cmd->op);
+	if (!resp_authorize(call) || !has_valid_keys(call))
+		return false;
+	if (unlikely(call->session->divert != NULL) && (flags & RESP_NO_MULTI))
+		return resp_refuse(call, "ERR Command not allowed inside a transaction");
+	if (unlikely(resp_is_subscriber(call->conn)) && !(flags & RESP_SUBSCRIBED))
+		return resp_refuse(call,
+		    "ERR Can't execute '%s': only (P|S)SUBSCRIBE / (P|S)UNSUBSCRIBE / PING / QUIT / "
+		    "RESET are allowed in this context",
+		    call->row->name);
+	return likely(compat_is_settled(call->conn->worker->server)) || suits_all_members(call);
+}
+
+/* ---------------------------------------------------------------- running */
+
+static bool
+is_diverted(const struct resp_call *call)
+{
+	return unlikely(call->session->divert != NULL) && !(call->row->flags & RESP_UNQUEUED) &&
+	    call->session->divert(call);
+}
+
+static bool
+run(const struct resp_call *call, const struct command_call *steps)
+{
+	if (unlikely(call->session->subscriptions > 0))
+		resp_catch_up(call->conn);
+	if (!admit(call))
+		return false;
+	if (is_diverted(call)) {
+		bump_relaxed(&call->session->queued, 1);
+		return true;
+	}
+	if (likely(!resp_needs_locks(call)))
+		return command_dispatch(call->conn, steps);
+	resp_run_several(call);
+	return true;
+}
+
+static bool
+run_command(struct conn *c, const struct command_call *call)
+{
+	/* The command lies in the worker's batch, which is not constant. */
+	struct command *cmd = (struct command *)(uintptr_t)call->cmd;
+	struct resp_call resp;
+	bool accepted;
+
+	if (unlikely(!resp_call_init_hashed(&resp, c, cmd, call->key))) {
+		c->session->refused = true;
+		return false;
+	}
+	accepted = run(&resp, call);
+	resp_call_fini(&resp);
+	if (unlikely((c->session->divert != NULL) != (c->session->queued > 0)))
+		store_relaxed(&c->session->queued, c->session->divert != NULL);
+	return accepted;
+}
+
+bool
+resp_run(struct conn *c, const struct command_call *call)
+{
+	resp_upload_end(c);
+	if (unlikely(call->cmd->op == OP_RESP_EMPTY))
+		return true;
+	if (unlikely(load_relaxed(&c->session->killed))) {
+		conn_close(c, CONN_NORMAL);
+		return false;
+	}
+	if (unlikely(c->session->mutes != 0))
+		return resp_run_muted(c, call, run_command);
+	return run_command(c, call);
+}

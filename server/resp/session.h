@@ -1,0 +1,157 @@
+/* server/resp/session.h: the state of a Redis connection, and what all such connections share.
+ *
+ * A connection gets its session with its first command, and so does an inner connection. The worker
+ * that owns the connection calls all functions. Other workers may read a session while they hold
+ * worker.conns_lock: it is attached, and its strings are replaced, under that lock.
+ */
+#ifndef SERVER_RESP_SESSION_H
+#define SERVER_RESP_SESSION_H
+
+#include <stdbool.h>
+#include <stdint.h>
+
+#include "base/atomics.h"
+#include "base/slice.h"
+#include "proto/resp/parse.h"
+#include "server/core/conn.h"
+#include "server/exec/uploads.h"
+#include "server/push/message.h"
+
+/* The release of Redis whose replies the server gives. Clients choose their commands by it. */
+#define RESP_REDIS_VERSION "7.2.4"
+
+/* Bytes of a client's name, and of other strings that a session keeps. */
+#define RESP_NAME_MAX 1024u
+
+struct resp_call;
+struct resp_multi;
+struct resp_tally;
+struct subscriber;
+
+/* server->resp. */
+struct resp_server {
+	uint64_t sessions; /* atomic: how many clients have had one */
+
+	struct resp_tally *tallies; /* see tally.h */
+	uint64_t latency_since; /* atomic: Unix time of the last LATENCY RESET, in microseconds */
+	char run_id[41];        /* random hexadecimal digits */
+};
+
+/* For stall.c: what a connection had when it last sent or read, and how many checks ago that was. */
+struct resp_stall {
+	size_t unexecuted, unread;
+	uint32_t last_active, seconds;
+};
+
+struct resp_session {
+	uint64_t id;      /* 0 for an inner connection */
+	uint32_t created; /* on the store's clock */
+	uint16_t last_op; /* atomic */
+	char *name;       /* NULL: none */
+
+	/* For CLIENT. The strings are NULL if they are empty. */
+	char *library, *library_version;
+	char *user;        /* a copy of resp_user_name; NULL also for "default" */
+	uint32_t queued;   /* atomic: 0 outside MULTI, otherwise 1 + the queued commands */
+	uint8_t mutes;     /* see mute.h */
+	bool drops_output; /* a muted command is being executed */
+	bool no_evict;     /* atomic */
+	bool killed;       /* atomic; any worker sets it */
+
+	struct resp_progress progress; /* of the command at the front of conn.in */
+	struct upload upload;          /* of that command; its conn is NULL while it is short */
+	struct resp_stall stall;
+
+	/* While set, it gets each authorized command without RESP_UNQUEUED. True: it has taken it. */
+	bool (*divert)(const struct resp_call *call);
+	bool refused;             /* a command was refused since this was cleared */
+	struct resp_multi *multi; /* see multi.h */
+	bool is_amid_reply; /* the running command writes an element of the reply to EXEC or MGET */
+
+	/* Channels and patterns. With any, a RESP2 client may send only rows with RESP_SUBSCRIBED. */
+	uint32_t subscriptions;
+	uint32_t subscribed[PUSH_KINDS]; /* atomic: the same by enum push_kind */
+	struct subscriber *subscriber;   /* NULL until the first subscription */
+};
+
+/* Returns C's session, which it makes if necessary. NULL if memory is out. */
+struct resp_session *resp_session_of(struct conn *c);
+
+/* Ends all that the client has begun: for RESET, and before the session is freed. */
+void resp_session_clear(struct conn *c);
+
+/* C is about to be freed, and is in no list. */
+void resp_session_free(struct conn *c);
+
+/* The name of C's user for Redis clients, in which anybody is "default". */
+struct slice resp_user_name(const struct conn *c);
+
+/* C's client has logged in or out. */
+void resp_session_note_user(struct conn *c);
+
+/* Whether TEXT has only visible ASCII characters. */
+bool resp_is_one_word(struct slice text);
+
+/* Whether NAME may be a client's name. If not, replies. */
+bool resp_name_is_valid(struct conn *c, struct slice name);
+
+/* Replaces *FIELD, a string of C's session, by a copy of TEXT, or by NULL if TEXT is empty. False,
+ * and nothing is changed, if memory is out. */
+bool resp_session_set(struct conn *c, char **field, struct slice text);
+
+/* ---------------------------------------------------------------- conn.dialect */
+
+enum { RESP_DIALECT_DB = 15, RESP_DIALECT_3 = 16, RESP_DIALECT_NO_TOUCH = 32 };
+
+static inline unsigned
+resp_db(const struct conn *c)
+{
+	return load_relaxed(&c->dialect) & RESP_DIALECT_DB;
+}
+
+static inline bool
+resp_is_3(const struct conn *c)
+{
+	return load_relaxed(&c->dialect) & RESP_DIALECT_3;
+}
+
+static inline void
+resp_set_dialect(struct conn *c, unsigned db, bool resp3)
+{
+	ASSERT(db <= RESP_DIALECT_DB);
+	store_relaxed(&c->dialect,
+	    (uint8_t)(db | (resp3 ? RESP_DIALECT_3 : 0) | (c->dialect & RESP_DIALECT_NO_TOUCH)));
+}
+
+/* CLIENT NO-TOUCH: whether C's reads do not count as accesses. */
+static inline bool
+resp_is_no_touch(const struct conn *c)
+{
+	return load_relaxed(&c->dialect) & RESP_DIALECT_NO_TOUCH;
+}
+
+static inline void
+resp_set_no_touch(struct conn *c, bool on)
+{
+	store_relaxed(&c->dialect,
+	    (uint8_t)((c->dialect & ~RESP_DIALECT_NO_TOUCH) | (on ? RESP_DIALECT_NO_TOUCH : 0)));
+}
+
+/* ---------------------------------------------------------------- modes */
+
+/* Whether C is a RESP2 subscriber, whose replies could be taken for messages. */
+static inline bool
+resp_is_subscriber(const struct conn *c)
+{
+	return c->session->subscriptions > 0 && !resp_is_3(c);
+}
+
+/* Whether a message may be appended to C's output now, because it ends with a whole reply. */
+static inline bool
+resp_can_push(const struct conn *c)
+{
+	return c->state != CONN_REPORT && c->state != CONN_CLOSING && !c->session->drops_output &&
+	    !c->session->is_amid_reply;
+}
+
+#endif

@@ -1,0 +1,292 @@
+/* server/resp/several.c: chooses how a command with several keys is run.
+ *
+ *	at once       all keys are this node's, and can be locked without waiting
+ *	one by one    MGET, unless its keys are one group or on a standalone server (mget.c)
+ *	in portions   DEL, UNLINK, MSET, EXISTS and TOUCH with very many keys (portions.c)
+ *	as a plan     all others (plan.h). EXISTS and TOUCH lock each primary on its own.
+ */
+#include "server/resp/several.h"
+
+#include <stdlib.h>
+
+#include "cluster/key_encode.h"
+#include "cluster/ring.h"
+#include "proto/resp/write.h"
+#include "server/command/await.h"
+#include "server/command/gate.h"
+#include "server/command/routes.h"
+#include "server/core/protocol.h"
+#include "server/core/report.h"
+#include "server/link/cluster.h"
+#include "server/replicate/wait.h"
+#include "server/resp/plan.h"
+
+/* ---------------------------------------------------------------- commands and their keys */
+
+bool
+stored_call_init(struct stored_call *s, struct conn *c, struct slice bytes)
+{
+	struct parse_error error;
+
+	if (bytes.len > 0 && protocol_of(c)->parse(c, bytes, &s->cmd, &error) == PARSE_COMMAND &&
+	    s->cmd.op >= RESP_OP_FIRST)
+		return resp_call_init(&s->call, c, &s->cmd, &s->key);
+	resp_error(c, "ERR the command of this transaction cannot be parsed here");
+	return false;
+}
+
+void
+report_suspend(struct conn *c)
+{
+	if (c->worker->cluster != NULL)
+		replicate_track_conn(c); /* a turn that only continues a report has not done so */
+	c->session->is_amid_reply = true;
+	conn_set_state(c, CONN_COMMANDS);
+}
+
+void
+report_resume(struct conn *c, struct conn_report *report)
+{
+	c->session->is_amid_reply = false;
+	report_begin(c, report);
+}
+
+bool
+has_whole_pairs(const struct resp_call *call)
+{
+	const struct resp_row *row = call->row;
+
+	return row->last != -1 || (call->argc - (uint32_t)row->first) % (uint32_t)row->step == 0;
+}
+
+uint32_t
+stored_key_count(const struct resp_call *call)
+{
+	return call->cmd->op == OP_RESP_MOVE ? 2 : resp_key_count(call);
+}
+
+struct slice
+stored_key_name(const struct resp_call *call, unsigned db, uint32_t i, char name[STORE_KEY_MAX])
+{
+	const uint32_t argument = resp_key_index(call, call->cmd->op == OP_RESP_MOVE ? 0 : i);
+
+	if (i == 1)
+		db = resp_gathered_target_db(call, db);
+	return key_encode(name, db, call->argv[argument]);
+}
+
+static size_t
+head_size(size_t n)
+{
+	size_t size = sizeof("$0\r\n") - 1;
+
+	for (; n >= 10; n /= 10)
+		size++;
+	return size;
+}
+
+size_t
+words_size(const struct slice *words, unsigned n)
+{
+	size_t size = head_size(n);
+
+	for (unsigned i = 0; i < n; i++)
+		size += head_size(words[i].len) + words[i].len + 2;
+	return size;
+}
+
+/* The writers of numbers may touch bytes behind their end, so heads are copied. */
+static char *
+write_head(char *p, char type, size_t n)
+{
+	char head[RESP_HEAD_MAX];
+
+	return mempcpy(p, head, (size_t)(resp_write_head(head, type, n) - head));
+}
+
+void
+write_words(char *p, const struct slice *words, unsigned n)
+{
+	p = write_head(p, '*', n);
+	for (unsigned i = 0; i < n; i++) {
+		p = resp_write_raw(write_head(p, '$', words[i].len), words[i]);
+		p = resp_write_raw(p, SLICE_LITERAL("\r\n"));
+	}
+}
+
+/* ---------------------------------------------------------------- at once */
+
+#define LOCKS_ON_STACK 32u
+
+/* Sets the hashes of LOCKS. False if a key is another node's. */
+static bool
+hash_own_keys(const struct resp_call *call, struct store_lock *locks, uint32_t n)
+{
+	struct worker *w = call->conn->worker;
+	char buffer[STORE_KEY_MAX];
+
+	for (uint32_t i = 0; i < n; i++) {
+		const struct slice name = stored_key_name(call, resp_db(call->conn), i, buffer);
+		const struct store_key key = store_key(w->store, name.ptr, name.len);
+
+		if (w->cluster != NULL && command_routes(w)->primary(w, &key, false) != ROUTE_LOCAL)
+			return false;
+		locks[i].note.hash = key.hash;
+	}
+	return true;
+}
+
+static bool
+run_locked(const struct resp_call *call, struct store_lock *locks, uint32_t n)
+{
+	struct worker *w = call->conn->worker;
+	struct key_wait wait = {.claim = {.locks = locks, .count = n}};
+	const bool granted = key_wait_begin(w, &wait);
+
+	if (granted) {
+		struct store_claim *outer = store_claim_enter(w->store, &wait.claim);
+
+		store_claim_stop_expiry(&wait.claim, worker_clock_ms(w));
+		resp_execute(call);
+		store_claim_leave(outer);
+		counter_add(w, txn_commits, 1);
+	}
+	key_wait_end(&wait);
+	return granted;
+}
+
+static bool
+run_at_once(const struct resp_call *call)
+{
+	const struct conn *c = call->conn;
+	const uint32_t n = stored_key_count(call);
+	struct store_lock few[LOCKS_ON_STACK], *locks;
+	bool ran;
+
+	if (n > PLAN_WHOLE_MAX || c->worker->server->warm != NULL ||
+	    ((call->row->flags & CMD_WRITE) && (!gate_is_open(c->worker) || !txn_may_start(c))))
+		return false;
+	locks = n <= LOCKS_ON_STACK ? few : malloc(n * sizeof(*locks));
+	ran = locks != NULL && hash_own_keys(call, locks, n) && run_locked(call, locks, n);
+	if (locks != few)
+		free(locks);
+	return ran;
+}
+
+/* ---------------------------------------------------------------- as a plan */
+
+struct planned_command {
+	struct conn_report report; /* the first member */
+	struct resp_plan *plan;
+};
+
+static enum report_result
+planned_more(struct conn *c, struct conn_report *report)
+{
+	struct resp_plan *plan = ((struct planned_command *)report)->plan;
+
+	(void)c;
+	if (!resp_plan_run(plan))
+		return REPORT_PAUSE;
+	if (!resp_plan_has_failed(plan))
+		return resp_plan_reply_next(plan) ? REPORT_DONE : REPORT_MORE;
+	resp_plan_reply_failure(plan, false);
+	return REPORT_DONE;
+}
+
+static void
+planned_free(struct conn_report *report)
+{
+	resp_plan_free(&((struct planned_command *)report)->plan);
+	free(report);
+}
+
+static void
+run_as_plan(const struct resp_call *call)
+{
+	struct conn *c = call->conn;
+	struct planned_command *r = malloc(sizeof(*r));
+
+	if (r == NULL || (r->plan = resp_plan_of(call)) == NULL) {
+		free(r);
+		resp_memory_error(c);
+		return;
+	}
+	r->report = (struct conn_report){.more = planned_more, .free = planned_free};
+	report_begin(c, &r->report);
+}
+
+/* ---------------------------------------------------------------- the choice */
+
+/* Whether the keys of CALL have one point on the ring, so that they always have one primary. */
+static bool
+is_one_group(const struct resp_call *call)
+{
+	const struct cluster_worker *cw = call->conn->worker->cluster;
+	char buffer[STORE_KEY_MAX];
+	uint32_t first = 0;
+
+	for (uint32_t i = 0; cw != NULL && i < resp_key_count(call); i++) {
+		const uint32_t point = ring_hash_key(topology_kind(cw->topology),
+		    stored_key_name(call, resp_db(call->conn), i, buffer));
+
+		if (i > 0 && point != first)
+			return false;
+		first = point;
+	}
+	return true;
+}
+
+/* A replica may lack a write from before the WATCH, and EXEC would not notice that the client has
+ * read a stale value. So such reads run as plans, which ask only primaries. */
+static bool
+reads_under_watch(const struct resp_call *call)
+{
+	return unlikely(call->session->multi != NULL) && call->conn->worker->cluster != NULL &&
+	    !(call->row->flags & CMD_WRITE);
+}
+
+/* Only a transaction asks the old pool of --warm-from for keys other than a command's first. */
+static bool
+goes_one_by_one(const struct resp_call *call)
+{
+	return call->cmd->op == OP_RESP_MGET && call->conn->worker->server->warm == NULL &&
+	    !reads_under_watch(call) &&
+	    (resp_key_count(call) > PLAN_WHOLE_MAX || !is_one_group(call));
+}
+
+static bool
+goes_in_portions(const struct resp_call *call)
+{
+	return resp_key_count(call) > PORTION_KEYS && call->cmd->op != OP_RESP_MGET &&
+	    !is_gathered(call->cmd->op);
+}
+
+bool
+resp_needs_locks(const struct resp_call *call)
+{
+	return call->key != NULL &&
+	    (call->cmd->op == OP_RESP_WATCH || stored_key_count(call) > 1 ||
+		reads_under_watch(call));
+}
+
+void
+resp_run_several(const struct resp_call *call)
+{
+	if (call->conn->inner)
+		call->conn->not_owner = true; /* peers send these as transactions */
+	else if (call->cmd->op == OP_RESP_WATCH)
+		resp_execute(call);
+	else if (!has_whole_pairs(call))
+		resp_arity_error(call);
+	else if (run_at_once(call))
+		return;
+	else if (goes_one_by_one(call))
+		mget_one_by_one(call);
+	else if (goes_in_portions(call))
+		run_in_portions(call);
+	else if (resp_key_count(call) > PLAN_KEYS_MAX)
+		resp_error(call->conn, "ERR a transaction can have at most %u keys", PLAN_KEYS_MAX);
+	else
+		run_as_plan(call);
+}

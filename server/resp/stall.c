@@ -1,0 +1,66 @@
+/* server/resp/stall.c: closes connections whose clients hold a large input buffer, and neither send
+ * nor read. See server/core/input_budget.h.
+ *
+ * Progress is found by comparing two checks, so the drivers do not have to record it. Checks are
+ * counted, not timed, so a pause of this process does not count against a client.
+ */
+#include <linux/sockios.h>
+#include <sys/ioctl.h>
+
+#include "server/core/input_budget.h"
+#include "server/resp/impl.h"
+
+#define NOT_EXECUTED "the remaining commands were not executed"
+
+/* The kernel's share is included, because it takes more output only after a slow client has read
+ * much of it. */
+static size_t
+unread_bytes(const struct conn *c)
+{
+	int queued = 0;
+
+	(void)ioctl(c->fd, SIOCOUTQ, &queued);
+	return outq_bytes(&c->out) + (size_t)queued;
+}
+
+/* Whether C waits for its client, and not for a lock, another node or a turn. */
+static bool
+waits_for_client(const struct conn *c)
+{
+	if (c->state == CONN_CLOSING)
+		return true;
+	return conn_full(c) ? outq_sendable(&c->out) : c->waiting && !c->paused;
+}
+
+static bool
+has_stalled(struct conn *c)
+{
+	const struct resp_stall now = {c->in.len - c->in.at, unread_bytes(c), c->last_active, 0};
+	struct resp_stall *before = &c->session->stall;
+
+	if (waits_for_client(c) && now.unexecuted == before->unexecuted &&
+	    now.unread == before->unread && now.last_active == before->last_active)
+		return ++before->seconds >= INPUT_STALL_SECONDS;
+	*before = now;
+	return false;
+}
+
+/* An error cannot be put into the middle of another reply. */
+static void
+refuse(struct conn *c, const char *error)
+{
+	if (c->state == CONN_COMMANDS)
+		resp_error(c, "%s; " NOT_EXECUTED, error);
+	conn_give_up(c);
+}
+
+void
+resp_check_stall(struct conn *c)
+{
+	if (!has_stalled(c))
+		return;
+	if (conn_full(c) && input_budget_is_at_limit(c))
+		refuse(c, "ERR the pipeline is too long: read replies while you send");
+	else if (!input_budget_has_room(c->worker->server))
+		refuse(c, "OOM the client has stalled, and others wait for its memory");
+}

@@ -1,0 +1,233 @@
+/* server/resp/step.c: the steps of a transaction in the Redis protocol, and their execution at the
+ * primary.
+ *
+ *	[STEP_COMMAND][dialect 1][a command]                       its reply
+ *	[STEP_READ]   [database 1][with value 1][key]              ['0' or '1'][item], or an error
+ *	[STEP_CHANGE] [database 1][change 1][event 1][source database 1][size 4][key]
+ *	              [size 4][source key][item]                   OK, or an error
+ *
+ *	item          [flags 8][remaining milliseconds 8][flushed 8][sequence number 8][value]
+ *
+ * The client's node has authorized each command. The primary checks the permissions that came with
+ * the transaction again, and that the transaction has locked every key.
+ */
+#include <endian.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "base/key_name.h"
+#include "cluster/key_encode.h"
+#include "server/core/logins.h"
+#include "server/push/notify.h"
+#include "server/resp/impl.h"
+#include "server/resp/item.h"
+#include "server/resp/several.h"
+#include "server/txn/txn.h"
+#include "slab/keylock.h"
+
+enum step_kind { STEP_COMMAND, STEP_READ, STEP_CHANGE };
+
+#define STEP_HEAD   2u
+#define CHANGE_HEAD 3u
+#define ITEM_HEAD   (4 * sizeof(uint64_t))
+
+/* ---------------------------------------------------------------- items */
+
+static char *
+write_item_head(char *p, const struct resp_item *item)
+{
+	const uint64_t head[] = {htole64(item->flags), htole64(item->ttl_ms),
+	    htole64(item->flushed), htole64(item->seqno)};
+
+	return mempcpy(p, head, ITEM_HEAD);
+}
+
+static bool
+take_item(struct slice bytes, struct resp_item *item)
+{
+	uint64_t flags;
+
+	if (!slice_take_u64(&bytes, &flags) || !slice_take_u64(&bytes, &item->ttl_ms) ||
+	    !slice_take_u64(&bytes, &item->flushed) || !slice_take_u64(&bytes, &item->seqno))
+		return false;
+	item->flags = (uint32_t)flags;
+	item->value = bytes;
+	return true;
+}
+
+/* ---------------------------------------------------------------- at the client's node */
+
+static char *
+add_step(struct txn *t, unsigned part, enum step_kind kind, unsigned dialect, size_t size)
+{
+	char *p = txn_add_step(t, part, STEP_HEAD + size, kind == STEP_READ);
+
+	if (p == NULL)
+		return NULL;
+	p[0] = (char)kind;
+	p[1] = (char)dialect;
+	return p + STEP_HEAD;
+}
+
+char *
+step_add_command(struct txn *t, unsigned part, uint8_t dialect, size_t size)
+{
+	return add_step(t, part, STEP_COMMAND, dialect, size);
+}
+
+void
+step_add_read(struct txn *t, unsigned part, const struct resp_item *item, bool with_value)
+{
+	char *p = add_step(t, part, STEP_READ, item->db, 1 + item->name.len);
+
+	if (p == NULL)
+		return;
+	p[0] = (char)with_value;
+	memcpy(p + 1, item->name.ptr, item->name.len);
+}
+
+bool
+step_take_item(struct slice reply, struct resp_item *item)
+{
+	item->found = slice_take_prefix(&reply, "1");
+	return (item->found || slice_take_prefix(&reply, "0")) && take_item(reply, item);
+}
+
+static char *
+write_key(char *p, struct slice key)
+{
+	const uint32_t size = htole32((uint32_t)key.len);
+
+	p = mempcpy(p, &size, sizeof(size));
+	return key.len > 0 ? mempcpy(p, key.ptr, key.len) : p;
+}
+
+void
+step_add_change(struct txn *t, unsigned part, const struct resp_item *item)
+{
+	const struct slice value = item->change == ITEM_PUT ? item->value : SLICE_LITERAL("");
+	const size_t keys = 2 * sizeof(uint32_t) + item->name.len + item->source.len;
+	char *p =
+	    add_step(t, part, STEP_CHANGE, item->db, CHANGE_HEAD + keys + ITEM_HEAD + value.len);
+
+	if (p == NULL)
+		return;
+	p[0] = (char)item->change;
+	p[1] = (char)item->event;
+	p[2] = (char)item->source_db;
+	p = write_key(write_key(p + CHANGE_HEAD, item->name), item->source);
+	memcpy(write_item_head(p, item), value.ptr, value.len);
+}
+
+/* ---------------------------------------------------------------- at the primary */
+
+static bool
+is_locked(const struct conn *c, struct slice name)
+{
+	const struct store_key key = store_key(c->worker->store, name.ptr, name.len);
+
+	return store_claim_has(c->worker->store, &key);
+}
+
+static bool
+has_locked_keys(const struct resp_call *call)
+{
+	char name[STORE_KEY_MAX];
+
+	if (call->key == NULL || (call->row->flags & RESP_UNQUEUED) || !has_whole_pairs(call))
+		return false;
+	for (uint32_t i = 0; i < resp_key_count(call); i++)
+		if (call->argv[resp_key_index(call, i)].len > KEY_BYTES_MAX)
+			return false;
+	for (uint32_t i = 0; i < stored_key_count(call); i++)
+		if (!is_locked(call->conn, stored_key_name(call, resp_db(call->conn), i, name)))
+			return false;
+	return true;
+}
+
+static bool
+run_command(struct conn *c, struct slice bytes)
+{
+	struct stored_call s;
+	bool valid;
+
+	if (!stored_call_init(&s, c, bytes))
+		return true;
+	valid = has_locked_keys(&s.call) && resp_is_permitted(&s.call);
+	if (valid)
+		resp_execute(&s.call);
+	resp_call_fini(&s.call);
+	return valid;
+}
+
+/* Whether the transaction has locked ITEM, and its user has one of the permissions GROUPS. */
+static bool
+may_use(const struct conn *c, const struct resp_item *item, unsigned groups)
+{
+	const struct user *user = conn_user(c);
+	char name[STORE_KEY_MAX];
+
+	return item->name.len <= KEY_BYTES_MAX && (user == NULL || (user->groups & groups) != 0) &&
+	    is_locked(c, key_encode(name, item->db, item->name));
+}
+
+static bool
+run_read(struct conn *c, struct slice bytes)
+{
+	struct resp_item item = {.db = resp_db(c)};
+	char head[1 + ITEM_HEAD], *copy = NULL;
+
+	if (bytes.len == 0)
+		return false;
+	item.name = slice_of(bytes.ptr + 1, bytes.len - 1);
+	if (!may_use(c, &item, USER_READ | USER_WRITE))
+		return false;
+	if (resp_item_read(c, &item, bytes.ptr[0] != 0, &copy)) {
+		head[0] = item.found ? '1' : '0';
+		(void)write_item_head(head + 1, &item);
+		resp_raw(c, slice_of(head, sizeof(head)));
+		resp_raw(c, item.value);
+	} else {
+		resp_memory_error(c);
+	}
+	free(copy);
+	return true;
+}
+
+static bool
+run_change(struct conn *c, struct slice bytes)
+{
+	struct resp_item item = {.db = resp_db(c)};
+
+	if (bytes.len < CHANGE_HEAD || (unsigned char)bytes.ptr[0] > ITEM_DELETE ||
+	    (unsigned char)bytes.ptr[1] >= NOTIFY_CHANGES ||
+	    (unsigned char)bytes.ptr[2] >= KEY_DATABASES)
+		return false;
+	item.change = (enum item_change)bytes.ptr[0];
+	item.event = (uint8_t)bytes.ptr[1];
+	item.source_db = (unsigned char)bytes.ptr[2];
+	slice_advance(&bytes, CHANGE_HEAD);
+	if (!slice_take_counted(&bytes, &item.name) || !slice_take_counted(&bytes, &item.source) ||
+	    item.source.len > KEY_BYTES_MAX || !take_item(bytes, &item) ||
+	    !may_use(c, &item, USER_WRITE))
+		return false;
+	if (!item_reply_refusal(c, resp_item_apply(c, &item)))
+		resp_ok(c);
+	return true;
+}
+
+void
+resp_run_step(struct conn *c, struct slice step)
+{
+	static bool (*const kinds[])(struct conn * c, struct slice bytes) = {
+	    [STEP_COMMAND] = run_command, [STEP_READ] = run_read, [STEP_CHANGE] = run_change};
+	const unsigned char *head = (const unsigned char *)step.ptr;
+
+	ASSERT(c->inner);
+	if (step.len >= STEP_HEAD && head[0] <= STEP_CHANGE) {
+		c->dialect = head[1];
+		if (kinds[head[0]](c, slice_of(step.ptr + STEP_HEAD, step.len - STEP_HEAD)))
+			return;
+	}
+	resp_error(c, "NOPERM the key's primary does not permit this step of the transaction");
+}

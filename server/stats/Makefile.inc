@@ -1,0 +1,20 @@
+noinst_LIBRARIES += server/stats/libstats.a
+server_stats_libstats_a_SOURCES = \
+	server/stats/impl.h \
+	server/stats/prefix.c server/stats/prefix.h \
+	server/stats/process.c server/stats/process.h \
+	server/stats/slow.c server/stats/slow.h \
+	server/stats/stats.c server/stats/stats.h \
+	server/stats/stats_conns.c \
+	server/stats/stats_general.c \
+	server/stats/stats_hotkeys.c \
+	server/stats/stats_journal.c \
+	server/stats/stats_pubsub.c \
+	server/stats/stats_walk.c \
+	server/stats/tbl/stats_general.h \
+	server/stats/tbl/stats_items.h \
+	server/stats/tbl/stats_journal.h \
+	server/stats/tbl/stats_prefixes.h \
+	server/stats/tbl/stats_pubsub.h \
+	server/stats/tbl/stats_slabs.h
+EXTRA_DIST += server/stats/README.md

@@ -1,0 +1,40 @@
+/* server/stats/slow.h: finds the requests that belong into the slow log (server/core/slow.h), and says what they were.
+ *
+ * Quick requests pay for none of this: the worker reads its clock when it is done with a connection anyway, for `stats latency`. Only where the
+ * answers of a turn are late does it ask here what the connection did. The thread of the worker that owns the connection calls all functions.
+ */
+#ifndef SERVER_STATS_SLOW_H
+#define SERVER_STATS_SLOW_H
+
+#include <stdint.h>
+
+#include "base/slice.h"
+#include "server/core/conn.h"
+#include "server/core/slow.h"
+#include "server/core/worker.h"
+
+/* For front_hooks.slow. */
+void slow_served(struct conn *c, struct slice input, uint64_t now);
+
+/* For front_hooks.closed: the client of C has left, maybe because it was tired of waiting. */
+void slow_closed(struct conn *c);
+
+/* The name of E's command, or a word in parentheses if it is not known. */
+const char *slow_command_name(const struct slow_entry *e);
+
+/* ---------------------------------------------------------------- for requests that other nodes answer */
+
+/* Notes in E what the requests in BYTES, in the protocol of C, ask for: the one that has most to do. */
+void slow_describe(struct conn *c, struct slice bytes, struct slow_entry *e);
+
+/* Whether the time from BEGUN to the begin of this turn, both in ticks, makes a request slow. */
+static inline bool
+slow_is_since(const struct worker *w, uint64_t begun)
+{
+	return unlikely((int64_t)(w->tally.begun - begun) > load_relaxed(&w->tally.limit));
+}
+
+/* Tells the log of E, a request of C that is over. Its times are in ticks. */
+void slow_tell(const struct conn *c, struct slow_entry *e);
+
+#endif

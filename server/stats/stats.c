@@ -1,0 +1,113 @@
+/* server/stats/stats.c: the list of groups, and helpers for sinks and cursors. */
+#include "server/stats/stats.h"
+
+#include <stdlib.h>
+
+#include "base/assert.h"
+#include "server/core/slow.h"
+#include "server/core/worker.h"
+#include "server/stats/impl.h"
+#include "server/stats/prefix.h"
+
+void
+stats_number_as_text(struct stats_sink *sink, const struct stats_figure *figure,
+    const struct stats_label *label, uint64_t value)
+{
+	char text[NUMBER_U64_MAX_LEN];
+	const char *end = number_format_u64(text, value);
+
+	stats_text(sink, figure, label, slice_of(text, (size_t)(end - text)));
+}
+
+void
+stats_cursor_free(struct stats_cursor *cursor)
+{
+	free(cursor);
+}
+
+void
+stats_reset(struct server *server)
+{
+	counters_reset(server);
+	store_stats_reset(server->store);
+	prefixes_reset(server->prefixes);
+	slow_log_reset(server->slow);
+	recent_reset(server->recent);
+}
+
+static void
+stats_warm(struct conn *c, struct stats_sink *sink)
+{
+	c->worker->server->warm_hooks->stats(c, sink);
+}
+
+/* The groups that any server has. "detail dump" is never the first word of a command: `stats detail` asks for that
+ * group. */
+static const struct stats_group groups[] = {
+    {.name = "", .tell = stats_general},
+    {.name = "settings", .tell = stats_settings},
+    {.name = "config", .tell = stats_config},
+    {.name = "items", .prefix = "items:", .tell = stats_items},
+    {.name = "slabs", .tell = stats_slabs},
+    {.name = "sizes", .begin = stats_sizes},
+    {.name = "conns", .begin = stats_conns},
+    {.name = "threads", .tell = stats_threads},
+    {.name = "latency", .tell = stats_latency},
+    {.name = "detail dump", .begin = stats_prefixes},
+    {.name = "journal", .tell = stats_journal}, /* only with --data-dir */
+    {.name = "warm", .tell = stats_warm},       /* only with --warm-from */
+    {.name = "pubsub", .tell = stats_pubsub},
+    {.name = "misses", .tell = stats_misses},
+    {.name = "evictions", .prefix = "evictions:", .tell = stats_evictions},
+    {.name = "hotkeys", .prefix = "hotkeys:", .begin = stats_hotkeys, .brief = true},
+    {.name = "slow", .prefix = "slow:", .begin = stats_slow, .brief = true},
+    {.name = NULL},
+};
+
+const struct stats_group *
+stats_group_next(const struct worker *w, const struct stats_group *group)
+{
+	const struct stats_group *next = group == NULL ? groups : group + 1;
+	bool is_last = next == &groups[sizeof(groups) / sizeof(groups[0]) - 1];
+
+	if (next->tell == stats_journal && w->server->journal == NULL)
+		next++;
+	if (next->tell == stats_warm && w->server->warm == NULL)
+		next++;
+	if (is_last && w->cluster != NULL)
+		next = w->server->cluster_hooks->stats_groups;
+	return next->name != NULL ? next : NULL;
+}
+
+const struct stats_group *
+stats_group_find(const struct worker *w, struct slice name)
+{
+	const struct stats_group *group = NULL;
+
+	while ((group = stats_group_next(w, group)) != NULL)
+		if (slice_is(name, group->name))
+			return group;
+	return NULL;
+}
+
+/* Groups ask a connection for its worker, and for nothing else. */
+bool
+stats_group_tell(struct worker *w, const struct stats_group *group, struct stats_sink *sink)
+{
+	struct conn *c = conn_inner_new(w, PROTOCOL_FIRST);
+	struct stats_cursor *cursor = NULL;
+
+	ASSERT(worker_is_own(w) && (group->begin == NULL || group->brief));
+	if (c == NULL)
+		return false;
+	sink->group = group;
+	if (group->begin == NULL)
+		group->tell(c, sink);
+	else if ((cursor = group->begin(c)) != NULL) {
+		while (cursor->more(cursor, sink) == REPORT_MORE)
+			;
+		cursor->free(cursor);
+	}
+	conn_free(&c);
+	return group->begin == NULL || cursor != NULL;
+}

@@ -1,0 +1,130 @@
+/* server/stats/stats_hotkeys.c: `stats hotkeys`: the keys that clients ask for most at this moment.
+ *
+ * The samples of all workers are counted (server/core/hotkeys.h), those of a few workers in one piece. */
+#include <stdio.h>
+#include <stdlib.h>
+
+#include "base/assert.h"
+#include "proto/escape.h"
+#include "server/core/hotkeys.h"
+#include "server/core/report.h"
+#include "server/core/settings.h"
+#include "server/core/worker.h"
+#include "server/stats/impl.h"
+
+/* Workers in one piece. */
+#define PIECE 4u
+
+struct hotkeys_cursor {
+	struct stats_cursor base;
+	struct worker *worker; /* that answers */
+	uint32_t next;         /* number of the worker whose samples are to be counted next */
+	struct ranking *ranking;
+};
+
+/* The size of the value under KEY; 0 where there is none. */
+static uint32_t
+value_size(struct store *st, const struct hotkeys_key *key)
+{
+	const struct store_key hashed = store_key(st, key->name, key->len);
+	struct store_view view;
+	uint32_t size;
+
+	do {
+		if (!store_read_begin(st, &hashed, STORE_READ_META, &view))
+			return 0;
+		size = view.size;
+	} while (!store_read_end(st, &view));
+	return size;
+}
+
+/* Tells KEY, which is number PLACE. Clients ask for ALL keys in a second. */
+static void
+tell_key(struct stats_sink *sink, struct store *st, unsigned place, const struct hotkeys_key *key,
+    uint64_t all)
+{
+	char number[NUMBER_U64_MAX_LEN], name[ESCAPED_MAX(STORE_KEY_MAX)], share[16];
+	const struct stats_label rank = stats_label_number("rank", place, number), *label = &rank;
+	const char *end = escape_key(name, slice_of(key->name, key->len));
+	uint64_t rate = key->reads + key->writes;
+
+	ASSERT(all > 0);
+	(void)snprintf(share, sizeof(share), "%.4f", rate < all ? (double)rate / (double)all : 1.0);
+	STAT_TEXT(key, TEXT, "", slice_of(name, (size_t)(end - name)), "a hot key, URI-encoded");
+	STAT(rate, GAUGE, "requests", rate, "requests per second for the key");
+	STAT_TEXT(share, GAUGE, "ratio", slice_of_string(share), "the key's share of all requests");
+	STAT(read_rate, GAUGE, "requests", key->reads, "reads per second of the key");
+	STAT(write_rate, GAUGE, "requests", key->writes, "writes per second of the key");
+	STAT(byte_rate, GAUGE, "bytes", rate * value_size(st, key),
+	    "bytes per second for the key, based on its current value size");
+}
+
+/* Reports the extremes among the COUNT hottest keys. They name no key, so -X does not hide them. */
+static void
+tell_extremes(
+    struct stats_sink *sink, struct store *st, const struct hotkeys_key *top, unsigned count)
+{
+	const struct stats_label *label = NULL;
+	uint32_t largest = 0;
+
+	for (unsigned i = 0; i < count; i++) {
+		const uint32_t size = value_size(st, &top[i]);
+
+		largest = size > largest ? size : largest;
+	}
+	STAT(top_rate, GAUGE, "requests", count > 0 ? top[0].reads + top[0].writes : 0,
+	    "requests per second for the hottest key");
+	STAT(largest_value, GAUGE, "bytes", largest, "largest value among the hottest keys");
+}
+
+static enum report_result
+hotkeys_more(struct stats_cursor *cursor, struct stats_sink *sink)
+{
+	struct hotkeys_cursor *h = (struct hotkeys_cursor *)cursor;
+	const struct server *server = h->worker->server;
+	const struct stats_label *label = NULL;
+	struct hotkeys_key top[HOTKEYS_TOP];
+	unsigned count;
+	uint64_t all;
+
+	ASSERT(worker_is_own(h->worker) && h->next <= server->worker_count);
+	for (unsigned i = 0; i < PIECE && h->next < server->worker_count; i++)
+		ranking_add(h->ranking, &server->workers[h->next++]->hotkeys);
+	if (h->next < server->worker_count)
+		return REPORT_MORE;
+	all = ranking_rate(h->ranking);
+	count = ranking_top(h->ranking, top);
+	STAT(key_rate, GAUGE, "requests", all, "keys requested per second");
+	tell_extremes(sink, h->worker->store, top, count);
+	for (unsigned i = 0; i < count && load_relaxed(&server->settings->dump_enabled); i++)
+		tell_key(sink, h->worker->store, i + 1, &top[i], all);
+	return REPORT_DONE;
+}
+
+static void
+hotkeys_free(struct stats_cursor *cursor)
+{
+	struct hotkeys_cursor *h = (struct hotkeys_cursor *)cursor;
+
+	ranking_free(&h->ranking);
+	free(h);
+}
+
+struct stats_cursor *
+stats_hotkeys(struct conn *c)
+{
+	struct worker *w = c->worker;
+	struct hotkeys_cursor *h = malloc(sizeof(*h));
+
+	if (h == NULL)
+		return NULL;
+	*h = (struct hotkeys_cursor){
+	    .base = {hotkeys_more, hotkeys_free},
+	    .worker = w,
+	    .ranking = ranking_new(w->server->worker_count, monotonic_ms()),
+	};
+	if (h->ranking != NULL)
+		return &h->base;
+	free(h);
+	return NULL;
+}

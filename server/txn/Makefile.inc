@@ -1,0 +1,11 @@
+noinst_LIBRARIES += server/txn/libtxn.a
+server_txn_libtxn_a_SOURCES = \
+	server/txn/branch.c server/txn/branch.h \
+	server/txn/budget.c server/txn/budget.h \
+	server/txn/impl.h \
+	server/txn/part.c \
+	server/txn/peers.c \
+	server/txn/tbl/verdicts.h \
+	server/txn/txn.c server/txn/txn.h \
+	server/txn/watch.c
+EXTRA_DIST += server/txn/README.md

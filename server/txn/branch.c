@@ -1,0 +1,503 @@
+/* server/txn/branch.c: see branch.h. */
+#include "server/txn/branch.h"
+
+#include <endian.h>
+#include <stddef.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "base/assert.h"
+#include "server/command/gate.h"
+#include "server/core/compat.h"
+#include "server/core/protocol.h"
+#include "server/core/settings.h"
+#include "server/forward/route.h"
+#include "server/replicate/replicate.h"
+#include "server/txn/impl.h"
+
+/* Other connections have their turn after so many steps, or bytes of steps and replies. */
+#define SLICE_STEPS 512u
+#define SLICE_BYTES ((size_t)1 << 20)
+
+struct branch_key {
+	struct store_key key;
+	unsigned use;
+	uint64_t place;
+};
+
+enum outcome_kind
+verdict_outcome(enum verdict verdict)
+{
+	static const enum outcome_kind outcomes[] = {
+#define VERDICT(symbol, outcome, retry, ran) OUTCOME_##outcome,
+#include "server/txn/tbl/verdicts.h"
+#undef VERDICT
+	};
+
+	return outcomes[verdict];
+}
+
+/* ---------------------------------------------------------------- life */
+
+void
+branch_init(
+    struct branch *b, struct worker *w, const struct branch_ops *ops, struct txn_share *share)
+{
+	*b = (struct branch){.ops = ops, .worker = w, .share = share};
+	if (w->cluster != NULL)
+		TAILQ_INSERT_TAIL(&w->cluster->txn->branches, b, entry);
+}
+
+static void
+unlock(struct branch *b)
+{
+	if (b->worker->server->warm != NULL)
+		warm_cancel(&b->warm);
+	key_wait_end(&b->wait);
+	b->state = BRANCH_OVER;
+}
+
+void
+branch_fini(struct branch *b)
+{
+	unlock(b);
+	if (b->worker->cluster != NULL)
+		TAILQ_REMOVE(&b->worker->cluster->txn->branches, b, entry);
+	if (b->conn != NULL)
+		conn_free(&b->conn);
+	free(b->wait.claim.locks);
+	buffer_fini(&b->first);
+	buffer_fini(&b->later);
+}
+
+/* B may be freed after this. */
+static void
+answer(struct branch *b, enum verdict verdict)
+{
+	if (verdict == VERDICT_OK && b->lost_reply)
+		verdict = VERDICT_REPLY_LOST;
+	if (verdict == VERDICT_OK && !(b->asked & ASK_END))
+		b->state = BRANCH_HOLDING;
+	else
+		unlock(b);
+	b->ops->answered(b, verdict);
+}
+
+/* ---------------------------------------------------------------- messages */
+
+/* Takes the next key off KEYS, without hashing it. False after the last, or if it is malformed. */
+static bool
+take_name(struct slice *keys, struct branch_key *k)
+{
+	size_t len = keys->len >= 2 ? (unsigned char)keys->ptr[1] : 0;
+
+	if (len == 0 || len > STORE_KEY_MAX || keys->len - 2 < len)
+		return false;
+	k->use = (unsigned char)keys->ptr[0];
+	k->key = (struct store_key){.data = keys->ptr + 2, .len = (uint16_t)len};
+	slice_advance(keys, 2 + len);
+	return !(k->use & (USE_WATCH | USE_CHECK)) || slice_take_u64(keys, &k->place);
+}
+
+static bool
+take_key(const struct branch *b, struct slice *keys, struct branch_key *k)
+{
+	if (!take_name(keys, k))
+		return false;
+	k->key = store_key(b->worker->store, k->key.data, k->key.len);
+	return true;
+}
+
+static bool
+are_steps(struct slice steps)
+{
+	struct slice step;
+
+	while (steps.len > 0)
+		if (!slice_take_counted(&steps, &step))
+			return false;
+	return true;
+}
+
+static bool
+read_first(struct branch *b)
+{
+	struct slice keys;
+	struct branch_key k;
+
+	b->steps = buffer_bytes(&b->first);
+	if (!origin_read(FORWARD_FLAG_ORIGIN, &b->steps, &b->origin) ||
+	    b->worker->server->protocols[b->origin.protocol]->run_step == NULL ||
+	    !slice_take_u64(&b->steps, &b->watch) || !slice_take_counted(&b->steps, &b->keys))
+		return false;
+	for (keys = b->keys; keys.len > 0; b->wait.claim.count++) {
+		if (!take_name(&keys, &k))
+			return false;
+		b->writes |= k.use & USE_WRITES;
+	}
+	return are_steps(b->steps);
+}
+
+/* ---------------------------------------------------------------- may it have its keys? */
+
+static struct warm_view
+view_of(const struct cluster_worker *cw)
+{
+	return (struct warm_view){.epoch = topology_epoch(cw->topology),
+	    .next = cw->next,
+	    .standing = (uint8_t)cw->standing,
+	    .given = cw->given};
+}
+
+/* Whether this node is the primary of all keys of B. It looks at them only if that may have changed.
+ * The lease is checked here, because the replies can reach the client many turns later. */
+static bool
+owns_keys(struct branch *b)
+{
+	struct worker *w = b->worker;
+	struct slice keys = b->keys;
+	struct branch_key k;
+	struct warm_view now;
+
+	if (w->cluster == NULL)
+		return true;
+	if (worker_lease_has_ended(w))
+		return false;
+	now = view_of(w->cluster);
+	if (b->state != BRANCH_NEW && now.epoch == b->view.epoch && now.next == b->view.next &&
+	    now.standing == b->view.standing && now.given == b->view.given)
+		return true;
+	b->view = now;
+	while (take_key(b, &keys, &k))
+		if (route(w, &k.key, false) != ROUTE_LOCAL)
+			return false;
+	return true;
+}
+
+static enum verdict
+gate_verdict(const struct branch *b)
+{
+	enum outcome_kind refusal = OUTCOME_OK;
+	struct slice keys = b->keys;
+	enum verdict verdict = VERDICT_OK;
+	char why[COMPAT_WHY_MAX];
+	struct branch_key k;
+
+	if (b->writes && !compat_permits(b->worker, COMPAT_WRITES, why))
+		return VERDICT_REFUSED;
+	if (!b->writes || gate_is_open(b->worker))
+		return VERDICT_OK;
+	while (refusal == OUTCOME_OK && take_key(b, &keys, &k))
+		if (k.use & USE_WRITES)
+			refusal = gate_refusal(b->worker, GATE_WRITE, &k.key);
+	while (verdict < VERDICT_REFUSED && verdict_outcome(verdict) != refusal)
+		verdict++;
+	return verdict;
+}
+
+/* Begins to watch keys of B, or checks that they have not changed. */
+static enum verdict
+watch_verdict(struct branch *b)
+{
+	struct watch_set *set = NULL;
+	struct watched *cursor = NULL;
+	struct slice keys = b->keys;
+	struct branch_key k = {0};
+	bool checks = false;
+
+	while (b->watch != 0 && take_key(b, &keys, &k)) {
+		if (!(k.use & (USE_WATCH | USE_CHECK)))
+			continue;
+		if (set == NULL && (set = b->ops->watch(b, b->watch, k.use & USE_WATCH)) != NULL)
+			cursor = set->first;
+		if (k.use & USE_WATCH) {
+			if (set == NULL || !watch_set_add(b->worker, set, &k.key, k.place))
+				return VERDICT_NO_MEMORY;
+			continue;
+		}
+		if (!watch_set_find(&cursor, k.place))
+			return VERDICT_CONFLICT;
+		store_interest_refresh(b->worker->store, &k.key);
+		checks = true;
+	}
+	return !checks || watch_set_holds(b->worker, set) ? VERDICT_OK : VERDICT_CONFLICT;
+}
+
+/* B has just been granted its keys, and has entered its claim. */
+static enum verdict
+admit(struct branch *b)
+{
+	struct worker *w = b->worker;
+	enum verdict verdict;
+
+	b->now_ms = worker_clock_ms(w);
+	store_claim_stop_expiry(&b->wait.claim, b->now_ms);
+	if (w->cluster != NULL)
+		b->position = replicate_position(w->cluster->replicate);
+	verdict = watch_verdict(b);
+	return verdict == VERDICT_OK ? gate_verdict(b) : verdict;
+}
+
+/* ---------------------------------------------------------------- steps */
+
+static enum outcome_kind
+reply_refusal(struct branch *b)
+{
+	const size_t size = outq_bytes(&b->conn->out);
+
+	if (b->conn->out.broken)
+		return OUTCOME_NO_MEMORY;
+	if (size <= SHORT_REPLY_MAX)
+		return OUTCOME_OK;
+	if (b->replied + size > TXN_REPLIES_MAX + store_item_max(b->worker->store) ||
+	    !txn_share_grow(b->share, b->worker->server, size))
+		return OUTCOME_REPLY_TOO_LARGE;
+	return OUTCOME_OK;
+}
+
+/* Writes the size of the reply that a step has left in the inner connection's output. */
+static void
+begin_reply(struct branch *b)
+{
+	const enum outcome_kind refusal = reply_refusal(b);
+	struct outq *out = &b->conn->out;
+	uint32_t size;
+	char *to;
+
+	if (refusal != OUTCOME_OK) {
+		outq_clear(out, &b->worker->source);
+		out->broken = false;
+		outcome_reply(b->conn, (struct reply_to){0}, (struct outcome){.kind = refusal});
+	}
+	b->replied += outq_bytes(out);
+	size = htole32((uint32_t)outq_bytes(out));
+	if ((to = out->broken ? NULL : b->ops->extend(b, sizeof(size))) != NULL)
+		memcpy(to, &size, sizeof(size));
+	b->lost_reply |= to == NULL;
+}
+
+/* Passes on the next piece of that reply, and returns its size. Large values stay pinned until then. */
+static size_t
+continue_reply(struct branch *b)
+{
+	struct outq *out = &b->conn->out;
+	const size_t n = outq_bytes(out) < OUTQ_BLOCK ? outq_bytes(out) : OUTQ_BLOCK;
+	char *to = n > 0 && !b->lost_reply ? b->ops->extend(b, n) : NULL;
+
+	b->lost_reply |= n > 0 && to == NULL;
+	if (to != NULL)
+		(void)outq_take(out, &b->worker->source, to, n);
+	if (to == NULL || outq_bytes(out) == 0)
+		outq_clear(out, &b->worker->source);
+	return n;
+}
+
+static bool
+has_more(const struct branch *b)
+{
+	return b->steps.len > 0 || outq_bytes(&b->conn->out) > 0;
+}
+
+static void
+run_slice(struct branch *b)
+{
+	struct worker *w = b->worker;
+	size_t bytes = 0;
+	struct slice step;
+
+	b->has_run = true;
+	store_clock_hold(b->now_ms);
+	(void)worker_clock_ms(w);
+	for (unsigned n = 0; n < SLICE_STEPS && bytes < SLICE_BYTES && has_more(b); n++) {
+		if (outq_bytes(&b->conn->out) == 0 && slice_take_counted(&b->steps, &step)) {
+			protocol_of(b->conn)->run_step(b->conn, step);
+			begin_reply(b);
+			bytes += step.len;
+		}
+		bytes += continue_reply(b);
+	}
+	store_clock_hold(0);
+	(void)worker_clock_ms(w);
+}
+
+/* Made when the keys are locked, so that no later round fails for want of it. */
+static bool
+make_conn(struct branch *b)
+{
+	if ((b->conn = conn_inner_new(b->worker, b->origin.protocol)) == NULL)
+		return false;
+	if (b->origin.user.name.len > 0)
+		conn_front(b->conn)->user = &b->origin.user;
+	return true;
+}
+
+/* Whether B is only asked to take or keep its locks, while keys are about to move. */
+static bool
+delays_move(const struct branch *b)
+{
+	const struct cluster_worker *cw = b->worker->cluster;
+
+	return cw != NULL && cw->txn->draining != 0 && !(b->asked & ASK_END) && !b->has_run &&
+	    b->steps.len == 0;
+}
+
+/* Does the next piece of work with the keys of B. VERDICTS: there is more. */
+static enum verdict
+work(struct branch *b)
+{
+	struct store_claim *outer;
+	enum verdict verdict = VERDICT_OK;
+
+	if (!owns_keys(b) || delays_move(b))
+		return b->has_run ? VERDICT_CUT_SHORT : VERDICT_MOVED;
+	b->ops->running(b);
+	outer = store_claim_enter(b->worker->store, &b->wait.claim);
+	if (b->state == BRANCH_WAITING)
+		verdict = make_conn(b) ? admit(b) : VERDICT_NO_MEMORY;
+	b->state = BRANCH_RUNNING;
+	if (verdict == VERDICT_OK && has_more(b))
+		run_slice(b);
+	store_claim_leave(outer);
+	if (verdict != VERDICT_OK)
+		return verdict;
+	if (b->has_run && !owns_keys(b))
+		return VERDICT_CUT_SHORT;
+	return has_more(b) ? VERDICTS : VERDICT_OK;
+}
+
+static void
+on_keys(struct key_wait *wait)
+{
+	struct branch *b = (struct branch *)wait;
+	const enum verdict verdict = work(b);
+
+	if (verdict == VERDICTS)
+		key_wait_yield(wait);
+	else
+		answer(b, verdict);
+}
+
+void
+branch_hurry(struct branch *b)
+{
+	enum verdict verdict;
+
+	ASSERT(b->state == BRANCH_RUNNING);
+	b->asked |= ASK_END;
+	while ((verdict = work(b)) == VERDICTS)
+		continue;
+	answer(b, verdict);
+}
+
+/* ---------------------------------------------------------------- locking */
+
+static void
+lock_keys(struct branch *b)
+{
+	struct store_claim *claim = &b->wait.claim;
+	struct slice keys = b->keys;
+	struct branch_key k;
+
+	if ((claim->locks = malloc((claim->count + 1) * sizeof(claim->locks[0]))) == NULL) {
+		answer(b, VERDICT_NO_MEMORY);
+		return;
+	}
+	for (size_t i = 0; take_key(b, &keys, &k); i++)
+		claim->locks[i].note.hash = k.key.hash;
+	b->wait.granted = on_keys;
+	if (key_wait_begin(b->worker, &b->wait))
+		on_keys(&b->wait);
+	else if (b->asked & ASK_WAIT)
+		counter_add(b->worker, lock_waits, 1);
+	else
+		answer(b, VERDICT_BUSY);
+}
+
+/* --warm-from: the old pool is asked before the keys are locked, as it is before any command. */
+static void
+ask_old_pool(struct branch *b)
+{
+	struct slice keys = b->keys;
+	struct branch_key k;
+
+	warm_begin(b->worker, &b->warm);
+	while (take_name(&keys, &k))
+		warm_ask(b->worker, &b->warm, slice_of(k.key.data, k.key.len),
+		    k.use & USE_WRITES ? WARM_FETCH | WARM_DROP : WARM_FETCH);
+	warm_submit(b->worker);
+}
+
+static void
+on_old_pool(struct warm_wait *wait)
+{
+	struct branch *b = (void *)((char *)wait - offsetof(struct branch, warm));
+
+	if (!warm_waits(wait) && !warm_is_current(b->worker, wait))
+		ask_old_pool(b);
+	if (warm_waits(wait))
+		return;
+	if (wait->refused)
+		answer(b, VERDICT_NOT_INVALIDATED);
+	else
+		lock_keys(b);
+}
+
+static void
+begin(struct branch *b)
+{
+	if (!owns_keys(b)) {
+		answer(b, VERDICT_MOVED);
+		return;
+	}
+	b->state = BRANCH_WAITING;
+	b->begun = b->worker->cluster != NULL ? link_now(b->worker) : 0;
+	if (b->worker->server->warm == NULL) {
+		lock_keys(b);
+		return;
+	}
+	b->warm.done = on_old_pool;
+	ask_old_pool(b);
+	on_old_pool(&b->warm);
+}
+
+bool
+branch_take(struct branch *b, unsigned asked, struct buffer *message)
+{
+	const bool is_first = b->state == BRANCH_NEW;
+	struct buffer *mine = is_first ? &b->first : &b->later;
+
+	ASSERT(is_first || b->state == BRANCH_HOLDING);
+	buffer_fini(mine);
+	*mine = *message;
+	*message = (struct buffer){0};
+	b->asked = asked;
+	b->has_run = false;
+	b->steps = buffer_bytes(mine);
+	if (mine->failed)
+		answer(b, VERDICT_NO_MEMORY);
+	else if (is_first ? !read_first(b) : !are_steps(b->steps))
+		return false;
+	else if (is_first)
+		begin(b);
+	else
+		on_keys(&b->wait);
+	return true;
+}
+
+/* A branch outwaits the locks of a silent coordinator. An answer can free other branches, so the
+ * search begins again after each. */
+void
+branches_tick(struct worker *w)
+{
+	const uint64_t limit = (uint64_t)w->server->settings->peer_timeout * 3 / 2;
+	struct branch *b = TAILQ_FIRST(&w->cluster->txn->branches);
+
+	while (b != NULL) {
+		if (b->state != BRANCH_WAITING || link_now(w) - b->begun < limit) {
+			b = TAILQ_NEXT(b, entry);
+			continue;
+		}
+		answer(b, VERDICT_BUSY);
+		b = TAILQ_FIRST(&w->cluster->txn->branches);
+	}
+}

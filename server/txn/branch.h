@@ -1,0 +1,116 @@
+/* server/txn/branch.h: a branch: what one primary does for one transaction.
+ *
+ * A branch takes messages from the coordinator, and answers each with a verdict. It does not know
+ * whether the coordinator is on this node (part.c) or on another (peers.c).
+ *
+ *	first message   [origin][watch number 8][size 4][keys] [steps]
+ *	later ones                                             [steps]
+ *	key             [use 1][length 1][name], and with USE_WATCH or USE_CHECK [place in the watch 8]
+ *	step, reply     [size 4][bytes]
+ *	answer          [verdict 1][a reply for each step]
+ *
+ * The worker that owns the branch calls all functions.
+ */
+#ifndef SERVER_TXN_BRANCH_H
+#define SERVER_TXN_BRANCH_H
+
+#include <stdbool.h>
+#include <stdint.h>
+#include <sys/queue.h>
+
+#include "base/buffer.h"
+#include "server/command/await.h"
+#include "server/command/outcome.h"
+#include "server/forward/origin.h"
+#include "server/txn/budget.h"
+#include "server/warm/warm.h"
+
+/* No limit drops a reply of up to so many bytes, such as that of most writes. */
+#define SHORT_REPLY_MAX 128u
+
+enum key_use { USE_WRITES = 1, USE_WATCH = 2, USE_CHECK = 4 };
+
+/* What a message asks for; flags of FRAME_TXN too. */
+enum {
+	ASK_WAIT = 1, /* first message: wait for locked keys, instead of answering BUSY */
+	ASK_END = 2,  /* unlock after the steps */
+};
+
+enum verdict {
+#define VERDICT(symbol, ...) VERDICT_##symbol,
+#include "server/txn/tbl/verdicts.h"
+#undef VERDICT
+	VERDICTS
+};
+
+/* The outcome with which a transaction fails after VERDICT. */
+enum outcome_kind verdict_outcome(enum verdict verdict);
+
+enum branch_state {
+	BRANCH_NEW,
+	BRANCH_WAITING, /* for the old pool or its keys */
+	BRANCH_HOLDING, /* it has its keys, and has answered */
+	BRANCH_RUNNING, /* it has its keys, and steps to execute */
+	BRANCH_OVER,    /* it has no keys any more, and has answered */
+};
+
+struct branch;
+struct watch_set;
+
+struct branch_ops {
+	/* B is about to use its keys: says whose writes follow, and whose reply needs the lease. */
+	void (*running)(struct branch *b);
+
+	/* Where the watch with NUMBER is kept. NULL if it does not exist and CREATE is false, or memory
+	 * is out. */
+	struct watch_set *(*watch)(struct branch *b, uint64_t number, bool create);
+
+	/* Returns room for the next N bytes of replies, at most OUTQ_BLOCK. NULL if memory is out. */
+	char *(*extend)(struct branch *b, size_t n);
+
+	/* B has dealt with its message. The replies count only with VERDICT_OK. This may free B. */
+	void (*answered)(struct branch *b, enum verdict verdict);
+};
+
+struct branch {
+	struct key_wait wait; /* the first member */
+	const struct branch_ops *ops;
+	struct worker *worker;
+	enum branch_state state;
+	bool writes;       /* some of its keys are to be written */
+	uint64_t position; /* of the replication backlog before its first step */
+
+	/* branch.c's own. */
+	TAILQ_ENTRY(branch) entry; /* in a cluster: in the worker's list */
+	struct warm_wait warm;
+	struct warm_view view; /* by which its keys were last found to be this node's */
+	struct buffer first, later;
+	struct slice keys, steps; /* in these two */
+	struct origin origin;
+	struct conn *conn; /* an inner one, for the steps */
+	uint64_t watch, begun, now_ms;
+	struct txn_share *share;
+	size_t replied; /* bytes, in all answers */
+	unsigned asked;
+	bool has_run;    /* it has executed a step of the present message */
+	bool lost_reply; /* memory was out */
+};
+
+/* Long replies are added to SHARE. */
+void branch_init(
+    struct branch *b, struct worker *w, const struct branch_ops *ops, struct txn_share *share);
+
+/* Unlocks, and frees what B owns. It does not answer. */
+void branch_fini(struct branch *b);
+
+/* B, which is NEW or HOLDING, takes over MESSAGE. It answers now or later. False, without an
+ * answer, if MESSAGE is malformed. */
+bool branch_take(struct branch *b, unsigned asked, struct buffer *message);
+
+/* B, which is RUNNING, executes all steps that are left, and answers. */
+void branch_hurry(struct branch *b);
+
+/* Branches of W that have waited too long answer BUSY. */
+void branches_tick(struct worker *w);
+
+#endif

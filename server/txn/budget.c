@@ -1,0 +1,43 @@
+/* server/txn/budget.c: see budget.h. */
+#include "server/txn/budget.h"
+
+#include "base/atomics.h"
+#include "server/core/server.h"
+#include "slab/store.h"
+
+static size_t
+counted(size_t bytes)
+{
+	return bytes > TXN_SHARE_FREE ? bytes - TXN_SHARE_FREE : 0;
+}
+
+static bool
+has_room(const struct server *server)
+{
+	const size_t held = load_relaxed(&server->txn_held);
+
+	return held < TXN_BUDGET_MIN || held < store_limit(server->store) / 4;
+}
+
+bool
+txn_share_grow(struct txn_share *share, struct server *server, size_t n)
+{
+	const size_t more = counted(share->bytes + n) - counted(share->bytes);
+
+	if (more > 0 && !has_room(server))
+		return false;
+	if (more > 0)
+		(void)add_relaxed(&server->txn_held, more);
+	share->server = server;
+	share->bytes += n;
+	return true;
+}
+
+void
+txn_share_clear(struct txn_share *share)
+{
+	if (counted(share->bytes) > 0)
+		(void)__atomic_sub_fetch(
+		    &share->server->txn_held, counted(share->bytes), __ATOMIC_RELAXED);
+	share->bytes = 0;
+}

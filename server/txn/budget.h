@@ -1,0 +1,32 @@
+/* server/txn/budget.h: limits the memory that the large transactions of a node take together.
+ *
+ * A client makes the node keep queued commands, watched keys and unread replies. Each holder of
+ * such memory has a share. Small shares are not counted, so a client that hoards memory cannot make
+ * ordinary transactions fail. One worker owns a share.
+ */
+#ifndef SERVER_TXN_BUDGET_H
+#define SERVER_TXN_BUDGET_H
+
+#include <stdbool.h>
+#include <stddef.h>
+
+struct server;
+
+/* The budget is a quarter of -m, but at least this. */
+#define TXN_BUDGET_MIN ((size_t)256 << 20)
+
+/* The bytes of each share that are not counted. */
+#define TXN_SHARE_FREE ((size_t)256 << 10)
+
+/* Zeroed, it is empty. */
+struct txn_share {
+	struct server *server;
+	size_t bytes;
+};
+
+/* Adds N bytes to SHARE. False if they would be counted, and the budget is used up already. */
+bool txn_share_grow(struct txn_share *share, struct server *server, size_t n);
+
+void txn_share_clear(struct txn_share *share);
+
+#endif

@@ -1,0 +1,204 @@
+/* server/txn/impl.h: what the files of server/txn share. Only the owning worker uses any of it. */
+#ifndef SERVER_TXN_IMPL_H
+#define SERVER_TXN_IMPL_H
+
+#include <stdbool.h>
+#include <stdint.h>
+#include <sys/queue.h>
+
+#include "base/buffer.h"
+#include "server/command/hold.h"
+#include "server/link/cluster.h"
+#include "server/link/link.h"
+#include "server/txn/branch.h"
+#include "server/txn/txn.h"
+
+/* Flags of FRAME_TXN, beside ASK_WAIT and ASK_END. The body begins with the number of a transaction
+ * or watch, in 8 bytes. A message takes as many frames as it needs, and the id of its last frame
+ * names the answer. */
+enum {
+	TXN_BEGINS = 4,   /* the first frame of the first message */
+	TXN_MORE = 8,     /* the message goes on. Without bytes: the coordinator is still there */
+	TXN_RELEASE = 16, /* no message and no answer: unlock */
+	TXN_UNWATCH = 32, /* the same: end the watch */
+};
+
+#define TXN_CHAINS 1024u
+
+/* A worker's part, in a cluster. */
+struct txn_worker {
+	/* As the coordinator. */
+	TAILQ_HEAD(, txn) txns;
+	TAILQ_HEAD(, part) sending; /* parts whose message waits for room on its link */
+	uint64_t numbers;           /* of transactions and watches, so far */
+	uint32_t ticks;
+
+	/* As a primary. */
+	TAILQ_HEAD(, branch) branches;
+	uint64_t draining; /* since when txn_lets_go waits, as link_now; 0 = it does not */
+	LIST_HEAD(, peer_branch) all_peers;
+	LIST_HEAD(, peer_branch) peers[TXN_CHAINS];  /* by number */
+	LIST_HEAD(, peer_watch) watches[TXN_CHAINS]; /* likewise */
+};
+
+/* A coordinator or a primary that has nothing to say shows this often that it is still there. */
+uint64_t txn_heartbeat_ms(const struct worker *w);
+
+/* ---------------------------------------------------------------- watch.c */
+
+/* The keys that one client watches at this node. Zeroed, it is empty. */
+struct watch_set {
+	struct watched *first, *last;
+	uint64_t epoch; /* of the topology when its first key was added */
+	bool changed;   /* atomic */
+};
+
+/* Adds KEY, which has the PLACE in the client's watch. False if memory is out. */
+bool watch_set_add(
+    struct worker *w, struct watch_set *set, const struct store_key *key, uint64_t place);
+
+/* Moves *CURSOR, at first set->first, past the key with PLACE. False if there is no such key. */
+bool watch_set_find(struct watched **cursor, uint64_t place);
+
+/* Whether no key of SET is known to have changed, and none can have moved. */
+bool watch_set_holds(const struct worker *w, const struct watch_set *set);
+
+void watch_set_clear(struct worker *w, struct watch_set *set);
+
+struct txn_watch {
+	struct worker *worker;
+	uint64_t number;
+	struct buffer names; /* counted */
+	size_t count;
+	size_t recent; /* where in NAMES txn_watch_has begins */
+	bool broken;   /* some key is not watched at its primary */
+	struct watch_set here;
+	struct buffer nodes; /* the ids of the other nodes that watch keys */
+};
+
+void watch_add_name(struct txn_watch *watch, struct slice name);
+void watch_add_node(struct txn_watch *watch, uint64_t node_id);
+
+/* ---------------------------------------------------------------- txn.c and part.c */
+
+enum phase {
+	PHASE_NEW,
+	PHASE_ROUTE,
+	PHASE_PAUSED, /* it starts again at the next tick */
+	PHASE_LOCK,
+	PHASE_RUN,
+	PHASE_OVER,
+};
+
+struct txn_key {
+	uint32_t at; /* in txn.names */
+	uint8_t len;
+	uint8_t use; /* enum key_use */
+	uint16_t part;
+};
+
+struct part {
+	struct branch branch; /* the first member; only if IS_HERE and HAS_BRANCH */
+	struct txn *txn;
+	bool is_here;
+	uint64_t node_id;
+	uint32_t generation; /* of the link on which its branch was begun */
+
+	bool has_branch; /* the primary may have one */
+	bool holds;      /* the primary has granted the locks */
+	bool asked;      /* the verdict on its message is to come */
+	bool writes;
+	enum verdict verdict;
+
+	struct buffer message;
+	size_t steps;    /* in MESSAGE, or in the one that was answered last */
+	bool may_change; /* not all of these only read */
+	struct buffer answer;
+	struct slice replies; /* in ANSWER, not taken yet */
+
+	/* While it is ASKED. */
+	unsigned flags;
+	size_t sent;
+	bool is_sending;
+	TAILQ_ENTRY(part) entry;
+	struct pending_call call;
+	struct write_waiter sync;
+};
+
+struct txn {
+	struct worker *worker;
+	struct conn *conn; /* NULL: abandoned */
+	const struct txn_ops *ops;
+	void *context;
+	TAILQ_ENTRY(txn) entry;
+	uint64_t number;
+	char origin[ORIGIN_MAX];
+	size_t origin_len;
+
+	struct buffer names, keys; /* KEYS: an array of struct txn_key */
+	bool loose;
+	struct txn_watch *watch;
+	size_t watch_from;    /* the first key that is one of WATCH */
+	uint64_t watch_place; /* its place there */
+
+	struct part *parts; /* by node id */
+	unsigned part_count;
+	struct txn_share share; /* for their answers */
+
+	enum phase phase;
+	unsigned round;
+	unsigned pending; /* parts that are ASKED */
+	bool waits_in_order, has_confirmed, last_round, advancing;
+	bool changed;      /* a write may have been applied */
+	bool lapsed;       /* the primaries may have given up on it */
+	uint64_t deadline; /* for another start, as link_now */
+	uint64_t begun;    /* when it asked for its first lock, on the system's clock */
+	uint64_t kept;     /* when the primaries last heard of it, likewise */
+	uint32_t tick;     /* the last one that has seen it */
+	struct segment
+	    *delay; /* earlier replies wait in front of this slot, to leave in one send */
+
+	enum txn_result result;
+	struct outcome why;
+};
+
+/* A part of T has got its verdict. T may be freed after this. */
+void txn_on_verdict(struct txn *t);
+
+/* Divides the keys of T into parts. Returns OUTCOME_OK, or why that is not possible now; *RETRY then
+ * says whether waiting can help. */
+enum outcome_kind parts_make(struct txn *t, bool *retry);
+
+/* Releases and frees them. */
+void parts_free(struct txn *t);
+
+/* Writes all but the steps of the first message of each part, or only of ONLY. */
+void parts_write_keys(struct txn *t, const struct part *only);
+
+/* Sends p->message. txn_on_verdict follows, possibly from here. */
+void part_ask(struct part *p, unsigned flags);
+
+/* Unlocks the keys of P, and gives up waiting for its verdict. */
+void part_release(struct part *p);
+
+/* Whether the link on which P has got its locks is still up. */
+bool part_is_linked(const struct part *p);
+
+/* Tells the primary of P that its locks are still needed. */
+void part_keep(const struct part *p);
+
+/* The name of the node with NODE_ID, which lives as long as W; empty if there is none. */
+struct slice txn_node_name(struct worker *w, uint64_t node_id);
+
+/* Sends a frame without a message to the node with NODE_ID, if it is linked. */
+void txn_tell(struct worker *w, uint64_t node_id, unsigned flags, uint64_t number);
+
+/* ---------------------------------------------------------------- peers.c */
+
+/* Sends heartbeats for the branches of other nodes, and ends those whose coordinator is silent. */
+void peer_branches_tick(struct worker *w);
+
+/* Frees the branches that have outlived their links. */
+void peer_branches_free(struct worker *w);
+
+#endif

@@ -1,0 +1,509 @@
+/* server/txn/part.c: the coordinator's side of a part: which keys it has, and how its messages reach
+ * the branch, on this node or over a link. */
+#include <endian.h>
+#include <stddef.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "base/assert.h"
+#include "server/forward/request.h"
+#include "server/forward/route.h"
+#include "server/forward/sync.h"
+#include "server/link/write_tracking.h"
+#include "server/replicate/wait.h"
+#include "server/txn/impl.h"
+
+/* A long message waits while its link has more than this to send. */
+#define UNSENT_MAX ((size_t)8 << 20)
+
+#define NUMBER_SIZE sizeof(uint64_t)
+
+/* ---------------------------------------------------------------- links */
+
+/* NULL unless the link is up. */
+static struct link *
+link_of(struct worker *w, uint64_t node_id)
+{
+	struct link *l = NULL;
+	unsigned node;
+
+	if (topology_find_id(w->cluster->topology, node_id, &node))
+		l = link_to(w, node);
+	return l != NULL && link_up(l) ? l : NULL;
+}
+
+/* NULL unless it is the connection on which the branch of P has begun. */
+static struct link *
+link_of_branch(const struct part *p)
+{
+	struct link *l = link_of(p->txn->worker, p->node_id);
+
+	return l != NULL && link_generation(l) == p->generation ? l : NULL;
+}
+
+struct slice
+txn_node_name(struct worker *w, uint64_t node_id)
+{
+	const struct forward_name *name = NULL;
+	unsigned node;
+
+	if (w->cluster != NULL && topology_find_id(w->cluster->topology, node_id, &node))
+		name = forward_name_of(w, node);
+	return name != NULL ? forward_name_text(name) : SLICE_LITERAL("");
+}
+
+static bool
+write_frame(struct link *l, unsigned flags, uint64_t id, uint64_t number, struct slice bytes)
+{
+	char *p = link_frame(l, NUMBER_SIZE + bytes.len);
+
+	if (p == NULL)
+		return false;
+	number = htole64(number);
+	p = mempcpy(mempcpy(p, &number, NUMBER_SIZE), bytes.ptr, bytes.len);
+	link_frame_end(l, FRAME_TXN, (uint8_t)flags, id, p);
+	return true;
+}
+
+void
+txn_tell(struct worker *w, uint64_t node_id, unsigned flags, uint64_t number)
+{
+	struct link *l = link_of(w, node_id);
+
+	if (l != NULL && link_version(l) >= FRAME_VERSION_REDIS)
+		(void)write_frame(l, flags, 0, number, SLICE_LITERAL(""));
+}
+
+bool
+part_is_linked(const struct part *p)
+{
+	return p->is_here || link_of_branch(p) != NULL;
+}
+
+void
+part_keep(const struct part *p)
+{
+	if (p->holds && !p->is_here)
+		txn_tell(p->txn->worker, p->node_id, TXN_MORE, p->txn->number);
+}
+
+/* ---------------------------------------------------------------- dividing the keys */
+
+/* Why NODE, which is not this one, cannot be asked now. As for any write, nothing is sent to a
+ * silent node that another one may soon replace. */
+static enum outcome_kind
+node_refusal(const struct txn *t, unsigned node, bool *retry)
+{
+	struct worker *w = t->worker;
+	const struct link *l = link_to(w, node);
+
+	*retry = false;
+	if (l == NULL || !link_up(l)) {
+		*retry = forward_node_awaited(w, node, t->deadline) != 0;
+		return OUTCOME_PEER_DOWN;
+	}
+	if (link_version(l) < FRAME_VERSION_REDIS)
+		return OUTCOME_PEER_TOO_OLD;
+	*retry = !link_answers(l) && (w->cluster->votes || link_retires(l));
+	return *retry ? OUTCOME_PEER_DOWN : OUTCOME_OK;
+}
+
+static struct txn_key *
+keys_of(const struct txn *t, size_t *count)
+{
+	*count = t->keys.len / sizeof(struct txn_key);
+	return (void *)t->keys.data;
+}
+
+/* Sets the PART of each key to its primary's index, and marks that in USED. */
+static enum outcome_kind
+route_keys(struct txn *t, bool used[TOPOLOGY_NODES_MAX], bool *retry)
+{
+	struct worker *w = t->worker;
+	const struct topology *topology = w->cluster->topology;
+	size_t count;
+	struct txn_key *keys = keys_of(t, &count);
+
+	for (size_t i = 0; i < count; i++) {
+		struct store_key key = store_key(w->store, t->names.data + keys[i].at, keys[i].len);
+		const int found = route(w, &key, false);
+		const unsigned node = found == ROUTE_LOCAL ? w->cluster->self : (unsigned)found;
+		const bool exists = node < topology_count(topology);
+		enum outcome_kind refusal = OUTCOME_OK;
+
+		if (found != ROUTE_LOCAL && (!exists || !used[node]))
+			refusal = node_refusal(t, node, retry);
+		if (refusal != OUTCOME_OK) {
+			t->why.peer =
+			    txn_node_name(w, exists ? topology_node(topology, node)->id : 0);
+			return refusal;
+		}
+		used[node] = true;
+		keys[i].part = (uint16_t)node;
+	}
+	return OUTCOME_OK;
+}
+
+/* Makes a part for each node in USED, in the order of node ids, and notes its number in PARTS. */
+static void
+order_parts(struct txn *t, const bool *used, uint16_t *parts)
+{
+	const struct cluster_worker *cw = t->worker->cluster;
+	const unsigned nodes = (unsigned)topology_count(cw->topology);
+
+	for (unsigned i = 0; i < nodes; i++) {
+		const uint64_t id = topology_node(cw->topology, i)->id;
+
+		if (!used[i])
+			continue;
+		parts[i] = 0;
+		for (unsigned j = 0; j < nodes; j++)
+			if (used[j] && topology_node(cw->topology, j)->id < id)
+				parts[i]++;
+		t->parts[parts[i]] =
+		    (struct part){.txn = t, .is_here = i == cw->self, .node_id = id};
+	}
+}
+
+enum outcome_kind
+parts_make(struct txn *t, bool *retry)
+{
+	const bool alone = t->worker->cluster == NULL;
+	bool used[TOPOLOGY_NODES_MAX] = {false};
+	uint16_t parts[TOPOLOGY_NODES_MAX] = {0};
+	const enum outcome_kind refusal = alone ? OUTCOME_OK : route_keys(t, used, retry);
+	unsigned n = alone;
+	size_t count;
+	struct txn_key *keys = keys_of(t, &count);
+
+	if (refusal != OUTCOME_OK)
+		return refusal;
+	for (unsigned i = 0; !alone && i < topology_count(t->worker->cluster->topology); i++)
+		n += used[i];
+	*retry = false;
+	if ((t->parts = calloc(n + 1, sizeof(t->parts[0]))) == NULL)
+		return OUTCOME_NO_MEMORY;
+	t->part_count = n;
+	if (alone)
+		t->parts[0] = (struct part){.txn = t, .is_here = true};
+	else
+		order_parts(t, used, parts);
+	for (size_t i = 0; i < count; i++) {
+		keys[i].part = parts[keys[i].part];
+		t->parts[keys[i].part].writes |= keys[i].use & USE_WRITES;
+	}
+	return OUTCOME_OK;
+}
+
+void
+parts_free(struct txn *t)
+{
+	for (unsigned i = 0; i < t->part_count; i++) {
+		part_release(&t->parts[i]);
+		buffer_fini(&t->parts[i].message);
+		buffer_fini(&t->parts[i].answer);
+	}
+	free(t->parts);
+	t->parts = NULL;
+	t->part_count = 0;
+	txn_share_clear(&t->share);
+}
+
+/* ---------------------------------------------------------------- the first message */
+
+static void
+write_key(const struct txn *t, size_t number, struct buffer *message)
+{
+	const struct txn_key *key = (const struct txn_key *)(const void *)t->keys.data + number;
+	char *p = buffer_extend(message, 2u + key->len);
+
+	if (p == NULL)
+		return;
+	p[0] = (char)key->use;
+	p[1] = (char)key->len;
+	memcpy(p + 2, t->names.data + key->at, key->len);
+	if (key->use & (USE_WATCH | USE_CHECK))
+		buffer_append_u64(message, t->watch_place + number - t->watch_from);
+}
+
+void
+parts_write_keys(struct txn *t, const struct part *only)
+{
+	const unsigned first = only != NULL ? (unsigned)(only - t->parts) : 0;
+	const unsigned end = only != NULL ? first + 1 : t->part_count;
+	const size_t begin = t->origin_len + NUMBER_SIZE + sizeof(uint32_t); /* of the keys */
+	size_t count;
+	const struct txn_key *keys = keys_of(t, &count);
+
+	for (unsigned i = first; i < end; i++) {
+		buffer_append(&t->parts[i].message, slice_of(t->origin, t->origin_len));
+		buffer_append_u64(&t->parts[i].message, t->watch != NULL ? t->watch->number : 0);
+		(void)buffer_begin_counted(&t->parts[i].message);
+	}
+	for (size_t i = 0; i < count; i++)
+		if (keys[i].part >= first && keys[i].part < end)
+			write_key(t, i, &t->parts[keys[i].part].message);
+	for (unsigned i = first; i < end; i++)
+		buffer_end_counted(&t->parts[i].message, begin);
+}
+
+/* ---------------------------------------------------------------- verdicts */
+
+static void
+stop_asking(struct part *p)
+{
+	if (p->is_sending)
+		TAILQ_REMOVE(&p->txn->worker->cluster->txn->sending, p, entry);
+	p->is_sending = false;
+	link_cancel(&p->call);
+	write_waiter_cancel(&p->sync);
+	buffer_fini(&p->message);
+	p->txn->pending -= p->asked;
+	p->asked = false;
+}
+
+void
+part_release(struct part *p)
+{
+	stop_asking(p);
+	if (p->has_branch && p->is_here)
+		branch_fini(&p->branch);
+	else if (p->has_branch)
+		txn_tell(p->txn->worker, p->node_id, TXN_RELEASE, p->txn->number);
+	p->has_branch = p->holds = false;
+}
+
+static bool
+are_replies(struct slice replies, size_t count)
+{
+	struct slice reply;
+
+	for (; count > 0; count--)
+		if (!slice_take_counted(&replies, &reply))
+			return false;
+	return replies.len == 0;
+}
+
+/* The transaction of P may be freed after this. */
+static void
+conclude(struct part *p, enum verdict verdict)
+{
+	if (verdict == VERDICT_OK && !are_replies(p->replies, p->steps))
+		verdict = VERDICT_WRONG;
+	stop_asking(p);
+	p->verdict = verdict;
+	p->holds = verdict == VERDICT_OK && !(p->flags & ASK_END);
+	if (!p->holds && !p->is_here && verdict < VERDICT_UNSENT)
+		p->has_branch = false;
+	if (!p->holds)
+		part_release(p);
+	txn_on_verdict(p->txn);
+}
+
+/* ---------------------------------------------------------------- a branch on this node */
+
+static void
+on_synced(struct write_waiter *waiter, enum outcome_kind result)
+{
+	struct part *p = (void *)((char *)waiter - offsetof(struct part, sync));
+
+	if (result == OUTCOME_OK)
+		conclude(p, VERDICT_OK);
+	else
+		conclude(
+		    p, result == OUTCOME_NOT_SYNCED ? VERDICT_NOT_SYNCED : VERDICT_NOT_REPLICATED);
+}
+
+static void
+on_running(struct branch *b)
+{
+	struct conn *c = ((struct part *)b)->txn->conn;
+
+	if (c != NULL && b->worker->cluster != NULL)
+		replicate_track_conn(c);
+}
+
+static struct watch_set *
+watch_here(struct branch *b, uint64_t number, bool create)
+{
+	(void)number;
+	(void)create;
+	return &((struct part *)b)->txn->watch->here;
+}
+
+static char *
+extend_answer(struct branch *b, size_t n)
+{
+	return buffer_extend(&((struct part *)b)->answer, n);
+}
+
+static void
+on_answered(struct branch *b, enum verdict verdict)
+{
+	struct part *p = (struct part *)b;
+	struct conn *c = p->txn->conn;
+
+	p->replies = buffer_bytes(&p->answer);
+	if (verdict != VERDICT_OK || b->state != BRANCH_OVER || !b->writes || c == NULL ||
+	    !b->worker->holds_writes) {
+		conclude(p, verdict);
+		return;
+	}
+	p->sync.done = on_synced;
+	on_running(b);
+	if (b->worker->cluster != NULL)
+		sync_wait(b->worker, b->position, &p->sync);
+	else
+		hold_wait(c, &p->sync);
+}
+
+static void
+ask_here(struct part *p)
+{
+	static const struct branch_ops ops = {.running = on_running,
+	    .watch = watch_here,
+	    .extend = extend_answer,
+	    .answered = on_answered};
+
+	if (p->flags & TXN_BEGINS)
+		branch_init(&p->branch, p->txn->worker, &ops, &p->txn->share);
+	if (!branch_take(&p->branch, p->flags & (ASK_WAIT | ASK_END), &p->message))
+		panic("a transaction has written a malformed message");
+}
+
+/* ---------------------------------------------------------------- a branch on another node */
+
+static struct part *
+part_of_call(struct pending_call *call)
+{
+	return (void *)((char *)call - offsetof(struct part, call));
+}
+
+static enum verdict
+verdict_of_reply(struct part *p, uint8_t flags)
+{
+	if (flags & FORWARD_REFUSES)
+		return flags & FORWARD_UNSYNCED ? VERDICT_NOT_SYNCED : VERDICT_NOT_REPLICATED;
+	if (p->answer.failed)
+		return VERDICT_REPLY_LOST;
+	if (p->answer.len == 0 || (unsigned char)p->answer.data[0] >= VERDICT_UNSENT)
+		return VERDICT_WRONG;
+	p->replies = slice_of(p->answer.data + 1, p->answer.len - 1);
+	return (enum verdict)p->answer.data[0];
+}
+
+/* Short replies need no share of the budget, so a transaction that only writes is always answered. */
+static bool
+has_room_for(struct part *p, size_t n)
+{
+	return p->answer.len + n <= 1 + p->steps * (sizeof(uint32_t) + SHORT_REPLY_MAX) ||
+	    txn_share_grow(&p->txn->share, p->txn->worker->server, n);
+}
+
+static void
+on_reply(struct pending_call *call, uint8_t flags, struct slice body, bool last)
+{
+	struct part *p = part_of_call(call);
+	struct conn *c = p->txn->conn;
+	const struct link *l;
+
+	p->answer.failed = p->answer.failed || !has_room_for(p, body.len);
+	buffer_append(&p->answer, body);
+	if (!last)
+		return;
+	if (c != NULL && p->writes && p->steps > 0) {
+		if ((l = link_of_branch(p)) != NULL)
+			write_tracking_note(c, link_write_bit(l));
+		else
+			write_tracking_lose(c);
+	}
+	conclude(p, verdict_of_reply(p, flags));
+}
+
+static void
+on_failure(struct pending_call *call, enum link_failure why)
+{
+	conclude(part_of_call(call), why == LINK_UNSENT ? VERDICT_UNSENT : VERDICT_LOST);
+}
+
+static bool
+send_last(struct part *p, struct link *l, struct slice bytes)
+{
+	static const struct pending_call_kind kind = {.reply = on_reply, .fail = on_failure};
+	uint64_t id;
+
+	p->call = (struct pending_call){.kind = &kind};
+	return (id = link_expect(l, &p->call)) != 0 &&
+	    write_frame(l, p->flags, id, p->txn->number, bytes);
+}
+
+/* Sends as much of the message as the link should take now. False if the link is lost or full. */
+static bool
+send_some(struct part *p)
+{
+	const size_t room = FRAME_BODY_MAX - NUMBER_SIZE;
+	struct link *l = link_of_branch(p);
+	struct slice rest = buffer_bytes(&p->message);
+
+	if (l == NULL)
+		return false;
+	for (slice_advance(&rest, p->sent); rest.len > room; slice_advance(&rest, room)) {
+		if (link_unsent(l) > UNSENT_MAX)
+			return true;
+		if (!write_frame(
+			l, p->flags | TXN_MORE, 0, p->txn->number, slice_of(rest.ptr, room)))
+			return false;
+		p->flags &= ~(unsigned)TXN_BEGINS;
+		p->sent += room;
+	}
+	TAILQ_REMOVE(&p->txn->worker->cluster->txn->sending, p, entry);
+	p->is_sending = false;
+	return send_last(p, l, rest);
+}
+
+static void
+ask_peer(struct part *p)
+{
+	struct worker *w = p->txn->worker;
+	const struct link *l;
+
+	if ((p->flags & TXN_BEGINS) && (l = link_of(w, p->node_id)) != NULL)
+		p->generation = link_generation(l);
+	p->sent = 0;
+	p->is_sending = true;
+	TAILQ_INSERT_TAIL(&w->cluster->txn->sending, p, entry);
+	if (p->message.failed)
+		conclude(p, VERDICT_NO_MEMORY);
+	else if (!send_some(p))
+		conclude(p, VERDICT_UNSENT);
+}
+
+void
+part_ask(struct part *p, unsigned flags)
+{
+	ASSERT(!p->asked && p->holds == p->has_branch);
+	buffer_fini(&p->answer);
+	p->replies = SLICE_LITERAL("");
+	p->flags = p->holds ? flags : flags | TXN_BEGINS;
+	p->asked = p->has_branch = true;
+	p->txn->pending++;
+	if (p->is_here)
+		ask_here(p);
+	else
+		ask_peer(p);
+}
+
+/* A verdict can free other parts, so the walk begins again after each. */
+void
+txn_turn_end(struct worker *w)
+{
+	struct part *p = TAILQ_FIRST(&w->cluster->txn->sending), *next;
+
+	for (; p != NULL; p = next) {
+		next = TAILQ_NEXT(p, entry);
+		if (send_some(p))
+			continue;
+		conclude(p, VERDICT_UNSENT);
+		next = TAILQ_FIRST(&w->cluster->txn->sending);
+	}
+}

@@ -1,0 +1,147 @@
+/* server/txn/txn.h: transactions: locks keys at their primaries, and has steps executed there.
+ *
+ *	t = txn_new(c, &ops, context);
+ *	txn_add_key(t, ...) for each key
+ *	txn_start(t);
+ *	    ops.plan(context, 0), with all keys locked: txn_add_step ...
+ *	    ops.plan(context, 1): txn_next_reply ..., txn_add_step ...
+ *	    ops.done(context): txn_result, txn_next_reply ...
+ *	txn_free(&t);
+ *
+ * A *part* is the keys that have one primary. A *step* is bytes that the client's protocol executes
+ * there (protocol_ops.run_step). It all works without a cluster too. README.md has the protocol.
+ *
+ * The worker that owns the connection calls all functions.
+ */
+#ifndef SERVER_TXN_TXN_H
+#define SERVER_TXN_TXN_H
+
+#include <stdbool.h>
+#include <stddef.h>
+#include <stdint.h>
+
+#include "base/slice.h"
+#include "server/command/outcome.h"
+
+struct conn;
+struct frame;
+struct link;
+struct txn;
+struct txn_watch;
+struct worker;
+
+/* Bytes of replies from one primary, beyond the size of the largest item. A step whose reply would
+ * exceed them, or the budget (budget.h), is executed, and gets OUTCOME_REPLY_TOO_LARGE. */
+#define TXN_REPLIES_MAX ((size_t)128 << 20)
+
+struct txn_ops {
+	/* Adds the steps of ROUND, and returns whether it is the last. It must be if all keys are in one
+	 * part, or the transaction is loose. While nothing can have changed, the transaction may start
+	 * again with round 0 and other parts. */
+	bool (*plan)(void *context, unsigned round);
+
+	/* The transaction is over, and has no locks. This may be called from txn_start, and may free it. */
+	void (*done)(void *context);
+};
+
+enum txn_result {
+	TXN_DONE,
+	TXN_CONFLICT, /* a watched key has changed, or its watch was lost: nothing was executed */
+	TXN_REFUSED,  /* nothing was changed */
+	TXN_UNCONFIRMED, /* all was executed, but not replicated or synced in time */
+	TXN_INTERRUPTED, /* any of its writes may have been applied */
+};
+
+/* ---------------------------------------------------------------- before the start */
+
+/* NULL if memory is out. If it runs out later, the transaction fails. */
+struct txn *txn_new(struct conn *c, const struct txn_ops *ops, void *context);
+
+/* Frees a transaction that has not started, or is over. Takes NULL too. */
+void txn_free(struct txn **txn);
+
+/* Adds the key with the stored NAME, which is copied. Keys are numbered from 0, and may repeat. */
+void txn_add_key(struct txn *t, struct slice name, bool writes);
+
+/* Lets each part lock, execute and unlock without regard to the others. T must not write. */
+void txn_loosen(struct txn *t);
+
+/* Whether C may start a transaction: other nodes have answered its earlier commands. If not, C gets
+ * a conn_wake when they have. */
+bool txn_may_start(const struct conn *c);
+
+void txn_start(struct txn *t);
+
+/* ---------------------------------------------------------------- planning, and the end */
+
+/* The part of key number KEY. */
+unsigned txn_part_of(const struct txn *t, size_t key);
+
+/* Appends a step of SIZE bytes to PART, for the caller to write. NULL if memory is out. With
+ * ONLY_READS it changes nothing, even if its keys are to be written. */
+char *txn_add_step(struct txn *t, unsigned part, size_t size, bool only_reads);
+
+/* Fails T before the round that is being planned. */
+void txn_lacks_memory(struct txn *t);
+
+/* The reply to the next step of PART in the round that has just ended. It is valid until the
+ * next round is planned; after the last round, as long as T. */
+struct slice txn_next_reply(struct txn *t, unsigned part);
+
+/* Sets *WHY, which is valid as long as T, unless the result is TXN_DONE or TXN_CONFLICT. */
+enum txn_result txn_result(const struct txn *t, struct outcome *why);
+
+/* The connection of T, which has started and is not over, is going away. A transaction that has
+ * begun to execute runs to its end, so that it stays whole; any other ends now. DONE is called in
+ * both cases, possibly from here. */
+void txn_abandon(struct txn *t);
+
+/* ---------------------------------------------------------------- watched keys */
+
+/* The keys that a client watches. NULL if memory is out. */
+struct txn_watch *txn_watch_new(struct worker *w);
+
+/* Ends the watch at all primaries. Takes NULL too. */
+void txn_watch_free(struct txn_watch **watch);
+
+size_t txn_watch_count(const struct txn_watch *watch);
+
+/* Makes WATCH count as changed: a key could not be added. */
+void txn_watch_break(struct txn_watch *watch);
+
+/* Whether the key NAME was added lately, so that adding it again would gain nothing. */
+bool txn_watch_has(const struct txn_watch *watch, struct slice name);
+
+/* Makes T, which has its keys and gets no steps, add them to WATCH. If T fails, WATCH counts as
+ * changed. WATCH must outlive T, or its txn_abandon; that holds for txn_check_watch too. */
+void txn_begin_watch(struct txn *t, struct txn_watch *watch);
+
+/* Makes T, which has its keys, also lock those of WATCH, and end with TXN_CONFLICT if one has changed. */
+void txn_check_watch(struct txn *t, struct txn_watch *watch);
+
+/* ---------------------------------------------------------------- for server/membership */
+
+/* Make and free w->cluster->txn. False if memory is out. */
+bool txn_worker_init(struct worker *w);
+void txn_worker_fini(struct worker *w);
+
+/* The turn ends; the links send after this. */
+void txn_turn_end(struct worker *w);
+
+/* Every 20 ms. */
+void txn_tick(struct worker *w);
+
+/* Whether W coordinates a transaction, or takes part in one. */
+bool txn_is_busy(const struct worker *w);
+
+/* Keys are about to move to other nodes. Returns false while transactions hold locks through W, for
+ * at most 100 ms. New ones wait meanwhile. Call it until it returns true. */
+bool txn_lets_go(struct worker *w);
+
+/* The link_handler of FRAME_TXN. */
+bool txn_on_frame(struct link *l, const struct frame *frame);
+
+/* The incoming link L is about to be freed: its locks and watches end. */
+void txn_link_closed(struct link *l);
+
+#endif

@@ -1,0 +1,303 @@
+/* server/warm/clients.c: delays a client's commands until the old pool has answered for their keys.
+ *
+ * It wraps the front end's handlers of CONN_COMMANDS and CONN_KEYS. It parses ahead and asks for
+ * many keys at once, so a pipeline shares one round trip. The front end sees only cleared input:
+ *
+ *	set a 0 0 1\r\nx\r\nget b c d ... y z\r\nget e\r\n
+ *	|------------ ASKED ----------|
+ *	|---------------- CLEARED -------------|
+ *
+ * The two differ only within a long multi-get, whose other keys are asked for in CONN_KEYS.
+ */
+#include <assert.h>
+
+#include "base/assert.h"
+#include "server/command/authorize.h"
+#include "server/command/outcome.h"
+#include "server/core/logins.h"
+#include "server/core/protocol.h"
+#include "server/core/worker.h"
+#include "server/warm/impl.h"
+
+/* One look ahead ends after this many keys. It asks for at most as many of one multi-get. */
+#define KEYS_AHEAD 128u
+
+static_assert(KEYS_AHEAD > WORKER_KEYS, "a step of a multi-get takes only keys that are asked for");
+
+struct warm_client {
+	struct warm_wait wait; /* the first member */
+	struct conn *conn;
+	size_t cleared, asked; /* bytes of the input */
+	bool invalid;          /* CLEARED stands for one request that is malformed or incomplete */
+	bool single;           /* a write was refused: look at one command at a time */
+};
+
+/* ---------------------------------------------------------------- a connection's state */
+
+static void
+on_done(struct warm_wait *wait)
+{
+	struct conn *c = ((struct warm_client *)wait)->conn;
+
+	conn_pause(c, false);
+	if (c->state != CONN_CLOSING)
+		c->waiting = false;
+	worker_queue_turn(c->worker, c);
+}
+
+static bool
+make_room(struct warm_worker *ww, size_t slots)
+{
+	struct warm_client **clients = reallocarray(ww->clients, slots, sizeof(void *));
+
+	if (clients == NULL)
+		return false;
+	memset(clients + ww->client_slots, 0, (slots - ww->client_slots) * sizeof(void *));
+	ww->clients = clients;
+	ww->client_slots = slots;
+	return true;
+}
+
+/* If memory is out, closes C and returns NULL. */
+static struct warm_client *
+client_of(struct conn *c)
+{
+	struct warm_worker *ww = &c->worker->server->warm->workers[c->worker->id];
+	const size_t fd = (size_t)c->fd;
+
+	ASSERT(c->fd >= 0);
+	if ((fd >= ww->client_slots && !make_room(ww, 2 * fd + 1)) ||
+	    (ww->clients[fd] == NULL &&
+		(ww->clients[fd] = calloc(1, sizeof(struct warm_client))) == NULL)) {
+		conn_close(c, CONN_ERROR);
+		return NULL;
+	}
+	ww->clients[fd]->conn = c;
+	ww->clients[fd]->wait.done = on_done;
+	return ww->clients[fd];
+}
+
+static void
+on_closed(struct conn *c)
+{
+	const struct warm *warm = c->worker->server->warm;
+	const struct warm_worker *ww = &warm->workers[c->worker->id];
+	const size_t fd = (size_t)c->fd;
+
+	if (fd < ww->client_slots && ww->clients[fd] != NULL) {
+		warm_cancel(&ww->clients[fd]->wait);
+		free(ww->clients[fd]);
+		ww->clients[fd] = NULL;
+	}
+	warm->front->closed(c);
+}
+
+/* ---------------------------------------------------------------- looking ahead */
+
+/* A client must not reach a key in the old pool that it may not reach here. */
+static void
+ask(struct warm_client *cl, struct slice key, unsigned needs, unsigned groups)
+{
+	const struct conn *c = cl->conn;
+	const struct user *user = conn_user(c);
+
+	if (c->authenticated || (user != NULL && user_has(user, groups) && user_has_key(user, key)))
+		warm_ask(c->worker, &cl->wait, key, needs);
+}
+
+/* Asks for the first of *KEYS and takes them off. Returns how many. */
+static unsigned
+ask_keys(struct warm_client *cl, struct slice *keys, unsigned needs, unsigned groups)
+{
+	struct slice key;
+	unsigned n = 0;
+
+	for (; n < KEYS_AHEAD && proto_token_next(keys, &key); n++)
+		ask(cl, key, needs, groups);
+	return n;
+}
+
+/* Clears the next command of INPUT. Returns how many keys it has, or KEYS_AHEAD if what follows
+ * must not be looked at before the command has been executed. */
+static unsigned
+look_at_command(struct warm_client *cl, struct slice input)
+{
+	struct conn *c = cl->conn;
+	struct parse_error error;
+	struct command cmd;
+	const enum parse_result result = protocol_of(c)->parse(
+	    c, slice_of(input.ptr + cl->cleared, input.len - cl->cleared), &cmd, &error);
+	const unsigned needs = warm_needs(result, &cmd, &error);
+	unsigned n = 1;
+
+	cl->invalid = cl->cleared == 0 && (result == PARSE_ERROR || result == PARSE_MORE);
+	if (!cl->invalid && (result == PARSE_ERROR || result == PARSE_MORE))
+		return KEYS_AHEAD;
+	cl->asked = cl->cleared += cl->invalid ? 1 : cmd.used;
+	if (needs != 0)
+		ask(cl, cmd.key, needs, command_groups(&cmd));
+	if (result != PARSE_COMMAND || (needs == 0 && !(command_infos[cmd.op].flags & CMD_FENCE)))
+		return KEYS_AHEAD;
+	if ((command_infos[cmd.op].flags & CMD_KEYS) && cmd.rest.len > 0) {
+		n += ask_keys(cl, &cmd.rest, needs, command_groups(&cmd));
+		if (n > KEYS_AHEAD)
+			cl->asked = (size_t)(cmd.rest.ptr - input.ptr);
+	}
+	return conn_may_log_in(c) || cl->single ? KEYS_AHEAD : n;
+}
+
+static void
+look_ahead(struct warm_client *cl, struct slice input)
+{
+	warm_begin(cl->conn->worker, &cl->wait);
+	cl->cleared = 0;
+	for (unsigned keys = 0; keys < KEYS_AHEAD && cl->cleared < input.len;)
+		keys += look_at_command(cl, input);
+	warm_submit(cl->conn->worker);
+}
+
+/* Asks for more of KEYS, the rest of a multi-get, if the next step would outrun the requests. */
+static void
+look_at_keys(struct warm_client *cl, struct slice keys)
+{
+	const struct conn *c = cl->conn;
+	const bool writes = command_infos[c->keys.op].flags & CMD_WRITE;
+	struct slice rest = keys, words[WORKER_KEYS];
+
+	if (cl->asked >= keys.len)
+		return;
+	(void)proto_tokens_next(&rest, words, WORKER_KEYS);
+	if (keys.len - rest.len <= cl->asked)
+		return;
+	rest = slice_of(keys.ptr + cl->asked, keys.len - cl->asked);
+	(void)ask_keys(cl, &rest, writes ? WARM_FETCH | WARM_DROP : WARM_FETCH, 0);
+	cl->asked = keys.len - rest.len;
+	warm_submit(c->worker);
+}
+
+/* ---------------------------------------------------------------- executing */
+
+/* Lets HANDLER take from the first LEN bytes of INPUT. */
+static bool
+run(struct warm_client *cl, const struct conn_handler *handler, struct slice *input, size_t len)
+{
+	struct conn *c = cl->conn;
+	struct slice window = {input->ptr, len};
+	const bool more = handler->input(c, &window);
+	const size_t used = len - window.len;
+
+	slice_advance(input, used);
+	cl->cleared = used < cl->cleared && !cl->invalid ? cl->cleared - used : 0;
+	cl->asked = used < cl->asked ? cl->asked - used : 0;
+	if (c->state != CONN_COMMANDS && c->state != CONN_KEYS && c->state != CONN_REPORT)
+		cl->cleared = 0;
+	return more;
+}
+
+static void
+reply_refusal(struct conn *c, struct reply_to to)
+{
+	outcome_reply(c, to, (struct outcome){.kind = OUTCOME_NOT_INVALIDATED});
+}
+
+/* Refuses the first command of INPUT, which is the only one that is cleared. */
+static bool
+refuse(struct warm_client *cl, struct slice *input)
+{
+	struct conn *c = cl->conn;
+	struct parse_error error;
+	struct command cmd;
+	const enum parse_result result = protocol_of(c)->parse(c, *input, &cmd, &error);
+
+	ASSERT(result == PARSE_COMMAND || result == PARSE_STREAM);
+	reply_refusal(c, command_reply_to(&cmd));
+	slice_advance(input, cmd.used);
+	if (result == PARSE_STREAM)
+		conn_swallow(c, cmd.size + protocol_of(c)->trailer.len);
+	cl->cleared = 0;
+	return true;
+}
+
+static bool
+pauses(struct warm_client *cl)
+{
+	if (warm_waits(&cl->wait))
+		conn_pause(cl->conn, true);
+	return warm_waits(&cl->wait);
+}
+
+static bool
+step_commands(struct conn *c, struct slice *input)
+{
+	const struct conn_handler *handler = &c->worker->server->warm->commands;
+	struct warm_client *cl;
+
+	if (c->inner || input->len == 0)
+		return handler->input(c, input);
+	if ((cl = client_of(c)) == NULL)
+		return true;
+	if (!warm_waits(&cl->wait) && (cl->cleared == 0 || !warm_is_current(c->worker, &cl->wait)))
+		look_ahead(cl, *input);
+	if (pauses(cl))
+		return false;
+	if (cl->wait.refused && !cl->invalid) {
+		if (cl->single)
+			return refuse(cl, input);
+		cl->single = true;
+		cl->cleared = 0;
+		return true;
+	}
+	cl->single = false;
+	return run(cl, handler, input, cl->invalid ? input->len : cl->cleared);
+}
+
+static bool
+step_keys(struct conn *c, struct slice *input)
+{
+	const struct conn_handler *handler = &c->worker->server->warm->keys;
+	struct warm_client *cl;
+
+	if (c->inner)
+		return handler->input(c, input);
+	if ((cl = client_of(c)) == NULL)
+		return true;
+	if (pauses(cl))
+		return false;
+	if (!warm_is_current(c->worker, &cl->wait)) {
+		warm_begin(c->worker, &cl->wait);
+		cl->cleared = cl->asked = 0;
+	}
+	if (!c->keys.failed && !cl->wait.refused)
+		look_at_keys(cl, slice_of(input->ptr, c->keys.left - c->keys.tail));
+	if (pauses(cl))
+		return false;
+	if (cl->wait.refused && !c->keys.failed) {
+		reply_refusal(c, (struct reply_to){.op = c->keys.op});
+		c->keys.failed = true;
+	}
+	return run(cl, handler, input, input->len);
+}
+
+static void
+on_woken(struct worker *w)
+{
+	w->server->warm->front->woken(w);
+	warm_peers_turn(w);
+	warm_collect(w);
+}
+
+void
+warm_clients_wrap(struct warm *warm)
+{
+	struct server *server = warm->server;
+
+	warm->commands = server->handlers[CONN_COMMANDS];
+	warm->keys = server->handlers[CONN_KEYS];
+	server->handlers[CONN_COMMANDS].input = step_commands;
+	server->handlers[CONN_KEYS].input = step_keys;
+	warm->front = server->front;
+	warm->own_front = *server->front;
+	warm->own_front.closed = on_closed;
+	warm->own_front.woken = on_woken;
+	server->front = &warm->own_front;
+}

@@ -1,0 +1,44 @@
+noinst_LIBRARIES += slab/libslab.a
+slab_libslab_a_SOURCES = \
+	slab/balance.c slab/balance.h \
+	slab/batch.c \
+	slab/budget.c slab/budget.h \
+	slab/check.c \
+	slab/class.c slab/class.h \
+	slab/concat.c slab/concat.h \
+	slab/entry.c slab/entry.h \
+	slab/evict.c slab/evict.h \
+	slab/expire.c slab/expire.h \
+	slab/flush.h slab/flush_marks.c slab/flush_marks.h slab/sweep.c \
+	slab/ghost.c slab/ghost.h \
+	slab/hot.h \
+	slab/index.c slab/index.h \
+	slab/item.h \
+	slab/keylock.c slab/keylock.h \
+	slab/keyspace.h \
+	slab/large.c slab/large.h \
+	slab/look.h \
+	slab/maintenance.c slab/maintenance.h \
+	slab/miniature.c slab/miniature.h \
+	slab/move.c slab/move.h \
+	slab/notes.c slab/notes.h \
+	slab/observe.c slab/observe.h \
+	slab/pending.c \
+	slab/queue.c slab/queue.h \
+	slab/read.c slab/read.h \
+	slab/ref.h \
+	slab/release.c slab/release.h \
+	slab/reserve.c slab/reserve.h \
+	slab/restart.c slab/restart.h \
+	slab/sampled.c slab/sampled.h \
+	slab/seqno.c slab/seqno.h \
+	slab/state.h \
+	slab/stats.c \
+	slab/store.c slab/store.h slab/store_options.h slab/store_stats.h \
+	slab/tail.c slab/tail.h \
+	slab/thread.c slab/thread.h \
+	slab/timed.c \
+	slab/unlink.c slab/unlink.h \
+	slab/walk.c \
+	slab/write.c
+EXTRA_DIST += slab/README.md

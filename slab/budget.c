@@ -1,0 +1,85 @@
+/* slab/budget.c: see budget.h. */
+#include "slab/budget.h"
+
+#include "slab/class.h"
+#include "slab/evict.h"
+#include "slab/ghost.h"
+#include "slab/index.h"
+
+/* Below this limit the program alone takes about a fifth of it, so a charge would not help. */
+#define LIMIT_LEAST ((size_t)64 << 20)
+
+/* Percent of the limit for the tables and the rest of the process. Prefaulted memory and the delay
+ * until pages are released take the remainder of 20 %. */
+#define EXTRA_PERCENT 18u
+
+/* The allowance is at least this fraction of the limit, which is enough for items of 150 bytes. */
+#define ALLOWANCE_SHARE 12u
+
+#define CHARGE_SHARE  4u /* at most one page in this many is charged */
+#define RELEASE_SLICE 4u /* pages released per call */
+
+/* khugepaged gives memory back to a released page that shares a huge page with one in use. So the
+ * pages are released anew after this many seconds. MADV_NOHUGEPAGE would take a mapping per page. */
+#define RELEASE_AGAIN 5u
+
+/* The initial table is not counted: an operator who enlarges it has planned for its memory. */
+static size_t
+tables_bytes(const struct store *st)
+{
+	const size_t initial = (size_t)8 << st->options.index_power;
+	const size_t buckets =
+	    (size_t)load_relaxed(&st->nbuckets) + load_relaxed(&st->overflow_made);
+	const size_t bytes = buckets * sizeof(struct bucket) +
+	    (size_t)load_relaxed(&st->ghost_buckets) * GHOST_WAYS * sizeof(uint32_t);
+
+	return bytes > initial ? bytes - initial : 0;
+}
+
+static uint32_t
+pages_due(const struct store *st) REQUIRES(st->pages_lock)
+{
+	const size_t limit = (size_t)st->pages_limit << st->page_shift;
+	const size_t extra = limit / 100 * EXTRA_PERCENT, tables = tables_bytes(st);
+	size_t allowance = limit / ALLOWANCE_SHARE, due;
+	uint32_t most = st->pages_limit / CHARGE_SHARE;
+
+	if (extra > allowance + st->options.process_overhead)
+		allowance = extra - st->options.process_overhead;
+	if (limit < LIMIT_LEAST || tables <= allowance)
+		return 0;
+	/* A policy that protects some items can give up only pages that no class holds. */
+	if (!eviction_takes_any(st->eviction)) {
+		const uint32_t allowed = pages_allowed(st, RESERVE_KEPT);
+		const uint32_t spare = allowed > st->pages_held ? allowed - st->pages_held : 0;
+
+		if (most > st->pages_charged + spare)
+			most = st->pages_charged + spare;
+	}
+	due = (tables - allowance + st->page_size - 1) >> st->page_shift;
+	return due < most ? (uint32_t)due : most;
+}
+
+bool
+budget_maintenance(struct store *st)
+{
+	uint32_t due;
+
+	/* A memory file and preallocated memory are taken in full at the start. */
+	if (st->options.process_overhead == 0 || st->memory_fd >= 0 || st->options.preallocate)
+		return false;
+	lock_take(&st->pages_lock);
+	due = pages_due(st);
+	if (due < st->pages_charged)
+		store_relaxed(&st->limit_kept, false);
+	store_relaxed(&st->pages_charged, due);
+	if (due > 0 && load_relaxed(&st->now) - st->released_at >= RELEASE_AGAIN) {
+		st->released_at = load_relaxed(&st->now);
+		st->free_released = 0;
+	}
+	lock_release(&st->pages_lock);
+	for (unsigned i = 0; i < RELEASE_SLICE; i++)
+		if (due == 0 || !page_pool_trim(st))
+			return false;
+	return true;
+}

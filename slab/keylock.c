@@ -1,0 +1,266 @@
+/* slab/keylock.c: see keylock.h.
+ *
+ * A command on one key takes no lock to keep claims out. It announces its stripe, then looks at the
+ * stripe; a claim marks the stripe, then looks at the announcements. Each side has a full fence
+ * between its store and its load, so at least one sees the other:
+ *
+ *	store_admit                          store_claim_begin, store_claim_enter
+ *	  counters->admitted = the stripe      stripe->held = 1
+ *	  fence                                fence
+ *	  if stripe->held: look for the key    wait while a thread has announced a held stripe
+ */
+#include <sched.h>
+
+#include "slab/entry.h"
+#include "slab/expire.h"
+#include "slab/notes.h"
+#include "slab/thread.h"
+
+static _Thread_local struct store_claim *entered;
+static _Thread_local bool is_admitted;
+static _Thread_local uint32_t admissions; /* tells one announcement of a stripe from the next */
+
+/* The claim that is first in the queue of HASH, or NULL. */
+static struct store_claim *
+holder_of(struct stripe *s, uint64_t hash) REQUIRES(s->lock)
+{
+	const struct store_lock *first = (const void *)notes_first(&s->locks, hash);
+
+	return first != NULL ? first->claim : NULL;
+}
+
+/* The tables of S have changed. Either edge of HELD makes readers without a lock start again. */
+static void
+recount(struct stripe *s) REQUIRES(s->lock)
+{
+	const uint32_t held = s->locks.count > 0;
+
+	s->noted = s->locks.count + s->interests.count;
+	if (held == load_relaxed(&s->held))
+		return;
+	stripe_change(s);
+	store_release(&s->held, held); /* pairs with the acquire in store_admit */
+}
+
+/* ---------------------------------------------------------------- claims */
+
+/* The caller holds CLAIMS, so an earlier lock of the same claim is the last in its queue. */
+static void
+lock_queue(struct store *st, struct store_claim *claim, struct store_lock *lock)
+{
+	struct stripe *s = stripe_of(st, lock->note.hash);
+	const struct key_note *first;
+
+	stripe_lock(s);
+	first = notes_first(&s->locks, lock->note.hash);
+	if (first != NULL && ((const struct store_lock *)first->prev)->claim == claim) {
+		lock->claim = NULL;
+	} else {
+		lock->claim = claim;
+		if (!notes_add(&s->locks, &lock->note))
+			(void)add_relaxed(&claim->missing, 1);
+		recount(s);
+	}
+	stripe_unlock(s);
+}
+
+/* Acquire and release: the new holder sees what the holders of all its keys have written. */
+static bool
+got_last_key(struct store_claim *claim)
+{
+	return __atomic_sub_fetch(&claim->missing, 1, __ATOMIC_ACQ_REL) == 0;
+}
+
+bool
+store_claim_begin(struct store *st, struct store_claim *claim)
+{
+	claim->missing = 1; /* so that no other thread grants it before it is in all queues */
+	claim->since = 0;
+	claim->settled = false;
+	lock_take(&st->claims_lock);
+	for (size_t i = 0; i < claim->count; i++)
+		lock_queue(st, claim, &claim->locks[i]);
+	lock_release(&st->claims_lock);
+	return got_last_key(claim);
+}
+
+static void
+lock_pass_on(struct store *st, struct store_lock *lock)
+{
+	struct stripe *s = stripe_of(st, lock->note.hash);
+	struct store_lock *next;
+
+	stripe_lock(s);
+	next = (struct store_lock *)notes_remove(&s->locks, &lock->note);
+	if (next != NULL && got_last_key(next->claim))
+		next->claim->granted(next->claim);
+	recount(s);
+	stripe_unlock(s);
+}
+
+/* A claim that ends while it waits could get its last key just now. It is in no position to use it,
+ * so it is made to miss one more. */
+void
+store_claim_end(struct store *st, struct store_claim *claim)
+{
+	ASSERT(entered != claim);
+	(void)add_relaxed(&claim->missing, 1);
+	for (size_t i = 0; i < claim->count; i++)
+		if (claim->locks[i].claim != NULL)
+			lock_pass_on(st, &claim->locks[i]);
+}
+
+/* Returns when the command that THREAD has announced is over, if its stripe has a lock. That command
+ * may be waiting for readers, so this thread pauses. */
+static void
+let_finish(const struct store *st, const struct thread_counters *thread)
+{
+	const uint64_t announced = load_acquire(&thread->admitted);
+
+	if (announced == 0 || !load_relaxed(&stripe_of(st, announced)->held))
+		return;
+	store_thread_pause();
+	while (load_acquire(&thread->admitted) == announced)
+		(void)sched_yield();
+	store_thread_resume();
+}
+
+struct store_claim *
+store_claim_enter(struct store *st, struct store_claim *claim)
+{
+	struct store_claim *outer = entered;
+
+	ASSERT(!is_admitted && load_relaxed(&claim->missing) == 0);
+	if (!claim->settled) {
+		fence_all(&st->claims_fence);
+		for (unsigned i = 0; i < thread_count(); i++)
+			let_finish(st, &st->threads[i]);
+		claim->settled = true;
+	}
+	entered = claim;
+	return outer;
+}
+
+void
+store_claim_leave(struct store_claim *outer)
+{
+	entered = outer;
+}
+
+void
+store_claim_stop_expiry(struct store_claim *claim, uint64_t now)
+{
+	store_relaxed(&claim->since, now);
+}
+
+static const struct store_claim *
+holder_of_key(struct store *st, const struct store_key *key)
+{
+	struct stripe *s = stripe_of(st, key->hash);
+	const struct store_claim *holder;
+
+	stripe_lock(s);
+	holder = holder_of(s, key->hash);
+	stripe_unlock(s);
+	return holder;
+}
+
+bool
+store_claim_has(struct store *st, const struct store_key *key)
+{
+	return entered != NULL && holder_of_key(st, key) == entered;
+}
+
+/* ---------------------------------------------------------------- commands on one key */
+
+bool
+store_admit(struct store *st, const struct store_key *key)
+{
+	uint64_t *announced = &thread_counters(st)->admitted;
+	const struct store_claim *holder = NULL;
+
+	ASSERT(!is_admitted);
+	store_release(announced, (uint64_t)++admissions << 32 | (key->hash & st->stripe_bits) | 1);
+	fence_all(&st->claims_fence);
+	if (unlikely(load_acquire(&stripe_of(st, key->hash)->held)))
+		holder = holder_of_key(st, key);
+	is_admitted = holder == NULL || holder == entered;
+	if (!is_admitted)
+		store_dismiss(st);
+	return is_admitted;
+}
+
+void
+store_dismiss(struct store *st)
+{
+	is_admitted = false;
+	store_release(&thread_counters(st)->admitted, UINT64_C(0)); /* pairs with let_finish */
+}
+
+bool
+keylock_bars(struct stripe *s, uint64_t hash) NO_LOCK_ANALYSIS
+{
+	const struct store_claim *holder = holder_of(s, hash);
+
+	return holder != NULL && holder != entered && !is_admitted;
+}
+
+bool
+keylock_spares(
+    const struct store *st, struct stripe *s, uint64_t hash, const struct item *it) NO_LOCK_ANALYSIS
+{
+	const struct store_claim *holder = holder_of(s, hash);
+	const uint64_t since = holder != NULL ? load_relaxed(&holder->since) : 0;
+
+	return since != 0 && !item_flushed(st, it) &&
+	    since < item_expiry(it) * UINT64_C(1000) + item_ms(it);
+}
+
+/* ---------------------------------------------------------------- interests */
+
+void
+store_interest_add(
+    struct store *st, const struct store_key *key, struct store_interest *interest) NO_LOCK_ANALYSIS
+{
+	struct stripe *s = stripe_of(st, key->hash);
+	struct store_entry entry;
+
+	interest->note.hash = key->hash;
+	entry_open(st, key, &entry);
+	(void)notes_add(&s->interests, &interest->note);
+	recount(s);
+	store_leave(&entry);
+}
+
+void
+store_interest_remove(struct store *st, struct store_interest *interest)
+{
+	struct stripe *s = stripe_of(st, interest->note.hash);
+
+	stripe_lock(s);
+	(void)notes_remove(&s->interests, &interest->note);
+	recount(s);
+	stripe_unlock(s);
+}
+
+void
+store_interest_refresh(struct store *st, const struct store_key *key)
+{
+	struct store_entry entry;
+
+	entry_open(st, key, &entry);
+	store_leave(&entry);
+}
+
+void
+interests_tell_all(struct stripe *s, uint64_t hash, enum store_event event)
+{
+	struct key_note *first = notes_first(&s->interests, hash);
+
+	for (struct key_note *note = first; note != NULL;
+	     note = note->next != first ? note->next : NULL) {
+		struct store_interest *interest = (struct store_interest *)note;
+
+		interest->changed(interest, event);
+	}
+}

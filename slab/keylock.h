@@ -1,0 +1,104 @@
+/* slab/keylock.h: key locks and interests: the face of the store for transactions.
+ *
+ * A thread holds one stripe at a time, for microseconds. A *claim* locks any number of keys for as
+ * long as it likes, and blocks no thread. Each key has a queue of claims. A claim joins the queues
+ * of all its keys in one step and is *granted* when it is first in all of them. So claims are served
+ * in order, and those of one store cannot deadlock (Ren, Thomson and Abadi, "Lightweight Locking for
+ * Main Memory Database Systems", 2012).
+ *
+ * A lock keeps out three kinds of access by other threads:
+ *
+ *	slab/look.h            fails, because the sequence of the stripe stays odd
+ *	store_set, store_put   return STORE_BUSY, unless they append or apply a peer's change
+ *	all other calls        are made between store_admit and store_dismiss
+ *
+ * Replication, walks, flushes and eviction ignore locks. Keys are told apart by their 64-bit hash.
+ */
+#ifndef SLAB_KEYLOCK_H
+#define SLAB_KEYLOCK_H
+
+#include <stdbool.h>
+#include <stddef.h>
+#include <stdint.h>
+
+#include "slab/store.h"
+
+/* A place in the queue of one key. The key's stripe guards it. */
+struct key_note {
+	uint64_t hash;
+	struct key_note *next, *prev; /* the queue, as a ring */
+	struct key_note *chain;       /* of the first in a queue: the next key in the same bucket */
+};
+
+/* ---------------------------------------------------------------- claims */
+
+struct store_claim;
+
+/* One key of a claim. The caller sets NOTE.hash. */
+struct store_lock {
+	struct key_note note;
+	struct store_claim *claim; /* NULL: the claim has this key twice */
+};
+
+struct store_claim {
+	/* The caller sets these. LOCKS and the claim must not move until store_claim_end. */
+	struct store_lock *locks;
+	size_t count;
+
+	/* Any thread calls this with a stripe locked. It must not block or call the store. */
+	void (*granted)(struct store_claim *claim);
+
+	/* The store's own. */
+	size_t missing; /* atomic: queues in which it is not first */
+	uint64_t since; /* atomic: see store_claim_stop_expiry; 0 = items expire as usual */
+	bool settled;   /* it has been entered */
+};
+
+/* Queues CLAIM. True if it is granted at once; otherwise GRANTED is called later. */
+bool store_claim_begin(struct store *st, struct store_claim *claim);
+
+/* Ends CLAIM, granted or not, and passes its keys on. GRANTED is not called after this. */
+void store_claim_end(struct store *st, struct store_claim *claim);
+
+/* Between these two, the calling thread may use the keys of CLAIM, which is granted. They nest: pass
+ * the result of the first to the second. The first store_claim_enter of a claim lets admitted
+ * commands of other threads finish, so it is a quiescent point. */
+struct store_claim *store_claim_enter(struct store *st, struct store_claim *claim);
+void store_claim_leave(struct store_claim *outer);
+
+/* Items under the keys of CLAIM, which is granted, do not expire after NOW, in milliseconds on the
+ * store's clock, until CLAIM ends. */
+void store_claim_stop_expiry(struct store_claim *claim, uint64_t now);
+
+/* Whether the claim that the calling thread has entered has KEY. */
+bool store_claim_has(struct store *st, const struct store_key *key);
+
+/* ---------------------------------------------------------------- commands on one key */
+
+/* False if a claim that the calling thread has not entered has locked KEY. Otherwise no other thread
+ * enters a claim with KEY before store_dismiss. This writes no memory that threads share, unless
+ * the stripe of KEY has a lock. */
+bool store_admit(struct store *st, const struct store_key *key);
+void store_dismiss(struct store *st);
+
+/* ---------------------------------------------------------------- interests */
+
+/* A request to hear of every change of one key. Expiry and flushes are reported when the dead item
+ * is unlinked, at the latest by store_interest_refresh. */
+struct store_interest {
+	struct key_note note; /* the store's own */
+
+	/* Any thread calls this with the key's stripe locked. It must not block or call the store. */
+	void (*changed)(struct store_interest *interest, enum store_event event);
+};
+
+/* INTEREST, whose CHANGED is set, must not move until it is removed. An item that is dead already
+ * is not reported. */
+void store_interest_add(
+    struct store *st, const struct store_key *key, struct store_interest *interest);
+void store_interest_remove(struct store *st, struct store_interest *interest);
+
+/* Reports it now if the item under KEY has expired or was flushed. */
+void store_interest_refresh(struct store *st, const struct store_key *key);
+
+#endif

@@ -1,0 +1,42 @@
+/* slab/keyspace.h: counts the keys of each database, and those with an expiry (store_keyspace).
+ *
+ * Each thread counts the changes that it makes. A write that replaces an item by one of the same
+ * tally counts nothing, and a replica never counts, not even for a moment.
+ */
+#ifndef SLAB_KEYSPACE_H
+#define SLAB_KEYSPACE_H
+
+#include "slab/item.h"
+#include "slab/thread.h"
+
+/* How an item counts. */
+enum tally { TALLY_NONE, TALLY_KEY, TALLY_EXPIRING };
+
+static inline enum tally
+tally_of(bool copy, uint32_t expiry)
+{
+	return copy ? TALLY_NONE : expiry == 0 ? TALLY_KEY : TALLY_EXPIRING;
+}
+
+/* IT is linked. */
+static inline enum tally
+item_tally(const struct item *it)
+{
+	return tally_of(item_is_copy(it), item_expiry(it));
+}
+
+/* Counts that the key of IT, whose stripe is locked, has gone from BEFORE to AFTER. */
+static inline void
+keyspace_count(const struct store *st, const struct item *it, enum tally before, enum tally after)
+{
+	struct store_keyspace *mine;
+
+	if (likely(before == after))
+		return;
+	mine = &thread_counters(st)->keyspace[key_name_db(slice_of(it->data, it->nkey))];
+	bump_relaxed(&mine->keys, (uint64_t)((after != TALLY_NONE) - (before != TALLY_NONE)));
+	bump_relaxed(
+	    &mine->expiring, (uint64_t)((after == TALLY_EXPIRING) - (before == TALLY_EXPIRING)));
+}
+
+#endif

@@ -1,0 +1,35 @@
+/* slab/notes.h: a stripe's tables of key locks and interests (notes.c), and what the rest of the
+ * store asks of them (keylock.c). The caller of every function holds the stripe.
+ */
+#ifndef SLAB_NOTES_H
+#define SLAB_NOTES_H
+
+#include "slab/index.h"
+#include "slab/keylock.h"
+
+/* The first note in the queue of HASH, or NULL. */
+struct key_note *notes_first(struct note_table *table, uint64_t hash);
+
+/* Appends NOTE to the queue of its hash. True if it is the first. */
+bool notes_add(struct note_table *table, struct key_note *note);
+
+/* Removes NOTE. Returns the note that has become the first of its queue by that, or NULL. */
+struct key_note *notes_remove(struct note_table *table, struct key_note *note);
+
+/* Whether a key lock keeps the calling thread from writing the key with HASH. */
+bool keylock_bars(struct stripe *s, uint64_t hash);
+
+/* Whether IT, a dead item with HASH, counts as live because it has expired under a lock. */
+bool keylock_spares(const struct store *st, struct stripe *s, uint64_t hash, const struct item *it);
+
+void interests_tell_all(struct stripe *s, uint64_t hash, enum store_event event);
+
+/* Tells the interests in the key with HASH of EVENT. */
+static inline void
+interests_tell(struct stripe *s, uint64_t hash, enum store_event event)
+{
+	if (unlikely(s->interests.count > 0))
+		interests_tell_all(s, hash, event);
+}
+
+#endif

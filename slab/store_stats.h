@@ -1,0 +1,66 @@
+/* slab/store_stats.h: a store's statistics. It is a part of slab/store.h, which includes it. */
+#ifndef SLAB_STORE_STATS_H
+#define SLAB_STORE_STATS_H
+
+#include <stdbool.h>
+#include <stddef.h>
+#include <stdint.h>
+
+#include "base/key_name.h"
+
+struct store;
+
+struct store_stats {
+	uint64_t items, bytes;       /* bytes: what the items ask for, headers included */
+	uint64_t copies, copy_bytes; /* of the items, those with STORE_COPY */
+	uint64_t total_items;        /* values stored so far */
+	uint64_t evictions, evicted_unfetched, evicted_active;
+	uint64_t reclaimed, expired_unfetched; /* dead items that were unlinked */
+	uint64_t walked;                       /* of those, the ones that a walk found */
+	uint64_t no_memory;                    /* allocations that failed */
+	uint64_t pages_moved;
+	uint64_t rescued, rescued_pieces; /* live chunks of emptied pages, which were copied */
+	uint64_t reclaimed_in_moves;      /* dead items in them */
+	uint64_t busy_in_moves;           /* chunks that were in use when the mover came */
+	bool moving;                      /* the mover empties a page */
+	uint64_t ghost_hits, promotions, direct_reclaims;
+	uint64_t memory_limit, memory_used,
+	    memory_free; /* bytes of pages: all, in classes, in the pool */
+	/* bytes of pages used at least once; all of the limit when only the reserve is left */
+	uint64_t memory_taken;
+	uint64_t index_bytes, index_buckets, overflow_buckets;
+	uint64_t read_retries;                 /* torn reads */
+	uint64_t found_expired, found_flushed; /* look-ups of any verb that met a dead item */
+	size_t page_size;
+	unsigned classes;
+};
+void store_stats(struct store *st, struct store_stats *stats);
+
+/* The keys of each database, without STORE_COPY. A dead item counts until it is unlinked. */
+struct store_keyspace {
+	uint64_t keys, expiring;
+};
+void store_keyspace(const struct store *st, struct store_keyspace out[KEY_DATABASES]);
+
+struct store_class_stats {
+	uint32_t chunk_size, chunks_per_page;
+	uint64_t pages, used_chunks, free_chunks;
+	uint64_t items, bytes;            /* bytes: what they ask for */
+	uint64_t small_items, main_items; /* items in each queue */
+	uint64_t evicted, evicted_nonzero, evicted_unfetched, evicted_active, no_memory, reclaimed,
+	    walked, expired_unfetched;
+	uint64_t evicted_time; /* seconds for which the item evicted last had not been read */
+	/* Means over the last few hundred evicted items: seconds since they were written, seconds
+	 * since they were read or written (up to STORE_AGE_EXACT), and the share that was never
+	 * read. */
+	double evicted_age, evicted_idle, evicted_unread;
+	uint64_t ghost_hits, promotions, direct_reclaims, pages_in, pages_out;
+	uint64_t sets, hits, deletes, touches; /* counted by the store */
+	uint32_t age; /* seconds for which the item next in line has not been read */
+};
+
+/* Fills *STATS for class number SLAB_CLASS, 1 to store_stats.classes; false for any other
+ * number. */
+bool store_class_stats(struct store *st, unsigned slab_class, struct store_class_stats *stats);
+
+#endif

@@ -1,0 +1,205 @@
+/* t/agreement/test_logs.c: the voters wait for nodes that may return with a log (assembly.h).
+ *
+ *	test_logs [ROUNDS]
+ */
+#include <stdlib.h>
+#include <string.h>
+
+#include "t/agreement/assembly.h"
+#include "t/lib/unit.h"
+
+static struct assembly all;
+static unsigned rounds = 3;
+
+static unsigned
+any(unsigned n)
+{
+	return (unsigned)random_below(&all.r, n);
+}
+
+/* Whether NODE has keys by the newest map. */
+static bool
+owns_keys(unsigned node)
+{
+	const struct topology *t = assembly_newest_map(&all)->topology;
+	unsigned index;
+
+	return topology_find_id(t, all.nodes[node].id, &index) && topology_node(t, index)->eligible;
+}
+
+static bool
+is_voter(unsigned node)
+{
+	const struct map *map = assembly_newest_map(&all);
+
+	for (unsigned i = 0; i < map->voter_count; i++)
+		if (map->voters[i].node == all.nodes[node].id)
+			return true;
+	return false;
+}
+
+#define LOG_WAIT_MS 6000u
+
+static void
+begin_with_logs(unsigned count)
+{
+	struct random_state r;
+
+	random_init(&r);
+	memset(&all, 0, sizeof(all));
+	all.log_wait = LOG_WAIT_MS * MILLISECOND;
+	assembly_begin(&all, count, r);
+	assembly_run(&all, 2000);
+	(void)assembly_settle(&all, 1000);
+}
+
+/* Whether each key has a holder with keys by the newest map, and so a log that counts. */
+static bool
+no_log_is_void(void)
+{
+	for (unsigned p = 0; p < ASSEMBLY_POINTS; p++) {
+		uint16_t holders[TOPOLOGY_HOLDERS_MAX];
+		unsigned n = topology_copies(all.list, all.points[p], holders), owners = 0;
+
+		for (unsigned i = 0; i < n; i++)
+			owners += owns_keys(holders[i]);
+		if (owners == 0)
+			return false;
+	}
+	return true;
+}
+
+static unsigned
+any_node(bool running)
+{
+	unsigned node = any(all.count);
+
+	while (all.nodes[node].server != running)
+		node = (node + 1) % all.count;
+	return node;
+}
+
+/* The nodes fail one after the other, so the last ones have time to fail the first ones over. */
+static void
+no_failover_voids_the_last_log_of_a_key(void **state)
+{
+	(void)state;
+	for (unsigned i = 0; i < rounds; i++) {
+		begin_with_logs(3 + any(6));
+		for (unsigned n = 0; n < all.count; n++) {
+			assert_true(no_log_is_void());
+			(any(2) == 0 ? assembly_crash : assembly_kill)(&all, any_node(true));
+			assembly_run(&all, any(300));
+		}
+		for (unsigned n = 0; n < all.count; n++) {
+			assembly_start(&all, any_node(false), true);
+			assembly_run(&all, any(300));
+			assert_true(no_log_is_void());
+		}
+		(void)assembly_settle(&all, 5000);
+		assembly_end(&all);
+	}
+}
+
+/* All holders of a key fail. It gets an empty primary only when the wait, which is extended
+ * once, is over. */
+static void
+the_wait_for_logs_ends(void **state)
+{
+	uint16_t holders[TOPOLOGY_HOLDERS_MAX];
+	unsigned n;
+
+	(void)state;
+	begin_with_logs(9);
+	for (unsigned p = 0;; p++) {
+		unsigned voters = 0;
+
+		assert_in_range(p, 0, 999);
+		all.points[0] = (uint32_t)random_next(&all.r);
+		n = topology_copies(all.list, all.points[0], holders);
+		for (unsigned i = 0; i < n; i++)
+			voters += is_voter(holders[i]);
+		if (voters < 3)
+			break;
+	}
+	for (unsigned i = 0; i < n; i++)
+		assembly_crash(&all, holders[i]);
+	assembly_run(&all, 2000);
+	for (unsigned i = 0; i < all.count; i++)
+		if (all.nodes[i].keeper)
+			agreement_wait_again(&all.nodes[i].agreement, all.nodes[i].clock);
+	assembly_run(&all, LOG_WAIT_MS - 1000);
+	assert_true(no_log_is_void());
+	(void)assembly_settle(&all, 3000);
+	assembly_end(&all);
+}
+
+/* By the old file the node has no keys, so its old lease never ends. */
+static void
+a_node_with_an_old_file_follows_the_newest_map(void **state)
+{
+	struct assembly_node *n = &all.nodes[0];
+	char *old;
+	size_t size;
+
+	(void)state;
+	begin_with_logs(3);
+	while (owns_keys(0)) {
+		agreement_leave(&n->agreement, n->clock);
+		assembly_run(&all, 20);
+	}
+	assembly_run(&all, 100);
+	assembly_kill(&all, 0);
+	size = n->file_size;
+	assert_non_null(old = malloc(size));
+	memcpy(old, n->file, size);
+	assembly_start(&all, 0, true);
+	assembly_run(&all, 2000);
+	assert_true(owns_keys(0));
+	for (unsigned i = 0; i < all.count; i++)
+		assembly_kill(&all, i);
+	free(n->file);
+	n->file = old;
+	n->file_size = size;
+	for (unsigned i = 0; i < all.count; i++)
+		assembly_start(&all, i, true);
+	(void)assembly_settle(&all, LOG_WAIT_MS / 2);
+	assembly_end(&all);
+}
+
+/* All nodes are back. One is ready at once, and the others reload their keys from each other. */
+static void
+a_long_refill_voids_no_log(void **state)
+{
+	(void)state;
+	begin_with_logs(5);
+	for (unsigned i = 0; i < all.count; i++)
+		assembly_kill(&all, i);
+	for (unsigned i = 0; i < all.count; i++)
+		assembly_start(&all, i, true);
+	for (unsigned ms = 0; ms < 4 * LOG_WAIT_MS; ms++) {
+		for (unsigned i = 1; i < all.count; i++) {
+			all.nodes[i].ready_due = all.now + 10 * MILLISECOND;
+			agreement_wait_again(&all.nodes[i].agreement, all.nodes[i].clock);
+		}
+		assembly_run(&all, 1);
+	}
+	assert_true(no_log_is_void());
+	(void)assembly_settle(&all, 5000);
+	assembly_end(&all);
+}
+
+int
+main(int argc, char **argv)
+{
+	const struct CMUnitTest tests[] = {
+	    cmocka_unit_test(no_failover_voids_the_last_log_of_a_key),
+	    cmocka_unit_test(the_wait_for_logs_ends),
+	    cmocka_unit_test(a_long_refill_voids_no_log),
+	    cmocka_unit_test(a_node_with_an_old_file_follows_the_newest_map),
+	};
+
+	if (argc > 1)
+		rounds = (unsigned)strtoul(argv[1], NULL, 0);
+	return cmocka_run_group_tests(tests, NULL, NULL);
+}

@@ -1,0 +1,1 @@
+CRITERION_UNIT += t/auth/test_users

@@ -1,0 +1,25 @@
+SCRIPT_TESTS += \
+	t/clients/elasticache.py \
+	t/clients/memcache_client.py \
+	t/clients/nutcracker.py \
+	t/clients/perl_client.py \
+	t/clients/php_client.py \
+	t/clients/php_session.py \
+	t/clients/pylibmc_client.py \
+	t/clients/pymemcache_client.py \
+	t/clients/redis_clients.py \
+	t/clients/ring_clients.py \
+	t/clients/ruby_client.py
+
+EXTRA_DIST += \
+	t/clients/client.py \
+	t/clients/perl_client.pl \
+	t/clients/php_client.php \
+	t/clients/php_session.php \
+	t/clients/phpredis_client.php \
+	t/clients/rails_cache.rb \
+	t/clients/redis_check.php \
+	t/clients/ruby_client.rb \
+	t/clients/steady.php \
+	t/clients/steady.py \
+	t/clients/symfony_cache.php

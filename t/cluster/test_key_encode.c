@@ -1,0 +1,119 @@
+/* t/cluster/test_key_encode.c: names of keys, and their points on the ring. */
+#include <criterion/criterion.h>
+#include <string.h>
+
+#include "cluster/key_encode.h"
+#include "cluster/topology.h"
+
+static char key[KEY_BYTES_MAX];
+
+static uint32_t
+point_of(enum ring_kind kind, unsigned db, struct slice text)
+{
+	char name[KEY_NAME_MAX];
+
+	return ring_hash_key(kind, key_encode(name, db, text));
+}
+
+Test(key_encode, names_lead_back_to_their_keys)
+{
+	static const size_t lengths[] = {0, 1, 246, 247, 250, 251, 456, KEY_BYTES_MAX};
+
+	for (size_t i = 0; i < sizeof(key); i++)
+		key[i] = (char)(i % 253);
+	for (unsigned i = 0; i < KEY_DATABASES * sizeof(lengths) / sizeof(lengths[0]); i++) {
+		const unsigned db = i % KEY_DATABASES;
+		const struct slice text = {key, lengths[i / KEY_DATABASES]};
+		char buffer[KEY_NAME_MAX];
+		const struct slice name = key_encode(buffer, db, text), tail = key_tail(db, text);
+		const struct key_parts parts = key_name_parse(name);
+
+		cr_assert(name.len >= 1 && name.len <= KEY_NAME_MAX);
+		cr_assert_eq(name.ptr == key, db == 0 && text.len >= 1 && text.len <= 250);
+		cr_assert(parts.db == db && parts.tail_len == tail.len);
+		cr_assert(slice_equal(parts.head, slice_of(key, text.len - tail.len)));
+		cr_assert(tail.len == 0 || tail.ptr == key + parts.head.len);
+	}
+}
+
+Test(key_encode, a_key_that_looks_like_a_name_gets_another)
+{
+	char first[KEY_NAME_MAX], second[KEY_NAME_MAX];
+
+	for (size_t len = 0; len < 300; len++) {
+		const struct slice name = key_encode(first, 1, slice_of(key, len));
+		const struct slice again = key_encode(second, 0, name);
+
+		cr_assert(key_name_db(again) == 0 && !slice_equal(name, again));
+	}
+}
+
+Test(key_encode, long_keys_differ_by_their_last_byte)
+{
+	char first[KEY_NAME_MAX], second[KEY_NAME_MAX];
+	const struct slice name = key_encode(first, 0, slice_of(key, sizeof(key)));
+
+	key[sizeof(key) - 1] = 1;
+	cr_assert_not(slice_equal(name, key_encode(second, 0, slice_of(key, sizeof(key)))));
+}
+
+/* Files and peers depend on these bytes. The digest is that of sha256sum. */
+Test(key_encode, the_format_is_fixed)
+{
+	char name[KEY_NAME_MAX];
+
+	cr_assert(slice_is(key_encode(name, 3, SLICE_LITERAL("k")), "\xf5\n\xc1\x83k"));
+	memset(key, 'a', 1000);
+	(void)key_encode(name, 15, slice_of(key, 1000));
+	cr_assert(memcmp(name, "\xf5\n\xc1\x9f", 4) == 0 && memcmp(name + 4, key, 200) == 0);
+	cr_assert(memcmp(name + 204, "\x20\x03\0\0\0\0\0\0\0\0\0\0\0\0\x41\xed\xec\xe4", 18) == 0);
+}
+
+/* The examples are those of the Redis Cluster specification. */
+Test(key_encode, hash_tags_choose_the_point)
+{
+	static const char *const cases[][2] = {{"{user1000}.following", "user1000"},
+	    {"foo{{bar}}zap", "{bar"}, {"foo{bar}{zap}", "bar"}, {"foo{}{bar}", "foo{}{bar}"},
+	    {"}foo{", "}foo{"}};
+
+	for (unsigned i = 0; i < RING_KINDS * sizeof(cases) / sizeof(cases[0]); i++) {
+		const enum ring_kind kind = i % RING_KINDS;
+		const struct slice text = slice_of_string(cases[i / RING_KINDS][0]);
+		const struct slice tag = slice_of_string(cases[i / RING_KINDS][1]);
+		const bool has_tag = !slice_equal(text, tag);
+
+		cr_assert_eq(point_of(kind | RING_HASH_TAGS, 0, text), ring_hash_key(kind, tag));
+		cr_assert_eq(point_of(kind, 7, text) == ring_hash_key(kind, tag), has_tag);
+		cr_assert_eq(point_of(kind, 0, text) != ring_hash_key(kind, tag), has_tag);
+	}
+}
+
+Test(key_encode, a_tag_may_lie_in_the_tail)
+{
+	const struct slice text = {key, 5000};
+
+	memcpy(key + 4000, "{tag}", sizeof("{tag}"));
+	for (enum ring_kind kind = 0; kind < RING_KINDS; kind++) {
+		const uint32_t point = ring_hash_key(kind, SLICE_LITERAL("tag"));
+
+		cr_assert_eq(point_of(kind, 1, text), point);
+		cr_assert_eq(point_of(kind | RING_HASH_TAGS, 0, text), point);
+		cr_assert_neq(point_of(kind, 0, text), point);
+	}
+}
+
+Test(key_encode, a_topology_carries_hash_tags)
+{
+	struct topology_options options = {.cluster = SLICE_LITERAL("c"), .epoch = 1};
+	struct topology *plain, *tagged, *decoded;
+
+	cr_assert_eq(topology_parse(&plain, &options, SLICE_LITERAL("a:1,b:1")), TOPOLOGY_OK);
+	options.kind |= RING_HASH_TAGS;
+	cr_assert_eq(topology_parse(&tagged, &options, SLICE_LITERAL("a:1,b:1")), TOPOLOGY_OK);
+	cr_assert_eq(topology_decode(&decoded, topology_encode(tagged)), TOPOLOGY_OK);
+	cr_assert_eq(topology_kind(decoded), options.kind);
+	cr_assert_neq(topology_digest(plain), topology_digest(tagged));
+	topology_free(&plain);
+	topology_free(&tagged);
+	topology_free(&decoded);
+}

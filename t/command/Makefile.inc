@@ -1,0 +1,8 @@
+t/command/%: LDADD = $(LIBS_COMMAND) $(TEST_LIBS)
+
+if HAVE_CMOCKA
+UNIT += t/command/test_doc
+endif
+
+SCRIPT_TESTS += t/command/every_row.py \
+	t/command/sync_always.py

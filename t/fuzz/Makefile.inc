@@ -1,0 +1,94 @@
+# With --enable-fuzzers (and CC=clang) each target is a libFuzzer program: "make fuzz" runs them for FUZZ_SECONDS each.
+# Without, the same targets run over the corpus in make check.
+FUZZ_TARGETS = \
+	t/fuzz/fuzz_auth \
+	t/fuzz/fuzz_backup \
+	t/fuzz/fuzz_binary \
+	t/fuzz/fuzz_classic \
+	t/fuzz/fuzz_config \
+	t/fuzz/fuzz_conn \
+	t/fuzz/fuzz_dump \
+	t/fuzz/fuzz_etcd_json \
+	t/fuzz/fuzz_etcd_url \
+	t/fuzz/fuzz_flush_marks \
+	t/fuzz/fuzz_fanout \
+	t/fuzz/fuzz_frame \
+	t/fuzz/fuzz_handshake \
+	t/fuzz/fuzz_host_port \
+	t/fuzz/fuzz_http_basic \
+	t/fuzz/fuzz_http_framing \
+	t/fuzz/fuzz_import_json \
+	t/fuzz/fuzz_import_memcached \
+	t/fuzz/fuzz_import_url \
+	t/fuzz/fuzz_journal \
+	t/fuzz/fuzz_meta \
+	t/fuzz/fuzz_pem \
+	t/fuzz/fuzz_positions \
+	t/fuzz/fuzz_replicate \
+	t/fuzz/fuzz_resp \
+	t/fuzz/fuzz_rest \
+	t/fuzz/fuzz_saved \
+	t/fuzz/fuzz_settings \
+	t/fuzz/fuzz_topology \
+	t/fuzz/fuzz_users \
+	t/fuzz/fuzz_vote \
+	t/fuzz/fuzz_warm_reply
+FUZZ_SECONDS = 60
+
+if FUZZERS
+check_PROGRAMS += $(FUZZ_TARGETS)
+FUZZ_MAIN =
+FUZZ_FLAGS = -fsanitize=fuzzer
+else
+UNIT += $(FUZZ_TARGETS)
+FUZZ_MAIN = t/fuzz/libdriver.a
+FUZZ_FLAGS =
+endif
+t/fuzz/%: AM_LDFLAGS += $(FUZZ_FLAGS)
+check_LIBRARIES = t/fuzz/libdriver.a
+t_fuzz_libdriver_a_SOURCES = t/fuzz/main.c
+EXTRA_DIST += t/corpus t/fuzz/parse.h
+
+t_fuzz_fuzz_auth_LDADD = $(FUZZ_MAIN) $(LIBS_SERVER)
+t_fuzz_fuzz_backup_LDADD = $(FUZZ_MAIN) $(LIBS_CLUSTER)
+t_fuzz_fuzz_resp_LDADD = $(FUZZ_MAIN) $(LIBS_PROTO)
+t_fuzz_fuzz_rest_LDADD = $(FUZZ_MAIN) $(LIBS_PROTO)
+t_fuzz_fuzz_binary_LDADD = $(FUZZ_MAIN) $(LIBS_PROTO)
+t_fuzz_fuzz_classic_LDADD = $(FUZZ_MAIN) $(LIBS_PROTO)
+t_fuzz_fuzz_config_LDADD = $(FUZZ_MAIN) $(LIBS_SERVER)
+t_fuzz_fuzz_conn_LDADD = $(FUZZ_MAIN) $(LIBS_SERVER)
+t_fuzz_fuzz_dump_LDADD = $(FUZZ_MAIN) $(LIBS_PROTO)
+t_fuzz_fuzz_etcd_json_LDADD = $(FUZZ_MAIN) $(LIBS_KEEPER)
+t_fuzz_fuzz_etcd_url_LDADD = $(FUZZ_MAIN) $(LIBS_KEEPER)
+t_fuzz_fuzz_flush_marks_LDADD = $(FUZZ_MAIN) $(LIBS_SLAB)
+t_fuzz_fuzz_fanout_LDADD = $(FUZZ_MAIN) $(LIBS_MEMBERSHIP)
+t_fuzz_fuzz_frame_LDADD = $(FUZZ_MAIN) $(LIBS_CLUSTER)
+t_fuzz_fuzz_handshake_LDADD = $(FUZZ_MAIN) $(LIBS_CLUSTER)
+t_fuzz_fuzz_host_port_LDADD = $(FUZZ_MAIN) $(LIBS_BASE)
+t_fuzz_fuzz_http_basic_LDADD = $(FUZZ_MAIN) $(LIBS_HTTP)
+t_fuzz_fuzz_http_framing_LDADD = $(FUZZ_MAIN) $(LIBS_HTTP)
+t_fuzz_fuzz_import_json_LDADD = $(FUZZ_MAIN) $(LIBS_IMPORT)
+t_fuzz_fuzz_import_memcached_LDADD = $(FUZZ_MAIN) $(LIBS_IMPORT)
+t_fuzz_fuzz_import_url_LDADD = $(FUZZ_MAIN) $(LIBS_IMPORT)
+t_fuzz_fuzz_journal_LDADD = $(FUZZ_MAIN) $(LIBS_JOURNAL)
+t_fuzz_fuzz_meta_LDADD = $(FUZZ_MAIN) $(LIBS_PROTO)
+t_fuzz_fuzz_pem_LDADD = $(FUZZ_MAIN) $(LIBS_NET)
+t_fuzz_fuzz_positions_LDADD = $(FUZZ_MAIN) $(LIBS_AGREEMENT)
+t_fuzz_fuzz_replicate_LDADD = $(FUZZ_MAIN) $(LIBS_SERVER)
+t_fuzz_fuzz_saved_LDADD = $(FUZZ_MAIN) $(LIBS_SERVER)
+t_fuzz_fuzz_settings_LDADD = $(FUZZ_MAIN) $(LIBS_SERVER)
+t_fuzz_fuzz_topology_LDADD = $(FUZZ_MAIN) $(LIBS_CLUSTER)
+t_fuzz_fuzz_users_LDADD = $(FUZZ_MAIN) $(LIBS_SERVER)
+t_fuzz_fuzz_vote_LDADD = $(FUZZ_MAIN) $(LIBS_AGREEMENT)
+t_fuzz_fuzz_warm_reply_LDADD = $(FUZZ_MAIN) $(LIBS_WARM)
+
+# What is found lands beside the targets; what is new is not added to the corpus by itself.
+fuzz: $(FUZZ_TARGETS)
+	@for target in $(FUZZ_TARGETS); do \
+		new=$$(mktemp -d) && echo "$$target" && \
+		./$$target -max_total_time=$(FUZZ_SECONDS) -max_len=4096 -verbosity=0 \
+			-artifact_prefix=$$target- $$new $(srcdir)/t/corpus/$${target#t/fuzz/fuzz_} && \
+		rm -rf "$$new" || exit 1; \
+	done
+
+.PHONY: fuzz

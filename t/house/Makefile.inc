@@ -1,0 +1,19 @@
+# Checks of the source tree.
+
+SCRIPT_TESTS += \
+	t/house/asserts.py \
+	t/house/banned.py \
+	t/house/calls.py \
+	t/house/format.py \
+	t/house/headers.py \
+	t/house/layers.py \
+	t/house/links.py \
+	t/house/lint.py \
+	t/house/rules.py \
+	t/house/sizes.py \
+	t/house/test_rules.py \
+	t/house/words.py
+
+EXTRA_DIST += \
+	t/house/house.py \
+	t/house/older_scripts.txt

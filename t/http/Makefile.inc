@@ -1,0 +1,21 @@
+# Metrics, health, the API and the dashboard. Screenshots are saved next to the log.
+t/http/%: LDADD = $(LIBS_HTTP) $(TEST_LIBS)
+
+if HAVE_CMOCKA
+UNIT += t/http/test_exposition
+endif
+
+SCRIPT_TESTS += \
+	t/http/access.py \
+	t/http/activity.py \
+	t/http/api.py \
+	t/http/metrics.py \
+	t/http/page.py \
+	t/http/protocol.py
+THREAD_TESTS += t/http/metrics.py
+
+EXTRA_DIST += \
+	t/http/alerts.yml \
+	t/http/exporter.tsv
+
+CLEANFILES += t/http/page-*.png

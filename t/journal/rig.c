@@ -1,0 +1,216 @@
+/* t/journal/rig.c: see rig.h. */
+#include "t/journal/rig.h"
+
+#include "base/log.h"
+
+#define SHIFTS 4096u
+
+/* The value with an id begins at that offset of these bytes. */
+static char pattern[RIG_VALUE_MAX + SHIFTS];
+
+static const char *
+value_of(uint32_t id)
+{
+	return pattern + id % SHIFTS;
+}
+
+static void
+fill_pattern(void)
+{
+	struct random_state chance = {1};
+
+	for (size_t i = 0; i < sizeof(pattern); i++)
+		pattern[i] = (char)(random_next(&chance) | 1);
+}
+
+void
+rig_init(struct rig *r, uint64_t seed)
+{
+	log_set_level(getenv("TRACE") != NULL ? LOG_LEVEL_DEBUG : LOG_LEVEL_ERROR);
+	if (pattern[0] == 0)
+		fill_pattern();
+	store_thread_join();
+	sim_disk_init(&r->disk, seed);
+	r->options = (struct journal_options){.directory = "sim",
+	    .buffer_size = 128 << 10,
+	    .segment_size = 16 << 10,
+	    .disk = &r->disk.calls};
+	r->store_options = (struct store_options){
+	    .memory_limit = 4 << 20, .index_power = 6, .threads = 1, .hash_seed = seed};
+	r->store = NULL;
+	r->journal = NULL;
+}
+
+void
+rig_fini(struct rig *r)
+{
+	if (r->store != NULL)
+		rig_end(r, RIG_KILL);
+	sim_disk_fini(&r->disk);
+	store_thread_leave();
+}
+
+void
+rig_start(struct rig *r)
+{
+	char error[JOURNAL_ERROR_MAX];
+	const char *why;
+
+	r->store_options.hash_seed++;
+	r->store_options.memory_max = r->store_options.memory_limit;
+	if ((r->journal = journal_open(&r->options, error)) == NULL)
+		panic("%s", error);
+	ASSERT(store_new(&r->store, &r->store_options, &why) == 0);
+	ASSERT(journal_load(r->journal, r->store, NULL, NULL) == 0);
+}
+
+void
+rig_end(struct rig *r, enum rig_end how)
+{
+	r->disk.dead |= how != RIG_STOP;
+	journal_close(&r->journal);
+	store_free(&r->store);
+	sim_disk_restart(&r->disk, how == RIG_POWER_LOSS);
+}
+
+void
+rig_restart(struct rig *r, enum rig_end how)
+{
+	rig_end(r, how);
+	rig_start(r);
+}
+
+void
+rig_run(struct rig *r)
+{
+	unsigned rounds = 0;
+
+	for (bool worked = true; worked;) {
+		ASSERT(rounds++ < 1000000);
+		worked = saver_step(r->journal);
+		worked |= writer_step(r->journal);
+		worked |= syncer_step(r->journal);
+	}
+}
+
+void
+rig_sync(struct rig *r)
+{
+	rig_run(r);
+	journal_hurry(r->journal);
+	rig_run(r);
+}
+
+void
+rig_pass(struct rig *r, uint64_t microseconds)
+{
+	const uint64_t before = r->disk.now_us / SECOND_US;
+
+	r->disk.now_us += microseconds;
+	if (r->store != NULL)
+		store_clock_set(r->store,
+		    store_clock(r->store) + (uint32_t)(r->disk.now_us / SECOND_US - before));
+}
+
+/* ---------------------------------------------------------------- items */
+
+const struct store_key *
+rig_key(const struct rig *r, struct rig_key *k, unsigned number)
+{
+	k->key =
+	    store_key(r->store, k->name, (size_t)snprintf(k->name, sizeof(k->name), "%u", number));
+	return &k->key;
+}
+
+static uint32_t
+exptime_of(const struct rig *r, uint32_t ttl)
+{
+	return ttl != 0 ? store_clock(r->store) + ttl : 0;
+}
+
+void
+rig_set(struct rig *r, unsigned key, struct rig_item item)
+{
+	const struct store_head head = {.flags = item.id,
+	    .exptime = exptime_of(r, item.ttl),
+	    .size = item.size,
+	    .versioned = item.version != 0,
+	    .tagged = item.marks & STORE_TAGGED};
+	const struct store_put put = {
+	    .version = item.version, .marks = item.marks & (uint8_t)~STORE_TAGGED};
+	struct store_pending pending;
+	struct rig_key k;
+	uint64_t version;
+
+	ASSERT(item.id > 0 && item.size <= RIG_VALUE_MAX);
+	if (store_offer(r->store, &pending, rig_key(r, &k, key), &head, value_of(item.id)) !=
+		STORE_OK ||
+	    store_put(r->store, &k.key, &pending, &put, &version) != STORE_OK)
+		rig_delete(r, key);
+}
+
+void
+rig_delete(struct rig *r, unsigned key)
+{
+	struct rig_key k;
+
+	(void)store_delete(r->store, rig_key(r, &k, key));
+}
+
+void
+rig_touch(struct rig *r, unsigned key, uint32_t ttl)
+{
+	struct store_entry entry;
+	struct rig_key k;
+
+	store_enter(r->store, rig_key(r, &k, key), &entry);
+	if (entry.found)
+		store_entry_touch(&entry, exptime_of(r, ttl));
+	store_leave(&entry);
+}
+
+static void
+check_pinned(struct store *st, struct store_pin *pin, const struct rig_item *item)
+{
+	const char *expected = value_of(item->id), *data;
+	uint32_t cursor = 0;
+	size_t len;
+
+	for (; store_pin_next(st, pin, &cursor, &data, &len); expected += len)
+		ASSERT(memcmp(data, expected, len) == 0);
+	ASSERT(expected == value_of(item->id) + item->size);
+	store_unpin(st, pin);
+}
+
+struct rig_item
+rig_get(struct rig *r, unsigned key)
+{
+	struct rig_item item = {0};
+	struct store_pin *pin = NULL;
+	struct store_entry entry;
+	const struct store_view *v = &entry.view;
+	struct rig_key k;
+
+	store_enter(r->store, rig_key(r, &k, key), &entry);
+	if (entry.found) {
+		item = (struct rig_item){v->flags, v->size,
+		    v->exptime != 0 ? v->exptime - store_clock(r->store) : 0, v->version, v->marks};
+		if (v->value == NULL && v->size > 0)
+			pin = store_entry_pin(&entry);
+		else
+			ASSERT(v->size == 0 || memcmp(v->value, value_of(item.id), v->size) == 0);
+	}
+	store_leave(&entry);
+	if (pin != NULL)
+		check_pinned(r->store, pin, &item);
+	return item;
+}
+
+struct journal_stats
+rig_stats(struct rig *r)
+{
+	struct journal_stats stats;
+
+	journal_stats(r->journal, &stats);
+	return stats;
+}

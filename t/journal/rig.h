@@ -1,0 +1,63 @@
+/* t/journal/rig.h: a store with a journal on a simulated disk, in one thread. */
+#ifndef T_JOURNAL_RIG_H
+#define T_JOURNAL_RIG_H
+
+#include "server/journal/impl.h"
+#include "t/journal/sim_disk.h"
+
+#define RIG_VALUE_MAX ((size_t)256 << 10)
+
+struct rig {
+	/* The test may change these between two processes. */
+	struct sim_disk disk;
+	struct journal_options options;
+	struct store_options store_options;
+
+	struct store *store; /* NULL while no process runs */
+	struct journal *journal;
+};
+
+/* Segments have 16 KiB, the buffer 128 KiB and the store 4 MiB, in which 8 KiB is a large value. */
+void rig_init(struct rig *r, uint64_t seed);
+void rig_fini(struct rig *r);
+
+/* Starts a process, which loads the log. */
+void rig_start(struct rig *r);
+
+enum rig_end { RIG_STOP, RIG_KILL, RIG_POWER_LOSS };
+void rig_end(struct rig *r, enum rig_end how);
+void rig_restart(struct rig *r, enum rig_end how);
+
+/* Runs the journal's threads until they would sleep. The second also asks for a sync. */
+void rig_run(struct rig *r);
+void rig_sync(struct rig *r);
+
+/* Moves all clocks. */
+void rig_pass(struct rig *r, uint64_t microseconds);
+
+/* Keys are numbers. A value and its flags follow from its ID, which is above 0. */
+struct rig_item {
+	uint32_t id; /* 0 = the key has no item */
+	uint32_t size;
+	uint32_t ttl; /* 0 = none */
+	uint64_t version;
+	uint8_t marks;
+};
+
+struct rig_key {
+	struct store_key key;
+	char name[16];
+};
+const struct store_key *rig_key(const struct rig *r, struct rig_key *k, unsigned number);
+
+/* Like the set command, it deletes the old item if it fails. */
+void rig_set(struct rig *r, unsigned key, struct rig_item item);
+void rig_delete(struct rig *r, unsigned key);
+void rig_touch(struct rig *r, unsigned key, uint32_t ttl);
+
+/* Checks every byte of the value. */
+struct rig_item rig_get(struct rig *r, unsigned key);
+
+struct journal_stats rig_stats(struct rig *r);
+
+#endif

@@ -1,0 +1,142 @@
+#!/usr/bin/python3
+"""Two data nodes and a witness. Each of the three crashes, hangs, is partitioned and is restarted.
+
+The other two keep accepting writes. No acknowledged value is lost, and no overwritten value is
+served. Each node has a network namespace.
+"""
+
+import contextlib
+import os
+import signal
+import sys
+import tempfile
+
+sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "lib"))
+import netlab
+import testlib
+import voting
+
+PORT = 11211
+NUMBERS = (1, 2, 3)
+WITNESS = 3
+
+
+class Node:
+    """Has what the functions in voting.py need of a testlib.Node."""
+
+    port = PORT
+
+    def __init__(self, lab, number, secret, log):
+        self.lab, self.number, self.log = lab, number, log
+        peers = ",".join("n%d=%s:%d" % (n, lab.address(n), PORT) for n in NUMBERS)
+        self.command = [*testlib.node_command(PORT), *voting.OPTIONS, "-u", "root", "-l", lab.address(number), "--node=n%d" % number,
+                        "--peers=" + peers, "--secret=" + secret.name, *(["--witness"] if number == WITNESS else [])]
+        self.start()
+
+    def start(self):
+        self.process = self.lab.popen(self.number, self.command, stderr=self.log, preexec_fn=testlib.die_with_parent)
+        self.pid = self.process.pid
+
+    def kill(self):
+        self.process.kill()
+        self.process.wait()
+
+    def connect(self):
+        def connected():
+            with contextlib.suppress(ConnectionRefusedError):
+                return self.lab.connect(self.number, self.lab.address(self.number), PORT, testlib.PATIENCE)
+        return testlib.Connection(testlib.secured(testlib.wait_for(connected, "node %d to listen" % self.number), PORT))
+
+    def stats(self, what=""):
+        with self.connect() as c:
+            return c.stats(what)
+
+
+def write(node, value, wait):
+    with node.connect() as c:
+        assert {c.set(b"kept:" + key, value) for key in voting.KEYS} == {b"STORED\r\n"}
+        if wait:
+            reply = c.ask(b"wait 1 60000\r\n")
+            assert reply == b"WAIT 1\r\n", reply
+
+
+def assert_reads(nodes, value):
+    for node in nodes:
+        with node.connect() as c:
+            assert {c.get(b"kept:" + key) for key in voting.KEYS} == {value}, "at node %d" % node.number
+
+
+@contextlib.contextmanager
+def crashes(node):
+    voting.stop(node, how=signal.SIGKILL)
+    yield
+    node.start()
+
+
+@contextlib.contextmanager
+def restarts(node):
+    voting.stop(node)
+    assert node.process.returncode == 0, node.process.returncode
+    yield
+    node.start()
+
+
+def hangs(node):
+    return voting.paused(node.pid, voting.keeper_of(node))
+
+
+@contextlib.contextmanager
+def is_partitioned(node):
+    node.lab.partition([node.number], [n for n in NUMBERS if n != node.number])
+    yield
+    node.lab.heal()
+
+
+def wait_whole(nodes):
+    voting.wait_stat(nodes, "voters_heard", 3)
+    voting.wait_healthy(nodes)
+    # A node may relay for a while after a partition. `wait` cannot confirm the writes on a link that is then replaced.
+    voting.wait_stat(nodes, "relayed_peers", 0)
+    voting.wait_healthy(nodes)
+    voting.wait_stat(nodes, "due_us", 0)
+    assert ["!" in entry for entry in voting.topology(nodes[0])[1]] == [False, False, True]
+
+
+def survive(nodes, fault, victim):
+    others = [node for node in nodes if node is not victim]
+    before, during = (b"%s %s of %d" % (when, fault.__name__.encode(), victim.number) for when in (b"before", b"during"))
+    write(others[-1], before, wait=True)
+    with fault(victim):
+        voting.wait_writable(others)
+        assert_reads(others, before)
+        write(others[-1], during, wait=victim.number == WITNESS)
+    wait_whole(nodes)
+    assert_reads(nodes, during)
+    assert voting.own_stats(nodes[-1])["curr_items"] == "0"
+
+
+def main():
+    arguments = testlib.arguments_of(__doc__)
+    if netlab.skip_reason():
+        testlib.skip(netlab.skip_reason())
+    secret = testlib.Secret()
+    with netlab.Lab(len(NUMBERS), arguments.seed) as lab, tempfile.TemporaryFile() as log:
+        nodes = [Node(lab, number, secret, log) for number in NUMBERS]
+        try:
+            testlib.wait_for(lambda: all("!" in voting.topology(node)[1][-1] for node in nodes), "a topology with a witness")
+            wait_whole(nodes)
+            for fault in (crashes, hangs, is_partitioned, restarts):
+                for victim in nodes if arguments.only in (None, fault.__name__) else []:
+                    print("node %d %s" % (victim.number, fault.__name__), flush=True)
+                    survive(nodes, fault, victim)
+        except BaseException:
+            log.seek(0)
+            print(log.read().decode(errors="replace")[-8000:])
+            raise
+        finally:
+            for node in nodes:
+                node.kill()
+
+
+if __name__ == "__main__":
+    main()

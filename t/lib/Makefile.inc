@@ -1,0 +1,37 @@
+# Helpers of the tests, and tests of these helpers.
+
+SCRIPT_TESTS += \
+	t/lib/netlab.py \
+	t/lib/test_ledger.py \
+	t/lib/test_run_tests.py
+
+EXTRA_DIST += \
+	t/lib/browser.py \
+	t/lib/certificates.py \
+	t/lib/child.h \
+	t/lib/clients.h \
+	t/lib/etcd.py \
+	t/lib/expected_skips.py \
+	t/lib/failing_disk.c \
+	t/lib/failing_malloc.c \
+	t/lib/faultcluster.py \
+	t/lib/history.py \
+	t/lib/journaled.py \
+	t/lib/labcluster.py \
+	t/lib/ledger.py \
+	t/lib/ledger_client.py \
+	t/lib/machine.h \
+	t/lib/mail.h \
+	t/lib/nodes.h \
+	t/lib/passwords.py \
+	t/lib/random.h \
+	t/lib/resp.py \
+	t/lib/restartable.py \
+	t/lib/skips.py \
+	t/lib/testlib.py \
+	t/lib/timing.py \
+	t/lib/twemproxy.py \
+	t/lib/unit.h \
+	t/lib/voting.py \
+	t/lib/votinglab.py \
+	t/lib/web.py

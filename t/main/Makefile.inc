@@ -1,0 +1,7 @@
+if HAVE_CMOCKA
+UNIT += \
+	t/main/test_auth \
+	t/main/test_maintenance \
+	t/main/test_options
+THREAD_TESTS += t/main/test_maintenance
+endif

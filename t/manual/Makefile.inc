@@ -1,0 +1,24 @@
+# The code blocks of the user pages, run as they are printed.
+
+SCRIPT_TESTS += \
+	t/manual/backup.py \
+	t/manual/cluster.py \
+	t/manual/configuration.py \
+	t/manual/guarantees.py \
+	t/manual/install.py \
+	t/manual/kubernetes.py \
+	t/manual/memcached.py \
+	t/manual/migration.py \
+	t/manual/monitoring.py \
+	t/manual/pages.py \
+	t/manual/persistence.py \
+	t/manual/readme.py \
+	t/manual/recipes.py \
+	t/manual/redis_page.py \
+	t/manual/security.py \
+	t/manual/upgrading.py
+
+EXTRA_DIST += \
+	t/manual/README.md \
+	t/manual/machines.py \
+	t/manual/runner.py

@@ -1,0 +1,58 @@
+#!/usr/bin/python3
+"""doc/migration.md: the items of memcached, Redis and a file arrive in Ringcache."""
+
+import tempfile
+
+import runner
+
+OLD = 4  # the machine of the old caches
+FILL = """
+import socket
+def fill(port, command, end):
+    with socket.create_connection(("10.0.0.4", port)) as s:
+        s.sendall(b"".join(command % (port, n) for n in range(1000)) + end)
+        s.makefile("rb").read()
+for port in 11211, 11212:
+    fill(port, b"set %d:%d 0 0 3 noreply\\r\\nold\\r\\n", b"quit\\r\\n")
+fill(6379, b"SET %d:%d old\\r\\n", b"RPUSH queue job\\r\\nQUIT\\r\\n")
+"""
+
+
+def start_old_caches(page):
+    page.shell("echo importer:s3cret > ~/old.users")
+    for port, more in (11211, ""), (11212, ""), (11213, "-Y ~/old.users"):
+        page.background(f"memcached -u root -t 1 -o no_lru_maintainer -p {port} {more}", on=OLD)
+    page.background("redis-server --protected-mode no --save '' --logfile /dev/null", on=OLD)
+    for port in 11211, 11212, 11213, 6379:
+        probe = f"(: </dev/tcp/10.0.0.4/{port}) 2>/dev/null && echo up || true"
+        runner.testlib.wait_for(lambda: "up" in page.shell(probe), f"port {port}")
+    page.python(FILL)
+
+
+def warm(page, state_dir):
+    title = "Switch with --warm-from"
+    for port in 11211, 11212:
+        page.shell(f"ringctl -s 10.0.0.4:{port} set user:42 Grace")
+    prepare, start = page.text(title).replace("/var/lib/ringcached", state_dir).split("\n", 1)
+    page.shell(prepare)
+    page.background(start.rstrip() + " --warm-timeout=60000", on=5)  # a busy machine must not look like a dead old server
+    page.machines.wait_for_port(5, "10.0.0.5")
+    with page.machines.connect(5) as client:
+        runner.testlib.wait_for(lambda: client.stats("warm")["servers_warming"] == "2", "both old servers")
+        page.run(title, 1)
+        page.converse("Resume warming", client)
+
+
+runner.require("command -v memcached redis-server", "memcached or redis-server")
+with runner.page("doc/migration.md") as page:
+    page.background("ringcached -u root -t 1 -l 10.0.0.1", on=1)
+    page.machines.wait_for_port(1, "10.0.0.1")
+    start_old_caches(page)
+    page.run("Import a memcached pool")
+    page.run("Import from Redis")
+    page.run("Log in to the source")
+    page.run("Load a JSON Lines file")
+    for key in "11211:0", "11212:999", "6379:5":
+        assert page.shell(f"ringctl -s 10.0.0.1 get {key}").strip() == "old"
+    with tempfile.TemporaryDirectory() as directory:
+        warm(page, directory)

@@ -1,0 +1,80 @@
+#!/usr/bin/python3
+"""doc/monitoring.md and contrib/prometheus/README.md: the commands print what the pages show."""
+
+import contextlib
+import socket
+import subprocess
+import threading
+
+import runner
+from runner import testlib
+
+LOAD = """
+import socket, time
+server = socket.create_connection(("10.0.0.1", 11211))
+while True:
+    server.sendall(b"get user:42 user:42 user:42 config\\r\\n" * 5)
+    server.recv(65536)
+    time.sleep(0.01)
+"""
+
+
+def find_hot_key(page):
+    (page.machines.home / "load.py").write_text(LOAD)
+    page.background("/usr/bin/python3 load.py")
+    testlib.wait_for(lambda: "config" in page.shell("ringctl -s 10.0.0.1 hotkeys"), "hot keys")
+    page.run("Find hot keys and large items")
+
+
+def check_prometheus(page):
+    """promtool accepts the configuration."""
+    source = runner.TOP / "contrib" / "prometheus"
+    block, = runner.read_blocks("contrib/prometheus/README.md")
+    rules = (source / "ringcache.rules.yml").read_text(encoding="utf-8")
+    (page.machines.home / "prometheus.yml").write_text(block.text)
+    (page.machines.home / "ringcache.rules.yml").write_text(rules)
+    page.shell("promtool check config prometheus.yml")
+
+
+def pump(source, target):
+    with contextlib.suppress(OSError):
+        while data := source.recv(65536):
+            target.sendall(data)
+        target.shutdown(socket.SHUT_WR)
+
+
+def check_through_tunnel(machines):
+    """The health check also works from a place that reaches only one node."""
+    path = str(machines.home / "tunnel")
+
+    def carry(listener):
+        with contextlib.suppress(OSError):
+            while True:
+                near, far = listener.accept()[0], machines.lab.connect(1, "10.0.0.1", 11211)
+                for ends in ((near, far), (far, near)):
+                    threading.Thread(target=pump, args=ends, daemon=True).start()
+
+    def status(*command):
+        return subprocess.run(["unshare", "-n", testlib.ringctl_path(), "-s", path, *command],
+                              timeout=2 * testlib.PATIENCE, check=False).returncode
+
+    with socket.socket(socket.AF_UNIX) as listener:
+        listener.bind(path)
+        listener.listen()
+        threading.Thread(target=carry, args=(listener,), daemon=True).start()
+        assert status("wait", "--timeout=60") == 0 and status("status", "--check") == 0
+        machines.stop(3)
+        testlib.wait_for(lambda: status("status", "--check") == 4, "exit status 4")
+
+
+runner.require("command -v promtool", "promtool")
+with runner.page("doc/monitoring.md") as opened:
+    runner.start_cluster(opened)
+    for title in ("Check health", "Dashboard, metrics and probes", "REST API"):
+        opened.run(title)
+    find_hot_key(opened)
+    opened.run("Explain a low hit ratio")
+    opened.run("Explain high latency")
+    opened.cannot_run("Trace with USDT probes", "it needs BPF; t/exec/probes.py checks the probes")
+    check_prometheus(opened)
+    check_through_tunnel(opened.machines)

@@ -1,0 +1,170 @@
+"""Runs the code blocks of a manual page as they are printed. See README.md in this directory."""
+
+import contextlib
+import dataclasses
+import re
+import subprocess
+import tempfile
+
+from machines import DESK, TOP, Machines, testlib
+
+import netlab
+
+FENCE = re.compile(r"(?ms)^#+ (?P<title>[^\n]*)$|^```(?P<language>\w*)\n(?P<text>.*?)^```$")
+PROMPT = re.compile(r"(?m)^\$ ((?:.*\\\n)*.*\n)((?:(?!\$ ).*\n)*)")
+TOKEN = re.compile(r" c(\d+)")
+NUMBER = r"[-+]?\d[\d.,]*(?: ?(?:[kKMG]i?B?|B|[nmuµ]?s|min|%)(?!\w))?"
+# Functions and lower-case variables carry over to the next block, as in one terminal.
+SESSION = """[ ! -e ~/.session ] || . ~/.session
+trap '{ declare -f; declare -p | grep "^declare -- [a-z]" || true; } >~/.session' EXIT
+"""
+
+
+@dataclasses.dataclass(eq=False)
+class Block:
+    title: str
+    language: str
+    text: str
+
+
+def read_blocks(path):
+    """The fenced blocks of a page, each with the heading above it."""
+    blocks, title = [], ""
+    for match in FENCE.finditer((TOP / path).read_text(encoding="utf-8")):
+        if match["title"]:
+            title = match["title"]
+        else:
+            blocks.append(Block(title, match["language"], match["text"]))
+    return blocks
+
+
+def matches(shown, printed):
+    """Whether a command PRINTED what the page has SHOWN.
+
+    Spacing is ignored, any measurement matches any other, and "..." matches any text.
+    """
+    def normalize(text):
+        lines = (" ".join(line.split()) for line in text.splitlines())
+        return re.sub(NUMBER, "0", "\n".join(line for line in lines if line))
+    pattern = ".*".join(re.escape(part.strip()) for part in normalize(shown).split("..."))
+    return re.fullmatch(pattern, normalize(printed), re.S) is not None
+
+
+def require(command, what):
+    """Skips the test if the shell COMMAND fails."""
+    if subprocess.run(command, shell=True, capture_output=True, check=False).returncode != 0:
+        testlib.skip(what + " is not installed")
+
+
+class Page:
+    def __init__(self, path, machines):
+        self.path = path
+        self.machines = machines
+        self.blocks = read_blocks(path)
+        self.unused = list(self.blocks)
+
+    def take(self, title, first=0, last=None):
+        """Blocks FIRST to LAST (exclusive) of a section. The caller must check them."""
+        blocks = [block for block in self.blocks if block.title == title][first:last]
+        assert blocks, f"{self.path} has no such block under {title!r}"
+        self.unused = [block for block in self.unused if block not in blocks]
+        return blocks
+
+    def text(self, title, index=0):
+        return self.take(title, index, index + 1)[0].text
+
+    def run(self, title, first=0, last=None, on=DESK):
+        """Runs blocks of a section on a machine, and returns their output."""
+        return "".join([self._run(block, on) for block in self.take(title, first, last)])
+
+    def start(self, title, index=0, on=DESK):
+        """Starts a block that consists of one long-running command."""
+        self.background(self.text(title, index), on)
+
+    def converse(self, title, client, index=0):
+        """Plays a protocol transcript. Each CAS token of the page stands for the server's token."""
+        tokens = {}
+        for line in self.text(title, index).splitlines():
+            if line.startswith("> "):
+                request = re.sub(r" C(\d+)", lambda match: " C" + tokens[match[1]], line[2:])
+                client.send(request.encode() + b"\r\n")
+                continue
+            reply = client.line().decode()[:-2]
+            for shown, real in zip(TOKEN.findall(line), TOKEN.findall(reply)):
+                assert tokens.setdefault(shown, real) == real, (line, reply)
+            assert TOKEN.sub(" c", line) == TOKEN.sub(" c", reply), (line, reply)
+
+    def cannot_run(self, title, reason, first=0, last=None):
+        """Checks the syntax of shell blocks, and that the project's scripts in them exist."""
+        for block in self.take(title, first, last):
+            print(f"not run: {title}: {reason}")
+            subprocess.run(["bash", "-n", "-c", block.text], check=True)
+            for script in re.findall(r"\bscript/\w+", block.text):
+                assert (TOP / script).is_file(), script
+
+    def _run(self, block, on):
+        if block.language == "sh":
+            return self.shell(block.text, on)
+        if block.language == "console":
+            return "".join([self._compare(*pair, on) for pair in PROMPT.findall(block.text)])
+        assert block.language == "python", block
+        return self.python(block.text, on)
+
+    def _compare(self, command, shown, on):
+        printed = self.shell(command, on)
+        assert matches(shown, printed), f"{self.path} shows different output:\n{shown}"
+        return printed
+
+    def python(self, text, on=DESK):
+        """Runs a program. A comment `# prints TEXT` promises a line of output."""
+        printed = self._execute(["/usr/bin/python3", "-c", text], text, on)
+        for line in re.findall(r"# prints (.*)", text):
+            assert line in printed.splitlines(), f"{self.path} promises {line!r}"
+        return printed
+
+    def shell(self, text, on=DESK):
+        return self._execute(["bash", "-eo", "pipefail", "-c", SESSION + text], text, on)
+
+    def background(self, text, on=DESK):
+        self.machines.others.append(self.machines.popen(on, ["bash", "-c", "exec " + text]))
+
+    def _execute(self, command, text, on):
+        print(re.sub("(?m)^", f"{on}$ ", text.rstrip()), flush=True)
+        process = self.machines.popen(on, command, stdout=subprocess.PIPE, stderr=subprocess.STDOUT)
+        try:
+            printed = process.communicate(timeout=3 * testlib.PATIENCE)[0].decode()
+        finally:
+            process.kill()
+        print(printed, flush=True)
+        assert process.returncode == 0, f"exit status {process.returncode}"
+        return printed
+
+
+@contextlib.contextmanager
+def page(path):
+    """The page at PATH with fresh machines. Fails at the end if a block was left unchecked."""
+    reason = netlab.skip_reason()
+    if reason:
+        testlib.skip(reason)
+    with tempfile.TemporaryDirectory(prefix="ringcache-manual-") as directory, \
+            tempfile.TemporaryDirectory(prefix="ringcache-manual-", dir="/dev/shm") as tmpfs, \
+            netlab.Lab(DESK, network="10.0.0.") as lab:
+        machines = Machines(lab, directory, tmpfs)
+        opened = Page(path, machines)
+        try:
+            yield opened
+        except BaseException:
+            for number in sorted(machines.nodes):
+                print(f"log of machine {number}:\n{machines.log(number)[-3000:]}")
+            raise
+        finally:
+            machines.close()
+    left = [block.title for block in opened.unused if block.language != "text"]
+    assert not left, f"{path}: unchecked blocks under {left}"
+
+
+def start_cluster(opened):
+    """Starts the cluster that doc/cluster.md sets up, which other pages refer to."""
+    Page("doc/cluster.md", opened.machines).run("Start a cluster", 0, 2)
+    opened.machines.wait_for_voters(a=1, b=2, c=3)
+    opened.shell("ringctl -s 10.0.0.1 wait")

@@ -1,0 +1,68 @@
+#!/usr/bin/python3
+"""doc/security.md: the secure cluster starts, admits its users and refuses everyone else."""
+
+import runner
+from runner import testlib
+
+SETUP = "Set up a secure cluster"
+
+
+def refusals(page):
+    page.shell("! ringctl -s 10.0.0.1 --ca=certs/ca.pem get user:42")
+    page.shell("! ringctl -s 10.0.0.1 --user=ops.login get user:42")
+    page.shell("! ringctl -s 10.0.0.1 -S ringcached.secret status")
+    assert "rejected the --cert" in page.shell(
+        "! ringctl -s 10.0.0.1 -S ringcached.secret --ca=certs/ca.pem --cert=clients/app.pem --key=clients/app.key failover b")
+    page.shell('echo "app:$(cat app.password)" >app.login')
+    assert "permission denied" in page.shell(
+        "! ringctl -s 10.0.0.1 --ca=certs/ca.pem --user=app.login set other:1 x")
+    page.shell("! curl -fsS --cacert certs/ca.pem https://10.0.0.1:9150/v1/cache/user:42")
+
+
+def through_stunnel(page):
+    (page.machines.home / "stunnel.conf").write_text("foreground = quiet\n" + page.text("Log in", 2))
+    page.background("stunnel stunnel.conf")
+    page.machines.wait_for_port(runner.DESK, "127.0.0.1")
+    assert page.shell("ringctl --user=ops.login get user:42").strip() == "Ada"
+
+
+def manage_users(page):
+    """The user that the page adds can log in with its certificate, without a reload."""
+    page.run("Users and ACLs")
+    store = ("ringctl -s 10.0.0.3 --ca=certs/ca.pem --cert=clients/worker.pem --key=clients/worker.key"
+             " set queue:1 x || true")
+    testlib.wait_for(lambda: "STORED" in page.shell(store), "the new user")
+    assert "audit: app at " in page.machines.log(1)
+    page.run("Revoke a certificate")
+    testlib.wait_for(lambda: "rejected the --cert" in page.shell(store), "the revocation")
+
+
+def renew(page):
+    page.run("Renew a certificate")
+    served = "openssl s_client -connect 10.0.0.3:11211 2>/dev/null | openssl x509"
+    wanted = page.shell("openssl x509 -in certs/c.pem")
+    testlib.wait_for(lambda: page.shell(served) == wanted, "the renewed certificate")
+
+
+def wait_for_voters(page):
+    metric = "curl -sS --cacert certs/ca.pem https://10.0.0.1:9150/metrics | grep '^ringcache_cluster_voters{'"
+    testlib.wait_for(lambda: page.shell(metric).split()[1] == "3", "three voters")
+
+
+runner.require("/usr/bin/python3 -c 'import pymemcache'", "pymemcache")
+runner.require("command -v stunnel", "stunnel")
+with runner.page("doc/security.md") as opened:
+    opened.run(SETUP, 0, 3)
+    wait_for_voters(opened)
+    opened.run("Log in", 0, 2)
+    opened.run("Stay logged in after a reconnect")
+    refusals(opened)
+    through_stunnel(opened)
+    renew(opened)
+    manage_users(opened)
+    opened.shell("ctl hotkeys")
+    opened.machines.stop(2)
+    opened.run(SETUP, 3)
+    names = [node.split("=")[0] for node in opened.shell("ctl nodes list").split(",")]
+    assert sorted(names) == ["a", "c", "d"], names
+    assert opened.shell("ringctl -s 10.0.0.4 --ca=certs/ca.pem --user=ops.login get user:42").strip() == "Ada"

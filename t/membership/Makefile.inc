@@ -1,0 +1,60 @@
+t/membership/%: LDADD = $(LIBS_MEMBERSHIP) $(TEST_LIBS)
+
+if HAVE_CMOCKA
+UNIT += \
+	t/membership/test_notice \
+	t/membership/test_publish \
+	t/membership/test_replace \
+	t/membership/test_settle \
+	t/membership/test_whole
+endif
+
+CRITERION_UNIT += t/membership/test_compat
+
+# These scripts run real clusters.
+SCRIPT_TESTS += \
+	t/membership/addresses.py \
+	t/membership/blocked_log.py \
+	t/membership/costs.py \
+	t/membership/deaths.py \
+	t/membership/epochs.py \
+	t/membership/events.py \
+	t/membership/growing.py \
+	t/membership/health.py \
+	t/membership/names.py \
+	t/membership/own_zone.py \
+	t/membership/secret.py \
+	t/membership/topology.py \
+	t/membership/unvoted_changes.py \
+	t/membership/unvoted_joins.py \
+	t/membership/watch_secret.py
+
+EXTRA_DIST += t/membership/scene.h
+
+# Its nodes get time, sockets and events from the test (t/membership/whole.h).
+WHOLE_WRAPPED = \
+	route_cache_clear route_cache_free route_cache_new getpeername \
+	clock_gettime connect event_add event_base_free event_base_new event_del event_free \
+	event_new event_pending eventfd eventfd_read eventfd_write fsync getrandom join_at_start \
+	join_on_other_list keeper_start keeper_stop log_write madvise membership_thread_start \
+	msync mutation_observe nanosleep port_open posix_fallocate recvmsg secret_of sendmsg \
+	session_free session_new session_stop socket time tombstones_new worker_hand_over_link \
+	worker_wake
+t_membership_test_whole_SOURCES = \
+	t/membership/actions.c \
+	t/membership/faults.c t/membership/faults.h \
+	t/membership/judge.c t/membership/judge.h \
+	t/membership/judge_clients.c \
+	t/membership/judge_health.c \
+	t/membership/judge_history.c t/membership/judge_history.h \
+	t/membership/scenarios.c \
+	t/membership/test_whole.c \
+	t/membership/whole.c t/membership/whole.h \
+	t/membership/whole_keepers.c \
+	t/membership/whole_process.c \
+	t/membership/whole_routes.c \
+	t/membership/whole_sessions.c \
+	t/membership/whole_system.c \
+	t/membership/whole_worker.c \
+	t/membership/whole_wrap.h
+t_membership_test_whole_LDFLAGS = $(AM_LDFLAGS) $(WHOLE_WRAPPED:%=-Wl,--wrap=%)

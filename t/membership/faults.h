@@ -1,0 +1,74 @@
+/* t/membership/faults.h: what happens to simulated nodes (whole.h) in a round of test_whole: random
+ * faults of several families (faults.c), or a directed scenario (scenarios.c). Both are made of the
+ * actions of actions.c, which also tell the judge what has failed. */
+#ifndef T_MEMBERSHIP_FAULTS_H
+#define T_MEMBERSHIP_FAULTS_H
+
+#include "t/membership/judge.h"
+
+struct round {
+	struct whole all;
+	struct judge judge;
+	const struct family *overlap; /* happens during the next fault; NULL = nothing */
+	uint64_t *counts;             /* of faults, by family */
+};
+
+struct family {
+	const char *name;
+	void (*happen)(struct round *r); /* ends with all of its faults healed */
+	unsigned weight;
+	bool overlaps;    /* it can happen during another fault */
+	bool needs_votes; /* it cannot happen with --replicas=0 */
+};
+
+struct scenario {
+	const char *name;
+	void (*play)(struct round *r);
+	struct whole_options options;
+};
+
+#define FAMILIES_MAX 32u
+
+/* Both end with a row without a name. */
+extern const struct family families[];
+extern const struct scenario scenarios[];
+
+/* ---------------------------------------------------------------- faults.c */
+
+/* Lets a fault of F happen, and counts it. */
+void fault_happen(struct round *r, const struct family *f);
+
+/* ---------------------------------------------------------------- actions.c */
+
+/* NODES is a set of nodes, a bit each. Nodes that are in no state for an action are left out. */
+
+enum { KEEP_FILES = 0, LOSE_VOTE_FILE = 1, LOSE_MEMORY_FILE = 2 };
+
+void act_kill(struct round *r, unsigned nodes, bool machine);
+
+/* Sends SIGTERM to all at once, and waits until they have exited. */
+void act_stop(struct round *r, unsigned nodes);
+
+void act_start(struct round *r, unsigned nodes, unsigned lost_files);
+
+/* Waits until the nodes are ready, as a rolling restart does, for MILLISECONDS at most. */
+void act_await_ready(struct round *r, unsigned nodes, unsigned milliseconds);
+
+/* Pauses a node until whole_resume. */
+void act_pause(struct round *r, unsigned node, bool machine, enum whole_part part);
+
+/* Drops the packets from NODES to OTHERS, and with BOTH_WAYS those back. act_heal ends that. */
+void act_partition(struct round *r, unsigned nodes, unsigned others, bool both_ways);
+void act_heal(struct round *r, unsigned nodes, unsigned others, bool both_ways);
+
+/* Sets so many other keys through NODE that backlogs overflow, or that small memory is full. */
+void act_overflow_backlog(struct round *r, unsigned node);
+void act_fill_memory(struct round *r, unsigned node);
+
+static inline unsigned
+all_nodes(const struct round *r)
+{
+	return (1u << r->all.options.count) - 1;
+}
+
+#endif

@@ -1,0 +1,204 @@
+/* t/membership/judge_health.c: what the cluster must be able to do during and after faults. See
+ * judge.h. */
+#include "t/membership/judge.h"
+
+/* A client pauses this long before it repeats requests that have failed. */
+#define RETRY_MS 100u
+
+/* All nodes have their keys back this long after the last fault is healed. */
+#define FAIL_BACK (30 * SECOND)
+
+/* A replica has a write this long after its acknowledgement. */
+#define REPLICATED (2 * SECOND)
+
+static bool
+is_pending(const struct judge *j, uint32_t keys)
+{
+	for (unsigned key = 0; key < JUDGE_KEYS; key++)
+		if ((keys >> key & 1) && j->clients[key].begun > 0)
+			return true;
+	return false;
+}
+
+void
+judge_insist(struct judge *j, unsigned node, uint32_t keys, enum judge_request request,
+    unsigned milliseconds)
+{
+	uint64_t end = j->all->now + milliseconds * MILLISECOND;
+	bool last;
+
+	do {
+		last = j->all->now >= end;
+		judge_send(j, node, keys, request);
+		while (is_pending(j, keys))
+			judge_step(j, NEVER);
+		for (unsigned key = 0; key < JUDGE_KEYS; key++)
+			keys &= ~((uint32_t)j->clients[key].succeeded << key);
+		if (keys == 0)
+			return;
+		judge_run(j, RETRY_MS);
+	} while (!last);
+	judge_fail(j, (unsigned)__builtin_ctz(keys),
+	    "unavailable: k%d cannot be %s at %c for %u ms", __builtin_ctz(keys),
+	    request == JUDGE_GET ? "read" : "written",
+	    'a' + j->clients[__builtin_ctz(keys)].connection.node, milliseconds);
+}
+
+/* ---------------------------------------------------------------- during faults */
+
+static bool
+is_up(const struct whole_node *n)
+{
+	return whole_is_running(n) && n->phase <= WHOLE_SERVES && n->pause_for == 0;
+}
+
+/* Whether NODE reaches a majority of the voters that it knows, and every node that those reach. */
+static bool
+has_majority(const struct whole *a, unsigned node)
+{
+	const struct map *map = a->nodes[node].keeper.agreement.voter.vote.map;
+	unsigned reached = 0;
+
+	for (unsigned i = 0; i < a->options.count; i++) {
+		const struct whole_node *n = &a->nodes[i];
+
+		if (!is_up(n) || whole_is_apart(a, node, i))
+			continue;
+		for (unsigned k = 0; k < a->options.count; k++)
+			if (is_up(&a->nodes[k]) && !whole_is_apart(a, i, k) &&
+			    whole_is_apart(a, node, k))
+				return false;
+		/* A node that has lost its file is not the voter that it was. */
+		for (unsigned v = 0; v < map->voter_count; v++)
+			reached += map->voters[v].node == n->id &&
+			    map->voters[v].id == n->keeper.agreement.voter.vote.id;
+	}
+	return 2 * reached > map->voter_count;
+}
+
+/* Under -M a set may fail for lack of memory. */
+static enum judge_request
+probe_of(const struct judge *j)
+{
+	return j->all->options.no_eviction ? JUDGE_DELETE : JUDGE_SET;
+}
+
+bool
+judge_check_writable(struct judge *j, unsigned milliseconds)
+{
+	struct whole *a = j->all;
+	unsigned first = (unsigned)random_below(&a->r, a->options.count);
+
+	for (unsigned i = 0; i < a->options.count; i++) {
+		unsigned node = (first + i) % a->options.count;
+
+		if (!is_up(&a->nodes[node]) || !has_majority(a, node))
+			continue;
+		whole_note(a, "%c has a majority, so it must accept writes", 'a' + node);
+		judge_insist(j, node, JUDGE_HOT, JUDGE_SET_PLAIN, milliseconds);
+		return true;
+	}
+	return false;
+}
+
+/* ---------------------------------------------------------------- after faults */
+
+/* Whether all nodes are ready, and own keys by the same topology. */
+static bool
+is_calm(const struct whole *a)
+{
+	const struct topology *first = a->nodes[0].cluster->topology;
+
+	for (unsigned i = 0; i < a->options.count; i++) {
+		const struct whole_node *n = &a->nodes[i];
+		const struct topology *t = n->cluster->topology;
+
+		if (!n->ready || (a->options.replicas > 0 && !votes_rule(n->cluster)) ||
+		    topology_epoch(t) != topology_epoch(first) ||
+		    topology_count(t) != a->options.count || !topology_node(t, i)->eligible ||
+		    !settle_has_caught_up(n->cluster->thread))
+			return false;
+	}
+	return true;
+}
+
+static void
+await_calm(struct judge *j)
+{
+	uint64_t end = j->all->now + FAIL_BACK;
+
+	while (!is_calm(j->all)) {
+		if (j->all->now >= end)
+			judge_fail(j, JUDGE_KEYS, "unsettled: not all nodes have their keys back");
+		judge_run(j, 40);
+	}
+}
+
+/* Whether the nodes that have an item of KEY have the same, and are as many as they should be. */
+static bool
+is_replicated(const struct judge *j, unsigned key)
+{
+	const struct whole_options *o = &j->all->options;
+	uint64_t first = 0;
+	unsigned copies = 0;
+
+	for (unsigned i = 0; i < o->count; i++) {
+		char value[16];
+		uint64_t version = judge_peek(j, i, key, value);
+
+		if (version != 0 && first != 0 && version != first)
+			return false;
+		copies += version != 0;
+		first = version != 0 ? version : first;
+	}
+	/* Whether the key may be missing is for the next read to judge. */
+	if (copies <= o->replicas)
+		return copies == 0 || o->small_memory != 0;
+	/* A dead link may get a node drained and re-replicated after the link has healed. */
+	return copies <= o->replicas + 1 + topology_replaced(j->all->nodes[0].cluster->topology);
+}
+
+static void
+await_replicas(struct judge *j, uint32_t keys)
+{
+	uint64_t end = j->all->now + REPLICATED;
+
+	for (unsigned key = 0; key < JUDGE_KEYS; key++)
+		while ((keys >> key & 1) && !is_replicated(j, key)) {
+			if (j->all->now >= end)
+				judge_fail(j, key, "unsettled: the replicas of k%u differ", key);
+			judge_run(j, 10);
+		}
+}
+
+static void
+await_clients(struct judge *j)
+{
+	for (size_t i = 0; i < sizeof(j->clients) / sizeof(j->clients[0]); i++)
+		while (j->clients[i].begun > 0)
+			judge_step(j, NEVER);
+}
+
+void
+judge_settle(struct judge *j)
+{
+	whole_note(j->all, "all faults are healed");
+	judge_insist(j, JUDGE_ANY_NODE, JUDGE_HOT, JUDGE_GET, JUDGE_WRITABLE_MS);
+	judge_insist(j, JUDGE_ANY_NODE, JUDGE_HOT, JUDGE_SET_PLAIN, JUDGE_WRITABLE_MS);
+	judge_insist(j, JUDGE_ANY_NODE, JUDGE_ALL, JUDGE_GET, JUDGE_WRITABLE_MS);
+	await_calm(j);
+	j->rests = true;
+	await_clients(j);
+	write_history_settle(&j->history, judge_now(j));
+	judge_insist(j, JUDGE_ANY_NODE, JUDGE_ALL, JUDGE_GET, JUDGE_WRITABLE_MS);
+	j->undrained = 0;
+	/* Under -M, nodes may have had no memory to replace the lost replicas. */
+	if (!j->all->options.no_eviction) {
+		j->failed = 0;
+		j->disorderly = false;
+	}
+	judge_insist(j, JUDGE_ANY_NODE, JUDGE_HOT, probe_of(j), JUDGE_WRITABLE_MS);
+	await_replicas(j, JUDGE_HOT);
+	judge_insist(j, JUDGE_ANY_NODE, JUDGE_HOT, JUDGE_GET, JUDGE_WRITABLE_MS);
+	j->rests = false;
+}

@@ -1,0 +1,432 @@
+/* t/membership/scenarios.c: directed scenarios, each of which is the shortest way to a stale value
+ * or a lost write of one kind. All keys are set before a scenario, and the judge reads them after
+ * it. See faults.h. */
+#include "server/link/link.h"
+#include "server/replicate/replicate.h"
+#include "t/membership/faults.h"
+
+enum { A, B, C };
+
+#define NODE(i) (1u << (i))
+
+/* A node that starts is ready within this time, unless it waits for a node that is partitioned. */
+#define READY_MS 3000u
+
+static void
+insist(struct round *r, unsigned node, enum judge_request request)
+{
+	judge_insist(&r->judge, node, JUDGE_COLD, request, JUDGE_WRITABLE_MS);
+}
+
+static void
+restart_cleanly(struct round *r, unsigned nodes)
+{
+	act_stop(r, nodes);
+	act_start(r, nodes, KEEP_FILES);
+	act_await_ready(r, nodes, READY_MS);
+}
+
+/* Waits until the exceptions for a lost link and for a failover have passed. */
+static void
+await_failover(struct round *r)
+{
+	judge_run(&r->judge, 2500);
+}
+
+/* ---------------------------------------------------------------- stale values */
+
+/* A paused node misses writes that have expired by the time of its resync. */
+static void
+overwrites_expire(struct round *r)
+{
+	act_pause(r, C, true, WHOLE_WAITS);
+	await_failover(r);
+	insist(r, A, JUDGE_SET_BRIEF);
+	act_overflow_backlog(r, A);
+	judge_run(&r->judge, 2000);
+	whole_resume(&r->all, C);
+}
+
+/* Every process that knew of the deletes ends while a node is partitioned. */
+static void
+deletes_are_forgotten(struct round *r)
+{
+	unsigned others = all_nodes(r) & ~NODE(A);
+
+	act_partition(r, NODE(A), others, true);
+	await_failover(r);
+	insist(r, B, JUDGE_DELETE);
+	for (unsigned i = B; i < r->all.options.count; i++)
+		restart_cleanly(r, NODE(i));
+	act_heal(r, NODE(A), others, true);
+}
+
+/* A memory file holds items that were deleted after it was saved. */
+static void
+memory_file_is_old(struct round *r)
+{
+	act_stop(r, NODE(C));
+	insist(r, A, JUDGE_DELETE);
+	judge_run(&r->judge, 500);
+	restart_cleanly(r, all_nodes(r));
+}
+
+/* Every process that knew of a flush crashes while a node is down with its memory file. */
+static void
+flush_is_forgotten(struct round *r)
+{
+	act_stop(r, NODE(C));
+	await_failover(r);
+	judge_send_flush(&r->judge, A);
+	await_failover(r);
+	act_kill(r, NODE(A) | NODE(B), false);
+	judge_run(&r->judge, 100);
+	act_start(r, all_nodes(r), KEEP_FILES);
+}
+
+/* A replica cannot reach its primary, and both reach the third node. */
+static void
+replica_is_unreachable(struct round *r)
+{
+	act_partition(r, NODE(A), NODE(B), true);
+	await_failover(r);
+	judge_insist(&r->judge, C, JUDGE_ALL, JUDGE_SET_PLAIN, JUDGE_WRITABLE_MS);
+	await_failover(r);
+	for (unsigned node = A; node <= B; node++) {
+		judge_send(&r->judge, node, JUDGE_ALL, JUDGE_GET);
+		await_failover(r);
+	}
+	act_heal(r, NODE(A), NODE(B), true);
+}
+
+/* A partitioned node is asked to flush. */
+static void
+minority_flushes(struct round *r)
+{
+	act_partition(r, NODE(C), NODE(A) | NODE(B), true);
+	await_failover(r);
+	insist(r, A, JUDGE_SET);
+	judge_send_flush(&r->judge, C);
+	await_failover(r);
+	act_heal(r, NODE(C), NODE(A) | NODE(B), true);
+}
+
+/* A node is asked to flush before it has noticed that its links are dead. */
+static void
+flush_meets_silence(struct round *r)
+{
+	act_partition(r, NODE(A), NODE(B) | NODE(C), true);
+	judge_send_flush(&r->judge, A);
+	await_failover(r);
+	judge_send(&r->judge, B, JUDGE_COLD, JUDGE_GET);
+	await_failover(r);
+	act_heal(r, NODE(A), NODE(B) | NODE(C), true);
+}
+
+/* A primary owes a client's node nothing but the answer to a wait, because its replica is cut off. */
+static void
+primary_awaits_replica(struct round *r)
+{
+	const uint32_t keys = r->judge.nodes[B].keys & JUDGE_COLD, first = keys & -keys;
+
+	r->judge.rests = true;
+	act_partition(r, NODE(B), NODE(C), true);
+	judge_insist(&r->judge, B, keys, JUDGE_SET_PLAIN, 0);
+	judge_send(&r->judge, A, first, JUDGE_SET);
+	for (unsigned milliseconds = 90; milliseconds < 140; milliseconds++) {
+		judge_run(&r->judge, milliseconds == 90 ? 90 : 1);
+		if (!link_answers(link_to(r->all.nodes[A].m.worker, B)))
+			judge_fail(
+			    &r->judge, JUDGE_KEYS, "stale: a asks a replica although b answers");
+	}
+	act_heal(r, NODE(B), NODE(C), true);
+}
+
+/* A majority loses its state but keeps its highest version, and raises its epoch to match. */
+static void
+majority_counts_again(struct round *r)
+{
+	/* With a re-replication, c's topology differs from the majority's in the same epoch. */
+	if (random_below(&r->all.r, 2) == 0) {
+		act_kill(r, NODE(A), false);
+		insist(r, B, JUDGE_SET);
+	}
+	act_partition(r, NODE(C), NODE(A) | NODE(B), true);
+	act_start(r, NODE(A), KEEP_FILES);
+	await_failover(r);
+	judge_send(&r->judge, B, JUDGE_COLD & 0x555555, JUDGE_DELETE);
+	judge_run(&r->judge, 1200);
+	for (unsigned node = A; node <= B; node++) {
+		act_kill(r, NODE(node), false);
+		act_start(r, NODE(node), KEEP_FILES);
+		judge_run(&r->judge, 2);
+	}
+	judge_run(&r->judge, 500);
+	act_heal(r, NODE(C), NODE(A) | NODE(B), true);
+}
+
+/* ---------------------------------------------------------------- lost writes */
+
+/* Memory files bring a flush of a late epoch into a cluster that bootstraps again. */
+static void
+flush_outlives_epochs(struct round *r)
+{
+	for (unsigned i = A; i <= C; i++)
+		restart_cleanly(r, NODE(i));
+	judge_send_flush(&r->judge, A);
+	judge_run(&r->judge, 100);
+	restart_cleanly(r, all_nodes(r));
+}
+
+/* All nodes stop and start with all of their files. */
+static void
+all_keep_their_files(struct round *r)
+{
+	restart_cleanly(r, all_nodes(r));
+}
+
+/* Replicas have no memory for writes that clients wait for, and then a primary is killed. */
+static void
+replica_is_full(struct round *r)
+{
+	act_fill_memory(r, C);
+	r->judge.large = 100;
+	judge_send(&r->judge, A, JUDGE_COLD, JUDGE_SET);
+	judge_run(&r->judge, 1200);
+	act_kill(r, NODE(C), false);
+	insist(r, A, JUDGE_GET);
+	act_start(r, NODE(C), KEEP_FILES);
+}
+
+/* The majority forgets the topology while a node with high versions is partitioned. */
+static void
+majority_forgets(struct round *r)
+{
+	restart_cleanly(r, NODE(A));
+	insist(r, A, JUDGE_SET);
+	act_partition(r, NODE(C), NODE(A) | NODE(B), true);
+	restart_cleanly(r, NODE(A) | NODE(B));
+	await_failover(r);
+	judge_send(&r->judge, A, JUDGE_COLD, JUDGE_SET);
+	await_failover(r);
+	act_heal(r, NODE(C), NODE(A) | NODE(B), true);
+}
+
+/* A primary crashes in the moment that it hands keys back to a node that has restarted. */
+static void
+crash_in_handover(struct round *r)
+{
+	const struct agreement *voting = &r->all.nodes[A].keeper.agreement;
+
+	act_kill(r, NODE(B), false);
+	judge_insist(&r->judge, A, JUDGE_ALL, JUDGE_SET, JUDGE_WRITABLE_MS);
+	act_start(r, NODE(B), KEEP_FILES);
+	while (voting->released == 0) {
+		if (r->all.now > 20 * SECOND)
+			judge_fail(&r->judge, JUDGE_KEYS, "unsettled: a does not release keys");
+		judge_step(&r->judge, r->all.now + MILLISECOND);
+	}
+	/* b has caught up, so this is a single failure. */
+	r->judge.failed = 0;
+	act_kill(r, NODE(A), false);
+	insist(r, C, JUDGE_GET);
+	act_start(r, NODE(A), KEEP_FILES);
+}
+
+static bool
+is_eligible_at_c(const struct round *r, unsigned node)
+{
+	const struct topology *t = r->all.nodes[C].cluster->topology;
+	unsigned index;
+
+	return topology_find_id(t, r->all.nodes[node].id, &index) &&
+	    topology_node(t, index)->eligible;
+}
+
+/* One end of a dead link is drained. The link heals, and the other end crashes. */
+static void
+drained_node_has_only_copy(struct round *r)
+{
+	unsigned other;
+
+	act_partition(r, NODE(A), NODE(B), true);
+	await_failover(r);
+	r->judge.rests = true;
+	while (is_eligible_at_c(r, A) && is_eligible_at_c(r, B)) {
+		if (r->all.now > 20 * SECOND)
+			judge_fail(&r->judge, JUDGE_KEYS, "unsettled: no node is drained");
+		judge_run(&r->judge, 10);
+	}
+	other = is_eligible_at_c(r, A) ? A : B;
+	act_heal(r, NODE(A), NODE(B), true);
+	judge_run(&r->judge, 500);
+	/* The link works again, so this is a single failure. */
+	r->judge.failed = 0;
+	act_kill(r, NODE(other), false);
+	insist(r, C, JUDGE_GET);
+	act_start(r, NODE(other), KEEP_FILES);
+}
+
+/* An operator fails a drained node back while the only primary resumes from its memory file. */
+static void
+failback_meets_resume(struct round *r)
+{
+	whole_mark(&r->all, A, B, false);
+	judge_run(&r->judge, 200);
+	insist(r, A, JUDGE_SET);
+	act_stop(r, NODE(C));
+	act_stop(r, NODE(A));
+	act_start(r, NODE(C), KEEP_FILES);
+	/* In some rounds the operator is there before the primary. */
+	for (unsigned n = (unsigned)random_below(&r->all.r, 2) * 20; n > 0; n--) {
+		judge_run(&r->judge, 100);
+		whole_mark(&r->all, B, B, true);
+	}
+	act_start(r, NODE(A), KEEP_FILES);
+	do {
+		judge_run(&r->judge, 100);
+		whole_mark(&r->all, C, B, true);
+	} while (!is_eligible_at_c(r, B) && r->all.now < 30 * SECOND);
+}
+
+/* Waiting writes ask for a new replica while the node with the only copies is saving them. */
+static void
+replica_is_wanted_in_shutdown(struct round *r)
+{
+	r->judge.rests = true;
+	act_stop(r, NODE(A));
+	judge_note_failure(&r->judge, NODE(B), JUDGE_ORDERLY);
+	whole_stop(&r->all, B);
+	judge_run(&r->judge, 900);
+	while (r->all.nodes[B].phase != WHOLE_DOWN && r->all.now < 30 * SECOND) {
+		judge_send(&r->judge, JUDGE_ANY_NODE, JUDGE_HOT, JUDGE_SET);
+		judge_run(&r->judge, 100);
+	}
+	judge_run(&r->judge, 500);
+	act_start(r, NODE(A) | NODE(B), KEEP_FILES);
+}
+
+static void
+send_line(struct round *r, struct whole_client *client, const char *line)
+{
+	client->request.len = 0;
+	answer_add(&client->request, line, strlen(line));
+	whole_send(&r->all, client);
+}
+
+static void
+close_client(struct round *r, struct whole_client *client)
+{
+	whole_disconnect(&r->all, client);
+	answer_free(&client->request);
+	answer_free(&client->reply);
+}
+
+static bool
+is_linked(const struct round *r, unsigned from, unsigned to)
+{
+	struct replicate_stats stats;
+
+	replicate_stats(r->all.nodes[from].cluster->replicate, r->all.nodes[to].id, &stats);
+	return stats.links > 0;
+}
+
+/* A client writes at a partitioned primary, and waits only after the node has failed over. */
+static void
+wait_comes_after_failover(struct round *r)
+{
+	const unsigned key = (unsigned)__builtin_ctz(r->judge.nodes[A].keys & JUDGE_COLD);
+	struct whole_client client = {0};
+	char touch[64];
+
+	(void)snprintf(touch, sizeof(touch), "touch %s 0\r\n", r->judge.keys[key]);
+	ASSERT(whole_connect(&r->all, A, &client));
+	act_partition(r, NODE(A), NODE(B) | NODE(C), true);
+	send_line(r, &client, touch);
+	await_failover(r);
+	act_heal(r, NODE(A), NODE(B) | NODE(C), true);
+	/* Some rounds wait while the resync is still due. */
+	while ((r->judge.nodes[A].keys != 0 || !is_linked(r, A, B)) && r->all.now < 20 * SECOND)
+		judge_run(&r->judge, 1);
+	judge_run(&r->judge, random_below(&r->all.r, 2) * 2500);
+	send_line(r, &client, "wait 1 500\r\n");
+	judge_run(&r->judge, 600);
+	if (!slice_equal(
+		slice_of(client.reply.bytes, client.reply.len), SLICE_LITERAL("WAIT 0\r\n")))
+		judge_fail(&r->judge, key, "lost: a confirms a write that it never replicated");
+	close_client(r, &client);
+}
+
+/* ---------------------------------------------------------------- outages */
+
+/* The keeper of a hung node cannot reach one voter, and keeps opening ballots against it. */
+static void
+hung_node_has_dead_link(struct round *r)
+{
+	act_pause(r, A, false, WHOLE_WAITS);
+	act_partition(r, NODE(A), NODE(B), true);
+	judge_run(&r->judge, 1000);
+	insist(r, B, JUDGE_SET_PLAIN);
+	act_heal(r, NODE(A), NODE(B), true);
+	whole_resume(&r->all, A);
+}
+
+/* A primary resumes from its memory file while a partitioned node asks for its keys back. */
+static void
+resume_meets_failback(struct round *r)
+{
+	act_partition(r, NODE(A), NODE(B) | NODE(C), true);
+	judge_run(&r->judge, 70);
+	act_stop(r, NODE(C));
+	judge_run(&r->judge, 400);
+	act_start(r, NODE(C), KEEP_FILES);
+	judge_run(&r->judge, 100);
+	act_heal(r, NODE(A), NODE(B) | NODE(C), true);
+}
+
+/* A node's lease ends after it has executed a stats command, and before it sends the reply. */
+static void
+monitor_stays_connected(struct round *r)
+{
+	struct whole_client monitor = {0};
+
+	ASSERT(whole_connect(&r->all, A, &monitor));
+	send_line(r, &monitor, "stats replication\r\n");
+	act_pause(r, A, true, WHOLE_ANSWERS);
+	await_failover(r);
+	whole_resume(&r->all, A);
+	judge_run(&r->judge, 100);
+	if (monitor.c == NULL || monitor.reply.len == 0)
+		judge_fail(&r->judge, JUDGE_KEYS, "unavailable: a has not answered stats");
+	close_client(r, &monitor);
+}
+
+#define THREE .count = 3, .replicas = 1
+
+const struct scenario scenarios[] = {
+    {"expired-overwrite", overwrites_expire, {THREE}},
+    {"forgotten-delete", deletes_are_forgotten, {.count = 5, .replicas = 1}},
+    {"old-memory-file", memory_file_is_old, {THREE, .memory_file = true}},
+    {"forgotten-flush", flush_is_forgotten, {.count = 3, .memory_file = true}},
+    {"unreachable-replica", replica_is_unreachable, {THREE, .refuses = true}},
+    {"minority-flush", minority_flushes, {THREE}},
+    {"silent-flush", flush_meets_silence, {.count = 3}},
+    {"slow-replica", primary_awaits_replica, {THREE}},
+    {"counted-again", majority_counts_again, {THREE, .refuses = true}},
+    {"old-flush-mark", flush_outlives_epochs, {THREE, .memory_file = true}},
+    {"full-restart", all_keep_their_files, {THREE, .memory_file = true, .state_dir = true}},
+    {"full-replica", replica_is_full,
+	{THREE, .small_memory = NODE(A) | NODE(B), .no_eviction = true}},
+    {"forgotten-topology", majority_forgets, {THREE}},
+    {"handover-crash", crash_in_handover, {THREE}},
+    {"drained-heir", drained_node_has_only_copy, {THREE}},
+    {"failback-resume", failback_meets_resume, {THREE, .memory_file = true, .state_dir = true}},
+    {"replica-in-shutdown", replica_is_wanted_in_shutdown,
+	{THREE, .memory_file = true, .state_dir = true}},
+    {"late-wait", wait_comes_after_failover, {THREE}},
+    {"hung-voter", hung_node_has_dead_link, {THREE}},
+    {"resume-first", resume_meets_failback,
+	{.count = 3, .replicas = 2, .memory_file = true, .state_dir = true}},
+    {"lease-end-stats", monitor_stays_connected, {THREE}},
+    {.name = NULL},
+};

@@ -1,0 +1,5 @@
+t/net/%: LDADD = $(LIBS_NET) $(TEST_LIBS)
+
+CRITERION_UNIT += \
+	t/net/test_peer_client \
+	t/net/test_tls_client

@@ -1,0 +1,41 @@
+t/replicate/%: LDADD = $(LIBS_REPLICATE) $(TEST_LIBS)
+
+if HAVE_CMOCKA
+UNIT += \
+	t/replicate/test_backlog \
+	t/replicate/test_converge \
+	t/replicate/test_heat \
+	t/replicate/test_pace \
+	t/replicate/test_record \
+	t/replicate/test_replicate \
+	t/replicate/test_tracking
+endif
+
+# These scripts run real clusters.
+SCRIPT_TESTS += \
+	t/replicate/absences.py \
+	t/replicate/alone.py \
+	t/replicate/background_resync.py \
+	t/replicate/converge.py \
+	t/replicate/cut.py \
+	t/replicate/full_restart.py \
+	t/replicate/journals.py \
+	t/replicate/kept_writes.py \
+	t/replicate/missed.py \
+	t/replicate/old_memory_file.py \
+	t/replicate/replaced.py \
+	t/replicate/replication.py \
+	t/replicate/returning.py \
+	t/replicate/source_rule.py \
+	t/replicate/stale_replicas.py \
+	t/replicate/sync_replicas.py \
+	t/replicate/wait.py
+THREAD_TESTS += t/replicate/replication.py
+
+EXTRA_DIST += \
+	t/replicate/acknowledged.py \
+	t/replicate/failover_heat.py \
+	t/replicate/keys.h \
+	t/replicate/sim.h \
+	t/replicate/steps.h
+CRITERION_UNIT += t/replicate/test_wall_clock

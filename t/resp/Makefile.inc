@@ -1,0 +1,27 @@
+t/resp/%: LDADD = $(LIBS_MEMBERSHIP) $(TEST_LIBS)
+
+CRITERION_UNIT += \
+	t/resp/test_connection \
+	t/resp/test_notify \
+	t/resp/test_parse \
+	t/resp/test_pubsub
+
+SCRIPT_TESTS += t/resp/front.py
+
+EXTRA_DIST += t/resp/dialogue.h t/resp/pubsub.h
+
+CRITERION_UNIT += t/resp/test_strings
+SCRIPT_TESTS += t/resp/diff.py t/resp/strings.py
+EXTRA_DIST += t/resp/diff_commands.py t/resp/diff_replies.py
+
+CRITERION_UNIT += t/resp/test_multi t/resp/test_transfers
+SCRIPT_TESTS += t/resp/transfers.py
+THREAD_TESTS += t/resp/transfers.py
+
+CRITERION_UNIT += t/resp/test_flush
+SCRIPT_TESTS += t/resp/flush.py
+
+CRITERION_UNIT += t/resp/test_scan t/resp/test_tools
+SCRIPT_TESTS += t/resp/command_page.py t/resp/pubsub.py t/resp/tools.py
+EXTRA_DIST += t/resp/redis_commands.txt t/resp/replies.h
+SCRIPT_TESTS += t/resp/items.py

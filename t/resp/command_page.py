@@ -1,0 +1,86 @@
+#!/usr/bin/python3
+"""doc/redis-commands.md is what the command table (proto/resp/tbl) says. --write generates the page again."""
+
+import collections
+import difflib
+import pathlib
+import re
+import sys
+
+HERE = pathlib.Path(__file__).resolve().parent
+TOP = HERE.parent.parent
+PAGE = TOP / "doc/redis-commands.md"
+
+INTRODUCTION = """\
+# Redis commands
+
+<!-- Generated from proto/resp/tbl by `t/resp/command_page.py --write`. -->
+
+This page shows the status of every command of Redis 7.2. [Redis clients](redis.md) explains how to use them, and how they differ from Redis.
+The permission is the one that a user of [`--users`](security.md) needs. A command that is not supported returns an error, and the connection stays open.
+"""
+OWN = "Ringcache's own commands"
+PERMISSIONS = {"NOTHING": "none", "READ_WRITE": "`read`, `write`", "DUMP_READ": "`dump`, `read`"}
+
+Row = collections.namedtuple("Row", "symbol name group arity first last step flags needs latency executor arguments help")
+
+
+def columns_of(text):
+    """Splits at the commas outside strings, and joins adjacent strings."""
+    for column in re.findall(r'(?:"(?:[^"\\]|\\.)*"|[^",])+', text):
+        strings = re.findall(r'"((?:[^"\\]|\\.)*)"', column)
+        yield "".join(strings).replace('\\"', '"') if strings else " ".join(column.split())
+
+
+def read_rows():
+    rows = {}
+    for path in sorted((TOP / "proto/resp/tbl").glob("*.h")):
+        for text in re.findall(r'^RESP\((.*?")\)$', path.read_text(), re.M | re.S):
+            row = Row(*columns_of(text))
+            if re.fullmatch(r"[a-z][a-z_|-]*", row.name) and "CMD_DEBUG" not in row.flags:
+                rows[row.name] = row
+    return rows
+
+
+def read_groups():
+    parts = re.split(r"^\[(.*)\]$", (HERE / "redis_commands.txt").read_text(), flags=re.M)
+    return {heading: names.split() for heading, names in zip(parts[1::2], parts[2::2])}
+
+
+def spelt(name):
+    return name.upper().replace("|", " ")
+
+
+def line_of(row):
+    usage = ("%s %s" % (spelt(row.name), row.arguments)).strip().replace("|", "\\|")
+    return "| `%s` | %s | %s |" % (usage, PERMISSIONS.get(row.needs, "`%s`" % row.needs.lower()), row.help)
+
+
+def section(heading, names, rows):
+    present = [rows[name] for name in names if name in rows and rows[name].executor != "container"]
+    absent = ["`%s`" % spelt(name) for name in names if name not in rows]
+    lines = ["", "## " + heading]
+    if present:
+        lines += ["", "| Command | Permission | What it does |", "|---|---|---|", *map(line_of, present)]
+    if absent:
+        lines += ["", "Not supported: %s." % ", ".join(absent)]
+    return "\n".join(lines) + "\n"
+
+
+def page():
+    rows, groups = read_rows(), read_groups()
+    assert {"get", "scan", "client|list"} <= rows.keys(), "the table was not understood"
+    groups[OWN] = sorted(rows.keys() - {name for names in groups.values() for name in names})
+    return INTRODUCTION + "".join(section(heading, names, rows) for heading, names in groups.items() if names)
+
+
+def main():
+    if sys.argv[1:] == ["--write"]:
+        PAGE.write_text(page())
+    difference = list(difflib.unified_diff(PAGE.read_text().splitlines(), page().splitlines(), "the page", "the table", lineterm=""))
+    if difference:
+        sys.exit("\n".join(difference) + "\nRun t/resp/command_page.py --write.")
+
+
+if __name__ == "__main__":
+    main()

@@ -1,0 +1,86 @@
+"""t/resp/diff_replies.py: when two replies of diff.py count as the same.
+
+A reply is a pair of its type byte and its content: bytes, None, or a tuple of replies. So :1 is not $1, and a map is not an array.
+"""
+
+# Every intended difference from the reference, and how the test treats it. doc/redis.md gives the reasons, under the same names.
+DIFFERENCES = {
+    "Distant expiry": "No expiry is more than 13 years away.",
+    "Past expiry": "Rounds with transactions or notifications have no SET with a past time.",
+    "Moved expiry": "In a cluster, no two expiries are equal, and absolute times are compared with same_time too.",
+    "Value size": "With -I 32m, both servers accept a value or both refuse it.",
+    "Dump format": "Each server restores the other's payloads.",
+    "Object details": "See same_object.",
+    "Order": "Names and messages are sorted.",
+}
+
+
+class Context:
+    """What a comparison needs beside the replies."""
+
+    def __init__(self, is_valkey, exact_times):
+        self.is_valkey = is_valkey
+        self.exact_times = exact_times  # Unix milliseconds that must come back unchanged
+        self.elapsed = 0.0              # seconds since the first expiry can have been set
+
+
+def same_time(unit):
+    """The servers execute a command at different moments, which lie within the elapsed time."""
+    def same(command, theirs, ours, context):
+        if theirs[0] != b":" or ours[0] != b":":
+            return False
+        a, b = int(theirs[1]), int(ours[1])
+        return min(a, b) > 0 and a not in context.exact_times and abs(a - b) <= (context.elapsed + 1) * unit + 1
+    return same
+
+
+def same_type(command, theirs, ours, context):
+    return theirs[0] == ours[0] != b"-" and (theirs[1] is None) == (ours[1] is None)
+
+
+def same_members(command, theirs, ours, context):
+    return theirs[0] == ours[0] == b"*" and sorted(theirs[1]) == sorted(ours[1])
+
+
+def same_pubsub(command, theirs, ours, context):
+    return command[1:] and command[1].upper().endswith(b"CHANNELS") and same_members(command, theirs, ours, context)
+
+
+def same_object(command, theirs, ours, context):
+    subcommand = command[1].upper() if command[1:] else b""
+    if subcommand == b"FREQ" and theirs[0] == b"-" and b"policy is not selected" in theirs[1]:
+        return ours[0] == b":"
+    if subcommand == b"ENCODING" and theirs[1] == b"int":
+        return False
+    return same_type(command, theirs, ours, context)
+
+
+def same_getex(command, theirs, ours, context):
+    """Valkey 9 checks the time before it looks for the key. Redis 7.2 replies with null."""
+    return context.is_valkey and theirs[0] == b"-" and theirs[1] != b"ERR syntax error" and ours in ((b"$", None), (b"_", b""))
+
+
+def same_hello(command, theirs, ours, context):
+    return theirs[0] == ours[0] == b"%"
+
+
+RULES = {
+    b"TTL": same_time(1), b"EXPIRETIME": same_time(1), b"PTTL": same_time(1000), b"PEXPIRETIME": same_time(1000),
+    b"DUMP": same_type, b"MEMORY": same_type, b"RANDOMKEY": same_type, b"OBJECT": same_object,
+    b"KEYS": same_members, b"PUBSUB": same_pubsub, b"HELLO": same_hello, b"GETEX": same_getex,
+}
+
+
+def same(command, theirs, ours, context):
+    rule = RULES.get(command[0].upper())
+    return theirs == ours or bool(rule and rule(command, theirs, ours, context))
+
+
+def same_pushes(theirs, ours):
+    """For all that a subscriber receives. UNSUBSCRIBE without arguments takes the channels in any order."""
+    def parts(replies):
+        lists = [reply for reply in replies if isinstance(reply[1], tuple)]
+        counted = [reply for reply in lists if reply[1][0][1].endswith(b"subscribe")]
+        return ([reply for reply in replies if reply not in lists], sorted(repr(reply) for reply in lists if reply not in counted),
+                sorted(repr(reply[1][:2]) for reply in counted), [(reply[0], reply[1][2]) for reply in counted])
+    return parts(theirs) == parts(ours)

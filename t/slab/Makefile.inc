@@ -1,0 +1,60 @@
+t/slab/%: LDADD = $(LIBS_SLAB) $(TEST_LIBS)
+
+if HAVE_CMOCKA
+UNIT += \
+	t/slab/test_expire \
+	t/slab/test_expire_by_page \
+	t/slab/test_flush_races \
+	t/slab/test_index \
+	t/slab/test_joins \
+	t/slab/test_limits \
+	t/slab/test_long \
+	t/slab/test_long_by_page \
+	t/slab/test_move \
+	t/slab/test_move_by_page \
+	t/slab/test_restart \
+	t/slab/test_restart_by_page \
+	t/slab/test_seqno \
+	t/slab/test_shared \
+	t/slab/test_shift \
+	t/slab/test_stops \
+	t/slab/test_store \
+	t/slab/test_store_by_page \
+	t/slab/test_storm \
+	t/slab/test_storm_by_page \
+	t/slab/test_threads \
+	t/slab/test_verbs \
+	t/slab/test_versions \
+	t/slab/test_versions_by_page
+THREAD_TESTS += \
+	t/slab/test_flush_races \
+	t/slab/test_joins \
+	t/slab/test_storm \
+	t/slab/test_storm_by_page \
+	t/slab/test_threads \
+	t/slab/test_verbs \
+	t/slab/test_versions \
+	t/slab/test_versions_by_page
+endif
+CRITERION_UNIT += t/slab/test_observe t/slab/test_sampled t/slab/test_scan
+CRITERION_UNIT += t/slab/test_keylock t/slab/test_timed
+
+CRITERION_UNIT += t/slab/test_flush_marks
+
+EXTRA_DIST += t/slab/model.h
+
+BY_PAGE_CPPFLAGS = $(AM_CPPFLAGS) -DMODEL_BY_PAGE=true
+t_slab_test_expire_by_page_SOURCES = t/slab/test_expire.c
+t_slab_test_expire_by_page_CPPFLAGS = $(BY_PAGE_CPPFLAGS)
+t_slab_test_long_by_page_SOURCES = t/slab/test_long.c
+t_slab_test_long_by_page_CPPFLAGS = $(BY_PAGE_CPPFLAGS)
+t_slab_test_move_by_page_SOURCES = t/slab/test_move.c
+t_slab_test_move_by_page_CPPFLAGS = $(BY_PAGE_CPPFLAGS)
+t_slab_test_restart_by_page_SOURCES = t/slab/test_restart.c
+t_slab_test_restart_by_page_CPPFLAGS = $(BY_PAGE_CPPFLAGS)
+t_slab_test_store_by_page_SOURCES = t/slab/test_store.c
+t_slab_test_store_by_page_CPPFLAGS = $(BY_PAGE_CPPFLAGS)
+t_slab_test_storm_by_page_SOURCES = t/slab/test_storm.c
+t_slab_test_storm_by_page_CPPFLAGS = $(BY_PAGE_CPPFLAGS)
+t_slab_test_versions_by_page_SOURCES = t/slab/test_versions.c
+t_slab_test_versions_by_page_CPPFLAGS = $(BY_PAGE_CPPFLAGS)

@@ -1,0 +1,76 @@
+#!/usr/bin/python3
+"""A whole cluster with memory files (-e) is stopped as release 0.2.0 and started as this build, and the other way round.
+
+    full_restart.py [--only NAME]
+"""
+
+import os
+import sys
+
+sys.path.insert(0, os.path.dirname(os.path.abspath(__file__)))
+
+import release
+import restartable
+import testlib
+import voting
+from restartable import KEYS, MEMORY_FILE, STATE_DIR, delete, expect, read, stop, wait_failover, write
+
+
+def old_server():
+    return os.path.join(release.programs("0.2.0"), "ringcached")
+
+
+def start_as(program, cluster):
+    for node in cluster.nodes:
+        node.program = program
+    voting.start(*cluster.nodes)
+    testlib.wait_for(lambda: all(node.votes() for node in cluster.nodes), "the first vote")
+
+
+def writes_can_be_read(cluster):
+    write(cluster.nodes[0], KEYS, b"last")
+    expect(cluster.nodes, KEYS, {b"last"})
+
+
+def upgrade(options, one_file_is_older):
+    """The files of 0.2.0 name no topology, so items may be lost."""
+    with restartable.Nodes(3, [MEMORY_FILE, *options], program=old_server()) as cluster:
+        a, b, c = cluster.nodes
+        write(a, KEYS, b"old")
+        if one_file_is_older:
+            stop(c)
+            wait_failover([a, b], c)
+        write(a, KEYS[::2], b"new", replicas=0 if one_file_is_older else 1)
+        delete(a, KEYS[1::2], replicas=0 if one_file_is_older else 1)
+        cluster.stop()
+        start_as(testlib.ringcached_path(), cluster)
+        assert all("restarted with" in node.output() for node in cluster.nodes)
+        cluster.settle(KEYS, {b"new", None})
+        expect(cluster.nodes, KEYS[1::2], {None})
+        print("  %d of %d items are left" % (read(a, KEYS)[b"new"], len(KEYS[::2])))
+        writes_can_be_read(cluster)
+
+
+def upgrade_with_a_state_directory():
+    upgrade([STATE_DIR], one_file_is_older=False)
+    upgrade([STATE_DIR], one_file_is_older=True)
+
+
+def upgrade_without_a_state_directory():
+    upgrade([], one_file_is_older=False)
+    upgrade([], one_file_is_older=True)
+
+
+def a_rollback_starts_empty():
+    for options in [], [STATE_DIR]:
+        with restartable.Nodes(3, [MEMORY_FILE, *options]) as cluster:
+            write(cluster.nodes[0], KEYS, b"old")
+            cluster.stop()
+            start_as(old_server(), cluster)
+            cluster.settle(KEYS, {None})
+            assert cluster.stats()["curr_items"] == 0
+            writes_can_be_read(cluster)
+
+
+if __name__ == "__main__":
+    voting.run([upgrade_with_a_state_directory, upgrade_without_a_state_directory, a_rollback_starts_empty], __doc__)
