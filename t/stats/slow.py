@@ -55,12 +55,18 @@ def all_commands(io):
     """With a threshold of a microsecond nearly all requests are slow."""
     keys = [b"blank \r\nEND\r\nSTAT a b", b"\0\xff\x1b[31m", b"<b>\"'&{}:%20*", "schlüssel".encode(), b"begin" + b"\xff" * 240 + b"end"]
     with testlib.ringcached(["-t", "1", "--slow-threshold=1", "--slow-length=1024", io]) as node, node.connect() as c, node.connect() as binary:
-        for key in keys:
-            binary_set(binary, key, b"x" * 100)
-        assert c.ask(b"get <i> \xff\xfe %s\r\n" % (b"k" * 250)) == b"END\r\n"
-        told = {e.get("key"): e for e in entries(c)}
         escaped = [urllib.parse.quote(key, safe="") for key in keys[:-1]] + ["begin" + "%FF" * 27 + "*" + "%FF" * 29 + "end"]
-        assert set(escaped) <= set(told), (escaped, list(told))
+        told = {}
+
+        def all_are_logged():
+            """A fast machine runs a request in less than the threshold, except with cold CPU caches."""
+            for key, name in zip(keys, escaped):
+                if name not in told:
+                    binary_set(binary, key, b"x" * 100)
+            assert c.ask(b"get <i> \xff\xfe %s\r\n" % (b"k" * 250)) == b"END\r\n"
+            told.update((e.get("key"), e) for e in entries(c))
+            return {*escaped, "%3Ci%3E"} <= set(told)
+        testlib.wait_for(all_are_logged, lambda: "%s in the slow log: %s" % (escaped, list(told)))
         assert {(told[key]["command"], told[key]["keys"], told[key]["size"]) for key in escaped} == {("SET", "1", "100")}, told
         assert (told["%3Ci%3E"]["command"], told["%3Ci%3E"]["keys"]) == ("get", "3"), told
         assert int(c.stats()["slow_requests"]) >= len(told)
