@@ -190,8 +190,10 @@ io_new(struct event_base *base, const struct http *h, const struct listener *soc
 {
 	SSL *ssl;
 
+	/* Without BEV_OPT_CLOSE_ON_FREE, evhttp closes the socket before its events are deleted.
+	 * epoll_ctl then gets a descriptor that another thread may have reused. */
 	if (socket->tls == TLS_OFF)
-		return bufferevent_socket_new(base, -1, 0);
+		return bufferevent_socket_new(base, -1, BEV_OPT_CLOSE_ON_FREE);
 	if ((ssl = tls_accept(h->site.server->tls, socket, -1)) == NULL)
 		return NULL;
 	/* libevent waits for the socket, whatever OpenSSL has read ahead. */

@@ -11,12 +11,12 @@ import select
 import signal
 import socket
 import struct
-import subprocess
 import sys
 import tempfile
 
 HERE = os.path.dirname(os.path.abspath(__file__))
 sys.path.insert(0, os.path.join(HERE, "..", "lib"))
+import preload
 import testlib
 import voting
 from certificates import has_uring
@@ -408,10 +408,7 @@ def main():
     if not has_uring():
         testlib.skip_part("there is no io_uring here")
         del OPTIONS[every_write_waits_with_io_uring]
-    with tempfile.TemporaryDirectory(prefix="ringcache-always-") as directory:
-        library = os.path.join(directory, "failing_disk.so")
-        subprocess.run(["cc", "-D_GNU_SOURCE", "-shared", "-fPIC", "-o", library, os.path.join(HERE, "..", "lib", "failing_disk.c")], check=True)
-        os.environ.update(LD_PRELOAD=library, ASAN_OPTIONS=os.environ.get("ASAN_OPTIONS", "") + ":verify_asan_link_order=0")
+    with preload.library("failing_disk"):
         testlib.tell([*OPTIONS, *CLUSTER_OPTIONS], arguments, setting)
 
 

@@ -13,6 +13,7 @@ import urllib.parse
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "lib"))
 import certificates  # noqa: E402
+import preload  # noqa: E402
 import testlib  # noqa: E402
 import web  # noqa: E402
 
@@ -185,6 +186,12 @@ class Methods(Case):
     def test_description_under_a_sub_path(self):
         api = json.loads(web.ask(self.port, "/v1/openapi.json")[2])
         self.assertEqual(urllib.parse.urljoin("https://proxy.example/cache/v1/openapi.json", api["servers"][0]["url"]), "https://proxy.example/cache/")
+
+
+class Descriptors(unittest.TestCase):
+    def test_a_socket_leaves_epoll_before_it_is_closed(self):
+        with preload.library("strict_epoll"), testlib.Server("--http=127.0.0.1:0", "-m", "64", "-t", "1") as server:
+            self.assertEqual(web.ask(web.ready_http_port(server), "/healthz", Connection="close")[0], 200)
 
 
 if __name__ == "__main__":

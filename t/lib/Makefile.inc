@@ -24,10 +24,12 @@ EXTRA_DIST += \
 	t/lib/mail.h \
 	t/lib/nodes.h \
 	t/lib/passwords.py \
+	t/lib/preload.py \
 	t/lib/random.h \
 	t/lib/resp.py \
 	t/lib/restartable.py \
 	t/lib/skips.py \
+	t/lib/strict_epoll.c \
 	t/lib/testlib.py \
 	t/lib/timing.py \
 	t/lib/twemproxy.py \
