@@ -14,17 +14,23 @@ struct random_state {
 	uint64_t state;
 };
 
-/* Starts R from $SEED where that is set, else from the clock, and prints what it took. */
+/* Seeds R, and prints the seed. The first call takes $SEED if that is set, or else the clock. Each
+ * further call takes the next number, so that the rounds of a test differ. Not thread-safe. */
 static inline void
 random_init(struct random_state *r)
 {
-	const char *text = getenv("SEED");
-	struct timespec now;
+	static uint64_t first, calls;
 
-	(void)clock_gettime(CLOCK_REALTIME, &now);
-	r->state = text != NULL ? strtoull(text, NULL, 0)
-				: (uint64_t)now.tv_sec * 1000000000u + (uint64_t)now.tv_nsec;
-	printf("seed %" PRIu64 " (SEED=%" PRIu64 " repeats this run)\n", r->state, r->state);
+	if (calls == 0) {
+		const char *text = getenv("SEED");
+		struct timespec now;
+
+		(void)clock_gettime(CLOCK_REALTIME, &now);
+		first = text != NULL ? strtoull(text, NULL, 0)
+				     : (uint64_t)now.tv_sec * 1000000000u + (uint64_t)now.tv_nsec;
+	}
+	r->state = first + calls++;
+	printf("seed %" PRIu64 " (SEED=%" PRIu64 " repeats this run)\n", r->state, first);
 }
 
 /* splitmix64 (Steele, Lea and Flood, OOPSLA 2014). */
