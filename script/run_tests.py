@@ -3,8 +3,12 @@
     make run-tests [TESTS=...]
 
 Writes each test's output to a .log file in the build directory, as make check does, the totals to
-test-totals, and a summary of each failure to test-failures. Unlike make check, it fails a test for an unexpected skip (t/lib/expected_skips.py),
-and it repeats a test of t/timing_dependent.txt that missed nothing but a time bound.
+test-totals, and a summary of each failed or flaky test to test-summary. Unlike make check, it fails
+a test for an unexpected skip (t/lib/expected_skips.py), and leaves out the tests of t/unstable.txt.
+TESTS=--unstable runs the entries of that list instead.
+
+Up to $RERUNS failed tests (default: none) run once more, alone. A test that passes then is flaky.
+A test is never rerun after a crash, a failed assertion in the product or a sanitizer report.
 """
 
 import collections
@@ -22,52 +26,55 @@ from pathlib import Path
 SOURCE = Path(os.environ.get("srcdir", ".")).resolve()
 sys.path.insert(0, str(Path(__file__).resolve().parent.parent / "t" / "lib"))
 
+import crashes  # noqa: E402
 import expected_skips  # noqa: E402
 import skips  # noqa: E402
-import timing  # noqa: E402
 
-CORES = len(os.sched_getaffinity(0))
-# Scripts mostly wait, but a node that gets no CPU for 0.8 s fails over. So only a few scripts run
-# at once, and the CPU-bound test programs use the remaining time at a lower priority.
-# Sanitized servers need several times as much CPU time.
-SCRIPT_JOBS = min(CORES + 2, 12)
-SANITIZED_SCRIPT_JOBS = min(CORES + 1, 12)
+# Scripts mostly wait, but a node that gets no CPU for 0.8 s fails over. So only a few tests run at
+# once, and the CPU-bound test programs have a lower priority.
+JOBS = min(len(os.sched_getaffinity(0)) + 1, 12)
 PROGRAM_NICENESS = 15
 TIME_LIMIT = 1200  # seconds for one test; only a hung test gets there
-MOST_REPEATS = 2
 LOG_LINES = 40
 SUMMARY_LINES = 7
-SANITIZER_OR_PANIC = re.compile(r"Sanitizer: |runtime error: |panic at ")
 
 running: set[int] = set()  # process groups
 
 
 @dataclasses.dataclass
 class Result:
-    test: str
-    outcome: str  # passed, skipped, failed or slow
+    test: str  # a path below t/, optionally with variables before it and arguments after it
+    outcome: str  # passed, skipped, failed or flaky
     seconds: float
     notes: list[str]
-    repeats: int  # of the test, and of measurements inside it
+    output: str  # of a flaky test's first run
+    crashed: bool
 
 
-def timing_dependent() -> set[str]:
-    lines = (SOURCE / "t" / "timing_dependent.txt").read_text(encoding="utf-8").splitlines()
-    return {line.split()[0] for line in lines if line.strip() and not line.startswith("#")}
+def unstable_tests() -> list[str]:
+    lines = (SOURCE / "t" / "unstable.txt").read_text(encoding="utf-8").splitlines()
+    return [line.split("|")[0].strip() for line in lines if line.strip() and not line.startswith("#")]
 
 
-def is_script(test: str) -> bool:
-    return test.endswith((".py", ".sh"))
+def split(test: str) -> tuple[list[str], str, list[str]]:
+    """Returns the variables, the path and the arguments."""
+    words = test.split()
+    at = next(number for number, word in enumerate(words) if "=" not in word)
+    return words[:at], words[at], words[at + 1:]
 
 
 def log_of(test: str) -> Path:
-    return Path(test).with_suffix(".log")
+    variables, path, arguments = split(test)
+    return Path(path).with_suffix(".".join(["", *variables, *arguments, "log"]))
 
 
 def command_of(test: str) -> list[str]:
-    if is_script(test):
-        return [sys.executable if test.endswith(".py") else "bash", str(SOURCE / test)]
-    return ["nice", "-n", str(PROGRAM_NICENESS), "./" + test]
+    variables, path, arguments = split(test)
+    if path.endswith((".py", ".sh")):
+        program = [sys.executable if path.endswith(".py") else "bash", str(SOURCE / path)]
+    else:
+        program = ["nice", "-n", str(PROGRAM_NICENESS), "./" + path]
+    return ["env", *variables, *program, *arguments]
 
 
 def kill_group(group: int) -> None:
@@ -97,16 +104,12 @@ def skip_reasons(output: str) -> list[str]:
     return sorted(set(reasons))
 
 
-def judge(test: str, status: int | None, output: str) -> tuple[str, list[str]]:
+def judge(status: int | None, output: str) -> tuple[str, list[str]]:
     """Returns the outcome, and notes that explain it."""
     reasons = skip_reasons(output)
     unexpected = [reason for reason in reasons if not expected_skips.is_expected(reason)]
     if unexpected or (status == skips.SKIPPED and not reasons):
         return "failed", ["unexpected skip: " + reason for reason in unexpected or ["no reason given"]]
-    if (status == timing.TOO_SLOW or timing.REPEAT_MARK in output) and test not in timing_dependent():
-        return "failed", ["depends on timing, but is not in t/timing_dependent.txt"]
-    if status == timing.TOO_SLOW and not SANITIZER_OR_PANIC.search(output):
-        return "slow", re.findall(r"^too slow: .*", output, re.M)
     if status == skips.SKIPPED:
         return "skipped", reasons
     if status == 0:
@@ -119,58 +122,54 @@ def run(test: str) -> Result:
     status = execute(test)
     seconds = time.monotonic() - begin
     output = log_of(test).read_text(encoding="utf-8", errors="replace")
-    outcome, notes = judge(test, status, output)
-    return Result(test, outcome, seconds, notes, output.count(timing.REPEAT_MARK))
+    outcome, notes = judge(status, output)
+    crashed = -(status or 0) in crashes.SIGNALS or bool(crashes.EVIDENCE.search(output))
+    return Result(test, outcome, seconds, notes, output, crashed)
 
 
 def show(position: str, result: Result) -> None:
     word = "FAILED" if result.outcome == "failed" else result.outcome
-    notes = result.notes + ([f"repeats: {result.repeats}"] if result.repeats else [])
-    print(f"  [{position}] {word:7} {result.test}, {result.seconds:.0f} s" + "".join("; " + note for note in notes), flush=True)
+    print(f"  [{position}] {word:7} {result.test}, {result.seconds:.0f} s" + "".join("; " + note for note in result.notes), flush=True)
 
 
 def run_all(tests: list[str]) -> list[Result]:
     results: list[Result] = []
-    sanitized = Path("config.status").exists() and expected_skips.is_sanitized()
-    with ThreadPoolExecutor(SANITIZED_SCRIPT_JOBS if sanitized else SCRIPT_JOBS) as scripts, ThreadPoolExecutor(CORES) as programs:
-        for future in as_completed([(scripts if is_script(test) else programs).submit(run, test) for test in tests]):
+    with ThreadPoolExecutor(JOBS) as pool:
+        for future in as_completed([pool.submit(run, test) for test in tests]):
             results.append(future.result())
             show(f"{len(results):3}/{len(tests)}", results[-1])
     return results
 
 
-def repeat_alone(result: Result) -> Result:
-    """Runs a slow test again, with the same seed, while no other test runs."""
-    for attempt in range(1, MOST_REPEATS + 1):
-        log = log_of(result.test).rename(Path(result.test).with_suffix(f".slow{attempt}.log"))
-        seed = re.search(r"^seed (\d+) ", log.read_text(encoding="utf-8", errors="replace"), re.M)
-        if seed:
-            os.environ["SEED"] = seed.group(1)
-        earlier = result.repeats
-        result = run(result.test)
-        os.environ.pop("SEED", None)
-        result.repeats += earlier + 1
-        if result.outcome == "slow" and attempt == MOST_REPEATS:
-            result.outcome = "failed"
-        show(" repeat", result)
-        if result.outcome != "slow":
-            break
-    return result
+def rerun_alone(first: Result) -> Result:
+    log = log_of(first.test)
+    log.rename(log.with_suffix(".first.log"))
+    second = run(first.test)
+    show("  rerun", second)
+    if second.outcome == "passed":
+        return dataclasses.replace(first, outcome="flaky")
+    return second if second.outcome == "failed" else first
 
 
 def show_failure(result: Result) -> None:
-    log = log_of(result.test)
-    print(f"FAILED: {result.test}: {'; '.join(result.notes)}. The end of {log.resolve()}:")
-    for line in log.read_text(encoding="utf-8", errors="replace").splitlines()[-LOG_LINES:]:
+    print(f"FAILED: {result.test}: {'; '.join(result.notes)}. The end of {log_of(result.test).resolve()}:")
+    for line in result.output.splitlines()[-LOG_LINES:]:
         print("    | " + line)
 
 
+def error_lines(output: str) -> list[str]:
+    """The start of a crash report, or the end of the last Python traceback, or the end of OUTPUT."""
+    if crash := crashes.EVIDENCE.search(output):
+        return output[crash.start():].splitlines()[:LOG_LINES]
+    lines = output.splitlines()
+    errors = [number for number, line in enumerate(lines) if re.match(r"[\w.]*(Error|Exception|Expired)\b", line)]
+    return lines[:errors[-1] + 1 if errors else None][-SUMMARY_LINES:]
+
+
 def summary_of(result: Result) -> str:
-    """The failure in a few lines: the end of the last Python traceback, or else of the log."""
-    lines = log_of(result.test).read_text(encoding="utf-8", errors="replace").splitlines()
-    errors = [number for number, line in enumerate(lines) if re.match(r"\w*(Error|Exception|Expired)\b", line)]
-    end = errors[-1] + 1 if errors else len(lines)
-    return "".join([f"FAILED: {Path.cwd().name}: {result.test}\n", *(f"    | {line[:300]}\n" for line in lines[max(end - SUMMARY_LINES, 0):end])])
+    word = "FAILED" if result.outcome == "failed" else "flaky (passed when rerun alone)"
+    head = f"{word}: {Path.cwd().name}: {result.test}: {'; '.join(result.notes)}\n"
+    return head + "".join(f"    | {line[:300]}\n" for line in error_lines(result.output))
 
 
 def abort(number: int, _frame: object) -> None:
@@ -186,14 +185,16 @@ def main() -> int:
     # Some tests run make themselves.
     for name in ("MAKEFLAGS", "MFLAGS", "MAKELEVEL"):
         os.environ.pop(name, None)
-    results = [repeat_alone(result) if result.outcome == "slow" else result for result in run_all(sys.argv[1:])]
+    unstable = unstable_tests()
+    results = run_all(unstable if sys.argv[1:] == ["--unstable"] else [test for test in sys.argv[1:] if test not in unstable])
+    reruns = [result for result in results if result.outcome == "failed" and not result.crashed][:int(os.environ.get("RERUNS", 0))]
+    results = [rerun_alone(result) if result in reruns else result for result in results]
     for result in results:
         if result.outcome == "failed":
             show_failure(result)
-    Path("test-failures").write_text("".join(summary_of(result) for result in results if result.outcome == "failed"), encoding="utf-8")
+    Path("test-summary").write_text("".join(summary_of(result) for result in results if result.outcome in ("failed", "flaky")), encoding="utf-8")
     count = collections.Counter(result.outcome for result in results)
-    repeated = [f"{result.test} ({result.repeats})" for result in results if result.repeats]
-    totals = [count["passed"], count["failed"], count["skipped"], sum(result.repeats for result in results), *repeated]
+    totals = [count["passed"] + count["flaky"], count["failed"], count["skipped"], len(reruns)]
     Path("test-totals").write_text(" ".join(map(str, totals)) + "\n", encoding="utf-8")
     return 1 if count["failed"] else 0
 

@@ -80,7 +80,7 @@ endif
 check_PROGRAMS += $(UNIT)
 EXTRA_PROGRAMS = $(LONG_UNIT)
 CLEANFILES += $(LONG_UNIT)
-EXTRA_DIST += $(SCRIPT_TESTS) $(LONG_SCRIPT_TESTS) t/timing_dependent.txt
+EXTRA_DIST += $(SCRIPT_TESTS) $(LONG_SCRIPT_TESTS) t/timing_dependent.txt t/unstable.txt
 # Scripts wait for most of their time, and programs fill it.
 TESTS = t/agreement/test_rules $(SCRIPT_TESTS) $(UNIT)
 
@@ -106,43 +106,62 @@ run-tests: test-programs
 	@srcdir='$(abs_srcdir)'; export srcdir; $(RC_TEST_ENVIRONMENT) \
 	$(PYTHON3) $(srcdir)/script/run_tests.py $(TESTS)
 
-check-plain:
-	$(MAKE) $(AM_MAKEFLAGS) $(CHECK)
+# Scripts whose result depends on when their random faults strike: script/test long random.
+RANDOM_FAULT_TESTS = t/forward/stall.py t/replicate/absences.py t/replicate/converge.py
+HOUSE_TESTS = $(filter t/house/%,$(SCRIPT_TESTS))
 
-# script/test quick: the wire tests, and the unit tests except for long randomized ones.
+check-plain:
+	$(MAKE) $(AM_MAKEFLAGS) $(CHECK) TESTS='$(HOUSE_TESTS) $(filter-out $(HOUSE_TESTS) $(RANDOM_FAULT_TESTS),$(TESTS))'
+
+# script/test quick: the source checks, the wire tests, and the unit tests except for long randomized ones.
 NOT_QUICK = t/fuzz/% t/agreement/test_agreement t/agreement/test_authority t/cluster/test_ring_% t/core/test_hotkeys t/forward/test_forward \
 	t/membership/test_whole% t/journal/test_crashes t/replicate/test_converge t/replicate/test_replicate t/slab/test_sampled t/slab/test_stops \
 	t/slab/test_store t/slab/test_storm% t/slab/test_versions% t/slab/%_by_page
 QUICK_UNIT = $(filter-out $(NOT_QUICK),$(UNIT))
 check-quick:
-	$(MAKE) $(AM_MAKEFLAGS) $(CHECK) TESTS='$(filter t/wire/%,$(SCRIPT_TESTS)) $(QUICK_UNIT)' check_PROGRAMS='$(QUICK_UNIT)'
+	$(MAKE) $(AM_MAKEFLAGS) $(CHECK) TESTS='$(HOUSE_TESTS) $(filter t/wire/%,$(SCRIPT_TESTS)) $(QUICK_UNIT)' check_PROGRAMS='$(QUICK_UNIT)'
+
+# Scripts that kill, pause or partition nodes, or start many clusters. A sanitizer slows the nodes
+# enough to cause unplanned failovers, so only script/test long runs these under one.
+FAULT_PATTERNS = t/forward/% t/keeper/% t/link/% t/membership/% t/replicate/% t/upgrade/% \
+	t/cli/test_audit.py t/clients/elasticache.py t/clients/ring_clients.py t/command/sync_always.py \
+	t/http/activity.py t/resp/items.py t/ringctl/backup_cluster.py t/ringctl/test_jobs.py \
+	t/ringctl/test_ringctl.py t/ringctl/test_top.py t/stats/slow.py t/tls/credentials.py t/tls/peers.py \
+	t/warm/faults.py t/warm/migration.py
+ALWAYS_SANITIZED = t/forward/forward.py t/forward/graceful.py t/link/tls.py t/replicate/replication.py \
+	t/upgrade/memory_file.py
+FAULT_TESTS = $(filter-out $(ALWAYS_SANITIZED),$(filter $(FAULT_PATTERNS),$(SCRIPT_TESTS)))
 
 # Of the programs only those that run are built.
 check-threads:
-	$(MAKE) $(AM_MAKEFLAGS) $(CHECK) TESTS='$(THREAD_TESTS)' check_PROGRAMS='$(filter-out %.py,$(THREAD_TESTS))'
+	$(MAKE) $(AM_MAKEFLAGS) $(CHECK) TESTS='$(filter-out $(FAULT_TESTS),$(THREAD_TESTS))' \
+		check_PROGRAMS='$(filter-out %.py,$(THREAD_TESTS))'
+check-threads-faults:
+	$(MAKE) $(AM_MAKEFLAGS) $(CHECK) TESTS='$(filter $(FAULT_TESTS),$(THREAD_TESTS))' check_PROGRAMS=
 
 # Without the tests for which a sanitizer changes nothing: of the sources, of time, of other software, of pure tables.
-NOT_SANITIZED = t/house/.* t/http/page.py t/upgrade/c.* t/upgrade/rolling.py t/upgrade/zones.py t/slab/test_stops t/cluster/test_ring.* t/agreement/test_rules \
-	t/bench/readers.py t/cli/test_manual.sh t/cli/test_script.py t/membership/deaths.py t/cluster/nutcracker.py t/manual/.* t/contrib/.* t/lib/.* \
+NOT_SANITIZED = t/house/% t/http/page.py t/upgrade/c% t/upgrade/rolling.py t/upgrade/zones.py t/slab/test_stops t/cluster/test_ring% t/agreement/test_rules \
+	t/bench/readers.py t/cli/test_manual.sh t/cli/test_script.py t/membership/deaths.py t/cluster/nutcracker.py t/manual/% t/contrib/% t/lib/% \
 	t/memory/counters.py t/memory/idle.py
-SANITIZED = grep -v -x $(NOT_SANITIZED:%=-e '%') | tr '\n' ' '
+SANITIZED_BUILD = check_PROGRAMS='$(filter-out $(NOT_SANITIZED),$(check_PROGRAMS))' TEST_CFLAGS=-Og
 check-sanitized:
-	$(MAKE) $(AM_MAKEFLAGS) $(CHECK) TESTS="`printf '%s\n' $(TESTS) | $(SANITIZED)`" \
-		check_PROGRAMS="`printf '%s\n' $(check_PROGRAMS) | $(SANITIZED)`" TEST_CFLAGS=-Og
+	$(MAKE) $(AM_MAKEFLAGS) $(CHECK) TESTS='$(filter-out $(NOT_SANITIZED) $(FAULT_TESTS),$(TESTS))' $(SANITIZED_BUILD)
+check-sanitized-faults:
+	$(MAKE) $(AM_MAKEFLAGS) $(CHECK) TESTS='$(filter-out $(NOT_SANITIZED),$(FAULT_TESTS))' $(SANITIZED_BUILD)
 
-# The plain step of a script/test that also runs check-sanitized. The cluster scripts take long and
-# check the same in both builds, so only those with a time bound or a memory bound run twice.
-CLUSTER_TESTS = $(filter t/forward/% t/keeper/% t/link/% t/membership/% t/replicate/%,$(SCRIPT_TESTS))
-BOUNDED_TESTS = t/forward/unread.py t/membership/costs.py \
-	$(shell grep -o '^t/[^ ]*' $(srcdir)/t/timing_dependent.txt)
-SANITIZED_ONLY = $(shell printf '%s\n' $(filter-out $(BOUNDED_TESTS),$(CLUSTER_TESTS)) | $(SANITIZED))
-check-beside-sanitized:
-	$(MAKE) $(AM_MAKEFLAGS) $(CHECK) TESTS='$(filter-out $(SANITIZED_ONLY),$(TESTS))'
+# The other parts of script/test long.
+check-random:
+	$(MAKE) $(AM_MAKEFLAGS) $(CHECK) TESTS='$(RANDOM_FAULT_TESTS)'
+check-timing:
+	$(MAKE) $(AM_MAKEFLAGS) $(CHECK) TESTS='$(shell grep -o '^t/[^ ]*' $(srcdir)/t/timing_dependent.txt)'
+check-unstable:
+	$(MAKE) $(AM_MAKEFLAGS) $(CHECK:check=run-tests) TESTS=--unstable
 
-check-long: all $(LONG_UNIT) t/agreement/test_agreement t/membership/test_whole \
+check-long: all $(LONG_UNIT) t/agreement/test_agreement t/membership/test_whole t/replicate/test_converge \
 	t/slab/test_joins t/slab/test_threads t/slab/test_versions t/slab/test_versions_by_page
 	@srcdir='$(srcdir)'; export srcdir; $(RC_TEST_ENVIRONMENT) \
 	PYTHON3='$(PYTHON3)'; export PYTHON3; \
 	$(SHELL) $(srcdir)/t/long/run $(LONG_UNIT) $(LONG_SCRIPT_TESTS)
 
-.PHONY: test-programs run-tests check-plain check-quick check-threads check-sanitized check-beside-sanitized check-long
+.PHONY: test-programs run-tests check-plain check-quick check-threads check-threads-faults check-sanitized \
+	check-sanitized-faults check-random check-timing check-unstable check-long

@@ -30,7 +30,6 @@ SHRINK_SECONDS = 60
 LINGER = 0.03  # seconds
 CHANCES = 5    # of memcached's, in each configuration
 SHOWN = 40  # lines of a stream
-CI_SEED = "3749109399"
 
 
 class Cas:
@@ -412,8 +411,6 @@ def main(protocol, commands_default, argv=None):
     parser.add_argument("--self", action="store_true", help="memcached on both sides")
     parser.add_argument("--keep-going", type=int, default=1, help="how many mismatches to show")
     arguments = parser.parse_args(argv)
-    if os.environ.get("CI") and arguments.seed is None and "SEED" not in os.environ:
-        arguments.seed = CI_SEED  # what lands is judged by what it changes; make check takes a new seed each time
     protocol.CLUSTER = arguments.cluster > 1
     seed = testlib.seed_from(arguments)
     print("seed %d (repeat with --seed %d)" % (seed, seed))

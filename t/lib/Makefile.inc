@@ -10,6 +10,7 @@ EXTRA_DIST += \
 	t/lib/certificates.py \
 	t/lib/child.h \
 	t/lib/clients.h \
+	t/lib/crashes.py \
 	t/lib/etcd.py \
 	t/lib/expected_skips.py \
 	t/lib/failing_disk.c \
@@ -24,6 +25,7 @@ EXTRA_DIST += \
 	t/lib/mail.h \
 	t/lib/nodes.h \
 	t/lib/passwords.py \
+	t/lib/port_blocks.py \
 	t/lib/preload.py \
 	t/lib/random.h \
 	t/lib/resp.py \

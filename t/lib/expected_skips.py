@@ -121,6 +121,7 @@ EXPECTED = (
     (r"a mount namespace of its own needs root|no host with another name can be made", lacks_mount_namespaces),
     (r"no TUN devices: .*", lacks_tun),
     (r"no IPv6", lacks_ipv6),
+    (r"no free port below 1024", is_root),
     (r"(there is )?no io_uring here.*", lacks_io_uring),
     (r"this kernel does not count the memory of rings", ignores_memlock),
     (r"no seccomp filter can be set", lacks_seccomp),

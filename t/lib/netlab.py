@@ -30,6 +30,8 @@ import subprocess
 import sys
 import time
 
+import crashes
+
 _NEWNET = 0x40000000
 _TUNSETIFF = 0x400454CA
 _IFF_TUN_NO_PI = 0x1001
@@ -136,7 +138,7 @@ class Lab:
 
     def popen(self, node, command, **options):
         """Starts COMMAND as NODE's."""
-        return subprocess.Popen(["ip", "netns", "exec", self.name(node), *command], **options)
+        return crashes.watch(subprocess.Popen(["ip", "netns", "exec", self.name(node), *command], **options))
 
     def connect(self, node, address, port, timeout=60):
         """A connection that NODE makes; it may be used from anywhere."""

@@ -1,4 +1,4 @@
-"""t/lib/test_run_tests.py: script/run_tests.py repeats only missed time bounds, and fails unexpected skips."""
+"""t/lib/test_run_tests.py: script/run_tests.py reruns a failed test but no crash, and fails unexpected skips."""
 
 import os
 import subprocess
@@ -13,49 +13,78 @@ RUNNER = LIB.parent.parent / "script" / "run_tests.py"
 PROLOGUE = f"""
 import os, sys, unittest
 sys.path.insert(0, {str(LIB)!r})
-import skips, timing
+import skips, testlib, timing
 FIRST = not os.path.exists("ran")
 open("ran", "w").close()
 """
 PASSED, FAILED, SKIPPED = "1 0 0 0", "0 1 0 0", "0 0 1 0"
 
 
-def totals(body, listed=False):
-    """Runs a test whose main function is BODY. Returns the numbers passed, failed, skipped and repeated."""
+def run(body, arguments=("t/case.py",), unstable="# t/case.py", **environment):
+    """Runs a test whose main function is BODY. Returns the totals and the summary."""
     with tempfile.TemporaryDirectory() as directory:
         tree = Path(directory)
         (tree / "t").mkdir()
-        (tree / "t/timing_dependent.txt").write_text("t/case.py a reason\n" if listed else "# t/case.py\n")
+        (tree / "t/unstable.txt").write_text(unstable + " | test | a symptom\n")
         (tree / "t/case.py").write_text(f"{PROLOGUE}\ndef main():\n    {body}\ntiming.run(main)\n")
-        done = subprocess.run([sys.executable, RUNNER, "t/case.py"], cwd=tree, env=dict(os.environ, srcdir=directory), capture_output=True, check=False)
-        numbers = (tree / "test-totals").read_text().split()[:4]
-    assert done.returncode == int(numbers[1]), done
-    return " ".join(numbers)
+        done = subprocess.run([sys.executable, RUNNER, *arguments], cwd=tree, capture_output=True, check=False,
+                              env={"PATH": os.environ["PATH"], "PYTHONDONTWRITEBYTECODE": "1", "srcdir": directory, **environment})
+        numbers = (tree / "test-totals").read_text().strip()
+        assert done.returncode == (numbers.split()[1] != "0"), done
+        return numbers, (tree / "test-summary").read_text()
 
 
-class Repeats(unittest.TestCase):
-    def test_a_listed_test_is_repeated_after_a_missed_bound(self):
-        self.assertEqual(totals("timing.check(not FIRST, 'late')", listed=True), "1 0 0 1")
+def totals(body, **more):
+    """The numbers of tests that passed, failed, were skipped and were rerun."""
+    return run(body, **more)[0]
 
-    def test_repeats_are_limited(self):
-        self.assertEqual(totals("timing.check(False, 'late')", listed=True), "0 1 0 2")
 
-    def test_other_tests_are_not_repeated(self):
-        self.assertEqual(totals("timing.check(not FIRST, 'late')"), FAILED)
+class Reruns(unittest.TestCase):
+    def test_a_flaky_test_passes_and_is_reported_with_its_first_error(self):
+        numbers, summary = run("assert not FIRST, 'reply %d' % 7", RERUNS="5")
+        self.assertEqual(numbers, "1 0 0 1")
+        self.assertRegex(summary, r"(?s)^flaky .*t/case.py.*AssertionError: reply 7")
 
-    def test_a_wrong_reply_is_not_repeated(self):
-        self.assertEqual(totals("assert not FIRST", listed=True), FAILED)
+    def test_a_test_is_rerun_only_once(self):
+        self.assertEqual(totals("assert False", RERUNS="5"), "0 1 0 1")
+
+    def test_reruns_are_limited(self):
+        self.assertEqual(totals("assert not FIRST"), FAILED)
+        self.assertEqual(totals("assert False", arguments=["t/case.py a", "t/case.py b"], RERUNS="1"), "0 2 0 1")
+
+    def test_a_skip_does_not_undo_a_failure(self):
+        self.assertEqual(totals(f"assert not FIRST; skips.skip({Skips.TRUE!r})", RERUNS="5"), "0 1 0 1")
+
+    def test_a_crashed_test_is_not_rerun(self):
+        self.assertEqual(totals("FIRST and os.abort()", RERUNS="5"), FAILED)
+
+    def test_a_crashed_server_prevents_a_rerun_even_after_its_restart(self):
+        for script, expected in (("kill -SEGV $$", FAILED), ("echo panic at x.c", FAILED), ("echo AddressSanitizer: x", FAILED),
+                                 ("kill -KILL $$", "1 0 0 1")):
+            start = f"s = testlib.Server('-c', {script!r}, program='sh', listen=False, user=None, verbose=0); s.wait()"
+            for then in ("pass", "s.options = ['-c', ':']; s.restart()"):
+                self.assertEqual(totals(f"{start}; {then}\n    assert not FIRST", RERUNS="5"), expected, (script, then))
+
+
+class TimeBounds(unittest.TestCase):
+    def test_a_missed_bound_fails_unless_bounds_are_off(self):
+        self.assertEqual(totals("timing.check(False, 'late')"), FAILED)
+        self.assertEqual(totals("timing.check(False, 'late')", TIME_BOUNDS="off"), PASSED)
 
     def test_a_missed_bound_does_not_hide_a_wrong_reply(self):
-        self.assertEqual(totals("timing.check(not FIRST, 'late'); assert not FIRST", listed=True), FAILED)
-        self.assertEqual(totals("timing.check(not FIRST, 'late'); sys.exit(FIRST)", listed=True), FAILED)
+        self.assertEqual(totals("timing.check(False, 'late'); assert False", TIME_BOUNDS="off"), FAILED)
+        self.assertEqual(totals("timing.check(False, 'late'); sys.exit(1)", TIME_BOUNDS="off"), FAILED)
 
-    def test_a_sanitizer_report_is_not_repeated(self):
-        self.assertEqual(totals("print('AddressSanitizer: x'); timing.check(not FIRST, 'late')", listed=True), FAILED)
 
-    def test_repeated_measurements_are_counted(self):
-        self.assertEqual(totals("list(timing.attempts(3, 'x'))", listed=True), "1 0 0 2")
-        self.assertEqual(totals("list(timing.attempts(3, 'x'))"), "0 1 0 2")
+class Unstable(unittest.TestCase):
+    def test_a_listed_test_runs_only_on_request(self):
+        self.assertEqual(totals("assert False", unstable="t/case.py"), "0 0 0 0")
+        self.assertEqual(totals("assert False", unstable="t/case.py", arguments=["--unstable"]), FAILED)
+
+    def test_a_listed_seed_does_not_exclude_the_test(self):
+        body = "assert (os.environ.get('SEED'), sys.argv[1:]) != ('7', ['x'])"
+        self.assertEqual(totals(body, unstable="SEED=7 t/case.py x"), PASSED)
+        self.assertEqual(totals(body, unstable="SEED=7 t/case.py x", arguments=["--unstable"]), FAILED)
 
 
 class Skips(unittest.TestCase):

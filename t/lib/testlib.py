@@ -28,15 +28,14 @@ import tempfile
 import time
 import urllib.parse
 
-import timing
+import crashes
+from port_blocks import free_ports
 from skips import SKIPPED, skip, skip_part  # noqa: F401
 
 PATIENCE = 60.0
 MORE_ARGS = os.environ.get("RINGCACHED_ARGS", "").split()
 ORACLE_OPTIONS = ["-o", "no_lru_maintainer,no_lru_crawler"]
 IS_ROOT = os.geteuid() == 0
-# Below the ports that the system gives to connections: free when a server starts again.
-PORT_BLOCKS = range(12000, 32000, 100)
 
 # The developer's own connection settings must not reach the ringctl under test.
 for _name in [name for name in os.environ if name.startswith("RINGCTL_")]:
@@ -93,45 +92,6 @@ def wait_for_reply(ask, expected, what):
         assert reply == expected or reply.startswith(b"SERVER_ERROR"), "%s: %r instead of %r" % (what, reply, expected)
         return reply == expected
     wait_for(answered, what)
-
-
-def free_ports(count):
-    """Ports of 127.0.0.1 that no other test takes while this one runs: a block is its whose name is bound."""
-    free = []
-    while len(free) < count:
-        if not _ports.left:
-            _ports.take_block()
-        port = _ports.left.pop()
-        with socket.socket() as s:
-            s.setsockopt(socket.SOL_SOCKET, socket.SO_REUSEADDR, 1)
-            with contextlib.suppress(OSError):
-                s.bind(("127.0.0.1", port))
-                free.append(port)
-    return free
-
-
-class _Ports:
-    def __init__(self):
-        self.left = []
-        self.names = []
-
-    def take_block(self):
-        for first in random.SystemRandom().sample(PORT_BLOCKS, len(PORT_BLOCKS)):
-            name = socket.socket(socket.AF_UNIX)
-            try:
-                name.bind("\0ringcache-test-ports-%d" % first)
-            except OSError:
-                name.close()
-                continue
-            self.names.append(name)
-            self.left = list(range(first, first + PORT_BLOCKS.step))
-            return
-        raise AssertionError("no ports are left")
-
-
-_ports = _Ports()
-# A forked child takes a block of its own, or it would share ports with its siblings.
-os.register_at_fork(after_in_child=lambda: _ports.left.clear())
 
 
 # ---------------------------------------------------------------- TLS
@@ -275,6 +235,7 @@ class Server:
         self.clients = []
         self.port = None
         self.launch()
+        atexit.register(crashes.show_report, self.log_path)
         atexit.register(self.kill)
         self.wait_started()
 
@@ -284,10 +245,12 @@ class Server:
     def launch(self):
         with contextlib.suppress(FileNotFoundError):
             os.unlink(self.port_file)
+        crashes.show_report(self.log_path)
         with open(self.log_path, "wb") as log:
             self.process = subprocess.Popen(
                 self.command(), stdin=subprocess.DEVNULL, stdout=log, stderr=log,
                 env=dict(os.environ, MEMCACHED_PORT_FILENAME=self.port_file), **self.popen)
+        crashes.watch(self.process)
 
     def command(self):
         return [self.program, *self.options]
@@ -789,7 +752,7 @@ def run_again(tests, **environment):
             failed[name] = status
     if failed:
         print("failed with %s: %s" % (environment, ", ".join(failed)))
-        sys.exit(timing.TOO_SLOW if set(failed.values()) == {timing.TOO_SLOW} else 1)
+        sys.exit(1)
 
 
 def seed_from(arguments):

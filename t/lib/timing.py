@@ -5,15 +5,15 @@
 
     timing.run(main)
 
-A missed bound does not end the test, so all of its other checks still run. If they all pass, the
-test exits with TOO_SLOW. That is the only failure that script/test repeats, and only for the tests
-in t/timing_dependent.txt. Never use this module to check the content of a reply.
+A missed bound is printed, and the test continues. It fails the test at its end, unless
+TIME_BOUNDS=off is set, as script/test does. `script/test long timing` enforces the bounds of the
+tests in t/timing_dependent.txt. Never use this module to check the content of a reply.
 """
 
+import os
 import sys
 
-TOO_SLOW = 75
-REPEAT_MARK = "repeating a measurement: "  # script/test counts these lines
+ENFORCED = os.environ.get("TIME_BOUNDS") != "off"
 
 _missed = None  # a list while run() is active
 
@@ -22,9 +22,11 @@ def check(in_time, what):
     """Records a missed time bound unless IN_TIME. Outside run(), the test fails at once."""
     if in_time:
         return
+    print("too slow: " + what, flush=True)
+    if not ENFORCED:
+        return
     if _missed is None:
         raise AssertionError("too slow: " + what)
-    print("too slow: " + what, flush=True)
     _missed.append(what)
 
 
@@ -34,12 +36,12 @@ def attempts(count, what):
     Leave the loop as soon as the time is good, and check the replies of every attempt."""
     for attempt in range(count):
         if attempt > 0:
-            print(REPEAT_MARK + what, flush=True)
+            print("repeating a measurement: " + what, flush=True)
         yield attempt
 
 
 def run(main):
-    """Runs a test's main function, and exits with TOO_SLOW if missed bounds are its only failure."""
+    """Runs a test's main function, and then fails if it has missed a bound."""
     global _missed
     _missed = []
     try:
@@ -48,5 +50,4 @@ def run(main):
         if end.code:
             raise
     if _missed:
-        print("missed time bounds: " + "; ".join(_missed))
-        sys.exit(TOO_SLOW)
+        sys.exit("missed time bounds: " + "; ".join(_missed))
