@@ -104,7 +104,7 @@ write_key(char *key, uint64_t node)
 	(void)snprintf(key, REGISTRY_KEY_MAX, AUTHORITY_KEY_BEATS "%016" PRIx64, node);
 }
 
-static void
+static struct registry_check *
 check(struct registry_request *r, const char *key, uint64_t revision)
 {
 	struct registry_check *c = &r->checks[r->check_count++];
@@ -112,6 +112,8 @@ check(struct registry_request *r, const char *key, uint64_t revision)
 	ASSERT(r->check_count <= REGISTRY_CHECKS_MAX);
 	(void)snprintf(c->key, sizeof(c->key), "%s", key);
 	c->revision = revision;
+	c->value[0] = '\0';
+	return c;
 }
 
 static void
@@ -155,6 +157,7 @@ static bool
 check_losers(struct authority *o, const struct voter *own, uint64_t now)
 {
 	const struct map *map = own->vote.map;
+	struct registry_check *c;
 	struct map_set losers;
 	char key[REGISTRY_KEY_MAX];
 
@@ -166,8 +169,8 @@ check_losers(struct authority *o, const struct voter *own, uint64_t now)
 		if (!authority_can_take(o, i, now) || o->request.check_count == REGISTRY_CHECKS_MAX)
 			return false;
 		write_key(key, topology_node(map->topology, i)->id);
-		if (!o->beats[i].foreign)
-			check(&o->request, key, o->beats[i].revision);
+		c = check(&o->request, key, o->beats[i].revision);
+		memcpy(c->value, o->beats[i].foreign, sizeof(c->value));
 	}
 	return true;
 }
@@ -353,16 +356,6 @@ judge_map(struct authority *o, const struct map *own, const struct registry_entr
 	return map;
 }
 
-/* Notes the beat of the node INDEX of the map, or that there is none. */
-static void
-note_beat(struct authority *o, unsigned index, uint64_t revision, bool foreign, uint64_t now)
-{
-	struct authority_beat *b = &o->beats[index];
-	bool same = b->since != 0 && (b->revision == revision || (b->foreign && foreign));
-
-	*b = (struct authority_beat){revision, same ? b->since : now, foreign};
-}
-
 /* Whether E is a beat of another process than that with this incarnation; with FIRST, than the one that began with it. What is no beat comes from
  * somebody else, and the node writes its own again. */
 static bool
@@ -377,6 +370,21 @@ is_foreign(const struct registry_entry *e, uint64_t incarnation, bool first)
 	text[e->value.len] = '\0';
 	return sscanf(text, "%16" SCNx64 " %16" SCNx64, &numbers[0], &numbers[1]) == 2 &&
 	    numbers[first] != incarnation;
+}
+
+/* Updates B with the beat E (NULL = none) of a node that has this incarnation in the map. */
+static void
+note_beat(
+    struct authority_beat *b, const struct registry_entry *e, uint64_t incarnation, uint64_t now)
+{
+	struct authority_beat seen = {.revision = e == NULL ? 0 : e->revision, .since = now};
+
+	if (e != NULL && is_foreign(e, incarnation, false))
+		memcpy(seen.foreign, e->value.ptr, sizeof(seen.foreign) - 1);
+	if (b->since != 0 && strcmp(b->foreign, seen.foreign) == 0 &&
+	    (b->revision == seen.revision || seen.foreign[0] != '\0'))
+		seen.since = b->since;
+	*b = seen;
 }
 
 /* Notes the beats of all nodes of MAP, where the request has read them. */
@@ -399,8 +407,7 @@ note_beats(
 			of[index] = e;
 	}
 	for (unsigned i = 0; i < topology_count(map->topology); i++)
-		note_beat(o, i, of[i] == NULL ? 0 : of[i]->revision,
-		    of[i] != NULL && is_foreign(of[i], map->incarnations[i], false), now);
+		note_beat(&o->beats[i], of[i], map->incarnations[i], now);
 }
 
 /* A request was not done. Finds out whether this node's beat is another one than it knows. */
@@ -445,7 +452,7 @@ promise(const struct authority *o, const struct voter *own, uint64_t now)
 		if (!gone && (!authority_can_take(o, i, now) || checks == REGISTRY_CHECKS_MAX - 2))
 			continue;
 		map_set_add(&m.silent, i);
-		checks += !gone && !o->beats[i].foreign;
+		checks += !gone;
 	}
 	return m;
 }
@@ -507,7 +514,7 @@ static void
 forget_foreign_beats(struct authority *o)
 {
 	for (unsigned i = 0; i < TOPOLOGY_NODES_MAX; i++)
-		if (o->beats[i].foreign)
+		if (o->beats[i].foreign[0] != '\0')
 			o->beats[i].since = 0;
 }
 

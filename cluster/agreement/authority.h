@@ -19,8 +19,12 @@
  *
  * Another process's beat under this node's key may come from a second process or from a backup. The
  * node then sends nothing for a lease. If the beat has changed by then, the node has been replaced.
- * Otherwise it writes its own beat again, and rewrites the map in the same request: others take keys
- * without checking a beat that they have seen to be foreign, and this fails their requests.
+ * Otherwise it writes its own beat again, and rewrites the map in the same request. That fails the
+ * requests of nodes that have seen the foreign beat and are about to take the keys.
+ *
+ * To take keys from a node whose beat is foreign, a request compares the beat's value instead of its
+ * revision. The beats of a successor then do not delay the failover. If the beat is a predecessor's,
+ * the first beat of the map's process changes the value, and the request fails.
  *
  * The store may be away, too. Then nodes go on by each other's word (lease.h), which all of them must give.
  */
@@ -50,8 +54,8 @@ enum authority_has {
 struct authority_beat {
 	uint64_t revision; /* 0 = there was none */
 	uint64_t since;    /* it is the same since then; 0 = it has not been looked at */
-	bool
-	    foreign; /* it is that of another process of this node: the one of the map has none any more */
+	/* Its value, if another process than the map's has written it; otherwise empty. */
+	char foreign[REGISTRY_COMPARED_MAX];
 };
 
 struct authority {
@@ -92,7 +96,8 @@ struct authority {
 	const struct map *at; /* the newest map when it was sent; only compared */
 	uint64_t writes;      /* the digest of the map that it writes; 0 = it writes none */
 	struct registry_request request;
-	char beat[34]; /* what it writes: the incarnation, and the first of its process */
+	/* What it writes: the incarnation, and the first of its process. */
+	char beat[REGISTRY_COMPARED_MAX];
 };
 
 /* What the store answers to the agreement: these many messages at most. */

@@ -14,6 +14,9 @@
 
 #define REGISTRY_KEY_MAX 64u
 
+/* Size of a value that a check can compare, with its NUL. */
+#define REGISTRY_COMPARED_MAX 34u
+
 /* Stores take no more checks in one request (etcd: --max-txn-ops, 128). */
 #define REGISTRY_CHECKS_MAX 100u
 #define REGISTRY_WRITES_MAX 16u
@@ -25,6 +28,7 @@
 struct registry_check {
 	char key[REGISTRY_KEY_MAX];
 	uint64_t revision;
+	char value[REGISTRY_COMPARED_MAX]; /* if not empty: KEY has this value, at any revision */
 };
 
 /* VALUE with a pointer that is NULL: the key is deleted. */

@@ -53,6 +53,9 @@ check(const char *prefix, const struct registry_check *c)
 {
 	char revision[NUMBER_U64_MAX_LEN + 1];
 
+	if (c->value[0] != '\0')
+		return json_pack("{s:o, s:s, s:s, s:o}", "key", full_key(prefix, c->key), "target",
+		    "VALUE", "result", "EQUAL", "value", base64(slice_of_string(c->value)));
 	*number_format_u64(revision, c->revision) = '\0';
 	return json_pack("{s:o, s:s, s:s, s:s}", "key", full_key(prefix, c->key), "target", "MOD",
 	    "result", "EQUAL", "mod_revision", revision);

@@ -159,6 +159,14 @@ copy_values(struct shelf_call *c)
 	c->bytes = bytes;
 }
 
+static bool
+holds(const struct registry_check *check, const struct shelf_value *v)
+{
+	if (check->value[0] == '\0')
+		return v->revision == check->revision;
+	return slice_equal(slice_of(v->value, v->size), slice_of_string(check->value));
+}
+
 void
 shelf_answer(struct shelf *s, struct shelf_call *c, uint64_t due)
 {
@@ -168,7 +176,7 @@ shelf_answer(struct shelf *s, struct shelf_call *c, uint64_t due)
 
 	ASSERT(a != NULL && !c->answered);
 	for (unsigned i = 0; i < r->check_count; i++)
-		done &= shelf_find(s, r->checks[i].key)->revision == r->checks[i].revision;
+		done &= holds(&r->checks[i], shelf_find(s, r->checks[i].key));
 	if (done && r->write_count > 0)
 		s->revision++;
 	for (unsigned i = 0; done && i < r->write_count; i++)

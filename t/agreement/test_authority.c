@@ -446,6 +446,28 @@ a_blank_node_finds_a_rival_map(void **state)
 	}
 }
 
+/* A restarted node gets its keys back while the authority still has its predecessor's beat. Its own
+ * first beat arrives just when the other node is about to take the keys. */
+static void
+a_first_beat_comes_at_the_last_moment(void **state)
+{
+	(void)state;
+	for (unsigned i = 0; i < 2 * rounds; i++) {
+		begin_deciding(2);
+		all.cut_shelf[1] = true;
+		restart(1, true, true);
+		await_all_own_keys();
+		all.cut[0][1] = all.cut[1][0] = true;
+		all.delay = any(100) * MILLISECOND;
+		assembly_run(&all, 400 + any(600));
+		all.cut_shelf[1] = false;
+		assembly_run(&all, 1500);
+		assembly_heal(&all);
+		await_all_own_keys();
+		assembly_end(&all);
+	}
+}
+
 /* Requests that were given up reach the authority while the nodes decide without it. */
 static void
 outages_come_and_go(void **state)
@@ -555,6 +577,7 @@ main(int argc, char **argv)
 	    cmocka_unit_test(nodes_restart_during_an_outage),
 	    cmocka_unit_test(a_blank_node_finds_an_old_map),
 	    cmocka_unit_test(a_blank_node_finds_a_rival_map),
+	    cmocka_unit_test(a_first_beat_comes_at_the_last_moment),
 	    cmocka_unit_test(outages_come_and_go),
 	    cmocka_unit_test(all_faults_at_any_time),
 	};

@@ -1,6 +1,6 @@
 /* t/keeper/ask_etcd.c: asks an etcd what it reads, for the tests in Python: ask_etcd URLS [CA [CERT KEY [LOGIN]]], "" = none.
  *
- * A line of the input is a request: words of the form check KEY REVISION, put KEY VALUE, delete KEY, fetch KEY, read BEGINNING, timeout MS. A line
+ * A line of the input is a request: words of the form check KEY REVISION, equals KEY VALUE, put KEY VALUE, delete KEY, fetch KEY, read BEGINNING, timeout MS. A line
  * of the output is its answer, as JSON; null where there is none. */
 #include <errno.h>
 #include <event2/event.h>
@@ -68,6 +68,10 @@ take_word(struct registry_request *r, const char *word, char **line, uint64_t *t
 		copy_key(r->checks[r->check_count].key, next_word(line));
 		(void)number_parse_u64(
 		    slice_of_string(next_word(line)), &r->checks[r->check_count++].revision);
+	} else if (strcmp(word, "equals") == 0) {
+		copy_key(r->checks[r->check_count].key, next_word(line));
+		(void)snprintf(r->checks[r->check_count++].value, REGISTRY_COMPARED_MAX, "%s",
+		    next_word(line));
 	} else if (strcmp(word, "put") == 0) {
 		copy_key(r->writes[r->write_count].key, next_word(line));
 		r->writes[r->write_count++].value = slice_of_string(next_word(line));

@@ -96,6 +96,13 @@ class Requests(unittest.TestCase):
         self.assertGreater(second["revision"], first["revision"])
         self.assertEqual(keys(second), {"nodes/2": "b"})
 
+    def test_a_value_is_compared_at_any_revision(self):
+        ask = self.asker.ask
+        self.assertFalse(ask("equals beat one")["done"])
+        for value, done in (("one", True), ("one", True), ("two", False)):
+            ask("put beat " + value)
+            self.assertEqual(ask("equals beat one put map next")["done"], done)
+
     def test_key_that_is_not_there(self):
         self.assertTrue(self.asker.ask("check none 0")["done"])
         answer = self.asker.ask("check none 1 fetch none")

@@ -50,7 +50,7 @@ answer(const char *text)
 Test(etcd_json, writes_a_request)
 {
 	request = (struct registry_request){.check_count = 2,
-	    .checks = {{"a", 0}, {"map", UINT64_MAX}},
+	    .checks = {{"a", 0, ""}, {"map", UINT64_MAX, ""}},
 	    .write_count = 3,
 	    .writes = {{"map", SLICE_LITERAL("one")}, {"a", {NULL, 0}}, {"b", SLICE_LITERAL("")}},
 	    .fetches = "map",
