@@ -2,13 +2,19 @@
 
     make run-tests [TESTS=...]
 
-Writes each test's output to a .log file in the build directory, as make check does, the totals to
-test-totals, and a summary of each failed or flaky test to test-summary. Unlike make check, it fails
-a test for an unexpected skip (t/lib/expected_skips.py), and leaves out the tests of t/unstable.txt.
-TESTS=--unstable runs the entries of that list instead.
+Writes each test's output to a .log file in the build directory, as make check does. The totals go to
+test-totals, the durations to test-times, and a summary of each failed or flaky test to test-summary.
+Unlike make check, it fails a test for an unexpected skip (t/lib/expected_skips.py), and leaves out
+the tests and cases of t/unstable.txt. TESTS=--unstable runs the entries of that list instead.
 
-Up to $RERUNS failed tests (default: none) run once more, alone. A test that passes then is flaky.
-A test is never rerun after a crash, a failed assertion in the product or a sanitizer report.
+Environment:
+    RERUNS       Run up to this many failed tests once more, alone (default: none). A test that
+                 passes then is flaky. A crash, a failed assertion in the product or a sanitizer
+                 report prevents the rerun.
+    TEST_JOBS    Tests at once (default: one more than the number of CPUs).
+    TEST_LIMIT   Seconds after which a test is killed and fails (default: 600).
+    TEST_ONLY    Run only these tests, separated by spaces.
+    TEST_REPEAT  The command that repeats a test whose path is appended to it.
 """
 
 import collections
@@ -20,7 +26,7 @@ import signal
 import subprocess
 import sys
 import time
-from concurrent.futures import ThreadPoolExecutor, as_completed
+from concurrent.futures import FIRST_COMPLETED, ThreadPoolExecutor, wait
 from pathlib import Path
 
 SOURCE = Path(os.environ.get("srcdir", ".")).resolve()
@@ -32,13 +38,16 @@ import skips  # noqa: E402
 
 # Scripts mostly wait, but a node that gets no CPU for 0.8 s fails over. So only a few tests run at
 # once, and the CPU-bound test programs have a lower priority.
-JOBS = min(len(os.sched_getaffinity(0)) + 1, 12)
+JOBS = int(os.environ.pop("TEST_JOBS", min(len(os.sched_getaffinity(0)) + 1, 12)))
 PROGRAM_NICENESS = 15
-TIME_LIMIT = 1200  # seconds for one test; only a hung test gets there
+TIME_LIMIT = int(os.environ.pop("TEST_LIMIT", 600))
+ONLY = os.environ.pop("TEST_ONLY", "").split()
+REPEAT = os.environ.pop("TEST_REPEAT", f"make -C {Path.cwd()} run-tests TESTS=")
+PROGRESS_SECONDS = 60
 LOG_LINES = 40
 SUMMARY_LINES = 7
 
-running: set[int] = set()  # process groups
+running: dict[int, tuple[str, float]] = {}  # the test and its start time, by process group
 
 
 @dataclasses.dataclass
@@ -68,8 +77,14 @@ def log_of(test: str) -> Path:
     return Path(path).with_suffix(".".join(["", *variables, *arguments, "log"]))
 
 
+def output_of(test: str) -> str:
+    return log_of(test).read_text(encoding="utf-8", errors="replace")
+
+
 def command_of(test: str) -> list[str]:
     variables, path, arguments = split(test)
+    if cases := [entry.split()[-1] for entry in unstable_tests() if entry.split()[:-1] == [test, "--only"]]:
+        variables.append("UNSTABLE_CASES=" + " ".join(cases))
     if path.endswith((".py", ".sh")):
         program = [sys.executable if path.endswith(".py") else "bash", str(SOURCE / path)]
     else:
@@ -87,7 +102,7 @@ def execute(test: str) -> int | None:
     log_of(test).parent.mkdir(parents=True, exist_ok=True)
     with log_of(test).open("wb") as log:
         process = subprocess.Popen(command_of(test), stdin=subprocess.DEVNULL, stdout=log, stderr=log, process_group=0)
-    running.add(process.pid)
+    running[process.pid] = test, time.monotonic()
     try:
         return process.wait(TIME_LIMIT)
     except subprocess.TimeoutExpired:
@@ -95,7 +110,7 @@ def execute(test: str) -> int | None:
         process.wait()
         return None
     finally:
-        running.discard(process.pid)
+        del running[process.pid]
 
 
 def skip_reasons(output: str) -> list[str]:
@@ -121,7 +136,7 @@ def run(test: str) -> Result:
     begin = time.monotonic()
     status = execute(test)
     seconds = time.monotonic() - begin
-    output = log_of(test).read_text(encoding="utf-8", errors="replace")
+    output = output_of(test)
     outcome, notes = judge(status, output)
     crashed = -(status or 0) in crashes.SIGNALS or bool(crashes.EVIDENCE.search(output))
     return Result(test, outcome, seconds, notes, output, crashed)
@@ -132,12 +147,23 @@ def show(position: str, result: Result) -> None:
     print(f"  [{position}] {word:7} {result.test}, {result.seconds:.0f} s" + "".join("; " + note for note in result.notes), flush=True)
 
 
+def show_running() -> None:
+    for test, begin in list(running.values()):
+        last_line = output_of(test).rstrip().rpartition("\n")[2]
+        print(f"  running: {test}, {time.monotonic() - begin:.0f} s: {last_line[:120]}", flush=True)
+
+
 def run_all(tests: list[str]) -> list[Result]:
     results: list[Result] = []
     with ThreadPoolExecutor(JOBS) as pool:
-        for future in as_completed([pool.submit(run, test) for test in tests]):
-            results.append(future.result())
-            show(f"{len(results):3}/{len(tests)}", results[-1])
+        pending = {pool.submit(run, test) for test in tests}
+        while pending:
+            done, pending = wait(pending, PROGRESS_SECONDS, FIRST_COMPLETED)
+            if not done:
+                show_running()
+            for future in done:
+                results.append(future.result())
+                show(f"{len(results):3}/{len(tests)}", results[-1])
     return results
 
 
@@ -158,18 +184,19 @@ def show_failure(result: Result) -> None:
 
 
 def error_lines(output: str) -> list[str]:
-    """The start of a crash report, or the end of the last Python traceback, or the end of OUTPUT."""
+    """The start of a crash report, or the last error of Python, cmocka or Criterion, or the end of OUTPUT."""
     if crash := crashes.EVIDENCE.search(output):
         return output[crash.start():].splitlines()[:LOG_LINES]
     lines = output.splitlines()
-    errors = [number for number, line in enumerate(lines) if re.match(r"[\w.]*(Error|Exception|Expired)\b", line)]
+    errors = [number for number, line in enumerate(lines) if re.match(r"[\w.]*(Error|Exception|Expired)\b|\[   LINE   \]|\[FAIL\]", line)]
     return lines[:errors[-1] + 1 if errors else None][-SUMMARY_LINES:]
 
 
 def summary_of(result: Result) -> str:
     word = "FAILED" if result.outcome == "failed" else "flaky (passed when rerun alone)"
     head = f"{word}: {Path.cwd().name}: {result.test}: {'; '.join(result.notes)}\n"
-    return head + "".join(f"    | {line[:300]}\n" for line in error_lines(result.output))
+    errors = "".join(f"    | {line[:300]}\n" for line in error_lines(result.output))
+    return f"{head}{errors}    repeat with: {REPEAT}{split(result.test)[1]}\n"
 
 
 def abort(number: int, _frame: object) -> None:
@@ -186,13 +213,17 @@ def main() -> int:
     for name in ("MAKEFLAGS", "MFLAGS", "MAKELEVEL"):
         os.environ.pop(name, None)
     unstable = unstable_tests()
-    results = run_all(unstable if sys.argv[1:] == ["--unstable"] else [test for test in sys.argv[1:] if test not in unstable])
+    tests = unstable if sys.argv[1:] == ["--unstable"] else [test for test in sys.argv[1:] if test not in unstable]
+    if unknown := set(ONLY) - {split(test)[1] for test in tests}:
+        sys.exit("These tests are not part of this step: " + " ".join(sorted(unknown)))
+    results = run_all([test for test in tests if not ONLY or split(test)[1] in ONLY])
     reruns = [result for result in results if result.outcome == "failed" and not result.crashed][:int(os.environ.get("RERUNS", 0))]
     results = [rerun_alone(result) if result in reruns else result for result in results]
     for result in results:
         if result.outcome == "failed":
             show_failure(result)
     Path("test-summary").write_text("".join(summary_of(result) for result in results if result.outcome in ("failed", "flaky")), encoding="utf-8")
+    Path("test-times").write_text("".join(f"{result.seconds:5.0f} s  {Path.cwd().name}: {result.test}\n" for result in results), encoding="utf-8")
     count = collections.Counter(result.outcome for result in results)
     totals = [count["passed"] + count["flaky"], count["failed"], count["skipped"], len(reruns)]
     Path("test-totals").write_text(" ".join(map(str, totals)) + "\n", encoding="utf-8")

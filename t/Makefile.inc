@@ -17,9 +17,6 @@ SCRIPT_TESTS = \
 	t/replicate/gone.py \
 	t/keeper/authority.py \
 	t/keeper/etcd_faults.py
-# Programs and scripts of make check-long, in the order in which they run.
-LONG_UNIT =
-LONG_SCRIPT_TESTS =
 
 # A test program is built from the source file of its name. Automake uses LDADD for a program that
 # has no _LDADD, and each directory sets LDADD to its layer with a pattern (GNU make).
@@ -108,10 +105,12 @@ run-tests: test-programs
 
 # Scripts whose result depends on when their random faults strike: script/test long random.
 RANDOM_FAULT_TESTS = t/forward/stall.py t/replicate/absences.py t/replicate/converge.py
-HOUSE_TESTS = $(filter t/house/%,$(SCRIPT_TESTS))
+# script/test runs these before it builds anything.
+LINT_TESTS = t/house/format.py t/house/lint.py
+HOUSE_TESTS = $(filter-out $(LINT_TESTS),$(filter t/house/%,$(SCRIPT_TESTS)))
 
 check-plain:
-	$(MAKE) $(AM_MAKEFLAGS) $(CHECK) TESTS='$(HOUSE_TESTS) $(filter-out $(HOUSE_TESTS) $(RANDOM_FAULT_TESTS),$(TESTS))'
+	$(MAKE) $(AM_MAKEFLAGS) $(CHECK) TESTS='$(HOUSE_TESTS) $(filter-out t/house/% $(RANDOM_FAULT_TESTS),$(TESTS))'
 
 # script/test quick: the source checks, the wire tests, and the unit tests except for long randomized ones.
 NOT_QUICK = t/fuzz/% t/agreement/test_agreement t/agreement/test_authority t/cluster/test_ring_% t/core/test_hotkeys t/forward/test_forward \
@@ -157,11 +156,11 @@ check-timing:
 check-unstable:
 	$(MAKE) $(AM_MAKEFLAGS) $(CHECK:check=run-tests) TESTS=--unstable
 
-check-long: all $(LONG_UNIT) t/agreement/test_agreement t/membership/test_whole t/replicate/test_converge \
-	t/slab/test_joins t/slab/test_threads t/slab/test_versions t/slab/test_versions_by_page
-	@srcdir='$(srcdir)'; export srcdir; $(RC_TEST_ENVIRONMENT) \
-	PYTHON3='$(PYTHON3)'; export PYTHON3; \
-	$(SHELL) $(srcdir)/t/long/run $(LONG_UNIT) $(LONG_SCRIPT_TESTS)
+# One test at a time. LONG_ONLY=word selects the tests whose path contains the word.
+LONG_TESTS = $(foreach test,$(LONG_UNIT) $(LONG_SCRIPT_TESTS),$(if $(findstring $(or $(LONG_ONLY),t/),$(test)),$(test)))
+check-long:
+	TEST_JOBS=1 TEST_LIMIT=$${TEST_LIMIT:-5400} PYTHONUNBUFFERED=1 $(MAKE) $(AM_MAKEFLAGS) $(CHECK:check=run-tests) \
+		TESTS='$(LONG_TESTS)' check_PROGRAMS='$(check_PROGRAMS) $(LONG_UNIT)'
 
 .PHONY: test-programs run-tests check-plain check-quick check-threads check-threads-faults check-sanitized \
 	check-sanitized-faults check-random check-timing check-unstable check-long

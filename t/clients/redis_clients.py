@@ -218,7 +218,7 @@ def main():
         ports = [node.port for node in cluster.nodes[:2]]
         testlib.tell([*libraries, memcached_clients_see_the_same_items], arguments, lambda _: contextlib.nullcontext(ports))
     for story in (tls_and_a_password, memory_file, journal):
-        if arguments.only in (None, story.__name__):
+        if testlib.is_selected(story, arguments):
             with tempfile.TemporaryDirectory(prefix="ringcache-") as directory:
                 story(directory)
 

@@ -274,7 +274,7 @@ STORIES = [two_nodes_take_over, the_etcd_is_away, a_node_is_lost_as_well, its_le
 def main():
     arguments = testlib.arguments_of(__doc__, away=4)
     for story in STORIES:
-        if arguments.only in (None, story.__name__):
+        if testlib.is_selected(story, arguments):
             begun = time.monotonic()
             story(arguments.chance, arguments.away)
             print("%-32s %.1f s" % (story.__name__, time.monotonic() - begun), flush=True)

@@ -576,7 +576,7 @@ def main():
     if reason:
         testlib.skip(reason)
     for setting in SETTINGS:
-        stories = [story for story in setting.stories if (arguments.only == story.__name__ if arguments.only else arguments.rounds or story in SOME)]
+        stories = [story for story in setting.stories if testlib.is_selected(story, arguments) and (arguments.only or arguments.rounds or story in SOME)]
         if stories:
             directory = tempfile.mkdtemp(prefix="ringcache-faults-")
             tell(setting, stories, arguments, directory)

@@ -126,7 +126,7 @@ def main():
             testlib.wait_for(lambda: all("!" in voting.topology(node)[1][-1] for node in nodes), "a topology with a witness")
             wait_whole(nodes)
             for fault in (crashes, hangs, is_partitioned, restarts):
-                for victim in nodes if arguments.only in (None, fault.__name__) else []:
+                for victim in nodes if testlib.is_selected(fault, arguments) else []:
                     print("node %d %s" % (victim.number, fault.__name__), flush=True)
                     survive(nodes, fault, victim)
         except BaseException:

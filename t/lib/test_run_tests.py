@@ -66,6 +66,20 @@ class Reruns(unittest.TestCase):
                 self.assertEqual(totals(f"{start}; {then}\n    assert not FIRST", RERUNS="5"), expected, (script, then))
 
 
+class Reports(unittest.TestCase):
+    def test_a_failure_ends_with_its_error_and_the_command_that_repeats_it(self):
+        summary = run("assert False, 'reply %d' % 7", TEST_REPEAT="script/test plain ")[1]
+        self.assertRegex(summary, r"(?s)^FAILED: .*t/case.py.*AssertionError: reply 7\n +repeat with: script/test plain t/case.py\n$")
+
+    def test_a_hung_test_fails_at_its_time_limit(self):
+        numbers, summary = run("import time; time.sleep(60)", TEST_LIMIT="1")
+        self.assertEqual(numbers, FAILED)
+        self.assertIn("not done after 1 s", summary)
+
+    def test_one_test_of_a_step_can_be_selected(self):
+        self.assertEqual(totals("pass", arguments=["t/case.py", "t/missing.py"], TEST_ONLY="t/case.py"), PASSED)
+
+
 class TimeBounds(unittest.TestCase):
     def test_a_missed_bound_fails_unless_bounds_are_off(self):
         self.assertEqual(totals("timing.check(False, 'late')"), FAILED)
@@ -80,6 +94,11 @@ class Unstable(unittest.TestCase):
     def test_a_listed_test_runs_only_on_request(self):
         self.assertEqual(totals("assert False", unstable="t/case.py"), "0 0 0 0")
         self.assertEqual(totals("assert False", unstable="t/case.py", arguments=["--unstable"]), FAILED)
+
+    def test_a_listed_case_is_left_out_and_the_others_run(self):
+        body = "a = testlib.arguments_of(''); assert [case for case in (min, max) if testlib.is_selected(case, a)] == [%s]"
+        self.assertEqual(totals(body % "max", unstable="t/case.py --only min"), PASSED)
+        self.assertEqual(totals(body % "min", unstable="t/case.py --only min", arguments=["--unstable"]), PASSED)
 
     def test_a_listed_seed_does_not_exclude_the_test(self):
         body = "assert (os.environ.get('SEED'), sys.argv[1:]) != ('7', ['x'])"

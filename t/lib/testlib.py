@@ -730,10 +730,15 @@ def arguments_of(description, **numbers):
     return arguments
 
 
+def is_selected(story, arguments):
+    """Whether STORY is to run. script/run_tests.py sets $UNSTABLE_CASES from t/unstable.txt."""
+    return arguments.only in (None, story.__name__) and story.__name__ not in os.environ.get("UNSTABLE_CASES", "").split()
+
+
 def tell(stories, arguments, setting, *more):
     """Runs each story (or the one asked for) as story(cluster, chance, *MORE), where setting(story) makes its cluster."""
     for story in stories:
-        if arguments.only in (None, story.__name__):
+        if is_selected(story, arguments):
             begun = time.monotonic()
             with setting(story) as cluster:
                 story(cluster, arguments.chance, *more)

@@ -12,6 +12,8 @@ ROUNDS = int(os.environ.get("DIFF_ROUNDS", "5"))
 def main():
     failures = 0
     for turn in range(ROUNDS):
+        if os.environ.get("SEED"):
+            os.environ["SEED"] = str(int(os.environ["SEED"]) + 1)
         for name in ("classic.py", "meta.py", "binary.py"):
             sys.stdout.flush()
             failures += subprocess.run([os.path.join(HERE, name), "--commands", "200000"]).returncode != 0

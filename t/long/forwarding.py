@@ -13,6 +13,8 @@ ROUNDS = int(os.environ.get("FORWARD_ROUNDS", "20"))
 def main():
     failures = 0
     for _ in range(ROUNDS):
+        if os.environ.get("SEED"):
+            os.environ["SEED"] = str(int(os.environ["SEED"]) + 1)
         sys.stdout.flush()
         failures += subprocess.run([os.path.join(HERE, "forward.py"), "--seconds", "10"]).returncode != 0
     failures += subprocess.run([os.path.join(HERE, "differences.py"), "500000"]).returncode not in (0, 77)

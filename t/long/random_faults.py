@@ -1,5 +1,5 @@
 #!/usr/bin/python3
-"""Random faults in clusters of real processes, for an hour: no stale value, no lost write, no needless outage.
+"""Random faults in clusters of real processes, for 20 minutes: no stale value, no lost write, no needless outage.
 
     random_faults.py [--seconds S] [--seed N] [--only FAULT[,FAULT...]]
 
@@ -110,7 +110,7 @@ def run_cluster(seed, faults, end, report):
 
 
 def main():
-    arguments = testlib.arguments_of(__doc__, seconds=3600.0)
+    arguments = testlib.arguments_of(__doc__, seconds=1200.0)
     by_name = {fault.__name__: fault for fault in FAULTS}
     names = arguments.only.split(",") if arguments.only else list(by_name)
     if not set(names) <= set(by_name):

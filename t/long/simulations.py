@@ -53,7 +53,7 @@ def run_whole(arguments):
 
 def main():
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawTextHelpFormatter)
-    parser.add_argument("--first", type=int, default=int(time.time()), help="first seed (default: the time)")
+    parser.add_argument("--first", type=int, default=os.environ.get("SEED") or int(time.time()), help="first seed (default: $SEED, or the time)")
     parser.add_argument("--seeds", type=int, default=10000, help="number of seeds (default: 10000)")
     parser.add_argument("--jobs", type=int, default=1, help="processes at a time (default: 1)")
     parser.add_argument("names", nargs="*", help="families of faults, variants or a scenario")

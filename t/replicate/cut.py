@@ -132,7 +132,7 @@ def main():
             testlib.wait_for(lambda: len(write(nodes, 1, list(wanted), b"old")) == len(wanted), "items that are stored")
             testlib.wait_for(lambda: nodes.are_whole(nodes.numbers), "copies")
             for story in STORIES:
-                if arguments.only in (None, story.__name__):
+                if testlib.is_selected(story, arguments):
                     story(nodes, wanted)
                     testlib.wait_for(lambda: len({repr(nodes.list_at(n)) for n in nodes.numbers}) == 1 and nodes.list_at(1)[1] == []
                                      and nodes.are_whole(nodes.numbers), "one cluster again")

@@ -117,7 +117,7 @@ def main():
     arguments = testlib.arguments_of(__doc__, keys=5000)
     keys = [b"key:%d" % n for n in range(arguments.keys)]
     for story in STORIES:
-        if arguments.only in (None, story.__name__):
+        if testlib.is_selected(story, arguments):
             story(keys)
             print(story.__name__)
 

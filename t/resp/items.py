@@ -122,7 +122,7 @@ def replicas(_directory):
 def main():
     arguments = testlib.arguments_of(__doc__)
     for story in memory_file, journal_and_backup, memcached_commands, replicas:
-        if arguments.only in (None, story.__name__):
+        if testlib.is_selected(story, arguments):
             with tempfile.TemporaryDirectory() as directory:
                 Path(directory).chmod(0o777)
                 story(directory)

@@ -1,0 +1,34 @@
+# The tests of make check-long, one per line. script/test reads this file: each test is a part of
+# script/test long, named after its file.
+
+LONG_UNIT = \
+	t/long/test_rules \
+	t/long/stops
+
+LONG_SCRIPT_TESTS = \
+	t/long/absences.py \
+	t/long/acknowledged.py \
+	t/long/converge.py \
+	t/long/deaths.py \
+	t/long/etcd.py \
+	t/long/failover_heat.py \
+	t/long/faults.py \
+	t/long/growing.py \
+	t/long/journals.py \
+	t/long/random_faults.py \
+	t/long/large_cluster.py \
+	t/long/replication.py \
+	t/long/restarts.py \
+	t/long/simulations.py \
+	t/long/steady.py \
+	t/long/threads.py \
+	t/long/upgrades.py \
+	t/long/advice.py \
+	t/long/differences.py \
+	t/long/everything.py \
+	t/long/forwarding.py \
+	t/long/memory_mixes.py \
+	t/long/libevent.py \
+	t/long/tls.py \
+	t/package/container.py \
+	t/package/debian_package.py
