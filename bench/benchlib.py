@@ -30,9 +30,9 @@ def plain_arguments(text: str | None) -> argparse.ArgumentParser:
     parser.add_argument(
         "--build",
         default=os.environ.get("RC_BUILDDIR", "."),
-        help="directory of the build: ringcached, ringbench, bench/floor",
+        help="build directory with ringcached, ringbench and bench/floor",
     )
-    parser.add_argument("--json", metavar="FILE", help="write all figures there")
+    parser.add_argument("--json", metavar="FILE", help="write the results to this file")
     return parser
 
 
@@ -50,10 +50,10 @@ def arguments(text, default_servers):
         action="append",
         default=[],
         metavar="NAME=COMMAND",
-        help="a further server; {port}, {threads}, {memory} (MiB), {connections} and over TLS {certificate} are replaced",
+        help="define another server; COMMAND may use {port}, {threads}, {memory} (MiB), {connections} and, with TLS, {certificate}",
     )
-    parser.add_argument("--server-cores", default=str(CORES[-1]), help="cores of the servers")
-    parser.add_argument("--load-cores", default=str(CORES[0]), help="cores of the generator")
+    parser.add_argument("--server-cores", default=str(CORES[-1]), help="CPU cores for the servers")
+    parser.add_argument("--load-cores", default=str(CORES[0]), help="CPU cores for the load generator")
     return parser
 
 
