@@ -107,6 +107,9 @@ print_overview(void)
 	    "The options from --server to --timeout can also be set as RINGCTL_SERVER and so on, or in the --config file.\n"
 	    "The command line overrides the environment, which overrides the file.\n"
 	    "\n"
+	    "By default, ringctl waits 60 s for an earlier change to finish, for a node that is down or catching up,\n"
+	    "or for a busy import source. It waits 600 s for its own membership change. --wait sets both limits.\n"
+	    "\n"
 	    "Exit status: 0 success, 1 not found or rejected, 2 usage error, 3 server not responding.\n"
 	    "status --check and wait also use: 4 a node is down, 5 topologies differ, 6 a node is catching up,\n"
 	    "7 a node is up but does not respond to ringctl, 8 a node is up but not ready.");

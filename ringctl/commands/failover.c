@@ -631,7 +631,7 @@ print_failover(json_t *result)
 		(void)printf("%s has failed back and is the primary for its keys (epoch %lld)\n",
 		    name, epoch);
 	else
-		(void)printf("%s has failed over: its replicas now serve its keys (epoch %lld)\n"
+		(void)printf("%s is drained: its replicas now serve its keys (epoch %lld)\n"
 			     "To fail back, run: ringctl failover --back %s\n",
 		    name, epoch, name);
 	json_array_foreach(json_object_get(result, "without_it"), i, one)(void)

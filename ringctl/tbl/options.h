@@ -8,7 +8,7 @@
  *           ANY         applies to every command
  *           SOME        applies to COMMANDS, a space-separated list
  */
-OPTION('s', "server",  "HOST:PORT",    REMEMBERED, "", "any node of the cluster (default: 127.0.0.1:11211)")
+OPTION('s', "server",  "HOST:PORT",    REMEMBERED, "", "any node, or a comma-separated list of nodes to try in order (default: 127.0.0.1:11211)")
 OPTION('S', "secret",  "FILE",         REMEMBERED, "", "cluster secret; required to change the topology, and to query nodes that use -S")
 OPTION('u', "user",    "FILE",         REMEMBERED, "", "file with a NAME:PASSWORD line, for nodes that use --users or -Y")
 OPTION('Z', "tls",     NULL,           REMEMBERED, "", "use TLS on the client port and verify the server's certificate")
@@ -20,7 +20,7 @@ OPTION('t', "timeout", "MILLISECONDS", REMEMBERED, "", "timeout per node (defaul
 OPTION('F', "config",  "FILE",         REMOTE, "", "read the options above from FILE (default: ~/.config/ringcache/ringctl.conf)")
 OPTION('U', "users",   "FILE",         SOME, "users", "ACL file for the users commands")
 OPTION('P', "no-password", NULL,       SOME, "users", "users add: create a user who authenticates only with a certificate")
-OPTION('w', "wait",    "SECONDS",      SOME, "nodes replicas rebalance failover downgrade backup restore import", "timeout for an earlier change, down node or busy source (default: 60); this change (600)")
+OPTION('w', "wait",    "SECONDS",      SOME, "nodes replicas rebalance failover downgrade backup restore import", "timeout for a membership change or downgrade (default: 600), and for other waits (60)")
 OPTION('N', "no-wait", NULL,           SOME, "nodes replicas rebalance", "return as soon as a membership change has started; follow it with ringctl jobs")
 OPTION('c', "check",   NULL,           SOME, "status", "status: exit with a non-zero status if the cluster is unhealthy")
 OPTION('n', "dry-run", NULL,           SOME, "nodes replicas rebalance failover restore import", "show what a membership change, restore or import would do, without changing anything")

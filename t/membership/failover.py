@@ -278,7 +278,7 @@ def wrong_input(cluster, chance):
     assert "nothing was changed" in done(cluster, "failover", "--dry-run", "n1")
     done(cluster, "failover", "n1")
     assert [node["share"] > 0 for node in cluster.ringctl("ring")["nodes"]] == [True, False, True]
-    assert "n1 has failed over" in done(cluster, "failover", "n1"), "the same once more"
+    assert "n1 is drained" in done(cluster, "failover", "n1"), "the same once more"
     output = run(cluster, "failover", "n2")[1]
     items = re.search(r"nothing was changed.*about (\d+) items\) have no reachable replica, so only n2.*nodes remove n2.*--force", output, re.DOTALL)
     assert items and 20 < int(items.group(1)) < 250, output

@@ -258,7 +258,8 @@ SETTING(http, LIST, OWN, ACTS, 0, "http", NULL, 0, 0, "address", "http", NULL,
     "serve HTTP on these comma-separated host:port addresses: the dashboard at /, Prometheus metrics at /metrics, health checks at "
     "/healthz and /readyz, and the REST API under /v1")
 SETTING(http_token, STRING, OWN, ACTS, 0, "http-token", NULL, 0, 0, "file", "http_token", NULL,
-    "bearer tokens for the /v1 API, one per line. Without this option, admin routes accept only local requests")
+    "bearer tokens for the /v1 API, one per line. With --users, clients can also log in as a user. With -Y or -S, a token is "
+    "required. Without any of these options, /v1 needs no credentials, and admin routes accept only local requests")
 SETTING(http_hosts, LIST, OWN, ACTS, 0, "http-hosts", NULL, 0, 0, "names", "http_hosts", NULL,
     "additional comma-separated host names under which clients without credentials may use the /v1 API on a loopback address. IP "
     "addresses, localhost and the machine's host name are always accepted")
