@@ -11,6 +11,7 @@ import contextlib
 import itertools
 import os
 import random
+import signal
 import socket
 import sys
 import tempfile
@@ -208,6 +209,40 @@ def three_to_six_to_four(cluster, chance, rounds):
     print("%d requests, the slowest took %.0f ms" % (sum(c.requests for c in clients), 1000 * max(c.slowest for c in clients)))
 
 
+@contextlib.contextmanager
+def slowed(nodes):
+    """Lets the servers of NODES run for only a small part of the time. No pause is long enough for a failover."""
+    done = threading.Event()
+
+    def throttle():
+        while not done.is_set():
+            for number, seconds in ((signal.SIGSTOP, 0.06), (signal.SIGCONT, 0.003)):
+                for node in nodes:
+                    os.kill(node.pid, number)
+                time.sleep(seconds)
+    thread = threading.Thread(target=throttle)
+    thread.start()
+    try:
+        yield
+    finally:
+        done.set()
+        thread.join()
+
+
+def two_leave_among_slow_nodes(cluster, chance, rounds):
+    """Some items have their primary and their replica on the two nodes that leave."""
+    fill(cluster)
+    clients = clients_at(cluster.nodes[:2], chance)
+    with slowed(chance.sample(cluster.nodes, 3)):
+        ringctl(cluster, "nodes", "remove", *[cluster.list.pop().split("=")[0] for _ in range(2)])
+    assert [cluster.nodes.pop().stop() for _ in range(2)] == [0, 0]
+    ringctl(cluster, "wait")
+    for c in clients:
+        c.end()
+    copies = 2 * (ITEMS + 2 * COUNTERS * len(clients))
+    testlib.wait_for(lambda: sum(items_of(cluster)) == copies, lambda: "%d items, not %s" % (copies, items_of(cluster)))
+
+
 def joining_node(cluster):
     """Starts one that knows the place of another and the secret. Its peer port is named, since tests share the machine."""
     port, peer = testlib.free_ports(2)
@@ -357,12 +392,12 @@ def restarted_under_load(cluster, chance, rounds):
 
 SOME = [three_to_six_to_four, ready_when_whole, grows_from_one]  # without --rounds
 STORIES = [three_to_six_to_four, joins_by_itself, other_shares_and_copies, ready_when_whole, restarted_under_load, refills_in_bounds, one_dies_meanwhile,
-           grows_from_one]
+           grows_from_one, two_leave_among_slow_nodes]
 
 
 def cluster_for(story, arguments):
     more = {refills_in_bounds: ["--refill-rate=1"], restarted_under_load: ["--state-dir=" + arguments.directory]}
-    return testlib.Cluster(1 if story is grows_from_one else 3, OPTIONS + more.get(story, []), arguments.seed)
+    return testlib.Cluster({grows_from_one: 1, two_leave_among_slow_nodes: 6}.get(story, 3), OPTIONS + more.get(story, []), arguments.seed)
 
 
 def main():
