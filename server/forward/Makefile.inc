@@ -17,6 +17,7 @@ server_forward_libforward_a_SOURCES = \
 	server/forward/kinds.h \
 	server/forward/locked.c server/forward/locked.h \
 	server/forward/names.c \
+	server/forward/order.c server/forward/order.h \
 	server/forward/origin.c server/forward/origin.h \
 	server/forward/readers.c server/forward/readers.h \
 	server/forward/relay.c \

@@ -13,6 +13,7 @@
 #include "server/core/logins.h"
 #include "server/core/settings.h"
 #include "server/forward/impl.h"
+#include "server/forward/order.h"
 #include "server/forward/readers.h"
 #include "server/forward/request.h"
 #include "server/forward/route.h"
@@ -102,75 +103,6 @@ has_last_try(struct forward *f)
 	return true;
 }
 
-static bool
-share_a_key(const struct forward *a, const struct forward *b)
-{
-	struct slice key, other;
-
-	for (unsigned i = 0; (key = a->ops->key(a, i)).len > 0; i++)
-		for (unsigned j = 0; (other = b->ops->key(b, j)).len > 0; j++)
-			if (slice_equal(key, other))
-				return true;
-	return false;
-}
-
-/* Whether F must not overtake an earlier request of its connection: one that is still to be retried,
- * unless both are reads; or a write that is with a node which may have lost its key. */
-static bool
-follows_retry(const struct forward *f)
-{
-	for (const struct forward *e = LIST_NEXT(f, entry); e != NULL; e = LIST_NEXT(e, entry)) {
-		if (e->state == FORWARD_AWAITS_RETRY && !(e->reads && f->reads))
-			return true;
-		if (e->state == FORWARD_ASKED && e->outdated && f->ops->key != NULL &&
-		    share_a_key(e, f))
-			return true;
-	}
-	return false;
-}
-
-/* Whether A and B are writes of one key. */
-static bool
-conflict(const struct forward *a, const struct forward *b)
-{
-	return !a->reads && !b->reads && a->ops->key != NULL && b->ops->key != NULL &&
-	    share_a_key(a, b);
-}
-
-/* Whether a later write of F's key is under way. If its node executes it, F must not follow. */
-static bool
-may_be_overtaken(const struct forward *f)
-{
-	for (const struct forward *l = LIST_FIRST(&f->conn->forwards); l != f;
-	     l = LIST_NEXT(l, entry))
-		if (l->state == FORWARD_ASKED && conflict(f, l))
-			return true;
-	return false;
-}
-
-/* WRITE may have been executed. A retry of an earlier write of its key would undo it. */
-static void
-fail_overtaken(const struct forward *write)
-{
-	for (struct forward *e = LIST_NEXT(write, entry); e != NULL; e = LIST_NEXT(e, entry))
-		if (e->state == FORWARD_AWAITS_RETRY && !e->failing && conflict(e, write))
-			forward_fail_later(e, OUTCOME_PEER_CHANGING);
-}
-
-void
-forward_pause_writers(struct worker *w)
-{
-	struct forward *f;
-	struct conn *c;
-
-	TAILQ_FOREACH(c, &w->conns, all)
-		LIST_FOREACH(f, &c->forwards, entry) {
-			f->outdated = !f->reads && f->state == FORWARD_ASKED;
-			if (f->outdated && f->remainder == 0)
-				outq_slot_weigh(&c->out, f->slot, FORWARD_BLOCKS);
-		}
-}
-
 void
 forward_work_retries(struct worker *w, bool again)
 {
@@ -186,8 +118,7 @@ forward_work_retries(struct worker *w, bool again)
 		ASSERT(f->state == FORWARD_AWAITS_RETRY);
 		f->round = fw->round;
 		TAILQ_REMOVE(&fw->retries, f, retry);
-		if ((now < f->deadline && !again) ||
-		    (!f->failing && (follows_retry(f) || may_be_overtaken(f)))) {
+		if ((now < f->deadline && !again) || (!f->failing && !order_allows_retry(f))) {
 			TAILQ_INSERT_TAIL(&fw->retries, f, retry);
 			continue;
 		}
@@ -195,7 +126,7 @@ forward_work_retries(struct worker *w, bool again)
 		if (now >= f->deadline && !has_last_try(f))
 			forward_fail(f, (enum outcome_kind)f->error);
 		else
-			f->ops->again(f);
+			order_again(f);
 	}
 }
 
@@ -219,8 +150,10 @@ forward_call(struct forward *f, struct link *l, const struct frame *frame)
 		return false;
 	}
 	/* A node that is behind may refuse this write, catch up, and execute the next one first. */
-	if (!f->reads && unlikely(link_is_behind(l)))
+	if (!f->reads && unlikely(link_is_behind(l))) {
+		f->outdated = true;
 		outq_slot_weigh(&f->conn->out, f->slot, FORWARD_BLOCKS);
+	}
 	memcpy(p, frame->body.ptr, frame->body.len);
 	link_frame_end_credit(
 	    l, (enum frame_type)frame->type, frame->flags, id, frame->credit, p + frame->body.len);
@@ -338,22 +271,6 @@ of_call(struct pending_call *call)
 	return f;
 }
 
-/* WRITE was refused. A node that is handing keys over still answers reads, so later reads of
- * the key would not see WRITE: takes them back, to be sent again after WRITE. */
-static void
-recall_reads(const struct forward *write)
-{
-	struct forward *later;
-
-	LIST_FOREACH(later, &write->conn->forwards, entry) {
-		if (later == write)
-			return;
-		if (later->reads && later->state == FORWARD_ASKED && later->node == write->node &&
-		    !later->partial && share_a_key(write, later))
-			forward_retry_later(later, OUTCOME_PEER_CHANGING);
-	}
-}
-
 /* The other node does not own the key, or has no copy that can be believed. */
 static void
 on_refusal(struct forward *f)
@@ -364,7 +281,7 @@ on_refusal(struct forward *f)
 		f->declined = f->reads;
 		forward_retry_later(f, OUTCOME_PEER_CHANGING);
 		if (!f->reads)
-			recall_reads(f);
+			order_recall_reads(f);
 	} else {
 		if (f->refusals < UINT8_MAX)
 			f->refusals++;
@@ -395,7 +312,7 @@ on_reply(struct pending_call *call, uint8_t flags, struct slice body, bool last)
 	if (last && !f->reads) {
 		write_tracking_note(f->conn, f->link_bit);
 		if (unlikely(!TAILQ_EMPTY(&f->conn->worker->cluster->forward->retries)))
-			fail_overtaken(f);
+			order_fail_overtaken(f);
 	}
 	if (unlikely(flags & FORWARD_REFUSES))
 		forward_fail(f, outcome_of_refusal(flags));
@@ -421,7 +338,7 @@ on_failure(struct pending_call *call, enum link_failure why)
 	if (why == LINK_UNSENT && !f->reads)
 		f->deadline = link_now(w) + w->server->settings->peer_timeout;
 	if (why != LINK_UNSENT)
-		fail_overtaken(f);
+		order_fail_overtaken(f);
 	if (why == LINK_UNSENT && !f->resendable)
 		forward_fail(f, OUTCOME_PEER_CUT);
 	else if (f->partial || (why != LINK_UNSENT && !f->idempotent))
@@ -430,7 +347,7 @@ on_failure(struct pending_call *call, enum link_failure why)
 		forward_retry_later(f, OUTCOME_PEER_SILENT);
 }
 
-/* Whether the client has sent a write behind F that is with the same node: after it F would find another value. */
+/* Whether the client has sent a write behind F for the same node, and so waits for it anyway. */
 static bool
 precedes_write(const struct forward *f)
 {

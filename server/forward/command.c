@@ -10,6 +10,7 @@
 #include "base/assert.h"
 #include "server/core/worker.h"
 #include "server/forward/kinds.h"
+#include "server/forward/order.h"
 #include "server/forward/origin.h"
 #include "server/forward/request.h"
 
@@ -114,5 +115,5 @@ forward_request(struct conn *c, struct slice key, unsigned node, struct slice by
 	memcpy(r->bytes + origin_len, bytes.ptr, bytes.len);
 	memcpy(r->bytes + size, key.ptr, key.len);
 	forward_to(f, node);
-	forward_ask(f);
+	order_ask(f);
 }

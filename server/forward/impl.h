@@ -37,8 +37,8 @@ struct forward_worker {
 
 	/* Requests to other nodes (request.h): those that will be asked again, and those that output waits for.
 	 * SOME_FAILED: requests in RETRIES have lost their deadline, and end with this turn. ROUND counts the walks
-	 * over RETRIES. */
-	struct forward_list retries, delaying;
+	 * over RETRIES. WOKEN: deferred requests that order_resume checks again. */
+	struct forward_list retries, delaying, woken;
 	bool some_failed;
 	uint32_t round;
 	uint32_t ticks;

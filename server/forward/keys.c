@@ -18,6 +18,7 @@
 #include "server/forward/answer.h"
 #include "server/forward/impl.h"
 #include "server/forward/kinds.h"
+#include "server/forward/order.h"
 #include "server/forward/readers.h"
 #include "server/forward/request.h"
 #include "server/forward/route.h"
@@ -86,6 +87,7 @@ request_new(struct conn *c, const struct keys_body *asked, size_t len)
 	r->ends = asked->ends;
 	r->head.reads = !asked->unlink && keys_only_read(asked->op);
 	r->head.idempotent = r->head.reads || asked->unlink;
+	r->head.several_keys = asked->count > 1;
 	r->head.silent = asked->unlink;
 	r->head.reply_to.op = asked->op;
 	return r;
@@ -136,7 +138,7 @@ keys_ask(struct conn *c, const struct store_key *keys, uint32_t mask, unsigned n
 		last = slots[i];
 	}
 	forward_to(&r->head, node);
-	forward_ask(&r->head);
+	order_ask(&r->head);
 }
 
 void
@@ -151,7 +153,7 @@ keys_unlink(struct conn *c, const struct command *cmd, const struct store_key *k
 	r->head.reply_to.op = cmd->op;
 	request_add(r, slot, slice_of(key->data, key->len));
 	forward_to(&r->head, node);
-	forward_ask(&r->head);
+	order_ask(&r->head);
 }
 
 /* ---------------------------------------------------------------- what comes back */
@@ -193,6 +195,8 @@ key_answered(struct keys_request *r)
 	if (r->index == r->count)
 		return;
 	f->slot = r->keys[r->index].slot;
+	if (unlikely(f->outdated))
+		outq_slot_weigh(&c->out, f->slot, FORWARD_BLOCKS);
 	if (!f->is_delaying)
 		outq_slot_flush_now(f->slot);
 }

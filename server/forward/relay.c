@@ -15,7 +15,8 @@
  *
  * A relay has two lives. While the client sends the value its connection is in the state CONN_RELAY and owns the relay.
  * The connection is not read while the relay is blocked: because its link is not up, as long as other writes wait for that
- * (hold.c), or has much to send. When the value is through, the relay becomes a request in the connection's list, and the
+ * (hold.c), or has much to send, or because an earlier request for its key must end first (order.h).
+ * When the value is through, the relay becomes a request in the connection's list, and the
  * connection takes further commands.
  */
 #include <assert.h>
@@ -28,6 +29,7 @@
 #include "server/core/settings.h"
 #include "server/forward/impl.h"
 #include "server/forward/kinds.h"
+#include "server/forward/order.h"
 #include "server/forward/origin.h"
 #include "server/forward/request.h"
 #include "server/forward/route.h"
@@ -204,6 +206,8 @@ begin(struct forward_relay *r)
 	int node = l == NULL ? owner_of(r) : 0;
 
 	ASSERT(!r->begun);
+	if (!order_admits(&r->head))
+		return;
 	if (l == NULL && node != ROUTE_LOCAL && has_moved(r, node)) {
 		r->node_id = node_id_of(w, (unsigned)node);
 		forward_to(&r->head, (unsigned)node);

@@ -7,6 +7,7 @@
 #include "base/probes.h"
 #include "server/core/protocol.h"
 #include "server/forward/impl.h"
+#include "server/forward/order.h"
 #include "server/forward/request.h"
 #include "server/forward/sync.h"
 #include "server/forward/warming.h"
@@ -85,6 +86,7 @@ forward_enlist(struct forward *f)
 
 	ASSERT(f->state == FORWARD_IDLE && !f->is_delaying);
 	f->follows_write = before != NULL && (!before->reads || before->follows_write);
+	f->pipeline = before != NULL ? before->pipeline : 0;
 	f->born = fw->ticks;
 	f->is_delaying = true;
 	LIST_INSERT_HEAD(&f->conn->forwards, f, entry);
@@ -110,6 +112,8 @@ forward_withdraw(struct forward *f)
 		link_cancel(&f->call);
 	else if (f->state == FORWARD_AWAITS_RETRY)
 		TAILQ_REMOVE(&part_of(f)->retries, f, retry);
+	else if (f->state == FORWARD_DEFERRED && f->blocker == NULL)
+		TAILQ_REMOVE(&part_of(f)->woken, f, retry);
 	forward_release_credit(f);
 	f->state = FORWARD_IDLE;
 }
@@ -142,6 +146,8 @@ forward_free(struct forward *f)
 	ASSERT(worker_is_own(f->conn->worker));
 	forward_withdraw(f);
 	delay_end(f);
+	if (unlikely(f->blocks))
+		order_wake(f);
 	LIST_REMOVE(f, entry);
 	forward_release(f);
 }

@@ -6,7 +6,7 @@
  *
  *	[struct forward][fields of its kind][the bytes to send, so that they can be sent again]
  *
- * It stands in its connection's list from forward_enlist to forward_free, and is in one of three states, which
+ * It stands in its connection's list from forward_enlist to forward_free, and is in one of four states, which
  * README.md draws. While it is AWAITS_RETRY the weight of its reply slot keeps its connection from being read: no later
  * command overtakes it.
  *
@@ -63,6 +63,7 @@ enum forward_state {
 	FORWARD_IDLE,         /* it is being made, answered or freed; a flush also while it asks */
 	FORWARD_ASKED,        /* CALL is with a link */
 	FORWARD_AWAITS_RETRY, /* it stands in the worker's list RETRIES */
+	FORWARD_DEFERRED,     /* it waits for BLOCKER, then in the worker's list WOKEN */
 };
 
 /* What a kind of request does. Each kind has a file with such a table: command.c, keys.c, relay.c, flush.c. */
@@ -95,7 +96,7 @@ struct forward {
 	struct conn *conn;
 	struct pending_call call;
 	LIST_ENTRY(forward) entry;  /* in conn->forwards */
-	TAILQ_ENTRY(forward) retry; /* in the worker's list RETRIES */
+	TAILQ_ENTRY(forward) retry; /* in the worker's list RETRIES or WOKEN */
 	TAILQ_ENTRY(forward) delay; /* in the worker's list DELAYING */
 	size_t capacity;            /* of the buffer that begins here */
 	uint64_t begun;             /* when the client's bytes were found, in ticks (latency.h) */
@@ -132,6 +133,13 @@ struct forward {
 	struct sync_hold *sync;  /* its reply waits for replicas (sync.h); NULL otherwise */
 	struct warming *warming; /* it has asked the old pool (warming.h); NULL otherwise */
 
+	/* See order.h. */
+	struct forward *blocker;
+	uint64_t key_bits; /* a bit for the hash of each key; 0 = not computed */
+	uint8_t pipeline;  /* ORDER_HAS_...: of this request and the earlier ones */
+	bool blocks;       /* it may be the BLOCKER of later requests */
+	bool several_keys;
+
 	bool begins_alone;  /* OPS->AGAIN is called when the earlier requests of CONN have ended */
 	bool reads;         /* it changes nothing */
 	bool follows_write; /* it is pipelined behind a write, which replicas may still lack */
@@ -140,7 +148,7 @@ struct forward {
 	bool idempotent;    /* it may be executed twice */
 	bool resendable;    /* all bytes to send are here */
 	bool silent;        /* no client waits for it, so it has no error */
-	bool outdated;      /* it writes, and was sent before the last topology change */
+	bool outdated;      /* its node or its route may be of an earlier topology */
 	bool failing;       /* see forward_fail_later */
 	bool held;          /* it waits for an owner: see hold.c */
 	bool partial; /* the client may have a part of the answer: no error can take its place */
@@ -214,10 +222,6 @@ void forward_fail_later(struct forward *f, enum outcome_kind error);
 /* Walks over RETRIES: fails requests whose deadline is over and, with AGAIN, sends the others again. A read has a last try
  * instead, which ends with what is here if nobody else can be asked. */
 void forward_work_retries(struct worker *w, bool again);
-
-/* The topology has changed. A write that is under way may be refused, while later commands would go
- * to the new primary. So its connection executes nothing more until the write is answered. */
-void forward_pause_writers(struct worker *w);
 
 /* For forward_ops.again: sends F to the owner of KEY and returns NULL. If the owner is this node, returns an inner
  * connection: the caller has it execute the command, then calls forward_answer_here. Returns NULL also where memory

@@ -87,7 +87,7 @@ route_is_marked(const struct worker *w)
 {
 	const struct cluster_worker *cw = w->cluster;
 
-	return likely(cw->standing == CLUSTER_ANSWERS) &&
+	return likely(cw->standing == CLUSTER_ANSWERS) && likely(!cw->given) &&
 	    replicate_marked_epoch(cw->cluster->replicate) == topology_epoch(cw->topology);
 }
 

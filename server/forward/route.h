@@ -50,7 +50,8 @@ route_prefetch(const struct route_cache *cache, const struct store_key *key)
  * this node keeps a copy that can be believed, and --read-replicas allows to read it. W has a cluster. */
 int route(struct worker *w, const struct store_key *key, bool reads);
 
-/* Whether the marks of all items (STORE_COPY) are those of W's topology: an item without one is this node's own. */
+/* Whether the marks of all items (STORE_COPY) are those of W's topology: an item without one is this node's own.
+ * False once this node has handed keys over for the next topology. */
 bool route_is_marked(const struct worker *w);
 
 #endif

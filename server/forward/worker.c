@@ -9,6 +9,7 @@
 #include "server/forward/impl.h"
 #include "server/forward/kinds.h"
 #include "server/forward/marks.h"
+#include "server/forward/order.h"
 #include "server/forward/request.h"
 #include "server/forward/route.h"
 #include "server/forward/sync.h"
@@ -21,6 +22,7 @@ forward_init(struct worker *w)
 	if (fw == NULL)
 		return false;
 	TAILQ_INIT(&fw->retries);
+	TAILQ_INIT(&fw->woken);
 	TAILQ_INIT(&fw->delaying);
 	TAILQ_INIT(&fw->blocked);
 	TAILQ_INIT(&fw->remainders);
@@ -72,7 +74,7 @@ forward_turn_begin(struct worker *w)
 	ASSERT(worker_is_own(w));
 	route_cache_clear(fw->routes);
 	forward_names_take(w);
-	forward_pause_writers(w);
+	order_pause(w);
 	memset(fw->down, 0, sizeof(fw->down));
 	memset(fw->distrusted, 0, sizeof(fw->distrusted));
 }
@@ -89,6 +91,7 @@ forward_on_standing(struct worker *w)
 {
 	ASSERT(worker_is_own(w));
 	route_cache_clear(w->cluster->forward->routes);
+	order_pause(w);
 }
 
 void
@@ -96,6 +99,8 @@ forward_turn_end(struct worker *w)
 {
 	struct forward_worker *fw = w->cluster->forward;
 
+	if (unlikely(!TAILQ_EMPTY(&fw->woken)))
+		order_resume(w);
 	if (unlikely(!TAILQ_EMPTY(&fw->blocked)))
 		relay_unblock_ready(w);
 	if (unlikely(!TAILQ_EMPTY(&fw->remainders)))

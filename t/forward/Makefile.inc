@@ -7,6 +7,7 @@ UNIT += \
 	t/forward/test_gate \
 	t/forward/test_hold \
 	t/forward/test_long \
+	t/forward/test_order \
 	t/forward/test_readers
 endif
 CRITERION_UNIT += t/forward/test_locked
@@ -17,6 +18,7 @@ SCRIPT_TESTS += \
 	t/forward/flush.py \
 	t/forward/forward.py \
 	t/forward/graceful.py \
+	t/forward/order.py \
 	t/forward/origin.py \
 	t/forward/partitioned_flush.py \
 	t/forward/reads.py \

@@ -1,0 +1,192 @@
+/* server/forward/order.c: see order.h. A connection's list has its newest request first. */
+#include "server/forward/order.h"
+
+#include "base/assert.h"
+#include "server/forward/impl.h"
+
+/* ---------------------------------------------------------------- comparing requests */
+
+static __attribute__((noinline)) uint64_t
+hash_keys(const struct forward *f)
+{
+	uint64_t bits = 0;
+	struct slice key;
+
+	for (unsigned i = 0; f->ops->key != NULL && (key = f->ops->key(f, i)).len > 0; i++)
+		bits |= UINT64_C(1)
+		    << store_key(f->conn->worker->store, key.ptr, key.len).hash % 64;
+	return bits;
+}
+
+static ALWAYS_INLINE uint64_t
+key_bits(struct forward *f)
+{
+	if (f->key_bits == 0)
+		f->key_bits = hash_keys(f);
+	return f->key_bits;
+}
+
+static bool
+have_equal_keys(const struct forward *a, const struct forward *b)
+{
+	struct slice key, other;
+
+	for (unsigned i = 0; (key = a->ops->key(a, i)).len > 0; i++)
+		for (unsigned j = 0; (other = b->ops->key(b, j)).len > 0; j++)
+			if (slice_equal(key, other))
+				return true;
+	return false;
+}
+
+static ALWAYS_INLINE bool
+share_a_key(struct forward *a, struct forward *b)
+{
+	return (key_bits(a) & key_bits(b)) != 0 && have_equal_keys(a, b);
+}
+
+static bool
+write_one_key(struct forward *a, struct forward *b)
+{
+	return !a->reads && !b->reads && share_a_key(a, b);
+}
+
+/* Whether F may be sent before EARLIER has ended, even if they share a key. A write of several keys
+ * is refused if any of them has moved, while the same node would execute F. */
+static bool
+may_follow(const struct forward *f, const struct forward *earlier)
+{
+	if (earlier->reads)
+		return f->reads;
+	return earlier->state == FORWARD_ASKED && !earlier->outdated &&
+	    (f->reads || !earlier->several_keys);
+}
+
+/* The first request from EARLIER on that F must wait for, or NULL. */
+static struct forward *
+find_blocker(struct forward *f, struct forward *earlier)
+{
+	while (earlier != NULL && (may_follow(f, earlier) || !share_a_key(f, earlier)))
+		earlier = LIST_NEXT(earlier, entry);
+	return earlier;
+}
+
+/* ---------------------------------------------------------------- deferring */
+
+bool
+order_defers(struct forward *f)
+{
+	ASSERT(f->state == FORWARD_IDLE);
+	f->blocker = find_blocker(f, LIST_NEXT(f, entry));
+	if (f->blocker == NULL)
+		return false;
+	f->blocker->blocks = true;
+	f->state = FORWARD_DEFERRED;
+	f->pipeline |= ORDER_HAS_DEFERRED;
+	/* If no node accepts writes of the key, this node may still serve its reads. */
+	if (f->node >= TOPOLOGY_NODES_MAX)
+		outq_slot_weigh(&f->conn->out, f->slot, FORWARD_BLOCKS);
+	return true;
+}
+
+bool
+order_admits(struct forward *f)
+{
+	return find_blocker(f, LIST_FIRST(&f->conn->forwards)) == NULL;
+}
+
+void
+order_wake(struct forward *f)
+{
+	struct forward_list woken = TAILQ_HEAD_INITIALIZER(woken);
+
+	f->blocks = false;
+	for (struct forward *l = LIST_FIRST(&f->conn->forwards); l != f; l = LIST_NEXT(l, entry)) {
+		if (l->blocker != f)
+			continue;
+		ASSERT(l->state == FORWARD_DEFERRED);
+		l->blocker = NULL;
+		TAILQ_INSERT_HEAD(&woken, l, retry);
+	}
+	TAILQ_CONCAT(&f->conn->worker->cluster->forward->woken, &woken, retry);
+}
+
+void
+order_again(struct forward *f)
+{
+	if (order_defers(f))
+		return;
+	if (f->blocks)
+		order_wake(f);
+	f->outdated = false;
+	f->ops->again(f);
+}
+
+void
+order_resume(struct worker *w)
+{
+	struct forward *f;
+
+	while ((f = TAILQ_FIRST(&w->cluster->forward->woken)) != NULL) {
+		forward_withdraw(f);
+		order_again(f);
+	}
+}
+
+void
+order_pause(struct worker *w)
+{
+	struct forward *f;
+	struct conn *c;
+
+	TAILQ_FOREACH(c, &w->conns, all)
+		LIST_FOREACH(f, &c->forwards, entry) {
+			f->outdated = f->state == FORWARD_ASKED || f->state == FORWARD_DEFERRED;
+			if (f->outdated)
+				outq_slot_weigh(&c->out, f->slot, FORWARD_BLOCKS);
+		}
+}
+
+/* ---------------------------------------------------------------- retries */
+
+static bool
+follows_retry(const struct forward *f)
+{
+	for (const struct forward *e = LIST_NEXT(f, entry); e != NULL; e = LIST_NEXT(e, entry))
+		if (e->state == FORWARD_AWAITS_RETRY && !(e->reads && f->reads))
+			return true;
+	return false;
+}
+
+/* Whether a later write of F's key is under way. If its node executes it, F must not follow. */
+static bool
+may_be_overtaken(struct forward *f)
+{
+	for (struct forward *l = LIST_FIRST(&f->conn->forwards); l != f; l = LIST_NEXT(l, entry))
+		if (l->state == FORWARD_ASKED && write_one_key(f, l))
+			return true;
+	return false;
+}
+
+bool
+order_allows_retry(struct forward *f)
+{
+	return !follows_retry(f) && !may_be_overtaken(f);
+}
+
+void
+order_recall_reads(struct forward *write)
+{
+	struct forward *l;
+
+	for (l = LIST_FIRST(&write->conn->forwards); l != write; l = LIST_NEXT(l, entry))
+		if (l->reads && l->state == FORWARD_ASKED && !l->partial && share_a_key(write, l))
+			forward_retry_later(l, OUTCOME_PEER_CHANGING);
+}
+
+void
+order_fail_overtaken(struct forward *write)
+{
+	for (struct forward *e = LIST_NEXT(write, entry); e != NULL; e = LIST_NEXT(e, entry))
+		if (e->state == FORWARD_AWAITS_RETRY && !e->failing && write_one_key(e, write))
+			forward_fail_later(e, OUTCOME_PEER_CHANGING);
+}

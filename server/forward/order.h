@@ -1,0 +1,70 @@
+/* server/forward/order.h: a connection's commands on one key take effect in the order sent.
+ *
+ * A link keeps the order of requests, but a request may be refused and sent again. So two requests
+ * for one key are under way together only if that can be repaired:
+ *
+ *	earlier  later
+ *	read     read    they do not affect each other
+ *	write    read    if the write is refused, the read is taken back
+ *	write    write   if only the first is refused, it fails
+ *	read     write   never: a repeated read would see the write
+ *
+ * Otherwise the later request is DEFERRED, and so are those for its key behind it. Commands for
+ * other keys go on. Local commands are not checked: while a key may have become local, requests
+ * block their connection (order_pause, forward_retry_later).
+ *
+ * The worker that owns the connection calls all functions.
+ */
+#ifndef SERVER_FORWARD_ORDER_H
+#define SERVER_FORWARD_ORDER_H
+
+#include "server/forward/request.h"
+
+/* Bits of forward.pipeline. */
+enum {
+	ORDER_HAS_READ = 1, /* or a write of several keys */
+	ORDER_HAS_DEFERRED = 2,
+};
+
+/* Defers F, which is IDLE, if it must wait for an earlier request. Returns whether it must. */
+bool order_defers(struct forward *f);
+
+/* forward_ask for F, the newest request of its connection, as soon as the order allows. */
+static inline void
+order_ask(struct forward *f)
+{
+	const unsigned hazards = f->reads ? f->pipeline & ORDER_HAS_DEFERRED : f->pipeline;
+
+	if (f->reads || f->several_keys)
+		f->pipeline |= ORDER_HAS_READ;
+	if (likely(hazards == 0) || !order_defers(f))
+		forward_ask(f);
+}
+
+/* forward_ops.again for F, which is IDLE, as soon as the order allows. */
+void order_again(struct forward *f);
+
+/* Whether F, a large value that is not in its connection's list yet, may be sent. */
+bool order_admits(struct forward *f);
+
+/* F ends or is sent: the requests that it blocks are checked again by order_resume. */
+void order_wake(struct forward *f);
+
+/* At the end of a turn: sends deferred requests that need not wait any longer. */
+void order_resume(struct worker *w);
+
+/* Whether F, which AWAITS_RETRY, may be sent again with this tick. */
+bool order_allows_retry(struct forward *f);
+
+/* WRITE was refused. A node that is handing keys over still answers reads, so later reads of the
+ * key would not see WRITE: takes them back, to be sent again after WRITE. */
+void order_recall_reads(struct forward *write);
+
+/* WRITE may have been executed. Fails earlier writes of its key, whose retry would undo it. */
+void order_fail_overtaken(struct forward *write);
+
+/* The routes have changed, so new commands could overtake the requests that are under way. Their
+ * connections execute nothing more until those are answered or sent again. */
+void order_pause(struct worker *w);
+
+#endif
