@@ -47,6 +47,7 @@ t_membership_test_whole_SOURCES = \
 	t/membership/judge_clients.c \
 	t/membership/judge_health.c \
 	t/membership/judge_history.c t/membership/judge_history.h \
+	t/membership/judge_pipelines.c \
 	t/membership/scenarios.c \
 	t/membership/test_whole.c \
 	t/membership/whole.c t/membership/whole.h \

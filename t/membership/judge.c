@@ -73,6 +73,7 @@ judge_fail(const struct judge *j, unsigned key, const char *format, ...)
 void
 judge_note_failure(struct judge *j, unsigned failed, enum judge_failure how)
 {
+	judge_pipelines_start(j);
 	j->failed |= failed;
 	j->undrained |= failed;
 	j->disorderly |= how != JUDGE_ORDERLY;
@@ -161,6 +162,7 @@ note_topology(struct judge *j, unsigned node, const struct topology *t)
 	}
 	j->nodes[node].epoch = topology_epoch(t);
 	j->changed = true;
+	judge_pipelines_start(j);
 }
 
 /* Once every node that answers goes by a topology without the failed nodes, the failover is over. */
@@ -291,7 +293,8 @@ judge_begin(struct judge *j, struct whole *a)
 	unsigned salt = (unsigned)random_below(&a->r, 100000);
 	uint32_t traced;
 
-	*j = (struct judge){.all = a, .traced = JUDGE_KEYS, .rests = true};
+	*j = (struct judge){
+	    .all = a, .traced = JUDGE_KEYS, .rests = true, .pipeline_random = {salt}};
 	if (trace != NULL && number_parse_u32(slice_of_string(trace), &traced))
 		j->traced = traced;
 	write_history_init(&j->history, &a->options);
@@ -306,14 +309,21 @@ judge_begin(struct judge *j, struct whole *a)
 	}
 }
 
+static void
+connection_fini(struct judge *j, struct whole_client *c)
+{
+	whole_disconnect(j->all, c);
+	answer_free(&c->request);
+	answer_free(&c->reply);
+}
+
 void
 judge_end(struct judge *j)
 {
-	for (size_t i = 0; i < sizeof(j->clients) / sizeof(j->clients[0]); i++) {
-		whole_disconnect(j->all, &j->clients[i].connection);
-		answer_free(&j->clients[i].connection.request);
-		answer_free(&j->clients[i].connection.reply);
-	}
+	for (size_t i = 0; i < sizeof(j->clients) / sizeof(j->clients[0]); i++)
+		connection_fini(j, &j->clients[i].connection);
+	for (unsigned i = 0; i < WHOLE_NODES; i++)
+		connection_fini(j, &j->pipelines[i].client.connection);
 	j->all->evicted = NULL;
 	write_history_fini(&j->history);
 }

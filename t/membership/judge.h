@@ -1,6 +1,6 @@
-/* t/membership/judge.h: the clients of simulated nodes (whole.h). Each has one request under way,
- * and every reply is judged by the rule of judge_history.h. A violation prints the story of the
- * simulation and ends the process.
+/* t/membership/judge.h: the clients of simulated nodes (whole.h). Each has one request or one
+ * pipeline under way, and every reply is judged by the rule of judge_history.h. A violation prints
+ * the story of the simulation and ends the process.
  *
  * A few clients use the hot keys all the time. The other keys change only when a test asks for
  * that, so a stale value stays until it is read. The last keys are counters: a counter is never
@@ -19,6 +19,12 @@
 
 #define JUDGE_BACKGROUND 3u /* clients */
 #define JUDGE_ANY_NODE   WHOLE_NODES
+
+#define JUDGE_DEPTH   6u /* commands in a pipeline */
+#define JUDGE_TIMEOUT (4 * SECOND)
+
+/* A value is the id of its set times this, plus the increments since. */
+#define JUDGE_VALUE_STEP 10000u
 
 /* The size of a large value. */
 #define JUDGE_LARGE 7000u
@@ -61,6 +67,14 @@ struct judge_client {
 	uint64_t least; /* of a counter, when the request began */
 };
 
+struct judge_pipeline {
+	struct judge_client client;   /* its WRITE is the last that has a reply */
+	uint32_t writes[JUDGE_DEPTH]; /* the id of each command; 0 = a read */
+	unsigned answered;            /* commands */
+	size_t taken;                 /* bytes of their replies */
+	unsigned left;                /* pipelines to send */
+};
+
 /* What the judge knows of a node. */
 struct judge_node {
 	bool answers; /* it runs, and has a lease if it needs one */
@@ -81,6 +95,8 @@ struct judge {
 
 	/* One client for each key, the background clients, and one for flushes and filling. */
 	struct judge_client clients[JUDGE_KEYS + JUDGE_BACKGROUND + 1];
+	struct judge_pipeline pipelines[WHOLE_NODES];
+	struct random_state pipeline_random;
 	uint64_t due, stamp;
 	unsigned large; /* the percentage of values that are large */
 	bool rests;     /* background clients send nothing */
@@ -135,6 +151,22 @@ void judge_fill(struct judge *j, unsigned node, unsigned count, unsigned size);
 
 /* Judges the replies that have arrived, and lets background clients send. */
 void judge_clients_run(struct judge *j);
+
+/* CLIENT has seen the value that TEXT begins with, or a miss if that is NULL. ADDED is its own
+ * increment. */
+void judge_value(
+    struct judge *j, const struct judge_client *client, const char *text, unsigned added);
+
+/* Judges TEXT, the reply to CLIENT's write. False if the write has failed. */
+bool judge_write_reply(struct judge *j, const struct judge_client *client, const char *text);
+
+/* ---------------------------------------------------------------- judge_pipelines.c */
+
+/* Has a client at each node send a few pipelines, unless background clients rest. */
+void judge_pipelines_start(struct judge *j);
+
+/* The part of judge_clients_run for those clients. */
+void judge_pipelines_run(struct judge *j);
 
 /* ---------------------------------------------------------------- judge_health.c */
 

@@ -7,13 +7,8 @@
 
 #define CLIENTS (JUDGE_KEYS + JUDGE_BACKGROUND + 1)
 
-#define TIMEOUT (4 * SECOND)
-
 /* A background client pauses for up to this long between two requests. */
 #define THINK_MS 200u
-
-/* A value is the id of its set times this, plus the increments since. */
-#define VALUE_STEP 10000u
 
 static bool
 chance(struct judge *j, unsigned one_in)
@@ -85,7 +80,7 @@ add_set(struct judge *j, struct judge_client *client, int ttl, unsigned copies)
 		add(client, "ms %s %u T%d Psync=%u\r\n", key, size, ttl, copies);
 	else
 		add(client, "set %s 0 %d %u\r\n", key, ttl, size);
-	add_value(client, (uint64_t)client->write * VALUE_STEP, size);
+	add_value(client, (uint64_t)client->write * JUDGE_VALUE_STEP, size);
 	add_wait(client, copies - client->sync);
 }
 
@@ -172,7 +167,7 @@ begin(struct judge *j, struct judge_client *client, unsigned node, enum judge_re
 	c->request.len = 0;
 	client->request = request;
 	client->begun = judge_now(j);
-	client->due = j->all->now + TIMEOUT;
+	client->due = j->all->now + JUDGE_TIMEOUT;
 	client->least = j->counters[client->key];
 	j->due = client->due < j->due ? client->due : j->due;
 	whole_send(j->all, c);
@@ -240,6 +235,7 @@ read_of(const struct judge *j, const struct judge_client *client)
 	bool cut_from_primary = false, replica_lost_link = false;
 	struct read r = {.key = client->key,
 	    .begun = client->begun,
+	    .behind = client->write,
 	    .lost_link = n->lost_link > 0 && client->begun <= n->lost_link + TWO_LEASES,
 	    .at_primary = n->keys >> client->key & 1};
 
@@ -257,9 +253,7 @@ read_of(const struct judge *j, const struct judge_client *client)
 	return r;
 }
 
-/* CLIENT has seen the value that TEXT begins with, or a miss if that is NULL. ADDED is its own
- * increment. */
-static void
+void
 judge_value(struct judge *j, const struct judge_client *client, const char *text, unsigned added)
 {
 	uint64_t value = text != NULL ? strtoull(text, NULL, 10) : 0;
@@ -268,12 +262,12 @@ judge_value(struct judge *j, const struct judge_client *client, const char *text
 
 	if (text == NULL
 		? !write_history_allows_miss(h, &r, judge_now(j))
-		: !write_history_allows(h, &r, (uint32_t)(value / VALUE_STEP), judge_now(j)))
+		: !write_history_allows(h, &r, (uint32_t)(value / JUDGE_VALUE_STEP), judge_now(j)))
 		judge_fail(j, r.key, "%s, at %c, asked at %" PRIu64 " ms", h->complaint,
 		    'a' + client->connection.node, r.begun / MILLISECOND);
-	if (value % VALUE_STEP > j->increments[r.key])
+	if (value % JUDGE_VALUE_STEP > j->increments[r.key])
 		judge_fail(j, r.key, "invented: the counter k%u is %" PRIu64, r.key, value);
-	if (value / VALUE_STEP == client->least / VALUE_STEP && text != NULL &&
+	if (value / JUDGE_VALUE_STEP == client->least / JUDGE_VALUE_STEP && text != NULL &&
 	    value < client->least + added && !r.no_quorum)
 		judge_fail(j, r.key, "stale: the counter k%u is %" PRIu64 " after %" PRIu64, r.key,
 		    value, client->least);
@@ -296,9 +290,8 @@ acknowledge(struct judge *j, const struct judge_client *client)
 	}
 }
 
-/* Judges the reply to a write. False if the write has failed. */
-static bool
-take_write(struct judge *j, const struct judge_client *client, const char *text)
+bool
+judge_write_reply(struct judge *j, const struct judge_client *client, const char *text)
 {
 	enum write_kind kind = j->history.writes[client->write].kind;
 
@@ -365,7 +358,7 @@ take_reply(struct judge *j, struct judge_client *client, const char *text)
 		return client->succeeded || begins_with(text, "SERVER_ERROR");
 	}
 	if (!client->replied)
-		client->succeeded = take_write(j, client, text);
+		client->succeeded = judge_write_reply(j, client, text);
 	client->replied = true;
 	if (client->waits && strchr(line_end + 1, '\n') == NULL)
 		return false;
@@ -442,4 +435,5 @@ judge_clients_run(struct judge *j)
 		if ((background || client->begun > 0) && client->due < j->due)
 			j->due = client->due;
 	}
+	judge_pipelines_run(j);
 }

@@ -177,6 +177,9 @@ await_clients(struct judge *j)
 	for (size_t i = 0; i < sizeof(j->clients) / sizeof(j->clients[0]); i++)
 		while (j->clients[i].begun > 0)
 			judge_step(j, NEVER);
+	for (unsigned i = 0; i < WHOLE_NODES; i++)
+		while (j->pipelines[i].client.begun > 0)
+			judge_step(j, NEVER);
 }
 
 void

@@ -133,10 +133,30 @@ complain(struct write_history *h, const char *format, ...)
 	return false;
 }
 
+/* Whether A has certainly taken effect before B, if at all. */
+static bool
+precedes(const struct write *a, const struct write *b)
+{
+	return a->begun == b->begun ? a < b && a->acknowledged : a->ended < b->begun;
+}
+
+/* Replies are judged in order, so an acknowledged write of R's pipeline was sent before R. */
+static bool
+must_see(const struct read *r, const struct write *w)
+{
+	return w->acknowledged && (w->ended < r->begun || w->begun == r->begun);
+}
+
+static bool
+is_sent_after(const struct write_history *h, const struct write *w, const struct read *r)
+{
+	return w->begun == r->begun && w > &h->writes[r->behind];
+}
+
 static bool
 comes_between(const struct write *w, const struct write *earlier, const struct read *r)
 {
-	return w->acknowledged && w->begun > earlier->ended && w->ended < r->begun;
+	return precedes(earlier, w) && must_see(r, w);
 }
 
 /* Returns the exception under which R may fail to see W. */
@@ -192,6 +212,9 @@ write_history_allows(struct write_history *h, const struct read *r, uint32_t id,
 
 	if (set == h->writes || set->key != r->key || set->kind != WRITE_SET)
 		return complain(h, "invented: nobody has set k%u to #%u", r->key, id);
+	if (is_sent_after(h, set, r))
+		return complain(
+		    h, "reordered: k%u is #%u, which was sent after the read", r->key, id);
 	FOR_WRITES(w, h, r->key) {
 		if (w->kind > WRITE_FLUSH || !comes_between(w, set, r))
 			continue;
@@ -243,10 +266,12 @@ may_flush_late(const struct write_history *h, const struct write *w, const struc
 }
 
 static bool
-may_be_removed(const struct write_history *h, const struct write *set, uint64_t now)
+may_be_removed(
+    const struct write_history *h, const struct write *set, const struct read *r, uint64_t now)
 {
 	FOR_WRITES(w, h, set->key)
-		if ((w->ended > set->begun || may_flush_late(h, w, set)) && may_remove(h, w, now))
+		if ((!precedes(w, set) || may_flush_late(h, w, set)) && !is_sent_after(h, w, r) &&
+		    may_remove(h, w, now))
 			return true;
 	return h->evicted[set->key] > set->begun;
 }
@@ -257,11 +282,10 @@ write_history_allows_miss(struct write_history *h, const struct read *r, uint64_
 	if (h->options->replicas == 0 && h->troubled_since != NEVER)
 		return true;
 	FOR_WRITES(w, h, r->key) {
-		if (w->kind != WRITE_SET || !w->acknowledged || w->ended > r->begun ||
-		    may_be_lost(h, w, r))
+		if (w->kind != WRITE_SET || !must_see(r, w) || may_be_lost(h, w, r))
 			continue;
 		/* What can have removed this set can have removed the earlier ones too. */
-		if (r->no_quorum || may_be_removed(h, w, now))
+		if (r->no_quorum || may_be_removed(h, w, r, now))
 			break;
 		return complain(h, "lost: k%u misses after the set #%td", r->key, w - h->writes);
 	}

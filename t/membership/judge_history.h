@@ -6,6 +6,10 @@
  * acknowledgement may take effect at any time until shortly after the cluster has settled, or
  * never.
  *
+ * The commands of a pipeline have the same time BEGUN, which nothing else has. They count in the
+ * order sent, as if each had waited for the reply to the previous one. Without any exception, a
+ * read must not see a write that follows it in its pipeline.
+ *
  * A read must not return a superseded value, except for a HISTORY_EXCEPTION, or an expired one.
  * A read may miss only if
  *  - a delete, a flush or an expiry may have come last. Without replicas, a flush reaches a
@@ -75,6 +79,7 @@ struct write {
 struct read {
 	unsigned key;
 	uint64_t begun;
+	uint32_t behind; /* the last write before it in its pipeline; 0 = none */
 	bool no_quorum, lost_link, at_primary; /* see HISTORY_EXCEPTIONS */
 };
 
