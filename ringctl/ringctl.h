@@ -450,6 +450,12 @@ json_t *peers_of(const struct topology *t);
 /* Returns T as a list of EPOCH in which the node INDEX is MARKED, that is, owns nothing, or is not. */
 struct topology *marked_list(const struct topology *t, unsigned index, bool marked, uint64_t epoch);
 
+/* ---------------------------------------------------------------- config.c */
+
+/* Returns the names of the settings that differ between the nodes of T, except per-node settings.
+ * Leaves out nodes that are down by STATS (`stats cluster`), or do not report `stats config`. */
+json_t *config_differences(const struct options *o, const struct topology *t, json_t *stats);
+
 /* ---------------------------------------------------------------- show.c */
 
 /* Returns the index of the node that owns KEY. Dies where none can. */

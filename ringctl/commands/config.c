@@ -12,11 +12,14 @@
 #include "ringctl/key_text.h"
 #include "ringctl/ringctl.h"
 
+/* How long `ringctl status` waits for the settings of a node. */
+#define STATUS_TIMEOUT_MS 500
+
 /* Settings that identify a node or its machine, by their names in either group. */
 static const char *const per_node_names[] = {"node", "zone", "witness", "peers", "join", "listen",
     "inter", "port", "tcpport", "udp-port", "udpport", "unix-socket", "domain_socket", "http",
-    "config", "pidfile", "memory-file", "state-dir", "ssl_chain_cert", "ssl_key", "authority-cert",
-    "authority-key", "oldest"};
+    "config", "pidfile", "memory-file", "state-dir", "data-dir", "ssl_chain_cert", "ssl_key",
+    "authority-cert", "authority-key", "oldest"};
 
 static bool
 is_among(const char *name, const char *const *names, size_t count)
@@ -25,6 +28,12 @@ is_among(const char *name, const char *const *names, size_t count)
 		if (closest_same_name(name, names[i]))
 			return true;
 	return false;
+}
+
+static bool
+is_per_node(const char *name)
+{
+	return is_among(name, per_node_names, sizeof(per_node_names) / sizeof(per_node_names[0]));
 }
 
 /* ---------------------------------------------------------------- asking */
@@ -118,8 +127,7 @@ add_sections(json_t *result, json_t *groups)
 		if (json_object_size(values) == 1)
 			(void)json_object_set_new(common, name,
 			    json_string(json_object_iter_key(json_object_iter(values))));
-		else if (is_among(name, per_node_names,
-			     sizeof(per_node_names) / sizeof(per_node_names[0])))
+		else if (is_per_node(name))
 			(void)json_object_set(per_node, name, values);
 		else
 			(void)json_object_set(differences, name, values);
@@ -154,6 +162,52 @@ run_config(const struct options *o, const struct arguments *a, enum status *stat
 	json_decref(groups);
 	(void)json_object_set_new(result, "not_asked", answers_forget(&all));
 	return result;
+}
+
+/* ---------------------------------------------------------------- for ringctl status */
+
+struct status_nodes {
+	struct options o;
+	const struct topology *t;
+	json_t *cluster_stats;
+	json_t *settings[TOPOLOGY_NODES_MAX];
+};
+
+static void
+ask_if_up(void *context, unsigned i)
+{
+	struct status_nodes *all = context;
+	const struct address a = address_of(topology_node(all->t, i));
+	const char *why;
+
+	if (node_figure(all->cluster_stats, topology_node_name(all->t, i), "epoch") != NULL)
+		all->settings[i] = client_group_at(&all->o, &a, "config", NULL, &why);
+}
+
+json_t *
+config_differences(const struct options *o, const struct topology *t, json_t *stats)
+{
+	struct status_nodes all = {.o = *o, .t = t, .cluster_stats = stats};
+	json_t *nodes = json_array(), *names = json_array(), *groups, *values;
+	const char *name;
+
+	if (all.o.timeout > STATUS_TIMEOUT_MS)
+		all.o.timeout = STATUS_TIMEOUT_MS;
+	in_parallel((unsigned)topology_count(t), ask_if_up, &all);
+	for (unsigned i = 0; i < topology_count(t); i++)
+		if (all.settings[i] != NULL)
+			(void)json_array_append_new(nodes,
+			    json_pack("{s:o, s:o}", "name", json_of(topology_node_name(t, i)),
+				"settings", all.settings[i]));
+	groups = group_by_value(nodes);
+	json_object_foreach(groups, name, values)
+	{
+		if (json_object_size(values) > 1 && !is_per_node(name))
+			(void)json_array_append_new(names, printable_text(slice_of_string(name)));
+	}
+	json_decref(groups);
+	json_decref(nodes);
+	return names;
 }
 
 /* ---------------------------------------------------------------- printing */

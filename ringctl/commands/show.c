@@ -184,6 +184,7 @@ look(const struct options *o, enum status *status)
 	troubles = health_troubles(o, t, stats, o->check);
 	(void)json_object_set_new(result, "troubles", troubles);
 	(void)json_object_set_new(result, "advice", advice_of(troubles, t, stats));
+	(void)json_object_set_new(result, "different_settings", config_differences(o, t, stats));
 	if (o->check)
 		*status = health_status(troubles);
 	json_decref(stats);
@@ -286,6 +287,16 @@ print_troubles(json_t *troubles)
 	}
 }
 
+static void
+print_different_settings(json_t *names)
+{
+	for (size_t i = 0; i < json_array_size(names); i++)
+		(void)printf("%s%s", i == 0 ? "\nSettings differ between nodes: " : ", ",
+		    json_string_value(json_array_get(names, i)));
+	if (json_array_size(names) > 0)
+		(void)printf(". Run `ringctl config` for the values.\n");
+}
+
 void
 print_status(json_t *result)
 {
@@ -328,6 +339,7 @@ print_status(json_t *result)
 		(void)printf(
 		    "\nmembership change in progress (job %lld); run `ringctl jobs` for details\n",
 		    number_in(result, "job"));
+	print_different_settings(json_object_get(result, "different_settings"));
 	print_troubles(json_object_get(result, "troubles"));
 	json_array_foreach(json_object_get(result, "advice"), i, one)(void)
 	    printf("%s%s\n", i == 0 ? "\n" : "", json_string_value(one));

@@ -69,6 +69,28 @@ def psync_fails_if_a_value_in_several_frames_is_refused():
         assert 0 < len(confirmed) < len(keys)
 
 
+def the_replica_has_a_lower_item_size_limit():
+    """For values in one frame and in several, and for a value that grows."""
+    with restartable.Nodes(3, ["-m", "64", "-I", "8m"], own_options={1: ["-I", "2k", "-o", "slab_chunk_max=1024"]}) as cluster:
+        primary, small, _ = cluster.nodes
+        different = cluster.ringctl("status")["different_settings"]
+        assert "max-item-size" in different and not {"memory-limit", "port", "node"} & set(different), different
+        status, output = testlib.run("-s", "127.0.0.1:%d" % primary.port, "status", program=testlib.ringctl_path())
+        assert status == 0 and "Settings differ between nodes: " + ", ".join(different) in output, output
+        cases = [(command, size) for command in (b"set", b"append") for size in (3000, 70000, 900000, 5000000)]
+        keys = cluster.keys_of(primary, small)[:len(cases)]
+        write(primary, keys, b"old")
+        for key, (command, size) in zip(keys, cases, strict=True):
+            with primary.connect() as c:
+                assert c.ask(b"%s %s 0 0 %d\r\n%s\r\n" % (command, key, size, b"n" * size)) == b"STORED\r\n"
+                assert c.ask(b"wait 1 200\r\n") == b"WAIT 0\r\n", (command, size)
+        with small.connect() as c:
+            testlib.wait_for(lambda: not set(keys) & set(c.metadump()), "the replica to drop the old values")
+        voting.stop(primary, how=signal.SIGKILL)
+        voting.start(primary)
+        cluster.settle(keys, {None})
+
+
 def a_node_crashes_in_a_large_idle_cluster():
     with restartable.Nodes(9) as cluster:
         first, lost = cluster.nodes[0], cluster.nodes[4]
@@ -139,5 +161,5 @@ def the_majority_wrote_before_it_forgot_the_topology():
 if __name__ == "__main__":
     voting.run([psync_fails_if_the_replica_is_full, wait_fails_if_the_replica_is_full,
                 psync_fails_if_a_value_in_several_frames_is_refused, a_node_crashes_in_a_large_idle_cluster,
-                only_the_second_replica_has_the_writes,
+                the_replica_has_a_lower_item_size_limit, only_the_second_replica_has_the_writes,
                 the_majority_writes_after_it_forgot_the_topology, the_majority_wrote_before_it_forgot_the_topology], __doc__)
