@@ -18,8 +18,7 @@ repair(const struct frame_lane *lane, char *bytes, size_t n)
 	    .flags = (uint8_t)bytes[5],
 	    .credit = (uint8_t)bytes[6]};
 
-	if (n >= FRAME_HEAD && n <= FRAME_MAX)
-		frame_seal(&copy, bytes, &head, n - FRAME_HEAD);
+	frame_seal(&copy, bytes, &head, n - FRAME_HEAD);
 }
 
 int
@@ -37,7 +36,7 @@ LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 	bytes = malloc(size);
 	ASSERT(bytes != NULL);
 	memcpy(bytes, data + 1, size);
-	if (data[0] & 1)
+	if ((data[0] & 1) && size >= FRAME_HEAD && size <= FRAME_MAX)
 		repair(&lane, bytes, size);
 	do {
 		result = frame_parse(&lane, slice_of(bytes + at, size - at), &frame, &used);
