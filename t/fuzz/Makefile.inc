@@ -84,11 +84,12 @@ t_fuzz_fuzz_warm_reply_LDADD = $(FUZZ_MAIN) $(LIBS_WARM)
 
 # What is found lands beside the targets; what is new is not added to the corpus by itself.
 fuzz: $(FUZZ_TARGETS)
-	@for target in $(FUZZ_TARGETS); do \
+	@status=0; for target in $(FUZZ_TARGETS); do \
 		new=$$(mktemp -d) && echo "$$target" && \
-		./$$target -max_total_time=$(FUZZ_SECONDS) -max_len=4096 -verbosity=0 \
-			-artifact_prefix=$$target- $$new $(srcdir)/t/corpus/$${target#t/fuzz/fuzz_} && \
-		rm -rf "$$new" || exit 1; \
-	done
+		./$$target -max_total_time=$(FUZZ_SECONDS) -max_len=4096 -verbosity=0 -seed=$${SEED:-0} \
+			-artifact_prefix=$$target- $$new $(srcdir)/t/corpus/$${target#t/fuzz/fuzz_} || \
+			{ echo "FAILED: $$target"; status=1; }; \
+		rm -rf "$$new"; \
+	done; exit $$status
 
 .PHONY: fuzz

@@ -14,7 +14,7 @@ repair(const struct frame_lane *lane, char *bytes, size_t n)
 {
 	struct frame_lane copy = *lane;
 	struct frame head = {.id = 1,
-	    .type = (uint8_t)bytes[4],
+	    .type = (uint8_t)bytes[4] % FRAME_TYPES,
 	    .flags = (uint8_t)bytes[5],
 	    .credit = (uint8_t)bytes[6]};
 
