@@ -32,11 +32,20 @@ advance(uint64_t *last, uint64_t mask, uint64_t offset)
 	return next;
 }
 
+/* Another store's late version can lift the ordinary numbers above VERSION_LATE. A late version
+ * must still be above GIVEN, or the replicas would prefer the key's previous value. */
+static __attribute__((noinline)) void
+keep_late_above(struct store *st, uint64_t given)
+{
+	if (given < load_relaxed(&st->version_stride_until))
+		raise_relaxed(&st->version_late, given);
+}
+
 uint64_t
 seqno_next_strided(struct store *st)
 {
 	uint64_t stride = load_relaxed(&st->version_stride), mask = stride >> 32;
-	uint64_t old = load_relaxed(&st->seqno), next;
+	uint64_t old = load_relaxed(&st->seqno), next, late;
 
 	do {
 		next = (old & ~mask) | (stride & mask);
@@ -50,6 +59,9 @@ seqno_next_strided(struct store *st)
 			next += mask + 1;
 	} while (!__atomic_compare_exchange_n(
 	    &st->seqno, &old, next, true, __ATOMIC_RELAXED, __ATOMIC_RELAXED));
+	late = load_relaxed(&st->version_late);
+	if (unlikely(next > late) && late != 0)
+		keep_late_above(st, next);
 	return next;
 }
 

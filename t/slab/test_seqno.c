@@ -302,6 +302,24 @@ late_changes_are_older(void **state)
 	store_free(&st);
 }
 
+/* The store hears of another store's late version first, and of the later agreement afterwards. */
+static void
+late_versions_do_not_go_backwards(void **state)
+{
+	enum { UNTIL = 1000, LATE = 900 };
+	struct store *st = fresh();
+	uint64_t before;
+
+	(void)state;
+	store_version_stride(st, 8, 1, UNTIL);
+	store_version_late(st, LATE);
+	store_seqno_raise(st, LATE + 20);
+	before = store_seqno_take(st);
+	store_seqno_raise(st, UNTIL);
+	assert_in_range(store_seqno_take(st), before + 1, UNTIL - 1);
+	store_free(&st);
+}
+
 /* A version that a client chose says nothing about the sequence number. */
 static void
 chosen_versions_keep_the_seqno(void **state)
@@ -470,6 +488,7 @@ main(void)
 	    cmocka_unit_test(strides_do_not_meet),
 	    cmocka_unit_test(strides_do_not_meet_beyond_their_end),
 	    cmocka_unit_test(late_changes_are_older),
+	    cmocka_unit_test(late_versions_do_not_go_backwards),
 	    cmocka_unit_test(chosen_versions_keep_the_seqno),
 	    cmocka_unit_test(a_guard_can_refuse),
 	    cmocka_unit_test(hits_are_heard),
