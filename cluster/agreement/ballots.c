@@ -261,13 +261,19 @@ ask_for_releases(struct agreement *a, uint64_t now)
 	return all;
 }
 
-/* Not all nodes have released their keys in time. Those that have get them back by a map that changes nothing. */
+/* Not all nodes have released their keys in time. Those that have get them back by a map that changes nothing.
+ * A map that may be decided already cannot be given up, because every ballot would propose it
+ * again. The voters then wait for the leases to expire, as in a failover. */
 static void
 give_up(struct agreement *a, uint64_t now)
 {
 	bool any = false;
 
 	ASSERT(a->phase == AGREEMENT_PLANS);
+	if (proposer_is_bound(&a->proposer)) {
+		begin_phase(a, AGREEMENT_ASKS, now);
+		return;
+	}
 	for (unsigned i = 0; i < topology_count(a->proposer.map->topology); i++)
 		any |= a->voter.released[i] == a->proposer.proposal->digest;
 	a->plans += a->plans < PLANS_MAX;

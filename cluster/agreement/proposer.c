@@ -82,13 +82,19 @@ proposer_can_take(const struct proposer *p, unsigned index)
 	return p->silent[index] >= p->need;
 }
 
+/* If enough voters have not voted, no lower ballot has decided anything, nor will. */
+bool
+proposer_is_bound(const struct proposer *p)
+{
+	return p->free < p->need && !p->authority && RULE(BOUND);
+}
+
 const struct map *
 proposer_propose(struct proposer *p, const struct map *wish)
 {
 	ASSERT(has_enough(p, &p->promised));
-	/* Where enough voters have not voted, no lower ballot has decided anything, nor will. */
 	if (p->proposal == NULL)
-		p->proposal = p->free >= p->need || p->authority || !RULE(BOUND) ? wish : p->voted;
+		p->proposal = proposer_is_bound(p) ? p->voted : wish;
 	return p->proposal;
 }
 

@@ -60,4 +60,7 @@ const struct map *proposer_propose(struct proposer *p, const struct map *wish);
 bool proposer_accepted(
     struct proposer *p, const struct voter *own, const struct vote_message *answer);
 
+/* Whether a lower ballot may have decided, so that only its map may be proposed. */
+bool proposer_is_bound(const struct proposer *p);
+
 #endif

@@ -70,7 +70,7 @@ on_release(void *context, const struct map *next)
 {
 	struct assembly_node *n = context;
 
-	if (map_epoch(next) != map_epoch(n->map) + 1 ||
+	if (n->keeps_keys || map_epoch(next) != map_epoch(n->map) + 1 ||
 	    (n->release != NULL && n->release->digest == next->digest))
 		return;
 	map_free(&n->release);

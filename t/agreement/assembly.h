@@ -44,6 +44,7 @@ struct assembly_node {
 	char *file; /* of its voter; NULL = none */
 	size_t file_size;
 	bool disk_fails; /* the file cannot be written */
+	bool keeps_keys; /* the server refuses to release keys, as it does if an heir lacks items */
 
 	/* The server. */
 	bool server;

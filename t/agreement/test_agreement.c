@@ -644,6 +644,33 @@ all_faults_with_logs(void **state)
 	}
 }
 
+/* Node 1 has voted to fail node 2 over, and the proposer is gone. That vote binds all later
+ * ballots, although node 2 is back and does not release its keys. */
+static void
+a_binding_vote_needs_no_release(void **state)
+{
+	const struct vote *vote = &all.nodes[1].agreement.voter.vote;
+	uint64_t epoch;
+
+	(void)state;
+	begin_voting(3, 0);
+	assembly_run(&all, 2000);
+	epoch = assembly_epoch(&all);
+	for (unsigned i = 0; i < 2; i++)
+		all.cut[2][i] = all.cut[i][2] = true;
+	for (unsigned passed = 0; vote->proposal == NULL; passed++) {
+		assert_in_range(passed, 0, 5000);
+		assembly_run(&all, 1);
+	}
+	assembly_kill(&all, 0);
+	all.nodes[2].keeps_keys = true;
+	memset(all.cut, 0, sizeof(all.cut));
+	assembly_run(&all, 5000);
+	assert_true(assembly_epoch(&all) > epoch);
+	(void)assembly_settle(&all, 5000);
+	assembly_end(&all);
+}
+
 int
 main(int argc, char **argv)
 {
@@ -663,6 +690,7 @@ main(int argc, char **argv)
 	    cmocka_unit_test(voters_do_not_flap),
 	    cmocka_unit_test(a_disk_fails),
 	    cmocka_unit_test(a_voter_without_a_disk_is_replaced),
+	    cmocka_unit_test(a_binding_vote_needs_no_release),
 	    cmocka_unit_test(all_faults_at_any_time),
 	    cmocka_unit_test(all_faults_with_logs),
 	};
