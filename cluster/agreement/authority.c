@@ -378,11 +378,16 @@ note_beat(
     struct authority_beat *b, const struct registry_entry *e, uint64_t incarnation, uint64_t now)
 {
 	struct authority_beat seen = {.revision = e == NULL ? 0 : e->revision, .since = now};
+	const bool foreign = e != NULL && is_foreign(e, incarnation, false);
+	bool same = b->revision == seen.revision;
 
-	if (e != NULL && is_foreign(e, incarnation, false))
+	/* No incarnation is 0, so every well-formed beat is foreign to that. */
+	seen.met = b->met || (e != NULL && !foreign && is_foreign(e, 0, false));
+	if (foreign)
 		memcpy(seen.foreign, e->value.ptr, sizeof(seen.foreign) - 1);
-	if (b->since != 0 && strcmp(b->foreign, seen.foreign) == 0 &&
-	    (b->revision == seen.revision || seen.foreign[0] != '\0'))
+	if (foreign && b->foreign[0] != '\0')
+		same = b->met || strcmp(b->foreign, seen.foreign) == 0;
+	if (same && b->since != 0)
 		seen.since = b->since;
 	*b = seen;
 }

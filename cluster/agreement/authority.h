@@ -56,6 +56,7 @@ struct authority_beat {
 	uint64_t since;    /* it is the same since then; 0 = it has not been looked at */
 	/* Its value, if another process than the map's has written it; otherwise empty. */
 	char foreign[REGISTRY_COMPARED_MAX];
+	bool met; /* the map's process has written a beat, so foreign beats are its successors' */
 };
 
 struct authority {

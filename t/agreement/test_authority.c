@@ -468,6 +468,23 @@ a_first_beat_comes_at_the_last_moment(void **state)
 	}
 }
 
+/* Each new process writes a beat, and is killed before it has its items. */
+static void
+a_crash_loop_does_not_delay_the_failover(void **state)
+{
+	(void)state;
+	begin_deciding(2);
+	for (unsigned i = 0; i < 8; i++) {
+		assembly_kill(&all, 1);
+		assembly_start(&all, 1, true);
+		assembly_freeze(&all, 1, false, 1000);
+		assembly_run(&all, 300);
+	}
+	for (unsigned p = 0; p < ASSEMBLY_POINTS; p++)
+		assert_int_equal(assembly_owner(&all, p), 0);
+	assembly_end(&all);
+}
+
 /* Requests that were given up reach the authority while the nodes decide without it. */
 static void
 outages_come_and_go(void **state)
@@ -578,6 +595,7 @@ main(int argc, char **argv)
 	    cmocka_unit_test(a_blank_node_finds_an_old_map),
 	    cmocka_unit_test(a_blank_node_finds_a_rival_map),
 	    cmocka_unit_test(a_first_beat_comes_at_the_last_moment),
+	    cmocka_unit_test(a_crash_loop_does_not_delay_the_failover),
 	    cmocka_unit_test(outages_come_and_go),
 	    cmocka_unit_test(all_faults_at_any_time),
 	};
