@@ -56,7 +56,7 @@ static bool
 may_follow(const struct forward *f, const struct forward *earlier)
 {
 	if (earlier->reads)
-		return f->reads;
+		return f->reads && earlier->state != FORWARD_DEFERRED;
 	return earlier->state == FORWARD_ASKED && !earlier->outdated &&
 	    (f->reads || !earlier->several_keys);
 }

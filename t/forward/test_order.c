@@ -151,6 +151,32 @@ test_other_keys_do_not_wait(void **state UNUSED)
 	finish(&client);
 }
 
+/* The multi-get waits for the set. Another client writes Y meanwhile, and the last read must not
+ * return an older state of Y than the multi-get. */
+static void
+test_a_read_does_not_overtake_a_deferred_read(void **state UNUSED)
+{
+	struct client client = start(), other = client_of(&ns, A);
+	struct answer request = {0};
+	char x[16], y[16], wanted[128];
+
+	find_key(x, B, B);
+	find_key(y, B, C);
+	ns.nodes[B].stands = true;
+	add(&request, "mg %s\r\nmd %s\r\nget %s %s %s\r\nmg %s s\r\n", x, x, x, x, y, y);
+	send_whole(&client, &request);
+	run(&client, 10);
+	add(&request, "ms %s 1\r\nv\r\n", y);
+	send_whole(&other, &request);
+	run(&other, 10);
+	ns.nodes[B].stands = false;
+	(void)snprintf(
+	    wanted, sizeof(wanted), "EN\r\nNF\r\nVALUE %s 0 1\r\nv\r\nEND\r\nHD s1\r\n", y);
+	expect(&client, wanted);
+	client_free(&other);
+	finish(&client);
+}
+
 /* The next primary may have accepted writes already. */
 static void
 test_a_batch_does_not_read_keys_that_were_handed_over(void **state UNUSED)
@@ -184,6 +210,7 @@ main(void)
 	    cmocka_unit_test(test_a_refused_get_does_not_see_a_later_set),
 	    cmocka_unit_test(test_a_write_does_not_overtake_a_read_at_the_old_primary),
 	    cmocka_unit_test(test_other_keys_do_not_wait),
+	    cmocka_unit_test(test_a_read_does_not_overtake_a_deferred_read),
 	    cmocka_unit_test(test_a_batch_does_not_read_keys_that_were_handed_over),
 	};
 
