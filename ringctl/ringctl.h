@@ -178,6 +178,9 @@ long long highest_figure(const struct topology *t, json_t *stats, const char *na
 /* Returns the state of NODE, an element of the nodes in `status`, as people read it: "up" or "down". */
 const char *node_state(json_t *node);
 
+/* The result of `status` without the comparison of settings, which costs a request per node. */
+json_t *status_overview(const struct options *o, enum status *status);
+
 /* Writes which part of the keys was found, "-" where none were asked for. Returns TEXT. */
 #define HIT_RATIO_MAX 16u
 const char *hit_ratio(char text[HIT_RATIO_MAX], long long hits, long long misses);

@@ -138,7 +138,7 @@ release_of(json_t *stats, struct slice name)
 }
 
 static json_t *
-look(const struct options *o, enum status *status)
+look(const struct options *o, bool with_settings, enum status *status)
 {
 	static const char *const names[] = {"id", "state", "epoch", "uptime", "threads",
 	    "curr_connections", "curr_items", "bytes", "own_items", "own_bytes", "copy_items",
@@ -184,7 +184,9 @@ look(const struct options *o, enum status *status)
 	troubles = health_troubles(o, t, stats, o->check);
 	(void)json_object_set_new(result, "troubles", troubles);
 	(void)json_object_set_new(result, "advice", advice_of(troubles, t, stats));
-	(void)json_object_set_new(result, "different_settings", config_differences(o, t, stats));
+	if (with_settings)
+		(void)json_object_set_new(
+		    result, "different_settings", config_differences(o, t, stats));
 	if (o->check)
 		*status = health_status(troubles);
 	json_decref(stats);
@@ -199,16 +201,22 @@ look(const struct options *o, enum status *status)
 json_t *
 run_status(const struct options *o, const struct arguments *a, enum status *status)
 {
-	json_t *result = look(o, status);
+	json_t *result = look(o, true, status);
 
 	(void)a;
 	for (unsigned i = 1; i < LOOKS && *status == STATUS_LISTS; i++) {
 		rest(REST_MS);
 		json_decref(result);
 		*status = STATUS_OK;
-		result = look(o, status);
+		result = look(o, true, status);
 	}
 	return result;
+}
+
+json_t *
+status_overview(const struct options *o, enum status *status)
+{
+	return look(o, false, status);
 }
 
 const char *

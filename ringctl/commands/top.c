@@ -73,7 +73,7 @@ look(const struct options *o, bool in_cluster)
 {
 	const struct arguments none = {0};
 	enum status status = STATUS_OK;
-	json_t *view = in_cluster ? run_status(o, &none, &status) : json_object();
+	json_t *view = in_cluster ? status_overview(o, &status) : json_object();
 	json_t *ring = in_cluster ? run_ring(o, &none, &status) : NULL;
 	json_t *latency = run_latency(o, &none, &status), *nodes = json_array(), *one;
 	size_t i;
