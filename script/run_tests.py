@@ -133,12 +133,18 @@ def judge(status: int | None, output: str) -> tuple[str, list[str]]:
 
 
 def run(test: str) -> Result:
+    _, path, arguments = split(test)
+    if arguments[:1] == ["--only"] and not re.search(rf"\b{re.escape(arguments[1])}\b", (SOURCE / path).read_text(encoding="utf-8")):
+        return Result(test, "failed", 0, ["the script has no such case"], "", False)
     begin = time.monotonic()
     status = execute(test)
     seconds = time.monotonic() - begin
     output = output_of(test)
     outcome, notes = judge(status, output)
     crashed = -(status or 0) in crashes.SIGNALS or bool(crashes.EVIDENCE.search(output))
+    # Failover can hide a node's crash from a script. Test programs provoke panics on purpose.
+    if crashed and outcome != "failed" and path.endswith((".py", ".sh")):
+        outcome, notes = "failed", ["a process crashed, or a sanitizer reported an error"]
     return Result(test, outcome, seconds, notes, output, crashed)
 
 
@@ -209,8 +215,8 @@ def abort(number: int, _frame: object) -> None:
 def main() -> int:
     for number in (signal.SIGINT, signal.SIGTERM, signal.SIGHUP):
         signal.signal(number, abort)
-    # Some tests run make themselves.
-    for name in ("MAKEFLAGS", "MFLAGS", "MAKELEVEL"):
+    # Some tests run make themselves. Only t/unstable.txt may leave out a case.
+    for name in ("MAKEFLAGS", "MFLAGS", "MAKELEVEL", "UNSTABLE_CASES"):
         os.environ.pop(name, None)
     unstable = unstable_tests()
     tests = unstable if sys.argv[1:] == ["--unstable"] else [test for test in sys.argv[1:] if test not in unstable]

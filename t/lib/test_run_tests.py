@@ -55,6 +55,10 @@ class Reruns(unittest.TestCase):
     def test_a_skip_does_not_undo_a_failure(self):
         self.assertEqual(totals(f"assert not FIRST; skips.skip({Skips.TRUE!r})", RERUNS="5"), "0 1 0 1")
 
+    def test_a_crash_fails_a_script_that_did_not_notice_it(self):
+        body = "testlib.Server('-c', 'kill -SEGV $$', program='sh', listen=False, user=None, verbose=0).wait()"
+        self.assertEqual(totals(body, RERUNS="5"), FAILED)
+
     def test_a_crashed_test_is_not_rerun(self):
         self.assertEqual(totals("FIRST and os.abort()", RERUNS="5"), FAILED)
 
@@ -99,6 +103,9 @@ class Unstable(unittest.TestCase):
         body = "a = testlib.arguments_of(''); assert [case for case in (min, max) if testlib.is_selected(case, a)] == [%s]"
         self.assertEqual(totals(body % "max", unstable="t/case.py --only min"), PASSED)
         self.assertEqual(totals(body % "min", unstable="t/case.py --only min", arguments=["--unstable"]), PASSED)
+
+    def test_a_misspelt_case_fails(self):
+        self.assertEqual(totals("pass", unstable="t/case.py --only typo", arguments=["--unstable"]), FAILED)
 
     def test_a_listed_seed_does_not_exclude_the_test(self):
         body = "assert (os.environ.get('SEED'), sys.argv[1:]) != ('7', ['x'])"

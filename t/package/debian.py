@@ -53,7 +53,7 @@ def need(*programs):
     """Ends the test as skipped where it cannot run."""
     missing = [name for name in programs if shutil.which(name) is None]
     if missing or os.geteuid() != 0:
-        print("skipped: needs root and %s (script/bootstrap long)" % ", ".join(missing or programs))
+        print("skipped: not root" if os.geteuid() != 0 else "skipped: needs %s (script/bootstrap long)" % ", ".join(missing))
         sys.exit(77)
 
 
