@@ -37,9 +37,8 @@ import expected_skips  # noqa: E402
 import skips  # noqa: E402
 
 # Scripts mostly wait, but a node that gets no CPU for 0.8 s fails over. So only a few tests run at
-# once, and the CPU-bound test programs have a lower priority.
+# once. A lower priority for CPU-bound tests would starve them on a busy machine.
 JOBS = int(os.environ.pop("TEST_JOBS", min(len(os.sched_getaffinity(0)) + 1, 12)))
-PROGRAM_NICENESS = 15
 TIME_LIMIT = int(os.environ.pop("TEST_LIMIT", 600))
 ONLY = os.environ.pop("TEST_ONLY", "").split()
 REPEAT = os.environ.pop("TEST_REPEAT", f"make -C {Path.cwd()} run-tests TESTS=")
@@ -88,7 +87,7 @@ def command_of(test: str) -> list[str]:
     if path.endswith((".py", ".sh")):
         program = [sys.executable if path.endswith(".py") else "bash", str(SOURCE / path)]
     else:
-        program = ["nice", "-n", str(PROGRAM_NICENESS), "./" + path]
+        program = ["./" + path]
     return ["env", *variables, *program, *arguments]
 
 

@@ -44,7 +44,7 @@ def make(source, commit, at):
     subprocess.run(["tar", "-x", "-C", at], input=packed, check=True)
     with open(at + "/log", "w") as log:
         for command in (["autoreconf", "-fi"], ["./configure", "--quiet", "CFLAGS=-O0"],
-                        ["nice", "make", "-s", "-j2", "ringcached", "ringctl/ringctl", "ringbench"]):
+                        ["make", "-s", "-j2", "ringcached", "ringctl/ringctl", "ringbench"]):
             done = subprocess.run(command, cwd=at, env=environment, stdin=subprocess.DEVNULL, stdout=log, stderr=log, check=False)
             if done.returncode != 0:
                 sys.exit("%s\n%s: status %d" % (open(at + "/log").read()[-4000:], " ".join(command), done.returncode))
