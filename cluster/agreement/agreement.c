@@ -320,13 +320,16 @@ gives_word(const struct agreement *a, uint64_t from, const struct vote_message *
 }
 
 /* ANSWER grants a lease to the node FROM. It also names the nodes that got one in the last round,
- * so that a replica knows that a primary which it cannot reach is still serving. */
+ * so that a replica knows that a primary which it cannot reach is still serving. Requests are a
+ * little more than a round apart, so a window of exactly one round could miss a node every time. */
 static void
 tell_leases(struct agreement *a, uint64_t from, struct vote_message *answer, uint64_t now)
 {
+	const uint64_t window = a->options.lease / ASKS_A_LEASE * 3 / 2;
+
 	agreement_peer(a, from)->leased = now;
 	for (unsigned i = 0; i < topology_count(a->voter.vote.map->topology); i++)
-		if (a->voter.quiet[i] + a->options.lease / ASKS_A_LEASE >= now + a->voter.silence)
+		if (a->voter.quiet[i] + window >= now + a->voter.silence)
 			map_set_add(&answer->silent, i);
 }
 
