@@ -254,9 +254,10 @@ prepare_stand_ins(struct draft *d, const struct map *map)
 	return changed;
 }
 
-/* Nodes that go, or get another share, own nothing: as many at a time as there are copies beside the owner's. *LEFT: some still own keys. */
+/* Nodes that go, or get another share, own nothing: as many at a time as there are copies beside the owner's. *LEFT: some still own keys.
+ * SAFELY: only nodes whose items are re-replicated. */
 static bool
-take_keys(struct draft *d, const struct map *map, bool *left)
+take_keys(struct draft *d, const struct map *map, bool safely, bool *left)
 {
 	unsigned taken = 0, failed = 0;
 
@@ -269,7 +270,7 @@ take_keys(struct draft *d, const struct map *map, bool *left)
 		if (taken >= at_a_time(d) || failed == TRIES)
 			break;
 		/* Without re-replication, two drains would leave some keys one eligible holder. */
-		if ((d->options.replicas == 0 || taken > 0) && !d->nodes[i].replaced)
+		if ((safely || d->options.replicas == 0 || taken > 0) && !d->nodes[i].replaced)
 			continue;
 		set_aside(&without, i, MAP_ASIDE);
 		if (keeps_owners(&without, map)) {
@@ -320,7 +321,9 @@ find_step(struct draft *d, const struct map *map)
 	    add_nodes(d, map))
 		return JOB_GOES_ON;
 	moved = move_on(d, goal);
-	if ((!is_awaited(d, goal) && (prepare_stand_ins(d, map) || take_keys(d, map, &left))) ||
+	if ((!is_awaited(d, goal) &&
+		(prepare_stand_ins(d, map) || take_keys(d, map, true, &left) ||
+		    take_keys(d, map, false, &left))) ||
 	    moved)
 		return JOB_GOES_ON;
 	if (left || !has_nodes_of(map->topology, goal))

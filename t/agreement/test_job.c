@@ -280,6 +280,28 @@ Test(job, goes_on_beside_a_marked_node)
 	map_free(&c.map);
 }
 
+/* Of three nodes, only one can be re-replicated. Draining another would leave keys with one copy. */
+Test(job, drains_a_re_replicated_node_first)
+{
+	const struct topology_options options = {
+	    .cluster = SLICE_LITERAL("test"), .epoch = 1, .points = 20, .replicas = 1};
+	struct map map = {.job = {1, MAP_JOB_RUNS, NULL}}, form;
+	struct topology *next;
+
+	cr_assert_eq(topology_parse(&map.topology, &options, SLICE_LITERAL("a=x:1,b=x:2,c=x:3+")),
+	    TOPOLOGY_OK);
+	cr_assert_eq(
+	    topology_parse(&map.job.goal, &options, SLICE_LITERAL("a=x:1*2,b=x:2,c=x:3*2")),
+	    TOPOLOGY_OK);
+	form = map;
+	cr_assert_eq(job_next(&map, &next, &form), JOB_GOES_ON);
+	for (unsigned i = 0; i < 3; i++)
+		cr_assert_eq(topology_node(next, i)->eligible, !topology_node(next, i)->replaced);
+	topology_free(&next);
+	topology_free(&map.topology);
+	topology_free(&map.job.goal);
+}
+
 /* A node that an operator has marked stays so, and one that is lost for good goes. */
 Test(job, leaves_marks_alone)
 {
