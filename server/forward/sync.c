@@ -146,7 +146,7 @@ void
 forward_on_topology(struct worker *w, const struct topology *from)
 {
 	const struct cluster_worker *cw = w->cluster;
-	const bool planned = handover_was_planned(w, from);
+	const bool planned = handover_was_planned(w->cluster->cluster, from, w->cluster->topology);
 	struct sync_hold *h;
 
 	TAILQ_FOREACH(h, &cw->forward->syncing, entry)

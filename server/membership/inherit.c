@@ -104,6 +104,18 @@ judge_primary(struct heritage *h, unsigned index)
 	    replicate_was_replica(h->cl->replicate, id) && !replicate_was_cut_off(h->cl, id);
 }
 
+/* Whether this node may differ from the primaries unnoticed: it has failed over with writes of its
+ * own, or waits begin to succeed without it. */
+static bool
+loses_trust(const struct cluster *cl, const struct topology *from, const struct topology *to)
+{
+	if (is_eligible(to, cl->node_id))
+		return false;
+	if (is_eligible(from, cl->node_id))
+		return !changes_waits_skip_nobody(to) || !handover_was_planned(cl, from, to);
+	return changes_waits_skip_nobody(from) && !changes_waits_skip_nobody(to);
+}
+
 bool
 inherit(struct cluster *cl, const struct topology *from, const struct topology *to,
     struct map_set *dropped)
@@ -125,9 +137,7 @@ inherit(struct cluster *cl, const struct topology *from, const struct topology *
 	for (unsigned i = 0; i < topology_count(to); i++)
 		if (h.moved[i] != SOURCE_CURRENT)
 			replicate_doubt(cl->replicate, topology_node(to, i)->id, h.moved[i]);
-	if (!is_eligible(to, cl->node_id) &&
-	    (is_eligible(from, cl->node_id) ||
-		(changes_waits_skip_nobody(from) && !changes_waits_skip_nobody(to))))
+	if (loses_trust(cl, from, to))
 		inherit_doubt_all(cl, to, SOURCE_BEHIND);
 	if (h.refills)
 		replicate_refill(cl->replicate, topology_epoch(to));

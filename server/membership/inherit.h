@@ -2,7 +2,8 @@
  *
  * If this node becomes the primary of a range and may have missed writes of the previous primary,
  * it drops its items of that primary's ranges. If another node becomes the primary, the doubt moves
- * to that node. A node that becomes ineligible doubts all of its items.
+ * to that node. A node that becomes ineligible doubts all of its items, unless it has handed its
+ * keys over and is their only replica.
  */
 #ifndef SERVER_MEMBERSHIP_INHERIT_H
 #define SERVER_MEMBERSHIP_INHERIT_H

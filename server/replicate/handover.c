@@ -54,12 +54,11 @@ handover_announce(struct worker *w, const struct topology *next)
 }
 
 bool
-handover_was_planned(const struct worker *w, const struct topology *from)
+handover_was_planned(
+    const struct cluster *cl, const struct topology *from, const struct topology *to)
 {
-	const struct cluster_worker *cw = w->cluster;
-
-	return topology_epoch(from) + 1 == topology_epoch(cw->topology) &&
-	    is_for(&cw->cluster->replicate->handover, cw->topology);
+	return topology_epoch(from) + 1 == topology_epoch(to) &&
+	    is_for(&cl->replicate->handover, to);
 }
 
 /* ---------------------------------------------------------------- the heir */

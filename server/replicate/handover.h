@@ -1,11 +1,14 @@
 /* server/replicate/handover.h: what replication knows about a planned handover of keys.
  *
  * Before voters move keys away from a live primary, the primary stops writing them and waits until
- * its heirs have every write (server/membership/release.h). Two rules that assume a failure do not
- * apply to such a change:
+ * its heirs have every write (server/membership/release.h). Three rules that assume a failure do
+ * not apply to such a change:
  *
  *	A wait fails if its key gets another primary. After a handover the writes are safe, so the
  *	wait continues.
+ *
+ *	A node that becomes ineligible doubts its items (server/membership/inherit.h). After a
+ *	handover it has no write that its heirs lack, so a sole replica keeps its trust.
  *
  *	An ineligible node doubts its items when a link to their primary breaks (lacks.h). The primary
  *	therefore announces the handover, and its heir keeps the items even if the primary crashes
@@ -39,8 +42,9 @@ void handover_complete(struct cluster *cl, const struct topology *next);
 /* W has given up the keys that NEXT takes. Tells the peers if that was a handover. */
 void handover_announce(struct worker *w, const struct topology *next);
 
-/* Whether the change from FROM to W's topology was a handover by this node. */
-bool handover_was_planned(const struct worker *w, const struct topology *from);
+/* Whether the change from FROM to TO was a handover by this node. */
+bool handover_was_planned(
+    const struct cluster *cl, const struct topology *from, const struct topology *to);
 
 /* ---------------------------------------------------------------- the heir */
 

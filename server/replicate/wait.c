@@ -280,7 +280,7 @@ void
 wait_on_topology(struct worker *w, const struct topology *from)
 {
 	const struct cluster_worker *cw = w->cluster;
-	const bool planned = handover_was_planned(w, from);
+	const bool planned = handover_was_planned(w->cluster->cluster, from, w->cluster->topology);
 	struct waiter *waiter;
 	unsigned self;
 
