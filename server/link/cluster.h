@@ -103,6 +103,9 @@ struct cluster {
 	/* Atomic; the cluster thread sets it: this node is loading its keys, and is not stopping. */
 	bool catching_up;
 
+	/* Atomic; workers set it: peers have been asked to close their links (links_announce_exit). */
+	bool closing;
+
 	/* Atomic; workers set it and the cluster thread clears it: see replicate_want_replica. */
 	bool replica_wanted;
 

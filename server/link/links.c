@@ -265,6 +265,7 @@ links_announce_exit(struct worker *w, bool (*understands)(struct link *l))
 	bool open = false;
 	struct link *l;
 
+	store_relaxed(&w->cluster->cluster->closing, true);
 	LIST_FOREACH(l, &w->cluster->links->incoming, entry) {
 		if (!link_up(l) || l->role != HANDSHAKE_PEER)
 			continue;
