@@ -44,6 +44,23 @@ drop_answers(struct worker *w)
 	}
 }
 
+/* The lease is checked when a reply is sent, which is late for one that waits behind a forwarded
+ * request. Checks those replies while the lease lasts, so that its end closes no such connection.
+ * A lease that is being renewed never comes this close to its end. */
+static void
+approve_waiting_replies(struct worker *w)
+{
+	struct conn *c;
+
+	if (w->lease == NULL || w->lease_over ||
+	    load_relaxed(&w->lease->until) > answer_clock() + w->cluster->cluster->lease / 4 ||
+	    !answer_may_leave(w->lease, w->lease_epoch))
+		return;
+	TAILQ_FOREACH(c, &w->conns, all)
+		if (!c->inner)
+			conn_note_executed(c, false);
+}
+
 void
 standing_look(struct worker *w)
 {
@@ -57,6 +74,7 @@ standing_look(struct worker *w)
 	enum cluster_standing standing = CLUSTER_ANSWERS;
 
 	ASSERT(worker_is_own(w));
+	approve_waiting_replies(w);
 	drop_answers(w);
 	cw->votes = rule == KEEPER_VOTES;
 	w->lease = NULL;
