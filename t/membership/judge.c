@@ -211,6 +211,17 @@ reads_without_quorum(const struct judge *j, struct worker *w)
 	    (o->replicas == 0 && !o->refuses && j->failed != 0 && !flush_has_quorum(w));
 }
 
+/* A node also loses a link if the relay of that link fails, or is partitioned from the far end. */
+static void
+watch_tunnels(struct judge *j, unsigned node)
+{
+	const unsigned dead = whole_dead_tunnels(&j->all->nodes[node]);
+
+	if (dead & ~j->nodes[node].dead_tunnels)
+		judge_note_lost_links(j, 1u << node);
+	j->nodes[node].dead_tunnels = dead;
+}
+
 static void
 watch(struct judge *j, unsigned node)
 {
@@ -238,6 +249,7 @@ watch(struct judge *j, unsigned node)
 	if (!up)
 		return;
 	n->last_up = j->all->now;
+	watch_tunnels(j, node);
 	n->incarnation = real->cluster->incarnation;
 	if (!same || topology_epoch(real->cluster->topology) != n->epoch)
 		note_topology(j, node, real->cluster->topology);

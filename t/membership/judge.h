@@ -82,6 +82,7 @@ struct judge_node {
 	uint32_t keys;                      /* of which it is the primary, by its own topology */
 	uint64_t without_quorum, lost_link; /* the last time; 0 = never */
 	uint64_t last_up;
+	unsigned dead_tunnels; /* see whole_dead_tunnels */
 };
 
 struct judge {

@@ -47,6 +47,38 @@ overwrites_expire(struct round *r)
 	whole_resume(&r->all, C);
 }
 
+/* A primary loses the link to one replica, and fails over only when it has lost the other link. */
+static void
+links_die_in_turn(struct round *r)
+{
+	act_partition(r, NODE(B), NODE(C), true);
+	judge_send(&r->judge, B, r->judge.nodes[B].keys & JUDGE_COLD, JUDGE_SET_PLAIN);
+	judge_run(&r->judge, 1700 + random_below(&r->all.r, 150));
+	act_partition(r, NODE(B), NODE(A), true);
+	await_failover(r);
+	insist(r, C, JUDGE_GET);
+	act_heal(r, NODE(B), NODE(A) | NODE(C), true);
+}
+
+/* A primary and its replica stop together, and clients use both until they have exited. */
+static void
+last_nodes_stop(struct round *r)
+{
+	act_pause(r, C, true, WHOLE_WAITS);
+	judge_run(&r->judge, 800);
+	judge_note_failure(&r->judge, NODE(A) | NODE(B), JUDGE_NOTICED);
+	whole_stop(&r->all, A);
+	whole_stop(&r->all, B);
+	while (r->all.nodes[A].phase != WHOLE_DOWN && r->all.nodes[B].phase != WHOLE_DOWN &&
+	    r->all.now < 30 * SECOND) {
+		judge_run(&r->judge, 1);
+		judge_pipelines_start(&r->judge);
+	}
+	act_kill(r, NODE(A) | NODE(B), false);
+	act_start(r, NODE(A) | NODE(B), KEEP_FILES);
+	whole_resume(&r->all, C);
+}
+
 /* Every process that knew of the deletes ends while a node is partitioned. */
 static void
 deletes_are_forgotten(struct round *r)
@@ -243,24 +275,42 @@ is_eligible_at_c(const struct round *r, unsigned node)
 	    topology_node(t, index)->eligible;
 }
 
-/* One end of a dead link is drained. The link heals, and the other end crashes. */
-static void
-drained_node_has_only_copy(struct round *r)
+/* Cuts the link between a and b until one of them is drained. Returns the other. */
+static unsigned
+drain_for_dead_link(struct round *r)
 {
-	unsigned other;
-
 	act_partition(r, NODE(A), NODE(B), true);
 	await_failover(r);
 	r->judge.rests = true;
 	while (is_eligible_at_c(r, A) && is_eligible_at_c(r, B)) {
 		if (r->all.now > 20 * SECOND)
 			judge_fail(&r->judge, JUDGE_KEYS, "unsettled: no node is drained");
-		judge_run(&r->judge, 10);
+		judge_run(&r->judge, 1);
 	}
-	other = is_eligible_at_c(r, A) ? A : B;
 	act_heal(r, NODE(A), NODE(B), true);
+	return is_eligible_at_c(r, A) ? A : B;
+}
+
+/* One end of a dead link is drained. The link heals, and the other end crashes. */
+static void
+drained_node_has_only_copy(struct round *r)
+{
+	const unsigned other = drain_for_dead_link(r);
+
 	judge_run(&r->judge, 500);
 	/* The link works again, so this is a single failure. */
+	r->judge.failed = 0;
+	act_kill(r, NODE(other), false);
+	insist(r, C, JUDGE_GET);
+	act_start(r, NODE(other), KEEP_FILES);
+}
+
+/* The same, but the other end crashes before the drained node has resynced with it. */
+static void
+drain_meets_crash(struct round *r)
+{
+	const unsigned other = drain_for_dead_link(r);
+
 	r->judge.failed = 0;
 	act_kill(r, NODE(other), false);
 	insist(r, C, JUDGE_GET);
@@ -401,10 +451,34 @@ monitor_stays_connected(struct round *r)
 	close_client(r, &monitor);
 }
 
+/* A node's lease ends while a reply that was ready in time waits behind a forwarded request. */
+static void
+client_stays_connected(struct round *r)
+{
+	const struct judge *j = &r->judge;
+	struct whole_client client = {0};
+	char requests[96];
+
+	(void)snprintf(requests, sizeof(requests), "touch %s 0\r\nget %s\r\n",
+	    j->keys[__builtin_ctz(j->nodes[B].keys & JUDGE_COLD)],
+	    j->keys[__builtin_ctz(j->nodes[A].keys & JUDGE_COLD)]);
+	ASSERT(whole_connect(&r->all, A, &client));
+	act_partition(r, NODE(A), NODE(B) | NODE(C), true);
+	send_line(r, &client, requests);
+	await_failover(r);
+	if (client.c == NULL || memmem(client.reply.bytes, client.reply.len, "VALUE", 5) == NULL)
+		judge_fail(j, JUDGE_KEYS, "unavailable: a has dropped a valid reply");
+	close_client(r, &client);
+	act_heal(r, NODE(A), NODE(B) | NODE(C), true);
+}
+
 #define THREE .count = 3, .replicas = 1
 
 const struct scenario scenarios[] = {
     {"expired-overwrite", overwrites_expire, {THREE}},
+    {"links-in-turn", links_die_in_turn, {THREE}},
+    {"last-nodes-stop", last_nodes_stop,
+	{.count = 3, .replicas = 2, .memory_file = true, .state_dir = true}},
     {"forgotten-delete", deletes_are_forgotten, {.count = 5, .replicas = 1}},
     {"old-memory-file", memory_file_is_old, {THREE, .memory_file = true}},
     {"forgotten-flush", flush_is_forgotten, {.count = 3, .memory_file = true}},
@@ -420,6 +494,7 @@ const struct scenario scenarios[] = {
     {"forgotten-topology", majority_forgets, {THREE}},
     {"handover-crash", crash_in_handover, {THREE}},
     {"drained-heir", drained_node_has_only_copy, {THREE}},
+    {"drain-crash", drain_meets_crash, {THREE}},
     {"failback-resume", failback_meets_resume, {THREE, .memory_file = true, .state_dir = true}},
     {"replica-in-shutdown", replica_is_wanted_in_shutdown,
 	{THREE, .memory_file = true, .state_dir = true}},
@@ -428,5 +503,6 @@ const struct scenario scenarios[] = {
     {"resume-first", resume_meets_failback,
 	{.count = 3, .replicas = 2, .memory_file = true, .state_dir = true}},
     {"lease-end-stats", monitor_stays_connected, {THREE}},
+    {"lease-end-pipeline", client_stays_connected, {THREE}},
     {.name = NULL},
 };

@@ -302,6 +302,18 @@ usage(const char *name)
 	return 2;
 }
 
+/* Rounds with a timing that few seeds have. "" stands for random faults. */
+static const struct {
+	const char *scenario;
+	uint64_t seed;
+} rare[] = {
+    {"last-nodes-stop", 28}, /* a write and a read arrive after the links have closed */
+    {"last-nodes-stop", 39},
+    {"links-in-turn", 16}, /* the replica always asks for its lease just before the primary */
+    {"", 31515},           /* a relay is paused */
+    {"", 90951},           /* a relay is partitioned from the primary */
+};
+
 /* The run of `make check`, with the same seeds each time. */
 static void
 run_default(void)
@@ -313,6 +325,12 @@ run_default(void)
 
 		(void)plan_add(&p, s->name);
 		run_rounds(&p, 1, SCENARIO_ROUNDS);
+	}
+	for (size_t i = 0; i < sizeof(rare) / sizeof(rare[0]); i++) {
+		struct plan p = {0};
+
+		(void)plan_add(&p, rare[i].scenario);
+		run_rounds(&p, rare[i].seed, 1);
 	}
 	run_rounds(&everything, 1, ROUNDS);
 }

@@ -268,6 +268,9 @@ struct whole_end *whole_adopt(struct whole_node *n, unsigned other, struct link_
 /* Whether N has a link to OTHER that works through a relay. */
 bool whole_is_relayed(const struct whole_node *n, unsigned other);
 
+/* Returns the nodes, a bit each, to which N has a relayed link that passes no bytes. */
+unsigned whole_dead_tunnels(const struct whole_node *n);
+
 void whole_worker_run(struct whole_node *n);
 void whole_worker_close_all(struct whole_node *n);
 

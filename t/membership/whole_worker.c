@@ -151,6 +151,18 @@ whole_is_relayed(const struct whole_node *n, unsigned other)
 	return false;
 }
 
+unsigned
+whole_dead_tunnels(const struct whole_node *n)
+{
+	const struct whole_end *e;
+	unsigned others = 0;
+
+	LIST_FOREACH(e, &n->ends, entry)
+		if (e->relay != NULL && !whole_has_path(world, n->index, e->other, e->relay))
+			others |= 1u << e->other;
+	return others;
+}
+
 static void
 link_receive(struct whole_node *n, struct whole_end *e)
 {
