@@ -142,17 +142,32 @@ is_leaving(struct agreement *a, unsigned index)
 	    map->incarnations[index];
 }
 
+/* When the node INDEX finished a clean stop; UINT64_MAX if it has not. */
+static uint64_t
+stopped_at(struct agreement *a, unsigned index)
+{
+	const struct agreement_peer *peer =
+	    agreement_peer(a, topology_node(a->voter.vote.map->topology, index)->id);
+	const bool has_ended =
+	    peer->ended > (peer->incarnation == peer->leaving ? peer->started : 0);
+
+	return is_leaving(a, index) && has_ended ? peer->ended : UINT64_MAX;
+}
+
 /* Whether the node INDEX has keys for which no other holder stays: the others are ineligible in D,
- * silent, or stopping too. Without memory files, one of several that stop may as well go first. */
+ * silent, or stopping too. Without memory files, one of several that stop may as well go first.
+ * A holder that has started since INDEX stopped does not count: it would drop its replicas. */
 static bool
 is_needed(struct agreement *a, const struct draft *d, unsigned index, uint64_t now)
 {
 	const struct topology *t = a->voter.vote.map->topology;
+	const uint64_t stopped = stopped_at(a, index);
 	bool away[TOPOLOGY_NODES_MAX];
 
 	for (unsigned i = 0; i < topology_count(t); i++)
 		away[i] = !d->nodes[i].eligible || is_silent(a, i, now) ||
-		    (a->options.save_wait > 0 && is_leaving(a, i));
+		    (a->options.save_wait > 0 && is_leaving(a, i)) ||
+		    agreement_peer(a, d->nodes[i].id)->started > stopped;
 	return changes_need(t, index, away);
 }
 

@@ -339,6 +339,16 @@ failback_meets_resume(struct round *r)
 	} while (!is_eligible_at_c(r, B) && r->all.now < 30 * SECOND);
 }
 
+/* All nodes but one stop cleanly. A replica is back and has its own keys before its primary starts. */
+static void
+replica_resumes_first(struct round *r)
+{
+	act_stop(r, all_nodes(r) & ~NODE(A));
+	act_start(r, NODE(B) | NODE(C), KEEP_FILES);
+	judge_run(&r->judge, 3000);
+	act_start(r, all_nodes(r), KEEP_FILES);
+}
+
 /* Waiting writes ask for a new replica while the node with the only copies is saving them. */
 static void
 replica_is_wanted_in_shutdown(struct round *r)
@@ -496,6 +506,8 @@ const struct scenario scenarios[] = {
     {"drained-heir", drained_node_has_only_copy, {THREE}},
     {"drain-crash", drain_meets_crash, {THREE}},
     {"failback-resume", failback_meets_resume, {THREE, .memory_file = true, .state_dir = true}},
+    {"replica-first", replica_resumes_first,
+	{.count = 4, .replicas = 1, .memory_file = true, .state_dir = true}},
     {"replica-in-shutdown", replica_is_wanted_in_shutdown,
 	{THREE, .memory_file = true, .state_dir = true}},
     {"late-wait", wait_comes_after_failover, {THREE}},
