@@ -57,18 +57,21 @@ dead_links_own(struct agreement *a, uint64_t now)
 	return is_current(a, links, now) ? links->peers : (struct map_set){{0}};
 }
 
-/* Whether the cluster can do without the node EXCEPT: all other NODES have their keys. */
+/* Whether the cluster can do without the node EXCEPT: all other NODES have their keys, and none is
+ * stopping. */
 static bool
-can_spare(const struct agreement *a, const struct topology_node *nodes, uint64_t except)
+can_spare(struct agreement *a, const struct topology_node *nodes, uint64_t except)
 {
 	const struct map *map = a->voter.vote.map;
 	unsigned remaining = 0;
 
 	for (unsigned i = 0; i < topology_count(map->topology); i++) {
+		const uint64_t leaving = agreement_peer(a, nodes[i].id)->leaving;
+
 		if (nodes[i].witness || nodes[i].id == except)
 			continue;
 		if (!nodes[i].eligible || !topology_node(map->topology, i)->eligible ||
-		    nodes[i].replaced)
+		    nodes[i].replaced || (leaving != 0 && leaving == map->incarnations[i]))
 			return false;
 		remaining++;
 	}

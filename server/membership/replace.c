@@ -242,6 +242,41 @@ is_due(const struct membership_thread *t, const struct topology_node *node, bool
 	return first && known_is_overdue(&t->known, node->id, after);
 }
 
+static bool
+is_failback_near(const struct membership_thread *t)
+{
+	const struct topology *top = t->cluster->topology;
+
+	for (unsigned i = 0; i < topology_count(top); i++) {
+		const struct topology_node *node = topology_node(top, i);
+
+		if (!node->eligible && !node->witness &&
+		    (node->id == t->cluster->node_id || known_is_there(&t->known, node->id)))
+			return true;
+	}
+	return false;
+}
+
+/* Whether to leave the node INDEX of NODES unmarked for now. A range without an eligible holder has
+ * a temporary primary. If the mark chooses another, the range's items are lost, although holders
+ * that are back have confirmed them. */
+static bool
+mark_loses_items(const struct membership_thread *t, struct topology_node *nodes, unsigned index)
+{
+	const struct topology *top = t->cluster->topology;
+	struct topology *next;
+	bool loses;
+
+	if (!is_failback_near(t))
+		return false;
+	nodes[index].replaced = true;
+	loses = topology_with_nodes(&next, top, nodes, topology_epoch(top) + 1) != TOPOLOGY_OK ||
+	    !changes_keep_owners(top, next);
+	nodes[index].replaced = false;
+	topology_free(&next);
+	return loses;
+}
+
 /* Marks all nodes that are due, as long as there are others to take their place. */
 static void
 replace_lost(struct membership_thread *t, bool wanted, bool first)
@@ -257,6 +292,8 @@ replace_lost(struct membership_thread *t, bool wanted, bool first)
 		if (nodes[i].replaced || nodes[i].witness ||
 		    most <= topology_options(top)->replicas + 1 ||
 		    replaced == TOPOLOGY_REPLACED_MAX || !is_due(t, &nodes[i], wanted, first))
+			continue;
+		if (!is_due(t, &nodes[i], false, first) && mark_loses_items(t, nodes, i))
 			continue;
 		if (is_news && wanted && !nodes[i].eligible)
 			log_wanted(t, i);
