@@ -15,8 +15,7 @@ import time
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "lib"))
 import testlib
 
-# Three of five nodes are down at once, and the rest could not vote.
-OPTIONS = ["-m", "64", "-t", "2", "--replicas=2", "--replace-after=1", "--failover=off"]
+OPTIONS = ["-m", "64", "-t", "2", "--replicas=2", "--replace-after=1"]
 MOMENTS = (0, 0.05, 0.3, 0.6, 1.2, 2.0)  # seconds: less and more than the others wait
 
 
@@ -27,7 +26,7 @@ def write(node, keys, value):
         assert c.ask(b"wait 2 60000\r\n") == b"WAIT 2\r\n"
 
 
-def check(nodes, wanted, may_miss=False):
+def check(nodes, wanted):
     """Each of NODES answers for all items, with the last value."""
     keys = list(wanted)
     for node in nodes:
@@ -38,7 +37,7 @@ def check(nodes, wanted, may_miss=False):
                 while (head := c.line()) != b"END\r\n":
                     assert head.startswith(b"VALUE "), head
                     found[head.split()[1]] = c.exactly(int(head.split()[3]) + 2)[:-2]
-        wrong = [key for key in keys if found.get(key, wanted[key] if may_miss else None) != wanted[key]]
+        wrong = [key for key in keys if found.get(key) != wanted[key]]
         assert not wrong, "node %s: %d wrong items, first %r: %r and not %r" % (
             node.port, len(wrong), wrong[0], found.get(wrong[0]), wanted[wrong[0]])
 
@@ -71,10 +70,10 @@ def wait_whole(nodes, marks):
     testlib.wait_for(lambda: are_whole(nodes, marks), describe)
 
 
-def lose(cluster, chance, wanted):
+def lose(cluster, chance, wanted, most):
     """Some nodes go, one after the other, and come back in any order. Returns what happened to whom."""
     living, lost = list(cluster.nodes), []
-    for number in range(chance.choice((1, 2, 2, 3))):
+    for number in range(chance.choice((1, 2, 2, most))):
         if number == 2:
             wait_whole(living, 2)
         node = living.pop(chance.randrange(len(living)))
@@ -95,27 +94,28 @@ def lose(cluster, chance, wanted):
     return ["%d %s" % (cluster.nodes.index(node), "stood" if stands else "died") for node, stands in lost]
 
 
-def main():
-    arguments = testlib.arguments_of(__doc__, rounds=4, keys=2000, zones="")
+def run(arguments, options, most):
+    """Loses up to MOST nodes at a time."""
     chance = arguments.chance
     wanted = {b"key:%d" % n: b"" for n in range(arguments.keys)}
-    with testlib.Cluster(5, OPTIONS, arguments.seed, zones=arguments.zones or chance.choice((None, "aabbc"))) as cluster:
+    with testlib.Cluster(5, options, arguments.seed, zones=arguments.zones or chance.choice((None, "aabbc"))) as cluster:
         for number in range(arguments.rounds):
             keys = chance.sample(list(wanted), len(wanted) // (1 if number == 0 else 3))
             wanted.update(dict.fromkeys(keys, b"%d" % number))
             write(chance.choice(cluster.nodes), keys, b"%d" % number)
-            happened = lose(cluster, chance, wanted)
+            happened = lose(cluster, chance, wanted, most)
             cluster.wait()
-            # A replica that was paused while its primary died distrusts those items. It fetches them again,
-            # unless all three of their holders were lost.
-            distrust = {"stood", "died"} <= {one.split()[1] for one in happened}
-            check(cluster.nodes, wanted, may_miss=distrust)
+            check(cluster.nodes, wanted)
             wait_whole(cluster.nodes, 0)
-            check(cluster.nodes, wanted, may_miss=distrust and len(happened) == 3)
-            if distrust and len(happened) == 3:
-                wanted.update(dict.fromkeys(wanted, b"again"))
-                write(cluster.nodes[0], list(wanted), b"again")
+            check(cluster.nodes, wanted)
             print("%s: epoch %s" % (", ".join(happened), cluster.nodes[0].stats("cluster")["epoch"]), flush=True)
+
+
+def main():
+    arguments = testlib.arguments_of(__doc__, rounds=4, keys=2000, zones="")
+    run(arguments, OPTIONS, 2)
+    # With three of five nodes down, the rest could not vote.
+    run(arguments, [*OPTIONS, "--failover=off"], 3)
 
 
 if __name__ == "__main__":
