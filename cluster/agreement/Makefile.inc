@@ -20,6 +20,7 @@ cluster_agreement_libagreement_a_SOURCES = \
 	cluster/agreement/serve.c cluster/agreement/serve.h \
 	cluster/agreement/source.c cluster/agreement/source.h \
 	cluster/agreement/stale.c cluster/agreement/stale.h \
+	cluster/agreement/stall.c cluster/agreement/stall.h \
 	cluster/agreement/vote.c cluster/agreement/vote.h \
 	cluster/agreement/voter.c cluster/agreement/voter.h \
 	cluster/agreement/wishes.c \

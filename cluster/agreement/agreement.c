@@ -6,6 +6,7 @@
 #include "base/assert.h"
 #include "cluster/agreement/ballots.h"
 #include "cluster/agreement/outage.h"
+#include "cluster/agreement/stall.h"
 
 /* Leases are asked for so many times while one lasts. */
 #define ASKS_A_LEASE 5u
@@ -229,13 +230,11 @@ agreement_abstains(struct agreement *a, uint64_t node, uint64_t now)
 	return since != 0 && now < since + a->options.lease;
 }
 
-/* Every node is told, so that all report the same number of working voters. */
-static void
-tell_abstention(struct agreement *a)
+void
+agreement_notify_all(struct agreement *a, uint64_t notice)
 {
 	const struct topology *t = a->voter.vote.map->topology;
-	struct vote_message m = {
-	    .type = VOTE_NOTED, .voter = a->voter.vote.id, .digest = VOTE_ABSTAINS};
+	struct vote_message m = {.type = VOTE_NOTED, .voter = a->voter.vote.id, .digest = notice};
 
 	for (unsigned i = 0; i < topology_count(t); i++)
 		if (topology_node(t, i)->id != a->options.node)
@@ -450,6 +449,8 @@ note_sender(struct agreement *a, uint64_t from, const struct vote_message *m, ui
 		peer->ready = m->incarnation;
 	if (m->type == VOTE_NOTED && m->epoch == 0 && m->digest == VOTE_ABSTAINS)
 		peer->abstained = now;
+	if (m->type == VOTE_NOTED && m->epoch == 0 && m->digest == VOTE_STALLS)
+		peer->stalled = now;
 	if (m->type == VOTE_LEASE)
 		dead_links_report(a, from, m->epoch, &m->silent, now);
 	if (m->type == VOTE_NOTED && m->epoch == map_epoch(map.map))
@@ -590,6 +591,7 @@ void
 agreement_tick(struct agreement *a, uint64_t now)
 {
 	ASSERT(now >= a->ticked);
+	stall_resume(a, now - a->ticked, now);
 	count_silence(a, now);
 	count_ended_voters(a, now);
 	note_life(a, agreement_peer(a, a->options.node), now);
@@ -600,7 +602,7 @@ agreement_tick(struct agreement *a, uint64_t now)
 		ballots_meet(a, now);
 		outage_ask_peers(a);
 		if (a->abstains)
-			tell_abstention(a);
+			agreement_notify_all(a, VOTE_ABSTAINS);
 	}
 	ask_for_decision(a, now);
 	ballots_go_on(a, now);

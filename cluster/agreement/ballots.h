@@ -43,6 +43,9 @@ void agreement_tell_voters(struct agreement *a, const struct vote_message *what,
 /* Sends M, which it completes, to another node. */
 void agreement_send(struct agreement *a, uint64_t node, struct vote_message *m);
 
+/* Sends NOTICE, such as VOTE_ABSTAINS, to every other node, whether it votes or not. */
+void agreement_notify_all(struct agreement *a, uint64_t notice);
+
 /* ---------------------------------------------------------------- agreement_state.c */
 
 /* Keeps MAP as long as something of A names it; NULL, with MAP freed, where memory is out. */

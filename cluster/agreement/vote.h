@@ -77,9 +77,10 @@ struct vote_message {
 	const struct map *map; /* ACCEPT, MAP, WISH, PLAN, PROMISED with a vote */
 };
 
-/* The digest of an unsolicited NOTED with epoch 0: the sender cannot write its file. Release 0.2.0
- * ignores this message, but would close the connection on a new message type. */
-#define VOTE_ABSTAINS 1u
+/* Digests of an unsolicited NOTED with epoch 0. Release 0.2.0 ignores this message, but would close
+ * the connection on a new message type. */
+#define VOTE_ABSTAINS 1u /* the sender cannot write its file */
+#define VOTE_STALLS   2u /* the sender's server is paused: see stall.h */
 
 #define VOTE_MESSAGE_HEAD 128u
 #define VOTE_MESSAGE_MAX  (VOTE_MESSAGE_HEAD + MAP_BYTES_MAX)

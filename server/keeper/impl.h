@@ -35,6 +35,7 @@ struct keeper_process {
 	/* How the server does: its beats, when each was last heard, and whether it was fenced since. */
 	uint64_t beats[KEEPER_THREADS], beaten[KEEPER_THREADS];
 	uint64_t checked;
+	uint64_t excused; /* when the servers of all nodes were last paused together */
 	bool fenced;
 	uint64_t ended; /* since when it has none of its threads; 0 = it lives */
 	int status;     /* its exit status, where it is a child */

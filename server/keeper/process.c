@@ -16,6 +16,7 @@
 #include "base/log.h"
 #include "base/probes.h"
 #include "cluster/agreement/ballots.h"
+#include "cluster/agreement/stall.h"
 #include "cluster/compat_state.h"
 #include "server/core/lease.h"
 #include "server/keeper/impl.h"
@@ -395,9 +396,14 @@ watch_server(struct keeper_process *k, uint64_t now)
 		memset(k->beaten, 0, sizeof(k->beaten));
 	k->checked = now;
 	stood = longest_stand(k, now);
-	if (stood < k->options->lease / 4)
+	if (stood < k->options->lease / 4) {
 		k->fenced = false;
-	if (k->fenced || stood < k->options->lease)
+		return;
+	}
+	stall_report(&k->agreement, now);
+	if (stall_is_general(&k->agreement, now))
+		k->excused = now;
+	if (k->fenced || stood < k->options->lease || now - k->excused < k->options->lease)
 		return;
 	k->fenced = true;
 	for (unsigned i = 0; i < KEEPER_LEASES; i++)

@@ -257,7 +257,7 @@ is_failback_near(const struct membership_thread *t)
 	return false;
 }
 
-/* Whether to leave the node INDEX of NODES unmarked for now. A range without an eligible holder has
+/* Whether marking the node INDEX of NODES has to wait. A range without an eligible holder has
  * a temporary primary. If the mark chooses another, the range's items are lost, although holders
  * that are back have confirmed them. */
 static bool

@@ -57,6 +57,17 @@ def two_of_five_are_paused():
     two_of_five(paused)
 
 
+def all_are_paused():
+    """No node could take over, so no item is lost. The keepers run during the first pause."""
+    with restartable.Nodes(5) as cluster:
+        write(cluster.nodes[0], KEYS, b"kept")
+        for pause in (lambda nodes: voting.paused(*[node.pid for node in nodes]), paused):
+            with pause(cluster.nodes):
+                time.sleep(1.5)
+            cluster.settle(KEYS, {b"kept"})
+            expect(cluster.nodes, KEYS, {b"kept"})
+
+
 def two_of_three_come_back():
     """Each node in turn is the one that stays down."""
     for absent in range(3):
@@ -69,4 +80,4 @@ def two_of_three_come_back():
 
 
 if __name__ == "__main__":
-    timing.run(lambda: voting.run([two_of_five_are_killed, two_of_five_are_paused, two_of_three_come_back], __doc__))
+    timing.run(lambda: voting.run([two_of_five_are_killed, two_of_five_are_paused, all_are_paused, two_of_three_come_back], __doc__))

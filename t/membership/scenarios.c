@@ -317,6 +317,24 @@ drain_meets_crash(struct round *r)
 	act_start(r, NODE(other), KEEP_FILES);
 }
 
+/* A drain for a dead link becomes due while all nodes are stopping. */
+static void
+drain_meets_stop(struct round *r)
+{
+	uint64_t epoch;
+
+	act_partition(r, NODE(A), NODE(B), true);
+	judge_run(&r->judge, 2800);
+	act_heal(r, NODE(A), NODE(B), true);
+	judge_settle(&r->judge);
+	epoch = r->judge.nodes[C].epoch;
+	act_stop(r, all_nodes(r));
+	if (r->judge.nodes[C].epoch != epoch)
+		judge_fail(
+		    &r->judge, JUDGE_KEYS, "unavailable: keys have moved to a stopping node");
+	act_start(r, all_nodes(r), KEEP_FILES);
+}
+
 /* An operator fails a drained node back while the only primary resumes from its memory file. */
 static void
 failback_meets_resume(struct round *r)
@@ -347,6 +365,35 @@ replica_resumes_first(struct round *r)
 	act_start(r, NODE(B) | NODE(C), KEEP_FILES);
 	judge_run(&r->judge, 3000);
 	act_start(r, all_nodes(r), KEEP_FILES);
+}
+
+/* The servers of all nodes are paused, with or without their KEEPERS. Nothing may be lost. */
+static void
+stall_all(struct round *r, bool keepers)
+{
+	r->judge.rests = true;
+	judge_run(&r->judge, 100);
+	for (unsigned i = 0; i < r->all.options.count; i++) {
+		whole_pause(&r->all, i, keepers, WHOLE_WAITS, 60000);
+		judge_run(&r->judge, random_below(&r->all.r, 50));
+	}
+	judge_run(&r->judge, 800 + random_below(&r->all.r, 4000));
+	for (unsigned i = 0; i < r->all.options.count; i++) {
+		whole_resume(&r->all, i);
+		judge_run(&r->judge, random_below(&r->all.r, 50));
+	}
+}
+
+static void
+all_servers_stall(struct round *r)
+{
+	stall_all(r, false);
+}
+
+static void
+all_machines_stall(struct round *r)
+{
+	stall_all(r, true);
 }
 
 /* Waiting writes ask for a new replica while the node with the only copies is saving them. */
@@ -505,9 +552,12 @@ const struct scenario scenarios[] = {
     {"handover-crash", crash_in_handover, {THREE}},
     {"drained-heir", drained_node_has_only_copy, {THREE}},
     {"drain-crash", drain_meets_crash, {THREE}},
+    {"drain-stop", drain_meets_stop, {THREE, .memory_file = true, .state_dir = true}},
     {"failback-resume", failback_meets_resume, {THREE, .memory_file = true, .state_dir = true}},
     {"replica-first", replica_resumes_first,
 	{.count = 4, .replicas = 1, .memory_file = true, .state_dir = true}},
+    {"general-stall", all_servers_stall, {.count = 5, .replicas = 1}},
+    {"general-freeze", all_machines_stall, {.count = 5, .replicas = 1}},
     {"replica-in-shutdown", replica_is_wanted_in_shutdown,
 	{THREE, .memory_file = true, .state_dir = true}},
     {"late-wait", wait_comes_after_failover, {THREE}},

@@ -309,11 +309,11 @@ static const struct {
 } rare[] = {
     {"last-nodes-stop", 28}, /* a write and a read arrive after the links have closed */
     {"last-nodes-stop", 39},
-    {"links-in-turn", 16}, /* the replica always asks for its lease just before the primary */
-    {"", 7112},            /* re-replication would move a range away from its temporary primary */
-    {"", 16534},           /* a drain for a dead link is due while the other end stops */
-    {"", 31515},           /* a relay is paused */
-    {"", 90951},           /* a relay is partitioned from the primary */
+    {"links-in-turn", 16},   /* the replica always asks for its lease just before the primary */
+    {"general-freeze", 196}, /* two voters resume well before the other nodes */
+    {"", 7112},              /* re-replication would move a range away from its temporary primary */
+    {"", 31515},             /* a relay is paused */
+    {"", 90951},             /* a relay is partitioned from the primary */
 };
 
 /* The run of `make check`, with the same seeds each time. */

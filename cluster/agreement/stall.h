@@ -1,0 +1,27 @@
+/* cluster/agreement/stall.h: recognizes that the servers of all nodes are paused at once.
+ *
+ * A keeper gives up the keys of a server that is paused for a lease. If all servers are paused, by
+ * a shared host or by the same slow command, that helps no client. The keys would pass from one
+ * paused node to the next, and every range would end at a primary that lacks its items.
+ *
+ * So the keeper of a paused server tells the other keepers, and holds on to the keys while all of
+ * them say the same. Safety does not depend on this: the node still serves only under its lease.
+ */
+#ifndef CLUSTER_AGREEMENT_STALL_H
+#define CLUSTER_AGREEMENT_STALL_H
+
+#include <stdbool.h>
+#include <stdint.h>
+
+struct agreement;
+
+/* This node's server is paused. Call it at every tick for as long as that lasts. */
+void stall_report(struct agreement *a, uint64_t now);
+
+/* Whether every other node that could take keys reports that its server is paused. */
+bool stall_is_general(struct agreement *a, uint64_t now);
+
+/* This keeper has not run for PAUSE. Peers that were paused with it get time to be heard again. */
+void stall_resume(struct agreement *a, uint64_t pause, uint64_t now);
+
+#endif
