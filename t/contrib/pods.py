@@ -305,7 +305,7 @@ def main():
     reason = netlab.skip_reason()
     if reason:
         testlib.skip(reason)
-    testlib.tell([all_are_replaced, a_wrong_secret_stops_the_update, *([more_and_fewer] if arguments.only else [])], arguments, kubernetes, arguments.items)
+    testlib.tell([all_are_replaced, a_wrong_secret_stops_the_update, more_and_fewer], arguments, kubernetes, arguments.items)
 
 
 if __name__ == "__main__":
