@@ -449,6 +449,8 @@ print_next(const char *directory, const char *node)
 	    "  ringctl --ca=%s/ca.pem status\n"
 	    "With -o ssl_ca_cert=%s/ca.pem,ssl_verify_mode=2, clients also need a certificate:\n"
 	    "  ringctl --ca=%s/ca.pem --cert=%s/client.pem --key=%s/client.key status\n"
+	    "These commands secure the client port only. For TLS between nodes, with a separate CA\n"
+	    "for clients, see doc/security.md.\n"
 	    "ca.key signs new certificates. Do not store it on nodes or clients.\n",
 	    node, directory, node, directory, node, directory, directory, directory, directory,
 	    directory);

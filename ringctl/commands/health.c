@@ -167,8 +167,8 @@ add_other_list(struct health *h, unsigned i)
 		(void)snprintf(
 		    text, sizeof(text), "has a different topology with the same epoch %llu", here);
 	else
-		(void)snprintf(text, sizeof(text), "has topology epoch %llu instead of epoch %llu",
-		    theirs, here);
+		(void)snprintf(text, sizeof(text),
+		    "has topology epoch %llu, while another node has epoch %llu", theirs, here);
 	(void)add(h, i, STATUS_LISTS, 0, text);
 }
 

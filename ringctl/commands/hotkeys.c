@@ -103,6 +103,9 @@ print_hotkeys(json_t *result)
 	if (json_array_size(keys) > 0)
 		(void)printf("\n%-40s %10s %8s %10s %10s %10s  node\n", "key", "req/s", "share",
 		    "reads", "writes", "MB/s");
+	else
+		(void)printf(
+		    "No hot keys. Only the last two seconds count, so run this under load.\n");
 	json_array_foreach(keys, i, one) print_hotkey(one);
 	answers_print_missing(result);
 }

@@ -8,34 +8,61 @@
  *           ANY         applies to every command
  *           SOME        applies to COMMANDS, a space-separated list
  */
-OPTION('s', "server",  "HOST:PORT",    REMEMBERED, "", "any node, or a comma-separated list of nodes to try in order (default: 127.0.0.1:11211)")
-OPTION('S', "secret",  "FILE",         REMEMBERED, "", "cluster secret; required to change the topology, and to query nodes that use -S")
-OPTION('u', "user",    "FILE",         REMEMBERED, "", "file with a NAME:PASSWORD line, for nodes that use --users or -Y")
-OPTION('Z', "tls",     NULL,           REMEMBERED, "", "use TLS on the client port and verify the server's certificate")
-OPTION('A', "ca",      "FILE",         REMEMBERED, "", "CA certificates to trust (default: the system trust store); implies --tls")
-OPTION('C', "cert",    "FILE",         REMEMBERED, "", "client certificate; the peer port requires a node's certificate; implies --tls")
-OPTION('L', "no-tls",  NULL,           REMEMBERED, "", "use plaintext on the client port; the TLS options then apply only to the peer port")
-OPTION('K', "key",     "FILE",         REMEMBERED, "", "private key for --cert (default: read from the certificate file)")
-OPTION('t', "timeout", "MILLISECONDS", REMEMBERED, "", "timeout per node (default: 3000); for wait, the total timeout in seconds (default: 600)")
-OPTION('F', "config",  "FILE",         REMOTE, "", "read the options above from FILE (default: ~/.config/ringcache/ringctl.conf)")
-OPTION('U', "users",   "FILE",         SOME, "users", "ACL file for the users commands")
-OPTION('P', "no-password", NULL,       SOME, "users", "users add: create a user who authenticates only with a certificate")
-OPTION('w', "wait",    "SECONDS",      SOME, "nodes replicas rebalance failover downgrade backup restore import", "timeout for a membership change or downgrade (default: 600), and for other waits (60)")
-OPTION('N', "no-wait", NULL,           SOME, "nodes replicas rebalance", "return as soon as a membership change has started; follow it with ringctl jobs")
-OPTION('c', "check",   NULL,           SOME, "status", "status: exit with a non-zero status if the cluster is unhealthy")
-OPTION('n', "dry-run", NULL,           SOME, "nodes replicas rebalance failover restore import", "show what a membership change, restore or import would do, without changing anything")
-OPTION('f', "force",   NULL,           SOME, "nodes replicas failover upgrade flush-prefix backup restore", "nodes, failover, upgrade, flush-prefix, backup, restore: skip the safety checks")
-OPTION('b', "back",    NULL,           SOME, "failover", "failover: fail back to the node once it has caught up")
-OPTION('D', "redis-db", "N",           SOME, "ring import", "ring: KEY is in Redis database N; import: store the Redis keys in database N")
-OPTION('T', "max-ttl", "SECONDS",      SOME, "import", "import: expire every imported item within this time, such as 1h")
-OPTION('r', "rate",    "N",            SOME, "import", "import: copy at most N keys per second in total (default: no limit)")
-OPTION('p', "parallel", "N",           SOME, "import", "import: connections that read from each source server (default: 4)")
-OPTION('H', "source-hash", "NAME",     SOME, "import", "import: the clients' hashing, as for --warm-hash; skips keys that are on the wrong server")
-OPTION('i', "source-user", "FILE",     SOME, "import", "import: file with a NAME:PASSWORD line for the source; or set RINGCTL_SOURCE_PASSWORD")
-OPTION('z', "source-tls", NULL,        SOME, "import", "import: use TLS with the source and verify its certificate")
-OPTION('a', "source-ca", "FILE",       SOME, "import", "import: CA certificates for the source (default: the system's); implies --source-tls")
-OPTION('e', "source-cert", "FILE",     SOME, "import", "import: client certificate for the source; implies --source-tls")
-OPTION('k', "source-key", "FILE",      SOME, "import", "import: private key for --source-cert (default: read from the certificate file)")
-OPTION('j', "json",    NULL,           ANY, "", "print JSON")
-OPTION('h', "help",    NULL,           ANY, "", "print this help and exit")
-OPTION('V', "version", NULL,           ANY, "", "print the version and exit")
+OPTION('s', "server", "HOST:PORT", REMEMBERED, "",
+    "any node, or a comma-separated list of nodes to try in order (default: 127.0.0.1:11211)")
+OPTION('S', "secret", "FILE", REMEMBERED, "",
+    "cluster secret; required to change the topology, and to query nodes that require SASL")
+OPTION('u', "user", "FILE", REMEMBERED, "",
+    "file with a NAME:PASSWORD line, for nodes that use --users or -Y")
+OPTION('Z', "tls", NULL, REMEMBERED, "",
+    "use TLS on the client port and verify the server's certificate")
+OPTION('A', "ca", "FILE", REMEMBERED, "",
+    "CA certificates to trust (default: the system trust store); implies --tls")
+OPTION('C', "cert", "FILE", REMEMBERED, "",
+    "client certificate; the peer port requires a node's certificate; implies --tls")
+OPTION('L', "no-tls", NULL, REMEMBERED, "",
+    "use plaintext on the client port; the TLS options then apply only to the peer port")
+OPTION('K', "key", "FILE", REMEMBERED, "",
+    "private key for --cert (default: read from the certificate file)")
+OPTION('t', "timeout", "MILLISECONDS", REMEMBERED, "",
+    "timeout per node (default: 3000); for wait, the total timeout in seconds (default: 600)")
+OPTION('F', "config", "FILE", REMOTE, "",
+    "read the options above from FILE (default: ~/.config/ringcache/ringctl.conf)")
+OPTION('U', "users", "FILE", SOME, "users", "ACL file for the users commands")
+OPTION('P', "no-password", NULL, SOME, "users",
+    "users add: create a user who authenticates only with a certificate")
+OPTION('w', "wait", "SECONDS", SOME,
+    "nodes replicas rebalance failover downgrade backup restore import",
+    "timeout for a membership change or downgrade (default: 600), and for other waits (60)")
+OPTION('N', "no-wait", NULL, SOME, "nodes replicas rebalance",
+    "return as soon as a membership change has started; follow it with ringctl jobs")
+OPTION('c', "check", NULL, SOME, "status",
+    "status: exit with a non-zero status if the cluster is unhealthy")
+OPTION('n', "dry-run", NULL, SOME, "nodes replicas rebalance failover restore import",
+    "show what a membership change, restore or import would do, without changing anything")
+OPTION('f', "force", NULL, SOME, "nodes replicas failover upgrade flush-prefix backup restore",
+    "nodes, failover, upgrade, flush-prefix, backup, restore: skip the safety checks")
+OPTION('b', "back", NULL, SOME, "failover", "failover: fail back to the node once it has caught up")
+OPTION('D', "redis-db", "N", SOME, "ring import",
+    "ring: KEY is in Redis database N; import: store the Redis keys in database N")
+OPTION('T', "max-ttl", "SECONDS", SOME, "import",
+    "import: expire every imported item within this time, such as 1h")
+OPTION('r', "rate", "N", SOME, "import",
+    "import: copy at most N keys per second in total (default: no limit)")
+OPTION('p', "parallel", "N", SOME, "import",
+    "import: connections that read from each source server (default: 4)")
+OPTION('H', "source-hash", "NAME", SOME, "import",
+    "import: the clients' hashing, as for --warm-hash; skips keys that are on the wrong server")
+OPTION('i', "source-user", "FILE", SOME, "import",
+    "import: file with a NAME:PASSWORD line for the source; or set RINGCTL_SOURCE_PASSWORD")
+OPTION('z', "source-tls", NULL, SOME, "import",
+    "import: use TLS with the source and verify its certificate")
+OPTION('a', "source-ca", "FILE", SOME, "import",
+    "import: CA certificates for the source (default: the system's); implies --source-tls")
+OPTION('e', "source-cert", "FILE", SOME, "import",
+    "import: client certificate for the source; implies --source-tls")
+OPTION('k', "source-key", "FILE", SOME, "import",
+    "import: private key for --source-cert (default: read from the certificate file)")
+OPTION('j', "json", NULL, ANY, "", "print JSON")
+OPTION('h', "help", NULL, ANY, "", "print this help and exit")
+OPTION('V', "version", NULL, ANY, "", "print the version and exit")
