@@ -231,10 +231,11 @@ agreement_abstains(struct agreement *a, uint64_t node, uint64_t now)
 }
 
 void
-agreement_notify_all(struct agreement *a, uint64_t notice)
+agreement_notify_all(struct agreement *a, uint64_t notice, uint64_t duration)
 {
 	const struct topology *t = a->voter.vote.map->topology;
-	struct vote_message m = {.type = VOTE_NOTED, .voter = a->voter.vote.id, .digest = notice};
+	struct vote_message m = {
+	    .type = VOTE_NOTED, .voter = a->voter.vote.id, .digest = notice, .asked = duration};
 
 	for (unsigned i = 0; i < topology_count(t); i++)
 		if (topology_node(t, i)->id != a->options.node)
@@ -450,7 +451,7 @@ note_sender(struct agreement *a, uint64_t from, const struct vote_message *m, ui
 	if (m->type == VOTE_NOTED && m->epoch == 0 && m->digest == VOTE_ABSTAINS)
 		peer->abstained = now;
 	if (m->type == VOTE_NOTED && m->epoch == 0 && m->digest == VOTE_STALLS)
-		peer->stalled = now;
+		stall_note(peer, m->asked, now);
 	if (m->type == VOTE_LEASE)
 		dead_links_report(a, from, m->epoch, &m->silent, now);
 	if (m->type == VOTE_NOTED && m->epoch == map_epoch(map.map))
@@ -547,12 +548,27 @@ take_authority_grant(struct agreement *a, const struct vote_message *m, uint64_t
 		take_grant(a, MAP_AUTHORITY, m, now);
 }
 
+/* A node that reaches only the authority keeps its lease, and no peer can report that. */
+static void
+take_renewals(struct agreement *a)
+{
+	const struct topology *t = a->voter.vote.map->topology;
+
+	for (unsigned i = 0; i < topology_count(t); i++) {
+		struct agreement_peer *peer = agreement_peer(a, topology_node(t, i)->id);
+
+		if (peer->leased < a->authority.beats[i].renewed)
+			peer->leased = a->authority.beats[i].renewed;
+	}
+}
+
 void
 agreement_answered(struct agreement *a, const struct registry_answer *answer, uint64_t now)
 {
 	struct vote_message messages[AUTHORITY_ANSWERS];
 	unsigned count = authority_take(&a->authority, &a->voter, answer, now, messages);
 
+	take_renewals(a);
 	for (unsigned i = 0; i < count; i++) {
 		const struct vote_message *m = &messages[i];
 
@@ -602,7 +618,7 @@ agreement_tick(struct agreement *a, uint64_t now)
 		ballots_meet(a, now);
 		outage_ask_peers(a);
 		if (a->abstains)
-			agreement_notify_all(a, VOTE_ABSTAINS);
+			agreement_notify_all(a, VOTE_ABSTAINS, 0);
 	}
 	ask_for_decision(a, now);
 	ballots_go_on(a, now);

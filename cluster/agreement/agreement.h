@@ -82,6 +82,7 @@ struct agreement_peer {
 	uint64_t back;      /* when it last got them */
 	uint64_t abstained; /* when it last said that it cannot write its file; 0 = never */
 	uint64_t stalled;   /* when it last said that its server is paused */
+	uint64_t worked;    /* by that report, none of its workers has run since */
 	uint64_t unseated;  /* when it lost its seat as a voter although this node heard it */
 	uint64_t
 	    agrees; /* when it last said that it knows no newer map, and that none is to come from it */

@@ -389,6 +389,7 @@ note_beat(
 		same = b->met || strcmp(b->foreign, seen.foreign) == 0;
 	if (same && b->since != 0)
 		seen.since = b->since;
+	seen.renewed = !same && b->since != 0 && e != NULL && !foreign ? now : b->renewed;
 	*b = seen;
 }
 

@@ -54,6 +54,7 @@ enum authority_has {
 struct authority_beat {
 	uint64_t revision; /* 0 = there was none */
 	uint64_t since;    /* it is the same since then; 0 = it has not been looked at */
+	uint64_t renewed;  /* when the map's process was last seen to change it; 0 = never */
 	/* Its value, if another process than the map's has written it; otherwise empty. */
 	char foreign[REGISTRY_COMPARED_MAX];
 	bool met; /* the map's process has written a beat, so foreign beats are its successors' */

@@ -44,7 +44,7 @@ void agreement_tell_voters(struct agreement *a, const struct vote_message *what,
 void agreement_send(struct agreement *a, uint64_t node, struct vote_message *m);
 
 /* Sends NOTICE, such as VOTE_ABSTAINS, to every other node, whether it votes or not. */
-void agreement_notify_all(struct agreement *a, uint64_t notice);
+void agreement_notify_all(struct agreement *a, uint64_t notice, uint64_t duration);
 
 /* ---------------------------------------------------------------- agreement_state.c */
 

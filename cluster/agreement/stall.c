@@ -3,18 +3,36 @@
 
 #include "cluster/agreement/ballots.h"
 
-/* A report is repeated so many times in a lease, and is valid for two such intervals. */
+/* Reports per lease. Each is valid for two such intervals. */
 #define REPORTS 8u
 
 void
-stall_report(struct agreement *a, uint64_t now)
+stall_report(struct agreement *a, uint64_t still, uint64_t now)
 {
 	struct agreement_peer *self = agreement_peer(a, a->options.node);
 
 	if (now - self->stalled < a->options.lease / REPORTS)
 		return;
 	self->stalled = now;
-	agreement_notify_all(a, VOTE_STALLS);
+	agreement_notify_all(a, VOTE_STALLS, still);
+}
+
+void
+stall_note(struct agreement_peer *peer, uint64_t still, uint64_t now)
+{
+	peer->stalled = now;
+	peer->worked = still < now ? now - still : now;
+}
+
+/* If the reports ended well before the last lease, the server has resumed. */
+uint64_t
+stall_last_used_lease(struct agreement *a, uint64_t node)
+{
+	const struct agreement_peer *peer = agreement_peer(a, node);
+	const bool unused = peer->worked != 0 && peer->worked < peer->leased &&
+	    peer->leased <= peer->stalled + a->options.lease / 2;
+
+	return unused ? peer->worked : peer->leased;
 }
 
 bool
@@ -27,7 +45,9 @@ stall_is_general(struct agreement *a, uint64_t now)
 		const struct topology_node *node = topology_node(t, i);
 
 		if (node->id == a->options.node || node->witness ||
-		    (!node->eligible && !agreement_hears(a, node->id, now)))
+		    (!node->eligible &&
+			(!map_gives_back(a->voter.vote.map, i) ||
+			    !agreement_hears(a, node->id, now))))
 			continue;
 		if (now - agreement_peer(a, node->id)->stalled > 2 * a->options.lease / REPORTS)
 			return false;

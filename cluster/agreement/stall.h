@@ -4,7 +4,7 @@
  * a shared host or by the same slow command, that helps no client. The keys would pass from one
  * paused node to the next, and every range would end at a primary that lacks its items.
  *
- * So the keeper of a paused server tells the other keepers, and holds on to the keys while all of
+ * So the keeper of a paused server notifies the other keepers, and holds on to the keys while all of
  * them say the same. Safety does not depend on this: the node still serves only under its lease.
  */
 #ifndef CLUSTER_AGREEMENT_STALL_H
@@ -14,9 +14,16 @@
 #include <stdint.h>
 
 struct agreement;
+struct agreement_peer;
 
-/* This node's server is paused. Call it at every tick for as long as that lasts. */
-void stall_report(struct agreement *a, uint64_t now);
+/* A worker of this node is paused, and none has run for STILL. Call it at every tick of the pause. */
+void stall_report(struct agreement *a, uint64_t still, uint64_t now);
+
+/* Records such a report from PEER. */
+void stall_note(struct agreement_peer *peer, uint64_t still, uint64_t now);
+
+/* When NODE last got a lease that it could use for writes; 0 = not known. */
+uint64_t stall_last_used_lease(struct agreement *a, uint64_t node);
 
 /* Whether every other node that could take keys reports that its server is paused. */
 bool stall_is_general(struct agreement *a, uint64_t now);

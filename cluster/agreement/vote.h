@@ -80,7 +80,7 @@ struct vote_message {
 /* Digests of an unsolicited NOTED with epoch 0. Release 0.2.0 ignores this message, but would close
  * the connection on a new message type. */
 #define VOTE_ABSTAINS 1u /* the sender cannot write its file */
-#define VOTE_STALLS   2u /* the sender's server is paused: see stall.h */
+#define VOTE_STALLS   2u /* the sender's server is paused; ASKED is STILL of stall_report */
 
 #define VOTE_MESSAGE_HEAD 128u
 #define VOTE_MESSAGE_MAX  (VOTE_MESSAGE_HEAD + MAP_BYTES_MAX)

@@ -75,7 +75,7 @@ reader_trusts(struct worker *w, unsigned primary)
 
 	if (!replicate_is_current(cw->replicate, primary))
 		return false;
-	/* The primary goes on writing, and no longer replicates to this node. */
+	/* The primary continues to write, and no longer replicates to this node. */
 	if (primary != cw->self && load_relaxed(&cw->cluster->closing))
 		return false;
 	if (primary == cw->self || cw->standing == CLUSTER_READS || replicate_is_fresh(w, primary))

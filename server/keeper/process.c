@@ -226,7 +226,7 @@ on_follow(void *keeper, const struct map *map)
 	for (unsigned i = 0; i < topology_count(map->topology); i++) {
 		const uint64_t node = topology_node(map->topology, i)->id;
 
-		store_relaxed(&k->page->leased[i].at, agreement_peer(&k->agreement, node)->leased);
+		store_relaxed(&k->page->leased[i].at, stall_last_used_lease(&k->agreement, node));
 		store_relaxed(&k->page->leased[i].node, node);
 	}
 	free(k->follow);
@@ -365,9 +365,10 @@ watch_guards(struct keeper_process *k)
 		(void)event_add(k->guards, NULL);
 }
 
-/* Returns for how long the worker has stood that has stood longest. */
+/* Returns for how long the worker has stood that has stood longest. *STILL is for how long no
+ * worker has run. */
 static uint64_t
-longest_stand(struct keeper_process *k, uint64_t now)
+longest_stand(struct keeper_process *k, uint64_t now, uint64_t *still)
 {
 	uint32_t threads = load_relaxed(&k->page->threads);
 	uint64_t longest = 0;
@@ -381,6 +382,8 @@ longest_stand(struct keeper_process *k, uint64_t now)
 		k->beats[i] = beats;
 		if (now - k->beaten[i] > longest)
 			longest = now - k->beaten[i];
+		if (i == 0 || now - k->beaten[i] < *still)
+			*still = now - k->beaten[i];
 	}
 	return longest;
 }
@@ -390,17 +393,17 @@ longest_stand(struct keeper_process *k, uint64_t now)
 static void
 watch_server(struct keeper_process *k, uint64_t now)
 {
-	uint64_t incarnation, stood;
+	uint64_t incarnation, stood, still = 0;
 
 	if (now - k->checked > k->options->lease / 4)
 		memset(k->beaten, 0, sizeof(k->beaten));
 	k->checked = now;
-	stood = longest_stand(k, now);
+	stood = longest_stand(k, now, &still);
 	if (stood < k->options->lease / 4) {
 		k->fenced = false;
 		return;
 	}
-	stall_report(&k->agreement, now);
+	stall_report(&k->agreement, still, now);
 	if (stall_is_general(&k->agreement, now))
 		k->excused = now;
 	if (k->fenced || stood < k->options->lease || now - k->excused < k->options->lease)

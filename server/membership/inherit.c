@@ -100,8 +100,10 @@ judge_primary(struct heritage *h, unsigned index)
 	const uint64_t id = topology_node(h->from, index)->id;
 
 	h->trust[index] = replicate_trust(h->cl->replicate, id);
-	h->keeps[index] = source_keeps_items(h->trust[index]) &&
-	    replicate_was_replica(h->cl->replicate, id) && !replicate_was_cut_off(h->cl, id);
+	if (h->trust[index] == SOURCE_CURRENT && replicate_was_cut_off(h->cl, id))
+		h->trust[index] = SOURCE_BEHIND;
+	h->keeps[index] =
+	    source_keeps_items(h->trust[index]) && replicate_was_replica(h->cl->replicate, id);
 }
 
 /* Whether this node may differ from the primaries unnoticed: it has failed over with writes of its

@@ -9,6 +9,7 @@
 import contextlib
 import tempfile
 
+import etcd
 import netlab
 import testlib
 
@@ -19,10 +20,10 @@ PEER_PORT = 11212
 class Nodes:
     """The servers of one cluster, numbered from 1."""
 
-    def __init__(self, lab, options, log):
+    def __init__(self, lab, count, options, log):
         self.lab = lab
         self.secret = testlib.Secret()
-        self.numbers = range(1, lab.count + 1)
+        self.numbers = range(1, count + 1)
         peers = ",".join("n%d=%s:%d/%d" % (n, lab.address(n), PORT, PEER_PORT) for n in self.numbers)
         common = ["-p", str(PORT), "-U", "0", "-u", "root", "-m", "64", "-t", "2", "-v", "--peers=" + peers,
                   "--secret=" + self.secret.name, *options]
@@ -96,13 +97,30 @@ class Nodes:
 
 
 @contextlib.contextmanager
-def cluster(options=(), count=3):
+def coordinator(lab, machine, log):
+    """Runs etcd on MACHINE, and yields the option that makes nodes use it."""
+    url = "http://%s:2379" % lab.address(machine)
+    with tempfile.TemporaryDirectory(prefix="ringcache-") as directory:
+        process = lab.popen(machine, [etcd.path(), "--data-dir", directory, "--listen-client-urls", url,
+                                      "--advertise-client-urls", url, "--unsafe-no-fsync"],
+                            stdout=log, stderr=log, preexec_fn=testlib.die_with_parent)
+        try:
+            yield "--authority=etcd:" + url
+        finally:
+            process.kill()
+            process.wait()
+
+
+@contextlib.contextmanager
+def cluster(options=(), count=3, with_etcd=False):
     """Nodes that have settled. None may have exited at the end."""
     reason = netlab.skip_reason()
     if reason:
         testlib.skip(reason)
-    with netlab.Lab(count) as lab, tempfile.TemporaryFile() as log:
-        nodes = Nodes(lab, options, log)
+    with netlab.Lab(count + with_etcd) as lab, tempfile.TemporaryFile() as log, contextlib.ExitStack() as stack:
+        if with_etcd:
+            options = [*options, stack.enter_context(coordinator(lab, count + 1, log))]
+        nodes = Nodes(lab, count, options, log)
         try:
             testlib.wait_for(nodes.is_settled, "the cluster to settle")
             yield nodes

@@ -367,9 +367,10 @@ replica_resumes_first(struct round *r)
 	act_start(r, all_nodes(r), KEEP_FILES);
 }
 
-/* The servers of all nodes are paused, with or without their KEEPERS. Nothing may be lost. */
+/* The servers of all nodes are paused, with or without their KEEPERS. Then all resume, except
+ * for the nodes HUNG. Nothing may be lost. */
 static void
-stall_all(struct round *r, bool keepers)
+stall_all(struct round *r, bool keepers, unsigned hung)
 {
 	r->judge.rests = true;
 	judge_run(&r->judge, 100);
@@ -379,7 +380,8 @@ stall_all(struct round *r, bool keepers)
 	}
 	judge_run(&r->judge, 800 + random_below(&r->all.r, 4000));
 	for (unsigned i = 0; i < r->all.options.count; i++) {
-		whole_resume(&r->all, i);
+		if (!(hung & NODE(i)))
+			whole_resume(&r->all, i);
 		judge_run(&r->judge, random_below(&r->all.r, 50));
 	}
 }
@@ -387,13 +389,23 @@ stall_all(struct round *r, bool keepers)
 static void
 all_servers_stall(struct round *r)
 {
-	stall_all(r, false);
+	stall_all(r, false, 0);
 }
 
 static void
 all_machines_stall(struct round *r)
 {
-	stall_all(r, true);
+	stall_all(r, true, 0);
+}
+
+static void
+one_server_stays_hung(struct round *r)
+{
+	stall_all(r, false, NODE(B));
+	judge_note_failure(&r->judge, NODE(B), JUDGE_UNNOTICED);
+	await_failover(r);
+	insist(r, A, JUDGE_GET);
+	whole_resume(&r->all, B);
 }
 
 /* Waiting writes ask for a new replica while the node with the only copies is saving them. */
@@ -558,6 +570,7 @@ const struct scenario scenarios[] = {
 	{.count = 4, .replicas = 1, .memory_file = true, .state_dir = true}},
     {"general-stall", all_servers_stall, {.count = 5, .replicas = 1}},
     {"general-freeze", all_machines_stall, {.count = 5, .replicas = 1}},
+    {"stall-then-hang", one_server_stays_hung, {THREE}},
     {"replica-in-shutdown", replica_is_wanted_in_shutdown,
 	{THREE, .memory_file = true, .state_dir = true}},
     {"late-wait", wait_comes_after_failover, {THREE}},

@@ -16,6 +16,7 @@ import votinglab
 
 KEYS = [b"key:%d" % n for n in range(120)]
 TWO_LEASES = 1.6
+ETCD_LEASE = 1.5
 
 
 def overwrite_behind(nodes, reader, writer):
@@ -58,6 +59,17 @@ def two_nodes(nodes, chance):
     overwrite_behind(nodes, 1, 2)
 
 
+def isolated_primary_with_etcd(nodes, chance):
+    """Node 2 reaches only etcd, so it keeps its lease and accepts writes. It fails over much later."""
+    nodes.fill(KEYS, b"old")
+    nodes.lab.partition([2], [1, 3])
+    written = nodes.write(2, KEYS, b"new")
+    time.sleep(3 * ETCD_LEASE)
+    nodes.lab.partition([2], [4])
+    testlib.wait_for(lambda: nodes.topology(1)[1] == nodes.topology(3)[1] == [2], "a failover")
+    assert written and b"old" not in nodes.read(1, written).values()
+
+
 def overflowed_backlog(nodes, chance):
     """Node 1 is paused while the backlog of node 2 overflows. It resumes when node 2 is paused, with old frames in its sockets."""
     nodes.fill(KEYS, b"old")
@@ -75,6 +87,7 @@ def overflowed_backlog(nodes, chance):
 OPTIONS = {
     partial_partition: [],
     isolated_primary_without_failover: ["--failover=off"],
+    isolated_primary_with_etcd: ["--failover-wait=0"],
     local_replica_reads: ["--minority=refuse", "--read-replicas"],
     overflowed_backlog: ["--failover=off", "--replication-backlog=1", "--minority=refuse"],
     two_nodes: ["--minority=refuse"],
@@ -82,4 +95,5 @@ OPTIONS = {
 
 if __name__ == "__main__":
     testlib.tell(list(OPTIONS), testlib.arguments_of(__doc__),
-                 lambda story: votinglab.cluster(OPTIONS[story], 2 if story is two_nodes else 3))
+                 lambda story: votinglab.cluster(OPTIONS[story], 2 if story is two_nodes else 3,
+                                                 with_etcd=story is isolated_primary_with_etcd))

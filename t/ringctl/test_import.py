@@ -433,7 +433,7 @@ class Memcached(Case):
         pool = [self.memcached(), self.memcached()]
         for number, source in enumerate(pool):
             fill(source.connect(), 1000, b"%d:%%d" % number)
-        with testlib.Cluster(3, ["-t", "1", "--failover=off"]) as cluster:
+        with testlib.Cluster(3, ["-t", "1"]) as cluster:
             cluster.wait_linked()
             self.server = cluster.nodes[0]
             result = self.run_import(url("memcached", *pool))
