@@ -76,14 +76,39 @@ compare_describe(struct replica_session *session, bool initiator, const struct s
 	return true;
 }
 
+/* Whether this node holds KEY only as an extra replica, and the peer has restarted without a
+ * failover. Voters dismiss such a replica without asking it. If they then restarted without their
+ * state, nobody knows of that topology, or of the writes that were confirmed under it. */
+static bool
+may_be_dismissed(struct replica_session *session, struct slice key)
+{
+	struct replicate_worker *w = session->worker;
+	uint16_t holders[HOLDERS_MAX];
+	unsigned n, ahead = 0;
+
+	if (w->placement.replaced == 0 || !load_relaxed(&session->peer->freshness.voted) ||
+	    load_relaxed(&session->peer->restarted_in) != w->placement.epoch ||
+	    !placement_is_eligible(w, session->node))
+		return false;
+	n = placement_holders(w, placement_point(w, key), holders);
+	for (unsigned i = 0; i < n && holders[i] != w->placement.self; i++)
+		ahead += placement_is_eligible(w, holders[i]);
+	return ahead > w->placement.copies;
+}
+
 void
 compare_add_trust(struct replica_session *session, struct digest_item *item)
 {
 	struct replicate_worker *w = session->worker;
 	unsigned primary = placement_primary(w, item->key);
+	enum source_trust trust;
 
-	if (primary != NODE_NONE)
-		item->marks |= (uint8_t)(lacks_trust_of(w, primary) << TRUST_SHIFT);
+	if (primary == NODE_NONE)
+		return;
+	trust = lacks_trust_of(w, primary);
+	if (trust == SOURCE_CURRENT && may_be_dismissed(session, item->key))
+		trust = SOURCE_BEHIND;
+	item->marks |= (uint8_t)(trust << TRUST_SHIFT);
 }
 
 bool

@@ -241,6 +241,7 @@ watch_peer(struct worker *w, const struct replica_session *session, const struct
 		note_complete(session->peer, now);
 	lapsed = !is_in_touch(cl, session->peer, now);
 	store_relaxed(&f->lapsed, lapsed);
+	store_relaxed(&f->voted, w->cluster->votes);
 	store_relaxed(&f->unwatched, lapsed && !w->cluster->votes && !load_relaxed(&f->exited));
 	store_relaxed(
 	    &f->sole, w->cluster->votes && changes_waits_skip_nobody(w->cluster->topology));

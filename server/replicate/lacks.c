@@ -123,11 +123,14 @@ note_contact(struct replicate *r, struct replicate_peer *peer, uint64_t incarnat
 /* A primary that restarts empty is refilled by its replicas. If this node had lost touch with the
  * previous process, that process may have deleted or overwritten any of the items. */
 static void
-note_restart(struct replicate_peer *peer, uint64_t incarnation)
+note_restart(struct replicate_peer *peer, uint64_t incarnation, uint64_t epoch)
 {
 	const uint64_t before = exchange_incarnation(&peer->last_incarnation, incarnation);
 
-	if (before != 0 && before != incarnation && load_relaxed(&peer->freshness.unwatched))
+	if (before == 0 || before == incarnation)
+		return;
+	store_relaxed(&peer->restarted_in, epoch);
+	if (load_relaxed(&peer->freshness.unwatched))
 		lacks_doubt(peer, SOURCE_BEHIND);
 }
 
@@ -139,7 +142,7 @@ lacks_link_up(struct replica_session *session, uint64_t incarnation)
 	struct replicate_peer *peer = session->peer;
 
 	note_contact(w->replicate, peer, incarnation);
-	note_restart(peer, incarnation);
+	note_restart(peer, incarnation, w->placement.epoch);
 	if (!session->outgoing ||
 	    exchange_incarnation(&peer->incarnation, incarnation) == incarnation)
 		return;

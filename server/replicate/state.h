@@ -64,6 +64,7 @@ struct freshness {
 	bool lagged;          /* worker 0 only: the last answer had a lag of two leases or more */
 	bool lapsed;    /* the peer may have made writes for two leases that this node lacks */
 	bool sole;      /* there are voters, and changes_waits_skip_nobody */
+	bool voted;     /* voters decide the topology */
 	bool unwatched; /* LAPSED, and no voters could tell whether the peer was running */
 };
 
@@ -102,6 +103,7 @@ struct replicate_peer {
 	uint64_t first_incarnation; /* 0 = there was no contact */
 	bool unfit;                 /* its last ACK, on any link, had ACK_UNFIT */
 	uint64_t last_incarnation;  /* of the last link in either direction */
+	uint64_t restarted_in;      /* the epoch in which this node met a new process of the peer */
 	bool wrote_alone; /* this node accepted writes before, and no round has ended since */
 	enum replicate_past past;
 	uint64_t loaded_version;

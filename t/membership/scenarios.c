@@ -79,6 +79,36 @@ last_nodes_stop(struct round *r)
 	whole_resume(&r->all, C);
 }
 
+static bool
+is_re_replicated(const struct round *r, unsigned at)
+{
+	return topology_replaced(r->all.nodes[at].cluster->topology) > 0;
+}
+
+/* An extra replica is paused while it is dismissed. The other nodes write, and restart without
+ * their state before its lease has ended. */
+static void
+dismissal_is_forgotten(struct round *r)
+{
+	act_pause(r, A, true, WHOLE_WAITS);
+	while (!is_re_replicated(r, C) && r->all.now < 20 * SECOND)
+		insist(r, B, JUDGE_SET);
+	r->judge.rests = true;
+	judge_run(&r->judge, 500);
+	whole_resume(&r->all, A);
+	judge_run(&r->judge, 100);
+	while (r->judge.nodes[A].keys == 0 && r->all.now < 20 * SECOND)
+		judge_run(&r->judge, 1);
+	judge_run(&r->judge, 50);
+	act_pause(r, C, true, WHOLE_WAITS);
+	judge_run(&r->judge, 150);
+	judge_send(&r->judge, A, JUDGE_COLD, JUDGE_SET);
+	judge_run(&r->judge, 50);
+	act_kill(r, NODE(A) | NODE(B), true);
+	act_start(r, NODE(A) | NODE(B), KEEP_FILES);
+	whole_resume(&r->all, C);
+}
+
 /* Every process that knew of the deletes ends while a node is partitioned. */
 static void
 deletes_are_forgotten(struct round *r)
@@ -548,6 +578,7 @@ const struct scenario scenarios[] = {
     {"links-in-turn", links_die_in_turn, {THREE}},
     {"last-nodes-stop", last_nodes_stop,
 	{.count = 3, .replicas = 2, .memory_file = true, .state_dir = true}},
+    {"forgotten-dismissal", dismissal_is_forgotten, {THREE, .refuses = true}},
     {"forgotten-delete", deletes_are_forgotten, {.count = 5, .replicas = 1}},
     {"old-memory-file", memory_file_is_old, {THREE, .memory_file = true}},
     {"forgotten-flush", flush_is_forgotten, {.count = 3, .memory_file = true}},
