@@ -102,12 +102,25 @@ stream_start(struct replica_session *session, uint64_t incarnation)
 	session->replay_limited = w->replicate->options.refill_rate != 0;
 }
 
+/* Whether this process started empty, and has only passed on what its peers sent. */
+static bool
+has_only_relayed(const struct replicate *r)
+{
+	return r->options.loaded_version == 0 && !load_relaxed(&r->has_history) &&
+	    load_relaxed(&r->vanished) == 0;
+}
+
+/* A gap would make the replicas of a restarted primary drop the only copies of its items. */
 void
 replica_session_skip_overwritten(struct replica_session *session)
 {
 	session->stream.acked = session->worker->backlog.tail;
 	stream_rewind(session, &session->stream);
 	bump_relaxed(&session->counts.overruns, 1);
+	if (has_only_relayed(session->worker->replicate)) {
+		anti_entropy_request(session->peer);
+		return;
+	}
 	lacks_gap(session->peer);
 	session->greeting_due = true;
 }

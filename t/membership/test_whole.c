@@ -313,6 +313,7 @@ static const struct {
     {"general-freeze", 196}, /* two voters resume well before the other nodes */
     {"", 7112},              /* re-replication would move a range away from its temporary primary */
     {"", 31515},             /* a relay is paused */
+    {"", 51128},             /* the refill of a restarted primary overflows its backlog */
     {"", 90951},             /* a relay is partitioned from the primary */
 };
 
