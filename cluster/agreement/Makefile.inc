@@ -4,7 +4,6 @@ cluster_agreement_libagreement_a_SOURCES = \
 	cluster/agreement/agreement_state.c \
 	cluster/agreement/authority.c cluster/agreement/authority.h \
 	cluster/agreement/ballots.c cluster/agreement/ballots.h \
-	cluster/agreement/dead_links.c cluster/agreement/dead_links.h \
 	cluster/agreement/founding.c cluster/agreement/founding.h \
 	cluster/agreement/job.c cluster/agreement/job.h \
 	cluster/agreement/job_board.c cluster/agreement/job_board.h \

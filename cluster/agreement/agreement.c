@@ -176,7 +176,6 @@ ask_for_lease(struct agreement *a, uint64_t now)
 
 	a->asked = now;
 	a->decides = find_authority(a, now);
-	lease.silent = dead_links_own(a, now);
 	agreement_tell_voters(a, &lease, now);
 	if (map_authority(map) != 0)
 		agreement_send(a, MAP_AUTHORITY, &lease);
@@ -188,8 +187,7 @@ ask_for_lease(struct agreement *a, uint64_t now)
 	if (map->job.state == MAP_JOB_RUNS &&
 	    agreement_peer(a, a->options.node)->whole == map_epoch(map))
 		agreement_tell_voters(a, &(struct vote_message){.type = VOTE_WHOLE}, now);
-	if (a->ready == map_epoch(map) && agreement_has_lost(a, map) &&
-	    !dead_links_hold(a, a->options.node, now)) {
+	if (a->ready == map_epoch(map) && agreement_has_lost(a, map)) {
 		struct agreement_peer *own = agreement_peer(a, a->options.node);
 
 		own->ready = own->incarnation = a->options.incarnation;
@@ -358,6 +356,8 @@ answer_question(struct agreement *a, uint64_t from, const struct vote_message *m
 	step = voter_take(&a->voter, m, now, &vote, &answer);
 	if (step == VOTER_ANSWERS && answer.type == VOTE_GRANTED)
 		tell_leases(a, from, &answer, now);
+	if (step == VOTER_WRITES && answer.type == VOTE_PROMISED)
+		stall_spare_unheard(a, &answer.silent, now);
 	if (step == VOTER_ANSWERS || (step == VOTER_WRITES && agreement_write(a, &vote, now)))
 		agreement_send(a, from, &answer);
 }
@@ -452,8 +452,6 @@ note_sender(struct agreement *a, uint64_t from, const struct vote_message *m, ui
 		peer->abstained = now;
 	if (m->type == VOTE_NOTED && m->epoch == 0 && m->digest == VOTE_STALLS)
 		stall_note(peer, m->asked, now);
-	if (m->type == VOTE_LEASE)
-		dead_links_report(a, from, m->epoch, &m->silent, now);
 	if (m->type == VOTE_NOTED && m->epoch == map_epoch(map.map))
 		peer->confirmed = m->epoch;
 	if (m->type == VOTE_GONE)

@@ -17,7 +17,6 @@
 #include <stdint.h>
 
 #include "cluster/agreement/authority.h"
-#include "cluster/agreement/dead_links.h"
 #include "cluster/agreement/founding.h"
 #include "cluster/agreement/lease.h"
 #include "cluster/agreement/proposer.h"
@@ -89,7 +88,6 @@ struct agreement_peer {
 	unsigned flaps;     /* so many times it has lost them soon, one time after the other */
 	bool witness;       /* by its word */
 	uint64_t authority; /* the one that it reaches (authority.h), as it last said */
-	struct dead_links dead_links;
 };
 
 /* The last time that a node has lost its keys without its consent. */

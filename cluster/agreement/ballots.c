@@ -201,7 +201,7 @@ leave_living(const struct agreement *a, struct map_set *set)
 {
 	for (unsigned i = 0; i < topology_count(a->proposer.map->topology); i++)
 		if (proposer_can_take(&a->proposer, i))
-			set->words[i / 64] &= ~(UINT64_C(1) << i % 64);
+			map_set_remove(set, i);
 }
 
 /* Finds the nodes that live and lose keys by the proposal, and the owners of keys of which one of these has the first copy: they

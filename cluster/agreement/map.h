@@ -91,6 +91,12 @@ map_set_add(struct map_set *set, unsigned index)
 	set->words[index / 64] |= UINT64_C(1) << index % 64;
 }
 
+static inline void
+map_set_remove(struct map_set *set, unsigned index)
+{
+	set->words[index / 64] &= ~(UINT64_C(1) << index % 64);
+}
+
 static inline uint64_t
 map_epoch(const struct map *m)
 {

@@ -62,7 +62,6 @@ is_ready(struct agreement *a, unsigned index, uint64_t now)
 
 	return peer->ready != 0 && peer->ready == peer->incarnation &&
 	    peer->ready != peer->leaving && is_let_back(a, peer, now) &&
-	    (node->eligible || !dead_links_hold(a, node->id, now)) &&
 	    (node->eligible || map_gives_back(map, index)) &&
 	    !lease_is_for(map, index, peer->ready);
 }
@@ -634,7 +633,6 @@ plan(struct agreement *a, struct draft *d, uint64_t now)
 	changed = name_witnesses(a, d);
 	changed |= return_keys(a, d, now);
 	changed |= let_go(a, d, now);
-	changed |= dead_links_drain(a, d->nodes, now);
 	return next_voters(a, &d->form, now) || changed;
 }
 

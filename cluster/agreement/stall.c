@@ -69,3 +69,16 @@ stall_resume(struct agreement *a, uint64_t pause, uint64_t now)
 			peer->expected = now + grace;
 	}
 }
+
+/* A keeper that resumes can read a question before its first tick. */
+void
+stall_spare_unheard(struct agreement *a, struct map_set *silent, uint64_t now)
+{
+	const struct topology *t = a->voter.vote.map->topology;
+
+	stall_resume(a, now - a->ticked, now);
+	for (unsigned i = 0; i < topology_count(t); i++)
+		if (agreement_peer(a, topology_node(t, i)->id)->expected > now &&
+		    !map_set_has(&a->voter.gone, i))
+			map_set_remove(silent, i);
+}

@@ -15,6 +15,7 @@
 
 struct agreement;
 struct agreement_peer;
+struct map_set;
 
 /* A worker of this node is paused, and none has run for STILL. Call it at every tick of the pause. */
 void stall_report(struct agreement *a, uint64_t still, uint64_t now);
@@ -30,5 +31,9 @@ bool stall_is_general(struct agreement *a, uint64_t now);
 
 /* This keeper has not run for PAUSE. Peers that were paused with it get time to be heard again. */
 void stall_resume(struct agreement *a, uint64_t pause, uint64_t now);
+
+/* Removes the nodes from SILENT, a set in a promise, that may only seem silent because this keeper
+ * was paused. */
+void stall_spare_unheard(struct agreement *a, struct map_set *silent, uint64_t now);
 
 #endif

@@ -69,7 +69,7 @@ struct vote_message {
 	uint64_t asked; /* LEASE, GRANTED: when, by the clock of the node that asks */
 	uint64_t
 	    digest; /* RELEASE: of the map that takes the keys; LEASE: 1 = it has none; REFUSED: 1 = the voter has voted */
-	/* PROMISED: nodes from which the voter would take keys at once. LEASE: see dead_links.h.
+	/* PROMISED: nodes from which the voter would take keys at once.
 	 * GRANTED: nodes to which the voter has just granted a lease. */
 	struct map_set silent;
 	uint64_t

@@ -35,7 +35,6 @@ enum keeper_message_type {
 	KEEPER_READY, /* the server has all items of its keys, by the topology of EPOCH */
 	KEEPER_LEAVE, /* the server is about to end: others are to own its keys */
 	KEEPER_RELEASED, /* no thread answers any more for what the map with DIGEST takes from this node */
-	KEEPER_DEAD_LINKS, /* the server has no direct link to NODES of the topology of EPOCH */
 	KEEPER_UNLINK,     /* close the connection with NODE: the outgoing one if FLAG is set */
 	KEEPER_WAIT_AGAIN, /* see agreement_wait_again */
 

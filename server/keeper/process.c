@@ -294,9 +294,6 @@ keeper_take_message(struct keeper_process *k, const struct keeper_message *m, in
 	case KEEPER_WAIT_AGAIN:
 		agreement_wait_again(&k->agreement, now);
 		break;
-	case KEEPER_DEAD_LINKS:
-		dead_links_report(&k->agreement, k->options->node, m->epoch, &m->nodes, now);
-		break;
 	case KEEPER_RELEASED:
 		agreement_released(&k->agreement, m->digest, now);
 		break;

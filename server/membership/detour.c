@@ -191,8 +191,6 @@ detour_tick(struct membership_thread *t)
 {
 	const struct topology *top = t->cluster->topology;
 	const uint64_t now = monotonic_ms();
-	struct map_set relayed = {{0}};
-	bool any = false;
 
 	ASSERT(membership_thread_is_own(t));
 	if (now < t->detours.next_look)
@@ -207,11 +205,5 @@ detour_tick(struct membership_thread *t)
 			continue;
 		d->node_id = id;
 		look_at(t, d, now);
-		if (d->state == DETOUR_RELAYED) {
-			map_set_add(&relayed, i);
-			any = true;
-		}
 	}
-	if (any && votes_rule(t->cluster))
-		votes_dead_links(t, &relayed);
 }

@@ -9,7 +9,7 @@
  *
  * A probe is a handshake and nothing more. While a peer is RELAYED, new links of the workers and of
  * the keeper go through a tunnel (tunnel.h). They work like any other link, so forwarding,
- * replication, waits and votes continue. The voters are told (cluster/agreement/dead_links.h).
+ * replication, waits and votes continue. The topology does not change.
  *
  * If the direct path fails again soon after it was restored, it needs twice as many probes.
  *

@@ -274,16 +274,6 @@ votes_leave(struct membership_thread *t)
 	(void)keeper_tell(&t->cluster->keeper, begin(t, KEEPER_LEAVE), -1);
 }
 
-void
-votes_dead_links(struct membership_thread *t, const struct map_set *nodes)
-{
-	struct keeper_message *m = begin(t, KEEPER_DEAD_LINKS);
-
-	m->epoch = topology_epoch(t->cluster->topology);
-	m->nodes = *nodes;
-	(void)keeper_tell(&t->cluster->keeper, m, -1);
-}
-
 static void
 tell_released(struct membership_thread *t, uint64_t digest)
 {

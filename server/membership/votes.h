@@ -91,9 +91,6 @@ void votes_wait_again(struct membership_thread *t);
 /* This node is about to end. To be said again until others own its keys. */
 void votes_leave(struct membership_thread *t);
 
-/* This node has no direct link to NODES. Repeat the report for as long as that holds. */
-void votes_dead_links(struct membership_thread *t, const struct map_set *nodes);
-
 /* Gives the keeper the connection of S, whose other end is a keeper. False where it does not take it. */
 bool votes_take_session(struct membership_thread *t, const struct session *s);
 

@@ -1,6 +1,6 @@
 #!/usr/bin/python3
-"""Two nodes cannot reach each other, and both reach the third. Every node keeps serving every key, one of the two is drained, and
-it fails back once when the link works again.
+"""Two nodes cannot reach each other, and both reach the third. Every node keeps serving every key, and
+the topology stays as it is.
 
     partial_partition.py [--only NAME]
 """
@@ -38,11 +38,10 @@ def serves_until(nodes, condition, what):
     testlib.wait_for(lambda: every_node_serves(nodes, next(turns)) or condition(), what)
 
 
-def is_drained(nodes):
+def is_relayed(nodes):
     """The link between nodes 1 and 2 is dead."""
     testlib.wait_for(lambda: all(nodes.write(n, KEYS, b"new") == KEYS for n in nodes.numbers), "writes through every node")
-    serves_until(nodes, lambda: nodes.topology(3)[1] in ([1], [2]), "a drain")
-    assert relayed_peers(nodes) > 0
+    serves_until(nodes, lambda: relayed_peers(nodes) > 0, "a relay")
     large = {b"large:%d" % n: b"%d" % n * 400000 for n in range(4)}
     for n in 1, 2:
         with nodes.connect(n) as c:
@@ -53,13 +52,12 @@ def silent_link(nodes, chance):
     nodes.fill(KEYS, b"old")
     epoch = nodes.topology(3)[0]
     nodes.lab.partition([1], [2])
-    is_drained(nodes)
-    drained, until = nodes.topology(3), time.monotonic() + 4
+    is_relayed(nodes)
+    until = time.monotonic() + 4
     serves_until(nodes, lambda: time.monotonic() > until, "a quiet period")
-    assert nodes.topology(3) == drained, "the topology is flapping"
     nodes.lab.heal()
-    serves_until(nodes, lambda: nodes.topology(3)[1] == [] and relayed_peers(nodes) == 0, "a failback")
-    assert nodes.topology(3)[0] <= epoch + 4
+    serves_until(nodes, lambda: relayed_peers(nodes) == 0, "a direct link")
+    assert nodes.topology(3) == (epoch, [])
 
 
 def waited_writes_survive_a_cut_in_one_direction(nodes, chance):
@@ -70,12 +68,11 @@ def waited_writes_survive_a_cut_in_one_direction(nodes, chance):
             with nodes.connect(n) as c:
                 return all(c.set(key, b"new") == b"STORED\r\n" for key in KEYS) and c.ask(b"wait 1 5000\r\n") == b"WAIT 1\r\n"
         testlib.wait_for(replicated, "replicated writes through node %d" % n)
-    testlib.wait_for(lambda: nodes.topology(3)[1], "a drain")
     assert all(set(nodes.read(n, KEYS).values()) == {b"new"} for n in nodes.numbers)
 
 
 def connections_fail_at_once_without_failover(nodes, chance):
-    """Node 1 has no route to node 2. Nothing is drained, and the relay alone keeps the keys available."""
+    """Node 1 has no route to node 2. The relay needs no voters."""
     nodes.fill(KEYS, b"old")
     subprocess.run(["ip", "-n", nodes.lab.name(1), "route", "add", "unreachable", nodes.lab.address(2)], check=True)
     testlib.wait_for(lambda: all(nodes.write(n, KEYS, b"new") == KEYS for n in nodes.numbers), "writes through every node")
@@ -93,13 +90,13 @@ def only_the_workers_links(nodes, chance):
     assert ports, listed
     for source, target in (1, 2), (2, 1):
         nodes.lab.rule(source, target, drop=1.0, spare=sorted(ports))
-    is_drained(nodes)
+    is_relayed(nodes)
 
 
 def relay_with_peer_tls(nodes, chance):
     nodes.fill(KEYS, b"old")
     nodes.lab.partition([1], [2])
-    is_drained(nodes)
+    is_relayed(nodes)
 
 
 OPTIONS = {

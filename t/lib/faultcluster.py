@@ -121,7 +121,5 @@ class FaultCluster:
                 return "node %d has no voters, or does not reach every peer" % node
             if any(int(value) for name, value in stats.items() if name.endswith(":due_us")):
                 return "node %d reports a pending resync" % node
-            if any(int(value) for name, value in stats.items() if name.endswith(":relayed_peers")):
-                return "node %d reports a relayed link, which can end in a drain" % node
             topologies.add(stats["topology"])
         return None if len(topologies) == 1 and "~" not in min(topologies) else "topologies: %s" % sorted(topologies)

@@ -50,7 +50,7 @@ class Nodes:
         return int(words[2]), [n for n, node in zip(self.numbers, words[-1].split(",")) if "~" in node]
 
     def is_settled(self):
-        """Whether all nodes have keys, agree on the epoch and have resynced, and no node relays, which can end in a drain."""
+        """Whether all nodes have keys, agree on the epoch and have resynced, and no node relays."""
         epoch, drained = self.topology(1)
         for n in self.numbers:
             if self.stats(n, "node")["n%d:relayed_peers" % n] != "0":

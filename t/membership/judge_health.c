@@ -154,7 +154,6 @@ is_replicated(const struct judge *j, unsigned key)
 	/* Whether the key may be missing is for the next read to judge. */
 	if (copies <= o->replicas)
 		return copies == 0 || o->small_memory != 0;
-	/* A dead link may get a node drained and re-replicated after the link has healed. */
 	return copies <= o->replicas + 1 + topology_replaced(j->all->nodes[0].cluster->topology);
 }
 

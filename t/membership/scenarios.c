@@ -305,64 +305,41 @@ is_eligible_at_c(const struct round *r, unsigned node)
 	    topology_node(t, index)->eligible;
 }
 
-/* Cuts the link between a and b until one of them is drained. Returns the other. */
-static unsigned
-drain_for_dead_link(struct round *r)
+/* A dead link heals while clients wait for replicas, and then one of its ends crashes. */
+static void
+crash_follows_dead_link(struct round *r)
 {
+	const unsigned end = (unsigned)random_below(&r->all.r, 2);
+
 	act_partition(r, NODE(A), NODE(B), true);
 	await_failover(r);
-	r->judge.rests = true;
-	while (is_eligible_at_c(r, A) && is_eligible_at_c(r, B)) {
-		if (r->all.now > 20 * SECOND)
-			judge_fail(&r->judge, JUDGE_KEYS, "unsettled: no node is drained");
-		judge_run(&r->judge, 1);
-	}
 	act_heal(r, NODE(A), NODE(B), true);
-	return is_eligible_at_c(r, A) ? A : B;
-}
-
-/* One end of a dead link is drained. The link heals, and the other end crashes. */
-static void
-drained_node_has_only_copy(struct round *r)
-{
-	const unsigned other = drain_for_dead_link(r);
-
-	judge_run(&r->judge, 500);
+	insist(r, C, JUDGE_SET);
+	for (uint64_t ms = random_below(&r->all.r, 4000); ms > 0 && !is_re_replicated(r, C); ms--)
+		judge_run(&r->judge, 1);
 	/* The link works again, so this is a single failure. */
 	r->judge.failed = 0;
-	act_kill(r, NODE(other), false);
+	act_kill(r, NODE(end), false);
 	insist(r, C, JUDGE_GET);
-	act_start(r, NODE(other), KEEP_FILES);
+	act_start(r, NODE(end), KEEP_FILES);
 }
 
-/* The same, but the other end crashes before the drained node has resynced with it. */
+/* The relay between two nodes is paused, so that it hears neither, and then votes on them. */
 static void
-drain_meets_crash(struct round *r)
+relay_is_paused(struct round *r)
 {
-	const unsigned other = drain_for_dead_link(r);
-
-	r->judge.failed = 0;
-	act_kill(r, NODE(other), false);
-	insist(r, C, JUDGE_GET);
-	act_start(r, NODE(other), KEEP_FILES);
-}
-
-/* A drain for a dead link becomes due while all nodes are stopping. */
-static void
-drain_meets_stop(struct round *r)
-{
-	uint64_t epoch;
-
-	act_partition(r, NODE(A), NODE(B), true);
-	judge_run(&r->judge, 2800);
-	act_heal(r, NODE(A), NODE(B), true);
-	judge_settle(&r->judge);
-	epoch = r->judge.nodes[C].epoch;
-	act_stop(r, all_nodes(r));
-	if (r->judge.nodes[C].epoch != epoch)
-		judge_fail(
-		    &r->judge, JUDGE_KEYS, "unavailable: keys have moved to a stopping node");
-	act_start(r, all_nodes(r), KEEP_FILES);
+	act_partition(r, NODE(B), NODE(C), true);
+	await_failover(r);
+	act_pause(r, A, true, WHOLE_WAITS);
+	judge_run(&r->judge, 900 + random_below(&r->all.r, 200));
+	whole_resume(&r->all, A);
+	act_heal(r, NODE(B), NODE(C), true);
+	for (unsigned ms = 0; ms < 1200; ms += 10) {
+		judge_run(&r->judge, 10);
+		if (!is_eligible_at_c(r, B) || !is_eligible_at_c(r, C))
+			judge_fail(
+			    &r->judge, JUDGE_KEYS, "unavailable: a live node has failed over");
+	}
 }
 
 /* An operator fails a drained node back while the only primary resumes from its memory file. */
@@ -593,9 +570,8 @@ const struct scenario scenarios[] = {
 	{THREE, .small_memory = NODE(A) | NODE(B), .no_eviction = true}},
     {"forgotten-topology", majority_forgets, {THREE}},
     {"handover-crash", crash_in_handover, {THREE}},
-    {"drained-heir", drained_node_has_only_copy, {THREE}},
-    {"drain-crash", drain_meets_crash, {THREE}},
-    {"drain-stop", drain_meets_stop, {THREE, .memory_file = true, .state_dir = true}},
+    {"dead-link-crash", crash_follows_dead_link, {THREE}},
+    {"paused-relay", relay_is_paused, {THREE}},
     {"failback-resume", failback_meets_resume, {THREE, .memory_file = true, .state_dir = true}},
     {"replica-first", replica_resumes_first,
 	{.count = 4, .replicas = 1, .memory_file = true, .state_dir = true}},
