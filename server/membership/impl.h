@@ -140,6 +140,9 @@ cluster_is_large(const struct membership_thread *t)
 /* Makes met_fd readable where this node has met all others of its topology. */
 void thread_note_met(struct membership_thread *t);
 
+/* Whether every other node that has keys is up. */
+bool thread_reaches_primaries(const struct membership_thread *t);
+
 /* The node FROM, or an operator, who is 0, offers a topology, as topology_encode wrote it: publishes it if it is newer. That
  * waits for a moment where this node has missed some before it, which another node may send, or gets keys that others have
  * still to release. */

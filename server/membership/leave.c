@@ -5,6 +5,8 @@
 
 #include "base/atomics.h"
 #include "base/log.h"
+#include "server/core/server.h"
+#include "server/core/settings.h"
 #include "server/membership/impl.h"
 #include "server/membership/publish.h"
 #include "server/replicate/attach.h"
@@ -12,9 +14,10 @@
 /* Nobody waits longer for a node that ends. */
 #define LEAVE_MS 3000u
 
-/* Before that, it waits at most this long for a peer that is loading its keys. Together they stay
- * below the 10 s after which Docker kills a container. */
-#define PEER_WAIT_MS 6000u
+/* Before that, it waits for a peer that is loading its keys. The short wait ends before Docker kills
+ * a container (10 s), and the long wait before the systemd unit and the Helm chart do (300 s). */
+#define PEER_WAIT_SHORT_MS 6000u
+#define PEER_WAIT_LONG_MS  240000u
 
 int
 leave_begin(struct membership_thread *t, unsigned milliseconds)
@@ -55,6 +58,20 @@ has_heirs(const struct cluster *cl)
 	return votes_rule(cl) && others > 0 && 2 * votes.voters_heard > votes.voters;
 }
 
+/* The wait is short if the peer may be unable to finish, or if a kill would cost the memory file. */
+static unsigned
+peer_wait(const struct membership_thread *t)
+{
+	const struct cluster *cl = t->cluster;
+	const struct votes_figures votes = votes_figures(cl);
+
+	if (cl->server->settings->memory_file != NULL ||
+	    (votes_rule(cl) && 2 * votes.voters_heard <= votes.voters) ||
+	    !thread_reaches_primaries(t))
+		return PEER_WAIT_SHORT_MS;
+	return PEER_WAIT_LONG_MS;
+}
+
 /* Whether this node must stay because a peer is loading its keys. Until that peer has them, this
  * node may hold the only copy of some, and its vote may be needed for a quorum. */
 static bool
@@ -62,9 +79,13 @@ is_needed(struct membership_thread *t, uint64_t begun)
 {
 	struct leave *l = &t->leave;
 
-	if (!has_keys(t->cluster) || t->settle.lost || monotonic_ms() - begun >= PEER_WAIT_MS ||
-	    !replicate_peer_catches_up(t->cluster))
+	if (!has_keys(t->cluster) || t->settle.lost || !replicate_peer_catches_up(t->cluster))
 		return false;
+	if (monotonic_ms() - begun >= peer_wait(t)) {
+		log_warn(
+		    "shutting down before a restarted peer has loaded its keys, so items may be lost. Run ringctl wait between restarts");
+		return false;
+	}
 	if (!l->delayed)
 		log_info("delaying the shutdown until a restarted peer has loaded its keys");
 	l->delayed = true;

@@ -27,7 +27,7 @@ struct leave {
 	int fd; /* an eventfd: readable when others own the keys, or no time is left */
 };
 
-/* See membership_leave; it takes 9 s at most. For the owner of the process. */
+/* See membership_leave. For the owner of the process. */
 int leave_begin(struct membership_thread *t, unsigned milliseconds);
 
 /* Goes on, every 20 ms. The cluster's thread. */

@@ -213,23 +213,6 @@ log_wanted(const struct membership_thread *t, unsigned index)
 /* If writes wait for a node without keys, it is replaced when the topology is this old (ms). */
 #define WANTED_MS 200u
 
-/* A primary that is down cannot fill a new replica, and the voters would take the empty replica as
- * a reason not to wait for that primary's memory file. */
-static bool
-are_primaries_up(const struct membership_thread *t)
-{
-	const struct topology *top = t->cluster->topology;
-
-	for (unsigned i = 0; i < topology_count(top); i++) {
-		const struct topology_node *node = topology_node(top, i);
-
-		if (node->eligible && !node->witness && node->id != t->cluster->node_id &&
-		    !known_is_there(&t->known, node->id))
-			return false;
-	}
-	return true;
-}
-
 /* Whether NODE is to be replaced now. WANTED: writes on this node lack a replica. FIRST: this node
  * is the one that applies --replace-after. */
 static bool
@@ -322,8 +305,11 @@ replace_tick(struct membership_thread *t)
 	if (now < t->replace.next || !topology_find_id(top, t->cluster->node_id, &self))
 		return;
 	t->replace.next = now + LOOK_MS;
+	/* A primary that is down cannot fill a new replica, and the voters would take the empty
+	 * replica as a reason not to wait for that primary's memory file. */
 	wanted = __atomic_exchange_n(&t->cluster->replica_wanted, false, __ATOMIC_RELAXED) &&
-	    votes_rule(t->cluster) && !job_board_runs(&t->cluster->job) && are_primaries_up(t);
+	    votes_rule(t->cluster) && !job_board_runs(&t->cluster->job) &&
+	    thread_reaches_primaries(t);
 	if (t->replace.epoch != topology_epoch(top))
 		t->replace.epoch_at = now;
 	t->replace.epoch = topology_epoch(top);

@@ -327,6 +327,21 @@ membership_thread_new(struct cluster *cl, char *error)
 	return t;
 }
 
+bool
+thread_reaches_primaries(const struct membership_thread *t)
+{
+	const struct topology *top = t->cluster->topology;
+
+	for (unsigned i = 0; i < topology_count(top); i++) {
+		const struct topology_node *node = topology_node(top, i);
+
+		if (node->eligible && !node->witness && node->id != t->cluster->node_id &&
+		    !known_is_there(&t->known, node->id))
+			return false;
+	}
+	return true;
+}
+
 static void *
 thread_main(void *thread)
 {

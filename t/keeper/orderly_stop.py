@@ -70,6 +70,21 @@ def hasty_rolling_restart(cluster, chance):
             client.finish()
 
 
+def slow_resync(cluster, chance):
+    """The next node is stopped at once, while the first needs about ten seconds for its items."""
+    keys, value = [b"large:%d" % n for n in range(2400)], b"v" * 10000
+    first, second, third = cluster.nodes
+    with third.connect() as c:
+        assert all(c.set(key, value) == b"STORED\r\n" for key in keys)
+        assert c.ask(b"wait 1 10000\r\n") == b"WAIT 1\r\n"
+        assert first.stop() == 0
+        first.start()
+        time.sleep(0.5)
+        second.process.send_signal(signal.SIGTERM)
+        second.process.wait(120)
+        assert sum(c.get(key) == value for key in keys) == len(keys)
+
+
 def all_at_once(cluster, chance):
     """No node waits for another one that is stopping too."""
     fill(cluster)
@@ -80,5 +95,5 @@ def all_at_once(cluster, chance):
 
 
 if __name__ == "__main__":
-    testlib.tell([hasty_rolling_restart, all_at_once], testlib.arguments_of(__doc__),
-                 lambda story: testlib.Cluster(3, ["-m", "64", "-t", "2", "-v"]))
+    testlib.tell([hasty_rolling_restart, slow_resync, all_at_once], testlib.arguments_of(__doc__),
+                 lambda story: testlib.Cluster(3, ["-m", "64", "-t", "2", "-v"] + ["--refill-rate=1"] * (story is slow_resync)))
