@@ -218,6 +218,18 @@ agreement_set_abstains(struct agreement *a, bool abstains, uint64_t now)
 }
 
 bool
+agreement_voter_is_lost(struct agreement *a, const struct map_voter *voter)
+{
+	uint64_t id;
+
+	if (voter->node == MAP_AUTHORITY)
+		return false;
+	id = voter->node == a->options.node ? a->voter.vote.id
+					    : agreement_peer(a, voter->node)->voter;
+	return id != 0 && id != voter->id;
+}
+
+bool
 agreement_abstains(struct agreement *a, uint64_t node, uint64_t now)
 {
 	uint64_t since;

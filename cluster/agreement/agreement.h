@@ -244,6 +244,9 @@ void agreement_set_abstains(struct agreement *a, bool abstains, uint64_t now);
 /* Whether NODE, which may be this one, is unable to write its file. */
 bool agreement_abstains(struct agreement *a, uint64_t node, uint64_t now);
 
+/* Whether the node of VOTER has restarted without its file, and so is no longer that voter. */
+bool agreement_voter_is_lost(struct agreement *a, const struct map_voter *voter);
+
 /* Whether a majority of the voters has not answered for a lease: others may go by other maps. */
 bool agreement_is_minority(const struct agreement *a);
 

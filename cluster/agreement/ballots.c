@@ -90,13 +90,8 @@ needs_founding(struct agreement *a)
 
 	if (map_authority(map) != 0)
 		return has_lost_authority(a);
-	for (unsigned i = 0; i < map->voter_count; i++) {
-		uint64_t node = map->voters[i].node;
-		uint64_t voter =
-		    node == a->options.node ? a->voter.vote.id : agreement_peer(a, node)->voter;
-
-		lost += voter != 0 && voter != map->voters[i].id;
-	}
+	for (unsigned i = 0; i < map->voter_count; i++)
+		lost += agreement_voter_is_lost(a, &map->voters[i]);
 	return 2 * (map->voter_count - lost) <= map->voter_count;
 }
 

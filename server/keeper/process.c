@@ -57,7 +57,8 @@ write_figures(struct keeper_process *k, uint64_t now)
 		const uint64_t node = map->voters[i].node;
 
 		heard += agreement_hears(&k->agreement, node, now) &&
-		    !agreement_abstains(&k->agreement, node, now);
+		    !agreement_abstains(&k->agreement, node, now) &&
+		    !agreement_voter_is_lost(&k->agreement, &map->voters[i]);
 		store_relaxed(&p->voter_nodes[i], node);
 	}
 	store_release(&p->voters, map->voter_count);

@@ -148,6 +148,11 @@ cannot_write(
 	if (lacks_quorum(cl))
 		return found(r, HEALTH_NO_QUORUM, "no quorum: %u of %u voters are reachable",
 		    (unsigned)v->voters_heard, (unsigned)v->voters);
+	if (lacks_lease(cl) && v->authority == 0 && v->voters > 0 &&
+	    2 * v->voters_heard <= v->voters)
+		return found(r, HEALTH_NO_LEASE,
+		    "no lease: only %u of %u voters are up and have kept their state; start all nodes",
+		    (unsigned)v->voters_heard, (unsigned)v->voters);
 	if (lacks_lease(cl))
 		return found(
 		    r, HEALTH_NO_LEASE, "no lease: the voters have not confirmed it as a primary");
@@ -221,6 +226,15 @@ awaits_first_vote(
 	return found(r, HEALTH_STARTING, "the cluster is choosing its voters");
 }
 
+/* Until all nodes have met, a majority serves its own keys, but nobody can fail over the rest. */
+static void
+note_incomplete_bootstrap(const struct membership_thread *t, struct health_report *r)
+{
+	if (uses_leases(t->cluster) && !votes_rule(t->cluster) && !thread_reaches_primaries(t))
+		(void)found(r, HEALTH_WAITING,
+		    "waiting for all peers to start; requests for the missing nodes' keys fail until then");
+}
+
 /* ---------------------------------------------------------------- the diagnosis */
 
 /* Fills R with the first fault. Causes come before their effects. False if there is none. */
@@ -278,6 +292,7 @@ diagnosis_tick(struct membership_thread *t)
 		d->next = now + LOOK_MS;
 		d->has_served |= !uses_leases(t->cluster) ||
 		    load_relaxed(&t->cluster->keeper.page->rule) != KEEPER_UNKNOWN;
+		note_incomplete_bootstrap(t, &r);
 	}
 	if (health_is_ready(r.state))
 		d->faulty_since = 0;

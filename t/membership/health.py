@@ -121,6 +121,20 @@ def a_node_without_quorum_is_alive_but_not_ready():
         site.await_ready(1)
 
 
+def a_majority_without_its_state_is_reported():
+    with Site(3) as site:
+        site.start_in_order()
+        site.nodes[2].kill()
+        site.start(1)
+        site.await_unready(0, "only 1 of 3 voters are up and have kept their state")
+        testlib.wait_for(lambda: "quorum" in site.ringctl(0, "status")[1], "the advice to start n2")
+        assert "nodes remove" not in site.ringctl(0, "status")[1]
+        voting.power_off(site.nodes.pop(0), site.nodes.pop(1))
+        site.start(0)
+        site.start(1)
+        testlib.wait_for(lambda: "waiting for all peers" in site.nodes[0].stats("node")["n0:health_reason"], "the reason")
+
+
 def five_nodes_start_in_order_twice():
     with Site(5) as site:
         directories = [tempfile.mkdtemp(dir=site.directory.name) for _ in range(5)]
@@ -183,6 +197,7 @@ def a_hung_worker_fails_readiness_and_then_liveness():
 def main():
     only = testlib.arguments_of(__doc__).only
     for story in (a_misconfigured_node_stops_a_rolling_restart, a_node_without_quorum_is_alive_but_not_ready,
+                  a_majority_without_its_state_is_reported,
                   five_nodes_start_in_order_twice, a_failed_state_directory_is_reported,
                   a_hung_worker_fails_readiness_and_then_liveness, a_dead_link_to_a_live_node_is_reported):
         if only in (None, story.__name__):
