@@ -78,12 +78,15 @@ reader_trusts(struct worker *w, unsigned primary)
 	/* The primary continues to write, and no longer replicates to this node. */
 	if (primary != cw->self && load_relaxed(&cw->cluster->closing))
 		return false;
+	/* A firewall or a proxy can make a primary that is writing look stopped. */
+	if (primary != cw->self && !cw->votes && w->server->settings->minority == MINORITY_REFUSE)
+		return replicate_is_reported_fresh(w, primary);
 	if (primary == cw->self || cw->standing == CLUSTER_READS || replicate_is_fresh(w, primary))
 		return true;
 	if (cw->votes)
 		return false;
 	return w->server->settings->read_replicas || replicate_has_exited(w, primary) ||
-	    (w->server->settings->minority != MINORITY_REFUSE && lacks_quorum(w));
+	    lacks_quorum(w);
 }
 
 /* Whether an item of KEY that this node has is recent enough to be served. */

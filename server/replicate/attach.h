@@ -86,6 +86,9 @@ bool replicate_was_cut_off(const struct cluster *cl, uint64_t node_id);
 /* Whether this node provably has every write that NODE made until two leases ago. */
 bool replicate_is_fresh(const struct worker *w, unsigned node);
 
+/* The same, but only by NODE's own reports: a primary that seems to be stopped does not count. */
+bool replicate_is_reported_fresh(const struct worker *w, unsigned node);
+
 /* Whether NODE is not running, and this node was fresh when it exited. */
 bool replicate_has_exited(const struct worker *w, unsigned node);
 

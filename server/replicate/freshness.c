@@ -324,6 +324,14 @@ replicate_is_fresh(const struct worker *w, unsigned node)
 	return peer != NULL && is_fresh(w->cluster->cluster, peer, answer_clock());
 }
 
+bool
+replicate_is_reported_fresh(const struct worker *w, unsigned node)
+{
+	return replicate_is_fresh(w, node) &&
+	    answer_clock() <
+	    load_relaxed(&peer_at(w, node)->freshness.reported_at) + fresh_for(w->cluster->cluster);
+}
+
 /* A resync that has just ended counts, because the peer's next status may be yet to come. */
 bool
 replicate_was_cut_off(const struct cluster *cl, uint64_t node_id)

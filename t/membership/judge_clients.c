@@ -299,7 +299,6 @@ judge_write_reply(struct judge *j, const struct judge_client *client, const char
 	if (begins_with(text, "SERVER_ERROR"))
 		return begins_with(text, "SERVER_ERROR stored here");
 	if (begins_with(text, "NOT_FOUND") || begins_with(text, "NF")) {
-		j->history.writes[client->write].found_nothing = true;
 		if (kind == WRITE_DELETE)
 			acknowledge(j, client);
 		else

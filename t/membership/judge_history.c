@@ -168,8 +168,7 @@ exception_for(const struct write_history *h, const struct write *w, const struct
 
 	if (w->in_failover && !everywhere && (copies == 0 || w->failures > copies))
 		return HISTORY_FAILOVER;
-	if (r->lost_link && (!everywhere || w->found_nothing) &&
-	    (!r->at_primary || w->kind == WRITE_FLUSH))
+	if (r->lost_link && !everywhere && (!r->at_primary || w->kind == WRITE_FLUSH))
 		return HISTORY_LOST_LINK;
 	return r->no_quorum ? HISTORY_NO_QUORUM : HISTORY_NO_EXCEPTION;
 }

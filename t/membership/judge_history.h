@@ -68,8 +68,7 @@ struct write {
 	unsigned period;                  /* see struct write_history */
 	uint64_t begun, ended, confirmed; /* NEVER = not yet */
 	bool acknowledged;
-	bool found_nothing; /* a delete that has given replicas nothing to confirm */
-	unsigned copies;    /* replicas that had it at the time CONFIRMED */
+	unsigned copies; /* replicas that had it at the time CONFIRMED */
 
 	/* What has happened since it began. */
 	bool troubled, in_failover;

@@ -59,6 +59,15 @@ def two_nodes(nodes, chance):
     overwrite_behind(nodes, 1, 2)
 
 
+def primary_seems_stopped(nodes, chance):
+    """Node 1 cannot tell a process that has exited from a firewall that refuses connections."""
+    nodes.fill(KEYS, b"old")
+    nodes.processes.pop(2).kill()
+    time.sleep(TWO_LEASES)
+    found = nodes.read(1, KEYS)
+    assert [key for key in KEYS if found[key] == b"old"] == nodes.write(1, KEYS, b"new")
+
+
 def isolated_primary_with_etcd(nodes, chance):
     """Node 2 reaches only etcd, so it keeps its lease and accepts writes. It fails over much later."""
     nodes.fill(KEYS, b"old")
@@ -91,9 +100,10 @@ OPTIONS = {
     local_replica_reads: ["--minority=refuse", "--read-replicas"],
     overflowed_backlog: ["--failover=off", "--replication-backlog=1", "--minority=refuse"],
     two_nodes: ["--minority=refuse"],
+    primary_seems_stopped: ["--minority=refuse"],
 }
 
 if __name__ == "__main__":
     testlib.tell(list(OPTIONS), testlib.arguments_of(__doc__),
-                 lambda story: votinglab.cluster(OPTIONS[story], 2 if story is two_nodes else 3,
+                 lambda story: votinglab.cluster(OPTIONS[story], 2 if story in (two_nodes, primary_seems_stopped) else 3,
                                                  with_etcd=story is isolated_primary_with_etcd))
