@@ -2,10 +2,12 @@
 
 import collections
 import contextlib
+import fcntl
 import glob
 import os
 import shutil
 import signal
+import subprocess
 import tempfile
 
 import netlab
@@ -14,10 +16,11 @@ import testlib
 PORT = 11211
 MEMORY_MB = 16
 BACKLOG_MB = 1
+ZONES = 3
 # Apart from these small sizes, which let a light load fill them, the nodes run with the defaults.
 OPTIONS = ["-p", str(PORT), "-u", "root", "-v", "-m", str(MEMORY_MB), "--replication-backlog=%d" % BACKLOG_MB]
 
-Setup = collections.namedtuple("Setup", "nodes replicas threads memory_file state_dir minority")
+Setup = collections.namedtuple("Setup", "nodes replicas threads memory_file state_dir minority zones")
 
 
 class FaultCluster:
@@ -27,7 +30,8 @@ class FaultCluster:
         self.setup, self.directory, self.replicas = setup, directory, setup.replicas
         self.nodes = list(range(1, setup.nodes + 1))
         self.processes = {}
-        self.secret = testlib.Secret()
+        self.log_readers = {}
+        self.secret, self.wrong_secret = testlib.Secret(), testlib.Secret()
         self.memory = tempfile.TemporaryDirectory(prefix="ringcache-", dir="/dev/shm")
         self.lab = netlab.Lab(setup.nodes, seed)
 
@@ -37,6 +41,8 @@ class FaultCluster:
     def __exit__(self, *_):
         for node in list(self.processes):
             self.kill(node, with_keeper=True)
+        for node in list(self.log_readers):
+            self._end_log_reader(node)
         self.lab.close()
         self.memory.cleanup()
 
@@ -46,17 +52,63 @@ class FaultCluster:
     def _directories(self, node):
         return os.path.join(self.memory.name, str(node)), os.path.join(self.directory, "state%d" % node)
 
-    def start(self, node):
+    def zone(self, node):
+        """Nodes are listed zone by zone, so the first five would be a bad choice of voters."""
+        return (node - 1) * ZONES // len(self.nodes)
+
+    def entry(self, node):
+        """NODE as --peers lists it."""
+        return "n%d=%s:%d%s" % (node, self.lab.address(node), PORT, "@z%d" % self.zone(node) if self.setup.zones else "")
+
+    def start(self, node, wrong_secret=False, piped_log=False):
         setup, (memory, state) = self.setup, self._directories(node)
         for directory in (memory, state):
             os.makedirs(directory, exist_ok=True)
         command = [*testlib.node_command(PORT), *OPTIONS, "-l", self.lab.address(node), "--node=n%d" % node, "-t", str(setup.threads),
-                   "--peers=" + ",".join("n%d=%s:%d" % (n, self.lab.address(n), PORT) for n in self.nodes), "--secret=" + self.secret.name,
+                   "--peers=" + ",".join(map(self.entry, self.nodes)), "--secret=" + (self.wrong_secret if wrong_secret else self.secret).name,
                    "--replicas=%d" % setup.replicas, "--minority=" + setup.minority]
         command += ["-e", os.path.join(memory, "items")] if setup.memory_file else []
         command += ["--state-dir=" + state] if setup.state_dir else []
         with open(os.path.join(self.directory, "n%d.log" % node), "ab") as log:
-            self.processes[node] = self.lab.popen(node, command, stdout=log, stderr=log, preexec_fn=testlib.die_with_parent)
+            self._end_log_reader(node)
+            if piped_log:
+                self.log_readers[node] = subprocess.Popen(["cat"], stdin=subprocess.PIPE, stdout=log, preexec_fn=testlib.die_with_parent)
+            stderr = self.log_readers[node].stdin if piped_log else log
+            self.processes[node] = self.lab.popen(node, command, stdout=log, stderr=stderr, preexec_fn=testlib.die_with_parent)
+
+    def _end_log_reader(self, node):
+        if node in self.log_readers:
+            with self.log_readers.pop(node) as reader:
+                reader.kill()
+
+    @contextlib.contextmanager
+    def blocked_log(self, node):
+        """The stderr of NODE, which was started with piped_log, is a full pipe that nobody reads."""
+        reader = self.log_readers[node]
+        reader.send_signal(signal.SIGSTOP)
+        os.waitpid(reader.pid, os.WUNTRACED)
+        # The pipe is opened again, or O_NONBLOCK would apply to the node too.
+        with open("/proc/self/fd/%d" % reader.stdin.fileno(), "wb", buffering=0) as pipe:
+            os.set_blocking(pipe.fileno(), False)
+            for _ in range(fcntl.fcntl(pipe, fcntl.F_GETPIPE_SZ)):
+                pipe.write(b"\n")
+        try:
+            yield
+        finally:
+            reader.send_signal(signal.SIGCONT)
+
+    @contextlib.contextmanager
+    def failed_state_dir(self, node, how):
+        """HOW is "full" or "read-only". The mount is in the node's own mount namespace, so it cannot leak."""
+        process, (_, state) = self.processes[node], self._directories(node)
+        inside = ["nsenter", "--mount", "--target", str(process.pid)]
+        source = {"full": ["-t", "tmpfs", "-o", "nr_inodes=1", "full"], "read-only": ["-o", "bind,ro", state]}[how]
+        subprocess.run([*inside, "mount", *source, state], check=True)
+        try:
+            yield
+        finally:
+            if process.poll() is None:
+                subprocess.run([*inside, "umount", "--lazy", state], check=True)
 
     def wipe(self, node):
         """Removes the memory file and the state directory of a stopped node."""
@@ -106,6 +158,18 @@ class FaultCluster:
                 return c.stats(what)
         except (OSError, EOFError):
             return {}
+
+    def answers_version(self, node):
+        with contextlib.suppress(OSError, EOFError), self.connect(node, 5) as c:
+            return c.ask(b"version\r\n").startswith(b"VERSION ")
+        return False
+
+    def ringctl(self, node, *arguments):
+        """Runs ringctl on NODE's machine. Returns its exit status and its output."""
+        command = [testlib.ringctl_path(), "-s", "%s:%d" % (self.lab.address(node), PORT), "-S", self.secret.name, *arguments]
+        process = self.lab.popen(node, command, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True, preexec_fn=testlib.die_with_parent)
+        output, _ = process.communicate()
+        return process.returncode, output
 
     def voters(self, node):
         """How many voters there are, and how many of them NODE hears."""

@@ -14,6 +14,8 @@ KINDS = ("set", "set", "set", "delete", "expire")
 PAUSE = 0.02  # seconds between the requests of a background client
 TIMEOUT = 5.0
 
+ErrorReply = collections.namedtuple("ErrorReply", "at node to_read line")
+
 
 class WrongReply(Exception):
     pass
@@ -27,6 +29,7 @@ class Client:
         self.connection = None
         self.counts = collections.Counter()
         self.violations = []
+        self.errors = []
 
     def close(self):
         if self.connection:
@@ -49,11 +52,12 @@ class Client:
             self.violations.append(Violation("wrong reply", "node %d: %s" % (self.node, error)))
             self.close()
 
-    def _reply(self, *expected):
+    def _reply(self, *expected, to_read=False):
         """The next line. It must start with one of EXPECTED, or be a SERVER_ERROR."""
         line = self.connection.line()
         if line.startswith(b"SERVER_ERROR"):
             self.counts["error replies"] += 1
+            self.errors.append(ErrorReply(time.monotonic(), self.node, to_read, line))
         elif not line.startswith(expected):
             raise WrongReply("%r instead of one of %r" % (line, expected))
         return line
@@ -98,7 +102,7 @@ class Client:
     def _receive(self, key, begin, after=None):
         """The reply to one mg, as a list of one Read. The list is empty after an error."""
         self.counts["get"] += 1
-        head = self._reply(b"VA ", b"EN\r\n")
+        head = self._reply(b"VA ", b"EN\r\n", to_read=True)
         if head.startswith(b"SERVER_ERROR"):
             return []
         value = self.connection.exactly(int(head.split()[1]) + 2)[:-2] if head.startswith(b"VA") else None

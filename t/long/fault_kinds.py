@@ -2,17 +2,20 @@
 
 Each function gets a Trial, makes something fail, and leaves all nodes running and connected. It
 calls expect_writable() while a majority of the voters is up and connected, and allow_losses() if it
-causes more than a single failure.
+causes more than a single failure. It calls expect_unnoticed() if doc/guarantees.md promises that
+requests do not fail.
 """
 
 import itertools
 import signal
 
+import testlib
 from fault_trial import WRITABLE_WITHIN
-from ledger import LINK_GRACE
+from ledger import LINK_GRACE, Violation
 from ledger_client import COLD
 
 RECOVER_WAIT = 60  # seconds for which a restarted cluster may wait for a missing node's items
+PAUSE_SKEW = 0.4  # seconds within which all nodes must pause, and resume, to avoid a failover
 
 
 def pick(t):
@@ -71,11 +74,35 @@ def stop_one(t):
 
 
 def rolling_restart(t):
+    t.expect_unnoticed()
     for node in shuffled(t, t.nodes)[:3]:
         t.stop(node)
         t.change_keys(t.others(node), share=0.1)
         t.start(node)
         t.settle()
+
+
+def hasty_rolling_restart(t):
+    """The operator does not wait for the resync."""
+    t.expect_unnoticed()
+    for node in shuffled(t, t.nodes):
+        t.stop(node)
+        t.start(node)
+        testlib.wait_for(lambda: t.cluster.answers_version(node) or t.cluster.exited(), "a reply to version")
+        t.sleep(0.5, 0.5)
+        t.supervise()
+
+
+def return_with_wrong_secret(t):
+    """The node is not ready, and any write that it acknowledges must count."""
+    node, _ = pick(t)
+    take_down(t, node)
+    t.start_with_wrong_secret(node)
+    work_without(t, node)
+    t.expect_stat(node, "ready", "0")
+    t.read_keys([node], COLD[:100])
+    t.stop(node)
+    t.start(node)
 
 
 def pause_one(t):
@@ -147,6 +174,94 @@ def flush_during_partition(t):
     t.flush_all(t.chance.choice((node, t.chance.choice(rest))))
     t.read_keys(rest)
     t.heal()
+
+
+def zone_outage(t):
+    """Replicas and a quorum are in the other zones, so this is a single failure."""
+    zone = t.cluster.zone(t.chance.choice(t.nodes))
+    lost = [node for node in t.nodes if t.cluster.zone(node) == zone]
+    silent, dead = t.chance.choice(((True, False), (False, True), (True, True)))
+    if silent:
+        t.isolate(*lost)
+    if dead:
+        t.kill(*lost)
+    work_without(t, *lost)
+    t.heal()
+    if dead:
+        start_staggered(t, lost)
+
+
+def restart_beside_failed_state_dir(t):
+    """Of three voters only one is left, so after a crash writes may fail until the node is back."""
+    broken, node = t.chance.sample(t.nodes, 2)
+    how, crash = t.chance.choice(("full", "read-only")), t.chance.random() < 0.5
+    t.note("the state directory of %d is %s" % (broken, how))
+    with t.cluster.failed_state_dir(broken, how):
+        (t.kill if crash else t.stop)(node)
+        if len(t.nodes) > 3 or not crash:
+            work_without(t, node)
+        t.start(node)
+        t.settle()
+        t.expect_stat(broken, "state_dir_failed", "1")
+        t.expect_stat(broken, "ready", "0")
+        t.change_keys(t.nodes)
+    t.expect_stat(broken, "ready", "1")
+
+
+def restart_beside_blocked_stderr(t):
+    blocked, node = t.chance.sample(t.nodes, 2)
+    t.stop(blocked)
+    t.start(blocked, piped_log=True)
+    t.settle()
+    t.note("block the stderr of %d" % blocked)
+    with t.cluster.blocked_log(blocked):
+        take_down(t, node)
+        work_without(t, node)
+        t.start(node)
+        t.settle()
+
+
+def pause_all(t):
+    """The longest pause exceeds the 10 s after which a keeper counts as hung."""
+    def epoch():
+        return t.cluster.stats(t.nodes[0], "cluster").get("epoch")
+    t.expect_unnoticed()
+    before, skew = epoch(), t.signal_all(signal.SIGSTOP)
+    t.sleep(*t.chance.choice(((0.3, 1.5), (1.5, 4), (1.5, 4), (10, 12))))
+    if max(skew, t.signal_all(signal.SIGCONT)) > PAUSE_SKEW:
+        with t.failure("the signals were too far apart", t.nodes):
+            t.allow_losses()
+        return
+    t.sleep(LINK_GRACE, LINK_GRACE + 0.5)
+    if epoch() != before:
+        t.violations.append(Violation("needless failover", "the epoch went from %s to %s" % (before, epoch())))
+
+
+# ---------------------------------------------------------------- planned changes
+
+def take_out_and_back(t, node, out, back):
+    """OUT and BACK are ringctl commands. In between, keys change and NODE may restart."""
+    t.expect_unnoticed()
+    rest = t.others(node)
+    t.ringctl(t.chance.choice(t.nodes), *out)
+    t.change_keys(t.nodes)
+    if t.chance.random() < 0.5:
+        t.stop(node)
+        t.change_keys(rest)
+        t.start(node)
+    t.expect_writable(t.nodes)
+    t.read_keys(t.nodes)
+    t.ringctl(t.chance.choice(rest), *back)
+
+
+def drain_and_fail_back(t):
+    node, _ = pick(t)
+    take_out_and_back(t, node, ("failover", "n%d" % node), ("failover", "--back", "n%d" % node))
+
+
+def remove_and_add(t):
+    node, _ = pick(t)
+    take_out_and_back(t, node, ("nodes", "remove", "n%d" % node), ("nodes", "add", t.cluster.entry(node)))
 
 
 # ---------------------------------------------------------------- several failures
@@ -255,6 +370,10 @@ def evict_while_one_is_away(t):
 
 FAULTS = [kill_one, restart_one_at_once, stop_one, rolling_restart, pause_one, pause_and_overflow, isolate_one, partial_partition, kill_keeper,
           pause_keeper, flush_while_healthy, flush_during_partition, kill_two, restart_all_cleanly, kill_all, flush_and_restart_all,
-          restart_all_with_an_outdated_node, stop_all_and_start_most, restart_the_rest_during_partition, cut_links_at_random, evict_while_one_is_away]
+          restart_all_with_an_outdated_node, stop_all_and_start_most, restart_the_rest_during_partition, cut_links_at_random, evict_while_one_is_away,
+          zone_outage, restart_beside_failed_state_dir, hasty_rolling_restart, return_with_wrong_secret, restart_beside_blocked_stderr, pause_all,
+          drain_and_fail_back, remove_and_add]
+# The values that a fault requires for some fields of the Setup.
+REQUIRES = {zone_outage: {"zones": [True], "nodes": [5, 6, 9]}, restart_beside_failed_state_dir: {"state_dir": [True]}}
 # A full cache may evict any item, so the cluster cannot be checked for lost writes afterwards.
 FINAL_FAULTS = [evict_while_one_is_away]

@@ -33,6 +33,8 @@ class Trial:
         self.cut_off = []  # (node, since when it may have lacked a quorum)
         self.may_exit = set()
         self.lossy = False
+        self.unnoticed = False
+        self.errors = []
 
     def note(self, text):
         self.steps.append("%.3f %s" % (time.monotonic(), text))
@@ -46,6 +48,7 @@ class Trial:
             client.close()
             self.counts += client.counts
             self.violations += client.violations
+            self.errors += client.errors
 
     # ------------------------------------------------------------ faults
 
@@ -62,6 +65,10 @@ class Trial:
         """This fault is more than a single failure: waited writes may become misses."""
         self.lossy = True
 
+    def expect_unnoticed(self):
+        """Clients must not notice this fault, except that connections close. See check_unnoticed()."""
+        self.unnoticed = True
+
     def kill(self, *nodes):
         with self.failure("kill %s" % (nodes,)):
             for node in nodes:
@@ -73,10 +80,21 @@ class Trial:
             if status != 0:
                 self.violations.append(Violation("crash", "node %d exited with status %d after SIGTERM" % (node, status)))
 
-    def start(self, *nodes):
-        self.note("start %s" % (nodes,))
+    def start(self, *nodes, **how):
+        self.note("start %s %s" % (nodes, how or ""))
         for node in nodes:
-            self.cluster.start(node)
+            self.cluster.start(node, **how)
+
+    def start_with_wrong_secret(self, node):
+        self.cut_off.append((node, time.monotonic()))
+        self.start(node, wrong_secret=True)
+
+    def ringctl(self, node, *arguments):
+        self.note("ringctl %s through %d" % (" ".join(arguments), node))
+        status, output = self.cluster.ringctl(node, "--wait=%d" % SETTLED_WITHIN, *arguments)
+        if status != 0:
+            self.violations.append(Violation("ringctl failed", "status %d: %s" % (status, output)))
+            raise Stuck()
 
     def wipe(self, *nodes):
         self.note("wipe %s" % (nodes,))
@@ -91,6 +109,14 @@ class Trial:
         self.note("resume %d" % node)
         self.cluster.signal(node, signal.SIGCONT, keeper=True)
 
+    def signal_all(self, number):
+        """Signals every server and keeper. Returns the seconds between the first and the last."""
+        self.note("%s to all nodes" % number.name)
+        begin = time.monotonic()
+        for node in self.chance.sample(self.nodes, len(self.nodes)):
+            self.cluster.signal(node, number, keeper=True)
+        return time.monotonic() - begin
+
     def signal_keeper(self, node, number):
         """The node may replace its keeper, or exit so that its supervisor restarts it."""
         self.may_exit.add(node)
@@ -103,8 +129,8 @@ class Trial:
             for way in ways:
                 self.cluster.lab.cut(*way)
 
-    def isolate(self, node):
-        self.cut([way for other in self.others(node) for way in ((node, other), (other, node))], [node])
+    def isolate(self, *nodes):
+        self.cut([way for node in nodes for other in self.others(*nodes) for way in ((node, other), (other, node))], nodes)
 
     def heal(self):
         self.note("heal")
@@ -197,6 +223,20 @@ class Trial:
             self.violations.append(Violation("not writable", "after %d s, %s" % (seconds, found)))
         return found is None
 
+    def expect_stat(self, node, name, wanted):
+        """NODE must soon report WANTED as its own NAME in `stats cluster`."""
+        def problem():
+            value = self.cluster.stats(node, "cluster").get("n%d:%s" % (node, name))
+            return None if value == wanted else "node %d reports %s %s instead of %s" % (node, name, value, wanted)
+        if found := self.wait_until(problem, WRITABLE_WITHIN):
+            self.violations.append(Violation("wrong status", found))
+
+    def check_unnoticed(self):
+        """No request has failed, except writes with `the cluster is changing`. No read has missed a waited write."""
+        self.violations += self.ledger.check_durable(self.ledger.reads)
+        self.violations += [Violation("failed read" if error.to_read else "failed write", "%.3f node %d: %r" % (error.at, error.node, error.line))
+                            for error in self.errors if error.to_read or b"the cluster is changing" not in error.line]
+
     def settle(self):
         """All nodes are up and connected, so the cluster must recover completely."""
         if not self.expect_writable(self.nodes):
@@ -228,6 +268,7 @@ class Trial:
         """Runs FAULT under load and checks the result."""
         self.steps = []
         self.change_keys(self.nodes, ("set",), share=0.7)
+        self.errors, self.unnoticed = [], False
         recovered = True
         try:
             with self.load():
@@ -237,6 +278,8 @@ class Trial:
                 self.sleep(0.3, 0.6)
         except Stuck:
             recovered = False
+        if self.unnoticed and not self.lossy:
+            self.check_unnoticed()
         self.close_fault()
         audit = self.read_keys(self.nodes)
         self.violations += self.ledger.check_reads()

@@ -3,12 +3,13 @@
 
     random_faults.py [--seconds S] [--seed N] [--only FAULT[,FAULT...]]
 
-Each cluster has a random setup (size, replicas, -e, --state-dir, --minority) and goes through a few
+Each cluster has a random setup (size, zones, replicas, -e, --state-dir, --minority) and goes through a few
 faults of fault_kinds.py under a light load. The checks:
 
 - No read returns a deleted, overwritten, flushed or expired value, except as t/lib/ledger.py lists.
 - No write that was waited for is lost to a single failure.
 - All keys are writable while a majority of the voters is up and connected.
+- Requests do not fail during a planned change, or when all nodes pause.
 - The cluster recovers completely after each fault, and no node crashes.
 
 The seed fixes the setups and the faults, but not their timing. The run goes on after a violation,
@@ -27,23 +28,32 @@ import time
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "lib"))
 import netlab
 import testlib
-from fault_kinds import FAULTS, FINAL_FAULTS
+from fault_kinds import FAULTS, FINAL_FAULTS, REQUIRES
 from fault_trial import Stuck, Trial
 from faultcluster import FaultCluster, Setup
 
 FAULTS_PER_CLUSTER = 4
 EXAMPLES = 2  # violations of each kind that are printed for one fault
+SETUPS = {"nodes": (3, 3, 5), "replicas": (1, 1, 2), "threads": (1, 2), "memory_file": (False, True), "state_dir": (False, True),
+          "minority": ("readonly", "refuse"), "zones": (False,)}
 
 
-def random_setup(chance):
-    return Setup(nodes=chance.choice((3, 3, 5)), replicas=chance.choice((1, 1, 2)), threads=chance.choice((1, 2)),
-                 memory_file=chance.random() < 0.5, state_dir=chance.random() < 0.5, minority=chance.choice(("readonly", "refuse")))
+def random_setup(chance, faults):
+    choices = collections.ChainMap(*(REQUIRES.get(fault, {}) for fault in faults), SETUPS)
+    return Setup(*(chance.choice(choices[field]) for field in Setup._fields))
 
 
 def deck(faults, chance):
     """Yields FAULTS endlessly, each once before any comes again."""
     while True:
         yield from chance.sample(faults, len(faults))
+
+
+def for_one_cluster(faults):
+    for fault in itertools.islice(faults, FAULTS_PER_CLUSTER):
+        yield fault
+        if fault in FINAL_FAULTS:
+            return
 
 
 class Report:
@@ -89,14 +99,14 @@ def run_faults(trial, faults, end, report):
         trial.run(fault)
         if not report.add_fault(fault.__name__, trial, time.monotonic() - begin):
             return False
-        if fault in FINAL_FAULTS or time.monotonic() > end:
+        if time.monotonic() > end:
             break
     return True
 
 
 def run_cluster(seed, faults, end, report):
     chance = random.Random(seed)
-    setup, directory = random_setup(chance), tempfile.mkdtemp(prefix="ringcache-faults-")
+    setup, directory = random_setup(chance, faults), tempfile.mkdtemp(prefix="ringcache-faults-")
     print(setup, flush=True)
     with FaultCluster(setup, directory, seed) as cluster:
         trial = Trial(cluster, chance)
@@ -121,7 +131,7 @@ def main():
     faults = deck([by_name[name] for name in names], random.Random(arguments.chance.random()))
     report, begin = Report(), time.monotonic()
     while time.monotonic() < begin + arguments.seconds:
-        run_cluster(arguments.chance.getrandbits(32), itertools.islice(faults, FAULTS_PER_CLUSTER), begin + arguments.seconds, report)
+        run_cluster(arguments.chance.getrandbits(32), list(for_one_cluster(faults)), begin + arguments.seconds, report)
     report.show(time.monotonic() - begin)
     sys.exit(1 if report.violations else 0)
 
