@@ -1,7 +1,7 @@
 #!/usr/bin/python3
 """A connection's commands on one key take effect in the order sent, while the key changes its primary.
 
-    order.py [--rounds N] [--only NAME] [--seed N]
+    order.py [--rounds N] [--defaults 1] [--only NAME] [--seed N]
 
 Each node has a client for each protocol, which sends random pipelines on its own keys. Every value has a serial number.
 """
@@ -20,9 +20,10 @@ import resp
 import testlib
 import voting
 
+OPTIONS = ["-m", "64", "-t", "2"]
 # On a busy machine a primary can be silent for long enough that its replica serves reads, or takes over.
-# These options make such reads current too.
-OPTIONS = ["-m", "64", "-t", "2", "--minority=refuse", "--sync-replicas=1"]
+# These options make such reads current too. --defaults 1 leaves them out.
+NEVER_STALE = ["--minority=refuse", "--sync-replicas=1"]
 KEYS = 8  # of each client
 DEPTH = 40
 LARGE = 100000
@@ -197,7 +198,7 @@ def pipelining(nodes, chance, noreply=True):
     assert not wrong, "%d wrong replies:\n%s" % (len(wrong), "\n".join(wrong[:10]))
 
 
-def restart(cluster, chance):
+def restart(cluster, chance, _):
     with pipelining(cluster.nodes, chance):
         voting.stop(cluster.nodes[2])
         voting.start(cluster.nodes[2])
@@ -209,10 +210,10 @@ def ringctl(cluster, *arguments):
     assert status == 0, output
 
 
-def join_and_removal(cluster, chance):
+def join_and_removal(cluster, chance, common):
     ports, name = testlib.free_ports(2), "new%d" % chance.randrange(10 ** 6)
     entry = "%s=127.0.0.1:%d/%d" % (name, *ports)
-    options = [*OPTIONS, "--node=" + name, "--peers=%s,%s" % (cluster.peers(), entry), "--secret=" + cluster.secret.name]
+    options = [*common, "--node=" + name, "--peers=%s,%s" % (cluster.peers(), entry), "--secret=" + cluster.secret.name]
     with testlib.Node(ports[0], options) as node, pipelining(cluster.nodes, chance):
         node.wait_serving()
         ringctl(cluster, "nodes", "add", entry)
@@ -221,7 +222,7 @@ def join_and_removal(cluster, chance):
         voting.wait_healthy(cluster.nodes)
 
 
-def hang(cluster, chance):
+def hang(cluster, chance, _):
     """Writes in flight fail, which noreply would hide."""
     first, hung = cluster.nodes[:2]
     with pipelining(cluster.nodes, chance, noreply=False):
@@ -231,9 +232,12 @@ def hang(cluster, chance):
 
 
 def main():
-    arguments = testlib.arguments_of(__doc__, rounds=1)
-    with voting.Nodes(3, OPTIONS) as cluster:
-        testlib.tell([restart, join_and_removal, hang] * arguments.rounds, arguments, lambda _: contextlib.nullcontext(cluster))
+    arguments = testlib.arguments_of(__doc__, rounds=1, defaults=0)
+    options = OPTIONS if arguments.defaults else OPTIONS + NEVER_STALE
+    # With the defaults, a hang may lose unconfirmed writes, which looks like a wrong order.
+    stories = [restart, join_and_removal] + ([] if arguments.defaults else [hang])
+    with voting.Nodes(3, options) as cluster:
+        testlib.tell(stories * arguments.rounds, arguments, lambda _: contextlib.nullcontext(cluster), options)
 
 
 if __name__ == "__main__":

@@ -18,8 +18,9 @@ TIMEOUT = 2.0
 STILL = 5.0
 SLACK = 5.0  # seconds that a busy machine may add
 KEYS = 200
-# The hung node has to keep its keys, so that requests for them run into the timeout.
-OPTIONS = ["-m", "64", "-t", "2", "--failover=off", "--peer-timeout=%d" % (TIMEOUT * 1000)]
+OPTIONS = ["-m", "64", "-t", "2"]
+# The hung node keeps its keys, so that requests for them run into the timeout.
+MANUAL = ["--failover=off", "--peer-timeout=%d" % (TIMEOUT * 1000)]
 
 
 class Client(threading.Thread):
@@ -87,7 +88,7 @@ def load(node, own, others, seconds, meanwhile=lambda: None):
     return clients
 
 
-def measure(cluster):
+def measure(cluster, failover):
     """Loads a node before, while and after another is stopped."""
     node, still = cluster.nodes[:2]
     own = keys_of(node, b"own")
@@ -98,12 +99,18 @@ def measure(cluster):
         during = load(node, own, others, STILL, lambda: os.kill(still.pid, signal.SIGSTOP))
     finally:
         os.kill(still.pid, signal.SIGCONT)
-    cluster.wait_linked()
-    after = load(node, own, others, 1)
+    if failover:
+        after = load(node, own, others, 1, cluster.wait_recovered)
+    else:
+        cluster.wait_linked()
+        after = load(node, own, others, 1)
     usual, then, longest = p99(before[0].took), p99(during[0].took), max(during[1].took)
     print("own keys p99 %.1f ms, meanwhile %.1f ms; %d errors of %d, the longest %.0f ms" % (
         1000 * usual, 1000 * then, len(during[1].errors), len(during[1].took), 1000 * longest), flush=True)
-    assert during[1].errors
+    if failover:
+        assert len(during[1].errors) <= 1, "only the write in flight may fail: %r" % during[1].errors[:3]
+    else:
+        assert during[1].errors
     for client, when in ((before[0], "before"), (before[1], "before"), (during[0], "own keys"), (after[0], "after"), (after[1], "after")):
         assert not client.errors, "%s: %d errors of %d, as %r" % (when, len(client.errors), len(client.took), client.errors[:3])
     timing.check(longest <= 2 * TIMEOUT + SLACK, "two commands took %.2f s" % longest)
@@ -112,8 +119,9 @@ def measure(cluster):
 
 def main():
     arguments = testlib.arguments_of(__doc__)
-    with testlib.Cluster(3, OPTIONS, arguments.seed) as cluster:
-        measure(cluster)
+    for failover in (True, False):
+        with testlib.Cluster(3, OPTIONS if failover else OPTIONS + MANUAL, arguments.seed) as cluster:
+            measure(cluster, failover)
 
 
 if __name__ == "__main__":

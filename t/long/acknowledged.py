@@ -1,9 +1,11 @@
 #!/usr/bin/python3
-"""Acknowledged writes and killed owners, for longer: 100,000 writes, hundreds of kills."""
+"""Confirmed writes survive a killed primary: 100,000 writes with manual failover, and 30 kills with automatic failover."""
 
 import os
-import subprocess
 import sys
 
-source = os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "replicate")
-sys.exit(subprocess.run([sys.executable, os.path.join(source, "acknowledged.py"), "--writes", "100000"], check=False).returncode)
+sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "lib"))
+import testlib
+
+if __name__ == "__main__":
+    testlib.run_again([("replicate/acknowledged.py", "--writes", "100000"), ("replicate/acknowledged.py", "--failover", "1", "--kills", "30")])

@@ -15,6 +15,7 @@ LONG_SCRIPT_TESTS = \
 	t/long/faults.py \
 	t/long/growing.py \
 	t/long/journals.py \
+	t/long/order.py \
 	t/long/random_faults.py \
 	t/long/large_cluster.py \
 	t/long/replication.py \

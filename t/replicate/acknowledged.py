@@ -1,10 +1,11 @@
 #!/usr/bin/python3
 """What a replica has acknowledged is there when its owner dies: several clients write and wait, and a node is killed under them.
 
-    acknowledged.py [--writes N] [--kills N] [--seed N]
+    acknowledged.py [--writes N] [--kills N] [--failover 1] [--seed N]
 
 The network is slow, and the node is cut off a moment before it is killed: what it has sent by then may never arrive, as when a
 machine dies. Every node answers reads from its own copies, so that the replicas can be asked while the owner is away.
+With --failover 1, the nodes use the default failover and are read after the promotion. A round then takes seconds.
 """
 
 import os
@@ -100,8 +101,26 @@ def copies(cluster, nodes, keys):
     return found
 
 
-def one_kill(lab, cluster, owners, chance):
+def views(cluster, nodes):
+    for node in nodes:
+        with cluster.connect(node) as c:
+            yield node, c.stats("cluster")
+
+
+def has_failed_over(cluster, rest):
+    return all("~" in view["topology"] for _, view in views(cluster, rest))
+
+
+def has_recovered(cluster):
+    """Only then is the next kill a single failure."""
+    return all(view.get("n%d:voters_heard" % node) == "3" and "~" not in view["topology"] and "unreachable" not in view.values()
+               and all(value == "0" for name, value in view.items() if name.endswith(":due_us")) for node, view in views(cluster, NODES))
+
+
+def one_kill(lab, cluster, owners, chance, failover):
     """Returns how many writes were acknowledged, and how many keys looked at."""
+    if failover:
+        testlib.wait_for(lambda: has_recovered(cluster), "a cluster that has recovered")
     dead = chance.choice(NODES)
     rest = [node for node in NODES if node != dead]
     lab.rule(None, None, delay=chance.choice((1, 5)))
@@ -117,6 +136,8 @@ def one_kill(lab, cluster, owners, chance):
     cluster.kill(dead)
     for writer in writers:
         writer.going = False
+    if failover:
+        testlib.wait_for(lambda: has_failed_over(cluster, rest), "a failover")
     looked = 0
     for writer in writers:
         writer.join(testlib.PATIENCE)
@@ -134,12 +155,12 @@ def one_kill(lab, cluster, owners, chance):
 
 
 def main():
-    arguments = testlib.arguments_of(__doc__, writes=4000, kills=10)
+    arguments = testlib.arguments_of(__doc__, writes=4000, kills=10, failover=0)
     kills = writes = looked = 0
-    with in_lab(arguments.seed, (1,), OPTIONS) as (lab, (cluster,)):
+    with in_lab(arguments.seed, (1,), [] if arguments.failover else OPTIONS) as (lab, (cluster,)):
         owners = owners_of(cluster)
         while writes < arguments.writes or kills < arguments.kills:
-            done = one_kill(lab, cluster, owners, arguments.chance)
+            done = one_kill(lab, cluster, owners, arguments.chance, arguments.failover)
             kills += 1
             writes += done[0]
             looked += done[1]

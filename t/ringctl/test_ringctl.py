@@ -15,8 +15,10 @@ sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), ".."
 import testlib  # noqa: E402
 
 PROGRAM = testlib.ringctl_path()
-# The tests compare exact epochs, and ask about dead nodes that still own keys.
-OPTIONS = ["-m", "64", "-t", "2", "--failover=off", "--peer-timeout=30000"]
+OPTIONS = ["-m", "64", "-t", "2"]
+# Plan and Change test the steps that ringctl takes itself if there are no voters to run a job.
+MANUAL = [*OPTIONS, "--failover=off", "--peer-timeout=30000"]
+FIRST_EPOCH = 2  # the bootstrap of the voters ends epoch 1
 ADD_STEPS = 3  # a new node is listed, becomes a primary, and loses its stand-ins: an epoch each
 
 
@@ -177,7 +179,7 @@ class Commands(unittest.TestCase):
         self.assertEqual([n["port"] for n in found["nodes"]], self.ports)
         self.assertEqual(sorted(n["state"] for n in found["nodes"]), ["linked", "linked", "self"])
         for node in found["nodes"]:
-            self.assertEqual((node["epoch"], node["threads"], node["limit_maxbytes"]), (1, 2, 64 << 20))
+            self.assertEqual((node["epoch"], node["threads"], node["limit_maxbytes"]), (FIRST_EPOCH, 2, 64 << 20))
             self.assertEqual(node["forward_errors"], 0)
         status, out, _ = ringctl(self.cluster.port, "status")
         self.assertEqual(status, 0)
@@ -205,7 +207,7 @@ class Commands(unittest.TestCase):
 
     def test_nodes(self):
         found = self.json("nodes")
-        self.assertEqual(found["epoch"], 1)
+        self.assertEqual(found["epoch"], FIRST_EPOCH)
         self.assertEqual(["%s=%s:%d/%d" % (n["name"], n["host"], n["port"], n["peer_port"]) for n in found["nodes"]],
                          list_of(self.cluster))
         self.assertEqual(ringctl(self.cluster.port, "nodes")[1].count("127.0.0.1"), 3)
@@ -273,7 +275,7 @@ class Commands(unittest.TestCase):
             status, out, err = ringctl(self.ports[0], "-S", self.cluster.secret.name, "nodes", "set", given)
             self.assertEqual((status, out), (2, ""))
             self.assertIn(words, err)
-        self.assertEqual(epochs(self.cluster), [1, 1, 1])
+        self.assertEqual(epochs(self.cluster), [FIRST_EPOCH] * 3)
 
     def test_another_name(self):
         """A node knows itself by its name."""
@@ -281,7 +283,7 @@ class Commands(unittest.TestCase):
         status, out, err = ringctl(self.ports[1], "-S", self.cluster.secret.name, "nodes", "set", ",".join(renamed))
         self.assertEqual((status, out), (2, ""), err)
         self.assertIn("is named n0 and cannot be renamed to first while it is running", err)
-        self.assertEqual(epochs(self.cluster), [1, 1, 1])
+        self.assertEqual(epochs(self.cluster), [FIRST_EPOCH] * 3)
 
     def test_another_secret(self):
         with tempfile.NamedTemporaryFile() as secret:
@@ -290,13 +292,13 @@ class Commands(unittest.TestCase):
             status, out, err = ringctl(
                 self.ports[0], "-S", secret.name, "nodes", "set", ",".join(list_of(self.cluster)))
             self.assertEqual(status, 1)
-            self.assertIn("epoch 1\n", out)  # the list that there is
+            self.assertIn("epoch %d\n" % FIRST_EPOCH, out)  # the list that there is
             self.assertEqual(err.count("has a different secret"), 3, err)
             secret.truncate(5)
             status, _, err = ringctl(self.ports[0], "-S", secret.name, "nodes", "set", "a=127.0.0.1:1")
             self.assertEqual(status, 2)
             self.assertIn("too short", err)
-        self.assertEqual(epochs(self.cluster), [1, 1, 1])
+        self.assertEqual(epochs(self.cluster), [FIRST_EPOCH] * 3)
 
 
 class Health(unittest.TestCase):
@@ -389,7 +391,7 @@ class Plan(unittest.TestCase):
         return err
 
     def test_nodes_go_and_come(self):
-        with testlib.Cluster(4, OPTIONS) as cluster:
+        with testlib.Cluster(4, MANUAL) as cluster:
             self.fill(cluster)
             last = list_of(cluster)[3]
             status, _, err = self.nodes(cluster, "remove", "n3")
@@ -407,7 +409,7 @@ class Plan(unittest.TestCase):
             self.assertEqual(epochs(cluster), [2 + ADD_STEPS] * 4)
 
     def test_what_would_lose_items(self):
-        with testlib.Cluster(4, OPTIONS) as cluster:
+        with testlib.Cluster(4, MANUAL) as cluster:
             self.fill(cluster)
             self.assertEqual(ringctl(cluster.port, "wait")[0], 0)
             status, out, err = self.nodes(cluster, "remove", "n2,n3", "--dry-run")
@@ -439,7 +441,7 @@ class Plan(unittest.TestCase):
 
     def test_two_nodes_at_a_time(self):
         """Some keys get both of the new nodes as their holders. Each change waits for the one before."""
-        with testlib.Cluster(4, OPTIONS) as cluster:
+        with testlib.Cluster(4, MANUAL) as cluster:
             self.fill(cluster)
             every = list_of(cluster)
             for name in ("n3", "n2"):
@@ -451,7 +453,7 @@ class Plan(unittest.TestCase):
 
     def test_a_node_comes_back_at_another_address(self):
         """It has its name, and by that its keys; the items come from the copies."""
-        with testlib.Cluster(3, OPTIONS) as cluster:
+        with testlib.Cluster(3, MANUAL) as cluster:
             self.fill(cluster)
             self.assertEqual(ringctl(cluster.port, "wait")[0], 0)
             last = cluster.nodes[2]
@@ -468,7 +470,7 @@ class Plan(unittest.TestCase):
             self.assertEqual(self.found(last), self.ITEMS)
 
     def test_without_copies_no_change_loses(self):
-        with testlib.Cluster(3, OPTIONS + ["--replicas=0"]) as cluster:
+        with testlib.Cluster(3, MANUAL + ["--replicas=0"]) as cluster:
             self.assertEqual(self.nodes(cluster, "remove", "n2")[0], 0)  # there is nothing to lose
             self.fill(cluster, copies=0)
             status, _, err = self.nodes(cluster, "add", list_of(cluster)[2])
@@ -477,7 +479,7 @@ class Plan(unittest.TestCase):
             self.assertEqual(self.found(cluster.nodes[2]), self.ITEMS)
 
     def test_new_nodes_that_cannot_take_part(self):
-        with testlib.Cluster(2, OPTIONS) as cluster, testlib.Cluster(2, OPTIONS) as others, testlib.ringcached(["-m", "64"]) as alone:
+        with testlib.Cluster(2, MANUAL) as cluster, testlib.Cluster(2, MANUAL) as others, testlib.ringcached(["-m", "64"]) as alone:
             dead, peer = testlib.free_ports(2)
             second = list_of(cluster)[1].split(":")[1].split("/")
             for given, text in (("n2=127.0.0.1:%d/%d" % (dead, peer), "port %d (peer port): Connection refused" % peer),
@@ -605,7 +607,7 @@ class Change(unittest.TestCase):
         self.assertTrue(cluster.alive())
 
     def test_a_node_goes_and_comes(self):
-        with testlib.Cluster(3, OPTIONS) as cluster:
+        with testlib.Cluster(3, MANUAL) as cluster:
             every = list_of(cluster)
             self.answers_everywhere(cluster, cluster.nodes, b"three")
             self.set_nodes(cluster, every[:2], 2)
@@ -617,7 +619,7 @@ class Change(unittest.TestCase):
             self.assertEqual(epochs(cluster), [2 + ADD_STEPS] * 3)
 
     def test_a_fourth_node(self):
-        with testlib.Cluster(4, OPTIONS) as cluster:
+        with testlib.Cluster(4, MANUAL) as cluster:
             every = list_of(cluster)
             self.set_nodes(cluster, every[:3], 2)
             self.set_nodes(cluster, [every[3]] + every[:3], 2 + ADD_STEPS)
@@ -626,7 +628,7 @@ class Change(unittest.TestCase):
 
     def test_a_node_that_was_away_learns_it(self):
         """It starts again with the old list, as its command line has it, and takes the newer one from whom it meets."""
-        with testlib.Cluster(3, OPTIONS) as cluster:
+        with testlib.Cluster(3, MANUAL) as cluster:
             every = list_of(cluster)
             cluster.nodes[2].kill()
             status, out, err = ringctl(
@@ -641,7 +643,7 @@ class Change(unittest.TestCase):
 
     def test_comparisons_are_waited_for(self):
         """A node that answers clients and that no other node can reach: what it may have nobody has compared."""
-        with testlib.Cluster(3, OPTIONS) as cluster:
+        with testlib.Cluster(3, MANUAL) as cluster:
             every, last = list_of(cluster), cluster.nodes[2]
             with cluster.nodes[0].connect() as c:
                 self.assertEqual(c.set(b"k", b"v"), b"STORED\r\n")
@@ -664,7 +666,7 @@ class Change(unittest.TestCase):
 
     def test_through_a_node_with_an_old_list(self):
         """It does not know how far the others are; they are asked."""
-        with testlib.Cluster(3, OPTIONS) as cluster:
+        with testlib.Cluster(3, MANUAL) as cluster:
             every, last = list_of(cluster), cluster.nodes[2]
             last.kill()
             for epoch in (2, 3):
@@ -681,7 +683,7 @@ class Change(unittest.TestCase):
 
     def test_a_lost_node_is_taken_out(self):
         """Whoever owns its keys then had their copies; when it comes back unasked it holds nothing, and has the others answer."""
-        with testlib.Cluster(3, OPTIONS) as cluster:
+        with testlib.Cluster(3, MANUAL) as cluster:
             every = list_of(cluster)
             with cluster.nodes[0].connect() as c:
                 for i in range(200):
@@ -709,7 +711,7 @@ class Change(unittest.TestCase):
 
     def test_many_changes_under_load(self):
         """Each change of the list comes while a client works: it gets right answers or errors, never another value."""
-        with testlib.Cluster(3, OPTIONS) as cluster:
+        with testlib.Cluster(3, MANUAL) as cluster:
             every = list_of(cluster)
             for epoch in range(2, 10):
                 self.set_nodes(cluster, every if epoch % 2 else every[:2], epoch, "--force")  # no steps: links to n2 are still being made
