@@ -73,6 +73,10 @@ def lacks_io_uring(entries=8):
     return ring < 0
 
 
+def lacks_no_iowait():
+    return tuple(int(n) for n in re.findall(r"\d+", os.uname().release)[:2]) < (6, 15)
+
+
 def ignores_memlock():
     """Whether an unprivileged process gets a ring that is larger than its RLIMIT_MEMLOCK."""
     def probe():
@@ -123,6 +127,7 @@ EXPECTED = (
     (r"no IPv6", lacks_ipv6),
     (r"no free port below 1024", is_root),
     (r"(there is )?no io_uring here.*", lacks_io_uring),
+    (r"this kernel has no IORING_ENTER_NO_IOWAIT", lacks_no_iowait),
     (r"this kernel does not count the memory of rings", ignores_memlock),
     (r"no seccomp filter can be set", lacks_seccomp),
     (r"there is no gdb that may trace, .*", lambda: is_sanitized() or lacks_ptrace()),

@@ -7,6 +7,7 @@ import sys
 import time
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "lib"))
+import expected_skips  # noqa: E402
 import testlib  # noqa: E402
 
 MIB = 1 << 20
@@ -97,8 +98,8 @@ def hot_items_survive_a_resync_into_a_full_cache():
 
 
 def an_idle_worker_is_not_in_iowait():
-    if tuple(int(n) for n in os.uname().release.split(".")[:2]) < (6, 15):
-        print("this kernel has no IORING_ENTER_NO_IOWAIT")
+    if expected_skips.lacks_no_iowait():
+        testlib.skip_part("this kernel has no IORING_ENTER_NO_IOWAIT")
         return
     with testlib.Server("-t", "1", user="root") as server:
         def waits():
@@ -106,6 +107,8 @@ def an_idle_worker_is_not_in_iowait():
             return [int(call[4], 16) for call in calls if call[0] == "426"]  # io_uring_enter, and its flags
         if "with uring" in server.wait_ready().output():
             assert all(flags & 1 << 7 for flags in testlib.wait_for(waits, "a worker that waits"))
+        else:
+            testlib.skip_part("no io_uring here")
 
 
 def a_class_that_is_written_keeps_a_page():
