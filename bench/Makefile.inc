@@ -62,6 +62,7 @@ EXTRA_DIST += \
 	bench/hitratio \
 	bench/instructions \
 	bench/joining.py \
+	bench/write_first.py \
 	bench/persistence \
 	bench/persistent.py \
 	bench/redis \

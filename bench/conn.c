@@ -81,6 +81,7 @@ conn_push(struct conn *c, const struct encoder *e, const struct op *op, uint64_t
 	f->version = op->version;
 	f->key_size = op->key_size;
 	f->kind = op->kind;
+	f->no_refill = op->no_refill;
 }
 
 void
@@ -109,6 +110,7 @@ conn_take_miss(struct conn *c, struct op *op)
 	op->version = f->version;
 	op->key_size = f->key_size;
 	op->kind = OP_SET;
+	op->no_refill = false;
 	return true;
 }
 

@@ -29,6 +29,7 @@ struct flight {
 	uint32_t version;
 	uint16_t key_size;
 	uint8_t kind;
+	bool no_refill;
 };
 
 /* A ring of flights; its capacity is a power of two. */

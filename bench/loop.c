@@ -247,7 +247,7 @@ count_get(struct loop *l, struct conn *c, const struct flight *f, uint64_t laten
 		if (misses > 0)
 			bump_relaxed(&t->missed_bytes, bytes);
 	}
-	if (misses > 0 && (l->replay != NULL || l->options->refill)) {
+	if (misses > 0 && !f->no_refill && (l->replay != NULL || l->options->refill)) {
 		conn_push_miss(c, f);
 		l->outstanding++;
 	}

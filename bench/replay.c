@@ -37,6 +37,7 @@ prepare(struct loop *l)
 	    .value_size = r->line.value_size,
 	    .ttl = scale_ttl(o, r->line.ttl),
 	    .kind = (uint8_t)r->line.kind,
+	    .no_refill = r->line.no_refill,
 	};
 	op->key_size = (uint16_t)r->line.key_size;
 	if (op->key_size < content_key_digits(op->key))

@@ -32,6 +32,7 @@ struct simulation {
 	size_t nlines;
 	struct store *store;
 	uint64_t requests, misses, bytes, missed_bytes, errors;
+	uint64_t reads, lost; /* gets without a refill, and their misses */
 	uint64_t upkeep_at;
 	char value[STORE_VALUE_MAX >> 10];
 };
@@ -97,20 +98,24 @@ request(struct simulation *s, const struct trace_line *line, uint64_t number)
 		return;
 	}
 	s->requests++;
+	s->reads += line->no_refill;
 	s->bytes += line->value_size;
 	if (get(s, &key))
 		return;
 	s->misses++;
 	store_missed(s->store, &key);
 	s->missed_bytes += line->value_size;
-	set(s, &key, line->value_size, ttl);
+	if (line->no_refill)
+		s->lost++;
+	else
+		set(s, &key, line->value_size, ttl);
 }
 
 /* Forgets the misses so far, in which a cache fills. */
 static void
 count_anew(struct simulation *s)
 {
-	s->requests = s->misses = s->bytes = s->missed_bytes = 0;
+	s->requests = s->misses = s->bytes = s->missed_bytes = s->reads = s->lost = 0;
 	store_stats_reset(s->store);
 }
 
@@ -265,11 +270,12 @@ report(struct simulation *s, size_t memory)
 
 	store_stats(s->store, &st);
 	printf("miss=%.5f byte_miss=%.5f resident=%.2f pages=%.2f index=%.2f items=%lu moved=%lu "
-	       "ghost_hits=%lu promotions=%lu evictions=%lu overflow=%lu errors=%lu\n",
+	       "ghost_hits=%lu promotions=%lu evictions=%lu overflow=%lu errors=%lu lost=%.5f\n",
 	    (double)s->misses / (double)s->requests, (double)s->missed_bytes / (double)s->bytes,
 	    (double)memory / (1 << 20), (double)(st.memory_used + st.memory_free) / (1 << 20),
 	    (double)st.index_bytes / (1 << 20), st.items, st.pages_moved, st.ghost_hits,
-	    st.promotions, st.evictions, st.overflow_buckets, s->errors);
+	    st.promotions, st.evictions, st.overflow_buckets, s->errors,
+	    s->reads > 0 ? (double)s->lost / (double)s->reads : 0.0);
 }
 
 int

@@ -65,6 +65,7 @@ generator_next(struct generator *g, struct op *op)
 	op->keys = g->multi;
 	op->count = 1;
 	op->kind = draw_is_get(g) ? OP_GET : OP_SET;
+	op->no_refill = false;
 	op->key = draw_key(g);
 	op->key_size = content_key_size(g->content, op->key);
 	op->version = 0;
@@ -102,6 +103,7 @@ prefill_next(struct prefill *p, struct op *op)
 	op->keys = NULL;
 	op->count = 1;
 	op->kind = OP_SET;
+	op->no_refill = false;
 	op->version = 0;
 	op->key_size = content_key_size(p->content, op->key);
 	op->value_size = content_value_size(p->content, op->key, op->version);

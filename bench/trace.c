@@ -216,7 +216,7 @@ parse_kind(struct slice word, enum op_kind *kind)
 		const char *name;
 		enum op_kind kind;
 	} names[] = {{"g", OP_GET}, {"get", OP_GET}, {"s", OP_SET}, {"set", OP_SET},
-	    {"d", OP_DELETE}, {"delete", OP_DELETE}};
+	    {"d", OP_DELETE}, {"delete", OP_DELETE}, {"read", OP_GET}};
 
 	for (size_t i = 0; i < sizeof(names) / sizeof(names[0]); i++) {
 		if (slice_is(word, names[i].name)) {
@@ -254,6 +254,7 @@ parse_line(struct slice text, struct trace_line *line)
 	if (cut_words(text, w) != WORDS || !parse_time(w[0], &line->time) ||
 	    !parse_kind(w[1], &line->kind))
 		return false;
+	line->no_refill = slice_is(w[1], "read");
 	if (!number_parse_u64(w[2], &line->key))
 		line->key = XXH3_64bits(w[2].ptr, w[2].len);
 	return number_parse_u32(w[3], &line->key_size) &&

@@ -2,6 +2,7 @@
  *
  * A line is "time op key key_size value_size ttl": seconds, get|set|delete (or g, s, d), any word, bytes, bytes,
  * seconds (0 = none). Empty lines and lines that begin with '#' are skipped.
+ * The op "read" is a get whose miss is not followed by a set.
  */
 #ifndef BENCH_TRACE_H
 #define BENCH_TRACE_H
@@ -18,6 +19,7 @@ struct trace_line {
 	uint64_t key; /* the number that the key is, or a hash of it */
 	uint32_t key_size, value_size, ttl;
 	enum op_kind kind;
+	bool no_refill;
 };
 
 /* NULL, and *WHY a text that stays, where PATH cannot be read. */

@@ -21,7 +21,8 @@ struct op {
 	uint32_t ttl;
 	uint32_t version; /* goes with the value as its client flags; content follows from it */
 	uint16_t key_size;
-	uint8_t kind; /* enum op_kind */
+	uint8_t kind;   /* enum op_kind */
+	bool no_refill; /* no set follows a miss */
 };
 
 #endif
