@@ -32,6 +32,7 @@ slab_libslab_a_SOURCES = \
 	slab/restart.c slab/restart.h \
 	slab/sampled.c slab/sampled.h \
 	slab/seqno.c slab/seqno.h \
+	slab/split.c slab/split.h \
 	slab/state.h \
 	slab/stats.c \
 	slab/store.c slab/store.h slab/store_options.h slab/store_stats.h \

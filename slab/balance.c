@@ -11,6 +11,9 @@
  * one that nobody hit lately, of which nobody missed what it evicted, and whose next item in line
  * is older than that of the claimant.
  *
+ * Sessions are all read at about the same age, so one page too few can lose all of them. Their class
+ * (split.h) grows faster, shrinks slowly, and stops shrinking when their first reads come late.
+ *
  * A class that is being written gives up its last page only to a class that has no memory at all.
  *
  * Pages that a class no longer needs go back to the pool, from where the next class gets them
@@ -23,6 +26,7 @@
 #include "slab/maintenance.h"
 #include "slab/move.h"
 #include "slab/ref.h"
+#include "slab/split.h"
 #include "slab/thread.h"
 
 #define WORTH_RATIO      1.3
@@ -45,6 +49,13 @@
 #define AGE_RATIO_NUM    3
 #define AGE_RATIO_DEN    2
 
+/* For classes with items that are written first and read later. */
+#define URGENCY      4  /* the factor for the worth and the growth of a class that loses them */
+#define STAKE_FACTOR 16 /* a late first read counts as so many ghost hits against giving a page */
+#define YIELD_PART   8  /* such a class gives one page in so many per window */
+#define PAGES_FEW    3  /* it keeps so many pages, */
+#define CALM_WINDOWS 64 /* for so many windows after a loss */
+
 static const double exponents[] = {
     [STORE_BALANCE_HITS] = 0.5,
     [STORE_BALANCE_BALANCED] = 0.75,
@@ -53,25 +64,62 @@ static const double exponents[] = {
 
 /* ---------------------------------------------------------------- windows */
 
-static void
-window_class(struct store *st, struct slab_class *c)
+/* The hits that C would have gained with one more ghost window of items. If only a larger extension
+ * would have paid, that counts in proportion. */
+static double
+take_ghost_hits(struct slab_class *c) REQUIRES(c->lock)
 {
-	uint64_t hits = thread_hits(st, c->id), sets = thread_sets(st, c->id), ghosts, noise;
-	double worth, old, pages;
+	double best = 0,
+	       hits = -NOISE_FACTOR *
+	    (double)__atomic_exchange_n(&c->ghosts.by_chance, 0, __ATOMIC_RELAXED);
+
+	for (unsigned range = 0; range < GHOST_RANGES; range++) {
+		hits += (double)c->ghosts.hits[range];
+		c->ghosts.hits[range] = 0;
+		best = fmax(best, hits / fmax(1, ghost_reach(range)));
+	}
+	return best;
+}
+
+/* Sets what keeps C from giving pages in the next window. WEIGHT turns hits into worth. */
+static void
+protect_unread(struct slab_class *c, double weight, bool is_active) REQUIRES(c->lock)
+{
+	const uint64_t late = load_relaxed(&c->split.late_reads);
+
+	if (c->urgent)
+		c->wary = CALM_WINDOWS;
+	else if (c->wary > 0)
+		c->wary--;
+	c->pages_kept = 0;
+	if (is_active && split_is_cautious(c)) {
+		c->pages_kept = c->npages;
+		if (c->npages > PAGES_FEW || c->wary == 0)
+			c->pages_kept -= (c->npages + YIELD_PART - 1) / YIELD_PART;
+		weight *= STAKE_FACTOR;
+	}
+	c->stake = ((double)(late - c->window_late_reads) * weight + c->stake) / 2;
+	c->window_late_reads = late;
+}
+
+static void
+window_class(struct store *st, struct slab_class *c) REQUIRES(st->mover.lock)
+{
+	const uint64_t hits = thread_hits(st, c->id), sets = thread_sets(st, c->id);
+	double worth, old, ghosts, weight;
 
 	lock_take(&c->lock);
-	ghosts = c->n.ghost_hits - c->window_ghost_hits;
-	noise = (sets - c->window_sets) * GHOST_WAYS * NOISE_FACTOR >> 16;
-	ghosts = ghosts > noise ? ghosts - noise : 0;
-	pages = (double)ghost_window(c) / c->per_page;
-	worth = (double)ghosts / pages * pow(c->chunk_size, exponents[st->options.balance]);
+	ghosts = take_ghost_hits(c);
+	weight = c->per_page * pow(c->chunk_size, exponents[st->options.balance]) /
+	    (double)ghost_window(c);
 	__atomic_load(&c->worth, &old, __ATOMIC_RELAXED);
-	worth = (worth + old) / 2;
+	c->urgent = split_loses_items(c);
+	worth = (ghosts * weight * (c->urgent ? URGENCY : 1) + old) / 2;
 	__atomic_store(&c->worth, &worth, __ATOMIC_RELAXED);
+	protect_unread(c, weight, hits != c->window_hits && sets != c->window_sets);
 	store_relaxed(
 	    &c->hit_rate, c->npages == 0 ? 0 : (hits - c->window_hits + c->npages - 1) / c->npages);
-	store_relaxed(&c->ghost_rate, ghosts);
-	c->window_ghost_hits = c->n.ghost_hits;
+	store_relaxed(&c->ghost_rate, (uint64_t)ghosts);
 	c->window_hits = hits;
 	c->window_sets = sets;
 	lock_release(&c->lock);
@@ -116,7 +164,7 @@ window_turn(struct store *st) REQUIRES(st->mover.lock)
 		window_class(st, &st->classes[id]);
 	st->mover.window_requests = requests;
 	st->mover.window_bytes = bytes;
-	st->mover.moves_left = 1 + load_relaxed(&st->pages_limit) / MOVE_SHARE;
+	st->mover.moves_left = URGENCY * (1 + load_relaxed(&st->pages_limit) / MOVE_SHARE);
 }
 
 static double
@@ -174,11 +222,15 @@ donor_with_spare(struct store *st, const struct slab_class *to)
 	return 0;
 }
 
-/* Whether C is being written and has a single page. A flood of large values turns the windows within
+/* Whether C has given enough in this window, or is being written and has a single page.
+ * A flood of large values turns the windows within
  * milliseconds, so that C looks idle before any client can read what it has just stored. */
 static bool
 class_keeps_page(const struct store *st, const struct slab_class *c) REQUIRES(st->mover.lock)
 {
+	if (load_relaxed(&c->npages) <= c->pages_kept &&
+	    (!c->quiet || thread_hits(st, c->id) != c->mark_hits))
+		return true;
 	return load_relaxed(&c->npages) == 1 &&
 	    (thread_sets(st, c->id) != c->mark_sets ||
 		(c->written != 0 && load_relaxed(&st->now) - c->written < KEEP_SECONDS));
@@ -191,7 +243,7 @@ class_idle(const struct store *st, struct slab_class *c, const struct slab_class
     REQUIRES(st->mover.lock)
 {
 	if (load_relaxed(&c->npages) == 0 || load_relaxed(&c->ghost_rate) != 0 ||
-	    class_keeps_page(st, c))
+	    load_relaxed(&c->split.late_reads) != c->window_late_reads || class_keeps_page(st, c))
 		return false;
 	return load_relaxed(&c->hit_rate) * 2 <= load_relaxed(&to->hit_rate) ||
 	    (c->quiet && thread_hits(st, c->id) == c->mark_hits);
@@ -447,6 +499,7 @@ balance_choose(struct store *st, uint32_t *from, uint32_t *to) REQUIRES(st->move
 			best = worth;
 			*to = id;
 		}
+		worth = fmax(worth, c->stake);
 		if (worth < poorest && load_relaxed(&c->npages) > 0 && !class_keeps_page(st, c)) {
 			poorest = worth;
 			*from = id;
@@ -488,7 +541,7 @@ pages_to_pool(const struct store *st) REQUIRES(st->mover.lock)
 static void
 balance_start(struct store *st) REQUIRES(st->mover.lock)
 {
-	uint32_t from, to;
+	uint32_t from, to, cost;
 
 	if (page_pool_excess(st) > pages_to_pool(st)) {
 		struct slab_class nobody = {.id = 0};
@@ -514,7 +567,8 @@ balance_start(struct store *st) REQUIRES(st->mover.lock)
 	if (st->mover.moves_left == 0 || !load_relaxed(&st->limit_kept) ||
 	    st->eviction != STORE_EVICT_S3FIFO || !balance_choose(st, &from, &to))
 		return;
-	st->mover.moves_left--;
+	cost = st->classes[to].urgent ? 1 : URGENCY;
+	st->mover.moves_left -= cost < st->mover.moves_left ? cost : st->mover.moves_left;
 	(void)move_start(st, from, to);
 }
 

@@ -12,6 +12,7 @@
 #include "slab/class.h"
 #include "slab/maintenance.h"
 #include "slab/ref.h"
+#include "slab/split.h"
 
 #define SIZES_FEW       8.0 /* size classes for each doubling of the size */
 #define SIZES_MANY      15.0
@@ -86,6 +87,7 @@ class_setup(struct store *st, uint32_t id, uint32_t size)
 		c->per_page--;
 	ASSERT(size % CHUNK_UNIT == 0 && c->per_page >= 2);
 	c->claim_after = c->per_page;
+	c->split.share = SPLIT_LEAST;
 	c->roomy = NONE;
 	c->earliest = NONE;
 	c->random = (st->options.hash_seed ^ ((uint64_t)id << 32)) | 1;

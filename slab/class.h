@@ -51,6 +51,48 @@ struct evicted {
 	double unread; /* the share that was never read */
 };
 
+/* A ghost's age falls into a range: up to 1/16 of the ghost window, up to 1/8, and so on. The near
+ * ranges make up the window. */
+#define GHOST_RANGES      9u
+#define GHOST_NEAR_RANGES 5u
+
+/* See ghost.c. */
+struct class_ghosts {
+	uint32_t clock;     /* in steps */
+	uint32_t evictions; /* in the current step */
+
+	/* Since the balancer's window began. */
+	uint64_t hits[GHOST_RANGES];
+	uint64_t by_chance; /* atomic: about so many of HITS were for other keys */
+
+	int32_t
+	    unrepaired[2]; /* atomic: ghosts read less those written then, of SMALL and of MAIN */
+};
+
+/* A first read is late if the item is in the last of so many parts of the small queue. */
+#define LATE_PART 4u
+
+/* See split.h. */
+struct split {
+	uint32_t evictions, inserts, unasked; /* since the last review */
+	uint64_t late_reads;                  /* atomic */
+	uint64_t late_reviewed;
+	uint32_t delayed;       /* reviews in a row that found delayed reads */
+	uint32_t caution;       /* reviews for which the share shrinks only slowly */
+	double main_ghosts;     /* how many are in the ghost window */
+	double usually_unasked; /* a fraction of the inserts */
+
+	/* Sums over the reviews, in which older reviews fade. */
+	double reviews, small_hits[GHOST_NEAR_RANGES], late_hits, main_hits;
+	double main_exposure; /* of MAIN_GHOSTS */
+	double lost[2];       /* of UNREPAIRED */
+
+	/* Atomic. Only reviews write to this cache line, because readers need it. */
+	uint64_t late_before __attribute__((aligned(CACHE_LINE))); /* a sequence number */
+	uint32_t share;
+	bool is_strict; /* a promotion needs one more hit */
+};
+
 /* LOCK guards all fields but those that say otherwise. */
 struct slab_class {
 	struct lock lock;
@@ -68,7 +110,6 @@ struct slab_class {
 	struct queue small, main;
 	uint64_t bytes;       /* bytes that the queued items ask for */
 	uint64_t random;      /* state of class_random */
-	uint64_t evict_clock; /* evictions so far: the time by which its ghosts age */
 	uint32_t since_grant; /* chunks evicted since the class last got a page; atomic */
 	uint32_t gained;      /* the clock when it did */
 	uint32_t earliest;    /* no item of this class expires before; any thread lowers it */
@@ -80,17 +121,24 @@ struct slab_class {
 	struct evicted evicted;
 	struct class_counters at_reset; /* N when the statistics were reset */
 	uint64_t hits_at_reset, sets_at_reset;
+	struct class_ghosts ghosts;
 
 	/* The mover's lock guards these, any thread reads them; see balance.c. */
-	uint64_t window_ghost_hits, window_hits, window_sets; /* counters when the window began */
+	uint64_t window_late_reads, window_hits, window_sets; /* counters when the window began */
 	double worth;        /* smoothed marginal hits of one more page, weighted */
+	double stake;        /* the same for the late first reads that its last pages yield */
 	uint64_t hit_rate;   /* hits per page in the last window */
 	uint64_t ghost_rate; /* ghost hits in the last window */
 	uint64_t mark_hits;  /* hits until the last mark */
 	uint64_t mark_sets;  /* writes until the last mark */
 	uint32_t written; /* the clock at the last mark that found new writes; 0 = there was none */
 	uint32_t claim_after; /* chunks evicted after which the class claims a page; atomic */
+	uint32_t pages_kept;  /* it gives up no more pages in this window, while it is being read */
+	uint32_t wary;        /* counts windows down since it was URGENT */
+	bool urgent;          /* split_loses_items, when the window began */
 	bool quiet;           /* nobody hit the class between the last two marks */
+
+	struct split split;
 } __attribute__((aligned(CACHE_LINE)));
 
 /* Makes the classes of a store whose units and limits are set: 0 or a negative errno. classes_fini

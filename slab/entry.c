@@ -286,9 +286,11 @@ item_enqueue(struct store *st, struct slab_class *c, uint32_t ref, const struct 
 	if (old != NULL) {
 		main |= !!(load_relaxed(&old->life) & LIFE_MAIN);
 		store_relaxed(&it->heat, (uint8_t)(load_relaxed(&old->heat) & HEAT_COUNT));
-	} else if (!main && ghost_take(st, c, hash)) {
-		main = true;
-		c->n.ghost_hits++;
+	} else if (load_relaxed(&st->has_ghosts)) {
+		main = ghost_take(st, c, hash);
+		c->n.ghost_hits += main;
+		if (!main && !item_is_copy(it))
+			split_note_insert(st, c, hash);
 	}
 	queue_push(st, c, ref, main);
 	c->bytes += item_asks(it);

@@ -1,7 +1,7 @@
 /* slab/evict.c: which item goes, and where a chunk comes from when memory is full.
  *
  * S3-FIFO (Yang et al., SOSP 2023), in each size class: new items enter the small queue, which
- * holds a twentieth of the class. At its end an item with at least PROMOTE_HITS reads moves to the
+ * has a varying share (split.h). At its end an item with at least PROMOTE_HITS reads moves to the
  * main queue. Any other is evicted and remembered as a ghost; when that key is stored again, it
  * enters the main queue at once. At the end of the main queue an item that was read goes round
  * again with one hit less. The sampling policies draw EVICTION_SAMPLES items of the class and evict
@@ -12,6 +12,7 @@
 #include "slab/expire.h"
 #include "slab/queue.h"
 #include "slab/release.h"
+#include "slab/split.h"
 #include "slab/thread.h"
 #include "slab/unlink.h"
 
@@ -30,7 +31,7 @@
 static uint32_t
 s3fifo_next(const struct slab_class *c, bool *main)
 {
-	*main = s3fifo_takes_main(c->small.count, c->main.count);
+	*main = split_takes_main(c->small.count, c->main.count, c->split.share);
 	return *main ? c->main.tail : c->small.tail;
 }
 
@@ -42,7 +43,7 @@ s3fifo_spare(struct store *st, struct slab_class *c, uint32_t ref, bool main) RE
 	unsigned heat = load_relaxed(&it->heat);
 	unsigned hits = heat & HEAT_COUNT;
 
-	if (hits < (main ? 1 : st->options.promote_hits))
+	if (hits < (main ? 1 : st->options.promote_hits + c->split.is_strict))
 		return false;
 	queue_remove(st, c, ref);
 	queue_push(st, c, ref, true);

@@ -5,16 +5,6 @@
 
 #include "slab/class.h"
 
-#define SMALL_SHARE 20 /* the small queue holds one item in so many */
-
-/* Whether S3-FIFO takes its next victim from the main queue, where the queues have so many
- * items. */
-static inline bool
-s3fifo_takes_main(uint64_t small, uint64_t main)
-{
-	return small == 0 || (main > 0 && small * SMALL_SHARE < small + main);
-}
-
 /* A chunk of class SLAB_CLASS for PENDING, or a larger one. Evicts items and empties pages where it
  * must; 0 = there is no memory. The chunk is the caller's. The caller holds no lock but JOIN:
  * evicting locks stripes, and the thread may wait for readers. */

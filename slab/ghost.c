@@ -1,10 +1,14 @@
 /* slab/ghost.c: which keys were evicted lately.
  *
- * A table of buckets of eight 4-byte entries. An entry holds 16 bits of the key's hash and 16 bits
- * of the time at which its class evicted it. That time counts evictions of the class, in steps, so
- * that the window fits. Each bucket is a queue: a new entry pushes the oldest out. Threads read and
+ * A table of buckets of eight 4-byte entries. An entry holds 12 bits of the key's hash, the class
+ * and queue that evicted it, and the time. That time counts evictions of the class, in steps, and
+ * wraps after 16 windows. Each bucket is a queue: a new entry pushes the oldest out. Threads read and
  * write entries without a lock for the bucket; when two collide, a ghost is lost, which is only a
  * hint. The table grows a bucket at a time, as the index does, and only once memory is full.
+ *
+ * A ghost is hit once, by a read of its key, or by a write within the window. One lookup in 512
+ * matches another key's ghost. As many match a tag that differs in the last bit, which
+ * measures that error.
  *
  * Source: S3-FIFO (Yang et al., SOSP 2023), whose ghost queue keeps hashes only.
  */
@@ -12,24 +16,24 @@
 
 #include "slab/ghost.h"
 #include "slab/index.h"
+#include "slab/split.h"
 
-/* Newest entry first: tag << 16 | time of its class. 0 = empty. */
+/* The fields of an entry; 0 = empty. */
+#define TAG_SHIFT   20
+#define CLASS_SHIFT 12
+#define FROM_MAIN   (1u << 11)
+#define WAS_READ    (1u << 10)
+#define TIME_MASK   (WAS_READ - 1)
+
+static_assert(CLASSES_MAX <= 1 << (TAG_SHIFT - CLASS_SHIFT), "a class fits an entry");
+
+/* Newest entry first. */
 struct ghost_bucket {
 	uint32_t entries[GHOST_WAYS];
 };
 
 #define BUCKETS_MIN 256u
 #define GROW_STEP   4096u /* buckets added in one slice of maintenance */
-
-/* How many evictions make a step, as a power of two. A window has fewer than 2^14 steps, so that 16
- * bits tell old entries from new ones. */
-static unsigned
-ghost_shift(uint64_t window)
-{
-	unsigned bits = 64 - (unsigned)__builtin_clzll(window | 1);
-
-	return bits > 14 ? bits - 14 : 0;
-}
 
 uint64_t
 ghost_window(const struct slab_class *c)
@@ -39,13 +43,54 @@ ghost_window(const struct slab_class *c)
 	return items > least ? items : least;
 }
 
-static uint32_t
-ghost_entry(const struct slab_class *c, uint64_t hash) REQUIRES(c->lock)
+/* Evictions in a step of C's clock. */
+static uint64_t
+step_of(const struct slab_class *c) REQUIRES(c->lock)
 {
-	uint32_t tag = (uint32_t)(hash >> 40) & 0xffff;
-	uint32_t time = (uint32_t)(c->evict_clock >> ghost_shift(ghost_window(c))) & 0xffff;
+	return (ghost_window(c) + GHOST_STEPS - 1) / GHOST_STEPS;
+}
 
-	return (tag == 0 ? 1u : tag) << 16 | time;
+/* Never 0 or 1, which would match an empty entry. */
+static uint32_t
+tag_of(uint64_t hash)
+{
+	uint32_t tag = (uint32_t)(hash >> 40) & (UINT32_MAX >> TAG_SHIFT);
+
+	return tag < 2 ? tag + 2 : tag;
+}
+
+static struct slab_class *
+class_of(const struct store *st, uint32_t entry)
+{
+	return &st->classes[(uint8_t)(entry >> CLASS_SHIFT)];
+}
+
+static unsigned
+range_of(const struct slab_class *c, uint32_t entry) REQUIRES(c->lock)
+{
+	const uint64_t age = ((c->ghosts.clock - entry) & TIME_MASK) * step_of(c);
+	unsigned range = 0;
+
+	while (
+	    range < GHOST_RANGES - 1 && age << (GHOST_NEAR_RANGES - 1) >= ghost_window(c) << range)
+		range++;
+	return range;
+}
+
+static void
+count_hit(struct slab_class *c, uint32_t entry) REQUIRES(c->lock)
+{
+	const unsigned range = range_of(c, entry);
+
+	c->ghosts.hits[range]++;
+	split_note_ghost(c, (entry & FROM_MAIN) != 0, range);
+}
+
+static void
+count_unrepaired(const struct store *st, uint32_t entry, int32_t change)
+{
+	(void)add_relaxed(
+	    &class_of(st, entry)->ghosts.unrepaired[(entry & FROM_MAIN) != 0], change);
 }
 
 static struct ghost_bucket *
@@ -63,34 +108,81 @@ ghost_prefetch(const struct store *st, uint64_t hash)
 }
 
 void
-ghost_add(struct store *st, struct slab_class *c, uint64_t hash)
+ghost_add(struct store *st, struct slab_class *c, uint64_t hash, bool main)
 {
 	struct ghost_bucket *b = ghost_bucket(st, hash);
 
 	ASSERT(lock_is_held(&c->lock));
 	for (unsigned i = GHOST_WAYS - 1; i > 0; i--)
 		store_relaxed(&b->entries[i], load_relaxed(&b->entries[i - 1]));
-	store_relaxed(&b->entries[0], ghost_entry(c, hash));
-	c->evict_clock++;
+	store_relaxed(&b->entries[0],
+	    tag_of(hash) << TAG_SHIFT | c->id << CLASS_SHIFT | (main ? FROM_MAIN : 0) |
+		(c->ghosts.clock & TIME_MASK));
+	if (++c->ghosts.evictions >= step_of(c)) {
+		c->ghosts.evictions = 0;
+		c->ghosts.clock++;
+	}
+	if (unlikely(!load_relaxed(&st->has_ghosts)))
+		store_relaxed(&st->has_ghosts, true);
+	split_note_eviction(st, c, main);
+}
+
+/* Finds the first entry whose tag is that of HASH, but for the last bit. Returns its place or NULL. */
+static inline uint32_t *
+find_similar(const struct store *st, uint64_t hash, uint32_t *entry)
+{
+	struct ghost_bucket *b = ghost_bucket(st, hash);
+	const uint32_t wanted = tag_of(hash) >> 1;
+
+#pragma GCC unroll 8
+	for (unsigned i = 0; i < GHOST_WAYS; i++) {
+		*entry = load_relaxed(&b->entries[i]);
+		if (*entry >> (TAG_SHIFT + 1) == wanted)
+			return &b->entries[i];
+	}
+	return NULL;
+}
+
+void
+ghost_read(struct store *st, uint64_t hash)
+{
+	uint32_t entry, *place = find_similar(st, hash, &entry);
+	struct slab_class *c;
+
+	if (place == NULL || (entry & WAS_READ))
+		return;
+	c = class_of(st, entry);
+	store_relaxed(place, entry | WAS_READ);
+	if (entry >> TAG_SHIFT != tag_of(hash)) {
+		(void)add_relaxed(&c->ghosts.by_chance, 1);
+		count_unrepaired(st, entry, -1);
+		return;
+	}
+	count_unrepaired(st, entry, 1);
+	lock_take(&c->lock);
+	count_hit(c, entry);
+	lock_release(&c->lock);
 }
 
 bool
 ghost_take(struct store *st, struct slab_class *c, uint64_t hash)
 {
-	struct ghost_bucket *b = ghost_bucket(st, hash);
-	uint64_t window = ghost_window(c);
-	uint32_t now = ghost_entry(c, hash);
+	uint32_t entry, *place = find_similar(st, hash, &entry);
+	bool matches, is_near;
 
 	ASSERT(lock_is_held(&c->lock));
-	for (unsigned i = 0; i < GHOST_WAYS; i++) {
-		uint32_t entry = load_relaxed(&b->entries[i]);
-
-		if (entry >> 16 != now >> 16)
-			continue;
-		store_relaxed(&b->entries[i], 0u);
-		return ((now - entry) & 0xffff) <= window >> ghost_shift(window);
-	}
-	return false;
+	if (place == NULL)
+		return false;
+	matches = entry >> TAG_SHIFT == tag_of(hash);
+	is_near = class_of(st, entry) == c && range_of(c, entry) < GHOST_NEAR_RANGES;
+	store_relaxed(place, 0u);
+	if (entry & WAS_READ)
+		count_unrepaired(st, entry, matches ? -1 : 1);
+	else if (is_near && matches)
+		count_hit(c, entry);
+	else if (is_near)
+		(void)add_relaxed(&c->ghosts.by_chance, 1);
+	return matches && is_near;
 }
 
 int

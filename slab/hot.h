@@ -11,6 +11,7 @@
 #include "slab/read.h"
 #include "slab/ref.h"
 #include "slab/sampled.h"
+#include "slab/split.h"
 #include "slab/thread.h"
 
 /* ---------------------------------------------------------------- comparing */
@@ -133,6 +134,8 @@ static inline void
 item_heat(const struct store *st, struct item *it, const struct stripe *s, unsigned heat)
 {
 	store_relaxed(&it->heat, (uint8_t)((heat + 1) | HEAT_FETCHED));
+	if (heat == 0 && load_relaxed(&st->has_ghosts))
+		split_note_first_read(st, it);
 	sampled_hit(st, it, s);
 	if (unlikely(load_relaxed(&st->replicated)))
 		heat_note(st, it);

@@ -15,8 +15,8 @@
  */
 #include "slab/miniature.h"
 #include "base/assert.h"
-#include "slab/evict.h"
 #include "slab/item.h"
+#include "slab/split.h"
 
 #define EVICT_MOST 64u /* keys looked at for one that comes */
 
@@ -143,7 +143,7 @@ static void
 evict_next(struct miniatures *m, unsigned n)
 {
 	struct miniature *mini = &m->all[n];
-	bool main = s3fifo_takes_main(mini->small.count, mini->main.count);
+	bool main = split_takes_main(mini->small.count, mini->main.count, load_relaxed(&m->share));
 	uint16_t k = main ? mini->main.oldest : mini->small.oldest;
 	struct resident *in = &m->keys[k].in[n];
 

@@ -54,6 +54,7 @@ struct miniatures {
 	struct sampled_key *keys;
 	uint32_t made;
 	unsigned promote_hits; /* as in the options of the store; 0 = its policy is not S3-FIFO */
+	uint32_t share;        /* atomic: of the small queues, as in the store */
 	struct list gone;      /* keys that no miniature holds */
 	struct miniature all[MINIATURES];
 };

@@ -19,18 +19,20 @@
 #include "slab/maintenance.h"
 #include "slab/queue.h"
 #include "slab/release.h"
+#include "slab/split.h"
 #include "slab/thread.h"
 #include "slab/unlink.h"
 
-#define PASSES_MAX  3
-#define WAITS_MAX   64    /* passes that may leave chunks to the maintenance thread */
-#define DRAWS       4     /* pages drawn to find a cheap one */
-#define LOOKS       16    /* chunks looked at in each */
-#define PREFETCHED  16    /* chunks whose surroundings are prefetched together */
-#define ROOMY_LOOKS 64    /* pages with room among which the mover seeks an empty one */
-#define PART_WORTH  16    /* small items evicted for the head or the last piece of a large one */
-#define WORK_COPY   2048u /* copied bytes that count as a unit of work */
-#define PIECES_MANY 64    /* pieces of a value that only the maintenance thread gives a new owner */
+#define PASSES_MAX   3
+#define WAITS_MAX    64    /* passes that may leave chunks to the maintenance thread */
+#define DRAWS        4     /* pages drawn to find a cheap one */
+#define LOOKS        16    /* chunks looked at in each */
+#define PREFETCHED   16    /* chunks whose surroundings are prefetched together */
+#define ROOMY_LOOKS  64    /* pages with room among which the mover seeks an empty one */
+#define PART_WORTH   16    /* small items evicted for the head or the last piece of a large one */
+#define UNREAD_WORTH 2     /* the same for an item that awaits its first read */
+#define WORK_COPY    2048u /* copied bytes that count as a unit of work */
+#define PIECES_MANY  64 /* pieces of a value that only the maintenance thread gives a new owner */
 
 /* ---------------------------------------------------------------- choosing */
 
@@ -119,6 +121,13 @@ move_start(struct store *st, uint32_t from, uint32_t to)
 }
 
 /* ---------------------------------------------------------------- moving one chunk */
+
+static bool
+awaits_first_read(const struct slab_class *c, const struct item *it) REQUIRES(c->lock)
+{
+	return load_relaxed(&it->heat) == 0 && !(load_relaxed(&it->life) & LIFE_MAIN) &&
+	    split_is_cautious(c) && load_relaxed(&c->hit_rate) > 0;
+}
 
 /* A chunk of C for a copy; 0 = there is none. Up to WORTH other items are evicted for it. One may
  * not be enough: the items next in line are likely to lie in the page that the mover empties, and
@@ -390,6 +399,8 @@ chunk_occupant(struct store *st, struct slab_class *c, uint32_t ref, bool mainte
 		/* A page mixes pieces of old and new values, so even an unread value is worth the
 		 * eviction of the one that is next in line. */
 		o.worth = o.part ? PART_WORTH : owned || (load_relaxed(&it->heat) & HEAT_COUNT) > 0;
+		if (!o.part && awaits_first_read(q, it))
+			o.worth = UNREAD_WORTH;
 		o.evictable = evictable(st, it);
 		if (!owned && !maintenance && pieces_many(st, it))
 			o.kind = CHUNK_WAITS;

@@ -5,6 +5,7 @@
  * with the lock held; in the second it pins the value and unlocks.
  */
 #include "slab/expire.h"
+#include "slab/ghost.h"
 #include "slab/hot.h"
 #include "slab/queue.h"
 #include "slab/release.h"
@@ -308,4 +309,14 @@ store_read_end(struct store *st, struct store_view *view)
 	if (unlikely(mine->failed != 0))
 		mine->failed = 0;
 	return true;
+}
+
+void
+store_missed(struct store *st, const struct store_key *key)
+{
+	if (load_relaxed(&st->has_ghosts)) {
+		split_note_miss(st, key->hash);
+		ghost_read(st, key->hash);
+	}
+	sampled_miss(st, key->hash);
 }

@@ -18,6 +18,7 @@
 #include "slab/miniature.h"
 #include "slab/queue.h"
 #include "slab/sampled.h"
+#include "slab/split.h"
 
 #define KEYS_MOST     16384u
 #define KEYS_LEAST    1024u
@@ -334,13 +335,13 @@ count_miss(const struct store *st, struct sampled *s, uint64_t hash)
 }
 
 void
-store_take_miss(struct store *st, const struct store_key *key)
+sampled_take_miss(const struct store *st, uint64_t hash)
 {
-	struct sampled *s = enter(st, key->hash);
+	struct sampled *s = enter(st, hash);
 
 	if (s == NULL)
 		return;
-	count_miss(st, s, key->hash);
+	count_miss(st, s, hash);
 	leave(s);
 }
 
@@ -400,7 +401,8 @@ begin(struct sampled *s)
 {
 	struct miniatures *m = &s->miniatures;
 
-	*m = (struct miniatures){.keys = m->keys, .promote_hits = m->promote_hits};
+	*m = (struct miniatures){
+	    .keys = m->keys, .promote_hits = m->promote_hits, .share = m->share};
 	memset(s->buckets, 0, s->capacity * sizeof(*s->buckets));
 	store_relaxed(&s->halvings, 0u);
 	s->free = 0;
@@ -422,6 +424,7 @@ sampled_maintenance(struct store *st)
 	struct sampled *s = st->sampled;
 	uint32_t now = load_relaxed(&st->now);
 
+	store_relaxed(&s->miniatures.share, split_mean_share(st));
 	if (now < s->window_end)
 		return;
 	lock_take(&s->lock);
@@ -466,6 +469,7 @@ sampled_init(struct store *st)
 	while (capacity < KEYS_MOST && capacity < st->options.memory_limit / BYTES_PER)
 		capacity *= 2;
 	s->capacity = capacity;
+	s->miniatures.share = SPLIT_LEAST;
 	s->buckets = calloc(capacity, sizeof(*s->buckets));
 	s->miniatures.keys = calloc(capacity + 1, sizeof(*s->miniatures.keys));
 	if (st->eviction == STORE_EVICT_S3FIFO)

@@ -35,6 +35,7 @@ stripe_is_sampled(const struct stripe *s)
 /* The slow halves of the functions below. */
 void sampled_take_put(const struct store *st, uint64_t hash, struct item *it);
 void sampled_take_hit(const struct store *st, const struct item *it);
+void sampled_take_miss(const struct store *st, uint64_t hash);
 void sampled_take_gone(
     const struct store *st, uint64_t hash, const struct item *it, enum fate fate);
 
@@ -52,6 +53,14 @@ sampled_hit(const struct store *st, const struct item *it, const struct stripe *
 {
 	if (stripe_is_sampled(s))
 		sampled_take_hit(st, it);
+}
+
+/* A read of the key with HASH has missed. */
+static inline void
+sampled_miss(const struct store *st, uint64_t hash)
+{
+	if (store_samples(hash))
+		sampled_take_miss(st, hash);
 }
 
 /* IT leaves the index, or has just left it. */

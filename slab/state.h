@@ -14,6 +14,7 @@
 #define CLASSES_MAX      192
 #define NONE             UINT32_MAX /* the number of no page; an expiry later than any */
 #define HASH_SECRET_SIZE 192u
+#define MISSED_KEYS      16384u
 #define JOIN_LOCKS       64u
 #define LEAVING_MAX      8u /* empty pages that wait for readers at a time */
 #define THRIFTY_BELOW    (512u << 20)
@@ -151,6 +152,7 @@ struct store {
 	uint32_t overflow_made, overflow_free, overflow_used;
 
 	uint32_t ghost_buckets __attribute__((aligned(CACHE_LINE))); /* changes under GROW */
+	bool has_ghosts;   /* atomic: S3-FIFO has evicted an item */
 	uint32_t flush_at; /* when the next flush is due; 0 = none is */
 	uint32_t flushing; /* threads between clearing FLUSH_AT and raising FLUSH_SEQNO */
 	unsigned automove;
@@ -179,6 +181,9 @@ struct store {
 
 	/* The page from which the maintenance thread goes on to look for expired items. */
 	uint32_t walk_page;
+
+	/* Atomic: 8 bits of the hashes of the last keys that reads have missed; see split.c. */
+	uint8_t missed_keys[MISSED_KEYS] __attribute__((aligned(CACHE_LINE)));
 };
 
 /* Whether the memory limit is so small that 2 MiB for each table would be a good part of it. */

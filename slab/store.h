@@ -716,14 +716,7 @@ store_samples(uint64_t hash)
 }
 
 /* A client has asked for KEY, and there was no item. */
-void store_take_miss(struct store *st, const struct store_key *key);
-
-static inline void
-store_missed(struct store *st, const struct store_key *key)
-{
-	if (store_samples(key->hash))
-		store_take_miss(st, key);
-}
+void store_missed(struct store *st, const struct store_key *key);
 
 /* What had become of the item. UNKNOWN: it was never there, or is gone for so long that nobody
  * remembers: a store of twice the memory would not have it either. */

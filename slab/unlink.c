@@ -146,7 +146,7 @@ item_leave_index(struct store *st, const struct store_key *key, uint32_t ref, st
 	lock_take(&c->lock);
 	count_unlinked(st, c, it, reason);
 	if (reason == UNLINK_EVICTED && st->eviction == STORE_EVICT_S3FIFO)
-		ghost_add(st, c, key->hash);
+		ghost_add(st, c, key->hash, (load_relaxed(&it->life) & LIFE_MAIN) != 0);
 	lock_release(&c->lock);
 }
 

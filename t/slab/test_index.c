@@ -294,7 +294,7 @@ ghosts_grow(void **state)
 	(void)state;
 	lock_take(&c->lock);
 	c->small.count = 1000000; /* a window that forgets nothing */
-	ghost_add(st, c, hash);
+	ghost_add(st, c, hash, false);
 	lock_release(&c->lock);
 	st->items = 100000;
 	lock_take(&st->grow_lock);

@@ -29,13 +29,13 @@
  */
 #define MIB (1024.0 * 1024)
 
-SETTING(memory_limit, SIZE, OPTION, LIVE, 'm', "memory-limit", 64 << 20, 1 * MIB, 16.0 * MIB * MIB, "megabytes",
-    "maxbytes", NULL, "memory limit for items")
-SETTING(conn_limit, U32, OPTION, LIVE, 'c', "conn-limit", 1024, 1, INT32_MAX, "connections", "maxconns",
-    "Maximum connections must be greater than 0", "maximum number of simultaneous connections")
+SETTING(memory_limit, SIZE, OPTION, LIVE, 'm', "memory-limit", 64 << 20, 1 * MIB, 16.0 * MIB * MIB,
+    "megabytes", "maxbytes", NULL, "memory limit for items")
+SETTING(conn_limit, U32, OPTION, LIVE, 'c', "conn-limit", 1024, 1, INT32_MAX, "connections",
+    "maxconns", "Maximum connections must be greater than 0",
+    "maximum number of simultaneous connections")
 SETTING(port, I32, OPTION, ACTS, 'p', "port", 11211, -1, 65535, "port", "tcpport",
-    "ERROR: Invalid port number %s.",
-    "TCP port to listen on; 0 disables TCP, -1 picks a free port")
+    "ERROR: Invalid port number %s.", "TCP port to listen on; 0 disables TCP, -1 picks a free port")
 SETTING(udp_port, I32, OPTION, ACTS, 'U', "udp-port", 0, -1, 65535, "port", "udpport",
     "ERROR: Invalid port number %s.",
     "UDP is not supported; a port other than 0 is ignored with a warning")
@@ -46,25 +46,27 @@ SETTING(verbosity, COUNT, OPTION, LIVE, 'v', "verbose", 0, 0, 3, "level", "verbo
     "log more detail: -v adds events, -vv also adds connections, commands and replies")
 SETTING(oldest_live, U32, STATE, ACTS, 0, NULL, 0, 0, UINT32_MAX, "seconds", "oldest", NULL,
     "when the last flush_all took effect")
-SETTING(evictions, SWITCH, OPTION, ACTS, 'M', "disable-evictions", true, 0, 0, "", "evictions", NULL,
+SETTING(evictions, SWITCH, OPTION, ACTS, 'M', "disable-evictions", true, 0, 0, "", "evictions",
+    NULL,
     "return an error when memory is full instead of evicting (the same as --eviction=noeviction)")
-SETTING(unix_socket, STRING, OPTION, ACTS, 's', "unix-socket", NULL, 0, 0, "file", "domain_socket", NULL,
-    "listen on this Unix socket instead of TCP; the socket is created as the -u user")
+SETTING(unix_socket, STRING, OPTION, ACTS, 's', "unix-socket", NULL, 0, 0, "file", "domain_socket",
+    NULL, "listen on this Unix socket instead of TCP; the socket is created as the -u user")
 SETTING(unix_mask, OCTAL, OPTION, ACTS, 'a', "unix-mask", 0700, 0, 0777, "mode", "umask", NULL,
     "permissions of the Unix socket, in octal")
-SETTING(shutdown_command, BOOL, OPTION, LIVE, 'A', "enable-shutdown", false, 0, 0, "", "shutdown_command", NULL,
-    "allow clients to stop the server with the shutdown command")
+SETTING(shutdown_command, BOOL, OPTION, LIVE, 'A', "enable-shutdown", false, 0, 0, "",
+    "shutdown_command", NULL, "allow clients to stop the server with the shutdown command")
 SETTING(growth_factor, DOUBLE, OPTION, ACTS, 'f', "slab-growth-factor", 1.08, 1.0, 1024.0, "factor",
     "growth_factor", "Factor must be greater than 1",
     "chunk size growth factor between slab classes (default: built-in classes, about 1.08 apart)")
 SETTING(chunk_size, U32, OPTION, ACTS, 'n', "slab-min-size", 48, 1, 524288, "bytes", "chunk_size",
-    "Chunk size must be greater than 0", "minimum space allocated for key, value and flags; values above 4096 are treated as 4096")
+    "Chunk size must be greater than 0",
+    "minimum space allocated for key, value and flags; values above 4096 are treated as 4096")
 SETTING(threads, U32, OPTION, ACTS, 't', "threads", 4, 1, 250, "threads", "num_threads",
     "Number of threads must be greater than 0", "number of worker threads")
-SETTING(threads_per_udp, U32, STATE, ACTS, 0, NULL, 0, 0, UINT32_MAX, "threads", "num_threads_per_udp", NULL,
-    "always 0, because UDP is not supported")
-SETTING(prefix_delimiter, CHAR, OPTION, ACTS, 'D', "prefix-delimiter", ':', 0, 0, "character", "stat_key_prefix",
-    "No delimiter specified",
+SETTING(threads_per_udp, U32, STATE, ACTS, 0, NULL, 0, 0, UINT32_MAX, "threads",
+    "num_threads_per_udp", NULL, "always 0, because UDP is not supported")
+SETTING(prefix_delimiter, CHAR, OPTION, ACTS, 'D', "prefix-delimiter", ':', 0, 0, "character",
+    "stat_key_prefix", "No delimiter specified",
     "delimiter between a key's prefix and the rest; also enables per-prefix statistics, like \"stats detail on\"")
 SETTING(detail_enabled, BOOL, STATE, ACTS, 0, NULL, false, 0, 0, "", "detail_enabled", NULL,
     "whether per-prefix statistics are collected")
@@ -73,123 +75,142 @@ SETTING(reqs_per_event, U32, OPTION, LIVE, 'R', "max-reqs-per-event", 20, 1, INT
     "maximum requests to process from one connection before serving other connections")
 SETTING(cas, BOOL, OPTION, ACTS, 'C', "disable-cas", true, 0, 0, "", "cas_enabled", NULL,
     "disable CAS: tokens are not reported and cas never stores (this saves no memory)")
-SETTING(backlog, U32, OPTION, ACTS, 'b', "listen-backlog", 1024, 0, INT32_MAX, "connections", "tcp_backlog", NULL,
-    "length of the queue of connections waiting to be accepted")
-SETTING(protocol, PROTOCOL, OPTION, ACTS, 'B', "protocol", BINDING_AUTO, 0, 0, "name", "binding_protocol",
+SETTING(backlog, U32, OPTION, ACTS, 'b', "listen-backlog", 1024, 0, INT32_MAX, "connections",
+    "tcp_backlog", NULL, "length of the queue of connections waiting to be accepted")
+SETTING(protocol, PROTOCOL, OPTION, ACTS, 'B', "protocol", BINDING_AUTO, 0, 0, "name",
+    "binding_protocol",
     "Invalid value for binding protocol: %s\n -- should be one of auto, binary, or ascii\n"
     " -- or resp (only Redis clients), or memcached (no Redis clients)",
     "protocol to accept")
 SETTING(sasl, BOOL, OPTION, ACTS, 'S', "enable-sasl", false, 0, 0, "", "auth_enabled_sasl", NULL,
     "require SASL PLAIN authentication and refuse the text protocol. Redis clients must send AUTH. Set MEMCACHED_SASL_PWDB to a file of user:password lines. See also --users")
-SETTING(auth_file, STRING, OPTION, ACTS, 'Y', "auth-file", NULL, 0, 0, "file", "auth_enabled_ascii", NULL,
+SETTING(auth_file, STRING, OPTION, ACTS, 'Y', "auth-file", NULL, 0, 0, "file", "auth_enabled_ascii",
+    NULL,
     "require authentication against this file of user:password lines and refuse the binary protocol. Redis clients must send AUTH. SIGHUP reloads the file. See also --users")
-SETTING(item_size_max, SIZE, OPTION, ACTS, 'I', "max-item-size", 1 << 20, 0, 1024 * 1024 * MIB, "bytes",
-    "item_size_max", NULL, "maximum item size, from 1k to 1024m")
+SETTING(item_size_max, SIZE, OPTION, ACTS, 'I', "max-item-size", 1 << 20, 0, 1024 * 1024 * MIB,
+    "bytes", "item_size_max", NULL, "maximum item size, from 1k to 1024m")
 SETTING(maxconns_fast, BOOL, SUB, LIVE, 0, "maxconns_fast", true, 0, 0, "", "maxconns_fast", NULL,
     "reject connections above the limit with an error; with no_maxconns_fast they wait instead")
 SETTING(hashpower, U32, SUB, ACTS, 0, "hashpower", 0, 12, 32, "power of 2", "hashpower_init",
     "Initial hashtable multiplier of %s is not between 12 and 32",
     "initial capacity of the hash table, as a power of two; the table grows automatically")
-SETTING(hashexpand, BOOL, SUB, COMPAT, 0, "hashexpand", true, 0, 0, "", NULL, NULL, "allow the hash table to grow")
+SETTING(hashexpand, BOOL, SUB, COMPAT, 0, "hashexpand", true, 0, 0, "", NULL, NULL,
+    "allow the hash table to grow")
 SETTING(slab_reassign, BOOL, SUB, COMPAT, 0, "slab_reassign", true, 0, 0, "", "slab_reassign", NULL,
     "allow pages to move between slab classes")
 SETTING(slab_automove, U32, SUB, LIVE, 0, "slab_automove", 1, 0, 2, "level", "slab_automove",
-    "slab_automove must be between 0 and 2", "rebalance pages between slab classes automatically; 0 disables rebalancing")
+    "slab_automove must be between 0 and 2",
+    "rebalance pages between slab classes automatically; 0 disables rebalancing")
 SETTING(slab_automove_ratio, DOUBLE, SUB, COMPAT, 0, "slab_automove_ratio", 0.8, 0, 1, "ratio",
-    "slab_automove_ratio", "slab_automove_ratio must be > 0 and < 1", "age ratio at which pages move")
-SETTING(slab_automove_window, U32, SUB, COMPAT, 0, "slab_automove_window", 10, 3, INT32_MAX, "seconds",
-    "slab_automove_window", "slab_automove_window must be > 2", "time window of the slab rebalancer")
-SETTING(slab_chunk_max, SIZE, SUB, COMPAT, 0, "slab_chunk_max", 512 << 10, 1024, 1024 * MIB, "kilobytes",
-    "slab_chunk_max", "could not parse argument to slab_chunk_max", "maximum chunk size")
+    "slab_automove_ratio", "slab_automove_ratio must be > 0 and < 1",
+    "age ratio at which pages move")
+SETTING(slab_automove_window, U32, SUB, COMPAT, 0, "slab_automove_window", 10, 3, INT32_MAX,
+    "seconds", "slab_automove_window", "slab_automove_window must be > 2",
+    "time window of the slab rebalancer")
+SETTING(slab_chunk_max, SIZE, SUB, COMPAT, 0, "slab_chunk_max", 512 << 10, 1024, 1024 * MIB,
+    "kilobytes", "slab_chunk_max", "could not parse argument to slab_chunk_max",
+    "maximum chunk size")
 SETTING(slab_sizes, STRING, SUB, COMPAT, 0, "slab_sizes", NULL, 0, 0, "sizes", NULL, NULL,
     "chunk sizes, separated by dashes")
 SETTING(chunked_items, BOOL, SUB, COMPAT, 0, "chunked_items", true, 0, 0, "", NULL, NULL,
     "chain chunks for large items")
 SETTING(lru_crawler, BOOL, SUB, COMPAT, 0, "lru_crawler", true, 0, 0, "", "lru_crawler", NULL,
     "free expired items in the background (always done here)")
-SETTING(lru_crawler_sleep, U32, SUB, COMPAT, 0, "lru_crawler_sleep", 100, 0, 1000000, "microseconds",
-    "lru_crawler_sleep", "LRU crawler sleep must be between 0 and 1 second", "crawler pause between items")
+SETTING(lru_crawler_sleep, U32, SUB, COMPAT, 0, "lru_crawler_sleep", 100, 0, 1000000,
+    "microseconds", "lru_crawler_sleep", "LRU crawler sleep must be between 0 and 1 second",
+    "crawler pause between items")
 SETTING(lru_crawler_tocrawl, U32, SUB, COMPAT, 0, "lru_crawler_tocrawl", 0, 0, UINT32_MAX, "items",
-    "lru_crawler_tocrawl", "lru_crawler_tocrawl takes a numeric 32bit value", "maximum items to crawl per slab class and run")
+    "lru_crawler_tocrawl", "lru_crawler_tocrawl takes a numeric 32bit value",
+    "maximum items to crawl per slab class and run")
 SETTING(tail_repair_time, U32, SUB, COMPAT, 0, "tail_repair_time", 0, 10, INT32_MAX, "seconds",
-    "tail_repair_time", "Cannot set tail_repair_time to less than 10 seconds", "age at which a stuck item is freed")
-SETTING(flush_enabled, BOOL, OPTION, LIVE, 'F', "disable-flush-all", true, 0, 0, "", "flush_enabled", NULL,
-    "disable flush_all, flush_prefix, FLUSHDB and FLUSHALL")
-SETTING(dump_enabled, BOOL, OPTION, LIVE, 'X', "disable-dumping", true, 0, 0, "", "dump_enabled", NULL,
+    "tail_repair_time", "Cannot set tail_repair_time to less than 10 seconds",
+    "age at which a stuck item is freed")
+SETTING(flush_enabled, BOOL, OPTION, LIVE, 'F', "disable-flush-all", true, 0, 0, "",
+    "flush_enabled", NULL, "disable flush_all, flush_prefix, FLUSHDB and FLUSHALL")
+SETTING(dump_enabled, BOOL, OPTION, LIVE, 'X', "disable-dumping", true, 0, 0, "", "dump_enabled",
+    NULL,
     "disable stats cachedump, stats bigkeys, lru_crawler metadump and backups, and hide keys in stats hotkeys and stats slow")
-SETTING(watch_enabled, BOOL, OPTION, LIVE, 'W', "disable-watch", true, 0, 0, "", NULL, NULL, "disable the watch command")
-SETTING(hash_algorithm, HASH, SUB, COMPAT, 0, "hash_algorithm", HASH_XXH3, 0, 0, "name", "hash_algorithm",
-    "Unknown hash_algorithm option (jenkins, murmur3, xxh3)", "hash function; xxh3 is always used")
-SETTING(lru_maintainer, BOOL, SUB, COMPAT, 0, "lru_maintainer", true, 0, 0, "", "lru_maintainer_thread", NULL,
-    "segmented LRU and its background thread")
-SETTING(lru_segmented, BOOL, STATE, COMPAT, 0, NULL, true, 0, 0, "", "lru_segmented", NULL, "as lru_maintainer")
+SETTING(watch_enabled, BOOL, OPTION, LIVE, 'W', "disable-watch", true, 0, 0, "", NULL, NULL,
+    "disable the watch command")
+SETTING(hash_algorithm, HASH, SUB, COMPAT, 0, "hash_algorithm", HASH_XXH3, 0, 0, "name",
+    "hash_algorithm", "Unknown hash_algorithm option (jenkins, murmur3, xxh3)",
+    "hash function; xxh3 is always used")
+SETTING(lru_maintainer, BOOL, SUB, COMPAT, 0, "lru_maintainer", true, 0, 0, "",
+    "lru_maintainer_thread", NULL, "segmented LRU and its background thread")
+SETTING(lru_segmented, BOOL, STATE, COMPAT, 0, NULL, true, 0, 0, "", "lru_segmented", NULL,
+    "as lru_maintainer")
 SETTING(hot_lru_pct, U32, SUB, COMPAT, 0, "hot_lru_pct", 20, 1, 79, "percent", "hot_lru_pct",
     "hot_lru_pct must be > 1 and < 80", "share of the hot LRU")
 SETTING(warm_lru_pct, U32, SUB, COMPAT, 0, "warm_lru_pct", 40, 1, 79, "percent", "warm_lru_pct",
     "warm_lru_pct must be > 1 and < 80", "share of the warm LRU")
-SETTING(hot_max_factor, DOUBLE, SUB, COMPAT, 0, "hot_max_factor", 0.2, 0, 1e9, "factor", "hot_max_factor",
-    "hot_max_factor must be > 0", "idle time at which an item leaves the hot LRU")
-SETTING(warm_max_factor, DOUBLE, SUB, COMPAT, 0, "warm_max_factor", 2.0, 0, 1e9, "factor", "warm_max_factor",
-    "warm_max_factor must be > 0", "idle time at which an item leaves the warm LRU")
+SETTING(hot_max_factor, DOUBLE, SUB, COMPAT, 0, "hot_max_factor", 0.2, 0, 1e9, "factor",
+    "hot_max_factor", "hot_max_factor must be > 0", "idle time at which an item leaves the hot LRU")
+SETTING(warm_max_factor, DOUBLE, SUB, COMPAT, 0, "warm_max_factor", 2.0, 0, 1e9, "factor",
+    "warm_max_factor", "warm_max_factor must be > 0",
+    "idle time at which an item leaves the warm LRU")
 SETTING(temp_lru, BOOL, STATE, COMPAT, 0, NULL, false, 0, 0, "", "temp_lru", NULL,
     "whether temporary_ttl was given")
-SETTING(temporary_ttl, U32, SUB, COMPAT, 0, "temporary_ttl", 61, 0, UINT32_MAX, "seconds", "temporary_ttl", NULL,
-    "items with a shorter TTL go to a separate LRU")
-SETTING(idle_timeout, U32, SUB, ACTS, 0, "idle_timeout", 0, 0, INT32_MAX, "seconds", "idle_timeout", NULL,
-    "close connections that are idle for this long; 0 disables the timeout")
-SETTING(watcher_logbuf_size, SIZE, SUB, ACTS, 0, "watcher_logbuf_size", 256 << 10, 1024, 1024 * MIB, "kilobytes",
-    "watcher_logbuf_size", "could not parse argument to watcher_logbuf_size", "size of each watcher's output buffer")
-SETTING(worker_logbuf_size, SIZE, SUB, COMPAT, 0, "worker_logbuf_size", 64 << 10, 1024, 1024 * MIB, "kilobytes",
-    "worker_logbuf_size", "could not parse argument to worker_logbuf_size", "size of each worker's buffer for watch events")
-SETTING(read_buf_mem_limit, SIZE, SUB, COMPAT, 0, "read_buf_mem_limit", 0, 0, 1024 * MIB * 1024, "megabytes",
-    "read_buf_mem_limit", "could not parse argument to read_buf_mem_limit",
+SETTING(temporary_ttl, U32, SUB, COMPAT, 0, "temporary_ttl", 61, 0, UINT32_MAX, "seconds",
+    "temporary_ttl", NULL, "items with a shorter TTL go to a separate LRU")
+SETTING(idle_timeout, U32, SUB, ACTS, 0, "idle_timeout", 0, 0, INT32_MAX, "seconds", "idle_timeout",
+    NULL, "close connections that are idle for this long; 0 disables the timeout")
+SETTING(watcher_logbuf_size, SIZE, SUB, ACTS, 0, "watcher_logbuf_size", 256 << 10, 1024, 1024 * MIB,
+    "kilobytes", "watcher_logbuf_size", "could not parse argument to watcher_logbuf_size",
+    "size of each watcher's output buffer")
+SETTING(worker_logbuf_size, SIZE, SUB, COMPAT, 0, "worker_logbuf_size", 64 << 10, 1024, 1024 * MIB,
+    "kilobytes", "worker_logbuf_size", "could not parse argument to worker_logbuf_size",
+    "size of each worker's buffer for watch events")
+SETTING(read_buf_mem_limit, SIZE, SUB, COMPAT, 0, "read_buf_mem_limit", 0, 0, 1024 * MIB * 1024,
+    "megabytes", "read_buf_mem_limit", "could not parse argument to read_buf_mem_limit",
     "memory limit for all connection buffers; 0 is unlimited")
-SETTING(resp_obj_mem_limit, SIZE, SUB, COMPAT, 0, "resp_obj_mem_limit", 0, 0, 1024 * MIB * 1024, "megabytes", NULL,
-    NULL, "deprecated in memcached in favor of read_buf_mem_limit")
+SETTING(resp_obj_mem_limit, SIZE, SUB, COMPAT, 0, "resp_obj_mem_limit", 0, 0, 1024 * MIB * 1024,
+    "megabytes", NULL, NULL, "deprecated in memcached in favor of read_buf_mem_limit")
 SETTING(track_sizes, BOOL, SUB, LIVE, 0, "track_sizes", false, 0, 0, "", "track_sizes", NULL,
     "enable the stats sizes command")
-SETTING(inline_ascii_resp, BOOL, SUB, COMPAT, 0, "inline_ascii_resp", false, 0, 0, "", "inline_ascii_response",
-    NULL, "store the response header in the item")
+SETTING(inline_ascii_resp, BOOL, SUB, COMPAT, 0, "inline_ascii_resp", false, 0, 0, "",
+    "inline_ascii_response", NULL, "store the response header in the item")
 SETTING(drop_privileges, BOOL, SUB, ACTS, 0, "drop_privileges", true, 0, 0, "", NULL, NULL,
     "block system calls that the server never needs: running programs, tracing processes, changing users, creating namespaces, mounting and loading modules")
 SETTING(relaxed_privileges, BOOL, SUB, COMPAT, 0, "relaxed_privileges", false, 0, 0, "", NULL, NULL,
     "with drop_privileges, keep the privileges that memcached's tests need")
 SETTING(modern, BOOL, SUB, ACTS, 0, "modern", false, 0, 0, "", NULL, NULL,
     "use current defaults; no_modern selects the memcached 1.4 defaults that apply here (no_maxconns_fast)")
-SETTING(sock_cookie_id, U32, SUB, COMPAT, 0, "sock_cookie_id", 0, 0, UINT32_MAX, "number", NULL, NULL,
-    "socket cookie for packet filters")
+SETTING(sock_cookie_id, U32, SUB, COMPAT, 0, "sock_cookie_id", 0, 0, UINT32_MAX, "number", NULL,
+    NULL, "socket cookie for packet filters")
 SETTING(strict, BOOL, OWNSUB, ACTS, 0, "strict", false, 0, 0, "", NULL, NULL,
     "close the connection if an error leaves a data block unread; by default the data is parsed as commands, as in memcached")
 
-SETTING(ext_path, LIST, SUB, UNNAMED, 0, "ext_path", NULL, 0, 0, "file", NULL, NULL, "file for external storage")
-SETTING(ext_page_size, U32, SUB, UNNAMED, 0, "ext_page_size", 64, 0, INT32_MAX, "megabytes", NULL, NULL,
-    "page size of external storage")
-SETTING(ext_wbuf_size, U32, SUB, UNNAMED, 0, "ext_wbuf_size", 4, 0, INT32_MAX, "megabytes", NULL, NULL,
-    "write buffer of external storage")
+SETTING(ext_path, LIST, SUB, UNNAMED, 0, "ext_path", NULL, 0, 0, "file", NULL, NULL,
+    "file for external storage")
+SETTING(ext_page_size, U32, SUB, UNNAMED, 0, "ext_page_size", 64, 0, INT32_MAX, "megabytes", NULL,
+    NULL, "page size of external storage")
+SETTING(ext_wbuf_size, U32, SUB, UNNAMED, 0, "ext_wbuf_size", 4, 0, INT32_MAX, "megabytes", NULL,
+    NULL, "write buffer of external storage")
 SETTING(ext_threads, U32, SUB, UNNAMED, 0, "ext_threads", 1, 0, INT32_MAX, "threads", NULL, NULL,
     "threads of external storage")
 SETTING(ext_io_depth, U32, SUB, UNNAMED, 0, "ext_io_depth", 1, 0, INT32_MAX, "requests", NULL, NULL,
     "I/O queue depth of external storage")
-SETTING(ext_item_size, U32, SUB, UNNAMED, 0, "ext_item_size", 512, 0, INT32_MAX, "bytes", NULL, NULL,
-    "items larger than this go to external storage")
-SETTING(ext_item_age, U32, SUB, UNNAMED, 0, "ext_item_age", UINT32_MAX, 0, UINT32_MAX, "seconds", NULL, NULL,
-    "items idle for longer go to external storage")
+SETTING(ext_item_size, U32, SUB, UNNAMED, 0, "ext_item_size", 512, 0, INT32_MAX, "bytes", NULL,
+    NULL, "items larger than this go to external storage")
+SETTING(ext_item_age, U32, SUB, UNNAMED, 0, "ext_item_age", UINT32_MAX, 0, UINT32_MAX, "seconds",
+    NULL, NULL, "items idle for longer go to external storage")
 SETTING(ext_low_ttl, U32, SUB, UNNAMED, 0, "ext_low_ttl", 0, 0, UINT32_MAX, "seconds", NULL, NULL,
     "items with a shorter TTL are stored separately in external storage")
 SETTING(ext_drop_unread, BOOL, SUB, UNNAMED, 0, "ext_drop_unread", false, 0, 0, "", NULL, NULL,
     "drop unread values in external storage")
-SETTING(ext_recache_rate, U32, SUB, UNNAMED, 0, "ext_recache_rate", 2000, 0, UINT32_MAX, "accesses", NULL, NULL,
-    "move an item back to memory once per this number of accesses")
-SETTING(ext_compact_under, U32, SUB, UNNAMED, 0, "ext_compact_under", 0, 0, UINT32_MAX, "pages", NULL, NULL,
-    "free pages at which external storage is compacted")
-SETTING(ext_drop_under, U32, SUB, UNNAMED, 0, "ext_drop_under", 0, 0, UINT32_MAX, "pages", NULL, NULL,
-    "free pages at which external storage drops items")
+SETTING(ext_recache_rate, U32, SUB, UNNAMED, 0, "ext_recache_rate", 2000, 0, UINT32_MAX, "accesses",
+    NULL, NULL, "move an item back to memory once per this number of accesses")
+SETTING(ext_compact_under, U32, SUB, UNNAMED, 0, "ext_compact_under", 0, 0, UINT32_MAX, "pages",
+    NULL, NULL, "free pages at which external storage is compacted")
+SETTING(ext_drop_under, U32, SUB, UNNAMED, 0, "ext_drop_under", 0, 0, UINT32_MAX, "pages", NULL,
+    NULL, "free pages at which external storage drops items")
 SETTING(ext_max_frag, DOUBLE, SUB, UNNAMED, 0, "ext_max_frag", 0.8, 0, 1e9, "ratio", NULL, NULL,
     "fragmentation of external storage")
-SETTING(ext_max_sleep, U32, SUB, UNNAMED, 0, "ext_max_sleep", 1000000, 0, UINT32_MAX, "microseconds", NULL, NULL,
-    "longest pause of external storage's threads")
-SETTING(slab_automove_freeratio, DOUBLE3, SUB, COMPAT, 0, "slab_automove_freeratio", 0.01, 0, 1e9, "ratio",
-    "slab_automove_freeratio", "could not parse argument to slab_automove_freeratio", "share of memory to keep free")
+SETTING(ext_max_sleep, U32, SUB, UNNAMED, 0, "ext_max_sleep", 1000000, 0, UINT32_MAX,
+    "microseconds", NULL, NULL, "longest pause of external storage's threads")
+SETTING(slab_automove_freeratio, DOUBLE3, SUB, COMPAT, 0, "slab_automove_freeratio", 0.01, 0, 1e9,
+    "ratio", "slab_automove_freeratio", "could not parse argument to slab_automove_freeratio",
+    "share of memory to keep free")
 
 SETTING(ssl_enabled, BOOL, OPTION, ACTS, 'Z', "enable-ssl", false, 0, 0, "", "ssl_enabled", NULL,
     "enable TLS 1.2 and 1.3 with the certificate in -o ssl_chain_cert. In -l, prefix an address with notls: for plaintext, btls: for "
@@ -201,12 +222,14 @@ SETTING(ssl_key, STRING, SUB, ACTS, 0, "ssl_key", NULL, 0, 0, "file", NULL, NULL
 SETTING(ssl_verify_mode, U32, SUB, ACTS, 0, "ssl_verify_mode", 0, 0, 3, "mode", NULL,
     "Invalid ssl_verify_mode. Use help to see valid options.",
     "client certificates: 0 ignores them, 1 verifies them if presented, 2 and 3 require them")
-SETTING(ssl_keyformat, STRING, SUB, ACTS, 0, "ssl_keyformat", NULL, 0, 0, "format", NULL, NULL, "format of the key, PEM or DER (default: PEM)")
-SETTING(ssl_ciphers, STRING, SUB, ACTS, 0, "ssl_ciphers", NULL, 0, 0, "list", NULL, NULL, "allowed ciphers, in the format of openssl-ciphers(1)")
+SETTING(ssl_keyformat, STRING, SUB, ACTS, 0, "ssl_keyformat", NULL, 0, 0, "format", NULL, NULL,
+    "format of the key, PEM or DER (default: PEM)")
+SETTING(ssl_ciphers, STRING, SUB, ACTS, 0, "ssl_ciphers", NULL, 0, 0, "list", NULL, NULL,
+    "allowed ciphers, in the format of openssl-ciphers(1)")
 SETTING(ssl_ca_cert, STRING, SUB, ACTS, 0, "ssl_ca_cert", NULL, 0, 0, "file", NULL, NULL,
     "CA certificates for verifying clients and peers, with optional CRLs (PEM)")
-SETTING(ssl_wbuf_size, U32, SUB, COMPAT, 0, "ssl_wbuf_size", 16, 0, INT32_MAX, "kilobytes", NULL, NULL,
-    "TLS output buffer")
+SETTING(ssl_wbuf_size, U32, SUB, COMPAT, 0, "ssl_wbuf_size", 16, 0, INT32_MAX, "kilobytes", NULL,
+    NULL, "TLS output buffer")
 SETTING(ssl_session_cache, BOOL, SUB, ACTS, 0, "ssl_session_cache", false, 0, 0, "", NULL, NULL,
     "cache TLS 1.2 sessions for clients without session tickets")
 SETTING(ssl_kernel_tls, BOOL, SUB, ACTS, 0, "ssl_kernel_tls", false, 0, 0, "", NULL, NULL,
@@ -216,40 +239,49 @@ SETTING(ssl_min_version, STRING, SUB, ACTS, 0, "ssl_min_version", NULL, 0, 0, "v
 
 SETTING(napi_ids, U32, OPTION, COMPAT, 'N', "napi-ids", 0, 1, INT32_MAX, "number", "num_napi_ids",
     "Maximum number of NAPI IDs must be greater than 0", "number of NAPI identifiers")
-SETTING(memory_file, STRING, OPTION, ACTS, 'e', "memory-file", NULL, 0, 0, "file", "memory_file", NULL,
+SETTING(memory_file, STRING, OPTION, ACTS, 'e', "memory-file", NULL, 0, 0, "file", "memory_file",
+    NULL,
     "keep items in this file (on a tmpfs) for a warm restart. Every clean shutdown saves the cache; restoring it also requires <file>.meta")
-SETTING(daemonize, BOOL, OPTION, ACTS, 'd', "daemon", false, 0, 0, "", NULL, NULL, "run as a daemon")
+SETTING(
+    daemonize, BOOL, OPTION, ACTS, 'd', "daemon", false, 0, 0, "", NULL, NULL, "run as a daemon")
 SETTING(core_dumps, BOOL, OPTION, ACTS, 'r', "enable-coredumps", false, 0, 0, "", NULL, NULL,
     "raise the core file size limit to its maximum")
 SETTING(user, STRING, OPTION, ACTS, 'u', "user", NULL, 0, 0, "user", NULL, NULL,
     "run as this user (required when started as root)")
-SETTING(lock_memory, BOOL, OPTION, ACTS, 'k', "lock-memory", false, 0, 0, "", NULL, NULL, "lock all memory to prevent swapping")
+SETTING(lock_memory, BOOL, OPTION, ACTS, 'k', "lock-memory", false, 0, 0, "", NULL, NULL,
+    "lock all memory to prevent swapping")
 SETTING(large_pages, BOOL, OPTION, ACTS, 'L', "enable-largepages", false, 0, 0, "", NULL, NULL,
     "preallocate all memory, using explicit huge pages if available")
 SETTING(pid_file, STRING, OPTION, ACTS, 'P', "pidfile", NULL, 0, 0, "file", NULL, NULL,
     "write the process ID to this file, as the -u user; for use with -d")
-SETTING(help, BOOL, OPTION, ACTS, 'h', "help", false, 0, 0, "", NULL, NULL, "print this help and exit")
-SETTING(license, BOOL, OPTION, ACTS, 'i', "license", false, 0, 0, "", NULL, NULL, "print the license and exit")
-SETTING(version, BOOL, OPTION, ACTS, 'V', "version", false, 0, 0, "", NULL, NULL, "print the version and exit")
+SETTING(
+    help, BOOL, OPTION, ACTS, 'h', "help", false, 0, 0, "", NULL, NULL, "print this help and exit")
+SETTING(license, BOOL, OPTION, ACTS, 'i', "license", false, 0, 0, "", NULL, NULL,
+    "print the license and exit")
+SETTING(version, BOOL, OPTION, ACTS, 'V', "version", false, 0, 0, "", NULL, NULL,
+    "print the version and exit")
 
 SETTING(config, STRING, OWN, ACTS, 0, "config", NULL, 0, 0, "file", NULL, NULL,
     "read options from this file, one per line, such as \"memory-limit 4096\". RINGCACHE_OPT_* variables override the file, and the "
     "command line overrides both. SIGHUP reloads the file")
 SETTING(check_config, BOOL, OWN, ACTS, 0, "check-config", false, 0, 0, "", NULL, NULL,
     "check the options and the files that they specify, and exit without opening a port or creating a file")
-SETTING(config_reloads, U32, STATE, ACTS, 0, NULL, 0, 0, UINT32_MAX, "times", NULL, NULL, "attempts to reload the file")
-SETTING(config_reload_failed, BOOL, STATE, ACTS, 0, NULL, false, 0, 0, "", NULL, NULL, "whether the last reload failed")
+SETTING(config_reloads, U32, STATE, ACTS, 0, NULL, 0, 0, UINT32_MAX, "times", NULL, NULL,
+    "attempts to reload the file")
+SETTING(config_reload_failed, BOOL, STATE, ACTS, 0, NULL, false, 0, 0, "", NULL, NULL,
+    "whether the last reload failed")
 SETTING(config_restart_needed, U32, STATE, ACTS, 0, NULL, 0, 0, UINT32_MAX, "options", NULL, NULL,
     "changed options that need a restart")
 
-SETTING(eviction, EVICTION, OWN, ACTS, 0, "eviction", STORE_EVICT_S3FIFO, 0, 0, "policy", "eviction", NULL,
-    "eviction policy when memory is full")
-SETTING(eviction_samples, U32, OWN, ACTS, 0, "eviction-samples", 5, 1, 64, "items", "eviction_samples", NULL,
+SETTING(eviction, EVICTION, OWN, ACTS, 0, "eviction", STORE_EVICT_S3FIFO, 0, 0, "policy",
+    "eviction", NULL, "eviction policy when memory is full")
+SETTING(eviction_samples, U32, OWN, ACTS, 0, "eviction-samples", 5, 1, 64, "items",
+    "eviction_samples", NULL,
     "number of items that the sampling eviction policies examine per eviction")
-SETTING(balance, BALANCE, OWN, ACTS, 0, "balance", STORE_BALANCE_HITS, 0, 0, "goal", "balance", NULL,
-    "what to optimize when rebalancing memory between slab classes")
+SETTING(balance, BALANCE, OWN, ACTS, 0, "balance", STORE_BALANCE_HITS, 0, 0, "goal", "balance",
+    NULL, "what to optimize when rebalancing memory between slab classes")
 SETTING(promote_hits, U32, OWN, ACTS, 0, "promote-hits", 1, 1, 3, "hits", "promote_hits", NULL,
-    "hits that a new item needs to enter the main queue of s3fifo")
+    "hits that a new item needs to enter the main queue of s3fifo; 1 becomes 2 for write-first traffic")
 SETTING(pin, BOOL, OWN, ACTS, 0, "pin", true, 0, 0, "", "pin", NULL,
     "pin each worker thread to a CPU (default: on if the workers use most of the CPUs)")
 SETTING(io, IO, OWN, ACTS, 0, "io", IO_AUTO, 0, 0, "driver", "io", NULL, "network I/O backend")
@@ -270,9 +302,11 @@ SETTING(warm_from, LIST, OWN, ACTS, 0, "warm-from", NULL, 0, 0, "servers", "warm
 SETTING(warm_hash, STRING, OWN, ACTS, 0, "warm-hash", NULL, 0, 0, "name", "warm_hash", NULL,
     "how clients spread keys over the servers of --warm-from; required for more than one. One of modula, python-memcached, perl, "
     "gomemcache, pymemcache, dalli, or a value of --ring")
-SETTING(warm_timeout, U32, OWN, ACTS, 0, "warm-timeout", 400, 20, 60000, "milliseconds", "warm_timeout", NULL,
+SETTING(warm_timeout, U32, OWN, ACTS, 0, "warm-timeout", 400, 20, 60000, "milliseconds",
+    "warm_timeout", NULL,
     "timeout for requests to the servers of --warm-from; a cluster uses at most half of --peer-timeout")
-SETTING(warm_max_ttl, U32, OWN, ACTS, 0, "warm-max-ttl", 0, 0, 2592000, "seconds", "warm_max_ttl", NULL,
+SETTING(warm_max_ttl, U32, OWN, ACTS, 0, "warm-max-ttl", 0, 0, 2592000, "seconds", "warm_max_ttl",
+    NULL,
     "maximum TTL of items fetched from the servers of --warm-from; 0 keeps their remaining TTL")
 
 SETTING(users, STRING, OWN, ACTS, 0, "users", NULL, 0, 0, "file", "users", NULL,
@@ -327,54 +361,64 @@ SETTING(read_replicas, BOOL, OWN, ACTS, 0, "read-replicas", false, 0, 0, "", "re
     "serve reads from local replicas instead of forwarding them to the primary; reads may be slightly stale")
 SETTING(min_replicas, U32, OWN, ACTS, 0, "min-replicas", 0, 0, 8, "replicas", "min_replicas", NULL,
     "reject writes while fewer than this number of replicas are available")
-SETTING(sync_replicas, U32, OWN, ACTS, 0, "sync-replicas", 0, 0, 8, "replicas", "sync_replicas", NULL,
+SETTING(sync_replicas, U32, OWN, ACTS, 0, "sync-replicas", 0, 0, 8, "replicas", "sync_replicas",
+    NULL,
     "acknowledge a write only after this many replicas have it, and return an error if they do not in time. Use the same value on every node")
-SETTING(replication_backlog, SIZE, OWN, ACTS, 0, "replication-backlog", 64 << 20, 1 * MIB, 65536 * MIB, "megabytes",
-    "replication_backlog", NULL, "memory for writes that a briefly disconnected replica has missed; an overflow triggers a resync. "
+SETTING(replication_backlog, SIZE, OWN, ACTS, 0, "replication-backlog", 64 << 20, 1 * MIB,
+    65536 * MIB, "megabytes", "replication_backlog", NULL,
+    "memory for writes that a briefly disconnected replica has missed; an overflow triggers a resync. "
     "Below -m 512, the default is an eighth of -m, and at least 4")
-SETTING(refill_rate, SIZE, OWN, ACTS, 0, "refill-rate", 0, 0, 65536 * MIB, "megabytes", "refill_rate", NULL,
+SETTING(refill_rate, SIZE, OWN, ACTS, 0, "refill-rate", 0, 0, 65536 * MIB, "megabytes",
+    "refill_rate", NULL,
     "maximum megabytes per second sent to nodes that join or resync; 0 adapts to the client load")
-SETTING(peer_timeout, U32, OWN, ACTS, 0, "peer-timeout", 1000, 10, 60000, "milliseconds", "peer_timeout", NULL,
-    "timeout for requests to other nodes")
-SETTING(failover_wait, U32, OWN, ACTS, 0, "failover-wait", 2000, 0, 600000, "milliseconds", "failover_wait", NULL,
+SETTING(peer_timeout, U32, OWN, ACTS, 0, "peer-timeout", 1000, 10, 60000, "milliseconds",
+    "peer_timeout", NULL, "timeout for requests to other nodes")
+SETTING(failover_wait, U32, OWN, ACTS, 0, "failover-wait", 2000, 0, 600000, "milliseconds",
+    "failover_wait", NULL,
     "how long writes wait for a failover or for their primary to return, counted from when it went down; later writes fail")
 SETTING(failover, FAILOVER, OWN, ACTS, 0, "failover", FAILOVER_AUTO, 0, 0, "mode", "failover", NULL,
     "automatic failover, which requires at least three nodes or --authority")
 SETTING(witness, BOOL, OWN, ACTS, 0, "witness", false, 0, 0, "", "witness", NULL,
     "run as a witness, which votes but stores no items; lets a cluster with two data nodes keep quorum")
-SETTING(minority, MINORITY, OWN, ACTS, 0, "minority", MINORITY_READONLY, 0, 0, "mode", "minority", NULL,
-    "what a node serves while it has no quorum")
+SETTING(minority, MINORITY, OWN, ACTS, 0, "minority", MINORITY_READONLY, 0, 0, "mode", "minority",
+    NULL, "what a node serves while it has no quorum")
 SETTING(state_dir, STRING, OWN, ACTS, 0, "state-dir", NULL, 0, 0, "directory", "state_dir", NULL,
     "directory for this node's voting state, so that it remains a voter after a restart "
     "(default: $STATE_DIRECTORY, which the systemd unit sets; an empty value means none)")
 SETTING(authority, STRING, OWN, ACTS, 0, "authority", NULL, 0, 0, "etcd:urls", "authority", NULL,
     "use etcd (3.4 or later) as the coordinator: it stores the topology and decides failovers in place of voting. Give comma-separated "
     "URLs, as in etcd:https://host:2379; an optional path sets the key prefix (default: /ringcache)")
-SETTING(authority_ca, STRING, OWN, ACTS, 0, "authority-ca", NULL, 0, 0, "file", "authority_ca", NULL,
-    "CA certificates for verifying etcd, in PEM (default: the system trust store)")
-SETTING(authority_cert, STRING, OWN, ACTS, 0, "authority-cert", NULL, 0, 0, "file", "authority_cert", NULL,
-    "client certificate for etcd (PEM)")
-SETTING(authority_key, STRING, OWN, ACTS, 0, "authority-key", NULL, 0, 0, "file", "authority_key", NULL,
-    "private key for --authority-cert, in PEM (default: read from the certificate file)")
-SETTING(authority_login, STRING, OWN, ACTS, 0, "authority-login", NULL, 0, 0, "file", "authority_login", NULL,
-    "file with one user:password line for authenticating to etcd")
-SETTING(replace_after, U32, OWN, ACTS, 0, "replace-after", 60, 0, 86400, "seconds", "replace_after", NULL,
+SETTING(authority_ca, STRING, OWN, ACTS, 0, "authority-ca", NULL, 0, 0, "file", "authority_ca",
+    NULL, "CA certificates for verifying etcd, in PEM (default: the system trust store)")
+SETTING(authority_cert, STRING, OWN, ACTS, 0, "authority-cert", NULL, 0, 0, "file",
+    "authority_cert", NULL, "client certificate for etcd (PEM)")
+SETTING(authority_key, STRING, OWN, ACTS, 0, "authority-key", NULL, 0, 0, "file", "authority_key",
+    NULL, "private key for --authority-cert, in PEM (default: read from the certificate file)")
+SETTING(authority_login, STRING, OWN, ACTS, 0, "authority-login", NULL, 0, 0, "file",
+    "authority_login", NULL, "file with one user:password line for authenticating to etcd")
+SETTING(replace_after, U32, OWN, ACTS, 0, "replace-after", 60, 0, 86400, "seconds", "replace_after",
+    NULL,
     "re-replicate a node's items to other nodes after it has been down for this long; 0 disables re-replication")
-SETTING(resync_interval, U32, OWN, ACTS, 0, "resync-interval", 3600, 0, 2592000, "seconds", "resync_interval", NULL,
+SETTING(resync_interval, U32, OWN, ACTS, 0, "resync-interval", 3600, 0, 2592000, "seconds",
+    "resync_interval", NULL,
     "compare the items with each peer in the background this often, and repair and count any differences (0 disables the check)")
-SETTING(recover_wait, U32, OWN, ACTS, 0, "recover-wait", 10, 0, 3600, "seconds", "recover_wait", NULL,
+SETTING(recover_wait, U32, OWN, ACTS, 0, "recover-wait", 10, 0, 3600, "seconds", "recover_wait",
+    NULL,
     "after a restart of the whole cluster with -e or --data-dir, how long to wait for the other nodes before their items are given up")
-SETTING(slow_threshold, U32, OWN, LIVE, 0, "slow-threshold", 10000, 0, 60000000, "microseconds", "slow_threshold", NULL,
+SETTING(slow_threshold, U32, OWN, LIVE, 0, "slow-threshold", 10000, 0, 60000000, "microseconds",
+    "slow_threshold", NULL,
     "record requests that take longer than this in the slow log, shown by \"stats slow\"; 0 disables the log. The slow_threshold "
     "command changes it at run time")
-SETTING(slow_length, U32, OWN, ACTS, 0, "slow-length", 256, 1, 1024, "requests", "slow_length", NULL,
-    "maximum number of entries in the slow log")
-SETTING(notify_keyspace_events, STRING, OWN, ACTS, 0, "notify-keyspace-events", NULL, 0, 0, "letters", NULL, NULL,
+SETTING(slow_length, U32, OWN, ACTS, 0, "slow-length", 256, 1, 1024, "requests", "slow_length",
+    NULL, "maximum number of entries in the slow log")
+SETTING(notify_keyspace_events, STRING, OWN, ACTS, 0, "notify-keyspace-events", NULL, 0, 0,
+    "letters", NULL, NULL,
     "publish keyspace notifications to Redis clients, with the letters of Redis: for example, Ex for expired keys or KEA for all events. "
     "CONFIG SET changes it on all nodes (default: none)")
-SETTING(subscriber_buffer, SIZE, OWN, LIVE, 0, "subscriber-buffer", 32 << 20, 64 << 10, 256 * MIB, "megabytes", "subscriber_buffer", NULL,
+SETTING(subscriber_buffer, SIZE, OWN, LIVE, 0, "subscriber-buffer", 32 << 20, 64 << 10, 256 * MIB,
+    "megabytes", "subscriber_buffer", NULL,
     "disconnect a Redis subscriber that has more unread messages than this")
-SETTING(log_format, LOG, OWN, ACTS, 0, "log-format", LOG_FORMAT_TEXT, 0, 0, "format", "log_format", NULL,
-    "format of the log on standard error")
+SETTING(log_format, LOG, OWN, ACTS, 0, "log-format", LOG_FORMAT_TEXT, 0, 0, "format", "log_format",
+    NULL, "format of the log on standard error")
 
 #undef MIB

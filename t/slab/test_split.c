@@ -1,0 +1,158 @@
+/* t/slab/test_split.c: items that are written first and read later survive in a full store, and
+ * popular items still survive floods. */
+#include <criterion/criterion.h>
+#include <math.h>
+#include <string.h>
+
+#include "slab/split.h"
+#include "t/lib/random.h"
+
+#define MEMORY    (8u << 20)
+#define PAGE      1000u   /* bytes of a value */
+#define ITEMS     7000u   /* of that size fit, roughly */
+#define PAGE_KEYS 250000u /* other keys have higher numbers */
+#define ROUNDS    1500u
+
+static struct store *st;
+static struct random_state chance;
+
+static void
+set_up(void)
+{
+	const struct store_options options = {.memory_limit = MEMORY, .hash_seed = 1};
+	const char *error;
+
+	random_init(&chance);
+	store_thread_join();
+	cr_assert_eq(store_new(&st, &options, &error), 0, "%s", error);
+}
+
+static void
+tear_down(void)
+{
+	store_check(st);
+	store_free(&st);
+	store_thread_leave();
+}
+
+TestSuite(split, .init = set_up, .fini = tear_down);
+
+enum access { READ = 1, WRITE = 2, CACHE_ASIDE = READ | WRITE };
+
+/* Reads the key NUMBER, writes it, or writes it after a miss. Returns whether a read hit. */
+static bool
+request(enum access access, uint32_t number, uint32_t size)
+{
+	static const char value[4 * PAGE];
+	static unsigned requests;
+	const struct store_head head = {.size = size};
+	struct store_view view;
+	struct store_key key;
+
+	if (++requests % 64 == 0) {
+		store_thread_quiescent();
+		(void)store_maintenance(st);
+	}
+	key = store_key(st, (const char *)&number, sizeof(number));
+	if ((access & READ) && store_read_begin(st, &key, STORE_READ_COUNT, &view))
+		return store_read_end(st, &view);
+	if (access & READ)
+		store_missed(st, &key);
+	if ((access & WRITE) && store_set(st, &key, &head, value) != STORE_OK)
+		cr_assert_fail("not stored");
+	return false;
+}
+
+/* Returns the number of hits. */
+static unsigned
+request_all(enum access access, uint32_t first, unsigned count, uint32_t size)
+{
+	unsigned hits = 0;
+
+	for (unsigned i = 0; i < count; i++)
+		hits += request(access, first + i, size);
+	return hits;
+}
+
+static void
+read_pages(unsigned count)
+{
+	while (count-- > 0)
+		(void)request(CACHE_ASIDE,
+		    (uint32_t)pow(PAGE_KEYS, (double)(random_next(&chance) >> 11) * 0x1p-53), PAGE);
+}
+
+/* Each round creates COUNT sessions, and reads those of DELAY rounds before. */
+static void
+expect_sessions_survive(enum access create, unsigned count, uint32_t size, unsigned delay)
+{
+	unsigned found = 0;
+
+	read_pages(20 * ITEMS);
+	for (unsigned round = 0; round < ROUNDS; round++) {
+		if (round == ROUNDS - ROUNDS / 3)
+			found = 0;
+		read_pages(75);
+		(void)request_all(create, PAGE_KEYS + (round + delay) * count, count, size);
+		found += request_all(
+		    create == WRITE ? READ : create, PAGE_KEYS + round * count, count, size);
+	}
+	cr_assert_geq(found, ROUNDS / 3 * count * 95 / 100, "%u of %u", found, ROUNDS / 3 * count);
+}
+
+Test(split, sessions_among_pages)
+{
+	expect_sessions_survive(WRITE, 25, PAGE, 30);
+}
+
+Test(split, few_sessions_that_wait_long)
+{
+	expect_sessions_survive(WRITE, 1, PAGE, 130);
+}
+
+Test(split, sessions_that_are_looked_up_first)
+{
+	expect_sessions_survive(CACHE_ASIDE, 25, PAGE, 60);
+}
+
+Test(split, sessions_in_a_smaller_class)
+{
+	expect_sessions_survive(WRITE, 25, PAGE / 5, 100);
+}
+
+Test(split, sessions_in_a_larger_class)
+{
+	expect_sessions_survive(WRITE, 25, 4 * PAGE, 25);
+}
+
+Test(split, a_first_burst_of_writes_survives)
+{
+	read_pages(50 * ITEMS);
+	(void)request_all(WRITE, PAGE_KEYS, ITEMS / 2, PAGE);
+	cr_assert_geq(request_all(READ, PAGE_KEYS, ITEMS / 2, PAGE), ITEMS / 2 * 99 / 100);
+}
+
+Test(split, long_idle_items_go_before_new_ones)
+{
+	read_pages(50 * ITEMS);
+	store_clock_set(st, 3600);
+	(void)request_all(CACHE_ASIDE, PAGE_KEYS, ITEMS / 2, PAGE);
+	cr_assert_geq(request_all(READ, PAGE_KEYS, ITEMS / 2, PAGE), ITEMS / 2 * 9 / 10);
+}
+
+Test(split, popular_items_survive_a_scan_and_a_flood)
+{
+	for (unsigned i = 0; i < 3; i++)
+		(void)request_all(CACHE_ASIDE, 0, ITEMS / 3, PAGE);
+	(void)request_all(CACHE_ASIDE, PAGE_KEYS, 10 * ITEMS, PAGE);
+	(void)request_all(WRITE, 2 * PAGE_KEYS, 10 * ITEMS, PAGE);
+	cr_assert_geq(request_all(READ, 0, ITEMS / 3, PAGE), ITEMS / 3 * 99 / 100);
+}
+
+Test(split, the_small_queue_shrinks_when_sessions_end)
+{
+	expect_sessions_survive(WRITE, 25, PAGE, 60);
+	cr_assert_gt(split_mean_share(st), SPLIT_WHOLE / 3);
+	read_pages(60 * ITEMS);
+	cr_assert_lt(split_mean_share(st), SPLIT_WHOLE / 10);
+}
