@@ -112,6 +112,17 @@ halve(struct sampled *s)
 			forget(s, (uint16_t)k);
 }
 
+/* The key with HASH is stored. If the table forgets it later, its next miss is a first miss again. */
+static void
+clear_asked(struct sampled *s, uint64_t hash)
+{
+	uint32_t *asked = s->asked[hash >> 12 & (ASKED - 1)];
+
+	for (unsigned i = 0; i < ASKED_WAYS; i++)
+		if (asked[i] == (uint32_t)(hash >> 32))
+			asked[i] = 0;
+}
+
 /* The key with HASH, which is new where the table does not know it. */
 static uint16_t
 find_or_add(struct sampled *s, uint64_t hash)
@@ -120,6 +131,7 @@ find_or_add(struct sampled *s, uint64_t hash)
 
 	if (k != 0)
 		return k;
+	clear_asked(s, hash);
 	if (s->free == 0 && s->miniatures.made == s->capacity)
 		forget(s, s->miniatures.gone.oldest);
 	k = s->free;
