@@ -51,10 +51,10 @@
 
 /* For classes with items that are written first and read later. */
 #define URGENCY      4  /* the factor for the worth and the growth of a class that loses them */
-#define STAKE_FACTOR 16 /* a late first read counts as so many ghost hits against giving a page */
-#define YIELD_PART   8  /* such a class gives one page in so many per window */
-#define PAGES_FEW    3  /* it keeps so many pages, */
-#define CALM_WINDOWS 64 /* for so many windows after a loss */
+#define STAKE_FACTOR 16 /* a late first read counts as this many ghost hits against giving a page */
+#define YIELD_PART   8  /* such a class gives one page in this many per window */
+#define PAGES_FEW    3  /* it keeps this many pages, */
+#define CALM_WINDOWS 64 /* for this many windows after a loss */
 
 static const double exponents[] = {
     [STORE_BALANCE_HITS] = 0.5,

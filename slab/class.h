@@ -63,7 +63,7 @@ struct class_ghosts {
 
 	/* Since the balancer's window began. */
 	uint64_t hits[GHOST_RANGES];
-	uint64_t by_chance; /* atomic: about so many of HITS were for other keys */
+	uint64_t by_chance; /* atomic: about this many of HITS were for other keys */
 
 	int32_t
 	    unrepaired[2]; /* atomic: ghosts read less those written then, of SMALL and of MAIN */

@@ -10,7 +10,7 @@
 #define SHARE_STRICT  (SPLIT_WHOLE * 4 / 10) /* above this, a promotion needs two hits */
 #define SHARE_ON_SIGN (SPLIT_WHOLE * 6 / 10) /* memcached also protects 40 % of its items */
 
-/* The share is reviewed GHOST_STEPS times per ghost window, but after at least so many evictions. */
+/* The share is reviewed GHOST_STEPS times per ghost window, but after at least this many evictions. */
 #define REVIEW_MIN 16u
 
 /* Per review: the change of the share, and what remains of the counts. */
@@ -26,7 +26,7 @@
 #define MAIN_BIAS 2
 #define MAIN_BASE 0.25
 
-/* The share shrinks slowly for so long after a loss or a rise in unasked writes, and while this
+/* The share shrinks slowly for this long after a loss or a rise in unasked writes, and while this
  * fraction of the new keys is unasked. */
 #define CAUTION_REVIEWS (16 * GHOST_STEPS)
 #define UNASKED_MANY    0.1

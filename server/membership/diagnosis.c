@@ -226,7 +226,7 @@ awaits_first_vote(
 	return found(r, HEALTH_STARTING, "the cluster is choosing its voters");
 }
 
-/* Until all nodes have met, a majority serves its own keys, but nobody can fail over the rest. */
+/* Until all nodes have met, a majority serves its own keys, but cannot fail over the rest. */
 static void
 note_incomplete_bootstrap(const struct membership_thread *t, struct health_report *r)
 {
