@@ -12,6 +12,7 @@ server_core_libcore_a_SOURCES = \
 	server/core/errand.c server/core/errand.h \
 	server/core/health.c server/core/health.h \
 	server/core/hotkeys.c server/core/hotkeys.h \
+	server/core/idle.c server/core/idle.h \
 	server/core/input_budget.c server/core/input_budget.h \
 	server/core/io.h \
 	server/core/io_choose.c \

@@ -162,7 +162,7 @@ struct conn {
 	bool inner : 1;              /* it has no socket and is in no list */
 	enum conn_reason reason : 2; /* CONN_CLOSING: why */
 	uint8_t state;               /* atomic: enum conn_state; conn_set_state writes it */
-	uint32_t last_active;        /* atomic: when bytes last came, on the clock of the store */
+	uint32_t last_active;        /* atomic: store time of the last input; see also idle.h */
 	int fd;                      /* -1 of an inner one */
 	struct endpoint endpoint;    /* the other end, as it was when the connection began */
 	const struct listener *from; /* the socket that accepted it; NULL: none did */

@@ -36,6 +36,7 @@ static inline void
 conn_sent(struct conn *c, size_t n)
 {
 	counter_add(c->worker, bytes_written, n);
+	c->out.has_sent = true;
 	outq_sent(&c->out, &c->worker->source, n);
 }
 

@@ -67,6 +67,7 @@ struct outq {
 	size_t closed;    /* bytes in segments; open slots by their weight */
 	uint32_t blocked; /* open slots that are blocked */
 	bool broken;
+	bool has_sent; /* conn_sent sets it, and the idle check clears it */
 };
 
 void outq_source_init(struct outq_source *src, struct pool *pool, struct store *st);

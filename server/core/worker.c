@@ -13,6 +13,7 @@
 
 #include "base/assert.h"
 #include "base/log.h"
+#include "server/core/idle.h"
 #include "server/core/logins.h"
 #include "server/core/protocol.h"
 #include "server/core/settings.h"
@@ -217,18 +218,6 @@ worker_sweeps(const struct worker *w)
 	    commit_is_on(w->server);
 }
 
-/* Whether C has sent nothing for longer than the idle_timeout. */
-static bool
-is_idle(const struct worker *w, const struct conn *c)
-{
-	const uint32_t limit = w->server->settings->idle_timeout;
-
-	return limit > 0 && w->now - c->last_active > limit &&
-	    !(c->paused && c->state == CONN_STREAM) &&
-	    !(c->session != NULL &&
-		((c->paused && c->state == CONN_COMMANDS) || protocol_of(c)->is_subscribed(c)));
-}
-
 /* Whether the sweep closes C, a client. */
 static bool
 is_to_close(struct worker *w, struct conn *c)
@@ -238,7 +227,7 @@ is_to_close(struct worker *w, struct conn *c)
 	/* Who has a turn coming waits for us. */
 	if (c->queued)
 		return false;
-	if (!is_idle(w, c))
+	if (!idle_check(c))
 		return conn_is_secure(c) && tls_sweep(c);
 	counter_add(w, idle_kicks, 1);
 	return true;
@@ -258,6 +247,7 @@ worker_sweep(struct worker *w)
 		c->timed_out = true;
 		w->driver->close(c);
 	}
+	w->swept_at = w->now;
 }
 
 /* With --sync=always: long enough for every held reply to be released or to fail. */

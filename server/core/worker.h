@@ -87,6 +87,8 @@ struct worker {
 	unsigned handshake_steps; /* tls_conn.c: those since TURNS had its last turn, */
 	unsigned tls_keepers;     /* and connections that keep their buffers */
 
+	uint32_t swept_at; /* NOW of the last worker_sweep */
+
 	/* For the worker's thread alone: drivers and executors count here what is answered. */
 	struct latency_tally tally;
 	struct slow_worker *slow;

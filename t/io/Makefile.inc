@@ -3,6 +3,7 @@
 SCRIPT_TESTS += \
 	t/io/choice.py \
 	t/io/event.py \
+	t/io/idle_timeout.py \
 	t/io/silent.py \
 	t/io/stress.py
 THREAD_TESTS += t/io/stress.py
