@@ -251,8 +251,8 @@ dump_whole(struct stats_out *out, const struct stats_group *group)
 
  * A list of keys, in the text protocol only: these are no figures, and no other sink has them. */
 
-/* Calls of store_walk in one piece: each visits a few buckets. */
-#define STEPS 64u
+/* Calls of store_scan in one piece: each visits about one bucket. */
+#define STEPS 256u
 
 /* memcached fills one page with lines and no more. */
 #define DUMP_BYTES ((size_t)2 << 20)
@@ -263,21 +263,22 @@ dump_whole(struct stats_out *out, const struct stats_group *group)
 struct dump_report {
 	struct conn_report report;
 	struct conn *conn;
-	uint64_t cursor;
+	struct store_scan scan;
 	uint32_t slab_class;
 	uint32_t limit, shown; /* items; 0 = no limit */
 	size_t bytes;
 	int64_t wall_zero; /* the wall clock's second when the store's clock was 0 */
 };
 
-/* memcached's last class stands for those behind it, too: libmemcached asks for no others when it wants all keys. */
+/* To list all keys, libmemcached asks for the classes 0 to 63, and other tools ask for the classes
+ * in `stats items`, which never has class 0. So class 0 stands for the classes above 63. */
 #define LAST_OF_MEMCACHED 63u
 
 static bool
 is_dumped(const struct dump_report *r, int slab_class)
 {
 	return slab_class == (int)r->slab_class ||
-	    (r->slab_class == LAST_OF_MEMCACHED && slab_class > (int)LAST_OF_MEMCACHED);
+	    (r->slab_class == 0 && slab_class > (int)LAST_OF_MEMCACHED);
 }
 
 static void
@@ -315,7 +316,7 @@ dump_more(struct conn *c, struct conn_report *report)
 
 	ASSERT(c == r->conn && worker_is_own(c->worker));
 	for (unsigned i = 0; i < STEPS && more && !conn_full(c); i++)
-		more = store_walk(c->worker->store, &r->cursor, dump_visit, r) &&
+		more = store_scan(c->worker->store, &r->scan, dump_visit, r) &&
 		    (r->limit == 0 || r->shown < r->limit) &&
 		    r->bytes + DUMP_LINE_MAX <= DUMP_BYTES;
 	if (!more)

@@ -179,6 +179,19 @@ def check_meta_touch():
         assert counts == {"cmd_touch": "1", "touch_hits": "1", "touch_misses": "0", "cmd_get": "1", "get_misses": "1"}, counts
 
 
+def check_cachedump_lists_keys_once():
+    with testlib.ringcached(["-m", "256"]) as server, server.connect() as c:
+        sizes = {b"k%d" % n: int(1.03 ** n) for n in range(400)}
+        for key, size in sizes.items():
+            c.set(key, b"v" * size)
+        listed = {int(name.split(":")[1]) for name in c.stats("items")}
+        assert {63, 64} <= listed, listed
+        for classes in listed, range(64):
+            dump = b"".join(c.ask(b"stats cachedump %d 0\r\n" % number, b"END\r\n") for number in classes)
+            found = re.findall(rb"ITEM (\w+) ", dump)
+            assert sorted(found) == sorted(sizes), "%d lines for %d keys" % (len(found), len(sizes))
+
+
 def check_cachedump():
     """libmemcached, and PHP's getAllKeys(), ask for classes 0 to 63, and are to find what lies in those behind."""
     with testlib.ringcached(["-m", "64"]) as server, server.connect() as c:
@@ -266,6 +279,7 @@ def main():
         check_meta_touch()
         check_binary_groups()
         check_cachedump()
+        check_cachedump_lists_keys_once()
         if os.path.exists(TOOL) and shutil.which("perl"):
             check_tool(ours)
         else:
