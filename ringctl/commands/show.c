@@ -137,6 +137,51 @@ release_of(json_t *stats, struct slice name)
 	return release;
 }
 
+static double
+memory_per_weight(const struct topology *t, json_t *nodes, unsigned i)
+{
+	return (double)number_in(json_array_get(nodes, i), "limit_maxbytes") /
+	    topology_node(t, i)->weight;
+}
+
+static double
+memory_fill(json_t *node)
+{
+	return (double)number_in(node, "bytes") / (double)number_in(node, "limit_maxbytes");
+}
+
+/* Whether node I is full and evicts, while a larger node has much more memory for its keys. */
+static bool
+is_too_small(const struct topology *t, json_t *nodes, unsigned i)
+{
+	const double much = 4.0 / 3;
+	json_t *node = json_array_get(nodes, i);
+
+	if (number_in(node, "evictions") == 0 || memory_fill(node) < 0.5)
+		return false;
+	for (unsigned j = 0; j < topology_count(t); j++) {
+		json_t *other = json_array_get(nodes, j);
+
+		if (topology_node(t, j)->eligible && !topology_node(t, j)->witness &&
+		    number_in(other, "limit_maxbytes") > number_in(node, "limit_maxbytes") &&
+		    (memory_per_weight(t, nodes, j) >= much * memory_per_weight(t, nodes, i) ||
+			memory_fill(node) >= much * memory_fill(other)))
+			return true;
+	}
+	return false;
+}
+
+static json_t *
+small_nodes(const struct topology *t, json_t *nodes)
+{
+	json_t *names = json_array();
+
+	for (unsigned i = 0; i < topology_count(t); i++)
+		if (is_too_small(t, nodes, i))
+			(void)json_array_append_new(names, json_of(topology_node_name(t, i)));
+	return names;
+}
+
 static json_t *
 look(const struct options *o, bool with_settings, enum status *status)
 {
@@ -180,6 +225,7 @@ look(const struct options *o, bool with_settings, enum status *status)
 		(void)json_array_append_new(nodes, one);
 	}
 	(void)json_object_set_new(result, "nodes", nodes);
+	(void)json_object_set_new(result, "small_nodes", small_nodes(t, nodes));
 	(void)json_object_set_new(result, "votes", votes_of(t, stats));
 	troubles = health_troubles(o, t, stats, o->check);
 	(void)json_object_set_new(result, "troubles", troubles);
@@ -305,6 +351,16 @@ print_different_settings(json_t *names)
 		(void)printf(". Run `ringctl config` for the values.\n");
 }
 
+static void
+print_small_nodes(json_t *names)
+{
+	for (size_t i = 0; i < json_array_size(names); i++)
+		(void)printf(
+		    "\nWarning: node %s has too little memory, and evicts before the other nodes do.\n"
+		    "Raise its -m, or give it fewer keys with `ringctl nodes weight`.\n",
+		    json_string_value(json_array_get(names, i)));
+}
+
 void
 print_status(json_t *result)
 {
@@ -348,6 +404,7 @@ print_status(json_t *result)
 		    "\nmembership change in progress (job %lld); run `ringctl jobs` for details\n",
 		    number_in(result, "job"));
 	print_different_settings(json_object_get(result, "different_settings"));
+	print_small_nodes(json_object_get(result, "small_nodes"));
 	print_troubles(json_object_get(result, "troubles"));
 	json_array_foreach(json_object_get(result, "advice"), i, one)(void)
 	    printf("%s%s\n", i == 0 ? "\n" : "", json_string_value(one));

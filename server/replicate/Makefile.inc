@@ -8,6 +8,7 @@ server_replicate_libreplicate_a_SOURCES = \
 	server/replicate/copies.c \
 	server/replicate/freshness.c \
 	server/replicate/handover.c server/replicate/handover.h \
+	server/replicate/headroom.c server/replicate/headroom.h \
 	server/replicate/heat.c server/replicate/heat.h \
 	server/replicate/inbox.c server/replicate/inbox.h \
 	server/replicate/lacks.c server/replicate/lacks.h \

@@ -40,6 +40,8 @@ struct apply_context {
 	bool self_is_primary;   /* this node is the primary of the key */
 	bool sender_is_primary; /* the peer is; only then its stamps count */
 	bool late;              /* the peer was the primary in the previous epoch, and is not now */
+	bool ahead;             /* the peer has a later topology than this node */
+	bool found;             /* the key had an item, where is_newer has looked */
 	uint64_t deleted;       /* the tombstone of the key, where is_newer has looked */
 };
 
@@ -72,6 +74,7 @@ is_newer(void *context, const struct store_entry *entry)
 	struct replicate *r = ctx->session->worker->replicate;
 	const struct record *record = ctx->record;
 
+	ctx->found = entry->found;
 	ctx->deleted = tombstone_find(r->deleted, ctx->key.hash);
 	if (ctx->deleted >= record->seqno || (!entry->found && !may_fill(ctx)))
 		return false;
@@ -174,7 +177,9 @@ put(struct apply_context *ctx, struct store_pending *pending)
 	count_result(ctx->session, result);
 	if (unlikely(record->warmth > STORE_COLD) && result == STORE_OK)
 		store_warm(st, &ctx->key, record->warmth);
-	if (result == STORE_OK && ctx->anti_entropy)
+	if (result == STORE_OK && ctx->anti_entropy &&
+	    (ctx->found ||
+		!headroom_may_have_evicted(ctx->session->worker->replicate, record->seqno)))
 		anti_entropy_repaired(ctx->session, record->seqno);
 	/* The peer does not know of the deletion: it has lost its tombstone. */
 	if (result == STORE_EXISTS && ctx->deleted >= record->seqno)
@@ -371,7 +376,7 @@ apply_delete_record(struct apply_context *ctx)
 }
 
 /* A full replica evicts a cold item of a resync on arrival, instead of an item that is in use. As
- * with any eviction of a replica, the primary follows. An item that is here already is overwritten
+ * with any eviction of a replica, the primary is told. An item that is here already is overwritten
  * as usual, and the tombstone keeps out an older value that is still in flight. */
 static bool
 decline(const struct apply_context *ctx)
@@ -391,16 +396,34 @@ decline(const struct apply_context *ctx)
 		tombstone_put(w->replicate->deleted, ctx->key.hash, record->seqno - 1);
 	store_leave(&entry);
 	if (declined) {
+		raise_relaxed(&w->replicate->vanished, record->seqno);
+		raise_relaxed(&w->replicate->evicted_copy, record->seqno);
 		mutation_propagate(w, BACKLOG_EVICT_COPY, record->key, record->seqno);
 		bump_relaxed(&ctx->session->counts.declined, 1);
 	}
 	return declined;
 }
 
+/* A primary with free memory keeps the version that a replica has evicted, but no older one. A peer
+ * with a later topology may be the primary by now. */
+static void
+apply_evict(const struct apply_context *ctx)
+{
+	struct replicate_worker *w = ctx->session->worker;
+	const struct record *record = ctx->record;
+	const bool keeps = !ctx->ahead && headroom_of(w) != HEADROOM_NONE &&
+	    placement_is_primary(w, record->key, w->placement.self);
+	const enum store_result result = store_unlink_older(w->replicate->store, &ctx->key,
+	    keeps ? record->seqno - 1 : record->seqno, STORE_EVENT_EVICT, STORE_FROM_PEER);
+
+	count_result(ctx->session, result);
+	if (keeps && result == STORE_EXISTS)
+		headroom_note_kept(ctx->session);
+}
+
 static void
 apply_record(struct apply_context *ctx)
 {
-	struct replicate *r = ctx->session->worker->replicate;
 	const struct record *record = ctx->record;
 
 	switch (record->kind) {
@@ -419,9 +442,7 @@ apply_record(struct apply_context *ctx)
 		apply_touch(ctx);
 		break;
 	case RECORD_EVICT:
-		count_result(ctx->session,
-		    store_unlink_older(
-			r->store, &ctx->key, record->seqno, STORE_EVENT_EVICT, STORE_FROM_PEER));
+		apply_evict(ctx);
 		break;
 	}
 }
@@ -532,8 +553,9 @@ apply_data(struct replica_session *session, const struct frame *frame)
 	struct slice rest = frame->body;
 	struct record records[APPLIED_TOGETHER];
 	struct store_key keys[APPLIED_TOGETHER];
-	struct apply_context ctx = {
-	    .session = session, .anti_entropy = frame->flags & DATA_ANTI_ENTROPY};
+	struct apply_context ctx = {.session = session,
+	    .anti_entropy = frame->flags & DATA_ANTI_ENTROPY,
+	    .ahead = frame->epoch > session->worker->placement.epoch};
 	uint64_t stamp = 0;
 	bool valid = rest.len >= DATA_HEAD;
 

@@ -5,6 +5,7 @@
 #include <sys/random.h>
 
 #include "base/assert.h"
+#include "base/log.h"
 #include "base/monotonic.h"
 #include "cluster/agreement/stale.h"
 #include "server/core/clock.h"
@@ -206,12 +207,30 @@ replicate_on_turn_end(struct worker *w)
 	return replicate_turn_end(w->cluster->replicate);
 }
 
+static void
+warn_of_small_peer(const struct cluster_worker *cw)
+{
+	struct slice name;
+	uint64_t id;
+	unsigned i;
+
+	if (!replicate_take_small_peer(cw->replicate, &id) ||
+	    !topology_find_id(cw->topology, id, &i))
+		return;
+	name = topology_node_name(cw->topology, i);
+	log_warn(
+	    "node %.*s has too little memory: it evicts replicas of this node's items, which a "
+	    "failover would lose; raise its -m, or give it fewer keys with `ringctl nodes weight`",
+	    (int)name.len, name.ptr);
+}
+
 void
 replicate_on_tick(struct worker *w)
 {
 	(void)replicate_tick(w->cluster->replicate);
 	wait_check_all(w);
 	replicate_ask_status(w);
+	warn_of_small_peer(w->cluster);
 }
 
 /* ---------------------------------------------------------------- links */

@@ -6,6 +6,7 @@
 
 #include "base/assert.h"
 #include "base/atomics.h"
+#include "server/replicate/anti_entropy.h"
 #include "server/replicate/lacks.h"
 #include "server/replicate/placement.h"
 #include "server/replicate/state.h"
@@ -154,6 +155,18 @@ compare_memory(const struct replica_session *session, const struct store_key *ke
 	    lacks_forgotten(session, slice_of(key->data, key->len))};
 }
 
+/* Whether this replica does without THEIRS, which it lacks. An item from another replica causes a
+ * round with the primary, so a node that evicts what it fetches would resync for ever. And each
+ * background round would fetch all that a small node has evicted, only to evict as much again. */
+static bool
+stays_evicted(struct replica_session *session, const struct source_side *theirs)
+{
+	if (!headroom_may_have_evicted(session->worker->replicate, theirs->version))
+		return false;
+	return !theirs->primary ||
+	    (anti_entropy_runs(session, true) && headroom_of(session->worker) == HEADROOM_NONE);
+}
+
 /* The two nodes have different versions of KEY; SEQNO is this node's, or 0 if it has no item. */
 static enum verdict
 compare_versions(struct replica_session *session, const struct store_key *key, uint64_t seqno,
@@ -178,6 +191,8 @@ compare_versions(struct replica_session *session, const struct store_key *key, u
 		(void)apply_drop(w->replicate, key, seqno, 0);
 		return VERDICT_WANT;
 	case SOURCE_FETCH:
+		if (seqno == 0 && !ours.primary && stays_evicted(session, &theirs))
+			return VERDICT_NOTHING;
 		return seqno == 0 && is_left_to_other(session, listed->key) ? VERDICT_LEAVE
 									    : VERDICT_WANT;
 	default:

@@ -4,10 +4,9 @@
  * in the cluster. The observer ignores writes that do not come from a client, or they would
  * go round in circles.
  *
- * A node that evicts a copy tells the key's primary, which then evicts the item as well, and the
- * other way round: if one of them has no memory for an item, the other's is of no use after a
- * failover. So the nodes share their memory by one order of eviction. Each node sees for itself
- * which items have expired.
+ * A primary that evicts an item tells the replicas, which evict their copies. A node that evicts a
+ * copy tells the primary, which follows if it is full too (headroom.h). So full nodes share their
+ * memory by one order of eviction. Each node sees for itself which items have expired.
  */
 #include "server/replicate/mutation.h"
 
@@ -106,6 +105,8 @@ mutation_observe(void *context, const struct store_mutation *m)
 		bool copy = m->view->marks & STORE_COPY;
 
 		raise_relaxed(&r->vanished, store_view_seqno(m->view) | EVICTED_GRAIN);
+		if (copy && m->origin != STORE_FROM_PEER)
+			raise_relaxed(&r->evicted_copy, store_view_seqno(m->view) | EVICTED_GRAIN);
 		/* A replica does not report an eviction back to the primary that ordered it. */
 		if (m->origin != STORE_FROM_PEER || !copy)
 			mutation_append(r, copy ? BACKLOG_EVICT_COPY : BACKLOG_EVICT, m->key,

@@ -150,6 +150,10 @@ uint32_t replicate_next_turn(struct replicate_worker *w);
  * 20 ms. True where there is more to do. */
 bool replicate_tick(struct replicate_worker *w);
 
+/* Whether a peer evicts copies of items for which this node has plenty of memory. If so, sets
+ * *NODE_ID. Each peer is reported at most once an hour, to one of the workers. */
+bool replicate_take_small_peer(struct replicate_worker *w, uint64_t *node_id);
+
 /* ---------------------------------------------------------------- sessions */
 
 /* LINK is up: between W and a worker of the node NODE_ID, which has the index NODE in W's placement

@@ -21,6 +21,7 @@
 #include "server/replicate/apply.h"
 #include "server/replicate/backlog.h"
 #include "server/replicate/handover.h"
+#include "server/replicate/headroom.h"
 #include "server/replicate/pace.h"
 #include "server/replicate/reclaim.h"
 #include "server/replicate/replicate.h"
@@ -88,6 +89,7 @@ struct replicate_peer {
 	uint64_t down_since;  /* when a stream to the peer last broke; 0 = never */
 	uint64_t rounds;      /* of anti-entropy that are under way */
 	uint64_t replays;     /* workers that replay their backlog at the refill rate */
+	uint64_t warning_due; /* when it may next be reported as too small; see headroom.c */
 	bool compares_always; /* see replica_session_compares_always */
 	bool has_told;  /* a link of the present incarnation has said whether the peer has items */
 	bool has_items; /* and it has, or may have */
@@ -256,6 +258,9 @@ struct replicate_worker {
 	struct reclaim reclaim;
 	uint64_t worked; /* when this turn has last worked as PACE allows; 0 = it has not */
 
+	enum headroom headroom;
+	const struct replicate_peer *small_peer; /* see replicate_take_small_peer */
+
 	uint32_t writer; /* the writer whose changes this thread makes */
 	struct tracked_writes writes[TRACKED_WRITERS];
 	struct loser losers[TRACKED_WRITERS];
@@ -299,6 +304,7 @@ struct replicate {
 	    copied_until; /* by --refill-rate: when what was sent so far would be over, by the transport's clock */
 	bool has_written;                 /* a client's write was executed on some worker */
 	uint64_t vanished;                /* the highest version that has expired or was evicted */
+	uint64_t evicted_copy;            /* the highest version of a copy that did not fit */
 	uint64_t floor;                   /* see replicate_take_nothing_until */
 	uint64_t refill_epoch;            /* see replicate_refill */
 	uint64_t discards, discards_done; /* see replicate_discard */

@@ -330,6 +330,7 @@ replicate_tick(struct replicate_worker *w)
 	bool more;
 
 	ASSERT(replicate_worker_is_own(w));
+	w->headroom = HEADROOM_UNKNOWN;
 	reclaim_tick(w);
 	more = mark_slice(w);
 	LIST_FOREACH(session, &w->sessions, entry) {

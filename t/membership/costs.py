@@ -79,7 +79,7 @@ def the_refill_rate_limits_the_backlog_too():
 
 
 def hot_items_survive_a_resync_into_a_full_cache():
-    """A node restarts with memory for half of its items. What it evicts, its peers evict too."""
+    """A node restarts with memory for half of its items."""
     with testlib.Cluster(3, ["-t", "1", "-m", "32", "--replication-backlog=1"]) as cluster:
         first, second, _ = cluster.nodes
         hot, c = numbered(b"hot", 2000), first.connect()

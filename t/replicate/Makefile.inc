@@ -29,6 +29,7 @@ SCRIPT_TESTS += \
 	t/replicate/source_rule.py \
 	t/replicate/stale_replicas.py \
 	t/replicate/sync_replicas.py \
+	t/replicate/unequal_memory.py \
 	t/replicate/wait.py
 THREAD_TESTS += t/replicate/replication.py
 
