@@ -7,13 +7,14 @@
 #include "base/atomics.h"
 #include "base/monotonic.h"
 
+/* Each is atomic: the second, and behind it 32 bits that count its lines. */
+static uint64_t general_lines, flush_lines, prefix_lines;
+
 /* Counts a line. False where it is one too many. Sets *LEFT_OUT to how many there were in the last second that had any. */
 static bool
-may_write(unsigned *left_out)
+may_write(uint64_t *state, unsigned *left_out)
 {
-	/* atomic: the second, and behind it 32 bits that count its lines */
-	static uint64_t state;
-	uint64_t before = load_relaxed(&state), after, second;
+	uint64_t before = load_relaxed(state), after, second;
 
 	second = (monotonic_ms() / 1000) << 32;
 	do {
@@ -23,8 +24,28 @@ may_write(unsigned *left_out)
 		*left_out = !same && lines > AUDIT_LINES ? lines - AUDIT_LINES : 0;
 		after = same ? before + (lines < UINT32_MAX) : second + 1;
 	} while (!__atomic_compare_exchange_n(
-	    &state, &before, after, false, __ATOMIC_RELAXED, __ATOMIC_RELAXED));
+	    state, &before, after, false, __ATOMIC_RELAXED, __ATOMIC_RELAXED));
 	return (uint32_t)after <= AUDIT_LINES;
+}
+
+/* Whether a line of LEVEL is within the limit that STATE counts. Reports earlier omissions. */
+static bool
+admit(uint64_t *state, enum log_level level)
+{
+	unsigned left_out;
+
+	if (level > log_get_level() || !may_write(state, &left_out))
+		return false;
+	if (left_out > 0)
+		log_write(level, "audit: %u lines were suppressed", left_out);
+	return true;
+}
+
+static void
+write_line(enum log_level level, struct slice user, const char *from, const char *what)
+{
+	log_write(level, "audit: %.*s at %s: %s", user.len > 0 ? (int)user.len : 1,
+	    user.len > 0 ? user.ptr : "-", from, what);
 }
 
 void
@@ -32,15 +53,18 @@ audit_va(enum log_level level, struct slice user, const char *from, const char *
     va_list arguments)
 {
 	char what[LOG_LINE_MAX];
-	unsigned left_out;
 
-	if (level > log_get_level() || !may_write(&left_out))
+	if (!admit(&general_lines, level))
 		return;
-	if (left_out > 0)
-		log_write(level, "audit: %u lines were suppressed", left_out);
 	(void)vsnprintf(what, sizeof(what), format, arguments);
-	log_write(level, "audit: %.*s at %s: %s", user.len > 0 ? (int)user.len : 1,
-	    user.len > 0 ? user.ptr : "-", from, what);
+	write_line(level, user, from, what);
+}
+
+void
+audit_flush(struct slice user, const char *from, const char *command, bool by_prefix)
+{
+	if (admit(by_prefix ? &prefix_lines : &flush_lines, LOG_LEVEL_NOTICE))
+		write_line(LOG_LEVEL_NOTICE, user, from, command);
 }
 
 void

@@ -24,6 +24,10 @@ void audit(enum log_level level, struct slice user, const char *from, const char
 void audit_va(enum log_level level, struct slice user, const char *from, const char *format,
     va_list arguments) __attribute__((format(printf, 4, 0)));
 
+/* Logs COMMAND, a flush, without -v. Flushes BY_PREFIX and other flushes each have AUDIT_LINES of
+ * their own, so that no flood of other lines hides who has emptied the cache. */
+void audit_flush(struct slice user, const char *from, const char *command, bool by_prefix);
+
 /* Logs a failed login by the client at FROM. NAME is an existing user, or empty. */
 void audit_failed_login(const char *from, struct slice name);
 

@@ -1,11 +1,14 @@
 /* server/command/authorize.c: see authorize.h. */
 #include "server/command/authorize.h"
 
+#include <stdio.h>
+
 #include "base/printable.h"
 #include "server/command/command.h"
 #include "server/command/outcome.h"
 #include "server/core/logins.h"
 #include "server/core/protocol.h"
+#include "server/core/settings.h"
 
 /* Returns what `stats` needs with LINE behind it. */
 static unsigned
@@ -88,14 +91,19 @@ scope_of(const struct command *cmd)
 
 void
 authorize_note_admin(
-    const struct conn *c, enum log_level level, const char *name, struct slice prefix)
+    const struct conn *c, const struct command *cmd, const char *name, struct slice prefix)
 {
-	char text[PRINTABLE_MAX(PROTO_PREFIX_MAX)];
+	const struct server *server = c->worker->server;
+	char text[PRINTABLE_MAX(PROTO_PREFIX_MAX)], line[LOG_LINE_MAX];
 
 	prefix.len = prefix.len < PROTO_PREFIX_MAX ? prefix.len : PROTO_PREFIX_MAX;
 	prefix = printable_write(text, prefix);
-	conn_audit(
-	    c, level, "%s%s%.*s", name, prefix.len > 0 ? " " : "", (int)prefix.len, prefix.ptr);
+	(void)snprintf(line, sizeof(line), "%s%s%.*s", name, prefix.len > 0 ? " " : "",
+	    (int)prefix.len, prefix.ptr);
+	if (command_is_flush(cmd) && load_relaxed(&server->settings->flush_enabled))
+		conn_audit_flush(c, line, prefix.len > 0);
+	else
+		conn_audit(c, admin_level(server, cmd), "%s", line);
 }
 
 bool
@@ -124,8 +132,7 @@ authorize_any(struct conn *c, const struct command *cmd, struct reply_to to)
 	/* From here on, a command is never taken for a login. */
 	c->authenticated |= user != NULL && has_key && user_is_free(user);
 	if (info->flags & CMD_ADMIN)
-		authorize_note_admin(
-		    c, admin_level(c->worker->server, cmd), info->name, scope_of(cmd));
+		authorize_note_admin(c, cmd, info->name, scope_of(cmd));
 	return true;
 }
 

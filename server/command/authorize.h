@@ -52,7 +52,7 @@ bool authorize_key(struct conn *c, enum opcode op, struct slice key);
 
 /* Audits the command NAME, which has CMD_ADMIN. PREFIX is what it flushes, or empty. */
 void authorize_note_admin(
-    const struct conn *c, enum log_level level, const char *name, struct slice prefix);
+    const struct conn *c, const struct command *cmd, const char *name, struct slice prefix);
 
 /* Audits that C's client was refused the command NAME. KEY may be empty. */
 void authorize_note_refusal(const struct conn *c, const char *name, struct slice key);

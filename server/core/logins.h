@@ -120,6 +120,9 @@ bool conn_may_refill(const struct conn *c);
  * or --audit-keys is set. */
 enum log_level audit_level(const struct server *server);
 
+/* As audit_flush, for the client of C. */
+void conn_audit_flush(const struct conn *c, const char *command, bool by_prefix);
+
 /* Writes an audit line (auth/audit.h) about C's client. */
 void conn_audit(const struct conn *c, enum log_level level, const char *format, ...)
     __attribute__((format(printf, 3, 4)));

@@ -71,6 +71,15 @@ conn_audit(const struct conn *c, enum log_level level, const char *format, ...)
 	va_end(arguments);
 }
 
+void
+conn_audit_flush(const struct conn *c, const char *command, bool by_prefix)
+{
+	char from[ENDPOINT_TEXT_MAX];
+
+	endpoint_text(&c->endpoint, from);
+	audit_flush(user_name(c), from, command, by_prefix);
+}
+
 bool
 conn_audit_key(const struct conn *c, const char *command, struct slice key, bool refused)
 {

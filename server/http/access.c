@@ -16,6 +16,7 @@
 #include "auth/audit.h"
 #include "auth/audited_keys.h"
 #include "base/assert.h"
+#include "base/atomics.h"
 #include "base/log.h"
 #include "server/command/authorize.h"
 #include "server/command/command.h"
@@ -139,6 +140,15 @@ note(const struct http_site *site, struct evhttp_request *request, struct slice 
 	    evhttp_uri_get_path(evhttp_request_get_evhttp_uri(request)), refused ? " refused" : "");
 }
 
+static void
+note_flush(struct evhttp_request *request, struct slice user)
+{
+	char from[ACCESS_CLIENT_MAX];
+
+	access_client(request, from);
+	audit_flush(user, from, evhttp_uri_get_path(evhttp_request_get_evhttp_uri(request)), true);
+}
+
 static const char *
 method_name(struct evhttp_request *request)
 {
@@ -181,7 +191,9 @@ static bool
 admit(const struct http_site *site, struct evhttp_request *request, struct slice user,
     enum access access, const char *rest)
 {
-	if (access == ACCESS_ADMIN || access == ACCESS_PREFIX)
+	if (access == ACCESS_PREFIX && load_relaxed(&site->server->settings->flush_enabled))
+		note_flush(request, user);
+	else if (access == ACCESS_ADMIN || access == ACCESS_PREFIX)
 		note(site, request, user, false);
 	else if (access == ACCESS_ITEM)
 		(void)note_item(site, request, user, rest, false);

@@ -77,7 +77,7 @@ audit(const struct resp_call *call)
 	const struct server *server = c->worker->server;
 
 	if (call->row->flags & CMD_ADMIN)
-		authorize_note_admin(c, audit_level(server), call->row->name, flushed_prefix(call));
+		authorize_note_admin(c, call->cmd, call->row->name, flushed_prefix(call));
 	if (likely(server->audited == NULL) || call->key == NULL || command_has_waited(c))
 		return;
 	for (uint32_t i = 0, n = resp_key_count(call); i < n; i++)

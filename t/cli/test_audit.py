@@ -12,6 +12,7 @@ sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), ".."
 import testlib  # noqa: E402
 import web  # noqa: E402
 from passwords import hashed  # noqa: E402
+from resp import Resp  # noqa: E402
 from test_users import FAILURE, REFUSED, File, answer_to, log_in, logged_in, packet, sasl, status_of  # noqa: E402
 
 HIDDEN = "hunter2"
@@ -41,6 +42,35 @@ def whole_log(server):
     """The log is complete only after the server has exited."""
     assert server.stop() == 0
     return server.output()
+
+
+class Flushes(unittest.TestCase):
+    def test_every_protocol_logs_the_client(self):
+        port, option = http_option()
+        with testlib.Server(option, verbose=0) as server, Resp(server.port, tls=testlib.tls_context(server.port)) as redis:
+            text, binary = server.connect(), server.connect()
+            address = "tcp:%s:%d" % text.socket.getsockname()
+            self.assertEqual(text.ask(b"flush_all noreply\r\nflush_prefix a:\r\n"), b"OK\r\n")
+            binary.send(packet(0x18) + packet(0x08))
+            binary.exactly(24)
+            redis.pipeline([["FLUSHALL"], ["FLUSH_PREFIX", "b:"], ["MULTI"], ["FLUSHDB"], ["EXEC"]])
+            ask(port, "/v1/prefixes/c:", "DELETE")
+            log = whole_log(server)
+        self.assertIn(address + ": flush_all\n", log)
+        self.assertEqual(re.findall(r"notice: audit: - at \w+:127.0.0.1:\d+: (.*)", log), [
+            "flush_all", "flush_prefix a:", "FLUSH", "FLUSH", "flushall", "flush_prefix b:", "flushdb", "/v1/prefixes/c:"])
+
+    def test_a_flood_is_limited_and_hides_no_flush_all(self):
+        with testlib.Server(verbose=0) as server:
+            server.connect().ask(b"flush_prefix a: noreply\r\n" * 2000 + b"flush_all noreply\r\n" * 2000 + b"mn\r\n")
+            log = whole_log(server)
+        for command in "flush_prefix", "flush_all":
+            self.assertIn(log.count(command), range(20, 1000))
+
+    def test_a_disabled_flush_is_not_logged(self):
+        with testlib.Server("-F", verbose=0) as server:
+            self.assertIn(b"not allowed", server.connect().ask(b"flush_all\r\n"))
+            self.assertNotIn("flush_all", whole_log(server))
 
 
 class Secrets(unittest.TestCase):
