@@ -5,6 +5,7 @@ SCRIPT_TESTS += \
 	t/clients/perl_client.py \
 	t/clients/php_client.py \
 	t/clients/php_session.py \
+	t/clients/pool_settings.py \
 	t/clients/pylibmc_client.py \
 	t/clients/pymemcache_client.py \
 	t/clients/redis_clients.py \
@@ -17,6 +18,7 @@ EXTRA_DIST += \
 	t/clients/php_client.php \
 	t/clients/php_session.php \
 	t/clients/phpredis_client.php \
+	t/clients/pool_settings.php \
 	t/clients/rails_cache.rb \
 	t/clients/redis_check.php \
 	t/clients/ruby_client.rb \
