@@ -132,6 +132,7 @@ def a_majority_without_its_state_is_reported():
         voting.power_off(site.nodes.pop(0), site.nodes.pop(1))
         site.start(0)
         site.start(1)
+        site.notified(0, b"READY=1")
         testlib.wait_for(lambda: "waiting for all peers" in site.nodes[0].stats("node")["n0:health_reason"], "the reason")
 
 
