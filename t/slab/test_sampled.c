@@ -211,10 +211,10 @@ Test(sampled, thins_out)
 
 /* ---------------------------------------------------------------- advice */
 
-#define KEYS     200000u
-#define REQUESTS 500000u
+#define KEYS     400000u
+#define REQUESTS 1000000u
 
-/* The store holds some 30,000 items, and the sample 450 of them; with more it would say more surely. */
+/* The store holds some 60,000 items, and the sample 900 of them; with more it would say more surely. */
 #define TOLERANCE 0.06
 
 /* Clients ask for keys by a power law, and store what they miss. Returns how many they miss once the store is full. */
@@ -232,7 +232,7 @@ replay(size_t memory, enum store_eviction eviction, struct random_state trace)
 			missed = 0;
 			store_stats_reset(st);
 		}
-		store_clock_set(st, 1 + i / 10000);
+		store_clock_set(st, 1 + i / 20000);
 		if (get(number))
 			continue;
 		put(number, 0);
@@ -247,7 +247,7 @@ static void
 check_advice(enum store_eviction eviction, unsigned first)
 {
 	static const unsigned percents[] = {ADVICE_PERCENTS};
-	const size_t memory = 4 * MIB;
+	const size_t memory = 8 * MIB;
 	struct random_state trace;
 	struct store_misses m;
 	uint64_t missed;
