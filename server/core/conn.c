@@ -41,7 +41,7 @@ static_assert(sizeof(struct conn) <= 200, "an idle connection is small");
 /* ---------------------------------------------------------------- life */
 
 /* Returns the protocol that FROM prescribes. */
-static uint8_t
+static enum protocol
 conn_protocol(const struct listener *from)
 {
 	if (from == NULL || from->protocol == BINDING_AUTO)
@@ -100,7 +100,7 @@ conn_inner_new(struct worker *w, enum protocol protocol)
 	c = (void *)(front + 1);
 	c->worker = w;
 	c->fd = -1;
-	c->protocol = (uint8_t)protocol;
+	c->protocol = protocol;
 	c->last_active = w->now;
 	c->waiting = true;
 	c->authenticated = true;

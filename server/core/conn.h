@@ -151,7 +151,8 @@ struct conn {
 
 	/* exec: how the client speaks, and whether it may read and write whatever key; without, it is asked with each
 	 * command (authorize). Core and link set both for connections that need not be asked. */
-	uint8_t protocol; /* enum protocol */
+	enum protocol protocol : 7;
+	bool knows_classes : 1; /* it has asked for `stats items` or `stats slabs` */
 	bool authenticated : 1;
 
 	/* core: its life. */

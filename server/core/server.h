@@ -198,10 +198,9 @@ struct server {
 	struct recent *recent;     /* the prefixes that were read lately */
 	struct uploads *uploads;   /* long values that wait for memory */
 	struct slow_log *slow;
-	struct push *push;         /* pub/sub */
-	uint32_t notify_flags;     /* atomic: see server/push/notify.h */
-	uint64_t last_backup;      /* atomic: Unix time of the last `backup done`; 0 = none */
-	uint64_t counting_dumpers; /* atomic: see includes_higher in server/exec/stats.c */
+	struct push *push;     /* pub/sub */
+	uint32_t notify_flags; /* atomic: see server/push/notify.h */
+	uint64_t last_backup;  /* atomic: Unix time of the last `backup done`; 0 = none */
 
 	/* resp, by resp_init; NULL: Redis clients are not recognised. */
 	struct resp_server *resp;

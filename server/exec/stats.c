@@ -265,19 +265,21 @@ struct dump_report {
 	struct conn *conn;
 	struct store_scan scan;
 	uint32_t slab_class;
-	bool with_higher;      /* see includes_higher */
 	uint32_t limit, shown; /* items; 0 = no limit */
 	size_t bytes;
 	int64_t wall_zero; /* the wall clock's second when the store's clock was 0 */
 };
 
+/* libmemcached lists all keys by counting up to memcached's last class, so that class includes the
+ * higher classes. A client that has listed the classes asks for each of them instead. */
 #define LAST_OF_MEMCACHED 63u
 
 static bool
 is_dumped(const struct dump_report *r, int slab_class)
 {
 	return slab_class == (int)r->slab_class ||
-	    (r->with_higher && slab_class > (int)LAST_OF_MEMCACHED);
+	    (r->slab_class == LAST_OF_MEMCACHED && !r->conn->knows_classes &&
+		slab_class > (int)LAST_OF_MEMCACHED);
 }
 
 static void
@@ -329,25 +331,6 @@ dump_free(struct conn_report *report)
 	free(report);
 }
 
-/* Some tools list all keys by asking for the classes in `stats items`. Others, such as libmemcached,
- * count up to 63, and need the higher classes with that last class. They give themselves away by
- * asking for an empty class. That is noted by descriptor, which usually also recognizes a script
- * that reconnects for each class. */
-static bool
-includes_higher(const struct conn *c, uint32_t slab_class)
-{
-	uint64_t *counting = &c->worker->server->counting_dumpers;
-	const uint64_t bit = UINT64_C(1) << (unsigned)c->fd % 64;
-	struct store_class_stats stats;
-
-	if (slab_class > LAST_OF_MEMCACHED)
-		return false;
-	if (!store_class_stats(c->worker->store, slab_class, &stats) || stats.items == 0)
-		(void)__atomic_fetch_or(counting, bit, __ATOMIC_RELAXED);
-	return slab_class == LAST_OF_MEMCACHED &&
-	    (__atomic_fetch_and(counting, ~bit, __ATOMIC_RELAXED) & bit);
-}
-
 static void
 dump_begin(struct stats_out *out, uint32_t slab_class, uint32_t limit)
 {
@@ -362,7 +345,6 @@ dump_begin(struct stats_out *out, uint32_t slab_class, uint32_t limit)
 	    .report = {.more = dump_more, .free = dump_free},
 	    .conn = out->conn,
 	    .slab_class = slab_class,
-	    .with_higher = includes_higher(out->conn, slab_class),
 	    .limit = limit,
 	    .wall_zero = clock_wall(clock) - (int64_t)clock_now(clock),
 	};
@@ -517,6 +499,7 @@ answer_line(
 
 	(void)proto_token_next(&line, &word);
 	if ((group = stats_group_find(c->worker, word)) != NULL) {
+		c->knows_classes |= slice_is(word, "items") || slice_is(word, "slabs");
 		stats_answer(&out, group);
 		return;
 	}

@@ -180,14 +180,14 @@ def check_meta_touch():
 
 
 def check_cachedump_lists_keys_once():
-    with testlib.ringcached(["-m", "256"]) as server, server.connect() as c:
-        sizes = {b"k%d" % n: int(1.03 ** n) for n in range(150, 400)}
+    with testlib.ringcached(["-m", "256"]) as server, server.connect() as c, server.connect() as other:
+        sizes = {b"k%d" % n: int(1.03 ** n) for n in range(400)}
         for key, size in sizes.items():
             c.set(key, b"v" * size)
         listed = {int(name.split(":")[1]) for name in c.stats("items")}
         assert {63, 64} <= listed, listed
-        for classes in listed, range(64), range(1, 64), listed:
-            dump = b"".join(c.ask(b"stats cachedump %d 0\r\n" % number, b"END\r\n") for number in classes)
+        for client, classes in (c, listed), (other, range(1, 64)):
+            dump = b"".join(client.ask(b"stats cachedump %d 0\r\n" % number, b"END\r\n") for number in classes)
             found = re.findall(rb"ITEM (\w+) ", dump)
             assert sorted(found) == sorted(sizes), "%d lines for %d keys" % (len(found), len(sizes))
 
