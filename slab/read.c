@@ -312,11 +312,17 @@ store_read_end(struct store *st, struct store_view *view)
 }
 
 void
-store_missed(struct store *st, const struct store_key *key)
+store_wanted(struct store *st, const struct store_key *key)
 {
 	if (load_relaxed(&st->has_ghosts)) {
 		split_note_miss(st, key->hash);
 		ghost_read(st, key->hash);
 	}
+}
+
+void
+store_missed(struct store *st, const struct store_key *key)
+{
+	store_wanted(st, key);
 	sampled_miss(st, key->hash);
 }

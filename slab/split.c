@@ -72,13 +72,6 @@ split_note_miss(struct store *st, uint64_t hash)
 		store_relaxed(slot, missed_tag(hash));
 }
 
-void
-split_note_insert(const struct store *st, struct slab_class *c, uint64_t hash)
-{
-	c->split.inserts++;
-	c->split.unasked += load_relaxed(&st->missed_keys[missed_slot(hash)]) != missed_tag(hash);
-}
-
 /* The item may be changing, so this reads only its header. A wrong count is harmless. */
 void
 split_note_first_read(const struct store *st, const struct item *it)
@@ -272,13 +265,40 @@ review(const struct store *st, struct slab_class *c) REQUIRES(c->lock)
 	s->evictions = 0;
 }
 
+static uint64_t
+review_interval(const struct slab_class *c) REQUIRES(c->lock)
+{
+	const uint64_t step = ghost_window(c) / GHOST_STEPS;
+
+	return step > REVIEW_MIN ? step : REVIEW_MIN;
+}
+
+/* A class whose items are deleted or expire in time has no reviews. The balancer must still know
+ * whether it needs its pages. */
+void
+split_note_insert(const struct store *st, struct slab_class *c, uint64_t hash)
+{
+	struct split *s = &c->split;
+
+	s->unasked += load_relaxed(&st->missed_keys[missed_slot(hash)]) != missed_tag(hash);
+	if (++s->inserts < 2 * review_interval(c))
+		return;
+	if (unasked_writes_rise(s)) {
+		s->caution = CAUTION_REVIEWS;
+		store_relaxed(&s->share, s->share > SHARE_ON_SIGN ? s->share : SHARE_ON_SIGN);
+	}
+	/* Otherwise a class that has lost items and then got enough pages would stay urgent. */
+	s->lost[0] *= FADE;
+	mark_late_part(st, c);
+}
+
 void
 split_note_eviction(const struct store *st, struct slab_class *c, bool main)
 {
 	struct split *s = &c->split;
 
 	s->main_ghosts += main;
-	if (++s->evictions >= REVIEW_MIN && s->evictions >= ghost_window(c) / GHOST_STEPS)
+	if (++s->evictions >= review_interval(c))
 		review(st, c);
 }
 

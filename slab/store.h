@@ -718,6 +718,9 @@ store_samples(uint64_t hash)
 /* A client has asked for KEY, and there was no item. */
 void store_missed(struct store *st, const struct store_key *key);
 
+/* The same for a touch: it guides eviction, but is left out of store_misses. */
+void store_wanted(struct store *st, const struct store_key *key);
+
 /* What had become of the item. UNKNOWN: it was never there, or is gone for so long that nobody
  * remembers: a store of twice the memory would not have it either. */
 enum store_miss {

@@ -128,7 +128,7 @@ exec_binary_touch(struct conn *c, const struct command *cmd, const struct store_
 		}
 		value_leave(c, &entry, &view, &format);
 	}
-	count_touch(w, hit);
+	count_touch(w, key, hit);
 	note_get(c, key, hit);
 	if (!hit)
 		reply_miss(c, cmd);

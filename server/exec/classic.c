@@ -108,7 +108,7 @@ exec_key(struct conn *c, enum opcode op, const struct store_key *key, int32_t ex
 		count_get(w, key, hit);
 	} else {
 		hit = get_and_touch(c, key, op == OP_GATS, exec_exptime(w, exptime));
-		count_touch(w, hit);
+		count_touch(w, key, hit);
 	}
 	note_get(c, key, hit);
 }
@@ -219,7 +219,7 @@ exec_touch(struct conn *c, const struct command *cmd, const struct store_key *ke
 		store_entry_touch(&entry, exec_exptime(w, cmd->exptime));
 	}
 	store_leave(&entry);
-	count_touch(w, found);
+	count_touch(w, key, found);
 	exec_reply_unless_quiet(c, cmd, found ? REPLY_TOUCHED : REPLY_NOT_FOUND);
 }
 

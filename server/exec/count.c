@@ -33,13 +33,15 @@ count_get(struct worker *w, const struct store_key *key, bool hit)
 }
 
 void
-count_touch(struct worker *w, bool hit)
+count_touch(struct worker *w, const struct store_key *key, bool hit)
 {
 	counter_add(w, cmd_touch, 1);
-	if (hit)
+	if (hit) {
 		counter_add(w, touch_hits, 1);
-	else
+	} else {
 		counter_add(w, touch_misses, 1);
+		store_wanted(w->store, key);
+	}
 }
 
 void

@@ -32,7 +32,7 @@ enum delta_result {
 /* Count the result of a command. count_cas is for storage commands with a CAS token. */
 void count_cas(struct worker *w, enum store_result result);
 void count_get(struct worker *w, const struct store_key *key, bool hit);
-void count_touch(struct worker *w, bool hit);
+void count_touch(struct worker *w, const struct store_key *key, bool hit);
 void count_delete(struct worker *w, bool hit);
 void count_delta(struct worker *w, bool decrement, enum delta_result result);
 

@@ -137,7 +137,7 @@ static void
 mg_count_hit(struct worker *w, const struct command *cmd, const struct store_key *key)
 {
 	if (has(cmd, 'T'))
-		count_touch(w, true);
+		count_touch(w, key, true);
 	else
 		count_get(w, key, true);
 }

@@ -192,7 +192,7 @@ change_expiry(const struct target *t, struct change *change)
 		if (change->value != NULL)
 			snapshot_release(change->value, t);
 	notify_end();
-	count_touch(t->conn->worker, change->found);
+	count_touch(t->conn->worker, &t->key, change->found);
 }
 
 static void
@@ -296,7 +296,7 @@ get_and_expire(const struct resp_call *call, const struct expiry_option *option)
 
 	target_of(&t, call, 0);
 	if (!item_peek(&t, 0, &value.view)) {
-		count_touch(t.conn->worker, false);
+		count_touch(t.conn->worker, &t.key, false);
 		note_get(t.conn, &t.key, false);
 		notify_miss(t.conn->worker, t.db, t.name);
 		resp_null(t.conn);

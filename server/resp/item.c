@@ -288,8 +288,10 @@ take_away(const struct target *t, struct snapshot *last)
 	do {
 		store_enter(t->store, &t->key, &entry);
 		snapshot_take(last, t, &entry);
-		if (entry.found)
+		if (entry.found) {
+			store_entry_count(&entry);
 			store_entry_delete(&entry);
+		}
 		store_leave(&entry);
 	} while (!last->found && !command_remove_missing(t->conn->worker, &t->key));
 	return last->found;

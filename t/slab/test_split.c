@@ -125,6 +125,22 @@ Test(split, sessions_in_a_larger_class)
 	expect_sessions_survive(WRITE, 25, 4 * PAGE, 25);
 }
 
+Test(split, tokens_that_are_deleted_after_use_keep_their_pages)
+{
+	unsigned lost = 0;
+
+	for (uint32_t n = PAGE_KEYS; n < PAGE_KEYS + 15 * ITEMS; n++) {
+		struct store_key key;
+
+		read_pages(3);
+		(void)request(WRITE, n + 750, PAGE / 5);
+		lost += n >= PAGE_KEYS + 750 && !request(READ, n, 0);
+		key = store_key(st, (const char *)&n, sizeof(n));
+		(void)store_delete(st, &key);
+	}
+	cr_assert_lt(lost, ITEMS / 10, "%u", lost);
+}
+
 Test(split, a_first_burst_of_writes_survives)
 {
 	read_pages(50 * ITEMS);
