@@ -168,6 +168,16 @@ find_authority(struct agreement *a, uint64_t now)
 }
 
 static void
+send_to_all(struct agreement *a, struct vote_message *m)
+{
+	const struct topology *t = a->voter.vote.map->topology;
+
+	for (unsigned i = 0; i < topology_count(t); i++)
+		if (topology_node(t, i)->id != a->options.node)
+			agreement_send(a, topology_node(t, i)->id, m);
+}
+
+static void
 ask_for_lease(struct agreement *a, uint64_t now)
 {
 	const struct map *map = a->voter.vote.map;
@@ -181,9 +191,10 @@ ask_for_lease(struct agreement *a, uint64_t now)
 		agreement_send(a, MAP_AUTHORITY, &lease);
 	if (a->options.witness)
 		agreement_tell_voters(a, &(struct vote_message){.type = VOTE_WITNESS}, now);
-	/* A voter may have started while this node saves its items. */
+	/* A voter may have started while this node saves its items, and any node may become a voter. */
 	if (agreement_peer(a, a->options.node)->leaving == a->options.incarnation)
-		agreement_tell_voters(a, &(struct vote_message){.type = VOTE_LEAVING}, now);
+		send_to_all(
+		    a, &(struct vote_message){.type = VOTE_LEAVING, .epoch = map_epoch(map)});
 	if (map->job.state == MAP_JOB_RUNS &&
 	    agreement_peer(a, a->options.node)->whole == map_epoch(map))
 		agreement_tell_voters(a, &(struct vote_message){.type = VOTE_WHOLE}, now);
@@ -243,13 +254,10 @@ agreement_abstains(struct agreement *a, uint64_t node, uint64_t now)
 void
 agreement_notify_all(struct agreement *a, uint64_t notice, uint64_t duration)
 {
-	const struct topology *t = a->voter.vote.map->topology;
 	struct vote_message m = {
 	    .type = VOTE_NOTED, .voter = a->voter.vote.id, .digest = notice, .asked = duration};
 
-	for (unsigned i = 0; i < topology_count(t); i++)
-		if (topology_node(t, i)->id != a->options.node)
-			agreement_send(a, topology_node(t, i)->id, &m);
+	send_to_all(a, &m);
 }
 
 /* Whether this node hears enough others to go by what the cluster has decided. */

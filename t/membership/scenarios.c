@@ -342,6 +342,15 @@ relay_is_paused(struct round *r)
 	}
 }
 
+static void
+fail_back_b(struct round *r)
+{
+	do {
+		judge_run(&r->judge, 100);
+		whole_mark(&r->all, C, B, true);
+	} while (!is_eligible_at_c(r, B) && r->all.now < 30 * SECOND);
+}
+
 /* An operator fails a drained node back while the only primary resumes from its memory file. */
 static void
 failback_meets_resume(struct round *r)
@@ -358,10 +367,20 @@ failback_meets_resume(struct round *r)
 		whole_mark(&r->all, B, B, true);
 	}
 	act_start(r, NODE(A), KEEP_FILES);
-	do {
-		judge_run(&r->judge, 100);
-		whole_mark(&r->all, C, B, true);
-	} while (!is_eligible_at_c(r, B) && r->all.now < 30 * SECOND);
+	fail_back_b(r);
+}
+
+/* A voter stops with the only copies of some keys, and is replaced before --recover-wait is over. */
+static void
+new_voter_awaits_file(struct round *r)
+{
+	r->judge.rests = true;
+	whole_mark(&r->all, A, B, false);
+	judge_run(&r->judge, 100);
+	act_stop(r, NODE(A));
+	judge_run(&r->judge, 9400);
+	act_start(r, NODE(A), KEEP_FILES);
+	fail_back_b(r);
 }
 
 /* All nodes but one stop cleanly. A replica is back and has its own keys before its primary starts. */
@@ -573,6 +592,8 @@ const struct scenario scenarios[] = {
     {"dead-link-crash", crash_follows_dead_link, {THREE}},
     {"paused-relay", relay_is_paused, {THREE}},
     {"failback-resume", failback_meets_resume, {THREE, .memory_file = true, .state_dir = true}},
+    {"new-voter", new_voter_awaits_file,
+	{.count = 4, .replicas = 1, .memory_file = true, .state_dir = true}},
     {"replica-first", replica_resumes_first,
 	{.count = 4, .replicas = 1, .memory_file = true, .state_dir = true}},
     {"general-stall", all_servers_stall, {.count = 5, .replicas = 1}},
