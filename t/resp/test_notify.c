@@ -185,7 +185,7 @@ Test(notify, a_flush_is_no_expiry)
 	talk_free(t);
 }
 
-/* A replica that evicts its copy makes the primary evict the item too. */
+/* The primary, node 0, has free memory, so it keeps an item whose copy is evicted. */
 Test(notify, only_the_primary_reports_an_eviction)
 {
 	struct talk *t = talk_new_replicated(2, 1);
@@ -201,7 +201,8 @@ Test(notify, only_the_primary_reports_an_eviction)
 		cr_assert_eq(
 		    store_unlink_older(st, &k, STORE_SEQNO_MAX, STORE_EVENT_EVICT, STORE_FROM_SELF),
 		    STORE_OK);
-		hear_events(s, key, "evicted");
+		if (node == 0)
+			hear_events(s, key, "evicted");
 		HEAR_NOTHING(s);
 	}
 	talk_free(t);
