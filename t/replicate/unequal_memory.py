@@ -94,8 +94,7 @@ def a_resync_with_two_replicas_ends():
         primaries_keep_their_items(cluster, c)
 
 
-def main():
-    a_resync_with_two_replicas_ends()
+def one_replica():
     with testlib.Cluster(3, ["-t", "2", "-m", "64", "--resync-interval=1"]) as cluster:
         c = fill(cluster)
         primaries_keep_their_items(cluster, c)
@@ -103,6 +102,13 @@ def main():
         the_small_node_is_named(cluster)
         kept_items_do_not_outlive_later_writes(cluster, c)
         more_memory_restores_the_replicas(cluster)
+
+
+def main():
+    arguments = testlib.arguments_of(__doc__)
+    for story in one_replica, a_resync_with_two_replicas_ends:
+        if testlib.is_selected(story, arguments):
+            story()
 
 
 if __name__ == "__main__":
