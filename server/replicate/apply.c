@@ -405,13 +405,14 @@ decline(const struct apply_context *ctx)
 }
 
 /* A primary with free memory keeps the version that a replica has evicted, but no older one. A peer
- * with a later topology may be the primary by now. */
+ * with a later topology may be the primary by now, unless its record says otherwise. */
 static void
 apply_evict(const struct apply_context *ctx)
 {
 	struct replicate_worker *w = ctx->session->worker;
 	const struct record *record = ctx->record;
-	const bool keeps = !ctx->ahead && headroom_of(w) != HEADROOM_NONE &&
+	const bool from_replica = !ctx->ahead || (record->flags & EVICTED_BY_REPLICA);
+	const bool keeps = from_replica && headroom_of(w) != HEADROOM_NONE &&
 	    placement_is_primary(w, record->key, w->placement.self);
 	const enum store_result result = store_unlink_older(w->replicate->store, &ctx->key,
 	    keeps ? record->seqno - 1 : record->seqno, STORE_EVENT_EVICT, STORE_FROM_PEER);

@@ -19,6 +19,9 @@
 
 #define RECORD_HEAD 56u
 
+/* In the FLAGS of a RECORD_EVICT. Release 0.2.0 sends 0 and ignores them. */
+#define EVICTED_BY_REPLICA 1u
+
 enum record_kind { RECORD_SET = 1, RECORD_DELETE, RECORD_TOUCH, RECORD_EVICT };
 
 struct record {

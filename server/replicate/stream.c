@@ -303,6 +303,7 @@ entry_send(struct frame_writer *f, const struct backlog_entry *e, uint64_t befor
 		return false;
 	if (e->what == BACKLOG_DELETE || e->what >= BACKLOG_EVICT) {
 		record.kind = e->what == BACKLOG_DELETE ? RECORD_DELETE : RECORD_EVICT;
+		record.flags = e->what == BACKLOG_EVICT_COPY ? EVICTED_BY_REPLICA : 0;
 		f->at = record_write(f->at, &record);
 	} else {
 		while (!write_present(f, e, &need))
