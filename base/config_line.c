@@ -128,6 +128,9 @@ parse_named(struct config_line *line, char *text)
 	if (*value == '=')
 		value += 1 + strspn(value + 1, SPACES);
 	has_value = *value != '\0' && *value != '#';
+	/* A template that was left blank must not turn a flag on. */
+	if (!has_value && value > name_end + strspn(name_end, SPACES))
+		return "the option requires a value after \"=\" or \":\"";
 	*name_end = '\0';
 	line->name = text;
 	line->value = has_value ? value : NULL;

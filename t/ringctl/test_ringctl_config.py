@@ -54,6 +54,7 @@ class Remembered(unittest.TestCase):
 
     def test_bad_input(self):
         for line, words in (("sever x", "closest valid name is server"), ("server a:b:c", "invalid --server"), ("timeout soon", "invalid --timeout"),
+                            ("no-tls =", "requires a value"),
                             ("tls maybe", "yes or no"), ("secret", "requires a value"), ("secret nowhere", "nowhere"),
                             ("force", "only on the command line"), ("include ringctl.conf", "include")):
             self.file.write_text(f"# mine\n{line}\n")
