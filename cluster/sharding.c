@@ -15,6 +15,7 @@
 #include <xxhash.h>
 
 #include "base/assert.h"
+#include "base/closest.h"
 #include "base/host_port.h"
 #include "cluster/ring_impl.h"
 
@@ -231,17 +232,26 @@ choose_kind(struct sharding *pool, const char *hash, char *error)
 #include "cluster/tbl/ring_kinds.h"
 #undef RING_KIND
 	    ;
+	struct closest closest;
 
 	if (hash == NULL)
 		return pool->count == 1 ||
 		    fail(error, "several servers require the clients' hashing, one of %s", &all[2]);
-	for (pool->kind = SHARDING_RING + 1; pool->kind < SHARDING_KINDS; pool->kind++)
+	closest_init(&closest, hash);
+	for (pool->kind = SHARDING_RING + 1; pool->kind < SHARDING_KINDS; pool->kind++) {
 		if (strcasecmp(hash, names[pool->kind]) == 0)
 			return true;
+		closest_offer(&closest, names[pool->kind]);
+	}
 	pool->kind = SHARDING_RING;
-	for (pool->ring_kind = 0; pool->ring_kind < RING_KINDS; pool->ring_kind++)
+	for (pool->ring_kind = 0; pool->ring_kind < RING_KINDS; pool->ring_kind++) {
 		if (strcasecmp(hash, ring_kind_name(pool->ring_kind)) == 0)
 			return true;
+		closest_offer(&closest, ring_kind_name(pool->ring_kind));
+	}
+	if (closest_is_near(&closest))
+		return fail(
+		    error, "unknown hashing \"%.40s\"; did you mean \"%s\"?", hash, closest.name);
 	return fail(error, "unknown hashing \"%.40s\"; expected one of %s", hash, &all[2]);
 }
 

@@ -100,6 +100,12 @@ topology_is_zone_name(struct slice name)
 	return name.len > 0 && good_name(name, TOPOLOGY_ZONE_MAX);
 }
 
+bool
+topology_is_cluster_name(struct slice name)
+{
+	return name.len > 0 && good_name(name, TOPOLOGY_CLUSTER_MAX);
+}
+
 /* Takes "@zone" off the end of TEXT, which is an address. Names and hosts may have that character, too: a zone stands behind
  * the last colon. */
 static enum topology_status
@@ -401,8 +407,7 @@ write_text(struct topology *t)
 static enum topology_status
 check_options(const struct topology_options *o)
 {
-	if (o->cluster.len == 0 || o->cluster.len > TOPOLOGY_CLUSTER_MAX ||
-	    !good_name(o->cluster, TOPOLOGY_CLUSTER_MAX))
+	if (!topology_is_cluster_name(o->cluster))
 		return TOPOLOGY_BAD_CLUSTER;
 	if (o->epoch == 0 || o->epoch > TOPOLOGY_EPOCH_MAX)
 		return TOPOLOGY_BAD_EPOCH;

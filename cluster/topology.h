@@ -149,6 +149,9 @@ unsigned topology_members(const struct topology *t);
 /* Whether a node's zone may be called NAME. */
 bool topology_is_zone_name(struct slice name);
 
+/* Whether a cluster may be called NAME. */
+bool topology_is_cluster_name(struct slice name);
+
 /* Returns in how many zones the nodes are. */
 unsigned topology_zones(const struct topology *t);
 

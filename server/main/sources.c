@@ -12,6 +12,8 @@
 #include <unistd.h>
 
 #include "cluster/node_list.h"
+#include "cluster/sharding.h"
+#include "cluster/topology.h"
 #include "server/core/address.h"
 #include "server/core/settings_error.h"
 #include "server/core/tls_options.h"
@@ -118,6 +120,30 @@ check_tls(const struct settings *layer, char *problem)
 	return tls_check_values(layer, error) || fail(problem, "%.400s", error);
 }
 
+/* The servers and their hashing are on separate lines, so each is checked without the other. */
+static bool
+check_old_pool(const struct settings *layer, char *problem)
+{
+	char error[SHARDING_ERROR_MAX];
+	struct sharding *pool;
+
+	if (layer->warm_from == NULL && layer->warm_hash == NULL)
+		return true;
+	pool = sharding_new(layer->warm_from != NULL ? layer->warm_from : "127.0.0.1",
+	    layer->warm_hash != NULL ? layer->warm_hash : "modula", error);
+	if (pool == NULL)
+		return fail(problem, "%s", error);
+	sharding_free(&pool);
+	return true;
+}
+
+static bool
+check_cluster_id(const char *id, char *problem)
+{
+	return id == NULL || topology_is_cluster_name(slice_of_string(id)) ||
+	    fail(problem, "cluster-id is too long, or contains spaces or special characters");
+}
+
 /* An empty value is usually a template that was left blank. It means "none" only for these two. */
 static bool
 is_blank(const struct settings *layer, enum setting_id id)
@@ -141,7 +167,8 @@ check_layer(const struct settings *layer, char *problem)
 			return fail(problem, "%s requires a value", settings_row(id)->name);
 	}
 	return check_addresses(layer->listen, problem) && check_addresses(layer->http, problem) &&
-	    check_tls(layer, problem) &&
+	    check_tls(layer, problem) && check_old_pool(layer, problem) &&
+	    check_cluster_id(layer->cluster_id, problem) &&
 	    (layer->peers == NULL || node_list_check(slice_of_string(layer->peers), problem)) &&
 	    (layer->join == NULL || node_list_check(slice_of_string(layer->join), problem)) &&
 	    (layer->authority == NULL ||
