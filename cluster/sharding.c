@@ -298,10 +298,18 @@ parse_server(struct sharding_server *server, struct slice text)
 static bool
 parse_list(struct sharding *pool, struct slice list, char *error)
 {
+	const bool has_at = memchr(list.ptr, '@', list.len) != NULL;
+
 	for (unsigned i = 0; i < pool->count; i++) {
 		const struct slice text = trimmed(slice_take_until(&list, ','));
+		const bool good = parse_server(&pool->servers[i], text);
 
-		if (!parse_server(&pool->servers[i], text))
+		/* The text before an @ may be a password, so the message does not quote it. */
+		if (!good && has_at)
+			return fail(error,
+			    "server %u is not [NAME=]HOST[:PORT]; an address cannot include a login",
+			    i + 1);
+		if (!good)
 			return fail(error, "server %u, \"%.*s\", is not [NAME=]HOST[:PORT]", i + 1,
 			    (int)(text.len < 100 ? text.len : 100), text.ptr);
 		for (unsigned j = 0; j < i; j++)

@@ -102,6 +102,12 @@ class Config(unittest.TestCase):
         with mock.patch.dict(os.environ, RINGCACHE_OPT_THREDS="2"):
             self.assertRegex(self.check("")[1], 'RINGCACHE_OPT_THREDS: .*"threads"')
 
+    def test_errors_show_no_password(self):
+        for line in "warm-from memcached://app:hunter2@127.0.0.1", "requirepass hunter2":
+            status, said = self.check(line)
+            self.assertEqual(status, 78)
+            self.assertNotIn("hunter2", said)
+
     def test_check_needs_no_user(self):
         self.write("threads 2\n")
         self.assertEqual(run(self.option, "--check-config"), (0, "the configuration is valid\n"))
