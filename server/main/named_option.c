@@ -31,11 +31,42 @@ named_option_closest(struct closest *c, const char *word)
 			closest_offer(c, settings_row(id)->name);
 }
 
+/* Returns the option that does the job of NAME in redis.conf, or NULL. */
+static const char *
+redis_counterpart(const char *name)
+{
+	static const struct {
+		const char *name;
+		enum setting_id id;
+	} rows[] = {
+	    {"aclfile", SETTING_users},
+	    {"appendfsync", SETTING_sync},
+	    {"appendonly", SETTING_data_dir},
+	    {"bind", SETTING_listen},
+	    {"dir", SETTING_data_dir},
+	    {"loglevel", SETTING_verbosity},
+	    {"maxclients", SETTING_conn_limit},
+	    {"maxmemory", SETTING_memory_limit},
+	    {"maxmemory-policy", SETTING_eviction},
+	    {"requirepass", SETTING_users},
+	    {"timeout", SETTING_idle_timeout},
+	};
+
+	for (size_t i = 0; i < sizeof(rows) / sizeof(rows[0]); i++)
+		if (closest_same_name(name, rows[i].name))
+			return settings_row(rows[i].id)->name;
+	return NULL;
+}
+
 bool
 named_option_unknown(const char *name, char *error)
 {
+	const char *counterpart = redis_counterpart(name);
 	struct closest c;
 
+	if (counterpart != NULL)
+		return fail(error, "\"%.40s\" is a Redis option; see \"%s\" in ringcached --help",
+		    name, counterpart);
 	named_option_closest(&c, name);
 	if (closest_same_name(name, "include"))
 		return fail(error, "include works only in a file, as \"include PATH\"");

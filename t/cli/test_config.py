@@ -89,6 +89,7 @@ class Config(unittest.TestCase):
                               ("ssl_min_version 9", "ssl_min_version"), ("-o ssl_keyformat=jks", "PEM or DER"), ("ssl_ciphers none", "cipher"),
                               ("memory-file none/items", "directory"), ("memory-file .", "is a directory"),
                               ("unix-socket none/socket", "directory"),
+                              ("maxmemory 1gb", '"memory-limit"'), ("BIND 127.0.0.1", '"listen"'),
                               ("warm-from a:x", "a:x"), ("warm-hash dali", 'did you mean "dalli"'), ("cluster-id my shop", "spaces"),
                               ("enable-shutdown =", "requires a value"), ("enable-shutdown: # blank", "requires a value"),
                               ('unix-socket ""', "requires a value"), ("-l ''", "requires a value"), ("--include=x", '"include PATH"')):
