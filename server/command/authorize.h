@@ -50,7 +50,7 @@ authorize(struct conn *c, const struct command *cmd)
 /* Whether C's client may use KEY, a further key of the command OP. If not, replies. */
 bool authorize_key(struct conn *c, enum opcode op, struct slice key);
 
-/* Audits the command NAME, which has CMD_ADMIN. PREFIX is what it flushes, or empty. */
+/* Audits the administrative command NAME. PREFIX is what it flushes or sets, or empty. */
 void authorize_note_admin(
     const struct conn *c, const struct command *cmd, const char *name, struct slice prefix);
 

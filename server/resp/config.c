@@ -293,6 +293,11 @@ apply(const struct resp_call *call, const struct changes *changes)
 		    "the limit must be at least 1mb, and within what the node has reserved");
 		return;
 	}
+	/* The permission depends on the parameter, so resp_authorize() cannot audit this command. */
+	for (unsigned p = 0; p < PARAMETER_COUNT; p++)
+		if (changes->named[p])
+			authorize_note_admin(
+			    c, call->cmd, call->row->name, slice_of_string(names[p]));
 	if (changes->named[PARAMETER_SLOW_THRESHOLD])
 		tune_slow_threshold(server, changes->slow_threshold);
 	if (changes->named[PARAMETER_LOGLEVEL])

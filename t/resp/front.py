@@ -86,6 +86,16 @@ def permissions_cover_every_key() -> None:
         assert "\x1b" not in server.output()
 
 
+def config_set_is_audited_by_outcome() -> None:
+    with file_with("* read\nops %s all" % passwords.hashed("pw")) as users, testlib.ringcached(["--users", users, "-t", "1"]) as server:
+        with client(server) as c:
+            assert c.call("CONFIG", "SET", "maxmemory", "100mb").startswith("NOPERM")
+            expect([c.call("AUTH", "ops", "pw"), c.call("CONFIG", "SET", "maxmemory", "100mb"), c.call("FLUSHALL")], ["OK"] * 3)
+        server.wait_output("flushall")
+        expect([line.split(": ")[-1] for line in server.output().splitlines() if "config|set" in line],
+               ["config|set refused", "config|set maxmemory"])
+
+
 def a_port_can_be_restricted() -> None:
     for name, ping, noop in ("resp", b"+PONG", b"-ERR unknown command 'mn'"), ("memcached", b"ERROR", b"MN"), ("ascii", b"ERROR", b"MN"):
         with testlib.ringcached(["-B", name, "-t", "1"]) as server:
@@ -166,7 +176,7 @@ def the_old_pool_is_asked_through_any_node() -> None:
 
 def main() -> None:
     for story in (every_way_to_require_a_password, permissions_cover_every_key, a_port_can_be_restricted, operators_see_redis_commands,
-                  redis_commands_make_hot_keys, a_pipeline_is_written_before_it_is_read,
+                  config_set_is_audited_by_outcome, redis_commands_make_hot_keys, a_pipeline_is_written_before_it_is_read,
                   replies_wait_for_the_disk, the_old_pool_is_asked_through_any_node):
         if len(sys.argv) == 1 or story.__name__ in sys.argv:
             print(story.__name__, flush=True)

@@ -94,7 +94,7 @@ RESP(CONFIG_HELP, "config|help", SERVER, 2, 0, 0, 0, 0, NOTHING, OTHER, help,
     "", "Lists the subcommands.")
 RESP(CONFIG_RESETSTAT, "config|resetstat", SERVER, 2, 0, 0, 0, CMD_ADMIN, ADMINISTER, OTHER, config_resetstat,
     "", "Resets the statistics of this node.")
-RESP(CONFIG_SET, "config|set", SERVER, -4, 0, 0, 0, CMD_ADMIN, NOTHING, OTHER, config_set,
+RESP(CONFIG_SET, "config|set", SERVER, -4, 0, 0, 0, 0, NOTHING, OTHER, config_set,
     "parameter value [parameter value ...]",
     "Changes settings. notify-keyspace-events requires the permission watch, and all others administer.")
 
