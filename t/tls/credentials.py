@@ -16,6 +16,7 @@ sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), ".."
 import testlib  # noqa: E402
 from certificates import BOTH_USES, LOOPBACK, PEER_GREETING, Certificates  # noqa: E402
 from passwords import hashed  # noqa: E402
+from resp import encode  # noqa: E402
 
 MANUAL = Path(__file__).resolve().parents[2] / "doc" / "security.md"
 PASSWORD, TOKEN = "correct-horse-battery", "0123456789abcdef0123456789abcdef"
@@ -117,6 +118,12 @@ class Cluster:
                 status(0x21, b"PLAIN", b"\0app\0" + who.password.encode())
             return {0x01: True, 0x20: False}[status(0x00, b"key")]
 
+    def redis(self, who, version):
+        with self.connect(who, version, self.port) as c:
+            if who.password:
+                c.ask(encode("AUTH", "app", who.password))
+            return {b"$-1\r\n": True, b"-NOAUTH Authentication required.\r\n": False}[c.ask(encode("GET", "key"))]
+
     def http_status(self, who, version, path):
         header = who.header or who.password and "Basic " + base64.b64encode(b"app:" + who.password.encode()).decode()
         lines = ["GET %s HTTP/1.1" % path, "Host: localhost", *(["Authorization: " + header] if header else [])]
@@ -141,7 +148,7 @@ class Cluster:
                 return "Yes" if probe(who, version) else "No"
             except (ssl.SSLError, ConnectionError, EOFError):
                 return "TLS"
-        return {"Text": outcome(self.text), "Meta": outcome(self.meta), "Binary": outcome(self.binary),
+        return {"Text": outcome(self.text), "Meta": outcome(self.meta), "Binary": outcome(self.binary), "Redis": outcome(self.redis),
                 "HTTP `/v1`": outcome(self.api), "HTTP `/metrics`": outcome(self.metrics), "Peer port": outcome(self.peer)}
 
     # ------------------------------------------------------------ the rows
@@ -235,6 +242,7 @@ def compare(cluster):
     assert list(table) == list(credentials), set(table) ^ set(credentials)
     for name, make in credentials.items():
         who = make()
+        table[name].setdefault("Redis", table[name]["Text"])
         for version in VERSIONS:
             found = cluster.outcomes(who, version)
             assert found == table[name], "%s, %s: %s" % (name, version.name, found)
