@@ -13,6 +13,8 @@
  *
  * Sessions are all read at about the same age, so one page too few can lose all of them. Their class
  * (split.h) grows faster, shrinks slowly, and stops shrinking when their first reads come late.
+ * Rather than evict a young unread item, it takes a page that the pool kept back. Such top-ups end if
+ * nobody reads the class, so a flood of writes gains little by them.
  *
  * A class that is being written gives up its last page only to a class that has no memory at all.
  *
@@ -44,17 +46,21 @@
 #define REST_MOVER       1   /* the same while another thread has the mover */
 #define QUIET_SHARE      16 /* a class is idle if this share of the limit is written without a hit */
 #define LOSS_OF_ONLY     1e30 /* above any worth and rate */
+#define LOSS_OF_UNREAD   1e12 /* likewise, but less */
 #define LOOSE_PAGES_X2   5    /* half pages of free chunks that a class may keep, as in memcached */
 #define KEEP_SECONDS     10   /* a class keeps its only page for so long after a write */
 #define AGE_RATIO_NUM    3
 #define AGE_RATIO_DEN    2
 
 /* For classes with items that are written first and read later. */
-#define URGENCY      4  /* the factor for the worth and the growth of a class that loses them */
-#define STAKE_FACTOR 16 /* a late first read counts as this many ghost hits against giving a page */
-#define YIELD_PART   8  /* such a class gives one page in this many per window */
-#define PAGES_FEW    3  /* it keeps this many pages, */
-#define CALM_WINDOWS 64 /* for this many windows after a loss */
+#define URGENCY       4  /* the factor for the worth and the growth of a class that loses them */
+#define STAKE_FACTOR  16 /* a late first read counts as this many ghost hits against giving a page */
+#define YIELD_PART    8  /* such a class gives one page in this many per window */
+#define PAGES_FEW     3  /* it keeps this many pages, */
+#define CALM_WINDOWS  64 /* for this many windows after a loss */
+#define TOP_UP_SHARE  16 /* top-ups take one page in this many per window */
+#define READ_PART     4  /* a class needs one hit per this many writes to go on with top-ups, */
+#define TRIAL_WINDOWS 2  /* within this many windows */
 
 static const double exponents[] = {
     [STORE_BALANCE_HITS] = 0.5,
@@ -102,6 +108,22 @@ protect_unread(struct slab_class *c, double weight, bool is_active) REQUIRES(c->
 	c->window_late_reads = late;
 }
 
+/* HITS and SETS are those of the last window. */
+static void
+allow_top_ups(const struct store *st, struct slab_class *c, uint64_t hits, uint64_t sets)
+    REQUIRES(c->lock)
+{
+	c->peak_pages = c->npages;
+	if (c->topped_up > 0)
+		c->topped_up--;
+	if (hits * READ_PART >= sets)
+		c->unread_windows = 0;
+	else if (c->unread_windows < TRIAL_WINDOWS)
+		c->unread_windows++;
+	store_relaxed(&c->may_top_up,
+	    st->eviction == STORE_EVICT_S3FIFO && c->unread_windows < TRIAL_WINDOWS);
+}
+
 static void
 window_class(struct store *st, struct slab_class *c) REQUIRES(st->mover.lock)
 {
@@ -120,6 +142,7 @@ window_class(struct store *st, struct slab_class *c) REQUIRES(st->mover.lock)
 	store_relaxed(
 	    &c->hit_rate, c->npages == 0 ? 0 : (hits - c->window_hits + c->npages - 1) / c->npages);
 	store_relaxed(&c->ghost_rate, (uint64_t)ghosts);
+	allow_top_ups(st, c, hits - c->window_hits, sets - c->window_sets);
 	c->window_hits = hits;
 	c->window_sets = sets;
 	lock_release(&c->lock);
@@ -165,6 +188,7 @@ window_turn(struct store *st) REQUIRES(st->mover.lock)
 	st->mover.window_requests = requests;
 	st->mover.window_bytes = bytes;
 	st->mover.moves_left = URGENCY * (1 + load_relaxed(&st->pages_limit) / MOVE_SHARE);
+	st->mover.top_ups_left = load_relaxed(&st->pages_limit) / TOP_UP_SHARE;
 }
 
 static double
@@ -222,12 +246,14 @@ donor_with_spare(struct store *st, const struct slab_class *to)
 	return 0;
 }
 
-/* Whether C has given enough in this window, or is being written and has a single page.
- * A flood of large values turns the windows within
+/* Whether C has just needed a top-up, has given enough in this window, or is being written and has
+ * a single page. A flood of large values turns the windows within
  * milliseconds, so that C looks idle before any client can read what it has just stored. */
 static bool
 class_keeps_page(const struct store *st, const struct slab_class *c) REQUIRES(st->mover.lock)
 {
+	if (c->topped_up > 0)
+		return true;
 	if (load_relaxed(&c->npages) <= c->pages_kept &&
 	    (!c->quiet || thread_hits(st, c->id) != c->mark_hits))
 		return true;
@@ -281,6 +307,12 @@ donor_idle(struct store *st, struct slab_class *to) REQUIRES(st->mover.lock)
 	return best;
 }
 
+static bool
+class_serves_sessions(const struct slab_class *c)
+{
+	return c->unread_windows < TRIAL_WINDOWS && load_relaxed(&c->split.holds_sessions);
+}
+
 /* The class that loses least with a page, whatever that is. */
 static uint32_t
 donor_any(struct store *st, const struct slab_class *to)
@@ -297,6 +329,8 @@ donor_any(struct store *st, const struct slab_class *to)
 		/* The class has just got its only page, and no time yet to show what that is worth. */
 		if (load_relaxed(&c->npages) == 1)
 			loss += LOSS_OF_ONLY;
+		else if (class_serves_sessions(c))
+			loss += LOSS_OF_UNREAD;
 		if (loss < least) {
 			least = loss;
 			best = id;
@@ -478,6 +512,45 @@ balance_claim(struct store *st, struct slab_class *c, enum claim how)
 	if (!mover_take(st, how == CLAIM_MUST))
 		return false;
 	came = how == CLAIM_MUST ? claim_press(st, c) : claim_step(st, c, how);
+	lock_release(&st->mover.lock);
+	return came;
+}
+
+/* Classes with few items hand spare pages back and forth, so only growth is limited. */
+static bool
+top_up(struct store *st, struct slab_class *c) REQUIRES(st->mover.lock)
+{
+	const struct slab_class *from = &st->classes[donor_any(st, c)];
+	const bool grows = load_relaxed(&c->npages) >= c->peak_pages;
+
+	if ((grows && st->mover.top_ups_left == 0) || load_relaxed(&from->npages) <= PAGES_FEW ||
+	    class_serves_sessions(from)) {
+		store_relaxed(&c->may_top_up, false);
+		return false;
+	}
+	if (!claim_reserve(st, c, RESERVE_SOME))
+		return false;
+	if (grows) {
+		st->mover.top_ups_left--;
+		c->peak_pages = load_relaxed(&c->npages);
+	}
+	c->topped_up = TRIAL_WINDOWS;
+	return true;
+}
+
+bool
+balance_top_up(struct store *st, struct slab_class *c)
+{
+	bool needed, came;
+
+	if (!load_relaxed(&c->split.holds_sessions) || load_relaxed(&st->automove) == 0)
+		return false;
+	lock_take(&c->lock);
+	needed = split_victim_awaits_read(st, c);
+	lock_release(&c->lock);
+	if (!needed || !mover_take(st, false))
+		return false;
+	came = top_up(st, c);
 	lock_release(&st->mover.lock);
 	return came;
 }

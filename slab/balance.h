@@ -18,6 +18,9 @@ enum claim {
  * no lock but JOIN. */
 bool balance_claim(struct store *st, struct slab_class *c, enum claim how);
 
+/* Like balance_claim, but only if C's next victim probably awaits its first read. */
+bool balance_top_up(struct store *st, struct slab_class *c);
+
 /* A slice of balancing, for the maintenance thread; returns the milliseconds until the next is
  * due. */
 unsigned balance_maintenance(struct store *st);

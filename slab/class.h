@@ -79,18 +79,21 @@ struct split {
 	uint64_t late_reviewed;
 	uint32_t delayed;       /* reviews in a row that found delayed reads */
 	uint32_t caution;       /* reviews for which the share shrinks only slowly */
+	uint32_t awaited;       /* counts reviews down since most items looked like sessions */
 	double main_ghosts;     /* how many are in the ghost window */
 	double usually_unasked; /* a fraction of the inserts */
 
 	/* Sums over the reviews, in which older reviews fade. */
 	double reviews, small_hits[GHOST_NEAR_RANGES], late_hits, main_hits;
+	double rewritten; /* items that were used and then overwritten while in the small queue */
 	double main_exposure; /* of MAIN_GHOSTS */
 	double lost[2];       /* of UNREPAIRED */
 
 	/* Atomic. Only reviews write to this cache line, because readers need it. */
 	uint64_t late_before __attribute__((aligned(CACHE_LINE))); /* a sequence number */
 	uint32_t share;
-	bool is_strict; /* a promotion needs one more hit */
+	bool holds_sessions; /* most new items seem to be written first and read later */
+	bool is_strict;      /* a promotion needs one more hit */
 };
 
 /* LOCK guards all fields but those that say otherwise. */
@@ -135,8 +138,12 @@ struct slab_class {
 	uint32_t claim_after; /* chunks evicted after which the class claims a page; atomic */
 	uint32_t pages_kept;  /* it gives up no more pages in this window, while it is being read */
 	uint32_t wary;        /* counts windows down since it was URGENT */
-	bool urgent;          /* split_loses_items, when the window began */
-	bool quiet;           /* nobody hit the class between the last two marks */
+	uint32_t topped_up;   /* counts windows down since it last needed a top-up */
+	uint32_t peak_pages;  /* the most pages that it had in this window */
+	uint32_t unread_windows; /* in a row, in which it was written but hardly read */
+	bool may_top_up;         /* balance_top_up is worth a try; atomic */
+	bool urgent;             /* split_loses_items, when the window began */
+	bool quiet;              /* nobody hit the class between the last two marks */
 
 	struct split split;
 } __attribute__((aligned(CACHE_LINE)));

@@ -4,8 +4,9 @@
  * has a varying share (split.h). At its end an item with at least PROMOTE_HITS reads moves to the
  * main queue. Any other is evicted and remembered as a ghost; when that key is stored again, it
  * enters the main queue at once. At the end of the main queue an item that was read goes round
- * again with one hit less. The sampling policies draw EVICTION_SAMPLES items of the class and evict
- * the worst, as Redis does.
+ * again with one hit less. Among sessions, an overwritten item passes the small queue again.
+ *
+ * The sampling policies draw EVICTION_SAMPLES items of the class and evict the worst, as Redis does.
  */
 #include "slab/evict.h"
 #include "slab/balance.h"
@@ -42,13 +43,18 @@ s3fifo_spare(struct store *st, struct slab_class *c, uint32_t ref, bool main) RE
 	struct item *it = item_at(st, ref);
 	unsigned heat = load_relaxed(&it->heat);
 	unsigned hits = heat & HEAT_COUNT;
+	/* An overwrite keeps its place and counts as a hit, but its value awaits a read too. */
+	const bool overwritten = !main && !(heat & HEAT_FETCHED) && hits > 0;
+	const bool waits = overwritten && c->split.is_strict;
 
-	if (hits < (main ? 1 : st->options.promote_hits + c->split.is_strict))
+	if (overwritten && hits > 1)
+		c->split.rewritten++;
+	if (!waits && hits < (main ? 1 : st->options.promote_hits + c->split.is_strict))
 		return false;
 	queue_remove(st, c, ref);
-	queue_push(st, c, ref, true);
+	queue_push(st, c, ref, !waits);
 	store_relaxed(&it->heat, (uint8_t)((heat & HEAT_FETCHED) | (main ? hits - 1 : 0)));
-	c->n.promotions += !main;
+	c->n.promotions += !main && !waits;
 	return true;
 }
 
@@ -261,6 +267,8 @@ make_room(struct store *st, struct slab_class *c)
 		return true;
 	if (st->eviction == STORE_EVICT_NONE)
 		return expire_class(st, c) > 0 || balance_claim(st, c, CLAIM_WANT);
+	if (unlikely(load_relaxed(&c->may_top_up)) && balance_top_up(st, c))
+		return true;
 	if (load_relaxed(&c->since_grant) > load_relaxed(&c->claim_after) &&
 	    balance_claim(st, c, CLAIM_WANT))
 		return true;

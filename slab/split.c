@@ -24,7 +24,7 @@
 /* Items in the main queue are worth more than its ghosts, and it has no ghosts while it fills. So
  * their yield is multiplied by MAIN_BIAS, and raised by MAIN_BASE hits per ghost window. */
 #define MAIN_BIAS 2
-#define MAIN_BASE 0.25
+#define MAIN_BASE 0.5
 
 /* The share shrinks slowly for this long after a loss or a rise in unasked writes, and while this
  * fraction of the new keys is unasked. */
@@ -32,8 +32,14 @@
 #define UNASKED_MANY    0.1
 #define LATE_MANY       0.1 /* late first reads per eviction */
 
-#define UNASKED_FEW 0.01
-#define CLEARLY     1.5 /* the factor by which a rate must exceed another to be a sign */
+/* A class holds mostly sessions if one of these is exceeded. */
+#define UNASKED_MOST   0.75 /* of the new keys */
+#define LATE_MOST      0.3  /* per eviction */
+#define REWRITTEN_MOST 0.3  /* per eviction */
+
+#define REWRITTEN_FEW 0.01
+#define UNASKED_FEW   0.01
+#define CLEARLY       1.5 /* the factor by which a rate must exceed another to be a sign */
 
 #define IDLE_LOOKS  8u
 #define IDLE_FACTOR 32u
@@ -151,6 +157,7 @@ unasked_writes_rise(struct split *s)
 	    at_least(s->unasked) / inserts > CLEARLY * s->usually_unasked + UNASKED_FEW;
 
 	s->usually_unasked += (s->unasked / inserts - s->usually_unasked) / GHOST_STEPS;
+	store_relaxed(&s->holds_sessions, s->awaited > 0 || s->unasked > UNASKED_MOST * inserts);
 	s->inserts = s->unasked = 0;
 	return rise;
 }
@@ -179,6 +186,7 @@ fade(struct split *s)
 	for (unsigned i = 0; i < 2; i++)
 		s->lost[i] *= FADE;
 	s->late_hits *= FADE;
+	s->rewritten *= FADE;
 	s->main_hits *= FADE;
 	s->main_exposure *= FADE;
 	s->reviews *= FADE;
@@ -209,6 +217,19 @@ split_is_cautious(const struct slab_class *c)
 	return c->split.caution > 0 || c->split.usually_unasked >= UNASKED_MANY;
 }
 
+bool
+split_victim_awaits_read(const struct store *st, const struct slab_class *c)
+{
+	const struct split *s = &c->split;
+	const struct item *it;
+
+	if (!s->holds_sessions || split_takes_main(c->small.count, c->main.count, s->share))
+		return false;
+	it = item_at(st, c->small.tail);
+	return load_relaxed(&it->heat) == 0 &&
+	    item_seqno(it) + load_relaxed(&st->items) / 2 > load_relaxed(&st->seqno);
+}
+
 /* Whether older ghosts of the small queue are hit clearly more often than younger ones. Popularity
  * cannot cause that; a delay between write and read does. */
 static bool
@@ -224,16 +245,21 @@ reads_are_delayed(const struct split *s)
 	return false;
 }
 
+static double
+per_eviction(const struct split *s, double sum)
+{
+	return at_least(sum) / (s->reviews * s->evictions);
+}
+
 static uint32_t
 next_share(const struct store *st, struct slab_class *c) REQUIRES(c->lock)
 {
 	struct split *s = &c->split;
-	const bool sign =
-	    unasked_writes_rise(s) || s->delayed >= GHOST_STEPS || split_loses_items(c);
+	const bool sign = unasked_writes_rise(s) || s->delayed >= GHOST_STEPS ||
+	    split_loses_items(c) || per_eviction(s, s->rewritten) > REWRITTEN_FEW;
 	const bool pays = small_yield(c) > main_yield(c);
 
-	if (sign || (pays && s->caution > 0) ||
-	    at_least(s->late_hits) > LATE_MANY * s->reviews * s->evictions)
+	if (sign || (pays && s->caution > 0) || per_eviction(s, s->late_hits) > LATE_MANY)
 		s->caution = CAUTION_REVIEWS;
 	else if (s->caution > 0)
 		s->caution--;
@@ -254,6 +280,11 @@ review(const struct store *st, struct slab_class *c) REQUIRES(c->lock)
 
 	collect(c);
 	s->delayed = reads_are_delayed(s) ? s->delayed + 1 : 0;
+	if (s->delayed >= GHOST_STEPS || per_eviction(s, s->late_hits) > LATE_MOST ||
+	    per_eviction(s, s->rewritten) > REWRITTEN_MOST)
+		s->awaited = CAUTION_REVIEWS;
+	else if (s->awaited > 0)
+		s->awaited--;
 	share = next_share(st, c);
 	share = share < SPLIT_LEAST ? SPLIT_LEAST : share;
 	store_relaxed(&s->share, share > SHARE_MOST ? SHARE_MOST : share);

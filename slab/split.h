@@ -7,9 +7,9 @@
  * estimate that for both queues, as in ARC (Megiddo and Modha, FAST 2003). First reads near the end
  * of the small queue count too, so the queue keeps a margin and need not lose items to stay long.
  *
- * Three signs make the queue grow without that comparison: clients begin to write keys that they have
- * not asked for, its ghosts are read after a delay or without a write after it, or the main queue's
- * next victims have been idle far longer than the small queue's.
+ * Four signs make the queue grow without that comparison: clients begin to write keys that they have
+ * not asked for, they read new items and write them back, its ghosts are read after a delay or without
+ * a write after it, or the main queue's next victims have been idle far longer than the small queue's.
  */
 #ifndef SLAB_SPLIT_H
 #define SLAB_SPLIT_H
@@ -47,6 +47,9 @@ bool split_loses_items(const struct slab_class *c) REQUIRES(c->lock);
 
 /* Whether C seems to hold items that are written first and read later. */
 bool split_is_cautious(const struct slab_class *c) REQUIRES(c->lock);
+
+/* Whether C holds sessions, and its next victim is unread and so young that LRU would keep it. */
+bool split_victim_awaits_read(const struct store *st, const struct slab_class *c) REQUIRES(c->lock);
 
 /* The small queues' share of all pages. */
 uint32_t split_mean_share(const struct store *st);

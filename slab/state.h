@@ -50,6 +50,7 @@ struct mover {
 	uint64_t window_requests; /* hits and sets until the window began */
 	uint64_t window_bytes;    /* bytes set until then */
 	uint32_t moves_left;      /* pages that may still move in this window */
+	uint32_t top_ups_left;    /* pages that balance_top_up may still take in this window */
 	uint64_t mark_bytes;      /* bytes set until the last mark */
 };
 

@@ -43,7 +43,7 @@ enum access { READ = 1, WRITE = 2, CACHE_ASIDE = READ | WRITE };
 static bool
 request(enum access access, uint32_t number, uint32_t size)
 {
-	static const char value[4 * PAGE];
+	static const char value[12 * PAGE];
 	static unsigned requests;
 	const struct store_head head = {.size = size};
 	struct store_view view;
@@ -72,6 +72,14 @@ request_all(enum access access, uint32_t first, unsigned count, uint32_t size)
 	for (unsigned i = 0; i < count; i++)
 		hits += request(access, first + i, size);
 	return hits;
+}
+
+static void
+delete_key(uint32_t number)
+{
+	const struct store_key key = store_key(st, (const char *)&number, sizeof(number));
+
+	(void)store_delete(st, &key);
 }
 
 static void
@@ -130,15 +138,72 @@ Test(split, tokens_that_are_deleted_after_use_keep_their_pages)
 	unsigned lost = 0;
 
 	for (uint32_t n = PAGE_KEYS; n < PAGE_KEYS + 15 * ITEMS; n++) {
-		struct store_key key;
-
 		read_pages(3);
 		(void)request(WRITE, n + 750, PAGE / 5);
 		lost += n >= PAGE_KEYS + 750 && !request(READ, n, 0);
-		key = store_key(st, (const char *)&n, sizeof(n));
-		(void)store_delete(st, &key);
+		delete_key(n);
 	}
 	cr_assert_lt(lost, ITEMS / 10, "%u", lost);
+}
+
+Test(split, large_results_of_many_sizes_survive)
+{
+	const unsigned count = 8000, delay = 120;
+	unsigned lost = 0;
+
+	for (uint32_t n = PAGE_KEYS; n < PAGE_KEYS + count; n++) {
+		read_pages(20);
+		(void)request(WRITE, n + delay, 5 * PAGE + (uint32_t)(random_next(&chance) % 7000));
+		lost += !request(READ, n, 0) && n >= PAGE_KEYS + count / 2;
+		delete_key(n);
+	}
+	cr_assert_lt(lost, count / 2 / 20, "%u", lost);
+}
+
+Test(split, the_first_sessions_of_a_new_size_survive)
+{
+	const unsigned count = 750;
+	unsigned found;
+
+	read_pages(20 * ITEMS);
+	for (unsigned i = 0; i < count; i++) {
+		read_pages(3);
+		(void)request(WRITE, PAGE_KEYS + i, PAGE / 5);
+	}
+	found = request_all(READ, PAGE_KEYS, count, 0);
+	cr_assert_geq(found, count * 9 / 10, "%u", found);
+}
+
+/* As in PHP: each request looks its session up and writes it back. */
+Test(split, few_sessions_that_are_written_back)
+{
+	const unsigned count = 6000;
+	unsigned lost = 0;
+
+	for (uint32_t n = PAGE_KEYS; n < PAGE_KEYS + count; n++) {
+		const uint32_t block = n / 256 * 256, earlier = block - 1 - (n - block);
+
+		read_pages(15);
+		(void)request(CACHE_ASIDE, n, PAGE);
+		lost += !request(READ, earlier, 0) && n >= PAGE_KEYS + count / 2;
+		(void)request(WRITE, earlier, PAGE);
+	}
+	cr_assert_lt(lost, count / 100, "%u", lost);
+}
+
+Test(split, an_overwritten_item_waits_for_its_read_too)
+{
+	unsigned found = 0;
+
+	read_pages(20 * ITEMS);
+	for (uint32_t n = PAGE_KEYS; n < PAGE_KEYS + 2 * ITEMS; n++) {
+		(void)request(WRITE, n, PAGE);
+		if (n % 100 == 0 && n >= PAGE_KEYS + ITEMS / 2)
+			(void)request(WRITE, n - ITEMS / 2, PAGE);
+		if (n % 100 == 0 && n >= PAGE_KEYS + ITEMS)
+			found += request(READ, n - ITEMS, 0);
+	}
+	cr_assert_eq(found, ITEMS / 100, "%u", found);
 }
 
 Test(split, a_first_burst_of_writes_survives)
