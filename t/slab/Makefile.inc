@@ -1,5 +1,7 @@
 t/slab/%: LDADD = $(LIBS_SLAB) $(TEST_LIBS)
 
+SCRIPT_TESTS += t/slab/sessions.py
+
 if HAVE_CMOCKA
 UNIT += \
 	t/slab/test_expire \
