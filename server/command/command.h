@@ -5,7 +5,8 @@
  *	                      '--> forward to the key's primary, which takes the same steps
  *
  * A front end parses a command and calls command_run. Only the fast path (server/exec/step.c)
- * bypasses these steps. The worker that owns the connection calls all functions.
+ * bypasses these steps. A Redis command that locks several keys is routed and gated as a transaction
+ * (server/txn). The worker that owns the connection calls all functions.
  */
 #ifndef SERVER_COMMAND_COMMAND_H
 #define SERVER_COMMAND_COMMAND_H

@@ -11,8 +11,10 @@
 #include <string.h>
 
 #include "proto/resp/write.h"
+#include "server/command/command.h"
 #include "server/core/worker.h"
 #include "server/resp/several.h"
+#include "server/resp/tally.h"
 
 struct planned {
 	size_t at, len; /* in resp_plan.bytes */
@@ -41,7 +43,8 @@ struct resp_plan {
 	struct conn *client; /* NULL: it has gone, and the plan frees itself */
 	struct conn *parser; /* an inner connection */
 	struct txn *txn;
-	bool started, over;
+	uint64_t begun; /* in latency ticks */
+	bool started, over, writes;
 
 	struct buffer bytes, commands; /* COMMANDS: an array of struct planned */
 	size_t keys;
@@ -192,7 +195,7 @@ gathering_fail(struct gathering *g, struct slice reply)
 	g->failed = true;
 	buffer_fini(&g->reply);
 	buffer_append(&g->reply,
-	    is_error(reply) ? reply : SLICE_LITERAL("-ERR a peer gave a wrong answer\r\n"));
+	    is_error(reply) ? reply : SLICE_LITERAL("-ERR a peer sent an invalid reply\r\n"));
 }
 
 static bool
@@ -211,6 +214,19 @@ next_stage(const struct gathering *g, enum stage after)
 			if (has_step(g, (enum stage)stage, i))
 				return (enum stage)stage;
 	return STAGE_NONE;
+}
+
+/* No primary has executed the command as a whole, so it counts on this node. */
+static void
+gathering_count(const struct resp_plan *p)
+{
+	const struct gathering *g = &p->gathering;
+	struct resp_command_tally *tally = resp_tally_command(p->worker, g->command->op);
+
+	latency_note_late(p->worker->latencies, command_rows[g->command->op].latency, p->begun, 1);
+	resp_tally_calls(tally, 1, p->begun);
+	if (is_error(buffer_bytes(&g->reply)))
+		bump_relaxed(&tally->failed, 1);
 }
 
 /* Takes the replies of the last stage, and adds the steps of the next one, or ends the command. */
@@ -237,6 +253,7 @@ gathering_advance(struct resp_plan *p)
 		buffer_append_counted(&p->replies, buffer_bytes(&g->reply));
 		p->replies.failed |= g->reply.failed;
 		p->joined++;
+		gathering_count(p);
 		gathering_end(g);
 		return;
 	}
@@ -368,6 +385,11 @@ on_done(void *context)
 		plan_free(p);
 		return;
 	}
+	if (txn_has_remote_part(p->txn))
+		latency_note_late(p->worker->latencies,
+		    LATENCY_CLASS(LATENCY_RESP,
+			p->writes ? LATENCY_FORWARDED_CHANGE : LATENCY_FORWARDED_READ),
+		    p->begun, 1);
 	p->unsent = buffer_bytes(&p->replies);
 	p->over = true;
 	if (p->client->paused)
@@ -386,6 +408,7 @@ resp_plan_new(struct conn *c)
 	}
 	p->worker = c->worker;
 	p->client = c;
+	p->begun = c->worker->tally.begun;
 	return p;
 }
 
@@ -442,6 +465,7 @@ resp_plan_add(struct resp_plan *p, const struct resp_call *call, uint8_t dialect
 		txn_add_key(p->txn, stored_key_name(call, dialect & RESP_DIALECT_DB, i, name),
 		    call->row->flags & CMD_WRITE);
 	p->keys += command.keys;
+	p->writes |= (call->row->flags & CMD_WRITE) != 0;
 }
 
 bool

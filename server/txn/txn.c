@@ -125,6 +125,12 @@ txn_part_of(const struct txn *t, size_t key)
 	return key_at(t, key)->part;
 }
 
+bool
+txn_has_remote_part(const struct txn *t)
+{
+	return t->part_count > 1 || (t->part_count == 1 && !t->parts[0].is_here);
+}
+
 char *
 txn_add_step(struct txn *t, unsigned part, size_t size, bool only_reads)
 {

@@ -77,6 +77,9 @@ void txn_start(struct txn *t);
 /* The part of key number KEY. */
 unsigned txn_part_of(const struct txn *t, size_t key);
 
+/* Whether another node is the primary of a key. */
+bool txn_has_remote_part(const struct txn *t);
+
 /* Appends a step of SIZE bytes to PART, for the caller to write. NULL if memory is out. With
  * ONLY_READS it changes nothing, even if its keys are to be written. */
 char *txn_add_step(struct txn *t, unsigned part, size_t size, bool only_reads);

@@ -17,6 +17,7 @@ sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), ".."
 import passwords  # noqa: E402
 import testlib  # noqa: E402
 import web  # noqa: E402
+from resp import Error, Resp  # noqa: E402
 
 TABLES = Path(__file__).resolve().parents[2] / "proto" / "tbl"
 PERMISSIONS = ["read", "write", "flush", "dump", "watch", "administer"]
@@ -28,7 +29,26 @@ WORDS = {"exptime": "0", "megabytes": "64", "seconds": "0", "replicas": "0", "cl
 Row = collections.namedtuple("Row", "symbol surface name arguments grammar executor flags needs latency")
 
 
+def redis_rows():
+    """ARGUMENTS is the shortest request, with a placeholder for each key."""
+    text = "".join(path.read_text(encoding="utf-8") for path in sorted((TABLES.parent / "resp" / "tbl").glob("*.h")))
+    found = re.findall(r'^RESP\((\w+), "(.*?)", \w+, -?(\d+), (\d+), (-?\d+), \d+,\s+([\w\s|]+),\s+(\w+),\s+(\w+),\s+(\w+),', text, re.M)
+    assert len(found) == text.count("\nRESP(") > 0
+    for symbol, name, arity, first, last, flags, needs, latency, executor in found:
+        words = (name.split("|") + ["0" if name in ("wait", "move") else "1"] * int(arity))[:int(arity)]
+        if first != "0":
+            words[max(int(last), int(first))], words[int(first)] = "<key>", "<key>"
+            flags += "" if "RESP_CHANNELS" in flags or name == "watch" else " | CMD_KEY"
+        # The permission of CONFIG SET depends on its parameter; t/resp/front.py tests it.
+        if executor in ("container", "config_set"):
+            continue
+        grammar = "credentials" if "RESP_SECRET" in flags or name == "reset" else ""
+        yield Row(symbol, "RESP", name, words, grammar, executor, flags, needs, latency)
+
+
 def rows_of(protocol):
+    if protocol == "resp":
+        return list(redis_rows())
     text = (TABLES / (protocol + "_commands.h")).read_text(encoding="utf-8")
     pattern = r'^COMMAND\((\w+), (\w+), "(.*?)",\s+"(.*?)", (\w+), (\w+),\s+([\w |]+), (\w+), (\w+), "'
     rows = [Row(*columns) for columns in re.findall(pattern, text, re.M)]
@@ -130,6 +150,21 @@ class Rest:
         pass
 
 
+class Redis:
+    name, login_class = "resp", "resp:other"
+
+    def __init__(self, node, user):
+        self.c = Resp(node.port)
+        assert self.c.call("AUTH", user, "pw") == "OK"
+
+    def run(self, row, key, _):
+        reply = self.c.call(*(key if word == "<key>" else word for word in row.arguments))
+        return not (isinstance(reply, Error) and reply.startswith("NOPERM"))
+
+    def close(self):
+        self.c.close()
+
+
 class Observer:
     """Reads a node's statistics in another protocol than the one under test, so that its own commands are counted apart."""
 
@@ -156,7 +191,7 @@ class Observer:
 
 
 def class_of(row):
-    protocol = {"META": "meta", "REST": "meta", "BINARY": "binary"}.get(row.surface, "text")
+    protocol = {"META": "meta", "REST": "meta", "BINARY": "binary", "RESP": "resp"}.get(row.surface, "text")
     return "%s:%s" % (protocol, "get_miss" if row.latency == "GET_HIT" else row.latency.lower())
 
 
@@ -183,8 +218,8 @@ def walk(client, entry, primary):
             if not c.run(row, key, value):
                 return None
             expected[primary][class_of(row)] += 1
-            if forwarded or (row.needs == "FLUSH" and entry[0].is_node):
-                protocol = "binary" if client is Binary else "text"
+            if forwarded or (row.needs == "FLUSH" and row.name != "swapdb" and entry[0].is_node):
+                protocol = "text" if client is Rest else client.name
                 expected[entry]["%s:forwarded_%s" % (protocol, "change" if "CMD_WRITE" in row.flags else "read")] += 1
             return observers[entry].slow_commands()
 
@@ -207,6 +242,17 @@ def walk(client, entry, primary):
     print("%-6s %2d rows%s" % (client.name, len(rows), ", forwarded" if forwarded else ""), flush=True)
 
 
+def keys_of_two_primaries(entry, other):
+    """Neither primary executes such a command as a whole."""
+    observer = Observer(entry[0], Redis, entry[1])
+    with contextlib.closing(Redis(entry[0], "all")) as client:
+        before = observer.counts()
+        client.c.call("CONFIG", "RESETSTAT")
+        assert client.c.call("MSETNX", entry[1], "1", other[1], "1") in (0, 1)
+        assert b"cmdstat_msetnx:calls=1," in client.c.call("INFO", "commandstats")
+    assert observer.counts() - before == {"resp:set": 1, "resp:forwarded_change": 1, "resp:other": 2}
+
+
 def has_debug_commands(node):
     """Asks as a user who may not use them, so that nothing is counted."""
     with testlib.Connection(node.port) as c:
@@ -221,7 +267,7 @@ def with_own_key(cluster, number):
 def main():
     with users_file() as users:
         options = ["-t", "1", "-v", "--users=" + users.name, "--http=127.0.0.1:0", "--slow-threshold=1", "--slow-length=1024"]
-        for client in Text, Binary, Rest:
+        for client in Text, Binary, Rest, Redis:
             with testlib.ringcached(options) as node:
                 walk(client, (node, b"k"), (node, b"k"))
             # Without replicas no other node can answer a read, however late the primary is.
@@ -229,6 +275,8 @@ def main():
                 first, second = with_own_key(cluster, 0), with_own_key(cluster, 1)
                 walk(client, first, first)
                 walk(client, first, second)
+                if client is Redis:
+                    keys_of_two_primaries(first, second)
 
 
 if __name__ == "__main__":
