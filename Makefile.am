@@ -52,6 +52,7 @@ LIBS_SERVER = server/main/libmain.a $(LIBS_HTTP)
 include base/Makefile.inc
 include slab/Makefile.inc
 include proto/Makefile.inc
+include proto/resp/Makefile.inc
 include cluster/Makefile.inc
 include cluster/agreement/Makefile.inc
 include auth/Makefile.inc
@@ -74,6 +75,7 @@ include server/membership/Makefile.inc
 include server/http/Makefile.inc
 include server/main/Makefile.inc
 include ringctl/Makefile.inc
+include ringctl/commands/Makefile.inc
 include ringctl/backup/Makefile.inc
 include ringctl/import/Makefile.inc
 include bench/Makefile.inc

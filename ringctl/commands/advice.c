@@ -6,7 +6,7 @@
 #include "cluster/agreement/agreement.h"
 #include "cluster/compat_state.h"
 #include "cluster/moves.h"
-#include "ringctl/ringctl.h"
+#include "ringctl/commands/commands.h"
 
 static void __attribute__((format(printf, 2, 3))) add(json_t *advice, const char *format, ...)
 {

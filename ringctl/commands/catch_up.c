@@ -8,7 +8,7 @@
 #include <stdlib.h>
 
 #include "cluster/agreement/map.h"
-#include "ringctl/ringctl.h"
+#include "ringctl/commands/commands.h"
 
 #define POLL_MS  100
 #define TEXT_MAX AWAITED_MAX

@@ -13,7 +13,7 @@
 #include <string.h>
 
 #include "cluster/moves.h"
-#include "ringctl/ringctl.h"
+#include "ringctl/commands/commands.h"
 
 #define POLL_MS 50
 

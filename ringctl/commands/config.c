@@ -9,8 +9,8 @@
 #include <unistd.h>
 
 #include "base/closest.h"
+#include "ringctl/commands/commands.h"
 #include "ringctl/key_text.h"
-#include "ringctl/ringctl.h"
 
 /* How long `ringctl status` waits for the settings of a node. */
 #define STATUS_TIMEOUT_MS 500

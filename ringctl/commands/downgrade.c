@@ -5,7 +5,7 @@
 #include <stdio.h>
 
 #include "cluster/compat_state.h"
-#include "ringctl/ringctl.h"
+#include "ringctl/commands/commands.h"
 
 #define POLL_MS 50
 

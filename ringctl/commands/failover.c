@@ -12,7 +12,7 @@
 #include <string.h>
 
 #include "base/assert.h"
-#include "ringctl/ringctl.h"
+#include "ringctl/commands/commands.h"
 
 #define GLANCE_MS 300 /* how long a node may take that may be dead */
 #define SETTLE_MS 200 /* how long the owners before may take to release their keys */

@@ -1,7 +1,7 @@
 /* ringctl/commands/give.c: gives the nodes a list as it is, and waits until they have it. */
 #include <stdio.h>
 
-#include "ringctl/ringctl.h"
+#include "ringctl/commands/commands.h"
 
 #define POLL_MS 50
 

@@ -10,8 +10,8 @@
 #include <time.h>
 
 #include "cluster/moves.h"
+#include "ringctl/commands/commands.h"
 #include "ringctl/commands/standalone.h"
-#include "ringctl/ringctl.h"
 
 #define SECOND    1000000u
 #define LAG_MAX   SECOND /* copies that are further behind are worth a word */

@@ -8,7 +8,7 @@
 #include "base/number.h"
 #include "cluster/agreement/map.h"
 #include "cluster/moves.h"
-#include "ringctl/ringctl.h"
+#include "ringctl/commands/commands.h"
 
 #define POLL_MS   100
 #define BEGINS_MS 1000u /* a job runs so long after it was asked for, or another list came first */

@@ -4,7 +4,7 @@
 #include <string.h>
 
 #include "base/number.h"
-#include "ringctl/ringctl.h"
+#include "ringctl/commands/commands.h"
 
 #define KEY_MAX    250u
 #define PREFIX_MAX 200u

@@ -5,7 +5,7 @@
 
 #include "base/number.h"
 #include "cluster/node_list.h"
-#include "ringctl/ringctl.h"
+#include "ringctl/commands/commands.h"
 
 struct topology *
 list_parse(const struct topology *now, const char *list)

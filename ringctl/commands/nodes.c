@@ -2,7 +2,7 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "ringctl/ringctl.h"
+#include "ringctl/commands/commands.h"
 
 /* Writes NODE to TEXT, which has SIZE bytes, as a list of --peers has it. */
 static void

@@ -5,8 +5,8 @@
 #include <time.h>
 
 #include "cluster/key_encode.h"
+#include "ringctl/commands/commands.h"
 #include "ringctl/commands/standalone.h"
-#include "ringctl/ringctl.h"
 
 /* Whether the figure NAME is the id of a node: it may be above the numbers of JSON, and is text there. */
 static bool

@@ -1,5 +1,6 @@
 /* ringctl/commands/standalone.c: see standalone.h. */
 #include "ringctl/commands/standalone.h"
+#include "ringctl/commands/commands.h"
 
 #include <stdio.h>
 

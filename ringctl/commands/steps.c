@@ -15,7 +15,7 @@
 #include "cluster/agreement/agreement.h"
 #include "cluster/agreement/job.h"
 #include "cluster/changes.h"
-#include "ringctl/ringctl.h"
+#include "ringctl/commands/commands.h"
 
 #define POLL_MS     50
 #define OFFER_MS    2000u  /* between offers of one step: see server/membership/replace.h */

@@ -6,7 +6,7 @@
 #include <sys/ioctl.h>
 #include <unistd.h>
 
-#include "ringctl/ringctl.h"
+#include "ringctl/commands/commands.h"
 #include "ringctl/table.h"
 
 #define EACH_MS   1000

@@ -1,0 +1,17 @@
+EXTRA_DIST += proto/resp/README.md
+proto_libproto_a_SOURCES += \
+	proto/resp/dump.c proto/resp/dump.h \
+	proto/resp/number.c proto/resp/number.h \
+	proto/resp/parse.c proto/resp/parse.h \
+	proto/resp/plain.h \
+	proto/resp/synopsis.c proto/resp/synopsis.h \
+	proto/resp/table.c proto/resp/table.h \
+	proto/resp/tbl/commands.h \
+	proto/resp/tbl/connection.h \
+	proto/resp/tbl/flush.h \
+	proto/resp/tbl/keys.h \
+	proto/resp/tbl/pubsub.h \
+	proto/resp/tbl/strings.h \
+	proto/resp/tbl/tools.h \
+	proto/resp/tbl/transactions.h \
+	proto/resp/write.h

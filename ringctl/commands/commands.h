@@ -1,0 +1,174 @@
+/* ringctl/commands/commands.h: what the commands share: health checks and membership changes. */
+#ifndef RINGCTL_COMMANDS_COMMANDS_H
+#define RINGCTL_COMMANDS_COMMANDS_H
+
+#include "ringctl/ringctl.h"
+
+/* ---------------------------------------------------------------- health.c */
+
+/* What is wrong with the nodes of T, as a list of {node, status, text}, with "since" and "seconds" where that is
+ * known, and "items" and "of_items" of a node that gets items. SEEN is `stats cluster` of one of them. With ALL each
+ * node must answer; without, those that do not are given little time, and nothing is said of them where SEEN says
+ * that they are linked. */
+json_t *health_troubles(const struct options *o, const struct topology *t, json_t *seen, bool all);
+
+/* Tells of each node of T whether it has what T gives it, by its TROUBLES. CHANGING: some that answer have not, but may
+ * have it soon. */
+void health_holders(
+    json_t *troubles, const struct topology *t, struct moves_node *known, bool *changing);
+
+/* Returns the lowest status of TROUBLES, or STATUS_OK. */
+enum status health_status(json_t *troubles);
+
+/* Describes a journal in STATE, which may be NULL. False if nothing is wrong with it. */
+#define JOURNAL_TROUBLE_MAX 128
+bool health_of_journal(const char *state, long long behind_seconds, char text[JOURNAL_TROUBLE_MAX]);
+
+/* Writes one of them as a sentence. */
+void health_tell(json_t *trouble, char *text, size_t size);
+
+/* ---------------------------------------------------------------- advice.c */
+
+/* Tells in sentences what TROUBLES mean for the keys, and what to do about nodes that are down or own nothing. STATS are those
+ * of `stats cluster`. */
+json_t *advice_of(json_t *troubles, const struct topology *t, json_t *stats);
+
+/* Warns on stderr if the change from NOW to NEXT ends replication or automatic failover. STATS are
+ * those of `stats cluster`, or NULL. */
+void advice_on_change(const struct topology *now, const struct topology *next, json_t *stats);
+
+/* Whether the node NAME is of version 0.1.0, by STATS of `stats cluster`: such a node can read plain lists only. */
+bool is_old_node(json_t *stats, struct slice name);
+
+/* ---------------------------------------------------------------- catch_up.c */
+
+/* *T becomes the latest list that its nodes, or those of OTHERS (may be NULL), know of the same cluster; tells where
+ * it was not. STATS are `stats cluster` of the node that *T came from. */
+void latest_topology(
+    const struct options *o, json_t *stats, struct topology **t, const struct topology *others);
+
+/* Waits until the nodes of T that answer have what T says that they hold, and tells for whom. Dies where that takes
+ * too long; does nothing with --force. */
+void await_comparisons(const struct options *o, const struct topology *t);
+
+/* Whether that is so now, and the nodes in UP answer. If not, TEXT says what is missing. */
+#define AWAITED_MAX 512u
+struct map_set;
+bool have_resynced(
+    const struct options *o, const struct topology *t, const struct map_set *up, char *text);
+
+/* ---------------------------------------------------------------- lists.c */
+
+/* The word by which `ringctl replicas` is a change of the list. */
+#define LIST_REPLICAS "replicas"
+
+/* Returns the list that A asks for of a cluster that has NOW: "set LIST", "add NODE...", "remove NAME..." and so on. Dies where it is none. */
+struct topology *next_list(const struct topology *now, const struct arguments *a);
+
+/* Reads a LIST of nodes, of the next epoch of the cluster that has NOW. Dies where it is none. */
+struct topology *list_parse(const struct topology *now, const char *list);
+
+/* Returns T with other NODES, as many as it has, as a list of EPOCH. Dies if that fails. */
+struct topology *list_with_nodes(
+    const struct topology *t, const struct topology_node *nodes, uint64_t epoch);
+
+/* Returns the index of the node of this name, or at this host and port. Dies where there is none. */
+unsigned find_node(const struct topology *t, const char *name);
+
+/* Finds the node of T that takes connections where NODE does. */
+bool find_place(const struct topology *t, const struct topology_node *node, unsigned *index);
+bool is_same_place(const struct topology_node *a, const struct topology_node *b);
+
+/* ---------------------------------------------------------------- change.c */
+
+/* What another list does. */
+struct plan {
+	double moved, lost; /* shares of the keys */
+	uint64_t items;     /* about so many would be lost */
+	bool changing;      /* nodes are catching up: later it may be less */
+};
+
+/* Gives the cluster another list of nodes: for A see next_list. */
+json_t *change_nodes(const struct options *o, const struct arguments *a, enum status *status);
+
+/* Stops where a node of NEXT that NOW does not have, or has elsewhere, cannot take part. */
+void check_new_nodes(
+    const struct options *o, const struct topology *now, const struct topology *next);
+
+/* Reports on stderr how many keys PLAN copies and loses. */
+void tell_plan(const struct plan *plan);
+
+/* Keeps the nodes drained in *NEXT that are drained in NOW and lack their items. */
+void keep_marks(const struct options *o, const struct topology *now, struct topology **next);
+
+/* Return the result of a change where there is nothing to change, or where nothing was. */
+json_t *list_is_so_already(const struct topology *t);
+json_t *dry_run_result(const struct topology *next, const struct plan *plan);
+
+/* ---------------------------------------------------------------- give.c */
+
+/* Offers NEXT to the nodes of both topologies. Returns how many nodes of NEXT received it, and adds
+ * those that did not to FAILED. */
+unsigned offer_list(const struct options *o, const struct topology *now,
+    const struct topology *next, json_t *failed);
+
+/* Gives NEXT to the nodes of both lists. *STATUS is STATUS_LISTS where they have made another one meanwhile, by a vote. */
+json_t *give_list(const struct options *o, const struct topology *now, const struct topology *next,
+    const struct plan *plan, enum status *status);
+
+/* ---------------------------------------------------------------- steps.c */
+
+struct steps;
+
+/* Plans the way from NOW to NEXT, which the words A ask for, in a cluster without voters. NULL if
+ * NEXT is to be published at once: that loses nothing, or the steps are impossible. */
+struct steps *steps_new(const struct options *o, const struct arguments *a,
+    const struct topology *now, const struct topology *next);
+
+/* Carries out the steps, or with --dry-run describes them. Returns the command's result. */
+json_t *steps_run(struct steps *s, enum status *status);
+
+void steps_free(struct steps **s);
+
+/* ---------------------------------------------------------------- jobs.c */
+
+/* What a job does that leads from NOW to GOAL. */
+struct plan job_plan(const struct topology *now, const struct topology *goal);
+
+/* Whether the nodes of T vote about their list, by STATS of `stats cluster`. */
+bool cluster_votes(const struct topology *t, json_t *stats);
+
+/* Returns T as a list of EPOCH in which all nodes own keys: marks are no part of a job's goal. */
+struct topology *without_marks(const struct topology *t, uint64_t epoch);
+
+/* Has the voters change the list as A says, and waits until that is done. */
+json_t *change_by_job(const struct options *o, const struct arguments *a, enum status *status);
+
+/* Whether a job runs, by STATS; *ID is the last one. */
+bool job_runs(json_t *stats, unsigned long long *id);
+
+/* ---------------------------------------------------------------- nodes.c */
+
+/* Returns the nodes of T, as `nodes` shows them. */
+json_t *node_list(const struct topology *t);
+
+/* Returns a list of --peers. */
+json_t *peers_of(const struct topology *t);
+
+/* ---------------------------------------------------------------- failover.c */
+
+/* Returns T as a list of EPOCH in which the node INDEX is MARKED, that is, owns nothing, or is not. */
+struct topology *marked_list(const struct topology *t, unsigned index, bool marked, uint64_t epoch);
+
+/* ---------------------------------------------------------------- config.c */
+
+/* Returns the names of the settings that differ between the nodes of T, except per-node settings.
+ * Leaves out nodes that are down by STATS (`stats cluster`), or do not report `stats config`. */
+json_t *config_differences(const struct options *o, const struct topology *t, json_t *stats);
+
+/* ---------------------------------------------------------------- show.c */
+
+/* Returns the index of the node that owns KEY. Dies where none can. */
+unsigned owner_of(const struct topology *t, struct slice key);
+
+#endif
