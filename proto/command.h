@@ -50,6 +50,8 @@ enum opcode {
 	OP_COUNT
 };
 
+_Static_assert(OP_GET == 0 && OP_GETS == 1 && OP_GAT == 2 && OP_GATS == 3, "nodes exchange these");
+
 /* What a command has, and what it does. */
 enum command_flag {
 	CMD_READ = 1u << 0,            /* looks items up */

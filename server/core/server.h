@@ -143,13 +143,15 @@ struct cluster_hooks {
 	const struct command_routes *routes;
 };
 
+enum warm_resume { WARM_RESUMED, WARM_SOURCE_DOWN, WARM_NO_SUCH_SOURCE, WARM_NO_KEYS };
+
 /* What commands ask of --warm-from (server/warm/). Any worker calls these. */
 struct warm_hooks {
 	/* Stops warming. Call it before a client's flush takes effect. */
 	void (*flush)(struct warm *warm);
 
-	/* `warm resume NAME`. Returns NULL, or the line with which it is refused. */
-	const char *(*resume)(struct warm *warm, struct slice name);
+	/* `warm resume NAME`. */
+	enum warm_resume (*resume)(struct warm *warm, struct slice name);
 
 	void (*stats)(struct conn *c, struct stats_sink *sink);
 

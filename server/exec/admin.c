@@ -143,12 +143,20 @@ exec_snapshot(struct conn *c, const struct command *cmd, const struct store_key 
 void
 exec_warm_resume(struct conn *c, const struct command *cmd, const struct store_key *key UNUSED)
 {
+	static const char *const replies[] = {
+	    [WARM_RESUMED] = "OK\r\n",
+	    [WARM_SOURCE_DOWN] = "SERVER_ERROR an old server is down: see stats warm\r\n",
+	    [WARM_NO_SUCH_SOURCE] =
+		"CLIENT_ERROR no such old server: give HOST:PORT as in stats warm, or all\r\n",
+	    [WARM_NO_KEYS] = "SERVER_ERROR this node has no keys: ask another node\r\n",
+	};
 	const struct server *server = c->worker->server;
-	const char *refusal = "ERROR\r\n";
+	struct slice reply = REPLY_ERROR;
 
 	if (server->warm != NULL)
-		refusal = server->warm_hooks->resume(server->warm, cmd->admin.words[0]);
-	exec_reply_unless_quiet(c, cmd, refusal != NULL ? slice_of_string(refusal) : REPLY_OK);
+		reply = slice_of_string(
+		    replies[server->warm_hooks->resume(server->warm, cmd->admin.words[0])]);
+	exec_reply_unless_quiet(c, cmd, reply);
 }
 
 /* ---------------------------------------------------------------- the cluster */

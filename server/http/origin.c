@@ -11,6 +11,7 @@
 #include <sys/socket.h>
 #include <unistd.h>
 
+#include "base/host_port.h"
 #include "base/slice.h"
 #include "base/text_file.h"
 #include "net/local.h"
@@ -34,10 +35,7 @@ socket_of(struct evhttp_request *request)
 static struct slice
 name_of(struct slice host)
 {
-	const char *colon = memchr(host.ptr, ':', host.len);
-
-	if (colon != NULL)
-		host.len = (size_t)(colon - host.ptr);
+	host = host_port_split(host).host;
 	if (host.len > 0 && host.ptr[host.len - 1] == '.')
 		host.len--;
 	return host;

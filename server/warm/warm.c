@@ -98,8 +98,8 @@ is_named(const struct warm_source *s, struct slice name)
 	    (strlen(address) == name.len && strncasecmp(address, name.ptr, name.len) == 0);
 }
 
-static const char *
-resume_refusal(const struct warm *warm, struct slice name) REQUIRES(warm->lock)
+static enum warm_resume
+resume_verdict(const struct warm *warm, struct slice name) REQUIRES(warm->lock)
 {
 	bool found = false;
 
@@ -107,27 +107,26 @@ resume_refusal(const struct warm *warm, struct slice name) REQUIRES(warm->lock)
 		if (!is_named(&warm->sources[i], name))
 			continue;
 		if (load_relaxed(&warm->sources[i].down) || warm->trust.sources[i].dirty)
-			return "SERVER_ERROR an old server is down: see stats warm\r\n";
+			return WARM_SOURCE_DOWN;
 		found = true;
 	}
 	if (!found)
-		return "CLIENT_ERROR no such old server: give HOST:PORT as in stats warm, or all\r\n";
-	return warm->trust.serving ? NULL
-				   : "SERVER_ERROR this node has no keys: ask another node\r\n";
+		return WARM_NO_SUCH_SOURCE;
+	return warm->trust.serving ? WARM_RESUMED : WARM_NO_KEYS;
 }
 
-static const char *
+static enum warm_resume
 on_resume(struct warm *warm, struct slice name)
 {
-	const char *refusal;
+	enum warm_resume verdict;
 
 	lock_take(&warm->lock);
-	refusal = resume_refusal(warm, name);
-	for (unsigned i = 0; refusal == NULL && i < warm->count; i++)
+	verdict = resume_verdict(warm, name);
+	for (unsigned i = 0; verdict == WARM_RESUMED && i < warm->count; i++)
 		if (is_named(&warm->sources[i], name))
 			trust_resume(&warm->trust, i);
 	warm_commit(warm);
-	return refusal;
+	return verdict;
 }
 
 static const struct warm_hooks hooks = {
