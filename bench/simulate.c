@@ -182,8 +182,8 @@ usage(void)
 		    "  -p HITS     promote_hits\n"
 		    "  -b POWER    balance: 0 hits, 1 balanced, 2 bytes\n"
 		    "  -f FACTOR   growth factor of the classes\n"
-		    "  -q RATE     requests a second (150000)\n"
-		    "  -s SEED     hash seed: another one shows how much is chance\n"
+		    "  -q RATE     requests per second (150000)\n"
+		    "  -s SEED     hash seed; vary it to measure noise\n"
 		    "  -t          the trace's times and TTLs\n"
 		    "  -w          count in the second half of the trace only, with a full cache\n",
 	    stderr);

@@ -41,7 +41,7 @@ fleet_try(struct fleet *f, const struct options *o, const char **why)
 void
 fleet_init(struct fleet *f, const struct options *o)
 {
-	const char *why = "no server is given";
+	const char *why = "no server specified; use --server";
 
 	if (fleet_try(f, o, &why))
 		return;

@@ -17,7 +17,7 @@ groups:
         labels:
           severity: critical
         annotations:
-          summary: "{{ $labels.instance }} cannot do its job: {{ $labels.state }}"
+          summary: "{{ $labels.instance }} is not ready: {{ $labels.state }}"
           description: "Run ringctl status, or request /readyz from the node, to see the reason."
 
       - alert: RingcacheLogBlocked
@@ -44,7 +44,7 @@ groups:
           severity: critical
         annotations:
           summary: "{{ $labels.instance }} has lost quorum or is about to"
-          description: "This node has no spare voter in reach. Without quorum, failover stops and writes may fail. Restore the missing voters before you stop any node."
+          description: "This node reaches no more voters than a quorum needs. Without quorum, failover stops and writes may fail. Restore the missing voters before you stop any node."
 
       - alert: RingcacheNoAuthority
         expr: ringcache_cluster_voters == 1 and ringcache_cluster_voters_heard == 0

@@ -68,7 +68,7 @@ stream_begin(struct stream *s)
 	if (!take_numbers(&rest, SLICE_LITERAL("OK"), numbers, 3))
 		fail(s, line);
 	else if (!is_expected(s, numbers[0], numbers[1]))
-		s->why = "the node has another topology";
+		s->why = "the node has a different topology";
 	else
 		s->estimate = numbers[2];
 	if (s->why != NULL)

@@ -134,7 +134,8 @@ begin(struct survey *s, const char *command)
 	json_t *stats = client_cluster_if_any(s->o, &s->t);
 
 	if (stats == NULL)
-		die(STATUS_REFUSED, "%s applies only to a cluster; a standalone server needs none",
+		die(STATUS_REFUSED,
+		    "%s applies only to a cluster; a standalone server needs no preparation",
 		    command);
 	need_operator(s->o, command);
 	latest_topology(s->o, stats, &s->t, NULL);

@@ -508,7 +508,7 @@ look(const struct options *o, char *text, size_t size, struct outlook *outlook)
 		status = STATUS_CATCHING_UP;
 	} else if (status == STATUS_OK && awaits_step(t, outlook)) {
 		(void)snprintf(
-		    text, size, "a node that has joined or returned is taking its place");
+		    text, size, "a new or restarted node is not yet the primary for its keys");
 		status = STATUS_CATCHING_UP;
 	}
 	json_decref(troubles);

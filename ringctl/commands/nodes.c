@@ -65,7 +65,7 @@ run_nodes(const struct options *o, const struct arguments *a, enum status *statu
 	if (a->count > 0 && !as_list)
 		return change_nodes(o, a, status);
 	if (o->dry_run)
-		die(STATUS_USAGE, "--dry-run applies only to nodes set, add and remove");
+		die(STATUS_USAGE, "--dry-run applies only to commands that change the membership");
 	stats = client_cluster(o, &t);
 	json_decref(stats);
 	if (as_list)

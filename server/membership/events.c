@@ -211,7 +211,8 @@ static const struct {
 	enum log_level level;
 	const char *reason, *who;
 } causes[] = {
-    [CAUSE_UNKNOWN] = {LOG_LEVEL_NOTICE, "other nodes serve its keys", "cause not known here"},
+    [CAUSE_UNKNOWN] = {LOG_LEVEL_NOTICE, "other nodes serve its keys",
+	"cause unknown to this node"},
     [CAUSE_DRAINED] = {LOG_LEVEL_NOTICE, "an operator drained it", "requested at another node"},
     [CAUSE_JOB] = {LOG_LEVEL_INFO, "a membership change moves its keys", "decided by the voters"},
     [CAUSE_SHUTDOWN] = {LOG_LEVEL_NOTICE, "it is shutting down", "requested by that node"},

@@ -507,7 +507,7 @@ static void
 judge_by_versions(struct cluster *cl, const struct testimony *all)
 {
 	if (cl->loaded_version < all->newest) {
-		discard_items(cl, "other nodes went on after this one stopped");
+		discard_items(cl, "other nodes accepted writes after this node stopped");
 		return;
 	}
 	for (unsigned i = 0; i < topology_count(cl->topology); i++)

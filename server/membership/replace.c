@@ -163,8 +163,7 @@ count_again(struct membership_thread *t, unsigned self)
 		return;
 	}
 	if (t->replace.logged != topology_epoch(top))
-		log_info(
-		    "this node has caught up; other nodes drop the replicas that they kept in its place");
+		log_info("this node has caught up; other nodes drop their temporary replicas");
 	t->replace.logged = topology_epoch(top);
 	t->replace.held = 0;
 	thread_publish_own(t, next);

@@ -277,7 +277,7 @@ static const struct stats_figure node_figures[] = {
 	"age of the oldest write that the journal has not synced", false},
     {"journal_bytes", STATS_GAUGE, "bytes", "size of the log in --data-dir", false},
     {"health", STATS_TEXT, "", "ok, or the name of the node's fault", false},
-    {"health_reason", STATS_TEXT, "", "the fault in words, or none", false},
+    {"health_reason", STATS_TEXT, "", "description of the fault, or none", false},
     {"release", STATS_TEXT, "", "Ringcache release", false},
 };
 

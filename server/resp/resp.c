@@ -109,7 +109,8 @@ reject(struct conn *c, const struct command *cmd UNUSED, const struct parse_erro
 static void
 give_up(struct conn *c)
 {
-	resp_error(c, "OOM the request has arrived too slowly, and others wait for its memory");
+	resp_error(
+	    c, "OOM the request has arrived too slowly, and other clients are waiting for memory");
 	conn_give_up(c);
 }
 

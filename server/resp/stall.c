@@ -62,5 +62,5 @@ resp_check_stall(struct conn *c)
 	if (conn_full(c) && input_budget_is_at_limit(c))
 		refuse(c, "ERR the pipeline is too long: read replies while you send");
 	else if (!input_budget_has_room(c->worker->server))
-		refuse(c, "OOM the client has stalled, and others wait for its memory");
+		refuse(c, "OOM the client has stalled, and other clients are waiting for memory");
 }

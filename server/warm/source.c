@@ -347,7 +347,7 @@ on_resolved(void *context, const struct address_list *list)
 	if (STAILQ_EMPTY(&s->sent) &&
 	    !s->warm->ending) /* the look-up took longer than the timeout */
 		probe(s, probe_kind(s));
-	connect_next(s, "its name has no address");
+	connect_next(s, "cannot resolve its host name");
 }
 
 static void

@@ -19,7 +19,7 @@ const char *
 warm_reason_text(enum trust_reason reason)
 {
 	static const char *const texts[] = {
-	    [TRUST_BY_PEER] = "another node has stopped",
+	    [TRUST_BY_PEER] = "another node has stopped warming",
 	    [TRUST_INVALIDATION] = "an invalidation has failed",
 	    [TRUST_FLUSH] = "the cache was flushed",
 	    [TRUST_RESTART] = "an earlier process may have missed an invalidation",

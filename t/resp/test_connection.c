@@ -455,7 +455,7 @@ Test(connection, a_stalled_client_keeps_its_memory_only_while_there_is_room)
 	let_seconds_pass(t, 1);
 	cr_assert(input_budget_has_room(server));
 	hear_last(s,
-	    "-OOM the client has stalled, and others wait for its memory; "
+	    "-OOM the client has stalled, and other clients are waiting for memory; "
 	    "the remaining commands were not executed\r\n");
 	SAY(idle, "PING", "+PONG\r\n");
 	answer_free(&set);

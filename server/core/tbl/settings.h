@@ -281,7 +281,7 @@ SETTING(eviction_samples, U32, OWN, ACTS, 0, "eviction-samples", 5, 1, 64, "item
 SETTING(balance, BALANCE, OWN, ACTS, 0, "balance", STORE_BALANCE_HITS, 0, 0, "goal", "balance",
     NULL, "what to optimize when rebalancing memory between slab classes")
 SETTING(promote_hits, U32, OWN, ACTS, 0, "promote-hits", 1, 1, 3, "hits", "promote_hits", NULL,
-    "hits that a new item needs to enter the main queue of s3fifo; 1 becomes 2 for write-first traffic")
+    "hits that a new item needs to enter the main queue of s3fifo; 1 is raised to 2 if many items are written long before their first read")
 SETTING(pin, BOOL, OWN, ACTS, 0, "pin", true, 0, 0, "", "pin", NULL,
     "pin each worker thread to a CPU (default: on if the workers use most of the CPUs)")
 SETTING(io, IO, OWN, ACTS, 0, "io", IO_AUTO, 0, 0, "driver", "io", NULL, "network I/O backend")
@@ -300,14 +300,13 @@ SETTING(warm_from, LIST, OWN, ACTS, 0, "warm-from", NULL, 0, 0, "servers", "warm
     "migrate from these comma-separated memcached servers, given as [name=]host[:port] in the clients' order: fetch misses from them, "
     "and delete written keys there. Use the same list on every node")
 SETTING(warm_hash, STRING, OWN, ACTS, 0, "warm-hash", NULL, 0, 0, "name", "warm_hash", NULL,
-    "how clients spread keys over the servers of --warm-from; required for more than one. One of modula, python-memcached, perl, "
+    "how clients spread keys over the --warm-from servers; required for more than one. One of modula, python-memcached, perl, "
     "gomemcache, pymemcache, dalli, or a value of --ring")
 SETTING(warm_timeout, U32, OWN, ACTS, 0, "warm-timeout", 400, 20, 60000, "milliseconds",
     "warm_timeout", NULL,
-    "timeout for requests to the servers of --warm-from; a cluster uses at most half of --peer-timeout")
+    "timeout for requests to the --warm-from servers; a cluster uses at most half of --peer-timeout")
 SETTING(warm_max_ttl, U32, OWN, ACTS, 0, "warm-max-ttl", 0, 0, 2592000, "seconds", "warm_max_ttl",
-    NULL,
-    "maximum TTL of items fetched from the servers of --warm-from; 0 keeps their remaining TTL")
+    NULL, "maximum TTL of items fetched from the --warm-from servers; 0 keeps their remaining TTL")
 
 SETTING(users, STRING, OWN, ACTS, 0, "users", NULL, 0, 0, "file", "users", NULL,
     "require authentication on all protocols, using this ACL file of users, password hashes and permissions. Manage the file with "
@@ -339,7 +338,7 @@ SETTING(secret, STRING, OWN, ACTS, 0, "secret", NULL, 0, 0, "file", "secret", NU
     "file containing the cluster's shared secret: at least 16 bytes, the same on every node. Other users may read the file only if "
     "they cannot write it and it belongs to root or to the server's user")
 SETTING(watch_secret, BOOL, OWN, ACTS, 0, "watch-secret", false, 0, 0, "", "watch_secret", NULL,
-    "load the file of --secret whenever it changes. The previous secret stays valid until the next change, SIGHUP or restart")
+    "load the --secret file whenever it changes. The previous secret stays valid until the next change, SIGHUP or restart")
 SETTING(peer_tls, PEERTLS, OWN, ACTS, 0, "peer-tls", PEER_TLS_OFF, 0, 0, "mode", "peer_tls", NULL,
     "mutual TLS between nodes. The certificate in -o ssl_chain_cert must be valid for server and client authentication and signed by a "
     "CA in --peer-ca or -o ssl_ca_cert")
@@ -404,7 +403,7 @@ SETTING(resync_interval, U32, OWN, ACTS, 0, "resync-interval", 3600, 0, 2592000,
     "compare the items with each peer in the background this often, and repair and count any differences (0 disables the check)")
 SETTING(recover_wait, U32, OWN, ACTS, 0, "recover-wait", 10, 0, 3600, "seconds", "recover_wait",
     NULL,
-    "after a restart of the whole cluster with -e or --data-dir, how long to wait for the other nodes before their items are given up")
+    "after a restart of the whole cluster with -e or --data-dir, how long to wait for the other nodes before continuing without their items")
 SETTING(slow_threshold, U32, OWN, LIVE, 0, "slow-threshold", 10000, 0, 60000000, "microseconds",
     "slow_threshold", NULL,
     "record requests that take longer than this in the slow log, shown by \"stats slow\"; 0 disables the log. The slow_threshold "

@@ -4,39 +4,60 @@
  * over SERVER, SUM (struct counters), STORE (struct store_stats), LAG (struct replicate_stats: the worst of all
  * nodes that have copies of the node's items) and VOTES (struct votes_figures).
  */
-NODE_STAT(epoch,            GAUGE,   "number",       topology_epoch(load_acquire(&server->cluster->topology)), "topology epoch")
-NODE_STAT(uptime,           GAUGE,   "seconds",      clock_uptime(server->clock), "time since the process started")
-NODE_STAT(threads,          GAUGE,   "threads",      server->worker_count, "worker threads")
-NODE_STAT(curr_connections, GAUGE,   "connections",  workers_connections(server), "open client connections")
-NODE_STAT(curr_items,       GAUGE,   "items",        store.items, "items stored, including replicas")
-NODE_STAT(bytes,            GAUGE,   "bytes",        store.bytes, "memory used by items, including headers")
-NODE_STAT(own_items,        GAUGE,   "items",        less(store.items, store.copies), "items for which the node is the primary")
-NODE_STAT(own_bytes,        GAUGE,   "bytes",        less(store.bytes, store.copy_bytes), "memory used by items for which the node is the primary")
-NODE_STAT(copy_items,       GAUGE,   "items",        store.copies, "items stored as replicas")
-NODE_STAT(copy_bytes,       GAUGE,   "bytes",        store.copy_bytes, "memory used by items stored as replicas")
-NODE_STAT(limit_maxbytes,   GAUGE,   "bytes",        store.memory_limit, "memory limit for items (-m)")
-NODE_STAT(evictions,        COUNTER, "items",        store.evictions, "items evicted to free memory")
-NODE_STAT(cmd_set,          COUNTER, "commands",     sum.cmd_set, "storage commands")
-NODE_STAT(get_hits,         COUNTER, "keys",         sum.get_hits, "keys found by read commands")
-NODE_STAT(get_misses,       COUNTER, "keys",         sum.get_misses, "keys not found by read commands")
-NODE_STAT(forwarded_out,    COUNTER, "requests",     sum.forwarded_out, "commands and get keys forwarded to other nodes")
-NODE_STAT(forwarded_in,     COUNTER, "requests",     sum.forwarded_in, "commands and get keys received from other nodes")
-NODE_STAT(forward_errors,   COUNTER, "requests",     sum.forward_errors, "forwarded commands that failed on this node")
-NODE_STAT(lag_operations,   GAUGE,   "changes",      lag.lag_operations, "writes not yet acknowledged by the slowest replica")
-NODE_STAT(lag_us,           GAUGE,   "microseconds", lag.lag_us, "replication lag: age of the oldest unacknowledged write")
-NODE_STAT(due_us,           GAUGE,   "microseconds", lag.due_us, "age of the oldest pending resync; 0 if the node has caught up")
-NODE_STAT(voters,           GAUGE,   "nodes",        votes.voters, "number of voters; 0 if automatic failover is off")
-NODE_STAT(voters_heard,     GAUGE,   "nodes",        votes.voters_heard, "voters that the node can reach")
-NODE_STAT(authority,        GAUGE,   "number",       votes.authority, "1 if etcd is the coordinator (--authority) and counts as the only voter, otherwise 0")
-NODE_STAT(lease_us,         GAUGE,   "microseconds", votes.lease_us, "time left on the node's lease, during which it may serve its keys without quorum")
-NODE_STAT(failovers,        COUNTER, "nodes",        votes.failovers, "failovers that this node has observed")
-NODE_STAT(failover_node,    GAUGE,   "number",       votes.failover_node, "ID of the node that last failed over")
-NODE_STAT(failover_us,      GAUGE,   "microseconds", votes.failover_us, "duration of the last failover, from the failed node's last heartbeat")
-NODE_STAT(failover_ended,   GAUGE,   "number",       votes.failover_ended, "cause of the last failover: 1 if the process exited, 0 if it stopped responding")
-NODE_STAT(failover_at,      GAUGE,   "seconds",      votes.failover_at, "Unix time of the last failover")
-NODE_STAT(keeper_down,      GAUGE,   "number",       votes.keeper_down, "1 if the node's keeper (failover agent) has exited or is hung, otherwise 0")
-NODE_STAT(state_dir_failed, GAUGE,   "number",       votes.state_dir_failed, "1 if the node cannot write to --state-dir, otherwise 0")
-NODE_STAT(ready,            GAUGE,   "number",       health_is_ready(health.state), "1 if the node can do its job, as /readyz reports it, otherwise 0")
-NODE_STAT(relayed_peers,    GAUGE,   "nodes",        cluster_relayed_peers(server->cluster), "peers that the node reaches only through a third node (partial partition)")
-NODE_STAT(max_connections,  GAUGE,   "connections",  load_relaxed(&server->settings->conn_limit), "maximum client connections (-c)")
-NODE_STAT(ssl_cert_ends,    GAUGE,   "seconds",      certificate_expiry(server), "Unix time at which the node's certificate expires; 0 without TLS")
+NODE_STAT(epoch, GAUGE, "number", topology_epoch(load_acquire(&server->cluster->topology)),
+    "topology epoch")
+NODE_STAT(uptime, GAUGE, "seconds", clock_uptime(server->clock), "time since the process started")
+NODE_STAT(threads, GAUGE, "threads", server->worker_count, "worker threads")
+NODE_STAT(
+    curr_connections, GAUGE, "connections", workers_connections(server), "open client connections")
+NODE_STAT(curr_items, GAUGE, "items", store.items, "items stored, including replicas")
+NODE_STAT(bytes, GAUGE, "bytes", store.bytes, "memory used by items, including headers")
+NODE_STAT(own_items, GAUGE, "items", less(store.items, store.copies),
+    "items for which the node is the primary")
+NODE_STAT(own_bytes, GAUGE, "bytes", less(store.bytes, store.copy_bytes),
+    "memory used by items for which the node is the primary")
+NODE_STAT(copy_items, GAUGE, "items", store.copies, "items stored as replicas")
+NODE_STAT(copy_bytes, GAUGE, "bytes", store.copy_bytes, "memory used by items stored as replicas")
+NODE_STAT(limit_maxbytes, GAUGE, "bytes", store.memory_limit, "memory limit for items (-m)")
+NODE_STAT(evictions, COUNTER, "items", store.evictions, "items evicted to free memory")
+NODE_STAT(cmd_set, COUNTER, "commands", sum.cmd_set, "storage commands")
+NODE_STAT(get_hits, COUNTER, "keys", sum.get_hits, "keys found by read commands")
+NODE_STAT(get_misses, COUNTER, "keys", sum.get_misses, "keys not found by read commands")
+NODE_STAT(forwarded_out, COUNTER, "requests", sum.forwarded_out,
+    "commands and get keys forwarded to other nodes")
+NODE_STAT(forwarded_in, COUNTER, "requests", sum.forwarded_in,
+    "commands and get keys received from other nodes")
+NODE_STAT(forward_errors, COUNTER, "requests", sum.forward_errors,
+    "forwarded commands that failed on this node")
+NODE_STAT(lag_operations, GAUGE, "changes", lag.lag_operations,
+    "writes not yet acknowledged by the slowest replica")
+NODE_STAT(lag_us, GAUGE, "microseconds", lag.lag_us,
+    "replication lag: age of the oldest unacknowledged write")
+NODE_STAT(due_us, GAUGE, "microseconds", lag.due_us,
+    "age of the oldest pending resync; 0 if the node has caught up")
+NODE_STAT(voters, GAUGE, "nodes", votes.voters, "number of voters; 0 if automatic failover is off")
+NODE_STAT(voters_heard, GAUGE, "nodes", votes.voters_heard, "voters that the node can reach")
+NODE_STAT(authority, GAUGE, "number", votes.authority,
+    "1 if etcd is the coordinator (--authority) and counts as the only voter, otherwise 0")
+NODE_STAT(lease_us, GAUGE, "microseconds", votes.lease_us,
+    "time left on the node's lease, during which it may serve its keys without quorum")
+NODE_STAT(failovers, COUNTER, "nodes", votes.failovers, "failovers that this node has observed")
+NODE_STAT(
+    failover_node, GAUGE, "number", votes.failover_node, "ID of the node that last failed over")
+NODE_STAT(failover_us, GAUGE, "microseconds", votes.failover_us,
+    "duration of the last failover, from the failed node's last heartbeat")
+NODE_STAT(failover_ended, GAUGE, "number", votes.failover_ended,
+    "cause of the last failover: 1 if the process exited, 0 if it stopped responding")
+NODE_STAT(failover_at, GAUGE, "seconds", votes.failover_at, "Unix time of the last failover")
+NODE_STAT(keeper_down, GAUGE, "number", votes.keeper_down,
+    "1 if the node's keeper (failover agent) has exited or is hung, otherwise 0")
+NODE_STAT(state_dir_failed, GAUGE, "number", votes.state_dir_failed,
+    "1 if the node cannot write to --state-dir, otherwise 0")
+NODE_STAT(ready, GAUGE, "number", health_is_ready(health.state),
+    "1 if the node is ready, as /readyz reports it, otherwise 0")
+NODE_STAT(relayed_peers, GAUGE, "nodes", cluster_relayed_peers(server->cluster),
+    "peers that the node reaches only through a third node (partial partition)")
+NODE_STAT(max_connections, GAUGE, "connections", load_relaxed(&server->settings->conn_limit),
+    "maximum client connections (-c)")
+NODE_STAT(ssl_cert_ends, GAUGE, "seconds", certificate_expiry(server),
+    "Unix time at which the node's certificate expires; 0 without TLS")
