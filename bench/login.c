@@ -35,6 +35,14 @@ write_binary_login(char *request, const struct login_file *login)
 	return sizeof(head) + (size_t)len;
 }
 
+static size_t
+write_resp_login(char *request, const struct login_file *login)
+{
+	return (size_t)snprintf(request, REQUEST_MAX,
+	    "*3\r\n$4\r\nAUTH\r\n$%zu\r\n%s\r\n$%zu\r\n%s\r\n", strlen(login->name), login->name,
+	    strlen(login->password), login->password);
+}
+
 static const char *
 socket_error(ssize_t result)
 {
@@ -87,6 +95,7 @@ link_log_in(struct channel *l, enum wire wire, const struct login_file *login)
 {
 	char request[REQUEST_MAX];
 	const size_t len = wire == WIRE_BINARY ? write_binary_login(request, login)
+	    : wire == WIRE_RESP                ? write_resp_login(request, login)
 					       : write_text_login(request, login);
 	const char *why = send_all(l, slice_of(request, len));
 

@@ -238,8 +238,8 @@ check_load(const struct options *o, const char **why)
 	*why = "multi-get: 1 to 1000 keys";
 	if (o->multi < 1 || o->multi > MULTI_GET_MAX)
 		return false;
-	*why = "--protocol resp cannot be used with --multi-get, --verify or --user";
-	if (o->wire == WIRE_RESP && (o->multi != 1 || o->verify || o->user != NULL))
+	*why = "--protocol resp cannot be used with --multi-get or --verify";
+	if (o->wire == WIRE_RESP && (o->multi != 1 || o->verify))
 		return false;
 	*why = "--refill cannot be used with --multi-get";
 	return !o->refill || o->multi == 1;

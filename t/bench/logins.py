@@ -58,7 +58,9 @@ class Logins(unittest.TestCase):
         with testlib.ringcached(["-t", "1", self.users("read,write")]) as server:
             for protocol, encoding in (("text", "utf-8"), ("meta", "utf-8-sig"), ("binary", "utf-16")):
                 self.assert_all_hit(server, "-P", protocol, self.login(encoding=encoding))
-            for protocol in ("text", "binary"):
+            done = ringbench(server, "-P", "resp", self.login())
+            self.assertEqual((done.returncode, done.stderr), (0, ""))
+            for protocol in ("text", "binary", "resp"):
                 self.assert_fails("cannot log in as app: authentication failed", server, "-P", protocol, self.login("wrong"))
             done = self.assert_fails("use --user=FILE", server, "-R", "1:0")
             self.assertEqual(json.loads(done.stdout)["counters"]["errors"], 200)
