@@ -242,7 +242,6 @@ def compare(cluster):
     assert list(table) == list(credentials), set(table) ^ set(credentials)
     for name, make in credentials.items():
         who = make()
-        table[name].setdefault("Redis", table[name]["Text"])
         for version in VERSIONS:
             found = cluster.outcomes(who, version)
             assert found == table[name], "%s, %s: %s" % (name, version.name, found)
