@@ -185,11 +185,21 @@ only_reports(const struct conn *c, const struct slice *input)
 }
 
 /* Statistics need no lease, so a monitor keeps its connection in the moment that a lease ends. */
+static __attribute__((noinline)) void
+track_unless_reporting(struct conn *c, const struct slice *input)
+{
+	if (!only_reports(c, input))
+		replicate_track_conn(c);
+}
+
+/* The second byte tells "stats" from all frequent commands. */
 static void
 conn_input_begins(struct conn *c, const struct slice *input)
 {
-	if (likely(!only_reports(c, input)))
+	if (likely(input->len > 1 && input->ptr[1] != 't'))
 		replicate_track_conn(c);
+	else
+		track_unless_reporting(c, input);
 }
 
 /* Whether W, which is to end, has clients without an answer, other nodes that wait for copies, or replicas that are
