@@ -14,7 +14,7 @@
  * Sessions are all read at about the same age, so one page too few can lose all of them. Their class
  * (split.h) grows faster, shrinks slowly, and stops shrinking when their first reads come late.
  * Rather than evict a young unread item, it takes a page that the pool kept back. Such top-ups end if
- * nobody reads the class, so a flood of writes gains little by them.
+ * no late first reads follow, so a flood of writes gains little by them.
  *
  * A class that is being written gives up its last page only to a class that has no memory at all.
  *
@@ -59,8 +59,9 @@
 #define PAGES_FEW     3  /* it keeps this many pages, */
 #define CALM_WINDOWS  64 /* for this many windows after a loss */
 #define TOP_UP_SHARE  16 /* top-ups take one page in this many per window */
-#define READ_PART     4  /* a class needs one hit per this many writes to go on with top-ups, */
+#define READ_PART     16 /* top-ups go on after one late first read per this many writes, */
 #define TRIAL_WINDOWS 2  /* within this many windows */
+#define TRIAL_SHARE   32 /* until then, they end at one page in this many */
 
 static const double exponents[] = {
     [STORE_BALANCE_HITS] = 0.5,
@@ -108,20 +109,24 @@ protect_unread(struct slab_class *c, double weight, bool is_active) REQUIRES(c->
 	c->window_late_reads = late;
 }
 
-/* HITS and SETS are those of the last window. */
+/* SETS are those of the last window. Other hits than late first reads need no more pages. */
 static void
-allow_top_ups(const struct store *st, struct slab_class *c, uint64_t hits, uint64_t sets)
-    REQUIRES(c->lock)
+allow_top_ups(const struct store *st, struct slab_class *c, uint64_t sets) REQUIRES(c->lock)
 {
-	c->peak_pages = c->npages;
+	const uint64_t late = load_relaxed(&c->split.late_reads) - c->window_late_reads;
+
+	c->is_read_late =
+	    c->urgent || late * READ_PART > sets || (sets > 0 && c->split.awaited > 0);
+	if (c->is_read_late)
+		c->vain_windows = 0;
+	else if (c->wanted_top_up)
+		c->vain_windows++;
+	c->wanted_top_up = false;
 	if (c->topped_up > 0)
 		c->topped_up--;
-	if (hits * READ_PART >= sets)
-		c->unread_windows = 0;
-	else if (c->unread_windows < TRIAL_WINDOWS)
-		c->unread_windows++;
-	store_relaxed(&c->may_top_up,
-	    st->eviction == STORE_EVICT_S3FIFO && c->unread_windows < TRIAL_WINDOWS);
+	c->peak_pages = c->npages;
+	store_relaxed(
+	    &c->may_top_up, st->eviction == STORE_EVICT_S3FIFO && c->vain_windows < TRIAL_WINDOWS);
 }
 
 static void
@@ -138,11 +143,11 @@ window_class(struct store *st, struct slab_class *c) REQUIRES(st->mover.lock)
 	c->urgent = split_loses_items(c);
 	worth = (ghosts * weight * (c->urgent ? URGENCY : 1) + old) / 2;
 	__atomic_store(&c->worth, &worth, __ATOMIC_RELAXED);
+	allow_top_ups(st, c, sets - c->window_sets);
 	protect_unread(c, weight, hits != c->window_hits && sets != c->window_sets);
 	store_relaxed(
 	    &c->hit_rate, c->npages == 0 ? 0 : (hits - c->window_hits + c->npages - 1) / c->npages);
 	store_relaxed(&c->ghost_rate, (uint64_t)ghosts);
-	allow_top_ups(st, c, hits - c->window_hits, sets - c->window_sets);
 	c->window_hits = hits;
 	c->window_sets = sets;
 	lock_release(&c->lock);
@@ -310,7 +315,7 @@ donor_idle(struct store *st, struct slab_class *to) REQUIRES(st->mover.lock)
 static bool
 class_serves_sessions(const struct slab_class *c)
 {
-	return c->unread_windows < TRIAL_WINDOWS && load_relaxed(&c->split.holds_sessions);
+	return (c->is_read_late || c->topped_up > 0) && load_relaxed(&c->split.holds_sessions);
 }
 
 /* The class that loses least with a page, whatever that is. */
@@ -345,6 +350,10 @@ donor_choose(struct store *st, struct slab_class *to, bool any) REQUIRES(st->mov
 	uint32_t spare = donor_with_spare(st, to), from = 0;
 
 	ASSERT(lock_is_held(&st->mover.lock) && spare != to->id);
+	/* A class that is short of pages has just got these, and is about to fill them. */
+	if (!any && spare != 0 && load_relaxed(&st->classes[spare].ghost_rate) > 0 &&
+	    load_relaxed(&to->ghost_rate) == 0)
+		spare = 0;
 	/* A spare page that the mover could not empty just now would be chosen again and again. */
 	if (spare != 0 && !mover_gave_up(st))
 		return spare;
@@ -522,16 +531,19 @@ top_up(struct store *st, struct slab_class *c) REQUIRES(st->mover.lock)
 {
 	const struct slab_class *from = &st->classes[donor_any(st, c)];
 	const bool grows = load_relaxed(&c->npages) >= c->peak_pages;
+	const uint32_t most = load_relaxed(&st->pages_limit) / (c->is_read_late ? 2 : TRIAL_SHARE);
+	const uint32_t cost = c->is_read_late ? 1 : TRIAL_SHARE / TOP_UP_SHARE;
 
-	if ((grows && st->mover.top_ups_left == 0) || load_relaxed(&from->npages) <= PAGES_FEW ||
-	    class_serves_sessions(from)) {
+	c->wanted_top_up = true;
+	if ((grows && (st->mover.top_ups_left < cost || load_relaxed(&c->npages) >= most)) ||
+	    load_relaxed(&from->npages) <= PAGES_FEW || class_serves_sessions(from)) {
 		store_relaxed(&c->may_top_up, false);
 		return false;
 	}
 	if (!claim_reserve(st, c, RESERVE_SOME))
 		return false;
 	if (grows) {
-		st->mover.top_ups_left--;
+		st->mover.top_ups_left -= cost;
 		c->peak_pages = load_relaxed(&c->npages);
 	}
 	c->topped_up = TRIAL_WINDOWS;

@@ -140,10 +140,12 @@ struct slab_class {
 	uint32_t wary;        /* counts windows down since it was URGENT */
 	uint32_t topped_up;   /* counts windows down since it last needed a top-up */
 	uint32_t peak_pages;  /* the most pages that it had in this window */
-	uint32_t unread_windows; /* in a row, in which it was written but hardly read */
-	bool may_top_up;         /* balance_top_up is worth a try; atomic */
-	bool urgent;             /* split_loses_items, when the window began */
-	bool quiet;              /* nobody hit the class between the last two marks */
+	uint32_t vain_windows; /* windows with top-ups since it was last read late */
+	bool wanted_top_up;    /* in this window */
+	bool is_read_late;     /* in the last window, many first reads came late, or too late */
+	bool may_top_up;       /* balance_top_up is worth a try; atomic */
+	bool urgent;           /* split_loses_items, when the window began */
+	bool quiet;            /* nobody hit the class between the last two marks */
 
 	struct split split;
 } __attribute__((aligned(CACHE_LINE)));

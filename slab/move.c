@@ -30,6 +30,7 @@
 #define PREFETCHED   16    /* chunks whose surroundings are prefetched together */
 #define ROOMY_LOOKS  64    /* pages with room among which the mover seeks an empty one */
 #define PART_WORTH   16    /* small items evicted for the head or the last piece of a large one */
+#define VICTIM_LOOKS 16    /* items searched for the next victim */
 #define UNREAD_WORTH 2     /* the same for an item that awaits its first read */
 #define WORK_COPY    2048u /* copied bytes that count as a unit of work */
 #define PIECES_MANY  64 /* pieces of a value that only the maintenance thread gives a new owner */
@@ -127,6 +128,27 @@ awaits_first_read(const struct slab_class *c, const struct item *it) REQUIRES(c-
 {
 	return load_relaxed(&it->heat) == 0 && !(load_relaxed(&it->life) & LIFE_MAIN) &&
 	    split_is_cautious(c) && load_relaxed(&c->hit_rate) > 0;
+}
+
+/* Whether a copy of IT, a session that has not earned a promotion, would evict a younger one. */
+static bool
+displaces_younger(const struct store *st, const struct slab_class *c, const struct item *it)
+    REQUIRES(c->lock)
+{
+	uint32_t ref = c->small.tail;
+
+	if (!c->split.holds_sessions || (load_relaxed(&it->life) & LIFE_MAIN) ||
+	    load_relaxed(&it->heat) > (HEAT_FETCHED | 1))
+		return false;
+	for (unsigned i = 0; ref != 0 && i < VICTIM_LOOKS; i++) {
+		const struct item *next = item_at(st, ref);
+
+		if (st->pages[ref_page(st, ref)].state != PAGE_DRAINING &&
+		    load_relaxed(&next->heat) == 0)
+			return item_seqno(next) > item_seqno(it);
+		ref = load_relaxed(&next->prev);
+	}
+	return false;
 }
 
 /* A chunk of C for a copy; 0 = there is none. Up to WORTH other items are evicted for it. One may
@@ -401,6 +423,8 @@ chunk_occupant(struct store *st, struct slab_class *c, uint32_t ref, bool mainte
 		o.worth = o.part ? PART_WORTH : owned || (load_relaxed(&it->heat) & HEAT_COUNT) > 0;
 		if (!o.part && awaits_first_read(q, it))
 			o.worth = UNREAD_WORTH;
+		if (!o.part && !owned && !item_is_large(it) && displaces_younger(st, q, it))
+			o.worth = 0;
 		o.evictable = evictable(st, it);
 		if (!owned && !maintenance && pieces_many(st, it))
 			o.kind = CHUNK_WAITS;

@@ -221,13 +221,14 @@ bool
 split_victim_awaits_read(const struct store *st, const struct slab_class *c)
 {
 	const struct split *s = &c->split;
+	const uint64_t stride = (load_relaxed(&st->version_stride) >> 32) + 1;
 	const struct item *it;
 
 	if (!s->holds_sessions || split_takes_main(c->small.count, c->main.count, s->share))
 		return false;
 	it = item_at(st, c->small.tail);
 	return load_relaxed(&it->heat) == 0 &&
-	    item_seqno(it) + load_relaxed(&st->items) / 2 > load_relaxed(&st->seqno);
+	    item_seqno(it) + load_relaxed(&st->items) / 2 * stride > load_relaxed(&st->seqno);
 }
 
 /* Whether older ghosts of the small queue are hit clearly more often than younger ones. Popularity

@@ -230,6 +230,22 @@ Test(split, popular_items_survive_a_scan_and_a_flood)
 	cr_assert_geq(request_all(READ, 0, ITEMS / 3, PAGE), ITEMS / 3 * 99 / 100);
 }
 
+Test(split, a_flood_gains_no_pages_from_a_hot_key_of_its_size)
+{
+	const unsigned pages = 10000, rounds = 8000;
+	unsigned missed = 0;
+
+	for (uint32_t n = 0; n < rounds; n++) {
+		for (unsigned i = 0; i < 30; i++)
+			missed +=
+			    !request(CACHE_ASIDE, (uint32_t)(random_next(&chance) % pages), 300) &&
+			    n >= rounds / 2;
+		(void)request(CACHE_ASIDE, pages, 8 * PAGE);
+		(void)request(WRITE, PAGE_KEYS + n, 8 * PAGE);
+	}
+	cr_assert_lt(missed, rounds / 2 * 30 / 50, "%u", missed);
+}
+
 Test(split, the_small_queue_shrinks_when_sessions_end)
 {
 	expect_sessions_survive(WRITE, 25, PAGE, 60);
