@@ -37,7 +37,8 @@
 #define STEP_BYTES       128  /* and one more for so many bytes that its class has evicted */
 #define STEP_MOST        1536 /* but no more than this: about half a millisecond */
 #define STEP_MAINTENANCE 512
-#define NOISE_FACTOR     2 /* ghost hits up to so many times those by chance count for nothing */
+#define NOISE_FACTOR     2    /* ghost hits up to so many times those by chance count for nothing */
+#define NOISE_SETS       4096 /* that count is random, so one is added per this many writes */
 #define CLAIM_MOST       32768 /* units of work for a chunk that cannot come in another way */
 #define CLAIM_TRIES      16
 #define REST_FULL        10  /* milliseconds between two slices of maintenance */
@@ -74,11 +75,11 @@ static const double exponents[] = {
 /* The hits that C would have gained with one more ghost window of items. If only a larger extension
  * would have paid, that counts in proportion. */
 static double
-take_ghost_hits(struct slab_class *c) REQUIRES(c->lock)
+take_ghost_hits(struct slab_class *c, uint64_t sets) REQUIRES(c->lock)
 {
-	double best = 0,
-	       hits = -NOISE_FACTOR *
-	    (double)__atomic_exchange_n(&c->ghosts.by_chance, 0, __ATOMIC_RELAXED);
+	const uint64_t noise =
+	    __atomic_exchange_n(&c->ghosts.by_chance, 0, __ATOMIC_RELAXED) + sets / NOISE_SETS;
+	double best = 0, hits = -NOISE_FACTOR * (double)noise;
 
 	for (unsigned range = 0; range < GHOST_RANGES; range++) {
 		hits += (double)c->ghosts.hits[range];
@@ -136,7 +137,7 @@ window_class(struct store *st, struct slab_class *c) REQUIRES(st->mover.lock)
 	double worth, old, ghosts, weight;
 
 	lock_take(&c->lock);
-	ghosts = take_ghost_hits(c);
+	ghosts = take_ghost_hits(c, sets - c->window_sets);
 	weight = c->per_page * pow(c->chunk_size, exponents[st->options.balance]) /
 	    (double)ghost_window(c);
 	__atomic_load(&c->worth, &old, __ATOMIC_RELAXED);
