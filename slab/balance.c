@@ -110,7 +110,7 @@ protect_unread(struct slab_class *c, double weight, bool is_active) REQUIRES(c->
 	c->window_late_reads = late;
 }
 
-/* SETS are those of the last window. Other hits than late first reads need no more pages. */
+/* SETS are those of the last window. Only late first reads show that C needs more pages. */
 static void
 allow_top_ups(const struct store *st, struct slab_class *c, uint64_t sets) REQUIRES(c->lock)
 {

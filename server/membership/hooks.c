@@ -192,7 +192,7 @@ track_unless_reporting(struct conn *c, const struct slice *input)
 		replicate_track_conn(c);
 }
 
-/* The second byte tells "stats" from all frequent commands. */
+/* The second byte distinguishes "stats" from all frequent commands. */
 static void
 conn_input_begins(struct conn *c, const struct slice *input)
 {
