@@ -30,7 +30,7 @@ Row = collections.namedtuple("Row", "symbol surface name arguments grammar execu
 
 
 def redis_rows():
-    """ARGUMENTS is the shortest request, with a placeholder for each key."""
+    """ARGUMENTS is the shortest request, with "<key>" for each key."""
     text = "".join(path.read_text(encoding="utf-8") for path in sorted((TABLES.parent / "resp" / "tbl").glob("*.h")))
     found = re.findall(r'^RESP\((\w+), "(.*?)", \w+, -?(\d+), (\d+), (-?\d+), \d+,\s+([\w\s|]+),\s+(\w+),\s+(\w+),\s+(\w+),', text, re.M)
     assert len(found) == text.count("\nRESP(") > 0
