@@ -69,7 +69,9 @@ act_start(struct round *r, unsigned nodes, unsigned lost_files)
 			continue;
 		if (lost_files != KEEP_FILES)
 			judge_note_failure(&r->judge, 1u << i, JUDGE_NOTICED);
-		if (r->all.nodes[i].keeper_options.state_dir == NULL && r->all.options.replicas > 0)
+		if ((r->all.nodes[i].keeper_options.state_dir == NULL ||
+			(lost_files & LOSE_VOTE_FILE)) &&
+		    r->all.options.replicas > 0)
 			judge_note_lost_votes(&r->judge);
 		if (lost_files & LOSE_VOTE_FILE)
 			whole_lose_vote_file(&r->all, i);
