@@ -296,15 +296,20 @@ age_without_page(const struct store *st, struct slab_class *c)
 static uint32_t
 donor_idle(struct store *st, struct slab_class *to) REQUIRES(st->mover.lock)
 {
-	uint64_t mine = class_tail_age(st, to);
-	uint64_t oldest = mine / AGE_RATIO_DEN * AGE_RATIO_NUM;
+	const uint64_t tail = class_tail_age(st, to);
+	const uint64_t victim = load_relaxed(&st->seqno) - load_relaxed(&to->sampled_victim);
+	uint64_t oldest = 0;
 	uint32_t best = 0;
 
 	for (uint32_t id = 1; id <= st->nclasses; id++) {
 		struct slab_class *c = &st->classes[id];
 		uint64_t age = c == to || !class_idle(st, c, to) ? 0 : age_without_page(st, c);
+		uint64_t mine = tail;
 
-		if (age > oldest) {
+		/* A sampling policy can keep TO's oldest item while it evicts all new items. */
+		if (age > 0 && victim < tail && thread_sets(st, id) == c->window_sets)
+			mine = victim;
+		if (age > oldest && age > mine / AGE_RATIO_DEN * AGE_RATIO_NUM) {
 			oldest = age;
 			best = id;
 		}

@@ -111,11 +111,12 @@ struct slab_class {
 	uint64_t used; /* chunks in use */
 
 	struct queue small, main;
-	uint64_t bytes;       /* bytes that the queued items ask for */
-	uint64_t random;      /* state of class_random */
-	uint32_t since_grant; /* chunks evicted since the class last got a page; atomic */
-	uint32_t gained;      /* the clock when it did */
-	uint32_t earliest;    /* no item of this class expires before; any thread lowers it */
+	uint64_t bytes;          /* bytes that the queued items ask for */
+	uint64_t random;         /* state of class_random */
+	uint64_t sampled_victim; /* the seqno of a sampling policy's last victim, or 0; atomic */
+	uint32_t since_grant;    /* chunks evicted since the class last got a page; atomic */
+	uint32_t gained;         /* the clock when it did */
+	uint32_t earliest;       /* no item of this class expires before; any thread lowers it */
 
 	/* Where allocations go on to look for expired items: a place in PAGES and a chunk there. */
 	uint32_t glance_slot, glance_chunk;

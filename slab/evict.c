@@ -182,6 +182,8 @@ sample_victim(struct store *st, struct slab_class *c) REQUIRES(c->lock)
 	}
 	if (victim == 0 && !policy_wants_expiry(st->eviction))
 		victim = c->main.tail != 0 ? c->main.tail : c->small.tail;
+	if (victim != 0)
+		store_relaxed(&c->sampled_victim, item_seqno(item_at(st, victim)));
 	return victim;
 }
 

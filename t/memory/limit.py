@@ -12,6 +12,8 @@ def main():
     megabytes = int(os.environ.get("MEMORY_MB", "64"))
     steps = [fill.single(n) for n in (100, 10000, 500000, 100)]
     failures = fill.run(megabytes, steps)
+    # LFU never evicts the old items in the first size's last page. That size must still get its pages back.
+    failures += fill.run(16, [fill.single(size) for size in (1000, 10000, 1000)], ["--eviction=lfu"], present_least=0.3)
     print("%d failures" % failures)
     sys.exit(1 if failures else 0)
 
