@@ -346,6 +346,10 @@ def resets():
             c = w.connect()
             push(c.socket, b"set reset%d 0 0 500000\r\n" % turn + b"r" * (turn * 400 % 450000), 1)
             c.reset()
+            # A server that lags has hundreds of uploads open at once. That memory is in use, not lost.
+            if turn % 25 == 0:
+                with w.connect() as c:
+                    testlib.wait_for(lambda: int(c.stats()["curr_connections"]) < 25, "closed connections")
         with w.connect() as c:
             c.set(b"big", b"z" * 900000)
         for turn in range(200):
