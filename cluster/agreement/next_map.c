@@ -192,7 +192,16 @@ is_log_awaited(struct agreement *a, const struct draft *d, unsigned index, uint6
 	    is_needed(a, d, index, now);
 }
 
-/* Whether the silent node INDEX may return with a memory file that no live node can replace. */
+/* Links return one by one after a loss of quorum. The replicas of the last node to reconnect cannot
+ * vouch for their copies, so a failover at once would drop its items. */
+static bool
+may_reconnect(const struct agreement *a, unsigned index, uint64_t now)
+{
+	return !map_set_has(&a->voter.gone, index) &&
+	    (a->alone > 0 || (a->regained > a->quorate && now < a->regained + a->options.lease));
+}
+
+/* Whether the silent node INDEX may return with items that no live node can replace. */
 static bool
 is_awaited(struct agreement *a, const struct draft *d, unsigned index, uint64_t now)
 {
@@ -201,7 +210,7 @@ is_awaited(struct agreement *a, const struct draft *d, unsigned index, uint64_t 
 	const uint64_t back = peer->started > peer->steady ? peer->started : peer->steady;
 	const uint64_t last_sign = peer->incarnation == peer->leaving ? peer->heard : back;
 
-	if (is_log_awaited(a, d, index, now))
+	if (is_log_awaited(a, d, index, now) || may_reconnect(a, index, now))
 		return true;
 	if (wait > 0 && is_leaving(a, index) &&
 	    (now < last_sign + wait || now < a->regained + wait) && is_needed(a, d, index, now))

@@ -434,6 +434,27 @@ one_server_stays_hung(struct round *r)
 	whole_resume(&r->all, B);
 }
 
+/* A partition of all nodes heals link by link. The last node has the only current items. */
+static void
+partition_heals_unevenly(struct round *r)
+{
+	const struct vote *vote = &r->all.nodes[A].keeper.agreement.voter.vote;
+
+	act_partition(r, NODE(C), NODE(A) | NODE(B), true);
+	act_partition(r, NODE(A), NODE(B), true);
+	await_failover(r);
+	await_failover(r);
+	act_heal(r, NODE(A), NODE(B), true);
+	for (unsigned ms = 0; ms < 2000; ms += 10) {
+		if (ms == 400)
+			act_heal(r, NODE(C), NODE(A) | NODE(B), true);
+		judge_run(&r->judge, 10);
+		if (!topology_node(vote->map->topology, C)->eligible)
+			judge_fail(
+			    &r->judge, JUDGE_KEYS, "lost: c fails over as the partition heals");
+	}
+}
+
 /* Waiting writes ask for a new replica while the node with the only copies is saving them. */
 static void
 replica_is_wanted_in_shutdown(struct round *r)
@@ -598,6 +619,7 @@ const struct scenario scenarios[] = {
 	{.count = 4, .replicas = 1, .memory_file = true, .state_dir = true}},
     {"general-stall", all_servers_stall, {.count = 5, .replicas = 1}},
     {"general-freeze", all_machines_stall, {.count = 5, .replicas = 1}},
+    {"uneven-heal", partition_heals_unevenly, {THREE}},
     {"stall-then-hang", one_server_stays_hung, {THREE}},
     {"replica-in-shutdown", replica_is_wanted_in_shutdown,
 	{THREE, .memory_file = true, .state_dir = true}},
