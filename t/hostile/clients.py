@@ -11,6 +11,7 @@ import time
 
 sys.path.insert(0, os.path.dirname(os.path.abspath(__file__)))
 import hostile
+import testlib
 from hostile import MIB, Watched, check, closed, drain
 
 
