@@ -244,8 +244,7 @@ await_admit(struct conn *c, const struct store_key *key)
 		return true;
 	if (c->inner) {
 		(void)outq_slot(&c->out, &w->source, CONN_OUTPUT_LIMIT + 1);
-		c->not_owner = true;
-		w->awaits.barred = c;
+		c->met_lock = true;
 		w->awaits.barred_hash = key->hash;
 	} else if (wait_of(c) == NULL) {
 		wait_for_key(c, key->hash);
@@ -256,7 +255,7 @@ await_admit(struct conn *c, const struct store_key *key)
 bool
 command_waits(const struct conn *c)
 {
-	return c->inner ? c->not_owner && c->worker->awaits.barred == c : wait_of(c) != NULL;
+	return c->inner ? c->met_lock : wait_of(c) != NULL;
 }
 
 bool
@@ -266,8 +265,7 @@ await_take_barred(struct conn *v, uint64_t *hash)
 	if (!command_waits(v))
 		return false;
 	*hash = v->worker->awaits.barred_hash;
-	v->worker->awaits.barred = NULL;
-	v->not_owner = false;
+	v->met_lock = false;
 	outq_clear(&v->out, &v->worker->source);
 	return true;
 }

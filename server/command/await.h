@@ -56,7 +56,7 @@ await_is_on(const struct worker *w)
 }
 
 /* store_admit for a command of C. If KEY is locked, C's output counts as full (conn_full) until the
- * command can be run again. An inner connection has no claim: it also gets not_owner, and whoever owns
+ * command can be run again. An inner connection has no claim: it also gets met_lock, and whoever owns
  * it calls await_take_barred. */
 bool await_admit(struct conn *c, const struct store_key *key);
 

@@ -140,7 +140,7 @@ conn_inner_reset(struct conn *c)
 	conn_set_state(c, CONN_COMMANDS);
 	input_release(c);
 	c->waiting = true;
-	c->not_owner = false;
+	c->not_owner = c->met_lock = false;
 	c->expects = 0;
 	conn_front(c)->user = NULL;
 }

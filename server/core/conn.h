@@ -147,11 +147,13 @@ struct conn {
 	/* forward. The list of its requests is at the end. */
 	uint8_t
 	    expects : 3; /* how long answers of other nodes will be, see forward_weight; inner: see reader_right_of */
-	bool not_owner : 1; /* inner: asked for a key of another node; else see conn_has_executed */
+	bool executed : 1; /* see conn_has_executed */
 
 	/* exec: how the client speaks, and whether it may read and write whatever key; without, it is asked with each
 	 * command (authorize). Core and link set both for connections that need not be asked. */
-	enum protocol protocol : 7;
+	enum protocol protocol : 5;
+	bool not_owner : 1;     /* inner: it was asked for a key of another node */
+	bool met_lock : 1;      /* inner: it was asked for a locked key; see await_admit */
 	bool knows_classes : 1; /* it has asked for `stats items` or `stats slabs` */
 	bool authenticated : 1;
 
@@ -189,19 +191,25 @@ conn_front(const struct conn *c)
 	return (struct conn_front *)(uintptr_t)c - 1;
 }
 
-/* Whether C, which is no inner connection, has executed commands in a cluster since worker_may_send has last let its answers go. The bit is
- * that of inner connections for not_owner. */
+/* Whether C, which is no inner connection, has executed commands in a cluster since worker_may_send has last let its answers go. */
 static inline bool
 conn_has_executed(const struct conn *c)
 {
-	return c->not_owner;
+	return c->executed;
 }
 
 static inline void
 conn_note_executed(struct conn *c, bool executed)
 {
 	ASSERT(!c->inner);
-	c->not_owner = executed;
+	c->executed = executed;
+}
+
+/* Whether the inner connection C has left its last command unexecuted. */
+static inline bool
+conn_has_declined(const struct conn *c)
+{
+	return c->not_owner || c->met_lock;
 }
 
 /* Returns the part of C that belongs to the driver: IO_SIZE bytes behind the structure. */

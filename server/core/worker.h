@@ -50,8 +50,8 @@ struct worker_awaits {
 	TAILQ_HEAD(, key_wait) early;
 	LIST_HEAD(, conn_wait) conns;
 	bool yielded; /* a wait wants its next turn after the other connections */
-	const struct conn *resumed, *barred;
-	uint64_t barred_hash;
+	const struct conn *resumed;
+	uint64_t barred_hash; /* of the key that last set conn.met_lock */
 
 	struct lock lock; /* other threads grant keys */
 	TAILQ_HEAD(, key_wait) grants GUARDED_BY(lock);

@@ -117,7 +117,7 @@ reply_command(struct link *l, const struct frame *request, struct conn *v)
 	ASSERT(v->inner && v->worker == link_worker(l));
 	if (unlikely(v->state == CONN_REPORT) && replicate_hold_take_over(l, id, v))
 		return;
-	if (unlikely(v->not_owner)) {
+	if (unlikely(conn_has_declined(v))) {
 		outq_clear(&v->out, &v->worker->source);
 		reply_flags(l, id, FRAME_NOT_MINE);
 	} else if (unlikely(v->out.broken)) {
@@ -203,7 +203,7 @@ forward_on_command(struct link *l, const struct frame *frame)
 		conn_front(v)->user = &origin.user;
 	v->dialect = origin.dialect;
 	conn_input(v, command.ptr, command.len);
-	if (unlikely(v->not_owner) && defers_command(l, frame, v))
+	if (unlikely(v->met_lock) && defers_command(l, frame, v))
 		return true;
 	counter_add(link_worker(l), forwarded_in, 1);
 	reply_command(l, frame, v);

@@ -170,7 +170,7 @@ keys_execute(struct conn *v, struct keys_body *keys, enum reader_right right, ui
 		if (i == keys->count)
 			break;
 		sizes[i] = execute_one(v, &w->keys[i], &how, keys->unlink);
-		if (unlikely(v->not_owner)) {
+		if (unlikely(conn_has_declined(v))) {
 			outq_clear(&v->out, &w->source);
 			return false;
 		}
