@@ -268,15 +268,11 @@ note_work(struct conn *c, struct slice input, bool followed)
 	w->tally.mark = now;
 }
 
-/* Executes INPUT as far as it comes, and notes in C what it waits for. What was executed before in this turn begins at BEGIN; NULL: in
- * the worker's receive buffer. */
+/* Follows work, which has returned WAITING and left INPUT. BEGIN is as for conn_work. */
 static ALWAYS_INLINE void
-conn_work(struct conn *c, struct slice *input, const char *begin)
+work_ended(struct conn *c, bool waiting, const struct slice *input, const char *begin)
 {
-	store_relaxed(&c->in.need, 0u);
-	if (unlikely(c->worker->cluster != NULL) && !c->inner)
-		c->worker->server->cluster_hooks->conn_input(c, input);
-	c->waiting = work(c, input);
+	c->waiting = waiting;
 	if (unlikely(c->out.broken) && c->state != CONN_CLOSING)
 		memory_failed(c);
 	if (unlikely(is_amid_request(c) || c->worker->tally.open > 0)) {
@@ -286,6 +282,17 @@ conn_work(struct conn *c, struct slice *input, const char *begin)
 
 		note_work(c, slice_of(from, n), true);
 	}
+}
+
+/* Executes INPUT as far as it comes, and notes in C what it waits for. What was executed before in this turn begins at BEGIN; NULL: in
+ * the worker's receive buffer. */
+static ALWAYS_INLINE void
+conn_work(struct conn *c, struct slice *input, const char *begin)
+{
+	store_relaxed(&c->in.need, 0u);
+	if (unlikely(c->worker->cluster != NULL) && !c->inner)
+		c->worker->server->cluster_hooks->conn_input(c, input);
+	work_ended(c, work(c, input), input, begin);
 }
 
 /* ---------------------------------------------------------------- input */
@@ -389,16 +396,23 @@ note_input(struct conn *c, size_t n)
 	store_relaxed(&c->last_active, c->worker->now);
 }
 
-/* Executes WINDOW, which begins with a copy of what the own buffer holds. What is left of it goes to the own buffer. BEGIN as for conn_work. */
+/* Keeps WINDOW, the unexecuted rest of input that is not in the own buffer of C. */
 static ALWAYS_INLINE void
-window_work(struct conn *c, struct slice window, const char *begin)
+window_keep(struct conn *c, struct slice window)
 {
-	conn_work(c, &window, begin);
 	c->in.at = c->in.len = 0;
 	if (unlikely(window.len != 0 && c->state != CONN_CLOSING))
 		input_keep(c, window.ptr, window.len);
 	else if (unlikely(c->in.data != NULL))
 		input_release(c);
+}
+
+/* Executes WINDOW, which begins with a copy of what the own buffer holds. What is left of it goes to the own buffer. BEGIN as for conn_work. */
+static ALWAYS_INLINE void
+window_work(struct conn *c, struct slice window, const char *begin)
+{
+	conn_work(c, &window, begin);
+	window_keep(c, window);
 }
 
 void
@@ -468,12 +482,32 @@ received_any(struct conn *c, struct slice input)
 	window_work(c, input, NULL);
 }
 
+/* received_any for a cluster node, with an early end if all of INPUT has been answered here. */
+static __attribute__((noinline)) void
+received_in_cluster(struct conn *c, struct slice input)
+{
+	bool waiting;
+
+	store_relaxed(&c->in.need, 0u);
+	c->worker->server->cluster_hooks->conn_input(c, &input);
+	waiting = work(c, &input);
+	if (likely(waiting && !c->out.broken && input.len == 0 && c->state == CONN_COMMANDS &&
+		c->worker->tally.open == 0))
+		return;
+	work_ended(c, waiting, &input, NULL);
+	window_keep(c, input);
+}
+
 /* Takes INPUT, which arrived where C kept nothing from before. Most often one call of the handler takes all of it, and
  * C is as it was. */
 static ALWAYS_INLINE void
 received_first(struct conn *c, struct slice input)
 {
-	if (likely(c->state == CONN_COMMANDS && c->worker->cluster == NULL && !conn_full(c))) {
+	if (c->worker->cluster != NULL) {
+		received_in_cluster(c, input);
+		return;
+	}
+	if (likely(c->state == CONN_COMMANDS && !conn_full(c))) {
 		store_relaxed(&c->in.need, 0u);
 		if (likely(step(c, &input) && input.len == 0 && c->state == CONN_COMMANDS &&
 			!c->out.broken))
