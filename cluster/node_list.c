@@ -6,6 +6,7 @@
 #include <string.h>
 
 #include "base/assert.h"
+#include "base/host_port.h"
 
 /* The longest part of a wrong node that a sentence repeats. */
 #define SHOWN_MAX 200
@@ -115,17 +116,12 @@ node_list_parse(
 static size_t
 missing_port_at(const char *node, size_t len)
 {
-	const char *end = node + len, *equals = memchr(node, '=', len);
-	const char *host = equals != NULL ? equals + 1 : node;
-	const char *bracket =
-	    host < end && *host == '[' ? memchr(host, ']', (size_t)(end - host)) : NULL;
-	const char *p = bracket != NULL ? bracket : host;
+	const char *equals = memchr(node, '=', len), *address = equals != NULL ? equals + 1 : node;
+	const size_t address_len = strcspn(address, "/@*#!+~,");
 
-	if (memchr(p, ':', (size_t)(end - p)) != NULL)
+	if (address_len == 0 || host_port_split(slice_of(address, address_len)).has_port)
 		return 0;
-	while (p < end && strchr("/@*#!+~", *p) == NULL)
-		p++;
-	return p > host ? (size_t)(p - node) : 0;
+	return (size_t)(address - node) + address_len;
 }
 
 /* Writes the strict list TEXT to OUT with the missing ports. Returns whether any was missing. */
