@@ -57,6 +57,33 @@ command_is_flush(const struct command *cmd)
 	return command_rows[cmd->op].permission == NEEDS_FLUSH;
 }
 
+struct auth_verdict
+authorize_user(const struct user *user, struct demand demand)
+{
+	const struct slice first = demand.key_count > 0 ? demand.keys[0] : SLICE_LITERAL("");
+
+	if (user == NULL)
+		return (struct auth_verdict){AUTH_NO_LOGIN, first};
+	if (!user_has(user, demand.permissions))
+		return (struct auth_verdict){AUTH_NO_PERMISSION, first};
+	for (size_t i = 0; i < demand.key_count; i++)
+		if (!user_has_key(user, demand.keys[i * demand.stride]))
+			return (struct auth_verdict){
+			    AUTH_FOREIGN_KEY, demand.keys[i * demand.stride]};
+	return (struct auth_verdict){AUTH_PERMITTED, first};
+}
+
+/* A connection is authenticated without a user if there is no users file, or if it is trusted. */
+struct auth_verdict
+authorize_client(const struct conn *c, struct demand demand)
+{
+	struct auth_verdict verdict = authorize_user(conn_user(c), demand);
+
+	if (verdict.kind == AUTH_NO_LOGIN && c->authenticated)
+		verdict.kind = AUTH_PERMITTED;
+	return verdict;
+}
+
 void
 authorize_note_refusal(const struct conn *c, const char *name, struct slice key)
 {
@@ -113,26 +140,28 @@ authorize_any(struct conn *c, const struct command *cmd, struct reply_to to)
 	const struct protocol_ops *protocol = protocol_of(c);
 	const bool has_key = (info->flags & (CMD_KEY | CMD_KEYS)) != 0;
 	const struct user *user = conn_user(c);
+	const struct slice scope = scope_of(cmd);
+	struct auth_verdict verdict;
 
 	if (protocol->log_in != NULL && conn_may_log_in(c) && protocol->log_in(c, cmd))
 		return false;
 	if (info->flags & CMD_UNAUTHENTICATED)
 		return true;
-	if (user == NULL && !c->authenticated) {
+	verdict = authorize_client(c,
+	    demand_of_key(command_groups(cmd), has_key || command_is_flush(cmd) ? &scope : NULL));
+	if (verdict.kind == AUTH_NO_LOGIN) {
 		outcome_reply(c, to, (struct outcome){.kind = OUTCOME_NOT_PERMITTED});
 		conn_close(c, CONN_ERROR);
 		return false;
 	}
-	if (user != NULL &&
-	    (!user_has(user, command_groups(cmd)) ||
-		((has_key || command_is_flush(cmd)) && !user_has_key(user, scope_of(cmd))))) {
-		refuse(c, to, scope_of(cmd));
+	if (verdict.kind != AUTH_PERMITTED) {
+		refuse(c, to, verdict.key);
 		return false;
 	}
 	/* From here on, a command is never taken for a login. */
 	c->authenticated |= user != NULL && has_key && user_is_free(user);
 	if (info->flags & CMD_ADMIN)
-		authorize_note_admin(c, cmd, info->name, scope_of(cmd));
+		authorize_note_admin(c, cmd, info->name, scope);
 	return true;
 }
 
@@ -140,9 +169,7 @@ authorize_any(struct conn *c, const struct command *cmd, struct reply_to to)
 bool
 authorize_key(struct conn *c, enum opcode op, struct slice key)
 {
-	const struct user *user = conn_user(c);
-
-	if (user != NULL && user_has_key(user, key))
+	if (authorize_user(conn_user(c), demand_of_key(0, &key)).kind == AUTH_PERMITTED)
 		return true;
 	refuse(c, (struct reply_to){.op = (uint16_t)op}, key);
 	return false;

@@ -33,6 +33,28 @@ unsigned command_groups(const struct command *cmd);
 /* Whether CMD flushes. A user with key prefixes may flush only within them. */
 bool command_is_flush(const struct command *cmd);
 
+/* What a command requires of its user, in any protocol. The prefix of a flush counts as a key. */
+struct demand {
+	unsigned permissions;     /* bits of enum user_group */
+	const struct slice *keys; /* KEY_COUNT keys, STRIDE elements apart */
+	uint32_t key_count, stride;
+};
+
+struct auth_verdict {
+	enum { AUTH_PERMITTED, AUTH_NO_LOGIN, AUTH_NO_PERMISSION, AUTH_FOREIGN_KEY } kind;
+	struct slice key; /* the foreign key, else the first key; empty if there is none */
+};
+
+static inline struct demand
+demand_of_key(unsigned permissions, const struct slice *key)
+{
+	return (struct demand){permissions, key, key != NULL, 1};
+}
+
+/* Whether USER, or C's client, meets DEMAND. These neither reply nor audit. USER may be NULL. */
+struct auth_verdict authorize_user(const struct user *user, struct demand demand);
+struct auth_verdict authorize_client(const struct conn *c, struct demand demand);
+
 /* The general form of authorize. TO says how to reply to a refusal. */
 bool authorize_any(struct conn *c, const struct command *cmd, struct reply_to to);
 

@@ -106,16 +106,19 @@ groups_of(struct evhttp_request *request, enum access access, const char *rest)
 	}
 }
 
-/* Whether USER may touch KEY, which is written as in a URI. */
+/* Whether USER has PERMISSIONS and may use KEY, which is written as in a URI, or NULL. */
 static bool
-has_key(const struct user *user, const char *key)
+is_permitted(const struct user *user, unsigned permissions, const char *key)
 {
-	size_t len;
-	char *decoded = evhttp_uridecode(key, 0, &len);
-	bool has = decoded != NULL && user_has_key(user, slice_of(decoded, len));
+	size_t len = 0;
+	char *decoded = evhttp_uridecode(key != NULL ? key : "", 0, &len);
+	const struct slice name = {decoded, len};
+	const struct demand demand = demand_of_key(permissions, key != NULL ? &name : NULL);
+	const bool permitted =
+	    decoded != NULL && authorize_user(user, demand).kind == AUTH_PERMITTED;
 
 	free(decoded);
-	return has;
+	return permitted;
 }
 
 void
@@ -279,18 +282,18 @@ user_may(struct http_site *site, struct evhttp_request *request, const struct us
     enum access access, const char *rest)
 {
 	const char *refusal;
-	unsigned missing;
+	unsigned needs;
 
 	if (user == NULL) {
 		refuse_login(site, request);
 		return false;
 	}
-	missing = groups_of(request, access, rest) & ~user->groups;
-	if (missing != 0 ||
-	    ((access == ACCESS_ITEM || access == ACCESS_PREFIX) && !has_key(user, rest))) {
+	needs = groups_of(request, access, rest);
+	if (!is_permitted(
+		user, needs, access == ACCESS_ITEM || access == ACCESS_PREFIX ? rest : NULL)) {
 		if (access != ACCESS_ITEM || !note_item(site, request, user->name, rest, true))
 			note(site, request, user->name, true);
-		refuse_user(site, request, user, missing);
+		refuse_user(site, request, user, needs & ~user->groups);
 		return false;
 	}
 	refusal =

@@ -1,6 +1,5 @@
-/* server/resp/rights.c: authorizes Redis commands. The rules are those of
- * server/command/authorize.c, but they apply to every key argument as the client wrote it, and a
- * refusal has Redis' words and leaves the connection open.
+/* server/resp/rights.c: what a Redis command demands of its user (server/command/authorize.h
+ * decides), and the refusals in Redis' words. A refusal leaves the connection open.
  */
 #include "server/command/authorize.h"
 #include "server/command/await.h"
@@ -18,56 +17,52 @@ groups_of(const struct resp_call *call)
 	return groups;
 }
 
-static struct slice
-key_at(const struct resp_call *call, uint32_t i)
+static const struct slice *
+flushed_prefix(const struct resp_call *call)
 {
-	return i < resp_key_count(call) ? call->argv[resp_key_index(call, i)] : SLICE_LITERAL("");
+	static const struct slice everything = {"", 0};
+
+	return call->cmd->op == OP_RESP_FLUSH_PREFIX ? &call->argv[1] : &everything;
+}
+
+/* The keys are checked as the client wrote them, without their database. */
+static struct auth_verdict
+verdict_on(const struct resp_call *call, unsigned permissions)
+{
+	const uint32_t count = resp_key_count(call);
+
+	if (count == 0)
+		return authorize_client(call->conn,
+		    demand_of_key(
+			permissions, command_is_flush(call->cmd) ? flushed_prefix(call) : NULL));
+	return authorize_client(call->conn,
+	    (struct demand){
+		permissions, &call->argv[call->row->first], count, (uint32_t)call->row->step});
 }
 
 bool
 resp_has_permission(const struct conn *c, unsigned permissions)
 {
-	return conn_user(c) == NULL || user_has(conn_user(c), permissions);
+	return authorize_client(c, demand_of_key(permissions, NULL)).kind == AUTH_PERMITTED;
 }
 
 bool
 resp_requires(const struct resp_call *call, unsigned permissions)
 {
-	const struct slice name = resp_user_name(call->conn);
+	const struct auth_verdict verdict = verdict_on(call, permissions);
+	struct slice name;
 
-	if (resp_has_permission(call->conn, permissions))
+	if (verdict.kind == AUTH_PERMITTED)
 		return true;
-	authorize_note_refusal(call->conn, call->row->name, key_at(call, 0));
-	return resp_refuse(call, "NOPERM User %.*s has no permissions to run the '%s' command",
-	    (int)name.len, name.ptr, call->row->name);
-}
-
-static bool
-has_keys(const struct resp_call *call, const struct user *user)
-{
-	for (uint32_t i = 0, n = resp_key_count(call); i < n; i++) {
-		if (user_has_key(user, key_at(call, i)))
-			continue;
-		authorize_note_refusal(call->conn, call->row->name, key_at(call, i));
+	if (verdict.kind == AUTH_NO_LOGIN)
+		return resp_refuse(call, "NOAUTH Authentication required.");
+	authorize_note_refusal(call->conn, call->row->name, verdict.key);
+	if (verdict.kind == AUTH_FOREIGN_KEY)
 		return resp_refuse(call, "NOPERM No permissions to access a %s",
 		    call->row->flags & RESP_CHANNELS ? "channel" : "key");
-	}
-	return true;
-}
-
-static struct slice
-flushed_prefix(const struct resp_call *call)
-{
-	return call->cmd->op == OP_RESP_FLUSH_PREFIX ? call->argv[1] : SLICE_LITERAL("");
-}
-
-static bool
-may_flush(const struct resp_call *call, const struct user *user)
-{
-	if (!command_is_flush(call->cmd) || user_has_key(user, flushed_prefix(call)))
-		return true;
-	authorize_note_refusal(call->conn, call->row->name, flushed_prefix(call));
-	return resp_refuse(call, "NOPERM No permissions to access a key");
+	name = resp_user_name(call->conn);
+	return resp_refuse(call, "NOPERM User %.*s has no permissions to run the '%s' command",
+	    (int)name.len, name.ptr, call->row->name);
 }
 
 static void
@@ -77,28 +72,26 @@ audit(const struct resp_call *call)
 	const struct server *server = c->worker->server;
 
 	if (call->row->flags & CMD_ADMIN)
-		authorize_note_admin(c, call->cmd, call->row->name, flushed_prefix(call));
+		authorize_note_admin(c, call->cmd, call->row->name, *flushed_prefix(call));
 	if (likely(server->audited == NULL) || call->key == NULL || command_has_waited(c))
 		return;
 	for (uint32_t i = 0, n = resp_key_count(call); i < n; i++)
-		(void)conn_audit_key(c, call->row->name, key_at(call, i), false);
+		(void)conn_audit_key(
+		    c, call->row->name, call->argv[resp_key_index(call, i)], false);
 }
 
 bool
 resp_authorize(const struct resp_call *call)
 {
 	struct conn *c = call->conn;
-	const struct user *user;
+	const struct user *user = conn_user(c);
 
 	if (call->row->flags & CMD_UNAUTHENTICATED)
 		return true;
-	if (conn_is_stranger(c))
-		return resp_refuse(call, "NOAUTH Authentication required.");
-	if ((user = conn_user(c)) != NULL) {
-		if (!resp_requires(call, groups_of(call)) || !has_keys(call, user) ||
-		    !may_flush(call, user))
+	if (user != NULL || !c->authenticated) {
+		if (!resp_requires(call, groups_of(call)))
 			return false;
-		c->authenticated |= user_is_free(user); /* opens the fast path */
+		c->authenticated |= user != NULL && user_is_free(user); /* opens the fast path */
 	}
 	audit(call);
 	return true;
@@ -107,13 +100,5 @@ resp_authorize(const struct resp_call *call)
 bool
 resp_is_permitted(const struct resp_call *call)
 {
-	const struct user *user = conn_user(call->conn);
-
-	if (user == NULL)
-		return call->conn->authenticated;
-	for (uint32_t i = 0, n = resp_key_count(call); i < n; i++)
-		if (!user_has_key(user, key_at(call, i)))
-			return false;
-	return user_has(user, groups_of(call)) &&
-	    (!command_is_flush(call->cmd) || user_has_key(user, flushed_prefix(call)));
+	return verdict_on(call, groups_of(call)).kind == AUTH_PERMITTED;
 }

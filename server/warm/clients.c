@@ -99,9 +99,8 @@ static void
 ask(struct warm_client *cl, struct slice key, unsigned needs, unsigned groups)
 {
 	const struct conn *c = cl->conn;
-	const struct user *user = conn_user(c);
 
-	if (c->authenticated || (user != NULL && user_has(user, groups) && user_has_key(user, key)))
+	if (authorize_client(c, demand_of_key(groups, &key)).kind == AUTH_PERMITTED)
 		warm_ask(c->worker, &cl->wait, key, needs);
 }
 
