@@ -29,11 +29,13 @@ LIBS_NET = net/libnet.a $(LIBS_CLUSTER)
 LIBS_IMPORT = ringctl/import/libparsers.a $(LIBS_BASE) $(JANSSON_LIBS) $(LIBCRYPTO_LIBS)
 # The rooms of the server, from the top down: each calls those behind it only.
 LIBS_JOURNAL = server/journal/libjournal.a cluster/libcluster.a $(LIBS_SLAB)
-LIBS_CORE = server/core/libcore.a server/journal/libjournal.a \
+LIBS_SETTINGS = server/settings/libsettings.a server/journal/libjournal.a \
 	net/libnet.a auth/libauth.a cluster/agreement/libagreement.a \
 	cluster/libcluster.a slab/libslab.a proto/libproto.a $(LIBS_BASE) \
 	$(LIBCRYPTO_LIBS) $(LIBEVENT_LIBS) $(LIBURING_LIBS) $(SASL_LIBS) $(URCU_LIBS) $(XXHASH_LIBS) -lm
-LIBS_KEEPER = server/keeper/libkeeper.a $(LIBEVENT_EXTRA_LIBS) $(JANSSON_LIBS) $(LIBS_CORE)
+LIBS_CORE = server/core/libcore.a server/tls/libtls.a $(LIBS_SETTINGS)
+LIBS_IO = server/io/libio.a $(LIBS_CORE)
+LIBS_KEEPER = server/keeper/libkeeper.a $(LIBEVENT_EXTRA_LIBS) $(JANSSON_LIBS) $(LIBS_IO)
 LIBS_PUSH = server/push/libpush.a $(LIBS_KEEPER)
 LIBS_STATS = server/stats/libstats.a $(LIBS_PUSH)
 LIBS_COMMAND = server/command/libcommand.a $(LIBS_STATS)
@@ -58,7 +60,10 @@ include cluster/agreement/Makefile.inc
 include auth/Makefile.inc
 include net/Makefile.inc
 include server/journal/Makefile.inc
+include server/settings/Makefile.inc
+include server/tls/Makefile.inc
 include server/core/Makefile.inc
+include server/io/Makefile.inc
 include server/keeper/Makefile.inc
 include server/push/Makefile.inc
 include server/stats/Makefile.inc

@@ -27,9 +27,9 @@
 #include "server/core/conn.h"
 #include "server/core/conn_io.h"
 #include "server/core/server.h"
-#include "server/core/settings.h"
 #include "server/core/worker.h"
 #include "server/exec/exec.h"
+#include "server/settings/settings.h"
 #include "slab/store.h"
 
 #define THREADS_MOST 256u

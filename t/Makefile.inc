@@ -64,6 +64,7 @@ include t/proto/Makefile.inc
 include t/cluster/Makefile.inc
 include t/agreement/Makefile.inc
 include t/auth/Makefile.inc
+include t/settings/Makefile.inc
 include t/core/Makefile.inc
 include t/main/Makefile.inc
 include t/fuzz/Makefile.inc

@@ -8,7 +8,7 @@
 #include "server/command/outcome.h"
 #include "server/core/logins.h"
 #include "server/core/protocol.h"
-#include "server/core/settings.h"
+#include "server/settings/settings.h"
 
 /* Returns what `stats` needs with LINE behind it. */
 static unsigned

@@ -11,7 +11,7 @@
 #include "server/command/outcome.h"
 #include "server/command/routes.h"
 #include "server/core/protocol.h"
-#include "server/core/settings.h"
+#include "server/settings/settings.h"
 
 /* The protocol and the latency statistics of each surface. */
 #define CLASSIC_ROW(kind) PROTOCOL_TEXT, LATENCY_CLASS(LATENCY_TEXT, kind)

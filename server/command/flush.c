@@ -10,7 +10,7 @@
 #include "server/core/clock.h"
 #include "server/core/compat.h"
 #include "server/core/report.h"
-#include "server/core/settings.h"
+#include "server/settings/settings.h"
 
 static_assert(PROTO_PREFIX_MAX == STORE_PREFIX_MAX, "the store takes what the parsers accept");
 

@@ -13,8 +13,8 @@
 
 #include "proto/command.h"
 #include "server/command/outcome.h"
-#include "server/core/settings.h"
 #include "server/core/worker.h"
+#include "server/settings/settings.h"
 
 enum gate_change {
 	GATE_WRITE, /* a command that stores, changes or deletes */

@@ -16,8 +16,8 @@
 #include "base/monotonic.h"
 #include "proto/reply.h"
 #include "server/core/listen.h"
-#include "server/core/settings.h"
 #include "server/core/worker.h"
+#include "server/settings/settings.h"
 
 /* The most connections to accept on one socket before the others have their turn. */
 #define ACCEPTS_PER_ROUND 128

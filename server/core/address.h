@@ -6,8 +6,8 @@
 #include <stdint.h>
 
 #include "base/slice.h"
-#include "server/core/settings.h"
-#include "server/core/tls.h"
+#include "server/settings/settings.h"
+#include "server/tls/tls.h"
 
 #define ADDRESS_HOST_MAX 256
 #define ADDRESS_TAG_MAX  8

@@ -7,8 +7,8 @@
 #include "server/core/commit.h"
 
 #include "base/assert.h"
-#include "server/core/settings.h"
 #include "server/core/worker.h"
+#include "server/settings/settings.h"
 
 bool
 commit_is_on(const struct server *server)

@@ -16,9 +16,9 @@
 #include "server/core/logins.h"
 #include "server/core/protocol.h"
 #include "server/core/report.h"
-#include "server/core/settings.h"
 #include "server/core/tls_conn.h"
 #include "server/core/worker.h"
+#include "server/settings/settings.h"
 
 /* The fewest bytes to receive with one call. */
 #define RECEIVE_MIN ((size_t)2 << 10)

@@ -6,8 +6,8 @@
 #include <sys/socket.h>
 
 #include "server/core/protocol.h"
-#include "server/core/settings.h"
 #include "server/core/worker.h"
+#include "server/settings/settings.h"
 
 static uint32_t
 quiet_seconds(const struct conn *c)

@@ -9,7 +9,7 @@
  *	worker_sweep       each second, where idle connections are closed
  *	worker_close_all   before run returns
  *
- * To add a driver: a file io_NAME.c with its table, and a line in io_choose.c.
+ * The drivers are in server/io.
  */
 #ifndef SERVER_CORE_IO_H
 #define SERVER_CORE_IO_H
@@ -17,7 +17,7 @@
 #include <stdbool.h>
 #include <stddef.h>
 
-#include "server/core/settings.h"
+#include "server/settings/settings.h"
 
 struct conn;
 struct worker;
@@ -29,6 +29,10 @@ struct io_driver {
 
 	/* Makes w->loop, which watches w->wake_fd, an eventfd. Zero, or a negative errno. */
 	int (*start)(struct worker *w);
+
+	/* Optional. START has failed with RC: logs why, and returns the driver to use instead. If
+	 * CHOICE allows no other, returns NULL with the cause in *ERROR (static storage). */
+	const struct io_driver *(*replace)(enum io_choice choice, int rc, const char **error);
 
 	/* Serves the connections of W until w->stopping. */
 	void (*run)(struct worker *w);
@@ -53,23 +57,5 @@ struct io_driver {
 	/* Closes C. Frees it at once, or when the kernel is done with it, before run returns. */
 	void (*close)(struct conn *c);
 };
-
-extern const struct io_driver io_event;
-#ifdef HAVE_LIBURING
-extern const struct io_driver io_uring;
-#endif
-
-/* Returns the driver for CHOICE (--io), and logs why it is not io_uring where CHOICE lets us choose. NULL, with the reason in *ERROR (static
- * storage), where this system cannot have CHOICE. Called by main before there are workers. */
-const struct io_driver *io_choose(enum io_choice choice, const char **error);
-
-/* Returns the driver to take where RC, a negative errno, is why DRIVER cannot make the loops of all workers, and logs the
- * reason. NULL where there is no other or CHOICE asks for DRIVER: *ERROR (static storage) then names the cause if it
- * is one of io_uring, and stays as it was for all else. Called by workers_start. */
-const struct io_driver *io_replace(
-    const struct io_driver *driver, enum io_choice choice, int rc, const char **error);
-
-/* Logs which driver serves, unless the functions above have said it. For main, when the workers have started. */
-void io_tell(const struct io_driver *driver, enum io_choice choice);
 
 #endif

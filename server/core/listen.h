@@ -6,8 +6,8 @@
 #include <stddef.h>
 #include <stdint.h>
 
-#include "server/core/settings.h"
-#include "server/core/tls.h"
+#include "server/settings/settings.h"
+#include "server/tls/tls.h"
 
 /* A listening socket. It lives from listen_new to listen_free; the connections that it has accepted point to it. */
 struct listener {

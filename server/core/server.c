@@ -6,8 +6,8 @@
 #include "auth/audited_keys.h"
 #include "base/assert.h"
 #include "server/core/counters.h"
-#include "server/core/settings.h"
 #include "server/core/worker.h"
+#include "server/settings/settings.h"
 
 bool
 server_init(struct server *server)

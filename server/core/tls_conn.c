@@ -15,8 +15,8 @@
 #include "server/core/conn.h"
 #include "server/core/conn_io.h"
 #include "server/core/logins.h"
-#include "server/core/tls.h"
 #include "server/core/worker.h"
+#include "server/tls/tls.h"
 
 /* The most that one record takes (RFC 8446, section 5.1). */
 #define RECORD ((size_t)16 << 10)
@@ -177,7 +177,7 @@ tls_begin(struct conn *c)
 	const bool kernel = server->settings->ssl_kernel_tls;
 	struct tls_session *t = session_of(c);
 
-	t->ssl = tls_accept(server->tls, c->from, kernel ? c->fd : -1);
+	t->ssl = tls_accept(server->tls, (uintptr_t)c->from, c->from->tls, kernel ? c->fd : -1);
 	return t->ssl != NULL && (kernel || set_socket(t, c->fd));
 }
 

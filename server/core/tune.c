@@ -6,7 +6,7 @@
 #include "base/log.h"
 #include "server/core/latency.h"
 #include "server/core/server.h"
-#include "server/core/settings.h"
+#include "server/settings/settings.h"
 
 bool
 tune_memory_limit(const struct server *server, uint64_t bytes)

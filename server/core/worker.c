@@ -16,9 +16,9 @@
 #include "server/core/idle.h"
 #include "server/core/logins.h"
 #include "server/core/protocol.h"
-#include "server/core/settings.h"
 #include "server/core/slow.h"
 #include "server/core/tls_conn.h"
+#include "server/settings/settings.h"
 
 _Thread_local const struct worker *worker_running;
 
@@ -519,7 +519,7 @@ free_loops(struct server *server)
 }
 
 /* Makes the loops of all workers before any of them runs: all have the same driver. Where DRIVER has not enough for all,
- * the one that io_replace names takes its place. */
+ * its replacement takes its place. */
 static int
 make_loops(struct server *server, const struct io_driver *driver, const char **error)
 {
@@ -530,7 +530,7 @@ make_loops(struct server *server, const struct io_driver *driver, const char **e
 	if (rc == 0)
 		return 0;
 	free_loops(server);
-	driver = io_replace(driver, server->settings->io, rc, error);
+	driver = driver->replace != NULL ? driver->replace(server->settings->io, rc, error) : NULL;
 	return driver != NULL ? make_loops(server, driver, error) : rc;
 }
 

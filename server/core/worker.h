@@ -134,7 +134,7 @@ struct worker {
 
 /* ---------------------------------------------------------------- for the owner of the process */
 
-/* Starts N workers with DRIVER, or with the one that io_replace names, and sets server->workers. Zero; or a negative errno,
+/* Starts N workers with DRIVER, or with its replacement, and sets server->workers. Zero; or a negative errno,
  * with the reason in *ERROR (static storage), and nothing is left. One thread calls workers_start and workers_stop. */
 int workers_start(
     struct server *server, const struct io_driver *driver, uint32_t n, const char **error);

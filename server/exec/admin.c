@@ -12,12 +12,12 @@
 #include "server/command/flush.h"
 #include "server/command/outcome.h"
 #include "server/core/clock.h"
-#include "server/core/settings.h"
-#include "server/core/tls.h"
 #include "server/core/tune.h"
 #include "server/core/worker.h"
 #include "server/exec/exec.h"
 #include "server/exec/impl.h"
+#include "server/settings/settings.h"
+#include "server/tls/tls.h"
 
 /* ---------------------------------------------------------------- flushes */
 

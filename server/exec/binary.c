@@ -8,12 +8,12 @@
 #include "proto/reply.h"
 #include "server/command/flush.h"
 #include "server/command/outcome.h"
-#include "server/core/settings.h"
 #include "server/core/worker.h"
 #include "server/exec/exec.h"
 #include "server/exec/impl.h"
 #include "server/exec/value.h"
 #include "server/exec/watch.h"
+#include "server/settings/settings.h"
 
 void
 binary_status(struct conn *c, const struct command *cmd, uint16_t status, uint64_t cas)

@@ -2,12 +2,12 @@
  * see runs.c. */
 #include "base/assert.h"
 #include "proto/reply.h"
-#include "server/core/settings.h"
 #include "server/core/worker.h"
 #include "server/exec/exec.h"
 #include "server/exec/impl.h"
 #include "server/exec/value.h"
 #include "server/exec/watch.h"
+#include "server/settings/settings.h"
 
 /* ---------------------------------------------------------------- reading */
 

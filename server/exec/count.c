@@ -4,10 +4,10 @@
  * touched only while somebody has asked for them.
  */
 #include "base/assert.h"
-#include "server/core/settings.h"
 #include "server/core/worker.h"
 #include "server/exec/impl.h"
 #include "server/exec/watch.h"
+#include "server/settings/settings.h"
 #include "server/stats/prefix.h"
 
 void

@@ -14,9 +14,9 @@
 #include "proto/reply.h"
 #include "server/core/clock.h"
 #include "server/core/report.h"
-#include "server/core/settings.h"
 #include "server/core/worker.h"
 #include "server/exec/impl.h"
+#include "server/settings/settings.h"
 
 /* Calls of store_walk in one piece of a dump. */
 #define STEPS 64u

@@ -14,16 +14,16 @@
 #include "server/core/input_budget.h"
 #include "server/core/logins.h"
 #include "server/core/server.h"
-#include "server/core/settings.h"
-#include "server/core/tls.h"
 #include "server/core/worker.h"
 #include "server/exec/impl.h"
 #include "server/exec/step.h"
 #include "server/exec/uploads.h"
 #include "server/exec/watch.h"
 #include "server/push/push.h"
+#include "server/settings/settings.h"
 #include "server/stats/prefix.h"
 #include "server/stats/slow.h"
+#include "server/tls/tls.h"
 
 /* ---------------------------------------------------------------- life */
 

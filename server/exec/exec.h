@@ -14,9 +14,9 @@
 #include "server/command/keys.h"
 #include "server/core/clock.h"
 #include "server/core/conn.h"
-#include "server/core/settings.h"
 #include "server/core/worker.h"
 #include "server/exec/watch.h"
+#include "server/settings/settings.h"
 #include "slab/store.h"
 
 /* ---------------------------------------------------------------- life */

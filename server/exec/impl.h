@@ -8,10 +8,10 @@
 #include "server/command/command.h"
 #include "server/core/conn.h"
 #include "server/core/protocol.h"
-#include "server/core/settings.h"
 #include "server/core/worker.h"
 #include "server/exec/count.h"
 #include "server/exec/exec.h"
+#include "server/settings/settings.h"
 #include "server/stats/stats.h"
 #include "slab/store.h"
 

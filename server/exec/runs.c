@@ -6,12 +6,12 @@
 #include "proto/meta.h"
 #include "proto/plain_read.h"
 #include "proto/reply.h"
-#include "server/core/settings.h"
 #include "server/core/worker.h"
 #include "server/exec/exec.h"
 #include "server/exec/impl.h"
 #include "server/exec/read_loop.h"
 #include "server/exec/watch.h"
+#include "server/settings/settings.h"
 
 /* ---------------------------------------------------------------- classic */
 

@@ -7,10 +7,10 @@
 #include "proto/binary.h"
 #include "proto/reply.h"
 #include "server/core/counters.h"
-#include "server/core/settings.h"
 #include "server/core/slow.h"
 #include "server/core/worker.h"
 #include "server/exec/impl.h"
+#include "server/settings/settings.h"
 #include "server/stats/prefix.h"
 
 /* The sink of memcached's lines. */

@@ -13,8 +13,8 @@
 #include "server/command/outcome.h"
 #include "server/core/listen.h"
 #include "server/core/logins.h"
-#include "server/core/tls.h"
 #include "server/exec/impl.h"
+#include "server/tls/tls.h"
 
 /* The key of a login in text where those who have not logged in may send other commands. */
 #define LOGIN_KEY "auth"

@@ -22,10 +22,10 @@
 #include "server/core/clock.h"
 #include "server/core/endpoint.h"
 #include "server/core/report.h"
-#include "server/core/settings.h"
 #include "server/core/worker.h"
 #include "server/exec/exec.h"
 #include "server/exec/impl.h"
+#include "server/settings/settings.h"
 
 /* No line is longer: it has an escaped key, of up to 750 bytes, and a dozen short fields. */
 #define LINE_BYTES 1280u

@@ -11,8 +11,8 @@
 #include <stdlib.h>
 
 #include "base/monotonic.h"
-#include "server/core/settings.h"
 #include "server/fanout/impl.h"
+#include "server/settings/settings.h"
 
 /* In bytes of push_message_weight. */
 #define QUEUE_MAX ((size_t)64 << 20)

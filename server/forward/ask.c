@@ -11,7 +11,6 @@
 #include "base/assert.h"
 #include "server/command/await.h"
 #include "server/core/logins.h"
-#include "server/core/settings.h"
 #include "server/forward/impl.h"
 #include "server/forward/order.h"
 #include "server/forward/readers.h"
@@ -21,6 +20,7 @@
 #include "server/forward/warming.h"
 #include "server/link/write_tracking.h"
 #include "server/replicate/wait.h"
+#include "server/settings/settings.h"
 
 static const struct pending_call_kind call_kind;
 

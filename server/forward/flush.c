@@ -28,13 +28,13 @@
 #include "server/command/flush.h"
 #include "server/core/clock.h"
 #include "server/core/protocol.h"
-#include "server/core/settings.h"
 #include "server/forward/flush_news.h"
 #include "server/forward/impl.h"
 #include "server/forward/marks.h"
 #include "server/forward/request.h"
 #include "server/forward/sync.h"
 #include "server/replicate/attach.h"
+#include "server/settings/settings.h"
 
 struct flush;
 

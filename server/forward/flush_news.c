@@ -18,12 +18,12 @@
 
 #include "base/assert.h"
 #include "server/command/flush.h"
-#include "server/core/settings.h"
 #include "server/forward/flush_news.h"
 #include "server/forward/impl.h"
 #include "server/forward/sync.h"
 #include "server/link/link.h"
 #include "server/replicate/attach.h"
+#include "server/settings/settings.h"
 
 static_assert(sizeof(struct flush_news) == 24, "layout");
 

@@ -9,9 +9,9 @@
  */
 #include "base/assert.h"
 #include "base/atomics.h"
-#include "server/core/settings.h"
 #include "server/forward/impl.h"
 #include "server/forward/request.h"
+#include "server/settings/settings.h"
 
 /* All writes that wait may have such a part of the memory for items. */
 #define HELD_PART 16u

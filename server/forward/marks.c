@@ -7,10 +7,10 @@
 
 #include "server/command/flush.h"
 #include "server/core/compat.h"
-#include "server/core/settings.h"
 #include "server/forward/impl.h"
 #include "server/forward/request.h"
 #include "server/forward/sync.h"
+#include "server/settings/settings.h"
 
 #define NEWS_MAX   ((size_t)32 << 10) /* bytes of one frame */
 #define SWEEP_BODY 12u

@@ -5,7 +5,6 @@
 #include "cluster/agreement/map.h"
 #include "cluster/ring.h"
 #include "cluster/topology.h"
-#include "server/core/settings.h"
 #include "server/core/worker.h"
 #include "server/forward/impl.h"
 #include "server/forward/request.h"
@@ -14,6 +13,7 @@
 #include "server/link/link.h"
 #include "server/replicate/attach.h"
 #include "server/replicate/replicate.h"
+#include "server/settings/settings.h"
 
 /* A replica that keeps up has a write within this many milliseconds. */
 #define REPLICATED_MS 40u

@@ -26,13 +26,13 @@
 
 #include "base/assert.h"
 #include "server/core/protocol.h"
-#include "server/core/settings.h"
 #include "server/forward/impl.h"
 #include "server/forward/kinds.h"
 #include "server/forward/order.h"
 #include "server/forward/origin.h"
 #include "server/forward/request.h"
 #include "server/forward/route.h"
+#include "server/settings/settings.h"
 
 /* A link with more unsent bytes than this blocks its relays until half of them have left. */
 #define UNSENT_MAX ((size_t)1 << 20)

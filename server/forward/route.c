@@ -6,12 +6,12 @@
 
 #include "cluster/ring.h"
 #include "cluster/topology.h"
-#include "server/core/settings.h"
 #include "server/core/worker.h"
 #include "server/forward/impl.h"
 #include "server/forward/readers.h"
 #include "server/link/cluster.h"
 #include "server/replicate/replicate.h"
+#include "server/settings/settings.h"
 #include "slab/look.h"
 
 #define ROUTE_COPY 0x8000u

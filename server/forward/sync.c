@@ -6,13 +6,13 @@
 
 #include "base/assert.h"
 #include "server/command/hold.h"
-#include "server/core/settings.h"
 #include "server/forward/answer.h"
 #include "server/forward/impl.h"
 #include "server/forward/request.h"
 #include "server/replicate/handover.h"
 #include "server/replicate/replicate.h"
 #include "server/replicate/wait.h"
+#include "server/settings/settings.h"
 
 /* A reply that waits for replicas or the disk, in the worker's list SYNCING. */
 struct sync_hold {

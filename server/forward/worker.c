@@ -3,7 +3,6 @@
 #include <string.h>
 
 #include "base/assert.h"
-#include "server/core/settings.h"
 #include "server/forward/answer.h"
 #include "server/forward/flush_news.h"
 #include "server/forward/impl.h"
@@ -13,6 +12,7 @@
 #include "server/forward/request.h"
 #include "server/forward/route.h"
 #include "server/forward/sync.h"
+#include "server/settings/settings.h"
 
 bool
 forward_init(struct worker *w)

@@ -22,14 +22,14 @@
 #include "server/command/command.h"
 #include "server/core/logins.h"
 #include "server/core/server.h"
-#include "server/core/settings.h"
-#include "server/core/tls.h"
 #include "server/http/basic.h"
 #include "server/http/exchange.h"
 #include "server/http/impl.h"
 #include "server/http/origin.h"
 #include "server/http/reply.h"
 #include "server/http/tokens.h"
+#include "server/settings/settings.h"
+#include "server/tls/tls.h"
 
 static const char *
 authorization(struct evhttp_request *request)

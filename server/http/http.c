@@ -33,12 +33,12 @@
 #include "server/core/clock.h"
 #include "server/core/listen.h"
 #include "server/core/server.h"
-#include "server/core/settings.h"
-#include "server/core/tls.h"
 #include "server/http/impl.h"
 #include "server/http/origin.h"
 #include "server/http/reply.h"
 #include "server/http/session.h"
+#include "server/settings/settings.h"
+#include "server/tls/tls.h"
 
 #define ROUNDS      4u
 #define ROUND_CONNS (HTTP_CONNS_MAX / ROUNDS)
@@ -194,7 +194,7 @@ io_new(struct event_base *base, const struct http *h, const struct listener *soc
 	 * epoll_ctl then gets a descriptor that another thread may have reused. */
 	if (socket->tls == TLS_OFF)
 		return bufferevent_socket_new(base, -1, BEV_OPT_CLOSE_ON_FREE);
-	if ((ssl = tls_accept(h->site.server->tls, socket, -1)) == NULL)
+	if ((ssl = tls_accept(h->site.server->tls, (uintptr_t)socket, socket->tls, -1)) == NULL)
 		return NULL;
 	/* libevent waits for the socket, whatever OpenSSL has read ahead. */
 	SSL_set_read_ahead(ssl, 0);

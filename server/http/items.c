@@ -18,11 +18,11 @@
 #include "base/number.h"
 #include "proto/base64.h"
 #include "server/core/server.h"
-#include "server/core/settings.h"
 #include "server/http/exchange.h"
 #include "server/http/impl.h"
 #include "server/http/old_peers.h"
 #include "server/http/reply.h"
+#include "server/settings/settings.h"
 
 /* Longer times to live are points in time to memcached's protocol. */
 #define RELATIVE_MAX (60 * 60 * 24 * 30)

@@ -5,10 +5,10 @@
 #include "base/atomics.h"
 #include "proto/rest.h"
 #include "server/core/server.h"
-#include "server/core/settings.h"
 #include "server/http/exchange.h"
 #include "server/http/impl.h"
 #include "server/http/reply.h"
+#include "server/settings/settings.h"
 
 /* Takes PREFIX, which is written as in a URI. False if it is empty or too long. */
 static bool

@@ -10,8 +10,8 @@
  */
 #include <stdlib.h>
 
-#include "server/core/settings.h"
 #include "server/link/impl.h"
+#include "server/settings/settings.h"
 
 #define CALLS_MIN 64u
 

@@ -18,8 +18,8 @@
 #include "cluster/flush_plan.h"
 #include "cluster/history.h"
 #include "cluster/topology.h"
-#include "server/core/tls.h"
 #include "server/keeper/keeper.h"
+#include "server/tls/tls.h"
 
 struct announcer;
 struct discovery;

@@ -17,7 +17,7 @@
 #include "net/peer_client.h"
 #include "net/resolve.h"
 #include "server/core/clock.h"
-#include "server/core/tls.h"
+#include "server/tls/tls.h"
 
 /* The most nodes that are asked. */
 #define ASKED_MAX 15u

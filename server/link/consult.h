@@ -7,7 +7,7 @@
 
 #include "cluster/handshake.h"
 #include "cluster/topology.h"
-#include "server/core/tls.h"
+#include "server/tls/tls.h"
 
 struct secrets;
 

@@ -3,8 +3,8 @@
  * Every frame bears the epoch of its sender's topology. Where that is another one than this node has, the node with
  * the older topology gets the newer one, and those in between before it (cluster/history.h).
  */
-#include "server/core/settings.h"
 #include "server/link/impl.h"
+#include "server/settings/settings.h"
 
 /* A flag of TOPOLOGY frames: the topology is one that the other node has missed, and a later one follows. */
 enum { TOPOLOGY_MISSED = 1 };

@@ -7,9 +7,9 @@
 #include "base/monotonic.h"
 #include "server/core/clock.h"
 #include "server/core/server.h"
-#include "server/core/settings.h"
 #include "server/core/tls_conn.h"
 #include "server/link/impl.h"
+#include "server/settings/settings.h"
 
 /* An incoming link on which nothing has come for so many peer timeouts is dead: the other node pings far more often. */
 #define SILENCE_MAX 10u

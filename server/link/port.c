@@ -12,7 +12,7 @@
 #include "base/assert.h"
 #include "base/log.h"
 #include "net/local.h"
-#include "server/core/settings.h"
+#include "server/settings/settings.h"
 
 #define BACKLOG 256
 

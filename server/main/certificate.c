@@ -5,8 +5,8 @@
 
 #include "base/log.h"
 #include "server/core/listen.h"
-#include "server/core/settings.h"
-#include "server/core/tls.h"
+#include "server/settings/settings.h"
+#include "server/tls/tls.h"
 
 /* Warns of a socket that nobody gets in at: it wants certificates of clients, and no authority of theirs is known. */
 static void

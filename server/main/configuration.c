@@ -11,10 +11,10 @@
 #include "base/log.h"
 #include "base/number.h"
 #include "cluster/node_list.h"
-#include "server/core/settings_error.h"
 #include "server/main/options.h"
 #include "server/main/sources.h"
 #include "server/main/value.h"
+#include "server/settings/settings_error.h"
 
 /* What was asked for and has no effect is said to whoever asks for more words. */
 static void

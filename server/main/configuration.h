@@ -4,7 +4,7 @@
 #define SERVER_MAIN_CONFIGURATION_H
 
 #include "base/config_file.h"
-#include "server/core/settings.h"
+#include "server/settings/settings.h"
 
 struct configuration {
 	struct settings command_line;

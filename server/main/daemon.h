@@ -6,7 +6,7 @@
 
 #include <stdbool.h>
 
-#include "server/core/settings.h"
+#include "server/settings/settings.h"
 
 /* Functions that return an int return zero, or an exit status of sysexits.h after logging why. */
 

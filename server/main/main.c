@@ -10,15 +10,14 @@
 #include "base/log.h"
 #include "server/core/accept.h"
 #include "server/core/clock.h"
-#include "server/core/io.h"
 #include "server/core/listen.h"
 #include "server/core/logins.h"
 #include "server/core/server.h"
-#include "server/core/tls.h"
 #include "server/core/worker.h"
 #include "server/exec/exec.h"
 #include "server/http/http.h"
 #include "server/http/tokens.h"
+#include "server/io/drivers.h"
 #include "server/journal/journal.h"
 #include "server/main/certificate.h"
 #include "server/main/daemon.h"
@@ -27,6 +26,7 @@
 #include "server/main/process.h"
 #include "server/membership/membership.h"
 #include "server/resp/resp.h"
+#include "server/tls/tls.h"
 
 static int
 open_standard(struct process *p)

@@ -6,9 +6,9 @@
 
 #include "base/config_line.h"
 #include "base/number.h"
-#include "server/core/settings_error.h"
 #include "server/main/options.h"
 #include "server/main/value.h"
+#include "server/settings/settings_error.h"
 
 enum setting_id
 named_option_find(const char *name)

@@ -8,7 +8,7 @@
 #define SERVER_MAIN_NAMED_OPTION_H
 
 #include "base/closest.h"
-#include "server/core/settings.h"
+#include "server/settings/settings.h"
 
 /* Returns the setting with this name, or SETTING_COUNT. */
 enum setting_id named_option_find(const char *name);

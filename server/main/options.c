@@ -11,9 +11,9 @@
 #include "base/closest.h"
 #include "base/config_line.h"
 #include "base/long_options.h"
-#include "server/core/settings_error.h"
 #include "server/main/named_option.h"
 #include "server/main/value.h"
+#include "server/settings/settings_error.h"
 
 /* What getopt_long returns: a letter, or one of these plus the setting's id. */
 #define VALUE_OWN 0x1000

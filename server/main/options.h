@@ -5,7 +5,7 @@
 #include <stdbool.h>
 #include <stdio.h>
 
-#include "server/core/settings.h"
+#include "server/settings/settings.h"
 
 /* Fills S, which settings_init has made, from the command line alone. True where the server should go on.
  * False where it should end with *STATUS: after --help, --version or --license have been printed, or with a message

@@ -5,8 +5,8 @@
 
 #include "server/core/clock.h"
 #include "server/core/server.h"
-#include "server/core/settings.h"
 #include "server/main/configuration.h"
+#include "server/settings/settings.h"
 
 /* What a start may take that takes over a memory file: a million items need half a second (sd_notify(3)). */
 #define TAKE_OVER_TIME "EXTEND_TIMEOUT_USEC=3600000000"

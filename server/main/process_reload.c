@@ -11,9 +11,9 @@
 #include "base/log.h"
 #include "server/core/accept.h"
 #include "server/core/latency.h"
-#include "server/core/settings_error.h"
 #include "server/main/daemon.h"
 #include "server/main/process.h"
+#include "server/settings/settings_error.h"
 
 /* The only change that can fail, so it comes before all others. */
 static bool

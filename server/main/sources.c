@@ -15,11 +15,11 @@
 #include "cluster/sharding.h"
 #include "cluster/topology.h"
 #include "server/core/address.h"
-#include "server/core/settings_error.h"
-#include "server/core/tls_options.h"
 #include "server/keeper/etcd_url.h"
 #include "server/main/named_option.h"
 #include "server/main/options.h"
+#include "server/settings/settings_error.h"
+#include "server/tls/tls_options.h"
 
 static_assert(SETTINGS_ERROR_MAX <= CONFIG_PROBLEM_MAX, "a visitor passes its buffer on");
 

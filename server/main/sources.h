@@ -9,7 +9,7 @@
 #include <stdio.h>
 
 #include "base/config_file.h"
-#include "server/core/settings.h"
+#include "server/settings/settings.h"
 
 #define SOURCES_PREFIX "RINGCACHE_OPT_"
 

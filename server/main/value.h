@@ -2,7 +2,7 @@
 #ifndef SERVER_MAIN_VALUE_H
 #define SERVER_MAIN_VALUE_H
 
-#include "server/core/settings.h"
+#include "server/settings/settings.h"
 
 /* Returns what TEXT, the value that the command line has for ID, says: a part of TEXT, which is changed. Blanks and one
  * pair of quotes around a value mean nothing, nor do a '=' in front of it ("-m=64") and commas behind a number.

@@ -8,12 +8,12 @@
 
 #include "cluster/compat_state.h"
 #include "server/core/server.h"
-#include "server/core/settings.h"
 #include "server/core/worker.h"
 #include "server/link/link.h"
 #include "server/membership/discovery.h"
 #include "server/membership/impl.h"
 #include "server/membership/recovery.h"
+#include "server/settings/settings.h"
 
 /* ---------------------------------------------------------------- before the handshake */
 

@@ -14,10 +14,10 @@
 #include "net/local.h"
 #include "net/resolve.h"
 #include "server/core/listen.h"
-#include "server/core/settings.h"
-#include "server/core/settings_error.h"
 #include "server/link/cluster.h"
 #include "server/membership/ring_names.h"
+#include "server/settings/settings.h"
+#include "server/settings/settings_error.h"
 
 /* The milliseconds for which the start waits for the addresses of the nodes, to find this one by its own. */
 #define LOOKUP_MS 5000u

@@ -6,9 +6,9 @@
 
 #include "base/atomics.h"
 #include "server/core/server.h"
-#include "server/core/settings.h"
 #include "server/membership/impl.h"
 #include "server/membership/recovery.h"
+#include "server/settings/settings.h"
 
 #define LOOK_MS 100u /* between two looks at a healthy node */
 

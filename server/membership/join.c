@@ -5,9 +5,9 @@
 #include "base/log.h"
 #include "cluster/secrets.h"
 #include "server/core/server.h"
-#include "server/core/settings.h"
 #include "server/link/consult.h"
 #include "server/membership/impl.h"
+#include "server/settings/settings.h"
 
 /* The milliseconds for which the answers of others are awaited, and between two questions. */
 #define CONSULT_MS 1000u

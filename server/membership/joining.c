@@ -16,10 +16,10 @@
 #include "net/resolve.h"
 #include "server/core/listen.h"
 #include "server/core/server.h"
-#include "server/core/settings.h"
-#include "server/core/settings_error.h"
 #include "server/link/consult.h"
 #include "server/membership/impl.h"
+#include "server/settings/settings.h"
+#include "server/settings/settings_error.h"
 
 /* Milliseconds for which the start waits for a node that answers, and for each answer. */
 #define PATIENCE_MS 30000u

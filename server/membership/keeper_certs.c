@@ -4,8 +4,8 @@
 #include <openssl/ssl.h>
 #include <stdlib.h>
 
-#include "server/core/tls.h"
 #include "server/membership/impl.h"
+#include "server/tls/tls.h"
 
 /* The keeper does not report closed links. Above this count, those of non-members are dropped. */
 #define CERTS_MAX (4 * TOPOLOGY_NODES_MAX)

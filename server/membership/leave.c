@@ -6,10 +6,10 @@
 #include "base/atomics.h"
 #include "base/log.h"
 #include "server/core/server.h"
-#include "server/core/settings.h"
 #include "server/membership/impl.h"
 #include "server/membership/publish.h"
 #include "server/replicate/attach.h"
+#include "server/settings/settings.h"
 
 /* Nobody waits longer for a node that ends. */
 #define LEAVE_MS 3000u

@@ -11,13 +11,13 @@
 #include "cluster/agreement/positions.h"
 #include "cluster/agreement/stale.h"
 #include "server/core/server.h"
-#include "server/core/settings.h"
 #include "server/journal/journal.h"
 #include "server/membership/impl.h"
 #include "server/membership/inherit.h"
 #include "server/membership/saved.h"
 #include "server/replicate/position_table.h"
 #include "server/replicate/replicate.h"
+#include "server/settings/settings.h"
 
 #define NOTE_FORMAT 1u
 #define NOTE_HEAD   16u

@@ -12,8 +12,6 @@
 #include "cluster/node_list.h"
 #include "cluster/secrets.h"
 #include "server/core/server.h"
-#include "server/core/settings.h"
-#include "server/core/settings_error.h"
 #include "server/membership/bootstrap.h"
 #include "server/membership/discovery.h"
 #include "server/membership/impl.h"
@@ -24,6 +22,8 @@
 #include "server/membership/secret.h"
 #include "server/membership/thread.h"
 #include "server/replicate/attach.h"
+#include "server/settings/settings.h"
+#include "server/settings/settings_error.h"
 
 /* So many versions a second for a node that begins alone: 32 bits of seconds take half of an epoch's versions. */
 #define VERSIONS_A_SECOND (UINT64_C(1) << (TOPOLOGY_EPOCH_SHIFT - 1 - 32))

@@ -6,8 +6,8 @@
 
 #include "base/log.h"
 #include "server/core/server.h"
-#include "server/core/tls_trust.h"
 #include "server/membership/impl.h"
+#include "server/tls/tls_trust.h"
 
 static bool
 has_other_proof(const struct cluster *cl, const struct settings *s)

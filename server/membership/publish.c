@@ -10,7 +10,6 @@
 #include "cluster/agreement/agreement.h"
 #include "cluster/agreement/stale.h"
 #include "server/core/server.h"
-#include "server/core/settings.h"
 #include "server/core/worker.h"
 #include "server/link/cluster.h"
 #include "server/membership/impl.h"
@@ -19,6 +18,7 @@
 #include "server/membership/thread.h"
 #include "server/membership/votes.h"
 #include "server/replicate/replicate.h"
+#include "server/settings/settings.h"
 
 /* The most topologies that are remembered at a time: where more follow each other so fast, all items count as stale. */
 #define STALE_MAX (2 * HISTORY_LENGTH)

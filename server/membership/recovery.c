@@ -7,13 +7,13 @@
 #include "base/log.h"
 #include "cluster/agreement/job.h"
 #include "server/core/server.h"
-#include "server/core/settings.h"
 #include "server/membership/impl.h"
 #include "server/membership/inherit.h"
 #include "server/membership/logged.h"
 #include "server/membership/saved.h"
 #include "server/replicate/position_table.h"
 #include "server/replicate/replicate.h"
+#include "server/settings/settings.h"
 
 /* Versions of a later epoch usually mean that its topology is on its way. After so many
  * milliseconds the node raises the epoch itself; later if its keeper follows the voters. */

@@ -7,10 +7,10 @@
 #include "cluster/changes.h"
 #include "cluster/moves.h"
 #include "server/core/server.h"
-#include "server/core/settings.h"
 #include "server/membership/impl.h"
 #include "server/replicate/attach.h"
 #include "server/replicate/replicate.h"
+#include "server/settings/settings.h"
 
 /* So many milliseconds lie between two looks at the nodes, and between two tries to make a list that an old one can read. */
 #define LOOK_MS  100u

@@ -16,9 +16,9 @@
 #include "base/monotonic.h"
 #include "cluster/agreement/stale.h"
 #include "server/core/server.h"
-#include "server/core/settings.h"
 #include "server/forward/flush_news.h"
 #include "server/link/cluster.h"
+#include "server/settings/settings.h"
 #include "slab/store.h"
 
 enum { SAVED_UNVERIFIED = 1, SAVED_FORGETFUL = 2 };

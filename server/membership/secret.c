@@ -10,10 +10,10 @@
 #include "base/log.h"
 #include "cluster/secret_file.h"
 #include "server/core/server.h"
-#include "server/core/settings.h"
-#include "server/core/settings_error.h"
 #include "server/membership/impl.h"
 #include "server/membership/membership.h"
+#include "server/settings/settings.h"
+#include "server/settings/settings_error.h"
 
 struct secrets *
 secret_read(const char *path, char *error)

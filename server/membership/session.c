@@ -14,9 +14,9 @@
 
 #include "cluster/frame.h"
 #include "cluster/secrets.h"
-#include "server/core/tls.h"
 #include "server/membership/impl.h"
 #include "server/membership/peer_identity.h"
+#include "server/tls/tls.h"
 
 /* A node of a large cluster has hundreds of handshakes under way when all nodes start together. */
 static const struct timeval LIMIT = {2, 0}, LIMIT_LARGE = {5, 0};

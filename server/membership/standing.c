@@ -4,11 +4,11 @@
 #include "base/assert.h"
 #include "base/atomics.h"
 #include "server/core/server.h"
-#include "server/core/settings.h"
 #include "server/core/worker.h"
 #include "server/forward/forward.h"
 #include "server/link/cluster.h"
 #include "server/link/link.h"
+#include "server/settings/settings.h"
 
 static enum cluster_standing
 without_lease(const struct worker *w)

@@ -14,7 +14,6 @@
 #include "server/core/clock.h"
 #include "server/core/counters.h"
 #include "server/core/report.h"
-#include "server/core/tls.h"
 #include "server/core/worker.h"
 #include "server/exec/exec.h"
 #include "server/link/link.h"
@@ -26,6 +25,7 @@
 #include "server/replicate/attach.h"
 #include "server/replicate/replicate.h"
 #include "server/stats/stats.h"
+#include "server/tls/tls.h"
 
 /* Room for the lines of one node. */
 #define FIGURES_MAX 2048u

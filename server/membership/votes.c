@@ -13,7 +13,6 @@
 #include "cluster/agreement/agreement.h"
 #include "cluster/frame.h"
 #include "server/core/server.h"
-#include "server/core/settings.h"
 #include "server/keeper/etcd.h"
 #include "server/keeper/keeper.h"
 #include "server/membership/impl.h"
@@ -21,6 +20,7 @@
 #include "server/membership/recovery.h"
 #include "server/membership/release.h"
 #include "server/membership/saved.h"
+#include "server/settings/settings.h"
 
 /* How long a node may answer without most of the voters, in nanoseconds: with --failover=auto, and =fast. */
 #define LEASE_AUTO      UINT64_C(800000000)

@@ -6,8 +6,8 @@
 
 #include "base/log.h"
 #include "server/core/server.h"
-#include "server/core/settings.h"
 #include "server/membership/impl.h"
+#include "server/settings/settings.h"
 
 /* Milliseconds between two requests. Nodes take turns, because each epoch can grant only one. */
 #define AGAIN_MS 300u

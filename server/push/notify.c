@@ -3,9 +3,9 @@
 #include "base/log.h"
 #include "base/monotonic.h"
 #include "base/number.h"
-#include "server/core/settings.h"
 #include "server/push/impl.h"
 #include "server/push/rights.h"
+#include "server/settings/settings.h"
 
 /* "__keyspace@15__:" */
 #define HEAD_MAX 16u

@@ -18,8 +18,8 @@
 #include <stdint.h>
 
 #include "base/atomics.h"
-#include "server/core/notify_flags.h"
 #include "server/core/worker.h"
+#include "server/settings/notify_flags.h"
 
 enum notify_change {
 	NOTIFY_PLAIN,  /* it has no name */

@@ -4,8 +4,8 @@
 #include "auth/users.h"
 #include "base/glob.h"
 #include "server/core/logins.h"
-#include "server/core/settings.h"
 #include "server/core/worker.h"
+#include "server/settings/settings.h"
 
 /* What the names of both kinds of notification begin with. */
 #define EVENTS_STEM "__key"

@@ -5,9 +5,9 @@
 #include "base/log.h"
 #include "base/monotonic.h"
 #include "server/core/logins.h"
-#include "server/core/settings.h"
 #include "server/push/impl.h"
 #include "server/push/rights.h"
+#include "server/settings/settings.h"
 
 /* A worker logs a closed subscriber at most so often, in nanoseconds. */
 #define WARN_EVERY UINT64_C(10000000000)

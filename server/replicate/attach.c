@@ -9,13 +9,13 @@
 #include "base/monotonic.h"
 #include "cluster/agreement/stale.h"
 #include "server/core/clock.h"
-#include "server/core/settings.h"
 #include "server/core/worker.h"
 #include "server/link/cluster.h"
 #include "server/link/link.h"
 #include "server/replicate/position_table.h"
 #include "server/replicate/replicate.h"
 #include "server/replicate/wait.h"
+#include "server/settings/settings.h"
 
 /* ---------------------------------------------------------------- what replicate.h wants */
 

@@ -16,12 +16,12 @@
 #include "server/command/outcome.h"
 #include "server/core/protocol.h"
 #include "server/core/report.h"
-#include "server/core/settings.h"
 #include "server/link/cluster.h"
 #include "server/link/link.h"
 #include "server/link/write_tracking.h"
 #include "server/replicate/handover.h"
 #include "server/replicate/replicate.h"
+#include "server/settings/settings.h"
 
 #define WAITERS_MAX 16384u /* of the other end of one link */
 #define REPLY_MS                                                                                   \

@@ -10,13 +10,13 @@
 #include "base/key_name.h"
 #include "base/number.h"
 #include "server/command/authorize.h"
-#include "server/core/settings.h"
 #include "server/core/tune.h"
 #include "server/push/notify.h"
 #include "server/resp/impl.h"
 #include "server/resp/pubsub.h"
 #include "server/resp/tally.h"
 #include "server/resp/tools.h"
+#include "server/settings/settings.h"
 #include "server/stats/stats.h"
 
 #define VALUE_MAX 64u

@@ -10,12 +10,12 @@
 
 #include "server/core/accept.h"
 #include "server/core/clock.h"
-#include "server/core/settings.h"
 #include "server/forward/keyspace.h"
 #include "server/link/cluster.h"
 #include "server/push/push.h"
 #include "server/resp/tally.h"
 #include "server/resp/tools.h"
+#include "server/settings/settings.h"
 #include "server/stats/process.h"
 
 /* One reply in the making. */

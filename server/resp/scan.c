@@ -4,10 +4,10 @@
  */
 #include "base/number.h"
 #include "server/core/logins.h"
-#include "server/core/settings.h"
 #include "server/forward/keyspace.h"
 #include "server/resp/call.h"
 #include "server/resp/reply.h"
+#include "server/settings/settings.h"
 
 #define DEFAULT_COUNT 10
 

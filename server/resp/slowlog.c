@@ -6,10 +6,10 @@
 #include <strings.h>
 
 #include "base/key_name.h"
-#include "server/core/settings.h"
 #include "server/core/slow.h"
 #include "server/resp/tally.h"
 #include "server/resp/tools.h"
+#include "server/settings/settings.h"
 #include "server/stats/slow.h"
 
 #define DEFAULT_COUNT 10

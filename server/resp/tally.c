@@ -4,7 +4,7 @@
 
 #include <stdlib.h>
 
-#include "server/core/settings.h"
+#include "server/settings/settings.h"
 
 #define COUNTERS (sizeof(struct resp_tally) / sizeof(uint64_t))
 

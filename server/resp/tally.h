@@ -10,9 +10,9 @@
 #include <stdint.h>
 
 #include "proto/resp/table.h"
-#include "server/core/settings.h"
 #include "server/core/worker.h"
 #include "server/resp/session.h"
+#include "server/settings/settings.h"
 
 #define RESP_ERROR_CODES 10u
 

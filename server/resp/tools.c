@@ -7,9 +7,9 @@
 #include "base/monotonic.h"
 #include "server/command/outcome.h"
 #include "server/core/clock.h"
-#include "server/core/settings.h"
 #include "server/link/cluster.h"
 #include "server/replicate/replicate.h"
+#include "server/settings/settings.h"
 
 #define FEW_ARGUMENTS_BYTES 16384u
 #define PASSWORD_BITS       256

@@ -27,7 +27,7 @@
 #include "server/core/logins.h"
 #include "server/core/protocol.h"
 #include "server/core/report.h"
-#include "server/core/settings.h"
+#include "server/settings/settings.h"
 #include "server/stats/impl.h"
 
 /* So many requests of a client are looked at, at most. */

@@ -15,11 +15,11 @@
 #include "server/core/accept.h"
 #include "server/core/clock.h"
 #include "server/core/counters.h"
-#include "server/core/settings.h"
-#include "server/core/tls.h"
 #include "server/core/worker.h"
+#include "server/settings/settings.h"
 #include "server/stats/impl.h"
 #include "server/stats/prefix.h"
+#include "server/tls/tls.h"
 #include "slab/flush.h"
 
 /* The figures of a worker's counters: `stats` tells their sums over all workers, `stats threads` those of each. */

@@ -8,8 +8,8 @@
 #include "proto/escape.h"
 #include "server/core/hotkeys.h"
 #include "server/core/report.h"
-#include "server/core/settings.h"
 #include "server/core/worker.h"
+#include "server/settings/settings.h"
 #include "server/stats/impl.h"
 
 /* Workers in one piece. */

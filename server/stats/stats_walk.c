@@ -7,8 +7,8 @@
 #include "base/number.h"
 #include "proto/escape.h"
 #include "server/core/report.h"
-#include "server/core/settings.h"
 #include "server/core/worker.h"
+#include "server/settings/settings.h"
 #include "server/stats/impl.h"
 
 /* Calls of store_walk in one piece: each visits a few buckets. */

@@ -10,9 +10,9 @@
 #include "server/command/gate.h"
 #include "server/core/compat.h"
 #include "server/core/protocol.h"
-#include "server/core/settings.h"
 #include "server/forward/route.h"
 #include "server/replicate/replicate.h"
+#include "server/settings/settings.h"
 #include "server/txn/impl.h"
 
 /* Other connections have their turn after so many steps, or bytes of steps and replies. */

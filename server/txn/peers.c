@@ -7,10 +7,10 @@
 #include <stdlib.h>
 
 #include "base/assert.h"
-#include "server/core/settings.h"
 #include "server/forward/answer.h"
 #include "server/forward/sync.h"
 #include "server/replicate/wait.h"
+#include "server/settings/settings.h"
 #include "server/txn/impl.h"
 
 /* Bytes of one message, beyond the size of the largest item. Front ends allow far less. */

@@ -11,8 +11,8 @@
 #include <stdlib.h>
 
 #include "base/assert.h"
-#include "server/core/settings.h"
 #include "server/forward/request.h"
+#include "server/settings/settings.h"
 #include "server/txn/impl.h"
 
 /* How long a planned move of keys waits for the transactions that hold them. */

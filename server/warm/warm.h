@@ -12,7 +12,7 @@
 
 #include "base/slice.h"
 #include "proto/command.h"
-#include "server/core/settings.h"
+#include "server/settings/settings.h"
 
 struct frame;
 struct link;

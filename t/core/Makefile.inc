@@ -7,8 +7,7 @@ UNIT += \
 	t/core/test_health \
 	t/core/test_hotkeys \
 	t/core/test_latency \
-	t/core/test_outq \
-	t/core/test_settings
+	t/core/test_outq
 THREAD_TESTS += t/core/test_hotkeys
 endif
 

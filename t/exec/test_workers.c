@@ -18,12 +18,12 @@
 
 #include "base/assert.h"
 #include "server/core/clock.h"
-#include "server/core/io.h"
 #include "server/core/listen.h"
 #include "server/core/server.h"
-#include "server/core/settings.h"
 #include "server/core/worker.h"
 #include "server/exec/exec.h"
+#include "server/io/drivers.h"
+#include "server/settings/settings.h"
 #include "slab/store.h"
 
 struct fixture {

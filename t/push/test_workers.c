@@ -11,12 +11,13 @@
 
 #include "server/core/clock.h"
 #include "server/core/listen.h"
-#include "server/core/settings.h"
 #include "server/core/worker.h"
 #include "server/exec/exec.h"
+#include "server/io/drivers.h"
 #include "server/push/notify.h"
 #include "server/push/push.h"
 #include "server/resp/resp.h"
+#include "server/settings/settings.h"
 
 #define WORKERS 3u
 

@@ -1,4 +1,4 @@
-/* server/core/io_uring.c: the io_uring driver.
+/* server/io/io_uring.c: the io_uring driver.
  *
  * Each connection has at most one receive and one send under way. One system call a turn submits what the last turn led
  * to and waits for what comes:
@@ -41,11 +41,11 @@
 #include "base/log.h"
 #include "server/core/conn.h"
 #include "server/core/conn_io.h"
-#include "server/core/io.h"
-#include "server/core/settings.h"
 #include "server/core/tls_conn.h"
-#include "server/core/uring_ring.h"
 #include "server/core/worker.h"
+#include "server/io/drivers.h"
+#include "server/io/uring_ring.h"
+#include "server/settings/settings.h"
 
 #define ENTRIES 512u
 
@@ -676,6 +676,7 @@ const struct io_driver io_uring = {
     .name = "uring",
     .conn_size = sizeof(struct uring_conn),
     .start = uring_start,
+    .replace = io_replace,
     .run = uring_run,
     .finish = uring_finish,
     .attach = uring_attach,

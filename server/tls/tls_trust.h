@@ -1,4 +1,4 @@
-/* server/core/tls_trust.h: which certificates the server accepts, and for how long.
+/* server/tls/tls_trust.h: which certificates the server accepts, and for how long.
  *
  * Client ports trust the CAs of ssl_ca_cert and of --peer-ca. The peer port trusts --peer-ca alone
  * if it is set, and ssl_ca_cert otherwise. A CRL in either file applies to every port.
@@ -6,14 +6,14 @@
  * A client that resumes a session presents no certificate. So a session ends when the first
  * certificate of its chain expires, and tls.c ties it to its port and to the digest of the CA files.
  */
-#ifndef SERVER_CORE_TLS_TRUST_H
-#define SERVER_CORE_TLS_TRUST_H
+#ifndef SERVER_TLS_TLS_TRUST_H
+#define SERVER_TLS_TLS_TRUST_H
 
 #include <openssl/sha.h>
 #include <openssl/ssl.h>
 
 #include "net/pem.h"
-#include "server/core/tls.h"
+#include "server/tls/tls.h"
 
 struct tls_trust {
 	struct pem client_cas, node_cas;            /* empty if the option is not set */

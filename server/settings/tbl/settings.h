@@ -1,4 +1,4 @@
-/* server/core/tbl/settings.h: every setting of the server, once. The command line, --help, the manual page and
+/* server/settings/tbl/settings.h: every setting of the server, once. The command line, --help, the manual page and
  * `stats settings` follow from these rows; the order is the one of memcached's `stats settings`.
  *
  * SETTING(symbol, kind, place, effect, letter, name, default, min, max, unit, stat, refusal, text)
@@ -11,7 +11,7 @@
  *          SIZE    bytes; a plain number counts in UNIT, a suffix k, m or g says it itself
  *          STRING  text, NULL as default
  *          LIST    a STRING that grows by a comma and the new text each time it is given
- *          an enumeration: its name in capitals, see CHOICES in server/core/settings.c
+ *          an enumeration: its name in capitals, see CHOICES in server/settings/settings.c
  * place    OPTION  memcached's: -letter and --name
  *          SUB     memcached's: -o name or name=value
  *          OWN     --name, which memcached does not have (OWNSUB: the same as a suboption)

@@ -1,5 +1,5 @@
-/* server/core/tls_trust.c: see tls_trust.h. */
-#include "server/core/tls_trust.h"
+/* server/tls/tls_trust.c: see tls_trust.h. */
+#include "server/tls/tls_trust.h"
 
 #include <openssl/err.h>
 #include <openssl/x509v3.h>

@@ -1,9 +1,9 @@
-/* server/core/settings_check.c: rejects settings that conflict, and derives the values that depend
+/* server/settings/settings_check.c: rejects settings that conflict, and derives the values that depend
  * on other settings. Runs once, after all options are parsed. See settings.h. */
 #include "cluster/topology.h"
-#include "server/core/notify_flags.h"
-#include "server/core/settings.h"
-#include "server/core/settings_error.h"
+#include "server/settings/notify_flags.h"
+#include "server/settings/settings.h"
+#include "server/settings/settings_error.h"
 
 static bool
 check_sizes(const struct settings *s, char *error)

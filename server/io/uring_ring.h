@@ -1,11 +1,11 @@
-/* server/core/uring_ring.h: an io_uring with two rings of buffers, small and large ones, set up the way that the kernel
+/* server/io/uring_ring.h: an io_uring with two rings of buffers, small and large ones, set up the way that the kernel
  * at hand can.
  *
  * The kernel takes a buffer when bytes arrive and the owner gives it back when they are used, so that connections that
  * are silent hold none.
  */
-#ifndef SERVER_CORE_URING_RING_H
-#define SERVER_CORE_URING_RING_H
+#ifndef SERVER_IO_URING_RING_H
+#define SERVER_IO_URING_RING_H
 
 #include <liburing.h>
 #include <stdbool.h>

@@ -1,4 +1,4 @@
-/* server/core/io_event.c: the libevent driver.
+/* server/io/io_event.c: the libevent driver.
  *
  * The loop is libevent's: it waits, and has the events of the worker itself. The connections are not events of their
  * own: an event and its place in libevent's tables take 173 bytes, which for an idle connection is nearly as much as
@@ -28,10 +28,10 @@
 #include "base/log.h"
 #include "server/core/conn.h"
 #include "server/core/conn_io.h"
-#include "server/core/io.h"
-#include "server/core/settings.h"
 #include "server/core/tls_conn.h"
 #include "server/core/worker.h"
+#include "server/io/drivers.h"
+#include "server/settings/settings.h"
 
 /* Pieces of one sendmsg. */
 #define PIECES_MAX 256u

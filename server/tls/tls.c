@@ -1,10 +1,10 @@
-/* server/core/tls.c: see tls.h.
+/* server/tls/tls.c: see tls.h.
  *
  * Client ports share one SSL_CTX, and the peer port has another, which never resumes a session. A
  * context does not change after it is made: a reload makes new ones, and each connection keeps the
  * context that it began with (SSL_new(3)). Ticket keys pass to the new context unless the CA files
  * have changed. */
-#include "server/core/tls.h"
+#include "server/tls/tls.h"
 
 #include <openssl/err.h>
 #include <openssl/ssl.h>
@@ -18,13 +18,12 @@
 #include "base/file_watch.h"
 #include "base/lock.h"
 #include "base/log.h"
+#include "base/monotonic.h"
 #include "net/pem.h"
 #include "net/tls_client.h"
-#include "server/core/clock.h"
-#include "server/core/listen.h"
-#include "server/core/settings.h"
-#include "server/core/tls_options.h"
-#include "server/core/tls_trust.h"
+#include "server/settings/settings.h"
+#include "server/tls/tls_options.h"
+#include "server/tls/tls_trust.h"
 
 /* A failed reload is retried after this time, even if no file has changed. */
 #define RETRY_MS 3000u
@@ -505,14 +504,13 @@ accepting(SSL *ssl, int fd)
 }
 
 SSL *
-tls_accept(struct tls *t, const struct listener *from, int fd)
+tls_accept(struct tls *t, uintptr_t port, enum tls_mode mode, int fd)
 {
 	/* A session resumes only at the same port, and only while the CAs and CRLs are the same. */
-	const uintptr_t port = (uintptr_t)from;
 	unsigned char id[SSL_MAX_SID_CTX_LENGTH];
 	SSL *ssl;
 
-	ASSERT(from->tls != TLS_OFF);
+	ASSERT(mode != TLS_OFF);
 	memcpy(id, &port, sizeof(port));
 	lock_take(&t->lock);
 	ssl = SSL_new(t->contexts.clients);
@@ -520,8 +518,8 @@ tls_accept(struct tls *t, const struct listener *from, int fd)
 	lock_release(&t->lock);
 	if ((ssl = accepting(ssl, fd)) == NULL)
 		return NULL;
-	if (from->tls != TLS_ON)
-		SSL_set_verify(ssl, tls_verify_flags(from->tls == TLS_MUTUAL ? 2 : 0),
+	if (mode != TLS_ON)
+		SSL_set_verify(ssl, tls_verify_flags(mode == TLS_MUTUAL ? 2 : 0),
 		    SSL_get_verify_callback(ssl));
 	(void)SSL_set_session_id_context(ssl, id, sizeof(id));
 	return ssl;

@@ -1,6 +1,6 @@
-/* server/core/notify_flags.h: the value of notify-keyspace-events, with the letters of Redis. */
-#ifndef SERVER_CORE_NOTIFY_FLAGS_H
-#define SERVER_CORE_NOTIFY_FLAGS_H
+/* server/settings/notify_flags.h: the value of notify-keyspace-events, with the letters of Redis. */
+#ifndef SERVER_SETTINGS_NOTIFY_FLAGS_H
+#define SERVER_SETTINGS_NOTIFY_FLAGS_H
 
 #include <stdbool.h>
 #include <stdint.h>

@@ -1,7 +1,7 @@
-/* server/core/uring_ring.c: see uring_ring.h. A kernel says by its version what it has, a container by its seccomp
+/* server/io/uring_ring.c: see uring_ring.h. A kernel says by its version what it has, a container by its seccomp
  * profile what it lets through: so nothing is asked, all is tried.
  */
-#include "server/core/uring_ring.h"
+#include "server/io/uring_ring.h"
 
 #include <errno.h>
 #include <poll.h>

@@ -1,4 +1,4 @@
-/* server/core/settings_values.c: copies, compares and spells the values of settings, for the
+/* server/settings/settings_values.c: copies, compares and spells the values of settings, for the
  * configuration file and `stats config`. See settings.h. */
 #include <inttypes.h>
 #include <stdio.h>
@@ -7,7 +7,7 @@
 
 #include "base/atomics.h"
 #include "base/quantity.h"
-#include "server/core/settings.h"
+#include "server/settings/settings.h"
 
 static const void *
 field_of(const struct settings *s, enum setting_id id)

@@ -1,7 +1,7 @@
-/* server/core/settings.c: see settings.h. A value is read and written through its row: kind and offset. What a kind is
+/* server/settings/settings.c: see settings.h. A value is read and written through its row: kind and offset. What a kind is
  * made of stands in one switch for parsing and one for printing; what one setting does to another stands in follow()
  * and settings_check(). */
-#include "server/core/settings.h"
+#include "server/settings/settings.h"
 
 #include <errno.h>
 #include <math.h>
@@ -14,7 +14,7 @@
 #include "base/atomics.h"
 #include "base/number.h"
 #include "base/quantity.h"
-#include "server/core/settings_error.h"
+#include "server/settings/settings_error.h"
 
 enum kind {
 	KIND_BOOL,
@@ -50,7 +50,7 @@ static const struct setting_row rows[SETTING_COUNT] = {
     symbol, kind, place, effect, letter, name, dflt, min, max, unit, stat, refusal, text)          \
 	{#symbol, name, text, unit, stat, refusal, min, max, offsetof(struct settings, symbol),    \
 	    sizeof(SETTING_TYPE_##kind), KIND_##kind, PLACE_##place, EFFECT_##effect, letter},
-#include "server/core/tbl/settings.h"
+#include "server/settings/tbl/settings.h"
 #undef SETTING
 };
 
@@ -134,7 +134,7 @@ settings_init(struct settings *s)
 {
 	memset(s, 0, sizeof(*s));
 #define SETTING(symbol, kind, place, effect, letter, name, dflt, ...) s->symbol = dflt;
-#include "server/core/tbl/settings.h"
+#include "server/settings/tbl/settings.h"
 #undef SETTING
 }
 #undef MIB

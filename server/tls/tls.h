@@ -1,19 +1,18 @@
-/* server/core/tls.h: TLS 1.2 and 1.3 with OpenSSL: certificates and keys, as the settings ssl_* name them. tls_conn.h has the connections.
+/* server/tls/tls.h: TLS 1.2 and 1.3 with OpenSSL: certificates and keys, as the settings ssl_* name them. core/tls_conn.h has the connections.
  *
  * A connection begins with the certificate that is loaded at that moment, and keeps it. Loading another one disturbs nobody, and where its
  * files are wrong the present one stays.
  */
-#ifndef SERVER_CORE_TLS_H
-#define SERVER_CORE_TLS_H
+#ifndef SERVER_TLS_TLS_H
+#define SERVER_TLS_TLS_H
 
 #include <openssl/types.h>
 #include <stdbool.h>
 #include <stdint.h>
 
 #include "base/slice.h"
-#include "server/core/settings.h"
+#include "server/settings/settings.h"
 
-struct listener;
 struct tls;
 
 /* What a socket speaks: the prefixes of -l. */
@@ -60,9 +59,10 @@ void tls_follow_files(struct tls *tls);
 bool tls_has_node_ca(struct tls *tls);
 bool tls_covers_host(struct tls *tls, struct slice host);
 
-/* Returns the server's side of a connection that FROM has accepted, for SSL_free; NULL if out of
- * memory. If FD is -1, the caller sets the descriptor. */
-SSL *tls_accept(struct tls *tls, const struct listener *from, int fd);
+/* Returns the server's side of a connection to a port with MODE, for SSL_free; NULL if out of
+ * memory. PORT identifies the listener: a session resumes only where it began. If FD is -1, the
+ * caller sets the descriptor. */
+SSL *tls_accept(struct tls *tls, uintptr_t port, enum tls_mode mode, int fd);
 
 /* The same for a connection between nodes. The peer's certificate must be valid for HOST. If HOST
  * is NULL, the peer has connected, and the caller must check that it is a node. */

@@ -1,5 +1,5 @@
-/* server/core/notify_flags.c: see notify_flags.h. */
-#include "server/core/notify_flags.h"
+/* server/settings/notify_flags.c: see notify_flags.h. */
+#include "server/settings/notify_flags.h"
 
 static const char letters[] = NOTIFY_LETTERS;
 

@@ -1,13 +1,13 @@
-/* server/core/settings.h: what the operator has chosen.
+/* server/settings/settings.h: what the operator has chosen.
  *
- * One struct, made from the rows of server/core/tbl/settings.h. main() fills it before any thread is started; from then
+ * One struct, made from the rows of server/settings/tbl/settings.h. main() fills it before any thread is started; from then
  * on it does not move and its strings do not change. A few numbers and flags change while serving (verbosity,
  * memory_limit, detail_enabled, track_sizes, slow_threshold, oldest_live, those of slabs automove, lru and lru_crawler): these are read
  * by load_relaxed and written by store_relaxed by whoever executes the command. A reload changes the
  * LIVE rows in the same way.
  */
-#ifndef SERVER_CORE_SETTINGS_H
-#define SERVER_CORE_SETTINGS_H
+#ifndef SERVER_SETTINGS_SETTINGS_H
+#define SERVER_SETTINGS_SETTINGS_H
 
 #include <stdbool.h>
 #include <stddef.h>
@@ -105,14 +105,14 @@ enum peer_tls { SETTINGS_PEER_TLS(CHOICE) };
 
 enum setting_id {
 #define SETTING(symbol, ...) SETTING_##symbol,
-#include "server/core/tbl/settings.h"
+#include "server/settings/tbl/settings.h"
 #undef SETTING
 	SETTING_COUNT
 };
 
 struct settings {
 #define SETTING(symbol, kind, ...) SETTING_TYPE_##kind symbol;
-#include "server/core/tbl/settings.h"
+#include "server/settings/tbl/settings.h"
 #undef SETTING
 	bool given[SETTING_COUNT]; /* set by the operator, not by default */
 };

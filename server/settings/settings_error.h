@@ -1,11 +1,11 @@
-/* server/core/settings_error.h: reports a rejected setting, or a failed start. */
-#ifndef SERVER_CORE_SETTINGS_ERROR_H
-#define SERVER_CORE_SETTINGS_ERROR_H
+/* server/settings/settings_error.h: reports a rejected setting, or a failed start. */
+#ifndef SERVER_SETTINGS_SETTINGS_ERROR_H
+#define SERVER_SETTINGS_SETTINGS_ERROR_H
 
 #include <stdarg.h>
 #include <stdio.h>
 
-#include "server/core/settings.h"
+#include "server/settings/settings.h"
 
 /* Writes a message to ERROR, which has SETTINGS_ERROR_MAX bytes, and returns false. */
 static inline bool __attribute__((format(printf, 2, 3))) fail(char *error, const char *fmt, ...)

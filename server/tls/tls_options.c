@@ -1,5 +1,5 @@
-/* server/core/tls_options.c: see tls_options.h. */
-#include "server/core/tls_options.h"
+/* server/tls/tls_options.c: see tls_options.h. */
+#include "server/tls/tls_options.h"
 
 #include <openssl/err.h>
 #include <openssl/ssl.h>

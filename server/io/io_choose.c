@@ -1,4 +1,4 @@
-/* server/core/io_choose.c: which driver serves the connections.
+/* server/io/io_choose.c: which driver serves the connections.
  *
  * io_uring costs less CPU time per request than readiness and a receive and a send of one's own (doc/decisions.md), so
  * it is taken where it works. Many systems forbid it: that is said once, and all else is the same.
@@ -8,11 +8,11 @@
 #include <string.h>
 
 #include "base/log.h"
-#include "server/core/io.h"
-#include "server/core/settings.h"
+#include "server/io/drivers.h"
+#include "server/settings/settings.h"
 
 #ifdef HAVE_LIBURING
-#include "server/core/uring_ring.h"
+#include "server/io/uring_ring.h"
 
 static const struct io_driver *const uring = &io_uring;
 static const char lacking[] = "the kernel is older than 6.0";
@@ -88,10 +88,8 @@ io_choose(enum io_choice choice, const char **error)
 }
 
 const struct io_driver *
-io_replace(const struct io_driver *driver, enum io_choice choice, int rc, const char **error)
+io_replace(enum io_choice choice, int rc, const char **error)
 {
-	if (driver != uring)
-		return NULL;
 	if (choice == IO_URING) {
 		*error = refuse_choice(rc);
 		return NULL;

@@ -1,11 +1,11 @@
-/* server/core/tls_describe.c: the name in a client's certificate, and the reason for a failed
+/* server/tls/tls_describe.c: the name in a client's certificate, and the reason for a failed
  * handshake. See tls.h. */
 #include <openssl/err.h>
 #include <openssl/ssl.h>
 #include <string.h>
 
-#include "server/core/tls.h"
-#include "server/core/tls_trust.h"
+#include "server/tls/tls.h"
+#include "server/tls/tls_trust.h"
 
 /* Writes the common name of CERTIFICATE as UTF-8. */
 static struct slice

@@ -1,11 +1,11 @@
-/* t/core/test_settings.c: every row of the table of settings: defaults, both ends of its range, what lies beyond,
+/* t/settings/test_settings.c: every row of the table of settings: defaults, both ends of its range, what lies beyond,
  * and text that is no value at all. */
 #include "t/lib/unit.h"
 
 #include <stdlib.h>
 #include <string.h>
 
-#include "server/core/settings.h"
+#include "server/settings/settings.h"
 
 /* What a setting holds, as text; it lives until the next call. */
 static const char *

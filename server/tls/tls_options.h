@@ -1,9 +1,9 @@
-/* server/core/tls_options.h: interprets the ssl_* options that specify no file. Any thread. The
+/* server/tls/tls_options.h: interprets the ssl_* options that specify no file. Any thread. The
  * functions return false with a sentence in ERROR. */
-#ifndef SERVER_CORE_TLS_OPTIONS_H
-#define SERVER_CORE_TLS_OPTIONS_H
+#ifndef SERVER_TLS_TLS_OPTIONS_H
+#define SERVER_TLS_TLS_OPTIONS_H
 
-#include "server/core/tls.h"
+#include "server/tls/tls.h"
 
 bool tls_check_key_format(const struct settings *s, char error[TLS_ERROR_MAX]);
 

@@ -1,0 +1,12 @@
+noinst_LIBRARIES += server/io/libio.a
+server_io_libio_a_SOURCES = \
+	server/io/drivers.h \
+	server/io/io_choose.c \
+	server/io/io_event.c
+EXTRA_DIST += server/io/README.md
+
+if HAVE_LIBURING
+server_io_libio_a_SOURCES += \
+	server/io/io_uring.c \
+	server/io/uring_ring.c server/io/uring_ring.h
+endif

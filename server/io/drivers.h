@@ -1,0 +1,22 @@
+/* server/io/drivers.h: the I/O drivers, and the choice between them (--io). */
+#ifndef SERVER_IO_DRIVERS_H
+#define SERVER_IO_DRIVERS_H
+
+#include "server/core/io.h"
+
+extern const struct io_driver io_event;
+#ifdef HAVE_LIBURING
+extern const struct io_driver io_uring;
+#endif
+
+/* Returns the driver for CHOICE (--io), and logs why it is not io_uring where CHOICE lets us choose. NULL, with the reason in *ERROR (static
+ * storage), where this system cannot have CHOICE. Called by main before there are workers. */
+const struct io_driver *io_choose(enum io_choice choice, const char **error);
+
+/* io_driver.replace of the io_uring driver. */
+const struct io_driver *io_replace(enum io_choice choice, int rc, const char **error);
+
+/* Logs which driver serves, unless the functions above have said it. For main, when the workers have started. */
+void io_tell(const struct io_driver *driver, enum io_choice choice);
+
+#endif

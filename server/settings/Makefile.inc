@@ -1,0 +1,9 @@
+noinst_LIBRARIES += server/settings/libsettings.a
+server_settings_libsettings_a_SOURCES = \
+	server/settings/notify_flags.c server/settings/notify_flags.h \
+	server/settings/settings.c server/settings/settings.h \
+	server/settings/settings_check.c \
+	server/settings/settings_error.h \
+	server/settings/settings_values.c \
+	server/settings/tbl/settings.h
+EXTRA_DIST += server/settings/README.md
