@@ -259,6 +259,15 @@ refuse_value(struct conn *c, enum parameter parameter, const char *why)
 	return false;
 }
 
+/* Such a parameter only chooses how Redis lays out a collection in memory. */
+static bool
+tunes_encoding(struct slice name)
+{
+	return name.len < VALUE_MAX &&
+	    (glob_match_nocase(SLICE_LITERAL("*-max-listpack-*"), name) ||
+		glob_match_nocase(SLICE_LITERAL("*-max-ziplist-*"), name));
+}
+
 /* False if the client has an error. */
 static bool
 parse_change(const struct resp_call *call, uint32_t i, struct changes *changes)
@@ -272,6 +281,8 @@ parse_change(const struct resp_call *call, uint32_t i, struct changes *changes)
 	if (p == PARAMETER_NOTIFY ? !resp_may_set_notify_flags(call)
 				  : !resp_requires(call, USER_ADMINISTER))
 		return false;
+	if (tunes_encoding(name))
+		return true;
 	if (p == PARAMETER_COUNT) {
 		resp_error(call->conn,
 		    "ERR Unknown option or number of arguments for CONFIG SET - '%.*s'",

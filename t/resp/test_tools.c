@@ -97,6 +97,21 @@ Test(tools, config_sets_all_or_nothing)
 	SAY(s, "CONFIG GET *slower*", "*2\r\n$23\r\nslowlog-log-slower-than\r\n$2\r\n-1\r\n");
 }
 
+Test(tools, config_set_ignores_the_encodings_of_redis)
+{
+	SAY(s, "CONFIG SET list-max-listpack-size -1 HASH-max-ziplist-entries 0", "+OK\r\n");
+	SAY(s, "CONFIG GET list-max-listpack-size", "*0\r\n");
+}
+
+Test(tools, there_are_no_functions_to_list_or_flush)
+{
+	SAY(s, "FUNCTION FLUSH", "+OK\r\n");
+	SAY(s, "FUNCTION FLUSH async", "+OK\r\n");
+	SAY(s, "FUNCTION FLUSH soon", "-ERR FUNCTION FLUSH only supports SYNC|ASYNC option\r\n");
+	SAY(s, "FUNCTION LIST", "*0\r\n");
+	SAY(s, "FUNCTION LOAD code", "-ERR unknown subcommand 'LOAD'. Try FUNCTION HELP.\r\n");
+}
+
 static void
 log_slow(unsigned op, const char *key, uint64_t second, uint64_t microseconds)
 {
