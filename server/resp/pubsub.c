@@ -151,10 +151,11 @@ resp_is_subscribed(const struct conn *c)
 	return c->session->subscriptions > 0;
 }
 
+/* In RESP3, messages can be left from an EXEC that has ended the last subscription. */
 void
 resp_catch_up(struct conn *c)
 {
-	if (!resp_is_subscribed(c))
+	if (c->session->subscriber == NULL || (!resp_is_subscribed(c) && !resp_is_3(c)))
 		return;
 	push_deliver(c->worker);
 	subscriber_catch_up(c->session->subscriber);

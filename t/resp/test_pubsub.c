@@ -183,6 +183,30 @@ Test(pubsub, publish_works_in_a_transaction)
 	tell_twice(transaction);
 }
 
+static void
+unsubscribing_transaction(struct talk *t, unsigned here, unsigned there)
+{
+	struct speaker *s = resp3_client(t, here), *publisher = talk_client(t, there);
+
+	SAY(s, "SUBSCRIBE c", frame_of('>', "subscribe c #1"));
+	SAY(s, "MULTI", "+OK\r\n");
+	SAY(s, "PUBLISH c last", "+QUEUED\r\n");
+	SAY(s, "UNSUBSCRIBE c", "+QUEUED\r\n");
+	SAY(s, "PING", "+QUEUED\r\n");
+	SAY(s, "EXEC", "*3\r\n:1\r\n");
+	HEAR(s, frame_of('>', "unsubscribe c #0"));
+	HEAR(s, "+PONG\r\n");
+	HEAR(s, frame_of('>', "message c last"));
+	SAY(publisher, "PUBLISH c late", ":0\r\n");
+	SAY(s, "MULTI", "+OK\r\n");
+	SAY(s, "SUBSCRIBE c", "-ERR Command not allowed inside a transaction\r\n");
+}
+
+Test(pubsub, unsubscribe_works_in_a_transaction)
+{
+	tell_twice(unsubscribing_transaction);
+}
+
 /* Adds MEGABYTES of messages to the mailbox of NODE, whose worker has a subscriber of "c". */
 static void
 congest(struct talk *t, unsigned node, unsigned megabytes)

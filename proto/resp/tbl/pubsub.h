@@ -17,7 +17,7 @@ RESP(PUBSUB_SHARDCHANNELS, "pubsub|shardchannels", PUBSUB, -2, 0, 0, 0, 0, READ,
     "[pattern]", "Lists the shard channels that have subscribers.")
 RESP(PUBSUB_SHARDNUMSUB, "pubsub|shardnumsub", PUBSUB, -2, 0, 0, 0, 0, READ, OTHER, pubsub_shardnumsub,
     "[shardchannel ...]", "Counts the subscribers of shard channels.")
-RESP(PUNSUBSCRIBE, "punsubscribe", PUBSUB, -1, 0, 0, 0, RESP_SUBSCRIBED | RESP_NO_MULTI, NOTHING, OTHER, punsubscribe,
+RESP(PUNSUBSCRIBE, "punsubscribe", PUBSUB, -1, 0, 0, 0, RESP_SUBSCRIBED, NOTHING, OTHER, punsubscribe,
     "[pattern ...]", "Ends the subscriptions to these patterns, or to all.")
 RESP(SPUBLISH, "spublish", PUBSUB, 3, 1, 1, 1, RESP_CHANNELS | RESP_FAST, WRITE, OTHER, spublish,
     "shardchannel message", "Sends a message to a shard channel's subscribers on all nodes.")
@@ -25,7 +25,7 @@ RESP(SSUBSCRIBE, "ssubscribe", PUBSUB, -2, 1, -1, 1, RESP_CHANNELS | RESP_SUBSCR
     "shardchannel [shardchannel ...]", "Receives the messages of shard channels.")
 RESP(SUBSCRIBE, "subscribe", PUBSUB, -2, 1, -1, 1, RESP_CHANNELS | RESP_SUBSCRIBED | RESP_NO_MULTI, READ, OTHER, subscribe,
     "channel [channel ...]", "Receives the messages of channels.")
-RESP(SUNSUBSCRIBE, "sunsubscribe", PUBSUB, -1, 0, 0, 0, RESP_SUBSCRIBED | RESP_NO_MULTI, NOTHING, OTHER, sunsubscribe,
+RESP(SUNSUBSCRIBE, "sunsubscribe", PUBSUB, -1, 0, 0, 0, RESP_SUBSCRIBED, NOTHING, OTHER, sunsubscribe,
     "[shardchannel ...]", "Ends the subscriptions to these shard channels, or to all.")
-RESP(UNSUBSCRIBE, "unsubscribe", PUBSUB, -1, 0, 0, 0, RESP_SUBSCRIBED | RESP_NO_MULTI, NOTHING, OTHER, unsubscribe,
+RESP(UNSUBSCRIBE, "unsubscribe", PUBSUB, -1, 0, 0, 0, RESP_SUBSCRIBED, NOTHING, OTHER, unsubscribe,
     "[channel ...]", "Ends the subscriptions to these channels, or to all.")
