@@ -37,6 +37,10 @@ static_assert(TOPOLOGY_NODES_MAX <= 1u << NODE_BITS, "a cursor holds a node");
 /* In place of a position: the one that was asked for is no longer valid. */
 #define POSITION_LOST UINT64_MAX
 
+/* The most steps of base/glob.h for one key, and what stands in place of a position beyond that. */
+#define MATCH_STEPS_MAX   ((size_t)1 << 20)
+#define POSITION_TOO_SLOW (UINT64_MAX - 1)
+
 #define TRAILER_SIZE (3 * sizeof(uint64_t))
 
 /* ---------------------------------------------------------------- counts */
@@ -136,7 +140,8 @@ visit(void *context, const struct store_key *key, const struct store_view *view,
 		(void)store_view_key(walk->worker->store, key, view, p);
 }
 
-static void
+/* False if a key takes too many steps. */
+static bool
 match_found(struct walk *walk, struct buffer *answer)
 {
 	struct slice found = buffer_bytes(&walk->found), key;
@@ -144,13 +149,19 @@ match_found(struct walk *walk, struct buffer *answer)
 
 	answer->failed |= walk->found.failed;
 	while (slice_take_counted(&found, &key)) {
+		size_t budget = MATCH_STEPS_MAX;
+		const bool matches = takes_all || glob_match_within(walk->pattern, key, &budget);
+
+		if (budget == 0)
+			return false;
 		walk->work += key.len * walk->pattern.len / BYTES_PER_WORK;
-		if (!takes_all && !glob_match(walk->pattern, key))
+		if (!matches)
 			continue;
 		buffer_append_counted(answer, key);
 		walk->count++;
 	}
 	walk->found.len = 0;
+	return true;
 }
 
 /* Appends the keys of one slice. Returns the next position, or 0 after the last step. */
@@ -164,7 +175,8 @@ walk_slice(struct walk *walk, uint32_t steps, uint32_t next, struct buffer *answ
 
 		(void)store_scan(walk->worker->store, &step, visit, walk);
 		walk->work++;
-		match_found(walk, answer);
+		if (!match_found(walk, answer))
+			return POSITION_TOO_SLOW;
 	} while (++next < steps && walk->count < asked->wanted && walk->work < asked->work);
 	return next < steps ? steps + next : 0;
 }
@@ -318,6 +330,10 @@ keyspace_merge_slice(struct keyspace_scan *scan, struct slice answer)
 	if (!slice_take_u64(&answer, &position) || !slice_take_u64(&answer, &seal) ||
 	    !slice_take_u64(&answer, &work))
 		return false;
+	if (position == POSITION_TOO_SLOW) {
+		scan->is_too_slow = true;
+		return true;
+	}
 	if (position == POSITION_LOST) {
 		start_over(scan, scan->place.epoch);
 		return true;

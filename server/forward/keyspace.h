@@ -61,6 +61,7 @@ struct keyspace_scan {
 	struct buffer keys; /* those found: see slice_take_counted */
 	uint64_t count;     /* of KEYS */
 	uint64_t work;      /* done so far */
+	bool is_too_slow;   /* a node has given up matching a key: the scan cannot go on */
 	struct keyspace_place place;
 };
 

@@ -87,12 +87,15 @@ ask_more(struct listing *l)
 	return true;
 }
 
+/* If the scan has failed, the client gets an error. */
 static bool
-lacks_memory(struct listing *l)
+has_failed(struct listing *l)
 {
 	if (l->scan.keys.failed)
 		survey_fail(&l->survey, OUTCOME_NO_MEMORY);
-	return l->scan.keys.failed;
+	else if (l->scan.is_too_slow)
+		resp_error(l->survey.conn, "ERR comparing a key with this pattern takes too long");
+	return l->scan.keys.failed || l->scan.is_too_slow;
 }
 
 /* Writes the next piece of the array of keys. Returns false after the last. */
@@ -124,7 +127,7 @@ scan_step(struct survey *s)
 
 	if (l->is_replying)
 		return reply_keys(l);
-	if (lacks_memory(l))
+	if (has_failed(l))
 		return false;
 	if (keyspace_scan_next(&l->scan, s->conn->worker)) {
 		cursor = keyspace_scan_cursor(scan);
@@ -212,7 +215,7 @@ keys_step(struct survey *s)
 
 	if (l->is_replying)
 		return reply_keys(l);
-	if (lacks_memory(l))
+	if (has_failed(l))
 		return false;
 	if (l->scan.keys.len > (size_t)KEYS_MIB_MAX << 20) {
 		resp_error(s->conn, "ERR the matching keys exceed %u MiB: use SCAN", KEYS_MIB_MAX);
@@ -260,7 +263,7 @@ random_step(struct survey *s)
 	struct listing *l = listing_of(s);
 	const struct keyspace_scan *scan = &l->scan;
 
-	if (lacks_memory(l))
+	if (has_failed(l))
 		return false;
 	if (scan->count < (scan->work < SCAN_WORK ? RANDOM_SAMPLE : 1) &&
 	    keyspace_scan_next(&l->scan, s->conn->worker))

@@ -358,3 +358,22 @@ Test(scan, refusals)
 	SAY(s, "RANDOMKEY", off);
 	talk_free(t);
 }
+
+Test(scan, a_match_that_would_stall_the_worker_is_refused)
+{
+	static const char error[] = "-ERR comparing a key with this pattern takes too long\r\n";
+	struct talk *t = talk_new(2);
+	struct speaker *s = NULL;
+
+	for (unsigned node = 0; node < 2; node++) {
+		s = talk_client(t, node);
+		talk_ask(s, "SET %08000d v", 0);
+		HEAR(s, "+OK\r\n");
+		talk_ask(s, "KEYS *%01000d", 1);
+		HEAR(s, error);
+		talk_ask(s, "SCAN 0 MATCH *%01000d", 1);
+		HEAR(s, error);
+	}
+	SAY(s, "KEYS *0001", "*0\r\n");
+	talk_free(t);
+}
