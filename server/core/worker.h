@@ -105,6 +105,10 @@ struct worker {
 	struct commit_worker commit;
 	struct worker_awaits awaits;
 
+	/* Bytes of stored values that Redis commands have worked through. Their length and that of their
+	 * replies do not show this work, so it ends a turn or a transaction's slice too. */
+	uint64_t effort;
+
 	/* The worker's thread writes these, other threads read them. */
 	_Alignas(64) struct counters counters; /* atomic */
 	struct latencies *latencies;

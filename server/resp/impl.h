@@ -22,6 +22,14 @@ resp_upload_end(struct conn *c)
 /* protocol_ops.fast_path. */
 bool resp_fast_path(struct conn *c, struct slice *input);
 
+/* ---------------------------------------------------------------- pace.c */
+
+/* So much of worker.effort counts as one step of a turn. */
+#define RESP_STEP_EFFORT (UINT64_C(64) << 10)
+
+/* The command that C has just run took EFFORT, which is at least one step. */
+void resp_pace(struct conn *c, uint64_t effort);
+
 /* ---------------------------------------------------------------- run.c */
 
 /* protocol_ops.run and protocol_ops.executors. */

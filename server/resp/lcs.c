@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "base/assert.h"
+#include "server/core/worker.h"
 #include "server/resp/call.h"
 #include "server/resp/gathered.h"
 #include "server/resp/reply.h"
@@ -119,9 +120,12 @@ resp_gathered_lcs(const struct resp_call *call, struct resp_item *items, size_t 
 	ASSERT(n == 2);
 	if (error == NULL)
 		error = errors[lcs_init(&lcs, items[0].value, items[1].value)];
-	if (error != NULL)
+	if (error != NULL) {
 		resp_error(call->conn, "%s", error);
-	else
+	} else {
+		/* The table has a bit for each pair of bytes. */
+		call->conn->worker->effort += items[0].value.len * items[1].value.len / 8;
 		reply(call->conn, &lcs, &options, items[0].value);
+	}
 	lcs_fini(&lcs);
 }

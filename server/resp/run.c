@@ -214,6 +214,7 @@ run_command(struct conn *c, const struct command_call *call)
 {
 	/* The command lies in the worker's batch, which is not constant. */
 	struct command *cmd = (struct command *)(uintptr_t)call->cmd;
+	const uint64_t effort = c->worker->effort;
 	struct resp_call resp;
 	bool accepted;
 
@@ -225,6 +226,8 @@ run_command(struct conn *c, const struct command_call *call)
 	resp_call_fini(&resp);
 	if (unlikely((c->session->divert != NULL) != (c->session->queued > 0)))
 		store_relaxed(&c->session->queued, c->session->divert != NULL);
+	if (unlikely(c->worker->effort - effort >= RESP_STEP_EFFORT))
+		resp_pace(c, c->worker->effort - effort);
 	return accepted;
 }
 

@@ -19,6 +19,7 @@
 #include "server/core/report.h"
 #include "server/link/cluster.h"
 #include "server/replicate/wait.h"
+#include "server/resp/item.h"
 #include "server/resp/plan.h"
 
 /* ---------------------------------------------------------------- commands and their keys */
@@ -117,6 +118,7 @@ write_words(char *p, const struct slice *words, unsigned n)
 /* ---------------------------------------------------------------- at once */
 
 #define LOCKS_ON_STACK 32u
+#define COPIED_AT_ONCE ((size_t)2 << 20)
 
 /* Sets the hashes of LOCKS. False if a key is another node's. */
 static bool
@@ -155,6 +157,26 @@ run_locked(const struct resp_call *call, struct store_lock *locks, uint32_t n)
 	return granted;
 }
 
+/* Whether CALL is an MGET that would copy too much into the output. No budget covers that memory if
+ * the client does not read, but one covers the replies of a plan. Large values are not copied. */
+static bool
+copies_too_much(const struct resp_call *call)
+{
+	const uint32_t n = resp_key_count(call);
+	struct store_view view;
+	size_t copied = 0;
+	struct target t;
+
+	if (call->cmd->op != OP_RESP_MGET || n <= COPIED_AT_ONCE / SNAPSHOT_COPY_MAX)
+		return false;
+	for (uint32_t i = 0; i < n && copied <= COPIED_AT_ONCE; i++) {
+		target_of(&t, call, i);
+		if (item_peek(&t, 0, &view) && view.size <= SNAPSHOT_COPY_MAX)
+			copied += view.size;
+	}
+	return copied > COPIED_AT_ONCE;
+}
+
 static bool
 run_at_once(const struct resp_call *call)
 {
@@ -167,7 +189,8 @@ run_at_once(const struct resp_call *call)
 	    ((call->row->flags & CMD_WRITE) && (!gate_is_open(c->worker) || !txn_may_start(c))))
 		return false;
 	locks = n <= LOCKS_ON_STACK ? few : malloc(n * sizeof(*locks));
-	ran = locks != NULL && hash_own_keys(call, locks, n) && run_locked(call, locks, n);
+	ran = locks != NULL && hash_own_keys(call, locks, n) && !copies_too_much(call) &&
+	    run_locked(call, locks, n);
 	if (locks != few)
 		free(locks);
 	return ran;

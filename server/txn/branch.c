@@ -15,7 +15,7 @@
 #include "server/settings/settings.h"
 #include "server/txn/impl.h"
 
-/* Other connections have their turn after so many steps, or bytes of steps and replies. */
+/* Other connections have their turn after so many steps, or bytes of steps, replies and effort. */
 #define SLICE_STEPS 512u
 #define SLICE_BYTES ((size_t)1 << 20)
 
@@ -310,9 +310,11 @@ run_slice(struct branch *b)
 	(void)worker_clock_ms(w);
 	for (unsigned n = 0; n < SLICE_STEPS && bytes < SLICE_BYTES && has_more(b); n++) {
 		if (outq_bytes(&b->conn->out) == 0 && slice_take_counted(&b->steps, &step)) {
+			const uint64_t effort = w->effort;
+
 			protocol_of(b->conn)->run_step(b->conn, step);
 			begin_reply(b);
-			bytes += step.len;
+			bytes += step.len + (size_t)(w->effort - effort);
 		}
 		bytes += continue_reply(b);
 	}

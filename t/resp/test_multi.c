@@ -574,6 +574,65 @@ Test(multi, a_long_reply_is_copied_in_slices)
 	stop();
 }
 
+/* Sends BEFORE, 20 times COMMAND, and AFTER in one piece. Another client must get a turn before the
+ * last of them has run. */
+static void
+expect_turns(const char *before, const char *command, const char *after)
+{
+	struct buffer input = {0};
+	uint64_t misses;
+
+	start(0, 0);
+	send_large(me, 0);
+	talk_ask(me, "SET text %04000d", 0);
+	HEAR(me, OK OK);
+	buffer_printf(&input, "%s\r\n", before);
+	for (unsigned i = 0; i < 20; i++)
+		buffer_printf(&input, "%s\r\n", command);
+	buffer_printf(&input, "GET missing\r\n%s\r\n", after);
+	misses = me->c->worker->counters.get_misses;
+	conn_input(me->c, input.data, input.len);
+	cr_expect_eq(me->c->worker->counters.get_misses, misses, "%s: %s", before, command);
+	turns(50);
+	cr_expect_eq(me->c->worker->counters.get_misses, misses + 1, "%s: %s", before, command);
+	buffer_fini(&input);
+	stop();
+}
+
+Test(multi, expensive_commands_with_short_replies_take_turns)
+{
+	static const char *const commands[] = {
+	    "LCS text text LEN", "APPEND a0 x", "SETRANGE a0 0 x", "COPY a0 copy REPLACE"};
+
+	for (size_t i = 0; i < sizeof(commands) / sizeof(commands[0]); i++) {
+		expect_turns("PING", commands[i], "PING");
+		expect_turns("MULTI", commands[i], "EXEC");
+	}
+	expect_turns("CLIENT REPLY OFF", "DUMP a0", "PING");
+}
+
+Test(multi, the_unread_reply_of_a_large_mget_counts_against_the_budget)
+{
+	enum { COUNT = 1000 };
+	struct slice words[1 + COUNT] = {SLICE_LITERAL("MGET")};
+	char element[8100];
+
+	start(0, 0);
+	talk_ask(me, "SET k %08000d", 0);
+	HEAR(me, OK);
+	for (unsigned i = 1; i <= COUNT; i++)
+		words[i] = SLICE_LITERAL("k");
+	talk_send_words(me, words, 1 + COUNT);
+	cr_assert_lt(outq_bytes(&me->c->out), 2 * CONN_OUTPUT_LIMIT);
+	cr_assert_gt(talk_machine(t, 0)->server.txn_held, 0);
+	HEAR(me, "*1000\r\n");
+	(void)snprintf(element, sizeof(element), "$8000\r\n%08000d\r\n", 0);
+	HEAR(me, element);
+	turns(50);
+	cr_assert_eq(me->received.len, (COUNT - 1) * strlen(element));
+	stop();
+}
+
 Test(multi, large_transactions_share_a_budget)
 {
 	struct txn_share hoard = {0};
