@@ -419,6 +419,9 @@ page_carve(struct store *st, struct slab_class *c, uint32_t page)
 	uint32_t ref = page_chunk(st, page, c, st->pages[page].carved++);
 	struct item *it = item_at(st, ref);
 
+	/* The next chunks are in no cache yet, and taking a lock waits for the writes to them. */
+	for (size_t ahead = 512; ahead < 512 + 3 * 64; ahead += 64)
+		__builtin_prefetch((char *)it + ahead, 1);
 	version_store(it, 0);
 	store_relaxed(&it->nkey, (uint8_t)0);
 	store_relaxed(&it->vlen, (uint16_t)CHUNK_FREE);

@@ -260,6 +260,19 @@ chain_move(struct store *st, struct bucket *from, struct bucket *to, uint32_t nu
 	return true;
 }
 
+void
+index_prefetch_items(const struct store *st, uint32_t number)
+{
+	const uint32_t *refs = st->buckets[number].refs;
+
+	for (unsigned i = 0; i < BUCKET_SLOTS; i++) {
+		uint32_t ref = load_relaxed(&refs[i]);
+
+		if (ref != 0)
+			__builtin_prefetch(item_at(st, ref));
+	}
+}
+
 /* Adds one bucket and moves its items there, from the bucket that it splits. */
 static bool
 index_split(struct store *st) REQUIRES(st->grow_lock)
@@ -287,6 +300,7 @@ index_split(struct store *st) REQUIRES(st->grow_lock)
 	chain_close(st, &st->buckets[from]);
 	chain_close(st, &st->buckets[to]);
 	stripe_unlock(s);
+	index_prefetch_items(st, from + 1); /* the next split reads their keys */
 	return done;
 }
 

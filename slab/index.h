@@ -237,6 +237,10 @@ void index_remove(struct store *st, uint64_t hash, struct slot slot);
  * the table is much too full. */
 void index_split_some(struct store *st);
 
+/* Fetches the items of bucket NUMBER into the CPU cache. It needs no lock: a reference that is gone
+ * costs a useless fetch. */
+void index_prefetch_items(const struct store *st, uint32_t number);
+
 /* Prefaults what the table will take next; for the maintenance thread. */
 void index_prefault(struct store *st);
 

@@ -7,21 +7,6 @@
 #define WALK_BUCKETS 16 /* buckets visited in one call */
 #define STEP_BUCKETS 32 /* a valid scan visits less than twice as many in one step */
 
-/* Fetches the items of a bucket into the cache before it is visited. The stripe is not locked: a reference may be gone by
- * then, which costs a useless fetch. */
-static void
-fetch_items(const struct store *st, uint32_t number)
-{
-	const uint32_t *refs = st->buckets[number].refs;
-
-	for (unsigned i = 0; i < BUCKET_SLOTS; i++) {
-		uint32_t ref = load_relaxed(&refs[i]);
-
-		if (ref != 0)
-			__builtin_prefetch(item_at(st, ref));
-	}
-}
-
 /* The caller holds the bucket's stripe. */
 static void
 visit_chain(struct store *st, uint32_t number, store_visitor *visit, void *context)
@@ -61,7 +46,7 @@ store_walk(struct store *st, uint64_t *cursor, store_visitor *visit, void *conte
 		if (*cursor >= nbuckets)
 			return false;
 		if (*cursor + 1 < nbuckets)
-			fetch_items(st, (uint32_t)*cursor + 1);
+			index_prefetch_items(st, (uint32_t)*cursor + 1);
 		visit_bucket(st, (uint32_t)(*cursor)++, visit, context);
 	}
 	return *cursor < load_relaxed(&st->nbuckets);
@@ -95,7 +80,7 @@ store_scan(struct store *st, struct store_scan *scan, store_visitor *visit, void
 		scan->steps = store_scan_steps(st);
 	ASSERT(scan->next < scan->steps);
 	for (uint64_t n = scan->next + UINT64_C(1); n < nbuckets; n += scan->steps)
-		fetch_items(st, (uint32_t)n);
+		index_prefetch_items(st, (uint32_t)n);
 	stripe_lock(s);
 	for (uint64_t n = scan->next; n < load_acquire(&st->nbuckets); n += scan->steps)
 		visit_chain(st, (uint32_t)n, visit, context);
