@@ -122,6 +122,10 @@ struct saver {
 	uint64_t first_position, bytes, items, items_expected;
 
 	bool is_busy, is_snapshots_turn;
+
+	/* For journal_watch_lag. */
+	uint64_t lag_checked_at;
+	bool was_late, lag_logged;
 };
 
 struct journal {
@@ -242,6 +246,13 @@ void journal_fail(struct journal *j, const char *action, int error);
 
 /* Releases the lock after a change that may concern journal_state, and calls the listener. */
 void journal_unlock_and_tell(struct journal *j) RELEASES(j->lock);
+
+/* Logs that the disk does WHAT ("is hung"), and what killing the server would undo. */
+void journal_warn_of_disk(const struct journal *j, const char *what);
+
+/* Logs when the journal falls seconds behind, and when it has caught up. The saver's thread calls
+ * it, because that thread never waits for the disk. */
+void journal_watch_lag(struct journal *j);
 
 /* Appends the last note again. */
 void journal_repeat_note(struct journal *j) REQUIRES(j->lock);

@@ -3,6 +3,7 @@
 #include <sched.h>
 #include <stdio.h>
 #include <stdlib.h>
+#include <time.h>
 
 #include "base/log.h"
 #include "server/journal/impl.h"
@@ -13,6 +14,9 @@
 #define SEGMENTS_IN_STORE 8u
 
 #define REPORT_US (2 * SECOND_US)
+
+/* A stop that waits so long for a thread logs why. */
+#define JOIN_SECONDS 5
 
 /* Less than this waits for the writer's next tick, so that blocks are large. */
 #define BATCH_BYTES ((size_t)256 << 10)
@@ -171,6 +175,7 @@ saver_main(void *arg)
 			continue;
 		}
 		store_thread_pause();
+		journal_watch_lag(j);
 		bell_wait(&j->saver_bell, saver_rest(j));
 		store_thread_resume();
 	}
@@ -198,6 +203,18 @@ journal_start(struct journal *j)
 	return 0;
 }
 
+/* A supervisor kills a server that does not exit, so the operator must learn the price first. */
+static void
+join_thread(const struct journal *j, pthread_t thread)
+{
+	const struct timespec deadline = {.tv_sec = time(NULL) + JOIN_SECONDS};
+
+	if (pthread_timedjoin_np(thread, NULL, &deadline) == 0)
+		return;
+	journal_warn_of_disk(j, "delays the shutdown");
+	ASSERT(pthread_join(thread, NULL) == 0);
+}
+
 static void
 stop_threads(struct journal *j)
 {
@@ -207,7 +224,7 @@ stop_threads(struct journal *j)
 	bell_ring(&j->saver_bell);
 	store_thread_pause();
 	while (j->thread_count > 0)
-		ASSERT(pthread_join(j->threads[--j->thread_count], NULL) == 0);
+		join_thread(j, j->threads[--j->thread_count]);
 	store_thread_resume();
 }
 

@@ -209,3 +209,39 @@ journal_stats(struct journal *j, struct journal_stats *stats)
 	stats->skipped_values = load_relaxed(&j->skipped_values);
 	stats->snapshot_percent = stats->snapshot_running ? load_relaxed(&j->snapshot_percent) : 0;
 }
+
+/* ---------------------------------------------------------------- a disk that hangs */
+
+void
+journal_warn_of_disk(const struct journal *j, const char *what)
+{
+	log_warn("journal: the disk of %s %s; %s", j->options.directory, what,
+	    journal_is_strict(j)
+		? "all acknowledged writes are synced"
+		: "if the server is killed now, empty the directory before the next start, or "
+		  "stale values come back");
+}
+
+/* It takes two checks in a row, because a process that was paused is late for a moment too. */
+void
+journal_watch_lag(struct journal *j)
+{
+	const uint64_t now = journal_now(j);
+	struct saver *s = &j->saver;
+	struct journal_stats stats;
+	bool is_late;
+
+	if (now - s->lag_checked_at < SECOND_US)
+		return;
+	journal_stats(j, &stats);
+	is_late = stats.state == JOURNAL_BEHIND && stats.behind_seconds >= BEHIND_SECONDS;
+	if (is_late && s->was_late && !s->lag_logged) {
+		journal_warn_of_disk(j, "is too slow or hung");
+		s->lag_logged = true;
+	} else if (s->lag_logged && stats.state == JOURNAL_OK && stats.behind_seconds <= 1) {
+		log_notice("journal: the disk of %s has caught up", j->options.directory);
+		s->lag_logged = false;
+	}
+	s->was_late = is_late;
+	s->lag_checked_at = now;
+}

@@ -14,6 +14,7 @@ LONG_SCRIPT_TESTS = \
 	t/long/failover_heat.py \
 	t/long/faults.py \
 	t/long/growing.py \
+	t/long/hung_disk.py \
 	t/long/journals.py \
 	t/long/order.py \
 	t/long/random_faults.py \
