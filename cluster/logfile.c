@@ -10,8 +10,6 @@
 
 /* ---------------------------------------------------------------- the head of a file */
 
-#define FILE_MAGIC "RINGLOG\n"
-
 struct wire_head {
 	char magic[8];
 	uint16_t version, not_version;
@@ -42,7 +40,7 @@ logfile_head_encode(char to[LOGFILE_HEAD], const struct logfile_head *head)
 	    .wall = htole32(head->wall),
 	};
 
-	memcpy(w.magic, FILE_MAGIC, sizeof(w.magic));
+	memcpy(w.magic, LOGFILE_MAGIC, sizeof(w.magic));
 	w.check = htole64(XXH3_64bits(&w, offsetof(struct wire_head, check)));
 	memcpy(to, &w, sizeof(w));
 }
@@ -51,7 +49,7 @@ logfile_head_encode(char to[LOGFILE_HEAD], const struct logfile_head *head)
 static enum logfile_result
 check_version(const struct wire_head *w, size_t have)
 {
-	if (memcmp(w->magic, FILE_MAGIC, have < sizeof(w->magic) ? have : sizeof(w->magic)) != 0)
+	if (memcmp(w->magic, LOGFILE_MAGIC, have < sizeof(w->magic) ? have : sizeof(w->magic)) != 0)
 		return LOGFILE_FOREIGN;
 	if (have < offsetof(struct wire_head, purpose))
 		return LOGFILE_MORE;

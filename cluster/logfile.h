@@ -68,6 +68,7 @@ enum logfile_result logfile_head_decode(struct logfile_head *head, struct slice 
 #define LOGFILE_BLOCK_HEAD  72u
 #define LOGFILE_PAYLOAD_MAX (1u << 20)
 #define LOGFILE_BLOCK_MAX   (LOGFILE_BLOCK_HEAD + LOGFILE_PAYLOAD_MAX)
+#define LOGFILE_MAGIC       "RINGLOG\n"
 #define LOGFILE_BLOCK_MAGIC "RCbk"
 #define LOGFILE_PHASE_ZERO  4000
 

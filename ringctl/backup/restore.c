@@ -23,6 +23,9 @@
 #define LANES    4u
 #define TEXT_MAX 160u
 
+#define RECOUNT_MS  50u
+#define SWEEPING_MS 3000u /* within which a server that has flushed items frees some */
+
 struct restore {
 	const struct options *o;
 	const char *name; /* for messages */
@@ -70,7 +73,8 @@ describe_fault(const struct restore *r, char text[TEXT_MAX])
 	case BACKUP_JOURNAL:
 		return "is a journal segment, not a backup; use it with --data-dir";
 	case BACKUP_FOREIGN:
-		return "is not a Ringcache backup; if it is compressed, decompress it first";
+		return "is not a Ringcache backup; if it is compressed, decompress it first. "
+		       "For JSON Lines or Redis, use ringctl import";
 	case BACKUP_NO_MEMORY:
 		return "has a value that does not fit into memory";
 	case BACKUP_TRUNCATED:
@@ -280,6 +284,7 @@ send_all(struct restore *r)
 struct census {
 	struct fleet fleet;
 	long long items[TOPOLOGY_NODES_MAX], evictions[TOPOLOGY_NODES_MAX];
+	long long flushes[TOPOLOGY_NODES_MAX];
 	const char *why[TOPOLOGY_NODES_MAX]; /* NULL if the node has answered */
 	unsigned silent;                     /* with TARGET_UNKNOWN, a node that has not */
 };
@@ -297,6 +302,7 @@ count_one(void *census, unsigned node)
 	c->why[node] = stats == NULL ? why : NULL;
 	c->items[node] = figure_number(text_in(stats, "curr_items"));
 	c->evictions[node] = figure_number(text_in(stats, "evictions"));
+	c->flushes[node] = figure_number(text_in(stats, "cmd_flush"));
 	json_decref(stats);
 }
 
@@ -318,11 +324,44 @@ take_census(struct census *c)
 	return target;
 }
 
+static long long
+total_of(const struct census *c, const long long *counts)
+{
+	long long total = 0;
+
+	for (unsigned i = 0; i < fleet_count(&c->fleet); i++)
+		total += counts[i] > 0 ? counts[i] : 0;
+	return total;
+}
+
+/* Flushed items count until the server has freed them. So on a target that has seen a flush, this
+ * repeats the census while the count falls, for up to --wait seconds. */
+static enum target
+take_settled_census(struct census *c)
+{
+	enum target target = take_census(c);
+	uint64_t fell_at = monotonic_ms();
+	const uint64_t deadline = fell_at + 1000 * (uint64_t)c->fleet.o->wait;
+
+	while (target == TARGET_HAS_ITEMS && total_of(c, c->flushes) > 0 &&
+	    monotonic_ms() < fell_at + SWEEPING_MS && monotonic_ms() < deadline) {
+		const long long before = total_of(c, c->items);
+
+		rest(RECOUNT_MS);
+		target = take_census(c);
+		if (total_of(c, c->items) > before)
+			break;
+		if (total_of(c, c->items) < before)
+			fell_at = monotonic_ms();
+	}
+	return target;
+}
+
 /* Takes the first census. Without --force, it dies unless the target is empty. */
 static void
 check_target(const struct restore *r, struct census *census)
 {
-	const enum target target = take_census(census);
+	const enum target target = r->o->force ? take_census(census) : take_settled_census(census);
 	const struct slice name = fleet_name(&census->fleet, census->silent);
 	char age[TEXT_MAX];
 
@@ -372,7 +411,8 @@ dry_run(struct restore *r, json_t *result)
 
 	check_all(r);
 	put_count(result, "expired", r->expired);
-	target = fleet_try(&census.fleet, r->o, &why) ? take_census(&census) : TARGET_UNKNOWN;
+	target =
+	    fleet_try(&census.fleet, r->o, &why) ? take_settled_census(&census) : TARGET_UNKNOWN;
 	(void)json_object_set_new(result, "target_has_items",
 	    target == TARGET_UNKNOWN ? json_null() : json_boolean(target == TARGET_HAS_ITEMS));
 	fleet_fini(&census.fleet);

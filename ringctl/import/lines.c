@@ -5,6 +5,7 @@
 #include <stdlib.h>
 
 #include "base/text_file.h"
+#include "cluster/logfile.h"
 
 /* The most text that one feed yields: two bytes of UTF-16 become up to three. */
 #define TEXT_PER_FEED ((size_t)2 * LINES_FEED_MAX)
@@ -29,7 +30,7 @@ make_room(struct lines *l)
 	return true;
 }
 
-/* Looks at the first two bytes. */
+/* Looks at the first bytes. Two are enough to detect an encoding. */
 static void
 detect_encoding(struct lines *l)
 {
@@ -39,6 +40,11 @@ detect_encoding(struct lines *l)
 	if (slice_has_prefix(head, "\x1f\x8b") || slice_has_prefix(head, "\x28\xb5") ||
 	    slice_has_prefix(head, "\xfd\x37")) {
 		l->error = "the file is compressed; decompress it into ringctl import -";
+	} else if (slice_has_prefix(head, LOGFILE_MAGIC)) {
+		l->error = "this is not JSON Lines; load a Ringcache backup with ringctl restore";
+	} else if (slice_has_prefix(head, "REDIS00") || slice_has_prefix(head, "VALKEY0")) {
+		l->error = "RDB files are not supported; start a Redis server on the file, and use "
+			   "ringctl import redis://HOST:PORT";
 	} else if (slice_has_prefix(head, "\xff\xfe") || slice_has_prefix(head, "\xfe\xff")) {
 		l->utf16 = iconv_open("UTF-8", l->raw[0] == '\xff' ? "UTF-16LE" : "UTF-16BE");
 		l->is_utf16 = (intptr_t)l->utf16 != -1;

@@ -126,6 +126,24 @@ class Backups(unittest.TestCase):
         self.assertEqual([result[name] for name in ("items", "stored", "existing", "too_large")], [3, 1, 1, 1])
         assert_same(self.saved(target), [*live, Item(b"only", b"old")])
 
+    def test_a_flushed_target_is_empty(self):
+        """The server counts flushed items until it has freed them."""
+        target = self.server()
+        with target.connect() as c:
+            sets = b"".join(b"ms k%d 0 q\r\n\r\n" % n for n in range(100000))
+            self.assertEqual(c.ask(sets + b"flush_all\r\n"), b"OK\r\n")
+        ringctl(target.port, "restore", VERSION_1)
+        assert_same(self.saved(target), VERSION_1_ITEMS)
+
+    def test_the_wrong_kind_of_file_is_named(self):
+        port = self.closed_port()
+        for verb, data, advice in (("import", VERSION_1.read_bytes(), "with ringctl restore"),
+                                   ("import", b"REDIS0011\xfa\n" * 20, "ringctl import redis://"),
+                                   ("import", b"VALKEY080\xfa\n" * 20, "ringctl import redis://"),
+                                   ("restore", b'{"key": "a", "value": "b"}\n', "ringctl import")):
+            with self.subTest(data=data[:8]):
+                self.assertRegex(ringctl(port, verb, "--dry-run", "-", input=data, status=1)[1], "^.*%s.*$" % advice)
+
     def test_a_target_without_statistics_does_not_pass_for_empty(self):
         port = self.old_server()
         self.assertIn("cannot check that the target is empty", ringctl(port, "restore", VERSION_1, status=3)[1])
