@@ -55,9 +55,9 @@ def windows(step, sizes, count):
         yield b"".join(window), len(window)
 
 
-def fill(server, step, sizes, count, writers):
+def fill(server, step, sizes, count, writers, rate=None):
     """Sets items over several connections in turns, each with one window under way, so that what is newest by its number
-    is newest by time as well. Returns how often which reply came in place of STORED."""
+    is newest by time as well. Returns how often which reply came in place of STORED. RATE limits the bytes per second."""
     sockets = [socket.create_connection(("127.0.0.1", server.port), 60) for _ in range(writers)]
     due = [0] * writers
     refused = {}
@@ -67,6 +67,8 @@ def fill(server, step, sizes, count, writers):
             _replies(sockets[w], due[w], refused)
             sockets[w].sendall(data)
             due[w] = replies
+            if rate:
+                time.sleep(len(data) / rate)
         for s, n in zip(sockets, due):
             _replies(s, n, refused)
     finally:
@@ -119,7 +121,7 @@ def fixed_bytes(begin_rss):
     return FIXED + (begin_rss if testlib.is_sanitized() else 0)
 
 
-def run(megabytes, steps, options=(), writers=2, times=3, present_least=PRESENT):
+def run(megabytes, steps, options=(), writers=2, times=3, present_least=PRESENT, rate=None):
     """Each step fills TIMES the limit; returns the number of failures."""
     failures = 0
     server = testlib.ringcached(["-m", str(megabytes), "-t", "2"] + list(options))
@@ -130,7 +132,7 @@ def run(megabytes, steps, options=(), writers=2, times=3, present_least=PRESENT)
         begun = time.monotonic()
         item = sizes.mean() + ITEM_OVERHEAD + 12
         count = int(times * megabytes * MIB / item)
-        refused = fill(server, step, sizes, count, writers)
+        refused = fill(server, step, sizes, count, writers, rate)
         took = time.monotonic() - begun
         newest = min(count, int(megabytes * MIB / 2 / item))
         found = present(server.port, step, sizes, count - newest, count)
