@@ -51,7 +51,7 @@ resp_run_muted(struct conn *c, const struct command_call *call,
 		return run(c, call);
 	}
 	s->mutes = (before & RESP_MUTES_ALL) | RESP_MUTES_THIS;
-	mark = only_pushes(call) ? NULL : mute_begin(c);
+	mark = only_pushes(call) && s->divert == NULL ? NULL : mute_begin(c);
 	accepted = run(c, call);
 	mute_end(c, mark);
 	if (command_waits(c))

@@ -116,6 +116,9 @@ Test(pubsub, client_reply_off_mutes_no_message)
 	talk_ask(s, "CLIENT REPLY OFF");
 	SAY(s, "SUBSCRIBE c", frame_of('>', "subscribe c #1"));
 	SAY(s, "PUBLISH c m", frame_of('>', "message c m"));
+	talk_ask(s, "MULTI");
+	talk_ask(s, "UNSUBSCRIBE c");
+	talk_ask(s, "DISCARD");
 	SAY(s, "CLIENT REPLY ON", "+OK\r\n");
 	talk_free(t);
 }
