@@ -119,6 +119,9 @@ struct cluster_hooks {
 	void (*conn_input)(struct conn *c, const struct slice *input);
 	void (*conn_closed)(struct conn *c);
 
+	/* W is in a long turn, but is not hung. */
+	void (*progress)(struct worker *w);
+
 	/* For connections whose output has a blocked slot: the first tells whether C may get more of the reply, the
 	 * second asks the other node for it. */
 	bool (*conn_can_resume)(const struct conn *c);

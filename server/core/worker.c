@@ -162,6 +162,16 @@ worker_note_others(struct worker *w)
 	latency_note_counts(w->latencies, t, latency_bucket(latency_ticks() - t->begun));
 }
 
+/* With many connections, one expensive command each makes a turn longer than a lease. A failover
+ * would only pass that load to the replica, and then lose both nodes' items. */
+void
+worker_add_effort(struct worker *w, uint64_t bytes)
+{
+	w->effort += bytes;
+	if (w->cluster != NULL && w->effort % WORKER_STEP_EFFORT < bytes)
+		w->server->cluster_hooks->progress(w);
+}
+
 void
 worker_queue_turn(struct worker *w, struct conn *c)
 {

@@ -169,6 +169,12 @@ struct worker *worker_new(struct server *server, uint32_t id);
 /* Frees a worker, which has no connections any more. */
 void worker_free(struct worker **worker);
 
+/* So much of worker.effort counts as one step of a turn (-R). */
+#define WORKER_STEP_EFFORT (UINT64_C(64) << 10)
+
+/* A command has worked through BYTES of stored values. */
+void worker_add_effort(struct worker *w, uint64_t bytes);
+
 /* ---------------------------------------------------------------- latency */
 
 /* Other reads than those so far follow: CLASS is that of their hits. */

@@ -137,6 +137,7 @@ link_dispatch(struct link *l, const struct frame *frame)
 bool
 link_input(struct conn *c, struct slice *input)
 {
+	const uint64_t effort_limit = c->worker->effort + WORKER_STEP_EFFORT;
 	struct link *l = c->link;
 
 	ASSERT(worker_is_own(c->worker) && c->state == CONN_LINK && l->conn == c);
@@ -163,7 +164,7 @@ link_input(struct conn *c, struct slice *input)
 			return true;
 		}
 		slice_advance(input, used);
-		if (unlikely(conn_full(c)))
+		if (unlikely(conn_full(c) || c->worker->effort >= effort_limit))
 			return true;
 	}
 	return false;

@@ -250,6 +250,7 @@ static const struct cluster_hooks cluster_hooks = {
     .worker_fini = membership_worker_fini,
     .turn_begin = membership_turn_begin,
     .turn_end = membership_turn_end,
+    .progress = membership_show_life,
     .busy = busy,
     .synced = synced,
     .adopt = link_adopt,

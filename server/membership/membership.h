@@ -92,6 +92,9 @@ void membership_worker_fini(struct worker *w);
  * nowhere else. */
 void membership_turn_begin(struct worker *w);
 
+/* Shows the keeper, if there is one, that W is not hung. */
+void membership_show_life(struct worker *w);
+
 /* Ends a turn of W: sends what the turn has left for other nodes. Returns after how many microseconds the cluster needs
  * another turn, see struct cluster_hooks. */
 uint32_t membership_turn_end(struct worker *w);

@@ -85,12 +85,13 @@ take_topology(struct worker *w)
 	publish_taken(w->cluster);
 }
 
-/* Shows the keeper that W lives. */
-static void
-show_life(struct worker *w)
+void
+membership_show_life(struct worker *w)
 {
 	struct cluster_worker *cw = w->cluster;
 
+	if (cw->cluster->keeper.page == NULL)
+		return;
 	if (unlikely(!cw->guarded))
 		keeper_guard(cw->cluster->keeper.page, w->id);
 	cw->guarded = true;
@@ -118,8 +119,7 @@ membership_turn_begin(struct worker *w)
 	replicate_on_turn_begin(w);
 	if (unlikely(load_relaxed(&cw->tick))) {
 		store_relaxed(&cw->tick, false);
-		if (cw->cluster->keeper.page != NULL)
-			show_life(w);
+		membership_show_life(w);
 		standing_look(w);
 		release_take(w);
 		idle_update(w);

@@ -66,5 +66,5 @@ resp_exec_mget(const struct resp_call *call)
 			copied += reply_element(call, i);
 		else
 			resp_error(call->conn, "ERR reply too large");
-	call->conn->worker->effort += copied;
+	worker_add_effort(call->conn->worker, copied);
 }

@@ -24,9 +24,6 @@ bool resp_fast_path(struct conn *c, struct slice *input);
 
 /* ---------------------------------------------------------------- pace.c */
 
-/* So much of worker.effort counts as one step of a turn. */
-#define RESP_STEP_EFFORT (UINT64_C(64) << 10)
-
 /* The command that C has just run took EFFORT, which is at least one step. */
 void resp_pace(struct conn *c, uint64_t effort);
 

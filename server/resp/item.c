@@ -130,7 +130,7 @@ snapshot_visit(const struct snapshot *s, const struct target *t, size_t offset, 
 	struct slice part;
 
 	ASSERT(offset + len <= s->view.size);
-	t->conn->worker->effort += len;
+	worker_add_effort(t->conn->worker, len);
 	if (s->view.pin == NULL)
 		return len == 0 || visit(context, slice_of(s->copy + offset, len));
 	while (len > 0 && store_pin_next(t->store, s->view.pin, &cursor, &part.ptr, &part.len)) {

@@ -1,8 +1,8 @@
 /* server/resp/pace.c: makes an expensive command count as many of a turn's steps (-R).
  *
  * A turn otherwise ends after a number of batches, or when the output is full. Neither stops a
- * pipeline of short commands with short replies that each work through a large value, and a worker
- * that is busy for a whole lease makes its node fail over.
+ * pipeline of short commands with short replies that each work through a large value. Forwarded
+ * commands are paced by link_input.
  */
 #include <stdlib.h>
 
@@ -32,7 +32,7 @@ pace_free(struct conn_report *report)
 void
 resp_pace(struct conn *c, uint64_t effort)
 {
-	const uint64_t steps = effort / RESP_STEP_EFFORT;
+	const uint64_t steps = effort / WORKER_STEP_EFFORT;
 	struct pace *pace;
 
 	ASSERT(steps > 0);

@@ -226,7 +226,7 @@ run_command(struct conn *c, const struct command_call *call)
 	resp_call_fini(&resp);
 	if (unlikely((c->session->divert != NULL) != (c->session->queued > 0)))
 		store_relaxed(&c->session->queued, c->session->divert != NULL);
-	if (unlikely(c->worker->effort - effort >= RESP_STEP_EFFORT))
+	if (unlikely(c->worker->effort - effort >= WORKER_STEP_EFFORT))
 		resp_pace(c, c->worker->effort - effort);
 	return accepted;
 }

@@ -8,6 +8,7 @@ LONG_UNIT = \
 LONG_SCRIPT_TESTS = \
 	t/long/absences.py \
 	t/long/acknowledged.py \
+	t/long/busy_worker.py \
 	t/long/converge.py \
 	t/long/deaths.py \
 	t/long/etcd.py \
