@@ -146,6 +146,11 @@ enum {
 	    8u, /* a copy of another node's item; each change but of marks and expiry clears it */
 };
 
+/* What an item's value is. All but strings are structures (slab/structure.h). Files have these
+ * numbers. */
+enum store_type { STORE_STRING, STORE_HASH, STORE_SET_TYPE, STORE_LIST, STORE_ZSET, STORE_STREAM };
+#define STORE_TYPES 6u
+
 struct store_pin;
 
 /* What a reader sees of an item. */
@@ -160,6 +165,7 @@ struct store_view {
 	uint8_t marks;         /* STORE_STALE and the others */
 	bool fetched;          /* an earlier read has counted */
 	uint16_t ms;           /* as in struct store_head */
+	uint8_t type;          /* enum store_type */
 
 	/* The store's own. */
 	uint8_t how;
@@ -176,6 +182,7 @@ enum {
 	STORE_READ_VALUE = 1u, /* the caller wants the value */
 	STORE_READ_COUNT = 2u, /* this is an access: count a hit and note the time */
 	STORE_READ_META = 4u,  /* the caller wants EXPTIME, MS, AGE, MARKS and FETCHED */
+	STORE_READ_ANY = 8u,   /* a structure is found too; otherwise it is a miss */
 };
 
 /* Reads without a lock, in this pattern:
@@ -623,6 +630,8 @@ void store_automove_set(struct store *st, unsigned level);
 
 /* ---------------------------------------------------------------- observers */
 
+struct structure_change;
+
 struct store_mutation {
 	enum store_event event;
 	enum store_origin origin;
@@ -633,7 +642,8 @@ struct store_mutation {
 	 * For FLUSH_AT, the due time on the store's clock, or 0 if the flush was cancelled. */
 	uint64_t version;
 	int slab_class;
-	bool created; /* STORE_EVENT_SET: the key had no item */
+	bool created;                          /* STORE_EVENT_SET: the key had no item */
+	const struct structure_change *change; /* see slab/structure.h; NULL for strings */
 };
 
 /* Called for each mutation with the stripe locked: it must not block, and of the store it may call

@@ -318,7 +318,14 @@ begin_docs(struct conn *c, unsigned op, unsigned more)
 	    [RESP_GROUP_CONNECTION] = "connection",
 	    [RESP_GROUP_SERVER] = "server",
 	    [RESP_GROUP_PUBSUB] = "pubsub",
-	    [RESP_GROUP_TRANSACTIONS] = "transactions"};
+	    [RESP_GROUP_TRANSACTIONS] = "transactions",
+	    [RESP_GROUP_BITMAP] = "bitmap",
+	    [RESP_GROUP_HASH] = "hash",
+	    [RESP_GROUP_SET] = "set",
+	    [RESP_GROUP_LIST] = "list",
+	    [RESP_GROUP_SORTED_SET] = "sorted-set",
+	    [RESP_GROUP_STREAM] = "stream",
+	    [RESP_GROUP_SCRIPTING] = "scripting"};
 	const struct resp_row *row = resp_row(op);
 	struct synopsis_argument arguments[SYNOPSIS_MAX];
 	const unsigned n = synopsis_read(slice_of_string(row->arguments), arguments);

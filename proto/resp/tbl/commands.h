@@ -34,5 +34,12 @@ RESP(EMPTY, "(empty)", CONNECTION, 0, 0, 0, 0, CMD_FENCE, NOTHING, OTHER, contai
 #include "proto/resp/tbl/transactions.h"
 #include "proto/resp/tbl/pubsub.h"
 #include "proto/resp/tbl/tools.h"
+#include "proto/resp/tbl/bits.h"
+#include "proto/resp/tbl/hashes.h"
+#include "proto/resp/tbl/sets.h"
+#include "proto/resp/tbl/lists.h"
+#include "proto/resp/tbl/sorted_sets.h"
+#include "proto/resp/tbl/streams.h"
+#include "proto/resp/tbl/scripts.h"
 
 #undef RESP

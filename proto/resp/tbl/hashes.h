@@ -1,0 +1,1 @@
+/* proto/resp/tbl/hashes.h: hashes. commands.h explains the columns. */

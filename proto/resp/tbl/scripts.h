@@ -1,0 +1,1 @@
+/* proto/resp/tbl/scripts.h: Lua scripts. commands.h explains the columns. */

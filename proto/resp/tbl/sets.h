@@ -1,0 +1,1 @@
+/* proto/resp/tbl/sets.h: sets. commands.h explains the columns. */

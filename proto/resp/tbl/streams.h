@@ -1,0 +1,1 @@
+/* proto/resp/tbl/streams.h: streams. commands.h explains the columns. */

@@ -1,0 +1,55 @@
+/* server/resp/types/collection.h: runs a Redis command on one structure (slab/structure.h).
+ *
+ * An executor parses its arguments into a state, and passes that with a *body*. The body reads and
+ * edits the open structure and writes the reply. It may run more than once: after a failed attempt
+ * the edits, the reply and the state are as they were before. So it must have no other effect, and
+ * may call nothing else on the store. A missing key is an empty structure.
+ *
+ * These functions reply to a wrong type and to a lack of memory, count the command, and notify
+ * subscribers. The worker that owns the connection calls them, at the key's primary.
+ */
+#ifndef SERVER_RESP_TYPES_COLLECTION_H
+#define SERVER_RESP_TYPES_COLLECTION_H
+
+#include <stdbool.h>
+#include <stddef.h>
+
+#include "base/buffer.h"
+#include "server/push/notify.h"
+#include "server/resp/call.h"
+#include "slab/structure.h"
+
+#define COLLECTION_STATE_MAX 256u
+
+struct collection {
+	struct structure s;
+	const struct resp_call *call;
+	struct conn *conn;
+	enum notify_change event; /* the body may change it */
+	enum notify_change then;  /* a second event for the same change; NOTIFY_PLAIN = none */
+	bool is_resumed;          /* this is not the command's first slice */
+	struct buffer *notes;     /* the body's own: empty at first, and kept from slice to slice */
+};
+
+/* STATE has no pointer to itself or to the executor's stack. It may point into the arguments. */
+typedef void collection_body(struct collection *k, void *state);
+
+/* Runs BODY on the first key of CALL, with a copy of SIZE bytes of STATE. Either call is the last
+ * thing that an executor does, because further slices may run later. */
+void collection_read(const struct resp_call *call, enum store_type type, collection_body *body,
+    const void *state, size_t size);
+void collection_write(const struct resp_call *call, enum store_type type, enum notify_change event,
+    collection_body *body, const void *state, size_t size);
+
+/* A body asks this in each loop whose length depends on the data. If it is true, the body notes in
+ * its state how far it has come, and returns. It is called again with the key still locked and the
+ * structure unchanged, after other clients have had their turn. Edits so far are final, so a body
+ * should pause only where it reads or removes. It is also true if the structure has failed. */
+bool collection_pause(struct collection *k);
+
+/* Runs BODY on key I of CALL with STATE itself, in one slice, for commands with several keys. EVENT
+ * is NOTIFY_PLAIN for a read. False if it has replied with an error. */
+bool collection_visit(const struct resp_call *call, uint32_t i, enum store_type type,
+    enum notify_change event, collection_body *body, void *state, size_t size);
+
+#endif

@@ -1,0 +1,210 @@
+/* slab/structure.h: structures: the face of the store for hashes, sets, lists and their like.
+ *
+ * A structure is an item whose value is a sequence of *entries*, numbered by *rank* from 0. An entry
+ * has a key and a value, both byte strings. The store gives the type no meaning, and does not keep
+ * the entries in any order: a caller that inserts them in key order can use structure_find.
+ *
+ * A *packed* structure lies in its item's value. A *tree* lies in nodes of 2 KiB. The caller decides
+ * when a packed structure becomes a tree, so it may lay out the two forms differently.
+ *
+ *	structure_init(&s, st, &key, tail, STORE_HASH);
+ *	do {
+ *		if ((result = structure_open(&s, STRUCTURE_WRITE)) != STRUCTURE_OK)
+ *			break;
+ *		... read and edit ...
+ *	} while ((result = structure_close(&s)) == STRUCTURE_AGAIN);
+ *	structure_fini(&s);
+ *
+ * The stripe is locked while a structure is open, so the thread calls nothing else on the store.
+ * Reads see earlier edits. Edits return no error. An edit that cannot be made marks the structure
+ * as *failed*: further edits are ignored, and structure_close undoes all of them. A rank beyond the
+ * end of a failed structure reads as zeros. A loop that depends on its edits must test for failure.
+ *
+ * To store.h, a packed structure is an ordinary item with a type. A tree is a large item whose value
+ * is only the tail of its key. Both always have room for an expiry in milliseconds, and each change
+ * of the expiry gives them a new sequence number.
+ */
+#ifndef SLAB_STRUCTURE_H
+#define SLAB_STRUCTURE_H
+
+#include <stdbool.h>
+#include <stddef.h>
+#include <stdint.h>
+
+#include "base/buffer.h"
+#include "base/slice.h"
+#include "slab/store.h"
+
+#define STRUCTURE_PACKED_BYTES   4096u
+#define STRUCTURE_PACKED_ENTRIES 512u
+#define STRUCTURE_ENTRIES_MAX    0x7fffffffu
+
+enum structure_result {
+	STRUCTURE_OK,
+	STRUCTURE_AGAIN,      /* nothing was changed, and memory was set aside: open it again */
+	STRUCTURE_WRONG_TYPE, /* the key has a string, or a structure of another type */
+	STRUCTURE_NO_MEMORY,
+	STRUCTURE_TOO_LARGE,       /* it would take more than half of the memory limit */
+	STRUCTURE_ENTRY_TOO_LARGE, /* an entry is larger than item_size_max */
+	STRUCTURE_INVALID,         /* encoded edits or entries are malformed or do not fit */
+	STRUCTURE_REFUSED,         /* the guard of structure_draft_link has refused */
+};
+
+/* What the item gets with the next change. structure_open fills it in for a client's change. */
+struct structure_stamp {
+	uint32_t exptime; /* as in struct store_head */
+	uint16_t ms;
+	uint8_t marks;  /* 0 or STORE_COPY */
+	uint64_t seqno; /* 0 = the next. The caller checks that any other number is newer. */
+	enum store_origin origin;
+};
+
+struct structure_state;
+
+struct structure {
+	/* The caller reads these while the structure is open. */
+	bool found; /* the key had an item; if not, this is an empty packed structure */
+	bool is_tree;
+	uint8_t type;    /* enum store_type */
+	uint32_t count;  /* entries */
+	uint64_t seqno;  /* of the item; 0 without one. After a change, the new one. */
+	uint64_t effort; /* since it was opened: about one unit per nanosecond of work */
+	enum structure_result failure;
+	struct store_entry entry; /* with STRUCTURE_WRITE or STRUCTURE_LOCK; read only */
+
+	/* The caller may change this before structure_close. */
+	struct structure_stamp stamp;
+
+	/* The store's own. */
+	struct store *store;
+	const struct store_key *key;
+	struct slice tail;
+	struct structure_state *state;
+	uint32_t spare_item, spare_nodes, spare_count;
+	uint8_t wanted_type, how, tries;
+};
+
+/* KEY and TAIL (see key_tail) must stay until structure_fini. The TYPE STORE_STRING accepts a
+ * structure of any type, but cannot create one. */
+void structure_init(struct structure *s, struct store *st, const struct store_key *key,
+    struct slice tail, enum store_type type);
+void structure_fini(struct structure *s);
+
+enum {
+	STRUCTURE_WRITE = 1u,
+	STRUCTURE_COUNT = 2u,   /* this is an access: count a hit */
+	STRUCTURE_LOCK = 4u,    /* lock the stripe even to read a packed structure */
+	STRUCTURE_REPLACE = 8u, /* with WRITE: begin empty, whatever item the key has */
+};
+
+/* STRUCTURE_OK, also if there is no item. After any other result S is not open. A thread has one open
+ * structure at a time. */
+enum structure_result structure_open(struct structure *s, unsigned how);
+
+/* Makes the edits one change of the item, or none. A structure without entries is deleted. Without
+ * edits and without stamp.seqno, nothing is changed. This may evict other items. */
+enum structure_result structure_close(struct structure *s);
+
+/* Closes S and undoes its edits. */
+void structure_cancel(struct structure *s);
+
+static inline bool
+structure_has_failed(const struct structure *s)
+{
+	return s->failure != STRUCTURE_OK;
+}
+
+/* ---------------------------------------------------------------- reading
+ *
+ * The next rank, and in a tree any nearby rank, is reached in constant time. Reading a packed
+ * structure in any order takes linear time in all. */
+
+/* The result is valid until the structure is edited or closed, or the thread calls the same function
+ * again. It may be passed to an edit. */
+struct slice structure_key(struct structure *s, uint32_t rank);
+struct slice structure_value(struct structure *s, uint32_t rank);
+size_t structure_value_len(struct structure *s, uint32_t rank);
+
+/* For entries in the order of memcmp, shorter keys first. Sets *RANK to the number of keys below
+ * PREFIX followed by KEY, and returns whether that rank has this key. Trees are fastest if their keys
+ * differ in the first 8 bytes. */
+bool structure_find(struct structure *s, struct slice prefix, struct slice key, uint32_t *rank);
+
+/* For packed structures in any order. Finds the first entry with KEY, or sets *RANK to s->count. */
+bool structure_search(struct structure *s, struct slice key, uint32_t *rank);
+
+/* ---------------------------------------------------------------- editing */
+
+/* The new entry's key is PREFIX followed by KEY. A packed structure that outgrows its limits becomes
+ * a tree with the same entries. */
+void structure_insert(
+    struct structure *s, uint32_t rank, struct slice prefix, struct slice key, struct slice value);
+void structure_set_value(struct structure *s, uint32_t rank, struct slice value);
+
+/* Takes time in proportion to N. It needs no memory of the store. */
+void structure_remove(struct structure *s, uint32_t rank, uint32_t n);
+
+/* Whether S is packed, and stays so with one more entry whose key and value have BYTES together. */
+bool structure_stays_packed(const struct structure *s, size_t bytes);
+
+/* Makes the packed S an empty tree, and returns its former entries for structure_take_entry. They
+ * are valid until S is closed. */
+struct slice structure_unpack(struct structure *s);
+
+/* ---------------------------------------------------------------- encoded entries and edits
+ *
+ * Both encodings are the same on all machines, and are stored in files (doc/formats.md). */
+
+/* Takes the first entry off ENTRIES. False at their end, or if they are malformed. */
+bool structure_take_entry(struct slice *entries, struct slice *key, struct slice *value);
+
+/* Appends the entries from RANK on to TO, until that has grown by BYTES or more. Returns how many. */
+uint32_t structure_export(struct structure *s, uint32_t rank, size_t bytes, struct buffer *to);
+
+/* Inserts ENTRIES, which may be malformed, at the end. */
+void structure_import(struct structure *s, struct slice entries);
+
+/* Observers get this in store_mutation.change, with STORE_EVENT_SET. A structure that is stored
+ * without it was linked whole, and has to be copied. */
+struct structure_change {
+	uint64_t before; /* the item's previous sequence number; 0 = the edits begin at nothing */
+	struct slice edits; /* empty if only the expiry has changed */
+};
+
+/* Repeats EDITS, which may be malformed. If S was equal to their source, form included, it is so
+ * afterwards. For edits that begin at nothing, open S with STRUCTURE_REPLACE. */
+void structure_apply(struct structure *s, struct slice edits);
+
+/* The same for a draft that has only the first entries of a tree: later ranks are left out. The
+ * sender of the copy follows with structure_edits_shift, which returns the draft's new COUNT. */
+void structure_apply_part(struct structure *s, struct slice edits);
+uint32_t structure_edits_shift(struct slice edits, uint32_t count);
+
+/* ---------------------------------------------------------------- drafts
+ *
+ * A draft is a structure that no other thread sees. It holds no lock, and may live across turns. All
+ * functions that read and edit accept it. Its edits evict other items, so the thread must have no
+ * open structure or entry. A failed draft can only be freed. */
+
+/* Copies KEY and TAIL. NULL if memory is out. structure_draft_free takes NULL too. */
+struct structure *structure_draft_new(struct store *st, const struct store_key *key,
+    struct slice tail, enum store_type type, bool is_tree);
+void structure_draft_free(struct structure **draft);
+
+/* Links DRAFT with its stamp in place of the key's item, unless GUARD, which may be NULL, refuses. An
+ * empty draft deletes the item. Free the draft afterwards in any case. */
+enum structure_result structure_draft_link(
+    struct structure *draft, store_guard *guard, void *context);
+
+/* ---------------------------------------------------------------- views
+ *
+ * For the view of a structure under its stripe's lock. Observers and visitors may call these. */
+
+bool structure_view_is_tree(const struct store_view *view);
+uint32_t structure_view_count(const struct store_view *view);
+uint64_t structure_view_bytes(const struct store_view *view); /* of memory */
+
+/* The encoded entries of a packed structure. */
+struct slice structure_view_entries(const struct store_view *view);
+
+#endif
