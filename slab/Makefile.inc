@@ -23,11 +23,12 @@ slab_libslab_a_SOURCES = \
 	slab/move.c slab/move.h \
 	slab/notes.c slab/notes.h \
 	slab/observe.c slab/observe.h \
-	slab/pending.c \
+	slab/pending.c slab/pending.h \
 	slab/queue.c slab/queue.h \
 	slab/read.c slab/read.h \
 	slab/ref.h \
 	slab/release.c slab/release.h \
+	slab/relink.c slab/relink.h \
 	slab/reserve.c slab/reserve.h \
 	slab/restart.c slab/restart.h \
 	slab/sampled.c slab/sampled.h \
@@ -43,3 +44,5 @@ slab_libslab_a_SOURCES = \
 	slab/walk.c \
 	slab/write.c
 EXTRA_DIST += slab/README.md
+
+include slab/tree/Makefile.inc

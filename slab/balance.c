@@ -140,6 +140,8 @@ window_class(struct store *st, struct slab_class *c) REQUIRES(st->mover.lock)
 	ghosts = take_ghost_hits(c, sets - c->window_sets);
 	weight = c->per_page * pow(c->chunk_size, exponents[st->options.balance]) /
 	    (double)ghost_window(c);
+	if (c->id == st->node_class && c->bytes > (c->small.count + c->main.count) * c->chunk_size)
+		weight *= (double)(c->small.count + c->main.count) / (double)(c->used + 1);
 	__atomic_load(&c->worth, &old, __ATOMIC_RELAXED);
 	c->urgent = split_loses_items(c);
 	worth = (ghosts * weight * (c->urgent ? URGENCY : 1) + old) / 2;
@@ -258,7 +260,7 @@ donor_with_spare(struct store *st, const struct slab_class *to)
 static bool
 class_keeps_page(const struct store *st, const struct slab_class *c) REQUIRES(st->mover.lock)
 {
-	if (c->topped_up > 0)
+	if (c->topped_up > 0 || class_shields_trees(st, c))
 		return true;
 	if (load_relaxed(&c->npages) <= c->pages_kept &&
 	    (!c->quiet || thread_hits(st, c->id) != c->mark_hits))
@@ -337,6 +339,8 @@ donor_any(struct store *st, const struct slab_class *to)
 
 		if (c == to || load_relaxed(&c->npages) == 0 || !class_holds_items(c))
 			continue;
+		if (class_shields_trees(st, c))
+			loss += 2 * LOSS_OF_ONLY;
 		/* The class has just got its only page, and no time yet to show what that is worth. */
 		if (load_relaxed(&c->npages) == 1)
 			loss += LOSS_OF_ONLY;

@@ -5,6 +5,7 @@
 #include "slab/queue.h"
 #include "slab/release.h"
 #include "slab/sampled.h"
+#include "slab/tree/node.h"
 
 /* A queue is doubly linked, counts right, and holds linked items of its class only. */
 static uint64_t
@@ -53,6 +54,14 @@ check_pieces(struct store *st, uint32_t ref)
 	ASSERT(size == item_aux(item_at(st, ref))->size);
 }
 
+static bool
+is_in_a_page(void *context, uint32_t ref)
+{
+	const struct store *st = context;
+
+	return ref_page(st, ref) < st->pages_made;
+}
+
 static uint64_t
 check_page_chunks(struct store *st, struct slab_class *c, uint32_t page)
 {
@@ -71,6 +80,8 @@ check_page_chunks(struct store *st, struct slab_class *c, uint32_t page)
 		ASSERT(item_head_size(it) <= c->chunk_size);
 		if (item_is_large(it) && item_version(it) != 0)
 			check_pieces(st, ref);
+		if (item_is_tree(it) && item_version(it) != 0)
+			ASSERT(tree_is_sound(st, ref, is_in_a_page, st));
 	}
 	for (uint32_t ref = p->free_head; ref != 0; ref = piece_at(st, ref)->next) {
 		ASSERT(ref_page(st, ref) == page && piece_at(st, ref)->nkey == 0);

@@ -122,6 +122,10 @@ classes_init(struct store *st)
 		    : ((uint32_t)next + CHUNK_UNIT - 1) / CHUNK_UNIT * CHUNK_UNIT;
 	}
 	st->piece_class = st->nclasses;
+	st->node_class = class_for(st, NODE_SIZE_MIN);
+	size = st->classes[st->node_class].chunk_size;
+	st->node_size = size < NODE_SIZE_MAX ? size : NODE_SIZE_MAX;
+	ASSERT(st->chunk_max >= 2 * NODE_SIZE_MAX);
 	return 0;
 }
 

@@ -115,6 +115,7 @@ struct slab_class {
 	uint64_t random;         /* state of class_random */
 	uint64_t sampled_victim; /* the seqno of a sampling policy's last victim, or 0; atomic */
 	uint32_t since_grant;    /* chunks evicted since the class last got a page; atomic */
+	uint32_t shields_until;  /* atomic: until then it has only trees in use; see evict.c */
 	uint32_t gained;         /* the clock when it did */
 	uint32_t earliest;       /* no item of this class expires before; any thread lowers it */
 
@@ -161,6 +162,12 @@ static inline uint32_t
 class_for(const struct store *st, uint32_t size)
 {
 	return size > st->chunk_max ? 0 : st->size_class[(size + CHUNK_UNIT - 1) / CHUNK_UNIT];
+}
+
+static inline bool
+class_shields_trees(const struct store *st, const struct slab_class *c)
+{
+	return load_relaxed(&st->now) < load_relaxed(&c->shields_until);
 }
 
 /* The reference of chunk N of PAGE, which is one of C's. */

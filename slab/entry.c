@@ -16,6 +16,7 @@
 #include "slab/release.h"
 #include "slab/sampled.h"
 #include "slab/seqno.h"
+#include "slab/structure.h"
 #include "slab/unlink.h"
 
 /* ---------------------------------------------------------------- entering */
@@ -140,9 +141,42 @@ entry_set_expiry(struct store_entry *entry, uint32_t exptime, uint16_t ms)
 }
 
 void
+entry_restamp(
+    struct store_entry *entry, uint64_t seqno, uint32_t exptime, uint16_t ms, uint8_t marks)
+{
+	struct item *it = entry->view.item;
+
+	stripe_change(entry->view.stripe);
+	if (exptime != entry->view.exptime || ms != entry->view.ms)
+		entry_set_expiry(entry, exptime, ms);
+	if (unlikely((marks ^ entry->view.marks) & STORE_COPY))
+		store_entry_mark(entry, marks & STORE_COPY, STORE_COPY, 0);
+	item_set_version(it, seqno);
+	entry->view.version = seqno;
+	if (!item_is_large(it))
+		entry->view.size = it->vlen;
+	entry_tell(entry, STORE_EVENT_SET, seqno);
+}
+
+/* A structure's new expiry is a change without edits, so that it stays in order with the others. */
+static void
+structure_expire(struct store_entry *entry, uint32_t exptime, uint16_t ms)
+{
+	const struct structure_change change = {entry->view.version, SLICE_LITERAL("")};
+
+	thread_change = &change;
+	entry_restamp(entry, seqno_next(entry->store), exptime, ms, 0);
+	thread_change = NULL;
+}
+
+void
 store_entry_touch_ms(struct store_entry *entry, uint32_t exptime, uint16_t ms)
 {
 	ASSERT(entry->found);
+	if (entry->view.type != STORE_STRING) {
+		structure_expire(entry, exptime, ms);
+		return;
+	}
 	entry_set_expiry(entry, exptime, ms);
 	entry_tell(entry, STORE_EVENT_TOUCH, entry->view.version);
 }
@@ -179,8 +213,8 @@ store_entry_expire(struct store_entry *entry, uint64_t at)
 
 	ASSERT(entry->found);
 	store_head_expire(&head, at);
-	if (head.ms == 0) {
-		store_entry_touch(entry, head.exptime);
+	if (head.ms == 0 || entry->view.type != STORE_STRING) {
+		store_entry_touch_ms(entry, head.exptime, head.ms);
 		return true;
 	}
 	if (!(item_ext_kind(it) & EXT_MS))
@@ -220,7 +254,7 @@ store_entry_overwrite(struct store_entry *entry, const char *value, size_t size,
 	struct item *it = item_at(st, entry->view.ref);
 
 	ASSERT(entry->found);
-	if (size != it->vlen || vlen_pinnable(it->vlen))
+	if (size != it->vlen || vlen_pinnable(it->vlen) || item_type(it) != STORE_STRING)
 		return false;
 	if (version != 0 && !(item_ext_kind(it) & EXT_SEQNO))
 		return false;

@@ -13,6 +13,11 @@ void entry_open(struct store *st, const struct store_key *key, struct store_entr
 bool entry_put(struct store_entry *entry, struct store_pending *pending, uint64_t seqno,
     uint64_t version, uint8_t marks);
 
+/* Completes a change of a structure in place: sets its sequence number, expiry and STORE_COPY, and
+ * reports it as a new item. */
+void entry_restamp(
+    struct store_entry *entry, uint64_t seqno, uint32_t exptime, uint16_t ms, uint8_t marks);
+
 /* store_entry_delete; observers are told VERSION, or the next number where that is 0. */
 void entry_delete(struct store_entry *entry, uint64_t version);
 

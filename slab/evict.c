@@ -7,6 +7,9 @@
  * again with one hit less. Among sessions, an overwritten item passes the small queue again.
  *
  * The sampling policies draw EVICTION_SAMPLES items of the class and evict the worst, as Redis does.
+ *
+ * Evicting a tree for one chunk can cost many pages. So a tree that is in use is *shielded*, and its
+ * class takes pages from other classes instead, until it has half of the memory.
  */
 #include "slab/evict.h"
 #include "slab/balance.h"
@@ -15,6 +18,7 @@
 #include "slab/release.h"
 #include "slab/split.h"
 #include "slab/thread.h"
+#include "slab/tree/node.h"
 #include "slab/unlink.h"
 
 #define FREED_FOR_ONE 64  /* pieces of released values that an allocation frees */
@@ -25,6 +29,10 @@
 #define SHARE_FREE    (1u << 20) /* bytes of a value; for what is beyond, its request does more */
 #define SHARE_BYTES   32u        /* one unit for each so many bytes */
 #define BORROW_FACTOR 2          /* a class takes chunks up to so many times as large as its own */
+
+#define SHIELD_SECONDS 60u /* a tree is in use for so long after an access */
+#define SHIELD_LOOKS   32  /* shielded trees that one eviction passes over */
+#define SHIELD_REST    5u  /* seconds for which a class with only such trees gives no page */
 
 /* ---------------------------------------------------------------- S3-FIFO */
 
@@ -134,7 +142,8 @@ evictable(const struct store *st, const struct item *it)
 	return item_dead(st, it) || (st->eviction != STORE_EVICT_NONE && item_cost(st, it) != 0);
 }
 
-/* A random item of C; 0 = the chunk that was drawn holds none. A piece stands for its item. */
+/* A random item of C; 0 = the chunk that was drawn holds none. A piece or a node stands for its
+ * item. */
 static uint32_t
 sample_one(struct store *st, struct slab_class *c) REQUIRES(c->lock)
 {
@@ -151,9 +160,10 @@ sample_one(struct store *st, struct slab_class *c) REQUIRES(c->lock)
 	if (load_relaxed(&item_at(st, ref)->nkey) == 0) {
 		/* Acquire: a thread that sees a piece also sees its owner. That is 0 if the mover
 		 * has just moved the piece away. */
-		if (load_acquire(&piece_at(st, ref)->kind) != CHUNK_PIECE)
-			return 0;
-		ref = load_relaxed(&piece_at(st, ref)->owner);
+		if (load_acquire(&piece_at(st, ref)->kind) == CHUNK_PIECE)
+			ref = load_relaxed(&piece_at(st, ref)->owner);
+		else
+			ref = node_owner(st, ref);
 		if (ref == 0)
 			return 0;
 	}
@@ -189,20 +199,33 @@ sample_victim(struct store *st, struct slab_class *c) REQUIRES(c->lock)
 
 /* ---------------------------------------------------------------- evicting */
 
+static bool
+is_shielded(const struct store *st, const struct slab_class *c, const struct item *it)
+{
+	return item_is_tree(it) && eviction_takes_any(st->eviction) &&
+	    (uint16_t)(load_relaxed(&st->now) - load_relaxed(&it->atime)) < SHIELD_SECONDS &&
+	    c->npages <= load_relaxed(&st->pages_limit) / 2 && !item_dead(st, it);
+}
+
 /* The item to evict; 0 = there is none. It is never the one that this thread is about to extend. */
 static uint32_t
 victim(struct store *st, struct slab_class *c) REQUIRES(c->lock)
 {
 	uint32_t ref = 0;
+	int most = 2;
 
-	for (int tries = 0; tries < 2; tries++) {
+	for (int tries = 0; tries < most; tries++) {
 		ref = st->eviction == STORE_EVICT_S3FIFO ? s3fifo_victim(st, c)
 							 : sample_victim(st, c);
-		if (likely(ref == 0 || ref != thread_protected))
+		if (ref != 0 && unlikely(is_shielded(st, c, item_at(st, ref))))
+			most = SHIELD_LOOKS;
+		else if (likely(ref == 0 || ref != thread_protected))
 			return ref;
 		queue_remove(st, c, ref);
 		queue_push(st, c, ref, true);
 	}
+	if (most == SHIELD_LOOKS)
+		store_relaxed(&c->shields_until, load_relaxed(&st->now) + SHIELD_REST);
 	return 0;
 }
 
@@ -265,7 +288,8 @@ make_room(struct store *st, struct slab_class *c)
 {
 	if (expire_glance(st, c) > 0)
 		return true;
-	if (c->id == st->piece_class && lazyfree_some(st, FREED_FOR_ONE))
+	if ((c->id == st->piece_class || c->id == st->node_class) &&
+	    lazyfree_some(st, FREED_FOR_ONE))
 		return true;
 	if (st->eviction == STORE_EVICT_NONE)
 		return expire_class(st, c) > 0 || balance_claim(st, c, CLAIM_WANT);
@@ -289,6 +313,28 @@ chunk_try(struct store *st, struct slab_class *c)
 	return 0;
 }
 
+/* Gets C a page, whatever that takes, and takes a chunk of it. */
+static uint32_t
+chunk_of_new_page(struct store *st, struct slab_class *c)
+{
+	uint32_t ref = 0;
+
+	for (int tries = 0; ref == 0 && tries < PRESS_TRIES; tries++) {
+		if (!balance_claim(st, c, CLAIM_MUST))
+			break;
+		ref = chunk_take(st, c);
+	}
+	return ref;
+}
+
+static void
+count_no_memory(struct slab_class *c)
+{
+	lock_take(&c->lock);
+	c->n.no_memory++;
+	lock_release(&c->lock);
+}
+
 /* For a class that has nothing and gets no page in a step: takes a larger chunk if there is one,
  * else a page, whatever that takes. */
 static uint32_t
@@ -299,12 +345,7 @@ chunk_press(struct store *st, struct slab_class *c)
 	for (uint32_t id = c->id + 1; ref == 0 && id <= st->nclasses; id++)
 		if (!class_barren(&st->classes[id]))
 			ref = chunk_try(st, &st->classes[id]);
-	for (int tries = 0; ref == 0 && tries < PRESS_TRIES; tries++) {
-		if (!balance_claim(st, c, CLAIM_MUST))
-			break;
-		ref = chunk_take(st, c);
-	}
-	return ref;
+	return ref != 0 ? ref : chunk_of_new_page(st, c);
 }
 
 /* Sets thread_share to what is left of the work of the request that makes PENDING. */
@@ -333,11 +374,8 @@ chunk_make(struct store *st, struct slab_class *c)
 		ref = chunk_try(st, c);
 	if (ref == 0 && st->eviction != STORE_EVICT_NONE)
 		ref = chunk_press(st, c);
-	if (ref == 0) {
-		lock_take(&c->lock);
-		c->n.no_memory++;
-		lock_release(&c->lock);
-	}
+	if (ref == 0)
+		count_no_memory(c);
 	return ref;
 }
 
@@ -353,6 +391,21 @@ chunk_alloc(struct store *st, uint32_t slab_class, struct store_pending *pending
 	share_begin(pending);
 	ref = chunk_make(st, c);
 	pending->worked += (uint32_t)(thread_worked - begin);
+	return ref;
+}
+
+uint32_t
+chunk_alloc_node(struct store *st)
+{
+	struct slab_class *c = &st->classes[st->node_class];
+	uint32_t ref;
+
+	thread_share = thread_worked + SHARE_WORK;
+	ref = chunk_try(st, c);
+	if (ref == 0 && st->eviction != STORE_EVICT_NONE)
+		ref = chunk_of_new_page(st, c);
+	if (ref == 0)
+		count_no_memory(c);
 	return ref;
 }
 

@@ -10,6 +10,9 @@
  * evicting locks stripes, and the thread may wait for readers. */
 uint32_t chunk_alloc(struct store *st, uint32_t slab_class, struct store_pending *pending);
 
+/* The same for a node of a tree, which is always of the store's NODE_CLASS. */
+uint32_t chunk_alloc_node(struct store *st);
+
 /* Works towards a page for the next pieces of PENDING, so that none of them has to go all the way:
  * where their class has nothing to evict, and where it evicts for want of pages, since only the
  * first pieces of a value find something to evict. Locks as chunk_alloc. */

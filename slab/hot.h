@@ -166,10 +166,13 @@ view_fill(const struct item *it, struct store_view *view)
 	uint32_t nkey = load_relaxed(&it->nkey), vlen = load_relaxed(&it->vlen);
 	uint32_t flags = 0, ext_size = 0;
 
+	view->type = STORE_STRING;
 	if (unlikely(version & VERSION_EXT)) {
 		const char *ext = it->data + nkey;
+		const unsigned kind = load_relaxed((const unsigned char *)ext);
 
-		ext_size = item_ext_size(load_relaxed((const unsigned char *)ext) & EXT_ALL);
+		view->type = (uint8_t)(kind >> EXT_TYPE_SHIFT);
+		ext_size = item_ext_size(kind & EXT_ALL);
 		flags = ext_flags(ext);
 		shown = version & ~VERSION_EXT;
 	}

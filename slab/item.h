@@ -21,6 +21,9 @@
  *	         (4 bytes), then the sequence number (8), then the milliseconds of the expiry (2)
  *	aux      only with values above PIN_MIN, aligned to 4: holds, length, first piece (4 bytes each)
  *
+ * A structure has its type in the top three EXT_ bits. If it is a tree, it is a large item whose
+ * pieces hold the tail of its key, and a struct tree_head follows aux.
+ *
  * A piece of a large value, and a free chunk:
  *
  *	 0        8     12     16     20 21 22   24    26    28     32
@@ -36,6 +39,7 @@
  * - Any reader writes heat and atime, without a lock, and even a moment after the chunk was freed.
  *   So pieces and free chunks leave those bytes alone, and a page is cut anew only after a grace
  *   period.
+ * - The size of a linked structure (vlen, or tree_head.nodes) changes under both locks.
  * - All other fields stay as they are while the item is linked.
  *
  * Readers look at chunks without a lock, so each access to a field is a relaxed atomic one; the
@@ -99,7 +103,7 @@ static_assert(offsetof(struct piece, prev) == 28, "layout");
 static_assert(offsetof(struct piece, data) == 32, "layout");
 static_assert(_Alignof(struct item) == CHUNK_UNIT, "layout");
 
-enum { CHUNK_FREE = 0, CHUNK_PIECE = 1 };
+enum { CHUNK_FREE = 0, CHUNK_PIECE = 1, CHUNK_NODE = 3 };
 
 /* Of a value that readers pin, and do not copy. */
 struct aux {
@@ -107,6 +111,18 @@ struct aux {
 	uint32_t size;
 	uint32_t piece;
 };
+
+/* See slab/tree/node.h. */
+struct tree_head {
+	uint32_t root; /* while the item is being freed, a list of the nodes that are left */
+	uint32_t count, nodes;
+	uint32_t longest; /* no entry with blobs is longer */
+	uint16_t node_size;
+	uint16_t depth; /* levels of inner nodes */
+};
+
+#define NODE_SIZE_MIN 2048u
+#define NODE_SIZE_MAX 4096u
 
 #define ITEM_HEADER      ((uint32_t)offsetof(struct item, data))
 #define PIECE_HEADER     ((uint32_t)offsetof(struct piece, data))
@@ -129,7 +145,8 @@ struct aux {
 #define EXT_TAGGED       4u /* the item has STORE_TAGGED; takes no room */
 #define EXT_COPY         8u /* a copy; only beside other bits */
 #define EXT_MS           16u
-#define EXT_ALL          23u /* all bits but EXT_COPY */
+#define EXT_TYPE_SHIFT   5u    /* enum store_type; only beside EXT_MS */
+#define EXT_ALL          0xf7u /* all bits but EXT_COPY */
 
 static_assert(LIFE_EXPIRY == STORE_EXPTIME_MAX, "expiry field");
 static_assert(VERSION_COPY == VERSION_EXPLICIT, "the bit is free: such versions need EXT_SEQNO");
@@ -369,21 +386,49 @@ item_is_large(const struct item *it)
 	return load_relaxed(&it->vlen) == VLEN_LARGE;
 }
 
+static inline unsigned
+item_type(const struct item *it)
+{
+	return item_ext_kind(it) >> EXT_TYPE_SHIFT;
+}
+
+static inline bool
+item_is_tree(const struct item *it)
+{
+	return unlikely(item_is_large(it)) && item_type(it) != STORE_STRING;
+}
+
+static inline struct tree_head *
+item_tree(struct item *it)
+{
+	return (struct tree_head *)(item_aux(it) + 1);
+}
+
 /* Bytes that the item takes of its own chunk. */
 static inline uint32_t
 item_head_size(const struct item *it)
 {
 	uint32_t vlen = load_relaxed(&it->vlen);
+	uint32_t head =
+	    value_offset(load_relaxed(&it->nkey), item_ext_size(item_ext_kind(it)), vlen);
 
-	return value_offset(load_relaxed(&it->nkey), item_ext_size(item_ext_kind(it)), vlen) +
-	    (vlen == VLEN_LARGE ? 0 : vlen);
+	if (likely(vlen != VLEN_LARGE))
+		return head + vlen;
+	return head + (item_is_tree(it) ? (uint32_t)sizeof(struct tree_head) : 0);
 }
 
 /* Bytes that the item asks for, its value included. */
 static inline uint64_t
 item_asks(struct item *it)
 {
-	return item_head_size(it) + (item_is_large(it) ? item_aux(it)->size : 0ull);
+	uint64_t bytes = item_head_size(it);
+
+	if (likely(!item_is_large(it)))
+		return bytes;
+	if (item_is_tree(it))
+		bytes += (uint64_t)load_relaxed(&item_tree(it)->nodes) *
+		    load_relaxed(&item_tree(it)->node_size);
+	return bytes + item_aux(it)->size;
 }
 
 /* Sets the sequence number of an item that keeps one beside its version; else the version is the

@@ -175,7 +175,7 @@ look_any(
 	version = view_fill(it, view);
 	if (how & STORE_READ_META)
 		view_fill_meta(look->store, it, version, view);
-	if (unlikely(how & LOOK_OWN) && item_is_copy(it))
+	if (unlikely(view->type != STORE_STRING) || (unlikely(how & LOOK_OWN) && item_is_copy(it)))
 		return LOOK_HARD;
 	return vlen_pinnable(view->size) || item_dead(look->store, it) ? LOOK_HARD : LOOK_ITEM;
 }

@@ -21,6 +21,7 @@
 #include "slab/release.h"
 #include "slab/split.h"
 #include "slab/thread.h"
+#include "slab/tree/node.h"
 #include "slab/unlink.h"
 
 #define PASSES_MAX   3
@@ -215,6 +216,8 @@ item_transfer(struct store *st, struct slab_class *c, uint32_t ref, uint32_t cop
 	else if (item_is_large(it))
 		pieces_own(st, it, copy);
 	item_copy(new, copy, it);
+	if (item_is_tree(it))
+		store_release(&node_at(st, item_tree(it)->root)->parent, copy);
 	store_relaxed(&slot.bucket->refs[slot.n], copy);
 	item_set_version(it, 0);
 	queue_attach(st, c, copy);
@@ -337,10 +340,11 @@ piece_replace(struct store *st, struct item *it, uint32_t ref, uint32_t copy)
 {
 	struct piece *piece = piece_at(st, ref);
 	uint32_t prev = load_relaxed(&piece->prev), next = load_relaxed(&piece->next);
-	uint32_t *link = prev == 0 ? &item_aux(it)->piece : &piece_at(st, prev)->next;
+	uint32_t *link;
 
 	if (load_relaxed(&piece->kind) != CHUNK_PIECE)
 		return false;
+	link = prev == 0 ? &item_aux(it)->piece : &piece_at(st, prev)->next;
 	ASSERT(load_relaxed(link) == ref);
 	piece_copy(piece_at(st, copy), piece);
 	store_relaxed(&piece->owner, 0u);
@@ -350,13 +354,22 @@ piece_replace(struct store *st, struct item *it, uint32_t ref, uint32_t copy)
 	return true;
 }
 
-/* Moves the piece REF to another chunk; false = it cannot move now. Its owner may be gone, and the
- * key read there be that of something else. But what the index names, with the stripe of that key
- * locked, is sound. */
+/* The item of the piece or node REF; 0 = none. */
+static uint32_t
+part_owner(const struct store *st, uint32_t ref)
+{
+	if (load_acquire(&piece_at(st, ref)->kind) == CHUNK_PIECE)
+		return load_relaxed(&piece_at(st, ref)->owner);
+	return node_owner(st, ref);
+}
+
+/* Moves the piece or node REF to another chunk; false = it cannot move now. Its owner may be gone,
+ * and the key read there be that of something else. But what the index names, with the stripe of
+ * that key locked, is sound. */
 static bool
 piece_relocate(struct store *st, struct slab_class *c, uint32_t ref, unsigned worth)
 {
-	uint32_t copy = copy_room(st, c, worth), owner = load_relaxed(&piece_at(st, ref)->owner);
+	uint32_t copy = copy_room(st, c, worth), owner = part_owner(st, ref);
 	struct item *it = item_at(st, owner);
 	struct stripe *s;
 	struct store_key key;
@@ -373,7 +386,9 @@ piece_relocate(struct store *st, struct slab_class *c, uint32_t ref, unsigned wo
 	s = stripe_of(st, key.hash);
 	stripe_lock(s);
 	done = index_find_ref(st, key.hash, owner, &slot) && item_is_large(it) &&
-	    !item_pinned(it, false) && piece_replace(st, it, ref, copy);
+	    !item_pinned(it, false) &&
+	    (piece_replace(st, it, ref, copy) ||
+		(item_is_tree(it) && node_replace(st, owner, ref, copy)));
 	stripe_unlock(s);
 	chunk_free(st, done ? ref : copy);
 	return done;
@@ -385,7 +400,7 @@ struct occupant {
 	uint32_t item; /* the item, or the owner of the piece */
 	bool dead;     /* the item expired or was flushed */
 	bool evictable;
-	bool part;      /* a head or a last piece: not worth losing a large value for */
+	bool part;      /* a head, node or last piece: not worth losing a large value for */
 	unsigned worth; /* items that may be evicted for it */
 };
 
@@ -405,19 +420,20 @@ chunk_occupant(struct store *st, struct slab_class *c, uint32_t ref, bool mainte
 	if (owned && load_relaxed(&piece->kind) == CHUNK_FREE)
 		o.kind = CHUNK_EMPTY;
 	else if (owned)
-		o.item =
-		    load_acquire(&piece->kind) == CHUNK_PIECE ? load_relaxed(&piece->owner) : 0;
+		o.item = part_owner(st, ref);
 	lock_release(&c->lock);
 	if (o.kind == CHUNK_EMPTY || o.item == 0)
 		return o;
 
 	it = item_at(st, o.item);
 	q = owned || item_is_large(it) ? &st->classes[st->piece_class] : c;
+	if (item_is_tree(it))
+		q = &st->classes[st->node_class];
 	lock_take(&q->lock);
 	if (queue_holds(st, o.item) && queue_class(st, it) == q) {
 		o.kind = owned ? CHUNK_OWNED : CHUNK_ITEM;
 		o.dead = item_dead(st, it);
-		o.part = !o.dead && item_is_large(it) && q != c;
+		o.part = !o.dead && item_is_large(it) && (q != c || item_is_tree(it));
 		/* A page mixes pieces of old and new values, so even an unread value is worth the
 		 * eviction of the one that is next in line. */
 		o.worth = o.part ? PART_WORTH : owned || (load_relaxed(&it->heat) & HEAT_COUNT) > 0;
@@ -441,7 +457,6 @@ chunk_occupant(struct store *st, struct slab_class *c, uint32_t ref, bool mainte
 static bool
 owner_evict(struct store *st, uint32_t owner)
 {
-	struct slab_class *q = &st->classes[st->piece_class];
 	struct item *it = item_at(st, owner);
 	struct store_key key = item_key(st, it);
 	struct stripe *s = stripe_of(st, key.hash);
@@ -451,6 +466,8 @@ owner_evict(struct store *st, uint32_t owner)
 	stripe_lock(s);
 	held = index_find_ref(st, key.hash, owner, &slot) && item_is_large(it) && evictable(st, it);
 	if (held) {
+		struct slab_class *q = queue_class(st, it);
+
 		lock_take(&q->lock);
 		held = queue_holds(st, owner);
 		if (held)

@@ -12,6 +12,8 @@
 
 static struct lock changes = LOCK_INITIALIZER(OBSERVERS);
 
+_Thread_local const struct structure_change *thread_change;
+
 /* "inline" saves the callers in this file a call on the path of every write. */
 inline void
 observers_tell(const struct store *st, const struct store_mutation *m)
@@ -97,7 +99,8 @@ tell_entry(const struct store_entry *entry, enum store_event event, uint64_t ver
 		.view = &entry->view,
 		.version = version,
 		.slab_class = (int)queue_class(entry->store, entry->view.item)->id,
-		.created = created});
+		.created = created,
+		.change = event == STORE_EVENT_SET ? thread_change : NULL});
 }
 
 void

@@ -14,6 +14,9 @@ observed(const struct store *st)
 	return load_acquire(&st->nobservers) > 0;
 }
 
+/* The edits that this thread is storing, for store_mutation.change. */
+extern _Thread_local const struct structure_change *thread_change;
+
 /* Calls all observers. The caller holds the stripe of M's key, if M has a key. */
 void observers_tell(const struct store *st, const struct store_mutation *m);
 

@@ -1,5 +1,6 @@
 /* slab/pending.c: items in the making. Only their maker sees them until they are linked (entry.c).
  */
+#include "slab/pending.h"
 #include "slab/evict.h"
 #include "slab/large.h"
 #include "slab/ref.h"
@@ -20,7 +21,7 @@ heat_new(const struct store *st)
 	return st->lfu ? LFU_NEW : 0;
 }
 
-static void
+static ALWAYS_INLINE void
 item_init(struct store *st, uint32_t ref, const struct store_key *key,
     const struct store_head *head, unsigned ext, uint32_t vlen)
 {
@@ -47,6 +48,14 @@ item_init(struct store *st, uint32_t ref, const struct store_key *key,
 	}
 	if (vlen_pinnable(vlen))
 		chunk_write(aux_at(it, key->len, item_ext_size(ext)), &aux, sizeof(aux));
+}
+
+void
+item_init_typed(struct store *st, const struct store_pending *pending, const struct store_key *key,
+    unsigned type, uint32_t vlen)
+{
+	item_init(st, pending->ref, key, &(struct store_head){.size = pending->size},
+	    EXT_MS | type << EXT_TYPE_SHIFT, vlen);
 }
 
 enum store_result

@@ -6,12 +6,14 @@
 #include "slab/class.h"
 #include "slab/ref.h"
 
-/* The class whose lock guards the links of IT: a large item is queued with its pieces, any other
- * with its chunk. */
+/* The class whose lock guards the links of IT: a large item is queued with its pieces, a tree with
+ * its nodes, any other with its chunk. */
 static inline struct slab_class *
 queue_class(const struct store *st, const struct item *it)
 {
-	return &st->classes[item_is_large(it) ? st->piece_class : item_class(st, it)];
+	if (likely(!item_is_large(it)))
+		return &st->classes[item_class(st, it)];
+	return &st->classes[item_is_tree(it) ? st->node_class : st->piece_class];
 }
 
 /* Whether IT, which is chunk REF, is in no queue. The thread that detached an item from its queue,

@@ -195,6 +195,12 @@ store_entry_count(struct store_entry *entry)
 	class_count_hit(entry->store, entry->view.item);
 }
 
+static inline bool
+is_hidden(const struct store_view *view, unsigned how)
+{
+	return view->type != STORE_STRING && !(how & STORE_READ_ANY);
+}
+
 /* Looks KEY up with its stripe locked. A value that readers copy is copied under the lock, which
  * store_read_end drops; any other is pinned, and the lock dropped here. */
 static bool
@@ -207,7 +213,7 @@ read_locked(struct store *st, const struct store_key *key, unsigned how,
 	thread_counters(st)->failed = 0;
 	store_enter(st, key, &entry);
 	*view = entry.view;
-	if (!entry.found) {
+	if (!entry.found || is_hidden(view, how)) {
 		store_leave(&entry);
 		return false;
 	}
@@ -256,7 +262,8 @@ store_read_begin(
 		version = view_fill(it, view);
 		if (how & STORE_READ_META)
 			view_fill_meta(st, it, version, view);
-		if (unlikely(vlen_pinnable(view->size) || item_dead(st, it)))
+		if (unlikely(
+			vlen_pinnable(view->size) || is_hidden(view, how) || item_dead(st, it)))
 			return read_locked(st, key, how, view);
 		view->pin = NULL;
 		view->item = it;

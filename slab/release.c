@@ -3,7 +3,8 @@
  * Large values take time to free: they may have thousands of pieces. So a thread that unlinks one
  * with a stripe locked frees it after the unlock (thread_deferred). And a request frees only
  * FREED_MOST pieces of a value; the item with the others goes on the list LAZYFREE of the store,
- * which the maintenance thread frees, or an allocation that needs pieces.
+ * which the maintenance thread frees, or an allocation that needs pieces. The nodes of a tree are
+ * treated like pieces.
  */
 #include <limits.h>
 
@@ -12,6 +13,7 @@
 #include "slab/maintenance.h"
 #include "slab/ref.h"
 #include "slab/release.h"
+#include "slab/tree/node.h"
 
 #define FREED_MOST 512u /* pieces that a request frees of one value */
 
@@ -53,7 +55,9 @@ item_free_some(struct store *st, uint32_t ref, unsigned most)
 	struct aux *aux = item_is_large(it) ? item_aux(it) : NULL;
 	unsigned n = aux != NULL ? pieces_free(st, &aux->piece, most) : 0;
 
-	if (aux != NULL && aux->piece != 0)
+	if (item_is_tree(it))
+		n += nodes_free(st, &item_tree(it)->root, most - n);
+	if ((aux != NULL && aux->piece != 0) || (item_is_tree(it) && item_tree(it)->root != 0))
 		lazyfree_push(st, ref);
 	else
 		chunk_free(st, ref);

@@ -19,9 +19,8 @@
 #include <xxhash.h>
 
 #include "slab/flush_marks.h"
-#include "slab/index.h"
-#include "slab/keyspace.h"
-#include "slab/queue.h"
+#include "slab/ref.h"
+#include "slab/relink.h"
 #include "slab/restart.h"
 
 #define META_MAGIC "RCSTORE\n"
@@ -154,7 +153,8 @@ sections_load(struct store *st, const struct meta *m)
 	struct store_section section;
 
 	while (section_take(&rest, &section))
-		if ((section.type & STORE_SECTION_REQUIRED) && section.type != STORE_SECTION_EPOCH)
+		if ((section.type & STORE_SECTION_REQUIRED) &&
+		    section.type != STORE_SECTION_EPOCH && section.type != STORE_SECTION_TYPES)
 			return "the memory file uses a feature of a later release";
 	if (rest.len > 0)
 		return "the .meta file is corrupt";
@@ -185,26 +185,27 @@ store_section(const struct store *st, uint32_t type)
 
 /* ---------------------------------------------------------------- saving */
 
-static bool
-queue_is_timed(const struct store *st, const struct queue *q)
+static unsigned
+queue_ext_bits(const struct store *st, const struct queue *q)
 {
-	for (uint32_t ref = q->head; ref != 0; ref = item_at(st, ref)->next)
-		if (item_ext_kind(item_at(st, ref)) & EXT_MS)
-			return true;
-	return false;
+	unsigned bits = 0;
+
+	for (uint32_t ref = q->head; ref != 0 && bits >> EXT_TYPE_SHIFT == 0;
+	     ref = item_at(st, ref)->next)
+		bits |= item_ext_kind(item_at(st, ref));
+	return bits;
 }
 
-/* The section is there exactly if an item has EXT_MS, which earlier releases would misread. */
-static struct store_section
-epoch_section(const struct store *st)
+/* Earlier releases would misread items with EXT_MS or a type. A required section keeps them out. */
+static unsigned
+ext_bits_in_use(const struct store *st)
 {
-	struct store_section section = {.type = STORE_SECTION_EPOCH};
+	unsigned bits = 0;
 
-	for (uint32_t id = 1; st->was_timed && id <= st->nclasses && section.bytes.len == 0; id++)
-		if (queue_is_timed(st, &st->classes[id].small) ||
-		    queue_is_timed(st, &st->classes[id].main))
-			section.bytes = slice_of((const char *)&st->epoch_ms, sizeof(st->epoch_ms));
-	return section;
+	for (uint32_t id = 1; st->was_timed && id <= st->nclasses; id++)
+		bits |= queue_ext_bits(st, &st->classes[id].small) |
+		    queue_ext_bits(st, &st->classes[id].main);
+	return bits;
 }
 
 static void
@@ -285,17 +286,23 @@ static int
 save_with(struct store *st, uint64_t wall, const struct store_section *sections, unsigned count,
     const struct store_section *marks)
 {
-	const struct store_section own[] = {epoch_section(st), *marks};
+	const unsigned bits = ext_bits_in_use(st);
+	const struct store_section own[] = {
+	    {STORE_SECTION_EPOCH,
+		slice_of((const char *)&st->epoch_ms, bits & EXT_MS ? sizeof(st->epoch_ms) : 0)},
+	    {STORE_SECTION_TYPES, slice_of("\1", bits >> EXT_TYPE_SHIFT != 0)},
+	    *marks,
+	};
 	const size_t size = sections_write(sections, count, NULL);
 	struct meta m;
 	int error;
 
 	if (msync(st->arena.base, st->arena.committed, MS_SYNC) != 0)
 		return -errno;
-	if (!meta_alloc(&m, st->nclasses, st->pages_made, size + sections_write(own, 2, NULL)))
+	if (!meta_alloc(&m, st->nclasses, st->pages_made, size + sections_write(own, 3, NULL)))
 		return -ENOMEM;
 	(void)sections_write(sections, count, m.sections);
-	(void)sections_write(own, 2, m.sections + size);
+	(void)sections_write(own, 3, m.sections + size);
 	meta_fill(st, &m, wall);
 	error = meta_write(st, &m);
 	free(m.head);
@@ -438,121 +445,6 @@ pages_load(struct store *st, const struct meta *m)
 	st->limit_kept = st->pages_held >= st->pages_limit;
 }
 
-/* Notes that chunk N of PAGE was reached; true = it was reached before. REACHED has a bit for each
- * chunk that a page of the smallest class has. */
-static bool
-reached_before(const struct store *st, uint64_t *reached, uint32_t page, uint32_t n)
-{
-	size_t place = (size_t)page * st->classes[1].per_page + n;
-	uint64_t bit = 1ull << (place % 64);
-	bool before = reached[place / 64] & bit;
-
-	reached[place / 64] |= bit;
-	return before;
-}
-
-/* Whether REF names a carved chunk that was not reached before. */
-static bool
-chunk_reach(const struct store *st, uint64_t *reached, uint32_t ref)
-{
-	uint32_t page, within;
-	const struct slab_class *c;
-
-	if (ref == 0 || (page = ref_page(st, ref)) >= st->pages_made || st->page_class[page] == 0)
-		return false;
-	c = &st->classes[st->page_class[page]];
-	within = ref - page_chunk(st, page, c, 0);
-	return within % c->ref_step == 0 && within / c->ref_step < st->pages[page].carved &&
-	    !reached_before(st, reached, page, within / c->ref_step);
-}
-
-static bool
-pieces_reach(const struct store *st, uint64_t *reached, uint32_t ref)
-{
-	uint64_t size = 0;
-	uint32_t prev = 0;
-
-	for (uint32_t p = item_aux(item_at(st, ref))->piece; p != 0; p = piece_at(st, p)->next) {
-		if (!chunk_reach(st, reached, p) || piece_at(st, p)->owner != ref ||
-		    piece_at(st, p)->prev != prev ||
-		    piece_at(st, p)->used > st->classes[ref_class(st, p)].chunk_size - PIECE_HEADER)
-			return false;
-		size += piece_at(st, p)->used;
-		prev = p;
-	}
-	return size == item_aux(item_at(st, ref))->size;
-}
-
-static bool
-item_index(struct store *st, uint32_t ref)
-{
-	const struct store_key key = item_key(st, item_at(st, ref));
-	struct stripe *s = stripe_of(st, key.hash);
-	bool done;
-
-	stripe_lock(s);
-	stripe_change(s);
-	stripe_note_database(s, &key);
-	done = index_insert(st, key.hash, ref);
-	stripe_unlock(s);
-	return done;
-}
-
-static bool
-item_load(struct store *st, struct slab_class *c, uint64_t *reached, uint32_t ref)
-{
-	struct item *it = item_at(st, ref);
-
-	if (!chunk_reach(st, reached, ref) || it->nkey == 0 || item_version(it) == 0 ||
-	    item_head_size(it) > st->classes[ref_class(st, ref)].chunk_size ||
-	    queue_class(st, it) != c)
-		return false;
-	if (vlen_pinnable(it->vlen))
-		item_aux(it)->references = 1;
-	if (item_is_large(it) && !pieces_reach(st, reached, ref))
-		return false;
-	c->bytes += item_asks(it);
-	if (!item_index(st, ref))
-		return false;
-	if (item_is_copy(it)) {
-		st->copies++;
-		st->copy_bytes += item_asks(it);
-	}
-	keyspace_count(st, it, TALLY_NONE, item_tally(it));
-	index_grow(st);
-	return true;
-}
-
-static bool
-queue_load(struct store *st, struct slab_class *c, uint64_t *reached, struct queue *to,
-    const struct queue *from)
-{
-	uint32_t prev = 0;
-
-	for (uint32_t ref = from->head; ref != 0; ref = item_at(st, ref)->next) {
-		if (!item_load(st, c, reached, ref) || item_at(st, ref)->prev != prev)
-			return false;
-		prev = ref;
-		to->count++;
-	}
-	to->head = from->head;
-	to->tail = from->tail;
-	return to->tail == prev && to->count == from->count;
-}
-
-/* Frees the chunks of items that were pinned or in the making when the store was saved. */
-static void
-free_unreached(struct store *st, uint64_t *reached)
-{
-	for (uint32_t page = 0; page < st->pages_made; page++) {
-		struct slab_class *c = &st->classes[st->page_class[page]];
-
-		for (uint32_t n = st->pages[page].carved; c->id != 0 && n-- > 0;)
-			if (!reached_before(st, reached, page, n))
-				chunk_free(st, page_chunk(st, page, c, n));
-	}
-}
-
 /* All checksums agree by now. So if this fails, a fault of ours was saved with a sound checksum. */
 static bool
 items_load(struct store *st, const struct meta *m)
@@ -619,7 +511,7 @@ restart_reserve(const struct store *st)
 {
 	size_t size = sizeof(struct meta_head) + sizeof(struct meta_class) * CLASSES_MAX +
 	    sizeof(struct meta_page) * st->pages_max + section_room(sizeof(st->epoch_ms)) +
-	    (st->options.has_sections ? STORE_SECTIONS_ROOM : 0);
+	    section_room(1) + (st->options.has_sections ? STORE_SECTIONS_ROOM : 0);
 	char path[4096];
 	bool good;
 	int fd;

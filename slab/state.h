@@ -116,9 +116,10 @@ struct store {
 	store_clock_source *clock_source; /* NULL = the clock has no milliseconds */
 	void *clock_context;
 	uint32_t nclasses, piece_class, chunk_max;
-	uint32_t pages_max;         /* pages that there are addresses for */
-	uint8_t *size_class;        /* the class for a size in CHUNK_UNITs, rounded up */
-	struct slab_class *classes; /* numbered from 1 to NCLASSES */
+	uint32_t node_class, node_size; /* for trees */
+	uint32_t pages_max;             /* pages that there are addresses for */
+	uint8_t *size_class;            /* the class for a size in CHUNK_UNITs, rounded up */
+	struct slab_class *classes;     /* numbered from 1 to NCLASSES */
 	struct observer observers[STORE_OBSERVERS_MAX];
 	unsigned nobservers;
 	struct reserve arena, table, overflow, ghost, counters;

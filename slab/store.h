@@ -51,6 +51,7 @@ enum store_section_type {
 };
 #define STORE_SECTION_REQUIRED (1u << 31)
 #define STORE_SECTION_EPOCH    (STORE_SECTION_REQUIRED | 1u) /* the store's own */
+#define STORE_SECTION_TYPES    (STORE_SECTION_REQUIRED | 2u) /* the store's own */
 #define STORE_SECTIONS_ROOM    ((size_t)68 << 10) /* bytes that store_can_save vouches for */
 
 struct store_section {

@@ -4,6 +4,7 @@
 #include <urcu-qsbr.h>
 
 #include "slab/thread.h"
+#include "slab/tree/state.h"
 
 #if defined(TSAN_BUILD)
 #include <sanitizer/tsan_interface.h>
@@ -54,6 +55,7 @@ void
 store_thread_leave(void)
 {
 	ASSERT(thread_number != 0);
+	state_leave_thread();
 	annotate_quiescent();
 	urcu_qsbr_unregister_thread();
 	lock_take(&numbers_lock);

@@ -41,7 +41,7 @@ endif
 CRITERION_UNIT += t/slab/test_observe t/slab/test_sampled t/slab/test_scan
 CRITERION_UNIT += t/slab/test_keylock t/slab/test_split t/slab/test_timed
 
-CRITERION_UNIT += t/slab/test_flush_marks
+CRITERION_UNIT += t/slab/test_flush_marks t/slab/test_structure
 
 EXTRA_DIST += t/slab/model.h
 

@@ -1,0 +1,135 @@
+/* slab/relink.c: enters the items of a loaded memory file into a new index. See restart.c. */
+#include "slab/relink.h"
+#include "slab/index.h"
+#include "slab/keyspace.h"
+#include "slab/queue.h"
+#include "slab/tree/node.h"
+
+/* Notes that chunk N of PAGE was reached; true = it was reached before. REACHED has a bit for each
+ * chunk that a page of the smallest class has. */
+static bool
+reached_before(const struct store *st, uint64_t *reached, uint32_t page, uint32_t n)
+{
+	size_t place = (size_t)page * st->classes[1].per_page + n;
+	uint64_t bit = 1ull << (place % 64);
+	bool before = reached[place / 64] & bit;
+
+	reached[place / 64] |= bit;
+	return before;
+}
+
+/* Whether REF names a carved chunk that was not reached before. */
+static bool
+chunk_reach(const struct store *st, uint64_t *reached, uint32_t ref)
+{
+	uint32_t page, within;
+	const struct slab_class *c;
+
+	if (ref == 0 || (page = ref_page(st, ref)) >= st->pages_made || st->page_class[page] == 0)
+		return false;
+	c = &st->classes[st->page_class[page]];
+	within = ref - page_chunk(st, page, c, 0);
+	return within % c->ref_step == 0 && within / c->ref_step < st->pages[page].carved &&
+	    !reached_before(st, reached, page, within / c->ref_step);
+}
+
+static bool
+pieces_reach(const struct store *st, uint64_t *reached, uint32_t ref)
+{
+	uint64_t size = 0;
+	uint32_t prev = 0;
+
+	for (uint32_t p = item_aux(item_at(st, ref))->piece; p != 0; p = piece_at(st, p)->next) {
+		if (!chunk_reach(st, reached, p) || piece_at(st, p)->owner != ref ||
+		    piece_at(st, p)->prev != prev ||
+		    piece_at(st, p)->used > st->classes[ref_class(st, p)].chunk_size - PIECE_HEADER)
+			return false;
+		size += piece_at(st, p)->used;
+		prev = p;
+	}
+	return size == item_aux(item_at(st, ref))->size;
+}
+
+struct reach {
+	const struct store *store;
+	uint64_t *reached;
+};
+
+static bool
+node_reach(void *context, uint32_t ref)
+{
+	const struct reach *r = context;
+
+	return chunk_reach(r->store, r->reached, ref);
+}
+
+static bool
+item_index(struct store *st, uint32_t ref)
+{
+	const struct store_key key = item_key(st, item_at(st, ref));
+	struct stripe *s = stripe_of(st, key.hash);
+	bool done;
+
+	stripe_lock(s);
+	stripe_change(s);
+	stripe_note_database(s, &key);
+	done = index_insert(st, key.hash, ref);
+	stripe_unlock(s);
+	return done;
+}
+
+static bool
+item_load(struct store *st, struct slab_class *c, uint64_t *reached, uint32_t ref)
+{
+	struct item *it = item_at(st, ref);
+
+	if (!chunk_reach(st, reached, ref) || it->nkey == 0 || item_version(it) == 0 ||
+	    item_head_size(it) > st->classes[ref_class(st, ref)].chunk_size ||
+	    queue_class(st, it) != c)
+		return false;
+	if (vlen_pinnable(it->vlen))
+		item_aux(it)->references = 1;
+	if (item_is_large(it) && !pieces_reach(st, reached, ref))
+		return false;
+	if (item_is_tree(it) && !tree_is_sound(st, ref, node_reach, &(struct reach){st, reached}))
+		return false;
+	c->bytes += item_asks(it);
+	if (!item_index(st, ref))
+		return false;
+	if (item_is_copy(it)) {
+		st->copies++;
+		st->copy_bytes += item_asks(it);
+	}
+	keyspace_count(st, it, TALLY_NONE, item_tally(it));
+	index_grow(st);
+	return true;
+}
+
+bool
+queue_load(struct store *st, struct slab_class *c, uint64_t *reached, struct queue *to,
+    const struct queue *from)
+{
+	uint32_t prev = 0;
+
+	for (uint32_t ref = from->head; ref != 0; ref = item_at(st, ref)->next) {
+		if (!item_load(st, c, reached, ref) || item_at(st, ref)->prev != prev)
+			return false;
+		prev = ref;
+		to->count++;
+	}
+	to->head = from->head;
+	to->tail = from->tail;
+	return to->tail == prev && to->count == from->count;
+}
+
+void
+free_unreached(struct store *st, uint64_t *reached)
+{
+	for (uint32_t page = 0; page < st->pages_made; page++) {
+		struct slab_class *c = &st->classes[st->page_class[page]];
+
+		for (uint32_t n = st->pages[page].carved; c->id != 0 && n-- > 0;)
+			if (!reached_before(st, reached, page, n))
+				chunk_free(st, page_chunk(st, page, c, n));
+	}
+}

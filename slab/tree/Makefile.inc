@@ -1,0 +1,18 @@
+slab_libslab_a_SOURCES += \
+	slab/structure.h \
+	slab/tree/blob.c \
+	slab/tree/check.c \
+	slab/tree/commit.c \
+	slab/tree/draft.c \
+	slab/tree/edit.c \
+	slab/tree/encoding.h \
+	slab/tree/find.c \
+	slab/tree/inner.c \
+	slab/tree/leaf.c \
+	slab/tree/node.c slab/tree/node.h \
+	slab/tree/open.c \
+	slab/tree/packed.c slab/tree/packed.h \
+	slab/tree/state.h \
+	slab/tree/transfer.c \
+	slab/tree/tree.h \
+	slab/tree/undo.c

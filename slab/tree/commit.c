@@ -1,0 +1,238 @@
+/* slab/tree/commit.c: turns an edited structure into a change of its item.
+ *
+ * A tree keeps its item. A packed structure does so while it fits its chunk, and otherwise moves to
+ * the *spare item*, which is in the making until then.
+ */
+#include "slab/entry.h"
+#include "slab/evict.h"
+#include "slab/large.h"
+#include "slab/observe.h"
+#include "slab/pending.h"
+#include "slab/queue.h"
+#include "slab/release.h"
+#include "slab/sampled.h"
+#include "slab/seqno.h"
+#include "slab/thread.h"
+#include "slab/tree/state.h"
+
+static uint32_t
+vlen_of(const struct structure *s)
+{
+	return s->is_tree ? VLEN_LARGE
+			  : (uint32_t)s->tail.len + PACKED_HEADER + s->state->packed.len;
+}
+
+/* The bytes that the item of S takes of its chunk. */
+static uint32_t
+size_of(const struct structure *s)
+{
+	return value_offset(s->key->len, item_ext_size(EXT_MS), vlen_of(s)) +
+	    (s->is_tree ? (uint32_t)sizeof(struct tree_head) : vlen_of(s));
+}
+
+static uint32_t
+chunk_size_of(const struct store *st, uint32_t ref)
+{
+	return st->classes[ref_class(st, ref)].chunk_size;
+}
+
+static bool
+item_fits(const struct structure *s, uint32_t ref)
+{
+	const struct item *it = item_at(s->store, ref);
+
+	return item_type(it) == s->type && item_is_large(it) == s->is_tree &&
+	    size_of(s) <= chunk_size_of(s->store, ref);
+}
+
+/* ---------------------------------------------------------------- the spare item */
+
+void
+spare_item_free(struct structure *s)
+{
+	if (s->spare_item != 0)
+		item_release(s->store, s->spare_item);
+	s->spare_item = 0;
+}
+
+/* Makes the chunk REF the spare item. For a tree with a tail this allocates. */
+static bool
+spare_item_init(struct structure *s, uint32_t ref)
+{
+	struct store_pending pending = {.ref = ref, .size = (uint32_t)s->tail.len};
+	const struct tree_head empty = {0};
+
+	if (ref == 0)
+		return false;
+	item_init_typed(s->store, &pending, s->key, s->type, vlen_of(s));
+	if (s->is_tree)
+		chunk_write(item_tree(item_at(s->store, ref)), &empty, sizeof(empty));
+	if (s->tail.len > 0 &&
+	    store_pending_write(s->store, &pending, s->tail.ptr, s->tail.len) != STORE_OK)
+		return false;
+	pieces_unhold(s->store, &pending);
+	s->spare_item = ref;
+	return true;
+}
+
+bool
+spare_item_alloc(struct structure *s)
+{
+	/* Other writers keep growing the structure if this is not the first try. */
+	const uint32_t size = size_of(s) + (s->is_tree || s->tries < 3 ? 0 : size_of(s) / 2);
+	struct store_pending work = {0};
+
+	if (s->spare_item != 0 && item_fits(s, s->spare_item))
+		return true;
+	spare_item_free(s);
+	return spare_item_init(s, chunk_alloc(s->store, class_for(s->store, size), &work));
+}
+
+/* spare_item_alloc without eviction, for a caller that holds the stripe. */
+static bool
+spare_item_take(struct structure *s)
+{
+	struct store *st = s->store;
+
+	if (s->spare_item != 0)
+		return item_fits(s, s->spare_item);
+	if (s->is_tree && s->tail.len > 0)
+		return false;
+	return spare_item_init(s, chunk_take(st, &st->classes[class_for(st, size_of(s))]));
+}
+
+/* ---------------------------------------------------------------- writing the item */
+
+void
+tree_give(struct structure *s, uint32_t ref)
+{
+	const struct tree_head *from = &s->state->tree.head;
+	struct tree_head *to = item_tree(item_at(s->store, ref));
+
+	store_relaxed(&to->root, from->root);
+	store_relaxed(&to->count, from->count);
+	store_relaxed(&to->nodes, from->nodes);
+	store_relaxed(&to->longest, from->longest);
+	store_relaxed(&to->node_size, from->node_size);
+	store_relaxed(&to->depth, from->depth);
+	if (from->root != 0)
+		store_release(&node_at(s->store, from->root)->parent, ref);
+}
+
+static void
+write_item(struct structure *s, uint32_t ref)
+{
+	const struct packed *p = &s->state->packed;
+	const uint16_t count = (uint16_t)p->count;
+	struct item *it = item_at(s->store, ref);
+	char *to = it->data + s->key->len + item_ext_size(EXT_MS);
+
+	if (s->is_tree) {
+		tree_give(s, ref);
+		return;
+	}
+	store_relaxed(&it->vlen, (uint16_t)vlen_of(s));
+	chunk_write(to + s->tail.len, &count, PACKED_HEADER);
+	chunk_write(to + s->tail.len + PACKED_HEADER, p->bytes, p->len);
+}
+
+/* Gives the linked item REF the size of S. The class's lock keeps its sum of bytes in step with the
+ * evictor and the mover, which detach items without the stripe. Returns the growth. */
+static uint64_t
+resize(struct structure *s, struct slab_class *c, uint32_t ref)
+{
+	struct item *it = item_at(s->store, ref);
+	const uint32_t nodes = s->state->tree.head.nodes;
+	uint64_t before, after;
+
+	if (s->is_tree ? item_tree(it)->nodes == nodes : it->vlen == vlen_of(s))
+		return 0;
+	before = item_asks(it);
+	lock_take(&c->lock);
+	if (s->is_tree)
+		store_relaxed(&item_tree(it)->nodes, nodes);
+	else
+		store_relaxed(&it->vlen, (uint16_t)vlen_of(s));
+	after = item_asks(it);
+	if (!item_detached(ref, it))
+		c->bytes += after - before;
+	lock_release(&c->lock);
+	if (item_is_copy(it))
+		(void)add_relaxed(&s->store->copy_bytes, after - before);
+	if (s->is_tree)
+		sampled_put(s->store, s->key->hash, it);
+	return after > before ? after - before : 0;
+}
+
+static void
+update_item(struct structure *s)
+{
+	struct slab_class *c = queue_class(s->store, s->entry.view.item);
+
+	stripe_change(s->entry.view.stripe);
+	thread_count_set(s->store, c->id, resize(s, c, s->entry.view.ref));
+	write_item(s, s->entry.view.ref);
+	entry_restamp(&s->entry, s->seqno, s->stamp.exptime, s->stamp.ms, s->stamp.marks);
+}
+
+static enum structure_result
+link_spare_item(struct structure *s)
+{
+	struct store_pending pending = {.ref = s->spare_item};
+
+	s->spare_item = 0;
+	write_item(s, pending.ref);
+	item_set_expiry(item_at(s->store, pending.ref), s->stamp.exptime, s->stamp.ms);
+	/* The new nodes are the item's now, and are freed with it if the index has no room. */
+	s->state->tree.undo.len = 0;
+	return entry_put(&s->entry, &pending, s->seqno, 0, s->stamp.marks) ? STRUCTURE_OK
+									   : STRUCTURE_NO_MEMORY;
+}
+
+static void
+delete_item(struct structure *s)
+{
+	if (!s->entry.found)
+		return;
+	/* The edits have dropped its nodes. */
+	if (s->found && item_is_tree(s->entry.view.item))
+		store_relaxed(&item_tree(s->entry.view.item)->root, 0u);
+	entry_delete(&s->entry, s->seqno);
+}
+
+/* A structure that has shrunk to half of its chunk moves, if that evicts nothing. */
+static bool
+stays_in_place(struct structure *s)
+{
+	const uint32_t ref = s->entry.view.ref;
+
+	if (!s->found || !item_fits(s, ref))
+		return false;
+	return s->is_tree || size_of(s) > chunk_size_of(s->store, ref) / 2 || !spare_item_take(s);
+}
+
+enum structure_result
+structure_commit(struct structure *s, const struct structure_change *change)
+{
+	const bool stays = s->count > 0 && stays_in_place(s);
+	enum structure_result result = STRUCTURE_OK;
+
+	ASSERT(s->type < STORE_TYPES && s->stamp.seqno <= STORE_SEQNO_MAX);
+	if (s->count > 0 && s->type == STORE_STRING)
+		return STRUCTURE_INVALID;
+	if (s->count > 0 && !stays && !spare_item_take(s))
+		return STRUCTURE_AGAIN;
+	if (s->stamp.seqno != 0)
+		seqno_raise(s->store, s->stamp.seqno);
+	s->seqno = s->stamp.seqno != 0 ? s->stamp.seqno : seqno_next(s->store);
+	s->entry.origin = s->stamp.origin;
+	thread_change = change;
+	if (s->count == 0)
+		delete_item(s);
+	else if (stays)
+		update_item(s);
+	else
+		result = link_spare_item(s);
+	thread_change = NULL;
+	return result;
+}

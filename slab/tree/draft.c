@@ -1,0 +1,75 @@
+/* slab/tree/draft.c: structures that are built outside the index, and linked whole.
+ *
+ * A draft that is a tree has its spare item from the start. So a large draft that is given up is
+ * freed in slices, like any other large item.
+ */
+#include <stdlib.h>
+
+#include "slab/flush.h"
+#include "slab/tree/state.h"
+
+struct draft {
+	struct structure structure;
+	struct structure_state state;
+	struct store_key key;
+	char names[]; /* the key, then the tail */
+};
+
+struct structure *
+structure_draft_new(struct store *st, const struct store_key *key, struct slice tail,
+    enum store_type type, bool is_tree)
+{
+	struct draft *d = calloc(1, sizeof(*d) + key->len + tail.len);
+	struct structure *s;
+
+	if (d == NULL)
+		return NULL;
+	s = &d->structure;
+	d->key = store_key(st, memcpy(d->names, key->data, key->len), key->len);
+	if (tail.len > 0)
+		memcpy(d->names + key->len, tail.ptr, tail.len);
+	structure_init(s, st, &d->key, slice_of(d->names + key->len, tail.len), type);
+	state_begin(s, &d->state);
+	s->how = STRUCTURE_WRITE;
+	d->state.tree.is_draft = true;
+	if (type == STORE_STRING || type >= STORE_TYPES ||
+	    tail.len != key_name_parse(slice_of(key->data, key->len)).tail_len)
+		s->failure = STRUCTURE_INVALID;
+	if (is_tree)
+		structure_grow(s);
+	return s;
+}
+
+void
+structure_draft_free(struct structure **draft)
+{
+	struct structure *s = *draft;
+
+	if (s == NULL)
+		return;
+	if (s->is_tree && s->spare_item != 0)
+		tree_give(s, s->spare_item);
+	structure_fini(s);
+	state_trim(s->state, 0);
+	free(s);
+	*draft = NULL;
+}
+
+enum structure_result
+structure_draft_link(struct structure *draft, store_guard *guard, void *context)
+{
+	const uint64_t seqno = draft->stamp.seqno;
+	enum structure_result result = STRUCTURE_REFUSED;
+
+	if (structure_has_failed(draft))
+		return draft->failure;
+	if (draft->count > 0 && !spare_item_alloc(draft))
+		return STRUCTURE_NO_MEMORY;
+	store_enter_from(draft->store, draft->key, &draft->entry, draft->stamp.origin);
+	if ((seqno == 0 || seqno > store_flushed_key(draft->store, draft->key)) &&
+	    (guard == NULL || guard(context, &draft->entry)))
+		result = structure_commit(draft, NULL);
+	store_leave(&draft->entry);
+	ASSERT(result != STRUCTURE_AGAIN);
+	return result;
+}

@@ -1,0 +1,188 @@
+/* slab/tree/find.c: finds an entry of a tree by rank or by key. */
+#include "slab/tree/tree.h"
+
+#define LANES 8u /* counts that the compiler adds at once */
+
+static inline uint32_t
+sum_lanes(const uint32_t *counts)
+{
+	uint32_t total = 0;
+
+	for (unsigned i = 0; i < LANES; i++)
+		total += counts[i];
+	return total;
+}
+
+static uint32_t
+sum(const uint32_t *counts, uint32_t n)
+{
+	uint32_t total = 0;
+
+	for (; n >= LANES; n -= LANES, counts += LANES)
+		total += sum_lanes(counts);
+	while (n > 0)
+		total += counts[--n];
+	return total;
+}
+
+/* A search in a leaf would otherwise wait for memory at each step. */
+static void
+prefetch_node(const struct store *st, const struct node *n)
+{
+	for (uint32_t at = 0; at < st->node_size; at += CACHE_LINE)
+		__builtin_prefetch((const char *)n + at);
+}
+
+/* The row of N, which has TOTAL entries, that has *RANK. *RANK becomes the rank in that child. */
+static uint32_t
+row_of_rank(struct node *n, uint32_t total, uint32_t *rank)
+{
+	const uint32_t *counts = inner_counts(n);
+	uint32_t row = n->count - 1u, rest = *rank, step;
+
+	if (rest >= total - counts[row]) {
+		*rank -= total - counts[row];
+		return row;
+	}
+	for (row = 0; row + LANES < n->count && rest >= (step = sum_lanes(counts + row));
+	     row += LANES)
+		rest -= step;
+	for (; rest >= counts[row]; row++)
+		rest -= counts[row];
+	*rank = rest;
+	return row;
+}
+
+void
+tree_descend(struct tree *t, uint32_t rank)
+{
+	struct node *n = node_at(t->store, t->head.root);
+	uint32_t total = t->head.count, rest = rank;
+
+	ASSERT(rank < total);
+	for (unsigned level = 0; level < t->head.depth; level++) {
+		const uint32_t row = row_of_rank(n, total, &rest);
+
+		t->path[level].node = n;
+		t->path[level].row = row;
+		total = inner_counts(n)[row];
+		n = node_at(t->store, inner_refs(t->store, n)[row]);
+	}
+	t->leaf = n;
+	t->base = rank - rest;
+	t->owner->effort += EFFORT_SEEK;
+}
+
+/* Compares a large key blob by blob, because SOUGHT may lie in the tree's own buffers. */
+static int
+compare_large(struct tree *t, struct entry e, const struct sought *sought)
+{
+	const struct slice parts[] = {sought->prefix, sought->rest};
+	char copy[NODE_SIZE_MIN];
+	uint32_t at = 0;
+
+	for (unsigned i = 0; i < 2; i++) {
+		for (struct slice part = parts[i]; part.len > 0;) {
+			uint32_t n = part.len < sizeof(copy) ? (uint32_t)part.len : sizeof(copy);
+			int order;
+
+			if (at == e.key_len)
+				return -1;
+			n = n < e.key_len - at ? n : e.key_len - at;
+			if ((order = memcmp(blob_read(t, e, at, n, copy).ptr, part.ptr, n)) != 0)
+				return order;
+			slice_advance(&part, n);
+			at += n;
+		}
+	}
+	return at < e.key_len;
+}
+
+static ALWAYS_INLINE int
+compare_cell(struct tree *t, const char *cell, const struct sought *sought)
+{
+	const struct entry e = entry_at(cell);
+	const uint64_t word = key_word(e.body, e.key_len);
+
+	if (likely(word != sought->word))
+		return word < sought->word ? -1 : 1;
+	if (entry_spills(e))
+		return compare_large(t, e, sought);
+	return key_compare(slice_of(e.body, e.key_len), sought);
+}
+
+static bool
+begins_after(struct tree *t, struct node *n, uint32_t row, const struct sought *sought)
+{
+	if (inner_words(t->store, n)[row] < sought->word)
+		return false;
+	for (; n->form == NODE_INNER; row = 0)
+		n = node_at(t->store, inner_refs(t->store, n)[row]);
+	t->owner->effort += EFFORT_EDIT;
+	return compare_cell(t, leaf_cell(n, 0), sought) > 0;
+}
+
+/* The last row of N that does not begin after SOUGHT, or the first. */
+static uint32_t
+row_of_key(struct tree *t, struct node *n, const struct sought *sought)
+{
+	const node_word *words = inner_words(t->store, n);
+	uint32_t low = 0, high = 0;
+
+	for (uint32_t left = n->count; left > 1; left -= left / 2)
+		high += words[high + left / 2] <= sought->word ? left / 2 : 0;
+	if (likely(words[high] != sought->word))
+		return high;
+	while (low < high) {
+		const uint32_t middle = (low + high + 1) / 2;
+
+		if (begins_after(t, n, middle, sought))
+			high = middle - 1;
+		else
+			low = middle;
+	}
+	return low;
+}
+
+static bool
+find_in_leaf(struct tree *t, const struct sought *sought, uint32_t *rank)
+{
+	uint32_t low = 0, high = t->leaf->count;
+
+	while (low < high) {
+		const uint32_t middle = (low + high) / 2;
+		const int order = compare_cell(t, leaf_cell(t->leaf, middle), sought);
+
+		if (order == 0) {
+			*rank = t->base + middle;
+			return true;
+		}
+		low = order < 0 ? middle + 1 : low;
+		high = order < 0 ? high : middle;
+	}
+	*rank = t->base + low;
+	return false;
+}
+
+bool
+tree_find(struct tree *t, const struct sought *sought, uint32_t *rank)
+{
+	struct node *n;
+
+	*rank = 0;
+	if (t->head.root == 0)
+		return false;
+	n = node_at(t->store, t->head.root);
+	for (unsigned level = 0; level < t->head.depth; level++) {
+		t->path[level].node = n;
+		t->path[level].row = row_of_key(t, n, sought);
+		n = node_at(t->store, inner_refs(t->store, n)[t->path[level].row]);
+	}
+	prefetch_node(t->store, n);
+	t->leaf = n;
+	t->base = 0;
+	for (unsigned level = 0; level < t->head.depth; level++)
+		t->base += sum(inner_counts(t->path[level].node), t->path[level].row);
+	t->owner->effort += EFFORT_SEEK;
+	return find_in_leaf(t, sought, rank);
+}

@@ -1,0 +1,228 @@
+/* slab/tree/inner.c: keeps the inner nodes of a tree in step with its leaves.
+ *
+ * A row has the exact first word of its child, not just a separator. So an entry may be inserted on
+ * either side of the boundary between two leaves, and edits need only ranks.
+ */
+#include "slab/tree/tree.h"
+
+static bool
+is_root(const struct tree *t, const struct node *n)
+{
+	return n == node_at(t->store, t->head.root);
+}
+
+static struct node *
+child_at(const struct tree *t, struct node *n, uint32_t row)
+{
+	return node_at(t->store, inner_refs(t->store, n)[row]);
+}
+
+/* The row of N in its parent. */
+static uint32_t
+row_of(const struct tree *t, const struct node *n)
+{
+	struct node *parent = node_at(t->store, n->parent);
+	const uint32_t *refs = inner_refs(t->store, parent), ref = ref_of(t->store, n);
+	uint32_t row = 0;
+
+	while (row < parent->count && refs[row] != ref)
+		row++;
+	ASSERT(row < parent->count);
+	return row;
+}
+
+static void
+set_word(struct tree *t, struct node *n, uint32_t row, uint64_t word)
+{
+	undo_save(t, &inner_words(t->store, n)[row], sizeof(word));
+	chunk_write(&inner_words(t->store, n)[row], &word, sizeof(word));
+}
+
+/* Moves the rows of FROM, from FIRST to the end, to AT in TO, where they are the last. */
+static void
+move_rows(struct tree *t, struct node *to, uint32_t at, struct node *from, uint32_t first)
+{
+	const struct store *st = t->store;
+	const size_t n = from->count - first;
+
+	node_write(t, inner_counts(to) + at, inner_counts(from) + first, n * sizeof(uint32_t));
+	node_write(t, inner_refs(st, to) + at, inner_refs(st, from) + first, n * sizeof(uint32_t));
+	node_write(
+	    t, inner_words(st, to) + at, inner_words(st, from) + first, n * sizeof(uint64_t));
+	NODE_SET(t, from->count, first);
+	NODE_SET(t, to->count, at + n);
+	for (uint32_t row = at; to != from && row < to->count; row++)
+		NODE_SET(t, child_at(t, to, row)->parent, ref_of(st, to));
+}
+
+static void
+insert_row(struct tree *t, struct node *n, uint32_t row, struct node *child, uint32_t total)
+{
+	move_rows(t, n, row + 1, n, row);
+	NODE_SET(t, inner_counts(n)[row], total);
+	NODE_SET(t, inner_refs(t->store, n)[row], ref_of(t->store, child));
+	set_word(t, n, row, node_first_word(t->store, child));
+	NODE_SET(t, child->parent, ref_of(t->store, n));
+}
+
+/* ---------------------------------------------------------------- growing */
+
+uint32_t
+inner_split_cost(const struct tree *t)
+{
+	unsigned level = t->head.depth;
+
+	while (level > 0 && t->path[level - 1].node->count == inner_room(t->store))
+		level--;
+	return 1 + (t->head.depth - level) + (level == 0);
+}
+
+void
+inner_attach(struct tree *t, struct node *left, struct node *right)
+{
+	const uint32_t moved = node_total(right);
+	struct node *parent;
+	uint32_t row;
+
+	if (is_root(t, left)) {
+		parent = node_new(t, NODE_INNER, left->parent);
+		insert_row(t, parent, 0, left, t->head.count);
+		t->head.root = ref_of(t->store, parent);
+		t->head.depth++;
+		ASSERT(t->head.depth < TREE_DEPTH_MAX);
+	}
+	parent = node_at(t->store, left->parent);
+	if (parent->count == inner_room(t->store)) {
+		struct node *half = node_new(t, NODE_INNER, 0);
+
+		move_rows(t, half, 0, parent, parent->count / 2u);
+		inner_attach(t, parent, half);
+		parent = node_at(t->store, left->parent);
+	}
+	row = row_of(t, left);
+	NODE_SET(t, inner_counts(parent)[row], inner_counts(parent)[row] - moved);
+	insert_row(t, parent, row + 1, right, moved);
+	t->leaf = NULL;
+}
+
+/* ---------------------------------------------------------------- shrinking */
+
+/* N has another first entry. */
+static void
+pass_word_up(struct tree *t, struct node *n)
+{
+	const uint64_t word = node_first_word(t->store, n);
+
+	for (uint32_t row = 0; row == 0 && !is_root(t, n); n = node_at(t->store, n->parent)) {
+		row = row_of(t, n);
+		set_word(t, node_at(t->store, n->parent), row, word);
+	}
+}
+
+static void
+lower_root(struct tree *t)
+{
+	struct node *root = node_at(t->store, t->head.root);
+
+	while (root->form == NODE_INNER && root->count == 1) {
+		struct node *child = child_at(t, root, 0);
+
+		NODE_SET(t, child->parent, root->parent);
+		NODE_SET(t, root->count, 0);
+		node_drop(t, root, 1);
+		t->head.root = ref_of(t->store, child);
+		t->head.depth--;
+		root = child;
+	}
+}
+
+/* Merges the child in ROW of PARENT into the child before, if both are thin. */
+static bool
+merge_inner(struct tree *t, struct node *parent, uint32_t row)
+{
+	struct node *left, *right;
+
+	if (row == 0 || row == parent->count)
+		return false;
+	left = child_at(t, parent, row - 1);
+	right = child_at(t, parent, row);
+	if ((uint32_t)left->count + right->count > inner_room(t->store) * 3 / 4)
+		return false;
+	move_rows(t, left, left->count, right, 0);
+	inner_join(t, parent, row);
+	return true;
+}
+
+static void
+remove_row(struct tree *t, struct node *n, uint32_t row)
+{
+	node_drop(t, child_at(t, n, row), 1);
+	move_rows(t, n, row, n, row + 1);
+	t->leaf = NULL;
+	if (n->count == 0) {
+		inner_detach(t, n);
+		return;
+	}
+	if (row == 0)
+		pass_word_up(t, n);
+	if (is_root(t, n))
+		lower_root(t);
+	else if (!merge_inner(t, node_at(t->store, n->parent), row_of(t, n)))
+		(void)merge_inner(t, node_at(t->store, n->parent), row_of(t, n) + 1);
+}
+
+void
+inner_detach(struct tree *t, struct node *n)
+{
+	ASSERT(n->count == 0);
+	if (!is_root(t, n)) {
+		remove_row(t, node_at(t->store, n->parent), row_of(t, n));
+		return;
+	}
+	node_drop(t, n, 1);
+	t->head.root = 0;
+	t->head.depth = 0;
+	t->leaf = NULL;
+}
+
+void
+inner_join(struct tree *t, struct node *parent, uint32_t row)
+{
+	uint32_t *counts = inner_counts(parent);
+
+	NODE_SET(t, counts[row - 1], counts[row - 1] + counts[row]);
+	remove_row(t, parent, row);
+}
+
+/* ---------------------------------------------------------------- the finger */
+
+void
+inner_point(struct tree *t, struct node *leaf, uint32_t base)
+{
+	const struct node *n = leaf;
+
+	t->leaf = leaf;
+	t->base = base;
+	for (unsigned level = t->head.depth; level-- > 0; n = t->path[level].node) {
+		t->path[level].node = node_at(t->store, n->parent);
+		t->path[level].row = row_of(t, n);
+	}
+}
+
+void
+inner_recount(struct tree *t, uint32_t at, uint32_t change)
+{
+	const uint64_t word = at == 0 ? node_first_word(t->store, t->leaf) : 0;
+	bool is_first = at == 0;
+
+	t->head.count += change;
+	for (unsigned level = t->head.depth; level-- > 0;) {
+		struct node *n = t->path[level].node;
+		const uint32_t row = t->path[level].row;
+
+		NODE_SET(t, inner_counts(n)[row], inner_counts(n)[row] + change);
+		if (is_first)
+			set_word(t, n, row, word);
+		is_first &= row == 0;
+	}
+}

@@ -1,0 +1,179 @@
+/* slab/tree/node.h: the nodes of trees, and what the rest of the store does with them.
+ *
+ * A node is a chunk of the store's NODE_CLASS. It begins like a piece (slab/item.h):
+ *
+ *	 0     8      12       16      18     20  21  22     24  26     27       28     30  32
+ *	 +-----+------+--------+-------+------+---+---+------+---+------+--------+------+---+------+
+ *	 |  -  | next | parent | count | heap | 0 | - | kind | - | form | spills | used | - | data |
+ *	 +-----+------+--------+-------+------+---+---+------+---+------+--------+------+---+------+
+ *
+ *	leaf    COUNT offsets of 16 bits in the order of rank, a gap, and from HEAP on the *cells*,
+ *	        which take USED bytes. A cell is an encoded entry. If the entry is large, the cell
+ *	        has only the start of its body, and then the reference of a blob with the rest.
+ *	inner   three arrays with a row for each of COUNT children: the number of entries below the
+ *	        child, its reference, and the key_word of its first entry
+ *	blob    BLOB_FANOUT references, then bytes. The blobs of an entry are numbered like a heap.
+ *
+ * The stripe of a tree's key guards its nodes. Only PARENT and KIND are read without that lock.
+ * The root's parent is the item. PARENT is cleared or changed before the parent is freed, so it
+ * never leads into a page that was divided anew.
+ */
+#ifndef SLAB_TREE_NODE_H
+#define SLAB_TREE_NODE_H
+
+#include "slab/ref.h"
+#include "slab/tree/encoding.h"
+
+#define TREE_DEPTH_MAX 12u /* each level takes 60 times as many inserts as the one below */
+#define BLOB_FANOUT    4u
+#define CELL_BODY_MAX  960u /* two cells fit into a leaf */
+#define CELL_BODY_MIN  16u  /* of a large entry */
+
+enum node_form { NODE_LEAF, NODE_INNER, NODE_BLOB };
+
+struct node {
+	uint32_t unused[2];
+	uint32_t next; /* in a list of spare or dropped nodes; otherwise 0 */
+	uint32_t parent;
+	uint16_t count, heap;
+	uint8_t nkey, unused_heat;
+	uint16_t kind; /* CHUNK_NODE */
+	uint16_t unused_atime;
+	uint8_t form;
+	uint8_t spills; /* a cell may have a blob */
+	uint16_t used, unused_end;
+	char data[];
+};
+
+#define NODE_HEADER ((uint32_t)offsetof(struct node, data))
+#define SLOT_BYTES  2u
+#define ROW_BYTES   16u
+#define REF_BYTES   4u
+
+static_assert(NODE_HEADER == PIECE_HEADER, "layout");
+static_assert(offsetof(struct node, parent) == offsetof(struct piece, owner), "layout");
+static_assert(offsetof(struct node, kind) == offsetof(struct piece, kind), "layout");
+static_assert(
+    2 * (ENTRY_HEAD_MAX + CELL_BODY_MAX + REF_BYTES + SLOT_BYTES) <= NODE_SIZE_MIN - NODE_HEADER,
+    "a split makes room");
+
+typedef uint64_t node_word __attribute__((aligned(CHUNK_UNIT), may_alias));
+
+static inline struct node *
+node_at(const struct store *st, uint32_t ref)
+{
+	return chunk_at(st, ref);
+}
+
+static inline uint32_t
+inner_room(const struct store *st)
+{
+	return (st->node_size - NODE_HEADER) / ROW_BYTES;
+}
+
+static inline uint32_t *
+inner_counts(struct node *n)
+{
+	return (uint32_t *)(void *)n->data;
+}
+
+static inline uint32_t *
+inner_refs(const struct store *st, struct node *n)
+{
+	return inner_counts(n) + inner_room(st);
+}
+
+static inline node_word *
+inner_words(const struct store *st, struct node *n)
+{
+	return (node_word *)(void *)(inner_refs(st, n) + inner_room(st));
+}
+
+static inline uint16_t *
+leaf_slots(struct node *n)
+{
+	return (uint16_t *)(void *)n->data;
+}
+
+static inline char *
+leaf_cell(struct node *n, uint32_t i)
+{
+	return (char *)n + leaf_slots(n)[i];
+}
+
+static inline uint32_t
+blob_room(const struct store *st)
+{
+	return st->node_size - NODE_HEADER - BLOB_FANOUT * REF_BYTES;
+}
+
+static inline bool
+entry_spills(struct entry e)
+{
+	return unlikely(entry_len(e) > CELL_BODY_MAX);
+}
+
+/* How much of E's body is in its cell. If possible, that leaves only full blobs. */
+static inline uint32_t
+entry_kept(const struct store *st, struct entry e)
+{
+	uint32_t rest;
+
+	if (!entry_spills(e))
+		return entry_len(e);
+	rest = entry_len(e) % blob_room(st);
+	return rest > CELL_BODY_MIN && rest <= CELL_BODY_MAX ? rest : CELL_BODY_MIN;
+}
+
+static inline uint32_t
+entry_blobs(const struct store *st, struct entry e)
+{
+	return entry_spills(e) ? (entry_len(e) - entry_kept(st, e) - 1) / blob_room(st) + 1 : 0;
+}
+
+static inline uint32_t
+cell_size(const struct store *st, const char *cell)
+{
+	const struct entry e = entry_at(cell);
+
+	return (uint32_t)(e.body - cell) + entry_kept(st, e) + (entry_spills(e) ? REF_BYTES : 0);
+}
+
+/* The reference at LINK, which may be unaligned; 0 if LINK is NULL. */
+static inline uint32_t
+link_load(const char *link)
+{
+	uint32_t ref = 0;
+
+	if (link != NULL)
+		memcpy(&ref, link, sizeof(ref));
+	return ref;
+}
+
+/* Where N refers to child I, which is below n->count. NULL for a cell without a blob. */
+char *node_link(const struct store *st, struct node *n, uint32_t i);
+
+/* The entries below the leaf or inner node N, and the key_word of the first (0 without one). */
+uint32_t node_total(struct node *n);
+uint64_t node_first_word(const struct store *st, struct node *n);
+
+/* ---------------------------------------------------------------- for the rest of the store */
+
+/* The item above the node REF, or 0. Without that item's stripe the result is a guess, but it is the
+ * start of a chunk. */
+uint32_t node_owner(const struct store *st, uint32_t ref);
+
+/* Puts the fresh chunk COPY in the place of the node REF. False if REF does not belong to the tree
+ * OWNER, which is linked and whose stripe is locked. */
+bool node_replace(struct store *st, uint32_t owner, uint32_t ref, uint32_t copy);
+
+/* Frees up to MOST nodes of the list *FIRST and of those below them, and returns how many. *FIRST
+ * lists the rest. The caller holds no stripe. */
+unsigned nodes_free(struct store *st, uint32_t *first, unsigned most);
+
+/* Whether the tree of the item REF has all its invariants (check.c). REACH is asked about each node
+ * before that is read. */
+typedef bool node_filter(void *context, uint32_t ref);
+bool tree_is_sound(const struct store *st, uint32_t ref, node_filter *reach, void *context);
+
+#endif

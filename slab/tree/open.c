@@ -1,0 +1,252 @@
+/* slab/tree/open.c: opens and closes structures, and describes them to holders of a view. */
+#include "slab/index.h"
+#include "slab/thread.h"
+#include "slab/tree/state.h"
+
+#define TRIES_MAX    100u              /* each has half as many spare nodes again */
+#define SCRATCH_KEPT ((size_t)2 << 20) /* a thread frees larger buffers after use */
+
+static _Thread_local struct structure_state thread_state;
+
+void
+state_trim(struct structure_state *state, size_t kept)
+{
+	struct buffer *const all[] = {
+	    &state->edits, &state->tree.undo, &state->tree.key, &state->tree.value};
+
+	for (size_t i = 0; i < sizeof(all) / sizeof(all[0]); i++)
+		if (unlikely(all[i]->capacity > kept))
+			buffer_fini(all[i]);
+}
+
+void
+state_leave_thread(void)
+{
+	state_trim(&thread_state, 0);
+}
+
+void
+structure_init(struct structure *s, struct store *st, const struct store_key *key,
+    struct slice tail, enum store_type type)
+{
+	s->store = st;
+	s->key = key;
+	s->tail = tail;
+	s->wanted_type = (uint8_t)type;
+	s->spare_item = s->spare_nodes = s->spare_count = 0;
+	s->tries = 0;
+}
+
+void
+structure_fini(struct structure *s)
+{
+	if (likely((s->spare_item | s->spare_count) == 0))
+		return;
+	spare_item_free(s);
+	spare_nodes_free(s);
+}
+
+/* ---------------------------------------------------------------- opening */
+
+static size_t
+tail_len_of(const char *name, size_t len)
+{
+	return likely(len != KEY_NAME_MAX) ? 0 : key_name_parse(slice_of(name, len)).tail_len;
+}
+
+static bool
+has_wanted_type(const struct structure *s, const struct store_view *view)
+{
+	return view->type != STORE_STRING &&
+	    (view->type == s->wanted_type || s->wanted_type == STORE_STRING);
+}
+
+/* VIEW may be torn. False if it is not that of a packed structure. */
+static inline bool
+copy_packed(struct structure *s, const struct store_view *view)
+{
+	const size_t tail_len = tail_len_of(s->key->data, s->key->len);
+	const size_t len = view->size - tail_len - PACKED_HEADER;
+	struct packed *p = &s->state->packed;
+	uint16_t count;
+
+	if (view->value == NULL || len > sizeof(p->bytes))
+		return false;
+	chunk_read(&count, view->value + tail_len, PACKED_HEADER);
+	store_copy(p->bytes, view->value + tail_len + PACKED_HEADER, len);
+	p->len = (uint32_t)len;
+	s->count = p->count = count;
+	return true;
+}
+
+static void
+take_view(struct structure *s, const struct store_view *view)
+{
+	s->found = true;
+	s->type = view->type;
+	s->seqno = view->version;
+	s->stamp.exptime = view->exptime;
+	s->stamp.ms = view->ms;
+}
+
+/* Tries to copy a packed structure without a lock. The hint only spares trees a second lookup. */
+static bool
+open_unlocked(struct structure *s)
+{
+	const unsigned count = s->how & STRUCTURE_COUNT ? STORE_READ_COUNT : 0;
+	struct store_view view;
+	bool copied;
+
+	if (item_is_large(s->key->hint))
+		return false;
+	if (!store_read_begin(s->store, s->key, STORE_READ_ANY | STORE_READ_META | count, &view))
+		return true;
+	copied = has_wanted_type(s, &view) && copy_packed(s, &view);
+	if (store_read_end(s->store, &view) && copied) {
+		take_view(s, &view);
+		return true;
+	}
+	state_begin(s, s->state);
+	return false;
+}
+
+static enum structure_result
+open_locked(struct structure *s)
+{
+	const struct store_view *view = &s->entry.view;
+	struct tree *t = &s->state->tree;
+
+	if (!s->entry.found || (s->how & STRUCTURE_REPLACE))
+		return STRUCTURE_OK;
+	if (!has_wanted_type(s, view))
+		return STRUCTURE_WRONG_TYPE;
+	if (s->how & STRUCTURE_COUNT)
+		store_entry_count(&s->entry);
+	take_view(s, view);
+	if (!item_is_large(view->item))
+		return copy_packed(s, view) ? STRUCTURE_OK : STRUCTURE_INVALID;
+	state_begin_tree(s, item_tree(view->item));
+	if (!scratch_reserve(&t->key, t->head.longest) ||
+	    !scratch_reserve(&t->value, t->head.longest))
+		return STRUCTURE_NO_MEMORY;
+	return STRUCTURE_OK;
+}
+
+enum structure_result
+structure_open(struct structure *s, unsigned how)
+{
+	struct structure_state *state = &thread_state;
+	enum structure_result result = STRUCTURE_OK;
+
+	ASSERT(!state->is_open);
+	state_begin(s, state);
+	s->how = (uint8_t)how;
+	if ((how & STRUCTURE_WRITE) && s->tail.len != tail_len_of(s->key->data, s->key->len))
+		return STRUCTURE_INVALID;
+	state->is_locked = (how & (STRUCTURE_WRITE | STRUCTURE_LOCK)) || !open_unlocked(s);
+	if (state->is_locked) {
+		store_enter(s->store, s->key, &s->entry);
+		if ((result = open_locked(s)) != STRUCTURE_OK)
+			store_leave(&s->entry);
+	}
+	state->is_open = result == STRUCTURE_OK;
+	return result;
+}
+
+/* ---------------------------------------------------------------- closing */
+
+static void
+leave(struct structure *s)
+{
+	struct structure_state *state = s->state;
+
+	ASSERT(state->is_open);
+	state->is_open = false;
+	if (!state->is_locked)
+		return;
+	store_leave(&s->entry);
+	state->edits.len = 0;
+	if (s->is_tree)
+		undo_forget(&state->tree);
+	if (s->is_tree || state->edits.capacity > SCRATCH_KEPT)
+		state_trim(state, SCRATCH_KEPT);
+}
+
+void
+structure_cancel(struct structure *s)
+{
+	if (s->state->tree.undo.len > 0)
+		undo_all(&s->state->tree);
+	leave(s);
+}
+
+/* Sets aside what the cancelled S has lacked, without evicting S itself. */
+static bool
+set_aside(struct structure *s)
+{
+	const uint32_t lacking = s->is_tree ? s->state->tree.lacking : 0;
+	const uint32_t least = s->spare_count + lacking, outer = thread_protected;
+	bool enough;
+
+	if (++s->tries > TRIES_MAX)
+		return false;
+	thread_protected = s->entry.found ? s->entry.view.ref : 0;
+	if (lacking > 0)
+		spare_nodes_fill(s, least + s->spare_count / 2);
+	enough = lacking > 0 ? s->spare_count >= least : spare_item_alloc(s);
+	thread_protected = outer;
+	return enough;
+}
+
+enum structure_result
+structure_close(struct structure *s)
+{
+	const struct structure_change change = {s->seqno, buffer_bytes(&s->state->edits)};
+	enum structure_result result = s->failure;
+
+	if (result == STRUCTURE_OK &&
+	    (change.edits.len > 0 || s->stamp.seqno != 0 || (s->how & STRUCTURE_REPLACE)))
+		result = structure_commit(s, &change);
+	if (likely(result == STRUCTURE_OK)) {
+		s->tries = 0;
+		leave(s);
+		return result;
+	}
+	structure_cancel(s);
+	return result != STRUCTURE_AGAIN || set_aside(s) ? result : STRUCTURE_NO_MEMORY;
+}
+
+/* ---------------------------------------------------------------- views */
+
+bool
+structure_view_is_tree(const struct store_view *view)
+{
+	return item_is_tree(view->item);
+}
+
+struct slice
+structure_view_entries(const struct store_view *view)
+{
+	struct item *it = view->item;
+	const size_t skipped = tail_len_of(it->data, it->nkey) + PACKED_HEADER;
+
+	ASSERT(item_type(it) != STORE_STRING && !item_is_large(it));
+	return slice_of(item_value(it) + skipped, it->vlen - skipped);
+}
+
+uint32_t
+structure_view_count(const struct store_view *view)
+{
+	uint16_t count;
+
+	if (item_is_tree(view->item))
+		return item_tree(view->item)->count;
+	memcpy(&count, structure_view_entries(view).ptr - PACKED_HEADER, PACKED_HEADER);
+	return count;
+}
+
+uint64_t
+structure_view_bytes(const struct store_view *view)
+{
+	return item_asks(view->item);
+}

@@ -1,0 +1,169 @@
+/* slab/tree/tree.h: a counted B+tree of entries, while one thread reads or edits it.
+ *
+ * The thread holds the tree's stripe, or the tree is a draft. An edit takes all the memory that it
+ * needs before it writes, so a failed edit leaves a sound tree with the same entries.
+ */
+#ifndef SLAB_TREE_TREE_H
+#define SLAB_TREE_TREE_H
+
+#include "base/buffer.h"
+#include "slab/structure.h"
+#include "slab/tree/node.h"
+
+/* For structure.effort. */
+#define EFFORT_ENTRY 20u
+#define EFFORT_EDIT  100u
+#define EFFORT_SEEK  300u
+#define EFFORT_BYTES 4u /* copied bytes for one unit */
+
+struct tree {
+	struct store *store;
+	struct structure *owner; /* has the spare nodes, the effort and the failure */
+	struct tree_head head;   /* the item gets it when the edits are complete */
+
+	/* The *finger*: the leaf that was used last, and the way to it from the root. */
+	struct node *leaf; /* NULL = none */
+	uint32_t base;     /* the rank of its first entry */
+	struct {
+		struct node *node;
+		uint32_t row;
+	} path[TREE_DEPTH_MAX];
+
+	/* Large keys and values are put together here. Both have room for head.longest. */
+	struct buffer key, value;
+
+	/* For undo.c. */
+	bool is_draft;
+	struct buffer undo;
+	uint32_t dropped; /* a list of nodes */
+	uint32_t lacking; /* the nodes that a failed edit could not get */
+};
+
+/* Makes B hold N more bytes without growing. False if memory is out. */
+static inline bool
+scratch_reserve(struct buffer *b, size_t n)
+{
+	if (likely(b->capacity - b->len >= n))
+		return true;
+
+	if (buffer_extend(b, n) == NULL) {
+		b->failed = false;
+		return false;
+	}
+	b->len -= n;
+	return true;
+}
+
+/* ---------------------------------------------------------------- find.c */
+
+/* Puts the finger on the leaf that has RANK. */
+void tree_descend(struct tree *t, uint32_t rank);
+
+/* Returns the index of RANK in t->leaf. */
+static inline uint32_t
+tree_seek(struct tree *t, uint32_t rank)
+{
+	if (t->leaf == NULL || rank - t->base >= t->leaf->count)
+		tree_descend(t, rank);
+	return rank - t->base;
+}
+
+static inline struct entry
+tree_entry(struct tree *t, uint32_t rank)
+{
+	const uint32_t i = tree_seek(t, rank);
+
+	return entry_at(leaf_cell(t->leaf, i));
+}
+
+bool tree_find(struct tree *t, const struct sought *sought, uint32_t *rank);
+
+/* ---------------------------------------------------------------- blob.c */
+
+/* LEN bytes of the body of the cell E, from OFFSET on: in place if possible, else copied to TO. */
+struct slice blob_read(struct tree *t, struct entry e, uint32_t offset, uint32_t len, char *to);
+
+/* Copies BYTES to new blobs below the leaf PARENT, and returns the first. */
+uint32_t blob_write(struct tree *t, uint32_t parent, struct slice bytes);
+
+/* ---------------------------------------------------------------- leaf.c
+ *
+ * If these fail, they set the owner's failure. Their bytes do not lie in the tree. */
+
+void tree_insert(struct tree *t, uint32_t rank, const char *encoded);
+void tree_remove(struct tree *t, uint32_t rank, uint32_t n);
+
+/* False if the entry is large, or has a value of another length. */
+bool tree_overwrite(struct tree *t, uint32_t rank, struct slice value);
+
+/* ---------------------------------------------------------------- inner.c */
+
+/* The nodes that a split of the finger's leaf takes. */
+uint32_t inner_split_cost(const struct tree *t);
+
+/* Links RIGHT, which has taken the last entries of LEFT. */
+void inner_attach(struct tree *t, struct node *left, struct node *right);
+
+/* Unlinks and drops N, which has no entries. */
+void inner_detach(struct tree *t, struct node *n);
+
+/* Does the same for the child in ROW of PARENT, whose entries have moved to the child before. */
+void inner_join(struct tree *t, struct node *parent, uint32_t row);
+
+/* Points the finger at LEAF, whose first rank is BASE. */
+void inner_point(struct tree *t, struct node *leaf, uint32_t base);
+
+/* The finger's leaf has gained CHANGE entries, modulo 2^32, at the index AT. */
+void inner_recount(struct tree *t, uint32_t at, uint32_t change);
+
+/* ---------------------------------------------------------------- undo.c */
+
+/* Makes sure of NODES spare nodes, and of room to undo one step of an edit. */
+bool undo_prepare(struct tree *t, uint32_t nodes);
+
+/* In the log, each record follows the bytes that it has saved. */
+struct undo_record {
+	void *at;
+	size_t len; /* 0: the node AT is new */
+};
+
+/* Call this before N bytes at AT change. */
+static ALWAYS_INLINE void
+undo_save(struct tree *t, void *at, size_t n)
+{
+	const struct undo_record record = {at, n};
+	char *to;
+
+	if (t->is_draft || n == 0)
+		return;
+	ASSERT(t->undo.capacity - t->undo.len >= n + sizeof(record));
+	to = t->undo.data + t->undo.len;
+	t->undo.len += n + sizeof(record);
+	memcpy(to, at, n);
+	memcpy(to + n, &record, sizeof(record));
+}
+
+/* Assigns to a field of a node. Release: a thread that climbs to a new parent sees it as a node. */
+#define NODE_SET(t, field, value)                                                                  \
+	(undo_save(t, &(field), sizeof(field)), store_release(&(field), (__typeof__(field))(value)))
+
+/* memmove into a node. */
+void node_write(struct tree *t, void *to, const void *from, size_t n);
+
+/* Takes a spare node. */
+struct node *node_new(struct tree *t, enum node_form form, uint32_t parent);
+
+/* Has N freed when the edits are complete. With the nodes below it, they are NODES. */
+void node_drop(struct tree *t, struct node *n, uint32_t nodes);
+
+/* Restores all nodes. New nodes become spare. */
+void undo_all(struct tree *t);
+
+/* Makes the edits final, and frees the dropped nodes. The caller holds no stripe. */
+void undo_forget(struct tree *t);
+
+/* Evicts until S has COUNT spare nodes, or memory is out. The caller holds no stripe. */
+void spare_nodes_fill(struct structure *s, uint32_t count);
+void spare_nodes_free(struct structure *s);
+
+#endif

@@ -1,0 +1,162 @@
+/* slab/tree/undo.c: where a tree's nodes come from, and how its edits are undone.
+ *
+ * A thread cannot evict while it holds a stripe, so it takes only free chunks. If there are none, it
+ * restores the bytes that it has overwritten, unlocks, evicts for *spare* nodes, and starts again.
+ */
+#include <limits.h>
+
+#include "slab/evict.h"
+#include "slab/tree/tree.h"
+
+/* At each level, a step saves a few nodes and the parents of their children. */
+#define UNDO_PER_LEVEL ((size_t)8 * NODE_SIZE_MAX)
+
+static void
+spare_push(struct structure *s, uint32_t ref)
+{
+	struct node *n = node_at(s->store, ref);
+
+	store_relaxed(&n->parent, 0u);
+	store_relaxed(&n->next, s->spare_nodes);
+	s->spare_nodes = ref;
+	s->spare_count++;
+}
+
+static uint32_t
+spare_pop(struct structure *s)
+{
+	const uint32_t ref = s->spare_nodes;
+
+	ASSERT(s->spare_count > 0);
+	s->spare_nodes = node_at(s->store, ref)->next;
+	s->spare_count--;
+	return ref;
+}
+
+void
+spare_nodes_fill(struct structure *s, uint32_t count)
+{
+	uint32_t ref;
+
+	while (s->spare_count < count && (ref = chunk_alloc_node(s->store)) != 0)
+		spare_push(s, ref);
+}
+
+void
+spare_nodes_free(struct structure *s)
+{
+	while (s->spare_count > 0)
+		chunk_free(s->store, spare_pop(s));
+}
+
+static enum structure_result
+provide(struct tree *t, uint32_t nodes)
+{
+	struct structure *s = t->owner;
+	struct store *st = t->store;
+	uint32_t ref;
+
+	if (((uint64_t)t->head.nodes + nodes) * st->node_size > store_limit(st) / 2)
+		return STRUCTURE_TOO_LARGE;
+	if (t->is_draft)
+		spare_nodes_fill(s, nodes);
+	while (s->spare_count < nodes && (ref = chunk_take(st, &st->classes[st->node_class])) != 0)
+		spare_push(s, ref);
+	if (s->spare_count >= nodes)
+		return STRUCTURE_OK;
+	t->lacking = nodes - s->spare_count;
+	return t->is_draft ? STRUCTURE_NO_MEMORY : STRUCTURE_AGAIN;
+}
+
+bool
+undo_prepare(struct tree *t, uint32_t nodes)
+{
+	const size_t room =
+	    (t->head.depth + 2u) * UNDO_PER_LEVEL + nodes * sizeof(struct undo_record);
+
+	if (structure_has_failed(t->owner))
+		return false;
+	if (!t->is_draft && !scratch_reserve(&t->undo, room))
+		t->owner->failure = STRUCTURE_NO_MEMORY;
+	else if (unlikely(nodes > 0))
+		t->owner->failure = provide(t, nodes);
+	return !structure_has_failed(t->owner);
+}
+
+void
+node_write(struct tree *t, void *to, const void *from, size_t n)
+{
+#if defined(TSAN_BUILD)
+	char copy[NODE_SIZE_MAX];
+
+	undo_save(t, to, n);
+	chunk_write(to, memcpy(copy, from, n), n);
+#else
+	undo_save(t, to, n);
+	memmove(to, from, n);
+#endif
+}
+
+struct node *
+node_new(struct tree *t, enum node_form form, uint32_t parent)
+{
+	struct node *n = node_at(t->store, spare_pop(t->owner));
+	const struct undo_record record = {.at = n};
+
+	if (!t->is_draft)
+		buffer_append(&t->undo, slice_of((const char *)&record, sizeof(record)));
+	store_relaxed(&n->next, 0u);
+	store_relaxed(&n->parent, parent);
+	store_relaxed(&n->count, (uint16_t)0);
+	store_relaxed(&n->heap, (uint16_t)t->store->node_size);
+	store_relaxed(&n->form, (uint8_t)form);
+	store_relaxed(&n->spills, (uint8_t)0);
+	store_relaxed(&n->used, (uint16_t)0);
+	store_release(&n->kind, (uint16_t)CHUNK_NODE);
+	t->head.nodes++;
+	return n;
+}
+
+void
+node_drop(struct tree *t, struct node *n, uint32_t nodes)
+{
+	NODE_SET(t, n->parent, 0);
+	NODE_SET(t, n->next, t->dropped);
+	t->dropped = ref_of(t->store, n);
+	t->head.nodes -= nodes;
+	t->owner->effort += (uint64_t)nodes * EFFORT_EDIT;
+}
+
+/* A parent must be restored in one access. */
+static void
+restore(void *at, const char *saved, size_t n)
+{
+	if (n == REF_BYTES && (uintptr_t)at % REF_BYTES == 0)
+		store_relaxed((uint32_t *)at, link_load(saved));
+	else
+		chunk_write(at, saved, n);
+}
+
+void
+undo_all(struct tree *t)
+{
+	struct undo_record record;
+
+	while (t->undo.len > 0) {
+		memcpy(&record, t->undo.data + t->undo.len - sizeof(record), sizeof(record));
+		t->undo.len -= sizeof(record) + record.len;
+		if (record.len == 0)
+			spare_push(t->owner, ref_of(t->store, record.at));
+		else
+			restore(record.at, t->undo.data + t->undo.len, record.len);
+	}
+	t->dropped = 0;
+}
+
+void
+undo_forget(struct tree *t)
+{
+	t->undo.len = 0;
+	if (t->dropped != 0)
+		(void)nodes_free(t->store, &t->dropped, UINT_MAX);
+}

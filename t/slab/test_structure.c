@@ -1,0 +1,496 @@
+/* t/slab/test_structure.c: random edits of structures against a model, with store_check after each
+ * step, under eviction and page moves. A second store follows by the reported edits alone.
+ * SEED=n chooses another run.
+ */
+#include <criterion/criterion.h>
+#include <pthread.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <unistd.h>
+
+#include "base/atomics.h"
+#include "slab/class.h"
+#include "slab/structure.h"
+
+#define NOTHING   SLICE_LITERAL("")
+#define KEYS      4u
+#define MODEL_MAX 6000u
+#define BYTES_MAX 30000u
+
+/* Entries are made of their numbers, so that keys are in the order of ID. */
+struct sample {
+	uint32_t id, key_len, value_len, salt;
+};
+
+struct model {
+	uint32_t count;
+	struct sample entries[MODEL_MAX];
+};
+
+static struct store *st, *replica;
+static struct model models[KEYS];
+static struct buffer reported;
+static bool reported_new;
+static unsigned retries, refusals, evictions;
+static char noise[2 * BYTES_MAX];
+static _Thread_local uint64_t chance;
+
+static uint32_t
+below(uint32_t n)
+{
+	chance = chance * 6364136223846793005u + 1442695040888963407u;
+	return (uint32_t)((chance >> 33) % n);
+}
+
+static struct store *
+make_store(struct store_options options)
+{
+	struct store *made;
+	const char *error;
+
+	options.index_power = 10;
+	cr_assert_eq(store_new(&made, &options, &error), 0, "%s", error);
+	store_clock_set(made, 10);
+	return made;
+}
+
+static void
+set_up(void)
+{
+	const char *seed = getenv("SEED");
+
+	chance = seed != NULL ? strtoull(seed, NULL, 10) : 1;
+	for (size_t i = 0; i < sizeof(noise); i++)
+		noise[i] = (char)below(256);
+	store_thread_join();
+}
+
+/* No chunk may be left once all items are gone. */
+static void
+tear_down(void)
+{
+	uint64_t used = 1;
+
+	store_check(st);
+	store_flush(st, 0);
+	for (unsigned i = 0; i < 1000 && used > 0; i++) {
+		store_clock_set(st, store_clock(st) + 1);
+		(void)store_maintenance(st);
+		used = 0;
+		for (uint32_t id = 1; id <= st->nclasses; id++)
+			used += st->classes[id].used;
+	}
+	cr_assert_eq(used, 0);
+	store_free(&st);
+	store_free(&replica);
+	buffer_fini(&reported);
+	store_thread_leave();
+}
+
+TestSuite(structure, .init = set_up, .fini = tear_down);
+
+static struct store_key
+key_of(struct store *in, unsigned k)
+{
+	return store_key(in, &"abcdefghijklmnop"[k], 1);
+}
+
+/* In structure 0 all keys begin with the same 8 bytes. */
+static struct slice
+prefix_of(unsigned k, uint32_t id, char to[12])
+{
+	memset(to, 'x', 8);
+	for (unsigned i = 0; i < 4; i++)
+		to[8 + i] = (char)(id >> (24 - 8 * i));
+	return k == 0 ? slice_of(to, 12) : slice_of(to + 8, 4);
+}
+
+static struct slice
+rest_of(const struct sample *e)
+{
+	return slice_of(noise + e->id % BYTES_MAX, e->key_len);
+}
+
+static struct slice
+value_of(const struct sample *e)
+{
+	return slice_of(noise + e->salt, e->value_len);
+}
+
+static uint32_t
+random_len(unsigned k)
+{
+	if (below(k == 1 ? 12 : 300) == 0)
+		return below(below(4) > 0 ? 2200 : BYTES_MAX);
+	return below(k == 0 ? 450 : 12);
+}
+
+/* ---------------------------------------------------------------- one step */
+
+static void
+put(struct structure *s, unsigned k, struct model *m, uint32_t id)
+{
+	struct sample e = {id, random_len(k), random_len(k), below(BYTES_MAX)};
+	uint32_t rank = 0, found_at;
+	char prefix[12];
+	bool there;
+
+	while (rank < m->count && m->entries[rank].id < id)
+		rank++;
+	there = rank < m->count && m->entries[rank].id == id;
+	if (there)
+		e.key_len = m->entries[rank].key_len;
+	ASSERT(structure_find(s, prefix_of(k, id, prefix), rest_of(&e), &found_at) == there);
+	ASSERT(found_at == rank);
+	if (there) {
+		structure_set_value(s, rank, value_of(&e));
+	} else if (m->count < MODEL_MAX) {
+		structure_insert(s, rank, prefix_of(k, id, prefix), rest_of(&e), value_of(&e));
+		memmove(m->entries + rank + 1, m->entries + rank, (m->count++ - rank) * sizeof(e));
+	} else {
+		return;
+	}
+	m->entries[rank] = e;
+}
+
+static void
+cut(struct structure *s, struct model *m, uint32_t rank, uint32_t n)
+{
+	structure_remove(s, rank, n);
+	m->count -= n;
+	memmove(
+	    m->entries + rank, m->entries + rank + n, (m->count - rank) * sizeof(struct sample));
+}
+
+/* Structure 3 stays small, and is often packed. */
+static void
+edit(struct structure *s, unsigned k, struct model *m)
+{
+	const unsigned what = below(16);
+	uint32_t id = 1000 + below(1u << 20);
+
+	if (what == 0 && m->count > 0 && (k == 3 || below(3) == 0)) {
+		const uint32_t rank = below(2) ? 0 : below(m->count);
+
+		cut(s, m, rank, m->count - rank - (below(2) ? 0 : below(m->count - rank)));
+	}
+	for (unsigned n = below(k == 3 ? 4 : 70); n > 0 && !structure_has_failed(s); n--) {
+		if (what < 4 && m->count > 0)
+			cut(s, m, what == 1 ? 0 : below(m->count), 1);
+		else if (what < 6 && m->count > 0)
+			put(s, k, m, m->entries[below(m->count)].id);
+		else
+			put(s, k, m, what < 8 ? id++ : what < 10 ? id-- : below(1u << 20));
+	}
+}
+
+static void
+compare(struct structure *s, unsigned k)
+{
+	const struct model *m = &models[k];
+	char bytes[12];
+
+	ASSERT(s->count == m->count);
+	for (uint32_t rank = 0; rank < m->count; rank++) {
+		const struct slice prefix = prefix_of(k, m->entries[rank].id, bytes);
+		struct slice key = structure_key(s, rank);
+
+		ASSERT(slice_equal(structure_value(s, rank), value_of(&m->entries[rank])));
+		ASSERT(memcmp(key.ptr, prefix.ptr, prefix.len) == 0);
+		slice_advance(&key, prefix.len);
+		ASSERT(slice_equal(key, rest_of(&m->entries[rank])));
+	}
+}
+
+static void
+verify(struct store *in, unsigned k)
+{
+	const struct store_key key = key_of(in, k);
+	struct structure s;
+
+	structure_init(&s, in, &key, NOTHING, STORE_HASH);
+	ASSERT(structure_open(&s, 0) == STRUCTURE_OK);
+	compare(&s, k);
+	ASSERT(structure_close(&s) == STRUCTURE_OK);
+}
+
+/* One change in ten is cancelled. */
+static void
+change(unsigned k)
+{
+	static struct model edited;
+	const struct store_key key = key_of(st, k);
+	const bool cancels = below(10) == 0;
+	const uint64_t start = chance;
+	enum structure_result result = STRUCTURE_AGAIN;
+	struct structure s;
+
+	structure_init(&s, st, &key, NOTHING, STORE_HASH);
+	reported.len = 0;
+	while (result == STRUCTURE_AGAIN) {
+		ASSERT(structure_open(&s, STRUCTURE_WRITE | STRUCTURE_COUNT) == STRUCTURE_OK);
+		chance = start;
+		edited = models[k];
+		edit(&s, k, &edited);
+		if (cancels)
+			structure_cancel(&s);
+		result = cancels ? STRUCTURE_REFUSED : structure_close(&s);
+		retries += result == STRUCTURE_AGAIN;
+	}
+	structure_fini(&s);
+	refusals += result == STRUCTURE_NO_MEMORY || result == STRUCTURE_TOO_LARGE;
+	if (result == STRUCTURE_OK)
+		models[k] = edited;
+}
+
+static void
+observe(void *context, const struct store_mutation *m)
+{
+	(void)context;
+	if (m->change != NULL) {
+		buffer_append(&reported, m->change->edits);
+		reported_new = m->change->before == 0;
+	} else if (m->event == STORE_EVENT_EVICT && m->view->type != STORE_STRING) {
+		models[m->key->data[0] - 'a'].count = 0;
+		evictions++;
+	}
+}
+
+static void
+follow(unsigned k)
+{
+	const struct store_key key = key_of(replica, k);
+	const unsigned how = STRUCTURE_WRITE | (reported_new ? STRUCTURE_REPLACE : 0);
+	struct structure s;
+
+	if (reported.len == 0)
+		return;
+	structure_init(&s, replica, &key, NOTHING, STORE_HASH);
+	ASSERT(structure_open(&s, how) == STRUCTURE_OK);
+	s.stamp.marks = below(8) > 0 ? STORE_COPY : 0;
+	structure_apply(&s, buffer_bytes(&reported));
+	ASSERT(structure_close(&s) == STRUCTURE_OK);
+	structure_fini(&s);
+	verify(replica, k);
+}
+
+static void
+add_strings(unsigned n, uint32_t size)
+{
+	char name[16];
+
+	while (n-- > 0) {
+		const int len = snprintf(name, sizeof(name), "s%u", below(1u << 30));
+		const struct store_key key = store_key(st, name, (size_t)len);
+
+		(void)store_set(st, &key, &(struct store_head){.size = size}, noise);
+	}
+}
+
+static void
+move_a_page(void)
+{
+	const uint32_t from = below(2) ? st->node_class : 1 + below(8);
+
+	(void)store_reassign(st, (int)from, STORE_POOL);
+	(void)store_maintenance(st);
+}
+
+static void
+run(struct store_options options, unsigned steps)
+{
+	st = make_store(options);
+	replica = make_store((struct store_options){.memory_limit = 64u << 20});
+	store_observe(st, observe, NULL);
+	for (unsigned step = 0; step < steps; step++) {
+		const unsigned k = below(KEYS);
+
+		change(k);
+		verify(st, k);
+		follow(k);
+		add_strings(2, below(2) ? below(50) : 1000 + 1000 * below(3));
+		move_a_page();
+		store_clock_set(st, store_clock(st) + (below(100) == 0 ? 100 : 0));
+		store_check(st);
+	}
+	store_check(replica);
+	cr_assert_gt(st->moves.piece_rescues, 0);
+}
+
+Test(structure, deep_trees)
+{
+	run((struct store_options){.memory_limit = 16u << 20}, 700);
+	cr_assert(evictions == 0 && refusals == 0);
+}
+
+Test(structure, under_eviction)
+{
+	run((struct store_options){.memory_limit = 1u << 20, .by_page = true}, 700);
+	cr_assert(evictions > 0 && retries > 0);
+}
+
+Test(structure, under_sampled_eviction)
+{
+	run((struct store_options){.memory_limit = 1u << 20, .eviction = STORE_EVICT_LRU}, 500);
+	cr_assert(evictions > 0 && retries > 0);
+}
+
+Test(structure, a_refused_change_leaves_the_value)
+{
+	run((struct store_options){.memory_limit = 1u << 20, .eviction = STORE_EVICT_NONE}, 500);
+	cr_assert(evictions == 0 && refusals > 0);
+}
+
+/* ---------------------------------------------------------------- copies and files */
+
+/* Copies the next few entries of structure 1. False if that was the rest. */
+static bool
+copy_some(struct structure *draft)
+{
+	const struct store_key key = key_of(st, 1);
+	struct buffer entries = {0};
+	struct structure s;
+
+	structure_init(&s, st, &key, NOTHING, STORE_STRING);
+	ASSERT(structure_open(&s, 0) == STRUCTURE_OK);
+	(void)structure_export(&s, draft->count, 20000, &entries);
+	structure_cancel(&s);
+	structure_import(draft, buffer_bytes(&entries));
+	buffer_fini(&entries);
+	return draft->count < s.count;
+}
+
+Test(structure, a_copy_keeps_up_with_edits)
+{
+	struct structure *draft;
+	struct store_key key;
+
+	run((struct store_options){.memory_limit = 16u << 20}, 200);
+	key = key_of(replica, 1);
+	draft = structure_draft_new(replica, &key, NOTHING, STORE_HASH, true);
+	while (copy_some(draft)) {
+		const uint32_t had = draft->count;
+
+		change(1);
+		structure_apply_part(draft, buffer_bytes(&reported));
+		cr_assert_eq(draft->count, structure_edits_shift(buffer_bytes(&reported), had));
+		if (models[1].count == 0)
+			structure_remove(draft, 0, draft->count);
+	}
+	cr_assert_eq(structure_draft_link(draft, NULL, NULL), STRUCTURE_OK);
+	structure_draft_free(&draft);
+	verify(replica, 1);
+	store_check(replica);
+}
+
+Test(structure, survives_in_a_memory_file)
+{
+	char directory[] = "/tmp/ringcache-structure-XXXXXX", path[64];
+	const struct store_options options = {.memory_limit = 8u << 20, .memory_file = path};
+	const char *why;
+
+	cr_assert_not_null(mkdtemp(directory));
+	(void)snprintf(path, sizeof(path), "%s/m", directory);
+	run(options, 200);
+	cr_assert_eq(store_save(st, 0, NULL, 0), 0);
+	store_free(&st);
+	st = make_store(options);
+	cr_assert(store_restarted(st, &why), "%s", why);
+	for (unsigned k = 0; k < KEYS; k++)
+		verify(st, k);
+	(void)unlink(path);
+	(void)snprintf(path, sizeof(path), "%s/m.meta.new", directory);
+	(void)unlink(path);
+	(void)rmdir(directory);
+}
+
+/* ---------------------------------------------------------------- lists of counted entries */
+
+/* Appends the next number, after checking one entry. Keeps at most MOST. Returns the count. */
+static uint32_t
+push(unsigned k, uint32_t most, enum structure_result *result)
+{
+	const struct store_key key = key_of(st, k);
+	struct structure s;
+
+	structure_init(&s, st, &key, NOTHING, STORE_LIST);
+	do {
+		uint32_t first = 0, n;
+
+		ASSERT(structure_open(&s, STRUCTURE_WRITE | STRUCTURE_COUNT) == STRUCTURE_OK);
+		if (s.count > 0) {
+			memcpy(&first, structure_key(&s, 0).ptr, sizeof(first));
+			n = first + below(s.count);
+			ASSERT(slice_equal(
+			    structure_value(&s, n - first), slice_of(noise + n % 99, n % 1200)));
+		}
+		n = first + s.count;
+		structure_insert(&s, s.count, NOTHING, slice_of((const char *)&n, sizeof(n)),
+		    slice_of(noise + n % 99, n % 1200));
+		if (s.count > most)
+			structure_remove(&s, 0, 1 + below(s.count));
+	} while ((*result = structure_close(&s)) == STRUCTURE_AGAIN);
+	structure_fini(&s);
+	return s.count;
+}
+
+Test(structure, growing_trees_do_not_evict_each_other)
+{
+	enum structure_result result;
+
+	st = make_store((struct store_options){.memory_limit = 8u << 20});
+	add_strings(20000, 500);
+	for (uint32_t n = 0; n < 3000; n++) {
+		ASSERT(push(n % 3, UINT32_MAX, &result) == n / 3 + 1 && result == STRUCTURE_OK);
+		add_strings(5, 500);
+		(void)store_maintenance(st);
+	}
+}
+
+Test(structure, stops_at_half_of_the_memory)
+{
+	enum structure_result result = STRUCTURE_OK;
+
+	st = make_store((struct store_options){.memory_limit = 4u << 20});
+	add_strings(10000, 500);
+	for (unsigned i = 0; i < 10000 && result == STRUCTURE_OK; i++)
+		(void)push(0, UINT32_MAX, &result);
+	cr_assert_eq(result, STRUCTURE_TOO_LARGE);
+	cr_assert_geq((st->classes[st->node_class].used + 3) * st->node_size, 2u << 20);
+}
+
+static void *
+push_and_move(void *seed)
+{
+	enum structure_result result;
+
+	chance = *(const uint64_t *)seed;
+	store_thread_join();
+	for (unsigned i = 0; i < 15000; i++) {
+		(void)push(below(8), 400, &result);
+		add_strings(1, below(2) ? 30 : 2000);
+		if (*(const uint64_t *)seed % 3 == 0 && i % 8 == 0)
+			move_a_page();
+		store_thread_quiescent();
+	}
+	store_thread_leave();
+	return NULL;
+}
+
+Test(structure, threads_edit_evict_and_move_at_once)
+{
+	uint64_t seeds[3];
+	pthread_t threads[3];
+
+	st = make_store(
+	    (struct store_options){.memory_limit = 2u << 20, .eviction = STORE_EVICT_LRU});
+	store_thread_pause();
+	for (unsigned i = 0; i < 3; i++) {
+		seeds[i] = chance / 2 + i;
+		cr_assert_eq(pthread_create(&threads[i], NULL, push_and_move, &seeds[i]), 0);
+	}
+	for (unsigned i = 0; i < 3; i++)
+		cr_assert_eq(pthread_join(threads[i], NULL), 0);
+	store_thread_resume();
+	cr_assert_gt(st->moves.piece_rescues, 0);
+}
