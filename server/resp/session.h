@@ -23,6 +23,7 @@
 /* Bytes of a client's name, and of other strings that a session keeps. */
 #define RESP_NAME_MAX 1024u
 
+struct program_frame;
 struct resp_call;
 struct resp_multi;
 struct resp_tally;
@@ -67,6 +68,8 @@ struct resp_session {
 	bool refused;             /* a command was refused since this was cleared */
 	struct resp_multi *multi; /* see multi.h */
 	bool is_amid_reply; /* the running command writes an element of the reply to EXEC or MGET */
+
+	struct program_frame *frame; /* of the program that replies on this inner connection */
 
 	/* Channels and patterns. With any, a RESP2 client may send only rows with RESP_SUBSCRIBED. */
 	uint32_t subscriptions;

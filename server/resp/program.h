@@ -1,0 +1,78 @@
+/* server/resp/program.h: a Redis command that is made of other Redis commands.
+ *
+ * A row with RESP_PROGRAM is executed when its transaction has locked all of its keys, on any node
+ * and on an inner connection. Its executor must not touch the store. It parses the arguments, and
+ * either replies with an error or calls program_start. RESUME then runs again and again:
+ *
+ *	switch (s->stage++) {
+ *	case 0:  PROGRAM_CALL(p, SLICE_LITERAL("LINDEX"), p->call->argv[1], SLICE_LITERAL("0"));
+ *	         return;
+ *	case 1:  if (!program_passes_error(p) && resp_take(&p->result, &value)) ...
+ *
+ * Each time, RESUME issues one command, or yields. If it does neither, the program is over, and all
+ * that it has written to p->conn (reply.h) is its reply. Until the first write, the transaction may
+ * drop the program and run the executor again. Nothing is undone, so check types before writing.
+ *
+ * If all keys have one primary, the program runs there, and a command costs little more than its
+ * executor. Otherwise a command for another node takes a round trip. The same holds inside MULTI and
+ * in a script. One worker calls all functions.
+ */
+#ifndef SERVER_RESP_PROGRAM_H
+#define SERVER_RESP_PROGRAM_H
+
+#include <stdbool.h>
+#include <stddef.h>
+#include <stdint.h>
+
+#include "proto/resp/take.h"
+#include "server/resp/call.h"
+
+struct program {
+	const struct resp_call *call; /* valid, with its arguments, until the program is over */
+	struct conn *conn;            /* has the client's database and version of RESP */
+	struct slice
+	    result;      /* the reply to the last command; valid until the next one is executed */
+	uint8_t dialect; /* for commands: at first the client's database, and RESP2 */
+};
+
+struct program_ops {
+	void (*resume)(struct program *p, void *state);
+
+	/* Frees what STATE owns, whether the program is over or dropped. May be NULL. */
+	void (*fini)(void *state);
+};
+
+/* The last thing that the executor of CALL does. SIZE bytes of STATE are copied, and do not move
+ * again. STATE owns nothing yet. */
+void program_start(
+    const struct resp_call *call, const struct program_ops *ops, const void *state, size_t size);
+
+/* ---------------------------------------------------------------- for RESUME */
+
+/* Appends a copy of a word to the command that is executed when RESUME returns.
+ *
+ * The command may be any that has only keys of the program, also another program, or a row with
+ * RESP_INTERNAL. It never blocks. It is left out of command statistics and permission checks, but
+ * sends its keyspace events. If memory is out, the transaction fails. */
+void program_word(struct program *p, struct slice word);
+void program_integer(struct program *p, int64_t n);
+void program_words(struct program *p, const struct slice *words, size_t n);
+
+#define PROGRAM_CALL(p, ...)                                                                       \
+	program_words(p, (const struct slice[]){__VA_ARGS__},                                      \
+	    sizeof((const struct slice[]){__VA_ARGS__}) / sizeof(struct slice))
+
+/* Lets other clients have their turn, with the keys locked. Between commands, that happens anyway. */
+void program_yield(struct program *p);
+
+/* Whether p->result is an error. If so, it replaces the reply, and RESUME should return. */
+bool program_passes_error(struct program *p);
+
+/* Drops what has been written to p->conn. */
+void program_clear_reply(struct program *p);
+
+/* Accounts for N more bytes that the program holds (server/txn/budget.h). If the budget is used up,
+ * replaces the reply by an error and returns false. */
+bool program_reserve(struct program *p, size_t n);
+
+#endif

@@ -1,0 +1,80 @@
+/* server/resp/program/program.c: see ../program.h. */
+#include "proto/resp/number.h"
+#include "server/core/worker.h"
+#include "server/resp/program/frame.h"
+
+void
+program_start(
+    const struct resp_call *call, const struct program_ops *ops, const void *state, size_t size)
+{
+	struct program_frame *f = call->session->frame;
+
+	ASSERT(f != NULL && f->ops == NULL);
+	buffer_append(&f->state, slice_of(state, size));
+	if (f->state.failed)
+		resp_memory_error(call->conn);
+	else
+		f->ops = ops;
+}
+
+void
+program_word(struct program *p, struct slice word)
+{
+	struct program_frame *f = frame_of(p);
+	char *to;
+
+	if (f->words++ == 0) {
+		f->command.len = 0;
+		(void)buffer_extend(&f->command, RESP_HEAD_MAX);
+	}
+	if ((to = buffer_extend(&f->command, RESP_HEAD_MAX + word.len + 2)) != NULL)
+		f->command.len = (size_t)(resp_write_bulk(to, word) - f->command.data);
+}
+
+void
+program_integer(struct program *p, int64_t n)
+{
+	char text[RESP_HEAD_MAX];
+
+	program_word(p, slice_of(text, (size_t)(resp_format_integer(text, n) - text)));
+}
+
+void
+program_words(struct program *p, const struct slice *words, size_t n)
+{
+	for (size_t i = 0; i < n; i++)
+		program_word(p, words[i]);
+}
+
+void
+program_yield(struct program *p)
+{
+	frame_of(p)->yields = true;
+}
+
+void
+program_clear_reply(struct program *p)
+{
+	outq_clear(&p->conn->out, &p->conn->worker->source);
+}
+
+bool
+program_passes_error(struct program *p)
+{
+	if (p->result.len == 0 || p->result.ptr[0] != '-')
+		return false;
+	program_clear_reply(p);
+	resp_raw(p->conn, p->result);
+	return true;
+}
+
+bool
+program_reserve(struct program *p, size_t n)
+{
+	if (txn_share_grow(&frame_of(p)->share, p->conn->worker->server, n))
+		return true;
+	program_clear_reply(p);
+	resp_error(
+	    p->conn, "OOM large transactions take too much memory on this node; try again later");
+	return false;
+}
