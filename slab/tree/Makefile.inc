@@ -16,3 +16,4 @@ slab_libslab_a_SOURCES += \
 	slab/tree/transfer.c \
 	slab/tree/tree.h \
 	slab/tree/undo.c
+EXTRA_DIST += slab/tree/README.md

@@ -8,6 +8,7 @@ FUZZ_TARGETS = \
 	t/fuzz/fuzz_config \
 	t/fuzz/fuzz_conn \
 	t/fuzz/fuzz_dump \
+	t/fuzz/fuzz_edits \
 	t/fuzz/fuzz_etcd_json \
 	t/fuzz/fuzz_etcd_url \
 	t/fuzz/fuzz_flush_marks \
@@ -58,6 +59,7 @@ t_fuzz_fuzz_classic_LDADD = $(FUZZ_MAIN) $(LIBS_PROTO)
 t_fuzz_fuzz_config_LDADD = $(FUZZ_MAIN) $(LIBS_SERVER)
 t_fuzz_fuzz_conn_LDADD = $(FUZZ_MAIN) $(LIBS_SERVER)
 t_fuzz_fuzz_dump_LDADD = $(FUZZ_MAIN) $(LIBS_PROTO)
+t_fuzz_fuzz_edits_LDADD = $(FUZZ_MAIN) $(LIBS_SLAB)
 t_fuzz_fuzz_etcd_json_LDADD = $(FUZZ_MAIN) $(LIBS_KEEPER)
 t_fuzz_fuzz_etcd_url_LDADD = $(FUZZ_MAIN) $(LIBS_KEEPER)
 t_fuzz_fuzz_flush_marks_LDADD = $(FUZZ_MAIN) $(LIBS_SLAB)

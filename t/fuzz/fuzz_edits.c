@@ -1,0 +1,62 @@
+/* t/fuzz/fuzz_edits.c: any bytes as the entries of a draft, and then as edits of that structure.
+ * The first byte says how often the rest is repeated, so that short inputs make trees.
+ */
+#include <stdint.h>
+
+#include "slab/structure.h"
+
+int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
+
+static void
+build(struct store *st, const struct store_key *key, struct slice bytes, unsigned times)
+{
+	struct structure *draft =
+	    structure_draft_new(st, key, SLICE_LITERAL(""), STORE_LIST, false);
+
+	ASSERT(draft != NULL);
+	for (unsigned i = 0; i < times; i++)
+		structure_import(draft, bytes);
+	(void)structure_draft_link(draft, NULL, NULL);
+	structure_draft_free(&draft);
+}
+
+static void
+edit(struct store *st, const struct store_key *key, struct slice bytes, bool is_part)
+{
+	struct structure s;
+
+	structure_init(&s, st, key, SLICE_LITERAL(""), STORE_LIST);
+	do {
+		uint32_t shifted;
+
+		ASSERT(structure_open(&s, STRUCTURE_WRITE) == STRUCTURE_OK);
+		shifted = structure_edits_shift(bytes, s.count);
+		(is_part ? structure_apply_part : structure_apply)(&s, bytes);
+		ASSERT(!is_part || structure_has_failed(&s) || s.count == shifted);
+	} while (structure_close(&s) == STRUCTURE_AGAIN);
+	structure_fini(&s);
+}
+
+int
+LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
+{
+	const struct store_options options = {.memory_limit = 1u << 20, .index_power = 10};
+	struct store_key key;
+	struct slice bytes;
+	const char *error;
+	struct store *st;
+
+	if (size == 0)
+		return 0;
+	bytes = slice_of((const char *)data + 1, size - 1);
+	store_thread_join();
+	ASSERT(store_new(&st, &options, &error) == 0);
+	key = store_key(st, "k", 1);
+	build(st, &key, bytes, data[0]);
+	for (unsigned i = 0; i < data[0]; i++)
+		edit(st, &key, bytes, i % 4 == 3);
+	store_check(st);
+	store_free(&st);
+	store_thread_leave();
+	return 0;
+}
