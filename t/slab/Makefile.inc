@@ -25,6 +25,7 @@ UNIT += \
 	t/slab/test_storm \
 	t/slab/test_storm_by_page \
 	t/slab/test_threads \
+	t/slab/test_tree_pressure \
 	t/slab/test_verbs \
 	t/slab/test_versions \
 	t/slab/test_versions_by_page
@@ -34,6 +35,7 @@ THREAD_TESTS += \
 	t/slab/test_storm \
 	t/slab/test_storm_by_page \
 	t/slab/test_threads \
+	t/slab/test_tree_pressure \
 	t/slab/test_verbs \
 	t/slab/test_versions \
 	t/slab/test_versions_by_page
@@ -43,7 +45,7 @@ CRITERION_UNIT += t/slab/test_keylock t/slab/test_split t/slab/test_timed
 
 CRITERION_UNIT += t/slab/test_flush_marks t/slab/test_structure
 
-EXTRA_DIST += t/slab/model.h
+EXTRA_DIST += t/slab/model.h t/slab/structures.h
 
 BY_PAGE_CPPFLAGS = $(AM_CPPFLAGS) -DMODEL_BY_PAGE=true
 t_slab_test_expire_by_page_SOURCES = t/slab/test_expire.c

@@ -3,19 +3,12 @@
  * SEED=n chooses another run.
  */
 #include <criterion/criterion.h>
-#include <pthread.h>
-#include <stdio.h>
-#include <stdlib.h>
 #include <unistd.h>
 
-#include "base/atomics.h"
-#include "slab/class.h"
-#include "slab/structure.h"
+#include "t/slab/structures.h"
 
-#define NOTHING   SLICE_LITERAL("")
 #define KEYS      4u
 #define MODEL_MAX 6000u
-#define BYTES_MAX 30000u
 
 /* Entries are made of their numbers, so that keys are in the order of ID. */
 struct sample {
@@ -27,73 +20,21 @@ struct model {
 	struct sample entries[MODEL_MAX];
 };
 
-static struct store *st, *replica;
+static struct store *replica;
 static struct model models[KEYS];
 static struct buffer reported;
 static bool reported_new;
 static unsigned retries, refusals, evictions;
-static char noise[2 * BYTES_MAX];
-static _Thread_local uint64_t chance;
-
-static uint32_t
-below(uint32_t n)
-{
-	chance = chance * 6364136223846793005u + 1442695040888963407u;
-	return (uint32_t)((chance >> 33) % n);
-}
-
-static struct store *
-make_store(struct store_options options)
-{
-	struct store *made;
-	const char *error;
-
-	options.index_power = 10;
-	cr_assert_eq(store_new(&made, &options, &error), 0, "%s", error);
-	store_clock_set(made, 10);
-	return made;
-}
 
 static void
-set_up(void)
+finish(void)
 {
-	const char *seed = getenv("SEED");
-
-	chance = seed != NULL ? strtoull(seed, NULL, 10) : 1;
-	for (size_t i = 0; i < sizeof(noise); i++)
-		noise[i] = (char)below(256);
-	store_thread_join();
-}
-
-/* No chunk may be left once all items are gone. */
-static void
-tear_down(void)
-{
-	uint64_t used = 1;
-
-	store_check(st);
-	store_flush(st, 0);
-	for (unsigned i = 0; i < 1000 && used > 0; i++) {
-		store_clock_set(st, store_clock(st) + 1);
-		(void)store_maintenance(st);
-		used = 0;
-		for (uint32_t id = 1; id <= st->nclasses; id++)
-			used += st->classes[id].used;
-	}
-	cr_assert_eq(used, 0);
-	store_free(&st);
 	store_free(&replica);
 	buffer_fini(&reported);
-	store_thread_leave();
+	tear_down();
 }
 
-TestSuite(structure, .init = set_up, .fini = tear_down);
-
-static struct store_key
-key_of(struct store *in, unsigned k)
-{
-	return store_key(in, &"abcdefghijklmnop"[k], 1);
-}
+TestSuite(structure, .init = set_up, .fini = finish);
 
 /* In structure 0 all keys begin with the same 8 bytes. */
 static struct slice
@@ -275,28 +216,6 @@ follow(unsigned k)
 }
 
 static void
-add_strings(unsigned n, uint32_t size)
-{
-	char name[16];
-
-	while (n-- > 0) {
-		const int len = snprintf(name, sizeof(name), "s%u", below(1u << 30));
-		const struct store_key key = store_key(st, name, (size_t)len);
-
-		(void)store_set(st, &key, &(struct store_head){.size = size}, noise);
-	}
-}
-
-static void
-move_a_page(void)
-{
-	const uint32_t from = below(2) ? st->node_class : 1 + below(8);
-
-	(void)store_reassign(st, (int)from, STORE_POOL);
-	(void)store_maintenance(st);
-}
-
-static void
 run(struct store_options options, unsigned steps)
 {
 	st = make_store(options);
@@ -402,95 +321,4 @@ Test(structure, survives_in_a_memory_file)
 	(void)snprintf(path, sizeof(path), "%s/m.meta.new", directory);
 	(void)unlink(path);
 	(void)rmdir(directory);
-}
-
-/* ---------------------------------------------------------------- lists of counted entries */
-
-/* Appends the next number, after checking one entry. Keeps at most MOST. Returns the count. */
-static uint32_t
-push(unsigned k, uint32_t most, enum structure_result *result)
-{
-	const struct store_key key = key_of(st, k);
-	struct structure s;
-
-	structure_init(&s, st, &key, NOTHING, STORE_LIST);
-	do {
-		uint32_t first = 0, n;
-
-		ASSERT(structure_open(&s, STRUCTURE_WRITE | STRUCTURE_COUNT) == STRUCTURE_OK);
-		if (s.count > 0) {
-			memcpy(&first, structure_key(&s, 0).ptr, sizeof(first));
-			n = first + below(s.count);
-			ASSERT(slice_equal(
-			    structure_value(&s, n - first), slice_of(noise + n % 99, n % 1200)));
-		}
-		n = first + s.count;
-		structure_insert(&s, s.count, NOTHING, slice_of((const char *)&n, sizeof(n)),
-		    slice_of(noise + n % 99, n % 1200));
-		if (s.count > most)
-			structure_remove(&s, 0, 1 + below(s.count));
-	} while ((*result = structure_close(&s)) == STRUCTURE_AGAIN);
-	structure_fini(&s);
-	return s.count;
-}
-
-Test(structure, growing_trees_do_not_evict_each_other)
-{
-	enum structure_result result;
-
-	st = make_store((struct store_options){.memory_limit = 8u << 20});
-	add_strings(20000, 500);
-	for (uint32_t n = 0; n < 3000; n++) {
-		ASSERT(push(n % 3, UINT32_MAX, &result) == n / 3 + 1 && result == STRUCTURE_OK);
-		add_strings(5, 500);
-		(void)store_maintenance(st);
-	}
-}
-
-Test(structure, stops_at_half_of_the_memory)
-{
-	enum structure_result result = STRUCTURE_OK;
-
-	st = make_store((struct store_options){.memory_limit = 4u << 20});
-	add_strings(10000, 500);
-	for (unsigned i = 0; i < 10000 && result == STRUCTURE_OK; i++)
-		(void)push(0, UINT32_MAX, &result);
-	cr_assert_eq(result, STRUCTURE_TOO_LARGE);
-	cr_assert_geq((st->classes[st->node_class].used + 3) * st->node_size, 2u << 20);
-}
-
-static void *
-push_and_move(void *seed)
-{
-	enum structure_result result;
-
-	chance = *(const uint64_t *)seed;
-	store_thread_join();
-	for (unsigned i = 0; i < 15000; i++) {
-		(void)push(below(8), 400, &result);
-		add_strings(1, below(2) ? 30 : 2000);
-		if (*(const uint64_t *)seed % 3 == 0 && i % 8 == 0)
-			move_a_page();
-		store_thread_quiescent();
-	}
-	store_thread_leave();
-	return NULL;
-}
-
-Test(structure, threads_edit_evict_and_move_at_once)
-{
-	uint64_t seeds[3];
-	pthread_t threads[3];
-
-	st = make_store(
-	    (struct store_options){.memory_limit = 2u << 20, .eviction = STORE_EVICT_LRU});
-	store_thread_pause();
-	for (unsigned i = 0; i < 3; i++) {
-		seeds[i] = chance / 2 + i;
-		cr_assert_eq(pthread_create(&threads[i], NULL, push_and_move, &seeds[i]), 0);
-	}
-	for (unsigned i = 0; i < 3; i++)
-		cr_assert_eq(pthread_join(threads[i], NULL), 0);
-	store_thread_resume();
-	cr_assert_gt(st->moves.piece_rescues, 0);
 }
