@@ -66,4 +66,5 @@ EXTRA_DIST += \
 	bench/persistence \
 	bench/persistent.py \
 	bench/redis \
+	bench/structures \
 	bench/scaling
