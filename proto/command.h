@@ -199,6 +199,7 @@ struct resp_request {
 
 	/* The server sets these. */
 	bool queued;                   /* it is inside MULTI, and touches no key yet */
+	bool keyless;                  /* its row has CMD_KEY, but these arguments name no key */
 	const struct resp_call *call;  /* while the command runs */
 	char key_bytes[PROTO_KEY_MAX]; /* command.key, if it differs from the client's key */
 };

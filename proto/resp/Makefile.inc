@@ -1,6 +1,7 @@
 EXTRA_DIST += proto/resp/README.md
 proto_libproto_a_SOURCES += \
 	proto/resp/dump.c proto/resp/dump.h \
+	proto/resp/keys.c proto/resp/keys.h \
 	proto/resp/number.c proto/resp/number.h \
 	proto/resp/parse.c proto/resp/parse.h \
 	proto/resp/plain.h \

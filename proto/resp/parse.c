@@ -5,7 +5,7 @@
 
 #include "base/assert.h"
 #include "base/number.h"
-#include "proto/resp/table.h"
+#include "proto/resp/keys.h"
 
 #define PROTOCOL_ERROR(text) SLICE_LITERAL("-ERR Protocol error: " text "\r\n")
 
@@ -351,7 +351,8 @@ resp_parse_head(struct slice head, unsigned *op, struct slice *key)
 		return false;
 	(void)identify(&cmd, head, NULL);
 	*op = cmd.op;
-	if (!(resp_row(*op)->flags & CMD_KEY) || (uint32_t)resp_row(*op)->first >= whole)
+	if (!(resp_row(*op)->flags & CMD_KEY) || resp_row_is_movable(resp_row(*op)) ||
+	    (uint32_t)resp_row(*op)->first >= whole)
 		return false;
 	reader = resp_reader_of(head, NULL);
 	for (int i = 0; i <= resp_row(*op)->first; i++)

@@ -62,7 +62,7 @@ struct resp_reader resp_reader_of(struct slice bytes, char *text);
 struct slice resp_read(struct resp_reader *reader);
 
 /* Finds the opcode and the first key in HEAD, the first bytes of an array. False if the command
- * has no key, or HEAD does not contain the key. */
+ * has no key at a fixed place, or HEAD does not contain the key. */
 bool resp_parse_head(struct slice head, unsigned *op, struct slice *key);
 
 /* Parses the whole of S as Redis does: "+1", "01", "-0" and " 1" are not integers. */

@@ -13,6 +13,8 @@
 
 /* These share a column with enum command_flag. */
 enum resp_flag {
+	RESP_BLOCKING = 1u << 18,   /* it may wait for a key to change */
+	RESP_STORES = 1u << 19,     /* it replaces its first key, and only reads the others */
 	RESP_CONTAINER = 1u << 20,  /* its first argument names a subcommand */
 	RESP_FAST = 1u << 21,       /* Redis calls it fast: it takes constant time */
 	RESP_SUBSCRIBED = 1u << 22, /* a subscriber may send it in RESP2 */
@@ -21,8 +23,16 @@ enum resp_flag {
 	RESP_CHANNELS = 1u << 25,   /* its keys are channels: they are authorized, but not routed */
 	RESP_SECRET = 1u << 26,     /* its arguments are never logged */
 	RESP_GET_OPTION = 1u << 27, /* with the option GET it also needs the permission `read` */
+	RESP_ORDERED = 1u << 28,    /* it waits for the connection's writes to other nodes */
 	RESP_PROGRAM = 1u << 29,    /* it is made of other commands: server/resp/program.h */
 	RESP_INTERNAL = 1u << 30,   /* only programs issue it; to clients it is unknown */
+};
+
+/* Values of the column `last`, for keys whose places depend on the arguments (keys.h). */
+enum {
+	RESP_NUMKEYS = -100,      /* the word before `first` is the number of keys */
+	RESP_DEST_NUMKEYS = -101, /* `first` is a key; then come a number and so many keys */
+	RESP_STREAMS = -102,      /* from `first` on: options, STREAMS, keys, and as many ids */
 };
 
 enum resp_group {
@@ -52,7 +62,7 @@ enum resp_opcode {
 
 /* The command_info.flags of a row. */
 #define RESP_COMMAND_FLAGS(first, flags)                                                           \
-	(((flags) & (RESP_CONTAINER - 1)) | ((first) > 0 && !((flags)&RESP_CHANNELS) ? CMD_KEY : 0))
+	(((flags) & (RESP_BLOCKING - 1)) | ((first) > 0 && !((flags)&RESP_CHANNELS) ? CMD_KEY : 0))
 
 struct resp_row {
 	const char *name, *arguments, *help;
@@ -79,17 +89,6 @@ static inline bool
 resp_row_accepts(const struct resp_row *row, uint32_t argc)
 {
 	return row->arity >= 0 ? argc == (uint32_t)row->arity : argc >= (uint32_t)-row->arity;
-}
-
-/* How many of ARGC words, which ROW accepts, are keys or channels. */
-static inline uint32_t
-resp_row_keys(const struct resp_row *row, uint32_t argc)
-{
-	const int64_t last = row->last >= 0 ? row->last : (int64_t)argc + row->last;
-
-	if (row->first == 0 || last < row->first || (uint32_t)row->first >= argc)
-		return 0;
-	return (uint32_t)(last - row->first) / (uint32_t)row->step + 1;
 }
 
 /* Whether WORD is LOWER, which is in lower case, if case is ignored. */

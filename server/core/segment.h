@@ -1,4 +1,4 @@
-/* server/core/segment.h: the segments of an output queue. For outq.c and outq_slot.c alone. */
+/* server/core/segment.h: the segments of an output queue. For outq*.c alone. */
 #ifndef SERVER_CORE_SEGMENT_H
 #define SERVER_CORE_SEGMENT_H
 

@@ -67,7 +67,7 @@ void remainders_free(struct link *l);
 
 /* The body of a KEYS frame. */
 struct keys_body {
-	uint16_t op; /* enum opcode; the frame has room for the first 256 */
+	uint16_t op; /* enum opcode, with CMD_KEYS. Redis opcodes never travel. */
 	bool ends;
 	bool unlink; /* the keys are removed, and nothing is answered */
 	uint16_t count;

@@ -10,7 +10,7 @@
 /* "__keyspace@15__:" */
 #define HEAD_MAX 16u
 
-_Thread_local enum notify_change notify_change;
+_Thread_local enum notify_change notify_change, notify_then;
 
 static const struct {
 	uint32_t class;
@@ -157,6 +157,18 @@ makes_new_key(const struct store_mutation *m)
 }
 
 static void
+report_named(const struct subject *s, const struct store_mutation *m)
+{
+	const char *deleted = changes[notify_change].deleted;
+
+	if (m->event != STORE_EVENT_DELETE || deleted == NULL)
+		report(s, changes[notify_change].class, changes[notify_change].written);
+	report(s, changes[notify_then].class, changes[notify_then].written);
+	if (m->event == STORE_EVENT_DELETE)
+		report(s, NOTIFY_CLASS_GENERIC, deleted != NULL ? deleted : "del");
+}
+
+static void
 report_write(const struct subject *s, const struct store_mutation *m)
 {
 	if (m->origin != STORE_FROM_CLIENT || notify_change == NOTIFY_SILENT)
@@ -165,10 +177,8 @@ report_write(const struct subject *s, const struct store_mutation *m)
 		report(s, NOTIFY_CLASS_NEW, "new");
 	if (notify_change == NOTIFY_PLAIN)
 		report_plain(s, m);
-	else if (m->event == STORE_EVENT_DELETE)
-		report(s, NOTIFY_CLASS_GENERIC, changes[notify_change].deleted);
 	else
-		report(s, changes[notify_change].class, changes[notify_change].written);
+		report_named(s, m);
 }
 
 /* Replicas remove their copies too, and the store also reports flushed items as expired. */

@@ -32,6 +32,9 @@ enum notify_change {
 
 extern _Thread_local enum notify_change notify_change;
 
+/* A second event for a named change; NOTIFY_PLAIN = none. Whoever sets it clears it. */
+extern _Thread_local enum notify_change notify_then;
+
 /* Names the changes that this thread makes until notify_end. */
 static inline void
 notify_begin(enum notify_change change)

@@ -42,4 +42,5 @@ server_resp_libresp_a_SOURCES = \
 	server/resp/tally.c server/resp/tally.h \
 	server/resp/tools.c server/resp/tools.h
 EXTRA_DIST += server/resp/README.md
+include server/resp/types/Makefile.inc
 include server/resp/program/Makefile.inc

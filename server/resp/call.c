@@ -35,7 +35,6 @@ resp_call_init_hashed(
 	call->row = resp_row(cmd->op);
 	call->cmd = cmd;
 	call->argc = cmd->resp.argc;
-	call->key = call->row->flags & CMD_KEY ? key : NULL;
 	if ((call->argv = argv = make_room(call, &text)) == NULL) {
 		resp_memory_error(c);
 		return false;
@@ -43,6 +42,8 @@ resp_call_init_hashed(
 	reader = resp_reader_of(cmd->resp.bytes, text);
 	for (uint32_t i = 0; i < call->argc; i++)
 		argv[i] = resp_read(&reader);
+	call->keys = resp_row_keys(call->row, argv, call->argc);
+	call->key = (call->row->flags & CMD_KEY) && call->keys.count > 0 ? key : NULL;
 	cmd->resp.call = call;
 	(void)worker_clock_ms(c->worker);
 	return true;

@@ -11,6 +11,7 @@
 #include <stdint.h>
 
 #include "base/slice.h"
+#include "proto/resp/keys.h"
 #include "proto/resp/parse.h"
 #include "proto/resp/table.h"
 #include "server/resp/reply.h"
@@ -27,6 +28,7 @@ struct resp_call {
 	uint32_t argc;
 	const struct slice *argv; /* argv[0] is the name */
 	struct store_key *key;    /* the first key, encoded and hashed; NULL if there is none */
+	struct resp_keys keys;
 
 	/* For call.c: the arguments lie in WORDS, or in MEMORY from the worker's pool. */
 	struct slice words[RESP_CALL_WORDS];
@@ -54,14 +56,14 @@ bool resp_call_init_hashed(
 static inline uint32_t
 resp_key_count(const struct resp_call *call)
 {
-	return resp_row_keys(call->row, call->argc);
+	return call->keys.count;
 }
 
 /* The index in argv of key I. */
 static inline uint32_t
 resp_key_index(const struct resp_call *call, uint32_t i)
 {
-	return (uint32_t)call->row->first + i * (uint32_t)call->row->step;
+	return resp_keys_index(call->row, call->keys, i);
 }
 
 /* A key as the store knows it. KEY points into NAME or into the client's key. */
@@ -97,7 +99,8 @@ void resp_execute(const struct resp_call *call);
 
 /* ---------------------------------------------------------------- several.c */
 
-/* Whether CALL has several keys, is WATCH, or is a read that follows a WATCH in a cluster. */
+/* Whether CALL has several keys, is WATCH, is a read that follows a WATCH in a cluster, or must
+ * wait for earlier writes (RESP_ORDERED). */
 bool resp_needs_locks(const struct resp_call *call);
 
 /* Routes and executes such a CALL, which is authorized. */

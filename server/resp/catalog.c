@@ -118,38 +118,52 @@ flags_of(unsigned op)
 	add_if(&words, kind_of(op) == LATENCY_SET || kind_of(op) == LATENCY_COUNT, "denyoom");
 	add_if(&words, needs(op, USER_ADMINISTER), "admin");
 	add_if(&words, row->group == RESP_GROUP_PUBSUB, "pubsub");
+	add_if(&words, row->flags & RESP_BLOCKING, "blocking");
 	add_if(&words, row->flags & RESP_FAST, "fast");
 	add_if(&words, row->flags & CMD_UNAUTHENTICATED, "no_auth");
 	add_if(&words, row->flags & RESP_NO_MULTI, "no_multi");
+	add_if(&words, resp_row_is_movable(row), "movablekeys");
 	return words;
 }
 
 static struct words
 categories_of(unsigned op)
 {
+	static const char *const types[RESP_GROUP_SCRIPTING + 1] = {[RESP_GROUP_STRING] = "@string",
+	    [RESP_GROUP_BITMAP] = "@bitmap",
+	    [RESP_GROUP_HASH] = "@hash",
+	    [RESP_GROUP_SET] = "@set",
+	    [RESP_GROUP_LIST] = "@list",
+	    [RESP_GROUP_SORTED_SET] = "@sortedset",
+	    [RESP_GROUP_STREAM] = "@stream"};
 	const struct resp_row *row = resp_row(op);
-	const bool is_about_keys = writes(op) || only_reads(op);
+	const bool is_script = row->group == RESP_GROUP_SCRIPTING;
+	const bool is_about_keys = (writes(op) || only_reads(op)) && !is_script;
 	struct words words = {0};
 
-	add_if(&words, is_about_keys && row->group != RESP_GROUP_STRING, "@keyspace");
+	add_if(&words, is_about_keys && types[row->group] == NULL, "@keyspace");
 	add_if(&words, is_about_keys, writes(op) ? "@write" : "@read");
-	add_if(&words, row->group == RESP_GROUP_STRING, "@string");
+	add_if(&words, types[row->group] != NULL, types[row->group]);
 	add_if(&words, row->group == RESP_GROUP_PUBSUB, "@pubsub");
 	add_if(&words, needs(op, USER_ADMINISTER), "@admin");
 	add_if(&words, true, row->flags & RESP_FAST ? "@fast" : "@slow");
+	add_if(&words, row->flags & RESP_BLOCKING, "@blocking");
 	add_if(&words, needs(op, USER_ADMINISTER | USER_FLUSH | USER_DUMP), "@dangerous");
 	add_if(&words, row->group == RESP_GROUP_CONNECTION, "@connection");
 	add_if(&words, row->group == RESP_GROUP_TRANSACTIONS, "@transaction");
+	add_if(&words, is_script, "@scripting");
 	return words;
 }
 
 static struct words
-key_flags_of(unsigned op)
+key_flags_of(unsigned op, uint32_t key)
 {
 	if (resp_row(op)->flags & RESP_CHANNELS)
 		return (struct words){{"not_key"}, 1};
-	if (!writes(op))
+	if (!resp_row_writes_key(resp_row(op), key))
 		return (struct words){{"RO", "access"}, 2};
+	if (resp_row(op)->flags & RESP_STORES)
+		return (struct words){{"OW", "update"}, 2};
 	if (needs(op, USER_READ))
 		return (struct words){{"RW", "access", "update"}, 3};
 	if (kind_of(op) == LATENCY_DELETE)
@@ -183,28 +197,59 @@ positions_of(unsigned op)
 {
 	const bool is_shard = op == OP_RESP_SPUBLISH || op == OP_RESP_SSUBSCRIBE;
 
-	if ((resp_row(op)->flags & RESP_CHANNELS) && !is_shard)
+	if (resp_row(op)->last == RESP_DEST_NUMKEYS)
+		return (struct resp_row){.first = 1, .last = 1, .step = 1};
+	if (((resp_row(op)->flags & RESP_CHANNELS) && !is_shard) ||
+	    resp_row_is_movable(resp_row(op)))
 		return (struct resp_row){0};
 	return *resp_row(op);
+}
+
+/* The keys of OP from number KEY on, which FIRST and LAST describe as in a row. */
+static void
+reply_key_spec(struct conn *c, unsigned op, uint32_t key, int first, int last)
+{
+	resp_map(c, 3);
+	resp_bulk_string(c, "flags");
+	reply_words(c, key_flags_of(op, key));
+	if (last == RESP_STREAMS) {
+		begin_search(c, "begin_search", "keyword", 2);
+		reply_field(c, "keyword", SLICE_LITERAL("STREAMS"));
+		reply_number_field(c, "startfrom", first);
+	} else {
+		begin_search(c, "begin_search", "index", 1);
+		reply_number_field(c, "index", first - (last == RESP_NUMKEYS));
+	}
+	if (last == RESP_NUMKEYS) {
+		begin_search(c, "find_keys", "keynum", 3);
+		reply_number_field(c, "keynumidx", 0);
+		reply_number_field(c, "firstkey", 1);
+		reply_number_field(c, "keystep", 1);
+		return;
+	}
+	begin_search(c, "find_keys", "range", 3);
+	reply_number_field(c, "lastkey", last == RESP_STREAMS ? -1 : last - (last < 0 ? 0 : first));
+	reply_number_field(c, "keystep", resp_row(op)->step);
+	reply_number_field(c, "limit", last == RESP_STREAMS ? 2 : 0);
 }
 
 static void
 reply_key_specs(struct conn *c, unsigned op)
 {
-	const struct resp_row keys = positions_of(op);
+	const struct resp_row *row = resp_row(op);
+	const bool is_counted = row->last == RESP_DEST_NUMKEYS;
 
-	resp_set(c, keys.first > 0);
-	if (keys.first == 0)
-		return;
-	resp_map(c, 3);
-	resp_bulk_string(c, "flags");
-	reply_words(c, key_flags_of(op));
-	begin_search(c, "begin_search", "index", 1);
-	reply_number_field(c, "index", keys.first);
-	begin_search(c, "find_keys", "range", 3);
-	reply_number_field(c, "lastkey", keys.last < 0 ? keys.last : keys.last - keys.first);
-	reply_number_field(c, "keystep", keys.step);
-	reply_number_field(c, "limit", 0);
+	if (is_counted || (row->flags & RESP_STORES)) {
+		resp_set(c, 2);
+		reply_key_spec(c, op, 0, row->first, row->first);
+		reply_key_spec(
+		    c, op, 1, row->first + 1 + is_counted, is_counted ? RESP_NUMKEYS : row->last);
+	} else if (resp_row_is_movable(row) || positions_of(op).first > 0) {
+		resp_set(c, 1);
+		reply_key_spec(c, op, 0, row->first, row->last);
+	} else {
+		resp_set(c, 0);
+	}
 }
 
 /* All elements but the last, which lists the subcommands. */
@@ -461,16 +506,18 @@ reply_keys(const struct resp_call *call, unsigned op)
 {
 	const bool with_flags = call->cmd->op == OP_RESP_COMMAND_GETKEYSANDFLAGS;
 	const struct resp_row *row = resp_row(op);
-	const uint32_t count = resp_row_keys(row, call->argc - 2);
+	const struct resp_keys keys = resp_row_keys(row, call->argv + 2, call->argc - 2);
 
-	resp_array(call->conn, count);
-	for (uint32_t i = 0; i < count; i++) {
+	if (keys.count == 0 && row->group != RESP_GROUP_SCRIPTING)
+		resp_error(call->conn, "ERR Invalid arguments specified for command");
+	else
+		resp_array(call->conn, keys.count);
+	for (uint32_t i = 0; i < keys.count; i++) {
 		if (with_flags)
 			resp_array(call->conn, 2);
-		resp_bulk(
-		    call->conn, call->argv[2 + (uint32_t)row->first + i * (uint32_t)row->step]);
+		resp_bulk(call->conn, call->argv[2 + resp_keys_index(row, keys, i)]);
 		if (with_flags)
-			reply_words(call->conn, key_flags_of(op));
+			reply_words(call->conn, key_flags_of(op, i));
 	}
 }
 

@@ -29,9 +29,10 @@ append(struct conn *c, const char *begin, const char *end)
 static void
 head(struct conn *c, char type, uint64_t n)
 {
-	char line[RESP_HEAD_MAX];
+	char *p = outq_reserve(&c->out, &c->worker->source, RESP_HEAD_MAX);
 
-	append(c, line, resp_write_head(line, type, n));
+	if (likely(p != NULL))
+		outq_commit(&c->out, resp_write_head(p, type, n));
 }
 
 static void
@@ -83,14 +84,19 @@ resp_memory_error(struct conn *c)
 void
 resp_integer(struct conn *c, int64_t n)
 {
-	char text[RESP_HEAD_MAX];
+	char *p = outq_reserve(&c->out, &c->worker->source, RESP_HEAD_MAX);
 
-	append(c, text, resp_write_integer(text, n));
+	if (likely(p != NULL))
+		outq_commit(&c->out, resp_write_integer(p, n));
 }
 
 void
 resp_bulk(struct conn *c, struct slice bytes)
 {
+	if (likely((size_t)(c->out.end - c->out.at) >= RESP_HEAD_MAX + bytes.len + 2)) {
+		outq_commit(&c->out, resp_write_bulk(c->out.at, bytes));
+		return;
+	}
 	head(c, '$', bytes.len);
 	line(c, SLICE_LITERAL(""), bytes);
 }

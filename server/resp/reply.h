@@ -16,6 +16,7 @@
 #define RESP_ERROR_MAX 1024u
 
 #define RESP_SYNTAX_ERROR   "ERR syntax error"
+#define RESP_WRONG_TYPE     "WRONGTYPE Operation against a key holding the wrong kind of value"
 #define RESP_NOT_AN_INTEGER "ERR value is not an integer or out of range"
 
 /* BYTES are RESP already. */

@@ -32,12 +32,20 @@ name_key(const struct conn *c, struct command *cmd, struct slice key)
 	cmd->key = key_encode(cmd->resp.key_bytes, resp_db(c), key);
 }
 
+/* The batch loop hashes a key for each row with CMD_KEY, so the empty key stands in for none. */
 static struct slice
-first_key(const struct command *cmd, char *text)
+first_key(struct command *cmd, char *text)
 {
 	struct resp_reader reader = resp_reader_of(cmd->resp.bytes, text);
+	const struct resp_row *row = resp_row(cmd->op);
+	struct resp_keys keys = {row->first, 1};
 
-	for (int i = 0; i < resp_row(cmd->op)->first; i++)
+	if (resp_row_is_movable(row))
+		keys = resp_movable_keys(row, reader, cmd->resp.argc);
+	cmd->resp.keyless = keys.count == 0;
+	if (cmd->resp.keyless)
+		return SLICE_LITERAL("");
+	for (uint32_t i = 0; i < keys.first; i++)
 		(void)resp_read(&reader);
 	return resp_read(&reader);
 }
@@ -93,6 +101,7 @@ parse_head(const struct conn *c, struct slice head, struct command *cmd)
 	if (!resp_parse_head(head, &op, &key))
 		return false;
 	cmd->op = (uint16_t)op;
+	cmd->resp.keyless = false;
 	name_key(c, cmd, key);
 	return true;
 }

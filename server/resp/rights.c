@@ -30,14 +30,19 @@ static struct auth_verdict
 verdict_on(const struct resp_call *call, unsigned permissions)
 {
 	const uint32_t count = resp_key_count(call);
+	struct auth_verdict verdict;
 
 	if (count == 0)
 		return authorize_client(call->conn,
 		    demand_of_key(
 			permissions, command_is_flush(call->cmd) ? flushed_prefix(call) : NULL));
+	verdict = authorize_client(
+	    call->conn, demand_of_key(permissions, &call->argv[resp_key_index(call, 0)]));
+	if (count == 1 || verdict.kind != AUTH_PERMITTED)
+		return verdict;
 	return authorize_client(call->conn,
 	    (struct demand){
-		permissions, &call->argv[call->row->first], count, (uint32_t)call->row->step});
+		permissions, &call->argv[resp_key_index(call, 1)], count - 1, call->row->step});
 }
 
 bool

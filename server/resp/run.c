@@ -203,9 +203,14 @@ run(const struct resp_call *call, const struct command_call *steps)
 		bump_relaxed(&call->session->queued, 1);
 		return true;
 	}
-	if (likely(!resp_needs_locks(call)))
+	if (unlikely(resp_needs_locks(call)))
+		resp_run_several(call);
+	else if (likely(call->key != NULL) || !resp_row_is_movable(call->row))
 		return command_dispatch(call->conn, steps);
-	resp_run_several(call);
+	else if (call->conn->inner)
+		call->conn->not_owner = true;
+	else
+		resp_execute(call);
 	return true;
 }
 

@@ -61,7 +61,8 @@ warm_needs(enum parse_result result, const struct command *cmd, const struct par
 		return error->too_large && error->drop_key ? WARM_DROP : 0;
 	if (result == PARSE_MORE || !(command_infos[cmd->op].flags & (CMD_KEY | CMD_KEYS)))
 		return 0;
-	if (command_infos[cmd->op].surface == SURFACE_RESP && cmd->resp.queued)
+	if (command_infos[cmd->op].surface == SURFACE_RESP &&
+	    (cmd->resp.queued || cmd->resp.keyless))
 		return 0;
 	if (command_only_reads(cmd))
 		return WARM_FETCH;

@@ -138,7 +138,7 @@ Test(table, rows_are_sound)
 
 		cr_assert_eq(word.len > 0 ? resp_find(parent, word) : parent, op, "%s", row->name);
 		cr_assert(row->first == 0 || row->step > 0, "%s", row->name);
-		if (!(row->flags & CMD_KEY))
+		if (!(row->flags & CMD_KEY) || row->last <= RESP_NUMKEYS)
 			continue;
 		cr_assert(
 		    row->first < abs(row->arity) && row->last < abs(row->arity), "%s", row->name);

@@ -15,6 +15,7 @@
 #include <stddef.h>
 
 #include "base/buffer.h"
+#include "server/core/outq_edit.h"
 #include "server/push/notify.h"
 #include "server/resp/call.h"
 #include "slab/structure.h"
@@ -29,6 +30,11 @@ struct collection {
 	enum notify_change then;  /* a second event for the same change; NOTIFY_PLAIN = none */
 	bool is_resumed;          /* this is not the command's first slice */
 	struct buffer *notes;     /* the body's own: empty at first, and kept from slice to slice */
+
+	/* collection.c's own. */
+	uint64_t budget; /* of this slice, in units of s.effort */
+	bool has_paused, has_head;
+	struct outq_mark head;
 };
 
 /* STATE has no pointer to itself or to the executor's stack. It may point into the arguments. */
@@ -45,11 +51,28 @@ void collection_write(const struct resp_call *call, enum store_type type, enum n
  * its state how far it has come, and returns. It is called again with the key still locked and the
  * structure unchanged, after other clients have had their turn. Edits so far are final, so a body
  * should pause only where it reads or removes. It is also true if the structure has failed. */
-bool collection_pause(struct collection *k);
+static inline bool
+collection_pause(struct collection *k)
+{
+	k->has_paused |= k->s.effort > k->budget;
+	return k->has_paused || structure_has_failed(&k->s);
+}
+
+/* For a reply whose length or cursor is known only at its end. What the body writes after this call,
+ * in its last slice, goes in front of all that it has written before. */
+static inline void
+collection_head(struct collection *k)
+{
+	k->has_head = true;
+	k->head = outq_mark(&k->conn->out);
+}
 
 /* Runs BODY on key I of CALL with STATE itself, in one slice, for commands with several keys. EVENT
  * is NOTIFY_PLAIN for a read. False if it has replied with an error. */
 bool collection_visit(const struct resp_call *call, uint32_t i, enum store_type type,
     enum notify_change event, collection_body *body, void *state, size_t size);
+
+/* Unless RESULT is STRUCTURE_OK, replies with its error and returns true. */
+bool collection_reply_refusal(struct conn *c, enum structure_result result);
 
 #endif

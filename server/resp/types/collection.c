@@ -1,0 +1,182 @@
+/* server/resp/types/collection.c: see collection.h. */
+#include "server/command/command.h"
+#include "server/exec/count.h"
+#include "server/resp/types/attempt.h"
+
+bool
+collection_reply_refusal(struct conn *c, enum structure_result result)
+{
+	if (result == STRUCTURE_WRONG_TYPE)
+		resp_error(c, RESP_WRONG_TYPE);
+	else if (result == STRUCTURE_NO_MEMORY)
+		(void)item_reply_refusal(c, STORE_NO_MEMORY);
+	else if (result == STRUCTURE_ENTRY_TOO_LARGE)
+		(void)item_reply_refusal(c, STORE_TOO_LARGE);
+	else if (result == STRUCTURE_TOO_LARGE)
+		resp_error(c, "OOM a key may use at most half of 'maxmemory' (--memory-limit)");
+	else if (result != STRUCTURE_OK)
+		resp_error(c, "ERR the key's structure is malformed");
+	return result != STRUCTURE_OK;
+}
+
+/* ---------------------------------------------------------------- one slice */
+
+static ALWAYS_INLINE void
+prepare(struct attempt *a, const struct resp_call *call, uint32_t i, enum store_type type,
+    enum notify_change event, collection_body *body, size_t size)
+{
+	ASSERT(size <= COLLECTION_STATE_MAX && call->key != NULL && i < resp_key_count(call));
+	target_of(&a->target, call, i);
+	a->body = body;
+	a->type = type;
+	a->event = event;
+	a->then = NOTIFY_PLAIN;
+	a->writes = event != NOTIFY_PLAIN;
+	a->size = size;
+	a->notes = (struct buffer){0};
+	a->k.call = call;
+	a->k.conn = call->conn;
+	a->k.notes = &a->notes;
+	a->k.is_resumed = false;
+	a->k.budget = UINT64_MAX;
+}
+
+/* A replica may still have a key that was evicted here, with the member that the client removes. */
+static ALWAYS_INLINE enum structure_result
+close_written(struct collection *k)
+{
+	enum structure_result result;
+
+	notify_begin(k->event);
+	notify_then = k->then;
+	result = structure_close(&k->s);
+	notify_then = NOTIFY_PLAIN;
+	notify_end();
+	if (unlikely(!k->s.found) && result == STRUCTURE_OK && k->s.count == 0 &&
+	    !command_remove_missing(k->conn->worker, k->s.key))
+		return STRUCTURE_AGAIN;
+	return result;
+}
+
+static ALWAYS_INLINE enum structure_result
+try_once(struct attempt *a, const void *state)
+{
+	struct collection *k = &a->k;
+	const unsigned how =
+	    (a->writes ? STRUCTURE_WRITE : 0) | (resp_is_no_touch(k->conn) ? 0 : STRUCTURE_COUNT);
+	const enum structure_result result = structure_open(&k->s, how);
+
+	k->has_paused = k->has_head = false;
+	if (unlikely(result != STRUCTURE_OK))
+		return result;
+	if (a->size > 0)
+		memcpy(a->state, state, a->size);
+	k->event = a->event;
+	k->then = a->then;
+	a->body(k, a->state);
+	if (unlikely(a->notes.failed)) {
+		structure_cancel(&k->s);
+		return STRUCTURE_NO_MEMORY;
+	}
+	return a->writes ? close_written(k) : structure_close(&k->s);
+}
+
+static ALWAYS_INLINE enum structure_result
+run_slice(struct attempt *a, const void *state)
+{
+	struct conn *c = a->k.conn;
+	const size_t noted = a->notes.len;
+	enum structure_result result;
+
+	structure_init(&a->k.s, a->target.store, &a->target.key, a->target.tail, a->type);
+	for (;;) {
+		const struct outq_mark mark = outq_mark(&c->out);
+
+		if (!a->k.is_resumed)
+			a->start = mark;
+		if (likely((result = try_once(a, state)) != STRUCTURE_AGAIN))
+			break;
+		outq_truncate(&c->out, &c->worker->source, mark);
+		a->notes.len = noted;
+	}
+	structure_fini(&a->k.s);
+	return result;
+}
+
+/* ---------------------------------------------------------------- the end of a command */
+
+static ALWAYS_INLINE void
+count(const struct attempt *a, enum structure_result result)
+{
+	const struct target *t = &a->target;
+	const bool found = a->k.s.found || result == STRUCTURE_WRONG_TYPE;
+
+	if (a->writes) {
+		note_lookup(t->conn, &t->key);
+		if (result == STRUCTURE_ENTRY_TOO_LARGE || result == STRUCTURE_TOO_LARGE)
+			item_count_change(t, STORE_TOO_LARGE);
+		else if (result == STRUCTURE_NO_MEMORY)
+			item_count_change(t, STORE_NO_MEMORY);
+		else if (result == STRUCTURE_OK && (found || a->k.s.count > 0))
+			item_count_change(t, STORE_OK);
+	} else if (command_rows[a->k.call->cmd->op].latency % LATENCY_KINDS == LATENCY_GET_HIT) {
+		item_count_read(t, found);
+	} else {
+		note_keys(t->conn, &t->key, 1, HOTKEYS_READ, !found);
+		if (!found)
+			notify_miss(t->conn->worker, t->db, t->name);
+	}
+}
+
+static ALWAYS_INLINE void
+finish(struct attempt *a, enum structure_result result)
+{
+	struct conn *c = a->k.conn;
+
+	if (unlikely(result != STRUCTURE_OK)) {
+		outq_truncate(&c->out, &c->worker->source, a->start);
+		(void)collection_reply_refusal(c, result);
+	} else if (a->k.has_head) {
+		outq_move_back(&c->out, &c->worker->source, a->k.head, a->start);
+	}
+	count(a, result);
+	if (unlikely(a->notes.data != NULL))
+		buffer_fini(&a->notes);
+}
+
+/* ---------------------------------------------------------------- for executors */
+
+void
+collection_read(const struct resp_call *call, enum store_type type, collection_body *body,
+    const void *state, size_t size)
+{
+	struct attempt a;
+
+	prepare(&a, call, 0, type, NOTIFY_PLAIN, body, size);
+	finish(&a, run_slice(&a, state));
+}
+
+void
+collection_write(const struct resp_call *call, enum store_type type, enum notify_change event,
+    collection_body *body, const void *state, size_t size)
+{
+	struct attempt a;
+
+	prepare(&a, call, 0, type, event != NOTIFY_PLAIN ? event : NOTIFY_SILENT, body, size);
+	finish(&a, run_slice(&a, state));
+}
+
+bool
+collection_visit(const struct resp_call *call, uint32_t i, enum store_type type,
+    enum notify_change event, collection_body *body, void *state, size_t size)
+{
+	enum structure_result result;
+	struct attempt a;
+
+	prepare(&a, call, i, type, event, body, size);
+	result = run_slice(&a, state);
+	finish(&a, result);
+	if (result == STRUCTURE_OK && size > 0)
+		memcpy(state, a.state, size);
+	return result == STRUCTURE_OK;
+}
