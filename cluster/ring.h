@@ -122,6 +122,10 @@ size_t ring_holders(const struct ring *ring, uint32_t point, uint16_t *holders, 
 size_t ring_place(const struct ring *ring, uint32_t point);
 unsigned ring_next(const struct ring *ring, size_t *place);
 
+/* Returns the hash tag of KEY, or an empty slice. As in Redis Cluster, the tag is the text between
+ * the first "{" and the next "}". */
+struct slice ring_hash_tag(struct slice key);
+
 /* Returns the point of KEY, a name as in base/key_name.h, on every ring of KIND. Keys with the same
  * hash tag have one point in databases 1 to 15, and with RING_HASH_TAGS in all. The kinds that hash
  * keys by MD5 take about 130 ns, nearly all of it in OpenSSL. */

@@ -28,10 +28,6 @@ enum ring_hash { RING_HASH_MD5, RING_HASH_ONE_AT_A_TIME, RING_HASH_FNV1A_64, RIN
 
 uint32_t ring_hash(enum ring_hash hash, struct slice text);
 
-/* Returns the hash tag of KEY, or an empty slice. As in Redis Cluster, the tag is the text between
- * the first "{" and the next "}". */
-struct slice ring_hash_tag(struct slice key);
-
 /* Writes the label of NODE, terminated. False where a ring of KIND does not allow its names. */
 bool ring_label(enum ring_kind kind, const struct ring_node *node, char label[RING_LABEL_MAX]);
 

@@ -44,6 +44,40 @@ recount(struct stripe *s) REQUIRES(s->lock)
 
 /* ---------------------------------------------------------------- claims */
 
+/* Makes CLAIM miss one more key, unless it is granted. */
+static bool
+set_back(struct store_claim *claim)
+{
+	size_t missing = load_relaxed(&claim->missing);
+
+	while (missing > 0)
+		if (__atomic_compare_exchange_n(&claim->missing, &missing, missing + 1, false,
+			__ATOMIC_RELAXED, __ATOMIC_RELAXED))
+			return true;
+	return false;
+}
+
+/* Queues LOCK by the rank of CLAIM. False if its place is the end of the queue. */
+static bool
+lock_pass(struct stripe *s, struct store_claim *claim, struct store_lock *lock) REQUIRES(s->lock)
+{
+	struct key_note *first = notes_first(&s->locks, lock->note.hash), *note = first;
+
+	for (; note != NULL; note = note->next != first ? note->next : NULL) {
+		struct store_claim *other = ((struct store_lock *)note)->claim;
+
+		lock->claim = other != claim ? claim : NULL;
+		if (other == claim)
+			return true;
+		if (other->rank < claim->rank && (note != first || set_back(other))) {
+			notes_insert(&s->locks, &lock->note, note);
+			(void)add_relaxed(&claim->missing, note != first);
+			return true;
+		}
+	}
+	return false;
+}
+
 /* The caller holds CLAIMS, so an earlier lock of the same claim is the last in its queue. */
 static void
 lock_queue(struct store *st, struct store_claim *claim, struct store_lock *lock)
@@ -53,9 +87,10 @@ lock_queue(struct store *st, struct store_claim *claim, struct store_lock *lock)
 
 	stripe_lock(s);
 	first = notes_first(&s->locks, lock->note.hash);
+	claim->meets_open |= first != NULL && ((const struct store_lock *)first)->claim != claim && ((const struct store_lock *)first)->claim->is_open;
 	if (first != NULL && ((const struct store_lock *)first->prev)->claim == claim) {
 		lock->claim = NULL;
-	} else {
+	} else if (likely(claim->rank == 0) || !lock_pass(s, claim, lock)) {
 		lock->claim = claim;
 		if (!notes_add(&s->locks, &lock->note))
 			(void)add_relaxed(&claim->missing, 1);
@@ -76,7 +111,7 @@ store_claim_begin(struct store *st, struct store_claim *claim)
 {
 	claim->missing = 1; /* so that no other thread grants it before it is in all queues */
 	claim->since = 0;
-	claim->settled = false;
+	claim->settled = claim->meets_open = false;
 	lock_take(&st->claims_lock);
 	for (size_t i = 0; i < claim->count; i++)
 		lock_queue(st, claim, &claim->locks[i]);
@@ -108,6 +143,20 @@ store_claim_end(struct store *st, struct store_claim *claim)
 	for (size_t i = 0; i < claim->count; i++)
 		if (claim->locks[i].claim != NULL)
 			lock_pass_on(st, &claim->locks[i]);
+}
+
+void
+store_claim_adopt(struct store *st, struct store_claim *claim, struct store_claim *more)
+{
+	for (struct store_lock *lock = more->locks; lock < more->locks + more->count; lock++) {
+		struct stripe *s = stripe_of(st, lock->note.hash);
+
+		stripe_lock(s);
+		if (lock->claim != NULL)
+			lock->claim = claim;
+		stripe_unlock(s);
+	}
+	claim->settled = false;
 }
 
 /* Returns when the command that THREAD has announced is over, if its stripe has a lock. That command

@@ -48,6 +48,12 @@ struct store_claim {
 	/* Any thread calls this with a stripe locked. It must not block or call the store. */
 	void (*granted)(struct store_claim *claim);
 
+	/* A claim passes those of a lower rank that are not granted. A transaction that holds keys needs
+	 * this for further ones, because those claims may be waiting for it. It sets IS_OPEN on all. */
+	uint8_t rank;
+	bool is_open;
+	bool meets_open; /* store_claim_begin has put it behind such a claim */
+
 	/* The store's own. */
 	size_t missing; /* atomic: queues in which it is not first */
 	uint64_t since; /* atomic: see store_claim_stop_expiry; 0 = items expire as usual */
@@ -59,6 +65,9 @@ bool store_claim_begin(struct store *st, struct store_claim *claim);
 
 /* Ends CLAIM, granted or not, and passes its keys on. GRANTED is not called after this. */
 void store_claim_end(struct store *st, struct store_claim *claim);
+
+/* From now on, the keys of MORE count as those of CLAIM. Both are granted, and MORE must end first. */
+void store_claim_adopt(struct store *st, struct store_claim *claim, struct store_claim *more);
 
 /* Between these two, the calling thread may use the keys of CLAIM, which is granted. They nest: pass
  * the result of the first to the second. The first store_claim_enter of a claim lets admitted

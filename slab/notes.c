@@ -80,6 +80,20 @@ notes_add(struct note_table *table, struct key_note *note)
 	return true;
 }
 
+void
+notes_insert(struct note_table *table, struct key_note *note, struct key_note *next)
+{
+	struct key_note **place = place_of(table, note->hash);
+
+	note->chain = next->chain;
+	note->next = next;
+	note->prev = next->prev;
+	next->prev->next = note;
+	next->prev = note;
+	if (*place == next)
+		*place = note;
+}
+
 struct key_note *
 notes_remove(struct note_table *table, struct key_note *note)
 {

@@ -13,6 +13,9 @@ struct key_note *notes_first(struct note_table *table, uint64_t hash);
 /* Appends NOTE to the queue of its hash. True if it is the first. */
 bool notes_add(struct note_table *table, struct key_note *note);
 
+/* Puts NOTE in front of NEXT, which has the same hash. */
+void notes_insert(struct note_table *table, struct key_note *note, struct key_note *next);
+
 /* Removes NOTE. Returns the note that has become the first of its queue by that, or NULL. */
 struct key_note *notes_remove(struct note_table *table, struct key_note *note);
 

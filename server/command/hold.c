@@ -31,7 +31,7 @@ hold_begin(struct conn *c)
 	struct segment *slot = outq_slot(&c->out, &w->source, HOLD_WEIGHT);
 	struct hold *h = slot != NULL ? malloc(sizeof(*h)) : NULL;
 
-	ASSERT(worker_is_own(w) && w->cluster == NULL && !c->inner);
+	ASSERT(worker_is_own(w) && w->cluster == NULL && conn_can_wait(c));
 	if (h == NULL) {
 		c->out.broken = true;
 		return NULL;
@@ -93,7 +93,7 @@ hold_wait(struct conn *c, struct write_waiter *waiter)
 	const bool synced = commit_is_synced(w, position);
 	struct hold *h = synced ? NULL : malloc(sizeof(*h));
 
-	ASSERT(worker_is_own(w) && w->cluster == NULL && !c->inner);
+	ASSERT(worker_is_own(w) && w->cluster == NULL && conn_can_wait(c));
 	if (h == NULL) {
 		waiter->done(waiter, synced ? OUTCOME_OK : OUTCOME_NOT_SYNCED);
 		return;

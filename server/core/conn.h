@@ -163,6 +163,7 @@ struct conn {
 	bool queued : 1;             /* it is in the worker's list TURNS */
 	bool timed_out : 1;          /* it closes because it was idle */
 	bool inner : 1;              /* it has no socket and is in no list */
+	bool scripted : 1; /* inner, but it may wait and ask other nodes like a client */
 	enum conn_reason reason : 2; /* CONN_CLOSING: why */
 	uint8_t state;               /* atomic: enum conn_state; conn_set_state writes it */
 	uint32_t last_active;        /* atomic: store time of the last input; see also idle.h */
@@ -191,6 +192,13 @@ conn_front(const struct conn *c)
 	return (struct conn_front *)(uintptr_t)c - 1;
 }
 
+/* Whether the commands of C may have replies that come later. */
+static inline bool
+conn_can_wait(const struct conn *c)
+{
+	return !c->inner || c->scripted;
+}
+
 /* Whether C, which is no inner connection, has executed commands in a cluster since worker_may_send has last let its answers go. */
 static inline bool
 conn_has_executed(const struct conn *c)
@@ -201,7 +209,7 @@ conn_has_executed(const struct conn *c)
 static inline void
 conn_note_executed(struct conn *c, bool executed)
 {
-	ASSERT(!c->inner);
+	ASSERT(conn_can_wait(c));
 	c->executed = executed;
 }
 

@@ -20,6 +20,7 @@
 struct command_call;
 struct key_plan;
 struct outcome;
+struct txn;
 
 /* Executes CMD and writes the reply into C's output. KEY is its key, hashed, if it has one. An
  * executor never waits and never touches the input; a long reply is a report (report.h). */
@@ -84,6 +85,16 @@ struct protocol_ops {
 	/* Executes STEP of a transaction (server/txn/txn.h) on the inner connection C, and replies.
 	 * The keys are locked and have passed the gate. NULL if the protocol has no transactions. */
 	void (*run_step)(struct conn *c, struct slice step);
+
+	/* Makes the transaction for the STEPS of a guest (txn_is_guest), as the user of the inner
+	 * connection C, and does not start it. NULL if STEPS are refused, or memory is out. */
+	struct txn *(*host)(struct conn *c, struct slice steps);
+
+	/* Replaces worker_queue_turn for a connection with conn.scripted. */
+	void (*wake_scripted)(struct conn *c);
+
+	/* W has no clients any more, and is about to be freed. May be NULL. */
+	void (*worker_fini)(struct worker *w);
 
 	/* For protocols with a conn.session. IS_SUBSCRIBED tells whether the client waits for messages,
 	 * and so is never idle. REPORT_ENDED is called after the last piece of a report. */

@@ -220,6 +220,7 @@ struct server {
 	const struct warm_hooks *warm_hooks;
 
 	size_t input_held; /* atomic: bytes of large input buffers, see input_budget.h */
+	uint32_t open_branches; /* atomic: see server/txn/branch.c */
 	size_t txn_held;   /* atomic: bytes of large transactions, see server/txn/budget.h */
 
 	struct commit_stats commits;

@@ -16,6 +16,7 @@
 #include "server/core/idle.h"
 #include "server/core/logins.h"
 #include "server/core/protocol.h"
+#include "server/core/protocol.h"
 #include "server/core/slow.h"
 #include "server/core/tls_conn.h"
 #include "server/settings/settings.h"
@@ -80,6 +81,9 @@ worker_free(struct worker **worker)
 	if (w == NULL)
 		return;
 	ASSERT(TAILQ_EMPTY(&w->conns));
+	for (unsigned i = 0; i < PROTOCOLS; i++)
+		if (w->server->protocols[i] != NULL && w->server->protocols[i]->worker_fini != NULL)
+			w->server->protocols[i]->worker_fini(w);
 	if (w->cluster != NULL)
 		w->server->cluster_hooks->worker_fini(w);
 	if (w->users != NULL)
@@ -177,6 +181,10 @@ worker_queue_turn(struct worker *w, struct conn *c)
 {
 	if (c->queued)
 		return;
+	if (unlikely(c->scripted)) {
+		protocol_of(c)->wake_scripted(c);
+		return;
+	}
 	c->queued = true;
 	TAILQ_INSERT_TAIL(&w->turns, c, turn);
 }

@@ -109,6 +109,8 @@ struct worker {
 	 * replies do not show this work, so it ends a turn or a transaction's slice too. */
 	uint64_t effort;
 
+	struct program_worker *programs; /* server/resp/program; NULL until its first use */
+
 	/* The worker's thread writes these, other threads read them. */
 	_Alignas(64) struct counters counters; /* atomic */
 	struct latencies *latencies;

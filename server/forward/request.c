@@ -27,7 +27,7 @@ forward_alloc(struct conn *c, const struct forward_ops *ops, size_t fixed, size_
 	size_t capacity;
 
 	/* What another node has forwarded is never forwarded again. */
-	ASSERT(worker_is_own(c->worker) && !c->inner);
+	ASSERT(worker_is_own(c->worker) && conn_can_wait(c));
 	f = (void *)pool_take(&c->worker->pool, fixed + more, &capacity);
 	if (f == NULL)
 		return NULL;

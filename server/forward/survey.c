@@ -38,7 +38,7 @@ survey_begin(struct conn *c, struct reply_to to, const struct survey_ops *ops, s
 {
 	struct survey *s = calloc(1, size);
 
-	ASSERT(size >= sizeof(*s) && !c->inner);
+	ASSERT(size >= sizeof(*s) && conn_can_wait(c));
 	if (s == NULL) {
 		outcome_reply(c, to, (struct outcome){.kind = OUTCOME_NO_MEMORY});
 		return NULL;

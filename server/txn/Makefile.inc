@@ -2,9 +2,12 @@ noinst_LIBRARIES += server/txn/libtxn.a
 server_txn_libtxn_a_SOURCES = \
 	server/txn/branch.c server/txn/branch.h \
 	server/txn/budget.c server/txn/budget.h \
+	server/txn/host.c \
 	server/txn/impl.h \
+	server/txn/open.c \
 	server/txn/part.c \
 	server/txn/peers.c \
+	server/txn/planning.c \
 	server/txn/tbl/verdicts.h \
 	server/txn/txn.c server/txn/txn.h \
 	server/txn/watch.c

@@ -19,10 +19,16 @@
 #define SLICE_STEPS 512u
 #define SLICE_BYTES ((size_t)1 << 20)
 
-struct branch_key {
-	struct store_key key;
-	unsigned use;
-	uint64_t place;
+/* A branch that gives way does so after this time if the node has any open branch: the claims in
+ * front of it may be waiting for that one. */
+#define GIVE_WAY_MS 15u
+
+/* The keys of one ASK_GROW. The branch's claim adopts them. */
+struct growth {
+	struct key_wait wait; /* the first member */
+	struct branch *branch;
+	struct growth *next;
+	struct store_lock locks[];
 };
 
 enum outcome_kind
@@ -53,7 +59,17 @@ unlock(struct branch *b)
 {
 	if (b->worker->server->warm != NULL)
 		warm_cancel(&b->warm);
+	while (b->growths != NULL) {
+		struct growth *g = b->growths;
+
+		b->growths = g->next;
+		key_wait_end(&g->wait);
+		free(g);
+	}
 	key_wait_end(&b->wait);
+	if (b->is_open)
+		(void)add_relaxed(&b->worker->server->open_branches, UINT32_MAX);
+	b->is_open = false;
 	b->state = BRANCH_OVER;
 }
 
@@ -68,13 +84,13 @@ branch_fini(struct branch *b)
 	free(b->wait.claim.locks);
 	buffer_fini(&b->first);
 	buffer_fini(&b->later);
+	buffer_fini(&b->all_keys);
 }
 
-/* B may be freed after this. */
-static void
-answer(struct branch *b, enum verdict verdict)
+void
+branch_answer(struct branch *b, enum verdict verdict)
 {
-	if (verdict == VERDICT_OK && b->lost_reply)
+	if ((verdict == VERDICT_OK || verdict == VERDICT_SPREAD) && b->lost_reply)
 		verdict = VERDICT_REPLY_LOST;
 	if (verdict == VERDICT_OK && !(b->asked & ASK_END))
 		b->state = BRANCH_HOLDING;
@@ -85,9 +101,8 @@ answer(struct branch *b, enum verdict verdict)
 
 /* ---------------------------------------------------------------- messages */
 
-/* Takes the next key off KEYS, without hashing it. False after the last, or if it is malformed. */
-static bool
-take_name(struct slice *keys, struct branch_key *k)
+bool
+branch_take_name(struct slice *keys, struct branch_key *k)
 {
 	size_t len = keys->len >= 2 ? (unsigned char)keys->ptr[1] : 0;
 
@@ -102,7 +117,7 @@ take_name(struct slice *keys, struct branch_key *k)
 static bool
 take_key(const struct branch *b, struct slice *keys, struct branch_key *k)
 {
-	if (!take_name(keys, k))
+	if (!branch_take_name(keys, k))
 		return false;
 	k->key = store_key(b->worker->store, k->key.data, k->key.len);
 	return true;
@@ -119,22 +134,50 @@ are_steps(struct slice steps)
 	return true;
 }
 
+/* Takes the keys off the front of b->steps. */
+static bool
+read_keys(struct branch *b)
+{
+	struct branch_key k;
+
+	if (!slice_take_counted(&b->steps, &b->wanted))
+		return false;
+	b->uses = 0;
+	b->wanted_count = 0;
+	for (struct slice keys = b->wanted; keys.len > 0; b->wanted_count++) {
+		if (!branch_take_name(&keys, &k))
+			return false;
+		b->uses |= k.use;
+	}
+	b->is_gated = b->writes;
+	b->writes |= b->uses & USE_WRITES;
+	return true;
+}
+
+static bool
+read_later(struct branch *b)
+{
+	if (!(b->asked & ASK_GROW))
+		return are_steps(b->steps);
+	if (!read_keys(b) || b->steps.len > 0)
+		return false;
+	if (b->all_keys.len == 0)
+		buffer_append(&b->all_keys, b->keys);
+	buffer_append(&b->all_keys, b->wanted);
+	b->keys = buffer_bytes(&b->all_keys);
+	b->lost_reply |= b->all_keys.failed;
+	return true;
+}
+
 static bool
 read_first(struct branch *b)
 {
-	struct slice keys;
-	struct branch_key k;
-
 	b->steps = buffer_bytes(&b->first);
 	if (!origin_read(FORWARD_FLAG_ORIGIN, &b->steps, &b->origin) ||
 	    b->worker->server->protocols[b->origin.protocol]->run_step == NULL ||
-	    !slice_take_u64(&b->steps, &b->watch) || !slice_take_counted(&b->steps, &b->keys))
+	    !slice_take_u64(&b->steps, &b->watch) || !read_keys(b))
 		return false;
-	for (keys = b->keys; keys.len > 0; b->wait.claim.count++) {
-		if (!take_name(&keys, &k))
-			return false;
-		b->writes |= k.use & USE_WRITES;
-	}
+	b->keys = b->wanted;
 	return are_steps(b->steps);
 }
 
@@ -149,14 +192,23 @@ view_of(const struct cluster_worker *cw)
 	    .given = cw->given};
 }
 
+static bool
+are_local(const struct branch *b, struct slice keys)
+{
+	struct branch_key k;
+
+	while (b->worker->cluster != NULL && take_key(b, &keys, &k))
+		if (route(b->worker, &k.key, false) != ROUTE_LOCAL)
+			return false;
+	return true;
+}
+
 /* Whether this node is the primary of all keys of B. It looks at them only if that may have changed.
  * The lease is checked here, because the replies can reach the client many turns later. */
 static bool
 owns_keys(struct branch *b)
 {
 	struct worker *w = b->worker;
-	struct slice keys = b->keys;
-	struct branch_key k;
 	struct warm_view now;
 
 	if (w->cluster == NULL)
@@ -168,17 +220,14 @@ owns_keys(struct branch *b)
 	    now.standing == b->view.standing && now.given == b->view.given)
 		return true;
 	b->view = now;
-	while (take_key(b, &keys, &k))
-		if (route(w, &k.key, false) != ROUTE_LOCAL)
-			return false;
-	return true;
+	return are_local(b, b->keys);
 }
 
 static enum verdict
 gate_verdict(const struct branch *b)
 {
 	enum outcome_kind refusal = OUTCOME_OK;
-	struct slice keys = b->keys;
+	struct slice keys = b->wanted;
 	enum verdict verdict = VERDICT_OK;
 	char why[COMPAT_WHY_MAX];
 	struct branch_key k;
@@ -339,7 +388,7 @@ delays_move(const struct branch *b)
 {
 	const struct cluster_worker *cw = b->worker->cluster;
 
-	return cw != NULL && cw->txn->draining != 0 && !(b->asked & ASK_END) && !b->has_run &&
+	return cw != NULL && cw->txn->draining != 0 && !(b->asked & (ASK_END | ASK_GROW)) && !b->has_run &&
 	    b->steps.len == 0;
 }
 
@@ -376,7 +425,7 @@ on_keys(struct key_wait *wait)
 	if (verdict == VERDICTS)
 		key_wait_yield(wait);
 	else
-		answer(b, verdict);
+		branch_answer(b, verdict);
 }
 
 void
@@ -388,42 +437,79 @@ branch_hurry(struct branch *b)
 	b->asked |= ASK_END;
 	while ((verdict = work(b)) == VERDICTS)
 		continue;
-	answer(b, verdict);
+	branch_answer(b, verdict);
 }
 
 /* ---------------------------------------------------------------- locking */
 
+/* Further keys pass the gate only if the first ones did not, so that it stops no script half-way. */
+static void
+on_growth(struct key_wait *wait)
+{
+	struct branch *b = ((struct growth *)wait)->branch;
+
+	store_claim_adopt(b->worker->store, &b->wait.claim, &wait->claim);
+	branch_answer(b, b->is_gated ? VERDICT_OK : gate_verdict(b));
+}
+
+/* Returns the wait for b->wanted, with room for its locks. NULL if memory is out. */
+static struct key_wait *
+make_wait(struct branch *b)
+{
+	const size_t size = (b->wanted_count + 1) * sizeof(struct store_lock);
+	struct growth *g;
+
+	if (b->wait.claim.locks == NULL) {
+		b->wait.granted = on_keys;
+		b->wait.claim.locks = malloc(size);
+		return b->wait.claim.locks != NULL ? &b->wait : NULL;
+	}
+	if ((g = malloc(sizeof(*g) + size)) == NULL)
+		return NULL;
+	g->wait = (struct key_wait){.claim.locks = g->locks, .granted = on_growth};
+	g->branch = b;
+	g->next = b->growths;
+	b->growths = g;
+	return &g->wait;
+}
+
+/* The holder of a guard also passes those who wait for the guard. */
 static void
 lock_keys(struct branch *b)
 {
-	struct store_claim *claim = &b->wait.claim;
-	struct slice keys = b->keys;
+	struct key_wait *wait = make_wait(b);
+	struct slice keys = b->wanted;
 	struct branch_key k;
 
-	if ((claim->locks = malloc((claim->count + 1) * sizeof(claim->locks[0]))) == NULL) {
-		answer(b, VERDICT_NO_MEMORY);
+	if (wait == NULL) {
+		branch_answer(b, VERDICT_NO_MEMORY);
 		return;
 	}
-	for (size_t i = 0; take_key(b, &keys, &k); i++)
-		claim->locks[i].note.hash = k.key.hash;
-	b->wait.granted = on_keys;
-	if (key_wait_begin(b->worker, &b->wait))
-		on_keys(&b->wait);
-	else if (b->asked & ASK_WAIT)
-		counter_add(b->worker, lock_waits, 1);
+	while (take_key(b, &keys, &k))
+		wait->claim.locks[wait->claim.count++].note.hash = k.key.hash;
+	wait->claim.is_open = b->is_open;
+	if (b->asked & ASK_GROW)
+		wait->claim.rank = b->uses & USE_GUARD ? 1 : 2;
+	if (key_wait_begin(b->worker, wait))
+		wait->granted(wait);
+	else if (!(b->asked & ASK_WAIT))
+		branch_answer(b, VERDICT_BUSY);
+	else if ((b->uses & USE_GIVES_WAY) && !b->is_open && wait->claim.meets_open)
+		branch_answer(b, VERDICT_GIVE_WAY);
 	else
-		answer(b, VERDICT_BUSY);
+		counter_add(b->worker, lock_waits, 1);
 }
 
 /* --warm-from: the old pool is asked before the keys are locked, as it is before any command. */
 static void
 ask_old_pool(struct branch *b)
 {
-	struct slice keys = b->keys;
+	struct slice keys = b->wanted;
 	struct branch_key k;
 
 	warm_begin(b->worker, &b->warm);
-	while (take_name(&keys, &k))
+	while (branch_take_name(&keys, &k))
+		if (!(k.use & USE_GUARD))
 		warm_ask(b->worker, &b->warm, slice_of(k.key.data, k.key.len),
 		    k.use & USE_WRITES ? WARM_FETCH | WARM_DROP : WARM_FETCH);
 	warm_submit(b->worker);
@@ -439,7 +525,7 @@ on_old_pool(struct warm_wait *wait)
 	if (warm_waits(wait))
 		return;
 	if (wait->refused)
-		answer(b, VERDICT_NOT_INVALIDATED);
+		branch_answer(b, VERDICT_NOT_INVALIDATED);
 	else
 		lock_keys(b);
 }
@@ -447,9 +533,13 @@ on_old_pool(struct warm_wait *wait)
 static void
 begin(struct branch *b)
 {
-	if (!owns_keys(b)) {
-		answer(b, VERDICT_MOVED);
+	if (!owns_keys(b) || (b->state != BRANCH_NEW && !are_local(b, b->wanted))) {
+		branch_answer(b, VERDICT_MOVED);
 		return;
+	}
+	if ((b->uses & USE_OPEN) && !b->is_open) {
+		b->is_open = true;
+		(void)add_relaxed(&b->worker->server->open_branches, 1);
 	}
 	b->state = BRANCH_WAITING;
 	b->begun = b->worker->cluster != NULL ? link_now(b->worker) : 0;
@@ -460,6 +550,16 @@ begin(struct branch *b)
 	b->warm.done = on_old_pool;
 	ask_old_pool(b);
 	on_old_pool(&b->warm);
+}
+
+static void
+host(struct branch *b)
+{
+	b->asked |= ASK_END;
+	if (make_conn(b))
+		txn_host(b);
+	else
+		branch_answer(b, VERDICT_NO_MEMORY);
 }
 
 bool
@@ -474,12 +574,15 @@ branch_take(struct branch *b, unsigned asked, struct buffer *message)
 	*message = (struct buffer){0};
 	b->asked = asked;
 	b->has_run = false;
+	b->replied = 0;
 	b->steps = buffer_bytes(mine);
 	if (mine->failed)
-		answer(b, VERDICT_NO_MEMORY);
-	else if (is_first ? !read_first(b) : !are_steps(b->steps))
+		branch_answer(b, VERDICT_NO_MEMORY);
+	else if (is_first ? !read_first(b) : !read_later(b))
 		return false;
-	else if (is_first)
+	else if (is_first && (asked & ASK_HOST))
+		host(b);
+	else if (is_first || (asked & ASK_GROW))
 		begin(b);
 	else
 		on_keys(&b->wait);
@@ -495,11 +598,13 @@ branches_tick(struct worker *w)
 	struct branch *b = TAILQ_FIRST(&w->cluster->txn->branches);
 
 	while (b != NULL) {
-		if (b->state != BRANCH_WAITING || link_now(w) - b->begun < limit) {
+		const bool gives_way = (b->uses & USE_GIVES_WAY) && load_relaxed(&w->server->open_branches) > (uint32_t)b->is_open;
+
+		if (b->state != BRANCH_WAITING || link_now(w) - b->begun < (gives_way ? GIVE_WAY_MS : limit)) {
 			b = TAILQ_NEXT(b, entry);
 			continue;
 		}
-		answer(b, VERDICT_BUSY);
+		branch_answer(b, gives_way ? VERDICT_GIVE_WAY : VERDICT_BUSY);
 		b = TAILQ_FIRST(&w->cluster->txn->branches);
 	}
 }

@@ -5,6 +5,7 @@
  *
  *	first message   [origin][watch number 8][size 4][keys] [steps]
  *	later ones                                             [steps]
+ *	with ASK_GROW                           [size 4][keys]
  *	key             [use 1][length 1][name], and with USE_WATCH or USE_CHECK [place in the watch 8]
  *	step, reply     [size 4][bytes]
  *	answer          [verdict 1][a reply for each step]
@@ -28,12 +29,29 @@
 /* No limit drops a reply of up to so many bytes, such as that of most writes. */
 #define SHORT_REPLY_MAX 128u
 
-enum key_use { USE_WRITES = 1, USE_WATCH = 2, USE_CHECK = 4 };
+enum key_use {
+	USE_WRITES = 1,
+	USE_WATCH = 2,
+	USE_CHECK = 4,
+	USE_GUARD = 8, /* see open.c */
+	USE_WIDE = 16, /* the guard of a database */
+	USE_OPEN = 32, /* the transaction may ask for further keys */
+	USE_GIVES_WAY = 64, /* it holds keys elsewhere, so it must not wait for an open one */
+};
+
+struct branch_key {
+	struct store_key key;
+	unsigned use;
+	uint64_t place;
+};
 
 /* What a message asks for; flags of FRAME_TXN too. */
 enum {
 	ASK_WAIT = 1, /* first message: wait for locked keys, instead of answering BUSY */
 	ASK_END = 2,  /* unlock after the steps */
+	ASK_GROW = 64, /* lock these keys too, ahead of those who wait for them */
+	ASK_HOST = 128, /* the only message of a guest: see host.c */
+	ASK_ANY = ASK_WAIT | ASK_END | ASK_GROW | ASK_HOST,
 };
 
 enum verdict {
@@ -51,6 +69,7 @@ enum branch_state {
 	BRANCH_WAITING, /* for the old pool or its keys */
 	BRANCH_HOLDING, /* it has its keys, and has answered */
 	BRANCH_RUNNING, /* it has its keys, and steps to execute */
+	BRANCH_HOSTING, /* it waits for the transaction that it hosts */
 	BRANCH_OVER,    /* it has no keys any more, and has answered */
 };
 
@@ -82,6 +101,12 @@ struct branch {
 
 	/* branch.c's own. */
 	TAILQ_ENTRY(branch) entry; /* in a cluster: in the worker's list */
+	struct growth *growths; /* the newest first */
+	struct txn *hosted;
+	struct buffer all_keys; /* once it has grown, KEYS lie here */
+	struct slice wanted; /* the keys of the last message that had any */
+	size_t wanted_count;
+	unsigned uses; /* of those */
 	struct warm_wait warm;
 	struct warm_view view; /* by which its keys were last found to be this node's */
 	struct buffer first, later;
@@ -92,6 +117,8 @@ struct branch {
 	struct txn_share *share;
 	size_t replied; /* bytes, in all answers */
 	unsigned asked;
+	bool is_open; /* it counts in server.open_branches */
+	bool is_gated; /* earlier keys than WANTED have passed the gate */
 	bool has_run;    /* it has executed a step of the present message */
 	bool lost_reply; /* memory was out */
 };
@@ -106,6 +133,12 @@ void branch_fini(struct branch *b);
 /* B, which is NEW or HOLDING, takes over MESSAGE. It answers now or later. False, without an
  * answer, if MESSAGE is malformed. */
 bool branch_take(struct branch *b, unsigned asked, struct buffer *message);
+
+/* Takes the next key off KEYS, without hashing it. False after the last, or if it is malformed. */
+bool branch_take_name(struct slice *keys, struct branch_key *k);
+
+/* Ends the present message. B may be freed after this. */
+void branch_answer(struct branch *b, enum verdict verdict);
 
 /* B, which is RUNNING, executes all steps that are left, and answers. */
 void branch_hurry(struct branch *b);

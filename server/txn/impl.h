@@ -87,6 +87,7 @@ enum phase {
 	PHASE_PAUSED, /* it starts again at the next tick */
 	PHASE_LOCK,
 	PHASE_RUN,
+	PHASE_GROW, /* between two rounds, it locks further keys */
 	PHASE_OVER,
 };
 
@@ -141,14 +142,29 @@ struct txn {
 	size_t watch_from;    /* the first key that is one of WATCH */
 	uint64_t watch_place; /* its place there */
 
-	struct part *parts; /* by node id */
-	unsigned part_count;
+	bool is_interactive;
+	bool is_guest, stays; /* another node hosts it; none may */
+	struct branch *host; /* it is hosted here, for this branch's coordinator */
+	bool is_suspended, starts_again;
+
+	/* open.c. */
+	enum txn_reach reach;
+	unsigned db, guards;
+	size_t guarded, locked; /* so many keys have a guard; have been asked for */
+	bool has_widened; /* it lacks a guard that it should have had from the start */
+	uint32_t *index;
+	size_t slots, indexed;
+
+	struct part *parts; /* by node id; those of further keys follow */
+	unsigned part_count, part_room;
 	struct txn_share share; /* for their answers */
 
 	enum phase phase;
 	unsigned round;
 	unsigned pending; /* parts that are ASKED */
 	bool waits_in_order, has_confirmed, last_round, advancing;
+	bool locks_one_first; /* the other parts have not been asked for their keys */
+	bool gives_way; /* see USE_GIVES_WAY */
 	bool changed;      /* a write may have been applied */
 	bool lapsed;       /* the primaries may have given up on it */
 	uint64_t deadline; /* for another start, as link_now */
@@ -160,7 +176,30 @@ struct txn {
 
 	enum txn_result result;
 	struct outcome why;
+	enum verdict verdict; /* of the part that has made it fail */
 };
+
+static inline struct txn_key *
+txn_key_at(const struct txn *t, size_t number)
+{
+	ASSERT(number < t->keys.len / sizeof(struct txn_key));
+	return (struct txn_key *)(void *)t->keys.data + number;
+}
+
+static inline struct slice
+txn_key_name(const struct txn *t, size_t number)
+{
+	return slice_of(t->names.data + txn_key_at(t, number)->at, txn_key_at(t, number)->len);
+}
+
+static inline bool
+txn_may_start_again(const struct txn *t)
+{
+	return !t->changed && (t->conn != NULL || t->host != NULL);
+}
+
+/* txn_add_key with bits of enum key_use. */
+void txn_add_key_for(struct txn *t, struct slice name, unsigned use);
 
 /* A part of T has got its verdict. T may be freed after this. */
 void txn_on_verdict(struct txn *t);
@@ -169,11 +208,18 @@ void txn_on_verdict(struct txn *t);
  * says whether waiting can help. */
 enum outcome_kind parts_make(struct txn *t, bool *retry);
 
+/* The same for the keys from t->locked on, which join the present parts or get new ones. */
+enum outcome_kind parts_extend(struct txn *t, bool *retry);
+
 /* Releases and frees them. */
 void parts_free(struct txn *t);
 
 /* Writes all but the steps of the first message of each part, or only of ONLY. */
 void parts_write_keys(struct txn *t, const struct part *only);
+
+/* Begin the keys in the message of P, for buffer_end_counted, and append the key with NUMBER. */
+size_t part_begin_keys(struct part *p);
+void part_write_key(struct part *part, size_t number);
 
 /* Sends p->message. txn_on_verdict follows, possibly from here. */
 void part_ask(struct part *p, unsigned flags);
@@ -192,6 +238,20 @@ struct slice txn_node_name(struct worker *w, uint64_t node_id);
 
 /* Sends a frame without a message to the node with NODE_ID, if it is linked. */
 void txn_tell(struct worker *w, uint64_t node_id, unsigned flags, uint64_t number);
+
+/* ---------------------------------------------------------------- open.c and host.c */
+
+/* Adds the guards that the keys of T lack. */
+void txn_add_guards(struct txn *t);
+
+/* The part with the guard of a database, or NULL. */
+struct part *txn_wide_part(const struct txn *t);
+
+/* Asks for some or all of the keys from t->locked on, which have their parts. */
+void txn_lock_further(struct txn *t);
+
+/* Runs the transaction in the message that B has read. B answers now or later. */
+void txn_host(struct branch *b);
 
 /* ---------------------------------------------------------------- peers.c */
 

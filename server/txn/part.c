@@ -117,14 +117,14 @@ keys_of(const struct txn *t, size_t *count)
 
 /* Sets the PART of each key to its primary's index, and marks that in USED. */
 static enum outcome_kind
-route_keys(struct txn *t, bool used[TOPOLOGY_NODES_MAX], bool *retry)
+route_keys(struct txn *t, size_t from, bool used[TOPOLOGY_NODES_MAX], bool *retry)
 {
 	struct worker *w = t->worker;
 	const struct topology *topology = w->cluster->topology;
 	size_t count;
 	struct txn_key *keys = keys_of(t, &count);
 
-	for (size_t i = 0; i < count; i++) {
+	for (size_t i = from; i < count; i++) {
 		struct store_key key = store_key(w->store, t->names.data + keys[i].at, keys[i].len);
 		const int found = route(w, &key, false);
 		const unsigned node = found == ROUTE_LOCAL ? w->cluster->self : (unsigned)found;
@@ -171,8 +171,8 @@ parts_make(struct txn *t, bool *retry)
 	const bool alone = t->worker->cluster == NULL;
 	bool used[TOPOLOGY_NODES_MAX] = {false};
 	uint16_t parts[TOPOLOGY_NODES_MAX] = {0};
-	const enum outcome_kind refusal = alone ? OUTCOME_OK : route_keys(t, used, retry);
-	unsigned n = alone;
+	const enum outcome_kind refusal = alone ? OUTCOME_OK : route_keys(t, 0, used, retry);
+	unsigned n = alone && t->keys.len > 0;
 	size_t count;
 	struct txn_key *keys = keys_of(t, &count);
 
@@ -181,10 +181,12 @@ parts_make(struct txn *t, bool *retry)
 	for (unsigned i = 0; !alone && i < topology_count(t->worker->cluster->topology); i++)
 		n += used[i];
 	*retry = false;
-	if ((t->parts = calloc(n + 1, sizeof(t->parts[0]))) == NULL)
+	t->part_room = alone ? 1 : t->is_interactive ? (unsigned)topology_count(t->worker->cluster->topology) + 1 : n + 1;
+	if ((t->parts = malloc(t->part_room * sizeof(t->parts[0]))) == NULL)
 		return OUTCOME_NO_MEMORY;
 	t->part_count = n;
-	if (alone)
+	t->locked = count;
+	if (alone || n == 0)
 		t->parts[0] = (struct part){.txn = t, .is_here = true};
 	else
 		order_parts(t, used, parts);
@@ -193,6 +195,43 @@ parts_make(struct txn *t, bool *retry)
 		t->parts[keys[i].part].writes |= keys[i].use & USE_WRITES;
 	}
 	return OUTCOME_OK;
+}
+
+/* The part of NODE, which may be new. NULL if nodes have joined, and there is no room for it. */
+static struct part *
+part_of_node(struct txn *t, unsigned node)
+{
+	const struct cluster_worker *cw = t->worker->cluster;
+	const uint64_t id = cw != NULL ? topology_node(cw->topology, node)->id : 0;
+	struct part *p = t->parts;
+
+	for (; p < t->parts + t->part_count; p++)
+		if (p->node_id == id)
+			return p;
+	if (t->part_count == t->part_room)
+		return NULL;
+	*p = (struct part){.txn = t, .is_here = cw == NULL || node == cw->self, .node_id = id};
+	t->part_count++;
+	return p;
+}
+
+enum outcome_kind
+parts_extend(struct txn *t, bool *retry)
+{
+	bool used[TOPOLOGY_NODES_MAX] = {false};
+	const enum outcome_kind refusal =
+	    t->worker->cluster == NULL ? OUTCOME_OK : route_keys(t, t->locked, used, retry);
+
+	for (size_t i = t->locked; refusal == OUTCOME_OK && i < txn_key_count(t); i++) {
+		struct txn_key *key = txn_key_at(t, i);
+		struct part *p = part_of_node(t, key->part);
+
+		if (p == NULL)
+			return OUTCOME_PEER_CHANGING;
+		key->part = (uint16_t)(p - t->parts);
+		p->writes |= key->use & USE_WRITES;
+	}
+	return refusal;
 }
 
 void
@@ -211,15 +250,30 @@ parts_free(struct txn *t)
 
 /* ---------------------------------------------------------------- the first message */
 
-static void
-write_key(const struct txn *t, size_t number, struct buffer *message)
+size_t
+part_begin_keys(struct part *p)
 {
-	const struct txn_key *key = (const struct txn_key *)(const void *)t->keys.data + number;
+	const struct txn *t = p->txn;
+	const uint64_t watch = t->host != NULL ? t->host->watch : 0;
+
+	if (!p->holds) {
+		buffer_append(&p->message, slice_of(t->origin, t->origin_len));
+		buffer_append_u64(&p->message, t->watch != NULL ? t->watch->number : watch);
+	}
+	return buffer_begin_counted(&p->message);
+}
+
+void
+part_write_key(struct part *part, size_t number)
+{
+	const struct txn *t = part->txn;
+	const struct txn_key *key = txn_key_at(t, number);
+	struct buffer *message = &part->message;
 	char *p = buffer_extend(message, 2u + key->len);
 
 	if (p == NULL)
 		return;
-	p[0] = (char)key->use;
+	p[0] = (char)(key->use | (t->reach != TXN_CLOSED ? USE_OPEN : 0) | (t->gives_way ? USE_GIVES_WAY : 0));
 	p[1] = (char)key->len;
 	memcpy(p + 2, t->names.data + key->at, key->len);
 	if (key->use & (USE_WATCH | USE_CHECK))
@@ -235,14 +289,11 @@ parts_write_keys(struct txn *t, const struct part *only)
 	size_t count;
 	const struct txn_key *keys = keys_of(t, &count);
 
-	for (unsigned i = first; i < end; i++) {
-		buffer_append(&t->parts[i].message, slice_of(t->origin, t->origin_len));
-		buffer_append_u64(&t->parts[i].message, t->watch != NULL ? t->watch->number : 0);
-		(void)buffer_begin_counted(&t->parts[i].message);
-	}
+	for (unsigned i = first; i < end; i++)
+		(void)part_begin_keys(&t->parts[i]);
 	for (size_t i = 0; i < count; i++)
 		if (keys[i].part >= first && keys[i].part < end)
-			write_key(t, i, &t->parts[keys[i].part].message);
+			part_write_key(&t->parts[keys[i].part], i);
 	for (unsigned i = first; i < end; i++)
 		buffer_end_counted(&t->parts[i].message, begin);
 }
@@ -288,6 +339,10 @@ are_replies(struct slice replies, size_t count)
 static void
 conclude(struct part *p, enum verdict verdict)
 {
+	if (verdict == VERDICT_SPREAD && p->txn->conn != NULL)
+		write_tracking_lose(p->txn->conn); /* WAIT cannot ask the nodes that the host has used */
+	if (verdict == VERDICT_SPREAD)
+		verdict = VERDICT_OK;
 	if (verdict == VERDICT_OK && !are_replies(p->replies, p->steps))
 		verdict = VERDICT_WRONG;
 	stop_asking(p);
@@ -318,17 +373,20 @@ static void
 on_running(struct branch *b)
 {
 	struct conn *c = ((struct part *)b)->txn->conn;
+	struct branch *host = ((struct part *)b)->txn->host;
 
-	if (c != NULL && b->worker->cluster != NULL)
+	if (host != NULL)
+		host->ops->running(host);
+	else if (c != NULL && b->worker->cluster != NULL)
 		replicate_track_conn(c);
 }
 
 static struct watch_set *
 watch_here(struct branch *b, uint64_t number, bool create)
 {
-	(void)number;
-	(void)create;
-	return &((struct part *)b)->txn->watch->here;
+	const struct txn *t = ((struct part *)b)->txn;
+
+	return t->host != NULL ? t->host->ops->watch(t->host, number, create) : &t->watch->here;
 }
 
 static char *
@@ -367,7 +425,7 @@ ask_here(struct part *p)
 
 	if (p->flags & TXN_BEGINS)
 		branch_init(&p->branch, p->txn->worker, &ops, &p->txn->share);
-	if (!branch_take(&p->branch, p->flags & (ASK_WAIT | ASK_END), &p->message))
+	if (!branch_take(&p->branch, p->flags & ASK_ANY, &p->message))
 		panic("a transaction has written a malformed message");
 }
 

@@ -66,9 +66,9 @@ static struct watch_set *
 watch_of(struct branch *b, uint64_t number, bool create)
 {
 	struct link *l = ((struct peer_branch *)b)->link;
-	struct peer_watch *watch = watch_find(l, number);
+	struct peer_watch *watch = l != NULL ? watch_find(l, number) : NULL;
 
-	if (watch == NULL && create && (watch = calloc(1, sizeof(*watch))) != NULL) {
+	if (watch == NULL && l != NULL && create && (watch = calloc(1, sizeof(*watch))) != NULL) {
 		watch->link = l;
 		watch->number = number;
 		LIST_INSERT_HEAD(&part_of(l)->watches[number % TXN_CHAINS], watch, chain);
@@ -106,12 +106,14 @@ branch_free(struct peer_branch *pb)
 static void
 branch_drop(struct peer_branch *pb)
 {
-	if (pb->branch.state != BRANCH_RUNNING) {
+	if (pb->branch.state != BRANCH_RUNNING && pb->branch.state != BRANCH_HOSTING) {
 		branch_free(pb);
 		return;
 	}
 	LIST_REMOVE(pb, chain);
 	pb->link = NULL;
+	if (pb->branch.hosted != NULL)
+		txn_abandon(pb->branch.hosted);
 }
 
 static void
@@ -124,9 +126,9 @@ send_verdict(struct link *l, uint64_t id, enum verdict verdict)
 
 /* The last answer waits for replicas and the disk, and the keys are free by then. */
 static void
-send_replies(struct peer_branch *pb)
+send_replies(struct peer_branch *pb, enum verdict verdict)
 {
-	static const char ok = VERDICT_OK;
+	const char ok = (char)verdict;
 	const struct frame request = {.id = pb->id};
 	struct branch *b = &pb->branch;
 	struct conn *v = b->conn;
@@ -149,8 +151,8 @@ on_answered(struct branch *b, enum verdict verdict)
 	struct peer_branch *pb = (struct peer_branch *)b;
 
 	pb->heard = link_now(b->worker);
-	if (pb->link != NULL && link_up(pb->link) && verdict == VERDICT_OK)
-		send_replies(pb);
+	if (pb->link != NULL && link_up(pb->link) && (verdict == VERDICT_OK || verdict == VERDICT_SPREAD))
+		send_replies(pb, verdict);
 	else if (pb->link != NULL)
 		send_verdict(pb->link, pb->id, verdict);
 	if (pb->link == NULL || b->state == BRANCH_OVER)
@@ -200,7 +202,7 @@ branch_new(struct link *l, uint64_t number)
 static bool
 owes_answer(const struct peer_branch *pb)
 {
-	return pb->branch.state == BRANCH_WAITING || pb->branch.state == BRANCH_RUNNING;
+	return pb->branch.state == BRANCH_WAITING || pb->branch.state == BRANCH_RUNNING || pb->branch.state == BRANCH_HOSTING;
 }
 
 /* ---------------------------------------------------------------- frames */
@@ -219,10 +221,11 @@ take_bytes(struct peer_branch *pb, const struct frame *frame, struct slice bytes
 	buffer_append(&pb->message, bytes);
 	if (frame->flags & TXN_MORE)
 		return true;
+	txn_share_clear(&pb->share);
 	pb->id = frame->id;
 	pb->told = pb->heard;
 	if (load_relaxed(&w->cluster->cluster->settled))
-		return branch_take(&pb->branch, frame->flags & (ASK_WAIT | ASK_END), &pb->message);
+		return branch_take(&pb->branch, frame->flags & ASK_ANY, &pb->message);
 	send_verdict(pb->link, frame->id, VERDICT_MOVED);
 	branch_free(pb);
 	return true;

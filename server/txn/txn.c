@@ -30,141 +30,6 @@ static const struct {
 #undef VERDICT
 };
 
-/* ---------------------------------------------------------------- making one */
-
-struct txn *
-txn_new(struct conn *c, const struct txn_ops *ops, void *context)
-{
-	struct txn *t = calloc(1, sizeof(*t));
-
-	ASSERT(worker_is_own(c->worker) && !c->inner);
-	if (t == NULL)
-		return NULL;
-	t->worker = c->worker;
-	t->conn = c;
-	t->ops = ops;
-	t->context = context;
-	t->origin_len = origin_write(c, t->origin);
-	return t;
-}
-
-void
-txn_free(struct txn **txn)
-{
-	struct txn *t = *txn;
-
-	*txn = NULL;
-	if (t == NULL)
-		return;
-	ASSERT(t->phase == PHASE_NEW || t->phase == PHASE_OVER);
-	parts_free(t);
-	buffer_fini(&t->names);
-	buffer_fini(&t->keys);
-	free(t);
-}
-
-static void
-add_key(struct txn *t, struct slice name, unsigned use)
-{
-	const struct txn_key key = {
-	    .at = (uint32_t)t->names.len, .len = (uint8_t)name.len, .use = (uint8_t)use};
-
-	ASSERT(t->phase == PHASE_NEW && name.len > 0 && name.len <= STORE_KEY_MAX);
-	buffer_append(&t->names, name);
-	buffer_append(&t->keys, slice_of((const char *)&key, sizeof(key)));
-}
-
-void
-txn_add_key(struct txn *t, struct slice name, bool writes)
-{
-	add_key(t, name, writes ? USE_WRITES : 0);
-}
-
-void
-txn_loosen(struct txn *t)
-{
-	t->loose = true;
-}
-
-static struct txn_key *
-key_at(const struct txn *t, size_t number)
-{
-	ASSERT(number < t->keys.len / sizeof(struct txn_key));
-	return (struct txn_key *)(void *)t->keys.data + number;
-}
-
-void
-txn_begin_watch(struct txn *t, struct txn_watch *watch)
-{
-	t->loose = true;
-	t->watch = watch;
-	t->watch_place = watch->count;
-	for (size_t i = 0; !t->names.failed && i < t->keys.len / sizeof(struct txn_key); i++) {
-		key_at(t, i)->use = USE_WATCH;
-		watch_add_name(
-		    watch, slice_of(t->names.data + key_at(t, i)->at, key_at(t, i)->len));
-	}
-}
-
-void
-txn_check_watch(struct txn *t, struct txn_watch *watch)
-{
-	struct slice names = buffer_bytes(&watch->names), name;
-
-	t->watch = watch;
-	t->watch_from = t->keys.len / sizeof(struct txn_key);
-	while (slice_take_counted(&names, &name))
-		add_key(t, name, USE_CHECK);
-}
-
-/* ---------------------------------------------------------------- for the planner */
-
-unsigned
-txn_part_of(const struct txn *t, size_t key)
-{
-	return key_at(t, key)->part;
-}
-
-bool
-txn_has_remote_part(const struct txn *t)
-{
-	return t->part_count > 1 || (t->part_count == 1 && !t->parts[0].is_here);
-}
-
-char *
-txn_add_step(struct txn *t, unsigned part, size_t size, bool only_reads)
-{
-	ASSERT(part < t->part_count);
-	t->parts[part].steps++;
-	t->parts[part].may_change |= t->parts[part].writes && !only_reads;
-	return buffer_extend_counted(&t->parts[part].message, size);
-}
-
-void
-txn_lacks_memory(struct txn *t)
-{
-	t->parts[0].message.failed = true;
-}
-
-struct slice
-txn_next_reply(struct txn *t, unsigned part)
-{
-	struct slice reply;
-
-	ASSERT(part < t->part_count);
-	if (!slice_take_counted(&t->parts[part].replies, &reply))
-		panic("a transaction takes more replies than it has asked for");
-	return reply;
-}
-
-enum txn_result
-txn_result(const struct txn *t, struct outcome *why)
-{
-	ASSERT(t->phase == PHASE_OVER);
-	*why = t->why;
-	return t->result;
-}
-
 /* ---------------------------------------------------------------- ending */
 
 /* Returns whether replies were waiting. */
@@ -213,6 +78,13 @@ retry_or_fail(struct txn *t, enum outcome_kind error, bool retry)
 	t->phase = PHASE_PAUSED;
 }
 
+static void
+start_again(struct txn *t)
+{
+	parts_free(t);
+	t->phase = PHASE_ROUTE;
+}
+
 static bool
 is_unconfirmed(enum verdict verdict)
 {
@@ -246,7 +118,11 @@ fail_for(struct txn *t, const struct part *p)
 {
 	t->why = (struct outcome){
 	    .kind = verdict_outcome(p->verdict), .peer = txn_node_name(t->worker, p->node_id)};
-	if (p->verdict == VERDICT_CONFLICT)
+	t->verdict = p->verdict;
+	t->stays |= p->verdict == VERDICT_DECLINED;
+	if (p->verdict == VERDICT_DECLINED && txn_may_start_again(t))
+		start_again(t);
+	else if (p->verdict == VERDICT_CONFLICT)
 		finish(t, TXN_CONFLICT);
 	else if (is_unconfirmed(p->verdict))
 		finish(t, TXN_UNCONFIRMED);
@@ -287,32 +163,73 @@ keep_locks(struct txn *t)
 static bool
 plan_round(struct txn *t)
 {
-	bool failed = false;
+	bool failed;
 
 	for (unsigned i = 0; i < t->part_count; i++) {
 		t->parts[i].steps = 0;
 		t->parts[i].may_change = false;
 	}
+	if (t->is_interactive)
+		txn_share_clear(&t->share);
 	t->last_round = t->ops->plan(t->context, t->round++);
+	failed = t->keys.failed || t->parts[0].message.failed;
 	for (unsigned i = 0; i < t->part_count; i++)
 		failed |= t->parts[i].message.failed;
 	return !failed;
 }
 
+/* T has keys that are not locked. A guard that comes late can deadlock, unless T starts again. */
+static void
+grow(struct txn *t)
+{
+	bool retry = true;
+	enum outcome_kind refusal;
+
+	if (t->has_widened && txn_may_start_again(t))
+		start_again(t);
+	else if ((refusal = parts_extend(t, &retry)) != OUTCOME_OK)
+		retry_or_fail(t, refusal, retry);
+	else
+		txn_lock_further(t);
+}
+
 /* Other nodes are asked first, so that this one's steps do not delay theirs. */
+static void
+send_round(struct txn *t)
+{
+	const unsigned last = ASK_WAIT | ASK_END | (t->is_guest ? ASK_HOST : 0);
+
+	ASSERT(t->last_round || t->part_count == 0 || t->parts[0].holds);
+	for (int here = 0; here <= 1; here++)
+		for (struct part *p = t->parts; p < t->parts + t->part_count; p++)
+			if (p->is_here == here && (p->steps > 0 || t->last_round))
+				part_ask(p, t->last_round ? last : 0);
+}
+
 static void
 run_round(struct txn *t)
 {
 	t->phase = PHASE_RUN;
-	if (!plan_round(t)) {
+	if (!plan_round(t))
 		retry_or_fail(t, OUTCOME_NO_MEMORY, false);
-		return;
-	}
-	ASSERT(t->last_round || t->parts[0].holds);
-	for (int here = 0; here <= 1; here++)
-		for (struct part *p = t->parts; p < t->parts + t->part_count; p++)
-			if (p->is_here == here && (p->steps > 0 || t->last_round))
-				part_ask(p, t->last_round ? ASK_WAIT | ASK_END : 0);
+	else if (t->starts_again)
+		start_again(t);
+	else if (t->locked < txn_key_count(t))
+		grow(t);
+	else
+		send_round(t);
+}
+
+/* Whether a primary is known to have given up the locks of T. */
+static bool
+has_lapsed(struct txn *t)
+{
+	if (!txn_has_remote_part(t))
+		return false;
+	keep_locks(t);
+	for (unsigned i = 0; i < t->part_count; i++)
+		t->lapsed |= t->parts[i].holds && !part_is_linked(&t->parts[i]);
+	return t->lapsed;
 }
 
 static void
@@ -326,6 +243,10 @@ after_round(struct txn *t)
 		fail_for(t, worst);
 	else if (t->last_round)
 		finish(t, TXN_DONE);
+	else if (t->is_interactive && has_lapsed(t))
+		retry_or_fail(t, OUTCOME_LOCKS_EXPIRED, true);
+	else if (t->locked < txn_key_count(t))
+		txn_lock_further(t);
 	else
 		run_round(t);
 }
@@ -347,15 +268,41 @@ confirm_locks(struct txn *t)
 static void
 commit(struct txn *t)
 {
-	keep_locks(t);
-	for (unsigned i = 0; i < t->part_count; i++)
-		t->lapsed |= !part_is_linked(&t->parts[i]);
-	if (t->lapsed)
+	if (has_lapsed(t))
 		retry_or_fail(t, OUTCOME_LOCKS_EXPIRED, true);
-	else if (!t->has_confirmed && clock_of(t->worker) - t->begun >= CONFIRM_MS)
+	else if (t->part_count > 1 && !t->has_confirmed && clock_of(t->worker) - t->begun >= CONFIRM_MS)
 		confirm_locks(t);
 	else
 		run_round(t);
+}
+
+/* Waits for P, with no other locks. */
+static void
+lock_first(struct txn *t, struct part *p)
+{
+	for (unsigned i = 0; i < t->part_count; i++) {
+		part_release(&t->parts[i]);
+		t->parts[i].verdict = VERDICT_OK;
+	}
+	t->locks_one_first = t->part_count > 1;
+	t->waits_in_order = true;
+	t->gives_way = false;
+	parts_write_keys(t, p);
+	part_ask(p, ASK_WAIT);
+}
+
+/* A wide transaction has its guard, and may wait at all nodes at once. Any other only tries. */
+static void
+lock_others(struct txn *t)
+{
+	t->locks_one_first = false;
+	t->waits_in_order = t->gives_way = t->reach == TXN_WIDE;
+	for (struct part *p = t->parts; p < t->parts + t->part_count; p++) {
+		if (p->holds)
+			continue;
+		parts_write_keys(t, p);
+		part_ask(p, t->reach == TXN_WIDE ? ASK_WAIT | ASK_GROW : 0);
+	}
 }
 
 /* Waits for the first part that is busy. A transaction that waits at a node holds locks only at
@@ -366,8 +313,16 @@ after_locking(struct txn *t)
 	const struct part *worst = worst_part(t);
 	struct part *next = t->parts, *end = t->parts + t->part_count;
 
+	if (worst->verdict == VERDICT_GIVE_WAY && t->reach == TXN_CLOSED && link_now(t->worker) < t->deadline) {
+		lock_first(t, &t->parts[worst - t->parts]);
+		return;
+	}
 	if (worst->verdict != VERDICT_OK && (worst->verdict != VERDICT_BUSY || t->waits_in_order)) {
 		fail_for(t, worst);
+		return;
+	}
+	if (t->locks_one_first) {
+		lock_others(t);
 		return;
 	}
 	while (next < end && next->holds)
@@ -381,6 +336,7 @@ after_locking(struct txn *t)
 		p->verdict = VERDICT_OK;
 	}
 	t->waits_in_order = true;
+	t->gives_way = next > t->parts;
 	parts_write_keys(t, next);
 	part_ask(next, ASK_WAIT);
 }
@@ -402,8 +358,13 @@ static void
 begin(struct txn *t)
 {
 	bool retry = false;
-	const enum outcome_kind refusal = parts_make(t, &retry);
+	enum outcome_kind refusal;
+	struct part *first;
 
+	txn_add_guards(t);
+	refusal = t->keys.failed ? OUTCOME_NO_MEMORY : parts_make(t, &retry);
+	if (refusal == OUTCOME_OK && t->host != NULL && txn_has_remote_part(t))
+		refusal = OUTCOME_PEER_CHANGING;
 	if (refusal != OUTCOME_OK) {
 		retry_or_fail(t, refusal, retry);
 		return;
@@ -412,12 +373,19 @@ begin(struct txn *t)
 	t->waits_in_order = t->has_confirmed = t->lapsed = false;
 	t->begun = t->kept = t->worker->cluster != NULL ? clock_of(t->worker) : 0;
 	note_peers(t);
+	t->locks_one_first = t->gives_way = t->has_widened = t->starts_again = false;
+	t->is_guest = t->is_interactive && !t->stays && t->part_count == 1 && !t->parts[0].is_here;
+	t->phase = PHASE_LOCK;
+	first = t->part_count == 1 ? t->parts : txn_wide_part(t);
+	if (t->is_interactive && !t->is_guest && first != NULL) {
+		lock_first(t, first);
+		return;
+	}
 	parts_write_keys(t, NULL);
-	if (t->part_count == 1 || t->loose) {
+	if (t->part_count <= 1 || t->loose) {
 		run_round(t);
 		return;
 	}
-	t->phase = PHASE_LOCK;
 	for (unsigned i = 0; i < t->part_count; i++)
 		part_ask(&t->parts[i], 0);
 }
@@ -429,7 +397,7 @@ txn_on_verdict(struct txn *t)
 	if (t->advancing)
 		return;
 	t->advancing = true;
-	while (t->pending == 0 && t->phase != PHASE_PAUSED && t->phase != PHASE_OVER)
+	while (t->pending == 0 && !t->is_suspended && t->phase != PHASE_PAUSED && t->phase != PHASE_OVER)
 		if (t->phase == PHASE_ROUTE)
 			begin(t);
 		else if (t->phase == PHASE_LOCK)
@@ -452,7 +420,7 @@ txn_start(struct txn *t)
 {
 	struct worker *w = t->worker;
 
-	ASSERT(t->phase == PHASE_NEW && txn_may_start(t->conn));
+	ASSERT(t->phase == PHASE_NEW && (t->host != NULL || txn_may_start(t->conn)));
 	t->phase = PHASE_ROUTE;
 	if (w->cluster != NULL) {
 		t->number = ++w->cluster->txn->numbers;
@@ -464,15 +432,15 @@ txn_start(struct txn *t)
 		finish(t, TXN_CONFLICT);
 	else if (t->keys.failed || t->names.failed)
 		retry_or_fail(t, OUTCOME_NO_MEMORY, false);
-	else if (t->keys.len == 0)
+	else if (t->keys.len == 0 && !t->is_interactive)
 		panic("a transaction without keys");
 	txn_on_verdict(t);
 }
 
 /* ---------------------------------------------------------------- without its client */
 
-static void
-give_up(struct txn *t)
+void
+txn_cancel(struct txn *t)
 {
 	finish(t, t->changed ? TXN_INTERRUPTED : TXN_REFUSED);
 	t->ops->done(t->context);
@@ -489,16 +457,16 @@ txn_abandon(struct txn *t)
 	for (unsigned i = 0; i < t->part_count; i++)
 		if (t->parts[i].is_here && t->parts[i].asked)
 			here = &t->parts[i];
-	if (t->phase != PHASE_RUN || t->loose ||
-	    (here != NULL && here->branch.state == BRANCH_WAITING)) {
-		give_up(t);
+	if (t->phase != PHASE_GROW && (t->phase != PHASE_RUN || t->loose ||
+	    (here != NULL && here->branch.state == BRANCH_WAITING))) {
+		txn_cancel(t);
 		return;
 	}
 	t->conn = NULL;
 	t->watch = NULL;
 	if (here != NULL && here->branch.state == BRANCH_OVER)
 		here->sync.done(&here->sync, OUTCOME_OK);
-	else if (here != NULL && t->worker->cluster == NULL)
+	else if (here != NULL && t->worker->cluster == NULL && !t->is_interactive)
 		branch_hurry(&here->branch);
 }
 
@@ -527,7 +495,7 @@ txn_worker_fini(struct worker *w)
 	if (tw == NULL)
 		return;
 	while (!TAILQ_EMPTY(&tw->txns))
-		give_up(TAILQ_FIRST(&tw->txns));
+		txn_cancel(TAILQ_FIRST(&tw->txns));
 	peer_branches_free(w);
 	free(tw);
 	w->cluster->txn = NULL;
@@ -572,7 +540,7 @@ txn_lets_go(struct worker *w)
 	if (tw->draining == 0)
 		tw->draining = link_now(w);
 	TAILQ_FOREACH(b, &tw->branches, entry)
-		if ((b->state == BRANCH_HOLDING || b->state == BRANCH_RUNNING) &&
+		if ((b->state == BRANCH_HOLDING || b->state == BRANCH_RUNNING || b->growths != NULL) &&
 		    link_now(w) - tw->draining < DRAIN_MS)
 			return false;
 	tw->draining = 0;

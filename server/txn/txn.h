@@ -35,9 +35,9 @@ struct worker;
 #define TXN_REPLIES_MAX ((size_t)128 << 20)
 
 struct txn_ops {
-	/* Adds the steps of ROUND, and returns whether it is the last. It must be if all keys are in one
-	 * part, or the transaction is loose. While nothing can have changed, the transaction may start
-	 * again with round 0 and other parts. */
+	/* Adds the steps of ROUND, and returns whether it is the last. It must be for a guest or a
+	 * loose transaction, and for one with a single part that is not interactive. While nothing can
+	 * have changed, the transaction may start again with round 0 and other parts. */
 	bool (*plan)(void *context, unsigned round);
 
 	/* The transaction is over, and has no locks. This may be called from txn_start, and may free it. */
@@ -98,6 +98,47 @@ enum txn_result txn_result(const struct txn *t, struct outcome *why);
  * begun to execute runs to its end, so that it stays whole; any other ends now. DONE is called in
  * both cases, possibly from here. */
 void txn_abandon(struct txn *t);
+
+/* Ends T, which has started, at once: its worker is about to be freed. */
+void txn_cancel(struct txn *t);
+
+/* ---------------------------------------------------------------- interactive transactions */
+
+/* Before the start: the steps of T depend on earlier replies. T need not have keys. */
+void txn_make_interactive(struct txn *t);
+
+/* Whether T runs on the other node that has all of its keys. Its one round then has the steps for
+ * protocol_ops.host. txn_stay prevents that, until txn_start_again. */
+bool txn_is_guest(const struct txn *t);
+void txn_stay(struct txn *t);
+
+/* For DONE at that node: pass on a counted reply for each step if T has succeeded, then answer. */
+bool txn_is_hosted(const struct txn *t);
+void txn_host_reply(struct txn *t, struct slice bytes);
+void txn_host_answer(struct txn *t, bool lost_reply);
+
+/* Which keys a transaction may lock while it runs: none, those with its hash tag, or any. */
+enum txn_reach { TXN_CLOSED, TXN_GROUP, TXN_WIDE };
+
+/* Before the start: T has at least REACH, in the database DB. One that exceeds its reach starts again;
+ * after a write it goes on, and may fail in a deadlock. txn_reach is what T has needed so far. */
+void txn_open(struct txn *t, enum txn_reach reach, unsigned db);
+enum txn_reach txn_reach(const struct txn *t);
+
+size_t txn_key_count(const struct txn *t);
+bool txn_find_key(struct txn *t, struct slice name, size_t *number);
+
+/* PLAN may call these in place of adding steps, and then returns false. Its next call comes when the
+ * new key NAME is locked; after txn_resume; or with round 0, unless the result is false. */
+void txn_grow(struct txn *t, struct slice name, bool writes);
+void txn_suspend(struct txn *t);
+bool txn_start_again(struct txn *t);
+
+/* T may be over and freed after this. */
+void txn_resume(struct txn *t);
+
+/* T has had an effect that is not a step, so it must not start again. */
+void txn_note_effect(struct txn *t);
 
 /* ---------------------------------------------------------------- watched keys */
 

@@ -21,6 +21,12 @@ VERDICT(DISK_FULL,        DISK_FULL,        false, false)
 VERDICT(DISK_FAILED,      DISK_FAILED,      false, false)
 VERDICT(NOT_INVALIDATED,  NOT_INVALIDATED,  false, false)
 VERDICT(REFUSED,          PEER_REFUSED,     false, false)
+VERDICT(GIVE_WAY,         KEY_LOCKED,       true,  false) /* see USE_GIVES_WAY */
+
+/* A host's: it would need other nodes; it has succeeded with them; a further key stayed locked. */
+VERDICT(DECLINED,         PEER_CHANGING,    true,  false)
+VERDICT(SPREAD,           OK,               false, true)
+VERDICT(STUCK,            KEY_LOCKED,       false, true)
 
 /* The coordinator finds these itself. */
 VERDICT(UNSENT,           PEER_DOWN,        true,  false)

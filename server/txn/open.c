@@ -1,0 +1,189 @@
+/* server/txn/open.c: transactions that lock further keys while they run, and their guards.
+ *
+ * A guard is a reserved key. An open transaction holds the guard of each of its keys: that of the
+ * key's hash tag, or else that of its database. With two guards it also holds its database's, and is
+ * *wide*. So of two open transactions, only a wide one can wait for the other. A standalone server
+ * has no timeouts for locks, and therefore only one guard.
+ */
+#include <stdlib.h>
+#include <string.h>
+
+#include "base/assert.h"
+#include "cluster/key_encode.h"
+#include "cluster/ring.h"
+#include "server/txn/impl.h"
+
+#define GUARD_NAME SLICE_LITERAL("\n\xffguard")
+
+/* Up to so many keys are searched one by one. */
+#define UNINDEXED_MAX 16u
+
+/* ---------------------------------------------------------------- finding keys */
+
+/* The slot of NAME, or the empty one where it belongs. A slot has a key's number plus 1. */
+static uint32_t *
+slot_of(const struct txn *t, struct slice name)
+{
+	size_t i = store_key(t->worker->store, name.ptr, name.len).hash % t->slots;
+
+	while (t->index[i] != 0 && !slice_equal(txn_key_name(t, t->index[i] - 1), name))
+		i = (i + 1) % t->slots;
+	return &t->index[i];
+}
+
+static bool
+update_index(struct txn *t)
+{
+	const size_t count = txn_key_count(t);
+
+	if (2 * count > t->slots) {
+		free(t->index);
+		t->slots = 4 * count;
+		t->indexed = 0;
+		t->index = calloc(t->slots, sizeof(t->index[0]));
+	}
+	for (; t->index != NULL && t->indexed < count; t->indexed++)
+		*slot_of(t, txn_key_name(t, t->indexed)) = (uint32_t)t->indexed + 1;
+	return t->index != NULL;
+}
+
+bool
+txn_find_key(struct txn *t, struct slice name, size_t *number)
+{
+	const size_t count = txn_key_count(t);
+
+	if (count > UNINDEXED_MAX && update_index(t)) {
+		*number = (size_t)*slot_of(t, name) - 1;
+		return *number != SIZE_MAX;
+	}
+	for (*number = 0; *number < count; ++*number)
+		if (slice_equal(txn_key_name(t, *number), name))
+			return true;
+	return false;
+}
+
+/* ---------------------------------------------------------------- guards */
+
+void
+txn_open(struct txn *t, enum txn_reach reach, unsigned db)
+{
+	ASSERT(t->is_interactive);
+	if (t->reach == TXN_CLOSED)
+		t->db = db;
+	t->reach = reach > t->reach ? reach : t->reach;
+}
+
+enum txn_reach
+txn_reach(const struct txn *t)
+{
+	return t->reach;
+}
+
+/* Returns whether the guard is new. */
+static bool
+add_guard(struct txn *t, unsigned db, struct slice tag)
+{
+	char key[STORE_KEY_MAX], buffer[KEY_NAME_MAX];
+	char *p = mempcpy(key, GUARD_NAME.ptr, GUARD_NAME.len);
+	const unsigned use = tag.len > 0 ? USE_GUARD : USE_GUARD | USE_WIDE;
+	struct slice name;
+	size_t number;
+
+	p = mempcpy(mempcpy(mempcpy(p, "{", 1), tag.ptr, tag.len), "}", 1);
+	name = key_encode(buffer, db, slice_of(key, (size_t)(p - key)));
+	if (txn_find_key(t, name, &number))
+		return false;
+	txn_add_key_for(t, name, use);
+	t->guards++;
+	return true;
+}
+
+/* Returns whether T has got the guard of a database for NAME. */
+static bool
+guard_key(struct txn *t, struct slice name)
+{
+	const struct key_parts key = key_name_parse(name);
+	struct slice tag = ring_hash_tag(key.head);
+
+	if (tag.len > KEY_HEAD_MAX ||
+	    (key.db == 0 && !(topology_kind(t->worker->cluster->topology) & RING_HASH_TAGS)))
+		tag.len = 0;
+	if (tag.len == 0)
+		t->reach = TXN_WIDE;
+	return add_guard(t, key.db, tag) && tag.len == 0;
+}
+
+void
+txn_add_guards(struct txn *t)
+{
+	const bool alone = t->worker->cluster == NULL;
+
+	if (t->reach == TXN_CLOSED)
+		return;
+	for (; !alone && t->guarded < txn_key_count(t); t->guarded++)
+		if (!(txn_key_at(t, t->guarded)->use & USE_GUARD))
+			t->has_widened |= guard_key(t, txn_key_name(t, t->guarded));
+	if (t->guards != 1 || t->reach == TXN_WIDE) {
+		t->reach = TXN_WIDE;
+		t->has_widened |= add_guard(t, alone ? 0 : t->db, SLICE_LITERAL(""));
+	}
+}
+
+struct part *
+txn_wide_part(const struct txn *t)
+{
+	for (size_t i = txn_key_count(t); t->reach == TXN_WIDE && i-- > 0;)
+		if (txn_key_at(t, i)->use & USE_WIDE)
+			return &t->parts[txn_key_at(t, i)->part];
+	return NULL;
+}
+
+/* ---------------------------------------------------------------- further keys */
+
+void
+txn_grow(struct txn *t, struct slice name, bool writes)
+{
+	t->has_widened |= t->reach == TXN_CLOSED;
+	txn_open(t, TXN_GROUP, key_name_db(name));
+	txn_add_key(t, name, writes);
+	txn_add_guards(t);
+}
+
+/* The guards of databases are locked first, because keys that T held while it waited for one could be
+ * wanted by its holder. */
+static bool
+is_due(const struct txn *t, size_t number)
+{
+	return ((txn_key_at(t, number)->use & USE_WIDE) != 0) == t->has_widened;
+}
+
+static void
+ask_for_keys(struct txn *t, struct part *p)
+{
+	const bool may_wait = !t->has_widened || t->worker->cluster != NULL;
+	size_t begin = 0;
+
+	for (size_t i = t->locked; i < txn_key_count(t); i++) {
+		if (&t->parts[txn_key_at(t, i)->part] != p || !is_due(t, i))
+			continue;
+		if (begin == 0)
+			begin = part_begin_keys(p);
+		part_write_key(p, i);
+	}
+	if (begin == 0 && !p->message.failed)
+		return;
+	buffer_end_counted(&p->message, begin);
+	part_ask(p, may_wait ? ASK_GROW | ASK_WAIT : ASK_GROW);
+}
+
+void
+txn_lock_further(struct txn *t)
+{
+	t->phase = PHASE_GROW;
+	t->gives_way = false;
+	for (unsigned i = 0; i < t->part_count; i++)
+		ask_for_keys(t, &t->parts[i]);
+	if (!t->has_widened)
+		t->locked = txn_key_count(t);
+	t->has_widened = false;
+}

@@ -1,0 +1,188 @@
+/* server/txn/planning.c: the functions of txn.h that describe a transaction and its rounds. */
+#include <stdlib.h>
+
+#include "base/assert.h"
+#include "server/txn/impl.h"
+
+/* ---------------------------------------------------------------- making one */
+
+struct txn *
+txn_new(struct conn *c, const struct txn_ops *ops, void *context)
+{
+	struct txn *t = calloc(1, sizeof(*t));
+
+	ASSERT(worker_is_own(c->worker));
+	if (t == NULL)
+		return NULL;
+	t->worker = c->worker;
+	t->conn = c;
+	t->ops = ops;
+	t->context = context;
+	t->origin_len = origin_write(c, t->origin);
+	return t;
+}
+
+void
+txn_free(struct txn **txn)
+{
+	struct txn *t = *txn;
+
+	*txn = NULL;
+	if (t == NULL)
+		return;
+	ASSERT(t->phase == PHASE_NEW || t->phase == PHASE_OVER);
+	parts_free(t);
+	buffer_fini(&t->names);
+	buffer_fini(&t->keys);
+	free(t->index);
+	free(t);
+}
+
+void
+txn_add_key_for(struct txn *t, struct slice name, unsigned use)
+{
+	const struct txn_key key = {
+	    .at = (uint32_t)t->names.len, .len = (uint8_t)name.len, .use = (uint8_t)use};
+
+	ASSERT((t->phase == PHASE_NEW || t->is_interactive) && name.len > 0 && name.len <= STORE_KEY_MAX);
+	buffer_append(&t->names, name);
+	t->keys.failed |= t->names.failed;
+	buffer_append(&t->keys, slice_of((const char *)&key, sizeof(key)));
+}
+
+void
+txn_add_key(struct txn *t, struct slice name, bool writes)
+{
+	txn_add_key_for(t, name, writes ? USE_WRITES : 0);
+}
+
+void
+txn_loosen(struct txn *t)
+{
+	t->loose = true;
+}
+
+size_t
+txn_key_count(const struct txn *t)
+{
+	return t->keys.len / sizeof(struct txn_key);
+}
+
+void
+txn_begin_watch(struct txn *t, struct txn_watch *watch)
+{
+	t->loose = true;
+	t->watch = watch;
+	t->watch_place = watch->count;
+	for (size_t i = 0; !t->names.failed && i < t->keys.len / sizeof(struct txn_key); i++) {
+		txn_key_at(t, i)->use = USE_WATCH;
+		watch_add_name(
+		    watch, slice_of(t->names.data + txn_key_at(t, i)->at, txn_key_at(t, i)->len));
+	}
+}
+
+void
+txn_check_watch(struct txn *t, struct txn_watch *watch)
+{
+	struct slice names = buffer_bytes(&watch->names), name;
+
+	t->watch = watch;
+	t->watch_from = t->keys.len / sizeof(struct txn_key);
+	while (slice_take_counted(&names, &name))
+		txn_add_key_for(t, name, USE_CHECK);
+}
+
+/* ---------------------------------------------------------------- for the planner */
+
+unsigned
+txn_part_of(const struct txn *t, size_t key)
+{
+	return txn_key_at(t, key)->part;
+}
+
+bool
+txn_has_remote_part(const struct txn *t)
+{
+	return t->part_count > 1 || (t->part_count == 1 && !t->parts[0].is_here);
+}
+
+char *
+txn_add_step(struct txn *t, unsigned part, size_t size, bool only_reads)
+{
+	ASSERT(part < t->part_count);
+	t->parts[part].steps++;
+	t->parts[part].may_change |= t->parts[part].writes && !only_reads;
+	return buffer_extend_counted(&t->parts[part].message, size);
+}
+
+void
+txn_lacks_memory(struct txn *t)
+{
+	t->parts[0].message.failed = true;
+}
+
+struct slice
+txn_next_reply(struct txn *t, unsigned part)
+{
+	struct slice reply;
+
+	ASSERT(part < t->part_count);
+	if (!slice_take_counted(&t->parts[part].replies, &reply))
+		panic("a transaction takes more replies than it has asked for");
+	return reply;
+}
+
+enum txn_result
+txn_result(const struct txn *t, struct outcome *why)
+{
+	ASSERT(t->phase == PHASE_OVER);
+	*why = t->why;
+	return t->result;
+}
+
+/* ---------------------------------------------------------------- interactive transactions */
+
+void
+txn_make_interactive(struct txn *t)
+{
+	t->is_interactive = true;
+}
+
+bool
+txn_is_guest(const struct txn *t)
+{
+	return t->is_guest;
+}
+
+void
+txn_stay(struct txn *t)
+{
+	t->stays = true;
+}
+
+bool
+txn_start_again(struct txn *t)
+{
+	t->starts_again = t->stays && txn_may_start_again(t);
+	t->stays = false;
+	return t->starts_again;
+}
+
+void
+txn_suspend(struct txn *t)
+{
+	t->is_suspended = true;
+}
+
+void
+txn_resume(struct txn *t)
+{
+	t->is_suspended = false;
+	txn_on_verdict(t);
+}
+
+void
+txn_note_effect(struct txn *t)
+{
+	t->changed = true;
+}
