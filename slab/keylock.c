@@ -87,7 +87,8 @@ lock_queue(struct store *st, struct store_claim *claim, struct store_lock *lock)
 
 	stripe_lock(s);
 	first = notes_first(&s->locks, lock->note.hash);
-	claim->meets_open |= first != NULL && ((const struct store_lock *)first)->claim != claim && ((const struct store_lock *)first)->claim->is_open;
+	claim->meets_open |= first != NULL && ((const struct store_lock *)first)->claim != claim &&
+	    ((const struct store_lock *)first)->claim->is_open;
 	if (first != NULL && ((const struct store_lock *)first->prev)->claim == claim) {
 		lock->claim = NULL;
 	} else if (likely(claim->rank == 0) || !lock_pass(s, claim, lock)) {

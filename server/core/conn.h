@@ -163,7 +163,7 @@ struct conn {
 	bool queued : 1;             /* it is in the worker's list TURNS */
 	bool timed_out : 1;          /* it closes because it was idle */
 	bool inner : 1;              /* it has no socket and is in no list */
-	bool scripted : 1; /* inner, but it may wait and ask other nodes like a client */
+	bool scripted : 1;           /* inner, but it may wait and ask other nodes like a client */
 	enum conn_reason reason : 2; /* CONN_CLOSING: why */
 	uint8_t state;               /* atomic: enum conn_state; conn_set_state writes it */
 	uint32_t last_active;        /* atomic: store time of the last input; see also idle.h */

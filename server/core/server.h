@@ -219,9 +219,9 @@ struct server {
 	struct warm *warm;
 	const struct warm_hooks *warm_hooks;
 
-	size_t input_held; /* atomic: bytes of large input buffers, see input_budget.h */
+	size_t input_held;      /* atomic: bytes of large input buffers, see input_budget.h */
 	uint32_t open_branches; /* atomic: see server/txn/branch.c */
-	size_t txn_held;   /* atomic: bytes of large transactions, see server/txn/budget.h */
+	size_t txn_held;        /* atomic: bytes of large transactions, see server/txn/budget.h */
 
 	struct commit_stats commits;
 

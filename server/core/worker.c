@@ -16,7 +16,6 @@
 #include "server/core/idle.h"
 #include "server/core/logins.h"
 #include "server/core/protocol.h"
-#include "server/core/protocol.h"
 #include "server/core/slow.h"
 #include "server/core/tls_conn.h"
 #include "server/settings/settings.h"

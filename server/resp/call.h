@@ -66,6 +66,13 @@ resp_key_index(const struct resp_call *call, uint32_t i)
 	return resp_keys_index(call->row, call->keys, i);
 }
 
+/* Whether CALL runs as a program (program.h). It need not have keys. */
+static inline bool
+resp_is_program(const struct resp_call *call)
+{
+	return call->row->flags & RESP_PROGRAM;
+}
+
 /* A key as the store knows it. KEY points into NAME or into the client's key. */
 struct resp_key {
 	struct store_key key;
@@ -96,6 +103,9 @@ bool resp_run_here(const struct resp_call *call);
 
 /* Only executes and counts CALL. */
 void resp_execute(const struct resp_call *call);
+
+/* Only executes CALL. */
+void resp_execute_quietly(const struct resp_call *call);
 
 /* ---------------------------------------------------------------- several.c */
 

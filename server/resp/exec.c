@@ -45,7 +45,8 @@ ends_stretch(const struct resp_call *call)
 {
 	const unsigned group = call->row->group;
 
-	return (group == RESP_GROUP_GENERIC || group == RESP_GROUP_SERVER) &&
+	return (group == RESP_GROUP_GENERIC || group == RESP_GROUP_SERVER ||
+		   group == RESP_GROUP_SCRIPTING) &&
 	    call->cmd->op != OP_RESP_TIME;
 }
 
@@ -67,7 +68,7 @@ kind_of(const struct resp_call *call)
 {
 	if (!resp_is_permitted(call))
 		return QUEUED_DENIED;
-	if (call->key == NULL)
+	if (call->key == NULL && !resp_is_program(call))
 		return QUEUED_KEYLESS;
 	return has_whole_pairs(call) ? QUEUED_PLANNED : QUEUED_UNPAIRED;
 }

@@ -13,6 +13,7 @@
 #include "proto/resp/write.h"
 #include "server/command/command.h"
 #include "server/core/worker.h"
+#include "server/resp/program/frame.h"
 #include "server/resp/several.h"
 #include "server/resp/tally.h"
 
@@ -22,7 +23,7 @@ struct planned {
 	uint32_t keys;
 	uint16_t op;
 	uint8_t dialect;
-	bool is_whole;
+	bool is_whole, is_program;
 };
 
 /* What the steps of the last round were for. */
@@ -51,6 +52,11 @@ struct resp_plan {
 	size_t planned, joined; /* commands that have steps; that have a reply */
 	struct gathering gathering;
 
+	struct program_context programs;
+	struct program_frame *frame; /* of the command PLANNED */
+	struct txn_share share;      /* with programs: for REPLIES */
+	unsigned *parts;             /* of each key, if TXN is another plan's; otherwise NULL */
+
 	uint32_t elements;          /* of the reply that is being joined: pieces that were taken */
 	char number[RESP_HEAD_MAX]; /* a piece that no primary has sent */
 
@@ -74,7 +80,7 @@ command_at(const struct resp_plan *p, size_t i)
 static unsigned
 part_of(const struct resp_plan *p, const struct planned *command, uint32_t key)
 {
-	return txn_part_of(p->txn, command->first_key + key);
+	return p->parts != NULL ? p->parts[key] : txn_part_of(p->txn, command->first_key + key);
 }
 
 /* If this fails, so does the transaction. */
@@ -216,19 +222,6 @@ next_stage(const struct gathering *g, enum stage after)
 	return STAGE_NONE;
 }
 
-/* No primary has executed the command as a whole, so it counts on this node. */
-static void
-gathering_count(const struct resp_plan *p)
-{
-	const struct gathering *g = &p->gathering;
-	struct resp_command_tally *tally = resp_tally_command(p->worker, g->command->op);
-
-	latency_note_late(p->worker->latencies, command_rows[g->command->op].latency, p->begun, 1);
-	resp_tally_calls(tally, 1, p->begun);
-	if (is_error(buffer_bytes(&g->reply)))
-		bump_relaxed(&tally->failed, 1);
-}
-
 /* Takes the replies of the last stage, and adds the steps of the next one, or ends the command. */
 static void
 gathering_advance(struct resp_plan *p)
@@ -253,7 +246,9 @@ gathering_advance(struct resp_plan *p)
 		buffer_append_counted(&p->replies, buffer_bytes(&g->reply));
 		p->replies.failed |= g->reply.failed;
 		p->joined++;
-		gathering_count(p);
+		if (!(g->command->dialect & RESP_DIALECT_QUIET))
+			resp_tally_composed(
+			    p->worker, g->command->op, p->begun, is_error(buffer_bytes(&g->reply)));
 		gathering_end(g);
 		return;
 	}
@@ -279,7 +274,7 @@ add_steps(struct resp_plan *p, struct planned *command)
 {
 	char *to;
 
-	command->is_whole = runs_whole(p, command);
+	command->is_whole = txn_is_guest(p->txn) || runs_whole(p, command);
 	if (command->is_whole) {
 		to = step_add_command(
 		    p->txn, part_of(p, command, 0), command->dialect, command->len);
@@ -340,6 +335,35 @@ needs_another_round(const struct gathering *g)
 	return gather_takes_back(g->command->op) || next_stage(g, g->stage) != STAGE_NONE;
 }
 
+/* A program begins when all earlier commands have their replies. False if it needs another round. */
+static bool
+run_program(struct resp_plan *p, const struct planned *command)
+{
+	const size_t before = p->replies.len;
+	size_t begin;
+
+	if (p->joined < p->planned)
+		return false;
+	if (p->frame == NULL)
+		p->frame = frame_begin(&p->programs,
+		    slice_of(p->bytes.data + command->at, command->len), command->dialect);
+	if (p->frame == NULL) {
+		txn_lacks_memory(p->txn);
+		return false;
+	}
+	begin = buffer_begin_counted(&p->replies);
+	if (!frame_advance(p->frame, &p->replies)) {
+		p->replies.len = before;
+		return false;
+	}
+	buffer_end_counted(&p->replies, begin);
+	frame_end(&p->frame);
+	p->replies.failed |=
+	    !txn_share_grow(&p->share, p->worker->server, p->replies.len - p->share.bytes);
+	p->joined = ++p->planned;
+	return true;
+}
+
 static bool
 on_plan(void *context, unsigned round)
 {
@@ -350,14 +374,21 @@ on_plan(void *context, unsigned round)
 		gathering_end(&p->gathering);
 		buffer_fini(&p->replies);
 		p->planned = p->joined = 0;
+		frame_end(&p->frame);
+		txn_share_clear(&p->share);
 	}
 	if (p->bytes.failed || p->commands.failed) {
 		txn_lacks_memory(p->txn);
 		return true;
 	}
 	join(p);
+	if (txn_is_guest(p->txn))
+		program_context_add_step(&p->programs);
 	while (g->stage == STAGE_NONE && p->planned < command_count(p))
-		add_steps(p, command_at(p, p->planned++));
+		if (!command_at(p, p->planned)->is_program || txn_is_guest(p->txn))
+			add_steps(p, command_at(p, p->planned++));
+		else if (!run_program(p, command_at(p, p->planned)))
+			return false;
 	return p->planned == command_count(p) && !needs_another_round(g);
 }
 
@@ -367,7 +398,11 @@ static void
 plan_free(struct resp_plan *p)
 {
 	gathering_end(&p->gathering);
-	txn_free(&p->txn);
+	program_context_fini(&p->programs);
+	txn_share_clear(&p->share);
+	if (p->parts == NULL)
+		txn_free(&p->txn);
+	free(p->parts);
 	if (p->parser != NULL)
 		conn_free(&p->parser);
 	buffer_fini(&p->bytes);
@@ -376,15 +411,32 @@ plan_free(struct resp_plan *p)
 	free(p);
 }
 
+/* The first reply is that to the step of program_context_add_step. */
+static void
+answer_guest(struct resp_plan *p)
+{
+	if (!resp_plan_has_failed(p)) {
+		join(p);
+		txn_host_reply(p->txn, SLICE_LITERAL("\0\0\0\0"));
+		txn_host_reply(p->txn, buffer_bytes(&p->replies));
+	}
+	txn_host_answer(p->txn, p->replies.failed);
+}
+
 static void
 on_done(void *context)
 {
 	struct resp_plan *p = context;
 
+	frame_end(&p->frame);
+	if (txn_is_hosted(p->txn))
+		answer_guest(p);
 	if (p->client == NULL) {
 		plan_free(p);
 		return;
 	}
+	if (txn_is_guest(p->txn) && !resp_plan_has_failed(p))
+		(void)txn_next_reply(p->txn, 0);
 	if (txn_has_remote_part(p->txn))
 		latency_note_late(p->worker->latencies,
 		    LATENCY_CLASS(LATENCY_RESP,
@@ -447,24 +499,34 @@ resp_plan_txn(struct resp_plan *p)
 	return p->txn;
 }
 
-void
-resp_plan_add(struct resp_plan *p, const struct resp_call *call, uint8_t dialect)
+static void
+add_command(struct resp_plan *p, const struct resp_call *call, uint8_t dialect)
 {
 	const struct planned command = {.at = p->bytes.len,
 	    .len = call->cmd->resp.bytes.len,
 	    .first_key = p->keys,
 	    .keys = stored_key_count(call),
 	    .op = call->cmd->op,
-	    .dialect = dialect};
-	char name[STORE_KEY_MAX];
+	    .dialect = dialect,
+	    .is_program = resp_is_program(call)};
 
-	ASSERT(!p->started && call->key != NULL);
+	ASSERT(!p->started && (call->key != NULL || command.is_program));
 	buffer_append(&p->bytes, call->cmd->resp.bytes);
 	buffer_append(&p->commands, slice_of((const char *)&command, sizeof(command)));
-	for (uint32_t i = 0; i < command.keys; i++)
-		txn_add_key(p->txn, stored_key_name(call, dialect & RESP_DIALECT_DB, i, name),
-		    call->row->flags & CMD_WRITE);
 	p->keys += command.keys;
+}
+
+void
+resp_plan_add(struct resp_plan *p, const struct resp_call *call, uint8_t dialect)
+{
+	char name[STORE_KEY_MAX];
+
+	add_command(p, call, dialect);
+	if (resp_is_program(call) && p->programs.worker == NULL)
+		p->commands.failed |= !program_context_init(&p->programs, p->client, p->txn);
+	for (uint32_t i = 0; i < stored_key_count(call); i++)
+		txn_add_key(p->txn, stored_key_name(call, dialect & RESP_DIALECT_DB, i, name),
+		    resp_row_writes_key(call->row, i));
 	p->writes |= (call->row->flags & CMD_WRITE) != 0;
 }
 
@@ -476,6 +538,63 @@ resp_plan_run(struct resp_plan *p)
 		txn_start(p->txn);
 	}
 	return p->over;
+}
+
+/* ---------------------------------------------------------------- for programs */
+
+struct txn *
+resp_plan_host(struct conn *c, struct slice steps)
+{
+	struct resp_plan *p = resp_plan_new(c);
+	struct slice first, step;
+	struct stored_call s;
+	bool good = p != NULL && slice_take_counted(&steps, &first);
+
+	while (good && slice_take_counted(&steps, &step) && (good = step_take_call(step, c, &s))) {
+		resp_plan_add(p, &s.call, c->dialect);
+		resp_call_fini(&s.call);
+	}
+	if (!good || !program_context_take_step(&p->programs, first, resp_db(c))) {
+		resp_plan_free(&p);
+		return NULL;
+	}
+	p->client = NULL;
+	return p->txn;
+}
+
+struct resp_plan *
+resp_plan_within(struct txn *t, const struct resp_call *call)
+{
+	struct resp_plan *p = calloc(1, sizeof(*p));
+	char name[STORE_KEY_MAX];
+	size_t number;
+
+	if (p == NULL || (p->parts = calloc(stored_key_count(call), sizeof(p->parts[0]))) == NULL) {
+		free(p);
+		return NULL;
+	}
+	p->worker = call->conn->worker;
+	p->txn = t;
+	p->begun = latency_ticks();
+	add_command(p, call, call->conn->dialect);
+	for (uint32_t i = 0; i < p->keys; i++)
+		if (txn_find_key(t, stored_key_name(call, resp_db(call->conn), i, name), &number))
+			p->parts[i] = txn_part_of(t, number);
+	return p;
+}
+
+bool
+resp_plan_advance(struct resp_plan *p, struct buffer *reply)
+{
+	struct slice bytes = SLICE_LITERAL("");
+
+	(void)on_plan(p, 1);
+	if (p->joined == 0)
+		return false;
+	p->unsent = buffer_bytes(&p->replies);
+	reply->failed |= p->replies.failed || !slice_take_counted(&p->unsent, &bytes);
+	buffer_append(reply, bytes);
+	return true;
 }
 
 /* ---------------------------------------------------------------- replies */

@@ -5,6 +5,7 @@
  *	whole      all keys of the command have one primary, which executes it as it is
  *	split      MGET, MSET, DEL, UNLINK, EXISTS, TOUCH: the same command for each key on its own
  *	gathered   the others (gathered.h): a round each to read the items, to put, and to delete
+ *	programs   program.h: a round for each command that they issue
  *
  * The worker that owns the connection calls all functions.
  */
@@ -13,6 +14,7 @@
 
 #include <stdbool.h>
 
+#include "base/buffer.h"
 #include "server/resp/call.h"
 #include "server/txn/txn.h"
 
@@ -36,7 +38,7 @@ void resp_plan_free(struct resp_plan **plan);
 /* For what has to be set before the start. */
 struct txn *resp_plan_txn(struct resp_plan *p);
 
-/* Copies CALL, which has keys. It will run with the database and version of DIALECT. */
+/* Copies CALL, which has keys or is a program. It will run with DIALECT. */
 void resp_plan_add(struct resp_plan *p, const struct resp_call *call, uint8_t dialect);
 
 /* Starts P as soon as its connection may, and returns whether it is over. Call it from the
@@ -54,5 +56,14 @@ bool resp_plan_reply_next(struct resp_plan *p);
 
 /* Takes the next reply instead, which is not that of an MGET. It is valid until the next call. */
 struct slice resp_plan_short_reply(struct resp_plan *p);
+
+/* protocol_ops.host. */
+struct txn *resp_plan_host(struct conn *c, struct slice steps);
+
+/* A plan of CALL within the rounds of T, which has locked its keys. NULL if memory is out. */
+struct resp_plan *resp_plan_within(struct txn *t, const struct resp_call *call);
+
+/* Plans the next round of such a plan and returns false, or appends its reply to REPLY. */
+bool resp_plan_advance(struct resp_plan *p, struct buffer *reply);
 
 #endif

@@ -30,9 +30,8 @@
 struct program {
 	const struct resp_call *call; /* valid, with its arguments, until the program is over */
 	struct conn *conn;            /* has the client's database and version of RESP */
-	struct slice
-	    result;      /* the reply to the last command; valid until the next one is executed */
-	uint8_t dialect; /* for commands: at first the client's database, and RESP2 */
+	struct slice result;          /* of the last command, until the next one runs */
+	uint8_t dialect;              /* for commands: at first the client's database, and RESP2 */
 };
 
 struct program_ops {

@@ -14,6 +14,8 @@
 #include "server/core/logins.h"
 #include "server/resp/impl.h"
 #include "server/resp/mute.h"
+#include "server/resp/plan.h"
+#include "server/resp/program/frame.h"
 #include "server/resp/pubsub.h"
 #include "server/resp/several.h"
 #include "server/resp/tally.h"
@@ -231,6 +233,9 @@ static const struct protocol_ops resp_protocol = {
     .is_subscribed = resp_is_subscribed,
     .report_ended = resp_catch_up,
     .run_step = resp_run_step,
+    .host = resp_plan_host,
+    .wake_scripted = frame_wake,
+    .worker_fini = program_worker_fini,
     .check_stall = resp_check_stall,
     .free_session = resp_session_free,
     .latency = LATENCY_RESP,

@@ -74,6 +74,12 @@ resp_execute(const struct resp_call *call)
 	command_execute(call->conn, &steps);
 }
 
+void
+resp_execute_quietly(const struct resp_call *call)
+{
+	executors[call->cmd->op - OP_RESP_INVALID](call);
+}
+
 /* ---------------------------------------------------------------- refusals */
 
 bool

@@ -104,7 +104,12 @@ bool resp_session_set(struct conn *c, char **field, struct slice text);
 
 /* ---------------------------------------------------------------- conn.dialect */
 
-enum { RESP_DIALECT_DB = 15, RESP_DIALECT_3 = 16, RESP_DIALECT_NO_TOUCH = 32 };
+enum {
+	RESP_DIALECT_DB = 15,
+	RESP_DIALECT_3 = 16,
+	RESP_DIALECT_NO_TOUCH = 32,
+	RESP_DIALECT_QUIET = 64, /* a program has issued the command: see program.h */
+};
 
 static inline unsigned
 resp_db(const struct conn *c)

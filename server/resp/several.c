@@ -186,7 +186,7 @@ run_at_once(const struct resp_call *call)
 	struct store_lock few[LOCKS_ON_STACK], *locks;
 	bool ran;
 
-	if (n > PLAN_WHOLE_MAX || c->worker->server->warm != NULL ||
+	if (resp_is_program(call) || n > PLAN_WHOLE_MAX || c->worker->server->warm != NULL ||
 	    ((call->row->flags & CMD_WRITE) && (!gate_is_open(c->worker) || !txn_may_start(c))))
 		return false;
 	locks = n <= LOCKS_ON_STACK ? few : malloc(n * sizeof(*locks));
@@ -316,6 +316,8 @@ could_overtake(const struct resp_call *call)
 bool
 resp_needs_locks(const struct resp_call *call)
 {
+	if (resp_is_program(call))
+		return true;
 	return call->key != NULL &&
 	    (call->cmd->op == OP_RESP_WATCH || stored_key_count(call) > 1 ||
 		reads_under_watch(call) || could_overtake(call));

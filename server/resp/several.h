@@ -86,6 +86,13 @@ struct txn;
  * NULL if memory is out. */
 char *step_add_command(struct txn *t, unsigned part, uint8_t dialect, size_t size);
 
+/* Adds such a step for CALL, with the dialect of its connection. */
+void step_add_call(struct txn *t, unsigned part, const struct resp_call *call);
+
+/* Parses such a STEP for C, which gets its dialect. False unless C's user may have it planned;
+ * otherwise resp_call_fini must follow. */
+bool step_take_call(struct slice step, struct conn *c, struct stored_call *s);
+
 /* Adds a step that reads ITEM. step_take_item fills it in from the REPLY, into which its value then
  * points. False if REPLY is no item. */
 void step_add_read(struct txn *t, unsigned part, const struct resp_item *item, bool with_value);

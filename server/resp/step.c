@@ -76,6 +76,19 @@ step_add_command(struct txn *t, unsigned part, uint8_t dialect, size_t size)
 }
 
 void
+step_add_call(struct txn *t, unsigned part, const struct resp_call *call)
+{
+	const struct slice bytes = call->cmd->resp.bytes;
+	char *p = txn_add_step(t, part, STEP_HEAD + bytes.len, !(call->row->flags & CMD_WRITE));
+
+	if (p == NULL)
+		return;
+	p[0] = STEP_COMMAND;
+	p[1] = (char)call->conn->dialect;
+	memcpy(p + STEP_HEAD, bytes.ptr, bytes.len);
+}
+
+void
 step_add_read(struct txn *t, unsigned part, const struct resp_item *item, bool with_value)
 {
 	char *p = add_step(t, part, STEP_READ, item->db, 1 + item->name.len);
@@ -130,15 +143,36 @@ is_locked(const struct conn *c, struct slice name)
 }
 
 static bool
-has_locked_keys(const struct resp_call *call)
+can_be_planned(const struct resp_call *call)
 {
-	char name[STORE_KEY_MAX];
-
-	if (call->key == NULL || (call->row->flags & RESP_UNQUEUED) || !has_whole_pairs(call))
+	if ((call->key == NULL && !resp_is_program(call)) || (call->row->flags & RESP_UNQUEUED) ||
+	    !has_whole_pairs(call))
 		return false;
 	for (uint32_t i = 0; i < resp_key_count(call); i++)
 		if (call->argv[resp_key_index(call, i)].len > KEY_BYTES_MAX)
 			return false;
+	return (call->conn->dialect & RESP_DIALECT_QUIET) || resp_is_permitted(call);
+}
+
+bool
+step_take_call(struct slice step, struct conn *c, struct stored_call *s)
+{
+	if (step.len < STEP_HEAD || step.ptr[0] != STEP_COMMAND)
+		return false;
+	c->dialect = (uint8_t)step.ptr[1];
+	if (!stored_call_init(s, c, slice_of(step.ptr + STEP_HEAD, step.len - STEP_HEAD)))
+		return false;
+	if (can_be_planned(&s->call))
+		return true;
+	resp_call_fini(&s->call);
+	return false;
+}
+
+static bool
+has_locked_keys(const struct resp_call *call)
+{
+	char name[STORE_KEY_MAX];
+
 	for (uint32_t i = 0; i < stored_key_count(call); i++)
 		if (!is_locked(call->conn, stored_key_name(call, resp_db(call->conn), i, name)))
 			return false;
@@ -153,8 +187,10 @@ run_command(struct conn *c, struct slice bytes)
 
 	if (!stored_call_init(&s, c, bytes))
 		return true;
-	valid = has_locked_keys(&s.call) && resp_is_permitted(&s.call);
-	if (valid)
+	valid = !resp_is_program(&s.call) && can_be_planned(&s.call) && has_locked_keys(&s.call);
+	if (valid && (c->dialect & RESP_DIALECT_QUIET))
+		resp_execute_quietly(&s.call);
+	else if (valid)
 		resp_execute(&s.call);
 	resp_call_fini(&s.call);
 	return valid;

@@ -84,3 +84,13 @@ resp_tally_reset(const struct server *server)
 	for (size_t i = 0; i < COUNTERS; i++)
 		store_relaxed(&counters_of(server->resp->tallies)[i], counters_of(&sum)[i]);
 }
+
+void
+resp_tally_composed(struct worker *w, unsigned op, uint64_t begun, bool failed)
+{
+	struct resp_command_tally *tally = resp_tally_command(w, op);
+
+	latency_note_late(w->latencies, command_rows[op].latency, begun, 1);
+	resp_tally_calls(tally, 1, begun);
+	bump_relaxed(&tally->failed, failed);
+}

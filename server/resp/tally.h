@@ -68,6 +68,9 @@ resp_tally_calls(struct resp_command_tally *tally, uint64_t n, uint64_t begun)
 	bump_relaxed(&tally->histogram[bucket < RESP_BUCKETS ? bucket : RESP_BUCKETS - 1], n);
 }
 
+/* Counts the command OP, which W has composed of steps since BEGUN. */
+void resp_tally_composed(struct worker *w, unsigned op, uint64_t begun, bool failed);
+
 /* W refuses the command OP, which is RESP_OP_NONE if it is unknown. */
 static inline void
 resp_tally_refusal(const struct worker *w, unsigned op)

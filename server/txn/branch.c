@@ -388,8 +388,8 @@ delays_move(const struct branch *b)
 {
 	const struct cluster_worker *cw = b->worker->cluster;
 
-	return cw != NULL && cw->txn->draining != 0 && !(b->asked & (ASK_END | ASK_GROW)) && !b->has_run &&
-	    b->steps.len == 0;
+	return cw != NULL && cw->txn->draining != 0 && !(b->asked & (ASK_END | ASK_GROW)) &&
+	    !b->has_run && b->steps.len == 0;
 }
 
 /* Does the next piece of work with the keys of B. VERDICTS: there is more. */
@@ -510,8 +510,8 @@ ask_old_pool(struct branch *b)
 	warm_begin(b->worker, &b->warm);
 	while (branch_take_name(&keys, &k))
 		if (!(k.use & USE_GUARD))
-		warm_ask(b->worker, &b->warm, slice_of(k.key.data, k.key.len),
-		    k.use & USE_WRITES ? WARM_FETCH | WARM_DROP : WARM_FETCH);
+			warm_ask(b->worker, &b->warm, slice_of(k.key.data, k.key.len),
+			    k.use & USE_WRITES ? WARM_FETCH | WARM_DROP : WARM_FETCH);
 	warm_submit(b->worker);
 }
 
@@ -598,9 +598,11 @@ branches_tick(struct worker *w)
 	struct branch *b = TAILQ_FIRST(&w->cluster->txn->branches);
 
 	while (b != NULL) {
-		const bool gives_way = (b->uses & USE_GIVES_WAY) && load_relaxed(&w->server->open_branches) > (uint32_t)b->is_open;
+		const bool gives_way = (b->uses & USE_GIVES_WAY) &&
+		    load_relaxed(&w->server->open_branches) > (uint32_t)b->is_open;
 
-		if (b->state != BRANCH_WAITING || link_now(w) - b->begun < (gives_way ? GIVE_WAY_MS : limit)) {
+		if (b->state != BRANCH_WAITING ||
+		    link_now(w) - b->begun < (gives_way ? GIVE_WAY_MS : limit)) {
 			b = TAILQ_NEXT(b, entry);
 			continue;
 		}

@@ -33,9 +33,9 @@ enum key_use {
 	USE_WRITES = 1,
 	USE_WATCH = 2,
 	USE_CHECK = 4,
-	USE_GUARD = 8, /* see open.c */
-	USE_WIDE = 16, /* the guard of a database */
-	USE_OPEN = 32, /* the transaction may ask for further keys */
+	USE_GUARD = 8,      /* see open.c */
+	USE_WIDE = 16,      /* the guard of a database */
+	USE_OPEN = 32,      /* the transaction may ask for further keys */
 	USE_GIVES_WAY = 64, /* it holds keys elsewhere, so it must not wait for an open one */
 };
 
@@ -47,9 +47,9 @@ struct branch_key {
 
 /* What a message asks for; flags of FRAME_TXN too. */
 enum {
-	ASK_WAIT = 1, /* first message: wait for locked keys, instead of answering BUSY */
-	ASK_END = 2,  /* unlock after the steps */
-	ASK_GROW = 64, /* lock these keys too, ahead of those who wait for them */
+	ASK_WAIT = 1,   /* first message: wait for locked keys, instead of answering BUSY */
+	ASK_END = 2,    /* unlock after the steps */
+	ASK_GROW = 64,  /* lock these keys too, ahead of those who wait for them */
 	ASK_HOST = 128, /* the only message of a guest: see host.c */
 	ASK_ANY = ASK_WAIT | ASK_END | ASK_GROW | ASK_HOST,
 };
@@ -101,10 +101,10 @@ struct branch {
 
 	/* branch.c's own. */
 	TAILQ_ENTRY(branch) entry; /* in a cluster: in the worker's list */
-	struct growth *growths; /* the newest first */
+	struct growth *growths;    /* the newest first */
 	struct txn *hosted;
 	struct buffer all_keys; /* once it has grown, KEYS lie here */
-	struct slice wanted; /* the keys of the last message that had any */
+	struct slice wanted;    /* the keys of the last message that had any */
 	size_t wanted_count;
 	unsigned uses; /* of those */
 	struct warm_wait warm;
@@ -117,8 +117,8 @@ struct branch {
 	struct txn_share *share;
 	size_t replied; /* bytes, in all answers */
 	unsigned asked;
-	bool is_open; /* it counts in server.open_branches */
-	bool is_gated; /* earlier keys than WANTED have passed the gate */
+	bool is_open;    /* it counts in server.open_branches */
+	bool is_gated;   /* earlier keys than WANTED have passed the gate */
 	bool has_run;    /* it has executed a step of the present message */
 	bool lost_reply; /* memory was out */
 };

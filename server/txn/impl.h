@@ -144,14 +144,14 @@ struct txn {
 
 	bool is_interactive;
 	bool is_guest, stays; /* another node hosts it; none may */
-	struct branch *host; /* it is hosted here, for this branch's coordinator */
+	struct branch *host;  /* it is hosted here, for this branch's coordinator */
 	bool is_suspended, starts_again;
 
 	/* open.c. */
 	enum txn_reach reach;
 	unsigned db, guards;
 	size_t guarded, locked; /* so many keys have a guard; have been asked for */
-	bool has_widened; /* it lacks a guard that it should have had from the start */
+	bool has_widened;       /* it lacks a guard that it should have had from the start */
 	uint32_t *index;
 	size_t slots, indexed;
 
@@ -164,13 +164,13 @@ struct txn {
 	unsigned pending; /* parts that are ASKED */
 	bool waits_in_order, has_confirmed, last_round, advancing;
 	bool locks_one_first; /* the other parts have not been asked for their keys */
-	bool gives_way; /* see USE_GIVES_WAY */
-	bool changed;      /* a write may have been applied */
-	bool lapsed;       /* the primaries may have given up on it */
-	uint64_t deadline; /* for another start, as link_now */
-	uint64_t begun;    /* when it asked for its first lock, on the system's clock */
-	uint64_t kept;     /* when the primaries last heard of it, likewise */
-	uint32_t tick;     /* the last one that has seen it */
+	bool gives_way;       /* see USE_GIVES_WAY */
+	bool changed;         /* a write may have been applied */
+	bool lapsed;          /* the primaries may have given up on it */
+	uint64_t deadline;    /* for another start, as link_now */
+	uint64_t begun;       /* when it asked for its first lock, on the system's clock */
+	uint64_t kept;        /* when the primaries last heard of it, likewise */
+	uint32_t tick;        /* the last one that has seen it */
 	struct segment
 	    *delay; /* earlier replies wait in front of this slot, to leave in one send */
 

@@ -181,7 +181,9 @@ parts_make(struct txn *t, bool *retry)
 	for (unsigned i = 0; !alone && i < topology_count(t->worker->cluster->topology); i++)
 		n += used[i];
 	*retry = false;
-	t->part_room = alone ? 1 : t->is_interactive ? (unsigned)topology_count(t->worker->cluster->topology) + 1 : n + 1;
+	t->part_room = alone    ? 1
+	    : t->is_interactive ? (unsigned)topology_count(t->worker->cluster->topology) + 1
+				: n + 1;
 	if ((t->parts = malloc(t->part_room * sizeof(t->parts[0]))) == NULL)
 		return OUTCOME_NO_MEMORY;
 	t->part_count = n;
@@ -273,7 +275,8 @@ part_write_key(struct part *part, size_t number)
 
 	if (p == NULL)
 		return;
-	p[0] = (char)(key->use | (t->reach != TXN_CLOSED ? USE_OPEN : 0) | (t->gives_way ? USE_GIVES_WAY : 0));
+	p[0] = (char)(key->use | (t->reach != TXN_CLOSED ? USE_OPEN : 0) |
+	    (t->gives_way ? USE_GIVES_WAY : 0));
 	p[1] = (char)key->len;
 	memcpy(p + 2, t->names.data + key->at, key->len);
 	if (key->use & (USE_WATCH | USE_CHECK))
@@ -340,7 +343,8 @@ static void
 conclude(struct part *p, enum verdict verdict)
 {
 	if (verdict == VERDICT_SPREAD && p->txn->conn != NULL)
-		write_tracking_lose(p->txn->conn); /* WAIT cannot ask the nodes that the host has used */
+		write_tracking_lose(
+		    p->txn->conn); /* WAIT cannot ask the nodes that the host has used */
 	if (verdict == VERDICT_SPREAD)
 		verdict = VERDICT_OK;
 	if (verdict == VERDICT_OK && !are_replies(p->replies, p->steps))

@@ -151,7 +151,8 @@ on_answered(struct branch *b, enum verdict verdict)
 	struct peer_branch *pb = (struct peer_branch *)b;
 
 	pb->heard = link_now(b->worker);
-	if (pb->link != NULL && link_up(pb->link) && (verdict == VERDICT_OK || verdict == VERDICT_SPREAD))
+	if (pb->link != NULL && link_up(pb->link) &&
+	    (verdict == VERDICT_OK || verdict == VERDICT_SPREAD))
 		send_replies(pb, verdict);
 	else if (pb->link != NULL)
 		send_verdict(pb->link, pb->id, verdict);
@@ -202,7 +203,8 @@ branch_new(struct link *l, uint64_t number)
 static bool
 owes_answer(const struct peer_branch *pb)
 {
-	return pb->branch.state == BRANCH_WAITING || pb->branch.state == BRANCH_RUNNING || pb->branch.state == BRANCH_HOSTING;
+	return pb->branch.state == BRANCH_WAITING || pb->branch.state == BRANCH_RUNNING ||
+	    pb->branch.state == BRANCH_HOSTING;
 }
 
 /* ---------------------------------------------------------------- frames */

@@ -82,6 +82,7 @@ static void
 start_again(struct txn *t)
 {
 	parts_free(t);
+	t->is_suspended = false;
 	t->phase = PHASE_ROUTE;
 }
 
@@ -270,7 +271,8 @@ commit(struct txn *t)
 {
 	if (has_lapsed(t))
 		retry_or_fail(t, OUTCOME_LOCKS_EXPIRED, true);
-	else if (t->part_count > 1 && !t->has_confirmed && clock_of(t->worker) - t->begun >= CONFIRM_MS)
+	else if (t->part_count > 1 && !t->has_confirmed &&
+	    clock_of(t->worker) - t->begun >= CONFIRM_MS)
 		confirm_locks(t);
 	else
 		run_round(t);
@@ -313,7 +315,8 @@ after_locking(struct txn *t)
 	const struct part *worst = worst_part(t);
 	struct part *next = t->parts, *end = t->parts + t->part_count;
 
-	if (worst->verdict == VERDICT_GIVE_WAY && t->reach == TXN_CLOSED && link_now(t->worker) < t->deadline) {
+	if (worst->verdict == VERDICT_GIVE_WAY && t->reach == TXN_CLOSED &&
+	    link_now(t->worker) < t->deadline) {
 		lock_first(t, &t->parts[worst - t->parts]);
 		return;
 	}
@@ -397,7 +400,8 @@ txn_on_verdict(struct txn *t)
 	if (t->advancing)
 		return;
 	t->advancing = true;
-	while (t->pending == 0 && !t->is_suspended && t->phase != PHASE_PAUSED && t->phase != PHASE_OVER)
+	while (t->pending == 0 && !t->is_suspended && t->phase != PHASE_PAUSED &&
+	    t->phase != PHASE_OVER)
 		if (t->phase == PHASE_ROUTE)
 			begin(t);
 		else if (t->phase == PHASE_LOCK)
@@ -457,8 +461,9 @@ txn_abandon(struct txn *t)
 	for (unsigned i = 0; i < t->part_count; i++)
 		if (t->parts[i].is_here && t->parts[i].asked)
 			here = &t->parts[i];
-	if (t->phase != PHASE_GROW && (t->phase != PHASE_RUN || t->loose ||
-	    (here != NULL && here->branch.state == BRANCH_WAITING))) {
+	if (t->phase != PHASE_GROW &&
+	    (t->phase != PHASE_RUN || t->loose ||
+		(here != NULL && here->branch.state == BRANCH_WAITING))) {
 		txn_cancel(t);
 		return;
 	}
@@ -540,7 +545,8 @@ txn_lets_go(struct worker *w)
 	if (tw->draining == 0)
 		tw->draining = link_now(w);
 	TAILQ_FOREACH(b, &tw->branches, entry)
-		if ((b->state == BRANCH_HOLDING || b->state == BRANCH_RUNNING || b->growths != NULL) &&
+		if ((b->state == BRANCH_HOLDING || b->state == BRANCH_RUNNING ||
+			b->growths != NULL) &&
 		    link_now(w) - tw->draining < DRAIN_MS)
 			return false;
 	tw->draining = 0;

@@ -1,22 +1,79 @@
-/* server/resp/program/frame.h: a program (../program.h), as the code that runs it sees it. */
+/* server/resp/program/frame.h: a program (../program.h), as the code that runs it sees it.
+ *
+ * A plan gives each program a frame, and advances it in the rounds of its transaction. One worker
+ * calls all functions.
+ */
 #ifndef SERVER_RESP_PROGRAM_FRAME_H
 #define SERVER_RESP_PROGRAM_FRAME_H
 
+#include "auth/users.h"
 #include "base/buffer.h"
 #include "proto/resp/write.h"
+#include "server/command/await.h"
 #include "server/resp/program.h"
+#include "server/resp/several.h"
 #include "server/txn/budget.h"
+#include "server/txn/txn.h"
+
+/* What the programs of one transaction share. */
+struct program_context {
+	struct worker *worker; /* NULL: the transaction has no programs */
+	struct txn *txn;
+	LIST_ENTRY(program_context) entry;
+
+	/* A copy, because the transaction can outlive its client. It has no name if there is no user. */
+	struct user user;
+	struct buffer names, prefixes; /* counted, beginning with the user's; slices of them */
+
+	uint64_t effort; /* worker.effort when the present turn began */
+	size_t work;     /* since then, in the same unit */
+};
+
+/* worker.programs. */
+struct program_worker {
+	LIST_HEAD(, program_context) contexts;
+	struct program_frame *spare; /* linked by CHILD */
+	unsigned spare_count;
+};
+
+enum frame_stage {
+	FRAME_RESUMES,
+	FRAME_LOCKS,    /* keys of the command are being locked */
+	FRAME_HAS_STEP, /* the command is one step */
+	FRAME_HAS_PLAN, /* it is split or gathered */
+	FRAME_HAS_CHILD,
+	FRAME_IS_ASIDE, /* it has no keys, and runs on ASIDE */
+	FRAME_IS_OVER,
+};
 
 struct program_frame {
 	struct program program;        /* the first member */
 	const struct program_ops *ops; /* NULL: it has not started */
 	struct buffer state;
 	struct txn_share share;
+	struct program_context *context;
+
+	/* A script sets this to issue commands as a client does: they are counted, and may have any keys
+	 * or none. To refuse CALL, it replies on call->conn and returns false. */
+	bool (*admit)(void *state, const struct resp_call *call);
 
 	/* What RESUME has asked for. COMMAND begins with RESP_HEAD_MAX bytes of room for its head. */
 	struct buffer command;
 	uint32_t words;
 	bool yields;
+
+	/* frame.c's own. */
+	enum frame_stage stage;
+	struct stored_call own, issued;
+	bool has_issued;
+	uint64_t begun;     /* in latency ticks */
+	struct conn *aside; /* parses the commands, and executes those without keys */
+	unsigned part;
+	struct resp_plan *plan;
+	struct program_frame *child;
+	struct buffer result;
+	struct key_wait turn; /* without keys */
+	bool is_suspended, is_due;
 };
 
 static inline struct program_frame *
@@ -24,5 +81,38 @@ frame_of(struct program *p)
 {
 	return (struct program_frame *)p;
 }
+
+/* ---------------------------------------------------------------- context.c */
+
+/* Makes T interactive, for the user of C. X is zeroed. False if memory is out. */
+bool program_context_init(struct program_context *x, struct conn *c, struct txn *t);
+
+/* Harmless for a zeroed X. */
+void program_context_fini(struct program_context *x);
+
+/* A guest's first step tells the host what the origin lacks: the reach, and the user's prefixes.
+ * False if STEP is malformed, or memory is out. */
+void program_context_add_step(const struct program_context *x);
+bool program_context_take_step(struct program_context *x, struct slice step, unsigned db);
+
+/* protocol_ops.worker_fini. */
+void program_worker_fini(struct worker *w);
+
+/* ---------------------------------------------------------------- frame.c */
+
+/* Runs the executor of COMMAND, which must outlive the frame. NULL if memory is out. */
+struct program_frame *frame_begin(struct program_context *x, struct slice command, uint8_t dialect);
+
+/* For txn_ops.plan. False if F needs another round. Otherwise appends its reply to REPLY. */
+bool frame_advance(struct program_frame *f, struct buffer *reply);
+
+/* Ends a frame, over or not, and keeps some for the next programs. Takes NULL too. */
+void frame_end(struct program_frame **frame);
+
+/* Frees one of those. */
+void frame_free(struct program_frame **frame);
+
+/* protocol_ops.wake_scripted. */
+void frame_wake(struct conn *c);
 
 #endif

@@ -1,0 +1,96 @@
+/* server/resp/program/context.c: what the programs of a transaction, and of a worker, share.
+ *
+ *	a guest's first step   [reach 1][size 4][user name], and [size 4][prefix] for each
+ */
+#include <stdlib.h>
+
+#include "server/core/logins.h"
+#include "server/resp/program/frame.h"
+
+static bool
+read_names(struct program_context *x)
+{
+	struct slice names = buffer_bytes(&x->names), prefix;
+
+	x->user.name.len = 0;
+	(void)slice_take_counted(&names, &x->user.name);
+	while (slice_take_counted(&names, &prefix))
+		buffer_append(&x->prefixes, slice_of((const char *)&prefix, sizeof(prefix)));
+	x->user.prefixes = (void *)x->prefixes.data;
+	x->user.prefix_count = (unsigned)(x->prefixes.len / sizeof(prefix));
+	return !x->names.failed && !x->prefixes.failed && names.len == 0 &&
+	    x->user.name.len <= USER_TEXT_MAX;
+}
+
+bool
+program_context_init(struct program_context *x, struct conn *c, struct txn *t)
+{
+	const struct user *user = conn_user(c);
+	struct worker *w = c->worker;
+
+	txn_make_interactive(t);
+	if (w->programs == NULL && (w->programs = calloc(1, sizeof(*w->programs))) == NULL)
+		return false;
+	x->worker = w;
+	x->txn = t;
+	x->effort = w->effort;
+	LIST_INSERT_HEAD(&w->programs->contexts, x, entry);
+	if (user == NULL)
+		return true;
+	x->user.groups = user->groups;
+	buffer_append_counted(&x->names, user->name);
+	for (unsigned i = 0; i < user->prefix_count; i++)
+		buffer_append_counted(&x->names, user->prefixes[i]);
+	return read_names(x);
+}
+
+void
+program_context_fini(struct program_context *x)
+{
+	if (x->worker == NULL)
+		return;
+	LIST_REMOVE(x, entry);
+	buffer_fini(&x->names);
+	buffer_fini(&x->prefixes);
+}
+
+void
+program_context_add_step(const struct program_context *x)
+{
+	char *p = txn_add_step(x->txn, 0, 1 + x->names.len, true);
+
+	if (p == NULL)
+		return;
+	p[0] = (char)txn_reach(x->txn);
+	memcpy(p + 1, buffer_bytes(&x->names).ptr, x->names.len);
+}
+
+bool
+program_context_take_step(struct program_context *x, struct slice step, unsigned db)
+{
+	if (x->worker == NULL || step.len == 0 || (unsigned char)step.ptr[0] > TXN_WIDE)
+		return false;
+	txn_open(x->txn, (enum txn_reach)step.ptr[0], db);
+	x->names.len = 0;
+	buffer_append(&x->names, slice_of(step.ptr + 1, step.len - 1));
+	return read_names(x);
+}
+
+/* All clients have gone, so the transactions that are left free themselves when they end. */
+void
+program_worker_fini(struct worker *w)
+{
+	struct program_worker *pw = w->programs;
+	struct program_frame *f;
+
+	if (pw == NULL)
+		return;
+	while (!LIST_EMPTY(&pw->contexts))
+		txn_cancel(LIST_FIRST(&pw->contexts)->txn);
+	while ((f = pw->spare) != NULL) {
+		pw->spare = f->child;
+		frame_free(&f);
+	}
+	free(pw);
+	w->programs = NULL;
+}

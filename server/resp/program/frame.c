@@ -1,0 +1,404 @@
+/* server/resp/program/frame.c: see frame.h. A stage's function returns false if the transaction has
+ * to do something first. */
+#include "server/resp/program/frame.h"
+
+#include <stdlib.h>
+
+#include "server/resp/impl.h"
+#include "server/resp/plan.h"
+#include "server/resp/tally.h"
+
+#define SPARE_FRAMES 8u
+#define SPARE_BYTES  4096u /* of each buffer of such a frame */
+
+/* Other clients have their turn after so many bytes of commands, replies and effort. */
+#define TURN_WORK    ((size_t)128 << 10)
+#define COMMAND_WORK 512u
+
+/* ---------------------------------------------------------------- life */
+
+static struct conn *
+make_conn(struct worker *w, struct program_frame *f)
+{
+	struct conn *c = conn_inner_new(w, PROTOCOL_RESP);
+
+	if (c != NULL && resp_session_of(c) == NULL)
+		conn_free(&c);
+	if (c != NULL)
+		c->session->frame = f;
+	return c;
+}
+
+void
+frame_free(struct program_frame **frame)
+{
+	struct program_frame *f = *frame;
+
+	*frame = NULL;
+	if (f->program.conn != NULL)
+		conn_free(&f->program.conn);
+	if (f->aside != NULL)
+		conn_free(&f->aside);
+	key_wait_end(&f->turn);
+	buffer_fini(&f->state);
+	buffer_fini(&f->command);
+	buffer_fini(&f->result);
+	free(f);
+}
+
+static struct program_frame *
+take_frame(struct worker *w)
+{
+	struct program_frame *f = w->programs->spare;
+
+	if (f != NULL) {
+		w->programs->spare = f->child;
+		w->programs->spare_count--;
+		f->child = NULL;
+		return f;
+	}
+	if ((f = calloc(1, sizeof(*f))) == NULL)
+		return NULL;
+	if ((f->program.conn = make_conn(w, f)) == NULL || (f->aside = make_conn(w, f)) == NULL)
+		frame_free(&f);
+	else
+		f->aside->scripted = true;
+	return f;
+}
+
+struct program_frame *
+frame_begin(struct program_context *x, struct slice command, uint8_t dialect)
+{
+	struct program_frame *f = take_frame(x->worker);
+	struct conn *c;
+
+	if (f == NULL)
+		return NULL;
+	c = f->program.conn;
+	c->dialect = dialect;
+	conn_front(c)->user = conn_front(f->aside)->user = x->user.name.len > 0 ? &x->user : NULL;
+	if (!stored_call_init(&f->own, c, command)) {
+		frame_free(&f);
+		return NULL;
+	}
+	f->program = (struct program){.call = &f->own.call,
+	    .conn = c,
+	    .result = SLICE_LITERAL(""),
+	    .dialect = dialect & (RESP_DIALECT_DB | RESP_DIALECT_NO_TOUCH)};
+	f->context = x;
+	f->ops = NULL;
+	f->admit = NULL;
+	f->begun = latency_ticks();
+	resp_execute_quietly(&f->own.call);
+	f->stage = f->ops != NULL ? FRAME_RESUMES : FRAME_IS_OVER;
+	return f;
+}
+
+static void
+forget_command(struct program_frame *f)
+{
+	if (f->has_issued)
+		resp_call_fini(&f->issued.call);
+	f->has_issued = f->yields = false;
+	f->words = 0;
+}
+
+static void
+empty(struct buffer *b)
+{
+	if (b->capacity > SPARE_BYTES || b->failed)
+		buffer_fini(b);
+	b->len = 0;
+}
+
+/* Programs nest only as deep as the table has them: a script cannot call a script. */
+/* NOLINTBEGIN(misc-no-recursion) */
+void
+frame_end(struct program_frame **frame)
+{
+	struct program_frame *f = *frame;
+	struct program_worker *pw;
+
+	if (f == NULL)
+		return;
+	pw = f->context->worker->programs;
+	frame_end(&f->child);
+	resp_plan_free(&f->plan);
+	if (f->ops != NULL && f->ops->fini != NULL)
+		f->ops->fini(f->state.data);
+	forget_command(f);
+	resp_call_fini(&f->own.call);
+	txn_share_clear(&f->share);
+	if (f->stage != FRAME_IS_OVER || pw->spare_count == SPARE_FRAMES ||
+	    f->program.conn->out.broken || f->aside->out.broken) {
+		frame_free(frame);
+		return;
+	}
+	key_wait_end(&f->turn);
+	f->is_due = false;
+	empty(&f->state);
+	empty(&f->command);
+	empty(&f->result);
+	f->child = pw->spare;
+	pw->spare = f;
+	pw->spare_count++;
+	*frame = NULL;
+}
+
+/* ---------------------------------------------------------------- turns */
+
+static void
+on_turn(struct key_wait *wait)
+{
+	struct program_frame *f = (void *)((char *)wait - offsetof(struct program_frame, turn));
+	struct program_context *x = f->context;
+
+	f->is_due = false;
+	if (!f->is_suspended)
+		return;
+	f->is_suspended = false;
+	x->work = 0;
+	x->effort = x->worker->effort;
+	txn_resume(x->txn);
+}
+
+void
+frame_wake(struct conn *c)
+{
+	struct program_frame *f = c->session->frame;
+
+	if (f->is_due)
+		return;
+	f->is_due = true;
+	f->turn.granted = on_turn;
+	if (f->turn.worker != NULL || key_wait_begin(c->worker, &f->turn))
+		key_wait_yield(&f->turn);
+}
+
+static bool
+suspend(struct program_frame *f)
+{
+	f->is_suspended = true;
+	txn_suspend(f->context->txn);
+	return false;
+}
+
+static bool
+yield(struct program_frame *f)
+{
+	frame_wake(f->aside);
+	return suspend(f);
+}
+
+/* ---------------------------------------------------------------- results */
+
+static bool
+fail(const struct program_frame *f)
+{
+	txn_lacks_memory(f->context->txn);
+	return false;
+}
+
+static void
+take_output(struct conn *c, struct buffer *to)
+{
+	const size_t n = outq_bytes(&c->out);
+	char *p;
+
+	to->failed |= c->out.broken;
+	if (n > 0 && (p = buffer_extend(to, n)) != NULL)
+		(void)outq_take(&c->out, &c->worker->source, p, n);
+	outq_clear(&c->out, &c->worker->source);
+}
+
+/* f->result is complete. */
+static bool
+deliver(struct program_frame *f)
+{
+	struct program_context *x = f->context;
+
+	if (f->result.failed)
+		return fail(f);
+	f->program.result = buffer_bytes(&f->result);
+	f->stage = FRAME_RESUMES;
+	x->work += COMMAND_WORK + f->command.len + f->result.len;
+	return x->work + (x->worker->effort - x->effort) < TURN_WORK || yield(f);
+}
+
+/* Does for ASIDE what a driver does for a client, one piece of a report in each turn. */
+static bool
+run_aside(struct program_frame *f)
+{
+	struct conn *c = f->aside;
+	struct slice input = SLICE_LITERAL("");
+
+	if (c->state == CONN_REPORT && !c->paused && LIST_EMPTY(&c->forwards))
+		(void)report_step(c, &input);
+	if (c->out.broken || c->state == CONN_CLOSING || f->result.len > TXN_REPLIES_MAX)
+		return fail(f);
+	if (c->paused || !LIST_EMPTY(&c->forwards))
+		return suspend(f);
+	take_output(c, &f->result);
+	return c->state == CONN_REPORT ? yield(f) : deliver(f);
+}
+
+/* ---------------------------------------------------------------- commands */
+
+/* Sets f->part, and *IS_WHOLE to whether it has all keys. False if some have to be locked first. */
+static bool
+find_keys(struct program_frame *f, bool *is_whole)
+{
+	const struct resp_call *call = &f->issued.call;
+	struct txn *t = f->context->txn;
+	char buffer[STORE_KEY_MAX];
+	bool has_all = true;
+	size_t number;
+
+	*is_whole = stored_key_count(call) <= PLAN_WHOLE_MAX;
+	for (uint32_t i = 0; i < stored_key_count(call); i++) {
+		const struct slice name = stored_key_name(call, resp_db(f->aside), i, buffer);
+
+		if (!txn_find_key(t, name, &number)) {
+			txn_grow(t, name, f->own.call.row->flags & CMD_WRITE);
+			has_all = false;
+		} else if (i == 0) {
+			f->part = txn_part_of(t, number);
+		} else {
+			*is_whole &= f->part == txn_part_of(t, number);
+		}
+	}
+	return has_all;
+}
+
+static bool
+dispatch(struct program_frame *f)
+{
+	const struct resp_call *call = &f->issued.call;
+	const struct slice bytes = call->cmd->resp.bytes;
+	struct program_context *x = f->context;
+	bool is_whole;
+
+	if (!find_keys(f, &is_whole))
+		return false;
+	if (resp_is_program(call)) {
+		f->stage = FRAME_HAS_CHILD;
+		return (f->child = frame_begin(x, bytes, f->aside->dialect)) != NULL || fail(f);
+	}
+	if (!is_whole) {
+		f->stage = FRAME_HAS_PLAN;
+		return (f->plan = resp_plan_within(x->txn, call)) != NULL || fail(f);
+	}
+	step_add_call(x->txn, f->part, call);
+	f->stage = FRAME_HAS_STEP;
+	return false;
+}
+
+/* If the command that F has issued is refused, the reply is on ASIDE. */
+static bool
+admit(struct program_frame *f)
+{
+	const struct resp_call *call = &f->issued.call;
+
+	if (f->admit != NULL && !f->admit(f->state.data, call))
+		return false;
+	if (call->cmd->op < RESP_OP_FIRST)
+		resp_error(f->aside, "ERR unknown command '%.*s'", resp_shown(call->argv[0]),
+		    call->argv[0].ptr);
+	else if (call->key != NULL && !has_whole_pairs(call))
+		resp_arity_error(call);
+	else
+		return true;
+	return false;
+}
+
+static bool
+issue(struct program_frame *f)
+{
+	struct stored_call *s = &f->issued;
+	struct conn *c = f->aside;
+	char head[RESP_HEAD_MAX];
+	const size_t n = (size_t)(resp_write_head(head, '*', f->words) - head);
+	struct slice bytes = buffer_bytes(&f->command);
+	struct parse_error error;
+
+	memcpy(f->command.data + RESP_HEAD_MAX - n, head, n);
+	slice_advance(&bytes, RESP_HEAD_MAX - n);
+	c->dialect = (uint8_t)(f->program.dialect | (f->admit == NULL ? RESP_DIALECT_QUIET : 0));
+	f->result.len = 0;
+	f->stage = FRAME_IS_ASIDE;
+	if (protocol_of(c)->parse(c, bytes, &s->cmd, &error) != PARSE_COMMAND) {
+		resp_error(c, "ERR the command is too large");
+		return true;
+	}
+	f->has_issued = resp_call_init(&s->call, c, &s->cmd, &s->key);
+	if (!f->has_issued || !admit(f))
+		return true;
+	if (s->call.key != NULL || resp_is_program(&s->call)) {
+		f->stage = FRAME_LOCKS;
+		return true;
+	}
+	if (f->admit != NULL)
+		resp_execute(&s->call);
+	else
+		resp_execute_quietly(&s->call);
+	f->program.dialect = c->dialect & (uint8_t)~RESP_DIALECT_QUIET; /* after SELECT */
+	return true;
+}
+
+static bool
+resume(struct program_frame *f)
+{
+	forget_command(f);
+	f->ops->resume(&f->program, f->state.data);
+	if (f->words > 0)
+		return f->command.failed ? fail(f) : issue(f);
+	if (f->yields)
+		return yield(f);
+	f->stage = FRAME_IS_OVER;
+	return true;
+}
+
+static bool
+advance(struct program_frame *f)
+{
+	switch (f->stage) {
+	case FRAME_RESUMES:
+		return resume(f);
+	case FRAME_LOCKS:
+		return dispatch(f);
+	case FRAME_HAS_STEP:
+		buffer_append(&f->result, txn_next_reply(f->context->txn, f->part));
+		return deliver(f);
+	case FRAME_HAS_PLAN:
+		if (!resp_plan_advance(f->plan, &f->result))
+			return false;
+		resp_plan_free(&f->plan);
+		return deliver(f);
+	case FRAME_HAS_CHILD:
+		if (!frame_advance(f->child, &f->result))
+			return false;
+		frame_end(&f->child);
+		return deliver(f);
+	case FRAME_IS_ASIDE:
+		return run_aside(f);
+	case FRAME_IS_OVER:
+		break;
+	}
+	return true;
+}
+
+bool
+frame_advance(struct program_frame *f, struct buffer *reply)
+{
+	const size_t begin = reply->len;
+
+	while (f->stage != FRAME_IS_OVER)
+		if (!advance(f))
+			return false;
+	take_output(f->program.conn, reply);
+	if (!(f->program.conn->dialect & RESP_DIALECT_QUIET))
+		resp_tally_composed(f->context->worker, f->own.cmd.op, f->begun,
+		    reply->len > begin && reply->data[begin] == '-');
+	return true;
+}
+/* NOLINTEND(misc-no-recursion) */
