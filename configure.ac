@@ -99,6 +99,24 @@ PKG_CHECK_MODULES([LIBURING], [liburing >= 2.3],
 	 AC_MSG_NOTICE([liburing is missing: building without io_uring support (Debian: liburing-dev)])])
 AM_CONDITIONAL([HAVE_LIBURING], [test "x$have_liburing" = xyes])
 
+# The pkg-config file of lua-cjson would link PUC Lua too.
+AC_ARG_WITH([lua],
+	[AS_HELP_STRING([--without-lua], [build without Lua scripts (default: use LuaJIT if it is installed)])])
+have_lua=no
+AS_IF([test "x$with_lua" != xno],
+	[PKG_CHECK_MODULES([LUAJIT], [luajit >= 2.1.0],
+		[AC_CHECK_LIB([lua5.1-cjson], [luaopen_cjson], [have_lua=yes], [], [$LUAJIT_LIBS])], [:])])
+AS_IF([test "x$have_lua" = xyes],
+	[LUA_CFLAGS=$(echo " $LUAJIT_CFLAGS" | $SED 's/ -I/ -isystem /g')
+	 LUA_LIBS="-llua5.1-cjson $LUAJIT_LIBS"
+	 AC_DEFINE([HAVE_LUA], [1], [Define to run Lua scripts.])],
+	[test "x$with_lua" = xyes],
+	[AC_MSG_ERROR([--with-lua requires LuaJIT and lua-cjson (Debian: libluajit-5.1-dev lua-cjson-dev)])],
+	[AC_MSG_NOTICE([building without Lua scripts (Debian: libluajit-5.1-dev lua-cjson-dev)])])
+AC_SUBST([LUA_CFLAGS])
+AC_SUBST([LUA_LIBS])
+AM_CONDITIONAL([HAVE_LUA], [test "x$have_lua" = xyes])
+
 # Header only: probes for bpftrace, perf, SystemTap and gdb.
 AC_CHECK_HEADERS([sys/sdt.h], [],
 	[AC_MSG_NOTICE([sys/sdt.h is missing: building without static probes (Debian: systemtap-sdt-dev)])])

@@ -8,3 +8,4 @@ GROUP(FLUSH,      "flush",      true,  "remove all items, or those with a prefix
 GROUP(DUMP,       "dump",       false, "list keys")
 GROUP(WATCH,      "watch",      false, "follow what others do")
 GROUP(ADMINISTER, "administer", true,  "change the server and its cluster")
+GROUP(SCRIPT,     "script",     true,  "run Lua scripts")

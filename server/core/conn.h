@@ -163,7 +163,6 @@ struct conn {
 	bool queued : 1;             /* it is in the worker's list TURNS */
 	bool timed_out : 1;          /* it closes because it was idle */
 	bool inner : 1;              /* it has no socket and is in no list */
-	bool scripted : 1;           /* inner, but it may wait and ask other nodes like a client */
 	enum conn_reason reason : 2; /* CONN_CLOSING: why */
 	uint8_t state;               /* atomic: enum conn_state; conn_set_state writes it */
 	uint32_t last_active;        /* atomic: store time of the last input; see also idle.h */
@@ -184,6 +183,7 @@ struct conn {
 struct conn_front {
 	_Alignas(16) const struct user *user; /* of worker.users; NULL: nobody */
 	uint32_t keys_allowed;                /* CONN_KEYS, exec: see multiget.c */
+	bool scripted; /* inner: it may wait and ask other nodes like a client */
 };
 
 static inline struct conn_front *
@@ -196,7 +196,7 @@ conn_front(const struct conn *c)
 static inline bool
 conn_can_wait(const struct conn *c)
 {
-	return !c->inner || c->scripted;
+	return !c->inner || conn_front(c)->scripted;
 }
 
 /* Whether C, which is no inner connection, has executed commands in a cluster since worker_may_send has last let its answers go. */

@@ -90,7 +90,7 @@ struct protocol_ops {
 	 * connection C, and does not start it. NULL if STEPS are refused, or memory is out. */
 	struct txn *(*host)(struct conn *c, struct slice steps);
 
-	/* Replaces worker_queue_turn for a connection with conn.scripted. */
+	/* Replaces worker_queue_turn for a connection with conn_front.scripted. */
 	void (*wake_scripted)(struct conn *c);
 
 	/* W has no clients any more, and is about to be freed. May be NULL. */

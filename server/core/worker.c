@@ -180,7 +180,7 @@ worker_queue_turn(struct worker *w, struct conn *c)
 {
 	if (c->queued)
 		return;
-	if (unlikely(c->scripted)) {
+	if (unlikely(c->inner) && conn_front(c)->scripted) {
 		protocol_of(c)->wake_scripted(c);
 		return;
 	}

@@ -38,7 +38,7 @@ struct worker;
 #define SURVEY_EVERY_NODE UINT16_MAX
 
 /* These numbers are sent between nodes: append only. server/membership/hooks.c lists the topics. */
-enum survey_id { SURVEY_KEY_COUNTS, SURVEY_KEY_SCAN };
+enum survey_id { SURVEY_KEY_COUNTS, SURVEY_KEY_SCAN, SURVEY_SCRIPTS };
 
 struct survey_topic {
 	enum survey_id id;

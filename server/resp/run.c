@@ -133,7 +133,7 @@ refuse_invalid(const struct resp_call *call)
 {
 	const unsigned named = call->cmd->resp.named;
 
-	if (named == RESP_OP_NONE)
+	if (named == RESP_OP_NONE || (resp_row(named)->flags & RESP_INTERNAL))
 		return refuse_unknown(call);
 	if ((resp_row(named)->flags & RESP_CONTAINER) && call->argc > 1)
 		return refuse_subcommand(call, resp_row(named)->name);
@@ -174,7 +174,7 @@ admit(const struct resp_call *call)
 {
 	const unsigned flags = call->row->flags;
 
-	if (unlikely(call->cmd->op == OP_RESP_INVALID))
+	if (unlikely(call->cmd->op == OP_RESP_INVALID || (flags & RESP_INTERNAL)))
 		return refuse_invalid(call);
 	store_relaxed(&call->session->last_op, call->cmd->op);
 	if (!resp_authorize(call) || !has_valid_keys(call))

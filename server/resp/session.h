@@ -34,8 +34,9 @@ struct resp_server {
 	uint64_t sessions; /* atomic: how many clients have had one */
 
 	struct resp_tally *tallies; /* see tally.h */
-	uint64_t latency_since; /* atomic: Unix time of the last LATENCY RESET, in microseconds */
-	char run_id[41];        /* random hexadecimal digits */
+	uint64_t latency_since;  /* atomic: Unix time of the last LATENCY RESET, in microseconds */
+	struct scripts *scripts; /* see script/cache.h */
+	char run_id[41];         /* random hexadecimal digits */
 };
 
 /* For stall.c: what a connection had when it last sent or read, and how many checks ago that was. */

@@ -4,6 +4,8 @@
 
 #include <stdlib.h>
 
+#include "server/command/command.h"
+
 #include "server/settings/settings.h"
 
 #define COUNTERS (sizeof(struct resp_tally) / sizeof(uint64_t))

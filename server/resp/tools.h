@@ -14,7 +14,7 @@
 static inline bool
 resp_is_public(unsigned op)
 {
-	return !(resp_row(op)->flags & CMD_DEBUG);
+	return !(resp_row(op)->flags & (CMD_DEBUG | RESP_INTERNAL));
 }
 
 /* Whether CALL is short. If not, replies. For commands whose work is the size of their arguments

@@ -62,7 +62,7 @@ take_frame(struct worker *w)
 	if ((f->program.conn = make_conn(w, f)) == NULL || (f->aside = make_conn(w, f)) == NULL)
 		frame_free(&f);
 	else
-		f->aside->scripted = true;
+		conn_front(f->aside)->scripted = true;
 	return f;
 }
 

@@ -417,6 +417,13 @@ SETTING(notify_keyspace_events, STRING, OWN, ACTS, 0, "notify-keyspace-events", 
 SETTING(subscriber_buffer, SIZE, OWN, LIVE, 0, "subscriber-buffer", 32 << 20, 64 << 10, 256 * MIB,
     "megabytes", "subscriber_buffer", NULL,
     "disconnect a Redis subscriber that has more unread messages than this")
+SETTING(scripts, BOOL, OWN, LIVE, 0, "scripts", false, 0, 0, "", "scripts", NULL,
+    "let Redis clients run Lua scripts (EVAL). With --users, a user also needs the permission script")
+SETTING(script_timeout, U32, OWN, LIVE, 0, "script-timeout", 5000, 1, 3600000, "milliseconds",
+    "script_timeout", NULL, "stop a Lua script that runs for longer than this")
+SETTING(script_memory, SIZE, OWN, LIVE, 0, "script-memory", 64 << 20, 1 * MIB, 1024 * MIB,
+    "megabytes", "script_memory", NULL,
+    "stop a Lua script that needs more memory than this. All scripts together may take four times as much, in addition to -m")
 SETTING(log_format, LOG, OWN, ACTS, 0, "log-format", LOG_FORMAT_TEXT, 0, 0, "format", "log_format",
     NULL, "format of the log on standard error")
 

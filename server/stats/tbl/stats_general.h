@@ -83,6 +83,9 @@ COUNTED(lock_waits)
 COUNTED(txn_commits)
 COUNTED(txn_conflicts)
 COUNTED(txn_failures)
+COUNTED(scripts_run)
+COUNTED(scripts_stopped)
+COUNTED(scripts_refused)
 
 STAT(hash_power_level, GAUGE, "power of 2", power_of(store.index_buckets *BUCKET_ITEMS),
     "size that memcached's hash table would have")
