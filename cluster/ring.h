@@ -131,4 +131,7 @@ struct slice ring_hash_tag(struct slice key);
  * keys by MD5 take about 130 ns, nearly all of it in OpenSSL. */
 uint32_t ring_hash_key(enum ring_kind kind, struct slice key);
 
+/* Whether a hash tag decides the point of KEY. */
+bool ring_key_is_tagged(enum ring_kind kind, struct slice key);
+
 #endif

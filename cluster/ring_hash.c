@@ -125,3 +125,14 @@ ring_hash_key(enum ring_kind kind, struct slice key)
 		return tagged_point(hash_of(ring_kind_base(kind)), key);
 	return ring_hash(hash_of(kind), key);
 }
+
+bool
+ring_key_is_tagged(enum ring_kind kind, struct slice key)
+{
+	const unsigned form = key_name_form(key);
+
+	if (!(kind & RING_HASH_TAGS) && key_name_db(key) == 0)
+		return false;
+	return form == KEY_FORM_LONG_TAGGED ||
+	    (form != KEY_FORM_LONG && ring_hash_tag(key).len > 0);
+}

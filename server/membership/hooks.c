@@ -217,7 +217,7 @@ busy(struct worker *w, unsigned round)
 		if (!LIST_EMPTY(&c->forwards) || c->paused)
 			return true;
 	if (!LIST_EMPTY(&w->cluster->waiters) || forward_is_syncing(w) || txn_is_busy(w) ||
-	    replicate_is_behind(w->cluster->replicate))
+	    replicate_is_behind(w->cluster->replicate) || !replicate_finish(w->cluster->replicate))
 		return true;
 	return links_announce_exit(w, replicate_sends_status);
 }

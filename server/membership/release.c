@@ -112,7 +112,9 @@ lacks(struct cluster *cl, const struct topology_node *node, uint64_t millisecond
 	struct replicate_stats stats;
 
 	replicate_stats(cl->replicate, node->id, &stats);
-	return stats.links > 0 && stats.lag_operations > 0 && stats.lag_us >= milliseconds * 1000;
+	return stats.links > 0 &&
+	    (stats.copies_pending > 0 ||
+		(stats.lag_operations > 0 && stats.lag_us >= milliseconds * 1000));
 }
 
 /* Whether one that owns keys by T does. */

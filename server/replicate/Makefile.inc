@@ -2,11 +2,23 @@ noinst_LIBRARIES += server/replicate/libreplicate.a
 server_replicate_libreplicate_a_SOURCES = \
 	server/replicate/anti_entropy.c server/replicate/anti_entropy.h \
 	server/replicate/apply.c server/replicate/apply.h \
+	server/replicate/apply_context.h server/replicate/apply_structure.c \
 	server/replicate/attach.c server/replicate/attach.h \
 	server/replicate/backlog.c server/replicate/backlog.h \
 	server/replicate/compare.c server/replicate/compare.h \
 	server/replicate/copies.c \
+	server/replicate/describe.c server/replicate/describe.h \
+	server/replicate/edits/backoff.c server/replicate/edits/backoff.h \
+	server/replicate/edits/capture.c server/replicate/edits/capture.h \
+	server/replicate/edits/copy.c server/replicate/edits/copy.h \
+	server/replicate/edits/job.c server/replicate/edits/job.h \
+	server/replicate/edits/log.c server/replicate/edits/log.h \
+	server/replicate/edits/receiver.c server/replicate/edits/receiver.h \
+	server/replicate/edits/sender.c server/replicate/edits/sender.h \
+	server/replicate/edits/turn.c server/replicate/edits/turn.h \
+	server/replicate/edits/wire.h \
 	server/replicate/freshness.c \
+	server/replicate/group.h \
 	server/replicate/handover.c server/replicate/handover.h \
 	server/replicate/headroom.c server/replicate/headroom.h \
 	server/replicate/heat.c server/replicate/heat.h \

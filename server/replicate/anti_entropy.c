@@ -48,6 +48,9 @@
 #define LIST_BODY   ((size_t)96 << 10)
 #define LIST_UNSENT ((size_t)128 << 10) /* the walk pauses while the link has more to send */
 
+/* Nothing more is listed while the edit logs have more jobs for the round. */
+#define JOBS_MAX 1024u
+
 /* How many LIST frames wait for an answer at most. */
 #define LISTS_UNANSWERED 8u
 
@@ -314,6 +317,7 @@ list_pauses(const struct anti_entropy *ae)
 {
 	return transport_of(ae)->unsent(ae->session->link) > LIST_UNSENT ||
 	    ae->queue.head - ae->stream.sent > QUEUE_LISTS ||
+	    load_relaxed(&ae->session->peer->round_jobs) > JOBS_MAX ||
 	    (ae->answers && ae->unanswered >= LISTS_UNANSWERED);
 }
 
@@ -528,7 +532,8 @@ answer_peer(struct anti_entropy *ae, uint64_t until)
 		send_end(ae, END_WANTS);
 	if (ae->stream.sent < ae->queue.head)
 		stream_send(session, &ae->stream, &ae->queue, true, until);
-	if (ae->ends_received[END_WANTS] && ae->stream.sent == ae->queue.head)
+	if (ae->ends_received[END_WANTS] && ae->stream.sent == ae->queue.head &&
+	    ae->ends_sent[END_WANTS] && load_acquire(&session->peer->round_jobs) == 0)
 		send_end(ae, END_SENT);
 	bump_relaxed(&session->counts.compared_sent, session->counts.sent - sent);
 }

@@ -17,6 +17,7 @@
 #include "base/atomics.h"
 #include "base/probes.h"
 #include "server/replicate/anti_entropy.h"
+#include "server/replicate/apply_context.h"
 #include "server/replicate/compare.h"
 #include "server/replicate/mutation.h"
 #include "server/replicate/placement.h"
@@ -30,20 +31,6 @@
 
 /* Records whose keys are looked up together, so that they wait for memory at the same time. */
 #define APPLIED_TOGETHER 16u
-
-/* One record on its way into the store. */
-struct apply_context {
-	struct replica_session *session;
-	const struct record *record;
-	struct store_key key;
-	bool anti_entropy;      /* the record belongs to a round of anti-entropy */
-	bool self_is_primary;   /* this node is the primary of the key */
-	bool sender_is_primary; /* the peer is; only then its stamps count */
-	bool late;              /* the peer was the primary in the previous epoch, and is not now */
-	bool ahead;             /* the peer has a later topology than this node */
-	bool found;             /* the key had an item, where is_newer has looked */
-	uint64_t deleted;       /* the tombstone of the key, where is_newer has looked */
-};
 
 /* ---------------------------------------------------------------- sets */
 
@@ -67,8 +54,8 @@ may_fill(const struct apply_context *ctx)
  * than the tombstone and, where it has the sequence number of the present item, later than the last
  * record applied. The store calls it with the key's stripe locked, when the sequence number is not
  * below that of the present item. */
-static bool
-is_newer(void *context, const struct store_entry *entry)
+bool
+apply_is_newer(void *context, const struct store_entry *entry)
 {
 	struct apply_context *ctx = context;
 	struct replicate *r = ctx->session->worker->replicate;
@@ -88,9 +75,8 @@ is_newer(void *context, const struct store_entry *entry)
 	return true;
 }
 
-/* What the store must know of the item before it gets the value. */
-static struct store_head
-head_of(const struct replica_session *session, const struct record *record)
+struct store_head
+apply_head(const struct replica_session *session, const struct record *record)
 {
 	const struct replicate *r = session->worker->replicate;
 	struct store_head head = {.flags = record->flags,
@@ -116,18 +102,24 @@ count_result(struct replica_session *session, enum store_result result)
 		bump_relaxed(&session->counts.refused, 1);
 }
 
-/* The item of a record cannot be stored. The value that it overwrites must not stay, and the
- * primary must not count this node as a replica that has the write. */
-static void
-refuse(const struct apply_context *ctx, enum store_result why)
+void
+apply_note_refused(const struct apply_context *ctx)
 {
-	(void)apply_delete(ctx->session->worker->replicate, &ctx->key, ctx->record->seqno - 1);
-	ctx->session->ack.refuses |= !ctx->anti_entropy;
+	ctx->ack->refuses |= !ctx->anti_entropy;
 	/* What the primary lacks is deleted. Replicas would otherwise pass the item back and forth. */
 	if (ctx->anti_entropy && ctx->self_is_primary)
 		(void)replica_session_send_gone(
 		    ctx->session, ctx->record->key, ctx->record->seqno, GONE_UNTRUSTED);
-	count_result(ctx->session, why);
+	bump_relaxed(&ctx->session->counts.refused, 1);
+}
+
+/* The item of a record cannot be stored. The value that it overwrites must not stay, and the
+ * primary must not count this node as a replica that has the write. */
+static void
+refuse(const struct apply_context *ctx)
+{
+	(void)apply_delete(ctx->session->worker->replicate, &ctx->key, ctx->record->seqno - 1);
+	apply_note_refused(ctx);
 }
 
 /* Asks for a round of anti-entropy with the key's primary. One replica has got the item from
@@ -152,28 +144,12 @@ is_only_replica(const struct apply_context *ctx)
 	return placement->copies + placement->replaced == 1;
 }
 
-/* Stores PENDING, which has the whole value, if the record is newer than what this node has. */
-static void
-put(struct apply_context *ctx, struct store_pending *pending)
+void
+apply_note_put(const struct apply_context *ctx, enum store_result result)
 {
 	struct store *st = ctx->session->worker->replicate->store;
 	const struct record *record = ctx->record;
-	struct store_newer newer = {.seqno = record->seqno,
-	    .or_equal = true,
-	    .guard = is_newer,
-	    .guard_context = ctx,
-	    .origin = STORE_FROM_PEER};
-	struct store_put how = {.mode = STORE_SET,
-	    .newer = &newer,
-	    .version = record->version,
-	    .marks = (record->marks & MARKS_MUTABLE) | (ctx->self_is_primary ? 0 : STORE_COPY)};
-	uint64_t version;
-	enum store_result result = store_put(st, &ctx->key, pending, &how, &version);
 
-	if (result == STORE_NO_MEMORY || result == STORE_TOO_LARGE) {
-		refuse(ctx, result);
-		return;
-	}
 	count_result(ctx->session, result);
 	if (unlikely(record->warmth > STORE_COLD) && result == STORE_OK)
 		store_warm(st, &ctx->key, record->warmth);
@@ -193,12 +169,37 @@ put(struct apply_context *ctx, struct store_pending *pending)
 		mutation_propagate(ctx->session->worker, BACKLOG_SET, record->key, record->seqno);
 }
 
+/* Stores PENDING, which has the whole value, if the record is newer than what this node has. */
+static void
+put(struct apply_context *ctx, struct store_pending *pending)
+{
+	struct store *st = ctx->session->worker->replicate->store;
+	const struct record *record = ctx->record;
+	struct store_newer newer = {.seqno = record->seqno,
+	    .or_equal = true,
+	    .guard = apply_is_newer,
+	    .guard_context = ctx,
+	    .origin = STORE_FROM_PEER};
+	struct store_put how = {.mode = STORE_SET,
+	    .newer = &newer,
+	    .version = record->version,
+	    .marks = (record->marks & MARKS_MUTABLE) | (ctx->self_is_primary ? 0 : STORE_COPY)};
+	uint64_t version;
+	enum store_result result = store_put(st, &ctx->key, pending, &how, &version);
+
+	if (result == STORE_NO_MEMORY || result == STORE_TOO_LARGE) {
+		refuse(ctx);
+		return;
+	}
+	apply_note_put(ctx, result);
+}
+
 /* Applies a set whose value is all in the record. */
 static void
 apply_set(struct apply_context *ctx)
 {
 	struct store *st = ctx->session->worker->replicate->store;
-	struct store_head head = head_of(ctx->session, ctx->record);
+	struct store_head head = apply_head(ctx->session, ctx->record);
 	struct store_pending pending;
 	enum store_result result =
 	    store_offer(st, &pending, &ctx->key, &head, ctx->record->value.ptr);
@@ -206,7 +207,7 @@ apply_set(struct apply_context *ctx)
 	if (result == STORE_OK)
 		put(ctx, &pending);
 	else
-		refuse(ctx, result);
+		refuse(ctx);
 }
 
 /* ---------------------------------------------------------------- long values */
@@ -232,7 +233,7 @@ static void
 assembly_begin(struct apply_context *ctx, struct assembly *as)
 {
 	struct store *st = ctx->session->worker->replicate->store;
-	struct store_head head = head_of(ctx->session, ctx->record);
+	struct store_head head = apply_head(ctx->session, ctx->record);
 	enum store_result result = store_alloc(st, &as->pending, &ctx->key, &head);
 
 	as->active = result == STORE_OK;
@@ -241,7 +242,7 @@ assembly_begin(struct apply_context *ctx, struct assembly *as)
 	memcpy(as->key, ctx->key.data, ctx->key.len);
 	as->record.key.ptr = as->key;
 	if (!as->active)
-		refuse(ctx, result);
+		refuse(ctx);
 }
 
 /* Whether RECORD is the next piece of the value that is under way. */
@@ -269,7 +270,7 @@ apply_set_piece(struct apply_context *ctx)
 	}
 	/* Only the ACK for the last piece covers the write. */
 	if (!as->active) {
-		ctx->session->ack.refuses |=
+		ctx->ack->refuses |=
 		    as->refused && !ctx->anti_entropy && as->record.seqno == record->seqno;
 		return;
 	}
@@ -277,7 +278,7 @@ apply_set_piece(struct apply_context *ctx)
 	    STORE_OK) {
 		as->active = false;
 		as->refused = true;
-		refuse(ctx, STORE_NO_MEMORY);
+		refuse(ctx);
 	} else if (as->pending.written == as->pending.size) {
 		put(ctx, &as->pending);
 		as->active = false;
@@ -348,9 +349,9 @@ apply_touch(struct apply_context *ctx)
 	store_enter_from(r->store, &ctx->key, &entry, STORE_FROM_PEER);
 	present =
 	    entry.found ? store_view_seqno(&entry.view) : tombstone_find(r->deleted, ctx->key.hash);
-	touched = entry.found && present == record->seqno && is_newer(ctx, &entry);
+	touched = entry.found && present == record->seqno && apply_is_newer(ctx, &entry);
 	if (touched) {
-		const struct store_head head = head_of(ctx->session, record);
+		const struct store_head head = apply_head(ctx->session, record);
 
 		store_entry_touch_ms(&entry, head.exptime, head.ms);
 		store_entry_mark(&entry, record->marks & MARKS_MUTABLE,
@@ -383,7 +384,7 @@ decline(const struct apply_context *ctx)
 {
 	struct replicate_worker *w = ctx->session->worker;
 	const struct record *record = ctx->record;
-	const struct store_head head = head_of(ctx->session, record);
+	const struct store_head head = apply_head(ctx->session, record);
 	struct store_entry entry;
 	bool declined;
 
@@ -414,9 +415,13 @@ apply_evict(const struct apply_context *ctx)
 	const bool from_replica = !ctx->ahead || (record->flags & EVICTED_BY_REPLICA);
 	const bool keeps = from_replica && headroom_of(w) != HEADROOM_NONE &&
 	    placement_is_primary(w, record->key, w->placement.self);
-	const enum store_result result = store_unlink_older(w->replicate->store, &ctx->key,
-	    keeps ? record->seqno - 1 : record->seqno, STORE_EVENT_EVICT, STORE_FROM_PEER);
+	enum store_result result;
 
+	/* Changes of the item may still be in an edit log, and would bring it back. */
+	if (unlikely(record->flags & EVICTED_ORDERED) && !keeps)
+		tombstone_put(w->replicate->deleted, ctx->key.hash, record->seqno);
+	result = store_unlink_older(w->replicate->store, &ctx->key,
+	    keeps ? record->seqno - 1 : record->seqno, STORE_EVENT_EVICT, STORE_FROM_PEER);
 	count_result(ctx->session, result);
 	if (keeps && result == STORE_EXISTS)
 		headroom_note_kept(ctx->session);
@@ -444,6 +449,10 @@ apply_record(struct apply_context *ctx)
 		break;
 	case RECORD_EVICT:
 		apply_evict(ctx);
+		break;
+	default:
+		if (record->kind != RECORD_PACKED || record->warmth != STORE_COLD || !decline(ctx))
+			apply_structure(ctx);
 		break;
 	}
 }
@@ -507,7 +516,8 @@ is_authorised(struct apply_context *ctx, const struct frame *frame)
 	return true;
 }
 
-static void
+/* Returns whether the record was authorised. */
+static inline bool
 apply_if_authorised(struct apply_context *ctx, const struct frame *frame)
 {
 	bool authorised;
@@ -523,7 +533,35 @@ apply_if_authorised(struct apply_context *ctx, const struct frame *frame)
 	if (unlikely(!authorised || ctx->late) && !ctx->anti_entropy &&
 	    ctx->record->kind != RECORD_EVICT &&
 	    frame->epoch + 1 < ctx->session->worker->placement.epoch)
-		ctx->session->ack.refuses = ctx->session->ack.ignores = true;
+		ctx->ack->refuses = ctx->ack->ignores = true;
+	return authorised;
+}
+
+enum apply_result
+apply_logged(struct replica_session *session, const struct frame *origin,
+    const struct record *record, struct structure *draft)
+{
+	const struct replicate *r = session->worker->replicate;
+	struct replica_ack ack = {0};
+	struct apply_context ctx = {.session = session,
+	    .record = record,
+	    .key = store_key(r->store, record->key.ptr, record->key.len),
+	    .anti_entropy = origin->flags & DATA_ANTI_ENTROPY,
+	    .ahead = origin->epoch > session->worker->placement.epoch,
+	    .ack = &ack,
+	    .draft = draft};
+	const bool authorised = apply_if_authorised(&ctx, origin);
+
+	store_seqno_raise(r->store, record->stamp);
+	if (ctx.anti_entropy)
+		return APPLY_DONE;
+	if (unlikely(r->positions != NULL))
+		raise_relaxed(&session->peer->stream_version, record->stamp);
+	if (!authorised || ack.ignores)
+		return APPLY_OUTDATED;
+	if (ack.refuses)
+		return APPLY_REFUSED;
+	return ctx.is_missing ? APPLY_MISSING : APPLY_DONE;
 }
 
 /* Takes up to APPLIED_TOGETHER records off REST, and has what their keys will touch fetched into the cache. Returns how
@@ -534,7 +572,8 @@ read_records(const struct replicate *r, struct slice *rest, struct record *recor
 {
 	unsigned n = 0;
 
-	while (n < APPLIED_TOGETHER && rest->len > 0 && (*valid = record_read(rest, &records[n]))) {
+	while (n < APPLIED_TOGETHER && rest->len > 0 &&
+	    (*valid = record_read(rest, &records[n]) && records[n].kind <= RECORD_PACKED)) {
 		keys[n] = (struct store_key){
 		    .data = records[n].key.ptr, .len = (uint16_t)records[n].key.len};
 		n++;
@@ -555,6 +594,7 @@ apply_data(struct replica_session *session, const struct frame *frame)
 	struct record records[APPLIED_TOGETHER];
 	struct store_key keys[APPLIED_TOGETHER];
 	struct apply_context ctx = {.session = session,
+	    .ack = &session->ack,
 	    .anti_entropy = frame->flags & DATA_ANTI_ENTROPY,
 	    .ahead = frame->epoch > session->worker->placement.epoch};
 	uint64_t stamp = 0;
@@ -572,7 +612,7 @@ apply_data(struct replica_session *session, const struct frame *frame)
 			stamp = records[i].stamp > stamp ? records[i].stamp : stamp;
 			ctx.record = &records[i];
 			ctx.key = keys[i];
-			apply_if_authorised(&ctx, frame);
+			(void)apply_if_authorised(&ctx, frame);
 		}
 	}
 	/* If this node becomes the primary, its own stamps must be above those of the peer. */

@@ -12,6 +12,7 @@
 
 struct replica_session;
 struct replicate;
+struct structure;
 
 /* A long value that arrives in pieces. */
 struct assembly {
@@ -25,6 +26,19 @@ struct assembly {
 /* A DATA frame (stream.h) has come. False where it breaks the protocol; the records before
  * the fault are applied. */
 bool apply_data(struct replica_session *session, const struct frame *frame);
+
+/* Reports to the peer have these numbers (edits/wire.h). */
+enum apply_result {
+	APPLY_DONE,     /* this node has the change, or a later one */
+	APPLY_MISSING,  /* the edit did not fit, and the item is dropped */
+	APPLY_OUTDATED, /* the record is from an earlier topology, and may have been ignored */
+	APPLY_REFUSED,  /* this node will not store the item */
+};
+
+/* Applies a record of an edit log as if it had come in the frame ORIGIN. A RECORD_SLICE links
+ * DRAFT, which stays the caller's. */
+enum apply_result apply_logged(struct replica_session *session, const struct frame *origin,
+    const struct record *record, struct structure *draft);
 
 /* Frees the values that are under way. */
 void assemblies_abort(struct replica_session *session);

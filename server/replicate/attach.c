@@ -3,6 +3,7 @@
 #include "server/replicate/attach.h"
 
 #include <sys/random.h>
+#include <time.h>
 
 #include "base/assert.h"
 #include "base/log.h"
@@ -46,8 +47,33 @@ transport_requests(void)
 	return counters_requests(&worker_running->counters);
 }
 
-static const struct replicate_transport transport = {
-    transport_frame, transport_frame_end, transport_unsent, monotonic_us, transport_requests};
+/* Tests play workers that have no eventfd. */
+static void
+transport_wake(void *context, unsigned id)
+{
+	const struct cluster *cl = context;
+	struct worker *w = cl->server->workers[id];
+
+	if (w->wake_fd >= 0)
+		worker_wake(w);
+}
+
+static void
+transport_pause(void)
+{
+	if (worker_running != NULL)
+		(void)nanosleep(&(struct timespec){.tv_nsec = 1000000}, NULL);
+}
+
+static void
+transport_fail(void *link)
+{
+	link_break(link, "out of memory for replication");
+}
+
+static const struct replicate_transport transport = {transport_frame, transport_frame_end,
+    transport_unsent, monotonic_us, transport_requests, transport_wake, transport_pause,
+    transport_fail};
 
 static uint64_t
 disk_position(void *link)
@@ -90,6 +116,7 @@ replicate_start(struct cluster *cl)
 	const struct server *server = cl->server;
 	struct replicate_options options = {.store = server->store,
 	    .transport = &transport,
+	    .context = cl,
 	    .disk = commit_is_on(server) ? &disk : NULL,
 	    .backlog = server->settings->replication_backlog,
 	    .refill_rate = server->settings->refill_rate,
@@ -251,7 +278,7 @@ replicate_on_link_up(struct link *l)
 	*session = replica_session_up(
 	    w->cluster->replicate, l, node, node_id, link_incarnation(l), link_outgoing(l));
 	if (*session == NULL)
-		link_break(l, "out of memory for replication");
+		transport_fail(l);
 	else if (link_version(l) < FRAME_VERSION_0_2)
 		replica_session_compares_always(*session);
 	position_table_on_link_up(l);

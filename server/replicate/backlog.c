@@ -49,7 +49,7 @@ make_room(struct backlog *b, uint64_t size)
 
 /* Fills the rest of the ring where SIZE bytes do not fit before its end. The rest is a multiple of
  * 8 bytes, so the first fields of the filler fit. */
-static void
+static inline void
 skip_to_start(struct backlog *b, uint64_t size)
 {
 	uint64_t left = b->mask + 1 - (b->head & b->mask);
@@ -62,11 +62,12 @@ skip_to_start(struct backlog *b, uint64_t size)
 	store_relaxed(&b->head, b->head + left);
 }
 
-struct backlog_entry *
-backlog_append(
-    struct backlog *b, enum backlog_what what, struct slice key, uint64_t seqno, uint32_t writer)
+static inline __attribute__((always_inline)) struct backlog_entry *
+append(struct backlog *b, enum backlog_what what, struct slice key, uint64_t seqno, uint32_t writer,
+    size_t payload)
 {
-	uint64_t size = (offsetof(struct backlog_entry, key) + key.len + 7) & ~UINT64_C(7);
+	uint64_t size =
+	    (offsetof(struct backlog_entry, key) + key.len + payload + 7) & ~UINT64_C(7);
 	struct backlog_entry *entry;
 
 	ASSERT(key.len <= UINT8_MAX);
@@ -85,6 +86,21 @@ backlog_append(
 	memcpy(entry->key, key.ptr, key.len);
 	store_relaxed(&b->head, b->head + size);
 	return entry;
+}
+
+struct backlog_entry *
+backlog_append(
+    struct backlog *b, enum backlog_what what, struct slice key, uint64_t seqno, uint32_t writer)
+{
+	return append(b, what, key, seqno, writer, 0);
+}
+
+struct backlog_entry *
+backlog_append_with(struct backlog *b, enum backlog_what what, struct slice key, uint64_t seqno,
+    uint32_t writer, size_t payload)
+{
+	ASSERT(payload < b->mask / 2 && payload < UINT32_MAX / 2);
+	return append(b, what, key, seqno, writer, payload);
 }
 
 /* Frees the whole pages among the LEN bytes at AT. Locked memory (-k) stays. */

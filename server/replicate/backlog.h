@@ -31,8 +31,10 @@ enum backlog_what {
 	BACKLOG_SET,
 	BACKLOG_DELETE,
 	BACKLOG_TOUCH,
+	BACKLOG_LOGGED, /* a marker for a change in an edit log: see edits/log.h */
 	BACKLOG_EVICT, /* this node, the primary, has evicted the item: its replicas are to do so */
-	BACKLOG_EVICT_COPY /* this node has evicted a copy: the primary is to evict the item */
+	BACKLOG_EVICT_ORDERED, /* the same for an item whose changes go through an edit log */
+	BACKLOG_EVICT_COPY     /* this node has evicted a copy: the primary is to evict the item */
 };
 
 struct backlog_entry {
@@ -67,6 +69,11 @@ void backlog_fini(struct backlog *b);
 /* Appends an entry and returns it. Where there is no space, it overwrites the oldest ones. */
 struct backlog_entry *backlog_append(
     struct backlog *b, enum backlog_what what, struct slice key, uint64_t seqno, uint32_t writer);
+
+/* The same with PAYLOAD bytes behind the key, which the caller writes. The entry may take up to
+ * half of the ring. */
+struct backlog_entry *backlog_append_with(struct backlog *b, enum backlog_what what,
+    struct slice key, uint64_t seqno, uint32_t writer, size_t payload);
 
 /* Gives up the entries before POSITION, which is from TAIL to HEAD, and returns the memory that no
  * entry uses to the kernel. */

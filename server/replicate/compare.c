@@ -7,6 +7,8 @@
 #include "base/assert.h"
 #include "base/atomics.h"
 #include "server/replicate/anti_entropy.h"
+#include "server/replicate/edits/capture.h"
+#include "server/replicate/edits/log.h"
 #include "server/replicate/lacks.h"
 #include "server/replicate/placement.h"
 #include "server/replicate/state.h"
@@ -167,6 +169,23 @@ stays_evicted(struct replica_session *session, const struct source_side *theirs)
 	    (anti_entropy_runs(session, true) && headroom_of(session->worker) == HEADROOM_NONE);
 }
 
+/* A GONE frame must not overtake the rest of the group that has deleted KEY. */
+static bool
+leaves_deletion_to_log(
+    struct replica_session *session, const struct store_key *key, bool is_primary)
+{
+	const struct replicate_worker *w = session->worker;
+
+	if (!is_primary)
+		return capture_is_ordered(w->placement.kind, key, NULL) &&
+		    placement_has_third_primary(session, slice_of(key->data, key->len));
+	if (!edit_logs_are_used(w->replicate) || !edit_is_in_flight(session, key))
+		return false;
+	job_request(session, key,
+	    (struct job_terms){.since = JOB_OWES_NOTHING, .for_round = true, .probes = true});
+	return true;
+}
+
 /* The two nodes have different versions of KEY; SEQNO is this node's, or 0 if it has no item. */
 static enum verdict
 compare_versions(struct replica_session *session, const struct store_key *key, uint64_t seqno,
@@ -185,6 +204,8 @@ compare_versions(struct replica_session *session, const struct store_key *key, u
 
 	switch (source_judge(&ours, &theirs, &memory)) {
 	case SOURCE_DELETE:
+		if (leaves_deletion_to_log(session, key, ours.primary))
+			return VERDICT_NOTHING;
 		*deleted = memory.deleted > listed->seqno ? memory.deleted : listed->seqno;
 		return memory.deleted >= listed->seqno ? VERDICT_DELETED : VERDICT_UNTRUSTED;
 	case SOURCE_REPLACE:

@@ -2,6 +2,7 @@
  * what commands must do where they are not. */
 #include "base/assert.h"
 #include "server/replicate/anti_entropy.h"
+#include "server/replicate/edits/log.h"
 #include "server/replicate/mutation.h"
 #include "server/replicate/placement.h"
 #include "server/replicate/state.h"
@@ -21,9 +22,21 @@ replicate_is_behind(const struct replicate_worker *w)
 
 	LIST_FOREACH(session, &w->sessions, entry)
 		if (session->outgoing && session_is_up(session) && session->node != NODE_NONE &&
-		    session->stream.acked < w->backlog.head)
+		    (session_acked(session) < w->backlog.head ||
+			load_relaxed(&session->peer->owed_jobs) > 0))
 			return true;
 	return false;
+}
+
+bool
+replicate_finish(struct replicate_worker *w)
+{
+	struct replicate *r = w->replicate;
+
+	if (!w->is_finished)
+		(void)add_relaxed(&r->finished, 1);
+	w->is_finished = true;
+	return !edit_logs_are_used(r) || load_relaxed(&r->finished) == r->options.workers;
 }
 
 unsigned
@@ -57,8 +70,8 @@ is_up_to_date(const struct replica_session *session)
 	const struct backlog *b = &session->worker->backlog;
 
 	return session_is_up(session) && !lacks_has_gap(session->peer) &&
-	    session->stream.acked >= b->tail &&
-	    b->head - session->stream.acked <= (b->mask + 1) / 2;
+	    session_acked(session) >= b->tail &&
+	    b->head - session_acked(session) <= (b->mask + 1) / 2;
 }
 
 bool
@@ -91,10 +104,10 @@ replicate_delete_missing(struct replicate_worker *w, const struct store_key *key
 	if (entry.found) {
 		result = STORE_EXISTS;
 	} else {
-		uint64_t seqno = store_seqno_take(r->store);
-
-		tombstone_put(r->deleted, key->hash, seqno);
-		mutation_append(r, BACKLOG_DELETE, key, seqno);
+		mutation_observe(r,
+		    &(struct store_mutation){.event = STORE_EVENT_DELETE,
+			.key = key,
+			.version = store_seqno_take(r->store)});
 	}
 	store_leave(&entry);
 	return result;

@@ -12,7 +12,10 @@
 
 #include "base/assert.h"
 #include "base/atomics.h"
+#include "server/replicate/edits/backoff.h"
+#include "server/replicate/edits/capture.h"
 #include "server/replicate/state.h"
+#include "slab/structure.h"
 
 /* Evictions come roughly in the order of versions. Rounding up keeps workers from writing the
  * shared maximum for each of them. */
@@ -34,7 +37,7 @@ replicate_worker_enter(struct replicate_worker *w)
 
 /* Notes that W's present writer has a change behind the head of the backlog. It takes its place in
  * the table from the writer that has it. */
-static void
+static inline void
 track_write(struct replicate_worker *w)
 {
 	struct tracked_writes *writes = &w->writes[w->writer % TRACKED_WRITERS];
@@ -59,6 +62,34 @@ set_cached_point(
 	e->point = cached->point;
 }
 
+static void
+note_first_write(struct replicate_worker *w)
+{
+	w->has_written = true;
+	store_relaxed(&w->replicate->has_written, true);
+	store_relaxed(&w->replicate->has_history, true);
+}
+
+void
+mutation_track(struct replicate_worker *w)
+{
+	if (unlikely(!w->has_written))
+		note_first_write(w);
+	track_write(w);
+}
+
+void
+mutation_append_own(
+    struct replicate_worker *w, enum backlog_what what, const struct store_key *key, uint64_t seqno)
+{
+	const struct slice name = slice_of(key->data, key->len);
+
+	if (unlikely(!w->has_written) && what < BACKLOG_EVICT)
+		note_first_write(w);
+	track_write(w);
+	set_cached_point(w, backlog_append(&w->backlog, what, name, seqno, w->writer), key);
+}
+
 void
 mutation_append(
     struct replicate *r, enum backlog_what what, const struct store_key *key, uint64_t seqno)
@@ -67,13 +98,7 @@ mutation_append(
 	struct slice name = slice_of(key->data, key->len);
 
 	if (w != NULL && w->replicate == r) {
-		if (unlikely(!w->has_written) && what < BACKLOG_EVICT) {
-			w->has_written = true;
-			store_relaxed(&r->has_written, true);
-			store_relaxed(&r->has_history, true);
-		}
-		track_write(w);
-		set_cached_point(w, backlog_append(&w->backlog, what, name, seqno, w->writer), key);
+		mutation_append_own(w, what, key, seqno);
 		return;
 	}
 	lock_take(&r->lock);
@@ -90,6 +115,42 @@ mutation_propagate(
 	(void)backlog_append(&w->backlog, what, key, seqno, 0);
 }
 
+static void
+observe_eviction(struct replicate *r, const struct store_mutation *m)
+{
+	const uint64_t seqno = store_view_seqno(m->view);
+
+	raise_relaxed(&r->vanished, seqno | EVICTED_GRAIN);
+	if (!(m->view->marks & STORE_COPY)) {
+		const bool is_ordered = capture_is_ordered(load_relaxed(&r->kind), m->key, m->view);
+
+		mutation_append(
+		    r, is_ordered ? BACKLOG_EVICT_ORDERED : BACKLOG_EVICT, m->key, seqno);
+		return;
+	}
+	/* A replica does not report an eviction back to the primary that ordered it. */
+	if (m->origin == STORE_FROM_PEER)
+		return;
+	raise_relaxed(&r->evicted_copy, seqno | EVICTED_GRAIN);
+	if (m->view->type != STORE_STRING && structure_view_is_tree(m->view))
+		backoff_begin(r, m->key);
+	mutation_append(r, BACKLOG_EVICT_COPY, m->key, seqno);
+}
+
+static inline void
+observe_change(
+    struct replicate *r, const struct store_mutation *m, enum backlog_what what, uint64_t seqno)
+{
+	struct replicate_worker *w = replicate_current;
+
+	if (unlikely(w == NULL || w->replicate != r))
+		mutation_append(r, what, m->key, seqno);
+	else if (likely(capture_group == NULL &&
+		     !capture_is_ordered(w->placement.kind, m->key, m->view)) ||
+	    !capture_change(w, m))
+		mutation_append_own(w, what, m->key, seqno);
+}
+
 /* A touch or a mark does not change the sequence number of the item. It takes one from the store
  * all the same, so that the states before and after it differ in their stamps. */
 void
@@ -102,15 +163,7 @@ mutation_observe(void *context, const struct store_mutation *m)
 		return;
 	}
 	if (m->event == STORE_EVENT_EVICT) {
-		bool copy = m->view->marks & STORE_COPY;
-
-		raise_relaxed(&r->vanished, store_view_seqno(m->view) | EVICTED_GRAIN);
-		if (copy && m->origin != STORE_FROM_PEER)
-			raise_relaxed(&r->evicted_copy, store_view_seqno(m->view) | EVICTED_GRAIN);
-		/* A replica does not report an eviction back to the primary that ordered it. */
-		if (m->origin != STORE_FROM_PEER || !copy)
-			mutation_append(r, copy ? BACKLOG_EVICT_COPY : BACKLOG_EVICT, m->key,
-			    store_view_seqno(m->view));
+		observe_eviction(r, m);
 		return;
 	}
 	if (m->origin != STORE_FROM_CLIENT)
@@ -118,18 +171,18 @@ mutation_observe(void *context, const struct store_mutation *m)
 	switch (m->event) {
 	case STORE_EVENT_DELETE:
 		tombstone_put(r->deleted, m->key->hash, m->version);
-		mutation_append(r, BACKLOG_DELETE, m->key, m->version);
+		observe_change(r, m, BACKLOG_DELETE, m->version);
 		break;
 	case STORE_EVENT_TOUCH:
 		(void)store_seqno_take(r->store);
-		mutation_append(r, BACKLOG_TOUCH, m->key, store_view_seqno(m->view));
+		observe_change(r, m, BACKLOG_TOUCH, store_view_seqno(m->view));
 		break;
 	case STORE_EVENT_MARK:
 		(void)store_seqno_take(r->store);
-		mutation_append(r, BACKLOG_SET, m->key, store_view_seqno(m->view));
+		observe_change(r, m, BACKLOG_SET, store_view_seqno(m->view));
 		break;
 	case STORE_EVENT_SET:
-		mutation_append(r, BACKLOG_SET, m->key, store_view_seqno(m->view));
+		observe_change(r, m, BACKLOG_SET, store_view_seqno(m->view));
 		break;
 	default: /* flushes travel in frames of their own */
 		break;

@@ -21,6 +21,13 @@ void mutation_observe(void *context, const struct store_mutation *mutation);
 void mutation_append(
     struct replicate *r, enum backlog_what what, const struct store_key *key, uint64_t seqno);
 
+/* The same for a change of W's present writer. */
+void mutation_append_own(struct replicate_worker *w, enum backlog_what what,
+    const struct store_key *key, uint64_t seqno);
+
+/* The next entry of W's backlog is a change of its present writer. */
+void mutation_track(struct replicate_worker *w);
+
 /* Appends a change that this node has learnt from a peer as the primary of KEY, so that
  * all replicas get it. It is no writer's: nobody waits for it. SEQNO 0 = not known. W's
  * thread, without locks. */

@@ -97,6 +97,16 @@ placement_is_primary(struct replicate_worker *w, struct slice key, unsigned node
 }
 
 bool
+placement_has_third_primary(const struct replica_session *session, struct slice key)
+{
+	struct replicate_worker *w = session->worker;
+	const unsigned primary = placement_primary(w, key);
+
+	return primary != NODE_NONE && primary != session->node && w->outgoing[primary] != NULL &&
+	    session_is_up(w->outgoing[primary]);
+}
+
+bool
 placement_both_hold(struct replicate_worker *w, struct slice key, unsigned node)
 {
 	uint16_t holders[HOLDERS_MAX];

@@ -53,6 +53,22 @@ placement_all_hold(const struct replicate_worker *w)
 	    w->placement.self < w->placement.count;
 }
 
+/* Whether this node is the primary of the keys at POINT, and NODE is one of their replicas. */
+static inline bool
+placement_streams_to(const struct replicate_worker *w, uint32_t point, unsigned node)
+{
+	uint16_t holders[HOLDERS_MAX];
+	const unsigned n = placement_holders(w, point, holders);
+
+	for (unsigned i = 1; i < n; i++)
+		if (holders[i] == node)
+			return holders[0] == w->placement.self;
+	return false;
+}
+
+/* Whether the primary of KEY is neither this node nor the peer of SESSION, and is connected. */
+bool placement_has_third_primary(const struct replica_session *session, struct slice key);
+
 /* Returns the index of the primary of KEY, or NODE_NONE. */
 unsigned placement_primary(struct replicate_worker *w, struct slice key);
 

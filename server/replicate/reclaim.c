@@ -1,6 +1,7 @@
 /* server/replicate/reclaim.c: see reclaim.h. */
 #include "server/replicate/reclaim.h"
 
+#include "server/replicate/edits/log.h"
 #include "server/replicate/state.h"
 
 #define LOOK_US 1000000u
@@ -14,10 +15,14 @@ lowest_acked(const struct replicate_worker *w)
 	uint64_t acked = w->timed;
 	const struct replica_session *session;
 
-	LIST_FOREACH(session, &w->sessions, entry)
-		if (session->outgoing && session->node != NODE_NONE &&
-		    session->stream.acked < acked)
-			acked = session->stream.acked;
+	LIST_FOREACH(session, &w->sessions, entry) {
+		if (!session->outgoing || session->node == NODE_NONE)
+			continue;
+		if (edit_logs_are_used(w->replicate) && edit_logs_owe(session))
+			return 0;
+		if (session_acked(session) < acked)
+			acked = session_acked(session);
+	}
 	return acked;
 }
 

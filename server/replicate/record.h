@@ -8,6 +8,9 @@
  * Little endian. LENGTH is of the whole record, NK of the key, SIZE of the whole value. A
  * value that is longer than a frame comes in pieces: records in a row that differ in
  * OFFSET and VALUE alone. Bit 4 of MARK is IN_MS; release 0.2.0 refuses such a record.
+ *
+ * The VALUE of a structure's record is the tail of its key, followed by encoded entries or edits
+ * (slab/structure.h). Its FLAGS have the type.
  */
 #ifndef SERVER_REPLICATE_RECORD_H
 #define SERVER_REPLICATE_RECORD_H
@@ -15,14 +18,32 @@
 #include <stdbool.h>
 #include <stdint.h>
 
+#include "base/key_name.h"
 #include "base/slice.h"
 
 #define RECORD_HEAD 56u
 
 /* In the FLAGS of a RECORD_EVICT. Release 0.2.0 sends 0 and ignores them. */
 #define EVICTED_BY_REPLICA 1u
+#define EVICTED_ORDERED    2u /* the item's changes go through an edit log */
 
-enum record_kind { RECORD_SET = 1, RECORD_DELETE, RECORD_TOUCH, RECORD_EVICT };
+/* In the FLAGS of a structure's record. */
+#define RECORD_TYPE 0xffu
+#define RECORD_TREE 0x100u
+#define RECORD_LAST 0x200u /* the slice completes the tree */
+
+enum record_kind {
+	RECORD_SET = 1,
+	RECORD_DELETE,
+	RECORD_TOUCH,
+	RECORD_EVICT,
+	RECORD_PACKED, /* all entries of a packed structure */
+
+	/* Only in edit logs. */
+	RECORD_EDIT, /* edits that lead from the sequence number VERSION, or from nothing, to SEQNO */
+	RECORD_SLICE,  /* entries of a tree, from the rank OFFSET on */
+	RECORD_NOTICE, /* the item was replaced, and a job will send it */
+};
 
 struct record {
 	enum record_kind kind;
@@ -49,5 +70,21 @@ char *record_write(char *to, const struct record *record);
 /* Takes the first record off FROM; its key and value point into FROM. False where there is none
  * that record_write would have written. */
 bool record_read(struct slice *from, struct record *record);
+
+/* The two parts of the value in a structure's record. */
+static inline struct slice
+record_tail(const struct record *record)
+{
+	return slice_of(record->value.ptr, key_name_parse(record->key).tail_len);
+}
+
+static inline struct slice
+record_data(const struct record *record)
+{
+	struct slice data = record->value;
+
+	slice_advance(&data, record_tail(record).len);
+	return data;
+}
 
 #endif

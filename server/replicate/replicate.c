@@ -5,6 +5,7 @@
 #include <stdlib.h>
 
 #include "base/assert.h"
+#include "server/replicate/edits/log.h"
 #include "server/replicate/mutation.h"
 #include "server/replicate/state.h"
 
@@ -28,7 +29,7 @@ replicate_new(const struct replicate_options *options)
 	r->deleted = tombstones_new(TOMBSTONES);
 	r->stamps = tombstones_new(TOMBSTONES);
 	r->workers = calloc(options->workers, sizeof(struct replicate_worker *));
-	if (r->deleted == NULL || r->stamps == NULL || r->workers == NULL ||
+	if (r->deleted == NULL || r->stamps == NULL || r->workers == NULL || !edit_logs_init(r) ||
 	    !backlog_init(&r->background, BACKGROUND_BYTES)) {
 		replicate_free(&r);
 		return NULL;
@@ -50,14 +51,28 @@ replicate_free(struct replicate **rp)
 		ASSERT(r->workers[i] == NULL);
 	for (struct replicate_peer *peer; (peer = LIST_FIRST(&r->peers)) != NULL;) {
 		LIST_REMOVE(peer, entry);
+		edit_followers_fini(r, peer);
 		free(peer);
 	}
+	edit_logs_fini(r);
 	backlog_fini(&r->background);
 	tombstones_free(&r->deleted);
 	tombstones_free(&r->stamps);
 	lock_fini(&r->lock);
 	free(r->workers);
 	free(r);
+}
+
+static struct replicate_peer *
+peer_new(const struct replicate *r)
+{
+	struct replicate_peer *peer = calloc(1, sizeof(*peer));
+
+	if (peer == NULL || edit_followers_init(r, peer))
+		return peer;
+	edit_followers_fini(r, peer);
+	free(peer);
+	return NULL;
 }
 
 struct replicate_peer *
@@ -69,7 +84,7 @@ replicate_peer_get(struct replicate *r, uint64_t id)
 	LIST_FOREACH(peer, &r->peers, entry)
 		if (peer->id == id)
 			break;
-	if (peer == NULL && (peer = calloc(1, sizeof(*peer))) != NULL) {
+	if (peer == NULL && (peer = peer_new(r)) != NULL) {
 		peer->id = id;
 		peer->transport = r->transport;
 		LIST_INSERT_HEAD(&r->peers, peer, entry);

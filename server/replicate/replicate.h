@@ -56,6 +56,14 @@ struct replicate_transport {
 
 	/* How many requests of clients the thread's worker has served. */
 	uint64_t (*requests)(void);
+
+	/* Makes WORKER take a turn, and stops the calling worker for a millisecond. Tests with one
+	 * thread leave both NULL. */
+	void (*wake)(void *context, unsigned worker);
+	void (*pause)(void);
+
+	/* Closes LINK after this turn, because memory is out. */
+	void (*fail)(void *link);
 };
 
 /* With --sync=always: commit_position and commit_is_synced (server/core/commit.h) for the worker at
@@ -102,6 +110,7 @@ struct replicate_placement {
 struct replicate_options {
 	struct store *store;
 	const struct replicate_transport *transport;
+	void *context;                     /* for TRANSPORT */
 	const struct replicate_disk *disk; /* NULL: acknowledgements do not wait for it */
 	size_t backlog;                    /* bytes, for all workers together */
 	size_t
@@ -181,6 +190,10 @@ unsigned replicate_copies(const struct replicate_worker *w);
 
 /* Whether a peer is connected that has not acknowledged all changes of W. */
 bool replicate_is_behind(const struct replicate_worker *w);
+
+/* W is about to end, and makes no more changes. False while it must stay to send the changes of
+ * other workers. */
+bool replicate_finish(struct replicate_worker *w);
 
 /* Puts the nodes that hold KEY into HOLDERS, which has TOPOLOGY_HOLDERS_MAX places: the primary, then the others in the order
  * in which they answer for it when it is lost. Returns how many there are. */

@@ -9,12 +9,14 @@
  */
 #include "server/replicate/session.h"
 
+#include <endian.h>
 #include <stdlib.h>
 #include <string.h>
 
 #include "base/assert.h"
 #include "base/atomics.h"
 #include "server/replicate/anti_entropy.h"
+#include "server/replicate/edits/log.h"
 #include "server/replicate/heat.h"
 #include "server/replicate/lacks.h"
 #include "server/replicate/placement.h"
@@ -33,7 +35,8 @@ enum {
 static struct replica_session *
 session_new(struct replicate_worker *w, uint64_t node_id, bool outgoing)
 {
-	struct replica_session *session = calloc(1, sizeof(*session));
+	struct replica_session *session =
+	    calloc(1, sizeof(*session) + w->replicate->options.workers * sizeof(session->goals[0]));
 
 	if (session == NULL)
 		return NULL;
@@ -55,6 +58,9 @@ replica_session_abort(struct replica_session *session)
 {
 	anti_entropy_abort(session);
 	assemblies_abort(session);
+	edit_receiver_fini(&session->receiver);
+	if (session->outgoing)
+		edit_sender_stop(session);
 	stream_rewind(session, &session->stream);
 }
 
@@ -152,10 +158,12 @@ replica_session_up(struct replicate_worker *w, void *link, unsigned node, uint64
 	session->link = link;
 	session->peer_incarnation = incarnation;
 	store_relaxed(&session->counts.links, outgoing);
+	edit_followers_meet(w->replicate, session->peer, incarnation);
 	if (outgoing) {
 		if (session->node != NODE_NONE)
 			w->outgoing[session->node] = session;
 		stream_start(session, incarnation);
+		edit_sender_start(session);
 	}
 	lacks_link_up(session, incarnation);
 	wall_clock_send(session);
@@ -222,9 +230,18 @@ static bool
 receive_ack(struct replica_session *session, const struct frame *frame)
 {
 	struct stream *s = &session->stream;
-	uint64_t changed;
+	struct slice rest = frame->body;
+	uint64_t changed, messages = 0;
 
-	if (!session->outgoing || frame->body.len != sizeof(changed) || frame->id > s->framed)
+	if (!session->outgoing || rest.len < sizeof(changed) || frame->id > s->framed)
+		return false;
+	memcpy(&changed, rest.ptr, sizeof(changed));
+	slice_advance(&rest, sizeof(changed));
+	if (rest.len > 0 && (!slice_take_u64(&rest, &messages) || rest.len > 0))
+		return false;
+	if (messages > session->sender.acked && frame->id <= s->acked)
+		count_delay(session, changed);
+	if (!edit_sender_take_ack(session, messages, !(frame->flags & ACK_UNFIT)))
 		return false;
 	if (unlikely(session->unfit != ((frame->flags & ACK_UNFIT) != 0))) {
 		session->unfit = !session->unfit;
@@ -235,7 +252,6 @@ receive_ack(struct replica_session *session, const struct frame *frame)
 		return true;
 	if (!is_entry_end(&session->worker->backlog, s->acked, frame->id))
 		return false;
-	memcpy(&changed, frame->body.ptr, sizeof(changed));
 	if (unlikely(frame->flags & ACK_REFUSED))
 		stream_mark_refused(session, frame->id, frame->flags & ACK_IGNORED);
 	s->acked = frame->id == s->framed ? s->sent : frame->id;
@@ -244,22 +260,24 @@ receive_ack(struct replica_session *session, const struct frame *frame)
 	return true;
 }
 
-/* ACK stays due if the link has no room. */
+/* ACK stays due if the link has no room. Older peers send no messages, and get no count. */
 static void
 write_ack(struct replica_session *session, struct replica_ack *ack)
 {
 	const struct replicate_transport *transport = session->worker->replicate->transport;
-	char *body = transport->frame(session->link, sizeof(ack->time));
+	const uint64_t words[] = {ack->time, htole64(ack->messages)};
+	char *body =
+	    edit_receiver_report(session) ? transport->frame(session->link, sizeof(words)) : NULL;
 
 	if (body == NULL)
 		return;
-	memcpy(body, &ack->time, sizeof(ack->time));
+	memcpy(body, words, sizeof(words));
 	session->ack_sent = true;
 	session->ack_was_fit = lacks_is_fit(session->peer);
 	transport->frame_end(session->link, FRAME_ACK,
 	    (ack->refuses ? ACK_REFUSED : 0) | (ack->ignores ? ACK_IGNORED : 0) |
 		(session->ack_was_fit ? 0 : ACK_UNFIT),
-	    ack->position, body + sizeof(ack->time));
+	    ack->position, body + (ack->messages != 0 ? sizeof(words) : sizeof(ack->time)));
 	ack->due = ack->refuses = ack->ignores = false;
 }
 
@@ -276,7 +294,8 @@ static void
 send_synced_ack(struct replica_session *session, const struct replicate_disk *disk)
 {
 	struct replica_ack *ack = &session->ack, *held = &session->held_ack;
-	const bool is_news = !held->due || ack->position != held->position || ack->refuses;
+	const bool is_news = !held->due || ack->position != held->position ||
+	    ack->messages != held->messages || ack->refuses;
 
 	write_held_ack(session, disk);
 	if (!held->due && is_news) {
@@ -337,8 +356,8 @@ is_comparing(enum frame_type type)
  * decides by its own what the sender may change. The round that came with the new topology may have
  * been over before the frame came. For frames of a round it also matters that the sender's topology
  * is the later one; for the others the round that comes with it is enough. */
-static void
-check_epoch(struct replica_session *session, const struct frame *frame)
+void
+replica_session_check_epoch(struct replica_session *session, const struct frame *frame)
 {
 	const struct replicate_worker *w = session->worker;
 	bool anti_entropy = frame->type == FRAME_REPLICATE ? frame->flags & DATA_ANTI_ENTROPY
@@ -368,7 +387,11 @@ bool
 replica_session_receive(struct replica_session *session, const struct frame *frame)
 {
 	ASSERT(replicate_worker_is_own(session->worker) && session_is_up(session));
-	check_epoch(session, frame);
+	if (frame->type == FRAME_REPLICATE && (frame->flags & DATA_EDITS))
+		return edit_receiver_take(session, frame);
+	if (frame->type == FRAME_WANT && (frame->flags & WANT_REPORTS))
+		return edit_sender_take_reports(session, frame->body);
+	replica_session_check_epoch(session, frame);
 	switch (frame->type) {
 	case FRAME_REPLICATE:
 		return unlikely(session->worker->busy) ? apply_paced(session, frame)

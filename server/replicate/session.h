@@ -24,6 +24,9 @@ void replica_session_send_ack(struct replica_session *session);
 /* At each tick: repeats the last ACK if lacks_is_fit has changed since. */
 void replica_session_report_fit(struct replica_session *session);
 
+/* Requests a resync if FRAME was sent under a topology that differs for the two nodes. */
+void replica_session_check_epoch(struct replica_session *session, const struct frame *frame);
+
 /* Sends a frame with the LEN bytes at BODY. False if the link is down or full. */
 bool replica_session_send(struct replica_session *session, enum frame_type type, uint8_t flags,
     uint64_t id, const void *body, size_t len);
@@ -40,8 +43,9 @@ enum { GONE_UNTRUSTED = 1 };
 /* Asks the peer for the items of KEYS, each behind its length in one byte. FLAGS say why; without WANT_ALONE the
  * question is a part of the round of anti-entropy. False where the link is down or takes nothing more. */
 enum {
-	WANT_ALONE = 1, /* the key's set is missing, whether there is a round or not */
-	WANT_LISTED = 2 /* this answers a LIST frame, and nothing more follows for it */
+	WANT_ALONE = 1,  /* the key's set is missing, whether there is a round or not */
+	WANT_LISTED = 2, /* this answers a LIST frame, and nothing more follows for it */
+	WANT_REPORTS = 4 /* the body has reports instead of keys: see edits/wire.h */
 };
 bool replica_session_send_want(struct replica_session *session, struct slice keys, uint8_t flags);
 

@@ -15,11 +15,14 @@
 #include <stdint.h>
 #include <sys/queue.h>
 
+#include "base/atomics.h"
 #include "base/lock.h"
 #include "cluster/tombstone.h"
 #include "cluster/topology.h"
 #include "server/replicate/apply.h"
 #include "server/replicate/backlog.h"
+#include "server/replicate/edits/receiver.h"
+#include "server/replicate/edits/sender.h"
 #include "server/replicate/handover.h"
 #include "server/replicate/headroom.h"
 #include "server/replicate/pace.h"
@@ -28,6 +31,8 @@
 #include "server/replicate/stream.h"
 
 struct anti_entropy;
+struct edit_follower;
+struct edit_log;
 struct mark_walk;
 struct position_table;
 
@@ -43,6 +48,7 @@ struct peer_counts {
 	uint64_t comparisons, parts_compared, parts_differing, compared_sent;
 	uint64_t heat_sent, heat_applied, declined;
 	uint64_t checks, differences;
+	uint64_t edit_bytes, edits_missed, tree_copies;
 	uint64_t delays[DELAYS];
 
 	/* The present state. */
@@ -76,6 +82,11 @@ struct replicate_peer {
 	/* Never changed. */
 	uint64_t id;
 	const struct replicate_transport *transport;
+	struct edit_follower *followers; /* one for each edit log */
+	struct tombstones *refusals;     /* the last change of a key that the peer will not get */
+
+	/* Atomic: its jobs (edits/job.h) that waits depend on, and those that resyncs depend on. */
+	uint32_t owed_jobs, round_jobs;
 
 	/* Atomic; any worker writes them. */
 	uint64_t incarnation;         /* the last one that a session came up with; 0 = none */
@@ -136,6 +147,7 @@ struct replicate_peer {
 /* What an ACK frame says. */
 struct replica_ack {
 	uint64_t position, time;
+	uint64_t messages; /* of the edit log */
 	bool due;
 	bool refuses; /* a record since the last ACK could not be stored */
 	bool ignores; /* the same for deletes and touches */
@@ -159,6 +171,9 @@ struct replica_session {
 
 	/* Of an outgoing session. */
 	struct stream stream;
+	struct edit_sender sender;
+	uint64_t settled;      /* the peer has the entries of the markers before this position */
+	uint64_t settling;     /* the next value of SETTLED, once the peer has reached GOALS */
 	uint64_t incarnation;  /* of the peer that acknowledged STREAM.ACKED; 0 = none */
 	char *heat, *heat_end; /* keys for the next HEAT frame; see heat.c */
 	uint64_t sent_at;      /* when changes or hints last went out, by the transport's clock */
@@ -171,6 +186,7 @@ struct replica_session {
 	/* Of what the peer sends. The pieces of its stream and those of anti-entropy mix, so there
 	 * is an assembly for each: [0] and [1]. */
 	struct assembly assemblies[2];
+	struct edit_receiver receiver;
 	struct replica_ack ack;      /* of all that was applied */
 	struct replica_ack held_ack; /* --sync=always: it waits until the log is synced, */
 	uint64_t held_until;         /* up to this position */
@@ -180,6 +196,8 @@ struct replica_session {
 	/* The worker writes; others read with the lock held. */
 	struct peer_counts counts;
 	LIST_ENTRY(replica_session) entry;
+
+	uint64_t goals[]; /* the worker's thread only: a position in each edit log */
 };
 
 LIST_HEAD(replica_sessions, replica_session);
@@ -224,6 +242,13 @@ struct tracked_writes {
 struct loser {
 	uint32_t writer;  /* 0 = this place is free */
 	uint64_t told_at; /* when a wait first reported it, by the transport's clock */
+};
+
+/* A worker as a writer of one edit log. */
+struct logged {
+	uint64_t position; /* behind its last entry */
+	uint32_t grouped;  /* entries that the ending group has yet to append */
+	bool is_news;      /* it has added an entry or a job in this turn */
 };
 
 struct replicate_worker {
@@ -273,6 +298,12 @@ struct replicate_worker {
 	void (*on_acked)(void *context);
 	void *on_acked_context;
 
+	uint64_t marked;             /* the position behind the last marker in BACKLOG */
+	uint64_t log_acks, refusals; /* those of the process, as last seen */
+	uint32_t edits_rest;         /* the last result of edits_turn_end */
+	bool awaits_logs;            /* a peer had yet to acknowledge an entry or a job then */
+	bool is_finished;            /* see replicate_finish */
+
 	/* The worker writes; others read HEAD and TAIL. */
 	struct backlog backlog;
 
@@ -281,7 +312,19 @@ struct replicate_worker {
 
 	/* The worker changes the list with the lock held; others read it with the lock held. */
 	struct replica_sessions sessions;
+
+	struct logged logged[]; /* the worker's thread only: for each edit log */
 };
+
+/* The position in the backlog up to which the peer has acknowledged entries and markers. */
+static inline uint64_t
+session_acked(const struct replica_session *session)
+{
+	return unlikely(session->settled < session->worker->marked) &&
+		session->settled < session->stream.acked
+	    ? session->settled
+	    : session->stream.acked;
+}
 
 /* ---------------------------------------------------------------- the process */
 
@@ -295,7 +338,17 @@ struct replicate {
 
 	/* Any thread; they have locks of their own. */
 	struct tombstones *deleted;
-	struct tombstones *stamps; /* of the last record that was applied to a key */
+	struct tombstones *stamps;   /* of the last record that was applied to a key */
+	struct tombstones *backoffs; /* see edits/backoff.h */
+	struct edit_log *logs;       /* one for each worker */
+
+	/* Atomic; see edits/log.h. */
+	bool uses_logs;
+	enum ring_kind kind;         /* of the latest placement, for threads that have none */
+	uint32_t *grouped;           /* by the key's hash: changes in groups that have not ended */
+	bool *awaiting;              /* by worker: wake it when LOG_ACKS changes */
+	uint64_t log_acks, refusals; /* how often a peer has acknowledged, and refused */
+	unsigned finished;           /* workers; see replicate_finish */
 
 	/* Atomic. */
 	uint64_t random;       /* the seeds of anti-entropy */

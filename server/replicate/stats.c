@@ -98,6 +98,7 @@ replicate_stats(struct replicate *r, uint64_t node_id, struct replicate_stats *s
 	lock_take(&r->lock);
 	if (peer != NULL) {
 		sum = peer->closed;
+		stats->copies_pending = load_relaxed(&peer->owed_jobs);
 		stats->compared = load_relaxed(&peer->compared);
 	}
 	for (unsigned i = 0; i < r->options.workers; i++)
@@ -120,6 +121,9 @@ replicate_stats(struct replicate *r, uint64_t node_id, struct replicate_stats *s
 	stats->heat_sent = sum.heat_sent;
 	stats->heat_applied = sum.heat_applied;
 	stats->declined = sum.declined;
+	stats->edit_bytes = sum.edit_bytes;
+	stats->edits_missed = sum.edits_missed;
+	stats->tree_copies = sum.tree_copies;
 	stats->lag_p50_us = quantile(sum.delays, 50);
 	stats->lag_p99_us = quantile(sum.delays, 99);
 }

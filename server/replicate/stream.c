@@ -13,10 +13,14 @@
 #include "base/atomics.h"
 #include "base/probes.h"
 #include "server/replicate/anti_entropy.h"
+#include "server/replicate/describe.h"
+#include "server/replicate/edits/capture.h"
+#include "server/replicate/edits/log.h"
 #include "server/replicate/lacks.h"
 #include "server/replicate/placement.h"
 #include "server/replicate/state.h"
 #include "server/replicate/wall_clock.h"
+#include "slab/structure.h"
 
 #define DATA_BODY ((size_t)32 << 10) /* bytes of a frame, unless one record needs more */
 #define DATA_BODY_MAX                                                                              \
@@ -182,22 +186,6 @@ value_send(struct frame_writer *f, uint64_t before, uint64_t after)
 
 /* ---------------------------------------------------------------- entries */
 
-/* Puts into RECORD what VIEW, of an entry that is locked, says of the item, but for the value. */
-static void
-describe(struct replicate *r, const struct store_view *view, struct record *record)
-{
-	record->seqno = store_view_seqno(view);
-	record->stamp = store_seqno(r->store);
-	record->version = view->version != record->seqno ? view->version : 0;
-	record->marks = view->marks & (STORE_STALE | STORE_WON | STORE_TAGGED);
-	if (view->ms == 0)
-		record->expiry = expiry_to_wall(r, NULL, view->exptime);
-	else
-		expiry_ms_to_record(r, view, record);
-	record->flags = view->flags;
-	record->size = view->size;
-}
-
 /* The store has no item for E any more. Returns the sequence number up to which items of the key
  * are deleted; 0 = not known. Where this node did not hold the key for a while since E, or may have
  * a stale item of it, E may be the last change that it heard of: the value that E made may be the
@@ -250,7 +238,7 @@ write_item(
 	    .key = slice_of(e->key, e->nkey)};
 	size_t room = (size_t)(f->limit - f->at), size;
 
-	describe(f->session->worker->replicate, &entry->view, &record);
+	describe_head(f->session->worker->replicate, &entry->view, &record);
 	record.warmth = f->anti_entropy || f->stream->sent < f->session->replay_end
 	    ? store_entry_warmth(entry)
 	    : STORE_WARMTH_UNKNOWN;
@@ -270,8 +258,50 @@ write_item(
 	return true;
 }
 
+/* The same for a packed structure. */
+static bool
+write_packed(struct frame_writer *f, struct store_entry *entry, size_t *need)
+{
+	struct replicate *r = f->session->worker->replicate;
+	struct description d;
+
+	describe_item(r, entry->key, &entry->view, &d);
+	d.record.warmth = f->anti_entropy ? store_entry_warmth(entry) : STORE_WARMTH_UNKNOWN;
+	*need = description_size(&d);
+	if (*need > (size_t)(f->limit - f->at))
+		return false;
+	description_write(r->store, &d, f->at);
+	f->at += *need;
+	return true;
+}
+
+/* Returns true if the stream must not send ENTRY, because only an edit log keeps it in order. */
+static bool
+leave_to_log(
+    const struct frame_writer *f, const struct backlog_entry *e, const struct store_entry *entry)
+{
+	struct replica_session *session = f->session;
+	struct replicate_worker *w = session->worker;
+	const struct store_view *view = entry->found ? &entry->view : NULL;
+	const bool is_tree =
+	    view != NULL && view->type != STORE_STRING && structure_view_is_tree(view);
+
+	if (f->anti_entropy && capture_is_ordered(w->placement.kind, entry->key, view) &&
+	    placement_has_third_primary(session, slice_of(e->key, e->nkey)))
+		return true;
+	if (!is_tree &&
+	    !(edit_logs_are_used(w->replicate) && edit_is_in_flight(session, entry->key)))
+		return false;
+	job_request(session, entry->key,
+	    (struct job_terms){.since = e->writer != 0 ? e->seqno : JOB_OWES_NOTHING,
+		.is_urgent = !f->anti_entropy,
+		.for_round = f->anti_entropy,
+		.probes = true});
+	return true;
+}
+
 /* Writes the record of what the store has under the key of E at this moment.
- * Results as write_item. */
+ * Results as write_item; *NEED is 0 if an edit log sends the item. */
 static bool
 write_present(struct frame_writer *f, const struct backlog_entry *e, size_t *need)
 {
@@ -282,10 +312,14 @@ write_present(struct frame_writer *f, const struct backlog_entry *e, size_t *nee
 
 	replicate_remove_if_stale(w, &key);
 	store_enter(w->replicate->store, &key, &entry);
-	if (entry.found)
+	if (unlikely(leave_to_log(f, e, &entry)))
+		*need = 0;
+	else if (!entry.found)
+		write_deleted(f, e);
+	else if (likely(entry.view.type == STORE_STRING))
 		fits = write_item(f, e, &entry, need);
 	else
-		write_deleted(f, e);
+		fits = write_packed(f, &entry, need);
 	store_leave(&entry);
 	return fits;
 }
@@ -304,6 +338,7 @@ entry_send(struct frame_writer *f, const struct backlog_entry *e, uint64_t befor
 	if (e->what == BACKLOG_DELETE || e->what >= BACKLOG_EVICT) {
 		record.kind = e->what == BACKLOG_DELETE ? RECORD_DELETE : RECORD_EVICT;
 		record.flags = e->what == BACKLOG_EVICT_COPY ? EVICTED_BY_REPLICA : 0;
+		record.flags |= e->what == BACKLOG_EVICT_ORDERED ? EVICTED_ORDERED : 0;
 		f->at = record_write(f->at, &record);
 	} else {
 		while (!write_present(f, e, &need))
@@ -313,7 +348,7 @@ entry_send(struct frame_writer *f, const struct backlog_entry *e, uint64_t befor
 			return value_send(f, before, after);
 	}
 	f->stream->sent = after;
-	bump_relaxed(&f->session->counts.sent, 1);
+	bump_relaxed(&f->session->counts.sent, need != 0);
 	return true;
 }
 
@@ -324,19 +359,14 @@ is_for_peer(struct replica_session *session, struct backlog_entry *e)
 {
 	struct replicate_worker *w = session->worker;
 	uint16_t holders[HOLDERS_MAX];
-	unsigned n;
 
-	if (placement_all_hold(w) && e->number > w->old_entries && e->what != BACKLOG_EVICT_COPY)
-		return true;
-	n = placement_holders(w, placement_entry_point(w, e), holders);
-	if (e->what == BACKLOG_EVICT_COPY)
-		return n > 0 && holders[0] == session->node;
-	if (n == 0 || holders[0] != w->placement.self)
+	if (e->what == BACKLOG_LOGGED)
 		return false;
-	for (unsigned i = 1; i < n; i++)
-		if (holders[i] == session->node)
-			return true;
-	return false;
+	if (e->what == BACKLOG_EVICT_COPY)
+		return placement_holders(w, placement_entry_point(w, e), holders) > 0 &&
+		    holders[0] == session->node;
+	return (placement_all_hold(w) && e->number > w->old_entries) ||
+	    placement_streams_to(w, placement_entry_point(w, e), session->node);
 }
 
 /* ---------------------------------------------------------------- streams */
@@ -350,8 +380,9 @@ fetch_entries(const struct store *st, const struct backlog *b, uint64_t position
 	const struct backlog_entry *e;
 	unsigned n = 0;
 
-	while (n < FETCHED_TOGETHER && (e = backlog_next(b, &position)) != NULL)
-		keys[n++] = (struct store_key){.data = e->key, .len = e->nkey};
+	for (unsigned i = 0; i < FETCHED_TOGETHER && (e = backlog_next(b, &position)) != NULL; i++)
+		if (e->what != BACKLOG_LOGGED)
+			keys[n++] = (struct store_key){.data = e->key, .len = e->nkey};
 	store_prepare(st, keys, n);
 }
 

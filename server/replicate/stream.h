@@ -25,6 +25,9 @@ struct replica_session;
  * does not acknowledge it. */
 enum { DATA_ANTI_ENTROPY = 1 };
 
+/* The flag of a frame whose body is a part of an edit log instead: see edits/wire.h. */
+enum { DATA_EDITS = 2 };
+
 /* A long value that goes out in pieces, each in a frame of its own. */
 struct long_value {
 	struct store_pin *pin; /* NULL = none is under way */

@@ -11,6 +11,7 @@
 #include "cluster/agreement/map.h"
 #include "cluster/agreement/serve.h"
 #include "cluster/arcs.h"
+#include "server/replicate/edits/log.h"
 #include "server/replicate/lacks.h"
 #include "server/replicate/placement.h"
 #include "server/replicate/state.h"
@@ -50,15 +51,17 @@ is_in_sync(const struct replica_session *session)
 	return session_is_up(session) && !session->unfit && !lacks_has_gap(session->peer);
 }
 
-/* Whether NODE has the entry that ends at POSITION. A stream skips the entries that are not for its
+/* Whether NODE has the entry E, which ends at POSITION. A stream skips the entries that are not for its
  * peer. So if NODE may have become a replica after the write, only a resync brings it the item. */
 static bool
-has_entry(const struct replicate_worker *w, unsigned node, uint64_t position)
+has_entry(
+    const struct replicate_worker *w, unsigned node, struct backlog_entry *e, uint64_t position)
 {
 	const struct replica_session *session = w->outgoing[node];
 
 	return session != NULL && is_in_sync(session) && session->stream.acked >= position &&
-	    (position > w->placed_at || replicate_has_resynced(w, node));
+	    (position > w->placed_at || replicate_has_resynced(w, node)) &&
+	    (!edit_logs_are_used(w->replicate) || edit_is_confirmed(session, e));
 }
 
 /* How many replicas count for the entry E, which ends at POSITION. An ineligible node is never
@@ -75,7 +78,7 @@ replicas_of_entry(struct replicate_worker *w, struct backlog_entry *e, uint64_t 
 	for (unsigned i = 0; i < n; i++) {
 		if (holders[i] == w->placement.self || !placement_is_eligible(w, holders[i]))
 			continue;
-		copies[count] = (struct serve_copy){.has = has_entry(w, holders[i], position),
+		copies[count] = (struct serve_copy){.has = has_entry(w, holders[i], e, position),
 		    .last = w->placement.last != NULL && w->placement.last[holders[i]]};
 		lacking |= !copies[count].has && !copies[count].last;
 		count++;
@@ -96,10 +99,11 @@ acked_by_all(const struct replicate_worker *w)
 	LIST_FOREACH(session, &w->sessions, entry) {
 		if (!session->outgoing || session->node == NODE_NONE)
 			continue;
-		if (!is_in_sync(session))
+		if (!is_in_sync(session) ||
+		    (edit_logs_are_used(w->replicate) && edit_logs_owe(session)))
 			return w->reclaim.released;
-		if (session->stream.acked < acked)
-			acked = session->stream.acked;
+		if (session_acked(session) < acked)
+			acked = session_acked(session);
 	}
 	return acked;
 }
@@ -272,7 +276,8 @@ resend(struct replicate_worker *w, struct replicate_wait *wait)
 		wait->refused |= e->refused && is_waited_for(wait, e);
 		if (is_waited_for(wait, e) && !e->refused &&
 		    placement_is_primary(w, slice_of(e->key, e->nkey), w->placement.self))
-			(void)backlog_append(b, (enum backlog_what)e->what,
+			(void)backlog_append(b,
+			    e->what == BACKLOG_LOGGED ? BACKLOG_SET : (enum backlog_what)e->what,
 			    slice_of(e->key, e->nkey), e->seqno, e->writer);
 	}
 	wait->begin = wait->checked = head;
@@ -376,7 +381,7 @@ replicate_wait_done(struct replicate_worker *w, struct replicate_wait *wait)
 		if (unlikely(e->refused) && is_waited_for(wait, e))
 			return wait->refused = true;
 		if (is_waited_for(wait, e) && replicas_of_entry(w, e, after) < wait->need)
-			return false;
+			return wait->refused = e->refused;
 		wait->checked = after;
 	}
 	return true;

@@ -1,8 +1,10 @@
 /* server/replicate/turn.c: what a worker does for replication at the end of each turn of its
  * loop, and every 20 ms. */
+#include "server/replicate/edits/turn.h"
 #include "base/assert.h"
 #include "base/atomics.h"
 #include "server/replicate/anti_entropy.h"
+#include "server/replicate/edits/log.h"
 #include "server/replicate/heat.h"
 #include "server/replicate/mark.h"
 #include "server/replicate/pace.h"
@@ -124,13 +126,13 @@ written_since(const struct replica_session *session, size_t before)
 static void
 count_lag(struct replica_session *session)
 {
-	const struct stream *s = &session->stream;
+	const uint64_t acked = session_acked(session);
 	const struct backlog *b = &session->worker->backlog;
-	uint64_t position = s->acked < b->tail ? b->tail : s->acked;
+	uint64_t position = acked < b->tail ? b->tail : acked;
 	const struct backlog_entry *e = backlog_next(b, &position);
 
 	store_relaxed(&session->counts.lag_operations, e != NULL ? b->number - e->number + 1 : 0);
-	store_relaxed(&session->counts.lag_bytes, b->head - s->acked);
+	store_relaxed(&session->counts.lag_bytes, b->head - acked);
 	store_relaxed(&session->counts.lag_since, e != NULL ? e->time : 0);
 }
 
@@ -234,6 +236,18 @@ continue_rounds(struct replicate_worker *w)
 	count_work(w, PACE_COMPARING, now);
 }
 
+/* This comes last, because streams and rounds add jobs. */
+static void
+send_edits(struct replicate_worker *w)
+{
+	struct replica_session *session;
+
+	w->edits_rest = edits_turn_end(w);
+	LIST_FOREACH(session, &w->sessions, entry)
+		if (session->outgoing)
+			count_lag(session);
+}
+
 void
 replicate_hurry(struct replicate_worker *w)
 {
@@ -262,11 +276,13 @@ replicate_turn_end(struct replicate_worker *w)
 	}
 	if (unlikely(rounds))
 		continue_rounds(w);
+	if (edit_logs_are_used(w->replicate))
+		send_edits(w);
 	if (w->acked && w->on_acked != NULL)
 		w->on_acked(w->on_acked_context);
 	w->acked = w->hurries = false;
 	w->busy = more | rounds;
-	return w->busy | gathers;
+	return w->busy | gathers | (w->edits_rest != UINT32_MAX);
 }
 
 /* Whether SESSION has changes to send at this moment. */
@@ -306,7 +322,7 @@ replicate_next_turn(struct replicate_worker *w)
 			continue; /* the next tick looks again at a round that is held back */
 		wait = left < wait ? left : wait;
 	}
-	return (uint32_t)wait;
+	return wait < w->edits_rest ? (uint32_t)wait : w->edits_rest;
 }
 
 /* Begins the round that is due on SESSION, which is up, and continues a background round. */
@@ -332,6 +348,8 @@ replicate_tick(struct replicate_worker *w)
 	ASSERT(replicate_worker_is_own(w));
 	w->headroom = HEADROOM_UNKNOWN;
 	reclaim_tick(w);
+	if (edit_logs_are_used(w->replicate))
+		edit_log_reclaim(w);
 	more = mark_slice(w);
 	LIST_FOREACH(session, &w->sessions, entry) {
 		if (!session_is_up(session))

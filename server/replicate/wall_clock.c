@@ -47,7 +47,13 @@ expiry_ms_to_record(const struct replicate *r, const struct store_view *view, st
 
 	record->in_ms = true;
 	record->expiry = zero + (int64_t)store_view_expiry(view);
-	record->sent = (uint32_t)((uint64_t)zero + store_clock_ms(r->store));
+	record->sent = wall_clock_sent(r);
+}
+
+uint32_t
+wall_clock_sent(const struct replicate *r)
+{
+	return (uint32_t)((uint64_t)(r->options.wall_clock * 1000) + store_clock_ms(r->store));
 }
 
 void

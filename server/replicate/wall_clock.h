@@ -46,4 +46,7 @@ void expiry_ms_from_record(const struct replicate *r, const struct replica_sessi
 void wall_clock_send(struct replica_session *session);
 bool wall_clock_receive(struct replica_session *session, const struct frame *frame);
 
+/* The SENT of a record that goes out now. */
+uint32_t wall_clock_sent(const struct replicate *r);
+
 #endif

@@ -14,13 +14,15 @@
 struct replicate_worker *
 replicate_worker_new(struct replicate *r, unsigned id)
 {
-	struct replicate_worker *w = calloc(1, sizeof(*w));
+	struct replicate_worker *w =
+	    calloc(1, sizeof(*w) + r->options.workers * sizeof(w->logged[0]));
 
 	ASSERT(id < r->options.workers);
 	if (w == NULL)
 		return NULL;
 	w->replicate = r;
 	w->id = id;
+	w->edits_rest = UINT32_MAX;
 	for (unsigned i = 0; i < TRACKED_WRITERS; i++)
 		w->writes[i].unconfirmed = w->writes[i].others = UINT64_MAX;
 	w->point_cache = calloc(POINT_CACHE, sizeof(w->point_cache[0]));
@@ -122,6 +124,7 @@ replicate_set_placement(struct replicate_worker *w, const struct replicate_place
 	if (other_ring)
 		memset(w->point_cache, 0, POINT_CACHE * sizeof(w->point_cache[0]));
 	w->has_placement = true;
+	store_relaxed(&w->replicate->kind, placement->kind);
 	w->previous_epoch = w->placement.epoch;
 	w->placement = *placement;
 	memcpy(w->ids, placement->ids, placement->count * sizeof(*placement->ids));

@@ -144,8 +144,11 @@ fill(struct store *st)
 int
 LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
-	static const struct replicate_transport transport = {
-	    frame_room, frame_end, unsent, clock_us, requests};
+	static const struct replicate_transport transport = {.frame = frame_room,
+	    .frame_end = frame_end,
+	    .unsent = unsent,
+	    .clock = clock_us,
+	    .requests = requests};
 	static const uint64_t ids[NODES] = {11, 22, 33};
 	const struct store_options store_options = {
 	    .memory_limit = MEMORY, .index_power = 8, .item_size_max = 1u << 20, .hash_seed = 1};

@@ -129,8 +129,11 @@ sim_requests(void)
 	return 0;
 }
 
-static const struct replicate_transport sim_transport = {
-    sim_frame, sim_frame_end, sim_unsent, sim_clock, sim_requests};
+static const struct replicate_transport sim_transport = {.frame = sim_frame,
+    .frame_end = sim_frame_end,
+    .unsent = sim_unsent,
+    .clock = sim_clock,
+    .requests = sim_requests};
 
 /* The holders of a key are nodes in a row, and SHIFT moves all keys along. */
 static inline unsigned

@@ -27,3 +27,7 @@ REPLICATE_STAT(due_us,          GAUGE,   "microseconds", "age of the pending res
 REPLICATE_STAT(heat_sent,       COUNTER, "keys",         "read hints sent to the peer, which keep hot replicas from being evicted")
 REPLICATE_STAT(heat_applied,    COUNTER, "keys",         "read hints from the peer that matched a local replica")
 REPLICATE_STAT(declined,        COUNTER, "items",        "cold items of a resync that were evicted on arrival because this node's memory was full")
+REPLICATE_STAT(edit_bytes,      COUNTER, "bytes",        "bytes sent to the peer for structures and keys with hash tags, including whole copies")
+REPLICATE_STAT(edits_missed,    COUNTER, "records",      "edits from the peer for a structure that this node lacked or had in an older version")
+REPLICATE_STAT(tree_copies,     COUNTER, "items",        "whole copies of large structures that were started for the peer")
+REPLICATE_STAT(copies_pending,  GAUGE,   "items",        "items that the peer must receive whole before WAIT counts it for them")

@@ -1,0 +1,37 @@
+/* server/replicate/apply_context.h: what apply.c and apply_structure.c share. */
+#ifndef SERVER_REPLICATE_APPLY_CONTEXT_H
+#define SERVER_REPLICATE_APPLY_CONTEXT_H
+
+#include "server/replicate/state.h"
+
+/* One record on its way into the store. */
+struct apply_context {
+	struct replica_session *session;
+	const struct record *record;
+	struct store_key key;
+	bool anti_entropy;      /* the record belongs to a round of anti-entropy */
+	bool self_is_primary;   /* this node is the primary of the key */
+	bool sender_is_primary; /* the peer is; only then its stamps count */
+	bool late;              /* the peer was the primary in the previous epoch, and is not now */
+	bool ahead;             /* the peer has a later topology than this node */
+	bool found;             /* the key had an item, where the guard has looked */
+	uint64_t deleted;       /* the tombstone of the key, where the guard has looked */
+	bool is_missing;        /* an edit did not fit, so the item has to be copied */
+	struct replica_ack *ack; /* where refusals are noted */
+	struct structure *draft; /* of a RECORD_SLICE; NULL if the copy has failed */
+};
+
+/* The guard of a record; CONTEXT is its struct apply_context. */
+bool apply_is_newer(void *context, const struct store_entry *entry);
+
+/* What the store must know of the item before it gets the value. */
+struct store_head apply_head(const struct replica_session *session, const struct record *record);
+
+/* Count what has become of the record, and tell the nodes that must know. */
+void apply_note_put(const struct apply_context *ctx, enum store_result result);
+void apply_note_refused(const struct apply_context *ctx);
+
+/* Applies a record of a kind from RECORD_PACKED on. */
+void apply_structure(struct apply_context *ctx);
+
+#endif

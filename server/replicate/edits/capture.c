@@ -1,0 +1,195 @@
+/* server/replicate/edits/capture.c: see capture.h and group.h.
+ *
+ * A string without a hash tag needs no log even in a group. The backlog gets its key when the group
+ * ends, and the stream sends the final value in one record.
+ */
+#include "server/replicate/edits/capture.h"
+
+#include <string.h>
+
+#include "server/replicate/describe.h"
+#include "server/replicate/edits/log.h"
+#include "server/replicate/mutation.h"
+#include "server/replicate/placement.h"
+#include "slab/structure.h"
+
+/* Longer strings are announced, and read from the store when they are sent. */
+#define LOGGED_STRING_MAX 4096u
+
+/* A change in a group. Its key and its record follow. */
+struct grouped {
+	uint64_t hash, seqno;
+	uint32_t point;
+	uint32_t size; /* of the record; 0 = the change is for the backlog */
+	uint16_t nkey;
+};
+
+_Thread_local struct replicate_group *capture_group;
+
+/* ---------------------------------------------------------------- records */
+
+/* Describes M in a record of at most ROOM bytes, or else in a notice. */
+static void
+describe_change(
+    struct replicate *r, const struct store_mutation *m, size_t room, struct description *d)
+{
+	if (m->event == STORE_EVENT_DELETE) {
+		describe_deletion(m->key, m->version, d);
+		return;
+	}
+	describe_item(r, m->key, m->view, d);
+	if (m->change != NULL)
+		describe_edits(d, m->change->before, m->change->edits);
+	else if (m->view->type == STORE_STRING && m->event == STORE_EVENT_TOUCH)
+		describe_without_value(d, RECORD_TOUCH);
+	else if (d->record.kind == RECORD_SLICE ||
+	    (d->record.kind == RECORD_SET && m->view->size > LOGGED_STRING_MAX))
+		describe_without_value(d, RECORD_NOTICE);
+	if (description_size(d) > room)
+		describe_without_value(d, RECORD_NOTICE);
+}
+
+static void
+log_change(struct replicate_worker *w, const struct store_mutation *m)
+{
+	struct replicate *r = w->replicate;
+	const uint32_t point = placement_point_cached(w, m->key);
+	struct edit_log *log = &r->logs[edit_log_of(r, point)];
+	struct description d;
+
+	describe_change(r, m, edit_log_room(r), &d);
+	lock_take(&log->lock);
+	description_write(r->store, &d,
+	    edit_log_append(w, m->key, point, d.record.seqno, description_size(&d), false));
+	lock_release(&log->lock);
+}
+
+/* ---------------------------------------------------------------- groups */
+
+/* False if memory is out. The change then goes out alone, and replicas repair the wrong order. */
+static bool
+group_add(struct replicate_worker *w, const struct store_mutation *m, bool is_ordered)
+{
+	struct replicate_group *g = capture_group;
+	struct replicate *r = w->replicate;
+	const uint64_t bit = UINT64_C(1) << (m->key->hash % 64);
+	const size_t room = edit_log_room(r);
+	struct grouped c = {.hash = m->key->hash,
+	    .seqno = m->event == STORE_EVENT_DELETE ? m->version : store_view_seqno(m->view),
+	    .nkey = m->key->len};
+	struct description d;
+	char *to;
+
+	if (is_ordered || (g->logged & bit)) {
+		describe_change(r, m, room > g->changes.len ? room - g->changes.len : 0, &d);
+		c.size = (uint32_t)description_size(&d);
+		c.point = placement_point_cached(w, m->key);
+		g->logged |= bit;
+	}
+	if ((to = buffer_extend(&g->changes, sizeof(c) + c.nkey + c.size)) == NULL)
+		return false;
+	to = mempcpy(mempcpy(to, &c, sizeof(c)), m->key->data, c.nkey);
+	if (c.size != 0)
+		description_write(r->store, &d, to);
+	g->worker = w;
+	g->writer = w->writer;
+	(void)add_relaxed(&r->grouped[c.hash % GROUPED_KEYS], 1);
+	return true;
+}
+
+bool
+capture_change(struct replicate_worker *w, const struct store_mutation *m)
+{
+	const bool is_ordered = capture_is_ordered(w->placement.kind, m->key, m->view);
+
+	if (!w->has_placement)
+		return false;
+	edit_logs_use(w->replicate);
+	if (capture_group != NULL && group_add(w, m, is_ordered))
+		return true;
+	if (is_ordered)
+		log_change(w, m);
+	return is_ordered;
+}
+
+struct replicate_group *
+replicate_group_enter(struct replicate_group *group)
+{
+	struct replicate_group *outer = capture_group;
+
+	if (outer == NULL)
+		capture_group = group;
+	return outer;
+}
+
+void
+replicate_group_leave(struct replicate_group *outer)
+{
+	capture_group = outer;
+}
+
+/* The record of C lies behind KEY. */
+static bool
+take_grouped(struct slice *changes, struct grouped *c, struct store_key *key)
+{
+	if (changes->len == 0)
+		return false;
+	memcpy(c, changes->ptr, sizeof(*c));
+	*key =
+	    (struct store_key){.data = changes->ptr + sizeof(*c), .len = c->nkey, .hash = c->hash};
+	slice_advance(changes, sizeof(*c) + c->nkey + c->size);
+	return true;
+}
+
+/* Appends those of CHANGES that belong to the log I, in one step. */
+static void
+log_group(struct replicate_worker *w, struct slice changes, unsigned i)
+{
+	struct replicate *r = w->replicate;
+	uint32_t *left = &w->logged[i].grouped;
+	struct store_key key;
+	struct grouped c;
+
+	lock_take(&r->logs[i].lock);
+	while (*left > 0 && take_grouped(&changes, &c, &key))
+		if (c.size != 0 && edit_log_of(r, c.point) == i)
+			memcpy(edit_log_append(w, &key, c.point, c.seqno, c.size, --*left > 0),
+			    key.data + key.len, c.size);
+	lock_release(&r->logs[i].lock);
+}
+
+static void
+commit(struct replicate_worker *w, struct slice changes)
+{
+	struct replicate *r = w->replicate;
+	struct store_key key;
+	struct grouped c;
+
+	for (struct slice rest = changes; take_grouped(&rest, &c, &key);) {
+		if (c.size != 0)
+			w->logged[edit_log_of(r, c.point)].grouped++;
+		else
+			mutation_append_own(w, BACKLOG_SET, &key, c.seqno);
+	}
+	for (unsigned i = 0; i < r->options.workers; i++)
+		if (w->logged[i].grouped > 0)
+			log_group(w, changes, i);
+	while (take_grouped(&changes, &c, &key))
+		(void)__atomic_sub_fetch(&r->grouped[c.hash % GROUPED_KEYS], 1, __ATOMIC_RELEASE);
+}
+
+void
+replicate_group_end(struct replicate_group *group)
+{
+	struct replicate_worker *w = group->worker;
+
+	if (w != NULL) {
+		const uint32_t writer = w->writer;
+
+		w->writer = group->writer;
+		commit(w, buffer_bytes(&group->changes));
+		w->writer = writer;
+	}
+	buffer_fini(&group->changes);
+	*group = (struct replicate_group){0};
+}

@@ -1,0 +1,37 @@
+/* server/replicate/edits/capture.h: takes clients' changes into groups and edit logs. The caller
+ * has locked the key's stripe. */
+#ifndef SERVER_REPLICATE_EDITS_CAPTURE_H
+#define SERVER_REPLICATE_EDITS_CAPTURE_H
+
+#include "server/replicate/group.h"
+#include "server/replicate/state.h"
+
+#define GROUPED_KEYS 65536u /* counters in struct replicate */
+
+/* The group that this thread has entered, or NULL. */
+extern _Thread_local struct replicate_group *capture_group;
+
+/* Whether every change of the item in VIEW, which may be NULL, goes through an edit log. */
+static inline bool
+capture_is_ordered(enum ring_kind kind, const struct store_key *key, const struct store_view *view)
+{
+	const struct slice name = slice_of(key->data, key->len);
+
+	return unlikely(view != NULL && view->type != STORE_STRING) ||
+	    ((unlikely(kind & RING_HASH_TAGS) || key_has_magic(name)) &&
+		ring_key_is_tagged(kind, name));
+}
+
+/* Takes a change that is ordered or made in a group. M->view may be NULL for a deletion. False if
+ * it belongs into the backlog after all. */
+bool capture_change(struct replicate_worker *w, const struct store_mutation *m);
+
+/* Whether KEY may have changes in a group that has not ended. Its item must not be sent then. The
+ * load pairs with the release at the group's end, which follows the group's entries. */
+static inline bool
+capture_is_grouped(const struct replicate *r, const struct store_key *key)
+{
+	return load_acquire(&r->grouped[key->hash % GROUPED_KEYS]) != 0;
+}
+
+#endif

@@ -1,0 +1,283 @@
+/* server/replicate/edits/copy.c: see copy.h.
+ *
+ * A job locks the stripe, turns the rest of the log into messages, and only then reads the item.
+ * So the item, or a slice of it, arrives exactly between the changes before and after it.
+ */
+#include "server/replicate/edits/copy.h"
+
+#include "server/replicate/describe.h"
+#include "server/replicate/edits/capture.h"
+#include "server/replicate/edits/log.h"
+#include "server/replicate/edits/wire.h"
+#include "server/replicate/lacks.h"
+#include "server/replicate/placement.h"
+#include "server/replicate/refill.h"
+#include "slab/structure.h"
+
+#define SLICE_BYTES   ((size_t)32 << 10)
+#define STEPS_AT_ONCE 256u
+
+/* The most of the log that is taken with a stripe locked. */
+#define LOCKED_LOG_BYTES ((uint64_t)256 << 10)
+
+enum step {
+	STEP_MORE,    /* a slice is sent */
+	STEP_BLOCKED, /* the item cannot be read at this moment */
+	STEP_REPEAT,  /* the job begins again */
+	STEP_SENT,
+	STEP_DROP, /* the job is of no use any more */
+};
+
+struct copier {
+	struct replica_session *session;
+	struct replicate *r;
+	struct lock *lock;
+	struct jobs *jobs;
+	struct tree_copy *copy;
+	enum job_class class;
+	bool is_primary; /* of the job's key */
+	bool has_probed;
+};
+
+static struct copier
+copier_of(struct replica_session *session, enum job_class class)
+{
+	struct replicate_worker *w = session->worker;
+
+	return (struct copier){.session = session,
+	    .r = w->replicate,
+	    .lock = &w->replicate->logs[w->id].lock,
+	    .jobs = &session->peer->followers[w->id].jobs,
+	    .copy = &session->sender.copies[class],
+	    .class = class};
+}
+
+static void
+put(const struct copier *c, unsigned flags, struct description *d)
+{
+	edit_sender_put(c->session,
+	    flags | (c->is_primary ? 0 : MESSAGE_RESYNC) |
+		(c->class == JOB_PACED ? MESSAGE_PACED : 0),
+	    d);
+}
+
+/* ---------------------------------------------------------------- one step of a job */
+
+/* Only a node that was the primary all along knows that the item is gone everywhere. */
+static enum step
+send_missing(const struct copier *c)
+{
+	const struct replicate_placement *placement = &c->session->worker->placement;
+	const struct job *job = c->copy->job;
+	uint64_t seqno = tombstone_find(c->r->deleted, job->key.hash);
+	struct description d;
+
+	if (c->is_primary && load_relaxed(&c->r->has_history) &&
+	    job->terms.epoch >= placement->own_since && placement->stale == NULL)
+		seqno = store_seqno(c->r->store);
+	else
+		anti_entropy_request(c->session->peer);
+	if (seqno == 0)
+		return STEP_DROP;
+	describe_deletion(&job->key, seqno, &d);
+	put(c, 0, &d);
+	return STEP_SENT;
+}
+
+static enum step
+send_slice(const struct copier *c, struct structure *s, struct description *d)
+{
+	struct tree_copy *copy = c->copy;
+	struct buffer entries = {0};
+	const uint32_t n = structure_export(s, copy->count, SLICE_BYTES, &entries);
+	const bool failed = entries.failed;
+
+	if (!failed) {
+		bump_relaxed(&c->session->counts.tree_copies, copy->seqno == 0);
+		d->record.offset = copy->count;
+		d->record.flags |= copy->count + n == s->count ? RECORD_LAST : 0;
+		d->data = buffer_bytes(&entries);
+		put(c, 0, d);
+		copy->count += n;
+		copy->seqno = s->seqno;
+	}
+	buffer_fini(&entries);
+	if (failed)
+		return STEP_BLOCKED;
+	return copy->count == s->count ? STEP_SENT : STEP_MORE;
+}
+
+/* S is the open structure of ENTRY, or NULL. */
+static enum step
+send_entry(struct copier *c, struct store_entry *entry, struct structure *s)
+{
+	const struct job *job = c->copy->job;
+	struct description d;
+
+	if (capture_is_grouped(c->r, &job->key) ||
+	    !edit_sender_take_log(c->session, LOCKED_LOG_BYTES))
+		return STEP_BLOCKED;
+	/* A replica's tree changes only while the primary is there to send it. */
+	if (c->copy->seqno != 0 &&
+	    (!entry->found || c->copy->seqno != store_view_seqno(&entry->view)))
+		return c->is_primary ? STEP_REPEAT : STEP_DROP;
+	if (!entry->found)
+		return send_missing(c);
+	describe_item(c->r, &job->key, &entry->view, &d);
+	d.record.warmth = store_entry_warmth(entry);
+	if (d.record.kind == RECORD_SLICE) {
+		c->has_probed = job->terms.probes && c->is_primary && c->copy->seqno == 0;
+		if (!c->has_probed)
+			return s != NULL ? send_slice(c, s, &d) : STEP_BLOCKED;
+		describe_edits(&d, d.record.seqno, SLICE_LITERAL(""));
+	}
+	put(c, 0, &d);
+	return STEP_SENT;
+}
+
+static enum step
+step(struct copier *c)
+{
+	struct replicate_worker *w = c->session->worker;
+	const struct job *job = c->copy->job;
+	const struct slice name = slice_of(job->key.data, job->key.len);
+	struct store_entry entry;
+	struct structure s;
+	enum step result;
+
+	c->has_probed = false;
+	c->is_primary = placement_is_primary(w, name, w->placement.self);
+	if (job->terms.epoch > w->placement.epoch)
+		return STEP_BLOCKED;
+	/* The resync that follows a new topology decides anew what a replica may send. */
+	if (!placement_both_hold(w, name, c->session->node) ||
+	    (!c->is_primary &&
+		(!job->terms.for_round || job->terms.since != JOB_OWES_NOTHING ||
+		    job->terms.epoch < placement_since(w, c->session->node))))
+		return STEP_DROP;
+	replicate_remove_if_stale(w, &job->key);
+	structure_init(&s, c->r->store, &job->key, SLICE_LITERAL(""), STORE_STRING);
+	if (structure_open(&s, STRUCTURE_LOCK) == STRUCTURE_OK) {
+		result = send_entry(c, &s.entry, &s);
+		structure_cancel(&s);
+	} else {
+		store_enter(c->r->store, &job->key, &entry);
+		result = send_entry(c, &entry, NULL);
+		store_leave(&entry);
+	}
+	structure_fini(&s);
+	return result;
+}
+
+/* ---------------------------------------------------------------- jobs */
+
+static bool
+begin_job(const struct copier *c)
+{
+	lock_take(c->lock);
+	if ((c->copy->job = TAILQ_FIRST(&c->jobs->waiting[c->class])) != NULL)
+		job_move(c->jobs, c->copy->job, JOB_ACTIVE);
+	lock_release(c->lock);
+	return c->copy->job != NULL;
+}
+
+static void
+end_job(const struct copier *c, enum step result)
+{
+	struct job *job = c->copy->job;
+
+	if (result != STEP_SENT && c->copy->seqno != 0)
+		put(c, MESSAGE_ABANDON, NULL);
+	if (result == STEP_DROP && job->terms.since != JOB_OWES_NOTHING)
+		edit_sender_refuse(c->session, &job->key, store_seqno(c->r->store));
+	lock_take(c->lock);
+	if (result == STEP_SENT) {
+		job->ticket = c->session->sender.messages;
+		job->terms.probes = c->has_probed;
+		job_move(c->jobs, job, JOB_SENT);
+		bump_relaxed(
+		    &c->session->counts.compared_sent, job->terms.for_round && !c->has_probed);
+	} else {
+		(result == STEP_DROP ? job_free : job_repeat)(c->jobs, job);
+	}
+	lock_release(c->lock);
+	*c->copy = (struct tree_copy){0};
+}
+
+/* A blocked job that has not begun lets the others pass. Returns the bytes that were written. */
+static size_t
+send_class(struct replica_session *session, enum job_class class, size_t bytes)
+{
+	struct copier c = copier_of(session, class);
+	struct edit_sender *s = &session->sender;
+	const size_t begin = s->out.len;
+	uint32_t blocked = 0;
+
+	for (size_t n = STEPS_AT_ONCE + bytes / RECORD_HEAD; n > 0 && s->out.len - begin < bytes;
+	     n--) {
+		enum step result;
+
+		if (blocked >= load_relaxed(&c.jobs->unsent[class]) ||
+		    (c.copy->job == NULL && !begin_job(&c)))
+			break;
+		result = step(&c);
+		blocked += result == STEP_BLOCKED;
+		if (result == STEP_BLOCKED && c.copy->seqno != 0)
+			break;
+		if (result != STEP_MORE)
+			end_job(&c, result);
+	}
+	s->is_blocked |= blocked > 0;
+	return s->out.len - begin;
+}
+
+uint32_t
+copy_rest(const struct replica_session *session, uint64_t now)
+{
+	const struct replicate *r = session->worker->replicate;
+	const struct jobs *jobs = &session->peer->followers[session->worker->id].jobs;
+
+	if (load_acquire(&r->suspended) || replicate_discards(r))
+		return UINT32_MAX;
+	if (load_relaxed(&jobs->unsent[JOB_URGENT]) > 0)
+		return 0;
+	return load_relaxed(&jobs->unsent[JOB_PACED]) > 0 ? (uint32_t)refill_rest(r, now)
+							  : UINT32_MAX;
+}
+
+void
+copy_send(struct replica_session *session, size_t bytes, uint64_t now)
+{
+	struct replicate *r = session->worker->replicate;
+
+	if (copy_rest(session, now) > 0)
+		return;
+	(void)send_class(session, JOB_URGENT, bytes + SLICE_BYTES);
+	if (refill_rest(r, now) == 0)
+		refill_count(r, send_class(session, JOB_PACED, bytes + SLICE_BYTES), now);
+}
+
+void
+copy_follow(struct replica_session *session, const struct record *edit)
+{
+	for (unsigned i = 0; i < JOB_CLASSES; i++) {
+		struct tree_copy *copy = &session->sender.copies[i];
+
+		if (copy->seqno == 0 || copy->seqno != edit->version ||
+		    !slice_equal(edit->key, slice_of(copy->job->key.data, copy->job->key.len)))
+			continue;
+		copy->count = structure_edits_shift(record_data(edit), copy->count);
+		copy->seqno = edit->seqno;
+	}
+}
+
+void
+copy_cancel(struct replica_session *session, const struct store_key *key)
+{
+	for (enum job_class class = 0; class < JOB_CLASSES; class ++) {
+		const struct copier c = copier_of(session, class);
+
+		if (c.copy->job != NULL && c.copy->job->key.hash == key->hash)
+			end_job(&c, STEP_DROP);
+	}
+}

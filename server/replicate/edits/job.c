@@ -1,0 +1,218 @@
+/* server/replicate/edits/job.c: see job.h. */
+#include "server/replicate/edits/job.h"
+
+#include <stdlib.h>
+#include <string.h>
+
+#include "server/replicate/edits/log.h"
+#include "server/replicate/lacks.h"
+#include "server/replicate/placement.h"
+
+#define BUCKETS 4096u
+
+static enum job_class
+class_of(const struct job *job)
+{
+	return job->terms.is_urgent ? JOB_URGENT : JOB_PACED;
+}
+
+static struct job_queue *
+queue_of(struct jobs *jobs, const struct job *job)
+{
+	if (job->state == JOB_WAITING)
+		return &jobs->waiting[class_of(job)];
+	return job->state == JOB_ACTIVE ? &jobs->active : &jobs->sent;
+}
+
+/* Adds JOB to the counters with N = 1, and takes it off with UINT32_MAX. */
+static void
+count(struct jobs *jobs, const struct job *job, uint32_t n)
+{
+	if (job->terms.since != JOB_OWES_NOTHING)
+		(void)__atomic_add_fetch(&jobs->peer->owed_jobs, n, __ATOMIC_RELEASE);
+	if (job->terms.for_round)
+		(void)__atomic_add_fetch(&jobs->peer->round_jobs, n, __ATOMIC_RELEASE);
+	if (job->state == JOB_SENT)
+		return;
+	(void)add_relaxed(&jobs->unsent[class_of(job)], n);
+	if (job->terms.hold == jobs->hold)
+		jobs->holding += n;
+}
+
+/* The new state is counted first, so that other threads never see a counter at 0 in between. */
+static void
+change(struct jobs *jobs, struct job *job, enum job_state state, struct job_terms terms)
+{
+	const struct job old = *job;
+	struct job_queue *from = queue_of(jobs, job);
+
+	job->state = state;
+	job->terms = terms;
+	count(jobs, job, 1);
+	count(jobs, &old, UINT32_MAX);
+	if (queue_of(jobs, job) != from) {
+		TAILQ_REMOVE(from, job, queue);
+		TAILQ_INSERT_TAIL(queue_of(jobs, job), job, queue);
+	}
+}
+
+static struct job_terms
+merged(struct job_terms a, struct job_terms b)
+{
+	return (struct job_terms){.since = a.since < b.since ? a.since : b.since,
+	    .epoch = a.epoch > b.epoch ? a.epoch : b.epoch,
+	    .hold = a.hold > b.hold ? a.hold : b.hold,
+	    .is_urgent = a.is_urgent || b.is_urgent,
+	    .for_round = a.for_round || b.for_round,
+	    .probes = a.probes && b.probes};
+}
+
+/* Returns the job of KEY that follows AFTER, or the first if that is NULL. */
+static struct job *
+next_of(const struct jobs *jobs, const struct store_key *key, const struct job *after)
+{
+	struct job *job;
+
+	if (jobs->buckets == NULL)
+		return NULL;
+	job = after != NULL ? LIST_NEXT(after, bucket)
+			    : LIST_FIRST(&jobs->buckets[key->hash % BUCKETS]);
+	while (job != NULL && job->key.hash != key->hash)
+		job = LIST_NEXT(job, bucket);
+	return job;
+}
+
+void
+jobs_init(struct jobs *jobs, struct replicate_peer *peer)
+{
+	*jobs = (struct jobs){.peer = peer, .hold = 1};
+	for (unsigned i = 0; i < JOB_CLASSES; i++)
+		TAILQ_INIT(&jobs->waiting[i]);
+	TAILQ_INIT(&jobs->active);
+	TAILQ_INIT(&jobs->sent);
+}
+
+static void
+clear_queue(struct jobs *jobs, struct job_queue *queue)
+{
+	for (struct job *job = TAILQ_FIRST(queue), *next; job != NULL; job = next) {
+		next = TAILQ_NEXT(job, queue);
+		job_free(jobs, job);
+	}
+}
+
+void
+jobs_clear_waiting(struct jobs *jobs)
+{
+	for (unsigned i = 0; i < JOB_CLASSES; i++)
+		clear_queue(jobs, &jobs->waiting[i]);
+}
+
+void
+jobs_clear(struct jobs *jobs)
+{
+	jobs_clear_waiting(jobs);
+	clear_queue(jobs, &jobs->active);
+	clear_queue(jobs, &jobs->sent);
+	free(jobs->buckets);
+	jobs->buckets = NULL;
+}
+
+void
+job_add(struct jobs *jobs, const struct store_key *key, struct job_terms terms)
+{
+	struct job *job = NULL;
+
+	while ((job = next_of(jobs, key, job)) != NULL)
+		if (job->state == JOB_WAITING) {
+			change(jobs, job, JOB_WAITING, merged(job->terms, terms));
+			return;
+		}
+	if (jobs->buckets == NULL)
+		jobs->buckets = calloc(BUCKETS, sizeof(jobs->buckets[0]));
+	if (jobs->buckets == NULL || (job = malloc(sizeof(*job) + key->len)) == NULL) {
+		lacks_gap(jobs->peer);
+		return;
+	}
+	*job = (struct job){.terms = terms, .key = {.len = key->len, .hash = key->hash}};
+	job->key.data = memcpy(job->name, key->data, key->len);
+	LIST_INSERT_HEAD(&jobs->buckets[key->hash % BUCKETS], job, bucket);
+	TAILQ_INSERT_TAIL(queue_of(jobs, job), job, queue);
+	count(jobs, job, 1);
+}
+
+void
+job_request(struct replica_session *session, const struct store_key *key, struct job_terms terms)
+{
+	struct replicate_worker *w = session->worker;
+	const unsigned i = edit_log_of(w->replicate, placement_point_cached(w, key));
+
+	edit_logs_use(w->replicate);
+	terms.epoch = w->placement.epoch;
+	lock_take(&w->replicate->logs[i].lock);
+	job_add(&session->peer->followers[i].jobs, key, terms);
+	lock_release(&w->replicate->logs[i].lock);
+	w->logged[i].is_news = true;
+}
+
+void
+job_move(struct jobs *jobs, struct job *job, enum job_state state)
+{
+	change(jobs, job, state, job->terms);
+}
+
+void
+job_free(struct jobs *jobs, struct job *job)
+{
+	count(jobs, job, UINT32_MAX);
+	TAILQ_REMOVE(queue_of(jobs, job), job, queue);
+	LIST_REMOVE(job, bucket);
+	free(job);
+}
+
+void
+job_repeat(struct jobs *jobs, struct job *job)
+{
+	ASSERT(job->state != JOB_WAITING);
+	job_add(jobs, &job->key, job->terms);
+	job_free(jobs, job);
+}
+
+void
+jobs_note_missing(
+    struct jobs *jobs, const struct store_key *key, uint64_t ticket, struct job_terms terms)
+{
+	struct job *job = NULL, *follows = NULL;
+
+	while ((job = next_of(jobs, key, job)) != NULL) {
+		if (job->state == JOB_SENT && job->ticket == ticket) {
+			terms.for_round |= job->terms.for_round;
+			terms.is_urgent = job->terms.is_urgent;
+		} else if (job->state == JOB_ACTIVE ||
+		    (job->state == JOB_SENT && job->ticket > ticket && !job->terms.probes)) {
+			follows = job;
+		}
+	}
+	if (follows == NULL) {
+		job_add(jobs, key, terms);
+		return;
+	}
+	terms.is_urgent = follows->terms.is_urgent;
+	change(jobs, follows, follows->state, merged(follows->terms, terms));
+}
+
+bool
+jobs_owe(const struct jobs *jobs, const struct store_key *key, uint64_t seqno)
+{
+	for (const struct job *job = NULL; (job = next_of(jobs, key, job)) != NULL;)
+		if (job->terms.since <= seqno)
+			return true;
+	return false;
+}
+
+void
+jobs_end_hold(struct jobs *jobs)
+{
+	jobs->hold++;
+	jobs->holding = 0;
+}

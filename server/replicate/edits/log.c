@@ -1,0 +1,288 @@
+/* server/replicate/edits/log.c: see log.h. */
+#include "server/replicate/edits/log.h"
+
+#include <stdlib.h>
+#include <string.h>
+
+#include "server/replicate/edits/capture.h"
+#include "server/replicate/mutation.h"
+#include "server/replicate/placement.h"
+
+#define RECENT_KEYS 16384u
+#define REFUSALS    4096u
+
+/* As in reclaim.c. */
+#define RECLAIM_US    1000000u
+#define RECLAIM_BYTES ((uint64_t)256 << 10)
+
+/* ---------------------------------------------------------------- making and freeing */
+
+bool
+edit_logs_init(struct replicate *r)
+{
+	const unsigned n = r->options.workers;
+	bool made = (r->logs = calloc(n, sizeof(r->logs[0]))) != NULL;
+
+	for (unsigned i = 0; r->logs != NULL && i < n; i++) {
+		struct edit_log *log = &r->logs[i];
+
+		lock_init(&log->lock, LOCK_MUTATIONS);
+		log->recent = calloc(RECENT_KEYS, sizeof(log->recent[0]));
+		made &= log->recent != NULL && backlog_init(&log->entries, r->options.backlog / n);
+	}
+	r->grouped = calloc(GROUPED_KEYS, sizeof(r->grouped[0]));
+	r->awaiting = calloc(n, sizeof(r->awaiting[0]));
+	r->backoffs = tombstones_new(REFUSALS);
+	return made && r->grouped != NULL && r->awaiting != NULL && r->backoffs != NULL;
+}
+
+void
+edit_logs_fini(struct replicate *r)
+{
+	for (unsigned i = 0; r->logs != NULL && i < r->options.workers; i++) {
+		backlog_fini(&r->logs[i].entries);
+		free(r->logs[i].recent);
+		lock_fini(&r->logs[i].lock);
+	}
+	tombstones_free(&r->backoffs);
+	free(r->awaiting);
+	free(r->grouped);
+	free(r->logs);
+}
+
+bool
+edit_followers_init(const struct replicate *r, struct replicate_peer *peer)
+{
+	peer->followers = calloc(r->options.workers, sizeof(peer->followers[0]));
+	for (unsigned i = 0; peer->followers != NULL && i < r->options.workers; i++)
+		jobs_init(&peer->followers[i].jobs, peer);
+	peer->refusals = tombstones_new(REFUSALS);
+	return peer->followers != NULL && peer->refusals != NULL;
+}
+
+void
+edit_followers_fini(const struct replicate *r, struct replicate_peer *peer)
+{
+	for (unsigned i = 0; peer->followers != NULL && i < r->options.workers; i++)
+		jobs_clear(&peer->followers[i].jobs);
+	tombstones_free(&peer->refusals);
+	free(peer->followers);
+}
+
+void
+edit_followers_meet(struct replicate *r, struct replicate_peer *peer, uint64_t incarnation)
+{
+	for (unsigned i = 0; i < r->options.workers; i++) {
+		struct edit_follower *f = &peer->followers[i];
+
+		lock_take(&r->logs[i].lock);
+		if (f->incarnation != incarnation) {
+			f->incarnation = incarnation;
+			jobs_clear_waiting(&f->jobs);
+			store_release(&f->fit, false);
+			store_release(&f->acked, r->logs[i].entries.head);
+		}
+		lock_release(&r->logs[i].lock);
+	}
+}
+
+/* ---------------------------------------------------------------- writers */
+
+/* Nobody has advanced SETTLED while the logs were not used. */
+static void
+settle_unmarked(struct replicate_worker *w)
+{
+	struct replica_session *session;
+
+	LIST_FOREACH(session, &w->sessions, entry)
+		session->settled = session->settling = w->backlog.head;
+}
+
+char *
+edit_log_append(struct replicate_worker *w, const struct store_key *key, uint32_t point,
+    uint64_t seqno, size_t size, bool more)
+{
+	struct edit_place place = {.log = edit_log_of(w->replicate, point)};
+	struct edit_log *log = &w->replicate->logs[place.log];
+	struct backlog_entry *e, *marker;
+
+	ASSERT(lock_is_held(&log->lock));
+	e = backlog_append_with(
+	    &log->entries, BACKLOG_SET, SLICE_LITERAL(""), w->placement.epoch, more, size);
+	e->point = point;
+	place.position = log->entries.head;
+	store_relaxed(&log->recent[key->hash % RECENT_KEYS], place.position);
+
+	if (unlikely(w->marked == 0))
+		settle_unmarked(w);
+	mutation_track(w);
+	marker = backlog_append_with(&w->backlog, BACKLOG_LOGGED, slice_of(key->data, key->len),
+	    seqno, w->writer, sizeof(place));
+	marker->has_point = true;
+	marker->point = point;
+	memcpy(marker->key + marker->nkey, &place, sizeof(place));
+	w->logged[place.log].position = place.position;
+	w->logged[place.log].is_news = true;
+	w->marked = w->backlog.head;
+	return e->key;
+}
+
+static void
+wake(const struct replicate_worker *w, unsigned id)
+{
+	const struct replicate *r = w->replicate;
+
+	if (id != w->id && r->transport->wake != NULL)
+		r->transport->wake(r->options.context, id);
+}
+
+/* The log's worker clears FLAG by an exchange before it looks for work, so no wakeup is lost. */
+static bool
+raises(bool *flag)
+{
+	return !__atomic_exchange_n(flag, true, __ATOMIC_ACQ_REL);
+}
+
+void
+edit_logs_signal(struct replicate_worker *w)
+{
+	struct replicate *r = w->replicate;
+	bool crowded = false;
+
+	for (unsigned i = 0; i < r->options.workers; i++) {
+		struct edit_log *log = &r->logs[i];
+		struct logged *mine = &w->logged[i];
+		const uint64_t taken = load_relaxed(&log->taken);
+		bool wakes = mine->is_news && raises(&log->signalled);
+
+		if (w->hurries && (mine->is_news || mine->position > taken))
+			wakes |= raises(&log->hurries);
+		crowded |= mine->is_news && mine->position > taken + edit_log_room(r);
+		mine->is_news = false;
+		if (wakes)
+			wake(w, i);
+	}
+	if (crowded && r->transport->pause != NULL)
+		r->transport->pause();
+}
+
+void
+edit_logs_tell_writers(struct replicate_worker *w)
+{
+	struct replicate *r = w->replicate;
+
+	(void)__atomic_add_fetch(&r->log_acks, 1, __ATOMIC_SEQ_CST);
+	for (unsigned i = 0; i < r->options.workers; i++)
+		if (__atomic_exchange_n(&r->awaiting[i], false, __ATOMIC_SEQ_CST))
+			wake(w, i);
+}
+
+void
+edit_log_reclaim(struct replicate_worker *w)
+{
+	struct edit_log *log = &w->replicate->logs[w->id];
+	const uint64_t now = w->replicate->transport->clock();
+	const struct replica_session *session;
+	uint64_t acked;
+
+	if (now < log->reclaim_at)
+		return;
+	lock_take(&log->lock);
+	acked = log->entries.head;
+	LIST_FOREACH(session, &w->sessions, entry)
+		if (session->node != NODE_NONE && session->peer->followers[w->id].acked < acked)
+			acked = session->peer->followers[w->id].acked;
+	if (log->entries.head - log->reclaim_head < RECLAIM_BYTES &&
+	    acked >= log->entries.tail + RECLAIM_BYTES)
+		backlog_release(&log->entries, acked);
+	log->reclaim_head = log->entries.head;
+	log->reclaim_at = now + RECLAIM_US;
+	lock_release(&log->lock);
+}
+
+/* ---------------------------------------------------------------- questions */
+
+bool
+edit_is_in_flight(const struct replica_session *session, const struct store_key *key)
+{
+	const struct replicate *r = session->worker->replicate;
+	unsigned i;
+
+	if (capture_is_grouped(r, key))
+		return true;
+	i = edit_log_of(r, placement_point_cached(session->worker, key));
+	return load_relaxed(&r->logs[i].recent[key->hash % RECENT_KEYS]) >
+	    load_acquire(&session->peer->followers[i].acked);
+}
+
+static bool
+has_reached_goals(const struct replica_session *session)
+{
+	for (unsigned i = 0; i < session->worker->replicate->options.workers; i++)
+		if (load_acquire(&session->peer->followers[i].acked) < session->goals[i])
+			return false;
+	return true;
+}
+
+/* The goals are the worker's positions in all logs at one moment, so no marker has to be read. */
+void
+edit_logs_settle(struct replica_session *session)
+{
+	const struct replicate_worker *w = session->worker;
+
+	while (session->settled < w->backlog.head && has_reached_goals(session)) {
+		session->settled = session->settling;
+		session->settling = w->backlog.head;
+		for (unsigned i = 0; i < w->replicate->options.workers; i++)
+			session->goals[i] = w->logged[i].position;
+	}
+}
+
+static bool
+is_trusted(const struct replica_session *session, uint64_t log)
+{
+	const struct replicate_worker *w = session->worker;
+
+	/* A sender with a later placement has skipped the entries of keys that have moved. */
+	return load_acquire(&session->peer->followers[log].fit) &&
+	    load_relaxed(&w->replicate->logs[log].epoch) <= w->placement.epoch;
+}
+
+bool
+edit_logs_owe(const struct replica_session *session)
+{
+	const struct replicate_worker *w = session->worker;
+
+	for (unsigned i = 0; i < w->replicate->options.workers; i++)
+		if (w->logged[i].position != 0 && !is_trusted(session, i))
+			return true;
+	return load_acquire(&session->peer->owed_jobs) > 0;
+}
+
+/* A refusal is noted before its job ends, and both before the acknowledgement. */
+bool
+edit_is_confirmed(const struct replica_session *session, struct backlog_entry *e)
+{
+	const struct replicate_peer *peer = session->peer;
+	struct replicate *r = session->worker->replicate;
+	const struct store_key key = store_key(r->store, e->key, e->nkey);
+	struct edit_place place = {
+	    .log = edit_log_of(r, placement_entry_point(session->worker, e))};
+	bool owed = false;
+
+	if (e->what == BACKLOG_LOGGED) {
+		memcpy(&place, e->key + e->nkey, sizeof(place));
+		if (load_acquire(&peer->followers[place.log].acked) < place.position ||
+		    !is_trusted(session, place.log))
+			return false;
+	}
+	if (load_acquire(&peer->owed_jobs) > 0) {
+		lock_take(&r->logs[place.log].lock);
+		owed = jobs_owe(&peer->followers[place.log].jobs, &key, e->seqno);
+		lock_release(&r->logs[place.log].lock);
+	}
+	if (tombstones_count(peer->refusals) > 0)
+		e->refused |= tombstone_find(peer->refusals, key.hash) >= e->seqno ||
+		    tombstones_forgotten(peer->refusals) >= e->seqno;
+	return !owed && !e->refused;
+}

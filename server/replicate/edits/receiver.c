@@ -1,0 +1,282 @@
+/* server/replicate/edits/receiver.c: see receiver.h.
+ *
+ * A message is read twice. On arrival it goes into the drafts, which nobody sees. It changes the
+ * store when a message without MESSAGE_MORE has come. A held slice is cut down to an empty message,
+ * so a hold does not keep a second copy of a tree.
+ */
+#include "server/replicate/edits/receiver.h"
+
+#include <string.h>
+
+#include "server/replicate/edits/backoff.h"
+#include "server/replicate/edits/wire.h"
+#include "server/replicate/session.h"
+#include "slab/structure.h"
+
+#define MESSAGE_HEAD 20u
+#define REPORT_HEAD  24u
+#define REPORTS_BODY ((size_t)16 << 10)
+#define HELD_MAX     ((size_t)3 << 30)
+
+struct message {
+	uint64_t flags, epoch;
+	struct slice bytes;   /* of the record */
+	struct record record; /* its kind is 0 if there is none */
+};
+
+/* False if the message is incomplete. */
+static bool
+take_message(struct slice *from, struct message *m)
+{
+	struct slice rest = *from;
+
+	if (!slice_take_u64(&rest, &m->flags) || !slice_take_u64(&rest, &m->epoch) ||
+	    !slice_take_counted(&rest, &m->bytes))
+		return false;
+	*from = rest;
+	return true;
+}
+
+static bool
+read_record(struct message *m)
+{
+	struct slice rest = m->bytes;
+
+	m->record.kind = 0;
+	return rest.len == 0 ||
+	    (record_read(&rest, &m->record) && rest.len == 0 &&
+		(m->record.kind != RECORD_SET || m->record.value.len == m->record.size));
+}
+
+/* ---------------------------------------------------------------- reports */
+
+static void
+add_report(
+    struct edit_receiver *e, enum apply_result result, uint64_t number, const struct record *record)
+{
+	buffer_append_u64(&e->reports, result);
+	buffer_append_u64(&e->reports, number);
+	buffer_append_u64(&e->reports, record->seqno);
+	buffer_append_counted(&e->reports, record->key);
+}
+
+bool
+edit_receiver_report(struct replica_session *session)
+{
+	struct buffer *reports = &session->receiver.reports;
+
+	while (reports->len > 0 && !reports->failed) {
+		struct slice rest = buffer_bytes(reports), key;
+
+		while (rest.len > 0 && reports->len - rest.len < REPORTS_BODY) {
+			slice_advance(&rest, REPORT_HEAD);
+			(void)slice_take_counted(&rest, &key);
+		}
+		if (!replica_session_send_want(
+			session, slice_of(reports->data, reports->len - rest.len), WANT_REPORTS))
+			return false;
+		memmove(reports->data, rest.ptr, rest.len);
+		reports->len = rest.len;
+	}
+	return !reports->failed;
+}
+
+/* ---------------------------------------------------------------- drafts */
+
+static bool
+is_draft_of(const struct structure *draft, struct slice key, uint64_t seqno)
+{
+	return draft != NULL && draft->stamp.seqno == seqno &&
+	    slice_equal(slice_of(draft->key->data, draft->key->len), key);
+}
+
+static void
+take_edit(struct edit_receiver *e, const struct record *edit)
+{
+	for (unsigned i = 0; i < JOB_CLASSES; i++) {
+		if (!is_draft_of(e->drafts[i], edit->key, edit->version))
+			continue;
+		structure_apply_part(e->drafts[i], record_data(edit));
+		e->drafts[i]->stamp.seqno = edit->seqno;
+	}
+}
+
+/* A copy that has failed is refused at once, so that the peer does not send the rest. */
+static void
+take_slice(struct replica_session *session, struct structure **draft, const struct record *slice)
+{
+	struct replicate *r = session->worker->replicate;
+	struct edit_receiver *e = &session->receiver;
+	const struct store_key key = store_key(r->store, slice->key.ptr, slice->key.len);
+
+	if (slice->offset == 0) {
+		structure_draft_free(draft);
+		if (!backoff_lasts(r, &key))
+			*draft = structure_draft_new(
+			    r->store, &key, record_tail(slice), slice->flags & RECORD_TYPE, true);
+		if (*draft != NULL)
+			(*draft)->stamp.seqno = slice->seqno;
+	}
+	if (is_draft_of(*draft, slice->key, slice->seqno) && (*draft)->count == slice->offset)
+		structure_import(*draft, record_data(slice));
+	else
+		structure_draft_free(draft);
+	if (*draft == NULL || structure_has_failed(*draft)) {
+		structure_draft_free(draft);
+		backoff_begin(r, &key);
+		add_report(e, APPLY_REFUSED, e->messages, slice);
+	}
+}
+
+static void
+free_drafts(struct edit_receiver *e)
+{
+	for (size_t at = 0; at < e->finished.len; at += sizeof(void *))
+		structure_draft_free((void *)(e->finished.data + at));
+	e->finished.len = 0;
+	for (unsigned i = 0; i < JOB_CLASSES; i++)
+		structure_draft_free(&e->drafts[i]);
+}
+
+/* Returns whether the record of M has to be applied to the store as well. That is so for the last
+ * slice of a copy, and for one that has failed, because the older item must go. */
+static bool
+feed_drafts(struct replica_session *session, const struct message *m)
+{
+	struct edit_receiver *e = &session->receiver;
+	struct structure **draft = &e->drafts[m->flags & MESSAGE_PACED ? JOB_PACED : JOB_URGENT];
+
+	if (m->flags & MESSAGE_ABANDON)
+		structure_draft_free(draft);
+	if (m->record.kind == RECORD_EDIT)
+		take_edit(e, &m->record);
+	if (m->record.kind != RECORD_SLICE)
+		return true;
+	take_slice(session, draft, &m->record);
+	if (*draft != NULL && !(m->record.flags & RECORD_LAST))
+		return false;
+	buffer_append(&e->finished, slice_of((const char *)draft, sizeof(void *)));
+	if (!e->finished.failed)
+		*draft = NULL;
+	return true;
+}
+
+/* ---------------------------------------------------------------- applying */
+
+/* A record that was too old for this node's topology can be sent again under a newer one. */
+static void
+apply_message(struct replica_session *session, const struct frame *frame, const struct message *m,
+    size_t *finished)
+{
+	struct edit_receiver *e = &session->receiver;
+	const struct frame origin = {.type = FRAME_REPLICATE,
+	    .flags = m->flags & MESSAGE_RESYNC ? DATA_ANTI_ENTROPY : 0,
+	    .epoch = m->epoch};
+	struct structure *draft = NULL;
+	enum apply_result result;
+
+	e->applied++;
+	if (m->record.kind == 0)
+		return;
+	if (m->record.kind == RECORD_SLICE) {
+		memcpy(&draft, e->finished.data + *finished, sizeof(void *));
+		*finished += sizeof(void *);
+	}
+	replica_session_check_epoch(session, &origin);
+	result = apply_logged(session, &origin, &m->record, draft);
+	structure_draft_free(&draft);
+	if (result == APPLY_OUTDATED && m->epoch >= frame->epoch)
+		result = APPLY_REFUSED;
+	if (result != APPLY_DONE)
+		add_report(e, result, e->applied, &m->record);
+}
+
+/* Applies the held messages, and then LAST. */
+static void
+apply_held(struct replica_session *session, const struct frame *frame, const struct message *last)
+{
+	struct edit_receiver *e = &session->receiver;
+	struct slice held = slice_of(e->in.data, e->held);
+	size_t finished = 0;
+	struct message m;
+
+	while (take_message(&held, &m) && read_record(&m))
+		apply_message(session, frame, &m, &finished);
+	apply_message(session, frame, last, &finished);
+	ASSERT(finished == e->finished.len && e->applied == e->messages);
+	e->held = e->finished.len = 0;
+}
+
+/* M lies in E->in, behind the held messages. */
+static void
+hold(struct edit_receiver *e, const struct message *m)
+{
+	const size_t size = MESSAGE_HEAD + (m->record.kind != 0 ? m->bytes.len : 0);
+
+	if (m->record.kind != 0)
+		memmove(e->in.data + e->held, m->bytes.ptr - MESSAGE_HEAD, size);
+	else
+		memset(e->in.data + e->held, 0, size);
+	e->held += size;
+}
+
+static bool
+receive(struct replica_session *session, const struct frame *frame, struct message *m)
+{
+	struct edit_receiver *e = &session->receiver;
+
+	if (!read_record(m) || m->epoch > frame->epoch)
+		return false;
+	if (m->flags & MESSAGE_DISCARD) {
+		free_drafts(e);
+		e->held = 0;
+		e->applied = e->messages;
+	}
+	e->messages++;
+	if (!feed_drafts(session, m))
+		m->record.kind = 0;
+	if (e->finished.failed)
+		return false;
+	if (m->flags & MESSAGE_MORE)
+		hold(e, m);
+	else
+		apply_held(session, frame, m);
+	return !e->reports.failed;
+}
+
+bool
+edit_receiver_take(struct replica_session *session, const struct frame *frame)
+{
+	struct edit_receiver *e = &session->receiver;
+	struct message m;
+	struct slice rest;
+
+	if (session->outgoing || frame->body.len == 0 || e->in.len > HELD_MAX)
+		return false;
+	buffer_append(&e->in, frame->body);
+	if (e->in.failed)
+		return false;
+	rest = slice_of(e->in.data + e->held, e->in.len - e->held);
+	while (take_message(&rest, &m))
+		if (!receive(session, frame, &m))
+			return false;
+	if (rest.ptr != e->in.data + e->held)
+		memmove(e->in.data + e->held, rest.ptr, rest.len);
+	e->in.len = e->held + rest.len;
+	if (e->in.len == 0 && e->in.capacity > WIRE_BUFFER_KEPT)
+		buffer_fini(&e->in);
+	session->ack.messages = e->applied;
+	session->ack.time = frame->id;
+	session->ack.due = true;
+	return true;
+}
+
+void
+edit_receiver_fini(struct edit_receiver *e)
+{
+	free_drafts(e);
+	buffer_fini(&e->in);
+	buffer_fini(&e->finished);
+	buffer_fini(&e->reports);
+	*e = (struct edit_receiver){0};
+}

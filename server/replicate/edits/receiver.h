@@ -1,0 +1,29 @@
+/* server/replicate/edits/receiver.h: applies a peer's edit log (wire.h). Only the session's worker
+ * calls these functions. */
+#ifndef SERVER_REPLICATE_EDITS_RECEIVER_H
+#define SERVER_REPLICATE_EDITS_RECEIVER_H
+
+#include "base/buffer.h"
+#include "cluster/frame.h"
+#include "server/replicate/edits/job.h"
+
+struct structure;
+
+struct edit_receiver {
+	struct buffer in; /* HELD bytes of messages that wait for more, then an incomplete one */
+	size_t held;
+	uint64_t messages, applied;
+	struct structure *drafts[JOB_CLASSES]; /* their version is in stamp.seqno */
+	struct buffer finished; /* for each held slice, a pointer to its draft or NULL */
+	struct buffer reports;  /* not sent yet */
+};
+
+/* Takes a frame with DATA_EDITS. False if it breaks the protocol, or memory is out. */
+bool edit_receiver_take(struct replica_session *session, const struct frame *frame);
+
+/* Sends the reports. False if the link has not taken all: the ACK must wait then. */
+bool edit_receiver_report(struct replica_session *session);
+
+void edit_receiver_fini(struct edit_receiver *e);
+
+#endif

@@ -1,0 +1,388 @@
+/* server/replicate/edits/sender.c: see sender.h.
+ *
+ * A notice in the log announces a value that the log does not have. It starts a *hold*: all
+ * messages bear MESSAGE_MORE until the value is sent. So the peer keeps the old value meanwhile, and
+ * the rest of the notice's group waits too.
+ */
+#include "server/replicate/edits/sender.h"
+
+#include <string.h>
+
+#include "server/replicate/describe.h"
+#include "server/replicate/edits/copy.h"
+#include "server/replicate/edits/log.h"
+#include "server/replicate/edits/wire.h"
+#include "server/replicate/lacks.h"
+#include "server/replicate/placement.h"
+#include "server/replicate/refill.h"
+#include "server/replicate/session.h"
+
+#define FRAME_BYTES  ((size_t)32 << 10)
+#define TURN_BYTES   ((uint64_t)512 << 10) /* of the log in one turn, unless a job needs its end */
+#define LOCKED_BYTES ((uint64_t)8 << 10)   /* of the log in one hold of its lock */
+#define RETRY_US     200u
+
+/* A longer hold would make the peer distrust all its replicas for their lag (freshness.c). */
+#define HOLD_US 800000u
+
+static struct edit_log *
+log_of(const struct replica_session *session)
+{
+	return &session->worker->replicate->logs[session->worker->id];
+}
+
+static struct edit_follower *
+follower_of(const struct replica_session *session)
+{
+	return &session->peer->followers[session->worker->id];
+}
+
+/* ---------------------------------------------------------------- messages */
+
+/* Returns room for a record of SIZE bytes; NULL if memory is out. */
+static char *
+begin_message(struct replica_session *session, unsigned flags, uint64_t epoch, size_t size)
+{
+	struct edit_sender *s = &session->sender;
+
+	s->more = s->holds || (flags & MESSAGE_MORE);
+	s->messages++;
+	bump_relaxed(&session->counts.sent, size > 0);
+	buffer_append_u64(&s->out, flags | (s->more ? MESSAGE_MORE : 0));
+	buffer_append_u64(&s->out, epoch);
+	return buffer_extend_counted(&s->out, size);
+}
+
+void
+edit_sender_put(struct replica_session *session, unsigned flags, struct description *d)
+{
+	const struct replicate_worker *w = session->worker;
+	char *to =
+	    begin_message(session, flags, w->placement.epoch, d != NULL ? description_size(d) : 0);
+
+	if (to != NULL && d != NULL)
+		description_write(w->replicate->store, d, to);
+}
+
+/* False if the link has not taken all messages. */
+static bool
+flush(struct replica_session *session, uint64_t now)
+{
+	struct edit_sender *s = &session->sender;
+
+	while (s->framed < s->out.len) {
+		const size_t left = s->out.len - s->framed,
+			     n = left < FRAME_BYTES ? left : FRAME_BYTES;
+
+		if (!stream_has_room(session) ||
+		    !replica_session_send(
+			session, FRAME_REPLICATE, DATA_EDITS, now, s->out.data + s->framed, n))
+			return false;
+		bump_relaxed(&session->counts.edit_bytes, n);
+		s->framed += n;
+		s->framed_at = now;
+	}
+	s->out.len = s->framed = 0;
+	if (s->out.capacity > WIRE_BUFFER_KEPT)
+		buffer_fini(&s->out);
+	return true;
+}
+
+/* ---------------------------------------------------------------- the log */
+
+static void
+begin_hold(struct replica_session *session, const struct record *notice)
+{
+	const struct replicate_worker *w = session->worker;
+	const struct store_key key =
+	    store_key(w->replicate->store, notice->key.ptr, notice->key.len);
+	struct jobs *jobs = &follower_of(session)->jobs;
+
+	job_add(jobs, &key,
+	    (struct job_terms){.since = notice->seqno,
+		.epoch = w->placement.epoch,
+		.hold = jobs->hold,
+		.is_urgent = true});
+	if (!session->sender.holds)
+		session->sender.held_at = w->replicate->transport->clock();
+	session->sender.holds = true;
+}
+
+static void
+take_entry(struct replica_session *session, const struct backlog_entry *e)
+{
+	struct replicate_worker *w = session->worker;
+	struct slice bytes = slice_of(e->key, e->size - offsetof(struct backlog_entry, key));
+	struct record record;
+	const bool is_valid = record_read(&bytes, &record);
+	char *to;
+
+	ASSERT(is_valid);
+	if (!placement_streams_to(w,
+		e->seqno == w->placement.epoch ? e->point : placement_point(w, record.key),
+		session->node))
+		return;
+	if (record.kind == RECORD_NOTICE)
+		begin_hold(session, &record);
+	else if (record.kind == RECORD_EDIT)
+		copy_follow(session, &record);
+	if (record.in_ms)
+		record.sent = wall_clock_sent(w->replicate);
+	to = begin_message(
+	    session, e->writer != 0 ? MESSAGE_MORE : 0, e->seqno, (size_t)(bytes.ptr - e->key));
+	if (to != NULL)
+		memcpy(record_write(to, &record), record.value.ptr, record.value.len);
+}
+
+/* An entry of a later epoch waits until this worker knows who is to get it. */
+bool
+edit_sender_take_log(struct replica_session *session, uint64_t bytes)
+{
+	struct edit_log *log = log_of(session);
+	struct edit_sender *s = &session->sender;
+	const uint64_t begin = s->taken, end = load_relaxed(&log->entries.head);
+	bool in_group = false, stops = false;
+
+	while (!stops && s->taken < end && s->taken - begin < bytes) {
+		const uint64_t limit = s->taken + LOCKED_BYTES;
+
+		lock_take(&log->lock);
+		stops = s->taken < log->entries.tail;
+		while (!stops && (in_group || (s->taken < end && s->taken < limit))) {
+			uint64_t next = s->taken;
+			const struct backlog_entry *e = backlog_next(&log->entries, &next);
+
+			if ((stops = e->seqno > session->worker->placement.epoch))
+				break;
+			take_entry(session, e);
+			in_group = e->writer != 0;
+			s->taken = next;
+		}
+		lock_release(&log->lock);
+	}
+	return s->taken >= end;
+}
+
+/* ---------------------------------------------------------------- acknowledgements */
+
+static void
+add_checkpoint(struct edit_sender *s)
+{
+	const struct checkpoint *last =
+	    &s->checkpoints[(s->first + s->count - 1) % SENDER_CHECKPOINTS];
+
+	if (s->count == 0 || (s->count < SENDER_CHECKPOINTS && last->messages != s->messages))
+		s->count++;
+	s->checkpoints[(s->first + s->count - 1) % SENDER_CHECKPOINTS] =
+	    (struct checkpoint){s->messages, s->taken};
+}
+
+/* Publishes what the peer has acknowledged. A link to its previous process no longer counts. */
+static void
+confirm(struct replica_session *session, bool fit)
+{
+	struct edit_follower *f = follower_of(session);
+	struct edit_sender *s = &session->sender;
+	uint64_t position = 0;
+	bool changed = false;
+
+	for (; s->count > 0 && s->checkpoints[s->first].messages <= s->acked; s->count--) {
+		position = s->checkpoints[s->first].position;
+		s->first = (s->first + 1) % SENDER_CHECKPOINTS;
+	}
+	lock_take(&log_of(session)->lock);
+	if (f->incarnation == session->peer_incarnation) {
+		changed = f->fit != fit || position > f->acked;
+		store_release(&f->fit, fit);
+		store_release(&f->acked, position > f->acked ? position : f->acked);
+	}
+	for (struct job *job;
+	     (job = TAILQ_FIRST(&f->jobs.sent)) != NULL && job->ticket <= s->acked;) {
+		job_free(&f->jobs, job);
+		changed = true;
+	}
+	lock_release(&log_of(session)->lock);
+	if (changed)
+		edit_logs_tell_writers(session->worker);
+}
+
+bool
+edit_sender_take_ack(struct replica_session *session, uint64_t messages, bool fit)
+{
+	struct edit_sender *s = &session->sender;
+
+	if (messages < s->acked || messages > s->messages)
+		return false;
+	if (messages > s->acked || fit != load_relaxed(&follower_of(session)->fit)) {
+		s->acked = messages;
+		confirm(session, fit);
+	}
+	return true;
+}
+
+void
+edit_sender_refuse(struct replica_session *session, const struct store_key *key, uint64_t seqno)
+{
+	tombstone_put(session->peer->refusals, key->hash, seqno);
+	(void)add_relaxed(&session->worker->replicate->refusals, 1);
+	edit_logs_tell_writers(session->worker);
+}
+
+/* A peer in a resync lacks many keys, and the busy ones must obey --refill-rate too. */
+static void
+note_missing(
+    struct replica_session *session, const struct store_key *key, uint64_t ticket, bool probes)
+{
+	struct edit_follower *f = follower_of(session);
+	const bool for_round = load_relaxed(&session->peer->rounds) > 0;
+
+	lock_take(&log_of(session)->lock);
+	jobs_note_missing(&f->jobs, key, ticket,
+	    (struct job_terms){.epoch = session->worker->placement.epoch,
+		.is_urgent = f->fit && !for_round,
+		.for_round = for_round,
+		.probes = probes});
+	lock_release(&log_of(session)->lock);
+}
+
+bool
+edit_sender_take_reports(struct replica_session *session, struct slice reports)
+{
+	while (reports.len > 0) {
+		uint64_t result, ticket, seqno;
+		struct store_key key;
+		struct slice name;
+
+		if (!slice_take_u64(&reports, &result) || !slice_take_u64(&reports, &ticket) ||
+		    !slice_take_u64(&reports, &seqno) || !slice_take_counted(&reports, &name) ||
+		    name.len == 0 || name.len > STORE_KEY_MAX || result == APPLY_DONE ||
+		    result > APPLY_REFUSED || ticket == 0 || ticket > session->sender.messages)
+			return false;
+		key = store_key(session->worker->replicate->store, name.ptr, name.len);
+		if (result == APPLY_REFUSED) {
+			edit_sender_refuse(session, &key, seqno);
+			copy_cancel(session, &key);
+		} else {
+			note_missing(session, &key, ticket, result == APPLY_OUTDATED);
+		}
+	}
+	return true;
+}
+
+/* ---------------------------------------------------------------- starting and stopping */
+
+/* The peer forgets what it has not applied, so the jobs that have begun wait again. */
+static void
+take_back_jobs(struct replica_session *session)
+{
+	struct edit_follower *f = follower_of(session);
+	struct job *job;
+
+	ASSERT(lock_is_held(&log_of(session)->lock));
+	jobs_end_hold(&f->jobs);
+	while ((job = TAILQ_FIRST(&f->jobs.sent)) != NULL ||
+	    (job = TAILQ_FIRST(&f->jobs.active)) != NULL)
+		(f->incarnation == session->peer_incarnation ? job_repeat : job_free)(
+		    &f->jobs, job);
+	memset(session->sender.copies, 0, sizeof(session->sender.copies));
+	session->sender.holds = false;
+}
+
+void
+edit_sender_start(struct replica_session *session)
+{
+	session->sender.taken = load_acquire(&follower_of(session)->acked);
+}
+
+void
+edit_sender_stop(struct replica_session *session)
+{
+	lock_take(&log_of(session)->lock);
+	take_back_jobs(session);
+	store_release(&follower_of(session)->fit, false);
+	lock_release(&log_of(session)->lock);
+	buffer_fini(&session->sender.out);
+	session->sender = (struct edit_sender){0};
+}
+
+/* Entries are lost. The peer is told of the gap, and the log goes on at its end. */
+static void
+skip_lost(struct replica_session *session)
+{
+	lacks_gap(session->peer);
+	session->greeting_due = true;
+	bump_relaxed(&session->counts.overruns, 1);
+	lock_take(&log_of(session)->lock);
+	take_back_jobs(session);
+	session->sender.taken = log_of(session)->entries.head;
+	lock_release(&log_of(session)->lock);
+	edit_sender_put(session, MESSAGE_DISCARD, NULL);
+}
+
+/* ---------------------------------------------------------------- turns */
+
+static void
+update_hold(struct replica_session *session, uint64_t now)
+{
+	struct jobs *jobs = &follower_of(session)->jobs;
+	struct edit_sender *s = &session->sender;
+
+	lock_take(&log_of(session)->lock);
+	if (now > s->held_at + HOLD_US)
+		jobs_end_hold(jobs);
+	s->holds = jobs->holding > 0;
+	lock_release(&log_of(session)->lock);
+}
+
+/* Jobs get at least as many bytes as the log, so that a copy ends however busy the writers are. */
+static void
+make_messages(struct replica_session *session, uint64_t now)
+{
+	struct edit_sender *s = &session->sender;
+
+	if (s->taken < load_relaxed(&log_of(session)->entries.tail))
+		skip_lost(session);
+	else if (edit_sender_take_log(
+		     session, copy_rest(session, now) == 0 ? UINT64_MAX : TURN_BYTES))
+		copy_send(session, s->out.len, now);
+	if (s->holds)
+		update_hold(session, now);
+	if (s->more && !s->holds)
+		edit_sender_put(session, 0, NULL);
+}
+
+static bool
+send_messages(struct replica_session *session, uint64_t now)
+{
+	if (unlikely(session->sender.out.failed)) {
+		session->worker->replicate->transport->fail(session->link);
+		return false;
+	}
+	if (unlikely(session->greeting_due))
+		wall_clock_send(session);
+	return !session->greeting_due && flush(session, now);
+}
+
+uint32_t
+edit_sender_send(struct replica_session *session, uint64_t now)
+{
+	const struct backlog *entries = &log_of(session)->entries;
+	struct edit_sender *s = &session->sender;
+	const uint64_t taken = s->taken;
+
+	if (!send_messages(session, now))
+		return now < s->framed_at + HOLD_US ? RETRY_US : UINT32_MAX;
+	if (taken == load_relaxed(&entries->head) && !s->holds && copy_rest(session, now) > 0)
+		return copy_rest(session, now);
+	s->is_blocked = false;
+	make_messages(session, now);
+	if (!s->holds)
+		add_checkpoint(s);
+	if (s->acked == s->messages)
+		confirm(session, load_relaxed(&follower_of(session)->fit));
+	if (!send_messages(session, now) || s->is_blocked)
+		return RETRY_US;
+	if (s->taken < load_relaxed(&entries->head))
+		return s->taken - taken >= TURN_BYTES ? 0 : RETRY_US;
+	return copy_rest(session, now);
+}

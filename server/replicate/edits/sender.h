@@ -1,0 +1,64 @@
+/* server/replicate/edits/sender.h: sends a worker's edit log and jobs on an outgoing session. Only
+ * that worker calls these functions. */
+#ifndef SERVER_REPLICATE_EDITS_SENDER_H
+#define SERVER_REPLICATE_EDITS_SENDER_H
+
+#include "base/buffer.h"
+#include "server/replicate/edits/job.h"
+
+struct description;
+struct replicate_worker;
+
+#define SENDER_CHECKPOINTS 64u
+
+/* The active job of a class. With SEQNO, the peer has a draft of the first COUNT entries of that
+ * version of the tree, once it has read all messages so far. */
+struct tree_copy {
+	struct job *job;
+	uint64_t seqno;
+	uint32_t count;
+};
+
+struct edit_sender {
+	uint64_t taken;    /* the position in the log up to which entries have become messages */
+	struct buffer out; /* messages, of which FRAMED bytes are sent */
+	size_t framed;
+	uint64_t messages, acked; /* on this link */
+	bool more;                /* the last message had MESSAGE_MORE */
+	bool holds;               /* jobs.holding, as last seen */
+	bool is_blocked;          /* a job has met a key in an open group */
+	uint64_t held_at, framed_at;
+	struct tree_copy copies[JOB_CLASSES];
+
+	/* A queue. Acknowledging MESSAGES confirms the log up to POSITION. */
+	struct checkpoint {
+		uint64_t messages, position;
+	} checkpoints[SENDER_CHECKPOINTS];
+	unsigned first, count;
+};
+
+/* The link has come up, or is going down. */
+void edit_sender_start(struct replica_session *session);
+void edit_sender_stop(struct replica_session *session);
+
+/* Sends for a moment. Returns in how many microseconds it can go on, or UINT32_MAX. */
+uint32_t edit_sender_send(struct replica_session *session, uint64_t now);
+
+/* The peer has applied MESSAGES messages, or sends REPORTS. False if that breaks the protocol. */
+bool edit_sender_take_ack(struct replica_session *session, uint64_t messages, bool fit);
+bool edit_sender_take_reports(struct replica_session *session, struct slice reports);
+
+/* ---------------------------------------------------------------- for copy.c */
+
+/* Makes messages of the log's entries, until it has passed BYTES of them and is at the end of a
+ * group. False if entries are left. A stripe may be locked. */
+bool edit_sender_take_log(struct replica_session *session, uint64_t bytes);
+
+/* Adds a message with the record D, which may be NULL. */
+void edit_sender_put(struct replica_session *session, unsigned flags, struct description *d);
+
+/* The peer will not get the changes of KEY up to SEQNO, so waits for them fail. */
+void edit_sender_refuse(
+    struct replica_session *session, const struct store_key *key, uint64_t seqno);
+
+#endif

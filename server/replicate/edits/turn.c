@@ -1,0 +1,120 @@
+/* server/replicate/edits/turn.c: see turn.h. */
+#include "server/replicate/edits/turn.h"
+
+#include "server/replicate/edits/log.h"
+
+/* A busy log is sent in batches, like the backlog. */
+#define GATHER_US    1000u
+#define GATHER_BYTES ((uint64_t)16 << 10)
+
+/* Writers do not slow down for a peer whose link has taken nothing for so long. */
+#define SILENT_US 100000u
+
+/* A peer that has left the cluster needs nothing. */
+static void
+forget_jobs(struct replica_session *session, struct edit_log *log)
+{
+	struct jobs *jobs = &session->peer->followers[session->worker->id].jobs;
+
+	if (load_relaxed(&jobs->unsent[JOB_URGENT]) + load_relaxed(&jobs->unsent[JOB_PACED]) == 0)
+		return;
+	lock_take(&log->lock);
+	jobs_clear_waiting(jobs);
+	lock_release(&log->lock);
+}
+
+static uint32_t
+send_to_all(struct replicate_worker *w, struct edit_log *log, uint64_t now)
+{
+	uint64_t taken = load_relaxed(&log->entries.head);
+	struct replica_session *session;
+	uint32_t rest = UINT32_MAX;
+
+	store_relaxed(&log->epoch, w->placement.epoch);
+	LIST_FOREACH(session, &w->sessions, entry) {
+		const struct edit_sender *s = &session->sender;
+		uint32_t left;
+
+		if (session->outgoing && session->node == NODE_NONE)
+			forget_jobs(session, log);
+		if (!session->outgoing || !session_is_up(session) || session->node == NODE_NONE)
+			continue;
+		left = edit_sender_send(session, now);
+		rest = left < rest ? left : rest;
+		if (s->taken < taken && now < s->framed_at + SILENT_US)
+			taken = s->taken;
+	}
+	store_relaxed(&log->taken, taken);
+	return rest;
+}
+
+/* The exchanges pair with those in edit_logs_signal. */
+static bool
+lowers(bool *flag)
+{
+	return load_relaxed(flag) && __atomic_exchange_n(flag, false, __ATOMIC_ACQ_REL);
+}
+
+static uint32_t
+send_log(struct replicate_worker *w)
+{
+	struct edit_log *log = &w->replicate->logs[w->id];
+	const uint64_t now = w->replicate->transport->clock();
+	const uint64_t unsent = load_relaxed(&log->entries.head) - load_relaxed(&log->taken);
+
+	if (!lowers(&log->hurries) && !w->hurries && w->edits_rest != 0 && unsent > 0 &&
+	    unsent < GATHER_BYTES && now < log->sent_at + GATHER_US)
+		return (uint32_t)(log->sent_at + GATHER_US - now);
+	(void)lowers(&log->signalled);
+	if (unsent > 0)
+		log->sent_at = now;
+	return send_to_all(w, log, now);
+}
+
+/* Returns whether W waits for a peer to acknowledge an entry or a job. */
+static bool
+settle(struct replicate_worker *w)
+{
+	struct replica_session *session;
+	bool awaits = false;
+
+	LIST_FOREACH(session, &w->sessions, entry) {
+		if (session->outgoing)
+			edit_logs_settle(session);
+		if (!session_is_up(session))
+			continue;
+		awaits |= session->outgoing &&
+		    (session->settled < w->marked || load_relaxed(&session->peer->owed_jobs) > 0);
+		awaits |=
+		    session->anti_entropy != NULL && load_relaxed(&session->peer->round_jobs) > 0;
+	}
+	return awaits;
+}
+
+/* Either W sees a new acknowledgement after it has set its flag, or the sender sees the flag. */
+uint32_t
+edits_turn_end(struct replicate_worker *w)
+{
+	struct replicate *r = w->replicate;
+	uint64_t acks;
+	uint32_t rest;
+	bool awaits;
+
+	edit_logs_signal(w);
+	rest = send_log(w);
+	acks = load_acquire(&r->log_acks);
+	awaits = settle(w);
+	if (awaits) {
+		__atomic_store_n(&r->awaiting[w->id], true, __ATOMIC_SEQ_CST);
+		if (__atomic_load_n(&r->log_acks, __ATOMIC_SEQ_CST) != acks)
+			rest = 0;
+	}
+	w->acked |= acks != w->log_acks || (w->awaits_logs && !awaits);
+	w->awaits_logs = awaits;
+	w->log_acks = acks;
+	if (w->refusals != load_relaxed(&r->refusals)) {
+		w->refusals = load_relaxed(&r->refusals);
+		w->refused = w->backlog.head;
+	}
+	return rest;
+}
