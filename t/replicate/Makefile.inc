@@ -4,6 +4,8 @@ if HAVE_CMOCKA
 UNIT += \
 	t/replicate/test_backlog \
 	t/replicate/test_converge \
+	t/replicate/test_edits \
+	t/replicate/test_groups \
 	t/replicate/test_heat \
 	t/replicate/test_pace \
 	t/replicate/test_record \
@@ -38,5 +40,6 @@ EXTRA_DIST += \
 	t/replicate/failover_heat.py \
 	t/replicate/keys.h \
 	t/replicate/sim.h \
-	t/replicate/steps.h
+	t/replicate/steps.h \
+	t/replicate/structures.h
 CRITERION_UNIT += t/replicate/test_wall_clock

@@ -141,6 +141,7 @@ step(struct copier *c)
 	struct replicate_worker *w = c->session->worker;
 	const struct job *job = c->copy->job;
 	const struct slice name = slice_of(job->key.data, job->key.len);
+	const struct store_key key = store_key(c->r->store, name.ptr, name.len);
 	struct store_entry entry;
 	struct structure s;
 	enum step result;
@@ -155,13 +156,13 @@ step(struct copier *c)
 		(!job->terms.for_round || job->terms.since != JOB_OWES_NOTHING ||
 		    job->terms.epoch < placement_since(w, c->session->node))))
 		return STEP_DROP;
-	replicate_remove_if_stale(w, &job->key);
-	structure_init(&s, c->r->store, &job->key, SLICE_LITERAL(""), STORE_STRING);
+	replicate_remove_if_stale(w, &key);
+	structure_init(&s, c->r->store, &key, SLICE_LITERAL(""), STORE_STRING);
 	if (structure_open(&s, STRUCTURE_LOCK) == STRUCTURE_OK) {
 		result = send_entry(c, &s.entry, &s);
 		structure_cancel(&s);
 	} else {
-		store_enter(c->r->store, &job->key, &entry);
+		store_enter(c->r->store, &key, &entry);
 		result = send_entry(c, &entry, NULL);
 		store_leave(&entry);
 	}

@@ -36,8 +36,8 @@ struct job_terms {
 struct job {
 	struct job_terms terms;
 	enum job_state state;
-	uint64_t ticket; /* JOB_SENT: the number of its last message */
-	struct store_key key;
+	uint64_t ticket;      /* JOB_SENT: the number of its last message */
+	struct store_key key; /* only its name and hash: not for calls of the store */
 	TAILQ_ENTRY(job) queue;
 	LIST_ENTRY(job) bucket;
 	char name[];

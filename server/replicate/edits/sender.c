@@ -23,7 +23,7 @@
 #define RETRY_US     200u
 
 /* A longer hold would make the peer distrust all its replicas for their lag (freshness.c). */
-#define HOLD_US 800000u
+#define HOLD_US 1200000u
 
 static struct edit_log *
 log_of(const struct replica_session *session)

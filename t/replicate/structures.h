@@ -1,0 +1,128 @@
+/* t/replicate/structures.h: writes and reads structures on the simulated nodes (sim.h). */
+#ifndef T_REPLICATE_STRUCTURES_H
+#define T_REPLICATE_STRUCTURES_H
+
+#include "server/replicate/group.h"
+#include "slab/structure.h"
+#include "t/replicate/steps.h"
+
+#define DATABASE_1  KEY_MAGIC "\x81"
+#define ENTRY_BYTES 400u
+
+/* Returns up to 200,000 bytes that differ from call to call. */
+static inline struct slice
+some_bytes(struct sim *sim, size_t n)
+{
+	static uint64_t bytes[25000];
+
+	bytes[0] = random_next(&sim->chance);
+	return slice_of((const char *)bytes, n);
+}
+
+static inline void
+insert_anywhere(struct sim *sim, struct structure *s, size_t size)
+{
+	const uint32_t rank = (uint32_t)random_below(&sim->chance, s->count + 1);
+
+	structure_insert(s, rank, SLICE_LITERAL(""), SLICE_LITERAL(""), some_bytes(sim, size));
+}
+
+/* One change that inserts and removes so many entries. It replaces a string. */
+static inline void
+edit(struct sim *sim, unsigned node, struct slice name, unsigned inserts, unsigned removes)
+{
+	struct store *st = sim->nodes[node].store;
+	const struct store_key key = store_key(st, name.ptr, name.len);
+	enum structure_result result;
+	struct structure s;
+
+	structure_init(&s, st, &key, SLICE_LITERAL(""), STORE_LIST);
+	do {
+		if (structure_open(&s, STRUCTURE_WRITE) != STRUCTURE_OK)
+			assert_int_equal(
+			    structure_open(&s, STRUCTURE_WRITE | STRUCTURE_REPLACE), STRUCTURE_OK);
+		for (unsigned i = 0; i < inserts; i++)
+			insert_anywhere(sim, &s, ENTRY_BYTES);
+		if (removes > 0 && s.count >= removes)
+			structure_remove(&s,
+			    (uint32_t)random_below(&sim->chance, s.count - removes + 1), removes);
+	} while ((result = structure_close(&s)) == STRUCTURE_AGAIN);
+	assert_int_equal(result, STRUCTURE_OK);
+	structure_fini(&s);
+}
+
+static inline void
+link_whole(struct sim *sim, unsigned node, struct slice name, unsigned entries)
+{
+	struct store *st = sim->nodes[node].store;
+	const struct store_key key = store_key(st, name.ptr, name.len);
+	struct structure *draft =
+	    structure_draft_new(st, &key, SLICE_LITERAL(""), STORE_LIST, false);
+
+	for (unsigned i = 0; i < entries; i++)
+		insert_anywhere(sim, draft, ENTRY_BYTES);
+	assert_int_equal(structure_draft_link(draft, NULL, NULL), STRUCTURE_OK);
+	structure_draft_free(&draft);
+}
+
+/* 0 if there is no item. */
+static inline uint64_t
+seqno_at(struct sim *sim, unsigned node, struct slice name)
+{
+	struct store *st = sim->nodes[node].store;
+	const struct store_key key = store_key(st, name.ptr, name.len);
+	struct store_entry entry;
+	uint64_t seqno;
+
+	store_enter(st, &key, &entry);
+	seqno = entry.found ? store_view_seqno(&entry.view) : 0;
+	store_leave(&entry);
+	return seqno;
+}
+
+/* Appends all that must be equal on the holders of NAME. */
+static inline void
+dump(struct sim *sim, unsigned node, struct slice name, struct buffer *to)
+{
+	static char value[VALUE_MAX];
+	struct store *st = sim->nodes[node].store;
+	const struct store_key key = store_key(st, name.ptr, name.len);
+	struct structure s;
+
+	structure_init(&s, st, &key, SLICE_LITERAL(""), STORE_STRING);
+	if (structure_open(&s, 0) == STRUCTURE_OK) {
+		buffer_printf(to, "%d %d %d ", s.type, s.is_tree, s.stamp.exptime != 0);
+		(void)structure_export(&s, 0, SIZE_MAX, to);
+		structure_cancel(&s);
+	} else {
+		const struct found f = look(sim, node, name, value);
+
+		buffer_append_u64(to, f.expiry != 0);
+		buffer_append(to, slice_of(value, f.size));
+	}
+	structure_fini(&s);
+}
+
+static inline void
+assert_same(struct sim *sim, unsigned a, unsigned b, struct slice name)
+{
+	struct buffer first = {0}, second = {0};
+
+	assert_int_equal(seqno_at(sim, a, name), seqno_at(sim, b, name));
+	dump(sim, a, name, &first);
+	dump(sim, b, name, &second);
+	assert_true(slice_equal(buffer_bytes(&first), buffer_bytes(&second)));
+	buffer_fini(&first);
+	buffer_fini(&second);
+}
+
+static inline struct replicate_stats
+stats_of(struct sim *sim, unsigned node, unsigned peer)
+{
+	struct replicate_stats stats;
+
+	replicate_stats(sim->nodes[node].replicate, sim_ids[peer], &stats);
+	return stats;
+}
+
+#endif

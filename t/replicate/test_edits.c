@@ -1,0 +1,266 @@
+/* t/replicate/test_edits.c: edits and copies of one structure, from node 0 to node 1. */
+#include "server/replicate/state.h"
+#include "t/replicate/structures.h"
+
+#define BIG 3000u /* entries: about 40 slices */
+
+static struct sim sim;
+static struct slice name;
+
+static struct replicate_worker *
+enter(unsigned worker)
+{
+	struct replicate_worker *w = sim.nodes[0].workers[worker % SIM_WORKERS];
+
+	replicate_worker_enter(w);
+	replicate_track_writer(w, 7);
+	return w;
+}
+
+static int
+start(void **state)
+{
+	static char room[NAME_ROOM];
+
+	(void)state;
+	sim = (struct sim){.count = 2, .copies = 1, .memory = 32u << 20, .backlog = 1u << 20};
+	sim_begin(&sim);
+	name = name_of_primary(&sim, 0, room);
+	(void)enter(0);
+	link_whole(&sim, 0, name, BIG);
+	assert_true(sim_settle(&sim));
+	assert_same(&sim, 0, 1, name);
+	return 0;
+}
+
+static int
+stop(void **state)
+{
+	(void)state;
+	sim_stop(&sim);
+	return 0;
+}
+
+/* Every worker has a turn and a tick, and all frames arrive. */
+static void
+exchange(void)
+{
+	sim_time += 2000;
+	for (unsigned i = 0; i < 2 * SIM_WORKERS; i++) {
+		(void)sim_tick(&sim, i / SIM_WORKERS, i % SIM_WORKERS);
+		sim_turn(&sim, i / SIM_WORKERS, i % SIM_WORKERS);
+	}
+	for (unsigned i = 0; i < 2 * SIM_LINKS; i++)
+		while (sim_deliver(&sim, &sim.links[i / 2], i % 2))
+			continue;
+}
+
+static void
+write_and_exchange(unsigned times)
+{
+	for (unsigned i = 0; i < times; i++) {
+		for (unsigned n = 0; n < 4; n++) {
+			(void)enter(n);
+			edit(&sim, 0, name, 2, 2);
+		}
+		exchange();
+	}
+}
+
+/* Makes an edit and waits for it while others write. Returns the replicas that count. */
+static unsigned
+waited_edit(void)
+{
+	struct replicate_worker *w = enter(0);
+	const uint64_t since = replicate_position(w);
+	struct replicate_wait wait;
+
+	edit(&sim, 0, name, 1, 0);
+	replicate_wait_begin(w, &wait, 7, 1, since);
+	for (unsigned i = 0; !replicate_wait_done(enter(0), &wait); i++) {
+		assert_true(i < 200);
+		write_and_exchange(1);
+	}
+	return replicate_wait_end(w, &wait);
+}
+
+static void
+restart(unsigned node)
+{
+	sim_restart(&sim, node);
+	for (unsigned i = 0; i < 2 * SIM_WORKERS; i++)
+		sim_link_up(&sim, &sim.links[i]);
+}
+
+/* Changes the primary's tree behind the back of replication. */
+static void
+lose_an_edit(void)
+{
+	const struct store_key key = store_key(sim.nodes[0].store, name.ptr, name.len);
+	struct structure s;
+
+	structure_init(&s, sim.nodes[0].store, &key, SLICE_LITERAL(""), STORE_LIST);
+	assert_int_equal(structure_open(&s, STRUCTURE_WRITE), STRUCTURE_OK);
+	structure_remove(&s, 0, 1);
+	s.stamp.origin = STORE_FROM_DISK;
+	assert_int_equal(structure_close(&s), STRUCTURE_OK);
+	structure_fini(&s);
+}
+
+static void
+an_edit_sends_little_besides_its_data(void **state)
+{
+	const uint64_t before = stats_of(&sim, 0, 1).edit_bytes;
+
+	(void)state;
+	(void)enter(1);
+	edit(&sim, 0, name, 1, 0);
+	exchange();
+	assert_same(&sim, 0, 1, name);
+	assert_in_range(
+	    stats_of(&sim, 0, 1).edit_bytes - before + FRAME_HEAD, ENTRY_BYTES, ENTRY_BYTES + 200);
+}
+
+static void
+a_missed_edit_drops_the_replica_until_it_is_copied(void **state)
+{
+	(void)state;
+	lose_an_edit();
+	write_and_exchange(1);
+	assert_int_equal(seqno_at(&sim, 1, name), 0);
+	assert_int_equal(waited_edit(), 1);
+	assert_same(&sim, 0, 1, name);
+	assert_int_equal(stats_of(&sim, 0, 1).tree_copies, 2);
+}
+
+static void
+a_resync_does_not_copy_a_busy_tree(void **state)
+{
+	const uint64_t differing = stats_of(&sim, 0, 1).parts_differing;
+
+	(void)state;
+	for (unsigned i = 0; i < 6; i++) {
+		replicate_compare(sim.nodes[i % 2].replicate, sim_ids[1 - i % 2]);
+		write_and_exchange(20);
+		assert_int_equal(stats_of(&sim, i % 2, 1 - i % 2).compared, sim_epoch);
+	}
+	assert_true(stats_of(&sim, 0, 1).parts_differing > differing);
+	assert_int_equal(stats_of(&sim, 0, 1).tree_copies + stats_of(&sim, 1, 0).tree_copies, 1);
+}
+
+static void
+a_resync_ends_only_with_the_whole_tree(void **state)
+{
+	const uint64_t seqno = seqno_at(&sim, 0, name);
+
+	(void)state;
+	for (unsigned node = 0; node < 2; node++) {
+		restart(node);
+		for (unsigned i = 0; stats_of(&sim, node, 1 - node).compared == 0; i++) {
+			assert_true(i < 200);
+			exchange();
+		}
+		assert_int_equal(seqno_at(&sim, node, name), seqno);
+		assert_same(&sim, 0, 1, name);
+	}
+}
+
+static void
+a_refill_obeys_the_rate(void **state)
+{
+	const uint64_t began = sim_time;
+
+	(void)state;
+	sim.nodes[0].replicate->options.refill_rate = (size_t)BIG * ENTRY_BYTES;
+	restart(1);
+	while (seqno_at(&sim, 1, name) == 0 && sim_time - began < 3000000)
+		write_and_exchange(1);
+	assert_in_range(sim_time - began, 800000, 1500000);
+	assert_same(&sim, 0, 1, name);
+}
+
+static void
+a_small_replica_causes_few_copies(void **state)
+{
+	(void)state;
+	sim.memory = 2u << 20;
+	restart(1);
+	assert_true(sim_settle(&sim));
+	for (unsigned i = 0; i < 600; i++) {
+		sim_time += 100000;
+		write_and_exchange(1);
+	}
+	assert_int_equal(waited_edit(), 0);
+	assert_int_equal(seqno_at(&sim, 1, name), 0);
+	assert_in_range(stats_of(&sim, 0, 1).tree_copies, 3, 6);
+}
+
+static void
+a_replica_drops_a_tree_that_outgrows_it(void **state)
+{
+	(void)state;
+	sim.memory = 6u << 20;
+	restart(1);
+	assert_true(sim_settle(&sim));
+	assert_same(&sim, 0, 1, name);
+	for (unsigned i = 0; i < 60; i++) {
+		(void)enter(i);
+		edit(&sim, 0, name, 100, 0);
+		exchange();
+		assert_true(seqno_at(&sim, 1, name) == 0 ||
+		    seqno_at(&sim, 1, name) == seqno_at(&sim, 0, name));
+	}
+	assert_int_equal(waited_edit(), 0);
+}
+
+static void
+a_slow_copy_holds_other_changes_only_for_a_while(void **state)
+{
+	const uint64_t old = seqno_at(&sim, 1, name);
+
+	(void)state;
+	(void)enter(0);
+	link_whole(&sim, 0, name, BIG);
+	write_and_exchange(3);
+	assert_int_equal(seqno_at(&sim, 1, name), old);
+	assert_true(stats_of(&sim, 0, 1).lag_operations > 0);
+	sim_time += 1500000;
+	exchange();
+	assert_int_equal(seqno_at(&sim, 1, name), 0);
+	assert_int_equal(waited_edit(), 1);
+	assert_same(&sim, 0, 1, name);
+	assert_int_equal(stats_of(&sim, 0, 1).tree_copies, 2);
+}
+
+static void
+an_overflow_makes_the_replica_doubt(void **state)
+{
+	(void)state;
+	(void)enter(0);
+	for (unsigned i = 0; i < 20; i++)
+		edit(&sim, 0, name, 100, 100);
+	exchange();
+	assert_int_equal(replicate_trust(sim.nodes[1].replicate, sim_ids[0]), SOURCE_BEHIND);
+	assert_int_equal(waited_edit(), 1);
+	assert_same(&sim, 0, 1, name);
+}
+
+#define CASE(name) cmocka_unit_test_setup_teardown(name, start, stop)
+
+int
+main(void)
+{
+	const struct CMUnitTest tests[] = {
+	    CASE(an_edit_sends_little_besides_its_data),
+	    CASE(a_missed_edit_drops_the_replica_until_it_is_copied),
+	    CASE(a_resync_does_not_copy_a_busy_tree),
+	    CASE(a_resync_ends_only_with_the_whole_tree),
+	    CASE(a_refill_obeys_the_rate),
+	    CASE(a_small_replica_causes_few_copies),
+	    CASE(a_replica_drops_a_tree_that_outgrows_it),
+	    CASE(a_slow_copy_holds_other_changes_only_for_a_while),
+	    CASE(an_overflow_makes_the_replica_doubt),
+	};
+
+	return cmocka_run_group_tests(tests, sim_join, sim_leave);
+}
