@@ -1,1 +1,33 @@
 /* proto/resp/tbl/hashes.h: hashes. commands.h explains the columns. */
+RESP(HDEL, "hdel", HASH, -3, 1, 1, 1, CMD_WRITE | RESP_FAST, WRITE, SET, hdel,
+    "key field [field ...]", "Removes fields from a hash.")
+RESP(HEXISTS, "hexists", HASH, 3, 1, 1, 1, CMD_READ | RESP_FAST, READ, GET_HIT, hexists,
+    "key field", "Returns whether a hash has a field.")
+RESP(HGET, "hget", HASH, 3, 1, 1, 1, CMD_READ | RESP_FAST, READ, GET_HIT, hget,
+    "key field", "Returns the value of a field.")
+RESP(HGETALL, "hgetall", HASH, 2, 1, 1, 1, CMD_READ, READ, GET_HIT, hgetall,
+    "key", "Returns all fields and values of a hash.")
+RESP(HINCRBY, "hincrby", HASH, 4, 1, 1, 1, CMD_WRITE | RESP_FAST, WRITE, COUNT, hincrby,
+    "key field increment", "Adds to the integer in a field. A missing field counts as 0.")
+RESP(HINCRBYFLOAT, "hincrbyfloat", HASH, 4, 1, 1, 1, CMD_WRITE | RESP_FAST, WRITE, COUNT, hincrbyfloat,
+    "key field increment", "Adds to the floating-point number in a field.")
+RESP(HKEYS, "hkeys", HASH, 2, 1, 1, 1, CMD_READ, READ, GET_HIT, hkeys,
+    "key", "Returns all fields of a hash.")
+RESP(HLEN, "hlen", HASH, 2, 1, 1, 1, CMD_READ | RESP_FAST, READ, GET_HIT, hlen,
+    "key", "Returns the number of fields in a hash.")
+RESP(HMGET, "hmget", HASH, -3, 1, 1, 1, CMD_READ | RESP_FAST, READ, GET_HIT, hmget,
+    "key field [field ...]", "Returns the values of several fields.")
+RESP(HMSET, "hmset", HASH, -4, 1, 1, 1, CMD_WRITE | RESP_FAST, WRITE, SET, hset,
+    "key field value [field value ...]", "Like HSET, but returns OK.")
+RESP(HRANDFIELD, "hrandfield", HASH, -2, 1, 1, 1, CMD_READ, READ, GET_HIT, hrandfield,
+    "key [count [WITHVALUES]]", "Returns random fields. A negative count allows repeats.")
+RESP(HSCAN, "hscan", HASH, -3, 1, 1, 1, CMD_READ, READ, GET_HIT, hscan,
+    "key cursor [MATCH pattern] [COUNT count]", "Iterates over the fields and values of a hash.")
+RESP(HSET, "hset", HASH, -4, 1, 1, 1, CMD_WRITE | RESP_FAST, WRITE, SET, hset,
+    "key field value [field value ...]", "Sets fields of a hash, and returns how many are new.")
+RESP(HSETNX, "hsetnx", HASH, 4, 1, 1, 1, CMD_WRITE | RESP_FAST, WRITE, SET, hsetnx,
+    "key field value", "Sets a field if it does not exist.")
+RESP(HSTRLEN, "hstrlen", HASH, 3, 1, 1, 1, CMD_READ | RESP_FAST, READ, GET_HIT, hstrlen,
+    "key field", "Returns the length of a field's value.")
+RESP(HVALS, "hvals", HASH, 2, 1, 1, 1, CMD_READ, READ, GET_HIT, hvals,
+    "key", "Returns all values of a hash.")

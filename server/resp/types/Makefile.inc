@@ -1,3 +1,7 @@
 server_resp_libresp_a_SOURCES += \
 	server/resp/types/attempt.h \
 	server/resp/types/collection.c server/resp/types/collection.h
+
+server_resp_libresp_a_SOURCES += \
+	server/resp/types/hash.c server/resp/types/set.c \
+	server/resp/types/members.c server/resp/types/members.h server/resp/types/members_commands.c

@@ -1,0 +1,86 @@
+/* server/resp/types/members.h: the fields of a hash, and the members of a set or a sorted set.
+ *
+ * Each member is one entry. Its value is the field's value, nothing, or the score. In a packed
+ * structure the entry's key is the member. In a tree the members are the first entries, by this key:
+ *
+ *	0                 1                           5
+ *	| MEMBERS_SECTION | members_hash, big endian  | member ...
+ *
+ * The tree of a sorted set has as many entries again, in a later section. Files and peers rely on
+ * this layout. The hash has no seed, because colliding members cost a B-tree only log n.
+ */
+#ifndef SERVER_RESP_TYPES_MEMBERS_H
+#define SERVER_RESP_TYPES_MEMBERS_H
+
+#include <stdbool.h>
+#include <stdint.h>
+
+#include "base/slice.h"
+#include "slab/structure.h"
+
+#define MEMBERS_SECTION 0
+#define MEMBERS_PREFIX  5u
+
+/* ---------------------------------------------------------------- open structures and drafts */
+
+uint32_t members_hash(struct slice member);
+
+/* Writes what precedes MEMBER in a tree's key, and returns it. */
+struct slice members_prefix(char prefix[MEMBERS_PREFIX], struct slice member);
+
+static inline uint32_t
+members_count(const struct structure *s)
+{
+	return s->is_tree && s->type == STORE_ZSET ? s->count / 2 : s->count;
+}
+
+/* The member at RANK, for as long as structure_key is valid. structure_value reads its value. */
+static inline struct slice
+members_at(struct structure *s, uint32_t rank)
+{
+	const struct slice key = structure_key(s, rank);
+
+	if (!s->is_tree || unlikely(key.len < MEMBERS_PREFIX))
+		return key;
+	return slice_of(key.ptr + MEMBERS_PREFIX, key.len - MEMBERS_PREFIX);
+}
+
+/* Sets *RANK to that of MEMBER. If it is missing, returns false with a rank for members_insert. */
+bool members_find(struct structure *s, struct slice member, uint32_t *rank);
+
+/* These edits turn a packed hash or set into a tree when it is full, which changes all ranks. A
+ * sorted set must be a tree already. Remove a member with structure_remove. */
+void members_insert(struct structure *s, uint32_t rank, struct slice member, struct slice value);
+void members_set_value(struct structure *s, uint32_t rank, struct slice value);
+
+/* Inserts MEMBER and returns true, or replaces its value. A set's VALUE is empty. */
+bool members_put(struct structure *s, struct slice member, struct slice value);
+
+/* ---------------------------------------------------------------- members_commands.c */
+
+struct conn;
+struct resp_call;
+
+/* Writes an entry's value as one reply, like resp_bulk. */
+typedef void members_value_writer(struct conn *c, struct slice value);
+
+/* Executes HSCAN, SSCAN or ZSCAN. WRITE is NULL for a set. */
+void members_exec_scan(
+    const struct resp_call *call, enum store_type type, members_value_writer *write);
+
+/* Executes HRANDFIELD, SRANDMEMBER or ZRANDMEMBER. OPTION is the word, in lower case, that asks for
+ * values. OPTION and WRITE are NULL for a set. */
+void members_exec_random(const struct resp_call *call, enum store_type type, const char *option,
+    members_value_writer *write);
+
+/* A random number below N, which is not 0. It is not fit for secrets. */
+uint32_t members_random_below(uint32_t n);
+
+struct collection;
+
+/* Bodies without a state (collection.h): HLEN and SCARD, HEXISTS and SISMEMBER, HDEL and SREM. */
+void members_count_body(struct collection *k, void *state);
+void members_exists_body(struct collection *k, void *state);
+void members_remove_body(struct collection *k, void *state);
+
+#endif

@@ -1,0 +1,306 @@
+/* server/resp/types/members_commands.c: the commands that hashes, sets and sorted sets share. */
+#include <endian.h>
+#include <inttypes.h>
+
+#include "base/glob.h"
+#include "base/number.h"
+#include "server/core/conn.h"
+#include "server/resp/types/collection.h"
+#include "server/resp/types/members.h"
+
+#define SCAN_DEFAULT_COUNT 10
+
+/* Comparing one member with a pattern may take this many steps, and some more for each byte. */
+#define MATCH_STEPS          ((size_t)1 << 20)
+#define MATCH_STEPS_PER_BYTE 8u
+
+/* With a negative count, the size of the key does not limit the reply. */
+#define REPEATS_MAX 10000000u
+
+#define SHUFFLE_ROUNDS 16u
+
+void
+members_count_body(struct collection *k, void *state UNUSED)
+{
+	resp_integer(k->conn, members_count(&k->s));
+}
+
+void
+members_exists_body(struct collection *k, void *state UNUSED)
+{
+	uint32_t rank;
+
+	resp_integer(k->conn, members_find(&k->s, k->call->argv[2], &rank));
+}
+
+void
+members_remove_body(struct collection *k, void *state UNUSED)
+{
+	const uint32_t before = k->s.count;
+	uint32_t rank;
+
+	for (uint32_t i = 2; i < k->call->argc && k->s.count > 0; i++)
+		if (members_find(&k->s, k->call->argv[i], &rank))
+			structure_remove(&k->s, rank, 1);
+	resp_integer(k->conn, before - k->s.count);
+}
+
+/* ---------------------------------------------------------------- scans
+ *
+ * The cursor is the hash of the next member. Members with one hash are returned together. */
+
+struct scan {
+	members_value_writer *write;
+	struct slice pattern;
+	uint64_t cursor;
+	uint32_t rank, end; /* what remains to be compared; k->notes has the ranks that match */
+	size_t replied;     /* bytes of k->notes */
+	bool is_replying;
+};
+
+static uint32_t
+rank_of_hash(struct structure *s, uint64_t hash)
+{
+	static const char section = MEMBERS_SECTION;
+	const uint32_t bytes = htobe32((uint32_t)hash), count = members_count(s);
+	uint32_t rank = count;
+
+	if (hash <= UINT32_MAX)
+		(void)structure_find(
+		    s, slice_of(&section, 1), slice_of((const char *)&bytes, sizeof(bytes)), &rank);
+	return rank < count ? rank : count;
+}
+
+/* Returns an error, or NULL. */
+static const char *
+parse_scan_options(const struct resp_call *call, struct slice *pattern, int64_t *count)
+{
+	uint32_t i;
+
+	for (i = 3; i + 1 < call->argc && *count > 0; i += 2) {
+		if (resp_word_is(call->argv[i], "match"))
+			*pattern = call->argv[i + 1];
+		else if (!resp_word_is(call->argv[i], "count"))
+			break;
+		else if (!resp_parse_integer(call->argv[i + 1], count))
+			return RESP_NOT_AN_INTEGER;
+	}
+	return i == call->argc && *count > 0 ? NULL : RESP_SYNTAX_ERROR;
+}
+
+/* Chooses the ranks to return, and the next cursor. Redis ignores the options of a missing key.
+ * False after an error reply. */
+static bool
+scan_begin(struct collection *k, struct scan *scan)
+{
+	struct structure *s = &k->s;
+	int64_t count = SCAN_DEFAULT_COUNT;
+	const char *error = s->found ? parse_scan_options(k->call, &scan->pattern, &count) : NULL;
+
+	if (error != NULL) {
+		resp_error(k->conn, "%s", error);
+		return false;
+	}
+	scan->rank = s->is_tree ? rank_of_hash(s, scan->cursor) : 0;
+	scan->end = members_count(s);
+	if (s->is_tree && count < scan->end - scan->rank) {
+		const uint64_t last = members_hash(members_at(s, scan->rank + (uint32_t)count - 1));
+
+		scan->end = rank_of_hash(s, last + 1);
+	}
+	scan->cursor = scan->end < members_count(s) ? members_hash(members_at(s, scan->end)) : 0;
+	return true;
+}
+
+/* False after a pause or an error reply. */
+static bool
+scan_compare(struct collection *k, struct scan *scan)
+{
+	const bool takes_all = slice_is(scan->pattern, "*");
+
+	for (; scan->rank < scan->end && !collection_pause(k); scan->rank++) {
+		const struct slice member = members_at(&k->s, scan->rank);
+		const size_t steps = MATCH_STEPS + MATCH_STEPS_PER_BYTE * member.len;
+		size_t left = steps;
+
+		if (takes_all || glob_match_within(scan->pattern, member, &left))
+			buffer_append_u64(k->notes, scan->rank);
+		k->s.effort += steps - left;
+		if (left == 0) {
+			resp_error(
+			    k->conn, "ERR comparing a member with this pattern takes too long");
+			return false;
+		}
+	}
+	return scan->rank >= scan->end;
+}
+
+static void
+scan_body(struct collection *k, void *state)
+{
+	struct scan *scan = state;
+	struct slice ranks;
+	uint64_t rank;
+
+	if ((!k->is_resumed && !scan_begin(k, scan)) || !scan_compare(k, scan))
+		return;
+	ranks = buffer_bytes(k->notes);
+	if (!scan->is_replying) {
+		resp_array(k->conn, 2);
+		resp_bulk_integer(k->conn, (int64_t)scan->cursor);
+		resp_array(k->conn, ranks.len / sizeof(rank) * (scan->write != NULL ? 2 : 1));
+		scan->is_replying = true;
+	}
+	slice_advance(&ranks, scan->replied);
+	for (; slice_take_u64(&ranks, &rank) && !collection_pause(k);
+	     scan->replied += sizeof(rank)) {
+		resp_bulk(k->conn, members_at(&k->s, (uint32_t)rank));
+		if (scan->write != NULL)
+			scan->write(k->conn, structure_value(&k->s, (uint32_t)rank));
+	}
+}
+
+void
+members_exec_scan(const struct resp_call *call, enum store_type type, members_value_writer *write)
+{
+	struct scan scan = {.write = write, .pattern = SLICE_LITERAL("*")};
+
+	if (number_parse_u64(call->argv[2], &scan.cursor))
+		collection_read(call, type, scan_body, &scan, sizeof(scan));
+	else
+		resp_error(call->conn, "ERR invalid cursor");
+}
+
+/* ---------------------------------------------------------------- random members */
+
+/* SplitMix64 (Steele, Lea and Flood, 2014). */
+static uint64_t
+split_mix(uint64_t *state)
+{
+	uint64_t x = *state += UINT64_C(0x9e3779b97f4a7c15);
+
+	x = (x ^ (x >> 30)) * UINT64_C(0xbf58476d1ce4e5b9);
+	x = (x ^ (x >> 27)) * UINT64_C(0x94d049bb133111eb);
+	return x ^ (x >> 31);
+}
+
+static uint64_t
+random_number(void)
+{
+	static _Thread_local uint64_t state;
+
+	if (unlikely(state == 0))
+		state = latency_ticks() ^ (uintptr_t)&state;
+	return split_mix(&state);
+}
+
+uint32_t
+members_random_below(uint32_t n)
+{
+	return (uint32_t)(random_number() % n);
+}
+
+/* Element I of the permutation of 0 to N - 1 that SEED selects. It gives distinct ranks without
+ * remembering any. This is the swap-or-not shuffle (Hoang, Morris and Rogaway, 2012), after a
+ * rotation that makes each rank equally likely. */
+static uint32_t
+shuffled(uint64_t seed, uint32_t i, uint32_t n)
+{
+	i = (uint32_t)((seed % n + i) % n);
+	for (unsigned round = 0; round < SHUFFLE_ROUNDS; round++) {
+		uint64_t key = split_mix(&seed);
+		const uint32_t sum = (uint32_t)(((key >> 32) * n) >> 32);
+		const uint32_t partner = sum >= i ? sum - i : sum + n - i;
+
+		key += partner > i ? partner : i;
+		i = split_mix(&key) & 1 ? partner : i;
+	}
+	return i;
+}
+
+struct picks {
+	members_value_writer *write; /* NULL = no values */
+	uint64_t count, seed;
+	uint32_t done;
+	bool repeats;
+};
+
+static void
+pick_one_body(struct collection *k, void *state UNUSED)
+{
+	const uint32_t n = members_count(&k->s);
+
+	if (n == 0)
+		resp_null(k->conn);
+	else
+		resp_bulk(k->conn, members_at(&k->s, members_random_below(n)));
+}
+
+static void
+reply_pick(struct collection *k, const struct picks *p, uint32_t rank)
+{
+	const struct slice member = members_at(&k->s, rank);
+
+	if (p->write != NULL && resp_is_3(k->conn))
+		resp_array(k->conn, 2);
+	resp_bulk(k->conn, member);
+	if (p->write != NULL)
+		p->write(k->conn, structure_value(&k->s, rank));
+}
+
+static void
+pick_many_body(struct collection *k, void *state)
+{
+	const uint32_t n = members_count(&k->s);
+	struct picks *p = state;
+
+	if (n == 0 || (!p->repeats && p->count > n))
+		p->count = n;
+	if (p->repeats && p->count > REPEATS_MAX) {
+		resp_error(k->conn, "ERR value is out of range, must be at least -%u", REPEATS_MAX);
+		return;
+	}
+	if (!k->is_resumed)
+		resp_array(k->conn, p->count * (p->write != NULL && !resp_is_3(k->conn) ? 2 : 1));
+	for (; p->done < p->count && !collection_pause(k); p->done++) {
+		if (!p->repeats)
+			reply_pick(k, p, p->count == n ? p->done : shuffled(p->seed, p->done, n));
+		else
+			reply_pick(k, p, members_random_below(n));
+	}
+}
+
+static void
+pick_many(const struct resp_call *call, enum store_type type, const char *option,
+    members_value_writer *write)
+{
+	struct picks p = {.write = call->argc == 4 ? write : NULL, .seed = random_number()};
+	int64_t count;
+
+	if (!resp_integer_arg(call, 2, &count))
+		return;
+	p.repeats = count < 0;
+	p.count = p.repeats ? -(uint64_t)count : (uint64_t)count;
+	if (count == INT64_MIN)
+		resp_error(call->conn,
+		    "ERR value is out of range, value must between %" PRId64 " and %" PRId64,
+		    -INT64_MAX, INT64_MAX);
+	else if (call->argc > 4 || (call->argc == 4 && !resp_word_is(call->argv[3], option)))
+		resp_syntax_error(call->conn);
+	else if (call->argc == 4 && p.count > INT64_MAX / 2)
+		resp_error(call->conn, "ERR value is out of range");
+	else
+		collection_read(call, type, pick_many_body, &p, sizeof(p));
+}
+
+void
+members_exec_random(const struct resp_call *call, enum store_type type, const char *option,
+    members_value_writer *write)
+{
+	if (call->argc == 2)
+		collection_read(call, type, pick_one_body, NULL, 0);
+	else if (call->argc > 3 && option == NULL)
+		resp_syntax_error(call->conn);
+	else
+		pick_many(call, type, option, write);
+}
