@@ -70,6 +70,9 @@ resp_key_index(const struct resp_call *call, uint32_t i)
 static inline bool
 resp_is_program(const struct resp_call *call)
 {
+	/* A read of one stream is an ordinary command. */
+	if (call->row->last == RESP_STREAMS)
+		return resp_key_count(call) > 1;
 	return call->row->flags & RESP_PROGRAM;
 }
 
