@@ -19,6 +19,7 @@
 #include "server/core/report.h"
 #include "server/forward/request.h"
 #include "server/link/cluster.h"
+#include "server/replicate/group.h"
 #include "server/replicate/wait.h"
 #include "server/resp/item.h"
 #include "server/resp/plan.h"
@@ -148,9 +149,12 @@ run_locked(const struct resp_call *call, struct store_lock *locks, uint32_t n)
 
 	if (granted) {
 		struct store_claim *outer = store_claim_enter(w->store, &wait.claim);
+		struct replicate_group group = {0}, *outer_group = replicate_group_enter(&group);
 
 		store_claim_stop_expiry(&wait.claim, worker_clock_ms(w));
 		resp_execute(call);
+		replicate_group_leave(outer_group);
+		replicate_group_end(&group);
 		store_claim_leave(outer);
 		counter_add(w, txn_commits, 1);
 	}

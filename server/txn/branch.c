@@ -59,6 +59,7 @@ unlock(struct branch *b)
 {
 	if (b->worker->server->warm != NULL)
 		warm_cancel(&b->warm);
+	replicate_group_end(&b->group);
 	while (b->growths != NULL) {
 		struct growth *g = b->growths;
 
@@ -406,8 +407,12 @@ work(struct branch *b)
 	if (b->state == BRANCH_WAITING)
 		verdict = make_conn(b) ? admit(b) : VERDICT_NO_MEMORY;
 	b->state = BRANCH_RUNNING;
-	if (verdict == VERDICT_OK && has_more(b))
+	if (verdict == VERDICT_OK && has_more(b)) {
+		struct replicate_group *group = replicate_group_enter(&b->group);
+
 		run_slice(b);
+		replicate_group_leave(group);
+	}
 	store_claim_leave(outer);
 	if (verdict != VERDICT_OK)
 		return verdict;

@@ -56,6 +56,7 @@ enum {
 
 enum verdict {
 #define VERDICT(symbol, ...) VERDICT_##symbol,
+#include "server/replicate/group.h"
 #include "server/txn/tbl/verdicts.h"
 #undef VERDICT
 	VERDICTS
@@ -107,6 +108,7 @@ struct branch {
 	struct slice wanted;    /* the keys of the last message that had any */
 	size_t wanted_count;
 	unsigned uses; /* of those */
+	struct replicate_group group;
 	struct warm_wait warm;
 	struct warm_view view; /* by which its keys were last found to be this node's */
 	struct buffer first, later;
