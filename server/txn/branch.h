@@ -23,6 +23,7 @@
 #include "server/command/await.h"
 #include "server/command/outcome.h"
 #include "server/forward/origin.h"
+#include "server/replicate/group.h"
 #include "server/txn/budget.h"
 #include "server/warm/warm.h"
 
@@ -56,7 +57,6 @@ enum {
 
 enum verdict {
 #define VERDICT(symbol, ...) VERDICT_##symbol,
-#include "server/replicate/group.h"
 #include "server/txn/tbl/verdicts.h"
 #undef VERDICT
 	VERDICTS
