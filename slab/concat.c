@@ -29,7 +29,7 @@ old_value_take(struct store *st, const struct store_key *key, const struct store
 
 	store_enter(st, key, &entry);
 	old->view.pin = NULL;
-	if (!entry.found) {
+	if (!store_entry_has_string(&entry)) {
 		result = put->compare ? STORE_NOT_FOUND : STORE_NOT_STORED;
 	} else if (put->compare &&
 	    !item_is_version(st, item_at(st, entry.view.ref), put->compare_to)) {

@@ -337,6 +337,7 @@ struct store_put {
 	enum store_mode mode;
 	bool compare; /* only where the version is COMPARE_TO; STORE_NOT_FOUND without an item */
 	uint64_t compare_to;
+	bool any_type;    /* STORE_REPLACE also replaces a structure */
 	bool create;      /* append and prepend: without an item, PENDING becomes one */
 	uint64_t version; /* the version for the item; 0 = the next */
 	uint8_t marks;    /* marks of the new item */
@@ -406,6 +407,13 @@ struct store_entry {
 	void *slot;
 	unsigned slot_number;
 };
+
+/* To memcached's commands, a structure is a miss. */
+static inline bool
+store_entry_has_string(const struct store_entry *entry)
+{
+	return entry->found && entry->view.type == STORE_STRING;
+}
 
 /* Locks the stripe of KEY and looks the item up. A dead item is unlinked first, and is not found.
  * KEY must stay until store_leave. */

@@ -158,6 +158,10 @@ struct slice structure_unpack(struct structure *s);
 /* Takes the first entry off ENTRIES. False at their end, or if they are malformed. */
 bool structure_take_entry(struct slice *entries, struct slice *key, struct slice *value);
 
+/* Appends one entry to TO. Its key is PREFIX followed by KEY. */
+void structure_encode_entry(
+    struct buffer *to, struct slice prefix, struct slice key, struct slice value);
+
 /* Appends the entries from RANK on to TO, until that has grown by BYTES or more. Returns how many. */
 uint32_t structure_export(struct structure *s, uint32_t rank, size_t bytes, struct buffer *to);
 

@@ -44,7 +44,7 @@ put_condition(const struct store_entry *entry, const struct store_put *put)
 	if (unlikely(s->held) && keylock_bars(s, entry->key->hash))
 		return STORE_BUSY;
 	if (put->compare) {
-		if (!entry->found)
+		if (!store_entry_has_string(entry))
 			return STORE_NOT_FOUND;
 		if (!item_is_version(
 			entry->store, item_at(entry->store, entry->view.ref), put->compare_to))
@@ -52,7 +52,8 @@ put_condition(const struct store_entry *entry, const struct store_put *put)
 	}
 	if (put->mode == STORE_ADD && entry->found)
 		return STORE_NOT_STORED;
-	if (put->mode != STORE_SET && put->mode != STORE_ADD && !entry->found)
+	if (put->mode != STORE_SET && put->mode != STORE_ADD &&
+	    !(put->any_type ? entry->found : store_entry_has_string(entry)))
 		return STORE_NOT_STORED;
 	return STORE_OK;
 }
@@ -256,6 +257,16 @@ put_newer(struct store *st, const struct store_key *key, struct store_pending *p
 	return result;
 }
 
+static bool
+has_structure(struct store *st, const struct store_key *key)
+{
+	struct store_entry entry;
+
+	store_enter(st, key, &entry);
+	store_leave(&entry);
+	return entry.found && !store_entry_has_string(&entry);
+}
+
 /* Appends or prepends. Where the verb may create the item, and the item comes and goes meanwhile,
  * this tries again. */
 static enum store_result
@@ -270,7 +281,7 @@ join_now(struct store *st, const struct store_key *key, struct store_pending *pe
 		if (!put->create || (result != STORE_NOT_STORED && result != STORE_NOT_FOUND))
 			return result;
 		result = put_now(st, key, pending, &add, version);
-	} while (result == STORE_NOT_STORED);
+	} while (result == STORE_NOT_STORED && !has_structure(st, key));
 	return result;
 }
 

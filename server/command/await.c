@@ -48,6 +48,14 @@ look_for_locks(struct worker *w)
 		wake(server->workers[i]);
 }
 
+bool
+await_prepare(struct worker *w)
+{
+	if (unlikely(!w->awaits.on))
+		look_for_locks(w);
+	return all_look_for_locks(w->server);
+}
+
 /* ---------------------------------------------------------------- grants */
 
 /* Any thread. */
@@ -71,12 +79,10 @@ bool
 key_wait_begin(struct worker *w, struct key_wait *wait)
 {
 	ASSERT(worker_is_own(w) && wait->worker == NULL);
-	if (unlikely(!w->awaits.on))
-		look_for_locks(w);
 	wait->worker = w;
 	wait->claim.granted = on_granted;
 	wait->ready = false;
-	wait->early = !all_look_for_locks(w->server);
+	wait->early = !await_prepare(w);
 	if (likely(!wait->early))
 		return store_claim_begin(w->store, &wait->claim);
 	TAILQ_INSERT_TAIL(&w->awaits.early, wait, entry);
@@ -234,6 +240,15 @@ wait_for_key(struct conn *c, uint64_t hash)
 		on_granted(&cw->wait.claim);
 }
 
+void
+await_bar(struct conn *v, const struct store_key *key)
+{
+	ASSERT(v->inner);
+	(void)outq_slot(&v->out, &v->worker->source, CONN_OUTPUT_LIMIT + 1);
+	v->met_lock = true;
+	v->worker->awaits.barred_hash = key->hash;
+}
+
 bool
 await_admit(struct conn *c, const struct store_key *key)
 {
@@ -242,13 +257,10 @@ await_admit(struct conn *c, const struct store_key *key)
 	w->awaits.resumed = NULL;
 	if (likely(store_admit(w->store, key)))
 		return true;
-	if (c->inner) {
-		(void)outq_slot(&c->out, &w->source, CONN_OUTPUT_LIMIT + 1);
-		c->met_lock = true;
-		w->awaits.barred_hash = key->hash;
-	} else if (wait_of(c) == NULL) {
+	if (c->inner)
+		await_bar(c, key);
+	else if (wait_of(c) == NULL)
 		wait_for_key(c, key->hash);
-	}
 	return false;
 }
 

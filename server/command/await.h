@@ -60,6 +60,12 @@ await_is_on(const struct worker *w)
  * it calls await_take_barred. */
 bool await_admit(struct conn *c, const struct store_key *key);
 
+/* Treats KEY as locked for the running command of V, an inner connection. */
+void await_bar(struct conn *v, const struct store_key *key);
+
+/* Has all workers begin to look for locks. True if they do, so that a claim locks its keys at once. */
+bool await_prepare(struct worker *w);
+
 /* Whether the last command of C has met a lock, so that it has to stay in the input. */
 bool command_waits(const struct conn *c);
 

@@ -67,8 +67,8 @@ command_execute(struct conn *c, const struct command_call *call)
 
 /* ---------------------------------------------------------------- the gate, and replicas */
 
-/* Executes CALL on a standalone server, whose reply waits for the disk. A flush that has begun a
- * report has no reply yet, and waits by itself. */
+/* Executes CALL on a standalone server, whose reply waits for the disk. A flush or a Redis
+ * command that has begun a report has no reply yet, and waits by itself. */
 static void
 execute_held(struct conn *c, const struct command_call *call)
 {
@@ -76,7 +76,10 @@ execute_held(struct conn *c, const struct command_call *call)
 
 	command_execute(c, call);
 	hold_end(h, command_reply_to(call->cmd),
-	    c->state == CONN_REPORT && command_is_flush(call->cmd) ? 0 : 1, !call->more_keys);
+	    c->state == CONN_REPORT && (command_is_flush(call->cmd) || c->protocol == PROTOCOL_RESP)
+		? 0
+		: 1,
+	    !call->more_keys);
 }
 
 static ALWAYS_INLINE bool

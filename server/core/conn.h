@@ -88,6 +88,13 @@ struct conn_handler {
 /* Why a connection closes, for `watch connevents`. */
 enum conn_reason { CONN_ERROR, CONN_NORMAL, CONN_IDLE, CONN_SHUTDOWN };
 
+/* What a command on an inner connection does if it is too long for one turn. */
+enum conn_slicing {
+	SLICING_NONE,     /* it runs to its end */
+	SLICING_UNLOCKED, /* it is given up with await_bar, and runs again with its key locked */
+	SLICING_LOCKED,   /* it begins a report, and the owner calls report_advance in each turn */
+};
+
 /* Input that is kept: bytes [at, len) of a buffer from the worker's pool. data is NULL where nothing is kept. */
 struct conn_buffer {
 	char *data;
@@ -151,10 +158,11 @@ struct conn {
 
 	/* exec: how the client speaks, and whether it may read and write whatever key; without, it is asked with each
 	 * command (authorize). Core and link set both for connections that need not be asked. */
-	enum protocol protocol : 5;
-	bool not_owner : 1;     /* inner: it was asked for a key of another node */
-	bool met_lock : 1;      /* inner: it was asked for a locked key; see await_admit */
-	bool knows_classes : 1; /* it has asked for `stats items` or `stats slabs` */
+	enum protocol protocol : 3;
+	enum conn_slicing slicing : 2; /* inner */
+	bool not_owner : 1;            /* inner: it was asked for a key of another node */
+	bool met_lock : 1;             /* inner: it was asked for a locked key; see await_admit */
+	bool knows_classes : 1;        /* it has asked for `stats items` or `stats slabs` */
 	bool authenticated : 1;
 
 	/* core: its life. */

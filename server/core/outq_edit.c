@@ -98,19 +98,3 @@ outq_move_back(struct outq *q, struct outq_source *src, struct outq_mark from, s
 	q->broken |= moved.failed;
 	buffer_fini(&moved);
 }
-
-void
-outq_splice(struct outq *q, struct outq_source *src, struct outq *from)
-{
-	q->broken |= from->broken;
-	if (outq_bytes(from) > 0 && segment_from_open(q, src, true) &&
-	    segment_from_open(from, src, true)) {
-		*(q->last != NULL ? &q->last->next : &q->head) = from->head;
-		q->last = from->last;
-		q->closed += from->closed;
-		from->head = NULL;
-	}
-	q->broken |= from->broken;
-	outq_clear(from, src);
-	from->broken = false;
-}

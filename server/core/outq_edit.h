@@ -27,7 +27,4 @@ void outq_truncate(struct outq *q, struct outq_source *src, struct outq_mark mar
 void outq_move_back(
     struct outq *q, struct outq_source *src, struct outq_mark from, struct outq_mark to);
 
-/* Moves all of FROM, which has no open slot, to the end of Q in constant time. */
-void outq_splice(struct outq *q, struct outq_source *src, struct outq *from);
-
 #endif

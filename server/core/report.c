@@ -38,6 +38,16 @@ report_step(struct conn *c, struct slice *input)
 }
 
 void
+report_advance(struct conn *v)
+{
+	struct slice none = SLICE_LITERAL("");
+
+	ASSERT(v->inner && v->state == CONN_REPORT);
+	v->paused = false;
+	(void)report_step(v, &none);
+}
+
+void
 report_free(struct conn_report **report)
 {
 	(*report)->free(*report);

@@ -33,6 +33,9 @@ void report_begin(struct conn *c, struct conn_report *report);
 /* CONN_REPORT. */
 bool report_step(struct conn *c, struct slice *input);
 
+/* Makes the next piece of the report of V, an inner connection. */
+void report_advance(struct conn *v);
+
 void report_free(struct conn_report **report);
 
 #endif

@@ -183,7 +183,10 @@ change(struct worker *w, const struct store_key *key, struct delta *delta)
 
 	for (;;) {
 		store_enter(w->store, key, &entry);
-		result = work_out(w, &entry, delta, &text);
+		if (entry.found && !store_entry_has_string(&entry))
+			result = DELTA_NOT_NUMERIC;
+		else
+			result = work_out(w, &entry, delta, &text);
 		if (result != DELTA_OK || write_number(&entry, delta, &text, &spare, &result))
 			break;
 		spare.found = entry.found;

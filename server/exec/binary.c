@@ -114,7 +114,7 @@ exec_binary_touch(struct conn *c, const struct command *cmd, const struct store_
 	bool hit;
 
 	store_enter(w->store, key, &entry);
-	hit = entry.found;
+	hit = store_entry_has_string(&entry);
 	if (!hit) {
 		store_leave(&entry);
 	} else {

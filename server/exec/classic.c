@@ -84,7 +84,7 @@ get_and_touch(struct conn *c, const struct store_key *key, bool with_cas, uint32
 	struct store_view view;
 
 	store_enter(c->worker->store, key, &entry);
-	if (!entry.found) {
+	if (!store_entry_has_string(&entry)) {
 		store_leave(&entry);
 		return false;
 	}
@@ -213,7 +213,7 @@ exec_touch(struct conn *c, const struct command *cmd, const struct store_key *ke
 
 	note_lookup(c, key);
 	store_enter(w->store, key, &entry);
-	found = entry.found;
+	found = store_entry_has_string(&entry);
 	if (found) {
 		store_entry_count(&entry);
 		store_entry_touch(&entry, exec_exptime(w, cmd->exptime));

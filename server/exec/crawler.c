@@ -107,7 +107,8 @@ dump_visit(
 	char *p;
 
 	ASSERT(slab_class >= 0);
-	if (!classes_have(&d->classes, (unsigned)slab_class))
+	if (!classes_have(&d->classes, (unsigned)slab_class) ||
+	    (d->as_commands && view->type != STORE_STRING))
 		return;
 	if ((p = outq_reserve(&c->out, &c->worker->source, LINE_MAX_BYTES)) == NULL)
 		return;

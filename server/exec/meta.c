@@ -273,7 +273,7 @@ mg_locked(struct conn *c, const struct command *cmd, const struct store_key *key
 	store_enter(w->store, key, &entry);
 	if (!entry.found && pending.ref != 0)
 		created = store_entry_put(&entry, &pending, wanted_version(cmd), STORE_WON);
-	if (!entry.found) {
+	if (!store_entry_has_string(&entry)) {
 		store_leave(&entry);
 		store_abort(w->store, &pending);
 		return false;
@@ -348,7 +348,7 @@ put_stale(struct worker *w, const struct command *cmd, const struct store_key *k
 	store_enter(w->store, key, &entry);
 	if (entry.found && store_is_version(w->store, &entry.view, asked))
 		asked = entry.view.version;
-	if (!entry.found) {
+	if (!store_entry_has_string(&entry)) {
 		result = STORE_NOT_FOUND;
 	} else if (asked == 0 || asked > entry.view.version) {
 		result = STORE_EXISTS;
@@ -521,7 +521,8 @@ exec_restore(struct conn *c, const struct command *cmd, const struct store_key *
 
 /* ---------------------------------------------------------------- md */
 
-/* Does to the item of ENTRY what the flags ask: deletes it, or empties it (x), or marks it as stale (I). */
+/* Does to the item of ENTRY what the flags ask: deletes it, or empties it (x), or marks it as stale (I).
+ * Redis clients ignore that mark, so a structure is deleted instead. */
 static enum store_result
 md_change(struct worker *w, const struct command *cmd, struct store_entry *entry,
     struct store_pending *emptied)
@@ -529,7 +530,7 @@ md_change(struct worker *w, const struct command *cmd, struct store_entry *entry
 	ASSERT(entry->found && (emptied->ref != 0) == has(cmd, 'x'));
 	if (has(cmd, 'x') && !store_entry_put(entry, emptied, wanted_version(cmd), 0))
 		return STORE_NO_MEMORY;
-	if (has(cmd, 'I')) {
+	if (has(cmd, 'I') && store_entry_has_string(entry)) {
 		uint64_t version = wanted_version(cmd);
 
 		if (has(cmd, 'T'))

@@ -37,7 +37,7 @@ exec_rest_exists(struct conn *c, const struct command *cmd UNUSED, const struct 
 	counter_add(c->worker, cmd_meta, 1);
 	note_lookup(c, key);
 	store_enter(c->worker->store, key, &entry);
-	(void)rest_reply_meta(reply, entry.found ? META_HD : META_EN, NULL);
+	(void)rest_reply_meta(reply, store_entry_has_string(&entry) ? META_HD : META_EN, NULL);
 	store_leave(&entry);
 	exec_reply(c, slice_of(reply, REST_HEAD));
 }

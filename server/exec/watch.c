@@ -178,7 +178,7 @@ watch_look(const struct worker *w, const struct store_key *key, struct watch_ite
 
 	do {
 		*item = (struct watch_item){0};
-		if (!store_read_begin(w->store, key, STORE_READ_META, &view))
+		if (!store_read_begin(w->store, key, STORE_READ_META | STORE_READ_ANY, &view))
 			return;
 		*item =
 		    (struct watch_item){store_view_class(w->store, &view), view.size, view.exptime};

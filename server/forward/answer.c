@@ -108,8 +108,7 @@ inner_of(struct link *l, enum protocol protocol)
 	return a->inner[protocol];
 }
 
-/* V has got REQUEST from L: sends what it answers, or why it did not execute it. */
-static void
+void
 reply_command(struct link *l, const struct frame *request, struct conn *v)
 {
 	const uint64_t id = request->id;
@@ -202,10 +201,16 @@ forward_on_command(struct link *l, const struct frame *frame)
 	if (unlikely(origin.user.name.len > 0))
 		conn_front(v)->user = &origin.user;
 	v->dialect = origin.dialect;
+	if (origin.protocol == PROTOCOL_RESP)
+		v->slicing = answerer_of(l)->granted != NULL ? SLICING_LOCKED : SLICING_UNLOCKED;
 	conn_input(v, command.ptr, command.len);
 	if (unlikely(v->met_lock) && defers_command(l, frame, v))
 		return true;
 	counter_add(link_worker(l), forwarded_in, 1);
+	if (unlikely(v->state == CONN_REPORT) && v->slicing == SLICING_LOCKED) {
+		locked_take_over(l, v);
+		return true;
+	}
 	reply_command(l, frame, v);
 	conn_inner_reset(v);
 	return true;

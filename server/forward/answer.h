@@ -36,6 +36,7 @@ struct answerer {
 	/* Requests that wait for locked keys (locked.c). */
 	LIST_HEAD(, locked) locked;
 	size_t locked_bytes;
+	struct locked *granted; /* the one that is being executed, or NULL */
 };
 
 /* The answering part of L, made when it is needed; NULL where memory is out. */
@@ -47,6 +48,9 @@ answerer_of(struct link *l)
 {
 	return *link_context(l);
 }
+
+/* V has got REQUEST from L: sends what it answers, or why it did not execute it. */
+void reply_command(struct link *l, const struct frame *request, struct conn *v);
 
 /* ---------------------------------------------------------------- remainder.c: replies */
 

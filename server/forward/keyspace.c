@@ -88,7 +88,7 @@ keyspace_merge_counts(struct keyspace_counts *sum, struct slice answer)
 /* ---------------------------------------------------------------- a slice, on the node that is asked */
 
 struct request {
-	uint64_t db, position, seal, rotation, wanted, work;
+	uint64_t db, skipped, position, seal, rotation, wanted, work;
 };
 
 struct walk {
@@ -133,8 +133,8 @@ visit(void *context, const struct store_key *key, const struct store_view *view,
 	char *p;
 
 	walk->work += KEYSPACE_ITEM_WORK;
-	if (parts.db != walk->asked.db || memcmp(parts.head.ptr, walk->pattern.ptr, common) != 0 ||
-	    !is_own(walk, name, view))
+	if (parts.db != walk->asked.db || (walk->asked.skipped >> view->type & 1) ||
+	    memcmp(parts.head.ptr, walk->pattern.ptr, common) != 0 || !is_own(walk, name, view))
 		return;
 	if ((p = buffer_extend_counted(&walk->found, parts.head.len + parts.tail_len)) != NULL)
 		(void)store_view_key(walk->worker->store, key, view, p);
@@ -199,11 +199,11 @@ walk_from_position(struct walk *walk, struct buffer *answer)
 static bool
 request_read(struct slice *from, struct request *r)
 {
-	return slice_take_u64(from, &r->db) && slice_take_u64(from, &r->position) &&
-	    slice_take_u64(from, &r->seal) && slice_take_u64(from, &r->rotation) &&
-	    slice_take_u64(from, &r->wanted) && slice_take_u64(from, &r->work) &&
-	    r->position <= MASK(POSITION_BITS) && r->work <= SLICE_WORK &&
-	    from->len <= KEYSPACE_PATTERN_MAX;
+	return slice_take_u64(from, &r->db) && slice_take_u64(from, &r->skipped) &&
+	    slice_take_u64(from, &r->position) && slice_take_u64(from, &r->seal) &&
+	    slice_take_u64(from, &r->rotation) && slice_take_u64(from, &r->wanted) &&
+	    slice_take_u64(from, &r->work) && r->position <= MASK(POSITION_BITS) &&
+	    r->work <= SLICE_WORK && from->len <= KEYSPACE_PATTERN_MAX;
 }
 
 static bool
@@ -304,6 +304,7 @@ keyspace_ask_slice(struct survey *s, const struct keyspace_scan *scan)
 	struct buffer question = {0};
 
 	buffer_append_u64(&question, scan->db);
+	buffer_append_u64(&question, scan->skipped);
 	buffer_append_u64(&question, scan->place.position);
 	buffer_append_u64(&question, scan->place.seal);
 	buffer_append_u64(&question, scan->rotation);

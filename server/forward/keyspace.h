@@ -53,6 +53,7 @@ struct keyspace_place {
 /* Zero it, fill in the first part, and call keyspace_scan_begin. */
 struct keyspace_scan {
 	unsigned db;
+	unsigned skipped;      /* a bit for each enum store_type that is left out */
 	struct buffer pattern; /* a glob, of at most KEYSPACE_PATTERN_MAX bytes */
 	uint64_t wanted;       /* a slice ends soon after COUNT has reached this */
 	uint64_t rotation;     /* chooses the first node, and the first bucket on each node */

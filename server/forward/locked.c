@@ -5,8 +5,13 @@
 #include <string.h>
 
 #include "server/command/await.h"
+#include "server/core/logins.h"
+#include "server/core/report.h"
 #include "server/forward/answer.h"
 #include "server/forward/request.h"
+#include "server/forward/sync.h"
+#include "server/link/cluster.h"
+#include "server/replicate/replicate.h"
 #include "server/replicate/wait.h"
 
 /* Bytes of the requests of one link. */
@@ -19,6 +24,9 @@ struct locked {
 	link_handler *handler;
 	struct frame frame;
 	size_t size;
+	struct conn *conn; /* see locked_take_over */
+	uint64_t position; /* of the replication backlog before the request ran */
+	bool has_written;
 	struct store_lock locks[]; /* followed by the body of FRAME */
 };
 
@@ -27,22 +35,69 @@ locked_free(struct locked *r)
 {
 	LIST_REMOVE(r, entry);
 	answerer_of(r->link)->locked_bytes -= r->size;
+	if (r->conn != NULL)
+		conn_free(&r->conn);
 	key_wait_end(&r->wait);
 	free(r);
+}
+
+void
+locked_take_over(struct link *l, struct conn *v)
+{
+	struct answerer *a = answerer_of(l);
+
+	ASSERT(a->granted != NULL && a->inner[v->protocol] == v);
+	a->inner[v->protocol] = NULL;
+	a->granted->conn = v;
+	conn_front(v)->user = NULL;
+}
+
+static bool
+is_unfinished(const struct locked *r)
+{
+	return r->conn != NULL && r->conn->state == CONN_REPORT;
+}
+
+/* Executes R, or its next slice. */
+static void
+run(struct locked *r)
+{
+	struct worker *w = link_worker(r->link);
+	struct store_claim *outer = store_claim_enter(w->store, &r->wait.claim);
+	const uint64_t before = replicate_position(w->cluster->replicate);
+
+	replicate_track_link(r->link);
+	if (r->conn != NULL) {
+		report_advance(r->conn);
+	} else {
+		r->position = before;
+		answerer_of(r->link)->granted = r;
+		if (!r->handler(r->link, &r->frame))
+			link_break(r->link, "received an unexpected frame");
+		answerer_of(r->link)->granted = NULL;
+	}
+	r->has_written |= replicate_position(w->cluster->replicate) != before;
+	store_claim_leave(outer);
 }
 
 static void
 on_granted(struct key_wait *wait)
 {
 	struct locked *r = (struct locked *)wait;
-	struct store_claim *outer;
 
-	if (link_up(r->link)) {
-		outer = store_claim_enter(link_worker(r->link)->store, &wait->claim);
-		replicate_track_link(r->link);
-		if (!r->handler(r->link, &r->frame))
-			link_break(r->link, "received an unexpected frame");
-		store_claim_leave(outer);
+	if (link_up(r->link) || is_unfinished(r))
+		run(r);
+	if (is_unfinished(r)) {
+		key_wait_yield(wait);
+		return;
+	}
+	if (r->conn != NULL && link_up(r->link)) {
+		if (r->has_written)
+			sync_mark_since(link_worker(r->link), r->position);
+		else
+			sync_mark(link_worker(r->link));
+		link_note_executed(r->link);
+		reply_command(r->link, &r->frame, r->conn);
 	}
 	locked_free(r);
 }
@@ -85,6 +140,8 @@ locked_link_closed(struct link *l)
 
 	for (r = a != NULL ? LIST_FIRST(&a->locked) : NULL; r != NULL; r = next) {
 		next = LIST_NEXT(r, entry);
+		while (is_unfinished(r))
+			run(r);
 		locked_free(r);
 	}
 }

@@ -18,7 +18,11 @@
 bool locked_defer(struct link *l, const struct frame *frame, link_handler *handler,
     const uint64_t *hashes, unsigned n);
 
-/* Drops the requests of the incoming link L, which has closed. */
+/* The request that has just got its key has begun a report on V, the inner connection of L. It takes V
+ * away from L, and keeps the key until the report has ended. */
+void locked_take_over(struct link *l, struct conn *v);
+
+/* Drops the requests of the incoming link L, which has closed. One that has begun is finished. */
 void locked_link_closed(struct link *l);
 
 #endif

@@ -238,7 +238,7 @@ sync_execute(struct conn *c, const struct command_call *call, unsigned replicas)
 	}
 	f = sync_begin(c, call->cmd);
 	command_execute(c, call);
-	c->worker->cluster->forward->sync_ran_write = true;
+	c->worker->cluster->forward->sync_ran_write = c->state != CONN_REPORT;
 	if (f != NULL && !call->more_keys)
 		(void)outq_end_group(&c->out, &c->worker->source);
 	if (f != NULL)

@@ -264,7 +264,11 @@ static bool
 tunes_encoding(struct slice name)
 {
 	return name.len < VALUE_MAX &&
-	    (glob_match_nocase(SLICE_LITERAL("*-max-listpack-*"), name) ||
+	    (resp_word_is(name, "set-max-intset-entries") ||
+		resp_word_is(name, "list-compress-depth") ||
+		resp_word_is(name, "stream-node-max-entries") ||
+		resp_word_is(name, "stream-node-max-bytes") ||
+		glob_match_nocase(SLICE_LITERAL("*-max-listpack-*"), name) ||
 		glob_match_nocase(SLICE_LITERAL("*-max-ziplist-*"), name));
 }
 

@@ -82,7 +82,9 @@ sum_integers(struct counter *counter, int64_t amount, int64_t *sum)
 {
 	int64_t old = 0;
 
-	if (counter->old.found && !resp_parse_integer(old_text(counter), &old))
+	if (counter->old.view.type != STORE_STRING)
+		counter->error = RESP_WRONG_TYPE;
+	else if (counter->old.found && !resp_parse_integer(old_text(counter), &old))
 		counter->error = RESP_NOT_AN_INTEGER;
 	else if (__builtin_add_overflow(old, amount, sum))
 		counter->error = "ERR increment or decrement would overflow";
@@ -168,7 +170,9 @@ add_float(struct counter *counter, long double amount)
 	long double old = 0;
 
 	snapshot_read(&counter->old, &counter->target, STORE_READ_COUNT);
-	if (counter->old.found && !resp_parse_float(old_text(counter), &old))
+	if (counter->old.view.type != STORE_STRING)
+		counter->error = RESP_WRONG_TYPE;
+	else if (counter->old.found && !resp_parse_float(old_text(counter), &old))
 		counter->error = NOT_A_FLOAT;
 	else if (!isfinite(old + amount))
 		counter->error = "ERR increment would produce NaN or Infinity";
@@ -187,7 +191,10 @@ resp_exec_incrbyfloat(const struct resp_call *call)
 	long double amount;
 
 	if (!resp_parse_float(call->argv[2], &amount)) {
-		resp_error(call->conn, NOT_A_FLOAT);
+		target_of(&counter.target, call, 0);
+		if (!item_peek(&counter.target, 0, &counter.old.view) ||
+		    !item_reply_wrong_type(call->conn, counter.old.view.type))
+			resp_error(call->conn, NOT_A_FLOAT);
 		return;
 	}
 	begin(&counter, call, NOTIFY_INCRBYFLOAT);

@@ -172,7 +172,8 @@ change_once(const struct target *t, struct change *change)
 	if (change->value != NULL)
 		snapshot_take(change->value, t, &entry);
 	change->found = entry.found;
-	change->made = entry.found && is_allowed(change, store_view_expiry(&entry.view));
+	change->made = (change->value != NULL ? store_entry_has_string(&entry) : entry.found) &&
+	    is_allowed(change, store_view_expiry(&entry.view));
 	if (entry.found)
 		store_entry_count(&entry);
 	seqno = entry.found ? store_view_seqno(&entry.view) : 0;
@@ -300,7 +301,8 @@ get_and_expire(const struct resp_call *call, const struct expiry_option *option)
 		note_get(t.conn, &t.key, false);
 		notify_miss(t.conn->worker, t.db, t.name);
 		resp_null(t.conn);
-	} else if (expiry_option_deadline(call, option, &change.deadline)) {
+	} else if (!item_reply_wrong_type(t.conn, value.view.type) &&
+	    expiry_option_deadline(call, option, &change.deadline)) {
 		change.conditions = change.deadline == DEADLINE_NEVER ? IF_ANY : 0;
 		change_expiry(&t, &change);
 		note_get(t.conn, &t.key, change.found);

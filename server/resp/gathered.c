@@ -82,8 +82,8 @@ overlaps_flush(const struct target *t, const struct resp_item *item)
 
 /* A command that has read before a flush counts as earlier than that flush. Otherwise RENAME would
  * bring a flushed value back under another key. The key is locked, so no client sees the put. */
-static void
-follow_flush(const struct target *t, const struct resp_item *item)
+void
+resp_item_follow_flush(const struct target *t, const struct resp_item *item)
 {
 	if (!overlaps_flush(t, item))
 		return;
@@ -109,7 +109,7 @@ resp_item_apply(struct conn *c, const struct resp_item *item)
 		(void)item_delete(&t, NULL);
 	notify_end();
 	if (item->change == ITEM_PUT)
-		follow_flush(&t, item);
+		resp_item_follow_flush(&t, item);
 	return result;
 }
 

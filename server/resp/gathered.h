@@ -16,6 +16,7 @@
 
 struct conn;
 struct resp_call;
+struct target;
 
 enum item_change { ITEM_KEEP, ITEM_PUT, ITEM_DELETE };
 
@@ -58,5 +59,8 @@ bool resp_item_read(struct conn *c, struct resp_item *item, bool with_value, cha
  * put is refused, the previous value is removed. A flush that overlaps the command removes the new
  * value too. */
 enum store_result resp_item_apply(struct conn *c, const struct resp_item *item);
+
+/* The last part of that: ITEM has just been stored under T. */
+void resp_item_follow_flush(const struct target *t, const struct resp_item *item);
 
 #endif

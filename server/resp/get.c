@@ -15,9 +15,21 @@ reply_long_key(const struct target *t)
 	struct snapshot s;
 
 	snapshot_read(&s, t, target_access(t));
+	s.found &= s.view.type == STORE_STRING;
 	if (s.found)
 		snapshot_reply(&s, t);
 	return s.found;
+}
+
+/* To MGET, a structure is a miss. */
+static void
+reply_no_string(const struct resp_call *call, const struct target *t)
+{
+	struct store_view view;
+
+	if (call->cmd->op == OP_RESP_MGET || (t->conn->dialect & RESP_DIALECT_ELEMENT) ||
+	    !item_peek(t, 0, &view) || !item_reply_wrong_type(t->conn, view.type))
+		resp_null(t->conn);
 }
 
 static void
@@ -33,7 +45,7 @@ reply_value(const struct resp_call *call, uint32_t i)
 		hit = value_read(
 		    t.conn, &t.key, STORE_READ_VALUE | target_access(&t), &resp_value_format);
 	if (!hit)
-		resp_null(t.conn);
+		reply_no_string(call, &t);
 	item_count_read(&t, hit);
 }
 

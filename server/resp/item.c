@@ -55,7 +55,8 @@ bool
 item_peek(const struct target *t, unsigned how, struct store_view *view)
 {
 	do {
-		if (!store_read_begin(t->store, &t->key, how | STORE_READ_META, view))
+		if (!store_read_begin(
+			t->store, &t->key, how | STORE_READ_META | STORE_READ_ANY, view))
 			return false;
 	} while (!store_read_end(t->store, view));
 	*view = store_value_view(&t->key, view);
@@ -71,6 +72,28 @@ item_inspect(const struct target *t, unsigned how, struct store_view *view)
 	if (!found)
 		notify_miss(t->conn->worker, t->db, t->name);
 	return found;
+}
+
+bool
+item_reply_wrong_type(struct conn *c, unsigned type)
+{
+	if (unlikely(type != STORE_STRING))
+		resp_error(c, RESP_WRONG_TYPE);
+	return type != STORE_STRING;
+}
+
+const char *
+item_type_name(unsigned type)
+{
+	static const char *const names[STORE_TYPES] = {[STORE_STRING] = "string",
+	    [STORE_HASH] = "hash",
+	    [STORE_SET_TYPE] = "set",
+	    [STORE_LIST] = "list",
+	    [STORE_ZSET] = "zset",
+	    [STORE_STREAM] = "stream"};
+
+	ASSERT(type < STORE_TYPES);
+	return names[type];
 }
 
 void
@@ -94,6 +117,11 @@ snapshot_take(struct snapshot *s, const struct target *t, struct store_entry *en
 	s->seqno = store_view_seqno(&entry->view);
 	s->view = store_value_view(&t->key, &entry->view);
 	s->view.pin = NULL;
+	if (unlikely(s->view.type != STORE_STRING)) {
+		s->view.size = 0;
+		s->view.value = s->copy;
+		return;
+	}
 	if (s->view.size > sizeof(s->copy)) {
 		s->view.pin = store_view_pin(&s->view);
 		return;
@@ -174,6 +202,8 @@ snapshot_reply_range(struct snapshot *s, const struct target *t, size_t offset, 
 {
 	struct conn *c = t->conn;
 
+	if (item_reply_wrong_type(c, s->view.type))
+		return;
 	resp_bulk_head(c, len);
 	if (s->view.pin != NULL && len == s->view.size) {
 		outq_pin(&c->out, &c->worker->source, s->view.pin, len);
@@ -230,8 +260,8 @@ item_set(
 	note_lookup(t->conn, &t->key);
 	result = store_offer_value(t->store, &pending, &t->key, head, t->tail, value);
 	if (result == STORE_OK)
-		result = store_put(
-		    t->store, &t->key, &pending, &(struct store_put){.mode = mode}, &version);
+		result = store_put(t->store, &t->key, &pending,
+		    &(struct store_put){.mode = mode, .any_type = true}, &version);
 	item_count_set(t, mode, result);
 	return result;
 }
@@ -289,13 +319,13 @@ take_away(const struct target *t, struct snapshot *last)
 	do {
 		store_enter(t->store, &t->key, &entry);
 		snapshot_take(last, t, &entry);
-		if (entry.found) {
+		if (store_entry_has_string(&entry)) {
 			store_entry_count(&entry);
 			store_entry_delete(&entry);
 		}
 		store_leave(&entry);
 	} while (!last->found && !command_remove_missing(t->conn->worker, &t->key));
-	return last->found;
+	return last->found && last->view.type == STORE_STRING;
 }
 
 bool

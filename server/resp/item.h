@@ -43,11 +43,17 @@ target_access(const struct target *t)
 }
 
 /* Reads all but the value into *VIEW, without a lock. HOW is 0 or STORE_READ_COUNT. False if there
- * is no item. */
+ * is no item. A structure is found too. */
 bool item_peek(const struct target *t, unsigned how, struct store_view *view);
 
 /* item_peek as a client's read: it counts for hot keys, but is no get in `stats`. */
 bool item_inspect(const struct target *t, unsigned how, struct store_view *view);
+
+/* If TYPE (enum store_type) is not that of a string, replies WRONGTYPE and returns true. */
+bool item_reply_wrong_type(struct conn *c, unsigned type);
+
+/* What TYPE replies. */
+const char *item_type_name(unsigned type);
 
 /* Counts a read of the value. The command's latency kind must be GET_HIT. */
 void item_count_read(const struct target *t, bool hit);
@@ -55,7 +61,7 @@ void item_count_read(const struct target *t, bool hit);
 /* The store can pin only values that are longer than this. */
 #define SNAPSHOT_COPY_MAX 8192u
 
-/* An item as it was at one moment. */
+/* An item as it was at one moment. A structure has its view.type, and an empty value. */
 struct snapshot {
 	bool found;
 	uint64_t seqno;
@@ -79,7 +85,7 @@ bool snapshot_visit(const struct snapshot *s, const struct target *t, size_t off
 /* Copies the whole value to TO. */
 void snapshot_copy(const struct snapshot *s, const struct target *t, char *to);
 
-/* Replies with LEN bytes of the value from OFFSET on, and releases S. */
+/* Replies with LEN bytes of the value from OFFSET on, or with WRONGTYPE, and releases S. */
 void snapshot_reply_range(struct snapshot *s, const struct target *t, size_t offset, size_t len);
 
 /* Replies with the whole value or with null, and releases S. */
@@ -111,7 +117,7 @@ enum store_result item_replace(
     const struct target *t, const struct snapshot *old, struct store_pending *pending);
 
 /* Deletes the item and counts that. False if there was none. Unless LAST is NULL, it receives the
- * deleted item. */
+ * item, and a structure is not deleted. */
 bool item_delete(const struct target *t, struct snapshot *last);
 
 static inline bool

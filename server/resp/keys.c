@@ -2,6 +2,7 @@
 #include "server/core/conn.h"
 #include "server/resp/item.h"
 #include "server/resp/reply.h"
+#include "slab/structure.h"
 
 /* Redis reports a string of up to this length as "embstr". */
 #define EMBEDDED_MAX 44u
@@ -63,7 +64,7 @@ resp_exec_type(const struct resp_call *call)
 	struct target t;
 
 	target_of(&t, call, 0);
-	resp_simple(t.conn, item_inspect(&t, 0, &view) ? "string" : "none");
+	resp_simple(t.conn, item_inspect(&t, 0, &view) ? item_type_name(view.type) : "none");
 }
 
 /* ---------------------------------------------------------------- OBJECT and MEMORY USAGE */
@@ -71,7 +72,8 @@ resp_exec_type(const struct resp_call *call)
 struct object {
 	uint32_t idle_seconds;
 	uint32_t stored; /* bytes of the value, with the tail of a long key */
-	unsigned hits, slab_class;
+	unsigned hits, slab_class, type;
+	uint64_t tree_bytes; /* 0 unless it is a tree */
 };
 
 /* Does not count as an access. If there is no such key, replies and returns false. */
@@ -89,6 +91,9 @@ describe(const struct resp_call *call, struct object *object)
 		    .stored = entry.view.size,
 		    .hits = store_view_hits(t.store, &entry.view),
 		    .slab_class = store_view_class(t.store, &entry.view),
+		    .type = entry.view.type,
+		    .tree_bytes =
+			structure_view_is_tree(&entry.view) ? structure_view_bytes(&entry.view) : 0,
 		};
 	store_leave(&entry);
 	if (!entry.found)
@@ -96,7 +101,27 @@ describe(const struct resp_call *call, struct object *object)
 	return entry.found;
 }
 
-/* The store has one encoding. This is what Redis would choose after a SET of the same value. */
+/* Redis' names for the small and the large form of each type. */
+static void
+reply_structure_encoding(const struct resp_call *call)
+{
+	static const char *const large[STORE_TYPES] = {[STORE_STRING] = "raw",
+	    [STORE_HASH] = "hashtable",
+	    [STORE_SET_TYPE] = "hashtable",
+	    [STORE_LIST] = "quicklist",
+	    [STORE_ZSET] = "skiplist",
+	    [STORE_STREAM] = "stream"};
+	struct object object;
+
+	if (!describe(call, &object))
+		return;
+	if (object.tree_bytes > 0 || object.type == STORE_STREAM || object.type == STORE_STRING)
+		resp_bulk_string(call->conn, large[object.type]);
+	else
+		resp_bulk_string(call->conn, "listpack");
+}
+
+/* Strings have one encoding. This is what Redis would choose after a SET of the same value. */
 void
 resp_exec_object_encoding(const struct resp_call *call)
 {
@@ -109,6 +134,8 @@ resp_exec_object_encoding(const struct resp_call *call)
 	snapshot_release(&s, &t);
 	if (!s.found)
 		resp_null(t.conn);
+	else if (s.view.type != STORE_STRING)
+		reply_structure_encoding(call);
 	else if (s.view.size > EMBEDDED_MAX)
 		resp_bulk_string(t.conn, "raw");
 	else if (resp_parse_integer(slice_of(s.copy, s.view.size), &number))
@@ -144,7 +171,7 @@ resp_exec_object_freq(const struct resp_call *call)
 		resp_integer(call->conn, object.hits);
 }
 
-/* SAMPLES means nothing for a string, but is checked. False after an error reply. */
+/* The size is exact, so SAMPLES is only checked. False after an error reply. */
 static bool
 check_samples(const struct resp_call *call)
 {
@@ -172,6 +199,10 @@ resp_exec_memory_usage(const struct resp_call *call)
 	if (!check_samples(call) || !describe(call, &object))
 		return;
 	(void)store_class_stats(call->conn->worker->store, object.slab_class, &class);
-	resp_integer(call->conn,
-	    (int64_t) class.chunk_size + (object.stored < class.chunk_size ? 0 : object.stored));
+	if (object.tree_bytes > 0)
+		resp_integer(call->conn, (int64_t)object.tree_bytes);
+	else
+		resp_integer(call->conn,
+		    (int64_t) class.chunk_size +
+			(object.stored < class.chunk_size ? 0 : object.stored));
 }

@@ -23,12 +23,15 @@ struct mget {
 static bool
 run_get(struct conn *c, struct slice bytes)
 {
+	const uint8_t dialect = c->dialect;
 	struct stored_call get;
 
 	if (!stored_call_init(&get, c, bytes))
 		return true;
+	store_relaxed(&c->dialect, (uint8_t)(dialect | RESP_DIALECT_ELEMENT));
 	(void)command_dispatch(
 	    c, &(struct command_call){.cmd = &get.cmd, .key = &get.key, .bytes = bytes});
+	store_relaxed(&c->dialect, dialect);
 	resp_call_fini(&get.call);
 	return !command_waits(c);
 }

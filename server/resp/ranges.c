@@ -22,7 +22,10 @@ resp_exec_strlen(const struct resp_call *call)
 	struct target t;
 
 	target_of(&t, call, 0);
-	resp_integer(t.conn, item_inspect(&t, target_access(&t), &view) ? view.size : 0);
+	if (!item_inspect(&t, target_access(&t), &view))
+		resp_integer(t.conn, 0);
+	else if (!item_reply_wrong_type(t.conn, view.type))
+		resp_integer(t.conn, view.size);
 }
 
 /* A negative index counts from the end. */
@@ -71,7 +74,7 @@ struct edit {
 	struct store_pending pending;
 };
 
-/* One try. STORE_EXISTS if the item has changed meanwhile. */
+/* One try. STORE_EXISTS if the item has changed meanwhile, STORE_NOT_STORED if it is a structure. */
 typedef enum store_result edit_function(struct edit *edit);
 
 static void
@@ -91,6 +94,8 @@ run_edit(
 	item_count_change(&edit->target, result);
 	if (result == STORE_EXISTS)
 		resp_error(c, "TRYAGAIN other clients keep changing the key");
+	else if (result == STORE_NOT_STORED)
+		resp_error(c, RESP_WRONG_TYPE);
 	else if (result == STORE_TOO_LARGE && edit->size > REDIS_VALUE_MAX)
 		resp_error(c, "ERR string exceeds maximum allowed size (proto-max-bulk-len)");
 	else if (!item_reply_refusal(c, result))
@@ -111,6 +116,8 @@ try_append(struct edit *edit)
 
 	edit->size = edit->bytes.len;
 	if (item_peek(t, STORE_READ_COUNT, &view)) {
+		if (view.type != STORE_STRING)
+			return STORE_NOT_STORED;
 		put = (struct store_put){
 		    .mode = STORE_APPEND, .compare = true, .compare_to = view.version};
 		edit->size += view.size;
@@ -175,6 +182,8 @@ try_setrange(struct edit *edit)
 	struct snapshot old;
 
 	snapshot_read(&old, &edit->target, STORE_READ_COUNT);
+	if (old.view.type != STORE_STRING)
+		return STORE_NOT_STORED;
 	edit->size = end > old.view.size ? end : old.view.size;
 	result = edit->size > STORE_VALUE_MAX ? STORE_TOO_LARGE : splice(edit, &old);
 	snapshot_release(&old, &edit->target);

@@ -32,7 +32,8 @@ execute(struct conn *c, const struct command *cmd, const struct store_key *key U
 
 	ASSERT(cmd->resp.call != NULL && cmd->resp.call->conn == c);
 	executors[cmd->op - OP_RESP_INVALID](cmd->resp.call);
-	resp_tally_calls(tally, 1, begun);
+	resp_tally_calls(tally, !c->session->is_repeated, begun);
+	c->session->is_repeated = false;
 	if (unlikely(all->all_errors != errors))
 		bump_relaxed(&tally->failed, 1);
 }

@@ -6,6 +6,7 @@
 #include "server/core/logins.h"
 #include "server/forward/keyspace.h"
 #include "server/resp/call.h"
+#include "server/resp/item.h"
 #include "server/resp/reply.h"
 #include "server/settings/settings.h"
 
@@ -154,7 +155,7 @@ parse_scan_options(const struct resp_call *call, struct scan_options *o)
 {
 	uint32_t i;
 
-	*o = (struct scan_options){SLICE_LITERAL("*"), SLICE_LITERAL("string"), DEFAULT_COUNT};
+	*o = (struct scan_options){SLICE_LITERAL("*"), {0}, DEFAULT_COUNT};
 	for (i = 2; i + 1 < call->argc && o->count > 0; i += 2) {
 		if (resp_word_is(call->argv[i], "match"))
 			o->pattern = call->argv[i + 1];
@@ -171,7 +172,18 @@ parse_scan_options(const struct resp_call *call, struct scan_options *o)
 	return false;
 }
 
-/* Every key is a string. */
+/* A bit for each type that is not NAME. Without a NAME, none. */
+static unsigned
+other_types(struct slice name)
+{
+	unsigned others = 0;
+
+	for (unsigned type = 0; name.ptr != NULL && type < STORE_TYPES; type++)
+		others |= (unsigned)!resp_word_is(name, item_type_name(type)) << type;
+	return others;
+}
+
+/* No key has a type that is unknown. */
 static void
 scan_other_type(struct conn *c, struct slice pattern)
 {
@@ -195,9 +207,10 @@ resp_exec_scan(const struct resp_call *call)
 	}
 	if (!parse_scan_options(call, &o))
 		return;
-	if (!resp_word_is(o.type, "string")) {
+	if (other_types(o.type) == (1u << STORE_TYPES) - 1) {
 		scan_other_type(call->conn, o.pattern);
 	} else if ((l = listing_begin(call, &scan_ops, o.pattern, cursor)) != NULL) {
+		l->scan.skipped = other_types(o.type);
 		l->scan.wanted = o.count < UINT32_MAX ? (uint64_t)o.count : UINT32_MAX;
 		l->work_max = SCAN_WORK + SCAN_WORK_PER_KEY * l->scan.wanted;
 		/* One audit line for a whole iteration. */

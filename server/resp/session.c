@@ -11,6 +11,7 @@
 #include "server/resp/multi.h"
 #include "server/resp/pubsub.h"
 #include "server/resp/reply.h"
+#include "slab/structure.h"
 
 /* In a cluster, the low bits of a client's id are those of its node's id. */
 #define NODE_BITS 16u
@@ -59,6 +60,7 @@ void
 resp_session_free(struct conn *c)
 {
 	resp_session_clear(c);
+	structure_draft_free(&c->session->draft);
 	free(c->session->library);
 	free(c->session->library_version);
 	free(c->session->user);

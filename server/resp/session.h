@@ -27,6 +27,7 @@ struct program_frame;
 struct resp_call;
 struct resp_multi;
 struct resp_tally;
+struct structure;
 struct subscriber;
 
 /* server->resp. */
@@ -72,6 +73,11 @@ struct resp_session {
 
 	struct program_frame *frame; /* of the program that replies on this inner connection */
 
+	bool
+	    is_repeated; /* the running command has been given up, and will run again under a lock */
+	struct structure *draft; /* of an inner connection: see types/transfer.h */
+	uint64_t draft_flushed;  /* store_flushed_key when DRAFT was begun */
+
 	/* Channels and patterns. With any, a RESP2 client may send only rows with RESP_SUBSCRIBED. */
 	uint32_t subscriptions;
 	uint32_t subscribed[PUSH_KINDS]; /* atomic: the same by enum push_kind */
@@ -109,7 +115,8 @@ enum {
 	RESP_DIALECT_DB = 15,
 	RESP_DIALECT_3 = 16,
 	RESP_DIALECT_NO_TOUCH = 32,
-	RESP_DIALECT_QUIET = 64, /* a program has issued the command: see program.h */
+	RESP_DIALECT_QUIET = 64,    /* a program has issued the command: see program.h */
+	RESP_DIALECT_ELEMENT = 128, /* this GET stands for one key of an MGET */
 };
 
 static inline unsigned

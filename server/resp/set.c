@@ -21,6 +21,8 @@ struct set {
 static bool
 is_allowed(const struct set *set, const struct store_entry *entry)
 {
+	if (set->get && entry->found && !store_entry_has_string(entry))
+		return false;
 	return set->mode == STORE_SET || entry->found == (set->mode == STORE_REPLACE);
 }
 

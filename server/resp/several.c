@@ -229,7 +229,7 @@ planned_free(struct conn_report *report)
 	free(report);
 }
 
-static void
+void
 run_as_plan(const struct resp_call *call)
 {
 	struct conn *c = call->conn;

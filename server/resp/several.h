@@ -28,6 +28,9 @@ bool stored_call_init(struct stored_call *s, struct conn *c, struct slice bytes)
 void report_suspend(struct conn *c);
 void report_resume(struct conn *c, struct conn_report *report);
 
+/* Runs CALL, a command of a client, as a transaction of its own. */
+void run_as_plan(const struct resp_call *call);
+
 /* Whether every key of CALL has its value, as MSET requires. */
 bool has_whole_pairs(const struct resp_call *call);
 

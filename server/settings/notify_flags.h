@@ -11,6 +11,7 @@
 #define NOTIFY_LETTERS "g$lshzxetdnKEm"
 
 enum notify_flag {
+	NOTIFY_CLASS_NONE = 0,
 	NOTIFY_CLASS_GENERIC = 1 << 0,
 	NOTIFY_CLASS_STRING = 1 << 1,
 	NOTIFY_CLASS_LIST = 1 << 2,

@@ -11,6 +11,7 @@
 #include "server/core/worker.h"
 #include "server/settings/settings.h"
 #include "server/stats/impl.h"
+#include "slab/structure.h"
 
 /* Workers in one piece. */
 #define PIECE 4u
@@ -27,15 +28,15 @@ static uint32_t
 value_size(struct store *st, const struct hotkeys_key *key)
 {
 	const struct store_key hashed = store_key(st, key->name, key->len);
-	struct store_view view;
-	uint32_t size;
+	struct store_entry entry;
+	uint64_t size = 0;
 
-	do {
-		if (!store_read_begin(st, &hashed, STORE_READ_META, &view))
-			return 0;
-		size = view.size;
-	} while (!store_read_end(st, &view));
-	return size;
+	store_enter(st, &hashed, &entry);
+	if (entry.found)
+		size = store_entry_has_string(&entry) ? entry.view.size
+						      : structure_view_bytes(&entry.view);
+	store_leave(&entry);
+	return size < UINT32_MAX ? (uint32_t)size : UINT32_MAX;
 }
 
 /* Tells KEY, which is number PLACE. Clients ask for ALL keys in a second. */

@@ -10,6 +10,7 @@
 #include "server/command/gate.h"
 #include "server/core/compat.h"
 #include "server/core/protocol.h"
+#include "server/core/report.h"
 #include "server/forward/route.h"
 #include "server/replicate/replicate.h"
 #include "server/settings/settings.h"
@@ -345,7 +346,24 @@ continue_reply(struct branch *b)
 static bool
 has_more(const struct branch *b)
 {
-	return b->steps.len > 0 || outq_bytes(&b->conn->out) > 0;
+	return b->steps.len > 0 || outq_bytes(&b->conn->out) > 0 || b->conn->state == CONN_REPORT;
+}
+
+/* Executes the next step, or the next slice of a long one. Returns its size and effort. */
+static size_t
+run_step(struct branch *b)
+{
+	const uint64_t effort = b->worker->effort;
+	struct slice step = {0};
+
+	b->conn->slicing = SLICING_LOCKED;
+	if (b->conn->state == CONN_REPORT)
+		report_advance(b->conn);
+	else if (slice_take_counted(&b->steps, &step))
+		protocol_of(b->conn)->run_step(b->conn, step);
+	if (b->conn->state != CONN_REPORT)
+		begin_reply(b);
+	return step.len + (size_t)(b->worker->effort - effort);
 }
 
 static void
@@ -353,19 +371,15 @@ run_slice(struct branch *b)
 {
 	struct worker *w = b->worker;
 	size_t bytes = 0;
-	struct slice step;
 
 	b->has_run = true;
 	store_clock_hold(b->now_ms);
 	(void)worker_clock_ms(w);
 	for (unsigned n = 0; n < SLICE_STEPS && bytes < SLICE_BYTES && has_more(b); n++) {
-		if (outq_bytes(&b->conn->out) == 0 && slice_take_counted(&b->steps, &step)) {
-			const uint64_t effort = w->effort;
-
-			protocol_of(b->conn)->run_step(b->conn, step);
-			begin_reply(b);
-			bytes += step.len + (size_t)(w->effort - effort);
-		}
+		if (outq_bytes(&b->conn->out) == 0 || b->conn->state == CONN_REPORT)
+			bytes += run_step(b);
+		if (b->conn->state == CONN_REPORT)
+			break;
 		bytes += continue_reply(b);
 	}
 	store_clock_hold(0);

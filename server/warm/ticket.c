@@ -152,7 +152,7 @@ has_item(struct worker *w, const struct store_key *key)
 {
 	struct store_view view;
 
-	if (!store_read_begin(w->store, key, 0, &view))
+	if (!store_read_begin(w->store, key, STORE_READ_ANY, &view))
 		return false;
 	(void)store_read_end(w->store, &view);
 	return true;

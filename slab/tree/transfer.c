@@ -44,6 +44,19 @@ structure_take_entry(struct slice *entries, struct slice *key, struct slice *val
 	return true;
 }
 
+void
+structure_encode_entry(struct buffer *to, struct slice prefix, struct slice key, struct slice value)
+{
+	char head[ENTRY_HEAD_MAX];
+	const char *end =
+	    entry_put_head(head, (uint32_t)(prefix.len + key.len), (uint32_t)value.len);
+
+	buffer_append(to, slice_of(head, (size_t)(end - head)));
+	buffer_append(to, prefix);
+	buffer_append(to, key);
+	buffer_append(to, value);
+}
+
 uint32_t
 structure_export(struct structure *s, uint32_t rank, size_t bytes, struct buffer *to)
 {

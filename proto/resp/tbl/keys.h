@@ -14,7 +14,7 @@ RESP(EXPIRETIME, "expiretime", GENERIC, 2, 1, 1, 1, CMD_READ | RESP_FAST, READ, 
 RESP(OBJECT, "object", GENERIC, -2, 0, 0, 0, RESP_CONTAINER, NOTHING, OTHER, container,
     "", "Describes a key.")
 RESP(OBJECT_ENCODING, "object|encoding", GENERIC, 3, 2, 2, 1, CMD_READ, READ, OTHER, object_encoding,
-    "key", "Returns int, embstr or raw, depending on the value.")
+    "key", "Returns the name that Redis has for the value's form.")
 RESP(OBJECT_FREQ, "object|freq", GENERIC, 3, 2, 2, 1, CMD_READ, READ, OTHER, object_freq,
     "key", "Returns the recent reads of a key that count for eviction.")
 RESP(OBJECT_HELP, "object|help", GENERIC, 2, 0, 0, 0, 0, NOTHING, OTHER, help,
@@ -41,7 +41,7 @@ RESP(TOUCH, "touch", GENERIC, -2, 1, -1, 1, CMD_READ | RESP_FAST, READ, OTHER, t
 RESP(TTL, "ttl", GENERIC, 2, 1, 1, 1, CMD_READ | RESP_FAST, READ, OTHER, ttl,
     "key", "Returns the seconds until a key expires.")
 RESP(TYPE, "type", GENERIC, 2, 1, 1, 1, CMD_READ | RESP_FAST, READ, OTHER, type,
-    "key", "Returns string, or none if the key does not exist.")
+    "key", "Returns a key's type, or none if the key does not exist.")
 RESP(UNLINK, "unlink", GENERIC, -2, 1, -1, 1, CMD_WRITE | RESP_FAST, WRITE, DELETE, del,
     "key [key ...]", "The same as DEL.")
 
@@ -54,3 +54,7 @@ RESP(RENAME, "rename", GENERIC, 3, 1, 2, 1, CMD_WRITE, READ_WRITE, SET, gathered
     "key newkey", "Renames a key, and replaces the destination.")
 RESP(RENAMENX, "renamenx", GENERIC, 3, 1, 2, 1, CMD_WRITE | RESP_FAST, READ_WRITE, SET, gathered,
     "key newkey", "Renames a key if the destination does not exist.")
+
+/* See server/resp/types/transfer.h. */
+RESP(TRANSFER_PUT, "_put", GENERIC, 5, 1, 1, 1, CMD_WRITE | RESP_INTERNAL, WRITE, SET, transfer_put,
+    "key head source entries", "Adds entries to a new structure, and stores it with the last ones.")

@@ -64,3 +64,6 @@ CHANGE(XGROUP_CREATECONSUMER, STREAM, "xgroup-createconsumer", NULL)
 CHANGE(XGROUP_DELCONSUMER,    STREAM, "xgroup-delconsumer",    NULL)
 CHANGE(XGROUP_DESTROY,        STREAM, "xgroup-destroy",        NULL)
 CHANGE(XGROUP_SETID,          STREAM, "xgroup-setid",          NULL)
+
+/* The later slices of a command whose event has been sent. */
+CHANGE(CONTINUED, NONE, "", NULL)

@@ -9,16 +9,42 @@
 #define SLICE_EFFORT 200000u
 
 struct attempt {
-	struct collection k;
+	struct collection k; /* the first member */
 	struct target target;
 	collection_body *body;
 	enum store_type type;
 	enum notify_change event, then; /* at the start of a slice */
 	bool writes;
+	bool is_sliced;   /* its key is locked, and a paused slice is kept */
+	bool is_too_long; /* its reply */
+	uint64_t seqno;   /* of the item after the last slice; 0 = there was none */
 	size_t size;
 	struct buffer notes;
 	struct outq_mark start; /* of the reply */
 	_Alignas(max_align_t) char state[COLLECTION_STATE_MAX];
 };
+
+/* ---------------------------------------------------------------- collection.c */
+
+/* Runs the body on a copy of STATE, which it leaves in a->state. STRUCTURE_REFUSED, and nothing is
+ * changed, if it has paused without IS_SLICED, or if the item has changed since the last slice. */
+enum structure_result attempt_slice(struct attempt *a, const void *state);
+
+/* Drops the reply and the notes. */
+void attempt_drop(struct attempt *a);
+
+/* Completes the reply, or replaces it by the error for RESULT, and counts the command. */
+void attempt_finish(struct attempt *a, enum structure_result result);
+
+/* ---------------------------------------------------------------- slices.c */
+
+/* Whether the command of A can be run in slices on its connection. */
+bool slices_are_possible(const struct attempt *a);
+
+/* Has that command, whose attempt was dropped, run again in slices. */
+void slices_begin(const struct attempt *a);
+
+/* If that is happening now, takes over A with its first STATE, and returns true. */
+bool slices_adopt(const struct attempt *a, const void *state);
 
 #endif

@@ -1,7 +1,9 @@
 /* server/resp/types/collection.c: see collection.h. */
+#include "server/command/await.h"
 #include "server/command/command.h"
 #include "server/exec/count.h"
 #include "server/resp/types/attempt.h"
+#include "server/txn/txn.h"
 
 bool
 collection_reply_refusal(struct conn *c, enum structure_result result)
@@ -38,7 +40,30 @@ prepare(struct attempt *a, const struct resp_call *call, uint32_t i, enum store_
 	a->k.conn = call->conn;
 	a->k.notes = &a->notes;
 	a->k.is_resumed = false;
-	a->k.budget = UINT64_MAX;
+	a->k.may_pause = a->is_sliced = a->is_too_long = false;
+}
+
+void
+collection_overrun(struct collection *k)
+{
+	struct attempt *a = (struct attempt *)k;
+	const struct outq *out = &k->conn->out;
+
+	a->is_too_long =
+	    out->broken || outq_bytes(out) > TXN_REPLIES_MAX + store_item_max(a->target.store);
+	if (a->is_too_long)
+		k->s.failure = STRUCTURE_NO_MEMORY;
+	else if (k->may_pause && (a->is_sliced || slices_are_possible(a)))
+		k->has_paused = true;
+	else
+		k->budget = k->s.effort + SLICE_EFFORT;
+}
+
+static enum structure_result
+cancel(struct collection *k, enum structure_result result)
+{
+	structure_cancel(&k->s);
+	return result;
 }
 
 /* A replica may still have a key that was evicted here, with the member that the client removes. */
@@ -69,15 +94,19 @@ try_once(struct attempt *a, const void *state)
 	k->has_paused = k->has_head = false;
 	if (unlikely(result != STRUCTURE_OK))
 		return result;
+	if (unlikely(k->is_resumed) && k->s.seqno != a->seqno)
+		return cancel(k, STRUCTURE_REFUSED);
+	a->seqno = k->s.seqno;
+	k->budget = SLICE_EFFORT;
 	if (a->size > 0)
 		memcpy(a->state, state, a->size);
 	k->event = a->event;
 	k->then = a->then;
 	a->body(k, a->state);
-	if (unlikely(a->notes.failed)) {
-		structure_cancel(&k->s);
-		return STRUCTURE_NO_MEMORY;
-	}
+	if (unlikely(a->notes.failed))
+		return cancel(k, STRUCTURE_NO_MEMORY);
+	if (unlikely(k->has_paused) && !a->is_sliced)
+		return cancel(k, STRUCTURE_REFUSED);
 	return a->writes ? close_written(k) : structure_close(&k->s);
 }
 
@@ -100,7 +129,21 @@ run_slice(struct attempt *a, const void *state)
 		a->notes.len = noted;
 	}
 	structure_fini(&a->k.s);
+	worker_add_effort(c->worker, a->k.s.effort * COLLECTION_BYTES_PER_EFFORT);
 	return result;
+}
+
+enum structure_result
+attempt_slice(struct attempt *a, const void *state)
+{
+	return run_slice(a, state);
+}
+
+void
+attempt_drop(struct attempt *a)
+{
+	outq_truncate(&a->k.conn->out, &a->k.conn->worker->source, a->start);
+	buffer_fini(&a->notes);
 }
 
 /* ---------------------------------------------------------------- the end of a command */
@@ -134,8 +177,11 @@ finish(struct attempt *a, enum structure_result result)
 	struct conn *c = a->k.conn;
 
 	if (unlikely(result != STRUCTURE_OK)) {
-		outq_truncate(&c->out, &c->worker->source, a->start);
-		(void)collection_reply_refusal(c, result);
+		attempt_drop(a);
+		if (a->is_too_long)
+			resp_error(c, "ERR reply too large: ask for fewer elements at a time");
+		else
+			(void)collection_reply_refusal(c, result);
 	} else if (a->k.has_head) {
 		outq_move_back(&c->out, &c->worker->source, a->k.head, a->start);
 	}
@@ -144,7 +190,34 @@ finish(struct attempt *a, enum structure_result result)
 		buffer_fini(&a->notes);
 }
 
+void
+attempt_finish(struct attempt *a, enum structure_result result)
+{
+	finish(a, result);
+}
+
 /* ---------------------------------------------------------------- for executors */
+
+static ALWAYS_INLINE void
+run(struct attempt *a, const void *state)
+{
+	struct conn *c = a->k.conn;
+	enum structure_result result;
+
+	a->k.may_pause = true;
+	if (unlikely(c->state == CONN_REPORT) && slices_adopt(a, state))
+		return;
+	result = run_slice(a, state);
+	/* See slices_are_possible. */
+	if (a->k.s.is_tree && c->worker->cluster != NULL && !await_is_on(c->worker))
+		(void)await_prepare(c->worker);
+	if (likely(result != STRUCTURE_REFUSED)) {
+		finish(a, result);
+		return;
+	}
+	attempt_drop(a);
+	slices_begin(a);
+}
 
 void
 collection_read(const struct resp_call *call, enum store_type type, collection_body *body,
@@ -153,7 +226,7 @@ collection_read(const struct resp_call *call, enum store_type type, collection_b
 	struct attempt a;
 
 	prepare(&a, call, 0, type, NOTIFY_PLAIN, body, size);
-	finish(&a, run_slice(&a, state));
+	run(&a, state);
 }
 
 void
@@ -163,7 +236,7 @@ collection_write(const struct resp_call *call, enum store_type type, enum notify
 	struct attempt a;
 
 	prepare(&a, call, 0, type, event != NOTIFY_PLAIN ? event : NOTIFY_SILENT, body, size);
-	finish(&a, run_slice(&a, state));
+	run(&a, state);
 }
 
 bool
@@ -174,8 +247,8 @@ collection_visit(const struct resp_call *call, uint32_t i, enum store_type type,
 	struct attempt a;
 
 	prepare(&a, call, i, type, event, body, size);
-	result = run_slice(&a, state);
-	finish(&a, result);
+	result = attempt_slice(&a, state);
+	attempt_finish(&a, result);
 	if (result == STRUCTURE_OK && size > 0)
 		memcpy(state, a.state, size);
 	return result == STRUCTURE_OK;

@@ -22,6 +22,12 @@
 
 #define COLLECTION_STATE_MAX 256u
 
+/* The work of a body for one element, besides that of the store. */
+#define COLLECTION_LOOP_EFFORT 20u
+
+/* Converts s.effort to worker.effort, which counts copied bytes. */
+#define COLLECTION_BYTES_PER_EFFORT 4u
+
 struct collection {
 	struct structure s;
 	const struct resp_call *call;
@@ -33,7 +39,7 @@ struct collection {
 
 	/* collection.c's own. */
 	uint64_t budget; /* of this slice, in units of s.effort */
-	bool has_paused, has_head;
+	bool may_pause, has_paused, has_head;
 	struct outq_mark head;
 };
 
@@ -41,11 +47,15 @@ struct collection {
 typedef void collection_body(struct collection *k, void *state);
 
 /* Runs BODY on the first key of CALL, with a copy of SIZE bytes of STATE. Either call is the last
- * thing that an executor does, because further slices may run later. */
+ * thing that an executor does, because further slices may run later. A long command's executor runs
+ * again once the key is locked, so it neither replies nor writes before this call. */
 void collection_read(const struct resp_call *call, enum store_type type, collection_body *body,
     const void *state, size_t size);
 void collection_write(const struct resp_call *call, enum store_type type, enum notify_change event,
     collection_body *body, const void *state, size_t size);
+
+/* The slow half of collection_pause. */
+void collection_overrun(struct collection *k);
 
 /* A body asks this in each loop whose length depends on the data. If it is true, the body notes in
  * its state how far it has come, and returns. It is called again with the key still locked and the
@@ -54,7 +64,8 @@ void collection_write(const struct resp_call *call, enum store_type type, enum n
 static inline bool
 collection_pause(struct collection *k)
 {
-	k->has_paused |= k->s.effort > k->budget;
+	if (unlikely((k->s.effort += COLLECTION_LOOP_EFFORT) > k->budget))
+		collection_overrun(k);
 	return k->has_paused || structure_has_failed(&k->s);
 }
 

@@ -1,0 +1,182 @@
+/* server/resp/types/slices.c: runs a long command on a structure in slices, with its key locked.
+ *
+ * The first attempt that pauses is undone. What follows depends on the connection:
+ *
+ *	a client's          the command becomes a transaction, so it arrives at the third case
+ *	SLICING_UNLOCKED    a forwarded command queues for its key, and also arrives there
+ *	SLICING_LOCKED      it becomes a job: a report that runs one slice in each turn
+ *
+ * So a job always writes to an inner connection, and never waits for a client. Nothing of its reply
+ * leaves before the end. Eviction, flushes and replication ignore the lock: if the item has changed
+ * between two slices, the job starts over.
+ */
+#include <stdlib.h>
+
+#include "server/command/await.h"
+#include "server/command/routes.h"
+#include "server/resp/several.h"
+#include "server/resp/types/attempt.h"
+#include "server/txn/budget.h"
+
+struct job {
+	struct conn_report report; /* the first member */
+	struct stored_call stored;
+	struct attempt attempt;
+	bool has_attempt, has_written;
+	struct txn_share share; /* of the reply */
+	size_t shared;
+	char state[COLLECTION_STATE_MAX]; /* before the next slice */
+	char bytes[];                     /* of the command */
+};
+
+static bool
+is_primary(const struct job *j)
+{
+	struct worker *w = j->stored.call.conn->worker;
+
+	return w->cluster == NULL ||
+	    command_routes(w)->primary(w, &j->stored.key, false) == ROUTE_LOCAL;
+}
+
+/* Prepares the slice after the one that has just paused. False if the reply may not grow. */
+static bool
+advance(struct job *j)
+{
+	struct attempt *a = &j->attempt;
+	const size_t grown = outq_bytes(&a->k.conn->out) - j->shared;
+
+	j->has_written |= a->k.s.seqno != a->seqno;
+	a->seqno = a->k.s.count > 0 ? a->k.s.seqno : 0;
+	a->event = j->has_written && a->k.event != NOTIFY_SILENT ? NOTIFY_CONTINUED : a->k.event;
+	a->then = j->has_written ? NOTIFY_PLAIN : a->k.then;
+	a->k.is_resumed = true;
+	memcpy(j->state, a->state, a->size);
+	j->shared += grown;
+	a->is_too_long =
+	    !txn_share_grow(&j->share, a->k.conn->worker->server, grown) && !j->has_written;
+	return !a->is_too_long;
+}
+
+static enum report_result
+interrupt(struct job *j)
+{
+	struct attempt *a = &j->attempt;
+
+	if (a->k.is_resumed)
+		attempt_drop(a);
+	resp_error(a->k.conn,
+	    "ERR interrupted, and a part of the command may have been applied: the key has moved to another node");
+	return REPORT_DONE;
+}
+
+/* A busy replica would never finish, so it leaves the read to the primary. */
+static enum report_result
+start_over(struct conn *c, struct job *j)
+{
+	if (j->has_written && j->attempt.k.s.found)
+		return interrupt(j);
+	attempt_drop(&j->attempt);
+	txn_share_clear(&j->share);
+	j->shared = 0;
+	j->has_attempt = j->has_written = false;
+	c->not_owner = !is_primary(j);
+	return c->not_owner ? REPORT_DONE : REPORT_PAUSE;
+}
+
+static enum report_result
+job_more(struct conn *c, struct conn_report *report)
+{
+	struct job *j = (struct job *)report;
+	struct attempt *a = &j->attempt;
+	enum structure_result result;
+
+	if (!j->has_attempt) {
+		resp_execute_quietly(&j->stored.call);
+		return j->has_attempt ? REPORT_PAUSE : REPORT_DONE;
+	}
+	if (a->writes && !is_primary(j))
+		return interrupt(j);
+	if ((result = attempt_slice(a, j->state)) == STRUCTURE_REFUSED)
+		return start_over(c, j);
+	if (result == STRUCTURE_OK && a->k.has_paused && !a->k.has_head && advance(j))
+		return REPORT_PAUSE;
+	attempt_finish(a, a->is_too_long ? STRUCTURE_NO_MEMORY : result);
+	return REPORT_DONE;
+}
+
+static void
+job_free(struct conn_report *report)
+{
+	struct job *j = (struct job *)report;
+
+	buffer_fini(&j->attempt.notes);
+	txn_share_clear(&j->share);
+	resp_call_fini(&j->stored.call);
+	free(j);
+}
+
+/* A body's state may point into the arguments, so the job runs the executor on a copy of them. */
+static void
+job_begin(const struct resp_call *call)
+{
+	const struct slice bytes = call->cmd->resp.bytes;
+	struct job *j = calloc(1, sizeof(*j) + bytes.len);
+
+	if (j == NULL) {
+		resp_memory_error(call->conn);
+		return;
+	}
+	memcpy(j->bytes, bytes.ptr, bytes.len);
+	j->report = (struct conn_report){.more = job_more, .free = job_free};
+	if (stored_call_init(&j->stored, call->conn, slice_of(j->bytes, bytes.len)))
+		report_begin(call->conn, &j->report);
+	else
+		free(j);
+}
+
+bool
+slices_adopt(const struct attempt *a, const void *state)
+{
+	struct job *j = (struct job *)a->k.conn->report;
+
+	if (a->k.conn->report->more != job_more)
+		return false;
+	ASSERT(!j->has_attempt && a->k.call == &j->stored.call);
+	j->has_attempt = true;
+	j->attempt = *a;
+	j->attempt.k.notes = &j->attempt.notes;
+	j->attempt.is_sliced = true;
+	if (a->size > 0)
+		memcpy(j->state, state, a->size);
+	return true;
+}
+
+/* Until all workers look for locks, later commands of a link could overtake a write that queues for
+ * its key. So a node prepares when it first uses a tree. */
+bool
+slices_are_possible(const struct attempt *a)
+{
+	const struct conn *c = a->k.conn;
+
+	if (c->state != CONN_COMMANDS)
+		return false;
+	if (!c->inner)
+		return !c->session->is_amid_reply;
+	if (c->slicing == SLICING_UNLOCKED)
+		return !a->writes || await_prepare(c->worker);
+	return c->slicing == SLICING_LOCKED;
+}
+
+void
+slices_begin(const struct attempt *a)
+{
+	struct conn *c = a->k.conn;
+
+	c->session->is_repeated = c->slicing != SLICING_LOCKED;
+	if (!c->inner)
+		run_as_plan(a->k.call);
+	else if (c->slicing == SLICING_UNLOCKED)
+		await_bar(c, a->k.call->key);
+	else
+		job_begin(a->k.call);
+}
