@@ -17,6 +17,7 @@
 #include "slab/sampled.h"
 #include "slab/seqno.h"
 #include "slab/structure.h"
+#include "slab/tail.h"
 #include "slab/unlink.h"
 
 /* ---------------------------------------------------------------- entering */
@@ -262,6 +263,31 @@ store_entry_overwrite(struct store_entry *entry, const char *value, size_t size,
 	chunk_write(item_value(it), value, size);
 	entry_renew(entry, it, version);
 	return true;
+}
+
+/* Pins are taken, and pieces moved, only under the stripe's lock. The load pairs with the release of
+ * the last pin, whose reads are then over. */
+bool
+store_entry_may_patch(const struct store_entry *entry)
+{
+	struct item *it = entry->view.item;
+
+	return entry->found && item_type(it) == STORE_STRING &&
+	    (!vlen_pinnable(it->vlen) || load_acquire(&item_aux(it)->references) == 1);
+}
+
+void
+store_entry_patch(struct store_entry *entry, size_t offset, const char *bytes, size_t n)
+{
+	ASSERT(store_entry_may_patch(entry) && offset + n <= entry->view.size);
+	stripe_change(entry->view.stripe);
+	value_write_at(entry->store, entry->view.item, offset, slice_of(bytes, n));
+}
+
+void
+store_entry_patched(struct store_entry *entry)
+{
+	entry_renew(entry, entry->view.item, 0);
 }
 
 /* ---------------------------------------------------------------- unlinking */

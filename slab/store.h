@@ -445,6 +445,12 @@ void store_entry_drop(struct store_entry *entry); /* the same for an item that i
 bool store_entry_overwrite(
     struct store_entry *entry, const char *value, size_t size, uint64_t version);
 
+/* These change parts of a string of any size in place, which is possible unless it is pinned. OFFSET
+ * counts the tail of a long key. store_entry_patched makes the patches one change. */
+bool store_entry_may_patch(const struct store_entry *entry);
+void store_entry_patch(struct store_entry *entry, size_t offset, const char *bytes, size_t n);
+void store_entry_patched(struct store_entry *entry);
+
 /* Links the complete PENDING in place of the present item, and empties it. VERSION as above; for
  * one above 0 PENDING must have been allocated as versioned. False where the index had no memory:
  * the old state stays. */

@@ -38,6 +38,21 @@ seek(const struct store *st, struct item *it, size_t offset, struct slice *bytes
 	return ref;
 }
 
+void
+value_write_at(const struct store *st, struct item *it, size_t offset, struct slice bytes)
+{
+	while (bytes.len > 0) {
+		struct slice room;
+		const uint32_t ref = seek(st, it, offset, &room);
+		char *start = item_is_large(it) ? piece_at(st, ref)->data : item_value(it);
+		const size_t n = smaller(room.len, bytes.len);
+
+		chunk_write(start + (room.ptr - start), bytes.ptr, n);
+		slice_advance(&bytes, n);
+		offset += n;
+	}
+}
+
 bool
 tail_skip(const struct store *st, struct item *it, uint32_t *cursor, const char **data, size_t *len)
 {

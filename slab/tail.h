@@ -28,4 +28,7 @@ struct store_pin *pin_for_view(struct store_pin *pin, const struct store_view *v
 bool tail_skip(
     const struct store *st, struct item *it, uint32_t *cursor, const char **data, size_t *len);
 
+/* Writes BYTES over what IT stores from OFFSET on. The caller holds the stripe. */
+void value_write_at(const struct store *st, struct item *it, size_t offset, struct slice bytes);
+
 #endif
