@@ -1,5 +1,6 @@
 EXTRA_DIST += proto/resp/README.md
 proto_libproto_a_SOURCES += \
+	proto/resp/double.c proto/resp/double.h \
 	proto/resp/dump.c proto/resp/dump.h \
 	proto/resp/keys.c proto/resp/keys.h \
 	proto/resp/number.c proto/resp/number.h \

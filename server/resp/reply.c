@@ -4,6 +4,7 @@
 #include <stdarg.h>
 #include <stdio.h>
 
+#include "proto/resp/double.h"
 #include "proto/resp/write.h"
 #include "server/resp/session.h"
 #include "server/resp/tally.h"
@@ -163,13 +164,22 @@ resp_push(struct conn *c, size_t n)
 void
 resp_double(struct conn *c, double x)
 {
-	char text[32];
+	char *p = outq_reserve(&c->out, &c->worker->source, RESP_HEAD_MAX + RESP_DOUBLE_MAX + 2);
+	char text[RESP_DOUBLE_MAX];
 
-	(void)snprintf(text, sizeof(text), "%.17g", x);
-	if (resp_is_3(c))
-		line(c, SLICE_LITERAL(","), slice_of_string(text));
-	else
-		resp_bulk_string(c, text);
+	if (unlikely(p == NULL))
+		return;
+	if (resp_is_3(c)) {
+		*p = ',';
+		p = resp_format_double(p + 1, x);
+	} else {
+		const size_t len = (size_t)(resp_format_double(text, x) - text);
+
+		p = resp_write_head(p, '$', len);
+		memcpy(p, text, sizeof(text));
+		p += len;
+	}
+	outq_commit(&c->out, resp_write_raw(p, SLICE_LITERAL("\r\n")));
 }
 
 void
