@@ -40,6 +40,7 @@ include t/membership/Makefile.inc
 include t/replicate/Makefile.inc
 include t/forward/Makefile.inc
 include t/resp/Makefile.inc
+include t/types/Makefile.inc
 include t/link/Makefile.inc
 include t/warm/Makefile.inc
 include t/lib/Makefile.inc

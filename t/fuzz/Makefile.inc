@@ -30,6 +30,7 @@ FUZZ_TARGETS = \
 	t/fuzz/fuzz_rest \
 	t/fuzz/fuzz_saved \
 	t/fuzz/fuzz_settings \
+	t/fuzz/fuzz_stream \
 	t/fuzz/fuzz_topology \
 	t/fuzz/fuzz_users \
 	t/fuzz/fuzz_vote \
@@ -79,6 +80,7 @@ t_fuzz_fuzz_positions_LDADD = $(FUZZ_MAIN) $(LIBS_AGREEMENT)
 t_fuzz_fuzz_replicate_LDADD = $(FUZZ_MAIN) $(LIBS_SERVER)
 t_fuzz_fuzz_saved_LDADD = $(FUZZ_MAIN) $(LIBS_SERVER)
 t_fuzz_fuzz_settings_LDADD = $(FUZZ_MAIN) $(LIBS_SERVER)
+t_fuzz_fuzz_stream_LDADD = $(FUZZ_MAIN) $(LIBS_MEMBERSHIP)
 t_fuzz_fuzz_topology_LDADD = $(FUZZ_MAIN) $(LIBS_CLUSTER)
 t_fuzz_fuzz_users_LDADD = $(FUZZ_MAIN) $(LIBS_SERVER)
 t_fuzz_fuzz_vote_LDADD = $(FUZZ_MAIN) $(LIBS_AGREEMENT)

@@ -1,0 +1,4 @@
+t/types/%: LDADD = $(LIBS_MEMBERSHIP) $(TEST_LIBS)
+
+CRITERION_UNIT += t/types/test_stream
+SCRIPT_TESTS += t/types/stream_diff.py
