@@ -76,6 +76,7 @@ include server/forward/Makefile.inc
 include server/txn/Makefile.inc
 include server/fanout/Makefile.inc
 include server/resp/Makefile.inc
+include server/resp/bits/Makefile.inc
 include server/resp/types/stream/Makefile.inc
 include server/membership/Makefile.inc
 include server/http/Makefile.inc

@@ -1,0 +1,182 @@
+/* server/resp/bits/search.c: BITCOUNT and BITPOS. They read a snapshot, without a lock. */
+#include <endian.h>
+
+#include "server/resp/item.h"
+
+#define WORD_BITS 64
+
+/* Bit 0 is the highest bit of the first byte. */
+struct search {
+	int64_t first, last; /* the range: in UNITs as the client has written it, then in bits */
+	int64_t unit;
+	int64_t at;    /* the first bit of the next part */
+	uint64_t flip; /* all ones in a search for a 0 */
+	int64_t result;
+};
+
+static bool
+parse_unit(const struct resp_call *call, uint32_t i, struct search *s)
+{
+	if (i >= call->argc || resp_word_is(call->argv[i], "byte"))
+		return true;
+	s->unit = 1;
+	if (resp_word_is(call->argv[i], "bit"))
+		return true;
+	resp_syntax_error(call->conn);
+	return false;
+}
+
+/* A negative index counts from the end. */
+static int64_t
+position_of(int64_t index, int64_t length)
+{
+	if (index >= 0)
+		return index;
+	return index + length > 0 ? index + length : 0;
+}
+
+/* Passes the bytes that hold the range to VISIT. False if the range is empty. */
+static bool
+visit_range(
+    const struct snapshot *value, const struct target *t, struct search *s, snapshot_visitor *visit)
+{
+	const int64_t length = (int64_t)value->view.size * 8 / s->unit;
+	const int64_t first = position_of(s->first, length), last = position_of(s->last, length);
+
+	if (first > last || first >= length)
+		return false;
+	s->first = first * s->unit;
+	s->last = (last < length ? last + 1 : length) * s->unit - 1;
+	s->at = s->first / 8 * 8;
+	(void)snapshot_visit(
+	    value, t, (size_t)s->first / 8, (size_t)(s->last / 8 - s->first / 8 + 1), visit, s);
+	return true;
+}
+
+/* Takes up to 8 bytes off PART, and returns a 1 for each of their bits that is sought and in range. */
+static ALWAYS_INLINE uint64_t
+take_word(struct search *s, struct slice *part)
+{
+	const size_t n = part->len < sizeof(uint64_t) ? part->len : sizeof(uint64_t);
+	const int64_t rest = s->last + 1 - s->at,
+		      bits = rest < (int64_t)n * 8 ? rest : (int64_t)n * 8;
+	uint64_t word = 0;
+
+	if (likely(n == sizeof(word)))
+		memcpy(&word, part->ptr, sizeof(word));
+	else
+		memcpy(&word, part->ptr, n);
+	word = be64toh(word) ^ s->flip;
+	if (unlikely(s->at < s->first))
+		word &= UINT64_MAX >> (s->first - s->at);
+	if (unlikely(bits < WORD_BITS))
+		word &= ~(UINT64_MAX >> bits);
+	slice_advance(part, n);
+	s->at += (int64_t)n * 8;
+	return word;
+}
+
+static bool
+count_part(void *context, struct slice part)
+{
+	struct search *shared = context, s = *shared;
+
+	while (part.len > 0)
+		s.result += __builtin_popcountll(take_word(&s, &part));
+	*shared = s;
+	return true;
+}
+
+static bool
+find_in_part(void *context, struct slice part)
+{
+	struct search *s = context;
+
+	while (part.len > 0) {
+		const int64_t at = s->at;
+		const uint64_t word = take_word(s, &part);
+
+		if (word != 0) {
+			s->result = at + __builtin_clzll(word);
+			return false;
+		}
+	}
+	return true;
+}
+
+static void
+reply_count(const struct resp_call *call, const struct snapshot *value, const struct target *t)
+{
+	struct search s = {.last = INT64_MAX, .unit = 8};
+
+	if (call->argc == 3 || call->argc > 5) {
+		resp_syntax_error(call->conn);
+		return;
+	}
+	if (call->argc > 2 &&
+	    (!resp_integer_arg(call, 2, &s.first) || !resp_integer_arg(call, 3, &s.last)))
+		return;
+	if (s.first >= 0 || s.first <= s.last) {
+		if (!parse_unit(call, 4, &s))
+			return;
+		(void)visit_range(value, t, &s, count_part);
+	}
+	resp_integer(call->conn, s.result);
+}
+
+static void
+reply_position(const struct resp_call *call, const struct snapshot *value, const struct target *t)
+{
+	const bool seeks_zero = slice_is(call->argv[2], "0"), has_end = call->argc > 4;
+	struct search s = {
+	    .last = INT64_MAX, .unit = 8, .flip = seeks_zero ? UINT64_MAX : 0, .result = -1};
+
+	if (call->argc > 6) {
+		resp_syntax_error(call->conn);
+		return;
+	}
+	if ((call->argc > 3 && !resp_integer_arg(call, 3, &s.first)) || !parse_unit(call, 5, &s) ||
+	    (has_end && !resp_integer_arg(call, 4, &s.last)))
+		return;
+	/* Without an end, the value continues with zeros. */
+	if (visit_range(value, t, &s, find_in_part) && s.result < 0 && seeks_zero && !has_end)
+		s.result = s.last + 1;
+	resp_integer(call->conn, s.result);
+}
+
+/* Redis 7.2 ignores the range of a missing key. */
+static void
+search(const struct resp_call *call, int64_t if_missing,
+    void (*reply)(const struct resp_call *, const struct snapshot *, const struct target *))
+{
+	struct snapshot value;
+	struct target t;
+
+	target_of(&t, call, 0);
+	snapshot_read(&value, &t, target_access(&t));
+	item_count_read(&t, value.found);
+	if (!value.found)
+		resp_integer(call->conn, if_missing);
+	else if (!item_reply_wrong_type(call->conn, value.view.type))
+		reply(call, &value, &t);
+	snapshot_release(&value, &t);
+}
+
+void
+resp_exec_bitcount(const struct resp_call *call)
+{
+	search(call, 0, reply_count);
+}
+
+void
+resp_exec_bitpos(const struct resp_call *call)
+{
+	int64_t bit;
+
+	if (!resp_integer_arg(call, 2, &bit))
+		return;
+	if (bit == 0 || bit == 1)
+		search(call, bit == 1 ? -1 : 0, reply_position);
+	else
+		resp_error(call->conn, "ERR The bit argument must be 1 or 0.");
+}
