@@ -98,25 +98,34 @@ Test(stream, approximate_trimming_removes_whole_blocks)
 	talk_free(t);
 }
 
+static uint64_t
+read_clock(void *ms)
+{
+	return *(const uint64_t *)ms;
+}
+
 Test(stream, an_entry_can_be_claimed_once_it_is_idle)
 {
-	struct talk *t = talk_new(3);
+	struct talk *t = talk_new(0);
 	struct speaker *s = talk_client(t, 0);
+	struct store *store = talk_machine(t, 0)->server.store;
+	uint64_t now_ms = store_clock(store) * UINT64_C(1000);
 
+	store_clock_source_set(store, read_clock, &now_ms);
 	fill(s, "k", 1, 1);
 	SAY(s, "XGROUP CREATE k g 0", OK);
 	talk_ask(s, "XREADGROUP GROUP g ann STREAMS k >");
 	hear_stream(s, "k", 1, 1);
 	SAY(s, "XCLAIM k g bob 300 1", "*0\r\n");
-	pass(t, 300);
+	now_ms += 300;
 	SAY(s, "XCLAIM k g bob 300 1 JUSTID", array_of("1-0"));
 	SAY(s, "XCLAIM k g ann 300 1", "*0\r\n");
 	SAY(s, "XINFO CONSUMERS k g",
 	    "*2\r\n*8\r\n$4\r\nname\r\n$3\r\nann\r\n$7\r\npending\r\n:0\r\n");
 	hear_word(s, "idle");
-	cr_expect_lt(hear_number(s, ':'), 300);
+	cr_expect_eq(hear_number(s, ':'), 0);
 	hear_word(s, "inactive");
-	cr_expect_geq(hear_number(s, ':'), 300);
+	cr_expect_eq(hear_number(s, ':'), 300);
 	talk_free(t);
 }
 

@@ -9,7 +9,6 @@ enum { GROUP = 2, CONSUMER, MIN_IDLE, IDS };
 #define DEFAULT_COUNT      100
 #define COUNT_MAX          (INT64_MAX / 16)
 #define ATTEMPTS_PER_COUNT 10
-#define ID_EFFORT          50u /* of replying with an ID */
 
 struct claim {
 	int64_t now, min_idle, delivered_ms;
@@ -211,7 +210,6 @@ autoclaim_body(struct collection *k, void *state)
 		resp_array(k->conn, c->dropped);
 	}
 	while (c->dropped_replied < c->dropped) {
-		k->s.effort += ID_EFFORT;
 		if (collection_pause(k))
 			return;
 		memcpy(&id, k->notes->data + sizeof(id) * c->dropped_replied++, sizeof(id));

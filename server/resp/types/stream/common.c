@@ -8,7 +8,6 @@
 #include "server/core/worker.h"
 
 #define ID_ARGUMENT_MAX 127u
-#define WORD_EFFORT     30u /* of replying with a field or value */
 
 int64_t
 stream_now(const struct conn *c)
@@ -180,7 +179,7 @@ stream_reply_message(struct collection *k, uint32_t rank)
 	resp_array(k->conn, stream_count_words(words));
 	while (stream_take_word(&words, &word)) {
 		resp_bulk(k->conn, word);
-		k->s.effort += WORD_EFFORT;
+		k->s.effort += COLLECTION_LOOP_EFFORT;
 	}
 }
 

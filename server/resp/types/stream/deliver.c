@@ -6,6 +6,8 @@ struct delivery {
 	struct stream_group group;
 	struct stream_consumer consumer;
 	struct stream_span left; /* messages, or the consumer's pending entries */
+	uint32_t taken;
+	size_t output_before;
 	int64_t now;
 	bool is_history;
 };
@@ -80,6 +82,29 @@ begin(struct collection *k, struct delivery *d)
 		resp_null_array(k->conn);
 		return false;
 	}
+	d->output_before = outq_bytes(&k->conn->out);
+	return true;
+}
+
+static bool
+continues(struct collection *k, struct delivery *d)
+{
+	if (outq_bytes(&k->conn->out) >= d->output_before + STREAM_REPLY_FULL)
+		d->left.count = 0;
+	return d->left.count > 0 && !collection_pause(k);
+}
+
+static uint32_t
+take(struct delivery *d)
+{
+	d->taken++;
+	return stream_span_take(&d->left);
+}
+
+static void
+reply_head(struct collection *k, const struct delivery *d)
+{
+	collection_head(k);
 	if (resp_is_3(k->conn)) {
 		resp_map(k->conn, 1);
 	} else {
@@ -87,8 +112,7 @@ begin(struct collection *k, struct delivery *d)
 		resp_array(k->conn, 2);
 	}
 	resp_bulk(k->conn, key_of(k));
-	resp_array(k->conn, d->left.count);
-	return true;
+	resp_array(k->conn, d->taken);
 }
 
 static void
@@ -111,7 +135,7 @@ deliver_new(struct collection *k, struct delivery *d)
 	const struct stream_meta meta = stream_meta(&k->s);
 
 	do {
-		const uint32_t rank = stream_span_take(&d->left), count = k->s.count;
+		const uint32_t rank = take(d), count = k->s.count;
 		const struct stream_id id = stream_id_at(&k->s, rank);
 
 		stream_reply_message(k, rank);
@@ -124,7 +148,7 @@ deliver_new(struct collection *k, struct delivery *d)
 			    &(struct stream_pending){id, d->consumer.number, d->now, 1});
 		/* New pending entries lie before the messages. */
 		d->left.rank += k->s.count - count;
-	} while (d->left.count > 0 && !collection_pause(k));
+	} while (continues(k, d));
 	stream_put_group(&k->s, d->read.group, &d->group);
 	if (!d->read.is_noack && d->consumer.active_ms != d->now) {
 		d->consumer.active_ms = d->now;
@@ -139,14 +163,16 @@ deliver_body(struct collection *k, void *state)
 
 	if (!k->is_resumed && !begin(k, d))
 		return;
-	while (d->left.count > 0 && !collection_pause(k)) {
+	while (continues(k, d)) {
 		if (d->is_history)
-			deliver_again(k, d, stream_span_take(&d->left));
+			deliver_again(k, d, take(d));
 		else if (d->read.has_group)
 			deliver_new(k, d);
 		else
-			stream_reply_message(k, stream_span_take(&d->left));
+			stream_reply_message(k, take(d));
 	}
+	if (d->left.count == 0)
+		reply_head(k, d);
 }
 
 void

@@ -3,6 +3,11 @@
 #define SERVER_RESP_TYPES_STREAM_DELIVER_H
 
 #include "server/resp/types/stream/common.h"
+#include "server/txn/txn.h"
+
+/* A read returns no further messages once its reply has this many bytes. An error would come too
+ * late, because the group has moved on. */
+#define STREAM_REPLY_FULL (TXN_REPLIES_MAX / 2 - 4096)
 
 /* The options. The slices point into the arguments. */
 struct stream_read {

@@ -197,7 +197,7 @@ add_body(struct collection *k, void *state)
 		return;
 	if (a->trim.by == TRIM_NONE || trim_some(k, &a->trim))
 		stream_reply_id(k->conn, a->id);
-	if (a->trim.total > 0)
+	if (a->trim.total > 0 && !k->is_resumed)
 		k->then = NOTIFY_XTRIM;
 }
 

@@ -79,6 +79,7 @@ struct reads {
 	uint32_t keys;
 	uint32_t issued; /* commands: a probe for each key, then a read for each key */
 	uint32_t found;  /* streams that are in the reply */
+	size_t bytes;
 	struct outq_mark start;
 };
 
@@ -130,6 +131,7 @@ take_result(struct program *p, struct reads *r)
 		return false;
 	if (r->found++ == 0)
 		r->start = outq_mark(&p->conn->out);
+	r->bytes += p->result.len;
 	resp_raw(p->conn, p->result);
 	return true;
 }
@@ -157,7 +159,7 @@ resume(struct program *p, void *state)
 		p->dialect |= RESP_DIALECT_3;
 	if (r->issued < r->keys)
 		issue_probe(p, r, r->issued);
-	else if (r->issued < 2 * r->keys)
+	else if (r->issued < 2 * r->keys && r->bytes < STREAM_REPLY_FULL)
 		issue_read(p, r, r->issued - r->keys);
 	else if (r->found > 0)
 		reply_head(p->conn, r);
