@@ -14,6 +14,13 @@ groups_of(const struct resp_call *call)
 	for (uint32_t i = 3; (call->row->flags & RESP_GET_OPTION) && i < call->argc; i++)
 		if (resp_word_is(call->argv[i], "get"))
 			groups |= USER_READ;
+	/* ZADD INCR returns a score. Its options are all words before the last two. */
+	for (uint32_t i = 2; call->cmd->op == OP_RESP_ZADD && i + 2 < call->argc; i++) {
+		if (resp_word_is(call->argv[i], "incr"))
+			groups |= USER_READ;
+		else if (call->argv[i].len != 2 || call->argv[i].ptr[0] <= '9')
+			break;
+	}
 	return groups;
 }
 

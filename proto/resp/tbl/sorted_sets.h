@@ -53,3 +53,65 @@ RESP(ZSCAN, "zscan", SORTED_SET, -3, 1, 1, 1, CMD_READ, READ, GET_HIT, zscan,
     "key cursor [MATCH pattern] [COUNT count]", "Iterates over members and their scores.")
 RESP(ZSCORE, "zscore", SORTED_SET, 3, 1, 1, 1, CMD_READ | RESP_FAST, READ, GET_HIT, zscore,
     "key member", "Returns a member's score.")
+
+/* Set algebra: server/resp/types/algebra. */
+RESP(SDIFF, "sdiff", SET, -2, 1, -1, 1, CMD_READ | RESP_PROGRAM, READ, OTHER, algebra,
+    "key [key ...]", "Returns the members that only the first set has.")
+RESP(SDIFFSTORE, "sdiffstore", SET, -3, 1, -1, 1,
+    CMD_WRITE | RESP_PROGRAM | RESP_STORES, READ_WRITE, SET, algebra,
+    "destination key [key ...]", "Stores the members that only the first set has.")
+RESP(SINTER, "sinter", SET, -2, 1, -1, 1, CMD_READ | RESP_PROGRAM, READ, OTHER, algebra,
+    "key [key ...]", "Returns the intersection of sets.")
+RESP(SINTERCARD, "sintercard", SET, -3, 2, RESP_NUMKEYS, 1,
+    CMD_READ | RESP_PROGRAM, READ, OTHER, algebra,
+    "numkeys key [key ...] [LIMIT limit]", "Returns the size of the intersection of sets.")
+RESP(SINTERSTORE, "sinterstore", SET, -3, 1, -1, 1,
+    CMD_WRITE | RESP_PROGRAM | RESP_STORES, READ_WRITE, SET, algebra,
+    "destination key [key ...]", "Stores the intersection of sets.")
+RESP(SUNION, "sunion", SET, -2, 1, -1, 1, CMD_READ | RESP_PROGRAM, READ, OTHER, algebra,
+    "key [key ...]", "Returns the union of sets.")
+RESP(SUNIONSTORE, "sunionstore", SET, -3, 1, -1, 1,
+    CMD_WRITE | RESP_PROGRAM | RESP_STORES, READ_WRITE, SET, algebra,
+    "destination key [key ...]", "Stores the union of sets.")
+RESP(ZDIFF, "zdiff", SORTED_SET, -3, 2, RESP_NUMKEYS, 1,
+    CMD_READ | RESP_PROGRAM, READ, OTHER, algebra,
+    "numkeys key [key ...] [WITHSCORES]",
+    "Returns the members that only the first sorted set has.")
+RESP(ZDIFFSTORE, "zdiffstore", SORTED_SET, -4, 1, RESP_DEST_NUMKEYS, 1,
+    CMD_WRITE | RESP_PROGRAM | RESP_STORES, READ_WRITE, SET, algebra,
+    "destination numkeys key [key ...]", "Stores the members that only the first sorted set has.")
+RESP(ZINTER, "zinter", SORTED_SET, -3, 2, RESP_NUMKEYS, 1,
+    CMD_READ | RESP_PROGRAM, READ, OTHER, algebra,
+    "numkeys key [key ...] [WEIGHTS weight [weight ...]] [AGGREGATE SUM|MIN|MAX] [WITHSCORES]",
+    "Returns the intersection of sorted sets.")
+RESP(ZINTERCARD, "zintercard", SORTED_SET, -3, 2, RESP_NUMKEYS, 1,
+    CMD_READ | RESP_PROGRAM, READ, OTHER, algebra,
+    "numkeys key [key ...] [LIMIT limit]", "Returns the size of the intersection of sorted sets.")
+RESP(ZINTERSTORE, "zinterstore", SORTED_SET, -4, 1, RESP_DEST_NUMKEYS, 1,
+    CMD_WRITE | RESP_PROGRAM | RESP_STORES, READ_WRITE, SET, algebra,
+    "destination numkeys key [key ...] [WEIGHTS weight [weight ...]] [AGGREGATE SUM|MIN|MAX]",
+    "Stores the intersection of sorted sets.")
+RESP(ZUNION, "zunion", SORTED_SET, -3, 2, RESP_NUMKEYS, 1,
+    CMD_READ | RESP_PROGRAM, READ, OTHER, algebra,
+    "numkeys key [key ...] [WEIGHTS weight [weight ...]] [AGGREGATE SUM|MIN|MAX] [WITHSCORES]",
+    "Returns the union of sorted sets.")
+RESP(ZUNIONSTORE, "zunionstore", SORTED_SET, -4, 1, RESP_DEST_NUMKEYS, 1,
+    CMD_WRITE | RESP_PROGRAM | RESP_STORES, READ_WRITE, SET, algebra,
+    "destination numkeys key [key ...] [WEIGHTS weight [weight ...]] [AGGREGATE SUM|MIN|MAX]",
+    "Stores the union of sorted sets.")
+RESP(ZRANGESTORE, "zrangestore", SORTED_SET, -5, 1, 2, 1,
+    CMD_WRITE | RESP_PROGRAM | RESP_STORES, READ_WRITE, SET, algebra,
+    "destination source min max [BYSCORE|BYLEX] [REV] [LIMIT offset count]",
+    "Stores a range of members.")
+RESP(SOURCE_LENGTH, "_length", SORTED_SET, 3, 1, 1, 1,
+    CMD_READ | RESP_INTERNAL, READ, GET_HIT, source_length,
+    "key type", "Checks the type of an input, and returns its length.")
+RESP(SOURCE_SPAN, "_span", SORTED_SET, -4, 1, 1, 1,
+    CMD_READ | RESP_INTERNAL, READ, GET_HIT, source_span,
+    "key min max [option ...]", "Finds the ranks that ZRANGESTORE reads.")
+RESP(SOURCE_READ, "_read", SORTED_SET, 5, 1, 1, 1,
+    CMD_READ | RESP_INTERNAL, READ, OTHER, source_read,
+    "key order rank count", "Returns a batch of members.")
+RESP(SOURCE_PROBE, "_probe", SORTED_SET, 3, 1, 1, 1,
+    CMD_READ | RESP_INTERNAL, READ, OTHER, source_probe,
+    "key members", "Returns the scores of a batch of members.")

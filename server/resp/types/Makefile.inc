@@ -9,3 +9,4 @@ server_resp_libresp_a_SOURCES += \
 	server/resp/types/members.c server/resp/types/members.h server/resp/types/members_commands.c
 include server/resp/types/zset/Makefile.inc
 include server/resp/types/list/Makefile.inc
+include server/resp/types/algebra/Makefile.inc

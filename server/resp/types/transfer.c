@@ -8,12 +8,13 @@
 #include "server/resp/expiry.h"
 #include "server/resp/item.h"
 #include "server/resp/types/collection.h"
+#include "server/resp/types/zset/zset.h"
 #include "slab/flush.h"
 
 /* The second argument of a piece. Numbers are little-endian. */
 struct head {
 	uint64_t ttl_ms, flushed, seqno; /* as in struct resp_item */
-	uint8_t type, is_tree, is_first, is_last, event, source_db, unused[2];
+	uint8_t type, is_tree, is_first, is_last, event, source_db, is_members, unused;
 };
 
 static_assert(sizeof(struct head) == 32, "nodes exchange this");
@@ -25,7 +26,7 @@ transfer_put(struct program *p, struct slice key, const struct transfer_put *put
 	const struct resp_item *copy = put->copy != NULL ? put->copy : &none;
 	const struct head head = {htole64(copy->ttl_ms), htole64(copy->flushed),
 	    htole64(copy->seqno), (uint8_t)put->type, put->is_tree, put->is_first, put->is_last,
-	    (uint8_t)put->event, (uint8_t)copy->source_db, {0}};
+	    (uint8_t)put->event, (uint8_t)copy->source_db, put->is_members, 0};
 
 	PROGRAM_CALL(p, SLICE_LITERAL("_put"), key, slice_of((const char *)&head, sizeof(head)),
 	    copy->source, put->entries);
@@ -71,6 +72,20 @@ link_draft(const struct resp_call *call, const struct target *t, const struct he
 	return result;
 }
 
+static void
+add_members(struct structure *draft, struct slice entries)
+{
+	struct slice member, value;
+
+	while (entries.len > 0 && !structure_has_failed(draft))
+		if (!structure_take_entry(&entries, &member, &value))
+			draft->failure = STRUCTURE_INVALID;
+		else if (draft->type == STORE_ZSET)
+			(void)zset_put(draft, member, zset_score_of(value));
+		else
+			(void)members_put(draft, member, value);
+}
+
 static enum structure_result
 add_piece(const struct resp_call *call, const struct head *head)
 {
@@ -88,7 +103,10 @@ add_piece(const struct resp_call *call, const struct head *head)
 	if (s->draft->key->hash != t.key.hash)
 		return STRUCTURE_INVALID;
 	s->draft->effort = 0;
-	structure_import(s->draft, call->argv[4]);
+	if (head->is_members)
+		add_members(s->draft, call->argv[4]);
+	else
+		structure_import(s->draft, call->argv[4]);
 	worker_add_effort(t.conn->worker, s->draft->effort * COLLECTION_BYTES_PER_EFFORT);
 	if (structure_has_failed(s->draft) || !head->is_last)
 		return s->draft->failure;

@@ -19,6 +19,7 @@ struct transfer_put {
 	enum store_type type;
 	bool is_tree; /* otherwise it is packed while it fits */
 	bool is_first, is_last;
+	bool is_members; /* the entries are those of a packed set or sorted set, in any order */
 	enum notify_change event;
 	struct slice entries; /* in their final order. A structure without any deletes the key. */
 

@@ -115,8 +115,7 @@ increment_body(struct collection *k, void *state)
 void
 resp_exec_zadd(const struct resp_call *call)
 {
-	struct add a = {
-	    .options = (unsigned)call->cmd->op == OP_RESP_ZINCRBY ? ADD_INCR : 0, .first = 2};
+	struct add a = {.options = call->cmd->op == OP_RESP_ZINCRBY ? ADD_INCR : 0, .first = 2};
 	const char *error = parse_add(call, &a);
 
 	if (error != NULL)
@@ -212,7 +211,7 @@ rank_body(struct collection *k, void *state UNUSED)
 	}
 	rank =
 	    k->s.is_tree ? zset_count_before(&k->s, zset_order(place.score), member) : place.entry;
-	if ((unsigned)k->call->cmd->op == OP_RESP_ZREVRANK)
+	if (k->call->cmd->op == OP_RESP_ZREVRANK)
 		rank = zset_length(&k->s) - 1 - rank;
 	if (with_score)
 		resp_array(k->conn, 2);

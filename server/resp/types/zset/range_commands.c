@@ -79,13 +79,13 @@ resp_exec_zrevrange(const struct resp_call *call)
 void
 resp_exec_zrangebyscore(const struct resp_call *call)
 {
-	read_range(call, ZSET_BY_SCORE, (unsigned)call->cmd->op == OP_RESP_ZREVRANGEBYSCORE, 0);
+	read_range(call, ZSET_BY_SCORE, call->cmd->op == OP_RESP_ZREVRANGEBYSCORE, 0);
 }
 
 void
 resp_exec_zrangebylex(const struct resp_call *call)
 {
-	read_range(call, ZSET_BY_LEX, (unsigned)call->cmd->op == OP_RESP_ZREVRANGEBYLEX, 0);
+	read_range(call, ZSET_BY_LEX, call->cmd->op == OP_RESP_ZREVRANGEBYLEX, 0);
 }
 
 /* ---------------------------------------------------------------- ZCOUNT and ZLEXCOUNT */
@@ -184,7 +184,7 @@ pop_body(struct collection *k, void *state)
 void
 resp_exec_zpop(const struct resp_call *call)
 {
-	const bool is_max = (unsigned)call->cmd->op == OP_RESP_ZPOPMAX;
+	const bool is_max = call->cmd->op == OP_RESP_ZPOPMAX;
 	struct walk w = {.range = {.by = ZSET_BY_RANK, .is_reversed = is_max, .with_scores = true},
 	    .is_nested = call->argc == 3 && resp_is_3(call->conn)};
 	int64_t count = 1;
