@@ -195,6 +195,10 @@ struct structure *structure_draft_new(struct store *st, const struct store_key *
     struct slice tail, enum store_type type, bool is_tree);
 void structure_draft_free(struct structure **draft);
 
+/* Deletes the item under KEY, and gives its entries to DRAFT, an empty tree, in constant time. False,
+ * and nothing is changed, unless the item is a tree with SEQNO. */
+bool structure_draft_take(struct structure *draft, const struct store_key *key, uint64_t seqno);
+
 /* Links DRAFT with its stamp in place of the key's item, unless GUARD, which may be NULL, refuses. An
  * empty draft deletes the item. Free the draft afterwards in any case. */
 enum structure_result structure_draft_link(

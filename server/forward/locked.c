@@ -11,6 +11,7 @@
 #include "server/forward/request.h"
 #include "server/forward/sync.h"
 #include "server/link/cluster.h"
+#include "server/replicate/group.h"
 #include "server/replicate/replicate.h"
 #include "server/replicate/wait.h"
 
@@ -27,7 +28,8 @@ struct locked {
 	struct conn *conn; /* see locked_take_over */
 	uint64_t position; /* of the replication backlog before the request ran */
 	bool has_written;
-	struct store_lock locks[]; /* followed by the body of FRAME */
+	struct replicate_group group; /* of its slices */
+	struct store_lock locks[];    /* followed by the body of FRAME */
 };
 
 static void
@@ -68,7 +70,12 @@ run(struct locked *r)
 
 	replicate_track_link(r->link);
 	if (r->conn != NULL) {
+		struct replicate_group *group = replicate_group_enter(&r->group);
+
 		report_advance(r->conn);
+		replicate_group_leave(group);
+		if (!is_unfinished(r))
+			replicate_group_end(&r->group);
 	} else {
 		r->position = before;
 		answerer_of(r->link)->granted = r;

@@ -16,8 +16,10 @@
 #include "server/resp/pubsub.h"
 #include "server/resp/tally.h"
 #include "server/resp/tools.h"
+#include "server/resp/types/zset/zset.h"
 #include "server/settings/settings.h"
 #include "server/stats/stats.h"
+#include "slab/structure.h"
 
 #define VALUE_MAX 64u
 
@@ -27,8 +29,11 @@
 	PARAMETER(APPENDONLY, "appendonly")                                                        \
 	PARAMETER(CLUSTER_ENABLED, "cluster-enabled")                                              \
 	PARAMETER(DATABASES, "databases")                                                          \
+	PARAMETER(HASH_ENTRIES, "hash-max-listpack-entries")                                       \
 	PARAMETER(IO_THREADS, "io-threads")                                                        \
 	PARAMETER(LATENCY_THRESHOLD, "latency-monitor-threshold")                                  \
+	PARAMETER(LIST_DEPTH, "list-compress-depth")                                               \
+	PARAMETER(LIST_SIZE, "list-max-listpack-size")                                             \
 	PARAMETER(LOGLEVEL, "loglevel")                                                            \
 	PARAMETER(MAXCLIENTS, "maxclients")                                                        \
 	PARAMETER(MAXMEMORY, "maxmemory")                                                          \
@@ -39,10 +44,12 @@
 	PARAMETER(PORT, "port")                                                                    \
 	PARAMETER(BULK_MAX, "proto-max-bulk-len")                                                  \
 	PARAMETER(SAVE, "save")                                                                    \
+	PARAMETER(INTSET_ENTRIES, "set-max-intset-entries")                                        \
 	PARAMETER(SLOW_THRESHOLD, "slowlog-log-slower-than")                                       \
 	PARAMETER(SLOW_LENGTH, "slowlog-max-len")                                                  \
 	PARAMETER(BACKLOG, "tcp-backlog")                                                          \
-	PARAMETER(TIMEOUT, "timeout")
+	PARAMETER(TIMEOUT, "timeout")                                                              \
+	PARAMETER(ZSET_ENTRIES, "zset-max-listpack-entries")
 
 enum parameter {
 #define PARAMETER(symbol, name) PARAMETER_##symbol,
@@ -72,6 +79,15 @@ number_of(const struct conn *c, enum parameter parameter)
 	switch (parameter) {
 	case PARAMETER_DATABASES:
 		return KEY_DATABASES;
+	case PARAMETER_HASH_ENTRIES:
+	case PARAMETER_INTSET_ENTRIES:
+		return STRUCTURE_PACKED_ENTRIES;
+	case PARAMETER_ZSET_ENTRIES:
+		return ZSET_PACKED_MAX;
+	case PARAMETER_LIST_DEPTH:
+		return 0;
+	case PARAMETER_LIST_SIZE:
+		return -1; /* Redis' code for 4 KiB */
 	case PARAMETER_IO_THREADS:
 		return s->threads;
 	case PARAMETER_LATENCY_THRESHOLD:

@@ -5,6 +5,7 @@
 #include "server/core/worker.h"
 #include "server/resp/item.h"
 #include "server/resp/several.h"
+#include "server/resp/types/transfer.h"
 
 #define VALUES_MAX 2u
 
@@ -54,6 +55,7 @@ gather_decide(const struct resp_call *call, struct resp_item *items, struct buff
 	const struct outq before = c->out;
 	char *p;
 
+	reply->len = 0;
 	outq_init(&c->out);
 	commands[call->cmd->op].decide(call, items, stored_key_count(call));
 	reply->failed |= c->out.broken;
@@ -61,6 +63,13 @@ gather_decide(const struct resp_call *call, struct resp_item *items, struct buff
 		(void)outq_take(&c->out, &c->worker->source, p, outq_bytes(&c->out));
 	outq_clear(&c->out, &c->worker->source);
 	c->out = before;
+}
+
+void
+gather_next_piece(struct resp_item *items)
+{
+	items[0].piece.rank = items[0].piece.next;
+	items[1].change = ITEM_KEEP;
 }
 
 /* The keys of MSETNX did not exist, so deleting them restores what was there. */
@@ -119,23 +128,97 @@ apply_all(const struct resp_call *call, struct resp_item *items)
 	return result;
 }
 
-void
-resp_exec_gathered(const struct resp_call *call)
+/* Executes CALL for the next piece of ITEMS. False if another piece follows, and there is no reply yet.
+ * A client's connection cannot keep the keys locked, so it stores no such piece. */
+static bool
+run_piece(const struct resp_call *call, struct resp_item *items)
 {
-	struct resp_item *items = gather_items(call);
+	const uint32_t n = stored_key_count(call);
 	char *copies[VALUES_MAX] = {NULL};
-	enum store_result result = STORE_NO_MEMORY;
-	struct buffer reply = {0};
+	enum store_result result = STORE_OK;
+	struct buffer reply = {.failed = !read_items(call, items, copies)};
+	bool is_done;
 
-	if (items != NULL && read_items(call, items, copies)) {
+	if (!reply.failed)
 		gather_decide(call, items, &reply);
-		if (!reply.failed)
-			result = apply_all(call, items);
+	is_done = !gather_has_more(items, n);
+	if (reply.failed) {
+		result = STORE_NO_MEMORY;
+	} else if (!is_done && call->cmd->op != OP_RESP_COPY) {
+		result = transfer_move(call->conn, &items[1]) ? STORE_OK : STORE_NO_MEMORY;
+		is_done = true;
+	} else if (is_done || call->conn->inner) {
+		result = apply_all(call, items);
 	}
-	if (!item_reply_refusal(call->conn, result))
+	if (item_reply_refusal(call->conn, result))
+		is_done = true;
+	else if (is_done)
 		resp_raw(call->conn, buffer_bytes(&reply));
 	for (unsigned i = 0; i < VALUES_MAX; i++)
 		free(copies[i]);
 	buffer_fini(&reply);
+	return is_done;
+}
+
+/* A COPY of several pieces, as a step of a transaction. The step's bytes stay until it has ended. */
+struct long_copy {
+	struct conn_report report; /* the first member */
+	struct slice bytes;
+	uint32_t rank;
+};
+
+/* Executes CALL for the piece at RANK. Returns the rank of the next piece, or 0 after the reply. */
+static uint32_t
+run_from(const struct resp_call *call, uint32_t rank)
+{
+	struct resp_item *items = gather_items(call);
+
+	if (items == NULL) {
+		(void)item_reply_refusal(call->conn, STORE_NO_MEMORY);
+		return 0;
+	}
+	items[0].piece.rank = rank;
+	rank = run_piece(call, items) ? 0 : items[0].piece.next;
 	free(items);
+	return rank;
+}
+
+static enum report_result
+long_copy_more(struct conn *c, struct conn_report *report)
+{
+	struct long_copy *copy = (struct long_copy *)report;
+	struct stored_call s;
+
+	if (!stored_call_init(&s, c, copy->bytes))
+		return REPORT_DONE;
+	copy->rank = run_from(&s.call, copy->rank);
+	resp_call_fini(&s.call);
+	return copy->rank != 0 ? REPORT_PAUSE : REPORT_DONE;
+}
+
+static void
+long_copy_free(struct conn_report *report)
+{
+	free(report);
+}
+
+void
+resp_exec_gathered(const struct resp_call *call)
+{
+	const uint32_t rank = run_from(call, 0);
+	struct long_copy *copy;
+
+	if (rank == 0)
+		return;
+	if (!call->conn->inner) {
+		call->session->is_repeated = true;
+		run_as_plan(call);
+	} else if ((copy = malloc(sizeof(*copy))) == NULL) {
+		resp_memory_error(call->conn);
+	} else {
+		ASSERT(call->conn->slicing == SLICING_LOCKED);
+		*copy = (struct long_copy){
+		    {long_copy_more, long_copy_free}, call->cmd->resp.bytes, rank};
+		report_begin(call->conn, &copy->report);
+	}
 }

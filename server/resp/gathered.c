@@ -9,6 +9,7 @@
 #include "server/resp/expiry.h"
 #include "server/resp/item.h"
 #include "server/resp/reply.h"
+#include "server/resp/types/transfer.h"
 #include "slab/flush.h"
 
 #define SAME_OBJECT "ERR source and destination objects are the same"
@@ -21,6 +22,7 @@ describe(struct resp_item *item, const struct worker *w, const struct store_view
 	const uint64_t deadline = item->found ? store_view_expiry(view) : DEADLINE_NEVER;
 
 	item->flags = item->found ? view->flags : 0;
+	item->piece.type = item->found ? view->type : STORE_STRING;
 	item->ttl_ms = deadline_left(w, deadline);
 	if (deadline != DEADLINE_NEVER && item->ttl_ms == 0)
 		item->ttl_ms = 1;
@@ -35,6 +37,9 @@ read_value(const struct target *t, struct resp_item *item, char **copy)
 	item->found = s.found;
 	item->seqno = s.seqno;
 	describe(item, t->conn->worker, &s.view);
+	item->piece.next = 0;
+	if (s.view.type != STORE_STRING)
+		return transfer_read(t, item, copy);
 	*copy = malloc((size_t)s.view.size + 1);
 	if (*copy != NULL) {
 		snapshot_copy(&s, t, *copy);
@@ -100,6 +105,8 @@ resp_item_apply(struct conn *c, const struct resp_item *item)
 	struct target t;
 
 	target_init(&t, c, item->db, item->name);
+	if (item->change == ITEM_PUT && item->piece.type != STORE_STRING)
+		return transfer_store(&t, item) == STRUCTURE_OK ? STORE_OK : STORE_NO_MEMORY;
 	if (item->ttl_ms != 0)
 		store_head_expire(&head, deadline_in(c->worker, item->ttl_ms));
 	notify_begin((enum notify_change)item->event);
@@ -174,6 +181,7 @@ plan_copy(struct resp_item *items, bool replaces, enum notify_change event)
 	if (!items[0].found || is_same_key(items) || (items[1].found && !replaces))
 		return false;
 	items[1].value = items[0].value;
+	items[1].piece = items[0].piece;
 	items[1].seqno = items[0].seqno;
 	items[1].source = items[0].name;
 	items[1].source_db = items[0].db;
@@ -189,7 +197,7 @@ plan_move(struct resp_item *items, bool replaces, enum notify_change event)
 {
 	if (!plan_copy(items, replaces, event))
 		return false;
-	items[0].change = ITEM_DELETE;
+	items[0].change = items[0].piece.next == 0 ? ITEM_DELETE : ITEM_KEEP;
 	items[0].event = (uint8_t)event;
 	return true;
 }

@@ -3,6 +3,9 @@
  * The caller locks the keys and reads them at their primaries. A function of this file then decides
  * on these snapshots, without touching the store, and the caller applies the changes. So the same
  * function serves on one node, across nodes and inside MULTI.
+ *
+ * A structure is read and put in pieces. The caller repeats all of this for each piece, and the target
+ * changes with the last one. If the source is evicted meanwhile, the command finds no source.
  */
 #ifndef SERVER_RESP_GATHERED_H
 #define SERVER_RESP_GATHERED_H
@@ -20,6 +23,14 @@ struct target;
 
 enum item_change { ITEM_KEEP, ITEM_PUT, ITEM_DELETE };
 
+/* Which part of a structure the value of an item is. All zero for a string. */
+struct item_piece {
+	uint8_t type; /* enum store_type */
+	bool is_tree;
+	uint32_t rank; /* of its first entry. The caller of resp_item_read sets it. */
+	uint32_t next; /* the rank of the next piece; 0 = this is the last */
+};
+
 struct resp_item {
 	/* The caller sets these. For MOVE and COPY, items[1] is in resp_gathered_target_db. */
 	struct slice name; /* the client's key */
@@ -31,6 +42,8 @@ struct resp_item {
 	uint64_t ttl_ms;    /* remaining; 0 = no expiry */
 	struct slice value; /* needed of items[0] for RENAME, COPY and MOVE, and of both for LCS */
 	uint64_t seqno;     /* of that value; 0 if there is none, or it comes from the client */
+	struct item_piece piece;
+	bool is_members; /* see struct transfer_put */
 
 	uint64_t flushed; /* store_flushed_key when it was read */
 
@@ -56,7 +69,7 @@ unsigned resp_gathered_target_db(const struct resp_call *call, unsigned db);
 bool resp_item_read(struct conn *c, struct resp_item *item, bool with_value, char **copy);
 
 /* Makes ITEM's change at its primary, counts it and notifies subscribers. It writes no reply. If a
- * put is refused, the previous value is removed. A flush that overlaps the command removes the new
+ * string is refused, the previous value is removed. A flush that overlaps the command removes the new
  * value too. */
 enum store_result resp_item_apply(struct conn *c, const struct resp_item *item);
 

@@ -118,6 +118,8 @@ resp_gathered_lcs(const struct resp_call *call, struct resp_item *items, size_t 
 	struct lcs lcs = {0};
 
 	ASSERT(n == 2);
+	if (items[0].piece.type != STORE_STRING || items[1].piece.type != STORE_STRING)
+		error = "ERR The specified keys must contain string values";
 	if (error == NULL)
 		error = errors[lcs_init(&lcs, items[0].value, items[1].value)];
 	if (error != NULL) {

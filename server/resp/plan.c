@@ -177,20 +177,28 @@ gathering_end(struct gathering *g)
 }
 
 static void
+gathering_read(struct resp_plan *p)
+{
+	struct gathering *g = &p->gathering;
+
+	g->stage = STAGE_READ;
+	for (uint32_t i = 0; g->items != NULL && i < g->command->keys; i++)
+		step_add_read(p->txn, part_of(p, g->command, i), &g->items[i],
+		    gather_needs_value(g->command->op, i));
+}
+
+static void
 gathering_begin(struct resp_plan *p, const struct planned *command)
 {
 	struct gathering *g = &p->gathering;
 
 	if (!parse(p, command, &g->parsed))
 		return;
-	g->stage = STAGE_READ;
 	g->command = command;
 	g->failed = false;
 	if ((g->items = gather_items(&g->parsed.call)) == NULL)
 		txn_lacks_memory(p->txn);
-	for (uint32_t i = 0; g->items != NULL && i < command->keys; i++)
-		step_add_read(p->txn, part_of(p, command, i), &g->items[i],
-		    gather_needs_value(command->op, i));
+	gathering_read(p);
 }
 
 static void
@@ -242,6 +250,12 @@ gathering_advance(struct resp_plan *p)
 		gather_decide(&g->parsed.call, g->items, &g->reply);
 	if (g->stage == STAGE_PUT && g->failed)
 		gather_cancel(g->command->op, g->items, g->command->keys);
+	if (g->stage == STAGE_PUT && gather_has_more(g->items, g->command->keys)) {
+		txn_forget_reply(p->txn, g->items[0].value.len);
+		gather_next_piece(g->items);
+		gathering_read(p);
+		return;
+	}
 	if ((next = next_stage(g, g->stage)) == STAGE_NONE) {
 		buffer_append_counted(&p->replies, buffer_bytes(&g->reply));
 		p->replies.failed |= g->reply.failed;
@@ -332,7 +346,8 @@ needs_another_round(const struct gathering *g)
 {
 	if (g->stage != STAGE_PUT)
 		return g->stage == STAGE_READ;
-	return gather_takes_back(g->command->op) || next_stage(g, g->stage) != STAGE_NONE;
+	return gather_takes_back(g->command->op) || gather_has_more(g->items, g->command->keys) ||
+	    next_stage(g, g->stage) != STAGE_NONE;
 }
 
 /* A program begins when all earlier commands have their replies. False if it needs another round. */

@@ -76,6 +76,7 @@ struct resp_session {
 	bool
 	    is_repeated; /* the running command has been given up, and will run again under a lock */
 	struct structure *draft; /* of an inner connection: see types/transfer.h */
+	uint64_t draft_source;   /* the sequence number of the item that DRAFT copies, or 0 */
 	uint64_t draft_flushed;  /* store_flushed_key when DRAFT was begun */
 
 	/* Channels and patterns. With any, a RESP2 client may send only rows with RESP_SUBSCRIBED. */

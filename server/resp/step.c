@@ -2,11 +2,12 @@
  * primary.
  *
  *	[STEP_COMMAND][dialect 1][a command]                       its reply
- *	[STEP_READ]   [database 1][with value 1][key]              ['0' or '1'][item], or an error
+ *	[STEP_READ]   [database 1][with value 1][rank 8][key]      ['0' or '1'][item], or an error
  *	[STEP_CHANGE] [database 1][change 1][event 1][source database 1][size 4][key]
  *	              [size 4][source key][item]                   OK, or an error
  *
- *	item          [flags 8][remaining milliseconds 8][flushed 8][sequence number 8][value]
+ *	item          [flags 8][remaining milliseconds 8][flushed 8][sequence number 8]
+ *	              [type, plus 256 for a tree 8][rank 4][next rank 4][value]
  *
  * The client's node has authorized each command. The primary checks the permissions that came with
  * the transaction again, and that the transaction has locked every key.
@@ -29,7 +30,7 @@ enum step_kind { STEP_COMMAND, STEP_READ, STEP_CHANGE };
 
 #define STEP_HEAD   2u
 #define CHANGE_HEAD 3u
-#define ITEM_HEAD   (4 * sizeof(uint64_t))
+#define ITEM_HEAD   (6 * sizeof(uint64_t))
 
 /* ---------------------------------------------------------------- items */
 
@@ -37,7 +38,9 @@ static char *
 write_item_head(char *p, const struct resp_item *item)
 {
 	const uint64_t head[] = {htole64(item->flags), htole64(item->ttl_ms),
-	    htole64(item->flushed), htole64(item->seqno)};
+	    htole64(item->flushed), htole64(item->seqno),
+	    htole64(item->piece.type | (uint64_t)item->piece.is_tree << 8),
+	    htole64(item->piece.rank | (uint64_t)item->piece.next << 32)};
 
 	return mempcpy(p, head, ITEM_HEAD);
 }
@@ -45,12 +48,15 @@ write_item_head(char *p, const struct resp_item *item)
 static bool
 take_item(struct slice bytes, struct resp_item *item)
 {
-	uint64_t flags;
+	uint64_t flags, form, ranks;
 
 	if (!slice_take_u64(&bytes, &flags) || !slice_take_u64(&bytes, &item->ttl_ms) ||
-	    !slice_take_u64(&bytes, &item->flushed) || !slice_take_u64(&bytes, &item->seqno))
+	    !slice_take_u64(&bytes, &item->flushed) || !slice_take_u64(&bytes, &item->seqno) ||
+	    !slice_take_u64(&bytes, &form) || !slice_take_u64(&bytes, &ranks))
 		return false;
 	item->flags = (uint32_t)flags;
+	item->piece = (struct item_piece){
+	    (uint8_t)form, form >> 8 != 0, (uint32_t)ranks, (uint32_t)(ranks >> 32)};
 	item->value = bytes;
 	return true;
 }
@@ -91,12 +97,13 @@ step_add_call(struct txn *t, unsigned part, const struct resp_call *call)
 void
 step_add_read(struct txn *t, unsigned part, const struct resp_item *item, bool with_value)
 {
-	char *p = add_step(t, part, STEP_READ, item->db, 1 + item->name.len);
+	const uint64_t rank = htole64(item->piece.rank);
+	char *p = add_step(t, part, STEP_READ, item->db, 1 + sizeof(rank) + item->name.len);
 
 	if (p == NULL)
 		return;
 	p[0] = (char)with_value;
-	memcpy(p + 1, item->name.ptr, item->name.len);
+	memcpy(mempcpy(p + 1, &rank, sizeof(rank)), item->name.ptr, item->name.len);
 }
 
 bool
@@ -212,12 +219,14 @@ run_read(struct conn *c, struct slice bytes)
 {
 	struct resp_item item = {.db = resp_db(c)};
 	char head[1 + ITEM_HEAD], *copy = NULL;
+	uint64_t rank;
 
 	if (bytes.len == 0)
 		return false;
 	item.name = slice_of(bytes.ptr + 1, bytes.len - 1);
-	if (!may_use(c, &item, USER_READ | USER_WRITE))
+	if (!slice_take_u64(&item.name, &rank) || !may_use(c, &item, USER_READ | USER_WRITE))
 		return false;
+	item.piece.rank = (uint32_t)rank;
 	if (resp_item_read(c, &item, bytes.ptr[0] != 0, &copy)) {
 		head[0] = item.found ? '1' : '0';
 		(void)write_item_head(head + 1, &item);

@@ -34,10 +34,18 @@ txn_share_grow(struct txn_share *share, struct server *server, size_t n)
 }
 
 void
+txn_share_shrink(struct txn_share *share, size_t n)
+{
+	const size_t left = n < share->bytes ? share->bytes - n : 0;
+	const size_t less = counted(share->bytes) - counted(left);
+
+	if (less > 0)
+		(void)__atomic_fetch_sub(&share->server->txn_held, less, __ATOMIC_RELAXED);
+	share->bytes = left;
+}
+
+void
 txn_share_clear(struct txn_share *share)
 {
-	if (counted(share->bytes) > 0)
-		(void)__atomic_sub_fetch(
-		    &share->server->txn_held, counted(share->bytes), __ATOMIC_RELAXED);
-	share->bytes = 0;
+	txn_share_shrink(share, share->bytes);
 }

@@ -27,6 +27,8 @@ struct txn_share {
 /* Adds N bytes to SHARE. False if they would be counted, and the budget is used up already. */
 bool txn_share_grow(struct txn_share *share, struct server *server, size_t n);
 
+/* Takes up to N bytes, or all, off SHARE. */
+void txn_share_shrink(struct txn_share *share, size_t n);
 void txn_share_clear(struct txn_share *share);
 
 #endif

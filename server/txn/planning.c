@@ -133,6 +133,12 @@ txn_next_reply(struct txn *t, unsigned part)
 	return reply;
 }
 
+void
+txn_forget_reply(struct txn *t, size_t n)
+{
+	txn_share_shrink(&t->share, n);
+}
+
 enum txn_result
 txn_result(const struct txn *t, struct outcome *why)
 {

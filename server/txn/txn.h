@@ -91,6 +91,9 @@ void txn_lacks_memory(struct txn *t);
  * next round is planned; after the last round, as long as T. */
 struct slice txn_next_reply(struct txn *t, unsigned part);
 
+/* N bytes of earlier replies were not kept, and no longer count against the budget. */
+void txn_forget_reply(struct txn *t, size_t n);
+
 /* Sets *WHY, which is valid as long as T, unless the result is TXN_DONE or TXN_CONFLICT. */
 enum txn_result txn_result(const struct txn *t, struct outcome *why);
 

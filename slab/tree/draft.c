@@ -55,6 +55,25 @@ structure_draft_free(struct structure **draft)
 	*draft = NULL;
 }
 
+bool
+structure_draft_take(struct structure *draft, const struct store_key *key, uint64_t seqno)
+{
+	struct store_entry entry;
+	bool taken;
+
+	ASSERT(draft->is_tree && draft->count == 0 && !structure_has_failed(draft));
+	store_enter(draft->store, key, &entry);
+	taken = entry.found && item_is_tree(entry.view.item) && entry.view.version == seqno;
+	if (taken) {
+		state_begin_tree(draft, item_tree(entry.view.item));
+		tree_give(draft, draft->spare_item);
+		store_relaxed(&item_tree(entry.view.item)->root, 0u);
+		store_entry_delete(&entry);
+	}
+	store_leave(&entry);
+	return taken;
+}
+
 enum structure_result
 structure_draft_link(struct structure *draft, store_guard *guard, void *context)
 {

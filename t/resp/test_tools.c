@@ -99,8 +99,9 @@ Test(tools, config_sets_all_or_nothing)
 
 Test(tools, config_set_ignores_the_encodings_of_redis)
 {
-	SAY(s, "CONFIG SET list-max-listpack-size -1 HASH-max-ziplist-entries 0", "+OK\r\n");
-	SAY(s, "CONFIG GET list-max-listpack-size", "*0\r\n");
+	SAY(s, "CONFIG SET list-max-listpack-size 7 HASH-max-ziplist-entries 0", "+OK\r\n");
+	SAY(s, "CONFIG GET list-max-listpack-size",
+	    "*2\r\n$22\r\nlist-max-listpack-size\r\n$2\r\n-1\r\n");
 }
 
 Test(tools, there_are_no_functions_to_list_or_flush)

@@ -56,5 +56,5 @@ RESP(RENAMENX, "renamenx", GENERIC, 3, 1, 2, 1, CMD_WRITE | RESP_FAST, READ_WRIT
     "key newkey", "Renames a key if the destination does not exist.")
 
 /* See server/resp/types/transfer.h. */
-RESP(TRANSFER_PUT, "_put", GENERIC, 5, 1, 1, 1, CMD_WRITE | RESP_INTERNAL, WRITE, SET, transfer_put,
-    "key head source entries", "Adds entries to a new structure, and stores it with the last ones.")
+RESP(TRANSFER_PUT, "_put", GENERIC, 4, 1, 1, 1, CMD_WRITE | RESP_INTERNAL, WRITE, SET, transfer_put,
+    "key head entries", "Adds entries to a new structure, and stores it with the last ones.")

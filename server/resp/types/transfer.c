@@ -1,9 +1,6 @@
 /* server/resp/types/transfer.c: see transfer.h. */
 #include "server/resp/types/transfer.h"
 
-#include <assert.h>
-#include <endian.h>
-
 #include "server/exec/count.h"
 #include "server/resp/expiry.h"
 #include "server/resp/item.h"
@@ -11,47 +8,33 @@
 #include "server/resp/types/zset/zset.h"
 #include "slab/flush.h"
 
-/* The second argument of a piece. Numbers are little-endian. */
-struct head {
-	uint64_t ttl_ms, flushed, seqno; /* as in struct resp_item */
-	uint8_t type, is_tree, is_first, is_last, event, source_db, is_members, unused;
-};
-
-static_assert(sizeof(struct head) == 32, "nodes exchange this");
-
-void
-transfer_put(struct program *p, struct slice key, const struct transfer_put *put)
+/* A structure that was evicted since the caller has looked at it is missing. */
+bool
+transfer_read(const struct target *t, struct resp_item *item, char **copy)
 {
-	static const struct resp_item none = {.source = {"", 0}};
-	const struct resp_item *copy = put->copy != NULL ? put->copy : &none;
-	const struct head head = {htole64(copy->ttl_ms), htole64(copy->flushed),
-	    htole64(copy->seqno), (uint8_t)put->type, put->is_tree, put->is_first, put->is_last,
-	    (uint8_t)put->event, (uint8_t)copy->source_db, put->is_members, 0};
+	struct item_piece *piece = &item->piece;
+	struct buffer entries = {0};
+	struct structure s;
 
-	PROGRAM_CALL(p, SLICE_LITERAL("_put"), key, slice_of((const char *)&head, sizeof(head)),
-	    copy->source, put->entries);
-}
-
-/* ---------------------------------------------------------------- at the key's primary */
-
-static bool
-read_head(const struct resp_call *call, struct head *head)
-{
-	if (!call->conn->inner || call->argv[2].len != sizeof(*head) ||
-	    call->argv[3].len > KEY_BYTES_MAX)
+	structure_init(&s, t->store, &t->key, t->tail, piece->type);
+	if (structure_open(&s, STRUCTURE_LOCK) != STRUCTURE_OK)
 		return false;
-	memcpy(head, call->argv[2].ptr, sizeof(*head));
-	return head->event < NOTIFY_CHANGES && head->source_db < KEY_DATABASES;
+	item->found = s.found;
+	item->seqno = s.seqno;
+	piece->is_tree = s.is_tree;
+	piece->next = piece->rank + structure_export(&s, piece->rank, TRANSFER_PIECE, &entries);
+	piece->next = piece->next < s.count ? piece->next : 0;
+	structure_cancel(&s);
+	structure_fini(&s);
+	worker_add_effort(t->conn->worker, s.effort * COLLECTION_BYTES_PER_EFFORT);
+	*copy = entries.data;
+	item->value = buffer_bytes(&entries);
+	return !entries.failed;
 }
 
 static enum structure_result
-link_draft(const struct resp_call *call, const struct target *t, const struct head *head)
+link_draft(const struct target *t, struct structure *draft, const struct resp_item *item)
 {
-	struct structure *draft = call->session->draft;
-	const struct resp_item item = {.seqno = le64toh(head->seqno),
-	    .flushed = head->seqno != 0 ? le64toh(head->flushed) : call->session->draft_flushed,
-	    .source = call->argv[3],
-	    .source_db = head->source_db};
 	struct store_head expiry = {0};
 	enum structure_result result;
 
@@ -59,16 +42,16 @@ link_draft(const struct resp_call *call, const struct target *t, const struct he
 		(void)item_delete(t, NULL);
 		return STRUCTURE_OK;
 	}
-	if (head->ttl_ms != 0)
-		store_head_expire(&expiry, deadline_in(t->conn->worker, le64toh(head->ttl_ms)));
+	if (item->ttl_ms != 0)
+		store_head_expire(&expiry, deadline_in(t->conn->worker, item->ttl_ms));
 	draft->stamp.exptime = expiry.exptime;
 	draft->stamp.ms = expiry.ms;
 	note_lookup(t->conn, &t->key);
-	notify_begin((enum notify_change)head->event);
+	notify_begin((enum notify_change)item->event);
 	result = structure_draft_link(draft, NULL, NULL);
 	notify_end();
 	item_count_change(t, result == STRUCTURE_OK ? STORE_OK : STORE_NO_MEMORY);
-	resp_item_follow_flush(t, &item);
+	resp_item_follow_flush(t, item);
 	return result;
 }
 
@@ -87,41 +70,101 @@ add_members(struct structure *draft, struct slice entries)
 }
 
 static enum structure_result
-add_piece(const struct resp_call *call, const struct head *head)
+add_piece(struct resp_session *s, const struct target *t, const struct resp_item *item)
 {
-	struct resp_session *s = call->session;
-	struct target t;
-
-	target_of(&t, call, 0);
-	if (head->is_first) {
+	if (item->piece.rank == 0) {
 		structure_draft_free(&s->draft);
-		s->draft = structure_draft_new(t.store, &t.key, t.tail, head->type, head->is_tree);
-		s->draft_flushed = store_flushed_key(t.store, &t.key);
+		s->draft = structure_draft_new(
+		    t->store, &t->key, t->tail, item->piece.type, item->piece.is_tree);
+		s->draft_source = item->seqno;
 	}
 	if (s->draft == NULL)
 		return STRUCTURE_NO_MEMORY;
-	if (s->draft->key->hash != t.key.hash)
+	if (s->draft->key->hash != t->key.hash || s->draft_source != item->seqno)
 		return STRUCTURE_INVALID;
 	s->draft->effort = 0;
-	if (head->is_members)
-		add_members(s->draft, call->argv[4]);
+	if (item->is_members)
+		add_members(s->draft, item->value);
 	else
-		structure_import(s->draft, call->argv[4]);
-	worker_add_effort(t.conn->worker, s->draft->effort * COLLECTION_BYTES_PER_EFFORT);
-	if (structure_has_failed(s->draft) || !head->is_last)
-		return s->draft->failure;
-	return link_draft(call, &t, head);
+		structure_import(s->draft, item->value);
+	worker_add_effort(t->conn->worker, s->draft->effort * COLLECTION_BYTES_PER_EFFORT);
+	return s->draft->failure;
+}
+
+enum structure_result
+transfer_store(const struct target *t, const struct resp_item *item)
+{
+	struct resp_session *s = resp_session_of(t->conn);
+	enum structure_result result;
+
+	if (s == NULL)
+		return STRUCTURE_NO_MEMORY;
+	result = add_piece(s, t, item);
+	if (result == STRUCTURE_OK && item->piece.next == 0)
+		result = link_draft(t, s->draft, item);
+	if (result != STRUCTURE_OK || item->piece.next == 0)
+		structure_draft_free(&s->draft);
+	return result;
+}
+
+/* If the source has just been evicted, the draft stays empty, as if the target had been evicted. */
+bool
+transfer_move(struct conn *c, const struct resp_item *item)
+{
+	struct target source, t;
+	struct structure *draft;
+	bool moved = false;
+
+	target_init(&source, c, item->source_db, item->source);
+	target_init(&t, c, item->db, item->name);
+	draft = structure_draft_new(t.store, &t.key, t.tail, item->piece.type, true);
+	if (draft != NULL && !structure_has_failed(draft)) {
+		notify_begin((enum notify_change)item->event);
+		if (!structure_draft_take(draft, &source.key, item->seqno))
+			(void)item_delete(&source, NULL);
+		notify_end();
+		moved = link_draft(&t, draft, item) == STRUCTURE_OK;
+	}
+	structure_draft_free(&draft);
+	return moved;
+}
+
+/* ---------------------------------------------------------------- for programs */
+
+/* The second argument of a piece. Nodes exchange it. */
+struct head {
+	uint8_t type, is_tree, is_first, is_last, event, is_members;
+};
+
+void
+transfer_put(struct program *p, struct slice key, const struct transfer_put *put)
+{
+	const struct head head = {(uint8_t)put->type, put->is_tree, put->is_first, put->is_last,
+	    (uint8_t)put->event, put->is_members};
+
+	PROGRAM_CALL(p, SLICE_LITERAL("_put"), key, slice_of((const char *)&head, sizeof(head)),
+	    put->entries);
 }
 
 void
 resp_exec_transfer_put(const struct resp_call *call)
 {
-	struct head head = {0};
-	const enum structure_result result =
-	    read_head(call, &head) ? add_piece(call, &head) : STRUCTURE_INVALID;
+	const struct head *head = (const struct head *)call->argv[2].ptr;
+	struct resp_item item = {.value = call->argv[3]};
+	struct target t;
 
-	if (result != STRUCTURE_OK || head.is_last)
-		structure_draft_free(&call->session->draft);
-	if (!collection_reply_refusal(call->conn, result))
+	if (call->argv[2].len != sizeof(*head) || head->event >= NOTIFY_CHANGES) {
+		resp_syntax_error(call->conn);
+		return;
+	}
+	target_of(&t, call, 0);
+	if (head->is_first)
+		call->session->draft_flushed = store_flushed_key(t.store, &t.key);
+	item.flushed = call->session->draft_flushed;
+	item.is_members = head->is_members;
+	item.event = head->event;
+	item.piece =
+	    (struct item_piece){head->type, head->is_tree, !head->is_first, !head->is_last};
+	if (!collection_reply_refusal(call->conn, transfer_store(&t, &item)))
 		resp_ok(call->conn);
 }

@@ -1,7 +1,8 @@
-/* server/resp/types/transfer.h: lets a program (program.h) store a whole structure under a key.
+/* server/resp/types/transfer.h: stores a whole structure under a key, on any node.
  *
- * The program sends the entries in pieces. The key's primary collects them in a draft, and links it
- * with the last piece. So the key has its previous value until then, and keeps it after an error.
+ * A program (program.h), or a command such as RENAME (gathered.h), sends the entries in pieces. The
+ * key's primary collects them in a draft, and links it with the last piece.
+ * So the key has its previous value until then, and keeps it after an error.
  */
 #ifndef SERVER_RESP_TYPES_TRANSFER_H
 #define SERVER_RESP_TYPES_TRANSFER_H
@@ -22,9 +23,6 @@ struct transfer_put {
 	bool is_members; /* the entries are those of a packed set or sorted set, in any order */
 	enum notify_change event;
 	struct slice entries; /* in their final order. A structure without any deletes the key. */
-
-	/* For a copy of another key: its expiry, and what a flush is compared with. Otherwise NULL. */
-	const struct resp_item *copy;
 };
 
 /* Appends an entry whose key is PREFIX followed by KEY. */
@@ -37,5 +35,16 @@ transfer_add_entry(
 
 /* Issues the command for one piece. Its result is OK or an error. */
 void transfer_put(struct program *p, struct slice key, const struct transfer_put *put);
+
+/* ---------------------------------------------------------------- at the key's primary, with its lock */
+
+/* The part of resp_item_read that reads a piece. False if memory is out. */
+bool transfer_read(const struct target *t, struct resp_item *item, char **copy);
+
+/* Adds the piece of ITEM to the draft of T's connection, and links that if the piece is the last. */
+enum structure_result transfer_store(const struct target *t, const struct resp_item *item);
+
+/* Moves the source of ITEM, a tree on this node, to ITEM's key in constant time. False if memory is out. */
+bool transfer_move(struct conn *c, const struct resp_item *item);
 
 #endif
