@@ -1,4 +1,6 @@
 t/types/%: LDADD = $(LIBS_MEMBERSHIP) $(TEST_LIBS)
 
+CRITERION_UNIT += t/types/test_members
+
 CRITERION_UNIT += t/types/test_stream
 SCRIPT_TESTS += t/types/stream_diff.py
