@@ -7,6 +7,7 @@ FUZZ_TARGETS = \
 	t/fuzz/fuzz_classic \
 	t/fuzz/fuzz_config \
 	t/fuzz/fuzz_conn \
+	t/fuzz/fuzz_double \
 	t/fuzz/fuzz_dump \
 	t/fuzz/fuzz_edits \
 	t/fuzz/fuzz_etcd_json \
@@ -59,6 +60,7 @@ t_fuzz_fuzz_binary_LDADD = $(FUZZ_MAIN) $(LIBS_PROTO)
 t_fuzz_fuzz_classic_LDADD = $(FUZZ_MAIN) $(LIBS_PROTO)
 t_fuzz_fuzz_config_LDADD = $(FUZZ_MAIN) $(LIBS_SERVER)
 t_fuzz_fuzz_conn_LDADD = $(FUZZ_MAIN) $(LIBS_SERVER)
+t_fuzz_fuzz_double_LDADD = $(FUZZ_MAIN) $(LIBS_PROTO)
 t_fuzz_fuzz_dump_LDADD = $(FUZZ_MAIN) $(LIBS_PROTO)
 t_fuzz_fuzz_edits_LDADD = $(FUZZ_MAIN) $(LIBS_SLAB)
 t_fuzz_fuzz_etcd_json_LDADD = $(FUZZ_MAIN) $(LIBS_KEEPER)

@@ -81,6 +81,8 @@ def permissions_cover_every_key() -> None:
             expect([c.call("AUTH", "blind", "no"), c.call("ACL", "WHOAMI"), c.call("SET", "k", "v")], [WRONGPASS, b"app", NO_KEY])
             expect([c.call("AUTH", "blind", "pw"), c.call("SET", "k", "get")], ["OK", "OK"])
             expect(c.call("SET", "k", "v", "get"), "NOPERM User blind has no permissions to run the 'set' command")
+            expect(c.call("ZADD", "z", 1, "incr", 2, "m"), 2)
+            expect(c.call("ZADD", "z", "XX", "INCR", 0, "m"), "NOPERM User blind has no permissions to run the 'zadd' command")
         for text in "mset other refused", "app:3":
             server.wait_output(text)
         assert "\x1b" not in server.output()

@@ -4,3 +4,4 @@ CRITERION_UNIT += t/types/test_members
 
 CRITERION_UNIT += t/types/test_stream
 SCRIPT_TESTS += t/types/stream_diff.py
+CRITERION_UNIT += t/types/test_zset
