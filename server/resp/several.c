@@ -309,7 +309,7 @@ could_overtake(const struct resp_call *call)
 		return false;
 	node = command_routes(w)->primary(w, call->key, false);
 	LIST_FOREACH(f, &call->conn->forwards, entry) {
-		if (!f->reads && (f->node != node || f->state != FORWARD_ASKED))
+		if (!f->reads && f->sync == NULL && (f->node != node || f->state != FORWARD_ASKED))
 			return true;
 		if (is_ordered(f->reply_to.op))
 			break;

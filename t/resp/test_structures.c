@@ -248,6 +248,8 @@ Test(structures, output_is_taken_back_and_rearranged)
 
 Test(structures, long_commands_are_atomic)
 {
+	char pipeline[512];
+
 	begin(3);
 	for (unsigned node = 0; node < 2; node++) {
 		fill(keys[node]);
@@ -256,8 +258,9 @@ Test(structures, long_commands_are_atomic)
 		SAYF(b, ":1\r\n", "SREM %s 00000007", keys[node]);
 		hear_members(MEMBERS);
 
-		talk_ask(a, "SPOP %s 3999", keys[node]);
-		talk_ask(a, "SCARD %s", keys[node]);
+		(void)snprintf(pipeline, sizeof(pipeline), "SPOP %s 3999\r\nSCARD %s\r\n",
+		    keys[node], keys[node]);
+		talk_send(a, slice_of_string(pipeline));
 		await_lock(node, 1);
 		SAYF(b, ":8000\r\n", "SCARD %s", keys[node]);
 		hear_members(3999);

@@ -10,3 +10,4 @@ server_resp_libresp_a_SOURCES += \
 include server/resp/types/zset/Makefile.inc
 include server/resp/types/list/Makefile.inc
 include server/resp/types/algebra/Makefile.inc
+EXTRA_DIST += server/resp/types/README.md
