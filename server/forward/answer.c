@@ -13,6 +13,7 @@
 #include "server/command/await.h"
 #include "server/command/command.h"
 #include "server/core/logins.h"
+#include "server/core/protocol.h"
 #include "server/forward/answer.h"
 #include "server/forward/impl.h"
 #include "server/forward/locked.h"
@@ -201,7 +202,7 @@ forward_on_command(struct link *l, const struct frame *frame)
 	if (unlikely(origin.user.name.len > 0))
 		conn_front(v)->user = &origin.user;
 	v->dialect = origin.dialect;
-	if (origin.protocol == PROTOCOL_RESP)
+	if (protocol_of(v)->run_step != NULL)
 		v->slicing = answerer_of(l)->granted != NULL ? SLICING_LOCKED : SLICING_UNLOCKED;
 	conn_input(v, command.ptr, command.len);
 	if (unlikely(v->met_lock) && defers_command(l, frame, v))

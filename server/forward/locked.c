@@ -68,7 +68,8 @@ run(struct locked *r)
 	struct store_claim *outer = store_claim_enter(w->store, &r->wait.claim);
 	const uint64_t before = replicate_position(w->cluster->replicate);
 
-	replicate_track_link(r->link);
+	if (link_up(r->link))
+		replicate_track_link(r->link);
 	if (r->conn != NULL) {
 		struct replicate_group *group = replicate_group_enter(&r->group);
 

@@ -290,6 +290,19 @@ Test(structures, an_eviction_tears_no_reply)
 	end();
 }
 
+Test(structures, a_long_write_outlives_its_link)
+{
+	begin(3);
+	fill(keys[1]);
+	talk_ask(a, "SPOP %s 9000", keys[1]);
+	await_lock(1, 4);
+	link_break(link_to(talk_machine(t, 0)->worker, 1), "the test has cut it");
+	HEAR(a, "-ERR ");
+	b = talk_client(t, 1);
+	SAYF(b, ":3000\r\n", "SCARD %s", keys[1]);
+	end();
+}
+
 Test(structures, a_long_write_outlives_its_client_and_has_one_event)
 {
 	begin(0);
