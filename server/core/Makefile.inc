@@ -2,6 +2,7 @@ noinst_LIBRARIES += server/core/libcore.a
 server_core_libcore_a_SOURCES = \
 	server/core/accept.c server/core/accept.h \
 	server/core/address.c server/core/address.h \
+	server/core/alarm.c server/core/alarm.h \
 	server/core/clock.c server/core/clock.h \
 	server/core/commit.c server/core/commit.h \
 	server/core/compat.h \

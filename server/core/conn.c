@@ -576,8 +576,9 @@ conn_reads_ahead(const struct conn *c)
 {
 	if (c->session == NULL || c->input_ended)
 		return false;
-	return c->state == CONN_CLOSING ? c->lingers > 0
-					: conn_full(c) && input_budget_reads_ahead(c);
+	return c->state == CONN_CLOSING
+	    ? c->lingers > 0
+	    : (conn_full(c) || conn_is_blocked(c)) && input_budget_reads_ahead(c);
 }
 
 unsigned

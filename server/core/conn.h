@@ -135,12 +135,13 @@ struct conn {
 	/* The front end of the protocol. */
 	struct resp_session *session; /* NULL: the protocol has none, or no command has arrived */
 	union {
-		int32_t keys_exptime;       /* CONN_KEYS: exec; the exptime of gat and gats */
-		struct {                    /* with a session */
-			uint8_t dialect;    /* atomic: what a peer must know to execute a command */
-			bool input_ended;   /* core: the client has stopped sending */
-			bool input_counted; /* core: see input_budget.h */
-			uint8_t lingers;    /* core: seconds for which it may yet drop input */
+		int32_t keys_exptime;    /* CONN_KEYS: exec; the exptime of gat and gats */
+		struct {                 /* with a session */
+			uint8_t dialect; /* atomic: what a peer must know to execute a command */
+			bool input_ended : 1;   /* core: the client has stopped sending */
+			bool input_counted : 1; /* core: see input_budget.h */
+			bool blocked : 1;       /* see conn_is_blocked */
+			uint8_t lingers;        /* core: seconds for which it may yet drop input */
 		};
 	};
 
@@ -276,6 +277,13 @@ void conn_eof(struct conn *c);
 /* The same where the driver has read the end of the input. If C has read ahead, it executes that first,
  * and then wants input again, so that the driver finds the end once more. */
 void conn_end_of_input(struct conn *c);
+
+/* Whether C waits for a key, as in BLPOP. It reads ahead, to notice if its client leaves. */
+static inline bool
+conn_is_blocked(const struct conn *c)
+{
+	return c->session != NULL && c->blocked;
+}
 
 /* Whether C wants input although its output is full, or it lingers: see input_budget.h. */
 bool conn_reads_ahead(const struct conn *c);

@@ -65,7 +65,8 @@ input_budget_reads_ahead(const struct conn *c)
 {
 	struct worker *w = c->worker;
 
-	if (c->inner || !outq_sendable(&c->out) || input_budget_is_at_limit(c))
+	if (c->inner || !(outq_sendable(&c->out) || conn_is_blocked(c)) ||
+	    input_budget_is_at_limit(c))
 		return false;
 	if (c->in.capacity - c->in.len >= WORKER_RECEIVE || input_budget_has_room(w->server))
 		return true;
@@ -121,7 +122,7 @@ input_budget_wake(struct worker *w)
 		return;
 	store_relaxed(&w->input_starved, false);
 	TAILQ_FOREACH(c, &w->conns, all)
-		if (c->session != NULL && conn_full(c))
+		if (c->session != NULL && (conn_full(c) || conn_is_blocked(c)))
 			worker_queue_turn(w, c);
 }
 

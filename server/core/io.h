@@ -16,6 +16,7 @@
 
 #include <stdbool.h>
 #include <stddef.h>
+#include <stdint.h>
 
 #include "server/settings/settings.h"
 
@@ -53,6 +54,10 @@ struct io_driver {
 
 	/* Tells whether the kernel may have taken output of C that conn_sent does not know of yet. NULL: never. */
 	bool (*sending)(const struct conn *c);
+
+	/* Calls worker_adopt after MS milliseconds, fewer than 1,000. An earlier request may be
+	 * dropped. False if the system refuses. */
+	bool (*alarm)(struct worker *w, uint32_t ms);
 
 	/* Closes C. Frees it at once, or when the kernel is done with it, before run returns. */
 	void (*close)(struct conn *c);

@@ -104,6 +104,9 @@ struct protocol_ops {
 	/* Called each second while C, which has a session, has a large input buffer: input_budget.h. */
 	void (*check_stall)(struct conn *c);
 
+	/* W was woken by another thread or an alarm. Only RESP is told. */
+	void (*woken)(struct worker *w);
+
 	/* Frees conn.session. NULL if the protocol has none. */
 	void (*free_session)(struct conn *c);
 

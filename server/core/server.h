@@ -221,7 +221,10 @@ struct server {
 
 	size_t input_held;      /* atomic: bytes of large input buffers, see input_budget.h */
 	uint32_t open_branches; /* atomic: see server/txn/branch.c */
-	size_t txn_held;        /* atomic: bytes of large transactions, see server/txn/budget.h */
+
+	struct wake_node *wake;   /* see server/txn/wake/wake.h */
+	uint32_t blocked_clients; /* atomic */
+	size_t txn_held;          /* atomic: bytes of large transactions, see server/txn/budget.h */
 
 	struct commit_stats commits;
 

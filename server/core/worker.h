@@ -17,6 +17,7 @@
 #include "base/lock.h"
 #include "proto/classic.h"
 #include "proto/command.h"
+#include "server/core/alarm.h"
 #include "server/core/commit.h"
 #include "server/core/conn.h"
 #include "server/core/counters.h"
@@ -104,6 +105,7 @@ struct worker {
 
 	struct commit_worker commit;
 	struct worker_awaits awaits;
+	struct worker_alarms alarms;
 
 	/* Bytes of stored values that Redis commands have worked through. Their length and that of their
 	 * replies do not show this work, so it ends a turn or a transaction's slice too. */

@@ -36,6 +36,9 @@ woken(struct worker *w)
 	input_budget_wake(w);
 	errand_take(w);
 	await_wake(w);
+	alarms_ring(w);
+	if (w->server->protocols[PROTOCOL_RESP] != NULL)
+		w->server->protocols[PROTOCOL_RESP]->woken(w);
 }
 
 static void

@@ -43,6 +43,7 @@ struct event_loop {
 	struct event_base *base;
 	struct event wake;  /* w->wake_fd */
 	struct event sweep; /* each second, where worker_sweeps */
+	struct event alarm;
 	struct event ready; /* SET: connections are ready */
 	int set;
 
@@ -295,6 +296,22 @@ on_wake(evutil_socket_t fd, short what, void *arg)
 	worker_adopt(w);
 }
 
+/* libevent's clock is coarse, so this may come early. */
+static void
+on_alarm(evutil_socket_t fd, short what, void *arg)
+{
+	((struct worker *)arg)->alarms.armed_us = 0;
+	on_wake(fd, what, arg);
+}
+
+static bool
+event_alarm(struct worker *w, uint32_t ms)
+{
+	struct event_loop *loop = w->loop;
+
+	return event_add(&loop->alarm, &(struct timeval){.tv_usec = (long)ms * 1000}) == 0;
+}
+
 static void
 on_sweep(evutil_socket_t fd, short what, void *arg)
 {
@@ -337,6 +354,7 @@ loop_watch(struct event_loop *loop, struct worker *w)
 	return event_assign(&loop->wake, loop->base, w->wake_fd, what, on_wake, w) == 0 &&
 	    event_assign(&loop->ready, loop->base, loop->set, what, on_ready, w) == 0 &&
 	    event_assign(&loop->sweep, loop->base, -1, EV_PERSIST, on_sweep, w) == 0 &&
+	    event_assign(&loop->alarm, loop->base, -1, 0, on_alarm, w) == 0 &&
 	    event_add(&loop->wake, NULL) == 0 && event_add(&loop->ready, NULL) == 0 &&
 	    (!timed || event_add(&loop->sweep, &second) == 0);
 }
@@ -412,6 +430,7 @@ event_finish(struct worker *w)
 	(void)event_del(&loop->wake);
 	(void)event_del(&loop->ready);
 	(void)event_del(&loop->sweep);
+	(void)event_del(&loop->alarm);
 	loop_free(loop);
 	w->loop = NULL;
 }
@@ -425,5 +444,6 @@ const struct io_driver io_event = {
     .attach = event_attach,
     .drain = event_drain,
     .serve = event_serve,
+    .alarm = event_alarm,
     .close = event_close,
 };

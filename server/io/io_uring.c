@@ -71,6 +71,7 @@ enum operation {
 	URING_WAKE,
 	URING_SWEEP,
 	URING_NAP,
+	URING_ALARM,
 	URING_POLL, /* of a connection over TLS */
 	URING_MASK = 15
 };
@@ -84,6 +85,7 @@ struct uring_loop {
 	unsigned naps;         /* timeouts under way that end a wait early, */
 	uint32_t nap_us;       /* how long the last of them was, */
 	struct __kernel_timespec nap; /* and the same until it is submitted */
+	struct __kernel_timespec alarm;
 	unsigned piece_count;
 	struct iovec pieces[PIECES_TOTAL];
 	struct msghdr messages[ENTRIES]; /* of sends with several pieces */
@@ -519,6 +521,9 @@ on_completion(struct worker *w, const struct io_uring_cqe *cqe)
 	case URING_WAKE:
 		on_wake(w, cqe);
 		break;
+	case URING_ALARM:
+		worker_adopt(w);
+		break;
 	case URING_SWEEP:
 		on_sweep(w);
 		break;
@@ -549,11 +554,17 @@ arm(struct worker *w)
 		io_uring_sqe_set_data64(sqe, URING_WAKE);
 		loop->waking = true;
 	}
-	if (unlikely(!loop->sweeping) && loop->sweeps && (sqe = take_sqe(loop)) != NULL) {
-		io_uring_prep_timeout(sqe, &second, 0, 0);
-		io_uring_sqe_set_data64(sqe, URING_SWEEP);
-		loop->sweeping = true;
-	}
+	if (unlikely(!loop->sweeping) && loop->sweeps)
+		loop->sweeping = uring_prep_timer(take_sqe(loop), &second, URING_SWEEP);
+}
+
+static bool
+uring_alarm(struct worker *w, uint32_t ms)
+{
+	struct uring_loop *loop = w->loop;
+
+	loop->alarm = (struct __kernel_timespec){.tv_nsec = (long long)ms * 1000000};
+	return uring_prep_timer(take_sqe(loop), &loop->alarm, URING_ALARM);
 }
 
 /* Has the next wait, or the one behind it, end after about MICROSECONDS. A timer costs as much as many requests, so one that
@@ -683,5 +694,6 @@ const struct io_driver io_uring = {
     .drain = uring_drain,
     .serve = uring_serve,
     .sending = uring_sending,
+    .alarm = uring_alarm,
     .close = uring_close,
 };

@@ -73,4 +73,16 @@ void uring_ring_prep_receive_once(
 /* Tries on a pair of sockets all that the driver needs. Zero or a negative errno. */
 int uring_probe(void);
 
+/* Makes SQE a timer that completes with DATA. TIME must stay until it is submitted. False if SQE is
+ * NULL. */
+static inline bool
+uring_prep_timer(struct io_uring_sqe *sqe, struct __kernel_timespec *time, uint64_t data)
+{
+	if (sqe == NULL)
+		return false;
+	io_uring_prep_timeout(sqe, time, 0, 0);
+	io_uring_sqe_set_data64(sqe, data);
+	return true;
+}
+
 #endif

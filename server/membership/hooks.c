@@ -25,6 +25,7 @@
 #include "server/replicate/wait.h"
 #include "server/stats/stats.h"
 #include "server/txn/txn.h"
+#include "server/txn/wake/wake.h"
 #include "server/warm/warm.h"
 #include "slab/flush.h"
 
@@ -40,12 +41,14 @@ on_link_up(struct link *l)
 	replicate_on_link_up(l);
 	forward_link_up(l);
 	fanout_link_up(l);
+	wake_note_routes(link_worker(l));
 }
 
 static void
 on_link_closed(struct link *l)
 {
 	txn_link_closed(l);
+	wake_link_closed(l);
 	forward_link_closed(l);
 	fanout_link_closed(l);
 }
@@ -141,6 +144,7 @@ static const struct link_hooks link_hooks = {
 	    [FRAME_JOB] = on_job,
 	    [FRAME_WARM] = warm_on_frame,
 	    [FRAME_TXN] = txn_on_frame,
+	    [FRAME_WAKE] = wake_on_frame,
 	    [FRAME_COMPAT] = compat_on_frame,
 	    [FRAME_SURVEY] = on_survey,
 	    [FRAME_SUBSCRIPTIONS] = fanout_on_subscriptions,
@@ -214,7 +218,7 @@ busy(struct worker *w, unsigned round)
 		store_relaxed(&w->cluster->tick, true);
 	await_wake(w);
 	TAILQ_FOREACH(c, &w->conns, all)
-		if (!LIST_EMPTY(&c->forwards) || c->paused)
+		if (!LIST_EMPTY(&c->forwards) || (c->paused && !conn_is_blocked(c)))
 			return true;
 	if (!LIST_EMPTY(&w->cluster->waiters) || forward_is_syncing(w) || txn_is_busy(w) ||
 	    replicate_is_behind(w->cluster->replicate) || !replicate_finish(w->cluster->replicate))

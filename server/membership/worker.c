@@ -23,6 +23,7 @@
 #include "server/replicate/replicate.h"
 #include "server/replicate/wait.h"
 #include "server/txn/txn.h"
+#include "server/txn/wake/wake.h"
 #include "server/warm/warm.h"
 
 bool
@@ -76,6 +77,7 @@ take_topology(struct worker *w)
 		forward_on_topology(w, before);
 	}
 	replicate_on_topology(w);
+	wake_note_routes(w);
 	if (load_relaxed(&w->cluster->cluster->made) == topology_epoch(w->cluster->topology))
 		links_tell_topology(w);
 	else if (released)
@@ -127,6 +129,7 @@ membership_turn_begin(struct worker *w)
 		replicate_on_tick(w);
 		forward_tick(w);
 		txn_tick(w);
+		wake_tick(w);
 		downgrade_tick(w);
 		fanout_tick(w);
 		if (w->server->warm != NULL)

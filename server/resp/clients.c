@@ -8,6 +8,7 @@
 
 #include "server/core/logins.h"
 #include "server/push/push.h"
+#include "server/resp/blocking.h"
 #include "server/resp/impl.h"
 #include "server/resp/tools.h"
 
@@ -228,6 +229,8 @@ flags_of(const struct conn *c, char text[8])
 		*p++ = 'P';
 	if (load_relaxed(&c->session->queued) > 0)
 		*p++ = 'x';
+	if (load_relaxed(&c->session->blocked) != BLOCKED_NOT)
+		*p++ = 'b';
 	if (c->endpoint.transport == ENDPOINT_UNIX)
 		*p++ = 'U';
 	if (load_relaxed(&c->session->no_evict))
@@ -423,4 +426,38 @@ resp_exec_client_kill(const struct resp_call *call)
 		resp_error(c, "ERR No such client");
 	if (kill.has_asker)
 		close_after_reply(call);
+}
+
+/* ---------------------------------------------------------------- CLIENT UNBLOCK */
+
+struct unblock {
+	bool with_error, was_blocked;
+};
+
+static void
+unblock_one(void *context, struct conn *c)
+{
+	struct unblock *unblock = context;
+
+	unblock->was_blocked = blocking_interrupt(c, unblock->with_error);
+}
+
+void
+resp_exec_client_unblock(const struct resp_call *call)
+{
+	const struct slice reason = call->argc > 3 ? call->argv[3] : SLICE_LITERAL("timeout");
+	const struct filter filter = {.ids = &call->argv[2], .id_count = 1};
+	struct unblock unblock = {.with_error = resp_word_is(reason, "error")};
+	int64_t id;
+
+	if (call->argc > 4) {
+		resp_error(call->conn,
+		    "ERR unknown subcommand or wrong number of arguments for '%.*s'. Try CLIENT HELP.",
+		    resp_shown(call->argv[1]), call->argv[1].ptr);
+	} else if (!unblock.with_error && !resp_word_is(reason, "timeout")) {
+		resp_error(call->conn, "ERR CLIENT UNBLOCK reason should be TIMEOUT or ERROR");
+	} else if (resp_integer_arg(call, 2, &id)) {
+		visit_clients(call->conn->worker->server, &filter, unblock_one, &unblock);
+		resp_integer(call->conn, unblock.was_blocked);
+	}
 }

@@ -103,7 +103,7 @@ section_clients(struct info *info)
 	number(info, "connected_clients", workers_connections(info->server));
 	number(info, "cluster_connections", 0);
 	number(info, "maxclients", load_relaxed(&info->server->settings->conn_limit));
-	number(info, "blocked_clients", 0);
+	number(info, "blocked_clients", load_relaxed(&info->server->blocked_clients));
 	number(info, "tracking_clients", 0);
 	number(info, "pubsub_clients", info->push.clients);
 }

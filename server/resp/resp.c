@@ -12,6 +12,7 @@
 #include "server/command/outcome.h"
 #include "server/core/input_budget.h"
 #include "server/core/logins.h"
+#include "server/resp/blocking.h"
 #include "server/resp/impl.h"
 #include "server/resp/mute.h"
 #include "server/resp/plan.h"
@@ -20,6 +21,7 @@
 #include "server/resp/several.h"
 #include "server/resp/tally.h"
 #include "server/resp/tools.h"
+#include "server/txn/wake/wake.h"
 
 /* Progress is kept only for a command that is too long to leave its connection's own buffer. */
 #define PROGRESS_MIN WORKER_RECEIVE
@@ -237,6 +239,7 @@ static const struct protocol_ops resp_protocol = {
     .wake_scripted = frame_wake,
     .worker_fini = program_worker_fini,
     .check_stall = resp_check_stall,
+    .woken = wake_serve,
     .free_session = resp_session_free,
     .latency = LATENCY_RESP,
     .frame_version = FRAME_VERSION_REDIS,
@@ -249,7 +252,7 @@ resp_init(struct server *server)
 	if ((server->resp = calloc(1, sizeof(*server->resp))) == NULL)
 		return false;
 	server->resp->tallies = resp_tallies_new(server);
-	if (server->resp->tallies == NULL ||
+	if (server->resp->tallies == NULL || !wake_init(server, blocking_is_ready) ||
 	    !resp_random_digits(server->resp->run_id, sizeof(server->resp->run_id) - 1)) {
 		resp_fini(server);
 		return false;
@@ -263,6 +266,7 @@ resp_init(struct server *server)
 void
 resp_fini(struct server *server)
 {
+	wake_fini(server);
 	if (server->resp != NULL)
 		free(server->resp->tallies);
 	free(server->resp);

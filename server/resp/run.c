@@ -9,6 +9,7 @@
 
 #include "base/key_name.h"
 #include "server/core/compat.h"
+#include "server/resp/blocking.h"
 #include "server/resp/impl.h"
 #include "server/resp/multi.h"
 #include "server/resp/mute.h"
@@ -210,6 +211,8 @@ run(const struct resp_call *call, const struct command_call *steps)
 		bump_relaxed(&call->session->queued, 1);
 		return true;
 	}
+	if (unlikely(call->row->flags & RESP_BLOCKING) && blocking_run(call))
+		return true;
 	if (unlikely(resp_needs_locks(call)))
 		resp_run_several(call);
 	else if (likely(call->key != NULL) || !resp_row_is_movable(call->row))

@@ -60,6 +60,7 @@ struct resp_session {
 	bool drops_output; /* a muted command is being executed */
 	bool no_evict;     /* atomic */
 	bool killed;       /* atomic; any worker sets it */
+	uint8_t blocked;   /* atomic: enum blocked_state */
 
 	struct resp_progress progress; /* of the command at the front of conn.in */
 	struct upload upload;          /* of that command; its conn is NULL while it is short */
@@ -167,8 +168,8 @@ resp_is_subscriber(const struct conn *c)
 static inline bool
 resp_can_push(const struct conn *c)
 {
-	return c->state != CONN_REPORT && c->state != CONN_CLOSING && !c->session->drops_output &&
-	    !c->session->is_amid_reply;
+	return (c->state != CONN_REPORT || conn_is_blocked(c)) && c->state != CONN_CLOSING &&
+	    !c->session->drops_output && !c->session->is_amid_reply;
 }
 
 #endif

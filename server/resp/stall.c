@@ -27,7 +27,7 @@ unread_bytes(const struct conn *c)
 static bool
 waits_for_client(const struct conn *c)
 {
-	if (c->state == CONN_CLOSING)
+	if (c->state == CONN_CLOSING || conn_is_blocked(c))
 		return true;
 	return conn_full(c) ? outq_sendable(&c->out) : c->waiting && !c->paused;
 }
@@ -49,7 +49,7 @@ has_stalled(struct conn *c)
 static void
 refuse(struct conn *c, const char *error)
 {
-	if (c->state == CONN_COMMANDS)
+	if (c->state == CONN_COMMANDS || conn_is_blocked(c))
 		resp_error(c, "%s; " NOT_EXECUTED, error);
 	conn_give_up(c);
 }
@@ -59,7 +59,7 @@ resp_check_stall(struct conn *c)
 {
 	if (!has_stalled(c))
 		return;
-	if (conn_full(c) && input_budget_is_at_limit(c))
+	if ((conn_full(c) || conn_is_blocked(c)) && input_budget_is_at_limit(c))
 		refuse(c, "ERR the pipeline is too long: read replies while you send");
 	else if (!input_budget_has_room(c->worker->server))
 		refuse(c, "OOM the client has stalled, and other clients are waiting for memory");

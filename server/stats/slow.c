@@ -169,7 +169,7 @@ is_followed(const struct conn *c, const struct slow_open *o)
 {
 	if (c->inner || c->state < CONN_KEYS || c->state > CONN_REPORT || c->state == CONN_SWALLOW)
 		return false;
-	if (c->state == CONN_REPORT && conn_may_log_in(c))
+	if (c->state == CONN_REPORT && (conn_may_log_in(c) || conn_is_blocked(c)))
 		return false;
 	return o->conn == c ||
 	    (o->conn == NULL && load_relaxed(&c->worker->tally.limit) != INT64_MAX);

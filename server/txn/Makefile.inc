@@ -12,3 +12,4 @@ server_txn_libtxn_a_SOURCES = \
 	server/txn/txn.c server/txn/txn.h \
 	server/txn/watch.c
 EXTRA_DIST += server/txn/README.md
+include server/txn/wake/Makefile.inc

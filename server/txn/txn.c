@@ -443,6 +443,12 @@ txn_start(struct txn *t)
 
 /* ---------------------------------------------------------------- without its client */
 
+bool
+txn_is_idle(const struct txn *t)
+{
+	return t->phase == PHASE_NEW || t->phase == PHASE_PAUSED || t->phase == PHASE_LOCK;
+}
+
 void
 txn_cancel(struct txn *t)
 {

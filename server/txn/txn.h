@@ -97,6 +97,9 @@ void txn_forget_reply(struct txn *t, size_t n);
 /* Sets *WHY, which is valid as long as T, unless the result is TXN_DONE or TXN_CONFLICT. */
 enum txn_result txn_result(const struct txn *t, struct outcome *why);
 
+/* Whether T has sent no steps that could still be executed, so that abandoning it has no effect. */
+bool txn_is_idle(const struct txn *t);
+
 /* The connection of T, which has started and is not over, is going away. A transaction that has
  * begun to execute runs to its end, so that it stays whole; any other ends now. DONE is called in
  * both cases, possibly from here. */

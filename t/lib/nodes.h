@@ -16,6 +16,7 @@
 #include "server/replicate/attach.h"
 #include "server/replicate/state.h"
 #include "server/txn/txn.h"
+#include "server/txn/wake/wake.h"
 #include "t/lib/machine.h"
 #include "t/lib/random.h"
 
@@ -234,6 +235,7 @@ node_take(struct nodes *ns, unsigned i, struct topology *t)
 		panic("no memory");
 	forward_turn_begin(w);
 	replicate_on_topology(w);
+	wake_note_routes(w);
 	topology_free(&old);
 }
 
@@ -362,6 +364,7 @@ nodes_turn(struct nodes *ns, uint64_t milliseconds)
 			replicate_on_tick(w);
 		forward_tick(w);
 		txn_tick(w);
+		wake_tick(w);
 		fanout_tick(w);
 		membership_turn_end(w);
 	}

@@ -68,6 +68,8 @@ RESP(CLIENT_SETNAME, "client|setname", CONNECTION, 3, 0, 0, 0, 0, NOTHING, OTHER
     "name", "Sets the connection's name.")
 RESP(CLIENT_TRACKING, "client|tracking", CONNECTION, -3, 0, 0, 0, 0, NOTHING, OTHER, client_tracking,
     "<ON | OFF> [option ...]", "Not supported: there is no client-side caching. OFF is accepted.")
+RESP(CLIENT_UNBLOCK, "client|unblock", CONNECTION, -3, 0, 0, 0, CMD_ADMIN, ADMINISTER, OTHER, client_unblock,
+    "id [TIMEOUT | ERROR]", "Ends the wait of a blocked client of this node.")
 
 RESP(COMMAND, "command", SERVER, -1, 0, 0, 0, RESP_CONTAINER, NOTHING, OTHER, command_info,
     "", "Describes all commands.")

@@ -79,6 +79,9 @@ STAT(time_in_listen_disabled_us, COUNTER, "microseconds", listen.disabled_us,
     "time spent not accepting connections")
 STAT(threads, GAUGE, "threads", server->worker_count, "worker threads")
 COUNTED(conn_yields)
+STAT(blocked_clients, GAUGE, "connections", load_relaxed(&server->blocked_clients),
+    "Redis clients that are waiting in a blocking command")
+COUNTED(blocked_wakeups)
 COUNTED(lock_waits)
 COUNTED(txn_commits)
 COUNTED(txn_conflicts)

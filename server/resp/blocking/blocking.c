@@ -1,0 +1,350 @@
+/* server/resp/blocking/blocking.c: see ../blocking.h. The command is a report of its connection.
+ *
+ *	RESOLVES "$" --> TRIES --anything but a null--> REPLIES
+ *	                 |   ^
+ *	            null v   | called
+ *	                SLEEPS --timeout, CLIENT UNBLOCK--> null or error
+ */
+#include "server/resp/blocking.h"
+
+#include <poll.h>
+#include <stdlib.h>
+
+#include "proto/resp/take.h"
+#include "server/resp/blocking/conditions.h"
+#include "server/resp/impl.h"
+#include "server/resp/pubsub.h"
+#include "server/resp/several.h"
+#include "server/resp/tally.h"
+#include "server/txn/budget.h"
+
+/* After its timeout, a command checks so often whether it can give up its attempt. */
+#define OVERTIME_MS 20u
+
+enum stage { STAGE_RESOLVES, STAGE_TRIES, STAGE_SLEEPS, STAGE_REPLIES };
+
+struct blocked {
+	struct conn_report report; /* the first member */
+	struct conn *conn;
+	enum stage stage;
+	struct block_request request;
+	struct buffer command;
+	struct txn_share share;
+	struct resp_plan *plan;
+	struct slice reply;      /* in PLAN, not written yet */
+	struct sleeper *sleeper; /* from the first null until the reply */
+	struct alarm alarm;
+	uint64_t deadline; /* as worker_clock_ms; 0 = none */
+	uint16_t op;
+	bool has_tried;      /* later attempts are left out of the statistics */
+	bool has_wrong_type; /* that was the reply to the last attempt */
+	bool is_last_try;
+};
+
+typedef enum report_result call_step(struct blocked *b, const struct resp_call *call);
+
+/* ---------------------------------------------------------------- being blocked */
+
+static void
+on_alarm(struct alarm *alarm)
+{
+	conn_wake(
+	    ((struct blocked *)(void *)((char *)alarm - offsetof(struct blocked, alarm)))->conn);
+}
+
+static void
+set_blocked(struct blocked *b, bool is_blocked)
+{
+	if (b->conn->blocked == is_blocked)
+		return;
+	b->conn->blocked = is_blocked;
+	store_relaxed(
+	    &b->conn->session->blocked, (uint8_t)(is_blocked ? BLOCKED_WAITS : BLOCKED_NOT));
+	(void)add_relaxed(&b->conn->worker->server->blocked_clients, is_blocked ? 1 : UINT32_MAX);
+}
+
+static enum report_result
+begin_wait(struct blocked *b, const struct resp_call *call)
+{
+	struct conn *c = b->conn;
+
+	if (!txn_share_grow(&b->share, c->worker->server, b->request.memory) ||
+	    (b->sleeper = sleeper_new(c)) == NULL ||
+	    !block_request_enlist(call, &b->request, b->sleeper)) {
+		resp_memory_error(c);
+		return REPORT_DONE;
+	}
+	if (b->deadline != 0)
+		alarm_set(c->worker, &b->alarm, b->deadline);
+	b->stage = STAGE_SLEEPS;
+	set_blocked(b, true);
+	return REPORT_MORE;
+}
+
+static void
+end_wait(struct blocked *b)
+{
+	set_blocked(b, false);
+	sleeper_free(&b->sleeper);
+	alarm_cancel(b->conn->worker, &b->alarm);
+	store_relaxed(&b->conn->last_active, b->conn->worker->now);
+}
+
+/* sleepers_rouse orders the new state before the connection's next turn. */
+bool
+blocking_interrupt(struct conn *c, bool with_error)
+{
+	uint8_t expected = BLOCKED_WAITS;
+
+	if (!__atomic_compare_exchange_n(&c->session->blocked, &expected,
+		with_error ? BLOCKED_GETS_ERROR : BLOCKED_GETS_NULL, false, __ATOMIC_RELAXED,
+		__ATOMIC_RELAXED))
+		return false;
+	sleepers_rouse(c->worker);
+	return true;
+}
+
+static bool
+is_interrupted(const struct blocked *b)
+{
+	return load_relaxed(&b->conn->session->blocked) > BLOCKED_WAITS;
+}
+
+static bool
+has_timed_out(const struct blocked *b)
+{
+	return b->deadline != 0 && worker_clock_ms(b->conn->worker) >= b->deadline;
+}
+
+/* The attempt that was counted has not failed. */
+static void
+count_late_error(const struct blocked *b)
+{
+	bump_relaxed(&resp_tally_command(b->conn->worker, b->op)->failed, 1);
+}
+
+static enum report_result
+give_up(const struct blocked *b)
+{
+	if (load_relaxed(&b->conn->session->blocked) == BLOCKED_GETS_ERROR) {
+		resp_error(b->conn, "UNBLOCKED client unblocked via CLIENT UNBLOCK");
+		count_late_error(b);
+	} else {
+		resp_null_array(b->conn);
+	}
+	return REPORT_DONE;
+}
+
+/* The kernel may know of the end before the driver has read up to it. */
+static bool
+has_left(const struct conn *c)
+{
+	struct pollfd socket = {.fd = c->fd, .events = POLLRDHUP};
+
+	return poll(&socket, 1, 0) > 0 && (socket.revents & (POLLRDHUP | POLLHUP | POLLERR));
+}
+
+/* ---------------------------------------------------------------- attempts */
+
+static enum report_result
+with_call(struct blocked *b, call_step *step)
+{
+	enum report_result result;
+	struct stored_call s;
+
+	if (!stored_call_init(&s, b->conn, buffer_bytes(&b->command)))
+		return REPORT_DONE;
+	result = step(b, &s.call);
+	resp_call_fini(&s.call);
+	return result;
+}
+
+static enum report_result
+take_plan(struct blocked *b, struct resp_plan *plan, enum stage stage)
+{
+	b->plan = plan;
+	b->stage = stage;
+	if (plan != NULL)
+		return REPORT_MORE;
+	resp_memory_error(b->conn);
+	return REPORT_DONE;
+}
+
+/* The user may have lost a permission during the wait. */
+static enum report_result
+begin_attempt(struct blocked *b, const struct resp_call *call)
+{
+	const unsigned quiet = b->has_tried ? RESP_DIALECT_QUIET : 0;
+	struct resp_plan *plan;
+
+	if (!resp_is_permitted(call) && !resp_authorize(call))
+		return REPORT_DONE;
+	if ((plan = resp_plan_new(b->conn)) != NULL)
+		resp_plan_add(plan, call, (uint8_t)(b->conn->dialect | quiet));
+	b->has_tried = true;
+	return take_plan(b, plan, STAGE_TRIES);
+}
+
+static enum report_result
+end_resolving(struct blocked *b, const struct resp_call *call)
+{
+	struct buffer command = {0};
+
+	dollars_replace(call, b->plan, &command);
+	resp_plan_free(&b->plan);
+	buffer_fini(&b->command);
+	b->command = command;
+	return command.failed ? take_plan(b, NULL, STAGE_TRIES) : with_call(b, begin_attempt);
+}
+
+/* A key that has got another type since the call is no reason to stop waiting. If a second call
+ * meets a wrong type too, another key has it, such as the destination. */
+static enum report_result
+end_attempt(struct blocked *b)
+{
+	struct resp_element head;
+	struct slice reply;
+
+	b->reply = reply = resp_plan_short_reply(b->plan);
+	(void)resp_take(&reply, &head);
+	b->has_wrong_type = !b->has_wrong_type && b->sleeper != NULL && head.type == '-' &&
+	    slice_is(head.text, RESP_WRONG_TYPE);
+	if (head.type != '_' && !b->has_wrong_type) {
+		if (head.type == '-' && b->sleeper != NULL)
+			count_late_error(b);
+		end_wait(b);
+		b->stage = STAGE_REPLIES;
+		return REPORT_MORE;
+	}
+	resp_plan_free(&b->plan);
+	if (b->sleeper == NULL)
+		return with_call(b, begin_wait);
+	b->stage = STAGE_SLEEPS;
+	return REPORT_MORE;
+}
+
+/* An attempt that may have popped outlasts the timeout, or the element would be lost. */
+static enum report_result
+run_plan(struct blocked *b)
+{
+	struct worker *w = b->conn->worker;
+
+	if (!resp_plan_run(b->plan)) {
+		if (b->sleeper == NULL || (!is_interrupted(b) && !has_timed_out(b)))
+			return REPORT_PAUSE;
+		if (txn_is_idle(resp_plan_txn(b->plan)))
+			return give_up(b);
+		alarm_set(w, &b->alarm, worker_clock_ms(w) + OVERTIME_MS);
+		return REPORT_PAUSE;
+	}
+	if (!resp_plan_has_failed(b->plan))
+		return b->stage == STAGE_RESOLVES ? with_call(b, end_resolving) : end_attempt(b);
+	resp_plan_reply_failure(b->plan, false);
+	return REPORT_DONE;
+}
+
+/* A worker that is stopping pops nothing that it might not deliver. */
+static enum report_result
+sleep_or_try(struct blocked *b)
+{
+	struct conn *c = b->conn;
+
+	if (c->input_ended || load_relaxed(&c->session->killed))
+		return REPORT_CLOSE;
+	if (is_interrupted(b) || b->is_last_try)
+		return give_up(b);
+	b->is_last_try = has_timed_out(b);
+	if (!load_relaxed(&c->worker->stopping) && sleeper_take_call(b->sleeper)) {
+		counter_add(c->worker, blocked_wakeups, 1);
+		return has_left(c) ? REPORT_CLOSE : with_call(b, begin_attempt);
+	}
+	if (b->is_last_try)
+		return give_up(b);
+	sleeper_rest(b->sleeper, b->has_wrong_type);
+	resp_catch_up(c);
+	return REPORT_PAUSE;
+}
+
+/* ---------------------------------------------------------------- the report */
+
+static enum report_result
+write_reply(struct blocked *b)
+{
+	const size_t n = b->reply.len < OUTQ_BLOCK ? b->reply.len : OUTQ_BLOCK;
+
+	resp_raw(b->conn, slice_of(b->reply.ptr, n));
+	slice_advance(&b->reply, n);
+	return b->reply.len > 0 ? REPORT_MORE : REPORT_DONE;
+}
+
+/* Input that is read ahead also leads here, without a conn_wake. */
+static enum report_result
+blocked_more(struct conn *c, struct conn_report *report)
+{
+	struct blocked *b = (struct blocked *)report;
+	enum report_result result = REPORT_MORE;
+
+	conn_pause(c, false);
+	while (result == REPORT_MORE && b->stage != STAGE_REPLIES)
+		result = b->stage == STAGE_SLEEPS ? sleep_or_try(b) : run_plan(b);
+	return result == REPORT_MORE ? write_reply(b) : result;
+}
+
+static void
+blocked_free(struct conn_report *report)
+{
+	struct blocked *b = (struct blocked *)report;
+
+	end_wait(b);
+	resp_plan_free(&b->plan);
+	txn_share_clear(&b->share);
+	buffer_fini(&b->command);
+	free(b);
+}
+
+/* The present millisecond has begun already, so the deadline is one later. */
+static enum report_result
+start(struct blocked *b, const struct resp_call *call)
+{
+	if (b->request.timeout_ms > 0)
+		b->deadline = b->conn->worker->now_ms + (uint64_t)b->request.timeout_ms + 1;
+	buffer_append(&b->command, call->cmd->resp.bytes);
+	if (b->command.failed)
+		return take_plan(b, NULL, STAGE_TRIES);
+	if (dollars_occur(call))
+		return take_plan(b, dollars_plan(call), STAGE_RESOLVES);
+	if (block_request_would_overtake(call, &b->request))
+		return begin_wait(b, call);
+	return begin_attempt(b, call);
+}
+
+bool
+blocking_run(const struct resp_call *call)
+{
+	struct conn *c = call->conn;
+	struct block_request request;
+	struct blocked *b;
+
+	if (c->inner || call->key == NULL)
+		return false;
+	if (!block_request_parse(call, &request)) {
+		resp_tally_composed(c->worker, call->cmd->op, latency_ticks(), true);
+		return true;
+	}
+	if (request.timeout_ms < 0)
+		return false;
+	if ((b = malloc(sizeof(*b))) == NULL) {
+		resp_memory_error(c);
+		return true;
+	}
+	*b = (struct blocked){.report = {.more = blocked_more, .free = blocked_free},
+	    .conn = c,
+	    .request = request,
+	    .alarm.ring = on_alarm,
+	    .op = call->cmd->op};
+	if (start(b, call) == REPORT_DONE)
+		blocked_free(&b->report);
+	else
+		report_begin(c, &b->report);
+	return true;
+}

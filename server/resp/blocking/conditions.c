@@ -1,0 +1,215 @@
+/* server/resp/blocking/conditions.c: see conditions.h. */
+#include "server/resp/blocking/conditions.h"
+
+#include "proto/resp/take.h"
+#include "server/core/worker.h"
+#include "server/resp/blocking.h"
+#include "server/resp/several.h"
+#include "server/resp/types/list/pop.h"
+#include "server/resp/types/stream/read.h"
+
+/* A command joins all of its queues in one turn. */
+#define KEYS_MAX 10000u
+
+/* A key's name, ticket and queue. */
+#define BYTES_PER_KEY 512u
+
+/* ---------------------------------------------------------------- at the primary */
+
+static bool
+has_entry_after(struct structure *s, struct stream_id id)
+{
+	return stream_id_increment(&id) &&
+	    stream_messages(s, (struct stream_range){id, STREAM_ID_MAX}).count > 0;
+}
+
+/* How many waiters the open S could serve, at most. */
+static uint32_t
+supply_of(struct structure *s, struct slice condition)
+{
+	const struct slice detail = slice_of(condition.ptr + 1, condition.len - 1);
+	struct stream_group group;
+	struct stream_id id;
+
+	if (condition.ptr[0] == CONDITION_GROUP)
+		return !stream_find_group(s, detail, &group) || has_entry_after(s, group.last_id);
+	if (condition.ptr[0] == CONDITION_ENTRY)
+		return stream_parse_id(detail, 0, &id) && has_entry_after(s, id);
+	return s->count;
+}
+
+/* If the key cannot be read, the command is to find out why. */
+static uint32_t
+supply(struct worker *w, const struct store_key *key, struct slice condition)
+{
+	static const enum store_type types[] = {[CONDITION_LIST] = STORE_LIST,
+	    [CONDITION_ZSET] = STORE_ZSET,
+	    [CONDITION_ENTRY] = STORE_STREAM,
+	    [CONDITION_GROUP] = STORE_STREAM};
+	const uint8_t kind = (uint8_t)condition.ptr[0];
+	enum structure_result result;
+	struct structure s;
+	uint32_t n;
+
+	structure_init(&s, w->store, key, SLICE_LITERAL(""), types[kind]);
+	if ((result = structure_open(&s, STRUCTURE_LOCK)) == STRUCTURE_OK) {
+		n = supply_of(&s, condition);
+		structure_cancel(&s);
+	} else {
+		n = result != STRUCTURE_WRONG_TYPE || kind == CONDITION_GROUP;
+	}
+	structure_fini(&s);
+	return n;
+}
+
+bool
+blocking_is_ready(struct worker *w, const struct store_key *key, struct slice condition)
+{
+	return condition.len > 0 && (uint8_t)condition.ptr[0] <= CONDITION_GROUP &&
+	    supply(w, key, condition) > 0;
+}
+
+/* ---------------------------------------------------------------- requests */
+
+bool
+block_request_parse(const struct resp_call *call, struct block_request *request)
+{
+	struct stream_read read = {0};
+	struct pop_args pop;
+
+	if (call->row->group == RESP_GROUP_STREAM) {
+		if (!stream_parse_read(call, &read))
+			return false;
+		request->kind = read.has_group ? CONDITION_GROUP : CONDITION_ENTRY;
+		request->keys = resp_key_count(call);
+		request->timeout_ms = read.timeout_ms;
+	} else {
+		if (!pop_parse(call, &pop))
+			return false;
+		request->kind = pop.type == STORE_LIST ? CONDITION_LIST : CONDITION_ZSET;
+		request->keys = pop.sources;
+		request->timeout_ms = pop.timeout_ms;
+	}
+	request->memory =
+	    call->cmd->resp.bytes.len + request->keys * (BYTES_PER_KEY + read.group.len);
+	if (request->timeout_ms < 0)
+		return true;
+	if (request->keys > KEYS_MAX)
+		resp_error(call->conn, "ERR a command can wait for at most %u keys", KEYS_MAX);
+	else if (read.group.len >= WAKE_CONDITION_MAX)
+		resp_error(call->conn, "ERR BLOCK requires a group name of at most %u bytes",
+		    WAKE_CONDITION_MAX - 1);
+	else
+		return true;
+	return false;
+}
+
+static struct slice
+id_of(const struct resp_call *call, uint32_t key)
+{
+	return call->argv[call->argc - resp_key_count(call) + key];
+}
+
+bool
+block_request_enlist(
+    const struct resp_call *call, const struct block_request *request, struct sleeper *s)
+{
+	const bool only_reads = request->kind == CONDITION_ENTRY;
+	struct stream_read read = {.group = SLICE_LITERAL("")};
+	char name[STORE_KEY_MAX], condition[WAKE_CONDITION_MAX];
+
+	if (request->kind == CONDITION_GROUP)
+		(void)stream_parse_read(call, &read);
+	condition[0] = (char)request->kind;
+	for (uint32_t i = 0; i < request->keys; i++) {
+		const struct slice detail = only_reads ? id_of(call, i) : read.group;
+		const struct wake_target target = {
+		    stored_key_name(call, resp_db(call->conn), i, name),
+		    slice_of(condition, 1 + detail.len), only_reads};
+
+		if (detail.len >= sizeof(condition))
+			return false;
+		memcpy(condition + 1, detail.ptr, detail.len);
+		if (!sleeper_add(s, &target))
+			return false;
+	}
+	return true;
+}
+
+bool
+block_request_would_overtake(const struct resp_call *call, const struct block_request *request)
+{
+	const char kind = (char)request->kind;
+	const struct wake_target target = {.name = call->cmd->key, .condition = slice_of(&kind, 1)};
+	struct worker *w = call->conn->worker;
+	uint32_t waiters, elements;
+
+	if (request->keys > 1 || request->kind > CONDITION_ZSET ||
+	    (waiters = wake_queue_length(w, &target)) == 0)
+		return false;
+	elements = supply(w, call->key, target.condition);
+	return elements > 0 && elements <= waiters;
+}
+
+/* ---------------------------------------------------------------- "$" */
+
+bool
+dollars_occur(const struct resp_call *call)
+{
+	for (uint32_t i = 0; call->cmd->op == OP_RESP_XREAD && i < resp_key_count(call); i++)
+		if (slice_is(id_of(call, i), "$"))
+			return true;
+	return false;
+}
+
+static void
+append_word(struct buffer *to, struct slice word)
+{
+	buffer_printf(to, "$%zu\r\n", word.len);
+	buffer_append(to, word);
+	buffer_append(to, SLICE_LITERAL("\r\n"));
+}
+
+struct resp_plan *
+dollars_plan(const struct resp_call *call)
+{
+	struct conn *c = call->conn;
+	struct resp_plan *plan = resp_plan_new(c);
+	struct buffer bytes = {0};
+	struct stored_call probe;
+
+	for (uint32_t i = 0; plan != NULL && i < resp_key_count(call); i++) {
+		if (!slice_is(id_of(call, i), "$"))
+			continue;
+		bytes.len = 0;
+		buffer_append(&bytes, SLICE_LITERAL("*2\r\n$6\r\nXPROBE\r\n"));
+		append_word(&bytes, call->argv[resp_key_index(call, i)]);
+		if (bytes.failed || !stored_call_init(&probe, c, buffer_bytes(&bytes))) {
+			resp_plan_free(&plan);
+			break;
+		}
+		resp_plan_add(plan, &probe.call, c->dialect | RESP_DIALECT_QUIET);
+		resp_call_fini(&probe.call);
+	}
+	buffer_fini(&bytes);
+	return plan;
+}
+
+/* A key of another type counts as an empty stream. The command itself reports the type. */
+void
+dollars_replace(const struct resp_call *call, struct resp_plan *plan, struct buffer *to)
+{
+	buffer_printf(to, "*%u\r\n", call->argc);
+	for (uint32_t i = 0; i < call->argc; i++) {
+		struct slice word = call->argv[i];
+
+		if (i >= call->argc - resp_key_count(call) && slice_is(word, "$")) {
+			struct slice reply = resp_plan_short_reply(plan);
+			struct resp_element id;
+
+			word =
+			    resp_take(&reply, &id) && id.type == '$' ? id.text : SLICE_LITERAL("0");
+		}
+		append_word(to, word);
+	}
+}

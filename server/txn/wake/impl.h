@@ -1,0 +1,90 @@
+/* server/txn/wake/impl.h: what the files of server/txn/wake share. */
+#ifndef SERVER_TXN_WAKE_IMPL_H
+#define SERVER_TXN_WAKE_IMPL_H
+
+#include <sys/queue.h>
+
+#include "server/core/worker.h"
+#include "server/link/link.h"
+#include "server/txn/wake/wake.h"
+
+/* The flags of FRAME_WAKE. Its id is a ticket's number, and only WAKE_JOIN has a body:
+ *
+ *	[milliseconds waited 8][only reads 1][length 1][name][condition]
+ */
+enum wake_message { WAKE_JOIN, WAKE_REST, WAKE_RETEST, WAKE_LEAVE, WAKE_CALL };
+#define WAKE_JOIN_HEAD 10u
+
+enum ticket_state {
+	TICKET_RESTS,
+	TICKET_DUE, /* in its worker's list, which will test the condition */
+	TICKET_CALLED,
+	TICKET_OVERDUE, /* it was called long ago, and holds up nobody any more */
+};
+
+/* A place in a queue of this node. One worker owns it. */
+struct ticket {
+	struct alarm grace; /* the first member */
+	struct worker *worker;
+	void (*call)(struct ticket *ticket);
+	struct wake_queue *queue; /* NULL: it is in none */
+
+	/* Under wake_node.lock. */
+	TAILQ_ENTRY(ticket) in_queue, in_due;
+	enum ticket_state state;
+	int64_t since;   /* as worker_clock_ms */
+	uint64_t tested; /* the queue's changes at the last test */
+};
+
+struct wake_worker {
+	/* Other threads write these. */
+	TAILQ_HEAD(, ticket) due; /* under wake_node.lock */
+	bool has_due, is_roused;  /* atomic */
+
+	/* sleeper.c. The trees are those of tsearch(3). */
+	TAILQ_HEAD(, sleeper) sleepers;
+	void *places; /* those at other nodes, by number */
+	uint64_t numbers;
+	bool has_new_routes;
+
+	/* peers.c. */
+	LIST_HEAD(, peer_ticket) peer_list;
+	void *peer_tree;
+};
+
+struct wake_node {
+	wake_test *test;
+	struct lock
+	    table_lock; /* QUEUES, and who is in them; it is held while stripes are locked */
+	void *queues;
+	struct lock lock; /* the order and the states of tickets; it is taken under a stripe */
+	struct wake_worker workers[];
+};
+
+static inline struct wake_worker *
+wake_worker_of(const struct worker *w)
+{
+	return &w->server->wake->workers[w->id];
+}
+
+/* ---------------------------------------------------------------- queue.c */
+
+/* Queues T, whose WORKER and CALL are set, behind all that have waited as long. False if memory is
+ * out. CALL comes only from tickets_serve. */
+bool ticket_join(struct ticket *t, const struct wake_target *target, uint64_t waited_ms);
+void ticket_leave(struct ticket *t);
+void ticket_rest(struct ticket *t, bool retest);
+void tickets_serve(struct worker *w);
+
+/* Sets the atomic FLAG of W, and has W call wake_serve. Any thread. */
+void wake_signal(struct worker *w, bool *flag);
+
+/* ---------------------------------------------------------------- sleeper.c and peers.c */
+
+/* A peer calls W's ticket with NUMBER, which may have left. */
+void sleepers_on_call(struct worker *w, uint64_t number);
+
+/* Sends a MESSAGE without a body. If L is full, it is broken, and its sleepers join again. */
+void wake_send(struct link *l, enum wake_message message, uint64_t number);
+
+#endif

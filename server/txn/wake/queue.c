@@ -1,0 +1,306 @@
+/* server/txn/wake/queue.c: the queues at a key's primary, which all workers share.
+ *
+ * No wake-up is lost. A queue counts the changes of its key, and a ticket notes that count before
+ * its condition is tested. Each change of the count, the order or a state ends in offer_turn, so
+ * the first ticket never rests with an old count.
+ */
+#include <search.h>
+#include <stdlib.h>
+
+#include "server/settings/settings.h"
+#include "server/txn/wake/impl.h"
+#include "slab/keylock.h"
+
+/* How long a called ticket holds up its queue. This is halved for each overdue ticket, so any number
+ * of tickets from a hung node take twice as long as one. */
+#define GRACE_MS 128u
+
+#define TESTS_AT_ONCE 256u
+
+struct wake_queue {
+	struct store_interest interest; /* the first member */
+	struct wake_node *node;
+	struct wake_target target; /* points into BYTES */
+	struct store_key key;
+	uint32_t length; /* under wake_node.table_lock */
+
+	/* Under wake_node.lock. */
+	TAILQ_HEAD(ticket_list, ticket) tickets;
+	uint64_t changes;
+	uint32_t overdue;
+
+	char bytes[];
+};
+
+bool
+wake_init(struct server *server, wake_test *test)
+{
+	const size_t n = server->settings->threads;
+	struct wake_node *node = calloc(1, sizeof(*node) + n * sizeof(node->workers[0]));
+
+	if (node == NULL)
+		return false;
+	node->test = test;
+	lock_init(&node->table_lock, LOCK_WAKE_TABLE);
+	lock_init(&node->lock, LOCK_WAKE);
+	for (size_t i = 0; i < n; i++) {
+		TAILQ_INIT(&node->workers[i].due);
+		TAILQ_INIT(&node->workers[i].sleepers);
+	}
+	server->wake = node;
+	return true;
+}
+
+void
+wake_fini(struct server *server)
+{
+	if (server->wake == NULL)
+		return;
+	ASSERT(server->wake->queues == NULL);
+	lock_fini(&server->wake->lock);
+	lock_fini(&server->wake->table_lock);
+	free(server->wake);
+	server->wake = NULL;
+}
+
+/* Pairs with the exchanges in wake_serve. Tests play workers that have no eventfd. */
+void
+wake_signal(struct worker *w, bool *flag) /* NOLINT(readability-non-const-parameter) */
+{
+	if (!__atomic_exchange_n(flag, true, __ATOMIC_ACQ_REL) && w->wake_fd >= 0)
+		worker_wake(w);
+}
+
+/* ---------------------------------------------------------------- with wake_node.lock */
+
+static void
+set_state(struct ticket *t, enum ticket_state state)
+{
+	struct wake_worker *ww = wake_worker_of(t->worker);
+
+	if (t->state == TICKET_DUE)
+		TAILQ_REMOVE(&ww->due, t, in_due);
+	t->queue->overdue -= t->state == TICKET_OVERDUE;
+	t->queue->overdue += state == TICKET_OVERDUE;
+	t->state = state;
+	if (state != TICKET_DUE)
+		return;
+	TAILQ_INSERT_TAIL(&ww->due, t, in_due);
+	wake_signal(t->worker, &ww->has_due);
+}
+
+static void
+offer_turn(struct wake_queue *q)
+{
+	struct ticket *t = TAILQ_FIRST(&q->tickets);
+
+	while (t != NULL && t->state == TICKET_OVERDUE)
+		t = TAILQ_NEXT(t, in_queue);
+	if (t != NULL && t->state == TICKET_RESTS && t->tested != q->changes)
+		set_state(t, TICKET_DUE);
+}
+
+static void
+insert_by_age(struct wake_queue *q, struct ticket *t)
+{
+	struct ticket *before = TAILQ_LAST(&q->tickets, ticket_list);
+
+	while (before != NULL && before->since > t->since)
+		before = TAILQ_PREV(before, ticket_list, in_queue);
+	if (before != NULL)
+		TAILQ_INSERT_AFTER(&q->tickets, before, t, in_queue);
+	else
+		TAILQ_INSERT_HEAD(&q->tickets, t, in_queue);
+}
+
+/* ---------------------------------------------------------------- queues */
+
+/* Any thread. */
+static void
+on_changed(struct store_interest *interest, enum store_event event UNUSED)
+{
+	struct wake_queue *q = (struct wake_queue *)interest;
+
+	lock_take(&q->node->lock);
+	q->changes++;
+	offer_turn(q);
+	lock_release(&q->node->lock);
+}
+
+static int
+compare_bytes(struct slice a, struct slice b)
+{
+	return a.len != b.len ? (a.len < b.len ? -1 : 1) : memcmp(a.ptr, b.ptr, a.len);
+}
+
+static int
+compare_queues(const void *left, const void *right)
+{
+	const struct wake_queue *a = left, *b = right;
+	const int order = compare_bytes(a->target.name, b->target.name);
+
+	return order != 0 ? order : compare_bytes(a->target.condition, b->target.condition);
+}
+
+/* A reader takes nothing from others, so it has a queue of its own, outside the table. */
+static struct wake_queue *
+queue_find(struct wake_node *node, const struct wake_target *target)
+{
+	const struct wake_queue wanted = {.target = *target};
+	void **found = target->only_reads ? NULL : tfind(&wanted, &node->queues, compare_queues);
+
+	return found != NULL ? *found : NULL;
+}
+
+static struct wake_queue *
+queue_new(struct worker *w, const struct wake_target *target)
+{
+	const struct slice name = target->name, condition = target->condition;
+	struct wake_queue *q = malloc(sizeof(*q) + name.len + condition.len);
+
+	if (q == NULL)
+		return NULL;
+	*q = (struct wake_queue){.interest.changed = on_changed,
+	    .node = w->server->wake,
+	    .target = *target,
+	    .changes = 1};
+	q->target.name.ptr = memcpy(q->bytes, name.ptr, name.len);
+	q->target.condition.ptr = memcpy(q->bytes + name.len, condition.ptr, condition.len);
+	q->key = store_key(w->store, q->bytes, name.len);
+	TAILQ_INIT(&q->tickets);
+	if (!target->only_reads && tsearch(q, &q->node->queues, compare_queues) == NULL) {
+		free(q);
+		return NULL;
+	}
+	store_interest_add(w->store, &q->key, &q->interest);
+	return q;
+}
+
+static void
+queue_free(struct worker *w, struct wake_queue *q)
+{
+	store_interest_remove(w->store, &q->interest);
+	if (!q->target.only_reads)
+		(void)tdelete(q, &q->node->queues, compare_queues);
+	free(q);
+}
+
+uint32_t
+wake_queue_length(struct worker *w, const struct wake_target *target)
+{
+	struct wake_node *node = w->server->wake;
+	const struct wake_queue *q;
+	uint32_t length;
+
+	lock_take(&node->table_lock);
+	q = queue_find(node, target);
+	length = q != NULL ? q->length : 0;
+	lock_release(&node->table_lock);
+	return length;
+}
+
+/* ---------------------------------------------------------------- tickets */
+
+static void
+on_overdue(struct alarm *alarm)
+{
+	struct ticket *t = (struct ticket *)alarm;
+	struct wake_node *node = t->queue->node;
+
+	lock_take(&node->lock);
+	set_state(t, TICKET_OVERDUE);
+	offer_turn(t->queue);
+	lock_release(&node->lock);
+}
+
+bool
+ticket_join(struct ticket *t, const struct wake_target *target, uint64_t waited_ms)
+{
+	struct wake_node *node = t->worker->server->wake;
+	struct wake_queue *q;
+
+	ASSERT(t->queue == NULL && t->state == TICKET_RESTS);
+	t->grace.ring = on_overdue;
+	t->since = (int64_t)(worker_clock_ms(t->worker) - waited_ms);
+	t->tested = 0;
+	lock_take(&node->table_lock);
+	if ((q = queue_find(node, target)) != NULL || (q = queue_new(t->worker, target)) != NULL)
+		q->length++;
+	lock_release(&node->table_lock);
+	if (q == NULL)
+		return false;
+	lock_take(&node->lock);
+	t->queue = q;
+	insert_by_age(q, t);
+	offer_turn(q);
+	lock_release(&node->lock);
+	return true;
+}
+
+void
+ticket_leave(struct ticket *t)
+{
+	struct wake_queue *q = t->queue;
+	struct wake_node *node = q->node;
+
+	alarm_cancel(t->worker, &t->grace);
+	lock_take(&node->lock);
+	set_state(t, TICKET_RESTS);
+	TAILQ_REMOVE(&q->tickets, t, in_queue);
+	offer_turn(q);
+	lock_release(&node->lock);
+	t->queue = NULL;
+	lock_take(&node->table_lock);
+	if (--q->length == 0)
+		queue_free(t->worker, q);
+	lock_release(&node->table_lock);
+}
+
+void
+ticket_rest(struct ticket *t, bool retest)
+{
+	struct wake_node *node = t->queue->node;
+
+	alarm_cancel(t->worker, &t->grace);
+	lock_take(&node->lock);
+	if (retest)
+		t->tested = 0;
+	set_state(t, TICKET_RESTS);
+	offer_turn(t->queue);
+	lock_release(&node->lock);
+}
+
+static struct ticket *
+take_due(struct worker *w, uint32_t *grace_ms)
+{
+	struct wake_node *node = w->server->wake;
+	struct ticket *t;
+
+	lock_take(&node->lock);
+	if ((t = TAILQ_FIRST(&wake_worker_of(w)->due)) != NULL) {
+		set_state(t, TICKET_CALLED);
+		t->tested = t->queue->changes;
+		*grace_ms = t->queue->overdue < 32 ? GRACE_MS >> t->queue->overdue : 0;
+	}
+	lock_release(&node->lock);
+	return t;
+}
+
+void
+tickets_serve(struct worker *w)
+{
+	for (unsigned i = 0; i < TESTS_AT_ONCE; i++) {
+		uint32_t grace_ms = 0;
+		struct ticket *t = take_due(w, &grace_ms);
+
+		if (t == NULL)
+			return;
+		if (!w->server->wake->test(w, &t->queue->key, t->queue->target.condition)) {
+			ticket_rest(t, false);
+			continue;
+		}
+		alarm_set(w, &t->grace, worker_clock_ms(w) + grace_ms);
+		t->call(t);
+	}
+	wake_signal(w, &wake_worker_of(w)->has_due);
+}
