@@ -8,12 +8,15 @@ SCRIPT_TESTS += \
 	t/clients/pool_settings.py \
 	t/clients/pylibmc_client.py \
 	t/clients/pymemcache_client.py \
+	t/clients/redis_apps.py \
 	t/clients/redis_clients.py \
 	t/clients/ring_clients.py \
 	t/clients/ruby_client.py
 
 EXTRA_DIST += \
+	t/clients/bullmq_jobs.js \
 	t/clients/client.py \
+	t/clients/laravel_cache.php \
 	t/clients/perl_client.pl \
 	t/clients/php_client.php \
 	t/clients/php_session.php \
@@ -21,7 +24,11 @@ EXTRA_DIST += \
 	t/clients/pool_settings.php \
 	t/clients/rails_cache.rb \
 	t/clients/redis_check.php \
+	t/clients/redis_setup.py \
 	t/clients/ruby_client.rb \
+	t/clients/session_locking.php \
+	t/clients/sidekiq_jobs.rb \
 	t/clients/steady.php \
 	t/clients/steady.py \
-	t/clients/symfony_cache.php
+	t/clients/symfony_cache.php \
+	t/clients/symfony_lock.php

@@ -7,36 +7,13 @@ With --reference, the libraries talk to that redis-server instead, which checks 
 """
 
 import contextlib
-import importlib
-import shutil
-import subprocess
 import tempfile
 
 import client
 import testlib
+from redis_setup import CLUSTER, connect, need, redis, reference, run
 
-try:
-    import redis
-except ImportError:
-    testlib.skip("there is no python3-redis")
-
-# The libraries retry nothing, so a pause of a node must not cause a failover or a read from a replica.
-CLUSTER = ["-m", "64", "-t", "2", "--replicas=0", "--peer-timeout=60000"]
 KEYS = ["key:%d" % n for n in range(60)]  # every node is the primary of some
-
-
-def connect(port, **options):
-    return redis.Redis("127.0.0.1", port, socket_timeout=testlib.PATIENCE, **options)
-
-
-def run(library, *command):
-    """Runs a test in another language. It exits with status 77 if its library is missing."""
-    if not shutil.which(command[0]):
-        testlib.skip("there is no " + command[0])
-    status = subprocess.run([str(word) for word in command], cwd=client.HERE, timeout=testlib.PATIENCE, check=False).returncode
-    if status == testlib.SKIPPED:
-        testlib.skip("there is no " + library)
-    assert status == 0, "%s ended with %d" % (command[1], status)
 
 
 # ---------------------------------------------------------------- libraries
@@ -98,10 +75,7 @@ def redis_py_pubsub(ports, _):
 
 
 def django_cache(ports, _):
-    try:
-        importlib.import_module("django_redis")
-    except ImportError:
-        testlib.skip("there is no python3-django-redis")
+    need("django_redis", "python3-django-redis")
     from django.conf import settings
     from django.contrib.sessions.backends.cache import SessionStore
     from django.core.cache import caches
@@ -192,18 +166,6 @@ def memory_file(directory):
 
 def journal(directory):
     survive_a_restart("--data-dir", directory)
-
-
-@contextlib.contextmanager
-def reference(program):
-    port, = testlib.free_ports(1)
-    command = [program, "--bind", "127.0.0.1", "--port", str(port), "--save", ""]
-    with subprocess.Popen(command, stdout=subprocess.DEVNULL, preexec_fn=testlib.die_with_parent) as process:
-        try:
-            testlib.wait_for(lambda: testlib.listens(port), program)
-            yield port
-        finally:
-            process.kill()
 
 
 def main():

@@ -34,5 +34,6 @@ LONG_SCRIPT_TESTS = \
 	t/long/memory_mixes.py \
 	t/long/libevent.py \
 	t/long/tls.py \
+	t/clients/job_queues.py \
 	t/package/container.py \
 	t/package/debian_package.py

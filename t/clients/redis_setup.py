@@ -1,0 +1,60 @@
+"""What the tests with Redis libraries share."""
+
+import contextlib
+import importlib
+import shutil
+import subprocess
+
+import client
+import testlib
+
+# The libraries retry nothing, so a pause of a node must not cause a failover or a read from a replica.
+CLUSTER = ["-m", "64", "-t", "2", "--replicas=0", "--peer-timeout=60000"]
+
+
+def need(module, package):
+    try:
+        return importlib.import_module(module)
+    except ImportError:
+        return testlib.skip("there is no " + package)
+
+
+redis = need("redis", "python3-redis")
+
+
+def connect(port, **options):
+    return redis.Redis("127.0.0.1", port, socket_timeout=testlib.PATIENCE, **options)
+
+
+def run(library, *command):
+    """Runs a test in another language. It exits with status 77 if its library is missing."""
+    if not shutil.which(command[0]):
+        testlib.skip("there is no " + command[0])
+    status = subprocess.run([str(word) for word in command], cwd=client.HERE, timeout=testlib.PATIENCE, check=False).returncode
+    if status == testlib.SKIPPED:
+        testlib.skip("there is no " + library)
+    assert status == 0, "%s ended with %d" % (command[1], status)
+
+
+@contextlib.contextmanager
+def reference(program):
+    port, = testlib.free_ports(1)
+    command = [program, "--bind", "127.0.0.1", "--port", str(port), "--save", ""]
+    with subprocess.Popen(command, stdout=subprocess.DEVNULL, preexec_fn=testlib.die_with_parent) as process:
+        try:
+            testlib.wait_for(lambda: testlib.listens(port), program)
+            yield port
+        finally:
+            process.kill()
+
+
+def run_applications(stories, description):
+    """Runs each story with the ports of three nodes that allow scripts, or of the --reference server."""
+    arguments = testlib.arguments_of(description, reference="")
+    if arguments.reference:
+        with reference(arguments.reference) as port:
+            testlib.tell(stories, arguments, lambda _: contextlib.nullcontext([port] * 3))
+        return
+    with testlib.Cluster(3, ["-m", "64", "-t", "2", "--peer-timeout=60000", "--failover=off", "--scripts"]) as cluster:
+        cluster.wait_linked()
+        testlib.tell(stories, arguments, lambda _: contextlib.nullcontext([node.port for node in cluster.nodes]))
