@@ -223,7 +223,7 @@ decimal_of(double v)
 static char *
 put(char *p, const char *from, int n)
 {
-	bytes_copy_32(p, from, (size_t)n);
+	memcpy(p, from, (size_t)n);
 	return p + n;
 }
 
