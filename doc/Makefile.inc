@@ -19,6 +19,7 @@ nobase_dist_doc_DATA = \
 	doc/protocol.md \
 	doc/recipes.md \
 	doc/redis-commands.md \
+	doc/redis-types.md \
 	doc/redis.md \
 	doc/security.md \
 	doc/upgrading.md

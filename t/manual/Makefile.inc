@@ -15,6 +15,7 @@ SCRIPT_TESTS += \
 	t/manual/readme.py \
 	t/manual/recipes.py \
 	t/manual/redis_page.py \
+	t/manual/redis_types.py \
 	t/manual/security.py \
 	t/manual/upgrading.py
 

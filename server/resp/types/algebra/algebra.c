@@ -52,7 +52,7 @@ check_memory(struct algebra *a)
 
 /* ---------------------------------------------------------------- reading the inputs */
 
-/* Only a flush changes a locked key, and it does so once. */
+/* A locked key can still be flushed or evicted, but only once. */
 static bool
 restart(struct algebra *a)
 {
