@@ -147,6 +147,16 @@ operate_in_place(struct fields *f, struct store_entry *entry)
 	return true;
 }
 
+/* The value grows even if all writes overflow, but Redis sends no event then. */
+static enum notify_change
+event_of(const struct fields *f)
+{
+	for (size_t i = 0; i < f->count; i++)
+		if (f->operations[i].verb != VERB_GET && !f->operations[i].has_failed)
+			return NOTIFY_SETBIT;
+	return NOTIFY_SILENT;
+}
+
 static enum store_result
 operate_on_copy(struct fields *f, const struct snapshot *old)
 {
@@ -166,6 +176,7 @@ operate_on_copy(struct fields *f, const struct snapshot *old)
 	if (operate_all(
 		f, &(struct store_view){.value = copy, .size = (uint32_t)size}, NULL, copy) ||
 	    size > old->view.size) {
+		notify_begin(event_of(f));
 		result = item_make(t, &head, copy, &pending);
 		if (result == STORE_OK)
 			result = item_replace(t, old, &pending);
@@ -183,6 +194,7 @@ try_once(struct fields *f)
 	struct store_entry entry;
 	struct snapshot old;
 
+	notify_begin(NOTIFY_SETBIT);
 	store_enter(t->store, &t->key, &entry);
 	f->type = entry.found ? entry.view.type : STORE_STRING;
 	if (entry.found && target_access(t) != 0)
@@ -213,7 +225,6 @@ run(const struct resp_call *call, struct fields *f)
 	target_of(&f->target, call, 0);
 	if (call->row->flags & CMD_WRITE)
 		note_lookup(c, &f->target.key);
-	notify_begin(NOTIFY_SETBIT);
 	for (unsigned i = 0; i < TRIES_MAX && result == STORE_EXISTS; i++)
 		result = try_once(f);
 	notify_end();
