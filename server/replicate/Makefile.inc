@@ -43,4 +43,4 @@ server_replicate_libreplicate_a_SOURCES = \
 	server/replicate/wall_clock.c server/replicate/wall_clock.h \
 	server/replicate/worker.c \
 	server/replicate/tbl/stats.h
-EXTRA_DIST += server/replicate/README.md
+EXTRA_DIST += server/replicate/README.md server/replicate/edits/README.md

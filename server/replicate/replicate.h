@@ -16,6 +16,8 @@
  * if the backlog reaches back so far. Otherwise, and whenever one of the two nodes was started
  * anew, they compare what both hold (anti_entropy.h).
  *
+ * Structures and keys with hash tags need order, and take another path: see edits/README.md.
+ *
  * The primary also tells its replicas which keys were read often (heat.h) and which it has evicted,
  * so that copies stay in memory and leave it with their originals.
  *

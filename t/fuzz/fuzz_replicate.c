@@ -15,6 +15,7 @@
 #include "cluster/ring.h"
 #include "server/replicate/replicate.h"
 #include "slab/store.h"
+#include "slab/structure.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 
@@ -141,6 +142,23 @@ fill(struct store *st)
 	}
 }
 
+/* Packed structures and trees, for the peer to edit and to ask for. */
+static void
+fill_structures(struct store *st)
+{
+	for (char c = 'A'; c <= 'L'; c++) {
+		const struct store_key key = store_key(st, &c, 1);
+		const struct slice none = SLICE_LITERAL("");
+		struct structure *draft =
+		    structure_draft_new(st, &key, none, STORE_LIST, c % 2 == 0);
+
+		ASSERT(draft != NULL);
+		structure_insert(draft, 0, none, none, SLICE_LITERAL("old"));
+		(void)structure_draft_link(draft, NULL, NULL);
+		structure_draft_free(&draft);
+	}
+}
+
 int
 LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
@@ -182,6 +200,7 @@ LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 	replicate_set_placement(w, &placement);
 	replicate_worker_enter(w);
 	fill(options.store);
+	fill_structures(options.store);
 	talk(w, data, size);
 	replicate_worker_free(&w);
 	store_check(options.store);

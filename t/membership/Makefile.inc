@@ -40,6 +40,7 @@ WHOLE_WRAPPED = \
 	msync mutation_observe nanosleep port_open posix_fallocate recvmsg secret_of sendmsg \
 	session_free session_new session_stop socket time tombstones_new worker_hand_over_link \
 	worker_wake
+t_membership_test_whole_LDADD = $(LIBS_SERVER) $(TEST_LIBS)
 t_membership_test_whole_SOURCES = \
 	t/membership/actions.c \
 	t/membership/faults.c t/membership/faults.h \

@@ -16,6 +16,7 @@
 #define JUDGE_HOT      0xff0000u
 #define JUDGE_COLD     (JUDGE_ALL & ~JUDGE_HOT)
 #define JUDGE_COUNTERS 0xc00000u
+#define JUDGE_HASHES   0x20fff0u /* see whole_options.structures */
 
 #define JUDGE_BACKGROUND 3u /* clients */
 #define JUDGE_ANY_NODE   WHOLE_NODES
@@ -61,6 +62,7 @@ struct judge_client {
 	uint64_t due;   /* when it gives up, or when a background client sends again */
 	uint32_t write; /* the id of its write; that of a flush is the first of JUDGE_KEYS */
 	unsigned sync;  /* N of Psync=N */
+	bool is_redis;  /* the protocol of its connection */
 	bool waits;     /* `wait` follows the command */
 	bool replied;   /* the reply to the command is judged */
 	bool succeeded; /* the last request has */

@@ -122,10 +122,57 @@ add_any_change(struct judge *j, struct judge_client *client)
 }
 
 static void
+add_words(struct judge_client *client, const char *const *words, unsigned n)
+{
+	add(client, "*%u\r\n", n);
+	for (unsigned i = 0; i < n; i++) {
+		add(client, "$%zu\r\n", strlen(words[i]));
+		answer_add(&client->connection.request, words[i], strlen(words[i]));
+		add(client, "\r\n");
+	}
+}
+
+/* The field v of a hash stands for the value. A second field sometimes makes the hash a tree. */
+static void
+add_hash_request(struct judge *j, struct judge_client *client)
+{
+	static char padding[5000];
+	const enum judge_request request = client->request;
+	const char *key = j->keys[client->key];
+	char number[24];
+
+	if (request == JUDGE_GET) {
+		add_words(client, (const char *[]){"HGET", key, "v"}, 3);
+		return;
+	}
+	if (request == JUDGE_DELETE || (request == JUDGE_ANY_CHANGE && chance(j, 4)) ||
+	    (request == JUDGE_SET_PLAIN && j->all->options.no_eviction)) {
+		begin_write(j, client, WRITE_DELETE, 0);
+		add_words(client, (const char *[]){"DEL", key}, 2);
+	} else {
+		begin_write(j, client, WRITE_SET, 0);
+		(void)snprintf(
+		    number, sizeof(number), "%" PRIu64, (uint64_t)client->write * JUDGE_VALUE_STEP);
+		memset(padding, ' ', sizeof(padding) - 1);
+		add_words(client, (const char *[]){"HSET", key, "v", number, "p", padding},
+		    chance(j, 3) ? 6 : 4);
+	}
+	client->waits = j->all->options.replicas > 0 && request != JUDGE_SET_PLAIN &&
+	    (request == JUDGE_SET || request == JUDGE_DELETE || chance(j, 2));
+	(void)snprintf(number, sizeof(number), "%u", j->all->options.replicas);
+	if (client->waits)
+		add_words(client, (const char *[]){"WAIT", number, "1000"}, 3);
+}
+
+static void
 add_request(struct judge *j, struct judge_client *client)
 {
 	unsigned replicas = j->all->options.replicas;
 
+	if (client->is_redis) {
+		add_hash_request(j, client);
+		return;
+	}
 	switch (client->request) {
 	case JUDGE_GET:
 		add(client, "get %s\r\n", j->keys[client->key]);
@@ -155,11 +202,14 @@ static bool
 begin(struct judge *j, struct judge_client *client, unsigned node, enum judge_request request)
 {
 	struct whole_client *c = &client->connection;
+	const bool is_redis = j->all->options.structures && (JUDGE_HASHES >> client->key & 1);
 
 	if (node == JUDGE_ANY_NODE)
 		node = (unsigned)random_below(&j->all->r, j->all->options.count);
-	if (client->begun > 0 || c->node != node || !client->succeeded)
+	if (client->begun > 0 || c->node != node || !client->succeeded ||
+	    client->is_redis != is_redis)
 		whole_disconnect(j->all, c);
+	client->is_redis = is_redis;
 	client->begun = client->write = client->sync = 0;
 	client->succeeded = client->replied = client->waits = false;
 	if (c->c == NULL && !whole_connect(j->all, node, c))
@@ -295,6 +345,11 @@ judge_write_reply(struct judge *j, const struct judge_client *client, const char
 {
 	enum write_kind kind = j->history.writes[client->write].kind;
 
+	if (client->is_redis) {
+		if (text[0] == ':')
+			acknowledge(j, client);
+		return text[0] == ':';
+	}
 	/* A write that no replica has confirmed shows a writable cluster, but promises nothing. */
 	if (begins_with(text, "SERVER_ERROR"))
 		return begins_with(text, "SERVER_ERROR stored here");
@@ -321,7 +376,9 @@ take_wait(struct judge *j, struct judge_client *client, const char *text)
 {
 	const char *line = strchr(text, '\n') + 1;
 	struct write *w = &j->history.writes[client->write];
-	unsigned copies = begins_with(line, "WAIT ") ? (unsigned)strtoul(line + 5, NULL, 10) : 0;
+	const char *head = client->is_redis ? ":" : "WAIT ";
+	unsigned copies =
+	    begins_with(line, head) ? (unsigned)strtoul(line + strlen(head), NULL, 10) : 0;
 	uint64_t value = strtoull(text, NULL, 10);
 
 	if (!w->acknowledged || copies == 0)
@@ -350,6 +407,14 @@ take_reply(struct judge *j, struct judge_client *client, const char *text)
 		return client->succeeded = ends_with(reply, "MN\r\n");
 	if (line_end == NULL)
 		return false;
+	if (client->request == JUDGE_GET && client->is_redis) {
+		const bool misses = begins_with(text, "$-1");
+
+		client->succeeded = misses || strchr(line_end + 1, '\n') != NULL;
+		if (client->succeeded)
+			judge_value(j, client, misses ? NULL : line_end + 1, 0);
+		return client->succeeded || text[0] == '-';
+	}
 	if (client->request == JUDGE_GET) {
 		client->succeeded = ends_with(reply, "END\r\n");
 		if (client->succeeded)

@@ -25,8 +25,9 @@
 
 #include "t/membership/faults.h"
 
-#define ROUNDS          100u
-#define SCENARIO_ROUNDS 4u
+#define ROUNDS           100u
+#define STRUCTURE_ROUNDS 15u
+#define SCENARIO_ROUNDS  4u
 
 /* Rounds that share a process. A failure ends the process, and the next one goes on behind it. */
 #define BATCH 200u
@@ -42,7 +43,8 @@ enum variant {
 	NO_EVICTION,
 	REPLICAS_0,
 	REPLICAS_2,
-	N_FAILURES
+	N_FAILURES,
+	STRUCTURES
 };
 
 static const struct {
@@ -57,6 +59,7 @@ static const struct {
     [REPLICAS_0] = {"replicas-0", 8},
     [REPLICAS_2] = {"replicas-2", 25},
     [N_FAILURES] = {"n-failures", 0}, /* a stricter judge: see judge_history.h */
+    [STRUCTURES] = {"structures", 0},
 };
 
 /* What the command line asks for. The sets have a bit for each row of their table. */
@@ -178,6 +181,7 @@ run_round(const struct plan *p, uint64_t seed)
 	/* Few points are quick, and give each round another ring. */
 	o.ring_points = 8 + (unsigned)random_below(&random, 16);
 	o.directory = directory;
+	o.structures = p->always >> STRUCTURES & 1;
 	r.counts = totals->faults;
 	whole_begin(&r.all, &o, random);
 	whole_note(&r.all, "seed %" PRIu64 ": %u nodes, --replicas=%u%s%s%s%s%s", seed, o.count,
@@ -336,6 +340,8 @@ run_default(void)
 		run_rounds(&p, rare[i].seed, 1);
 	}
 	run_rounds(&everything, 1, ROUNDS);
+	(void)plan_add(&everything, "structures");
+	run_rounds(&everything, 1, STRUCTURE_ROUNDS);
 }
 
 /* ---------------------------------------------------------------- the process */

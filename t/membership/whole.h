@@ -39,6 +39,7 @@ struct whole_options {
 	bool refuses;          /* --minority=refuse instead of the default */
 	unsigned small_memory; /* the nodes, a bit each, that have -m 1 instead of -m 4 */
 	bool no_eviction;      /* -M */
+	bool structures;       /* some keys are hashes, and have Redis clients */
 	const char *directory; /* holds the memory files */
 };
 

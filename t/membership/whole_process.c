@@ -6,6 +6,7 @@
 #include "cluster/tombstone.h"
 #include "server/membership/membership.h"
 #include "server/replicate/state.h"
+#include "server/resp/resp.h"
 #include "t/membership/whole.h"
 #include "t/membership/whole_wrap.h"
 
@@ -134,7 +135,8 @@ whole_start(struct whole *a, unsigned node)
 	open_store(n);
 	m->server.settings = &m->settings;
 	m->server.clock = &m->clock;
-	if (!exec_init(&m->server) || !membership_attach(n->cluster, &m->server, error))
+	if (!exec_init(&m->server) || (a->options.structures && !resp_init(&m->server)) ||
+	    !membership_attach(n->cluster, &m->server, error))
 		panic("cannot start: %s", error);
 	start_worker(m);
 	ASSERT(membership_start(n->cluster));
@@ -160,6 +162,8 @@ end_process(struct whole_node *n, bool saves)
 	worker_free(&m->worker);
 	m->server.worker_count = 0;
 	replicate_current = NULL;
+	if (n->all->options.structures)
+		resp_fini(&m->server);
 	exec_fini(&m->server);
 	if (saves && m->settings.memory_file != NULL) {
 		const struct store_section cluster = {

@@ -30,6 +30,7 @@ SCRIPT_TESTS += \
 	t/replicate/returning.py \
 	t/replicate/source_rule.py \
 	t/replicate/stale_replicas.py \
+	t/replicate/structures.py \
 	t/replicate/sync_replicas.py \
 	t/replicate/unequal_memory.py \
 	t/replicate/wait.py

@@ -1,0 +1,161 @@
+#!/usr/bin/python3
+"""Structures on three real nodes with several workers, while nodes are killed or stopped under load. No waited write is lost,
+no transaction within one hash tag is half applied, and replicas equal their primary.
+
+    structures.py [--only NAME] [--kills 100]
+"""
+
+import concurrent.futures
+import contextlib
+import itertools
+import os
+import random
+import sys
+import tempfile
+import threading
+
+sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "lib"))
+
+import testlib
+from resp import Error, Resp
+
+TAGS = ["{tag%d}" % n for n in range(9)]
+CLIENTS = 3
+BATCH = 8
+OPTIONS = ["-m", "64", "-t", "3", "--read-replicas"]
+MARKS = itertools.count()
+
+
+def connect(node):
+    c = Resp(node.port)
+    c.call("SELECT", 1)
+    return c
+
+
+def transaction(tag, mark):
+    return [("MULTI",), ("INCR", tag + "count"), ("RPUSH", tag + "list", mark), ("HSET", tag + "hash", mark, "x" * 100),
+            ("ZADD", tag + "zset", mark, mark), ("SADD", tag + "set", mark), ("EXEC",)]
+
+
+def reads(tag):
+    return [("GET", tag + "count"), ("LRANGE", tag + "list", 0, -1), ("HKEYS", tag + "hash"), ("ZRANGE", tag + "zset", 0, -1),
+            ("SMEMBERS", tag + "set")]
+
+
+def write(node, chance, waited, over):
+    """Adds marks until OVER is set or NODE is gone. Every other batch is waited for, and is then noted in WAITED."""
+    with contextlib.suppress(EOFError, ConnectionError), connect(node) as c:
+        while not over.is_set():
+            batch = [(chance.choice(TAGS), b"%d" % next(MARKS)) for _ in range(BATCH)]
+            replies = c.pipeline([command for pair in batch for command in transaction(*pair)])
+            results = replies[6::7]
+            if chance.random() < 0.5 and c.call("WAIT", 1, 100) == 1:
+                waited.extend(pair for pair, result in zip(batch, results)
+                              if isinstance(result, list) and not any(isinstance(reply, Error) for reply in result))
+
+
+def under_load(cluster, chance, waited, action):
+    """Calls ACTION while a client writes through each node."""
+    over = threading.Event()
+    with concurrent.futures.ThreadPoolExecutor(CLIENTS) as pool:
+        clients = [pool.submit(write, node, random.Random(chance.random()), waited, over) for node in cluster.nodes if node.alive()]
+        try:
+            goal = len(waited) + 100
+            testlib.wait_for(lambda: len(waited) >= goal, "waited writes")
+            action()
+        finally:
+            over.set()
+        for client in clients:
+            client.result()
+
+
+def read_at_primary(c, tag):
+    replies = []
+
+    def read():
+        replies.append(c.pipeline([("MULTI",), *reads(tag), ("EXEC",)])[-1])
+        return isinstance(replies[-1], list)
+
+    testlib.wait_for(read, "a primary for " + tag)
+    return replies[-1]
+
+
+def check_primaries(node, waited):
+    with connect(node) as c:
+        for tag in TAGS:
+            count, marks, *others = read_at_primary(c, tag)
+            assert int(count or 0) == len(marks) and all(sorted(other) == sorted(marks) for other in others), (
+                "half applied", tag, count, len(marks), [len(other) for other in others])
+            lost = {mark for where, mark in waited if where == tag} - set(marks)
+            assert not lost, ("lost", tag, len(lost), len(marks))
+
+
+def check_replicas(cluster):
+    """With --read-replicas, a read outside a transaction shows the node's own replica."""
+    def items():
+        return cluster.stats()["curr_items"]
+
+    for node, tag in itertools.product(cluster.nodes, TAGS):
+        with connect(node) as c:
+            testlib.wait_for(lambda: c.pipeline(reads(tag)) == read_at_primary(c, tag), "an equal replica of " + tag)
+    with connect(cluster.nodes[0]) as c:
+        testlib.wait_for(lambda: items() == 2 * c.call("DBSIZE"), "one replica of each item")
+
+
+def forget(cluster, tag, waited):
+    """Keeps the structures small in a long run, and lets some of them be packed."""
+    with connect(cluster.nodes[0]) as c:
+        testlib.wait_for(lambda: not isinstance(c.call("DEL", *(read[1] for read in reads(tag))), Error), "a deletion")
+    waited[:] = [pair for pair in waited if pair[0] != tag]
+
+
+def recover(cluster):
+    cluster.wait_linked()
+    cluster.wait_recovered()
+
+
+def lose_nodes(cluster, chance, times, end):
+    waited = []
+    recover(cluster)
+    for _ in range(times):
+        victim, witness = chance.sample(cluster.nodes, 2)
+
+        def fail_and_return():
+            end(victim)
+            check_primaries(witness, list(waited))
+            victim.start()
+            recover(cluster)
+
+        under_load(cluster, chance, waited, fail_and_return)
+        check_primaries(victim, waited)
+        check_replicas(cluster)
+        for tag in chance.sample(TAGS, 3):
+            forget(cluster, tag, waited)
+
+
+def kills(cluster, chance, count):
+    lose_nodes(cluster, chance, count, testlib.Node.kill)
+
+
+def lose_nodes_with_files(cluster, chance, times, option, end):
+    with tempfile.TemporaryDirectory() as directory:
+        os.chmod(directory, 0o777)
+        for node in cluster.nodes:
+            node.options.append("%s=%s/%d" % (option, directory, node.port))
+        cluster.restart()
+        lose_nodes(cluster, chance, times, end)
+        assert cluster.stop() == 0
+
+
+def stops_with_a_memory_file(cluster, chance, count):
+    lose_nodes_with_files(cluster, chance, 1 + count // 10, "--memory-file", testlib.Node.stop)
+
+
+def kills_with_a_journal(cluster, chance, count):
+    lose_nodes_with_files(cluster, chance, 1 + count // 10, "--data-dir", testlib.Node.kill)
+
+
+if __name__ == "__main__":
+    arguments = testlib.arguments_of(__doc__, kills=2)
+    testlib.tell([kills, stops_with_a_memory_file, kills_with_a_journal], arguments,
+                 lambda story: testlib.Cluster(3, OPTIONS), arguments.kills)
