@@ -59,10 +59,10 @@ transport_wake(void *context, unsigned id)
 }
 
 static void
-transport_pause(void)
+transport_pause(uint32_t us)
 {
 	if (worker_running != NULL)
-		(void)nanosleep(&(struct timespec){.tv_nsec = 1000000}, NULL);
+		(void)nanosleep(&(struct timespec){.tv_nsec = us * 1000L}, NULL);
 }
 
 static void

@@ -59,10 +59,10 @@ struct replicate_transport {
 	/* How many requests of clients the thread's worker has served. */
 	uint64_t (*requests)(void);
 
-	/* Makes WORKER take a turn, and stops the calling worker for a millisecond. Tests with one
+	/* Makes WORKER take a turn, and stops the calling worker for US microseconds. Tests with one
 	 * thread leave both NULL. */
 	void (*wake)(void *context, unsigned worker);
-	void (*pause)(void);
+	void (*pause)(uint32_t us);
 
 	/* Closes LINK after this turn, because memory is out. */
 	void (*fail)(void *link);

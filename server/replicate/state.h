@@ -298,6 +298,7 @@ struct replicate_worker {
 	void (*on_acked)(void *context);
 	void *on_acked_context;
 
+	struct pace log_pace;        /* of the copies of a resync */
 	uint64_t marked;             /* the position behind the last marker in BACKLOG */
 	uint64_t log_acks, refusals; /* those of the process, as last seen */
 	uint32_t edits_rest;         /* the last result of edits_turn_end */

@@ -340,8 +340,8 @@ run_default(void)
 		run_rounds(&p, rare[i].seed, 1);
 	}
 	run_rounds(&everything, 1, ROUNDS);
-	(void)plan_add(&everything, "structures");
-	run_rounds(&everything, 1, STRUCTURE_ROUNDS);
+	run_rounds(&(struct plan){.always = 1u << STRUCTURES, .names = " structures"}, 1,
+	    STRUCTURE_ROUNDS);
 }
 
 /* ---------------------------------------------------------------- the process */

@@ -5,6 +5,8 @@
  */
 #include "server/replicate/edits/copy.h"
 
+#include <string.h>
+
 #include "server/replicate/describe.h"
 #include "server/replicate/edits/capture.h"
 #include "server/replicate/edits/log.h"
@@ -15,6 +17,7 @@
 #include "slab/structure.h"
 
 #define SLICE_BYTES   ((size_t)32 << 10)
+#define CREDIT_MAX    ((size_t)512 << 10)
 #define STEPS_AT_ONCE 256u
 
 /* The most of the log that is taken with a stripe locked. */
@@ -232,30 +235,68 @@ send_class(struct replica_session *session, enum job_class class, size_t bytes)
 	return s->out.len - begin;
 }
 
+static bool
+is_stopped(const struct replicate *r)
+{
+	return load_acquire(&r->suspended) || replicate_discards(r);
+}
+
+static bool
+has_jobs(const struct replica_session *session, enum job_class class)
+{
+	return load_relaxed(&session->peer->followers[session->worker->id].jobs.unsent[class]) >
+	    0 &&
+	    !is_stopped(session->worker->replicate);
+}
+
+/* Few batches are in flight, so that they delay neither later edits nor the peer's clients. */
+static uint32_t
+paced_rest(const struct replica_session *session, uint64_t now)
+{
+	const struct replicate_worker *w = session->worker;
+
+	if (!has_jobs(session, JOB_PACED) || session->sender.batches[0] > session->sender.acked)
+		return UINT32_MAX;
+	return (uint32_t)(refill_rest(w->replicate, now) + pace_rest(&w->log_pace, now));
+}
+
 uint32_t
 copy_rest(const struct replica_session *session, uint64_t now)
 {
-	const struct replicate *r = session->worker->replicate;
-	const struct jobs *jobs = &session->peer->followers[session->worker->id].jobs;
+	return has_jobs(session, JOB_URGENT) ? 0 : paced_rest(session, now);
+}
 
-	if (load_acquire(&r->suspended) || replicate_discards(r))
-		return UINT32_MAX;
-	if (load_relaxed(&jobs->unsent[JOB_URGENT]) > 0)
-		return 0;
-	return load_relaxed(&jobs->unsent[JOB_PACED]) > 0 ? (uint32_t)refill_rest(r, now)
-							  : UINT32_MAX;
+static void
+send_paced(struct replica_session *session)
+{
+	struct replicate_worker *w = session->worker;
+	const struct replicate_transport *transport = w->replicate->transport;
+	struct edit_sender *s = &session->sender;
+	const uint64_t began = transport->clock();
+	const size_t sent = send_class(session, JOB_PACED, s->credit + SLICE_BYTES);
+
+	if (sent == 0)
+		return;
+	s->credit -= sent < s->credit ? sent : s->credit;
+	memmove(s->batches, s->batches + 1, sizeof(s->batches) - sizeof(s->batches[0]));
+	s->batches[SENDER_BATCHES - 1] = s->messages;
+	refill_count(w->replicate, sent, began);
+	pace_note(&w->log_pace, transport->requests(), began, began);
+	pace_worked(&w->log_pace, PACE_CHANGES, began, transport->clock());
 }
 
 void
 copy_send(struct replica_session *session, size_t bytes, uint64_t now)
 {
-	struct replicate *r = session->worker->replicate;
+	struct edit_sender *s = &session->sender;
 
-	if (copy_rest(session, now) > 0)
-		return;
-	(void)send_class(session, JOB_URGENT, bytes + SLICE_BYTES);
-	if (refill_rest(r, now) == 0)
-		refill_count(r, send_class(session, JOB_PACED, bytes + SLICE_BYTES), now);
+	s->credit = has_jobs(session, JOB_PACED) ? s->credit + bytes : 0;
+	if (s->credit > CREDIT_MAX)
+		s->credit = CREDIT_MAX;
+	if (has_jobs(session, JOB_URGENT))
+		(void)send_class(session, JOB_URGENT, bytes + SLICE_BYTES);
+	if (paced_rest(session, now) == 0)
+		send_paced(session);
 }
 
 void

@@ -11,6 +11,10 @@
 #define RECENT_KEYS 16384u
 #define REFUSALS    4096u
 
+/* A writer that is further ahead of a peer pauses. At twice the distance the pause is longest. */
+#define AHEAD_BYTES  ((uint64_t)2 << 20)
+#define PAUSE_MAX_US 10000u
+
 /* As in reclaim.c. */
 #define RECLAIM_US    1000000u
 #define RECLAIM_BYTES ((uint64_t)256 << 10)
@@ -143,27 +147,41 @@ raises(bool *flag)
 	return !__atomic_exchange_n(flag, true, __ATOMIC_ACQ_REL);
 }
 
+/* Many workers can write a log faster than one worker of the peer applies it. */
+static void
+slow_down(const struct replicate *r, uint64_t ahead)
+{
+	const uint64_t allowed = edit_log_room(r) < AHEAD_BYTES ? edit_log_room(r) : AHEAD_BYTES;
+
+	if (ahead <= allowed || r->transport->pause == NULL)
+		return;
+	r->transport->pause(ahead >= 2 * allowed
+		? PAUSE_MAX_US
+		: (uint32_t)((ahead - allowed) * PAUSE_MAX_US / allowed));
+}
+
 void
 edit_logs_signal(struct replicate_worker *w)
 {
 	struct replicate *r = w->replicate;
-	bool crowded = false;
+	uint64_t ahead = 0;
 
 	for (unsigned i = 0; i < r->options.workers; i++) {
 		struct edit_log *log = &r->logs[i];
 		struct logged *mine = &w->logged[i];
-		const uint64_t taken = load_relaxed(&log->taken);
+		const uint64_t taken = load_relaxed(&log->taken),
+			       applied = load_relaxed(&log->applied);
 		bool wakes = mine->is_news && raises(&log->signalled);
 
 		if (w->hurries && (mine->is_news || mine->position > taken))
 			wakes |= raises(&log->hurries);
-		crowded |= mine->is_news && mine->position > taken + edit_log_room(r);
+		if (mine->is_news && mine->position > applied + ahead)
+			ahead = mine->position - applied;
 		mine->is_news = false;
 		if (wakes)
 			wake(w, i);
 	}
-	if (crowded && r->transport->pause != NULL)
-		r->transport->pause();
+	slow_down(r, ahead);
 }
 
 void

@@ -24,10 +24,10 @@ struct edit_log {
 	uint64_t *recent; /* atomic; by the key's hash: a position behind its last entry */
 
 	/* Atomic. */
-	bool signalled; /* the log's worker knows that there is something to send */
-	bool hurries;   /* a client waits for it */
-	uint64_t taken; /* the position of the slowest peer that keeps reading */
-	uint64_t epoch; /* of the latest placement by which entries were sent or skipped */
+	bool signalled;          /* the log's worker knows that there is something to send */
+	bool hurries;            /* a client waits for it */
+	uint64_t taken, applied; /* positions of the slowest peer that keeps acknowledging */
+	uint64_t epoch;          /* of the latest placement by which entries were sent or skipped */
 
 	/* The log's worker only. */
 	uint64_t sent_at, reclaim_at, reclaim_head;

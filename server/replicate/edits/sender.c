@@ -213,6 +213,8 @@ edit_sender_take_ack(struct replica_session *session, uint64_t messages, bool fi
 
 	if (messages < s->acked || messages > s->messages)
 		return false;
+	if (messages > s->acked)
+		s->acked_at = session->worker->replicate->transport->clock();
 	if (messages > s->acked || fit != load_relaxed(&follower_of(session)->fit)) {
 		s->acked = messages;
 		confirm(session, fit);

@@ -10,6 +10,7 @@ struct description;
 struct replicate_worker;
 
 #define SENDER_CHECKPOINTS 64u
+#define SENDER_BATCHES     4u /* of JOB_PACED that may be unacknowledged */
 
 /* The active job of a class. With SEQNO, the peer has a draft of the first COUNT entries of that
  * version of the tree, once it has read all messages so far. */
@@ -27,8 +28,10 @@ struct edit_sender {
 	bool more;                /* the last message had MESSAGE_MORE */
 	bool holds;               /* jobs.holding, as last seen */
 	bool is_blocked;          /* a job has met a key in an open group */
-	uint64_t held_at, framed_at;
+	uint64_t held_at, framed_at, acked_at;
 	struct tree_copy copies[JOB_CLASSES];
+	size_t credit; /* bytes of the log that were sent since the last batch of JOB_PACED */
+	uint64_t batches[SENDER_BATCHES]; /* the last message of each, oldest first */
 
 	/* A queue. Acknowledging MESSAGES confirms the log up to POSITION. */
 	struct checkpoint {

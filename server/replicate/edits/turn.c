@@ -7,8 +7,8 @@
 #define GATHER_US    1000u
 #define GATHER_BYTES ((uint64_t)16 << 10)
 
-/* Writers do not slow down for a peer whose link has taken nothing for so long. */
-#define SILENT_US 100000u
+/* Writers do not slow down for a peer that has acknowledged nothing for so long. */
+#define SILENT_US 200000u
 
 /* A peer that has left the cluster needs nothing. */
 static void
@@ -26,13 +26,14 @@ forget_jobs(struct replica_session *session, struct edit_log *log)
 static uint32_t
 send_to_all(struct replicate_worker *w, struct edit_log *log, uint64_t now)
 {
-	uint64_t taken = load_relaxed(&log->entries.head);
+	uint64_t taken = load_relaxed(&log->entries.head), applied = taken;
 	struct replica_session *session;
 	uint32_t rest = UINT32_MAX;
 
 	store_relaxed(&log->epoch, w->placement.epoch);
 	LIST_FOREACH(session, &w->sessions, entry) {
 		const struct edit_sender *s = &session->sender;
+		uint64_t acked;
 		uint32_t left;
 
 		if (session->outgoing && session->node == NODE_NONE)
@@ -41,10 +42,14 @@ send_to_all(struct replicate_worker *w, struct edit_log *log, uint64_t now)
 			continue;
 		left = edit_sender_send(session, now);
 		rest = left < rest ? left : rest;
-		if (s->taken < taken && now < s->framed_at + SILENT_US)
-			taken = s->taken;
+		if (now >= s->acked_at + SILENT_US)
+			continue;
+		acked = s->holds ? s->taken : load_relaxed(&session->peer->followers[w->id].acked);
+		taken = s->taken < taken ? s->taken : taken;
+		applied = acked < applied ? acked : applied;
 	}
 	store_relaxed(&log->taken, taken);
+	store_relaxed(&log->applied, applied);
 	return rest;
 }
 
