@@ -19,6 +19,8 @@ struct heritage {
 	bool keeps[TOPOLOGY_NODES_MAX]; /* by index in FROM: the items of the node's ranges */
 	struct map_set *dropped;
 	bool refills;
+	struct map_set succeeded; /* by index in FROM: failed nodes whose items this node keeps */
+	bool takes_others;        /* it also becomes the primary of other ranges */
 };
 
 static bool
@@ -55,6 +57,11 @@ pass_range(struct heritage *h, uint32_t point)
 			h->moved[after] = h->trust[before];
 		return;
 	}
+	if (held && h->keeps[before] && !is_eligible(h->to, previous) && votes_rule(h->cl) &&
+	    !is_first_from_voters(h->cl))
+		map_set_add(&h->succeeded, before);
+	else
+		h->takes_others = true;
 	if (held && h->keeps[before]) {
 		if (!is_first_from_voters(h->cl))
 			replicate_inherit(h->cl->replicate);
@@ -118,6 +125,23 @@ loses_trust(const struct cluster *cl, const struct topology *from, const struct 
 	return changes_waits_skip_nobody(from) && !changes_waits_skip_nobody(to);
 }
 
+/* Only voters make sure that the successor has every confirmed write. */
+static void
+note_takeover(const struct heritage *h)
+{
+	struct replicate *r = h->cl->replicate;
+	bool any = false;
+
+	for (unsigned i = 0; i < topology_count(h->from); i++) {
+		if (!map_set_has(&h->succeeded, i))
+			continue;
+		replicate_fence(r, topology_node(h->from, i)->id, topology_epoch(h->to));
+		any = true;
+	}
+	if (any || h->takes_others)
+		replicate_set_successor(r, h->takes_others ? 0 : topology_epoch(h->to));
+}
+
 bool
 inherit(struct cluster *cl, const struct topology *from, const struct topology *to,
     struct map_set *dropped)
@@ -143,5 +167,6 @@ inherit(struct cluster *cl, const struct topology *from, const struct topology *
 		inherit_doubt_all(cl, to, SOURCE_BEHIND);
 	if (h.refills)
 		replicate_refill(cl->replicate, topology_epoch(to));
+	note_takeover(&h);
 	return warn_of_drops(&h);
 }

@@ -15,6 +15,7 @@ server_replicate_libreplicate_a_SOURCES = \
 	server/replicate/edits/log.c server/replicate/edits/log.h \
 	server/replicate/edits/receiver.c server/replicate/edits/receiver.h \
 	server/replicate/edits/sender.c server/replicate/edits/sender.h \
+	server/replicate/edits/takeover.c server/replicate/edits/takeover.h \
 	server/replicate/edits/turn.c server/replicate/edits/turn.h \
 	server/replicate/edits/wire.h \
 	server/replicate/freshness.c \

@@ -33,6 +33,7 @@
 #include "base/assert.h"
 #include "base/atomics.h"
 #include "server/replicate/compare.h"
+#include "server/replicate/edits/takeover.h"
 #include "server/replicate/inbox.h"
 #include "server/replicate/mutation.h"
 #include "server/replicate/placement.h"
@@ -416,6 +417,8 @@ receive_gone(struct replica_session *session, const struct frame *frame)
 	if (frame->epoch < placement_since(w, session->node))
 		return true;
 	key = store_key(w->replicate->store, name.ptr, name.len);
+	if (takeover_overrules(session, &key, frame->id))
+		return true;
 	silent = anti_entropy_runs(session, true) && !expires_now(w->replicate->store, &key);
 	if (frame->flags & GONE_UNTRUSTED)
 		deleted = apply_drop(w->replicate, &key, frame->id, frame->id - 1);

@@ -9,6 +9,7 @@
 #include "server/replicate/anti_entropy.h"
 #include "server/replicate/edits/capture.h"
 #include "server/replicate/edits/log.h"
+#include "server/replicate/edits/takeover.h"
 #include "server/replicate/lacks.h"
 #include "server/replicate/placement.h"
 #include "server/replicate/state.h"
@@ -201,8 +202,11 @@ compare_versions(struct replica_session *session, const struct store_key *key, u
 	const struct source_side theirs = {listed->seqno,
 	    !ours.primary && primary == session->node && trust == SOURCE_CURRENT,
 	    placement_is_eligible(w, session->node), trust};
+	enum source_verdict verdict = source_judge(&ours, &theirs, &memory);
 
-	switch (source_judge(&ours, &theirs, &memory)) {
+	if (verdict == SOURCE_FETCH && takeover_overrules(session, key, listed->seqno))
+		verdict = seqno != 0 ? SOURCE_KEEP : SOURCE_DELETE;
+	switch (verdict) {
 	case SOURCE_DELETE:
 		if (leaves_deletion_to_log(session, key, ours.primary))
 			return VERDICT_NOTHING;

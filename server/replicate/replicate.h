@@ -274,6 +274,14 @@ bool replicate_would_drop(struct replicate *r, uint64_t node_id);
 /* This node becomes the primary of ranges whose items it has as a replica. */
 void replicate_inherit(struct replicate *r);
 
+/* NODE_ID has failed over in EPOCH. Its earlier edit logs are ignored from now on. This returns when
+ * no worker is applying them, so call it before any worker gets that topology. */
+void replicate_fence(struct replicate *r, uint64_t node_id, uint64_t epoch);
+
+/* In EPOCH this node takes over from failed nodes, with all their confirmed writes. As a primary it
+ * then takes no earlier change of a key with a hash tag from its peers. 0 ends that. */
+void replicate_set_successor(struct replicate *r, uint64_t epoch);
+
 /* In EPOCH this node becomes the primary of ranges whose items it lacks, and which a live node has. */
 void replicate_refill(struct replicate *r, uint64_t epoch);
 

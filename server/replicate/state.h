@@ -88,6 +88,10 @@ struct replicate_peer {
 	/* Atomic: its jobs (edits/job.h) that waits depend on, and those that resyncs depend on. */
 	uint32_t owed_jobs, round_jobs;
 
+	/* Atomic; see edits/takeover.h. */
+	uint64_t fence;
+	uint32_t applying;
+
 	/* Atomic; any worker writes them. */
 	uint64_t incarnation;         /* the last one that a session came up with; 0 = none */
 	int64_t skew;                 /* our wall clock minus the peer's, in seconds */
@@ -360,6 +364,7 @@ struct replicate {
 	uint64_t vanished;                /* the highest version that has expired or was evicted */
 	uint64_t evicted_copy;            /* the highest version of a copy that did not fit */
 	uint64_t floor;                   /* see replicate_take_nothing_until */
+	uint64_t successor_epoch;         /* see replicate_set_successor */
 	uint64_t refill_epoch;            /* see replicate_refill */
 	uint64_t discards, discards_done; /* see replicate_discard */
 	const struct replicate_ranges *discarded; /* by the last discard; NULL = all items */

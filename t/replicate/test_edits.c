@@ -245,6 +245,50 @@ an_overflow_makes_the_replica_doubt(void **state)
 	assert_same(&sim, 0, 1, name);
 }
 
+/* Node 0 makes a group that changes two keys, deletes one and creates one, and then fails over. Its
+ * frames are still in flight. */
+static void
+a_successor_takes_no_part_of_a_lost_group(void **state)
+{
+	char names[4][9] = {
+	    DATABASE_1 "{a}0", DATABASE_1 "{a}1", DATABASE_1 "{a}2", DATABASE_1 "{a}3"};
+	struct buffer before = {0}, after = {0};
+	struct replicate_group group = {0};
+	struct slice keys[4];
+
+	(void)state;
+	for (unsigned i = 0; i < 4; i++)
+		while (sim_primary(&sim, keys[i] = slice_of_string(names[i])) != 0)
+			names[i][5]++;
+	put(&sim, 0, keys[0], 0);
+	edit(&sim, 0, keys[1], 50, 0);
+	edit(&sim, 0, keys[2], 1, 0);
+	assert_true(sim_settle(&sim));
+	for (unsigned i = 0; i < 4; i++)
+		dump(&sim, 1, keys[i], &before);
+
+	(void)enter(0);
+	(void)replicate_group_enter(&group);
+	for (unsigned i = 0; i < 4; i++)
+		edit(&sim, 0, keys[i], i != 2, i == 2);
+	replicate_group_leave(NULL);
+	replicate_group_end(&group);
+	sim_turn(&sim, 0, 0);
+	sim_turn(&sim, 0, 1);
+	replicate_fence(sim.nodes[1].replicate, sim_ids[0], sim_epoch + 1);
+	replicate_set_successor(sim.nodes[1].replicate, sim_epoch + 1);
+	sim_move(&sim);
+	assert_true(sim_settle(&sim));
+
+	for (unsigned i = 0; i < 4; i++) {
+		assert_same(&sim, 0, 1, keys[i]);
+		dump(&sim, 1, keys[i], &after);
+	}
+	assert_true(slice_equal(buffer_bytes(&before), buffer_bytes(&after)));
+	buffer_fini(&before);
+	buffer_fini(&after);
+}
+
 #define CASE(name) cmocka_unit_test_setup_teardown(name, start, stop)
 
 int
@@ -260,6 +304,7 @@ main(void)
 	    CASE(a_replica_drops_a_tree_that_outgrows_it),
 	    CASE(a_slow_copy_holds_other_changes_only_for_a_while),
 	    CASE(an_overflow_makes_the_replica_doubt),
+	    CASE(a_successor_takes_no_part_of_a_lost_group),
 	};
 
 	return cmocka_run_group_tests(tests, sim_join, sim_leave);

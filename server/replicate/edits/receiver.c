@@ -9,6 +9,7 @@
 #include <string.h>
 
 #include "server/replicate/edits/backoff.h"
+#include "server/replicate/edits/takeover.h"
 #include "server/replicate/edits/wire.h"
 #include "server/replicate/session.h"
 #include "slab/structure.h"
@@ -183,7 +184,9 @@ apply_message(struct replica_session *session, const struct frame *frame, const 
 		*finished += sizeof(void *);
 	}
 	replica_session_check_epoch(session, &origin);
-	result = apply_logged(session, &origin, &m->record, draft);
+	result = m->epoch < e->fence && !(m->flags & MESSAGE_RESYNC)
+	    ? APPLY_REFUSED
+	    : apply_logged(session, &origin, &m->record, draft);
 	structure_draft_free(&draft);
 	if (result == APPLY_OUTDATED && m->epoch >= frame->epoch)
 		result = APPLY_REFUSED;
@@ -250,6 +253,7 @@ edit_receiver_take(struct replica_session *session, const struct frame *frame)
 	struct edit_receiver *e = &session->receiver;
 	struct message m;
 	struct slice rest;
+	bool is_valid = true;
 
 	if (session->outgoing || frame->body.len == 0 || e->in.len > HELD_MAX)
 		return false;
@@ -257,9 +261,12 @@ edit_receiver_take(struct replica_session *session, const struct frame *frame)
 	if (e->in.failed)
 		return false;
 	rest = slice_of(e->in.data + e->held, e->in.len - e->held);
-	while (take_message(&rest, &m))
-		if (!receive(session, frame, &m))
-			return false;
+	e->fence = takeover_enter(session->peer);
+	while (is_valid && take_message(&rest, &m))
+		is_valid = receive(session, frame, &m);
+	takeover_leave(session->peer);
+	if (!is_valid)
+		return false;
 	if (rest.ptr != e->in.data + e->held)
 		memmove(e->in.data + e->held, rest.ptr, rest.len);
 	e->in.len = e->held + rest.len;

@@ -13,6 +13,7 @@ struct edit_receiver {
 	struct buffer in; /* HELD bytes of messages that wait for more, then an incomplete one */
 	size_t held;
 	uint64_t messages, applied;
+	uint64_t fence;                        /* of takeover_enter, for the present frame */
 	struct structure *drafts[JOB_CLASSES]; /* their version is in stamp.seqno */
 	struct buffer finished; /* for each held slice, a pointer to its draft or NULL */
 	struct buffer reports;  /* not sent yet */

@@ -1,0 +1,77 @@
+/* server/replicate/edits/takeover.c: see takeover.h. */
+#include "server/replicate/edits/takeover.h"
+
+#include <sched.h>
+
+#include "server/replicate/edits/capture.h"
+#include "server/replicate/lacks.h"
+#include "server/replicate/placement.h"
+
+/* With sequential consistency, either a worker sees the fence, or this thread sees the worker. */
+void
+replicate_fence(struct replicate *r, uint64_t node_id, uint64_t epoch)
+{
+	struct replicate_peer *peer = replicate_peer_get(r, node_id);
+
+	if (peer == NULL)
+		return;
+	__atomic_store_n(&peer->fence, epoch, __ATOMIC_SEQ_CST);
+	while (__atomic_load_n(&peer->applying, __ATOMIC_SEQ_CST) > 0)
+		(void)sched_yield();
+}
+
+uint64_t
+takeover_enter(struct replicate_peer *peer)
+{
+	(void)__atomic_add_fetch(&peer->applying, 1, __ATOMIC_SEQ_CST);
+	return __atomic_load_n(&peer->fence, __ATOMIC_SEQ_CST);
+}
+
+void
+takeover_leave(struct replicate_peer *peer)
+{
+	(void)__atomic_sub_fetch(&peer->applying, 1, __ATOMIC_SEQ_CST);
+}
+
+void
+replicate_set_successor(struct replicate *r, uint64_t epoch)
+{
+	store_relaxed(&r->successor_epoch, epoch);
+}
+
+/* A key in an open group is about to get a new sequence number, unless it only shares a counter. */
+static void
+renew(struct replica_session *session, struct store_entry *entry)
+{
+	struct replicate_worker *w = session->worker;
+	const uint32_t writer = w->writer;
+
+	w->writer = 0;
+	if (capture_is_grouped(w->replicate, entry->key))
+		anti_entropy_request(session->peer);
+	else if (entry->view.type == STORE_STRING)
+		store_entry_mark(entry, 0, 0, STORE_VERSION_NEXT);
+	else
+		store_entry_touch_ms(entry, entry->view.exptime, entry->view.ms);
+	w->writer = writer;
+}
+
+bool
+takeover_overrules(struct replica_session *session, const struct store_key *key, uint64_t seqno)
+{
+	struct replicate_worker *w = session->worker;
+	const uint64_t epoch = load_relaxed(&w->replicate->successor_epoch);
+	struct store_entry entry;
+
+	if (seqno >> TOPOLOGY_EPOCH_SHIFT >= epoch || epoch > w->placement.epoch ||
+	    !capture_is_ordered(w->placement.kind, key, NULL) ||
+	    !lacks_has_ever_resynced(session->peer) || load_relaxed(&session->peer->is_source) ||
+	    !placement_is_primary(w, slice_of(key->data, key->len), w->placement.self))
+		return false;
+	replicate_remove_if_stale(w, key);
+	store_enter(w->replicate->store, key, &entry);
+	if (entry.found && store_view_seqno(&entry.view) <= seqno)
+		renew(session, &entry);
+	store_leave(&entry);
+	return true;
+}
