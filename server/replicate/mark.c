@@ -245,6 +245,7 @@ replicate_suspend(struct replicate *r, bool suspended)
 void
 replicate_discard_ranges(struct replicate *r, const struct replicate_ranges *ranges)
 {
+	replicate_set_successor(r, 0);
 	store_release(&r->discarded, ranges);
 	(void)__atomic_add_fetch(&r->discards, 1, __ATOMIC_RELEASE);
 }

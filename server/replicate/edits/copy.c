@@ -16,9 +16,10 @@
 #include "server/replicate/refill.h"
 #include "slab/structure.h"
 
-#define SLICE_BYTES   ((size_t)32 << 10)
-#define CREDIT_MAX    ((size_t)512 << 10)
-#define STEPS_AT_ONCE 256u
+#define SLICE_BYTES      ((size_t)32 << 10)
+#define CREDIT_MAX       ((size_t)512 << 10)
+#define BATCHES_A_SECOND 100u /* at least, under --refill-rate */
+#define STEPS_AT_ONCE    256u
 
 /* The most of the log that is taken with a stripe locked. */
 #define LOCKED_LOG_BYTES ((uint64_t)256 << 10)
@@ -289,10 +290,14 @@ void
 copy_send(struct replica_session *session, size_t bytes, uint64_t now)
 {
 	struct edit_sender *s = &session->sender;
+	const size_t rate = session->worker->replicate->options.refill_rate;
+	const size_t most = rate != 0 && rate / BATCHES_A_SECOND < CREDIT_MAX
+	    ? rate / BATCHES_A_SECOND
+	    : CREDIT_MAX;
 
 	s->credit = has_jobs(session, JOB_PACED) ? s->credit + bytes : 0;
-	if (s->credit > CREDIT_MAX)
-		s->credit = CREDIT_MAX;
+	if (s->credit > most)
+		s->credit = most;
 	if (has_jobs(session, JOB_URGENT))
 		(void)send_class(session, JOB_URGENT, bytes + SLICE_BYTES);
 	if (paced_rest(session, now) == 0)
