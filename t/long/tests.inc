@@ -25,6 +25,7 @@ LONG_SCRIPT_TESTS = \
 	t/long/restarts.py \
 	t/long/simulations.py \
 	t/long/steady.py \
+	t/long/structure_kills.py \
 	t/long/threads.py \
 	t/long/upgrades.py \
 	t/long/advice.py \

@@ -3,6 +3,8 @@
 no transaction within one hash tag is half applied, and replicas equal their primary.
 
     structures.py [--only NAME] [--kills 100]
+
+The stories with files and with two replicas need 10 kills or more.
 """
 
 import concurrent.futures
@@ -49,7 +51,7 @@ def write(node, chance, waited, over):
             batch = [(chance.choice(TAGS), b"%d" % next(MARKS)) for _ in range(BATCH)]
             replies = c.pipeline([command for pair in batch for command in transaction(*pair)])
             results = replies[6::7]
-            if chance.random() < 0.5 and c.call("WAIT", 1, 100) == 1:
+            if chance.random() < 0.5 and c.call("WAIT", 1, 100) in (1, 2):
                 waited.extend(pair for pair, result in zip(batch, results)
                               if isinstance(result, list) and not any(isinstance(reply, Error) for reply in result))
 
@@ -95,11 +97,12 @@ def check_replicas(cluster):
     def items():
         return cluster.stats()["curr_items"]
 
+    holders = 1 + int(cluster.nodes[0].stats("settings")["replicas"])
     for node, tag in itertools.product(cluster.nodes, TAGS):
         with connect(node) as c:
             testlib.wait_for(lambda: c.pipeline(reads(tag)) == read_at_primary(c, tag), "an equal replica of " + tag)
     with connect(cluster.nodes[0]) as c:
-        testlib.wait_for(lambda: items() == 2 * c.call("DBSIZE"), "one replica of each item")
+        testlib.wait_for(lambda: items() == holders * c.call("DBSIZE"), "all replicas of each item")
 
 
 def forget(cluster, tag, waited):
@@ -110,6 +113,7 @@ def forget(cluster, tag, waited):
 
 
 def recover(cluster):
+    testlib.wait_for(lambda: all(node.votes() for node in cluster.nodes), "nodes that vote")
     cluster.wait_linked()
     cluster.wait_recovered()
 
@@ -137,6 +141,10 @@ def kills(cluster, chance, count):
     lose_nodes(cluster, chance, count, testlib.Node.kill)
 
 
+def kills_with_two_replicas(cluster, chance, count):
+    lose_nodes(cluster, chance, 1 + count // 4, testlib.Node.kill)
+
+
 def lose_nodes_with_files(cluster, chance, times, option, end):
     with tempfile.TemporaryDirectory() as directory:
         os.chmod(directory, 0o777)
@@ -157,5 +165,6 @@ def kills_with_a_journal(cluster, chance, count):
 
 if __name__ == "__main__":
     arguments = testlib.arguments_of(__doc__, kills=2)
-    testlib.tell([kills, stops_with_a_memory_file, kills_with_a_journal], arguments,
-                 lambda story: testlib.Cluster(3, OPTIONS), arguments.kills)
+    more = [kills_with_two_replicas, stops_with_a_memory_file, kills_with_a_journal] if arguments.kills >= 10 else []
+    testlib.tell([kills, *more], arguments,
+                 lambda story: testlib.Cluster(3, OPTIONS + ["--replicas=2"] * (story is kills_with_two_replicas)), arguments.kills)
