@@ -226,6 +226,8 @@ struct server {
 	uint32_t blocked_clients; /* atomic */
 	size_t txn_held;          /* atomic: bytes of large transactions, see server/txn/budget.h */
 
+	uint32_t stream_block; /* atomic: Redis' stream-node-max-entries; 0 = the default */
+
 	struct commit_stats commits;
 
 	struct health health; /* has its own lock */

@@ -16,6 +16,7 @@
 #include "server/resp/pubsub.h"
 #include "server/resp/tally.h"
 #include "server/resp/tools.h"
+#include "server/resp/types/stream/common.h"
 #include "server/resp/types/zset/zset.h"
 #include "server/settings/settings.h"
 #include "server/stats/stats.h"
@@ -47,6 +48,7 @@
 	PARAMETER(INTSET_ENTRIES, "set-max-intset-entries")                                        \
 	PARAMETER(SLOW_THRESHOLD, "slowlog-log-slower-than")                                       \
 	PARAMETER(SLOW_LENGTH, "slowlog-max-len")                                                  \
+	PARAMETER(STREAM_BLOCK, "stream-node-max-entries")                                         \
 	PARAMETER(BACKLOG, "tcp-backlog")                                                          \
 	PARAMETER(TIMEOUT, "timeout")                                                              \
 	PARAMETER(ZSET_ENTRIES, "zset-max-listpack-entries")
@@ -109,6 +111,8 @@ number_of(const struct conn *c, enum parameter parameter)
 		return slow > 0 ? slow : -1;
 	case PARAMETER_SLOW_LENGTH:
 		return s->slow_length;
+	case PARAMETER_STREAM_BLOCK:
+		return stream_block(c);
 	case PARAMETER_BACKLOG:
 		return s->backlog;
 	case PARAMETER_TIMEOUT:
@@ -184,7 +188,7 @@ resp_exec_config_get(const struct resp_call *call)
 struct changes {
 	bool named[PARAMETER_COUNT];
 	uint64_t memory;
-	uint32_t slow_threshold, verbosity, notify;
+	uint32_t slow_threshold, verbosity, notify, stream_block;
 };
 
 /* In Redis, 1k is 1000 bytes and 1kb is 1024. */
@@ -235,6 +239,18 @@ parse_level(struct slice value, uint32_t *verbosity)
 	return "argument(s) must be one of the following: debug, verbose, notice, warning";
 }
 
+/* 0 means no limit. A block has fewer messages than bytes in any case. */
+static const char *
+parse_block(struct slice value, uint32_t *messages)
+{
+	uint64_t n;
+
+	if (!number_parse_u64(value, &n))
+		return "argument couldn't be parsed into an integer";
+	*messages = n > 0 && n < STREAM_BLOCK_BYTES ? (uint32_t)n : STREAM_BLOCK_BYTES;
+	return NULL;
+}
+
 static bool
 is_present_value(const struct conn *c, enum parameter parameter, struct slice value)
 {
@@ -258,6 +274,8 @@ parse_value(const struct conn *c, enum parameter p, struct slice value, struct c
 		return parse_threshold(value, &changes->slow_threshold);
 	case PARAMETER_LOGLEVEL:
 		return parse_level(value, &changes->verbosity);
+	case PARAMETER_STREAM_BLOCK:
+		return parse_block(value, &changes->stream_block);
 	case PARAMETER_NOTIFY:
 		return notify_flags_parse(value, &changes->notify)
 		    ? NULL
@@ -282,7 +300,6 @@ tunes_encoding(struct slice name)
 	return name.len < VALUE_MAX &&
 	    (resp_word_is(name, "set-max-intset-entries") ||
 		resp_word_is(name, "list-compress-depth") ||
-		resp_word_is(name, "stream-node-max-entries") ||
 		resp_word_is(name, "stream-node-max-bytes") ||
 		glob_match_nocase(SLICE_LITERAL("*-max-listpack-*"), name) ||
 		glob_match_nocase(SLICE_LITERAL("*-max-ziplist-*"), name));
@@ -333,6 +350,8 @@ apply(const struct resp_call *call, const struct changes *changes)
 		tune_slow_threshold(server, changes->slow_threshold);
 	if (changes->named[PARAMETER_LOGLEVEL])
 		tune_verbosity(server, changes->verbosity);
+	if (changes->named[PARAMETER_STREAM_BLOCK])
+		store_relaxed(&c->worker->server->stream_block, changes->stream_block);
 	if (changes->named[PARAMETER_NOTIFY])
 		resp_set_notify_flags(call, changes->notify);
 	else

@@ -17,6 +17,7 @@
 #include "server/resp/tools.h"
 #include "server/settings/settings.h"
 #include "server/stats/process.h"
+#include "server/txn/wake/wake.h"
 
 /* One reply in the making. */
 struct info {
@@ -100,12 +101,16 @@ section_server(struct info *info)
 static void
 section_clients(struct info *info)
 {
+	const struct wake_census awaited = wake_census(info->server);
+
 	number(info, "connected_clients", workers_connections(info->server));
 	number(info, "cluster_connections", 0);
 	number(info, "maxclients", load_relaxed(&info->server->settings->conn_limit));
 	number(info, "blocked_clients", load_relaxed(&info->server->blocked_clients));
 	number(info, "tracking_clients", 0);
 	number(info, "pubsub_clients", info->push.clients);
+	number(info, "total_blocking_keys", awaited.all);
+	number(info, "total_blocking_keys_on_nokey", awaited.ending);
 }
 
 static void

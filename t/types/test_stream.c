@@ -89,7 +89,9 @@ Test(stream, approximate_trimming_removes_whole_blocks)
 	SAY(s, "XTRIM k MAXLEN ~ 0 LIMIT 199", ":100\r\n");
 	SAY(s, "XTRIM k MINID 131", ":30\r\n");
 	SAY(s, "XTRIM k MINID ~ 400", ":170\r\n");
-	SAY(s, "XTRIM k MAXLEN ~ 0", ":250\r\n");
+	SAY(s, "CONFIG SET stream-node-max-entries 2", OK);
+	SAY(s, "XTRIM k MAXLEN ~ 0", ":200\r\n");
+	SAY(s, "XTRIM k MAXLEN ~ 0", ":50\r\n");
 	for (unsigned i = 1; i <= 5; i++) {
 		talk_ask(s, "XADD large MAXLEN ~ 2 %u f %05000d", i, 0);
 		hear_id(s, i);
@@ -237,7 +239,6 @@ Test(stream, a_message_wakes_every_reader_and_one_consumer_of_a_group)
 	(void)talk_key_of(t, 1, "quiet", quiet);
 	fill(s, "k", 1, 1);
 	SAY(s, "XGROUP CREATE k g $", OK);
-	SAY(s, "XREAD BLOCK 5 STREAMS k $", NIL);
 	for (unsigned i = 0; i < 3; i++) {
 		readers[i] = talk_client(t, i);
 		consumers[i] = talk_client(t, i);
@@ -245,6 +246,7 @@ Test(stream, a_message_wakes_every_reader_and_one_consumer_of_a_group)
 		talk_ask(consumers[i], "XREADGROUP GROUP g c%u BLOCK 0 STREAMS k >", i);
 		pass(t, 100);
 	}
+	EXPECT_TEXT(s, "INFO clients", "total_blocking_keys:2\r", "keys_on_nokey:1\r");
 	fill(s, "k", 2, 2);
 	for (unsigned i = 0; i < 3; i++)
 		hear_stream(readers[i], "k", 2, 2);
@@ -253,5 +255,6 @@ Test(stream, a_message_wakes_every_reader_and_one_consumer_of_a_group)
 	hear_stream(consumers[1], "k", 1, 2);
 	SAY(s, "XGROUP DESTROY k g", ":1\r\n");
 	HEAR(consumers[2], "-NOGROUP ");
+	EXPECT_TEXT(s, "INFO clients", "total_blocking_keys:0\r", "keys_on_nokey:0\r");
 	talk_free(t);
 }

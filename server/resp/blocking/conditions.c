@@ -125,7 +125,8 @@ block_request_enlist(
 		const struct slice detail = only_reads ? id_of(call, i) : read.group;
 		const struct wake_target target = {
 		    stored_key_name(call, resp_db(call->conn), i, name),
-		    slice_of(condition, 1 + detail.len), only_reads};
+		    slice_of(condition, 1 + detail.len), only_reads,
+		    request->kind == CONDITION_GROUP};
 
 		if (detail.len >= sizeof(condition))
 			return false;

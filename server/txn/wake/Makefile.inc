@@ -1,4 +1,5 @@
 server_txn_libtxn_a_SOURCES += \
+	server/txn/wake/census.c \
 	server/txn/wake/impl.h \
 	server/txn/wake/peers.c \
 	server/txn/wake/queue.c \

@@ -57,6 +57,8 @@ struct wake_node {
 	struct lock
 	    table_lock; /* QUEUES, and who is in them; it is held while stripes are locked */
 	void *queues;
+	void *census_keys; /* under TABLE_LOCK, like CENSUS */
+	struct wake_census census;
 	struct lock lock; /* the order and the states of tickets; it is taken under a stripe */
 	struct wake_worker workers[];
 };
@@ -78,6 +80,12 @@ void tickets_serve(struct worker *w);
 
 /* Sets the atomic FLAG of W, and has W call wake_serve. Any thread. */
 void wake_signal(struct worker *w, bool *flag);
+
+/* ---------------------------------------------------------------- census.c */
+
+/* Count a wait for TARGET. The result is NULL if memory is out, which census_remove accepts. */
+struct census_key *census_add(struct worker *w, const struct wake_target *target);
+void census_remove(struct worker *w, const struct wake_target *target, struct census_key *k);
 
 /* ---------------------------------------------------------------- sleeper.c and peers.c */
 

@@ -13,6 +13,7 @@ struct place {
 	struct sleeper *sleeper;
 	struct place *next;
 	struct wake_target target; /* points into BYTES */
+	struct census_key *counted;
 	bool is_called;
 
 	/* At another node, unless NUMBER is 0. */
@@ -243,6 +244,7 @@ sleeper_free(struct sleeper **sleeper)
 	while ((p = s->places) != NULL) {
 		s->places = p->next;
 		leave(p);
+		census_remove(p->ticket.worker, &p->target, p->counted);
 		free(p);
 	}
 	TAILQ_REMOVE(&wake_worker_of(s->conn->worker)->sleepers, s, entry);
@@ -264,6 +266,7 @@ sleeper_add(struct sleeper *s, const struct wake_target *target)
 	    .target = *target};
 	p->target.name.ptr = memcpy(p->bytes, name.ptr, name.len);
 	p->target.condition.ptr = memcpy(p->bytes + name.len, condition.ptr, condition.len);
+	p->counted = census_add(s->conn->worker, target);
 	s->places = p;
 	follow_key(p, 0);
 	return p->ticket.queue != NULL || s->conn->worker->cluster != NULL;

@@ -36,6 +36,7 @@ struct wake_target {
 	struct slice name; /* the key's stored name */
 	struct slice condition;
 	bool only_reads;
+	bool ends_with_key; /* a deletion ends the wait; only for wake_census */
 };
 
 /* C gets a conn_wake with each call. NULL if memory is out. */
@@ -59,6 +60,13 @@ void sleepers_rouse(struct worker *w);
 
 /* The length of this node's queue for TARGET. */
 uint32_t wake_queue_length(struct worker *w, const struct wake_target *target);
+
+/* How many keys this node's sleepers wait for: in all, and with ends_with_key. Any thread. */
+struct wake_census {
+	uint32_t all, ending;
+};
+
+struct wake_census wake_census(const struct server *server);
 
 /* W was woken. */
 void wake_serve(struct worker *w);

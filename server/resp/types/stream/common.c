@@ -8,6 +8,15 @@
 #include "server/core/worker.h"
 
 #define ID_ARGUMENT_MAX 127u
+#define DEFAULT_BLOCK   100u
+
+uint32_t
+stream_block(const struct conn *c)
+{
+	const uint32_t n = load_relaxed(&c->worker->server->stream_block);
+
+	return n > 0 ? n : DEFAULT_BLOCK;
+}
 
 int64_t
 stream_now(const struct conn *c)

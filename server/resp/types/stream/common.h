@@ -9,8 +9,9 @@
 #define STREAM_ID_TEXT_MAX (2 * NUMBER_U64_MAX_LEN + 8)
 #define STREAM_INVALID_ID  "ERR Invalid stream ID specified as stream command argument"
 
-/* The most messages in a block, which is what trimming with "~" removes at a time. */
-#define STREAM_BLOCK 100u
+/* The most bytes and messages in a block, which is what trimming with "~" removes at a time. */
+#define STREAM_BLOCK_BYTES 4096u
+uint32_t stream_block(const struct conn *c);
 
 /* Unix time in milliseconds. */
 int64_t stream_now(const struct conn *c);

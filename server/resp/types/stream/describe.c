@@ -145,7 +145,7 @@ static void
 begin_stream(struct conn *c, size_t fields, const struct stream_meta *meta)
 {
 	/* There is no radix tree, but clients expect its two fields. */
-	const uint32_t blocks = (meta->length + STREAM_BLOCK - 1) / STREAM_BLOCK;
+	const uint32_t block = stream_block(c), blocks = (meta->length + block - 1) / block;
 
 	resp_map(c, fields);
 	integer_field(c, "length", meta->length);

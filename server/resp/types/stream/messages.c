@@ -3,8 +3,7 @@
 
 #include "server/resp/types/stream/common.h"
 
-#define BLOCK_BYTES   4096u
-#define DEFAULT_LIMIT 10000
+#define DEFAULT_LIMIT_BLOCKS INT64_C(100)
 
 /* So few messages are removed between two checks for a pause, because each may be large. */
 #define TRIM_STEP 16u
@@ -78,22 +77,23 @@ check_trim(struct conn *c, const struct trim *t, bool is_required)
 
 /* Rounds N down to the end of a block. Blocks are counted from the first message ever added. */
 static uint32_t
-whole_blocks(struct structure *s, const struct stream_meta *meta, uint32_t n)
+whole_blocks(struct structure *s, const struct stream_meta *meta, uint32_t block, uint32_t n)
 {
-	const size_t fit = BLOCK_BYTES / (structure_value_len(s, s->count - meta->length) + 1);
+	const size_t fit =
+	    STREAM_BLOCK_BYTES / (structure_value_len(s, s->count - meta->length) + 1);
 	uint32_t rest;
 
 	if (n == meta->length || fit == 0)
 		return n;
-	rest = (uint32_t)((meta->entries_added - meta->length + n) %
-	    (fit < STREAM_BLOCK ? fit : STREAM_BLOCK));
+	rest = (uint32_t)((meta->entries_added - meta->length + n) % (fit < block ? fit : block));
 	return n > rest ? n - rest : 0;
 }
 
 static uint32_t
-count_surplus(struct structure *s, const struct stream_meta *meta, const struct trim *t)
+count_surplus(
+    struct structure *s, const struct stream_meta *meta, uint32_t block, const struct trim *t)
 {
-	const int64_t limit = t->has_limit ? t->limit : DEFAULT_LIMIT;
+	const int64_t limit = t->has_limit ? t->limit : DEFAULT_LIMIT_BLOCKS * block;
 	uint64_t kept = (uint64_t)t->maxlen;
 	uint32_t n;
 
@@ -104,7 +104,7 @@ count_surplus(struct structure *s, const struct stream_meta *meta, const struct 
 	n = meta->length - (uint32_t)kept;
 	if (!t->is_approximate)
 		return n;
-	return whole_blocks(s, meta, limit > 0 && limit < n ? (uint32_t)limit : n);
+	return whole_blocks(s, meta, block, limit > 0 && limit < n ? (uint32_t)limit : n);
 }
 
 /* False if it has paused. */
@@ -114,7 +114,7 @@ trim_some(struct collection *k, struct trim *t)
 	struct stream_meta meta = stream_meta(&k->s);
 
 	if (!k->is_resumed)
-		t->total = count_surplus(&k->s, &meta, t);
+		t->total = count_surplus(&k->s, &meta, stream_block(k->conn), t);
 	if (t->total == 0)
 		return true;
 	do {
