@@ -107,7 +107,7 @@ AS_IF([test "x$with_lua" != xno],
 	[PKG_CHECK_MODULES([LUAJIT], [luajit >= 2.1.0],
 		[AC_CHECK_LIB([lua5.1-cjson], [luaopen_cjson], [have_lua=yes], [], [$LUAJIT_LIBS])], [:])])
 AS_IF([test "x$have_lua" = xyes],
-	[LUA_CFLAGS=$(echo " $LUAJIT_CFLAGS" | $SED 's/ -I/ -isystem /g')
+	[LUA_CFLAGS="-idirafter $($PKG_CONFIG --variable=includedir luajit)/.."
 	 LUA_LIBS="-llua5.1-cjson $LUAJIT_LIBS"
 	 AC_DEFINE([HAVE_LUA], [1], [Define to run Lua scripts.])],
 	[test "x$with_lua" = xyes],

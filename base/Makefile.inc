@@ -9,6 +9,7 @@ base_libbase_a_SOURCES = \
 	base/config_file.c base/config_file.h \
 	base/config_line.c base/config_line.h \
 	base/confine.c base/confine.h \
+	base/fiber.c base/fiber.h \
 	base/file_watch.c base/file_watch.h \
 	base/glob.c base/glob.h \
 	base/host_port.c base/host_port.h \

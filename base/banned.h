@@ -14,6 +14,10 @@
 #include <stdlib.h>
 #include <string.h>
 
+#ifdef HAVE_LUA
+#include <luajit-2.1/luaconf.h> /* one of its macros names sprintf */
+#endif
+
 #pragma GCC poison strcpy strcat sprintf vsprintf gets strtok atoi atol atoll
 
 #endif

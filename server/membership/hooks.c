@@ -23,6 +23,7 @@
 #include "server/replicate/attach.h"
 #include "server/replicate/replicate.h"
 #include "server/replicate/wait.h"
+#include "server/resp/script/script.h"
 #include "server/stats/stats.h"
 #include "server/txn/txn.h"
 #include "server/txn/wake/wake.h"
@@ -108,6 +109,7 @@ on_survey(struct link *l, const struct frame *frame)
 	static const struct survey_topic *const topics[] = {
 	    &keyspace_counts_topic,
 	    &keyspace_scan_topic,
+	    &script_topic,
 	    NULL,
 	};
 

@@ -45,3 +45,4 @@ EXTRA_DIST += server/resp/README.md
 include server/resp/types/Makefile.inc
 include server/resp/program/Makefile.inc
 include server/resp/blocking/Makefile.inc
+include server/resp/script/Makefile.inc

@@ -13,6 +13,7 @@
 #include "server/forward/keyspace.h"
 #include "server/link/cluster.h"
 #include "server/push/push.h"
+#include "server/resp/script/cache.h"
 #include "server/resp/tally.h"
 #include "server/resp/tools.h"
 #include "server/settings/settings.h"
@@ -126,6 +127,9 @@ section_memory(struct info *info)
 	number(info, "used_memory_dataset", store->bytes);
 	bytes(info, "total_system_memory",
 	    (uint64_t)sysconf(_SC_PHYS_PAGES) * (uint64_t)sysconf(_SC_PAGESIZE));
+	bytes(info, "used_memory_lua", load_relaxed(&info->server->resp->scripts->memory));
+	bytes(info, "used_memory_scripts", load_relaxed(&info->server->resp->scripts->bytes));
+	number(info, "number_of_cached_scripts", load_relaxed(&info->server->resp->scripts->count));
 	bytes(info, "maxmemory", store->memory_limit);
 	text(info, "maxmemory_policy", resp_eviction_policy(info->server));
 	buffer_printf(

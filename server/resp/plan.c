@@ -14,6 +14,7 @@
 #include "server/command/command.h"
 #include "server/core/worker.h"
 #include "server/resp/program/frame.h"
+#include "server/resp/script/script.h"
 #include "server/resp/several.h"
 #include "server/resp/tally.h"
 
@@ -539,6 +540,8 @@ resp_plan_add(struct resp_plan *p, const struct resp_call *call, uint8_t dialect
 	add_command(p, call, dialect);
 	if (resp_is_program(call) && p->programs.worker == NULL)
 		p->commands.failed |= !program_context_init(&p->programs, p->client, p->txn);
+	if (call->row->group == RESP_GROUP_SCRIPTING)
+		script_declare(call, p->txn, dialect & RESP_DIALECT_DB);
 	for (uint32_t i = 0; i < stored_key_count(call); i++)
 		txn_add_key(p->txn, stored_key_name(call, dialect & RESP_DIALECT_DB, i, name),
 		    resp_row_writes_key(call->row, i));

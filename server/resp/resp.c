@@ -18,6 +18,7 @@
 #include "server/resp/plan.h"
 #include "server/resp/program/frame.h"
 #include "server/resp/pubsub.h"
+#include "server/resp/script/cache.h"
 #include "server/resp/several.h"
 #include "server/resp/tally.h"
 #include "server/resp/tools.h"
@@ -252,7 +253,9 @@ resp_init(struct server *server)
 	if ((server->resp = calloc(1, sizeof(*server->resp))) == NULL)
 		return false;
 	server->resp->tallies = resp_tallies_new(server);
-	if (server->resp->tallies == NULL || !wake_init(server, blocking_is_ready) ||
+	server->resp->scripts = scripts_new();
+	if (server->resp->tallies == NULL || server->resp->scripts == NULL ||
+	    !wake_init(server, blocking_is_ready) ||
 	    !resp_random_digits(server->resp->run_id, sizeof(server->resp->run_id) - 1)) {
 		resp_fini(server);
 		return false;
@@ -267,8 +270,10 @@ void
 resp_fini(struct server *server)
 {
 	wake_fini(server);
-	if (server->resp != NULL)
-		free(server->resp->tallies);
+	if (server->resp == NULL)
+		return;
+	scripts_free(&server->resp->scripts);
+	free(server->resp->tallies);
 	free(server->resp);
 	server->resp = NULL;
 }

@@ -73,8 +73,9 @@ resp_requires(const struct resp_call *call, unsigned permissions)
 		return resp_refuse(call, "NOPERM No permissions to access a %s",
 		    call->row->flags & RESP_CHANNELS ? "channel" : "key");
 	name = resp_user_name(call->conn);
-	return resp_refuse(call, "NOPERM User %.*s has no permissions to run the '%s' command",
-	    (int)name.len, name.ptr, call->row->name);
+	return resp_refuse(call, "NOPERM User %.*s has no permissions to run the '%s' command%s",
+	    (int)name.len, name.ptr, call->row->name,
+	    permissions == USER_SCRIPT ? ": add the permission script in the file of --users" : "");
 }
 
 static void

@@ -14,6 +14,7 @@
 #include "server/resp/multi.h"
 #include "server/resp/mute.h"
 #include "server/resp/pubsub.h"
+#include "server/resp/script/script.h"
 #include "server/resp/tally.h"
 
 /* ---------------------------------------------------------------- executors */
@@ -179,7 +180,10 @@ admit(const struct resp_call *call)
 	if (unlikely(call->cmd->op == OP_RESP_INVALID || (flags & RESP_INTERNAL)))
 		return refuse_invalid(call);
 	store_relaxed(&call->session->last_op, call->cmd->op);
-	if (!resp_authorize(call) || !has_valid_keys(call))
+	if (unlikely(call->row->group == RESP_GROUP_SCRIPTING) ? !script_authorize(call)
+							       : !resp_authorize(call))
+		return false;
+	if (!has_valid_keys(call))
 		return false;
 	if (unlikely(call->session->divert != NULL) && (flags & RESP_NO_MULTI))
 		return resp_refuse(call, "ERR Command not allowed inside a transaction");

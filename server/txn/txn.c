@@ -82,7 +82,6 @@ static void
 start_again(struct txn *t)
 {
 	parts_free(t);
-	t->is_suspended = false;
 	t->phase = PHASE_ROUTE;
 }
 

@@ -72,7 +72,7 @@ Test(users, are_read_as_editors_save_them)
 	    "  write, read \ts  user:\r\n\t\r\n* READ\r\nbj\xC3\xB6rn All",
 	    "\xC2\xA0\n\xC2\xA0# people\nalice\xC2\xA0" HASH
 	    " read,\xC2\xA0write\xC2\xA0\xC2\xA0user: s\xC2\xA0\n*\tread\nbj\xC3\xB6rn\tall",
-	    "bj\xC3\xB6rn read,write,flush,dump,watch,administer\r* read,\ralice " HASH
+	    "bj\xC3\xB6rn read,write,flush,dump,watch,administer,script\r* read,\ralice " HASH
 	    " read ,write user: s\r",
 	};
 	struct users users;

@@ -6,6 +6,7 @@
 
 #include "server/core/logins.h"
 #include "server/resp/program/frame.h"
+#include "server/resp/script/vm.h"
 
 static bool
 read_names(struct program_context *x)
@@ -91,6 +92,7 @@ program_worker_fini(struct worker *w)
 		pw->spare = f->child;
 		frame_free(&f);
 	}
+	vm_worker_fini(w);
 	free(pw);
 	w->programs = NULL;
 }

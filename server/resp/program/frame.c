@@ -350,6 +350,8 @@ resume(struct program_frame *f)
 {
 	forget_command(f);
 	f->ops->resume(&f->program, f->state.data);
+	if (f->is_dropped)
+		return false;
 	if (f->words > 0)
 		return f->command.failed ? fail(f) : issue(f);
 	if (f->yields)

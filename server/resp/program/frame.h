@@ -34,6 +34,8 @@ struct program_worker {
 	LIST_HEAD(, program_context) contexts;
 	struct program_frame *spare; /* linked by CHILD */
 	unsigned spare_count;
+	struct vm *idle; /* Lua interpreters */
+	unsigned idle_count;
 };
 
 enum frame_stage {
@@ -61,6 +63,7 @@ struct program_frame {
 	struct buffer command;
 	uint32_t words;
 	bool yields;
+	bool is_dropped; /* it has called txn_start_again */
 
 	/* frame.c's own. */
 	enum frame_stage stage;

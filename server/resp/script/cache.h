@@ -1,0 +1,73 @@
+/* server/resp/script/cache.h: the scripts that a node knows, by their SHA-1. Any worker.
+ *
+ * If the cache is full, the least recently used script goes, and those of SCRIPT LOAD go last.
+ */
+#ifndef SERVER_RESP_SCRIPT_CACHE_H
+#define SERVER_RESP_SCRIPT_CACHE_H
+
+#include <stdint.h>
+#include <sys/queue.h>
+
+#include "base/lock.h"
+#include "server/resp/script/source.h"
+
+#define SCRIPTS_MAX       10000u
+#define SCRIPTS_BYTES_MAX ((size_t)32 << 20)
+#define SCRIPT_CHAINS     1024u
+
+struct script {
+	uint32_t references; /* atomic */
+	uint8_t reach;       /* atomic: enum txn_reach, by its text and its runs so far */
+	bool compiles; /* atomic: some node has compiled it. Until then it counts as unknown */
+
+	/* Under the cache's lock. */
+	bool is_loaded;
+	LIST_ENTRY(script) chain;
+	TAILQ_ENTRY(script) age;
+
+	/* Constant. */
+	struct shebang shebang;
+	char sha[SHA_LEN + 1];
+	size_t len;
+	char text[];
+};
+
+/* server->resp->scripts. */
+struct scripts {
+	struct lock lock;
+	LIST_HEAD(script_chain, script) chains[SCRIPT_CHAINS];
+	TAILQ_HEAD(, script) ages[2]; /* by is_loaded; the oldest first */
+	size_t count, bytes;          /* atomic */
+
+	/* Atomic. */
+	size_t memory;      /* of all interpreters */
+	uint32_t busy[2];   /* scripts that run for long, by whether they have written */
+	uint32_t kills;     /* calls of SCRIPT KILL */
+	bool has_logged[2]; /* a refusal, by whether scripts were enabled */
+};
+
+/* NULL if memory is out. */
+struct scripts *scripts_new(void);
+void scripts_free(struct scripts **scripts);
+
+/* Returns a reference to the script that compiles and has SHA, in either case, or NULL. */
+struct script *scripts_find(struct scripts *all, struct slice sha);
+
+/* Returns a reference to the script with TEXT, which is added if necessary. NULL, with ERROR, if it is
+ * too long, its shebang is invalid, or memory is out. */
+struct script *scripts_add(
+    struct scripts *all, struct slice text, bool is_loaded, char error[SOURCE_ERROR_MAX]);
+
+void scripts_flush(struct scripts *all);
+
+/* Takes NULL too. */
+void script_release(struct script **script);
+
+/* The text without its shebang. */
+static inline struct slice
+script_body(const struct script *s)
+{
+	return slice_of(s->text + s->shebang.len, s->len - s->shebang.len);
+}
+
+#endif

@@ -1,0 +1,367 @@
+/* server/resp/script/eval.c: EVAL, its variants and SCRIPT LOAD as programs; what a script may do. */
+#include <string.h>
+
+#include "base/key_name.h"
+#include "base/log.h"
+#include "base/monotonic.h"
+#include "server/core/logins.h"
+#include "server/resp/impl.h"
+#include "server/resp/plan.h"
+#include "server/resp/program/frame.h"
+#include "server/resp/script/script.h"
+#include "server/resp/script/vm.h"
+#include "server/settings/settings.h"
+
+/* SCRIPT KILL spares a script that has run for less. */
+#define BUSY_US 100000u
+
+struct run {
+	struct program *program;
+	struct script *script; /* NULL: other nodes are asked for it */
+	struct vm *vm;
+	uint64_t begun;       /* as monotonic_us */
+	enum txn_reach reach; /* of the transaction then */
+	bool has_asked;       /* other nodes, to fetch or to share the script */
+	bool has_written;
+	bool is_busy;   /* it counts in scripts.busy */
+	uint32_t kills; /* scripts.kills when it became busy */
+};
+
+/* ---------------------------------------------------------------- who may run scripts */
+
+/* Libraries hide the error from their callers, so the operator is told. */
+static void
+note_refusal(struct worker *w, bool are_enabled, const char *why)
+{
+	counter_add(w, scripts_refused, 1);
+	if (!__atomic_exchange_n(&scripts_of(w)->has_logged[are_enabled], true, __ATOMIC_RELAXED))
+		log_warn(
+		    "refused a client's Lua script: %s. Locks and counters of that client may fail "
+		    "silently. Further refusals are only counted (scripts_refused)",
+		    why);
+}
+
+static bool
+are_enabled(const struct resp_call *call)
+{
+	const char *why = vm_is_available
+	    ? "scripts are disabled; start every node with --scripts to enable them"
+	    : "scripts need a server that was built with LuaJIT, and the option --scripts";
+
+	if (vm_is_available && load_relaxed(&call->conn->worker->server->settings->scripts))
+		return true;
+	note_refusal(call->conn->worker, false, why);
+	return resp_refuse(call, "ERR %s", why);
+}
+
+bool
+script_authorize(const struct resp_call *call)
+{
+	const struct user *user = conn_user(call->conn);
+
+	if (!resp_is_program(call) && call->cmd->op != OP_RESP_SCRIPT_EXISTS)
+		return resp_authorize(call);
+	if (user != NULL && !user_has(user, USER_SCRIPT))
+		note_refusal(call->conn->worker, true, "its user lacks the permission script");
+	return resp_authorize(call) && are_enabled(call);
+}
+
+/* ---------------------------------------------------------------- the commands of a script */
+
+static bool
+is_for_scripts(const struct resp_call *call)
+{
+	static const uint16_t others[] = {OP_RESP_PING, OP_RESP_ECHO, OP_RESP_SELECT, OP_RESP_TIME,
+	    OP_RESP_DBSIZE, OP_RESP_INFO, OP_RESP_LASTSAVE, OP_RESP_MEMORY_USAGE, OP_RESP_FLUSHDB,
+	    OP_RESP_FLUSHALL, OP_RESP_FLUSH_PREFIX};
+
+	switch (call->row->group) {
+	case RESP_GROUP_CONNECTION:
+	case RESP_GROUP_SERVER:
+		for (size_t i = 0; i < sizeof(others) / sizeof(others[0]); i++)
+			if (call->cmd->op == others[i])
+				return true;
+		return false;
+	case RESP_GROUP_PUBSUB:
+		return !(call->row->flags & RESP_SUBSCRIBED);
+	case RESP_GROUP_TRANSACTIONS:
+	case RESP_GROUP_SCRIPTING:
+		return false;
+	default:
+		return true;
+	}
+}
+
+static bool
+is_valid(const struct resp_call *call)
+{
+	const unsigned named = call->cmd->resp.named;
+
+	if (named == RESP_OP_NONE || (resp_row(named)->flags & RESP_INTERNAL) ||
+	    ((resp_row(named)->flags & RESP_CONTAINER) && call->argc > 1))
+		return resp_refuse(call, "ERR Unknown Redis command called from script");
+	if (call->cmd->op == OP_RESP_INVALID)
+		return resp_refuse(
+		    call, "ERR Wrong number of args calling Redis command from script");
+	if (is_for_scripts(call))
+		return true;
+	resp_error(call->conn, "ERR This Redis command is not allowed from script");
+	return false;
+}
+
+static bool
+is_permitted(const struct resp_call *call)
+{
+	const struct user *user = conn_user(call->conn);
+
+	if (user == NULL || resp_is_permitted(call))
+		return true;
+	for (uint32_t i = 0; i < resp_key_count(call); i++)
+		if (!user_has_key(user, call->argv[resp_key_index(call, i)]))
+			return resp_refuse(call,
+			    "ERR ACL failure in script: No permissions to access a %s",
+			    call->key != NULL ? "key" : "channel");
+	return resp_refuse(call,
+	    "ERR ACL failure in script: User %.*s has no permissions to run the '%s' command",
+	    (int)resp_user_name(call->conn).len, resp_user_name(call->conn).ptr, call->row->name);
+}
+
+static bool
+has_valid_keys(const struct resp_call *call, const struct txn *t)
+{
+	if (txn_key_count(t) + resp_key_count(call) > PLAN_KEYS_MAX)
+		return resp_refuse(call, "ERR a script can use at most %u keys", PLAN_KEYS_MAX);
+	for (uint32_t i = 0; call->key != NULL && i < resp_key_count(call); i++)
+		if (call->argv[resp_key_index(call, i)].len > KEY_BYTES_MAX)
+			return resp_refuse(call, "ERR key is longer than %u bytes", KEY_BYTES_MAX);
+	return true;
+}
+
+static struct txn *
+txn_of(const struct run *r)
+{
+	return frame_of(r->program)->context->txn;
+}
+
+static void
+set_busy(struct run *r, bool is_busy)
+{
+	struct scripts *all = scripts_of(r->program->conn->worker);
+
+	if (r->is_busy == is_busy)
+		return;
+	r->is_busy = is_busy;
+	r->kills = load_relaxed(&all->kills);
+	(void)add_relaxed(&all->busy[r->has_written], is_busy ? 1 : UINT32_MAX);
+}
+
+static void
+answer_acl_check(const struct resp_call *call)
+{
+	if (call->cmd->op == OP_RESP_INVALID)
+		resp_error(call->conn, "ERR Invalid command passed to redis.acl_check_cmd()");
+	else
+		resp_raw(
+		    call->conn, slice_of_string(resp_is_permitted(call) ? "#t\r\n" : "#f\r\n"));
+}
+
+/* program_frame.admit. A script's writes are replicated when it ends, so WAIT finds no replicas. */
+static bool
+admit(void *state, const struct resp_call *call)
+{
+	const unsigned op = call->cmd->op;
+	struct run *r = state;
+
+	if (vm_only_asks(r->vm)) {
+		answer_acl_check(call);
+		return false;
+	}
+	if (!is_valid(call) || !is_permitted(call) || !has_valid_keys(call, txn_of(r)))
+		return false;
+	if (op == OP_RESP_WAIT) {
+		resp_integer(call->conn, 0);
+		return false;
+	}
+	if (!(call->row->flags & CMD_WRITE) && op != OP_RESP_PUBLISH && op != OP_RESP_SPUBLISH)
+		return true;
+	if (r->script->shebang.no_writes || !(r->program->call->row->flags & CMD_WRITE))
+		return resp_refuse(
+		    call, "ERR Write commands are not allowed from read-only scripts.");
+	if (call->key == NULL)
+		txn_note_effect(txn_of(r));
+	if (!r->has_written)
+		set_busy(r, false);
+	r->has_written = true;
+	return true;
+}
+
+/* ---------------------------------------------------------------- running */
+
+static void
+stop(struct run *r, const char *error)
+{
+	counter_add(r->program->conn->worker, scripts_stopped, 1);
+	program_clear_reply(r->program);
+	resp_error(r->program->conn, "%s%s script: %s", error,
+	    r->has_written ? " Its earlier writes remain." : "", r->script->sha);
+}
+
+/* Returns whether the script has come to its end. */
+static bool
+run_some(struct run *r)
+{
+	static const char *const errors[] = {
+	    [VM_OVER_LIMIT] = "ERR Script stopped: it needs more memory than --script-memory.",
+	    [VM_NO_MEMORY] = "OOM Script stopped: scripts take too much memory on this node.",
+	    [VM_TOO_DEEP] = "ERR Script stopped: C stack overflow."};
+	const struct worker *w = r->program->conn->worker;
+	const uint64_t now = monotonic_us();
+	enum vm_status status = VM_NO_MEMORY;
+
+	r->begun = r->begun != 0 ? r->begun : now;
+	set_busy(r, now - r->begun >= BUSY_US);
+	if (r->is_busy && !r->has_written && r->kills != load_relaxed(&scripts_of(w)->kills))
+		stop(r, "ERR Script killed by user with SCRIPT KILL...");
+	else if ((now - r->begun) / 1000 >= load_relaxed(&w->server->settings->script_timeout))
+		stop(r, "ERR Script stopped: it has run for longer than --script-timeout.");
+	else if (r->vm == NULL || (status = vm_resume(r->vm, now)) > VM_DONE)
+		stop(r, errors[status]);
+	return status == VM_DONE;
+}
+
+/* A script that has needed more than its transaction's reach gets that from the start next time. */
+static void
+fini(void *state)
+{
+	struct run *r = state;
+
+	if (r->program == NULL)
+		return;
+	if (r->vm != NULL && txn_reach(txn_of(r)) > r->reach)
+		store_relaxed(&r->script->reach, (uint8_t)txn_reach(txn_of(r)));
+	set_busy(r, false);
+	vm_end(&r->vm);
+	script_release(&r->script);
+}
+
+static bool
+names_sha(const struct resp_call *call)
+{
+	return call->cmd->op == OP_RESP_EVALSHA || call->cmd->op == OP_RESP_EVALSHA_RO;
+}
+
+static struct script *
+script_of(const struct resp_call *call, char error[SOURCE_ERROR_MAX])
+{
+	struct scripts *all = scripts_of(call->conn->worker);
+
+	return names_sha(call) ? scripts_find(all, call->argv[1])
+			       : scripts_add(all, call->argv[1], false, error);
+}
+
+/* A node that lacks the script runs it itself until it has fetched it, to learn its reach. */
+void
+script_declare(const struct resp_call *call, struct txn *t, unsigned db)
+{
+	char error[SOURCE_ERROR_MAX];
+	struct script *s;
+
+	if (call->cmd->op == OP_RESP_SCRIPT_LOAD)
+		return;
+	if ((s = script_of(call, error)) != NULL) {
+		txn_open(t, (enum txn_reach)load_relaxed(&s->reach), db);
+	} else if (!call->conn->inner) {
+		txn_open(t, TXN_GROUP, db);
+		txn_stay(t);
+	}
+	script_release(&s);
+}
+
+/* Whether the script is ready to run. */
+static bool
+prepare(struct program *p, struct run *r)
+{
+	char error[SOURCE_ERROR_MAX];
+
+	r->program = p;
+	r->script = script_of(p->call, error);
+	if (r->script == NULL && !names_sha(p->call)) {
+		resp_error(p->conn, "ERR %s", error);
+	} else if (r->script == NULL && r->has_asked) {
+		resp_error(p->conn, "NOSCRIPT No matching script. Please use EVAL.");
+	} else if (r->script == NULL) {
+		r->has_asked = true;
+		PROGRAM_CALL(p, SLICE_LITERAL("SCRIPT"), SLICE_LITERAL("EXISTS"), p->call->argv[1]);
+	} else if (r->has_asked && txn_start_again(txn_of(r))) {
+		frame_of(p)->is_dropped = true;
+	} else if (r->script->shebang.len > 0 && !r->script->shebang.no_writes &&
+	    !(p->call->row->flags & CMD_WRITE)) {
+		resp_error(
+		    p->conn, "ERR Can not execute a script with write flag using *_ro command.");
+	} else {
+		r->reach = txn_reach(txn_of(r));
+		r->vm = vm_begin(p, r->script, false);
+		frame_of(p)->admit = admit;
+		return true;
+	}
+	return false;
+}
+
+static void
+eval_resume(struct program *p, void *state)
+{
+	struct run *r = state;
+
+	if ((r->vm != NULL || prepare(p, r)) && run_some(r))
+		counter_add(p->conn->worker, scripts_run, 1);
+}
+
+void
+resp_exec_eval(const struct resp_call *call)
+{
+	static const struct program_ops ops = {eval_resume, fini};
+	int64_t keys;
+
+	if (!are_enabled(call) || !resp_integer_arg(call, 2, &keys))
+		return;
+	if (keys > call->argc - 3)
+		resp_error(call->conn, "ERR Number of keys can't be greater than number of args");
+	else if (keys < 0)
+		resp_error(call->conn, "ERR Number of keys can't be negative");
+	else
+		program_start(call, &ops, &(struct run){0}, sizeof(struct run));
+}
+
+static void
+load_resume(struct program *p, void *state)
+{
+	const struct slice text = p->call->argv[2];
+	char error[SOURCE_ERROR_MAX];
+	struct run *r = state;
+
+	if (r->program == NULL) {
+		r->program = p;
+		r->reach = TXN_WIDE;
+		if ((r->script = scripts_add(scripts_of(p->conn->worker), text, false, error)) ==
+		    NULL) {
+			resp_error(p->conn, "ERR %s", error);
+			return;
+		}
+		r->vm = vm_begin(p, r->script, true);
+	}
+	if (r->has_asked) {
+		resp_bulk_string(p->conn, r->script->sha);
+	} else if (run_some(r) && outq_bytes(&p->conn->out) == 0) {
+		r->has_asked = true;
+		PROGRAM_CALL(p, SLICE_LITERAL("SHARE_SCRIPT"), text);
+	}
+}
+
+void
+resp_exec_script_load(const struct resp_call *call)
+{
+	static const struct program_ops ops = {load_resume, fini};
+
+	if (are_enabled(call))
+		program_start(call, &ops, &(struct run){0}, sizeof(struct run));
+}

@@ -1,0 +1,135 @@
+/* server/resp/script/lua/heap.c: the memory of an interpreter, which is freed without asking Lua.
+ *
+ * Small objects are cut from shared blocks, and are reused only for their own size. A larger object
+ * is a block.
+ */
+#include <stdlib.h>
+#include <string.h>
+
+#include "server/resp/script/lua/impl.h"
+
+#define SHARED_BLOCK ((size_t)32 << 10)
+
+/* All heaps together may have so many times the limit of one. That never stops a small one. */
+#define LIMITS_PER_NODE 4u
+#define ALWAYS_GRANTED  ((size_t)1 << 20)
+
+struct heap_block {
+	_Alignas(HEAP_GRAIN) LIST_ENTRY(heap_block) entry;
+};
+
+void
+vm_need(struct vm *vm, size_t n)
+{
+	if (vm->is_in_cjson)
+		return;
+	if (n > vm->limit || vm->heap.size > vm->limit - n)
+		vm_stop(vm, VM_OVER_LIMIT);
+	if (vm->heap.size + n > ALWAYS_GRANTED &&
+	    load_relaxed(&scripts_of(vm->worker)->memory) + n > LIMITS_PER_NODE * vm->limit)
+		vm_stop(vm, VM_NO_MEMORY);
+}
+
+/* CHANGE wraps around for less. */
+static void
+account(struct vm *vm, size_t change)
+{
+	vm->heap.size += change;
+	(void)add_relaxed(&scripts_of(vm->worker)->memory, change);
+}
+
+static void *
+take_block(struct vm *vm, size_t size)
+{
+	struct heap_block *block;
+
+	vm_need(vm, size);
+	if ((block = malloc(sizeof(*block) + size)) == NULL)
+		vm_stop(vm, VM_NO_MEMORY);
+	LIST_INSERT_HEAD(&vm->heap.blocks, block, entry);
+	account(vm, size);
+	vm_spend(vm, size / HEAP_GRAIN);
+	return block + 1;
+}
+
+static void *
+take(struct vm *vm, size_t size)
+{
+	struct heap *h = &vm->heap;
+	void **unused, *p;
+
+	if (size > HEAP_SMALL_MAX)
+		return take_block(vm, size);
+	unused = &h->unused[size / HEAP_GRAIN];
+	if ((p = *unused) != NULL) {
+		*unused = *(void **)p;
+		return p;
+	}
+	if (h->rest_size < size) {
+		h->rest = take_block(vm, SHARED_BLOCK);
+		h->rest_size = SHARED_BLOCK;
+	}
+	h->rest_size -= size;
+	return h->rest + h->rest_size;
+}
+
+static void
+give_back(struct vm *vm, void *p, size_t size)
+{
+	if (size > HEAP_SMALL_MAX) {
+		struct heap_block *block = (struct heap_block *)p - 1;
+
+		LIST_REMOVE(block, entry);
+		free(block);
+		account(vm, -size);
+	} else {
+		*(void **)p = vm->heap.unused[size / HEAP_GRAIN];
+		vm->heap.unused[size / HEAP_GRAIN] = p;
+	}
+}
+
+static size_t
+rounded(size_t size)
+{
+	return (size + HEAP_GRAIN - 1) / HEAP_GRAIN * HEAP_GRAIN;
+}
+
+void *
+heap_resize(void *context, void *old, size_t old_size, size_t size)
+{
+	struct vm *vm = context;
+	void *p = size > 0 ? take(vm, rounded(size)) : NULL;
+
+	if (p != NULL && old != NULL)
+		memcpy(p, old, size < old_size ? size : old_size);
+	if (old != NULL && old_size > 0)
+		give_back(vm, old, rounded(old_size));
+	vm_spend(vm, 8);
+	return p;
+}
+
+void
+heap_fini(struct vm *vm)
+{
+	struct heap_block *block, *next;
+
+	for (block = LIST_FIRST(&vm->heap.blocks); block != NULL; block = next) {
+		next = LIST_NEXT(block, entry);
+		free(block);
+	}
+	account(vm, -vm->heap.size);
+}
+
+char *
+scratch_extend(struct vm *vm, size_t n)
+{
+	if (vm->scratch_len + n >= vm->scratch_size) {
+		const size_t size = 2 * vm->scratch_len + n + HEAP_SMALL_MAX;
+
+		vm->scratch = heap_resize(vm, vm->scratch, vm->scratch_size, size);
+		vm->scratch_size = size;
+	}
+	vm_spend(vm, 4 + n / HEAP_GRAIN);
+	vm->scratch_len += n;
+	return vm->scratch + vm->scratch_len - n;
+}

@@ -1,0 +1,152 @@
+/* server/resp/script/lua/impl.h: between the files of the interpreter (../vm.h).
+ *
+ * Code on the interpreter's stack may pause or stop for good in any call of Lua, vm_spend or vm_need.
+ * So it must hold no lock, and no memory but the heap's.
+ */
+#ifndef SERVER_RESP_SCRIPT_LUA_IMPL_H
+#define SERVER_RESP_SCRIPT_LUA_IMPL_H
+
+#include <luajit-2.1/lauxlib.h>
+#include <luajit-2.1/lua.h>
+#include <sys/queue.h>
+
+#include "server/resp/script/vm.h"
+
+/* The nesting of tables that is converted to or from another format. */
+#define VM_DEPTH_MAX 1000
+
+#define HEAP_GRAIN     16u
+#define HEAP_SMALL_MAX 512u
+
+struct heap {
+	LIST_HEAD(, heap_block) blocks;
+	void *unused[HEAP_SMALL_MAX / HEAP_GRAIN + 1]; /* lists, by size */
+	char *rest;                                    /* of the newest block for small objects */
+	size_t rest_size;
+	size_t size; /* of all blocks */
+};
+
+struct vm {
+	struct worker *worker;
+	struct vm *next; /* idle */
+	struct fiber *fiber;
+	struct heap heap;
+	lua_State *lua;
+	int globals, main; /* references: the table behind _G; the function that runs a script */
+	unsigned short random[3];
+	bool is_seeded;  /* by a script */
+	bool fills_gaps; /* cjson's limits for sparse arrays were changed */
+	bool is_spoiled; /* it must not serve another script */
+
+	/* For functions that call no Lua code while they build a string. */
+	char *scratch;
+	size_t scratch_len, scratch_size;
+
+	/* The present script. */
+	struct program *program;
+	struct script *script;
+	bool only_compiles, only_asks;
+	enum vm_status status;
+	size_t limit;       /* of the heap */
+	size_t work;        /* since the last look at the clock */
+	uint64_t turn_ends; /* as monotonic_us; 0 = a turn begins */
+	int line;           /* of its error; 0 = unknown */
+	bool is_in_cjson;   /* which has memory from malloc, so it must not stop */
+	bool is_dropped;    /* it stops when it leaves cjson */
+};
+
+static inline struct vm *
+vm_of(lua_State *lua)
+{
+	void *vm;
+
+	(void)lua_getallocf(lua, &vm);
+	return vm;
+}
+
+static inline struct slice
+check_slice(lua_State *lua, int index)
+{
+	struct slice s;
+
+	s.ptr = luaL_checklstring(lua, index, &s.len);
+	return s;
+}
+
+static inline void
+push_slice(lua_State *lua, struct slice s)
+{
+	lua_pushlstring(lua, s.ptr, s.len);
+}
+
+/* X without its fraction. Out of range it is INT64_MIN, as in Redis on x86. */
+static inline int64_t
+truncated(double x)
+{
+	return x >= -0x1p63 && x < 0x1p63 ? (int64_t)x : INT64_MIN;
+}
+
+/* ---------------------------------------------------------------- vm.c */
+
+/* Returns from vm_resume with VM_PAUSED; or with STATUS, for good. */
+void vm_pause(struct vm *vm);
+_Noreturn void vm_stop(struct vm *vm, enum vm_status status);
+
+/* Yields if the turn is over, and stops if the stack is too deep. */
+void vm_check(struct vm *vm);
+
+/* Counts WORK, in units of a few nanoseconds. */
+static inline void
+vm_spend(struct vm *vm, size_t work)
+{
+	if ((vm->work += work) > 4096)
+		vm_check(vm);
+}
+
+/* Pushes the function with TEXT, or an error message, and returns Lua's status. */
+int vm_compile(lua_State *lua, struct slice text, const char *name);
+
+/* ---------------------------------------------------------------- heap.c */
+
+/* lua_Alloc for a struct vm. It never fails: it stops the script. */
+void *heap_resize(void *context, void *old, size_t old_size, size_t size);
+void heap_fini(struct vm *vm);
+
+/* Stops the script unless it may have N bytes beside its heap. */
+void vm_need(struct vm *vm, size_t n);
+
+/* Appends N bytes to vm->scratch, for the caller to write. */
+char *scratch_extend(struct vm *vm, size_t n);
+
+/* ---------------------------------------------------------------- convert.c */
+
+/* Pushes the value of the next reply in *REPLY. */
+void push_reply(lua_State *lua, struct slice *reply);
+
+/* Replaces the top of the stack by a table that has it as FIELD. */
+void wrap_in_table(lua_State *lua, const char *field);
+
+/* Pushes FIELD of the table on top, and returns true, if it has the Lua TYPE. No metamethod runs. */
+bool push_field(lua_State *lua, const char *field, int type);
+
+/* Pops a value, and writes it as the script's reply. */
+void reply_value(lua_State *lua, int depth);
+
+/* ---------------------------------------------------------------- struct.c */
+
+/* Numbers of WIDTH bytes, and their bits. */
+uint64_t float_bits(double x, size_t width);
+double float_of_bits(uint64_t bits, size_t width);
+int64_t sign_extended(uint64_t bits, size_t width);
+
+/* ---------------------------------------------------------------- libraries */
+
+/* Each sets globals. open_sandbox calls the others, and sets vm->globals. */
+void open_sandbox(lua_State *lua);
+void open_redis(lua_State *lua);
+void open_patterns(lua_State *lua);
+void open_cjson(lua_State *lua);
+void open_cmsgpack(lua_State *lua);
+void open_struct(lua_State *lua);
+
+#endif

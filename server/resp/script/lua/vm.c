@@ -1,0 +1,304 @@
+/* server/resp/script/lua/vm.c: see ../vm.h. */
+#include <luajit-2.1/luajit.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/random.h>
+
+#include "base/fiber.h"
+#include "base/monotonic.h"
+#include "server/resp/program/frame.h"
+#include "server/resp/script/lua/impl.h"
+#include "server/settings/settings.h"
+
+#define CHUNK_NAME "@user_script"
+#define TURN_US    500u
+
+/* LuaJIT does not limit recursion through C. The rest of the stack is for that between two checks. */
+#define STACK_SIZE  ((size_t)2 << 20)
+#define STACK_LIMIT ((size_t)512 << 10)
+
+/* Instructions between two checks. One can take as long as a pass over the heap. */
+#define HOOK_PERIOD       100
+#define HOOK_PERIOD_LARGE 4
+#define LARGE_HEAP        ((size_t)1 << 20)
+
+/* A worker keeps so many interpreters with their compiled scripts. Only the first may be large. */
+#define IDLE_MAX      16u
+#define IDLE_HEAP_MAX ((size_t)4 << 20)
+
+const bool vm_is_available = true;
+
+/* ---------------------------------------------------------------- pausing */
+
+void
+vm_pause(struct vm *vm)
+{
+	fiber_pause(vm->fiber);
+}
+
+void
+vm_stop(struct vm *vm, enum vm_status status)
+{
+	vm->status = status;
+	vm_pause(vm);
+	panic("a stopped script was resumed");
+}
+
+static void
+on_hook(lua_State *lua, lua_Debug *where UNUSED)
+{
+	vm_check(vm_of(lua));
+}
+
+void
+vm_check(struct vm *vm)
+{
+	const int period = vm->heap.size > LARGE_HEAP ? HOOK_PERIOD_LARGE : HOOK_PERIOD;
+
+	vm->work = 0;
+	if (vm->lua != NULL && lua_gethookcount(vm->lua) != period)
+		(void)lua_sethook(vm->lua, on_hook, LUA_MASKCOUNT, period);
+	if (fiber_depth(vm->fiber) > STACK_LIMIT && !vm->is_in_cjson)
+		vm_stop(vm, VM_TOO_DEEP);
+	if (vm->is_dropped || monotonic_us() < vm->turn_ends)
+		return;
+	vm->turn_ends = 0;
+	program_yield(vm->program);
+	vm_pause(vm);
+}
+
+/* ---------------------------------------------------------------- on the interpreter's stack */
+
+/* Lua gets the text in pieces, so that a long one takes several turns. */
+static const char *
+read_piece(lua_State *lua, void *context, size_t *size)
+{
+	struct slice *text = context;
+
+	*size = text->len < 1024 ? text->len : 1024;
+	slice_advance(text, *size);
+	vm_check(vm_of(lua));
+	return text->ptr - *size;
+}
+
+int
+vm_compile(lua_State *lua, struct slice text, const char *name)
+{
+	char *copy = lua_newuserdata(lua, text.len + 1);
+	int status;
+
+	text = slice_of(copy, (size_t)(source_translate(copy, text) - copy));
+	status = lua_loadx(lua, read_piece, &text, name, "t");
+	lua_remove(lua, -2);
+	return status;
+}
+
+/* Compiled scripts are kept in the registry, by their SHA-1. False after an error reply. */
+static bool
+push_script(struct vm *vm, lua_State *lua)
+{
+	lua_getfield(lua, LUA_REGISTRYINDEX, vm->script->sha);
+	if (!lua_isnil(lua, -1))
+		return true;
+	if (vm_compile(lua, script_body(vm->script), CHUNK_NAME) != 0) {
+		resp_error(vm->program->conn, "ERR Error compiling script (new function): %s",
+		    lua_tostring(lua, -1));
+		return false;
+	}
+	lua_pushvalue(lua, -1);
+	lua_setfield(lua, LUA_REGISTRYINDEX, vm->script->sha);
+	return true;
+}
+
+static void
+set_array(lua_State *lua, const char *name, const struct slice *words, uint32_t n)
+{
+	lua_createtable(lua, (int)n, 0);
+	for (uint32_t i = 0; i < n; i++) {
+		push_slice(lua, words[i]);
+		lua_rawseti(lua, -2, (int)i + 1);
+	}
+	lua_setfield(lua, -2, name);
+}
+
+/* The error handler. A tail call leaves no frame, so the line may be unknown. */
+static int
+note_line(lua_State *lua)
+{
+	struct vm *vm = vm_of(lua);
+	lua_Debug frame;
+
+	for (int level = 1; vm->line <= 0 && level < 8 && lua_getstack(lua, level, &frame); level++)
+		if (lua_getinfo(lua, "Sl", &frame) && strcmp(frame.source, CHUNK_NAME) == 0)
+			vm->line = frame.currentline;
+	if (vm->line <= 0 && memchr(vm->script->text, '\n', vm->script->len) == NULL)
+		vm->line = 1;
+	return 1;
+}
+
+static void
+reply_error(const struct vm *vm, lua_State *lua)
+{
+	const bool has_code = lua_istable(lua, -1) && push_field(lua, "err", LUA_TSTRING);
+	const char *text = lua_isnil(lua, -1) ? "nil" : lua_tostring(lua, -1);
+	char line[16] = "?";
+
+	if (vm->line > 0)
+		(void)snprintf(line, sizeof(line), "%d", vm->line);
+	resp_error(vm->program->conn, "%s%.900s script: %s, on " CHUNK_NAME ":%s.",
+	    has_code ? "" : "ERR ", text != NULL ? text : "unknown error", vm->script->sha, line);
+}
+
+static int
+run_script(lua_State *lua)
+{
+	struct vm *vm = vm_of(lua);
+	const struct resp_call *call = vm->program->call;
+	const uint32_t keys = resp_key_count(call);
+
+	lua_pushvalue(lua, lua_upvalueindex(1));
+	if (!push_script(vm, lua))
+		return 0;
+	store_relaxed(&vm->script->compiles, true);
+	if (vm->only_compiles)
+		return 0;
+	lua_rawgeti(lua, LUA_REGISTRYINDEX, vm->globals);
+	set_array(lua, "KEYS", call->argv + 3, keys);
+	set_array(lua, "ARGV", call->argv + 3 + keys, call->argc - 3 - keys);
+	lua_pop(lua, 1);
+	if (lua_pcall(lua, 0, 1, 1) == 0)
+		reply_value(lua, 0);
+	else
+		reply_error(vm, lua);
+	return 0;
+}
+
+static int
+set_up(lua_State *lua)
+{
+	(void)luaJIT_setmode(lua, 0, LUAJIT_MODE_ENGINE | LUAJIT_MODE_OFF);
+	(void)lua_sethook(lua, on_hook, LUA_MASKCOUNT, HOOK_PERIOD);
+	open_sandbox(lua);
+	lua_pushcfunction(lua, note_line);
+	lua_pushcclosure(lua, run_script, 1);
+	vm_of(lua)->main = luaL_ref(lua, LUA_REGISTRYINDEX);
+	return 0;
+}
+
+static void
+serve(void *argument)
+{
+	struct vm *vm = argument;
+
+	if ((vm->lua = lua_newstate(heap_resize, vm)) == NULL ||
+	    lua_cpcall(vm->lua, set_up, NULL) != 0)
+		vm_stop(vm, VM_NO_MEMORY);
+	for (;;) {
+		lua_rawgeti(vm->lua, LUA_REGISTRYINDEX, vm->main);
+		if (lua_pcall(vm->lua, 0, 0, 0) != 0)
+			vm_stop(vm, VM_TOO_DEEP);
+		vm->status = VM_DONE;
+		vm_pause(vm);
+	}
+}
+
+/* ---------------------------------------------------------------- on the worker's stack */
+
+static struct vm *
+vm_new(struct worker *w)
+{
+	struct vm *vm = calloc(1, sizeof(*vm));
+
+	if (vm == NULL || (vm->fiber = fiber_new(STACK_SIZE, serve, vm)) == NULL) {
+		free(vm);
+		return NULL;
+	}
+	vm->worker = w;
+	vm->is_seeded = true;
+	return vm;
+}
+
+static void
+vm_free(struct vm *vm)
+{
+	vm->is_dropped = true;
+	if (vm->is_in_cjson && vm->status == VM_PAUSED)
+		fiber_resume(vm->fiber);
+	fiber_free(&vm->fiber);
+	heap_fini(vm);
+	free(vm);
+}
+
+/* NULL if there is none. */
+static struct vm *
+take_idle(struct program_worker *pw)
+{
+	struct vm *vm = pw->idle;
+
+	if (vm != NULL) {
+		pw->idle = vm->next;
+		pw->idle_count--;
+	}
+	return vm;
+}
+
+struct vm *
+vm_begin(struct program *p, struct script *script, bool only_compiles)
+{
+	struct worker *w = p->conn->worker;
+	struct vm *vm = take_idle(w->programs);
+
+	if (vm == NULL && (vm = vm_new(w)) == NULL)
+		return NULL;
+	if (vm->is_seeded)
+		vm->is_seeded = getrandom(vm->random, sizeof(vm->random), GRND_NONBLOCK) < 0;
+	vm->program = p;
+	vm->script = script;
+	vm->only_compiles = only_compiles;
+	vm->status = VM_PAUSED;
+	vm->limit = load_relaxed(&w->server->settings->script_memory);
+	vm->turn_ends = 0;
+	vm->line = 0;
+	return vm;
+}
+
+enum vm_status
+vm_resume(struct vm *vm, uint64_t now)
+{
+	ASSERT(vm->status == VM_PAUSED);
+	if (vm->turn_ends == 0)
+		vm->turn_ends = now + TURN_US;
+	fiber_resume(vm->fiber);
+	return vm->status;
+}
+
+void
+vm_end(struct vm **interpreter)
+{
+	struct vm *vm = *interpreter;
+	struct program_worker *pw;
+
+	*interpreter = NULL;
+	if (vm == NULL)
+		return;
+	pw = vm->worker->programs;
+	if (vm->status != VM_DONE || vm->is_spoiled || pw->idle_count == IDLE_MAX ||
+	    vm->heap.size > (pw->idle == NULL ? IDLE_HEAP_MAX : LARGE_HEAP) ||
+	    vm->heap.size > vm->limit / 4) {
+		vm_free(vm);
+		return;
+	}
+	vm->next = pw->idle;
+	pw->idle = vm;
+	pw->idle_count++;
+}
+
+void
+vm_worker_fini(struct worker *w)
+{
+	struct vm *vm;
+
+	while ((vm = take_idle(w->programs)) != NULL)
+		vm_free(vm);
+}
