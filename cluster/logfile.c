@@ -265,6 +265,8 @@ has_valid_parts(const struct logfile_record *r)
 {
 	const uint64_t end = (uint64_t)r->offset + r->value.len;
 
+	if (r->kind == LOGFILE_EDITS || r->kind == LOGFILE_ENTRIES)
+		return end <= r->size;
 	if (r->size > LOGFILE_VALUE_MAX)
 		return false;
 	if (r->kind == LOGFILE_PIECE)
@@ -275,11 +277,11 @@ has_valid_parts(const struct logfile_record *r)
 static bool
 is_valid(const struct logfile_record *r)
 {
-	if (r->kind < LOGFILE_PUT || r->kind > LOGFILE_FLUSH_MARK_DROP ||
-	    r->seqno > LOGFILE_SEQNO_MAX)
+	if (r->kind < LOGFILE_PUT || r->kind > LOGFILE_LEAD ||
+	    (r->kind >= LOGFILE_EDITS && r->type == LOGFILE_STRING) || r->seqno > LOGFILE_SEQNO_MAX)
 		return false;
-	return (r->key.len > 0) == (r->kind < LOGFILE_FLUSH) && r->key.len <= LOGFILE_KEY_MAX &&
-	    has_valid_parts(r);
+	return (r->key.len > 0) == (r->kind < LOGFILE_FLUSH || r->kind >= LOGFILE_EDITS) &&
+	    r->key.len <= LOGFILE_KEY_MAX && has_valid_parts(r);
 }
 
 /* P has LENGTH bytes, at least LOGFILE_RECORD_HEAD. */

@@ -13,7 +13,7 @@
 
 #include "base/slice.h"
 
-#define LOGFILE_VERSION 1u
+#define LOGFILE_VERSION 2u
 
 enum logfile_result {
 	LOGFILE_OK,
@@ -142,6 +142,11 @@ enum logfile_kind {
 	/* Up to SEQNO, the items are dead whose key is in the database FLAGS and begins with VALUE. */
 	LOGFILE_FLUSH_MARK,
 	LOGFILE_FLUSH_MARK_DROP, /* the same, and no such item follows in the log */
+
+	/* With a key, for structures. The first two may be in parts, which all have that kind. */
+	LOGFILE_EDITS,   /* of the item whose sequence number is VERSION; 0 = of an empty one */
+	LOGFILE_ENTRIES, /* from the rank FLAGS on, of a tree that has VERSION entries */
+	LOGFILE_LEAD,    /* in a backup: bytes that precede the value of the next record */
 };
 
 enum logfile_cause {
@@ -154,7 +159,9 @@ enum logfile_cause {
 /* The same bits as the store's marks. */
 enum { LOGFILE_STALE = 1, LOGFILE_WON = 2, LOGFILE_TAGGED = 4, LOGFILE_COPY = 8 };
 
-#define LOGFILE_STRING 0u /* the only type so far */
+/* The numbers of enum store_type. */
+#define LOGFILE_STRING 0u
+#define LOGFILE_TYPES  6u
 
 struct logfile_record {
 	uint8_t kind, cause, type, marks;

@@ -12,6 +12,8 @@ server_journal_libjournal_a_SOURCES = \
 	server/journal/prefetch.c server/journal/prefetch.h \
 	server/journal/reader.c server/journal/reader.h \
 	server/journal/replay.c server/journal/replay.h \
+	server/journal/replay_structure.c \
+	server/journal/save_tree.c \
 	server/journal/saver.c \
 	server/journal/segments.c \
 	server/journal/state.c \

@@ -4,18 +4,18 @@
 #include <sys/mman.h>
 
 static size_t
-mapped_size(const struct buffer *b)
+mapped_size(const struct journal_buffer *b)
 {
 	return b->size + BUFFER_RECORD_MAX + 4096;
 }
 
 bool
-buffer_init(struct buffer *b, size_t size)
+buffer_init(struct journal_buffer *b, size_t size)
 {
 	void *bytes;
 
 	ASSERT(size > 0 && (size & (size - 1)) == 0);
-	*b = (struct buffer){.size = size};
+	*b = (struct journal_buffer){.size = size};
 	bytes =
 	    mmap(NULL, mapped_size(b), PROT_READ | PROT_WRITE, MAP_PRIVATE | MAP_ANONYMOUS, -1, 0);
 	if (bytes == MAP_FAILED)
@@ -29,22 +29,49 @@ buffer_init(struct buffer *b, size_t size)
 }
 
 void
-journal_buffer_fini(struct buffer *b)
+journal_buffer_fini(struct journal_buffer *b)
 {
 	if (b->bytes != NULL)
 		(void)munmap(b->bytes, mapped_size(b));
 	b->bytes = NULL;
 }
 
+bool
+buffer_put_parts(struct journal_buffer *b, const struct logfile_record *r, size_t limit)
+{
+	struct logfile_record part = *r;
+	size_t full_parts, size;
+	uint64_t position;
+
+	if (likely(r->value.len <= BUFFER_PART_MAX))
+		return buffer_put(b, r, limit);
+	full_parts = (r->value.len - 1) / BUFFER_PART_MAX;
+	part.in_parts = true;
+	part.size = (uint32_t)r->value.len;
+	part.value.len -= full_parts * BUFFER_PART_MAX;
+	size = logfile_record_size(&part);
+	part.value.len = BUFFER_PART_MAX;
+	if (!buffer_claim(b, size + full_parts * logfile_record_size(&part), limit, &position))
+		return false;
+	for (size_t i = 0; i <= full_parts; i++) {
+		part.offset = (uint32_t)(i * BUFFER_PART_MAX);
+		part.value = slice_of(r->value.ptr + part.offset,
+		    i < full_parts ? BUFFER_PART_MAX : part.size - part.offset);
+		buffer_publish(b, position, &part, logfile_record_length(&part));
+		position += logfile_record_size(&part);
+	}
+	return true;
+}
+
 void
-buffer_overflow(struct buffer *b)
+buffer_overflow(struct journal_buffer *b)
 {
 	if (!buffer_has_overflowed(b))
 		(void)__atomic_fetch_or(&b->head, BUFFER_OVERFLOWED, __ATOMIC_SEQ_CST);
 }
 
 struct slice
-buffer_peek(const struct buffer *b, size_t most, bool *has_deferred)
+buffer_peek(const struct journal_buffer *b, size_t most, bool *has_deferred)
 {
 	const size_t offset = b->tail & (b->size - 1);
 	const size_t reserved = buffer_used(b) & ~(size_t)BUFFER_OVERFLOWED;
@@ -66,14 +93,14 @@ buffer_peek(const struct buffer *b, size_t most, bool *has_deferred)
 }
 
 void
-buffer_take(struct buffer *b, size_t n)
+buffer_take(struct journal_buffer *b, size_t n)
 {
 	memset(b->bytes + (b->tail & (b->size - 1)), 0, n);
 	store_release(&b->tail, b->tail + n);
 }
 
 bool
-buffer_discard(struct buffer *b)
+buffer_discard(struct journal_buffer *b)
 {
 	const uint64_t head = load_relaxed(&b->head), end = head & ~(uint64_t)BUFFER_OVERFLOWED;
 	bool has_deferred;

@@ -16,55 +16,76 @@
 #include "cluster/logfile.h"
 
 #define BUFFER_RECORD_MAX ((size_t)128 << 10)
+#define BUFFER_PART_MAX   ((size_t)16 << 10)
 #define BUFFER_OVERFLOWED 1u
 
-struct buffer {
+struct journal_buffer {
 	char *bytes;
 	size_t size; /* a power of two */
 	_Alignas(64) uint64_t head;
 	_Alignas(64) uint64_t tail;
 };
 
-bool buffer_init(struct buffer *b, size_t size);
-void journal_buffer_fini(struct buffer *b);
+bool buffer_init(struct journal_buffer *b, size_t size);
+void journal_buffer_fini(struct journal_buffer *b);
 
 static inline size_t
-buffer_used(const struct buffer *b)
+buffer_used(const struct journal_buffer *b)
 {
 	const uint64_t tail = load_acquire(&b->tail), head = load_relaxed(&b->head);
 
 	return head > tail ? (size_t)(head - tail) : 0;
 }
 
-/* Appends R unless the buffer would then hold more than LIMIT bytes. The exchange is sequentially
- * consistent for the sake of a sleeping writer: see journal_append. */
-static inline bool
-buffer_append(struct buffer *b, const struct logfile_record *r, size_t limit)
+/* Takes SIZE bytes from the position *HEAD on, unless the buffer would then hold more than LIMIT. The
+ * exchange is sequentially consistent for the sake of a sleeping writer: see journal_append. */
+static ALWAYS_INLINE bool
+buffer_claim(struct journal_buffer *b, size_t size, size_t limit, uint64_t *head)
 {
-	const size_t length = logfile_record_length(r), size = logfile_padded(length);
-	uint64_t head = load_relaxed(&b->head);
-	char *to;
-
-	ASSERT(size <= BUFFER_RECORD_MAX);
+	*head = load_relaxed(&b->head);
 	do {
-		if (unlikely(
-			(head & BUFFER_OVERFLOWED) || head + size > load_acquire(&b->tail) + limit))
+		if (unlikely((*head & BUFFER_OVERFLOWED) ||
+			*head + size > load_acquire(&b->tail) + limit))
 			return false;
 	} while (!__atomic_compare_exchange_n(
-	    &b->head, &head, head + size, true, __ATOMIC_SEQ_CST, __ATOMIC_RELAXED));
-	to = b->bytes + (head & (b->size - 1));
+	    &b->head, head, *head + size, true, __ATOMIC_SEQ_CST, __ATOMIC_RELAXED));
+	return true;
+}
+
+static ALWAYS_INLINE void
+buffer_publish(
+    struct journal_buffer *b, uint64_t position, const struct logfile_record *r, size_t length)
+{
+	char *to = b->bytes + (position & (b->size - 1));
+
 	logfile_record_fill(to, r);
 	store_release((uint32_t *)(void *)to, htole32((uint32_t)length));
 	__builtin_prefetch(to + 1024, 1);
 	__builtin_prefetch(to + 1024 + 64, 1);
+}
+
+/* Appends R unless the buffer would then hold more than LIMIT bytes. */
+static inline bool
+buffer_put(struct journal_buffer *b, const struct logfile_record *r, size_t limit)
+{
+	const size_t length = logfile_record_length(r), size = logfile_padded(length);
+	uint64_t head;
+
+	ASSERT(size <= BUFFER_RECORD_MAX);
+	if (!buffer_claim(b, size, limit, &head))
+		return false;
+	buffer_publish(b, head, r, length);
 	return true;
 }
 
+/* The same for a value of any size. If it needs parts, no other record comes between them. */
+bool buffer_put_parts(struct journal_buffer *b, const struct logfile_record *r, size_t limit);
+
 /* Reports a lost record. */
-void buffer_overflow(struct buffer *b);
+void buffer_overflow(struct journal_buffer *b);
 
 static inline bool
-buffer_has_overflowed(const struct buffer *b)
+buffer_has_overflowed(const struct journal_buffer *b)
 {
 	return load_relaxed(&b->head) & BUFFER_OVERFLOWED;
 }
@@ -73,12 +94,12 @@ buffer_has_overflowed(const struct buffer *b)
 
 /* Returns published records from the tail on: at most MOST bytes, unless the first record alone is
  * longer. *HAS_DEFERRED tells whether one of them is a LOGFILE_DEFERRED. */
-struct slice buffer_peek(const struct buffer *b, size_t most, bool *has_deferred);
+struct slice buffer_peek(const struct journal_buffer *b, size_t most, bool *has_deferred);
 
 /* Frees the first N bytes, which buffer_peek has returned. */
-void buffer_take(struct buffer *b, size_t n);
+void buffer_take(struct journal_buffer *b, size_t n);
 
 /* Drops the published records, and ends an overflow. False if a record is still being filled. */
-bool buffer_discard(struct buffer *b);
+bool buffer_discard(struct journal_buffer *b);
 
 #endif

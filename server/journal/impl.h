@@ -20,6 +20,7 @@
 #include "server/journal/key_list.h"
 #include "slab/flush.h"
 #include "slab/store.h"
+#include "slab/structure.h"
 
 #define SECOND_US UINT64_C(1000000)
 
@@ -105,6 +106,19 @@ struct syncer {
 	uint64_t broken_at, retry_at, space_check_at;
 };
 
+/* How far a tree has been logged. The stripe of its key guards this. */
+struct tree_cursor {
+	uint64_t seqno; /* of the state to which RANK refers */
+	uint32_t rank;
+};
+
+#define HASH_IN_USE (UINT64_C(1) << 63) /* does not choose the stripe */
+#define SAVED_TREES 256u
+
+struct saved_tree {
+	uint64_t hash, position; /* of the key, and at which its last copy began */
+};
+
 struct saver {
 	/* The large value that is being logged, if PIN is set. */
 	struct store_pin *pin;
@@ -113,6 +127,11 @@ struct saver {
 	uint32_t pin_cursor;
 	char key[STORE_KEY_MAX];
 	struct deferred *source; /* NULL if the snapshot wants the value */
+
+	/* The tree that is being logged instead, with PIECE, KEY and SOURCE. */
+	bool has_tree;
+	struct buffer slice;
+	struct saved_tree saved[SAVED_TREES];
 
 	/* The snapshot. */
 	bool marks_saved, walked, paced;
@@ -148,8 +167,9 @@ struct journal {
 	bool writer_asleep;
 	bool stopping;
 	enum journal_state state;
+	uint64_t tree_hash; /* of the key of TREE_CURSOR, with HASH_IN_USE; 0 = none */
 
-	struct buffer buffer;
+	struct journal_buffer buffer;
 
 	/* Atomic. */
 	_Alignas(64) uint64_t wanted; /* the position of journal_hurry */
@@ -166,6 +186,8 @@ struct journal {
 	bool settling;        /* one thread calls all steps, and waits for them */
 	uint64_t alone_since; /* see journal_take_clock */
 	uint32_t alone_clock;
+
+	struct tree_cursor tree_cursor;
 
 	struct lock listener_lock;
 	journal_listener *listener GUARDED_BY(listener_lock);
@@ -286,6 +308,7 @@ journal_record_of(const struct journal *j, const struct store_key *key,
 	return (struct logfile_record){
 	    .kind = LOGFILE_PUT,
 	    .cause = (uint8_t)cause,
+	    .type = view->type,
 	    .marks = view->marks,
 	    .warmth = (uint8_t)(hits < LOGFILE_WARMTH_MAX ? hits : LOGFILE_WARMTH_MAX),
 	    .expiry = journal_log_time(j, view->exptime),
@@ -297,6 +320,25 @@ journal_record_of(const struct journal *j, const struct store_key *key,
 	    .value = slice_of(view->value, view->value != NULL ? view->size : 0),
 	};
 }
+
+/* The value of the PUT for a packed structure, which may be put together in ROOM. */
+struct slice journal_packed_value(
+    const struct store_key *key, const struct store_view *view, char room[STRUCTURE_PACKED_BYTES]);
+
+/* Appends the tail of a structure's KEY to TO. The stripe is locked. */
+void journal_add_tail(const struct store *st, const struct store_key *key,
+    const struct store_view *view, struct buffer *to);
+
+/* ---------------------------------------------------------------- save_tree.c */
+
+/* Sets saver.has_tree, unless the tree of ENTRY, whose key is saver.key, is logged already. */
+void save_tree_begin(struct journal *j, const struct store_entry *entry);
+
+/* Logs a slice or a part of one, and clears saver.has_tree at the end. */
+void save_tree_step(struct journal *j);
+
+/* For the observer: the edits of M have been logged. */
+void save_tree_follow(struct journal *j, const struct store_mutation *m);
 
 /* ---------------------------------------------------------------- the steps */
 
@@ -319,6 +361,12 @@ void saver_defer(struct journal *j, struct slice records, uint64_t position);
 
 /* Returns how much of SYNCED, a position, lacks no large value. */
 uint64_t saver_confirm(struct journal *j, uint64_t synced) REQUIRES(j->lock);
+
+/* journal_append, which also counts a snapshot's bytes. */
+void saver_append(struct journal *j, const struct logfile_record *r);
+
+/* Leaves a value to the next snapshot, because ACTION has failed with the errno ERROR. */
+void saver_skip(struct journal *j, const char *action, int error);
 
 void saver_fini(struct journal *j);
 

@@ -37,7 +37,7 @@ struct load {
 	struct logfile_block last; /* without its payload */
 	uint32_t first;            /* the first segment of the replay */
 	uint64_t ceiling;          /* of the newest head */
-	bool has_items, ended, damaged, has_gap;
+	bool has_items, ended, damaged;
 	bool needs_snapshot;
 
 	bool has_scouted;
@@ -79,7 +79,7 @@ forget(struct load *l)
 {
 	if (l->has_items && !replay_forget(&l->replay))
 		l->error = -ENOMEM;
-	l->has_items = l->has_gap = false;
+	l->has_items = l->replay.has_gap = false;
 	l->end = 0;
 }
 
@@ -152,7 +152,7 @@ load_block(struct load *l, const struct logfile_block *block, uint32_t behind)
 static void
 enter_head(struct load *l, const struct segment *s)
 {
-	l->has_gap |= l->has_items && (s->head.flags & LOGFILE_AFTER_GAP);
+	l->replay.has_gap |= l->has_items && (s->head.flags & LOGFILE_AFTER_GAP);
 	l->end = place_of(s->number, LOGFILE_HEAD);
 	l->last.flags &= (uint8_t)~LOGFILE_SEALED;
 }
@@ -370,7 +370,8 @@ static void
 begin_logging(struct load *l)
 {
 	struct journal *j = l->journal;
-	const bool needs_snapshot = l->end != 0 && (l->needs_snapshot || l->damaged || l->has_gap);
+	const bool needs_snapshot =
+	    l->end != 0 && (l->needs_snapshot || l->damaged || l->replay.has_gap);
 
 	j->written = (struct mark){.place = l->end,
 	    .as_of = journal_now(j),
@@ -378,7 +379,7 @@ begin_logging(struct load *l)
 	j->synced = j->written;
 	j->snapshot_ended_at = j->written.as_of;
 	/* The snapshot hides the gap, so the next load must not find a note that overlooks it. */
-	if (l->has_gap)
+	if (l->replay.has_gap)
 		j->note_len = 0;
 	j->note_is_doubtful = j->note_len > 0 && !is_clean(l);
 	j->snapshot_wanted = needs_snapshot;
@@ -412,7 +413,7 @@ report(const struct load *l, uint64_t began_at)
 	    .found = j->exists,
 	    .clean = is_clean(l) && l->end != 0,
 	    .complete = j->exists && !l->damaged && !(l->last.flags & LOGFILE_PARTIAL),
-	    .has_gap = l->has_gap,
+	    .has_gap = l->replay.has_gap,
 	    .note = slice_of(j->loaded_note, j->note_len),
 	    .items = live.items,
 	    .bytes = l->total,

@@ -9,7 +9,7 @@ static_assert((int)STORE_STALE == LOGFILE_STALE && (int)STORE_WON == LOGFILE_WON
 	(int)STORE_TAGGED == LOGFILE_TAGGED && (int)STORE_COPY == LOGFILE_COPY,
     "marks are logged as they are");
 static_assert(STORE_KEY_MAX == LOGFILE_KEY_MAX && STORE_SEQNO_MAX == LOGFILE_SEQNO_MAX &&
-	STORE_VALUE_MAX == LOGFILE_VALUE_MAX,
+	STORE_VALUE_MAX == LOGFILE_VALUE_MAX && STORE_TYPES == LOGFILE_TYPES,
     "the log takes every item, and the store every record");
 
 /* The writer sets WRITER_ASLEEP and then reads the buffer's head; here the order is the reverse. All
@@ -26,7 +26,7 @@ wake_writer(struct journal *j)
 void
 journal_append(struct journal *j, const struct logfile_record *r)
 {
-	if (unlikely(!buffer_append(&j->buffer, r, j->buffer.size)))
+	if (unlikely(!buffer_put(&j->buffer, r, j->buffer.size)))
 		buffer_overflow(&j->buffer);
 	wake_writer(j);
 }
@@ -72,13 +72,104 @@ log_item(struct journal *j, const struct store_mutation *m)
 
 	if (unlikely(put.value.len != m->view->size) && j->options.scope == JOURNAL_ALL)
 		log_key(j, m, LOGFILE_DEFERRED);
-	else if (likely(buffer_append(&j->buffer, &put, load_relaxed(&j->put_limit))))
+	else if (likely(buffer_put(&j->buffer, &put, load_relaxed(&j->put_limit))))
 		wake_writer(j);
 	else if (journal_is_strict(j))
 		journal_append(j, &put);
 	else
 		log_hole(j, m);
 }
+
+/* ---------------------------------------------------------------- structures */
+
+/* Edits up to this size take little more room than the REMOVE that would lose the structure. */
+#define SMALL_EDITS 256u
+
+static size_t
+tail_len_of(const struct store_key *key)
+{
+	return key_name_parse(slice_of(key->data, key->len)).tail_len;
+}
+
+struct slice
+journal_packed_value(
+    const struct store_key *key, const struct store_view *view, char room[STRUCTURE_PACKED_BYTES])
+{
+	const struct slice entries = structure_view_entries(view);
+	const size_t len = tail_len_of(key);
+
+	if (len == 0)
+		return entries;
+	ASSERT(len + entries.len <= STRUCTURE_PACKED_BYTES);
+	memcpy(mempcpy(room, view->value, len), entries.ptr, entries.len);
+	return slice_of(room, len + entries.len);
+}
+
+void
+journal_add_tail(const struct store *st, const struct store_key *key, const struct store_view *view,
+    struct buffer *to)
+{
+	const size_t len = tail_len_of(key);
+	char *room = len > 0 ? buffer_extend(to, len) : NULL;
+
+	if (room != NULL)
+		store_view_read(st, view, 0, room, len);
+}
+
+static size_t
+limit_for(const struct journal *j, size_t bytes)
+{
+	const size_t limit = load_relaxed(&j->put_limit);
+
+	if (journal_is_strict(j))
+		return j->buffer.size;
+	return bytes <= SMALL_EDITS ? limit + limit / 2 : limit;
+}
+
+static void
+log_change(struct journal *j, const struct store_mutation *m, const struct logfile_record *r)
+{
+	if (likely(buffer_put_parts(&j->buffer, r, limit_for(j, r->value.len)))) {
+		if (r->kind == LOGFILE_EDITS)
+			save_tree_follow(j, m);
+	} else if (journal_is_strict(j)) {
+		buffer_overflow(&j->buffer);
+	} else {
+		log_hole(j, m);
+	}
+	wake_writer(j);
+}
+
+/* Edits do not have the tail of a long key, so they cannot create its item. */
+static bool
+has_usable_edits(const struct journal *j, const struct store_mutation *m)
+{
+	return m->change != NULL && m->change->edits.len <= j->buffer.size / 4 &&
+	    (m->change->before != 0 || tail_len_of(m->key) == 0);
+}
+
+static __attribute__((noinline)) void
+log_structure(struct journal *j, const struct store_mutation *m)
+{
+	struct logfile_record r = journal_record_of(j, m->key, m->view, cause_of(m));
+	char room[STRUCTURE_PACKED_BYTES];
+
+	if (j->options.scope == JOURNAL_KEYS) {
+		log_hole(j, m);
+	} else if (has_usable_edits(j, m)) {
+		r.kind = LOGFILE_EDITS;
+		r.version = m->change->before;
+		r.value = m->change->edits;
+		log_change(j, m, &r);
+	} else if (!structure_view_is_tree(m->view)) {
+		r.value = journal_packed_value(m->key, m->view, room);
+		log_change(j, m, &r);
+	} else {
+		log_key(j, m, LOGFILE_DEFERRED);
+	}
+}
+
+/* ---------------------------------------------------------------- other events */
 
 /* The log's clock never goes back, so an expired item stays expired once a block with a later time
  * is synced. Empty blocks cause no sync, so one record stands for all expiries of a second. An
@@ -124,7 +215,10 @@ journal_observe(void *context, const struct store_mutation *m)
 	switch (m->event) {
 	case STORE_EVENT_SET:
 	case STORE_EVENT_MARK:
-		log_item(j, m);
+		if (likely(m->view->type == STORE_STRING))
+			log_item(j, m);
+		else
+			log_structure(j, m);
 		break;
 	case STORE_EVENT_DELETE:
 	case STORE_EVENT_EVICT:

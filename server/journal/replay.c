@@ -25,6 +25,7 @@ void
 replay_fini(struct replay *r)
 {
 	abort_parts(r);
+	replay_structure_fini(r);
 	key_list_fini(&r->drops);
 }
 
@@ -47,14 +48,15 @@ static bool
 is_live(const struct replay *r, const struct store_key *key, const struct logfile_record *record,
     uint32_t exptime)
 {
-	return record->type == LOGFILE_STRING && record->seqno > store_flushed_key(r->store, key) &&
+	return record->seqno > store_flushed_key(r->store, key) &&
 	    (exptime == 0 || exptime + (record->ms != 0) > r->now);
 }
 
 /* A value that does not fit still replaces the one before it. */
-static void
-drop(struct replay *r, const struct store_key *key)
+void
+replay_drop(struct replay *r, const struct store_key *key)
 {
+	replay_abandon_tree(r, key);
 	(void)store_delete(r->store, key);
 	key_list_add(&r->drops, slice_of(key->data, key->len));
 }
@@ -67,7 +69,7 @@ restore(struct replay *r, const struct store_key *key, const struct logfile_reco
 	    record->marks & (uint8_t)~LOGFILE_TAGGED, record->warmth};
 
 	if (store_restore(r->store, key, pending, &former) != STORE_OK)
-		drop(r, key);
+		replay_drop(r, key);
 }
 
 static void
@@ -81,7 +83,7 @@ put(struct replay *r, const struct store_key *key, const struct logfile_record *
 	else if (likely(store_offer(r->store, &pending, key, &head, record->value.ptr) == STORE_OK))
 		restore(r, key, record, &pending);
 	else
-		drop(r, key);
+		replay_drop(r, key);
 }
 
 static void
@@ -106,7 +108,7 @@ begin_parts(struct replay *r, const struct store_key *key, const struct logfile_
 	abort_parts(r);
 	head.exptime = head.ms != 0 ? STORE_EXPTIME_MAX - 1 : 0; /* the PUT has the latest */
 	if (store_alloc(r->store, &r->pending, key, &head) != STORE_OK) {
-		drop(r, key);
+		replay_drop(r, key);
 		return;
 	}
 	memcpy(r->key, key->data, key->len);
@@ -147,7 +149,7 @@ add_part(struct replay *r, const struct store_key *key, const struct logfile_rec
 	    store_pending_write(r->store, &r->pending, record->value.ptr, record->value.len) !=
 		STORE_OK) {
 		abort_parts(r);
-		drop(r, key);
+		replay_drop(r, key);
 	} else if (record->kind == LOGFILE_PUT) {
 		end_parts(r, key, record);
 	}
@@ -158,6 +160,12 @@ add_part(struct replay *r, const struct store_key *key, const struct logfile_rec
 static void
 apply(struct replay *r, const struct store_key *key, const struct logfile_record *record)
 {
+	if (unlikely(record->type != LOGFILE_STRING)) {
+		replay_structure(r, key, record);
+		return;
+	}
+	if (unlikely(r->is_copying))
+		replay_abandon_tree(r, key);
 	if (unlikely(record->in_parts))
 		add_part(r, key, record);
 	else if (likely(record->kind == LOGFILE_PUT))

@@ -5,10 +5,18 @@
 
 #include "server/journal/impl.h"
 
+/* Edits or entries whose parts are arriving. */
+struct joined {
+	uint64_t hash;               /* of the key */
+	struct logfile_record first; /* its key and value are no longer valid */
+	struct buffer bytes;
+};
+
 struct replay {
 	struct journal *journal;
 	struct store *store;
 	uint32_t now;
+	bool has_gap; /* the items lack changes, none of which was acknowledged */
 
 	/* Keys that the log has and the store may lack, because of -m or -I. */
 	struct key_list drops;
@@ -19,6 +27,16 @@ struct replay {
 	size_t key_len;
 	uint64_t seqno;
 	bool versioned;
+
+	struct joined edits;
+	struct buffer tail;
+
+	/* The tree whose slices are arriving, if IS_COPYING. */
+	bool is_copying, is_amid_slice;
+	struct structure *draft;      /* NULL until the first slice is complete */
+	struct structure_stamp stamp; /* of its latest record */
+	struct joined slice;
+	struct buffer held; /* edits that wait for the end of SLICE */
 };
 
 void replay_init(struct replay *r, struct journal *j);
@@ -29,5 +47,19 @@ bool replay_block(struct replay *r, const struct logfile_block *block);
 
 /* Removes all items and the note. False if memory is out. */
 bool replay_forget(struct replay *r);
+
+/* Removes the item under KEY, which the log has but the store cannot keep. */
+void replay_drop(struct replay *r, const struct store_key *key);
+
+/* ---------------------------------------------------------------- replay_structure.c */
+
+/* Applies a record whose type is not that of a string. */
+void replay_structure(
+    struct replay *r, const struct store_key *key, const struct logfile_record *record);
+
+/* Gives up the tree in slices, if it has KEY. */
+void replay_abandon_tree(struct replay *r, const struct store_key *key);
+
+void replay_structure_fini(struct replay *r);
 
 #endif

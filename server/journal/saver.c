@@ -5,6 +5,7 @@
  *
  * An observer cannot read a value that is in pieces, so it logs a DEFERRED, which removes the key.
  * The saver pins the value, appends it in parts, and ends with a PUT if the item is still the same.
+ * A tree that was stored whole takes the same way, through save_tree.c.
  *
  * The saver uses only the first quarter of the buffer, so it never causes clients' changes to be
  * left out. */
@@ -50,18 +51,23 @@ enqueue(struct journal *j, const struct logfile_record *r, uint64_t position)
 }
 
 void
+saver_skip(struct journal *j, const char *action, int error)
+{
+	(void)add_relaxed(&j->skipped_values, 1);
+	store_relaxed(&j->has_holes, true);
+	if (journal_is_strict(j))
+		journal_fail(j, action, error);
+}
+
+void
 saver_defer(struct journal *j, struct slice records, uint64_t position)
 {
 	const uint64_t end = position + records.len;
 	struct logfile_record r;
 
 	for (; logfile_record_decode(&r, &records) == LOGFILE_OK; position = end - records.len) {
-		if (r.kind != LOGFILE_DEFERRED || enqueue(j, &r, position))
-			continue;
-		(void)add_relaxed(&j->skipped_values, 1);
-		store_relaxed(&j->has_holes, true);
-		if (journal_is_strict(j))
-			journal_fail(j, "keep up with large values", ENOBUFS);
+		if (r.kind == LOGFILE_DEFERRED && !enqueue(j, &r, position))
+			saver_skip(j, "keep up with large values", ENOBUFS);
 	}
 	bell_ring(&j->saver_bell);
 }
@@ -99,29 +105,52 @@ finish_deferred(struct journal *j, struct deferred *d)
 
 /* ---------------------------------------------------------------- one item */
 
-static void
-append(struct journal *j, const struct logfile_record *r)
+void
+saver_append(struct journal *j, const struct logfile_record *r)
 {
 	journal_append(j, r);
 	if (j->saver.source == NULL)
 		j->saver.bytes += logfile_record_size(r);
 }
 
-/* Logs the item under KEY, or pins its value. SEQNO 0 accepts any item. */
+static bool
+is_amid_item(const struct saver *s)
+{
+	return s->pin != NULL || s->has_tree;
+}
+
+/* Gives PUT the whole value of the item, if that fits into one record. */
+static inline bool
+take_value(struct logfile_record *put, const struct store_key *key, const struct store_view *view,
+    char room[STRUCTURE_PACKED_BYTES])
+{
+	if (likely(view->type == STORE_STRING))
+		return put->value.len == view->size;
+	if (structure_view_is_tree(view))
+		return false;
+	put->value = journal_packed_value(key, view, room);
+	return true;
+}
+
+/* Logs the item under KEY, or begins to. SEQNO 0 accepts any item. A tree may have been edited
+ * since it had SEQNO. */
 static void
 begin_item(struct journal *j, struct slice name, uint64_t seqno)
 {
 	struct saver *s = &j->saver;
 	struct store_entry entry;
 	struct store_key key;
+	char room[STRUCTURE_PACKED_BYTES];
 
 	memcpy(s->key, name.ptr, name.len);
 	key = store_key(j->store, s->key, name.len);
 	store_enter_from(j->store, &key, &entry, STORE_FROM_SELF);
-	if (entry.found && (seqno == 0 || seqno == store_view_seqno(&entry.view))) {
+	if (entry.found && structure_view_is_tree(&entry.view)) {
+		save_tree_begin(j, &entry);
+	} else if (entry.found && (seqno == 0 || seqno == store_view_seqno(&entry.view))) {
 		s->piece = journal_record_of(j, &key, &entry.view, LOGFILE_BY_SNAPSHOT);
-		if (s->piece.value.len == entry.view.size) {
-			append(j, &s->piece);
+		if (take_value(&s->piece, &key, &entry.view, room)) {
+			saver_append(j, &s->piece);
 		} else {
 			s->piece.kind = LOGFILE_PIECE;
 			s->piece.in_parts = true;
@@ -150,7 +179,7 @@ end_item(struct journal *j)
 
 		put.in_parts = true;
 		put.size = put.offset = s->piece.size;
-		append(j, &put);
+		saver_append(j, &put);
 	}
 	store_leave(&entry);
 	store_unpin(j->store, s->pin);
@@ -167,7 +196,7 @@ log_piece(struct journal *j)
 		end_item(j);
 		return;
 	}
-	append(j, &s->piece);
+	saver_append(j, &s->piece);
 	s->piece.offset += (uint32_t)value->len;
 }
 
@@ -179,11 +208,13 @@ step_large(struct journal *j, struct deferred *next)
 
 	if (s->pin != NULL) {
 		log_piece(j);
+	} else if (s->has_tree) {
+		save_tree_step(j);
 	} else {
 		s->source = next;
 		begin_item(j, slice_of(next->key, next->len), next->seqno);
 	}
-	if (s->pin == NULL && s->source != NULL) {
+	if (!is_amid_item(s) && s->source != NULL) {
 		finish_deferred(j, s->source);
 		s->source = NULL;
 	}
@@ -284,12 +315,13 @@ static void
 visit(void *context, const struct store_key *key, const struct store_view *view, int slab_class)
 {
 	struct journal *j = context;
-	const struct logfile_record put = journal_record_of(j, key, view, LOGFILE_BY_SNAPSHOT);
+	struct logfile_record put = journal_record_of(j, key, view, LOGFILE_BY_SNAPSHOT);
+	char room[STRUCTURE_PACKED_BYTES];
 
 	(void)slab_class;
 	j->saver.items++;
-	if (likely(put.value.len == view->size &&
-		buffer_append(&j->buffer, &put, j->buffer.size / 8 * 3)))
+	if (likely(take_value(&put, key, view, room) &&
+		buffer_put(&j->buffer, &put, j->buffer.size / 8 * 3)))
 		j->saver.bytes += logfile_record_size(&put);
 	else
 		key_list_add(&j->saver.postponed, put.key);
@@ -302,7 +334,7 @@ save_mark(void *context, const struct store_flush_mark *mark)
 	const struct logfile_record r =
 	    journal_record_of_mark(mark, LOGFILE_FLUSH_MARK, LOGFILE_BY_SNAPSHOT);
 
-	j->saver.marks_saved = buffer_append(&j->buffer, &r, j->buffer.size / 8 * 3);
+	j->saver.marks_saved = buffer_put(&j->buffer, &r, j->buffer.size / 8 * 3);
 	return j->saver.marks_saved;
 }
 
@@ -385,18 +417,18 @@ saver_step(struct journal *j)
 	struct saver *s = &j->saver;
 	const struct orders o = read_orders(j);
 
-	s->is_busy = s->pin != NULL || o.deferred != NULL || o.is_walking || o.wanted || o.broken;
+	s->is_busy = is_amid_item(s) || o.deferred != NULL || o.is_walking || o.wanted || o.broken;
 	if (!o.may_append || buffer_used(&j->buffer) > j->buffer.size / 4)
 		return false;
-	if (s->pin == NULL && o.may_begin && is_due(j, &o)) {
+	if (!is_amid_item(s) && o.may_begin && is_due(j, &o)) {
 		begin_snapshot(j, &o);
 		return true;
 	}
 	s->is_snapshots_turn = !s->is_snapshots_turn;
-	if (s->pin == NULL && o.is_walking && (o.deferred == NULL || s->is_snapshots_turn) &&
+	if (!is_amid_item(s) && o.is_walking && (o.deferred == NULL || s->is_snapshots_turn) &&
 	    step_snapshot(j, &o))
 		return true;
-	if (s->pin == NULL && o.deferred == NULL)
+	if (!is_amid_item(s) && o.deferred == NULL)
 		return false;
 	step_large(j, o.deferred);
 	return true;
@@ -417,6 +449,7 @@ saver_fini(struct journal *j)
 
 	if (j->saver.pin != NULL)
 		store_unpin(j->store, j->saver.pin);
+	buffer_fini(&j->saver.slice);
 	key_list_fini(&j->saver.postponed);
 	while ((d = STAILQ_FIRST(&j->deferred)) != NULL) {
 		STAILQ_REMOVE_HEAD(&j->deferred, link);

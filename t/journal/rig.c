@@ -1,6 +1,8 @@
 /* t/journal/rig.c: see rig.h. */
 #include "t/journal/rig.h"
 
+#include <xxhash.h>
+
 #include "base/log.h"
 
 #define SHIFTS 4096u
@@ -169,6 +171,82 @@ rig_touch(struct rig *r, unsigned key, uint32_t ttl)
 	store_leave(&entry);
 }
 
+/* ---------------------------------------------------------------- structures */
+
+static void
+edit_once(struct structure *s, struct random_state *chance, uint64_t most)
+{
+	const uint32_t rank = (uint32_t)random_below(chance, s->count + 1);
+	const char *bytes = value_of((uint32_t)random_next(chance));
+	const struct slice value = slice_of(bytes, random_below(chance, most));
+	const uint64_t kind = rank < s->count ? random_below(chance, 6) : 2;
+
+	if (kind == 0)
+		structure_remove(s, rank, rank + 1 < s->count ? 2 : 1);
+	else if (kind == 1)
+		structure_set_value(s, rank, value);
+	else
+		structure_insert(s, rank, SLICE_LITERAL(""), slice_of(bytes, 3), value);
+}
+
+static bool
+link_list(struct rig *r, const struct store_key *key, struct random_state *chance)
+{
+	const bool is_tree = random_below(chance, 3) > 0;
+	struct structure *s =
+	    structure_draft_new(r->store, key, SLICE_LITERAL(""), STORE_LIST, is_tree);
+
+	for (int i = 0; i < 30; i++)
+		edit_once(s, chance, is_tree ? 5000 : 50);
+	(void)structure_draft_link(s, NULL, NULL);
+	structure_draft_free(&s);
+	return is_tree;
+}
+
+bool
+rig_edit(struct rig *r, unsigned key, struct random_state *chance)
+{
+	const uint64_t kind = random_below(chance, 16);
+	unsigned how = STRUCTURE_WRITE;
+	enum structure_result result;
+	struct structure s;
+	struct rig_key k;
+
+	if (kind == 0)
+		return link_list(r, rig_key(r, &k, key), chance);
+	structure_init(&s, r->store, rig_key(r, &k, key), SLICE_LITERAL(""), STORE_LIST);
+	do {
+		if ((result = structure_open(&s, how)) == STRUCTURE_OK) {
+			edit_once(&s, chance, kind < 3 ? 30000 : 300);
+			edit_once(&s, chance, 30);
+			result = structure_close(&s);
+		} else {
+			how |= STRUCTURE_REPLACE;
+		}
+	} while (result == STRUCTURE_AGAIN || result == STRUCTURE_WRONG_TYPE);
+	structure_fini(&s);
+	return false;
+}
+
+static uint32_t
+digest_of(struct rig *r, const struct store_key *key)
+{
+	struct buffer entries = {0};
+	struct structure s;
+	uint64_t digest;
+
+	structure_init(&s, r->store, key, SLICE_LITERAL(""), STORE_STRING);
+	ASSERT(structure_open(&s, 0) == STRUCTURE_OK);
+	(void)structure_export(&s, 0, SIZE_MAX, &entries);
+	digest = XXH3_64bits_withSeed(entries.data, entries.len, 2u * s.type + s.is_tree);
+	structure_cancel(&s);
+	structure_fini(&s);
+	buffer_fini(&entries);
+	return (uint32_t)digest | 1;
+}
+
+/* ---------------------------------------------------------------- reading */
+
 static void
 check_pinned(struct store *st, struct store_pin *pin, const struct rig_item *item)
 {
@@ -194,13 +272,18 @@ rig_get(struct rig *r, unsigned key)
 	store_enter(r->store, rig_key(r, &k, key), &entry);
 	if (entry.found) {
 		item = (struct rig_item){v->flags, v->size,
-		    v->exptime != 0 ? v->exptime - store_clock(r->store) : 0, v->version, v->marks};
-		if (v->value == NULL && v->size > 0)
+		    v->exptime != 0 ? v->exptime - store_clock(r->store) : 0, v->version, v->marks,
+		    false};
+		if (v->type != STORE_STRING)
+			item.size = 0;
+		else if (v->value == NULL && v->size > 0)
 			pin = store_entry_pin(&entry);
 		else
 			ASSERT(v->size == 0 || memcmp(v->value, value_of(item.id), v->size) == 0);
 	}
 	store_leave(&entry);
+	if (entry.found && v->type != STORE_STRING)
+		item.id = digest_of(r, &k.key);
 	if (pin != NULL)
 		check_pinned(r->store, pin, &item);
 	return item;

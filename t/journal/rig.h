@@ -42,6 +42,7 @@ struct rig_item {
 	uint32_t ttl; /* 0 = none */
 	uint64_t version;
 	uint8_t marks;
+	bool is_deferred; /* a structure that was logged by the saver */
 };
 
 struct rig_key {
@@ -55,7 +56,11 @@ void rig_set(struct rig *r, unsigned key, struct rig_item item);
 void rig_delete(struct rig *r, unsigned key);
 void rig_touch(struct rig *r, unsigned key, uint32_t ttl);
 
-/* Checks every byte of the value. */
+/* Changes the list under KEY at random, or replaces the item with one. Returns whether the saver has
+ * to log the result. */
+bool rig_edit(struct rig *r, unsigned key, struct random_state *chance);
+
+/* Checks every byte of a string. The ID of a structure is a digest, and its SIZE is 0. */
 struct rig_item rig_get(struct rig *r, unsigned key);
 
 struct journal_stats rig_stats(struct rig *r);

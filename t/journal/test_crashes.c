@@ -11,7 +11,8 @@
 #include "t/journal/rig.h"
 
 #define KEYS       24u
-#define STATES_MAX 512u
+#define LISTS      3u /* the keys that a run with structures changes */
+#define STATES_MAX 2048u
 #define LIVES      3
 #define ACTIONS    160 /* in one life */
 #define LARGE      8000u
@@ -43,6 +44,7 @@ static struct run {
 	uint32_t last_id;
 	uint64_t last_version;
 
+	bool has_structures;
 	bool may_lose;     /* something has happened that may cost items */
 	unsigned stepping; /* a bit for each step function that is on the stack */
 
@@ -148,7 +150,7 @@ static bool
 may_miss(unsigned key, unsigned first)
 {
 	for (unsigned i = first + is_strict(); i < run.counts[key]; i++)
-		if (run.states[key][i].item.size >= LARGE)
+		if (run.states[key][i].item.size >= LARGE || run.states[key][i].item.is_deferred)
 			return true;
 	return run.may_lose;
 }
@@ -221,7 +223,7 @@ invalidate(unsigned key)
 	struct rig_key k;
 
 	store_enter(run.rig.store, rig_key(&run.rig, &k, key), &entry);
-	if (entry.found)
+	if (entry.found && entry.view.type == STORE_STRING)
 		store_entry_mark(&entry, STORE_STALE, STORE_WON, STORE_VERSION_NEXT);
 	store_leave(&entry);
 }
@@ -229,12 +231,15 @@ invalidate(unsigned key)
 static void
 change_key(void)
 {
-	const unsigned key = (unsigned)below(KEYS);
+	const unsigned key = (unsigned)below(run.has_structures ? LISTS : KEYS);
+	bool is_deferred = !is_strict() && run.states[key][run.counts[key] - 1].item.is_deferred;
 	const uint64_t kind = below(20);
 	struct rig_item now;
 	struct rig_key k;
 
-	if (kind < 13)
+	if (run.has_structures && below(8) > 0)
+		is_deferred |= rig_edit(&run.rig, key, &run.chance);
+	else if (kind < 13)
 		rig_set(&run.rig, key, random_item());
 	else if (kind < 16)
 		rig_delete(&run.rig, key);
@@ -246,6 +251,7 @@ change_key(void)
 		(void)store_unlink_older(run.rig.store, rig_key(&run.rig, &k, key), STORE_SEQNO_MAX,
 		    STORE_EVENT_EVICT, STORE_FROM_SELF);
 	now = rig_get(&run.rig, key);
+	now.is_deferred = is_deferred;
 	add_state(key, now, journal_position(run.rig.journal));
 	run.last_version = store_seqno(run.rig.store);
 }
@@ -532,6 +538,16 @@ Test(crashes, never_bring_back_a_stale_value)
 	if (runs >= 1000)
 		cr_assert(seen.in_recovery > 0 && seen.hits > 0 && seen.snapshots > 0 &&
 		    seen.failures > 0 && seen.skipped > 0 && seen.dropped > 0);
+}
+
+Test(crashes, leave_no_structure_stale_or_partial)
+{
+	const uint64_t first = first_seed();
+
+	run.has_structures = true;
+	for (uint64_t i = 0; i < run_count() / 4; i++)
+		(void)play(first + i, 0);
+	cr_assert(run_count() < 1000 || (seen.hits > 0 && seen.snapshots > 0 && seen.failures > 0));
 }
 
 Test(crashes, at_every_call)

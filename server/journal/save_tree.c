@@ -1,0 +1,128 @@
+/* server/journal/save_tree.c: logs a tree in slices, while writers go on changing it.
+ *
+ * The saver keeps a rank as its cursor, and observers shift it by their edits. A slice begins in the
+ * log while the stripe is locked, so the loader sees slices and edits in their true order. The rest
+ * of a long slice follows in later steps, because one entry may be larger than the buffer. */
+#include <errno.h>
+#include <sched.h>
+
+#include "server/journal/impl.h"
+
+#define SLICE_BYTES ((size_t)12 << 10)
+
+void
+save_tree_follow(struct journal *j, const struct store_mutation *m)
+{
+	struct tree_cursor *c = &j->tree_cursor;
+
+	if (load_relaxed(&j->tree_hash) != (m->key->hash | HASH_IN_USE) ||
+	    m->change->before != c->seqno)
+		return;
+	c->rank = structure_edits_shift(m->change->edits, c->rank);
+	c->seqno = store_view_seqno(m->view);
+}
+
+/* A key that is replaced often has many entries in the queue, and one copy serves them all. */
+void
+save_tree_begin(struct journal *j, const struct store_entry *entry)
+{
+	struct saver *s = &j->saver;
+	struct saved_tree *last = &s->saved[entry->key->hash % SAVED_TREES];
+
+	if (s->source != NULL && last->hash == entry->key->hash &&
+	    s->source->position < last->position)
+		return;
+	*last = (struct saved_tree){entry->key->hash, journal_position(j)};
+	j->tree_cursor = (struct tree_cursor){.seqno = store_view_seqno(&entry->view)};
+	store_relaxed(&j->tree_hash, entry->key->hash | HASH_IN_USE);
+	s->piece = (struct logfile_record){.key = slice_of(s->key, entry->key->len)};
+	s->has_tree = true;
+}
+
+static void
+log_part(struct journal *j)
+{
+	struct saver *s = &j->saver;
+	const size_t left = s->piece.size - s->piece.offset;
+
+	s->piece.value = slice_of(
+	    s->slice.data + s->piece.offset, left < BUFFER_PART_MAX ? left : BUFFER_PART_MAX);
+	saver_append(j, &s->piece);
+	s->piece.offset += (uint32_t)s->piece.value.len;
+}
+
+/* False if memory is out. */
+static bool
+begin_slice(struct journal *j, struct structure *tree)
+{
+	const struct store_view *view = &tree->entry.view;
+	struct tree_cursor *c = &j->tree_cursor;
+	struct saver *s = &j->saver;
+	const uint32_t rank = c->rank;
+
+	s->slice.len = 0;
+	if (rank == 0)
+		journal_add_tail(j->store, tree->key, view, &s->slice);
+	c->rank += structure_export(tree, rank, SLICE_BYTES, &s->slice);
+	if (s->slice.failed)
+		return false;
+	s->piece = journal_record_of(j, tree->key, view, LOGFILE_BY_SNAPSHOT);
+	s->piece.kind = LOGFILE_ENTRIES;
+	s->piece.flags = rank;
+	s->piece.version = tree->count;
+	s->piece.in_parts = true;
+	s->piece.size = (uint32_t)s->slice.len;
+	log_part(j);
+	return true;
+}
+
+/* An observer may be using the cursor until it unlocks the stripe. */
+static void
+stop_following(struct journal *j, const struct store_key *key)
+{
+	struct store_entry entry;
+
+	store_enter_from(j->store, key, &entry, STORE_FROM_SELF);
+	store_relaxed(&j->tree_hash, 0);
+	store_leave(&entry);
+}
+
+/* If the key has another item by now, that has its own records. */
+static void
+next_slice(struct journal *j)
+{
+	const struct store_key key = store_key(j->store, j->saver.key, j->saver.piece.key.len);
+	enum structure_result result;
+	struct structure tree;
+	bool goes_on = false;
+
+	structure_init(&tree, j->store, &key, SLICE_LITERAL(""), STORE_STRING);
+	if ((result = structure_open(&tree, STRUCTURE_LOCK)) == STRUCTURE_OK) {
+		if (tree.is_tree && tree.seqno == j->tree_cursor.seqno) {
+			result = begin_slice(j, &tree) ? STRUCTURE_OK : STRUCTURE_NO_MEMORY;
+			goes_on = result == STRUCTURE_OK && j->tree_cursor.rank < tree.count;
+		}
+		structure_cancel(&tree);
+	}
+	structure_fini(&tree);
+	if (result == STRUCTURE_NO_MEMORY)
+		saver_skip(j, "copy a large key", ENOMEM);
+	if (goes_on)
+		(void)sched_yield(); /* to a worker that waits for the stripe */
+	else
+		stop_following(j, &key);
+}
+
+void
+save_tree_step(struct journal *j)
+{
+	struct saver *s = &j->saver;
+
+	if (s->piece.offset < s->piece.size)
+		log_part(j);
+	else
+		next_slice(j);
+	s->has_tree = s->piece.offset < s->piece.size || load_relaxed(&j->tree_hash) != 0;
+	if (!s->has_tree)
+		buffer_fini(&s->slice);
+}
