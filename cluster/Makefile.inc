@@ -16,6 +16,7 @@ cluster_libcluster_a_SOURCES = \
 	cluster/moves.c cluster/moves.h \
 	cluster/next_topology.c \
 	cluster/node_list.c cluster/node_list.h \
+	cluster/object_digest.c cluster/object_digest.h \
 	cluster/ring.c cluster/ring.h \
 	cluster/ring_hash.c \
 	cluster/ring_impl.h \

@@ -107,12 +107,13 @@ check_items(struct backup_reader *r, const struct backup_chunk *chunk)
 
 /* The memory grows with the bytes that have arrived, not with the size that the file claims. */
 static bool
-keep_part(struct backup_reader *r, const struct logfile_record *part)
+keep_part(struct backup_reader *r, const struct logfile_record *part, size_t offset)
 {
-	const size_t end = (size_t)part->offset + part->value.len;
+	const size_t end = offset + part->value.len;
 
 	if (r->value == NULL || end > r->value_capacity) {
-		const size_t capacity = 2 * end < part->size ? 2 * end : part->size;
+		const size_t capacity =
+		    2 * end < part->size || !part->in_parts ? 2 * end : part->size;
 		char *larger = realloc(r->value, capacity + 1);
 
 		if (larger == NULL)
@@ -120,8 +121,18 @@ keep_part(struct backup_reader *r, const struct logfile_record *part)
 		r->value = larger;
 		r->value_capacity = capacity;
 	}
-	memcpy(r->value + part->offset, part->value.ptr, part->value.len);
+	memcpy(r->value + offset, part->value.ptr, part->value.len);
 	return true;
+}
+
+static bool
+continues(const struct logfile_record *first, const struct logfile_record *part, size_t have)
+{
+	if ((part->kind != first->kind && part->kind != LOGFILE_PUT) ||
+	    part->in_parts != first->in_parts || part->type != first->type)
+		return false;
+	return first->kind == LOGFILE_LEAD ||
+	    (part->kind <= LOGFILE_PIECE && part->size == first->size && part->offset == have);
 }
 
 /* Joins a large value. PART is its first record, and each part has a block to itself. */
@@ -131,15 +142,14 @@ read_large(struct backup_reader *r, struct backup_chunk *chunk, struct logfile_r
 {
 	const struct slice key =
 	    slice_of(memcpy(r->key, part->key.ptr, part->key.len), part->key.len);
-	const uint32_t size = part->size;
+	const struct logfile_record first = *part;
 	enum backup_status status = BACKUP_OK;
 	size_t have = 0;
 
 	for (; status == BACKUP_OK; status = read_block(r, chunk, part, &rest)) {
-		if (rest.len > 0 || !part->in_parts || part->size != size || part->offset != have ||
-		    !slice_equal(part->key, key))
+		if (rest.len > 0 || !continues(&first, part, have) || !slice_equal(part->key, key))
 			return BACKUP_DAMAGED;
-		if (!keep_part(r, part))
+		if (!keep_part(r, part, have))
 			return BACKUP_NO_MEMORY;
 		have += part->value.len;
 		pass_block(r, chunk);
@@ -151,9 +161,9 @@ read_large(struct backup_reader *r, struct backup_chunk *chunk, struct logfile_r
 	chunk->is_large = true;
 	chunk->large = *part;
 	chunk->large.key = key;
-	chunk->large.value = slice_of(r->value, size);
+	chunk->large.value = slice_of(r->value, have);
 	r->totals.items++;
-	r->totals.bytes += key.len + size;
+	r->totals.bytes += key.len + have;
 	return BACKUP_OK;
 }
 
@@ -181,7 +191,8 @@ read_chunk(struct backup_reader *r, struct backup_chunk *chunk)
 		return status;
 	if (first.kind == LOGFILE_END)
 		return rest.len == 0 ? check_end(r, chunk, first.value) : BACKUP_DAMAGED;
-	return first.in_parts ? read_large(r, chunk, &first, rest) : check_items(r, chunk);
+	return first.in_parts || first.kind == LOGFILE_LEAD ? read_large(r, chunk, &first, rest)
+							    : check_items(r, chunk);
 }
 
 enum backup_status

@@ -138,7 +138,7 @@ struct meta_request {
 	uint64_t compare_cas;          /* C */
 	uint64_t explicit_cas;         /* E */
 	uint64_t initial;              /* J; 0 without it. restore: p */
-	uint64_t delta;                /* D; 1 without it */
+	uint64_t delta;                /* D; 1 without it. restore: o */
 	int32_t ttl;                   /* T */
 	int32_t vivify_ttl;            /* N */
 	int32_t recache_ttl;           /* R */

@@ -295,7 +295,7 @@ parse_key_base64(const struct text_line *line, struct command *command, struct p
 	return PARSE_COMMAND;
 }
 
-#define RESTORE_WORDS_MAX 6u
+#define RESTORE_WORDS_MAX 8u
 
 /* Reads one of the words that may follow the size of a restore. */
 static bool
@@ -304,12 +304,16 @@ take_restore_flag(struct slice word, struct command *command)
 	struct meta_request *meta = &command->meta;
 	const char letter = word.ptr[0];
 
-	if ((letter != 'b' && letter != 'd' && letter != 'p') || (meta->flags & META_FLAG(letter)))
+	if (letter == '\0' || strchr("bdmop", letter) == NULL || (meta->flags & META_FLAG(letter)))
 		return false;
 	meta->flags |= META_FLAG(letter);
 	slice_advance(&word, 1);
 	if (letter == 'p')
 		return number_parse_u64(word, &meta->initial) && meta->initial <= INT64_MAX / 2;
+	if (letter == 'o')
+		return number_parse_u64(word, &meta->delta);
+	if (letter == 'm')
+		return word.len == 0 && (meta->flags & META_FLAG('o'));
 	return word.len == 0 && (letter == 'b' || command->size == 0);
 }
 
@@ -338,6 +342,7 @@ take_restore(const struct words *words, struct command *command)
 static enum parse_result
 parse_escaped_data(const struct text_line *line, struct command *command, struct parse_error *error)
 {
+	struct parse_limits limits = *line->limits;
 	struct words words;
 
 	text_split(line->args, &words);
@@ -347,8 +352,15 @@ parse_escaped_data(const struct text_line *line, struct command *command, struct
 		error->close = line->limits->strict;
 		return PARSE_ERROR;
 	}
-	if (take_restore(&words, command))
-		return text_data_block(line->window, line->limits, false, command, error);
+	if (take_restore(&words, command)) {
+		const bool is_piece = command->meta.flags & META_FLAG('o');
+
+		/* A piece of a structure is no item, and is never streamed. */
+		if (is_piece)
+			limits.item_size_max = PROTO_VALUE_MAX;
+		if (!is_piece || command->size <= limits.inline_value_max)
+			return text_data_block(line->window, &limits, false, command, error);
+	}
 	text_refuse(command, error, REPLY_BAD_FORMAT, line->used);
 	error->swallow = (uint64_t)command->size + 2;
 	return PARSE_ERROR;

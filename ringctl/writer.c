@@ -3,6 +3,8 @@
  * A lane has a pipe to each node. A pipe fills one batch while the node executes the batch before.
  * A batch stays in memory until each of its commands is answered. Commands that may succeed later
  * move to the lane's batch AGAIN, and are placed anew once the topology has been read again.
+ *
+ * A structure is one entry of a batch, with a command for each piece. Only the last reply counts.
  */
 #include "ringctl/writer.h"
 
@@ -26,7 +28,10 @@
 
 #define KEY_MAX          250u
 #define VALUE_MAX        ((size_t)1 << 30) /* the highest -I */
-#define COMMAND_LINE_MAX (16 + 3 * KEY_MAX + 4 * (2 + NUMBER_U64_MAX_LEN))
+#define COMMAND_LINE_MAX (20 + 3 * KEY_MAX + 5 * (2 + NUMBER_U64_MAX_LEN))
+
+#define PIECE_BYTES   ((size_t)8 << 10)
+#define WINDOW_PIECES 128u /* are sent before their replies are read */
 
 #define WAIT_MS       2000   /* for the replicas of a batch */
 #define WAIT_PAUSE_MS 10000u /* after a wait has failed, so that a lost replica costs little time */
@@ -40,8 +45,10 @@ struct writer {
 };
 
 struct entry {
-	uint32_t len;   /* bytes of the command with its value */
-	uint32_t point; /* of its key on the ring */
+	size_t len;        /* bytes of its commands with their values */
+	uint32_t leads;    /* commands before the last */
+	uint32_t lead_len; /* bytes of each */
+	uint32_t point;    /* of its key on the ring */
 	bool is_removal;
 };
 
@@ -53,6 +60,7 @@ struct batch {
 struct pipe {
 	struct session session;
 	struct batch filling, sent;
+	uint32_t answered;   /* leads of the first entry of SENT */
 	bool waits;          /* a `wait` follows SENT */
 	uint64_t wait_after; /* monotonic_ms before which no `wait` is sent */
 };
@@ -141,25 +149,45 @@ put_slice(char *p, struct slice bytes)
 	return bytes.len > 0 ? mempcpy(p, bytes.ptr, bytes.len) : p;
 }
 
-static void
-batch_add_item(struct batch *b, const struct writer_item *item, uint32_t point)
+/* Appends the command for LEN bytes of the value from OFFSET on, and returns its length. */
+static size_t
+add_command(struct batch *b, const struct writer_item *item, size_t offset, size_t len)
 {
-	char *begin = buffer_reserve(&b->commands, COMMAND_LINE_MAX + item->value.len + 2);
+	char *begin = buffer_reserve(&b->commands, COMMAND_LINE_MAX + len + 2);
 	char *p = put_key(put_slice(begin, SLICE_LITERAL("restore ")), item->key);
-	struct entry entry = {.point = point};
 
 	p = put_number(p, item->flags);
 	p = put_number(p, item->expires < INT32_MAX ? item->expires : INT32_MAX);
-	p = put_number(p, item->value.len);
+	p = put_number(p, len);
 	if (item->base64)
 		p = put_slice(p, SLICE_LITERAL(" b"));
 	if (item->ms != 0)
 		p = number_format_u64(
 		    put_slice(p, SLICE_LITERAL(" p")), item->expires * 1000 + item->ms - 1);
+	if (item->is_structure)
+		p += snprintf(p, NUMBER_U64_MAX_LEN + 5, " o%013zu%s", offset,
+		    offset + len < item->value.len ? " m" : "");
 	p = put_slice(p, SLICE_LITERAL("\r\n"));
-	p = put_slice(put_slice(p, item->value), SLICE_LITERAL("\r\n"));
-	entry.len = (uint32_t)(p - begin);
-	b->commands.len += entry.len;
+	if (len > 0)
+		p = mempcpy(p, item->value.ptr + offset, len);
+	p = put_slice(p, SLICE_LITERAL("\r\n"));
+	b->commands.len += (size_t)(p - begin);
+	return (size_t)(p - begin);
+}
+
+static void
+batch_add_item(struct batch *b, const struct writer_item *item, uint32_t point)
+{
+	struct entry entry = {.point = point};
+	size_t offset = 0;
+
+	for (; item->is_structure && item->value.len - offset > PIECE_BYTES;
+	     offset += PIECE_BYTES) {
+		entry.lead_len = (uint32_t)add_command(b, item, offset, PIECE_BYTES);
+		entry.len += entry.lead_len;
+		entry.leads++;
+	}
+	entry.len += add_command(b, item, offset, item->value.len - offset);
 	buffer_append(&b->entries, &entry, sizeof(entry));
 }
 
@@ -171,7 +199,8 @@ batch_add_removal(struct batch *b, struct slice key, uint32_t point)
 	char *p = put_key(put_slice(command, SLICE_LITERAL("restore ")), key);
 
 	p = put_slice(p, SLICE_LITERAL(" 0 0 0 d\r\n\r\n"));
-	batch_add(b, command, (struct entry){(uint32_t)(p - command), point, true});
+	batch_add(b, command,
+	    (struct entry){.len = (size_t)(p - command), .point = point, .is_removal = true});
 }
 
 /* ---------------------------------------------------------------- pipes */
@@ -233,6 +262,8 @@ count_reply(struct writer_lane *lane, unsigned node, struct slice line)
 		counts->too_large++;
 	} else if (slice_has_prefix(line, "SERVER_ERROR out of memory")) {
 		counts->no_memory++;
+	} else if (slice_is(line, "CLIENT_ERROR bad structure")) {
+		counts->invalid++;
 	} else if (slice_has_prefix(line, "SERVER_ERROR stored here")) {
 		counts->stored++;
 		counts->unconfirmed++;
@@ -250,6 +281,15 @@ count_reply(struct writer_lane *lane, unsigned node, struct slice line)
 	return true;
 }
 
+static void
+skip_replies(struct pipe *p, uint32_t count)
+{
+	struct slice line;
+
+	while (p->answered < count && session_line(&p->session, &line))
+		p->answered++;
+}
+
 /* Reads the replies of NODE to ENTRY. Returns false if the entry must be sent again. */
 static bool
 read_replies(struct writer_lane *lane, unsigned node, struct entry entry)
@@ -257,6 +297,8 @@ read_replies(struct writer_lane *lane, unsigned node, struct entry entry)
 	struct session *session = &lane->pipes[node].session;
 	struct slice line;
 
+	skip_replies(&lane->pipes[node], entry.leads);
+	lane->pipes[node].answered = 0;
 	if (!session_line(session, &line))
 		return false;
 	if (!entry.is_removal)
@@ -298,6 +340,7 @@ publish_counts(struct writer_lane *lane)
 	all->expired += own->expired;
 	all->too_large += own->too_large;
 	all->no_memory += own->no_memory;
+	all->invalid += own->invalid;
 	all->unconfirmed += own->unconfirmed;
 	(void)pthread_mutex_unlock(&lane->writer->lock);
 	*own = (struct writer_counts){0};
@@ -346,6 +389,23 @@ pipe_collect(struct writer_lane *lane, unsigned node)
 	publish_counts(lane);
 }
 
+/* A large structure is alone in its batch. Its replies would not fit the server's output limit. */
+static void
+send_in_windows(struct pipe *p)
+{
+	const struct entry first = batch_entry(&p->sent, 0);
+	const size_t window = (size_t)WINDOW_PIECES * first.lead_len;
+	struct slice rest = buffer_slice(&p->sent.commands);
+
+	for (uint32_t sent = 0; first.leads - sent > WINDOW_PIECES; sent += WINDOW_PIECES) {
+		if (!session_send(&p->session, slice_of(rest.ptr, window)))
+			return;
+		slice_advance(&rest, window);
+		skip_replies(p, sent);
+	}
+	(void)session_send(&p->session, rest);
+}
+
 /* Sends the batch that was filled for NODE. A failure shows when its replies are collected. */
 static void
 pipe_send(struct writer_lane *lane, unsigned node)
@@ -367,7 +427,7 @@ pipe_send(struct writer_lane *lane, unsigned node)
 	if (p->waits)
 		buffer_append(&p->sent.commands, wait,
 		    (size_t)snprintf(wait, sizeof(wait), "wait %u %d\r\n", lane->replicas, limit));
-	(void)session_send(&p->session, buffer_slice(&p->sent.commands));
+	send_in_windows(p);
 }
 
 /* Returns how many replicas can confirm a write. */
@@ -503,10 +563,12 @@ writer_put(struct writer_lane *lane, const struct writer_item *item)
 		lane->counts.expired++;
 		return;
 	}
-	if (item->value.len > VALUE_MAX) {
+	if (item->value.len > VALUE_MAX && !item->is_structure) {
 		lane->counts.too_large++;
 		return;
 	}
+	if (item->is_structure && item->value.len > WINDOW_PIECES * PIECE_BYTES)
+		writer_flush(lane);
 	point = fleet_point(&lane->fleet, item->key);
 	batch_add_item(batch_for(lane, point), item, point);
 	/* Flushing after a large value keeps one of them in memory, and not two for each node. */

@@ -25,9 +25,10 @@ struct writer_item {
 	struct slice key; /* 1 to 250 arbitrary bytes */
 	struct slice value;
 	uint32_t flags;
-	uint64_t expires; /* Unix time in seconds; 0 = never */
-	uint16_t ms;      /* the item lives so many milliseconds longer, up to 1000 */
-	bool base64;      /* meta commands return the key in base64 */
+	uint64_t expires;  /* Unix time in seconds; 0 = never */
+	uint16_t ms;       /* the item lives so many milliseconds longer, up to 1000 */
+	bool base64;       /* meta commands return the key in base64 */
+	bool is_structure; /* the value is an object (proto/resp/rdb.h) */
 };
 
 /* Each item is counted once. If a reply was lost, a stored item can count as existing. */
@@ -37,6 +38,7 @@ struct writer_counts {
 	uint64_t expired;
 	uint64_t too_large;   /* above the target's -I */
 	uint64_t no_memory;   /* the target is full and does not evict */
+	uint64_t invalid;     /* a structure that contradicts itself */
 	uint64_t unconfirmed; /* of the stored items, those that replicas did not confirm in time */
 };
 

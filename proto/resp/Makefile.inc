@@ -2,6 +2,9 @@ EXTRA_DIST += proto/resp/README.md
 proto_libproto_a_SOURCES += \
 	proto/resp/double.c proto/resp/double.h \
 	proto/resp/dump.c proto/resp/dump.h \
+	proto/resp/rdb.c proto/resp/rdb.h \
+	proto/resp/rdb_input.c proto/resp/rdb_input.h \
+	proto/resp/rdb_pack.c proto/resp/rdb_pack.h \
 	proto/resp/keys.c proto/resp/keys.h \
 	proto/resp/number.c proto/resp/number.h \
 	proto/resp/parse.c proto/resp/parse.h \

@@ -5,21 +5,7 @@
 
 #include "base/assert.h"
 #include "proto/resp/number.h"
-
-/* Redis accepts payloads up to its own version. This is that of Redis 5. */
-#define VERSION_WRITTEN 9u
-
-enum { TYPE_STRING = 0, TYPE_LAST = 31 };
-
-/* The first byte of a length. Below LENGTH_14 it is the length itself. */
-enum {
-	LENGTH_14 = 0x40, /* with the upper six bits of the length */
-	LENGTH_32 = 0x80,
-	LENGTH_64 = 0x81,
-	INTEGER_8 = 0xc0,
-	INTEGER_32 = 0xc2,
-	COMPRESSED = 0xc3,
-};
+#include "proto/resp/rdb.h"
 
 /* ---------------------------------------------------------------- CRC-64/REDIS (Jones) */
 
@@ -46,16 +32,16 @@ dump_checksum(uint64_t crc, struct slice bytes)
 
 /* ---------------------------------------------------------------- writing */
 
-static char *
-write_big_endian(char *p, uint32_t v, unsigned n)
+char *
+dump_write_big(char *p, uint64_t v, unsigned n)
 {
 	while (n-- > 0)
 		*p++ = (char)(v >> (8 * n));
 	return p;
 }
 
-static char *
-write_little_endian(char *p, uint64_t v, unsigned n)
+char *
+dump_write_little(char *p, uint64_t v, unsigned n)
 {
 	for (unsigned i = 0; i < n; i++)
 		*p++ = (char)(v >> (8 * i));
@@ -63,131 +49,45 @@ write_little_endian(char *p, uint64_t v, unsigned n)
 }
 
 char *
-dump_write_head(char *p, uint32_t size)
+dump_write_length(char *p, uint64_t n)
 {
-	*p++ = TYPE_STRING;
-	if (size < 1u << 6)
-		return write_big_endian(p, size, 1);
-	if (size < 1u << 14)
-		return write_big_endian(p, LENGTH_14 << 8 | size, 2);
-	*p++ = (char)LENGTH_32;
-	return write_big_endian(p, size, 4);
+	if (n < 1u << 6)
+		return dump_write_big(p, n, 1);
+	if (n < 1u << 14)
+		return dump_write_big(p, RDB_LENGTH_14 << 8 | n, 2);
+	*p++ = (char)(n <= UINT32_MAX ? RDB_LENGTH_32 : RDB_LENGTH_64);
+	return dump_write_big(p, n, n <= UINT32_MAX ? 4 : 8);
 }
 
 char *
-dump_write_tail(char *p, uint64_t crc)
+dump_write_head(char *p, uint32_t size)
 {
-	char *end = write_little_endian(p, VERSION_WRITTEN, 2);
+	*p++ = RDB_TYPE_STRING;
+	return dump_write_length(p, size);
+}
 
-	return write_little_endian(end, dump_checksum(crc, slice_of(p, 2)), 8);
+char *
+dump_write_tail(char *p, enum dump_version version, uint64_t crc)
+{
+	char *end = dump_write_little(p, version, 2);
+
+	return dump_write_little(end, dump_checksum(crc, slice_of(p, 2)), 8);
 }
 
 /* ---------------------------------------------------------------- reading */
 
-/* Takes N bytes off IN, and appends them to the digits of *V in base 256. */
-static bool
-take_big_endian(struct slice *in, unsigned n, uint64_t *v)
-{
-	if (in->len < n)
-		return false;
-	for (unsigned i = 0; i < n; i++)
-		*v = *v << 8 | (unsigned char)in->ptr[i];
-	slice_advance(in, n);
-	return true;
-}
-
-static bool
-take_byte(struct slice *in, uint64_t *v)
-{
-	*v = 0;
-	return take_big_endian(in, 1, v);
-}
-
-static uint64_t
-read_little_endian(const char *p, unsigned n)
-{
-	uint64_t v = 0;
-
-	while (n-- > 0)
-		v = v << 8 | (unsigned char)p[n];
-	return v;
-}
-
-static bool
-take_length(struct slice *in, uint64_t *length)
-{
-	uint64_t first;
-
-	if (!take_byte(in, &first) || first > LENGTH_64)
-		return false;
-	if (first < LENGTH_32) {
-		*length = first % LENGTH_14;
-		return take_big_endian(in, first >= LENGTH_14, length);
-	}
-	*length = 0;
-	return take_big_endian(in, first == LENGTH_32 ? 4 : 8, length);
-}
-
-static bool
-parse_integer(struct slice in, unsigned width, struct dump_string *string)
-{
-	const int64_t sign = INT64_C(1) << (8 * width - 1);
-	char text[RESP_INTEGER_MAX];
-
-	if (in.len != width)
-		return false;
-	string->encoding = DUMP_INTEGER;
-	string->integer = (int32_t)(((int64_t)read_little_endian(in.ptr, width) ^ sign) - sign);
-	string->size = (size_t)(resp_format_integer(text, string->integer) - text);
-	return true;
-}
-
-/* Three bytes of LZF yield at most 264. A larger size is a lie, and must not cost memory. */
-static bool
-parse_compressed(struct slice in, struct dump_string *string)
-{
-	uint64_t stored, size;
-
-	if (!take_length(&in, &stored) || !take_length(&in, &size) || stored != in.len ||
-	    size > stored * (264 / 3))
-		return false;
-	*string = (struct dump_string){.size = size, .bytes = in, .encoding = DUMP_COMPRESSED};
-	return true;
-}
-
-static bool
-parse_string(struct slice in, struct dump_string *string)
-{
-	struct slice rest = in;
-	uint64_t first, size;
-
-	if (!take_byte(&rest, &first))
-		return false;
-	if (first >= INTEGER_8 && first <= INTEGER_32)
-		return parse_integer(rest, 1u << (first - INTEGER_8), string);
-	if (first == COMPRESSED)
-		return parse_compressed(rest, string);
-	if (!take_length(&in, &size) || size != in.len)
-		return false;
-	*string = (struct dump_string){.size = size, .bytes = in, .encoding = DUMP_PLAIN};
-	return true;
-}
-
 enum dump_result
 dump_parse(struct slice payload, struct dump_string *string)
 {
-	uint64_t type;
+	struct rdb_input in = {.bytes = payload};
 
-	if (payload.len < DUMP_TAIL_SIZE ||
-	    dump_checksum(0, slice_of(payload.ptr, payload.len - 8)) !=
-		read_little_endian(payload.ptr + payload.len - 8, 8))
+	if (payload.len < DUMP_TAIL_SIZE || dump_checksum(0, payload) != 0)
 		return DUMP_BAD_CHECKSUM;
-	payload.len -= DUMP_TAIL_SIZE;
-	if (!take_byte(&payload, &type) || type > TYPE_LAST)
-		return DUMP_BAD_FORMAT;
-	if (type != TYPE_STRING)
+	in.bytes.len -= DUMP_TAIL_SIZE;
+	if (rdb_take_big(&in, 1) != RDB_TYPE_STRING)
 		return DUMP_NOT_A_STRING;
-	return parse_string(payload, string) ? DUMP_OK : DUMP_BAD_FORMAT;
+	*string = rdb_take_string(&in, SIZE_MAX);
+	return in.status == RDB_OK && in.bytes.len == 0 ? DUMP_OK : DUMP_BAD_FORMAT;
 }
 
 /* ---------------------------------------------------------------- LZF
@@ -203,6 +103,16 @@ struct output {
 };
 
 static bool
+take_byte(struct slice *in, uint64_t *v)
+{
+	if (in->len == 0)
+		return false;
+	*v = (unsigned char)in->ptr[0];
+	slice_advance(in, 1);
+	return true;
+}
+
+static bool
 copy_literal(struct slice *in, size_t n, struct output *out)
 {
 	if (n > in->len || n > out->size - out->len)
@@ -216,10 +126,11 @@ copy_literal(struct slice *in, size_t n, struct output *out)
 static bool
 copy_repeat(struct slice *in, uint64_t first, struct output *out)
 {
-	uint64_t n = first >> 5, more = 0, back = first & 0x1f;
+	uint64_t n = first >> 5, more = 0, back;
 
-	if (!take_big_endian(in, n == 7, &more) || !take_big_endian(in, 1, &back))
+	if ((n == 7 && !take_byte(in, &more)) || !take_byte(in, &back))
 		return false;
+	back |= (first & 0x1f) << 8;
 	n += more + 2;
 	if (back >= out->len || n > out->size - out->len)
 		return false;

@@ -1,10 +1,10 @@
-/* proto/resp/dump.h: the payload of DUMP and RESTORE, which is a string in Redis' RDB encoding.
+/* proto/resp/dump.h: the payload of DUMP and RESTORE, in Redis' RDB encoding. For a string:
  *
  *	[type: 1][length: 1 to 9][the string][RDB version: 2][CRC-64 of all before it: 8]
  *	'---------- head --------'           '------------------ tail -----------------'
  *
  * Redis may also encode the string as an integer, or compress it with LZF. Both are read, and
- * neither is written.
+ * neither is written. Other types have the same tail, and rdb.h reads what precedes it.
  */
 #ifndef PROTO_RESP_DUMP_H
 #define PROTO_RESP_DUMP_H
@@ -15,15 +15,24 @@
 
 #include "base/slice.h"
 
-#define DUMP_HEAD_MAX  6u
-#define DUMP_TAIL_SIZE 10u
+#define DUMP_HEAD_MAX   6u
+#define DUMP_TAIL_SIZE  10u
+#define DUMP_LENGTH_MAX 9u
 
-/* Continues the checksum CRC, which starts at 0, over BYTES. */
+/* Redis accepts payloads up to its own RDB version. */
+enum dump_version { DUMP_FOR_REDIS_5 = 9, DUMP_FOR_REDIS_7 };
+
+/* Continues the checksum CRC, which starts at 0, over BYTES. Over an intact payload it is 0. */
 uint64_t dump_checksum(uint64_t crc, struct slice bytes);
 
 /* Write at P and return the end. SIZE is that of the string; CRC covers the head and the string. */
 char *dump_write_head(char *p, uint32_t size);
-char *dump_write_tail(char *p, uint64_t crc);
+char *dump_write_tail(char *p, enum dump_version version, uint64_t crc);
+char *dump_write_length(char *p, uint64_t n);
+
+/* The same for V in N bytes, big or little endian. */
+char *dump_write_big(char *p, uint64_t v, unsigned n);
+char *dump_write_little(char *p, uint64_t v, unsigned n);
 
 enum dump_result {
 	DUMP_OK,

@@ -47,7 +47,7 @@ COMMAND(MN, META, "mn", "", bare, meta_noop,
     CMD_FENCE, NOTHING, OTHER, "meta no-op: a fence in a pipeline")
 COMMAND(ME, META, "me", "<key> [b]", key_base64, meta_debug,
     CMD_READ | CMD_KEY, READ, OTHER, "meta debug: what is known of an item")
-COMMAND(RESTORE, META, "restore", "<key> <flags> <exptime> <bytes> [b] [p<time>] [d]", escaped_data, restore,
+COMMAND(RESTORE, META, "restore", "<key> <flags> <exptime> <bytes> [b] [p<time>] [d] [o<offset> [m]]", escaped_data, restore,
     CMD_WRITE | CMD_KEY | CMD_VALUE | CMD_UNFORWARDED, WRITE, SET, "add an item from a backup or an import")
 
 /* ---------------------------------------------------------------- administration */

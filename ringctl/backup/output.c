@@ -218,16 +218,18 @@ append_record(struct buffer *records, const struct logfile_record *record)
 	records->len += size;
 }
 
+/* A structure may be too large for the fields of a PIECE. */
 static void
 write_parts(struct output *out, struct buffer *records, const struct logfile_record *item)
 {
+	const uint8_t kind = item->type == LOGFILE_STRING ? LOGFILE_PIECE : LOGFILE_LEAD;
 	struct logfile_record part = *item;
 	struct slice rest = item->value;
 
-	part.in_parts = true;
+	part.in_parts = kind == LOGFILE_PIECE;
 	part.size = (uint32_t)rest.len;
 	while (rest.len > 0) {
-		part.kind = rest.len > PART_BYTES ? LOGFILE_PIECE : LOGFILE_PUT;
+		part.kind = rest.len > PART_BYTES ? kind : LOGFILE_PUT;
 		part.offset = (uint32_t)(item->value.len - rest.len);
 		part.value = slice_of(rest.ptr, rest.len > PART_BYTES ? PART_BYTES : rest.len);
 		slice_advance(&rest, part.value.len);

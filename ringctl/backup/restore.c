@@ -193,7 +193,7 @@ read_chunk(struct restore *r, struct backup_chunk *chunk)
 static bool
 is_supported(const struct logfile_record *item)
 {
-	return item->type == LOGFILE_STRING && !(item->marks & LOGFILE_STALE);
+	return item->type < LOGFILE_TYPES && !(item->marks & LOGFILE_STALE);
 }
 
 static void
@@ -230,6 +230,7 @@ send_chunk(struct writer_lane *lane, struct backup_chunk *chunk)
 				.flags = item.flags,
 				.expires = item.expiry,
 				.ms = item.ms,
+				.is_structure = item.type != LOGFILE_STRING,
 				.base64 = (item.marks & LOGFILE_TAGGED) != 0});
 		else
 			unsupported++;
@@ -437,11 +438,13 @@ restore(struct restore *r, json_t *result)
 	put_count(result, "expired", counts.expired);
 	put_count(result, "too_large", counts.too_large);
 	put_count(result, "no_memory", counts.no_memory);
+	put_count(result, "invalid", counts.invalid);
 	put_count(result, "unconfirmed", counts.unconfirmed);
 	put_count(result, "evicted", evictions_since(&census));
 	fleet_fini(&census.fleet);
-	return counts.too_large + counts.no_memory + r->unsupported > 0 ? STATUS_REFUSED
-									: STATUS_OK;
+	return counts.too_large + counts.no_memory + counts.invalid + r->unsupported > 0
+	    ? STATUS_REFUSED
+	    : STATUS_OK;
 }
 
 json_t *
@@ -479,6 +482,7 @@ print_exceptions(json_t *result)
 	    {"expired", "expired since the backup"},
 	    {"too_large", "refused as too large; raise the target's -I"},
 	    {"no_memory", "refused, because the target is full; raise its -m"},
+	    {"invalid", "refused as malformed structures"},
 	    {"unsupported", "of a type that only a newer ringctl can restore"},
 	    {"unconfirmed", "stored, but not confirmed by the replicas; check ringctl status"},
 	    {"evicted", "evicted by the target meanwhile, because it is full; raise its -m"},

@@ -85,6 +85,10 @@ parse_extra(struct slice word, struct logfile_record *item)
 		item->marks = LOGFILE_TAGGED;
 		return true;
 	}
+	if (slice_take_prefix(&word, "t")) {
+		item->type = number_parse_u64(word, &at) && at <= UINT8_MAX ? (uint8_t)at : 0;
+		return item->type != LOGFILE_STRING;
+	}
 	if (!slice_take_prefix(&word, "p") || !number_parse_u64(word, &at) || at < 1000)
 		return false;
 	item->expiry = at / 1000 < UINT32_MAX ? (uint32_t)(at / 1000) : UINT32_MAX;
@@ -128,17 +132,37 @@ read_bytes(struct stream *s, struct logfile_record *item)
 	    session_fail(&s->session, "a value does not have the announced length");
 }
 
+/* Handles a LINE between two items, or returns false. LEADS collects the beginning of a structure. */
+static bool
+read_between(struct stream *s, struct slice line, struct buffer *leads)
+{
+	struct logfile_record lead = {0};
+	uint64_t len;
+
+	if (slice_is(line, "VOID"))
+		leads->len = 0;
+	if (slice_is(line, "VOID") || slice_is(line, "MORE"))
+		return true;
+	if (!take_numbers(&line, SLICE_LITERAL("LEAD"), &len, 1) || len > LOGFILE_VALUE_MAX)
+		return false;
+	lead.value.len = (size_t)len;
+	if (read_bytes(s, &lead))
+		buffer_append(leads, lead.value.ptr, lead.value.len);
+	return true;
+}
+
 /* Returns false at the end of the stream, whether that is complete or not. */
 static bool
-next_item(struct stream *s, struct logfile_record *item)
+next_item(struct stream *s, struct logfile_record *item, struct buffer *leads)
 {
 	struct slice line;
 
+	buffer_clear(leads, LOGFILE_PAYLOAD_MAX);
 	while (session_line(&s->session, &line)) {
 		if (parse_item(line, item)) {
 			if (read_bytes(s, item))
 				return true;
-		} else if (!slice_is(line, "MORE")) {
+		} else if (!read_between(s, line, leads)) {
 			if (!slice_is(line, "END"))
 				fail(s, line);
 			return false;
@@ -153,8 +177,13 @@ stream_copy(struct stream *s, const struct coverage *coverage, struct output *ou
 {
 	struct output_batch batch = {0};
 	struct logfile_record item;
+	struct buffer leads = {0};
 
-	while (next_item(s, &item)) {
+	while (next_item(s, &item, &leads)) {
+		if (leads.len > 0 && item.type != LOGFILE_STRING) {
+			buffer_append(&leads, item.value.ptr, item.value.len);
+			item.value = buffer_slice(&leads);
+		}
 		if (!coverage_lacks(coverage, s->fleet, item.key))
 			continue;
 		if (s->fleet->topology != NULL)
@@ -162,6 +191,7 @@ stream_copy(struct stream *s, const struct coverage *coverage, struct output *ou
 		output_add(out, &batch, &item);
 	}
 	session_close(&s->session);
+	buffer_fini(&leads);
 	output_flush(out, &batch);
 }
 

@@ -112,6 +112,20 @@ print_hotkeys(json_t *result)
 
 /* ---------------------------------------------------------------- bigkeys */
 
+/* A node of release 0.2.0 has only strings, and reports only their size. */
+static json_t *
+big_key(const struct answers *all, unsigned i, unsigned rank, const char *key)
+{
+	const char *type = answers_figure(all, i, rank, "type");
+	const json_int_t size = figure_number(answers_figure(all, i, rank, "size"));
+	const json_int_t length =
+	    type != NULL ? figure_number(answers_figure(all, i, rank, "length")) : size;
+
+	return json_pack("{s:s, s:o, s:I, s:s, s:I, s:o}", "key", key, "key_text", key_text(key),
+	    "size", size, "type", type != NULL ? type : "string", "length", length, "node",
+	    answers_name(all, i));
+}
+
 json_t *
 run_bigkeys(const struct options *o, const struct arguments *a, enum status *status)
 {
@@ -129,11 +143,7 @@ run_bigkeys(const struct options *o, const struct arguments *a, enum status *sta
 		for (unsigned rank = 1;
 		     all.stats[i] != NULL && (key = answers_figure(&all, i, rank, "key")) != NULL;
 		     rank++)
-			(void)json_array_append_new(keys,
-			    json_pack("{s:s, s:o, s:I, s:o}", "key", key, "key_text", key_text(key),
-				"size",
-				(json_int_t)figure_number(answers_figure(&all, i, rank, "size")),
-				"node", answers_name(&all, i)));
+			(void)json_array_append_new(keys, big_key(&all, i, rank, key));
 	return json_pack(
 	    "{s:o, s:o}", "keys", first_of(keys, n, "size"), "not_asked", answers_forget(&all));
 }
@@ -144,9 +154,9 @@ print_bigkeys(json_t *result)
 	json_t *one;
 	size_t i;
 
-	(void)printf("%-40s %12s  node\n", "key", "bytes");
-	json_array_foreach(json_object_get(result, "keys"), i, one)(void)
-	    printf("%-40s %12lld  %s\n", string_in(one, "key_text"), number_in(one, "size"),
-		text_in(one, "node"));
+	(void)printf("%-40s %12s  %-6s %10s  node\n", "key", "bytes", "type", "length");
+	json_array_foreach(json_object_get(result, "keys"), i, one)(void) printf(
+	    "%-40s %12lld  %-6s %10lld  %s\n", string_in(one, "key_text"), number_in(one, "size"),
+	    string_in(one, "type"), number_in(one, "length"), text_in(one, "node"));
 	answers_print_missing(result);
 }

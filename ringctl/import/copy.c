@@ -52,7 +52,8 @@ struct copier {
 	const struct listed_key *step;
 	struct listed_key sent[BATCH_KEYS];
 	struct reading as_read[BATCH_KEYS];
-	size_t sent_count, checked_count;
+	bool is_checked[BATCH_KEYS];
+	size_t sent_count;
 	uint64_t bytes_read;
 };
 
@@ -83,6 +84,7 @@ store_item(void *context, size_t i, const struct reading *r)
 	if (r->skip != SKIP_NONE) {
 		sink_skip(c->lane.sink, r->skip);
 	} else if (sink_put(&c->lane, &r->item)) {
+		c->is_checked[c->sent_count] = false;
 		c->sent[c->sent_count] = c->step[i];
 		c->as_read[c->sent_count] = *r;
 		c->as_read[c->sent_count++].item.key = c->step[i].key;
@@ -108,7 +110,7 @@ check_item(void *context, size_t i, const struct reading *r)
 
 	if (!is_unchanged(&c->as_read[i], r, now > c->asked_ms ? now - c->asked_ms : 0))
 		sink_take_back(&c->lane, &c->as_read[i].item);
-	c->checked_count++;
+	c->is_checked[i] = true;
 }
 
 static bool
@@ -126,7 +128,7 @@ copy_step(struct copier *c, const struct listed_key *keys, size_t count)
 	bool ok;
 
 	c->step = keys;
-	c->sent_count = c->checked_count = 0;
+	c->sent_count = 0;
 	c->bytes_read = 0;
 	ok = fetch(c, (struct fetch){.keys = keys, .count = count, .visit = store_item});
 	sink_flush(&c->lane);
@@ -138,8 +140,9 @@ copy_step(struct copier *c, const struct listed_key *keys, size_t count)
 		    .count = c->sent_count,
 		    .only_version = true,
 		    .visit = check_item});
-	for (size_t i = c->checked_count; i < c->sent_count; i++)
-		sink_take_back(&c->lane, &c->as_read[i].item);
+	for (size_t i = 0; i < c->sent_count; i++)
+		if (!c->is_checked[i])
+			sink_take_back(&c->lane, &c->as_read[i].item);
 	sink_flush(&c->lane);
 	return ok;
 }

@@ -19,6 +19,7 @@ struct import_item {
 	/* A Redis key is encoded for DATABASE, and keeps the milliseconds of its expiry. */
 	bool is_redis;
 	uint32_t database;
+	bool is_structure; /* as in struct writer_item */
 };
 
 static inline uint64_t

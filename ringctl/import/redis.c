@@ -1,20 +1,24 @@
 /* ringctl/import/redis.c: Redis and Valkey as a source; see source.h.
  *
- * SCAN lists the keys, and GET and PTTL read them. Hosted services allow these commands, and they
- * are the same in every release. hiredis parses the replies.
+ * SCAN lists the keys, and GET and PTTL read them. Hosted services allow these commands. A key of
+ * another type is read with DUMP, which returns one state of it. hiredis parses the replies.
  */
 #include <hiredis/hiredis.h>
 #include <inttypes.h>
+#include <stdatomic.h>
 #include <stdio.h>
 #include <xxhash.h>
 
 #include "base/host_port.h"
 #include "base/number.h"
+#include "cluster/object_digest.h"
 #include "ringctl/import/interrupt.h"
 #include "ringctl/import/source.h"
 #include "ringctl/progress.h"
 
 #define SCAN_COUNT "1000"
+#define DUMP_BYTES ((size_t)1 << 20) /* to aim at for the replies of one round trip */
+#define DUMPS_MAX  64u
 #define CURSOR_MAX 64u
 #define REPLY_MAX  ((size_t)IMPORT_VALUE_MAX + (1u << 20))
 
@@ -337,6 +341,16 @@ skip_of(const redisReply *reply)
 	return SKIP_NONE;
 }
 
+static void
+note_refusal(const struct upstream *s)
+{
+	static atomic_bool is_noted;
+
+	if (!atomic_exchange(&is_noted, true))
+		progress_note("%s refuses DUMP, so only strings are imported; grant the user +dump",
+		    s->server->name);
+}
+
 /* PTTL returns -1 for a key without a TTL, and -2 for a missing key. */
 static bool
 describe(struct upstream *s, const struct fetch *f, const redisReply *value, const redisReply *ttl,
@@ -344,15 +358,23 @@ describe(struct upstream *s, const struct fetch *f, const redisReply *value, con
 {
 	if ((r->skip = skip_of(value)) != SKIP_NONE || (r->skip = skip_of(ttl)) != SKIP_NONE)
 		return true;
+	if (r->item.is_structure && (is_error(value, "NOPERM") || is_error(value, "ERR"))) {
+		note_refusal(s);
+		r->skip = SKIP_UNREADABLE;
+		return true;
+	}
 	if (value->type != REDIS_REPLY_STRING && value->type != REDIS_REPLY_NIL)
-		return reject(s, "GET", value);
+		return reject(s, r->item.is_structure ? "DUMP" : "GET", value);
 	if (ttl->type != REDIS_REPLY_INTEGER)
 		return reject(s, "PTTL", ttl);
 	if (value->type == REDIS_REPLY_NIL || ttl->integer < -1)
 		r->skip = SKIP_GONE;
 	r->item.value = text_of(value);
 	r->item.expires_ms = ttl->integer < 0 ? 0 : f->asked_ms + (uint64_t)ttl->integer;
-	r->version = XXH3_64bits(r->item.value.ptr, r->item.value.len);
+	if (!r->item.is_structure)
+		r->version = XXH3_64bits(r->item.value.ptr, r->item.value.len);
+	else if (r->skip == SKIP_NONE && !object_digest(&r->item.value, &r->version))
+		r->skip = SKIP_TYPE;
 	return true;
 }
 
@@ -367,25 +389,68 @@ read_item(struct upstream *s, const struct fetch *f, struct reading *r)
 	return ok;
 }
 
+static void
+request_item(struct upstream *s, struct slice command, struct slice key)
+{
+	upstream_write(s, SLICE_LITERAL("*2\r\n"));
+	write_argument(s, command);
+	write_argument(s, key);
+	upstream_write(s, SLICE_LITERAL("*2\r\n$4\r\nPTTL\r\n"));
+	write_argument(s, key);
+}
+
+static struct reading
+reading_of(const struct upstream *s, struct slice key, bool is_structure)
+{
+	return (struct reading){.item = {.key = key,
+				    .is_redis = true,
+				    .database = s->server->database,
+				    .is_structure = is_structure}};
+}
+
+/* Reads the COUNT keys of F whose numbers are in WHICH. Redis holds the replies of a round trip in
+ * its memory, so round trips grow only while the replies are small. */
+static bool
+fetch_structures(struct upstream *s, struct fetch f, const size_t *which, size_t count)
+{
+	for (size_t done = 0, width = 1; done < count;) {
+		const size_t end = count - done < width ? count : done + width;
+		size_t bytes = 0;
+
+		f.asked_ms = import_now_ms();
+		for (size_t i = done; i < end; i++)
+			request_item(s, SLICE_LITERAL("DUMP"), f.keys[which[i]].key);
+		for (; done < end; done++) {
+			struct reading r = reading_of(s, f.keys[which[done]].key, true);
+
+			if (!read_item(s, &f, &r))
+				return false;
+			bytes += r.item.value.len;
+			f.visit(f.context, which[done], &r);
+		}
+		width = bytes > DUMP_BYTES ? 1 : width < DUMPS_MAX ? 4 * width : width;
+	}
+	return true;
+}
+
 static bool
 fetch(struct upstream *s, const struct fetch *f)
 {
+	size_t structures[BATCH_KEYS], count = 0;
+
+	for (size_t i = 0; i < f->count; i++)
+		request_item(s, SLICE_LITERAL("GET"), f->keys[i].key);
 	for (size_t i = 0; i < f->count; i++) {
-		upstream_write(s, SLICE_LITERAL("*2\r\n$3\r\nGET\r\n"));
-		write_argument(s, f->keys[i].key);
-		upstream_write(s, SLICE_LITERAL("*2\r\n$4\r\nPTTL\r\n"));
-		write_argument(s, f->keys[i].key);
-	}
-	for (size_t i = 0; i < f->count; i++) {
-		struct reading r = {
-		    .item = {
-			.key = f->keys[i].key, .is_redis = true, .database = s->server->database}};
+		struct reading r = reading_of(s, f->keys[i].key, false);
 
 		if (!read_item(s, f, &r))
 			return false;
-		f->visit(f->context, i, &r);
+		if (r.skip == SKIP_TYPE)
+			structures[count++] = i;
+		else
+			f->visit(f->context, i, &r);
 	}
-	return true;
+	return count == 0 || fetch_structures(s, *f, structures, count);
 }
 
 const struct source_type redis_source = {.key_max = KEY_BYTES_MAX,

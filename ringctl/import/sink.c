@@ -118,8 +118,10 @@ sink_put(struct sink_lane *lane, const struct import_item *item)
 {
 	struct sink *s = lane->sink;
 	char name[KEY_NAME_MAX];
-	struct writer_item stored = {
-	    .key = name_of(s, item, name), .value = item->value, .flags = item->flags};
+	struct writer_item stored = {.key = name_of(s, item, name),
+	    .value = item->value,
+	    .flags = item->flags,
+	    .is_structure = item->is_structure};
 
 	stored.base64 = key_name_form(stored.key) == 0 && key_needs_base64(stored.key);
 	if (!item->is_redis && !key_fits_meta(item->key)) {
@@ -237,6 +239,7 @@ settle(struct sink *s)
 	s->skipped[SKIP_EXPIRED] += counts.expired;
 	s->skipped[SKIP_TOO_LARGE] += counts.too_large;
 	s->skipped[SKIP_NO_MEMORY] += counts.no_memory;
+	s->skipped[SKIP_TYPE] += counts.invalid;
 	return counts.unconfirmed;
 }
 

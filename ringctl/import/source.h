@@ -49,7 +49,7 @@ struct source_type {
 	 * false, without failing the connection, if the spool is aborted or the import interrupted. */
 	bool (*list)(struct upstream *s, struct spool *spool, struct sink *sink);
 
-	/* Reads the keys in one round trip, and visits each once, in order. */
+	/* Reads the keys, and visits each once, in any order. */
 	bool (*fetch)(struct upstream *s, const struct fetch *f);
 };
 

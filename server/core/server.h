@@ -186,6 +186,7 @@ struct server {
 
 	/* By enum protocol. Each front end sets the tables of its protocols. */
 	const struct protocol_ops *protocols[PROTOCOLS];
+	const struct object_ops *objects; /* server/core/objects.h */
 
 	/* core, by server_init. */
 	struct parse_limits limits;

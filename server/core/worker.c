@@ -19,6 +19,7 @@
 #include "server/core/slow.h"
 #include "server/core/tls_conn.h"
 #include "server/settings/settings.h"
+#include "slab/structure.h"
 
 _Thread_local const struct worker *worker_running;
 
@@ -635,4 +636,11 @@ workers_stop(struct server *server, bool drain)
 	free(server->workers);
 	server->workers = NULL;
 	server->worker_count = 0;
+}
+
+uint64_t
+item_total_locked(
+    const struct worker *w, const struct store_key *key, const struct store_view *view)
+{
+	return view->type == STORE_STRING ? item_total(w, key, view) : structure_view_bytes(view);
 }

@@ -113,6 +113,8 @@ struct worker {
 
 	struct program_worker *programs; /* server/resp/program; NULL until its first use */
 
+	LIST_HEAD(, object_upload) object_uploads; /* server/resp/types/object/pieces.c */
+
 	/* The worker's thread writes these, other threads read them. */
 	_Alignas(64) struct counters counters; /* atomic */
 	struct latencies *latencies;
@@ -331,5 +333,9 @@ item_total(const struct worker *w, const struct store_key *key, const struct sto
 	return (uint64_t)w->server->limits.item_overhead + (view->flags != 0 ? 4u : 0u) + key->len +
 	    1 + view->size + 2;
 }
+
+/* The same under the stripe's lock, where a structure counts with all of its memory. */
+uint64_t item_total_locked(
+    const struct worker *w, const struct store_key *key, const struct store_view *view);
 
 #endif

@@ -2,6 +2,7 @@
  *
  * The reply is a report: the store is scanned a few buckets at a time, as fast as the client reads.
  * The scan counts no hit and changes no item. Large values are sent from the store without a copy.
+ * A visitor cannot open a structure, so it notes the key, which is exported before the next step.
  */
 #include <stdlib.h>
 
@@ -9,11 +10,14 @@
 #include "server/command/outcome.h"
 #include "server/command/routes.h"
 #include "server/core/report.h"
+#include "server/exec/export.h"
 #include "server/exec/impl.h"
 
 #define PIECE_STEPS     64u /* steps of the scan in one piece of the report */
 #define HEARTBEAT_STEPS 16384u
-#define HEAD_MAX        (16 + 5 * (1 + NUMBER_U64_MAX_LEN)) /* a line with five numbers */
+#define HEAD_MAX        (16 + 6 * (1 + NUMBER_U64_MAX_LEN)) /* a line with six numbers */
+#define PIECE_EFFORT    30000u                              /* for structures */
+#define LEAD_BYTES      ((size_t)64 << 10)
 
 struct backup {
 	struct conn_report report;
@@ -23,6 +27,15 @@ struct backup {
 	struct key_share *share;
 	int64_t wall_zero; /* Unix time at which the store's clock was 0 */
 	int64_t epoch_ms;  /* the same in milliseconds */
+	bool is_scanned;
+
+	struct buffer noted; /* keys of structures, each with its length */
+	size_t noted_at;     /* of the next one */
+	char name[STORE_KEY_MAX];
+	struct object_export object;
+	bool is_exporting, has_leads;
+	size_t sent;     /* of object.bytes */
+	uint64_t effort; /* of this piece */
 };
 
 static char *
@@ -43,6 +56,8 @@ put_head(
 	p = put_number(p, view->size);
 	if (view->marks & STORE_TAGGED)
 		p = reply_slice(p, SLICE_LITERAL(" b"));
+	if (view->type != STORE_STRING)
+		p = number_format_u64(reply_slice(p, SLICE_LITERAL(" t")), view->type);
 	if (view->ms != 0)
 		p = number_format_u64(reply_slice(p, SLICE_LITERAL(" p")),
 		    (uint64_t)b->epoch_ms + store_view_expiry(view));
@@ -58,18 +73,14 @@ is_provisional(const struct store_view *view)
 }
 
 static void
-visit(void *context, const struct store_key *key, const struct store_view *view,
-    int slab_class UNUSED)
+send_item(const struct backup *b, const struct store_key *key, const struct store_view *view)
 {
-	const struct backup *b = context;
 	struct conn *c = b->conn;
 	struct worker *w = c->worker;
 	const bool is_large = view->value == NULL && view->size > 0;
 	const size_t copied = is_large ? 0 : view->size;
 	char *p;
 
-	if (is_provisional(view) || (b->ops != NULL && !b->ops->has(w, b->share, key, view)))
-		return;
 	if ((p = outq_reserve(&c->out, &w->source, HEAD_MAX + key->len + copied + 2)) == NULL)
 		return;
 	p = put_head(p, b, key, view);
@@ -82,10 +93,141 @@ visit(void *context, const struct store_key *key, const struct store_view *view,
 	}
 }
 
+static void
+visit(void *context, const struct store_key *key, const struct store_view *view,
+    int slab_class UNUSED)
+{
+	struct backup *b = context;
+
+	if (is_provisional(view) ||
+	    (b->ops != NULL && !b->ops->has(b->conn->worker, b->share, key, view)))
+		return;
+	if (view->type == STORE_STRING)
+		send_item(b, key, view);
+	else
+		buffer_append_counted(&b->noted, slice_of(key->data, key->len));
+}
+
+/* ---------------------------------------------------------------- structures */
+
+static void
+begin_export(struct backup *b)
+{
+	struct slice rest = buffer_bytes(&b->noted), name;
+
+	slice_advance(&rest, b->noted_at);
+	(void)slice_take_counted(&rest, &name);
+	export_begin(&b->object, b->conn,
+	    store_key(b->conn->worker->store, memcpy(b->name, name.ptr, name.len), name.len));
+	b->noted_at = b->noted.len - rest.len;
+	if (rest.len == 0)
+		b->noted.len = b->noted_at = 0;
+	b->is_exporting = true;
+	b->sent = 0;
+}
+
+static void
+send_lead(struct backup *b, struct slice bytes)
+{
+	char line[HEAD_MAX], *p = put_number(reply_slice(line, SLICE_LITERAL("LEAD")), bytes.len);
+
+	exec_reply(b->conn, slice_of(line, (size_t)(reply_line_end(p) - line)));
+	exec_reply(b->conn, bytes);
+	exec_reply(b->conn, SLICE_LITERAL("\r\n"));
+	b->has_leads = true;
+}
+
+static void
+void_leads(struct backup *b)
+{
+	if (b->has_leads)
+		exec_reply(b->conn, SLICE_LITERAL("VOID\r\n"));
+	b->has_leads = false;
+}
+
+/* The last few bytes of an object are the value of its item. */
+static void
+send_exported(struct backup *b)
+{
+	struct object_export *e = &b->object;
+	const size_t left = e->bytes.len - b->sent, len = left < LEAD_BYTES ? left : LEAD_BYTES;
+	const char *bytes = buffer_bytes(&e->bytes).ptr + b->sent;
+
+	if (e->state == EXPORT_COMPLETE && left <= STRUCTURE_PACKED_BYTES) {
+		e->view.value = bytes;
+		e->view.size = (uint32_t)len;
+		send_item(b, &e->key, &e->view);
+		b->is_exporting = b->has_leads = false;
+	} else {
+		send_lead(b, slice_of(bytes, len));
+	}
+	b->sent += len;
+	if (len == left)
+		b->sent = e->bytes.len = 0;
+}
+
+static void
+visit_again(struct backup *b)
+{
+	struct store_entry entry;
+
+	void_leads(b);
+	store_enter_from(b->conn->worker->store, &b->object.key, &entry, STORE_FROM_SELF);
+	if (entry.found)
+		visit(b, &b->object.key, &entry.view, 0);
+	store_leave(&entry);
+	b->is_exporting = false;
+}
+
+static enum report_result
+step_export(struct backup *b)
+{
+	struct object_export *e = &b->object;
+
+	if (!b->is_exporting)
+		begin_export(b);
+	if (e->state == EXPORT_UNLOCKED && e->bytes.len == 0)
+		b->effort += export_step(e, PIECE_EFFORT);
+	if (e->state == EXPORT_LOCKED) {
+		void_leads(b);
+		exec_reply(b->conn, SLICE_LITERAL("MORE\r\n"));
+		return REPORT_PAUSE;
+	}
+	if (e->state == EXPORT_GONE)
+		visit_again(b);
+	else if (e->state != EXPORT_NO_MEMORY)
+		send_exported(b);
+	return REPORT_MORE;
+}
+
+/* ---------------------------------------------------------------- the report */
+
+static enum report_result
+step(struct backup *b)
+{
+	struct conn *c = b->conn;
+
+	if (b->noted.failed || b->object.state == EXPORT_NO_MEMORY) {
+		exec_reply(c, REPLY_NO_MEMORY_OTHER);
+		return REPORT_DONE;
+	}
+	if (b->is_exporting || b->noted.len > 0)
+		return step_export(b);
+	if (b->is_scanned) {
+		exec_reply(c, REPLY_END);
+		return REPORT_DONE;
+	}
+	b->is_scanned = !store_scan(c->worker->store, &b->scan, visit, b);
+	if (!b->is_scanned && b->scan.next % HEARTBEAT_STEPS == 0)
+		exec_reply(c, SLICE_LITERAL("MORE\r\n"));
+	return REPORT_MORE;
+}
+
 static enum report_result
 backup_more(struct conn *c, struct conn_report *report)
 {
 	struct backup *b = (struct backup *)report;
+	enum report_result result = REPORT_MORE;
 
 	ASSERT(worker_is_own(c->worker) && c == b->conn);
 	/* A client that keeps reading is not idle. */
@@ -95,15 +237,12 @@ backup_more(struct conn *c, struct conn_report *report)
 		    (struct outcome){.kind = OUTCOME_KEY_MOVED});
 		return REPORT_DONE;
 	}
-	for (unsigned i = 0; i < PIECE_STEPS && !conn_full(c); i++) {
-		if (!store_scan(c->worker->store, &b->scan, visit, b)) {
-			exec_reply(c, REPLY_END);
-			return REPORT_DONE;
-		}
-		if (b->scan.next % HEARTBEAT_STEPS == 0)
-			exec_reply(c, SLICE_LITERAL("MORE\r\n"));
-	}
-	return REPORT_MORE;
+	b->effort = 0;
+	for (unsigned i = 0;
+	     i < PIECE_STEPS && result == REPORT_MORE && b->effort < PIECE_EFFORT && !conn_full(c);
+	     i++)
+		result = step(b);
+	return result;
 }
 
 static void
@@ -113,6 +252,8 @@ backup_free(struct conn_report *report)
 
 	if (b->ops != NULL)
 		b->ops->free(&b->share);
+	export_fini(&b->object);
+	buffer_fini(&b->noted);
 	free(b);
 }
 

@@ -65,7 +65,7 @@ put_facts(char *p, const struct dump *d, const struct store_key *key, const stru
 	p = reply_slice(
 	    p, view->fetched ? SLICE_LITERAL(" fetch=yes") : SLICE_LITERAL(" fetch=no"));
 	p = put_number(p, SLICE_LITERAL(" cls="), (uint64_t)slab_class);
-	p = put_number(p, SLICE_LITERAL(" size="), item_total(d->conn->worker, key, view));
+	p = put_number(p, SLICE_LITERAL(" size="), item_total_locked(d->conn->worker, key, view));
 	p = put_number(p, SLICE_LITERAL(" flags="), view->flags);
 	return reply_slice(p, SLICE_LITERAL(" \n"));
 }

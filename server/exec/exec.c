@@ -13,6 +13,7 @@
 #include "server/core/errand.h"
 #include "server/core/input_budget.h"
 #include "server/core/logins.h"
+#include "server/core/objects.h"
 #include "server/core/server.h"
 #include "server/core/worker.h"
 #include "server/exec/impl.h"
@@ -47,6 +48,8 @@ closed(struct conn *c)
 	watch_closed(c);
 	slow_closed(c);
 	await_conn_closed(c);
+	if (!LIST_EMPTY(&c->worker->object_uploads))
+		c->worker->server->objects->abandon(c);
 	if (c->worker->cluster == NULL)
 		holds_drop(c);
 }

@@ -141,7 +141,7 @@ add_entries(struct replay *r, const struct store_key *key, const struct logfile_
 }
 
 static void
-edit_draft(struct replay *r, const struct logfile_record *record)
+edit_draft(struct replay *r, const struct store_key *key, const struct logfile_record *record)
 {
 	if (record->version != r->stamp.seqno) {
 		end_draft(r);
@@ -152,6 +152,8 @@ edit_draft(struct replay *r, const struct logfile_record *record)
 		buffer_append(&r->held, record->value);
 	else
 		structure_apply_part(r->draft, record->value);
+	if (r->draft != NULL && structure_has_failed(r->draft))
+		replay_drop(r, key);
 }
 
 /* ---------------------------------------------------------------- linked structures */
@@ -201,7 +203,7 @@ apply_whole(struct replay *r, const struct store_key *key, const struct logfile_
 		return;
 	}
 	if (is_copying(r, key))
-		edit_draft(r, record);
+		edit_draft(r, key, record);
 	if ((seqno = look_up(r, key)) == record->version)
 		change(r, key, record, false);
 	else if (seqno != 0 && !r->has_gap)

@@ -8,9 +8,14 @@
 #include "server/resp/expiry.h"
 #include "server/resp/item.h"
 #include "server/resp/reply.h"
+#include "server/resp/types/attempt.h"
+#include "server/resp/types/object/object.h"
 
-#define BUSY_KEY   "BUSYKEY Target key name already exists."
-#define BAD_FORMAT "ERR Bad data format"
+#define BUSY_KEY     "BUSYKEY Target key name already exists."
+#define BAD_FORMAT   "ERR Bad data format"
+#define BAD_CHECKSUM "ERR DUMP payload version or checksum are wrong"
+
+#define CHECKED_AT_ONCE ((size_t)64 << 10) /* bytes of a payload */
 
 struct payload {
 	struct conn *conn;
@@ -37,9 +42,42 @@ reply_payload(const struct snapshot *s, const struct target *t)
 	resp_bulk_head(t->conn, head_len + s->view.size + sizeof(tail));
 	(void)write_part(&payload, slice_of(head, head_len));
 	(void)snapshot_visit(s, t, 0, s->view.size, write_part, &payload);
-	(void)dump_write_tail(tail, payload.crc);
+	(void)dump_write_tail(tail, DUMP_FOR_REDIS_5, payload.crc);
 	resp_raw(t->conn, slice_of(tail, sizeof(tail)));
 	resp_raw(t->conn, SLICE_LITERAL("\r\n"));
+}
+
+struct dump {
+	struct object_cursor cursor;
+	uint64_t crc, len;
+};
+
+static void
+dump_structure(struct collection *k, void *state)
+{
+	struct dump *d = state;
+	char tail[DUMP_TAIL_SIZE];
+	bool is_done = false;
+
+	if (!k->s.found) {
+		resp_null(k->conn);
+		return;
+	}
+	while (!is_done) {
+		if (collection_pause(k))
+			return;
+		is_done = object_write(&d->cursor, &k->s, k->budget, k->notes);
+		d->crc = dump_checksum(d->crc, buffer_bytes(k->notes));
+		d->len += k->notes->len;
+		resp_raw(k->conn, buffer_bytes(k->notes));
+		k->notes->len = 0;
+	}
+	(void)dump_write_tail(
+	    tail, k->s.type == STORE_STREAM ? DUMP_FOR_REDIS_7 : DUMP_FOR_REDIS_5, d->crc);
+	resp_raw(k->conn, slice_of(tail, sizeof(tail)));
+	resp_raw(k->conn, SLICE_LITERAL("\r\n"));
+	collection_head(k);
+	resp_bulk_head(k->conn, d->len + sizeof(tail));
 }
 
 void
@@ -50,6 +88,13 @@ resp_exec_dump(const struct resp_call *call)
 
 	target_of(&t, call, 0);
 	snapshot_read(&s, &t, target_access(&t));
+	if (s.view.type != STORE_STRING) {
+		const struct dump d = {.cursor.is_for_dump = true};
+
+		snapshot_release(&s, &t);
+		collection_read(call, STORE_STRING, dump_structure, &d, sizeof(d));
+		return;
+	}
 	item_count_read(&t, s.found);
 	if (s.found)
 		reply_payload(&s, &t);
@@ -124,19 +169,12 @@ parse_ttl(const struct resp_call *call, struct restore *r)
 static const char *
 parse(const struct resp_call *call, struct restore *r)
 {
-	static const char *const payload_errors[] = {
-	    [DUMP_BAD_CHECKSUM] = "ERR DUMP payload version or checksum are wrong",
-	    [DUMP_BAD_FORMAT] = BAD_FORMAT,
-	    [DUMP_NOT_A_STRING] = BAD_FORMAT ": only strings can be restored",
-	};
 	const char *error = parse_options(call, r);
 	struct store_view view;
 
 	if (error == NULL && r->mode == STORE_ADD && item_peek(&r->target, 0, &view))
 		error = BUSY_KEY;
-	if (error == NULL)
-		error = parse_ttl(call, r);
-	return error != NULL ? error : payload_errors[dump_parse(call->argv[3], &r->string)];
+	return error != NULL ? error : parse_ttl(call, r);
 }
 
 static enum store_result
@@ -184,17 +222,126 @@ store_decoded(const struct restore *r)
 	free(value);
 }
 
+static void
+restore_string(struct restore *r, struct slice payload)
+{
+	const enum dump_result result = dump_parse(payload, &r->string);
+
+	if (result != DUMP_OK)
+		resp_error(r->target.conn, result == DUMP_BAD_CHECKSUM ? BAD_CHECKSUM : BAD_FORMAT);
+	else if (r->string.encoding == DUMP_PLAIN)
+		reply_result(r->target.conn, store(r, r->string.bytes.ptr));
+	else
+		store_decoded(r);
+}
+
+/* ---------------------------------------------------------------- RESTORE of a structure */
+
+struct rebuild {
+	struct slices_task task; /* the first member */
+	struct restore restore;
+	struct slice unchecked, object;
+	uint64_t crc;
+	struct object_builder builder;
+};
+
+static enum structure_result
+link_structure(struct rebuild *b)
+{
+	const struct restore *r = &b->restore;
+	enum structure_result result = object_verdict(&b->builder);
+	struct store_head head = {0};
+
+	if (result == STRUCTURE_OK && r->deadline == DEADLINE_PAST) {
+		(void)store(r, NULL);
+		return result;
+	}
+	store_head_expire(&head, r->deadline);
+	notify_begin(NOTIFY_RESTORE);
+	result = object_link(&b->builder, &head, r->mode);
+	notify_end();
+	if (result == STRUCTURE_OK || result == STRUCTURE_NO_MEMORY)
+		item_count_change(&r->target, result == STRUCTURE_OK ? STORE_OK : STORE_NO_MEMORY);
+	else if (result == STRUCTURE_TOO_LARGE || result == STRUCTURE_ENTRY_TOO_LARGE)
+		item_count_change(&r->target, STORE_TOO_LARGE);
+	return result;
+}
+
+static void
+finish_rebuild(struct rebuild *b)
+{
+	const enum structure_result result = link_structure(b);
+	struct conn *c = b->restore.target.conn;
+
+	if (b->crc != 0)
+		resp_error(c, BAD_CHECKSUM);
+	else if (b->builder.is_unsupported)
+		resp_error(c, BAD_FORMAT ": the type or its encoding is not supported");
+	else if (result == STRUCTURE_INVALID)
+		resp_error(c, BAD_FORMAT);
+	else if (result == STRUCTURE_REFUSED)
+		resp_error(c, BUSY_KEY);
+	else if (!collection_reply_refusal(c, result))
+		resp_ok(c);
+}
+
+static bool
+rebuild_step(struct slices_task *task)
+{
+	struct rebuild *b = (struct rebuild *)task;
+	const size_t n = b->unchecked.len < CHECKED_AT_ONCE ? b->unchecked.len : CHECKED_AT_ONCE;
+	bool goes_on;
+
+	b->crc = dump_checksum(b->crc, slice_of(b->unchecked.ptr, n));
+	slice_advance(&b->unchecked, n);
+	goes_on = b->unchecked.len > 0 ||
+	    (b->crc == 0 && object_build(&b->builder, &b->object, SLICE_EFFORT));
+	worker_add_effort(b->restore.target.conn->worker,
+	    (2 * n + b->builder.effort) * COLLECTION_BYTES_PER_EFFORT);
+	if (!goes_on)
+		finish_rebuild(b);
+	return goes_on;
+}
+
+static void
+rebuild_free(struct slices_task *task)
+{
+	object_builder_fini(&((struct rebuild *)task)->builder);
+	free(task);
+}
+
+static void
+restore_structure(const struct resp_call *call, const struct restore *r, struct slice payload)
+{
+	struct rebuild *b = malloc(sizeof(*b));
+	struct target *t;
+
+	if (b == NULL) {
+		resp_memory_error(call->conn);
+		return;
+	}
+	*b = (struct rebuild){.task = {rebuild_step, rebuild_free},
+	    .restore = {.mode = r->mode, .deadline = r->deadline},
+	    .unchecked = payload,
+	    .object = slice_of(payload.ptr, payload.len - DUMP_TAIL_SIZE)};
+	t = &b->restore.target;
+	target_of(t, call, 0);
+	object_builder_init(&b->builder, t->store, &t->key, t->tail);
+	slices_run_task(call, &b->task);
+}
+
 void
 resp_exec_restore(const struct resp_call *call)
 {
+	const struct slice payload = call->argv[3];
 	struct restore r = {.mode = STORE_ADD};
 	const char *error;
 
 	target_of(&r.target, call, 0);
 	if ((error = parse(call, &r)) != NULL)
 		resp_error(call->conn, "%s", error);
-	else if (r.string.encoding == DUMP_PLAIN)
-		reply_result(call->conn, store(&r, r.string.bytes.ptr));
+	else if (payload.len > DUMP_TAIL_SIZE && payload.ptr[0] != RDB_TYPE_STRING)
+		restore_structure(call, &r, payload);
 	else
-		store_decoded(&r);
+		restore_string(&r, payload);
 }

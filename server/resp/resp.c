@@ -22,6 +22,7 @@
 #include "server/resp/several.h"
 #include "server/resp/tally.h"
 #include "server/resp/tools.h"
+#include "server/resp/types/object/object.h"
 #include "server/txn/wake/wake.h"
 
 /* Progress is kept only for a command that is too long to leave its connection's own buffer. */
@@ -262,6 +263,7 @@ resp_init(struct server *server)
 	}
 	server->handlers[CONN_REPORT].input = resp_report_step;
 	server->protocols[PROTOCOL_RESP] = &resp_protocol;
+	server->objects = &resp_object_ops;
 	server->handlers[CONN_COMMANDS].release = release_commands;
 	return true;
 }

@@ -6,6 +6,7 @@
 #include "base/assert.h"
 #include "base/number.h"
 #include "proto/escape.h"
+#include "server/core/objects.h"
 #include "server/core/report.h"
 #include "server/core/worker.h"
 #include "server/settings/settings.h"
@@ -47,7 +48,7 @@ sizes_visit(
     void *context, const struct store_key *key, const struct store_view *view, int slab_class)
 {
 	struct sizes_cursor *sizes = context;
-	uint64_t bucket = (item_total(sizes->worker, key, view) + SIZE_STEP - 1) / SIZE_STEP;
+	uint64_t bucket = (item_total_locked(sizes->worker, key, view) + SIZE_STEP - 1) / SIZE_STEP;
 
 	(void)slab_class;
 	sizes->counts[bucket < sizes->buckets ? bucket : sizes->buckets - 1]++;
@@ -113,7 +114,8 @@ stats_sizes(struct conn *c)
 #define BIG_MAX 100u
 
 struct big {
-	uint32_t size, len;
+	uint64_t size;
+	uint8_t len, type;
 	char name[STORE_KEY_MAX];
 };
 
@@ -144,6 +146,7 @@ big_find(const struct big_cursor *b, const struct store_key *key)
 static void
 big_visit(void *context, const struct store_key *key, const struct store_view *view, int slab_class)
 {
+	const uint64_t size = view->type == STORE_STRING ? view->size : structure_view_bytes(view);
 	struct big_cursor *b = context;
 	unsigned place;
 	uint8_t item;
@@ -152,7 +155,7 @@ big_visit(void *context, const struct store_key *key, const struct store_view *v
 	if (view->marks & STORE_COPY)
 		return;
 	b->seen++;
-	if (b->count == BIG_MAX && view->size <= b->items[b->order[BIG_MAX - 1]].size)
+	if (b->count == BIG_MAX && size <= b->items[b->order[BIG_MAX - 1]].size)
 		return;
 	place = big_find(b, key);
 	if (place == b->count && b->count < BIG_MAX)
@@ -163,24 +166,49 @@ big_visit(void *context, const struct store_key *key, const struct store_view *v
 	item = b->order[place];
 	memmove(&b->order[place], &b->order[place + 1], b->count - place - 1);
 	place = b->count - 1;
-	for (; place > 0 && b->items[b->order[place - 1]].size < view->size; place--)
+	for (; place > 0 && b->items[b->order[place - 1]].size < size; place--)
 		b->order[place] = b->order[place - 1];
 	b->order[place] = item;
-	b->items[item].size = view->size;
-	b->items[item].len = key->len;
+	b->items[item].size = size;
+	b->items[item].type = view->type;
+	b->items[item].len = (uint8_t)key->len;
 	memcpy(b->items[item].name, key->data, key->len);
 }
 
+/* A visitor cannot open a structure, so this is its length after the walk. */
+static uint64_t
+length_of(const struct worker *w, const struct big *item)
+{
+	const struct store_key key = store_key(w->store, item->name, item->len);
+	uint64_t length = 0;
+	struct structure s;
+
+	if (item->type == STORE_STRING)
+		return item->size;
+	structure_init(&s, w->store, &key, SLICE_LITERAL(""), item->type);
+	if (structure_open(&s, 0) == STRUCTURE_OK) {
+		length = w->server->objects->length(&s);
+		structure_cancel(&s);
+	}
+	structure_fini(&s);
+	return length;
+}
+
 static void
-tell_big(struct stats_sink *sink, unsigned place, const struct big *item)
+tell_big(const struct worker *w, struct stats_sink *sink, unsigned place, const struct big *item)
 {
 	char number[NUMBER_U64_MAX_LEN], name[ESCAPED_MAX(STORE_KEY_MAX)];
 	const struct stats_label rank = stats_label_number("rank", place, number), *label = &rank;
 	const char *end = escape_key(name, slice_of(item->name, item->len));
+	const char *type =
+	    item->type == STORE_STRING ? "string" : w->server->objects->type_name(item->type);
+	const uint64_t length = length_of(w, item);
 
 	STAT_TEXT(key, TEXT, "", slice_of(name, (size_t)(end - name)),
 	    "one of the keys with the largest values");
-	STAT(size, GAUGE, "bytes", item->size, "size of the key's value");
+	STAT(size, GAUGE, "bytes", item->size, "size of the key's value, or memory of a structure");
+	STAT_TEXT(type, TEXT, "", slice_of_string(type), "Redis type of the key");
+	STAT(length, GAUGE, "elements", length, "elements of a structure, or bytes of a string");
 }
 
 static enum report_result
@@ -195,7 +223,7 @@ big_more(struct stats_cursor *cursor, struct stats_sink *sink)
 			continue;
 		STAT(items_seen, GAUGE, "items", b->seen, "items scanned");
 		for (unsigned j = 0; j < b->count; j++)
-			tell_big(sink, j + 1, &b->items[b->order[j]]);
+			tell_big(b->worker, sink, j + 1, &b->items[b->order[j]]);
 		return REPORT_DONE;
 	}
 	return REPORT_MORE;

@@ -31,7 +31,8 @@ LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 	if (payload == NULL)
 		return 0;
 	memcpy(payload, data, size);
-	(void)dump_write_tail(payload + size, dump_checksum(0, slice_of(payload, size)));
+	(void)dump_write_tail(
+	    payload + size, DUMP_FOR_REDIS_5, dump_checksum(0, slice_of(payload, size)));
 	restore(slice_of(payload, size + DUMP_TAIL_SIZE));
 	free(payload);
 	return 0;

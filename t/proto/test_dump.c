@@ -9,7 +9,8 @@ static struct slice
 sealed(struct slice body)
 {
 	memmove(payload, body.ptr, body.len);
-	(void)dump_write_tail(payload + body.len, dump_checksum(0, slice_of(payload, body.len)));
+	(void)dump_write_tail(
+	    payload + body.len, DUMP_FOR_REDIS_5, dump_checksum(0, slice_of(payload, body.len)));
 	return slice_of(payload, body.len + DUMP_TAIL_SIZE);
 }
 

@@ -454,8 +454,8 @@ class RedisSource(Case):
                     ("SET", "k" * 65537, "v"),
                     ("RPUSH", "list", "a"))
         result = self.run_import("--redis-db=0", url("redis", source) + "/3")
-        self.assertEqual((result["imported"], self.items()), (3010, 3010))
-        self.assertEqual(skipped(result), {"too_large": 1, "key_length": 1, "not_a_string": 1})
+        self.assertEqual((result["imported"], self.items()), (3011, 3011))
+        self.assertEqual(skipped(result), {"too_large": 1, "key_length": 1})
         for key in ODD_KEYS:
             self.assert_item(key, key + b"\r\n")
         self.assert_item(b"key:2999", b"2999")
@@ -487,6 +487,22 @@ class RedisSource(Case):
         result = self.through("redis", source, before_second(b"GET", change))
         self.assertEqual((result["taken_back"], self.items()), (3, 1))
         self.assert_item(b"kept", b"old")
+
+    def test_takes_back_a_structure_that_changed(self):
+        source = self.redis()
+        source.call(("RPUSH", "rotated", "a", "b"))
+
+        def change(request):
+            source.call(("RPOPLPUSH", "rotated", "rotated"))
+            return request
+        result = self.through("redis", source, before_second(b"DUMP", change))
+        self.assertEqual((result["taken_back"], self.items()), (1, 0))
+
+    def test_skips_structures_without_dump(self):
+        source = self.redis("--rename-command", "DUMP", "")
+        source.call(("SADD", "set", "a"), ("SET", "string", "v"))
+        result = self.run_import(url("redis", source), says="refuses DUMP")
+        self.assertEqual((result["imported"], skipped(result)), (1, {"unreadable": 1}))
 
     def test_asks_for_few_large_values_at_once(self):
         source, most = self.redis(), [0]

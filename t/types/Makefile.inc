@@ -3,5 +3,6 @@ t/types/%: LDADD = $(LIBS_MEMBERSHIP) $(TEST_LIBS)
 CRITERION_UNIT += t/types/test_members
 
 CRITERION_UNIT += t/types/test_stream
+SCRIPT_TESTS += t/types/objects.py
 SCRIPT_TESTS += t/types/stream_diff.py
 CRITERION_UNIT += t/types/test_zset

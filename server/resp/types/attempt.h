@@ -47,4 +47,14 @@ void slices_begin(const struct attempt *a);
 /* If that is happening now, takes over A with its first STATE, and returns true. */
 bool slices_adopt(const struct attempt *a, const void *state);
 
+/* A long write that is no body, because it builds a draft. */
+struct slices_task {
+	/* Does one slice. Only the last one changes the key and replies; it returns false. */
+	bool (*step)(struct slices_task *task);
+	void (*free)(struct slices_task *task);
+};
+
+/* Like collection_write, for TASK, which it frees. */
+void slices_run_task(const struct resp_call *call, struct slices_task *task);
+
 #endif

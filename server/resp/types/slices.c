@@ -22,6 +22,7 @@ struct job {
 	struct conn_report report; /* the first member */
 	struct stored_call stored;
 	struct attempt attempt;
+	struct slices_task *task; /* runs in place of the attempt's body */
 	bool has_attempt, has_written;
 	struct txn_share share; /* of the reply */
 	size_t shared;
@@ -96,6 +97,8 @@ job_more(struct conn *c, struct conn_report *report)
 	}
 	if (a->writes && !is_primary(j))
 		return interrupt(j);
+	if (j->task != NULL)
+		return j->task->step(j->task) ? REPORT_PAUSE : REPORT_DONE;
 	if ((result = attempt_slice(a, j->state)) == STRUCTURE_REFUSED)
 		return start_over(c, j);
 	if (result == STRUCTURE_OK && a->k.has_paused && !a->k.has_head && advance(j))
@@ -109,6 +112,8 @@ job_free(struct conn_report *report)
 {
 	struct job *j = (struct job *)report;
 
+	if (j->task != NULL)
+		j->task->free(j->task);
 	buffer_fini(&j->attempt.notes);
 	txn_share_clear(&j->share);
 	resp_call_fini(&j->stored.call);
@@ -179,4 +184,21 @@ slices_begin(const struct attempt *a)
 		await_bar(c, a->k.call->key);
 	else
 		job_begin(a->k.call);
+}
+
+void
+slices_run_task(const struct resp_call *call, struct slices_task *task)
+{
+	const struct attempt a = {.k = {.call = call, .conn = call->conn}, .writes = true};
+	bool goes_on;
+
+	if (call->conn->state == CONN_REPORT && slices_adopt(&a, "")) {
+		((struct job *)call->conn->report)->task = task;
+		return;
+	}
+	while ((goes_on = task->step(task)) && !slices_are_possible(&a))
+		continue;
+	task->free(task);
+	if (goes_on)
+		slices_begin(&a);
 }

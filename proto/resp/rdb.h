@@ -1,0 +1,101 @@
+/* proto/resp/rdb.h: reads a hash, set, list, sorted set or stream in Redis' RDB encoding.
+ *
+ * An *object* is a byte for its type and then the data: a payload of DUMP without the tail (dump.h).
+ * The reader turns it into *events*, one for each call, so the caller can stop after any of them. It
+ * accepts any bytes, in pieces of any size. It checks the encoding, but does not look for duplicates.
+ */
+#ifndef PROTO_RESP_RDB_H
+#define PROTO_RESP_RDB_H
+
+#include "proto/resp/rdb_pack.h"
+
+/* The first byte of an object. */
+enum rdb_type {
+	RDB_TYPE_STRING,
+	RDB_TYPE_LIST,
+	RDB_TYPE_SET,
+	RDB_TYPE_ZSET_TEXT,
+	RDB_TYPE_HASH,
+	RDB_TYPE_ZSET,
+	RDB_TYPE_LIST_ZIPLIST = 10,
+	RDB_TYPE_SET_INTSET,
+	RDB_TYPE_ZSET_ZIPLIST,
+	RDB_TYPE_HASH_ZIPLIST,
+	RDB_TYPE_QUICKLIST,
+	RDB_TYPE_STREAM,
+	RDB_TYPE_HASH_LISTPACK,
+	RDB_TYPE_ZSET_LISTPACK,
+	RDB_TYPE_QUICKLIST_2,
+	RDB_TYPE_STREAM_2, /* Redis 7.0: with the counts for a group's lag */
+	RDB_TYPE_SET_LISTPACK,
+	RDB_TYPE_STREAM_3, /* Redis 7.2: with the time at which a consumer was active */
+	RDB_TYPES,
+};
+
+/* The numbers of enum store_type. */
+enum rdb_family { RDB_OTHER, RDB_HASH, RDB_SET, RDB_LIST, RDB_ZSET, RDB_STREAM };
+
+/* A stream is: (FIELD+ MESSAGE)* META (GROUP PENDING* (CONSUMER OWNED*)*)* */
+enum rdb_event_kind {
+	RDB_NOTHING,
+	RDB_MEMBER,   /* name; a hash has a value, and a sorted set a score */
+	RDB_FIELD,    /* name, value */
+	RDB_MESSAGE,  /* id */
+	RDB_META,     /* id: the last; deleted_id; count: of messages; added */
+	RDB_GROUP,    /* name, id: the last delivered; count: of entries read */
+	RDB_PENDING,  /* id, time_ms, count: of deliveries */
+	RDB_CONSUMER, /* name, time_ms, active_ms */
+	RDB_OWNED,    /* id */
+};
+
+struct rdb_id {
+	uint64_t ms, seq;
+};
+
+/* What the kind does not use is 0. The slices last until the next call, if the input does. */
+struct rdb_event {
+	enum rdb_event_kind kind;
+	struct slice name, value;
+	struct {
+		double score; /* never NaN */
+		struct rdb_id id, deleted_id;
+		uint64_t count, added;
+		int64_t time_ms, active_ms;
+	} n;
+};
+
+/* Begins zeroed, except for STRING_MAX. */
+struct rdb_reader {
+	size_t string_max; /* bytes of an element or a pack */
+
+	/* Set by the first event. */
+	enum rdb_type type;
+	enum rdb_family family;
+
+	uint64_t decoded; /* bytes of strings so far */
+
+	/* The reader's own. */
+	struct rdb_place {
+		unsigned stage;
+		uint64_t left; /* members, packs or groups */
+		uint64_t consumers, ids;
+	} at;
+	struct buffer strings[2];
+	char texts[2][RESP_INTEGER_MAX];
+	struct rdb_pack pack;
+
+	/* In a pack of a stream. */
+	struct rdb_id base, id;
+	struct rdb_pack shared,
+	    names; /* the fields that messages may share, and the rest of them */
+	uint64_t shared_count, fields, flags;
+	bool is_amid_message;
+};
+
+/* Takes the next event off INPUT. After RDB_MORE, call again with the rest of INPUT and more bytes.
+ * Any other result but RDB_OK is final. After RDB_END, INPUT has what follows the object. */
+enum rdb_status rdb_next(struct rdb_reader *r, struct slice *input, struct rdb_event *event);
+
+void rdb_reader_fini(struct rdb_reader *r);
+
+#endif

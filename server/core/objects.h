@@ -1,0 +1,42 @@
+/* server/core/objects.h: structures in the commands `backup`, `restore` and `stats bigkeys`.
+ *
+ * They travel as objects in Redis' RDB encoding (proto/resp/rdb.h). Only server/resp knows the
+ * types, so it provides server->objects. The worker that owns the connection calls all functions.
+ */
+#ifndef SERVER_CORE_OBJECTS_H
+#define SERVER_CORE_OBJECTS_H
+
+#include "proto/command.h"
+#include "slab/structure.h"
+
+struct conn;
+
+/* How far a structure has been written. It begins zeroed, except for IS_FOR_DUMP. */
+struct object_cursor {
+	bool is_for_dump; /* write what Redis 7.0 can read */
+	unsigned stage;
+	struct object_ranks {
+		uint32_t next, end;
+	} members, groups, consumers, ids;
+	uint64_t packs, group;
+};
+
+struct object_ops {
+	/* Appends the next bytes of S to OUT, until s->effort is above BUDGET. True at the end. S must
+	 * not change between the calls. */
+	bool (*write)(
+	    struct object_cursor *at, struct structure *s, uint64_t budget, struct buffer *out);
+
+	/* Executes a `restore` with the flag o. HEAD has the expiry. */
+	void (*restore)(struct conn *c, const struct command *cmd, const struct store_key *key,
+	    const struct store_head *head);
+
+	/* Gives up the object that C has begun to restore. */
+	void (*abandon)(struct conn *c);
+
+	/* What TYPE replies, and what HLEN, XLEN and their like do. */
+	const char *(*type_name)(unsigned type);
+	uint32_t (*length)(struct structure *s);
+};
+
+#endif

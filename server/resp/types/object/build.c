@@ -1,0 +1,192 @@
+/* server/resp/types/object/build.c: builds a structure from an object. See object.h. */
+#include <assert.h>
+
+#include "server/resp/types/list/list.h"
+#include "server/resp/types/object/object.h"
+#include "server/resp/types/stream/common.h"
+#include "server/resp/types/zset/zset.h"
+
+#define EVENT_EFFORT 100u
+
+/* A pack holds an element of the largest size, and others. */
+#define PACK_ALLOWANCE ((size_t)1 << 20)
+
+static_assert((int)RDB_HASH == STORE_HASH && (int)RDB_SET == STORE_SET_TYPE &&
+	(int)RDB_LIST == STORE_LIST && (int)RDB_ZSET == STORE_ZSET &&
+	(int)RDB_STREAM == STORE_STREAM,
+    "a family is a type");
+
+void
+object_builder_init(
+    struct object_builder *b, struct store *st, const struct store_key *key, struct slice tail)
+{
+	*b = (struct object_builder){.store = st,
+	    .key = key,
+	    .tail = tail,
+	    .reader.string_max = 2 * store_item_max(st) + PACK_ALLOWANCE};
+}
+
+void
+object_builder_fini(struct object_builder *b)
+{
+	structure_draft_free(&b->draft);
+	rdb_reader_fini(&b->reader);
+	buffer_fini(&b->words);
+}
+
+/* ---------------------------------------------------------------- events
+ *
+ * These functions return false if the event contradicts an earlier one. */
+
+static bool
+add_member(struct structure *s, const struct rdb_event *e)
+{
+	if (s->type == STORE_ZSET)
+		return zset_put(s, e->name, e->n.score);
+	if (s->type != STORE_LIST)
+		return members_put(s, e->name, e->value);
+	list_insert(s, s->count, e->name);
+	return true;
+}
+
+static struct stream_id
+id_of(struct rdb_id id)
+{
+	return (struct stream_id){id.ms, id.seq};
+}
+
+static bool
+add_message(struct object_builder *b, const struct rdb_event *e)
+{
+	const struct slice words = buffer_bytes(&b->words);
+
+	b->words.len = 0;
+	return stream_build_message(&b->stream, b->draft, id_of(e->n.id), words);
+}
+
+/* Before Redis 7, a group did not count the entries that it had read. */
+static bool
+add_group(struct object_builder *b, const struct rdb_event *e)
+{
+	const struct stream_meta meta = stream_meta(b->draft);
+	struct stream_group group = {
+	    .last_id = id_of(e->n.id), .entries_read = (int64_t)e->n.count};
+
+	if (b->reader.type == RDB_TYPE_STREAM)
+		group.entries_read = stream_position(&meta, group.last_id);
+	return group.entries_read >= STREAM_UNKNOWN &&
+	    stream_build_group(&b->stream, b->draft, e->name, group);
+}
+
+static bool
+add_event(struct object_builder *b, const struct rdb_event *e)
+{
+	struct stream_builder *stream = &b->stream;
+	struct structure *s = b->draft;
+
+	switch (e->kind) {
+	case RDB_MEMBER:
+		return add_member(s, e);
+	case RDB_FIELD:
+		stream_add_word(&b->words, e->name);
+		stream_add_word(&b->words, e->value);
+		return true;
+	case RDB_MESSAGE:
+		return add_message(b, e);
+	case RDB_META:
+		return e->n.count <= UINT32_MAX &&
+		    stream_build_meta(stream, s,
+			(struct stream_meta){.length = (uint32_t)e->n.count,
+			    .last_id = id_of(e->n.id),
+			    .max_deleted_id = id_of(e->n.deleted_id),
+			    .entries_added = e->n.added});
+	case RDB_GROUP:
+		return add_group(b, e);
+	case RDB_PENDING:
+		return e->n.time_ms >= 0 &&
+		    stream_build_pending(stream, s,
+			(struct stream_pending){.id = id_of(e->n.id),
+			    .delivered_ms = e->n.time_ms,
+			    .deliveries = e->n.count});
+	case RDB_CONSUMER:
+		return e->n.time_ms >= 0 && e->n.active_ms >= STREAM_UNKNOWN &&
+		    stream_build_consumer(stream, s, e->name,
+			(struct stream_consumer){
+			    .seen_ms = e->n.time_ms, .active_ms = e->n.active_ms});
+	case RDB_OWNED:
+		return stream_build_owned(stream, s, id_of(e->n.id));
+	default:
+		return true;
+	}
+}
+
+/* ---------------------------------------------------------------- objects */
+
+static enum structure_result
+take_event(struct object_builder *b, const struct rdb_event *e)
+{
+	bool fits;
+
+	if (b->draft == NULL)
+		b->draft = structure_draft_new(
+		    b->store, b->key, b->tail, (enum store_type)b->reader.family, false);
+	if (b->draft == NULL || b->words.failed)
+		return STRUCTURE_NO_MEMORY;
+	fits = add_event(b, e);
+	b->effort += EVENT_EFFORT + b->draft->effort + b->reader.decoded;
+	b->draft->effort = b->reader.decoded = 0;
+	return fits || structure_has_failed(b->draft) ? b->draft->failure : STRUCTURE_INVALID;
+}
+
+/* The reader has stopped with STATUS, before REST. */
+static enum structure_result
+take_status(struct object_builder *b, enum rdb_status status, struct slice rest)
+{
+	b->is_unsupported = status == RDB_UNSUPPORTED;
+	b->is_complete = status == RDB_END && rest.len == 0 && b->draft->count > 0 &&
+	    (b->reader.family != RDB_STREAM || stream_build_is_complete(&b->stream));
+	if (b->is_complete || status == RDB_MORE)
+		return STRUCTURE_OK;
+	if (status == RDB_TOO_LARGE)
+		return STRUCTURE_ENTRY_TOO_LARGE;
+	return status == RDB_NO_MEMORY ? STRUCTURE_NO_MEMORY : STRUCTURE_INVALID;
+}
+
+bool
+object_build(struct object_builder *b, struct slice *input, uint64_t budget)
+{
+	enum rdb_status status = RDB_OK;
+	struct rdb_event e;
+
+	for (b->effort = 0; status == RDB_OK && b->failure == STRUCTURE_OK;) {
+		if (b->effort > budget)
+			return true;
+		status = rdb_next(&b->reader, input, &e);
+		b->failure = status == RDB_OK ? take_event(b, &e) : take_status(b, status, *input);
+	}
+	if (b->failure != STRUCTURE_OK)
+		structure_draft_free(&b->draft);
+	return false;
+}
+
+enum structure_result
+object_verdict(const struct object_builder *b)
+{
+	return b->failure != STRUCTURE_OK || b->is_complete ? b->failure : STRUCTURE_INVALID;
+}
+
+static bool
+is_vacant(void *context UNUSED, const struct store_entry *entry)
+{
+	return !entry->found;
+}
+
+enum structure_result
+object_link(struct object_builder *b, const struct store_head *head, enum store_mode mode)
+{
+	if (object_verdict(b) != STRUCTURE_OK)
+		return object_verdict(b);
+	b->draft->stamp.exptime = head->exptime;
+	b->draft->stamp.ms = head->ms;
+	return structure_draft_link(b->draft, mode == STORE_ADD ? is_vacant : NULL, NULL);
+}

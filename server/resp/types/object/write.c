@@ -1,0 +1,266 @@
+/* server/resp/types/object/write.c: writes a structure as an object. See object.h.
+ *
+ * Each step writes a few fields, and returns the next stage. */
+#include "server/resp/types/object/object.h"
+#include "server/resp/types/zset/zset.h"
+
+/* Redis' defaults for the messages of one pack. */
+#define PACK_MESSAGES 100u
+#define PACK_BYTES    4096u
+
+#define STEP_EFFORT 30u
+
+enum stage { HEAD, MEMBERS, COUNTING, MESSAGES, GROUPS, PENDINGS, CONSUMERS, OWNED, DONE };
+
+static void
+add_length(struct buffer *out, uint64_t n)
+{
+	char bytes[DUMP_LENGTH_MAX];
+
+	buffer_append(out, slice_of(bytes, (size_t)(dump_write_length(bytes, n) - bytes)));
+}
+
+static void
+add_string(struct buffer *out, struct slice string)
+{
+	add_length(out, string.len);
+	buffer_append(out, string);
+}
+
+static struct object_ranks
+ranks_of(struct stream_span span)
+{
+	return (struct object_ranks){span.rank, span.rank + span.count};
+}
+
+/* Writes the length of SPAN. */
+static struct object_ranks
+announce(struct buffer *out, struct stream_span span)
+{
+	add_length(out, span.count);
+	return ranks_of(span);
+}
+
+static bool
+is_over(struct object_ranks ranks)
+{
+	return ranks.next == ranks.end;
+}
+
+static enum stage
+write_head(struct object_cursor *at, struct structure *s, struct buffer *out)
+{
+	const char types[STORE_TYPES] = {[STORE_HASH] = RDB_TYPE_HASH,
+	    [STORE_SET_TYPE] = RDB_TYPE_SET,
+	    [STORE_LIST] = RDB_TYPE_LIST,
+	    [STORE_ZSET] = RDB_TYPE_ZSET,
+	    [STORE_STREAM] = at->is_for_dump ? RDB_TYPE_STREAM_2 : RDB_TYPE_STREAM_3};
+
+	buffer_append(out, slice_of(&types[s->type], 1));
+	if (s->type == STORE_STREAM) {
+		at->members = ranks_of(stream_messages(s, STREAM_ALL));
+		return COUNTING;
+	}
+	at->members = announce(out, (struct stream_span){0, members_count(s)});
+	return MEMBERS;
+}
+
+static enum stage
+write_member(struct object_cursor *at, struct structure *s, struct buffer *out)
+{
+	const uint32_t rank = at->members.next++;
+	uint64_t bits;
+	double score;
+
+	if (s->type == STORE_ZSET) {
+		add_string(out, zset_at(s, rank, &score));
+		memcpy(&bits, &score, sizeof(bits));
+		buffer_append_u64(out, bits);
+	} else {
+		add_string(
+		    out, s->type == STORE_LIST ? structure_key(s, rank) : members_at(s, rank));
+	}
+	if (s->type == STORE_HASH)
+		add_string(out, structure_value(s, rank));
+	return is_over(at->members) ? DONE : MEMBERS;
+}
+
+/* ---------------------------------------------------------------- the messages of a stream */
+
+static void
+add_id(struct buffer *out, struct stream_id id)
+{
+	add_length(out, id.ms);
+	add_length(out, id.seq);
+}
+
+static void
+add_raw_id(struct buffer *out, struct stream_id id)
+{
+	buffer_append_u64(out, __builtin_bswap64(id.ms));
+	buffer_append_u64(out, __builtin_bswap64(id.seq));
+}
+
+/* How many of MESSAGES make the next pack. */
+static uint32_t
+pack_length(struct structure *s, struct object_ranks messages)
+{
+	uint32_t n = 0;
+
+	for (size_t bytes = 0;
+	     n < PACK_MESSAGES && bytes < PACK_BYTES && messages.next + n < messages.end; n++)
+		bytes += structure_value_len(s, messages.next + n);
+	s->effort += (uint64_t)n * STEP_EFFORT;
+	return n;
+}
+
+static enum stage
+count_pack(struct object_cursor *at, struct structure *s, struct buffer *out)
+{
+	if (is_over(at->members)) {
+		add_length(out, at->packs);
+		at->members = ranks_of(stream_messages(s, STREAM_ALL));
+		return MESSAGES;
+	}
+	at->members.next += pack_length(s, at->members);
+	at->packs++;
+	return COUNTING;
+}
+
+/* proto/resp/rdb.c shows the layout. The messages share no fields. */
+static void
+add_message(struct listpack_writer *pack, struct structure *s, uint32_t rank, struct stream_id base)
+{
+	const struct stream_id id = stream_id_at(s, rank);
+	struct slice words = structure_value(s, rank), word;
+	const uint64_t before = pack->count;
+
+	listpack_add_integer(pack, 0);
+	listpack_add_integer(pack, (int64_t)(id.ms - base.ms));
+	listpack_add_integer(pack, (int64_t)(id.seq - base.seq));
+	listpack_add_integer(pack, (int64_t)stream_count_words(words) / 2);
+	while (stream_take_word(&words, &word))
+		listpack_add(pack, word);
+	listpack_add_integer(pack, (int64_t)(pack->count - before));
+}
+
+static void
+add_pack(struct object_ranks *messages, struct structure *s, struct buffer *out)
+{
+	const struct stream_id base = stream_id_at(s, messages->next);
+	const uint32_t n = pack_length(s, *messages);
+	struct listpack_writer pack;
+
+	add_length(out, sizeof(base));
+	add_raw_id(out, base);
+	pack = listpack_begin(out);
+	listpack_add_integer(&pack, n);
+	for (int i = 0; i < 3; i++)
+		listpack_add_integer(&pack, 0);
+	for (uint32_t i = 0; i < n; i++)
+		add_message(&pack, s, messages->next++, base);
+	listpack_end(&pack);
+}
+
+static enum stage
+write_messages(struct object_cursor *at, struct structure *s, struct buffer *out)
+{
+	struct stream_meta meta;
+
+	if (!is_over(at->members)) {
+		add_pack(&at->members, s, out);
+		return MESSAGES;
+	}
+	meta = stream_meta(s);
+	add_length(out, meta.length);
+	add_id(out, meta.last_id);
+	add_id(out, meta.first_id);
+	add_id(out, meta.max_deleted_id);
+	add_length(out, meta.entries_added);
+	at->groups = announce(out, stream_groups(s));
+	return GROUPS;
+}
+
+/* ---------------------------------------------------------------- groups */
+
+static enum stage
+write_group(struct object_cursor *at, struct structure *s, struct buffer *out)
+{
+	struct stream_group group;
+
+	if (is_over(at->groups))
+		return DONE;
+	group = stream_group_at(s, at->groups.next);
+	add_string(out, stream_name_at(s, at->groups.next++));
+	add_id(out, group.last_id);
+	add_length(out, (uint64_t)group.entries_read);
+	at->group = group.number;
+	at->ids = announce(out, stream_pendings(s, group.number, STREAM_ALL));
+	return PENDINGS;
+}
+
+static enum stage
+write_pending(struct object_cursor *at, struct structure *s, struct buffer *out)
+{
+	struct stream_pending pending;
+
+	if (is_over(at->ids)) {
+		at->consumers = announce(out, stream_consumers(s, at->group));
+		return CONSUMERS;
+	}
+	pending = stream_pending_at(s, at->group, at->ids.next++);
+	add_raw_id(out, pending.id);
+	buffer_append_u64(out, (uint64_t)pending.delivered_ms);
+	add_length(out, pending.deliveries);
+	return PENDINGS;
+}
+
+static enum stage
+write_consumer(struct object_cursor *at, struct structure *s, struct buffer *out)
+{
+	struct stream_consumer consumer;
+
+	if (is_over(at->consumers))
+		return GROUPS;
+	consumer = stream_consumer_at(s, at->consumers.next);
+	add_string(out, stream_name_at(s, at->consumers.next++));
+	buffer_append_u64(out, (uint64_t)consumer.seen_ms);
+	if (!at->is_for_dump)
+		buffer_append_u64(out, (uint64_t)consumer.active_ms);
+	at->ids = announce(out, stream_pendings(s, consumer.number, STREAM_ALL));
+	return OWNED;
+}
+
+static enum stage
+write_owned(struct object_cursor *at, struct structure *s, struct buffer *out)
+{
+	if (is_over(at->ids))
+		return CONSUMERS;
+	add_raw_id(out, stream_id_at(s, at->ids.next++));
+	return OWNED;
+}
+
+/* The effort of each byte includes the checksum of DUMP. */
+bool
+object_write(struct object_cursor *at, struct structure *s, uint64_t budget, struct buffer *out)
+{
+	static enum stage (*const steps[])(
+	    struct object_cursor *, struct structure *, struct buffer *) = {
+	    [HEAD] = write_head,
+	    [MEMBERS] = write_member,
+	    [COUNTING] = count_pack,
+	    [MESSAGES] = write_messages,
+	    [GROUPS] = write_group,
+	    [PENDINGS] = write_pending,
+	    [CONSUMERS] = write_consumer,
+	    [OWNED] = write_owned,
+	};
+
+	while (at->stage != DONE && (s->effort <= budget || !s->is_tree)) {
+		const size_t before = out->len;
+
+		at->stage = steps[at->stage](at, s, out);
+		s->effort += STEP_EFFORT + (out->len - before) * (at->is_for_dump ? 3 : 1);
+	}
+	return at->stage == DONE;
+}
