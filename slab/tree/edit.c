@@ -130,6 +130,19 @@ structure_stays_packed(const struct structure *s, size_t bytes)
 	return !s->is_tree && s->count < STRUCTURE_PACKED_ENTRIES && has_packed_room(s, bytes);
 }
 
+/* This is exact, so the entries of a packed structure stay packed in whatever order they are
+ * inserted. A copy that became a tree would have the wrong layout for its type. */
+static bool
+takes_packed(const struct structure *s, size_t key_len, size_t value_len)
+{
+	char head[ENTRY_HEAD_MAX];
+	const char *end = entry_put_head(head, (uint32_t)key_len, (uint32_t)value_len);
+
+	return s->count < STRUCTURE_PACKED_ENTRIES &&
+	    s->tail.len + s->state->packed.len + (size_t)(end - head) + key_len + value_len <=
+	    STRUCTURE_PACKED_BYTES;
+}
+
 /* The packed bytes stay as they are. */
 void
 structure_grow(struct structure *s)
@@ -185,7 +198,7 @@ structure_insert(
 		return;
 	if (unlikely(s->count == STRUCTURE_ENTRIES_MAX))
 		s->failure = STRUCTURE_TOO_LARGE;
-	if (!s->is_tree && !structure_stays_packed(s, len))
+	if (!s->is_tree && !structure_stays_packed(s, len) && !takes_packed(s, key_len, value.len))
 		structure_grow(s);
 	if ((entry = edit_begin(s, EDIT_INSERT, rank, len)) == NULL)
 		return;
