@@ -23,7 +23,7 @@ for path in [runner.TOP / "README.md", *sorted((runner.TOP / "doc").glob("*.md")
     if name in WITHOUT_COMMANDS:
         assert not blocks, f"{path.name} has blocks and needs a test"
     else:
-        assert re.search(rf"t/manual/{name}(_page)?\.py", makefile), f"{path.name} has no test"
+        assert re.search(rf"t/manual/{name.replace('-', '_')}(_page)?\.py", makefile), f"{path.name} has no test"
 
 assert runner.matches("node  lag\na  0.1 ms\n...\n", "node lag\na 12 s\nb 3 s\n")
 assert not runner.matches("node lag\n", "node delay\n")
