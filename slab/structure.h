@@ -90,6 +90,10 @@ void structure_init(struct structure *s, struct store *st, const struct store_ke
     struct slice tail, enum store_type type);
 void structure_fini(struct structure *s);
 
+/* Fetches into the cache what a command on KEY will touch. KEY is zeroed, or was given to
+ * store_prepare at any time; its bytes are not read. */
+void structure_prefetch(const struct store *st, const struct store_key *key, bool writes);
+
 enum {
 	STRUCTURE_WRITE = 1u,
 	STRUCTURE_COUNT = 2u,   /* this is an access: count a hit */

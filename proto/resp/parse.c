@@ -38,7 +38,7 @@ fail(struct parse_error *error, struct slice reply)
 
 /* Takes a line such as "$12\r\n" off the front of REST, which is not empty. */
 static enum parse_result
-take_length(struct slice *rest, int64_t *length)
+take_any_length(struct slice *rest, int64_t *length)
 {
 	const size_t most = rest->len < LENGTH_LINE_MAX ? rest->len : LENGTH_LINE_MAX;
 	size_t n = 1;
@@ -50,6 +50,23 @@ take_length(struct slice *rest, int64_t *length)
 	if (rest->ptr[n - 1] != '\r' || !resp_parse_integer(slice_of(rest->ptr + 1, n - 2), length))
 		return PARSE_ERROR;
 	slice_advance(rest, n + 1);
+	return PARSE_COMMAND;
+}
+
+/* The same, with a short way for 1 to 99. */
+static ALWAYS_INLINE enum parse_result
+take_length(struct slice *rest, int64_t *length)
+{
+	const char *p = rest->ptr + 1;
+
+	if (unlikely(rest->len < sizeof("$99\r\n") - 1 || *p < '1' || *p > '9'))
+		return take_any_length(rest, length);
+	*length = *p++ - '0';
+	if (*p >= '0' && *p <= '9')
+		*length = *length * 10 + (*p++ - '0');
+	if (unlikely(p[0] != '\r' || p[1] != '\n'))
+		return take_any_length(rest, length);
+	slice_advance(rest, (size_t)(p + 2 - rest->ptr));
 	return PARSE_COMMAND;
 }
 

@@ -64,6 +64,8 @@ spare_item_init(struct structure *s, uint32_t ref)
 
 	if (ref == 0)
 		return false;
+	/* The free chunk still names its successor, which the next structure of this size takes. */
+	prefetch_chunk(s->store, load_relaxed(&item_at(s->store, ref)->next), size_of(s));
 	item_init_typed(s->store, &pending, s->key, s->type, vlen_of(s));
 	if (s->is_tree)
 		chunk_write(item_tree(item_at(s->store, ref)), &empty, sizeof(empty));

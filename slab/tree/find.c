@@ -1,7 +1,9 @@
 /* slab/tree/find.c: finds an entry of a tree by rank or by key. */
 #include "slab/tree/tree.h"
 
-#define LANES 8u /* counts that the compiler adds at once */
+#define LANES       8u   /* counts that the compiler adds at once */
+#define NEARBY      6u   /* cells on each side of a guess */
+#define SLOTS_AHEAD 160u /* bytes of a leaf that usually cover its slots */
 
 static inline uint32_t
 sum_lanes(const uint32_t *counts)
@@ -23,14 +25,6 @@ sum(const uint32_t *counts, uint32_t n)
 	while (n > 0)
 		total += counts[--n];
 	return total;
-}
-
-/* A search in a leaf would otherwise wait for memory at each step. */
-static void
-prefetch_node(const struct store *st, const struct node *n)
-{
-	for (uint32_t at = 0; at < st->node_size; at += CACHE_LINE)
-		__builtin_prefetch((const char *)n + at);
 }
 
 /* The row of N, which has TOTAL entries, that has *RANK. *RANK becomes the rank in that child. */
@@ -144,45 +138,85 @@ row_of_key(struct tree *t, struct node *n, const struct sought *sought)
 	return low;
 }
 
-static bool
-find_in_leaf(struct tree *t, const struct sought *sought, uint32_t *rank)
+/* Most of a search is waiting for memory. Keys that begin with a hash are evenly spread, so the
+ * words around a child show where in the child to look first. */
+static uint32_t
+guess_place(const struct tree *t, unsigned level, uint64_t word, uint32_t count)
 {
-	uint32_t low = 0, high = t->leaf->count;
+	const uint32_t row = t->path[level].row;
+	const node_word *words = inner_words(t->store, t->path[level].node) + row;
 
+	if (row + 1 == t->path[level].node->count || word >= words[1])
+		return count - 1;
+	return word <= words[0]
+	    ? 0
+	    : (uint32_t)((word - words[0]) / ((words[1] - words[0]) / count + 1));
+}
+
+/* Searches the cells from LOW to before HIGH, and sets *AT. */
+static bool
+search_cells(struct tree *t, const struct sought *sought, uint32_t low, uint32_t high, uint32_t *at)
+{
+	for (uint32_t i = low; i < high; i++)
+		__builtin_prefetch(leaf_cell(t->leaf, i));
 	while (low < high) {
 		const uint32_t middle = (low + high) / 2;
 		const int order = compare_cell(t, leaf_cell(t->leaf, middle), sought);
 
 		if (order == 0) {
-			*rank = t->base + middle;
+			*at = middle;
 			return true;
 		}
 		low = order < 0 ? middle + 1 : low;
 		high = order < 0 ? high : middle;
 	}
-	*rank = t->base + low;
+	*at = low;
 	return false;
+}
+
+static bool
+find_in_leaf(struct tree *t, const struct sought *sought, uint32_t guess, uint32_t *at)
+{
+	const uint32_t count = t->leaf->count, low = guess > NEARBY ? guess - NEARBY : 0;
+	const uint32_t high = guess + NEARBY < count ? guess + NEARBY : count;
+
+	if (search_cells(t, sought, low, high, at))
+		return true;
+	if (*at == low)
+		return search_cells(t, sought, 0, low, at);
+	return *at == high && search_cells(t, sought, high, count, at);
 }
 
 bool
 tree_find(struct tree *t, const struct sought *sought, uint32_t *rank)
 {
+	const struct store *st = t->store;
+	uint32_t count = t->head.count, guess = count / 2, base = 0;
 	struct node *n;
+	bool found;
 
 	*rank = 0;
 	if (t->head.root == 0)
 		return false;
-	n = node_at(t->store, t->head.root);
+	n = node_at(st, t->head.root);
 	for (unsigned level = 0; level < t->head.depth; level++) {
+		const uint32_t row = row_of_key(t, n, sought);
+		struct node *child = node_at(st, inner_refs(st, n)[row]);
+
+		prefetch_bytes(
+		    child, level + 1 < t->head.depth ? st->node_size * 7 / 8 : SLOTS_AHEAD);
 		t->path[level].node = n;
-		t->path[level].row = row_of_key(t, n, sought);
-		n = node_at(t->store, inner_refs(t->store, n)[t->path[level].row]);
+		t->path[level].row = row;
+		count = inner_counts(n)[row];
+		base += sum(inner_counts(n), row);
+		n = child;
 	}
-	prefetch_node(t->store, n);
+	if (t->head.depth > 0)
+		guess = guess_place(t, t->head.depth - 1u, sought->word, count);
 	t->leaf = n;
-	t->base = 0;
-	for (unsigned level = 0; level < t->head.depth; level++)
-		t->base += sum(inner_counts(t->path[level].node), t->path[level].row);
+	t->base = base;
 	t->owner->effort += EFFORT_SEEK;
-	return find_in_leaf(t, sought, rank);
+	found = find_in_leaf(t, sought, guess, rank);
+	*rank += base;
+	return found;
 }

@@ -65,6 +65,22 @@ node_at(const struct store *st, uint32_t ref)
 	return chunk_at(st, ref);
 }
 
+static ALWAYS_INLINE void
+prefetch_bytes(const void *from, size_t n)
+{
+	for (size_t at = 0; at < n; at += CACHE_LINE)
+		__builtin_prefetch((const char *)from + at);
+	__builtin_prefetch((const char *)from + n);
+}
+
+/* REF may be any number. */
+static ALWAYS_INLINE void
+prefetch_chunk(const struct store *st, uint32_t ref, size_t n)
+{
+	if (ref != 0 && ref_page(st, ref) < st->pages_max)
+		prefetch_bytes(chunk_at(st, ref), n);
+}
+
 static inline uint32_t
 inner_room(const struct store *st)
 {

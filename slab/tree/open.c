@@ -4,6 +4,7 @@
 #include "slab/tree/state.h"
 
 #define TRIES_MAX    100u              /* each has half as many spare nodes again */
+#define PREFETCH_MAX 512u              /* bytes of an item */
 #define SCRATCH_KEPT ((size_t)2 << 20) /* a thread frees larger buffers after use */
 
 static _Thread_local struct structure_state thread_state;
@@ -47,6 +48,23 @@ structure_fini(struct structure *s)
 }
 
 /* ---------------------------------------------------------------- opening */
+
+void
+structure_prefetch(const struct store *st, const struct store_key *key, bool writes)
+{
+	const struct item *it = key->hint;
+	uint32_t size;
+
+	if (it == NULL || key->lapses != thread_lapses || item_is_large(it) || !item_has_ext(it))
+		return;
+	size = ITEM_HEADER + load_relaxed(&it->nkey) + load_relaxed(&it->vlen);
+	prefetch_bytes(it, size < PREFETCH_MAX ? size : PREFETCH_MAX);
+	/* An item that outgrows its chunk leaves its queue. */
+	if (writes) {
+		prefetch_chunk(st, load_relaxed(&it->next), ITEM_HEADER);
+		prefetch_chunk(st, load_relaxed(&it->prev), ITEM_HEADER);
+	}
+}
 
 static size_t
 tail_len_of(const char *name, size_t len)

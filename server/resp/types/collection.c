@@ -198,6 +198,17 @@ attempt_finish(struct attempt *a, enum structure_result result)
 
 /* ---------------------------------------------------------------- for executors */
 
+/* In a pipeline, the next command is likely to be of the same kind. */
+static ALWAYS_INLINE void
+prefetch_next(const struct attempt *a)
+{
+	const struct worker *w = a->k.conn->worker;
+	const size_t i = ((uintptr_t)a->k.call->key - (uintptr_t)w->keys) / sizeof(w->keys[0]);
+
+	if (i < WORKER_BATCH - 1)
+		structure_prefetch(w->store, &w->keys[i + 1], a->writes);
+}
+
 static ALWAYS_INLINE void
 run(struct attempt *a, const void *state)
 {
@@ -207,6 +218,7 @@ run(struct attempt *a, const void *state)
 	a->k.may_pause = true;
 	if (unlikely(c->state == CONN_REPORT) && slices_adopt(a, state))
 		return;
+	prefetch_next(a);
 	result = run_slice(a, state);
 	/* See slices_are_possible. */
 	if (a->k.s.is_tree && c->worker->cluster != NULL && !await_is_on(c->worker))
