@@ -31,6 +31,7 @@ FUZZ_TARGETS = \
 	t/fuzz/fuzz_resp \
 	t/fuzz/fuzz_rest \
 	t/fuzz/fuzz_saved \
+	t/fuzz/fuzz_script \
 	t/fuzz/fuzz_settings \
 	t/fuzz/fuzz_stream \
 	t/fuzz/fuzz_topology \
@@ -83,6 +84,7 @@ t_fuzz_fuzz_pem_LDADD = $(FUZZ_MAIN) $(LIBS_NET)
 t_fuzz_fuzz_positions_LDADD = $(FUZZ_MAIN) $(LIBS_AGREEMENT)
 t_fuzz_fuzz_replicate_LDADD = $(FUZZ_MAIN) $(LIBS_SERVER)
 t_fuzz_fuzz_saved_LDADD = $(FUZZ_MAIN) $(LIBS_SERVER)
+t_fuzz_fuzz_script_LDADD = $(FUZZ_MAIN) $(LIBS_MEMBERSHIP)
 t_fuzz_fuzz_settings_LDADD = $(FUZZ_MAIN) $(LIBS_SERVER)
 t_fuzz_fuzz_stream_LDADD = $(FUZZ_MAIN) $(LIBS_MEMBERSHIP)
 t_fuzz_fuzz_topology_LDADD = $(FUZZ_MAIN) $(LIBS_CLUSTER)

@@ -18,6 +18,11 @@ CRITERION_UNIT += t/resp/test_multi t/resp/test_transfers
 SCRIPT_TESTS += t/resp/transfers.py
 THREAD_TESTS += t/resp/transfers.py
 
+if HAVE_LUA
+CRITERION_UNIT += t/resp/test_scripts
+endif
+SCRIPT_TESTS += t/resp/scripts.py
+
 CRITERION_UNIT += t/resp/test_flush
 SCRIPT_TESTS += t/resp/flush.py
 

@@ -1,0 +1,322 @@
+/* t/resp/test_scripts.c: the limits, locks and cache of Lua scripts. scripts.py has their replies. */
+#include "server/resp/script/cache.h"
+#include "t/resp/dialogue.h"
+
+#define OK  "+OK\r\n"
+#define NIL "$-1\r\n"
+
+static struct talk *t;
+static struct speaker *me, *other;
+static char keys[3][64]; /* one of each node */
+
+static struct settings *
+settings_of(unsigned node)
+{
+	return &talk_machine(t, node)->settings;
+}
+
+static struct scripts *
+cache_of(unsigned node)
+{
+	return talk_machine(t, node)->server.resp->scripts;
+}
+
+static void
+start(unsigned nodes)
+{
+	t = talk_new(nodes);
+	for (unsigned i = 0; i == 0 || i < nodes; i++) {
+		settings_of(i)->scripts = true;
+		settings_of(i)->script_timeout = 600000;
+		(void)talk_key_of(t, i, "k", keys[i]);
+	}
+	me = talk_client(t, 0);
+	other = talk_client(t, nodes / 2);
+}
+
+static void
+stop(void)
+{
+	talk_free(t);
+}
+
+TestSuite(scripts, .fini = stop, .timeout = 300);
+
+static void
+turns(unsigned n)
+{
+	while (n-- > 0)
+		talk_turn(t);
+}
+
+static void
+eval(struct speaker *s, const char *script, const char *key)
+{
+	const struct slice words[] = {SLICE_LITERAL("EVAL"), slice_of_string(script),
+	    SLICE_LITERAL("1"), slice_of_string(key)};
+
+	talk_send_words(s, words, 4);
+}
+
+/* The next reply of S, which is short, must contain TEXT. */
+static void
+expect(struct speaker *s, const char *text, const char *context)
+{
+	while (s->received.len == 0)
+		talk_turn(t);
+	cr_assert(memmem(s->received.bytes, s->received.len, text, strlen(text)) != NULL,
+	    "%s: got %.*s", context, (int)s->received.len, s->received.bytes);
+	s->received.len = 0;
+}
+
+static void
+expect_of_all(const char *text, const char *const *scripts)
+{
+	for (; *scripts != NULL; scripts++) {
+		eval(me, *scripts, "k");
+		expect(me, text, *scripts);
+		SAY(other, "SET k unlocked", OK);
+	}
+}
+#define ALL_GIVE(text, ...) expect_of_all(text, (const char *const[]){__VA_ARGS__, NULL})
+
+/* ---------------------------------------------------------------- limits */
+
+Test(scripts, are_off_by_default)
+{
+	t = talk_new(0);
+	me = talk_client(t, 0);
+	eval(me, "return 1", "k");
+	expect(me, "--scripts", "EVAL");
+	cr_assert_eq(talk_machine(t, 0)->worker->counters.scripts_refused, 1);
+	cr_assert_eq(cache_of(0)->count, 0);
+}
+
+Test(scripts, an_endless_script_is_stopped)
+{
+	start(0);
+	settings_of(0)->script_timeout = 15;
+	ALL_GIVE("--script-timeout", "while true do end",
+	    "while true do pcall(function() while true do end end) end",
+	    "xpcall(error, function() while true do end end)",
+	    "coroutine.wrap(function() while true do end end)()",
+	    "while true do redis.pcall('get', 'k') end", "local function f() return f() end f()",
+	    "('a'):gsub('.', function() while true do end end)",
+	    "table.sort({1, 2}, function() while true do end end)",
+	    "('a'):rep(99):find(('a*'):rep(30) .. 'b')", "table.insert({}, -2^31, 1)",
+	    "local s = '[' .. ('[],'):rep(30000) .. '1]' while true do cjson.decode(s) end");
+	cr_assert_eq(cache_of(0)->memory, 0);
+}
+
+#define DOUBLING "local t = {} for i = 1, 15 do t = {t, t, t, t, t, t, t, t} end "
+
+Test(scripts, a_hungry_script_is_stopped)
+{
+	start(0);
+	settings_of(0)->script_memory = 1 << 20;
+	ALL_GIVE("--script-memory", "local t while true do t = {t} end",
+	    "while true do pcall(string.rep, 'x', 2^30) end", DOUBLING "return t",
+	    DOUBLING "cjson.encode(t)", DOUBLING "cmsgpack.pack(t)",
+	    "cjson.decode('[' .. ('[],'):rep(50000) .. '1]')",
+	    "cjson.encode_sparse_array(false, 0) cjson.encode({[2^30] = 1})",
+	    "local t = {} for i = 1, 99 do t[i] = ('x'):rep(50000) end redis.call('del', unpack(t))");
+	cr_assert_eq(cache_of(0)->memory, 0);
+}
+
+Test(scripts, recursion_ends_with_an_error)
+{
+	start(0);
+	ALL_GIVE("stack overflow", "local function f() f() end f()",
+	    "local function f() ('a'):gsub('.', f) end f()",
+	    "local function f() coroutine.wrap(f)() end f()",
+	    "local function f() table.sort({1, 2}, f) end f()",
+	    "tostring(setmetatable({}, {__tostring = tostring}))",
+	    "cmsgpack.unpack(('\\145'):rep(99999))");
+	ALL_GIVE("too complex", "('a'):rep(99999):find(('a?'):rep(99999))");
+	ALL_GIVE("nest", "cjson.decode_max_depth(2^30) cjson.decode(('['):rep(99999))",
+	    "local t = {} t[1] = t cjson.encode(t)");
+	ALL_GIVE("too many results", "unpack({}, 1, 2^31 - 1)", "unpack({}, -2^31, 2^31 - 1)");
+}
+
+Test(scripts, see_only_their_libraries)
+{
+	start(0);
+	ALL_GIVE("nonexistent global", "return os", "return io", "return debug", "return package",
+	    "return require", "return ffi", "return jit", "return loadfile", "return dofile",
+	    "return newproxy", "return getfenv", "return setfenv",
+	    "return loadstring('return os')()");
+	ALL_GIVE(NIL, "return loadstring(string.dump(function() end)) ~= nil",
+	    "return loadstring('return 1LL') ~= nil", "return loadstring('return 2.e+1i') ~= nil",
+	    "return cjson.new ~= nil");
+}
+
+Test(scripts, leave_nothing_for_the_next)
+{
+	start(0);
+	ALL_GIVE("readonly table", "x = 1", "type = 1", "rawset(_G, 'x', 1)", "string.len = 1",
+	    "table.insert(redis, 1)", "setmetatable(math, nil)", "getmetatable('').__index = 1",
+	    "loadstring('x = 1')()", "coroutine.wrap(function() loadstring('x = 1')() end)()");
+	ALL_GIVE("0.12\r", "cjson.encode_number_precision(2) return cjson.encode(0.123)");
+	ALL_GIVE("0.123\r", "return cjson.encode(0.123)");
+}
+
+/* ---------------------------------------------------------------- locks */
+
+Test(reach, is_evident_for_locks_and_limiters)
+{
+	static const char *const closed[] = {"return 1 -- redis.call(x)",
+	    "if redis.call('get', KEYS[1]) == ARGV[1] then redis.call(\"DEL\", KEYS[1], KEYS[2]) end",
+	    "local n, key = tonumber(ARGV[1]), KEYS[1] return redis.call('incrby', key, n)",
+	    "for _, k in ipairs(KEYS) do redis.pcall('del', k) end redis.call('time')",
+	    "return redis.call('mget', unpack(KEYS))", NULL};
+	static const char *const open[] = {"redis.call('get', KEYS[1] .. 'x')",
+	    "redis.call('del', KEYS[1], 'x')", "local call = redis.call", "redis.call(ARGV[1])",
+	    "local k = KEYS[1] k = k .. 'x' redis.call('get', k)", "KEYS[1] = 'x'",
+	    "local function f(a, k) redis.call('get', k) end", "table.insert(KEYS, 'x')",
+	    "local k = KEYS[1] or 'x' redis.call('get', k)", "redis.call('select', 1)", NULL};
+
+	for (const char *const *s = closed; *s != NULL; s++)
+		cr_expect(source_keeps_to_keys(slice_of_string(*s)), "%s", *s);
+	for (const char *const *s = open; *s != NULL; s++)
+		cr_expect_not(source_keeps_to_keys(slice_of_string(*s)), "%s", *s);
+}
+
+/* It goes on when the test has made a second key. */
+#define PAUSE " while redis.call('dbsize') < 2 do end "
+
+static void
+wait_for_first_write(void)
+{
+	struct speaker *s = talk_client(t, 0);
+
+	do {
+		s->received.len = 0;
+		talk_ask(s, "DBSIZE");
+	} while (!talk_receives(s, SLICE_LITERAL(":1\r\n")));
+}
+
+Test(scripts, an_undeclared_key_is_taken_from_those_who_wait)
+{
+	start(0);
+	eval(me, "redis.call('incr', 'a')" PAUSE "return redis.call('incr', 'b')", "a");
+	wait_for_first_write();
+	talk_ask(other, "MGET a b");
+	turns(5);
+	SAY(talk_client(t, 0), "EXISTS go", ":0\r\n");
+	talk_ask(talk_client(t, 0), "SET go 1");
+	HEAR(me, ":1\r\n");
+	HEAR(other, "*2\r\n$1\r\n1\r\n$1\r\n1\r\n");
+}
+
+/* For one of the two orders, MSET holds the second key while it waits for the first. */
+Test(scripts, a_transaction_across_nodes_gives_way)
+{
+	start(3);
+	for (unsigned first = 1; first <= 2; first++) {
+		SAY(me, "FLUSHALL", OK);
+		talk_ask(me,
+		    "EVAL \"redis.call('incr', ARGV[1])" PAUSE
+		    "return redis.call('incr', ARGV[2])\" 0 %s %s",
+		    keys[first], keys[3 - first]);
+		wait_for_first_write();
+		talk_ask(other, "MSET %s 7 %s 7", keys[1], keys[2]);
+		turns(20);
+		talk_ask(talk_client(t, 0), "SET go 1");
+		turns(300); /* far less than the timeout of a lock */
+		cr_assert_gt(me->received.len, 0);
+		HEAR(me, ":1\r\n");
+		HEAR(other, OK);
+	}
+}
+
+Test(scripts, end_without_their_client)
+{
+	start(0);
+	eval(me, "redis.call('incr', 'a')" PAUSE "redis.call('incr', 'a')", "a");
+	wait_for_first_write();
+	talk_hang_up(me);
+	SAY(other, "SET go 1", OK);
+	SAY(other, "GET a", "$1\r\n2\r\n");
+	eval(other, "while true do end", "a"); /* the worker must free it */
+	turns(3);
+}
+
+Test(scripts, run_at_the_primary_and_honour_watch)
+{
+	start(3);
+	for (int changes = 0; changes <= 1; changes++) {
+		talk_ask(me, "WATCH %s", keys[2]);
+		HEAR(me, OK);
+		talk_ask(other, changes ? "DEL %s" : "EXISTS %s", keys[2]);
+		HEAR(other, changes ? ":1\r\n" : ":0\r\n");
+		talk_ask(me, "MULTI");
+		talk_ask(me, "INCR %s", keys[2]);
+		eval(me, "return redis.call('incr', KEYS[1])", keys[2]);
+		talk_ask(me, "INCR %s", keys[2]);
+		SAY(me, "EXEC", OK "+QUEUED\r\n+QUEUED\r\n+QUEUED\r\n");
+		HEAR(me, changes ? "*-1\r\n" : "*3\r\n:1\r\n:2\r\n:3\r\n");
+	}
+	cr_assert_eq(talk_machine(t, 2)->worker->counters.scripts_run, 1);
+}
+
+Test(scripts, may_leave_their_group_after_a_write)
+{
+	start(3);
+	SAY(me, "SELECT 1", OK);
+	for (unsigned i = 1; i <= 12; i++) {
+		char script[200], key[16], reply[16];
+
+		(void)snprintf(script, sizeof(script),
+		    "redis.call('incr', KEYS[1]) return redis.call('incr', 'all') -- %u", i / 3);
+		(void)snprintf(key, sizeof(key), "{%u}", i);
+		(void)snprintf(reply, sizeof(reply), ":%u\r\n", i);
+		eval(me, script, key);
+		HEAR(me, reply);
+		talk_ask(me, "GET %s", key);
+		HEAR(me, "$1\r\n1\r\n");
+	}
+}
+
+Test(scripts, are_killed_through_any_node_unless_they_have_written)
+{
+	start(3);
+	eval(me, "while true do end", keys[2]);
+	while (cache_of(2)->busy[false] == 0)
+		turns(1);
+	SAY(other, "SCRIPT KILL", OK);
+	expect(me, "killed by user", "reader");
+	eval(me, "redis.call('incr', KEYS[1]) while true do end", keys[2]);
+	while (cache_of(2)->busy[true] == 0)
+		turns(1);
+	SAY(other, "SCRIPT KILL", "-UNKILLABLE");
+}
+
+/* ---------------------------------------------------------------- the cache */
+
+#define SHA_OF_ONE "e0e1f9fabfc9d4800c877a703b823ac0578ff8db"
+
+Test(scripts, a_node_fetches_what_it_lacks)
+{
+	start(3);
+	SAY(me, "SCRIPT LOAD \"return 1\"", "$40\r\n" SHA_OF_ONE "\r\n");
+	scripts_flush(cache_of(0));
+	scripts_flush(cache_of(2));
+	talk_ask(me, "EVALSHA " SHA_OF_ONE " 1 %s", keys[2]);
+	HEAR(me, ":1\r\n");
+	cr_assert_eq(talk_machine(t, 2)->worker->counters.scripts_run, 1);
+	SAY(other, "SCRIPT FLUSH", OK);
+	SAY(other, "SCRIPT EXISTS x " SHA_OF_ONE, "*2\r\n:0\r\n:0\r\n");
+	SAY(me, "EVALSHA " SHA_OF_ONE " 0", "-NOSCRIPT");
+}
+
+Test(scripts, the_cache_is_bounded_and_keeps_loaded_ones)
+{
+	start(0);
+	SAY(me, "SCRIPT LOAD \"return 1\"", "$40\r\n" SHA_OF_ONE "\r\n");
+	for (unsigned i = 0; i < SCRIPTS_MAX + 10; i++) {
+		talk_ask(me, "EVAL \"-- %u\" 0", i);
+		HEAR(me, NIL);
+	}
+	cr_assert_eq(cache_of(0)->count, SCRIPTS_MAX);
+	SAY(me, "EVALSHA " SHA_OF_ONE " 0", ":1\r\n");
+}
