@@ -21,6 +21,7 @@ nobase_dist_doc_DATA = \
 	doc/redis-commands.md \
 	doc/redis-types.md \
 	doc/redis.md \
+	doc/scripts.md \
 	doc/security.md \
 	doc/upgrading.md
 doc_DATA = doc/installed/README.md

@@ -78,6 +78,14 @@ class Server(Tree):
                 self.assertIn(said, self.read("said"))
                 self.end(process)
 
+    def test_scripts_are_enabled_only_on_loopback(self):
+        os.remove(self.path("ringcached"))
+        os.symlink("/bin/echo", self.path("ringcached"))
+        for arguments, enabled in (("-l 127.0.0.1:1,::1", True), ("--listen=localhost -m 8", True), ("-m 8", False),
+                                   ("-l 127.0.0.1 -l 0.0.0.0", False), ("-l ::1 -vl 0.0.0.0", False), ("-l ::1 --config=file", False)):
+            self.assertEqual(self.start("", arguments).wait(PATIENCE), 0)
+            self.assertEqual("--scripts" in self.read("said"), enabled, arguments)
+
     def test_a_port_in_use_is_all_that_it_says(self):
         process = self.start(self.TAKEN)
         self.assertEqual(process.wait(PATIENCE), 71)

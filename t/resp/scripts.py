@@ -29,7 +29,7 @@ return {redis.call('set', KEYS[1], 2^53), redis.call('get', KEYS[1]), redis.call
 redis.setresp(3) redis.call('zadd', 'z', 'inf', 'm') return {redis.call('zscore', 'z', 'm'), redis.call('get', 'none') == nil, false}
 redis.setresp(3) redis.call('hset', 'h', 'f', 1) redis.call('sadd', 's', 1) return {redis.call('hgetall', 'h').map.f, redis.call('smembers', 's')}
 redis.call('mset', 'a', 1, 'b', 2, 'c', 3) redis.call('rename', 'a', 'd') return {redis.call('mget', 'a', 'b', 'd'), redis.call('del', 'b', 'c', 'e')}
-redis.call('rpush', 'l', 1, 2) return {redis.call('rpoplpush', 'l', 'm'), redis.call('blpop', 'n', 'o', 0), redis.call('brpop', 'n', 'l', 0)}
+redis.call('rpush', 'l', 1, 2) return {redis.call('rpoplpush', 'l', 'm'), redis.call('lmpop', 2, 'n', 'l', 'left')}
 redis.call('select', 3) redis.call('set', 'k', 1) return {redis.call('keys', '*'), redis.call('dbsize'), redis.call('publish', 'c', 'm')}
 return {redis.pcall(), redis.pcall({}), redis.pcall('nothing'), redis.pcall('get'), redis.pcall('multi'), redis.pcall('eval', '', 0)}
 return {redis.pcall('mset', 'a', 1, 'b'), redis.pcall('subscribe', 'c'), redis.pcall('config', 'get', 'x'), redis.acl_check_cmd('get', 'k')}
@@ -149,7 +149,8 @@ def users_keep_to_their_rights(cluster, chance, rounds):
             assert c.call("EVAL", "return 1", 1, "other").startswith("NOPERM") and c.call("AUTH", "plain", "pw") == "OK"
             assert all(re.match("NOPERM.*permission script", c.call("EVAL", "return 1", 0)) for _ in range(2))
         node.wait_output("lacks the permission script")
-        assert node.stats()["scripts_refused"] == 2 and node.output().count("lacks the permission script") == 1
+        assert node.output().count("lacks the permission script") == 1, node.output()
+    assert cluster.stats()["scripts_refused"] == 6, cluster.stats()
 
 
 def main():

@@ -1,5 +1,6 @@
 /* t/resp/test_scripts.c: the limits, locks and cache of Lua scripts. scripts.py has their replies. */
 #include "server/resp/script/cache.h"
+#include "server/resp/session.h"
 #include "t/resp/dialogue.h"
 
 #define OK  "+OK\r\n"
@@ -227,6 +228,14 @@ Test(scripts, a_transaction_across_nodes_gives_way)
 		HEAR(me, ":1\r\n");
 		HEAR(other, OK);
 	}
+}
+
+Test(scripts, do_not_block)
+{
+	start(3);
+	ALL_GIVE(NIL, "return redis.call('blpop', 'a', 'b', 0)",
+	    "return redis.call('brpoplpush', 'a', 'b', 0)",
+	    "return redis.call('xread', 'block', 0, 'streams', 'a', '$')");
 }
 
 Test(scripts, end_without_their_client)

@@ -8,6 +8,8 @@ replicas: 1
 threads: 4
 # More lines for the configuration file, such as "conn-limit 4096". A change restarts the pods.
 config: ""
+# Let Redis clients run Lua scripts. Their memory is in addition to that of the items.
+scripts: false
 # Command-line options, such as ["-v"]. They override the configuration file.
 extraArgs: []
 

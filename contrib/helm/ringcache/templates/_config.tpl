@@ -9,6 +9,9 @@ no-pin
 replicas {{ int .Values.replicas }}
 secret /etc/ringcache/secret
 state-dir /var/lib/ringcached
+{{- if .Values.scripts }}
+scripts
+{{- end }}
 {{- if .Values.persistence.items }}
 data-dir /var/lib/ringcached
 sync {{ .Values.persistence.sync | default "second" }}
