@@ -10,8 +10,9 @@
 
 #define COUNTERS (sizeof(struct resp_tally) / sizeof(uint64_t))
 
-const char *const resp_error_codes[RESP_ERROR_CODES] = {"ERR", "BUSYKEY", "EXECABORT", "MISCONF",
-    "NOAUTH", "NOPERM", "NOPROTO", "OOM", "WRONGPASS", "WRONGTYPE"};
+const char *const resp_error_codes[RESP_ERROR_CODES] = {"ERR", "BUSYGROUP", "BUSYKEY", "EXECABORT",
+    "MISCONF", "NOAUTH", "NOGROUP", "NOPERM", "NOPROTO", "NOSCRIPT", "OOM", "UNBLOCKED",
+    "WRONGPASS", "WRONGTYPE"};
 
 static uint64_t *
 counters_of(struct resp_tally *tally)

@@ -14,7 +14,7 @@
 #include "server/resp/session.h"
 #include "server/settings/settings.h"
 
-#define RESP_ERROR_CODES 10u
+#define RESP_ERROR_CODES 14u
 
 /* The first words of errors. Any other counts as the first, ERR. */
 extern const char *const resp_error_codes[RESP_ERROR_CODES];
