@@ -37,6 +37,7 @@ FUZZ_TARGETS = \
 	t/fuzz/fuzz_topology \
 	t/fuzz/fuzz_users \
 	t/fuzz/fuzz_vote \
+	t/fuzz/fuzz_wake \
 	t/fuzz/fuzz_warm_reply
 FUZZ_SECONDS = 60
 
@@ -90,6 +91,7 @@ t_fuzz_fuzz_stream_LDADD = $(FUZZ_MAIN) $(LIBS_MEMBERSHIP)
 t_fuzz_fuzz_topology_LDADD = $(FUZZ_MAIN) $(LIBS_CLUSTER)
 t_fuzz_fuzz_users_LDADD = $(FUZZ_MAIN) $(LIBS_SERVER)
 t_fuzz_fuzz_vote_LDADD = $(FUZZ_MAIN) $(LIBS_AGREEMENT)
+t_fuzz_fuzz_wake_LDADD = $(FUZZ_MAIN) $(LIBS_MEMBERSHIP)
 t_fuzz_fuzz_warm_reply_LDADD = $(FUZZ_MAIN) $(LIBS_WARM)
 
 # What is found lands beside the targets; what is new is not added to the corpus by itself.

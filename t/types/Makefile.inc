@@ -1,5 +1,8 @@
 t/types/%: LDADD = $(LIBS_MEMBERSHIP) $(TEST_LIBS)
 
+CRITERION_UNIT += t/types/test_list
+SCRIPT_TESTS += t/types/blocking.py
+
 CRITERION_UNIT += t/types/test_members
 
 CRITERION_UNIT += t/types/test_stream

@@ -147,12 +147,12 @@ has_left(const struct conn *c)
 /* ---------------------------------------------------------------- attempts */
 
 static enum report_result
-with_call(struct blocked *b, call_step *step)
+with_call(struct blocked *b, const struct buffer *command, call_step *step)
 {
 	enum report_result result;
 	struct stored_call s;
 
-	if (!stored_call_init(&s, b->conn, buffer_bytes(&b->command)))
+	if (!stored_call_init(&s, b->conn, buffer_bytes(command)))
 		return REPORT_DONE;
 	result = step(b, &s.call);
 	resp_call_fini(&s.call);
@@ -186,6 +186,21 @@ begin_attempt(struct blocked *b, const struct resp_call *call)
 }
 
 static enum report_result
+answer_call(struct blocked *b, const struct resp_call *call)
+{
+	struct buffer narrow = {0};
+	enum report_result result;
+
+	block_request_narrow(call, &b->request, b->sleeper, &narrow);
+	if (narrow.len > 0 && !narrow.failed)
+		result = with_call(b, &narrow, begin_attempt);
+	else
+		result = begin_attempt(b, call);
+	buffer_fini(&narrow);
+	return result;
+}
+
+static enum report_result
 end_resolving(struct blocked *b, const struct resp_call *call)
 {
 	struct buffer command = {0};
@@ -194,7 +209,8 @@ end_resolving(struct blocked *b, const struct resp_call *call)
 	resp_plan_free(&b->plan);
 	buffer_fini(&b->command);
 	b->command = command;
-	return command.failed ? take_plan(b, NULL, STAGE_TRIES) : with_call(b, begin_attempt);
+	return command.failed ? take_plan(b, NULL, STAGE_TRIES)
+			      : with_call(b, &b->command, begin_attempt);
 }
 
 /* A key that has got another type since the call is no reason to stop waiting. If a second call
@@ -218,7 +234,7 @@ end_attempt(struct blocked *b)
 	}
 	resp_plan_free(&b->plan);
 	if (b->sleeper == NULL)
-		return with_call(b, begin_wait);
+		return with_call(b, &b->command, begin_wait);
 	b->stage = STAGE_SLEEPS;
 	return REPORT_MORE;
 }
@@ -238,7 +254,8 @@ run_plan(struct blocked *b)
 		return REPORT_PAUSE;
 	}
 	if (!resp_plan_has_failed(b->plan))
-		return b->stage == STAGE_RESOLVES ? with_call(b, end_resolving) : end_attempt(b);
+		return b->stage == STAGE_RESOLVES ? with_call(b, &b->command, end_resolving)
+						  : end_attempt(b);
 	resp_plan_reply_failure(b->plan, false);
 	return REPORT_DONE;
 }
@@ -256,7 +273,7 @@ sleep_or_try(struct blocked *b)
 	b->is_last_try = has_timed_out(b);
 	if (!load_relaxed(&c->worker->stopping) && sleeper_take_call(b->sleeper)) {
 		counter_add(c->worker, blocked_wakeups, 1);
-		return has_left(c) ? REPORT_CLOSE : with_call(b, begin_attempt);
+		return has_left(c) ? REPORT_CLOSE : with_call(b, &b->command, answer_call);
 	}
 	if (b->is_last_try)
 		return give_up(b);

@@ -1,6 +1,7 @@
 /* server/resp/blocking/conditions.c: see conditions.h. */
 #include "server/resp/blocking/conditions.h"
 
+#include "proto/resp/number.h"
 #include "proto/resp/take.h"
 #include "server/core/worker.h"
 #include "server/resp/blocking.h"
@@ -152,6 +153,34 @@ block_request_would_overtake(const struct resp_call *call, const struct block_re
 	return elements > 0 && elements <= waiters;
 }
 
+static void
+append_word(struct buffer *to, struct slice word)
+{
+	buffer_printf(to, "$%zu\r\n", word.len);
+	buffer_append(to, word);
+	buffer_append(to, SLICE_LITERAL("\r\n"));
+}
+
+void
+block_request_narrow(const struct resp_call *call, const struct block_request *request,
+    const struct sleeper *s, struct buffer *to)
+{
+	const uint32_t first = resp_key_index(call, 0), keys = request->keys;
+	char text[RESP_INTEGER_MAX];
+	bool called[KEYS_MAX];
+	const uint32_t calls = sleeper_list_calls(s, called);
+
+	if (request->kind > CONDITION_ZSET || calls == 0 || calls == keys)
+		return;
+	buffer_printf(to, "*%u\r\n", call->argc - keys + calls);
+	for (uint32_t i = 0; i < call->argc; i++)
+		if (i + 1 == first && call->row->last == RESP_NUMKEYS)
+			append_word(
+			    to, slice_of(text, (size_t)(resp_format_integer(text, calls) - text)));
+		else if (i < first || i >= first + keys || called[i - first])
+			append_word(to, call->argv[i]);
+}
+
 /* ---------------------------------------------------------------- "$" */
 
 bool
@@ -161,14 +190,6 @@ dollars_occur(const struct resp_call *call)
 		if (slice_is(id_of(call, i), "$"))
 			return true;
 	return false;
-}
-
-static void
-append_word(struct buffer *to, struct slice word)
-{
-	buffer_printf(to, "$%zu\r\n", word.len);
-	buffer_append(to, word);
-	buffer_append(to, SLICE_LITERAL("\r\n"));
 }
 
 struct resp_plan *

@@ -31,6 +31,11 @@ bool block_request_enlist(
 bool block_request_would_overtake(
     const struct resp_call *call, const struct block_request *request);
 
+/* Appends CALL to TO with only the keys that have called S, because the others may have older
+ * waiters. Appends nothing if CALL is to run as it is. */
+void block_request_narrow(const struct resp_call *call, const struct block_request *request,
+    const struct sleeper *s, struct buffer *to);
+
 /* Whether CALL is an XREAD with the ID "$". If so, dollars_plan asks for the last IDs (NULL if memory
  * is out), and dollars_replace appends the command with those IDs to TO. */
 bool dollars_occur(const struct resp_call *call);

@@ -26,7 +26,8 @@ struct place {
 struct sleeper {
 	TAILQ_ENTRY(sleeper) entry;
 	struct conn *conn;
-	struct place *places;
+	struct place *places; /* the newest first */
+	uint32_t count;
 	uint64_t since;
 	bool has_call;
 };
@@ -67,6 +68,18 @@ sleeper_take_call(struct sleeper *s)
 
 	s->has_call = false;
 	return had_call;
+}
+
+uint32_t
+sleeper_list_calls(const struct sleeper *s, bool *called)
+{
+	uint32_t i = s->count, calls = 0;
+
+	for (const struct place *p = s->places; p != NULL; p = p->next) {
+		called[--i] = p->is_called;
+		calls += p->is_called;
+	}
+	return calls;
 }
 
 void
@@ -268,6 +281,7 @@ sleeper_add(struct sleeper *s, const struct wake_target *target)
 	p->target.condition.ptr = memcpy(p->bytes + name.len, condition.ptr, condition.len);
 	p->counted = census_add(s->conn->worker, target);
 	s->places = p;
+	s->count++;
 	follow_key(p, 0);
 	return p->ticket.queue != NULL || s->conn->worker->cluster != NULL;
 }

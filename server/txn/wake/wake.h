@@ -51,6 +51,9 @@ bool sleeper_add(struct sleeper *s, const struct wake_target *target);
 /* Whether S has been called since the last time that this was asked. */
 bool sleeper_take_call(struct sleeper *s);
 
+/* Sets CALLED[I] to whether the Ith target has called S since it last rested. Returns how many have. */
+uint32_t sleeper_list_calls(const struct sleeper *s, bool *called);
+
 /* S has found nothing after its calls, and keeps its places. With RETEST, it is called again if a
  * condition holds, even if the key has not changed. */
 void sleeper_rest(struct sleeper *s, bool retest);
