@@ -145,7 +145,7 @@ struct txn {
 	bool is_interactive;
 	bool is_guest, stays; /* another node hosts it; none may */
 	struct branch *host;  /* it is hosted here, for this branch's coordinator */
-	bool is_suspended, starts_again;
+	bool was_declined, is_suspended, starts_again;
 
 	/* open.c. */
 	enum txn_reach reach;

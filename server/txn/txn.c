@@ -119,7 +119,7 @@ fail_for(struct txn *t, const struct part *p)
 	t->why = (struct outcome){
 	    .kind = verdict_outcome(p->verdict), .peer = txn_node_name(t->worker, p->node_id)};
 	t->verdict = p->verdict;
-	t->stays |= p->verdict == VERDICT_DECLINED;
+	t->was_declined |= p->verdict == VERDICT_DECLINED;
 	if (p->verdict == VERDICT_DECLINED && txn_may_start_again(t))
 		start_again(t);
 	else if (p->verdict == VERDICT_CONFLICT)
@@ -376,7 +376,8 @@ begin(struct txn *t)
 	t->begun = t->kept = t->worker->cluster != NULL ? clock_of(t->worker) : 0;
 	note_peers(t);
 	t->locks_one_first = t->gives_way = t->has_widened = t->starts_again = false;
-	t->is_guest = t->is_interactive && !t->stays && t->part_count == 1 && !t->parts[0].is_here;
+	t->is_guest = t->is_interactive && !t->stays && !t->was_declined && t->part_count == 1 &&
+	    !t->parts[0].is_here;
 	t->phase = PHASE_LOCK;
 	first = t->part_count == 1 ? t->parts : txn_wide_part(t);
 	if (t->is_interactive && !t->is_guest && first != NULL) {

@@ -126,7 +126,7 @@ void txn_host_answer(struct txn *t, bool lost_reply);
 /* Which keys a transaction may lock while it runs: none, those with its hash tag, or any. */
 enum txn_reach { TXN_CLOSED, TXN_GROUP, TXN_WIDE };
 
-/* Before the start: T has at least REACH, in the database DB. One that exceeds its reach starts again;
+/* Before a start: T has at least REACH, in the database DB. One that exceeds its reach starts again;
  * after a write it goes on, and may fail in a deadlock. txn_reach is what T has needed so far. */
 void txn_open(struct txn *t, enum txn_reach reach, unsigned db);
 enum txn_reach txn_reach(const struct txn *t);
@@ -135,7 +135,8 @@ size_t txn_key_count(const struct txn *t);
 bool txn_find_key(struct txn *t, struct slice name, size_t *number);
 
 /* PLAN may call these in place of adding steps, and then returns false. Its next call comes when the
- * new key NAME is locked; after txn_resume; or with round 0, unless the result is false. */
+ * new key NAME is locked; after txn_resume; or with round 0. txn_start_again is false, and does
+ * nothing, after a write or without txn_stay. */
 void txn_grow(struct txn *t, struct slice name, bool writes);
 void txn_suspend(struct txn *t);
 bool txn_start_again(struct txn *t);

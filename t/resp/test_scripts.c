@@ -203,7 +203,7 @@ Test(scripts, an_undeclared_key_is_taken_from_those_who_wait)
 	wait_for_first_write();
 	talk_ask(other, "MGET a b");
 	turns(5);
-	SAY(talk_client(t, 0), "EXISTS go", ":0\r\n");
+	cr_assert_eq(other->received.len, 0);
 	talk_ask(talk_client(t, 0), "SET go 1");
 	HEAR(me, ":1\r\n");
 	HEAR(other, "*2\r\n$1\r\n1\r\n$1\r\n1\r\n");

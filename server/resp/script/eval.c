@@ -259,7 +259,8 @@ script_of(const struct resp_call *call, char error[SOURCE_ERROR_MAX])
 			       : scripts_add(all, call->argv[1], false, error);
 }
 
-/* A node that lacks the script runs it itself until it has fetched it, to learn its reach. */
+/* A node that lacks the script fetches it, and starts again with its reach. After other commands that
+ * may be too late. */
 void
 script_declare(const struct resp_call *call, struct txn *t, unsigned db)
 {
@@ -271,7 +272,7 @@ script_declare(const struct resp_call *call, struct txn *t, unsigned db)
 	if ((s = script_of(call, error)) != NULL) {
 		txn_open(t, (enum txn_reach)load_relaxed(&s->reach), db);
 	} else if (!call->conn->inner) {
-		txn_open(t, TXN_GROUP, db);
+		txn_open(t, txn_key_count(t) > 0 ? TXN_GROUP : TXN_CLOSED, db);
 		txn_stay(t);
 	}
 	script_release(&s);
@@ -292,7 +293,9 @@ prepare(struct program *p, struct run *r)
 	} else if (r->script == NULL) {
 		r->has_asked = true;
 		PROGRAM_CALL(p, SLICE_LITERAL("SCRIPT"), SLICE_LITERAL("EXISTS"), p->call->argv[1]);
-	} else if (r->has_asked && txn_start_again(txn_of(r))) {
+	} else if (txn_start_again(txn_of(r))) {
+		txn_open(
+		    txn_of(r), (enum txn_reach)load_relaxed(&r->script->reach), resp_db(p->conn));
 		frame_of(p)->is_dropped = true;
 	} else if (r->script->shebang.len > 0 && !r->script->shebang.no_writes &&
 	    !(p->call->row->flags & CMD_WRITE)) {
