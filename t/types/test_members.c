@@ -90,6 +90,17 @@ Test(members, a_growing_value_makes_a_tree)
 	}
 }
 
+Test(members, a_longer_key_makes_a_tree)
+{
+	SAY(s, "HSET h a 1 b 2", ":2\r\n");
+	SAY(s, "ZADD z 1 a 2 b", ":2\r\n");
+	talk_ask(s, "COPY h %05000d", 0);
+	talk_ask(s, "HGET %05000d b", 0);
+	talk_ask(s, "RENAME z %05000d", 0);
+	talk_ask(s, "ZRANK %05000d b", 0);
+	HEAR(s, ":1\r\n$1\r\n2\r\n+OK\r\n:1\r\n");
+}
+
 Test(members, a_scan_returns_each_lasting_member_once)
 {
 	unsigned cursor = 0, found = 0, next = MANY;

@@ -69,6 +69,16 @@ add_members(struct structure *draft, struct slice entries)
 			(void)members_put(draft, member, value);
 }
 
+/* A packed structure may not fit beside a longer key, and a tree lays out its members differently. */
+static bool
+changes_layout(const struct target *t, const struct resp_item *item)
+{
+	const unsigned type = item->piece.type;
+
+	return !item->piece.is_tree && t->tail.len + item->value.len > STRUCTURE_PACKED_BYTES &&
+	    (type == STORE_HASH || type == STORE_SET_TYPE || type == STORE_ZSET);
+}
+
 static enum structure_result
 add_piece(struct resp_session *s, const struct target *t, const struct resp_item *item)
 {
@@ -83,7 +93,7 @@ add_piece(struct resp_session *s, const struct target *t, const struct resp_item
 	if (s->draft->key->hash != t->key.hash || s->draft_source != item->seqno)
 		return STRUCTURE_INVALID;
 	s->draft->effort = 0;
-	if (item->is_members)
+	if (item->is_members || changes_layout(t, item))
 		add_members(s->draft, item->value);
 	else
 		structure_import(s->draft, item->value);
