@@ -17,8 +17,10 @@ sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), ".."
 import testlib
 from diff_commands import CLIENTS, SCAN_ALL, SUBSCRIBER, SWAP_DUMPS, Round
 from diff_replies import DIFFERENCES, Context, same, same_pushes
+from diff_structures import TYPES
 
-FAMILIES = "strings,keys,several,transactions,keyspace,channels,events"
+FAMILIES = "strings,keys,several,transactions,keyspace,channels,events,scripts," + ",".join(TYPES)
+OPTIONS = ["-t", "2", "-m", "256", "-I", "32m", "--scripts"]
 ROUND_COMMANDS = 150
 REDUCING_SECONDS = 20
 BARRIER = (b"PING", b"barrier")
@@ -32,9 +34,11 @@ class Mismatch(Exception):
 class Reference(testlib.Server):
     def __init__(self, program):
         port = testlib.free_ports(1)[0]
-        super().__init__("--bind", "127.0.0.1", "--save", "", "--port", str(port), program=program, listen=False, user=None, verbose=0)
+        super().__init__("--bind", "127.0.0.1", "--save", "", "--hz", "500", "--port", str(port),
+                         program=program, listen=False, user=None, verbose=0)
         self.port = port
-        self.is_valkey = "Valkey" in testlib.run("--version", program=program)[1]
+        version = testlib.run("--version", program=program)[1]
+        self.is_valkey, self.is_7_2 = "Valkey" in version, "v=7.2." in version
         self.wait_output("Ready to accept")
 
     def command(self):
@@ -186,7 +190,8 @@ def reduced(stream, problem, attempt):
 
 def play_rounds(reference, ports, arguments):
     for number in range(arguments.rounds):
-        plan = Round(arguments.chance, arguments.families.split(","), reference.is_valkey, len(ports) > 1)
+        families = [name for name in arguments.families.split(",") if name not in TYPES or number % 3 > 0]
+        plan = Round(arguments.chance, families, reference, len(ports) > 1)
 
         def attempt(stream):
             run = Run(reference, ports, plan.deadlines)
@@ -216,9 +221,9 @@ def cluster(nodes, chance, reference, arguments):
 
 def setting(story, arguments):
     if story is standalone:
-        return testlib.ringcached(["-t", "2", "-m", "256", "-I", "32m"])
+        return testlib.ringcached(OPTIONS)
     # A pause must not change a reply. A failover can lose writes, and a replica that answers for a silent primary can be behind.
-    return testlib.Cluster(3, ["-t", "2", "-m", "256", "-I", "32m", "--failover=off", "--peer-timeout=60000", "--replicas=%d" % arguments.replicas])
+    return testlib.Cluster(3, [*OPTIONS, "--failover=off", "--peer-timeout=60000", "--replicas=%d" % arguments.replicas])
 
 
 def check_manual():
@@ -229,7 +234,7 @@ def check_manual():
 
 
 def main():
-    arguments = testlib.arguments_of(__doc__, rounds=20, replicas=0, families=FAMILIES)
+    arguments = testlib.arguments_of(__doc__, rounds=45, replicas=0, families=FAMILIES)
     program = shutil.which("valkey-server") or shutil.which("redis-server")
     if program is None:
         testlib.skip("redis-server is not installed")

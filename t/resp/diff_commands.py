@@ -7,6 +7,8 @@ at least 500 s apart, so that EXPIRE GT and LT have one right answer.
 import struct
 import time
 
+from diff_structures import Structures
+
 CLIENTS = 3
 SUBSCRIBER = CLIENTS  # the number of the connection that subscribes
 
@@ -51,12 +53,12 @@ def encoded(word):
     return word if isinstance(word, bytes) else str(word).encode()
 
 
-class Round:
+class Round(Structures):
     """The commands between two FLUSHALLs. They share a few keys, so that most of them meet an item."""
 
-    def __init__(self, chance, families, is_valkey, is_cluster):
+    def __init__(self, chance, families, reference, is_cluster):
         self.chance = chance
-        self.is_valkey = is_valkey
+        self.is_valkey, self.is_7_2 = reference.is_valkey, reference.is_7_2
         self.keys = [b"k%d" % n for n in range(1, 5)] + chance.sample(KEYS, 3)
         self.databases = [0, chance.choice([1, 15])]
         self.families = [name for name in families if name in ("strings", "keys") or chance.random() < 0.5]
@@ -67,6 +69,7 @@ class Round:
         # LCS of large values takes the reference seconds, and hundreds of megabytes.
         self.has_large_values = self.maybe()
         self.sizes = [size for size in SIZES if self.has_large_values or size < 1000]
+        self.choose_types(families)
 
     def commands(self, count):
         """Pairs of a connection's number and a command. Adjacent commands of a connection are pipelined."""
@@ -79,6 +82,7 @@ class Round:
             if self.maybe(0.3):
                 client = self.chance.randrange(CLIENTS)
             made += self.episode(client)
+        made += [(client, command) for command in self.contents()]
         return [(client, tuple(map(encoded, command))) for client, command in made]
 
     def episode(self, client):
@@ -89,7 +93,8 @@ class Round:
         if self.maybe(0.02):
             return [(client, (SWAP_DUMPS, self.key(), self.key()))]
         if "keyspace" in self.families and self.maybe(0.02):
-            options = [("MATCH", self.one(PATTERNS)), ("COUNT", self.one([5, 1000, 0, b"x"])), ("TYPE", self.one(["string", "hash"]))]
+            options = [("MATCH", self.one(PATTERNS)), ("COUNT", self.one([5, 1000, 0, b"x"])),
+                       ("TYPE", self.one(["string", "hash", "set", "list", "zset", "stream"]))]
             return [(client, (SCAN_ALL, *self.some(options)))]
         if self.may_set_the_past() and self.maybe(0.03):
             key = self.key()
@@ -103,7 +108,7 @@ class Round:
     def transaction(self, client):
         other = (client + 1) % CLIENTS
         watched = self.several_keys()
-        made = [(client, ("WATCH", *watched))] if self.maybe() else []
+        made = [(client, ("WATCH", *watched))] if self.maybe() and "streams" not in self.types else []
         made += [(self.one([client, other]), self.command(self.one(watched))) for _ in range(self.one([0, 1, 1, 2]))]
         made += [(client, ("UNWATCH",))] if self.maybe(0.05) else []
         made += [(client, ("MULTI",))]
@@ -120,8 +125,14 @@ class Round:
         weights = {"strings": 10, "keys": 8, "several": 6, "keyspace": 1, "channels": 3}
         names = [name for name in self.families if name in weights]
         family = self.chance.choices(names, [weights[name] for name in names])[0]
+        if self.types and self.maybe(0.8):
+            family = "types"
         command = list(self.connection() if self.maybe(0.04) else getattr(self, "of_" + family)(self.key() if key is None else key))
-        return self.damaged(command) if self.maybe(0.06) else command
+        return self.damaged(command) if self.maybe(0.06) and self.may_damage(command) else command
+
+    def may_damage(self, command):
+        """Shortened, these have a random result. The versions of the reference disagree about the arity of the others."""
+        return command[0] not in ("SPOP", "HSCAN", "SSCAN", "ZSCAN", "EVAL", "ZRANK", "ZREVRANK", "XREAD", "XREADGROUP")
 
     def damaged(self, command):
         """An argument too few or too many, or another case. Numbers stay where they are: a small one would be a short expiry."""

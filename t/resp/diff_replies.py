@@ -3,6 +3,8 @@
 A reply is a pair of its type byte and its content: bytes, None, or a tuple of replies. So :1 is not $1, and a map is not an array.
 """
 
+from diff_structures import DECLARING
+
 # Every intended difference from the reference, and how the test treats it. doc/redis.md gives the reasons, under the same names.
 DIFFERENCES = {
     "Distant expiry": "No expiry is more than 13 years away.",
@@ -11,8 +13,12 @@ DIFFERENCES = {
     "Value size": "With -I 32m, both servers accept a value or both refuse it.",
     "Dump format": "Each server restores the other's payloads.",
     "Object details": "See same_object.",
-    "Order": "Names and messages are sorted.",
+    "Watched changes": "Rounds with streams have no WATCH. Where it would show, LTRIM always removes, and no OVERFLOW is FAIL.",
+    "Order": "Names, members and messages are sorted.",
 }
+
+NAME_SHOWN = 128  # an error message cuts longer names
+UNCOMPARED_FIELDS = (b"radix-tree-keys", b"radix-tree-nodes", b"idle", b"inactive", b"seen-time", b"active-time")
 
 
 class Context:
@@ -38,8 +44,16 @@ def same_type(command, theirs, ours, context):
     return theirs[0] == ours[0] != b"-" and (theirs[1] is None) == (ours[1] is None)
 
 
+def are_aggregates(theirs, ours):
+    return theirs[0] == ours[0] and isinstance(theirs[1], tuple) and isinstance(ours[1], tuple) and len(theirs[1]) == len(ours[1])
+
+
+def pairs(elements):
+    return zip(elements[::2], elements[1::2])
+
+
 def same_members(command, theirs, ours, context):
-    return theirs[0] == ours[0] == b"*" and sorted(theirs[1]) == sorted(ours[1])
+    return are_aggregates(theirs, ours) and sorted(theirs[1]) == sorted(ours[1])
 
 
 def same_pubsub(command, theirs, ours, context):
@@ -56,22 +70,69 @@ def same_object(command, theirs, ours, context):
 
 
 def same_getex(command, theirs, ours, context):
-    """Valkey 9 checks the time before it looks for the key. Redis 7.2 replies with null."""
-    return context.is_valkey and theirs[0] == b"-" and theirs[1] != b"ERR syntax error" and ours in ((b"$", None), (b"_", b""))
+    """Valkey 9 checks the time before it looks for the key. Redis 7.2 replies with null or WRONGTYPE."""
+    is_about_key = ours in ((b"$", None), (b"_", b"")) or ours[1].startswith(b"WRONGTYPE")
+    return context.is_valkey and theirs[0] == b"-" and theirs[1] != b"ERR syntax error" and is_about_key
+
+
+def same_bit_search(command, theirs, ours, context):
+    """Valkey 9 checks the range before it looks for the key, and its BITCOUNT needs no end."""
+    return context.is_valkey and (theirs[1].startswith(b"ERR") or len(command) == 3 and ours[1] == b"ERR syntax error")
 
 
 def same_hello(command, theirs, ours, context):
     return theirs[0] == ours[0] == b"%"
 
 
+def same_pairs(command, theirs, ours, context):
+    return are_aggregates(theirs, ours) and sorted(pairs(theirs[1])) == sorted(pairs(ours[1]))
+
+
+def same_scan(same_elements):
+    return lambda command, theirs, ours, context: (
+        are_aggregates(theirs, ours) and theirs[1][0] == ours[1][0] and same_elements(command, theirs[1][1], ours[1][1], context))
+
+
+def same_shape(command, theirs, ours, context):
+    if isinstance(theirs[1], tuple):
+        return are_aggregates(theirs, ours) and all(same_shape(command, a, b, context) for a, b in zip(theirs[1], ours[1]))
+    return same_type(command, theirs, ours, context)
+
+
+def timeless(reply):
+    """A reply about a stream, without times, and without the fields that describe Redis' memory."""
+    kind, content = reply
+    if not isinstance(content, tuple):
+        return reply
+    if content[:1] in (((b"$", b"name"),), ((b"$", b"length"),)):
+        return kind, [(name, timeless(value)) for name, value in pairs(content) if name[1] not in UNCOMPARED_FIELDS]
+    if [part[0] for part in content[-3:]] == [b"$", b":", b":"]:  # a pending message ends with its time and its deliveries
+        return kind, content[:-2] + content[-1:]
+    return kind, [timeless(part) for part in content]
+
+
+def same_timeless(command, theirs, ours, context):
+    return timeless(theirs) == timeless(ours)
+
+
+def same_script(command, theirs, ours, context):
+    return same((command[4], command[3], *command[5:]) if command[1] == DECLARING else command[3:], theirs, ours, context)
+
+
 RULES = {
     b"TTL": same_time(1), b"EXPIRETIME": same_time(1), b"PTTL": same_time(1000), b"PEXPIRETIME": same_time(1000),
     b"DUMP": same_type, b"MEMORY": same_type, b"RANDOMKEY": same_type, b"OBJECT": same_object,
     b"KEYS": same_members, b"PUBSUB": same_pubsub, b"HELLO": same_hello, b"GETEX": same_getex,
+    **dict.fromkeys([b"HKEYS", b"HVALS", b"SMEMBERS", b"SPOP", b"SINTER", b"SUNION", b"SDIFF"], same_members),
+    b"HGETALL": same_pairs, b"HSCAN": same_scan(same_pairs), b"ZSCAN": same_scan(same_pairs), b"SSCAN": same_scan(same_members),
+    b"HRANDFIELD": same_shape, b"SRANDMEMBER": same_shape, b"ZRANDMEMBER": same_shape,
+    b"XINFO": same_timeless, b"XPENDING": same_timeless, b"EVAL": same_script, b"BITCOUNT": same_bit_search, b"BITPOS": same_bit_search,
 }
 
 
 def same(command, theirs, ours, context):
+    if theirs[:1] == ours[:1] == (b"-",) and theirs[1].startswith(b"NOGROUP") and max(map(len, command)) > NAME_SHOWN:
+        return theirs[1][:NAME_SHOWN] == ours[1][:NAME_SHOWN]
     rule = RULES.get(command[0].upper())
     return theirs == ours or bool(rule and rule(command, theirs, ours, context))
 
