@@ -44,10 +44,10 @@ find(void *context, const struct store_key *key, const struct store_view *view, 
 }
 
 static void
-find_timed(void *context, const struct store_key *key UNUSED, const struct store_view *view,
+find_new(void *context, const struct store_key *key UNUSED, const struct store_view *view,
     int slab_class UNUSED)
 {
-	*(bool *)context |= view->ms != 0;
+	*(bool *)context |= view->ms != 0 || view->type != STORE_STRING;
 }
 
 bool
@@ -56,7 +56,7 @@ downgrade_is_needed(struct store *st)
 	uint64_t cursor = 0;
 	bool found = false;
 
-	while (store_walk(st, &cursor, find_timed, &found) && !found)
+	while (store_walk(st, &cursor, find_new, &found) && !found)
 		continue;
 	return found;
 }

@@ -22,8 +22,9 @@ void downgrade_tick(struct worker *w);
 /* Reports this node's state and progress to ringctl. */
 void downgrade_tell(const struct cluster *cl, struct stats_sink *sink);
 
-/* Whether ST has an expiry in milliseconds, which 0.2.0 would refuse. It may walk the whole store.
- * Encoded names prove nothing: a binary key of a memcached client can look like one. */
+/* Whether ST has a structure or an expiry in milliseconds, which 0.2.0 would refuse. It may walk
+ * the whole store. Encoded names prove nothing: a binary key of a memcached client can look like
+ * one. */
 bool downgrade_is_needed(struct store *st);
 
 #endif

@@ -226,6 +226,8 @@ edit_is_in_flight(const struct replica_session *session, const struct store_key 
 	const struct replicate *r = session->worker->replicate;
 	unsigned i;
 
+	if (load_relaxed(&session->peer->takes_union))
+		return false;
 	if (capture_is_grouped(r, key))
 		return true;
 	i = edit_log_of(r, placement_point_cached(session->worker, key));

@@ -122,6 +122,11 @@ take_entry(struct replica_session *session, const struct backlog_entry *e)
 		e->seqno == w->placement.epoch ? e->point : placement_point(w, record.key),
 		session->node))
 		return;
+	/* Release 0.2.0 reads no log, and a binary memcached key can look like a tagged name. */
+	if (unlikely(load_relaxed(&session->peer->takes_union))) {
+		lacks_gap(session->peer);
+		return;
+	}
 	if (record.kind == RECORD_NOTICE)
 		begin_hold(session, &record);
 	else if (record.kind == RECORD_EDIT)
