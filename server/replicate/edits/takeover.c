@@ -45,12 +45,13 @@ renew(struct replica_session *session, struct store_entry *entry)
 {
 	struct replicate_worker *w = session->worker;
 	const uint32_t writer = w->writer;
+	const uint8_t won = entry->view.marks & STORE_WON; /* observers hear only of a named mark */
 
 	w->writer = 0;
 	if (capture_is_grouped(w->replicate, entry->key))
 		anti_entropy_request(session->peer);
 	else if (entry->view.type == STORE_STRING)
-		store_entry_mark(entry, 0, 0, STORE_VERSION_NEXT);
+		store_entry_mark(entry, won, won ^ STORE_WON, STORE_VERSION_NEXT);
 	else
 		store_entry_touch_ms(entry, entry->view.exptime, entry->view.ms);
 	w->writer = writer;
