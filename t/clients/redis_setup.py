@@ -55,6 +55,6 @@ def run_applications(stories, description):
         with reference(arguments.reference) as port:
             testlib.tell(stories, arguments, lambda _: contextlib.nullcontext([port] * 3))
         return
-    with testlib.Cluster(3, ["-m", "64", "-t", "2", "--peer-timeout=60000", "--failover=off", "--scripts"]) as cluster:
+    with testlib.Cluster(3, ["-m", "64", "-t", "2", "--peer-timeout=60000", "--failover=off", "--scripts", "-M"]) as cluster:
         cluster.wait_linked()
         testlib.tell(stories, arguments, lambda _: contextlib.nullcontext([node.port for node in cluster.nodes]))

@@ -1,5 +1,5 @@
 #!/usr/bin/python3
-"""Random stream commands get the same replies as from redis-server 7.0 or 7.2, on one node and through a cluster.
+"""Random stream commands get the same replies as from Redis 7.0 or Valkey 7.2, on one node and through a cluster.
 
     stream_diff.py --rounds 500 [--only standalone|cluster] [--reference PROGRAM]
 """
@@ -43,7 +43,6 @@ WORDS = {
 NONSENSE = ["", "x", "-", "+", "(", "(-", "(0-0", "(%d-%d" % (TOP, TOP), "1-", "-1", "1-2-3", "1-2-*", str(TOP + 1), "$", ">", "COUNT", "MINID"]
 UNCOMPARED = {b"radix-tree-keys", b"radix-tree-nodes", b"seen-time", b"idle"}
 NEW_IN_7_2 = {b"active-time", b"inactive"}
-CHANGED_IN_7_2 = {b"lag", b"entries-read"}  # by a patch release of Redis, but not of Valkey
 
 
 class Commands:
@@ -85,7 +84,7 @@ def comparable(reply, is_old):
         parts[-2] = (b":", b"old" if int(parts[-2][1]) >= 9000000 else b"new")
     if parts and parts[0][1] in (b"name", b"length"):
         pairs = [(name, b"%d" % (value[1] == b"-1") if name in NEW_IN_7_2 else value) for (_, name), value in zip(parts[::2], parts[1::2])]
-        parts = [(name, value) for name, value in pairs if name not in UNCOMPARED | (NEW_IN_7_2 if is_old else CHANGED_IN_7_2)]
+        parts = [(name, value) for name, value in pairs if name not in UNCOMPARED | (NEW_IN_7_2 if is_old else set())]
     return kind, tuple(parts)
 
 
@@ -106,6 +105,14 @@ def create_consumer(theirs, words):
             theirs.call(b"XGROUP", b"CREATECONSUMER", key, *words[2:4])
 
 
+def check_dumps(theirs, ours, key):
+    """Each server restores the other's stream. Our payloads have the format of Redis 7.0."""
+    for source, target in ((theirs, ours), (ours, theirs)):
+        assert target.call(b"RESTORE", b"copy", b"0", source.call(b"DUMP", key)[1], b"REPLACE") == (b"+", b"OK")
+        a, b = (comparable(client.call(b"XINFO", b"STREAM", name, b"FULL", b"COUNT", b"0"), True) for client, name in ((source, key), (target, b"copy")))
+        assert a == b, difference(a, b)
+
+
 def play(ports, reference, arguments):
     theirs, ours = Client(reference.port), [Client(port) for port in ports]
     is_old = b"redis_version:7.0." in theirs.call(b"INFO", b"server")[1]
@@ -120,6 +127,8 @@ def play(ports, reference, arguments):
             assert expected == got, "round %d: %s\n%s" % (number, short(words), difference(expected, got))
             if is_old and got[0] != b"-":
                 create_consumer(theirs, words)
+        for key in (b"a", b"b", b"c"):
+            check_dumps(theirs, ours[0], key)
 
 
 def standalone(server, _, reference, arguments):
@@ -136,7 +145,7 @@ def setting(story):
 
 
 def main():
-    arguments = testlib.arguments_of(__doc__, rounds=8, reference="redis-server")
+    arguments = testlib.arguments_of(__doc__, rounds=6, reference="redis-server")
     program = shutil.which(arguments.reference)
     if program is None:
         testlib.skip("redis-server is not installed")
