@@ -16,6 +16,7 @@ server_exec_libexec_a_SOURCES = \
 	server/exec/multiget.c \
 	server/exec/read_loop.h \
 	server/exec/rest.c \
+	server/exec/restore.c \
 	server/exec/routed.c \
 	server/exec/runs.c \
 	server/exec/stats.c \

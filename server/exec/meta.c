@@ -8,9 +8,7 @@
 
 #include "base/assert.h"
 #include "proto/reply.h"
-#include "server/core/compat.h"
 #include "server/core/logins.h"
-#include "server/core/objects.h"
 #include "server/core/worker.h"
 #include "server/exec/exec.h"
 #include "server/exec/impl.h"
@@ -473,72 +471,6 @@ void
 exec_meta_set(struct conn *c, const struct command *cmd, const struct store_key *key)
 {
 	storage_store(c, cmd, key, !has(cmd, 'I'));
-}
-
-/* ---------------------------------------------------------------- restore */
-
-static struct store_head
-restore_item(const struct worker *w, const struct command *cmd)
-{
-	struct store_head head = meta_item(w, cmd);
-
-	if (has(cmd, 'p')) {
-		const int64_t at = (int64_t)cmd->meta.initial - clock_epoch_ms(w->server->clock);
-
-		store_head_expire(&head, at > 0 ? (uint64_t)at : 1);
-	}
-	return head;
-}
-
-/* Items of Redis clients must not reach a node of release 0.2.0. Replies if it returns false. */
-static bool
-may_restore_extended(struct conn *c)
-{
-	char why[COMPAT_WHY_MAX];
-
-	if (compat_permits(c->worker, COMPAT_WRITES, why))
-		return true;
-	exec_reply(c, SLICE_LITERAL("SERVER_ERROR "));
-	exec_reply(c, slice_of_string(why));
-	exec_reply(c, SLICE_LITERAL("\r\n"));
-	return false;
-}
-
-static enum store_result
-restore_put(struct conn *c, const struct command *cmd, const struct store_key *key,
-    struct store_pending *pending)
-{
-	if ((!has(cmd, 'p') && key_name_form(cmd->key) == 0) || may_restore_extended(c))
-		return meta_put(c, cmd, key, pending);
-	store_abort(c->worker->store, pending);
-	return STORE_NOT_STORED;
-}
-
-static void
-restore_piece(struct conn *c, const struct command *cmd, const struct store_key *key)
-{
-	const struct object_ops *objects = c->worker->server->objects;
-	const struct store_head head = restore_item(c->worker, cmd);
-
-	if (objects == NULL || c->inner || has(cmd, 'd'))
-		exec_reply(c, REPLY_BAD_FORMAT);
-	else if (may_restore_extended(c))
-		objects->restore(c, cmd, key, &head);
-}
-
-const struct storage restore_storage = {restore_item, restore_put, meta_refuse};
-
-void
-exec_restore(struct conn *c, const struct command *cmd, const struct store_key *key)
-{
-	if (has(cmd, 'o'))
-		restore_piece(c, cmd, key);
-	else if (!has(cmd, 'd'))
-		storage_store(c, cmd, key, true);
-	else if (command_remove(c->worker, key) == STORE_OK)
-		exec_reply(c, SLICE_LITERAL("HD\r\n"));
-	else
-		exec_reply(c, SLICE_LITERAL("NF\r\n"));
 }
 
 /* ---------------------------------------------------------------- md */

@@ -300,7 +300,8 @@ dump_visit(
 	p = reply_slice(begin, SLICE_LITERAL("ITEM "));
 	p = reply_slice(p, slice_of(key->data, key->len));
 	p = reply_slice(p, SLICE_LITERAL(" ["));
-	p = number_format_u64(p, view->size);
+	p = number_format_u64(
+	    p, view->type == STORE_STRING ? view->size : item_total_locked(c->worker, key, view));
 	p = reply_slice(p, SLICE_LITERAL(" b; "));
 	p = number_format_u64(p, view->exptime == 0 ? 0 : (uint64_t)(r->wall_zero + view->exptime));
 	p = reply_slice(p, SLICE_LITERAL(" s]\r\n"));

@@ -110,6 +110,7 @@ struct syncer {
 struct tree_cursor {
 	uint64_t seqno; /* of the state to which RANK refers */
 	uint32_t rank;
+	size_t edited; /* bytes of edits since the last slice */
 };
 
 #define HASH_IN_USE (UINT64_C(1) << 63) /* does not choose the stripe */

@@ -4,11 +4,16 @@
  * log while the stripe is locked, so the loader sees slices and edits in their true order. The rest
  * of a long slice follows in later steps, because one entry may be larger than the buffer. */
 #include <errno.h>
-#include <sched.h>
+#include <time.h>
 
 #include "server/journal/impl.h"
 
-#define SLICE_BYTES ((size_t)12 << 10)
+/* A slice grows by twice the edits since the last one, so that the saver outruns a busy queue. */
+#define SLICE_BYTES ((size_t)16 << 10)
+#define EDITED_MAX  ((size_t)64 << 10)
+
+/* The lock of a stripe is not fair. Without this pause, a worker could wait for many slices. */
+#define PAUSE_NS 50000
 
 void
 save_tree_follow(struct journal *j, const struct store_mutation *m)
@@ -19,6 +24,7 @@ save_tree_follow(struct journal *j, const struct store_mutation *m)
 	    m->change->before != c->seqno)
 		return;
 	c->rank = structure_edits_shift(m->change->edits, c->rank);
+	c->edited += m->change->edits.len;
 	c->seqno = store_view_seqno(m->view);
 }
 
@@ -59,11 +65,13 @@ begin_slice(struct journal *j, struct structure *tree)
 	struct tree_cursor *c = &j->tree_cursor;
 	struct saver *s = &j->saver;
 	const uint32_t rank = c->rank;
+	const size_t bytes = SLICE_BYTES + 2 * (c->edited < EDITED_MAX ? c->edited : EDITED_MAX);
 
+	c->edited = 0;
 	s->slice.len = 0;
 	if (rank == 0)
 		journal_add_tail(j->store, tree->key, view, &s->slice);
-	c->rank += structure_export(tree, rank, SLICE_BYTES, &s->slice);
+	c->rank += structure_export(tree, rank, bytes, &s->slice);
 	if (s->slice.failed)
 		return false;
 	s->piece = journal_record_of(j, tree->key, view, LOGFILE_BY_SNAPSHOT);
@@ -107,10 +115,10 @@ next_slice(struct journal *j)
 	structure_fini(&tree);
 	if (result == STRUCTURE_NO_MEMORY)
 		saver_skip(j, "copy a large key", ENOMEM);
-	if (goes_on)
-		(void)sched_yield(); /* to a worker that waits for the stripe */
-	else
+	if (!goes_on)
 		stop_following(j, &key);
+	else if (!j->settling)
+		(void)nanosleep(&(struct timespec){.tv_nsec = PAUSE_NS}, NULL);
 }
 
 void

@@ -23,7 +23,8 @@ struct hotkeys_cursor {
 	struct ranking *ranking;
 };
 
-/* The size of the value under KEY; 0 where there is none. */
+/* The size of the value under KEY; 0 where there is none. A request seldom moves a whole tree, so
+ * a tree counts with its average entry. */
 static uint32_t
 value_size(struct store *st, const struct hotkeys_key *key)
 {
@@ -35,6 +36,8 @@ value_size(struct store *st, const struct hotkeys_key *key)
 	if (entry.found)
 		size = store_entry_has_string(&entry) ? entry.view.size
 						      : structure_view_bytes(&entry.view);
+	if (entry.found && structure_view_is_tree(&entry.view))
+		size /= structure_view_count(&entry.view);
 	store_leave(&entry);
 	return size < UINT32_MAX ? (uint32_t)size : UINT32_MAX;
 }

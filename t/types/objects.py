@@ -187,6 +187,23 @@ def changed_during_a_backup(server, *_):
     assert found == elements[first:] + elements[:first]
 
 
+def moved_during_a_restore(server, *_):
+    with Resp(server.port) as client:
+        run(client, [("RPUSH", "list", *range(n, n + 1000)) for n in range(0, 400000, 1000)])
+        payload = client.call("DUMP", "list")
+    with testlib.Cluster(3, [*OPTIONS, "--failover=off"]) as cluster, tempfile.TemporaryDirectory() as directory:
+        cluster.wait_linked()
+        cluster.wait_recovered()
+        ringctl(server.port, "backup", directory + "/b")
+        name = cluster.holders(b"list")[0]
+        primary = cluster.nodes[int(name[1:])]
+        with subprocess.Popen(command(cluster.port, "restore", directory + "/b")) as restore:
+            testlib.wait_for(lambda: int(primary.stats()["bytes_read"]) > 200000, "the first pieces")
+            cluster.ringctl("failover", name)
+        with Resp(cluster.port) as client:
+            assert restore.returncode == 0 and client.call("DUMP", "list") == payload
+
+
 def loaded_after_a_kill(server, _, arguments):
     with Resp(server.port) as client:
         fill(client, arguments.members)
@@ -216,4 +233,4 @@ if __name__ == "__main__":
     if not given.reference:
         testlib.skip("there is no redis-server to compare with")
     testlib.tell([exchanged_with_redis, old_and_malformed_payloads, imported_saved_and_restored, changed_during_a_backup,
-                  loaded_after_a_kill], given, server_for, given)
+                  moved_during_a_restore, loaded_after_a_kill], given, server_for, given)

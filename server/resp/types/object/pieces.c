@@ -5,6 +5,7 @@
 #include <stdlib.h>
 
 #include "proto/reply.h"
+#include "server/core/alarm.h"
 #include "server/exec/count.h"
 #include "server/resp/impl.h"
 #include "server/resp/item.h"
@@ -12,7 +13,11 @@
 #include "server/resp/types/members.h"
 #include "server/resp/types/object/object.h"
 
+/* Nothing evicts a draft, so it is given up if the next piece takes this long. */
+#define PATIENCE_MS 60000u
+
 struct object_upload {
+	struct alarm alarm; /* the first member */
 	LIST_ENTRY(object_upload) entry;
 	struct conn *conn;
 	uint64_t offset; /* of the next piece */
@@ -42,10 +47,17 @@ abandon(struct conn *c)
 	if (u == NULL)
 		return;
 	LIST_REMOVE(u, entry);
+	alarm_cancel(c->worker, &u->alarm);
 	object_builder_fini(&u->builder);
 	buffer_fini(&u->tail);
 	buffer_fini(&u->rest);
 	free(u);
+}
+
+static void
+on_timeout(struct alarm *alarm)
+{
+	abandon(((struct object_upload *)alarm)->conn);
 }
 
 /* If the key has an item, no draft is built, since that could evict others. */
@@ -61,6 +73,7 @@ begin(struct conn *c, const struct store_key *key)
 	if (u == NULL)
 		return;
 	u->conn = c;
+	u->alarm.ring = on_timeout;
 	u->key = store_key(st, memcpy(u->name, key->data, key->len), key->len);
 	if (tail_len > 0)
 		(void)buffer_extend(&u->tail, tail_len);
@@ -142,6 +155,7 @@ restore(struct conn *c, const struct command *cmd, const struct store_key *key,
 	add_piece(u, cmd->value);
 	effort = u->builder.effort * COLLECTION_BYTES_PER_EFFORT;
 	if (has_more) {
+		alarm_set(c->worker, &u->alarm, worker_clock_ms(c->worker) + PATIENCE_MS);
 		resp_raw(c, SLICE_LITERAL("HD\r\n"));
 	} else {
 		resp_raw(c, finish(u, head));
