@@ -43,18 +43,12 @@ is_upper_case(struct slice word)
 	return true;
 }
 
-/* Whether WORD commonly begins a file for `redis-cli --pipe` that loads another type than strings.
+/* Whether WORD commonly begins a file for `redis-cli --pipe` that loads an unsupported type.
  * The client then gets an error that it can show. */
 static bool
-loads_collection(struct slice word)
+loads_other_type(struct slice word)
 {
-	static const char *const names[] = {
-	    "HSET", "HMSET", "LPUSH", "RPUSH", "SADD", "ZADD", "XADD", "PFADD", "GEOADD"};
-
-	for (size_t i = 0; i < sizeof(names) / sizeof(names[0]); i++)
-		if (slice_is(word, names[i]))
-			return true;
-	return false;
+	return slice_is(word, "PFADD") || slice_is(word, "GEOADD");
 }
 
 /* Both protocols have SET, APPEND, INCR and DECR. In memcached's, three numbers follow the key, or
@@ -102,7 +96,7 @@ resp_recognise(struct slice window)
 		return recognise_arguments(window, false);
 	if (slice_is(word, "INCR") || slice_is(word, "DECR"))
 		return recognise_arguments(window, true);
-	if (is_greeting(word) || loads_collection(word) ||
+	if (is_greeting(word) || loads_other_type(word) ||
 	    (is_upper_case(word) && resp_find(RESP_OP_NONE, word) != RESP_OP_NONE &&
 		!is_memcached_word(word)))
 		return RECOGNITION_YES;
