@@ -6,6 +6,7 @@
 
 static struct sim sim;
 static struct slice name;
+static bool lags; /* the links that node 0 has made deliver nothing */
 
 static struct replicate_worker *
 enter(unsigned worker)
@@ -50,7 +51,7 @@ exchange(void)
 		(void)sim_tick(&sim, i / SIM_WORKERS, i % SIM_WORKERS);
 		sim_turn(&sim, i / SIM_WORKERS, i % SIM_WORKERS);
 	}
-	for (unsigned i = 0; i < 2 * SIM_LINKS; i++)
+	for (unsigned i = lags ? 2 * SIM_WORKERS : 0; i < 2 * SIM_LINKS; i++)
 		while (sim_deliver(&sim, &sim.links[i / 2], i % 2))
 			continue;
 }
@@ -141,6 +142,9 @@ a_resync_does_not_copy_a_busy_tree(void **state)
 	(void)state;
 	for (unsigned i = 0; i < 6; i++) {
 		replicate_compare(sim.nodes[i % 2].replicate, sim_ids[1 - i % 2]);
+		lags = true;
+		write_and_exchange(10);
+		lags = false;
 		write_and_exchange(20);
 		assert_int_equal(stats_of(&sim, i % 2, 1 - i % 2).compared, sim_epoch);
 	}
