@@ -7,5 +7,5 @@ runner.require("redis-cli --version", "redis-cli")
 runner.require("pkg-config --exists luajit", "LuaJIT")
 with runner.page("doc/scripts.md") as page:
     page.background("ringcached -u root -l 127.0.0.1 -t 2 --scripts")
-    page.shell("ringctl wait")
+    page.shell("for _ in $(seq 600); do redis-cli -p 11211 PING && break; sleep 0.1; done")
     page.run("Enable scripts")
