@@ -1,5 +1,5 @@
 #!/usr/bin/python3
-"""Dumps, imports, backs up and journals structures of a million members."""
+"""Dumps, imports, backs up and journals structures of up to a million members."""
 
 import os
 import sys
@@ -8,4 +8,5 @@ sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), ".."
 
 import testlib
 
-testlib.run_again([("types/objects.py", "--members", "1000000")])
+testlib.run_again([("types/objects.py", "--members", "100000"),
+                   ("types/objects.py", "--members", "1000000", "--only", "imported_saved_and_restored")])

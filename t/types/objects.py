@@ -8,6 +8,7 @@ import contextlib
 import json
 import os
 import shutil
+import signal
 import struct
 import subprocess
 import sys
@@ -189,7 +190,7 @@ def changed_during_a_backup(server, *_):
 
 def moved_during_a_restore(server, *_):
     with Resp(server.port) as client:
-        run(client, [("RPUSH", "list", *range(n, n + 1000)) for n in range(0, 400000, 1000)])
+        run(client, [("RPUSH", "list", *1000 * ["%020d" % n]) for n in range(400)])
         payload = client.call("DUMP", "list")
     with testlib.Cluster(3, [*OPTIONS, "--failover=off"]) as cluster, tempfile.TemporaryDirectory() as directory:
         cluster.wait_linked()
@@ -199,7 +200,11 @@ def moved_during_a_restore(server, *_):
         primary = cluster.nodes[int(name[1:])]
         with subprocess.Popen(command(cluster.port, "restore", directory + "/b")) as restore:
             testlib.wait_for(lambda: int(primary.stats()["bytes_read"]) > 200000, "the first pieces")
-            cluster.ringctl("failover", name)
+            restore.send_signal(signal.SIGSTOP)
+            try:
+                cluster.ringctl("failover", name)
+            finally:
+                restore.send_signal(signal.SIGCONT)
         with Resp(cluster.port) as client:
             assert restore.returncode == 0 and client.call("DUMP", "list") == payload
 
