@@ -8,6 +8,7 @@
 #include <stdio.h>
 
 #include "base/key_name.h"
+#include "proto/resp/rdb.h"
 #include "server/core/compat.h"
 #include "server/resp/blocking.h"
 #include "server/resp/impl.h"
@@ -15,6 +16,7 @@
 #include "server/resp/mute.h"
 #include "server/resp/pubsub.h"
 #include "server/resp/script/script.h"
+#include "server/resp/several.h"
 #include "server/resp/tally.h"
 
 /* ---------------------------------------------------------------- executors */
@@ -204,6 +206,15 @@ is_diverted(const struct resp_call *call)
 	    call->session->divert(call);
 }
 
+/* Rebuilding a large structure can outlast --peer-timeout. A transaction sends heartbeats meanwhile,
+ * and a forwarded command does not. */
+static bool
+is_long_restore(const struct resp_call *call)
+{
+	return unlikely(call->cmd->op == OP_RESP_RESTORE) && !call->conn->inner &&
+	    call->argv[3].len > (size_t)64 << 10 && call->argv[3].ptr[0] != RDB_TYPE_STRING;
+}
+
 static bool
 run(const struct resp_call *call, const struct command_call *steps)
 {
@@ -219,6 +230,8 @@ run(const struct resp_call *call, const struct command_call *steps)
 		return true;
 	if (unlikely(resp_needs_locks(call)))
 		resp_run_several(call);
+	else if (is_long_restore(call))
+		run_as_plan(call);
 	else if (likely(call->key != NULL) || !resp_row_is_movable(call->row))
 		return command_dispatch(call->conn, steps);
 	else if (call->conn->inner)

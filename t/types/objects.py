@@ -155,7 +155,7 @@ def imported_saved_and_restored(server, _, arguments):
         assert (result["imported"], result["taken_back"]) == (len(expected), 0), result
         for node in cluster.nodes:
             with Resp(node.port) as client:
-                run(client, [("RESTORE", "set:many", 0, client.call("DUMP", "set:many"), "REPLACE")])
+                run(client, [("RESTORE", key, 0, client.call("DUMP", key), "REPLACE") for key in ("set:many", "hash:long")])
         big = {row["key"]: (row["type"], row["length"]) for row in json.loads(ringctl(cluster.port, "--json", "bigkeys", 100)[0])["keys"]}
         for kind in "hash", "set", "list", "zset", "stream":
             assert big[kind + "%3Amany"] == (kind, arguments.members - (kind == "stream")), big
