@@ -224,6 +224,8 @@ structure_commit(struct structure *s, const struct structure_change *change)
 		return STRUCTURE_INVALID;
 	if (s->count > 0 && !stays && !spare_item_take(s))
 		return STRUCTURE_AGAIN;
+	if (unlikely(s->state->tree.undo.len > UNDO_LONG))
+		undo_unmark(&s->state->tree);
 	if (s->stamp.seqno != 0)
 		seqno_raise(s->store, s->stamp.seqno);
 	s->seqno = s->stamp.seqno != 0 ? s->stamp.seqno : seqno_next(s->store);

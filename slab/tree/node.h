@@ -2,10 +2,10 @@
  *
  * A node is a chunk of the store's NODE_CLASS. It begins like a piece (slab/item.h):
  *
- *	 0     8      12       16      18     20  21  22     24  26     27       28     30  32
- *	 +-----+------+--------+-------+------+---+---+------+---+------+--------+------+---+------+
- *	 |  -  | next | parent | count | heap | 0 | - | kind | - | form | spills | used | - | data |
- *	 +-----+------+--------+-------+------+---+---+------+---+------+--------+------+---+------+
+ *	 0     8      12       16      18     20  21  22     24  26     27       28     30      32
+ *	 +-----+------+--------+-------+------+---+---+------+---+------+--------+------+-------+------+
+ *	 |  -  | next | parent | count | heap | 0 | - | kind | - | form | spills | used | saved | data |
+ *	 +-----+------+--------+-------+------+---+---+------+---+------+--------+------+-------+------+
  *
  *	leaf    COUNT offsets of 16 bits in the order of rank, a gap, and from HEAP on the *cells*,
  *	        which take USED bytes. A cell is an encoded entry. If the entry is large, the cell
@@ -41,7 +41,8 @@ struct node {
 	uint16_t unused_atime;
 	uint8_t form;
 	uint8_t spills; /* a cell may have a blob */
-	uint16_t used, unused_end;
+	uint16_t used;
+	uint16_t is_saved; /* the undo log has all of it */
 	char data[];
 };
 

@@ -127,20 +127,34 @@ struct undo_record {
 	size_t len; /* 0: the node AT is new */
 };
 
-/* Call this before N bytes at AT change. */
+/* A longer log saves whole nodes, each once, so it grows with the tree and not with the edits. */
+#define UNDO_LONG ((size_t)128 << 10)
+
 static ALWAYS_INLINE void
-undo_save(struct tree *t, void *at, size_t n)
+undo_append(struct tree *t, void *at, size_t n)
 {
 	const struct undo_record record = {at, n};
 	char *to;
 
-	if (t->is_draft || n == 0)
-		return;
 	ASSERT(t->undo.capacity - t->undo.len >= n + sizeof(record));
 	to = t->undo.data + t->undo.len;
 	t->undo.len += n + sizeof(record);
 	memcpy(to, at, n);
 	memcpy(to + n, &record, sizeof(record));
+}
+
+void undo_save_node(struct tree *t, void *at, size_t n);
+
+/* Call this before N bytes at AT change. */
+static ALWAYS_INLINE void
+undo_save(struct tree *t, void *at, size_t n)
+{
+	if (t->is_draft || n == 0)
+		return;
+	if (likely(t->undo.len < UNDO_LONG))
+		undo_append(t, at, n);
+	else
+		undo_save_node(t, at, n);
 }
 
 /* Assigns to a field of a node. Release: a thread that climbs to a new parent sees it as a node. */
@@ -158,6 +172,9 @@ void node_drop(struct tree *t, struct node *n, uint32_t nodes);
 
 /* Restores all nodes. New nodes become spare. */
 void undo_all(struct tree *t);
+
+/* Clears IS_SAVED in all nodes and empties the log. The caller still holds the stripe. */
+void undo_unmark(struct tree *t);
 
 /* Makes the edits final, and frees the dropped nodes. The caller holds no stripe. */
 void undo_forget(struct tree *t);

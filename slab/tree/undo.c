@@ -83,6 +83,31 @@ undo_prepare(struct tree *t, uint32_t nodes)
 	return !structure_has_failed(t->owner);
 }
 
+static struct node *
+node_around(const struct store *st, char *at)
+{
+	const size_t in_page = (size_t)(at - (char *)st->arena.base) & (st->page_size - 1);
+
+	return (struct node *)(void *)(at - in_page % st->classes[st->node_class].chunk_size);
+}
+
+/* Other threads use the fields between HEAP and FORM, so those are left out. */
+void
+undo_save_node(struct tree *t, void *at, size_t n)
+{
+	struct node *node = node_around(t->store, at);
+	const size_t rest = offsetof(struct node, form);
+
+	if (at == &node->parent || at == &node->next) {
+		undo_append(t, at, n);
+	} else if (!node->is_saved) {
+		undo_append(t, &node->count, sizeof(node->count));
+		undo_append(t, &node->heap, sizeof(node->heap));
+		undo_append(t, (char *)node + rest, t->store->node_size - rest);
+		store_relaxed(&node->is_saved, (uint16_t)1);
+	}
+}
+
 void
 node_write(struct tree *t, void *to, const void *from, size_t n)
 {
@@ -112,6 +137,7 @@ node_new(struct tree *t, enum node_form form, uint32_t parent)
 	store_relaxed(&n->form, (uint8_t)form);
 	store_relaxed(&n->spills, (uint8_t)0);
 	store_relaxed(&n->used, (uint16_t)0);
+	store_relaxed(&n->is_saved, (uint16_t)0);
 	store_release(&n->kind, (uint16_t)CHUNK_NODE);
 	t->head.nodes++;
 	return n;
@@ -137,14 +163,29 @@ restore(void *at, const char *saved, size_t n)
 		chunk_write(at, saved, n);
 }
 
-void
-undo_all(struct tree *t)
+static struct undo_record
+undo_pop(struct tree *t)
 {
 	struct undo_record record;
 
+	memcpy(&record, t->undo.data + t->undo.len - sizeof(record), sizeof(record));
+	t->undo.len -= sizeof(record) + record.len;
+	return record;
+}
+
+void
+undo_unmark(struct tree *t)
+{
+	while (t->undo.len > 0)
+		store_relaxed(&node_around(t->store, undo_pop(t).at)->is_saved, (uint16_t)0);
+}
+
+void
+undo_all(struct tree *t)
+{
 	while (t->undo.len > 0) {
-		memcpy(&record, t->undo.data + t->undo.len - sizeof(record), sizeof(record));
-		t->undo.len -= sizeof(record) + record.len;
+		const struct undo_record record = undo_pop(t);
+
 		if (record.len == 0)
 			spare_push(t->owner, ref_of(t->store, record.at));
 		else
