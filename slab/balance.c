@@ -236,14 +236,6 @@ class_tail_age(const struct store *st, struct slab_class *c)
 	return birth < now ? now - birth : 0;
 }
 
-static bool
-class_has_spare_page(const struct slab_class *c)
-{
-	uint64_t chunks = (uint64_t)load_relaxed(&c->npages) * c->per_page;
-
-	return chunks >= load_relaxed(&c->used) + c->per_page;
-}
-
 /* A class with a page full of free chunks; 0 = there is none. */
 static uint32_t
 donor_with_spare(struct store *st, const struct slab_class *to)
@@ -260,7 +252,7 @@ donor_with_spare(struct store *st, const struct slab_class *to)
 static bool
 class_keeps_page(const struct store *st, const struct slab_class *c) REQUIRES(st->mover.lock)
 {
-	if (c->topped_up > 0 || class_shields_trees(st, c))
+	if (c->topped_up > 0 || class_shields_items(st, c) || class_is_stuck(st, c))
 		return true;
 	if (load_relaxed(&c->npages) <= c->pages_kept &&
 	    (!c->quiet || thread_hits(st, c->id) != c->mark_hits))
@@ -337,9 +329,10 @@ donor_any(struct store *st, const struct slab_class *to)
 		struct slab_class *c = &st->classes[id];
 		double loss = class_worth(c) + (double)load_relaxed(&c->hit_rate);
 
-		if (c == to || load_relaxed(&c->npages) == 0 || !class_holds_items(c))
+		if (c == to || load_relaxed(&c->npages) == 0 || !class_holds_items(c) ||
+		    class_is_stuck(st, c))
 			continue;
-		if (class_shields_trees(st, c))
+		if (class_shields_items(st, c))
 			loss += 2 * LOSS_OF_ONLY;
 		/* The class has just got its only page, and no time yet to show what that is worth. */
 		if (load_relaxed(&c->npages) == 1)

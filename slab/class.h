@@ -115,7 +115,8 @@ struct slab_class {
 	uint64_t random;         /* state of class_random */
 	uint64_t sampled_victim; /* the seqno of a sampling policy's last victim, or 0; atomic */
 	uint32_t since_grant;    /* chunks evicted since the class last got a page; atomic */
-	uint32_t shields_until;  /* atomic: until then it has only trees in use; see evict.c */
+	uint32_t shields_until;  /* atomic: until then it has only shielded items; see evict.c */
+	uint32_t stuck_until;    /* atomic: until then it has nothing that the policy may evict */
 	uint32_t gained;         /* the clock when it did */
 	uint32_t earliest;       /* no item of this class expires before; any thread lowers it */
 
@@ -165,9 +166,34 @@ class_for(const struct store *st, uint32_t size)
 }
 
 static inline bool
-class_shields_trees(const struct store *st, const struct slab_class *c)
+class_shields_items(const struct store *st, const struct slab_class *c)
 {
 	return load_relaxed(&st->now) < load_relaxed(&c->shields_until);
+}
+
+static inline bool
+class_is_stuck(const struct store *st, const struct slab_class *c)
+{
+	return load_relaxed(&st->now) < load_relaxed(&c->stuck_until);
+}
+
+static inline bool
+class_has_spare_page(const struct slab_class *c)
+{
+	uint64_t chunks = (uint64_t)load_relaxed(&c->npages) * c->per_page;
+
+	return chunks >= load_relaxed(&c->used) + c->per_page;
+}
+
+static inline bool
+class_has_room(struct slab_class *c)
+{
+	bool has_room;
+
+	lock_take(&c->lock);
+	has_room = c->roomy != NONE;
+	lock_release(&c->lock);
+	return has_room;
 }
 
 /* The reference of chunk N of PAGE, which is one of C's. */

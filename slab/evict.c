@@ -9,7 +9,9 @@
  * The sampling policies draw EVICTION_SAMPLES items of the class and evict the worst, as Redis does.
  *
  * Evicting a tree for one chunk can cost many pages. So a tree that is in use is *shielded*, and its
- * class takes pages from other classes instead, until it has half of the memory.
+ * class takes pages from other classes instead, up to a limit. Two kinds of young items are shielded
+ * too: those among trees, which would be the only victims there, and packed structures that were
+ * used again, which grow through classes that have hardly any pages.
  */
 #include "slab/evict.h"
 #include "slab/balance.h"
@@ -31,8 +33,11 @@
 #define BORROW_FACTOR 2          /* a class takes chunks up to so many times as large as its own */
 
 #define SHIELD_SECONDS 60u /* a tree is in use for so long after an access */
-#define SHIELD_LOOKS   32  /* shielded trees that one eviction passes over */
-#define SHIELD_REST    5u  /* seconds for which a class with only such trees gives no page */
+#define SHIELD_LOOKS   32  /* shielded items that one eviction passes over */
+#define SHIELD_REST    5u  /* seconds for which a class with only such items gives no page */
+#define LARGE_PART     32u /* a large tree has more than this part of the memory */
+#define YOUNG_PART     4u  /* an item is young for one write per this many items */
+#define PACKED_PART    16u /* a class shields packed structures up to this part of the memory */
 
 /* ---------------------------------------------------------------- S3-FIFO */
 
@@ -200,16 +205,53 @@ sample_victim(struct store *st, struct slab_class *c) REQUIRES(c->lock)
 /* ---------------------------------------------------------------- evicting */
 
 static bool
-is_shielded(const struct store *st, const struct slab_class *c, const struct item *it)
+is_mostly_trees(const struct store *st, const struct slab_class *c) REQUIRES(c->lock)
 {
-	return item_is_tree(it) && eviction_takes_any(st->eviction) &&
-	    (uint16_t)(load_relaxed(&st->now) - load_relaxed(&it->atime)) < SHIELD_SECONDS &&
-	    c->npages <= load_relaxed(&st->pages_limit) / 2 && !item_dead(st, it);
+	return c->id == st->node_class &&
+	    c->bytes > 2 * (c->small.count + c->main.count) * c->chunk_size;
+}
+
+static bool
+is_young(const struct store *st, const struct item *it)
+{
+	const uint64_t stride = (load_relaxed(&st->version_stride) >> 32) + 1;
+
+	return (load_relaxed(&st->seqno) - item_seqno(it)) / stride <=
+	    load_relaxed(&st->items) / YOUNG_PART;
+}
+
+/* IT is shielded while C has no more than this many pages. */
+static uint32_t
+shield_pages(const struct store *st, const struct slab_class *c, struct item *it) REQUIRES(c->lock)
+{
+	const uint32_t all = load_relaxed(&st->pages_limit);
+
+	if ((uint16_t)(load_relaxed(&st->now) - load_relaxed(&it->atime)) >= SHIELD_SECONDS)
+		return 0;
+	if (item_is_tree(it))
+		return item_asks(it) >> st->page_shift > all / LARGE_PART ? all - all / 4 : all / 2;
+	if (!is_young(st, it))
+		return 0;
+	if (is_mostly_trees(st, c))
+		return all / 2;
+	if (item_type(it) == STORE_STRING)
+		return 0;
+	return (load_relaxed(&it->life) & LIFE_MAIN) || load_relaxed(&it->heat) != 0
+	    ? all / PACKED_PART
+	    : 0;
+}
+
+static inline bool
+is_shielded(const struct store *st, const struct slab_class *c, struct item *it) REQUIRES(c->lock)
+{
+	if (likely(item_type(it) == STORE_STRING && c->id != st->node_class))
+		return false;
+	return c->npages <= shield_pages(st, c, it) && !item_dead(st, it);
 }
 
 /* The item to evict; 0 = there is none. It is never the one that this thread is about to extend. */
 static uint32_t
-victim(struct store *st, struct slab_class *c) REQUIRES(c->lock)
+victim(struct store *st, struct slab_class *c, bool is_forced) REQUIRES(c->lock)
 {
 	uint32_t ref = 0;
 	int most = 2;
@@ -217,7 +259,7 @@ victim(struct store *st, struct slab_class *c) REQUIRES(c->lock)
 	for (int tries = 0; tries < most; tries++) {
 		ref = st->eviction == STORE_EVICT_S3FIFO ? s3fifo_victim(st, c)
 							 : sample_victim(st, c);
-		if (ref != 0 && unlikely(is_shielded(st, c, item_at(st, ref))))
+		if (ref != 0 && unlikely(is_shielded(st, c, item_at(st, ref))) && !is_forced)
 			most = SHIELD_LOOKS;
 		else if (likely(ref == 0 || ref != thread_protected))
 			return ref;
@@ -230,13 +272,13 @@ victim(struct store *st, struct slab_class *c) REQUIRES(c->lock)
 }
 
 bool
-evict_one(struct store *st, struct slab_class *c)
+evict_one(struct store *st, struct slab_class *c, bool is_forced)
 {
 	uint32_t ref;
 	enum unlink_reason reason = UNLINK_EVICTED;
 
 	lock_take(&c->lock);
-	ref = victim(st, c);
+	ref = victim(st, c, is_forced);
 	if (ref != 0) {
 		if (item_dead(st, item_at(st, ref)))
 			reason = UNLINK_EXPIRED;
@@ -298,7 +340,8 @@ make_room(struct store *st, struct slab_class *c)
 	if (load_relaxed(&c->since_grant) > load_relaxed(&c->claim_after) &&
 	    balance_claim(st, c, CLAIM_WANT))
 		return true;
-	return evict_one(st, c) || expire_class(st, c) > 0 || balance_claim(st, c, CLAIM_NEED);
+	return evict_one(st, c, false) || expire_class(st, c) > 0 ||
+	    balance_claim(st, c, CLAIM_NEED);
 }
 
 static uint32_t
@@ -327,12 +370,21 @@ chunk_of_new_page(struct store *st, struct slab_class *c)
 	return ref;
 }
 
-static void
-count_no_memory(struct slab_class *c)
+/* No other class has given a page. A shield must not make the write fail. */
+static uint32_t
+chunk_last_resort(struct store *st, struct slab_class *c)
 {
+	uint32_t ref = 0;
+
+	for (int tries = 0; ref == 0 && tries < PRESS_TRIES && class_shields_items(st, c);
+	     tries++) {
+		(void)evict_one(st, c, true);
+		ref = chunk_take(st, c);
+	}
 	lock_take(&c->lock);
-	c->n.no_memory++;
+	c->n.no_memory += ref == 0;
 	lock_release(&c->lock);
+	return ref;
 }
 
 /* For a class that has nothing and gets no page in a step: takes a larger chunk if there is one,
@@ -374,9 +426,7 @@ chunk_make(struct store *st, struct slab_class *c)
 		ref = chunk_try(st, c);
 	if (ref == 0 && st->eviction != STORE_EVICT_NONE)
 		ref = chunk_press(st, c);
-	if (ref == 0)
-		count_no_memory(c);
-	return ref;
+	return ref != 0 ? ref : chunk_last_resort(st, c);
 }
 
 uint32_t
@@ -404,9 +454,7 @@ chunk_alloc_node(struct store *st)
 	ref = chunk_try(st, c);
 	if (ref == 0 && st->eviction != STORE_EVICT_NONE)
 		ref = chunk_of_new_page(st, c);
-	if (ref == 0)
-		count_no_memory(c);
-	return ref;
+	return ref != 0 ? ref : chunk_last_resort(st, c);
 }
 
 void

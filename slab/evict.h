@@ -19,8 +19,9 @@ uint32_t chunk_alloc_node(struct store *st);
 void chunk_reserve(struct store *st, struct store_pending *pending);
 
 /* Evicts the item of C that the policy likes least; false = there is none. The caller holds no
- * stripe and no class. */
-bool evict_one(struct store *st, struct slab_class *c);
+ * stripe and no class.
+ * With IS_FORCED, that may be a shielded item (see evict.c). */
+bool evict_one(struct store *st, struct slab_class *c, bool is_forced);
 
 /* Whether policy E may evict every item. */
 bool eviction_takes_any(enum store_eviction e);

@@ -117,6 +117,7 @@ move_start(struct store *st, uint32_t from, uint32_t to)
 		st->mover.passes = 0;
 		st->mover.waits = false;
 		st->mover.waited = 0;
+		st->mover.is_forced = class_shields_items(st, c) && !class_has_spare_page(c);
 	}
 	lock_release(&c->lock);
 	return page != NONE;
@@ -162,7 +163,7 @@ copy_room(struct store *st, struct slab_class *c, unsigned worth)
 
 	if (st->eviction == STORE_EVICT_NONE)
 		return ref;
-	for (; ref == 0 && worth > 0 && evict_one(st, c); worth--) {
+	for (; ref == 0 && worth > 0 && evict_one(st, c, st->mover.is_forced); worth--) {
 		ref = chunk_take(st, c);
 		thread_worked++;
 	}
@@ -442,6 +443,8 @@ chunk_occupant(struct store *st, struct slab_class *c, uint32_t ref, bool mainte
 		if (!o.part && !owned && !item_is_large(it) && displaces_younger(st, q, it))
 			o.worth = 0;
 		o.evictable = evictable(st, it);
+		if (!o.evictable)
+			o.worth = PART_WORTH;
 		if (!owned && !maintenance && pieces_many(st, it))
 			o.kind = CHUNK_WAITS;
 		else if (!owned)
@@ -515,8 +518,9 @@ item_drain(struct store *st, struct slab_class *c, const struct occupant *o)
 	return true;
 }
 
-/* Empties the chunk REF, unless it is busy or waits for the MAINTENANCE thread. */
-static void
+/* Empties the chunk REF, unless it is busy or waits for the MAINTENANCE thread. False if the move is
+ * hopeless: the occupant must be kept, and C can make no room for it. */
+static bool
 chunk_drain(struct store *st, struct slab_class *c, uint32_t ref, bool maintenance)
     REQUIRES(st->mover.lock)
 {
@@ -525,10 +529,15 @@ chunk_drain(struct store *st, struct slab_class *c, uint32_t ref, bool maintenan
 	thread_worked++;
 	st->mover.waits |= o.kind == CHUNK_WAITS;
 	if (o.kind == CHUNK_EMPTY || o.kind == CHUNK_WAITS)
-		return;
-	if (o.kind == CHUNK_BUSY ||
-	    !(o.kind == CHUNK_OWNED ? part_drain(st, c, ref, &o) : item_drain(st, c, &o)))
-		bump_relaxed(&st->moves.busy, 1);
+		return true;
+	if (o.kind != CHUNK_BUSY &&
+	    (o.kind == CHUNK_OWNED ? part_drain(st, c, ref, &o) : item_drain(st, c, &o)))
+		return true;
+	bump_relaxed(&st->moves.busy, 1);
+	if (o.kind == CHUNK_BUSY || o.evictable || st->eviction == STORE_EVICT_NONE)
+		return true;
+	return class_has_room(c) || evict_one(st, c, st->mover.is_forced) ||
+	    (class_shields_items(st, c) && !st->mover.is_forced);
 }
 
 /* ---------------------------------------------------------------- a page */
@@ -674,8 +683,12 @@ move_step(struct store *st, unsigned budget, bool maintenance)
 	while (thread_worked < end && st->mover.cursor < p->carved && load_relaxed(&p->used) > 0) {
 		if (st->mover.cursor % PREFETCHED == 0)
 			move_prefetch(st, c);
-		chunk_drain(
-		    st, c, page_chunk(st, st->mover.page, c, st->mover.cursor++), maintenance);
+		if (!chunk_drain(st, c, page_chunk(st, st->mover.page, c, st->mover.cursor++),
+			maintenance)) {
+			store_relaxed(&c->stuck_until, load_relaxed(&st->now) + 1);
+			move_give_up(st, c);
+			return MOVE_GIVEN_UP;
+		}
 	}
 	if (load_relaxed(&p->used) == 0) {
 		move_leave(st, c);

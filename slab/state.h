@@ -44,6 +44,7 @@ struct mover {
 	unsigned passes;   /* walks over the page so far */
 	unsigned waited;   /* of them, those that left a chunk to the maintenance thread */
 	bool waits;        /* the present walk has left one */
+	bool is_forced;    /* the move may evict shielded items */
 	uint32_t gave_up;  /* see mover_gave_up */
 
 	/* The balancer's window; see balance.c. */
