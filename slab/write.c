@@ -36,6 +36,13 @@ newer_condition(const struct store_entry *entry, const struct store_newer *newer
 	return STORE_OK;
 }
 
+/* store_entry_has_string needs the view, which entry_open does not fill. */
+static bool
+has_string(const struct store_entry *entry)
+{
+	return entry->found && item_type(item_at(entry->store, entry->view.ref)) == STORE_STRING;
+}
+
 static enum store_result
 put_condition(const struct store_entry *entry, const struct store_put *put)
 {
@@ -44,7 +51,7 @@ put_condition(const struct store_entry *entry, const struct store_put *put)
 	if (unlikely(s->held) && keylock_bars(s, entry->key->hash))
 		return STORE_BUSY;
 	if (put->compare) {
-		if (!store_entry_has_string(entry))
+		if (!has_string(entry))
 			return STORE_NOT_FOUND;
 		if (!item_is_version(
 			entry->store, item_at(entry->store, entry->view.ref), put->compare_to))
@@ -53,7 +60,7 @@ put_condition(const struct store_entry *entry, const struct store_put *put)
 	if (put->mode == STORE_ADD && entry->found)
 		return STORE_NOT_STORED;
 	if (put->mode != STORE_SET && put->mode != STORE_ADD &&
-	    !(put->any_type ? entry->found : store_entry_has_string(entry)))
+	    !(put->any_type ? entry->found : has_string(entry)))
 		return STORE_NOT_STORED;
 	return STORE_OK;
 }
