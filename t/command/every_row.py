@@ -5,6 +5,7 @@ its key's primary, and forwarded. The requests are made from the tables, so a ne
 import base64
 import collections
 import contextlib
+import hashlib
 import itertools
 import os
 import re
@@ -20,11 +21,24 @@ import web  # noqa: E402
 from resp import Error, Resp  # noqa: E402
 
 TABLES = Path(__file__).resolve().parents[2] / "proto" / "tbl"
-PERMISSIONS = ["read", "write", "flush", "dump", "watch", "administer"]
+PERMISSIONS = ["read", "write", "flush", "dump", "watch", "administer", "script"]
 LARGE = b"7" * 20000  # streamed
 # Values for the placeholders of the text commands. All others get 1.
 WORDS = {"exptime": "0", "megabytes": "64", "seconds": "0", "replicas": "0", "class,class,...": "all", "hot percent": "20",
          "warm percent": "40", "hot factor": "0.2", "warm factor": "2"}
+# Redis commands for which a 1 in every place will not do.
+REQUESTS = {
+    **dict.fromkeys(["blpop", "brpop", "bzpopmin", "bzpopmax"], "<key> 0.001"),
+    **dict.fromkeys(["eval", "eval_ro"], "return 1 <key>"),
+    **dict.fromkeys(["evalsha", "evalsha_ro"], hashlib.sha1(b"return").hexdigest() + " 1 <key>"),
+    **dict.fromkeys(["zlexcount", "zrangebylex", "zrevrangebylex"], "<key> - +"),
+    "lmove": "<key> <key> LEFT LEFT",
+    "blmove": "<key> <key> LEFT LEFT 0.001", "brpoplpush": "<key> <key> 0.001", "blmpop": "0.001 1 <key> LEFT", "bzmpop": "0.001 1 <key> MIN",
+    **dict.fromkeys(["sdiffstore", "sinterstore", "sunionstore"], "<key> <key>"),
+    "xread": "STREAMS <key> 0", "xreadgroup": "GROUP g c STREAMS <key> 0", "bitop": "NOT <key> <key>",
+}
+# These executors also count the lookup of their source key as a get.
+READ_A_SOURCE = ("algebra", "bitop", "lmove", "smove")
 
 Row = collections.namedtuple("Row", "symbol surface name arguments grammar executor flags needs latency")
 
@@ -32,15 +46,19 @@ Row = collections.namedtuple("Row", "symbol surface name arguments grammar execu
 def redis_rows():
     """ARGUMENTS is the shortest request, with "<key>" for each key."""
     text = "".join(path.read_text(encoding="utf-8") for path in sorted((TABLES.parent / "resp" / "tbl").glob("*.h")))
-    found = re.findall(r'^RESP\((\w+), "(.*?)", \w+, -?(\d+), (\d+), (-?\d+), \d+,\s+([\w\s|]+),\s+(\w+),\s+(\w+),\s+(\w+),', text, re.M)
+    pattern = r'^RESP\((\w+),\s+"(.*?)",\s+\w+,\s+-?(\d+),\s+(\d+),\s+(-?\d+|RESP_\w+),\s+\d+,\s+([\w\s|]+),\s+(\w+),\s+(\w+),\s+(\w+),'
+    found = re.findall(pattern, text, re.M)
     assert len(found) == text.count("\nRESP(") > 0
     for symbol, name, arity, first, last, flags, needs, latency, executor in found:
         words = (name.split("|") + ["0" if name in ("wait", "move") else "1"] * int(arity))[:int(arity)]
         if first != "0":
-            words[max(int(last), int(first))], words[int(first)] = "<key>", "<key>"
+            if name in REQUESTS:
+                words = [name, *REQUESTS[name].split()]
+            else:
+                words[int(first)] = words[int(last if last.isdigit() else 3 if last == "RESP_DEST_NUMKEYS" else first)] = "<key>"
             flags += "" if "RESP_CHANNELS" in flags or name == "watch" else " | CMD_KEY"
         # The permission of CONFIG SET depends on its parameter; t/resp/front.py tests it.
-        if executor in ("container", "config_set"):
+        if executor in ("container", "config_set") or "RESP_INTERNAL" in flags:
             continue
         grammar = "credentials" if "RESP_SECRET" in flags or name == "reset" else ""
         yield Row(symbol, "RESP", name, words, grammar, executor, flags, needs, latency)
@@ -83,7 +101,7 @@ class Text:
 
     def run(self, row, key, value):
         words = {**WORDS, "key": key.decode(), "bytes": str(len(value))}
-        arguments = re.sub(r"\[.*?\]|\*|(?<=>)\|.*", "", row.arguments)
+        arguments = re.sub(r"\[.*?\]+|\*|(?<=>)\|.*", "", row.arguments)
         arguments = re.sub(r"<([^>|]*).*?>", lambda m: words.get(m.group(1), m.group(1) if "|" in m.group(0) else "1"), arguments)
         line = " ".join([row.name, *arguments.split(), *(["T0"] if row.symbol == "MG" else [])])
         self.c.send(line.encode() + b"\r\n" + (value + b"\r\n" if "CMD_VALUE" in row.flags else b""))
@@ -218,6 +236,7 @@ def walk(client, entry, primary):
             if not c.run(row, key, value):
                 return None
             expected[primary][class_of(row)] += 1
+            expected[primary]["resp:get_miss"] += row.executor in READ_A_SOURCE
             if forwarded or (row.needs == "FLUSH" and row.name != "swapdb" and entry[0].is_node):
                 protocol = "text" if client is Rest else client.name
                 expected[entry]["%s:forwarded_%s" % (protocol, "change" if "CMD_WRITE" in row.flags else "read")] += 1
@@ -266,7 +285,7 @@ def with_own_key(cluster, number):
 
 def main():
     with users_file() as users:
-        options = ["-t", "1", "-v", "--users=" + users.name, "--http=127.0.0.1:0", "--slow-threshold=1", "--slow-length=1024"]
+        options = ["-t", "1", "-v", "--scripts", "--users=" + users.name, "--http=127.0.0.1:0", "--slow-threshold=1", "--slow-length=1024"]
         for client in Text, Binary, Rest, Redis:
             with testlib.ringcached(options) as node:
                 walk(client, (node, b"k"), (node, b"k"))
