@@ -16,6 +16,7 @@
 struct replicate_group {
 	struct replicate_worker *worker; /* NULL until the first change */
 	struct buffer changes;
+	struct tombstones *latest; /* once it is full: the offset of each key's last change */
 	uint64_t logged; /* a Bloom filter of the keys whose changes are for an edit log */
 	uint32_t writer;
 };

@@ -249,6 +249,52 @@ an_overflow_makes_the_replica_doubt(void **state)
 	assert_same(&sim, 0, 1, name);
 }
 
+/* Each turn overwrites eight strings of one hash tag. The longer ones are not logged. */
+static void
+long_tagged_strings_do_not_hold_a_log_for_ever(void **state)
+{
+	struct store *st = sim.nodes[0].store;
+	char text[] = DATABASE_1 "{a}0";
+	const struct slice tagged = slice_of_string(text);
+
+	(void)state;
+	while (sim_primary(&sim, tagged) != 0)
+		text[5]++;
+	for (unsigned turn = 0; turn < 8; turn++) {
+		const struct store_head head = {.size = turn < 4 ? 20000 : 70000};
+
+		(void)enter(turn);
+		for (text[7] = '0'; text[7] < '8'; text[7]++) {
+			const struct store_key key = store_key(st, tagged.ptr, tagged.len);
+
+			assert_int_equal(
+			    store_set(st, &key, &head, some_bytes(&sim, head.size).ptr), STORE_OK);
+		}
+		exchange();
+		exchange();
+		for (text[7] = '0'; text[7] < '8'; text[7]++)
+			assert_same(&sim, 0, 1, tagged);
+	}
+}
+
+static void
+a_long_group_on_few_keys_overflows_nothing(void **state)
+{
+	struct replicate_group group = {0};
+
+	(void)state;
+	(void)enter(0);
+	(void)replicate_group_enter(&group);
+	for (unsigned i = 0; i < 10000; i++)
+		edit(&sim, 0, name, 1, 1);
+	replicate_group_leave(NULL);
+	assert_in_range(group.changes.len, 1, sim.backlog / 4);
+	replicate_group_end(&group);
+	assert_int_equal(waited_edit(), 1);
+	assert_same(&sim, 0, 1, name);
+	assert_int_equal(stats_of(&sim, 0, 1).overruns, 0);
+}
+
 /* Node 0 makes a group that changes two keys, deletes one and creates one, and then fails over. Its
  * frames are still in flight. */
 static void
@@ -308,6 +354,8 @@ main(void)
 	    CASE(a_replica_drops_a_tree_that_outgrows_it),
 	    CASE(a_slow_copy_holds_other_changes_only_for_a_while),
 	    CASE(an_overflow_makes_the_replica_doubt),
+	    CASE(long_tagged_strings_do_not_hold_a_log_for_ever),
+	    CASE(a_long_group_on_few_keys_overflows_nothing),
 	    CASE(a_successor_takes_no_part_of_a_lost_group),
 	};
 

@@ -13,8 +13,11 @@
 #include "server/replicate/placement.h"
 #include "slab/structure.h"
 
-/* Longer strings are announced, and read from the store when they are sent. */
-#define LOGGED_STRING_MAX 4096u
+/* Strings between these sizes are logged only while the log has room to spare. */
+#define SHORT_STRING 4096u
+#define LONG_STRING  (1u << 20)
+
+#define LATEST_KEYS 65536u /* entries in a group's LATEST */
 
 /* A change in a group. Its key and its record follow. */
 struct grouped {
@@ -28,11 +31,29 @@ _Thread_local struct replicate_group *capture_group;
 
 /* ---------------------------------------------------------------- records */
 
-/* Describes M in a record of at most ROOM bytes, or else in a notice. */
-static void
-describe_change(
-    struct replicate *r, const struct store_mutation *m, size_t room, struct description *d)
+/* A notice holds up the whole log, and does not slow its writer down. But long strings must leave
+ * room for edits, whose notice would cost the copy of a tree. */
+static bool
+logs_string(struct replicate_worker *w, const struct store_mutation *m, size_t pending)
 {
+	const struct replicate *r = w->replicate;
+	const size_t size = m->view->size, room = edit_log_room(r);
+	const struct edit_log *log;
+
+	if (size <= SHORT_STRING)
+		return true;
+	log = &r->logs[edit_log_of(r, placement_point_cached(w, m->key))];
+	return w->placement.copies > 0 && size <= LONG_STRING && pending + size <= room / 2 &&
+	    load_relaxed(&log->entries.head) <= load_relaxed(&log->applied) + 2 * room;
+}
+
+/* Describes M in a notice if the log has no room for it behind the PENDING bytes of its group. */
+static void
+describe_change(struct replicate_worker *w, const struct store_mutation *m, size_t pending,
+    struct description *d)
+{
+	struct replicate *r = w->replicate;
+
 	if (m->event == STORE_EVENT_DELETE) {
 		describe_deletion(m->key, m->version, d);
 		return;
@@ -43,9 +64,9 @@ describe_change(
 	else if (m->view->type == STORE_STRING && m->event == STORE_EVENT_TOUCH)
 		describe_without_value(d, RECORD_TOUCH);
 	else if (d->record.kind == RECORD_SLICE ||
-	    (d->record.kind == RECORD_SET && m->view->size > LOGGED_STRING_MAX))
+	    (d->record.kind == RECORD_SET && !logs_string(w, m, pending)))
 		describe_without_value(d, RECORD_NOTICE);
-	if (description_size(d) > room)
+	if (pending + description_size(d) > edit_log_room(r))
 		describe_without_value(d, RECORD_NOTICE);
 }
 
@@ -57,7 +78,7 @@ log_change(struct replicate_worker *w, const struct store_mutation *m)
 	struct edit_log *log = &r->logs[edit_log_of(r, point)];
 	struct description d;
 
-	describe_change(r, m, edit_log_room(r), &d);
+	describe_change(w, m, 0, &d);
 	lock_take(&log->lock);
 	description_write(r->store, &d,
 	    edit_log_append(w, m->key, point, d.record.seqno, description_size(&d), false));
@@ -66,6 +87,30 @@ log_change(struct replicate_worker *w, const struct store_mutation *m)
 
 /* ---------------------------------------------------------------- groups */
 
+/* Returns where C goes, or NULL if memory is out. A full group gets no more data, so a change can
+ * replace the key's previous one. A script's loop would otherwise overflow memory and the log. */
+static char *
+place_change(struct replicate *r, struct replicate_group *g, const struct grouped *c)
+{
+	struct grouped previous;
+	size_t at;
+	char *to;
+
+	if (g->latest == NULL && g->changes.len >= edit_log_room(r))
+		g->latest = tombstones_new(LATEST_KEYS);
+	if (g->latest != NULL && (at = (size_t)tombstone_find(g->latest, c->hash)) != 0) {
+		memcpy(&previous, g->changes.data + at, sizeof(previous));
+		if (previous.nkey == c->nkey && previous.size == c->size)
+			return g->changes.data + at;
+	}
+	if ((to = buffer_extend(&g->changes, sizeof(*c) + c->nkey + c->size)) == NULL)
+		return NULL;
+	if (g->latest != NULL)
+		tombstone_put(g->latest, c->hash, (uint64_t)(to - g->changes.data));
+	(void)add_relaxed(&r->grouped[c->hash % GROUPED_KEYS], 1);
+	return to;
+}
+
 /* False if memory is out. The change then goes out alone, and replicas repair the wrong order. */
 static bool
 group_add(struct replicate_worker *w, const struct store_mutation *m, bool is_ordered)
@@ -73,7 +118,6 @@ group_add(struct replicate_worker *w, const struct store_mutation *m, bool is_or
 	struct replicate_group *g = capture_group;
 	struct replicate *r = w->replicate;
 	const uint64_t bit = UINT64_C(1) << (m->key->hash % 64);
-	const size_t room = edit_log_room(r);
 	struct grouped c = {.hash = m->key->hash,
 	    .seqno = m->event == STORE_EVENT_DELETE ? m->version : store_view_seqno(m->view),
 	    .nkey = m->key->len};
@@ -81,19 +125,18 @@ group_add(struct replicate_worker *w, const struct store_mutation *m, bool is_or
 	char *to;
 
 	if (is_ordered || (g->logged & bit)) {
-		describe_change(r, m, room > g->changes.len ? room - g->changes.len : 0, &d);
+		describe_change(w, m, g->changes.len, &d);
 		c.size = (uint32_t)description_size(&d);
 		c.point = placement_point_cached(w, m->key);
 		g->logged |= bit;
 	}
-	if ((to = buffer_extend(&g->changes, sizeof(c) + c.nkey + c.size)) == NULL)
+	if ((to = place_change(r, g, &c)) == NULL)
 		return false;
 	to = mempcpy(mempcpy(to, &c, sizeof(c)), m->key->data, c.nkey);
 	if (c.size != 0)
 		description_write(r->store, &d, to);
 	g->worker = w;
 	g->writer = w->writer;
-	(void)add_relaxed(&r->grouped[c.hash % GROUPED_KEYS], 1);
 	return true;
 }
 
@@ -189,6 +232,7 @@ replicate_group_end(struct replicate_group *group)
 		w->writer = group->writer;
 		commit(w, buffer_bytes(&group->changes));
 		w->writer = writer;
+		tombstones_free(&group->latest);
 	}
 	buffer_fini(&group->changes);
 	*group = (struct replicate_group){0};

@@ -19,6 +19,7 @@
 #define SLICE_BYTES      ((size_t)32 << 10)
 #define CREDIT_MAX       ((size_t)512 << 10)
 #define BATCHES_A_SECOND 100u /* at least, under --refill-rate */
+#define ANNOUNCED_MAX    ((size_t)4 << 20)
 #define STEPS_AT_ONCE    256u
 
 /* The most of the log that is taken with a stripe locked. */
@@ -298,8 +299,14 @@ copy_send(struct replica_session *session, size_t bytes, uint64_t now)
 	s->credit = has_jobs(session, JOB_PACED) ? s->credit + bytes : 0;
 	if (s->credit > most)
 		s->credit = most;
-	if (has_jobs(session, JOB_URGENT))
-		(void)send_class(session, JOB_URGENT, bytes + SLICE_BYTES);
+	/* A hold ends only if strings are sent faster than they are announced. */
+	if (has_jobs(session, JOB_URGENT)) {
+		const size_t extra =
+		    s->announced < ANNOUNCED_MAX ? (size_t)s->announced : ANNOUNCED_MAX;
+
+		s->announced -= extra;
+		(void)send_class(session, JOB_URGENT, bytes + extra + SLICE_BYTES);
+	}
 	if (paced_rest(session, now) == 0)
 		send_paced(session);
 }

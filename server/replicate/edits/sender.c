@@ -106,6 +106,7 @@ begin_hold(struct replica_session *session, const struct record *notice)
 	if (!session->sender.holds)
 		session->sender.held_at = w->replicate->transport->clock();
 	session->sender.holds = true;
+	session->sender.announced += notice->size;
 }
 
 static void
@@ -338,6 +339,7 @@ update_hold(struct replica_session *session, uint64_t now)
 	if (now > s->held_at + HOLD_US)
 		jobs_end_hold(jobs);
 	s->holds = jobs->holding > 0;
+	s->announced = s->holds ? s->announced : 0;
 	lock_release(&log_of(session)->lock);
 }
 

@@ -28,6 +28,7 @@ struct edit_sender {
 	bool more;                /* the last message had MESSAGE_MORE */
 	bool holds;               /* jobs.holding, as last seen */
 	bool is_blocked;          /* a job has met a key in an open group */
+	uint64_t announced;       /* bytes of strings that this hold has yet to send */
 	uint64_t held_at, framed_at, acked_at;
 	struct tree_copy copies[JOB_CLASSES];
 	size_t credit; /* bytes of the log that were sent since the last batch of JOB_PACED */
