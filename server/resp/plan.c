@@ -390,6 +390,7 @@ on_plan(void *context, unsigned round)
 		gathering_end(&p->gathering);
 		buffer_fini(&p->replies);
 		p->planned = p->joined = 0;
+		p->programs.effort = p->worker->effort;
 		frame_end(&p->frame);
 		txn_share_clear(&p->share);
 	}

@@ -152,6 +152,7 @@ struct txn {
 	unsigned db, guards;
 	size_t guarded, locked; /* so many keys have a guard; have been asked for */
 	bool has_widened;       /* it lacks a guard that it should have had from the start */
+	bool writes_all;        /* see txn_write_all */
 	uint32_t *index;
 	size_t slots, indexed;
 

@@ -41,8 +41,10 @@ txn_free(struct txn **txn)
 void
 txn_add_key_for(struct txn *t, struct slice name, unsigned use)
 {
-	const struct txn_key key = {
-	    .at = (uint32_t)t->names.len, .len = (uint8_t)name.len, .use = (uint8_t)use};
+	const unsigned implied = t->writes_all && !(use & USE_GUARD) ? USE_WRITES : 0;
+	const struct txn_key key = {.at = (uint32_t)t->names.len,
+	    .len = (uint8_t)name.len,
+	    .use = (uint8_t)(use | implied)};
 
 	ASSERT((t->phase == PHASE_NEW || t->is_interactive) && name.len > 0 &&
 	    name.len <= STORE_KEY_MAX);
@@ -153,6 +155,15 @@ void
 txn_make_interactive(struct txn *t)
 {
 	t->is_interactive = true;
+}
+
+void
+txn_write_all(struct txn *t)
+{
+	ASSERT(t->phase == PHASE_NEW);
+	for (size_t i = 0; !t->writes_all && i < txn_key_count(t); i++)
+		txn_key_at(t, i)->use |= USE_WRITES;
+	t->writes_all = true;
 }
 
 bool

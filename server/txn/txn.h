@@ -131,6 +131,9 @@ enum txn_reach { TXN_CLOSED, TXN_GROUP, TXN_WIDE };
 void txn_open(struct txn *t, enum txn_reach reach, unsigned db);
 enum txn_reach txn_reach(const struct txn *t);
 
+/* Before the start: T may write each of its keys, also one that is added for reading or watching. */
+void txn_write_all(struct txn *t);
+
 size_t txn_key_count(const struct txn *t);
 bool txn_find_key(struct txn *t, struct slice name, size_t *number);
 

@@ -109,6 +109,23 @@ Test(scripts, an_endless_script_is_stopped)
 	cr_assert_eq(cache_of(0)->memory, 0);
 }
 
+Test(scripts, many_short_ones_in_a_transaction_let_others_run)
+{
+	const unsigned scripts = 1000;
+
+	start(0);
+	ALL_GIVE(NIL, "return");
+	SAY(me, "MULTI", OK);
+	for (unsigned i = 0; i < scripts; i++)
+		SAY(me, "EVAL \"for i = 1, 20000 do end\" 0", "+QUEUED\r\n");
+	talk_ask(me, "EXEC");
+	for (uint64_t before = 1, after; before <= scripts; before = after) {
+		talk_turn(t);
+		after = talk_machine(t, 0)->worker->counters.scripts_run;
+		cr_assert_leq(after - before, scripts / 4);
+	}
+}
+
 #define DOUBLING "local t = {} for i = 1, 15 do t = {t, t, t, t, t, t, t, t} end "
 
 Test(scripts, a_hungry_script_is_stopped)
@@ -122,6 +139,19 @@ Test(scripts, a_hungry_script_is_stopped)
 	    "cjson.encode_sparse_array(false, 0) cjson.encode({[2^30] = 1})",
 	    "local t = {} for i = 1, 99 do t[i] = ('x'):rep(50000) end redis.call('del', unpack(t))");
 	cr_assert_eq(cache_of(0)->memory, 0);
+}
+
+#define DIGITS "local t = {} for i = 1, 99 do t[i] = ('0'):rep(50000) end "
+
+Test(scripts, cannot_convert_without_limit_in_one_call)
+{
+	start(0);
+	settings_of(0)->script_memory = 1 << 20;
+	ALL_GIVE("--script-memory", DIGITS "math.max(unpack(t))", DIGITS "bit.bor(unpack(t))",
+	    DIGITS "string.char(unpack(t))", DIGITS "string.format(('%d'):rep(99), unpack(t))",
+	    DIGITS "struct.pack(('b'):rep(99), unpack(t))");
+	ALL_GIVE(":7\r", "return math.max(1, 2, '7', 3, 4, 5)");
+	ALL_GIVE("user_script:1: bad argument #2 to 'min'", "math.min(1, nil)");
 }
 
 Test(scripts, recursion_ends_with_an_error)
@@ -283,6 +313,26 @@ Test(scripts, may_leave_their_group_after_a_write)
 		HEAR(me, reply);
 		talk_ask(me, "GET %s", key);
 		HEAR(me, "$1\r\n1\r\n");
+	}
+}
+
+/* The second key needs a wider guard, for which a transaction without writes starts again. */
+Test(scripts, run_once_if_they_write_a_key_that_was_only_read)
+{
+	static const char *const readers[] = {"WATCH {a}\r\nMULTI", "MULTI\r\nGET {a}",
+	    "MULTI\r\nEVAL_RO \"redis.call('get', '{a}')\" 1 {a}other"};
+
+	start(3);
+	SAY(me, "SELECT 1", OK);
+	for (unsigned i = 0; i < 3; i++) {
+		talk_send(me, slice_of_string(readers[i]));
+		talk_send(me, SLICE_LITERAL("\r\n"));
+		talk_ask(me, "EVAL \"redis.call('incr', '{a}') redis.call('get', '%u')\" 0", i);
+		talk_ask(me, "EXEC");
+		HEAR(me,
+		    i == 0 ? OK OK "+QUEUED\r\n*1\r\n" NIL
+			   : OK "+QUEUED\r\n+QUEUED\r\n*2\r\n" NIL NIL);
+		SAY(me, "GETDEL {a}", "$1\r\n1\r\n");
 	}
 }
 

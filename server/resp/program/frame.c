@@ -222,7 +222,7 @@ deliver(struct program_frame *f)
 	f->program.result = buffer_bytes(&f->result);
 	f->stage = FRAME_RESUMES;
 	x->work += COMMAND_WORK + f->command.len + f->result.len;
-	return x->work + (x->worker->effort - x->effort) < TURN_WORK || yield(f);
+	return true;
 }
 
 /* Does for ASIDE what a driver does for a client, one piece of a report in each turn. */
@@ -348,6 +348,10 @@ issue(struct program_frame *f)
 static bool
 resume(struct program_frame *f)
 {
+	const struct program_context *x = f->context;
+
+	if (x->work + (x->worker->effort - x->effort) >= TURN_WORK)
+		return yield(f);
 	forget_command(f);
 	f->ops->resume(&f->program, f->state.data);
 	if (f->is_dropped)

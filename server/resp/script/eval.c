@@ -15,6 +15,9 @@
 /* SCRIPT KILL spares a script that has run for less. */
 #define BUSY_US 100000u
 
+/* A microsecond of Lua as worker.effort, so that many short scripts end a turn too. */
+#define EFFORT_PER_US 256u
+
 struct run {
 	struct program *program;
 	struct script *script; /* NULL: other nodes are asked for it */
@@ -214,7 +217,7 @@ run_some(struct run *r)
 	    [VM_OVER_LIMIT] = "ERR Script stopped: it needs more memory than --script-memory.",
 	    [VM_NO_MEMORY] = "OOM Script stopped: scripts take too much memory on this node.",
 	    [VM_TOO_DEEP] = "ERR Script stopped: C stack overflow."};
-	const struct worker *w = r->program->conn->worker;
+	struct worker *w = r->program->conn->worker;
 	const uint64_t now = monotonic_us();
 	enum vm_status status = VM_NO_MEMORY;
 
@@ -226,6 +229,7 @@ run_some(struct run *r)
 		stop(r, "ERR Script stopped: it has run for longer than --script-timeout.");
 	else if (r->vm == NULL || (status = vm_resume(r->vm, now)) > VM_DONE)
 		stop(r, errors[status]);
+	worker_add_effort(w, (monotonic_us() - now) * EFFORT_PER_US);
 	return status == VM_DONE;
 }
 
@@ -269,6 +273,8 @@ script_declare(const struct resp_call *call, struct txn *t, unsigned db)
 
 	if (call->cmd->op == OP_RESP_SCRIPT_LOAD)
 		return;
+	if (call->row->flags & CMD_WRITE)
+		txn_write_all(t);
 	if ((s = script_of(call, error)) != NULL) {
 		txn_open(t, (enum txn_reach)load_relaxed(&s->reach), db);
 	} else if (!call->conn->inner) {

@@ -12,7 +12,7 @@
 /* Makes LuaJIT's functions those of Redis. The count hook fires only in Lua code, so a function that
  * could loop or recurse without any gets a wrapper. */
 static const char adapt[] =
-    "local metatable_of = ...\n"
+    "local metatable_of, weigh = ...\n"
     "local type, rawget, try, text, collect = type, rawget, pcall, tostring, collectgarbage\n"
     "local sort, concat, compile, hex = table.sort, table.concat, loadstring, bit.tohex\n"
     "dofile, loadfile, print, newproxy, getfenv, setfenv, table.move = nil\n"
@@ -52,6 +52,17 @@ static const char adapt[] =
     "    return make(type(f) == 'function' and function(...) return f(...) end)\n"
     "  end\n"
     "end\n"
+    "local select = select\n"
+    "for library, names in pairs{[math] = {'min', 'max'}, [bit] = {'band', 'bor', 'bxor'},\n"
+    "    [string] = {'char', 'format'}, [struct] = {'pack'}} do\n"
+    "  for _, name in ipairs(names) do\n"
+    "    local f = library[name]\n"
+    "    library[name] = function(...)\n"
+    "      if select('#', ...) > 4 then weigh(...) end\n"
+    "      return f(...)\n"
+    "    end\n"
+    "  end\n"
+    "end\n"
     "function bit.tohex(x, n) return hex(x, math.max(-8, math.min(8, n or 8))) end\n";
 
 /* Returns the proxy of the globals. */
@@ -85,6 +96,20 @@ static int
 metatable_of(lua_State *lua)
 {
 	return lua_getmetatable(lua, 1);
+}
+
+/* One call could convert the same long string to a number thousands of times, and cannot pause. So
+ * each argument counts as a copy. */
+static int
+weigh(lua_State *lua)
+{
+	size_t size = 0;
+
+	for (int i = lua_gettop(lua); i > 0; i--)
+		size += lua_type(lua, i) == LUA_TSTRING ? lua_objlen(lua, i) : 0;
+	vm_need(vm_of(lua), size);
+	vm_spend(vm_of(lua), size);
+	return 0;
 }
 
 static int
@@ -154,7 +179,8 @@ run(lua_State *lua, const char *text)
 {
 	ASSERT(luaL_loadbuffer(lua, text, strlen(text), "=library") == 0);
 	lua_pushcfunction(lua, metatable_of);
-	lua_call(lua, 1, 1);
+	lua_pushcfunction(lua, weigh);
+	lua_call(lua, 2, 1);
 }
 
 void
