@@ -302,6 +302,11 @@ on_reply(struct pending_call *call, uint8_t flags, struct slice body, bool last)
 {
 	struct forward *f = of_call(call);
 
+	/* A heartbeat (locked.h). If the node fails later, F still has time for the failover. */
+	if (unlikely(flags == 0 && body.len == 0)) {
+		f->deadline = link_now(f->conn->worker) + forward_patience(f->conn->worker);
+		return;
+	}
 	if (last)
 		f->state = FORWARD_IDLE;
 	forward_use_credit(f, body.len);

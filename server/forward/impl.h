@@ -59,6 +59,9 @@ struct forward_worker {
 	struct remainder_list remainders;
 	size_t waiting;
 
+	/* Requests of other nodes that wait for a key or hold it (locked.c). */
+	TAILQ_HEAD(, locked) locked;
+
 	/* Memory of the writes that wait for an owner (hold.c). */
 	size_t held;
 

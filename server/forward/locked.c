@@ -8,12 +8,14 @@
 #include "server/core/logins.h"
 #include "server/core/report.h"
 #include "server/forward/answer.h"
+#include "server/forward/impl.h"
 #include "server/forward/request.h"
 #include "server/forward/sync.h"
 #include "server/link/cluster.h"
 #include "server/replicate/group.h"
 #include "server/replicate/replicate.h"
 #include "server/replicate/wait.h"
+#include "server/settings/settings.h"
 
 /* Bytes of the requests of one link. */
 #define LOCKED_MAX ((size_t)128 << 20)
@@ -21,6 +23,8 @@
 struct locked {
 	struct key_wait wait; /* the first member */
 	LIST_ENTRY(locked) entry;
+	TAILQ_ENTRY(locked) by_heartbeat;
+	uint64_t heartbeat; /* when the next one is due */
 	struct link *link;
 	link_handler *handler;
 	struct frame frame;
@@ -33,8 +37,34 @@ struct locked {
 };
 
 static void
+schedule_heartbeat(struct locked *r)
+{
+	struct worker *w = link_worker(r->link);
+
+	r->heartbeat = link_now(w) + w->server->settings->peer_timeout / 4;
+	TAILQ_INSERT_TAIL(&w->cluster->forward->locked, r, by_heartbeat);
+}
+
+void
+locked_tick(struct worker *w)
+{
+	struct forward_worker *fw = w->cluster->forward;
+	const uint64_t now = link_now(w);
+	struct locked *r;
+
+	while ((r = TAILQ_FIRST(&fw->locked)) != NULL && r->heartbeat < now) {
+		TAILQ_REMOVE(&fw->locked, r, by_heartbeat);
+		schedule_heartbeat(r);
+		if (link_up(r->link) && link_role(r->link) == HANDSHAKE_PEER &&
+		    link_version(r->link) >= FRAME_VERSION_REDIS)
+			(void)link_write(r->link, FRAME_REPLY, 0, r->frame.id, SLICE_LITERAL(""));
+	}
+}
+
+static void
 locked_free(struct locked *r)
 {
+	TAILQ_REMOVE(&link_worker(r->link)->cluster->forward->locked, r, by_heartbeat);
 	LIST_REMOVE(r, entry);
 	answerer_of(r->link)->locked_bytes -= r->size;
 	if (r->conn != NULL)
@@ -133,6 +163,7 @@ locked_defer(struct link *l, const struct frame *frame, link_handler *handler,
 	for (unsigned i = 0; i < n; i++)
 		r->locks[i].note.hash = hashes[i];
 	LIST_INSERT_HEAD(&a->locked, r, entry);
+	schedule_heartbeat(r);
 	a->locked_bytes += size;
 	counter_add(link_worker(l), lock_waits, 1);
 	if (key_wait_begin(link_worker(l), &r->wait))

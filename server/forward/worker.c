@@ -7,6 +7,7 @@
 #include "server/forward/flush_news.h"
 #include "server/forward/impl.h"
 #include "server/forward/kinds.h"
+#include "server/forward/locked.h"
 #include "server/forward/marks.h"
 #include "server/forward/order.h"
 #include "server/forward/request.h"
@@ -27,6 +28,7 @@ forward_init(struct worker *w)
 	TAILQ_INIT(&fw->blocked);
 	TAILQ_INIT(&fw->remainders);
 	TAILQ_INIT(&fw->syncing);
+	TAILQ_INIT(&fw->locked);
 	SLIST_INIT(&fw->names);
 	w->cluster->forward = fw;
 	forward_names_take(w);
@@ -163,6 +165,7 @@ forward_tick(struct worker *w)
 	note_reached(w);
 	flush_tick(w);
 	marks_tick(w);
+	locked_tick(w);
 	sync_check(w);
 	forward_end_delays(w);
 	w->cluster->forward->ticks++;

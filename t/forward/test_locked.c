@@ -99,6 +99,14 @@ say(struct client *cl, const char *text, const char *wanted)
 }
 
 static void
+outlast_peer_timeout(void)
+{
+	for (unsigned ms = 0; ms < 3 * node_worker(&ns, 0)->server->settings->peer_timeout;
+	     ms += 20)
+		nodes_turn(&ns, 20);
+}
+
+static void
 client_free(struct client *cl)
 {
 	conn_free(&cl->c);
@@ -132,6 +140,7 @@ Test(locked, commands_wait_and_keep_their_order)
 			say(&waiting, stories[i].request, "");
 			say(&going, "set $ 0 0 1\r\n2\r\nget $\r\n",
 			    "STORED\r\nVALUE $ 0 1\r\n2\r\nEND\r\n");
+			outlast_peer_timeout();
 			key_wait_end(&holder);
 			say(&waiting, "", stories[i].reply);
 			client_free(&waiting);
