@@ -55,6 +55,7 @@ struct resp_plan {
 
 	struct program_context programs;
 	struct program_frame *frame; /* of the command PLANNED */
+	size_t frame_reply;          /* where its reply begins in REPLIES */
 	struct txn_share share;      /* with programs: for REPLIES */
 	unsigned *parts;             /* of each key, if TXN is another plan's; otherwise NULL */
 
@@ -355,24 +356,20 @@ needs_another_round(const struct gathering *g)
 static bool
 run_program(struct resp_plan *p, const struct planned *command)
 {
-	const size_t before = p->replies.len;
-	size_t begin;
-
 	if (p->joined < p->planned)
 		return false;
-	if (p->frame == NULL)
+	if (p->frame == NULL) {
 		p->frame = frame_begin(&p->programs,
 		    slice_of(p->bytes.data + command->at, command->len), command->dialect);
+		p->frame_reply = buffer_begin_counted(&p->replies);
+	}
 	if (p->frame == NULL) {
 		txn_lacks_memory(p->txn);
 		return false;
 	}
-	begin = buffer_begin_counted(&p->replies);
-	if (!frame_advance(p->frame, &p->replies)) {
-		p->replies.len = before;
+	if (!frame_advance(p->frame, &p->replies))
 		return false;
-	}
-	buffer_end_counted(&p->replies, begin);
+	buffer_end_counted(&p->replies, p->frame_reply);
 	frame_end(&p->frame);
 	p->replies.failed |=
 	    !txn_share_grow(&p->share, p->worker->server, p->replies.len - p->share.bytes);

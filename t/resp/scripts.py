@@ -30,6 +30,8 @@ redis.setresp(3) redis.call('zadd', 'z', 'inf', 'm') return {redis.call('zscore'
 redis.setresp(3) redis.call('hset', 'h', 'f', 1) redis.call('sadd', 's', 1) return {redis.call('hgetall', 'h').map.f, redis.call('smembers', 's')}
 redis.call('mset', 'a', 1, 'b', 2, 'c', 3) redis.call('rename', 'a', 'd') return {redis.call('mget', 'a', 'b', 'd'), redis.call('del', 'b', 'c', 'e')}
 redis.call('rpush', 'l', 1, 2) return {redis.call('rpoplpush', 'l', 'm'), redis.call('lmpop', 2, 'n', 'l', 'left')}
+for i = 1, 300 do redis.call('rpush', 'l', ('x'):rep(999) .. i) end return redis.call('blmpop', 0, 1, 'l', 'left', 'count', 299)
+for i = 1, 300 do redis.call('sadd', i % 2, ('x'):rep(999) .. i) end return {redis.call('zunion', 2, 0, 1), redis.call('sunionstore', 0, 0, 1)}
 redis.call('select', 3) redis.call('set', 'k', 1) return {redis.call('keys', '*'), redis.call('dbsize'), redis.call('publish', 'c', 'm')}
 return {redis.pcall(), redis.pcall({}), redis.pcall('nothing'), redis.pcall('get'), redis.pcall('multi'), redis.pcall('eval', '', 0)}
 return {redis.pcall('mset', 'a', 1, 'b'), redis.pcall('subscribe', 'c'), redis.pcall('config', 'get', 'x'), redis.acl_check_cmd('get', 'k')}

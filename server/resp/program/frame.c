@@ -90,7 +90,8 @@ frame_begin(struct program_context *x, struct slice command, uint8_t dialect)
 	f->admit = NULL;
 	f->begun = latency_ticks();
 	resp_execute_quietly(&f->own.call);
-	f->stage = f->ops != NULL ? FRAME_RESUMES : FRAME_IS_OVER;
+	f->replied = 0;
+	f->stage = f->ops != NULL ? FRAME_RESUMES : FRAME_REPLIES;
 	return f;
 }
 
@@ -199,16 +200,19 @@ fail(const struct program_frame *f)
 	return false;
 }
 
-static void
-take_output(struct conn *c, struct buffer *to)
+/* Moves up to MOST bytes, and returns their number. */
+static size_t
+take_output(struct conn *c, struct buffer *to, size_t most)
 {
-	const size_t n = outq_bytes(&c->out);
+	const size_t n = outq_bytes(&c->out) < most ? outq_bytes(&c->out) : most;
 	char *p;
 
 	to->failed |= c->out.broken;
 	if (n > 0 && (p = buffer_extend(to, n)) != NULL)
 		(void)outq_take(&c->out, &c->worker->source, p, n);
-	outq_clear(&c->out, &c->worker->source);
+	if (to->failed || outq_bytes(&c->out) == 0)
+		outq_clear(&c->out, &c->worker->source);
+	return n;
 }
 
 /* f->result is complete. */
@@ -238,7 +242,7 @@ run_aside(struct program_frame *f)
 		return fail(f);
 	if (c->paused || !LIST_EMPTY(&c->forwards))
 		return suspend(f);
-	take_output(c, &f->result);
+	(void)take_output(c, &f->result, SIZE_MAX);
 	return c->state == CONN_REPORT ? yield(f) : deliver(f);
 }
 
@@ -360,7 +364,7 @@ resume(struct program_frame *f)
 		return f->command.failed ? fail(f) : issue(f);
 	if (f->yields)
 		return yield(f);
-	f->stage = FRAME_IS_OVER;
+	f->stage = FRAME_REPLIES;
 	return true;
 }
 
@@ -387,6 +391,7 @@ advance(struct program_frame *f)
 		return deliver(f);
 	case FRAME_IS_ASIDE:
 		return run_aside(f);
+	case FRAME_REPLIES:
 	case FRAME_IS_OVER:
 		break;
 	}
@@ -396,15 +401,17 @@ advance(struct program_frame *f)
 bool
 frame_advance(struct program_frame *f, struct buffer *reply)
 {
-	const size_t begin = reply->len;
-
-	while (f->stage != FRAME_IS_OVER)
+	while (f->stage != FRAME_REPLIES)
 		if (!advance(f))
 			return false;
-	take_output(f->program.conn, reply);
+	f->replied += take_output(f->program.conn, reply, TURN_WORK);
+	if (outq_bytes(&f->program.conn->out) > 0)
+		return yield(f);
+	f->stage = FRAME_IS_OVER;
 	if (!(f->program.conn->dialect & RESP_DIALECT_QUIET))
 		resp_tally_composed(f->context->worker, f->own.cmd.op, f->begun,
-		    reply->len > begin && reply->data[begin] == '-');
+		    !reply->failed && f->replied > 0 &&
+			reply->data[reply->len - f->replied] == '-');
 	return true;
 }
 /* NOLINTEND(misc-no-recursion) */

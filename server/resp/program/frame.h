@@ -45,6 +45,7 @@ enum frame_stage {
 	FRAME_HAS_PLAN, /* it is split or gathered */
 	FRAME_HAS_CHILD,
 	FRAME_IS_ASIDE, /* it has no keys, and runs on ASIDE */
+	FRAME_REPLIES,  /* the program has ended */
 	FRAME_IS_OVER,
 };
 
@@ -69,6 +70,7 @@ struct program_frame {
 	enum frame_stage stage;
 	struct stored_call own, issued;
 	bool has_issued;
+	size_t replied;     /* bytes */
 	uint64_t begun;     /* in latency ticks */
 	struct conn *aside; /* parses the commands, and executes those without keys */
 	unsigned part;
@@ -106,7 +108,8 @@ void program_worker_fini(struct worker *w);
 /* Runs the executor of COMMAND, which must outlive the frame. NULL if memory is out. */
 struct program_frame *frame_begin(struct program_context *x, struct slice command, uint8_t dialect);
 
-/* For txn_ops.plan. False if F needs another round. Otherwise appends its reply to REPLY. */
+/* For txn_ops.plan. False if F needs another round. Appends its reply to REPLY, which may take
+ * several calls. */
 bool frame_advance(struct program_frame *f, struct buffer *reply);
 
 /* Ends a frame, over or not, and keeps some for the next programs. Takes NULL too. */
