@@ -231,14 +231,17 @@ receive_ack(struct replica_session *session, const struct frame *frame)
 {
 	struct stream *s = &session->stream;
 	struct slice rest = frame->body;
-	uint64_t changed, messages = 0;
+	uint64_t changed, messages = 0, received = 0;
 
 	if (!session->outgoing || rest.len < sizeof(changed) || frame->id > s->framed)
 		return false;
 	memcpy(&changed, rest.ptr, sizeof(changed));
 	slice_advance(&rest, sizeof(changed));
-	if (rest.len > 0 && (!slice_take_u64(&rest, &messages) || rest.len > 0))
+	if (rest.len > 0 &&
+	    (!slice_take_u64(&rest, &messages) || !slice_take_u64(&rest, &received) ||
+		rest.len > 0))
 		return false;
+	session->sender.received = received;
 	if (messages > session->sender.acked && frame->id <= s->acked)
 		count_delay(session, changed);
 	if (!edit_sender_take_ack(session, messages, !(frame->flags & ACK_UNFIT)))
@@ -265,7 +268,7 @@ static void
 write_ack(struct replica_session *session, struct replica_ack *ack)
 {
 	const struct replicate_transport *transport = session->worker->replicate->transport;
-	const uint64_t words[] = {ack->time, htole64(ack->messages)};
+	const uint64_t words[] = {ack->time, htole64(ack->messages), htole64(ack->received)};
 	char *body =
 	    edit_receiver_report(session) ? transport->frame(session->link, sizeof(words)) : NULL;
 
@@ -277,7 +280,7 @@ write_ack(struct replica_session *session, struct replica_ack *ack)
 	transport->frame_end(session->link, FRAME_ACK,
 	    (ack->refuses ? ACK_REFUSED : 0) | (ack->ignores ? ACK_IGNORED : 0) |
 		(session->ack_was_fit ? 0 : ACK_UNFIT),
-	    ack->position, body + (ack->messages != 0 ? sizeof(words) : sizeof(ack->time)));
+	    ack->position, body + (ack->received != 0 ? sizeof(words) : sizeof(ack->time)));
 	ack->due = ack->refuses = ack->ignores = false;
 }
 
@@ -295,7 +298,7 @@ send_synced_ack(struct replica_session *session, const struct replicate_disk *di
 {
 	struct replica_ack *ack = &session->ack, *held = &session->held_ack;
 	const bool is_news = !held->due || ack->position != held->position ||
-	    ack->messages != held->messages || ack->refuses;
+	    ack->received != held->received || ack->refuses;
 
 	write_held_ack(session, disk);
 	if (!held->due && is_news) {

@@ -151,7 +151,7 @@ struct replicate_peer {
 /* What an ACK frame says. */
 struct replica_ack {
 	uint64_t position, time;
-	uint64_t messages; /* of the edit log */
+	uint64_t messages, received; /* of the edit log: applied; applied or held */
 	bool due;
 	bool refuses; /* a record since the last ACK could not be stored */
 	bool ignores; /* the same for deletes and touches */

@@ -236,6 +236,34 @@ a_slow_copy_holds_other_changes_only_for_a_while(void **state)
 	assert_int_equal(stats_of(&sim, 0, 1).tree_copies, 2);
 }
 
+/* Returns the KiB that node 0 sends in 30 turns, in which no time passes and no frame arrives. */
+static uint64_t
+burst(void)
+{
+	const uint64_t before = stats_of(&sim, 0, 1).edit_bytes;
+
+	for (unsigned i = 0; i < 30 * SIM_WORKERS; i++)
+		sim_turn(&sim, 0, i % SIM_WORKERS);
+	return (stats_of(&sim, 0, 1).edit_bytes - before) >> 10;
+}
+
+static void
+a_copy_does_not_fill_the_link(void **state)
+{
+	(void)state;
+	(void)enter(0);
+	link_whole(&sim, 0, name, BIG);
+	sim_time += 2000;
+	assert_in_range(burst(), 128, 170);
+	sim_time += 2000;
+	assert_in_range(burst(), 32, 40);
+	exchange();
+	exchange();
+	assert_in_range(burst(), 64, 140);
+	assert_int_equal(waited_edit(), 1);
+	assert_same(&sim, 0, 1, name);
+}
+
 static void
 an_overflow_makes_the_replica_doubt(void **state)
 {
@@ -353,6 +381,7 @@ main(void)
 	    CASE(a_small_replica_causes_few_copies),
 	    CASE(a_replica_drops_a_tree_that_outgrows_it),
 	    CASE(a_slow_copy_holds_other_changes_only_for_a_while),
+	    CASE(a_copy_does_not_fill_the_link),
 	    CASE(an_overflow_makes_the_replica_doubt),
 	    CASE(long_tagged_strings_do_not_hold_a_log_for_ever),
 	    CASE(a_long_group_on_few_keys_overflows_nothing),

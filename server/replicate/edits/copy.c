@@ -22,6 +22,10 @@
 #define ANNOUNCED_MAX    ((size_t)4 << 20)
 #define STEPS_AT_ONCE    256u
 
+/* The longest wait between two slices of an urgent copy: it should end within its hold, even if
+ * acknowledgements come from far away or wait for a disk. */
+#define URGENT_REST_US 500u
+
 /* The most of the log that is taken with a stripe locked. */
 #define LOCKED_LOG_BYTES ((uint64_t)256 << 10)
 
@@ -262,10 +266,34 @@ paced_rest(const struct replica_session *session, uint64_t now)
 	return (uint32_t)(refill_rest(w->replicate, now) + pace_rest(&w->log_pace, now));
 }
 
+/* A tree is read faster than it is built. Its slices would fill the link, in front of forwarded
+ * requests. */
+static uint32_t
+urgent_rest(const struct replica_session *session, uint64_t now)
+{
+	const struct edit_sender *s = &session->sender;
+
+	if (!has_jobs(session, JOB_URGENT))
+		return UINT32_MAX;
+	if (s->copies[JOB_URGENT].seqno == 0 || s->urgent_batches[0] <= s->received ||
+	    now >= s->urgent_at + URGENT_REST_US)
+		return 0;
+	return (uint32_t)(s->urgent_at + URGENT_REST_US - now);
+}
+
 uint32_t
 copy_rest(const struct replica_session *session, uint64_t now)
 {
-	return has_jobs(session, JOB_URGENT) ? 0 : paced_rest(session, now);
+	const uint32_t urgent = urgent_rest(session, now), paced = paced_rest(session, now);
+
+	return urgent < paced ? urgent : paced;
+}
+
+static void
+note_batch(uint64_t batches[SENDER_BATCHES], uint64_t last_message)
+{
+	memmove(batches, batches + 1, (SENDER_BATCHES - 1) * sizeof(batches[0]));
+	batches[SENDER_BATCHES - 1] = last_message;
 }
 
 static void
@@ -280,8 +308,7 @@ send_paced(struct replica_session *session)
 	if (sent == 0)
 		return;
 	s->credit -= sent < s->credit ? sent : s->credit;
-	memmove(s->batches, s->batches + 1, sizeof(s->batches) - sizeof(s->batches[0]));
-	s->batches[SENDER_BATCHES - 1] = s->messages;
+	note_batch(s->batches, s->messages);
 	refill_count(w->replicate, sent, began);
 	pace_note(&w->log_pace, transport->requests(), began, began);
 	pace_worked(&w->log_pace, PACE_CHANGES, began, transport->clock());
@@ -300,12 +327,15 @@ copy_send(struct replica_session *session, size_t bytes, uint64_t now)
 	if (s->credit > most)
 		s->credit = most;
 	/* A hold ends only if strings are sent faster than they are announced. */
-	if (has_jobs(session, JOB_URGENT)) {
+	if (has_jobs(session, JOB_URGENT) &&
+	    (bytes >= SLICE_BYTES || urgent_rest(session, now) == 0)) {
 		const size_t extra =
 		    s->announced < ANNOUNCED_MAX ? (size_t)s->announced : ANNOUNCED_MAX;
 
 		s->announced -= extra;
 		(void)send_class(session, JOB_URGENT, bytes + extra + SLICE_BYTES);
+		note_batch(s->urgent_batches, s->messages);
+		s->urgent_at = now;
 	}
 	if (paced_rest(session, now) == 0)
 		send_paced(session);

@@ -273,6 +273,7 @@ edit_receiver_take(struct replica_session *session, const struct frame *frame)
 	if (e->in.len == 0 && e->in.capacity > WIRE_BUFFER_KEPT)
 		buffer_fini(&e->in);
 	session->ack.messages = e->applied;
+	session->ack.received = e->messages;
 	session->ack.time = frame->id;
 	session->ack.due = true;
 	return true;

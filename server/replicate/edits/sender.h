@@ -10,7 +10,7 @@ struct description;
 struct replicate_worker;
 
 #define SENDER_CHECKPOINTS 64u
-#define SENDER_BATCHES     4u /* of JOB_PACED that may be unacknowledged */
+#define SENDER_BATCHES     4u /* of a class of jobs that may be unacknowledged */
 
 /* The active job of a class. With SEQNO, the peer has a draft of the first COUNT entries of that
  * version of the tree, once it has read all messages so far. */
@@ -33,6 +33,10 @@ struct edit_sender {
 	struct tree_copy copies[JOB_CLASSES];
 	size_t credit; /* bytes of the log that were sent since the last batch of JOB_PACED */
 	uint64_t batches[SENDER_BATCHES]; /* the last message of each, oldest first */
+
+	/* The same for JOB_URGENT. A hold stops ACKED, so these are compared with RECEIVED. */
+	uint64_t urgent_batches[SENDER_BATCHES];
+	uint64_t received, urgent_at;
 
 	/* A queue. Acknowledging MESSAGES confirms the log up to POSITION. */
 	struct checkpoint {

@@ -2,7 +2,7 @@
  *
  * The bodies of FRAME_REPLICATE frames with DATA_EDITS form one stream of messages. The id of such
  * a frame is the time at which it was sent. Both nodes number the messages of a link from 1, and
- * an ACK ends with the number of the last message that was applied.
+ * an ACK ends with two numbers: the last message that was applied, and the last one received.
  *
  *	message   [flags 8][epoch 8][size 4][record, or nothing]
  *	report    [result 8][message number 8][seqno 8][size 4][key]
