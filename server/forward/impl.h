@@ -59,11 +59,8 @@ struct forward_worker {
 	struct remainder_list remainders;
 	size_t waiting;
 
-	/* Requests of other nodes that wait for a key or hold it (locked.c). */
-	TAILQ_HEAD(, locked) locked;
-
-	/* Memory of the writes that wait for an owner (hold.c). */
-	size_t held;
+	TAILQ_HEAD(, locked) locked; /* requests of peers that await or hold a key (locked.c) */
+	size_t held;                 /* memory of the writes that wait for an owner (hold.c) */
 
 	/* Replies that wait for replicas (sync.c), and the backlog position at sync_mark. */
 	TAILQ_HEAD(, sync_hold) syncing;

@@ -23,7 +23,7 @@
 #define STEPS_AT_ONCE    256u
 
 /* The longest wait between two slices of an urgent copy: it should end within its hold, even if
- * acknowledgements come from far away or wait for a disk. */
+ * acknowledgements come from far away. */
 #define URGENT_REST_US 500u
 
 /* The most of the log that is taken with a stripe locked. */
@@ -267,7 +267,7 @@ paced_rest(const struct replica_session *session, uint64_t now)
 }
 
 /* A tree is read faster than it is built. Its slices would fill the link, in front of forwarded
- * requests. */
+ * requests. With --sync=always, ACKs wait for the disk and writers for the copy, so it never rests. */
 static uint32_t
 urgent_rest(const struct replica_session *session, uint64_t now)
 {
@@ -276,6 +276,7 @@ urgent_rest(const struct replica_session *session, uint64_t now)
 	if (!has_jobs(session, JOB_URGENT))
 		return UINT32_MAX;
 	if (s->copies[JOB_URGENT].seqno == 0 || s->urgent_batches[0] <= s->received ||
+	    session->worker->replicate->options.disk != NULL ||
 	    now >= s->urgent_at + URGENT_REST_US)
 		return 0;
 	return (uint32_t)(s->urgent_at + URGENT_REST_US - now);
