@@ -300,7 +300,8 @@ start_workers(struct process *p)
 static void
 stop_workers(struct process *p)
 {
-	workers_stop(&p->server, p->drain);
+	workers_stop(
+	    &p->server, p->drain || (p->cluster != NULL && membership_needs_drain(p->cluster)));
 }
 
 static int

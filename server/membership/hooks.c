@@ -208,6 +208,27 @@ conn_input_begins(struct conn *c, const struct slice *input)
 		track_unless_reporting(c, input);
 }
 
+/* With io_uring or TLS, a stopping worker goes on reading its clients. After so many rounds they get
+ * their outstanding replies and are closed, or the replicas might never have all their writes. */
+#define SERVING_ROUNDS 20u
+
+/* Unless ALL, a client stays while it has commands that have arrived. */
+static void
+dismiss_clients(struct worker *w, bool all)
+{
+	struct conn *c;
+
+	TAILQ_FOREACH(c, &w->conns, all) {
+		const bool is_idle =
+		    c->state == CONN_COMMANDS && c->waiting && !c->paused && !conn_full(c);
+
+		if (c->linked || c->state == CONN_CLOSING || !(all || is_idle))
+			continue;
+		conn_eof(c);
+		worker_queue_turn(w, c);
+	}
+}
+
 /* Whether W, which is to end, has clients without an answer, other nodes that wait for copies, or replicas that are
  * behind. ROUND milliseconds have passed since the first call. The cluster's thread has ended by then, so the ticks
  * come from here. */
@@ -219,13 +240,20 @@ busy(struct worker *w, unsigned round)
 	if (round % 20 == 0)
 		store_relaxed(&w->cluster->tick, true);
 	await_wake(w);
+	if (round >= SERVING_ROUNDS)
+		dismiss_clients(w, false);
 	TAILQ_FOREACH(c, &w->conns, all)
 		if (!LIST_EMPTY(&c->forwards) || (c->paused && !conn_is_blocked(c)))
 			return true;
 	if (!LIST_EMPTY(&w->cluster->waiters) || forward_is_syncing(w) || txn_is_busy(w) ||
-	    replicate_is_behind(w->cluster->replicate) || !replicate_finish(w->cluster->replicate))
+	    replicate_is_far_behind(w->cluster->replicate))
 		return true;
-	return links_announce_exit(w, replicate_sends_status);
+	if (links_announce_exit(w, replicate_sends_status) ||
+	    replicate_is_behind(w->cluster->replicate))
+		return true;
+	/* No write may follow, because the worker with its edit log may end now. */
+	dismiss_clients(w, true);
+	return !replicate_finish(w->cluster->replicate);
 }
 
 /* Replies that wait for the disk are checked like those that wait for a replica. */

@@ -7,8 +7,10 @@
 #include "base/log.h"
 #include "server/core/server.h"
 #include "server/membership/impl.h"
+#include "server/membership/membership.h"
 #include "server/membership/publish.h"
 #include "server/replicate/attach.h"
+#include "server/replicate/replicate.h"
 #include "server/settings/settings.h"
 
 /* Nobody waits longer for a node that ends. */
@@ -27,6 +29,12 @@ leave_begin(struct membership_thread *t, unsigned milliseconds)
 	t->leave.limit = milliseconds < LEAVE_MS ? milliseconds : LEAVE_MS;
 	store_release(&t->leave.begun, monotonic_ms());
 	return t->leave.fd;
+}
+
+bool
+membership_needs_drain(const struct cluster *cluster)
+{
+	return cluster->replicate != NULL && replicate_uses_logs(cluster->replicate);
 }
 
 /* Whether this node has keys, or a worker that has not heard that it has none. */

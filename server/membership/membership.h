@@ -72,6 +72,9 @@ void membership_tell(struct cluster *cluster, membership_whole *whole);
  * that is so, or after MILLISECONDS; -1 where nobody can own them. */
 int membership_leave(struct cluster *cluster, unsigned milliseconds);
 
+/* Whether the replicas get the last writes only if the workers stop gracefully. */
+bool membership_needs_drain(const struct cluster *cluster);
+
 /* Ends the cluster's thread, while the workers still run. Harmless where it was not started. */
 void membership_stop(struct cluster *cluster);
 

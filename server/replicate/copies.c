@@ -7,6 +7,9 @@
 #include "server/replicate/placement.h"
 #include "server/replicate/state.h"
 
+/* Less than REPLICATED_MS in server/forward/readers.c. */
+#define MOMENT_US 10000u
+
 unsigned
 replicate_copies(const struct replicate_worker *w)
 {
@@ -26,6 +29,30 @@ replicate_is_behind(const struct replicate_worker *w)
 			load_relaxed(&session->peer->owed_jobs) > 0))
 			return true;
 	return false;
+}
+
+bool
+replicate_is_far_behind(const struct replicate_worker *w)
+{
+	const uint64_t now = w->replicate->transport->clock();
+	const struct replica_session *session;
+
+	if (!edit_logs_are_used(w->replicate))
+		return replicate_is_behind(w);
+	LIST_FOREACH(session, &w->sessions, entry) {
+		const uint64_t since = session->counts.lag_since;
+
+		if (session->outgoing && session_is_up(session) && session->node != NODE_NONE &&
+		    since != 0 && now > since + MOMENT_US)
+			return true;
+	}
+	return false;
+}
+
+bool
+replicate_uses_logs(const struct replicate *r)
+{
+	return edit_logs_are_used(r);
 }
 
 bool

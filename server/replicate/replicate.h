@@ -193,6 +193,13 @@ unsigned replicate_copies(const struct replicate_worker *w);
 /* Whether a peer is connected that has not acknowledged all changes of W. */
 bool replicate_is_behind(const struct replicate_worker *w);
 
+/* The same, but it overlooks the last moment if edit logs are in use. Those take several turns, so
+ * replicas never catch up while writes keep coming. */
+bool replicate_is_far_behind(const struct replicate_worker *w);
+
+/* Whether workers may send each other's changes. Any thread. */
+bool replicate_uses_logs(const struct replicate *r);
+
 /* W is about to end, and makes no more changes. False while it must stay to send the changes of
  * other workers. */
 bool replicate_finish(struct replicate_worker *w);

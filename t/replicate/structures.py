@@ -12,6 +12,7 @@ import contextlib
 import itertools
 import os
 import random
+import signal
 import sys
 import tempfile
 import threading
@@ -22,6 +23,7 @@ import testlib
 from resp import Error, Resp
 
 TAGS = ["{tag%d}" % n for n in range(9)]
+LISTS = ["list%d" % n for n in range(32)]
 CLIENTS = 3
 BATCH = 8
 OPTIONS = ["-m", "64", "-t", "3", "--read-replicas"]
@@ -145,6 +147,42 @@ def kills_with_two_replicas(cluster, chance, count):
     lose_nodes(cluster, chance, 1 + count // 4, testlib.Node.kill)
 
 
+def push(node, acknowledged, over):
+    """Pushes without waiting for replicas, until OVER is set or NODE is gone."""
+    with contextlib.suppress(EOFError, ConnectionError), connect(node) as c:
+        while not over.is_set():
+            batch = [(key, b"%d" % next(MARKS)) for key in LISTS]
+            replies = c.pipeline([("RPUSH", *pair) for pair in batch])
+            acknowledged.extend(pair for pair, reply in zip(batch, replies) if isinstance(reply, int))
+
+
+def stop_under_load(cluster, how):
+    """The node executes writes to the last, and its replicas get them all."""
+    witness, victim = cluster.nodes[:2]
+    acknowledged, over = [], threading.Event()
+    cluster.wait_recovered()
+    with concurrent.futures.ThreadPoolExecutor(CLIENTS) as pool:
+        clients = [pool.submit(push, node, acknowledged, over) for node in (witness, victim, victim)]
+        try:
+            testlib.wait_for(lambda: len(acknowledged) > 500, "writes")
+            assert victim.stop(how) == 0
+        finally:
+            over.set()
+        victim.start()
+        for client in clients:
+            client.result()
+    cluster.wait_linked()
+    cluster.wait_recovered()
+    with connect(victim) as c:
+        lost = set(acknowledged) - {(key, mark) for key in LISTS for mark in c.call("LRANGE", key, 0, -1)}
+    assert not lost, (len(lost), len(acknowledged))
+
+
+def stops_without_failover(cluster, chance, count):
+    for how in [signal.SIGTERM, signal.SIGUSR1] * (1 + count // 10):
+        stop_under_load(cluster, how)
+
+
 def lose_nodes_with_files(cluster, chance, times, option, end):
     with tempfile.TemporaryDirectory() as directory:
         os.chmod(directory, 0o777)
@@ -166,5 +204,6 @@ def kills_with_a_journal(cluster, chance, count):
 if __name__ == "__main__":
     arguments = testlib.arguments_of(__doc__, kills=2)
     more = [kills_with_two_replicas, stops_with_a_memory_file, kills_with_a_journal] if arguments.kills >= 10 else []
-    testlib.tell([kills, *more], arguments,
-                 lambda story: testlib.Cluster(3, OPTIONS + ["--replicas=2"] * (story is kills_with_two_replicas)), arguments.kills)
+    options = {kills_with_two_replicas: ["--replicas=2"], stops_without_failover: ["--failover=off", "-t", "6"]}
+    testlib.tell([kills, stops_without_failover, *more], arguments,
+                 lambda story: testlib.Cluster(3, OPTIONS + options.get(story, [])), arguments.kills)
