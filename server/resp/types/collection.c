@@ -46,7 +46,7 @@ prepare(struct attempt *a, const struct resp_call *call, uint32_t i, enum store_
 void
 collection_overrun(struct collection *k)
 {
-	struct attempt *a = (struct attempt *)k;
+	struct attempt *a = (struct attempt *)(void *)k;
 	const struct outq *out = &k->conn->out;
 
 	a->is_too_long =

@@ -87,7 +87,7 @@ start_over(struct conn *c, struct job *j)
 static enum report_result
 job_more(struct conn *c, struct conn_report *report)
 {
-	struct job *j = (struct job *)report;
+	struct job *j = (struct job *)(void *)report;
 	struct attempt *a = &j->attempt;
 	enum structure_result result;
 
@@ -110,7 +110,7 @@ job_more(struct conn *c, struct conn_report *report)
 static void
 job_free(struct conn_report *report)
 {
-	struct job *j = (struct job *)report;
+	struct job *j = (struct job *)(void *)report;
 
 	if (j->task != NULL)
 		j->task->free(j->task);
@@ -142,7 +142,7 @@ job_begin(const struct resp_call *call)
 bool
 slices_adopt(const struct attempt *a, const void *state)
 {
-	struct job *j = (struct job *)a->k.conn->report;
+	struct job *j = (struct job *)(void *)a->k.conn->report;
 
 	if (a->k.conn->report->more != job_more)
 		return false;
@@ -193,7 +193,7 @@ slices_run_task(const struct resp_call *call, struct slices_task *task)
 	bool goes_on;
 
 	if (call->conn->state == CONN_REPORT && slices_adopt(&a, "")) {
-		((struct job *)call->conn->report)->task = task;
+		((struct job *)(void *)call->conn->report)->task = task;
 		return;
 	}
 	while ((goes_on = task->step(task)) && !slices_are_possible(&a))
