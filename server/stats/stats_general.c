@@ -127,7 +127,7 @@ stats_general(struct conn *c, struct stats_sink *sink)
 	counters_accept(server, &listen);
 	store_stats(server->store, &store);
 	server->front->watch_stats(server->watchers, &watch);
-#define COUNTED(name) COUNTED_IF(true, name)
+#define COUNTED(name) stats_number(sink, &counted.name, label, sum.name);
 #define COUNTED_IF(shown, name)                                                                    \
 	if (shown)                                                                                 \
 		stats_number(sink, &counted.name, label, sum.name);
