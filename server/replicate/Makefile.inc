@@ -8,6 +8,7 @@ server_replicate_libreplicate_a_SOURCES = \
 	server/replicate/compare.c server/replicate/compare.h \
 	server/replicate/copies.c \
 	server/replicate/describe.c server/replicate/describe.h \
+	server/replicate/edits/applier.c server/replicate/edits/applier.h \
 	server/replicate/edits/backoff.c server/replicate/edits/backoff.h \
 	server/replicate/edits/capture.c server/replicate/edits/capture.h \
 	server/replicate/edits/copy.c server/replicate/edits/copy.h \

@@ -109,6 +109,7 @@ write_record(struct apply_context *ctx)
 		    &s, record_data(record));
 		s.stamp = stamp;
 	} while ((result = structure_close(&s)) == STRUCTURE_AGAIN);
+	ctx->session->receiver.applier.effort += s.effort;
 	structure_fini(&s);
 	return result == STRUCTURE_WRONG_TYPE ? STRUCTURE_REFUSED : result;
 }

@@ -56,6 +56,7 @@ session_new(struct replicate_worker *w, uint64_t node_id, bool outgoing)
 void
 replica_session_abort(struct replica_session *session)
 {
+	applier_fini(session);
 	anti_entropy_abort(session);
 	assemblies_abort(session);
 	edit_receiver_fini(&session->receiver);
@@ -298,7 +299,7 @@ send_synced_ack(struct replica_session *session, const struct replicate_disk *di
 {
 	struct replica_ack *ack = &session->ack, *held = &session->held_ack;
 	const bool is_news = !held->due || ack->position != held->position ||
-	    ack->received != held->received || ack->refuses;
+	    ack->received != held->received || ack->messages != held->messages || ack->refuses;
 
 	write_held_ack(session, disk);
 	if (!held->due && is_news) {

@@ -270,6 +270,8 @@ replicate_turn_end(struct replicate_worker *w)
 	LIST_FOREACH(session, &w->sessions, entry) {
 		if (session->outgoing)
 			more |= send_changes(session);
+		else if (unlikely(applier_is_busy(&session->receiver.applier)))
+			more |= applier_turn(session);
 		gathers |= session->gathers;
 		replica_session_send_ack(session);
 		rounds |= session->anti_entropy != NULL && anti_entropy_runs(session, false);
@@ -312,6 +314,8 @@ replicate_next_turn(struct replicate_worker *w)
 			left = now - session->sent_at < GATHER_US
 			    ? session->sent_at + GATHER_US - now
 			    : 0;
+		else if (applier_is_busy(&session->receiver.applier))
+			left = 0;
 		else if (has_changes(session))
 			left = session->replays ? refill_rest(w->replicate, now)
 						: pace_rest(&w->pace, now);

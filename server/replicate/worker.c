@@ -120,6 +120,8 @@ replicate_set_placement(struct replicate_worker *w, const struct replicate_place
 
 	ASSERT(replicate_worker_is_own(w));
 	ASSERT(placement->count <= RING_NODES_MAX && placement->epoch >= w->placement.epoch);
+	LIST_FOREACH(session, &w->sessions, entry)
+		applier_finish(session);
 	/* Another kind of ring has other points for all keys. */
 	if (other_ring)
 		memset(w->point_cache, 0, POINT_CACHE * sizeof(w->point_cache[0]));

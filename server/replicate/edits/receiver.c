@@ -51,8 +51,8 @@ read_record(struct message *m)
 
 /* ---------------------------------------------------------------- reports */
 
-static void
-add_report(
+void
+edit_receiver_add_report(
     struct edit_receiver *e, enum apply_result result, uint64_t number, const struct record *record)
 {
 	buffer_append_u64(&e->reports, result);
@@ -125,7 +125,7 @@ take_slice(struct replica_session *session, struct structure **draft, const stru
 	if (*draft == NULL || structure_has_failed(*draft)) {
 		structure_draft_free(draft);
 		backoff_begin(r, &key);
-		add_report(e, APPLY_REFUSED, e->messages, slice);
+		edit_receiver_add_report(e, APPLY_REFUSED, e->messages, slice);
 	}
 }
 
@@ -164,34 +164,25 @@ feed_drafts(struct replica_session *session, const struct message *m)
 
 /* ---------------------------------------------------------------- applying */
 
-/* A record that was too old for this node's topology can be sent again under a newer one. */
 static void
 apply_message(struct replica_session *session, const struct frame *frame, const struct message *m,
     size_t *finished)
 {
 	struct edit_receiver *e = &session->receiver;
-	const struct frame origin = {.type = FRAME_REPLICATE,
-	    .flags = m->flags & MESSAGE_RESYNC ? DATA_ANTI_ENTROPY : 0,
-	    .epoch = m->epoch};
-	struct structure *draft = NULL;
-	enum apply_result result;
+	struct released released = {.number = ++e->applied,
+	    .flags = m->flags,
+	    .epoch = m->epoch,
+	    .frame_epoch = frame->epoch,
+	    .is_fenced = m->epoch < e->fence && !(m->flags & MESSAGE_RESYNC)};
 
-	e->applied++;
 	if (m->record.kind == 0)
 		return;
+	released.record = m->record;
 	if (m->record.kind == RECORD_SLICE) {
-		memcpy(&draft, e->finished.data + *finished, sizeof(void *));
+		memcpy(&released.draft, e->finished.data + *finished, sizeof(void *));
 		*finished += sizeof(void *);
 	}
-	replica_session_check_epoch(session, &origin);
-	result = m->epoch < e->fence && !(m->flags & MESSAGE_RESYNC)
-	    ? APPLY_REFUSED
-	    : apply_logged(session, &origin, &m->record, draft);
-	structure_draft_free(&draft);
-	if (result == APPLY_OUTDATED && m->epoch >= frame->epoch)
-		result = APPLY_REFUSED;
-	if (result != APPLY_DONE)
-		add_report(e, result, e->applied, &m->record);
+	applier_put(session, &released);
 }
 
 /* Applies the held messages, and then LAST. */
@@ -203,6 +194,7 @@ apply_held(struct replica_session *session, const struct frame *frame, const str
 	size_t finished = 0;
 	struct message m;
 
+	applier_begin(&e->applier, e->applied);
 	while (take_message(&held, &m) && read_record(&m))
 		apply_message(session, frame, &m, &finished);
 	apply_message(session, frame, last, &finished);
@@ -272,7 +264,7 @@ edit_receiver_take(struct replica_session *session, const struct frame *frame)
 	e->in.len = e->held + rest.len;
 	if (e->in.len == 0 && e->in.capacity > WIRE_BUFFER_KEPT)
 		buffer_fini(&e->in);
-	session->ack.messages = e->applied;
+	session->ack.messages = applier_position(session);
 	session->ack.received = e->messages;
 	session->ack.time = frame->id;
 	session->ack.due = true;

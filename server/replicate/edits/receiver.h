@@ -5,6 +5,8 @@
 
 #include "base/buffer.h"
 #include "cluster/frame.h"
+#include "server/replicate/apply.h"
+#include "server/replicate/edits/applier.h"
 #include "server/replicate/edits/job.h"
 
 struct structure;
@@ -12,15 +14,20 @@ struct structure;
 struct edit_receiver {
 	struct buffer in; /* HELD bytes of messages that wait for more, then an incomplete one */
 	size_t held;
-	uint64_t messages, applied;
+	uint64_t messages, applied;            /* APPLIED counts those in the applier too */
 	uint64_t fence;                        /* of takeover_enter, for the present frame */
 	struct structure *drafts[JOB_CLASSES]; /* their version is in stamp.seqno */
 	struct buffer finished; /* for each held slice, a pointer to its draft or NULL */
 	struct buffer reports;  /* not sent yet */
+	struct applier applier;
 };
 
 /* Takes a frame with DATA_EDITS. False if it breaks the protocol, or memory is out. */
 bool edit_receiver_take(struct replica_session *session, const struct frame *frame);
+
+/* Notes for the peer that RECORD, of the message NUMBER, was not applied. */
+void edit_receiver_add_report(struct edit_receiver *e, enum apply_result result, uint64_t number,
+    const struct record *record);
 
 /* Sends the reports. False if the link has not taken all: the ACK must wait then. */
 bool edit_receiver_report(struct replica_session *session);

@@ -1,0 +1,154 @@
+/* server/replicate/edits/applier.c: see applier.h. */
+#include "server/replicate/edits/applier.h"
+
+#include <stdlib.h>
+#include <string.h>
+
+#include "server/replicate/edits/takeover.h"
+#include "server/replicate/edits/wire.h"
+#include "server/replicate/session.h"
+#include "slab/structure.h"
+
+/* A group is long from this effort on. */
+#define LONG_EFFORT    200000u
+#define SLICE_EFFORT   50000u
+#define MESSAGE_EFFORT 100u
+
+/* Beyond this, the link is read only as fast as its messages are applied. */
+#define QUEUE_MAX ((size_t)64 << 20)
+
+struct queued {
+	STAILQ_ENTRY(queued) entry;
+	uint64_t position; /* the same for all messages of a release */
+	struct released message;
+	char bytes[]; /* the record's key and value */
+};
+
+/* A record that was too old for this node's topology can be sent again under a newer one. */
+static void
+apply(struct replica_session *session, struct released *m)
+{
+	const struct frame origin = {.type = FRAME_REPLICATE,
+	    .flags = m->flags & MESSAGE_RESYNC ? DATA_ANTI_ENTROPY : 0,
+	    .epoch = m->epoch};
+	enum apply_result result;
+
+	replica_session_check_epoch(session, &origin);
+	result =
+	    m->is_fenced ? APPLY_REFUSED : apply_logged(session, &origin, &m->record, m->draft);
+	structure_draft_free(&m->draft);
+	if (result == APPLY_OUTDATED && m->epoch >= m->frame_epoch)
+		result = APPLY_REFUSED;
+	if (result != APPLY_DONE)
+		edit_receiver_add_report(&session->receiver, result, m->number, &m->record);
+	session->receiver.applier.effort += MESSAGE_EFFORT;
+}
+
+static size_t
+queued_size(const struct released *m)
+{
+	return sizeof(struct queued) + m->record.key.len + m->record.value.len;
+}
+
+/* False if memory is out. */
+static bool
+enqueue(struct replica_session *session, const struct released *m)
+{
+	struct applier *a = &session->receiver.applier;
+	const struct slice key = m->record.key, value = m->record.value;
+	struct queued *q = malloc(queued_size(m));
+
+	if (q == NULL)
+		return false;
+	q->position = a->position;
+	q->message = *m;
+	q->message.record.key.ptr = memcpy(q->bytes, key.ptr, key.len);
+	q->message.record.value.ptr = memcpy(q->bytes + key.len, value.ptr, value.len);
+	if (!applier_is_busy(a)) {
+		STAILQ_INIT(&a->queue);
+		(void)takeover_enter(session->peer);
+		a->fence = session->receiver.fence;
+	}
+	STAILQ_INSERT_TAIL(&a->queue, q, entry);
+	a->bytes += queued_size(m);
+	return true;
+}
+
+static void
+apply_first(struct replica_session *session)
+{
+	struct applier *a = &session->receiver.applier;
+	struct queued *q = STAILQ_FIRST(&a->queue);
+
+	STAILQ_REMOVE_HEAD(&a->queue, entry);
+	a->bytes -= queued_size(&q->message);
+	apply(session, &q->message);
+	free(q);
+	if (!applier_is_busy(a))
+		takeover_leave(session->peer);
+}
+
+void
+applier_put(struct replica_session *session, struct released *m)
+{
+	const struct applier *a = &session->receiver.applier;
+
+	while (a->bytes > QUEUE_MAX)
+		apply_first(session);
+	if ((applier_is_busy(a) || a->effort >= LONG_EFFORT) && enqueue(session, m))
+		return;
+	while (applier_is_busy(a))
+		apply_first(session);
+	apply(session, m);
+}
+
+uint64_t
+applier_position(const struct replica_session *session)
+{
+	const struct queued *first = STAILQ_FIRST(&session->receiver.applier.queue);
+
+	return first != NULL ? first->position : session->receiver.applied;
+}
+
+static void
+apply_slice(struct replica_session *session, uint64_t effort)
+{
+	struct applier *a = &session->receiver.applier;
+
+	for (a->effort = 0; applier_is_busy(a) && a->effort < effort;)
+		apply_first(session);
+	session->ack.due |= session->ack.messages != applier_position(session);
+	session->ack.messages = applier_position(session);
+}
+
+/* A busy worker gives the queue as much time as its clients, so that the replica catches up. */
+bool
+applier_turn(struct replica_session *session)
+{
+	const struct replicate_worker *w = session->worker;
+	const uint64_t took =
+	    w->turn_began == 0 ? 0 : w->replicate->transport->clock() - w->turn_began;
+
+	if (load_relaxed(&session->peer->fence) != session->receiver.applier.fence)
+		applier_finish(session);
+	else
+		apply_slice(session, SLICE_EFFORT + (took < 1000 ? took : 1000) * 500);
+	return applier_is_busy(&session->receiver.applier);
+}
+
+void
+applier_finish(struct replica_session *session)
+{
+	if (applier_is_busy(&session->receiver.applier))
+		apply_slice(session, UINT64_MAX);
+}
+
+void
+applier_fini(struct replica_session *session)
+{
+	void *link = session->link;
+
+	session->link = NULL;
+	applier_finish(session);
+	session->link = link;
+}

@@ -1,0 +1,65 @@
+/* server/replicate/edits/applier.h: applies the messages that a receiver has released, in order.
+ *
+ * A long group is applied in slices, one in each turn, and later messages queue behind it. A queued
+ * message is never given up. The queue is applied at once if the link closes or the topology changes,
+ * and replicate_fence waits for it. So no node becomes a primary with a part of a group.
+ *
+ * Only the session's worker calls these functions.
+ */
+#ifndef SERVER_REPLICATE_EDITS_APPLIER_H
+#define SERVER_REPLICATE_EDITS_APPLIER_H
+
+#include <sys/queue.h>
+
+#include "server/replicate/record.h"
+
+struct replica_session;
+struct structure;
+
+struct released {
+	uint64_t number, flags, epoch; /* of the message (wire.h) */
+	uint64_t frame_epoch;
+	bool is_fenced;
+	struct record record;
+	struct structure *draft; /* of a RECORD_SLICE, or NULL */
+};
+
+/* A zeroed applier is idle. */
+struct applier {
+	STAILQ_HEAD(, queued) queue;
+	size_t bytes;      /* in the queue */
+	uint64_t fence;    /* of takeover_enter, which lasts while there is a queue */
+	uint64_t position; /* of the last applier_begin */
+	uint64_t effort;   /* of this slice, as in struct structure; apply_structure adds to it */
+};
+
+static inline bool
+applier_is_busy(const struct applier *a)
+{
+	return !STAILQ_EMPTY(&a->queue);
+}
+
+/* Call this before the messages of one release. POSITION may be acknowledged without them. */
+static inline void
+applier_begin(struct applier *a, uint64_t position)
+{
+	a->position = position;
+	a->effort = 0;
+}
+
+/* Applies M, or queues a copy. Takes over its draft. The caller is within takeover_enter. */
+void applier_put(struct replica_session *session, struct released *m);
+
+/* The number up to which all messages are applied. */
+uint64_t applier_position(const struct replica_session *session);
+
+/* Applies the next slice of a busy applier. Returns whether it is still busy. */
+bool applier_turn(struct replica_session *session);
+
+/* Applies the whole queue. */
+void applier_finish(struct replica_session *session);
+
+/* The same for a link that is closing. */
+void applier_fini(struct replica_session *session);
+
+#endif
