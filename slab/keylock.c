@@ -42,6 +42,29 @@ recount(struct stripe *s) REQUIRES(s->lock)
 	store_release(&s->held, held); /* pairs with the acquire in store_admit */
 }
 
+static struct store_claim *
+claim_of(const struct key_note *note)
+{
+	return ((const struct store_lock *)note)->claim;
+}
+
+static bool
+is_reservation(const struct key_note *note)
+{
+	return claim_of(note)->count == 0;
+}
+
+static bool
+is_reserved(struct stripe *s, uint64_t hash) REQUIRES(s->lock)
+{
+	const struct key_note *first = notes_first(&s->locks, store_shadow_of(hash)), *note = first;
+
+	for (; note != NULL; note = note->next != first ? note->next : NULL)
+		if (is_reservation(note))
+			return true;
+	return false;
+}
+
 /* ---------------------------------------------------------------- claims */
 
 /* Makes CLAIM miss one more key, unless it is granted. */
@@ -78,6 +101,17 @@ lock_pass(struct stripe *s, struct store_claim *claim, struct store_lock *lock) 
 	return false;
 }
 
+/* The last claim in the queue of FIRST, apart from reservations. */
+static const struct store_claim *
+last_claim(const struct key_note *first)
+{
+	const struct key_note *note = first->prev;
+
+	while (note != first && is_reservation(note))
+		note = note->prev;
+	return claim_of(note);
+}
+
 /* The caller holds CLAIMS, so an earlier lock of the same claim is the last in its queue. */
 static void
 lock_queue(struct store *st, struct store_claim *claim, struct store_lock *lock)
@@ -89,7 +123,10 @@ lock_queue(struct store *st, struct store_claim *claim, struct store_lock *lock)
 	first = notes_first(&s->locks, lock->note.hash);
 	claim->meets_open |= first != NULL && ((const struct store_lock *)first)->claim != claim &&
 	    ((const struct store_lock *)first)->claim->is_open;
-	if (first != NULL && ((const struct store_lock *)first->prev)->claim == claim) {
+	claim->meets_open |=
+	    claim->holds_others && claim->rank == 0 && is_reserved(s, lock->note.hash);
+	lock->has_reserved = false;
+	if (first != NULL && last_claim(first) == claim) {
 		lock->claim = NULL;
 	} else if (likely(claim->rank == 0) || !lock_pass(s, claim, lock)) {
 		lock->claim = claim;
@@ -121,16 +158,22 @@ store_claim_begin(struct store *st, struct store_claim *claim)
 }
 
 static void
-lock_pass_on(struct store *st, struct store_lock *lock)
+lock_remove(struct stripe *s, struct store_lock *lock) REQUIRES(s->lock)
 {
-	struct stripe *s = stripe_of(st, lock->note.hash);
-	struct store_lock *next;
+	struct store_lock *next = (struct store_lock *)notes_remove(&s->locks, &lock->note);
 
-	stripe_lock(s);
-	next = (struct store_lock *)notes_remove(&s->locks, &lock->note);
 	if (next != NULL && got_last_key(next->claim))
 		next->claim->granted(next->claim);
 	recount(s);
+}
+
+static void
+lock_pass_on(struct store *st, struct store_lock *lock)
+{
+	struct stripe *s = stripe_of(st, lock->note.hash);
+
+	stripe_lock(s);
+	lock_remove(s, lock);
 	stripe_unlock(s);
 }
 
@@ -266,6 +309,74 @@ keylock_spares(
 	    since < item_expiry(it) * UINT64_C(1000) + item_ms(it);
 }
 
+/* ---------------------------------------------------------------- reservations */
+
+static void
+reserve(struct stripe *s, uint64_t hash, struct store_reservation *r) REQUIRES(s->lock)
+{
+	struct key_note *first = notes_first(&s->locks, hash), *passed = NULL;
+
+	r->claim = (struct store_claim){.missing = SIZE_MAX / 2};
+	r->lock = (struct store_lock){.note.hash = hash, .claim = &r->claim};
+	r->shadow = (struct store_lock){.note.hash = store_shadow_of(hash), .claim = &r->claim};
+	(void)notes_add(&s->locks, &r->shadow.note);
+	while (first != NULL && passed != first) {
+		struct key_note *note = passed != NULL ? passed->prev : first->prev;
+		struct store_claim *other = claim_of(note);
+
+		if (other->rank > 0 || other->holds_others || (note == first && !set_back(other)))
+			break;
+		passed = note;
+	}
+	if (passed != NULL)
+		notes_insert(&s->locks, &r->lock.note, passed);
+	else
+		(void)notes_add(&s->locks, &r->lock.note);
+	if (first != NULL && claim_of(first) == entered)
+		((struct store_lock *)first)->has_reserved = true;
+	recount(s);
+}
+
+static void
+update_reservation(struct stripe *s, const struct store_interest *interest) REQUIRES(s->lock)
+{
+	struct store_reservation *r = interest->reservation;
+
+	if (r == NULL || r->is_wanted(r) == (r->lock.claim != NULL))
+		return;
+	if (r->lock.claim == NULL) {
+		reserve(s, interest->note.hash, r);
+		return;
+	}
+	lock_remove(s, &r->shadow);
+	lock_remove(s, &r->lock);
+	r->lock.claim = NULL;
+}
+
+void
+store_reservation_update(struct store *st, struct store_interest *interest)
+{
+	struct stripe *s = stripe_of(st, interest->note.hash);
+
+	stripe_lock(s);
+	update_reservation(s, interest);
+	stripe_unlock(s);
+}
+
+bool
+store_is_reserved(struct store *st, const struct store_key *key)
+{
+	struct stripe *s = stripe_of(st, key->hash);
+	bool found;
+
+	if (likely(!load_relaxed(&s->held)))
+		return false;
+	stripe_lock(s);
+	found = is_reserved(s, key->hash);
+	stripe_unlock(s);
+	return found;
+}
+
 /* ---------------------------------------------------------------- interests */
 
 void
@@ -303,7 +414,7 @@ store_interest_refresh(struct store *st, const struct store_key *key)
 }
 
 void
-interests_tell_all(struct stripe *s, uint64_t hash, enum store_event event)
+interests_tell_all(struct stripe *s, uint64_t hash, enum store_event event) NO_LOCK_ANALYSIS
 {
 	struct key_note *first = notes_first(&s->interests, hash);
 
@@ -312,5 +423,6 @@ interests_tell_all(struct stripe *s, uint64_t hash, enum store_event event)
 		struct store_interest *interest = (struct store_interest *)note;
 
 		interest->changed(interest, event);
+		update_reservation(s, interest);
 	}
 }

@@ -38,6 +38,7 @@ struct store_claim;
 struct store_lock {
 	struct key_note note;
 	struct store_claim *claim; /* NULL: the claim has this key twice */
+	bool has_reserved;         /* a write under this lock has begun a reservation */
 };
 
 struct store_claim {
@@ -53,6 +54,10 @@ struct store_claim {
 	uint8_t rank;
 	bool is_open;
 	bool meets_open; /* store_claim_begin has put it behind such a claim */
+
+	/* Its transaction holds keys of other stores. No reservation passes it, and one in front of it
+	 * sets MEETS_OPEN. */
+	bool holds_others;
 
 	/* The store's own. */
 	size_t missing; /* atomic: queues in which it is not first */
@@ -92,6 +97,25 @@ void store_dismiss(struct store *st);
 
 /* ---------------------------------------------------------------- interests */
 
+/* While it is wanted, a reservation keeps an interest's key for claims with a rank. It is a claim that
+ * is never granted, and passes those without a rank. Zeroed, it is in no queue. */
+struct store_reservation {
+	/* Called like store_interest.changed, and after each call of that. */
+	bool (*is_wanted)(struct store_reservation *reservation);
+
+	/* The store's own. */
+	struct store_claim claim;
+	struct store_lock lock, shadow;
+};
+
+/* A reservation also locks the *shadow* of its key's HASH, in the same stripe. A claim of only the
+ * shadow waits for the present reservations, and for no other claims of the key. */
+static inline uint64_t
+store_shadow_of(uint64_t hash)
+{
+	return hash ^ UINT64_C(1) << 63;
+}
+
 /* A request to hear of every change of one key. Expiry and flushes are reported when the dead item
  * is unlinked, at the latest by store_interest_refresh. */
 struct store_interest {
@@ -99,6 +123,8 @@ struct store_interest {
 
 	/* Any thread calls this with the key's stripe locked. It must not block or call the store. */
 	void (*changed)(struct store_interest *interest, enum store_event event);
+
+	struct store_reservation *reservation; /* may be NULL; not wanted at the removal */
 };
 
 /* INTEREST, whose CHANGED is set, must not move until it is removed. An item that is dead already
@@ -109,5 +135,10 @@ void store_interest_remove(struct store *st, struct store_interest *interest);
 
 /* Reports it now if the item under KEY has expired or was flushed. */
 void store_interest_refresh(struct store *st, const struct store_key *key);
+
+/* Begins or ends the reservation of INTEREST, whichever is wanted now. */
+void store_reservation_update(struct store *st, struct store_interest *interest);
+
+bool store_is_reserved(struct store *st, const struct store_key *key);
 
 #endif

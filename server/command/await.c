@@ -15,7 +15,10 @@ struct conn_wait {
 	struct conn *conn;
 	struct segment *slot; /* empty; its weight makes the connection full */
 	LIST_ENTRY(conn_wait) entry;
+	bool has_run; /* only its reply waits, in front of SLOT */
 };
+
+static _Thread_local const struct conn *unserved; /* see await_take_served */
 
 /* Tests play workers that have no eventfd, and call await_wake in each turn. */
 static void
@@ -179,7 +182,7 @@ wait_of(const struct conn *c)
 	if (!conn_full(c))
 		return NULL;
 	LIST_FOREACH(cw, &c->worker->awaits.conns, entry)
-		if (cw->conn == c)
+		if (cw->conn == c && !cw->has_run)
 			return cw;
 	return NULL;
 }
@@ -200,7 +203,7 @@ resume(struct key_wait *wait)
 	struct worker *w = c->worker;
 
 	LIST_REMOVE(cw, entry);
-	if (!c->out.broken && c->state != CONN_CLOSING) {
+	if (!cw->has_run && !c->out.broken && c->state != CONN_CLOSING) {
 		struct store_claim *outer = store_claim_enter(w->store, &wait->claim);
 
 		outq_slot_close(&c->out, &w->source, cw->slot);
@@ -217,7 +220,7 @@ resume(struct key_wait *wait)
 }
 
 static void
-wait_for_key(struct conn *c, uint64_t hash)
+wait_for_key(struct conn *c, uint64_t hash, bool has_run)
 {
 	struct worker *w = c->worker;
 	struct segment *slot = outq_slot(&c->out, &w->source, CONN_OUTPUT_LIMIT + 1);
@@ -227,15 +230,17 @@ wait_for_key(struct conn *c, uint64_t hash)
 		c->out.broken = true;
 		return;
 	}
-	outq_slot_flush_now(slot);
+	if (!has_run)
+		outq_slot_flush_now(slot);
 	*cw = (struct conn_wait){
 	    .wait = {.claim = {.locks = &cw->lock, .count = 1}, .granted = resume},
 	    .lock.note.hash = hash,
 	    .conn = c,
 	    .slot = slot,
+	    .has_run = has_run,
 	};
 	LIST_INSERT_HEAD(&w->awaits.conns, cw, entry);
-	counter_add(w, lock_waits, 1);
+	counter_add(w, lock_waits, !has_run);
 	if (key_wait_begin(w, &cw->wait))
 		on_granted(&cw->wait.claim);
 }
@@ -260,7 +265,7 @@ await_admit(struct conn *c, const struct store_key *key)
 	if (c->inner)
 		await_bar(c, key);
 	else if (wait_of(c) == NULL)
-		wait_for_key(c, key->hash);
+		wait_for_key(c, key->hash, false);
 	return false;
 }
 
@@ -280,6 +285,29 @@ await_take_barred(struct conn *v, uint64_t *hash)
 	v->met_lock = false;
 	outq_clear(&v->out, &v->worker->source);
 	return true;
+}
+
+void
+await_served(struct conn *c, const struct store_key *key)
+{
+	if (c->state != CONN_COMMANDS || command_waits(c))
+		return;
+	if (c->inner) {
+		unserved = c;
+		c->worker->awaits.barred_hash = store_shadow_of(key->hash);
+	} else {
+		wait_for_key(c, store_shadow_of(key->hash), true);
+	}
+}
+
+bool
+await_take_served(const struct conn *v, uint64_t *hash)
+{
+	const bool is_unserved = unserved == v;
+
+	unserved = NULL;
+	*hash = v->worker->awaits.barred_hash;
+	return is_unserved;
 }
 
 /* The output of C may have been cleared, so it need not be full. */

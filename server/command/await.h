@@ -80,6 +80,11 @@ command_has_waited(const struct conn *c)
  * output of V. The command is still in its input. */
 bool await_take_barred(struct conn *v, uint64_t *hash);
 
+/* A write of C has left KEY reserved for blocked clients. Its reply and the later commands of C wait
+ * until those are served. For an inner connection, whoever owns it asks await_take_served. */
+void await_served(struct conn *c, const struct store_key *key);
+bool await_take_served(const struct conn *v, uint64_t *hash);
+
 /* C, a client's connection, is about to be freed. */
 void await_conn_closed(struct conn *c);
 

@@ -112,6 +112,9 @@ run_unless_locked(struct conn *c, const struct command_call *call)
 		return false;
 	ran = run_admitted(c, call);
 	store_dismiss(c->worker->store);
+	if (c->protocol == PROTOCOL_RESP && !command_only_reads(call->cmd) &&
+	    unlikely(store_is_reserved(c->worker->store, call->key)))
+		await_served(c, call->key);
 	return ran;
 }
 

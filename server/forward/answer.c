@@ -212,6 +212,8 @@ forward_on_command(struct link *l, const struct frame *frame)
 		locked_take_over(l, v);
 		return true;
 	}
+	if (await_is_on(v->worker) && locked_hold_reply(l, frame, v))
+		return true;
 	reply_command(l, frame, v);
 	conn_inner_reset(v);
 	return true;

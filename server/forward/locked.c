@@ -73,15 +73,19 @@ locked_free(struct locked *r)
 	free(r);
 }
 
+static void
+take_conn(struct locked *r, struct conn *v)
+{
+	ASSERT(r != NULL && answerer_of(r->link)->inner[v->protocol] == v);
+	answerer_of(r->link)->inner[v->protocol] = NULL;
+	r->conn = v;
+	conn_front(v)->user = NULL;
+}
+
 void
 locked_take_over(struct link *l, struct conn *v)
 {
-	struct answerer *a = answerer_of(l);
-
-	ASSERT(a->granted != NULL && a->inner[v->protocol] == v);
-	a->inner[v->protocol] = NULL;
-	a->granted->conn = v;
-	conn_front(v)->user = NULL;
+	take_conn(answerer_of(l)->granted, v);
 }
 
 static bool
@@ -123,7 +127,7 @@ on_granted(struct key_wait *wait)
 {
 	struct locked *r = (struct locked *)wait;
 
-	if (link_up(r->link) || is_unfinished(r))
+	if ((r->conn == NULL && link_up(r->link)) || is_unfinished(r))
 		run(r);
 	if (is_unfinished(r)) {
 		key_wait_yield(wait);
@@ -140,18 +144,17 @@ on_granted(struct key_wait *wait)
 	locked_free(r);
 }
 
-bool
-locked_defer(struct link *l, const struct frame *frame, link_handler *handler,
-    const uint64_t *hashes, unsigned n)
+/* NULL if too many requests wait. */
+static struct locked *
+locked_new(struct link *l, const struct frame *frame, link_handler *handler, const uint64_t *hashes,
+    unsigned n)
 {
 	const size_t size = sizeof(struct locked) + n * sizeof(struct store_lock) + frame->body.len;
 	struct answerer *a = answerer_of(l);
 	struct locked *r = a->locked_bytes + size <= LOCKED_MAX ? malloc(size) : NULL;
 
-	if (r == NULL) {
-		reply_flags(l, frame->id, FORWARD_REFUSES);
-		return false;
-	}
+	if (r == NULL)
+		return NULL;
 	*r = (struct locked){
 	    .wait = {.claim = {.locks = r->locks, .count = n}, .granted = on_granted},
 	    .link = l,
@@ -165,7 +168,36 @@ locked_defer(struct link *l, const struct frame *frame, link_handler *handler,
 	LIST_INSERT_HEAD(&a->locked, r, entry);
 	schedule_heartbeat(r);
 	a->locked_bytes += size;
+	return r;
+}
+
+bool
+locked_defer(struct link *l, const struct frame *frame, link_handler *handler,
+    const uint64_t *hashes, unsigned n)
+{
+	struct locked *r = locked_new(l, frame, handler, hashes, n);
+
+	if (r == NULL) {
+		reply_flags(l, frame->id, FORWARD_REFUSES);
+		return false;
+	}
 	counter_add(link_worker(l), lock_waits, 1);
+	if (key_wait_begin(link_worker(l), &r->wait))
+		on_granted(&r->wait);
+	return true;
+}
+
+/* A wait for replicas has to begin in the topology of its write, so such a reply is not held here. */
+bool
+locked_hold_reply(struct link *l, const struct frame *frame, struct conn *v)
+{
+	struct locked *r;
+	uint64_t hash;
+
+	if (!await_take_served(v, &hash) || sync_is_on(v->worker) ||
+	    (r = locked_new(l, frame, NULL, &hash, 1)) == NULL)
+		return false;
+	take_conn(r, v);
 	if (key_wait_begin(link_worker(l), &r->wait))
 		on_granted(&r->wait);
 	return true;

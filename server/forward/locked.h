@@ -22,6 +22,10 @@ bool locked_defer(struct link *l, const struct frame *frame, link_handler *handl
  * away from L, and keeps the key until the report has ended. */
 void locked_take_over(struct link *l, struct conn *v);
 
+/* V, the inner connection of L, has executed FRAME. If the reply waits for blocked clients
+ * (await_served), takes V away from L and returns true. */
+bool locked_hold_reply(struct link *l, const struct frame *frame, struct conn *v);
+
 /* Sends heartbeats for the requests that wait or run in slices, four in each --peer-timeout. A
  * heartbeat is an empty piece of the reply, and renews the request's deadline. */
 void locked_tick(struct worker *w);

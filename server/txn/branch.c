@@ -414,6 +414,8 @@ work(struct branch *b)
 	struct store_claim *outer;
 	enum verdict verdict = VERDICT_OK;
 
+	if (b->lingers)
+		return VERDICT_OK;
 	if (!owns_keys(b) || delays_move(b))
 		return b->has_run ? VERDICT_CUT_SHORT : VERDICT_MOVED;
 	b->ops->running(b);
@@ -435,6 +437,31 @@ work(struct branch *b)
 	return has_more(b) ? VERDICTS : VERDICT_OK;
 }
 
+/* If the writes of B have reserved keys for blocked clients, unlocks, and waits for each in turn.
+ * Such a wait always leads to a newer reservation, so a circle of BLMOVEs cannot deadlock. A wait
+ * for replicas has to begin in the topology of its write, and is not put off. */
+static bool
+linger(struct branch *b)
+{
+	struct store_lock *locks = b->wait.claim.locks;
+
+	if (!b->lingers)
+		b->lock_count = b->worker->holds_writes ? 0 : b->wait.claim.count;
+	for (; b->served < b->lock_count; b->served++) {
+		if (!locks[b->served].has_reserved)
+			continue;
+		unlock(b);
+		b->state = BRANCH_RUNNING;
+		b->lingers = true;
+		b->wait.claim = (struct store_claim){.locks = locks, .count = 1};
+		locks[b->served].has_reserved = false;
+		locks[0].note.hash = store_shadow_of(locks[b->served].note.hash);
+		if (!key_wait_begin(b->worker, &b->wait))
+			return true;
+	}
+	return false;
+}
+
 static void
 on_keys(struct key_wait *wait)
 {
@@ -443,7 +470,7 @@ on_keys(struct key_wait *wait)
 
 	if (verdict == VERDICTS)
 		key_wait_yield(wait);
-	else
+	else if (verdict != VERDICT_OK || !(b->asked & ASK_END) || !linger(b))
 		branch_answer(b, verdict);
 }
 
@@ -507,8 +534,10 @@ lock_keys(struct branch *b)
 	while (take_key(b, &keys, &k))
 		wait->claim.locks[wait->claim.count++].note.hash = k.key.hash;
 	wait->claim.is_open = b->is_open;
+	wait->claim.holds_others = b->uses & USE_GIVES_WAY;
+	wait->claim.rank = b->uses & USE_CALLED ? 1 : 0;
 	if (b->asked & ASK_GROW)
-		wait->claim.rank = b->uses & USE_GUARD ? 1 : 2;
+		wait->claim.rank = b->uses & USE_GUARD ? 2 : 3;
 	if (key_wait_begin(b->worker, wait))
 		wait->granted(wait);
 	else if (!(b->asked & ASK_WAIT))

@@ -38,6 +38,7 @@ enum key_use {
 	USE_WIDE = 16,      /* the guard of a database */
 	USE_OPEN = 32,      /* the transaction may ask for further keys */
 	USE_GIVES_WAY = 64, /* it holds keys elsewhere, so it must not wait for an open one */
+	USE_CALLED = 128,   /* see txn_answer_call */
 };
 
 struct branch_key {
@@ -117,11 +118,13 @@ struct branch {
 	struct conn *conn; /* an inner one, for the steps */
 	uint64_t watch, begun, now_ms;
 	struct txn_share *share;
-	size_t replied; /* bytes, in all answers */
+	size_t replied;            /* bytes, in all answers */
+	size_t served, lock_count; /* while it lingers: its place in its former locks */
 	unsigned asked;
 	bool is_open;    /* it counts in server.open_branches */
 	bool is_gated;   /* earlier keys than WANTED have passed the gate */
 	bool has_run;    /* it has executed a step of the present message */
+	bool lingers;    /* it is RUNNING, but has unlocked, and waits for blocked clients */
 	bool lost_reply; /* memory was out */
 };
 

@@ -28,6 +28,8 @@ txn_host(struct branch *b)
 	while (branch_take_name(&keys, &k))
 		if (k.use & USE_CHECK)
 			txn_add_key_for(t, slice_of(k.key.data, k.key.len), USE_CHECK);
+	if (b->uses & USE_CALLED)
+		txn_answer_call(t);
 	b->hosted = t;
 	b->state = BRANCH_HOSTING;
 	b->position = replicate_position(w->cluster->replicate);

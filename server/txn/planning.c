@@ -65,6 +65,13 @@ txn_loosen(struct txn *t)
 	t->loose = true;
 }
 
+void
+txn_answer_call(struct txn *t)
+{
+	for (size_t i = 0; i < txn_key_count(t); i++)
+		txn_key_at(t, i)->use |= USE_CALLED;
+}
+
 size_t
 txn_key_count(const struct txn *t)
 {

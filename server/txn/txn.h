@@ -66,6 +66,9 @@ void txn_add_key(struct txn *t, struct slice name, bool writes);
 /* Lets each part lock, execute and unlock without regard to the others. T must not write. */
 void txn_loosen(struct txn *t);
 
+/* T, which has its keys, is the command of a called sleeper (wake/wake.h), and passes reservations. */
+void txn_answer_call(struct txn *t);
+
 /* Whether C may start a transaction: other nodes have answered its earlier commands. If not, C gets
  * a conn_wake when they have. */
 bool txn_may_start(const struct conn *c);

@@ -214,6 +214,57 @@ EVERYWHERE(a_newcomer_does_not_overtake)
 	cr_assert(waits(b));
 }
 
+EVERYWHERE(no_command_comes_between_a_push_and_its_waiters)
+{
+	for (unsigned i = 0; i < 3; i++) {
+		BLOCK(a, "BLPOP %s 0", keys[i]);
+		BLOCK(b, "BLPOP %s 0", keys[i]);
+		talk_ask(c, "RPUSH %s x", keys[i]);
+		talk_ask(c, "EXISTS %s", keys[i]);
+		talk_ask(c, "RPUSH %s y z", keys[i]);
+		TELL(c, ":1\r\n:0\r\n:2\r\n" B("z"), "LPOP %s", keys[i]);
+		hear_pop(a, keys[i], 1, B("x"));
+		hear_pop(b, keys[i], 1, B("y"));
+	}
+}
+
+EVERYWHERE(a_push_is_answered_after_a_chain_of_moves)
+{
+	for (unsigned i = 0; i < 12; i++) {
+		const char *first = keys[i % 3], *second = keys[(i + 1) % 3];
+		const char *last = i < 6 ? keys[(i + 2) % 3] : first;
+
+		BLOCK(a, "BRPOPLPUSH %s %s 0", first, second);
+		BLOCK(b, "BRPOPLPUSH %s %s 0", second, last);
+		if (i % 2 == 0)
+			SAY(c, "MULTI", "+OK\r\n");
+		TELL(c, i % 2 == 0 ? "+QUEUED\r\n" : ":1\r\n", "LPUSH %s x", first);
+		if (i % 2 == 0)
+			SAY(c, "EXEC", "*1\r\n:1\r\n");
+		TELL(c, B("x"), "LPOP %s", last);
+		HEAR(a, B("x"));
+		HEAR(b, B("x"));
+	}
+}
+
+/* The clock stands still, so a deadlock with the waiter would never end. */
+EVERYWHERE(a_transaction_gives_way_to_a_waiter)
+{
+	for (unsigned i = 0; i < 36; i++) {
+		const char *from = keys[i % 3], *to = keys[(i + 1 + i % 2) % 3];
+
+		BLOCK(a, "BRPOPLPUSH %s %s 0", from, to);
+		talk_ask(b, "LPUSH %s x", from);
+		for (unsigned turn = 0; turn < i / 6; turn++)
+			talk_turn(t);
+		talk_ask(c, "COPY %s %s", from, to);
+		(void)hear_number(c, ':');
+		HEAR(a, B("x"));
+		HEAR(b, ":1\r\n");
+		TELL(c, ":1\r\n", "DEL %s %s", from, to);
+	}
+}
+
 EVERYWHERE(a_waiter_pops_only_where_it_has_the_turn)
 {
 	BLOCK(a, "BLPOP %s 0", keys[1]);
@@ -320,9 +371,10 @@ hung_node(void)
 	BLOCK(c, "BLPOP %s 0", keys[0]);
 	BLOCK(b, "BLPOP %s 0", keys[0]);
 	t->ns.nodes[2].stands = true;
-	TELL(a, ":1\r\n", "LPUSH %s x", keys[0]);
+	talk_ask(a, "LPUSH %s x", keys[0]);
 	cr_assert(waits(b));
 	now_ms += 128;
+	HEAR(a, ":1\r\n");
 	hear_pop(b, keys[0], 1, B("x"));
 	t->ns.nodes[2].stands = false;
 	BLOCK(b, "BLPOP %s 0", keys[0]);

@@ -181,6 +181,8 @@ begin_attempt(struct blocked *b, const struct resp_call *call)
 		return REPORT_DONE;
 	if ((plan = resp_plan_new(b->conn)) != NULL)
 		resp_plan_add(plan, call, (uint8_t)(b->conn->dialect | quiet));
+	if (plan != NULL && b->sleeper != NULL)
+		txn_answer_call(resp_plan_txn(plan));
 	b->has_tried = true;
 	return take_plan(b, plan, STAGE_TRIES);
 }

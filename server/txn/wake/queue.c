@@ -3,10 +3,13 @@
  * No wake-up is lost. A queue counts the changes of its key, and a ticket notes that count before
  * its condition is tested. Each change of the count, the order or a state ends in offer_turn, so
  * the first ticket never rests with an old count.
+ *
+ * From a write until no ticket is due or called, the key is reserved for the called commands.
  */
 #include <search.h>
 #include <stdlib.h>
 
+#include "server/command/await.h"
 #include "server/settings/settings.h"
 #include "server/txn/wake/impl.h"
 #include "slab/keylock.h"
@@ -15,10 +18,15 @@
  * of tickets from a hung node take twice as long as one. */
 #define GRACE_MS 128u
 
+/* After this time, other commands no longer wait for a long row of sleepers. */
+#define RESERVED_MS_MAX 256u
+
 #define TESTS_AT_ONCE 256u
 
 struct wake_queue {
 	struct store_interest interest; /* the first member */
+	struct store_reservation reservation;
+	bool frees_empty_key; /* a sleeper leaves only after its pop is synced, which takes long */
 	struct wake_node *node;
 	struct wake_target target; /* points into BYTES */
 	struct store_key key;
@@ -28,6 +36,12 @@ struct wake_queue {
 	TAILQ_HEAD(ticket_list, ticket) tickets;
 	uint64_t changes;
 	uint32_t overdue;
+	uint32_t active;  /* tickets that are due or called */
+	bool may_reserve; /* all workers look for locks */
+	struct serving {
+		bool is_on, is_late;
+		uint64_t since; /* the first call, as worker_clock_ms */
+	} serving;
 
 	char bytes[];
 };
@@ -82,6 +96,8 @@ set_state(struct ticket *t, enum ticket_state state)
 		TAILQ_REMOVE(&ww->due, t, in_due);
 	t->queue->overdue -= t->state == TICKET_OVERDUE;
 	t->queue->overdue += state == TICKET_OVERDUE;
+	t->queue->active -= t->state == TICKET_DUE || t->state == TICKET_CALLED;
+	t->queue->active += state == TICKET_DUE || state == TICKET_CALLED;
 	t->state = state;
 	if (state != TICKET_DUE)
 		return;
@@ -98,6 +114,8 @@ offer_turn(struct wake_queue *q)
 		t = TAILQ_NEXT(t, in_queue);
 	if (t != NULL && t->state == TICKET_RESTS && t->tested != q->changes)
 		set_state(t, TICKET_DUE);
+	if (q->active == 0)
+		q->serving = (struct serving){0};
 }
 
 static void
@@ -117,14 +135,38 @@ insert_by_age(struct wake_queue *q, struct ticket *t)
 
 /* Any thread. */
 static void
-on_changed(struct store_interest *interest, enum store_event event UNUSED)
+on_changed(struct store_interest *interest, enum store_event event)
 {
 	struct wake_queue *q = (struct wake_queue *)interest;
 
 	lock_take(&q->node->lock);
 	q->changes++;
+	if (event == STORE_EVENT_SET)
+		q->serving.is_on = true;
+	else if (event == STORE_EVENT_DELETE && q->frees_empty_key)
+		q->serving = (struct serving){0};
 	offer_turn(q);
 	lock_release(&q->node->lock);
+}
+
+/* Any thread. */
+static bool
+wants_key(struct store_reservation *reservation)
+{
+	const struct wake_queue *q =
+	    (void *)((char *)reservation - offsetof(struct wake_queue, reservation));
+	bool wants;
+
+	lock_take(&q->node->lock);
+	wants = q->may_reserve && q->serving.is_on && !q->serving.is_late;
+	lock_release(&q->node->lock);
+	return wants;
+}
+
+static void
+update_reservation(const struct ticket *t)
+{
+	store_reservation_update(t->worker->store, &t->queue->interest);
 }
 
 static int
@@ -161,6 +203,9 @@ queue_new(struct worker *w, const struct wake_target *target)
 	if (q == NULL)
 		return NULL;
 	*q = (struct wake_queue){.interest.changed = on_changed,
+	    .interest.reservation = target->only_reads ? NULL : &q->reservation,
+	    .reservation.is_wanted = wants_key,
+	    .frees_empty_key = w->holds_writes,
 	    .node = w->server->wake,
 	    .target = *target,
 	    .changes = 1};
@@ -211,6 +256,7 @@ on_overdue(struct alarm *alarm)
 	set_state(t, TICKET_OVERDUE);
 	offer_turn(t->queue);
 	lock_release(&node->lock);
+	update_reservation(t);
 }
 
 bool
@@ -231,6 +277,7 @@ ticket_join(struct ticket *t, const struct wake_target *target, uint64_t waited_
 		return false;
 	lock_take(&node->lock);
 	t->queue = q;
+	q->may_reserve |= await_prepare(t->worker);
 	insert_by_age(q, t);
 	offer_turn(q);
 	lock_release(&node->lock);
@@ -249,6 +296,7 @@ ticket_leave(struct ticket *t)
 	TAILQ_REMOVE(&q->tickets, t, in_queue);
 	offer_turn(q);
 	lock_release(&node->lock);
+	update_reservation(t);
 	t->queue = NULL;
 	lock_take(&node->table_lock);
 	if (--q->length == 0)
@@ -268,6 +316,25 @@ ticket_rest(struct ticket *t, bool retest)
 	set_state(t, TICKET_RESTS);
 	offer_turn(t->queue);
 	lock_release(&node->lock);
+	update_reservation(t);
+}
+
+/* The key may have been written before T joined. */
+static void
+serve(struct ticket *t, uint32_t grace_ms)
+{
+	const uint64_t now = worker_clock_ms(t->worker);
+	struct wake_queue *q = t->queue;
+
+	lock_take(&q->node->lock);
+	if (q->serving.since == 0)
+		q->serving.since = now;
+	q->serving.is_on = true;
+	q->serving.is_late = now >= q->serving.since + RESERVED_MS_MAX;
+	lock_release(&q->node->lock);
+	update_reservation(t);
+	alarm_set(t->worker, &t->grace, now + grace_ms);
+	t->call(t);
 }
 
 static struct ticket *
@@ -295,12 +362,10 @@ tickets_serve(struct worker *w)
 
 		if (t == NULL)
 			return;
-		if (!w->server->wake->test(w, &t->queue->key, t->queue->target.condition)) {
+		if (w->server->wake->test(w, &t->queue->key, t->queue->target.condition))
+			serve(t, grace_ms);
+		else
 			ticket_rest(t, false);
-			continue;
-		}
-		alarm_set(w, &t->grace, worker_clock_ms(w) + grace_ms);
-		t->call(t);
 	}
 	wake_signal(w, &wake_worker_of(w)->has_due);
 }

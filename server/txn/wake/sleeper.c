@@ -26,8 +26,8 @@ struct place {
 struct sleeper {
 	TAILQ_ENTRY(sleeper) entry;
 	struct conn *conn;
-	struct place *places; /* the newest first */
-	uint32_t count;
+	struct place *places,
+	    **end; /* in the order of the keys, which the next sleeper is called in */
 	uint64_t since;
 	bool has_call;
 };
@@ -73,10 +73,10 @@ sleeper_take_call(struct sleeper *s)
 uint32_t
 sleeper_list_calls(const struct sleeper *s, bool *called)
 {
-	uint32_t i = s->count, calls = 0;
+	uint32_t i = 0, calls = 0;
 
 	for (const struct place *p = s->places; p != NULL; p = p->next) {
-		called[--i] = p->is_called;
+		called[i++] = p->is_called;
 		calls += p->is_called;
 	}
 	return calls;
@@ -240,7 +240,7 @@ sleeper_new(struct conn *c)
 
 	if (s == NULL)
 		return NULL;
-	*s = (struct sleeper){.conn = c, .since = worker_clock_ms(c->worker)};
+	*s = (struct sleeper){.conn = c, .end = &s->places, .since = worker_clock_ms(c->worker)};
 	TAILQ_INSERT_TAIL(&wake_worker_of(c->worker)->sleepers, s, entry);
 	return s;
 }
@@ -275,13 +275,12 @@ sleeper_add(struct sleeper *s, const struct wake_target *target)
 		return false;
 	*p = (struct place){.ticket = {.worker = s->conn->worker, .call = on_call},
 	    .sleeper = s,
-	    .next = s->places,
 	    .target = *target};
 	p->target.name.ptr = memcpy(p->bytes, name.ptr, name.len);
 	p->target.condition.ptr = memcpy(p->bytes + name.len, condition.ptr, condition.len);
 	p->counted = census_add(s->conn->worker, target);
-	s->places = p;
-	s->count++;
+	*s->end = p;
+	s->end = &p->next;
 	follow_key(p, 0);
 	return p->ticket.queue != NULL || s->conn->worker->cluster != NULL;
 }
