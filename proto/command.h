@@ -191,13 +191,20 @@ struct admin_request {
 
 struct resp_call;
 
+#define RESP_KEPT_WORDS 8u
+
 /* A Redis command (proto/resp/parse.h). */
 struct resp_request {
 	struct slice bytes; /* as the client sent it */
 	uint32_t argc;      /* with the name */
 	uint16_t named;     /* its row, also if op is OP_RESP_INVALID; or RESP_OP_NONE */
 
+	/* The first arguments of an array. An inline command has none here. */
+	uint16_t kept;
+	struct slice words[RESP_KEPT_WORDS];
+
 	/* The server sets these. */
+	bool prefetched;               /* its member has been fetched into the CPU's cache */
 	bool queued;                   /* it is inside MULTI, and touches no key yet */
 	bool keyless;                  /* its row has CMD_KEY, but these arguments name no key */
 	const struct resp_call *call;  /* while the command runs */

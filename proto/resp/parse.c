@@ -93,9 +93,9 @@ expected_dollar(unsigned char got)
 }
 
 /* Checks the argument at p->at of WINDOW, and moves P behind it. PARSE_MORE sets *NEED. */
-static enum parse_result
+static ALWAYS_INLINE enum parse_result
 check_bulk(struct slice window, const struct resp_limits *limits, struct resp_progress *p,
-    size_t *need, struct parse_error *error)
+    struct slice *word, size_t *need, struct parse_error *error)
 {
 	struct slice rest = {window.ptr + p->at, window.len - p->at};
 	enum parse_result result;
@@ -120,6 +120,7 @@ check_bulk(struct slice window, const struct resp_limits *limits, struct resp_pr
 		return PARSE_MORE;
 	if (memcmp(window.ptr + end - 2, "\r\n", 2) != 0)
 		return fail(error, PROTOCOL_ERROR("invalid CRLF in request"));
+	*word = slice_of(rest.ptr, (size_t)length);
 	p->at = (uint32_t)end;
 	p->left--;
 	return PARSE_COMMAND;
@@ -130,20 +131,22 @@ check_bulks(struct slice window, const struct resp_limits *limits, struct resp_p
     size_t *need, struct parse_error *error)
 {
 	enum parse_result result = PARSE_COMMAND;
+	struct slice word;
 
 	while (p->left > 0 && result == PARSE_COMMAND)
-		result = check_bulk(window, limits, p, need, error);
+		result = check_bulk(window, limits, p, &word, need, error);
 	return result;
 }
 
-/* Checks the whole array, and sets cmd->resp.argc. On success p->at is its length. */
+/* Checks the whole array, and keeps its first arguments. On success p->at is its length. */
 static enum parse_result
 check_array(struct slice window, const struct resp_limits *limits, struct resp_progress *p,
     struct command *cmd, struct parse_error *error)
 {
 	struct slice rest = window;
 	int64_t count = 0;
-	const enum parse_result result = take_length(&rest, &count);
+	enum parse_result result = take_length(&rest, &count);
+	uint16_t n = 0;
 
 	*p = (struct resp_progress){0};
 	if (result == PARSE_MORE)
@@ -154,7 +157,14 @@ check_array(struct slice window, const struct resp_limits *limits, struct resp_p
 		return fail(error, PROTOCOL_ERROR("unauthenticated multibulk length"));
 	p->at = (uint32_t)(window.len - rest.len);
 	p->left = cmd->resp.argc = count > 0 ? (uint32_t)count : 0;
-	return check_bulks(window, limits, p, &cmd->need, error);
+	while (p->left > 0 && n < RESP_KEPT_WORDS) {
+		result = check_bulk(window, limits, p, &cmd->resp.words[n], &cmd->need, error);
+		if (unlikely(result != PARSE_COMMAND))
+			return result;
+		n++;
+	}
+	cmd->resp.kept = n;
+	return likely(p->left == 0) ? result : check_bulks(window, limits, p, &cmd->need, error);
 }
 
 /* ---------------------------------------------------------------- inline commands */
@@ -266,17 +276,16 @@ resp_read(struct resp_reader *reader)
 
 /* ---------------------------------------------------------------- commands */
 
-/* Completes CMD, which is BYTES, by its first arguments. */
+/* Completes CMD, which is BYTES, by its first two WORDS. */
 static enum parse_result
-identify(struct command *cmd, struct slice bytes, char *text)
+identify(struct command *cmd, struct slice bytes, const struct slice *words)
 {
-	struct resp_reader reader = resp_reader_of(bytes, text);
 	const uint32_t argc = cmd->resp.argc;
-	unsigned op = argc > 0 ? resp_find(RESP_OP_NONE, resp_read(&reader)) : OP_RESP_EMPTY;
+	unsigned op = argc > 0 ? resp_find(RESP_OP_NONE, words[0]) : OP_RESP_EMPTY;
 
 	cmd->resp.named = (uint16_t)op;
 	if (op != RESP_OP_NONE && (resp_row(op)->flags & RESP_CONTAINER) && argc > 1)
-		op = resp_find(op, resp_read(&reader));
+		op = resp_find(op, words[1]);
 	if (op != RESP_OP_NONE)
 		cmd->resp.named = (uint16_t)op;
 	if (op == RESP_OP_NONE || !resp_row_accepts(resp_row(op), argc))
@@ -310,7 +319,8 @@ parse_inline(struct slice window, struct command *cmd, struct parse_error *error
 	if (is_http(words, n))
 		return fail(error, SLICE_LITERAL(""));
 	cmd->resp.argc = n;
-	return identify(cmd, line, text);
+	cmd->resp.kept = 0;
+	return identify(cmd, line, words);
 }
 
 /* PROGRESS only shows that the command is still incomplete. Then all of it is checked once more. */
@@ -325,7 +335,7 @@ parse_array(struct slice window, const struct resp_limits *limits, struct resp_p
 		return PARSE_MORE;
 	result = check_array(window, limits, progress, cmd, error);
 	if (result == PARSE_COMMAND)
-		return identify(cmd, slice_of(window.ptr, progress->at), NULL);
+		return identify(cmd, slice_of(window.ptr, progress->at), cmd->resp.words);
 	return result;
 }
 
@@ -357,7 +367,6 @@ resp_parse_head(struct slice head, unsigned *op, struct slice *key)
 {
 	const struct resp_limits limits = {.command_max = INT32_MAX};
 	struct resp_progress progress;
-	struct resp_reader reader;
 	struct parse_error error;
 	struct command cmd;
 	uint32_t whole;
@@ -366,13 +375,12 @@ resp_parse_head(struct slice head, unsigned *op, struct slice *key)
 	    check_array(head, &limits, &progress, &cmd, &error) != PARSE_MORE ||
 	    progress.left == 0 || (whole = cmd.resp.argc - progress.left) < 2)
 		return false;
-	(void)identify(&cmd, head, NULL);
+	(void)identify(&cmd, head, cmd.resp.words);
 	*op = cmd.op;
 	if (!(resp_row(*op)->flags & CMD_KEY) || resp_row_is_movable(resp_row(*op)) ||
 	    (uint32_t)resp_row(*op)->first >= whole)
 		return false;
-	reader = resp_reader_of(head, NULL);
-	for (int i = 0; i <= resp_row(*op)->first; i++)
-		*key = resp_read(&reader);
+	ASSERT(resp_row(*op)->first < RESP_KEPT_WORDS);
+	*key = cmd.resp.words[resp_row(*op)->first];
 	return true;
 }

@@ -33,8 +33,8 @@ struct resp_progress {
 	uint32_t left; /* the number of arguments from there on */
 };
 
-/* Parses the first command of WINDOW, which is not empty. It sets op, used, and bytes, argc and
- * named of cmd->resp, but not cmd->key. An unknown command and a wrong number of arguments give
+/* Parses the first command of WINDOW, which is not empty. It sets op, used, and the parser's
+ * part of cmd->resp, but not cmd->key. An unknown command and a wrong number of arguments give
  * OP_RESP_INVALID. Every PARSE_ERROR closes the connection.
  *
  * PROGRESS may be NULL. Otherwise the caller passes it again with each longer window of the same

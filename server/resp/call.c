@@ -12,7 +12,7 @@ make_room(struct resp_call *call, char **text)
 	const size_t size = call->argc * sizeof(struct slice);
 	const bool is_inline = resp_is_inline(bytes);
 
-	call->memory = *text = NULL;
+	*text = NULL;
 	if (likely(call->argc <= RESP_CALL_WORDS && !is_inline))
 		return call->words;
 	call->memory = pool_take(
@@ -22,27 +22,35 @@ make_room(struct resp_call *call, char **text)
 	return (void *)call->memory;
 }
 
+/* For a command of which the parser has not kept all arguments. NULL if memory is out. */
+static __attribute__((noinline)) const struct slice *
+read_arguments(struct resp_call *call)
+{
+	char *text;
+	struct slice *argv = make_room(call, &text);
+	struct resp_reader reader = resp_reader_of(call->cmd->resp.bytes, text);
+
+	for (uint32_t i = 0; argv != NULL && i < call->argc; i++)
+		argv[i] = resp_read(&reader);
+	return argv;
+}
+
 bool
 resp_call_init_hashed(
     struct resp_call *call, struct conn *c, struct command *cmd, struct store_key *key)
 {
-	struct resp_reader reader;
-	struct slice *argv;
-	char *text;
-
 	call->conn = c;
 	call->session = c->session;
 	call->row = resp_row(cmd->op);
 	call->cmd = cmd;
 	call->argc = cmd->resp.argc;
-	if ((call->argv = argv = make_room(call, &text)) == NULL) {
+	call->memory = NULL;
+	call->argv = likely(call->argc == cmd->resp.kept) ? cmd->resp.words : read_arguments(call);
+	if (call->argv == NULL) {
 		resp_memory_error(c);
 		return false;
 	}
-	reader = resp_reader_of(cmd->resp.bytes, text);
-	for (uint32_t i = 0; i < call->argc; i++)
-		argv[i] = resp_read(&reader);
-	call->keys = resp_row_keys(call->row, argv, call->argc);
+	call->keys = resp_row_keys(call->row, call->argv, call->argc);
 	call->key = (call->row->flags & CMD_KEY) && call->keys.count > 0 ? key : NULL;
 	cmd->resp.call = call;
 	(void)worker_clock_ms(c->worker);

@@ -30,7 +30,7 @@ struct resp_call {
 	struct store_key *key;    /* the first key, encoded and hashed; NULL if there is none */
 	struct resp_keys keys;
 
-	/* For call.c: the arguments lie in WORDS, or in MEMORY from the worker's pool. */
+	/* For call.c: the arguments lie in CMD, in WORDS, or in MEMORY from the worker's pool. */
 	struct slice words[RESP_CALL_WORDS];
 	char *memory;
 	size_t capacity;

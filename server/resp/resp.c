@@ -80,6 +80,7 @@ static enum parse_result
 parse(struct conn *c, struct slice window, struct command *cmd, struct parse_error *error)
 {
 	const struct resp_limits limits = {conn_command_max(c), conn_is_stranger(c)};
+	const struct resp_row *row;
 	enum parse_result result;
 
 	if (unlikely(resp_session_of(c) == NULL)) {
@@ -89,9 +90,13 @@ parse(struct conn *c, struct slice window, struct command *cmd, struct parse_err
 	}
 	result = resp_parse(window, &limits, progress_of(c, window), cmd, error);
 	cmd->resp.queued = c->session->divert != NULL;
-	if (result != PARSE_COMMAND || !(resp_row(cmd->op)->flags & CMD_KEY))
+	cmd->resp.prefetched = cmd->resp.keyless = false;
+	row = resp_row(cmd->op);
+	if (result != PARSE_COMMAND || !(row->flags & CMD_KEY))
 		return result;
-	if (unlikely(resp_is_inline(window)))
+	if (likely(row->first < cmd->resp.kept && !resp_row_is_movable(row)))
+		name_key(c, cmd, cmd->resp.words[row->first]);
+	else if (resp_is_inline(window))
 		name_inline_key(c, cmd);
 	else
 		name_key(c, cmd, first_key(cmd, NULL));

@@ -51,6 +51,7 @@ read_words(const struct command *cmd, char *text, struct slice words[WORDS])
 	for (uint32_t i = 0; i < cmd->resp.argc; i++) {
 		const struct slice word = resp_read(&reader);
 
+		ASSERT(i >= cmd->resp.kept || slice_equal(word, cmd->resp.words[i]));
 		sum += word.len;
 		if (i < WORDS)
 			words[i] = word;
