@@ -90,6 +90,9 @@ void structure_init(struct structure *s, struct store *st, const struct store_ke
     struct slice tail, enum store_type type);
 void structure_fini(struct structure *s);
 
+/* Fetches the header that structure_prefetch reads. */
+void structure_prefetch_header(const struct store_key *key);
+
 /* Fetches into the cache what a command on KEY will touch. KEY is zeroed, or was given to
  * store_prepare at any time; its bytes are not read. */
 void structure_prefetch(const struct store *st, const struct store_key *key, bool writes);
@@ -133,6 +136,12 @@ size_t structure_value_len(struct structure *s, uint32_t rank);
  * PREFIX followed by KEY, and returns whether that rank has this key. Trees are fastest if their keys
  * differ in the first 8 bytes. */
 bool structure_find(struct structure *s, struct slice prefix, struct slice key, uint32_t *rank);
+
+/* Speeds up later calls of structure_find on the tree S, which otherwise each wait for memory.
+ * WORDS has the structure_word of N keys, at most STRUCTURE_AHEAD_MAX. */
+#define STRUCTURE_AHEAD_MAX 16u
+void structure_look_ahead(const struct structure *s, const uint64_t *words, unsigned n);
+uint64_t structure_word(struct slice prefix, struct slice key);
 
 /* For packed structures in any order. Finds the first entry with KEY, or sets *RANK to s->count. */
 bool structure_search(struct structure *s, struct slice key, uint32_t *rank);

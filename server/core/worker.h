@@ -96,6 +96,7 @@ struct worker {
 
 	/* For the worker's thread alone. Exec writes these: one batch of commands. */
 	struct command commands[WORKER_BATCH];
+	unsigned batched; /* how many of COMMANDS are valid while one of them runs */
 	struct plain_set sets[WORKER_BATCH];
 	struct store_key keys[WORKER_KEYS];
 	size_t ends[WORKER_BATCH]; /* the offset in the input at which each command ends */

@@ -76,7 +76,7 @@ batch_parse(struct conn *c, struct slice input, struct batch *batch)
 		if (unlikely(ends_batch(c, cmd, flags)))
 			break;
 	}
-	batch->count = n;
+	w->batched = batch->count = n;
 	store_prepare(w->store, w->keys, keys);
 }
 

@@ -65,6 +65,19 @@ structure_find(struct structure *s, struct slice prefix, struct slice key, uint3
 	return packed_find(&s->state->packed, &sought, rank);
 }
 
+uint64_t
+structure_word(struct slice prefix, struct slice key)
+{
+	return sought_of(prefix, key).word;
+}
+
+void
+structure_look_ahead(const struct structure *s, const uint64_t *words, unsigned n)
+{
+	ASSERT(s->is_tree && n <= STRUCTURE_AHEAD_MAX);
+	tree_look_ahead(&s->state->tree, words, n);
+}
+
 bool
 structure_search(struct structure *s, struct slice key, uint32_t *rank)
 {

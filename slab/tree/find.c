@@ -1,9 +1,10 @@
 /* slab/tree/find.c: finds an entry of a tree by rank or by key. */
 #include "slab/tree/tree.h"
 
-#define LANES       8u   /* counts that the compiler adds at once */
-#define NEARBY      6u   /* cells on each side of a guess */
-#define SLOTS_AHEAD 160u /* bytes of a leaf that usually cover its slots */
+#define LANES        8u   /* counts that the compiler adds at once */
+#define NEARBY       6u   /* cells on each side of a guess */
+#define FEW_CHILDREN 8u   /* so many children of a busy root stay in the cache */
+#define SLOTS_AHEAD  160u /* bytes of a leaf that usually cover its slots */
 
 static inline uint32_t
 sum_lanes(const uint32_t *counts)
@@ -116,16 +117,25 @@ begins_after(struct tree *t, struct node *n, uint32_t row, const struct sought *
 	return compare_cell(t, leaf_cell(n, 0), sought) > 0;
 }
 
+/* The last row of N whose word is not above WORD, or the first. */
+static inline uint32_t
+row_of_word(const struct store *st, struct node *n, uint64_t word)
+{
+	const node_word *words = inner_words(st, n);
+	uint32_t row = 0;
+
+	for (uint32_t left = n->count; left > 1; left -= left / 2)
+		row += (left / 2) & -(uint32_t)(words[row + left / 2] <= word);
+	return row;
+}
+
 /* The last row of N that does not begin after SOUGHT, or the first. */
 static uint32_t
 row_of_key(struct tree *t, struct node *n, const struct sought *sought)
 {
-	const node_word *words = inner_words(t->store, n);
-	uint32_t low = 0, high = 0;
+	uint32_t low = 0, high = row_of_word(t->store, n, sought->word);
 
-	for (uint32_t left = n->count; left > 1; left -= left / 2)
-		high += words[high + left / 2] <= sought->word ? left / 2 : 0;
-	if (likely(words[high] != sought->word))
+	if (likely(inner_words(t->store, n)[high] != sought->word))
 		return high;
 	while (low < high) {
 		const uint32_t middle = (low + high + 1) / 2;
@@ -141,12 +151,12 @@ row_of_key(struct tree *t, struct node *n, const struct sought *sought)
 /* Most of a search is waiting for memory. Keys that begin with a hash are evenly spread, so the
  * words around a child show where in the child to look first. */
 static uint32_t
-guess_place(const struct tree *t, unsigned level, uint64_t word, uint32_t count)
+guess_place(const struct store *st, struct node *parent, uint32_t row, uint64_t word)
 {
-	const uint32_t row = t->path[level].row;
-	const node_word *words = inner_words(t->store, t->path[level].node) + row;
+	const node_word *words = inner_words(st, parent) + row;
+	const uint32_t count = inner_counts(parent)[row];
 
-	if (row + 1 == t->path[level].node->count || word >= words[1])
+	if (row + 1 == parent->count || word >= words[1])
 		return count - 1;
 	return word <= words[0]
 	    ? 0
@@ -187,11 +197,56 @@ find_in_leaf(struct tree *t, const struct sought *sought, uint32_t guess, uint32
 	return *at == high && search_cells(t, sought, high, count, at);
 }
 
+/* Returns the child in ROW of N, which is at LEVEL, and fetches what a search reads first. */
+static ALWAYS_INLINE struct node *
+fetch_child(const struct tree *t, unsigned level, struct node *n, uint32_t row)
+{
+	const struct store *st = t->store;
+	struct node *child = node_at(st, inner_refs(st, n)[row]);
+
+	if (level + 1 == t->head.depth)
+		prefetch_bytes(child, SLOTS_AHEAD);
+	else if (level > 0 || n->count > FEW_CHILDREN)
+		prefetch_bytes(child, st->node_size * 7 / 8);
+	return child;
+}
+
+/* Descends for all words together, level by level, so that their cache misses overlap. */
+void
+tree_look_ahead(const struct tree *t, const uint64_t *words, unsigned n)
+{
+	struct node *nodes[STRUCTURE_AHEAD_MAX];
+	uint32_t guesses[STRUCTURE_AHEAD_MAX] = {0};
+
+	if (t->head.depth == 0)
+		return;
+	for (unsigned i = 0; i < n; i++)
+		nodes[i] = node_at(t->store, t->head.root);
+	for (unsigned level = 0; level < t->head.depth; level++) {
+		for (unsigned i = 0; i < n; i++) {
+			const uint32_t row = row_of_word(t->store, nodes[i], words[i]);
+
+			if (level + 1 == t->head.depth)
+				guesses[i] = guess_place(t->store, nodes[i], row, words[i]);
+			nodes[i] = fetch_child(t, level, nodes[i], row);
+		}
+	}
+	for (unsigned i = 0; i < n; i++) {
+		uint32_t at = guesses[i] > NEARBY ? guesses[i] - NEARBY : 0;
+
+		for (; at < guesses[i] + NEARBY && at < nodes[i]->count; at++)
+			__builtin_prefetch(leaf_cell(nodes[i], at));
+		/* Where a new cell would go. */
+		__builtin_prefetch((char *)nodes[i] + nodes[i]->heap - 1);
+		__builtin_prefetch((char *)nodes[i] + nodes[i]->heap - NODE_HEADER);
+	}
+}
+
 bool
 tree_find(struct tree *t, const struct sought *sought, uint32_t *rank)
 {
 	const struct store *st = t->store;
-	uint32_t count = t->head.count, guess = count / 2, base = 0;
+	uint32_t guess = t->head.count / 2, base = 0;
 	struct node *n;
 	bool found;
 
@@ -201,18 +256,15 @@ tree_find(struct tree *t, const struct sought *sought, uint32_t *rank)
 	n = node_at(st, t->head.root);
 	for (unsigned level = 0; level < t->head.depth; level++) {
 		const uint32_t row = row_of_key(t, n, sought);
-		struct node *child = node_at(st, inner_refs(st, n)[row]);
+		struct node *child = fetch_child(t, level, n, row);
 
-		prefetch_bytes(
-		    child, level + 1 < t->head.depth ? st->node_size * 7 / 8 : SLOTS_AHEAD);
 		t->path[level].node = n;
 		t->path[level].row = row;
-		count = inner_counts(n)[row];
+		if (level + 1 == t->head.depth)
+			guess = guess_place(st, n, row, sought->word);
 		base += sum(inner_counts(n), row);
 		n = child;
 	}
-	if (t->head.depth > 0)
-		guess = guess_place(t, t->head.depth - 1u, sought->word, count);
 	t->leaf = n;
 	t->base = base;
 	t->owner->effort += EFFORT_SEEK;

@@ -50,6 +50,13 @@ structure_fini(struct structure *s)
 /* ---------------------------------------------------------------- opening */
 
 void
+structure_prefetch_header(const struct store_key *key)
+{
+	if (key->hint != NULL)
+		prefetch_bytes(key->hint, ITEM_HEADER);
+}
+
+void
 structure_prefetch(const struct store *st, const struct store_key *key, bool writes)
 {
 	const struct item *it = key->hint;

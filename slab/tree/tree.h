@@ -77,6 +77,7 @@ tree_entry(struct tree *t, uint32_t rank)
 }
 
 bool tree_find(struct tree *t, const struct sought *sought, uint32_t *rank);
+void tree_look_ahead(const struct tree *t, const uint64_t *words, unsigned n);
 
 /* ---------------------------------------------------------------- blob.c */
 

@@ -81,6 +81,12 @@ put(struct structure *s, unsigned k, struct model *m, uint32_t id)
 	there = rank < m->count && m->entries[rank].id == id;
 	if (there)
 		e.key_len = m->entries[rank].key_len;
+	if (s->is_tree) {
+		const uint64_t words[] = {
+		    0, structure_word(prefix_of(k, id, prefix), rest_of(&e)), UINT64_MAX};
+
+		structure_look_ahead(s, words, 3);
+	}
 	ASSERT(structure_find(s, prefix_of(k, id, prefix), rest_of(&e), &found_at) == there);
 	ASSERT(found_at == rank);
 	if (there) {

@@ -3,6 +3,7 @@
 #include "server/command/command.h"
 #include "server/exec/count.h"
 #include "server/resp/types/attempt.h"
+#include "server/resp/types/prefetch.h"
 #include "server/txn/txn.h"
 
 bool
@@ -102,6 +103,8 @@ try_once(struct attempt *a, const void *state)
 		memcpy(a->state, state, a->size);
 	k->event = a->event;
 	k->then = a->then;
+	if (k->s.count >= PREFETCH_ENTRIES_MIN)
+		prefetch_members(k->call, &k->s);
 	a->body(k, a->state);
 	if (unlikely(a->notes.failed))
 		return cancel(k, STRUCTURE_NO_MEMORY);
@@ -198,17 +201,6 @@ attempt_finish(struct attempt *a, enum structure_result result)
 
 /* ---------------------------------------------------------------- for executors */
 
-/* In a pipeline, the next command is likely to be of the same kind. */
-static ALWAYS_INLINE void
-prefetch_next(const struct attempt *a)
-{
-	const struct worker *w = a->k.conn->worker;
-	const size_t i = ((uintptr_t)a->k.call->key - (uintptr_t)w->keys) / sizeof(w->keys[0]);
-
-	if (i < WORKER_BATCH - 1)
-		structure_prefetch(w->store, &w->keys[i + 1], a->writes);
-}
-
 static ALWAYS_INLINE void
 run(struct attempt *a, const void *state)
 {
@@ -218,7 +210,7 @@ run(struct attempt *a, const void *state)
 	a->k.may_pause = true;
 	if (unlikely(c->state == CONN_REPORT) && slices_adopt(a, state))
 		return;
-	prefetch_next(a);
+	prefetch_items(a->k.call, a->writes);
 	result = run_slice(a, state);
 	/* See slices_are_possible. */
 	if (a->k.s.is_tree && c->worker->cluster != NULL && !await_is_on(c->worker))

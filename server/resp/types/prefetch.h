@@ -1,0 +1,20 @@
+/* server/resp/types/prefetch.h: fetches into the CPU's cache what the next commands of a pipeline
+ * will touch. This changes no result. */
+#ifndef SERVER_RESP_TYPES_PREFETCH_H
+#define SERVER_RESP_TYPES_PREFETCH_H
+
+#include <stdbool.h>
+
+#include "server/resp/call.h"
+#include "slab/structure.h"
+
+/* A smaller tree that many commands use is in the cache anyway. */
+#define PREFETCH_ENTRIES_MIN 50000u
+
+/* Fetches the item of the command after CALL, which is likely to be of the same kind. */
+void prefetch_items(const struct resp_call *call, bool writes);
+
+/* Fetches the members that CALL and the next commands look up in S, the open tree of CALL. */
+void prefetch_members(const struct resp_call *call, const struct structure *s);
+
+#endif
