@@ -78,6 +78,45 @@ Test(members, small_ones_have_the_order_of_redis)
 	SAY(s, "SMEMBERS s", "*5\r\n$2\r\n-3\r\n$1\r\n9\r\n$2\r\n10\r\n$1\r\nx\r\n$1\r\n1\r\n");
 }
 
+static void
+expect_fields(unsigned step, unsigned end)
+{
+	talk_ask(s, "HKEYS h");
+	cr_assert_eq(hear_number(s, '*'), end / step);
+	for (unsigned i = 0; i < end; i += step)
+		cr_assert_eq(hear_member(), i);
+}
+
+Test(members, a_hash_of_any_size_keeps_the_order_of_512_fields)
+{
+	bool seen[MANY] = {0};
+
+	for (unsigned i = 0; i < 512; i++) {
+		talk_ask(s, "HSET h %u %064d", i, 0);
+		HEAR(s, ":1\r\n");
+	}
+	expect_fields(1, 512);
+	SAY(s, "COPY h more", ":1\r\n");
+	for (unsigned i = 1; i < 512; i += 2) {
+		talk_ask(s, "HDEL h %u %u", i, i);
+		HEAR(s, ":1\r\n");
+	}
+	expect_fields(2, 512);
+	SAY(s, "HSET more 512 v", ":1\r\n");
+	talk_ask(s, "HKEYS more");
+	cr_assert_eq(hear_distinct(seen), 513);
+}
+
+Test(members, ordered_fields_may_have_one_hash)
+{
+	cr_assert_eq(members_hash(SLICE_LITERAL("f216268")), members_hash(SLICE_LITERAL("f94994")));
+	talk_ask(s, "HSET h f216268 1 x %05000d f94994 2", 0);
+	SAY(s, "HSET h x y", ":3\r\n:0\r\n");
+	SAY(s, "HVALS h", "*3\r\n$1\r\n1\r\n$1\r\ny\r\n$1\r\n2\r\n");
+	SAY(s, "HDEL h f94994 x f216268", ":3\r\n");
+	SAY(s, "EXISTS h", ":0\r\n");
+}
+
 Test(members, a_growing_value_makes_a_tree)
 {
 	SAY(s, "HSET h a 1 b 2 c 3", ":3\r\n");

@@ -76,21 +76,25 @@ resp_exec_hlen(const struct resp_call *call)
 
 struct listing {
 	bool has_fields, has_values;
-	uint32_t rank;
+	uint32_t done;
 };
 
 static void
 list_body(struct collection *k, void *state)
 {
+	const uint32_t count = members_count(&k->s);
 	struct listing *l = state;
 
 	if (!k->is_resumed)
-		(l->has_fields && l->has_values ? resp_map : resp_array)(k->conn, k->s.count);
-	for (; l->rank < k->s.count && !collection_pause(k); l->rank++) {
+		(l->has_fields && l->has_values ? resp_map : resp_array)(k->conn, count);
+	for (; l->done < count && !collection_pause(k); l->done++) {
+		const uint32_t rank =
+		    count < k->s.count ? members_rank_in_order(&k->s, l->done) : l->done;
+
 		if (l->has_fields)
-			resp_bulk(k->conn, members_at(&k->s, l->rank));
+			resp_bulk(k->conn, members_at(&k->s, rank));
 		if (l->has_values)
-			resp_bulk(k->conn, structure_value(&k->s, l->rank));
+			resp_bulk(k->conn, structure_value(&k->s, rank));
 	}
 }
 

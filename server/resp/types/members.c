@@ -37,6 +37,66 @@ members_find(struct structure *s, struct slice member, uint32_t *rank)
 	return structure_find(s, members_prefix(prefix, member), member, rank);
 }
 
+/* ---------------------------------------------------------------- the order of a hash */
+
+static struct slice
+hash_in(const char prefix[MEMBERS_PREFIX])
+{
+	return slice_of(prefix + 1, MEMBERS_PREFIX - 1);
+}
+
+/* Notes the newest field, or gives the order up. */
+static void
+order_append(struct structure *s, const char prefix[MEMBERS_PREFIX])
+{
+	static const char section = MEMBERS_ORDER_SECTION;
+
+	if (s->count > 2 * MEMBERS_ORDERED_MAX)
+		structure_remove(s, s->count - MEMBERS_ORDERED_MAX, MEMBERS_ORDERED_MAX);
+	else
+		structure_insert(
+		    s, s->count, SLICE_LITERAL(""), slice_of(&section, 1), hash_in(prefix));
+}
+
+/* Fields with one hash share their places. */
+uint32_t
+members_rank_in_order(struct structure *s, uint32_t i)
+{
+	const uint32_t fields = s->count / 2;
+	const struct slice hash = structure_value(s, fields + i);
+	char prefix[MEMBERS_PREFIX] = {MEMBERS_SECTION};
+	uint32_t rank;
+
+	if (hash.len == MEMBERS_PREFIX - 1)
+		memcpy(prefix + 1, hash.ptr, hash.len);
+	(void)structure_find(s, slice_of(prefix, MEMBERS_PREFIX), SLICE_LITERAL(""), &rank);
+	if (rank + 1 < fields) {
+		const struct slice next = structure_key(s, rank + 1);
+
+		while (next.len >= MEMBERS_PREFIX &&
+		    memcmp(next.ptr, prefix, MEMBERS_PREFIX) == 0 && i-- > 0)
+			rank += slice_equal(structure_value(s, fields + i), hash_in(prefix));
+	}
+	return rank < fields ? rank : 0;
+}
+
+/* ---------------------------------------------------------------- edits */
+
+void
+members_remove(struct structure *s, uint32_t rank)
+{
+	if (members_have_order(s)) {
+		char prefix[MEMBERS_PREFIX];
+		uint32_t at = s->count / 2;
+
+		(void)members_prefix(prefix, members_at(s, rank));
+		while (at + 1 < s->count && !slice_equal(structure_value(s, at), hash_in(prefix)))
+			at++;
+		structure_remove(s, at, 1);
+	}
+	structure_remove(s, rank, 1);
+}
+
 static void
 add_to_tree(struct structure *s, struct slice member, struct slice value)
 {
@@ -52,12 +112,21 @@ add_to_tree(struct structure *s, struct slice member, struct slice value)
 static void
 unpack_with(struct structure *s, struct slice member, struct slice value)
 {
-	struct slice entries = structure_unpack(s);
+	const uint32_t before = s->count;
+	struct slice entries = structure_unpack(s), again = entries;
+	char newest[MEMBERS_PREFIX], prefix[MEMBERS_PREFIX];
 
 	ASSERT(s->type != STORE_ZSET);
+	(void)members_prefix(newest, member);
 	do
 		add_to_tree(s, member, value);
 	while (structure_take_entry(&entries, &member, &value));
+	if (s->type != STORE_HASH || s->count > MEMBERS_ORDERED_MAX)
+		return;
+	while (structure_take_entry(&again, &member, &value))
+		order_append(s, members_prefix(prefix, member).ptr);
+	if (s->count > 2 * before)
+		order_append(s, newest);
 }
 
 /* The place of NUMBER in a packed set of integers. A set with other members has no fixed order. */
@@ -103,10 +172,13 @@ members_insert(struct structure *s, uint32_t rank, struct slice member, struct s
 {
 	char prefix[MEMBERS_PREFIX];
 
-	if (s->is_tree)
-		structure_insert(s, rank, members_prefix(prefix, member), member, value);
-	else
+	if (!s->is_tree) {
 		add_to_packed(s, member, value);
+		return;
+	}
+	structure_insert(s, rank, members_prefix(prefix, member), member, value);
+	if (members_have_order(s))
+		order_append(s, prefix);
 }
 
 void

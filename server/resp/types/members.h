@@ -6,8 +6,10 @@
  *	0                 1                           5
  *	| MEMBERS_SECTION | members_hash, big endian  | member ...
  *
- * The tree of a sorted set has as many entries again, in a later section. Files and peers rely on
- * this layout. The hash has no seed, because colliding members cost a B-tree only log n.
+ * The tree of a sorted set has as many entries again, in a later section. So has that of a hash until it
+ * exceeds MEMBERS_ORDERED_MAX fields: they have the key MEMBERS_ORDER_SECTION, and their values are
+ * the fields' hashes in the order of insertion. Files and peers rely on this layout. The hash has no
+ * seed, because colliding members cost a B-tree only log n.
  */
 #ifndef SERVER_RESP_TYPES_MEMBERS_H
 #define SERVER_RESP_TYPES_MEMBERS_H
@@ -21,6 +23,9 @@
 #define MEMBERS_SECTION 0
 #define MEMBERS_PREFIX  5u
 
+#define MEMBERS_ORDER_SECTION 1
+#define MEMBERS_ORDERED_MAX   512u /* as in Redis */
+
 /* ---------------------------------------------------------------- open structures and drafts */
 
 uint32_t members_hash(struct slice member);
@@ -28,11 +33,23 @@ uint32_t members_hash(struct slice member);
 /* Writes what precedes MEMBER in a tree's key, and returns it. */
 struct slice members_prefix(char prefix[MEMBERS_PREFIX], struct slice member);
 
-static inline uint32_t
-members_count(const struct structure *s)
+/* Whether S is the tree of a hash that has its order. This calls structure_key. */
+static inline bool
+members_have_order(struct structure *s)
 {
-	return s->is_tree && s->type == STORE_ZSET ? s->count / 2 : s->count;
+	return s->is_tree && s->type == STORE_HASH && s->count - 1 <= 2 * MEMBERS_ORDERED_MAX &&
+	    structure_key(s, s->count - 1).len < MEMBERS_PREFIX;
 }
+
+static inline uint32_t
+members_count(struct structure *s)
+{
+	return s->is_tree && (s->type == STORE_ZSET || members_have_order(s)) ? s->count / 2
+									      : s->count;
+}
+
+/* The rank of the field that was inserted as number I, if members_have_order. */
+uint32_t members_rank_in_order(struct structure *s, uint32_t i);
 
 /* The member at RANK, for as long as structure_key is valid. structure_value reads its value. */
 static inline struct slice
@@ -49,9 +66,12 @@ members_at(struct structure *s, uint32_t rank)
 bool members_find(struct structure *s, struct slice member, uint32_t *rank);
 
 /* These edits turn a packed hash or set into a tree when it is full, which changes all ranks. A
- * sorted set must be a tree already. Remove a member with structure_remove. */
+ * sorted set must be a tree already. */
 void members_insert(struct structure *s, uint32_t rank, struct slice member, struct slice value);
 void members_set_value(struct structure *s, uint32_t rank, struct slice value);
+
+/* Removes a member of a hash or set. */
+void members_remove(struct structure *s, uint32_t rank);
 
 /* Inserts MEMBER and returns true, or replaces its value. A set's VALUE is empty. */
 bool members_put(struct structure *s, struct slice member, struct slice value);

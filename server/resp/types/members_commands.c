@@ -36,13 +36,13 @@ members_exists_body(struct collection *k, void *state UNUSED)
 void
 members_remove_body(struct collection *k, void *state UNUSED)
 {
-	const uint32_t before = k->s.count;
+	const uint32_t before = members_count(&k->s);
 	uint32_t rank;
 
 	for (uint32_t i = 2; i < k->call->argc && k->s.count > 0; i++)
 		if (members_find(&k->s, k->call->argv[i], &rank))
-			structure_remove(&k->s, rank, 1);
-	resp_integer(k->conn, before - k->s.count);
+			members_remove(&k->s, rank);
+	resp_integer(k->conn, before - members_count(&k->s));
 }
 
 /* ---------------------------------------------------------------- scans

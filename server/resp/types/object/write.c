@@ -68,7 +68,8 @@ write_head(struct object_cursor *at, struct structure *s, struct buffer *out)
 static enum stage
 write_member(struct object_cursor *at, struct structure *s, struct buffer *out)
 {
-	const uint32_t rank = at->members.next++;
+	const uint32_t i = at->members.next++;
+	const uint32_t rank = members_have_order(s) ? members_rank_in_order(s, i) : i;
 	uint64_t bits;
 	double score;
 
