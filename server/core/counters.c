@@ -13,10 +13,13 @@
 #include "server/core/logins.h"
 #include "server/core/server.h"
 #include "server/core/worker.h"
+#include "server/journal/journal.h"
 
 struct counter_baseline {
 	struct counters counters;
 	struct accept_stats accept;
+	uint64_t saved; /* atomic: the changes at the last snapshot */
+	uint64_t snapshots;
 };
 
 struct counter_baseline *
@@ -72,6 +75,44 @@ counters_reset(struct server *server)
 	acceptor_stats(server->acceptor, &accept_now);
 	store_release(&accept_base->rejected, accept_now.rejected);
 	store_release(&accept_base->disabled_num, accept_now.disabled_num);
+}
+
+static uint64_t
+changes_so_far(const struct server *server)
+{
+	uint64_t sum = 0;
+
+	for (uint32_t i = 0; i < server->worker_count; i++) {
+		const struct counters *c = &server->workers[i]->counters;
+
+		sum += load_relaxed(&c->cmd_set) - load_relaxed(&c->unchanged) +
+		    load_relaxed(&c->created) + load_relaxed(&c->delete_hits) +
+		    load_relaxed(&c->touch_hits) + load_relaxed(&c->incr_hits) +
+		    load_relaxed(&c->decr_hits);
+	}
+	return sum;
+}
+
+/* The counters of one write are not raised together, so the sum can go back for a moment. */
+uint64_t
+counters_unsaved(const struct server *server)
+{
+	const int64_t n =
+	    (int64_t)(changes_so_far(server) - load_relaxed(&server->baseline->saved));
+
+	return n > 0 ? (uint64_t)n : 0;
+}
+
+void
+counters_second(struct server *server)
+{
+	struct journal_stats journal = {0};
+
+	if (server->journal != NULL)
+		journal_stats(server->journal, &journal);
+	if (journal.snapshots != server->baseline->snapshots)
+		store_relaxed(&server->baseline->saved, changes_so_far(server));
+	server->baseline->snapshots = journal.snapshots;
 }
 
 void

@@ -14,6 +14,9 @@ struct counters {
 #define COUNTER(name, unit, text) uint64_t name;
 #include "server/core/tbl/counters.h"
 #undef COUNTER
+
+	uint64_t unchanged; /* writes in cmd_set that counters_unsaved leaves out */
+	uint64_t created;   /* Redis counters, which count as misses */
 };
 
 /* Adds N to the counter NAME of WORKER. The thread of WORKER. */
@@ -29,6 +32,11 @@ struct counter_baseline *counter_baseline_new(void);
 
 /* Sets *SUM to what all workers have counted since the last `stats reset`. Any thread. */
 void counters_sum(const struct server *server, struct counters *sum);
+
+/* The changes that clients have made since the journal's last snapshot, or since the start. Any
+ * thread. counters_second, which one thread calls, notices a new snapshot. */
+uint64_t counters_unsaved(const struct server *server);
+void counters_second(struct server *server);
 
 /* Sets *STATS to those of the acceptor, counted from the last `stats reset`; zeros where the server has none. Any
  * thread. */

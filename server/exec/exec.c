@@ -113,6 +113,7 @@ exec_second(void *server)
 	struct server *s = server;
 
 	health_second(s);
+	counters_second(s);
 	uploads_second(s->uploads, store_clock(s->store));
 	input_budget_second(s);
 	latency_second(s->latency);

@@ -57,6 +57,7 @@ answer_counts(struct worker *w, struct slice question UNUSED, struct buffer *ans
 		buffer_append_u64(answer, counts[db].keys);
 		buffer_append_u64(answer, counts[db].expiring);
 	}
+	buffer_append_u64(answer, counters_unsaved(w->server));
 	return true;
 }
 
@@ -71,7 +72,7 @@ keyspace_ask_counts(struct survey *s, enum survey_mode mode)
 bool
 keyspace_merge_counts(struct keyspace_counts *sum, struct slice answer)
 {
-	uint64_t is_estimate, keys, expiring;
+	uint64_t is_estimate, keys, expiring, unsaved;
 
 	if (!slice_take_u64(&answer, &is_estimate))
 		return false;
@@ -82,6 +83,8 @@ keyspace_merge_counts(struct keyspace_counts *sum, struct slice answer)
 		sum->databases[db].keys += keys;
 		sum->databases[db].expiring += expiring;
 	}
+	if (slice_take_u64(&answer, &unsaved))
+		sum->unsaved += unsaved;
 	return true;
 }
 

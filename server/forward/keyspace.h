@@ -24,6 +24,7 @@ extern const struct survey_topic keyspace_counts_topic, keyspace_scan_topic;
 
 struct keyspace_counts {
 	struct store_keyspace databases[KEY_DATABASES];
+	uint64_t unsaved; /* see counters_unsaved */
 
 	/* The topology has changed, and a node has yet to mark which of its items are replicas. */
 	bool is_estimate;

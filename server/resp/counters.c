@@ -70,6 +70,7 @@ end(struct counter *counter, enum store_result result, bool decrements)
 		return false;
 	}
 	count_delta(t->conn->worker, decrements, counter->old.found ? DELTA_OK : DELTA_NOT_FOUND);
+	counter_add(t->conn->worker, created, !counter->old.found);
 	if (!counter->old.found)
 		note_created(t->conn, &t->key);
 	return true;

@@ -1,7 +1,7 @@
 /* server/resp/info.c: INFO and MEMORY: the statistics of this node under Redis' names.
  *
- * Only the section Keyspace covers the cluster. Clients send INFO when they connect, so it never
- * fails or waits because of another node: it leaves that node's keys out, and reports that.
+ * Only the counts of keys and changes cover the cluster. Clients send INFO when they connect, so it
+ * never fails or waits because of another node: it leaves that node's keys out, and reports that.
  */
 #include <inttypes.h>
 #include <sys/resource.h>
@@ -29,6 +29,7 @@ struct info {
 	struct push_stats push;
 	struct resp_tally tally;
 	const struct store_keyspace *keyspace;
+	uint64_t unsaved;
 	unsigned missing; /* nodes whose keys KEYSPACE lacks */
 };
 
@@ -148,6 +149,7 @@ section_persistence(struct info *info)
 	status = journal.state == JOURNAL_OK || journal.state == JOURNAL_BEHIND ? "ok" : "err";
 	number(info, "loading", 0);
 	number(info, "async_loading", 0);
+	number(info, "rdb_changes_since_last_save", info->unsaved);
 	number(info, "rdb_bgsave_in_progress", journal.snapshot_running);
 	number(info, "rdb_last_save_time", resp_last_save(info->server));
 	text(info, "rdb_last_bgsave_status", status);
@@ -301,7 +303,7 @@ static const struct section {
     {"server", "Server", .write = section_server},
     {"clients", "Clients", .write = section_clients},
     {"memory", "Memory", .write = section_memory},
-    {"persistence", "Persistence", .write = section_persistence},
+    {"persistence", "Persistence", section_persistence, .asks_nodes = true},
     {"stats", "Stats", .write = section_stats},
     {"replication", "Replication", .write = section_replication},
     {"cpu", "CPU", .write = section_cpu},
@@ -332,6 +334,7 @@ reply_info(const struct info_survey *s)
 	struct info info = {.conn = c,
 	    .server = c->worker->server,
 	    .keyspace = s->counts.databases,
+	    .unsaved = s->counts.unsaved,
 	    .missing = s->survey.missing};
 
 	store_stats(c->worker->store, &info.store);

@@ -272,8 +272,11 @@ item_count_change(const struct target *t, enum store_result result)
 	struct worker *w = t->conn->worker;
 
 	counter_add(w, cmd_set, result != STORE_TOO_LARGE);
-	counter_add(w, store_too_large, result == STORE_TOO_LARGE);
-	counter_add(w, store_no_memory, result == STORE_NO_MEMORY);
+	if (unlikely(result != STORE_OK)) {
+		counter_add(w, unchanged, result != STORE_TOO_LARGE);
+		counter_add(w, store_too_large, result == STORE_TOO_LARGE);
+		counter_add(w, store_no_memory, result == STORE_NO_MEMORY);
+	}
 	note_set(t->conn, &as_set, &t->key, result);
 }
 

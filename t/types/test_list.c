@@ -340,6 +340,20 @@ EVERYWHERE(unblock_and_leave)
 	EXPECT_TEXT(admin, "INFO clients", "blocked_clients:0\r\n");
 }
 
+EVERYWHERE(info_counts_changes_and_calls)
+{
+	BLOCK(a, "BRPOPLPUSH %s %s 0", keys[1], keys[1]);
+	TELL(c, ":1\r\n", "LPUSH %s x", keys[1]);
+	HEAR(a, B("x"));
+	SAY(c, "SETBIT bits 1 0", ":0\r\n");
+	SAY(c, "SETBIT bits 1 0", ":0\r\n");
+	SAY(c, "SETNX bits 1", ":0\r\n");
+	SAY(c, "INCR n", ":1\r\n");
+	SAY(c, "DEL n none", ":1\r\n");
+	EXPECT_TEXT(b, "INFO persistence", "rdb_changes_since_last_save:5\r\n");
+	EXPECT_TEXT(a, "INFO commandstats", "cmdstat_brpoplpush:calls=1,");
+}
+
 #define ENTRY(id) "*1\r\n*2\r\n" B("s") "*1\r\n*2\r\n$3\r\n" id "\r\n*2\r\n" B("f") B("v")
 
 EVERYWHERE(streams)

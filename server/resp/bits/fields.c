@@ -144,6 +144,8 @@ operate_in_place(struct fields *f, struct store_entry *entry)
 		return false;
 	if (operate_all(f, &view, entry, NULL))
 		store_entry_patched(entry);
+	else
+		counter_add(f->target.conn->worker, unchanged, f->size > 0);
 	return true;
 }
 
@@ -180,6 +182,8 @@ operate_on_copy(struct fields *f, const struct snapshot *old)
 		result = item_make(t, &head, copy, &pending);
 		if (result == STORE_OK)
 			result = item_replace(t, old, &pending);
+	} else {
+		counter_add(t->conn->worker, unchanged, 1);
 	}
 	free(copy);
 	return result;

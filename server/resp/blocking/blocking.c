@@ -35,8 +35,9 @@ struct blocked {
 	struct sleeper *sleeper; /* from the first null until the reply */
 	struct alarm alarm;
 	uint64_t deadline; /* as worker_clock_ms; 0 = none */
+	uint64_t begun;    /* the attempt, in latency ticks */
 	uint16_t op;
-	bool has_tried;      /* later attempts are left out of the statistics */
+	bool is_counted;     /* later attempts are left out of the statistics */
 	bool has_wrong_type; /* that was the reply to the last attempt */
 	bool is_last_try;
 };
@@ -170,11 +171,18 @@ take_plan(struct blocked *b, struct resp_plan *plan, enum stage stage)
 	return REPORT_DONE;
 }
 
+/* A pop is counted on the client's node, like its later errors. */
+static bool
+is_pop(const struct blocked *b)
+{
+	return b->request.kind <= CONDITION_ZSET;
+}
+
 /* The user may have lost a permission during the wait. */
 static enum report_result
 begin_attempt(struct blocked *b, const struct resp_call *call)
 {
-	const unsigned quiet = b->has_tried ? RESP_DIALECT_QUIET : 0;
+	const unsigned quiet = b->is_counted || is_pop(b) ? RESP_DIALECT_QUIET : 0;
 	struct resp_plan *plan;
 
 	if (!resp_is_permitted(call) && !resp_authorize(call))
@@ -183,7 +191,7 @@ begin_attempt(struct blocked *b, const struct resp_call *call)
 		resp_plan_add(plan, call, (uint8_t)(b->conn->dialect | quiet));
 	if (plan != NULL && b->sleeper != NULL)
 		txn_answer_call(resp_plan_txn(plan));
-	b->has_tried = true;
+	b->begun = latency_ticks();
 	return take_plan(b, plan, STAGE_TRIES);
 }
 
@@ -225,6 +233,10 @@ end_attempt(struct blocked *b)
 
 	b->reply = reply = resp_plan_short_reply(b->plan);
 	(void)resp_take(&reply, &head);
+	if (is_pop(b) && !b->is_counted)
+		resp_tally_composed(
+		    b->conn->worker, b->op, b->begun, head.type == '-' && b->sleeper == NULL);
+	b->is_counted = true;
 	b->has_wrong_type = !b->has_wrong_type && b->sleeper != NULL && head.type == '-' &&
 	    slice_is(head.text, RESP_WRONG_TYPE);
 	if (head.type != '_' && !b->has_wrong_type) {

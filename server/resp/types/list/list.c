@@ -1,6 +1,8 @@
 /* server/resp/types/list/list.c: the list commands that address elements by their index. */
 #include "server/resp/types/list/list.h"
 
+#include "server/core/worker.h"
+
 /* Elements that one edit removes, between two chances to pause. */
 #define REMOVED_AT_ONCE 256u
 
@@ -105,6 +107,7 @@ resp_exec_list_drop(const struct resp_call *call)
 {
 	const enum notify_change event = call->cmd->op == OP_RESP_RDROP ? NOTIFY_RPOP : NOTIFY_LPOP;
 
+	counter_add(call->conn->worker, unchanged, 1); /* a move is one change */
 	collection_write(call, STORE_LIST, event, drop_body, NULL, 0);
 }
 
