@@ -128,7 +128,7 @@ void conn_audit(const struct conn *c, enum log_level level, const char *format, 
     __attribute__((format(printf, 3, 4)));
 
 /* Logs the access and returns true if --audit-keys selects KEY. Only the node that the client is
- * connected to does so. */
+ * connected to does so, or the node that runs its script. */
 bool conn_audit_key(const struct conn *c, const char *command, struct slice key, bool refused);
 
 /* C, an inner connection, executes what ringctl sends to the peer port. No other node audits that. */

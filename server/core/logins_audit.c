@@ -86,7 +86,7 @@ conn_audit_key(const struct conn *c, const char *command, struct slice key, bool
 	struct audited_keys *audited = c->worker->server->audited;
 	char from[ENDPOINT_TEXT_MAX];
 
-	if ((c->inner && c->from != &operators) || is_http(c) ||
+	if ((c->inner && c->from != &operators && !conn_front(c)->scripted) || is_http(c) ||
 	    !audited_keys_match(audited, key_name_parse(key).head))
 		return false;
 	endpoint_text(&c->endpoint, from);

@@ -50,6 +50,9 @@ bool resp_authorize(const struct resp_call *call);
 /* The same question without a reply and without audit lines. */
 bool resp_is_permitted(const struct resp_call *call);
 
+/* The audit lines alone, for a CALL that is permitted. */
+void resp_audit(const struct resp_call *call);
+
 /* ---------------------------------------------------------------- stall.c */
 
 /* protocol_ops.check_stall. */

@@ -78,8 +78,8 @@ resp_requires(const struct resp_call *call, unsigned permissions)
 	    permissions == USER_SCRIPT ? ": add the permission script in the file of --users" : "");
 }
 
-static void
-audit(const struct resp_call *call)
+void
+resp_audit(const struct resp_call *call)
 {
 	const struct conn *c = call->conn;
 	const struct server *server = c->worker->server;
@@ -106,7 +106,7 @@ resp_authorize(const struct resp_call *call)
 			return false;
 		c->authenticated |= user != NULL && user_is_free(user); /* opens the fast path */
 	}
-	audit(call);
+	resp_audit(call);
 	return true;
 }
 

@@ -155,6 +155,22 @@ def users_keep_to_their_rights(cluster, chance, rounds):
     assert cluster.stats()["scripts_refused"] == 6, cluster.stats()
 
 
+def commands_are_audited(cluster, chance, rounds):
+    """Through two of the three nodes, another node runs the script."""
+    def lines(client):
+        return sorted(re.findall(r"audit: %s: (.*)" % client, "".join(node.output() for node in cluster.nodes)))
+
+    cluster.wait_linked()
+    script = "redis.call('set', KEYS[1] .. 2, 1) redis.acl_check_cmd('del', KEYS[1]) redis.pcall('get', 'x') redis.pcall('flushdb')"
+    for node in cluster.nodes:
+        with Resp(node.port) as c:
+            address = "tcp:127.0.0.1:%d" % c.socket.getsockname()[1]
+            assert c.pipeline([("SELECT", 1), ("EVAL", "redis.call('flushdb')", 0), ("AUTH", "app", "pw"), ("EVAL", script, 1, "app:{t}")]) == ["OK", None] * 2
+        testlib.wait_for(lambda: len(lines(r"\S+ at " + address)) >= 5, "the audit lines")
+        assert lines(r"\* at " + address) == ["flushdb"], lines(".*" + address)
+        assert lines("app at " + address) == ["eval app:{t}", "flushdb refused", "get x refused", "set app:{t}2"], lines(".*" + address)
+
+
 def main():
     arguments = testlib.arguments_of(__doc__, rounds=60)
     patient = ["--failover=off", "--peer-timeout=60000"]
@@ -167,7 +183,8 @@ def main():
         print("app {0} read,write,script app:\nplain {0} read,write\n* all".format(passwords.hashed("pw")), file=users, flush=True)
         os.chmod(users.name, 0o644)
         options = {replies_equal_those_of_redis: patient, transfers_keep_their_sum: patient, a_group_stays_whole_if_a_node_is_killed: [],
-                   users_keep_to_their_rights: [*patient, "--users=" + users.name]}
+                   users_keep_to_their_rights: [*patient, "--users=" + users.name],
+                   commands_are_audited: [*patient, "--users=" + users.name, "--audit-keys=app:"]}
         common = ["-m", "64", "-t", "2", "--scripts", "--script-timeout=60000"]
         testlib.tell(list(options), arguments, lambda story: testlib.Cluster(3, common + options[story]), arguments.rounds)
 

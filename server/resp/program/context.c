@@ -1,12 +1,15 @@
 /* server/resp/program/context.c: what the programs of a transaction, and of a worker, share.
  *
- *	a guest's first step   [reach 1][size 4][user name], and [size 4][prefix] for each
+ *	a guest's first step   [reach 1][transport 1][port 2][address 16]
+ *	                       [size 4][user name], and [size 4][prefix] for each
  */
 #include <stdlib.h>
 
 #include "server/core/logins.h"
 #include "server/resp/program/frame.h"
 #include "server/resp/script/vm.h"
+
+#define STEP_HEAD 20u
 
 static bool
 read_names(struct program_context *x)
@@ -34,6 +37,7 @@ program_context_init(struct program_context *x, struct conn *c, struct txn *t)
 		return false;
 	x->worker = w;
 	x->txn = t;
+	x->client = c->endpoint;
 	x->effort = w->effort;
 	LIST_INSERT_HEAD(&w->programs->contexts, x, entry);
 	if (user == NULL)
@@ -58,22 +62,31 @@ program_context_fini(struct program_context *x)
 void
 program_context_add_step(const struct program_context *x)
 {
-	char *p = txn_add_step(x->txn, 0, 1 + x->names.len, true);
+	char *p = txn_add_step(x->txn, 0, STEP_HEAD + x->names.len, true);
 
 	if (p == NULL)
 		return;
 	p[0] = (char)txn_reach(x->txn);
-	memcpy(p + 1, buffer_bytes(&x->names).ptr, x->names.len);
+	p[1] = (char)x->client.transport;
+	p[2] = (char)x->client.port;
+	p[3] = (char)(x->client.port >> 8);
+	memcpy(p + 4, x->client.address, sizeof(x->client.address));
+	memcpy(p + STEP_HEAD, buffer_bytes(&x->names).ptr, x->names.len);
 }
 
 bool
 program_context_take_step(struct program_context *x, struct slice step, unsigned db)
 {
-	if (x->worker == NULL || step.len == 0 || (unsigned char)step.ptr[0] > TXN_WIDE)
+	const unsigned char *p = (const unsigned char *)step.ptr;
+
+	if (x->worker == NULL || step.len < STEP_HEAD || p[0] > TXN_WIDE || p[1] > ENDPOINT_UNIX)
 		return false;
-	txn_open(x->txn, (enum txn_reach)step.ptr[0], db);
+	txn_open(x->txn, (enum txn_reach)p[0], db);
+	x->client.transport = p[1];
+	x->client.port = (uint16_t)(p[2] | p[3] << 8);
+	memcpy(x->client.address, p + 4, sizeof(x->client.address));
 	x->names.len = 0;
-	buffer_append(&x->names, slice_of(step.ptr + 1, step.len - 1));
+	buffer_append(&x->names, slice_of(step.ptr + STEP_HEAD, step.len - STEP_HEAD));
 	return read_names(x);
 }
 

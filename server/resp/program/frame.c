@@ -76,6 +76,7 @@ frame_begin(struct program_context *x, struct slice command, uint8_t dialect)
 		return NULL;
 	c = f->program.conn;
 	c->dialect = dialect;
+	f->aside->endpoint = x->client;
 	conn_front(c)->user = conn_front(f->aside)->user = x->user.name.len > 0 ? &x->user : NULL;
 	if (!stored_call_init(&f->own, c, command)) {
 		frame_free(&f);

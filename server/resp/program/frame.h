@@ -24,6 +24,7 @@ struct program_context {
 	/* A copy, because the transaction can outlive its client. It has no name if there is no user. */
 	struct user user;
 	struct buffer names, prefixes; /* counted, beginning with the user's; slices of them */
+	struct endpoint client;        /* for the audit log */
 
 	uint64_t effort; /* worker.effort when the present turn began */
 	size_t work;     /* since then, in the same unit */
@@ -95,8 +96,8 @@ bool program_context_init(struct program_context *x, struct conn *c, struct txn 
 /* Harmless for a zeroed X. */
 void program_context_fini(struct program_context *x);
 
-/* A guest's first step tells the host what the origin lacks: the reach, and the user's prefixes.
- * False if STEP is malformed, or memory is out. */
+/* A guest's first step tells the host what the origin lacks: the reach, the client's address and the
+ * user's prefixes. False if STEP is malformed, or memory is out. */
 void program_context_add_step(const struct program_context *x);
 bool program_context_take_step(struct program_context *x, struct slice step, unsigned db);
 

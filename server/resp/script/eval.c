@@ -4,6 +4,7 @@
 #include "base/key_name.h"
 #include "base/log.h"
 #include "base/monotonic.h"
+#include "server/command/authorize.h"
 #include "server/core/logins.h"
 #include "server/resp/impl.h"
 #include "server/resp/plan.h"
@@ -119,11 +120,17 @@ is_permitted(const struct resp_call *call)
 
 	if (user == NULL || resp_is_permitted(call))
 		return true;
-	for (uint32_t i = 0; i < resp_key_count(call); i++)
-		if (!user_has_key(user, call->argv[resp_key_index(call, i)]))
-			return resp_refuse(call,
-			    "ERR ACL failure in script: No permissions to access a %s",
-			    call->key != NULL ? "key" : "channel");
+	for (uint32_t i = 0; i < resp_key_count(call); i++) {
+		const struct slice key = call->argv[resp_key_index(call, i)];
+
+		if (user_has_key(user, key))
+			continue;
+		authorize_note_refusal(call->conn, call->row->name, key);
+		return resp_refuse(call, "ERR ACL failure in script: No permissions to access a %s",
+		    call->key != NULL ? "key" : "channel");
+	}
+	authorize_note_refusal(call->conn, call->row->name,
+	    call->key != NULL ? call->argv[resp_key_index(call, 0)] : SLICE_LITERAL(""));
 	return resp_refuse(call,
 	    "ERR ACL failure in script: User %.*s has no permissions to run the '%s' command",
 	    (int)resp_user_name(call->conn).len, resp_user_name(call->conn).ptr, call->row->name);
@@ -173,6 +180,8 @@ static bool
 admit(void *state, const struct resp_call *call)
 {
 	const unsigned op = call->cmd->op;
+	const bool writes =
+	    (call->row->flags & CMD_WRITE) || op == OP_RESP_PUBLISH || op == OP_RESP_SPUBLISH;
 	struct run *r = state;
 
 	if (vm_only_asks(r->vm)) {
@@ -185,11 +194,12 @@ admit(void *state, const struct resp_call *call)
 		resp_integer(call->conn, 0);
 		return false;
 	}
-	if (!(call->row->flags & CMD_WRITE) && op != OP_RESP_PUBLISH && op != OP_RESP_SPUBLISH)
-		return true;
-	if (r->script->shebang.no_writes || !(r->program->call->row->flags & CMD_WRITE))
+	if (writes && (r->script->shebang.no_writes || !(r->program->call->row->flags & CMD_WRITE)))
 		return resp_refuse(
 		    call, "ERR Write commands are not allowed from read-only scripts.");
+	resp_audit(call);
+	if (!writes)
+		return true;
 	if (call->key == NULL)
 		txn_note_effect(txn_of(r));
 	if (!r->has_written)
