@@ -89,6 +89,8 @@ add_guard(struct txn *t, unsigned db, struct slice tag)
 	struct slice name;
 	size_t number;
 
+	if (tag.len == 0 && t->deputy != NULL && db == t->db && !txn_may_start_again(t))
+		return false;
 	p = mempcpy(mempcpy(mempcpy(p, "{", 1), tag.ptr, tag.len), "}", 1);
 	name = key_encode(buffer, db, slice_of(key, (size_t)(p - key)));
 	if (txn_find_key(t, name, &number))
@@ -176,11 +178,22 @@ ask_for_keys(struct txn *t, struct part *p)
 	part_ask(p, may_wait ? ASK_GROW | ASK_WAIT : ASK_GROW);
 }
 
+/* The holder of a guard that T wants may be late, and wait for T. */
+static bool
+should_give_way(const struct txn *t)
+{
+	return t->worker->cluster != NULL && txn_may_start_again(t) &&
+	    (txn_key_at(t, txn_key_count(t) - 1)->use & USE_GUARD) &&
+	    link_now(t->worker) + txn_heartbeat_ms(t->worker) < t->deadline;
+}
+
 void
 txn_lock_further(struct txn *t)
 {
 	t->phase = PHASE_GROW;
-	t->gives_way = false;
+	t->gives_way = should_give_way(t);
+	t->is_late = t->has_widened;
+	t->ticks_in_the_way = 0;
 	for (unsigned i = 0; i < t->part_count; i++)
 		ask_for_keys(t, &t->parts[i]);
 	if (!t->has_widened)

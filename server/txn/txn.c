@@ -50,6 +50,7 @@ finish(struct txn *t, enum txn_result result)
 
 	for (unsigned i = 0; i < t->part_count; i++)
 		part_release(&t->parts[i]);
+	txn_dismiss_deputy(t);
 	if (w->cluster != NULL)
 		TAILQ_REMOVE(&w->cluster->txn->txns, t, entry);
 	(void)end_delay(t);
@@ -59,6 +60,8 @@ finish(struct txn *t, enum txn_result result)
 		t->watch->broken |= result != TXN_DONE;
 		return;
 	}
+	if (t->is_deputy)
+		return;
 	counter_add(w, txn_commits, result == TXN_DONE);
 	counter_add(w, txn_conflicts, result == TXN_CONFLICT);
 	counter_add(w, txn_failures, result != TXN_DONE && result != TXN_CONFLICT);
@@ -75,6 +78,7 @@ retry_or_fail(struct txn *t, enum outcome_kind error, bool retry)
 		return;
 	}
 	parts_free(t);
+	txn_dismiss_deputy(t);
 	t->phase = PHASE_PAUSED;
 }
 
@@ -82,6 +86,7 @@ static void
 start_again(struct txn *t)
 {
 	parts_free(t);
+	txn_dismiss_deputy(t);
 	t->phase = PHASE_ROUTE;
 }
 
@@ -202,7 +207,8 @@ send_round(struct txn *t)
 	ASSERT(t->last_round || t->part_count == 0 || t->parts[0].holds);
 	for (int here = 0; here <= 1; here++)
 		for (struct part *p = t->parts; p < t->parts + t->part_count; p++)
-			if (p->is_here == here && (p->steps > 0 || t->last_round))
+			if (p->is_here == here && (p->steps > 0 || t->last_round) &&
+			    (p->holds || !t->has_borrowed))
 				part_ask(p, t->last_round ? last : 0);
 }
 
@@ -277,7 +283,7 @@ commit(struct txn *t)
 		run_round(t);
 }
 
-/* Waits for P, with no other locks. */
+/* Waits for P, with no other locks but its deputy's. */
 static void
 lock_first(struct txn *t, struct part *p)
 {
@@ -287,9 +293,10 @@ lock_first(struct txn *t, struct part *p)
 	}
 	t->locks_one_first = t->part_count > 1;
 	t->waits_in_order = true;
-	t->gives_way = false;
+	t->awaits_deputy = false;
+	t->gives_way = t->deputy != NULL;
 	parts_write_keys(t, p);
-	part_ask(p, ASK_WAIT);
+	part_ask(p, t->deputy != NULL ? ASK_WAIT | ASK_GROW : ASK_WAIT);
 }
 
 /* A wide transaction has its guard, and may wait at all nodes at once. Any other only tries. */
@@ -351,7 +358,7 @@ note_peers(struct txn *t)
 			continue;
 		if (t->watch != NULL && t->loose)
 			watch_add_node(t->watch, p->node_id);
-		if (t->delay == NULL && t->why.kind == OUTCOME_OK)
+		if (t->delay == NULL && !t->is_deputy && t->why.kind == OUTCOME_OK)
 			t->delay = outq_slot(&t->conn->out, &t->worker->source, 0);
 	}
 }
@@ -379,6 +386,8 @@ begin(struct txn *t)
 	t->is_guest = t->is_interactive && !t->stays && !t->was_declined && t->part_count == 1 &&
 	    !t->parts[0].is_here;
 	t->phase = PHASE_LOCK;
+	if (txn_send_deputy(t))
+		return;
 	first = t->part_count == 1 ? t->parts : txn_wide_part(t);
 	if (t->is_interactive && !t->is_guest && first != NULL) {
 		lock_first(t, first);
@@ -404,6 +413,8 @@ txn_on_verdict(struct txn *t)
 	    t->phase != PHASE_OVER)
 		if (t->phase == PHASE_ROUTE)
 			begin(t);
+		else if (t->awaits_deputy)
+			lock_first(t, t->parts);
 		else if (t->phase == PHASE_LOCK)
 			after_locking(t);
 		else
@@ -424,7 +435,7 @@ txn_start(struct txn *t)
 {
 	struct worker *w = t->worker;
 
-	ASSERT(t->phase == PHASE_NEW && (t->host != NULL || txn_may_start(t->conn)));
+	ASSERT(t->phase == PHASE_NEW && (t->conn == NULL || txn_may_start(t->conn)));
 	t->phase = PHASE_ROUTE;
 	if (w->cluster != NULL) {
 		t->number = ++w->cluster->txn->numbers;
@@ -532,6 +543,8 @@ txn_tick(struct worker *w)
 		if (t->phase == PHASE_PAUSED) {
 			t->phase = PHASE_ROUTE;
 			txn_on_verdict(t);
+		} else if (t->phase == PHASE_GROW) {
+			txn_break_deadlock(t);
 		}
 	}
 }

@@ -316,6 +316,72 @@ Test(scripts, may_leave_their_group_after_a_write)
 	}
 }
 
+/* Runs COMMAND on its key, waits until the database has ARGV[1] keys, and increments ARGV[2]. */
+#define LEAVER                                                                                     \
+	"EVAL \"redis.call('%s', KEYS[1]) while redis.call('dbsize') < 0 + ARGV[1] do end "        \
+	"return redis.call('incr', ARGV[2])\" 1 "
+
+/* ME runs a script from the tag of A to TARGET, and OTHER one from B to A, after RUNS within these
+ * tags. Each has its first key before either goes on, unless they wait for each other from the start. */
+static void
+cross(const char *a, const char *command, const char *b, const char *target, unsigned runs)
+{
+	struct speaker *third = talk_client(t, 2);
+
+	SAY(me, "SELECT 1", OK);
+	SAY(other, "SELECT 1", OK);
+	SAY(third, "SELECT 1", OK);
+	SAY(me, "SCRIPT FLUSH", OK);
+	for (unsigned i = 0; i < runs; i++) {
+		talk_ask(me, LEAVER "%s 0 %s", "incr", a, a);
+		expect(me, ":", "within the tag");
+	}
+	SAY(me, "FLUSHALL", OK);
+	talk_ask(me, LEAVER "%s 3 %s", "incr", a, target);
+	turns(30);
+	talk_ask(other, LEAVER "%s 3 %s", command, b, a);
+	turns(30);
+	talk_send(third, SLICE_LITERAL("SET go 1\r\nSET on 1\r\n"));
+}
+
+static const char *const tags[] = {"{a}", "{b}", "{c}", "{d}", "{e}", "{f}", NULL};
+
+Test(scripts, do_not_deadlock_on_their_first_runs)
+{
+	start(3);
+	for (const char *const *tag = tags; *tag != NULL; tag++) {
+		cross(*tag, "incr", "{z}", "{z}", 0);
+		HEAR(me, ":1\r\n");
+		HEAR(other, ":2\r\n");
+	}
+}
+
+Test(scripts, a_reader_gives_way_to_a_late_one)
+{
+	start(3);
+	cross("{a}", "get", "z", "z", SCRIPT_PROBATION);
+	HEAR(me, ":1\r\n");
+	HEAR(other, ":2\r\n");
+}
+
+Test(scripts, a_late_one_passes_the_writer_that_waits_for_it)
+{
+	start(3);
+	for (const char *const *tag = tags; *tag != NULL; tag++) {
+		cross(*tag, "decr", "z", "free", SCRIPT_PROBATION);
+		HEAR(me, ":1\r\n");
+		HEAR(other, ":2\r\n");
+	}
+}
+
+Test(scripts, a_late_one_fails_if_no_serial_order_is_left)
+{
+	start(3);
+	cross("{a}", "decr", "z", "z", SCRIPT_PROBATION);
+	expect(me, "interrupted", "the late one");
+	HEAR(other, ":2\r\n");
+}
+
 /* The second key needs a wider guard, for which a transaction without writes starts again. */
 Test(scripts, run_once_if_they_write_a_key_that_was_only_read)
 {
