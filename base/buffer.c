@@ -10,12 +10,21 @@
 #include "base/assert.h"
 
 #define CAPACITY_MIN 256u
+#define KEPT_MAX     4096u
 
 void
 buffer_fini(struct buffer *b)
 {
 	free(b->data);
 	*b = (struct buffer){0};
+}
+
+void
+buffer_clear(struct buffer *b)
+{
+	if (b->capacity > KEPT_MAX || b->failed)
+		buffer_fini(b);
+	b->len = 0;
 }
 
 static bool

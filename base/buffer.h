@@ -21,6 +21,9 @@ struct buffer {
 /* Frees the bytes. B is empty afterwards, and can be used again. */
 void buffer_fini(struct buffer *b);
 
+/* The same, but a small B keeps its memory for the next bytes. */
+void buffer_clear(struct buffer *b);
+
 /* Appends N bytes, which the caller writes at the result. NULL if B has failed. */
 char *buffer_extend(struct buffer *b, size_t n);
 

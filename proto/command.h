@@ -69,6 +69,7 @@ enum command_flag {
 	CMD_STATS = 1u << 12,          /* reports statistics */
 	CMD_ENDLESS = 1u << 13,        /* its reply never ends */
 	CMD_UNFORWARDED = 1u << 14,    /* only the key's primary accepts it */
+	CMD_UNBATCHED = 1u << 15,      /* always ends its batch, so parsing ahead would be wasted */
 };
 
 enum surface {

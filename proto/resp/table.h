@@ -62,7 +62,9 @@ enum resp_opcode {
 
 /* The command_info.flags of a row. */
 #define RESP_COMMAND_FLAGS(first, flags)                                                           \
-	(((flags) & (RESP_BLOCKING - 1)) | ((first) > 0 && !((flags)&RESP_CHANNELS) ? CMD_KEY : 0))
+	(((flags) & (RESP_BLOCKING - 1)) |                                                         \
+	    ((first) > 0 && !((flags)&RESP_CHANNELS) ? CMD_KEY : 0) |                              \
+	    ((flags)&RESP_PROGRAM ? CMD_UNBATCHED : 0))
 
 struct resp_row {
 	const char *name, *arguments, *help;

@@ -20,8 +20,8 @@
 static bool
 ends_batch(const struct conn *c, const struct command *cmd, unsigned flags)
 {
-	if (flags & CMD_KEYS)
-		return cmd->rest.len > 0;
+	if (flags & (CMD_KEYS | CMD_UNBATCHED))
+		return (flags & CMD_UNBATCHED) || cmd->rest.len > 0;
 	if (flags & (CMD_KEY | CMD_VALUE))
 		return unlikely(!c->authenticated) && conn_may_log_in(c);
 	return true;

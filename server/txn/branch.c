@@ -626,11 +626,12 @@ branch_take(struct branch *b, unsigned asked, struct buffer *message)
 {
 	const bool is_first = b->state == BRANCH_NEW;
 	struct buffer *mine = is_first ? &b->first : &b->later;
+	const struct buffer used = *mine;
 
 	ASSERT(is_first || b->state == BRANCH_HOLDING);
-	buffer_fini(mine);
 	*mine = *message;
-	*message = (struct buffer){0};
+	*message = used;
+	buffer_clear(message);
 	b->asked = asked;
 	b->has_run = false;
 	b->replied = 0;

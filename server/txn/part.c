@@ -311,7 +311,7 @@ stop_asking(struct part *p)
 	p->is_sending = false;
 	link_cancel(&p->call);
 	write_waiter_cancel(&p->sync);
-	buffer_fini(&p->message);
+	buffer_clear(&p->message);
 	p->txn->pending -= p->asked;
 	p->asked = false;
 }
@@ -544,7 +544,7 @@ void
 part_ask(struct part *p, unsigned flags)
 {
 	ASSERT(!p->asked && p->holds == p->has_branch);
-	buffer_fini(&p->answer);
+	buffer_clear(&p->answer);
 	p->replies = SLICE_LITERAL("");
 	p->flags = p->holds ? flags : flags | TXN_BEGINS;
 	p->asked = p->has_branch = true;

@@ -9,7 +9,6 @@
 #include "server/resp/tally.h"
 
 #define SPARE_FRAMES 8u
-#define SPARE_BYTES  4096u /* of each buffer of such a frame */
 
 /* Other clients have their turn after so many bytes of commands, replies and effort. */
 #define TURN_WORK    ((size_t)128 << 10)
@@ -105,14 +104,6 @@ forget_command(struct program_frame *f)
 	f->words = 0;
 }
 
-static void
-empty(struct buffer *b)
-{
-	if (b->capacity > SPARE_BYTES || b->failed)
-		buffer_fini(b);
-	b->len = 0;
-}
-
 /* Programs nest only as deep as the table has them: a script cannot call a script. */
 /* NOLINTBEGIN(misc-no-recursion) */
 void
@@ -138,9 +129,9 @@ frame_end(struct program_frame **frame)
 	}
 	key_wait_end(&f->turn);
 	f->is_due = false;
-	empty(&f->state);
-	empty(&f->command);
-	empty(&f->result);
+	buffer_clear(&f->state);
+	buffer_clear(&f->command);
+	buffer_clear(&f->result);
 	f->child = pw->spare;
 	pw->spare = f;
 	pw->spare_count++;
@@ -216,18 +207,21 @@ take_output(struct conn *c, struct buffer *to, size_t most)
 	return n;
 }
 
+/* RESULT must stay valid until F issues its next command. */
+static bool
+deliver_bytes(struct program_frame *f, struct slice result)
+{
+	f->program.result = result;
+	f->stage = FRAME_RESUMES;
+	f->context->work += COMMAND_WORK + f->command.len + result.len;
+	return true;
+}
+
 /* f->result is complete. */
 static bool
 deliver(struct program_frame *f)
 {
-	struct program_context *x = f->context;
-
-	if (f->result.failed)
-		return fail(f);
-	f->program.result = buffer_bytes(&f->result);
-	f->stage = FRAME_RESUMES;
-	x->work += COMMAND_WORK + f->command.len + f->result.len;
-	return true;
+	return f->result.failed ? fail(f) : deliver_bytes(f, buffer_bytes(&f->result));
 }
 
 /* Does for ASIDE what a driver does for a client, one piece of a report in each turn. */
@@ -378,8 +372,7 @@ advance(struct program_frame *f)
 	case FRAME_LOCKS:
 		return dispatch(f);
 	case FRAME_HAS_STEP:
-		buffer_append(&f->result, txn_next_reply(f->context->txn, f->part));
-		return deliver(f);
+		return deliver_bytes(f, txn_next_reply(f->context->txn, f->part));
 	case FRAME_HAS_PLAN:
 		if (!resp_plan_advance(f->plan, &f->result))
 			return false;

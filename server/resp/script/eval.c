@@ -239,7 +239,8 @@ run_some(struct run *r)
 		stop(r, "ERR Script stopped: it has run for longer than --script-timeout.");
 	else if (r->vm == NULL || (status = vm_resume(r->vm, now)) > VM_DONE)
 		stop(r, errors[status]);
-	worker_add_effort(w, (monotonic_us() - now) * EFFORT_PER_US);
+	if (status == VM_DONE)
+		worker_add_effort(w, vm_turn_us(r->vm) * EFFORT_PER_US);
 	return status == VM_DONE;
 }
 

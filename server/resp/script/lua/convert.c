@@ -194,14 +194,25 @@ make_strong(lua_State *lua)
 	(void)lua_setmetatable(lua, -2);
 }
 
+/* True for most replies, and cheaper than a look for each field that has a meaning. */
+static bool
+is_short_array(lua_State *lua)
+{
+	lua_pushnil(lua);
+	for (unsigned n = 0; lua_next(lua, -2); lua_pop(lua, 1), n++)
+		if (n == 8 || lua_type(lua, -2) != LUA_TNUMBER) {
+			lua_pop(lua, 2);
+			return false;
+		}
+	return true;
+}
+
 static void
 reply_table(lua_State *lua, struct conn *c, int depth)
 {
 	bool is_map;
 
-	if (depth > VM_DEPTH_MAX || !lua_checkstack(lua, 8)) {
-		resp_error(c, "ERR reached lua stack limit");
-	} else if (push_field(lua, "err", LUA_TSTRING)) {
+	if (push_field(lua, "err", LUA_TSTRING)) {
 		resp_error(c, "%.1024s", lua_tostring(lua, -1));
 	} else if (push_field(lua, "ok", LUA_TSTRING)) {
 		reply_line(lua, c, '+');
@@ -231,6 +242,10 @@ reply_value(lua_State *lua, int depth)
 		resp_bulk(c, check_slice(lua, top));
 	else if (type == LUA_TNUMBER)
 		resp_integer(c, truncated(lua_tonumber(lua, top)));
+	else if (type == LUA_TTABLE && (depth >= VM_DEPTH_MAX || !lua_checkstack(lua, 8)))
+		resp_error(c, "ERR reached lua stack limit");
+	else if (type == LUA_TTABLE && is_short_array(lua))
+		reply_array(lua, c, depth + 1);
 	else if (type == LUA_TTABLE)
 		reply_table(lua, c, depth + 1);
 	else if (type == LUA_TBOOLEAN && (vm->program->dialect & RESP_DIALECT_3))

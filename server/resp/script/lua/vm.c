@@ -273,6 +273,14 @@ vm_resume(struct vm *vm, uint64_t now)
 	return vm->status;
 }
 
+uint64_t
+vm_turn_us(const struct vm *vm)
+{
+	const uint64_t now = monotonic_us();
+
+	return now < vm->turn_ends ? now + TURN_US - vm->turn_ends : TURN_US;
+}
+
 void
 vm_end(struct vm **interpreter)
 {
