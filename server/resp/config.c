@@ -14,6 +14,7 @@
 #include "server/push/notify.h"
 #include "server/resp/impl.h"
 #include "server/resp/pubsub.h"
+#include "server/resp/script/cache.h"
 #include "server/resp/tally.h"
 #include "server/resp/tools.h"
 #include "server/resp/types/stream/common.h"
@@ -28,6 +29,7 @@
 #define PARAMETERS(PARAMETER)                                                                      \
 	PARAMETER(APPENDFSYNC, "appendfsync")                                                      \
 	PARAMETER(APPENDONLY, "appendonly")                                                        \
+	PARAMETER(BUSY_THRESHOLD, "busy-reply-threshold")                                          \
 	PARAMETER(CLUSTER_ENABLED, "cluster-enabled")                                              \
 	PARAMETER(DATABASES, "databases")                                                          \
 	PARAMETER(HASH_ENTRIES, "hash-max-listpack-entries")                                       \
@@ -36,6 +38,7 @@
 	PARAMETER(LIST_DEPTH, "list-compress-depth")                                               \
 	PARAMETER(LIST_SIZE, "list-max-listpack-size")                                             \
 	PARAMETER(LOGLEVEL, "loglevel")                                                            \
+	PARAMETER(LUA_TIME, "lua-time-limit")                                                      \
 	PARAMETER(MAXCLIENTS, "maxclients")                                                        \
 	PARAMETER(MAXMEMORY, "maxmemory")                                                          \
 	PARAMETER(POLICY, "maxmemory-policy")                                                      \
@@ -79,6 +82,9 @@ number_of(const struct conn *c, enum parameter parameter)
 	struct endpoint local;
 
 	switch (parameter) {
+	case PARAMETER_BUSY_THRESHOLD:
+	case PARAMETER_LUA_TIME:
+		return load_relaxed(&c->worker->server->resp->scripts->busy_ms);
 	case PARAMETER_DATABASES:
 		return KEY_DATABASES;
 	case PARAMETER_HASH_ENTRIES:
@@ -188,7 +194,7 @@ resp_exec_config_get(const struct resp_call *call)
 struct changes {
 	bool named[PARAMETER_COUNT];
 	uint64_t memory;
-	uint32_t slow_threshold, verbosity, notify, stream_block;
+	uint32_t slow_threshold, verbosity, notify, busy_ms, stream_block;
 };
 
 /* In Redis, 1k is 1000 bytes and 1kb is 1024. */
@@ -251,6 +257,17 @@ parse_block(struct slice value, uint32_t *messages)
 	return NULL;
 }
 
+static const char *
+parse_milliseconds(struct slice value, uint32_t *milliseconds)
+{
+	uint64_t n;
+
+	if (!number_parse_u64(value, &n))
+		return "argument couldn't be parsed into an integer";
+	*milliseconds = n < UINT32_MAX ? (uint32_t)n : UINT32_MAX;
+	return NULL;
+}
+
 static bool
 is_present_value(const struct conn *c, enum parameter parameter, struct slice value)
 {
@@ -268,6 +285,9 @@ parse_value(const struct conn *c, enum parameter p, struct slice value, struct c
 		return "duplicate parameter";
 	changes->named[p] = true;
 	switch (p) {
+	case PARAMETER_BUSY_THRESHOLD:
+	case PARAMETER_LUA_TIME:
+		return parse_milliseconds(value, &changes->busy_ms);
 	case PARAMETER_MAXMEMORY:
 		return parse_memory(value, &changes->memory);
 	case PARAMETER_SLOW_THRESHOLD:
@@ -352,6 +372,8 @@ apply(const struct resp_call *call, const struct changes *changes)
 		tune_verbosity(server, changes->verbosity);
 	if (changes->named[PARAMETER_STREAM_BLOCK])
 		store_relaxed(&c->worker->server->stream_block, changes->stream_block);
+	if (changes->named[PARAMETER_BUSY_THRESHOLD] || changes->named[PARAMETER_LUA_TIME])
+		store_relaxed(&server->resp->scripts->busy_ms, changes->busy_ms);
 	if (changes->named[PARAMETER_NOTIFY])
 		resp_set_notify_flags(call, changes->notify);
 	else

@@ -238,7 +238,7 @@ section_errorstats(struct info *info)
 	for (unsigned i = 0; i < RESP_ERROR_CODES; i++)
 		if (info->tally.errors[i] > 0)
 			buffer_printf(&info->text, "errorstat_%s:count=%" PRIu64 "\r\n",
-			    resp_error_codes[i], info->tally.errors[i]);
+			    resp_error_code(info->server, i), info->tally.errors[i]);
 }
 
 /* By the kinds of `stats latency`, not by command. */

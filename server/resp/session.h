@@ -30,6 +30,8 @@ struct resp_tally;
 struct structure;
 struct subscriber;
 
+#define RESP_OTHER_CODES 32u
+
 /* server->resp. */
 struct resp_server {
 	uint64_t sessions; /* atomic: how many clients have had one */
@@ -38,6 +40,12 @@ struct resp_server {
 	uint64_t latency_since;  /* atomic: Unix time of the last LATENCY RESET, in microseconds */
 	struct scripts *scripts; /* see script/cache.h */
 	char run_id[41];         /* random hexadecimal digits */
+
+	/* tally.c: further error codes, such as those of scripts. */
+	struct resp_error_code {
+		uint8_t state; /* atomic */
+		char text[31];
+	} codes[RESP_OTHER_CODES];
 };
 
 /* For stall.c: what a connection had when it last sent or read, and how many checks ago that was. */

@@ -10,7 +10,9 @@
 
 #define COUNTERS (sizeof(struct resp_tally) / sizeof(uint64_t))
 
-const char *const resp_error_codes[RESP_ERROR_CODES] = {"ERR", "BUSYGROUP", "BUSYKEY", "EXECABORT",
+enum { CODE_FREE, CODE_TAKEN, CODE_WRITTEN };
+
+static const char *const own_codes[RESP_OWN_CODES] = {"ERR", "BUSYGROUP", "BUSYKEY", "EXECABORT",
     "MISCONF", "NOAUTH", "NOGROUP", "NOPERM", "NOPROTO", "NOSCRIPT", "OOM", "UNBLOCKED",
     "WRONGPASS", "WRONGTYPE"};
 
@@ -29,14 +31,46 @@ resp_tallies_new(const struct server *server)
 	return tallies != NULL ? memset(tallies, 0, size) : NULL;
 }
 
+/* The acquire pairs with the release in index_of. */
+const char *
+resp_error_code(const struct server *server, unsigned i)
+{
+	const struct resp_error_code *code;
+
+	if (i < RESP_OWN_CODES)
+		return own_codes[i];
+	code = &server->resp->codes[i - RESP_OWN_CODES];
+	return load_acquire(&code->state) == CODE_WRITTEN ? code->text : "";
+}
+
+/* 0 if there is no room for a new CODE, or another thread is just adding one. */
+static unsigned
+index_of(const struct server *server, struct slice code)
+{
+	struct resp_error_code *slot;
+	uint8_t state = CODE_FREE;
+	unsigned i = 0;
+
+	for (; i < RESP_ERROR_CODES && resp_error_code(server, i)[0] != '\0'; i++)
+		if (slice_is(code, resp_error_code(server, i)))
+			return i;
+	if (i == RESP_ERROR_CODES || code.len == 0 || code.len >= sizeof(slot->text))
+		return 0;
+	slot = &server->resp->codes[i - RESP_OWN_CODES];
+	if (!__atomic_compare_exchange_n(
+		&slot->state, &state, CODE_TAKEN, false, __ATOMIC_RELAXED, __ATOMIC_RELAXED))
+		return 0;
+	memcpy(slot->text, code.ptr, code.len);
+	store_release(&slot->state, (uint8_t)CODE_WRITTEN);
+	return i;
+}
+
 void
 resp_tally_error(const struct worker *w, const char *message)
 {
-	const struct slice code = slice_of(message, strcspn(message, " "));
-	unsigned i = RESP_ERROR_CODES - 1;
+	const size_t len = strspn(message, "ABCDEFGHIJKLMNOPQRSTUVWXYZ_");
+	const unsigned i = message[len] == ' ' ? index_of(w->server, slice_of(message, len)) : 0;
 
-	while (i > 0 && !slice_is(code, resp_error_codes[i]))
-		i--;
 	bump_relaxed(&resp_tally_of(w)->errors[i], 1);
 	bump_relaxed(&resp_tally_of(w)->all_errors, 1);
 }

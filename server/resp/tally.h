@@ -14,10 +14,11 @@
 #include "server/resp/session.h"
 #include "server/settings/settings.h"
 
-#define RESP_ERROR_CODES 14u
+#define RESP_OWN_CODES   14u
+#define RESP_ERROR_CODES (RESP_OWN_CODES + RESP_OTHER_CODES)
 
-/* The first words of errors. Any other counts as the first, ERR. */
-extern const char *const resp_error_codes[RESP_ERROR_CODES];
+/* The first word of the errors that are counted at index I. Any that has no index counts as ERR. */
+const char *resp_error_code(const struct server *server, unsigned i);
 
 /* Bucket B of a histogram counts the calls that took less than 2^(B + RESP_FIRST_BUCKET_BITS) ticks,
  * and fit no earlier bucket. The last also counts all longer ones. */

@@ -416,6 +416,33 @@ Test(scripts, are_killed_through_any_node_unless_they_have_written)
 	SAY(other, "SCRIPT KILL", "-UNKILLABLE");
 }
 
+Test(scripts, are_spared_until_the_time_limit)
+{
+	start(0);
+	SAY(other, "CONFIG SET lua-time-limit 600000", OK);
+	eval(me, "while true do end", "k");
+	turns(5);
+	SAY(other, "SCRIPT KILL", "-NOTBUSY");
+	other = talk_client(t, 0);
+	SAY(other, "CONFIG SET busy-reply-threshold 0", OK);
+	turns(2);
+	SAY(other, "SCRIPT KILL", OK);
+	expect(me, "killed by user", "after the limit");
+}
+
+Test(scripts, have_their_error_codes_counted)
+{
+	start(0);
+	ALL_GIVE("-", "return {err = 'OVER_QUOTA a'}", "return {err = 'OVER_QUOTA b'}",
+	    "return {err = 'No code'}");
+	for (int i = 0; i < 40; i++) {
+		talk_ask(me, "EVAL \"return {err = '%c%c x'}\" 0", 'A' + i / 10, 'A' + i % 10);
+		expect(me, " x", "more codes than are kept");
+	}
+	talk_ask(me, "INFO errorstats");
+	expect(me, "errorstat_ERR:count=10\r\nerrorstat_OVER_QUOTA:count=2\r\n", "INFO");
+}
+
 /* ---------------------------------------------------------------- the cache */
 
 #define SHA_OF_ONE "e0e1f9fabfc9d4800c877a703b823ac0578ff8db"

@@ -8,6 +8,8 @@
 #include "base/atomics.h"
 #include "server/txn/txn.h"
 
+#define BUSY_MS 100u
+
 struct scripts *
 scripts_new(void)
 {
@@ -15,6 +17,7 @@ scripts_new(void)
 
 	if (all == NULL)
 		return NULL;
+	all->busy_ms = BUSY_MS;
 	lock_init(&all->lock, LOCK_SCRIPTS);
 	TAILQ_INIT(&all->ages[false]);
 	TAILQ_INIT(&all->ages[true]);

@@ -13,9 +13,6 @@
 #include "server/resp/script/vm.h"
 #include "server/settings/settings.h"
 
-/* SCRIPT KILL spares a script that has run for less. */
-#define BUSY_US 100000u
-
 /* A microsecond of Lua as worker.effort, so that many short scripts end a turn too. */
 #define EFFORT_PER_US 256u
 
@@ -232,7 +229,7 @@ run_some(struct run *r)
 	enum vm_status status = VM_NO_MEMORY;
 
 	r->begun = r->begun != 0 ? r->begun : now;
-	set_busy(r, now - r->begun >= BUSY_US);
+	set_busy(r, (now - r->begun) / 1000 >= load_relaxed(&scripts_of(w)->busy_ms));
 	if (r->is_busy && !r->has_written && r->kills != load_relaxed(&scripts_of(w)->kills))
 		stop(r, "ERR Script killed by user with SCRIPT KILL...");
 	else if ((now - r->begun) / 1000 >= load_relaxed(&w->server->settings->script_timeout))
