@@ -2,6 +2,7 @@ t/replicate/%: LDADD = $(LIBS_REPLICATE) $(TEST_LIBS)
 
 if HAVE_CMOCKA
 UNIT += \
+	t/replicate/test_applier \
 	t/replicate/test_backlog \
 	t/replicate/test_converge \
 	t/replicate/test_edits \
