@@ -1,6 +1,7 @@
 /* t/types/test_members.c: what t/resp/diff.py cannot compare for hashes, sets and bitmaps: order,
  * cursors, random picks, limits, and changes in place. */
 #include "server/resp/types/members.h"
+#include "server/resp/types/prefetch.h"
 #include "t/resp/replies.h"
 
 #define MANY 600u
@@ -32,6 +33,25 @@ for_numbers(const char *verb, unsigned from, unsigned to)
 		talk_ask(s, "%s s %u", verb, i);
 		HEAR(s, ":1\r\n");
 	}
+}
+
+/* A pipeline on a large tree reads the arguments of commands that have not run yet. */
+Test(members, a_mixed_pipeline_on_a_large_set)
+{
+	for (unsigned i = 0; i < PREFETCH_ENTRIES_MIN / 10; i++) {
+		talk_ask(s, "SADD s a%u b%u c%u d%u e%u f%u g%u h%u i%u j%u", i, i, i, i, i, i, i,
+		    i, i, i);
+		HEAR(s, ":10\r\n");
+	}
+	talk_send(s,
+	    SLICE_LITERAL("*3\r\n$4\r\nSADD\r\n$1\r\ns\r\n$0\r\n\r\n"
+			  "SISMEMBER s j7\r\n"
+			  "*3\r\n$4\r\nSREM\r\n$1\r\ns\r\n$2\r\nj7\r\n"
+			  "*3\r\n$4\r\nSREM\r\n$1\r\ns\r\n$2\r\nj7\r\n"
+			  "*2\r\n$3\r\nDEL\r\n$1\r\ns\r\n"
+			  "*3\r\n$4\r\nSADD\r\n$1\r\ns\r\n$2\r\na1\r\n"
+			  "*1\r\n$4\r\nPING\r\n"));
+	HEAR(s, ":1\r\n:1\r\n:1\r\n:0\r\n:1\r\n:1\r\n+PONG\r\n");
 }
 
 static unsigned
