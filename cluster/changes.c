@@ -85,7 +85,7 @@ changes_between(const struct topology *from, const struct topology *to, uint64_t
 {
 	struct arcs arcs = arcs_of(from, to);
 
-	ASSERT(topology_kind(from) == topology_kind(to));
+	ASSERT(topology_same_kind(from, to));
 	*changes = (struct changes){0};
 	if (topology_digest(from) == topology_digest(to))
 		return;
@@ -133,7 +133,7 @@ changes_keep_owners(const struct topology *from, const struct topology *to)
 {
 	struct arcs arcs = arcs_of(from, to);
 
-	ASSERT(topology_kind(from) == topology_kind(to));
+	ASSERT(topology_same_kind(from, to));
 	while (arcs_next(&arcs)) {
 		uint16_t owner, held[TOPOLOGY_HOLDERS_MAX];
 		unsigned n = topology_copies(from, (uint32_t)arcs.begin, held), i = 0;
@@ -168,6 +168,8 @@ unchanged_follow(struct unchanged *since, const struct topology *from, const str
 		unchanged_begin(&before, from);
 	changes_between(from, to, node_id, &changes);
 	unchanged_begin(since, to);
+	if (topology_regrouped(from, to) != 0)
+		return;
 	if (!changes.own)
 		since->own = before.own;
 	for (unsigned i = 0; i < topology_count(to); i++)

@@ -38,14 +38,31 @@ enum ring_kind {
 
 	/* Added to the kind of a topology: database 0 honours hash tags too. It changes the points
 	 * of keys, so topologies that differ in it are of different kinds. */
-	RING_HASH_TAGS = 0x80
+	RING_HASH_TAGS = 0x80,
+
+	/* Shifted left by the number of a database from 1 to 15: all of its keys have one point.
+	 * topology_kind adds these bits, which can differ from one epoch to the next. */
+	RING_GROUPED = 0x100
 };
 
-/* Returns KIND without RING_HASH_TAGS. */
+/* Returns KIND without RING_HASH_TAGS and RING_GROUPED. */
 static inline enum ring_kind
 ring_kind_base(enum ring_kind kind)
 {
 	return (enum ring_kind)(kind & (RING_HASH_TAGS - 1));
+}
+
+static inline bool
+ring_kind_groups(enum ring_kind kind, unsigned db)
+{
+	return (kind & (unsigned)RING_GROUPED << db) != 0;
+}
+
+/* Returns the point of the grouped database DB. Multiples of the golden ratio spread evenly. */
+static inline uint32_t
+ring_group_point(unsigned db)
+{
+	return db * UINT32_C(0x9e3779b9);
 }
 
 enum ring_status {
@@ -131,7 +148,7 @@ struct slice ring_hash_tag(struct slice key);
  * keys by MD5 take about 130 ns, nearly all of it in OpenSSL. */
 uint32_t ring_hash_key(enum ring_kind kind, struct slice key);
 
-/* Whether a hash tag decides the point of KEY. */
+/* Whether a hash tag or a grouped database decides the point of KEY. */
 bool ring_key_is_tagged(enum ring_kind kind, struct slice key);
 
 #endif

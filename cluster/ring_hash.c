@@ -96,8 +96,9 @@ ring_hash_tag(struct slice key)
 	return close != NULL ? slice_of(open + 1, (size_t)(close - open - 1)) : SLICE_LITERAL("");
 }
 
+/* KIND is a byte, which leaves out RING_GROUPED at no cost. */
 static enum ring_hash
-hash_of(enum ring_kind kind)
+hash_of(uint8_t kind)
 {
 	if (kind == RING_KETAMA100)
 		return RING_HASH_ONE_AT_A_TIME;
@@ -106,11 +107,14 @@ hash_of(enum ring_kind kind)
 
 /* The point of NAME in a database that honours hash tags. */
 static uint32_t
-tagged_point(enum ring_hash hash, struct slice name)
+tagged_point(enum ring_kind kind, struct slice name)
 {
+	const enum ring_hash hash = hash_of((uint8_t)ring_kind_base(kind));
 	const unsigned form = key_name_form(name);
 	struct slice tag;
 
+	if (form != 0 && ring_kind_groups(kind, key_name_db(name)))
+		return ring_group_point(key_name_db(name));
 	if (form == KEY_FORM_LONG_TAGGED)
 		return little_endian(
 		    (const unsigned char *)name.ptr + KEY_AT_POINTS + hash * sizeof(uint32_t));
@@ -122,8 +126,8 @@ uint32_t
 ring_hash_key(enum ring_kind kind, struct slice key)
 {
 	if (unlikely(kind & RING_HASH_TAGS) || key_name_db(key) != 0)
-		return tagged_point(hash_of(ring_kind_base(kind)), key);
-	return ring_hash(hash_of(kind), key);
+		return tagged_point(kind, key);
+	return ring_hash(hash_of((uint8_t)kind), key);
 }
 
 bool
@@ -134,5 +138,6 @@ ring_key_is_tagged(enum ring_kind kind, struct slice key)
 	if (!(kind & RING_HASH_TAGS) && key_name_db(key) == 0)
 		return false;
 	return form == KEY_FORM_LONG_TAGGED ||
+	    (form != 0 && ring_kind_groups(kind, key_name_db(key))) ||
 	    (form != KEY_FORM_LONG && ring_hash_tag(key).len > 0);
 }

@@ -13,12 +13,14 @@
 
 #include "base/assert.h"
 #include "base/host_port.h"
+#include "base/key_name.h"
 #include "base/number.h"
 #include "cluster/holders.h"
 #include "cluster/layout.h"
 #include "cluster/topology_impl.h"
 
-#define MAGIC "ringcache-topology 1 "
+#define MAGIC     "ringcache-topology 1 "
+#define GROUPABLE ((1u << KEY_DATABASES) - 2) /* all databases but 0 */
 
 const char *
 topology_status_text(enum topology_status status)
@@ -396,8 +398,9 @@ write_text(struct topology *t)
 	fits = add_text(t, MAGIC "%llu ", (unsigned long long)o->epoch);
 	begin = t->text_len;
 	fits = fits &&
-	    add_text(t, "%.*s %s %u %u ", (int)o->cluster.len, o->cluster.ptr,
-		ring_kind_name(o->kind), o->points, o->replicas);
+	    add_text(t, "%.*s %s", (int)o->cluster.len, o->cluster.ptr, ring_kind_name(o->kind)) &&
+	    ((o->grouped | o->paused) == 0 || add_text(t, ":%u:%u", o->grouped, o->paused)) &&
+	    add_text(t, " %u %u ", o->points, o->replicas);
 	for (size_t i = 0; fits && i < t->count; i++)
 		fits = add_node(t, i);
 	t->digest = XXH3_64bits(t->text + begin, t->text_len - begin);
@@ -411,6 +414,8 @@ check_options(const struct topology_options *o)
 		return TOPOLOGY_BAD_CLUSTER;
 	if (o->epoch == 0 || o->epoch > TOPOLOGY_EPOCH_MAX)
 		return TOPOLOGY_BAD_EPOCH;
+	if ((o->grouped | o->paused) & ~GROUPABLE)
+		return TOPOLOGY_BAD_RING;
 	return o->replicas > TOPOLOGY_REPLICAS_MAX ? TOPOLOGY_BAD_REPLICAS : TOPOLOGY_OK;
 }
 
@@ -426,6 +431,19 @@ make_draft(struct topology *t, const struct topology_options *options, struct sl
 	if (status == TOPOLOGY_OK && !write_text(t))
 		status = TOPOLOGY_MANY_NODES;
 	return status;
+}
+
+static bool
+read_ring(struct slice text, struct topology_options *options)
+{
+	struct slice grouped, paused;
+
+	options->grouped = options->paused = 0;
+	if (cut_tail(&text, ':', &paused) &&
+	    !(cut_tail(&text, ':', &grouped) && number_parse_u32(grouped, &options->grouped) &&
+		number_parse_u32(paused, &options->paused)))
+		return false;
+	return ring_kind_find(text, &options->kind);
 }
 
 /* Splits the text of a topology. */
@@ -448,7 +466,7 @@ read_text(struct slice text, struct topology_options *options, struct slice *lis
 	    !number_parse_u32(points, &options->points) ||
 	    !number_parse_u32(replicas, &options->replicas))
 		return TOPOLOGY_BAD_BYTES;
-	return ring_kind_find(ring, &options->kind) ? TOPOLOGY_OK : TOPOLOGY_BAD_RING;
+	return read_ring(ring, options) ? TOPOLOGY_OK : TOPOLOGY_BAD_RING;
 }
 
 static enum topology_status

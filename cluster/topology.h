@@ -20,6 +20,7 @@
  *	list = node {"," node}
  *	node = [name "="] host ":" port ["/" peer-port] ["@" zone] ["*" weight] ["#" id] ["!"] ["+"] ["~"]
  *	all  = "ringcache-topology 1 " epoch " " cluster " " ring " " points " " replicas " " list
+ *	ring = kind [":" grouped ":" paused]
  *
  * The host is a name, an IPv4 address or an IPv6 address in brackets; the id has 16 hexadecimal digits; an exclamation mark
  * stands behind a witness, which votes and is no holder of any key; a plus marks a
@@ -76,6 +77,10 @@ struct topology_options {
 	enum ring_kind kind; /* may have RING_HASH_TAGS */
 	unsigned points;     /* see struct ring_options */
 	unsigned replicas;   /* copies beside that of the primary */
+
+	/* Bit masks of the Redis databases 1 to 15; see server/membership/regroup.h. */
+	uint32_t grouped; /* all keys have one point */
+	uint32_t paused;  /* no key has a primary */
 };
 
 struct topology;
@@ -138,7 +143,30 @@ topology_with_nodes(struct topology **t, const struct topology *of,
 /* Makes *T a copy of OF with EPOCH in which all nodes are in their places: none is marked. */
 enum topology_status topology_unmarked(
     struct topology **t, const struct topology *of, uint64_t epoch);
+
+/* Returns the kind for ring_hash_key: that of the options, and RING_GROUPED. */
 enum ring_kind topology_kind(const struct topology *t);
+
+/* Whether A and B give keys the same points, apart from topology_regrouped. */
+static inline bool
+topology_same_kind(const struct topology *a, const struct topology *b)
+{
+	return topology_options(a)->kind == topology_options(b)->kind;
+}
+
+/* Returns the databases that only one of A and B groups. */
+static inline uint32_t
+topology_regrouped(const struct topology *a, const struct topology *b)
+{
+	return topology_options(a)->grouped ^ topology_options(b)->grouped;
+}
+
+/* Returns the databases that are grouped or paused. Release 0.2.0 can read T only without any. */
+static inline uint32_t
+topology_special_databases(const struct topology *t)
+{
+	return topology_options(t)->grouped | topology_options(t)->paused;
+}
 
 /* Returns how many nodes are marked as replaced. */
 unsigned topology_replaced(const struct topology *t);

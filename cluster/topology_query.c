@@ -40,7 +40,7 @@ topology_ring(const struct topology *t)
 enum ring_kind
 topology_kind(const struct topology *t)
 {
-	return t->options.kind;
+	return t->options.kind | t->options.grouped * RING_GROUPED;
 }
 
 unsigned

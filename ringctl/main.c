@@ -304,6 +304,8 @@ apply_remembered(struct options *o, const bool given[OPTION_LETTERS])
 static bool
 only_reads(const struct command *command, const struct arguments *a)
 {
+	if (command->run == run_databases)
+		return a->count == 0;
 	if (command->run == run_users)
 		return has_word("list check", a->words[0]);
 	return has_word(

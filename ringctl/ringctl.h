@@ -219,6 +219,9 @@ json_t *client_group_at(const struct options *o, const struct address *a, const 
 json_t *operator_group(
     const struct options *o, const struct address *a, const char *group, const char **why);
 
+/* The same on an open connection. */
+json_t *operator_group_on(struct peer_client *op, const char *group, const char **why);
+
 /* ---------------------------------------------------------------- ask.c */
 
 /* What all nodes, or a server by itself, tell of a GROUP of statistics. */

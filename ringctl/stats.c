@@ -190,14 +190,19 @@ operator_group(
     const struct options *o, const struct address *a, const char *group, const char **why)
 {
 	struct peer_client *op = open_instead(o, a, why);
-	json_t *stats;
-	char *text;
-	size_t len;
+	json_t *stats = op != NULL ? operator_group_on(op, group, why) : NULL;
 
-	if (op == NULL)
-		return NULL;
-	text = operator_figures(op, slice_of_string(group), &len, why);
 	operator_close(&op);
+	return stats;
+}
+
+json_t *
+operator_group_on(struct peer_client *op, const char *group, const char **why)
+{
+	size_t len;
+	char *text = operator_figures(op, slice_of_string(group), &len, why);
+	json_t *stats;
+
 	if (text == NULL)
 		return NULL;
 	stats = json_object();

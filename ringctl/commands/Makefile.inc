@@ -6,6 +6,7 @@ ringctl_ringctl_SOURCES += \
 	ringctl/commands/change.c \
 	ringctl/commands/commands.h \
 	ringctl/commands/config.c \
+	ringctl/commands/databases.c \
 	ringctl/commands/downgrade.c \
 	ringctl/commands/failover.c \
 	ringctl/commands/give.c \

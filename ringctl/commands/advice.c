@@ -170,6 +170,15 @@ advise_rollback(json_t *advice, json_t *stats)
 		    "To accept them again, run: ringctl upgrade");
 }
 
+static void
+advise_paused(json_t *advice, const struct topology *t)
+{
+	for (uint32_t left = topology_options(t)->paused; left != 0; left &= left - 1)
+		add(advice,
+		    "database %d is paused, so its commands fail. Repeat ringctl databases group or ungroup if it was interrupted",
+		    __builtin_ctz(left));
+}
+
 json_t *
 advice_of(json_t *troubles, const struct topology *t, json_t *stats)
 {
@@ -200,6 +209,7 @@ advice_of(json_t *troubles, const struct topology *t, json_t *stats)
 		add(advice,
 		    "a node runs version 0.1.0; zones and re-replication are unavailable until it is upgraded");
 	advise_rollback(advice, stats);
+	advise_paused(advice, t);
 	return advice;
 }
 

@@ -160,6 +160,15 @@ json_t *peers_of(const struct topology *t);
 /* Returns T as a list of EPOCH in which the node INDEX is MARKED, that is, owns nothing, or is not. */
 struct topology *marked_list(const struct topology *t, unsigned index, bool marked, uint64_t epoch);
 
+/* ---------------------------------------------------------------- databases.c */
+
+/* GROUPING_DISCARD is GROUPING_OFF for databases that need not be empty; their keys are deleted. */
+enum grouping { GROUPING_ON, GROUPING_OFF, GROUPING_DISCARD };
+
+/* Changes the DATABASES, a bit mask, and replaces *T by the resulting topology. Dies on failure. */
+void change_grouping(
+    const struct options *o, struct topology **t, uint32_t databases, enum grouping goal);
+
 /* ---------------------------------------------------------------- config.c */
 
 /* Returns the names of the settings that differ between the nodes of T, except per-node settings.

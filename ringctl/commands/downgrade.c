@@ -159,6 +159,11 @@ run_downgrade(const struct options *o, const struct arguments *a, enum status *s
 	require_answers(&s, remedy);
 	if (compat_phase(state) == COMPAT_MARKED || compat_phase(state) == COMPAT_DROPPING)
 		reach(&s, compat_state_next(state, COMPAT_DROPPING), remedy);
+	if (topology_special_databases(s.t) != 0) {
+		change_grouping(o, &s.t, topology_special_databases(s.t), GROUPING_DISCARD);
+		(void)ask_nodes(&s);
+		require_answers(&s, remedy);
+	}
 	reach(&s, compat_state_next(state, COMPAT_CLOSED), remedy);
 	deleted = deleted_of(&s) > deleted ? deleted_of(&s) - deleted : 0;
 	topology_free(&s.t);

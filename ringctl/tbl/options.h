@@ -32,7 +32,7 @@ OPTION('U', "users", "FILE", SOME, "users", "ACL file for the users commands")
 OPTION('P', "no-password", NULL, SOME, "users",
     "users add: create a user who authenticates only with a certificate")
 OPTION('w', "wait", "SECONDS", SOME,
-    "nodes replicas rebalance failover downgrade backup restore import",
+    "nodes replicas rebalance failover databases downgrade backup restore import",
     "timeout for a membership change or downgrade (default: 600), and for other waits (60)")
 OPTION('N', "no-wait", NULL, SOME, "nodes replicas rebalance",
     "return as soon as a membership change has started; follow it with ringctl jobs")

@@ -67,7 +67,8 @@ forward_node_timed_out(struct worker *w, unsigned node)
 	/* No node owns the key; or none does for a moment, until the next topology or a lease is there. */
 	if (node >= TOPOLOGY_NODES_MAX && w->cluster->standing != CLUSTER_ANSWERS)
 		return link_now(w) - w->cluster->lapsed >= forward_patience(w);
-	if (node >= TOPOLOGY_NODES_MAX && !w->cluster->votes)
+	if (node >= TOPOLOGY_NODES_MAX && !w->cluster->votes &&
+	    topology_options(w->cluster->topology)->paused == 0)
 		return w->cluster->next == NULL;
 	/* Where nodes vote, one that has the items gets the keys with the next list. */
 	down = &w->cluster->forward->down[node < TOPOLOGY_NODES_MAX ? node : TOPOLOGY_NODES_MAX];

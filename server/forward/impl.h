@@ -27,12 +27,12 @@ struct forward_worker {
 	/* Routes: see route.h. */
 	struct route_cache *routes;
 	enum ring_kind ring;
+	bool is_changing; /* keys may have been released, or a database is paused */
 	bool copies_lack; /* ROUTES has keys whose copies could not be believed yet */
 	struct filled filled;
 	bool distrusted[TOPOLOGY_NODES_MAX]; /* by node: reader_trusts failed at the last tick */
 
-	/* Inner connections by protocol, for commands whose key has become this node's while they waited to be
-	 * sent again. */
+	/* Inner connections by protocol, for retried commands whose key has become this node's. */
 	struct conn *inner[PROTOCOLS];
 
 	/* Requests to other nodes (request.h): those that will be asked again, and those that output waits for.

@@ -275,7 +275,7 @@ reader_of(struct conn *c, struct store_key *key, int owner)
 
 	ASSERT(worker_is_own(c->worker) && !c->inner && owner != ROUTE_LOCAL);
 	if (likely(is_there(c->worker, (unsigned)owner)) ||
-	    awaits_write(LIST_FIRST(&c->forwards), owner))
+	    awaits_write(LIST_FIRST(&c->forwards), owner) || route_is_paused(c->worker, key))
 		return owner;
 	reader = next_holder(c->worker, key, owner, 0);
 	if (reader == owner && is_lost(c->worker, owner))
@@ -290,7 +290,8 @@ reader_again(struct forward *f, struct store_key *key)
 	int owner = route(w, key, true), reader;
 
 	ASSERT(f->reads && f->state == FORWARD_IDLE);
-	if (owner == ROUTE_LOCAL || (is_there(w, (unsigned)owner) && !f->declined))
+	if (owner == ROUTE_LOCAL || (is_there(w, (unsigned)owner) && !f->declined) ||
+	    route_is_paused(w, key))
 		return owner;
 	f->declined = false;
 	if (awaits_write(LIST_NEXT(f, entry), owner)) {
@@ -313,7 +314,7 @@ reader_may_answer(struct worker *w, struct store_key *key, enum reader_right rig
 		hide_if_stale(w, key);
 		return true;
 	}
-	if (right == READER_OWNS || !may_answer(w))
+	if (right == READER_OWNS || !may_answer(w) || route_is_paused(w, key))
 		return false;
 	if (is_voted(w)) {
 		const uint32_t point = point_of(w, key);

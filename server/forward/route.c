@@ -4,6 +4,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/key_name.h"
 #include "cluster/ring.h"
 #include "cluster/topology.h"
 #include "server/core/worker.h"
@@ -105,15 +106,45 @@ is_held(struct worker *w, const struct store_key *key)
 	return look_end(&look, &view, STORE_READ_META) && held;
 }
 
+void
+route_follow(struct worker *w)
+{
+	const struct cluster_worker *cw = w->cluster;
+
+	cw->forward->ring = topology_kind(cw->topology);
+	cw->forward->is_changing = cw->next != NULL || topology_options(cw->topology)->paused != 0;
+}
+
+bool
+route_is_paused(const struct worker *w, const struct store_key *key)
+{
+	const unsigned db = key_name_db(slice_of(key->data, key->len));
+
+	return db != 0 && (topology_options(w->cluster->topology)->paused >> db & 1);
+}
+
+/* Returns the lower 16 bits of the slot of KEY. */
+static uint64_t
+find_slot(struct worker *w, const struct store_key *key)
+{
+	const struct cluster_worker *cw = w->cluster;
+	bool is_released = false;
+
+	if (unlikely(cw->forward->is_changing)) {
+		if (route_is_paused(w, key))
+			return ROUTE_NODE;
+		is_released = cw->next != NULL;
+	}
+	return !is_released && is_held(w, key) ? cw->self + 1u : ask_ring(w, key);
+}
+
 static __attribute__((noinline)) uint64_t
 learn(struct worker *w, const struct store_key *key, struct route_set *set)
 {
 	ASSERT(worker_is_own(w));
 	for (unsigned i = ROUTE_WAYS - 1; i > 0; i--)
 		set->slots[i] = set->slots[i - 1];
-	set->slots[0] = (key->hash & ~(uint64_t)UINT16_MAX) |
-	    (likely(w->cluster->next == NULL) && is_held(w, key) ? w->cluster->self + 1u
-								 : ask_ring(w, key));
+	set->slots[0] = (key->hash & ~(uint64_t)UINT16_MAX) | find_slot(w, key);
 	return set->slots[0];
 }
 

@@ -54,4 +54,10 @@ int route(struct worker *w, const struct store_key *key, bool reads);
  * False once this node has handed keys over for the next topology. */
 bool route_is_marked(const struct worker *w);
 
+/* Call this when W has taken a topology or released keys. */
+void route_follow(struct worker *w);
+
+/* Whether KEY is in a paused database. No node executes its commands, so they wait. */
+bool route_is_paused(const struct worker *w, const struct store_key *key);
+
 #endif

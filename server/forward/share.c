@@ -49,6 +49,8 @@ keeps_all(const struct cluster *cl, const struct key_share *share, const struct 
 {
 	struct arcs arcs = arcs_of(share->topology, t);
 
+	if (topology_regrouped(share->topology, t) != 0)
+		return false;
 	while (topology_digest(t) != *checked && arcs_next(&arcs))
 		if (cluster_owns(cl, share->topology, (uint32_t)arcs.begin) &&
 		    !cluster_owns(cl, t, (uint32_t)arcs.begin))

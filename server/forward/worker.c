@@ -33,7 +33,7 @@ forward_init(struct worker *w)
 	w->cluster->forward = fw;
 	forward_names_take(w);
 	fw->routes = route_cache_new();
-	fw->ring = topology_kind(w->cluster->topology);
+	route_follow(w);
 	return fw->routes != NULL;
 }
 
@@ -75,6 +75,7 @@ forward_turn_begin(struct worker *w)
 
 	ASSERT(worker_is_own(w));
 	route_cache_clear(fw->routes);
+	route_follow(w);
 	forward_names_take(w);
 	order_pause(w);
 	memset(fw->down, 0, sizeof(fw->down));
@@ -85,6 +86,7 @@ void
 forward_on_release(struct worker *w)
 {
 	ASSERT(worker_is_own(w) && w->cluster->next != NULL);
+	route_follow(w);
 	route_cache_clear(w->cluster->forward->routes);
 }
 

@@ -182,8 +182,9 @@ void
 compat_review(struct membership_thread *t)
 {
 	struct cluster *cl = t->cluster;
-	/* Old releases cannot read a topology with hash tags. */
-	const bool may_be_old = !(topology_kind(cl->topology) & RING_HASH_TAGS);
+	/* Old releases cannot read a topology with hash tags or grouped databases. */
+	const bool may_be_old = !(topology_kind(cl->topology) & RING_HASH_TAGS) &&
+	    topology_special_databases(cl->topology) == 0;
 	uint64_t old = 0, unknown = 0;
 
 	for (size_t i = topology_count(cl->topology); i-- > 0;) {

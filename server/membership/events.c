@@ -5,6 +5,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "base/key_name.h"
 #include "base/log.h"
 #include "server/keeper/keeper.h"
 #include "server/membership/impl.h"
@@ -84,6 +85,14 @@ describe_change(char text[EVENT_CHANGE_MAX], const struct topology *from, const 
 		add_clause(text, "change replicas from %u to %u", was->replicas, is->replicas);
 	if (was->points != is->points)
 		add_clause(text, "change ring points from %u to %u", was->points, is->points);
+	for (unsigned db = 0; db < KEY_DATABASES; db++) {
+		if ((was->grouped ^ is->grouped) >> db & 1)
+			add_clause(text, "%s database %u",
+			    is->grouped >> db & 1 ? "group" : "ungroup", db);
+		if ((was->paused ^ is->paused) >> db & 1)
+			add_clause(
+			    text, "%s database %u", is->paused >> db & 1 ? "pause" : "resume", db);
+	}
 	return text[0] != '\0';
 }
 

@@ -14,6 +14,7 @@
 #include "server/link/cluster.h"
 #include "server/membership/impl.h"
 #include "server/membership/inherit.h"
+#include "server/membership/regroup.h"
 #include "server/membership/release.h"
 #include "server/membership/thread.h"
 #include "server/membership/votes.h"
@@ -74,7 +75,7 @@ follows(const struct topology *old, const struct topology *t)
 	if (topology_epoch(t) <= topology_epoch(old))
 		return false;
 	if (slice_equal(topology_options(t)->cluster, topology_options(old)->cluster) &&
-	    topology_kind(t) == topology_kind(old))
+	    topology_same_kind(t, old))
 		return true;
 	log_warn("rejected topology epoch %llu: it has a different cluster ID or ring type",
 	    (unsigned long long)topology_epoch(t));
@@ -87,6 +88,7 @@ struct passage {
 	struct unchanged unchanged;
 	struct stale_ownership *stale; /* NULL = nothing in the store is stale so far */
 	bool clean; /* a walk has removed what was not held by the topology that ends next */
+	struct regrouping *regrouping;
 };
 
 /* FROM, which is the function's from then on, ends as TO begins: the store may have items that this node did not hold by
@@ -100,6 +102,7 @@ pass(struct passage *p, struct topology *from, const struct topology *to)
 	const bool drops = inherit(p->cl, from, to, &dropped);
 	bool same;
 
+	regroup_note(p->regrouping, from, to);
 	unchanged_follow(&p->unchanged, from, to, p->cl->node_id);
 	same = p->unchanged.own < until;
 	if ((p->clean || same) && !drops) {
@@ -146,6 +149,7 @@ pass_resumed(struct passage *p, const struct topology *from, const struct topolo
 static bool
 pass_unknown(struct passage *p, struct topology *from, const struct topology *t)
 {
+	regroup_note(p->regrouping, from, t);
 	unchanged_begin(&p->unchanged, t);
 	replicate_refill(p->cl->replicate, topology_epoch(t));
 	p->stale = stale_ownership_unknown(from, topology_epoch(t));
@@ -187,7 +191,7 @@ knows_all_until(struct cluster *cl, const struct topology *old, const struct top
  * worker uses it any more. Where this node has missed topologies that it cannot learn, nobody knows what it did not hold:
  * all items count as stale. False where memory is out. */
 static bool
-retire(struct cluster *cl, const struct topology *t)
+retire(struct cluster *cl, const struct topology *t, struct regrouping *regrouping)
 {
 	struct topology *old = (struct topology *)(uintptr_t)cl->topology, *copy;
 	uint64_t epoch = topology_epoch(old);
@@ -195,7 +199,7 @@ retire(struct cluster *cl, const struct topology *t)
 	bool known = resumed != NULL || knows_all_until(cl, old, t);
 	uint64_t since = cl->unchanged.epoch == epoch ? cl->unchanged.own : epoch;
 	bool clean = replicate_marked_epoch(cl->replicate) >= since, goes_on = known && !clean;
-	struct passage p = {cl, cl->unchanged, goes_on ? cl->stale : NULL, clean};
+	struct passage p = {cl, cl->unchanged, goes_on ? cl->stale : NULL, clean, regrouping};
 	struct stale_ownership *retired = NULL;
 	bool passed;
 
@@ -280,6 +284,7 @@ publish_topology(struct cluster *cl, struct topology *t)
 	const struct timespec moment = {0, 1000000};
 	const struct topology *before = cl->topology; /* valid until the next publish_reap */
 	const uint64_t begun = monotonic_ms();
+	struct regrouping regrouping = {{0}};
 
 	ASSERT(membership_thread_is_own(cl->thread));
 	if (!follows(cl->topology, t)) {
@@ -288,7 +293,7 @@ publish_topology(struct cluster *cl, struct topology *t)
 	}
 	while (!publish_reap(cl))
 		(void)nanosleep(&moment, NULL);
-	if (!retire(cl, t)) {
+	if (!retire(cl, t, &regrouping)) {
 		log_error("cannot apply a topology change: out of memory");
 		topology_free(&t);
 		return false;
@@ -301,6 +306,7 @@ publish_topology(struct cluster *cl, struct topology *t)
 	/* No worker may give a version of the epoch before for a key that it holds by T: the versions come first. */
 	publish_version_stride(cl, t);
 	store_seqno_raise(cl->server->store, topology_epoch(t) << TOPOLOGY_EPOCH_SHIFT);
+	regroup_flush(&regrouping, cl->server->store);
 	store_relaxed(&cl->thread->epoch, topology_epoch(t));
 	store_release(&cl->topology, t);
 	wake_workers(cl);

@@ -165,7 +165,7 @@ is_ours(const struct cluster *cl, const struct saved *saved)
 
 	return saved->node == cl->node_id &&
 	    topology_find_id(saved->topology, cl->node_id, &self) &&
-	    topology_kind(saved->topology) == topology_kind(cl->topology) &&
+	    topology_same_kind(saved->topology, cl->topology) &&
 	    slice_equal(topology_options(saved->topology)->cluster,
 		topology_options(cl->topology)->cluster);
 }
@@ -177,6 +177,16 @@ starts_from_saved(const struct cluster *cl, const struct saved *saved)
 	return cl->server->settings->peers == NULL ||
 	    saved->peers == topology_digest(cl->topology) ||
 	    job_is_reached(saved->topology, cl->topology);
+}
+
+#define REGROUPED "they were saved with other grouped databases; see ringctl databases"
+
+/* Whether the node starts with a new --peers, by which loaded items would have other points. */
+static bool
+forgets_groups(const struct recovery *r, const struct topology *top)
+{
+	return r->saved.topology != NULL && !r->from_saved &&
+	    topology_regrouped(r->saved.topology, top) != 0;
 }
 
 static void
@@ -415,6 +425,8 @@ judge_by_map(struct cluster *cl, const struct keeper_message *m, const struct to
 	if (!is_eligible(cl, top)) {
 		r->state = RECOVERY_DONE;
 		logged_abandon(r->logged);
+	} else if (forgets_groups(r, top)) {
+		discard_items(cl, REGROUPED);
 	} else if (names_saved_process(cl, m)) {
 		if (r->logged != NULL)
 			r->incarnation = m->incarnation;
@@ -537,6 +549,8 @@ judge_by_peers(struct membership_thread *t, bool overdue)
 		    r->logged != NULL
 			? "too few peers can confirm that the journal is current"
 			: "too few peers can confirm that the memory file is current");
+	else if (forgets_groups(r, cl->topology))
+		discard_items(cl, REGROUPED);
 	else if (!vouched && replicated && !r->from_saved && epoch_of(all.newest) > 1)
 		judge_by_versions(cl, &all);
 	else

@@ -21,6 +21,7 @@
 #include "server/membership/coverage.h"
 #include "server/membership/downgrade.h"
 #include "server/membership/membership.h"
+#include "server/membership/regroup.h"
 #include "server/membership/votes.h"
 #include "server/replicate/attach.h"
 #include "server/replicate/replicate.h"
@@ -185,6 +186,8 @@ membership_on_stats(struct link *l, const struct frame *frame)
 		replicate_tell_figures(link_worker(l), &r.sink);
 	} else if (slice_is(frame->body, "compat")) {
 		downgrade_tell(link_worker(l)->cluster->cluster, &r.sink);
+	} else if (slice_is(frame->body, "regroup")) {
+		regroup_tell_progress(link_worker(l), &r.sink);
 	} else if (slice_is(frame->body, "job")) {
 		tell_job(&r.sink, &link_worker(l)->cluster->cluster->job);
 		tell_voters(&r.sink, link_worker(l)->cluster);
@@ -445,6 +448,7 @@ tell_cluster(struct stats_sink *sink, const struct cluster_worker *cw)
 	STAT_TEXT(upgrade_phase, TEXT, "",
 	    slice_of_string(compat_phase_name(compat_phase(compat_state(cw->cluster)))),
 	    "unmarked; marked once nodes of 0.2.0 are rejected; dropping or closed after ringctl downgrade");
+	regroup_tell_setting(t, sink);
 }
 
 void

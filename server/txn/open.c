@@ -105,10 +105,11 @@ static bool
 guard_key(struct txn *t, struct slice name)
 {
 	const struct key_parts key = key_name_parse(name);
+	const enum ring_kind kind = topology_kind(t->worker->cluster->topology);
 	struct slice tag = ring_hash_tag(key.head);
 
-	if (tag.len > KEY_HEAD_MAX ||
-	    (key.db == 0 && !(topology_kind(t->worker->cluster->topology) & RING_HASH_TAGS)))
+	if (tag.len > KEY_HEAD_MAX || ring_kind_groups(kind, key.db) ||
+	    (key.db == 0 && !(kind & RING_HASH_TAGS)))
 		tag.len = 0;
 	if (tag.len == 0)
 		t->reach = TXN_WIDE;

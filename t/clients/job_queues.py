@@ -49,9 +49,10 @@ def sidekiq_jobs(ports, _):
 def bullmq_jobs(ports, _):
     with tempfile.TemporaryDirectory(prefix="ringcache-") as directory:
         run("npm", "npm", "install", "--silent", "--ignore-scripts", "--omit=optional", "--prefix", directory, BULLMQ)
-        # The keys of the first queue are spread over all nodes, and those of the second have one primary.
-        for db, queue in ((0, "spread"), (1, "{tagged}")):
+        # The keys of the first queue are spread over all nodes, and those of the others have one primary.
+        for db, queue in ((0, "spread"), (1, "{tagged}"), (4, "grouped")):
             run("node", "node", "bullmq_jobs.js", directory, db, queue, *ports)
 
 
-run_applications([celery_tasks, sidekiq_jobs, bullmq_jobs], __doc__)
+run_applications([celery_tasks, sidekiq_jobs, bullmq_jobs], __doc__, grouped=[4])
+run_applications([celery_tasks, sidekiq_jobs], __doc__, grouped=[2, 3])

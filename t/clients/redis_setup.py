@@ -48,8 +48,9 @@ def reference(program):
             process.kill()
 
 
-def run_applications(stories, description):
-    """Runs each story with the ports of three nodes that allow scripts, or of the --reference server."""
+def run_applications(stories, description, grouped=()):
+    """Runs each story with the ports of three nodes that allow scripts, or of the --reference server.
+    The nodes group the databases in GROUPED."""
     arguments = testlib.arguments_of(description, reference="")
     if arguments.reference:
         with reference(arguments.reference) as port:
@@ -57,4 +58,6 @@ def run_applications(stories, description):
         return
     with testlib.Cluster(3, ["-m", "64", "-t", "2", "--peer-timeout=60000", "--failover=off", "--scripts", "-M"]) as cluster:
         cluster.wait_linked()
+        for db in grouped:
+            cluster.ringctl("databases", "group", str(db))
         testlib.tell(stories, arguments, lambda _: contextlib.nullcontext([node.port for node in cluster.nodes]))

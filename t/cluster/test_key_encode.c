@@ -117,3 +117,35 @@ Test(key_encode, a_topology_carries_hash_tags)
 	topology_free(&tagged);
 	topology_free(&decoded);
 }
+
+Test(key_encode, a_grouped_database_moves_no_other_key)
+{
+	for (enum ring_kind kind = 0; kind < RING_KINDS; kind++) {
+		const enum ring_kind grouped = kind | RING_GROUPED << 15;
+
+		cr_assert_eq(point_of(grouped, 15, SLICE_LITERAL("{a}")),
+		    point_of(grouped, 15, SLICE_LITERAL("b")));
+		cr_assert_eq(point_of(grouped, 14, SLICE_LITERAL("b")),
+		    point_of(kind, 14, SLICE_LITERAL("b")));
+		cr_assert_eq(point_of(grouped, 0, SLICE_LITERAL("b")),
+		    point_of(kind, 0, SLICE_LITERAL("b")));
+		cr_assert(ring_key_is_tagged(grouped, SLICE_LITERAL(KEY_MAGIC "\x8fk")));
+		cr_assert_not(ring_key_is_tagged(grouped, SLICE_LITERAL(KEY_MAGIC "\x8ek")));
+	}
+}
+
+Test(key_encode, a_topology_groups_only_databases_1_to_15)
+{
+	static const char *const masks[] = {"65534:2", "1:0", "0:1", "65536:0", "2", "2:", "2:0:0"};
+
+	for (size_t i = 0; i < sizeof(masks) / sizeof(masks[0]); i++) {
+		struct topology *t;
+		char text[80];
+
+		(void)snprintf(
+		    text, sizeof(text), "ringcache-topology 1 1 c native:%s 0 0 a:1", masks[i]);
+		cr_assert_eq(topology_decode(&t, slice_of_string(text)),
+		    i == 0 ? TOPOLOGY_OK : TOPOLOGY_BAD_RING);
+		topology_free(&t);
+	}
+}

@@ -1,4 +1,5 @@
 /* t/membership/test_publish.c: topologies that a node is offered, those that it has missed, and an epoch that is used up. */
+#include "slab/flush.h"
 #include "t/membership/scene.h"
 
 #define POINTS 1000u
@@ -135,6 +136,35 @@ an_epoch_that_is_used_up_is_renewed(void **state)
 	scene_end(&s);
 }
 
+static uint64_t
+flushed_up_to(const struct scene *s, const char *name)
+{
+	struct store *st = s->cluster->server->store;
+	const struct store_key key = store_key(st, name, strlen(name));
+
+	return store_flushed_key(st, &key);
+}
+
+/* Database 1 was grouped in epoch 2 only. */
+static void
+a_missed_grouping_flushes_its_database(void **state)
+{
+	struct scene s;
+
+	(void)state;
+	scene_begin(&s, 3, 0);
+	history_learn(&s.cluster->history,
+	    SLICE_LITERAL("ringcache-topology 1 2 test native:2:0 0 0 a=x:1,b=x:2,c=x:3"));
+	hear(&s, "a=x:1,b=x:2,c=x:3", 3, false);
+	assert_int_equal(scene_epoch(&s), 3);
+	assert_int_equal(
+	    flushed_up_to(&s, KEY_MAGIC "\x81k"), (UINT64_C(3) << TOPOLOGY_EPOCH_SHIFT) - 1);
+	assert_int_equal(flushed_up_to(&s, KEY_MAGIC "\x82k"), 0);
+	assert_int_equal(flushed_up_to(&s, "k"), 0);
+	assert_int_equal(s.cluster->unchanged.own, 3);
+	scene_end(&s);
+}
+
 int
 main(void)
 {
@@ -143,6 +173,7 @@ main(void)
 	    cmocka_unit_test(what_lacks_a_topology_before_it_waits),
 	    cmocka_unit_test(keys_are_taken_when_they_are_released),
 	    cmocka_unit_test(an_epoch_that_is_used_up_is_renewed),
+	    cmocka_unit_test(a_missed_grouping_flushes_its_database),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);

@@ -94,6 +94,7 @@ def an_old_member_blocks_redis(cluster):
     with testlib.Connection(first.port) as text:
         assert text.ask(b"flush_prefix plain:\r\n").startswith(b"SERVER_ERROR " + refusal.encode())
     ringctl_refuses(cluster, "upgrade", refusal)
+    ringctl_refuses(cluster, "databases", refusal, "group", "2")
     assert old.stop() == 0
     assert is_refusal(redis(first, "SET", "k", "v"), refusal)
     assert keeps_plain_items(first)
@@ -147,6 +148,8 @@ def the_way_back(cluster):
     cluster.ringctl("upgrade")
     assert "Redis" not in " ".join(cluster.ringctl("status")["advice"])
     write(first, 0, "SET", b"timed:" + KEYS[0], "again", "EX", "600")
+    cluster.ringctl("databases", "group", "2")
+    write(first, 2, "SET", "grouped", "redis")
     cluster.ringctl("downgrade")
     for number in range(3 if arguments.all else 1):
         replace(cluster, number, OLD)
