@@ -244,6 +244,10 @@ logfile_record_fill(char *to, const struct logfile_record *r)
 		*to++ = (char)(r->ms & 0xff);
 		*to++ = (char)(r->ms >> 8);
 	}
+	if (unlikely(r->group != 0)) {
+		*kind |= LOGFILE_KIND_GROUP;
+		to = put_u32(to, r->group);
+	}
 	bytes_copy(slice_copy_short(to, r->key), r->value.ptr, r->value.len);
 }
 
@@ -277,6 +281,8 @@ has_valid_parts(const struct logfile_record *r)
 static bool
 is_valid(const struct logfile_record *r)
 {
+	if (unlikely(r->kind == LOGFILE_COMMIT))
+		return r->group != 0 && r->key.len == 0 && !r->in_parts;
 	if (r->kind < LOGFILE_PUT || r->kind > LOGFILE_LEAD ||
 	    (r->kind >= LOGFILE_EDITS && r->type == LOGFILE_STRING) || r->seqno > LOGFILE_SEQNO_MAX)
 		return false;
@@ -291,12 +297,13 @@ read_fields(struct logfile_record *r, const char *p, size_t length)
 	const uint8_t kind = (uint8_t)p[4], nkey = (uint8_t)p[6], marks = (uint8_t)p[7];
 	const size_t ms_at = LOGFILE_RECORD_HEAD + ((marks & MARK_VERSION) ? 8u : 0u) +
 	    ((marks & MARK_IN_PARTS) ? 8u : 0u);
-	const size_t head = ms_at + ((kind & KIND_MS) ? 2u : 0u);
+	const size_t head =
+	    ms_at + ((kind & KIND_MS) ? 2u : 0u) + (logfile_record_has_group(p) ? 4u : 0u);
 
 	if (head + nkey > length)
 		return false;
 	r->kind = (uint8_t)logfile_record_kind(p);
-	r->cause = (uint8_t)((kind & ~KIND_MS) >> CAUSE_SHIFT);
+	r->cause = (uint8_t)((kind & ~(KIND_MS | LOGFILE_KIND_GROUP)) >> CAUSE_SHIFT);
 	r->type = (uint8_t)p[5];
 	r->marks = marks & MARKS_ITEM;
 	r->warmth = marks >> WARMTH_SHIFT;
@@ -305,6 +312,7 @@ read_fields(struct logfile_record *r, const char *p, size_t length)
 	r->expiry = get_u32(p + 16);
 	r->flags = get_u32(p + 20);
 	r->version = (marks & MARK_VERSION) ? get_u64(p + LOGFILE_RECORD_HEAD) : 0;
+	r->group = logfile_record_has_group(p) ? get_u32(p + head - 4) : 0;
 	r->key = slice_of(p + head, nkey);
 	r->value = slice_of(p + head + nkey, length - head - nkey);
 	r->size = r->in_parts ? get_u32(p + ms_at - 8) : (uint32_t)r->value.len;

@@ -13,7 +13,7 @@
 
 #include "base/slice.h"
 
-#define LOGFILE_VERSION 2u
+#define LOGFILE_VERSION 3u
 
 enum logfile_result {
 	LOGFILE_OK,
@@ -76,6 +76,9 @@ enum {
 	LOGFILE_SEALED = 1,  /* the last block of a segment, whose successor exists */
 	LOGFILE_CLEAN = 2,   /* the last block before an orderly stop */
 	LOGFILE_PARTIAL = 4, /* the log lacks items that the store had */
+	LOGFILE_GROUPED = 8, /* a record of this block has a group */
+	LOGFILE_PROVISIONAL =
+	    16, /* its records count only if its run has a later block without this */
 };
 
 struct logfile_block {
@@ -108,19 +111,19 @@ enum logfile_result logfile_block_decode(
 /* ---------------------------------------------------------------- records
  *
  *	 0      4    5    6    7     8     16     20    24
- *	 +------+----+----+----+-----+-----+------+-----+- - - - -+- - - - - - -+- - +---+-----+-------+
- *	 |length|kind|type|nkey|marks|seqno|expiry|flags| version | size, offset| ms |key|value|padding|
- *	 +------+----+----+----+-----+-----+------+-----+- - - - -+- - - - - - -+- - +---+-----+-------+
+ *	 +------+----+----+----+-----+-----+------+-----+- - - - -+- - - - - - -+- - +- - -+---+-----+-------+
+ *	 |length|kind|type|nkey|marks|seqno|expiry|flags| version | size, offset| ms |group|key|value|padding|
+ *	 +------+----+----+----+-----+-----+------+-----+- - - - -+- - - - - - -+- - +- - -+---+-----+-------+
  *
- * LENGTH excludes the zeros that pad a record to a multiple of 4 bytes. Bits 4 to 6 of KIND are
- * the cause, and its top bit says that MS is present. The upper two bits of MARKS are the warmth; the
- * two below them say whether the other optional fields are present.
+ * LENGTH excludes the zeros that pad a record to a multiple of 4 bytes. Bits 4 and 5 of KIND are
+ * the cause; bits 6 and 7 say that GROUP and MS are present. The upper two bits of MARKS are the
+ * warmth; the two below them say whether the other optional fields are present.
  *
  * A value may come in parts: PIECEs in order and then a PUT, each with the same key, sequence number
  * and SIZE, and with the OFFSET of its bytes. The item exists only after the PUT, which may be empty. */
 
 #define LOGFILE_RECORD_HEAD     24u
-#define LOGFILE_RECORD_HEAD_MAX 42u
+#define LOGFILE_RECORD_HEAD_MAX 46u
 #define LOGFILE_KEY_MAX         250u
 #define LOGFILE_VALUE_MAX       (1u << 30)
 #define LOGFILE_SEQNO_MAX       ((UINT64_C(1) << 61) - 1)
@@ -147,6 +150,8 @@ enum logfile_kind {
 	LOGFILE_EDITS,   /* of the item whose sequence number is VERSION; 0 = of an empty one */
 	LOGFILE_ENTRIES, /* from the rank FLAGS on, of a tree that has VERSION entries */
 	LOGFILE_LEAD,    /* in a backup: bytes that precede the value of the next record */
+
+	LOGFILE_COMMIT, /* without a key: the records of GROUP count */
 };
 
 enum logfile_cause {
@@ -171,6 +176,7 @@ struct logfile_record {
 	uint16_t ms;     /* milliseconds added to the expiry, up to 1000 */
 	uint32_t flags;
 	uint32_t size, offset; /* with IN_PARTS; else the decoder sets VALUE.len and 0 */
+	uint32_t group;        /* in a journal; 0 = none */
 	uint64_t seqno;
 	uint64_t version; /* the CAS token, if a client chose it; 0 = SEQNO */
 	struct slice key, value;
@@ -186,7 +192,7 @@ static inline size_t
 logfile_record_length(const struct logfile_record *r)
 {
 	return LOGFILE_RECORD_HEAD + (r->version != 0 ? 8u : 0u) + (r->in_parts ? 8u : 0u) +
-	    (r->ms != 0 ? 2u : 0u) + r->key.len + r->value.len;
+	    (r->ms != 0 ? 2u : 0u) + (r->group != 0 ? 4u : 0u) + r->key.len + r->value.len;
 }
 
 /* The bytes that R takes with its padding. That must not exceed LOGFILE_PAYLOAD_MAX. */
@@ -207,6 +213,14 @@ static inline enum logfile_kind
 logfile_record_kind(const char *p)
 {
 	return (enum logfile_kind)(p[4] & 15);
+}
+
+#define LOGFILE_KIND_GROUP 0x40u
+
+static inline bool
+logfile_record_has_group(const char *p)
+{
+	return (uint8_t)p[4] & LOGFILE_KIND_GROUP;
 }
 
 /* Takes the record at the front off *BYTES; its key and value point into them. Any result but

@@ -3,11 +3,14 @@ server_journal_libjournal_a_SOURCES = \
 	server/journal/bell.h \
 	server/journal/buffer.c server/journal/buffer.h \
 	server/journal/disk.c server/journal/disk.h \
+	server/journal/group.c server/journal/group.h \
 	server/journal/impl.h \
 	server/journal/journal.c server/journal/journal.h \
 	server/journal/key_list.c server/journal/key_list.h \
 	server/journal/load.c \
+	server/journal/lookahead.c server/journal/lookahead.h \
 	server/journal/observe.c \
+	server/journal/open_groups.c server/journal/open_groups.h \
 	server/journal/plan.c \
 	server/journal/prefetch.c server/journal/prefetch.h \
 	server/journal/reader.c server/journal/reader.h \
@@ -18,5 +21,6 @@ server_journal_libjournal_a_SOURCES = \
 	server/journal/segments.c \
 	server/journal/state.c \
 	server/journal/syncer.c \
+	server/journal/unfinished.c server/journal/unfinished.h \
 	server/journal/writer.c
 EXTRA_DIST += server/journal/README.md

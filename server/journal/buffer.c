@@ -71,14 +71,14 @@ buffer_overflow(struct journal_buffer *b)
 }
 
 struct slice
-buffer_peek(const struct journal_buffer *b, size_t most, bool *has_deferred)
+buffer_peek(const struct journal_buffer *b, size_t most, unsigned *kinds)
 {
 	const size_t offset = b->tail & (b->size - 1);
 	const size_t reserved = buffer_used(b) & ~(size_t)BUFFER_OVERFLOWED;
 	const char *first = b->bytes + offset;
+	unsigned found = 0;
 	size_t n = 0;
 
-	*has_deferred = false;
 	while (n < reserved && offset + n < b->size) {
 		const size_t size = logfile_padded(
 		    le32toh(load_acquire((const uint32_t *)(const void *)(first + n))));
@@ -86,9 +86,10 @@ buffer_peek(const struct journal_buffer *b, size_t most, bool *has_deferred)
 		if (size == 0 || (n > 0 && n + size > most))
 			break;
 		__builtin_prefetch(first + n + 1024);
-		*has_deferred |= logfile_record_kind(first + n) == LOGFILE_DEFERRED;
+		found |= 1u << logfile_record_kind(first + n) | logfile_record_has_group(first + n);
 		n += size;
 	}
+	*kinds = found;
 	return slice_of(first, n);
 }
 
@@ -103,10 +104,10 @@ bool
 buffer_discard(struct journal_buffer *b)
 {
 	const uint64_t head = load_relaxed(&b->head), end = head & ~(uint64_t)BUFFER_OVERFLOWED;
-	bool has_deferred;
+	unsigned kinds;
 
 	while (b->tail < end) {
-		const size_t n = buffer_peek(b, b->size, &has_deferred).len;
+		const size_t n = buffer_peek(b, b->size, &kinds).len;
 
 		if (n == 0)
 			return false;

@@ -92,9 +92,11 @@ buffer_has_overflowed(const struct journal_buffer *b)
 
 /* ---------------------------------------------------------------- for the consumer */
 
+enum { BUFFER_HAS_GROUP = 1 }; /* no kind has the number 0 */
+
 /* Returns published records from the tail on: at most MOST bytes, unless the first record alone is
- * longer. *HAS_DEFERRED tells whether one of them is a LOGFILE_DEFERRED. */
-struct slice buffer_peek(const struct journal_buffer *b, size_t most, bool *has_deferred);
+ * longer. *KINDS gets a bit for each of their kinds, and BUFFER_HAS_GROUP if one has a group. */
+struct slice buffer_peek(const struct journal_buffer *b, size_t most, unsigned *kinds);
 
 /* Frees the first N bytes, which buffer_peek has returned. */
 void buffer_take(struct journal_buffer *b, size_t n);

@@ -16,8 +16,10 @@
 #include "server/journal/bell.h"
 #include "server/journal/buffer.h"
 #include "server/journal/disk.h"
+#include "server/journal/group.h"
 #include "server/journal/journal.h"
 #include "server/journal/key_list.h"
+#include "server/journal/unfinished.h"
 #include "slab/flush.h"
 #include "slab/store.h"
 #include "slab/structure.h"
@@ -48,6 +50,7 @@ struct mark {
 	uint64_t bytes; /* written by this process */
 	uint64_t as_of; /* all changes before this time, in microseconds, are included */
 	uint32_t base;  /* see struct logfile_block */
+	uint64_t firm;  /* the position behind the last block that is not provisional */
 };
 
 /* A run is an unbroken series of changes in the files. A failure ends it, and the next one begins. */
@@ -95,6 +98,8 @@ struct writer {
 	uint32_t base;
 	uint64_t block_at;                 /* when the last block was written */
 	uint64_t probe_position, probe_at; /* what the buffer's head was, and when */
+	struct unfinished unfinished;
+	bool is_provisional; /* the last block was */
 };
 
 struct syncer {
@@ -158,6 +163,7 @@ struct journal {
 	struct key_list *drops; /* during the load: takes the keys of evicted items */
 	struct journal_loaded loaded;
 	char *loaded_note;
+	struct buffer skipped_note;
 	bool exists;
 
 	/* Atomic, and rarely written. */
@@ -174,6 +180,7 @@ struct journal {
 
 	/* Atomic. */
 	_Alignas(64) uint64_t wanted; /* the position of journal_hurry */
+	uint32_t last_group, open_groups;
 	struct bell writer_bell, syncer_bell, saver_bell;
 	_Alignas(64) uint64_t safe; /* journal_synced */
 	uint64_t disk_bytes, segment_count, dropped_segments, skipped_values, snapshot_percent;
@@ -215,7 +222,7 @@ struct journal {
 	bool filling_holes; /* the log has holes until the snapshot is written */
 	uint32_t snapshot_base;
 	uint64_t snapshot_end; /* a position */
-	uint64_t snapshot_began_at, snapshot_ended_at, bytes_after_snapshot;
+	uint64_t snapshot_began_at, snapshot_walked_at, snapshot_ended_at, bytes_after_snapshot;
 
 	STAILQ_HEAD(, deferred) deferred;
 	struct deferred *next_deferred; /* the first that the saver has not finished */
@@ -329,6 +336,20 @@ struct slice journal_packed_value(
 /* Appends the tail of a structure's KEY to TO. The stripe is locked. */
 void journal_add_tail(const struct store *st, const struct store_key *key,
     const struct store_view *view, struct buffer *to);
+
+/* ---------------------------------------------------------------- group.c, for the observer */
+
+extern _Thread_local struct journal_group *journal_current_group;
+
+/* The group for the record of M, or 0. Only if the thread has a current group. */
+uint32_t journal_group_join(struct journal *j, const struct store_mutation *m);
+
+/* True if M deletes the source of a move, which journal_move_end will log. The same condition. */
+bool journal_move_takes(struct journal *j, const struct store_mutation *m);
+
+/* If M stores the target of a move, names the source in R, whose value then lies in ROOM. */
+void journal_move_describe(
+    const struct store_mutation *m, struct logfile_record *r, struct buffer *room);
 
 /* ---------------------------------------------------------------- save_tree.c */
 

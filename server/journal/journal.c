@@ -45,8 +45,10 @@ journal_free(struct journal *j)
 	journal_buffer_fini(&j->buffer);
 	lock_fini(&j->lock);
 	lock_fini(&j->listener_lock);
+	unfinished_fini(&j->writer.unfinished);
 	free(j->syncer.segments);
 	free(j->loaded_note);
+	buffer_fini(&j->skipped_note);
 	free(j->note);
 	free(j);
 }

@@ -84,6 +84,10 @@ struct journal_loaded {
 	bool complete; /* no item was lost to damage, a slow or full disk, or --journal=keys */
 	bool has_gap;  /* with --sync=always: unacknowledged changes are missing BEFORE the note */
 	struct slice note; /* the last one, or empty; valid until journal_close */
+
+	/* With --sync=always: the last note among changes that were written, but neither
+	 * acknowledged nor loaded; or empty. It may be from an earlier process than NOTE. */
+	struct slice skipped_note;
 	uint64_t items, bytes, milliseconds;
 };
 const struct journal_loaded *journal_loaded(const struct journal *j);

@@ -27,6 +27,7 @@ struct load {
 	struct journal *journal;
 	struct replay replay;
 	struct reader reader, scout;
+	struct lookahead ahead;
 	struct prefetch prefetch;
 	journal_progress *progress;
 	void *context;
@@ -128,17 +129,51 @@ is_plausible(const struct load *l, const struct logfile_block *block)
 }
 
 static void
-load_block(struct load *l, const struct logfile_block *block, uint32_t behind)
+skip_records(struct journal *j, struct logfile_block *block)
 {
+	struct logfile_record r;
+
+	while (logfile_record_decode(&r, &block->payload) == LOGFILE_OK) {
+		if (r.kind != LOGFILE_NOTE)
+			continue;
+		j->skipped_note.len = 0;
+		buffer_append(&j->skipped_note, r.value);
+	}
+	block->payload.len = 0;
+}
+
+/* Such a run is provisional until its snapshot is complete. If it is loaded, it needs no older item,
+ * and some of those were deleted in the gap. */
+static bool
+begins_run_after_gap(const struct segment *s, const struct logfile_block *block)
+{
+	return s->has_head && (s->head.flags & LOGFILE_AFTER_GAP) &&
+	    place_offset(block->position) == LOGFILE_HEAD && (block->flags & LOGFILE_PROVISIONAL);
+}
+
+/* The head of a skipped block still counts: its time has passed, and its CAS tokens are used. */
+static void
+load_block(struct load *l, const struct segment *s, struct logfile_block *block, uint32_t behind)
+{
+	const enum lookahead_verdict verdict = lookahead_judge(&l->ahead, s, block);
 	const uint64_t done = l->done + behind;
 
-	l->has_items = true;
+	if (verdict == LOOKAHEAD_LOAD && begins_run_after_gap(s, block))
+		forget(l);
+	if (verdict == LOOKAHEAD_UNREADABLE)
+		report_damage(l, l->ahead.reader.number, "cannot be read");
+	else
+		l->has_items = true;
+	if (verdict != LOOKAHEAD_LOAD)
+		skip_records(l->journal, block);
 	if (is_plausible(l, block) && replay_block(&l->replay, block)) {
 		l->last = *block;
 		l->end = place_of(l->reader.number, behind);
 	} else {
 		report_damage(l, l->reader.number, "has a malformed block");
 	}
+	if (l->ahead.no_memory)
+		l->error = -ENOMEM;
 	limit_drops(l);
 	if (done - l->maintained >= MAINTENANCE_BYTES) {
 		l->maintained = done;
@@ -170,7 +205,7 @@ load_blocks(struct load *l, const struct segment *s)
 		return false;
 	while (offset != s->limit && l->error == 0) {
 		if (reader_next(&l->reader, &offset, &block)) {
-			load_block(l, &block, offset);
+			load_block(l, s, &block, offset);
 			if (block.flags & LOGFILE_SEALED)
 				return true;
 		} else if (!pass_break(l, s, &offset)) {
@@ -220,6 +255,7 @@ load_segments(struct load *l)
 		if (!all->segments[i].unused)
 			load_segment(l, &all->segments[i], all->segments + all->count);
 	prefetch_stop(&l->prefetch);
+	reader_close(&l->ahead.reader);
 	for (size_t i = 0; i < all->count; i++)
 		all->segments[i].unused |= all->segments[i].number > place_segment(l->end);
 	if (l->error == 0 && !l->damaged && l->last.base != 0 && l->first > l->last.base)
@@ -415,6 +451,7 @@ report(const struct load *l, uint64_t began_at)
 	    .complete = j->exists && !l->damaged && !(l->last.flags & LOGFILE_PARTIAL),
 	    .has_gap = l->replay.has_gap,
 	    .note = slice_of(j->loaded_note, j->note_len),
+	    .skipped_note = buffer_bytes(&j->skipped_note),
 	    .items = live.items,
 	    .bytes = l->total,
 	    .milliseconds = (journal_now(j) - began_at) / 1000,
@@ -453,16 +490,18 @@ journal_load(struct journal *j, struct store *st, journal_progress *progress, vo
 {
 	struct load l = {.journal = j, .progress = progress, .context = context, .error = -ENOMEM};
 	const bool has_reader = reader_init(&l.reader, j->disk, j->id);
+	const bool has_lookahead = lookahead_init(&l.ahead, j);
 
 	ASSERT(j->store == NULL);
 	j->store = st;
-	replay_init(&l.replay, j);
-	if (reader_init(&l.scout, j->disk, j->id) && has_reader &&
+	replay_init(&l.replay, j, &l.ahead);
+	if (reader_init(&l.scout, j->disk, j->id) && has_reader && has_lookahead &&
 	    buffer_init(&j->buffer, j->options.buffer_size)) {
 		l.error = 0;
 		load(&l);
 	}
 	replay_fini(&l.replay);
+	lookahead_fini(&l.ahead);
 	reader_fini(&l.scout);
 	reader_fini(&l.reader);
 	store_stats_reset(st);

@@ -39,6 +39,12 @@ cause_of(const struct store_mutation *m)
 	return m->origin == STORE_FROM_PEER ? LOGFILE_BY_PEER : LOGFILE_BY_EVICTION;
 }
 
+static inline uint32_t
+group_of(struct journal *j, const struct store_mutation *m)
+{
+	return unlikely(journal_current_group != NULL) ? journal_group_join(j, m) : 0;
+}
+
 static void
 log_key(struct journal *j, const struct store_mutation *m, enum logfile_kind kind)
 {
@@ -49,6 +55,7 @@ log_key(struct journal *j, const struct store_mutation *m, enum logfile_kind kin
 		    (uint8_t)(m->event == STORE_EVENT_EVICT ? LOGFILE_BY_EVICTION : cause_of(m)),
 		.expiry = journal_log_time(j, m->view->exptime),
 		.ms = m->view->ms,
+		.group = group_of(j, m),
 		.seqno = store_view_seqno(m->view),
 		.key = slice_of(m->key->data, m->key->len),
 	    });
@@ -68,8 +75,9 @@ log_hole(struct journal *j, const struct store_mutation *m)
 static void
 log_item(struct journal *j, const struct store_mutation *m)
 {
-	const struct logfile_record put = journal_record_of(j, m->key, m->view, cause_of(m));
+	struct logfile_record put = journal_record_of(j, m->key, m->view, cause_of(m));
 
+	put.group = group_of(j, m);
 	if (unlikely(put.value.len != m->view->size) && j->options.scope == JOURNAL_ALL)
 		log_key(j, m, LOGFILE_DEFERRED);
 	else if (likely(buffer_put(&j->buffer, &put, load_relaxed(&j->put_limit))))
@@ -148,12 +156,26 @@ has_usable_edits(const struct journal *j, const struct store_mutation *m)
 	    (m->change->before != 0 || tail_len_of(m->key) == 0);
 }
 
+static void
+defer_tree(struct journal *j, const struct store_mutation *m, struct logfile_record *r)
+{
+	struct buffer room = {0};
+
+	r->kind = LOGFILE_DEFERRED;
+	r->version = 0;
+	r->value.len = 0;
+	journal_move_describe(m, r, &room);
+	journal_append(j, r);
+	buffer_fini(&room);
+}
+
 static __attribute__((noinline)) void
 log_structure(struct journal *j, const struct store_mutation *m)
 {
 	struct logfile_record r = journal_record_of(j, m->key, m->view, cause_of(m));
 	char room[STRUCTURE_PACKED_BYTES];
 
+	r.group = group_of(j, m);
 	if (j->options.scope == JOURNAL_KEYS) {
 		log_hole(j, m);
 	} else if (has_usable_edits(j, m)) {
@@ -165,7 +187,7 @@ log_structure(struct journal *j, const struct store_mutation *m)
 		r.value = journal_packed_value(m->key, m->view, room);
 		log_change(j, m, &r);
 	} else {
-		log_key(j, m, LOGFILE_DEFERRED);
+		defer_tree(j, m, &r);
 	}
 }
 
@@ -221,6 +243,9 @@ journal_observe(void *context, const struct store_mutation *m)
 			log_structure(j, m);
 		break;
 	case STORE_EVENT_DELETE:
+		if (likely(journal_current_group == NULL) || !journal_move_takes(j, m))
+			log_key(j, m, LOGFILE_REMOVE);
+		break;
 	case STORE_EVENT_EVICT:
 		log_key(j, m, LOGFILE_REMOVE);
 		break;

@@ -8,9 +8,10 @@
 #define CLOCK_LAG 10u
 
 void
-replay_init(struct replay *r, struct journal *j)
+replay_init(struct replay *r, struct journal *j, struct lookahead *ahead)
 {
-	*r = (struct replay){.journal = j, .store = j->store, .now = store_clock(j->store)};
+	*r = (struct replay){
+	    .journal = j, .store = j->store, .ahead = ahead, .now = store_clock(j->store)};
 }
 
 static void
@@ -195,7 +196,7 @@ apply_keyless(struct replay *r, const struct logfile_record *record)
 	if (record->kind == LOGFILE_FLUSH_MARK || record->kind == LOGFILE_FLUSH_MARK_DROP)
 		return apply_flush_mark(r, record);
 	if (record->kind != LOGFILE_NOTE)
-		return record->kind == LOGFILE_FLUSH;
+		return record->kind == LOGFILE_FLUSH || record->kind == LOGFILE_COMMIT;
 	if (record->value.len > JOURNAL_NOTE_MAX)
 		return false;
 	memcpy(r->journal->note, record->value.ptr, record->value.len);
@@ -223,7 +224,9 @@ replay_batch(struct replay *r, struct slice *bytes)
 	if (n > 0)
 		store_prepare(r->store, keys, n);
 	for (unsigned i = 0; i < n; i++)
-		apply(r, &keys[i], &records[i]);
+		if (likely(!r->ahead->at_end) ||
+		    !lookahead_withholds(r->ahead, &records[i], keys[i].hash))
+			apply(r, &keys[i], &records[i]);
 	return true;
 }
 

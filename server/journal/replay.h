@@ -3,7 +3,7 @@
 #ifndef SERVER_JOURNAL_REPLAY_H
 #define SERVER_JOURNAL_REPLAY_H
 
-#include "server/journal/impl.h"
+#include "server/journal/lookahead.h"
 
 /* Edits or entries whose parts are arriving. */
 struct joined {
@@ -15,6 +15,7 @@ struct joined {
 struct replay {
 	struct journal *journal;
 	struct store *store;
+	struct lookahead *ahead;
 	uint32_t now;
 	bool has_gap; /* the items lack changes, none of which was acknowledged */
 
@@ -39,7 +40,7 @@ struct replay {
 	struct buffer held; /* edits that wait for the end of SLICE */
 };
 
-void replay_init(struct replay *r, struct journal *j);
+void replay_init(struct replay *r, struct journal *j, struct lookahead *ahead);
 void replay_fini(struct replay *r);
 
 /* False if a record is malformed; the block is then applied in part. */

@@ -225,6 +225,29 @@ add_edits(struct replay *r, const struct store_key *key, const struct logfile_re
 	buffer_fini(&r->edits.bytes);
 }
 
+/* Without the source, the key is a miss until the saver's copy. */
+static void
+move_tree(struct replay *r, const struct store_key *key, const struct logfile_record *record)
+{
+	struct slice name = record->value;
+	struct structure *draft =
+	    structure_draft_new(r->store, key, take_tail(record, &name), record->type, true);
+	bool moved = false;
+
+	replay_abandon_tree(r, key);
+	if (draft != NULL && !structure_has_failed(draft) && name.len > 0 &&
+	    name.len <= STORE_KEY_MAX) {
+		const struct store_key source = store_key(r->store, name.ptr, name.len);
+
+		draft->stamp = stamp_of(r, record);
+		moved = structure_draft_take(draft, &source, record->version) &&
+		    structure_draft_link(draft, NULL, NULL) == STRUCTURE_OK;
+	}
+	structure_draft_free(&draft);
+	if (!moved)
+		replay_drop(r, key);
+}
+
 void
 replay_structure(struct replay *r, const struct store_key *key, const struct logfile_record *record)
 {
@@ -236,6 +259,8 @@ replay_structure(struct replay *r, const struct store_key *key, const struct log
 			add_entries(r, key, record);
 	} else if (is_live && record->kind == LOGFILE_EDITS && record->in_parts) {
 		add_edits(r, key, record);
+	} else if (is_live && record->kind == LOGFILE_DEFERRED && record->version != 0) {
+		move_tree(r, key, record);
 	} else if (is_live && !record->in_parts &&
 	    (record->kind == LOGFILE_EDITS || record->kind == LOGFILE_PUT)) {
 		apply_whole(r, key, record);

@@ -86,13 +86,15 @@ saver_confirm(struct journal *j, uint64_t synced)
 }
 
 /* With --sync=always, the entry holds journal_synced back until the value is synced too. The FLUSH
- * record changes nothing, but makes sure that there is something to sync. */
+ * record changes nothing, but tells the writer which value is done (unfinished.h). */
 static void
 finish_deferred(struct journal *j, struct deferred *d)
 {
-	if (journal_is_strict(j))
-		journal_append(j,
-		    &(struct logfile_record){.kind = LOGFILE_FLUSH, .cause = LOGFILE_BY_SNAPSHOT});
+	journal_append(j,
+	    &(struct logfile_record){.kind = LOGFILE_FLUSH,
+		.cause = LOGFILE_BY_SNAPSHOT,
+		.seqno = d->position,
+		.value = slice_of(d->key, d->len)});
 	lock_take(&j->lock);
 	d->end = journal_position(j);
 	j->next_deferred = STAILQ_NEXT(d, link);
@@ -277,6 +279,9 @@ is_due(const struct journal *j, const struct orders *o)
 	const uint64_t interval =
 	    j->options.scope == JOURNAL_KEYS ? KEYS_INTERVAL_US : HOLES_INTERVAL_US;
 
+	/* The writer knows no group whose records were lost. New writes are refused meanwhile. */
+	if (o->broken && journal_is_strict(j) && load_acquire(&j->open_groups) > 0)
+		return false;
 	if (o->wanted || j->settling)
 		return o->wanted;
 	return o->broken || (load_relaxed(&j->has_holes) && o->since_end >= interval) ||
@@ -368,11 +373,13 @@ static void
 end_snapshot(struct journal *j)
 {
 	const bool complete = !j->saver.postponed.incomplete;
+	const uint64_t now = journal_now(j);
 
 	lock_take(&j->lock);
 	if (j->stage == SNAPSHOT_WALKING) {
 		j->stage = complete ? SNAPSHOT_WALKED : SNAPSHOT_NONE;
 		j->snapshot_wanted |= !complete && !j->settling;
+		j->snapshot_walked_at = now;
 		j->snapshot_end = journal_position(j);
 	}
 	lock_release(&j->lock);

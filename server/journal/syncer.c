@@ -79,7 +79,7 @@ report_synced(struct journal *j) REQUIRES(j->lock)
 	if (!journal_is_strict(j))
 		advance_safe(j, j->synced.position);
 	else if (!j->broken)
-		advance_safe(j, saver_confirm(j, j->synced.position));
+		advance_safe(j, saver_confirm(j, j->synced.firm));
 }
 
 static void

@@ -17,13 +17,18 @@
 #define EXCESS_LAGGING 2u
 #define EXCESS_MAX     6u
 
+/* Without --sync=always, clients can keep renaming trees faster than the saver copies them. */
+#define MOVES_WAIT_US (5 * SECOND_US)
+
 /* What the other threads had said when a step began. */
 struct orders {
 	enum phase phase;
 	uint64_t synced_place;
 	bool has_spare, is_partial;
+	bool has_gap;       /* changes were lost, and no snapshot is written yet */
 	bool ends_snapshot; /* all of the snapshot is written */
 	uint32_t snapshot_base;
+	uint64_t snapshot_end, snapshot_walked_at;
 };
 
 static struct orders
@@ -38,8 +43,11 @@ read_orders(struct journal *j)
 	    .has_spare = j->spare_fd >= 0,
 	    .ends_snapshot = j->stage == SNAPSHOT_WALKED && j->buffer.tail >= j->snapshot_end,
 	    .snapshot_base = j->snapshot_base,
+	    .snapshot_end = j->snapshot_end,
+	    .snapshot_walked_at = j->snapshot_walked_at,
+	    .is_partial = j->broken || j->filling_holes,
+	    .has_gap = j->broken && j->stage != SNAPSHOT_WRITTEN,
 	};
-	o.is_partial = (j->broken || j->filling_holes) && !o.ends_snapshot;
 	lock_release(&j->lock);
 	return o;
 }
@@ -130,7 +138,9 @@ block_of(const struct journal *j, const struct orders *o, struct slice payload)
 	    .time = journal_log_time(j, now),
 	    .wall = j->disk->wall(j->disk),
 	    .base = o->ends_snapshot ? o->snapshot_base : j->writer.base,
-	    .flags = o->is_partial || load_relaxed(&j->has_holes) ? LOGFILE_PARTIAL : 0,
+	    .flags = (o->is_partial && !o->ends_snapshot) || load_relaxed(&j->has_holes)
+		? LOGFILE_PARTIAL
+		: 0,
 	};
 
 	block.phase = phase_of(j, now, block.wall);
@@ -178,13 +188,15 @@ publish(struct journal *j, const struct logfile_block *block, bool ends_snapshot
 
 	w->block_at = journal_now(j);
 	w->base = block->base;
+	w->is_provisional = block->flags & LOGFILE_PROVISIONAL;
 	lock_take(&j->lock);
 	j->sync_now |= ends_snapshot ||
 	    place_segment(w->place) != place_segment(j->written.place) ||
 	    (block->ceiling != w->ceiling && !j->options.clustered) ||
 	    (block->flags & LOGFILE_CLEAN);
 	w->ceiling = block->ceiling;
-	j->written = (struct mark){j->buffer.tail, w->place, w->bytes, j->written.as_of, w->base};
+	j->written = (struct mark){j->buffer.tail, w->place, w->bytes, j->written.as_of, w->base,
+	    w->is_provisional ? j->written.firm : j->buffer.tail};
 	probe(j, w->block_at);
 	if (ends_snapshot && j->stage == SNAPSHOT_WALKED) {
 		j->stage = SNAPSHOT_WRITTEN;
@@ -239,7 +251,7 @@ rotate(struct journal *j, struct orders *o)
 
 	o->ends_snapshot = false;
 	seal = block_of(j, o, slice_of(NULL, 0));
-	seal.flags |= LOGFILE_SEALED;
+	seal.flags |= LOGFILE_SEALED | (j->writer.is_provisional ? LOGFILE_PROVISIONAL : 0);
 	if (!write_block(j, &seal))
 		return false;
 	lock_take(&j->lock);
@@ -259,6 +271,7 @@ begin_run(struct journal *j) REQUIRES(j->lock)
 
 	take_spare(j, previous, j->broken && previous != 0 ? LOGFILE_AFTER_GAP : 0);
 	j->writer.base = previous != 0 ? j->synced.base : j->spare_number;
+	unfinished_fini(&j->writer.unfinished);
 	j->run_base = j->spare_number;
 	j->phase = PHASE_RUNNING;
 }
@@ -310,19 +323,51 @@ needs_empty_block(const struct journal *j, const struct orders *o)
 	    (!j->settling && journal_now(j) - w->block_at >= SECOND_US);
 }
 
+/* The walk may have seen the changes of an open group, or missed a tree that has moved. A load needs
+ * the older segments until both are complete in the newer ones. */
 static bool
-write_records(struct journal *j, const struct orders *o)
+needs_old_segments(const struct journal *j, const struct orders *o)
 {
-	bool has_deferred;
-	const struct slice records = buffer_peek(&j->buffer, payload_max(j), &has_deferred);
+	const struct unfinished *u = &j->writer.unfinished;
+
+	return open_groups_begin_before(&u->groups, o->snapshot_end) ||
+	    (unfinished_lacks_value(u) &&
+		(journal_is_strict(j) || journal_now(j) - o->snapshot_walked_at < MOVES_WAIT_US));
+}
+
+/* Only with --sync=always may a load skip written blocks: nothing in them was acknowledged. */
+static bool
+is_provisional(const struct journal *j, const struct orders *o)
+{
+	return journal_is_strict(j) &&
+	    ((o->has_gap && !o->ends_snapshot) || unfinished_lacks_value(&j->writer.unfinished));
+}
+
+static bool
+write_records(struct journal *j, struct orders *o)
+{
+	struct unfinished *u = &j->writer.unfinished;
+	unsigned kinds;
+	const struct slice records = buffer_peek(&j->buffer, payload_max(j), &kinds);
 	struct logfile_block block;
 
+	if (kinds & (BUFFER_HAS_GROUP | 1u << LOGFILE_DEFERRED | 1u << LOGFILE_FLUSH))
+		unfinished_read(u, records, j->buffer.tail, journal_is_strict(j));
+	if (u->groups.incomplete) {
+		journal_fail(j, "log a transaction", ENOMEM);
+		return true;
+	}
+	o->ends_snapshot = o->ends_snapshot && !needs_old_segments(j, o);
 	if (records.len == 0 && !needs_empty_block(j, o))
 		return false;
 	block = block_of(j, o, records);
+	if (kinds & BUFFER_HAS_GROUP)
+		block.flags |= LOGFILE_GROUPED;
+	if (is_provisional(j, o))
+		block.flags |= LOGFILE_PROVISIONAL;
 	if (!write_block(j, &block))
 		return false;
-	if (has_deferred)
+	if (kinds & 1u << LOGFILE_DEFERRED)
 		saver_defer(j, records, j->buffer.tail);
 	buffer_take(&j->buffer, records.len);
 	publish(j, &block, o->ends_snapshot);
@@ -373,12 +418,13 @@ writer_rest(struct journal *j)
 void
 writer_finish(struct journal *j)
 {
-	const struct orders o = read_orders(j);
+	struct orders o = read_orders(j);
 	struct logfile_block block;
 
 	if (o.phase != PHASE_RUNNING || place_offset(j->writer.place) == 0 ||
-	    buffer_used(&j->buffer) > 0)
+	    buffer_used(&j->buffer) > 0 || j->writer.is_provisional)
 		return;
+	o.ends_snapshot = false;
 	block = block_of(j, &o, slice_of(NULL, 0));
 	block.ceiling = store_seqno(j->store);
 	if (!j->note_is_doubtful && !j->broken)

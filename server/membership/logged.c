@@ -7,6 +7,7 @@
 #include <string.h>
 
 #include "base/atomics.h"
+#include "base/buffer.h"
 #include "base/log.h"
 #include "cluster/agreement/positions.h"
 #include "cluster/agreement/stale.h"
@@ -130,6 +131,21 @@ decode_note(struct logged *l, struct slice note)
 	l->section = note;
 }
 
+/* The load may have skipped seconds in which no write was acknowledged, because a large key was
+ * being saved. That does not make the log outdated. */
+static void
+add_skipped_time(struct logged *l, struct slice note)
+{
+	const struct positions *last = &l->scratch;
+	uint64_t format, process;
+
+	if (slice_take_u64(&note, &format) && format == NOTE_FORMAT &&
+	    slice_take_u64(&note, &process) && process == l->loaded_process &&
+	    positions_decode(&l->scratch, &note) && last->node == l->log.node &&
+	    last->epoch == l->log.epoch && last->time > l->log.time)
+		l->log.time = last->time;
+}
+
 struct logged *
 logged_new(struct cluster *cl)
 {
@@ -140,6 +156,7 @@ logged_new(struct cluster *cl)
 	l->cl = cl;
 	l->journal = cl->server->journal;
 	decode_note(l, journal_loaded(l->journal)->note);
+	add_skipped_time(l, journal_loaded(l->journal)->skipped_note);
 	if (!journal_loaded(l->journal)->complete && cl->server->settings->journal == JOURNAL_ALL)
 		l->log.flags |= POSITIONS_PARTIAL;
 	store_seqno_raise(cl->server->store, l->log.version);

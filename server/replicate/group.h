@@ -3,7 +3,7 @@
  * A transaction, script or sliced command collects its changes in a group while it has its keys
  * locked. A replica applies those of one key, or of one hash tag, all or not at all.
  *
- * One worker makes all calls for a group. Without a cluster they have no effect.
+ * One worker makes all calls for a group. It is a group of the journal too, also without a cluster.
  */
 #ifndef SERVER_REPLICATE_GROUP_H
 #define SERVER_REPLICATE_GROUP_H
@@ -11,6 +11,7 @@
 #include <stdint.h>
 
 #include "base/buffer.h"
+#include "server/journal/group.h"
 
 /* A zeroed group is empty. The fields are replication's own. */
 struct replicate_group {
@@ -19,6 +20,7 @@ struct replicate_group {
 	struct tombstones *latest; /* once it is full: the offset of each key's last change */
 	uint64_t logged; /* a Bloom filter of the keys whose changes are for an edit log */
 	uint32_t writer;
+	struct journal_group on_disk;
 };
 
 /* The thread's changes between these calls belong to GROUP. Pass the result of the first to the

@@ -128,6 +128,13 @@ apply_all(const struct resp_call *call, struct resp_item *items)
 	return result;
 }
 
+static bool
+moves_tree(const struct resp_call *call, const struct resp_item *items)
+{
+	return call->cmd->op != OP_RESP_COPY && stored_key_count(call) == 2 &&
+	    items[1].change == ITEM_PUT && items[1].piece.is_tree;
+}
+
 /* Executes CALL for the next piece of ITEMS. False if another piece follows, and there is no reply yet.
  * A client's connection cannot keep the keys locked, so it stores no such piece. */
 static bool
@@ -144,7 +151,7 @@ run_piece(const struct resp_call *call, struct resp_item *items)
 	is_done = !gather_has_more(items, n);
 	if (reply.failed) {
 		result = STORE_NO_MEMORY;
-	} else if (!is_done && call->cmd->op != OP_RESP_COPY) {
+	} else if (moves_tree(call, items)) {
 		result = transfer_move(call->conn, &items[1]) ? STORE_OK : STORE_NO_MEMORY;
 		is_done = true;
 	} else if (is_done || call->conn->inner) {

@@ -2,16 +2,18 @@ t/journal/%: LDADD = $(LIBS_JOURNAL) $(TEST_LIBS)
 
 CRITERION_UNIT += \
 	t/journal/test_crashes \
+	t/journal/test_groups \
 	t/journal/test_journal
 UNIT += t/journal/test_threads
 THREAD_TESTS += t/journal/test_threads
 
 JOURNAL_RIG = t/journal/rig.c t/journal/rig.h t/journal/sim_disk.c t/journal/sim_disk.h
 t_journal_test_crashes_SOURCES = t/journal/test_crashes.c $(JOURNAL_RIG)
+t_journal_test_groups_SOURCES = t/journal/test_groups.c $(JOURNAL_RIG)
 t_journal_test_journal_SOURCES = t/journal/test_journal.c $(JOURNAL_RIG)
 t_journal_test_threads_SOURCES = t/journal/test_threads.c $(JOURNAL_RIG)
 t_journal_test_threads_LDADD = $(LIBS_JOURNAL)
 t_fuzz_fuzz_journal_SOURCES = t/fuzz/fuzz_journal.c $(JOURNAL_RIG)
 
-SCRIPT_TESTS += t/journal/restart.py
+SCRIPT_TESTS += t/journal/restart.py t/journal/structures.py
 EXTRA_DIST += t/journal/format1 t/journal/slow_read.c

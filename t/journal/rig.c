@@ -189,18 +189,34 @@ edit_once(struct structure *s, struct random_state *chance, uint64_t most)
 		structure_insert(s, rank, SLICE_LITERAL(""), slice_of(bytes, 3), value);
 }
 
-static bool
-link_list(struct rig *r, const struct store_key *key, struct random_state *chance)
+void
+rig_link_list(struct rig *r, unsigned key, bool is_tree, struct random_state *chance)
 {
-	const bool is_tree = random_below(chance, 3) > 0;
-	struct structure *s =
-	    structure_draft_new(r->store, key, SLICE_LITERAL(""), STORE_LIST, is_tree);
+	struct rig_key k;
+	struct structure *s = structure_draft_new(
+	    r->store, rig_key(r, &k, key), SLICE_LITERAL(""), STORE_LIST, is_tree);
 
 	for (int i = 0; i < 30; i++)
 		edit_once(s, chance, is_tree ? 5000 : 50);
 	(void)structure_draft_link(s, NULL, NULL);
 	structure_draft_free(&s);
-	return is_tree;
+}
+
+bool
+rig_move(struct rig *r, unsigned from, unsigned to)
+{
+	struct rig_key k;
+	struct structure *s =
+	    structure_draft_new(r->store, rig_key(r, &k, to), SLICE_LITERAL(""), STORE_LIST, true);
+	const uint64_t seqno = rig_get(r, from).version;
+	bool moved;
+
+	journal_move_begin(rig_key(r, &k, from));
+	if ((moved = !structure_has_failed(s) && structure_draft_take(s, &k.key, seqno)))
+		(void)structure_draft_link(s, NULL, NULL);
+	journal_move_end();
+	structure_draft_free(&s);
+	return moved;
 }
 
 bool
@@ -212,8 +228,12 @@ rig_edit(struct rig *r, unsigned key, struct random_state *chance)
 	struct structure s;
 	struct rig_key k;
 
-	if (kind == 0)
-		return link_list(r, rig_key(r, &k, key), chance);
+	if (kind == 0) {
+		const bool is_tree = random_below(chance, 3) > 0;
+
+		rig_link_list(r, key, is_tree, chance);
+		return is_tree;
+	}
 	structure_init(&s, r->store, rig_key(r, &k, key), SLICE_LITERAL(""), STORE_LIST);
 	do {
 		if ((result = structure_open(&s, how)) == STRUCTURE_OK) {

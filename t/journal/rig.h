@@ -42,7 +42,7 @@ struct rig_item {
 	uint32_t ttl; /* 0 = none */
 	uint64_t version;
 	uint8_t marks;
-	bool is_deferred; /* a structure that was logged by the saver */
+	bool is_deferred; /* a crash may leave a miss, because the saver logs the value */
 };
 
 struct rig_key {
@@ -59,6 +59,12 @@ void rig_touch(struct rig *r, unsigned key, uint32_t ttl);
 /* Changes the list under KEY at random, or replaces the item with one. Returns whether the saver has
  * to log the result. */
 bool rig_edit(struct rig *r, unsigned key, struct random_state *chance);
+
+/* Stores a random list whole. */
+void rig_link_list(struct rig *r, unsigned key, bool is_tree, struct random_state *chance);
+
+/* Renames a tree. False if FROM has none. */
+bool rig_move(struct rig *r, unsigned from, unsigned to);
 
 /* Checks every byte of a string. The ID of a structure is a digest, and its SIZE is 0. */
 struct rig_item rig_get(struct rig *r, unsigned key);

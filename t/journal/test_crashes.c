@@ -2,7 +2,8 @@
  *
  * The model keeps every state that each key has had, with the journal's position behind it. After a
  * crash a key may have the last state that was promised to be safe, or any later one. It may also be
- * a miss, unless the run is one in which nothing may be lost.
+ * a miss, unless the run is one in which nothing may be lost. All keys must have their states of
+ * one position, and the changes of a group have the position of its end.
  *
  * By default the seeds are 1 to 1000. RUNS=n tries so many new ones, SEED=n repeats them, and
  * TRACE=1 shows the journal's log. */
@@ -10,12 +11,14 @@
 
 #include "t/journal/rig.h"
 
-#define KEYS       24u
-#define LISTS      3u /* the keys that a run with structures changes */
-#define STATES_MAX 2048u
-#define LIVES      3
-#define ACTIONS    160 /* in one life */
-#define LARGE      8000u
+#define KEYS        24u
+#define LISTS       3u /* the keys that a run with structures changes */
+#define GROUPS      2u /* open at once, with two more keys for each */
+#define INTERIM_MAX 8u
+#define STATES_MAX  2048u
+#define LIVES       3
+#define ACTIONS     160 /* in one life */
+#define LARGE       8000u
 
 struct state {
 	struct rig_item item;
@@ -43,8 +46,18 @@ static struct run {
 	unsigned counts[KEYS];
 	uint32_t last_id;
 	uint64_t last_version;
+	uint64_t flushed; /* the position of the last flush */
 
-	bool has_structures;
+	struct journal_group groups[GROUPS];
+	struct journal_group *locks[KEYS];
+	bool is_deferred[KEYS]; /* for the key's next state */
+
+	/* What open groups have stored so far. A disk fault can leave that without --sync=always. */
+	struct state interim[KEYS][INTERIM_MAX];
+	unsigned interim_counts[KEYS];
+
+	bool has_structures, has_groups;
+	bool has_one_past; /* the last load was safe at once */
 	bool may_lose;     /* something has happened that may cost items */
 	unsigned stepping; /* a bit for each step function that is on the stack */
 
@@ -57,7 +70,8 @@ static struct run {
 } run;
 
 static struct {
-	uint64_t crashes, in_recovery, hits, snapshots, failures, skipped, dropped;
+	uint64_t crashes, in_recovery, hits, snapshots, failures, skipped, dropped, open_groups,
+	    provisional;
 } seen;
 
 static uint64_t
@@ -80,12 +94,17 @@ is_strict(void)
 
 /* ---------------------------------------------------------------- the model */
 
+static struct state
+state_of(struct rig_item item, uint64_t position)
+{
+	return (struct state){item, item.ttl != 0 ? seconds() + item.ttl : 0, position};
+}
+
 static void
 add_state(unsigned key, struct rig_item item, uint64_t position)
 {
 	ASSERT(run.counts[key] < STATES_MAX);
-	run.states[key][run.counts[key]++] =
-	    (struct state){item, item.ttl != 0 ? seconds() + item.ttl : 0, position};
+	run.states[key][run.counts[key]++] = state_of(item, position);
 }
 
 /* Returns the last state of KEY up to POSITION. */
@@ -119,6 +138,8 @@ observe(void *context, const struct store_mutation *m)
 	const uint64_t position = journal_position(run.rig.journal);
 
 	(void)context;
+	if (m->event == STORE_EVENT_FLUSH)
+		run.flushed = position;
 	for (unsigned key = 0; key < KEYS; key++) {
 		struct rig_key k;
 
@@ -150,7 +171,7 @@ static bool
 may_miss(unsigned key, unsigned first)
 {
 	for (unsigned i = first + is_strict(); i < run.counts[key]; i++)
-		if (run.states[key][i].item.size >= LARGE || run.states[key][i].item.is_deferred)
+		if (run.states[key][i].item.is_deferred)
 			return true;
 	return run.may_lose;
 }
@@ -176,21 +197,52 @@ check_key(unsigned key, struct rig_item found, uint64_t promised)
 	seen.hits += found.id != 0;
 }
 
+/* A flush is in the heads of blocks, so it can take effect ahead of its position. */
+static bool
+is_state_at(const struct rig_item *found, uint64_t position, uint64_t promised)
+{
+	for (unsigned key = 0; key < KEYS; key++)
+		if (!matches(&run.states[key][state_at(key, position)], found[key]) &&
+		    (found[key].id != 0 ||
+			(position >= run.flushed && !may_miss(key, state_at(key, promised)))))
+			return false;
+	return true;
+}
+
+static void
+check_whole(const struct rig_item *found, uint64_t promised)
+{
+	for (unsigned key = 0; key < KEYS; key++)
+		for (unsigned i = 0; i < run.counts[key]; i++)
+			if (is_state_at(found, run.states[key][i].position, promised))
+				return;
+	cr_assert_fail("SEED=%" PRIu64
+		       " RUNS=1: the keys never had these values together (trouble %d, sync %d)",
+	    run.seed, (int)run.trouble, (int)run.rig.options.sync);
+}
+
 /* What was loaded is safe at once, unless the journal could not begin. */
 static void
 check_load(uint64_t promised)
 {
 	const bool is_safe = !run.rig.journal->broken;
+	struct rig_item found[KEYS];
 
 	for (unsigned key = 0; key < KEYS; key++) {
-		const struct rig_item found = rig_get(&run.rig, key);
-
-		check_key(key, found, promised);
+		found[key] = rig_get(&run.rig, key);
+		check_key(key, found[key], promised);
+	}
+	if (run.has_one_past && (is_strict() || !run.may_lose))
+		check_whole(found, promised);
+	run.has_one_past = is_safe;
+	run.flushed = 0;
+	for (unsigned key = 0; key < KEYS; key++) {
+		run.is_deferred[key] = false;
 		for (unsigned i = 0; i < run.counts[key]; i++)
 			run.states[key][i].position = 1;
 		if (is_safe)
 			run.counts[key] = 0;
-		add_state(key, found, 1);
+		add_state(key, found[key], 1);
 	}
 	if (run.trouble == NO_TROUBLE)
 		cr_assert_geq(store_seqno(run.rig.store), run.last_version,
@@ -229,16 +281,13 @@ invalidate(unsigned key)
 }
 
 static void
-change_key(void)
+change(unsigned key)
 {
-	const unsigned key = (unsigned)below(run.has_structures ? LISTS : KEYS);
-	bool is_deferred = !is_strict() && run.states[key][run.counts[key] - 1].item.is_deferred;
 	const uint64_t kind = below(20);
-	struct rig_item now;
 	struct rig_key k;
 
-	if (run.has_structures && below(8) > 0)
-		is_deferred |= rig_edit(&run.rig, key, &run.chance);
+	if (run.has_structures && below(run.has_groups ? 3 : 8) > 0)
+		run.is_deferred[key] |= rig_edit(&run.rig, key, &run.chance);
 	else if (kind < 13)
 		rig_set(&run.rig, key, random_item());
 	else if (kind < 16)
@@ -250,10 +299,77 @@ change_key(void)
 	else
 		(void)store_unlink_older(run.rig.store, rig_key(&run.rig, &k, key), STORE_SEQNO_MAX,
 		    STORE_EVENT_EVICT, STORE_FROM_SELF);
-	now = rig_get(&run.rig, key);
-	now.is_deferred = is_deferred;
-	add_state(key, now, journal_position(run.rig.journal));
 	run.last_version = store_seqno(run.rig.store);
+}
+
+/* With --sync=always, only a large string outside a group can leave a miss. */
+static void
+unlock(unsigned key)
+{
+	const uint64_t position = journal_position(run.rig.journal);
+	struct rig_item now = rig_get(&run.rig, key);
+
+	now.is_deferred = is_strict() ? now.size >= LARGE && run.locks[key] == NULL
+				      : now.size >= LARGE || run.is_deferred[key];
+	for (unsigned i = 0; i < run.interim_counts[key] && !is_strict(); i++) {
+		add_state(key, run.interim[key][i].item, position);
+		run.states[key][run.counts[key] - 1].expires = run.interim[key][i].expires;
+	}
+	add_state(key, now, position);
+	run.interim_counts[key] = 0;
+	run.locks[key] = NULL;
+}
+
+static void
+end_group(struct journal_group *group)
+{
+	journal_group_end(group);
+	for (unsigned key = 0; key < KEYS; key++)
+		if (run.locks[key] == group)
+			unlock(key);
+}
+
+static unsigned
+random_key(void)
+{
+	return (unsigned)below(run.has_groups ? LISTS + 2 * GROUPS
+		: run.has_structures          ? LISTS
+					      : KEYS);
+}
+
+static void
+continue_group(struct journal_group *group, unsigned key)
+{
+	struct journal_group *outer = journal_group_enter(group);
+	const unsigned to = random_key();
+
+	run.locks[key] = group;
+	if (run.locks[to] == NULL && below(2) == 0 && rig_move(&run.rig, key, to)) {
+		run.locks[to] = group;
+		run.is_deferred[to] |= run.is_deferred[key];
+		key = to;
+	} else {
+		change(key);
+	}
+	journal_group_leave(outer);
+	run.interim[key][run.interim_counts[key]++] = state_of(rig_get(&run.rig, key), 0);
+	if (below(3) == 0 || run.interim_counts[key] == INTERIM_MAX)
+		end_group(group);
+}
+
+static void
+change_key(void)
+{
+	const unsigned key = random_key();
+
+	if (run.locks[key] != NULL) {
+		continue_group(run.locks[key], key);
+	} else if (run.has_groups && below(4) > 0) {
+		continue_group(&run.groups[below(GROUPS)], key);
+	} else {
+		change(key);
+		unlock(key);
+	}
 }
 
 /* ---------------------------------------------------------------- threads */
@@ -299,7 +415,8 @@ let_time_pass(void)
 	run.rounds[run.round_count++].position = journal_position(run.rig.journal);
 	rig_pass(&run.rig, below(700000));
 	rig_run(&run.rig);
-	if (disk->dead || run.trouble != NO_TROUBLE || rig_stats(&run.rig).errors > 0)
+	if (disk->dead || run.rig.journal->writer.is_provisional || run.trouble != NO_TROUBLE ||
+	    rig_stats(&run.rig).errors > 0)
 		return;
 	run.written = journal_position(run.rig.journal);
 	for (unsigned i = 0; i < run.round_count && run.rounds[i].at + SECOND_US <= disk->now_us;
@@ -380,6 +497,11 @@ live(void)
 		act();
 		promise(journal_synced(r->journal));
 	}
+	seen.open_groups += r->journal->writer.unfinished.groups.count;
+	seen.provisional += r->journal->writer.is_provisional;
+	/* Only an orderly stop will write these ends. */
+	for (unsigned i = 0; i < GROUPS; i++)
+		end_group(&run.groups[i]);
 	count(rig_stats(r));
 	promise(run.second_old);
 	return run.written;
@@ -474,7 +596,7 @@ begin_run(uint64_t seed)
 	run.trouble = below(4) == 0 ? NO_TROUBLE : (enum trouble)below(TROUBLES);
 	run.last_id = 0;
 	run.last_version = 0;
-	run.may_lose = false;
+	run.may_lose = run.has_one_past = false;
 	for (unsigned key = 0; key < KEYS; key++) {
 		run.counts[key] = 0;
 		add_state(key, (struct rig_item){0}, 0);
@@ -545,9 +667,20 @@ Test(crashes, leave_no_structure_stale_or_partial)
 	const uint64_t first = first_seed();
 
 	run.has_structures = true;
-	for (uint64_t i = 0; i < run_count() / 4; i++)
+	for (uint64_t i = 0; i < (run_count() + 3) / 4; i++)
 		(void)play(first + i, 0);
 	cr_assert(run_count() < 1000 || (seen.hits > 0 && seen.snapshots > 0 && seen.failures > 0));
+}
+
+Test(crashes, leave_no_part_of_a_group)
+{
+	const uint64_t first = first_seed();
+
+	run.has_structures = run.has_groups = true;
+	for (uint64_t i = 0; i < (run_count() + 3) / 4; i++)
+		(void)play(first + i, 0);
+	cr_assert(run_count() < 1000 ||
+	    (seen.open_groups > 0 && seen.provisional > 0 && seen.snapshots > 0));
 }
 
 Test(crashes, at_every_call)

@@ -27,6 +27,7 @@ LONG_SCRIPT_TESTS = \
 	t/long/simulations.py \
 	t/long/steady.py \
 	t/long/structure_kills.py \
+	t/long/structure_restarts.py \
 	t/long/threads.py \
 	t/long/upgrades.py \
 	t/long/advice.py \

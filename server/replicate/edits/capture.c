@@ -160,8 +160,10 @@ replicate_group_enter(struct replicate_group *group)
 {
 	struct replicate_group *outer = capture_group;
 
-	if (outer == NULL)
+	if (outer == NULL) {
 		capture_group = group;
+		(void)journal_group_enter(&group->on_disk);
+	}
 	return outer;
 }
 
@@ -169,6 +171,7 @@ void
 replicate_group_leave(struct replicate_group *outer)
 {
 	capture_group = outer;
+	journal_group_leave(outer != NULL ? &outer->on_disk : NULL);
 }
 
 /* The record of C lies behind KEY. */
@@ -226,6 +229,7 @@ replicate_group_end(struct replicate_group *group)
 {
 	struct replicate_worker *w = group->worker;
 
+	journal_group_end(&group->on_disk);
 	if (w != NULL) {
 		const uint32_t writer = w->writer;
 

@@ -2,6 +2,7 @@
 #include "server/resp/types/transfer.h"
 
 #include "server/exec/count.h"
+#include "server/journal/group.h"
 #include "server/resp/expiry.h"
 #include "server/resp/item.h"
 #include "server/resp/types/collection.h"
@@ -129,11 +130,13 @@ transfer_move(struct conn *c, const struct resp_item *item)
 	target_init(&t, c, item->db, item->name);
 	draft = structure_draft_new(t.store, &t.key, t.tail, item->piece.type, true);
 	if (draft != NULL && !structure_has_failed(draft)) {
+		journal_move_begin(&source.key);
 		notify_begin((enum notify_change)item->event);
 		if (!structure_draft_take(draft, &source.key, item->seqno))
 			(void)item_delete(&source, NULL);
 		notify_end();
 		moved = link_draft(&t, draft, item) == STRUCTURE_OK;
+		journal_move_end();
 	}
 	structure_draft_free(&draft);
 	return moved;

@@ -1,0 +1,26 @@
+/* server/journal/unfinished.h: what the records of a run have begun and not finished: groups, and
+ * values that the saver still owes. The writer learns that from the records alone, so workers share
+ * no list with it. All zero is the state at the beginning of a run. */
+#ifndef SERVER_JOURNAL_UNFINISHED_H
+#define SERVER_JOURNAL_UNFINISHED_H
+
+#include "cluster/logfile.h"
+#include "server/journal/open_groups.h"
+
+struct unfinished {
+	struct open_groups groups;
+	uint64_t owed;  /* 1 + the position of the last DEFERRED whose value must not be lost */
+	uint64_t saved; /* 1 + the position of the last DEFERRED that the saver has dealt with */
+};
+
+/* Reads RECORDS, which begin at POSITION. They may have been read before. With IS_STRICT, the saver
+ * owes all values of groups and the trees of clients; otherwise only trees that have moved. */
+void unfinished_read(struct unfinished *u, struct slice records, uint64_t position, bool is_strict);
+
+/* Whether a load that ended here would lack a value that is owed. */
+bool unfinished_lacks_value(const struct unfinished *u);
+
+/* Leaves U all zero. */
+void unfinished_fini(struct unfinished *u);
+
+#endif

@@ -1,0 +1,151 @@
+/* t/journal/test_groups.c: groups and stored trees at a crash, case by case. */
+#include <criterion/criterion.h>
+
+#include "t/journal/rig.h"
+
+static struct rig rig;
+static struct journal_group group;
+static struct random_state chance = {1};
+
+static void
+begin(void)
+{
+	rig_init(&rig, 1);
+	rig.options.clustered = true;
+}
+
+static void
+end(void)
+{
+	rig_fini(&rig);
+}
+
+TestSuite(groups, .init = begin, .fini = end);
+TestSuite(trees, .init = begin, .fini = end);
+
+static void
+set(unsigned key, uint32_t id)
+{
+	rig_set(&rig, key, (struct rig_item){.id = id, .size = 1000});
+	rig_sync(&rig);
+}
+
+static uint32_t
+id_of(unsigned key)
+{
+	return rig_get(&rig, key).id;
+}
+
+/* Syncs the buffer while the saver stands still. */
+static void
+sync_without_saver(void)
+{
+	journal_hurry(rig.journal);
+	while (writer_step(rig.journal) || syncer_step(rig.journal))
+		continue;
+}
+
+/* The group changes the keys 0 and 1. Another client's writes then fill several segments. */
+static void
+open_group(void)
+{
+	rig_start(&rig);
+	set(0, 1);
+	set(1, 1);
+	(void)journal_group_enter(&group);
+	rig_delete(&rig, 0);
+	set(1, 2);
+	journal_group_leave(NULL);
+	for (uint32_t id = 1; id <= 40; id++)
+		set(2, id);
+	journal_snapshot(rig.journal);
+	rig_sync(&rig);
+}
+
+Test(groups, that_are_open_delay_no_other_write_and_are_never_loaded)
+{
+	rig.options.sync = JOURNAL_SYNC_ALWAYS;
+	open_group();
+	cr_assert_eq(journal_synced(rig.journal), journal_position(rig.journal));
+	for (int i = 0; i < 2; i++) {
+		rig_restart(&rig, RIG_POWER_LOSS);
+		cr_assert(id_of(0) == 1 && id_of(1) == 1 && id_of(2) == 40);
+	}
+}
+
+Test(groups, let_a_snapshot_end_when_they_end)
+{
+	open_group();
+	cr_assert_eq(rig_stats(&rig).snapshots, 0);
+	journal_group_end(&group);
+	rig_sync(&rig);
+	cr_assert_eq(rig_stats(&rig).snapshots, 1);
+	rig_restart(&rig, RIG_POWER_LOSS);
+	cr_assert(id_of(0) == 0 && id_of(1) == 2);
+}
+
+Test(groups, do_not_bring_back_what_they_have_evicted)
+{
+	struct rig_key k;
+
+	open_group();
+	(void)journal_group_enter(&group);
+	(void)store_unlink_older(
+	    rig.store, rig_key(&rig, &k, 2), STORE_SEQNO_MAX, STORE_EVENT_EVICT, STORE_FROM_SELF);
+	journal_group_leave(NULL);
+	rig_delete(&rig, 2);
+	rig_sync(&rig);
+	rig_restart(&rig, RIG_POWER_LOSS);
+	cr_assert(id_of(1) == 1 && id_of(2) == 0);
+}
+
+/* Returns the id of the tree, which has the key 0. */
+static uint32_t
+start_with_tree(enum journal_sync sync)
+{
+	rig.options.sync = sync;
+	rig_start(&rig);
+	(void)journal_note(rig.journal, SLICE_LITERAL("before"));
+	rig_link_list(&rig, 0, true, &chance);
+	rig_sync(&rig);
+	return id_of(0);
+}
+
+Test(trees, need_no_copy_to_survive_a_rename)
+{
+	const uint32_t id = start_with_tree(JOURNAL_SYNC_SECOND);
+
+	(void)journal_group_enter(&group);
+	cr_assert(rig_move(&rig, 0, 1));
+	journal_group_leave(NULL);
+	journal_group_end(&group);
+	sync_without_saver();
+	rig_restart(&rig, RIG_POWER_LOSS);
+	cr_assert(id_of(0) == 0 && id_of(1) == id);
+}
+
+static void
+replace_tree_and_crash(void)
+{
+	rig_link_list(&rig, 0, true, &chance);
+	(void)journal_note(rig.journal, SLICE_LITERAL("after"));
+	sync_without_saver();
+	rig_restart(&rig, RIG_POWER_LOSS);
+}
+
+Test(trees, stay_until_their_successor_is_saved_with_always)
+{
+	const uint32_t id = start_with_tree(JOURNAL_SYNC_ALWAYS);
+
+	replace_tree_and_crash();
+	cr_assert_eq(id_of(0), id);
+	cr_assert(slice_is(journal_loaded(rig.journal)->note, "before"));
+	cr_assert(slice_is(journal_loaded(rig.journal)->skipped_note, "after"));
+}
+
+Test(trees, do_not_return_once_their_successor_was_acknowledged)
+{
+	(void)start_with_tree(JOURNAL_SYNC_SECOND);
+	replace_tree_and_crash();
+	cr_assert_eq(id_of(0), 0);
+}

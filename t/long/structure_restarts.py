@@ -1,0 +1,12 @@
+#!/usr/bin/python3
+"""Structures through many kills, restarts of a whole cluster with --sync=always, and joins."""
+
+import os
+import sys
+
+sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "lib"))
+
+from testlib import run_again  # noqa: E402
+
+if __name__ == "__main__":
+    run_again([("journal/structures.py", "--rounds", "30", "--members", "2000"), ("journal/structures.py", "--rounds", "3", "--members", "20000")])
