@@ -77,41 +77,43 @@ counters_reset(struct server *server)
 	store_release(&accept_base->disabled_num, accept_now.disabled_num);
 }
 
-static uint64_t
-changes_so_far(const struct server *server)
+static void
+add_changes(void *sum, struct worker *w)
 {
-	uint64_t sum = 0;
+	const struct counters *c = &w->counters;
 
-	for (uint32_t i = 0; i < server->worker_count; i++) {
-		const struct counters *c = &server->workers[i]->counters;
-
-		sum += load_relaxed(&c->cmd_set) - load_relaxed(&c->unchanged) +
-		    load_relaxed(&c->created) + load_relaxed(&c->delete_hits) +
-		    load_relaxed(&c->touch_hits) + load_relaxed(&c->incr_hits) +
-		    load_relaxed(&c->decr_hits);
-	}
-	return sum;
+	*(uint64_t *)sum += load_relaxed(&c->cmd_set) - load_relaxed(&c->unchanged) +
+	    load_relaxed(&c->created) + load_relaxed(&c->delete_hits) +
+	    load_relaxed(&c->touch_hits) + load_relaxed(&c->incr_hits) +
+	    load_relaxed(&c->decr_hits);
 }
 
 /* The counters of one write are not raised together, so the sum can go back for a moment. */
 uint64_t
 counters_unsaved(const struct server *server)
 {
-	const int64_t n =
-	    (int64_t)(changes_so_far(server) - load_relaxed(&server->baseline->saved));
+	uint64_t sum = -load_relaxed(&server->baseline->saved);
 
-	return n > 0 ? (uint64_t)n : 0;
+	for (uint32_t i = 0; i < server->worker_count; i++)
+		add_changes(&sum, server->workers[i]);
+	return (int64_t)sum > 0 ? sum : 0;
 }
 
+/* The caller's thread outlives the workers. */
 void
 counters_second(struct server *server)
 {
 	struct journal_stats journal = {0};
+	uint32_t number = 0;
+	uint64_t sum = 0;
 
 	if (server->journal != NULL)
 		journal_stats(server->journal, &journal);
-	if (journal.snapshots != server->baseline->snapshots)
-		store_relaxed(&server->baseline->saved, changes_so_far(server));
+	if (journal.snapshots == server->baseline->snapshots)
+		return;
+	while (latency_with_worker(server->latency, number, add_changes, &sum))
+		number++;
+	store_relaxed(&server->baseline->saved, sum);
 	server->baseline->snapshots = journal.snapshots;
 }
 
