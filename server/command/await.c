@@ -219,8 +219,9 @@ resume(struct key_wait *wait)
 	worker_queue_turn(w, c);
 }
 
+/* HASH is NULL to wait only for the next turn. */
 static void
-wait_for_key(struct conn *c, uint64_t hash, bool has_run)
+wait_for_key(struct conn *c, const uint64_t *hash, bool has_run)
 {
 	struct worker *w = c->worker;
 	struct segment *slot = outq_slot(&c->out, &w->source, CONN_OUTPUT_LIMIT + 1);
@@ -233,16 +234,23 @@ wait_for_key(struct conn *c, uint64_t hash, bool has_run)
 	if (!has_run)
 		outq_slot_flush_now(slot);
 	*cw = (struct conn_wait){
-	    .wait = {.claim = {.locks = &cw->lock, .count = 1}, .granted = resume},
-	    .lock.note.hash = hash,
+	    .wait = {.claim = {.locks = &cw->lock, .count = hash != NULL}, .granted = resume},
+	    .lock.note.hash = hash != NULL ? *hash : 0,
 	    .conn = c,
 	    .slot = slot,
 	    .has_run = has_run,
 	};
 	LIST_INSERT_HEAD(&w->awaits.conns, cw, entry);
-	counter_add(w, lock_waits, !has_run);
+	counter_add(w, lock_waits, hash != NULL && !has_run);
+	w->awaits.yielded |= hash == NULL;
 	if (key_wait_begin(w, &cw->wait))
 		on_granted(&cw->wait.claim);
+}
+
+void
+await_turn(struct conn *c)
+{
+	wait_for_key(c, NULL, false);
 }
 
 void
@@ -265,7 +273,7 @@ await_admit(struct conn *c, const struct store_key *key)
 	if (c->inner)
 		await_bar(c, key);
 	else if (wait_of(c) == NULL)
-		wait_for_key(c, key->hash, false);
+		wait_for_key(c, &key->hash, false);
 	return false;
 }
 
@@ -296,7 +304,7 @@ await_served(struct conn *c, const struct store_key *key)
 		unserved = c;
 		c->worker->awaits.barred_hash = store_shadow_of(key->hash);
 	} else {
-		wait_for_key(c, store_shadow_of(key->hash), true);
+		wait_for_key(c, &(uint64_t){store_shadow_of(key->hash)}, true);
 	}
 }
 

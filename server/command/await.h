@@ -60,6 +60,9 @@ await_is_on(const struct worker *w)
  * it calls await_take_barred. */
 bool await_admit(struct conn *c, const struct store_key *key);
 
+/* The command of C, a client's connection, runs again after the other connections have had a turn. */
+void await_turn(struct conn *c);
+
 /* Treats KEY as locked for the running command of V, an inner connection. */
 void await_bar(struct conn *v, const struct store_key *key);
 

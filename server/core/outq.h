@@ -67,6 +67,7 @@ struct outq {
 	size_t closed;    /* bytes in segments; open slots by their weight */
 	uint32_t blocked; /* open slots that are blocked */
 	bool broken;
+	bool is_kept;  /* it has what a command has removed, so no limit may drop it */
 	bool has_sent; /* conn_sent sets it, and the idle check clears it */
 };
 

@@ -3,7 +3,7 @@
  * A remainder waits in one of two places: in the worker's list REMAINDERS while its link has too much to send, or in a
  * table of its link while the asker gives no credit (window.c). It leaves the table when a CREDIT frame gives more
  * credit or gives up the remainder, or until the link ends. Large values are pinned meanwhile; others are copies, whose
- * memory is bounded: beyond WAITING_MAX an answer that would wait is refused.
+ * memory is bounded: beyond WAITING_MAX an answer that would wait is refused, unless it is that of a pop.
  */
 #include <stdlib.h>
 #include <string.h>
@@ -151,7 +151,7 @@ reply_from(struct link *l, uint64_t id, struct slice head, struct conn *v, uint1
 	struct remainder *r;
 
 	ASSERT(v->inner && !v->out.broken);
-	if (unlikely(outq_bytes(&v->out) > bytes) &&
+	if (unlikely(outq_bytes(&v->out) > bytes) && !v->out.is_kept &&
 	    w->cluster->forward->waiting > WAITING_MAX / w->server->worker_count) {
 		outq_clear(&v->out, &w->source);
 		reply_flags(l, id, FORWARD_REFUSES);

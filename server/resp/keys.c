@@ -2,6 +2,7 @@
 #include "server/core/conn.h"
 #include "server/resp/item.h"
 #include "server/resp/reply.h"
+#include "server/resp/types/pops.h"
 #include "slab/structure.h"
 
 /* Redis reports a string of up to this length as "embstr". */
@@ -28,6 +29,7 @@ resp_exec_getdel(const struct resp_call *call)
 
 	target_of(&t, call, 0);
 	item_count_read(&t, item_delete(&t, &last));
+	pop_keep_reply(call->conn);
 	snapshot_reply(&last, &t);
 }
 

@@ -13,59 +13,10 @@
 #include "proto/resp/write.h"
 #include "server/command/command.h"
 #include "server/core/worker.h"
-#include "server/resp/program/frame.h"
+#include "server/resp/plan_impl.h"
 #include "server/resp/script/script.h"
 #include "server/resp/several.h"
-#include "server/resp/tally.h"
-
-struct planned {
-	size_t at, len; /* in resp_plan.bytes */
-	size_t first_key;
-	uint32_t keys;
-	uint16_t op;
-	uint8_t dialect;
-	bool is_whole, is_program;
-};
-
-/* What the steps of the last round were for. */
-enum stage { STAGE_NONE, STAGE_READ, STAGE_PUT, STAGE_DELETE };
-
-/* The gathered command that is under way. */
-struct gathering {
-	enum stage stage;
-	const struct planned *command;
-	struct stored_call parsed;
-	struct resp_item *items;
-	struct buffer reply;
-	bool failed; /* REPLY is an error */
-};
-
-struct resp_plan {
-	struct worker *worker;
-	struct conn *client; /* NULL: it has gone, and the plan frees itself */
-	struct conn *parser; /* an inner connection */
-	struct txn *txn;
-	uint64_t begun; /* in latency ticks */
-	bool started, over, writes;
-
-	struct buffer bytes, commands; /* COMMANDS: an array of struct planned */
-	size_t keys;
-	size_t planned, joined; /* commands that have steps; that have a reply */
-	struct gathering gathering;
-
-	struct program_context programs;
-	struct program_frame *frame; /* of the command PLANNED */
-	size_t frame_reply;          /* where its reply begins in REPLIES */
-	struct txn_share share;      /* with programs: for REPLIES */
-	unsigned *parts;             /* of each key, if TXN is another plan's; otherwise NULL */
-
-	uint32_t elements;          /* of the reply that is being joined: pieces that were taken */
-	char number[RESP_HEAD_MAX]; /* a piece that no primary has sent */
-
-	struct buffer replies; /* counted: those of earlier rounds */
-	struct slice unsent;   /* of REPLIES */
-	struct slice piece;    /* what is left of the piece that is being sent */
-};
+#include "server/resp/types/pops.h"
 
 static size_t
 command_count(const struct resp_plan *p)
@@ -79,15 +30,8 @@ command_at(const struct resp_plan *p, size_t i)
 	return (struct planned *)(void *)p->commands.data + i;
 }
 
-static unsigned
-part_of(const struct resp_plan *p, const struct planned *command, uint32_t key)
-{
-	return p->parts != NULL ? p->parts[key] : txn_part_of(p->txn, command->first_key + key);
-}
-
-/* If this fails, so does the transaction. */
-static bool
-parse(struct resp_plan *p, const struct planned *command, struct stored_call *parsed)
+bool
+plan_parse(struct resp_plan *p, const struct planned *command, struct stored_call *parsed)
 {
 	if (p->parser == NULL)
 		p->parser = conn_inner_new(p->worker, PROTOCOL_RESP);
@@ -101,12 +45,6 @@ parse(struct resp_plan *p, const struct planned *command, struct stored_call *pa
 	return false;
 }
 
-static bool
-is_error(struct slice reply)
-{
-	return reply.len > 0 && reply.ptr[0] == '-';
-}
-
 /* ---------------------------------------------------------------- split commands */
 
 static void
@@ -115,7 +53,7 @@ split(struct resp_plan *p, const struct planned *command)
 	struct stored_call parsed;
 	const struct resp_call *call = &parsed.call;
 
-	if (!parse(p, command, &parsed))
+	if (!plan_parse(p, command, &parsed))
 		return;
 	for (uint32_t i = 0; i < command->keys; i++) {
 		const struct slice *key = &call->argv[resp_key_index(call, i)];
@@ -165,115 +103,6 @@ join_counts(struct resp_plan *p, const struct planned *command)
 	return slice_of(p->number, (size_t)(resp_write_integer(p->number, sum) - p->number));
 }
 
-/* ---------------------------------------------------------------- gathered commands */
-
-static void
-gathering_end(struct gathering *g)
-{
-	if (g->stage == STAGE_NONE)
-		return;
-	resp_call_fini(&g->parsed.call);
-	free(g->items);
-	buffer_fini(&g->reply);
-	g->stage = STAGE_NONE;
-}
-
-static void
-gathering_read(struct resp_plan *p)
-{
-	struct gathering *g = &p->gathering;
-
-	g->stage = STAGE_READ;
-	for (uint32_t i = 0; g->items != NULL && i < g->command->keys; i++)
-		step_add_read(p->txn, part_of(p, g->command, i), &g->items[i],
-		    gather_needs_value(g->command->op, i));
-}
-
-static void
-gathering_begin(struct resp_plan *p, const struct planned *command)
-{
-	struct gathering *g = &p->gathering;
-
-	if (!parse(p, command, &g->parsed))
-		return;
-	g->command = command;
-	g->failed = false;
-	if ((g->items = gather_items(&g->parsed.call)) == NULL)
-		txn_lacks_memory(p->txn);
-	gathering_read(p);
-}
-
-static void
-gathering_fail(struct gathering *g, struct slice reply)
-{
-	if (g->failed)
-		return;
-	g->failed = true;
-	buffer_fini(&g->reply);
-	buffer_append(&g->reply,
-	    is_error(reply) ? reply : SLICE_LITERAL("-ERR a peer sent an invalid reply\r\n"));
-}
-
-static bool
-has_step(const struct gathering *g, enum stage stage, uint32_t item)
-{
-	return stage == STAGE_READ ||
-	    g->items[item].change == (stage == STAGE_PUT ? ITEM_PUT : ITEM_DELETE);
-}
-
-/* The first stage after AFTER that has steps, or STAGE_NONE. */
-static enum stage
-next_stage(const struct gathering *g, enum stage after)
-{
-	for (unsigned stage = after + 1u; stage <= STAGE_DELETE; stage++)
-		for (uint32_t i = 0; i < g->command->keys; i++)
-			if (has_step(g, (enum stage)stage, i))
-				return (enum stage)stage;
-	return STAGE_NONE;
-}
-
-/* Takes the replies of the last stage, and adds the steps of the next one, or ends the command. */
-static void
-gathering_advance(struct resp_plan *p)
-{
-	struct gathering *g = &p->gathering;
-	enum stage next;
-
-	for (uint32_t i = 0; i < g->command->keys; i++) {
-		struct slice reply;
-
-		if (!has_step(g, g->stage, i))
-			continue;
-		reply = txn_next_reply(p->txn, part_of(p, g->command, i));
-		if (g->stage == STAGE_READ ? !step_take_item(reply, &g->items[i]) : is_error(reply))
-			gathering_fail(g, reply);
-	}
-	if (g->stage == STAGE_READ && !g->failed)
-		gather_decide(&g->parsed.call, g->items, &g->reply);
-	if (g->stage == STAGE_PUT && g->failed)
-		gather_cancel(g->command->op, g->items, g->command->keys);
-	if (g->stage == STAGE_PUT && gather_has_more(g->items, g->command->keys)) {
-		txn_forget_reply(p->txn, g->items[0].value.len);
-		gather_next_piece(g->items);
-		gathering_read(p);
-		return;
-	}
-	if ((next = next_stage(g, g->stage)) == STAGE_NONE) {
-		buffer_append_counted(&p->replies, buffer_bytes(&g->reply));
-		p->replies.failed |= g->reply.failed;
-		p->joined++;
-		if (!(g->command->dialect & RESP_DIALECT_QUIET))
-			resp_tally_composed(
-			    p->worker, g->command->op, p->begun, is_error(buffer_bytes(&g->reply)));
-		gathering_end(g);
-		return;
-	}
-	g->stage = next;
-	for (uint32_t i = 0; i < g->command->keys; i++)
-		if (has_step(g, next, i))
-			step_add_change(p->txn, part_of(p, g->command, i), &g->items[i]);
-}
-
 /* ---------------------------------------------------------------- rounds */
 
 static bool
@@ -294,7 +123,9 @@ add_steps(struct resp_plan *p, struct planned *command)
 	if (command->is_whole) {
 		to = step_add_command(
 		    p->txn, part_of(p, command, 0), command->dialect, command->len);
-		if (to != NULL)
+		if (to != NULL && p->is_staged)
+			txn_fill_step(p->txn, to, buffer_bytes(&p->bytes));
+		else if (to != NULL)
 			memcpy(to, p->bytes.data + command->at, command->len);
 	} else if (is_gathered(command->op)) {
 		gathering_begin(p, command);
@@ -327,29 +158,63 @@ next_piece(struct resp_plan *p)
 	return piece;
 }
 
-/* Saves the replies of the round that has ended, because another one follows. */
-static void
+/* Saves the replies of the round that has ended, because another one follows. False if that takes
+ * another turn. */
+static bool
 join(struct resp_plan *p)
 {
-	while (has_pieces(p)) {
-		const size_t begin = buffer_begin_counted(&p->replies);
+	for (size_t room = TXN_COPIED_AT_ONCE; p->piece.len > 0 || has_pieces(p);) {
+		size_t n;
 
-		do {
-			buffer_append(&p->replies, next_piece(p));
-		} while (p->elements > 0);
-		buffer_end_counted(&p->replies, begin);
+		if (p->piece.len == 0 && p->elements == 0)
+			p->joining = buffer_begin_counted(&p->replies);
+		if (p->piece.len == 0)
+			p->piece = next_piece(p);
+		n = p->piece.len < room ? p->piece.len : room;
+		buffer_append(&p->replies, slice_of(p->piece.ptr, n));
+		slice_advance(&p->piece, n);
+		room -= n;
+		if (p->piece.len > 0)
+			return false;
+		if (p->elements == 0)
+			buffer_end_counted(&p->replies, p->joining);
 	}
 	if (p->gathering.stage != STAGE_NONE)
 		gathering_advance(p);
+	return true;
 }
 
 static bool
-needs_another_round(const struct gathering *g)
+is_hosted(const struct resp_plan *p)
 {
-	if (g->stage != STAGE_PUT)
-		return g->stage == STAGE_READ;
-	return gather_takes_back(g->command->op) || gather_has_more(g->items, g->command->keys) ||
-	    next_stage(g, g->stage) != STAGE_NONE;
+	return p->parts == NULL && txn_is_hosted(p->txn);
+}
+
+/* Passes the next slice of the replies on, and returns whether it was the last. The first reply is that
+ * to the step of program_context_add_step. */
+static bool
+answer_guest(struct resp_plan *p)
+{
+	struct slice bytes = buffer_bytes(&p->replies);
+
+	if (p->passed == 0)
+		txn_host_reply(p->txn, SLICE_LITERAL("\0\0\0\0"));
+	slice_advance(&bytes, p->passed);
+	bytes.len = bytes.len < TXN_COPIED_AT_ONCE ? bytes.len : TXN_COPIED_AT_ONCE;
+	txn_host_reply(p->txn, bytes);
+	p->passed += bytes.len;
+	if (p->passed < p->replies.len)
+		txn_yield(p->txn);
+	return p->passed == p->replies.len;
+}
+
+/* The replies of a plan with pops are never dropped, so far above the budget it does not begin, and
+ * neither do its programs. A single element is always popped. */
+static bool
+lacks_room_for_pops(const struct resp_plan *p)
+{
+	return p->pops && (command_count(p) > 1 || command_at(p, 0)->pops == POPS_MANY) &&
+	    txn_budget_is_overdrawn(p->worker->server);
 }
 
 /* A program begins when all earlier commands have their replies. False if it needs another round. */
@@ -358,6 +223,11 @@ run_program(struct resp_plan *p, const struct planned *command)
 {
 	if (p->joined < p->planned)
 		return false;
+	if (p->frame == NULL && p->replies.len > TXN_SHARE_FREE && lacks_room_for_pops(p)) {
+		buffer_append_counted(&p->replies, SLICE_LITERAL("-OOM out of memory\r\n"));
+		p->joined = ++p->planned;
+		return true;
+	}
 	if (p->frame == NULL) {
 		p->frame = frame_begin(&p->programs,
 		    slice_of(p->bytes.data + command->at, command->len), command->dialect);
@@ -371,8 +241,11 @@ run_program(struct resp_plan *p, const struct planned *command)
 		return false;
 	buffer_end_counted(&p->replies, p->frame_reply);
 	frame_end(&p->frame);
-	p->replies.failed |=
-	    !txn_share_grow(&p->share, p->worker->server, p->replies.len - p->share.bytes);
+	if (p->pops)
+		txn_share_overdraw(&p->share, p->worker->server, p->replies.len - p->share.bytes);
+	else
+		p->replies.failed |=
+		    !txn_share_grow(&p->share, p->worker->server, p->replies.len - p->share.bytes);
 	p->joined = ++p->planned;
 	return true;
 }
@@ -386,16 +259,19 @@ on_plan(void *context, unsigned round)
 	if (round == 0) {
 		gathering_end(&p->gathering);
 		buffer_fini(&p->replies);
-		p->planned = p->joined = 0;
+		p->planned = p->joined = p->piece.len = p->elements = 0;
 		p->programs.effort = p->worker->effort;
 		frame_end(&p->frame);
 		txn_share_clear(&p->share);
 	}
-	if (p->bytes.failed || p->commands.failed) {
+	if (p->bytes.failed || p->commands.failed || (round == 0 && lacks_room_for_pops(p))) {
 		txn_lacks_memory(p->txn);
 		return true;
 	}
-	join(p);
+	if (!join(p)) {
+		txn_yield(p->txn);
+		return false;
+	}
 	if (txn_is_guest(p->txn))
 		program_context_add_step(&p->programs);
 	while (g->stage == STAGE_NONE && p->planned < command_count(p))
@@ -403,7 +279,9 @@ on_plan(void *context, unsigned round)
 			add_steps(p, command_at(p, p->planned++));
 		else if (!run_program(p, command_at(p, p->planned)))
 			return false;
-	return p->planned == command_count(p) && !needs_another_round(g);
+	if (is_hosted(p))
+		return p->joined == command_count(p) && answer_guest(p);
+	return p->planned == command_count(p) && !gathering_needs_round(g);
 }
 
 /* ---------------------------------------------------------------- life */
@@ -425,18 +303,6 @@ plan_free(struct resp_plan *p)
 	free(p);
 }
 
-/* The first reply is that to the step of program_context_add_step. */
-static void
-answer_guest(struct resp_plan *p)
-{
-	if (!resp_plan_has_failed(p)) {
-		join(p);
-		txn_host_reply(p->txn, SLICE_LITERAL("\0\0\0\0"));
-		txn_host_reply(p->txn, buffer_bytes(&p->replies));
-	}
-	txn_host_answer(p->txn, p->replies.failed);
-}
-
 static void
 on_done(void *context)
 {
@@ -444,7 +310,7 @@ on_done(void *context)
 
 	frame_end(&p->frame);
 	if (txn_is_hosted(p->txn))
-		answer_guest(p);
+		txn_host_answer(p->txn, p->replies.failed);
 	if (p->client == NULL) {
 		plan_free(p);
 		return;
@@ -522,10 +388,21 @@ add_command(struct resp_plan *p, const struct resp_call *call, uint8_t dialect)
 	    .keys = stored_key_count(call),
 	    .op = call->cmd->op,
 	    .dialect = dialect,
+	    .pops = (uint8_t)pop_kind_of(call),
 	    .is_program = resp_is_program(call)};
 
 	ASSERT(!p->started && (call->key != NULL || command.is_program));
-	buffer_append(&p->bytes, call->cmd->resp.bytes);
+	if (unlikely(call->session->staged.len > 0)) {
+		ASSERT(p->bytes.len == 0 && call->session->staged.len == command.len);
+		p->bytes = call->session->staged;
+		call->session->staged = (struct buffer){0};
+		p->is_staged = true;
+	} else {
+		buffer_append(&p->bytes, call->cmd->resp.bytes);
+	}
+	p->pops |= command.pops != POPS_NOTHING;
+	if (p->pops)
+		txn_keep_replies(p->txn);
 	buffer_append(&p->commands, slice_of((const char *)&command, sizeof(command)));
 	p->keys += command.keys;
 }
@@ -605,7 +482,7 @@ resp_plan_advance(struct resp_plan *p, struct buffer *reply)
 	struct slice bytes = SLICE_LITERAL("");
 
 	(void)on_plan(p, 1);
-	if (p->joined == 0)
+	if (p->joined == 0 || p->piece.len > 0)
 		return false;
 	p->unsent = buffer_bytes(&p->replies);
 	reply->failed |= p->replies.failed || !slice_take_counted(&p->unsent, &bytes);

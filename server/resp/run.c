@@ -9,6 +9,7 @@
 
 #include "base/key_name.h"
 #include "proto/resp/rdb.h"
+#include "server/command/await.h"
 #include "server/core/compat.h"
 #include "server/resp/blocking.h"
 #include "server/resp/impl.h"
@@ -18,6 +19,7 @@
 #include "server/resp/script/script.h"
 #include "server/resp/several.h"
 #include "server/resp/tally.h"
+#include "server/txn/txn.h"
 
 /* ---------------------------------------------------------------- executors */
 
@@ -215,13 +217,37 @@ is_long_restore(const struct resp_call *call)
 	    call->argv[3].len > (size_t)64 << 10 && call->argv[3].ptr[0] != RDB_TYPE_STRING;
 }
 
+/* The plan needs a copy of CALL, which stays in the input until its last slice is copied. */
+static bool
+run_long_restore(const struct resp_call *call)
+{
+	struct buffer *staged = &call->session->staged;
+	struct slice rest = call->cmd->resp.bytes;
+
+	if (staged->len == 0 && buffer_extend(staged, rest.len) != NULL)
+		staged->len = 0;
+	slice_advance(&rest, staged->len);
+	buffer_append(staged,
+	    slice_of(rest.ptr, rest.len < TXN_COPIED_AT_ONCE ? rest.len : TXN_COPIED_AT_ONCE));
+	if (rest.len > TXN_COPIED_AT_ONCE && !staged->failed) {
+		await_turn(call->conn);
+		return false;
+	}
+	call->conn->worker->awaits.resumed = NULL; /* the next command has not waited */
+	run_as_plan(call);
+	buffer_fini(staged);
+	return true;
+}
+
 static bool
 run(const struct resp_call *call, const struct command_call *steps)
 {
 	if (unlikely(call->session->subscriptions > 0))
 		resp_catch_up(call->conn);
-	if (!admit(call))
+	if (!admit(call)) {
+		buffer_fini(&call->session->staged);
 		return false;
+	}
 	if (is_diverted(call)) {
 		bump_relaxed(&call->session->queued, 1);
 		return true;
@@ -231,7 +257,7 @@ run(const struct resp_call *call, const struct command_call *steps)
 	if (unlikely(resp_needs_locks(call)))
 		resp_run_several(call);
 	else if (is_long_restore(call))
-		run_as_plan(call);
+		return run_long_restore(call);
 	else if (likely(call->key != NULL) || !resp_row_is_movable(call->row))
 		return command_dispatch(call->conn, steps);
 	else if (call->conn->inner)
@@ -251,6 +277,7 @@ run_command(struct conn *c, const struct command_call *call)
 	bool accepted;
 
 	if (unlikely(!resp_call_init_hashed(&resp, c, cmd, call->key))) {
+		buffer_fini(&c->session->staged);
 		c->session->refused = true;
 		return false;
 	}

@@ -60,6 +60,7 @@ void
 resp_session_free(struct conn *c)
 {
 	resp_session_clear(c);
+	buffer_fini(&c->session->staged);
 	structure_draft_free(&c->session->draft);
 	free(c->session->library);
 	free(c->session->library_version);

@@ -11,6 +11,7 @@
 #include <stdint.h>
 
 #include "base/atomics.h"
+#include "base/buffer.h"
 #include "base/slice.h"
 #include "proto/resp/parse.h"
 #include "server/core/conn.h"
@@ -72,6 +73,7 @@ struct resp_session {
 
 	struct resp_progress progress; /* of the command at the front of conn.in */
 	struct upload upload;          /* of that command; its conn is NULL while it is short */
+	struct buffer staged;          /* a copy of its first bytes, for resp_plan_of */
 	struct resp_stall stall;
 
 	/* While set, it gets each authorized command without RESP_UNQUEUED. True: it has taken it. */

@@ -300,7 +300,9 @@ reply_refusal(struct branch *b)
 		return OUTCOME_NO_MEMORY;
 	if (size <= SHORT_REPLY_MAX)
 		return OUTCOME_OK;
-	if (b->replied + size > TXN_REPLIES_MAX + store_item_max(b->worker->store) ||
+	if (b->conn->out.is_kept)
+		txn_share_overdraw(b->share, b->worker->server, size);
+	else if (b->replied + size > TXN_REPLIES_MAX + store_item_max(b->worker->store) ||
 	    !txn_share_grow(b->share, b->worker->server, size))
 		return OUTCOME_REPLY_TOO_LARGE;
 	return OUTCOME_OK;

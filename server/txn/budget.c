@@ -12,24 +12,40 @@ counted(size_t bytes)
 }
 
 static bool
-has_room(const struct server *server)
+fits(const struct server *server, size_t held)
 {
-	const size_t held = load_relaxed(&server->txn_held);
-
 	return held < TXN_BUDGET_MIN || held < store_limit(server->store) / 4;
+}
+
+bool
+txn_budget_has_room(const struct server *server)
+{
+	return fits(server, load_relaxed(&server->txn_held));
+}
+
+bool
+txn_budget_is_overdrawn(const struct server *server)
+{
+	return !fits(server, load_relaxed(&server->txn_held) / 2);
+}
+
+void
+txn_share_overdraw(struct txn_share *share, struct server *server, size_t n)
+{
+	const size_t more = counted(share->bytes + n) - counted(share->bytes);
+
+	if (more > 0)
+		(void)add_relaxed(&server->txn_held, more);
+	share->server = server;
+	share->bytes += n;
 }
 
 bool
 txn_share_grow(struct txn_share *share, struct server *server, size_t n)
 {
-	const size_t more = counted(share->bytes + n) - counted(share->bytes);
-
-	if (more > 0 && !has_room(server))
+	if (n > 0 && counted(share->bytes + n) > 0 && !txn_budget_has_room(server))
 		return false;
-	if (more > 0)
-		(void)add_relaxed(&server->txn_held, more);
-	share->server = server;
-	share->bytes += n;
+	txn_share_overdraw(share, server, n);
 	return true;
 }
 

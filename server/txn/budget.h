@@ -27,6 +27,13 @@ struct txn_share {
 /* Adds N bytes to SHARE. False if they would be counted, and the budget is used up already. */
 bool txn_share_grow(struct txn_share *share, struct server *server, size_t n);
 
+/* The same for the reply of a pop, which cannot be refused any more. */
+void txn_share_overdraw(struct txn_share *share, struct server *server, size_t n);
+
+/* Whether the budget is not used up; and whether twice the budget is. */
+bool txn_budget_has_room(const struct server *server);
+bool txn_budget_is_overdrawn(const struct server *server);
+
 /* Takes up to N bytes, or all, off SHARE. */
 void txn_share_shrink(struct txn_share *share, size_t n);
 void txn_share_clear(struct txn_share *share);

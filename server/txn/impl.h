@@ -86,6 +86,7 @@ enum phase {
 	PHASE_ROUTE,
 	PHASE_PAUSED, /* it starts again at the next tick */
 	PHASE_LOCK,
+	PHASE_FILL, /* see txn_fill_step */
 	PHASE_RUN,
 	PHASE_GROW, /* between two rounds, it locks further keys */
 	PHASE_OVER,
@@ -166,6 +167,11 @@ struct txn {
 	struct part *parts; /* by node id; those of further keys follow */
 	unsigned part_count, part_room;
 	struct txn_share share; /* for their answers */
+	bool keeps_replies;
+
+	struct key_wait turn; /* without keys: see txn_yield */
+	struct slice unfilled;
+	char *fill_to;
 
 	enum phase phase;
 	unsigned round;

@@ -458,7 +458,10 @@ verdict_of_reply(struct part *p, uint8_t flags)
 static bool
 has_room_for(struct part *p, size_t n)
 {
-	return p->answer.len + n <= 1 + p->steps * (sizeof(uint32_t) + SHORT_REPLY_MAX) ||
+	if (p->txn->keeps_replies)
+		txn_share_overdraw(&p->txn->share, p->txn->worker->server, n);
+	return p->txn->keeps_replies ||
+	    p->answer.len + n <= 1 + p->steps * (sizeof(uint32_t) + SHORT_REPLY_MAX) ||
 	    txn_share_grow(&p->txn->share, p->txn->worker->server, n);
 }
 
@@ -506,12 +509,18 @@ send_some(struct part *p)
 	const size_t room = FRAME_BODY_MAX - NUMBER_SIZE;
 	struct link *l = link_of_branch(p);
 	struct slice rest = buffer_bytes(&p->message);
+	const size_t enough = p->sent + TXN_COPIED_AT_ONCE;
 
 	if (l == NULL)
 		return false;
 	for (slice_advance(&rest, p->sent); rest.len > room; slice_advance(&rest, room)) {
 		if (link_unsent(l) > UNSENT_MAX)
 			return true;
+		/* Tests play workers that have no eventfd. */
+		if (p->sent >= enough && p->txn->worker->wake_fd >= 0) {
+			worker_wake(p->txn->worker);
+			return true;
+		}
 		if (!write_frame(
 			l, p->flags | TXN_MORE, 0, p->txn->number, slice_of(rest.ptr, room)))
 			return false;

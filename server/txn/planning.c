@@ -72,6 +72,12 @@ txn_answer_call(struct txn *t)
 		txn_key_at(t, i)->use |= USE_CALLED;
 }
 
+void
+txn_keep_replies(struct txn *t)
+{
+	t->keeps_replies = true;
+}
+
 size_t
 txn_key_count(const struct txn *t)
 {
@@ -123,6 +129,30 @@ txn_add_step(struct txn *t, unsigned part, size_t size, bool only_reads)
 	t->parts[part].steps++;
 	t->parts[part].may_change |= t->parts[part].writes && !only_reads;
 	return buffer_extend_counted(&t->parts[part].message, size);
+}
+
+void
+txn_fill_step(struct txn *t, char *to, struct slice bytes)
+{
+	ASSERT(t->part_count == 1 && !t->is_interactive);
+	t->fill_to = to;
+	t->unfilled = bytes;
+}
+
+static void
+on_turn(struct key_wait *wait)
+{
+	key_wait_end(wait);
+	txn_resume((void *)((char *)wait - offsetof(struct txn, turn)));
+}
+
+void
+txn_yield(struct txn *t)
+{
+	txn_suspend(t);
+	t->turn.granted = on_turn;
+	if (key_wait_begin(t->worker, &t->turn))
+		key_wait_yield(&t->turn);
 }
 
 void

@@ -54,6 +54,7 @@ finish(struct txn *t, enum txn_result result)
 	if (w->cluster != NULL)
 		TAILQ_REMOVE(&w->cluster->txn->txns, t, entry);
 	(void)end_delay(t);
+	key_wait_end(&t->turn);
 	t->phase = PHASE_OVER;
 	t->result = result;
 	if (t->watch != NULL && t->loose) {
@@ -213,6 +214,21 @@ send_round(struct txn *t)
 }
 
 static void
+fill_step(struct txn *t)
+{
+	const size_t n =
+	    t->unfilled.len < TXN_COPIED_AT_ONCE ? t->unfilled.len : TXN_COPIED_AT_ONCE;
+
+	t->fill_to = mempcpy(t->fill_to, t->unfilled.ptr, n);
+	slice_advance(&t->unfilled, n);
+	t->phase = t->unfilled.len > 0 ? PHASE_FILL : PHASE_RUN;
+	if (t->phase == PHASE_FILL)
+		txn_yield(t);
+	else
+		send_round(t);
+}
+
+static void
 run_round(struct txn *t)
 {
 	t->phase = PHASE_RUN;
@@ -222,6 +238,8 @@ run_round(struct txn *t)
 		start_again(t);
 	else if (t->locked < txn_key_count(t))
 		grow(t);
+	else if (t->unfilled.len > 0)
+		fill_step(t);
 	else
 		send_round(t);
 }
@@ -417,6 +435,8 @@ txn_on_verdict(struct txn *t)
 			lock_first(t, t->parts);
 		else if (t->phase == PHASE_LOCK)
 			after_locking(t);
+		else if (t->phase == PHASE_FILL)
+			fill_step(t);
 		else
 			after_round(t);
 	t->advancing = false;

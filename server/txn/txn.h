@@ -31,8 +31,12 @@ struct txn_watch;
 struct worker;
 
 /* Bytes of replies from one primary, beyond the size of the largest item. A step whose reply would
- * exceed them, or the budget (budget.h), is executed, and gets OUTCOME_REPLY_TOO_LARGE. */
+ * exceed them, or the budget (budget.h), is executed, and gets OUTCOME_REPLY_TOO_LARGE. That
+ * spares a reply with outq.is_kept. */
 #define TXN_REPLIES_MAX ((size_t)128 << 20)
+
+/* Bytes of a long step or reply that are copied in one turn. */
+#define TXN_COPIED_AT_ONCE ((size_t)256 << 10)
 
 struct txn_ops {
 	/* Adds the steps of ROUND, and returns whether it is the last. It must be for a guest or a
@@ -69,6 +73,9 @@ void txn_loosen(struct txn *t);
 /* T, which has its keys, is the command of a called sleeper (wake/wake.h), and passes reservations. */
 void txn_answer_call(struct txn *t);
 
+/* The replies of other nodes have what T has removed, so they may overdraw the budget. */
+void txn_keep_replies(struct txn *t);
+
 /* Whether C may start a transaction: other nodes have answered its earlier commands. If not, C gets
  * a conn_wake when they have. */
 bool txn_may_start(const struct conn *c);
@@ -86,6 +93,13 @@ bool txn_has_remote_part(const struct txn *t);
 /* Appends a step of SIZE bytes to PART, for the caller to write. NULL if memory is out. With
  * ONLY_READS it changes nothing, even if its keys are to be written. */
 char *txn_add_step(struct txn *t, unsigned part, size_t size, bool only_reads);
+
+/* Has BYTES, which stay as long as T, copied in slices TO the only step of the only round. */
+void txn_fill_step(struct txn *t, char *to, struct slice bytes);
+
+/* PLAN calls this in place of adding steps, and returns false. It is called again in a later turn, and
+ * the replies stay valid. */
+void txn_yield(struct txn *t);
 
 /* Fails T before the round that is being planned. */
 void txn_lacks_memory(struct txn *t);
@@ -121,7 +135,7 @@ void txn_make_interactive(struct txn *t);
 bool txn_is_guest(const struct txn *t);
 void txn_stay(struct txn *t);
 
-/* For DONE at that node: pass on a counted reply for each step if T has succeeded, then answer. */
+/* At that node, PLAN passes on a counted reply for each step, and DONE answers. */
 bool txn_is_hosted(const struct txn *t);
 void txn_host_reply(struct txn *t, struct slice bytes);
 void txn_host_answer(struct txn *t, bool lost_reply);

@@ -4,6 +4,7 @@ CRITERION_UNIT += t/types/test_list
 SCRIPT_TESTS += t/types/blocking.py
 
 CRITERION_UNIT += t/types/test_members
+CRITERION_UNIT += t/types/test_replies
 
 CRITERION_UNIT += t/types/test_stream
 SCRIPT_TESTS += t/types/objects.py

@@ -130,6 +130,14 @@ MALFORMED = [b"\x01\0", b"\x02\x02\x01a\x01a", b"\x04\x02\x01a\0\x01a\0", b"\x05
              b"\x0f\0\0\x05\0\x01\x01g\x05\0\x01" + bytes(25) + b"\0", b"\x18\x01"]
 
 
+def dumped_while_the_type_changes(server, *_):
+    with Resp(server.port) as writer, Resp(server.port) as reader:
+        for _ in range(100):
+            writer.socket.sendall(b"PING\r\n" + b"DEL k\r\nSADD k m\r\nSET k v\r\n" * 300)
+            reader.socket.sendall(b"PING\r\n" + b"DUMP k\r\n" * 900)
+            assert not any(isinstance(c.read(), Error) for c in (writer, reader) for _ in range(901))
+
+
 def old_and_malformed_payloads(server, _, arguments):
     with Reference(arguments.reference) as redis, Resp(redis.port) as theirs, Resp(server.port) as ours, server.connect() as text:
         for client in theirs, ours:
@@ -238,4 +246,4 @@ if __name__ == "__main__":
     if not given.reference:
         testlib.skip("there is no redis-server to compare with")
     testlib.tell([exchanged_with_redis, old_and_malformed_payloads, imported_saved_and_restored, changed_during_a_backup,
-                  moved_during_a_restore, loaded_after_a_kill], given, server_for, given)
+                  dumped_while_the_type_changes, moved_during_a_restore, loaded_after_a_kill], given, server_for, given)

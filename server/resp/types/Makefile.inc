@@ -1,5 +1,6 @@
 server_resp_libresp_a_SOURCES += \
 	server/resp/types/attempt.h \
+	server/resp/types/pops.c server/resp/types/pops.h \
 	server/resp/types/slices.c \
 	server/resp/types/transfer.c server/resp/types/transfer.h \
 	server/resp/types/collection.c server/resp/types/collection.h

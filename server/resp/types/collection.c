@@ -50,8 +50,9 @@ collection_overrun(struct collection *k)
 	struct attempt *a = (struct attempt *)(void *)k;
 	const struct outq *out = &k->conn->out;
 
-	a->is_too_long =
-	    out->broken || outq_bytes(out) > TXN_REPLIES_MAX + store_item_max(a->target.store);
+	a->is_too_long = out->broken ||
+	    (outq_bytes(out) > TXN_REPLIES_MAX + store_item_max(a->target.store) &&
+		!(out->is_kept && a->is_sliced));
 	if (a->is_too_long)
 		k->s.failure = STRUCTURE_NO_MEMORY;
 	else if (k->may_pause && (a->is_sliced || slices_are_possible(a)))
@@ -182,7 +183,7 @@ finish(struct attempt *a, enum structure_result result)
 	if (unlikely(result != STRUCTURE_OK)) {
 		attempt_drop(a);
 		if (a->is_too_long)
-			resp_error(c, "ERR reply too large: ask for fewer elements at a time");
+			resp_error(c, COLLECTION_TOO_LONG);
 		else
 			(void)collection_reply_refusal(c, result);
 	} else if (a->k.has_head) {
@@ -215,6 +216,10 @@ run(struct attempt *a, const void *state)
 	/* See slices_are_possible. */
 	if (a->k.s.is_tree && c->worker->cluster != NULL && !await_is_on(c->worker))
 		(void)await_prepare(c->worker);
+	/* A command for all types has met a string that is newer than its executor's look. */
+	if (unlikely(result == STRUCTURE_WRONG_TYPE) && a->type == STORE_STRING &&
+	    slices_are_possible(a))
+		result = STRUCTURE_REFUSED;
 	if (likely(result != STRUCTURE_REFUSED)) {
 		finish(a, result);
 		return;

@@ -22,6 +22,8 @@
 
 #define COLLECTION_STATE_MAX 256u
 
+#define COLLECTION_TOO_LONG "ERR reply too large: ask for fewer elements at a time"
+
 /* The work of a body for one element, besides that of the store. */
 #define COLLECTION_LOOP_EFFORT 20u
 

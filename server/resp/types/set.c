@@ -1,6 +1,7 @@
 /* server/resp/types/set.c: the commands for one set. members.h describes the entries. */
 #include "server/resp/types/collection.h"
 #include "server/resp/types/members.h"
+#include "server/resp/types/pops.h"
 
 /* ---------------------------------------------------------------- reading */
 
@@ -91,6 +92,7 @@ resp_exec_srem(const struct resp_call *call)
 static void
 pop(struct collection *k, uint32_t rank)
 {
+	pop_keep_reply(k->conn);
 	resp_bulk(k->conn, members_at(&k->s, rank));
 	structure_remove(&k->s, rank, 1);
 }
@@ -104,32 +106,38 @@ pop_one_body(struct collection *k, void *state UNUSED)
 		pop(k, members_random_below(k->s.count));
 }
 
+struct pops {
+	int64_t left;
+	struct pop_check check;
+};
+
 /* A packed set is done in one slice, because each slice would need memory for a new item. */
 static void
 pop_many_body(struct collection *k, void *state)
 {
-	int64_t *left = state;
+	struct pops *p = state;
 
-	if (*left > k->s.count)
-		*left = k->s.count;
-	if (!k->is_resumed)
-		resp_set(k->conn, (size_t)*left);
-	for (; *left > 0 && !(k->s.is_tree && collection_pause(k)); --*left)
-		pop(k, *left == k->s.count ? 0 : members_random_below(k->s.count));
+	if (!p->check.has_passed) {
+		p->left = p->left < k->s.count ? p->left : k->s.count;
+		if (!pop_check(k, &p->check, 0, (uint32_t)p->left))
+			return;
+		resp_set(k->conn, (size_t)p->left);
+	}
+	for (; p->left > 0 && !(k->s.is_tree && collection_pause(k)); p->left--)
+		pop(k, p->left == k->s.count ? 0 : members_random_below(k->s.count));
 }
 
 void
 resp_exec_spop(const struct resp_call *call)
 {
-	int64_t count;
+	struct pops p = {0};
 
 	if (call->argc == 2)
 		collection_write(call, STORE_SET_TYPE, NOTIFY_SPOP, pop_one_body, NULL, 0);
 	else if (call->argc > 3)
 		resp_syntax_error(call->conn);
-	else if (!resp_parse_integer(call->argv[2], &count) || count < 0)
+	else if (!resp_parse_integer(call->argv[2], &p.left) || p.left < 0)
 		resp_error(call->conn, "ERR value is out of range, must be positive");
 	else
-		collection_write(
-		    call, STORE_SET_TYPE, NOTIFY_SPOP, pop_many_body, &count, sizeof(count));
+		collection_write(call, STORE_SET_TYPE, NOTIFY_SPOP, pop_many_body, &p, sizeof(p));
 }

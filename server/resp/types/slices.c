@@ -53,8 +53,10 @@ advance(struct job *j)
 	a->k.is_resumed = true;
 	memcpy(j->state, a->state, a->size);
 	j->shared += grown;
-	a->is_too_long =
-	    !txn_share_grow(&j->share, a->k.conn->worker->server, grown) && !j->has_written;
+	if (j->has_written)
+		txn_share_overdraw(&j->share, a->k.conn->worker->server, grown);
+	else
+		a->is_too_long = !txn_share_grow(&j->share, a->k.conn->worker->server, grown);
 	return !a->is_too_long;
 }
 
@@ -120,20 +122,23 @@ job_free(struct conn_report *report)
 	free(j);
 }
 
-/* A body's state may point into the arguments, so the job runs the executor on a copy of them. */
+/* A body's state may point into the arguments, so the job runs the executor again. The holder of
+ * the lock keeps the command's bytes, unless they lie in the connection's own input. */
 static void
 job_begin(const struct resp_call *call)
 {
-	const struct slice bytes = call->cmd->resp.bytes;
-	struct job *j = calloc(1, sizeof(*j) + bytes.len);
+	struct slice bytes = call->cmd->resp.bytes;
+	const size_t copied = call->conn->in.data != NULL ? bytes.len : 0;
+	struct job *j = calloc(1, sizeof(*j) + copied);
 
 	if (j == NULL) {
 		resp_memory_error(call->conn);
 		return;
 	}
-	memcpy(j->bytes, bytes.ptr, bytes.len);
+	if (copied > 0)
+		bytes.ptr = memcpy(j->bytes, bytes.ptr, bytes.len);
 	j->report = (struct conn_report){.more = job_more, .free = job_free};
-	if (stored_call_init(&j->stored, call->conn, slice_of(j->bytes, bytes.len)))
+	if (stored_call_init(&j->stored, call->conn, bytes))
 		report_begin(call->conn, &j->report);
 	else
 		free(j);

@@ -2,6 +2,7 @@
 #include "server/resp/types/list/list.h"
 
 #include "server/core/worker.h"
+#include "server/resp/types/pops.h"
 
 /* Elements that one edit removes, between two chances to pause. */
 #define REMOVED_AT_ONCE 256u
@@ -54,44 +55,54 @@ pop_one_body(struct collection *k, void *state UNUSED)
 		return;
 	}
 	rank = k->call->cmd->op == OP_RESP_RPOP ? k->s.count - 1 : 0;
+	pop_keep_reply(k->conn);
 	resp_bulk(k->conn, structure_key(&k->s, rank));
 	structure_remove(&k->s, rank, 1);
 }
+
+struct pops {
+	int64_t left;
+	struct pop_check check;
+};
 
 static void
 pop_many_body(struct collection *k, void *state)
 {
 	const bool at_tail = k->call->cmd->op == OP_RESP_RPOP;
 	const uint32_t count = k->s.count;
-	int64_t *left = state;
+	struct pops *p = state;
 	uint32_t n = 0;
 
 	if (count == 0) {
 		resp_null_array(k->conn);
 		return;
 	}
-	*left = *left < count ? *left : count;
-	if (!k->is_resumed)
-		resp_array(k->conn, (size_t)*left);
-	for (; n < *left && !collection_pause(k); n++)
+	if (!p->check.has_passed) {
+		p->left = p->left < count ? p->left : count;
+		if (!pop_check(
+			k, &p->check, at_tail ? count - (uint32_t)p->left : 0, (uint32_t)p->left))
+			return;
+		resp_array(k->conn, (size_t)p->left);
+	}
+	for (; n < p->left && !collection_pause(k); n++)
 		resp_bulk(k->conn, structure_key(&k->s, at_tail ? count - 1 - n : n));
 	if (n > 0)
 		structure_remove(&k->s, at_tail ? count - n : 0, n);
-	*left -= n;
+	p->left -= n;
 }
 
 void
 resp_exec_list_pop(const struct resp_call *call)
 {
 	const enum notify_change event = call->cmd->op == OP_RESP_RPOP ? NOTIFY_RPOP : NOTIFY_LPOP;
-	int64_t count;
+	struct pops p = {0};
 
 	if (call->argc == 2)
 		collection_write(call, STORE_LIST, event, pop_one_body, NULL, 0);
 	else if (call->argc > 3)
 		resp_arity_error(call);
-	else if (list_count_arg(call, 2, 0, "value is out of range, must be positive", &count))
-		collection_write(call, STORE_LIST, event, pop_many_body, &count, sizeof(count));
+	else if (list_count_arg(call, 2, 0, "value is out of range, must be positive", &p.left))
+		collection_write(call, STORE_LIST, event, pop_many_body, &p, sizeof(p));
 }
 
 static void

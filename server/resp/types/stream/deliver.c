@@ -1,13 +1,15 @@
 /* server/resp/types/stream/deliver.c: see deliver.h. */
 #include "server/resp/types/stream/deliver.h"
 
+#include "server/resp/types/pops.h"
+
 struct delivery {
 	struct stream_read read;
 	struct stream_group group;
 	struct stream_consumer consumer;
 	struct stream_span left; /* messages, or the consumer's pending entries */
 	uint32_t taken;
-	size_t output_before;
+	size_t output_full;
 	int64_t now;
 	bool is_history;
 };
@@ -82,14 +84,20 @@ begin(struct collection *k, struct delivery *d)
 		resp_null_array(k->conn);
 		return false;
 	}
-	d->output_before = outq_bytes(&k->conn->out);
+	d->output_full = STREAM_REPLY_FULL;
+	if (d->read.has_group) {
+		const size_t room = pop_room(k->conn);
+
+		d->output_full = room < d->output_full ? room / 2 : d->output_full;
+	}
+	d->output_full += outq_bytes(&k->conn->out);
 	return true;
 }
 
 static bool
 continues(struct collection *k, struct delivery *d)
 {
-	if (outq_bytes(&k->conn->out) >= d->output_before + STREAM_REPLY_FULL)
+	if (outq_bytes(&k->conn->out) >= d->output_full)
 		d->left.count = 0;
 	return d->left.count > 0 && !collection_pause(k);
 }
@@ -134,6 +142,7 @@ deliver_new(struct collection *k, struct delivery *d)
 {
 	const struct stream_meta meta = stream_meta(&k->s);
 
+	pop_keep_reply(k->conn);
 	do {
 		const uint32_t rank = take(d), count = k->s.count;
 		const struct stream_id id = stream_id_at(&k->s, rank);

@@ -121,13 +121,16 @@ take_result(struct program *p, struct reads *r)
 {
 	struct resp_element head;
 
+	/* Entries that a group has got must arrive. The next command reports the error. */
+	if (r->read.has_group && r->found > 0 && slice_take_prefix(&p->result, "-"))
+		return true;
 	if (program_passes_error(p))
 		return false;
 	if (r->issued <= r->keys)
 		return stream_check_start(p->conn, &r->read, id_at(p, r, r->issued - 1));
 	if (!resp_take(&p->result, &head) || head.type == '_')
 		return true;
-	if (!program_reserve(p, p->result.len))
+	if (!r->read.has_group && !program_reserve(p, p->result.len))
 		return false;
 	if (r->found++ == 0)
 		r->start = outq_mark(&p->conn->out);

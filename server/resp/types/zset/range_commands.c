@@ -1,5 +1,6 @@
 /* server/resp/types/zset/range_commands.c: the commands that count, read or remove a range. */
 #include "server/resp/types/collection.h"
+#include "server/resp/types/pops.h"
 #include "server/resp/types/zset/range.h"
 
 /* Members that are removed between two chances to pause. */
@@ -12,6 +13,7 @@ struct walk {
 	struct zset_range range;
 	struct zset_span left; /* after the first slice */
 	bool is_nested;        /* each member and its score are an array */
+	struct pop_check check;
 };
 
 static void
@@ -171,8 +173,15 @@ pop_body(struct collection *k, void *state)
 {
 	struct walk *w = state;
 
-	if (!k->is_resumed)
+	if (!w->check.has_passed) {
+		const struct zset_span span = zset_range_find(&w->range, &k->s);
+
+		/* The last entries are those by score. */
+		if (!pop_check(
+			k, &w->check, k->s.count - zset_length(&k->s) + span.first, span.count))
+			return;
 		begin_reply(k, w);
+	}
 	for (; w->left.count > 0 && !collection_pause(k); w->left.count--) {
 		const uint32_t rank = w->range.is_reversed ? zset_length(&k->s) - 1 : 0;
 

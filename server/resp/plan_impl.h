@@ -1,0 +1,84 @@
+/* server/resp/plan_impl.h: what plan.c and plan_gather.c share. */
+#ifndef SERVER_RESP_PLAN_IMPL_H
+#define SERVER_RESP_PLAN_IMPL_H
+
+#include "server/resp/plan.h"
+#include "server/resp/program/frame.h"
+#include "server/resp/several.h"
+
+struct planned {
+	size_t at, len; /* in resp_plan.bytes */
+	size_t first_key;
+	uint32_t keys;
+	uint16_t op;
+	uint8_t dialect;
+	bool is_whole, is_program;
+	uint8_t pops; /* enum pop_kind */
+};
+
+/* What the steps of the last round were for. */
+enum stage { STAGE_NONE, STAGE_READ, STAGE_PUT, STAGE_DELETE };
+
+/* The gathered command that is under way. */
+struct gathering {
+	enum stage stage;
+	const struct planned *command;
+	struct stored_call parsed;
+	struct resp_item *items;
+	struct buffer reply;
+	bool failed; /* REPLY is an error */
+};
+
+struct resp_plan {
+	struct worker *worker;
+	struct conn *client; /* NULL: it has gone, and the plan frees itself */
+	struct conn *parser; /* an inner connection */
+	struct txn *txn;
+	uint64_t begun; /* in latency ticks */
+	bool started, over, writes, pops;
+	bool is_staged; /* it has one long command, from resp_session.staged */
+
+	struct buffer bytes, commands; /* COMMANDS: an array of struct planned */
+	size_t keys;
+	size_t planned, joined; /* commands that have steps; that have a reply */
+	struct gathering gathering;
+
+	struct program_context programs;
+	struct program_frame *frame; /* of the command PLANNED */
+	size_t frame_reply;          /* where its reply begins in REPLIES */
+	struct txn_share share;      /* with programs: for REPLIES */
+	unsigned *parts;             /* of each key, if TXN is another plan's; otherwise NULL */
+
+	uint32_t elements;          /* of the reply that is being joined: pieces that were taken */
+	char number[RESP_HEAD_MAX]; /* a piece that no primary has sent */
+
+	struct buffer replies; /* counted: those of earlier rounds */
+	struct slice unsent;   /* of REPLIES */
+	struct slice piece;    /* what is left of the piece that is being sent or joined */
+	size_t joining;        /* where the reply that is being joined begins in REPLIES */
+	size_t passed;         /* bytes of REPLIES that a host has passed on */
+};
+
+static inline unsigned
+part_of(const struct resp_plan *p, const struct planned *command, uint32_t key)
+{
+	return p->parts != NULL ? p->parts[key] : txn_part_of(p->txn, command->first_key + key);
+}
+
+static inline bool
+is_error(struct slice reply)
+{
+	return reply.len > 0 && reply.ptr[0] == '-';
+}
+
+/* If this fails, so does the transaction. */
+bool plan_parse(struct resp_plan *p, const struct planned *command, struct stored_call *parsed);
+
+void gathering_begin(struct resp_plan *p, const struct planned *command);
+
+/* Takes the replies of the last stage, and adds the steps of the next one, or ends the command. */
+void gathering_advance(struct resp_plan *p);
+bool gathering_needs_round(const struct gathering *g);
+void gathering_end(struct gathering *g);
+
+#endif
