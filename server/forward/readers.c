@@ -89,6 +89,19 @@ reader_trusts(struct worker *w, unsigned primary)
 	    lacks_quorum(w);
 }
 
+static uint32_t
+point_of(const struct worker *w, const struct store_key *key)
+{
+	return ring_hash_key(w->cluster->forward->ring, slice_of(key->data, key->len));
+}
+
+static bool
+trusts_key(struct worker *w, unsigned primary, const struct store_key *key)
+{
+	return reader_trusts(w, primary) &&
+	    !(replicate_has_holds(w, primary) && replicate_is_held(w, primary, point_of(w, key)));
+}
+
 /* Whether an item of KEY that this node has is recent enough to be served. */
 static bool
 is_recent(struct worker *w, const struct store_key *key)
@@ -96,13 +109,7 @@ is_recent(struct worker *w, const struct store_key *key)
 	uint16_t holders[TOPOLOGY_HOLDERS_MAX];
 
 	return replicate_holders(w->cluster->replicate, key, holders) == 0 ||
-	    reader_trusts(w, holders[0]);
-}
-
-static uint32_t
-point_of(const struct worker *w, const struct store_key *key)
-{
-	return ring_hash_key(w->cluster->forward->ring, slice_of(key->data, key->len));
+	    trusts_key(w, holders[0], key);
 }
 
 /* Whether this node is a holder of KEY that has the items of its range. */
@@ -137,7 +144,7 @@ reads_as_replica(struct worker *w, uint32_t point, struct map_roles roles)
 	const struct cluster_worker *cw = w->cluster;
 
 	return roles.copy != MAP_NOBODY && roles.copy == cw->self && may_answer(w) &&
-	    reader_trusts(w, roles.owner) &&
+	    reader_trusts(w, roles.owner) && !replicate_is_held(w, roles.owner, point) &&
 	    cluster_role(cw, point,
 		replicate_has_resynced(cw->replicate, roles.owner) ||
 		    filled_state(w, point) != FILLED_NOT) != SERVE_NOTHING;
@@ -248,7 +255,7 @@ awaits_primary(struct worker *w, const struct store_key *key)
 	const struct link *l;
 
 	if (replicate_holders(w->cluster->replicate, key, holders) == 0 ||
-	    (reader_trusts(w, holders[0]) && !awaits_copy(w, key, holders[0])))
+	    (trusts_key(w, holders[0], key) && !awaits_copy(w, key, holders[0])))
 		return false;
 	l = link_to(w, holders[0]);
 	if (l != NULL && link_up(l))

@@ -39,6 +39,20 @@ is_first_from_voters(const struct cluster *cl)
 	return votes_rule(cl) && !cl->thread->votes.followed;
 }
 
+/* Voters promote only a node that has them all. Without voters, waits skip a node that is drained
+ * or re-replicated, as this one may have been in an epoch that it has missed. */
+static bool
+has_confirmed_writes(const struct heritage *h)
+{
+	unsigned self;
+
+	if (votes_rule(h->cl))
+		return !is_first_from_voters(h->cl);
+	return topology_epoch(h->from) + 1 == topology_epoch(h->to) &&
+	    topology_find_id(h->from, h->cl->node_id, &self) &&
+	    topology_node(h->from, self)->eligible && !topology_node(h->from, self)->replaced;
+}
+
 static void
 pass_range(struct heritage *h, uint32_t point)
 {
@@ -57,8 +71,7 @@ pass_range(struct heritage *h, uint32_t point)
 			h->moved[after] = h->trust[before];
 		return;
 	}
-	if (held && h->keeps[before] && !is_eligible(h->to, previous) && votes_rule(h->cl) &&
-	    !is_first_from_voters(h->cl))
+	if (held && h->keeps[before] && !is_eligible(h->to, previous) && has_confirmed_writes(h))
 		map_set_add(&h->succeeded, before);
 	else
 		h->takes_others = true;
@@ -125,7 +138,6 @@ loses_trust(const struct cluster *cl, const struct topology *from, const struct 
 	return changes_waits_skip_nobody(from) && !changes_waits_skip_nobody(to);
 }
 
-/* Only voters make sure that the successor has every confirmed write. */
 static void
 note_takeover(const struct heritage *h)
 {

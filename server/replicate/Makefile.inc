@@ -12,6 +12,8 @@ server_replicate_libreplicate_a_SOURCES = \
 	server/replicate/edits/backoff.c server/replicate/edits/backoff.h \
 	server/replicate/edits/capture.c server/replicate/edits/capture.h \
 	server/replicate/edits/copy.c server/replicate/edits/copy.h \
+	server/replicate/edits/hold.c server/replicate/edits/hold.h \
+	server/replicate/edits/parked.c server/replicate/edits/parked.h \
 	server/replicate/edits/job.c server/replicate/edits/job.h \
 	server/replicate/edits/log.c server/replicate/edits/log.h \
 	server/replicate/edits/receiver.c server/replicate/edits/receiver.h \

@@ -86,6 +86,10 @@ bool replicate_was_cut_off(const struct cluster *cl, uint64_t node_id);
 /* Whether this node provably has every write that NODE made until two leases ago. */
 bool replicate_is_fresh(const struct worker *w, unsigned node);
 
+/* Whether any keys of NODE, or those at POINT, may be older because they wait for a copy. */
+bool replicate_has_holds(const struct worker *w, unsigned node);
+bool replicate_is_held(const struct worker *w, unsigned node, uint32_t point);
+
 /* The same, but only by NODE's own reports: a primary that seems to be stopped does not count. */
 bool replicate_is_reported_fresh(const struct worker *w, unsigned node);
 

@@ -39,6 +39,25 @@ entry_at(const struct backlog *b, uint64_t position)
 	return (struct backlog_entry *)(void *)(b->ring + (position & b->mask));
 }
 
+/* The end of a larger ring is also an end of the smaller one, so no entry wraps. */
+bool
+backlog_resize(struct backlog *b, size_t size)
+{
+	char *ring = malloc(size);
+
+	ASSERT(size > b->mask || b->head == b->tail);
+	if (ring == NULL)
+		return false;
+	for (uint64_t at = b->tail, end; at < b->head; at = end) {
+		end = (at | b->mask) < b->head ? (at | b->mask) + 1 : b->head;
+		memcpy(ring + (at & (size - 1)), entry_at(b, at), end - at);
+	}
+	free(b->ring);
+	b->ring = ring;
+	b->mask = size - 1;
+	return true;
+}
+
 /* Gives up the oldest entries until SIZE more bytes fit. */
 static void
 make_room(struct backlog *b, uint64_t size)

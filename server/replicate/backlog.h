@@ -66,6 +66,10 @@ struct backlog {
 bool backlog_init(struct backlog *b, size_t bytes);
 void backlog_fini(struct backlog *b);
 
+/* Moves the entries into a ring of SIZE bytes, a power of two. Only an empty backlog can shrink.
+ * False if memory is out. */
+bool backlog_resize(struct backlog *b, size_t size);
+
 /* Appends an entry and returns it. Where there is no space, it overwrites the oldest ones. */
 struct backlog_entry *backlog_append(
     struct backlog *b, enum backlog_what what, struct slice key, uint64_t seqno, uint32_t writer);

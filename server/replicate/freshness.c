@@ -5,12 +5,15 @@
  *
  *	replica                                    primary
  *	PING, FRAME_STATUS, id = my clock    -->
- *	                                     <--   PONG, the same id, [lag 8]
+ *	                                     <--   PONG, the same id, [lag 8][held 8]
  *
  * LAG is the age in microseconds of the primary's oldest write that the replica has not
  * acknowledged, over all workers. The replica therefore has every write made before ID - LAG. That
  * time is on the replica's own clock, so a delayed PONG cannot make the replica look fresh. The
  * replica is fresh for two leases from then.
+ *
+ * A copy can hold back a hash tag for longer (edits/hold.h). HELD, which is left out if it is 0, has
+ * a bit for each bucket of points with a hold. The replica serves no reads of those points.
  *
  * Without voters no failover ends the wait, so a replica also stays fresh while the primary's host
  * answers and its process does not: a process that has exited or is hung makes no writes.
@@ -125,12 +128,23 @@ lag_of(struct replicate *r, struct replicate_peer *peer)
 	return now > all.oldest ? now - all.oldest : 0;
 }
 
+/* Ask after lag_of: a write has its job before it stops counting as lag. */
+static uint64_t
+held_buckets(const struct replicate_peer *peer)
+{
+	uint64_t held = 0;
+
+	for (unsigned i = 0; i < HOLD_BUCKETS; i++)
+		held |= (uint64_t)(load_acquire(&peer->held_jobs[i]) > 0) << i;
+	return held;
+}
+
 bool
 replicate_on_ping(struct link *l, const struct frame *frame)
 {
 	const struct cluster *cl = link_worker(l)->cluster->cluster;
 	struct replica_session *session = *link_session(l);
-	uint64_t lag;
+	uint64_t status[2];
 
 	if ((frame->flags & FRAME_HANDOVER) && session != NULL)
 		return handover_receive(session, frame);
@@ -139,10 +153,11 @@ replicate_on_ping(struct link *l, const struct frame *frame)
 	if (!(frame->flags & FRAME_STATUS) || session == NULL)
 		return link_on_ping(l, frame);
 	position_table_on_status(session, frame->body);
-	lag = htole64(lag_of(cl->replicate, session->peer));
+	status[0] = htole64(lag_of(cl->replicate, session->peer));
+	status[1] = htole64(held_buckets(session->peer));
 	(void)link_write(l, FRAME_PONG,
 	    FRAME_STATUS | (load_relaxed(&cl->catching_up) ? FRAME_CATCHING_UP : 0), frame->id,
-	    slice_of((const char *)&lag, sizeof(lag)));
+	    slice_of((const char *)status, status[1] != 0 ? sizeof(status) : sizeof(status[0])));
 	return true;
 }
 
@@ -172,7 +187,8 @@ replicate_on_pong(struct link *l, const struct frame *frame)
 {
 	const struct replica_session *session = *link_session(l);
 	struct freshness *f;
-	uint64_t lag = 0;
+	struct slice body = frame->body;
+	uint64_t lag = 0, held = 0;
 
 	if (!link_on_pong(l, frame))
 		return false;
@@ -180,12 +196,13 @@ replicate_on_pong(struct link *l, const struct frame *frame)
 		return position_table_receive(l, frame);
 	if (frame->id == 0 || session == NULL || frame->id > answer_clock())
 		return true;
-	if (frame->body.len >= sizeof(lag))
-		memcpy(&lag, frame->body.ptr, sizeof(lag));
+	if (slice_take_u64(&body, &lag))
+		(void)slice_take_u64(&body, &held);
 	f = &session->peer->freshness;
+	store_relaxed(&f->held, held);
 	store_relaxed(&f->flags, frame->flags);
 	store_relaxed(&f->answered, frame->id);
-	take_lag(link_worker(l)->cluster->cluster, session->peer, frame->id, le64toh(lag));
+	take_lag(link_worker(l)->cluster->cluster, session->peer, frame->id, lag);
 	return true;
 }
 
@@ -322,6 +339,26 @@ replicate_is_fresh(const struct worker *w, unsigned node)
 	const struct replicate_peer *peer = peer_at(w, node);
 
 	return peer != NULL && is_fresh(w->cluster->cluster, peer, answer_clock());
+}
+
+static uint64_t
+held_by(const struct worker *w, unsigned node)
+{
+	const struct replica_session *session = w->cluster->replicate->outgoing[node];
+
+	return session != NULL ? load_relaxed(&session->peer->freshness.held) : 0;
+}
+
+bool
+replicate_has_holds(const struct worker *w, unsigned node)
+{
+	return held_by(w, node) != 0;
+}
+
+bool
+replicate_is_held(const struct worker *w, unsigned node, uint32_t point)
+{
+	return held_by(w, node) >> hold_bucket(point) & 1;
 }
 
 bool

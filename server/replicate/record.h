@@ -71,6 +71,13 @@ char *record_write(char *to, const struct record *record);
  * that record_write would have written. */
 bool record_read(struct slice *from, struct record *record);
 
+/* The kind of the record that record_write has written at BYTES. */
+static inline enum record_kind
+record_kind_at(const char *bytes)
+{
+	return (enum record_kind)bytes[4];
+}
+
 /* The two parts of the value in a structure's record. */
 static inline struct slice
 record_tail(const struct record *record)

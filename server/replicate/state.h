@@ -61,9 +61,11 @@ void counts_add(struct peer_counts *sum, const struct peer_counts *counts);
 /* See freshness.c. Times are those of answer_clock. All fields but ASKED are atomic. */
 struct freshness {
 	/* This node as the peer's replica. */
-	uint64_t asked;       /* worker 0 only: when it last asked for the status; 0 = never */
-	uint64_t answered;    /* when the last answered request was made; 0 = the link is down */
-	uint8_t flags;        /* of that answer */
+	uint64_t asked;    /* worker 0 only: when it last asked for the status; 0 = never */
+	uint64_t answered; /* when the last answered request was made; 0 = the link is down */
+	uint8_t flags;     /* of that answer */
+	uint64_t
+	    held; /* of that answer: the buckets of points that are exempt from the times below */
 	uint64_t complete_at; /* this node has every write that the peer made before; 0 = unknown */
 	uint64_t reported_at; /* the same, but only by the peer's own answers */
 	uint64_t quiet_at;    /* when this node, being idle and connected, last chose not to ask */
@@ -87,6 +89,7 @@ struct replicate_peer {
 
 	/* Atomic: its jobs (edits/job.h) that waits depend on, and those that resyncs depend on. */
 	uint32_t owed_jobs, round_jobs;
+	uint32_t held_jobs[HOLD_BUCKETS]; /* those of holds, by hold_bucket */
 
 	/* Atomic; see edits/takeover.h. */
 	uint64_t fence;
@@ -338,6 +341,7 @@ struct replicate {
 	struct replicate_options options;
 	struct store *store;
 	const struct replicate_transport *transport;
+	uint64_t log_share;               /* bytes of an edit log that has not grown */
 	uint64_t begun;                   /* by the transport's clock */
 	struct position_table *positions; /* NULL without --data-dir */
 
@@ -353,6 +357,7 @@ struct replicate {
 	uint32_t *grouped;           /* by the key's hash: changes in groups that have not ended */
 	bool *awaiting;              /* by worker: wake it when LOG_ACKS changes */
 	uint64_t log_acks, refusals; /* how often a peer has acknowledged, and refused */
+	uint64_t log_growth;         /* bytes that the logs have beyond their shares */
 	unsigned finished;           /* workers; see replicate_finish */
 
 	/* Atomic. */

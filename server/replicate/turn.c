@@ -6,6 +6,7 @@
 #include "server/replicate/anti_entropy.h"
 #include "server/replicate/edits/log.h"
 #include "server/replicate/heat.h"
+#include "server/replicate/lacks.h"
 #include "server/replicate/mark.h"
 #include "server/replicate/pace.h"
 #include "server/replicate/refill.h"
@@ -17,6 +18,10 @@
  * a request of a client. What has grown to so many bytes of the backlog goes out at once. */
 #define GATHER_US    1000u
 #define GATHER_BYTES 4096u
+
+/* A worker pauses for up to PAUSE_MAX_US in a turn, for a peer whose lag is below HEALTHY_US. */
+#define PAUSE_MAX_US 10000u
+#define HEALTHY_US   1000000u
 
 /* A background round gets so many microseconds of each tick: one percent of a worker. */
 #define BACKGROUND_SLICE_US 200u
@@ -152,6 +157,25 @@ catch_up(struct replica_session *session)
 	count_work(w, PACE_CHANGES, now);
 }
 
+/* Keeps a burst from overflowing the backlog. The pause begins when the stream is a quarter of the
+ * backlog behind, and is longest at half. A peer that is hung or always too slow gets a resync. */
+static void
+slow_down(const struct replica_session *session)
+{
+	const struct replicate_worker *w = session->worker;
+	const struct replicate_transport *transport = w->replicate->transport;
+	const uint64_t quarter = (w->backlog.mask + 1) / 4,
+		       ahead = w->backlog.head - session->stream.sent;
+
+	if (ahead <= quarter || w->backlog.head == w->turn_head || transport->pause == NULL ||
+	    stream_has_room(session) || session->unfit || lacks_has_gap(session->peer) ||
+	    transport->clock() >= session->counts.lag_since + HEALTHY_US)
+		return;
+	transport->pause(ahead >= 2 * quarter
+		? PAUSE_MAX_US
+		: (uint32_t)((ahead - quarter) * PAUSE_MAX_US / quarter));
+}
+
 /* Whether what SESSION has to send at NOW waits for more. What the peer was behind with before this turn does not. */
 static bool
 is_gathering(const struct replica_session *session, uint64_t now)
@@ -207,7 +231,10 @@ send_changes(struct replica_session *session)
 	else
 		session->gathers = false;
 	count_lag(session);
-	return session_is_up(session) && s->sent < b->head && !session->gathers;
+	if (!session_is_up(session) || s->sent == b->head || session->gathers)
+		return false;
+	slow_down(session);
+	return true;
 }
 
 /* ---------------------------------------------------------------- turns and ticks */

@@ -4,7 +4,7 @@ no transaction within one hash tag is half applied, and replicas equal their pri
 
     structures.py [--only NAME] [--kills 100]
 
-The stories with files and with two replicas need 10 kills or more.
+The stories with files, two replicas or a long hold need 10 kills or more.
 """
 
 import concurrent.futures
@@ -16,6 +16,7 @@ import signal
 import sys
 import tempfile
 import threading
+import time
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "lib"))
 
@@ -147,6 +148,47 @@ def kills_with_two_replicas(cluster, chance, count):
     lose_nodes(cluster, chance, 1 + count // 4, testlib.Node.kill)
 
 
+def tag_with_a_long_list(cluster):
+    """Returns a hash tag whose primary is the second node, and whose replica is the first."""
+    tag = next(tag for tag in ("{%d}" % n for n in range(100)) if cluster.holders(tag.encode()) == ["n1", "n0"])
+    cluster.wait_recovered()
+    with Resp(cluster.nodes[1].port) as c:
+        c.pipeline([("SET", tag + "step", 0), *[("RPUSH", tag + "0", *["x" * 5000] * 10)] * 300])
+        testlib.wait_for(lambda: c.call("WAIT", 1, 1000) == 1, "a replica")
+    cluster.wait_recovered()
+    return tag
+
+
+def rename(c, tag, step):
+    c.pipeline([("MULTI",), ("SET", tag + "step", step), ("RENAME", tag + str(1 - step % 2), tag + str(step % 2)), ("EXEC",)])
+
+
+def manual_failover_during_a_copy(cluster, chance, count):
+    """The primary hangs with a transaction whose copy it has not sent, and returns after the failover."""
+    replica, primary = cluster.nodes[:2]
+    tag = tag_with_a_long_list(cluster)
+    with Resp(primary.port) as c:
+        rename(c, tag, 1)
+    with primary.standing_still():
+        cluster.ringctl("failover", "--force", "n1")
+    testlib.wait_for(lambda: int(replica.stats("replication")["n1:compared"]) > 1, "a resync")
+    with Resp(replica.port) as c:
+        found = c.pipeline([("GET", tag + "step"), ("LLEN", tag + "0"), ("LLEN", tag + "1")])
+    assert found in ([b"0", 3000, 0], [b"1", 0, 3000]), found
+
+
+def reads_during_a_long_hold(cluster, chance, count):
+    """Each copy is outdated before it ends. After two leases, the replica must not serve its state."""
+    tag = tag_with_a_long_list(cluster)
+    with Resp(cluster.nodes[1].port) as writer, Resp(cluster.nodes[0].port) as reader:
+        steps = itertools.count(1)
+        rename(writer, tag, next(steps))
+        end = time.monotonic() + 2
+        while time.monotonic() < end:
+            rename(writer, tag, next(steps))
+        assert int(reader.call("GET", tag + "step")) > 0
+
+
 def push(node, acknowledged, over):
     """Pushes without waiting for replicas, until OVER is set or NODE is gone."""
     with contextlib.suppress(EOFError, ConnectionError), connect(node) as c:
@@ -203,7 +245,9 @@ def kills_with_a_journal(cluster, chance, count):
 
 if __name__ == "__main__":
     arguments = testlib.arguments_of(__doc__, kills=2)
-    more = [kills_with_two_replicas, stops_with_a_memory_file, kills_with_a_journal] if arguments.kills >= 10 else []
-    options = {kills_with_two_replicas: ["--replicas=2"], stops_without_failover: ["--failover=off", "-t", "6"]}
-    testlib.tell([kills, stops_without_failover, *more], arguments,
+    more = [kills_with_two_replicas, stops_with_a_memory_file, kills_with_a_journal, reads_during_a_long_hold] if arguments.kills >= 10 else []
+    options = {kills_with_two_replicas: ["--replicas=2"], stops_without_failover: ["--failover=off", "-t", "6"],
+               manual_failover_during_a_copy: ["--failover=off", "--hash-tags", "-m", "512"],
+               reads_during_a_long_hold: ["--hash-tags", "-m", "512"]}
+    testlib.tell([kills, stops_without_failover, manual_failover_during_a_copy, *more], arguments,
                  lambda story: testlib.Cluster(3, OPTIONS + options.get(story, [])), arguments.kills)

@@ -93,6 +93,15 @@ restart(unsigned node)
 		sim_link_up(&sim, &sim.links[i]);
 }
 
+static void
+fail_over(void)
+{
+	replicate_fence(sim.nodes[1].replicate, sim_ids[0], sim_epoch + 1);
+	replicate_set_successor(sim.nodes[1].replicate, sim_epoch + 1);
+	sim_move(&sim);
+	assert_true(sim_settle(&sim));
+}
+
 /* Changes the primary's tree behind the back of replication. */
 static void
 lose_an_edit(void)
@@ -217,24 +226,190 @@ a_replica_drops_a_tree_that_outgrows_it(void **state)
 	assert_int_equal(waited_edit(), 0);
 }
 
-static void
-a_slow_copy_holds_other_changes_only_for_a_while(void **state)
+/* ---------------------------------------------------------------- holds */
+
+/* Member I of the hash tag TAG, 0 or 1. Both tags are in one log of node 0. */
+static struct slice
+member(unsigned tag, unsigned i)
 {
-	const uint64_t old = seqno_at(&sim, 1, name);
+	static char names[2][4][9];
+	char *text = names[tag][i];
+
+	(void)snprintf(text, sizeof(names[0][0]), DATABASE_1 "{%c}%c", "aA"[tag], "0123"[i]);
+	while (sim_primary(&sim, slice_of_string(text)) != 0)
+		text[5]++;
+	return slice_of_string(text);
+}
+
+/* Returns a number that changes with each key of the first tag. */
+static uint64_t
+tag_at(unsigned node)
+{
+	uint64_t sum = 0;
+
+	for (unsigned i = 0; i < 4; i++)
+		sum = sum * 1000003 + seqno_at(&sim, node, member(0, i));
+	return sum;
+}
+
+/* One group edits member 0, deletes member 1 and replaces member 2 with a large tree. Returns the
+ * earlier state, while the copy is under way. */
+static uint64_t
+begin_hold(void)
+{
+	struct replicate_group group = {0};
+	uint64_t before;
+
+	(void)enter(0);
+	for (unsigned i = 0; i < 3; i++)
+		edit(&sim, 0, member(0, i), 20, 0);
+	assert_true(sim_settle(&sim));
+	before = tag_at(0);
+	(void)enter(1);
+	(void)replicate_group_enter(&group);
+	edit(&sim, 0, member(0, 0), 1, 0);
+	edit(&sim, 0, member(0, 1), 0, 20);
+	link_whole(&sim, 0, member(0, 2), 2 * BIG);
+	replicate_group_leave(NULL);
+	replicate_group_end(&group);
+	for (unsigned i = 0; i < 3; i++)
+		exchange();
+	return before;
+}
+
+/* The replica goes from BEFORE to the primary's state, with no other state in between. */
+static void
+end_hold(uint64_t before)
+{
+	assert_int_equal(tag_at(1), before);
+	for (unsigned i = 0; tag_at(1) == before; i++) {
+		assert_true(i < 200);
+		exchange();
+	}
+	for (unsigned i = 0; i < 4; i++)
+		assert_same(&sim, 0, 1, member(0, i));
+}
+
+/* Whether the changes of worker 0 since that position are confirmed within a few round trips. */
+static bool
+is_confirmed_soon(uint64_t since)
+{
+	struct replicate_wait wait;
+
+	replicate_wait_begin(enter(0), &wait, 7, 1, since);
+	for (unsigned i = 0; i < 5; i++)
+		exchange();
+	return replicate_wait_done(enter(0), &wait) && replicate_wait_end(enter(0), &wait) == 1;
+}
+
+static void
+a_copy_holds_only_its_own_tag(void **state)
+{
+	const uint64_t before = begin_hold();
+	uint64_t since = replicate_position(enter(0));
 
 	(void)state;
-	(void)enter(0);
-	link_whole(&sim, 0, name, BIG);
-	write_and_exchange(3);
-	assert_int_equal(seqno_at(&sim, 1, name), old);
-	assert_true(stats_of(&sim, 0, 1).lag_operations > 0);
-	sim_time += 1500000;
-	exchange();
-	assert_int_equal(seqno_at(&sim, 1, name), 0);
-	assert_int_equal(waited_edit(), 1);
+	edit(&sim, 0, member(1, 0), 1, 0);
+	link_whole(&sim, 0, member(1, 1), 50);
+	edit(&sim, 0, name, 1, 0);
+	put(&sim, 0, name, 0); /* a plain string that has to follow the log */
+	assert_true(is_confirmed_soon(since));
+	assert_same(&sim, 0, 1, member(1, 0));
+	assert_same(&sim, 0, 1, member(1, 1));
 	assert_same(&sim, 0, 1, name);
-	assert_int_equal(stats_of(&sim, 0, 1).tree_copies, 2);
+	assert_int_equal(stats_of(&sim, 0, 1).lag_operations, 0);
+
+	since = replicate_position(enter(0));
+	edit(&sim, 0, member(0, 3), 1, 0);
+	assert_false(is_confirmed_soon(since));
+	end_hold(before);
+	assert_true(is_confirmed_soon(since));
 }
+
+static void
+a_hold_outlasts_time_resyncs_and_links(void **state)
+{
+	const uint64_t before = begin_hold();
+
+	(void)state;
+	for (unsigned i = 0; i < 30; i++) {
+		sim_time += 1000000;
+		(void)enter(i);
+		edit(&sim, 0, member(0, 2), 1, 1);
+		if (i % 15 == 0)
+			replicate_compare(sim.nodes[i % 2].replicate, sim_ids[1 - i % 2]);
+		for (unsigned n = 0; i == 14 && n < SIM_WORKERS; n++) {
+			sim_link_down(&sim, &sim.links[n]);
+			sim_link_up(&sim, &sim.links[n]);
+		}
+		exchange();
+	}
+	end_hold(before);
+}
+
+static void
+a_failover_during_a_copy_keeps_the_earlier_state(void **state)
+{
+	struct buffer before = {0}, after = {0};
+	const struct slice keys[] = {member(0, 0), member(0, 1), member(0, 2), member(0, 3)};
+	const uint64_t earlier = begin_hold();
+
+	(void)state;
+	sim_time += 5000000;
+	exchange();
+	assert_int_equal(tag_at(1), earlier);
+	for (unsigned i = 0; i < 4; i++)
+		dump(&sim, 1, member(0, i), &before);
+	fail_over();
+	for (unsigned i = 0; i < 4; i++) {
+		assert_same(&sim, 0, 1, keys[i]);
+		dump(&sim, 1, keys[i], &after);
+	}
+	assert_true(slice_equal(buffer_bytes(&before), buffer_bytes(&after)));
+	buffer_fini(&before);
+	buffer_fini(&after);
+}
+
+/* No key of the tag is stale, and the tree is missing until its copy ends. */
+static void
+assert_hold_was_given_up(void)
+{
+	for (unsigned i = 0; i < 100; i++)
+		sim_turn(&sim, 1, i % SIM_WORKERS);
+	assert_same(&sim, 0, 1, member(0, 0));
+	assert_same(&sim, 0, 1, member(0, 1));
+	assert_int_equal(seqno_at(&sim, 1, member(0, 2)), 0);
+	assert_true(stats_of(&sim, 0, 1).copies_pending > 0);
+	assert_true(sim_settle(&sim));
+	assert_int_equal(tag_at(1), tag_at(0));
+}
+
+static void
+a_hold_takes_no_more_than_the_backlog(void **state)
+{
+	(void)state;
+	(void)begin_hold();
+	for (unsigned i = 0; i < 11; i++) {
+		(void)enter(0);
+		edit(&sim, 0, member(0, 0), 250, 250);
+		exchange();
+	}
+	assert_hold_was_given_up();
+}
+
+static void
+new_copies_do_not_extend_a_hold_for_ever(void **state)
+{
+	(void)state;
+	(void)begin_hold();
+	sim_time += 11000000;
+	(void)enter(0);
+	link_whole(&sim, 0, member(0, 2), BIG);
+	exchange();
+	assert_hold_was_given_up();
+}
+
+/* ---------------------------------------------------------------- bursts and groups */
 
 /* Returns the KiB that node 0 sends in 30 turns, in which no time passes and no frame arrives. */
 static uint64_t
@@ -265,11 +440,28 @@ a_copy_does_not_fill_the_link(void **state)
 }
 
 static void
+a_burst_above_a_share_causes_no_resync(void **state)
+{
+	(void)state;
+	for (unsigned round = 0; round < 3; round++) {
+		(void)enter(round);
+		for (unsigned i = 0; i < 20; i++)
+			edit(&sim, 0, name, 100, 100);
+		assert_true(sim_settle(&sim));
+		assert_int_equal(stats_of(&sim, 0, 1).overruns, 0);
+		assert_same(&sim, 0, 1, name);
+		sim_time += 2000000;
+		exchange();
+		assert_int_equal(sim.nodes[0].replicate->log_growth, 0);
+	}
+}
+
+static void
 an_overflow_makes_the_replica_doubt(void **state)
 {
 	(void)state;
 	(void)enter(0);
-	for (unsigned i = 0; i < 20; i++)
+	for (unsigned i = 0; i < 40; i++)
 		edit(&sim, 0, name, 100, 100);
 	exchange();
 	assert_int_equal(replicate_trust(sim.nodes[1].replicate, sim_ids[0]), SOURCE_BEHIND);
@@ -353,10 +545,7 @@ a_successor_takes_no_part_of_a_lost_group(void **state)
 	replicate_group_end(&group);
 	sim_turn(&sim, 0, 0);
 	sim_turn(&sim, 0, 1);
-	replicate_fence(sim.nodes[1].replicate, sim_ids[0], sim_epoch + 1);
-	replicate_set_successor(sim.nodes[1].replicate, sim_epoch + 1);
-	sim_move(&sim);
-	assert_true(sim_settle(&sim));
+	fail_over();
 
 	for (unsigned i = 0; i < 4; i++) {
 		assert_same(&sim, 0, 1, keys[i]);
@@ -380,7 +569,12 @@ main(void)
 	    CASE(a_refill_obeys_the_rate),
 	    CASE(a_small_replica_causes_few_copies),
 	    CASE(a_replica_drops_a_tree_that_outgrows_it),
-	    CASE(a_slow_copy_holds_other_changes_only_for_a_while),
+	    CASE(a_copy_holds_only_its_own_tag),
+	    CASE(a_hold_outlasts_time_resyncs_and_links),
+	    CASE(a_failover_during_a_copy_keeps_the_earlier_state),
+	    CASE(a_hold_takes_no_more_than_the_backlog),
+	    CASE(new_copies_do_not_extend_a_hold_for_ever),
+	    CASE(a_burst_above_a_share_causes_no_resync),
 	    CASE(a_copy_does_not_fill_the_link),
 	    CASE(an_overflow_makes_the_replica_doubt),
 	    CASE(long_tagged_strings_do_not_hold_a_log_for_ever),

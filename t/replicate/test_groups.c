@@ -60,7 +60,9 @@ change(unsigned node, struct slice name)
 		assert_int_equal(
 		    store_set(st, &key, &head, some_bytes(&sim, head.size).ptr), STORE_OK);
 	} else if (what < 8) {
-		link_whole(&sim, node, name, 1 + below(what == 6 ? 5 : 400));
+		const unsigned most = below(6) == 0 ? 2000 : 400;
+
+		link_whole(&sim, node, name, 1 + below(what == 6 ? 5 : most));
 	} else if (what < 10) {
 		store_enter(st, &key, &entry);
 		if (entry.found)

@@ -17,13 +17,6 @@
 /* Beyond this, the link is read only as fast as its messages are applied. */
 #define QUEUE_MAX ((size_t)64 << 20)
 
-struct queued {
-	STAILQ_ENTRY(queued) entry;
-	uint64_t position; /* the same for all messages of a release */
-	struct released message;
-	char bytes[]; /* the record's key and value */
-};
-
 /* A record that was too old for this node's topology can be sent again under a newer one. */
 static void
 apply(struct replica_session *session, struct released *m)
@@ -44,10 +37,18 @@ apply(struct replica_session *session, struct released *m)
 	session->receiver.applier.effort += MESSAGE_EFFORT;
 }
 
-static size_t
-queued_size(const struct released *m)
+struct queued *
+queued_new(const struct released *m)
 {
-	return sizeof(struct queued) + m->record.key.len + m->record.value.len;
+	const struct slice key = m->record.key, value = m->record.value;
+	struct queued *q = malloc(queued_size(&m->record));
+
+	if (q == NULL)
+		return NULL;
+	q->message = *m;
+	q->message.record.key.ptr = memcpy(q->bytes, key.ptr, key.len);
+	q->message.record.value.ptr = memcpy(q->bytes + key.len, value.ptr, value.len);
+	return q;
 }
 
 /* False if memory is out. */
@@ -55,22 +56,18 @@ static bool
 enqueue(struct replica_session *session, const struct released *m)
 {
 	struct applier *a = &session->receiver.applier;
-	const struct slice key = m->record.key, value = m->record.value;
-	struct queued *q = malloc(queued_size(m));
+	struct queued *q = queued_new(m);
 
 	if (q == NULL)
 		return false;
 	q->position = a->position;
-	q->message = *m;
-	q->message.record.key.ptr = memcpy(q->bytes, key.ptr, key.len);
-	q->message.record.value.ptr = memcpy(q->bytes + key.len, value.ptr, value.len);
 	if (!applier_is_busy(a)) {
 		STAILQ_INIT(&a->queue);
 		(void)takeover_enter(session->peer);
 		a->fence = session->receiver.fence;
 	}
 	STAILQ_INSERT_TAIL(&a->queue, q, entry);
-	a->bytes += queued_size(m);
+	a->bytes += queued_size(&m->record);
 	return true;
 }
 
@@ -81,7 +78,7 @@ apply_first(struct replica_session *session)
 	struct queued *q = STAILQ_FIRST(&a->queue);
 
 	STAILQ_REMOVE_HEAD(&a->queue, entry);
-	a->bytes -= queued_size(&q->message);
+	a->bytes -= queued_size(&q->message.record);
 	apply(session, &q->message);
 	free(q);
 	if (!applier_is_busy(a))
@@ -93,6 +90,7 @@ applier_put(struct replica_session *session, struct released *m)
 {
 	const struct applier *a = &session->receiver.applier;
 
+	m->is_fenced = m->epoch < session->receiver.fence && !(m->flags & MESSAGE_RESYNC);
 	while (a->bytes > QUEUE_MAX)
 		apply_first(session);
 	if ((applier_is_busy(a) || a->effort >= LONG_EFFORT) && enqueue(session, m))

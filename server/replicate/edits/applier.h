@@ -19,10 +19,26 @@ struct structure;
 struct released {
 	uint64_t number, flags, epoch; /* of the message (wire.h) */
 	uint64_t frame_epoch;
-	bool is_fenced;
+	bool is_fenced; /* applier_put sets it */
 	struct record record;
 	struct structure *draft; /* of a RECORD_SLICE, or NULL */
 };
+
+struct queued {
+	STAILQ_ENTRY(queued) entry;
+	uint64_t position; /* the same for all messages of a release */
+	struct released message;
+	char bytes[]; /* the record's key and value */
+};
+
+static inline size_t
+queued_size(const struct record *record)
+{
+	return sizeof(struct queued) + record->key.len + record->value.len;
+}
+
+/* Returns a copy of M from malloc, or NULL. */
+struct queued *queued_new(const struct released *m);
 
 /* A zeroed applier is idle. */
 struct applier {

@@ -9,6 +9,7 @@
 
 #include "server/replicate/describe.h"
 #include "server/replicate/edits/capture.h"
+#include "server/replicate/edits/hold.h"
 #include "server/replicate/edits/log.h"
 #include "server/replicate/edits/wire.h"
 #include "server/replicate/lacks.h"
@@ -22,9 +23,11 @@
 #define ANNOUNCED_MAX    ((size_t)4 << 20)
 #define STEPS_AT_ONCE    256u
 
-/* The longest wait between two slices of an urgent copy: it should end within its hold, even if
- * acknowledgements come from far away. */
-#define URGENT_REST_US 500u
+/* The longest wait between two slices of JOB_BULK, for acknowledgements from far away. */
+#define BULK_REST_US 500u
+
+/* A tree with more memory belongs to JOB_BULK. */
+#define BULK_BYTES ((uint64_t)512 << 10)
 
 /* The most of the log that is taken with a stripe locked. */
 #define LOCKED_LOG_BYTES ((uint64_t)256 << 10)
@@ -33,6 +36,7 @@ enum step {
 	STEP_MORE,    /* a slice is sent */
 	STEP_BLOCKED, /* the item cannot be read at this moment */
 	STEP_REPEAT,  /* the job begins again */
+	STEP_BULK,    /* the same, in the class JOB_BULK */
 	STEP_SENT,
 	STEP_DROP, /* the job is of no use any more */
 };
@@ -61,13 +65,33 @@ copier_of(struct replica_session *session, enum job_class class)
 	    .class = class};
 }
 
-static void
-put(const struct copier *c, unsigned flags, struct description *d)
+static struct hold *
+hold_of(const struct copier *c)
 {
+	const struct job *job = c->copy->job;
+
+	return jobs_find_hold(c->jobs,
+	    job_holds(job) ? job->terms.point
+			   : placement_point_cached(c->session->worker, &job->key));
+}
+
+static void
+put(const struct copier *c, uint64_t flags, struct description *d)
+{
+	static const unsigned classes[JOB_CLASSES] = {
+	    [JOB_BULK] = MESSAGE_BULK, [JOB_PACED] = MESSAGE_PACED};
+	struct hold *hold = d != NULL ? hold_of(c) : NULL;
+
+	if (hold != NULL) {
+		flags |= message_for(MESSAGE_PARK, hold->point);
+		if (d->record.kind == RECORD_SLICE)
+			c->copy->job->copied += description_size(d);
+		else
+			hold->bytes += description_size(d);
+	}
 	edit_sender_put(c->session,
-	    flags | (c->is_primary ? 0 : MESSAGE_RESYNC) |
-		(c->class == JOB_PACED ? MESSAGE_PACED : 0),
-	    d);
+	    flags | classes[c->class] | (c->is_primary ? 0 : MESSAGE_RESYNC),
+	    c->session->worker->placement.epoch, d);
 }
 
 /* ---------------------------------------------------------------- one step of a job */
@@ -136,6 +160,9 @@ send_entry(struct copier *c, struct store_entry *entry, struct structure *s)
 	d.record.warmth = store_entry_warmth(entry);
 	if (d.record.kind == RECORD_SLICE) {
 		c->has_probed = job->terms.probes && c->is_primary && c->copy->seqno == 0;
+		if (!c->has_probed && c->class == JOB_URGENT && c->copy->seqno == 0 &&
+		    structure_view_bytes(&entry->view) > BULK_BYTES)
+			return STEP_BULK;
 		if (!c->has_probed)
 			return s != NULL ? send_slice(c, s, &d) : STEP_BLOCKED;
 		describe_edits(&d, d.record.seqno, SLICE_LITERAL(""));
@@ -200,11 +227,18 @@ end_job(const struct copier *c, enum step result)
 		put(c, MESSAGE_ABANDON, NULL);
 	if (result == STEP_DROP && job->terms.since != JOB_OWES_NOTHING)
 		edit_sender_refuse(c->session, &job->key, store_seqno(c->r->store));
+	if (result == STEP_DROP && job_holds(job))
+		hold_omit(c->session, job);
 	lock_take(c->lock);
+	if (result == STEP_BULK)
+		job_make_bulk(c->jobs, job);
 	if (result == STEP_SENT) {
-		job->ticket = c->session->sender.messages;
+		const struct hold *hold = hold_of(c);
+
+		job->ticket = job->release = c->session->sender.messages;
+		job->terms.point = hold != NULL ? hold->point : 0;
 		job->terms.probes = c->has_probed;
-		job_move(c->jobs, job, JOB_SENT);
+		job_move(c->jobs, job, hold != NULL ? JOB_PARKED : JOB_SENT);
 		bump_relaxed(
 		    &c->session->counts.compared_sent, job->terms.for_round && !c->has_probed);
 	} else {
@@ -267,27 +301,27 @@ paced_rest(const struct replica_session *session, uint64_t now)
 }
 
 /* A tree is read faster than it is built. Its slices would fill the link, in front of forwarded
- * requests. With --sync=always, ACKs wait for the disk and writers for the copy, so it never rests. */
+ * requests. */
 static uint32_t
-urgent_rest(const struct replica_session *session, uint64_t now)
+bulk_rest(const struct replica_session *session, uint64_t now)
 {
 	const struct edit_sender *s = &session->sender;
 
-	if (!has_jobs(session, JOB_URGENT))
+	if (!has_jobs(session, JOB_BULK))
 		return UINT32_MAX;
-	if (s->copies[JOB_URGENT].seqno == 0 || s->urgent_batches[0] <= s->received ||
-	    session->worker->replicate->options.disk != NULL ||
-	    now >= s->urgent_at + URGENT_REST_US)
+	if (s->bulk_batches[0] <= s->received || now >= s->bulk_at + BULK_REST_US)
 		return 0;
-	return (uint32_t)(s->urgent_at + URGENT_REST_US - now);
+	return (uint32_t)(s->bulk_at + BULK_REST_US - now);
 }
 
 uint32_t
 copy_rest(const struct replica_session *session, uint64_t now)
 {
-	const uint32_t urgent = urgent_rest(session, now), paced = paced_rest(session, now);
+	const uint32_t bulk = bulk_rest(session, now), paced = paced_rest(session, now);
 
-	return urgent < paced ? urgent : paced;
+	if (has_jobs(session, JOB_URGENT))
+		return 0;
+	return bulk < paced ? bulk : paced;
 }
 
 static void
@@ -328,23 +362,29 @@ copy_send(struct replica_session *session, size_t bytes, uint64_t now)
 	if (s->credit > most)
 		s->credit = most;
 	/* A hold ends only if strings are sent faster than they are announced. */
-	if (has_jobs(session, JOB_URGENT) &&
-	    (bytes >= SLICE_BYTES || urgent_rest(session, now) == 0)) {
+	if (has_jobs(session, JOB_URGENT)) {
 		const size_t extra =
 		    s->announced < ANNOUNCED_MAX ? (size_t)s->announced : ANNOUNCED_MAX;
 
 		s->announced -= extra;
 		(void)send_class(session, JOB_URGENT, bytes + extra + SLICE_BYTES);
-		note_batch(s->urgent_batches, s->messages);
-		s->urgent_at = now;
+	}
+	if (!has_jobs(session, JOB_URGENT))
+		s->announced = 0;
+	if (has_jobs(session, JOB_BULK) && (bytes >= SLICE_BYTES || bulk_rest(session, now) == 0)) {
+		(void)send_class(session, JOB_BULK, bytes + SLICE_BYTES);
+		note_batch(s->bulk_batches, s->messages);
+		s->bulk_at = now;
 	}
 	if (paced_rest(session, now) == 0)
 		send_paced(session);
 }
 
-void
+bool
 copy_follow(struct replica_session *session, const struct record *edit)
 {
+	bool follows = false;
+
 	for (unsigned i = 0; i < JOB_CLASSES; i++) {
 		struct tree_copy *copy = &session->sender.copies[i];
 
@@ -353,7 +393,9 @@ copy_follow(struct replica_session *session, const struct record *edit)
 			continue;
 		copy->count = structure_edits_shift(record_data(edit), copy->count);
 		copy->seqno = edit->seqno;
+		follows = true;
 	}
+	return follows;
 }
 
 void

@@ -10,8 +10,8 @@ uint32_t copy_rest(const struct replica_session *session, uint64_t now);
 /* Makes messages of jobs: about BYTES for each class, and at least a slice. */
 void copy_send(struct replica_session *session, size_t bytes, uint64_t now);
 
-/* EDIT has become a message. The peer applies it to its draft of that tree too. */
-void copy_follow(struct replica_session *session, const struct record *edit);
+/* EDIT becomes a message. Returns whether the peer has a draft that it applies to. */
+bool copy_follow(struct replica_session *session, const struct record *edit);
 
 /* The peer has no memory for KEY. */
 void copy_cancel(struct replica_session *session, const struct store_key *key);

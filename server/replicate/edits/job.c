@@ -13,7 +13,18 @@
 static enum job_class
 class_of(const struct job *job)
 {
-	return job->terms.is_urgent ? JOB_URGENT : JOB_PACED;
+	if (!job->terms.is_urgent)
+		return JOB_PACED;
+	return job->terms.is_bulk ? JOB_BULK : JOB_URGENT;
+}
+
+static struct hold *
+hold_of(const struct jobs *jobs, const struct job *job)
+{
+	struct hold *hold = jobs_find_hold(jobs, job->terms.point);
+
+	ASSERT(hold != NULL && (job_holds(job) || job->state == JOB_PARKED));
+	return hold;
 }
 
 static struct job_queue *
@@ -21,6 +32,8 @@ queue_of(struct jobs *jobs, const struct job *job)
 {
 	if (job->state == JOB_WAITING)
 		return &jobs->waiting[class_of(job)];
+	if (job->state == JOB_PARKED)
+		return &hold_of(jobs, job)->parked;
 	return job->state == JOB_ACTIVE ? &jobs->active : &jobs->sent;
 }
 
@@ -32,11 +45,14 @@ count(struct jobs *jobs, const struct job *job, uint32_t n)
 		(void)__atomic_add_fetch(&jobs->peer->owed_jobs, n, __ATOMIC_RELEASE);
 	if (job->terms.for_round)
 		(void)__atomic_add_fetch(&jobs->peer->round_jobs, n, __ATOMIC_RELEASE);
-	if (job->state == JOB_SENT)
+	if (job_holds(job))
+		(void)__atomic_add_fetch(
+		    &jobs->peer->held_jobs[hold_bucket(job->terms.point)], n, __ATOMIC_RELEASE);
+	if (job->state >= JOB_PARKED)
 		return;
 	(void)add_relaxed(&jobs->unsent[class_of(job)], n);
-	if (job->terms.hold == jobs->hold)
-		jobs->holding += n;
+	if (job_holds(job))
+		hold_of(jobs, job)->unsent += n;
 }
 
 /* The new state is counted first, so that other threads never see a counter at 0 in between. */
@@ -61,7 +77,9 @@ merged(struct job_terms a, struct job_terms b)
 {
 	return (struct job_terms){.since = a.since < b.since ? a.since : b.since,
 	    .epoch = a.epoch > b.epoch ? a.epoch : b.epoch,
-	    .hold = a.hold > b.hold ? a.hold : b.hold,
+	    .held = a.held.seqno > b.held.seqno ? a.held : b.held,
+	    .point = b.held.seqno != 0 ? b.point : a.point,
+	    .is_bulk = a.is_bulk || b.is_bulk,
 	    .is_urgent = a.is_urgent || b.is_urgent,
 	    .for_round = a.for_round || b.for_round,
 	    .probes = a.probes && b.probes};
@@ -85,7 +103,7 @@ next_of(const struct jobs *jobs, const struct store_key *key, const struct job *
 void
 jobs_init(struct jobs *jobs, struct replicate_peer *peer)
 {
-	*jobs = (struct jobs){.peer = peer, .hold = 1};
+	*jobs = (struct jobs){.peer = peer};
 	for (unsigned i = 0; i < JOB_CLASSES; i++)
 		TAILQ_INIT(&jobs->waiting[i]);
 	TAILQ_INIT(&jobs->active);
@@ -113,32 +131,45 @@ jobs_clear(struct jobs *jobs)
 {
 	jobs_clear_waiting(jobs);
 	clear_queue(jobs, &jobs->active);
+	for (struct hold *hold = LIST_FIRST(&jobs->holds), *next; hold != NULL; hold = next) {
+		next = LIST_NEXT(hold, all);
+		jobs_end_hold(jobs, hold, 0);
+	}
 	clear_queue(jobs, &jobs->sent);
 	free(jobs->buckets);
 	jobs->buckets = NULL;
 }
 
-void
-job_add(struct jobs *jobs, const struct store_key *key, struct job_terms terms)
+static void
+insert(struct jobs *jobs, const struct store_key *key, enum job_state state, struct job_terms terms)
 {
-	struct job *job = NULL;
+	struct job *job;
 
-	while ((job = next_of(jobs, key, job)) != NULL)
-		if (job->state == JOB_WAITING) {
-			change(jobs, job, JOB_WAITING, merged(job->terms, terms));
-			return;
-		}
 	if (jobs->buckets == NULL)
 		jobs->buckets = calloc(BUCKETS, sizeof(jobs->buckets[0]));
 	if (jobs->buckets == NULL || (job = malloc(sizeof(*job) + key->len)) == NULL) {
 		lacks_gap(jobs->peer);
 		return;
 	}
-	*job = (struct job){.terms = terms, .key = {.len = key->len, .hash = key->hash}};
+	*job = (struct job){
+	    .terms = terms, .state = state, .key = {.len = key->len, .hash = key->hash}};
 	job->key.data = memcpy(job->name, key->data, key->len);
 	LIST_INSERT_HEAD(&jobs->buckets[key->hash % BUCKETS], job, bucket);
 	TAILQ_INSERT_TAIL(queue_of(jobs, job), job, queue);
 	count(jobs, job, 1);
+}
+
+void
+job_add(struct jobs *jobs, const struct store_key *key, struct job_terms terms)
+{
+	if (terms.held.seqno != 0 && jobs_begin_hold(jobs, terms.point) == NULL)
+		terms.held.seqno = 0;
+	for (struct job *job = NULL; (job = next_of(jobs, key, job)) != NULL;)
+		if (job->state == JOB_WAITING) {
+			change(jobs, job, JOB_WAITING, merged(job->terms, terms));
+			return;
+		}
+	insert(jobs, key, JOB_WAITING, terms);
 }
 
 void
@@ -159,6 +190,15 @@ void
 job_move(struct jobs *jobs, struct job *job, enum job_state state)
 {
 	change(jobs, job, state, job->terms);
+}
+
+void
+job_make_bulk(struct jobs *jobs, struct job *job)
+{
+	struct job_terms terms = job->terms;
+
+	terms.is_bulk = true;
+	change(jobs, job, job->state, terms);
 }
 
 void
@@ -189,7 +229,7 @@ jobs_note_missing(
 			terms.for_round |= job->terms.for_round;
 			terms.is_urgent = job->terms.is_urgent;
 		} else if (job->state == JOB_ACTIVE ||
-		    (job->state == JOB_SENT && job->ticket > ticket && !job->terms.probes)) {
+		    (job->state >= JOB_PARKED && job->ticket > ticket && !job->terms.probes)) {
 			follows = job;
 		}
 	}
@@ -210,9 +250,94 @@ jobs_owe(const struct jobs *jobs, const struct store_key *key, uint64_t seqno)
 	return false;
 }
 
-void
-jobs_end_hold(struct jobs *jobs)
+/* ---------------------------------------------------------------- holds */
+
+struct hold *
+jobs_find_hold(const struct jobs *jobs, uint32_t point)
 {
-	jobs->hold++;
-	jobs->holding = 0;
+	struct hold *hold = LIST_FIRST(&jobs->hold_buckets[hold_bucket(point)]);
+
+	while (hold != NULL && hold->point != point)
+		hold = LIST_NEXT(hold, bucket);
+	return hold;
+}
+
+struct hold *
+jobs_begin_hold(struct jobs *jobs, uint32_t point)
+{
+	struct hold *hold = jobs_find_hold(jobs, point);
+
+	if (hold != NULL)
+		return hold;
+	if ((hold = malloc(sizeof(*hold))) == NULL) {
+		lacks_gap(jobs->peer);
+		return NULL;
+	}
+	*hold = (struct hold){.point = point, .began = jobs->peer->transport->clock()};
+	TAILQ_INIT(&hold->parked);
+	LIST_INSERT_HEAD(&jobs->holds, hold, all);
+	LIST_INSERT_HEAD(&jobs->hold_buckets[hold_bucket(point)], hold, bucket);
+	return hold;
+}
+
+void
+jobs_end_hold(struct jobs *jobs, struct hold *hold, uint64_t release)
+{
+	struct job *job;
+
+	ASSERT(hold->unsent == 0);
+	TAILQ_FOREACH(job, &hold->parked, queue) {
+		job->state = JOB_SENT;
+		job->release = release;
+	}
+	TAILQ_CONCAT(&jobs->sent, &hold->parked, queue);
+	LIST_REMOVE(hold, all);
+	LIST_REMOVE(hold, bucket);
+	free(hold);
+}
+
+void
+job_leave_hold(struct jobs *jobs, struct job *job)
+{
+	struct job_terms terms = job->terms;
+
+	terms.held.seqno = 0;
+	change(jobs, job, job->state, terms);
+}
+
+bool
+jobs_note_held(struct jobs *jobs, const struct store_key *key, struct job_terms terms)
+{
+	struct job *found = NULL;
+
+	for (struct job *job = NULL; (job = next_of(jobs, key, job)) != NULL;)
+		if (job_holds(job) && job->state < (found != NULL ? found->state : JOB_SENT))
+			found = job;
+	if (found == NULL)
+		insert(jobs, key, JOB_PARKED, terms);
+	else
+		change(jobs, found, found->state, merged(found->terms, terms));
+	return found == NULL || found->state == JOB_PARKED;
+}
+
+size_t
+jobs_take_copied(struct jobs *jobs, const struct store_key *key)
+{
+	size_t bytes = 0;
+
+	for (struct job *job = NULL; (job = next_of(jobs, key, job)) != NULL;)
+		if (job->state == JOB_PARKED) {
+			bytes += job->copied;
+			job->copied = 0;
+		}
+	return bytes;
+}
+
+bool
+jobs_hold(const struct jobs *jobs, const struct store_key *key)
+{
+	for (const struct job *job = NULL; (job = next_of(jobs, key, job)) != NULL;)
+		if (job_holds(job))
+			return true;
+	return false;
 }

@@ -1,9 +1,10 @@
 /* server/replicate/edits/job.h: the items that a peer is to get whole, in the order of an edit log.
  *
- *	WAITING ---> ACTIVE ---> SENT ---> acknowledged, and freed
+ *	WAITING ---> ACTIVE ---> PARKED, under a hold (hold.h) ---> SENT ---> acknowledged, and freed
  *
  * Any worker adds jobs and changes waiting ones. Only the log's worker moves them on, and frees
- * those that no longer wait. The caller holds the log's lock, except for job_request.
+ * those that no longer wait. Only that worker begins and ends holds, so it finds them without the
+ * lock. Otherwise the caller holds the log's lock, except for job_request.
  */
 #ifndef SERVER_REPLICATE_EDITS_JOB_H
 #define SERVER_REPLICATE_EDITS_JOB_H
@@ -17,18 +18,23 @@
 struct replica_session;
 struct replicate_peer;
 
-/* Jobs of a resync obey --refill-rate, and must not keep clients waiting behind them. */
-enum job_class { JOB_URGENT, JOB_PACED, JOB_CLASSES };
+/* Jobs of a resync obey --refill-rate, and must not keep clients waiting behind them. Nor must
+ * large trees: their urgent jobs move to JOB_BULK. */
+enum job_class { JOB_URGENT, JOB_BULK, JOB_PACED, JOB_CLASSES };
 
-enum job_state { JOB_WAITING, JOB_ACTIVE, JOB_SENT };
+enum job_state { JOB_WAITING, JOB_ACTIVE, JOB_PARKED, JOB_SENT };
 
 #define JOB_OWES_NOTHING UINT64_MAX
+#define HOLD_BUCKETS     64u
 
 struct job_terms {
 	uint64_t since; /* the peer may lack the key's changes from this sequence number on */
 	uint64_t epoch; /* of the request */
-	uint64_t hold;  /* the peer applies nothing until it is sent, if this is jobs.hold */
-	bool is_urgent;
+	struct {
+		uint64_t seqno, epoch;
+	} held; /* the key's last change under the hold, which waits for this job; 0 = none */
+	uint32_t point; /* of the hold, with HELD or JOB_PARKED */
+	bool is_urgent, is_bulk;
 	bool for_round; /* resyncs with the peer do not end before it */
 	bool probes;    /* a tree is copied only if the peer reports that it has another version */
 };
@@ -36,7 +42,9 @@ struct job_terms {
 struct job {
 	struct job_terms terms;
 	enum job_state state;
-	uint64_t ticket;      /* JOB_SENT: the number of its last message */
+	uint64_t ticket;  /* the number of its last message; 0 = it has sent none */
+	uint64_t release; /* JOB_SENT: the number of the message with which the peer applies it */
+	size_t copied;    /* bytes of its slices */
 	struct store_key key; /* only its name and hash: not for calls of the store */
 	TAILQ_ENTRY(job) queue;
 	LIST_ENTRY(job) bucket;
@@ -46,14 +54,38 @@ struct job {
 TAILQ_HEAD(job_queue, job);
 LIST_HEAD(job_bucket, job);
 
+struct hold {
+	uint32_t point;
+	uint32_t unsent; /* jobs that it waits for */
+	struct job_queue parked;
+	LIST_ENTRY(hold) all, bucket;
+
+	/* The log's worker only. */
+	uint64_t began;
+	size_t bytes; /* that the peer keeps for it, besides the last copy of each tree */
+	bool is_endless;
+};
+
 struct jobs {
 	struct replicate_peer *peer;
 	struct job_queue waiting[JOB_CLASSES], active, sent;
 	struct job_bucket *buckets;   /* NULL until the first job */
 	uint32_t unsent[JOB_CLASSES]; /* atomic */
-	uint64_t hold;                /* the number of the present hold, from 1 */
-	uint32_t holding;             /* its unsent jobs */
+	LIST_HEAD(, hold) holds, hold_buckets[HOLD_BUCKETS];
 };
+
+/* The low bits of a point choose the log, and the high bits the node. */
+static inline unsigned
+hold_bucket(uint32_t point)
+{
+	return (point >> 8) % HOLD_BUCKETS;
+}
+
+static inline bool
+job_holds(const struct job *job)
+{
+	return job->terms.held.seqno != 0;
+}
 
 void jobs_init(struct jobs *jobs, struct replicate_peer *peer);
 void jobs_clear(struct jobs *jobs);
@@ -67,6 +99,7 @@ void job_request(
     struct replica_session *session, const struct store_key *key, struct job_terms terms);
 
 void job_move(struct jobs *jobs, struct job *job, enum job_state state);
+void job_make_bulk(struct jobs *jobs, struct job *job);
 void job_free(struct jobs *jobs, struct job *job);
 
 /* Frees JOB, which does not wait, and adds it again at the end of its queue. */
@@ -79,7 +112,26 @@ void jobs_note_missing(
 /* Whether the change SEQNO of KEY reaches the peer only with a job. */
 bool jobs_owe(const struct jobs *jobs, const struct store_key *key, uint64_t seqno);
 
-/* The present hold ends, even if it has jobs left. */
-void jobs_end_hold(struct jobs *jobs);
+/* ---------------------------------------------------------------- holds */
+
+/* Both return the hold on POINT, or NULL. If memory is out, the peer has a gap. */
+struct hold *jobs_find_hold(const struct jobs *jobs, uint32_t point);
+struct hold *jobs_begin_hold(struct jobs *jobs, uint32_t point);
+
+/* Frees HOLD, which waits for no job. The message RELEASE makes the peer apply its parked jobs. */
+void jobs_end_hold(struct jobs *jobs, struct hold *hold, uint64_t release);
+
+/* The hold no longer waits for JOB. */
+void job_leave_hold(struct jobs *jobs, struct job *job);
+
+/* KEY has changed under a hold. Adds TERMS to the job that is yet to copy KEY, and returns false.
+ * Without such a job, KEY gets a parked one. */
+bool jobs_note_held(struct jobs *jobs, const struct store_key *key, struct job_terms terms);
+
+/* Returns the bytes of KEY's parked copies, once for each copy. */
+size_t jobs_take_copied(struct jobs *jobs, const struct store_key *key);
+
+/* Whether KEY has changed under a hold whose end the peer has not acknowledged. */
+bool jobs_hold(const struct jobs *jobs, const struct store_key *key);
 
 #endif

@@ -34,6 +34,7 @@ edit_logs_init(struct replicate *r)
 		log->recent = calloc(RECENT_KEYS, sizeof(log->recent[0]));
 		made &= log->recent != NULL && backlog_init(&log->entries, r->options.backlog / n);
 	}
+	r->log_share = made ? r->logs[0].entries.mask + 1 : 0;
 	r->grouped = calloc(GROUPED_KEYS, sizeof(r->grouped[0]));
 	r->awaiting = calloc(n, sizeof(r->awaiting[0]));
 	r->backoffs = tombstones_new(REFUSALS);
@@ -102,6 +103,34 @@ settle_unmarked(struct replicate_worker *w)
 		session->settled = session->settling = w->backlog.head;
 }
 
+/* A log doubles rather than overwrite what a connected peer needs. All logs together can grow by
+ * the size of the backlog. An entry of SIZE may need a filler of the same size. */
+static void
+grow_for(struct replicate *r, struct edit_log *log, size_t size)
+{
+	struct backlog *b = &log->entries;
+	const uint64_t needed = load_relaxed(&log->needed), present = b->mask + 1;
+
+	if (likely(b->head + 2 * (size + 2 * sizeof(struct backlog_entry)) <= needed + present) ||
+	    needed < b->tail)
+		return;
+	if (__atomic_add_fetch(&r->log_growth, present, __ATOMIC_RELAXED) > r->options.backlog ||
+	    !backlog_resize(b, 2 * present))
+		(void)add_relaxed(&r->log_growth, -present);
+}
+
+static void
+end_group(struct edit_log *log)
+{
+	const uint64_t bytes = log->entries.head - log->group_begin;
+
+	log->group_begin = log->entries.head;
+	if (bytes <= log->large_bytes && log->large_end > load_relaxed(&log->applied))
+		return;
+	store_relaxed(&log->large_bytes, bytes);
+	store_relaxed(&log->large_end, log->entries.head);
+}
+
 char *
 edit_log_append(struct replicate_worker *w, const struct store_key *key, uint32_t point,
     uint64_t seqno, size_t size, bool more)
@@ -111,9 +140,12 @@ edit_log_append(struct replicate_worker *w, const struct store_key *key, uint32_
 	struct backlog_entry *e, *marker;
 
 	ASSERT(lock_is_held(&log->lock));
+	grow_for(w->replicate, log, size);
 	e = backlog_append_with(
 	    &log->entries, BACKLOG_SET, SLICE_LITERAL(""), w->placement.epoch, more, size);
 	e->point = point;
+	if (!more)
+		end_group(log);
 	place.position = log->entries.head;
 	store_relaxed(&log->recent[key->hash % RECENT_KEYS], place.position);
 
@@ -160,6 +192,16 @@ slow_down(const struct replicate *r, uint64_t ahead)
 		: (uint32_t)((ahead - allowed) * PAUSE_MAX_US / allowed));
 }
 
+/* The position from which a writer's lead is measured. One large group is no sign of a slow peer. */
+static uint64_t
+lead_origin(const struct edit_log *log)
+{
+	const uint64_t applied = load_relaxed(&log->applied);
+
+	return applied +
+	    (load_relaxed(&log->large_end) > applied ? load_relaxed(&log->large_bytes) : 0);
+}
+
 void
 edit_logs_signal(struct replicate_worker *w)
 {
@@ -169,8 +211,7 @@ edit_logs_signal(struct replicate_worker *w)
 	for (unsigned i = 0; i < r->options.workers; i++) {
 		struct edit_log *log = &r->logs[i];
 		struct logged *mine = &w->logged[i];
-		const uint64_t taken = load_relaxed(&log->taken),
-			       applied = load_relaxed(&log->applied);
+		const uint64_t taken = load_relaxed(&log->taken), applied = lead_origin(log);
 		bool wakes = mine->is_news && raises(&log->signalled);
 
 		if (w->hurries && (mine->is_news || mine->position > taken))
@@ -195,6 +236,19 @@ edit_logs_tell_writers(struct replicate_worker *w)
 			wake(w, i);
 }
 
+static void
+shrink(struct replicate *r, struct edit_log *log, uint64_t acked)
+{
+	struct backlog *b = &log->entries;
+	const uint64_t growth = b->mask + 1 - r->log_share;
+
+	if (growth == 0 || acked < b->head)
+		return;
+	backlog_release(b, b->head);
+	if (backlog_resize(b, r->log_share))
+		(void)add_relaxed(&r->log_growth, -growth);
+}
+
 void
 edit_log_reclaim(struct replicate_worker *w)
 {
@@ -213,6 +267,7 @@ edit_log_reclaim(struct replicate_worker *w)
 	if (log->entries.head - log->reclaim_head < RECLAIM_BYTES &&
 	    acked >= log->entries.tail + RECLAIM_BYTES)
 		backlog_release(&log->entries, acked);
+	shrink(w->replicate, log, acked);
 	log->reclaim_head = log->entries.head;
 	log->reclaim_at = now + RECLAIM_US;
 	lock_release(&log->lock);
@@ -224,15 +279,25 @@ bool
 edit_is_in_flight(const struct replica_session *session, const struct store_key *key)
 {
 	const struct replicate *r = session->worker->replicate;
+	uint32_t point;
+	bool is_held;
 	unsigned i;
 
 	if (load_relaxed(&session->peer->takes_union))
 		return false;
 	if (capture_is_grouped(r, key))
 		return true;
-	i = edit_log_of(r, placement_point_cached(session->worker, key));
-	return load_relaxed(&r->logs[i].recent[key->hash % RECENT_KEYS]) >
-	    load_acquire(&session->peer->followers[i].acked);
+	point = placement_point_cached(session->worker, key);
+	i = edit_log_of(r, point);
+	if (load_relaxed(&r->logs[i].recent[key->hash % RECENT_KEYS]) >
+	    load_acquire(&session->peer->followers[i].acked))
+		return true;
+	if (load_acquire(&session->peer->held_jobs[hold_bucket(point)]) == 0)
+		return false;
+	lock_take(&r->logs[i].lock);
+	is_held = jobs_hold(&session->peer->followers[i].jobs, key);
+	lock_release(&r->logs[i].lock);
+	return is_held;
 }
 
 static bool

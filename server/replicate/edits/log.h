@@ -21,13 +21,16 @@ struct edit_place {
 struct edit_log {
 	struct lock lock; /* guards ENTRIES, and the followers of this log */
 	struct backlog entries;
-	uint64_t *recent; /* atomic; by the key's hash: a position behind its last entry */
+	uint64_t group_begin; /* the position behind the last whole group */
+	uint64_t *recent;     /* atomic; by the key's hash: a position behind its last entry */
 
 	/* Atomic. */
 	bool signalled;          /* the log's worker knows that there is something to send */
 	bool hurries;            /* a client waits for it */
 	uint64_t taken, applied; /* positions of the slowest peer that keeps acknowledging */
-	uint64_t epoch;          /* of the latest placement by which entries were sent or skipped */
+	uint64_t needed; /* TAKEN of the slowest peer that is connected, even if it is silent */
+	uint64_t large_end, large_bytes; /* of the largest recent group */
+	uint64_t epoch; /* of the latest placement by which entries were sent or skipped */
 
 	/* The log's worker only. */
 	uint64_t sent_at, reclaim_at, reclaim_head;
@@ -78,7 +81,7 @@ edit_log_of(const struct replicate *r, uint32_t point)
 static inline size_t
 edit_log_room(const struct replicate *r)
 {
-	const uint64_t quarter = (r->logs[0].entries.mask + 1) / 4;
+	const uint64_t quarter = r->log_share / 4;
 
 	return quarter < STORE_VALUE_MAX ? quarter : STORE_VALUE_MAX;
 }

@@ -1,8 +1,8 @@
 /* server/replicate/edits/receiver.c: see receiver.h.
  *
  * A message is read twice. On arrival it goes into the drafts, which nobody sees. It changes the
- * store when a message without MESSAGE_MORE has come. A held slice is cut down to an empty message,
- * so a hold does not keep a second copy of a tree.
+ * store when a message without MESSAGE_MORE has come. A message that is parked, or that was only for
+ * a draft, counts as empty then.
  */
 #include "server/replicate/edits/receiver.h"
 
@@ -135,8 +135,17 @@ free_drafts(struct edit_receiver *e)
 	for (size_t at = 0; at < e->finished.len; at += sizeof(void *))
 		structure_draft_free((void *)(e->finished.data + at));
 	e->finished.len = 0;
+	parked_clear(&e->parked);
 	for (unsigned i = 0; i < JOB_CLASSES; i++)
 		structure_draft_free(&e->drafts[i]);
+}
+
+static enum job_class
+class_of(const struct message *m)
+{
+	if (m->flags & MESSAGE_PACED)
+		return JOB_PACED;
+	return m->flags & MESSAGE_BULK ? JOB_BULK : JOB_URGENT;
 }
 
 /* Returns whether the record of M has to be applied to the store as well. That is so for the last
@@ -145,14 +154,14 @@ static bool
 feed_drafts(struct replica_session *session, const struct message *m)
 {
 	struct edit_receiver *e = &session->receiver;
-	struct structure **draft = &e->drafts[m->flags & MESSAGE_PACED ? JOB_PACED : JOB_URGENT];
+	struct structure **draft = &e->drafts[class_of(m)];
 
 	if (m->flags & MESSAGE_ABANDON)
 		structure_draft_free(draft);
 	if (m->record.kind == RECORD_EDIT)
 		take_edit(e, &m->record);
 	if (m->record.kind != RECORD_SLICE)
-		return true;
+		return !(m->flags & MESSAGE_DRAFT);
 	take_slice(session, draft, &m->record);
 	if (*draft != NULL && !(m->record.flags & RECORD_LAST))
 		return false;
@@ -172,9 +181,10 @@ apply_message(struct replica_session *session, const struct frame *frame, const 
 	struct released released = {.number = ++e->applied,
 	    .flags = m->flags,
 	    .epoch = m->epoch,
-	    .frame_epoch = frame->epoch,
-	    .is_fenced = m->epoch < e->fence && !(m->flags & MESSAGE_RESYNC)};
+	    .frame_epoch = frame->epoch};
 
+	if (m->flags & MESSAGE_RELEASE)
+		parked_release(session, message_point(m->flags), frame->epoch);
 	if (m->record.kind == 0)
 		return;
 	released.record = m->record;
@@ -215,6 +225,22 @@ hold(struct edit_receiver *e, const struct message *m)
 	e->held += size;
 }
 
+/* Leaves M empty. False if memory is out. */
+static bool
+park(struct replica_session *session, struct message *m)
+{
+	struct edit_receiver *e = &session->receiver;
+	struct released parked = {
+	    .number = e->messages, .flags = m->flags, .epoch = m->epoch, .record = m->record};
+
+	if (m->record.kind == RECORD_SLICE) {
+		e->finished.len -= sizeof(void *);
+		memcpy(&parked.draft, e->finished.data + e->finished.len, sizeof(void *));
+	}
+	m->record.kind = 0;
+	return parked_add(session, &parked);
+}
+
 static bool
 receive(struct replica_session *session, const struct frame *frame, struct message *m)
 {
@@ -230,7 +256,8 @@ receive(struct replica_session *session, const struct frame *frame, struct messa
 	e->messages++;
 	if (!feed_drafts(session, m))
 		m->record.kind = 0;
-	if (e->finished.failed)
+	if (e->finished.failed ||
+	    ((m->flags & MESSAGE_PARK) && m->record.kind != 0 && !park(session, m)))
 		return false;
 	if (m->flags & MESSAGE_MORE)
 		hold(e, m);
@@ -247,7 +274,7 @@ edit_receiver_take(struct replica_session *session, const struct frame *frame)
 	struct slice rest;
 	bool is_valid = true;
 
-	if (session->outgoing || frame->body.len == 0 || e->in.len > HELD_MAX)
+	if (session->outgoing || frame->body.len == 0 || e->in.len + e->parked.bytes > HELD_MAX)
 		return false;
 	buffer_append(&e->in, frame->body);
 	if (e->in.failed)

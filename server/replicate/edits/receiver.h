@@ -8,6 +8,7 @@
 #include "server/replicate/apply.h"
 #include "server/replicate/edits/applier.h"
 #include "server/replicate/edits/job.h"
+#include "server/replicate/edits/parked.h"
 
 struct structure;
 
@@ -19,6 +20,7 @@ struct edit_receiver {
 	struct structure *drafts[JOB_CLASSES]; /* their version is in stamp.seqno */
 	struct buffer finished; /* for each held slice, a pointer to its draft or NULL */
 	struct buffer reports;  /* not sent yet */
+	struct parked parked;
 	struct applier applier;
 };
 

@@ -1,15 +1,11 @@
-/* server/replicate/edits/sender.c: see sender.h.
- *
- * A notice in the log announces a value that the log does not have. It starts a *hold*: all
- * messages bear MESSAGE_MORE until the value is sent. So the peer keeps the old value meanwhile, and
- * the rest of the notice's group waits too.
- */
+/* server/replicate/edits/sender.c: see sender.h. */
 #include "server/replicate/edits/sender.h"
 
 #include <string.h>
 
 #include "server/replicate/describe.h"
 #include "server/replicate/edits/copy.h"
+#include "server/replicate/edits/hold.h"
 #include "server/replicate/edits/log.h"
 #include "server/replicate/edits/wire.h"
 #include "server/replicate/lacks.h"
@@ -22,8 +18,8 @@
 #define LOCKED_BYTES ((uint64_t)8 << 10)   /* of the log in one hold of its lock */
 #define RETRY_US     200u
 
-/* A longer hold would make the peer distrust all its replicas for their lag (freshness.c). */
-#define HOLD_US 1200000u
+/* A link that has taken nothing for so long is tried only at ticks. */
+#define STUCK_US 1200000u
 
 static struct edit_log *
 log_of(const struct replica_session *session)
@@ -41,11 +37,11 @@ follower_of(const struct replica_session *session)
 
 /* Returns room for a record of SIZE bytes; NULL if memory is out. */
 static char *
-begin_message(struct replica_session *session, unsigned flags, uint64_t epoch, size_t size)
+begin_message(struct replica_session *session, uint64_t flags, uint64_t epoch, size_t size)
 {
 	struct edit_sender *s = &session->sender;
 
-	s->more = s->holds || (flags & MESSAGE_MORE);
+	s->more = s->in_group;
 	s->messages++;
 	bump_relaxed(&session->counts.sent, size > 0);
 	buffer_append_u64(&s->out, flags | (s->more ? MESSAGE_MORE : 0));
@@ -54,11 +50,11 @@ begin_message(struct replica_session *session, unsigned flags, uint64_t epoch, s
 }
 
 void
-edit_sender_put(struct replica_session *session, unsigned flags, struct description *d)
+edit_sender_put(
+    struct replica_session *session, uint64_t flags, uint64_t epoch, struct description *d)
 {
 	const struct replicate_worker *w = session->worker;
-	char *to =
-	    begin_message(session, flags, w->placement.epoch, d != NULL ? description_size(d) : 0);
+	char *to = begin_message(session, flags, epoch, d != NULL ? description_size(d) : 0);
 
 	if (to != NULL && d != NULL)
 		description_write(w->replicate->store, d, to);
@@ -90,54 +86,60 @@ flush(struct replica_session *session, uint64_t now)
 
 /* ---------------------------------------------------------------- the log */
 
-static void
-begin_hold(struct replica_session *session, const struct record *notice)
+bool
+edit_sender_read(struct replica_session *session, const struct backlog_entry *e,
+    struct record *record, uint32_t *point)
 {
-	const struct replicate_worker *w = session->worker;
-	const struct store_key key =
-	    store_key(w->replicate->store, notice->key.ptr, notice->key.len);
-	struct jobs *jobs = &follower_of(session)->jobs;
+	struct replicate_worker *w = session->worker;
+	struct slice bytes = slice_of(e->key, e->size - offsetof(struct backlog_entry, key));
+	const bool is_valid = record_read(&bytes, record);
 
-	job_add(jobs, &key,
-	    (struct job_terms){.since = notice->seqno,
-		.epoch = w->placement.epoch,
-		.hold = jobs->hold,
-		.is_urgent = true});
-	if (!session->sender.holds)
-		session->sender.held_at = w->replicate->transport->clock();
-	session->sender.holds = true;
-	session->sender.announced += notice->size;
+	ASSERT(is_valid);
+	*point = e->seqno == w->placement.epoch ? e->point : placement_point(w, record->key);
+	if (!placement_streams_to(w, *point, session->node))
+		return false;
+	/* Release 0.2.0 reads no log, and a binary memcached key can look like a tagged name. */
+	if (unlikely(load_relaxed(&session->peer->takes_union))) {
+		lacks_gap(session->peer);
+		return false;
+	}
+	return true;
 }
 
 static void
 take_entry(struct replica_session *session, const struct backlog_entry *e)
 {
-	struct replicate_worker *w = session->worker;
-	struct slice bytes = slice_of(e->key, e->size - offsetof(struct backlog_entry, key));
 	struct record record;
-	const bool is_valid = record_read(&bytes, &record);
+	struct hold *hold;
+	uint64_t flags = 0;
+	uint32_t point;
+	bool is_followed;
 	char *to;
 
-	ASSERT(is_valid);
-	if (!placement_streams_to(w,
-		e->seqno == w->placement.epoch ? e->point : placement_point(w, record.key),
-		session->node))
+	if (!edit_sender_read(session, e, &record, &point))
 		return;
-	/* Release 0.2.0 reads no log, and a binary memcached key can look like a tagged name. */
-	if (unlikely(load_relaxed(&session->peer->takes_union))) {
-		lacks_gap(session->peer);
-		return;
+	is_followed = record.kind == RECORD_EDIT && copy_follow(session, &record);
+	if (unlikely((hold = jobs_find_hold(&follower_of(session)->jobs, point)) != NULL)) {
+		if (hold_take(session, hold, &record, e->seqno))
+			flags = message_for(MESSAGE_PARK, point);
+		else if (is_followed)
+			flags = MESSAGE_DRAFT;
+		else
+			return;
 	}
-	if (record.kind == RECORD_NOTICE)
-		begin_hold(session, &record);
-	else if (record.kind == RECORD_EDIT)
-		copy_follow(session, &record);
 	if (record.in_ms)
-		record.sent = wall_clock_sent(w->replicate);
+		record.sent = wall_clock_sent(session->worker->replicate);
 	to = begin_message(
-	    session, e->writer != 0 ? MESSAGE_MORE : 0, e->seqno, (size_t)(bytes.ptr - e->key));
+	    session, flags, e->seqno, RECORD_HEAD + record.key.len + record.value.len);
 	if (to != NULL)
 		memcpy(record_write(to, &record), record.value.ptr, record.value.len);
+}
+
+/* END was read without the lock, so it can lie within a group. */
+static bool
+has_entries(const struct edit_sender *s, uint64_t end)
+{
+	return s->taken < end || s->in_group;
 }
 
 /* An entry of a later epoch waits until this worker knows who is to get it. */
@@ -147,26 +149,28 @@ edit_sender_take_log(struct replica_session *session, uint64_t bytes)
 	struct edit_log *log = log_of(session);
 	struct edit_sender *s = &session->sender;
 	const uint64_t begin = s->taken, end = load_relaxed(&log->entries.head);
-	bool in_group = false, stops = false;
+	bool stops = false;
 
-	while (!stops && s->taken < end && s->taken - begin < bytes) {
+	while (!stops && has_entries(s, end) && s->taken - begin < bytes) {
 		const uint64_t limit = s->taken + LOCKED_BYTES;
 
 		lock_take(&log->lock);
 		stops = s->taken < log->entries.tail;
-		while (!stops && (in_group || (s->taken < end && s->taken < limit))) {
+		while (!stops && has_entries(s, end) && s->taken < limit) {
 			uint64_t next = s->taken;
 			const struct backlog_entry *e = backlog_next(&log->entries, &next);
 
 			if ((stops = e->seqno > session->worker->placement.epoch))
 				break;
+			if (!s->in_group)
+				holds_begin(session, s->taken);
+			s->in_group = e->writer != 0;
 			take_entry(session, e);
-			in_group = e->writer != 0;
 			s->taken = next;
 		}
 		lock_release(&log->lock);
 	}
-	return s->taken >= end;
+	return !has_entries(s, end);
 }
 
 /* ---------------------------------------------------------------- acknowledgements */
@@ -203,7 +207,7 @@ confirm(struct replica_session *session, bool fit)
 		store_release(&f->acked, position > f->acked ? position : f->acked);
 	}
 	for (struct job *job;
-	     (job = TAILQ_FIRST(&f->jobs.sent)) != NULL && job->ticket <= s->acked;) {
+	     (job = TAILQ_FIRST(&f->jobs.sent)) != NULL && job->release <= s->acked;) {
 		job_free(&f->jobs, job);
 		changed = true;
 	}
@@ -284,16 +288,21 @@ static void
 take_back_jobs(struct replica_session *session)
 {
 	struct edit_follower *f = follower_of(session);
+	struct hold *hold;
 	struct job *job;
 
 	ASSERT(lock_is_held(&log_of(session)->lock));
-	jobs_end_hold(&f->jobs);
+	LIST_FOREACH(hold, &f->jobs.holds, all) {
+		hold->bytes = 0;
+		while ((job = TAILQ_FIRST(&hold->parked)) != NULL)
+			job_move(&f->jobs, job, JOB_SENT);
+	}
 	while ((job = TAILQ_FIRST(&f->jobs.sent)) != NULL ||
 	    (job = TAILQ_FIRST(&f->jobs.active)) != NULL)
 		(f->incarnation == session->peer_incarnation ? job_repeat : job_free)(
 		    &f->jobs, job);
 	memset(session->sender.copies, 0, sizeof(session->sender.copies));
-	session->sender.holds = false;
+	session->sender.in_group = false;
 }
 
 void
@@ -324,24 +333,10 @@ skip_lost(struct replica_session *session)
 	take_back_jobs(session);
 	session->sender.taken = log_of(session)->entries.head;
 	lock_release(&log_of(session)->lock);
-	edit_sender_put(session, MESSAGE_DISCARD, NULL);
+	edit_sender_put(session, MESSAGE_DISCARD, 0, NULL);
 }
 
 /* ---------------------------------------------------------------- turns */
-
-static void
-update_hold(struct replica_session *session, uint64_t now)
-{
-	struct jobs *jobs = &follower_of(session)->jobs;
-	struct edit_sender *s = &session->sender;
-
-	lock_take(&log_of(session)->lock);
-	if (now > s->held_at + HOLD_US)
-		jobs_end_hold(jobs);
-	s->holds = jobs->holding > 0;
-	s->announced = s->holds ? s->announced : 0;
-	lock_release(&log_of(session)->lock);
-}
 
 /* Jobs get at least as many bytes as the log, so that a copy ends however busy the writers are. */
 static void
@@ -354,10 +349,12 @@ make_messages(struct replica_session *session, uint64_t now)
 	else if (edit_sender_take_log(
 		     session, copy_rest(session, now) == 0 ? UINT64_MAX : TURN_BYTES))
 		copy_send(session, s->out.len, now);
-	if (s->holds)
-		update_hold(session, now);
-	if (s->more && !s->holds)
-		edit_sender_put(session, 0, NULL);
+	if (s->in_group)
+		return;
+	if (s->more)
+		edit_sender_put(session, 0, 0, NULL);
+	holds_release(session);
+	add_checkpoint(s);
 }
 
 static bool
@@ -379,14 +376,15 @@ edit_sender_send(struct replica_session *session, uint64_t now)
 	struct edit_sender *s = &session->sender;
 	const uint64_t taken = s->taken;
 
+	if (s->acked == s->messages)
+		s->acked_at = now;
 	if (!send_messages(session, now))
-		return now < s->framed_at + HOLD_US ? RETRY_US : UINT32_MAX;
-	if (taken == load_relaxed(&entries->head) && !s->holds && copy_rest(session, now) > 0)
+		return now < s->framed_at + STUCK_US ? RETRY_US : UINT32_MAX;
+	if (taken == load_relaxed(&entries->head) &&
+	    LIST_EMPTY(&follower_of(session)->jobs.holds) && copy_rest(session, now) > 0)
 		return copy_rest(session, now);
 	s->is_blocked = false;
 	make_messages(session, now);
-	if (!s->holds)
-		add_checkpoint(s);
 	if (s->acked == s->messages)
 		confirm(session, load_relaxed(&follower_of(session)->fit));
 	if (!send_messages(session, now) || s->is_blocked)

@@ -6,7 +6,9 @@
 #include "base/buffer.h"
 #include "server/replicate/edits/job.h"
 
+struct backlog_entry;
 struct description;
+struct record;
 struct replicate_worker;
 
 #define SENDER_CHECKPOINTS 64u
@@ -26,17 +28,17 @@ struct edit_sender {
 	size_t framed;
 	uint64_t messages, acked; /* on this link */
 	bool more;                /* the last message had MESSAGE_MORE */
-	bool holds;               /* jobs.holding, as last seen */
+	bool in_group;            /* TAKEN is within a group */
 	bool is_blocked;          /* a job has met a key in an open group */
-	uint64_t announced;       /* bytes of strings that this hold has yet to send */
-	uint64_t held_at, framed_at, acked_at;
+	uint64_t announced;       /* bytes of strings that holds have yet to send */
+	uint64_t framed_at, acked_at;
 	struct tree_copy copies[JOB_CLASSES];
 	size_t credit; /* bytes of the log that were sent since the last batch of JOB_PACED */
 	uint64_t batches[SENDER_BATCHES]; /* the last message of each, oldest first */
 
-	/* The same for JOB_URGENT. A hold stops ACKED, so these are compared with RECEIVED. */
-	uint64_t urgent_batches[SENDER_BATCHES];
-	uint64_t received, urgent_at;
+	/* The same for JOB_BULK. A long group stops ACKED, so these are compared with RECEIVED. */
+	uint64_t bulk_batches[SENDER_BATCHES];
+	uint64_t received, bulk_at;
 
 	/* A queue. Acknowledging MESSAGES confirms the log up to POSITION. */
 	struct checkpoint {
@@ -56,14 +58,18 @@ uint32_t edit_sender_send(struct replica_session *session, uint64_t now);
 bool edit_sender_take_ack(struct replica_session *session, uint64_t messages, bool fit);
 bool edit_sender_take_reports(struct replica_session *session, struct slice reports);
 
-/* ---------------------------------------------------------------- for copy.c */
+/* ---------------------------------------------------------------- for copy.c and hold.c */
 
-/* Makes messages of the log's entries, until it has passed BYTES of them and is at the end of a
- * group. False if entries are left. A stripe may be locked. */
+/* Reads the log's entry E, and returns whether the peer is to get it. */
+bool edit_sender_read(struct replica_session *session, const struct backlog_entry *e,
+    struct record *record, uint32_t *point);
+
+/* Makes messages of about BYTES of the log. False if entries are left. A stripe may be locked. */
 bool edit_sender_take_log(struct replica_session *session, uint64_t bytes);
 
 /* Adds a message with the record D, which may be NULL. */
-void edit_sender_put(struct replica_session *session, unsigned flags, struct description *d);
+void edit_sender_put(
+    struct replica_session *session, uint64_t flags, uint64_t epoch, struct description *d);
 
 /* The peer will not get the changes of KEY up to SEQNO, so waits for them fail. */
 void edit_sender_refuse(

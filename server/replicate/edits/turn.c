@@ -7,7 +7,7 @@
 #define GATHER_US    1000u
 #define GATHER_BYTES ((uint64_t)16 << 10)
 
-/* Writers do not slow down for a peer that has acknowledged nothing for so long. */
+/* Writers do not slow down for a peer that has owed an acknowledgement for so long. */
 #define SILENT_US 200000u
 
 /* A peer that has left the cluster needs nothing. */
@@ -15,8 +15,11 @@ static void
 forget_jobs(struct replica_session *session, struct edit_log *log)
 {
 	struct jobs *jobs = &session->peer->followers[session->worker->id].jobs;
+	uint32_t unsent = 0;
 
-	if (load_relaxed(&jobs->unsent[JOB_URGENT]) + load_relaxed(&jobs->unsent[JOB_PACED]) == 0)
+	for (unsigned i = 0; i < JOB_CLASSES; i++)
+		unsent += load_relaxed(&jobs->unsent[i]);
+	if (unsent == 0)
 		return;
 	lock_take(&log->lock);
 	jobs_clear_waiting(jobs);
@@ -26,7 +29,7 @@ forget_jobs(struct replica_session *session, struct edit_log *log)
 static uint32_t
 send_to_all(struct replicate_worker *w, struct edit_log *log, uint64_t now)
 {
-	uint64_t taken = load_relaxed(&log->entries.head), applied = taken;
+	uint64_t taken = load_relaxed(&log->entries.head), applied = taken, needed = taken;
 	struct replica_session *session;
 	uint32_t rest = UINT32_MAX;
 
@@ -42,12 +45,14 @@ send_to_all(struct replicate_worker *w, struct edit_log *log, uint64_t now)
 			continue;
 		left = edit_sender_send(session, now);
 		rest = left < rest ? left : rest;
+		needed = s->taken < needed ? s->taken : needed;
 		if (now >= s->acked_at + SILENT_US)
 			continue;
-		acked = s->holds ? s->taken : load_relaxed(&session->peer->followers[w->id].acked);
+		acked = load_relaxed(&session->peer->followers[w->id].acked);
 		taken = s->taken < taken ? s->taken : taken;
 		applied = acked < applied ? acked : applied;
 	}
+	store_relaxed(&log->needed, needed);
 	store_relaxed(&log->taken, taken);
 	store_relaxed(&log->applied, applied);
 	return rest;

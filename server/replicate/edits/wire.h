@@ -14,14 +14,32 @@
 #define SERVER_REPLICATE_EDITS_WIRE_H
 
 #include <stddef.h>
+#include <stdint.h>
 
 enum {
-	MESSAGE_MORE = 1,     /* apply it together with the next message */
-	MESSAGE_RESYNC = 2,   /* the sender is a replica: as DATA_ANTI_ENTROPY */
-	MESSAGE_PACED = 4,    /* it concerns the copy of the class JOB_PACED, not JOB_URGENT */
-	MESSAGE_ABANDON = 8,  /* that copy will not be completed */
-	MESSAGE_DISCARD = 16, /* the messages that wait for more are void, and so are all copies */
+	MESSAGE_MORE = 1,      /* apply it together with the next message */
+	MESSAGE_RESYNC = 2,    /* the sender is a replica: as DATA_ANTI_ENTROPY */
+	MESSAGE_PACED = 4,     /* it concerns the copy of the class JOB_PACED, not JOB_URGENT */
+	MESSAGE_ABANDON = 8,   /* that copy will not be completed */
+	MESSAGE_DISCARD = 16,  /* the messages that wait or are parked are void, and all copies */
+	MESSAGE_BULK = 32,     /* as MESSAGE_PACED, for JOB_BULK */
+	MESSAGE_PARK = 64,     /* acknowledge it, but apply it only when its point is released */
+	MESSAGE_RELEASE = 128, /* apply the parked messages of its point together */
+	MESSAGE_DRAFT = 256,   /* the edit is only for the copies that are under way */
 };
+
+/* With MESSAGE_PARK and MESSAGE_RELEASE, the upper half of the flags is a point of the ring. */
+static inline uint64_t
+message_for(unsigned flag, uint32_t point)
+{
+	return (uint64_t)point << 32 | flag;
+}
+
+static inline uint32_t
+message_point(uint64_t flags)
+{
+	return (uint32_t)(flags >> 32);
+}
 
 /* An empty buffer keeps at most so much memory. */
 #define WIRE_BUFFER_KEPT ((size_t)1 << 20)

@@ -1,0 +1,103 @@
+/* server/replicate/edits/parked.c: see parked.h.
+ *
+ * The time since a record's SENT counts as a difference between the clocks (wall_clock.h), and would
+ * delay its expiry. So SENT is relative to the store's clock while the record is parked.
+ */
+#include "server/replicate/edits/parked.h"
+
+#include <stdlib.h>
+
+#include "server/replicate/edits/wire.h"
+#include "server/replicate/state.h"
+#include "slab/structure.h"
+
+struct parked_point {
+	uint32_t point;
+	STAILQ_HEAD(, queued) messages;
+	LIST_ENTRY(parked_point) entry;
+};
+
+static struct parked_point *
+find(const struct parked *parked, uint32_t point)
+{
+	struct parked_point *p = LIST_FIRST(&parked->points[hold_bucket(point)]);
+
+	while (p != NULL && p->point != point)
+		p = LIST_NEXT(p, entry);
+	return p;
+}
+
+static uint32_t
+clock_of(const struct replica_session *session)
+{
+	return (uint32_t)store_clock_ms(session->worker->replicate->store);
+}
+
+bool
+parked_add(struct replica_session *session, struct released *m)
+{
+	struct parked *parked = &session->receiver.parked;
+	const uint32_t point = message_point(m->flags);
+	struct parked_point *p = find(parked, point);
+	struct queued *q;
+
+	if (p == NULL && (p = malloc(sizeof(*p))) != NULL) {
+		p->point = point;
+		STAILQ_INIT(&p->messages);
+		LIST_INSERT_HEAD(&parked->points[hold_bucket(point)], p, entry);
+	}
+	if (p == NULL || (q = queued_new(m)) == NULL) {
+		structure_draft_free(&m->draft);
+		return false;
+	}
+	q->message.record.sent -= clock_of(session);
+	STAILQ_INSERT_TAIL(&p->messages, q, entry);
+	parked->bytes += queued_size(&m->record);
+	return true;
+}
+
+void
+parked_release(struct replica_session *session, uint32_t point, uint64_t frame_epoch)
+{
+	struct edit_receiver *e = &session->receiver;
+	struct parked_point *p = find(&e->parked, point);
+	const uint32_t now = clock_of(session);
+
+	if (p == NULL)
+		return;
+	for (struct queued *q = STAILQ_FIRST(&p->messages), *next; q != NULL; q = next) {
+		struct released *m = &q->message;
+
+		next = STAILQ_NEXT(q, entry);
+		m->frame_epoch = frame_epoch;
+		m->record.sent += now;
+		e->parked.bytes -= queued_size(&m->record);
+		applier_put(session, m);
+		free(q);
+	}
+	LIST_REMOVE(p, entry);
+	free(p);
+}
+
+static void
+free_point(struct parked_point *p)
+{
+	for (struct queued *q = STAILQ_FIRST(&p->messages), *next; q != NULL; q = next) {
+		next = STAILQ_NEXT(q, entry);
+		structure_draft_free(&q->message.draft);
+		free(q);
+	}
+	free(p);
+}
+
+void
+parked_clear(struct parked *parked)
+{
+	for (unsigned i = 0; i < HOLD_BUCKETS; i++)
+		for (struct parked_point *p = LIST_FIRST(&parked->points[i]), *next; p != NULL;
+		     p = next) {
+			next = LIST_NEXT(p, entry);
+			free_point(p);
+		}
+	*parked = (struct parked){0};
+}
