@@ -6,6 +6,8 @@
  * that another request caused.
  */
 #include "slab/maintenance.h"
+#include <sched.h>
+
 #include "slab/balance.h"
 #include "slab/budget.h"
 #include "slab/expire.h"
@@ -87,6 +89,8 @@ store_maintenance(struct store *st)
 	seqno_note(st);
 	memory_prefault(st);
 	freed = lazyfree_some(st, FREED_SLICE);
+	if (freed)
+		(void)sched_yield(); /* a worker may be waiting for this core */
 	delay = freed ? 0 : expire_maintenance(st);
 	if ((sweeps = sweep_maintenance(st)) < delay)
 		delay = sweeps;

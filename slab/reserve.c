@@ -2,6 +2,7 @@
  * so that a system that does not overcommit is asked only for what is used.
  */
 #include <errno.h>
+#include <sched.h>
 #include <stdint.h>
 #include <sys/mman.h>
 
@@ -146,6 +147,8 @@ reserve_prefault(struct reserve *r, size_t used, size_t ahead)
 		reserve_touch(r, from, end - from);
 		from = end;
 		__atomic_store_n(&r->touched, from, __ATOMIC_RELAXED);
+		if (ahead > 0 && from < to)
+			(void)sched_yield(); /* a worker may be waiting for this core */
 	}
 }
 

@@ -14,7 +14,7 @@
 #include "slab/structure.h"
 
 /* Bytes of entries that make a good piece. */
-#define TRANSFER_PIECE ((size_t)32 << 10)
+#define TRANSFER_PIECE ((size_t)16 << 10)
 
 struct transfer_put {
 	enum store_type type;
