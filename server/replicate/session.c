@@ -209,8 +209,11 @@ count_delay(struct replica_session *session, uint64_t changed)
 	uint64_t us = changed != 0 && now > changed ? now - changed : 1;
 	unsigned bits = 64 - (unsigned)__builtin_clzll(us);
 
-	if (changed != 0)
-		bump_relaxed(&session->counts.delays[bits < DELAYS ? bits : DELAYS - 1], 1);
+	if (changed == 0)
+		return;
+	bump_relaxed(&session->counts.delays[bits < DELAYS ? bits : DELAYS - 1], 1);
+	if (session->sender.round_trip == 0 || us < session->sender.round_trip)
+		session->sender.round_trip = us;
 }
 
 /* Whether an entry of B ends at POSITION. An entry ends at FROM, which is not above POSITION.

@@ -2,7 +2,7 @@
 #include "server/replicate/state.h"
 #include "t/replicate/structures.h"
 
-#define BIG 3000u /* entries: about 40 slices */
+#define BIG 3000u /* entries: about 80 slices */
 
 static struct sim sim;
 static struct slice name;
@@ -429,12 +429,14 @@ a_copy_does_not_fill_the_link(void **state)
 	(void)enter(0);
 	link_whole(&sim, 0, name, BIG);
 	sim_time += 2000;
-	assert_in_range(burst(), 128, 170);
-	sim_time += 2000;
-	assert_in_range(burst(), 32, 40);
+	assert_in_range(burst(), 64, 85);
+	sim_time += 1000;
+	assert_int_equal(burst(), 0);
+	sim_time += 1000;
+	assert_in_range(burst(), 16, 20);
 	exchange();
 	exchange();
-	assert_in_range(burst(), 64, 140);
+	assert_in_range(burst(), 32, 70);
 	assert_int_equal(waited_edit(), 1);
 	assert_same(&sim, 0, 1, name);
 }

@@ -17,14 +17,17 @@
 #include "server/replicate/refill.h"
 #include "slab/structure.h"
 
-#define SLICE_BYTES      ((size_t)32 << 10)
+#define SLICE_BYTES      ((size_t)16 << 10)
 #define CREDIT_MAX       ((size_t)512 << 10)
 #define BATCHES_A_SECOND 100u /* at least, under --refill-rate */
 #define ANNOUNCED_MAX    ((size_t)4 << 20)
 #define STEPS_AT_ONCE    256u
 
-/* The longest wait between two slices of JOB_BULK, for acknowledgements from far away. */
-#define BULK_REST_US 500u
+/* The longest wait between two slices of JOB_BULK. If a near peer is late, it is busy. A far one
+ * needs more slices in flight, and so does one whose acknowledgements wait for the disk. */
+#define NEAR_REST_US 2000u
+#define FAR_REST_US  250u
+#define FAR_TRIP_US  1000u
 
 /* A tree with more memory belongs to JOB_BULK. */
 #define BULK_BYTES ((uint64_t)512 << 10)
@@ -306,12 +309,15 @@ static uint32_t
 bulk_rest(const struct replica_session *session, uint64_t now)
 {
 	const struct edit_sender *s = &session->sender;
+	const bool is_far =
+	    s->round_trip >= FAR_TRIP_US || session->worker->replicate->options.disk != NULL;
+	const uint64_t latest = s->bulk_at + (is_far ? FAR_REST_US : NEAR_REST_US);
 
 	if (!has_jobs(session, JOB_BULK))
 		return UINT32_MAX;
-	if (s->bulk_batches[0] <= s->received || now >= s->bulk_at + BULK_REST_US)
+	if (s->bulk_batches[0] <= s->received || now >= latest)
 		return 0;
-	return (uint32_t)(s->bulk_at + BULK_REST_US - now);
+	return (uint32_t)(latest - now);
 }
 
 uint32_t

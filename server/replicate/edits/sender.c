@@ -338,6 +338,20 @@ skip_lost(struct replica_session *session)
 
 /* ---------------------------------------------------------------- turns */
 
+/* A large group would fill the link in front of forwarded requests. It goes a frame at a time,
+ * unless much is waiting behind it. */
+static uint64_t
+turn_bytes(const struct replica_session *session, uint64_t now)
+{
+	const struct edit_log *log = log_of(session);
+	const uint64_t end = load_relaxed(&log->large_end);
+
+	if (session->sender.taken < end && load_relaxed(&log->large_bytes) > TURN_BYTES &&
+	    load_relaxed(&log->entries.head) < end + TURN_BYTES)
+		return FRAME_BYTES;
+	return copy_rest(session, now) == 0 ? UINT64_MAX : TURN_BYTES;
+}
+
 /* Jobs get at least as many bytes as the log, so that a copy ends however busy the writers are. */
 static void
 make_messages(struct replica_session *session, uint64_t now)
@@ -346,8 +360,7 @@ make_messages(struct replica_session *session, uint64_t now)
 
 	if (s->taken < load_relaxed(&log_of(session)->entries.tail))
 		skip_lost(session);
-	else if (edit_sender_take_log(
-		     session, copy_rest(session, now) == 0 ? UINT64_MAX : TURN_BYTES))
+	else if (edit_sender_take_log(session, turn_bytes(session, now)))
 		copy_send(session, s->out.len, now);
 	if (s->in_group)
 		return;

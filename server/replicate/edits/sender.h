@@ -39,6 +39,7 @@ struct edit_sender {
 	/* The same for JOB_BULK. A long group stops ACKED, so these are compared with RECEIVED. */
 	uint64_t bulk_batches[SENDER_BATCHES];
 	uint64_t received, bulk_at;
+	uint64_t round_trip; /* the shortest time to an ACK, in microseconds; 0 = unknown */
 
 	/* A queue. Acknowledging MESSAGES confirms the log up to POSITION. */
 	struct checkpoint {

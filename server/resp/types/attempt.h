@@ -5,7 +5,8 @@
 #include "server/resp/item.h"
 #include "server/resp/types/collection.h"
 
-/* The effort of one slice: about 200 microseconds. */
+/* The effort of a first slice: about 200 microseconds. A job's slices have half of it, because a
+ * large structure is rarely in the CPU cache. */
 #define SLICE_EFFORT 200000u
 
 struct attempt {

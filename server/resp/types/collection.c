@@ -99,7 +99,7 @@ try_once(struct attempt *a, const void *state)
 	if (unlikely(k->is_resumed) && k->s.seqno != a->seqno)
 		return cancel(k, STRUCTURE_REFUSED);
 	a->seqno = k->s.seqno;
-	k->budget = SLICE_EFFORT;
+	k->budget = a->is_sliced ? SLICE_EFFORT / 2 : SLICE_EFFORT;
 	if (a->size > 0)
 		memcpy(a->state, state, a->size);
 	k->event = a->event;
