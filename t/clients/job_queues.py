@@ -55,4 +55,4 @@ def bullmq_jobs(ports, _):
 
 
 run_applications([celery_tasks, sidekiq_jobs, bullmq_jobs], __doc__, grouped=[4])
-run_applications([celery_tasks, sidekiq_jobs], __doc__, grouped=[2, 3])
+run_applications([sidekiq_jobs], __doc__, grouped=[3])

@@ -124,8 +124,7 @@ def killed_ringctl():
         expect(cluster, "status", 0, f"database {DB} is paused")
         with connect(cluster.nodes[0]) as client:
             reply = client.call("SET", "k", "v")
-            assert reply.startswith("ERR"), reply
-            print(reply)
+            assert reply.startswith("ERR no node can answer"), reply
         change(cluster, "group")
         fill(cluster.nodes[0], "resumed")
 
