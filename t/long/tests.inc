@@ -18,6 +18,7 @@ LONG_SCRIPT_TESTS = \
 	t/long/hung_disk.py \
 	t/long/journals.py \
 	t/long/large_objects.py \
+	t/long/large_pops.py \
 	t/long/order.py \
 	t/long/random_faults.py \
 	t/long/large_cluster.py \
