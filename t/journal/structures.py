@@ -4,11 +4,13 @@
     structures.py [--only NAME] [--rounds N] [--members N]
 
 The keys of a hash tag change only in numbered transactions, so the tag's counter determines all their values.
+The stories in which a node does not return need two rounds or more.
 """
 
 import concurrent.futures
 import contextlib
 import os
+import pathlib
 import sys
 import tempfile
 import threading
@@ -240,6 +242,23 @@ def journals_of_replicas_stand_in(cluster, chance):
     crash_all(cluster, chance, 1)
 
 
+def a_torn_replica_has_no_part_of_a_transaction(cluster, _chance):
+    """The transaction fills more than one block. The replica loses the last one, and the primary does not return."""
+    keys = [b"{torn}%03d" % i for i in range(40)]
+    primary, replica = (cluster.nodes[int(name[1:])] for name in cluster.holders(b"torn"))
+    with connect(primary) as c:
+        for value in (b"old", bytes(30000)):
+            cluster.wait_steady()
+            testlib.wait_for(lambda: transact(c, [("SET", key, value) for key in keys]), "a transaction")
+    voting.power_off(*cluster.nodes)
+    segment, = (path for path in pathlib.Path(cluster.data_dir(replica)).glob("journal-*") if keys[-1] in path.read_bytes())
+    os.truncate(segment, max(map(segment.read_bytes().rindex, keys)))
+    voting.start(*(node for node in cluster.nodes if node is not primary))
+    with connect(replica) as c:
+        lengths = testlib.wait_for(lambda: transact(c, [("STRLEN", key) for key in keys]), "a primary")
+    assert len(set(lengths)) == 1, lengths
+
+
 def a_node_joins_under_writes(cluster, chance):
     tags = make_tags(cluster.nodes[0], 8)
     for _ in range(ARGUMENTS.rounds):
@@ -274,4 +293,5 @@ if __name__ == "__main__":
     ARGUMENTS = testlib.arguments_of(__doc__, rounds=1, members=250)
     if ARGUMENTS.rounds > 1:
         STORIES[journals_of_replicas_stand_in] = lambda: synced_cluster(1)
+        STORIES[a_torn_replica_has_no_part_of_a_transaction] = lambda: synced_cluster(1)
     testlib.tell(STORIES, ARGUMENTS, lambda story: STORIES[story]())

@@ -24,17 +24,38 @@ apply(struct replica_session *session, struct released *m)
 	const struct frame origin = {.type = FRAME_REPLICATE,
 	    .flags = m->flags & MESSAGE_RESYNC ? DATA_ANTI_ENTROPY : 0,
 	    .epoch = m->epoch};
+	struct applier *a = &session->receiver.applier;
+	struct journal_group *outer;
 	enum apply_result result;
 
 	replica_session_check_epoch(session, &origin);
+	a->applying = m->group;
+	outer = journal_group_enter(m->group != 0 ? &a->on_disk : NULL);
 	result =
 	    m->is_fenced ? APPLY_REFUSED : apply_logged(session, &origin, &m->record, m->draft);
+	journal_group_leave(outer);
 	structure_draft_free(&m->draft);
 	if (result == APPLY_OUTDATED && m->epoch >= m->frame_epoch)
 		result = APPLY_REFUSED;
 	if (result != APPLY_DONE)
 		edit_receiver_add_report(&session->receiver, result, m->number, &m->record);
-	session->receiver.applier.effort += MESSAGE_EFFORT;
+	a->effort += MESSAGE_EFFORT;
+}
+
+static void
+end_group_if_applied(struct applier *a)
+{
+	const struct queued *next = STAILQ_FIRST(&a->queue);
+
+	if (a->applying != (next != NULL ? next->message.group : a->arriving))
+		journal_group_end(&a->on_disk);
+}
+
+void
+applier_end(struct applier *a)
+{
+	a->arriving = 0;
+	end_group_if_applied(a);
 }
 
 struct queued *
@@ -81,6 +102,7 @@ apply_first(struct replica_session *session)
 	a->bytes -= queued_size(&q->message.record);
 	apply(session, &q->message);
 	free(q);
+	end_group_if_applied(a);
 	if (!applier_is_busy(a))
 		takeover_leave(session->peer);
 }
@@ -91,6 +113,7 @@ applier_put(struct replica_session *session, struct released *m)
 	const struct applier *a = &session->receiver.applier;
 
 	m->is_fenced = m->epoch < session->receiver.fence && !(m->flags & MESSAGE_RESYNC);
+	m->group = a->arriving;
 	while (a->bytes > QUEUE_MAX)
 		apply_first(session);
 	if ((applier_is_busy(a) || a->effort >= LONG_EFFORT) && enqueue(session, m))

@@ -11,6 +11,7 @@
 
 #include <sys/queue.h>
 
+#include "server/journal/group.h"
 #include "server/replicate/record.h"
 
 struct replica_session;
@@ -19,6 +20,7 @@ struct structure;
 struct released {
 	uint64_t number, flags, epoch; /* of the message (wire.h) */
 	uint64_t frame_epoch;
+	uint64_t group; /* applier_put sets it */
 	bool is_fenced; /* applier_put sets it */
 	struct record record;
 	struct structure *draft; /* of a RECORD_SLICE, or NULL */
@@ -47,6 +49,11 @@ struct applier {
 	uint64_t fence;    /* of takeover_enter, which lasts while there is a queue */
 	uint64_t position; /* of the last applier_begin */
 	uint64_t effort;   /* of this slice, as in struct structure; apply_structure adds to it */
+
+	/* Releases of several messages are numbered from 1, and are groups of the journal. */
+	uint64_t groups;
+	uint64_t arriving, applying; /* 0 = none */
+	struct journal_group on_disk;
 };
 
 static inline bool
@@ -57,11 +64,15 @@ applier_is_busy(const struct applier *a)
 
 /* Call this before the messages of one release. POSITION may be acknowledged without them. */
 static inline void
-applier_begin(struct applier *a, uint64_t position)
+applier_begin(struct applier *a, uint64_t position, bool is_group)
 {
+	a->arriving = is_group ? ++a->groups : 0;
 	a->position = position;
 	a->effort = 0;
 }
+
+/* Call this after them. */
+void applier_end(struct applier *a);
 
 /* Applies M, or queues a copy. Takes over its draft. The caller is within takeover_enter. */
 void applier_put(struct replica_session *session, struct released *m);

@@ -204,10 +204,11 @@ apply_held(struct replica_session *session, const struct frame *frame, const str
 	size_t finished = 0;
 	struct message m;
 
-	applier_begin(&e->applier, e->applied);
+	applier_begin(&e->applier, e->applied, e->held > 0 || (last->flags & MESSAGE_RELEASE));
 	while (take_message(&held, &m) && read_record(&m))
 		apply_message(session, frame, &m, &finished);
 	apply_message(session, frame, last, &finished);
+	applier_end(&e->applier);
 	ASSERT(finished == e->finished.len && e->applied == e->messages);
 	e->held = e->finished.len = 0;
 }
