@@ -4,7 +4,7 @@
     structures.py [--only NAME] [--rounds N] [--members N]
 
 The keys of a hash tag change only in numbered transactions, so the tag's counter determines all their values.
-The stories in which a node does not return need two rounds or more.
+The slower stories need two rounds or more.
 """
 
 import concurrent.futures
@@ -14,6 +14,7 @@ import pathlib
 import sys
 import tempfile
 import threading
+import time
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "lib"))
 
@@ -157,6 +158,12 @@ def check(node, tags, may_undo=False):
             tag.check(c, may_undo)
 
 
+def has_lua(c):
+    if is_missing := "LuaJIT" in str(c.call("EVAL", "", 0)):
+        print("not run: the server was built without Lua")
+    return not is_missing
+
+
 def begin_snapshot(node):
     with node.connect() as c:
         assert c.ask(b"snapshot\r\n") == b"OK\r\n"
@@ -192,8 +199,7 @@ def kills_undo_nothing_with_always(server, chance):
 def a_kill_undoes_a_running_script(server, _chance):
     """The script's writes are in the file, between those of another client."""
     with connect(server) as c, connect(server) as other:
-        if "LuaJIT" in str(c.call("EVAL", "", 0)):
-            print("not run: the server was built without Lua")
+        if not has_lua(c):
             return
         c.call("RPUSH", "waiting", "job")
         c.send("EVAL", "redis.call('LMOVE', KEYS[1], KEYS[2], 'LEFT', 'LEFT') redis.call('SET', KEYS[3], 1) while true do end",
@@ -259,6 +265,23 @@ def a_torn_replica_has_no_part_of_a_transaction(cluster, _chance):
     assert len(set(lengths)) == 1, lengths
 
 
+def skipped_seconds_outdate_no_journal(cluster, _chance):
+    """A script that has renamed a tree keeps its node's blocks provisional for longer than peers allow a journal to lack."""
+    tag, = make_tags(cluster.nodes[0], 1)
+    cluster.change()
+    cluster.wait_steady()
+    with connect(cluster.nodes[0]) as c:
+        if not has_lua(c):
+            return
+        c.send("EVAL", "redis.call('RENAME', KEYS[1], KEYS[2]) while true do end", 2, tag.name + "list0", tag.name + "list1")
+        time.sleep(5)
+        voting.power_off(*cluster.nodes)
+    voting.start(*cluster.nodes)
+    cluster.expect_settled_and_warm()
+    check(cluster.nodes[0], [tag])
+    assert "is outdated" not in cluster.output()
+
+
 def a_node_joins_under_writes(cluster, chance):
     tags = make_tags(cluster.nodes[0], 8)
     for _ in range(ARGUMENTS.rounds):
@@ -277,8 +300,8 @@ def standalone(*options):
             yield server
 
 
-def synced_cluster(wait):
-    return journaled.Nodes(3, [*OPTIONS, "--sync=always", "--read-replicas"], wait, ARGUMENTS.seed)
+def synced_cluster(wait, *options):
+    return journaled.Nodes(3, [*OPTIONS, "--sync=always", "--read-replicas", *options], wait, ARGUMENTS.seed)
 
 
 STORIES = {
@@ -294,4 +317,5 @@ if __name__ == "__main__":
     if ARGUMENTS.rounds > 1:
         STORIES[journals_of_replicas_stand_in] = lambda: synced_cluster(1)
         STORIES[a_torn_replica_has_no_part_of_a_transaction] = lambda: synced_cluster(1)
+        STORIES[skipped_seconds_outdate_no_journal] = lambda: synced_cluster(60, "--scripts", "--script-timeout=600000")
     testlib.tell(STORIES, ARGUMENTS, lambda story: STORIES[story]())
