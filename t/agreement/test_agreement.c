@@ -9,18 +9,13 @@
 
 #include "cluster/agreement/job.h"
 #include "t/agreement/assembly.h"
+#include "t/lib/rounds.h"
 #include "t/lib/unit.h"
 
 static struct assembly all;
 
-/* Instrumented builds look for faults of the code alone. */
-#if defined(__SANITIZE_ADDRESS__) || defined(__SANITIZE_THREAD__)
-#define MANY_NODES 16u
-static unsigned rounds = 6;
-#else
-#define MANY_NODES 48u
-static unsigned rounds = 25;
-#endif
+#define MANY_NODES UNLESS_SANITIZED(48u, 16u)
+static unsigned rounds = UNLESS_SANITIZED(25, 6);
 
 static void
 begin(unsigned count, unsigned zones)

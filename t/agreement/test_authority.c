@@ -9,10 +9,11 @@
 #include <string.h>
 
 #include "t/agreement/assembly.h"
+#include "t/lib/rounds.h"
 #include "t/lib/unit.h"
 
 static struct assembly all;
-static unsigned rounds = 25;
+static unsigned rounds = UNLESS_SANITIZED(25, 5);
 
 static unsigned
 any(unsigned n)
@@ -108,7 +109,7 @@ static void
 a_third_dies(void **state)
 {
 	(void)state;
-	begin_deciding(rounds > 25 ? 128 : 36);
+	begin_deciding(rounds > 25 ? 128 : UNLESS_SANITIZED(36, 15));
 	for (unsigned dead = 0; dead < all.count / 3;) {
 		unsigned node = any(all.count);
 

@@ -30,6 +30,7 @@ EXTRA_DIST += \
 	t/lib/random.h \
 	t/lib/resp.py \
 	t/lib/restartable.py \
+	t/lib/rounds.h \
 	t/lib/skips.py \
 	t/lib/strict_epoll.c \
 	t/lib/testlib.py \

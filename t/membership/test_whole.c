@@ -23,11 +23,12 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
+#include "t/lib/rounds.h"
 #include "t/membership/faults.h"
 
-#define ROUNDS           100u
+#define ROUNDS           UNLESS_SANITIZED(100u, 30u)
 #define STRUCTURE_ROUNDS 15u
-#define SCENARIO_ROUNDS  4u
+#define SCENARIO_ROUNDS  UNLESS_SANITIZED(4u, 2u)
 
 /* Rounds that share a process. A failure ends the process, and the next one goes on behind it. */
 #define BATCH 200u
