@@ -8,7 +8,7 @@ is_configured() {
 
 # make_all: makes everything in the working directory, on all cores.
 make_all() {
-	make -s -j"$(getconf _NPROCESSORS_ONLN)" all
+	make -s -j"$(nproc)" all
 }
 
 # build_in_place: the same in a tree that is configured itself.
@@ -28,9 +28,8 @@ source_of_builds() {
 	fi
 }
 
-# build_tree DIRECTORY [configure's arguments...]: configures DIRECTORY where that has not happened yet with
-# these arguments, and makes everything in it.
-build_tree() {
+# configure_tree DIRECTORY [configure's arguments...]: configures DIRECTORY, unless it already has these arguments.
+configure_tree() {
 	local directory=$1 root
 	shift
 
@@ -54,6 +53,29 @@ build_tree() {
 		if [ ! -e Makefile ] || [ "$(cat .arguments 2>/dev/null)" != "$*" ]; then
 			"$root/configure" --quiet "$@" && printf '%s\n' "$*" >.arguments || exit
 		fi
-		make_all
 	) 9>"$directory/.lock"
+}
+
+# build_tree DIRECTORY [configure's arguments...]: configures DIRECTORY, and makes everything in it.
+build_tree() {
+	configure_tree "$@" && (flock 9 && cd "$1" && make_all) 9>"$1/.lock"
+}
+
+# unpack_tarball DIRECTORY: unpacks the result of make dist into a new DIRECTORY. In a clone, fails if
+# the tarball lacks a file that git tracks.
+unpack_tarball() {
+	local tracked file status=0
+
+	rm -f build/dist/*.tar.xz
+	configure_tree build/dist && XZ_OPT=-0 make -sC build/dist dist-xz || return
+	mkdir -p "$1" && tar -xf build/dist/*.tar.xz -C "$1" --strip-components=1 || return
+	[ -e .git ] || return 0
+	tracked=$(git ls-files -- ':!.git*') || return
+	while read -r file; do
+		if [ -e "$file" ] && [ ! -e "$1/$file" ]; then
+			echo "$file: error: not in the tarball; list it in a Makefile.inc" >&2
+			status=1
+		fi
+	done <<<"$tracked"
+	return $status
 }

@@ -111,8 +111,9 @@ RANDOM_FAULT_TESTS = t/forward/stall.py t/replicate/absences.py t/replicate/conv
 LINT_TESTS = t/house/format.py t/house/lint.py
 HOUSE_TESTS = $(filter-out $(LINT_TESTS),$(filter t/house/%,$(SCRIPT_TESTS)))
 
+PLAIN_TESTS = $(HOUSE_TESTS) $(filter-out t/house/% $(RANDOM_FAULT_TESTS),$(TESTS))
 check-plain:
-	$(MAKE) $(AM_MAKEFLAGS) $(CHECK) TESTS='$(HOUSE_TESTS) $(filter-out t/house/% $(RANDOM_FAULT_TESTS),$(TESTS))'
+	$(MAKE) $(AM_MAKEFLAGS) $(CHECK) TESTS='$(PLAIN_TESTS)'
 
 # script/test quick: the source checks, the wire tests, and the unit tests except for long randomized ones.
 NOT_QUICK = t/fuzz/% t/agreement/test_agreement t/agreement/test_authority t/cluster/test_ring_% t/core/test_hotkeys t/forward/test_forward \
@@ -150,6 +151,15 @@ check-sanitized:
 check-sanitized-faults:
 	$(MAKE) $(AM_MAKEFLAGS) $(CHECK) TESTS='$(filter-out $(NOT_SANITIZED),$(FAULT_TESTS))' $(SANITIZED_BUILD)
 
+# check-plain without the programs that do the same in check-sanitized. These run in both: programs
+# that ask which build they are in, threads that race at full speed, and base, which has code of its
+# own for sanitizers.
+BUILD_DEPENDENT = $(basename $(shell cd $(srcdir) && grep -lE '__SANITIZE_ADDRESS__|UNLESS_SANITIZED|pthread_create' t/*/*.c))
+ONLY_SANITIZED = $(filter-out $(NOT_SANITIZED) $(BUILD_DEPENDENT) $(THREAD_TESTS) t/base/%,$(UNIT))
+check-plain-rest:
+	$(MAKE) $(AM_MAKEFLAGS) $(CHECK) TESTS='$(filter-out $(ONLY_SANITIZED),$(PLAIN_TESTS))' \
+		check_PROGRAMS='$(filter-out $(ONLY_SANITIZED),$(check_PROGRAMS))'
+
 # The other parts of script/test long.
 check-random:
 	$(MAKE) $(AM_MAKEFLAGS) $(CHECK) TESTS='$(RANDOM_FAULT_TESTS)'
@@ -164,5 +174,5 @@ check-long:
 	TEST_JOBS=1 TEST_LIMIT=$${TEST_LIMIT:-5400} PYTHONUNBUFFERED=1 $(MAKE) $(AM_MAKEFLAGS) $(CHECK:check=run-tests) \
 		TESTS='$(LONG_TESTS)' check_PROGRAMS='$(check_PROGRAMS) $(LONG_UNIT)'
 
-.PHONY: test-programs run-tests check-plain check-quick check-threads check-threads-faults check-sanitized \
+.PHONY: test-programs run-tests check-plain check-plain-rest check-quick check-threads check-threads-faults check-sanitized \
 	check-sanitized-faults check-random check-timing check-unstable check-long

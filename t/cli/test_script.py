@@ -98,7 +98,7 @@ class Server(Tree):
 
 
 class Build(Tree):
-    """build_tree of lib.sh, by which script/test builds."""
+    """The functions of lib.sh by which script/test builds."""
 
     def build(self):
         done = subprocess.run(
@@ -110,10 +110,20 @@ class Build(Tree):
     def program(self, says):
         self.write("program.c", '#include <stdio.h>\nint main(void) { return puts("%s") < 0; }\n' % says)
 
-    def test_a_tree_that_is_configured_itself(self):
+    def setUp(self):
+        super().setUp()
         self.write("configure.ac", "AC_INIT([small], [1])\nAM_INIT_AUTOMAKE([foreign])\nAC_PROG_CC\nAC_CONFIG_FILES([Makefile])\nAC_OUTPUT\n")
         self.write("Makefile.am", "bin_PROGRAMS = program\nprogram_SOURCES = program.c\n")
         self.program("one")
+
+    def test_a_file_that_the_tarball_lacks(self):
+        self.write("forgotten.py", "")
+        script = "source script/lib.sh && git init -q && git add program.c && unpack_tarball one && echo complete && git add *.py && unpack_tarball two"
+        done = subprocess.run(["bash", "-c", script], cwd=self.tree, capture_output=True, text=True, timeout=5 * PATIENCE, check=False)
+        self.assertEqual((done.returncode, done.stdout), (1, "complete\n"), done.stderr)
+        self.assertIn("forgotten.py: error: not in the tarball", done.stderr)
+
+    def test_a_tree_that_is_configured_itself(self):
         os.mkdir(self.path("build"))
         for command in ("autoreconf -fi", "./configure --quiet", "make -s"):
             subprocess.run(command.split(), cwd=self.tree, stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL, check=True)
