@@ -16,6 +16,10 @@ import time
 
 SUITE = "bookworm"
 PATIENCE = 120
+# A request that needs both LuaJIT and lua-cjson, and its reply.
+SCRIPT = b"return {ok = cjson.encode({cjson.decode('[6]')[1] * 7})}"
+EVAL = b"*3\r\n$4\r\nEVAL\r\n$%d\r\n%s\r\n$1\r\n0\r\n" % (len(SCRIPT), SCRIPT)
+EVAL_REPLY = b"+[42]\r\n"
 
 MOUNTS = """
 set -e

@@ -21,8 +21,9 @@ def build(at):
     """Builds the package from a copy of the source; returns the path of the .deb."""
     tree = at + "/ringcache"
     debian.copy_source(os.path.abspath(os.environ.get("srcdir", ".")), tree)
+    jobs = "-j%d" % len(os.sched_getaffinity(0))
     with open(at + "/build.log", "wb") as log:
-        result = subprocess.run(["dpkg-buildpackage", "-b", "-us", "-uc", "-j2"], cwd=tree, stdout=log, stderr=subprocess.STDOUT, check=False)
+        result = subprocess.run(["dpkg-buildpackage", "-b", "-us", "-uc", jobs], cwd=tree, stdout=log, stderr=subprocess.STDOUT, check=False)
     if result.returncode != 0:
         sys.exit(open(at + "/build.log").read()[-4000:])
     changes, = [name for name in os.listdir(at) if name.endswith(".changes")]
@@ -86,6 +87,11 @@ def story(system):
     debian.wait_for(lambda: "changed disable-flush-all" in system.run("journalctl", "-u", "ringcached"), "the reload")
     system.run("sh", "-c", "echo nonsense >>/etc/ringcached.conf && ! systemctl reload ringcached && sed -i /nonsense/d /etc/ringcached.conf")
     assert b"ERROR" in ask(b"flush_all\r\n")
+
+    # Scripts are off by default, and work under the unit's MemoryDenyWriteExecute.
+    assert ask(debian.EVAL).startswith(b"-")
+    system.run("sh", "-c", "echo scripts >>/etc/ringcached.conf && systemctl reload ringcached")
+    debian.wait_for(lambda: ask(debian.EVAL) == debian.EVAL_REPLY, "the reply of a script")
 
     # An upgrade runs the same scripts as the package of today installed over itself.
     system.run("dpkg", "--force-confold", "-i", "/new.deb")
