@@ -10,6 +10,7 @@ LONG_SCRIPT_TESTS = \
 	t/long/acknowledged.py \
 	t/long/busy_worker.py \
 	t/long/converge.py \
+	t/long/database_groups.py \
 	t/long/deaths.py \
 	t/long/etcd.py \
 	t/long/failover_heat.py \
