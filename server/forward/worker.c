@@ -13,6 +13,7 @@
 #include "server/forward/request.h"
 #include "server/forward/route.h"
 #include "server/forward/sync.h"
+#include "server/replicate/attach.h"
 #include "server/settings/settings.h"
 
 bool
@@ -143,7 +144,7 @@ look_for_copies(struct forward_worker *fw)
 }
 
 /* With --read-replicas the routes say which keys are read locally. Clears them when this node
- * stops trusting a primary. */
+ * stops trusting a primary, and five times a second while some of its keys wait for a copy. */
 static void
 forget_stale_copies(struct worker *w)
 {
@@ -154,6 +155,7 @@ forget_stale_copies(struct worker *w)
 		bool trusted = reader_trusts(w, i);
 
 		lost |= !trusted && !fw->distrusted[i];
+		lost |= fw->ticks % 10 == 0 && replicate_has_holds(w, i);
 		fw->distrusted[i] = !trusted;
 	}
 	if (lost)

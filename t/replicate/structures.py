@@ -181,6 +181,7 @@ def reads_during_a_long_hold(cluster, chance, count):
     """Each copy is outdated before it ends. After two leases, the replica must not serve its state."""
     tag = tag_with_a_long_list(cluster)
     with Resp(cluster.nodes[1].port) as writer, Resp(cluster.nodes[0].port) as reader:
+        assert reader.call("GET", tag + "step") == b"0"
         steps = itertools.count(1)
         rename(writer, tag, next(steps))
         end = time.monotonic() + 2

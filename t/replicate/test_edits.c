@@ -458,6 +458,59 @@ a_burst_above_a_share_causes_no_resync(void **state)
 	}
 }
 
+static uint64_t paused_us;
+
+static void
+count_pause(uint32_t us)
+{
+	paused_us += us;
+}
+
+/* Ends the turn of worker 0, and returns for how long it has paused. */
+static uint64_t
+pause_of_turn(void)
+{
+	struct replicate_transport pausing = sim_transport;
+
+	pausing.pause = count_pause;
+	paused_us = 0;
+	sim.nodes[0].replicate->transport = &pausing;
+	(void)replicate_turn_end(sim.nodes[0].workers[0]);
+	sim.nodes[0].replicate->transport = &sim_transport;
+	return paused_us;
+}
+
+static void
+edits_slow_down_after_a_quiet_time_too(void **state)
+{
+	(void)state;
+	sim_time += 5000000;
+	for (unsigned i = 0; i < 8; i++) {
+		(void)enter(0);
+		edit(&sim, 0, name, 100, 100);
+		(void)pause_of_turn();
+	}
+	assert_true(paused_us > 0);
+}
+
+static void
+strings_slow_down_only_for_a_healthy_replica(void **state)
+{
+	uint64_t healthy, hung;
+
+	(void)state;
+	sim_unsent_extra = (size_t)2 << 20;
+	(void)enter(0);
+	for (unsigned i = 0; i < 5000; i++)
+		put(&sim, 0, name, 0);
+	healthy = pause_of_turn();
+	sim_time += 2000000;
+	put(&sim, 0, name, 0);
+	hung = pause_of_turn();
+	sim_unsent_extra = 0;
+	assert_true(healthy > 0 && hung == 0);
+}
+
 static void
 an_overflow_makes_the_replica_doubt(void **state)
 {
@@ -578,6 +631,8 @@ main(void)
 	    CASE(new_copies_do_not_extend_a_hold_for_ever),
 	    CASE(a_burst_above_a_share_causes_no_resync),
 	    CASE(a_copy_does_not_fill_the_link),
+	    CASE(edits_slow_down_after_a_quiet_time_too),
+	    CASE(strings_slow_down_only_for_a_healthy_replica),
 	    CASE(an_overflow_makes_the_replica_doubt),
 	    CASE(long_tagged_strings_do_not_hold_a_log_for_ever),
 	    CASE(a_long_group_on_few_keys_overflows_nothing),
