@@ -3,6 +3,7 @@
 import contextlib
 import subprocess
 import threading
+import time
 
 import testlib
 from resp import Error, Resp, encode
@@ -87,6 +88,7 @@ def kill_under_transactions(cluster, victim):
     for worker in workers:
         worker.start()
     testlib.wait_for(lambda: call(survivor, "LLEN", "jobs") > 50, "transactions")
+    time.sleep(cluster.chance.uniform(0.01, 0.05))  # LLEN was answered between two transactions
     victim.kill()
     for worker in workers:
         worker.join()
