@@ -235,7 +235,9 @@ def walk(client, entry, primary):
             expected[entry].update(filter(None, [client.login_class]))
             if not c.run(row, key, value):
                 return None
-            expected[primary][class_of(row)] += 1
+            # A blocking pop can take several attempts, so its client's node counts it.
+            is_blocking_pop = "RESP_BLOCKING" in row.flags and not row.name.startswith("xread")
+            expected[entry if is_blocking_pop else primary][class_of(row)] += 1
             expected[primary]["resp:get_miss"] += row.executor in READ_A_SOURCE
             if forwarded or (row.needs == "FLUSH" and row.name != "swapdb" and entry[0].is_node):
                 protocol = "text" if client is Rest else client.name
