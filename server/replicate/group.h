@@ -24,7 +24,7 @@ struct replicate_group {
 };
 
 /* The thread's changes between these calls belong to GROUP. Pass the result of the first to the
- * second. If they nest, the outer group gets the changes. */
+ * second. If they nest, the outer group gets the changes. GROUP may be NULL. */
 struct replicate_group *replicate_group_enter(struct replicate_group *group);
 void replicate_group_leave(struct replicate_group *outer);
 

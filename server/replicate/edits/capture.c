@@ -160,7 +160,7 @@ replicate_group_enter(struct replicate_group *group)
 {
 	struct replicate_group *outer = capture_group;
 
-	if (outer == NULL) {
+	if (outer == NULL && group != NULL) {
 		capture_group = group;
 		(void)journal_group_enter(&group->on_disk);
 	}
