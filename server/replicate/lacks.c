@@ -366,9 +366,8 @@ replicate_has_resynced(const struct replicate_worker *w, unsigned node)
 	return epoch != 0 && epoch >= placement_since(w, node);
 }
 
-/* Whether the peer of SESSION refills this node's range of KEY: see replicate_set_source. */
-static bool
-is_source(const struct replica_session *session, struct slice key)
+bool
+lacks_is_source(const struct replica_session *session, struct slice key)
 {
 	struct replicate_worker *w = session->worker;
 	uint16_t holders[HOLDERS_MAX];
@@ -392,7 +391,7 @@ lacks_forgotten(const struct replica_session *session, struct slice key)
 	const uint64_t refilled = load_relaxed(&r->refill_epoch), floor = load_relaxed(&r->floor);
 	uint64_t version = tombstones_forgotten(r->deleted);
 
-	if (unlikely(is_source(session, key)))
+	if (unlikely(lacks_is_source(session, key)))
 		return 0;
 	if (version < load_relaxed(&r->vanished))
 		version = load_relaxed(&r->vanished);

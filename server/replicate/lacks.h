@@ -70,6 +70,9 @@ bool lacks_has_ever_resynced(const struct replicate_peer *peer);
 /* Whether this node would keep its items of PEER's ranges if PEER failed now. */
 bool lacks_is_fit(const struct replicate_peer *peer);
 
+/* Whether the peer of SESSION refills this node's range of KEY: see replicate_set_source. */
+bool lacks_is_source(const struct replica_session *session, struct slice key);
+
 /* Returns the version up to which this node may have forgotten a removal of KEY, which the peer
  * of SESSION offers. */
 uint64_t lacks_forgotten(const struct replica_session *session, struct slice key);

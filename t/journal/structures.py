@@ -248,6 +248,33 @@ def journals_of_replicas_stand_in(cluster, chance):
     crash_all(cluster, chance, 1)
 
 
+def tear(cluster, node, marks):
+    """Cuts the node's journal off within the last block that has one of MARKS."""
+    segment, = (path for path in pathlib.Path(cluster.data_dir(node)).glob("journal-*") if marks[-1] in path.read_bytes())
+    os.truncate(segment, max(map(segment.read_bytes().rindex, marks)))
+
+
+def a_torn_primary_takes_no_part_of_a_transaction(cluster, _chance):
+    """Only the replica's journal has the last transaction, which changes, deletes and creates keys."""
+    tag = Tag("torn", PACKED, stores=True)
+    primary = cluster.nodes[int(cluster.holders(b"torn")[0][1:])]
+    cluster.wait_steady()
+    with connect(primary) as c:
+        tag.fill(c)
+        for n in range(1, STORES_EVERY):
+            assert transact(c, tag.transaction(n))
+        cluster.wait_logged()
+        written = primary.stats("journal")["written_bytes"]
+        testlib.wait_for(lambda: primary.stats("journal")["written_bytes"] != written, "a recent note, so that the primary keeps its items")
+        assert transact(c, tag.transaction(STORES_EVERY)) and c.call("WAIT", 1, 10000) == 1
+    cluster.crash()
+    tear(cluster, primary, [member(STORES_EVERY + PACKED)])
+    voting.start(*cluster.nodes)
+    testlib.wait_for(cluster.is_settled, "the cluster to settle")
+    check(primary, [tag])
+    check_replicas(cluster, [tag])
+
+
 def a_torn_replica_has_no_part_of_a_transaction(cluster, _chance):
     """The transaction fills more than one block. The replica loses the last one, and the primary does not return."""
     keys = [b"{torn}%03d" % i for i in range(40)]
@@ -257,8 +284,7 @@ def a_torn_replica_has_no_part_of_a_transaction(cluster, _chance):
             cluster.wait_steady()
             testlib.wait_for(lambda: transact(c, [("SET", key, value) for key in keys]), "a transaction")
     voting.power_off(*cluster.nodes)
-    segment, = (path for path in pathlib.Path(cluster.data_dir(replica)).glob("journal-*") if keys[-1] in path.read_bytes())
-    os.truncate(segment, max(map(segment.read_bytes().rindex, keys)))
+    tear(cluster, replica, keys)
     voting.start(*(node for node in cluster.nodes if node is not primary))
     with connect(replica) as c:
         lengths = testlib.wait_for(lambda: transact(c, [("STRLEN", key) for key in keys]), "a primary")
@@ -309,6 +335,7 @@ STORIES = {
     kills_undo_nothing_with_always: lambda: standalone("--sync=always"),
     a_kill_undoes_a_running_script: lambda: standalone("--scripts"),
     all_nodes_restart_with_always: lambda: synced_cluster(60),
+    a_torn_primary_takes_no_part_of_a_transaction: lambda: journaled.Nodes(3, [*OPTIONS, "--read-replicas"]),
     a_node_joins_under_writes: lambda: voting.Nodes(4, [*OPTIONS, "--read-replicas"]),
 }
 

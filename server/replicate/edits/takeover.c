@@ -3,6 +3,7 @@
 
 #include <sched.h>
 
+#include "server/replicate/anti_entropy.h"
 #include "server/replicate/edits/capture.h"
 #include "server/replicate/lacks.h"
 #include "server/replicate/placement.h"
@@ -39,6 +40,16 @@ replicate_set_successor(struct replicate *r, uint64_t epoch)
 	store_relaxed(&r->successor_epoch, epoch);
 }
 
+/* A round that is repeated does not count as a complete resync. */
+static void
+compare_again(struct replica_session *session)
+{
+	if (anti_entropy_runs(session, false))
+		anti_entropy_repeat(session);
+	else
+		anti_entropy_request(session->peer);
+}
+
 /* A key in an open group is about to get a new sequence number, unless it only shares a counter. */
 static void
 renew(struct replica_session *session, struct store_entry *entry)
@@ -49,7 +60,7 @@ renew(struct replica_session *session, struct store_entry *entry)
 
 	w->writer = 0;
 	if (capture_is_grouped(w->replicate, entry->key))
-		anti_entropy_request(session->peer);
+		compare_again(session);
 	else if (entry->view.type == STORE_STRING)
 		store_entry_mark(entry, won, won ^ STORE_WON, STORE_VERSION_NEXT);
 	else
@@ -57,17 +68,29 @@ renew(struct replica_session *session, struct store_entry *entry)
 	w->writer = writer;
 }
 
+/* Whether SEQNO is from before this node's restart or takeover. A peer's journal can have a few
+ * more groups than its recorded position shows. The first complete resync removes them. */
+static bool
+is_from_before(const struct replica_session *session, uint64_t seqno)
+{
+	const struct replicate_worker *w = session->worker;
+	const uint64_t epoch = load_relaxed(&w->replicate->successor_epoch);
+
+	if (!lacks_has_ever_resynced(session->peer))
+		return w->replicate->positions != NULL &&
+		    seqno <= load_relaxed(&w->replicate->floor);
+	return seqno >> TOPOLOGY_EPOCH_SHIFT < epoch && epoch <= w->placement.epoch;
+}
+
 bool
 takeover_overrules(struct replica_session *session, const struct store_key *key, uint64_t seqno)
 {
 	struct replicate_worker *w = session->worker;
-	const uint64_t epoch = load_relaxed(&w->replicate->successor_epoch);
+	const struct slice name = slice_of(key->data, key->len);
 	struct store_entry entry;
 
-	if (seqno >> TOPOLOGY_EPOCH_SHIFT >= epoch || epoch > w->placement.epoch ||
-	    !capture_is_ordered(w->placement.kind, key, NULL) ||
-	    !lacks_has_ever_resynced(session->peer) || load_relaxed(&session->peer->is_source) ||
-	    !placement_is_primary(w, slice_of(key->data, key->len), w->placement.self))
+	if (!is_from_before(session, seqno) || !capture_is_ordered(w->placement.kind, key, NULL) ||
+	    !placement_is_primary(w, name, w->placement.self) || lacks_is_source(session, name))
 		return false;
 	replicate_remove_if_stale(w, key);
 	store_enter(w->replicate->store, key, &entry);

@@ -1,5 +1,5 @@
 /* server/replicate/edits/takeover.h: keeps groups whole after this node has taken over from a failed
- * primary (replicate_fence, replicate_set_successor).
+ * primary (replicate_fence, replicate_set_successor), or has restarted from its journal.
  *
  * The failed node and other replicas may have unconfirmed groups that this node lacks. Taking them
  * key by key, while clients write, would leave parts of them. So this node's state is final.
