@@ -203,25 +203,6 @@ store_claim_adopt(struct store *st, struct store_claim *claim, struct store_clai
 	claim->settled = false;
 }
 
-bool
-store_claim_is_insisted_on(struct store *st, const struct store_claim *claim)
-{
-	bool found = false;
-
-	for (size_t i = 0; !found && i < claim->count; i++) {
-		const struct key_note *own = &claim->locks[i].note;
-		struct stripe *s = stripe_of(st, own->hash);
-
-		if (claim->locks[i].claim == NULL)
-			continue;
-		stripe_lock(s);
-		for (const struct key_note *note = own->next; note != own; note = note->next)
-			found |= ((const struct store_lock *)note)->claim->insists;
-		stripe_unlock(s);
-	}
-	return found;
-}
-
 /* Returns when the command that THREAD has announced is over, if its stripe has a lock. That command
  * may be waiting for readers, so this thread pauses. */
 static void

@@ -53,7 +53,6 @@ struct store_claim {
 	 * this for further ones, because those claims may be waiting for it. It sets IS_OPEN on all. */
 	uint8_t rank;
 	bool is_open;
-	bool insists;    /* for store_claim_is_insisted_on */
 	bool meets_open; /* store_claim_begin has put it behind such a claim */
 
 	/* Its transaction holds keys of other stores. No reservation passes it, and one in front of it
@@ -74,9 +73,6 @@ void store_claim_end(struct store *st, struct store_claim *claim);
 
 /* From now on, the keys of MORE count as those of CLAIM. Both are granted, and MORE must end first. */
 void store_claim_adopt(struct store *st, struct store_claim *claim, struct store_claim *more);
-
-/* Whether a claim that INSISTS waits for one of the keys with which CLAIM was granted. */
-bool store_claim_is_insisted_on(struct store *st, const struct store_claim *claim);
 
 /* Between these two, the calling thread may use the keys of CLAIM, which is granted. They nest: pass
  * the result of the first to the second. The first store_claim_enter of a claim lets admitted

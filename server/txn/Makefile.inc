@@ -4,7 +4,7 @@ server_txn_libtxn_a_SOURCES = \
 	server/txn/budget.c server/txn/budget.h \
 	server/txn/host.c \
 	server/txn/impl.h \
-	server/txn/late.c \
+	server/txn/deputy.c \
 	server/txn/open.c \
 	server/txn/part.c \
 	server/txn/peers.c \

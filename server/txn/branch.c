@@ -500,15 +500,6 @@ on_growth(struct key_wait *wait)
 	branch_answer(b, b->is_gated ? VERDICT_OK : gate_verdict(b));
 }
 
-void
-branch_forgo(struct branch *b)
-{
-	if (b->state != BRANCH_WAITING || b->growths == NULL || warm_waits(&b->warm))
-		return;
-	key_wait_end(&b->growths->wait);
-	branch_answer(b, VERDICT_OK);
-}
-
 /* Returns the wait for b->wanted, with room for its locks. NULL if memory is out. */
 static struct key_wait *
 make_wait(struct branch *b)
@@ -549,8 +540,6 @@ lock_keys(struct branch *b)
 	wait->claim.rank = b->uses & USE_CALLED ? 1 : 0;
 	if (b->asked & ASK_GROW)
 		wait->claim.rank = b->uses & USE_GUARD ? 2 : 3;
-	wait->claim.insists = (b->asked & ASK_GROW) && (b->uses & USE_GUARD) &&
-	    !(b->uses & (USE_GIVES_WAY | USE_WIDE));
 	if (key_wait_begin(b->worker, wait))
 		wait->granted(wait);
 	else if (!(b->asked & ASK_WAIT))

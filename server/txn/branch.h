@@ -145,9 +145,6 @@ bool branch_take_name(struct slice *keys, struct branch_key *k);
 /* Ends the present message. B may be freed after this. */
 void branch_answer(struct branch *b, enum verdict verdict);
 
-/* If B waits for further keys, it does without them, and answers OK. */
-void branch_forgo(struct branch *b);
-
 /* B, which is RUNNING, executes all steps that are left, and answers. */
 void branch_hurry(struct branch *b);
 

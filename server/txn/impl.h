@@ -157,12 +157,9 @@ struct txn {
 	uint32_t *index;
 	size_t slots, indexed;
 
-	/* late.c. */
+	/* deputy.c. */
 	struct txn *deputy, *principal; /* each other's, until the deputy is dismissed */
-	bool is_on_probation, is_deputy, awaits_deputy;
-	bool is_late; /* in PHASE_GROW: it waits for the guard of a database */
-	bool has_borrowed;
-	unsigned ticks_in_the_way;
+	bool is_deputy, awaits_deputy;
 
 	struct part *parts; /* by node id; those of further keys follow */
 	unsigned part_count, part_room;
@@ -267,7 +264,7 @@ void txn_lock_further(struct txn *t);
 /* Runs the transaction in the message that B has read. B answers now or later. */
 void txn_host(struct branch *b);
 
-/* ---------------------------------------------------------------- late.c */
+/* ---------------------------------------------------------------- deputy.c */
 
 /* If T, which has its parts and no locks, needs a deputy: suspends T until the deputy has the guard or
  * has failed, and returns true. */
@@ -275,9 +272,6 @@ bool txn_send_deputy(struct txn *t);
 
 /* Harmless without a deputy. */
 void txn_dismiss_deputy(struct txn *t);
-
-/* At each tick in PHASE_GROW. T may be freed after this. */
-void txn_break_deadlock(struct txn *t);
 
 /* ---------------------------------------------------------------- peers.c */
 

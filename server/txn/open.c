@@ -179,22 +179,11 @@ ask_for_keys(struct txn *t, struct part *p)
 	part_ask(p, may_wait ? ASK_GROW | ASK_WAIT : ASK_GROW);
 }
 
-/* The holder of a guard that T wants may be late, and wait for T. */
-static bool
-should_give_way(const struct txn *t)
-{
-	return t->worker->cluster != NULL && txn_may_start_again(t) &&
-	    (txn_key_at(t, txn_key_count(t) - 1)->use & USE_GUARD) &&
-	    link_now(t->worker) + txn_heartbeat_ms(t->worker) < t->deadline;
-}
-
 void
 txn_lock_further(struct txn *t)
 {
 	t->phase = PHASE_GROW;
-	t->gives_way = should_give_way(t);
-	t->is_late = t->has_widened;
-	t->ticks_in_the_way = 0;
+	t->gives_way = false;
 	for (unsigned i = 0; i < t->part_count; i++)
 		ask_for_keys(t, &t->parts[i]);
 	if (!t->has_widened)

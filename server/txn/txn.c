@@ -208,8 +208,7 @@ send_round(struct txn *t)
 	ASSERT(t->last_round || t->part_count == 0 || t->parts[0].holds);
 	for (int here = 0; here <= 1; here++)
 		for (struct part *p = t->parts; p < t->parts + t->part_count; p++)
-			if (p->is_here == here && (p->steps > 0 || t->last_round) &&
-			    (p->holds || !t->has_borrowed))
+			if (p->is_here == here && (p->steps > 0 || t->last_round))
 				part_ask(p, t->last_round ? last : 0);
 }
 
@@ -311,10 +310,19 @@ lock_first(struct txn *t, struct part *p)
 	}
 	t->locks_one_first = t->part_count > 1;
 	t->waits_in_order = true;
-	t->awaits_deputy = false;
 	t->gives_way = t->deputy != NULL;
 	parts_write_keys(t, p);
 	part_ask(p, t->deputy != NULL ? ASK_WAIT | ASK_GROW : ASK_WAIT);
+}
+
+static void
+after_deputy(struct txn *t)
+{
+	t->awaits_deputy = false;
+	if (t->parts[0].verdict == VERDICT_OK)
+		lock_first(t, t->parts);
+	else
+		fail_for(t, t->parts);
 }
 
 /* A wide transaction has its guard, and may wait at all nodes at once. Any other only tries. */
@@ -432,7 +440,7 @@ txn_on_verdict(struct txn *t)
 		if (t->phase == PHASE_ROUTE)
 			begin(t);
 		else if (t->awaits_deputy)
-			lock_first(t, t->parts);
+			after_deputy(t);
 		else if (t->phase == PHASE_LOCK)
 			after_locking(t);
 		else if (t->phase == PHASE_FILL)
@@ -563,8 +571,6 @@ txn_tick(struct worker *w)
 		if (t->phase == PHASE_PAUSED) {
 			t->phase = PHASE_ROUTE;
 			txn_on_verdict(t);
-		} else if (t->phase == PHASE_GROW) {
-			txn_break_deadlock(t);
 		}
 	}
 }

@@ -144,12 +144,9 @@ void txn_host_answer(struct txn *t, bool lost_reply);
 enum txn_reach { TXN_CLOSED, TXN_GROUP, TXN_WIDE };
 
 /* Before a start: T has at least REACH, in the database DB. One that exceeds its reach starts again;
- * after a write it goes on, and may fail (late.c). txn_reach is what T has needed so far. */
+ * after a write it goes on (deputy.c). txn_reach is what T has needed so far. */
 void txn_open(struct txn *t, enum txn_reach reach, unsigned db);
 enum txn_reach txn_reach(const struct txn *t);
-
-/* Before the start: TXN_GROUP is only a guess, so T waits until it could safely exceed it. */
-void txn_put_on_probation(struct txn *t);
 
 /* Before the start: T may write each of its keys, also one that is added for reading or watching. */
 void txn_write_all(struct txn *t);

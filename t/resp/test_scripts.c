@@ -1,6 +1,7 @@
 /* t/resp/test_scripts.c: the limits, locks and cache of Lua scripts. scripts.py has their replies. */
 #include "server/resp/script/cache.h"
 #include "server/resp/session.h"
+#include "server/txn/budget.h"
 #include "t/resp/dialogue.h"
 
 #define OK  "+OK\r\n"
@@ -204,7 +205,8 @@ Test(reach, is_evident_for_locks_and_limiters)
 	    "redis.call('del', KEYS[1], 'x')", "local call = redis.call", "redis.call(ARGV[1])",
 	    "local k = KEYS[1] k = k .. 'x' redis.call('get', k)", "KEYS[1] = 'x'",
 	    "local function f(a, k) redis.call('get', k) end", "table.insert(KEYS, 'x')",
-	    "local k = KEYS[1] or 'x' redis.call('get', k)", "redis.call('select', 1)", NULL};
+	    "local k = KEYS[1] or 'x' redis.call('get', k)", "redis.call('select', 1)",
+	    "KEYS[1], n = 'x', 1", "function a.b.c(k) redis.call('get', k) end", NULL};
 
 	for (const char *const *s = closed; *s != NULL; s++)
 		cr_expect(source_keeps_to_keys(slice_of_string(*s)), "%s", *s);
@@ -356,30 +358,50 @@ Test(scripts, do_not_deadlock_on_their_first_runs)
 	}
 }
 
-Test(scripts, a_reader_gives_way_to_a_late_one)
-{
-	start(3);
-	cross("{a}", "get", "z", "z", SCRIPT_PROBATION);
-	HEAR(me, ":1\r\n");
-	HEAR(other, ":2\r\n");
-}
-
-Test(scripts, a_late_one_passes_the_writer_that_waits_for_it)
+Test(scripts, do_not_deadlock_after_many_runs_within_their_tag)
 {
 	start(3);
 	for (const char *const *tag = tags; *tag != NULL; tag++) {
-		cross(*tag, "decr", "z", "free", SCRIPT_PROBATION);
+		cross(*tag, tag == tags ? "get" : "decr", "z", "z", 70);
 		HEAR(me, ":1\r\n");
 		HEAR(other, ":2\r\n");
 	}
 }
 
-Test(scripts, a_late_one_fails_if_no_serial_order_is_left)
+Test(scripts, do_not_start_without_a_guard_that_stays_locked)
 {
 	start(3);
-	cross("{a}", "decr", "z", "z", SCRIPT_PROBATION);
-	expect(me, "interrupted", "the late one");
-	HEAR(other, ":2\r\n");
+	for (unsigned i = 0; i < 3; i++)
+		settings_of(i)->peer_timeout = 200;
+	SAY(me, "SELECT 1", OK);
+	SAY(other, "SELECT 1", OK);
+	talk_ask(other, LEAVER "z 2 {a}", "decr");
+	turns(30);
+	talk_ask(me, LEAVER "{a} 0 z", "incr");
+	turns(450);
+	talk_send(talk_client(t, 2), SLICE_LITERAL("SELECT 1\r\nSET go 1\r\n"));
+	HEAR(other, ":1\r\n");
+	HEAR(me, ":0\r\n");
+}
+
+Test(scripts, lose_no_pop_to_the_reply_budget)
+{
+	start(3);
+	for (unsigned node = 0; node < 2; node++) {
+		size_t *held[] = {
+		    &talk_machine(t, 0)->server.txn_held, &talk_machine(t, 1)->server.txn_held};
+
+		me = talk_client(t, 0);
+		eval(me, "return redis.call('rpush', KEYS[1], ('x'):rep(400000))", keys[node]);
+		HEAR(me, ":1\r\n");
+		for (size_t budgets = 2; budgets > 0; budgets--) {
+			*held[0] = *held[1] = budgets * TXN_BUDGET_MIN;
+			eval(me, "return redis.call('lpop', KEYS[1])", keys[node]);
+			expect(me, budgets == 2 ? "-OOM" : "$400000\r\n", keys[node]);
+		}
+		turns(20);
+		*held[0] = *held[1] = 0;
+	}
 }
 
 /* The second key needs a wider guard, for which a transaction without writes starts again. */

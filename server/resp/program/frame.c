@@ -88,6 +88,7 @@ frame_begin(struct program_context *x, struct slice command, uint8_t dialect)
 	f->context = x;
 	f->ops = NULL;
 	f->admit = NULL;
+	f->keeps_reply = false;
 	f->begun = latency_ticks();
 	resp_execute_quietly(&f->own.call);
 	f->replied = 0;

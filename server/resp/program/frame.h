@@ -61,6 +61,8 @@ struct program_frame {
 	 * or none. To refuse CALL, it replies on call->conn and returns false. */
 	bool (*admit)(void *state, const struct resp_call *call);
 
+	bool keeps_reply; /* it may have removed what it replies, so program_reserve overdraws */
+
 	/* What RESUME has asked for. COMMAND begins with RESP_HEAD_MAX bytes of room for its head. */
 	struct buffer command;
 	uint32_t words;

@@ -71,7 +71,11 @@ program_passes_error(struct program *p)
 bool
 program_reserve(struct program *p, size_t n)
 {
-	if (txn_share_grow(&frame_of(p)->share, p->conn->worker->server, n))
+	struct program_frame *f = frame_of(p);
+
+	if (f->keeps_reply)
+		txn_share_overdraw(&f->share, p->conn->worker->server, n);
+	if (f->keeps_reply || txn_share_grow(&f->share, p->conn->worker->server, n))
 		return true;
 	program_clear_reply(p);
 	resp_error(

@@ -15,13 +15,9 @@
 #define SCRIPTS_BYTES_MAX ((size_t)32 << 20)
 #define SCRIPT_CHAINS     1024u
 
-/* After so many runs within its hash tag, a script is expected to stay there. */
-#define SCRIPT_PROBATION 64u
-
 struct script {
 	uint32_t references; /* atomic */
 	uint8_t reach;       /* atomic: enum txn_reach, by its text and its runs so far */
-	uint16_t runs;       /* atomic: on this node, counted until its probation ends */
 	bool compiles; /* atomic: some node has compiled it. Until then it counts as unknown */
 
 	/* Under the cache's lock. */

@@ -201,7 +201,7 @@ admit(void *state, const struct resp_call *call)
 		txn_note_effect(txn_of(r));
 	if (!r->has_written)
 		set_busy(r, false);
-	r->has_written = true;
+	r->has_written = frame_of(r->program)->keeps_reply = true;
 	return true;
 }
 
@@ -289,9 +289,6 @@ script_declare(const struct resp_call *call, struct txn *t, unsigned db)
 		txn_open(t, txn_key_count(t) > 0 ? TXN_GROUP : TXN_CLOSED, db);
 		txn_stay(t);
 	}
-	if ((call->row->flags & CMD_WRITE) &&
-	    (s == NULL || load_relaxed(&s->runs) < SCRIPT_PROBATION))
-		txn_put_on_probation(t);
 	script_release(&s);
 }
 
@@ -332,11 +329,8 @@ eval_resume(struct program *p, void *state)
 {
 	struct run *r = state;
 
-	if ((r->vm == NULL && !prepare(p, r)) || !run_some(r))
-		return;
-	counter_add(p->conn->worker, scripts_run, 1);
-	if (load_relaxed(&r->script->runs) < SCRIPT_PROBATION)
-		(void)add_relaxed(&r->script->runs, 1);
+	if ((r->vm != NULL || prepare(p, r)) && run_some(r))
+		counter_add(p->conn->worker, scripts_run, 1);
 }
 
 void

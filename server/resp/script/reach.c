@@ -85,6 +85,28 @@ walks_keys(struct tokens *t, size_t i)
 	return is_call_on_keys(t, i, "ipairs") || is_call_on_keys(t, i, "pairs");
 }
 
+static bool
+opens_parameters(struct tokens *t, size_t i)
+{
+	while (is_one_of(t, i - 2, ".:"))
+		i -= 2;
+	return is(t, i - 1, "function") || is(t, i - 2, "function");
+}
+
+/* Whether the variable that ends before I is assigned to, alone or with others. */
+static bool
+is_assigned(struct tokens *t, size_t i)
+{
+	while (is_one_of(t, i, "[,."))
+		if (is(t, i, "["))
+			i = skip(t, i);
+		else if (is_name(t, i + 1))
+			i += 2;
+		else
+			return false;
+	return is(t, i, "=");
+}
+
 /* Whether the name at I may get a value there that is not a declared key. */
 static bool
 is_bound_otherwise(struct tokens *t, size_t i)
@@ -96,8 +118,7 @@ is_bound_otherwise(struct tokens *t, size_t i)
 	while (is(t, next, ",") && is_name(t, next + 1))
 		next += 2;
 	if (is(t, first - 1, "("))
-		return is(t, first - 2, "function") || is(t, first - 3, "function") ||
-		    (is(t, first - 5, "function") && is_one_of(t, first - 3, ".:"));
+		return opens_parameters(t, first - 1);
 	if (is(t, next, "in"))
 		return place != 1 || !walks_keys(t, next + 1);
 	if (!is(t, next++, "="))
@@ -167,7 +188,7 @@ static bool
 is_harmless(struct tokens *t, size_t i)
 {
 	if (is(t, i, "KEYS") && is(t, i + 1, "["))
-		return !is(t, skip(t, i + 1), "=");
+		return !is_assigned(t, skip(t, i + 1));
 	if (is(t, i, "KEYS"))
 		return is(t, i - 1, "#") || walks_keys(t, i - 2) ||
 		    is_call_on_keys(t, i - 2, "unpack");

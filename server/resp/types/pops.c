@@ -33,6 +33,8 @@ pop_kind_of(const struct resp_call *call)
 	case OP_RESP_ZMPOP:
 	case OP_RESP_BZMPOP:
 	case OP_RESP_XREADGROUP:
+	case OP_RESP_EVAL:
+	case OP_RESP_EVALSHA:
 		return POPS_MANY;
 	default:
 		return POPS_NOTHING;

@@ -1,0 +1,82 @@
+/* server/txn/deputy.c: holds the guard of a database for a transaction within one hash tag.
+ *
+ * An open transaction may leave its tag after a write. It cannot start again then, and if it waited
+ * for the guard of its database (open.c), the holder could be waiting for it. Writes cannot be undone,
+ * so a *deputy* takes that guard first.
+ *
+ * The deputy is a transaction of its own, so that a failure of the guard's node cannot interrupt or
+ * refuse a transaction that stays within its hash tag.
+ */
+#include <stdlib.h>
+#include <string.h>
+
+#include "server/txn/impl.h"
+
+/* The deputy has the guard, and keeps it until it is dismissed. */
+static bool
+on_plan(void *context, unsigned round UNUSED)
+{
+	struct txn *deputy = context;
+
+	if (deputy->principal == NULL)
+		return true;
+	txn_suspend(deputy);
+	txn_resume(deputy->principal);
+	return false;
+}
+
+/* The principal goes on without the guard only if the guard's node has failed. If the deputy was
+ * cancelled, the worker is being freed. */
+static void
+on_done(void *context)
+{
+	struct txn *deputy = context, *t = deputy->principal;
+	const enum outcome_kind why = deputy->why.kind;
+
+	txn_free(&deputy);
+	if (t == NULL)
+		return;
+	t->deputy = NULL;
+	if (why == OUTCOME_KEY_LOCKED || why == OUTCOME_PEER_CHANGING)
+		t->parts[0].verdict = why == OUTCOME_KEY_LOCKED ? VERDICT_BUSY : VERDICT_MOVED;
+	if (why != OUTCOME_OK)
+		txn_resume(t);
+}
+
+bool
+txn_send_deputy(struct txn *t)
+{
+	static const struct txn_ops ops = {.plan = on_plan, .done = on_done};
+	struct txn *deputy;
+
+	if (!t->writes_all || t->reach != TXN_GROUP || t->is_guest || t->part_count != 1 ||
+	    (deputy = calloc(1, sizeof(*deputy))) == NULL)
+		return false;
+	deputy->worker = t->worker;
+	deputy->ops = &ops;
+	deputy->context = deputy;
+	deputy->principal = t;
+	deputy->is_deputy = deputy->is_interactive = deputy->stays = true;
+	deputy->origin_len = t->origin_len;
+	memcpy(deputy->origin, t->origin, t->origin_len);
+	txn_open(deputy, TXN_WIDE, t->db);
+	t->deputy = deputy;
+	t->awaits_deputy = true;
+	txn_suspend(t);
+	txn_start(deputy);
+	return true;
+}
+
+void
+txn_dismiss_deputy(struct txn *t)
+{
+	struct txn *deputy = t->deputy;
+
+	if (deputy == NULL)
+		return;
+	t->deputy = deputy->principal = NULL;
+	if (deputy->advancing)
+		txn_resume(deputy);
+	else
+		txn_cancel(deputy);
+}
