@@ -6,6 +6,7 @@
 #include "server/core/report.h"
 #include "server/resp/call.h"
 #include "server/resp/pubsub.h"
+#include "server/resp/script/script.h"
 
 /* Returns a slot that marks the end of the output. NULL if memory is out, which closes C. */
 static struct segment *
@@ -65,6 +66,7 @@ resp_report_step(struct conn *c, struct slice *input)
 	struct segment *mark;
 	bool more;
 
+	script_take_followers(c, input);
 	if (c->protocol != PROTOCOL_RESP || c->session == NULL ||
 	    !(c->session->mutes & RESP_MUTES_THIS))
 		return report_step(c, input);

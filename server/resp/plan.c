@@ -10,6 +10,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/monotonic.h"
 #include "proto/resp/write.h"
 #include "server/command/command.h"
 #include "server/core/worker.h"
@@ -17,6 +18,9 @@
 #include "server/resp/script/script.h"
 #include "server/resp/several.h"
 #include "server/resp/types/pops.h"
+
+/* A convoy begins no further program after this time. */
+#define CONVOY_US 5000u
 
 static size_t
 command_count(const struct resp_plan *p)
@@ -217,12 +221,30 @@ lacks_room_for_pops(const struct resp_plan *p)
 	    txn_budget_is_overdrawn(p->worker->server);
 }
 
+/* Whether a convoy should not begin its next program. Blocked clients come first. */
+static bool
+is_time_to_stop(struct resp_plan *p)
+{
+	const uint64_t now = monotonic_us();
+
+	if (p->planned == 0)
+		p->convoy_ends = now + CONVOY_US;
+	else if (p->replies.len > TXN_SHARE_FREE || txn_has_reserved(p->txn))
+		p->convoy_ends = 0;
+	return now >= p->convoy_ends;
+}
+
 /* A program begins when all earlier commands have their replies. False if it needs another round. */
 static bool
 run_program(struct resp_plan *p, const struct planned *command)
 {
 	if (p->joined < p->planned)
 		return false;
+	if (p->frame == NULL && p->programs.is_convoy && is_time_to_stop(p)) {
+		buffer_append_counted(&p->replies, SLICE_LITERAL(""));
+		p->joined = ++p->planned;
+		return true;
+	}
 	if (p->frame == NULL && p->replies.len > TXN_SHARE_FREE && lacks_room_for_pops(p)) {
 		buffer_append_counted(&p->replies, SLICE_LITERAL("-OOM out of memory\r\n"));
 		p->joined = ++p->planned;
@@ -423,6 +445,13 @@ resp_plan_add(struct resp_plan *p, const struct resp_call *call, uint8_t dialect
 	p->writes |= (call->row->flags & CMD_WRITE) != 0;
 }
 
+void
+resp_plan_make_convoy(struct resp_plan *p)
+{
+	p->programs.is_convoy = true;
+	txn_try_once(p->txn);
+}
+
 bool
 resp_plan_run(struct resp_plan *p)
 {
@@ -563,6 +592,29 @@ resp_plan_reply_next(struct resp_plan *p)
 			return true;
 	} while (!conn_full(p->client));
 	return false;
+}
+
+enum report_result
+resp_plan_report(struct resp_plan *p)
+{
+	if (!resp_plan_run(p))
+		return REPORT_PAUSE;
+	if (!resp_plan_has_failed(p))
+		return resp_plan_reply_next(p) ? REPORT_DONE : REPORT_MORE;
+	resp_plan_reply_failure(p, false);
+	return REPORT_DONE;
+}
+
+/* A skipped command has an empty reply. */
+bool
+resp_plan_has_skipped(struct resp_plan *p)
+{
+	struct outcome why;
+
+	if (resp_plan_has_failed(p))
+		return !p->writes || txn_result(p->txn, &why) == TXN_REFUSED;
+	p->piece = next_output(p);
+	return p->piece.len == 0;
 }
 
 struct slice

@@ -15,6 +15,7 @@
 #include <stdbool.h>
 
 #include "base/buffer.h"
+#include "server/core/report.h"
 #include "server/resp/call.h"
 #include "server/txn/txn.h"
 
@@ -56,6 +57,17 @@ bool resp_plan_reply_next(struct resp_plan *p);
 
 /* Takes the next reply instead, which is not that of an MGET. It is valid until the next call. */
 struct slice resp_plan_short_reply(struct resp_plan *p);
+
+/* For a report: runs P, and replies to its next command or with its failure. */
+enum report_result resp_plan_report(struct resp_plan *p);
+
+/* Before the start: the commands of P are programs that need not be atomic together. P is tried
+ * once, and skips the rest of them if it should release its keys. */
+void resp_plan_make_convoy(struct resp_plan *p);
+
+/* Whether the next command of such a P, which is over, has had no effect and has no reply. Call
+ * it once for each command, before resp_plan_report. */
+bool resp_plan_has_skipped(struct resp_plan *p);
 
 /* protocol_ops.host. */
 struct txn *resp_plan_host(struct conn *c, struct slice steps);

@@ -3,6 +3,7 @@
  *	at once       all keys are this node's, and can be locked without waiting
  *	one by one    MGET, unless its keys are one group or on a standalone server (mget.c)
  *	in portions   DEL, UNLINK, MSET, EXISTS and TOUCH with very many keys (portions.c)
+ *	in a convoy   scripts (script/convoy.c)
  *	as a plan     all others (plan.h). EXISTS and TOUCH lock each primary on its own.
  */
 #include "server/resp/several.h"
@@ -23,6 +24,7 @@
 #include "server/replicate/wait.h"
 #include "server/resp/item.h"
 #include "server/resp/plan.h"
+#include "server/resp/script/script.h"
 
 /* ---------------------------------------------------------------- commands and their keys */
 
@@ -209,17 +211,9 @@ struct planned_command {
 };
 
 static enum report_result
-planned_more(struct conn *c, struct conn_report *report)
+planned_more(struct conn *c UNUSED, struct conn_report *report)
 {
-	struct resp_plan *plan = ((struct planned_command *)report)->plan;
-
-	(void)c;
-	if (!resp_plan_run(plan))
-		return REPORT_PAUSE;
-	if (!resp_plan_has_failed(plan))
-		return resp_plan_reply_next(plan) ? REPORT_DONE : REPORT_MORE;
-	resp_plan_reply_failure(plan, false);
-	return REPORT_DONE;
+	return resp_plan_report(((struct planned_command *)report)->plan);
 }
 
 static void
@@ -344,6 +338,8 @@ resp_run_several(const struct resp_call *call)
 		run_in_portions(call);
 	else if (resp_key_count(call) > PLAN_KEYS_MAX)
 		resp_error(call->conn, "ERR a transaction can have at most %u keys", PLAN_KEYS_MAX);
+	else if (call->row->group == RESP_GROUP_SCRIPTING)
+		script_run(call);
 	else
 		run_as_plan(call);
 }

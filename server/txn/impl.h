@@ -138,7 +138,7 @@ struct txn {
 	size_t origin_len;
 
 	struct buffer names, keys; /* KEYS: an array of struct txn_key */
-	bool loose;
+	bool loose, tries_once;
 	struct txn_watch *watch;
 	size_t watch_from;    /* the first key that is one of WATCH */
 	uint64_t watch_place; /* its place there */

@@ -78,6 +78,12 @@ txn_keep_replies(struct txn *t)
 	t->keeps_replies = true;
 }
 
+void
+txn_try_once(struct txn *t)
+{
+	t->tries_once = true;
+}
+
 size_t
 txn_key_count(const struct txn *t)
 {
@@ -120,6 +126,20 @@ bool
 txn_has_remote_part(const struct txn *t)
 {
 	return t->part_count > 1 || (t->part_count == 1 && !t->parts[0].is_here);
+}
+
+bool
+txn_has_reserved(const struct txn *t)
+{
+	for (const struct part *p = t->parts; p < t->parts + t->part_count; p++) {
+		const struct store_claim *claim = &p->branch.wait.claim;
+		const size_t count = p->is_here && p->holds ? claim->count : 0;
+
+		for (size_t i = 0; i < count; i++)
+			if (claim->locks[i].has_reserved)
+				return true;
+	}
+	return false;
 }
 
 char *

@@ -73,8 +73,8 @@ static void
 retry_or_fail(struct txn *t, enum outcome_kind error, bool retry)
 {
 	t->why.kind = error;
-	if (!retry || t->changed || t->conn == NULL || t->worker->cluster == NULL ||
-	    link_now(t->worker) >= t->deadline) {
+	if (!retry || t->tries_once || t->changed || t->conn == NULL ||
+	    t->worker->cluster == NULL || link_now(t->worker) >= t->deadline) {
 		finish(t, t->changed ? TXN_INTERRUPTED : TXN_REFUSED);
 		return;
 	}

@@ -76,6 +76,9 @@ void txn_answer_call(struct txn *t);
 /* The replies of other nodes have what T has removed, so they may overdraw the budget. */
 void txn_keep_replies(struct txn *t);
 
+/* T is refused where it would otherwise start again at a later tick. */
+void txn_try_once(struct txn *t);
+
 /* Whether C may start a transaction: other nodes have answered its earlier commands. If not, C gets
  * a conn_wake when they have. */
 bool txn_may_start(const struct conn *c);
@@ -89,6 +92,9 @@ unsigned txn_part_of(const struct txn *t, size_t key);
 
 /* Whether another node is the primary of a key. */
 bool txn_has_remote_part(const struct txn *t);
+
+/* Whether a write of T on this node has reserved a key for blocked clients. */
+bool txn_has_reserved(const struct txn *t);
 
 /* Appends a step of SIZE bytes to PART, for the caller to write. NULL if memory is out. With
  * ONLY_READS it changes nothing, even if its keys are to be written. */

@@ -4,6 +4,7 @@
     scripts.py [--only NAME] [--rounds 20000]
 """
 
+import collections
 import contextlib
 import os
 import random
@@ -138,6 +139,37 @@ def a_group_stays_whole_if_a_node_is_killed(cluster, chance, rounds):
     cluster.nodes.remove(victim)
 
 
+def pipelines_keep_their_order(cluster, chance, rounds):
+    """Meanwhile a node leaves. A script that fails then may have run, but no script runs twice."""
+    incr, over, done = "return redis.call('incr', KEYS[1])", threading.Event(), []
+
+    def run(node, seed):
+        pick, counts, doubts = random.Random(seed), collections.Counter(), collections.Counter()
+        with Resp(node.port) as c:
+            while not over.is_set():
+                keys = ["%s:%d" % (seed, pick.randrange(12)) for _ in range(100)]
+                commands = [pick.choices([("EVAL", incr, 1, key), ("EVAL", incr, 2, key, keys[0]), ("INCR", key)], [30, 1, 1])[0] for key in keys]
+                for key, reply in zip(keys, c.pipeline(commands)):
+                    if isinstance(reply, Error):
+                        assert len(done) >= rounds // 4, reply
+                        doubts[key] += 1
+                    else:
+                        assert 1 <= reply - counts[key] <= 1 + doubts[key], (key, reply, counts, doubts)
+                        counts[key] = reply
+                done.append(1)
+
+    def leave():
+        try:
+            testlib.wait_for(lambda: len(done) >= rounds // 4, "pipelines before the stop")
+            cluster.nodes.pop().stop()
+        finally:
+            over.set()
+
+    cluster.wait_linked()
+    cluster.wait_recovered()
+    together([(run, cluster.nodes[i % 2], chance.random()) for i in range(3)] + [(leave,)])
+
+
 def users_keep_to_their_rights(cluster, chance, rounds):
     cluster.wait_linked()
     for node in cluster.nodes:
@@ -148,6 +180,8 @@ def users_keep_to_their_rights(cluster, chance, rounds):
             for command in ("GET", "other:{t}"), ("RENAME", "app:{t}2", "other:{t}"), ("KEYS", "*"), ("FLUSHALL",), ("PUBLISH", "other", 1):
                 assert c.call(*call, *command).startswith("ERR ACL failure in script"), command
             assert c.call("EVAL", "return {redis.acl_check_cmd('get', 'app:'), redis.acl_check_cmd('get', 'x')}", 1, "app:{t}") == [1, None]
+            replies = c.pipeline([("EVAL", "return 1", 1, key) for key in ("app:1", "app:2", "other", "app:3")])
+            assert [str(reply)[:6] for reply in replies] == ["1", "1", "NOPERM", "1"], replies
             assert c.call("EVAL", "return 1", 1, "other").startswith("NOPERM") and c.call("AUTH", "plain", "pw") == "OK"
             assert all(re.match("NOPERM.*permission script", c.call("EVAL", "return 1", 0)) for _ in range(2))
         node.wait_output("lacks the permission script")
@@ -166,9 +200,10 @@ def commands_are_audited(cluster, chance, rounds):
         with Resp(node.port) as c:
             address = "tcp:127.0.0.1:%d" % c.socket.getsockname()[1]
             assert c.pipeline([("SELECT", 1), ("EVAL", "redis.call('flushdb')", 0), ("AUTH", "app", "pw"), ("EVAL", script, 1, "app:{t}")]) == ["OK", None] * 2
-        testlib.wait_for(lambda: len(lines(r"\S+ at " + address)) >= 5, "the audit lines")
+            assert c.pipeline([("EVAL", "", 1, "app:1"), ("EVAL", "", 1, "app:2")]) == [None] * 2
+        testlib.wait_for(lambda: len(lines(r"\S+ at " + address)) >= 7, "the audit lines")
         assert lines(r"\* at " + address) == ["flushdb"], lines(".*" + address)
-        assert lines("app at " + address) == ["eval app:{t}", "flushdb refused", "get x refused", "set app:{t}2"], lines(".*" + address)
+        assert lines("app at " + address) == ["eval app:1", "eval app:2", "eval app:{t}", "flushdb refused", "get x refused", "set app:{t}2"], lines(".*" + address)
 
 
 def main():
@@ -183,6 +218,7 @@ def main():
         print("app {0} read,write,script app:\nplain {0} read,write\n* all".format(passwords.hashed("pw")), file=users, flush=True)
         os.chmod(users.name, 0o644)
         options = {replies_equal_those_of_redis: patient, transfers_keep_their_sum: patient, a_group_stays_whole_if_a_node_is_killed: [],
+                   pipelines_keep_their_order: patient,
                    users_keep_to_their_rights: [*patient, "--users=" + users.name],
                    commands_are_audited: [*patient, "--users=" + users.name, "--audit-keys=app:"]}
         common = ["-m", "64", "-t", "2", "--scripts", "--script-timeout=60000"]

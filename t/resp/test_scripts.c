@@ -465,6 +465,90 @@ Test(scripts, have_their_error_codes_counted)
 	expect(me, "errorstat_ERR:count=10\r\nerrorstat_OVER_QUOTA:count=2\r\n", "INFO");
 }
 
+/* ---------------------------------------------------------------- pipelines */
+
+#define INCR "return redis.call('incr', KEYS[1])"
+#define PUSH "return redis.call('rpush', KEYS[1], 'x')"
+#define SLOW                                                                                       \
+	"local function now() local t = redis.call('time') return t[1] * 1e6 + t[2] end "          \
+	"local ends = now() + 6000 while now() < ends do end " INCR
+
+/* Sends pairs of a script and its key at once. */
+static void
+send_pipeline(const char *const *pairs)
+{
+	struct buffer b = {0};
+
+	for (; *pairs != NULL; pairs += 2)
+		buffer_printf(&b, "EVAL \"%s\" 1 %s\r\n", pairs[0], pairs[1]);
+	SAY(me, "PING", "+PONG\r\n");
+	talk_send(me, buffer_bytes(&b));
+	buffer_fini(&b);
+}
+#define PIPE(...) send_pipeline((const char *const[]){__VA_ARGS__, NULL})
+
+Test(scripts, pass_a_slow_node_unless_they_need_the_order)
+{
+	static const char *const seconds[] = {INCR, PUSH, "redis.call('publish', 'c', 1) " INCR,
+	    "return redis.call('incr', KEYS[1] .. '')"};
+
+	start(3);
+	for (unsigned i = 0; i < 4; i++) {
+		SAY(me, "FLUSHALL", OK);
+		t->ns.nodes[2].stands = true;
+		PIPE(INCR, keys[2], seconds[i], keys[1], INCR, keys[2]);
+		turns(20);
+		talk_ask(other, "EXISTS %s", keys[1]);
+		HEAR(other, i == 0 ? ":1\r\n" : ":0\r\n");
+		t->ns.nodes[2].stands = false;
+		HEAR(me, ":1\r\n:1\r\n:2\r\n");
+	}
+}
+
+Test(scripts, a_slow_one_in_a_pipeline_releases_the_keys_of_the_next)
+{
+	char key[64];
+
+	start(3);
+	PIPE(
+	    SLOW, keys[1], INCR, talk_key_of(t, 1, "next", key), INCR, keys[2], "error()", keys[1]);
+	while (talk_machine(t, 1)->worker->programs == NULL)
+		turns(1);
+	talk_ask(other, "INCR %s", key);
+	HEAR(other, ":1\r\n");
+	HEAR(me, ":1\r\n:2\r\n:1\r\n-ERR");
+}
+
+Test(scripts, in_a_pipeline_serve_blocked_clients_first)
+{
+	start(3);
+	for (unsigned node = 0; node < 3; node++) {
+		eval(me, "return", keys[node]);
+		HEAR(me, NIL);
+		talk_ask(other, "BLPOP %s 0", keys[node]);
+		turns(20);
+		PIPE(PUSH, keys[node], "return redis.call('lpop', KEYS[1])", keys[node]);
+		HEAR(me, ":1\r\n" NIL);
+		expect(other, "$1\r\nx", keys[node]);
+	}
+}
+
+Test(scripts, in_a_pipeline_run_once_after_a_refusal)
+{
+	start(3);
+	for (unsigned i = 0; i < 3; i++)
+		settings_of(i)->peer_timeout = 200;
+	eval(other, "while redis.call('dbsize') < 2 do end", keys[1]);
+	turns(5);
+	PIPE(INCR, keys[1], INCR, keys[0], INCR, keys[1], INCR, keys[0]);
+	turns(400);
+	talk_ask(talk_client(t, 0), "SET go 1");
+	HEAR(me, ":1\r\n:1\r\n:2\r\n:2\r\n");
+	PIPE(SLOW, keys[0], SLOW, keys[1], INCR, keys[2]);
+	talk_hang_up(me);
+	turns(5);
+}
+
 /* ---------------------------------------------------------------- the cache */
 
 #define SHA_OF_ONE "e0e1f9fabfc9d4800c877a703b823ac0578ff8db"

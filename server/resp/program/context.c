@@ -1,6 +1,6 @@
 /* server/resp/program/context.c: what the programs of a transaction, and of a worker, share.
  *
- *	a guest's first step   [reach 1][transport 1][port 2][address 16]
+ *	a guest's first step   [reach 1][transport 1][port 2][address 16][convoy 1]
  *	                       [size 4][user name], and [size 4][prefix] for each
  */
 #include <stdlib.h>
@@ -9,7 +9,7 @@
 #include "server/resp/program/frame.h"
 #include "server/resp/script/vm.h"
 
-#define STEP_HEAD 20u
+#define STEP_HEAD 21u
 
 static bool
 read_names(struct program_context *x)
@@ -71,6 +71,7 @@ program_context_add_step(const struct program_context *x)
 	p[2] = (char)x->client.port;
 	p[3] = (char)(x->client.port >> 8);
 	memcpy(p + 4, x->client.address, sizeof(x->client.address));
+	p[20] = (char)x->is_convoy;
 	memcpy(p + STEP_HEAD, buffer_bytes(&x->names).ptr, x->names.len);
 }
 
@@ -85,6 +86,7 @@ program_context_take_step(struct program_context *x, struct slice step, unsigned
 	x->client.transport = p[1];
 	x->client.port = (uint16_t)(p[2] | p[3] << 8);
 	memcpy(x->client.address, p + 4, sizeof(x->client.address));
+	x->is_convoy = p[20] != 0;
 	x->names.len = 0;
 	buffer_append(&x->names, slice_of(step.ptr + STEP_HEAD, step.len - STEP_HEAD));
 	return read_names(x);

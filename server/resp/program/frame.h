@@ -20,6 +20,7 @@ struct program_context {
 	struct worker *worker; /* NULL: the transaction has no programs */
 	struct txn *txn;
 	LIST_ENTRY(program_context) entry;
+	bool is_convoy; /* see resp_plan_make_convoy */
 
 	/* A copy, because the transaction can outlive its client. It has no name if there is no user. */
 	struct user user;

@@ -1,6 +1,7 @@
 server_resp_libresp_a_SOURCES += \
 	server/resp/script/cache.c server/resp/script/cache.h \
 	server/resp/script/cluster.c \
+	server/resp/script/convoy.c \
 	server/resp/script/eval.c \
 	server/resp/script/reach.c \
 	server/resp/script/script.h \

@@ -131,6 +131,7 @@ scripts_add(struct scripts *all, struct slice text, bool is_loaded, char error[S
 	*fresh = head;
 	memcpy(fresh->text, text.ptr, text.len);
 	fresh->reach = source_keeps_to_keys(script_body(fresh)) ? TXN_CLOSED : TXN_GROUP;
+	fresh->order = fresh->reach == TXN_CLOSED ? source_order(script_body(fresh)) : SCRIPT_ALONE;
 	s = use(all, head.sha, is_loaded, fresh);
 	script_release(&fresh);
 	return s;

@@ -27,6 +27,7 @@ struct script {
 
 	/* Constant. */
 	struct shebang shebang;
+	enum script_order order;
 	char sha[SHA_LEN + 1];
 	size_t len;
 	char text[];

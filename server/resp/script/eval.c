@@ -271,6 +271,18 @@ script_of(const struct resp_call *call, char error[SOURCE_ERROR_MAX])
 			       : scripts_add(all, call->argv[1], false, error);
 }
 
+enum script_order
+script_order_of(const struct resp_call *call)
+{
+	char error[SOURCE_ERROR_MAX];
+	struct script *s = script_of(call, error);
+	const enum script_order order =
+	    s != NULL && load_relaxed(&s->reach) == TXN_CLOSED ? s->order : SCRIPT_ALONE;
+
+	script_release(&s);
+	return order;
+}
+
 /* A node that lacks the script fetches it, and starts again with its reach. After other commands that
  * may be too late. */
 void

@@ -1,4 +1,4 @@
-/* server/resp/script/reach.c: source_keeps_to_keys.
+/* server/resp/script/reach.c: source_keeps_to_keys and source_order.
  *
  * Each redis.call must name its command, and have a *declared key* wherever the command has a key:
  * KEYS[...], unpack(KEYS), or a name that is never bound to anything else. KEYS must not change.
@@ -144,16 +144,20 @@ is_declared_key(struct tokens *t, size_t i)
 	return true;
 }
 
+static unsigned
+op_named(struct slice token)
+{
+	if (token.len <= 2 || (token.ptr[0] != '"' && token.ptr[0] != '\''))
+		return RESP_OP_NONE;
+	return resp_find(RESP_OP_NONE, slice_of(token.ptr + 1, token.len - 2));
+}
+
 /* The row of the command that the string at I names, or NULL if its keys are hard to find. */
 static const struct resp_row *
 row_at(struct tokens *t, size_t i)
 {
-	const struct slice name = at(t, i);
-	unsigned op = RESP_OP_NONE;
+	const unsigned op = is_one_of(t, i + 1, ",)") ? op_named(at(t, i)) : RESP_OP_NONE;
 
-	if (name.len > 2 && (name.ptr[0] == '"' || name.ptr[0] == '\'') &&
-	    is_one_of(t, i + 1, ",)"))
-		op = resp_find(RESP_OP_NONE, slice_of(name.ptr + 1, name.len - 2));
 	if (op == RESP_OP_NONE || op == OP_RESP_SELECT || op == OP_RESP_MOVE ||
 	    op == OP_RESP_COPY || (resp_row(op)->flags & RESP_CONTAINER) ||
 	    resp_row_is_movable(resp_row(op)))
@@ -215,4 +219,24 @@ source_keeps_to_keys(struct slice text)
 	keeps = keeps && t->count < TOKENS_MAX && t->looks < LOOKS_MAX;
 	free(t);
 	return keeps;
+}
+
+enum script_order
+source_order(struct slice text)
+{
+	enum script_order order = SCRIPT_UNORDERED;
+	struct slice token, before = SLICE_LITERAL("");
+
+	for (; (token = source_take_token(&text)).len > 0; before = token) {
+		const unsigned op = slice_is(before, "(") ? op_named(token) : RESP_OP_NONE;
+
+		if (op == RESP_OP_NONE || op == OP_RESP_TIME)
+			continue;
+		if (!(resp_row(op)->flags & CMD_KEY))
+			return SCRIPT_ALONE;
+		if ((resp_row(op)->flags & (RESP_ORDERED | RESP_PROGRAM)) || op == OP_RESP_RENAME ||
+		    op == OP_RESP_RENAMENX)
+			order = SCRIPT_ORDERED;
+	}
+	return order;
 }

@@ -6,6 +6,7 @@
 #include <stdbool.h>
 
 #include "server/forward/survey.h"
+#include "server/resp/script/source.h"
 
 struct resp_call;
 struct txn;
@@ -15,6 +16,16 @@ bool script_authorize(const struct resp_call *call);
 
 /* Tells T, which will run such a CALL in the database DB, whether it may need undeclared keys. */
 void script_declare(const struct resp_call *call, struct txn *t, unsigned db);
+
+/* SCRIPT_ALONE also if the script of CALL is unknown here, or may need undeclared keys. */
+enum script_order script_order_of(const struct resp_call *call);
+
+/* Runs CALL, which is a client's and not in a MULTI, as the report of its connection. */
+void script_run(const struct resp_call *call);
+
+/* Before each step of any report of C. If script_run has begun it, scripts at the front of INPUT may
+ * join it (convoy.c). */
+void script_take_followers(struct conn *c, struct slice *input);
 
 extern const struct survey_topic script_topic;
 

@@ -32,4 +32,14 @@ char *source_translate(char *to, struct slice text);
  * answer may only choose how keys are locked. */
 bool source_keeps_to_keys(struct slice text);
 
+/* What a script waits for in a pipeline. */
+enum script_order {
+	SCRIPT_UNORDERED, /* earlier scripts with one of its keys */
+	SCRIPT_ORDERED,   /* all earlier scripts: it may add to a queue (RESP_ORDERED) */
+	SCRIPT_ALONE,     /* and all later ones wait for it: it has a command without keys */
+};
+
+/* TEXT keeps to its keys. */
+enum script_order source_order(struct slice text);
+
 #endif

@@ -1,0 +1,213 @@
+/* server/resp/script/convoy.c: runs consecutive scripts of a pipeline together.
+ *
+ * A *convoy* has one plan for each primary, and the plans run at the same time. Scripts that share a
+ * key share a plan, so they keep their order. A plan is tried once, and may skip its last scripts
+ * (resp_plan_make_convoy). A script that has not run gets a plan of its own when its reply is due.
+ */
+#include <stdlib.h>
+
+#include "auth/users.h"
+#include "server/command/routes.h"
+#include "server/resp/impl.h"
+#include "server/resp/plan.h"
+#include "server/resp/script/script.h"
+#include "server/resp/several.h"
+
+#define CONVOY_SCRIPTS 64u
+
+/* No key can be too long in so few bytes, and the parser keeps no progress. */
+#define CONVOY_BYTES ((size_t)60 << 10)
+
+struct convoy {
+	struct conn_report report; /* the first member */
+	struct buffer commands;    /* counted */
+	struct slice unanswered;   /* of COMMANDS */
+	bool has_left;             /* it takes no more scripts */
+	bool writes;               /* all of its scripts may, or none */
+	unsigned count, answered, plan_count;
+	struct resp_plan *replying; /* has the next reply; NULL: not known yet */
+	struct resp_plan *alone;    /* of the next script, if that has not run with the others */
+	struct resp_plan *plans[CONVOY_SCRIPTS];
+	int nodes[CONVOY_SCRIPTS];       /* of each plan */
+	uint8_t plan_of[CONVOY_SCRIPTS]; /* of each script */
+};
+
+/* ---------------------------------------------------------------- taking scripts */
+
+/* False unless all keys of CALL have one primary. */
+static bool
+find_primary(const struct resp_call *call, int *node)
+{
+	struct worker *w = call->conn->worker;
+	struct resp_key k;
+
+	*node = w->cluster != NULL ? command_routes(w)->primary(w, call->key, false) : ROUTE_LOCAL;
+	for (uint32_t i = 1; w->cluster != NULL && i < resp_key_count(call); i++) {
+		resp_key_init(&k, call->conn, call->argv[resp_key_index(call, i)]);
+		if (command_routes(w)->primary(w, &k.key, false) != *node)
+			return false;
+	}
+	return true;
+}
+
+/* Adds CALL to the plan of its primary, if it may go with the scripts before it. */
+static bool
+join(struct convoy *v, const struct resp_call *call)
+{
+	enum script_order order;
+	unsigned i = 0;
+	int node;
+
+	if (call->row->group != RESP_GROUP_SCRIPTING || call->key == NULL ||
+	    ((call->row->flags & CMD_WRITE) != 0) != v->writes || !resp_is_permitted(call) ||
+	    (order = script_order_of(call)) == SCRIPT_ALONE || !find_primary(call, &node))
+		return false;
+	while (i < v->plan_count && v->nodes[i] != node)
+		i++;
+	if (order == SCRIPT_ORDERED && (i > 0 || v->plan_count > 1))
+		return false;
+	if (i == v->plan_count) {
+		if ((v->plans[i] = resp_plan_new(call->conn)) == NULL)
+			return false;
+		resp_plan_make_convoy(v->plans[i]);
+		v->nodes[v->plan_count++] = node;
+	}
+	resp_plan_add(v->plans[i], call, call->conn->dialect);
+	v->plan_of[v->count++] = (uint8_t)i;
+	return true;
+}
+
+/* Has the command at the front of BYTES join V. Returns its size, or 0 if it does not. */
+static size_t
+take(struct conn *c, struct convoy *v, struct slice bytes)
+{
+	struct parse_error error;
+	struct stored_call s;
+	bool has_joined;
+
+	if (bytes.len == 0 || protocol_of(c)->parse(c, bytes, &s.cmd, &error) != PARSE_COMMAND ||
+	    s.cmd.op < RESP_OP_FIRST)
+		return 0;
+	if (!resp_call_init(&s.call, c, &s.cmd, &s.key)) {
+		c->out.broken = true; /* its error has passed the earlier replies */
+		return 0;
+	}
+	has_joined = join(v, &s.call);
+	if (has_joined && v->count > 1) {
+		resp_audit(&s.call);
+		buffer_append_counted(&v->commands, s.cmd.resp.bytes);
+	}
+	resp_call_fini(&s.call);
+	return has_joined ? s.cmd.used : 0;
+}
+
+/* ---------------------------------------------------------------- replies */
+
+static struct slice
+next_command(const struct convoy *v)
+{
+	struct slice rest = v->unanswered, command = {0};
+
+	(void)slice_take_counted(&rest, &command);
+	return command;
+}
+
+/* The plan that has the next reply. NULL after an error reply. Permissions may have changed. */
+static struct resp_plan *
+next_plan(struct conn *c, struct convoy *v)
+{
+	struct resp_plan *shared = v->count > 0 ? v->plans[v->plan_of[v->answered]] : NULL;
+	struct stored_call s;
+
+	if (shared != NULL && !resp_plan_has_skipped(shared))
+		return shared;
+	if (!stored_call_init(&s, c, next_command(v)))
+		return NULL;
+	if (resp_requires(&s.call, USER_SCRIPT) && (v->alone = resp_plan_of(&s.call)) == NULL)
+		resp_memory_error(c);
+	resp_call_fini(&s.call);
+	return v->alone;
+}
+
+/* A plan that is under way holds the output back, so replies begin when all are over. */
+static enum report_result
+convoy_more(struct conn *c, struct conn_report *report)
+{
+	struct convoy *v = (struct convoy *)report;
+	bool are_over = true, ran_alone = false;
+
+	if (v->commands.failed || c->out.broken)
+		return REPORT_CLOSE;
+	for (unsigned i = 0; i < v->plan_count; i++)
+		are_over &= resp_plan_run(v->plans[i]);
+	if (!are_over || (!v->has_left && !txn_may_start(c)))
+		return REPORT_PAUSE;
+	v->has_left = true;
+	while (v->unanswered.len > 0 && !ran_alone && !conn_full(c)) {
+		enum report_result result;
+		struct slice command;
+
+		if (v->replying == NULL)
+			v->replying = next_plan(c, v);
+		if (v->replying != NULL && (result = resp_plan_report(v->replying)) != REPORT_DONE)
+			return result;
+		ran_alone = v->alone != NULL;
+		resp_plan_free(&v->alone);
+		v->replying = NULL;
+		v->answered++;
+		(void)slice_take_counted(&v->unanswered, &command);
+	}
+	return v->unanswered.len > 0 ? REPORT_MORE : REPORT_DONE;
+}
+
+/* ---------------------------------------------------------------- life */
+
+static void
+convoy_free(struct conn_report *report)
+{
+	struct convoy *v = (struct convoy *)report;
+
+	for (unsigned i = 0; i < v->plan_count; i++)
+		resp_plan_free(&v->plans[i]);
+	resp_plan_free(&v->alone);
+	buffer_fini(&v->commands);
+	free(v);
+}
+
+/* Muted and logged commands need the usual way from the input to their executor. */
+void
+script_run(const struct resp_call *call)
+{
+	struct conn *c = call->conn;
+	struct convoy *v;
+
+	if (call->key == NULL || call->cmd->used > CONVOY_BYTES || call->session->mutes != 0 ||
+	    worker_verbose(c->worker) || (v = malloc(sizeof(*v))) == NULL) {
+		run_as_plan(call);
+		return;
+	}
+	*v = (struct convoy){.report = {.more = convoy_more, .free = convoy_free},
+	    .writes = call->row->flags & CMD_WRITE};
+	buffer_append_counted(&v->commands, call->cmd->resp.bytes);
+	v->unanswered = buffer_bytes(&v->commands);
+	report_begin(c, &v->report);
+}
+
+/* The plans start in the same step, so the keys still have these primaries. */
+void
+script_take_followers(struct conn *c, struct slice *input)
+{
+	struct convoy *v = (struct convoy *)c->report;
+	size_t room = input->len < CONVOY_BYTES ? input->len : CONVOY_BYTES, n;
+
+	if (c->report->more != convoy_more || v->has_left || !txn_may_start(c))
+		return;
+	v->has_left = true;
+	if (room == 0 || take(c, v, next_command(v)) == 0)
+		return;
+	while (v->count < CONVOY_SCRIPTS && (n = take(c, v, slice_of(input->ptr, room))) > 0) {
+		slice_advance(input, n);
+		room -= n;
+	}
+	v->unanswered = buffer_bytes(&v->commands);
+}
