@@ -156,10 +156,10 @@ check-sanitized-faults:
 # own for sanitizers.
 BUILD_DEPENDENT = $(basename $(shell cd $(srcdir) && grep -lE '__SANITIZE_ADDRESS__|UNLESS_SANITIZED|pthread_create' t/*/*.c))
 # Slow scripts whose checks do not depend on the build.
-SANITIZED_SCRIPTS = t/bench/ringbench.py t/diff/binary.py t/diff/classic.py t/diff/meta.py t/hostile/clients.py \
+SLOW_AND_ALIKE = t/bench/ringbench.py t/diff/binary.py t/diff/classic.py t/diff/meta.py t/hostile/clients.py \
 	t/io/event.py t/journal/structures.py t/link/tls.py t/tls/everywhere.py t/tls/files.py t/tls/revocation.py \
 	t/tls/trust.py t/tls/unfinished.py
-ONLY_SANITIZED = $(filter-out $(NOT_SANITIZED) $(BUILD_DEPENDENT) $(THREAD_TESTS) t/base/%,$(UNIT)) $(SANITIZED_SCRIPTS)
+ONLY_SANITIZED = $(filter-out $(NOT_SANITIZED) $(BUILD_DEPENDENT) $(THREAD_TESTS) t/base/%,$(UNIT)) $(SLOW_AND_ALIKE)
 check-plain-rest:
 	$(MAKE) $(AM_MAKEFLAGS) $(CHECK) TESTS='$(filter-out $(ONLY_SANITIZED),$(PLAIN_TESTS))' \
 		check_PROGRAMS='$(filter-out $(ONLY_SANITIZED),$(check_PROGRAMS))'
