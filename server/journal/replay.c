@@ -193,8 +193,6 @@ apply_flush_mark(struct replay *r, const struct logfile_record *record)
 static bool
 apply_keyless(struct replay *r, const struct logfile_record *record)
 {
-	if (record->kind == LOGFILE_FLUSH_MARK || record->kind == LOGFILE_FLUSH_MARK_DROP)
-		return apply_flush_mark(r, record);
 	if (record->kind != LOGFILE_NOTE)
 		return record->kind == LOGFILE_FLUSH || record->kind == LOGFILE_COMMIT;
 	if (record->value.len > JOURNAL_NOTE_MAX)
@@ -204,20 +202,25 @@ apply_keyless(struct replay *r, const struct logfile_record *record)
 	return true;
 }
 
+/* A flush mark ends the batch, because an earlier record may move a tree out of its reach. */
 static bool
 replay_batch(struct replay *r, struct slice *bytes)
 {
 	struct logfile_record records[BATCH];
 	struct store_key keys[BATCH];
+	const struct logfile_record *mark = NULL;
 	unsigned n = 0;
 
-	while (n < BATCH && bytes->len > 0) {
+	while (n < BATCH && bytes->len > 0 && mark == NULL) {
 		if (logfile_record_decode(&records[n], bytes) != LOGFILE_OK)
 			return false;
 		keys[n] = (struct store_key){
 		    .data = records[n].key.ptr, .len = (uint16_t)records[n].key.len};
 		if (keys[n].len > 0)
 			n++;
+		else if (records[n].kind == LOGFILE_FLUSH_MARK ||
+		    records[n].kind == LOGFILE_FLUSH_MARK_DROP)
+			mark = &records[n];
 		else if (!apply_keyless(r, &records[n]))
 			return false;
 	}
@@ -227,7 +230,7 @@ replay_batch(struct replay *r, struct slice *bytes)
 		if (likely(!r->ahead->at_end) ||
 		    !lookahead_withholds(r->ahead, &records[i], keys[i].hash))
 			apply(r, &keys[i], &records[i]);
-	return true;
+	return mark == NULL || apply_flush_mark(r, mark);
 }
 
 bool

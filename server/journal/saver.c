@@ -86,16 +86,17 @@ saver_confirm(struct journal *j, uint64_t synced)
 }
 
 /* With --sync=always, the entry holds journal_synced back until the value is synced too. The FLUSH
- * record changes nothing, but tells the writer which value is done (unfinished.h). */
+ * record changes nothing, but shows the writer which value is done (unfinished.h). It is appended
+ * under the lock, because a sync that ended before END is set would not release the entry. */
 static void
 finish_deferred(struct journal *j, struct deferred *d)
 {
+	lock_take(&j->lock);
 	journal_append(j,
 	    &(struct logfile_record){.kind = LOGFILE_FLUSH,
 		.cause = LOGFILE_BY_SNAPSHOT,
 		.seqno = d->position,
 		.value = slice_of(d->key, d->len)});
-	lock_take(&j->lock);
 	d->end = journal_position(j);
 	j->next_deferred = STAILQ_NEXT(d, link);
 	if (!journal_is_strict(j))

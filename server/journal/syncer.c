@@ -12,6 +12,7 @@ bool
 syncer_is_due(const struct journal *j, uint64_t now)
 {
 	const struct mark *written = &j->written, *synced = &j->synced;
+	const uint64_t wanted = load_relaxed(&j->wanted);
 
 	if (j->phase != PHASE_RUNNING || written->place < place_of(j->run_base, 0) ||
 	    written->place == synced->place)
@@ -20,7 +21,9 @@ syncer_is_due(const struct journal *j, uint64_t now)
 		return true;
 	if (written->position == synced->position)
 		return false;
-	return load_relaxed(&j->wanted) > synced->position ||
+	/* A client may be waiting for blocks that were synced while they were provisional. */
+	return wanted > synced->position ||
+	    (wanted > synced->firm && written->firm > synced->firm) ||
 	    (j->options.sync != JOURNAL_SYNC_NEVER && now >= j->sync_began_at + SECOND_US);
 }
 

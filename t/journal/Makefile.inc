@@ -10,6 +10,7 @@ THREAD_TESTS += t/journal/test_threads
 JOURNAL_RIG = t/journal/rig.c t/journal/rig.h t/journal/sim_disk.c t/journal/sim_disk.h
 t_journal_test_crashes_SOURCES = t/journal/test_crashes.c $(JOURNAL_RIG)
 t_journal_test_groups_SOURCES = t/journal/test_groups.c $(JOURNAL_RIG)
+t_journal_test_groups_LDFLAGS = $(AM_LDFLAGS) -Wl,--wrap=journal_append
 t_journal_test_journal_SOURCES = t/journal/test_journal.c $(JOURNAL_RIG)
 t_journal_test_threads_SOURCES = t/journal/test_threads.c $(JOURNAL_RIG)
 t_journal_test_threads_LDADD = $(LIBS_JOURNAL)

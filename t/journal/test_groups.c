@@ -111,17 +111,75 @@ start_with_tree(enum journal_sync sync)
 	return id_of(0);
 }
 
+static void
+rename_in_group(void)
+{
+	(void)journal_group_enter(&group);
+	cr_assert(rig_move(&rig, 0, 1));
+	journal_group_leave(NULL);
+}
+
 Test(trees, need_no_copy_to_survive_a_rename)
 {
 	const uint32_t id = start_with_tree(JOURNAL_SYNC_SECOND);
 
-	(void)journal_group_enter(&group);
-	cr_assert(rig_move(&rig, 0, 1));
-	journal_group_leave(NULL);
+	rename_in_group();
 	journal_group_end(&group);
 	sync_without_saver();
 	rig_restart(&rig, RIG_POWER_LOSS);
 	cr_assert(id_of(0) == 0 && id_of(1) == id);
+}
+
+Test(trees, survive_a_flush_of_their_previous_name)
+{
+	const uint32_t id = start_with_tree(JOURNAL_SYNC_SECOND);
+	struct rig_key k;
+	const struct store_key *source = rig_key(&rig, &k, 0);
+
+	rename_in_group();
+	journal_group_end(&group);
+	(void)store_flush_prefix_now(
+	    rig.store, 0, slice_of(source->data, source->len), STORE_FROM_CLIENT);
+	cr_assert_eq(id_of(1), id);
+	sync_without_saver();
+	rig_restart(&rig, RIG_POWER_LOSS);
+	cr_assert_eq(id_of(1), id);
+}
+
+/* The group's client has disconnected, so only the earlier write asks for a sync. */
+Test(trees, delay_other_writes_only_until_their_group_ends)
+{
+	uint64_t position;
+
+	(void)start_with_tree(JOURNAL_SYNC_ALWAYS);
+	rename_in_group();
+	set(2, 1);
+	position = journal_position(rig.journal);
+	cr_assert_lt(journal_synced(rig.journal), position);
+	journal_group_end(&group);
+	rig_run(&rig);
+	cr_assert_geq(journal_synced(rig.journal), position);
+}
+
+static bool preempts_saver;
+
+__typeof__(journal_append) real_append __asm__("__real_journal_append");
+__typeof__(journal_append) wrap_append __asm__("__wrap_journal_append");
+
+/* Runs the writer and the syncer right after the saver's last record, unless they would block. */
+void
+wrap_append(struct journal *j, const struct logfile_record *r)
+{
+	real_append(j, r);
+	if (preempts_saver && r->kind == LOGFILE_FLUSH && !lock_is_held(&j->lock))
+		sync_without_saver();
+}
+
+Test(trees, are_acknowledged_if_the_sync_overtakes_the_saver)
+{
+	preempts_saver = true;
+	(void)start_with_tree(JOURNAL_SYNC_ALWAYS);
+	cr_assert_eq(journal_synced(rig.journal), journal_position(rig.journal));
 }
 
 static void
