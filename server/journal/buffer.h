@@ -3,9 +3,9 @@
  * Any thread reserves room by moving HEAD, fills it, and publishes the record by storing its length
  * with release order. Free room is all zeros, so the one consumer stops at the first length of 0.
  * It zeroes what it has taken and then moves TAIL, also with release order. Both are byte counts
- * that only grow. A record that would wrap continues into spare bytes behind the ring instead.
+ * that only grow. A record that would wrap continues into spare bytes after the ring instead.
  *
- * A record that does not fit is lost. Its thread sets the lowest bit of HEAD, which refuses all
+ * A record that does not fit is dropped. Its thread sets the lowest bit of HEAD, which refuses all
  * later records too, and which puts the loss at a position that no written record reaches. */
 #ifndef SERVER_JOURNAL_BUFFER_H
 #define SERVER_JOURNAL_BUFFER_H

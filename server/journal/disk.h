@@ -13,7 +13,7 @@
 
 #define SEGMENT_NAME "journal-%010u.log"
 
-/* Returns 0 to go on, or the result for `list`. */
+/* Returns 0 to continue, or the result for `list`. */
 typedef int segment_visitor(void *context, uint32_t number);
 
 struct journal_disk {
@@ -23,7 +23,7 @@ struct journal_disk {
 	int (*remove)(struct journal_disk *d, uint32_t number);
 	int (*sync_directory)(struct journal_disk *d);
 
-	/* Reserves space for SIZE bytes without changing the size of the file. Fails unless so many
+	/* Reserves space for SIZE bytes without changing the size of the file. Fails unless SIZE
 	 * bytes are free, even if the file has them already. */
 	int (*allocate)(struct journal_disk *d, int fd, uint64_t size);
 

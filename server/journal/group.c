@@ -67,7 +67,7 @@ log_source(const struct journal_group *g, enum logfile_kind kind)
 		.key = slice_of(g->source->data, g->source->len)});
 }
 
-/* The loader needs the tree until the target's record. The TOUCH tells the writer meanwhile that the
+/* The loader needs the tree until the target's record. Until then, the TOUCH shows that the
  * group has changed the key. */
 bool
 journal_move_takes(struct journal *j, const struct store_mutation *m)

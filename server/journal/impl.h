@@ -50,7 +50,7 @@ struct mark {
 	uint64_t bytes; /* written by this process */
 	uint64_t as_of; /* all changes before this time, in microseconds, are included */
 	uint32_t base;  /* see struct logfile_block */
-	uint64_t firm;  /* the position behind the last block that is not provisional */
+	uint64_t firm;  /* the position after the last block that is not provisional */
 };
 
 /* A run is an unbroken series of changes in the files. A failure ends it, and the next one begins. */
@@ -167,7 +167,7 @@ struct journal {
 	bool exists;
 
 	/* Atomic, and rarely written. */
-	size_t put_limit; /* above so many bytes in the buffer, a REMOVE replaces a PUT */
+	size_t put_limit; /* if the buffer holds more bytes, a REMOVE replaces a PUT */
 	bool has_holes;   /* that has happened since the last snapshot began */
 	uint32_t
 	    logged_time; /* on the store's clock: the block of some record has at least this time */
@@ -392,7 +392,7 @@ void saver_skip(struct journal *j, const char *action, int error);
 
 void saver_fini(struct journal *j);
 
-/* From now on nobody else moves the store's clock, so journal_settle does. */
+/* From now on no other thread moves the store's clock, so journal_settle does. */
 void journal_take_clock(struct journal *j);
 
 /* Calls the steps until they have synced all that they can. No other thread may use the store. */

@@ -121,7 +121,7 @@ uint64_t journal_position_with_flushes(struct journal *j, struct journal_flushes
  * position waits for large values, and after a failure for a complete snapshot. */
 uint64_t journal_synced(const struct journal *j);
 
-/* Asks for a sync up to journal_position now. What arrives during a sync joins the next one. */
+/* Asks for a sync up to journal_position now. Records added during a sync join the next sync. */
 void journal_hurry(struct journal *j);
 
 /* Sets the function that a journal thread calls after each sync and each failure. It may call
@@ -130,7 +130,7 @@ typedef void journal_listener(void *context);
 void journal_listen(struct journal *j, journal_listener *listener, void *context);
 
 /* Appends NOTE, 1 to JOURNAL_NOTE_MAX bytes, after all changes so far, and returns the position
- * behind it. The last note outlives the deletion of segments, failures and restarts. The caller
+ * after the note. The last note outlives the deletion of segments, failures and restarts. The caller
  * holds no lock of the store. */
 uint64_t journal_note(struct journal *j, struct slice note);
 

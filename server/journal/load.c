@@ -2,7 +2,7 @@
  *
  * The replay stops at the first place without a valid block. If no later block says that this place
  * was synced, a crash has torn the log there, and the log ends. Otherwise the log is damaged. The
- * lost part may have held a delete, so the load forgets all that came before and goes on behind it.
+ * lost part may have held a delete, so the load discards all earlier items and then continues.
  *
  * At the end the log must hold no item that the store lacks: a delete of such a key would find
  * nothing and not be logged, and a later load could bring the item back. */
@@ -34,7 +34,7 @@ struct load {
 	uint64_t total, done, maintained;
 	int error;
 
-	uint64_t end;              /* the place behind the last block; 0 = nothing was loaded */
+	uint64_t end;              /* the place after the last block; 0 = nothing was loaded */
 	struct logfile_block last; /* without its payload */
 	uint32_t first;            /* the first segment of the replay */
 	uint64_t ceiling;          /* of the newest head */
@@ -94,7 +94,7 @@ report_damage(struct load *l, uint32_t number, const char *what)
 	forget(l);
 }
 
-/* No valid block is at *OFFSET. Returns whether the segment goes on, from the new *OFFSET. */
+/* No valid block is at *OFFSET. Returns whether the segment continues, from the new *OFFSET. */
 static bool
 pass_break(struct load *l, const struct segment *s, uint32_t *offset)
 {
@@ -360,7 +360,7 @@ warn_of_clock(const struct load *l)
 
 	if (now < l->last.wall)
 		log_warn(
-		    "journal: the system clock is %u s behind the end of the log, so TTLs have "
+		    "journal: the system clock is %u s earlier than the end of the log, so TTLs have "
 		    "not run while the server was down",
 		    l->last.wall - now);
 }

@@ -68,7 +68,7 @@ take_block(struct lookahead *a, const struct logfile_block *block)
 			open_groups_remove(&a->groups, &a->groups.all[i]);
 }
 
-/* False at the end of the run, which goes on in another segment only after a seal. */
+/* False at the end of the run, which continues in another segment only after a seal. */
 static bool
 read_block(struct lookahead *a)
 {

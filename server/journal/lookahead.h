@@ -1,4 +1,4 @@
-/* server/journal/lookahead.h: tells the replay which records a crash has left unfinished: those of
+/* server/journal/lookahead.h: finds the records that a crash has left unfinished: those of
  * provisional blocks at the end of a run, and those of groups without a COMMIT before that.
  *
  * It reads ahead only while the block in hand is in doubt, and keeps no record in memory. */
@@ -11,8 +11,8 @@
 struct lookahead {
 	struct reader reader;
 	const struct segment *segment, *end;
-	uint64_t place; /* behind the last block that was read */
-	uint64_t firm;  /* the place behind the last one that was not provisional */
+	uint64_t place; /* after the last block that was read */
+	uint64_t firm;  /* the place after the last block that was not provisional */
 	bool is_sealed;
 	bool at_end; /* of the run; GROUPS are then the unfinished ones */
 	struct open_groups groups;

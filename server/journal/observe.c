@@ -194,8 +194,8 @@ log_structure(struct journal *j, const struct store_mutation *m)
 /* ---------------------------------------------------------------- other events */
 
 /* The log's clock never goes back, so an expired item stays expired once a block with a later time
- * is synced. Empty blocks cause no sync, so one record stands for all expiries of a second. An
- * expiry in milliseconds needs a record of its own. */
+ * is synced. Empty blocks cause no sync, so one record covers all expiries of a second. An
+ * expiry in milliseconds needs a separate record. */
 static void
 log_expiry(struct journal *j, const struct store_mutation *m)
 {
@@ -212,7 +212,7 @@ log_expiry(struct journal *j, const struct store_mutation *m)
 	store_release(&j->logged_time, now);
 }
 
-/* A write in flight can be logged behind the mark that makes it dead. So the record of the drop
+/* A write in flight can be logged after the mark that flushes it. So the record of the drop
  * repeats the mark, and a tail of the log that has the write has the mark too. */
 static void
 log_flush_mark(struct journal *j, const struct store_mutation *m, enum logfile_kind kind)
@@ -223,7 +223,7 @@ log_flush_mark(struct journal *j, const struct store_mutation *m, enum logfile_k
 	journal_append(j, &r);
 }
 
-/* Evictions are logged because a later delete of the key finds nothing and tells no observer. */
+/* Evictions are logged because a later delete of the key finds nothing and calls no observer. */
 void
 journal_observe(void *context, const struct store_mutation *m)
 {

@@ -18,7 +18,7 @@ struct prefetch {
 /* The list of segments must not change until prefetch_stop. A load also works if this fails. */
 void prefetch_start(struct prefetch *p, const struct journal *j);
 
-/* The load has passed so many BYTES. */
+/* Reports that the load has read BYTES of the log. */
 void prefetch_advance(struct prefetch *p, uint64_t bytes);
 
 void prefetch_stop(struct prefetch *p);

@@ -25,7 +25,7 @@ void reader_fini(struct reader *r);
 void reader_open(struct reader *r, uint32_t number, uint32_t limit);
 void reader_close(struct reader *r);
 
-/* Reads the block at *OFFSET and moves *OFFSET behind it. False if no valid block is there. The
+/* Reads the block at *OFFSET and moves *OFFSET to its end. False if no valid block is there. The
  * payload is valid until the next call. */
 bool reader_next(struct reader *r, uint32_t *offset, struct logfile_block *block);
 

@@ -3,7 +3,7 @@
 
 #define BATCH 16u /* records whose keys are fetched together */
 
-/* The store's clock follows the log's, so that expired items make room. It stays so many seconds
+/* The store's clock follows the log's, so that expired items make room. It stays CLOCK_LAG seconds
  * behind, because a touch may have waited in the buffer while its item was due. */
 #define CLOCK_LAG 10u
 

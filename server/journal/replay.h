@@ -1,4 +1,4 @@
-/* server/journal/replay.h: applies the blocks of a log to a store that nobody else uses. The last
+/* server/journal/replay.h: applies the blocks of a log to a store that no other thread uses. The last
  * record of a key wins. */
 #ifndef SERVER_JOURNAL_REPLAY_H
 #define SERVER_JOURNAL_REPLAY_H

@@ -90,7 +90,7 @@ replay_abandon_tree(struct replay *r, const struct store_key *key)
 		end_draft(r);
 }
 
-/* A tree that earlier records have built needs no second copy, which might not fit beside it. */
+/* A tree that earlier records have built needs no second copy. Two copies might not fit. */
 static void
 begin_slice(struct replay *r, const struct store_key *key, const struct logfile_record *record)
 {

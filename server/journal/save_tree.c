@@ -1,4 +1,4 @@
-/* server/journal/save_tree.c: logs a tree in slices, while writers go on changing it.
+/* server/journal/save_tree.c: logs a tree in slices, while writers keep changing it.
  *
  * The saver keeps a rank as its cursor, and observers shift it by their edits. A slice begins in the
  * log while the stripe is locked, so the loader sees slices and edits in their true order. The rest

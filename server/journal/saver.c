@@ -16,7 +16,7 @@
 
 #define DEFERRED_MAX 65536u
 
-/* A snapshot that nobody waits for writes so many bytes a microsecond, and twice what clients do. */
+/* An automatic snapshot writes PACE_BYTES per microsecond, plus twice what clients write. */
 #define PACE_BYTES  32u
 #define PACE_FACTOR 2u
 

@@ -178,7 +178,7 @@ offer_spare(struct journal *j, int fd, bool full)
 	bell_ring(&j->saver_bell);
 }
 
-/* A run goes on without a spare, and tries again. A run that cannot begin is a failure. */
+/* A run continues without a spare, and tries again. A run that cannot begin is a failure. */
 bool
 segments_make_spare(struct journal *j, bool fresh)
 {

@@ -4,7 +4,7 @@
 #include "base/log.h"
 #include "server/journal/impl.h"
 
-/* Statistics report a journal as behind after so many seconds, even if its buffer has room. */
+/* Statistics report a journal as behind after this delay, even if its buffer has room. */
 #define BEHIND_SECONDS 5u
 
 /* ---------------------------------------------------------------- positions */

@@ -8,11 +8,11 @@
 #define TICK_US    5000u /* the longest that a change waits in the buffer of an idle writer */
 #define HURRIED_US 100u
 
-/* A standalone server reserves so many sequence numbers, and renews that when half are used. After
+/* A standalone server reserves a range of sequence numbers, and renews it when half is used. After
  * a crash it continues above them, so no CAS token is given twice. */
 #define RESERVED_SEQNOS (UINT64_C(1) << 26)
 
-/* While a slow sync delays the spare, a segment grows beyond its size. After so many buffers' worth,
+/* While a slow sync delays the spare, a segment grows beyond its size. After EXCESS_LAGGING buffers,
  * only keys are logged, and then the writer waits. */
 #define EXCESS_LAGGING 2u
 #define EXCESS_MAX     6u
@@ -159,7 +159,7 @@ write_block(struct journal *j, const struct logfile_block *block)
 	return write_bytes(j, slice_of(head, sizeof(head)), block->payload);
 }
 
-/* ---------------------------------------------------------------- telling the others */
+/* ---------------------------------------------------------------- reporting progress */
 
 /* Dates the marks, for the seconds by which the journal is behind. */
 static void
@@ -243,7 +243,7 @@ take_spare(struct journal *j, uint64_t previous, uint8_t flags) REQUIRES(j->lock
 	journal_repeat_note(j);
 }
 
-/* The seal tells a later load that the next segment must exist. */
+/* The seal shows a later load that the next segment must exist. */
 static bool
 rotate(struct journal *j, struct orders *o)
 {
