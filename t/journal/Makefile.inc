@@ -17,4 +17,4 @@ t_journal_test_threads_LDADD = $(LIBS_JOURNAL)
 t_fuzz_fuzz_journal_SOURCES = t/fuzz/fuzz_journal.c $(JOURNAL_RIG)
 
 SCRIPT_TESTS += t/journal/restart.py t/journal/structures.py
-EXTRA_DIST += t/journal/format1 t/journal/slow_read.c
+EXTRA_DIST += t/journal/format1 t/journal/format2 t/journal/slow_read.c

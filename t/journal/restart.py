@@ -19,6 +19,7 @@ import unittest.mock
 HERE = pathlib.Path(__file__).resolve().parent
 sys.path.insert(0, str(HERE.parent / "lib"))
 import testlib
+from resp import Resp
 from web import ask, http_port
 
 STORED = b"STORED\r\n"
@@ -139,11 +140,15 @@ def a_journal_of_keys_saves_at_the_stop(data, _chance):
         assert (c.get(b"kept"), c.get(b"changed")) == (b"1", None)
 
 
+def copy_log(name, data):
+    data.mkdir()
+    for path in (HERE / name).glob("*.segment"):
+        shutil.copyfile(path, data / (path.stem + ".log"))
+
+
 def format_1_still_loads(data, _chance):
     """The files are from the first release with a journal. Never regenerate them."""
-    data.mkdir()
-    for path in (HERE / "format1").glob("*.segment"):
-        shutil.copyfile(path, data / (path.stem + ".log"))
+    copy_log("format1", data)
     with serve(data) as server:
         c = server.connect()
         assert c.ask(b"gets plain\r\n", b"END\r\n") == b"VALUE plain 42 3 3\r\nnew\r\nEND\r\n"
@@ -152,6 +157,27 @@ def format_1_still_loads(data, _chance):
         assert c.get(b"large") == b"0123456789" * 1000 and c.get(b"second") == b"run"
         assert [c.get(key) for key in (b"flushed", b"deleted", b"expired", b"torn")] == [None] * 4
         assert "only later writes" not in server.output(), server.output()
+
+
+def expect_items_of_format_2(server):
+    tree = [b"%0100d" % n for n in range(50)]
+    with Resp(server.port) as c:
+        assert sorted(c.call("KEYS", "*")) == [b"hash", b"plain", b"renamed", b"set", b"stream", b"zset"]
+        assert c.call("GET", "plain") == b"new" and c.call("HGETALL", "hash") == [b"kept", b"2"]
+        assert c.call("SMEMBERS", "set") == [b"member"] and c.call("LRANGE", "renamed", 0, -1) == tree[1:]
+        assert c.call("ZRANGE", "zset", 0, -1, "WITHSCORES") == [b"low", b"-1", b"high", b"2.5"]
+        assert c.call("XREADGROUP", "GROUP", "group", "reader", "STREAMS", "stream", 0) == [[b"stream", [[b"1-1", [b"field", b"value"]]]]]
+        assert c.pipeline([("SELECT", 1), ("KEYS", "*"), ("LRANGE", "k" * 300, 0, -1)]) == ["OK", [b"k" * 300], [b"long"]]
+
+
+def format_2_still_loads(data, _chance):
+    """A journal and a backup of the same items, from the last build that wrote format 2. Never regenerate them."""
+    copy_log("format2", data)
+    with serve(data) as server:
+        expect_items_of_format_2(server)
+    with testlib.ringcached(["-t", "2"]) as server:
+        subprocess.run([testlib.ringctl_path(), "-s", "127.0.0.1:%d" % server.port, "restore", HERE / "format2" / "backup.rcb"], check=True)
+        expect_items_of_format_2(server)
 
 
 def a_daemon_keeps_a_relative_directory(data, _chance):
@@ -263,8 +289,8 @@ def preloaded(library):
 
 
 STORIES = [every_command_survives, kills_undo_only_the_last_writes, a_journal_of_keys_saves_at_the_stop, format_1_still_loads,
-           a_daemon_keeps_a_relative_directory, bad_options_are_refused, foreign_logs_are_left_alone, a_failing_disk_is_reported,
-           a_failing_disk_is_reported_in_a_cluster, probes_are_answered_while_loading]
+           format_2_still_loads, a_daemon_keeps_a_relative_directory, bad_options_are_refused, foreign_logs_are_left_alone,
+           a_failing_disk_is_reported, a_failing_disk_is_reported_in_a_cluster, probes_are_answered_while_loading]
 
 if __name__ == "__main__":
     ARGUMENTS = testlib.arguments_of(__doc__, rounds=3)
