@@ -136,6 +136,7 @@ struct saver {
 
 	/* The tree that is being logged instead, with PIECE, KEY and SOURCE. */
 	bool has_tree;
+	bool delays_writes; /* with --sync=always: its value, or a queued one, is awaited */
 	struct buffer slice;
 	struct saved_tree saved[SAVED_TREES];
 

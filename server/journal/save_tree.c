@@ -15,6 +15,10 @@
 /* The lock of a stripe is not fair. Without this pause, a worker could wait for many slices. */
 #define PAUSE_NS 50000
 
+/* The pauses take most of a copy's time. So while writes wait for the copy, a slice grows by this
+ * fraction of the buffer: 128 KiB. */
+#define HURRIED_SHARE 256u
+
 void
 save_tree_follow(struct journal *j, const struct store_mutation *m)
 {
@@ -65,7 +69,8 @@ begin_slice(struct journal *j, struct structure *tree)
 	struct tree_cursor *c = &j->tree_cursor;
 	struct saver *s = &j->saver;
 	const uint32_t rank = c->rank;
-	const size_t bytes = SLICE_BYTES + 2 * (c->edited < EDITED_MAX ? c->edited : EDITED_MAX);
+	const size_t bytes = SLICE_BYTES + 2 * (c->edited < EDITED_MAX ? c->edited : EDITED_MAX) +
+	    (s->delays_writes ? j->buffer.size / HURRIED_SHARE : 0);
 
 	c->edited = 0;
 	s->slice.len = 0;

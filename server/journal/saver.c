@@ -212,6 +212,7 @@ step_large(struct journal *j, struct deferred *next)
 	if (s->pin != NULL) {
 		log_piece(j);
 	} else if (s->has_tree) {
+		s->delays_writes = next != NULL && journal_is_strict(j);
 		save_tree_step(j);
 	} else {
 		s->source = next;
