@@ -47,7 +47,7 @@ static bool
 has_credit(unsigned type)
 {
 	return type == FRAME_COMMAND || type == FRAME_KEYS || type == FRAME_REPLY ||
-	    type == FRAME_CREDIT;
+	    type == FRAME_CREDIT || type == FRAME_TXN;
 }
 
 enum frame_result

@@ -11,9 +11,9 @@
  *	type    enum frame_type
  *	flags   on replies those of enum frame_flag, else those of the type
  *	credit  flow control of answers, in units of FRAME_CREDIT_UNIT; 0 in all types but these:
- *	        COMMAND, KEYS     so much of the answer may be sent at once; 0 = all of it
- *	        CREDIT            so much more of it may be sent; 0 = nobody wants the rest
- *	        REPLY with WAITS  so much of the answer is left, at least 1
+ *	        COMMAND, KEYS, TXN  so much of the answer may be sent at once; 0 = all of it
+ *	        CREDIT              so much more of it may be sent; 0 = nobody wants the rest
+ *	        REPLY with WAITS    so much of the answer is left, at least 1
  *	id      the request to which the frame belongs, or a position; the type says which
  *	epoch   of the sender's topology
  *	check   XXH3 of head and body, with 0 in its own place. Its seed is made of the key of this direction of the link and of the

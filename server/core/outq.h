@@ -67,8 +67,9 @@ struct outq {
 	size_t closed;    /* bytes in segments; open slots by their weight */
 	uint32_t blocked; /* open slots that are blocked */
 	bool broken;
-	bool is_kept;  /* it has what a command has removed, so no limit may drop it */
-	bool has_sent; /* conn_sent sets it, and the idle check clears it */
+	bool is_kept;   /* it has what a command has removed, so no limit may drop it */
+	bool is_prompt; /* another node fetches it without waiting for a client */
+	bool has_sent;  /* conn_sent sets it, and the idle check clears it */
 };
 
 void outq_source_init(struct outq_source *src, struct pool *pool, struct store *st);

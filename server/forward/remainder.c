@@ -55,7 +55,7 @@ remainder_wait(struct remainder *r)
 		TAILQ_INSERT_TAIL(&part_of(r)->remainders, r, entry);
 		return;
 	}
-	r->memory = outq_memory(&r->out);
+	r->memory = r->out.is_prompt ? 0 : outq_memory(&r->out);
 	part_of(r)->waiting += r->memory;
 	LIST_INSERT_HEAD(&a->waiting[r->id % ANSWERER_CHAINS], r, chain);
 }
@@ -151,7 +151,7 @@ reply_from(struct link *l, uint64_t id, struct slice head, struct conn *v, uint1
 	struct remainder *r;
 
 	ASSERT(v->inner && !v->out.broken);
-	if (unlikely(outq_bytes(&v->out) > bytes) && !v->out.is_kept &&
+	if (unlikely(outq_bytes(&v->out) > bytes) && !v->out.is_kept && !v->out.is_prompt &&
 	    w->cluster->forward->waiting > WAITING_MAX / w->server->worker_count) {
 		outq_clear(&v->out, &w->source);
 		reply_flags(l, id, FORWARD_REFUSES);

@@ -20,6 +20,9 @@
 #define SLICE_STEPS 512u
 #define SLICE_BYTES ((size_t)1 << 20)
 
+/* A byte of a reply counts so many times, because it is copied to fresh memory. */
+#define REPLY_WEIGHT 8u
+
 /* A branch that gives way does so after this time if the node has any open branch: the claims in
  * front of it may be waiting for that one. */
 #define GIVE_WAY_MS 15u
@@ -382,7 +385,7 @@ run_slice(struct branch *b)
 			bytes += run_step(b);
 		if (b->conn->state == CONN_REPORT)
 			break;
-		bytes += continue_reply(b);
+		bytes += REPLY_WEIGHT * continue_reply(b);
 	}
 	store_clock_hold(0);
 	(void)worker_clock_ms(w);

@@ -16,6 +16,9 @@
 /* A long message waits while its link has more than this to send. */
 #define UNSENT_MAX ((size_t)8 << 20)
 
+/* A long answer comes in pieces of so many KiB, so that other replies on its link can pass. */
+#define ANSWER_CREDIT 128u
+
 #define NUMBER_SIZE sizeof(uint64_t)
 
 /* ---------------------------------------------------------------- links */
@@ -61,7 +64,7 @@ write_frame(struct link *l, unsigned flags, uint64_t id, uint64_t number, struct
 		return false;
 	number = htole64(number);
 	p = mempcpy(mempcpy(p, &number, NUMBER_SIZE), bytes.ptr, bytes.len);
-	link_frame_end(l, FRAME_TXN, (uint8_t)flags, id, p);
+	link_frame_end_credit(l, FRAME_TXN, (uint8_t)flags, id, id != 0 ? ANSWER_CREDIT : 0, p);
 	return true;
 }
 
@@ -359,6 +362,14 @@ conclude(struct part *p, enum verdict verdict)
 	txn_on_verdict(p->txn);
 }
 
+/* Makes room for N more bytes. An answer that grew step by step would be copied whole in one turn. */
+static void
+expect_answer(struct part *p, size_t n)
+{
+	if (buffer_extend(&p->answer, n) != NULL)
+		p->answer.len -= n;
+}
+
 /* ---------------------------------------------------------------- a branch on this node */
 
 static void
@@ -396,6 +407,8 @@ watch_here(struct branch *b, uint64_t number, bool create)
 static char *
 extend_answer(struct branch *b, size_t n)
 {
+	if (n == OUTQ_BLOCK)
+		expect_answer((struct part *)b, outq_bytes(&b->conn->out));
 	return buffer_extend(&((struct part *)b)->answer, n);
 }
 
@@ -486,6 +499,16 @@ on_reply(struct pending_call *call, uint8_t flags, struct slice body, bool last)
 }
 
 static void
+on_blocked(struct pending_call *call, uint16_t left)
+{
+	if (part_of_call(call)->answer.len < ANSWER_CREDIT * (size_t)FRAME_CREDIT_UNIT)
+		expect_answer(
+		    part_of_call(call), (size_t)left * FRAME_CREDIT_UNIT + FRAME_BODY_MAX);
+	if (!link_resume(call, ANSWER_CREDIT))
+		link_break(call->link, "no room to ask for the rest of a reply");
+}
+
+static void
 on_failure(struct pending_call *call, enum link_failure why)
 {
 	conclude(part_of_call(call), why == LINK_UNSENT ? VERDICT_UNSENT : VERDICT_LOST);
@@ -494,7 +517,8 @@ on_failure(struct pending_call *call, enum link_failure why)
 static bool
 send_last(struct part *p, struct link *l, struct slice bytes)
 {
-	static const struct pending_call_kind kind = {.reply = on_reply, .fail = on_failure};
+	static const struct pending_call_kind kind = {
+	    .reply = on_reply, .fail = on_failure, .blocked = on_blocked};
 	uint64_t id;
 
 	p->call = (struct pending_call){.kind = &kind};

@@ -24,6 +24,7 @@ struct peer_branch {
 	struct buffer message; /* as far as it has come */
 	uint64_t id;           /* of the answer that it owes */
 	struct outq replies;   /* for that answer */
+	uint16_t credit;       /* for its first piece */
 	struct txn_share share;
 	uint64_t heard, told; /* when the coordinator last sent or got a frame, as link_now */
 };
@@ -129,12 +130,13 @@ static void
 send_replies(struct peer_branch *pb, enum verdict verdict)
 {
 	const char ok = (char)verdict;
-	const struct frame request = {.id = pb->id};
+	const struct frame request = {.id = pb->id, .credit = pb->credit};
 	struct branch *b = &pb->branch;
 	struct conn *v = b->conn;
 
 	outq_clear(&v->out, &b->worker->source);
 	v->out = pb->replies;
+	v->out.is_prompt = true;
 	outq_init(&pb->replies);
 	replicate_track_link(pb->link);
 	if (sync_is_on(b->worker) && b->state == BRANCH_OVER && b->writes) {
@@ -142,7 +144,7 @@ send_replies(struct peer_branch *pb, enum verdict verdict)
 		if (sync_defer(pb->link, &request, slice_of(&ok, 1), v))
 			return;
 	}
-	reply_from(pb->link, pb->id, slice_of(&ok, 1), v, 0);
+	reply_from(pb->link, pb->id, slice_of(&ok, 1), v, pb->credit);
 }
 
 static void
@@ -187,7 +189,7 @@ branch_new(struct link *l, uint64_t number)
 	    .watch = watch_of,
 	    .extend = extend_replies,
 	    .answered = on_answered};
-	struct peer_branch *pb = calloc(1, sizeof(*pb));
+	struct peer_branch *pb = answerer_make(l) != NULL ? calloc(1, sizeof(*pb)) : NULL;
 
 	if (pb == NULL)
 		return NULL;
@@ -225,6 +227,7 @@ take_bytes(struct peer_branch *pb, const struct frame *frame, struct slice bytes
 		return true;
 	txn_share_clear(&pb->share);
 	pb->id = frame->id;
+	pb->credit = frame->credit;
 	pb->told = pb->heard;
 	if (load_relaxed(&w->cluster->cluster->settled))
 		return branch_take(&pb->branch, frame->flags & ASK_ANY, &pb->message);

@@ -549,6 +549,24 @@ hear_large(unsigned count)
 	}
 }
 
+Test(multi, a_long_answer_does_not_fill_its_link)
+{
+	struct conn *c;
+
+	start(3, 0);
+	send_large(me, 1);
+	cr_assert(talk_receives(me, SLICE_LITERAL(OK)));
+	ask(me, "MULTI;GET %b;GET %b;GET %b;EXEC");
+	for (unsigned i = 0; i < 50; i++) {
+		talk_turn(t);
+		TAILQ_FOREACH(c, &node_worker(&t->ns, 1)->conns, all)
+			cr_assert_lt(outq_bytes(&c->out), sizeof(large_value));
+	}
+	cr_assert(talk_receives(me, SLICE_LITERAL(OK QUEUED QUEUED QUEUED "*3\r\n")));
+	hear_large(3);
+	stop();
+}
+
 Test(multi, a_long_reply_is_copied_in_slices)
 {
 	start(3, 0);
@@ -557,7 +575,7 @@ Test(multi, a_long_reply_is_copied_in_slices)
 	HEAR(me, OK OK);
 	ask(me, "MULTI;MGET %a %a %a %a %a %a;EXEC");
 	cr_assert(is_locked(0));
-	for (unsigned i = 0; i < 10; i++) {
+	for (unsigned i = 0; i < 20; i++) {
 		talk_wake(me->c->worker);
 		conn_resume(me->c);
 	}
