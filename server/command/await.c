@@ -117,6 +117,7 @@ key_wait_yield(struct key_wait *wait)
 {
 	ASSERT(!wait->early && !wait->ready);
 	wait->worker->awaits.yielded = true;
+	wait->worker->yield.is_due = true;
 	on_granted(&wait->claim);
 }
 

@@ -216,6 +216,7 @@ worker_turn_end(struct worker *w)
 	if (unlikely(w->cluster != NULL))
 		w->wait_us = w->server->cluster_hooks->turn_end(w);
 	if (!TAILQ_EMPTY(&w->turns) || unlikely(w->wait_us == 0)) {
+		w->yield.is_due |= w->wait_us == 0;
 		if (unlikely(w->commit.due))
 			commit_turn_end(w);
 		store_thread_quiescent();

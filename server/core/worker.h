@@ -30,6 +30,7 @@
 #include "server/core/outq.h"
 #include "server/core/pool.h"
 #include "server/core/server.h"
+#include "server/core/yield.h"
 #include "slab/store.h"
 
 #define WORKER_RECEIVE  ((size_t)64 << 10) /* bytes of the receive buffer */
@@ -107,6 +108,7 @@ struct worker {
 	struct commit_worker commit;
 	struct worker_awaits awaits;
 	struct worker_alarms alarms;
+	struct yield yield;
 
 	/* Bytes of stored values that Redis commands have worked through. Their length and that of their
 	 * replies do not show this work, so it ends a turn or a transaction's slice too. */

@@ -411,6 +411,7 @@ event_run(struct worker *w)
 		bool more = worker_turn_end(w);
 
 		worker_note_answers(w);
+		yield_if_due(&w->yield);
 		if (!more && unlikely(w->wait_us != WORKER_WAITS)) {
 			nap(w, w->wait_us);
 			more = true;

@@ -615,6 +615,7 @@ turn(struct worker *w, bool block)
 	worker_note_answers(w);
 	arm(w);
 	submit_and_wait(w, block && !more);
+	yield_if_due(&w->yield);
 	w->tally.begun = latency_ticks();
 	worker_turn_begin(w);
 	io_uring_for_each_cqe(&loop->ring.io, head, cqe)

@@ -15,8 +15,12 @@
 #include "server/link/link.h"
 #include "server/replicate/position_table.h"
 #include "server/replicate/replicate.h"
+#include "server/replicate/stream.h"
 #include "server/replicate/wait.h"
 #include "server/settings/settings.h"
+
+/* A frame of edits with this size is usually a slice of a copy or of a large group. */
+#define LONG_FRAME ((size_t)16 << 10)
 
 /* ---------------------------------------------------------------- what replicate.h wants */
 
@@ -304,5 +308,7 @@ replicate_on_frame(struct link *l, const struct frame *frame)
 {
 	struct replica_session *session = *link_session(l);
 
+	if (frame->body.len >= LONG_FRAME && (frame->flags & DATA_EDITS))
+		link_worker(l)->yield.is_due = true;
 	return session != NULL && replica_session_receive(session, frame);
 }

@@ -15,3 +15,6 @@ endif
 t_core_test_health_LDADD = $(LIBS_EXEC) $(TEST_LIBS)
 t_core_test_outq_LDADD = $(LIBS_EXEC) $(TEST_LIBS)
 t_core_test_hotkeys_LDFLAGS = $(AM_LDFLAGS) -Wl,--wrap=clock_gettime
+
+CRITERION_UNIT += t/core/test_yield
+t_core_test_yield_LDFLAGS = $(AM_LDFLAGS) -Wl,--wrap=clock_gettime,--wrap=sched_yield
