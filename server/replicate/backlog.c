@@ -122,6 +122,19 @@ backlog_append_with(struct backlog *b, enum backlog_what what, struct slice key,
 	return append(b, what, key, seqno, writer, payload);
 }
 
+void
+backlog_prefault(const struct backlog *b UNUSED, uint64_t position UNUSED, size_t len UNUSED)
+{
+#ifdef MADV_POPULATE_WRITE
+	const uintptr_t at = (uintptr_t)b->ring + (position & b->mask);
+	const size_t before = at % (uintptr_t)sysconf(_SC_PAGESIZE);
+	const size_t left = b->mask + 1 - (position & b->mask);
+
+	(void)madvise(
+	    (void *)(at - before), before + (len < left ? len : left), MADV_POPULATE_WRITE);
+#endif
+}
+
 /* Frees the whole pages among the LEN bytes at AT. Locked memory (-k) stays. */
 static void
 release_pages(char *at, uint64_t len)

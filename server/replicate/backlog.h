@@ -79,6 +79,9 @@ struct backlog_entry *backlog_append(
 struct backlog_entry *backlog_append_with(struct backlog *b, enum backlog_what what,
     struct slice key, uint64_t seqno, uint32_t writer, size_t payload);
 
+/* Has the kernel provide memory for up to LEN bytes from POSITION on. No entry changes. */
+void backlog_prefault(const struct backlog *b, uint64_t position, size_t len);
+
 /* Gives up the entries before POSITION, which is from TAIL to HEAD, and returns the memory that no
  * entry uses to the kernel. */
 void backlog_release(struct backlog *b, uint64_t position);

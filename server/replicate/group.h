@@ -18,7 +18,10 @@ struct replicate_group {
 	struct replicate_worker *worker; /* NULL until the first change */
 	struct buffer changes;
 	struct tombstones *latest; /* once it is full: the offset of each key's last change */
-	uint64_t logged; /* a Bloom filter of the keys whose changes are for an edit log */
+	uint64_t logged;   /* a Bloom filter of the keys whose changes are for an edit log */
+	size_t prefaulted; /* bytes of CHANGES for which a log has memory ready */
+	uint32_t count;    /* of the changes */
+	bool is_mixed;     /* they have several keys */
 	uint32_t writer;
 	struct journal_group on_disk;
 };

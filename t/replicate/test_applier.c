@@ -2,6 +2,7 @@
 #include <pthread.h>
 #include <unistd.h>
 
+#include "server/replicate/placement.h"
 #include "server/replicate/state.h"
 #include "t/replicate/structures.h"
 
@@ -47,7 +48,7 @@ start(void **state)
 	uint64_t before, since;
 
 	(void)state;
-	sim = (struct sim){.count = 2, .copies = 1, .memory = 32u << 20, .backlog = 4u << 20};
+	sim = (struct sim){.count = 2, .copies = 1, .memory = 32u << 20, .backlog = 16u << 20};
 	sim_begin(&sim);
 	name = name_of_primary(&sim, 0, room);
 	(void)enter();
@@ -146,6 +147,57 @@ a_failover_waits_for_the_whole_group(void **state)
 	assert_int_equal(pthread_join(thread, NULL), 0);
 }
 
+/* ---------------------------------------------------------------- groups of over a megabyte */
+
+/* Replaces the entries of the small tree many times, after a write to OTHER unless that is empty. */
+static void
+churn(struct slice other)
+{
+	struct replicate_group group = {0};
+
+	assert_true(sim_settle(&sim));
+	(void)enter();
+	(void)replicate_group_enter(&group);
+	if (other.len > 0)
+		edit(&sim, 0, other, 1, 0);
+	for (unsigned i = 0; i < 300; i++)
+		edit(&sim, 0, name, 10, 10);
+	replicate_group_leave(NULL);
+	replicate_group_end(&group);
+}
+
+static void
+a_tree_is_copied_if_its_edits_are_longer(void **state)
+{
+	const uint64_t before = stats_of(&sim, 0, 1).edit_bytes;
+
+	(void)state;
+	churn(SLICE_LITERAL(""));
+	assert_true(sim_settle(&sim));
+	assert_same(&sim, 0, 1, name);
+	assert_in_range(stats_of(&sim, 0, 1).edit_bytes - before, 1, 100000);
+}
+
+static void
+a_large_group_waits_for_its_receiver(void **state)
+{
+	const uint64_t before = stats_of(&sim, 0, 1).edit_bytes;
+	char room[NAME_ROOM + 1];
+	struct slice other = slice_of(memcpy(room, name.ptr, name.len), name.len + 1);
+
+	(void)state;
+	for (room[name.len] = 'a'; !placement_is_primary(enter(), other, 0);)
+		room[name.len]++;
+	churn(other);
+	for (unsigned i = 0; i < 10; i++)
+		turn(0);
+	assert_in_range(stats_of(&sim, 0, 1).edit_bytes - before, 1, 100000);
+	assert_true(sim_settle(&sim));
+	assert_same(&sim, 0, 1, name);
+	assert_same(&sim, 0, 1, other);
+	assert_int_equal(stats_of(&sim, 0, 1).tree_copies, 1);
+}
+
 #define CASE(name) cmocka_unit_test_setup_teardown(name, start, stop)
 
 int
@@ -157,6 +209,8 @@ main(void)
 	    CASE(a_lost_link_leaves_the_whole_group),
 	    CASE(a_new_topology_finds_the_whole_group),
 	    CASE(a_failover_waits_for_the_whole_group),
+	    CASE(a_tree_is_copied_if_its_edits_are_longer),
+	    CASE(a_large_group_waits_for_its_receiver),
 	};
 
 	return cmocka_run_group_tests(tests, sim_join, sim_leave);

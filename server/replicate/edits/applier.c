@@ -72,15 +72,11 @@ queued_new(const struct released *m)
 	return q;
 }
 
-/* False if memory is out. */
-static bool
-enqueue(struct replica_session *session, const struct released *m)
+static void
+enqueue(struct replica_session *session, struct queued *q)
 {
 	struct applier *a = &session->receiver.applier;
-	struct queued *q = queued_new(m);
 
-	if (q == NULL)
-		return false;
 	q->position = a->position;
 	if (!applier_is_busy(a)) {
 		STAILQ_INIT(&a->queue);
@@ -88,8 +84,7 @@ enqueue(struct replica_session *session, const struct released *m)
 		a->fence = session->receiver.fence;
 	}
 	STAILQ_INSERT_TAIL(&a->queue, q, entry);
-	a->bytes += queued_size(&m->record);
-	return true;
+	a->bytes += queued_size(&q->message.record);
 }
 
 static void
@@ -107,8 +102,9 @@ apply_first(struct replica_session *session)
 		takeover_leave(session->peer);
 }
 
-void
-applier_put(struct replica_session *session, struct released *m)
+/* Completes M, and returns whether it belongs in the queue. */
+static bool
+admit(struct replica_session *session, struct released *m)
 {
 	const struct applier *a = &session->receiver.applier;
 
@@ -116,11 +112,32 @@ applier_put(struct replica_session *session, struct released *m)
 	m->group = a->arriving;
 	while (a->bytes > QUEUE_MAX)
 		apply_first(session);
-	if ((applier_is_busy(a) || a->effort >= LONG_EFFORT) && enqueue(session, m))
+	return applier_is_busy(a) || a->effort >= LONG_EFFORT;
+}
+
+void
+applier_put(struct replica_session *session, struct released *m)
+{
+	struct queued *q = admit(session, m) ? queued_new(m) : NULL;
+
+	if (q != NULL) {
+		enqueue(session, q);
 		return;
-	while (applier_is_busy(a))
+	}
+	while (applier_is_busy(&session->receiver.applier))
 		apply_first(session);
 	apply(session, m);
+}
+
+void
+applier_take(struct replica_session *session, struct queued *q)
+{
+	if (admit(session, &q->message)) {
+		enqueue(session, q);
+		return;
+	}
+	apply(session, &q->message);
+	free(q);
 }
 
 uint64_t

@@ -77,6 +77,9 @@ void applier_end(struct applier *a);
 /* Applies M, or queues a copy. Takes over its draft. The caller is within takeover_enter. */
 void applier_put(struct replica_session *session, struct released *m);
 
+/* The same for a result of queued_new, which it takes over. */
+void applier_take(struct replica_session *session, struct queued *q);
+
 /* The number up to which all messages are applied. */
 uint64_t applier_position(const struct replica_session *session);
 

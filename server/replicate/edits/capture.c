@@ -19,6 +19,9 @@
 
 #define LATEST_KEYS 65536u /* entries in a group's LATEST */
 
+#define LARGE_GROUP   ((size_t)1 << 20)
+#define PREFAULT_STEP ((size_t)64 << 10)
+
 /* A change in a group. Its key and its record follow. */
 struct grouped {
 	uint64_t hash, seqno;
@@ -108,7 +111,49 @@ place_change(struct replicate *r, struct replicate_group *g, const struct groupe
 	if (g->latest != NULL)
 		tombstone_put(g->latest, c->hash, (uint64_t)(to - g->changes.data));
 	(void)add_relaxed(&r->grouped[c->hash % GROUPED_KEYS], 1);
+	g->count++;
 	return to;
+}
+
+static bool
+begins_with(const struct replicate_group *g, const struct store_key *key)
+{
+	struct grouped first;
+
+	memcpy(&first, g->changes.data, sizeof(first));
+	return slice_equal(
+	    slice_of(g->changes.data + sizeof(first), first.nkey), slice_of(key->data, key->len));
+}
+
+/* Whether G only edits the tree of M, and a copy would be shorter. A copy has about half as many
+ * bytes as the tree. */
+static bool
+outweighs_tree(const struct replicate_group *g, const struct store_mutation *m)
+{
+	return g->changes.len >= LARGE_GROUP && !g->is_mixed && m->event == STORE_EVENT_SET &&
+	    structure_view_is_tree(m->view) && structure_view_bytes(m->view) / 2 < g->changes.len;
+}
+
+/* Forgets all changes of G but the last, which begins at LAST and has the same key. */
+static void
+keep_last(struct replicate *r, struct replicate_group *g, size_t last, uint64_t hash)
+{
+	g->changes.len -= last;
+	memmove(g->changes.data, g->changes.data + last, g->changes.len);
+	(void)add_relaxed(&r->grouped[hash % GROUPED_KEYS], 1 - g->count);
+	g->count = 1;
+}
+
+/* A group enters its log in one step, and page faults would take most of that time. */
+static void
+prefault_log(struct replicate *r, struct replicate_group *g, uint32_t point)
+{
+	struct edit_log *log = &r->logs[edit_log_of(r, point)];
+
+	lock_take(&log->lock);
+	backlog_prefault(&log->entries, log->entries.head + g->prefaulted, PREFAULT_STEP);
+	lock_release(&log->lock);
+	g->prefaulted += PREFAULT_STEP;
 }
 
 /* False if memory is out. The change then goes out alone, and replicas repair the wrong order. */
@@ -122,10 +167,15 @@ group_add(struct replicate_worker *w, const struct store_mutation *m, bool is_or
 	    .seqno = m->event == STORE_EVENT_DELETE ? m->version : store_view_seqno(m->view),
 	    .nkey = m->key->len};
 	struct description d;
+	const size_t pending = g->changes.len;
+	bool replaces_all = false;
 	char *to;
 
+	g->is_mixed = g->is_mixed || (pending > 0 && !begins_with(g, m->key));
 	if (is_ordered || (g->logged & bit)) {
-		describe_change(w, m, g->changes.len, &d);
+		describe_change(w, m, pending, &d);
+		if ((replaces_all = pending < edit_log_room(r) && outweighs_tree(g, m)))
+			describe_without_value(&d, RECORD_NOTICE);
 		c.size = (uint32_t)description_size(&d);
 		c.point = placement_point_cached(w, m->key);
 		g->logged |= bit;
@@ -135,6 +185,10 @@ group_add(struct replicate_worker *w, const struct store_mutation *m, bool is_or
 	to = mempcpy(mempcpy(to, &c, sizeof(c)), m->key->data, c.nkey);
 	if (c.size != 0)
 		description_write(r->store, &d, to);
+	if (replaces_all)
+		keep_last(r, g, pending, c.hash);
+	else if (c.size != 0 && !g->is_mixed && pending >= g->prefaulted + PREFAULT_STEP)
+		prefault_log(r, g, c.point);
 	g->worker = w;
 	g->writer = w->writer;
 	return true;

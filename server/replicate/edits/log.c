@@ -19,6 +19,9 @@
 #define RECLAIM_US    1000000u
 #define RECLAIM_BYTES ((uint64_t)256 << 10)
 
+/* The kernel frees so much in about 0.2 ms. */
+#define RELEASE_BYTES ((uint64_t)2 << 20)
+
 /* ---------------------------------------------------------------- making and freeing */
 
 bool
@@ -249,12 +252,25 @@ shrink(struct replicate *r, struct edit_log *log, uint64_t acked)
 		(void)add_relaxed(&r->log_growth, -growth);
 }
 
+/* Releases some of the entries before ACKED. Returns whether more are left. */
+static bool
+release_some(struct backlog *b, uint64_t acked)
+{
+	uint64_t end = b->tail;
+
+	while (end < acked && end < b->tail + RELEASE_BYTES)
+		(void)backlog_next(b, &end);
+	backlog_release(b, end < acked ? end : acked);
+	return end < acked;
+}
+
 void
 edit_log_reclaim(struct replicate_worker *w)
 {
 	struct edit_log *log = &w->replicate->logs[w->id];
 	const uint64_t now = w->replicate->transport->clock();
 	const struct replica_session *session;
+	bool goes_on = false;
 	uint64_t acked;
 
 	if (now < log->reclaim_at)
@@ -266,10 +282,12 @@ edit_log_reclaim(struct replicate_worker *w)
 			acked = session->peer->followers[w->id].acked;
 	if (log->entries.head - log->reclaim_head < RECLAIM_BYTES &&
 	    acked >= log->entries.tail + RECLAIM_BYTES)
-		backlog_release(&log->entries, acked);
-	shrink(w->replicate, log, acked);
-	log->reclaim_head = log->entries.head;
-	log->reclaim_at = now + RECLAIM_US;
+		goes_on = release_some(&log->entries, acked);
+	if (!goes_on) {
+		shrink(w->replicate, log, acked);
+		log->reclaim_head = log->entries.head;
+		log->reclaim_at = now + RECLAIM_US;
+	}
 	lock_release(&log->lock);
 }
 

@@ -72,8 +72,7 @@ parked_release(struct replica_session *session, uint32_t point, uint64_t frame_e
 		m->frame_epoch = frame_epoch;
 		m->record.sent += now;
 		e->parked.bytes -= queued_size(&m->record);
-		applier_put(session, m);
-		free(q);
+		applier_take(session, q);
 	}
 	LIST_REMOVE(p, entry);
 	free(p);

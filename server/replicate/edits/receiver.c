@@ -1,11 +1,12 @@
 /* server/replicate/edits/receiver.c: see receiver.h.
  *
- * A message is read twice. On arrival it goes into the drafts, which nobody sees. It changes the
+ * A message is used twice. On arrival it goes into the drafts, which nobody sees. It changes the
  * store when a message without MESSAGE_MORE has come. A message that is parked, or that was only for
  * a draft, counts as empty then.
  */
 #include "server/replicate/edits/receiver.h"
 
+#include <stdlib.h>
 #include <string.h>
 
 #include "server/replicate/edits/backoff.h"
@@ -14,15 +15,15 @@
 #include "server/replicate/session.h"
 #include "slab/structure.h"
 
-#define MESSAGE_HEAD 20u
 #define REPORT_HEAD  24u
 #define REPORTS_BODY ((size_t)16 << 10)
 #define HELD_MAX     ((size_t)3 << 30)
 
 struct message {
 	uint64_t flags, epoch;
-	struct slice bytes;   /* of the record */
-	struct record record; /* its kind is 0 if there is none */
+	struct slice bytes;      /* of the record */
+	struct record record;    /* its kind is 0 if there is none */
+	struct structure *draft; /* that its slice has completed */
 };
 
 /* False if the message is incomplete. */
@@ -44,6 +45,7 @@ read_record(struct message *m)
 	struct slice rest = m->bytes;
 
 	m->record.kind = 0;
+	m->draft = NULL;
 	return rest.len == 0 ||
 	    (record_read(&rest, &m->record) && rest.len == 0 &&
 		(m->record.kind != RECORD_SET || m->record.value.len == m->record.size));
@@ -129,12 +131,24 @@ take_slice(struct replica_session *session, struct structure **draft, const stru
 	}
 }
 
-static void
-free_drafts(struct edit_receiver *e)
+static struct queued *
+take_held(struct edit_receiver *e)
 {
-	for (size_t at = 0; at < e->finished.len; at += sizeof(void *))
-		structure_draft_free((void *)(e->finished.data + at));
-	e->finished.len = 0;
+	struct queued *q = STAILQ_FIRST(&e->held);
+
+	if (q != NULL) {
+		STAILQ_REMOVE_HEAD(&e->held, entry);
+		e->held_bytes -= queued_size(&q->message.record);
+	}
+	return q;
+}
+
+/* Forgets all that has not been released. */
+static void
+discard(struct edit_receiver *e)
+{
+	for (struct queued *q; (q = take_held(e)) != NULL; free(q))
+		structure_draft_free(&q->message.draft);
 	parked_clear(&e->parked);
 	for (unsigned i = 0; i < JOB_CLASSES; i++)
 		structure_draft_free(&e->drafts[i]);
@@ -151,7 +165,7 @@ class_of(const struct message *m)
 /* Returns whether the record of M has to be applied to the store as well. That is so for the last
  * slice of a copy, and for one that has failed, because the older item must go. */
 static bool
-feed_drafts(struct replica_session *session, const struct message *m)
+feed_drafts(struct replica_session *session, struct message *m)
 {
 	struct edit_receiver *e = &session->receiver;
 	struct structure **draft = &e->drafts[class_of(m)];
@@ -165,106 +179,87 @@ feed_drafts(struct replica_session *session, const struct message *m)
 	take_slice(session, draft, &m->record);
 	if (*draft != NULL && !(m->record.flags & RECORD_LAST))
 		return false;
-	buffer_append(&e->finished, slice_of((const char *)draft, sizeof(void *)));
-	if (!e->finished.failed)
-		*draft = NULL;
+	m->draft = *draft;
+	*draft = NULL;
 	return true;
 }
 
 /* ---------------------------------------------------------------- applying */
 
-static void
-apply_message(struct replica_session *session, const struct frame *frame, const struct message *m,
-    size_t *finished)
-{
-	struct edit_receiver *e = &session->receiver;
-	struct released released = {.number = ++e->applied,
-	    .flags = m->flags,
-	    .epoch = m->epoch,
-	    .frame_epoch = frame->epoch};
-
-	if (m->flags & MESSAGE_RELEASE)
-		parked_release(session, message_point(m->flags), frame->epoch);
-	if (m->record.kind == 0)
-		return;
-	released.record = m->record;
-	if (m->record.kind == RECORD_SLICE) {
-		memcpy(&released.draft, e->finished.data + *finished, sizeof(void *));
-		*finished += sizeof(void *);
-	}
-	applier_put(session, &released);
-}
-
 /* Applies the held messages, and then LAST. */
 static void
-apply_held(struct replica_session *session, const struct frame *frame, const struct message *last)
+apply_held(struct replica_session *session, struct released *last)
 {
 	struct edit_receiver *e = &session->receiver;
-	struct slice held = slice_of(e->in.data, e->held);
-	size_t finished = 0;
-	struct message m;
+	const bool releases = last->flags & MESSAGE_RELEASE;
 
-	applier_begin(&e->applier, e->applied, e->held > 0 || (last->flags & MESSAGE_RELEASE));
-	while (take_message(&held, &m) && read_record(&m))
-		apply_message(session, frame, &m, &finished);
-	apply_message(session, frame, last, &finished);
-	applier_end(&e->applier);
-	ASSERT(finished == e->finished.len && e->applied == e->messages);
-	e->held = e->finished.len = 0;
-}
-
-/* M lies in E->in, behind the held messages. */
-static void
-hold(struct edit_receiver *e, const struct message *m)
-{
-	const size_t size = MESSAGE_HEAD + (m->record.kind != 0 ? m->bytes.len : 0);
-
-	if (m->record.kind != 0)
-		memmove(e->in.data + e->held, m->bytes.ptr - MESSAGE_HEAD, size);
-	else
-		memset(e->in.data + e->held, 0, size);
-	e->held += size;
-}
-
-/* Leaves M empty. False if memory is out. */
-static bool
-park(struct replica_session *session, struct message *m)
-{
-	struct edit_receiver *e = &session->receiver;
-	struct released parked = {
-	    .number = e->messages, .flags = m->flags, .epoch = m->epoch, .record = m->record};
-
-	if (m->record.kind == RECORD_SLICE) {
-		e->finished.len -= sizeof(void *);
-		memcpy(&parked.draft, e->finished.data + e->finished.len, sizeof(void *));
+	applier_begin(&e->applier, e->applied, last->number > e->applied + 1 || releases);
+	for (struct queued *q; (q = take_held(e)) != NULL;) {
+		q->message.frame_epoch = last->frame_epoch;
+		applier_take(session, q);
 	}
-	m->record.kind = 0;
-	return parked_add(session, &parked);
+	if (releases)
+		parked_release(session, message_point(last->flags), last->frame_epoch);
+	if (last->record.kind != 0)
+		applier_put(session, last);
+	applier_end(&e->applier);
+	e->applied = last->number;
+}
+
+/* M is copied for the applier now, because copying a large group at its end would be a long pause. */
+static bool
+hold(struct edit_receiver *e, struct released *m)
+{
+	struct queued *q = queued_new(m);
+
+	if (q == NULL) {
+		structure_draft_free(&m->draft);
+		return false;
+	}
+	if (STAILQ_EMPTY(&e->held))
+		STAILQ_INIT(&e->held);
+	STAILQ_INSERT_TAIL(&e->held, q, entry);
+	e->held_bytes += queued_size(&m->record);
+	return true;
+}
+
+/* Parks, holds or applies M. False if memory is out. */
+static bool
+dispatch(struct replica_session *session, struct released *m)
+{
+	if ((m->flags & MESSAGE_PARK) && m->record.kind != 0) {
+		if (!parked_add(session, m))
+			return false;
+		m->record.kind = 0;
+	}
+	if (m->flags & MESSAGE_MORE)
+		return m->record.kind == 0 || hold(&session->receiver, m);
+	apply_held(session, m);
+	return true;
 }
 
 static bool
 receive(struct replica_session *session, const struct frame *frame, struct message *m)
 {
 	struct edit_receiver *e = &session->receiver;
+	struct released released;
 
 	if (!read_record(m) || m->epoch > frame->epoch)
 		return false;
 	if (m->flags & MESSAGE_DISCARD) {
-		free_drafts(e);
-		e->held = 0;
+		discard(e);
 		e->applied = e->messages;
 	}
 	e->messages++;
 	if (!feed_drafts(session, m))
 		m->record.kind = 0;
-	if (e->finished.failed ||
-	    ((m->flags & MESSAGE_PARK) && m->record.kind != 0 && !park(session, m)))
-		return false;
-	if (m->flags & MESSAGE_MORE)
-		hold(e, m);
-	else
-		apply_held(session, frame, m);
-	return !e->reports.failed;
+	released = (struct released){.number = e->messages,
+	    .flags = m->flags,
+	    .epoch = m->epoch,
+	    .frame_epoch = frame->epoch,
+	    .record = m->record,
+	    .draft = m->draft};
+	return dispatch(session, &released) && !e->reports.failed;
 }
 
 bool
@@ -275,21 +270,22 @@ edit_receiver_take(struct replica_session *session, const struct frame *frame)
 	struct slice rest;
 	bool is_valid = true;
 
-	if (session->outgoing || frame->body.len == 0 || e->in.len + e->parked.bytes > HELD_MAX)
+	if (session->outgoing || frame->body.len == 0 ||
+	    e->in.len + e->held_bytes + e->parked.bytes > HELD_MAX)
 		return false;
 	buffer_append(&e->in, frame->body);
 	if (e->in.failed)
 		return false;
-	rest = slice_of(e->in.data + e->held, e->in.len - e->held);
+	rest = buffer_bytes(&e->in);
 	e->fence = takeover_enter(session->peer);
 	while (is_valid && take_message(&rest, &m))
 		is_valid = receive(session, frame, &m);
 	takeover_leave(session->peer);
 	if (!is_valid)
 		return false;
-	if (rest.ptr != e->in.data + e->held)
-		memmove(e->in.data + e->held, rest.ptr, rest.len);
-	e->in.len = e->held + rest.len;
+	if (rest.ptr != e->in.data)
+		memmove(e->in.data, rest.ptr, rest.len);
+	e->in.len = rest.len;
 	if (e->in.len == 0 && e->in.capacity > WIRE_BUFFER_KEPT)
 		buffer_fini(&e->in);
 	session->ack.messages = applier_position(session);
@@ -302,9 +298,8 @@ edit_receiver_take(struct replica_session *session, const struct frame *frame)
 void
 edit_receiver_fini(struct edit_receiver *e)
 {
-	free_drafts(e);
+	discard(e);
 	buffer_fini(&e->in);
-	buffer_fini(&e->finished);
 	buffer_fini(&e->reports);
 	*e = (struct edit_receiver){0};
 }

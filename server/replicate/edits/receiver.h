@@ -13,13 +13,13 @@
 struct structure;
 
 struct edit_receiver {
-	struct buffer in; /* HELD bytes of messages that wait for more, then an incomplete one */
-	size_t held;
+	struct buffer in;           /* an incomplete message */
+	STAILQ_HEAD(, queued) held; /* messages that wait for the end of their group */
+	size_t held_bytes;
 	uint64_t messages, applied;            /* APPLIED counts those in the applier too */
 	uint64_t fence;                        /* of takeover_enter, for the present frame */
 	struct structure *drafts[JOB_CLASSES]; /* their version is in stamp.seqno */
-	struct buffer finished; /* for each held slice, a pointer to its draft or NULL */
-	struct buffer reports;  /* not sent yet */
+	struct buffer reports;                 /* not sent yet */
 	struct parked parked;
 	struct applier applier;
 };

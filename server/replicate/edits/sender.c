@@ -13,10 +13,11 @@
 #include "server/replicate/refill.h"
 #include "server/replicate/session.h"
 
-#define FRAME_BYTES  ((size_t)32 << 10)
-#define TURN_BYTES   ((uint64_t)512 << 10) /* of the log in one turn, unless a job needs its end */
-#define LOCKED_BYTES ((uint64_t)8 << 10)   /* of the log in one hold of its lock */
-#define RETRY_US     200u
+#define FRAME_BYTES   ((size_t)32 << 10)
+#define TURN_BYTES    ((uint64_t)512 << 10) /* of the log in one turn, unless a job needs its end */
+#define LOCKED_BYTES  ((uint64_t)8 << 10)   /* of the log in one hold of its lock */
+#define RETRY_US      200u
+#define FRAME_REST_US 500u /* the longest wait between two frames of a large group */
 
 /* A link that has taken nothing for so long is tried only at ticks. */
 #define STUCK_US 1200000u
@@ -338,17 +339,20 @@ skip_lost(struct replica_session *session)
 
 /* ---------------------------------------------------------------- turns */
 
-/* A large group would fill the link in front of forwarded requests. It goes a frame at a time,
- * unless much is waiting behind it. */
+/* A large group would fill the link in front of forwarded requests. Each frame waits until the
+ * previous one has arrived, unless much is waiting behind it. */
 static uint64_t
 turn_bytes(const struct replica_session *session, uint64_t now)
 {
 	const struct edit_log *log = log_of(session);
+	const struct edit_sender *s = &session->sender;
 	const uint64_t end = load_relaxed(&log->large_end);
 
-	if (session->sender.taken < end && load_relaxed(&log->large_bytes) > TURN_BYTES &&
+	if (s->taken < end && load_relaxed(&log->large_bytes) > TURN_BYTES &&
 	    load_relaxed(&log->entries.head) < end + TURN_BYTES)
-		return FRAME_BYTES;
+		return s->received >= s->messages || now >= s->framed_at + FRAME_REST_US
+		    ? FRAME_BYTES
+		    : 0;
 	return copy_rest(session, now) == 0 ? UINT64_MAX : TURN_BYTES;
 }
 
