@@ -42,7 +42,7 @@ struct node {
 	uint8_t form;
 	uint8_t spills; /* a cell may have a blob */
 	uint16_t used;
-	uint16_t is_saved; /* the undo log has all of it */
+	uint16_t saved; /* how much of it a long undo log has (undo.c) */
 	char data[];
 };
 

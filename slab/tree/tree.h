@@ -128,7 +128,7 @@ struct undo_record {
 	size_t len; /* 0: the node AT is new */
 };
 
-/* A longer log saves whole nodes, each once, so it grows with the tree and not with the edits. */
+/* A longer log saves each node only a few times, so it grows with the tree and not with the edits. */
 #define UNDO_LONG ((size_t)128 << 10)
 
 static ALWAYS_INLINE void
@@ -174,7 +174,7 @@ void node_drop(struct tree *t, struct node *n, uint32_t nodes);
 /* Restores all nodes. New nodes become spare. */
 void undo_all(struct tree *t);
 
-/* Clears IS_SAVED in all nodes and empties the log. The caller still holds the stripe. */
+/* Clears SAVED in all nodes and empties the log. The caller still holds the stripe. */
 void undo_unmark(struct tree *t);
 
 /* Makes the edits final, and frees the dropped nodes. The caller holds no stripe. */

@@ -11,6 +11,11 @@
 /* At each level, a step saves a few nodes and the parents of their children. */
 #define UNDO_PER_LEVEL ((size_t)8 * NODE_SIZE_MAX)
 
+/* For node.saved. A leaf adds to SAVED_SLOTS what its overwritten values take of the log. */
+#define SAVED_SLOTS     1u
+#define SAVED_CELLS_MAX 256u
+#define SAVED_WHOLE     UINT16_MAX
+
 static void
 spare_push(struct structure *s, uint32_t ref)
 {
@@ -91,20 +96,41 @@ node_around(const struct store *st, char *at)
 	return (struct node *)(void *)(at - in_page % st->classes[st->node_class].chunk_size);
 }
 
-/* Other threads use the fields between HEAP and FORM, so those are left out. */
+/* Saves the first END bytes of NODE, without those between HEAP and FORM, which other threads use. */
+static void
+save_front(struct tree *t, struct node *node, size_t end, uint16_t saved)
+{
+	const size_t rest = offsetof(struct node, form);
+
+	undo_append(t, &node->count, sizeof(node->count));
+	undo_append(t, &node->heap, sizeof(node->heap));
+	undo_append(t, (char *)node + rest, end - rest);
+	store_relaxed(&node->saved, saved);
+}
+
+/* Most edits of a leaf write only to its slots and its gap, which needs no saving. The gap grows
+ * into the cells only when they are compacted, and that saves the whole leaf. */
 void
 undo_save_node(struct tree *t, void *at, size_t n)
 {
 	struct node *node = node_around(t->store, at);
-	const size_t rest = offsetof(struct node, form);
+	const bool is_leaf = node->form == NODE_LEAF;
+	const size_t offset = (size_t)((char *)at - (char *)node);
 
 	if (at == &node->parent || at == &node->next) {
 		undo_append(t, at, n);
-	} else if (!node->is_saved) {
-		undo_append(t, &node->count, sizeof(node->count));
-		undo_append(t, &node->heap, sizeof(node->heap));
-		undo_append(t, (char *)node + rest, t->store->node_size - rest);
-		store_relaxed(&node->is_saved, (uint16_t)1);
+		return;
+	}
+	if (is_leaf && node->saved == 0)
+		save_front(t, node, NODE_HEADER + node->count * SLOT_BYTES, SAVED_SLOTS);
+	if (node->saved == SAVED_WHOLE || (is_leaf && offset + n <= node->heap))
+		return;
+	if (is_leaf && offset >= node->heap && node->saved + n < SAVED_CELLS_MAX) {
+		undo_append(t, at, n);
+		store_relaxed(
+		    &node->saved, (uint16_t)(node->saved + n + sizeof(struct undo_record)));
+	} else {
+		save_front(t, node, t->store->node_size, SAVED_WHOLE);
 	}
 }
 
@@ -137,7 +163,7 @@ node_new(struct tree *t, enum node_form form, uint32_t parent)
 	store_relaxed(&n->form, (uint8_t)form);
 	store_relaxed(&n->spills, (uint8_t)0);
 	store_relaxed(&n->used, (uint16_t)0);
-	store_relaxed(&n->is_saved, (uint16_t)0);
+	store_relaxed(&n->saved, (uint16_t)0);
 	store_release(&n->kind, (uint16_t)CHUNK_NODE);
 	t->head.nodes++;
 	return n;
@@ -177,7 +203,7 @@ void
 undo_unmark(struct tree *t)
 {
 	while (t->undo.len > 0)
-		store_relaxed(&node_around(t->store, undo_pop(t).at)->is_saved, (uint16_t)0);
+		store_relaxed(&node_around(t->store, undo_pop(t).at)->saved, (uint16_t)0);
 }
 
 void

@@ -248,6 +248,48 @@ Test(structure, deep_trees)
 	cr_assert(evictions == 0 && refusals == 0);
 }
 
+/* Mostly one kind of edit, so that some leaves are saved only in part. */
+static void
+edit_widely(struct structure *s, unsigned kind)
+{
+	for (unsigned n = kind == 0 ? 9000 : 1500; n > 0; n--) {
+		const uint32_t rank = below(s->count);
+		const unsigned what = below(8) > 0 ? kind : below(3);
+
+		if (what == 0)
+			structure_set_value(
+			    s, rank, slice_of(noise + n, structure_value_len(s, rank)));
+		else if (what == 1)
+			structure_remove(s, rank, 1);
+		else
+			structure_insert(s, rank, NOTHING, slice_of(noise + n, 9), NOTHING);
+	}
+}
+
+Test(structure, a_long_change_is_undone)
+{
+	struct store_key key;
+	struct structure s;
+
+	st = make_store((struct store_options){.memory_limit = 32u << 20});
+	key = key_of(st, 2);
+	structure_init(&s, st, &key, NOTHING, STORE_HASH);
+	for (unsigned round = 0; round < 9; round++) {
+		ASSERT(structure_open(&s, STRUCTURE_WRITE) == STRUCTURE_OK);
+		while (s.count < MODEL_MAX)
+			put(&s, 2, &models[2], below(1u << 20));
+		while (s.count > MODEL_MAX - 500)
+			cut(&s, &models[2], below(s.count), 1);
+		ASSERT(structure_close(&s) == STRUCTURE_OK);
+		ASSERT(structure_open(&s, STRUCTURE_WRITE) == STRUCTURE_OK);
+		edit_widely(&s, round % 3);
+		structure_cancel(&s);
+		structure_fini(&s);
+		verify(st, 2);
+		store_check(st);
+	}
+}
+
 Test(structure, under_eviction)
 {
 	run((struct store_options){.memory_limit = 1u << 20, .by_page = true}, 700);

@@ -4,6 +4,7 @@
 #include "proto/resp/number.h"
 #include "server/resp/types/collection.h"
 #include "server/resp/types/members.h"
+#include "server/resp/types/prefetch.h"
 
 /* ---------------------------------------------------------------- reading */
 
@@ -142,8 +143,11 @@ hset_body(struct collection *k, void *state UNUSED)
 	const struct resp_call *call = k->call;
 	uint32_t added = 0;
 
-	for (uint32_t i = 2; i < call->argc && !structure_has_failed(&k->s); i += 2)
+	for (uint32_t i = 2; i < call->argc && !structure_has_failed(&k->s); i += 2) {
+		if (prefetch_is_due(&k->s, i, 2))
+			prefetch_arguments(call, &k->s, i, 2);
 		added += members_put(&k->s, call->argv[i], call->argv[i + 1]);
+	}
 	if (call->row == resp_row(OP_RESP_HMSET))
 		resp_ok(k->conn);
 	else

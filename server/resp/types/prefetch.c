@@ -77,3 +77,17 @@ prefetch_members(const struct resp_call *call, const struct structure *s)
 	if (n > 1)
 		structure_look_ahead(s, words, n);
 }
+
+void
+prefetch_arguments(
+    const struct resp_call *call, const struct structure *s, uint32_t i, uint32_t step)
+{
+	uint64_t words[STRUCTURE_AHEAD_MAX];
+	char prefix[MEMBERS_PREFIX];
+	unsigned n = 0;
+
+	for (; i < call->argc && n < STRUCTURE_AHEAD_MAX; i += step)
+		words[n++] = structure_word(members_prefix(prefix, call->argv[i]), call->argv[i]);
+	if (n > 1)
+		structure_look_ahead(s, words, n);
+}

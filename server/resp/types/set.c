@@ -2,6 +2,7 @@
 #include "server/resp/types/collection.h"
 #include "server/resp/types/members.h"
 #include "server/resp/types/pops.h"
+#include "server/resp/types/prefetch.h"
 
 /* ---------------------------------------------------------------- reading */
 
@@ -72,8 +73,11 @@ sadd_body(struct collection *k, void *state UNUSED)
 {
 	uint32_t added = 0;
 
-	for (uint32_t i = 2; i < k->call->argc && !structure_has_failed(&k->s); i++)
+	for (uint32_t i = 2; i < k->call->argc && !structure_has_failed(&k->s); i++) {
+		if (prefetch_is_due(&k->s, i, 1))
+			prefetch_arguments(k->call, &k->s, i, 1);
 		added += members_put(&k->s, k->call->argv[i], SLICE_LITERAL(""));
+	}
 	resp_integer(k->conn, added);
 }
 

@@ -3,6 +3,7 @@
 
 #include "proto/resp/double.h"
 #include "server/resp/types/collection.h"
+#include "server/resp/types/prefetch.h"
 #include "server/resp/types/zset/zset.h"
 
 /* ---------------------------------------------------------------- ZADD and ZINCRBY */
@@ -73,6 +74,23 @@ changes(struct zset_place place, double score)
 	return !place.found || islessgreater(score, place.score);
 }
 
+/* Fetches both entries of the members whose scores are at I, I + 2 and so on. */
+static void
+prefetch_additions(const struct collection *k, uint32_t i)
+{
+	uint64_t words[STRUCTURE_AHEAD_MAX] = {0};
+	char prefix[ZSET_PREFIX];
+	unsigned n = 0;
+	double score;
+
+	prefetch_arguments(k->call, &k->s, i + 1, 2);
+	for (; i < k->call->argc && n < STRUCTURE_AHEAD_MAX; i += 2)
+		if (resp_parse_double(k->call->argv[i], &score))
+			words[n++] = structure_word(
+			    zset_prefix(prefix, zset_order(score)), SLICE_LITERAL(""));
+	structure_look_ahead(&k->s, words, n);
+}
+
 static void
 add_body(struct collection *k, void *state)
 {
@@ -83,6 +101,8 @@ add_body(struct collection *k, void *state)
 	for (uint32_t i = a->first; i < k->call->argc && !structure_has_failed(&k->s); i += 2) {
 		const struct zset_place place = zset_find(&k->s, argv[i + 1]);
 
+		if (prefetch_is_due(&k->s, i, 2))
+			prefetch_additions(k, i);
 		if (i > a->first)
 			(void)resp_parse_double(argv[i], &a->score);
 		if (allows(a->options, place, a->score) && changes(place, a->score)) {

@@ -177,11 +177,29 @@ zset_remove(struct structure *s, struct slice member)
 	return true;
 }
 
+/* Fetches the entries by hash of up to N members, whose entries by score begin at FIRST. */
+static void
+prefetch_ranks(struct structure *s, uint32_t first, uint32_t n)
+{
+	uint64_t words[STRUCTURE_AHEAD_MAX];
+	char prefix[MEMBERS_PREFIX];
+	unsigned i = 0;
+
+	for (; i < n && i < STRUCTURE_AHEAD_MAX; i++) {
+		const struct slice member = split_key(structure_key(s, first + i), NULL);
+
+		words[i] = structure_word(members_prefix(prefix, member), member);
+	}
+	structure_look_ahead(s, words, i);
+}
+
 void
 zset_remove_ranks(struct structure *s, uint32_t rank, uint32_t n)
 {
 	uint32_t first = s->is_tree ? s->count / 2 + rank : rank;
 
+	if (s->is_tree && n > 1)
+		prefetch_ranks(s, first, n);
 	for (uint32_t i = 0; s->is_tree && i < n && !structure_has_failed(s); i++) {
 		uint32_t entry;
 
