@@ -1,5 +1,6 @@
 /* t/journal/test_groups.c: groups and stored trees at a crash, case by case. */
 #include <criterion/criterion.h>
+#include <errno.h>
 
 #include "t/journal/rig.h"
 
@@ -47,7 +48,7 @@ sync_without_saver(void)
 
 /* The group changes the keys 0 and 1. Another client's writes then fill several segments. */
 static void
-open_group(void)
+open_group_without_snapshot(void)
 {
 	rig_start(&rig);
 	set(0, 1);
@@ -58,6 +59,12 @@ open_group(void)
 	journal_group_leave(NULL);
 	for (uint32_t id = 1; id <= 40; id++)
 		set(2, id);
+}
+
+static void
+open_group(void)
+{
+	open_group_without_snapshot();
 	journal_snapshot(rig.journal);
 	rig_sync(&rig);
 }
@@ -99,6 +106,31 @@ Test(groups, do_not_bring_back_what_they_have_evicted)
 	cr_assert(id_of(1) == 1 && id_of(2) == 0);
 }
 
+static struct journal_disk working_disk;
+static int reads_until_error;
+
+static ssize_t
+read_with_one_error(struct journal_disk *disk, int fd, char *to, size_t len, uint64_t offset)
+{
+	return reads_until_error-- == 0 ? -EIO : working_disk.read(disk, fd, to, len, offset);
+}
+
+Test(groups, are_not_undone_by_a_read_error)
+{
+	for (int reads = 0; reads_until_error <= 0; reads++) {
+		open_group_without_snapshot();
+		journal_group_end(&group);
+		rig_end(&rig, RIG_STOP);
+		working_disk = rig.disk.calls;
+		rig.disk.calls.read = read_with_one_error;
+		reads_until_error = reads;
+		rig_start(&rig);
+		cr_assert(id_of(0) == 0 && id_of(1) != 1, "stale after an error in read %d", reads);
+		end();
+		begin();
+	}
+}
+
 /* Returns the id of the tree, which has the key 0. */
 static uint32_t
 start_with_tree(enum journal_sync sync)
@@ -128,6 +160,39 @@ Test(trees, need_no_copy_to_survive_a_rename)
 	sync_without_saver();
 	rig_restart(&rig, RIG_POWER_LOSS);
 	cr_assert(id_of(0) == 0 && id_of(1) == id);
+}
+
+/* The walk sees only the previous name, which is gone when the saver wants to copy the tree. */
+Test(trees, survive_a_rename_during_a_snapshot)
+{
+	const uint32_t id = start_with_tree(JOURNAL_SYNC_SECOND);
+
+	journal_snapshot(rig.journal);
+	while (rig.journal->saver.items == 0)
+		cr_assert(saver_step(rig.journal));
+	rename_in_group();
+	journal_group_end(&group);
+	rig.journal->saver.walked = true; /* wherever the new name lies in the index */
+	while (saver_step(rig.journal))
+		continue;
+	sync_without_saver();
+	rig_restart(&rig, RIG_POWER_LOSS);
+	cr_assert_eq(id_of(1), id);
+}
+
+Test(trees, survive_a_snapshot_while_they_have_no_name)
+{
+	const uint32_t id = start_with_tree(JOURNAL_SYNC_ALWAYS);
+	struct rig_key k;
+
+	(void)journal_group_enter(&group);
+	journal_move_begin(rig_key(&rig, &k, 0));
+	rig_delete(&rig, 0);
+	journal_group_leave(NULL);
+	journal_snapshot(rig.journal);
+	rig_sync(&rig);
+	rig_restart(&rig, RIG_POWER_LOSS);
+	cr_assert_eq(id_of(0), id);
 }
 
 Test(trees, survive_a_flush_of_their_previous_name)
