@@ -406,8 +406,8 @@ static void
 begin_logging(struct load *l)
 {
 	struct journal *j = l->journal;
-	const bool needs_snapshot =
-	    l->end != 0 && (l->needs_snapshot || l->damaged || l->replay.has_gap);
+	const bool needs_snapshot = l->end != 0 &&
+	    (l->needs_snapshot || l->damaged || l->replay.has_gap || l->replay.has_undone_copy);
 
 	j->written = (struct mark){.place = l->end,
 	    .as_of = journal_now(j),
@@ -418,12 +418,12 @@ begin_logging(struct load *l)
 	if (l->replay.has_gap)
 		j->note_len = 0;
 	j->note_is_doubtful = j->note_len > 0 && !is_clean(l);
+	/* Even before a snapshot: a crash during its clean-up leaves a tail of the old log. */
+	log_drops(l);
 	j->snapshot_wanted = needs_snapshot;
 	if (needs_snapshot)
 		log_notice(
 		    "journal: saving a snapshot, because the log has items that were not loaded");
-	else
-		log_drops(l);
 	journal_settle(j);
 	if (j->broken ||
 	    (j->syncer.run_synced && j->synced.position == journal_position(j) &&

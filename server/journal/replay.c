@@ -202,6 +202,19 @@ apply_keyless(struct replay *r, const struct logfile_record *record)
 	return true;
 }
 
+/* The saver's copy has no group. It would count once the group's older segment is deleted. */
+static bool
+is_withheld(struct replay *r, const struct store_key *key, const struct logfile_record *record)
+{
+	if (!lookahead_withholds(r->ahead, record, key->hash))
+		return false;
+	if (record->group == 0) {
+		key_list_add(&r->drops, record->key);
+		r->has_undone_copy = true;
+	}
+	return true;
+}
+
 /* A flush mark ends the batch, because an earlier record may move a tree out of its reach. */
 static bool
 replay_batch(struct replay *r, struct slice *bytes)
@@ -227,8 +240,7 @@ replay_batch(struct replay *r, struct slice *bytes)
 	if (n > 0)
 		store_prepare(r->store, keys, n);
 	for (unsigned i = 0; i < n; i++)
-		if (likely(!r->ahead->at_end) ||
-		    !lookahead_withholds(r->ahead, &records[i], keys[i].hash))
+		if (likely(!r->ahead->at_end) || !is_withheld(r, &keys[i], &records[i]))
 			apply(r, &keys[i], &records[i]);
 	return mark == NULL || apply_flush_mark(r, mark);
 }

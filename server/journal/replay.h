@@ -17,9 +17,10 @@ struct replay {
 	struct store *store;
 	struct lookahead *ahead;
 	uint32_t now;
-	bool has_gap; /* the items lack changes, none of which was acknowledged */
+	bool has_gap;         /* the items lack changes, none of which was acknowledged */
+	bool has_undone_copy; /* the saver has logged a value of an unfinished group */
 
-	/* Keys that the log has and the store may lack, because of -m or -I. */
+	/* Keys that the log has and the store may lack: because of -m, -I or an unfinished group. */
 	struct key_list drops;
 
 	/* The value whose parts are arriving, if KEY_LEN is above 0. */

@@ -106,6 +106,51 @@ Test(groups, do_not_bring_back_what_they_have_evicted)
 	cr_assert(id_of(1) == 1 && id_of(2) == 0);
 }
 
+/* The group's records are in the first segment, and the saver's copies of its values in a later one. */
+static void
+crash_after_copies_of_an_open_group(void)
+{
+	rig_start(&rig);
+	set(1, 1);
+	(void)journal_group_enter(&group);
+	set(0, 2);
+	set(1, 2);
+	journal_group_leave(NULL);
+	for (uint32_t id = 1; id <= 40; id++)
+		set(2, id);
+	journal_snapshot(rig.journal);
+	rig_sync(&rig);
+	rig_end(&rig, RIG_POWER_LOSS);
+	group = (struct journal_group){0};
+}
+
+Test(groups, stay_undone_when_a_full_disk_drops_their_segment)
+{
+	crash_after_copies_of_an_open_group();
+	rig_start(&rig);
+	rig_delete(&rig, 0);
+	(void)segments_drop_oldest(rig.journal);
+	rig_restart(&rig, RIG_STOP);
+	cr_assert(id_of(0) == 0 && id_of(1) != 2);
+}
+
+Test(groups, stay_undone_after_a_crash_during_the_next_start)
+{
+	bool has_crashed = true;
+
+	for (uint64_t call = 1; has_crashed; call++) {
+		rig.options.sync = JOURNAL_SYNC_ALWAYS;
+		crash_after_copies_of_an_open_group();
+		rig.disk.crash_at = call;
+		rig_start(&rig);
+		has_crashed = rig.disk.dead;
+		rig_restart(&rig, RIG_KILL);
+		cr_assert(id_of(0) == 0 && id_of(1) == 1, "crash in call %d", (int)call);
+		end();
+		begin();
+	}
+}
+
 static struct journal_disk working_disk;
 static int reads_until_error;
 
