@@ -192,6 +192,18 @@ Test(scripts, leave_nothing_for_the_next)
 	ALL_GIVE("0.123\r", "return cjson.encode(0.123)");
 }
 
+Test(scripts, encode_equal_tables_alike)
+{
+	static const char json[] = "{\"a\":[2,1,{},{\"x\":[3],\"y\":\"},\\\"[\\\\\"}],\"b\":1,"
+				   "\"c\":{\"k\":null},\"d\":2,\"e\":3,\"f\":4,\"g\":5}";
+
+	start(0);
+	eval(me, "local g, c, e = 'g', 'c', 'e' return cjson.encode(cjson.decode(KEYS[1]))", json);
+	expect(me, json, "cjson");
+	ALL_GIVE("\x85\xa1p\1\xa1q\x82\xa1x\2\xa1y\3\xa1r\4\xa1s\5\xa1t\6",
+	    "return cmsgpack.pack{s = 5, q = {y = 3, x = 2}, t = 6, p = 1, r = 4}");
+}
+
 /* ---------------------------------------------------------------- locks */
 
 Test(reach, is_evident_for_locks_and_limiters)

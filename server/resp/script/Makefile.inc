@@ -11,6 +11,7 @@ if HAVE_LUA
 server_resp_libresp_a_SOURCES += \
 	server/resp/script/lua/api.c \
 	server/resp/script/lua/convert.c \
+	server/resp/script/lua/fields.c \
 	server/resp/script/lua/heap.c \
 	server/resp/script/lua/impl.h \
 	server/resp/script/lua/json.c \

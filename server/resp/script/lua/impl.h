@@ -118,6 +118,14 @@ void vm_need(struct vm *vm, size_t n);
 /* Appends N bytes to vm->scratch, for the caller to write. */
 char *scratch_extend(struct vm *vm, size_t n);
 
+/* ---------------------------------------------------------------- fields.c */
+
+/* Notes that a field begins at the end of vm->scratch. STARTS is the positive index of a table. */
+void fields_begin_next(lua_State *lua, int starts);
+
+/* Pops that table, and sorts its fields by their bytes. It needs three slots on the stack. */
+void fields_sort(lua_State *lua);
+
 /* ---------------------------------------------------------------- convert.c */
 
 /* Pushes the value of the next reply in *REPLY. */

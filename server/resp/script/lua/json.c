@@ -57,6 +57,54 @@ measure(lua_State *lua, size_t *size, int depth) /* NOLINT(misc-no-recursion) */
 	lua_pop(lua, 1);
 }
 
+/* The length of JSON up to and with its next sign that is not in a string. */
+static size_t
+through_sign(struct slice json)
+{
+	bool is_quoted = false;
+
+	for (size_t i = 0; i < json.len; i++) {
+		const char c = json.ptr[i];
+
+		if (!is_quoted && (c == ',' || c == '{' || c == '}' || c == '[' || c == ']'))
+			return i + 1;
+		is_quoted ^= c == '"';
+		i += c == '\\';
+	}
+	return json.len;
+}
+
+/* Pushes JSON, which the library has written, with sorted objects. Meanwhile the stack has a table for
+ * each open object, and nil for each open array. Every field ends with a comma until it is sorted. */
+static void
+push_sorted(lua_State *lua, struct slice json)
+{
+	struct vm *vm = vm_of(lua);
+
+	for (vm->scratch_len = 0; json.len > 0;) {
+		const size_t n = through_sign(json);
+		const char sign = json.ptr[n - 1];
+
+		memcpy(scratch_extend(vm, n), json.ptr, n);
+		slice_advance(&json, n);
+		luaL_checkstack(lua, 4, "cjson");
+		if (sign == '[') {
+			lua_pushnil(lua);
+		} else if (sign == ']') {
+			lua_pop(lua, 1);
+		} else if (sign == '{') {
+			lua_createtable(lua, 4, 0);
+		} else if (sign == '}') {
+			vm->scratch[vm->scratch_len - 1] = ',';
+			fields_sort(lua);
+			vm->scratch[vm->scratch_len - 1] = '}';
+		}
+		if ((sign == '{' || sign == ',') && lua_istable(lua, -1))
+			fields_begin_next(lua, lua_gettop(lua));
+	}
+	lua_pushlstring(lua, vm->scratch, vm->scratch_len);
+}
+
 static int
 encode(lua_State *lua)
 {
@@ -65,7 +113,10 @@ encode(lua_State *lua)
 	luaL_argcheck(lua, lua_gettop(lua) == 1, 1, "expected 1 argument");
 	lua_pushvalue(lua, 1);
 	measure(lua, &size, 1);
-	return call_cjson(lua);
+	(void)call_cjson(lua);
+	if (strchr(lua_tostring(lua, 1), '{') != NULL)
+		push_sorted(lua, check_slice(lua, 1));
+	return 1;
 }
 
 static int

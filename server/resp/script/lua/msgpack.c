@@ -85,7 +85,7 @@ pack_table(lua_State *lua, int depth)
 	unsigned n = 0;
 	double last = 0;
 
-	luaL_checkstack(lua, 4, "cmsgpack");
+	luaL_checkstack(lua, 6, "cmsgpack");
 	for (lua_pushnil(lua); lua_next(lua, -2); lua_pop(lua, 1), n++) {
 		const double key = lua_type(lua, -2) == LUA_TNUMBER ? lua_tonumber(lua, -2) : 0;
 
@@ -103,11 +103,14 @@ pack_table(lua_State *lua, int depth)
 		}
 		return;
 	}
-	for (lua_pushnil(lua); lua_next(lua, -2);) {
+	lua_createtable(lua, (int)n, 0);
+	for (lua_pushnil(lua); lua_next(lua, -3);) {
+		fields_begin_next(lua, lua_gettop(lua) - 2);
 		lua_pushvalue(lua, -2);
 		pack_value(lua, depth);
 		pack_value(lua, depth);
 	}
+	fields_sort(lua);
 }
 
 /* Pops the value. */
