@@ -96,6 +96,9 @@ parse(struct conn *c, struct slice window, struct command *cmd, struct parse_err
 		return result;
 	if (likely(row->first < cmd->resp.kept && !resp_row_is_movable(row)))
 		name_key(c, cmd, cmd->resp.words[row->first]);
+	else if (row->last == RESP_NUMKEYS && row->first < cmd->resp.kept &&
+	    resp_row_keys(row, cmd->resp.words, cmd->resp.argc).count > 0)
+		name_key(c, cmd, cmd->resp.words[row->first]);
 	else if (resp_is_inline(window))
 		name_inline_key(c, cmd);
 	else
