@@ -16,6 +16,7 @@ bench_libbench_a_SOURCES = \
 	bench/random.h \
 	bench/replay.c \
 	bench/scan.c bench/scan.h \
+	bench/shards.c bench/shards.h \
 	bench/source.c bench/source.h \
 	bench/tally.h \
 	bench/tls.c bench/tls.h \
@@ -25,7 +26,7 @@ bench_libbench_a_SOURCES = \
 	bench/wire.h \
 	bench/zipf.c bench/zipf.h
 
-LIBS_BENCH = bench/libbench.a net/libnet.a $(LIBS_AUTH) $(ZSTD_LIBS) -lm
+LIBS_BENCH = bench/libbench.a $(LIBS_NET) $(LIBS_AUTH) $(ZSTD_LIBS) -lm
 
 bin_PROGRAMS += ringbench
 ringbench_SOURCES = bench/report.c bench/report.h bench/ringbench.c
@@ -57,6 +58,7 @@ EXTRA_DIST += \
 	bench/clusters.py \
 	bench/compare \
 	bench/connections \
+	bench/cost.py \
 	bench/density \
 	bench/failover \
 	bench/hitratio \
@@ -66,5 +68,6 @@ EXTRA_DIST += \
 	bench/persistence \
 	bench/persistent.py \
 	bench/redis \
+	bench/setups.py \
 	bench/structures \
 	bench/scaling

@@ -3,6 +3,7 @@
 Servers listen on 127.0.0.1 on a free port, run on one set of cores, the generator on another."""
 
 import argparse
+import dataclasses
 import json
 import math
 import os
@@ -10,16 +11,41 @@ import resource
 import shlex
 import shutil
 import socket
+import ssl
 import statistics
 import subprocess
 import sys
 import tempfile
 import time
 from pathlib import Path
+from typing import NoReturn
 
 CORES = sorted(os.sched_getaffinity(0))
 CONNECTIONS = min(16000, resource.getrlimit(resource.RLIMIT_NOFILE)[1] - 1000)
 FLOORS = ("floor-epoll", "floor-uring")
+
+
+@dataclasses.dataclass(frozen=True)
+class Workload:
+    title: str
+    size: int  # of a value
+    ratio: str  # gets to sets
+    rate: int  # req/s that three nodes on one core sustain with ease
+    depth: int = 1
+    multi: int = 1
+
+    def options(self) -> str:
+        return f"-v {self.size} -R {self.ratio} -d {self.depth} -m {self.multi}"
+
+
+# The workloads that bench/cluster and bench/compare share.
+STANDARD = {
+    "nopipe-32": Workload("no pipeline, 32 B, 90 % gets", 32, "9:1", 10000),
+    "depth32-32": Workload("gets of 32 B, depth 32", 32, "1:0", 80000, depth=32),
+    "multi50-100": Workload("multi-get of 50, 100 B", 100, "1:0", 1500, multi=50),
+    "depth16-set-1k": Workload("sets of 1 KB, depth 16", 1024, "0:1", 20000, depth=16),
+}
+STANDARD_KEYS = 500000
 
 
 def plain_arguments(text: str | None) -> argparse.ArgumentParser:
@@ -76,14 +102,14 @@ class Bench:
                 sys.exit(f"{name}: no such server; known are {', '.join(self.commands)}")
         self.names = [n for n in self.names if self.exists(n)]
 
-    def known_commands(self):
+    def known_commands(self, build=None):
         user = "-u root" if os.geteuid() == 0 else ""
         common = "-l 127.0.0.1 -p {port} -t {threads} -m {memory} -c {connections}"
         floor = f"{self.build}/bench/floor --port {{port}}"
         if self.certificate:
             common += " -Z -o ssl_chain_cert={certificate},ssl_key={certificate}"
             floor += " --tls {certificate}"
-        ringcached = f"{self.build}/ringcached {user} {common}"
+        ringcached = f"{build or self.build}/ringcached {user} {common}"
         return {
             "ringcached": ringcached,
             "ringcached-event": ringcached + " --io=event",
@@ -116,7 +142,7 @@ class Bench:
         command = [
             "taskset", "-c", cores or self.load_cores,
             str(self.build / "ringbench"), "--json", "--quiet",
-            "--server", f"127.0.0.1:{server.port}", "--server-pid", str(server.pid),
+            "--server", f"127.0.0.1:{server.port}", "--server-pid", ",".join(map(str, server.pids)),
             *(("--ca", self.certificate) if self.certificate else ()),
             *(str(o) for o in options),
         ]  # fmt: skip
@@ -131,6 +157,14 @@ class Bench:
         if server.name not in FLOORS:
             return self.run(server, "--prefill-only", *options)
         return None
+
+
+def make_secret(folder):
+    """Returns the path of a new secret for a cluster."""
+    secret = Path(folder, "secret")
+    secret.touch(0o600)
+    secret.write_text(os.urandom(16).hex() + "\n")
+    return secret
 
 
 def make_certificate(folder):
@@ -154,6 +188,8 @@ class Server:
             ["taskset", "-c", cores, *filled], stdout=self.log, stderr=self.log
         )
         self.pid = self.process.pid
+        self.pids = [self.pid]
+        self.tls = ssl.create_default_context(cafile=values["certificate"]) if values.get("certificate") else None
         try:
             self.wait_ready()
         except BaseException:
@@ -172,7 +208,7 @@ class Server:
                 time.sleep(0.05)
         self.give_up("does not listen")
 
-    def give_up(self, why):
+    def give_up(self, why: str) -> NoReturn:
         """Ends the comparison with what the server said."""
         self.log.seek(0)
         sys.exit(f"{self.name}: {why}\n{self.log.read().decode(errors='replace')}")
@@ -180,7 +216,8 @@ class Server:
     def stats(self, name=""):
         """The reply to stats as a dictionary."""
         found = {}
-        with socket.create_connection(("127.0.0.1", self.port), 10) as connection:
+        plain = socket.create_connection(("127.0.0.1", self.port), 10)
+        with self.tls.wrap_socket(plain, server_hostname="127.0.0.1") if self.tls else plain as connection:
             connection.sendall(f"stats {name}".strip().encode() + b"\r\n")
             with connection.makefile("r", encoding="latin-1") as lines:
                 for line in lines:

@@ -198,10 +198,22 @@ resp_set(const struct encoder *e, char *p, const struct op *op)
 }
 
 static char *
+resp_mget(const struct encoder *e, char *p, const struct op *op)
+{
+	p = number_format_u64(put_literal(p, "*"), op->count + 1);
+	p = put_literal(p, "\r\n$4\r\nMGET");
+	for (uint32_t i = 0; i < op->count; i++)
+		p = put_key(e, resp_bulk(p, key_size_at(e, op, i)), op, i);
+	return put_literal(p, "\r\n");
+}
+
+static char *
 resp_op(const struct encoder *e, char *p, const struct op *op)
 {
 	if (op->kind == OP_SET)
 		return resp_set(e, p, op);
+	if (op->count > 1)
+		return resp_mget(e, p, op);
 	p = op->kind == OP_GET ? put_literal(p, "*2\r\n$3\r\nGET")
 			       : put_literal(p, "*2\r\n$3\r\nDEL");
 	return put_literal(put_key(e, resp_bulk(p, op->key_size), op, 0), "\r\n");

@@ -20,7 +20,7 @@ size_t encode_bound(const struct op *op);
 
 /* Writes OP at P; returns the end.
  *
- * A multi-get is one line in text, quiet gets and a no-op behind them in meta and binary. */
+ * A multi-get is one line in text, MGET in RESP, quiet gets and a no-op behind them in meta and binary. */
 char *encode_op(const struct encoder *e, char *p, const struct op *op);
 
 #endif

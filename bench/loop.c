@@ -24,9 +24,13 @@ open_conn(struct loop *l, struct conn *c, uint32_t depth)
 {
 	const struct options *o = l->options;
 	struct epoll_event event = {.events = EPOLLIN, .data.ptr = c};
+	const struct shards *shards = l->control->shards;
+	const struct shard *shard = NULL;
 	struct channel link;
 
-	if (!link_open(&link, l->control->address))
+	if (shards->count > 0)
+		shard = &shards->nodes[(l->conn_count * o->threads + l->number) % shards->count];
+	if (!link_open(&link, shard != NULL ? &shard->address : l->control->address))
 		return false;
 	if (epoll_ctl(l->epoll, EPOLL_CTL_ADD, link.fd, &event) < 0) {
 		fprintf(stderr, "ringbench: cannot watch a connection: %s\n", strerror(errno));
@@ -34,6 +38,7 @@ open_conn(struct loop *l, struct conn *c, uint32_t depth)
 		return false;
 	}
 	conn_init(c, link, depth, o->wire, o->multi > 1);
+	c->shard = shard;
 	return true;
 }
 
@@ -121,7 +126,7 @@ next_op(struct loop *l, struct conn *c, struct op *op)
 		l->exhausted = true;
 		return false;
 	}
-	if (!l->next(l->source, op)) {
+	if (!l->next(l->source, c->shard, op)) {
 		l->exhausted = true;
 		return false;
 	}

@@ -18,6 +18,7 @@
 #include "bench/conn.h"
 #include "bench/net.h"
 #include "bench/options.h"
+#include "bench/shards.h"
 #include "bench/tally.h"
 #include "bench/trace.h"
 
@@ -32,6 +33,7 @@ struct control {
 	const struct options *options;
 	const struct content *content;
 	const struct address *address;
+	const struct shards *shards;
 };
 
 /* The trace's next request, made ready before there is room for it. */
@@ -44,7 +46,7 @@ struct replay {
 	struct op op;
 };
 
-typedef bool next_fn(void *source, struct op *op);
+typedef bool next_fn(void *source, const struct shard *shard, struct op *op);
 
 struct loop {
 	struct control *control;

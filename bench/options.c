@@ -128,6 +128,26 @@ parse_POPULARITY(const char *text, void *out, const char **why)
 	return p->kind == POPULARITY_HOT || strcmp(text, "uniform") == 0;
 }
 
+/* The ID 0 stands for no process. */
+static bool
+parse_PIDS(const char *text, void *out, const char **why)
+{
+	struct slice rest = slice_of_string(text);
+	struct pids *p = out;
+
+	*why = "expected up to 512 comma-separated process IDs";
+	p->count = 0;
+	do {
+		uint64_t id;
+
+		if (p->count == PIDS_MAX || !number_parse_u64(slice_take_until(&rest, ','), &id))
+			return false;
+		if (id != 0)
+			p->ids[p->count++] = id;
+	} while (rest.len > 0);
+	return true;
+}
+
 static const struct option_row {
 	const char *name;
 	const char *preset;
@@ -238,8 +258,8 @@ check_load(const struct options *o, const char **why)
 	*why = "multi-get: 1 to 1000 keys";
 	if (o->multi < 1 || o->multi > MULTI_GET_MAX)
 		return false;
-	*why = "--protocol resp cannot be used with --multi-get or --verify";
-	if (o->wire == WIRE_RESP && (o->multi != 1 || o->verify))
+	*why = "--protocol resp cannot be used with --verify";
+	if (o->wire == WIRE_RESP && o->verify)
 		return false;
 	*why = "--refill cannot be used with --multi-get";
 	return !o->refill || o->multi == 1;
@@ -256,6 +276,18 @@ check_replay(const struct options *o, const char **why)
 		return false;
 	*why = "--relabel: 1 to 1000 copies";
 	return o->relabel >= 1 && o->relabel <= 1000;
+}
+
+static bool
+check_shard(const struct options *o, const char **why)
+{
+	if (o->shard == NULL)
+		return true;
+	*why = "--shard cannot be used with --unix, --idle or --replay";
+	if (o->unix_path != NULL || o->idle > 0 || o->replay != NULL)
+		return false;
+	*why = "--shard requires uniform popularity and at most 4294967295 keys";
+	return o->popularity.kind == POPULARITY_UNIFORM && o->keys <= UINT32_MAX;
 }
 
 bool
@@ -280,7 +312,8 @@ options_parse(struct options *o, int argc, char **argv)
 		fprintf(stderr, "ringbench: unexpected argument '%s'\n", argv[optind]);
 		return false;
 	}
-	if (!check_keys(o, &why) || !check_load(o, &why) || !check_replay(o, &why)) {
+	if (!check_keys(o, &why) || !check_load(o, &why) || !check_replay(o, &why) ||
+	    !check_shard(o, &why)) {
 		fprintf(stderr, "ringbench: %s\n", why);
 		return false;
 	}

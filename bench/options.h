@@ -19,6 +19,14 @@ struct ratio {
 	uint32_t get_share, set_share;
 };
 
+#define PIDS_MAX 512u
+
+struct pids {
+	unsigned count;
+	uint64_t ids[PIDS_MAX];
+};
+
+#define OPTION_TYPE_PIDS       struct pids
 #define OPTION_TYPE_TEXT       const char *
 #define OPTION_TYPE_COUNT      uint64_t
 #define OPTION_TYPE_REAL       double

@@ -35,6 +35,7 @@ struct worker {
 struct bench {
 	struct options options;
 	struct address address;
+	struct shards shards;
 	struct login_file login;
 	struct content content;
 	struct control control;
@@ -46,15 +47,16 @@ struct bench {
 };
 
 static bool
-next_generated(void *source, struct op *op)
+next_generated(void *source, const struct shard *shard, struct op *op)
 {
-	generator_next(source, op);
+	generator_next(source, shard, op);
 	return true;
 }
 
 static bool
-next_prefill(void *source, struct op *op)
+next_prefill(void *source, const struct shard *shard, struct op *op)
 {
+	(void)shard; /* the nodes forward these sets */
 	return prefill_next(source, op);
 }
 
@@ -192,8 +194,10 @@ bench_init(struct bench *b)
 	b->control.options = o;
 	b->control.content = &b->content;
 	b->control.address = &b->address;
+	b->control.shards = &b->shards;
 	return address_init(&b->address, o->server, o->unix_path) && begin_tls(b) &&
-	    read_login(b) && open_trace(b) && open_idle(b);
+	    read_login(b) && shards_init(&b->shards, o, &b->content, &b->address) &&
+	    open_trace(b) && open_idle(b);
 }
 
 static void
@@ -205,6 +209,7 @@ bench_fini(struct bench *b)
 		channel_close(&b->idle[i]);
 	free(b->workers);
 	free(b->idle);
+	shards_fini(&b->shards);
 	SSL_CTX_free(b->address.tls);
 	trace_free(&b->trace);
 	options_fini(&b->options);
@@ -284,15 +289,16 @@ account(struct bench *b, struct result *r, double sign)
 	(void)getrusage(RUSAGE_SELF, &own);
 	r->user_seconds += sign * rusage_seconds(own.ru_utime);
 	r->system_seconds += sign * rusage_seconds(own.ru_stime);
-	if (b->options.server_pid == 0)
-		return;
-	r->has_server = procstat_read(&s, b->options.server_pid);
-	if (!r->has_server)
-		return;
-	r->server.cpu_seconds += sign * s.cpu_seconds;
-	r->server.user_seconds += sign * s.user_seconds;
-	r->server.system_seconds += sign * s.system_seconds;
-	r->server.resident_bytes = s.resident_bytes;
+	r->server.resident_bytes = 0;
+	for (unsigned i = 0; i < b->options.server_pids.count; i++) {
+		r->has_server = procstat_read(&s, b->options.server_pids.ids[i]);
+		if (!r->has_server)
+			return;
+		r->server.cpu_seconds += sign * s.cpu_seconds;
+		r->server.user_seconds += sign * s.user_seconds;
+		r->server.system_seconds += sign * s.system_seconds;
+		r->server.resident_bytes += s.resident_bytes;
+	}
 }
 
 /* How long the measured phase lasted: until the last thread was done. */

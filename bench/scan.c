@@ -131,12 +131,36 @@ plain_line(struct slice line, struct scan_item *item)
 	return SCAN_BAD;
 }
 
-/* The replies to GET, SET and DEL. */
+/* An element of the reply to an MGET. Only a value is an event. */
+static enum scan_event
+resp_element(struct scanner *s, struct slice *window, struct slice line, struct scan_item *item)
+{
+	uint64_t size;
+
+	s->finish = --s->elements == 0;
+	if (slice_is(line, "$-1"))
+		return SCAN_MORE;
+	if (slice_take_prefix(&line, "-")) {
+		s->failed = true;
+		return SCAN_MORE;
+	}
+	if (!slice_take_prefix(&line, "$") || !number_parse_u64(line, &size))
+		return SCAN_BAD;
+	s->tail = 2;
+	return begin_value(s, window, item, size, s->finish);
+}
+
+/* The replies to GET, MGET, SET and DEL. */
 static enum scan_event
 resp_line(struct scanner *s, struct slice *window, struct slice line, struct scan_item *item)
 {
 	uint64_t size;
 
+	if (s->elements > 0)
+		return resp_element(s, window, line, item);
+	if (s->multi && slice_take_prefix(&line, "*"))
+		return number_parse_u32(line, &s->elements) && s->elements > 0 ? SCAN_MORE
+									       : SCAN_BAD;
 	item->text = line;
 	if (slice_is(line, "+OK") || slice_is(line, ":1"))
 		return done(item, REPLY_OK);
@@ -238,6 +262,17 @@ next_binary(struct scanner *s, struct slice *window, struct scan_item *item)
 	return binary_other(window, &head, body, item);
 }
 
+static enum scan_event
+finish_get(struct scanner *s, struct scan_item *item)
+{
+	s->finish = false;
+	if (!s->failed)
+		return done(item, REPLY_END);
+	s->failed = false;
+	item->text = slice_of_string("MGET returned an error for a key");
+	return done(item, REPLY_ERROR);
+}
+
 enum scan_event
 scan_next(struct scanner *s, struct slice *window, struct scan_item *item)
 {
@@ -250,9 +285,14 @@ scan_next(struct scanner *s, struct slice *window, struct scan_item *item)
 		if (event != SCAN_DONE)
 			return event;
 	}
-	if (s->finish) {
-		s->finish = false;
-		return done(item, REPLY_END);
+	while (!s->finish) {
+		size_t before = window->len;
+		enum scan_event event = s->wire == WIRE_BINARY ? next_binary(s, window, item)
+							       : next_line(s, window, item);
+
+		/* Go on after a line that was no event. */
+		if (event != SCAN_MORE || window->len == before)
+			return event;
 	}
-	return s->wire == WIRE_BINARY ? next_binary(s, window, item) : next_line(s, window, item);
+	return finish_get(s, item);
 }

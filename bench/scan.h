@@ -48,6 +48,9 @@ struct scanner {
 	uint8_t tail;  /* bytes behind the value that is being read: its line end */
 	uint64_t size; /* of that value */
 	uint64_t left; /* of its bytes */
+
+	uint32_t elements; /* that the reply to an MGET still lacks */
+	bool failed;       /* one of its elements was an error */
 };
 
 void scan_init(struct scanner *s, enum wire wire, bool multi);

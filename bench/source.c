@@ -36,8 +36,10 @@ generator_init(
 
 /* Neighbours in popularity are not neighbours in number, so that the order of the prefill says nothing. */
 static uint64_t
-draw_key(struct generator *g)
+draw_key(struct generator *g, const struct shard *shard)
 {
+	if (shard != NULL)
+		return shard->keys[random_below(&g->random, shard->key_count)];
 	switch (g->options->popularity.kind) {
 	case POPULARITY_ZIPF:
 		return zipf_draw(&g->zipf, &g->random) * g->scatter % g->options->keys;
@@ -60,13 +62,13 @@ draw_is_get(struct generator *g)
 }
 
 void
-generator_next(struct generator *g, struct op *op)
+generator_next(struct generator *g, const struct shard *shard, struct op *op)
 {
 	op->keys = g->multi;
 	op->count = 1;
 	op->kind = draw_is_get(g) ? OP_GET : OP_SET;
 	op->no_refill = false;
-	op->key = draw_key(g);
+	op->key = draw_key(g, shard);
 	op->key_size = content_key_size(g->content, op->key);
 	op->version = 0;
 	op->ttl = 0;
@@ -74,7 +76,7 @@ generator_next(struct generator *g, struct op *op)
 	if (op->kind == OP_GET) {
 		op->count = (uint32_t)g->options->multi;
 		for (uint32_t i = 1; i < op->count; i++)
-			g->multi[i] = draw_key(g);
+			g->multi[i] = draw_key(g, shard);
 		if (!g->options->refill)
 			return;
 	}

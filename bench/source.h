@@ -11,6 +11,7 @@
 #include "bench/content.h"
 #include "bench/options.h"
 #include "bench/random.h"
+#include "bench/shards.h"
 #include "bench/wire.h"
 #include "bench/zipf.h"
 
@@ -30,7 +31,8 @@ struct generator {
 void generator_init(
     struct generator *g, const struct options *o, const struct content *c, unsigned thread);
 
-void generator_next(struct generator *g, struct op *op);
+/* Draws from the keys of SHARD, or from all keys if SHARD is NULL. */
+void generator_next(struct generator *g, const struct shard *shard, struct op *op);
 
 /* Sets of the keys FROM to TO-1, once each. */
 struct prefill {

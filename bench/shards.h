@@ -1,0 +1,33 @@
+/* bench/shards.h: client-side sharding: the address of each node, and the keys whose primary it is.
+ *
+ * All keys are placed once, before the run, on the native ring with the default number of points.
+ * Afterwards, any number of threads may read the result.
+ */
+#ifndef BENCH_SHARDS_H
+#define BENCH_SHARDS_H
+
+#include <stdbool.h>
+#include <stdint.h>
+
+#include "bench/content.h"
+#include "bench/net.h"
+#include "bench/options.h"
+
+struct shard {
+	struct address address;
+	uint32_t *keys; /* key numbers; never empty */
+	size_t key_count, capacity;
+};
+
+struct shards {
+	struct shard *nodes;
+	unsigned count; /* 0 without --shard */
+};
+
+/* Reads the option --shard. The addresses borrow TLS and the login from MODEL. Returns false after
+ * a message on stderr. Call shards_fini in either case. */
+bool shards_init(struct shards *s, const struct options *o, const struct content *c,
+    const struct address *model);
+void shards_fini(struct shards *s);
+
+#endif
