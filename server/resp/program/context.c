@@ -27,13 +27,19 @@ read_names(struct program_context *x)
 }
 
 bool
+program_worker_init(struct worker *w)
+{
+	return w->programs != NULL || (w->programs = calloc(1, sizeof(*w->programs))) != NULL;
+}
+
+bool
 program_context_init(struct program_context *x, struct conn *c, struct txn *t)
 {
 	const struct user *user = conn_user(c);
 	struct worker *w = c->worker;
 
 	txn_make_interactive(t);
-	if (w->programs == NULL && (w->programs = calloc(1, sizeof(*w->programs))) == NULL)
+	if (!program_worker_init(w))
 		return false;
 	x->worker = w;
 	x->txn = t;
@@ -107,6 +113,7 @@ program_worker_fini(struct worker *w)
 		pw->spare = f->child;
 		frame_free(&f);
 	}
+	script_release(&pw->recent);
 	vm_worker_fini(w);
 	free(pw);
 	w->programs = NULL;

@@ -38,6 +38,8 @@ struct program_worker {
 	unsigned spare_count;
 	struct vm *idle; /* Lua interpreters */
 	unsigned idle_count;
+	struct script *recent; /* a reference to the script that was last looked up, or NULL */
+	size_t recent_changes; /* scripts.changes before that */
 };
 
 enum frame_stage {
@@ -103,6 +105,9 @@ void program_context_fini(struct program_context *x);
  * user's prefixes. False if STEP is malformed, or memory is out. */
 void program_context_add_step(const struct program_context *x);
 bool program_context_take_step(struct program_context *x, struct slice step, unsigned db);
+
+/* Makes w->programs if it is missing. False if memory is out. */
+bool program_worker_init(struct worker *w);
 
 /* protocol_ops.worker_fini. */
 void program_worker_fini(struct worker *w);

@@ -62,6 +62,7 @@ drop_oldest(struct scripts *all) REQUIRES(all->lock)
 	LIST_REMOVE(s, chain);
 	TAILQ_REMOVE(&all->ages[s->is_loaded], s, age);
 	store_relaxed(&all->count, all->count - 1);
+	store_relaxed(&all->changes, all->changes + 1);
 	store_relaxed(&all->bytes, all->bytes - s->len);
 	script_release(&s);
 }
@@ -74,6 +75,7 @@ insert(struct scripts *all, struct script *s) REQUIRES(all->lock)
 	LIST_INSERT_HEAD(chain_of(all, s->sha), s, chain);
 	TAILQ_INSERT_TAIL(&all->ages[s->is_loaded], s, age);
 	store_relaxed(&all->count, all->count + 1);
+	store_relaxed(&all->changes, all->changes + 1);
 	store_relaxed(&all->bytes, all->bytes + s->len);
 	s->references++;
 }

@@ -39,6 +39,7 @@ struct scripts {
 	LIST_HEAD(script_chain, script) chains[SCRIPT_CHAINS];
 	TAILQ_HEAD(, script) ages[2]; /* by is_loaded; the oldest first */
 	size_t count, bytes;          /* atomic */
+	size_t changes;               /* atomic: scripts that were added or dropped */
 
 	/* Atomic. */
 	size_t memory;      /* of all interpreters */

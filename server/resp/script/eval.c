@@ -262,25 +262,40 @@ names_sha(const struct resp_call *call)
 	return call->cmd->op == OP_RESP_EVALSHA || call->cmd->op == OP_RESP_EVALSHA_RO;
 }
 
+static bool
+names_script(const struct resp_call *call, const struct script *s)
+{
+	if (!names_sha(call))
+		return slice_equal(call->argv[1], slice_of(s->text, s->len));
+	return slice_equal(call->argv[1], slice_of(s->sha, SHA_LEN)) && load_relaxed(&s->compiles);
+}
+
+/* The result is valid until the worker's next call. A run needs its script several times, and only
+ * the first takes a SHA-1 and the cache's lock. */
 static struct script *
 script_of(const struct resp_call *call, char error[SOURCE_ERROR_MAX])
 {
+	struct program_worker *pw = call->conn->worker->programs;
 	struct scripts *all = scripts_of(call->conn->worker);
+	const size_t changes = load_relaxed(&all->changes);
 
-	return names_sha(call) ? scripts_find(all, call->argv[1])
-			       : scripts_add(all, call->argv[1], false, error);
+	if (pw->recent != NULL && pw->recent_changes == changes && names_script(call, pw->recent))
+		return pw->recent;
+	script_release(&pw->recent);
+	pw->recent_changes = changes;
+	pw->recent = names_sha(call) ? scripts_find(all, call->argv[1])
+				     : scripts_add(all, call->argv[1], false, error);
+	return pw->recent;
 }
 
 enum script_order
 script_order_of(const struct resp_call *call)
 {
 	char error[SOURCE_ERROR_MAX];
-	struct script *s = script_of(call, error);
-	const enum script_order order =
-	    s != NULL && load_relaxed(&s->reach) == TXN_CLOSED ? s->order : SCRIPT_ALONE;
+	const struct script *s =
+	    program_worker_init(call->conn->worker) ? script_of(call, error) : NULL;
 
-	script_release(&s);
-	return order;
+	return s != NULL && load_relaxed(&s->reach) == TXN_CLOSED ? s->order : SCRIPT_ALONE;
 }
 
 /* A node that lacks the script fetches it, and starts again with its reach. After other commands that
@@ -291,7 +306,7 @@ script_declare(const struct resp_call *call, struct txn *t, unsigned db)
 	char error[SOURCE_ERROR_MAX];
 	struct script *s;
 
-	if (call->cmd->op == OP_RESP_SCRIPT_LOAD)
+	if (call->cmd->op == OP_RESP_SCRIPT_LOAD || !program_worker_init(call->conn->worker))
 		return;
 	if (call->row->flags & CMD_WRITE)
 		txn_write_all(t);
@@ -301,7 +316,6 @@ script_declare(const struct resp_call *call, struct txn *t, unsigned db)
 		txn_open(t, txn_key_count(t) > 0 ? TXN_GROUP : TXN_CLOSED, db);
 		txn_stay(t);
 	}
-	script_release(&s);
 }
 
 /* Whether the script is ready to run. */
@@ -311,7 +325,8 @@ prepare(struct program *p, struct run *r)
 	char error[SOURCE_ERROR_MAX];
 
 	r->program = p;
-	r->script = script_of(p->call, error);
+	if ((r->script = script_of(p->call, error)) != NULL)
+		(void)add_relaxed(&r->script->references, 1);
 	if (r->script == NULL && !names_sha(p->call)) {
 		resp_error(p->conn, "ERR %s", error);
 	} else if (r->script == NULL && r->has_asked) {
