@@ -12,6 +12,9 @@
 
 #include "server/txn/impl.h"
 
+/* So long a deputy passes from one principal of its worker to the next, to save round trips. */
+#define SERVES_MS 3u
+
 /* The deputy has the guard, and keeps it until it is dismissed. */
 static bool
 on_plan(void *context, unsigned round UNUSED)
@@ -20,6 +23,7 @@ on_plan(void *context, unsigned round UNUSED)
 
 	if (deputy->principal == NULL)
 		return true;
+	deputy->serves_until = link_now(deputy->worker) + SERVES_MS;
 	txn_suspend(deputy);
 	txn_resume(deputy->principal);
 	return false;
@@ -67,6 +71,27 @@ txn_send_deputy(struct txn *t)
 	return true;
 }
 
+/* Gives DEPUTY, which has no principal, to one that still waits. Returns the deputy that is spare. */
+static struct txn *
+pass_on(struct txn *deputy)
+{
+	struct txn *other;
+
+	if (link_now(deputy->worker) >= deputy->serves_until || !part_is_linked(deputy->parts))
+		return deputy;
+	TAILQ_FOREACH(other, &deputy->worker->cluster->txn->txns, entry) {
+		if (other->principal == NULL || other->phase != PHASE_LOCK || other->advancing ||
+		    other->db != deputy->db)
+			continue;
+		deputy->principal = other->principal;
+		deputy->principal->deputy = deputy;
+		other->principal = NULL;
+		txn_yield(deputy->principal);
+		return other;
+	}
+	return deputy;
+}
+
 void
 txn_dismiss_deputy(struct txn *t)
 {
@@ -75,6 +100,7 @@ txn_dismiss_deputy(struct txn *t)
 	if (deputy == NULL)
 		return;
 	t->deputy = deputy->principal = NULL;
+	deputy = pass_on(deputy);
 	if (deputy->advancing)
 		txn_resume(deputy);
 	else

@@ -160,6 +160,7 @@ struct txn {
 	/* deputy.c. */
 	struct txn *deputy, *principal; /* each other's, until the deputy is dismissed */
 	bool is_deputy, awaits_deputy;
+	uint64_t serves_until; /* a deputy takes further principals, as link_now; 0 = no guard */
 
 	struct part *parts; /* by node id; those of further keys follow */
 	unsigned part_count, part_room;

@@ -380,6 +380,25 @@ Test(scripts, do_not_deadlock_after_many_runs_within_their_tag)
 	}
 }
 
+Test(scripts, of_one_node_take_the_guard_in_turn)
+{
+	struct speaker *clients[6];
+
+	start(3);
+	for (unsigned i = 0; i < 6; i++) {
+		clients[i] = talk_client(t, 0);
+		SAY(clients[i], "SELECT 1", OK);
+	}
+	for (const char *const *tag = tags; *tag != NULL; tag++) {
+		for (unsigned i = 0; i < 6; i++)
+			talk_ask(clients[i], LEAVER "%s 0 %s%u", "incr", *tag, *tag, i);
+		for (unsigned i = 0; i < 6; i++)
+			HEAR(clients[i], ":1\r\n");
+		talk_ask(clients[0], "GET %s", *tag);
+		HEAR(clients[0], "$1\r\n6\r\n");
+	}
+}
+
 Test(scripts, do_not_start_without_a_guard_that_stays_locked)
 {
 	start(3);
