@@ -53,7 +53,6 @@ resp_call_init_hashed(
 	call->keys = resp_row_keys(call->row, call->argv, call->argc);
 	call->key = (call->row->flags & CMD_KEY) && call->keys.count > 0 ? key : NULL;
 	cmd->resp.call = call;
-	(void)worker_clock_ms(c->worker);
 	return true;
 }
 
@@ -62,6 +61,8 @@ resp_call_init(struct resp_call *call, struct conn *c, struct command *cmd, stru
 {
 	if (resp_row(cmd->op)->flags & CMD_KEY)
 		*key = store_key(c->worker->store, cmd->key.ptr, cmd->key.len);
+	if (c->session->frame == NULL) /* a program has the time of its transaction */
+		(void)worker_clock_ms(c->worker);
 	return resp_call_init_hashed(call, c, cmd, key);
 }
 

@@ -281,6 +281,7 @@ run_command(struct conn *c, const struct command_call *call)
 		c->session->refused = true;
 		return false;
 	}
+	(void)worker_clock_ms(c->worker);
 	accepted = run(&resp, call);
 	resp_call_fini(&resp);
 	if (unlikely((c->session->divert != NULL) != (c->session->queued > 0)))

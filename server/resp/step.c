@@ -180,6 +180,8 @@ has_locked_keys(const struct resp_call *call)
 {
 	char name[STORE_KEY_MAX];
 
+	if (stored_key_count(call) == 1)
+		return store_claim_has(call->conn->worker->store, call->key);
 	for (uint32_t i = 0; i < stored_key_count(call); i++)
 		if (!is_locked(call->conn, stored_key_name(call, resp_db(call->conn), i, name)))
 			return false;

@@ -337,6 +337,7 @@ issue(struct program_frame *f)
 		f->stage = FRAME_LOCKS;
 		return true;
 	}
+	(void)worker_clock_ms(c->worker);
 	if (f->admit != NULL)
 		resp_execute(&s->call);
 	else

@@ -27,6 +27,9 @@
 #define IDLE_MAX      16u
 #define IDLE_HEAP_MAX ((size_t)4 << 20)
 
+/* The upvalues of run_script. They save hashing the same strings for each run. */
+enum { UP_HANDLER = 1, UP_KEYS, UP_ARGV, UP_SHA };
+
 const bool vm_is_available = true;
 
 /* ---------------------------------------------------------------- pausing */
@@ -98,7 +101,12 @@ vm_compile(lua_State *lua, struct slice text, const char *name)
 static bool
 push_script(struct vm *vm, lua_State *lua)
 {
-	lua_getfield(lua, LUA_REGISTRYINDEX, vm->script->sha);
+	if (strcmp(lua_tostring(lua, lua_upvalueindex(UP_SHA)), vm->script->sha) != 0) {
+		lua_pushstring(lua, vm->script->sha);
+		lua_replace(lua, lua_upvalueindex(UP_SHA));
+	}
+	lua_pushvalue(lua, lua_upvalueindex(UP_SHA));
+	lua_rawget(lua, LUA_REGISTRYINDEX);
 	if (!lua_isnil(lua, -1))
 		return true;
 	if (vm_compile(lua, script_body(vm->script), CHUNK_NAME) != 0) {
@@ -112,14 +120,15 @@ push_script(struct vm *vm, lua_State *lua)
 }
 
 static void
-set_array(lua_State *lua, const char *name, const struct slice *words, uint32_t n)
+set_array(lua_State *lua, int upvalue, const struct slice *words, uint32_t n)
 {
+	lua_pushvalue(lua, lua_upvalueindex(upvalue));
 	lua_createtable(lua, (int)n, 0);
 	for (uint32_t i = 0; i < n; i++) {
 		push_slice(lua, words[i]);
 		lua_rawseti(lua, -2, (int)i + 1);
 	}
-	lua_setfield(lua, -2, name);
+	lua_rawset(lua, -3);
 }
 
 /* The error handler. A tail call leaves no frame, so the line may be unknown. */
@@ -157,15 +166,15 @@ run_script(lua_State *lua)
 	const struct resp_call *call = vm->program->call;
 	const uint32_t keys = resp_key_count(call);
 
-	lua_pushvalue(lua, lua_upvalueindex(1));
+	lua_pushvalue(lua, lua_upvalueindex(UP_HANDLER));
 	if (!push_script(vm, lua))
 		return 0;
 	store_relaxed(&vm->script->compiles, true);
 	if (vm->only_compiles)
 		return 0;
 	lua_rawgeti(lua, LUA_REGISTRYINDEX, vm->globals);
-	set_array(lua, "KEYS", call->argv + 3, keys);
-	set_array(lua, "ARGV", call->argv + 3 + keys, call->argc - 3 - keys);
+	set_array(lua, UP_KEYS, call->argv + 3, keys);
+	set_array(lua, UP_ARGV, call->argv + 3 + keys, call->argc - 3 - keys);
 	lua_pop(lua, 1);
 	if (lua_pcall(lua, 0, 1, 1) == 0)
 		reply_value(lua, 0);
@@ -181,7 +190,10 @@ set_up(lua_State *lua)
 	(void)lua_sethook(lua, on_hook, LUA_MASKCOUNT, HOOK_PERIOD);
 	open_sandbox(lua);
 	lua_pushcfunction(lua, note_line);
-	lua_pushcclosure(lua, run_script, 1);
+	lua_pushliteral(lua, "KEYS");
+	lua_pushliteral(lua, "ARGV");
+	lua_pushliteral(lua, "");
+	lua_pushcclosure(lua, run_script, UP_SHA);
 	vm_of(lua)->main = luaL_ref(lua, LUA_REGISTRYINDEX);
 	return 0;
 }
