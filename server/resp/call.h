@@ -48,7 +48,7 @@ bool resp_call_init(
     struct resp_call *call, struct conn *c, struct command *cmd, struct store_key *key);
 void resp_call_fini(struct resp_call *call);
 
-/* The same for a KEY that is hashed already. */
+/* The same for a KEY that is hashed already. The caller updates worker.now_ms. */
 bool resp_call_init_hashed(
     struct resp_call *call, struct conn *c, struct command *cmd, struct store_key *key);
 
