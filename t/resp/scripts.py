@@ -203,7 +203,8 @@ def commands_are_audited(cluster, chance, rounds):
             assert c.pipeline([("EVAL", "", 1, "app:1"), ("EVAL", "", 1, "app:2")]) == [None] * 2
         testlib.wait_for(lambda: len(lines(r"\S+ at " + address)) >= 7, "the audit lines")
         assert lines(r"\* at " + address) == ["flushdb"], lines(".*" + address)
-        assert lines("app at " + address) == ["eval app:1", "eval app:2", "eval app:{t}", "flushdb refused", "get x refused", "set app:{t}2"], lines(".*" + address)
+        assert lines("app at " + address) == ["eval app:1", "eval app:2", "eval app:{t}",
+                                              "flushdb refused", "get x refused", "set app:{t}2"], lines(".*" + address)
 
 
 def main():

@@ -501,8 +501,8 @@ Test(scripts, have_their_error_codes_counted)
 #define INCR "return redis.call('incr', KEYS[1])"
 #define PUSH "return redis.call('rpush', KEYS[1], 'x')"
 #define SLOW                                                                                       \
-	"local function now() local t = redis.call('time') return t[1] * 1e6 + t[2] end "          \
-	"local ends = now() + 6000 while now() < ends do end " INCR
+	("local function now() local t = redis.call('time') return t[1] * 1e6 + t[2] end "         \
+	 "local ends = now() + 6000 while now() < ends do end " INCR)
 
 /* Sends pairs of a script and its key at once. */
 static void
@@ -520,7 +520,7 @@ send_pipeline(const char *const *pairs)
 
 Test(scripts, pass_a_slow_node_unless_they_need_the_order)
 {
-	static const char *const seconds[] = {INCR, PUSH, "redis.call('publish', 'c', 1) " INCR,
+	static const char *const seconds[] = {INCR, PUSH, ("redis.call('publish', 'c', 1) " INCR),
 	    "return redis.call('incr', KEYS[1] .. '')"};
 
 	start(3);
