@@ -17,6 +17,8 @@ SCRIPT_TESTS = \
 	t/replicate/gone.py \
 	t/keeper/authority.py \
 	t/keeper/etcd_faults.py
+# Programs that make check does not build.
+EXTRA_PROGRAMS = $(LONG_UNIT)
 
 # A test program is built from the source file of its name. Automake uses LDADD for a program that
 # has no _LDADD, and each directory sets LDADD to its layer with a pattern (GNU make).
@@ -77,7 +79,6 @@ if HAVE_CRITERION
 UNIT += $(CRITERION_UNIT)
 endif
 check_PROGRAMS += $(UNIT)
-EXTRA_PROGRAMS = $(LONG_UNIT)
 CLEANFILES += $(LONG_UNIT)
 EXTRA_DIST += $(SCRIPT_TESTS) $(LONG_SCRIPT_TESTS) t/timing_dependent.txt t/unstable.txt
 # Scripts wait for most of their time, and programs fill it.

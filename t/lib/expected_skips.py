@@ -8,6 +8,7 @@ installs is never a reason.
 import ctypes
 import functools
 import os
+import platform
 import re
 import resource
 import shutil
@@ -117,6 +118,15 @@ def is_sanitized():
     return is_configured_with("--enable-sanitize")
 
 
+def counts_other_instructions(build=None):
+    """Whether t/bench/budgets.txt does not apply. valgrind presents the same CPU on every x86-64 machine with AVX2."""
+    with open("/proc/cpuinfo", encoding="utf-8") as cpu:
+        if os.uname().machine != "x86_64" or "avx2" not in cpu.read().split() or platform.libc_ver() != ("glibc", "2.36"):
+            return True
+    with open(os.path.join(build or os.environ.get("RC_BUILDDIR", "."), "config.log"), "rb") as log:
+        return not any(line.startswith(b"gcc version 12.") for line in log)
+
+
 # A pattern for the whole reason, and the condition. A cmocka test's reason is "cmocka: " and its name.
 EXPECTED = (
     (r"not root|network namespaces need root", is_not_root),
@@ -124,6 +134,7 @@ EXPECTED = (
     (r"no network namespaces", lacks_network_namespaces),
     (r"a mount namespace of its own needs root|no host with another name can be made", lacks_mount_namespaces),
     (r"no TUN devices: .*", lacks_tun),
+    (r"the instruction budgets require .*", counts_other_instructions),
     (r"no IPv6", lacks_ipv6),
     (r"no free port below 1024", is_root),
     (r"(there is )?no io_uring here.*", lacks_io_uring),
