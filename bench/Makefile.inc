@@ -54,6 +54,7 @@ EXTRA_DIST += \
 	bench/README.md \
 	bench/all \
 	bench/benchlib.py \
+	bench/chart \
 	bench/cluster \
 	bench/clusters.py \
 	bench/compare \

@@ -68,7 +68,7 @@ def arguments(text, default_servers):
     parser.add_argument(
         "--servers",
         default=default_servers,
-        help="comma-separated: ringcached, ringcached-event, ringcached-uring, memcached, floor-epoll, floor-uring, "
+        help="comma-separated: ringcached, ringcached-event, ringcached-uring, memcached, valkey, pogocache, floor-epoll, floor-uring, "
         "or names given by --command",
     )
     parser.add_argument(
@@ -115,6 +115,8 @@ class Bench:
             "ringcached-event": ringcached + " --io=event",
             "ringcached-uring": ringcached + " --io=uring",
             "memcached": f"memcached {user} -U 0 {common}",
+            "valkey": "valkey-server --bind 127.0.0.1 --port {port} --io-threads {threads} --maxmemory {memory}mb --save ''",
+            "pogocache": "pogocache -h 127.0.0.1 -p {port} --threads {threads} --maxmemory {memory}mb",
             "floor-epoll": floor + " --io epoll",
             "floor-uring": floor + " --io uring",
         }

@@ -48,10 +48,10 @@ def run_workload(bench: Bench, running: Running, whole: Workload, options: argpa
             running.give_up(f"errors, misses or no replies: {result['counters']}")
         return result
 
-    forwarded = running.total("forwarded_out", "cluster")
+    forwarded = running.forwarded()
     closed = run()
-    if running.setup.sharded and running.total("forwarded_out", "cluster") != forwarded:
-        running.give_up("the nodes forwarded requests of the sharding client")
+    if running.setup.nodes > 1 and running.setup.sharded == (running.forwarded() > forwarded):
+        running.give_up("the nodes must forward requests of a plain client, and none of a sharding client")
     sample = {"cpu_us_per_request": closed["server"]["us_per_request"] * parts, "requests_per_second": closed["requests_per_second"] / parts}
     if options.load:
         sample["p99_us_at_equal_load"] = run("--rate", whole.rate * options.load * parts, "--burst", part.depth)["latency_us"]["all"]["p99"]
@@ -64,13 +64,14 @@ def run_setup(bench: Bench, setup: Setup, options: argparse.Namespace) -> dict[s
     copies = min(setup.nodes, 1 + setup.replicas)
     with contextlib.ExitStack() as stack:
         running = Running(bench, setup, build, options.memory, stack)
+        epochs = running.epochs()
         for name in options.workloads:
             if filled != STANDARD[name].size:
                 filled = STANDARD[name].size
                 bench.prefill(running, "-P", options.protocol, "-k", options.keys, "-v", filled, "-c", 16)
-                running.wait(lambda: running.total("curr_items") >= copies * options.keys, "the items did not fit or were not replicated")
+                running.wait(lambda: running.items() >= copies * options.keys, "the items did not fit or were not replicated")
             samples[name] = run_workload(bench, running, STANDARD[name], options)
-        if running.total("epoch", "cluster") != running.epochs:
+        if running.epochs() != epochs:
             running.give_up("a node failed over during the measurement; use an idle machine")
     return samples
 

@@ -54,7 +54,6 @@ class Running:
             self.nodes.append(bench.start(self.name, memory, port=ports[i], more=[*options, f"--node=n{i}"] if setup.nodes > 1 else []))
         self.wait(self.is_ready, "the cluster did not become ready")
         self.pids = with_children([node.pid for node in self.nodes])
-        self.epochs = self.total("epoch", "cluster")
 
     def stop(self) -> None:
         """A clean stop would hand the keys from node to node. The keepers exit with their servers."""
@@ -73,8 +72,14 @@ class Running:
                 self.give_up(f"{error} within {TIMEOUT} s")
             time.sleep(0.05)
 
-    def total(self, name: str, group: str = "") -> int:
-        return sum(int(node.stats(group).get(name, 0)) for node in self.nodes)
+    def items(self) -> int:
+        return sum(int(node.stats()["curr_items"]) for node in self.nodes)
+
+    def epochs(self) -> list[str | None]:
+        return [node.stats("cluster").get("epoch") for node in self.nodes]
+
+    def forwarded(self) -> int:
+        return sum(int(node.stats().get("forwarded_out", 0)) for node in self.nodes)
 
     def is_ready(self) -> bool:
         """Whether all nodes are connected, agree on a topology without failed nodes, and have finished their resync."""

@@ -11,6 +11,7 @@ import sys
 import tempfile
 import threading
 from pathlib import Path
+from xml.etree import ElementTree
 
 sys.path.insert(0, str(Path(__file__).resolve().parent.parent / "lib"))
 from certificates import Certificates, SecureServer  # noqa: E402
@@ -168,6 +169,31 @@ def comparison(*words):
     check(" ".join(words), result.returncode == 0 and "| ringcached" in result.stdout, result.stderr)
 
 
+def chart():
+    with tempfile.NamedTemporaryFile() as results:
+        comparison("compare", "--peers", "--servers", "ringcached", "--workloads", "resp-multi50-100", "--keys", "100", "--warmup", "0",
+                   "--json", results.name, *short)
+        picture = subprocess.check_output([sys.executable, source / "bench/chart", "--label", "ringcached", "a<b", results.name])
+    words = set(ElementTree.fromstring(picture).itertext())
+    check("the chart shows the server", {"One node, Redis protocol", "a<b"} <= words, words)
+
+
+def sharded():
+    """Two unconnected servers get the keys that the ring gives them."""
+    keys = [b"k%019d" % n for n in range(40)]
+    owners = subprocess.check_output([build / "t/cluster/owners", "native", "a,x,1", "b,x,2"], input=b"\n".join(keys)).split()
+    with Server("-t", "1") as a, Server("-t", "1") as b:
+        words = ("--shard", f"a=127.0.0.1:{a.port}/1,b=127.0.0.1:{b.port}/2", "-R", "0:1", "-n", 2000)
+        run(a.port, *words, "-k", len(keys), "-c", 2, "-t", 2)
+        for index, server in enumerate((a, b)):
+            client = server.connect()
+            found = [client.ask(b"touch %s 0\r\n" % key) == b"TOUCHED\r\n" for key in keys]
+            check("a node gets its own keys", found == [int(owner) == index for owner in owners], found)
+        run(a.port, *words, "-k", 1, status=1)
+        run(a.port, *words, "-c", 1, status=1)
+        run(a.port, *words, "-p", "hot", status=2)
+
+
 def wrong_options():
     for words in (["-c", "0"], ["-m", "1001"], ["-P", "http"], ["-v", "9-1"], ["-d", "0"], ["--burst", "2"], ["--tls", "--unix", "x"], ["--nothing"]):
         run(1, *words, status=2)
@@ -179,6 +205,7 @@ strange_error()
 against_floor("epoll")
 against_floor("uring")
 over_tls()
+sharded()
 with Server("-m", "64", "-t", "1") as cache:
     for protocol in ("text", "meta", "binary"):
         verified(cache, protocol)
@@ -186,6 +213,7 @@ with Server("-m", "64", "-t", "1") as cache:
 short = ("--rounds", "1", "--seconds", "0.1")
 comparison("compare", "--servers", "ringcached,floor-epoll", "--workloads", "nopipe-32", "--warmup", "0", *short)
 comparison("compare", "--tls", "--servers", "ringcached,floor-epoll", "--warmup", "0", *short)
+chart()
 comparison("scaling", "--servers", "ringcached", *short)
 comparison("connections", "--servers", "ringcached", "--count", "100", *short)
 print(f"{failures} failures" if failures else "all passed")
