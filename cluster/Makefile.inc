@@ -13,6 +13,7 @@ cluster_libcluster_a_SOURCES = \
 	cluster/key_encode.c cluster/key_encode.h \
 	cluster/layout.c cluster/layout.h \
 	cluster/logfile.c cluster/logfile.h \
+	cluster/md5_lanes.c cluster/md5_lanes.h \
 	cluster/moves.c cluster/moves.h \
 	cluster/next_topology.c \
 	cluster/node_list.c cluster/node_list.h \

@@ -366,7 +366,10 @@ ring_find(const struct ring *ring, uint32_t point)
 {
 	size_t i = ring->jump[point >> ring->shift];
 
-	while (ring->vnodes[i].point < point)
+	/* The first steps have no branch, which would be mispredicted for every third key. */
+	i += ring->vnodes[i].point < point;
+	i += ring->vnodes[i].point < point;
+	while (unlikely(ring->vnodes[i].point < point))
 		i++;
 	return i;
 }

@@ -148,6 +148,9 @@ struct slice ring_hash_tag(struct slice key);
  * keys by MD5 take about 130 ns, nearly all of it in OpenSSL. */
 uint32_t ring_hash_key(enum ring_kind kind, struct slice key);
 
+/* The same for N KEYS, in a fraction of the time. */
+void ring_hash_keys(enum ring_kind kind, const struct slice *keys, unsigned n, uint32_t *points);
+
 /* Whether a hash tag or a grouped database decides the point of KEY. */
 bool ring_key_is_tagged(enum ring_kind kind, struct slice key);
 

@@ -9,6 +9,7 @@
 #include <string.h>
 
 #include "base/key_name.h"
+#include "cluster/md5_lanes.h"
 #include "cluster/ring_impl.h"
 
 static_assert(MD5_DIGEST_LENGTH == RING_DIGEST_POINTS * sizeof(uint32_t), "four numbers");
@@ -128,6 +129,31 @@ ring_hash_key(enum ring_kind kind, struct slice key)
 	if (unlikely(kind & RING_HASH_TAGS) || key_name_db(key) != 0)
 		return tagged_point(kind, key);
 	return ring_hash(hash_of((uint8_t)kind), key);
+}
+
+/* Whether the point of KEY is the hash of its whole name. */
+static inline bool
+is_untagged(enum ring_kind kind, struct slice key)
+{
+	return likely(!(kind & RING_HASH_TAGS) && !key_has_magic(key)) ||
+	    !ring_key_is_tagged(kind, key);
+}
+
+void
+ring_hash_keys(enum ring_kind kind, const struct slice *keys, unsigned n, uint32_t *points)
+{
+	const bool uses_md5 = hash_of((uint8_t)ring_kind_base(kind)) == RING_HASH_MD5;
+	unsigned hashed = 0;
+
+	while (uses_md5 && n - hashed > 1) {
+		const unsigned lanes = n - hashed < MD5_LANES ? n - hashed : MD5_LANES;
+
+		md5_lanes(keys + hashed, lanes, points + hashed);
+		hashed += lanes;
+	}
+	for (unsigned i = 0; i < n; i++)
+		if (i >= hashed || !is_untagged(kind, keys[i]))
+			points[i] = ring_hash_key(kind, keys[i]);
 }
 
 bool

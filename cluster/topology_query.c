@@ -144,8 +144,8 @@ topology_copies(const struct topology *t, uint32_t point, uint16_t holders[TOPOL
 	    : add_successors(t, point, holders, n);
 }
 
-unsigned
-topology_holders(const struct topology *t, uint32_t point, uint16_t *holders, unsigned want)
+static __attribute__((noinline)) unsigned
+primary_first(const struct topology *t, uint32_t point, uint16_t *holders, unsigned want)
 {
 	uint16_t all[TOPOLOGY_HOLDERS_MAX];
 	unsigned n = topology_copies(t, point, all);
@@ -161,4 +161,16 @@ topology_holders(const struct topology *t, uint32_t point, uint16_t *holders, un
 		if (i != first)
 			holders[count++] = all[i];
 	return count;
+}
+
+unsigned
+topology_holders(const struct topology *t, uint32_t point, uint16_t *holders, unsigned want)
+{
+	if (t->holders == NULL && want > 0 && want <= t->options.replicas + 1) {
+		const unsigned n = (unsigned)ring_holders(t->ring, point, holders, want);
+
+		if (likely(t->nodes[holders[0]].eligible))
+			return n;
+	}
+	return primary_first(t, point, holders, want);
 }
