@@ -19,6 +19,9 @@
 #define HASH_MOST    17u
 #define HASH_MOST_TO 32u
 
+/* The CPU's own prefetcher takes over after LINES_MAX cache lines of a value. */
+#define LINES_MAX 24u
+
 static_assert(HASH_SECRET_SIZE == XXH3_SECRET_DEFAULT_SIZE, "what is made of a seed");
 
 struct item hint_none;
@@ -98,18 +101,19 @@ item_key(const struct store *st, const struct item *it)
 #endif
 }
 
-/* Where the item with HASH is likely to be, as bucket B says. Stores by unit give BASE, stores by
- * page give MAP; the other is NULL. */
+/* Where the item with HASH is likely to be, as bucket B or the next one says. Stores by unit give
+ * BASE, stores by page give MAP; the other is NULL. */
 static ALWAYS_INLINE void *
-bucket_guess(const struct bucket *b, uint64_t hash, char *base, const struct page_map *map)
+bucket_guess(const struct store *st, const struct bucket *b, uint64_t hash, char *base,
+    const struct page_map *map)
 {
-	const uint32_t *refs = b->refs;
 	unsigned hits = bucket_match_hash(b, hash);
 	uint32_t ref;
 
-	if (unlikely(hits == 0))
+	if (unlikely(hits == 0) &&
+	    ((b = bucket_next(st, b)) == NULL || (hits = bucket_match_hash(b, hash)) == 0))
 		return &hint_none;
-	ref = load_relaxed(refs + __builtin_ctz(hits));
+	ref = load_relaxed(&b->refs[(unsigned)__builtin_ctz(hits)]);
 	if (unlikely(ref == 0))
 		return &hint_none;
 	return map != NULL ? chunk_by_page(map, ref) : chunk_by_unit(base, ref);
@@ -126,9 +130,9 @@ store_prepare_one(const struct store *st, struct store_key *key)
 	if (unlikely(st->by_page)) {
 		struct page_map map = page_map_of(st);
 
-		key->hint = bucket_guess(bucket_of(st, hash), hash, NULL, &map);
+		key->hint = bucket_guess(st, bucket_of(st, hash), hash, NULL, &map);
 	} else {
-		key->hint = bucket_guess(bucket_of(st, hash), hash, st->chunk_base, NULL);
+		key->hint = bucket_guess(st, bucket_of(st, hash), hash, st->chunk_base, NULL);
 	}
 }
 
@@ -166,14 +170,22 @@ prepare_others(const struct store *st, struct store_key *keys, const struct stor
 	return keys;
 }
 
+/* An address in cache line N of the item that KEY hints at. It may lie behind the item. */
+static ALWAYS_INLINE const void *
+line_of(const struct store_key *key, size_t n)
+{
+	return (const void *)((uintptr_t)key->hint + n * CACHE_LINE);
+}
+
 /* The second step for KEYS up to END: HINT becomes the item. */
 static ALWAYS_INLINE void
-prepare_items(
-    struct store_key *keys, const struct store_key *end, char *base, const struct page_map *map)
+prepare_items(const struct store *st, struct store_key *keys, const struct store_key *end,
+    char *base, const struct page_map *map)
 {
 	for (struct store_key *key = keys; key != end; key++) {
-		key->hint = bucket_guess(key->hint, key->hash, base, map);
+		key->hint = bucket_guess(st, key->hint, key->hash, base, map);
 		__builtin_prefetch(key->hint);
+		__builtin_prefetch(line_of(key, 1));
 	}
 }
 
@@ -182,7 +194,7 @@ prepare_items_by_page(const struct store *st, struct store_key *keys, const stru
 {
 	const struct page_map map = page_map_of(st);
 
-	prepare_items(keys, end, NULL, &map);
+	prepare_items(st, keys, end, NULL, &map);
 }
 
 __attribute__((flatten)) void
@@ -196,7 +208,16 @@ store_prepare(const struct store *st, struct store_key *keys, unsigned n)
 	if (unlikely(st->by_page))
 		prepare_items_by_page(st, keys, end);
 	else
-		prepare_items(keys, end, st->chunk_base, NULL);
+		prepare_items(st, keys, end, st->chunk_base, NULL);
+}
+
+void
+store_prepare_value(const struct store_key *key, size_t size)
+{
+	const size_t last = (sizeof(struct item) + key->len + size) / CACHE_LINE + 1;
+
+	for (size_t i = 2; i <= last && i < LINES_MAX && key->hint != &hint_none; i++)
+		__builtin_prefetch(line_of(key, i), 1);
 }
 
 /* ---------------------------------------------------------------- reading */

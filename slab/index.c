@@ -35,20 +35,6 @@
 
 /* ---------------------------------------------------------------- looking up */
 
-static inline struct bucket *
-overflow_at(const struct store *st, uint32_t n)
-{
-	return (struct bucket *)(void *)st->overflow.base + n;
-}
-
-static inline struct bucket *
-bucket_next(const struct store *st, const struct bucket *b)
-{
-	uint32_t next = load_relaxed(&b->next);
-
-	return next == 0 ? NULL : overflow_at(st, next);
-}
-
 uint32_t
 index_find(const struct store *st, const struct store_key *key, struct slot *slot)
 {

@@ -218,6 +218,20 @@ bucket_match_hash(const struct bucket *b, uint64_t hash)
 int index_init(struct store *st);
 void index_fini(struct store *st);
 
+static inline struct bucket *
+overflow_at(const struct store *st, uint32_t n)
+{
+	return (struct bucket *)(void *)st->overflow.base + n;
+}
+
+static inline struct bucket *
+bucket_next(const struct store *st, const struct bucket *b)
+{
+	uint32_t next = load_relaxed(&b->next);
+
+	return next == 0 ? NULL : overflow_at(st, next);
+}
+
 /* The reference of the item under KEY, and its place in *SLOT; 0 = there is none. With the stripe
  * of KEY locked the answer is right. Without the lock, the caller must not believe it before it has
  * seen that the sequence of the stripe is even and the same as before the call. */

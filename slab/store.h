@@ -137,6 +137,11 @@ void store_prepare(const struct store *st, struct store_key *keys, unsigned n);
 /* The same for one key that the caller looks up at once. */
 void store_prepare_one(const struct store *st, struct store_key *key);
 
+/* After store_prepare: also fetches the value of KEY, which SIZE bytes are about to overwrite. That
+ * pays from STORE_PREPARED_VALUE_MIN bytes on, and best for one key ahead. */
+#define STORE_PREPARED_VALUE_MIN 160u
+void store_prepare_value(const struct store_key *key, size_t size);
+
 /* ---------------------------------------------------------------- reading */
 
 enum {

@@ -226,6 +226,8 @@ exec_sets(struct conn *c, const struct plain_set *sets, const struct store_key *
 		    .size = sets[i].value.len,
 		};
 
+		if (head.size >= STORE_PREPARED_VALUE_MIN && i + 1 < n)
+			store_prepare_value(&keys[i + 1], sets[i + 1].value.len);
 		if (unlikely(store_set(w->store, &keys[i], &head, sets[i].value.ptr) != STORE_OK))
 			break;
 		p = reply_slice(p, REPLY_STORED);
