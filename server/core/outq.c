@@ -13,6 +13,9 @@
 /* The most segments that a worker keeps for later use. */
 #define SEGMENTS_KEPT 4096u
 
+/* The kernel's cost for one more piece of a send equals that of copying about so many bytes. */
+#define JOINED_BELOW 512u
+
 void
 outq_source_init(struct outq_source *src, struct pool *pool, struct store *st)
 {
@@ -246,6 +249,44 @@ outq_gather(const struct outq *q, struct outq_source *src, struct iovec *iov, un
 	if (q->at > q->open && n < max)
 		iov_set(&iov[n++], q->open, (size_t)(q->at - q->open));
 	return n;
+}
+
+static bool
+is_worth_joining(const struct outq *q)
+{
+	unsigned n = 0;
+
+	if (outq_bytes(q) == 0 || outq_bytes(q) > OUTQ_BLOCK)
+		return false;
+	for (const struct segment *seg = q->head; seg != NULL; seg = seg->next, n++)
+		if (seg->kind != SEGMENT_BYTES)
+			return false;
+	return n > 2 && outq_bytes(q) / n < JOINED_BELOW;
+}
+
+void
+outq_join(struct outq *q, struct outq_source *src)
+{
+	size_t capacity;
+	char *block, *at;
+
+	if (!is_worth_joining(q) ||
+	    (block = at = pool_take(src->pool, outq_bytes(q), &capacity)) == NULL)
+		return;
+	for (struct segment *seg = q->head, *next; seg != NULL; seg = next) {
+		next = seg->next;
+		if (seg->len > 0)
+			at = mempcpy(at, seg->ptr, seg->len);
+		segment_free(seg, src);
+	}
+	if (q->at > q->open)
+		at = mempcpy(at, q->open, (size_t)(q->at - q->open));
+	outq_release_block(q, src);
+	q->head = q->last = NULL;
+	q->closed = 0;
+	q->block = q->open = block;
+	q->at = at;
+	q->end = block + capacity;
 }
 
 /* Takes N bytes, which the kernel has, off the front of SEG, which has more of them. */

@@ -182,10 +182,23 @@ outq_plain(const struct outq *q)
 	return slice_of(q->open, (size_t)(q->at - q->open));
 }
 
+/* Copies many short segments, such as the replies of several nodes, into one block. No send of Q may
+ * be in flight. */
+void outq_join(struct outq *q, struct outq_source *src);
+
 /* Fills IOV with the pieces that can be sent now, at most MAX; returns how many there are. They are valid until
  * outq_sent, whatever is appended meanwhile. */
 unsigned outq_gather(
     const struct outq *q, struct outq_source *src, struct iovec *iov, unsigned max);
+
+/* outq_join, then outq_gather. */
+static inline unsigned
+outq_gather_for_send(struct outq *q, struct outq_source *src, struct iovec *iov, unsigned max)
+{
+	if (!outq_is_plain(q))
+		outq_join(q, src);
+	return outq_gather(q, src, iov, max);
+}
 
 /* The slow halves of outq_sent: for a queue with segments, and for a block that does not become the spare one. */
 void outq_sent_segments(struct outq *q, struct outq_source *src, size_t n);

@@ -97,7 +97,7 @@ send_pieces(struct conn *c)
 	struct iovec pieces[PIECES_MAX];
 	struct msghdr message = {.msg_iov = pieces};
 
-	message.msg_iovlen = outq_gather(&c->out, &c->worker->source, pieces, PIECES_MAX);
+	message.msg_iovlen = outq_gather_for_send(&c->out, &c->worker->source, pieces, PIECES_MAX);
 	return sendmsg(c->fd, &message, MSG_NOSIGNAL);
 }
 

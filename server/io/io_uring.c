@@ -192,7 +192,7 @@ begin_send(struct uring_loop *loop, struct conn *c)
 	if ((sqe = take_sqe(loop)) == NULL)
 		return false;
 	iov = &loop->pieces[loop->piece_count];
-	n = outq_gather(&c->out, &c->worker->source, iov, PIECES_MAX);
+	n = outq_gather_for_send(&c->out, &c->worker->source, iov, PIECES_MAX);
 	prep_send(loop, sqe, c->fd, iov, n);
 	io_uring_sqe_set_data64(sqe, tag(c, URING_SEND));
 	uc->sending = true;

@@ -42,9 +42,11 @@ static void
 take(struct fixture *f, struct answer *a, size_t most)
 {
 	struct iovec iov[8];
-	unsigned n = outq_gather(&f->q, f->src, iov, 8);
 	size_t taken = 0;
+	unsigned n;
 
+	outq_join(&f->q, f->src);
+	n = outq_gather(&f->q, f->src, iov, 8);
 	for (unsigned i = 0; i < n && taken < most; i++) {
 		size_t part = iov[i].iov_len < most - taken ? iov[i].iov_len : most - taken;
 
@@ -470,12 +472,41 @@ test_a_queue_with_open_slots_is_thrown_away(void **state)
 	fixture_fini(&f);
 }
 
+static void
+test_short_replies_are_joined_when_all_are_there(void **state)
+{
+	struct segment *slots[3];
+	struct answer a = {0};
+	struct fixture f;
+
+	(void)state;
+	fixture_init(&f);
+	for (unsigned i = 0; i < 3; i++) {
+		put(&f, "here ");
+		slots[i] = outq_slot(&f.q, f.src, SLOT_SIZE);
+	}
+	put(&f, "last ");
+	take(&f, &a, 2);
+	for (unsigned i = 0; i < 3; i++) {
+		fill(&f, slots[i], i == 1 ? "" : "there ");
+		outq_slot_close(&f.q, f.src, slots[i]);
+		outq_join(&f.q, f.src);
+		assert_int_equal(outq_is_plain(&f.q), i == 2);
+	}
+	assert_int_equal(f.src->slot_memory, 0);
+	put(&f, "more");
+	take_all(&f, &a);
+	expect(&a, "here there here here there last more");
+	fixture_fini(&f);
+}
+
 int
 main(void)
 {
 	const struct CMUnitTest tests[] = {
 	    cmocka_unit_test(test_the_sender_stops_at_a_slot),
 	    cmocka_unit_test(test_nothing_leaves_a_broken_queue),
+	    cmocka_unit_test(test_short_replies_are_joined_when_all_are_there),
 	    cmocka_unit_test(test_much_does_not_wait),
 	    cmocka_unit_test(test_an_empty_slot_leaves_nothing),
 	    cmocka_unit_test(test_a_slot_is_emptied_and_weighed),
