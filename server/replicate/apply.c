@@ -610,6 +610,8 @@ apply_data(struct replica_session *session, const struct frame *frame)
 
 		for (unsigned i = 0; i < n; i++) {
 			stamp = records[i].stamp > stamp ? records[i].stamp : stamp;
+			if (i + 1 < n && records[i + 1].value.len >= STORE_PREPARED_VALUE_MIN)
+				store_prepare_value(&keys[i + 1], records[i + 1].value.len);
 			ctx.record = &records[i];
 			ctx.key = keys[i];
 			(void)apply_if_authorised(&ctx, frame);

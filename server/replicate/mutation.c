@@ -51,17 +51,6 @@ track_write(struct replicate_worker *w)
 	    .writer = w->writer, .unconfirmed = w->backlog.head, .others = others};
 }
 
-/* Copies the key's point into its entry where the cache has it. */
-static void
-set_cached_point(
-    const struct replicate_worker *w, struct backlog_entry *e, const struct store_key *key)
-{
-	const struct cached_point *cached = &w->point_cache[key->hash % POINT_CACHE];
-
-	e->has_point = cached->hash == (key->hash | POINT_KNOWN);
-	e->point = cached->point;
-}
-
 static void
 note_first_write(struct replicate_worker *w)
 {
@@ -87,7 +76,7 @@ mutation_append_own(
 	if (unlikely(!w->has_written) && what < BACKLOG_EVICT)
 		note_first_write(w);
 	track_write(w);
-	set_cached_point(w, backlog_append(&w->backlog, what, name, seqno, w->writer), key);
+	(void)backlog_append(&w->backlog, what, name, seqno, w->writer);
 }
 
 void

@@ -3,6 +3,7 @@
 
 #include "base/assert.h"
 #include "base/atomics.h"
+#include "cluster/md5_lanes.h"
 
 unsigned
 placement_node(const struct replicate_worker *w, uint64_t id)
@@ -41,6 +42,30 @@ placement_entry_point(struct replicate_worker *w, struct backlog_entry *e)
 		e->has_point = true;
 	}
 	return e->point;
+}
+
+void
+placement_place_entries(struct replicate_worker *w, uint64_t position)
+{
+	struct backlog_entry *entries[MD5_LANES], *e;
+	struct slice keys[MD5_LANES];
+	uint32_t points[MD5_LANES];
+	unsigned n = 0;
+
+	for (unsigned i = 0; i < MD5_LANES && (e = backlog_next(&w->backlog, &position)) != NULL;
+	     i++) {
+		if (e->has_point || e->what == BACKLOG_LOGGED)
+			continue;
+		keys[n] = slice_of(e->key, e->nkey);
+		entries[n++] = e;
+	}
+	if (n == 0)
+		return;
+	ring_hash_keys(w->placement.kind, keys, n, points);
+	for (unsigned i = 0; i < n; i++) {
+		entries[i]->point = points[i];
+		entries[i]->has_point = true;
+	}
 }
 
 unsigned

@@ -18,6 +18,9 @@ uint32_t placement_point(struct replicate_worker *w, struct slice key);
 uint32_t placement_point_cached(struct replicate_worker *w, const struct store_key *key);
 uint32_t placement_entry_point(struct replicate_worker *w, struct backlog_entry *e);
 
+/* Gives the entries of W's backlog from POSITION on their points, as many as are hashed at once. */
+void placement_place_entries(struct replicate_worker *w, uint64_t position);
+
 /* Puts the indexes of the nodes that hold the keys at POINT into HOLDERS, which has HOLDERS_MAX
  * places, the primary first. Returns how many there are. */
 unsigned placement_holders(const struct replicate_worker *w, uint32_t point, uint16_t *holders);

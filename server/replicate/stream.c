@@ -31,6 +31,9 @@
 #define FETCHED_TOGETHER 16u
 #define FETCHED_BYTES    512u
 
+/* The items of the last so many bytes of the backlog are still in the CPU's cache. */
+#define RECENT_BYTES 16384u
+
 /* The frame that is being filled. */
 struct frame_writer {
 	struct replica_session *session;
@@ -392,6 +395,8 @@ stream_send(struct replica_session *session, struct stream *s, const struct back
 {
 	struct frame_writer f = {
 	    .session = session, .stream = s, .anti_entropy = anti_entropy, .until = until};
+	const bool needs_points = !anti_entropy && !placement_all_hold(session->worker);
+	const uint64_t cold = anti_entropy ? FETCHED_BYTES : RECENT_BYTES;
 	uint64_t position = s->sent;
 	bool accepted = true;
 
@@ -401,11 +406,13 @@ stream_send(struct replica_session *session, struct stream *s, const struct back
 		uint64_t before = position;
 		struct backlog_entry *e;
 
-		if (i % FETCHED_TOGETHER == 0 && b->head - position >= FETCHED_BYTES)
+		if (i % FETCHED_TOGETHER == 0 && b->head - position >= cold)
 			fetch_entries(session->worker->replicate->store, b, position);
 		e = backlog_next(b, &position);
 		if (e == NULL)
 			break;
+		if (!e->has_point && needs_points)
+			placement_place_entries(session->worker, before);
 		if (s->value.pin != NULL)
 			accepted = value_send(&f, before, position);
 		else if (anti_entropy || is_for_peer(session, e))

@@ -19,6 +19,9 @@
 #define GATHER_US    1000u
 #define GATHER_BYTES 4096u
 
+/* Hints alone wait longer, because nobody waits for them. */
+#define GATHER_HINTS_US 20000u
+
 /* A worker pauses for up to PAUSE_MAX_US in a turn, for a peer whose lag is below HEALTHY_US. */
 #define PAUSE_MAX_US 10000u
 #define HEALTHY_US   1000000u
@@ -176,6 +179,17 @@ slow_down(const struct replica_session *session)
 		: (uint32_t)((ahead - quarter) * PAUSE_MAX_US / quarter));
 }
 
+/* Returns for how many microseconds after NOW the frames for SESSION may still wait. */
+static uint64_t
+gathering_left(const struct replica_session *session, uint64_t now)
+{
+	const bool has_few_hints = session->stream.sent == session->worker->backlog.head &&
+	    (size_t)(session->heat_end - session->heat) < GATHER_BYTES;
+	const uint64_t until = session->sent_at + (has_few_hints ? GATHER_HINTS_US : GATHER_US);
+
+	return until > now ? until - now : 0;
+}
+
 /* Whether what SESSION has to send at NOW waits for more. What the peer was behind with before this turn does not. */
 static bool
 is_gathering(const struct replica_session *session, uint64_t now)
@@ -183,7 +197,7 @@ is_gathering(const struct replica_session *session, uint64_t now)
 	const struct replicate_worker *w = session->worker;
 
 	return !w->hurries && (session->gathers || session->stream.sent >= w->turn_head) &&
-	    now - session->sent_at < GATHER_US &&
+	    gathering_left(session, now) > 0 &&
 	    w->backlog.head - session->stream.sent < GATHER_BYTES;
 }
 
@@ -338,9 +352,7 @@ replicate_next_turn(struct replicate_worker *w)
 		wait = pace_rest(&w->pace, now);
 	LIST_FOREACH(session, &w->sessions, entry) {
 		if (session->gathers)
-			left = now - session->sent_at < GATHER_US
-			    ? session->sent_at + GATHER_US - now
-			    : 0;
+			left = gathering_left(session, now);
 		else if (applier_is_busy(&session->receiver.applier))
 			left = 0;
 		else if (has_changes(session))
