@@ -82,6 +82,10 @@ PKG_CHECK_MODULES([LIBEVENT_EXTRA], [libevent_extra >= 2.1 libevent_openssl >= 2
 PKG_CHECK_MODULES([HIREDIS], [hiredis >= 0.14])
 PKG_CHECK_MODULES([JANSSON], [jansson >= 2.13])
 PKG_CHECK_MODULES([XXHASH], [libxxhash >= 0.8])
+AC_CHECK_HEADER([xxh_x86dispatch.h],
+	[AC_CHECK_LIB([xxhash], [XXH3_64bits_withSeed_dispatch],
+		[AC_DEFINE([HAVE_XXH3_DISPATCH], [1], [libxxhash can choose vector instructions at run time.])],
+		[], [$XXHASH_LIBS])])
 PKG_CHECK_MODULES([URCU], [liburcu-qsbr >= 0.13])
 PKG_CHECK_MODULES([CMOCKA], [cmocka >= 1.1.5], [have_cmocka=yes], [have_cmocka=no])
 AM_CONDITIONAL([HAVE_CMOCKA], [test "x$have_cmocka" = xyes])

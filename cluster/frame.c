@@ -6,7 +6,24 @@
 #include <string.h>
 #include <xxhash.h>
 
+/* This replaces XXH3 by a version that uses the CPU's widest vectors. The hashes are the same. */
+#if defined(HAVE_XXH3_DISPATCH)
+#include <xxh_x86dispatch.h>
+#endif
+
 #include "base/assert.h"
+
+#define INLINED_MAX 128u
+
+static uint64_t
+hash_long(const char *bytes, size_t n, uint64_t seed)
+{
+	return XXH3_64bits_withSeed(bytes, n, seed);
+}
+
+/* From here on XXH3 is inlined: a call into the library takes longer than a short hash. */
+#define XXH_INLINE_ALL
+#include <xxhash.h>
 
 struct frame_head {
 	uint32_t length;
@@ -40,6 +57,8 @@ check_of(const struct frame_lane *lane, const struct frame_head *head, const cha
 {
 	uint64_t check = XXH3_64bits_withSeed(head, sizeof(*head), seed_of(lane));
 
+	if (n > INLINED_MAX)
+		return hash_long(body, n, check);
 	return n == 0 ? check : XXH3_64bits_withSeed(body, n, check);
 }
 
@@ -50,7 +69,7 @@ has_credit(unsigned type)
 	    type == FRAME_CREDIT || type == FRAME_TXN;
 }
 
-enum frame_result
+__attribute__((flatten)) enum frame_result
 frame_parse(struct frame_lane *lane, struct slice bytes, struct frame *frame, size_t *used)
 {
 	struct frame_head head;
@@ -82,7 +101,26 @@ frame_parse(struct frame_lane *lane, struct slice bytes, struct frame *frame, si
 	return FRAME_WHOLE;
 }
 
-void
+bool
+frame_peek(struct slice *bytes, struct frame *frame)
+{
+	struct frame_head head;
+	uint32_t length;
+
+	if (bytes->len < sizeof(head))
+		return false;
+	memcpy(&head, bytes->ptr, sizeof(head));
+	length = le32toh(head.length);
+	if (length < FRAME_HEAD || length > bytes->len)
+		return false;
+	frame->type = head.type;
+	frame->flags = head.flags;
+	frame->body = slice_of(bytes->ptr + FRAME_HEAD, length - FRAME_HEAD);
+	slice_advance(bytes, length);
+	return true;
+}
+
+__attribute__((flatten)) void
 frame_seal(struct frame_lane *lane, char *p, const struct frame *frame, size_t body)
 {
 	struct frame_head head = {

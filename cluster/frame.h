@@ -106,6 +106,9 @@ enum frame_result {
 enum frame_result frame_parse(
     struct frame_lane *lane, struct slice bytes, struct frame *frame, size_t *used);
 
+/* Takes a whole frame off BYTES without checking it, and sets type, flags and body. For prefetching. */
+bool frame_peek(struct slice *bytes, struct frame *frame);
+
 /* Writes the head of FRAME at P and counts it in LANE, that of the link for its output. The caller has written the BODY
  * bytes of body FRAME_HEAD bytes behind P, and changes them no more; frame->body is not read. Frames are sent in the
  * order in which they are sealed. */

@@ -40,6 +40,9 @@ struct share_ops {
 };
 
 struct command_routes {
+	/* Speeds up PRIMARY for up to WORKER_BATCH keys. */
+	void (*prepare)(struct worker *w, const struct store_key *keys, unsigned n);
+
 	/* The primary of KEY. With READS also ROUTE_LOCAL if --read-replicas lets this node answer. */
 	int (*primary)(struct worker *w, const struct store_key *key, bool reads);
 
@@ -85,6 +88,14 @@ static inline const struct command_routes *
 command_routes(const struct worker *w)
 {
 	return w->server->cluster_hooks->routes;
+}
+
+/* Call this in a cluster before routing several KEYS. */
+static ALWAYS_INLINE void
+command_prepare_routes(struct worker *w, const struct store_key *keys, unsigned n)
+{
+	if (n > 1)
+		command_routes(w)->prepare(w, keys, n);
 }
 
 /* The node that executes a command of C for KEY, in a cluster. With READS it changes nothing. */

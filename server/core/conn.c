@@ -415,12 +415,34 @@ window_work(struct conn *c, struct slice window, const char *begin)
 	window_keep(c, window);
 }
 
+/* C is a link that holds the beginning of a frame. Completes that frame from the N BYTES, so that
+ * the later frames need no copy. Returns how many bytes that took. */
+static __attribute__((noinline)) size_t
+complete_frame(struct conn *c, const char *bytes, size_t n, size_t held)
+{
+	const size_t missing = c->in.need - held;
+
+	if (!c->waiting || c->in.need <= held || missing >= n)
+		return 0;
+	input_keep(c, bytes, missing);
+	if (c->state != CONN_CLOSING)
+		input_work(c);
+	return missing;
+}
+
 void
 conn_input(struct conn *c, const char *bytes, size_t n)
 {
 	size_t held = c->in.len - c->in.at;
 
 	note_input(c, n);
+	if (unlikely(held > 0) && c->state == CONN_LINK) {
+		const size_t taken = complete_frame(c, bytes, n, held);
+
+		bytes += taken;
+		n -= taken;
+		held = c->in.len - c->in.at;
+	}
 	if (c->waiting && held == 0) {
 		window_work(c, slice_of(bytes, n), bytes);
 		note_work(c, slice_of(bytes, n), false);

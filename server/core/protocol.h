@@ -41,6 +41,10 @@ struct protocol_ops {
 	 * false. NULL if PARSE returns PARSE_STREAM for long commands. */
 	bool (*parse_head)(const struct conn *c, struct slice head, struct command *cmd);
 
+	/* Returns the part of COMMAND that is probably its key, for prefetching. COMMAND may be any
+	 * bytes. May be NULL. */
+	struct slice (*guess_key)(struct slice command);
+
 	/* Answers the plain requests that INPUT begins with, and takes them off. False if there are
 	 * none. Called while exec_fast_path is true. NULL if server/exec/step.c does it, or nobody. */
 	bool (*fast_path)(struct conn *c, struct slice *input);

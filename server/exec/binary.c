@@ -370,7 +370,20 @@ static exec_function *const executors[OP_COUNT] = {
 #undef COMMAND
 };
 
+/* Bytes 3 and 4 of the header are the lengths of the key and the extras. */
+static struct slice
+guess_key(struct slice command)
+{
+	const uint8_t *header = (const uint8_t *)command.ptr;
+
+	if (command.len < BINARY_HEADER_SIZE ||
+	    command.len - BINARY_HEADER_SIZE < (size_t)header[3] + header[4])
+		return SLICE_LITERAL("");
+	return slice_of(command.ptr + BINARY_HEADER_SIZE + header[4], header[3]);
+}
+
 const struct protocol_ops binary_protocol = {
+    .guess_key = guess_key,
     .parse = parse,
     .reject = reject,
     .run = command_run,

@@ -18,6 +18,7 @@ routed_others(struct conn *c, enum read_form form, unsigned n, struct slice inpu
 		i = exec_reads_own(c, form, w->keys, n);
 	if (i > 0 && unlikely(conn_full(c)))
 		return i;
+	command_prepare_routes(w, w->keys + i, n - i);
 	for (; i < n; i++) {
 		struct store_key *key = &w->keys[i];
 		int node = command_route(c, key, true);
@@ -54,22 +55,28 @@ routed_sets(struct conn *c, unsigned n, struct slice input)
 	static const struct forward_how how = {.reply_to.op = OP_SET};
 	struct worker *w = c->worker;
 	const struct command_routes *routes = command_routes(w);
+	unsigned i = 0;
 
 	if (!gate_is_open(w))
 		return 0;
-	for (unsigned i = 0; i < n; i++) {
-		int node = routes->primary(w, &w->keys[i], false);
+	command_prepare_routes(w, w->keys, n);
+	while (i < n && (i == 0 || !conn_full(c))) {
+		int node = ROUTE_LOCAL;
+		unsigned own = i;
 
+		while (own < n && (node = routes->primary(w, &w->keys[own], false)) == ROUTE_LOCAL)
+			own++;
+		if (own > i) {
+			const unsigned done = exec_sets(c, w->sets + i, w->keys + i, own - i);
+
+			latency_count(&w->tally, LATENCY_CLASS(LATENCY_TEXT, LATENCY_SET), done);
+			if ((i += done) < own || unlikely(conn_full(c)))
+				break;
+		}
 		if (node != ROUTE_LOCAL)
-			routed_forward(c, i, input, node, &how);
-		else if (exec_sets(c, &w->sets[i], &w->keys[i], 1) == 0)
-			return i;
-		else
-			latency_count(&w->tally, LATENCY_CLASS(LATENCY_TEXT, LATENCY_SET), 1);
-		if (unlikely(conn_full(c)))
-			return i + 1;
+			routed_forward(c, i++, input, node, &how);
 	}
-	return n;
+	return i;
 }
 
 /* A standalone server's gate does not depend on the key, so the first set stands for all. */

@@ -194,7 +194,22 @@ static exec_function *const executors[OP_COUNT] = {
 #undef COMMAND
 };
 
+/* The second word. */
+static struct slice
+guess_key(struct slice command)
+{
+	const char *space = memchr(command.ptr, ' ', command.len);
+
+	if (space == NULL)
+		return SLICE_LITERAL("");
+	slice_advance(&command, (size_t)(space + 1 - command.ptr));
+	if ((space = memchr(command.ptr, ' ', command.len)) != NULL)
+		return slice_of(command.ptr, (size_t)(space - command.ptr));
+	return slice_of(command.ptr, command.len > 2 ? command.len - 2 : 0);
+}
+
 const struct protocol_ops text_protocol = {
+    .guess_key = guess_key,
     .parse = text_parse,
     .reject = text_reject,
     .run = command_run,

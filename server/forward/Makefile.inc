@@ -16,6 +16,7 @@ server_forward_libforward_a_SOURCES = \
 	server/forward/keyspace.c server/forward/keyspace.h \
 	server/forward/kinds.h \
 	server/forward/locked.c server/forward/locked.h \
+	server/forward/look_ahead.c \
 	server/forward/names.c \
 	server/forward/order.c server/forward/order.h \
 	server/forward/origin.c server/forward/origin.h \

@@ -84,6 +84,9 @@ struct keys_body {
 /* Writes all but the keys, KEYS_HEAD bytes, to P; returns the end. */
 char *keys_body_write(char *p, const struct keys_body *keys);
 
+/* The number of keys that BYTES claim to have. */
+unsigned keys_body_count(struct slice bytes);
+
 /* False where BYTES are no such body. */
 bool keys_body_read(struct slice bytes, struct keys_body *keys);
 

@@ -50,23 +50,31 @@ keys_whole(struct slice bytes, unsigned count)
 	return bytes.len == 0;
 }
 
+unsigned
+keys_body_count(struct slice bytes)
+{
+	uint16_t count = 0;
+
+	if (bytes.len >= KEYS_HEAD)
+		memcpy(&count, bytes.ptr + 2, sizeof(count));
+	return le16toh(count);
+}
+
 bool
 keys_body_read(struct slice bytes, struct keys_body *keys)
 {
-	uint16_t count;
 	uint32_t exptime;
 	unsigned flags;
 
 	if (bytes.len < KEYS_HEAD)
 		return false;
-	memcpy(&count, bytes.ptr + 2, sizeof(count));
 	memcpy(&exptime, bytes.ptr + 4, sizeof(exptime));
 	flags = (unsigned char)bytes.ptr[1];
 	*keys = (struct keys_body){
 	    .op = (unsigned char)bytes.ptr[0],
 	    .ends = flags & KEYS_ENDS,
 	    .unlink = flags & KEYS_UNLINK,
-	    .count = le16toh(count),
+	    .count = (uint16_t)keys_body_count(bytes),
 	    .exptime = (int32_t)le32toh(exptime),
 	    .keys = slice_of(bytes.ptr + KEYS_HEAD, bytes.len - KEYS_HEAD),
 	};
@@ -156,8 +164,8 @@ keys_execute(struct conn *v, struct keys_body *keys, enum reader_right right, ui
 	store_prepare(w->store, w->keys, keys->count);
 	if (how.runs != NULL && likely(route_is_marked(w)))
 		done = how.runs->reads_sized(v, how.form, w->keys, keys->count, sizes, true);
-	for (unsigned i = done; i < keys->count; i++)
-		route_prefetch(w->cluster->forward->routes, &w->keys[i]);
+	if (keys->count - done > 1)
+		route_prepare(w, w->keys + done, keys->count - done);
 	for (unsigned i = done; i < keys->count; i++)
 		if (unlikely(!may_execute(w, &w->keys[i], keys, right))) {
 			outq_clear(&v->out, &w->source);

@@ -92,6 +92,9 @@ void forward_flush(struct conn *c, struct reply_to to, const struct flush_reques
 
 /* ---------------------------------------------------------------- for links */
 
+/* link_hooks.look_ahead. */
+size_t forward_look_ahead(struct link *l, struct slice input);
+
 /* Take frames on incoming links. False where a frame breaks the protocol: the link ends. */
 bool forward_on_command(struct link *l, const struct frame *frame);
 bool forward_on_keys(struct link *l, const struct frame *frame);

@@ -57,12 +57,11 @@ own_slot(const struct cluster_worker *cw, uint32_t point)
 /* Asks the ring who owns KEY; returns the lower 16 bits of its slot. Where the topology has no node for KEY it is
  * ROUTE_NODE, a node that does not exist, and so cannot be reached. */
 static uint64_t
-ask_ring(struct worker *w, const struct store_key *key)
+ask_ring(struct worker *w, const struct store_key *key, uint32_t point)
 {
 	const struct cluster_worker *cw = w->cluster;
 	bool copies = w->server->settings->read_replicas;
 	uint16_t holders[TOPOLOGY_HOLDERS_MAX];
-	uint32_t point = ring_hash_key(cw->forward->ring, slice_of(key->data, key->len));
 	unsigned n =
 	    topology_holders(cw->topology, point, holders, copies ? TOPOLOGY_HOLDERS_MAX : 1);
 	uint64_t copy = 0;
@@ -135,35 +134,77 @@ find_slot(struct worker *w, const struct store_key *key)
 			return ROUTE_NODE;
 		is_released = cw->next != NULL;
 	}
-	return !is_released && is_held(w, key) ? cw->self + 1u : ask_ring(w, key);
+	if (!is_released && is_held(w, key))
+		return cw->self + 1u;
+	return ask_ring(w, key, ring_hash_key(cw->forward->ring, slice_of(key->data, key->len)));
+}
+
+static inline struct route_set *
+set_of(const struct worker *w, const struct store_key *key)
+{
+	return &w->cluster->forward->routes->sets[key->hash % ROUTE_SETS];
+}
+
+static inline uint64_t
+remember(struct route_set *set, const struct store_key *key, uint64_t lower)
+{
+	for (unsigned i = ROUTE_WAYS - 1; i > 0; i--)
+		set->slots[i] = set->slots[i - 1];
+	return set->slots[0] = (key->hash & ~(uint64_t)UINT16_MAX) | lower;
 }
 
 static __attribute__((noinline)) uint64_t
-learn(struct worker *w, const struct store_key *key, struct route_set *set)
+learn(struct worker *w, const struct store_key *key)
 {
 	ASSERT(worker_is_own(w));
-	for (unsigned i = ROUTE_WAYS - 1; i > 0; i--)
-		set->slots[i] = set->slots[i - 1];
-	set->slots[0] = (key->hash & ~(uint64_t)UINT16_MAX) | find_slot(w, key);
-	return set->slots[0];
+	return remember(set_of(w, key), key, find_slot(w, key));
 }
 
-/* The slot of KEY, which is filled if it was not there. */
+/* The slot of KEY, or 0 if the table has none. */
 static inline uint64_t
-lookup(struct worker *w, const struct store_key *key)
+lookup(const struct worker *w, const struct store_key *key)
 {
-	struct route_set *set = &w->cluster->forward->routes->sets[key->hash % ROUTE_SETS];
+	const struct route_set *set = set_of(w, key);
 
+#pragma GCC unroll 4
 	for (unsigned i = 0; i < ROUTE_WAYS; i++)
-		if ((set->slots[i] ^ key->hash) <= UINT16_MAX && set->slots[i] != 0)
+		if ((set->slots[i] ^ key->hash) <= UINT16_MAX)
 			return set->slots[i];
-	return learn(w, key, set);
+	return 0;
+}
+
+void
+route_prepare(struct worker *w, const struct store_key *keys, unsigned n)
+{
+	const struct store_key *unknown[WORKER_BATCH];
+	struct slice names[WORKER_BATCH];
+	uint32_t points[WORKER_BATCH];
+	unsigned count = 0;
+
+	ASSERT(n <= WORKER_BATCH);
+	if (n < 2 || unlikely(w->cluster->forward->is_changing))
+		return;
+	for (unsigned i = 0; i < n; i++)
+		__builtin_prefetch(set_of(w, &keys[i]));
+	for (const struct store_key *key = keys; key != keys + n; key++) {
+		if (lookup(w, key) != 0)
+			continue;
+		names[count] = slice_of(key->data, key->len);
+		unknown[count++] = key;
+	}
+	if (count < 2)
+		return;
+	ring_hash_keys(w->cluster->forward->ring, names, count, points);
+	for (unsigned i = 0; i < count; i++)
+		(void)remember(
+		    set_of(w, unknown[i]), unknown[i], ask_ring(w, unknown[i], points[i]));
 }
 
 int
 route(struct worker *w, const struct store_key *key, bool reads)
 {
-	uint64_t known = lookup(w, key);
+	const uint64_t cached = lookup(w, key),
+		       known = likely(cached != 0) ? cached : learn(w, key);
 	unsigned node = (unsigned)(known & ROUTE_NODE) - 1;
 
 	if (node == w->cluster->self)

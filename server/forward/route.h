@@ -1,11 +1,11 @@
 /* server/forward/route.h: which node owns a key, as a worker sees it in this turn.
  *
  * The ring needs the MD5 of a key, while the store's own 64-bit hash is there already. So each worker keeps the answers
- * of the ring in a table of its own, by that hash. The hash's low 16 bits name a set of four slots, the latest first:
+ * of the ring in a table of its own, by that hash. The hash's low bits name a set of four slots, the latest first:
  *
  *	[hash, its upper 48 bits][c][node + 1, 15 bits]    0 = empty; c: this node keeps a copy of the key
  *
- * The hash is seeded by chance, so no client can make two keys share all 64 bits. If two keys do, one of them is sent
+ * The hash is seeded by chance, so no client can make two keys share these 61 bits. If two keys do, one of them is sent
  * to a node that does not own it, and that node refuses it. A new topology empties the table. Only the worker that owns
  * a table uses it.
  */
@@ -21,7 +21,8 @@
 
 struct worker;
 
-#define ROUTE_SETS 65536u
+/* 256 KiB. A larger table misses the CPU's cache, which takes as long as an MD5. */
+#define ROUTE_SETS 8192u
 #define ROUTE_WAYS 4u
 
 struct route_set {
@@ -39,12 +40,8 @@ void route_cache_free(struct route_cache **cache);
 /* Empties the table: the topology has changed. */
 void route_cache_clear(struct route_cache *cache);
 
-/* Fetches the set of KEY into the processor's cache. For callers that are about to route many keys. */
-static inline void
-route_prefetch(const struct route_cache *cache, const struct store_key *key)
-{
-	__builtin_prefetch(&cache->sets[key->hash % ROUTE_SETS]);
-}
+/* Places up to WORKER_BATCH keys at once, for a caller that is about to route them. */
+void route_prepare(struct worker *w, const struct store_key *keys, unsigned n);
 
 /* The node that owns KEY, by its index in the topology, or ROUTE_LOCAL: this node. With READS also ROUTE_LOCAL if
  * this node keeps a copy that can be believed, and --read-replicas allows to read it. W has a cluster. */

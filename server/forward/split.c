@@ -93,8 +93,8 @@ dispatch_gets(struct conn *c, struct store_key *keys, unsigned n, const struct k
 
 	if (how->runs != NULL)
 		i = answer_own(c, keys, n, how);
-	for (unsigned j = i; n > 1 && j < n; j++)
-		route_prefetch(w->cluster->forward->routes, &keys[j]);
+	if (n - i > 1)
+		route_prepare(w, keys + i, n - i);
 	for (unsigned j = i; j < n; j++)
 		nodes[j] = executor_of(c, &keys[j], reads);
 	while (i < n && (i == 0 || !conn_full(c))) {
@@ -140,6 +140,7 @@ refused_silently(struct worker *w)
 }
 
 const struct command_routes forward_routes = {
+    .prepare = route_prepare,
     .primary = route,
     .reader = other_reader,
     .is_marked = route_is_marked,

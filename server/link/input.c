@@ -133,12 +133,20 @@ link_dispatch(struct link *l, const struct frame *frame)
 	return handler != NULL && handler(l, frame);
 }
 
+static bool
+looks_ahead(struct link *l, const struct frame *frame)
+{
+	return (frame->type == FRAME_COMMAND || frame->type == FRAME_KEYS) &&
+	    hooks_of(l)->look_ahead != NULL;
+}
+
 /* After conn_close L may be freed. */
 bool
 link_input(struct conn *c, struct slice *input)
 {
 	const uint64_t effort_limit = c->worker->effort + WORKER_STEP_EFFORT;
 	struct link *l = c->link;
+	size_t unseen = input->len;
 
 	ASSERT(worker_is_own(c->worker) && c->state == CONN_LINK && l->conn == c);
 	if (unlikely(l->broken != NULL)) {
@@ -157,6 +165,9 @@ link_input(struct conn *c, struct slice *input)
 			store_relaxed(&c->in.need, (uint32_t)used);
 			return false;
 		}
+		if (input->len <= unseen && result == FRAME_WHOLE && used < input->len &&
+		    looks_ahead(l, &frame))
+			unseen = hooks_of(l)->look_ahead(l, *input);
 		if (result == FRAME_BAD || !link_dispatch(l, &frame)) {
 			l->broken = result == FRAME_BAD ? "received a corrupt frame"
 							: "received an unexpected frame";

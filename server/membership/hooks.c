@@ -154,6 +154,7 @@ static const struct link_hooks link_hooks = {
 	    [FRAME_MISSED] = fanout_on_missed,
 	    [FRAME_NOTIFY_SETTING] = fanout_on_setting,
 	},
+    .look_ahead = forward_look_ahead,
     .up = on_link_up,
     .down = replicate_on_link_down,
     .closed = on_link_closed,

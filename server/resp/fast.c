@@ -107,6 +107,7 @@ routed_gets(struct conn *c, unsigned n, struct slice input)
 
 	if (n > 1 && likely(command_routes(w)->is_marked(w)))
 		i = gets_here(c, w->keys, n, true);
+	command_prepare_routes(w, w->keys + i, n - i);
 	for (; i < n && (i == 0 || !conn_full(c)); i++) {
 		const int node = command_route(c, &w->keys[i], true);
 
@@ -162,6 +163,8 @@ sets_here(
 
 		if (sets[i].ttl_ms != 0)
 			store_head_expire(&head, w->now_ms + sets[i].ttl_ms);
+		if (head.size >= STORE_PREPARED_VALUE_MIN && i + 1 < n)
+			store_prepare_value(&keys[i + 1], sets[i + 1].value.len);
 		if (unlikely(store_set(w->store, &keys[i], &head, sets[i].value.ptr) != STORE_OK))
 			break;
 		p = resp_write_raw(p, RESP_OK);
@@ -183,6 +186,7 @@ routed_resp_sets(struct conn *c, const struct resp_plain_set *sets, unsigned n, 
 	const struct command_routes *routes = command_routes(w);
 	unsigned i = 0;
 
+	command_prepare_routes(w, w->keys, n);
 	while (i < n && (i == 0 || !conn_full(c))) {
 		int node = ROUTE_LOCAL;
 		unsigned own = i;

@@ -8,6 +8,7 @@
 #include "cluster/frame.h"
 #include "cluster/key_encode.h"
 #include "proto/escape.h"
+#include "proto/resp/plain.h"
 #include "proto/resp/write.h"
 #include "server/command/outcome.h"
 #include "server/core/input_budget.h"
@@ -229,7 +230,22 @@ log_invalid(const struct conn *c, struct slice bytes UNUSED, const struct parse_
 
 /* ---------------------------------------------------------------- life */
 
+/* The first argument of a command with fewer than nine, as its name in database 0. */
+static struct slice
+guess_key(struct slice command)
+{
+	const char *end = command.ptr + command.len, *at;
+	struct slice word;
+
+	if (command.len < RESP_PLAIN_MIN ||
+	    (at = resp_plain_bulk(command.ptr + 4, end, &word)) == NULL ||
+	    resp_plain_bulk(at, end, &word) == NULL)
+		return SLICE_LITERAL("");
+	return word;
+}
+
 static const struct protocol_ops resp_protocol = {
+    .guess_key = guess_key,
     .recognise = resp_recognise,
     .parse = parse,
     .parse_head = parse_head,

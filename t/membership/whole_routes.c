@@ -1,5 +1,5 @@
 /* t/membership/whole_routes.c: empties the route caches of simulated nodes (whole.h) cheaply.
- * Zeroing all 2 MB at each start and each topology would take a third of a simulation's time. */
+ * Zeroing a whole cache at each start and each topology would slow the simulations down. */
 #include "server/forward/route.h"
 #include "t/membership/whole.h"
 #include "t/membership/whole_wrap.h"
