@@ -5,7 +5,7 @@
  * always travels with its present count, so it does no harm if it is in both.
  */
 #include "server/fanout/impl.h"
-#include "server/push/notify.h"
+#include "server/push/shared.h"
 
 /* Returns a message with the bytes of B, which is emptied. NULL if memory is out. */
 static struct push_message *
@@ -60,19 +60,22 @@ announce_subscriptions(struct peer *p)
 static void
 announce_setting(struct peer *p)
 {
-	const struct notify_setting setting = notify_setting(p->worker->server);
 	struct buffer body = {0};
 
-	buffer_append_u64(&body, setting.flags);
-	buffer_append_u64(&body, setting.stamp);
-	buffer_append_u64(&body, setting.node_id);
+	for (enum shared_name name = 0; name < SHARED_NAMES; name++) {
+		const struct shared_setting setting = shared_setting(p->worker->server, name);
+
+		buffer_append_u64(&body, setting.value);
+		buffer_append_u64(&body, setting.stamp);
+		buffer_append_u64(&body, setting.node_id);
+	}
 	queue_body(p, FRAME_NOTIFY_SETTING, 0, &body);
 }
 
 void
 announce_to(struct peer *p)
 {
-	const uint64_t changes = notify_setting_changes(p->worker->server);
+	const uint64_t changes = shared_setting_changes(p->worker->server);
 
 	if (!p->announced && p->pieces == 0 && load_relaxed(&fanout_node_of(p->worker)->is_used))
 		announce_subscriptions(p);

@@ -43,7 +43,7 @@ struct peer {
 	bool announced;                /* the worker's subscriptions were queued for it */
 	struct registry_cursor cursor; /* in them, until then */
 	unsigned pieces;               /* parcels with WIRE_MORE */
-	uint64_t setting_changes; /* notify_setting_changes when the setting was queued for it */
+	uint64_t setting_changes; /* shared_setting_changes when the setting was queued for it */
 
 	/* When the last lost message and the last lost notification were published; 0 = none was. */
 	uint64_t lost_message, lost_event;

@@ -5,7 +5,7 @@
 
 #include "base/monotonic.h"
 #include "server/fanout/impl.h"
-#include "server/push/notify.h"
+#include "server/push/shared.h"
 
 /* Nodes check the limits independently, so the cluster can exceed them for a moment. At so many
  * times a limit, a peer's subscriptions are left out, and the peer gets every message. */
@@ -280,14 +280,18 @@ bool
 fanout_on_setting(struct link *l, const struct frame *frame)
 {
 	struct slice body = frame->body;
-	struct notify_setting setting;
-	uint64_t flags;
+	struct shared_setting setting;
+	uint64_t value;
 
-	if (announcer_of(l) == NULL || !slice_take_u64(&body, &flags) ||
-	    !slice_take_u64(&body, &setting.stamp) || !slice_take_u64(&body, &setting.node_id))
+	if (announcer_of(l) == NULL)
 		return false;
-	setting.flags = (uint32_t)flags;
-	notify_learn_setting(link_worker(l)->server, &setting);
+	for (enum shared_name name = 0; name < SHARED_NAMES; name++) {
+		if (!slice_take_u64(&body, &value) || !slice_take_u64(&body, &setting.stamp) ||
+		    !slice_take_u64(&body, &setting.node_id))
+			return false;
+		setting.value = (uint32_t)value;
+		shared_setting_learn(link_worker(l)->server, name, &setting);
+	}
 	reply(l, frame->id, 0);
 	return true;
 }

@@ -6,7 +6,7 @@
  *	PUBLISH         age, bytes of the channel, bytes of the payload; then channel and payload.
  *	                What does not fit follows in more PUBLISH frames, without the three numbers.
  *	MISSED          age of the last message that the receiver has not got
- *	NOTIFY_SETTING  flags, stamp, node
+ *	NOTIFY_SETTING  value, stamp and node of each setting in server/push/shared.h
  *
  * Each is a request. The reply to PUBLISH has the number of receivers, and the others have 0.
  * The parsers return false if a body breaks these rules or a limit of server/push/message.h.

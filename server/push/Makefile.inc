@@ -8,6 +8,7 @@ server_push_libpush_a_SOURCES = \
 	server/push/push.c server/push/push.h \
 	server/push/registry.c server/push/registry.h \
 	server/push/rights.c server/push/rights.h \
+	server/push/shared.c server/push/shared.h \
 	server/push/subscriber.c server/push/subscriber.h \
 	server/push/tbl/notify_changes.h
 EXTRA_DIST += server/push/README.md

@@ -7,6 +7,7 @@
 #include "server/core/worker.h"
 #include "server/push/notify.h"
 #include "server/push/push.h"
+#include "server/push/shared.h"
 #include "server/push/subscriber.h"
 
 #define PUSH_WORKERS_MAX 256u
@@ -84,7 +85,7 @@ struct push {
 	uint64_t notifications; /* atomic */
 
 	struct lock setting_lock;
-	struct notify_setting setting GUARDED_BY(setting_lock);
+	struct shared_setting settings[SHARED_NAMES] GUARDED_BY(setting_lock);
 	uint64_t setting_changes; /* atomic; written under the lock */
 
 	struct push_worker workers[PUSH_WORKERS_MAX];
@@ -146,5 +147,8 @@ void subscribers_lose(struct worker *w, const struct losses *lost);
 
 void notify_init(struct push *push);
 void notify_fini(struct push *push);
+
+/* Needs push->setting_lock while workers run. */
+void notify_apply(struct push *push, uint32_t flags);
 
 #endif

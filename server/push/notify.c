@@ -1,6 +1,5 @@
 /* server/push/notify.c: see notify.h. */
 #include "base/key_name.h"
-#include "base/log.h"
 #include "base/monotonic.h"
 #include "base/number.h"
 #include "server/push/impl.h"
@@ -221,31 +220,17 @@ needs_observer(uint32_t flags)
 	return (flags & channels) != 0 && (flags & ~(channels | NOTIFY_CLASS_MISS)) != 0;
 }
 
-static void
-apply(struct push *push, const struct notify_setting *setting) REQUIRES(push->setting_lock)
+void
+notify_apply(struct push *push, uint32_t flags)
 {
 	struct server *server = push->server;
-	const bool had = needs_observer(push->setting.flags), has = needs_observer(setting->flags);
-	char text[NOTIFY_TEXT_MAX];
+	const bool had = needs_observer(notify_flags(server)), has = needs_observer(flags);
 
-	if (setting->stamp != 0 && setting->flags != push->setting.flags)
-		log_notice("notify-keyspace-events is now \"%s\"",
-		    notify_flags_text(setting->flags, text).ptr);
-	push->setting = *setting;
-	bump_relaxed(&push->setting_changes, setting->stamp != 0);
-	store_relaxed(&server->notify_flags, setting->flags);
+	store_relaxed(&server->notify_flags, flags);
 	if (has && !had)
 		store_observe(server->store, observe, push);
 	else if (had && !has)
 		store_unobserve(server->store, observe, push);
-}
-
-static void
-reset(struct push *push, uint32_t flags)
-{
-	lock_take(&push->setting_lock);
-	apply(push, &(struct notify_setting){.flags = flags});
-	lock_release(&push->setting_lock);
 }
 
 void
@@ -256,56 +241,12 @@ notify_init(struct push *push)
 
 	lock_init(&push->setting_lock, LOCK_NOTIFY);
 	if (option != NULL && notify_flags_parse(slice_of_string(option), &flags))
-		reset(push, flags);
+		notify_apply(push, flags);
 }
 
 void
 notify_fini(struct push *push)
 {
-	reset(push, 0);
+	notify_apply(push, 0);
 	lock_fini(&push->setting_lock);
-}
-
-struct notify_setting
-notify_setting(struct server *server)
-{
-	struct push *push = server->push;
-	struct notify_setting setting;
-
-	lock_take(&push->setting_lock);
-	setting = push->setting;
-	lock_release(&push->setting_lock);
-	return setting;
-}
-
-uint64_t
-notify_setting_changes(const struct server *server)
-{
-	return load_relaxed(&server->push->setting_changes);
-}
-
-/* The wall clock orders changes that have not heard of each other. */
-void
-notify_change_setting(struct server *server, uint32_t flags, uint64_t node_id)
-{
-	struct notify_setting setting = {flags, clock_read_ns(CLOCK_REALTIME) / 1000, node_id};
-	struct push *push = server->push;
-
-	lock_take(&push->setting_lock);
-	if (setting.stamp <= push->setting.stamp)
-		setting.stamp = push->setting.stamp + 1;
-	apply(push, &setting);
-	lock_release(&push->setting_lock);
-}
-
-void
-notify_learn_setting(struct server *server, const struct notify_setting *setting)
-{
-	struct push *push = server->push;
-
-	lock_take(&push->setting_lock);
-	if (setting->stamp > push->setting.stamp ||
-	    (setting->stamp == push->setting.stamp && setting->node_id > push->setting.node_id))
-		apply(push, setting);
-	lock_release(&push->setting_lock);
 }

@@ -66,24 +66,4 @@ notify_miss(struct worker *w, unsigned db, struct slice key)
 		notify_report_miss(w, db, key);
 }
 
-/* ---------------------------------------------------------------- the setting; any thread */
-
-/* Of two settings the one with the higher stamp holds, and then the one of the higher node. */
-struct notify_setting {
-	uint32_t flags;
-	uint64_t stamp;   /* about the Unix time of the change, in microseconds; 0 = the option */
-	uint64_t node_id; /* where it was changed */
-};
-
-struct notify_setting notify_setting(struct server *server);
-
-/* How often a client or a peer has changed it. */
-uint64_t notify_setting_changes(const struct server *server);
-
-/* A client of this node, which is NODE_ID, has changed the setting. */
-void notify_change_setting(struct server *server, uint32_t flags, uint64_t node_id);
-
-/* Takes a peer's SETTING if it is newer. */
-void notify_learn_setting(struct server *server, const struct notify_setting *setting);
-
 #endif

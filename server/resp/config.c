@@ -11,7 +11,9 @@
 #include "base/number.h"
 #include "server/command/authorize.h"
 #include "server/core/tune.h"
+#include "server/link/cluster.h"
 #include "server/push/notify.h"
+#include "server/push/shared.h"
 #include "server/resp/impl.h"
 #include "server/resp/pubsub.h"
 #include "server/resp/script/cache.h"
@@ -191,7 +193,7 @@ resp_exec_config_get(const struct resp_call *call)
 /* ---------------------------------------------------------------- CONFIG SET */
 
 /* All values are checked before the first is set. */
-struct changes {
+struct config_changes {
 	bool named[PARAMETER_COUNT];
 	uint64_t memory;
 	uint32_t slow_threshold, verbosity, notify, busy_ms, stream_block;
@@ -279,7 +281,8 @@ is_present_value(const struct conn *c, enum parameter parameter, struct slice va
 
 /* Returns why VALUE is refused, or NULL. */
 static const char *
-parse_value(const struct conn *c, enum parameter p, struct slice value, struct changes *changes)
+parse_value(
+    const struct conn *c, enum parameter p, struct slice value, struct config_changes *changes)
 {
 	if (changes->named[p])
 		return "duplicate parameter";
@@ -327,7 +330,7 @@ tunes_encoding(struct slice name)
 
 /* False if the client has an error. */
 static bool
-parse_change(const struct resp_call *call, uint32_t i, struct changes *changes)
+parse_change(const struct resp_call *call, uint32_t i, struct config_changes *changes)
 {
 	const struct slice name = call->argv[i];
 	const char *why;
@@ -351,7 +354,16 @@ parse_change(const struct resp_call *call, uint32_t i, struct changes *changes)
 }
 
 static void
-apply(const struct resp_call *call, const struct changes *changes)
+share(const struct conn *c, enum shared_name name, uint32_t value)
+{
+	struct server *server = c->worker->server;
+
+	shared_setting_change(
+	    server, name, value, server->cluster != NULL ? server->cluster->node_id : 0);
+}
+
+static void
+apply(const struct resp_call *call, const struct config_changes *changes)
 {
 	struct conn *c = call->conn;
 	const struct server *server = c->worker->server;
@@ -371,11 +383,13 @@ apply(const struct resp_call *call, const struct changes *changes)
 	if (changes->named[PARAMETER_LOGLEVEL])
 		tune_verbosity(server, changes->verbosity);
 	if (changes->named[PARAMETER_STREAM_BLOCK])
-		store_relaxed(&c->worker->server->stream_block, changes->stream_block);
+		share(c, SHARED_STREAM_BLOCK, changes->stream_block);
 	if (changes->named[PARAMETER_BUSY_THRESHOLD] || changes->named[PARAMETER_LUA_TIME])
 		store_relaxed(&server->resp->scripts->busy_ms, changes->busy_ms);
 	if (changes->named[PARAMETER_NOTIFY])
-		resp_set_notify_flags(call, changes->notify);
+		share(c, SHARED_NOTIFY_FLAGS, changes->notify);
+	if (changes->named[PARAMETER_NOTIFY] || changes->named[PARAMETER_STREAM_BLOCK])
+		resp_announce_settings(call);
 	else
 		resp_ok(c);
 }
@@ -383,7 +397,7 @@ apply(const struct resp_call *call, const struct changes *changes)
 void
 resp_exec_config_set(const struct resp_call *call)
 {
-	struct changes changes = {0};
+	struct config_changes changes = {0};
 
 	if (call->argc % 2 != 0) {
 		resp_syntax_error(call->conn);

@@ -688,13 +688,10 @@ resp_may_set_notify_flags(const struct resp_call *call)
 }
 
 void
-resp_set_notify_flags(const struct resp_call *call, uint32_t flags)
+resp_announce_settings(const struct resp_call *call)
 {
 	struct fanout_request *request = begin_change(call->conn, call->cmd->op);
-	struct server *server = call->conn->worker->server;
 
-	notify_change_setting(
-	    server, flags, server->cluster != NULL ? server->cluster->node_id : 0);
 	resp_ok(call->conn);
 	end_change(call->conn, request);
 }

@@ -21,7 +21,7 @@ void resp_catch_up(struct conn *c);
 /* Whether the client may change notify-keyspace-events. If not, replies. */
 bool resp_may_set_notify_flags(const struct resp_call *call);
 
-/* Sets notify-keyspace-events on all nodes, and replies OK when the linked ones have it. */
-void resp_set_notify_flags(const struct resp_call *call, uint32_t flags);
+/* Replies OK when the linked nodes have this node's shared settings (server/push/shared.h). */
+void resp_announce_settings(const struct resp_call *call);
 
 #endif

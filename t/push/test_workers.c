@@ -16,6 +16,7 @@
 #include "server/io/drivers.h"
 #include "server/push/notify.h"
 #include "server/push/push.h"
+#include "server/push/shared.h"
 #include "server/resp/resp.h"
 #include "server/settings/settings.h"
 
@@ -163,7 +164,8 @@ every_subscriber_gets_every_message_in_order(void **state)
 	struct sender senders[WORKERS];
 	int subscribers[WORKERS];
 
-	notify_change_setting(&f->server, NOTIFY_KEYEVENT | NOTIFY_CLASS_STRING, 0);
+	shared_setting_change(
+	    &f->server, SHARED_NOTIFY_FLAGS, NOTIFY_KEYEVENT | NOTIFY_CLASS_STRING, 0);
 	for (unsigned i = 0; i < WORKERS; i++) {
 		subscribers[i] = redis_client(f);
 		say(subscribers[i], "PSUBSCRIBE *\r\n");
@@ -226,7 +228,8 @@ notifications_outlast_the_workers(void **state)
 	const int subscriber = redis_client(f);
 	pthread_t thread;
 
-	notify_change_setting(&f->server, NOTIFY_KEYEVENT | NOTIFY_CLASS_STRING, 0);
+	shared_setting_change(
+	    &f->server, SHARED_NOTIFY_FLAGS, NOTIFY_KEYEVENT | NOTIFY_CLASS_STRING, 0);
 	say(subscriber, "PSUBSCRIBE *\r\n");
 	hear(subscriber, "*3\r\n$10\r\npsubscribe\r\n$1\r\n*\r\n:1\r\n");
 	assert_int_equal(pthread_create(&thread, NULL, write_keys, f), 0);

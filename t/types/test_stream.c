@@ -79,6 +79,23 @@ Test(stream, generated_ids_grow_even_if_the_clock_is_behind)
 	talk_free(t);
 }
 
+Test(stream, the_size_of_a_block_is_set_on_all_nodes)
+{
+	struct talk *t = talk_new(3);
+	struct speaker *s = talk_client(t, 0);
+	char key[64];
+
+	SAY(s, "CONFIG SET stream-node-max-entries 3", OK);
+	s = talk_client(t, 1);
+	SAY(s, "CONFIG SET notify-keyspace-events Kt", OK);
+	for (unsigned i = 0; i < 3; i++) {
+		fill(s, talk_key_of(t, i, "k", key), 1, 8);
+		talk_ask(s, "XTRIM %s MAXLEN ~ 1", key);
+		HEAR(s, ":6\r\n");
+	}
+	talk_free(t);
+}
+
 Test(stream, approximate_trimming_removes_whole_blocks)
 {
 	struct talk *t = talk_new(0);

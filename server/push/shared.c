@@ -1,0 +1,69 @@
+/* server/push/shared.c: see shared.h. */
+#include "base/log.h"
+#include "base/monotonic.h"
+#include "server/push/impl.h"
+
+static void
+apply(struct push *push, enum shared_name name, const struct shared_setting *setting)
+    REQUIRES(push->setting_lock)
+{
+	char text[NOTIFY_TEXT_MAX];
+
+	push->settings[name] = *setting;
+	bump_relaxed(&push->setting_changes, 1);
+	if (name == SHARED_STREAM_BLOCK) {
+		store_relaxed(&push->server->stream_block, setting->value);
+	} else if (setting->value != notify_flags(push->server)) {
+		log_notice("notify-keyspace-events is now \"%s\"",
+		    notify_flags_text(setting->value, text).ptr);
+		notify_apply(push, setting->value);
+	}
+}
+
+struct shared_setting
+shared_setting(struct server *server, enum shared_name name)
+{
+	struct push *push = server->push;
+	struct shared_setting setting;
+
+	lock_take(&push->setting_lock);
+	setting = push->settings[name];
+	lock_release(&push->setting_lock);
+	return setting;
+}
+
+uint64_t
+shared_setting_changes(const struct server *server)
+{
+	return load_relaxed(&server->push->setting_changes);
+}
+
+/* The wall clock orders changes that have not heard of each other. */
+void
+shared_setting_change(
+    struct server *server, enum shared_name name, uint32_t value, uint64_t node_id)
+{
+	struct shared_setting setting = {value, clock_read_ns(CLOCK_REALTIME) / 1000, node_id};
+	struct push *push = server->push;
+
+	lock_take(&push->setting_lock);
+	if (setting.stamp <= push->settings[name].stamp)
+		setting.stamp = push->settings[name].stamp + 1;
+	apply(push, name, &setting);
+	lock_release(&push->setting_lock);
+}
+
+void
+shared_setting_learn(
+    struct server *server, enum shared_name name, const struct shared_setting *setting)
+{
+	struct push *push = server->push;
+	struct shared_setting own;
+
+	lock_take(&push->setting_lock);
+	own = push->settings[name];
+	if (setting->stamp > own.stamp ||
+	    (setting->stamp == own.stamp && setting->node_id > own.node_id))
+		apply(push, name, setting);
+	lock_release(&push->setting_lock);
+}
