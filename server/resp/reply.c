@@ -66,7 +66,8 @@ resp_error(struct conn *c, const char *format, ...)
 	(void)vsnprintf(text, sizeof(text), format, arguments);
 	va_end(arguments);
 	(void)resp_write_text(text, slice_of_string(text));
-	resp_tally_error(c->worker, text);
+	if (!(c->dialect & RESP_DIALECT_QUIET)) /* otherwise it counts where it is passed on */
+		resp_tally_error(c->worker, text);
 	line(c, SLICE_LITERAL("-"), slice_of_string(text));
 }
 

@@ -171,24 +171,16 @@ take_plan(struct blocked *b, struct resp_plan *plan, enum stage stage)
 	return REPORT_DONE;
 }
 
-/* A pop is counted on the client's node, like its later errors. */
-static bool
-is_pop(const struct blocked *b)
-{
-	return b->request.kind <= CONDITION_ZSET;
-}
-
 /* The user may have lost a permission during the wait. */
 static enum report_result
 begin_attempt(struct blocked *b, const struct resp_call *call)
 {
-	const unsigned quiet = b->is_counted || is_pop(b) ? RESP_DIALECT_QUIET : 0;
 	struct resp_plan *plan;
 
 	if (!resp_is_permitted(call) && !resp_authorize(call))
 		return REPORT_DONE;
 	if ((plan = resp_plan_new(b->conn)) != NULL)
-		resp_plan_add(plan, call, (uint8_t)(b->conn->dialect | quiet));
+		resp_plan_add(plan, call, (uint8_t)(b->conn->dialect | RESP_DIALECT_QUIET));
 	if (plan != NULL && b->sleeper != NULL)
 		txn_answer_call(resp_plan_txn(plan));
 	b->begun = latency_ticks();
@@ -233,15 +225,19 @@ end_attempt(struct blocked *b)
 
 	b->reply = reply = resp_plan_short_reply(b->plan);
 	(void)resp_take(&reply, &head);
-	if (is_pop(b) && !b->is_counted)
+	if (!b->is_counted)
 		resp_tally_composed(
 		    b->conn->worker, b->op, b->begun, head.type == '-' && b->sleeper == NULL);
 	b->is_counted = true;
 	b->has_wrong_type = !b->has_wrong_type && b->sleeper != NULL && head.type == '-' &&
 	    slice_is(head.text, RESP_WRONG_TYPE);
-	if (head.type != '_' && !b->has_wrong_type) {
-		if (head.type == '-' && b->sleeper != NULL)
+	if (head.type == '-' && !b->has_wrong_type) {
+		if (b->sleeper != NULL)
 			count_late_error(b);
+		resp_error(b->conn, "%.*s", (int)head.text.len, head.text.ptr);
+		return REPORT_DONE;
+	}
+	if (head.type != '_' && !b->has_wrong_type) {
 		end_wait(b);
 		b->stage = STAGE_REPLIES;
 		return REPORT_MORE;

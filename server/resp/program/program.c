@@ -61,10 +61,12 @@ program_clear_reply(struct program *p)
 bool
 program_passes_error(struct program *p)
 {
-	if (p->result.len == 0 || p->result.ptr[0] != '-')
+	struct slice text = p->result;
+
+	if (text.len < 3 || !slice_take_prefix(&text, "-"))
 		return false;
 	program_clear_reply(p);
-	resp_raw(p->conn, p->result);
+	resp_error(p->conn, "%.*s", (int)(text.len - 2), text.ptr);
 	return true;
 }
 
