@@ -203,6 +203,24 @@ store_claim_adopt(struct store *st, struct store_claim *claim, struct store_clai
 	claim->settled = false;
 }
 
+bool
+store_claim_is_behind_waiter(struct store *st, const struct store_claim *claim)
+{
+	bool found = false;
+
+	for (size_t i = 0; !found && i < claim->count; i++) {
+		const uint64_t hash = claim->locks[i].note.hash;
+		struct stripe *s = stripe_of(st, hash);
+		const struct store_claim *first;
+
+		stripe_lock(s);
+		first = holder_of(s, hash);
+		found = first != NULL && first != claim && load_relaxed(&first->missing) > 0;
+		stripe_unlock(s);
+	}
+	return found;
+}
+
 /* Returns when the command that THREAD has announced is over, if its stripe has a lock. That command
  * may be waiting for readers, so this thread pauses. */
 static void

@@ -74,6 +74,9 @@ void store_claim_end(struct store *st, struct store_claim *claim);
 /* From now on, the keys of MORE count as those of CLAIM. Both are granted, and MORE must end first. */
 void store_claim_adopt(struct store *st, struct store_claim *claim, struct store_claim *more);
 
+/* Whether the first in one of CLAIM's queues is another claim that is not granted, or a reservation. */
+bool store_claim_is_behind_waiter(struct store *st, const struct store_claim *claim);
+
 /* Between these two, the calling thread may use the keys of CLAIM, which is granted. They nest: pass
  * the result of the first to the second. The first store_claim_enter of a claim lets admitted
  * commands of other threads finish, so it is a quiescent point. */

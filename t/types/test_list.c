@@ -377,6 +377,21 @@ EVERYWHERE(streams)
 	HEAR(b, "-NOGROUP");
 }
 
+EVERYWHERE(an_error_counts_once_on_the_node_of_the_blocked_client)
+{
+	TELL(b, "+OK\r\n", "XGROUP CREATE %s g $ MKSTREAM", keys[1]);
+	BLOCK(a, "XREADGROUP GROUP g a BLOCK 0 STREAMS %s >", keys[1]);
+	TELL(b, ":1\r\n", "XGROUP DESTROY %s g", keys[1]);
+	HEAR(a, "-NOGROUP");
+	a = talk_client(t, 0);
+	TELL(a, WRONG, "BLPOP %s 0", keys[1]);
+	TELL(a, WRONG, "RPOPLPUSH %s %s", keys[1], keys[2]);
+	EXPECT_TEXT(a, "INFO all", "errorstat_NOGROUP:count=1\r\n",
+	    "errorstat_WRONGTYPE:count=2\r\n", "cmdstat_xreadgroup:calls=1,");
+	if (t->ns.count > 0)
+		EXPECT_TEXT(b, "INFO all", "!errorstat_", "!cmdstat_xreadgroup");
+}
+
 /* ---------------------------------------------------------------- faults */
 
 static void
@@ -399,6 +414,73 @@ hung_node(void)
 Test(cluster, a_hung_node_holds_up_nobody)
 {
 	play(3, hung_node);
+}
+
+/* The waiter needs TO. The holder of TO needs OTHER, where it is behind a command that needs FROM. */
+static void
+circle_through_a_reservation(void)
+{
+	struct speaker *near = talk_client(t, 0), *across = talk_client(t, 0);
+	char other[64];
+
+	for (unsigned i = 0; i < 2; i++) {
+		const char *from = keys[i], *to = keys[1 - i];
+
+		(void)talk_key_of(t, i, "other", other);
+		BLOCK(c, "BRPOPLPUSH %s %s 0", from, to);
+		t->ns.nodes[2].stands = true;
+		talk_ask(a, "LPUSH %s x", from);
+		settle();
+		talk_ask(near, "DEL %s %s", from, other);
+		settle();
+		talk_ask(across, "COPY %s %s", other, to);
+		settle();
+		t->ns.nodes[2].stands = false;
+		now_ms += 2;
+		cr_assert(!waits(c));
+		HEAR(across, ":0\r\n");
+		HEAR(c, B("x"));
+		HEAR(a, ":1\r\n");
+		HEAR(near, ":0\r\n");
+		TELL(a, ":1\r\n", "DEL %s", to);
+	}
+}
+
+Test(cluster, a_reservation_is_no_part_of_a_deadlock)
+{
+	play(3, circle_through_a_reservation);
+}
+
+static void
+hang_after_pop(struct store_interest *interest UNUSED, enum store_event event)
+{
+	t->ns.nodes[2].stands |= event == STORE_EVENT_DELETE;
+}
+
+/* The first waiter's node hangs before it can say that the waiter has left. */
+static void
+turn_ends_with_the_pop(void)
+{
+	struct store *store = talk_machine(t, 0)->server.store;
+	const struct store_key key = store_key(store, keys[0], strlen(keys[0]));
+	struct store_interest interest = {.changed = hang_after_pop};
+
+	store_interest_add(store, &key, &interest);
+	BLOCK(c, "BLPOP %s 0", keys[0]);
+	BLOCK(b, "BLPOP %s 0", keys[0]);
+	talk_ask(a, "LPUSH %s x", keys[0]);
+	talk_ask(a, "LPUSH %s y", keys[0]);
+	cr_assert(!waits(b));
+	store_interest_remove(store, &interest);
+	HEAR(a, ":1\r\n:1\r\n");
+	hear_pop(b, keys[0], 1, B("y"));
+	t->ns.nodes[2].stands = false;
+	hear_pop(c, keys[0], 1, B("x"));
+}
+
+Test(cluster, the_pop_of_the_last_element_passes_the_turn_on)
+{
+	play(3, turn_ends_with_the_pop);
 }
 
 static void

@@ -111,11 +111,22 @@ id_of(const struct resp_call *call, uint32_t key)
 	return call->argv[call->argc - resp_key_count(call) + key];
 }
 
+/* A move has one more key than it waits for. */
+static enum wake_use
+use_of(const struct resp_call *call, const struct block_request *request)
+{
+	if (request->kind == CONDITION_ENTRY)
+		return WAKE_READS;
+	if (request->kind == CONDITION_GROUP || request->keys < resp_key_count(call))
+		return WAKE_WRITES;
+	return WAKE_POPS;
+}
+
 bool
 block_request_enlist(
     const struct resp_call *call, const struct block_request *request, struct sleeper *s)
 {
-	const bool only_reads = request->kind == CONDITION_ENTRY;
+	const enum wake_use use = use_of(call, request);
 	struct stream_read read = {.group = SLICE_LITERAL("")};
 	char name[STORE_KEY_MAX], condition[WAKE_CONDITION_MAX];
 
@@ -123,11 +134,10 @@ block_request_enlist(
 		(void)stream_parse_read(call, &read);
 	condition[0] = (char)request->kind;
 	for (uint32_t i = 0; i < request->keys; i++) {
-		const struct slice detail = only_reads ? id_of(call, i) : read.group;
+		const struct slice detail = use == WAKE_READS ? id_of(call, i) : read.group;
 		const struct wake_target target = {
 		    stored_key_name(call, resp_db(call->conn), i, name),
-		    slice_of(condition, 1 + detail.len), only_reads,
-		    request->kind == CONDITION_GROUP};
+		    slice_of(condition, 1 + detail.len), use, request->kind == CONDITION_GROUP};
 
 		if (detail.len >= sizeof(condition))
 			return false;

@@ -1,5 +1,6 @@
 server_txn_libtxn_a_SOURCES += \
 	server/txn/wake/census.c \
+	server/txn/wake/deadlock.c \
 	server/txn/wake/impl.h \
 	server/txn/wake/peers.c \
 	server/txn/wake/queue.c \

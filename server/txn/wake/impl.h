@@ -10,7 +10,7 @@
 
 /* The flags of FRAME_WAKE. Its id is a ticket's number, and only WAKE_JOIN has a body:
  *
- *	[milliseconds waited 8][only reads 1][length 1][name][condition]
+ *	[milliseconds waited 8][enum wake_use 1][length 1][name][condition]
  */
 enum wake_message { WAKE_JOIN, WAKE_REST, WAKE_RETEST, WAKE_LEAVE, WAKE_CALL };
 #define WAKE_JOIN_HEAD 10u
@@ -19,6 +19,7 @@ enum ticket_state {
 	TICKET_RESTS,
 	TICKET_DUE, /* in its worker's list, which will test the condition */
 	TICKET_CALLED,
+	TICKET_SERVED,  /* its key has been emptied since the call, so it is about to leave */
 	TICKET_OVERDUE, /* it was called long ago, and holds up nobody any more */
 };
 
@@ -28,6 +29,8 @@ struct ticket {
 	struct worker *worker;
 	void (*call)(struct ticket *ticket);
 	struct wake_queue *queue; /* NULL: it is in none */
+	enum wake_use use;
+	uint64_t called_at, overdue_at; /* as worker_clock_ms */
 
 	/* Under wake_node.lock. */
 	TAILQ_ENTRY(ticket) in_queue, in_due;
@@ -38,8 +41,8 @@ struct ticket {
 
 struct wake_worker {
 	/* Other threads write these. */
-	TAILQ_HEAD(, ticket) due; /* under wake_node.lock */
-	bool has_due, is_roused;  /* atomic */
+	TAILQ_HEAD(, ticket) due;               /* under wake_node.lock */
+	bool has_due, is_roused, has_slow_call; /* atomic */
 
 	/* sleeper.c. The trees are those of tsearch(3). */
 	TAILQ_HEAD(, sleeper) sleepers;
@@ -80,6 +83,12 @@ void tickets_serve(struct worker *w);
 
 /* Sets the atomic FLAG of W, and has W call wake_serve. Any thread. */
 void wake_signal(struct worker *w, bool *flag);
+
+/* ---------------------------------------------------------------- deadlock.c */
+
+/* A called ticket of W is slow to leave. Has every worker call deadlock_break. */
+void deadlock_suspect(struct worker *w);
+void deadlock_break(struct worker *w);
 
 /* ---------------------------------------------------------------- census.c */
 

@@ -53,9 +53,10 @@ take_target(struct slice body, struct wake_target *target, uint64_t *waited_ms)
 {
 	size_t len;
 
-	if (body.len < WAKE_JOIN_HEAD || !slice_take_u64(&body, waited_ms))
+	if (body.len < WAKE_JOIN_HEAD || !slice_take_u64(&body, waited_ms) ||
+	    (uint8_t)body.ptr[0] > WAKE_POPS)
 		return false;
-	target->only_reads = body.ptr[0] != 0;
+	target->use = (enum wake_use)body.ptr[0];
 	len = (uint8_t)body.ptr[1];
 	slice_advance(&body, 2);
 	if (len == 0 || len > STORE_KEY_MAX || len > body.len)

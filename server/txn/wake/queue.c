@@ -18,6 +18,9 @@
  * of tickets from a hung node take twice as long as one. */
 #define GRACE_MS 128u
 
+/* A call that takes so long may be in a deadlock. That is checked again whenever its age doubles. */
+#define SLOW_MS 2u
+
 /* After this time, other commands no longer wait for a long row of sleepers. */
 #define RESERVED_MS_MAX 256u
 
@@ -105,13 +108,35 @@ set_state(struct ticket *t, enum ticket_state state)
 	wake_signal(t->worker, &ww->has_due);
 }
 
-static void
-offer_turn(struct wake_queue *q)
+static struct ticket *
+first_in_line(const struct wake_queue *q)
 {
 	struct ticket *t = TAILQ_FIRST(&q->tickets);
 
-	while (t != NULL && t->state == TICKET_OVERDUE)
+	while (t != NULL && (t->state == TICKET_SERVED || t->state == TICKET_OVERDUE))
 		t = TAILQ_NEXT(t, in_queue);
+	return t;
+}
+
+/* If others are in line, they and the next push need not wait until a pop's LEAVE arrives. */
+static void
+note_empty_key(struct wake_queue *q)
+{
+	struct ticket *t = first_in_line(q);
+	const bool is_served = t != NULL && t->state == TICKET_CALLED && t->use == WAKE_POPS &&
+	    TAILQ_NEXT(t, in_queue) != NULL;
+
+	if (is_served)
+		set_state(t, TICKET_SERVED);
+	if (is_served || q->frees_empty_key)
+		q->serving = (struct serving){0};
+}
+
+static void
+offer_turn(struct wake_queue *q)
+{
+	struct ticket *t = first_in_line(q);
+
 	if (t != NULL && t->state == TICKET_RESTS && t->tested != q->changes)
 		set_state(t, TICKET_DUE);
 	if (q->active == 0)
@@ -143,8 +168,8 @@ on_changed(struct store_interest *interest, enum store_event event)
 	q->changes++;
 	if (event == STORE_EVENT_SET)
 		q->serving.is_on = true;
-	else if (event == STORE_EVENT_DELETE && q->frees_empty_key)
-		q->serving = (struct serving){0};
+	else if (event == STORE_EVENT_DELETE)
+		note_empty_key(q);
 	offer_turn(q);
 	lock_release(&q->node->lock);
 }
@@ -189,7 +214,8 @@ static struct wake_queue *
 queue_find(struct wake_node *node, const struct wake_target *target)
 {
 	const struct wake_queue wanted = {.target = *target};
-	void **found = target->only_reads ? NULL : tfind(&wanted, &node->queues, compare_queues);
+	void **found =
+	    target->use == WAKE_READS ? NULL : tfind(&wanted, &node->queues, compare_queues);
 
 	return found != NULL ? *found : NULL;
 }
@@ -203,7 +229,7 @@ queue_new(struct worker *w, const struct wake_target *target)
 	if (q == NULL)
 		return NULL;
 	*q = (struct wake_queue){.interest.changed = on_changed,
-	    .interest.reservation = target->only_reads ? NULL : &q->reservation,
+	    .interest.reservation = target->use == WAKE_READS ? NULL : &q->reservation,
 	    .reservation.is_wanted = wants_key,
 	    .frees_empty_key = w->holds_writes,
 	    .node = w->server->wake,
@@ -213,7 +239,7 @@ queue_new(struct worker *w, const struct wake_target *target)
 	q->target.condition.ptr = memcpy(q->bytes + name.len, condition.ptr, condition.len);
 	q->key = store_key(w->store, q->bytes, name.len);
 	TAILQ_INIT(&q->tickets);
-	if (!target->only_reads && tsearch(q, &q->node->queues, compare_queues) == NULL) {
+	if (target->use != WAKE_READS && tsearch(q, &q->node->queues, compare_queues) == NULL) {
 		free(q);
 		return NULL;
 	}
@@ -225,7 +251,7 @@ static void
 queue_free(struct worker *w, struct wake_queue *q)
 {
 	store_interest_remove(w->store, &q->interest);
-	if (!q->target.only_reads)
+	if (q->target.use != WAKE_READS)
 		(void)tdelete(q, &q->node->queues, compare_queues);
 	free(q);
 }
@@ -247,11 +273,26 @@ wake_queue_length(struct worker *w, const struct wake_target *target)
 /* ---------------------------------------------------------------- tickets */
 
 static void
-on_overdue(struct alarm *alarm)
+set_alarm(struct ticket *t, uint64_t at)
+{
+	const bool is_sooner = t->worker->cluster != NULL && at < t->overdue_at;
+
+	alarm_set(t->worker, &t->grace, is_sooner ? at : t->overdue_at);
+}
+
+static void
+on_alarm(struct alarm *alarm)
 {
 	struct ticket *t = (struct ticket *)alarm;
 	struct wake_node *node = t->queue->node;
+	const uint64_t now = worker_clock_ms(t->worker);
 
+	if (now < t->overdue_at) {
+		if (t->use != WAKE_READS)
+			deadlock_suspect(t->worker);
+		set_alarm(t, now + (now - t->called_at));
+		return;
+	}
 	lock_take(&node->lock);
 	set_state(t, TICKET_OVERDUE);
 	offer_turn(t->queue);
@@ -266,7 +307,8 @@ ticket_join(struct ticket *t, const struct wake_target *target, uint64_t waited_
 	struct wake_queue *q;
 
 	ASSERT(t->queue == NULL && t->state == TICKET_RESTS);
-	t->grace.ring = on_overdue;
+	t->grace.ring = on_alarm;
+	t->use = target->use;
 	t->since = (int64_t)(worker_clock_ms(t->worker) - waited_ms);
 	t->tested = 0;
 	lock_take(&node->table_lock);
@@ -333,7 +375,9 @@ serve(struct ticket *t, uint32_t grace_ms)
 	q->serving.is_late = now >= q->serving.since + RESERVED_MS_MAX;
 	lock_release(&q->node->lock);
 	update_reservation(t);
-	alarm_set(t->worker, &t->grace, now + grace_ms);
+	t->called_at = now;
+	t->overdue_at = now + grace_ms;
+	set_alarm(t, now + SLOW_MS);
 	t->call(t);
 }
 

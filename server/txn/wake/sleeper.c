@@ -97,6 +97,8 @@ wake_serve(struct worker *w)
 
 	if (__atomic_exchange_n(&ww->has_due, false, __ATOMIC_ACQ_REL))
 		tickets_serve(w);
+	if (__atomic_exchange_n(&ww->has_slow_call, false, __ATOMIC_ACQ_REL))
+		deadlock_break(w);
 	if (__atomic_exchange_n(&ww->is_roused, false, __ATOMIC_ACQ_REL))
 		TAILQ_FOREACH(s, &ww->sleepers, entry)
 			conn_wake(s->conn);
@@ -168,7 +170,7 @@ join_at(struct place *p, struct link *l, uint64_t waited_ms)
 	p->incarnation = link_incarnation(l);
 	p->generation = link_generation(l);
 	to = mempcpy(to, &waited, sizeof(waited));
-	*to++ = (char)p->target.only_reads;
+	*to++ = (char)p->target.use;
 	*to++ = (char)p->target.name.len;
 	link_frame_end(l, FRAME_WAKE, WAKE_JOIN, p->number, mempcpy(to, p->bytes, size));
 	return true;

@@ -31,11 +31,18 @@ typedef bool wake_test(struct worker *w, const struct store_key *key, struct sli
 bool wake_init(struct server *server, wake_test *test);
 void wake_fini(struct server *server);
 
+/* What a sleeper does when it is called. */
+enum wake_use {
+	WAKE_WRITES,
+	WAKE_READS,
+	WAKE_POPS, /* it writes no other key, and a missing key has nothing for it */
+};
+
 /* What a sleeper waits for. Those with equal targets share a queue, unless they only read. */
 struct wake_target {
 	struct slice name; /* the key's stored name */
 	struct slice condition;
-	bool only_reads;
+	enum wake_use use;
 	bool ends_with_key; /* a deletion ends the wait; only for wake_census */
 };
 
