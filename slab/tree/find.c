@@ -242,6 +242,33 @@ tree_look_ahead(const struct tree *t, const uint64_t *words, unsigned n)
 	}
 }
 
+void
+tree_fetch_ranks(struct tree *t, const uint32_t *ranks, unsigned n)
+{
+	struct node *leaves[STRUCTURE_AHEAD_MAX];
+	uint32_t places[STRUCTURE_AHEAD_MAX];
+
+	for (unsigned i = 0; i < n; i++) {
+		struct node *parent;
+		uint32_t row;
+
+		tree_descend(t, ranks[i]);
+		t->owner->effort -= EFFORT_SEEK; /* the edit pays for it */
+		leaves[i] = t->leaf;
+		places[i] = ranks[i] - t->base;
+		prefetch_bytes(t->leaf, SLOTS_AHEAD);
+		/* A thin leaf tries to merge with its neighbours. */
+		parent = t->path[t->head.depth - 1].node;
+		row = t->path[t->head.depth - 1].row;
+		prefetch_chunk(
+		    t->store, inner_refs(t->store, parent)[row - (row > 0)], NODE_HEADER);
+		prefetch_chunk(t->store,
+		    inner_refs(t->store, parent)[row + (row + 1 < parent->count)], NODE_HEADER);
+	}
+	for (unsigned i = 0; i < n; i++)
+		__builtin_prefetch(leaf_cell(leaves[i], places[i]));
+}
+
 bool
 tree_find(struct tree *t, const struct sought *sought, uint32_t *rank)
 {

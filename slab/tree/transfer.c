@@ -148,12 +148,38 @@ make_edit(struct structure *s, const struct edit *e)
 		structure_grow(s);
 }
 
+/* Prefetches for the removals that EDITS begin with, and returns their number. Each rank is
+ * corrected by the removals before it, which have not been made yet. */
+static unsigned
+fetch_removals(struct structure *s, struct slice edits)
+{
+	uint32_t ranks[STRUCTURE_AHEAD_MAX] = {0};
+	unsigned n = 0;
+	struct edit e;
+
+	while (n < STRUCTURE_AHEAD_MAX && edits.len > 0 && edits.ptr[0] == EDIT_REMOVE &&
+	    take_edit(&edits, &e) && e.span == 1 && (uint64_t)e.rank + n < s->count) {
+		uint32_t before = 0;
+
+		for (unsigned i = 0; i < n; i++)
+			before += ranks[i] <= e.rank;
+		ranks[n++] = e.rank + before;
+	}
+	if (n > 1)
+		tree_fetch_ranks(&s->state->tree, ranks, n);
+	return n;
+}
+
 static void
 make_edits(struct structure *s, struct slice edits, bool is_part)
 {
+	unsigned fetched = 0;
 	struct edit e;
 
 	while (edits.len > 0 && !structure_has_failed(s)) {
+		if (fetched == 0 && s->is_tree && s->state->tree.head.depth > 1)
+			fetched = fetch_removals(s, edits);
+		fetched -= fetched > 0;
 		if (!take_edit(&edits, &e))
 			s->failure = STRUCTURE_INVALID;
 		else if (!is_part || clip(&e, s->count))

@@ -76,6 +76,9 @@ tree_entry(struct tree *t, uint32_t rank)
 	return entry_at(leaf_cell(t->leaf, i));
 }
 
+/* Fetches into the cache what the removal of N RANKS touches. The root is not a leaf. */
+void tree_fetch_ranks(struct tree *t, const uint32_t *ranks, unsigned n);
+
 bool tree_find(struct tree *t, const struct sought *sought, uint32_t *rank);
 void tree_look_ahead(const struct tree *t, const uint64_t *words, unsigned n);
 

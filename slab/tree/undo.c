@@ -91,7 +91,8 @@ undo_prepare(struct tree *t, uint32_t nodes)
 static struct node *
 node_around(const struct store *st, char *at)
 {
-	const size_t in_page = (size_t)(at - (char *)st->arena.base) & (st->page_size - 1);
+	const uint32_t in_page =
+	    (uint32_t)((size_t)(at - (char *)st->arena.base) & (st->page_size - 1));
 
 	return (struct node *)(void *)(at - in_page % st->classes[st->node_class].chunk_size);
 }
@@ -113,7 +114,9 @@ save_front(struct tree *t, struct node *node, size_t end, uint16_t saved)
 void
 undo_save_node(struct tree *t, void *at, size_t n)
 {
-	struct node *node = node_around(t->store, at);
+	struct node *node = (uintptr_t)at - (uintptr_t)t->leaf < t->store->node_size
+	    ? t->leaf
+	    : node_around(t->store, at);
 	const bool is_leaf = node->form == NODE_LEAF;
 	const size_t offset = (size_t)((char *)at - (char *)node);
 
