@@ -58,6 +58,7 @@ struct forward_worker {
 	 * those that wait for credit. */
 	struct remainder_list remainders;
 	size_t waiting;
+	size_t prompt; /* remainders with outq.is_prompt */
 
 	TAILQ_HEAD(, locked) locked; /* requests of peers that await or hold a key (locked.c) */
 	size_t held;                 /* memory of the writes that wait for an owner (hold.c) */

@@ -24,9 +24,10 @@ struct remainder {
 	TAILQ_ENTRY(remainder) entry; /* with credit: in the worker's list */
 	LIST_ENTRY(remainder) chain;  /* without: in the link's table */
 	struct link *link;
-	uint64_t id;   /* of the question */
-	size_t credit; /* bytes that the asker takes at the moment */
-	size_t memory; /* while it waits for credit: what it adds to the worker's WAITING */
+	uint64_t id;    /* of the question */
+	size_t credit;  /* bytes that the asker takes at the moment */
+	size_t memory;  /* while it waits for credit: what it adds to the worker's WAITING */
+	bool is_prompt; /* OUT forgets it when it is empty */
 	struct outq out;
 };
 
@@ -40,6 +41,7 @@ part_of(const struct remainder *r)
 static void
 remainder_free(struct remainder *r)
 {
+	part_of(r)->prompt -= r->is_prompt;
 	outq_clear(&r->out, &link_worker(r->link)->source);
 	free(r);
 }
@@ -55,7 +57,7 @@ remainder_wait(struct remainder *r)
 		TAILQ_INSERT_TAIL(&part_of(r)->remainders, r, entry);
 		return;
 	}
-	r->memory = r->out.is_prompt ? 0 : outq_memory(&r->out);
+	r->memory = r->is_prompt ? 0 : outq_memory(&r->out);
 	part_of(r)->waiting += r->memory;
 	LIST_INSERT_HEAD(&a->waiting[r->id % ANSWERER_CHAINS], r, chain);
 }
@@ -167,9 +169,17 @@ reply_from(struct link *l, uint64_t id, struct slice head, struct conn *v, uint1
 	r->link = l;
 	r->id = id;
 	r->credit = bytes;
+	r->is_prompt = v->out.is_prompt;
+	part_of(r)->prompt += r->is_prompt;
 	r->out = v->out;
 	outq_init(&v->out);
 	remainder_wait(r);
+}
+
+bool
+remainders_are_fetched(const struct worker *w)
+{
+	return w->cluster->forward->prompt > 0;
 }
 
 void

@@ -283,6 +283,9 @@ void forward_release_credit(struct forward *f);
 /* F's answer has used up its credit. F's connection asks for the remainder when the client has read what is before. */
 void forward_block(struct forward *f);
 
+/* Whether another node is still fetching the long answer of a transaction (remainder.c). */
+bool remainders_are_fetched(const struct worker *w);
+
 /* ---------------------------------------------------------------- names.c */
 
 /* Takes the names of the nodes in W's topology, which is new. */

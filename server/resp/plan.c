@@ -591,6 +591,7 @@ resp_plan_reply_next(struct resp_plan *p)
 		if (p->piece.len == 0 && p->elements == 0)
 			return true;
 	} while (!conn_full(p->client));
+	p->worker->yield.is_due = true;
 	return false;
 }
 

@@ -578,7 +578,8 @@ txn_tick(struct worker *w)
 bool
 txn_is_busy(const struct worker *w)
 {
-	return !TAILQ_EMPTY(&w->cluster->txn->txns) || !TAILQ_EMPTY(&w->cluster->txn->branches);
+	return !TAILQ_EMPTY(&w->cluster->txn->txns) || !TAILQ_EMPTY(&w->cluster->txn->branches) ||
+	    remainders_are_fetched(w);
 }
 
 bool

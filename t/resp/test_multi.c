@@ -551,6 +551,7 @@ hear_large(unsigned count)
 
 Test(multi, a_long_answer_does_not_fill_its_link)
 {
+	bool delays_exit = false;
 	struct conn *c;
 
 	start(3, 0);
@@ -561,7 +562,9 @@ Test(multi, a_long_answer_does_not_fill_its_link)
 		talk_turn(t);
 		TAILQ_FOREACH(c, &node_worker(&t->ns, 1)->conns, all)
 			cr_assert_lt(outq_bytes(&c->out), sizeof(large_value));
+		delays_exit |= !is_locked(1) && txn_is_busy(node_worker(&t->ns, 1));
 	}
+	cr_assert(delays_exit);
 	cr_assert(talk_receives(me, SLICE_LITERAL(OK QUEUED QUEUED QUEUED "*3\r\n")));
 	hear_large(3);
 	stop();
