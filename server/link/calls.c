@@ -4,7 +4,7 @@
  * count up, and the array has at least twice as many places as there are calls, so nearly every next id finds its
  * place free; one that does not is skipped. Every call also stands in one of three lists:
  *
- *	by_timeout   ends a peer timeout after the request or the last part of its reply; in the order of deadlines
+ *	by_timeout   ends a peer timeout after the request, the last part of its reply, or renew_queued; oldest first
  *	by_deadline  ends when the caller has said; in no order
  *	blocked      has no deadline: the other node has sent as much as the credit allowed, and waits for link_resume
  */
@@ -185,6 +185,7 @@ link_on_reply(struct link *l, const struct frame *frame)
 	if (unlikely(call->blocked || (blocked && call->kind->blocked == NULL)))
 		return false;
 	if (last) {
+		l->answered = frame->id;
 		call_end(call);
 	} else if (blocked) {
 		block(call);
@@ -219,12 +220,28 @@ link_calls_fail(struct link *l, uint64_t taken)
 	ASSERT(l->count == 0);
 }
 
+/* A peer that is answering earlier requests is not late with those that it has yet to read. The
+ * calls keep their order, which is that of their retries, so an overtaken call can expire late. */
+static void
+renew_queued(struct link *l, uint64_t now)
+{
+	const uint64_t timeout = l->worker->server->settings->peer_timeout;
+	struct pending_call *call;
+
+	if (l->answered != 0 && link_calls_wait(l, now) >= timeout / 8)
+		TAILQ_FOREACH(call, &l->by_timeout, entry)
+			if (call->id > l->answered)
+				call->deadline = now + timeout;
+	l->answered = 0;
+}
+
 /* Where a call fails, others may end with it: the walk over by_deadline begins anew. */
 void
 link_calls_expire(struct link *l, uint64_t now)
 {
 	struct pending_call *call, *next;
 
+	renew_queued(l, now);
 	while ((call = TAILQ_FIRST(&l->by_timeout)) != NULL && now >= call->deadline)
 		call_fail(call, LINK_TIMEOUT);
 	for (call = TAILQ_FIRST(&l->by_deadline); call != NULL; call = next) {

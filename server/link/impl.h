@@ -43,6 +43,7 @@ struct link {
 	struct pending_call **calls; /* by id modulo CAPACITY; from malloc */
 	uint32_t capacity, count;
 	uint64_t next_id;
+	uint64_t answered; /* the id of the last call that was answered in this tick; 0 = none */
 	struct pending_call_list by_timeout, by_deadline, blocked;
 
 	/* Topologies; input.c: the epochs of both nodes when one last sent the other its topology. 0 = never. */

@@ -288,6 +288,27 @@ test_calls_expire_one_by_one(void **state)
 	nodes_free(ns);
 }
 
+static void
+test_queued_calls_last_while_the_peer_answers(void **state)
+{
+	struct nodes *ns = nodes_make(2);
+	struct link *l = link_to(node_worker(ns, 0), 1);
+	struct asked asked[6] = {0};
+
+	(void)state;
+	for (unsigned i = 0; i < 6; i++)
+		assert_true(ask(l, &asked[i], 0));
+	for (unsigned i = 1; i < 5; i++) {
+		pass(ns, 600);
+		answer(l, asked[i].pending_call.id, FRAME_LAST);
+		assert_int_equal(asked[i].replies, 1);
+	}
+	assert_int_equal(asked[0].failures, 1);
+	pass(ns, 1100);
+	assert_int_equal(asked[5].failures, 1);
+	nodes_free(ns);
+}
+
 /* MILLISECONDS pass before W looks at its links again. */
 static void
 look_after(struct nodes *ns, struct worker *w, uint64_t milliseconds)
@@ -589,6 +610,7 @@ main(void)
 	    cmocka_unit_test(test_what_has_not_left_is_known),
 	    cmocka_unit_test(test_what_the_system_is_sending_may_have_left),
 	    cmocka_unit_test(test_calls_expire_one_by_one),
+	    cmocka_unit_test(test_queued_calls_last_while_the_peer_answers),
 	    cmocka_unit_test(test_a_pause_of_this_worker_is_no_silence),
 	    cmocka_unit_test(test_a_silent_node_loses_its_links),
 	    cmocka_unit_test(test_who_was_away_accuses_nobody),
