@@ -112,9 +112,13 @@ is_through(const struct asked *a, unsigned i, char text[TEXT_MAX])
 		return false;
 	}
 	for (unsigned j = 0; j < topology_count(a->t); j++) {
+		const char *copies;
+
 		other = topology_node_name(a->t, j);
+		copies = node_figure(a->stats[i], other, "copies_pending");
 		if (j == i || a->stats[j] == NULL ||
-		    has_epoch(a, node_figure(a->stats[i], other, "compared")))
+		    (has_epoch(a, node_figure(a->stats[i], other, "compared")) &&
+			(copies == NULL || strtoull(copies, NULL, 10) == 0)))
 			continue;
 		(void)snprintf(text, TEXT_MAX, "%.*s to resync with %.*s", (int)name.len, name.ptr,
 		    (int)other.len, other.ptr);

@@ -296,7 +296,7 @@ check_heirs(struct table *table, const char *name)
 	    100 * share, items);
 }
 
-/* ---------------------------------------------------------------- what a return waits for */
+/* ---------------------------------------------------------------- waiting for items */
 
 static bool
 has_compared(const struct table *table, unsigned i, unsigned j)
@@ -327,7 +327,8 @@ is_back(const struct table *table, char text[TEXT_MAX])
 		struct slice other = topology_node_name(table->t, i);
 
 		if (i == table->node || table->seats[i].op == NULL ||
-		    (has_compared(table, i, table->node) && has_compared(table, table->node, i)))
+		    (has_compared(table, i, table->node) && has_compared(table, table->node, i) &&
+			figure_of(table, i, table->node, "copies_pending", 0) == 0))
 			continue;
 		(void)snprintf(text, TEXT_MAX, "%.*s to resync with %.*s; it has %llu items",
 		    (int)name.len, name.ptr, (int)other.len, other.ptr,
@@ -337,13 +338,33 @@ is_back(const struct table *table, char text[TEXT_MAX])
 	return true;
 }
 
+/* Whether the connected replicas of a running node have all its items. Sets TEXT like is_back. */
+static bool
+is_replicated(const struct table *table, char text[TEXT_MAX])
+{
+	for (unsigned i = 0; i < topology_count(table->t); i++) {
+		const struct slice heir = topology_node_name(table->t, i);
+
+		if (table->seats[i].op == NULL || !topology_node(table->t, i)->eligible ||
+		    figure_of(table, table->node, i, "links", 0) == 0 ||
+		    (has_compared(table, i, table->node) &&
+			figure_of(table, table->node, i, "copies_pending", 0) == 0))
+			continue;
+		(void)snprintf(text, TEXT_MAX,
+		    "%.*s to catch up; --force skips this and can lose items", (int)heir.len,
+		    heir.ptr);
+		return false;
+	}
+	return true;
+}
+
 static void
-await_return(struct table *table, const char *name)
+await_items(struct table *table, const char *name, bool back)
 {
 	uint64_t end = monotonic_ms() + (uint64_t)table->o.wait * 1000;
 	char text[TEXT_MAX], told[TEXT_MAX] = "";
 
-	while (!is_back(table, text)) {
+	while (!(back ? is_back : is_replicated)(table, text)) {
 		if (table->o.force)
 			return;
 		if (monotonic_ms() >= end)
@@ -355,7 +376,7 @@ await_return(struct table *table, const char *name)
 			    stderr, "ringctl: waiting for %s (up to %d s)\n", text, table->o.wait);
 		(void)snprintf(told, sizeof(told), "%s", text);
 		rest(WAIT_MS);
-		gather(table, name, true);
+		gather(table, name, back);
 	}
 }
 
@@ -572,7 +593,7 @@ return_keys(struct table *table, const char *name, json_t **others)
 		    "%s is already the primary for its keys; there is nothing to fail back", name);
 	}
 	if (is_marked(table))
-		await_return(table, name);
+		await_items(table, name, true);
 	if (!is_marked(table))
 		return marked_list(table->t, table->node, false, topology_epoch(table->t));
 	if (table->o.force && !table->o.dry_run)
@@ -585,6 +606,11 @@ static struct topology *
 take_keys(struct table *table, const char *name, json_t **others)
 {
 	check_heirs(table, name);
+	if (!nodes_vote(table) && !is_marked(table) && !table->o.dry_run) {
+		await_items(table, name, false);
+		if (!table->o.force)
+			check_heirs(table, name);
+	}
 	return change_mark(table, name, false, others);
 }
 

@@ -177,6 +177,17 @@ def manual_failover_during_a_copy(cluster, chance, count):
     assert found in ([b"0", 3000, 0], [b"1", 0, 3000]), found
 
 
+def drain_during_a_resync(cluster, chance, count):
+    """The third node is a new replica of many keys, and must get them before it becomes their primary."""
+    cluster.wait_recovered()
+    with connect(cluster.nodes[0]) as c:
+        c.pipeline([("RPUSH", n, *["x" * 1000] * 10) for n in range(300)])
+        cluster.ringctl("replicas", "2")
+        cluster.ringctl("failover", "n0")
+        cluster.ringctl("failover", "n1")
+        assert c.pipeline([("LLEN", n) for n in range(300)]) == [10] * 300
+
+
 def reads_during_a_long_hold(cluster, chance, count):
     """Each copy is outdated before it ends. After two leases, the replica must not serve its state."""
     tag = tag_with_a_long_list(cluster)
@@ -249,6 +260,7 @@ if __name__ == "__main__":
     more = [kills_with_two_replicas, stops_with_a_memory_file, kills_with_a_journal, reads_during_a_long_hold] if arguments.kills >= 10 else []
     options = {kills_with_two_replicas: ["--replicas=2"], stops_without_failover: ["--failover=off", "-t", "6"],
                manual_failover_during_a_copy: ["--failover=off", "--hash-tags", "-m", "512"],
+               drain_during_a_resync: ["--failover=off", "--refill-rate=1m"],
                reads_during_a_long_hold: ["--hash-tags", "-m", "512"]}
-    testlib.tell([kills, stops_without_failover, manual_failover_during_a_copy, *more], arguments,
+    testlib.tell([kills, stops_without_failover, manual_failover_during_a_copy, drain_during_a_resync, *more], arguments,
                  lambda story: testlib.Cluster(3, OPTIONS + options.get(story, [])), arguments.kills)
