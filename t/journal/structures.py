@@ -220,8 +220,10 @@ def check_replicas(cluster, tags):
         with connect(node) as c:
             for tag in tags:
                 testlib.wait_for(lambda: tag.read(c, Resp.pipeline) == tag.expected(tag.acknowledged), "an equal replica of " + tag.name)
-    with connect(cluster.nodes[0]) as c:
-        testlib.wait_for(lambda: sum(int(node.stats()["curr_items"]) for node in cluster.nodes) >= 2 * c.call("DBSIZE"), "all replicas")
+    # Database 0 has the keys of the health checks.
+    with connect(cluster.nodes[0]) as c, Resp(cluster.nodes[0].port) as probes:
+        testlib.wait_for(lambda: sum(int(node.stats()["curr_items"]) for node in cluster.nodes) == 2 * (c.call("DBSIZE") + probes.call("DBSIZE")),
+                         "exactly one replica of each key")
 
 
 def crash_all(cluster, chance, missing):
