@@ -1,4 +1,5 @@
 /* t/replicate/test_edits.c: edits and copies of one structure, from node 0 to node 1. */
+#include "server/replicate/edits/backoff.h"
 #include "server/replicate/state.h"
 #include "t/replicate/structures.h"
 
@@ -91,6 +92,15 @@ restart(unsigned node)
 	sim_restart(&sim, node);
 	for (unsigned i = 0; i < 2 * SIM_WORKERS; i++)
 		sim_link_up(&sim, &sim.links[i]);
+}
+
+static void
+reconnect(void)
+{
+	for (unsigned i = 0; i < SIM_WORKERS; i++) {
+		sim_link_down(&sim, &sim.links[i]);
+		sim_link_up(&sim, &sim.links[i]);
+	}
 }
 
 static void
@@ -338,10 +348,8 @@ a_hold_outlasts_time_resyncs_and_links(void **state)
 		edit(&sim, 0, member(0, 2), 1, 1);
 		if (i % 15 == 0)
 			replicate_compare(sim.nodes[i % 2].replicate, sim_ids[1 - i % 2]);
-		for (unsigned n = 0; i == 14 && n < SIM_WORKERS; n++) {
-			sim_link_down(&sim, &sim.links[n]);
-			sim_link_up(&sim, &sim.links[n]);
-		}
+		if (i == 14)
+			reconnect();
 		exchange();
 	}
 	end_hold(before);
@@ -368,6 +376,31 @@ a_failover_during_a_copy_keeps_the_earlier_state(void **state)
 	assert_true(slice_equal(buffer_bytes(&before), buffer_bytes(&after)));
 	buffer_fini(&before);
 	buffer_fini(&after);
+}
+
+static bool
+is_first_node(const void *topology, unsigned node)
+{
+	(void)topology;
+	return node == 0;
+}
+
+/* A drained node takes the topology before its successor sets the fence. */
+static void
+a_drain_during_a_copy_keeps_the_earlier_state(void **state)
+{
+	const uint64_t before = begin_hold();
+
+	(void)state;
+	sim.nodes[0].placement.is_drained = is_first_node;
+	sim_same[++sim_epoch] = false;
+	sim.shift++;
+	sim_take_topology(&sim, 0);
+	sim.shift--; /* so that member() finds the same names */
+	for (unsigned i = 0; i < 5; i++)
+		exchange();
+	assert_int_equal(stats_of(&sim, 0, 1).copies_pending, 0);
+	assert_int_equal(tag_at(1), before);
 }
 
 /* No key of the tag is stale, and the tree is missing until its copy ends. */
@@ -407,6 +440,46 @@ new_copies_do_not_extend_a_hold_for_ever(void **state)
 	link_whole(&sim, 0, member(0, 2), BIG);
 	exchange();
 	assert_hold_was_given_up();
+}
+
+/* The end of the hold is lost with the link, after the replica has acknowledged all of the log. */
+static void
+a_lost_link_leaves_no_omitted_key_stale(void **state)
+{
+	const uint64_t before = begin_hold();
+
+	(void)state;
+	sim_time += 11000000;
+	(void)enter(0);
+	link_whole(&sim, 0, member(0, 3), 50);
+	lags = true;
+	exchange();
+	exchange();
+	lags = false;
+	reconnect();
+	end_hold(before);
+}
+
+static void
+a_lost_link_leaves_no_refused_key_stale(void **state)
+{
+	const struct replicate *primary = sim.nodes[0].replicate;
+	const uint64_t refusals = primary->refusals;
+	const struct store_key key = store_key(sim.nodes[1].store, name.ptr, name.len);
+
+	(void)state;
+	backoff_begin(sim.nodes[1].replicate, &key);
+	(void)enter(0);
+	link_whole(&sim, 0, name, BIG);
+	for (unsigned i = 0; primary->refusals == refusals; i++) {
+		assert_true(i < 200);
+		exchange();
+	}
+	reconnect();
+	for (unsigned i = 0; i < 10; i++)
+		exchange();
+	assert_int_equal(seqno_at(&sim, 1, name), 0);
+	assert_int_equal(stats_of(&sim, 0, 1).copies_pending, 0);
 }
 
 /* ---------------------------------------------------------------- bursts and groups */
@@ -627,8 +700,11 @@ main(void)
 	    CASE(a_copy_holds_only_its_own_tag),
 	    CASE(a_hold_outlasts_time_resyncs_and_links),
 	    CASE(a_failover_during_a_copy_keeps_the_earlier_state),
+	    CASE(a_drain_during_a_copy_keeps_the_earlier_state),
 	    CASE(a_hold_takes_no_more_than_the_backlog),
 	    CASE(new_copies_do_not_extend_a_hold_for_ever),
+	    CASE(a_lost_link_leaves_no_omitted_key_stale),
+	    CASE(a_lost_link_leaves_no_refused_key_stale),
 	    CASE(a_burst_above_a_share_causes_no_resync),
 	    CASE(a_copy_does_not_fill_the_link),
 	    CASE(edits_slow_down_after_a_quiet_time_too),

@@ -108,7 +108,8 @@ admit(struct replica_session *session, struct released *m)
 {
 	const struct applier *a = &session->receiver.applier;
 
-	m->is_fenced = m->epoch < session->receiver.fence && !(m->flags & MESSAGE_RESYNC);
+	m->is_fenced = (m->flags & MESSAGE_VOID) ||
+	    (m->epoch < session->receiver.fence && !(m->flags & MESSAGE_RESYNC));
 	m->group = a->arriving;
 	while (a->bytes > QUEUE_MAX)
 		apply_first(session);

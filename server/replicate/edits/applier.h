@@ -1,6 +1,6 @@
 /* server/replicate/edits/applier.h: applies the messages that a receiver has released, in order.
  *
- * A long group is applied in slices, one in each turn, and later messages queue behind it. A queued
+ * A long group is applied in slices, one in each turn, and later messages wait for it. A queued
  * message is never given up. The queue is applied at once if the link closes or the topology changes,
  * and replicate_fence waits for it. So no node becomes a primary with a part of a group.
  *

@@ -50,7 +50,7 @@ logs_string(struct replicate_worker *w, const struct store_mutation *m, size_t p
 	    load_relaxed(&log->entries.head) <= load_relaxed(&log->applied) + 2 * room;
 }
 
-/* Describes M in a notice if the log has no room for it behind the PENDING bytes of its group. */
+/* Describes M in a notice if the log has no room for it after the PENDING bytes of its group. */
 static void
 describe_change(struct replicate_worker *w, const struct store_mutation *m, size_t pending,
     struct description *d)

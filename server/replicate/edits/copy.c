@@ -230,9 +230,9 @@ end_job(const struct copier *c, enum step result)
 		put(c, MESSAGE_ABANDON, NULL);
 	if (result == STEP_DROP && job->terms.since != JOB_OWES_NOTHING)
 		edit_sender_refuse(c->session, &job->key, store_seqno(c->r->store));
+	lock_take(c->lock);
 	if (result == STEP_DROP && job_holds(job))
 		hold_omit(c->session, job);
-	lock_take(c->lock);
 	if (result == STEP_BULK)
 		job_make_bulk(c->jobs, job);
 	if (result == STEP_SENT) {
@@ -251,7 +251,7 @@ end_job(const struct copier *c, enum step result)
 	*c->copy = (struct tree_copy){0};
 }
 
-/* A blocked job that has not begun lets the others pass. Returns the bytes that were written. */
+/* A blocked job that has not begun lets other jobs pass. Returns the bytes that were written. */
 static size_t
 send_class(struct replica_session *session, enum job_class class, size_t bytes)
 {

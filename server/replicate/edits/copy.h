@@ -4,7 +4,7 @@
 
 #include "server/replicate/state.h"
 
-/* Returns in how many microseconds a job can go on, or UINT32_MAX. */
+/* Returns in how many microseconds a job can continue, or UINT32_MAX. */
 uint32_t copy_rest(const struct replica_session *session, uint64_t now);
 
 /* Makes messages of jobs: about BYTES for each class, and at least a slice. */

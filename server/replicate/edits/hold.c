@@ -2,8 +2,10 @@
 #include "server/replicate/edits/hold.h"
 
 #include "server/replicate/describe.h"
+#include "server/replicate/edits/capture.h"
 #include "server/replicate/edits/log.h"
 #include "server/replicate/edits/wire.h"
+#include "server/replicate/placement.h"
 
 /* A copy may take any time. But if values are replaced faster than they are copied, a hold never
  * ends, and the peer's state gets older without limit. So a notice this late ends the hold. */
@@ -81,8 +83,9 @@ hold_take(
 
 /* The notice has the epoch of the write, so that a peer that has taken over ignores it too. */
 void
-hold_omit(struct replica_session *session, const struct job *job)
+hold_omit(struct replica_session *session, struct job *job)
 {
+	const struct replicate_worker *w = session->worker;
 	struct description d = {.record = {.kind = RECORD_NOTICE,
 				    .key = slice_of(job->key.data, job->key.len),
 				    .seqno = job->terms.held.seqno,
@@ -90,9 +93,14 @@ hold_omit(struct replica_session *session, const struct job *job)
 
 	edit_sender_put(
 	    session, message_for(MESSAGE_PARK, job->terms.point), job->terms.held.epoch, &d);
+	/* The successor's state is final (takeover.h), so no copy would fill the gap. */
+	if (!placement_is_eligible(w, w->placement.self) &&
+	    capture_is_ordered(w->placement.kind, &job->key, NULL))
+		jobs_find_hold(jobs_of(session), job->terms.point)->is_void = true;
+	job_leave_hold(jobs_of(session), job);
 }
 
-/* The copies of HOLD in QUEUE go on without it. */
+/* The copies of HOLD in QUEUE continue without it. */
 static void
 omit_all(struct replica_session *session, struct hold *hold, struct job_queue *queue)
 {
@@ -101,7 +109,6 @@ omit_all(struct replica_session *session, struct hold *hold, struct job_queue *q
 		if (!job_holds(job) || job->terms.point != hold->point)
 			continue;
 		hold_omit(session, job);
-		job_leave_hold(jobs_of(session), job);
 	}
 }
 
@@ -113,7 +120,9 @@ release(struct replica_session *session, struct hold *hold)
 	omit_all(session, hold, &jobs->active);
 	for (unsigned i = 0; i < JOB_CLASSES; i++)
 		omit_all(session, hold, &jobs->waiting[i]);
-	edit_sender_put(session, message_for(MESSAGE_RELEASE, hold->point), 0, NULL);
+	edit_sender_put(session,
+	    message_for(MESSAGE_RELEASE | (hold->is_void ? MESSAGE_VOID : 0), hold->point), 0,
+	    NULL);
 	jobs_end_hold(jobs, hold, session->sender.messages);
 }
 

@@ -2,10 +2,10 @@
  * that is not in the log is copied.
  *
  * A notice starts a *hold* on its point of the ring. The peer parks the messages of that point
- * (parked.h), and acknowledges them like any others, so the rest of the log goes on. When all
+ * (parked.h), and acknowledges them like any others, so the rest of the log continues. When all
  * copies of the hold are sent, the peer applies those messages as one group.
  *
- * Each key that changes under a hold has a job, so waits for that key go on. If the link breaks,
+ * Each key that changes under a hold has a job, so waits for that key continue. If the link breaks,
  * the peer forgets what it has parked, and these jobs send their keys whole.
  *
  * Only the log's worker calls these functions.
@@ -23,8 +23,9 @@ void holds_begin(struct replica_session *session, uint64_t position);
 bool hold_take(struct replica_session *session, struct hold *hold, const struct record *record,
     uint64_t epoch);
 
-/* The hold of JOB will end without its copy. Makes the peer drop the older item then. */
-void hold_omit(struct replica_session *session, const struct job *job);
+/* The hold of JOB will end without its copy. Makes the peer drop the older item then, or keep the
+ * earlier state of the whole hash tag if this node has failed over. The log is locked. */
+void hold_omit(struct replica_session *session, struct job *job);
 
 /* Ends the holds that are complete, or have grown too large. Call it between two groups. */
 void holds_release(struct replica_session *session);

@@ -301,6 +301,7 @@ job_leave_hold(struct jobs *jobs, struct job *job)
 {
 	struct job_terms terms = job->terms;
 
+	insert(jobs, &job->key, JOB_PARKED, terms);
 	terms.held.seqno = 0;
 	change(jobs, job, job->state, terms);
 }

@@ -18,7 +18,7 @@
 struct replica_session;
 struct replicate_peer;
 
-/* Jobs of a resync obey --refill-rate, and must not keep clients waiting behind them. Nor must
+/* Jobs of a resync obey --refill-rate, and must not keep clients waiting. Nor must
  * large trees: their urgent jobs move to JOB_BULK. */
 enum job_class { JOB_URGENT, JOB_BULK, JOB_PACED, JOB_CLASSES };
 
@@ -64,6 +64,7 @@ struct hold {
 	uint64_t began;
 	size_t bytes; /* that the peer keeps for it, besides the last copy of each tree */
 	bool is_endless;
+	bool is_void; /* the peer must apply none of its messages */
 };
 
 struct jobs {
@@ -121,7 +122,8 @@ struct hold *jobs_begin_hold(struct jobs *jobs, uint32_t point);
 /* Frees HOLD, which waits for no job. The message RELEASE makes the peer apply its parked jobs. */
 void jobs_end_hold(struct jobs *jobs, struct hold *hold, uint64_t release);
 
-/* The hold no longer waits for JOB. */
+/* The hold no longer waits for JOB. A parked job takes its place, because the peer keeps its older
+ * item if the link breaks before the hold ends. */
 void job_leave_hold(struct jobs *jobs, struct job *job);
 
 /* KEY has changed under a hold. Adds TERMS to the job that is yet to copy KEY, and returns false.

@@ -175,7 +175,7 @@ wake(const struct replicate_worker *w, unsigned id)
 		r->transport->wake(r->options.context, id);
 }
 
-/* The log's worker clears FLAG by an exchange before it looks for work, so no wakeup is lost. */
+/* The log's worker clears FLAG by an exchange before it looks for work, so it misses no wakeup. */
 static bool
 raises(bool *flag)
 {

@@ -1,7 +1,7 @@
 /* server/replicate/edits/log.h: the edit logs, and how far each peer has them.
  *
  * A key's point on the ring chooses its log. Any worker appends, and the worker with the log's
- * number sends. An entry has no key of its own: its payload is a record, its SEQNO is the epoch of
+ * number sends. An entry has an empty key: its payload is a record, its SEQNO is the epoch of
  * the write, and its WRITER is 1 if the next entry belongs to the same group.
  *
  * The writer also puts a *marker* (BACKLOG_LOGGED) into its own backlog. Its payload is a struct
@@ -14,14 +14,14 @@
 #include "server/replicate/state.h"
 
 struct edit_place {
-	uint64_t position; /* behind the entry */
+	uint64_t position; /* the end of the entry */
 	uint64_t log;
 };
 
 struct edit_log {
 	struct lock lock; /* guards ENTRIES, and the followers of this log */
 	struct backlog entries;
-	uint64_t group_begin; /* the position behind the last whole group */
+	uint64_t group_begin; /* the end of the last whole group */
 	uint64_t *recent;     /* atomic; by the key's hash: a position behind its last entry */
 
 	/* Atomic. */

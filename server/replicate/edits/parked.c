@@ -57,10 +57,10 @@ parked_add(struct replica_session *session, struct released *m)
 }
 
 void
-parked_release(struct replica_session *session, uint32_t point, uint64_t frame_epoch)
+parked_release(struct replica_session *session, uint64_t flags, uint64_t frame_epoch)
 {
 	struct edit_receiver *e = &session->receiver;
-	struct parked_point *p = find(&e->parked, point);
+	struct parked_point *p = find(&e->parked, message_point(flags));
 	const uint32_t now = clock_of(session);
 
 	if (p == NULL)
@@ -69,6 +69,7 @@ parked_release(struct replica_session *session, uint32_t point, uint64_t frame_e
 		struct released *m = &q->message;
 
 		next = STAILQ_NEXT(q, entry);
+		m->flags |= flags & MESSAGE_VOID;
 		m->frame_epoch = frame_epoch;
 		m->record.sent += now;
 		e->parked.bytes -= queued_size(&m->record);

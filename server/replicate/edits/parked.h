@@ -15,8 +15,8 @@ struct parked {
 /* Keeps a copy of M, and takes over its draft. False if memory is out. */
 bool parked_add(struct replica_session *session, struct released *m);
 
-/* Gives the applier the messages of POINT. */
-void parked_release(struct replica_session *session, uint32_t point, uint64_t frame_epoch);
+/* Gives the applier the messages that a MESSAGE_RELEASE with FLAGS is for. */
+void parked_release(struct replica_session *session, uint64_t flags, uint64_t frame_epoch);
 
 void parked_clear(struct parked *parked);
 

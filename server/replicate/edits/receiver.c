@@ -1,6 +1,6 @@
 /* server/replicate/edits/receiver.c: see receiver.h.
  *
- * A message is used twice. On arrival it goes into the drafts, which nobody sees. It changes the
+ * A message is used twice. On arrival it goes into the drafts, which no client sees. It changes the
  * store when a message without MESSAGE_MORE has come. A message that is parked, or that was only for
  * a draft, counts as empty then.
  */
@@ -199,7 +199,7 @@ apply_held(struct replica_session *session, struct released *last)
 		applier_take(session, q);
 	}
 	if (releases)
-		parked_release(session, message_point(last->flags), last->frame_epoch);
+		parked_release(session, last->flags, last->frame_epoch);
 	if (last->record.kind != 0)
 		applier_put(session, last);
 	applier_end(&e->applier);

@@ -323,7 +323,7 @@ edit_sender_stop(struct replica_session *session)
 	session->sender = (struct edit_sender){0};
 }
 
-/* Entries are lost. The peer is told of the gap, and the log goes on at its end. */
+/* Entries are lost. The peer learns of the gap, and the log continues at its end. */
 static void
 skip_lost(struct replica_session *session)
 {
@@ -340,7 +340,7 @@ skip_lost(struct replica_session *session)
 /* ---------------------------------------------------------------- turns */
 
 /* A large group would fill the link in front of forwarded requests. Each frame waits until the
- * previous one has arrived, unless much is waiting behind it. */
+ * previous one has arrived, unless many later entries wait. */
 static uint64_t
 turn_bytes(const struct replica_session *session, uint64_t now)
 {

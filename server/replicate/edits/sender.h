@@ -52,7 +52,7 @@ struct edit_sender {
 void edit_sender_start(struct replica_session *session);
 void edit_sender_stop(struct replica_session *session);
 
-/* Sends for a moment. Returns in how many microseconds it can go on, or UINT32_MAX. */
+/* Sends for a moment. Returns in how many microseconds it can continue, or UINT32_MAX. */
 uint32_t edit_sender_send(struct replica_session *session, uint64_t now);
 
 /* The peer has applied MESSAGES messages, or sends REPORTS. False if that breaks the protocol. */

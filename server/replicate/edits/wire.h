@@ -26,6 +26,7 @@ enum {
 	MESSAGE_PARK = 64,     /* acknowledge it, but apply it only when its point is released */
 	MESSAGE_RELEASE = 128, /* apply the parked messages of its point together */
 	MESSAGE_DRAFT = 256,   /* the edit is only for the copies that are under way */
+	MESSAGE_VOID = 512,    /* with MESSAGE_RELEASE: refuse the parked messages instead */
 };
 
 /* With MESSAGE_PARK and MESSAGE_RELEASE, the upper half of the flags is a point of the ring. */
