@@ -179,6 +179,7 @@ def manual_failover_during_a_copy(cluster, chance, count):
 
 def drain_during_a_resync(cluster, chance, count):
     """The third node is a new replica of many keys, and must get them before it becomes their primary."""
+    time.sleep(7)  # ringctl refuses at once if the resync may be a node's first
     cluster.wait_recovered()
     with connect(cluster.nodes[0]) as c:
         c.pipeline([("RPUSH", n, *["x" * 1000] * 10) for n in range(300)])
@@ -257,10 +258,11 @@ def kills_with_a_journal(cluster, chance, count):
 
 if __name__ == "__main__":
     arguments = testlib.arguments_of(__doc__, kills=2)
-    more = [kills_with_two_replicas, stops_with_a_memory_file, kills_with_a_journal, reads_during_a_long_hold] if arguments.kills >= 10 else []
+    more = [kills_with_two_replicas, stops_with_a_memory_file, kills_with_a_journal, reads_during_a_long_hold,
+            drain_during_a_resync] if arguments.kills >= 10 else []
     options = {kills_with_two_replicas: ["--replicas=2"], stops_without_failover: ["--failover=off", "-t", "6"],
                manual_failover_during_a_copy: ["--failover=off", "--hash-tags", "-m", "512"],
                drain_during_a_resync: ["--failover=off", "--refill-rate=1m"],
                reads_during_a_long_hold: ["--hash-tags", "-m", "512"]}
-    testlib.tell([kills, stops_without_failover, manual_failover_during_a_copy, drain_during_a_resync, *more], arguments,
+    testlib.tell([kills, stops_without_failover, manual_failover_during_a_copy, *more], arguments,
                  lambda story: testlib.Cluster(3, OPTIONS + options.get(story, [])), arguments.kills)
