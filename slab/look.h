@@ -180,31 +180,38 @@ look_any(
 	return vlen_pinnable(view->size) || item_dead(look->store, it) ? LOOK_HARD : LOOK_ITEM;
 }
 
-/* Whether what was copied out of VIEW is sound. If it is, and HOW has STORE_READ_COUNT, counts the
- * read. */
-static ALWAYS_INLINE bool
-look_end(const struct look *look, const struct store_view *view, unsigned how)
+/* Counts the read of VIEW, which has an item and was sound. */
+static ALWAYS_INLINE void
+look_count(const struct look *look, const struct store_view *view)
 {
-	struct stripe *s = view->stripe;
 	struct item *it = view->item;
 	uint64_t *hits;
 	size_t page;
 
-	/* Pairs with the fence in stripe_change. */
-	if (unlikely(load_after_loads(&s->sequence) != view->sequence)) {
-		bump_relaxed(&thread_counters(look->store)->read_retries, 1);
-		return false;
-	}
-	if (unlikely(it == NULL) || !(how & STORE_READ_COUNT))
-		return true;
 	if (unlikely(load_relaxed(&it->heat) < look->heat_full))
-		item_count(look->store, it, s);
+		item_count(look->store, it, view->stripe);
 	else if (unlikely(load_relaxed(&it->atime) != look->now))
 		store_relaxed(&it->atime, look->now);
 	/* As in item_class. */
 	page = ((size_t)((const char *)it - look->base) - 1) >> look->page_shift;
 	hits = &look->hits[load_relaxed(&look->page_class[page])];
 	bump_relaxed(hits, 1);
+}
+
+/* Whether what was copied out of VIEW is sound. If it is, and HOW has STORE_READ_COUNT, counts the
+ * read. */
+static ALWAYS_INLINE bool
+look_end(const struct look *look, const struct store_view *view, unsigned how)
+{
+	struct stripe *s = view->stripe;
+
+	/* Pairs with the fence in stripe_change. */
+	if (unlikely(load_after_loads(&s->sequence) != view->sequence)) {
+		bump_relaxed(&thread_counters(look->store)->read_retries, 1);
+		return false;
+	}
+	if (likely(view->item != NULL) && (how & STORE_READ_COUNT))
+		look_count(look, view);
 	return true;
 }
 

@@ -96,6 +96,23 @@ resp_plain_get(const char *p, const char *end, struct slice *key)
 	return resp_plain_bulk(p + 13, end, key);
 }
 
+/* Takes the beginning of an MGET with 1 to 998 keys, and sets *KEYS to their number. */
+static inline const char *
+resp_plain_mget(const char *p, const char *end, unsigned *keys)
+{
+	unsigned words = 0, digit;
+
+	if (end - p < RESP_PLAIN_MIN || *p++ != '*' || *p == '0')
+		return NULL;
+	for (int i = 0; i < 3 && (digit = (unsigned char)*p - (unsigned)'0') <= 9; i++, p++)
+		words = words * 10 + digit;
+	if (!resp_plain_is(p + 4, "\r\nmget\r\n", "\0\0    \0\0") || memcmp(p, "\r\n$4", 4) != 0 ||
+	    words < 2)
+		return NULL;
+	*keys = words - 1;
+	return p + 12;
+}
+
 /* P is behind the name of SETEX or PSETEX. */
 static inline const char *
 resp_plain_setex(const char *p, const char *end, uint64_t unit, struct resp_plain_set *set)

@@ -1,4 +1,4 @@
-/* server/resp/fast.c: the fast path for runs of plain GETs and SETs (proto/resp/plain.h).
+/* server/resp/fast.c: the fast path for plain GET, MGET and SET (proto/resp/plain.h).
  *
  * It works like server/exec/step.c, and shares its loop over reads. What is not simple is left to
  * the parser and the executors, whose replies are the same. bench/instructions counts this file.
@@ -15,11 +15,24 @@
 #include "server/resp/impl.h"
 #include "server/resp/tally.h"
 
-/* Names request I of the run. False if KEY is so long that its item holds a part of it. */
+static ALWAYS_INLINE bool
+needs_encoding(unsigned db, struct slice key)
+{
+	return db != 0 || key.len - 1 >= KEY_NAME_MAX || key.ptr[0] == KEY_MAGIC[0];
+}
+
+/* Whether the item of KEY holds a part of KEY in its value. */
+static bool
+is_long(unsigned db, struct slice key)
+{
+	return key.len > KEY_NAME_MAX || key_tail(db, key).len > 0;
+}
+
+/* Names request I of the run. False if KEY is long. */
 static __attribute__((noinline)) bool
 name_encoded(struct worker *w, unsigned i, unsigned db, struct slice key)
 {
-	if (key.len > KEY_NAME_MAX || key_tail(db, key).len > 0)
+	if (is_long(db, key))
 		return false;
 	key_set(&w->keys[i], key_encode(w->commands[i].resp.key_bytes, db, key));
 	return true;
@@ -28,7 +41,7 @@ name_encoded(struct worker *w, unsigned i, unsigned db, struct slice key)
 static ALWAYS_INLINE bool
 name_key(struct worker *w, unsigned i, unsigned db, struct slice key)
 {
-	if (unlikely(db != 0 || key.len - 1 >= KEY_NAME_MAX || key.ptr[0] == KEY_MAGIC[0]))
+	if (unlikely(needs_encoding(db, key)))
 		return name_encoded(w, i, db, key);
 	key_set(&w->keys[i], key);
 	return true;
@@ -142,6 +155,123 @@ run_gets(struct conn *c, struct slice input)
 	if (unlikely(w->cluster != NULL))
 		return routed_gets(c, n, input);
 	return n == 1 ? get_here(c, w->keys) : gets_here(c, w->keys, n, false);
+}
+
+/* ---------------------------------------------------------------- MGET */
+
+#define MGET_KEYS_MAX  256u
+#define MGET_REPLY_MAX ((size_t)256 << 10)
+
+/* All views are opened before the first one is closed. If all are sound, no key was changed or locked
+ * at the moment in between, so the reply is a snapshot. */
+struct plain_mget {
+	unsigned count;
+	struct store_key keys[MGET_KEYS_MAX];
+	struct store_view views[MGET_KEYS_MAX];
+	char names[MGET_KEYS_MAX * 64]; /* of the keys that must be encoded */
+};
+
+static const char *
+mget_cut_keys(struct plain_mget *m, unsigned db, const char *at, const char *end)
+{
+	size_t used = 0;
+	struct slice key;
+
+	for (unsigned i = 0; i < m->count; i++) {
+		if (unlikely((at = resp_plain_bulk(at, end, &key)) == NULL))
+			return NULL;
+		if (unlikely(needs_encoding(db, key))) {
+			if (is_long(db, key) || sizeof(m->names) - used < KEY_NAME_MAX)
+				return NULL;
+			key = key_encode(m->names + used, db, key);
+			used += key.len;
+		}
+		key_set(&m->keys[i], key);
+	}
+	return at;
+}
+
+/* Returns the most bytes that the reply needs, or SIZE_MAX if an item is not simple. */
+static size_t
+mget_open_views(struct plain_mget *m, const struct look *look)
+{
+	size_t size = (m->count + 1) * kind_2.room;
+
+	for (unsigned i = 0; i < m->count; i++) {
+		struct store_view *view = &m->views[i];
+
+		if (unlikely(!look_timed(look, &m->keys[i], COUNTED, view)) &&
+		    look_any(look, &m->keys[i], COUNTED, view) == LOOK_HARD)
+			return SIZE_MAX;
+		if (!look_copies(view->size))
+			return SIZE_MAX;
+		size += view->size;
+	}
+	return size;
+}
+
+static void
+mget_count(struct conn *c, const struct plain_mget *m, const struct look *look)
+{
+	worker_begin_reads(c->worker, LATENCY_RESP);
+	for (unsigned first = 0, n; first < m->count; first += n) {
+		uint64_t missed = 0;
+
+		for (n = 0; n < WORKER_KEYS && first + n < m->count; n++) {
+			if (likely(m->views[first + n].item != NULL)) {
+				look_count(look, &m->views[first + n]);
+				continue;
+			}
+			store_missed(c->worker->store, &m->keys[first + n]);
+			missed |= UINT64_C(1) << n;
+		}
+		note_reads(c, m->keys + first, n, missed);
+	}
+}
+
+static bool
+mget_answer(struct conn *c, struct plain_mget *m)
+{
+	struct worker *w = c->worker;
+	const struct look look = look_of(w->store);
+	const size_t size = mget_open_views(m, &look);
+	char *p;
+
+	if (size > MGET_REPLY_MAX || (p = outq_reserve(&c->out, &w->source, size)) == NULL)
+		return false;
+	p = resp_write_head(p, '*', m->count);
+	for (const struct store_view *view = m->views; view != m->views + m->count; view++) {
+		p = likely(view->item != NULL) ? get_hit(p, w, SLICE_LITERAL(""), view)
+					       : resp_write_null(p, resp_is_3(c));
+		if (unlikely(!look_end(&look, view, STORE_READ_VALUE))) {
+			block_end(c);
+			return false;
+		}
+	}
+	outq_commit(&c->out, p);
+	mget_count(c, m, &look);
+	return true;
+}
+
+/* Answers the MGET that INPUT begins with, on a standalone server. Its COUNT keys begin at AT. */
+static __attribute__((noinline)) bool
+run_mget(struct conn *c, struct slice *input, const char *at, unsigned count)
+{
+	const uint64_t begun = latency_ticks();
+	struct worker *w = c->worker;
+	struct plain_mget m;
+
+	m.count = count;
+	if (count > MGET_KEYS_MAX || w->cluster != NULL || w->server->warm != NULL ||
+	    (notify_flags(w->server) & NOTIFY_CLASS_MISS) ||
+	    (at = mget_cut_keys(&m, resp_db(c), at, input->ptr + input->len)) == NULL)
+		return false;
+	store_prepare(w->store, m.keys, count);
+	if (!mget_answer(c, &m))
+		return false;
+	note_run(c, OP_RESP_MGET, 1, begun);
+	slice_advance(input, (size_t)(at - input->ptr));
+	return true;
 }
 
 /* ---------------------------------------------------------------- SET */
@@ -260,7 +390,12 @@ resp_fast_path(struct conn *c, struct slice *input)
 	    (input->ptr[1] != '2' || !unmarked_may_read(c->worker)))
 		return false;
 	n = input->ptr[1] == '2' ? run_gets(c, *input) : run_sets(c, *input);
-	if (n > 0)
-		slice_advance(input, c->worker->ends[n - 1]);
-	return n > 0;
+	if (n == 0) {
+		unsigned count;
+		const char *keys = resp_plain_mget(input->ptr, input->ptr + input->len, &count);
+
+		return keys != NULL && run_mget(c, input, keys, count);
+	}
+	slice_advance(input, c->worker->ends[n - 1]);
+	return true;
 }

@@ -5,48 +5,58 @@
  * reads it.
  */
 #include <stdlib.h>
+#include <string.h>
 
 #include "server/command/await.h"
 #include "server/command/command.h"
 #include "server/core/report.h"
+#include "server/exec/exec.h"
+#include "server/resp/impl.h"
 #include "server/resp/several.h"
 
-#define KEYS_AT_ONCE 256u
+#define BYTES_AT_ONCE 8192u /* of GET commands */
 
 struct mget {
 	struct conn_report report; /* the first member */
-	struct buffer commands;    /* counted */
+	struct buffer commands;
 	struct slice rest;
 };
 
-/* False if the key is locked: C then waits, and tries again. */
+/* Runs the first GET of REST and takes it off. False if its key is locked: C then waits. */
 static bool
-run_get(struct conn *c, struct slice bytes)
+run_get(struct conn *c, struct slice *rest)
 {
-	const uint8_t dialect = c->dialect;
+	const char *length = rest->ptr + strlen("*2\r\n$3\r\nGET\r\n$");
+	const struct slice words[] = {SLICE_LITERAL("GET"), {NULL, strtoul(length, NULL, 10)}};
+	const struct slice bytes = {rest->ptr, words_size(words, 2)};
 	struct stored_call get;
 
-	if (!stored_call_init(&get, c, bytes))
-		return true;
-	store_relaxed(&c->dialect, (uint8_t)(dialect | RESP_DIALECT_ELEMENT));
-	(void)command_dispatch(
-	    c, &(struct command_call){.cmd = &get.cmd, .key = &get.key, .bytes = bytes});
-	store_relaxed(&c->dialect, dialect);
-	resp_call_fini(&get.call);
-	return !command_waits(c);
+	if (stored_call_init(&get, c, bytes)) {
+		(void)command_dispatch(
+		    c, &(struct command_call){.cmd = &get.cmd, .key = &get.key, .bytes = bytes});
+		resp_call_fini(&get.call);
+		if (command_waits(c))
+			return false;
+	}
+	slice_advance(rest, bytes.len);
+	return true;
 }
 
 static enum report_result
 mget_more(struct conn *c, struct conn_report *report)
 {
 	struct mget *m = (struct mget *)report;
-	struct slice rest = m->rest, get;
+	const uint16_t last_op = c->session->last_op;
+	const uint8_t dialect = c->dialect;
+	const size_t left = m->rest.len > BYTES_AT_ONCE ? m->rest.len - BYTES_AT_ONCE : 0;
 
 	report_suspend(c);
-	for (unsigned i = 0; i < KEYS_AT_ONCE && !conn_full(c) && !c->out.broken &&
-	     slice_take_counted(&rest, &get) && run_get(c, get);
-	     i++)
-		m->rest = rest;
+	store_relaxed(&c->dialect, (uint8_t)(dialect | RESP_DIALECT_ELEMENT));
+	while (m->rest.len > left && !conn_full(c) && !c->out.broken)
+		if (!(exec_fast_path(c) && resp_fast_path(c, &m->rest)) && !run_get(c, &m->rest))
+			break;
+	store_relaxed(&c->dialect, dialect);
+	store_relaxed(&c->session->last_op, last_op);
 	report_resume(c, report);
 	return m->rest.len > 0 ? REPORT_MORE : REPORT_DONE;
 }
@@ -66,7 +76,7 @@ mget_one_by_one(const struct resp_call *call)
 
 	for (uint32_t i = 1; i < call->argc; i++) {
 		const struct slice words[] = {SLICE_LITERAL("GET"), call->argv[i]};
-		char *p = buffer_extend_counted(&commands, words_size(words, 2));
+		char *p = buffer_extend(&commands, words_size(words, 2));
 
 		if (p != NULL)
 			write_words(p, words, 2);

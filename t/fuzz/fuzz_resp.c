@@ -82,6 +82,7 @@ check_command(struct slice window, char *text)
 {
 	struct slice words[WORDS] = {{0}}, key;
 	struct resp_plain_set set;
+	unsigned keys;
 	struct parse_error error;
 	struct command cmd;
 	const enum parse_result result = resp_parse(window, &limits, NULL, &cmd, &error);
@@ -98,6 +99,8 @@ check_command(struct slice window, char *text)
 	if (get_end != NULL)
 		ASSERT(get_end == window.ptr + cmd.used && cmd.op == OP_RESP_GET &&
 		    slice_equal(key, words[1]));
+	if (resp_plain_mget(window.ptr, window.ptr + window.len, &keys) != NULL)
+		ASSERT(cmd.op == OP_RESP_MGET && cmd.resp.argc == keys + 1);
 	if (set_end != NULL) {
 		ASSERT(set_end == window.ptr + cmd.used);
 		check_plain_set(&set, &cmd, words);

@@ -70,6 +70,33 @@ def transfers_keep_their_sum(cluster, chance, count):
     assert stats["txn_commits"] >= count and stats["txn_failures"] == stats["txn_expired"] == 0, stats
 
 
+def mget_is_a_snapshot(server, chance, count):
+    """On a standalone server, MGET takes no locks. Other workers change, delete and create its first and last key together."""
+    names, count = ["key:%d" % n for n in range(200)], min(count, 50000)
+    over = threading.Event()
+
+    def write():
+        with Resp(server.port) as c:
+            while not over.is_set():
+                c.pipeline([("MSET", names[0], n, names[-1], n) if n % 7 else ("DEL", names[0], names[-1]) for n in range(1000)])
+
+    def read():
+        try:
+            with Resp(server.port) as c:
+                for _ in range(0, count, BATCH):
+                    for first, *between, last in c.pipeline([("MGET", *names)] * BATCH):
+                        assert first == last and between == values[1:-1], (first, last)
+        finally:
+            over.set()
+
+    values = [chance.randbytes(chance.randrange(100)) for _ in names]
+    with Resp(server.port) as c:
+        assert c.call("MSET", *itertools.chain(*zip(names[1:-1], values[1:-1]))) == "OK"
+    together([(write,), (write,), (read,)])
+    stats = server.stats()
+    assert int(stats["get_hits"]) + int(stats["get_misses"]) == len(range(0, count, BATCH)) * BATCH * len(names), stats
+
+
 def append_marks(node, name, seed, fates, over):
     """Appends a mark to three keys in each transaction. Notes what the client is told in FATES."""
     chance = random.Random(seed)
@@ -140,12 +167,13 @@ def a_node_is_killed(cluster, chance, count):
     cluster.nodes.remove(victim)
 
 
-OPTIONS = {
+STORIES = {
+    mget_is_a_snapshot: lambda: testlib.ringcached(["-t", "3"]),
     # The sum is promised only while all nodes answer, so a pause of the machine must not count as a failure.
-    transfers_keep_their_sum: ["-m", "64", "-t", "2", "--failover=off", "--peer-timeout=60000"],
-    a_node_is_killed: ["-m", "64", "-t", "2", "--sync-replicas=1"],
+    transfers_keep_their_sum: lambda: testlib.Cluster(3, ["-m", "64", "-t", "2", "--failover=off", "--peer-timeout=60000"]),
+    a_node_is_killed: lambda: testlib.Cluster(3, ["-m", "64", "-t", "2", "--sync-replicas=1"]),
 }
 
 if __name__ == "__main__":
     arguments = testlib.arguments_of(__doc__, transfers=2400)
-    testlib.tell(list(OPTIONS), arguments, lambda story: testlib.Cluster(3, OPTIONS[story]), arguments.transfers)
+    testlib.tell(list(STORIES), arguments, lambda story: STORIES[story](), arguments.transfers)
