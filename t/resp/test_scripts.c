@@ -391,7 +391,8 @@ Test(scripts, of_one_node_take_the_guard_in_turn)
 	}
 	for (const char *const *tag = tags; *tag != NULL; tag++) {
 		for (unsigned i = 0; i < 6; i++)
-			talk_ask(clients[i], LEAVER "%s 0 %s%u", "incr", *tag, *tag, i);
+			talk_ask(clients[i],
+			    "EVAL \"redis.call('incr', ARGV[1]) return 1\" 1 %s %s", *tag, *tag);
 		for (unsigned i = 0; i < 6; i++)
 			HEAR(clients[i], ":1\r\n");
 		talk_ask(clients[0], "GET %s", *tag);
