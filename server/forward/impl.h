@@ -57,8 +57,7 @@ struct forward_worker {
 	/* Long answers to other nodes (remainder.c): those that wait for their links, and the bytes of memory of
 	 * those that wait for credit. */
 	struct remainder_list remainders;
-	size_t waiting;
-	size_t prompt; /* remainders with outq.is_prompt */
+	size_t waiting, prompt; /* PROMPT counts the remainders with outq.is_prompt */
 
 	TAILQ_HEAD(, locked) locked; /* requests of peers that await or hold a key (locked.c) */
 	size_t held;                 /* memory of the writes that wait for an owner (hold.c) */
