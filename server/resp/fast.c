@@ -253,18 +253,20 @@ mget_answer(struct conn *c, struct plain_mget *m)
 	return true;
 }
 
-/* Answers the MGET that INPUT begins with, on a standalone server. Its COUNT keys begin at AT. */
+/* Answers the MGET that INPUT begins with, on a standalone server. Its COUNT keys begin at AT.
+ * A command above WORKER_RECEIVE is left to the parser, which may have saved its progress in it. */
 static __attribute__((noinline)) bool
 run_mget(struct conn *c, struct slice *input, const char *at, unsigned count)
 {
 	const uint64_t begun = latency_ticks();
+	const char *end = input->ptr + (input->len < WORKER_RECEIVE ? input->len : WORKER_RECEIVE);
 	struct worker *w = c->worker;
 	struct plain_mget m;
 
 	m.count = count;
 	if (count > MGET_KEYS_MAX || w->cluster != NULL || w->server->warm != NULL ||
 	    (notify_flags(w->server) & NOTIFY_CLASS_MISS) ||
-	    (at = mget_cut_keys(&m, resp_db(c), at, input->ptr + input->len)) == NULL)
+	    (at = mget_cut_keys(&m, resp_db(c), at, end)) == NULL)
 		return false;
 	store_prepare(w->store, m.keys, count);
 	if (!mget_answer(c, &m))

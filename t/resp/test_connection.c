@@ -516,10 +516,10 @@ add_random_command(struct answer *a, struct random_state *r)
 	const struct slice commands[][5] = {{TEXT("GET"), key}, {TEXT("get"), key},
 	    {TEXT("Set"), key, value}, {TEXT("SET"), key, value, TEXT("EX"), ttl},
 	    {TEXT("set"), key, value, TEXT("px"), ttl}, {TEXT("SETEX"), key, ttl, value},
-	    {TEXT("psetex"), key, ttl, value},
+	    {TEXT("psetex"), key, ttl, value}, {TEXT("mGet"), {large + 1, 2}, key, ttl, {large, 3}},
 	    {TEXT("SELECT"), TEXT(random_below(r, 2) ? "0" : "3")}};
-	static const size_t counts[] = {2, 2, 3, 5, 5, 4, 4, 2};
-	const size_t i = random_below(r, 8);
+	static const size_t counts[] = {2, 2, 3, 5, 5, 4, 4, 5, 2};
+	const size_t i = random_below(r, 9);
 
 	talk_encode(a, commands[i], counts[i]);
 }
@@ -565,4 +565,31 @@ Test(connection, the_fast_path_replies_like_the_executors)
 	}
 	answer_free(&wanted);
 	answer_free(&requests);
+}
+
+/* The SET ends at the offset where the parser had to wait for the last key of the MGET. */
+Test(connection, a_long_mget_in_pieces_does_not_stall_the_next_command)
+{
+	struct talk *t = talk_new(0);
+	struct speaker *s = talk_client(t, 0);
+	struct slice words[257] = {TEXT("MGET")};
+	struct answer mget = {0};
+	size_t last_key;
+
+	for (unsigned i = 1; i <= 256; i++)
+		words[i] = slice_of(large, 250);
+	talk_encode(&mget, words, 257);
+	last_key = mget.len - strlen("$250\r\n\r\n") - 250;
+	talk_send(s, slice_of(mget.bytes, mget.len - 1));
+	talk_send(s, TEXT("\n"));
+	HEAR(s, "*256\r\n");
+	for (unsigned i = 0; i < 256; i++)
+		HEAR(s, "$-1\r\n");
+	words[0] = TEXT("SET");
+	words[1] = TEXT("k");
+	words[2].len = last_key - strlen("*3\r\n$3\r\nSET\r\n$1\r\nk\r\n$65000\r\n\r\n");
+	talk_send_words(s, words, 3);
+	HEAR(s, "+OK\r\n");
+	answer_free(&mget);
+	talk_free(t);
 }
