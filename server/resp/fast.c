@@ -196,6 +196,7 @@ static size_t
 mget_open_views(struct plain_mget *m, const struct look *look)
 {
 	size_t size = (m->count + 1) * kind_2.room;
+	unsigned last_miss = 0;
 
 	for (unsigned i = 0; i < m->count; i++) {
 		struct store_view *view = &m->views[i];
@@ -206,7 +207,12 @@ mget_open_views(struct plain_mget *m, const struct look *look)
 		if (!look_copies(view->size))
 			return SIZE_MAX;
 		size += view->size;
+		last_miss = view->item == NULL ? i : last_miss;
 	}
+	/* A missing key may have expired just now, together with a key that was found before. */
+	for (unsigned i = 0; i < last_miss; i++)
+		if (m->views[i].item != NULL && look_is_dead(look->store, m->views[i].item))
+			return SIZE_MAX;
 	return size;
 }
 
