@@ -13,7 +13,7 @@
 /* The most segments that a worker keeps for later use. */
 #define SEGMENTS_KEPT 4096u
 
-/* The kernel's cost for one more piece of a send equals that of copying about so many bytes. */
+/* The kernel's cost for one more piece of a send equals that of copying about this many bytes. */
 #define JOINED_BELOW 512u
 
 void

@@ -10,7 +10,7 @@
 #include "server/forward/origin.h"
 #include "server/forward/route.h"
 
-/* A KEYS frame with more keys is a batch of its own. */
+/* A KEYS frame with more keys is prefetched when it is executed. */
 #define FEW_KEYS 4u
 
 struct guesses {

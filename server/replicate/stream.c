@@ -31,7 +31,7 @@
 #define FETCHED_TOGETHER 16u
 #define FETCHED_BYTES    512u
 
-/* The items of the last so many bytes of the backlog are still in the CPU's cache. */
+/* The items of the last RECENT_BYTES of the backlog are still in the CPU's cache. */
 #define RECENT_BYTES 16384u
 
 /* The frame that is being filled. */

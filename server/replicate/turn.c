@@ -19,7 +19,7 @@
 #define GATHER_US    1000u
 #define GATHER_BYTES 4096u
 
-/* Hints alone wait longer, because nobody waits for them. */
+/* Hints alone wait longer, because no client waits for them. */
 #define GATHER_HINTS_US 20000u
 
 /* A worker pauses for up to PAUSE_MAX_US in a turn, for a peer whose lag is below HEALTHY_US. */

@@ -29,8 +29,8 @@ on_plan(void *context, unsigned round UNUSED)
 	return false;
 }
 
-/* The principal goes on without the guard only if the guard's node has failed. If the deputy was
- * cancelled, the worker is being freed. */
+/* The principal goes on without the guard only if the guard's node has failed, or memory is out. If
+ * the deputy was cancelled, the worker is being freed. */
 static void
 on_done(void *context)
 {
