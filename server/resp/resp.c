@@ -95,10 +95,10 @@ parse(struct conn *c, struct slice window, struct command *cmd, struct parse_err
 	row = resp_row(cmd->op);
 	if (result != PARSE_COMMAND || !(row->flags & CMD_KEY))
 		return result;
-	if (likely(row->first < cmd->resp.kept && !resp_row_is_movable(row)))
-		name_key(c, cmd, cmd->resp.words[row->first]);
-	else if (row->last == RESP_NUMKEYS && row->first < cmd->resp.kept &&
-	    resp_row_keys(row, cmd->resp.words, cmd->resp.argc).count > 0)
+	if (likely(row->first < cmd->resp.kept) &&
+	    (likely(!resp_row_is_movable(row)) ||
+		(row->last == RESP_NUMKEYS &&
+		    resp_row_keys(row, cmd->resp.words, cmd->resp.argc).count > 0)))
 		name_key(c, cmd, cmd->resp.words[row->first]);
 	else if (resp_is_inline(window))
 		name_inline_key(c, cmd);
