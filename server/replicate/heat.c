@@ -7,7 +7,6 @@
 
 #include "base/assert.h"
 #include "base/atomics.h"
-#include "cluster/md5_lanes.h"
 #include "server/replicate/placement.h"
 #include "server/replicate/session.h"
 #include "server/replicate/state.h"
@@ -15,6 +14,10 @@
 #define HEAT_BODY   ((size_t)16 << 10) /* bytes of hints for one peer and turn; the rest is dropped */
 #define HEAT_UNSENT ((size_t)128 << 10) /* hints do not wait in line behind more than this */
 #define HEAT_BATCH  32u                 /* hints whose items are prefetched together */
+
+/* Hints get their own packet at this size or age. */
+#define HEAT_ENOUGH ((size_t)4 << 10)
+#define HEAT_TICKS  25u
 
 /* Adds KEY to the hints for the peer, where SESSION is there and up. */
 static void
@@ -30,20 +33,14 @@ heat_add(struct replica_session *session, struct slice key)
 	*session->heat_end++ = (char)key.len;
 	session->heat_end = slice_copy_short(session->heat_end, key);
 	bump_relaxed(&session->counts.heat_sent, 1);
+	if ((size_t)(session->heat_end - session->heat) >= HEAT_ENOUGH)
+		session->worker->is_quiet = false;
 }
 
-/* Keys whose replicas are looked up together. */
-struct heated {
-	struct replicate_worker *worker;
-	unsigned count;
-	struct slice keys[MD5_LANES];
-	char *end, bytes[MD5_LANES * STORE_KEY_MAX];
-};
-
 static void
-add_heated(struct heated *h)
+add_heated(struct replicate_worker *w)
 {
-	const struct replicate_worker *w = h->worker;
+	struct heated *h = &w->heated;
 	uint32_t points[MD5_LANES];
 	uint16_t holders[HOLDERS_MAX];
 
@@ -55,52 +52,68 @@ add_heated(struct heated *h)
 			heat_add(w->outgoing[holders[i]], h->keys[k]);
 	}
 	h->count = 0;
-	h->end = h->bytes;
+	h->used = 0;
 }
 
 static void
 heat_visit(void *context, const struct store_key *key)
 {
-	struct heated *h = context;
+	struct replicate_worker *w = context;
+	struct heated *h = &w->heated;
 	const struct slice name = slice_of(key->data, key->len);
 	struct replica_session *session;
 
-	if (placement_all_hold(h->worker)) {
-		LIST_FOREACH(session, &h->worker->sessions, entry)
+	if (placement_all_hold(w)) {
+		LIST_FOREACH(session, &w->sessions, entry)
 			if (session->outgoing)
 				heat_add(session, name);
 		return;
 	}
-	h->keys[h->count++] = slice_of(h->end, name.len);
-	h->end = slice_copy_short(h->end, name);
+	h->keys[h->count++] = slice_of(h->bytes + h->used, name.len);
+	(void)slice_copy_short(h->bytes + h->used, name);
+	h->used += name.len;
 	if (h->count == MD5_LANES)
-		add_heated(h);
+		add_heated(w);
 }
 
 void
 heat_collect(struct replicate_worker *w)
 {
-	struct heated h;
-
 	ASSERT(replicate_worker_is_own(w));
-	h.worker = w;
-	h.count = 0;
-	h.end = h.bytes;
-	(void)store_heat_take(w->replicate->store, heat_visit, &h);
-	if (h.count > 0)
-		add_heated(&h);
+	(void)store_heat_take(w->replicate->store, heat_visit, w);
 }
 
 void
-heat_send(struct replica_session *session)
+heat_tick(struct replicate_worker *w)
+{
+	struct replica_session *session;
+
+	if (w->heated.count > 0)
+		add_heated(w);
+	LIST_FOREACH(session, &w->sessions, entry)
+		session->heat_ticks += session->heat_end != session->heat;
+}
+
+static bool
+is_due(const struct replica_session *session, size_t bytes)
+{
+	const struct replicate_transport *transport = session->worker->replicate->transport;
+
+	return bytes >= HEAT_ENOUGH || session->heat_ticks >= HEAT_TICKS ||
+	    (session->heat_ticks > 0 && transport->unsent(session->link) > 0);
+}
+
+void
+heat_send(struct replica_session *session, bool with_writes)
 {
 	const struct replicate_transport *transport = session->worker->replicate->transport;
 	size_t n = (size_t)(session->heat_end - session->heat);
 
 	ASSERT(session_is_up(session) && n <= HEAT_BODY);
-	if (n == 0)
+	if (n == 0 || !(with_writes || is_due(session, n)))
 		return;
 	session->heat_end = session->heat;
+	session->heat_ticks = 0;
 	if (transport->unsent(session->link) <= HEAT_UNSENT)
 		(void)replica_session_send(session, FRAME_HEAT, 0, 0, session->heat, n);
 }

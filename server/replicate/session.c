@@ -157,6 +157,7 @@ replica_session_up(struct replicate_worker *w, void *link, unsigned node, uint64
 	ASSERT(!session_is_up(session));
 	session->node = node < w->placement.count ? node : NODE_NONE;
 	session->link = link;
+	w->is_quiet = false;
 	session->peer_incarnation = incarnation;
 	store_relaxed(&session->counts.links, outgoing);
 	edit_followers_meet(w->replicate, session->peer, incarnation);
@@ -186,6 +187,7 @@ replica_session_down(struct replica_session *session)
 	replica_session_abort(session);
 	lacks_link_down(session);
 	session->link = NULL;
+	session->worker->is_quiet = false;
 	session->ack.due = session->held_ack.due = session->gathers = false;
 	session->heat_end = session->heat;
 	store_relaxed(&session->counts.links, 0);
@@ -394,6 +396,7 @@ bool
 replica_session_receive(struct replica_session *session, const struct frame *frame)
 {
 	ASSERT(replicate_worker_is_own(session->worker) && session_is_up(session));
+	session->worker->is_quiet = false;
 	if (frame->type == FRAME_REPLICATE && (frame->flags & DATA_EDITS))
 		return edit_receiver_take(session, frame);
 	if (frame->type == FRAME_WANT && (frame->flags & WANT_REPORTS))

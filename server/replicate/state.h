@@ -25,6 +25,7 @@
 #include "server/replicate/edits/sender.h"
 #include "server/replicate/handover.h"
 #include "server/replicate/headroom.h"
+#include "server/replicate/heat.h"
 #include "server/replicate/pace.h"
 #include "server/replicate/reclaim.h"
 #include "server/replicate/replicate.h"
@@ -183,7 +184,8 @@ struct replica_session {
 	uint64_t settling;     /* the next value of SETTLED, once the peer has reached GOALS */
 	uint64_t incarnation;  /* of the peer that acknowledged STREAM.ACKED; 0 = none */
 	char *heat, *heat_end; /* keys for the next HEAT frame; see heat.c */
-	uint64_t sent_at;      /* when changes or hints last went out, by the transport's clock */
+	unsigned heat_ticks;   /* for how many ticks the first of them has waited */
+	uint64_t sent_at;      /* when changes last went out, by the transport's clock */
 	uint64_t replay_end;   /* the backlog's head when the link came up */
 	bool replay_limited;   /* see refill.h */
 	bool replays; /* the stream is before REPLAY_END, and counted in the peer's REPLAYS */
@@ -286,6 +288,8 @@ struct replicate_worker {
 	bool busy;
 	uint64_t turn_began; /* microseconds of the transport's clock; 0 = it was not read */
 	uint64_t turn_head;  /* of BACKLOG, when the turn began */
+	bool is_quiet;       /* no session has work, so the end of a turn need not visit them */
+	struct heated heated;
 	struct pace pace;
 	struct reclaim reclaim;
 	uint64_t worked; /* when this turn has last worked as PACE allows; 0 = it has not */

@@ -14,13 +14,10 @@
 #include "server/replicate/state.h"
 #include "server/replicate/wall_clock.h"
 
-/* A busy worker sends its changes and hints together, at most so often: by itself each frame would cost both nodes as much as
+/* A busy worker sends its changes together, at most so often: by itself each frame would cost both nodes as much as
  * a request of a client. What has grown to so many bytes of the backlog goes out at once. */
 #define GATHER_US    1000u
 #define GATHER_BYTES 4096u
-
-/* Hints alone wait longer, because no client waits for them. */
-#define GATHER_HINTS_US 20000u
 
 /* A worker pauses for up to PAUSE_MAX_US in a turn, for a peer whose lag is below HEALTHY_US. */
 #define PAUSE_MAX_US 10000u
@@ -183,9 +180,7 @@ slow_down(const struct replica_session *session)
 static uint64_t
 gathering_left(const struct replica_session *session, uint64_t now)
 {
-	const bool has_few_hints = session->stream.sent == session->worker->backlog.head &&
-	    (size_t)(session->heat_end - session->heat) < GATHER_BYTES;
-	const uint64_t until = session->sent_at + (has_few_hints ? GATHER_HINTS_US : GATHER_US);
+	const uint64_t until = session->sent_at + GATHER_US;
 
 	return until > now ? until - now : 0;
 }
@@ -201,7 +196,7 @@ is_gathering(const struct replica_session *session, uint64_t now)
 	    w->backlog.head - session->stream.sent < GATHER_BYTES;
 }
 
-/* Sends the changes and hints that the peer of SESSION has not got, unless they wait for more. */
+/* Sends the changes that the peer of SESSION has not got, unless they wait for more. */
 static void
 send_gathered(struct replica_session *session)
 {
@@ -226,7 +221,6 @@ send_gathered(struct replica_session *session)
 		catch_up(session);
 	else if (s->sent < b->head)
 		stream_send(session, s, b, false, UINT64_MAX);
-	heat_send(session);
 }
 
 /* The same at the end of a turn, where SESSION is outgoing. True where something is left that could go. */
@@ -235,15 +229,18 @@ send_changes(struct replica_session *session)
 {
 	const struct backlog *b = &session->worker->backlog;
 	const struct stream *s = &session->stream;
+	const bool is_reachable = session_is_up(session) && session->node != NODE_NONE;
+	const uint64_t records = session->counts.sent;
 
 	ASSERT(session->outgoing && s->acked <= s->sent && s->sent <= b->head);
 	if (unlikely(session->replay_limited))
 		refill_update(session);
-	if (session_is_up(session) && session->node != NODE_NONE &&
-	    (s->sent < b->head || session->heat_end != session->heat))
+	if (is_reachable && s->sent < b->head)
 		send_gathered(session);
 	else
 		session->gathers = false;
+	if (is_reachable)
+		heat_send(session, session->counts.sent != records);
 	count_lag(session);
 	if (!session_is_up(session) || s->sent == b->head || session->gathers)
 		return false;
@@ -294,20 +291,24 @@ replicate_hurry(struct replicate_worker *w)
 {
 	ASSERT(replicate_worker_is_own(w));
 	w->hurries = true;
+	w->is_quiet = false;
 }
 
 bool
 replicate_turn_end(struct replicate_worker *w)
 {
 	struct replica_session *session;
-	bool more = false, rounds = w->mark_walk != NULL, gathers = false;
+	bool more = false, rounds = w->mark_walk != NULL, gathers = false, owes = false;
 
 	ASSERT(replicate_worker_is_own(w));
 	if (!w->has_placement)
 		return false;
 	take_background(w);
-	set_entry_times(w);
 	heat_collect(w);
+	if (w->is_quiet && w->timed == w->backlog.head && !rounds && !w->acked &&
+	    !edit_logs_are_used(w->replicate))
+		return false;
+	set_entry_times(w);
 	LIST_FOREACH(session, &w->sessions, entry) {
 		if (session->outgoing)
 			more |= send_changes(session);
@@ -315,8 +316,10 @@ replicate_turn_end(struct replicate_worker *w)
 			more |= applier_turn(session);
 		gathers |= session->gathers;
 		replica_session_send_ack(session);
+		owes |= session->ack.due || session->replays;
 		rounds |= session->anti_entropy != NULL && anti_entropy_runs(session, false);
 	}
+	w->is_quiet = !(more | rounds | gathers | owes);
 	if (unlikely(rounds))
 		continue_rounds(w);
 	if (edit_logs_are_used(w->replicate))
@@ -358,8 +361,9 @@ replicate_next_turn(struct replicate_worker *w)
 		else if (has_changes(session))
 			left = session->replays ? refill_rest(w->replicate, now)
 						: pace_rest(&w->pace, now);
-		else if (!refill_holds_round(session) && session_is_up(session) &&
-		    anti_entropy_runs(session, false) && anti_entropy_can_go_on(session))
+		else if (session->anti_entropy != NULL && !refill_holds_round(session) &&
+		    session_is_up(session) && anti_entropy_runs(session, false) &&
+		    anti_entropy_can_go_on(session))
 			left = pace_rest(&w->pace, now) + refill_rest(w->replicate, now);
 		else
 			continue; /* the next tick looks again at a round that is held back */
@@ -390,6 +394,8 @@ replicate_tick(struct replicate_worker *w)
 
 	ASSERT(replicate_worker_is_own(w));
 	w->headroom = HEADROOM_UNKNOWN;
+	w->is_quiet = false;
+	heat_tick(w);
 	reclaim_tick(w);
 	if (edit_logs_are_used(w->replicate))
 		edit_log_reclaim(w);

@@ -165,10 +165,61 @@ copies_are_worth_as_much(void **state)
 	sim_stop(&sim);
 }
 
+static unsigned
+queued_hint_frames(const struct sim *sim)
+{
+	const struct sim_message *m;
+	unsigned n = 0;
+
+	for (unsigned i = 0; i < SIM_LINKS; i++)
+		STAILQ_FOREACH(m, &sim->links[i].side[0].sent, entry)
+			n += m->frame.type == FRAME_HEAT;
+	return n;
+}
+
+/* Reads a new key, and returns after how many ticks its hint leaves the primary. */
+static unsigned
+ticks_until_hint(struct sim *sim, struct slice name, size_t other_output)
+{
+	const unsigned primary = sim_primary(sim, name);
+	struct sim_node *node = &sim->nodes[primary];
+	unsigned ticks = 0;
+
+	replicate_worker_enter(node->workers[0]);
+	sets(node->store, name, 10);
+	sim_settle(sim);
+	replicate_worker_enter(node->workers[0]);
+	assert_true(reads(node->store, name, STORE_READ_VALUE | STORE_READ_COUNT));
+	sim_unsent_extra = other_output;
+	for (sim_turn(sim, primary, 0); queued_hint_frames(sim) == 0 && ticks < 100; ticks++) {
+		sim_time += 20000;
+		sim_tick(sim, primary, 0);
+		sim_turn(sim, primary, 0);
+	}
+	sim_unsent_extra = 0;
+	return ticks;
+}
+
+static void
+a_lone_hint_waits_for_another_packet(void **state)
+{
+	struct sim sim = {.count = 3, .copies = 1, .memory = 12u << 20, .backlog = 1u << 20};
+
+	(void)state;
+	random_init(&sim.chance);
+	sim_start(&sim);
+	assert_int_equal(ticks_until_hint(&sim, SLICE_LITERAL("alone"), 0), 25);
+	assert_int_equal(ticks_until_hint(&sim, SLICE_LITERAL("with-ping"), FRAME_HEAD), 1);
+	sim_stop(&sim);
+}
+
 int
 main(void)
 {
-	const struct CMUnitTest tests[] = {cmocka_unit_test(copies_are_worth_as_much)};
+	const struct CMUnitTest tests[] = {
+	    cmocka_unit_test(copies_are_worth_as_much),
+	    cmocka_unit_test(a_lone_hint_waits_for_another_packet),
+	};
 
 	return cmocka_run_group_tests(tests, sim_join, sim_leave);
 }
