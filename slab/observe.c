@@ -123,23 +123,33 @@ store_replicated(struct store *st, bool replicated)
 	store_relaxed(&st->replicated, replicated);
 }
 
-/* Visits the item that was at REF when its hit counter was raised. Another item may lie there by
- * now, or REF lead to the middle of one: the index tells. */
+#define HEAT_BATCH 16u /* items that are looked up together */
+
+/* Visits the items that were at N REFS when their hit counters were raised. Another item may lie
+ * there by now, or a reference lead to the middle of one: the index tells. */
 static void
-heat_tell(struct store *st, uint32_t ref, store_heat_visitor *visit, void *context)
+heat_tell(
+    struct store *st, const uint32_t *refs, unsigned n, store_heat_visitor *visit, void *context)
 {
-	const struct item *it = item_at(st, ref);
-	char name[UINT8_MAX];
-	size_t len = load_relaxed(&it->nkey);
-	struct store_key key;
+	char names[HEAT_BATCH][UINT8_MAX];
+	struct store_key keys[HEAT_BATCH];
 	struct slot slot;
 
-	chunk_read(name, it->data, len);
-	if (len == 0 || len > STORE_KEY_MAX)
-		return;
-	key = store_key(st, name, len);
-	if (index_find(st, &key, &slot) == ref && !item_is_copy(it))
-		visit(context, &key);
+	for (unsigned i = 0; i < n; i++)
+		__builtin_prefetch(item_at(st, refs[i]));
+	for (unsigned i = 0; i < n; i++) {
+		const struct item *it = item_at(st, refs[i]);
+
+		keys[i].data = names[i];
+		keys[i].len = load_relaxed(&it->nkey);
+		chunk_read(names[i], it->data, keys[i].len);
+	}
+	store_prepare(st, keys, n);
+	for (unsigned i = 0; i < n; i++)
+		if (keys[i].len > 0 && keys[i].len <= STORE_KEY_MAX &&
+		    index_find(st, &keys[i], &slot) == refs[i] &&
+		    !item_is_copy(item_at(st, refs[i])))
+			visit(context, &keys[i]);
 }
 
 unsigned
@@ -147,9 +157,13 @@ store_heat_take(struct store *st, store_heat_visitor *visit, void *context)
 {
 	struct thread_counters *mine = thread_counters(st);
 	unsigned lost = mine->heats > HEATED_MAX ? mine->heats - HEATED_MAX : 0;
+	uint32_t refs[HEAT_BATCH];
 
-	for (unsigned i = lost; i < mine->heats; i++)
-		heat_tell(st, mine->heated[i % HEATED_MAX], visit, context);
+	for (unsigned i = lost, n; i < mine->heats;) {
+		for (n = 0; n < HEAT_BATCH && i < mine->heats; n++)
+			refs[n] = mine->heated[i++ % HEATED_MAX];
+		heat_tell(st, refs, n, visit, context);
+	}
 	mine->heats = 0;
 	return lost;
 }
