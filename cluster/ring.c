@@ -390,6 +390,15 @@ holds_already(const uint16_t *holders, size_t n, uint16_t node)
 	return false;
 }
 
+void
+ring_owners(const struct ring *ring, const uint32_t *points, unsigned n, uint16_t *owners)
+{
+	for (unsigned i = 0; i < n; i++)
+		__builtin_prefetch(&ring->vnodes[ring->jump[points[i] >> ring->shift]]);
+	for (unsigned i = 0; i < n; i++)
+		owners[i] = ring->vnodes[ring_find(ring, points[i])].owner;
+}
+
 size_t
 ring_holders(const struct ring *ring, uint32_t point, uint16_t *holders, size_t want)
 {

@@ -134,6 +134,9 @@ unsigned ring_owner(const struct ring *ring, uint32_t point);
  * ring. The second takes no more time than the first; further ones take a walk over the next points. */
 size_t ring_holders(const struct ring *ring, uint32_t point, uint16_t *holders, size_t want);
 
+/* The first holder of each of N POINTS. The look-ups wait for memory together. */
+void ring_owners(const struct ring *ring, const uint32_t *points, unsigned n, uint16_t *owners);
+
 /* Walk over the ring: the first one returns the place of the owner of POINT, the second one the node at *PLACE, and goes on
  * to the next place, around the ring. One node has many places. */
 size_t ring_place(const struct ring *ring, uint32_t point);

@@ -216,4 +216,8 @@ unsigned topology_copies(
 unsigned topology_holders(
     const struct topology *t, uint32_t point, uint16_t *holders, unsigned want);
 
+/* The first holder of each of N POINTS, or TOPOLOGY_NODES_MAX if a point has none. */
+void topology_primaries(
+    const struct topology *t, const uint32_t *points, unsigned n, uint16_t *primaries);
+
 #endif

@@ -163,6 +163,18 @@ primary_first(const struct topology *t, uint32_t point, uint16_t *holders, unsig
 	return count;
 }
 
+void
+topology_primaries(
+    const struct topology *t, const uint32_t *points, unsigned n, uint16_t *primaries)
+{
+	if (t->holders == NULL)
+		ring_owners(t->ring, points, n, primaries);
+	for (unsigned i = 0; i < n; i++)
+		if ((t->holders != NULL || unlikely(!t->nodes[primaries[i]].eligible)) &&
+		    primary_first(t, points[i], &primaries[i], 1) == 0)
+			primaries[i] = TOPOLOGY_NODES_MAX;
+}
+
 unsigned
 topology_holders(const struct topology *t, uint32_t point, uint16_t *holders, unsigned want)
 {

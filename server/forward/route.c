@@ -48,7 +48,7 @@ own_slot(const struct cluster_worker *cw, uint32_t point)
 	if (unlikely(cw->standing != CLUSTER_ANSWERS))
 		role = cw->standing == CLUSTER_READS ? SERVE_READS : SERVE_NOTHING;
 	else
-		role = cluster_role(cw, point, false);
+		role = likely(cw->next == NULL) ? SERVE_ALL : cluster_role(cw, point, false);
 	if (likely(role == SERVE_ALL))
 		return cw->self + 1u;
 	return role == SERVE_READS ? ROUTE_COPY | ROUTE_NODE : ROUTE_NODE;
@@ -173,41 +173,88 @@ lookup(const struct worker *w, const struct store_key *key)
 	return 0;
 }
 
-void
-route_prepare(struct worker *w, const struct store_key *keys, unsigned n)
+/* ask_ring for N KEYS. */
+static void
+ask_ring_for_all(struct worker *w, const struct store_key *const *keys, unsigned n, uint64_t *slots)
+{
+	const struct cluster_worker *cw = w->cluster;
+	const bool is_plain = cw->stale == NULL && !w->server->settings->read_replicas;
+	struct slice names[WORKER_BATCH];
+	uint16_t primaries[WORKER_BATCH];
+	uint32_t points[WORKER_BATCH];
+
+	for (unsigned i = 0; i < n; i++)
+		names[i] = slice_of(keys[i]->data, keys[i]->len);
+	ring_hash_keys(cw->forward->ring, names, n, points);
+	if (unlikely(!is_plain)) {
+		for (unsigned i = 0; i < n; i++)
+			slots[i] = ask_ring(w, keys[i], points[i]);
+		return;
+	}
+	topology_primaries(cw->topology, points, n, primaries);
+	counter_add(w, route_misses, n);
+	for (unsigned i = 0; i < n; i++)
+		if (unlikely(primaries[i] == TOPOLOGY_NODES_MAX))
+			slots[i] = ROUTE_NODE;
+		else
+			slots[i] =
+			    primaries[i] == cw->self ? own_slot(cw, points[i]) : primaries[i] + 1u;
+}
+
+/* Sets KNOWN to the slots of N KEYS. A slot is 0 if its key is better placed alone. */
+static void
+place(struct worker *w, const struct store_key *keys, unsigned n, uint64_t *known)
 {
 	const struct store_key *unknown[WORKER_BATCH];
-	struct slice names[WORKER_BATCH];
-	uint32_t points[WORKER_BATCH];
+	uint64_t slots[WORKER_BATCH];
 	unsigned count = 0;
 
 	ASSERT(n <= WORKER_BATCH);
-	if (n < 2 || unlikely(w->cluster->forward->is_changing))
-		return;
 	for (unsigned i = 0; i < n; i++)
 		__builtin_prefetch(set_of(w, &keys[i]));
-	for (const struct store_key *key = keys; key != keys + n; key++) {
-		if (lookup(w, key) != 0)
-			continue;
-		names[count] = slice_of(key->data, key->len);
-		unknown[count++] = key;
-	}
-	if (count < 2)
+	for (unsigned i = 0; i < n; i++)
+		if ((known[i] = lookup(w, &keys[i])) == 0)
+			unknown[count++] = &keys[i];
+	if (count < 2 || unlikely(w->cluster->forward->is_changing))
 		return;
-	ring_hash_keys(w->cluster->forward->ring, names, count, points);
+	ask_ring_for_all(w, unknown, count, slots);
 	for (unsigned i = 0; i < count; i++)
-		(void)remember(
-		    set_of(w, unknown[i]), unknown[i], ask_ring(w, unknown[i], points[i]));
+		known[unknown[i] - keys] = remember(set_of(w, unknown[i]), unknown[i], slots[i]);
+}
+
+void
+route_prepare(struct worker *w, const struct store_key *keys, unsigned n)
+{
+	uint64_t known[WORKER_BATCH];
+
+	if (n > 1)
+		place(w, keys, n, known);
+}
+
+/* The route of KEY, whose slot is CACHED, or unknown if that is 0. */
+static inline int
+route_by(struct worker *w, const struct store_key *key, uint64_t cached, bool reads)
+{
+	const uint64_t known = likely(cached != 0) ? cached : learn(w, key);
+	const unsigned node = (unsigned)(known & ROUTE_NODE) - 1;
+
+	if (reads && unlikely(known & ROUTE_COPY))
+		return ROUTE_LOCAL;
+	return node == w->cluster->self ? ROUTE_LOCAL : (int)node;
 }
 
 int
 route(struct worker *w, const struct store_key *key, bool reads)
 {
-	const uint64_t cached = lookup(w, key),
-		       known = likely(cached != 0) ? cached : learn(w, key);
-	unsigned node = (unsigned)(known & ROUTE_NODE) - 1;
+	return route_by(w, key, lookup(w, key), reads);
+}
 
-	if (node == w->cluster->self)
-		return ROUTE_LOCAL;
-	return reads && (known & ROUTE_COPY) ? ROUTE_LOCAL : (int)node;
+void
+route_all(struct worker *w, const struct store_key *keys, unsigned n, bool reads, int *nodes)
+{
+	uint64_t known[WORKER_BATCH];
+
+	place(w, keys, n, known);
+	for (unsigned i = 0; i < n; i++)
+		nodes[i] = route_by(w, &keys[i], known[i], reads);
 }

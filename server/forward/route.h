@@ -47,6 +47,9 @@ void route_prepare(struct worker *w, const struct store_key *keys, unsigned n);
  * this node keeps a copy that can be believed, and --read-replicas allows to read it. W has a cluster. */
 int route(struct worker *w, const struct store_key *key, bool reads);
 
+/* route for up to WORKER_BATCH keys. */
+void route_all(struct worker *w, const struct store_key *keys, unsigned n, bool reads, int *nodes);
+
 /* Whether the marks of all items (STORE_COPY) are those of W's topology: an item without one is this node's own.
  * False once this node has handed keys over for the next topology. */
 bool route_is_marked(const struct worker *w);
