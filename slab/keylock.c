@@ -285,6 +285,17 @@ store_claim_has(struct store *st, const struct store_key *key)
 /* ---------------------------------------------------------------- commands on one key */
 
 bool
+store_is_barred(struct store *st, const struct store_key *key)
+{
+	const struct store_claim *holder;
+
+	if (likely(!load_relaxed(&stripe_of(st, key->hash)->held)))
+		return false;
+	holder = holder_of_key(st, key);
+	return holder != NULL && holder != entered;
+}
+
+bool
 store_admit(struct store *st, const struct store_key *key)
 {
 	uint64_t *announced = &thread_counters(st)->admitted;

@@ -90,6 +90,9 @@ void store_claim_stop_expiry(struct store_claim *claim, uint64_t now);
 /* Whether the claim that the calling thread has entered has KEY. */
 bool store_claim_has(struct store *st, const struct store_key *key);
 
+/* Whether store_admit would refuse KEY. Only a hint, because other threads lock and unlock keys. */
+bool store_is_barred(struct store *st, const struct store_key *key);
+
 /* ---------------------------------------------------------------- commands on one key */
 
 /* False if a claim that the calling thread has not entered has locked KEY. Otherwise no other thread

@@ -3,6 +3,7 @@
 
 #include "server/command/await.h"
 #include "server/command/command.h"
+#include "server/core/protocol.h"
 
 /* False if KEY is locked. */
 static __attribute__((noinline)) bool
@@ -23,8 +24,14 @@ run_key(struct conn *c, struct store_key *key, const struct key_plan *plan)
 bool
 command_key_here(struct conn *c, struct store_key *key, const struct key_plan *plan)
 {
-	return (plan->runs != NULL && likely(plan->runs->read_one(c, plan->form, key))) ||
-	    run_key(c, key, plan);
+	if (plan->runs != NULL && likely(plan->runs->read_one(c, plan->form, key)))
+		return true;
+	if (command_infos[plan->op].flags & CMD_KEYS)
+		return run_key(c, key, plan);
+	if (!c->inner)
+		return false;
+	protocol_of(c)->run_key(c, key);
+	return !command_waits(c);
 }
 
 unsigned

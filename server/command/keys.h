@@ -1,7 +1,8 @@
 /* server/command/keys.h: commands with any number of keys (CMD_KEYS), such as a multi-get.
  *
  * The front end authorizes the keys and passes them on in chunks. Each key is then routed and
- * executed on its own, and the replies are joined in the order of the keys.
+ * executed on its own, and the replies are joined in the order of the keys. A run of
+ * pipelined gets, also of Redis' GET, takes the same way to other nodes.
  */
 #ifndef SERVER_COMMAND_KEYS_H
 #define SERVER_COMMAND_KEYS_H
@@ -30,14 +31,15 @@ struct key_runs {
 struct key_plan {
 	uint16_t op; /* enum opcode */
 	int32_t exptime;
-	bool ends; /* each key is a whole command, so its reply is ended */
+	bool ends;       /* each key is a whole command, so its reply is ended */
+	uint8_t dialect; /* conn.dialect, for Redis' GET */
 
 	/* Set by protocol_ops.plan_keys. */
 	const struct key_runs *runs; /* NULL: every key needs the executor */
 	unsigned form;
 };
 
-/* Whether OP, a command with CMD_KEYS, changes nothing. */
+/* Whether OP, the command of a key_plan, changes nothing. */
 static inline bool
 keys_only_read(unsigned op)
 {
@@ -49,7 +51,8 @@ keys_only_read(unsigned op)
 unsigned command_keys(
     struct conn *c, struct store_key *keys, unsigned n, const struct key_plan *plan);
 
-/* Answers KEY, which is this node's. False if it is locked: see command_waits. */
+/* Answers KEY, which is this node's. False if it is locked: see command_waits. Also false if a
+ * client's command without CMD_KEYS is not simple, and so must be parsed. */
 bool command_key_here(struct conn *c, struct store_key *key, const struct key_plan *plan);
 
 #endif

@@ -265,6 +265,17 @@ struct segment *outq_slot_split(struct outq *q, struct outq_source *src, struct 
 /* Closes SLOT: its reply is whole, and is sent when what stands before it is. SLOT must not be used any more. */
 void outq_slot_close(struct outq *q, struct outq_source *src, struct segment *slot);
 
+/* A slot, and the offset at which its reply ends among the replies of several slots. */
+struct outq_share {
+	struct segment *slot;
+	size_t end;
+};
+
+/* Fills N empty slots, which are in the order of Q, with one copy of DATA, and closes them. Where
+ * memory is out Q is broken. */
+void outq_slots_close(struct outq *q, struct outq_source *src, const struct outq_share *shares,
+    unsigned n, const char *data);
+
 /* Ends the delay of what stands before SLOT. */
 void outq_slot_flush_now(struct segment *slot);
 

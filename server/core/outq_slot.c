@@ -221,6 +221,35 @@ outq_slot_close(struct outq *q, struct outq_source *src, struct segment *slot)
 		    0); /* frees it where it is empty: there is nothing to send that would */
 }
 
+/* The last slot owns the block, because it is freed last. */
+void
+outq_slots_close(struct outq *q, struct outq_source *src, const struct outq_share *shares,
+    unsigned n, const char *data)
+{
+	const struct outq_share *last = &shares[n - 1];
+	const char *copy = "";
+	size_t at = 0;
+
+	if (last->end > 0) {
+		if (!piece_begin(last->slot, src, last->end)) {
+			q->broken = true;
+			return;
+		}
+		copy = memcpy(last->slot->block, data, last->end);
+	}
+	for (const struct outq_share *share = shares; share <= last; at = share++->end) {
+		struct segment *slot = share->slot;
+
+		ASSERT(slot->len == 0 && !slot->blocked);
+		slot->ptr = copy + at;
+		slot->len = slot->discards ? 0 : share->end - at;
+		outq_slot_weigh(q, slot, slot->len);
+		slot->kind = SEGMENT_BYTES;
+	}
+	if (q->head == shares->slot)
+		outq_sent(q, src, 0);
+}
+
 void
 outq_slot_flush_now(struct segment *slot)
 {

@@ -86,6 +86,10 @@ struct protocol_ops {
 	bool (*is_key_reply)(
 	    struct slice key, bool ends, size_t size, size_t at, struct slice bytes);
 
+	/* For a command without CMD_KEYS whose runs are forwarded like multi-gets: executes it for KEY
+	 * on the inner connection C. Such a protocol has PLAN_KEYS, but no IS_KEY_REPLY. */
+	void (*run_key)(struct conn *c, struct store_key *key);
+
 	/* Executes STEP of a transaction (server/txn/txn.h) on the inner connection C, and replies.
 	 * The keys are locked and have passed the gate. NULL if the protocol has no transactions. */
 	void (*run_step)(struct conn *c, struct slice step);

@@ -28,13 +28,13 @@ ends_batch(const struct conn *c, const struct command *cmd, unsigned flags)
 }
 
 /* Whether CMD is a get of several keys that can be answered chunk by chunk from its first key on. Otherwise the
- * first key is executed as a command and the others follow: other nodes are asked by command, and -vv shows it. Where
+ * first key is executed as a command and the others follow: -vv shows it, and a peer is refused. Where
  * the client may not have whatever key, none is answered before all are looked at. */
 static inline bool
 is_multiget(const struct conn *c, const struct command *cmd, unsigned flags)
 {
 	return (flags & CMD_KEYS) && cmd->rest.len > 0 &&
-	    ((c->worker->cluster == NULL && !worker_verbose(c->worker)) || !c->authenticated);
+	    ((!c->inner && !worker_verbose(c->worker)) || !c->authenticated);
 }
 
 /* What a batch has come to. */

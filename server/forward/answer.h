@@ -71,7 +71,8 @@ void remainders_free(struct link *l);
 
 /* The body of a KEYS frame. */
 struct keys_body {
-	uint16_t op; /* enum opcode, with CMD_KEYS. Redis opcodes never travel. */
+	uint16_t op;     /* enum opcode, with CMD_KEYS, or OP_RESP_GET */
+	uint8_t dialect; /* for OP_RESP_GET */
 	bool ends;
 	bool unlink; /* the keys are removed, and nothing is answered */
 	uint16_t count;

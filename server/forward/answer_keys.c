@@ -7,11 +7,15 @@
  * An answer is what the client gets for that key, with the end of the reply where each get is a command of its
  * own; nothing for a key of a multi-get that is not there. A frame may also ask to remove its keys; the answers are
  * empty then.
+ *
+ * With KEYS_RESP (since FRAME_VERSION_REDIS), each key is the stored name for one Redis GET. The first
+ * byte is then the client's dialect, because Redis opcodes never leave the process.
  */
 #include <endian.h>
 #include <string.h>
 
 #include "base/assert.h"
+#include "proto/resp/table.h"
 #include "server/command/await.h"
 #include "server/command/command.h"
 #include "server/core/protocol.h"
@@ -19,7 +23,7 @@
 #include "server/forward/impl.h"
 #include "server/forward/route.h"
 
-enum { KEYS_ENDS = 1, KEYS_UNLINK = 2 };
+enum { KEYS_ENDS = 1, KEYS_UNLINK = 2, KEYS_RESP = 4 };
 
 /* ---------------------------------------------------------------- the body of a frame */
 
@@ -28,9 +32,11 @@ keys_body_write(char *p, const struct keys_body *keys)
 {
 	uint16_t count = htole16(keys->count);
 	uint32_t exptime = htole32((uint32_t)keys->exptime);
+	const bool is_resp = keys->op == OP_RESP_GET;
 
-	p[0] = (char)keys->op;
-	p[1] = (char)((keys->ends ? KEYS_ENDS : 0) | (keys->unlink ? KEYS_UNLINK : 0));
+	p[0] = (char)(is_resp ? keys->dialect : keys->op);
+	p[1] = (char)((keys->ends ? KEYS_ENDS : 0) | (keys->unlink ? KEYS_UNLINK : 0) |
+	    (is_resp ? KEYS_RESP : 0));
 	memcpy(p + 2, &count, sizeof(count));
 	memcpy(p + 4, &exptime, sizeof(exptime));
 	return p + KEYS_HEAD;
@@ -78,8 +84,14 @@ keys_body_read(struct slice bytes, struct keys_body *keys)
 	    .exptime = (int32_t)le32toh(exptime),
 	    .keys = slice_of(bytes.ptr + KEYS_HEAD, bytes.len - KEYS_HEAD),
 	};
-	return keys->op < OP_COUNT && (command_infos[keys->op].flags & CMD_KEYS) &&
-	    keys->count > 0 && keys->count <= WORKER_BATCH && keys_whole(keys->keys, keys->count);
+	if (flags & KEYS_RESP) {
+		keys->dialect = (uint8_t)keys->op;
+		keys->op = OP_RESP_GET;
+	} else if (keys->op >= OP_COUNT || !(command_infos[keys->op].flags & CMD_KEYS)) {
+		return false;
+	}
+	return keys->count > 0 && keys->count <= WORKER_BATCH &&
+	    keys_whole(keys->keys, keys->count);
 }
 
 struct slice
@@ -94,11 +106,14 @@ keys_body_next(struct keys_body *keys)
 
 /* ---------------------------------------------------------------- executing */
 
+/* Prepares V to answer KEYS. */
 static struct key_plan
-how_of(const struct conn *v, const struct keys_body *keys)
+plan_on(struct conn *v, const struct keys_body *keys)
 {
 	struct key_plan plan = {.op = keys->op, .exptime = keys->exptime, .ends = keys->ends};
 
+	v->dialect = keys->dialect;
+	worker_begin_reads(v->worker, (enum latency_protocol)protocol_of(v)->latency);
 	if (likely(!keys->unlink))
 		protocol_of(v)->plan_keys(v, &plan);
 	return plan;
@@ -130,7 +145,7 @@ execute_one(struct conn *v, struct store_key *key, const struct key_plan *how, b
 void
 keys_execute_one(struct conn *v, struct store_key *key, const struct keys_body *asked)
 {
-	const struct key_plan how = how_of(v, asked);
+	const struct key_plan how = plan_on(v, asked);
 
 	ASSERT(v->inner && worker_is_own(v->worker));
 	(void)execute_one(v, key, &how, asked->unlink);
@@ -147,11 +162,24 @@ may_execute(
 	    (reads && reader_may_answer(w, key, right));
 }
 
+/* A frame that meets a lock is executed again, which would count its first keys twice. */
+static bool
+meets_lock(struct conn *v, const struct store_key *keys, unsigned n)
+{
+	for (const struct store_key *key = keys; key != keys + n; key++)
+		if (unlikely(store_is_barred(v->worker->store, key)) &&
+		    route(v->worker, key, true) == ROUTE_LOCAL) {
+			await_bar(v, key);
+			return true;
+		}
+	return false;
+}
+
 bool
 keys_execute(struct conn *v, struct keys_body *keys, enum reader_right right, uint32_t *sizes)
 {
 	struct worker *w = v->worker;
-	const struct key_plan how = how_of(v, keys);
+	const struct key_plan how = plan_on(v, keys);
 	unsigned done = 0;
 
 	ASSERT(v->inner && keys->count <= WORKER_BATCH && outq_bytes(&v->out) == 0);
@@ -162,6 +190,8 @@ keys_execute(struct conn *v, struct keys_body *keys, enum reader_right right, ui
 		w->keys[i].len = (uint16_t)key.len;
 	}
 	store_prepare(w->store, w->keys, keys->count);
+	if (await_is_on(w) && meets_lock(v, w->keys, keys->count))
+		return false;
 	if (how.runs != NULL && likely(route_is_marked(w)))
 		done = how.runs->reads_sized(v, how.form, w->keys, keys->count, sizes, true);
 	if (keys->count - done > 1)

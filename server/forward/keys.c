@@ -2,7 +2,7 @@
  * answer_keys.c.
  *
  * Keys in a row that one node owns share one reply slot. This node checks that each answer is for the key that was
- * asked for before it passes a byte on: the protocol knows how. A reply that does not fit fails what is left of
+ * asked for before it passes a byte on, if the protocol can tell. A reply that does not fit fails what is left of
  * the request.
  *
  * Before such a request is sent again its keys may have got different owners, so each key becomes a request of its own.
@@ -19,6 +19,7 @@
 #include "server/forward/impl.h"
 #include "server/forward/kinds.h"
 #include "server/forward/order.h"
+#include "server/forward/origin.h"
 #include "server/forward/readers.h"
 #include "server/forward/request.h"
 #include "server/forward/route.h"
@@ -66,7 +67,9 @@ keys_send(struct forward *f, struct link *l)
 	};
 
 	ASSERT(r->index == 0 && !r->sized);
-	if (likely(forward_call(f, l, &frame)))
+	if (unlikely(!origin_is_known(f->conn, l)) && !f->silent)
+		forward_fail_later(f, OUTCOME_PEER_TOO_OLD);
+	else if (likely(forward_call(f, l, &frame)))
 		counter_add(f->conn->worker, forwarded_out, r->count);
 }
 
@@ -116,11 +119,11 @@ keys_ask(struct conn *c, const struct store_key *keys, uint32_t mask, unsigned n
 {
 	const struct keys_body asked = {
 	    .op = how->op,
+	    .dialect = how->dialect,
 	    .ends = how->ends,
 	    .exptime = how->exptime,
 	    .count = (uint16_t)__builtin_popcount(mask),
 	};
-	const struct segment *last = NULL;
 	struct keys_request *r;
 	size_t len = 0;
 
@@ -133,9 +136,7 @@ keys_ask(struct conn *c, const struct store_key *keys, uint32_t mask, unsigned n
 	for (uint32_t left = mask; left != 0; left &= left - 1) {
 		unsigned i = (unsigned)__builtin_ctz(left);
 
-		request_add(
-		    r, slots[i] != last ? slots[i] : NULL, slice_of(keys[i].data, keys[i].len));
-		last = slots[i];
+		request_add(r, slots[i], slice_of(keys[i].data, keys[i].len));
 	}
 	forward_to(&r->head, node);
 	order_ask(&r->head);
@@ -178,6 +179,44 @@ take_sizes(struct keys_request *r, struct slice *body)
 	return true;
 }
 
+/* Whether PART can be the next bytes of the answer for KEY. */
+static ALWAYS_INLINE bool
+is_answer(const struct keys_request *r, const struct asked_key *key, struct slice part)
+{
+	const struct protocol_ops *protocol = protocol_of(r->head.conn);
+
+	return key->size == 0 || protocol->is_key_reply == NULL ||
+	    protocol->is_key_reply(
+		slice_of(r->body + key->at, key->len), r->ends, key->size, r->head.received, part);
+}
+
+/* The usual case: BYTES are all answers, and are copied at once. False if they are not. */
+static bool
+take_all(struct keys_request *r, struct slice bytes)
+{
+	struct conn *c = r->head.conn;
+	struct outq_share shares[WORKER_BATCH];
+	size_t at = 0, largest = 0;
+	unsigned n = 0;
+
+	for (const struct asked_key *key = r->keys; key != r->keys + r->count; key++) {
+		if (unlikely(key->size > bytes.len - at ||
+			!is_answer(r, key, slice_of(bytes.ptr + at, key->size))))
+			return false;
+		/* No branch, because the CPU cannot predict which keys share a slot. */
+		shares[n].slot = key->slot;
+		n += key->slot != NULL;
+		shares[n - 1].end = at += key->size;
+		largest = key->size > largest ? key->size : largest;
+	}
+	if (c->expects > 0 || largest > FORWARD_WEIGHT)
+		for (unsigned i = 0; i < r->count; i++)
+			forward_note_size(c, r->keys[i].size);
+	outq_slots_close(&c->out, &c->worker->source, shares, n, bytes.ptr);
+	r->index = r->count;
+	return true;
+}
+
 /* The answer of the key at INDEX is whole: the next one comes. */
 static void
 key_answered(struct keys_request *r)
@@ -207,7 +246,6 @@ static bool
 take_answers(struct keys_request *r, struct slice bytes)
 {
 	struct forward *f = &r->head;
-	const struct protocol_ops *protocol = protocol_of(f->conn);
 
 	while (r->index < r->count) {
 		const struct asked_key *key = &r->keys[r->index];
@@ -216,9 +254,7 @@ take_answers(struct keys_request *r, struct slice bytes)
 
 		if (part.len == 0 && left > 0)
 			return true;
-		if (key->size > 0 &&
-		    !protocol->is_key_reply(slice_of(r->body + key->at, key->len), r->ends,
-			key->size, f->received, part))
+		if (!is_answer(r, key, part))
 			return false;
 		if (!forward_fill(f, part))
 			return true;
@@ -234,7 +270,9 @@ static void
 keys_reply(struct forward *f, struct slice body, bool last)
 {
 	struct keys_request *r = of(f);
-	bool right = (r->sized || take_sizes(r, &body)) && take_answers(r, body);
+	bool right = r->sized
+	    ? take_answers(r, body)
+	    : take_sizes(r, &body) && (take_all(r, body) || take_answers(r, body));
 
 	if (unlikely(f->conn->out.broken)) {
 		forward_break(f->conn);
@@ -417,7 +455,7 @@ keys_describe(const struct forward *f, struct slow_entry *e)
 {
 	const struct keys_request *r = (const void *)f;
 
-	e->keys = r->count;
+	e->keys = command_infos[f->reply_to.op].flags & CMD_KEYS ? r->count : 1;
 	slow_key_set(e, slice_of(r->body + r->keys[0].at, r->keys[0].len));
 }
 

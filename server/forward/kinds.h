@@ -22,8 +22,8 @@ void forward_request(struct conn *c, struct slice key, unsigned node, struct sli
 
 /* ---------------------------------------------------------------- keys.c */
 
-/* Asks NODE for those of KEYS whose bits are set in MASK. SLOTS[i] takes the answer of KEYS[i]; keys in a row may
- * share one. */
+/* Asks NODE for those of KEYS whose bits are set in MASK. SLOTS[i] takes the answer of KEYS[i]; NULL: the slot of
+ * the key before. */
 void keys_ask(struct conn *c, const struct store_key *keys, uint32_t mask, unsigned node,
     const struct key_plan *how, struct segment *const *slots);
 

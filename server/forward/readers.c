@@ -290,6 +290,25 @@ reader_of(struct conn *c, struct store_key *key, int owner)
 	return confirm(c->worker, key, owner, reader);
 }
 
+void
+readers_of(struct conn *c, struct store_key *keys, unsigned n, int *nodes)
+{
+	uint64_t answering =
+	    1; /* a bit for this node and each of the first 63, once it is checked */
+
+	for (unsigned i = 0; i < n; i++) {
+		const unsigned place = (unsigned)(nodes[i] - ROUTE_LOCAL);
+		const uint64_t bit = place < 64 ? UINT64_C(1) << place : 0;
+
+		if (answering & bit)
+			continue;
+		if (likely(is_there(c->worker, (unsigned)nodes[i])))
+			answering |= bit;
+		else
+			nodes[i] = reader_of(c, &keys[i], nodes[i]);
+	}
+}
+
 int
 reader_again(struct forward *f, struct store_key *key)
 {

@@ -56,6 +56,9 @@ reader_set_right(struct conn *v, enum reader_right right)
  * what is here: mostly that is a miss. */
 int reader_of(struct conn *c, struct store_key *key, int owner);
 
+/* Replaces NODES, the routes of N KEYS, by their readers. */
+void readers_of(struct conn *c, struct store_key *keys, unsigned n, int *nodes);
+
 /* The same for F, which is to be sent again. */
 int reader_again(struct forward *f, struct store_key *key);
 

@@ -17,7 +17,7 @@
 #include "server/replicate/wait.h"
 
 /* Who answers a read of C for KEY, which OWNER owns: another node, or this one, ROUTE_LOCAL. */
-static __attribute__((noinline)) int
+static int
 other_reader(struct conn *c, struct store_key *key, int owner)
 {
 	if (!c->inner)
@@ -25,29 +25,27 @@ other_reader(struct conn *c, struct store_key *key, int owner)
 	return reader_may_answer(c->worker, key, reader_right_of(c)) ? ROUTE_LOCAL : owner;
 }
 
-/* Who executes a command of C for KEY. With READS it changes nothing. */
-static ALWAYS_INLINE int
-executor_of(struct conn *c, struct store_key *key, bool reads)
-{
-	int owner = route(c->worker, key, reads);
-
-	return likely(owner == ROUTE_LOCAL) || !reads ? owner : other_reader(c, key, owner);
-}
-
 /* ---------------------------------------------------------------- gets */
 
-/* Answers keys of this node, the first of up to N; returns how many: 0 if the first is locked. NODES says whose they are. */
+/* Answers the first of N keys of this node; returns how many: 0 if the first is locked. */
 static unsigned
-answer_run(struct conn *c, struct store_key *keys, const int *nodes, unsigned n,
-    const struct key_plan *how)
+answer_run(struct conn *c, struct store_key *keys, unsigned n, const struct key_plan *how)
 {
-	unsigned run = 1, done = 0;
+	const unsigned done =
+	    n > 1 && how->runs != NULL ? how->runs->reads(c, how->form, keys, n) : 0;
 
-	while (run < n && nodes[run] == ROUTE_LOCAL)
-		run++;
-	if (run > 1 && how->runs != NULL)
-		done = how->runs->reads(c, how->form, keys, run);
 	return done == 0 ? command_key_here(c, keys, how) : done;
+}
+
+/* Opens *SLOT for the first of N keys of another node; returns for how many the output has room. */
+static unsigned
+reserve_run(struct conn *c, unsigned n, size_t weight, struct segment **slot)
+{
+	while (unlikely(outq_bytes(&c->out) + (n - 1) * weight > CONN_OUTPUT_LIMIT) && n > 1 &&
+	    !c->unthrottled)
+		n--;
+	*slot = outq_slot(&c->out, &c->worker->source, n * weight);
+	return n;
 }
 
 /* Answers the first of N reads, as far as this node has the items and these show that it owns them: so most reads of an owner
@@ -71,55 +69,59 @@ ask_nodes(struct conn *c, const struct store_key *keys, uint32_t remote, const i
 		uint32_t mask = 0;
 
 		for (uint32_t left = remote; left != 0; left &= left - 1)
-			if (nodes[__builtin_ctz(left)] == node)
-				mask |= left & -left;
+			mask |= (uint32_t)(nodes[__builtin_ctz(left)] == node)
+			    << __builtin_ctz(left);
 		keys_ask(c, keys, mask, (unsigned)node, how, slots);
 		remote &= ~mask;
 	}
 }
 
-/* Answers up to N (at least 1) keys of gets, here or elsewhere; returns how many, which is fewer where the output
- * became full. */
+/* Answers up to N keys, here or at their NODES; returns how many. The CPU cannot predict a key's
+ * node, so runs of keys with one node are found by bit operations. */
+static unsigned
+answer_routed(struct conn *c, struct store_key *keys, unsigned n, const int *nodes,
+    const struct key_plan *how)
+{
+	const size_t weight = forward_weight(c);
+	struct segment *slots[WORKER_BATCH];
+	uint32_t ends_run = UINT32_C(1) << (n - 1), remote = 0;
+	unsigned i = 0, done;
+
+	for (unsigned j = 1; j < n; j++) {
+		ends_run |= (uint32_t)(nodes[j - 1] != nodes[j]) << (j - 1);
+		slots[j] = NULL;
+	}
+	do {
+		const unsigned run = (unsigned)__builtin_ctz(ends_run >> i) + 1;
+
+		if (nodes[i] == ROUTE_LOCAL) {
+			done = answer_run(c, keys + i, run, how);
+		} else {
+			done = reserve_run(c, run, weight, &slots[i]);
+			if (unlikely(slots[i] == NULL))
+				return n;
+			remote |= (uint32_t)((UINT64_C(1) << done) - 1) << i;
+		}
+		i += done;
+	} while (i < n && done > 0 && !conn_full(c));
+	ask_nodes(c, keys, remote, nodes, how, slots);
+	return i;
+}
+
+/* command_routes.split. */
 static unsigned
 dispatch_gets(struct conn *c, struct store_key *keys, unsigned n, const struct key_plan *how)
 {
-	struct worker *w = c->worker;
-	struct segment *slots[WORKER_BATCH];
-	int nodes[WORKER_BATCH], last = ROUTE_LOCAL;
-	size_t weight = forward_weight(c), total = 0;
-	bool reads = keys_only_read(how->op);
-	uint32_t remote = 0;
-	unsigned i = 0;
+	const unsigned own = how->runs != NULL ? answer_own(c, keys, n, how) : 0;
+	const bool reads = keys_only_read(how->op);
+	int nodes[WORKER_BATCH];
 
-	if (how->runs != NULL)
-		i = answer_own(c, keys, n, how);
-	if (n - i > 1)
-		route_prepare(w, keys + i, n - i);
-	for (unsigned j = i; j < n; j++)
-		nodes[j] = executor_of(c, &keys[j], reads);
-	while (i < n && (i == 0 || !conn_full(c))) {
-		if (nodes[i] == ROUTE_LOCAL) {
-			const unsigned done = answer_run(c, keys + i, nodes + i, n - i, how);
-
-			if (unlikely(done == 0))
-				break;
-			i += done;
-			last = ROUTE_LOCAL;
-			continue;
-		}
-		if (nodes[i] == last) {
-			slots[i] = slots[i - 1];
-			outq_slot_weigh(&c->out, slots[i], total += weight);
-		} else {
-			slots[i] = outq_slot(&c->out, &w->source, total = weight);
-			if (slots[i] == NULL)
-				return n;
-		}
-		remote |= UINT32_C(1) << i;
-		last = nodes[i++];
-	}
-	ask_nodes(c, keys, remote, nodes, how, slots);
-	return i;
+	if (own == n || (own > 0 && conn_full(c)))
+		return own;
+	route_all(c->worker, keys + own, n - own, reads, nodes);
+	if (reads)
+		readers_of(c, keys + own, n - own, nodes);
+	return own + answer_routed(c, keys + own, n - own, nodes, how);
 }
 
 /* ---------------------------------------------------------------- the table */

@@ -8,6 +8,7 @@
 #include "proto/resp/plain.h"
 #include "proto/resp/write.h"
 #include "server/command/gate.h"
+#include "server/command/keys.h"
 #include "server/core/compat.h"
 #include "server/exec/read_loop.h"
 #include "server/exec/step.h"
@@ -90,12 +91,12 @@ static const struct read_kind kind_3 = {
 
 /* Like exec_reads and exec_reads_own. */
 static ALWAYS_INLINE unsigned
-gets_here(struct conn *c, const struct store_key *keys, unsigned n, bool own)
+gets_here(struct conn *c, const struct store_key *keys, unsigned n, uint32_t *sizes, bool own)
 {
 	const uint64_t begun = latency_ticks();
 
-	n = resp_is_3(c) ? answer(c, keys, n, &kind_3, NULL, own)
-			 : answer(c, keys, n, &kind_2, NULL, own);
+	n = resp_is_3(c) ? answer(c, keys, n, &kind_3, sizes, own)
+			 : answer(c, keys, n, &kind_2, sizes, own);
 	note_run(c, OP_RESP_GET, n, begun);
 	return n;
 }
@@ -110,26 +111,57 @@ get_here(struct conn *c, const struct store_key *key)
 	return done;
 }
 
+static unsigned
+runs_reads_sized(struct conn *c, unsigned form UNUSED, const struct store_key *keys, unsigned n,
+    uint32_t *sizes, bool own)
+{
+	return own ? gets_here(c, keys, n, sizes, true) : gets_here(c, keys, n, sizes, false);
+}
+
+static unsigned
+runs_reads(struct conn *c, unsigned form UNUSED, const struct store_key *keys, unsigned n)
+{
+	return gets_here(c, keys, n, NULL, false);
+}
+
+static unsigned
+runs_reads_own(struct conn *c, unsigned form UNUSED, const struct store_key *keys, unsigned n)
+{
+	return gets_here(c, keys, n, NULL, true);
+}
+
+static bool
+runs_read_one(struct conn *c, unsigned form UNUSED, const struct store_key *key)
+{
+	return get_here(c, key);
+}
+
+static const struct key_runs get_runs = {
+    runs_reads, runs_read_one, runs_reads_own, runs_reads_sized};
+
+/* An inner connection gets its session from its first parsed command. */
+void
+resp_plan_keys(const struct conn *c, struct key_plan *plan)
+{
+	if (c->session != NULL && exec_fast_path(c) &&
+	    !(notify_flags(c->worker->server) & NOTIFY_CLASS_MISS))
+		plan->runs = &get_runs;
+}
+
 /* Like routed_reads. */
 static __attribute__((noinline)) unsigned
-routed_gets(struct conn *c, unsigned n, struct slice input)
+routed_gets(struct conn *c, unsigned n)
 {
-	static const struct forward_how how = {.reply_to.op = OP_RESP_GET, .reads = true};
+	const struct key_plan plan = {
+	    .op = OP_RESP_GET, .ends = true, .dialect = c->dialect, .runs = &get_runs};
 	struct worker *w = c->worker;
-	unsigned i = 0;
 
-	if (n > 1 && likely(command_routes(w)->is_marked(w)))
-		i = gets_here(c, w->keys, n, true);
-	command_prepare_routes(w, w->keys + i, n - i);
-	for (; i < n && (i == 0 || !conn_full(c)); i++) {
-		const int node = command_route(c, &w->keys[i], true);
-
-		if (node != ROUTE_LOCAL)
-			routed_forward(c, i, input, node, &how);
-		else if (!get_here(c, &w->keys[i]))
-			break;
-	}
-	return i;
+	if ((n == 1 || c->inner) && command_route(c, w->keys, true) == ROUTE_LOCAL)
+		return get_here(c, w->keys);
+	if (likely(!c->inner))
+		return command_routes(w)->split(c, w->keys, n, &plan);
+	c->not_owner = true;
+	return 1;
 }
 
 /* Answers the plain GETs that INPUT begins with. Returns how many. */
@@ -153,8 +185,8 @@ run_gets(struct conn *c, struct slice input)
 	else
 		store_prepare(w->store, w->keys, n);
 	if (unlikely(w->cluster != NULL))
-		return routed_gets(c, n, input);
-	return n == 1 ? get_here(c, w->keys) : gets_here(c, w->keys, n, false);
+		return routed_gets(c, n);
+	return n == 1 ? get_here(c, w->keys) : gets_here(c, w->keys, n, NULL, false);
 }
 
 /* ---------------------------------------------------------------- MGET */

@@ -1,9 +1,12 @@
 /* server/resp/get.c: GET and MGET. */
+#include "base/key_name.h"
 #include "proto/resp/write.h"
 #include "server/core/conn.h"
 #include "server/exec/value.h"
+#include "server/resp/impl.h"
 #include "server/resp/item.h"
 #include "server/resp/reply.h"
+#include "server/resp/several.h"
 
 /* The most bytes that one MGET copies into its reply. Large values are pinned, and do not count.
  * This bounds the memory inside a transaction; elsewhere mget.c streams a long reply. */
@@ -53,6 +56,22 @@ void
 resp_exec_get(const struct resp_call *call)
 {
 	reply_value(call, 0);
+}
+
+void
+resp_run_key(struct conn *c, struct store_key *key)
+{
+	const struct slice words[] = {
+	    SLICE_LITERAL("GET"), key_name_parse(slice_of(key->data, key->len)).head};
+	char bytes[sizeof("*2\r\n$3\r\nGET\r\n$250\r\n\r\n") + KEY_NAME_MAX];
+	struct stored_call get;
+
+	write_words(bytes, words, 2);
+	if (!stored_call_init(&get, c, slice_of(bytes, words_size(words, 2))))
+		return;
+	get.key = *key; /* a replica may have hidden its stale item */
+	(void)resp_run_here(&get.call);
+	resp_call_fini(&get.call);
 }
 
 /* Returns how many bytes it has copied. */

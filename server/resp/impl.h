@@ -22,6 +22,14 @@ resp_upload_end(struct conn *c)
 /* protocol_ops.fast_path. */
 bool resp_fast_path(struct conn *c, struct slice *input);
 
+/* protocol_ops.plan_keys. */
+void resp_plan_keys(const struct conn *c, struct key_plan *plan);
+
+/* ---------------------------------------------------------------- get.c */
+
+/* protocol_ops.run_key. KEY is not a long key. */
+void resp_run_key(struct conn *c, struct store_key *key);
+
 /* ---------------------------------------------------------------- pace.c */
 
 /* The command that C has just run took EFFORT, which is at least one step. */

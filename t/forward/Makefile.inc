@@ -10,7 +10,7 @@ UNIT += \
 	t/forward/test_order \
 	t/forward/test_readers
 endif
-CRITERION_UNIT += t/forward/test_locked
+CRITERION_UNIT += t/forward/test_gets t/forward/test_locked
 
 # These scripts run real clusters.
 SCRIPT_TESTS += \
