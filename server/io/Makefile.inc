@@ -2,7 +2,8 @@ noinst_LIBRARIES += server/io/libio.a
 server_io_libio_a_SOURCES = \
 	server/io/drivers.h \
 	server/io/io_choose.c \
-	server/io/io_event.c
+	server/io/io_event.c \
+	server/io/read_link.c
 EXTRA_DIST += server/io/README.md
 
 if HAVE_LIBURING

@@ -16,6 +16,10 @@ const struct io_driver *io_choose(enum io_choice choice, const char **error);
 /* io_driver.replace of the io_uring driver. */
 const struct io_driver *io_replace(enum io_choice choice, int rc, const char **error);
 
+/* Receives and executes more input of C, a link without TLS. No receive of C may be in flight.
+ * If the socket is closed or broken, the driver's next receive finds its end. */
+void io_read_link(struct conn *c);
+
 /* Logs which driver serves, unless the functions above have said it. For main, when the workers have started. */
 void io_tell(const struct io_driver *driver, enum io_choice choice);
 

@@ -16,7 +16,7 @@
  * bounded either way:
  *
  *	goes on by itself   32 small buffers, 64 KiB, after which the kernel serves others
- *	once a turn         one large buffer, 32 KiB
+ *	once a turn         one large buffer, 32 KiB; a link gets more (io_read_link)
  *
  * A connection that must not be read has its receive cancelled at once. It holds what came in that turn; there is no
  * next one before its client has taken its answers.
@@ -419,6 +419,8 @@ take_bytes(struct conn *c, const struct io_uring_cqe *cqe)
 		conn_input(c, uring_ring_bytes(&loop->ring, group, id), n);
 		c->worker->more_input = false;
 		judge(c, group, n);
+		if (unlikely(n == LARGE_SIZE) && c->linked)
+			io_read_link(c);
 	}
 	uring_ring_give(&loop->ring, group, id);
 	next_turn(c);
@@ -497,15 +499,6 @@ on_wake(struct worker *w, const struct io_uring_cqe *cqe)
 }
 
 static void
-on_sweep(struct worker *w)
-{
-	struct uring_loop *loop = w->loop;
-
-	loop->sweeping = false;
-	worker_sweep(w);
-}
-
-static void
 on_completion(struct worker *w, const struct io_uring_cqe *cqe)
 {
 	uint64_t data = cqe->user_data;
@@ -525,7 +518,8 @@ on_completion(struct worker *w, const struct io_uring_cqe *cqe)
 		worker_adopt(w);
 		break;
 	case URING_SWEEP:
-		on_sweep(w);
+		((struct uring_loop *)w->loop)->sweeping = false;
+		worker_sweep(w);
 		break;
 	case URING_POLL:
 		on_poll(c, cqe);

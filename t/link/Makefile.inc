@@ -1,5 +1,5 @@
 # The test programs run several nodes in one thread.
-t/link/%: LDADD = $(LIBS_MEMBERSHIP) $(TEST_LIBS)
+t/link/%: LDADD = server/io/libio.a $(LIBS_MEMBERSHIP) $(TEST_LIBS)
 
 if HAVE_CMOCKA
 UNIT += \

@@ -5,11 +5,14 @@
 #include <endian.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/socket.h>
+#include <unistd.h>
 
 #include "server/forward/impl.h"
 #include "server/forward/origin.h"
 #include "server/forward/request.h"
 #include "server/forward/route.h"
+#include "server/io/drivers.h"
 #include "server/replicate/replicate.h"
 #include "t/lib/nodes.h"
 
@@ -552,6 +555,37 @@ test_versions_at_the_end(void **state)
 	scene_free(s);
 }
 
+/* The driver has received half a frame. The rest waits in the socket, which the peer has closed. */
+static void
+test_a_busy_link_is_read_further(void **state)
+{
+	enum { PINGS = 100, RECEIVED = FRAME_HEAD / 2 };
+	struct scene *s = scene_new();
+	struct conn *c = s->incoming.conn;
+	char bytes[PINGS * FRAME_HEAD];
+	const int fd = c->fd;
+	int pair[2];
+
+	(void)state;
+	for (size_t i = 0; i < PINGS; i++)
+		frame_seal(&s->incoming.to, bytes + i * FRAME_HEAD,
+		    &(struct frame){.type = FRAME_PING, .id = i, .epoch = 2}, 0);
+	assert_int_equal(socketpair(AF_UNIX, SOCK_STREAM, 0, pair), 0);
+	c->fd = pair[0];
+	conn_input(c, bytes, RECEIVED);
+	io_read_link(c); /* must not wait for input */
+	assert_int_equal(
+	    write(pair[1], bytes + RECEIVED, sizeof(bytes) - RECEIVED), sizeof(bytes) - RECEIVED);
+	(void)close(pair[1]);
+	io_read_link(c);
+	io_read_link(c);
+	(void)close(pair[0]);
+	c->fd = fd;
+	for (size_t i = 0; i < PINGS; i++)
+		assert_int_equal(receive(s, &s->incoming, FRAME_PONG).id, i);
+	scene_free(s);
+}
+
 int
 main(void)
 {
@@ -571,6 +605,7 @@ main(void)
 	    cmocka_unit_test(test_a_blocked_reply_is_silent),
 	    cmocka_unit_test(test_waiters_are_bounded),
 	    cmocka_unit_test(test_versions_at_the_end),
+	    cmocka_unit_test(test_a_busy_link_is_read_further),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);
