@@ -16,7 +16,8 @@ struct tombstone_bucket {
 };
 
 struct tombstones {
-	struct tombstone_bucket *buckets;
+	char *memory;
+	struct tombstone_bucket *buckets; /* in MEMORY, aligned to their size */
 	size_t mask;
 	uint64_t forgotten; /* atomic; see tombstones_forgotten */
 	size_t count;       /* atomic; entries */
@@ -34,11 +35,12 @@ tombstones_new(size_t entries)
 	while (buckets * SLOTS < entries)
 		buckets *= 2;
 	t->mask = buckets - 1;
-	t->buckets = calloc(buckets, sizeof(*t->buckets));
-	if (t->buckets == NULL) {
+	t->memory = calloc(buckets + 1, sizeof(*t->buckets));
+	if (t->memory == NULL) {
 		free(t);
 		return NULL;
 	}
+	t->buckets = (void *)(t->memory + -(uintptr_t)t->memory % sizeof(*t->buckets));
 	for (unsigned i = 0; i < LOCKS; i++)
 		lock_init(&t->locks[i], LOCK_TOMBSTONE);
 	return t;
@@ -53,7 +55,7 @@ tombstones_free(struct tombstones **tp)
 		return;
 	for (unsigned i = 0; i < LOCKS; i++)
 		lock_fini(&t->locks[i]);
-	free(t->buckets);
+	free(t->memory);
 	free(t);
 	*tp = NULL;
 }

@@ -178,8 +178,10 @@ topology_primaries(
 unsigned
 topology_holders(const struct topology *t, uint32_t point, uint16_t *holders, unsigned want)
 {
-	if (t->holders == NULL && want > 0 && want <= t->options.replicas + 1) {
-		const unsigned n = (unsigned)ring_holders(t->ring, point, holders, want);
+	if (t->holders == NULL && want > 0) {
+		const unsigned usual = t->options.replicas + 1;
+		const unsigned n =
+		    (unsigned)ring_holders(t->ring, point, holders, want < usual ? want : usual);
 
 		if (likely(t->nodes[holders[0]].eligible))
 			return n;

@@ -10,6 +10,9 @@
 #include "base/assert.h"
 #include "base/atomics.h"
 
+/* The ring is larger than the CPU's cache, so an append prefetches this far ahead. */
+#define PREFETCH_BYTES 256u
+
 static_assert(offsetof(struct backlog_entry, seqno) == 8, "layout");
 static_assert(offsetof(struct backlog_entry, key) == 40, "layout");
 
@@ -96,6 +99,7 @@ append(struct backlog *b, enum backlog_what what, struct slice key, uint64_t seq
 	entry->size = (uint32_t)size;
 	entry->what = (uint8_t)what;
 	entry->nkey = (uint8_t)key.len;
+	entry->skips = 0;
 	entry->has_point = false;
 	entry->refused = false;
 	entry->seqno = seqno;
@@ -104,6 +108,7 @@ append(struct backlog *b, enum backlog_what what, struct slice key, uint64_t seq
 	entry->number = ++b->number;
 	memcpy(entry->key, key.ptr, key.len);
 	store_relaxed(&b->head, b->head + size);
+	__builtin_prefetch(entry_at(b, b->head + PREFETCH_BYTES), 1);
 	return entry;
 }
 

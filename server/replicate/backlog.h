@@ -8,7 +8,7 @@
  *
  *	 0        4    5    6    7    8        16       24       28       32       40
  *	 +--------+----+----+----+----+--------+--------+--------+--------+--------+-----+
- *	 | size   |what| nk |has |ref | seqno  | time   | point  | writer | number | key |
+ *	 | size   |what| nk |  bits   | seqno  | time   | point  | writer | number | key |
  *	 +--------+----+----+----+----+--------+--------+--------+--------+--------+-----+
  *
  * SIZE is that of the whole entry, a multiple of 8. An entry never wraps: where it does not fit
@@ -37,17 +37,20 @@ enum backlog_what {
 	BACKLOG_EVICT_COPY     /* this node has evicted a copy: the primary is to evict the item */
 };
 
+#define BACKLOG_SKIP_BITS 14u
+
 struct backlog_entry {
 	uint32_t size;
 	uint8_t what; /* enum backlog_what */
 	uint8_t nkey;
-	bool has_point;  /* POINT is known */
-	bool refused;    /* a replica could not store this change, or one sent with it */
-	uint64_t seqno;  /* of the item, or of its deletion; 0 = not known */
-	uint64_t time;   /* microseconds of the transport's clock; 0 = not known yet */
-	uint32_t point;  /* of the key on the ring */
-	uint32_t writer; /* see replicate_track_writer; 0 = nobody waits for the change */
-	uint64_t number; /* of the entry, from 1 */
+	unsigned skips : BACKLOG_SKIP_BITS; /* see placement_skips */
+	bool has_point : 1;                 /* POINT is known */
+	bool refused : 1; /* a replica could not store this change, or one sent with it */
+	uint64_t seqno;   /* of the item, or of its deletion; 0 = not known */
+	uint64_t time;    /* microseconds of the transport's clock; 0 = not known yet */
+	uint32_t point;   /* of the key on the ring */
+	uint32_t writer;  /* see replicate_track_writer; 0 = nobody waits for the change */
+	uint64_t number;  /* of the entry, from 1 */
 	char key[];
 };
 

@@ -44,6 +44,21 @@ placement_entry_point(struct replicate_worker *w, struct backlog_entry *e)
 	return e->point;
 }
 
+static void
+place_entry(const struct replicate_worker *w, struct backlog_entry *e, uint32_t point)
+{
+	uint16_t holders[HOLDERS_MAX];
+	const unsigned n = placement_holders(w, point, holders);
+	unsigned peers = 0;
+
+	for (unsigned i = 0; i < n; i++)
+		if (holders[i] != w->placement.self)
+			peers |= 1u << holders[i] % BACKLOG_SKIP_BITS;
+	e->skips = ~peers & ((1u << BACKLOG_SKIP_BITS) - 1);
+	e->point = point;
+	e->has_point = true;
+}
+
 void
 placement_place_entries(struct replicate_worker *w, uint64_t position)
 {
@@ -62,10 +77,8 @@ placement_place_entries(struct replicate_worker *w, uint64_t position)
 	if (n == 0)
 		return;
 	ring_hash_keys(w->placement.kind, keys, n, points);
-	for (unsigned i = 0; i < n; i++) {
-		entries[i]->point = points[i];
-		entries[i]->has_point = true;
-	}
+	for (unsigned i = 0; i < n; i++)
+		place_entry(w, entries[i], points[i]);
 }
 
 unsigned

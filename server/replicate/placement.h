@@ -21,6 +21,15 @@ uint32_t placement_entry_point(struct replicate_worker *w, struct backlog_entry 
 /* Gives the entries of W's backlog from POSITION on their points, as many as are hashed at once. */
 void placement_place_entries(struct replicate_worker *w, uint64_t position);
 
+/* True if NODE is known not to hold the key of E, which is at POSITION in W's backlog. This saves
+ * a ring look-up per peer. Nodes share the bits, so false proves nothing. */
+static inline bool
+placement_skips(const struct replicate_worker *w, const struct backlog_entry *e, uint64_t position,
+    unsigned node)
+{
+	return (e->skips >> node % BACKLOG_SKIP_BITS & 1) && position >= w->placed_at;
+}
+
 /* Puts the indexes of the nodes that hold the keys at POINT into HOLDERS, which has HOLDERS_MAX
  * places, the primary first. Returns how many there are. */
 unsigned placement_holders(const struct replicate_worker *w, uint32_t point, uint16_t *holders);

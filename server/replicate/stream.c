@@ -22,27 +22,38 @@
 #include "server/replicate/wall_clock.h"
 #include "slab/structure.h"
 
-#define DATA_BODY ((size_t)32 << 10) /* bytes of a frame, unless one record needs more */
+/* Bytes of a frame, unless one record needs more. A frame fits one output block, and most frames
+ * arrive within one receive buffer, which saves a copy. */
+#define DATA_BODY (((size_t)16 << 10) - FRAME_HEAD)
 #define DATA_BODY_MAX                                                                              \
 	((size_t)96 << 10) /* bytes of the longest record; longer values go out in pieces */
 #define UNSENT_MAX ((size_t)1 << 20) /* a stream stops while its link has more to send */
 
-/* Entries whose items are fetched together, where there are at least so many bytes of entries. */
-#define FETCHED_TOGETHER 16u
-#define FETCHED_BYTES    512u
+#define BATCH_MAX 16u
 
-/* The items of the last RECENT_BYTES of the backlog are still in the CPU's cache. */
-#define RECENT_BYTES 16384u
+struct batch_entry {
+	const struct backlog_entry *entry;
+	uint64_t before, after; /* its positions */
+};
+
+/* Entries whose items are fetched together. */
+struct batch {
+	unsigned count;
+	uint64_t end; /* no other entry before this position is for the peer */
+	struct batch_entry entries[BATCH_MAX];
+	struct store_key keys[BATCH_MAX];
+};
 
 /* The frame that is being filled. */
 struct frame_writer {
 	struct replica_session *session;
 	struct stream *stream;
 	bool anti_entropy;
-	uint64_t until; /* no further frame is opened after that */
-	bool opened;    /* one was */
-	size_t written; /* bytes of the frames that were closed */
-	char *body;     /* NULL = none is open */
+	uint64_t until;   /* no further frame is opened after that */
+	bool opened;      /* one was */
+	size_t written;   /* bytes of the frames that were closed */
+	size_t last_size; /* of the last value, as a guess for the next */
+	char *body;       /* NULL = none is open */
 	char *at, *limit;
 };
 
@@ -258,6 +269,7 @@ write_item(
 	if (size > 0)
 		store_copy(f->at, record.value.ptr, size);
 	f->at += size;
+	f->last_size = size;
 	return true;
 }
 
@@ -306,15 +318,15 @@ leave_to_log(
 /* Writes the record of what the store has under the key of E at this moment.
  * Results as write_item; *NEED is 0 if an edit log sends the item. */
 static bool
-write_present(struct frame_writer *f, const struct backlog_entry *e, size_t *need)
+write_present(struct frame_writer *f, const struct backlog_entry *e, const struct store_key *key,
+    size_t *need)
 {
 	struct replicate_worker *w = f->session->worker;
-	struct store_key key = store_key(w->replicate->store, e->key, e->nkey);
 	struct store_entry entry;
 	bool fits = true;
 
-	replicate_remove_if_stale(w, &key);
-	store_enter(w->replicate->store, &key, &entry);
+	replicate_remove_if_stale(w, key);
+	store_enter(w->replicate->store, key, &entry);
 	if (unlikely(leave_to_log(f, e, &entry)))
 		*need = 0;
 	else if (!entry.found)
@@ -327,11 +339,13 @@ write_present(struct frame_writer *f, const struct backlog_entry *e, size_t *nee
 	return fits;
 }
 
-/* Sends the entry E, which lies between the positions BEFORE and AFTER. False where the link takes
- * nothing more: the stream then stands before E. */
+/* Sends the entry AT, which has KEY. False where the link takes nothing more: the stream then stands
+ * before the entry. */
 static bool
-entry_send(struct frame_writer *f, const struct backlog_entry *e, uint64_t before, uint64_t after)
+entry_send(struct frame_writer *f, const struct batch_entry *at, const struct store_key *key)
 {
+	const struct backlog_entry *e = at->entry;
+	const uint64_t before = at->before, after = at->after;
 	size_t need = RECORD_HEAD + e->nkey;
 	struct record record = {.key = slice_of(e->key, e->nkey), .seqno = e->seqno};
 
@@ -344,7 +358,7 @@ entry_send(struct frame_writer *f, const struct backlog_entry *e, uint64_t befor
 		record.flags |= e->what == BACKLOG_EVICT_ORDERED ? EVICTED_ORDERED : 0;
 		f->at = record_write(f->at, &record);
 	} else {
-		while (!write_present(f, e, &need))
+		while (!write_present(f, e, key, &need))
 			if (!frame_reserve(f, need, e->time))
 				return false;
 		if (f->stream->value.pin != NULL)
@@ -374,19 +388,51 @@ is_for_peer(struct replica_session *session, struct backlog_entry *e)
 
 /* ---------------------------------------------------------------- streams */
 
-/* Has what the look-ups of the next entries of B behind POSITION will touch fetched into the cache, all at the same
- * time. */
+/* Fills BATCH with the next entries of B that the peer is to get, and prefetches their items. A
+ * long value that is under way is finished, whoever holds its key by now. */
 static void
-fetch_entries(const struct store *st, const struct backlog *b, uint64_t position)
+batch_collect(const struct frame_writer *f, const struct backlog *b, struct batch *batch)
 {
-	struct store_key keys[FETCHED_TOGETHER];
-	const struct backlog_entry *e;
+	struct replica_session *session = f->session;
+	struct replicate_worker *w = session->worker;
+	const bool needs_points = !f->anti_entropy && !placement_all_hold(w);
+	uint64_t position = f->stream->sent;
+	struct backlog_entry *e;
 	unsigned n = 0;
 
-	for (unsigned i = 0; i < FETCHED_TOGETHER && (e = backlog_next(b, &position)) != NULL; i++)
-		if (e->what != BACKLOG_LOGGED)
-			keys[n++] = (struct store_key){.data = e->key, .len = e->nkey};
-	store_prepare(st, keys, n);
+	for (uint64_t before = position; n < BATCH_MAX && (e = backlog_next(b, &position)) != NULL;
+	     before = position) {
+		const bool is_under_way = n == 0 && f->stream->value.pin != NULL;
+
+		if (!e->has_point && needs_points)
+			placement_place_entries(w, before);
+		if (!f->anti_entropy && !is_under_way &&
+		    (placement_skips(w, e, before, session->node) || !is_for_peer(session, e)))
+			continue;
+		batch->keys[n] = (struct store_key){.data = e->key, .len = e->nkey};
+		batch->entries[n++] = (struct batch_entry){e, before, position};
+	}
+	batch->count = n;
+	batch->end = position;
+	store_prepare(w->replicate->store, batch->keys, n);
+}
+
+/* False if the link takes nothing more. */
+static bool
+batch_send(struct frame_writer *f, const struct backlog *b, const struct batch *batch)
+{
+	for (unsigned i = 0; i < batch->count; i++) {
+		const struct batch_entry *at = &batch->entries[i];
+
+		ASSERT(at->before >= b->tail);
+		if (i + 1 < batch->count && f->last_size >= STORE_PREPARED_VALUE_MIN)
+			store_prepare_value(&batch->keys[i + 1], f->last_size);
+		if (f->stream->value.pin != NULL ? !value_send(f, at->before, at->after)
+						 : !entry_send(f, at, &batch->keys[i]))
+			return false;
+	}
+	f->stream->sent = batch->end;
+	return true;
 }
 
 void
@@ -395,30 +441,14 @@ stream_send(struct replica_session *session, struct stream *s, const struct back
 {
 	struct frame_writer f = {
 	    .session = session, .stream = s, .anti_entropy = anti_entropy, .until = until};
-	const bool needs_points = !anti_entropy && !placement_all_hold(session->worker);
-	const uint64_t cold = anti_entropy ? FETCHED_BYTES : RECENT_BYTES;
-	uint64_t position = s->sent;
-	bool accepted = true;
+	struct batch batch;
 
 	ASSERT(replicate_worker_is_own(session->worker) && session_is_up(session));
 	ASSERT(s->framed <= s->sent && s->acked <= s->sent && s->sent <= b->head);
-	for (unsigned i = 0; accepted; i++) {
-		uint64_t before = position;
-		struct backlog_entry *e;
-
-		if (i % FETCHED_TOGETHER == 0 && b->head - position >= cold)
-			fetch_entries(session->worker->replicate->store, b, position);
-		e = backlog_next(b, &position);
-		if (e == NULL)
+	while (s->sent < b->head) {
+		batch_collect(&f, b, &batch);
+		if (!batch_send(&f, b, &batch))
 			break;
-		if (!e->has_point && needs_points)
-			placement_place_entries(session->worker, before);
-		if (s->value.pin != NULL)
-			accepted = value_send(&f, before, position);
-		else if (anti_entropy || is_for_peer(session, e))
-			accepted = entry_send(&f, e, before, position);
-		else
-			s->sent = position;
 	}
 	frame_close(&f);
 	if (s->acked >= s->framed || anti_entropy)

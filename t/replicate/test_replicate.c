@@ -594,10 +594,39 @@ points_are_remembered(void **state)
 	sim_stop(&sim);
 }
 
+/* A write that was placed under the previous topology must reach the key's new replica. */
+static void
+no_holder_is_skipped(void **state)
+{
+	struct sim sim = {.count = 3, .copies = 1, .memory = 16u << 20, .backlog = 1 << 16};
+	const struct slice key = SLICE_LITERAL("key");
+	const struct backlog_entry *e;
+	struct replicate_worker *w;
+	uint64_t position;
+	unsigned primary;
+
+	(void)state;
+	random_init(&sim.chance);
+	sim_start(&sim);
+	primary = sim_primary(&sim, key);
+	w = sim.nodes[primary].workers[0];
+	replicate_worker_enter(w);
+	position = w->backlog.head;
+	e = backlog_append(&w->backlog, BACKLOG_SET, key, 1, 0);
+	placement_place_entries(w, position);
+	assert_false(placement_skips(w, e, position, (primary + 1) % 3));
+	assert_true(placement_skips(w, e, position, (primary + 2) % 3));
+	sim_move(&sim);
+	sim_take_topology(&sim, primary);
+	assert_false(placement_skips(w, e, position, (primary + 2) % 3));
+	sim_stop(&sim);
+}
+
 int
 main(void)
 {
 	const struct CMUnitTest tests[] = {
+	    cmocka_unit_test(no_holder_is_skipped),
 	    cmocka_unit_test(with_keys_that_come_back),
 	    cmocka_unit_test(with_changes_on_their_way),
 	    cmocka_unit_test(with_a_stream_that_waits),
