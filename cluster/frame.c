@@ -123,16 +123,13 @@ frame_peek(struct slice *bytes, struct frame *frame)
 __attribute__((flatten)) void
 frame_seal(struct frame_lane *lane, char *p, const struct frame *frame, size_t body)
 {
-	struct frame_head head = {
-	    .length = htole32((uint32_t)(FRAME_HEAD + body)),
-	    .type = frame->type,
-	    .flags = frame->flags,
-	    .credit = htole16(frame->credit),
-	    .id = htole64(frame->id),
-	    .epoch = htole64(frame->epoch),
-	};
+	/* The hash reads whole words, and would stall on a word that was stored in parts. */
+	const uint64_t first = htole64((FRAME_HEAD + body) | (uint64_t)frame->type << 32 |
+	    (uint64_t)frame->flags << 40 | (uint64_t)frame->credit << 48);
+	struct frame_head head = {.id = htole64(frame->id), .epoch = htole64(frame->epoch)};
 
 	ASSERT(body <= FRAME_BODY_MAX && frame->type < FRAME_TYPES);
+	memcpy(&head, &first, sizeof(first));
 	head.check = htole64(check_of(lane, &head, p + FRAME_HEAD, body));
 	memcpy(p, &head, sizeof(head));
 	lane->number++;

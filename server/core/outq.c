@@ -62,6 +62,7 @@ segment_new(struct outq_source *src, enum segment_kind kind)
 	if (seg != NULL) {
 		src->free = seg->next;
 		src->free_count--;
+		__builtin_prefetch(src->free, 1);
 	} else if ((seg = malloc(sizeof(*seg))) == NULL) {
 		return NULL;
 	}

@@ -1,7 +1,8 @@
 /* server/core/outq_slot.c: slots: the places of replies that other nodes send later, see outq.h.
  *
  * The segment of a slot is its first piece; further ones are in a list of the slot's own. Each piece has a block of its
- * own. A slot that is closed becomes a segment of bytes, possibly of none, and its list follows it in the queue.
+ * own, except a first piece that fits into the segment.
+ * A slot that is closed becomes a segment of bytes, possibly of none, and its list follows it in the queue.
  */
 #include "server/core/outq.h"
 #include "server/core/segment.h"
@@ -42,9 +43,9 @@ slot_reserve(struct segment *slot, struct outq_source *src, size_t n)
 {
 	struct segment *last = slot->more != NULL ? slot->more_last : slot, *piece;
 
-	if (last->block == NULL)
+	if (last->block == NULL && last->len == 0)
 		return piece_begin(last, src, n) ? last : NULL;
-	if (last->block_capacity - last->len >= n)
+	if (last->block != NULL && last->block_capacity - last->len >= n)
 		return last;
 	if ((piece = segment_new(src, SEGMENT_BYTES)) == NULL)
 		return NULL;
@@ -68,6 +69,11 @@ outq_fill(struct outq *q, struct outq_source *src, struct segment *slot, const c
 	ASSERT(slot->kind == SEGMENT_SLOT);
 	if (n == 0 || slot->discards)
 		return true;
+	if (slot->len == 0 && n <= sizeof(slot->few)) {
+		slot->ptr = memcpy(slot->few, data, n);
+		slot->len = n;
+		return true;
+	}
 	if ((piece = slot_reserve(slot, src, n)) == NULL) {
 		q->broken = true;
 		return false;

@@ -59,6 +59,7 @@ pool_take(struct pool *pool, size_t want, size_t *capacity)
 	if (class < POOL_CLASSES && pool->free[class] != NULL) {
 		buffer = (char *)pool->free[class];
 		pool->free[class] = pool->free[class]->next;
+		__builtin_prefetch(pool->free[class], 1);
 		ASSERT(pool->free_count[class] > 0);
 		pool->free_count[class]--;
 		bump_relaxed(&pool->bytes_free, -size);

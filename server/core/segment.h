@@ -33,6 +33,7 @@ struct segment {
 		struct segment *more; /* slot: pieces behind the first, up to MORE_LAST */
 	};
 	struct segment *more_last;
+	char few[8]; /* slot: a reply as short as that to a set needs no block */
 };
 
 /* Returns a segment of KIND that is in no queue and has no memory; NULL where memory is out. */

@@ -49,34 +49,22 @@ routed_reads(struct conn *c, enum read_form form, unsigned n, struct slice input
 	return n;
 }
 
+static inline unsigned
+sets_from(struct conn *c, const void *sets, unsigned first, unsigned n)
+{
+	n = exec_sets(c, (const struct plain_set *)sets + first, c->worker->keys + first, n);
+	latency_count(&c->worker->tally, LATENCY_CLASS(LATENCY_TEXT, LATENCY_SET), n);
+	return n;
+}
+
 unsigned
 routed_sets(struct conn *c, unsigned n, struct slice input)
 {
 	static const struct forward_how how = {.reply_to.op = OP_SET};
-	struct worker *w = c->worker;
-	const struct command_routes *routes = command_routes(w);
-	unsigned i = 0;
 
-	if (!gate_is_open(w))
+	if (!gate_is_open(c->worker))
 		return 0;
-	command_prepare_routes(w, w->keys, n);
-	while (i < n && (i == 0 || !conn_full(c))) {
-		int node = ROUTE_LOCAL;
-		unsigned own = i;
-
-		while (own < n && (node = routes->primary(w, &w->keys[own], false)) == ROUTE_LOCAL)
-			own++;
-		if (own > i) {
-			const unsigned done = exec_sets(c, w->sets + i, w->keys + i, own - i);
-
-			latency_count(&w->tally, LATENCY_CLASS(LATENCY_TEXT, LATENCY_SET), done);
-			if ((i += done) < own || unlikely(conn_full(c)))
-				break;
-		}
-		if (node != ROUTE_LOCAL)
-			routed_forward(c, i++, input, node, &how);
-	}
-	return i;
+	return routed_sets_with(c, sets_from, c->worker->sets, n, input, &how);
 }
 
 /* A standalone server's gate does not depend on the key, so the first set stands for all. */

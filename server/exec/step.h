@@ -57,6 +57,39 @@ routed_forward(
 		    (unsigned)node, slice_of(input.ptr + begin, w->ends[i] - begin), how);
 }
 
+/* Executes N of a protocol's SETS here, from index FIRST on. Returns how many are answered. */
+typedef unsigned local_sets(struct conn *c, const void *sets, unsigned first, unsigned n);
+
+/* routed_sets for any protocol. Consecutive keys of this node are stored together. Such runs are
+ * short, so their values are prefetched here, while other sets are forwarded. */
+static ALWAYS_INLINE unsigned
+routed_sets_with(struct conn *c, local_sets *here, const void *sets, unsigned n, struct slice input,
+    const struct forward_how *how)
+{
+	struct worker *w = c->worker;
+	int nodes[WORKER_BATCH];
+	unsigned i;
+
+	command_prepare_routes(w, w->keys, n);
+	for (i = 0; i < n; i++) {
+		nodes[i] = command_routes(w)->primary(w, &w->keys[i], false);
+		if (i > 0 && w->ends[i] - w->ends[i - 1] >= STORE_PREPARED_VALUE_MIN &&
+		    nodes[i] == ROUTE_LOCAL && nodes[i - 1] != ROUTE_LOCAL)
+			store_prepare_value(&w->keys[i], w->ends[i] - w->ends[i - 1]);
+	}
+	for (i = 0; i < n && (i == 0 || !conn_full(c));) {
+		unsigned own = i;
+
+		while (own < n && nodes[own] == ROUTE_LOCAL)
+			own++;
+		if (own == i)
+			routed_forward(c, i++, input, nodes[own], how);
+		else if ((i += here(c, sets, i, own - i)) < own)
+			break;
+	}
+	return i;
+}
+
 /* ---------------------------------------------------------------- batch.c */
 
 /* Parses a batch of commands and executes it. The same result as a handler's. */

@@ -17,10 +17,17 @@
 
 /* ---------------------------------------------------------------- ids */
 
+/* The capacity is a power of two. */
+static struct pending_call **
+place_of(const struct link *l, uint64_t id)
+{
+	return &l->calls[id & (l->capacity - 1)];
+}
+
 static struct pending_call *
 call_find(const struct link *l, uint64_t id)
 {
-	struct pending_call *call = l->capacity > 0 ? l->calls[id % l->capacity] : NULL;
+	struct pending_call *call = l->capacity > 0 ? *place_of(l, id) : NULL;
 
 	return call != NULL && call->id == id ? call : NULL;
 }
@@ -54,7 +61,7 @@ id_take(struct link *l)
 	while (l->count < l->capacity) {
 		uint64_t id = l->next_id++;
 
-		if (l->calls[id % l->capacity] == NULL)
+		if (*place_of(l, id) == NULL)
 			return id;
 	}
 	return 0;
@@ -98,9 +105,9 @@ call_end(struct pending_call *call)
 {
 	struct link *l = call->link;
 
-	ASSERT(l->count > 0 && l->calls[call->id % l->capacity] == call);
+	ASSERT(l->count > 0 && *place_of(l, call->id) == call);
 	TAILQ_REMOVE(list_of(call), call, entry);
-	l->calls[call->id % l->capacity] = NULL;
+	*place_of(l, call->id) = NULL;
 	l->count--;
 	call->link = NULL;
 }
@@ -125,7 +132,7 @@ link_expect(struct link *l, struct pending_call *call)
 		TAILQ_INSERT_TAIL(&l->by_deadline, call, entry);
 	else
 		start_timeout(call);
-	l->calls[id % l->capacity] = call;
+	*place_of(l, id) = call;
 	l->count++;
 	return id;
 }

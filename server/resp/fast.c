@@ -347,28 +347,19 @@ sets_here(
 	return i;
 }
 
-/* Like routed_sets. Consecutive keys of this node are stored together. */
+static inline unsigned
+sets_from(struct conn *c, const void *sets, unsigned first, unsigned n)
+{
+	return sets_here(
+	    c, (const struct resp_plain_set *)sets + first, c->worker->keys + first, n);
+}
+
 static __attribute__((noinline)) unsigned
 routed_resp_sets(struct conn *c, const struct resp_plain_set *sets, unsigned n, struct slice input)
 {
 	static const struct forward_how how = {.reply_to.op = OP_RESP_SET};
-	struct worker *w = c->worker;
-	const struct command_routes *routes = command_routes(w);
-	unsigned i = 0;
 
-	command_prepare_routes(w, w->keys, n);
-	while (i < n && (i == 0 || !conn_full(c))) {
-		int node = ROUTE_LOCAL;
-		unsigned own = i;
-
-		while (own < n && (node = routes->primary(w, &w->keys[own], false)) == ROUTE_LOCAL)
-			own++;
-		if (own > i && (i += sets_here(c, sets + i, w->keys + i, own - i)) < own)
-			break;
-		if (node != ROUTE_LOCAL)
-			routed_forward(c, i++, input, node, &how);
-	}
-	return i;
+	return routed_sets_with(c, sets_from, sets, n, input, &how);
 }
 
 /* Executes the plain SETs that INPUT begins with. Returns how many. */
