@@ -530,9 +530,11 @@ received_first(struct conn *c, struct slice input)
 		return;
 	}
 	if (likely(c->state == CONN_COMMANDS && !conn_full(c))) {
+		const struct conn_handler *commands = &c->worker->server->handlers[CONN_COMMANDS];
+
 		store_relaxed(&c->in.need, 0u);
-		if (likely(step(c, &input) && input.len == 0 && c->state == CONN_COMMANDS &&
-			!c->out.broken))
+		if (likely(commands->input(c, &input) && input.len == 0 &&
+			c->state == CONN_COMMANDS && !c->out.broken))
 			return;
 	}
 	received_any(c, input);

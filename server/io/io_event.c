@@ -77,17 +77,36 @@ event_close(struct conn *c)
 	(void)close(fd);
 }
 
-/* The calls themselves: no thread is ever cancelled, which the library's functions would prepare for at each call. */
-static ssize_t
-receive_call(int fd, char *to, size_t n)
+/* Calls recvfrom or sendto without an address, and returns the bytes or -errno. The functions of
+ * libc would prepare for the thread's cancellation, which never happens. */
+static ALWAYS_INLINE ssize_t
+socket_call(long number, int fd, const char *bytes, size_t n, long flags)
 {
-	return syscall(SYS_recvfrom, fd, to, n, 0, NULL, NULL);
+#if defined(__x86_64__) && defined(__LP64__)
+	register long r10 __asm__("r10") = flags, r8 __asm__("r8") = 0, r9 __asm__("r9") = 0;
+
+	__asm__ volatile("syscall"
+			 : "+a"(number)
+			 : "D"((long)fd), "S"(bytes), "d"(n), "r"(r10), "r"(r8), "r"(r9)
+			 : "rcx", "r11", "memory");
+	return number;
+#else
+	const ssize_t result = syscall(number, fd, bytes, n, flags, NULL, NULL);
+
+	return result < 0 ? -errno : result;
+#endif
+}
+
+static bool
+is_transient(ssize_t error)
+{
+	return error == -EAGAIN || error == -EINTR;
 }
 
 static ssize_t
 send_call(int fd, struct slice bytes)
 {
-	return syscall(SYS_sendto, fd, bytes.ptr, bytes.len, MSG_NOSIGNAL, NULL, 0);
+	return socket_call(SYS_sendto, fd, bytes.ptr, bytes.len, MSG_NOSIGNAL);
 }
 
 /* One call's worth of what there is. */
@@ -96,9 +115,11 @@ send_pieces(struct conn *c)
 {
 	struct iovec pieces[PIECES_MAX];
 	struct msghdr message = {.msg_iov = pieces};
+	ssize_t n;
 
 	message.msg_iovlen = outq_gather_for_send(&c->out, &c->worker->source, pieces, PIECES_MAX);
-	return sendmsg(c->fd, &message, MSG_NOSIGNAL);
+	n = sendmsg(c->fd, &message, MSG_NOSIGNAL);
+	return n < 0 ? -errno : n;
 }
 
 /* Sends what there is. False where the connection is broken. */
@@ -112,7 +133,7 @@ event_send(struct conn *c)
 							   : send_pieces(c);
 
 		if (n < 0)
-			return errno == EAGAIN || errno == EINTR;
+			return is_transient(n);
 		conn_sent(c, (size_t)n);
 	}
 	return true;
@@ -200,14 +221,16 @@ event_answer(struct conn *c)
 	if (likely(conn_is_plain(c) && bytes.len > 0 && ec->watched == EPOLLIN &&
 		worker_may_send(c->worker, c))) {
 		n = send_call(c->fd, bytes);
-		if (unlikely(n < 0 && errno != EAGAIN && errno != EINTR)) {
+		if (likely(n == (ssize_t)outq_plain(&c->out).len)) {
+			conn_sent(c, (size_t)n);
+			return true;
+		}
+		if (n < 0 && !is_transient(n)) {
 			event_close(c);
 			return false;
 		}
-		if (likely(n > 0))
+		if (n > 0)
 			conn_sent(c, (size_t)n);
-		if (likely(n == (ssize_t)bytes.len))
-			return true;
 	}
 	return serve(c);
 }
@@ -222,12 +245,12 @@ event_receive(struct conn *c)
 
 	room = conn_receive_buffer_fast(c, &size);
 	if (room != NULL) {
-		n = receive_call(c->fd, room, size);
+		n = socket_call(SYS_recvfrom, c->fd, room, size, 0);
 		if (likely(n > 0))
 			conn_received(c, (size_t)n);
 		else if (n == 0)
 			conn_end_of_input(c);
-		else if (errno != EAGAIN && errno != EINTR)
+		else if (!is_transient(n))
 			conn_eof(c);
 	}
 	if (likely(event_answer(c)))
