@@ -28,7 +28,12 @@ static ALWAYS_INLINE char *
 reply_value_head(char *p, struct slice key, uint32_t flags)
 {
 	memcpy(p, "VALUE \0", 8); /* the next piece overwrites the two bytes too many, as below */
-	p = slice_copy_short(p + 6, key);
+	/* The comparison of the key has tested the same range, so the compiler merges the tests. */
+	if (likely(key.len - 16 <= 16))
+		bytes_copy_32(p + 6, key.ptr, key.len);
+	else
+		(void)slice_copy_short(p + 6, key);
+	p += 6 + key.len;
 	if (likely(flags == 0)) {
 		memcpy(p, " 0 ", 4);
 		return p + 3;

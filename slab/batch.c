@@ -22,6 +22,9 @@
 /* The CPU's own prefetcher takes over after LINES_MAX cache lines of a value. */
 #define LINES_MAX 24u
 
+/* If more keys of a batch need an overflow bucket, the rest gets no hint. */
+#define DEFERRED_MAX 64u
+
 static_assert(HASH_SECRET_SIZE == XXH3_SECRET_DEFAULT_SIZE, "what is made of a seed");
 
 struct item hint_none;
@@ -101,22 +104,29 @@ item_key(const struct store *st, const struct item *it)
 #endif
 }
 
-/* Where the item with HASH is likely to be, as bucket B or the next one says. Stores by unit give
- * BASE, stores by page give MAP; the other is NULL. */
+/* The item in the first of the slots HITS of B. Stores by unit give BASE, stores by page give MAP;
+ * the other is NULL. */
+static ALWAYS_INLINE void *
+first_item(const struct bucket *b, unsigned hits, char *base, const struct page_map *map)
+{
+	const uint32_t ref = load_relaxed(b->refs + __builtin_ctzl(hits));
+
+	if (unlikely(ref == 0))
+		return &hint_none;
+	return map != NULL ? chunk_by_page(map, ref) : chunk_by_unit(base, ref);
+}
+
+/* Where the item with HASH is likely to be, as bucket B or the next one says. */
 static ALWAYS_INLINE void *
 bucket_guess(const struct store *st, const struct bucket *b, uint64_t hash, char *base,
     const struct page_map *map)
 {
 	unsigned hits = bucket_match_hash(b, hash);
-	uint32_t ref;
 
 	if (unlikely(hits == 0) &&
 	    ((b = bucket_next(st, b)) == NULL || (hits = bucket_match_hash(b, hash)) == 0))
 		return &hint_none;
-	ref = load_relaxed(&b->refs[(unsigned)__builtin_ctz(hits)]);
-	if (unlikely(ref == 0))
-		return &hint_none;
-	return map != NULL ? chunk_by_page(map, ref) : chunk_by_unit(base, ref);
+	return first_item(b, hits, base, map);
 }
 
 __attribute__((flatten)) void
@@ -177,15 +187,41 @@ line_of(const struct store_key *key, size_t n)
 	return (const void *)((uintptr_t)key->hint + n * CACHE_LINE);
 }
 
-/* The second step for KEYS up to END: HINT becomes the item. */
+static ALWAYS_INLINE void
+fetch_item(const struct store_key *key)
+{
+	__builtin_prefetch(key->hint);
+	__builtin_prefetch(line_of(key, 1));
+}
+
+/* The second step for KEYS up to END: HINT becomes the item. Keys that need an overflow bucket come
+ * last, so that the others do not wait for it. */
 static ALWAYS_INLINE void
 prepare_items(const struct store *st, struct store_key *keys, const struct store_key *end,
     char *base, const struct page_map *map)
 {
+	struct store_key *deferred[DEFERRED_MAX];
+	size_t count = 0;
+
 	for (struct store_key *key = keys; key != end; key++) {
+		const struct bucket *b = key->hint;
+		const unsigned hits = bucket_match_hash(b, key->hash);
+
+		if (likely(hits != 0)) {
+			key->hint = first_item(b, hits, base, map);
+			fetch_item(key);
+		} else if ((key->hint = bucket_next(st, b)) != NULL && count < DEFERRED_MAX) {
+			__builtin_prefetch(key->hint);
+			deferred[count++] = key;
+		} else {
+			key->hint = &hint_none;
+		}
+	}
+	for (size_t i = 0; i < count; i++) {
+		struct store_key *key = deferred[i];
+
 		key->hint = bucket_guess(st, key->hint, key->hash, base, map);
-		__builtin_prefetch(key->hint);
-		__builtin_prefetch(line_of(key, 1));
+		fetch_item(key);
 	}
 }
 
@@ -203,6 +239,11 @@ store_prepare(const struct store *st, struct store_key *keys, unsigned n)
 	const struct store_key *end = keys + n;
 	struct store_key *key = keys;
 
+	if (n == 1) {
+		store_prepare_one(st, key);
+		fetch_item(key);
+		return;
+	}
 	while ((key = prepare_most(st, key, end)) != end)
 		key = prepare_others(st, key, end);
 	if (unlikely(st->by_page))

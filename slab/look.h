@@ -28,7 +28,7 @@
 struct look {
 	struct store *store;
 	struct stripe *stripes;
-	const char *base;
+	const char *base; /* one byte behind that of the chunks, as in item_class */
 	const uint8_t *page_class;
 	uint64_t *hits; /* hits of this thread, by class */
 	uint64_t stripe_bits;
@@ -44,9 +44,9 @@ look_of(struct store *st)
 	return (struct look){
 	    .store = st,
 	    .stripes = st->stripes,
-	    .base = st->chunk_base,
+	    .base = st->chunk_base + 1,
 	    .page_class = st->page_class,
-	    .hits = thread_counters(st)->hits,
+	    .hits = thread_counters_unchecked(st)->hits,
 	    .stripe_bits = st->stripe_bits,
 	    .page_shift = st->page_shift,
 	    .mortal = load_relaxed(&st->flush_horizon) == 0,
@@ -63,8 +63,52 @@ look_hinted(const struct store_key *key)
 	return likely(key->lapses == thread_lapses);
 }
 
+/* look_fetch works so many keys ahead of a loop. */
+#define LOOK_AHEAD 5u
+
+/* Fewer items mostly stay in the CPU's caches. */
+#define LOOK_FETCH_ITEMS 100000u
+
+/* The first of N KEYS for which look_fetch does nothing. */
+static ALWAYS_INLINE const struct store_key *
+look_fetch_end(const struct look *look, const struct store_key *keys, unsigned n)
+{
+	const bool pays = index_room(look->store) > LOOK_FETCH_ITEMS && n > LOOK_AHEAD;
+
+	return pays ? keys + (n - LOOK_AHEAD) : keys;
+}
+
+/* Fetches the first two and the last two cache lines of a later key's item, assuming that it is as
+ * large as that of KEY, whose value has SIZE bytes. In store_prepare's burst, so many prefetches
+ * have little effect. */
+static ALWAYS_INLINE void
+look_fetch(const struct store_key *key, const struct store_key *end, size_t size)
+{
+	uintptr_t first, last;
+
+	if (key >= end)
+		return;
+	first = (uintptr_t)key[LOOK_AHEAD].hint;
+	last = first + offsetof(struct item, data) + key->len + size - 1;
+	__builtin_prefetch((const void *)first);
+	__builtin_prefetch((const void *)(first + CACHE_LINE));
+	__builtin_prefetch((const void *)(last - CACHE_LINE));
+	__builtin_prefetch((const void *)last);
+}
+
 /* Whether IT, which has an expiry or may be flushed, is dead. */
 bool look_is_dead(const struct store *st, const struct item *it);
+
+/* Whether IT has neither expired nor been flushed. Most items need no call. */
+static ALWAYS_INLINE bool
+look_is_alive(const struct look *look, const struct item *it)
+{
+	const uint32_t expiry = item_expiry(it);
+
+	return likely(expiry < look->mortal) ||
+	    likely(look->mortal != 0 && expiry > load_relaxed(&look->store->now)) ||
+	    !look_is_dead(look->store, it);
+}
 
 /* Whether a value of SIZE can be copied out of a view. */
 static inline bool
@@ -108,13 +152,12 @@ look_plain(
 	};
 	if (how & STORE_READ_META)
 		view_fill_meta(look->store, it, version, view);
-	return likely(item_expiry(it) < look->mortal) || !look_is_dead(look->store, it);
+	return look_is_alive(look, it);
 }
 
-/* look_plain for protocols that set expiries in milliseconds: it also accepts an item whose ext has
- * nothing else. */
+/* look_timed for a caller that asks look_is_alive later. */
 static ALWAYS_INLINE bool
-look_timed(
+look_dead_or_alive(
     const struct look *look, const struct store_key *key, unsigned how, struct store_view *view)
 {
 	const char *data = key->data;
@@ -146,7 +189,16 @@ look_timed(
 	};
 	if (how & STORE_READ_META)
 		view_fill_meta(look->store, it, version, view);
-	return item_expiry(it) < look->mortal || !look_is_dead(look->store, it);
+	return true;
+}
+
+/* look_plain for protocols that set expiries in milliseconds: it also accepts an item whose ext has
+ * nothing else. */
+static ALWAYS_INLINE bool
+look_timed(
+    const struct look *look, const struct store_key *key, unsigned how, struct store_view *view)
+{
+	return look_dead_or_alive(look, key, how, view) && look_is_alive(look, view->item);
 }
 
 enum look_result {
@@ -185,17 +237,14 @@ static ALWAYS_INLINE void
 look_count(const struct look *look, const struct store_view *view)
 {
 	struct item *it = view->item;
-	uint64_t *hits;
-	size_t page;
+	const size_t page = (size_t)((const char *)it - look->base) >> look->page_shift;
+	uint64_t *hits = &look->hits[load_relaxed(&look->page_class[page])];
 
+	bump_relaxed(hits, 1);
 	if (unlikely(load_relaxed(&it->heat) < look->heat_full))
 		item_count(look->store, it, view->stripe);
 	else if (unlikely(load_relaxed(&it->atime) != look->now))
 		store_relaxed(&it->atime, look->now);
-	/* As in item_class. */
-	page = ((size_t)((const char *)it - look->base) - 1) >> look->page_shift;
-	hits = &look->hits[load_relaxed(&look->page_class[page])];
-	bump_relaxed(hits, 1);
 }
 
 /* Whether what was copied out of VIEW is sound. If it is, and HOW has STORE_READ_COUNT, counts the

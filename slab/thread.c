@@ -13,9 +13,9 @@
 static struct lock numbers_lock = LOCK_INITIALIZER(THREADS);
 static bool numbers_taken[THREADS_MAX];
 static unsigned numbers_used; /* no number above was ever taken */
-_Thread_local unsigned thread_number;
-_Thread_local size_t thread_place;
-_Thread_local uint16_t thread_lapses;
+HOT_THREAD_LOCAL unsigned thread_number;
+HOT_THREAD_LOCAL size_t thread_place;
+HOT_THREAD_LOCAL uint16_t thread_lapses;
 _Thread_local uint32_t thread_protected;
 _Thread_local uint64_t thread_worked;
 _Thread_local uint64_t thread_share;

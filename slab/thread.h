@@ -27,15 +27,18 @@ struct thread_counters {
 	uint32_t heated[HEATED_MAX];
 } __attribute__((aligned(CACHE_LINE)));
 
+/* The store is never part of a shared library, so one instruction can reach a thread's variable. */
+#define HOT_THREAD_LOCAL _Thread_local __attribute__((tls_model("local-exec")))
+
 /* This thread's number, from 1; 0 = it has not joined. */
-extern _Thread_local unsigned thread_number;
+extern HOT_THREAD_LOCAL unsigned thread_number;
 
 /* Where this thread's counters begin, in bytes from the first thread's. */
-extern _Thread_local size_t thread_place;
+extern HOT_THREAD_LOCAL size_t thread_place;
 
 /* How often this thread has passed a quiescent point or paused, be it within a call of the store.
  * Hints from before are worth nothing. */
-extern _Thread_local uint16_t thread_lapses;
+extern HOT_THREAD_LOCAL uint16_t thread_lapses;
 
 /* The item that this thread does not evict, or 0: the thread makes a longer item that will replace
  * it. */
@@ -56,12 +59,19 @@ extern _Thread_local uint64_t thread_share;
  * these pauses itself, a thread that waits for another lock would be waited for. */
 void thread_await_readers(void);
 
+/* thread_counters for the fast path, which has no asserts. */
+static inline struct thread_counters *
+thread_counters_unchecked(const struct store *st)
+{
+	return (struct thread_counters *)(void *)((char *)st->threads + thread_place);
+}
+
 /* The counters of the calling thread, which has joined. */
 static inline struct thread_counters *
 thread_counters(const struct store *st)
 {
 	ASSERT(thread_number != 0);
-	return (struct thread_counters *)(void *)((char *)st->threads + thread_place);
+	return thread_counters_unchecked(st);
 }
 
 /* Counts a value stored in a class; BYTES are all that its item asks for. */

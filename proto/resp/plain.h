@@ -54,7 +54,10 @@ resp_plain_bulk(const char *p, const char *end, struct slice *bulk)
 	if (unlikely(end - p < 7 || p[0] != '$' || (len = (unsigned char)p[1] - (size_t)'0') > 9))
 		return NULL;
 	p += 2;
-	for (int i = 0; i < 4 && (digit = (unsigned char)*p - (size_t)'0') <= 9; i++, p++) {
+#pragma GCC unroll 4
+	for (int i = 0; i < 4; i++, p++) {
+		if ((digit = (unsigned char)*p - (size_t)'0') > 9)
+			break;
 		if (unlikely(len == 0))
 			return NULL;
 		len = len * 10 + digit;

@@ -170,7 +170,7 @@ answer(struct conn *c, const struct store_key *keys, unsigned n, const struct re
 	const unsigned how = kind->how | (own ? LOOK_OWN : 0);
 	struct worker *w = c->worker;
 	const struct look look = look_of(w->store);
-	const struct store_key *key = keys, *end = keys + n;
+	const struct store_key *key = keys, *end = keys + n, *tail = look_fetch_end(&look, keys, n);
 	uint64_t missed = 0; /* a bit for each key */
 	const char *stop;
 	char *p, *next;
@@ -200,6 +200,7 @@ answer(struct conn *c, const struct store_key *keys, unsigned n, const struct re
 				sizes[key - keys] = size;
 			continue;
 		}
+		look_fetch(key, tail, view.size);
 		if (likely(p < stop && view.size < SHORT_VALUE)) {
 			next = kind->hit(p, w, name, &view);
 		} else {

@@ -46,7 +46,12 @@ get_miss(char *p, struct slice key)
 static ALWAYS_INLINE char *
 get_hit(char *p, const struct worker *w, struct slice key, const struct store_view *view)
 {
-	return get_miss(key_hit(p, w, key, view), key);
+	static const char end[8] = "\r\nEND\r\n"; /* with its NUL, to be copied as one word */
+
+	(void)w;
+	p = put_value(reply_value(p, key, view->flags, view->size), view);
+	memcpy(p, end, sizeof(end));
+	return p + sizeof(end) - 1;
 }
 
 static __attribute__((noinline)) char *
@@ -143,7 +148,7 @@ binary_miss(char *p, struct slice key)
 static const struct read_kind kind_key = {
     COUNTED, REPLY_VALUE_MAX - PROTO_KEY_MAX + 2, key_hit, key_hit_any, key_miss, false};
 static const struct read_kind kind_get = {
-    COUNTED, REPLY_VALUE_MAX - PROTO_KEY_MAX + 2 + 5, get_hit, get_hit_any, get_miss, false};
+    COUNTED, REPLY_VALUE_MAX - PROTO_KEY_MAX + 8, get_hit, get_hit_any, get_miss, false};
 static const struct read_kind kind_mg = {
     COUNTED | STORE_READ_META, REPLY_META_MAX + 2, mg_hit, mg_hit_any, mg_miss, false};
 static const struct read_kind kind_binary = {
