@@ -195,7 +195,8 @@ run_gets(struct conn *c, struct slice input)
 #define MGET_REPLY_MAX ((size_t)256 << 10)
 
 /* All views are opened before the first one is closed. If all are sound, no key was changed or locked
- * at the moment in between, so the reply is a snapshot. */
+ * at the moment in between, so the reply is a snapshot. Expiry and flushes leave a view sound, so
+ * they are checked after that moment. */
 struct plain_mget {
 	unsigned count;
 	struct store_key keys[MGET_KEYS_MAX];
@@ -225,26 +226,23 @@ mget_cut_keys(struct plain_mget *m, unsigned db, const char *at, const char *end
 
 /* Returns the most bytes that the reply needs, or SIZE_MAX if an item is not simple. */
 static size_t
-mget_open_views(struct plain_mget *m, const struct look *look)
+mget_open_views(struct plain_mget *m, struct store *st)
 {
+	const struct look look = look_of(st);
+	const struct store_key *tail = look_fetch_end(&look, m->keys, m->count);
 	size_t size = (m->count + 1) * kind_2.room;
-	unsigned last_miss = 0;
 
 	for (unsigned i = 0; i < m->count; i++) {
 		struct store_view *view = &m->views[i];
 
-		if (unlikely(!look_timed(look, &m->keys[i], COUNTED, view)) &&
-		    look_any(look, &m->keys[i], COUNTED, view) == LOOK_HARD)
+		if (unlikely(!look_dead_or_alive(&look, &m->keys[i], COUNTED, view)) &&
+		    look_any(&look, &m->keys[i], COUNTED, view) == LOOK_HARD)
 			return SIZE_MAX;
 		if (!look_copies(view->size))
 			return SIZE_MAX;
 		size += view->size;
-		last_miss = view->item == NULL ? i : last_miss;
+		look_fetch(&m->keys[i], tail, view->size);
 	}
-	/* A missing key may have expired just now, together with a key that was found before. */
-	for (unsigned i = 0; i < last_miss; i++)
-		if (m->views[i].item != NULL && look_is_dead(look->store, m->views[i].item))
-			return SIZE_MAX;
 	return size;
 }
 
@@ -271,17 +269,20 @@ static bool
 mget_answer(struct conn *c, struct plain_mget *m)
 {
 	struct worker *w = c->worker;
-	const struct look look = look_of(w->store);
-	const size_t size = mget_open_views(m, &look);
+	const size_t size = mget_open_views(m, w->store);
+	const struct look look = look_of(w->store); /* sees a flush that came meanwhile */
 	char *p;
 
 	if (size > MGET_REPLY_MAX || (p = outq_reserve(&c->out, &w->source, size)) == NULL)
 		return false;
 	p = resp_write_head(p, '*', m->count);
 	for (const struct store_view *view = m->views; view != m->views + m->count; view++) {
+		const bool is_dead =
+		    likely(view->item != NULL) && !look_is_alive(&look, view->item);
+
 		p = likely(view->item != NULL) ? get_hit(p, w, SLICE_LITERAL(""), view)
 					       : resp_write_null(p, resp_is_3(c));
-		if (unlikely(!look_end(&look, view, STORE_READ_VALUE))) {
+		if (unlikely(is_dead || !look_end(&look, view, STORE_READ_VALUE))) {
 			block_end(c);
 			return false;
 		}

@@ -1,5 +1,6 @@
 /* t/resp/test_strings.c: what diff.py cannot compare with Redis: exact times, limits, statistics,
  * and items that memcached clients use too. */
+#include "slab/flush.h"
 #include "t/resp/dialogue.h"
 
 #define TOO_LARGE "-ERR string exceeds maximum allowed size (--max-item-size is 1048576 bytes)\r\n"
@@ -9,10 +10,19 @@ static struct talk *t;
 static struct speaker *redis, *memcached;
 static uint64_t now_ms;
 
+/* Stands for another thread, which acts right after the store's next reading of the clock. */
+static void (*interruption)(struct store *st);
+
 static uint64_t
 read_clock(void *context UNUSED)
 {
-	return now_ms;
+	void (*const act)(struct store *) = interruption;
+	const uint64_t ms = now_ms;
+
+	interruption = NULL;
+	if (act != NULL)
+		act(talk_machine(t, 0)->server.store);
+	return ms;
 }
 
 static void
@@ -179,4 +189,63 @@ Test(strings, reads_of_a_description_are_no_access)
 	SAY(redis, "TOUCH k", ":1\r\n");
 	SAY(redis, "OBJECT IDLETIME k", ":0\r\n");
 	SAY(redis, "OBJECT FREQ k", ":1\r\n");
+}
+
+static void
+expire_and_remove_b(struct store *st)
+{
+	const struct store_key b = store_key(st, "b", 1);
+
+	pass_ms(200);
+	(void)store_delete(st, &b);
+}
+
+static void
+set_b(struct store *st)
+{
+	const struct store_key b = store_key(st, "b", 1);
+
+	cr_assert(store_set(st, &b, &(struct store_head){.size = 3}, "new") == STORE_OK);
+}
+
+static void
+expire_and_set_b(struct store *st)
+{
+	pass_ms(200);
+	set_b(st);
+}
+
+static void
+flush_and_set_b(struct store *st)
+{
+	(void)store_flush_prefix_now(st, 0, SLICE_LITERAL("lasting"), STORE_FROM_SELF);
+	set_b(st);
+}
+
+/* ACT runs after an MGET has found "a" alive, and before it looks for "b". The reply must not mix
+ * the states before and after ACT. With client flags, "a" is checked as soon as it is found. */
+static void
+interrupt_mget(void (*act)(struct store *), const char *reply)
+{
+	SAY_MEMCACHED("set a 1 0 3\r\nold\r\n", "STORED\r\n");
+	SAY(redis, "PEXPIRE a 100", ":1\r\n");
+	SAY(redis, "SET b old PX 100", "+OK\r\n");
+	SAY(redis, "SET lasting old", "+OK\r\n");
+	interruption = act;
+	SAY(redis, "MGET lasting a b", reply);
+}
+
+Test(strings, the_keys_of_an_mget_expire_together)
+{
+	interrupt_mget(expire_and_remove_b, "*3\r\n$3\r\nold\r\n" NIL NIL);
+}
+
+Test(strings, an_mget_has_no_value_that_expired_before_another_was_written)
+{
+	interrupt_mget(expire_and_set_b, "*3\r\n$3\r\nold\r\n" NIL "$3\r\nnew\r\n");
+}
+
+Test(strings, an_mget_has_no_value_that_was_flushed_before_another_was_written)
+{
+	interrupt_mget(flush_and_set_b, "*3\r\n" NIL "$3\r\nold\r\n$3\r\nnew\r\n");
 }
