@@ -23,6 +23,7 @@ FUZZ_TARGETS = \
 	t/fuzz/fuzz_import_memcached \
 	t/fuzz/fuzz_import_url \
 	t/fuzz/fuzz_journal \
+	t/fuzz/fuzz_look_ahead \
 	t/fuzz/fuzz_meta \
 	t/fuzz/fuzz_object \
 	t/fuzz/fuzz_pem \
@@ -79,6 +80,7 @@ t_fuzz_fuzz_import_json_LDADD = $(FUZZ_MAIN) $(LIBS_IMPORT)
 t_fuzz_fuzz_import_memcached_LDADD = $(FUZZ_MAIN) $(LIBS_IMPORT)
 t_fuzz_fuzz_import_url_LDADD = $(FUZZ_MAIN) $(LIBS_IMPORT)
 t_fuzz_fuzz_journal_LDADD = $(FUZZ_MAIN) $(LIBS_JOURNAL)
+t_fuzz_fuzz_look_ahead_LDADD = $(FUZZ_MAIN) $(LIBS_MEMBERSHIP)
 t_fuzz_fuzz_meta_LDADD = $(FUZZ_MAIN) $(LIBS_PROTO)
 t_fuzz_fuzz_object_LDADD = $(FUZZ_MAIN) $(LIBS_MEMBERSHIP)
 t_fuzz_fuzz_pem_LDADD = $(FUZZ_MAIN) $(LIBS_NET)
