@@ -46,11 +46,11 @@ static const struct round {
 };
 
 static ALWAYS_INLINE void
-step(vector *state, const vector *word, unsigned i)
+step(vector *state, const vector *word, uint32_t sine, unsigned i)
 {
 	const unsigned rotation = rounds[i / WORDS].rotations[i % 4];
 	const vector b = state[1], c = state[2], d = state[3];
-	vector a = state[0] + *word + sines[i];
+	vector a = state[0] + *word + sine;
 
 	if (i < WORDS)
 		a += d ^ (b & (c ^ d));
@@ -69,6 +69,8 @@ step(vector *state, const vector *word, unsigned i)
 static ALWAYS_INLINE void
 compress(union row *digest, const union row *block)
 {
+	/* If gcc 12 sees the constants, it builds 64 vectors on the stack for every call. */
+	const uint32_t *volatile opaque = sines, *table = opaque;
 	vector low[4], high[4];
 
 #pragma GCC unroll 4
@@ -81,8 +83,8 @@ compress(union row *digest, const union row *block)
 		const struct round *round = &rounds[i / WORDS];
 		const union row *word = &block[(round->first_word + i * round->stride) % WORDS];
 
-		step(low, &word->vectors[0], i);
-		step(high, &word->vectors[1], i);
+		step(low, &word->vectors[0], table[i], i);
+		step(high, &word->vectors[1], table[i], i);
 	}
 #pragma GCC unroll 4
 	for (unsigned i = 0; i < 4; i++) {
