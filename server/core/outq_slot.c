@@ -247,6 +247,7 @@ outq_slots_close(struct outq *q, struct outq_source *src, const struct outq_shar
 		struct segment *slot = share->slot;
 
 		ASSERT(slot->len == 0 && !slot->blocked);
+		__builtin_prefetch(slot->next); /* the queue is about to be sent */
 		slot->ptr = copy + at;
 		slot->len = slot->discards ? 0 : share->end - at;
 		outq_slot_weigh(q, slot, slot->len);

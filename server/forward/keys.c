@@ -206,6 +206,7 @@ take_all(struct keys_request *r, struct slice bytes)
 		/* No branch, because the CPU cannot predict which keys share a slot. */
 		shares[n].slot = key->slot;
 		n += key->slot != NULL;
+		__builtin_prefetch(shares[n - 1].slot, 1);
 		shares[n - 1].end = at += key->size;
 		largest = key->size > largest ? key->size : largest;
 	}

@@ -21,7 +21,11 @@
 struct route_cache *
 route_cache_new(void)
 {
-	return calloc(1, sizeof(struct route_cache));
+	struct route_cache *cache = aligned_alloc(sizeof(struct route_set), sizeof(*cache));
+
+	if (cache != NULL)
+		route_cache_clear(cache);
+	return cache;
 }
 
 void

@@ -7,6 +7,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "proto/resp/write.h"
 #include "server/command/await.h"
 #include "server/command/command.h"
 #include "server/core/report.h"
@@ -15,18 +16,19 @@
 #include "server/resp/several.h"
 
 #define BYTES_AT_ONCE 8192u /* of GET commands */
+#define GET_HEAD      SLICE_LITERAL("*2\r\n$3\r\nGET\r\n")
 
 struct mget {
 	struct conn_report report; /* the first member */
-	struct buffer commands;
-	struct slice rest;
+	struct slice rest;         /* of COMMANDS */
+	char commands[];
 };
 
 /* Runs the first GET of REST and takes it off. False if its key is locked: C then waits. */
 static bool
 run_get(struct conn *c, struct slice *rest)
 {
-	const char *length = rest->ptr + strlen("*2\r\n$3\r\nGET\r\n$");
+	const char *length = rest->ptr + GET_HEAD.len + 1;
 	const struct slice words[] = {SLICE_LITERAL("GET"), {NULL, strtoul(length, NULL, 10)}};
 	const struct slice bytes = {rest->ptr, words_size(words, 2)};
 	struct stored_call get;
@@ -64,31 +66,29 @@ mget_more(struct conn *c, struct conn_report *report)
 static void
 mget_free(struct conn_report *report)
 {
-	buffer_fini(&((struct mget *)report)->commands);
 	free(report);
 }
 
 void
 mget_one_by_one(const struct resp_call *call)
 {
-	struct buffer commands = {0};
+	size_t size = 0;
 	struct mget *m;
+	char *p;
 
-	for (uint32_t i = 1; i < call->argc; i++) {
-		const struct slice words[] = {SLICE_LITERAL("GET"), call->argv[i]};
-		char *p = buffer_extend(&commands, words_size(words, 2));
-
-		if (p != NULL)
-			write_words(p, words, 2);
-	}
-	if (commands.failed || (m = malloc(sizeof(*m))) == NULL) {
-		buffer_fini(&commands);
+	for (uint32_t i = 1; i < call->argc; i++)
+		size += GET_HEAD.len + RESP_HEAD_MAX + call->argv[i].len + 2;
+	if ((m = malloc(sizeof(*m) + size)) == NULL) {
 		resp_memory_error(call->conn);
 		return;
 	}
-	*m = (struct mget){.report = {.more = mget_more, .free = mget_free},
-	    .commands = commands,
-	    .rest = buffer_bytes(&commands)};
+	p = m->commands;
+	for (uint32_t i = 1; i < call->argc; i++) {
+		p = resp_write_head(resp_write_raw(p, GET_HEAD), '$', call->argv[i].len);
+		p = resp_write_raw(resp_write_raw(p, call->argv[i]), SLICE_LITERAL("\r\n"));
+	}
+	m->report = (struct conn_report){.more = mget_more, .free = mget_free};
+	m->rest = slice_of(m->commands, (size_t)(p - m->commands));
 	resp_array(call->conn, call->argc - 1);
 	report_begin(call->conn, &m->report);
 }
