@@ -120,17 +120,29 @@ frame_peek(struct slice *bytes, struct frame *frame)
 	return true;
 }
 
+/* Writes WORD at P in little endian, and returns it in that form. */
+static uint64_t
+put_word(char *p, uint64_t word)
+{
+	word = htole64(word);
+	memcpy(p, &word, sizeof(word));
+	return word;
+}
+
 __attribute__((flatten)) void
 frame_seal(struct frame_lane *lane, char *p, const struct frame *frame, size_t body)
 {
-	/* The hash reads whole words, and would stall on a word that was stored in parts. */
+	/* Word by word: a load that spans several stores waits until the body has been copied. */
 	const uint64_t first = htole64((FRAME_HEAD + body) | (uint64_t)frame->type << 32 |
 	    (uint64_t)frame->flags << 40 | (uint64_t)frame->credit << 48);
-	struct frame_head head = {.id = htole64(frame->id), .epoch = htole64(frame->epoch)};
+	struct frame_head head = {0};
 
 	ASSERT(body <= FRAME_BODY_MAX && frame->type < FRAME_TYPES);
 	memcpy(&head, &first, sizeof(first));
-	head.check = htole64(check_of(lane, &head, p + FRAME_HEAD, body));
-	memcpy(p, &head, sizeof(head));
+	memcpy(p, &first, sizeof(first));
+	head.id = put_word(p + offsetof(struct frame_head, id), frame->id);
+	head.epoch = put_word(p + offsetof(struct frame_head, epoch), frame->epoch);
+	(void)put_word(
+	    p + offsetof(struct frame_head, check), check_of(lane, &head, p + FRAME_HEAD, body));
 	lane->number++;
 }

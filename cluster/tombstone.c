@@ -2,6 +2,7 @@
  * LOCKS-th bucket; it is taken with a stripe of the store locked, and no other lock is taken behind it. */
 #include "cluster/tombstone.h"
 
+#include <stdbool.h>
 #include <stdlib.h>
 
 #include "base/atomics.h"
@@ -19,6 +20,7 @@ struct tombstones {
 	char *memory;
 	struct tombstone_bucket *buckets; /* in MEMORY, aligned to their size */
 	size_t mask;
+	bool is_used; /* atomic; since the first put. The key's stripe orders a put and a find */
 	uint64_t forgotten; /* atomic; see tombstones_forgotten */
 	size_t count;       /* atomic; entries */
 	struct lock locks[LOCKS];
@@ -76,6 +78,8 @@ tombstone_put(struct tombstones *t, uint64_t hash, uint64_t seqno)
 	struct lock *lock = &t->locks[index % LOCKS];
 	unsigned slot = 0;
 
+	if (!load_relaxed(&t->is_used))
+		store_relaxed(&t->is_used, true);
 	lock_take(lock);
 	for (unsigned i = 0; i < SLOTS; i++) {
 		if (b->seqno[i] != 0 && b->hash[i] == hash) {
@@ -104,6 +108,8 @@ tombstone_find(const struct tombstones *t, uint64_t hash)
 	struct lock *lock = (struct lock *)&t->locks[index % LOCKS];
 	uint64_t seqno = 0;
 
+	if (!load_relaxed(&t->is_used))
+		return 0;
 	lock_take(lock);
 	for (unsigned i = 0; i < SLOTS; i++)
 		if (b->seqno[i] != 0 && b->hash[i] == hash)
@@ -135,6 +141,8 @@ tombstone_prefetch(const struct tombstones *t, uint64_t hash)
 {
 	const struct tombstone_bucket *b = &t->buckets[bucket_index(t, hash)];
 
+	if (!load_relaxed(&t->is_used))
+		return;
 	__builtin_prefetch(b->hash);
 	__builtin_prefetch(b->seqno);
 }

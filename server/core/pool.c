@@ -7,6 +7,10 @@
 
 #include "base/assert.h"
 
+/* The CPU's own prefetcher serves longer copies. */
+#define PREFETCHED_MAX 2048u
+#define CACHE_LINE     64u
+
 struct pool_free {
 	struct pool_free *next;
 };
@@ -71,6 +75,16 @@ pool_take(struct pool *pool, size_t want, size_t *capacity)
 	bump_relaxed(&pool->count_out, 1);
 	*capacity = size;
 	return buffer;
+}
+
+void
+pool_prefetch(const struct pool *pool, size_t want)
+{
+	const char *next =
+	    want <= PREFETCHED_MAX ? (const char *)pool->free[pool_class(want)] : NULL;
+
+	for (size_t at = CACHE_LINE; next != NULL && at < want; at += CACHE_LINE)
+		__builtin_prefetch(next + at, 1);
 }
 
 char *

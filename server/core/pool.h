@@ -41,6 +41,9 @@ void pool_fini(struct pool *pool);
  * it until pool_release. */
 char *pool_take(struct pool *pool, size_t want, size_t *capacity);
 
+/* Prefetches the buffer that the next pool_take of WANT bytes returns. */
+void pool_prefetch(const struct pool *pool, size_t want);
+
 /* Replaces BUFFER, of *CAPACITY bytes, by one of at least WANT, which are more, with a copy of the first USED bytes.
  * Sets *CAPACITY. NULL where memory is out: the caller still owns BUFFER. */
 char *pool_grow(struct pool *pool, char *buffer, size_t used, size_t want, size_t *capacity);

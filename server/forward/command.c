@@ -114,6 +114,9 @@ forward_request(struct conn *c, struct slice key, unsigned node, struct slice by
 		memcpy(r->bytes, origin, origin_len);
 	memcpy(r->bytes + origin_len, bytes.ptr, bytes.len);
 	memcpy(r->bytes + size, key.ptr, key.len);
+	/* A pipeline probably continues with a similar command. */
+	if (LIST_NEXT(f, entry) != NULL)
+		pool_prefetch(&c->worker->pool, sizeof(*r) + size + key.len);
 	forward_to(f, node);
 	order_ask(f);
 }

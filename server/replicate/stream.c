@@ -248,10 +248,14 @@ static bool
 write_item(
     struct frame_writer *f, const struct backlog_entry *e, struct store_entry *entry, size_t *need)
 {
-	struct record record = {.kind = e->what == BACKLOG_TOUCH ? RECORD_TOUCH : RECORD_SET,
-	    .key = slice_of(e->key, e->nkey)};
+	struct record record; /* an initializer would compile to a slow `rep stos` */
 	size_t room = (size_t)(f->limit - f->at), size;
 
+	record.kind = e->what == BACKLOG_TOUCH ? RECORD_TOUCH : RECORD_SET;
+	record.key = slice_of(e->key, e->nkey);
+	record.value = slice_of(NULL, 0);
+	record.in_ms = false;
+	record.sent = record.offset = 0;
 	describe_head(f->session->worker->replicate, &entry->view, &record);
 	record.warmth = f->anti_entropy || f->stream->sent < f->session->replay_end
 	    ? store_entry_warmth(entry)
@@ -347,12 +351,13 @@ entry_send(struct frame_writer *f, const struct batch_entry *at, const struct st
 	const struct backlog_entry *e = at->entry;
 	const uint64_t before = at->before, after = at->after;
 	size_t need = RECORD_HEAD + e->nkey;
-	struct record record = {.key = slice_of(e->key, e->nkey), .seqno = e->seqno};
 
 	f->stream->sent = before;
 	if (!frame_reserve(f, need, e->time))
 		return false;
 	if (e->what == BACKLOG_DELETE || e->what >= BACKLOG_EVICT) {
+		struct record record = {.key = slice_of(e->key, e->nkey), .seqno = e->seqno};
+
 		record.kind = e->what == BACKLOG_DELETE ? RECORD_DELETE : RECORD_EVICT;
 		record.flags = e->what == BACKLOG_EVICT_COPY ? EVICTED_BY_REPLICA : 0;
 		record.flags |= e->what == BACKLOG_EVICT_ORDERED ? EVICTED_ORDERED : 0;
