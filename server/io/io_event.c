@@ -231,6 +231,8 @@ event_answer(struct conn *c)
 		}
 		if (n > 0)
 			conn_sent(c, (size_t)n);
+	} else if (c->linked && c->in.len > c->in.at) {
+		io_read_link(c); /* the receive ended within a frame */
 	}
 	return serve(c);
 }
