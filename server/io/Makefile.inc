@@ -1,5 +1,6 @@
 noinst_LIBRARIES += server/io/libio.a
 server_io_libio_a_SOURCES = \
+	server/io/coalesce.c server/io/coalesce.h \
 	server/io/drivers.h \
 	server/io/io_choose.c \
 	server/io/io_event.c \

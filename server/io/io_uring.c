@@ -43,6 +43,7 @@
 #include "server/core/conn_io.h"
 #include "server/core/tls_conn.h"
 #include "server/core/worker.h"
+#include "server/io/coalesce.h"
 #include "server/io/drivers.h"
 #include "server/io/uring_ring.h"
 #include "server/settings/settings.h"
@@ -90,6 +91,7 @@ struct uring_loop {
 	struct iovec pieces[PIECES_TOTAL];
 	struct msghdr messages[ENTRIES]; /* of sends with several pieces */
 	unsigned message_count;
+	struct coalesce coalesce;
 };
 
 struct uring_conn {
@@ -344,7 +346,7 @@ uring_serve(struct conn *c)
 			uring_close(c);
 			return;
 		}
-		all = begin_send(loop, c);
+		all = !coalesce_holds(&loop->coalesce, c) && begin_send(loop, c);
 	} else if (want == CONN_WANT_INPUT && !uc->sending) {
 		conn_acknowledge(c);
 	}
@@ -618,6 +620,8 @@ turn(struct worker *w, bool block)
 		n++;
 	}
 	io_uring_cq_advance(&loop->ring.io, n);
+	if (unlikely(w->cluster != NULL))
+		coalesce_decide(&loop->coalesce, w);
 	return n;
 }
 
@@ -664,6 +668,7 @@ uring_start(struct worker *w)
 		return rc;
 	}
 	loop->sweeps = worker_sweeps(w);
+	loop->coalesce.clock = monotonic_us;
 	w->loop = loop;
 	return 0;
 }

@@ -7,3 +7,6 @@ SCRIPT_TESTS += \
 	t/io/silent.py \
 	t/io/stress.py
 THREAD_TESTS += t/io/stress.py
+
+CRITERION_UNIT += t/io/test_coalesce
+t_io_test_coalesce_LDADD = server/io/libio.a $(LIBS_EXEC) $(TEST_LIBS)
