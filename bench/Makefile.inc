@@ -39,6 +39,8 @@ bench_floor_SOURCES = \
 	bench/floor.c bench/floor.h \
 	bench/floor_answer.c \
 	bench/floor_epoll.c \
+	bench/floor_node.c bench/floor_node.h \
+	bench/floor_start.c \
 	bench/floor_uring.c
 bench_floor_LDADD = bench/libbench.a net/libnet.a $(LIBS_AUTH) $(LIBURING_LIBS)
 
@@ -68,6 +70,7 @@ EXTRA_DIST += \
 	bench/write_first.py \
 	bench/persistence \
 	bench/persistent.py \
+	bench/profiles.py \
 	bench/redis \
 	bench/setups.py \
 	bench/structures \

@@ -22,7 +22,7 @@ from typing import NoReturn
 
 CORES = sorted(os.sched_getaffinity(0))
 CONNECTIONS = min(16000, resource.getrlimit(resource.RLIMIT_NOFILE)[1] - 1000)
-FLOORS = ("floor-epoll", "floor-uring")
+FLOORS = ("floor-epoll", "floor-uring", "floor")
 
 
 @dataclasses.dataclass(frozen=True)
@@ -69,7 +69,7 @@ def arguments(text, default_servers):
         "--servers",
         default=default_servers,
         help="comma-separated: ringcached, ringcached-event, ringcached-uring, memcached, valkey, pogocache, floor-epoll, floor-uring, "
-        "or names given by --command",
+        "floor (io_uring with item memory), or names given by --command",
     )
     parser.add_argument(
         "--command",
@@ -119,6 +119,7 @@ class Bench:
             "pogocache": "pogocache -h 127.0.0.1 -p {port} --threads {threads} --maxmemory {memory}mb",
             "floor-epoll": floor + " --io epoll",
             "floor-uring": floor + " --io uring",
+            "floor": floor + f" --io uring --keys {STANDARD_KEYS}",
         }
 
     def exists(self, name):
@@ -139,10 +140,10 @@ class Bench:
             port or free_ports(1)[0],
         )
 
-    def run(self, server, *options, cores=None):
+    def run(self, server, *options, cores=None, wrapper=()):
         """A run of ringbench against SERVER: its JSON."""
         command = [
-            "taskset", "-c", cores or self.load_cores,
+            "taskset", "-c", cores or self.load_cores, *wrapper,
             str(self.build / "ringbench"), "--json", "--quiet",
             "--server", f"127.0.0.1:{server.port}", "--server-pid", ",".join(map(str, server.pids)),
             *(("--ca", self.certificate) if self.certificate else ()),
@@ -207,7 +208,7 @@ class Server:
                 socket.create_connection(("127.0.0.1", self.port), 1).close()
                 return
             except OSError:
-                time.sleep(0.05)
+                time.sleep(0.01)
         self.give_up("does not listen")
 
     def give_up(self, why: str) -> NoReturn:

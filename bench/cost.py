@@ -1,21 +1,29 @@
 """bench/cost.py: the parts "cost" and "idle" of bench/cluster.
 
-An idle cluster disturbs another on the same core, so only one setup runs at a time. Each round starts and fills it again."""
+An idle cluster disturbs another on the same core, so only one setup runs at a time. The machine's speed drifts, so a single node
+stays up as the reference, and its runs alternate with those of the setup."""
 
 import argparse
 import contextlib
 import dataclasses
+import itertools
+import statistics
 import time
+from collections.abc import Iterator
 from pathlib import Path
 from typing import Any
 
+import profiles
 from benchlib import STANDARD, Bench, Spread, Workload, table, tell
-from setups import Running, Setup
+from setups import Floor, Running, Setup
 
-CONNECTIONS = 50
+WORKLOADS = {**STANDARD, "nopipe-get-32": Workload("no pipeline, 32 B, only gets", 32, "1:0", 10000)}
+SLICES = 3  # runs of a setup per round
+PROFILE_SECONDS = 1
+SEEDS = itertools.count(1)  # a short run must not find the keys of the last run in the CPU's cache
 SETTLE_SECONDS = 2  # before a new cluster counts as idle
 
-Sample = dict[str, float]
+Result = dict[str, Any]  # by metric
 
 
 def chosen_setups(options: argparse.Namespace) -> list[Setup]:
@@ -27,79 +35,157 @@ def chosen_setups(options: argparse.Namespace) -> list[Setup]:
             setups.append(Setup(nodes, max(options.replicas), sharded=True))
         if options.baseline_cluster:
             setups.append(Setup(nodes, max(options.replicas), baseline=True))
+    if options.floor:
+        setups += [Setup(nodes, floor=True) for nodes in (1, *options.nodes)]
     return setups
 
 
-def run_workload(bench: Bench, running: Running, whole: Workload, options: argparse.Namespace) -> Sample:
-    """A sharding client splits each pipeline and multi-get among the nodes. The results are per whole multi-get."""
-    part, connections = whole, CONNECTIONS
-    words = ["-P", options.protocol, "-k", options.keys]
-    if running.setup.sharded:
-        nodes = running.setup.nodes
-        part = dataclasses.replace(whole, depth=max(1, round(whole.depth / nodes)), multi=max(1, round(whole.multi / nodes)))
-        connections *= min(nodes, whole.depth * whole.multi)
-        words += ["--shard", running.peers]
-    parts = whole.multi / part.multi
-    words += [*part.options().split(), "-c", connections, "-T", options.seconds, "-w", options.seconds / 5]
+class Load:
+    """A workload on a setup. A sharding client splits each pipeline and multi-get among the nodes; results are per whole multi-get."""
 
-    def run(*more: object) -> Any:
-        result = bench.run(running, *words, *more)
+    def __init__(self, bench: Bench, running: Running | Floor, whole: Workload, options: argparse.Namespace) -> None:
+        self.bench, self.running = bench, running
+        part, connections = whole, options.connections
+        self.words = ["-P", options.protocol, "-k", options.keys]
+        if isinstance(running, Running) and running.setup.sharded:
+            nodes = running.setup.nodes
+            part = dataclasses.replace(whole, depth=max(1, round(whole.depth / nodes)), multi=max(1, round(whole.multi / nodes)))
+            connections *= min(nodes, whole.depth * whole.multi)
+            self.words += ["--shard", running.peers]
+        self.parts = whole.multi / part.multi
+        self.words += [*part.options().split(), "-c", connections]
+        self.open_loop = ["--rate", whole.rate * options.load * self.parts, "--burst", part.depth]
+
+    def run(self, seconds: float, *more: object) -> Any:
+        result = self.bench.run(self.running, *self.words, "-T", seconds, "-w", seconds / 4, "--seed", next(SEEDS), *more)
         if result["counters"]["errors"] or result["counters"]["misses"] or not result["requests"]:
-            running.give_up(f"errors, misses or no replies: {result['counters']}")
+            self.running.give_up(f"errors, misses or no replies: {result['counters']}")
         return result
 
-    forwarded = running.forwarded()
-    closed = run()
-    if running.setup.nodes > 1 and running.setup.sharded == (running.forwarded() > forwarded):
-        running.give_up("the nodes must forward requests of a plain client, and none of a sharding client")
-    sample = {"cpu_us_per_request": closed["server"]["us_per_request"] * parts, "requests_per_second": closed["requests_per_second"] / parts}
-    if options.load:
-        sample["p99_us_at_equal_load"] = run("--rate", whole.rate * options.load * parts, "--burst", part.depth)["latency_us"]["all"]["p99"]
-    return sample
+    def cpu(self, seconds: float) -> float:
+        return float(self.run(seconds)["server"]["us_per_request"] * self.parts)
+
+    def p99(self, seconds: float) -> float:
+        return float(self.run(seconds, *self.open_loop)["latency_us"]["all"]["p99"])
 
 
-def run_setup(bench: Bench, setup: Setup, options: argparse.Namespace) -> dict[str, Sample]:
-    samples, filled = {}, 0
-    build = Path(options.baseline).resolve() if setup.baseline else bench.build
-    copies = min(setup.nodes, 1 + setup.replicas)
-    with contextlib.ExitStack() as stack:
-        running = Running(bench, setup, build, options.memory, stack)
-        epochs = running.epochs()
-        for name in options.workloads:
-            if filled != STANDARD[name].size:
-                filled = STANDARD[name].size
-                bench.prefill(running, "-P", options.protocol, "-k", options.keys, "-v", filled, "-c", 16)
-                running.wait(lambda: running.items() >= copies * options.keys, "the items did not fit or were not replicated")
-            samples[name] = run_workload(bench, running, STANDARD[name], options)
+def start(bench: Bench, setup: Setup, options: argparse.Namespace, stack: contextlib.ExitStack) -> Running:
+    return Running(bench, setup, Path(options.baseline).resolve() if setup.baseline else bench.build, options.memory, stack)
+
+
+def fill(bench: Bench, running: Running, size: int, options: argparse.Namespace) -> None:
+    copies = min(running.setup.nodes, 1 + running.setup.replicas)
+    bench.prefill(running, "-P", options.protocol, "-k", options.keys, "-v", size, "-c", 16)
+    running.wait(lambda: running.items() >= copies * options.keys, "the items did not fit or were not replicated")
+
+
+def start_references(bench: Bench, setup: Setup, options: argparse.Namespace, stack: contextlib.ExitStack) -> dict[str, Load]:
+    """One filled node per value size."""
+    nodes = {size: start(bench, setup, options, stack) for size in {WORKLOADS[name].size for name in options.workloads}}
+    for size, node in nodes.items():
+        fill(bench, node, size, options)
+    return {name: Load(bench, nodes[WORKLOADS[name].size], WORKLOADS[name], options) for name in options.workloads}
+
+
+def floor_loads(bench: Bench, setup: Setup, options: argparse.Namespace, stack: contextlib.ExitStack) -> Iterator[tuple[str, Load]]:
+    for name in options.workloads:
+        yield name, Load(bench, Floor(bench, setup, WORKLOADS[name], options.keys, stack), WORKLOADS[name], options)
+
+
+def cache_loads(bench: Bench, setup: Setup, options: argparse.Namespace, stack: contextlib.ExitStack) -> Iterator[tuple[str, Load]]:
+    """Prepares the nodes for each workload, and checks them after the caller's measurement."""
+    running = start(bench, setup, options, stack)
+    epochs, filled = running.epochs(), 0
+    for name in options.workloads:
+        if filled != WORKLOADS[name].size:
+            filled = WORKLOADS[name].size
+            fill(bench, running, filled, options)
+        forwarded = running.forwarded()
+        yield name, Load(bench, running, WORKLOADS[name], options)
+        if setup.nodes > 1 and setup.sharded == (running.forwarded() > forwarded):
+            running.give_up("the nodes must forward requests of a plain client, and none of a sharding client")
         if running.epochs() != epochs:
             running.give_up("a node failed over during the measurement; use an idle machine")
-    return samples
+
+
+def by_round(slices: list[float]) -> Result:
+    return dict(Spread(statistics.mean(slices[i:i + SLICES]) for i in range(0, len(slices), SLICES)).figures())
+
+
+def alternate(load: Load, reference: Load, options: argparse.Namespace) -> Result:
+    """Compares each slice of LOAD with the slices of REFERENCE before and after it."""
+    seconds = options.seconds / SLICES
+    own, around = [], [reference.cpu(seconds)]
+    for _ in range(options.rounds * SLICES):
+        own.append(load.cpu(seconds))
+        around.append(reference.cpu(seconds))
+    beside = [statistics.mean(pair) for pair in itertools.pairwise(around)]
+    return {"unscaled_cpu_us": by_round(own), "reference_cpu_us": by_round(beside), "cpu_ratio": by_round([a / b for a, b in zip(own, beside)])}
+
+
+def measure(load: Load, reference: Load, options: argparse.Namespace) -> Result:
+    result = {} if load is reference else alternate(load, reference, options)
+    if options.load and not load.running.setup.floor:
+        result["p99_us_at_equal_load"] = Spread(load.p99(options.seconds) for _ in range(options.rounds)).figures()
+    if options.profile:
+        result["profile"] = profiles.record(load.bench, load.running, [*load.words, "-T", PROFILE_SECONDS])
+    return result
+
+
+def derive(row: dict[Setup, Result], smallest: int) -> None:
+    """Adds one workload's CPU times at the reference's median speed, and the ratios between setups."""
+    first, *others = row
+    reference = Spread(sample for setup in others for sample in row[setup]["reference_cpu_us"]["samples"])
+    row[first]["cpu_us_per_request"] = reference.figures()
+    for setup in others:
+        ratios = row[setup]["cpu_ratio"]["samples"]
+        row[setup]["cpu_us_per_request"] = Spread(ratio * reference.median for ratio in ratios).figures()
+        bases = {}
+        if setup.nodes > smallest:
+            bases["growth"] = dataclasses.replace(setup, nodes=smallest)
+        if setup == Setup(setup.nodes) and Setup(floor=True) in row:
+            bases["floor_ratio"] = Setup(setup.nodes, floor=True)
+        for metric, base in bases.items():
+            row[setup][metric] = Spread(ratio / row[base]["cpu_ratio"]["median"] for ratio in ratios).figures()
+
+
+def report(results: dict[str, dict[Setup, Result]], setups: list[Setup], options: argparse.Namespace) -> None:
+    rates = ", ".join(f"{WORKLOADS[name].rate * options.load:.0f}" for name in results)
+    for metric, digits, title in (
+        ("cpu_us_per_request", 2, "CPU us per request of all server processes, scaled to the reference's median; median (minimum-maximum)"),
+        ("cpu_ratio", 2, f'Ratio to adjacent runs of the reference, "{setups[0]}"'),
+        ("growth", 2, f"Ratio to the same setup with {min(options.nodes)} nodes"),
+        ("floor_ratio", 2, "Ratio to the floor with as many nodes"),
+        ("p99_us_at_equal_load", 0, f"p99 in us at equal load ({rates} req/s)"),
+    ):
+        if columns := [setup for setup in setups if metric in results[options.workloads[0]][setup]]:
+            print(f"{title}:\n")
+            table(["workload", *map(str, columns)],
+                  [[WORKLOADS[name].title, *(Spread(row[setup][metric]["samples"]).text(digits) for setup in columns)]
+                   for name, row in results.items()])
+    if options.profile:
+        print("Shares of the CPU time of all server processes:\n")
+        table(["workload", "setup", *profiles.HEAD],
+              [[WORKLOADS[name].title, setup, *profiles.cells(row[setup]["profile"])] for name, row in results.items() for setup in setups])
 
 
 def cost(bench: Bench, options: argparse.Namespace) -> dict[str, Any]:
     """Prints the tables, and returns the results by workload, setup and metric."""
+    if options.profile:
+        profiles.require_perf(bench)
     setups = chosen_setups(options)
-    samples: dict[tuple[str, Setup], list[Sample]] = {(name, setup): [] for name in options.workloads for setup in setups}
-    for number in range(options.rounds):
-        for setup in setups:
-            tell(f"cost, round {number + 1}: {setup} ...")
-            for name, sample in run_setup(bench, setup, options).items():
-                samples[name, setup].append(sample)
-                sample["cpu_ratio"] = sample["cpu_us_per_request"] / samples[name, setups[0]][-1]["cpu_us_per_request"]
-    spreads = {key: {metric: Spread(run[metric] for run in runs) for metric in runs[0]} for key, runs in samples.items()}
-
-    def show(title: str, metric: str, digits: int, columns: list[Setup]) -> None:
-        print(f"{title}:\n")
-        rows = [[STANDARD[name].title, *(spreads[name, setup][metric].text(digits) for setup in columns)] for name in options.workloads]
-        table(["workload", *map(str, columns)], rows)
-
-    show("CPU us per request of all server processes; median (minimum-maximum)", "cpu_us_per_request", 2, setups)
-    show(f'Ratio to "{setups[0]}" in the same round', "cpu_ratio", 2, setups[1:])
-    if options.load:
-        rates = ", ".join(f"{STANDARD[name].rate * options.load:.0f}" for name in options.workloads)
-        show(f"p99 in us at equal load ({rates} req/s)", "p99_us_at_equal_load", 0, setups)
-    return {name: {str(setup): {metric: spread.figures() for metric, spread in spreads[name, setup].items()} for setup in setups}
-            for name in options.workloads}
+    with contextlib.ExitStack() as outer:
+        references = start_references(bench, setups[0], options, outer)
+        results = {name: {setups[0]: measure(load, load, options)} for name, load in references.items()}
+        for setup in setups[1:]:
+            tell(f"cost: {setup} ...")
+            with contextlib.ExitStack() as stack:
+                for name, load in (floor_loads if setup.floor else cache_loads)(bench, setup, options, stack):
+                    results[name][setup] = measure(load, references[name], options)
+    for row in results.values():
+        derive(row, min(options.nodes))
+    report(results, setups, options)
+    return {name: {str(setup): result for setup, result in row.items()} for name, row in results.items()}
 
 
 def cpu_percent(running: Running, seconds: float) -> float:

@@ -5,9 +5,12 @@
 
 #include "base/assert.h"
 #include "bench/binary.h"
-#include "bench/floor.h"
+#include "bench/floor_node.h"
 
-#define COPY_MAX 4096u /* longer constants are sent from where they are */
+#define COPY_MAX   4096u /* longer constants are sent from where they are */
+#define CARRY_STEP 1024u /* bytes added at a time to complete a carried request */
+
+static struct floor_conn *queue, **queue_end = &queue;
 
 /* ---- the constants */
 
@@ -83,23 +86,25 @@ push_part(struct floor_out *out, const char *constant, size_t len)
 	return &out->parts[out->part_count++];
 }
 
-static void
-push(struct floor_out *out, struct slice constant)
+void
+floor_out_prepare(struct floor_out *out, size_t len)
 {
-	if (constant.len > COPY_MAX) {
-		(void)push_part(out, constant.ptr, constant.len);
-		return;
-	}
 	if (out->part_count == 0 || out->parts[out->part_count - 1].constant != NULL)
 		(void)push_part(out, NULL, 0);
-	if (out->room - out->len < constant.len) {
-		out->room = out->room * 2 + COPY_MAX;
+	if (out->room - out->len < len) {
+		out->room = out->room * 2 + len;
 		out->bytes = realloc(out->bytes, out->room);
 		ASSERT(out->bytes != NULL);
 	}
-	memcpy(out->bytes + out->len, constant.ptr, constant.len);
-	out->len += constant.len;
-	out->parts[out->part_count - 1].len += constant.len;
+}
+
+static void
+push(struct floor_out *out, struct slice constant)
+{
+	if (constant.len > COPY_MAX)
+		(void)push_part(out, constant.ptr, constant.len);
+	else
+		memcpy(floor_out_extend(out, constant.len), constant.ptr, constant.len);
 }
 
 void
@@ -191,6 +196,10 @@ answer_binary(const struct floor_answers *a, struct floor_out *out, const char *
 static void
 answer_all(const struct floor_answers *a, struct floor_conn *c, struct slice *window)
 {
+	if (a->node != NULL) {
+		floor_node_answer(a->node, c, window);
+		return;
+	}
 	while (window->len > 0) {
 		size_t used = c->skip < window->len ? (size_t)c->skip : window->len;
 
@@ -229,19 +238,47 @@ carry(struct floor_conn *c, struct slice window)
 void
 floor_answer(const struct floor_answers *a, struct floor_conn *c, struct slice window)
 {
-	struct slice left = window;
+	while (c->carry_len > 0 && window.len > 0) {
+		size_t step = window.len < CARRY_STEP ? window.len : CARRY_STEP;
+		struct slice left;
 
-	if (c->carry_len > 0) {
-		carry(c, window);
+		carry(c, slice_of(window.ptr, step));
 		left = slice_of(c->carry, c->carry_len);
+		answer_all(a, c, &left);
+		if (left.len <= step) {
+			step -= left.len;
+			c->carry_len = 0;
+		}
+		window = slice_of(window.ptr + step, window.len - step);
 	}
-	answer_all(a, c, &left);
-	if (c->carry_len > 0) {
-		memmove(c->carry, left.ptr, left.len);
-		c->carry_len = left.len;
-	} else if (left.len > 0) {
-		carry(c, left);
-	}
+	answer_all(a, c, &window);
+	if (window.len > 0)
+		carry(c, window);
+}
+
+void
+floor_conn_queue(struct floor_conn *c)
+{
+	if (c->queued)
+		return;
+	c->queued = true;
+	c->next = NULL;
+	*queue_end = c;
+	queue_end = &c->next;
+}
+
+struct floor_conn *
+floor_conn_dequeue(void)
+{
+	struct floor_conn *c = queue;
+
+	if (c == NULL)
+		return NULL;
+	c->queued = false;
+	queue = c->next;
+	if (queue == NULL)
+		queue_end = &queue;
+	return c;
 }
 
 void

@@ -5,14 +5,14 @@
 #include <string.h>
 
 #include "base/assert.h"
-#include "bench/floor.h"
+#include "bench/floor_node.h"
 
 #ifdef HAVE_LIBURING
 #include <liburing.h>
 
 #define RING_ENTRIES 1024u
-#define BUFFER_SIZE  16384u
-#define BUFFER_COUNT 256u /* a power of two */
+#define BUFFER_SIZE  (32768u + 320u) /* the buffers start in different cache sets */
+#define BUFFER_COUNT 64u             /* a power of two */
 #define BUFFER_GROUP 0
 #define IOV_MOST     1024
 
@@ -94,14 +94,14 @@ want_send(struct uring *u, unsigned index)
 	io_uring_sqe_set_data64(sqe, tag(EVENT_SEND, index));
 }
 
-/* Starts sending what was answered, unless a send is under way. */
+/* Starts sending what was answered. */
 static void
 begin_send(struct uring *u, unsigned index)
 {
 	struct uring_conn *c = &u->conns[index];
 	struct floor_out filled = c->conn.out;
 
-	if (c->busy || filled.part_count == 0)
+	if (filled.part_count == 0)
 		return;
 	c->conn.out = c->sending;
 	c->sending = filled;
@@ -115,9 +115,6 @@ end_conn(struct uring *u, unsigned index)
 	struct uring_conn *c = &u->conns[index];
 	struct io_uring_sqe *sqe;
 
-	c->closed = true;
-	if (c->busy)
-		return;
 	free(c->sending.bytes);
 	free(c->sending.parts);
 	free(c->sending.iov);
@@ -142,9 +139,10 @@ on_receive(struct uring *u, const struct io_uring_cqe *cqe, unsigned index)
 		io_uring_buf_ring_add(
 		    u->buffers, bytes, BUFFER_SIZE, id, io_uring_buf_ring_mask(BUFFER_COUNT), 0);
 		io_uring_buf_ring_advance(u->buffers, 1);
-		begin_send(u, index);
+		floor_conn_queue(&c->conn);
 	} else if (cqe->res != -ENOBUFS) {
-		end_conn(u, index);
+		c->closed = true;
+		floor_conn_queue(&c->conn);
 		return;
 	}
 	if ((cqe->flags & IORING_CQE_F_MORE) == 0)
@@ -164,10 +162,28 @@ on_send(struct uring *u, const struct io_uring_cqe *cqe, unsigned index)
 		return;
 	}
 	c->busy = false;
-	if (c->closed)
-		end_conn(u, index);
-	else if (cqe->res >= 0)
-		begin_send(u, index);
+	if (c->closed || (cqe->res >= 0 && c->conn.link == NULL))
+		floor_conn_queue(&c->conn);
+}
+
+/* At most one send per connection and loop iteration. */
+static void
+end_turn(struct uring *u)
+{
+	struct floor_conn *conn;
+
+	if (u->answers->node != NULL)
+		floor_node_flush(u->answers->node);
+	while ((conn = floor_conn_dequeue()) != NULL) {
+		struct uring_conn *c = (struct uring_conn *)conn;
+
+		if (c->busy || conn->waiting > 0)
+			continue;
+		if (c->closed)
+			end_conn(u, (unsigned)(c - u->conns));
+		else
+			begin_send(u, (unsigned)(c - u->conns));
+	}
 }
 
 static void
@@ -225,6 +241,21 @@ set_up(struct uring *u, int listener)
 	return 0;
 }
 
+static bool
+add_links(struct uring *u, struct floor_node *n)
+{
+	for (unsigned index = 1; index <= n->link_count; index++) {
+		struct floor_link *link = &n->links[index - 1];
+
+		if (io_uring_register_files_update(&u->ring, index, &link->fd, 1) != 1)
+			return false;
+		link->conn = &u->conns[index].conn;
+		link->conn->link = link;
+		want_receive(u, index);
+	}
+	return true;
+}
+
 const char *
 floor_serve_uring(const struct floor_answers *a, int listener)
 {
@@ -236,7 +267,10 @@ floor_serve_uring(const struct floor_answers *a, int listener)
 	u.answers = a;
 	u.conns = calloc(FLOOR_CONNS_MAX, sizeof(*u.conns));
 	ASSERT(u.conns != NULL);
-	want_accept(&u);
+	if (a->node != NULL && !add_links(&u, a->node))
+		return "cannot register the links between the nodes";
+	if (listener >= 0)
+		want_accept(&u);
 	for (;;) {
 		struct io_uring_cqe *cqe;
 		unsigned head, n = 0;
@@ -250,6 +284,7 @@ floor_serve_uring(const struct floor_answers *a, int listener)
 			n++;
 		}
 		io_uring_cq_advance(&u.ring, n);
+		end_turn(&u);
 	}
 }
 #else

@@ -20,9 +20,10 @@ class Setup:
     replicas: int = 1
     sharded: bool = False  # the client sends each key to its primary
     baseline: bool = False  # runs the build of --baseline
+    floor: bool = False  # runs bench/floor
 
     def __str__(self) -> str:
-        notes = ((not self.replicas, "no replica"), (self.sharded, "sharding client"), (self.baseline, "baseline"))
+        notes = ((not self.replicas, "no replica"), (self.sharded, "sharding client"), (self.baseline, "baseline"), (self.floor, "floor"))
         return ", ".join(["one node" if self.nodes == 1 else f"{self.nodes} nodes", *(note for applies, note in notes if applies)])
 
 
@@ -33,6 +34,16 @@ def with_children(pids: list[int]) -> list[int]:
             if int((path / "stat").read_bytes().rpartition(b")")[2].split()[1]) in pids:
                 found.append(int(path.name))
     return found
+
+
+class Floor:
+    """The processes of bench/floor for one workload, which end with STACK."""
+
+    def __init__(self, bench: benchlib.Bench, setup: Setup, workload: benchlib.Workload, keys: int, stack: contextlib.ExitStack) -> None:
+        options = f"--nodes {setup.nodes} --keys {keys} --value-size {workload.size} --multi {workload.multi}"
+        entry = stack.enter_context(bench.start("floor", more=options.split()))
+        self.setup, self.port, self.pids, self.give_up = setup, entry.port, with_children([entry.pid]), entry.give_up
+        bench.run(self, *workload.options().split(), "-k", keys, "-n", 1000)  # waits until all nodes have filled their memory
 
 
 class Running:

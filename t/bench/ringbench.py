@@ -92,6 +92,28 @@ def against_floor(io):
     floor.stop()
 
 
+def floor_with_items(nodes):
+    """Values that span receive buffers come back in order from all nodes, in both protocols."""
+    floor = Floor("--io", "uring", "--keys", "200", "--nodes", str(nodes), "--value-size", "1500", "--multi", "200")
+    if not floor.alive():
+        return
+    items = [(b"k%019d" % n, b"%03d" % n * 500) for n in range(200)]
+    steps = [(b"set %s 0 0 1500\r\n%s\r\n" % item, b"STORED\r\n") for item in items[:100]]
+    steps += [(b"*3\r\n$3\r\nSET\r\n$20\r\n%s\r\n$1500\r\n%s\r\n" % item, b"+OK\r\n") for item in items[100:]]
+    steps += [(b"*2\r\n$3\r\nGET\r\n$20\r\n%s\r\n" % key, b"$1500\r\n%s\r\n" % value) for key, value in items]
+    steps += [(b"get", b""), *((b" " + key, b"VALUE %s 0 1500\r\n%s\r\n" % (key, value)) for key, value in items), (b"\r\n", b"END\r\n")]
+    steps += [(b"*201\r\n$4\r\nMGET\r\n", b"*200\r\n"), *((b"$20\r\n%s\r\n" % key, b"$1500\r\n%s\r\n" % value) for key, value in items)]
+    requests, replies = map(b"".join, zip(*steps))
+    try:
+        with socket.create_connection(("127.0.0.1", floor.port), PATIENCE) as client:
+            client.sendall(requests)
+            check(f"a floor of {nodes} returns what was set", client.makefile("rb").read(len(replies)) == replies)
+        c = counters(run(floor.port, "-v", 1500, "-k", 200, "-d", 9, "-R", "1:1", "-n", 3000))
+        check("many clients are served", c.get("hits", 0) + c.get("set_requests", 0) == 3000, c)
+    finally:
+        floor.stop()
+
+
 def over_tls():
     """Servers that the authority has certified are loaded, others not."""
     with tempfile.TemporaryDirectory() as folder:
@@ -204,6 +226,8 @@ wrong_options()
 strange_error()
 against_floor("epoll")
 against_floor("uring")
+floor_with_items(1)
+floor_with_items(3)
 over_tls()
 sharded()
 with Server("-m", "64", "-t", "1") as cache:
