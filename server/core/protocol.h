@@ -86,8 +86,8 @@ struct protocol_ops {
 	bool (*is_key_reply)(
 	    struct slice key, bool ends, size_t size, size_t at, struct slice bytes);
 
-	/* For a command without CMD_KEYS whose runs are forwarded like multi-gets: executes it for KEY
-	 * on the inner connection C. Such a protocol has PLAN_KEYS, but no IS_KEY_REPLY. */
+	/* Executes KEY_OP for KEY on the inner connection C. NULL if there is no KEY_OP. Otherwise
+	 * the protocol also has PLAN_KEYS, but needs no IS_KEY_REPLY. */
 	void (*run_key)(struct conn *c, struct store_key *key);
 
 	/* Executes STEP of a transaction (server/txn/txn.h) on the inner connection C, and replies.
@@ -119,6 +119,7 @@ struct protocol_ops {
 	void (*free_session)(struct conn *c);
 
 	uint32_t frame_version; /* the lowest with which a peer can execute its commands */
+	uint16_t key_op;        /* a read without CMD_KEYS that is forwarded in batches */
 	struct slice trailer;   /* the bytes that follow a value */
 	uint8_t latency;        /* enum latency_protocol of forwarded commands */
 	bool keeps_login;       /* a failed login does not end the previous one */

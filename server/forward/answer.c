@@ -227,7 +227,7 @@ forward_on_keys(struct link *l, const struct frame *frame)
 	struct slice head;
 	struct conn *v;
 
-	if (!keys_body_read(frame->body, &keys))
+	if (!keys_body_read(link_worker(l), frame->body, &keys))
 		return false;
 	v = inner_of(l, command_rows[keys.op].protocol);
 	if (refuses_all(l, frame))

@@ -71,8 +71,8 @@ void remainders_free(struct link *l);
 
 /* The body of a KEYS frame. */
 struct keys_body {
-	uint16_t op;     /* enum opcode, with CMD_KEYS, or OP_RESP_GET */
-	uint8_t dialect; /* for OP_RESP_GET */
+	uint16_t op;     /* enum opcode, with CMD_KEYS, or a protocol_ops.key_op */
+	uint8_t dialect; /* for a key_op */
 	bool ends;
 	bool unlink; /* the keys are removed, and nothing is answered */
 	uint16_t count;
@@ -89,7 +89,7 @@ char *keys_body_write(char *p, const struct keys_body *keys);
 unsigned keys_body_count(struct slice bytes);
 
 /* False where BYTES are no such body. */
-bool keys_body_read(struct slice bytes, struct keys_body *keys);
+bool keys_body_read(const struct worker *w, struct slice bytes, struct keys_body *keys);
 
 /* Takes the next key off KEYS; there is one. */
 struct slice keys_body_next(struct keys_body *keys);

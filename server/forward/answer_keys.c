@@ -8,14 +8,13 @@
  * own; nothing for a key of a multi-get that is not there. A frame may also ask to remove its keys; the answers are
  * empty then.
  *
- * With KEYS_RESP (since FRAME_VERSION_REDIS), each key is the stored name for one Redis GET. The first
- * byte is then the client's dialect, because Redis opcodes never leave the process.
+ * Since FRAME_VERSION_REDIS, the highest three bits of FLAGS may be an enum protocol. Each key then
+ * stands for that protocol's key_op, such as Redis' GET, and OP is the client's dialect.
  */
 #include <endian.h>
 #include <string.h>
 
 #include "base/assert.h"
-#include "proto/resp/table.h"
 #include "server/command/await.h"
 #include "server/command/command.h"
 #include "server/core/protocol.h"
@@ -23,7 +22,9 @@
 #include "server/forward/impl.h"
 #include "server/forward/route.h"
 
-enum { KEYS_ENDS = 1, KEYS_UNLINK = 2, KEYS_RESP = 4 };
+enum { KEYS_ENDS = 1, KEYS_UNLINK = 2 };
+
+#define KEYS_PROTOCOL_SHIFT 5u
 
 /* ---------------------------------------------------------------- the body of a frame */
 
@@ -32,11 +33,14 @@ keys_body_write(char *p, const struct keys_body *keys)
 {
 	uint16_t count = htole16(keys->count);
 	uint32_t exptime = htole32((uint32_t)keys->exptime);
-	const bool is_resp = keys->op == OP_RESP_GET;
+	unsigned flags = (keys->ends ? KEYS_ENDS : 0) | (keys->unlink ? KEYS_UNLINK : 0);
 
-	p[0] = (char)(is_resp ? keys->dialect : keys->op);
-	p[1] = (char)((keys->ends ? KEYS_ENDS : 0) | (keys->unlink ? KEYS_UNLINK : 0) |
-	    (is_resp ? KEYS_RESP : 0));
+	p[0] = (char)keys->op;
+	if (!(command_infos[keys->op].flags & CMD_KEYS)) {
+		p[0] = (char)keys->dialect;
+		flags |= (unsigned)command_rows[keys->op].protocol << KEYS_PROTOCOL_SHIFT;
+	}
+	p[1] = (char)flags;
 	memcpy(p + 2, &count, sizeof(count));
 	memcpy(p + 4, &exptime, sizeof(exptime));
 	return p + KEYS_HEAD;
@@ -66,8 +70,24 @@ keys_body_count(struct slice bytes)
 	return le16toh(count);
 }
 
+/* Interprets the first byte of a body, which is in KEYS->op. False if there is no such command. */
+static bool
+resolve_op(const struct worker *w, unsigned protocol, struct keys_body *keys)
+{
+	const struct protocol_ops *ops;
+
+	if (protocol == 0)
+		return keys->op < OP_COUNT && (command_infos[keys->op].flags & CMD_KEYS);
+	ops = protocol < PROTOCOLS ? w->server->protocols[protocol] : NULL;
+	if (ops == NULL || ops->run_key == NULL)
+		return false;
+	keys->dialect = (uint8_t)keys->op;
+	keys->op = ops->key_op;
+	return true;
+}
+
 bool
-keys_body_read(struct slice bytes, struct keys_body *keys)
+keys_body_read(const struct worker *w, struct slice bytes, struct keys_body *keys)
 {
 	uint32_t exptime;
 	unsigned flags;
@@ -84,14 +104,8 @@ keys_body_read(struct slice bytes, struct keys_body *keys)
 	    .exptime = (int32_t)le32toh(exptime),
 	    .keys = slice_of(bytes.ptr + KEYS_HEAD, bytes.len - KEYS_HEAD),
 	};
-	if (flags & KEYS_RESP) {
-		keys->dialect = (uint8_t)keys->op;
-		keys->op = OP_RESP_GET;
-	} else if (keys->op >= OP_COUNT || !(command_infos[keys->op].flags & CMD_KEYS)) {
-		return false;
-	}
-	return keys->count > 0 && keys->count <= WORKER_BATCH &&
-	    keys_whole(keys->keys, keys->count);
+	return resolve_op(w, flags >> KEYS_PROTOCOL_SHIFT, keys) && keys->count > 0 &&
+	    keys->count <= WORKER_BATCH && keys_whole(keys->keys, keys->count);
 }
 
 struct slice

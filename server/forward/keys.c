@@ -420,7 +420,7 @@ keys_again(struct forward *f)
 	struct segment *slot = NULL;
 	struct keys_body asked;
 
-	if (!keys_body_read(slice_of(r->body, r->size), &asked))
+	if (!keys_body_read(c->worker, slice_of(r->body, r->size), &asked))
 		panic("a request is not what it was");
 	rewind_index(r);
 	outq_slot_weigh(&c->out, f->slot, forward_weight(c));

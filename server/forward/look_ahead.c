@@ -45,11 +45,11 @@ add_command(struct guesses *g, const struct worker *w, const struct frame *frame
 }
 
 static void
-add_keys(struct guesses *g, const struct frame *frame)
+add_keys(struct guesses *g, const struct worker *w, const struct frame *frame)
 {
 	struct keys_body keys;
 
-	if (keys_body_count(frame->body) > FEW_KEYS || !keys_body_read(frame->body, &keys))
+	if (keys_body_count(frame->body) > FEW_KEYS || !keys_body_read(w, frame->body, &keys))
 		return;
 	while (keys.keys.len > 0 && g->count < WORKER_BATCH)
 		add(g, keys_body_next(&keys), 0);
@@ -68,7 +68,7 @@ forward_look_ahead(struct link *l, struct slice input)
 		if (frame.type == FRAME_COMMAND)
 			add_command(&g, w, &frame);
 		else if (frame.type == FRAME_KEYS)
-			add_keys(&g, &frame);
+			add_keys(&g, w, &frame);
 	}
 	if (g.count < 2)
 		return input.len;

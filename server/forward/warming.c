@@ -63,7 +63,7 @@ ask_for_keys(struct worker *w, struct warm_wait *wait, struct slice body)
 	struct keys_body keys;
 	unsigned needs = WARM_DROP;
 
-	if (!keys_body_read(body, &keys))
+	if (!keys_body_read(w, body, &keys))
 		return;
 	if (!keys.unlink)
 		needs = keys_only_read(keys.op) ? WARM_FETCH : WARM_FETCH | WARM_DROP;

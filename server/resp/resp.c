@@ -252,6 +252,7 @@ static const struct protocol_ops resp_protocol = {
     .reject = reject,
     .fast_path = resp_fast_path,
     .plan_keys = resp_plan_keys,
+    .key_op = OP_RESP_GET,
     .run_key = resp_run_key,
     .incomplete = incomplete,
     .run = resp_run,

@@ -229,3 +229,15 @@ Test(batched, a_batch_waits_for_a_lock_in_order_and_counts_once)
 	cr_assert_eq(w->counters.get_hits, 3);
 	cr_assert_eq(resp_tally_command(w, OP_RESP_GET)->calls, 3);
 }
+
+Test(batched, the_first_key_of_a_text_multi_get_travels_with_the_others)
+{
+	char first[64], second[64];
+
+	start(0);
+	append(
+	    &asked, "get %s %s\r\n", talk_key_of(t, 1, "a", first), talk_key_of(t, 1, "b", second));
+	send_all();
+	cr_assert_null(LIST_NEXT(LIST_FIRST(&s->c->forwards), entry));
+	HEAR(s, "END\r\n");
+}
