@@ -155,7 +155,10 @@ reply_binary_head(char *p, const struct binary_request *request, const struct bi
 	    htobe64(reply->cas),
 	};
 
-	memcpy(p, words, sizeof(words));
+	/* One copy of all three would go through the stack. */
+	memcpy(p, &words[0], 8);
+	memcpy(p + 8, &words[1], 8);
+	memcpy(p + 16, &words[2], 8);
 	return p + sizeof(words);
 }
 

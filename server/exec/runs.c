@@ -95,8 +95,7 @@ static ALWAYS_INLINE char *
 mg_hit(char *p, const struct worker *w, struct slice key, const struct store_view *view)
 {
 	if (!mg_asks_value(key)) {
-		struct store_view copy =
-		    *view; /* the compiler sees through what no call can reach */
+		struct store_view copy = view_told(view);
 
 		return mg_hit_flags(p, w, key, &copy);
 	}
