@@ -1,5 +1,6 @@
 /* bench/floor_answer.c: bytes to constants; see floor.h. */
 #include <arpa/inet.h>
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
