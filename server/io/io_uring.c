@@ -65,6 +65,8 @@
 /* How often a stopping worker looks whether more has arrived. */
 #define DRAIN_ROUNDS 64u
 
+#define NAP_SLACK_US 100u /* by which a wait may end late */
+
 enum operation {
 	URING_RECEIVE,
 	URING_SEND,
@@ -83,9 +85,8 @@ struct uring_loop {
 	struct uring_ring ring;
 	bool waking, sweeping; /* under way: the poll of w->wake_fd, the timeout of the sweep */
 	bool sweeps;           /* as worker_sweeps */
-	unsigned naps;         /* timeouts under way that end a wait early, */
-	uint32_t nap_us;       /* how long the last of them was, */
-	struct __kernel_timespec nap; /* and the same until it is submitted */
+	uint64_t nap_end;      /* when the next timer of set_nap expires; 0 = none is known */
+	struct __kernel_timespec nap; /* its duration, until it is submitted */
 	struct __kernel_timespec alarm;
 	unsigned piece_count;
 	struct iovec pieces[PIECES_TOTAL];
@@ -527,7 +528,7 @@ on_completion(struct worker *w, const struct io_uring_cqe *cqe)
 		on_poll(c, cqe);
 		break;
 	case URING_NAP:
-		((struct uring_loop *)w->loop)->naps--;
+		((struct uring_loop *)w->loop)->nap_end = 0;
 		break;
 	case URING_CANCEL: /* there was nothing left to cancel */
 	case URING_MASK:
@@ -563,23 +564,19 @@ uring_alarm(struct worker *w, uint32_t ms)
 	return uring_prep_timer(take_sqe(loop), &loop->alarm, URING_ALARM);
 }
 
-/* Has the next wait, or the one behind it, end after about MICROSECONDS. A timer costs as much as many requests, so one that
- * is under way will do for all turns until it ends. */
+/* Ends the next wait after about MICROSECONDS, or earlier. A timer costs as much as many requests,
+ * so all turns with the same deadline share one. */
 static void
 set_nap(struct uring_loop *loop, uint32_t microseconds)
 {
-	struct io_uring_sqe *sqe;
+	const uint64_t end = monotonic_us() + microseconds;
 
 	ASSERT(microseconds > 0 && microseconds < 1000000);
-	if (loop->naps > 0 && microseconds >= loop->nap_us / 2)
-		return;
-	if ((sqe = take_sqe(loop)) == NULL)
+	if (loop->nap_end != 0 && loop->nap_end <= end + NAP_SLACK_US)
 		return;
 	loop->nap = (struct __kernel_timespec){.tv_nsec = (long long)microseconds * 1000};
-	io_uring_prep_timeout(sqe, &loop->nap, 0, 0);
-	io_uring_sqe_set_data64(sqe, URING_NAP);
-	loop->nap_us = microseconds;
-	loop->naps++;
+	if (uring_prep_timer(take_sqe(loop), &loop->nap, URING_NAP))
+		loop->nap_end = end;
 }
 
 static void
