@@ -319,9 +319,16 @@ class Health(unittest.TestCase):
             status, out, err = ringctl(cluster.nodes[0].port, "status", "--check")
             self.assertEqual(status, 4, err)
             self.assertRegex(out, r"(?m)^n1 is down \(Connection refused\) since \d{4}-\d\d-\d\d \d\d:\d\d:\d\d \(\d+ s\)$")
-            status, out, err = ringctl(cluster.nodes[0].port, "--json", "status")
-            self.assertEqual(status, 0, err)
-            trouble, = json.loads(out)["troubles"]
+            troubles = []
+
+            def has_settled():
+                """During the failover, the other nodes can have transient troubles too."""
+                status, out, err = ringctl(cluster.nodes[0].port, "--json", "status")
+                self.assertEqual(status, 0, err)
+                troubles[:] = json.loads(out)["troubles"]
+                return len(troubles) <= 1
+            testlib.wait_for(has_settled, lambda: "one trouble instead of %r" % troubles)
+            trouble, = troubles
             self.assertEqual((trouble["node"], trouble["status"]), ("n1", 4))
             self.assertTrue(before - 2 <= trouble["since"] <= time.time() + 2, trouble)
             status, out, err = run("-s", str(cluster.nodes[0].port), "wait", "--timeout=1")
