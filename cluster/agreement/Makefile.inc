@@ -14,6 +14,7 @@ cluster_agreement_libagreement_a_SOURCES = \
 	cluster/agreement/outage.c cluster/agreement/outage.h \
 	cluster/agreement/positions.c cluster/agreement/positions.h \
 	cluster/agreement/proposer.c cluster/agreement/proposer.h \
+	cluster/agreement/read_lease.c cluster/agreement/read_lease.h \
 	cluster/agreement/registry.h \
 	cluster/agreement/rules.h \
 	cluster/agreement/serve.c cluster/agreement/serve.h \
@@ -24,6 +25,7 @@ cluster_agreement_libagreement_a_SOURCES = \
 	cluster/agreement/voter.c cluster/agreement/voter.h \
 	cluster/agreement/wishes.c \
 	cluster/agreement/tbl/authority_has.h \
+	cluster/agreement/tbl/read_rules.h \
 	cluster/agreement/tbl/rules.h \
 	cluster/agreement/tbl/vote_messages.h
 EXTRA_DIST += cluster/agreement/README.md

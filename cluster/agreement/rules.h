@@ -14,8 +14,9 @@
 enum agreement_rule {
 #define AGREEMENT_RULE(symbol, text) RULE_##symbol,
 #include "cluster/agreement/tbl/rules.h"
+	RULES, /* those of read leases follow; they have a search of their own */
+#include "cluster/agreement/tbl/read_rules.h"
 #undef AGREEMENT_RULE
-	RULES
 };
 extern uint64_t rules_left_out; /* a bit for each rule */
 #define RULE(symbol) ((rules_left_out >> RULE_##symbol & 1) == 0)

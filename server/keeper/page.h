@@ -54,6 +54,7 @@ struct keeper_page {
 	/* The workers write these. */
 	_Alignas(64) uint32_t threads;  /* atomic: that there are */
 	uint32_t guarded;               /* atomic: that hold their guard */
+	uint64_t read_until;            /* atomic: see server/link/read_limit.h */
 	uint64_t beats[KEEPER_THREADS]; /* atomic */
 	pthread_mutex_t guards[KEEPER_THREADS];
 };
