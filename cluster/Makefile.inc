@@ -15,6 +15,7 @@ cluster_libcluster_a_SOURCES = \
 	cluster/logfile.c cluster/logfile.h \
 	cluster/md5_lanes.c cluster/md5_lanes.h \
 	cluster/moves.c cluster/moves.h \
+	cluster/near_wire.c cluster/near_wire.h \
 	cluster/next_topology.c \
 	cluster/node_list.c cluster/node_list.h \
 	cluster/object_digest.c cluster/object_digest.h \
