@@ -160,6 +160,8 @@ forward(struct conn *c, const struct command_call *call, unsigned node)
 			.op = cmd->op, .exptime = cmd->exptime, .ends = !call->more_keys});
 	else if (unlikely(call->bytes.len > COMMAND_HEAD_MAX))
 		forward_long(c, call, node);
+	else if (unlikely(c->worker->near != NULL) && routes->execute_cached(c, call, node))
+		return;
 	else if (may_forward(c, cmd))
 		routes->forward(c, cmd->key, node, call->bytes,
 		    &(struct forward_how){command_reply_to(cmd), command_only_reads(cmd)});

@@ -25,6 +25,10 @@ struct key_runs {
 	/* One of the above, by OWN. It also writes the size of each reply to SIZES. */
 	unsigned (*reads_sized)(struct conn *c, unsigned form, const struct store_key *keys,
 	    unsigned n, uint32_t *sizes, bool own);
+
+	/* Answers with VIEW, a string in the near cache. */
+	void (*read_copy)(struct conn *c, unsigned form, const struct store_key *key,
+	    const struct store_view *view);
 };
 
 /* What is done with each key. */

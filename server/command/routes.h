@@ -69,6 +69,13 @@ struct command_routes {
 	unsigned (*split)(
 	    struct conn *c, struct store_key *keys, unsigned n, const struct key_plan *plan);
 
+	/* With worker.near: answers CALL from a cached copy. False: the caller forwards it to NODE. */
+	bool (*execute_cached)(struct conn *c, const struct command_call *call, unsigned node);
+
+	/* With worker.near: answers a read of the fast path from a cached copy, or forwards it. */
+	void (*read_cached)(struct conn *c, struct store_key *key, unsigned node,
+	    struct slice bytes, const struct forward_how *how, const struct key_plan *plan);
+
 	/* Whether a write of KEY would reach too few replicas. */
 	bool (*lacks_replicas)(struct worker *w, const struct store_key *key);
 

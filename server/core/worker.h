@@ -114,6 +114,8 @@ struct worker {
 	 * replies do not show this work, so it ends a turn or a transaction's slice too. */
 	uint64_t effort;
 
+	struct near_worker *near; /* server/near; NULL: this node keeps no cached copies */
+
 	struct program_worker *programs; /* server/resp/program; NULL until its first use */
 
 	LIST_HEAD(, object_upload) object_uploads; /* server/resp/types/object/pieces.c */

@@ -261,4 +261,17 @@ answer_one(struct conn *c, const struct store_key *key, const struct read_kind *
 	return true;
 }
 
+/* key_runs.read_copy. */
+static ALWAYS_INLINE void
+answer_copy(struct conn *c, const struct store_key *key, const struct read_kind *kind,
+    const struct store_view *view)
+{
+	struct worker *w = c->worker;
+	char *p = outq_reserve(&c->out, &w->source, kind->room + key->len + view->size);
+
+	if (likely(p != NULL))
+		outq_commit(&c->out, kind->hit(p, w, slice_of(key->data, key->len), view));
+	note_reads(c, key, 1, 0);
+}
+
 #endif

@@ -5,6 +5,19 @@
 #include "server/command/keys.h"
 #include "server/exec/step.h"
 
+/* routed_forward on a node with a near cache. */
+static __attribute__((noinline)) void
+read_cached(struct conn *c, enum read_form form, unsigned i, struct slice input, int node,
+    const struct forward_how *how)
+{
+	const struct key_plan plan = {.op = how->reply_to.op, .runs = &exec_key_runs, .form = form};
+	struct worker *w = c->worker;
+	const size_t begin = i > 0 ? w->ends[i - 1] : 0;
+
+	command_routes(w)->read_cached(c, &w->keys[i], (unsigned)node,
+	    slice_of(input.ptr + begin, w->ends[i] - begin), how, &plan);
+}
+
 static __attribute__((noinline)) unsigned
 routed_others(struct conn *c, enum read_form form, unsigned n, struct slice input)
 {
@@ -27,7 +40,9 @@ routed_others(struct conn *c, enum read_form form, unsigned n, struct slice inpu
 			return i;
 		if (node != ROUTE_LOCAL && form == READ_BINARY)
 			how.reply_to.binary = plain_binary_request(slice_of(key->data, key->len));
-		if (node != ROUTE_LOCAL)
+		if (node != ROUTE_LOCAL && unlikely(w->near != NULL) && !c->inner)
+			read_cached(c, form, i, input, node, &how);
+		else if (node != ROUTE_LOCAL)
 			routed_forward(c, i, input, node, &how);
 		if (unlikely(conn_full(c)))
 			return i + 1;

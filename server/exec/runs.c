@@ -210,7 +210,24 @@ exec_reads_sized(struct conn *c, enum read_form form, const struct store_key *ke
 				: answer(c, keys, n, &kind_get, sizes, false);
 }
 
-const struct key_runs exec_key_runs = {exec_reads, exec_read_one, exec_reads_own, exec_reads_sized};
+static void
+exec_read_copy(
+    struct conn *c, enum read_form form, const struct store_key *key, const struct store_view *view)
+{
+	if (likely(form == READ_GET)) {
+		answer_copy(c, key, &kind_get, view);
+	} else if (form == READ_KEY) {
+		answer_copy(c, key, &kind_key, view);
+	} else if (form == READ_BINARY) {
+		answer_copy(c, key, &kind_binary, view);
+	} else {
+		answer_copy(c, key, &kind_mg, view);
+		counter_add(c->worker, cmd_meta, 1);
+	}
+}
+
+const struct key_runs exec_key_runs = {
+    exec_reads, exec_read_one, exec_reads_own, exec_reads_sized, exec_read_copy};
 
 /* ---------------------------------------------------------------- sets */
 

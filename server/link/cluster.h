@@ -28,6 +28,7 @@ struct forward_worker;
 struct link_hooks;
 struct link_set;
 struct membership_thread;
+struct near;
 struct recovery;
 struct replicate;
 struct replicate_worker;
@@ -70,6 +71,7 @@ struct cluster {
 	uint64_t lease;                   /* nanoseconds; set even if automatic failover is off */
 	struct membership_thread *thread; /* the cluster's thread; NULL in tests that have none */
 	struct replicate *replicate;
+	struct near *near;           /* NULL: this node keeps no cached copies */
 	struct discovery *discovery; /* what clients are told of the nodes */
 	struct keeper keeper;        /* its page is NULL where there is none */
 

@@ -136,8 +136,19 @@ runs_read_one(struct conn *c, unsigned form UNUSED, const struct store_key *key)
 	return get_here(c, key);
 }
 
+/* A hit is the same in both versions of RESP. */
+static void
+runs_read_copy(struct conn *c, unsigned form UNUSED, const struct store_key *key,
+    const struct store_view *view)
+{
+	const uint64_t begun = latency_ticks();
+
+	answer_copy(c, key, &kind_2, view);
+	note_run(c, OP_RESP_GET, 1, begun);
+}
+
 static const struct key_runs get_runs = {
-    runs_reads, runs_read_one, runs_reads_own, runs_reads_sized};
+    runs_reads, runs_read_one, runs_reads_own, runs_reads_sized, runs_read_copy};
 
 /* An inner connection gets its session from its first parsed command. */
 void

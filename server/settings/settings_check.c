@@ -112,11 +112,12 @@ check_cluster(const struct settings *s, char *error)
 {
 	static const enum setting_id ids[] = {SETTING_node, SETTING_secret, SETTING_cluster_id,
 	    SETTING_ring, SETTING_ring_points, SETTING_hash_tags, SETTING_replicas,
-	    SETTING_read_replicas, SETTING_min_replicas, SETTING_sync_replicas,
-	    SETTING_replication_backlog, SETTING_refill_rate, SETTING_peer_timeout,
-	    SETTING_failover_wait, SETTING_replace_after, SETTING_failover, SETTING_witness,
-	    SETTING_minority, SETTING_authority, SETTING_authority_ca, SETTING_authority_cert,
-	    SETTING_authority_key, SETTING_authority_login, SETTING_zone, SETTING_watch_secret};
+	    SETTING_read_replicas, SETTING_hot_keys, SETTING_hot_keys_rate, SETTING_hot_keys_memory,
+	    SETTING_min_replicas, SETTING_sync_replicas, SETTING_replication_backlog,
+	    SETTING_refill_rate, SETTING_peer_timeout, SETTING_failover_wait, SETTING_replace_after,
+	    SETTING_failover, SETTING_witness, SETTING_minority, SETTING_authority,
+	    SETTING_authority_ca, SETTING_authority_cert, SETTING_authority_key,
+	    SETTING_authority_login, SETTING_zone, SETTING_watch_secret};
 
 	const char *option = s->join != NULL ? "join" : "peers";
 
