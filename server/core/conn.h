@@ -141,6 +141,7 @@ struct conn {
 			bool input_ended : 1;   /* core: the client has stopped sending */
 			bool input_counted : 1; /* core: see input_budget.h */
 			bool blocked : 1;       /* see conn_is_blocked */
+			bool tracked : 1;       /* see conn_is_tracked */
 			uint8_t lingers;        /* core: seconds for which it may yet drop input */
 		};
 	};
@@ -283,6 +284,14 @@ static inline bool
 conn_is_blocked(const struct conn *c)
 {
 	return c->session != NULL && c->blocked;
+}
+
+/* Whether C has CLIENT TRACKING on. Its reads must follow their interests on the link to the primary,
+ * so they use no cached copy, no read of another client and no --read-replicas. */
+static inline bool
+conn_is_tracked(const struct conn *c)
+{
+	return c->session != NULL && c->tracked;
 }
 
 /* Whether C wants input although its output is full, or it lingers: see input_budget.h. */

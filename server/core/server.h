@@ -163,6 +163,11 @@ struct warm_hooks {
 	bool (*drain)(struct worker *w, unsigned round);
 };
 
+/* All atomic. server/resp/tracking writes them; see tbl/stats_pubsub.h in server/stats. */
+struct client_tracking_stats {
+	uint64_t clients, keys, prefixes, invalidations, resets, evictions, closed_slow;
+};
+
 /* But for the atomic fields nothing here changes while there are workers. */
 struct server {
 	/* The owner sets these. They outlive the server. */
@@ -230,6 +235,7 @@ struct server {
 	uint32_t stream_block; /* atomic: Redis' stream-node-max-entries; 0 = the default */
 
 	struct commit_stats commits;
+	struct client_tracking_stats client_tracking;
 
 	struct health health; /* has its own lock */
 };

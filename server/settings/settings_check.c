@@ -35,6 +35,21 @@ check_journal(const struct settings *s, char *error)
 }
 
 static bool
+check_redis_version(const struct settings *s, char *error)
+{
+	const char *p = s->redis_version;
+
+	for (unsigned part = 0; p != NULL && part < 3; part++) {
+		const size_t digits = strspn(p, "0123456789");
+
+		if (digits == 0 || digits > 3 || p[digits] != (part < 2 ? '.' : '\0'))
+			return fail(error, "--redis-version requires three numbers, such as 7.4.0");
+		p += digits + 1;
+	}
+	return true;
+}
+
+static bool
 check_notifications(const struct settings *s, char *error)
 {
 	uint32_t flags;
@@ -181,7 +196,8 @@ settings_check(struct settings *s, char *error)
 	if (!check_sizes(s, error) || !check_authentication(s, error) || !check_cluster(s, error) ||
 	    !check_journal(s, error))
 		return false;
-	if (!check_warming(s, error) || !check_notifications(s, error))
+	if (!check_warming(s, error) ||
+	    !check_notifications(s, error) && check_redis_version(s, error))
 		return false;
 	if (s->hot_lru_pct + s->warm_lru_pct > 80)
 		return fail(error, "hot_lru_pct + warm_lru_pct cannot be more than 80%% combined");

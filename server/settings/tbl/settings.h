@@ -425,6 +425,12 @@ SETTING(notify_keyspace_events, STRING, OWN, ACTS, 0, "notify-keyspace-events", 
 SETTING(subscriber_buffer, SIZE, OWN, LIVE, 0, "subscriber-buffer", 32 << 20, 64 << 10, 256 * MIB,
     "megabytes", "subscriber_buffer", NULL,
     "disconnect a Redis subscriber that has more unread messages than this")
+SETTING(tracking_keys, U32, OWN, LIVE, 0, "tracking-table-max-keys", 1000000, 1, 1000000000, "keys",
+    NULL, NULL,
+    "remember at most this many keys for Redis clients with CLIENT TRACKING, and invalidate the oldest beyond that. "
+    "A key counts once for each client, and takes about 150 bytes outside -m")
+SETTING(redis_version, STRING, OWN, ACTS, 0, "redis-version", NULL, 0, 0, "version", NULL, NULL,
+    "report this Redis version in HELLO and INFO. It changes no command; the client-side caches of redis-py and Jedis require 7.4.0 (default: 7.2.4)")
 SETTING(scripts, BOOL, OWN, LIVE, 0, "scripts", false, 0, 0, "", "scripts", NULL,
     "let Redis clients run Lua scripts (EVAL). With --users, a user also needs the permission script")
 SETTING(script_timeout, U32, OWN, LIVE, 0, "script-timeout", 5000, 1, 3600000, "milliseconds",
