@@ -39,6 +39,9 @@ bool store_flush_prefix(
 uint64_t store_flush_prefix_now(
     struct store *st, unsigned database, struct slice prefix, enum store_origin origin);
 
+/* Whether store_flush_prefix would change anything. */
+bool store_flush_mark_is_news(struct store *st, const struct store_flush_mark *mark);
+
 /* Whether a mark for DATABASE and PREFIX would stay within STORE_FLUSH_MARKS_MAX. There is always
  * room for a whole database. */
 bool store_has_room_for_mark(const struct store *st, unsigned database, struct slice prefix);

@@ -128,6 +128,19 @@ store_flushed_ever(const struct store *st)
 }
 
 bool
+store_flush_mark_is_news(struct store *st, const struct store_flush_mark *mark)
+{
+	const struct flush_mark *m;
+	bool is_news;
+
+	flush_marks_lock(st);
+	m = find(st, mark->database, mark->prefix);
+	is_news = !is_known(st, m, mark);
+	lock_release(&st->marks->lock);
+	return is_news;
+}
+
+bool
 store_has_room_for_mark(const struct store *st, unsigned database, struct slice prefix)
 {
 	return load_relaxed(&st->marks->held.total) < STORE_FLUSH_MARKS_MAX || prefix.len == 0 ||
@@ -247,6 +260,14 @@ activate(struct store *st, struct flush_mark *m, uint64_t seqno) REQUIRES(st->ma
 	make_pages_due(st);
 }
 
+/* M is the present mark for the same prefix, or NULL. */
+static bool
+is_known(const struct store *st, const struct flush_mark *m, const struct store_flush_mark *mark)
+    REQUIRES(st->marks->lock)
+{
+	return mark->seqno <= st->flush_seqno || (m != NULL && mark->seqno <= m->seqno);
+}
+
 enum outcome { MARK_SET, MARK_KNOWN, MARK_NO_ROOM };
 
 /* Observers hear of the mark before it takes effect. So whoever finds an item dead, and then waits
@@ -260,7 +281,7 @@ set(struct store *st, const struct store_flush_mark *mark, enum store_origin ori
 	ASSERT(mark->seqno <= STORE_SEQNO_MAX && mark->database < KEY_DATABASES &&
 	    mark->prefix.len <= STORE_PREFIX_MAX);
 	m = find(st, mark->database, mark->prefix);
-	if (mark->seqno <= st->flush_seqno || (m != NULL && mark->seqno <= m->seqno))
+	if (is_known(st, m, mark))
 		return MARK_KNOWN;
 	if (m == NULL && (m = enter(st, mark)) == NULL)
 		return MARK_NO_ROOM;
