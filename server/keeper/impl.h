@@ -40,6 +40,9 @@ struct keeper_process {
 	uint64_t ended; /* since when it has none of its threads; 0 = it lives */
 	int status;     /* its exit status, where it is a child */
 
+	bool stopping;     /* it has ended or is fenced, and the report waits for its read leases */
+	uint64_t reported; /* when the voters were last told so */
+
 	/* The authority outside of the cluster (registry.c); NULL = none. */
 	struct etcd *etcd;
 	enum authority_has has; /* as the log has told last */
@@ -70,6 +73,9 @@ void keeper_write_page(struct keeper_process *k);
 
 /* No thread of the server is left: the others hear it for a moment, then this process ends. */
 void keeper_server_ended(struct keeper_process *k);
+
+/* Whether that moment is over. */
+bool keeper_is_done(const struct keeper_process *k, uint64_t now);
 
 /* ---------------------------------------------------------------- pace.c */
 

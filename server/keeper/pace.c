@@ -21,8 +21,9 @@ only_renews_lease(const struct keeper_process *k, uint64_t now)
 	for (unsigned i = 0; i < map->voter_count; i++)
 		if (map->voters[i].node == k->options->node)
 			return false;
-	return k->ended == 0 && k->follow == NULL && a->release == NULL && a->asked != 0 &&
-	    now - a->since > k->options->lease && agreement_until(a, map_epoch(map)) > now;
+	return k->ended == 0 && !k->stopping && k->follow == NULL && a->release == NULL &&
+	    a->asked != 0 && now - a->since > k->options->lease &&
+	    agreement_until(a, map_epoch(map)) > now;
 }
 
 bool

@@ -16,6 +16,7 @@
 #include "base/log.h"
 #include "base/probes.h"
 #include "cluster/agreement/ballots.h"
+#include "cluster/agreement/read_lease.h"
 #include "cluster/agreement/stall.h"
 #include "cluster/compat_state.h"
 #include "server/core/lease.h"
@@ -23,6 +24,9 @@
 
 /* The others are told for so many nanoseconds that the server has ended. */
 #define LAST_WORDS UINT64_C(100000000)
+
+/* The same after a report that has waited for read leases. A successor may be starting already. */
+#define LATE_WORDS UINT64_C(30000000)
 
 /* The keeper waits for a write for this fraction of a lease, which lets no lease expire. */
 #define DISK_WAIT_PART 4u
@@ -95,7 +99,8 @@ keeper_write_page(struct keeper_process *k)
 		uint64_t epoch = leases[i]->map == NULL ? 0 : map_epoch(leases[i]->map);
 
 		if (epoch > 0)
-			write_lease(k->page, epoch, k->ended != 0 ? 0 : lease_end(a, epoch));
+			write_lease(
+			    k->page, epoch, k->ended != 0 || k->stopping ? 0 : lease_end(a, epoch));
 	}
 	store_relaxed(&k->page->rule,
 	    a->lease.map->voter_count > 0                ? KEEPER_VOTES
@@ -304,14 +309,50 @@ keeper_take_message(struct keeper_process *k, const struct keeper_message *m, in
 	topology_free(&t);
 }
 
+/* Voters take the report as the end of the node's lease, so it waits until no holder serves the
+ * server's copies. A fenced server goes on as another incarnation. */
+static void
+report_stop(struct keeper_process *k, uint64_t now)
+{
+	uint64_t incarnation = 0;
+
+	if (!k->stopping || !read_lease_lets_go(load_relaxed(&k->page->read_until), now))
+		return;
+	k->stopping = false;
+	k->reported = now;
+	if (k->ended == 0) {
+		ASSERT(getrandom(&incarnation, sizeof(incarnation), 0) ==
+		    (ssize_t)sizeof(incarnation));
+		incarnation = compat_sign(incarnation) | MAP_PROCESS;
+	}
+	agreement_gone(&k->agreement, incarnation, now);
+}
+
+static void
+revoke_lease(struct keeper_process *k, uint64_t now)
+{
+	k->stopping = true;
+	for (unsigned i = 0; i < KEEPER_LEASES; i++)
+		store_release(&k->page->leases[i].until, 0);
+	/* Pairs with read_limit_reserve. */
+	fence_all(&k->page->read_until);
+	report_stop(k, now);
+}
+
+bool
+keeper_is_done(const struct keeper_process *k, uint64_t now)
+{
+	return k->ended != 0 && !k->stopping && now - k->ended > LAST_WORDS &&
+	    now - k->reported > LATE_WORDS;
+}
+
 void
 keeper_server_ended(struct keeper_process *k)
 {
 	if (k->ended != 0)
 		return;
 	k->ended = answer_clock();
-	keeper_write_page(k);
-	agreement_gone(&k->agreement, 0, k->ended);
+	revoke_lease(k, k->ended);
 }
 
 static void
@@ -391,7 +432,7 @@ longest_stand(struct keeper_process *k, uint64_t now, uint64_t *still)
 static void
 watch_server(struct keeper_process *k, uint64_t now)
 {
-	uint64_t incarnation, stood, still = 0;
+	uint64_t stood, still = 0;
 
 	if (now - k->checked > k->options->lease / 4)
 		memset(k->beaten, 0, sizeof(k->beaten));
@@ -407,10 +448,7 @@ watch_server(struct keeper_process *k, uint64_t now)
 	if (k->fenced || stood < k->options->lease || now - k->excused < k->options->lease)
 		return;
 	k->fenced = true;
-	for (unsigned i = 0; i < KEEPER_LEASES; i++)
-		store_release(&k->page->leases[i].until, 0);
-	ASSERT(getrandom(&incarnation, sizeof(incarnation), 0) == (ssize_t)sizeof(incarnation));
-	agreement_gone(&k->agreement, compat_sign(incarnation) | MAP_PROCESS, now);
+	revoke_lease(k, now);
 	log_warn("this node was paused for %llu ms; its keys fail over to other nodes",
 	    (unsigned long long)stood / 1000000);
 }
@@ -434,6 +472,7 @@ keeper_tick(struct keeper_process *k, uint64_t now)
 		watch_server(k, now);
 		watch_disk(k, now);
 	}
+	report_stop(k, now);
 	agreement_tick(&k->agreement, now);
 	tell_follow(k);
 	keeper_write_page(k);
@@ -449,7 +488,7 @@ on_tick(evutil_socket_t fd, short what, void *keeper)
 
 	(void)fd;
 	(void)what;
-	if (k->ended != 0 && k->child == 0 && now - k->ended > LAST_WORDS) {
+	if (k->child == 0 && keeper_is_done(k, now)) {
 		(void)event_base_loopbreak(k->base);
 		return;
 	}

@@ -7,7 +7,6 @@
 #include "t/membership/whole_wrap.h"
 
 /* As in server/keeper/process.c. */
-#define LAST_WORDS (100 * MILLISECOND)
 
 /* Mail gets through for this long after the opposite direction is blocked. */
 #define UNACKNOWLEDGED (400 * MILLISECOND)
@@ -210,6 +209,6 @@ whole_keeper_run(struct whole_node *n)
 	n->keeper_tick.due = world->now + n->keeper_tick.period;
 	keeper_tick(k, whole_clock(n));
 	(void)keeper_pace(k);
-	if (k->ended != 0 && whole_clock(n) - k->ended > LAST_WORDS)
+	if (keeper_is_done(k, whole_clock(n)))
 		whole_keeper_end(n);
 }
