@@ -50,6 +50,7 @@ struct cluster_downgrade {
 	uint64_t epoch, cursor; /* it begins again in a new epoch */
 	uint32_t done;          /* atomic: the last DROPPING state whose walk has ended */
 	uint64_t deleted;       /* atomic */
+	uint64_t barrier;       /* the number of its grant_barrier */
 };
 
 /* What the workers share of pub/sub between nodes: see server/fanout/. */
