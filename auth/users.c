@@ -371,6 +371,32 @@ users_anybody(const struct users *users)
 	return users_find(users, SLICE_LITERAL(USER_ANYBODY));
 }
 
+struct user *
+user_copy(const struct user *user)
+{
+	size_t size = sizeof(*user) + user->name.len;
+	struct slice *prefixes;
+	struct user *copy;
+	char *p;
+
+	for (unsigned i = 0; i < user->prefix_count; i++)
+		size += sizeof(*prefixes) + user->prefixes[i].len;
+	if ((copy = malloc(size)) == NULL)
+		return NULL;
+	prefixes = (void *)(copy + 1);
+	p = (char *)(prefixes + user->prefix_count);
+	*copy = (struct user){.name = {p, user->name.len},
+	    .groups = user->groups,
+	    .prefix_count = user->prefix_count,
+	    .prefixes = prefixes};
+	p = mempcpy(p, user->name.ptr, user->name.len);
+	for (unsigned i = 0; i < user->prefix_count; i++) {
+		prefixes[i] = slice_of(p, user->prefixes[i].len);
+		p = mempcpy(p, user->prefixes[i].ptr, prefixes[i].len);
+	}
+	return copy;
+}
+
 bool
 user_has_key(const struct user *user, struct slice key)
 {

@@ -47,6 +47,7 @@ struct user {
 	struct slice hash; /* see password.h; empty: no password fits */
 	unsigned groups;   /* bits of enum user_group */
 	unsigned line;     /* of the file */
+	bool via_sidecar;  /* nobody else that this node trusts has authorized its commands */
 	unsigned prefix_count;
 	const struct slice *prefixes; /* NULL: all keys */
 };
@@ -87,6 +88,9 @@ const char *user_group_name(unsigned groups);
 
 /* Returns the key prefix that WORD specifies: "user:*" means "user:", and "*" the empty prefix. */
 struct slice key_prefix_of(struct slice word);
+
+/* Returns a copy of USER, without the hash, in one block from malloc. NULL if memory is out. */
+struct user *user_copy(const struct user *user);
 
 /* Whether USER may touch KEY at all. */
 bool user_has_key(const struct user *user, struct slice key);

@@ -10,8 +10,11 @@
 
 #include "base/assert.h"
 #include "cluster/frame.h"
+#include "cluster/sidecar_secret.h"
 
 #define MAGIC "ringpeer"
+
+static const char knows_sidecars[] = {'s', 'i', 'd', 'e'};
 
 struct wire_hello {
 	unsigned char cluster[TOPOLOGY_CLUSTER_ID];
@@ -67,16 +70,19 @@ proof(const struct handshake *h, const char *label, const unsigned char *more, s
 {
 	unsigned char text[32 + sizeof(h->transcript) + HANDSHAKE_HELLO];
 	size_t len = strlen(label) + 1;
+	char derived[SIDECAR_SECRET_LEN];
+	const struct slice key = h->for_sidecar ? slice_of(derived, sizeof(derived)) : h->secret;
 	unsigned size = 0;
 
+	if (h->for_sidecar && !sidecar_secret_derive(h->secret, derived))
+		return false;
 	ASSERT(len <= 32 && n <= HANDSHAKE_HELLO);
 	memcpy(text, label, len);
 	memcpy(text + len, h->transcript, h->transcript_len);
 	len += h->transcript_len;
 	if (n > 0)
 		memcpy(text + len, more, n);
-	return HMAC(EVP_sha256(), h->secret.ptr, (int)h->secret.len, text, len + n, mac, &size) !=
-	    NULL &&
+	return HMAC(EVP_sha256(), key.ptr, (int)key.len, text, len + n, mac, &size) != NULL &&
 	    size == HANDSHAKE_MAC;
 }
 
@@ -140,6 +146,8 @@ send_greet(struct handshake *h, const unsigned char *nonce)
 	    .highest = htole32(highest(h))};
 
 	memcpy(greet.nonce, nonce, HANDSHAKE_NONCE);
+	if (!h->asks)
+		memcpy(greet.nonce, knows_sidecars, sizeof(knows_sidecars));
 	memcpy(output_reserve(h, sizeof(greet)), &greet, sizeof(greet));
 	transcript_add(h, &greet, sizeof(greet));
 }
@@ -245,6 +253,10 @@ take_greet(struct handshake *h, const unsigned char *bytes)
 		fail(h, REFUSAL_PROTOCOL, false);
 		return;
 	}
+	if (h->for_sidecar && memcmp(greet.nonce, knows_sidecars, sizeof(knows_sidecars)) != 0) {
+		fail(h, REFUSAL_TOO_OLD, true);
+		return;
+	}
 	h->version = common_version(h, le32toh(greet.highest));
 	h->step = STEP_PROVE;
 	if (h->asks && !send_prove(h))
@@ -292,6 +304,8 @@ take_prove(struct handshake *h, const unsigned char *bytes)
 	enum refusal refusal;
 	bool sent;
 
+	if (!h->asks)
+		h->for_sidecar = bytes[offsetof(struct wire_hello, role)] == HANDSHAKE_SIDECAR;
 	choose_secret(h, bytes);
 	if (!proof_holds(h, h->asks ? "answerer" : "asker", bytes, HANDSHAKE_HELLO,
 		bytes + HANDSHAKE_HELLO, REFUSAL_SECRET, &refusal)) {
@@ -340,6 +354,7 @@ handshake_begin(struct handshake *h, const unsigned char *nonce)
 	h->by_them = false;
 	h->transcript_len = h->out_len = 0;
 	h->step = STEP_GREET;
+	h->for_sidecar = h->asks && h->mine.role == HANDSHAKE_SIDECAR;
 	h->mine.refusal = REFUSAL_NONE;
 	send_greet(h, nonce);
 }

@@ -25,6 +25,10 @@
  * label of its step and the transcript: all messages so far, those of the asker and of the answerer. Two more HMACs
  * over the transcript make the keys of the frames, one for each direction.
  *
+ * If the asker's role is HANDSHAKE_SIDECAR, and only then, the key is the sidecar secret
+ * (sidecar_secret.h). An older node would close the connection as for a wrong secret, so an answerer
+ * that knows sidecars says so in the first four bytes of its nonce.
+ *
  * Pure: bytes in, bytes out, no socket and no clock; the caller brings the nonce. All messages have fixed lengths.
  */
 #ifndef CLUSTER_HANDSHAKE_H
@@ -54,7 +58,7 @@ enum refusal {
 	REFUSALS
 };
 
-enum handshake_role { HANDSHAKE_PEER, HANDSHAKE_OPERATOR };
+enum handshake_role { HANDSHAKE_PEER, HANDSHAKE_OPERATOR, HANDSHAKE_SIDECAR };
 
 /* What a node says of itself. */
 struct hello {
@@ -104,6 +108,7 @@ struct handshake {
 	unsigned char transcript[2 * HANDSHAKE_GREET + 2 * HANDSHAKE_PROVE];
 	size_t transcript_len;
 	unsigned step;
+	bool for_sidecar;
 	unsigned char out[HANDSHAKE_GREET + HANDSHAKE_PROVE]; /* not yet sent */
 	size_t out_len;
 };

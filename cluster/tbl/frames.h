@@ -40,3 +40,4 @@ FRAME(FLUSH_MARKS, "flush marks, or a step of their sweep: see server/forward/ma
 FRAME(WAKE, "a message about a blocked client (server/txn/wake/impl.h)")
 FRAME(NEAR, "messages about cached copies: see cluster/near_wire.h")
 FRAME(TRACKING, "a message of CLIENT TRACKING (server/resp/tracking/wire.c)")
+FRAME(SIDECAR, "a message between a sidecar and a node (server/link/sidecar.h)")

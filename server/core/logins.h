@@ -106,6 +106,9 @@ void logins_turn(struct worker *w);
  * not asked. */
 const struct user *conn_user(const struct conn *c);
 
+/* The name under which a sidecar forwards the commands of C; empty if there is none. */
+struct slice conn_user_name(const struct conn *c);
+
 /* Whether C's client has yet to authenticate. */
 bool conn_is_stranger(const struct conn *c);
 

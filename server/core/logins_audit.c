@@ -30,7 +30,8 @@ conn_may_log_in(const struct conn *c)
 {
 	const struct user *user = conn_user(c);
 
-	return !c->authenticated && (user == NULL || slice_is(user->name, USER_ANYBODY));
+	return !c->authenticated && !c->inner &&
+	    (user == NULL || slice_is(user->name, USER_ANYBODY));
 }
 
 bool

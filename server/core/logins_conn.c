@@ -20,6 +20,16 @@ conn_user(const struct conn *c)
 	return has_place(c) || c->inner ? conn_front(c)->user : NULL;
 }
 
+struct slice
+conn_user_name(const struct conn *c)
+{
+	const struct user *user = conn_user(c);
+
+	if (user != NULL)
+		return user->name;
+	return slice_of_string(c->from != NULL && c->from->user != NULL ? c->from->user : "");
+}
+
 bool
 conn_is_stranger(const struct conn *c)
 {

@@ -10,5 +10,6 @@ server_link_liblink_a_SOURCES = \
 	server/link/output.c \
 	server/link/port.c server/link/port.h \
 	server/link/read_limit.c server/link/read_limit.h \
+	server/link/sidecar.c server/link/sidecar.h \
 	server/link/write_tracking.c server/link/write_tracking.h
 EXTRA_DIST += server/link/README.md

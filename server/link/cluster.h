@@ -62,6 +62,20 @@ struct fanout_node {
 	uint64_t version; /* atomic: raised with each change of ANNOUNCERS */
 };
 
+/* See server/sidecar. All fields are atomic. */
+struct sidecar_state {
+	/* On a node. */
+	uint32_t count, links; /* of the sidecars that are attached */
+	uint32_t secret_drops; /* how often the node has stopped accepting a secret */
+	uint64_t violations;   /* links that were closed for a frame that sidecars must not send */
+
+	/* On a sidecar. */
+	bool has_topology;  /* until then, cluster.topology only lists the nodes of --join */
+	bool is_manual;     /* the cluster has no automatic failover */
+	uint32_t reachable; /* nodes that answer worker 0 */
+	uint32_t agreeing;  /* those of them that have this topology or a later one */
+};
+
 /* One for the process: server->cluster. */
 struct cluster {
 	/* Set before there are workers, constant from then on. */
@@ -120,6 +134,7 @@ struct cluster {
 	 * and of one whose release is unknown; 0 = none. See server/membership/compat.h. */
 	uint64_t old_member, unknown_member;
 	struct cluster_downgrade downgrade;
+	struct sidecar_state sidecars;
 
 	uint32_t unserved_points; /* atomic: see server/membership/coverage.h */
 
@@ -199,6 +214,7 @@ struct cluster_worker {
 	struct forward_worker *forward;
 	struct fanout_worker *fanout;
 	struct txn_worker *txn;
+	const void *proved_users; /* on a sidecar: worker.users when it last sent the proofs */
 	struct replicate_worker *replicate;
 	bool acked; /* replicate sets it when a peer acknowledges writes; forward clears it */
 	LIST_HEAD(, waiter) waiters; /* see server/replicate/wait.h */

@@ -71,6 +71,9 @@ struct link {
 	struct replica_session *session;
 	uint32_t waiters;
 	struct announcer *announcer;
+	struct attachment *attachment;
+
+	struct link_users *users; /* of this connection; see sidecar.c */
 };
 
 /* A worker's links: w->cluster->links. */

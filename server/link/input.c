@@ -87,20 +87,20 @@ link_on_topology(struct link *l, const struct frame *frame)
 }
 
 /* The other node has the epoch THEIRS, and this one another. Sends the newer topology or asks for it, once for each
- * pair of epochs. */
+ * pair of epochs. A sidecar only asks, and is never asked. */
 static void
 exchange_topologies(struct link *l, uint64_t theirs)
 {
 	uint64_t ours = topology_epoch(l->worker->cluster->topology);
 
 	ASSERT(ours != theirs);
-	if (l->epoch_ours == ours && l->epoch_theirs == theirs)
+	if (l->role == HANDSHAKE_SIDECAR || (l->epoch_ours == ours && l->epoch_theirs == theirs))
 		return;
 	l->epoch_ours = ours;
 	l->epoch_theirs = theirs;
 	if (theirs > ours)
 		(void)link_write(l, FRAME_TOPOLOGY, 0, 0, SLICE_LITERAL(""));
-	else
+	else if (!l->worker->server->settings->sidecar)
 		send_topology(l, theirs);
 }
 
@@ -122,7 +122,8 @@ link_dispatch(struct link *l, const struct frame *frame)
 	link_handler *handler;
 
 	ASSERT(frame->type < FRAME_TYPES);
-	handler = hooks_of(l)->frames[frame->type];
+	handler = l->role == HANDSHAKE_SIDECAR ? hooks_of(l)->from_sidecar
+					       : hooks_of(l)->frames[frame->type];
 	l->epoch_heard = frame->epoch;
 	l->worker->cluster->work_frames +=
 	    frame->type != FRAME_PING && frame->type != FRAME_PONG && frame->type != FRAME_STATS;

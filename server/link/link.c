@@ -202,6 +202,7 @@ link_free(struct link *l)
 		TAILQ_REMOVE(&l->worker->cluster->links->dirty, l, flush);
 	LIST_REMOVE(l, entry);
 	free(l->calls);
+	free(l->users);
 	free(l);
 }
 
@@ -248,6 +249,8 @@ link_begin(struct link *l, struct link_start *start)
 	l->silence = 0;
 	l->silent = l->probed = false;
 	l->retired = 0;
+	free(l->users);
+	l->users = NULL;
 	l->generation++;
 	c->link = l;
 	conn_set_state(c, CONN_LINK);
@@ -284,10 +287,10 @@ break_replaced(const struct link_list *incoming, const struct link *by)
 {
 	struct link *l;
 
-	if (by->role != HANDSHAKE_PEER || by->outgoing)
+	if (by->role == HANDSHAKE_OPERATOR || by->outgoing)
 		return;
 	LIST_FOREACH(l, incoming, entry)
-		if (l != by && l->role == HANDSHAKE_PEER && l->node_id == by->node_id &&
+		if (l != by && l->role == by->role && l->node_id == by->node_id &&
 		    l->their_worker == by->their_worker)
 			link_break(l, "replaced by a new link");
 }

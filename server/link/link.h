@@ -59,6 +59,9 @@ typedef bool link_handler(struct link *l, const struct frame *frame);
 struct link_hooks {
 	link_handler *frames[FRAME_TYPES]; /* by type; NULL: such a frame breaks the protocol */
 
+	/* Takes all frames from sidecars, in place of FRAMES. */
+	link_handler *from_sidecar;
+
 	/* INPUT begins with a request, and more follows. May prefetch for some of its frames. Returns how
 	 * many bytes follow those. May be NULL. */
 	size_t (*look_ahead)(struct link *l, struct slice input);

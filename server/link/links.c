@@ -267,15 +267,15 @@ links_announce_exit(struct worker *w, bool (*understands)(struct link *l))
 
 	store_relaxed(&w->cluster->cluster->closing, true);
 	LIST_FOREACH(l, &w->cluster->links->incoming, entry) {
-		if (!link_up(l) || l->role != HANDSHAKE_PEER)
+		if (!link_up(l) || l->role == HANDSHAKE_OPERATOR)
 			continue;
 		if (l->retired == 0) {
 			(void)link_write(l, FRAME_PONG, FRAME_CLOSING, 0, SLICE_LITERAL(""));
 			l->retired = now;
 		}
 		open |= now - l->retired < CLOSE_WAIT &&
-		    (understands(l) || now - l->retired < CLOSE_IDLE ||
-			now - l->heard < CLOSE_IDLE);
+		    (l->role == HANDSHAKE_SIDECAR || understands(l) ||
+			now - l->retired < CLOSE_IDLE || now - l->heard < CLOSE_IDLE);
 	}
 	return open;
 }

@@ -329,6 +329,9 @@ SETTING(peers, LIST, OWN, ACTS, 0, "peers", NULL, 0, 0, "nodes", "peers", NULL,
 SETTING(join, LIST, OWN, ACTS, 0, "join", NULL, 0, 0, "nodes", "join", NULL,
     "join a running cluster through any of these nodes, given as host[:port][/peer-port]. With --peers, bootstrap a cluster of those "
     "peers, or join it if it already runs without this node")
+SETTING(sidecar, BOOL, OWN, ACTS, 0, "sidecar", false, 0, 0, "", "sidecar", NULL,
+    "run beside an application as a local cache for the cluster in --join. A sidecar is not a member: it forwards writes, and caches "
+    "what its clients read within -m. It defaults to -l 127.0.0.1 and -t 1. \"ringctl sidecar-secret\" prints its --secret")
 SETTING(node, STRING, OWN, ACTS, 0, "node", NULL, 0, 0, "name", "node", NULL,
     "this node's name or host:port in --peers (default: the entry that matches a listening address and port)")
 SETTING(zone, STRING, OWN, ACTS, 0, "zone", NULL, 0, 0, "name", "zone", NULL,

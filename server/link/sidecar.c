@@ -1,0 +1,229 @@
+/* server/link/sidecar.c: see sidecar.h.
+ *
+ * A proof is the HMAC of the link's frame key under the user's password hash, so it is of no use on
+ * another link. The node keeps the proofs, and checks one again when that user's hash has changed.
+ */
+#include "server/link/sidecar.h"
+
+#include <endian.h>
+#include <openssl/crypto.h>
+#include <openssl/hmac.h>
+#include <stdlib.h>
+
+#include "auth/password.h"
+#include "base/buffer.h"
+#include "base/key_name.h"
+#include "base/log.h"
+#include "server/core/logins.h"
+#include "server/link/impl.h"
+#include "server/settings/settings.h"
+
+struct user_name {
+	uint8_t len;
+	char bytes[USER_TEXT_MAX];
+};
+
+struct user_proof {
+	struct user_name name;
+	unsigned char mac[HANDSHAKE_MAC];
+	char hash[PASSWORD_HASH_MAX]; /* with which MAC was last compared */
+	bool holds;
+};
+
+struct link_users {
+	struct user_name actor;
+	unsigned count;
+	struct user_proof proofs[];
+};
+
+static struct slice
+name_of(const struct user_name *name)
+{
+	return slice_of(name->bytes, name->len);
+}
+
+static bool
+set_name(struct user_name *name, struct slice bytes)
+{
+	if (bytes.len > USER_TEXT_MAX)
+		return false;
+	name->len = (uint8_t)bytes.len;
+	bytes_copy(name->bytes, bytes.ptr, bytes.len);
+	return true;
+}
+
+/* A user without a password has no proof. */
+static bool
+make_proof(const struct user *user, uint64_t link_key, unsigned char mac[HANDSHAKE_MAC])
+{
+	const uint64_t key = htole64(link_key);
+
+	return user->hash.len > 0 &&
+	    HMAC(EVP_sha256(), user->hash.ptr, (int)user->hash.len, (const unsigned char *)&key,
+		sizeof(key), mac, NULL) != NULL;
+}
+
+static bool
+set_actor(struct link *l, struct slice name)
+{
+	if (l->users == NULL)
+		l->users = calloc(1, sizeof(*l->users));
+	return l->users != NULL && set_name(&l->users->actor, name);
+}
+
+struct slice
+link_actor(const struct link *l)
+{
+	return l->users != NULL ? name_of(&l->users->actor) : SLICE_LITERAL("");
+}
+
+/* ---------------------------------------------------------------- at a node */
+
+static bool
+proof_holds(const struct link *l, struct user_proof *proof, const struct user *user)
+{
+	unsigned char mac[HANDSHAKE_MAC];
+	char from[ENDPOINT_TEXT_MAX];
+
+	if (slice_is(user->hash, proof->hash))
+		return proof->holds;
+	if (user->hash.len >= sizeof(proof->hash) || !make_proof(user, l->in.key, mac))
+		return false;
+	*(char *)mempcpy(proof->hash, user->hash.ptr, user->hash.len) = '\0';
+	proof->holds = CRYPTO_memcmp(mac, proof->mac, sizeof(mac)) == 0;
+	if (proof->holds || l->conn == NULL)
+		return proof->holds;
+	endpoint_text(&l->conn->endpoint, from);
+	log_warn("the sidecar at %s has a different password hash for the user %.*s; copy that "
+		 "user's line from this node's --users file",
+	    from, (int)user->name.len, user->name.ptr);
+	return false;
+}
+
+const struct user *
+link_user(const struct link *l, struct slice name)
+{
+	static const struct user nobody = {.name = {"(unproved)", 10}};
+	const struct user_list *list = l->worker->users;
+	const struct user *user;
+
+	if (l->role != HANDSHAKE_SIDECAR || !l->worker->server->auth_required)
+		return NULL;
+	if (list == NULL)
+		return &nobody;
+	if (name.len == 0 || slice_is(name, USER_ANYBODY))
+		return (user = users_anybody(&list->users)) != NULL ? user : &nobody;
+	user = users_find(&list->users, name);
+	for (unsigned i = 0; user != NULL && l->users != NULL && i < l->users->count; i++)
+		if (slice_equal(name_of(&l->users->proofs[i].name), name))
+			return proof_holds(l, &l->users->proofs[i], user) ? user : &nobody;
+	return &nobody;
+}
+
+bool
+link_permits(const struct link *l, struct slice name, unsigned permissions, struct slice key)
+{
+	const struct user *user = link_user(l, name);
+
+	return user == NULL ||
+	    (user_has(user, permissions) && user_has_key(user, key_name_parse(key).head));
+}
+
+static bool
+take_proof(struct slice *body, struct user_proof *proof)
+{
+	struct slice name, mac;
+
+	if (!slice_take_counted(body, &name) || !slice_take_counted(body, &mac) ||
+	    mac.len != sizeof(proof->mac))
+		return false;
+	memcpy(proof->mac, mac.ptr, mac.len);
+	return set_name(&proof->name, name);
+}
+
+bool
+link_on_users(struct link *l, const struct frame *frame)
+{
+	struct slice body = frame->body;
+	struct link_users *users;
+	struct user_proof proof;
+	unsigned count = 0;
+
+	for (struct slice rest = body; rest.len > 0; count++)
+		if (count == SIDECAR_USERS_MAX || !take_proof(&rest, &proof))
+			return false;
+	if ((users = calloc(1, sizeof(*users) + count * sizeof(proof))) == NULL)
+		return false;
+	(void)set_name(&users->actor, link_actor(l));
+	while (users->count < count)
+		(void)take_proof(&body, &users->proofs[users->count++]);
+	free(l->users);
+	l->users = users;
+	return true;
+}
+
+bool
+link_on_actor(struct link *l, const struct frame *frame)
+{
+	return set_actor(l, frame->body);
+}
+
+void
+links_visit_sidecars(struct worker *w, void (*visit)(struct link *l))
+{
+	struct link *l;
+
+	ASSERT(worker_is_own(w));
+	LIST_FOREACH(l, &w->cluster->links->incoming, entry)
+		if (l->role == HANDSHAKE_SIDECAR && link_up(l))
+			visit(l);
+}
+
+bool
+link_is_first(const struct link *l)
+{
+	return l->their_worker == 0;
+}
+
+struct attachment **
+link_attachment(struct link *l)
+{
+	return &l->attachment;
+}
+
+/* ---------------------------------------------------------------- at a sidecar */
+
+void
+link_prove_users(struct link *l)
+{
+	const struct user_list *list = l->worker->users;
+	unsigned char mac[HANDSHAKE_MAC];
+	struct buffer body = {0};
+
+	ASSERT(l->outgoing && link_up(l));
+	if (list == NULL)
+		return;
+	for (unsigned i = 0; i < list->users.count && i < SIDECAR_USERS_MAX; i++) {
+		if (!make_proof(&list->users.list[i], l->out.key, mac))
+			continue;
+		buffer_append_counted(&body, list->users.list[i].name);
+		buffer_append_counted(&body, slice_of((const char *)mac, sizeof(mac)));
+	}
+	if (body.failed || !link_write(l, FRAME_SIDECAR, SIDECAR_USERS, 0, buffer_bytes(&body)))
+		link_break(l, "no buffer space to send the users");
+	buffer_fini(&body);
+}
+
+/* If the name cannot be sent, no later frame may leave under the previous name. */
+void
+link_act_for(struct link *l, const struct conn *c)
+{
+	struct slice name;
+
+	if (l->worker->users == NULL || !l->worker->server->settings->sidecar || !link_up(l))
+		return;
+	name = conn_user_name(c);
+	if (!slice_equal(name, link_actor(l)) &&
+	    !(set_actor(l, name) && link_write(l, FRAME_SIDECAR, SIDECAR_AS, 0, name)))
+		link_break(l, "no buffer space to send a user's name");
+}

@@ -1,0 +1,71 @@
+/* server/link/sidecar.h: the links between a sidecar and a node: their SIDECAR frames, and the users
+ * for whom the sidecar may act.
+ *
+ * A node trusts no permission that a sidecar claims. It looks each name up in its own users, and
+ * accepts the name only if the sidecar has proved on this link that it has the same password hash.
+ * The worker that owns the link calls all functions.
+ */
+#ifndef SERVER_LINK_SIDECAR_H
+#define SERVER_LINK_SIDECAR_H
+
+#include "auth/users.h"
+#include "server/link/link.h"
+
+/* The flags of a SIDECAR frame. Numbers and counted bytes are those of base/buffer.h. */
+enum sidecar_message {
+	/* From a sidecar. */
+	SIDECAR_USERS, /* for each user, counted: its name, and its proof */
+	SIDECAR_AS,    /* the name of the user of the frames that follow */
+	SIDECAR_PIECE, /* the first bytes of the next request */
+
+	/* Its requests. The REPLY is in RESP. */
+	SIDECAR_RUN,       /* dialect, then a Redis command */
+	SIDECAR_FLUSH,     /* by mark, database, delay, slices, then the prefix */
+	SIDECAR_SUBSCRIBE, /* feed, then topics (server/fanout/wire.h) with a count of 1 or 0 */
+
+	/* In both directions. The id is a feed: the messages for one subscriber. */
+	SIDECAR_FEED_END,
+
+	/* From a node. */
+	SIDECAR_FEED,   /* the feed's next bytes. Each message is counted, and has its kind, its
+			 * counted pattern and channel, and its payload */
+	SIDECAR_STATUS, /* topology digest, whether failover is automatic, then the shared settings */
+};
+
+#define SIDECAR_USERS_MAX 256u
+
+/* ---------------------------------------------------------------- at a node */
+
+/* Returns this node's user for NAME, which is empty for a client that has not logged in. An unknown
+ * or unproved name gives a user without permissions. NULL means that all is permitted: L is not from
+ * a sidecar, or the node has no users. The result is valid until the handler returns. */
+const struct user *link_user(const struct link *l, struct slice name);
+
+/* Whether that user has the PERMISSIONS for the key with the stored name KEY, or for all keys that
+ * begin with KEY. */
+bool link_permits(const struct link *l, struct slice name, unsigned permissions, struct slice key);
+
+/* The name in the last SIDECAR_AS of L. */
+struct slice link_actor(const struct link *l);
+
+/* The handlers of SIDECAR_USERS and SIDECAR_AS. */
+link_handler link_on_users, link_on_actor;
+
+/* Calls VISIT for each link of W that is up and comes from a sidecar. */
+void links_visit_sidecars(struct worker *w, void (*visit)(struct link *l));
+
+/* Whether the other end of the incoming link L is the first worker of its process. */
+bool link_is_first(const struct link *l);
+
+/* A place for server/sidecar, like link_context. */
+struct attachment **link_attachment(struct link *l);
+
+/* ---------------------------------------------------------------- at a sidecar */
+
+/* Sends the proofs for the worker's users. */
+void link_prove_users(struct link *l);
+
+/* The next frames on L are for the client of C. Does nothing unless this is a sidecar with users. */
+void link_act_for(struct link *l, const struct conn *c);
+
+#endif
