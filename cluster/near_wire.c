@@ -16,6 +16,7 @@ static const uint8_t fields_of[NEAR_KINDS] = {
     [NEAR_RENEW] = ASKED | READS,
     [NEAR_ACK] = NUMBER,
     [NEAR_DROP] = KEY,
+    [NEAR_HEAT] = KEY,
     [NEAR_COPY] = ASKED | ITEM | KEY,
     [NEAR_REFUSED] = ASKED | WHY | KEY,
     [NEAR_LEASE] = ASKED | LENGTH,
@@ -29,7 +30,7 @@ near_wire_size(const struct near_message *m)
 	const unsigned has = fields_of[m->kind];
 
 	return 1 + 8 * (size_t)__builtin_popcount(has & (ASKED | NUMBER | LENGTH)) +
-	    (has & READS ? 16u : 0u) + (has & ITEM ? 26 + m->value.len : 0) +
+	    (has & READS ? 16u : 0u) + (has & ITEM ? 28 + m->value.len : 0) +
 	    (has & WHY ? 1u : 0u) + (has & KEY ? 1 + m->key.len : 0) +
 	    (has & USER ? 1 + m->user.len : 0);
 }
@@ -68,7 +69,7 @@ near_wire_put(char *p, const struct near_message *m)
 		p = put_number(put_number(p, m->hits, 8), m->misses, 8);
 	if (has & ITEM) {
 		p = put_number(put_number(p, m->version, 8), m->ttl_ms, 8);
-		p = put_number(p, m->flags, 4);
+		p = put_number(put_number(p, m->flags, 4), m->ms, 2);
 		*p++ = (char)m->type;
 		*p++ = (char)m->marks;
 	}
@@ -129,6 +130,7 @@ take_fields(struct reader *r, unsigned has, struct near_message *m)
 		m->version = take_number(r, 8);
 		m->ttl_ms = take_number(r, 8);
 		m->flags = (uint32_t)take_number(r, 4);
+		m->ms = (uint16_t)take_number(r, 2);
 		m->type = (uint8_t)take_number(r, 1);
 		m->marks = (uint8_t)take_number(r, 1);
 	}

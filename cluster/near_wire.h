@@ -7,12 +7,13 @@
  *
  *	from the holder                      from the primary
  *	NAME    key (the holder's name)
- *	FETCH   asked_at, key, user          COPY     asked_at, version, ttl_ms, flags, type, marks,
- *	                                              key, value
+ *	FETCH   asked_at, key, user          COPY     asked_at, version, ttl_ms, flags, ms, type,
+ *	                                              marks, key, value
  *	                                     REFUSED  asked_at, why, key
  *	RENEW   asked_at, hits, misses       LEASE    asked_at, length
  *	ACK     number                       INVALIDATE  number, key
  *	DROP    key                          RESET       number
+ *	HEAT    key (clients read its copy)
  *
  * Each FETCH and each RENEW gets one answer, in order. Numbers never fall, and several messages of one
  * frame may share one. An ACK covers all messages up to its number, so it is sent after the whole
@@ -38,6 +39,7 @@ enum near_kind {
 	NEAR_RENEW,
 	NEAR_ACK,
 	NEAR_DROP,
+	NEAR_HEAT,
 	NEAR_COPY,
 	NEAR_REFUSED,
 	NEAR_LEASE,
@@ -68,6 +70,7 @@ struct near_message {
 	uint64_t version;      /* the CAS token */
 	uint64_t ttl_ms;       /* the item lives at least so long after ASKED_AT; 0 = for ever */
 	uint32_t flags;        /* the client's */
+	uint16_t ms;           /* as in struct store_view */
 	uint8_t type;          /* enum store_type; the receiver checks it */
 	uint8_t marks;         /* 0 or STORE_TAGGED */
 	uint8_t why;           /* enum near_refusal */
