@@ -17,6 +17,7 @@ slab_libslab_a_SOURCES = \
 	slab/keylock.c slab/keylock.h \
 	slab/keyspace.h \
 	slab/large.c slab/large.h \
+	slab/loan.h \
 	slab/look.h \
 	slab/maintenance.c slab/maintenance.h \
 	slab/miniature.c slab/miniature.h \

@@ -7,6 +7,7 @@
 #include "slab/expire.h"
 #include "slab/ghost.h"
 #include "slab/hot.h"
+#include "slab/loan.h"
 #include "slab/queue.h"
 #include "slab/release.h"
 #include "slab/tail.h"
@@ -77,7 +78,7 @@ item_count_lfu(const struct store *st, struct item *it)
 unsigned
 store_view_class(const struct store *st, const struct store_view *view)
 {
-	return queue_class(st, view->item)->id;
+	return view->item != NULL ? queue_class(st, view->item)->id : 0; /* a loan has no class */
 }
 
 uint64_t
@@ -237,12 +238,25 @@ read_locked(struct store *st, const struct store_key *key, unsigned how,
 	return true;
 }
 
+_Thread_local const struct store_loan *store_lent;
+
+static __attribute__((noinline)) bool
+read_lent(struct stripe *s, unsigned how, struct store_view *view)
+{
+	*view = store_lent->view;
+	view->how = HOW_SOUND;
+	view->stripe = s;
+	return !is_hidden(view, how);
+}
+
 bool
 store_read_begin(
     struct store *st, const struct store_key *key, unsigned how, struct store_view *view)
 {
 	struct stripe *s = stripe_of(st, key->hash);
 
+	if (store_is_lent(key))
+		return read_lent(s, how, view);
 	for (;;) {
 		uint32_t sequence = load_acquire(&s->sequence);
 		struct item *it;

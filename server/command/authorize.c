@@ -21,6 +21,7 @@ groups_of_stats(struct slice line)
 	    {"cachedump", NULL, USER_DUMP},
 	    {"bigkeys", NULL, USER_DUMP},
 	    {"hotkeys", NULL, USER_DUMP},
+	    {"nearkeys", NULL, USER_DUMP},
 	    {"misses", NULL, USER_DUMP},
 	    {"slow", NULL, USER_DUMP},
 	    {"activity", NULL, USER_DUMP},

@@ -70,7 +70,33 @@ find_blocker(struct forward *f, struct forward *earlier)
 	return earlier;
 }
 
+bool
+order_has_key(struct conn *c, const struct store_key *key)
+{
+	struct forward *f;
+	struct slice other;
+
+	LIST_FOREACH(f, &c->forwards, entry) {
+		if (!(key_bits(f) >> key->hash % 64 & 1))
+			continue;
+		for (unsigned i = 0; (other = f->ops->key(f, i)).len > 0; i++)
+			if (slice_equal(other, slice_of(key->data, key->len)))
+				return true;
+	}
+	return false;
+}
+
 /* ---------------------------------------------------------------- deferring */
+
+void
+order_drain(struct conn *c)
+{
+	struct forward *f;
+
+	LIST_FOREACH(f, &c->forwards, entry)
+		if (f->state == FORWARD_ASKED)
+			outq_slot_weigh(&c->out, f->slot, FORWARD_BLOCKS);
+}
 
 bool
 order_defers(struct forward *f)

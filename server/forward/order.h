@@ -67,4 +67,10 @@ void order_fail_overtaken(struct forward *write);
  * connections execute nothing more until those are answered or sent again. */
 void order_pause(struct worker *w);
 
+/* Whether a request of C for KEY is under way. */
+bool order_has_key(struct conn *c, const struct store_key *key);
+
+/* C executes nothing more until its requests are answered. */
+void order_drain(struct conn *c);
+
 #endif

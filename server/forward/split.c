@@ -6,6 +6,7 @@
  */
 #include "server/command/routes.h"
 #include "server/forward/answer.h"
+#include "server/forward/cached.h"
 #include "server/forward/impl.h"
 #include "server/forward/kinds.h"
 #include "server/forward/readers.h"
@@ -27,8 +28,11 @@ other_reader(struct conn *c, struct store_key *key, int owner)
 
 /* ---------------------------------------------------------------- gets */
 
+/* In place of a node: the near cache. */
+enum { ROUTE_CACHED = ROUTE_LOCAL - 1 };
+
 /* Answers the first of N keys of this node; returns how many: 0 if the first is locked. */
-static unsigned
+static ALWAYS_INLINE unsigned
 answer_run(struct conn *c, struct store_key *keys, unsigned n, const struct key_plan *how)
 {
 	const unsigned done =
@@ -38,7 +42,7 @@ answer_run(struct conn *c, struct store_key *keys, unsigned n, const struct key_
 }
 
 /* Opens *SLOT for the first of N keys of another node; returns for how many the output has room. */
-static unsigned
+static ALWAYS_INLINE unsigned
 reserve_run(struct conn *c, unsigned n, size_t weight, struct segment **slot)
 {
 	while (unlikely(outq_bytes(&c->out) + (n - 1) * weight > CONN_OUTPUT_LIMIT) && n > 1 &&
@@ -60,7 +64,7 @@ answer_own(struct conn *c, const struct store_key *keys, unsigned n, const struc
 }
 
 /* Asks other nodes for those of KEYS whose bits are set in REMOTE: each node once. */
-static void
+static ALWAYS_INLINE void
 ask_nodes(struct conn *c, const struct store_key *keys, uint32_t remote, const int *nodes,
     const struct key_plan *how, struct segment *const *slots)
 {
@@ -77,10 +81,10 @@ ask_nodes(struct conn *c, const struct store_key *keys, uint32_t remote, const i
 }
 
 /* Answers up to N keys, here or at their NODES; returns how many. The CPU cannot predict a key's
- * node, so runs of keys with one node are found by bit operations. */
-static unsigned
+ * node, so runs of keys with one node are found by bit operations. CACHED may be NULL. */
+static ALWAYS_INLINE unsigned
 answer_routed(struct conn *c, struct store_key *keys, unsigned n, const int *nodes,
-    const struct key_plan *how)
+    const struct key_plan *how, const struct cached_batch *cached)
 {
 	const size_t weight = forward_weight(c);
 	struct segment *slots[WORKER_BATCH];
@@ -96,6 +100,8 @@ answer_routed(struct conn *c, struct store_key *keys, unsigned n, const int *nod
 
 		if (nodes[i] == ROUTE_LOCAL) {
 			done = answer_run(c, keys + i, run, how);
+		} else if (cached != NULL && nodes[i] == ROUTE_CACHED) {
+			done = cached_answer(cached, c, keys, i, run, how);
 		} else {
 			done = reserve_run(c, run, weight, &slots[i]);
 			if (unlikely(slots[i] == NULL))
@@ -106,6 +112,31 @@ answer_routed(struct conn *c, struct store_key *keys, unsigned n, const int *nod
 	} while (i < n && done > 0 && !conn_full(c));
 	ask_nodes(c, keys, remote, nodes, how, slots);
 	return i;
+}
+
+static void
+set_nodes(int *nodes, uint32_t mask, int node)
+{
+	for (; mask != 0; mask &= mask - 1)
+		nodes[__builtin_ctz(mask)] = node;
+}
+
+/* Answers up to N reads on a node with a near cache. NODES are their primaries. */
+static __attribute__((noinline)) unsigned
+answer_near(
+    struct conn *c, struct store_key *keys, unsigned n, int *nodes, const struct key_plan *how)
+{
+	struct cached_batch cached;
+
+	cached_begin(&cached, c, keys, nodes, n);
+	if (cached.hits == (UINT64_C(1) << n) - 1)
+		return cached_answer(&cached, c, keys, 0, n, how);
+	set_nodes(nodes, cached.hits, ROUTE_LOCAL); /* they need no reader */
+	readers_of(c, keys, n, nodes);
+	set_nodes(nodes, cached.hits, ROUTE_CACHED);
+	n = answer_routed(c, keys, n, nodes, how, &cached);
+	cached_end(&cached, c);
+	return n;
 }
 
 /* command_routes.split. */
@@ -119,9 +150,11 @@ dispatch_gets(struct conn *c, struct store_key *keys, unsigned n, const struct k
 	if (own == n || (own > 0 && conn_full(c)))
 		return own;
 	route_all(c->worker, keys + own, n - own, reads, nodes);
+	if (unlikely(c->worker->near != NULL) && reads)
+		return own + answer_near(c, keys + own, n - own, nodes, how);
 	if (reads)
 		readers_of(c, keys + own, n - own, nodes);
-	return own + answer_routed(c, keys + own, n - own, nodes, how);
+	return own + answer_routed(c, keys + own, n - own, nodes, how, NULL);
 }
 
 /* ---------------------------------------------------------------- the table */
@@ -150,6 +183,8 @@ const struct command_routes forward_routes = {
     .forward_value = relay_begin,
     .forward_unlink = keys_unlink,
     .split = dispatch_gets,
+    .execute_cached = cached_execute,
+    .read_cached = cached_read,
     .lacks_replicas = lacks_replicas,
     .refused_silently = refused_silently,
     .execute_replicated = sync_execute,

@@ -20,6 +20,7 @@
 #include "server/membership/stats.h"
 #include "server/membership/thread.h"
 #include "server/membership/votes.h"
+#include "server/near/near.h"
 #include "server/replicate/attach.h"
 #include "server/replicate/replicate.h"
 #include "server/replicate/wait.h"
@@ -43,6 +44,13 @@ on_link_up(struct link *l)
 	forward_link_up(l);
 	fanout_link_up(l);
 	wake_note_routes(link_worker(l));
+}
+
+static void
+on_link_down(struct link *l)
+{
+	near_link_down(l);
+	replicate_on_link_down(l);
 }
 
 static void
@@ -116,6 +124,12 @@ on_survey(struct link *l, const struct frame *frame)
 	return survey_on_frame(l, frame, topics);
 }
 
+static bool
+on_near(struct link *l, const struct frame *frame)
+{
+	return link_outgoing(l) && near_on_frame(l, frame);
+}
+
 static const struct link_hooks link_hooks = {
     .frames =
 	{
@@ -147,6 +161,7 @@ static const struct link_hooks link_hooks = {
 	    [FRAME_WARM] = warm_on_frame,
 	    [FRAME_TXN] = txn_on_frame,
 	    [FRAME_WAKE] = wake_on_frame,
+	    [FRAME_NEAR] = on_near,
 	    [FRAME_COMPAT] = compat_on_frame,
 	    [FRAME_SURVEY] = on_survey,
 	    [FRAME_SUBSCRIPTIONS] = fanout_on_subscriptions,
@@ -156,7 +171,7 @@ static const struct link_hooks link_hooks = {
 	},
     .look_ahead = forward_look_ahead,
     .up = on_link_up,
-    .down = replicate_on_link_down,
+    .down = on_link_down,
     .closed = on_link_closed,
     .dial = dial,
     .offer = offer,
@@ -277,6 +292,8 @@ static const struct stats_group stats_groups[] = {
     {.name = "activity", .begin = membership_activity},
     {.name = "node", .tell = membership_tell_node},
     {.name = "replication", .tell = replicate_tell_stats},
+    {.name = "near", .tell = near_tell_stats},
+    {.name = "nearkeys", .tell = near_tell_keys},
     {.name = NULL},
 };
 

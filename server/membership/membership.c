@@ -21,6 +21,7 @@
 #include "server/membership/recovery.h"
 #include "server/membership/secret.h"
 #include "server/membership/thread.h"
+#include "server/near/near.h"
 #include "server/replicate/attach.h"
 #include "server/settings/settings.h"
 #include "server/settings/settings_error.h"
@@ -94,7 +95,7 @@ bool
 membership_attach(struct cluster *cl, struct server *server, char *error)
 {
 	membership_join(cl, server);
-	if (!recovery_load(cl))
+	if (!near_start(cl) || !recovery_load(cl))
 		return fail(error, "cannot set up the cluster: out of memory");
 	publish_version_stride(cl, cl->topology);
 	store_seqno_raise(server->store, topology_epoch(cl->topology) << TOPOLOGY_EPOCH_SHIFT);
@@ -177,6 +178,7 @@ membership_free(struct cluster **cluster)
 	if (cl->thread != NULL)
 		membership_thread_free(&cl->thread);
 	recovery_free(cl);
+	near_stop(cl);
 	replicate_stop(cl);
 	votes_stop(cl);
 	t = (struct topology *)(uintptr_t)cl->topology;

@@ -19,6 +19,7 @@
 #include "server/membership/release.h"
 #include "server/membership/standing.h"
 #include "server/membership/votes.h"
+#include "server/near/near.h"
 #include "server/replicate/attach.h"
 #include "server/replicate/replicate.h"
 #include "server/replicate/wait.h"
@@ -40,6 +41,7 @@ membership_worker_init(struct worker *w)
 		cw->standing = CLUSTER_WAITS;
 	publish_take(cw);
 	publish_taken(cw);
+	near_worker_init(w);
 	return links_update(w) && forward_init(w) && txn_worker_init(w) && fanout_init(w) &&
 	    replicate_worker_start(w);
 }
@@ -51,6 +53,7 @@ membership_worker_fini(struct worker *w)
 	fanout_fini(w);
 	txn_worker_fini(w);
 	forward_fini(w);
+	near_worker_fini(w);
 	replicate_worker_stop(w);
 	links_free(w);
 	free(w->cluster);
@@ -70,6 +73,7 @@ take_topology(struct worker *w)
 	publish_take(cw);
 	idle_update(w);
 	(void)links_update(w);
+	near_on_topology(w);
 	forward_turn_begin(w);
 	filled_follow(w, before);
 	if (votes_rule(cw->cluster)) {
@@ -127,6 +131,7 @@ membership_turn_begin(struct worker *w)
 		idle_update(w);
 		links_tick(w);
 		replicate_on_tick(w);
+		near_tick(w);
 		forward_tick(w);
 		txn_tick(w);
 		wake_tick(w);
@@ -149,6 +154,8 @@ membership_turn_end(struct worker *w)
 	left = replicate_on_turn_end(w);
 	forward_turn_end(w);
 	txn_turn_end(w);
+	if (unlikely(w->near != NULL))
+		near_turn_end(w);
 	links_flush(w);
 	if (unlikely(w->commit.due))
 		commit_turn_end(w);

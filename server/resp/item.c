@@ -13,6 +13,7 @@
 #include "server/exec/watch.h"
 #include "server/push/notify.h"
 #include "server/resp/reply.h"
+#include "slab/loan.h"
 
 /* Watchers see every write and removal under memcached's name for it. */
 static const struct command as_set = {.op = OP_SET}, as_delete = {.op = OP_DELETE};
@@ -135,6 +136,13 @@ snapshot_read(struct snapshot *s, const struct target *t, unsigned how)
 {
 	struct store_entry entry;
 
+	if (store_is_lent(&t->key)) {
+		s->found = true;
+		s->seqno = 0;
+		s->view = store_value_view(&t->key, &store_lent->view);
+		s->view.size = s->view.type == STORE_STRING ? s->view.size : 0;
+		return;
+	}
 	store_enter(t->store, &t->key, &entry);
 	if (entry.found && (how & STORE_READ_COUNT))
 		store_entry_count(&entry);
@@ -160,7 +168,7 @@ snapshot_visit(const struct snapshot *s, const struct target *t, size_t offset, 
 	ASSERT(offset + len <= s->view.size);
 	worker_add_effort(t->conn->worker, len);
 	if (s->view.pin == NULL)
-		return len == 0 || visit(context, slice_of(s->copy + offset, len));
+		return len == 0 || visit(context, slice_of(s->view.value + offset, len));
 	while (len > 0 && store_pin_next(t->store, s->view.pin, &cursor, &part.ptr, &part.len)) {
 		const size_t skipped = offset < part.len ? offset : part.len;
 

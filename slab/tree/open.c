@@ -1,5 +1,6 @@
 /* slab/tree/open.c: opens and closes structures, and describes them to holders of a view. */
 #include "slab/index.h"
+#include "slab/loan.h"
 #include "slab/thread.h"
 #include "slab/tree/state.h"
 
@@ -157,6 +158,25 @@ open_locked(struct structure *s)
 	return STRUCTURE_OK;
 }
 
+static __attribute__((noinline)) enum structure_result
+open_lent(struct structure *s)
+{
+	const struct store_view view = store_value_view(s->key, &store_lent->view);
+	struct packed *p = &s->state->packed;
+
+	ASSERT(!(s->how & (STRUCTURE_WRITE | STRUCTURE_LOCK)));
+	if (!has_wanted_type(s, &view))
+		return STRUCTURE_WRONG_TYPE;
+	ASSERT(view.size <= sizeof(p->bytes));
+	memcpy(p->bytes, view.value, view.size);
+	p->len = view.size;
+	s->count = p->count = store_lent->count;
+	take_view(s, &view);
+	s->state->is_locked = false;
+	s->state->is_open = true;
+	return STRUCTURE_OK;
+}
+
 enum structure_result
 structure_open(struct structure *s, unsigned how)
 {
@@ -166,6 +186,8 @@ structure_open(struct structure *s, unsigned how)
 	ASSERT(!state->is_open);
 	state_begin(s, state);
 	s->how = (uint8_t)how;
+	if (store_is_lent(s->key))
+		return open_lent(s);
 	if ((how & STRUCTURE_WRITE) && s->tail.len != tail_len_of(s->key->data, s->key->len))
 		return STRUCTURE_INVALID;
 	state->is_locked = (how & (STRUCTURE_WRITE | STRUCTURE_LOCK)) || !open_unlocked(s);

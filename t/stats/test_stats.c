@@ -150,7 +150,7 @@ test_all_groups(void **state)
 {
 	static const char *const names[] = {"", "settings", "config", "items", "slabs", "sizes",
 	    "conns", "threads", "latency", "detail dump", "pubsub", "misses", "evictions",
-	    "hotkeys", "slow", "cluster", "activity", "node", "replication"};
+	    "hotkeys", "slow", "cluster", "activity", "node", "replication", "near", "nearkeys"};
 	static struct recorder r;
 	static struct nodes ns;
 	const struct stats_group *group = NULL;

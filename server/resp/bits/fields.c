@@ -9,6 +9,7 @@
 #include "server/exec/count.h"
 #include "server/push/notify.h"
 #include "server/resp/item.h"
+#include "slab/loan.h"
 
 #define TRIES_MAX    1000
 #define IN_PLACE_MAX 64u        /* operations under one lock */
@@ -198,6 +199,12 @@ try_once(struct fields *f)
 	struct store_entry entry;
 	struct snapshot old;
 
+	if (store_is_lent(&t->key)) {
+		snapshot_read(&old, t, 0);
+		f->type = old.view.type;
+		(void)operate_all(f, &old.view, NULL, NULL);
+		return STORE_OK;
+	}
 	notify_begin(NOTIFY_SETBIT);
 	store_enter(t->store, &t->key, &entry);
 	f->type = entry.found ? entry.view.type : STORE_STRING;
