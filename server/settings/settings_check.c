@@ -1,5 +1,7 @@
 /* server/settings/settings_check.c: rejects settings that conflict, and derives the values that depend
  * on other settings. Runs once, after all options are parsed. See settings.h. */
+#include <string.h>
+
 #include "cluster/topology.h"
 #include "server/settings/notify_flags.h"
 #include "server/settings/settings.h"
@@ -196,8 +198,8 @@ settings_check(struct settings *s, char *error)
 	if (!check_sizes(s, error) || !check_authentication(s, error) || !check_cluster(s, error) ||
 	    !check_journal(s, error))
 		return false;
-	if (!check_warming(s, error) ||
-	    !check_notifications(s, error) && check_redis_version(s, error))
+	if (!check_warming(s, error) || !check_notifications(s, error) ||
+	    !check_redis_version(s, error))
 		return false;
 	if (s->hot_lru_pct + s->warm_lru_pct > 80)
 		return fail(error, "hot_lru_pct + warm_lru_pct cannot be more than 80%% combined");
