@@ -43,7 +43,8 @@ LIBS_EXEC = server/exec/libexec.a $(LIBS_COMMAND)
 LIBS_LINK = server/link/liblink.a $(LIBS_EXEC)
 LIBS_WARM = server/warm/libwarm.a $(LIBS_LINK)
 LIBS_REPLICATE = server/replicate/libreplicate.a $(LIBS_WARM)
-LIBS_NEAR = server/near/libnear.a $(LIBS_REPLICATE)
+LIBS_GRANT = server/grant/libgrant.a $(LIBS_REPLICATE)
+LIBS_NEAR = server/near/libnear.a $(LIBS_GRANT)
 LIBS_FORWARD = server/forward/libforward.a $(LIBS_NEAR)
 LIBS_TXN = server/txn/libtxn.a $(LIBS_FORWARD)
 LIBS_FANOUT = server/fanout/libfanout.a $(LIBS_TXN)
@@ -73,6 +74,7 @@ include server/exec/Makefile.inc
 include server/link/Makefile.inc
 include server/warm/Makefile.inc
 include server/replicate/Makefile.inc
+include server/grant/Makefile.inc
 include server/near/Makefile.inc
 include server/forward/Makefile.inc
 include server/txn/Makefile.inc

@@ -49,8 +49,9 @@ struct stripe {
 	uint32_t sequence;
 	uint32_t databases; /* a bit for each database from 1 on that it may have; see sweep.c */
 	uint32_t held;      /* atomic: 1 while LOCKS is not empty, else 0 */
-	uint32_t noted;     /* keys in both tables */
+	uint32_t noted;     /* keys in all three tables */
 	struct note_table locks, interests;
+	struct note_table *holds; /* atomic; NULL while it would be empty */
 } __attribute__((aligned(CACHE_LINE)));
 
 /* Notes that S, which is locked, has an item under KEY from now on. */

@@ -16,6 +16,11 @@
 #include "slab/notes.h"
 #include "slab/thread.h"
 
+/* In an announcement, below the bits of the stripe. */
+enum { ADMITTED_READ = 1, ADMITTED_WRITE = 2 };
+
+#define PASSED_MAX 256u /* claims */
+
 static _Thread_local struct store_claim *entered;
 static _Thread_local bool is_admitted;
 static _Thread_local uint32_t admissions; /* tells one announcement of a stripe from the next */
@@ -29,13 +34,13 @@ holder_of(struct stripe *s, uint64_t hash) REQUIRES(s->lock)
 	return first != NULL ? first->claim : NULL;
 }
 
-/* The tables of S have changed. Either edge of HELD makes readers without a lock start again. */
-static void
-recount(struct stripe *s) REQUIRES(s->lock)
+/* Either edge of HELD makes readers without a lock start again. */
+void
+notes_recount(struct stripe *s) NO_LOCK_ANALYSIS
 {
 	const uint32_t held = s->locks.count > 0;
 
-	s->noted = s->locks.count + s->interests.count;
+	s->noted = s->locks.count + s->interests.count + (s->holds != NULL ? s->holds->count : 0);
 	if (held == load_relaxed(&s->held))
 		return;
 	stripe_change(s);
@@ -125,14 +130,19 @@ lock_queue(struct store *st, struct store_claim *claim, struct store_lock *lock)
 	    ((const struct store_lock *)first)->claim->is_open;
 	claim->meets_open |=
 	    claim->holds_others && claim->rank == 0 && is_reserved(s, lock->note.hash);
-	lock->has_reserved = false;
+	lock->has_reserved = lock->awaits_holds = false;
 	if (first != NULL && last_claim(first) == claim) {
 		lock->claim = NULL;
 	} else if (likely(claim->rank == 0) || !lock_pass(s, claim, lock)) {
 		lock->claim = claim;
 		if (!notes_add(&s->locks, &lock->note))
 			(void)add_relaxed(&claim->missing, 1);
-		recount(s);
+		notes_recount(s);
+	}
+	if (unlikely(s->holds != NULL) && lock->claim != NULL && !claim->only_reads &&
+	    holds_recall(s, lock->note.hash, true)) {
+		claim->meets_holds = lock->awaits_holds = true;
+		(void)add_relaxed(&claim->missing, 1);
 	}
 	stripe_unlock(s);
 }
@@ -149,7 +159,7 @@ store_claim_begin(struct store *st, struct store_claim *claim)
 {
 	claim->missing = 1; /* so that no other thread grants it before it is in all queues */
 	claim->since = 0;
-	claim->settled = claim->meets_open = false;
+	claim->settled = claim->meets_open = claim->meets_holds = false;
 	lock_take(&st->claims_lock);
 	for (size_t i = 0; i < claim->count; i++)
 		lock_queue(st, claim, &claim->locks[i]);
@@ -164,7 +174,22 @@ lock_remove(struct stripe *s, struct store_lock *lock) REQUIRES(s->lock)
 
 	if (next != NULL && got_last_key(next->claim))
 		next->claim->granted(next->claim);
-	recount(s);
+	notes_recount(s);
+}
+
+void
+keylock_holds_ended(struct stripe *s, uint64_t hash)
+{
+	struct key_note *first = notes_first(&s->locks, hash), *note = first;
+
+	for (; note != NULL; note = note->next != first ? note->next : NULL) {
+		struct store_lock *lock = (struct store_lock *)note;
+		const bool has_waited = lock->awaits_holds;
+
+		lock->awaits_holds = false;
+		if (has_waited && got_last_key(lock->claim))
+			lock->claim->granted(lock->claim);
+	}
 }
 
 static void
@@ -284,32 +309,92 @@ store_claim_has(struct store *st, const struct store_key *key)
 
 /* ---------------------------------------------------------------- commands on one key */
 
-bool
-store_is_barred(struct store *st, const struct store_key *key)
+/* No claim can write while the key has holds. A read waits rather than search a long queue. */
+static bool
+may_pass(struct stripe *s, uint64_t hash, const void *pipeline) REQUIRES(s->lock)
+{
+	const struct key_note *first = notes_first(&s->locks, hash), *note = first;
+
+	if (!holds_exist(s, hash))
+		return false;
+	for (unsigned n = 0; pipeline != NULL && note != NULL; n++) {
+		if (n == PASSED_MAX ||
+		    (claim_of(note)->pipeline == pipeline && !claim_of(note)->only_reads))
+			return false;
+		note = note->next != first ? note->next : NULL;
+	}
+	return true;
+}
+
+static __attribute__((noinline)) bool
+bars(struct stripe *s, uint64_t hash, bool reads, const void *pipeline)
 {
 	const struct store_claim *holder;
+	bool barred;
 
-	if (likely(!load_relaxed(&stripe_of(st, key->hash)->held)))
-		return false;
-	holder = holder_of_key(st, key);
-	return holder != NULL && holder != entered;
+	stripe_lock(s);
+	holder = holder_of(s, hash);
+	barred = holder != NULL && holder != entered;
+	if (reads)
+		barred = barred && !may_pass(s, hash, pipeline);
+	else
+		barred |= holds_recall(s, hash, true);
+	stripe_unlock(s);
+	return barred;
+}
+
+static ALWAYS_INLINE bool
+is_barred(struct store *st, const struct store_key *key, bool reads, const void *pipeline)
+{
+	struct stripe *s = stripe_of(st, key->hash);
+
+	return unlikely(load_acquire(&s->held) || (!reads && load_acquire(&s->holds) != NULL)) &&
+	    bars(s, key->hash, reads, pipeline);
+}
+
+bool
+store_is_barred(struct store *st, const struct store_key *key, bool reads, const void *pipeline)
+{
+	return is_barred(st, key, reads, pipeline);
+}
+
+static ALWAYS_INLINE bool
+admit(struct store *st, const struct store_key *key, bool reads, const void *pipeline)
+{
+	ASSERT(!is_admitted);
+	store_release(&thread_counters(st)->admitted,
+	    (uint64_t)++admissions << 32 | (key->hash & st->stripe_bits) |
+		(reads ? ADMITTED_READ : ADMITTED_WRITE));
+	fence_all(&st->claims_fence);
+	is_admitted = !is_barred(st, key, reads, pipeline);
+	if (!is_admitted)
+		store_dismiss(st);
+	return is_admitted;
 }
 
 bool
 store_admit(struct store *st, const struct store_key *key)
 {
-	uint64_t *announced = &thread_counters(st)->admitted;
-	const struct store_claim *holder = NULL;
+	return admit(st, key, false, NULL);
+}
 
-	ASSERT(!is_admitted);
-	store_release(announced, (uint64_t)++admissions << 32 | (key->hash & st->stripe_bits) | 1);
+bool
+store_admit_read(struct store *st, const struct store_key *key, const void *pipeline)
+{
+	return admit(st, key, true, pipeline);
+}
+
+bool
+keylock_has_admitted_write(struct store *st, const struct stripe *s)
+{
 	fence_all(&st->claims_fence);
-	if (unlikely(load_acquire(&stripe_of(st, key->hash)->held)))
-		holder = holder_of_key(st, key);
-	is_admitted = holder == NULL || holder == entered;
-	if (!is_admitted)
-		store_dismiss(st);
-	return is_admitted;
+	for (unsigned i = 0; i < thread_count(); i++) {
+		const uint64_t announced = load_acquire(&st->threads[i].admitted);
+
+		if ((announced & ADMITTED_WRITE) && stripe_of(st, announced) == s)
+			return true;
+	}
+	return false;
 }
 
 void
@@ -324,7 +409,8 @@ keylock_bars(struct stripe *s, uint64_t hash) NO_LOCK_ANALYSIS
 {
 	const struct store_claim *holder = holder_of(s, hash);
 
-	return holder != NULL && holder != entered && !is_admitted;
+	return !is_admitted &&
+	    ((holder != NULL && holder != entered) || (s->holds != NULL && holds_exist(s, hash)));
 }
 
 bool
@@ -363,7 +449,7 @@ reserve(struct stripe *s, uint64_t hash, struct store_reservation *r) REQUIRES(s
 		(void)notes_add(&s->locks, &r->lock.note);
 	if (first != NULL && claim_of(first) == entered)
 		((struct store_lock *)first)->has_reserved = true;
-	recount(s);
+	notes_recount(s);
 }
 
 static void
@@ -418,7 +504,7 @@ store_interest_add(
 	interest->note.hash = key->hash;
 	entry_open(st, key, &entry);
 	(void)notes_add(&s->interests, &interest->note);
-	recount(s);
+	notes_recount(s);
 	store_leave(&entry);
 }
 
@@ -429,7 +515,7 @@ store_interest_remove(struct store *st, struct store_interest *interest)
 
 	stripe_lock(s);
 	(void)notes_remove(&s->interests, &interest->note);
-	recount(s);
+	notes_recount(s);
 	stripe_unlock(s);
 }
 
@@ -447,6 +533,8 @@ interests_tell_all(struct stripe *s, uint64_t hash, enum store_event event) NO_L
 {
 	struct key_note *first = notes_first(&s->interests, hash);
 
+	if (s->holds != NULL)
+		(void)holds_recall(s, hash, false);
 	for (struct key_note *note = first; note != NULL;
 	     note = note->next != first ? note->next : NULL) {
 		struct store_interest *interest = (struct store_interest *)note;

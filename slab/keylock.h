@@ -39,6 +39,7 @@ struct store_lock {
 	struct key_note note;
 	struct store_claim *claim; /* NULL: the claim has this key twice */
 	bool has_reserved;         /* a write under this lock has begun a reservation */
+	bool awaits_holds;
 };
 
 struct store_claim {
@@ -59,8 +60,13 @@ struct store_claim {
 	 * sets MEETS_OPEN. */
 	bool holds_others;
 
+	/* Unless it only reads, a claim also waits for the holds on its keys (slab/holds.h). */
+	bool only_reads;
+	bool meets_holds;     /* store_claim_begin has found some */
+	const void *pipeline; /* see store_admit_read; may be NULL */
+
 	/* The store's own. */
-	size_t missing; /* atomic: queues in which it is not first */
+	size_t missing; /* atomic: queues in which it is not first, and keys with holds */
 	uint64_t since; /* atomic: see store_claim_stop_expiry; 0 = items expire as usual */
 	bool settled;   /* it has been entered */
 };
@@ -90,16 +96,22 @@ void store_claim_stop_expiry(struct store_claim *claim, uint64_t now);
 /* Whether the claim that the calling thread has entered has KEY. */
 bool store_claim_has(struct store *st, const struct store_key *key);
 
-/* Whether store_admit would refuse KEY. Only a hint, because other threads lock and unlock keys. */
-bool store_is_barred(struct store *st, const struct store_key *key);
+/* Whether store_admit, or for READS store_admit_read, would refuse KEY. Only a hint, because other
+ * threads lock and unlock keys. */
+bool store_is_barred(
+    struct store *st, const struct store_key *key, bool reads, const void *pipeline);
 
 /* ---------------------------------------------------------------- commands on one key */
 
-/* False if a claim that the calling thread has not entered has locked KEY. Otherwise no other thread
- * enters a claim with KEY before store_dismiss. This writes no memory that threads share, unless
- * the stripe of KEY has a lock. */
+/* False if a claim that the calling thread has not entered has locked KEY, or if KEY has holds,
+ * which are then recalled. Otherwise no other thread enters a claim with KEY, or adds a hold, before
+ * store_dismiss. This writes no memory that threads share, unless the stripe has locks or holds. */
 bool store_admit(struct store *st, const struct store_key *key);
 void store_dismiss(struct store *st);
+
+/* store_admit for a command that changes nothing. It ignores holds, and passes the claims that wait
+ * for them, except those of its own PIPELINE, which may be NULL. */
+bool store_admit_read(struct store *st, const struct store_key *key, const void *pipeline);
 
 /* ---------------------------------------------------------------- interests */
 

@@ -48,7 +48,7 @@ put_condition(const struct store_entry *entry, const struct store_put *put)
 {
 	struct stripe *s = entry->view.stripe;
 
-	if (unlikely(s->held) && keylock_bars(s, entry->key->hash))
+	if (unlikely(s->noted > 0) && keylock_bars(s, entry->key->hash))
 		return STORE_BUSY;
 	if (put->compare) {
 		if (!has_string(entry))
@@ -139,7 +139,7 @@ put_in_place(struct store *st, const struct store_key *key, const struct store_h
 }
 
 /* Sets the value in place without a condition; false = there is no item that it fits, or the stripe
- * has key locks or interests. */
+ * has key locks, holds or interests. */
 static bool
 set_in_place(
     struct store *st, const struct store_key *key, const struct store_head *head, const char *value)

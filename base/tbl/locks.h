@@ -5,6 +5,7 @@
  */
 LOCK(CLUSTER, 15, "requests to the thread of the cluster; the times of flushes of the cluster")
 LOCK(AUTH_RELOAD, 17, "one reload of the users or the password file at a time")
+LOCK(HOLDERS, 19, "the sessions of holders of cached copies, their read leases, and barriers")
 LOCK(CONNS, 20, "the list of a worker's connections, which stats conns reads")
 LOCK(WAKE_TABLE, 22, "the table of the queues in which blocked clients wait")
 LOCK(JOIN, 25, "append and prepend for a share of the keys")

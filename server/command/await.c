@@ -4,6 +4,8 @@
 #include <stdlib.h>
 
 #include "base/assert.h"
+#include "base/monotonic.h"
+#include "slab/holds.h"
 
 /* So many grants are served in a row before the worker turns to its sockets. */
 #define GRANTS_AT_ONCE 256u
@@ -78,6 +80,29 @@ on_granted(struct store_claim *claim)
 		wake(wait->worker);
 }
 
+static bool
+queue(struct key_wait *wait)
+{
+	if (store_claim_begin(wait->worker->store, &wait->claim))
+		return true;
+	if (unlikely(wait->claim.meets_holds))
+		wait->held_since = monotonic_us();
+	return false;
+}
+
+static void
+count_held(struct worker *w, struct key_wait *wait)
+{
+	const uint64_t us = monotonic_us() - wait->held_since;
+
+	wait->held_since = 0;
+	counter_add(w, grant_write_waits, 1);
+	counter_add(w, grant_write_wait_us, us);
+	counter_add(w, grant_write_waits_over_1ms, us > 1000);
+	counter_add(w, grant_write_waits_over_10ms, us > 10000);
+	counter_add(w, grant_write_waits_over_50ms, us > 50000);
+}
+
 bool
 key_wait_begin(struct worker *w, struct key_wait *wait)
 {
@@ -85,9 +110,10 @@ key_wait_begin(struct worker *w, struct key_wait *wait)
 	wait->worker = w;
 	wait->claim.granted = on_granted;
 	wait->ready = false;
+	wait->held_since = 0;
 	wait->early = !await_prepare(w);
 	if (likely(!wait->early))
-		return store_claim_begin(w->store, &wait->claim);
+		return queue(wait);
 	TAILQ_INSERT_TAIL(&w->awaits.early, wait, entry);
 	return false;
 }
@@ -129,7 +155,7 @@ queue_early(struct worker *w)
 	while ((wait = TAILQ_FIRST(&w->awaits.early)) != NULL) {
 		TAILQ_REMOVE(&w->awaits.early, wait, entry);
 		wait->early = false;
-		if (store_claim_begin(w->store, &wait->claim))
+		if (queue(wait))
 			on_granted(&wait->claim);
 	}
 }
@@ -168,8 +194,11 @@ await_wake(struct worker *w)
 		queue_early(w);
 	w->awaits.yielded = false;
 	for (unsigned n = 0;
-	     (wait = next_grant(w, n == GRANTS_AT_ONCE || w->awaits.yielded)) != NULL; n++)
+	     (wait = next_grant(w, n == GRANTS_AT_ONCE || w->awaits.yielded)) != NULL; n++) {
+		if (unlikely(wait->held_since != 0))
+			count_held(w, wait);
 		wait->granted(wait);
+	}
 }
 
 /* ---------------------------------------------------------------- commands */
@@ -242,10 +271,10 @@ wait_for_key(struct conn *c, const uint64_t *hash, bool has_run)
 	    .has_run = has_run,
 	};
 	LIST_INSERT_HEAD(&w->awaits.conns, cw, entry);
-	counter_add(w, lock_waits, hash != NULL && !has_run);
 	w->awaits.yielded |= hash == NULL;
 	if (key_wait_begin(w, &cw->wait))
 		on_granted(&cw->wait.claim);
+	counter_add(w, lock_waits, hash != NULL && !has_run && !cw->wait.claim.meets_holds);
 }
 
 void
@@ -264,12 +293,13 @@ await_bar(struct conn *v, const struct store_key *key)
 }
 
 bool
-await_admit(struct conn *c, const struct store_key *key)
+await_admit(struct conn *c, const struct store_key *key, bool reads)
 {
 	struct worker *w = c->worker;
 
 	w->awaits.resumed = NULL;
-	if (likely(store_admit(w->store, key)))
+	if (likely(reads ? store_admit_read(w->store, key, c->inner ? w->awaits.pipeline : NULL)
+			 : store_admit(w->store, key)))
 		return true;
 	if (c->inner)
 		await_bar(c, key);
@@ -296,17 +326,29 @@ await_take_barred(struct conn *v, uint64_t *hash)
 	return true;
 }
 
+static void
+hold_reply(struct conn *c, uint64_t hash)
+{
+	if (c->inner) {
+		unserved = c;
+		c->worker->awaits.barred_hash = hash;
+	} else {
+		wait_for_key(c, &hash, true);
+	}
+}
+
 void
 await_served(struct conn *c, const struct store_key *key)
 {
-	if (c->state != CONN_COMMANDS || command_waits(c))
-		return;
-	if (c->inner) {
-		unserved = c;
-		c->worker->awaits.barred_hash = store_shadow_of(key->hash);
-	} else {
-		wait_for_key(c, &(uint64_t){store_shadow_of(key->hash)}, true);
-	}
+	if (c->state == CONN_COMMANDS && !command_waits(c))
+		hold_reply(c, store_shadow_of(key->hash));
+}
+
+void
+await_invalidated(struct conn *c, const struct store_key *key)
+{
+	if (store_is_held(c->worker->store, key->hash))
+		hold_reply(c, key->hash);
 }
 
 bool
@@ -323,12 +365,13 @@ await_take_served(const struct conn *v, uint64_t *hash)
 void
 await_conn_closed(struct conn *c)
 {
-	struct conn_wait *cw;
+	struct conn_wait *cw = LIST_FIRST(&c->worker->awaits.conns), *next;
 
-	LIST_FOREACH(cw, &c->worker->awaits.conns, entry)
+	for (; cw != NULL; cw = next) {
+		next = LIST_NEXT(cw, entry);
 		if (cw->conn == c) {
 			LIST_REMOVE(cw, entry);
 			wait_free(cw);
-			return;
 		}
+	}
 }

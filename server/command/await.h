@@ -30,8 +30,9 @@ struct key_wait {
 	/* await.c's own. */
 	struct worker *worker; /* NULL: it has not begun, or has ended */
 	TAILQ_ENTRY(key_wait) entry;
-	bool early; /* not queued yet, because some workers do not look for locks */
-	bool ready; /* in the worker's list of grants */
+	uint64_t held_since; /* microseconds, if the claim has met holds */
+	bool early;          /* not queued yet, because some workers do not look for locks */
+	bool ready;          /* in the worker's list of grants */
 };
 
 /* Queues WAIT for its keys. True if it has them at once; otherwise GRANTED is called later. */
@@ -55,10 +56,11 @@ await_is_on(const struct worker *w)
 	return unlikely(w->awaits.on);
 }
 
-/* store_admit for a command of C. If KEY is locked, C's output counts as full (conn_full) until the
+/* store_admit, or store_admit_read, for a command of C.
+ * If KEY is locked or held, C's output counts as full (conn_full) until the
  * command can be run again. An inner connection has no claim: it also gets met_lock, and whoever owns
  * it calls await_take_barred. */
-bool await_admit(struct conn *c, const struct store_key *key);
+bool await_admit(struct conn *c, const struct store_key *key, bool reads);
 
 /* The command of C, a client's connection, runs again after the other connections have had a turn. */
 void await_turn(struct conn *c);
@@ -87,6 +89,10 @@ bool await_take_barred(struct conn *v, uint64_t *hash);
  * until those are served. For an inner connection, whoever owns it asks await_take_served. */
 void await_served(struct conn *c, const struct store_key *key);
 bool await_take_served(const struct conn *v, uint64_t *hash);
+
+/* C has removed KEY without being admitted. Its next reply waits in the same way until the key's
+ * cached copies are invalidated. */
+void await_invalidated(struct conn *c, const struct store_key *key);
 
 /* C, a client's connection, is about to be freed. */
 void await_conn_closed(struct conn *c);

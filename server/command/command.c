@@ -106,13 +106,14 @@ run_admitted(struct conn *c, const struct command_call *call)
 static __attribute__((noinline)) bool
 run_unless_locked(struct conn *c, const struct command_call *call)
 {
+	const bool reads = command_only_reads(call->cmd);
 	bool ran;
 
-	if (!await_admit(c, call->key))
+	if (!await_admit(c, call->key, reads))
 		return false;
 	ran = run_admitted(c, call);
 	store_dismiss(c->worker->store);
-	if (c->protocol == PROTOCOL_RESP && !command_only_reads(call->cmd) &&
+	if (c->protocol == PROTOCOL_RESP && !reads &&
 	    unlikely(store_is_reserved(c->worker->store, call->key)))
 		await_served(c, call->key);
 	return ran;
@@ -261,10 +262,12 @@ command_unlink(struct conn *c, const struct command *cmd, const struct store_key
 {
 	const int node = c->inner ? ROUTE_LOCAL : primary_of(c->worker, key);
 
-	if (node == ROUTE_LOCAL)
+	if (node == ROUTE_LOCAL) {
 		command_unlink_here(c->worker, key);
-	else
+		await_invalidated(c, key);
+	} else {
 		command_routes(c->worker)->forward_unlink(c, cmd, key, (unsigned)node);
+	}
 }
 
 void

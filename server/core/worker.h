@@ -53,6 +53,7 @@ struct worker_awaits {
 	LIST_HEAD(, conn_wait) conns;
 	bool yielded; /* a wait wants its next turn after the other connections */
 	const struct conn *resumed;
+	const void *pipeline; /* the link whose request an inner connection executes */
 	uint64_t barred_hash; /* of the key that last set conn.met_lock */
 
 	struct lock lock; /* other threads grant keys */

@@ -81,8 +81,8 @@ lock_key(struct object_export *e)
 	rewind_export(e);
 	e->state = EXPORT_LOCKED;
 	e->lock = (struct store_lock){.note.hash = e->key.hash};
-	e->wait =
-	    (struct key_wait){.claim = {.locks = &e->lock, .count = 1}, .granted = on_granted};
+	e->wait = (struct key_wait){
+	    .claim = {.locks = &e->lock, .count = 1, .only_reads = true}, .granted = on_granted};
 	if (key_wait_begin(e->conn->worker, &e->wait))
 		key_wait_yield(&e->wait);
 }
@@ -107,7 +107,7 @@ export_step(struct object_export *e, uint64_t budget)
 	bool is_written = false;
 
 	ASSERT(e->state == EXPORT_UNLOCKED);
-	if (!must_ask || store_admit(w->store, &e->key)) {
+	if (!must_ask || store_admit_read(w->store, &e->key, NULL)) {
 		is_written = write_slice(e, &budget);
 		if (must_ask)
 			store_dismiss(w->store);

@@ -23,6 +23,7 @@
 #include "server/forward/warming.h"
 #include "server/replicate/replicate.h"
 #include "server/replicate/wait.h"
+#include "slab/holds.h"
 
 /* Long values under way on one link. */
 #define STREAMS_MAX 4096u
@@ -34,7 +35,8 @@ struct stream {
 	LIST_ENTRY(stream) entry;
 	uint64_t number; /* that the other node has given it */
 	uint64_t since;  /* the backlog position before its last bytes, which execute it */
-	uint64_t hash;   /* of its key, if LOCKED */
+	uint64_t hash;   /* of its key, if LOCKED or REMOVED */
+	bool removed;    /* the value was refused, and the old one may still have cached copies */
 	bool locked;     /* the value is complete, but its key was locked */
 	struct conn *conn;
 	struct user user; /* of the client, if it has one */
@@ -162,21 +164,22 @@ defers_command(struct link *l, const struct frame *frame, struct conn *v)
 	if (!await_take_barred(v, &hash))
 		return false;
 	conn_inner_reset(v);
-	(void)locked_defer(l, frame, forward_on_command, &hash, 1);
+	(void)locked_defer(l, frame, forward_on_command, &hash, 1, false);
 	return true;
 }
 
 /* The same for KEYS, which are in the worker's array. */
 static bool
-defers_keys(struct link *l, const struct frame *frame, struct conn *v, unsigned count)
+defers_keys(struct link *l, const struct frame *frame, struct conn *v, const struct keys_body *keys)
 {
 	uint64_t hashes[WORKER_BATCH];
 
 	if (!await_take_barred(v, &hashes[0]))
 		return false;
-	for (unsigned i = 0; i < count; i++)
+	for (unsigned i = 0; i < keys->count; i++)
 		hashes[i] = v->worker->keys[i].hash;
-	(void)locked_defer(l, frame, forward_on_keys, hashes, count);
+	(void)locked_defer(l, frame, forward_on_keys, hashes, keys->count,
+	    !keys->unlink && keys_only_read(keys->op));
 	return true;
 }
 
@@ -202,6 +205,7 @@ forward_on_command(struct link *l, const struct frame *frame)
 	if (unlikely(origin.user.name.len > 0))
 		conn_front(v)->user = &origin.user;
 	v->dialect = origin.dialect;
+	v->worker->awaits.pipeline = l;
 	if (protocol_of(v)->run_step != NULL)
 		v->slicing = answerer_of(l)->granted != NULL ? SLICING_LOCKED : SLICING_UNLOCKED;
 	conn_input(v, command.ptr, command.len);
@@ -238,8 +242,9 @@ forward_on_keys(struct link *l, const struct frame *frame)
 	}
 	if (sync_is_on(v->worker))
 		sync_mark(v->worker);
+	v->worker->awaits.pipeline = l;
 	if (!keys_execute(v, &keys, right_of(frame), sizes)) {
-		if (!defers_keys(l, frame, v, keys.count))
+		if (!defers_keys(l, frame, v, &keys))
 			reply_flags(l, frame->id, FRAME_NOT_MINE);
 		return true;
 	}
@@ -270,6 +275,8 @@ stream_find(const struct answerer *a, uint64_t number)
 static void
 stream_input(struct stream *s, struct slice bytes)
 {
+	uint64_t hash;
+
 	s->since = replicate_position(s->conn->worker->cluster->replicate);
 	if (unlikely(s->locked)) {
 		s->conn->waiting = false;
@@ -278,6 +285,10 @@ stream_input(struct stream *s, struct slice bytes)
 		conn_input(s->conn, bytes.ptr, bytes.len);
 	}
 	s->locked = await_take_barred(s->conn, &s->hash);
+	if (await_take_served(s->conn, &hash) && store_is_held(s->conn->worker->store, hash)) {
+		s->removed = true;
+		s->hash = hash;
+	}
 }
 
 /* HEAD is the command without its value. Where the stream cannot be had the other node learns it when the value
@@ -315,8 +326,9 @@ stream_answer(struct link *l, struct answerer *a, const struct frame *frame, str
 {
 	if (s != NULL && s->locked)
 		stream_input(s, SLICE_LITERAL(""));
-	if (s != NULL && s->locked) {
-		if (!locked_defer(l, frame, forward_on_stream, &s->hash, 1))
+	if (s != NULL && (s->locked || s->removed)) {
+		s->removed = false;
+		if (!locked_defer(l, frame, forward_on_stream, &s->hash, 1, false))
 			stream_free(a, s);
 		return;
 	}

@@ -137,7 +137,7 @@ plan_on(struct conn *v, const struct keys_body *keys)
 static void
 unlink_one(struct conn *v, const struct store_key *key)
 {
-	if (!await_admit(v, key))
+	if (!await_admit(v, key, false))
 		return;
 	command_unlink_here(v->worker, key);
 	store_dismiss(v->worker->store);
@@ -178,10 +178,13 @@ may_execute(
 
 /* A frame that meets a lock is executed again, which would count its first keys twice. */
 static bool
-meets_lock(struct conn *v, const struct store_key *keys, unsigned n)
+meets_lock(struct conn *v, const struct store_key *keys, const struct keys_body *asked)
 {
-	for (const struct store_key *key = keys; key != keys + n; key++)
-		if (unlikely(store_is_barred(v->worker->store, key)) &&
+	const bool reads = !asked->unlink && keys_only_read(asked->op);
+
+	for (const struct store_key *key = keys; key != keys + asked->count; key++)
+		if (unlikely(store_is_barred(
+			v->worker->store, key, reads, v->worker->awaits.pipeline)) &&
 		    route(v->worker, key, true) == ROUTE_LOCAL) {
 			await_bar(v, key);
 			return true;
@@ -204,7 +207,7 @@ keys_execute(struct conn *v, struct keys_body *keys, enum reader_right right, ui
 		w->keys[i].len = (uint16_t)key.len;
 	}
 	store_prepare(w->store, w->keys, keys->count);
-	if (await_is_on(w) && meets_lock(v, w->keys, keys->count))
+	if (await_is_on(w) && meets_lock(v, w->keys, keys))
 		return false;
 	if (how.runs != NULL && likely(route_is_marked(w)))
 		done = how.runs->reads_sized(v, how.form, w->keys, keys->count, sizes, true);

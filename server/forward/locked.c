@@ -156,7 +156,8 @@ locked_new(struct link *l, const struct frame *frame, link_handler *handler, con
 	if (r == NULL)
 		return NULL;
 	*r = (struct locked){
-	    .wait = {.claim = {.locks = r->locks, .count = n}, .granted = on_granted},
+	    .wait = {.claim = {.locks = r->locks, .count = n, .pipeline = l},
+		.granted = on_granted},
 	    .link = l,
 	    .handler = handler,
 	    .frame = *frame,
@@ -173,7 +174,7 @@ locked_new(struct link *l, const struct frame *frame, link_handler *handler, con
 
 bool
 locked_defer(struct link *l, const struct frame *frame, link_handler *handler,
-    const uint64_t *hashes, unsigned n)
+    const uint64_t *hashes, unsigned n, bool only_reads)
 {
 	struct locked *r = locked_new(l, frame, handler, hashes, n);
 
@@ -181,9 +182,11 @@ locked_defer(struct link *l, const struct frame *frame, link_handler *handler,
 		reply_flags(l, frame->id, FORWARD_REFUSES);
 		return false;
 	}
-	counter_add(link_worker(l), lock_waits, 1);
+	r->wait.claim.only_reads = only_reads;
 	if (key_wait_begin(link_worker(l), &r->wait))
 		on_granted(&r->wait);
+	else
+		counter_add(link_worker(l), lock_waits, !r->wait.claim.meets_holds);
 	return true;
 }
 

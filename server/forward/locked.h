@@ -1,4 +1,4 @@
-/* server/forward/locked.h: requests of other nodes that have met a key lock.
+/* server/forward/locked.h: requests of other nodes that have met a key lock or a hold.
  *
  * Such a request waits beside its link, with a claim in the queues of its keys
  * (server/command/await.h), and the link goes on. Later requests for these keys find them locked
@@ -16,7 +16,7 @@
 /* Copies FRAME, a request from L, and passes it to HANDLER again once the N keys with HASHES are
  * free. If too many requests wait, refuses it and returns false. */
 bool locked_defer(struct link *l, const struct frame *frame, link_handler *handler,
-    const uint64_t *hashes, unsigned n);
+    const uint64_t *hashes, unsigned n, bool only_reads);
 
 /* The request that has just got its key has begun a report on V, the inner connection of L. It takes V
  * away from L, and keeps the key until the report has ended. */

@@ -11,6 +11,9 @@
 
 #include "server/link/link.h"
 
+struct stats_cursor;
+struct stats_sink;
+
 /* ---------------------------------------------------------------- barriers
  *
  * For changes that key locks do not cover, such as flushes. Any thread may call these, and barriers
@@ -36,5 +39,24 @@ void grant_barrier_end(struct cluster *cl, struct grant_barrier *b);
 
 /* A NEAR frame on an incoming link. */
 link_handler grant_on_frame;
+
+/* The incoming link L is about to be freed. Its holds stay until its lease is over. */
+void grant_link_closed(struct link *l);
+
+/* Before there are workers or barriers. */
+void grant_init(struct cluster *cl);
+
+/* Before links_flush, if w->cluster->grant is set. */
+void grant_turn_end(struct worker *w);
+
+/* Every 20 ms. */
+void grant_tick(struct worker *w);
+
+/* W has no links any more. This sleeps if a holder still has copies and a lease. */
+void grant_worker_fini(struct worker *w);
+
+/* `stats grant` and `stats holders`. */
+void grant_tell_stats(struct conn *c, struct stats_sink *sink);
+struct stats_cursor *grant_stats_holders(struct conn *c);
 
 #endif

@@ -25,6 +25,8 @@ struct announcer;
 struct discovery;
 struct fanout_worker;
 struct forward_worker;
+struct grant_session;
+struct grant_worker;
 struct link_hooks;
 struct link_set;
 struct membership_thread;
@@ -74,6 +76,25 @@ struct sidecar_state {
 	bool is_manual;     /* the cluster has no automatic failover */
 	uint32_t reachable; /* nodes that answer worker 0 */
 	uint32_t agreeing;  /* those of them that have this topology or a later one */
+};
+
+#define GRANT_PENALTIES 256u
+
+struct grant_penalty {
+	uint64_t identity, until;
+};
+
+/* What the workers share of the copies that this node has granted: see server/grant/. */
+struct grant_node {
+	struct lock lock;
+	LIST_HEAD(, grant_session) sessions GUARDED_BY(lock);
+	struct grant_penalty penalties[GRANT_PENALTIES] GUARDED_BY(lock);
+
+	/* Atomic, and changed under LOCK. */
+	uint64_t barriers; /* that have begun */
+	uint32_t open_barriers, session_count;
+
+	uint64_t holds, live; /* atomic: all copies, and those that are not being invalidated */
 };
 
 /* One for the process: server->cluster. */
@@ -162,6 +183,7 @@ struct cluster {
 	struct flush_plan flush;
 	struct job_board job;
 	struct fanout_node fanout;
+	struct grant_node grant;
 	struct history history; /* of topologies */
 };
 
@@ -213,6 +235,7 @@ struct cluster_worker {
 	struct link_set *links;
 	struct forward_worker *forward;
 	struct fanout_worker *fanout;
+	struct grant_worker *grant; /* NULL until a holder asks this worker */
 	struct txn_worker *txn;
 	const void *proved_users; /* on a sidecar: worker.users when it last sent the proofs */
 	struct replicate_worker *replicate;

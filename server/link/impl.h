@@ -71,6 +71,7 @@ struct link {
 	struct replica_session *session;
 	uint32_t waiters;
 	struct announcer *announcer;
+	struct grant_session *grant;
 	struct attachment *attachment;
 
 	struct link_users *users; /* of this connection; see sidecar.c */

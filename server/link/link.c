@@ -159,6 +159,12 @@ link_announcer(struct link *l)
 	return &l->announcer;
 }
 
+struct grant_session **
+link_grant(struct link *l)
+{
+	return &l->grant;
+}
+
 /* The other node's name, for the log. */
 static struct slice
 name_of(const struct link *l)

@@ -28,6 +28,7 @@
 struct announcer;
 struct cluster;
 struct conn;
+struct grant_session;
 struct link;
 struct pending_call;
 struct replica_session;
@@ -129,11 +130,12 @@ uint32_t link_write_bit(const struct link *l);
 
 /* Places where the rooms above keep what belongs to a link; zero at first. The room that sets one clears it: forward
  * the context, when an incoming link closes; replicate its session, when the link goes down, and the count of those
- * that wait for the other node; fanout its announcer, when an incoming link closes. */
+ * that wait for the other node; fanout its announcer and grant its session, when an incoming link closes. */
 void **link_context(struct link *l);
 struct replica_session **link_session(struct link *l);
 uint32_t *link_waiters(struct link *l);
 struct announcer **link_announcer(struct link *l);
+struct grant_session **link_grant(struct link *l);
 
 /* ---------------------------------------------------------------- writing frames */
 

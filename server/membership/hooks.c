@@ -12,6 +12,7 @@
 #include "server/forward/keyspace.h"
 #include "server/forward/survey.h"
 #include "server/forward/warming.h"
+#include "server/grant/grant.h"
 #include "server/link/link.h"
 #include "server/membership/activity.h"
 #include "server/membership/compat.h"
@@ -60,6 +61,7 @@ on_link_closed(struct link *l)
 	wake_link_closed(l);
 	forward_link_closed(l);
 	fanout_link_closed(l);
+	grant_link_closed(l);
 }
 
 /* Tests have no cluster's thread, and connect the links themselves. */
@@ -127,7 +129,7 @@ on_survey(struct link *l, const struct frame *frame)
 static bool
 on_near(struct link *l, const struct frame *frame)
 {
-	return link_outgoing(l) && near_on_frame(l, frame);
+	return link_outgoing(l) ? near_on_frame(l, frame) : grant_on_frame(l, frame);
 }
 
 static const struct link_hooks link_hooks = {
@@ -294,6 +296,8 @@ static const struct stats_group stats_groups[] = {
     {.name = "replication", .tell = replicate_tell_stats},
     {.name = "near", .tell = near_tell_stats},
     {.name = "nearkeys", .tell = near_tell_keys},
+    {.name = "grant", .tell = grant_tell_stats},
+    {.name = "holders", .begin = grant_stats_holders, .brief = true},
     {.name = NULL},
 };
 
@@ -327,6 +331,7 @@ membership_join(struct cluster *cl, struct server *server)
 {
 	ASSERT(server->worker_count == 0 || server->workers[0]->cluster == NULL);
 	cl->server = server;
+	grant_init(cl);
 	cl->hooks = server->settings->warm_from != NULL ? warming_hooks() : &link_hooks;
 	cl->lease = votes_lease(server->settings);
 	server->cluster = cl;

@@ -9,6 +9,7 @@
 #include "server/fanout/fanout.h"
 #include "server/forward/filled.h"
 #include "server/forward/forward.h"
+#include "server/grant/grant.h"
 #include "server/link/cluster.h"
 #include "server/link/link.h"
 #include "server/membership/compat.h"
@@ -54,6 +55,7 @@ membership_worker_fini(struct worker *w)
 	txn_worker_fini(w);
 	forward_fini(w);
 	near_worker_fini(w);
+	grant_worker_fini(w);
 	replicate_worker_stop(w);
 	links_free(w);
 	free(w->cluster);
@@ -137,6 +139,7 @@ membership_turn_begin(struct worker *w)
 		wake_tick(w);
 		downgrade_tick(w);
 		fanout_tick(w);
+		grant_tick(w);
 		if (w->server->warm != NULL)
 			warm_tick(w);
 	}
@@ -156,6 +159,8 @@ membership_turn_end(struct worker *w)
 	txn_turn_end(w);
 	if (unlikely(w->near != NULL))
 		near_turn_end(w);
+	if (unlikely(w->cluster->grant != NULL))
+		grant_turn_end(w);
 	links_flush(w);
 	if (unlikely(w->commit.due))
 		commit_turn_end(w);

@@ -146,7 +146,8 @@ static bool
 run_locked(const struct resp_call *call, struct store_lock *locks, uint32_t n)
 {
 	struct worker *w = call->conn->worker;
-	struct key_wait wait = {.claim = {.locks = locks, .count = n}};
+	struct key_wait wait = {
+	    .claim = {.locks = locks, .count = n, .only_reads = !(call->row->flags & CMD_WRITE)}};
 	const bool granted = key_wait_begin(w, &wait);
 
 	if (granted) {

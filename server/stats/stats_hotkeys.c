@@ -11,10 +11,13 @@
 #include "server/core/worker.h"
 #include "server/settings/settings.h"
 #include "server/stats/impl.h"
+#include "slab/holds.h"
 #include "slab/structure.h"
 
 /* Workers in one piece. */
 #define PIECE 4u
+
+#define HOLDERS_NAMED 8u
 
 struct hotkeys_cursor {
 	struct stats_cursor base;
@@ -42,6 +45,30 @@ value_size(struct store *st, const struct hotkeys_key *key)
 	return size < UINT32_MAX ? (uint32_t)size : UINT32_MAX;
 }
 
+/* Adds nothing for a key without cached copies. */
+static void
+tell_holders(struct stats_sink *sink, const struct stats_label *label, struct store *st,
+    const struct hotkeys_key *key)
+{
+	const struct store_key hashed = store_key(st, key->name, key->len);
+	const struct store_holder *holders[STORE_HOLDERS_MAX];
+	struct buffer names = {0};
+	struct store_entry entry;
+	unsigned count;
+
+	store_enter(st, &hashed, &entry);
+	count = store_entry_holders(&entry, holders);
+	for (unsigned i = 0; i < count && i < HOLDERS_NAMED; i++)
+		buffer_printf(&names, "%s%s", i > 0 ? "," : "", holders[i]->name);
+	store_leave(&entry);
+	if (count > 0 && !names.failed) {
+		STAT(holders, GAUGE, "nodes", count, "nodes and sidecars that cache the key");
+		STAT_TEXT(held_by, TEXT, "", buffer_bytes(&names),
+		    "the first eight holders of the key, separated by commas");
+	}
+	buffer_fini(&names);
+}
+
 /* Tells KEY, which is number PLACE. Clients ask for ALL keys in a second. */
 static void
 tell_key(struct stats_sink *sink, struct store *st, unsigned place, const struct hotkeys_key *key,
@@ -61,6 +88,7 @@ tell_key(struct stats_sink *sink, struct store *st, unsigned place, const struct
 	STAT(write_rate, GAUGE, "requests", key->writes, "writes per second of the key");
 	STAT(byte_rate, GAUGE, "bytes", rate * value_size(st, key),
 	    "bytes per second for the key, based on its current value size");
+	tell_holders(sink, label, st, key);
 }
 
 /* Reports the extremes among the COUNT hottest keys. They name no key, so -X does not hide them. */

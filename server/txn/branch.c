@@ -539,6 +539,7 @@ lock_keys(struct branch *b)
 	while (take_key(b, &keys, &k))
 		wait->claim.locks[wait->claim.count++].note.hash = k.key.hash;
 	wait->claim.is_open = b->is_open;
+	wait->claim.only_reads = !b->writes;
 	wait->claim.holds_others = b->uses & USE_GIVES_WAY;
 	wait->claim.rank = b->uses & USE_CALLED ? 1 : 0;
 	if (b->asked & ASK_GROW)
@@ -550,7 +551,7 @@ lock_keys(struct branch *b)
 	else if ((b->uses & USE_GIVES_WAY) && !b->is_open && wait->claim.meets_open)
 		branch_answer(b, VERDICT_GIVE_WAY);
 	else
-		counter_add(b->worker, lock_waits, 1);
+		counter_add(b->worker, lock_waits, !wait->claim.meets_holds);
 }
 
 /* --warm-from: the old pool is asked before the keys are locked, as it is before any command. */

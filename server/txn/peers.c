@@ -196,6 +196,7 @@ branch_new(struct link *l, uint64_t number)
 	branch_init(&pb->branch, link_worker(l), &ops, &pb->share);
 	outq_init(&pb->replies);
 	pb->link = l;
+	pb->branch.wait.claim.pipeline = l;
 	pb->number = number;
 	LIST_INSERT_HEAD(&part_of(l)->peers[number % TXN_CHAINS], pb, chain);
 	LIST_INSERT_HEAD(&part_of(l)->all_peers, pb, all);

@@ -381,6 +381,9 @@ SETTING(replication_backlog, SIZE, OWN, ACTS, 0, "replication-backlog", 64 << 20
 SETTING(refill_rate, SIZE, OWN, ACTS, 0, "refill-rate", 0, 0, 65536 * MIB, "megabytes",
     "refill_rate", NULL,
     "maximum megabytes per second sent to nodes that join or resync; 0 adapts to the client load")
+SETTING(held_keys_max, U32, OWN, ACTS, 0, "held-keys-max", 0, 0, 1000000000, "keys", NULL, NULL,
+    "let sidecars and nodes with --hot-keys cache at most this many of this node's keys, and invalidate the oldest beyond that. "
+    "A key counts once for each holder, and takes about 120 bytes outside -m. 0 = one for each KiB of -m, but at least 250,000")
 SETTING(peer_timeout, U32, OWN, ACTS, 0, "peer-timeout", 1000, 10, 60000, "milliseconds",
     "peer_timeout", NULL, "timeout for requests to other nodes")
 SETTING(failover_wait, U32, OWN, ACTS, 0, "failover-wait", 2000, 0, 600000, "milliseconds",
