@@ -25,6 +25,7 @@ FUZZ_TARGETS = \
 	t/fuzz/fuzz_journal \
 	t/fuzz/fuzz_look_ahead \
 	t/fuzz/fuzz_meta \
+	t/fuzz/fuzz_near \
 	t/fuzz/fuzz_object \
 	t/fuzz/fuzz_pem \
 	t/fuzz/fuzz_positions \
@@ -71,6 +72,7 @@ t_fuzz_fuzz_etcd_json_LDADD = $(FUZZ_MAIN) $(LIBS_KEEPER)
 t_fuzz_fuzz_etcd_url_LDADD = $(FUZZ_MAIN) $(LIBS_KEEPER)
 t_fuzz_fuzz_flush_marks_LDADD = $(FUZZ_MAIN) $(LIBS_SLAB)
 t_fuzz_fuzz_fanout_LDADD = $(FUZZ_MAIN) $(LIBS_MEMBERSHIP)
+t_fuzz_fuzz_near_LDADD = $(FUZZ_MAIN) $(LIBS_MEMBERSHIP)
 t_fuzz_fuzz_frame_LDADD = $(FUZZ_MAIN) $(LIBS_CLUSTER)
 t_fuzz_fuzz_handshake_LDADD = $(FUZZ_MAIN) $(LIBS_CLUSTER)
 t_fuzz_fuzz_host_port_LDADD = $(FUZZ_MAIN) $(LIBS_BASE)

@@ -41,6 +41,11 @@ THREAD_TESTS += \
 	t/slab/test_versions_by_page
 endif
 CRITERION_UNIT += t/slab/test_observe t/slab/test_sampled t/slab/test_scan
+if HAVE_CMOCKA
+UNIT += t/slab/test_holds
+THREAD_TESTS += t/slab/test_holds
+endif
+
 CRITERION_UNIT += t/slab/test_keylock t/slab/test_split t/slab/test_timed
 
 CRITERION_UNIT += t/slab/test_flush_marks t/slab/test_structure
