@@ -1,4 +1,6 @@
 /* server/near/session.c: what a holder sends to a primary. */
+#include <assert.h>
+
 #include "server/near/impl.h"
 
 /* Copies share their link with invalidations and with clients' replies, so few are under way. */
