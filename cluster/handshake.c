@@ -70,7 +70,7 @@ proof(const struct handshake *h, const char *label, const unsigned char *more, s
 {
 	unsigned char text[32 + sizeof(h->transcript) + HANDSHAKE_HELLO];
 	size_t len = strlen(label) + 1;
-	char derived[SIDECAR_SECRET_LEN];
+	char derived[SIDECAR_SECRET_LEN] = {0};
 	const struct slice key = h->for_sidecar ? slice_of(derived, sizeof(derived)) : h->secret;
 	unsigned size = 0;
 

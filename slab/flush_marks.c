@@ -128,19 +128,6 @@ store_flushed_ever(const struct store *st)
 }
 
 bool
-store_flush_mark_is_news(struct store *st, const struct store_flush_mark *mark)
-{
-	const struct flush_mark *m;
-	bool is_news;
-
-	flush_marks_lock(st);
-	m = find(st, mark->database, mark->prefix);
-	is_news = !is_known(st, m, mark);
-	lock_release(&st->marks->lock);
-	return is_news;
-}
-
-bool
 store_has_room_for_mark(const struct store *st, unsigned database, struct slice prefix)
 {
 	return load_relaxed(&st->marks->held.total) < STORE_FLUSH_MARKS_MAX || prefix.len == 0 ||
@@ -266,6 +253,19 @@ is_known(const struct store *st, const struct flush_mark *m, const struct store_
     REQUIRES(st->marks->lock)
 {
 	return mark->seqno <= st->flush_seqno || (m != NULL && mark->seqno <= m->seqno);
+}
+
+bool
+store_flush_mark_is_news(struct store *st, const struct store_flush_mark *mark)
+{
+	const struct flush_mark *m;
+	bool is_news;
+
+	flush_marks_lock(st);
+	m = find(st, mark->database, mark->prefix);
+	is_news = !is_known(st, m, mark);
+	lock_release(&st->marks->lock);
+	return is_news;
 }
 
 enum outcome { MARK_SET, MARK_KNOWN, MARK_NO_ROOM };
