@@ -41,6 +41,7 @@ include t/keeper/Makefile.inc
 include t/membership/Makefile.inc
 include t/replicate/Makefile.inc
 include t/grant/Makefile.inc
+include t/near/Makefile.inc
 include t/forward/Makefile.inc
 include t/resp/Makefile.inc
 include t/types/Makefile.inc
