@@ -170,6 +170,7 @@ start(void)
 	hooks.frames[FRAME_NEAR] = on_near;
 	t->ns.nodes[1].cluster.hooks = &hooks;
 	for (unsigned i = 0; i < 3; i++) {
+		talk_machine(t, i)->settings.scripts = true;
 		text[i] = talk_client(t, i);
 		redis[i] = talk_client(t, i);
 		SAY(redis[i], "PING", "+PONG\r\n");
@@ -270,7 +271,7 @@ Test(grant, reads_invalidate_nothing)
 /* Node 2 accepts the size, so that only the primary refuses it. */
 Test(grant, the_error_of_a_refused_set_waits)
 {
-	talk_machine(t, 2)->server.limits.value_max *= 2;
+	talk_machine(t, 2)->server.limits.item_size_max *= 2;
 	for (unsigned node = 0; node < 3; node++) {
 		if (node == 2)
 			set_large(text[node], (size_t)4 * LARGE);
