@@ -64,6 +64,7 @@ EXTRA_DIST += \
 	bench/cost.py \
 	bench/density \
 	bench/failover \
+	bench/tracking \
 	bench/hitratio \
 	bench/instructions \
 	bench/joining.py \

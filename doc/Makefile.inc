@@ -23,6 +23,7 @@ nobase_dist_doc_DATA = \
 	doc/redis-types.md \
 	doc/redis.md \
 	doc/scripts.md \
+	doc/client-tracking.md \
 	doc/security.md \
 	doc/upgrading.md
 doc_DATA = doc/installed/README.md

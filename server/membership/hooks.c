@@ -26,6 +26,7 @@
 #include "server/replicate/replicate.h"
 #include "server/replicate/wait.h"
 #include "server/resp/script/script.h"
+#include "server/resp/tracking.h"
 #include "server/stats/stats.h"
 #include "server/txn/txn.h"
 #include "server/txn/wake/wake.h"
@@ -61,6 +62,7 @@ on_link_closed(struct link *l)
 	wake_link_closed(l);
 	forward_link_closed(l);
 	fanout_link_closed(l);
+	tracking_link_closed(l);
 	grant_link_closed(l);
 }
 
@@ -170,6 +172,7 @@ static const struct link_hooks link_hooks = {
 	    [FRAME_PUBLISH] = fanout_on_publish,
 	    [FRAME_MISSED] = fanout_on_missed,
 	    [FRAME_NOTIFY_SETTING] = fanout_on_setting,
+	    [FRAME_TRACKING] = tracking_on_frame,
 	},
     .look_ahead = forward_look_ahead,
     .up = on_link_up,

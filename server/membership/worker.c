@@ -24,6 +24,7 @@
 #include "server/replicate/attach.h"
 #include "server/replicate/replicate.h"
 #include "server/replicate/wait.h"
+#include "server/resp/tracking.h"
 #include "server/txn/txn.h"
 #include "server/txn/wake/wake.h"
 #include "server/warm/warm.h"
@@ -139,6 +140,7 @@ membership_turn_begin(struct worker *w)
 		wake_tick(w);
 		downgrade_tick(w);
 		fanout_tick(w);
+		tracking_tick(w);
 		grant_tick(w);
 		if (w->server->warm != NULL)
 			warm_tick(w);

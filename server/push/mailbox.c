@@ -41,9 +41,9 @@ mail_free_all(struct mail_queue *queue)
 
 /* ---------------------------------------------------------------- any thread */
 
-/* Wakes the worker ID, unless it is about to look anyway. The lock keeps it from being freed. */
-static void
-wake(struct push *push, uint32_t id)
+/* The lock keeps the worker from being freed. */
+void
+push_wake(struct push *push, uint32_t id)
 {
 	struct mailbox *box = &push->workers[id].box;
 
@@ -72,7 +72,7 @@ mailbox_report(struct push *push, uint32_t id, const struct losses *lost)
 	box->lost.relay = later(box->lost.relay, lost->relay);
 	store_relaxed(&box->has_news, true);
 	lock_release(&box->lock);
-	wake(push, id);
+	push_wake(push, id);
 }
 
 /* Appends MAIL, with a reference to its message. False if BOX is full. */
@@ -111,7 +111,7 @@ mailbox_post(struct push *push, uint32_t id, struct push_message *m, unsigned ho
 			.event = m->is_event ? m->at : 0,
 			.relay = relays ? m->at : 0});
 	} else if (how & MAILBOX_WAKE) {
-		wake(push, id);
+		push_wake(push, id);
 	}
 }
 
@@ -164,7 +164,7 @@ lighten(struct push *push, struct mailbox *box, size_t weight)
 	lock_release(&box->lock);
 	if (relieved && sub_relaxed(&push->congested, 1) == 1)
 		for (uint32_t id = 0; id < push->server->worker_count; id++)
-			wake(push, id);
+			push_wake(push, id);
 }
 
 void
@@ -187,7 +187,7 @@ push_deliver(struct worker *w)
 void
 push_deliver_soon(struct worker *w)
 {
-	wake(w->server->push, w->id);
+	push_wake(w->server->push, w->id);
 }
 
 void

@@ -82,6 +82,9 @@ void push_deliver(struct worker *w);
 /* The same in a later turn, for callers that are in the middle of other work. */
 void push_deliver_soon(struct worker *w);
 
+/* Wakes the worker ID if it runs, and is not about to look anyway. Any thread, also under a stripe. */
+void push_wake(struct push *push, uint32_t id);
+
 /* W's event loop begins or ends. Only between these calls is W woken: the store's observer may post
  * while the workers are being made or freed. */
 void push_worker_runs(struct worker *w, bool runs);

@@ -45,4 +45,5 @@ EXTRA_DIST += server/resp/README.md
 include server/resp/types/Makefile.inc
 include server/resp/program/Makefile.inc
 include server/resp/blocking/Makefile.inc
+include server/resp/tracking/Makefile.inc
 include server/resp/script/Makefile.inc

@@ -11,6 +11,7 @@
 #include "server/resp/blocking.h"
 #include "server/resp/impl.h"
 #include "server/resp/tools.h"
+#include "server/resp/tracking.h"
 
 /* ---------------------------------------------------------------- this connection */
 
@@ -96,20 +97,6 @@ resp_exec_client_no_touch(const struct resp_call *call)
 		return;
 	resp_set_no_touch(call->conn, on);
 	resp_ok(call->conn);
-}
-
-void
-resp_exec_client_tracking(const struct resp_call *call)
-{
-	bool on;
-
-	if (!parse_switch(call, &on))
-		return;
-	if (on)
-		resp_error(call->conn,
-		    "ERR CLIENT TRACKING is not supported: turn off client-side caching in the client");
-	else
-		resp_ok(call->conn);
 }
 
 /* ---------------------------------------------------------------- choosing connections */
@@ -221,8 +208,9 @@ struct list {
 };
 
 static const char *
-flags_of(const struct conn *c, char text[8])
+flags_of(const struct conn *c, char text[16])
 {
+	const unsigned tracking = load_relaxed(&c->session->tracking);
 	char *p = text;
 
 	if (type_of(c) == TYPE_PUBSUB)
@@ -231,6 +219,12 @@ flags_of(const struct conn *c, char text[8])
 		*p++ = 'x';
 	if (load_relaxed(&c->session->blocked) != BLOCKED_NOT)
 		*p++ = 'b';
+	if (tracking & TRACKING_ON)
+		*p++ = 't';
+	if (tracking & TRACKING_BROKEN)
+		*p++ = 'R';
+	if (tracking & TRACKING_BCAST)
+		*p++ = 'B';
 	if (c->endpoint.transport == ENDPOINT_UNIX)
 		*p++ = 'U';
 	if (load_relaxed(&c->session->no_evict))
@@ -265,7 +259,7 @@ describe(void *context, struct conn *c)
 {
 	const struct resp_session *s = c->session;
 	const unsigned op = load_relaxed(&s->last_op);
-	char address[ENDPOINT_TEXT_MAX], local[ENDPOINT_TEXT_MAX], flags[8];
+	char address[ENDPOINT_TEXT_MAX], local[ENDPOINT_TEXT_MAX], flags[16];
 	struct list *list = context;
 
 	buffer_printf(&list->text,
@@ -280,9 +274,10 @@ describe(void *context, struct conn *c)
 	    load_relaxed(&s->subscribed[PUSH_SHARD]), (int64_t)load_relaxed(&s->queued) - 1);
 	buffer_printf(&list->text,
 	    " qbuf=0 qbuf-free=0 argv-mem=0 multi-mem=0 rbs=0 rbp=0 obl=0 oll=0 omem=0 tot-mem=0"
-	    " events=r cmd=%s user=%s redir=-1 resp=%d lib-name=%s lib-ver=%s\n",
+	    " events=r cmd=%s user=%s redir=%" PRId64 " resp=%d lib-name=%s lib-ver=%s\n",
 	    op >= RESP_OP_FIRST ? resp_row(op)->name : "NULL", shown_user(c, list->asker),
-	    resp_is_3(c) ? 3 : 2, or_empty(s->library), or_empty(s->library_version));
+	    resp_redirect_of(s), resp_is_3(c) ? 3 : 2, or_empty(s->library),
+	    or_empty(s->library_version));
 }
 
 void

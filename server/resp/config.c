@@ -19,6 +19,7 @@
 #include "server/resp/script/cache.h"
 #include "server/resp/tally.h"
 #include "server/resp/tools.h"
+#include "server/resp/tracking.h"
 #include "server/resp/types/stream/common.h"
 #include "server/resp/types/zset/zset.h"
 #include "server/settings/settings.h"
@@ -56,6 +57,7 @@
 	PARAMETER(STREAM_BLOCK, "stream-node-max-entries")                                         \
 	PARAMETER(BACKLOG, "tcp-backlog")                                                          \
 	PARAMETER(TIMEOUT, "timeout")                                                              \
+	PARAMETER(TRACKING_KEYS, "tracking-table-max-keys")                                        \
 	PARAMETER(ZSET_ENTRIES, "zset-max-listpack-entries")
 
 enum parameter {
@@ -123,6 +125,8 @@ number_of(const struct conn *c, enum parameter parameter)
 		return stream_block(c);
 	case PARAMETER_BACKLOG:
 		return s->backlog;
+	case PARAMETER_TRACKING_KEYS:
+		return load_relaxed(&s->tracking_keys);
 	case PARAMETER_TIMEOUT:
 		return s->idle_timeout;
 	default:
@@ -196,7 +200,7 @@ resp_exec_config_get(const struct resp_call *call)
 struct config_changes {
 	bool named[PARAMETER_COUNT];
 	uint64_t memory;
-	uint32_t slow_threshold, verbosity, notify, busy_ms, stream_block;
+	uint32_t slow_threshold, verbosity, notify, busy_ms, stream_block, tracking_keys;
 };
 
 /* In Redis, 1k is 1000 bytes and 1kb is 1024. */
@@ -270,6 +274,19 @@ parse_milliseconds(struct slice value, uint32_t *milliseconds)
 	return NULL;
 }
 
+/* In Redis, 0 means no limit. */
+static const char *
+parse_tracking_keys(struct slice value, uint32_t *keys)
+{
+	const uint64_t most = (uint64_t)settings_row(SETTING_tracking_keys)->max;
+	uint64_t n;
+
+	if (!number_parse_u64(value, &n))
+		return "argument couldn't be parsed into an integer";
+	*keys = (uint32_t)(n > 0 && n < most ? n : most);
+	return NULL;
+}
+
 static bool
 is_present_value(const struct conn *c, enum parameter parameter, struct slice value)
 {
@@ -299,6 +316,8 @@ parse_value(
 		return parse_level(value, &changes->verbosity);
 	case PARAMETER_STREAM_BLOCK:
 		return parse_block(value, &changes->stream_block);
+	case PARAMETER_TRACKING_KEYS:
+		return parse_tracking_keys(value, &changes->tracking_keys);
 	case PARAMETER_NOTIFY:
 		return notify_flags_parse(value, &changes->notify)
 		    ? NULL
@@ -380,6 +399,8 @@ apply(const struct resp_call *call, const struct config_changes *changes)
 			    c, call->cmd, call->row->name, slice_of_string(names[p]));
 	if (changes->named[PARAMETER_SLOW_THRESHOLD])
 		tune_slow_threshold(server, changes->slow_threshold);
+	if (changes->named[PARAMETER_TRACKING_KEYS])
+		tracking_set_limit(c->worker, changes->tracking_keys);
 	if (changes->named[PARAMETER_LOGLEVEL])
 		tune_verbosity(server, changes->verbosity);
 	if (changes->named[PARAMETER_STREAM_BLOCK])

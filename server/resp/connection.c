@@ -124,7 +124,7 @@ describe_server(struct conn *c)
 	resp_bulk_string(c, "server");
 	resp_bulk_string(c, "redis");
 	resp_bulk_string(c, "version");
-	resp_bulk_string(c, RESP_REDIS_VERSION);
+	resp_bulk_string(c, resp_reported_version(c));
 	resp_bulk_string(c, "proto");
 	resp_integer(c, resp_is_3(c) ? 3 : 2);
 	resp_bulk_string(c, "id");

@@ -16,6 +16,7 @@
 #include "server/resp/multi.h"
 #include "server/resp/plan.h"
 #include "server/resp/several.h"
+#include "server/resp/tracking.h"
 
 /* One call of the report plans or answers at most so many commands, and plans so many bytes. */
 #define COMMANDS_AT_ONCE 1024u
@@ -46,7 +47,7 @@ ends_stretch(const struct resp_call *call)
 	const unsigned group = call->row->group;
 
 	return (group == RESP_GROUP_GENERIC || group == RESP_GROUP_SERVER ||
-		   group == RESP_GROUP_SCRIPTING) &&
+		   group == RESP_GROUP_SCRIPTING || call->cmd->op == OP_RESP_CLIENT_TRACKING) &&
 	    call->cmd->op != OP_RESP_TIME;
 }
 
@@ -113,6 +114,8 @@ plan_one(struct conn *c, struct execution *e, struct slice entry)
 	kind = kind_of(&s.call);
 	e->multi->queue.data[entry.ptr - e->multi->queue.data] = (char)kind;
 	e->stretch++;
+	if (unlikely(c->session->tracker != NULL) && kind != QUEUED_DENIED)
+		tracking_note(&s.call, e->dialect & RESP_DIALECT_DB);
 	if (kind == QUEUED_PLANNED && (good = make_plan(c, e)))
 		resp_plan_add(e->plan, &s.call, e->dialect);
 	if (kind == QUEUED_KEYLESS) {

@@ -410,7 +410,7 @@ is_plain(const struct conn *c)
 	const struct resp_session *s = c->session;
 
 	return s != NULL && s->multi == NULL && s->subscriptions == 0 && s->mutes == 0 &&
-	    !resp_is_no_touch(c);
+	    s->tracker == NULL && !resp_is_no_touch(c);
 }
 
 /* Only a write marks a cluster, and its Redis clients may never write. */

@@ -83,7 +83,7 @@ section_server(struct info *info)
 
 	(void)uname(&system);
 	endpoint_local(info->conn->fd, &local);
-	text(info, "redis_version", RESP_REDIS_VERSION);
+	text(info, "redis_version", resp_reported_version(info->conn));
 	text(info, "server_name", "ringcache");
 	text(info, "ringcache_version", PACKAGE_VERSION);
 	text(info, "redis_git_sha1", "00000000");
@@ -109,7 +109,7 @@ section_clients(struct info *info)
 	number(info, "cluster_connections", 0);
 	number(info, "maxclients", load_relaxed(&info->server->settings->conn_limit));
 	number(info, "blocked_clients", load_relaxed(&info->server->blocked_clients));
-	number(info, "tracking_clients", 0);
+	number(info, "tracking_clients", load_relaxed(&info->server->client_tracking.clients));
 	number(info, "pubsub_clients", info->push.clients);
 	number(info, "total_blocking_keys", awaited.all);
 	number(info, "total_blocking_keys_on_nokey", awaited.ending);
@@ -183,6 +183,10 @@ section_stats(struct info *info)
 	number(info, "pubsub_channels", info->push.channels);
 	number(info, "pubsub_patterns", info->push.patterns);
 	number(info, "pubsubshard_channels", info->push.shard_channels);
+	number(info, "tracking_total_keys", load_relaxed(&info->server->client_tracking.keys));
+	number(info, "tracking_total_items", load_relaxed(&info->server->client_tracking.keys));
+	number(
+	    info, "tracking_total_prefixes", load_relaxed(&info->server->client_tracking.prefixes));
 	number(info, "total_error_replies", info->tally.all_errors);
 	number(info, "acl_access_denied_auth", sum.auth_errors);
 }

@@ -435,6 +435,13 @@ resp_plan_add(struct resp_plan *p, const struct resp_call *call, uint8_t dialect
 	char name[STORE_KEY_MAX];
 
 	add_command(p, call, dialect);
+	if (unlikely(call->session->tracker != NULL)) {
+		const struct tracking_tokens tokens = tracking_tokens_of(call->conn);
+
+		p->programs.tokens.reader |=
+		    tokens.reader; /* CLIENT CACHING NO may follow a script */
+		p->programs.tokens.writer = tokens.writer;
+	}
 	if (resp_is_program(call) && p->programs.worker == NULL)
 		p->commands.failed |= !program_context_init(&p->programs, p->client, p->txn);
 	if (call->row->group == RESP_GROUP_SCRIPTING)

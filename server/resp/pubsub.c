@@ -18,6 +18,7 @@
 #include "server/push/rights.h"
 #include "server/push/subscriber.h"
 #include "server/resp/impl.h"
+#include "server/resp/tracking.h"
 
 static_assert(FANOUT_REPLY_MAX >= RESP_HEAD_MAX, "the reply to PUBLISH is an integer");
 
@@ -155,6 +156,8 @@ resp_is_subscribed(const struct conn *c)
 void
 resp_catch_up(struct conn *c)
 {
+	if (c->session->tracker != NULL)
+		tracking_catch_up(c);
 	if (c->session->subscriber == NULL || (!resp_is_subscribed(c) && !resp_is_3(c)))
 		return;
 	push_deliver(c->worker);

@@ -23,6 +23,7 @@
 #include "server/resp/several.h"
 #include "server/resp/tally.h"
 #include "server/resp/tools.h"
+#include "server/resp/tracking.h"
 #include "server/resp/types/object/object.h"
 #include "server/txn/wake/wake.h"
 
@@ -244,6 +245,20 @@ guess_key(struct slice command)
 	return word;
 }
 
+static void
+woken(struct worker *w)
+{
+	wake_serve(w);
+	tracking_serve(w);
+}
+
+static void
+worker_fini(struct worker *w)
+{
+	program_worker_fini(w);
+	tracking_worker_fini(w);
+}
+
 static const struct protocol_ops resp_protocol = {
     .guess_key = guess_key,
     .recognise = resp_recognise,
@@ -266,9 +281,9 @@ static const struct protocol_ops resp_protocol = {
     .run_step = resp_run_step,
     .host = resp_plan_host,
     .wake_scripted = frame_wake,
-    .worker_fini = program_worker_fini,
+    .worker_fini = worker_fini,
     .check_stall = resp_check_stall,
-    .woken = wake_serve,
+    .woken = woken,
     .free_session = resp_session_free,
     .latency = LATENCY_RESP,
     .frame_version = FRAME_VERSION_REDIS,
@@ -283,7 +298,7 @@ resp_init(struct server *server)
 	server->resp->tallies = resp_tallies_new(server);
 	server->resp->scripts = scripts_new();
 	if (server->resp->tallies == NULL || server->resp->scripts == NULL ||
-	    !wake_init(server, blocking_is_ready) ||
+	    !tracking_init(server) || !wake_init(server, blocking_is_ready) ||
 	    !resp_random_digits(server->resp->run_id, sizeof(server->resp->run_id) - 1)) {
 		resp_fini(server);
 		return false;
@@ -301,6 +316,7 @@ resp_fini(struct server *server)
 	wake_fini(server);
 	if (server->resp == NULL)
 		return;
+	tracking_fini(server);
 	scripts_free(&server->resp->scripts);
 	free(server->resp->tallies);
 	free(server->resp);

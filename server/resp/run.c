@@ -19,6 +19,7 @@
 #include "server/resp/script/script.h"
 #include "server/resp/several.h"
 #include "server/resp/tally.h"
+#include "server/resp/tracking.h"
 #include "server/txn/txn.h"
 
 /* ---------------------------------------------------------------- executors */
@@ -239,6 +240,17 @@ run_long_restore(const struct resp_call *call)
 	return true;
 }
 
+static __attribute__((noinline)) bool
+is_taken_by_tracking(const struct resp_call *call)
+{
+	tracking_note(call, resp_db(call->conn));
+	if (!tracking_needs_plan(call) || (call->row->flags & RESP_BLOCKING) ||
+	    is_long_restore(call))
+		return false;
+	resp_run_several(call);
+	return true;
+}
+
 static bool
 run(const struct resp_call *call, const struct command_call *steps)
 {
@@ -252,6 +264,8 @@ run(const struct resp_call *call, const struct command_call *steps)
 		bump_relaxed(&call->session->queued, 1);
 		return true;
 	}
+	if (unlikely(call->session->tracker != NULL) && is_taken_by_tracking(call))
+		return true;
 	if (unlikely(call->row->flags & RESP_BLOCKING) && blocking_run(call))
 		return true;
 	if (unlikely(resp_needs_locks(call)))
@@ -291,6 +305,14 @@ run_command(struct conn *c, const struct command_call *call)
 	return accepted;
 }
 
+static bool
+run_or_mute(struct conn *c, const struct command_call *call)
+{
+	if (unlikely(c->session->mutes != 0))
+		return resp_run_muted(c, call, run_command);
+	return run_command(c, call);
+}
+
 bool
 resp_run(struct conn *c, const struct command_call *call)
 {
@@ -301,7 +323,7 @@ resp_run(struct conn *c, const struct command_call *call)
 		conn_close(c, CONN_NORMAL);
 		return false;
 	}
-	if (unlikely(c->session->mutes != 0))
-		return resp_run_muted(c, call, run_command);
-	return run_command(c, call);
+	if (unlikely(c->session->tracker != NULL))
+		return tracking_run(c, call, run_or_mute);
+	return run_or_mute(c, call);
 }

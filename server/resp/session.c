@@ -11,18 +11,24 @@
 #include "server/resp/multi.h"
 #include "server/resp/pubsub.h"
 #include "server/resp/reply.h"
+#include "server/resp/tracking.h"
+#include "server/settings/settings.h"
 #include "slab/structure.h"
 
-/* In a cluster, the low bits of a client's id are those of its node's id. */
-#define NODE_BITS 16u
+/* In a cluster, the low bits of a client's id are those of its node's id. The others count from a
+ * random start, so that REDIRECT does not find a client of another process. JavaScript needs ids below
+ * 2^53. */
+#define NODE_BITS  16u
+#define START_BITS 36u
 
 static uint64_t
 next_id(const struct worker *w)
 {
-	const uint64_t number = add_relaxed(&w->server->resp->sessions, 1) + 1;
+	uint64_t number = add_relaxed(&w->server->resp->sessions, 1) + 1;
 
 	if (w->cluster == NULL)
 		return number;
+	number += w->cluster->cluster->incarnation % (UINT64_C(1) << START_BITS);
 	return number << NODE_BITS | (w->cluster->cluster->node_id & ((1u << NODE_BITS) - 1));
 }
 
@@ -48,6 +54,8 @@ resp_session_of(struct conn *c)
 void
 resp_session_clear(struct conn *c)
 {
+	if (c->session->tracker != NULL)
+		tracking_turn_off(c);
 	resp_unsubscribe_all(c);
 	(void)resp_session_set(c, &c->session->name, SLICE_LITERAL(""));
 	store_relaxed(&c->session->no_evict, false);
@@ -60,6 +68,8 @@ void
 resp_session_free(struct conn *c)
 {
 	resp_session_clear(c);
+	if (c->session->tracker != NULL)
+		tracking_release(c);
 	buffer_fini(&c->session->staged);
 	structure_draft_free(&c->session->draft);
 	free(c->session->library);
@@ -67,6 +77,14 @@ resp_session_free(struct conn *c)
 	free(c->session->user);
 	free(c->session);
 	c->session = NULL;
+}
+
+const char *
+resp_reported_version(const struct conn *c)
+{
+	const char *version = c->worker->server->settings->redis_version;
+
+	return version != NULL ? version : RESP_REDIS_VERSION;
 }
 
 struct slice
@@ -85,6 +103,8 @@ resp_session_note_user(struct conn *c)
 
 	if (slice_is(name, "default") || !resp_session_set(c, &c->session->user, name))
 		(void)resp_session_set(c, &c->session->user, SLICE_LITERAL(""));
+	if (conn_is_tracked(c))
+		tracking_announce(c);
 }
 
 bool

@@ -40,7 +40,8 @@ struct resp_server {
 	struct resp_tally *tallies; /* see tally.h */
 	uint64_t latency_since;  /* atomic: Unix time of the last LATENCY RESET, in microseconds */
 	struct scripts *scripts; /* see script/cache.h */
-	char run_id[41];         /* random hexadecimal digits */
+	struct tracking_node *tracking; /* see tracking.h */
+	char run_id[41];                /* random hexadecimal digits */
 
 	/* tally.c: further error codes, such as those of scripts. */
 	struct resp_error_code {
@@ -94,6 +95,13 @@ struct resp_session {
 	uint32_t subscriptions;
 	uint32_t subscribed[PUSH_KINDS]; /* atomic: the same by enum push_kind */
 	struct subscriber *subscriber;   /* NULL until the first subscription */
+
+	/* See tracking.h. */
+	struct tracker
+	    *tracker;      /* NULL: the client neither tracks keys nor receives invalidations */
+	uint64_t redirect; /* atomic: a client's id, or 0 */
+	uint8_t tracking;  /* atomic: TRACKING_ bits; 0 = off */
+	bool is_recipient; /* atomic; any worker sets it: a REDIRECT has named this client */
 };
 
 /* Returns C's session, which it makes if necessary. NULL if memory is out. */
@@ -104,6 +112,9 @@ void resp_session_clear(struct conn *c);
 
 /* C is about to be freed, and is in no list. */
 void resp_session_free(struct conn *c);
+
+/* --redis-version, or RESP_REDIS_VERSION. */
+const char *resp_reported_version(const struct conn *c);
 
 /* The name of C's user for Redis clients, in which anybody is "default". */
 struct slice resp_user_name(const struct conn *c);
@@ -166,6 +177,13 @@ resp_set_no_touch(struct conn *c, bool on)
 }
 
 /* ---------------------------------------------------------------- modes */
+
+/* The reply to CLIENT GETREDIR. */
+static inline int64_t
+resp_redirect_of(const struct resp_session *s)
+{
+	return load_relaxed(&s->tracking) != 0 ? (int64_t)load_relaxed(&s->redirect) : -1;
+}
 
 /* Whether C is a RESP2 subscriber, whose replies could be taken for messages. */
 static inline bool

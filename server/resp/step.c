@@ -5,6 +5,7 @@
  *	[STEP_READ]   [database 1][with value 1][rank 8][key]      ['0' or '1'][item], or an error
  *	[STEP_CHANGE] [database 1][change 1][event 1][source database 1][size 4][key]
  *	              [size 4][source key][item]                   OK, or an error
+ *	[STEP_WRITER] [token 8][one of the above]                  for CLIENT TRACKING with NOLOOP
  *
  *	item          [flags 8][remaining milliseconds 8][flushed 8][sequence number 8]
  *	              [type, plus 256 for a tree 8][rank 4][next rank 4][value]
@@ -22,11 +23,12 @@
 #include "server/push/notify.h"
 #include "server/resp/impl.h"
 #include "server/resp/item.h"
+#include "server/resp/plan_impl.h"
 #include "server/resp/several.h"
 #include "server/txn/txn.h"
 #include "slab/keylock.h"
 
-enum step_kind { STEP_COMMAND, STEP_READ, STEP_CHANGE };
+enum step_kind { STEP_COMMAND, STEP_READ, STEP_CHANGE, STEP_WRITER };
 
 #define STEP_HEAD   2u
 #define CHANGE_HEAD 3u
@@ -63,13 +65,22 @@ take_item(struct slice bytes, struct resp_item *item)
 
 /* ---------------------------------------------------------------- at the client's node */
 
+/* The host of a guest gets the writer with the first step. */
 static char *
-add_step(struct txn *t, unsigned part, enum step_kind kind, unsigned dialect, size_t size)
+add_step(
+    struct txn *t, unsigned part, enum step_kind kind, unsigned dialect, size_t size, bool reads)
 {
-	char *p = txn_add_step(t, part, STEP_HEAD + size, kind == STEP_READ);
+	const struct resp_plan *plan = txn_context(t);
+	const uint64_t writer = htole64(plan->programs.tokens.writer);
+	const size_t front = unlikely(writer != 0) && !txn_is_guest(t) ? 1 + sizeof(writer) : 0;
+	char *p = txn_add_step(t, part, front + STEP_HEAD + size, reads);
 
 	if (p == NULL)
 		return NULL;
+	if (front > 0) {
+		p[0] = STEP_WRITER;
+		p = mempcpy(p + 1, &writer, sizeof(writer));
+	}
 	p[0] = (char)kind;
 	p[1] = (char)dialect;
 	return p + STEP_HEAD;
@@ -78,27 +89,25 @@ add_step(struct txn *t, unsigned part, enum step_kind kind, unsigned dialect, si
 char *
 step_add_command(struct txn *t, unsigned part, uint8_t dialect, size_t size)
 {
-	return add_step(t, part, STEP_COMMAND, dialect, size);
+	return add_step(t, part, STEP_COMMAND, dialect, size, false);
 }
 
 void
 step_add_call(struct txn *t, unsigned part, const struct resp_call *call)
 {
 	const struct slice bytes = call->cmd->resp.bytes;
-	char *p = txn_add_step(t, part, STEP_HEAD + bytes.len, !(call->row->flags & CMD_WRITE));
+	char *p = add_step(
+	    t, part, STEP_COMMAND, call->conn->dialect, bytes.len, !(call->row->flags & CMD_WRITE));
 
-	if (p == NULL)
-		return;
-	p[0] = STEP_COMMAND;
-	p[1] = (char)call->conn->dialect;
-	memcpy(p + STEP_HEAD, bytes.ptr, bytes.len);
+	if (p != NULL)
+		memcpy(p, bytes.ptr, bytes.len);
 }
 
 void
 step_add_read(struct txn *t, unsigned part, const struct resp_item *item, bool with_value)
 {
 	const uint64_t rank = htole64(item->piece.rank);
-	char *p = add_step(t, part, STEP_READ, item->db, 1 + sizeof(rank) + item->name.len);
+	char *p = add_step(t, part, STEP_READ, item->db, 1 + sizeof(rank) + item->name.len, true);
 
 	if (p == NULL)
 		return;
@@ -127,8 +136,8 @@ step_add_change(struct txn *t, unsigned part, const struct resp_item *item)
 {
 	const struct slice value = item->change == ITEM_PUT ? item->value : SLICE_LITERAL("");
 	const size_t keys = 2 * sizeof(uint32_t) + item->name.len + item->source.len;
-	char *p =
-	    add_step(t, part, STEP_CHANGE, item->db, CHANGE_HEAD + keys + ITEM_HEAD + value.len);
+	char *p = add_step(
+	    t, part, STEP_CHANGE, item->db, CHANGE_HEAD + keys + ITEM_HEAD + value.len, false);
 
 	if (p == NULL)
 		return;
@@ -263,8 +272,8 @@ run_change(struct conn *c, struct slice bytes)
 	return true;
 }
 
-void
-resp_run_step(struct conn *c, struct slice step)
+static void
+run_step(struct conn *c, struct slice step)
 {
 	static bool (*const kinds[])(struct conn * c, struct slice bytes) = {
 	    [STEP_COMMAND] = run_command, [STEP_READ] = run_read, [STEP_CHANGE] = run_change};
@@ -277,4 +286,19 @@ resp_run_step(struct conn *c, struct slice step)
 			return;
 	}
 	resp_error(c, "NOPERM the key's primary does not permit this step of the transaction");
+}
+
+void
+resp_run_step(struct conn *c, struct slice step)
+{
+	const uint64_t outer = tracking_writer;
+
+	tracking_writer = 0;
+	if (unlikely(step.len > 0 && step.ptr[0] == STEP_WRITER)) {
+		slice_advance(&step, 1);
+		if (!slice_take_u64(&step, &tracking_writer))
+			step.len = 0;
+	}
+	run_step(c, step);
+	tracking_writer = outer;
 }

@@ -8,6 +8,7 @@ void
 stats_pubsub(struct conn *c, struct stats_sink *sink)
 {
 	const struct server *server = c->worker->server;
+	const struct client_tracking_stats *tracking = &server->client_tracking;
 	const struct stats_label *label = NULL;
 	char letters[NOTIFY_TEXT_MAX];
 	const struct slice events = notify_flags_text(notify_flags(server), letters);

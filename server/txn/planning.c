@@ -223,6 +223,12 @@ txn_write_all(struct txn *t)
 	t->writes_all = true;
 }
 
+void *
+txn_context(const struct txn *t)
+{
+	return t->context;
+}
+
 bool
 txn_is_guest(const struct txn *t)
 {

@@ -139,6 +139,9 @@ void txn_make_interactive(struct txn *t);
 /* Whether T runs on the other node that has all of its keys. Its one round then has the steps for
  * protocol_ops.host. txn_stay prevents that, until txn_start_again. */
 bool txn_is_guest(const struct txn *t);
+
+/* The context of txn_new. */
+void *txn_context(const struct txn *t);
 void txn_stay(struct txn *t);
 
 /* At that node, PLAN passes on a counted reply for each step, and DONE answers. */

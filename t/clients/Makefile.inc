@@ -17,6 +17,8 @@ EXTRA_DIST += \
 	t/clients/bullmq_jobs.js \
 	t/clients/client.py \
 	t/clients/laravel_cache.php \
+	t/clients/node_redis_cache.js \
+	t/clients/redis_py_cache.py \
 	t/clients/perl_client.pl \
 	t/clients/php_client.php \
 	t/clients/php_session.php \

@@ -14,6 +14,7 @@ FUZZ_TARGETS = \
 	t/fuzz/fuzz_etcd_url \
 	t/fuzz/fuzz_flush_marks \
 	t/fuzz/fuzz_fanout \
+	t/fuzz/fuzz_tracking \
 	t/fuzz/fuzz_frame \
 	t/fuzz/fuzz_handshake \
 	t/fuzz/fuzz_host_port \
@@ -73,6 +74,7 @@ t_fuzz_fuzz_etcd_url_LDADD = $(FUZZ_MAIN) $(LIBS_KEEPER)
 t_fuzz_fuzz_flush_marks_LDADD = $(FUZZ_MAIN) $(LIBS_SLAB)
 t_fuzz_fuzz_fanout_LDADD = $(FUZZ_MAIN) $(LIBS_MEMBERSHIP)
 t_fuzz_fuzz_near_LDADD = $(FUZZ_MAIN) $(LIBS_MEMBERSHIP)
+t_fuzz_fuzz_tracking_LDADD = $(FUZZ_MAIN) $(LIBS_MEMBERSHIP)
 t_fuzz_fuzz_frame_LDADD = $(FUZZ_MAIN) $(LIBS_CLUSTER)
 t_fuzz_fuzz_handshake_LDADD = $(FUZZ_MAIN) $(LIBS_CLUSTER)
 t_fuzz_fuzz_host_port_LDADD = $(FUZZ_MAIN) $(LIBS_BASE)

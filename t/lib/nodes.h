@@ -15,6 +15,7 @@
 #include "server/push/push.h"
 #include "server/replicate/attach.h"
 #include "server/replicate/state.h"
+#include "server/resp/tracking.h"
 #include "server/txn/txn.h"
 #include "server/txn/wake/wake.h"
 #include "t/lib/machine.h"
@@ -366,6 +367,7 @@ nodes_turn(struct nodes *ns, uint64_t milliseconds)
 		txn_tick(w);
 		wake_tick(w);
 		fanout_tick(w);
+		tracking_tick(w);
 		membership_turn_end(w);
 	}
 }

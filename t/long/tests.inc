@@ -39,6 +39,8 @@ LONG_SCRIPT_TESTS = \
 	t/long/memory_mixes.py \
 	t/long/libevent.py \
 	t/long/tls.py \
+	t/long/tracking_failovers.py \
+	t/clients/client_caches.py \
 	t/clients/job_queues.py \
 	t/package/container.py \
 	t/package/debian_package.py

@@ -43,8 +43,12 @@ RESP(ACL_WHOAMI, "acl|whoami", SERVER, 2, 0, 0, 0, 0, NOTHING, OTHER, acl_whoami
 
 RESP(CLIENT, "client", CONNECTION, -2, 0, 0, 0, RESP_CONTAINER, NOTHING, OTHER, container,
     "", "Commands about connections.")
+RESP(CLIENT_CACHING, "client|caching", CONNECTION, 3, 0, 0, 0, 0, NOTHING, OTHER, client_caching,
+    "<YES | NO>", "Decides whether the keys of the next command or transaction are tracked.")
 RESP(CLIENT_GETNAME, "client|getname", CONNECTION, 2, 0, 0, 0, 0, NOTHING, OTHER, client_getname,
     "", "Returns the connection's name.")
+RESP(CLIENT_GETREDIR, "client|getredir", CONNECTION, 2, 0, 0, 0, 0, NOTHING, OTHER, client_getredir,
+    "", "Returns the ID of the client that receives this connection's invalidations.")
 RESP(CLIENT_HELP, "client|help", CONNECTION, 2, 0, 0, 0, 0, NOTHING, OTHER, help,
     "", "Lists the subcommands.")
 RESP(CLIENT_ID, "client|id", CONNECTION, 2, 0, 0, 0, 0, NOTHING, OTHER, client_id,
@@ -66,8 +70,11 @@ RESP(CLIENT_SETINFO, "client|setinfo", CONNECTION, 4, 0, 0, 0, 0, NOTHING, OTHER
     "<LIB-NAME name | LIB-VER version>", "Sets the name or the version of the client library.")
 RESP(CLIENT_SETNAME, "client|setname", CONNECTION, 3, 0, 0, 0, 0, NOTHING, OTHER, client_setname,
     "name", "Sets the connection's name.")
-RESP(CLIENT_TRACKING, "client|tracking", CONNECTION, -3, 0, 0, 0, 0, NOTHING, OTHER, client_tracking,
-    "<ON | OFF> [option ...]", "Not supported: there is no client-side caching. OFF is accepted.")
+RESP(CLIENT_TRACKING, "client|tracking", CONNECTION, -3, 0, 0, 0, 0, READ, OTHER, client_tracking,
+    "<ON | OFF> [REDIRECT id] [PREFIX prefix [PREFIX prefix ...]] [BCAST] [OPTIN] [OPTOUT] [NOLOOP]",
+    "Turns invalidations for client-side caching on or off.")
+RESP(CLIENT_TRACKINGINFO, "client|trackinginfo", CONNECTION, 2, 0, 0, 0, 0, NOTHING, OTHER, client_trackinginfo,
+    "", "Returns the connection's tracking options.")
 RESP(CLIENT_UNBLOCK, "client|unblock", CONNECTION, -3, 0, 0, 0, CMD_ADMIN, ADMINISTER, OTHER, client_unblock,
     "id [TIMEOUT | ERROR]", "Ends the wait of a blocked client of this node.")
 

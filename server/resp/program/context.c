@@ -1,15 +1,17 @@
 /* server/resp/program/context.c: what the programs of a transaction, and of a worker, share.
  *
  *	a guest's first step   [reach 1][transport 1][port 2][address 16][convoy 1]
+ *	                       [tracking tokens 16]
  *	                       [size 4][user name], and [size 4][prefix] for each
  */
+#include <endian.h>
 #include <stdlib.h>
 
 #include "server/core/logins.h"
 #include "server/resp/program/frame.h"
 #include "server/resp/script/vm.h"
 
-#define STEP_HEAD 21u
+#define STEP_HEAD 37u
 
 static bool
 read_names(struct program_context *x)
@@ -68,6 +70,7 @@ program_context_fini(struct program_context *x)
 void
 program_context_add_step(const struct program_context *x)
 {
+	const uint64_t tokens[] = {htole64(x->tokens.reader), htole64(x->tokens.writer)};
 	char *p = txn_add_step(x->txn, 0, STEP_HEAD + x->names.len, true);
 
 	if (p == NULL)
@@ -78,6 +81,7 @@ program_context_add_step(const struct program_context *x)
 	p[3] = (char)(x->client.port >> 8);
 	memcpy(p + 4, x->client.address, sizeof(x->client.address));
 	p[20] = (char)x->is_convoy;
+	memcpy(p + 21, tokens, sizeof(tokens));
 	memcpy(p + STEP_HEAD, buffer_bytes(&x->names).ptr, x->names.len);
 }
 
@@ -93,8 +97,11 @@ program_context_take_step(struct program_context *x, struct slice step, unsigned
 	x->client.port = (uint16_t)(p[2] | p[3] << 8);
 	memcpy(x->client.address, p + 4, sizeof(x->client.address));
 	x->is_convoy = p[20] != 0;
+	slice_advance(&step, 21);
+	(void)slice_take_u64(&step, &x->tokens.reader);
+	(void)slice_take_u64(&step, &x->tokens.writer);
 	x->names.len = 0;
-	buffer_append(&x->names, slice_of(step.ptr + STEP_HEAD, step.len - STEP_HEAD));
+	buffer_append(&x->names, step);
 	return read_names(x);
 }
 

@@ -280,6 +280,8 @@ dispatch(struct program_frame *f)
 
 	if (!find_keys(f, &is_whole))
 		return false;
+	if (unlikely(x->tokens.reader != 0) && f->admit != NULL)
+		tracking_note_scripted(call, x->tokens.reader);
 	if (resp_is_program(call)) {
 		f->stage = FRAME_HAS_CHILD;
 		return (f->child = frame_begin(x, bytes, f->aside->dialect)) != NULL || fail(f);

@@ -12,6 +12,7 @@
 #include "server/command/await.h"
 #include "server/resp/program.h"
 #include "server/resp/several.h"
+#include "server/resp/tracking.h"
 #include "server/txn/budget.h"
 #include "server/txn/txn.h"
 
@@ -20,7 +21,8 @@ struct program_context {
 	struct worker *worker; /* NULL: the transaction has no programs */
 	struct txn *txn;
 	LIST_ENTRY(program_context) entry;
-	bool is_convoy; /* see resp_plan_make_convoy */
+	bool is_convoy;                /* see resp_plan_make_convoy */
+	struct tracking_tokens tokens; /* valid even without programs */
 
 	/* A copy, because the transaction can outlive its client. It has no name if there is no user. */
 	struct user user;

@@ -174,7 +174,7 @@ convoy_free(struct conn_report *report)
 	free(v);
 }
 
-/* Muted and logged commands need the usual way from the input to their executor. */
+/* Muted, tracked and logged commands need the usual way from the input to their executor. */
 void
 script_run(const struct resp_call *call)
 {
@@ -182,7 +182,7 @@ script_run(const struct resp_call *call)
 	struct convoy *v;
 
 	if (call->key == NULL || call->cmd->used > CONVOY_BYTES || call->session->mutes != 0 ||
-	    worker_verbose(c->worker) || (v = malloc(sizeof(*v))) == NULL) {
+	    conn_is_tracked(c) || worker_verbose(c->worker) || (v = malloc(sizeof(*v))) == NULL) {
 		run_as_plan(call);
 		return;
 	}

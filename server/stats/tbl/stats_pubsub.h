@@ -1,5 +1,5 @@
 /* server/stats/tbl/stats_pubsub.h: the statistics of `stats pubsub`. Rows are those of
- * server/stats/stats.h. Values are expressions over S (struct push_stats) and EVENTS.
+ * server/stats/stats.h. Values are expressions over S (struct push_stats), TRACKING and EVENTS.
  */
 STAT(channels,       GAUGE,   "channels",      s.channels, "channels with a subscriber on any node")
 STAT(patterns,       GAUGE,   "patterns",      s.patterns, "patterns with a subscriber on any node")
@@ -11,4 +11,11 @@ STAT(notifications,  COUNTER, "messages",      s.notifications, "keyspace notifi
 STAT(delivered,      COUNTER, "messages",      s.delivered, "messages sent to this node's subscribers")
 STAT(closed_slow,    COUNTER, "connections",   s.closed_slow, "subscribers disconnected because they read too slowly for --subscriber-buffer")
 STAT(closed_missed,  COUNTER, "connections",   s.closed_missed, "subscribers disconnected because they may have missed a message")
+STAT(tracking_clients, GAUGE, "connections", load_relaxed(&tracking->clients), "connections to this node with CLIENT TRACKING")
+STAT(tracking_keys, GAUGE, "keys", load_relaxed(&tracking->keys), "tracked keys whose primary is this node, counted once for each client")
+STAT(tracking_prefixes, GAUGE, "prefixes", load_relaxed(&tracking->prefixes), "BCAST prefixes of the clients of all nodes, counted once for each worker thread")
+STAT(tracking_invalidations, COUNTER, "keys", load_relaxed(&tracking->invalidations), "keys in the invalidations sent to this node's clients")
+STAT(tracking_resets, COUNTER, "messages", load_relaxed(&tracking->resets), "null invalidations sent to this node's clients, which then drop all keys")
+STAT(tracking_evictions, COUNTER, "keys", load_relaxed(&tracking->evictions), "keys invalidated because of --tracking-table-max-keys")
+STAT(tracking_closed_slow, COUNTER, "connections", load_relaxed(&tracking->closed_slow), "clients disconnected because their unread invalidations exceeded --subscriber-buffer")
 STAT_TEXT(notify_keyspace_events, TEXT, "", events.len > 0 ? events : SLICE_LITERAL("off"), "the letters of notify-keyspace-events, or off")

@@ -1,0 +1,17 @@
+#!/usr/bin/python3
+"""The client-side caches of node-redis and redis-py see writes through another node. Installs both, from npm and PyPI."""
+
+import sys
+import tempfile
+
+import client  # noqa: F401
+import testlib
+from redis_setup import CLUSTER, run
+
+with tempfile.TemporaryDirectory(prefix="ringcache-") as directory, testlib.Cluster(3, CLUSTER + ["--redis-version=7.4.0"]) as cluster:
+    ports = [node.port for node in cluster.nodes[:2]]
+    cluster.wait_linked()
+    run("npm", "npm", "install", "--silent", "--ignore-scripts", "--prefix", directory, "redis@5.8.2")
+    run("node", "node", "node_redis_cache.js", directory, *ports)
+    run("pip", "pip3", "install", "--quiet", "--target", directory, "redis==6.4.0")
+    run("redis-py", sys.executable, "-B", "redis_py_cache.py", directory, *ports)

@@ -1,0 +1,172 @@
+#!/usr/bin/python3
+"""CLIENT TRACKING on real servers: permissions, scripts, eviction, and caches that stay right through failovers.
+
+    tracking.py [--only NAME] [--seed N] [--failovers N]
+
+test_tracking.c has the cases that need no sockets and no users."""
+
+import contextlib
+import itertools
+import os
+import random
+import sys
+import tempfile
+import threading
+
+sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "lib"))
+import passwords  # noqa: E402
+import resp  # noqa: E402
+import testlib  # noqa: E402
+
+KEYS = [b"key:%d" % i for i in range(60)]
+VALUES = itertools.count()
+ARGUMENTS = testlib.arguments_of(__doc__, failovers=1)
+READ_BY_NAME = "return redis.call('get', ARGV[1])"
+
+
+def tracking(port, *options):
+    client = resp.Resp(port, version=3)
+    assert client.call("CLIENT", "TRACKING", "ON", *options) == "OK"
+    return client
+
+
+def bcast_obeys_permissions(server, _):
+    with resp.Resp(server.port, version=3) as app, resp.Resp(server.port) as admin:
+        assert app.call("HELLO", 3, "AUTH", "app", "pw")[b"version"] == b"7.4.1"
+        for options in ([], ["PREFIX", "app"], ["PREFIX", "app:", "PREFIX", "other:"]):
+            assert app.call("CLIENT", "TRACKING", "ON", "BCAST", *options).startswith("NOPERM")
+        assert app.call("CLIENT", "TRACKING", "ON", "BCAST", "PREFIX", "app:") == "OK"
+        assert b"flags=tB" in admin.call("CLIENT", "LIST")
+        assert admin.call("SET", "app:k", 1) == "OK"
+        assert app.read() == [b"invalidate", [b"app:k"]]
+        assert app.call("AUTH", "other", "pw") == "OK"
+        assert admin.call("SET", "app:k", 2) == "OK"
+        assert app.file.read() == b""
+
+
+def eviction_and_expiry_reach_another_worker(server, _):
+    with resp.Resp(server.port, version=3) as recipient, tracking(server.port, "REDIRECT", recipient.call("CLIENT", "ID")) as client:
+        value = b"v" * 100000
+        assert client.pipeline([["MULTI"], ["SET", "brief", 1, "PX", 500], ["SET", "old", value], ["EXEC"]])[-1] == ["OK", "OK"]
+        if client.call("EXISTS", "brief"):
+            assert recipient.read() == [b"invalidate", [b"brief"]]
+        assert client.call("EXISTS", "old") == 1
+        client.pipeline([["SET", "new%d" % i, value] for i in range(400)])
+        assert recipient.read() == [b"invalidate", [b"old"]]
+
+
+class Cache:
+    """Keeps what it reads until that is invalidated, or the connection ends."""
+
+    def __init__(self, node, options):
+        self.node, self.options, self.client, self.values = node, options, None, {}
+
+    def call(self, *words):
+        try:
+            self.client = self.client or tracking(self.node.port, *self.options)
+            reply = self.client.call(*words)
+            while isinstance(reply, resp.Push):
+                for key in KEYS if reply[1] is None else reply[1]:
+                    self.values.pop(key, None)
+                reply = self.client.read()
+            return reply
+        except (EOFError, ConnectionError):
+            self.client, self.values = None, {}
+            return resp.Error("disconnected")
+
+    def fill(self, chance):
+        key, other = chance.sample(KEYS, 2)
+        words = chance.choice([["GET", key], ["GET", key], ["MGET", key, other], ["EVAL_RO", READ_BY_NAME, 1, key, key],
+                               ["EVAL_RO", READ_BY_NAME, 1, other, key]])
+        reply = self.call("PING") if key in self.values else self.call(*words)
+        reply = reply[0] if isinstance(reply, list) else reply
+        if not isinstance(reply, str):
+            self.values[key] = reply
+
+    def stale_keys(self, truth):
+        self.call("PING")
+        return [(self.node.port, self.options, key, value, truth[key]) for key, value in self.values.items() if value != truth[key]]
+
+
+@contextlib.contextmanager
+def traffic(caches, node, chance):
+    """Readers and a writer run meanwhile. Yields a function that waits until the writer has made progress."""
+    stops, writer, written = threading.Event(), Cache(node, []), []
+
+    def repeat(step, own):
+        while not stops.wait(0.001):
+            step(own)
+
+    def write(own):
+        written.append(writer.call("SET", own.choice(KEYS), next(VALUES)))
+
+    def progress():
+        written.clear()
+        testlib.wait_for(lambda: written.count("OK") >= 50, "writes")
+    threads = [threading.Thread(target=repeat, args=(step, random.Random(chance.random())), daemon=True)
+               for step in [write] + [cache.fill for cache in caches]]
+    for thread in threads:
+        thread.start()
+    yield progress
+    assert all(thread.is_alive() for thread in threads)
+    stops.set()
+    for thread in threads:
+        thread.join()
+
+
+def check(caches, node):
+    """A missed invalidation leaves a stale value for good."""
+    judge = Cache(node, ["OPTIN"])
+
+    def stale():
+        truth = {key: judge.call("GET", key) for key in KEYS}
+        return [entry for cache in caches for entry in cache.stale_keys(truth)]
+    testlib.wait_for(lambda: not stale(), lambda: "invalidations of %s" % stale())
+    return sum(len(cache.values) for cache in caches)
+
+
+@contextlib.contextmanager
+def killed(node):
+    node.kill()
+    yield
+    node.start()
+
+
+def no_invalidation_is_missed(cluster, chance):
+    caches = [Cache(node, options) for node in cluster.nodes for options in ([], ["BCAST"])]
+    cluster.wait_recovered()
+    with traffic(caches, cluster.nodes[0], chance) as progress:
+        progress()
+    checked = check(caches, cluster.nodes[0])
+    for _ in range(ARGUMENTS.failovers):
+        victim, survivor = chance.sample(cluster.nodes, 2)
+        others = [cache for cache in caches if cache.node is not victim]
+        with contextlib.ExitStack() as fault:
+            with traffic(others, survivor, chance) as progress:
+                progress()
+                fault.enter_context(killed(victim) if chance.random() < 0.5 else victim.standing_still())
+                progress()
+            checked += check(others, survivor)
+        with traffic(caches, survivor, chance) as progress:
+            cluster.wait_recovered()
+            progress()
+        checked += check(caches, survivor)
+    print("%d cached values were right" % checked)
+
+
+@contextlib.contextmanager
+def setting(story):
+    if story is no_invalidation_is_missed:
+        with testlib.Cluster(3, ["-t", "2", "--scripts", "--hot-keys", "--hot-keys-rate=1"]
+                             + ["--read-replicas"] * (ARGUMENTS.seed % 2)) as cluster:
+            yield cluster
+        return
+    with tempfile.NamedTemporaryFile("w", prefix="ringcache-users-") as users:
+        users.write("* all\napp {0} read app:\nother {0} read other:\n".format(passwords.hashed("pw")))
+        users.flush()
+        with testlib.ringcached(["-t", "2", "-m", "8", "--eviction=lru", "--redis-version=7.4.1", "--users=" + users.name]) as server:
+            yield server
+
+
+if __name__ == "__main__":
+    testlib.tell([bcast_obeys_permissions, eviction_and_expiry_reach_another_worker, no_invalidation_is_missed], ARGUMENTS, setting)
