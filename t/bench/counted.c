@@ -7,7 +7,9 @@
 #include <stdarg.h>
 #include <valgrind/callgrind.h>
 
+#include "server/near/near.h"
 #include "server/resp/resp.h"
+#include "t/grant/leased.h"
 #include "t/lib/nodes.h"
 
 #define CLIENTS      20u
@@ -41,7 +43,7 @@ struct client {
 struct run {
 	struct nodes nodes; /* with a count of 0, the first machine is a standalone server */
 	struct client clients[CLIENTS];
-	bool resp;
+	bool resp, cached;
 	char keys[KEYS][KEY_SIZE + 1];
 	unsigned sent; /* keys */
 };
@@ -192,6 +194,8 @@ load(struct run *r, const struct workload *w, unsigned keys)
 			await_replies(r, c);
 		/* Time passes, so that replication sends what it has gathered. */
 		nodes_microseconds += 1000;
+		if (r->cached)
+			near_tick(node_worker(&r->nodes, 0));
 		store_thread_quiescent();
 	}
 }
@@ -233,19 +237,39 @@ run_init(struct run *r, bool forwarded, bool resp)
 	choose_keys(r);
 }
 
+/* Fills the near cache of the clients' node with all keys. */
+static void
+cache_keys(struct run *r)
+{
+	struct node *first = &r->nodes.nodes[0];
+
+	load(r, &workloads[0], KEYS);
+	first->m.settings.hot_keys = true;
+	first->m.settings.hot_keys_rate = 1;
+	ASSERT(near_start(&first->cluster));
+	near_worker_init(first->m.worker);
+	for (unsigned i = 0; i < NODES; i++)
+		node_give_lease(&r->nodes, i);
+	load(r, &workloads[2], 2 * KEYS);
+}
+
 int
 main(int argc, char **argv)
 {
 	static struct run run;
 
 	if (argc != 3) {
-		(void)fprintf(stderr, "usage: counted single|forwarded text|resp\n");
+		(void)fprintf(stderr, "usage: counted single|forwarded|cached text|resp\n");
 		return 2;
 	}
-	run_init(&run, strcmp(argv[1], "forwarded") == 0, strcmp(argv[2], "resp") == 0);
+	run_init(&run, strcmp(argv[1], "single") != 0, strcmp(argv[2], "resp") == 0);
+	if ((run.cached = strcmp(argv[1], "cached") == 0))
+		cache_keys(&run);
 	for (size_t i = 0; i < sizeof(workloads) / sizeof(workloads[0]); i++) {
 		char name[64];
 
+		if (run.cached && workloads[i].kind == SET)
+			continue;
 		load(&run, &workloads[i], KEYS);
 		CALLGRIND_ZERO_STATS;
 		load(&run, &workloads[i], COUNTED_KEYS);
