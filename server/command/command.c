@@ -103,10 +103,19 @@ run_admitted(struct conn *c, const struct command_call *call)
 	return true;
 }
 
+/* `mg N` changes no item that exists, so it leaves cached copies alone. If the item was evicted,
+ * the placeholder is a miss, and the write that fills it waits. */
+static bool
+only_marks_a_miss(const struct command *cmd)
+{
+	return cmd->op == OP_MG &&
+	    !(cmd->meta.flags & (META_FLAG('R') | META_FLAG('T') | META_FLAG('E')));
+}
+
 static __attribute__((noinline)) bool
 run_unless_locked(struct conn *c, const struct command_call *call)
 {
-	const bool reads = command_only_reads(call->cmd);
+	const bool reads = command_only_reads(call->cmd) || only_marks_a_miss(call->cmd);
 	bool ran;
 
 	if (!await_admit(c, call->key, reads))

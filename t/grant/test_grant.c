@@ -261,6 +261,8 @@ Test(grant, every_write_waits)
 Test(grant, reads_invalidate_nothing)
 {
 	for (unsigned node = 0; node < 2; node++) {
+		ask(text[node], "mg @ v N30;");
+		HEAR(text[node], "VA 1\r\n1\r\n");
 		ask(redis[node], "STRLEN @;EXISTS @ @;MGET @ &;WATCH @;MULTI;TTL @;EXEC;");
 		HEAR(redis[node],
 		    ":1\r\n:2\r\n*2\r\n$1\r\n1\r\n$-1\r\n+OK\r\n+OK\r\n+QUEUED\r\n*1\r\n:-1\r\n");
