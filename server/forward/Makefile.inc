@@ -9,6 +9,7 @@ server_forward_libforward_a_SOURCES = \
 	server/forward/filled.c server/forward/filled.h \
 	server/forward/flush.c \
 	server/forward/marks.c server/forward/marks.h \
+	server/forward/flush_gate.c server/forward/flush_gate.h \
 	server/forward/flush_news.c server/forward/flush_news.h \
 	server/forward/forward.h \
 	server/forward/hold.c \

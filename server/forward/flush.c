@@ -6,6 +6,8 @@
  *	FLUSH, ASK to every node      each answers with its highest version      F = a version above all of them
  *	FLUSH, TELL F to every node   an item with a version up to F is gone, and what comes later is above F
  *
+ * Each node invalidates its cached copies before it takes a round (flush_gate.h).
+ *
  * With a delay there is one round, in which every node notes when it is due: flush_news.c.
  *
  * A flush of a prefix or a database takes the same two rounds with a mark in place of the bare
@@ -55,6 +57,8 @@ struct flush {
 	char prefix[STORE_PREFIX_MAX];
 	uint64_t ticket; /* of this node's sweep */
 	bool swept;
+	struct flush_gate
+	    gate; /* entered from before the first round until this node has flushed */
 
 	/* Until then (ms, as link_now; 0 = not set yet) it waits for nodes that cannot be reached. */
 	uint64_t timeout;
@@ -170,6 +174,7 @@ start_again(struct flush *flush, enum outcome_kind error)
 {
 	struct forward *f = &flush->head;
 
+	flush_gate_leave(&flush->gate);
 	flush->round = 0;
 	for (unsigned i = 0; i < flush->count; i++)
 		flush->asks[i].silent = false;
@@ -310,6 +315,7 @@ tell_all(struct flush *flush, bool complete)
 		start_again(flush, OUTCOME_NO_QUORUM);
 		return;
 	}
+	flush_gate_leave(&flush->gate);
 	ask_all(flush, FLUSH_FLAG_TELL, &news);
 	if (flush->open == 0)
 		round_done(flush);
@@ -436,6 +442,14 @@ is_postponed(struct flush *flush)
 	return true;
 }
 
+static void flush_begin(struct forward *f);
+
+static void
+on_invalidated(struct flush_gate *gate)
+{
+	flush_begin((void *)((char *)gate - offsetof(struct flush, gate)));
+}
+
 /* F is the only request of its connection, and has not begun. */
 static void
 flush_begin(struct forward *f)
@@ -453,6 +467,8 @@ flush_begin(struct forward *f)
 		news.order = store_seqno_take(w->store);
 		flush_hear(w, &news);
 		ask_all(flush, FLUSH_FLAG_TELL, &news);
+	} else if (!flush_gate_enter(w, &flush->gate, on_invalidated)) {
+		return;
 	} else {
 		news.version = flush->asked = flush->version = flush->request.by_mark
 		    ? marks_so_far(w, mark_of(flush, 0), STORE_FROM_CLIENT)
@@ -477,6 +493,7 @@ flush_free(struct forward *f)
 {
 	struct flush *flush = of(f);
 
+	flush_gate_leave(&flush->gate);
 	for (unsigned i = 0; i < flush->count; i++)
 		if (flush->asks[i].open)
 			link_cancel(&flush->asks[i].call);

@@ -200,25 +200,24 @@ forward_link_up(struct link *l)
 		pass_on(l, &news);
 }
 
-bool
-forward_on_flush(struct link *l, const struct frame *frame)
+static struct flush_news
+news_of(const struct frame *frame)
+{
+	struct flush_news news;
+
+	memcpy(&news, frame->body.ptr, sizeof(news));
+	return (struct flush_news){
+	    le64toh(news.version), le64toh(news.order), le64toh(news.milliseconds)};
+}
+
+static void
+take_flush(struct link *l, const struct frame *frame)
 {
 	struct worker *w = link_worker(l);
-	struct flush_news news;
+	const struct flush_news news = news_of(frame);
 	uint64_t version;
 	const struct slice reply = {(const char *)&version, sizeof(version)};
 
-	if (frame->body.len != sizeof(news))
-		return false;
-	memcpy(&news, frame->body.ptr, sizeof(news));
-	news = (struct flush_news){
-	    le64toh(news.version), le64toh(news.order), le64toh(news.milliseconds)};
-	if (frame->flags != FLUSH_FLAG_ASK && frame->flags != FLUSH_FLAG_TELL &&
-	    frame->flags != FLUSH_FLAG_DONE)
-		return false;
-	if (news.version > STORE_SEQNO_MAX || news.order > STORE_SEQNO_MAX ||
-	    news.milliseconds > FLUSH_DELAY_MAX)
-		return false;
 	if (frame->flags == FLUSH_FLAG_DONE)
 		(void)flush_plan_done(&w->cluster->cluster->flush, news.order);
 	if (frame->flags != FLUSH_FLAG_ASK)
@@ -227,6 +226,25 @@ forward_on_flush(struct link *l, const struct frame *frame)
 							 : store_seqno(w->store));
 	if (frame->flags != FLUSH_FLAG_TELL || !sync_defer_flush(l, frame, reply))
 		(void)link_write(l, FRAME_REPLY, FRAME_LAST, frame->id, reply);
+}
+
+bool
+forward_on_flush(struct link *l, const struct frame *frame)
+{
+	struct flush_news news;
+
+	if (frame->body.len != sizeof(news))
+		return false;
+	news = news_of(frame);
+	if (frame->flags != FLUSH_FLAG_ASK && frame->flags != FLUSH_FLAG_TELL &&
+	    frame->flags != FLUSH_FLAG_DONE)
+		return false;
+	if (news.version > STORE_SEQNO_MAX || news.order > STORE_SEQNO_MAX ||
+	    news.milliseconds > FLUSH_DELAY_MAX)
+		return false;
+	flush_gate_pass(l, frame,
+	    frame->flags == FLUSH_FLAG_ASK || news.version > store_flushed(link_worker(l)->store),
+	    take_flush);
 	return true;
 }
 
@@ -238,12 +256,13 @@ struct due_ask {
 };
 
 struct flush_due {
+	struct flush_gate gate;
 	struct worker *worker;
 	struct flush_news news; /* VERSION: the highest that was answered */
 	unsigned open;          /* answers that are still to come */
 	bool failed;            /* a node that was asked has not answered */
 	unsigned count;
-	struct due_ask asks[];
+	struct due_ask asks[TOPOLOGY_NODES_MAX];
 };
 
 void
@@ -251,7 +270,10 @@ flush_due_free(struct worker *w)
 {
 	struct flush_due *due = w->cluster->forward->due;
 
-	for (unsigned i = 0; due != NULL && i < due->count; i++)
+	if (due == NULL)
+		return;
+	flush_gate_leave(&due->gate);
+	for (unsigned i = 0; i < due->count; i++)
 		link_cancel(&due->asks[i].call);
 	free(due);
 	w->cluster->forward->due = NULL;
@@ -266,7 +288,6 @@ due_done(struct flush_due *due)
 	unsigned node;
 	const bool complete = !due->failed && !flush_find_unreachable(w, &node);
 
-	flush_due_free(w);
 	/* A version that misses some primary would pass for the whole flush: try again. */
 	if (w->cluster->votes && (!complete || !flush_has_quorum(w)))
 		return;
@@ -280,8 +301,10 @@ static void
 due_answered(struct flush_due *due)
 {
 	ASSERT(due->open > 0 && due->worker->cluster->forward->due == due);
-	if (--due->open == 0)
-		due_done(due);
+	if (--due->open > 0)
+		return;
+	due_done(due);
+	flush_due_free(due->worker);
 }
 
 static struct flush_due *
@@ -311,19 +334,18 @@ on_failure(struct pending_call *call, enum link_failure why)
 
 static const struct pending_call_kind call_kind = {.reply = on_reply, .fail = on_failure};
 
-/* Begins the first round for the flush_all of ORDER. */
+/* Begins the first round, unless the flush was done or replaced while the gate was shut. */
 static void
-due_begin(struct worker *w, uint64_t order)
+due_ask_all(struct flush_gate *gate)
 {
+	struct flush_due *due = (struct flush_due *)gate;
+	struct worker *w = due->worker;
 	unsigned nodes = (unsigned)topology_count(w->cluster->topology);
-	struct flush_due *due = calloc(1, sizeof(*due) + nodes * sizeof(due->asks[0]));
 
-	ASSERT(w->cluster->forward->due == NULL);
-	if (due == NULL)
+	if (!flush_plan_due(&w->cluster->cluster->flush, clock_of(w), &due->news.order)) {
+		flush_due_free(w);
 		return;
-	w->cluster->forward->due = due;
-	due->worker = w;
-	due->news.order = order;
+	}
 	due->news.version = flush_so_far(w);
 	due->open = 1; /* until all were asked */
 	for (unsigned i = 0; i < nodes; i++) {
@@ -341,6 +363,20 @@ due_begin(struct worker *w, uint64_t order)
 			link_cancel(&one->call);
 	}
 	due_answered(due);
+}
+
+static void
+due_begin(struct worker *w)
+{
+	struct flush_due *due = calloc(1, sizeof(*due));
+
+	ASSERT(w->cluster->forward->due == NULL);
+	if (due == NULL)
+		return;
+	w->cluster->forward->due = due;
+	due->worker = w;
+	if (flush_gate_enter(w, &due->gate, due_ask_all))
+		due_ask_all(&due->gate);
 }
 
 /* Whether no node before this one in the list can be reached. */
@@ -376,5 +412,5 @@ flush_tick(struct worker *w)
 		return;
 	/* The others carry it out when they have not heard of its end for so long. */
 	if (is_first(w) || (now > late && flush_plan_due(plan, now - late, &order)))
-		due_begin(w, order);
+		due_begin(w);
 }

@@ -108,6 +108,9 @@ bool forward_on_flush_marks(struct link *l, const struct frame *frame);
 /* L is up: sends the flush marks that the other node may lack. */
 void forward_send_marks(struct link *l);
 
+/* L is down: forgets its flush frames that wait. */
+void forward_link_down(struct link *l);
+
 /* L is up: tells the other node of the last flush. */
 void forward_link_up(struct link *l);
 

@@ -9,6 +9,7 @@
 #include "cluster/topology.h"
 #include "server/core/worker.h"
 #include "server/forward/filled.h"
+#include "server/forward/flush_gate.h"
 #include "server/forward/flush_news.h"
 #include "server/forward/forward.h"
 #include "server/link/cluster.h"
@@ -69,6 +70,8 @@ struct forward_worker {
 
 	/* The last flush that worker 0 has passed on to the peers (flush_news.c). */
 	struct flush_news passed_on;
+
+	struct flush_queue flushes;
 
 	/* The delayed flush_all that this worker carries out (flush_news.c); NULL = none. */
 	struct flush_due *due;

@@ -76,7 +76,7 @@ reply(struct link *l, const struct frame *frame, uint8_t flags, uint64_t number)
 }
 
 /* As in flush_all, a first round that was stuck in a partition must not remove later writes. */
-static bool
+static void
 take_round(struct link *l, const struct frame *frame)
 {
 	struct worker *w = link_worker(l);
@@ -85,18 +85,16 @@ take_round(struct link *l, const struct frame *frame)
 	char why[COMPAT_WHY_MAX];
 	uint8_t flags = 0;
 
-	if (!store_flush_mark_decode(&mark, &body) || body.len > 0)
-		return false;
+	ASSERT(store_flush_mark_decode(&mark, &body));
 	(void)compat_permits(w, COMPAT_WRITES, why);
 	if (frame->flags == FLUSH_FLAG_TELL)
 		flags = marks_set(w, &mark, STORE_FROM_PEER) ? 0 : FORWARD_REFUSES;
 	else if (!flush_is_outdated(mark.seqno, store_seqno(w->store)))
 		(void)marks_so_far(w, mark, STORE_FROM_PEER);
 	reply(l, frame, flags, store_seqno(w->store));
-	return true;
 }
 
-static bool
+static void
 take_news(struct link *l, const struct frame *frame)
 {
 	struct store *st = link_worker(l)->store;
@@ -105,9 +103,25 @@ take_news(struct link *l, const struct frame *frame)
 
 	while (store_flush_mark_decode(&mark, &body))
 		(void)store_flush_prefix(st, &mark, STORE_FROM_PEER);
-	if (body.len == 0)
-		reply(l, frame, 0, store_seqno(st));
-	return body.len == 0;
+	reply(l, frame, 0, store_seqno(st));
+}
+
+/* Every node passes each mark on, so most marks are known and must not invalidate anything. */
+static bool
+take_marks(struct link *l, const struct frame *frame)
+{
+	const bool is_round = frame->flags != MARKS_FLAG_NEWS;
+	struct slice body = frame->body;
+	struct store_flush_mark mark;
+	bool removes = is_round;
+	unsigned count = 0;
+
+	for (; store_flush_mark_decode(&mark, &body); count++)
+		removes = removes || store_flush_mark_is_news(link_worker(l)->store, &mark);
+	if (body.len > 0 || (is_round && count != 1))
+		return false;
+	flush_gate_pass(l, frame, removes, is_round ? take_round : take_news);
+	return true;
 }
 
 static bool
@@ -133,9 +147,8 @@ forward_on_flush_marks(struct link *l, const struct frame *frame)
 	switch (frame->flags) {
 	case FLUSH_FLAG_ASK:
 	case FLUSH_FLAG_TELL:
-		return take_round(l, frame);
 	case MARKS_FLAG_NEWS:
-		return take_news(l, frame);
+		return take_marks(l, frame);
 	case MARKS_FLAG_SWEEP:
 		return take_sweep(l, frame);
 	default:

@@ -30,6 +30,7 @@ forward_init(struct worker *w)
 	TAILQ_INIT(&fw->remainders);
 	TAILQ_INIT(&fw->syncing);
 	TAILQ_INIT(&fw->locked);
+	STAILQ_INIT(&fw->flushes.frames);
 	SLIST_INIT(&fw->names);
 	w->cluster->forward = fw;
 	forward_names_take(w);
@@ -48,6 +49,7 @@ forward_fini(struct worker *w)
 	ASSERT(TAILQ_EMPTY(&fw->retries) && TAILQ_EMPTY(&fw->delaying));
 	ASSERT(TAILQ_EMPTY(&fw->blocked) && fw->kept == 0 && fw->credit == 0 && fw->held == 0);
 	flush_due_free(w);
+	flush_gate_free(w);
 	marks_free(w);
 	for (unsigned i = 0; i < PROTOCOLS; i++)
 		if (fw->inner[i] != NULL)

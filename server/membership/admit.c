@@ -13,6 +13,7 @@
 #include "server/membership/discovery.h"
 #include "server/membership/impl.h"
 #include "server/membership/recovery.h"
+#include "server/membership/release.h"
 #include "server/settings/settings.h"
 
 /* ---------------------------------------------------------------- before the handshake */
@@ -82,6 +83,18 @@ session_judge(void *context, const struct hello *theirs)
 
 /* ---------------------------------------------------------------- after the handshake */
 
+static void
+learn_flush(struct cluster *cl, uint64_t flushed)
+{
+	struct grant_barrier barrier;
+
+	if (flushed <= store_flushed(cl->server->store) || flushed > STORE_SEQNO_MAX)
+		return;
+	barrier = release_copies(cl);
+	store_flush_seqno(cl->server->store, flushed, STORE_FROM_PEER);
+	grant_barrier_end(cl, &barrier);
+}
+
 /* The other node has proved that it is one of the cluster: this one takes over what it knows of versions, flushes and
  * epochs. */
 static void
@@ -94,8 +107,7 @@ learn(struct membership_thread *t, const struct session *s)
 		return;
 	store_seqno_raise(
 	    store, theirs->version < STORE_SEQNO_MAX ? theirs->version : STORE_SEQNO_MAX);
-	if (theirs->flushed > store_flushed(store) && theirs->flushed <= STORE_SEQNO_MAX)
-		store_flush_seqno(store, theirs->flushed, STORE_FROM_PEER);
+	learn_flush(t->cluster, theirs->flushed);
 	if (theirs->epoch == 1)
 		recovery_on_new_peer(t);
 	discovery_learn(t, s);

@@ -5,6 +5,7 @@
 
 #include "base/monotonic.h"
 #include "server/core/compat.h"
+#include "server/grant/grant.h"
 #include "server/link/cluster.h"
 #include "server/membership/compat.h"
 #include "server/stats/stats.h"
@@ -114,6 +115,20 @@ is_pending(const struct cluster *cl, uint32_t word)
 	    load_relaxed(&cl->downgrade.done) != (word & ~COMPAT_HOLDS);
 }
 
+/* The walk deletes keys without claiming them, so it runs inside a barrier. */
+static bool
+may_walk(struct worker *w, uint32_t word)
+{
+	struct cluster *cl = w->cluster->cluster;
+	struct grant_barrier barrier = {cl->downgrade.barrier};
+	const bool is_due = is_pending(cl, word) && w->cluster->standing == CLUSTER_ANSWERS &&
+	    all_workers_refuse(w->server, word);
+
+	(is_due ? grant_barrier_begin : grant_barrier_end)(cl, &barrier);
+	cl->downgrade.barrier = barrier.number;
+	return is_due && grant_barrier_has_passed(cl, &barrier);
+}
+
 void
 downgrade_tick(struct worker *w)
 {
@@ -122,8 +137,7 @@ downgrade_tick(struct worker *w)
 	uint32_t word = load_relaxed(&w->server->compat);
 	uint64_t end;
 
-	if (w->id != 0 || !is_pending(cl, word) || w->cluster->standing != CLUSTER_ANSWERS ||
-	    !all_workers_refuse(w->server, word))
+	if (w->id != 0 || !may_walk(w, word))
 		return;
 	if (d->state != (word & ~COMPAT_HOLDS) || d->epoch != topology_epoch(w->cluster->topology))
 		d->cursor = 0;

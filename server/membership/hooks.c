@@ -53,6 +53,7 @@ on_link_down(struct link *l)
 {
 	near_link_down(l);
 	replicate_on_link_down(l);
+	forward_link_down(l);
 }
 
 static void

@@ -306,7 +306,7 @@ publish_topology(struct cluster *cl, struct topology *t)
 	/* No worker may give a version of the epoch before for a key that it holds by T: the versions come first. */
 	publish_version_stride(cl, t);
 	store_seqno_raise(cl->server->store, topology_epoch(t) << TOPOLOGY_EPOCH_SHIFT);
-	regroup_flush(&regrouping, cl->server->store);
+	regroup_flush(&regrouping, cl);
 	store_relaxed(&cl->thread->epoch, topology_epoch(t));
 	store_release(&cl->topology, t);
 	wake_workers(cl);

@@ -7,6 +7,7 @@
 #include "server/core/worker.h"
 #include "server/forward/route.h"
 #include "server/link/cluster.h"
+#include "server/membership/release.h"
 #include "server/stats/stats.h"
 #include "slab/flush.h"
 
@@ -23,15 +24,20 @@ regroup_note(struct regrouping *r, const struct topology *from, const struct top
 }
 
 void
-regroup_flush(const struct regrouping *r, struct store *st)
+regroup_flush(const struct regrouping *r, struct cluster *cl)
 {
 	ASSERT(r->epochs[0] == 0);
 	for (unsigned db = 1; db < KEY_DATABASES; db++) {
 		const struct store_flush_mark mark = {
 		    ((r->epochs[db] + 1) << TOPOLOGY_EPOCH_SHIFT) - 1, db, SLICE_LITERAL("")};
+		struct grant_barrier barrier;
 
-		if (r->epochs[db] != 0)
-			(void)store_flush_prefix(st, &mark, STORE_FROM_PEER);
+		if (r->epochs[db] == 0)
+			continue;
+		/* Even an empty database can have cached copies, of evicted keys. */
+		barrier = release_copies(cl);
+		(void)store_flush_prefix(cl->server->store, &mark, STORE_FROM_PEER);
+		grant_barrier_end(cl, &barrier);
 	}
 }
 

@@ -15,8 +15,8 @@
 #include "base/key_name.h"
 #include "cluster/topology.h"
 
+struct cluster;
 struct stats_sink;
-struct store;
 struct worker;
 
 /* For each database, the last epoch before its grouping changed; 0 if it has not. */
@@ -28,7 +28,7 @@ struct regrouping {
 void regroup_note(struct regrouping *r, const struct topology *from, const struct topology *to);
 
 /* Flushes the items of the epochs in R. Call it before the workers get the later topology. */
-void regroup_flush(const struct regrouping *r, struct store *st);
+void regroup_flush(const struct regrouping *r, struct cluster *cl);
 
 /* Report the lines of `stats cluster`; and to ringctl, this node's progress and key counts. */
 void regroup_tell_setting(const struct topology *t, struct stats_sink *sink);

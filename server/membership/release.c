@@ -105,6 +105,26 @@ call_workers(struct cluster *cl, const struct topology *t, bool given)
 	}
 }
 
+struct grant_barrier
+release_copies(struct cluster *cl)
+{
+	struct grant_barrier barrier = {0};
+
+	grant_barrier_begin(cl, &barrier);
+	while (!grant_barrier_has_passed(cl, &barrier))
+		rest();
+	return barrier;
+}
+
+/* All workers have released keys, so they grant nothing even after the barrier. */
+static void
+invalidate_released(struct cluster *cl)
+{
+	struct grant_barrier barrier = release_copies(cl);
+
+	grant_barrier_end(cl, &barrier);
+}
+
 /* Whether a node lacks changes of this one that are older than MILLISECONDS. */
 static bool
 lacks(struct cluster *cl, const struct topology_node *node, uint64_t milliseconds)
@@ -149,6 +169,7 @@ release_keys(struct cluster *cl, const struct topology *t)
 	if (!any_point(cl->thread, t, is_given))
 		return;
 	call_workers(cl, t, false);
+	invalidate_released(cl);
 	wait_for_others(cl, t, OVERLAP_MS);
 	store_release(&cl->next, (const struct topology *)NULL);
 }
@@ -219,6 +240,9 @@ void
 release_give(struct cluster *cl, const struct topology *t)
 {
 	ASSERT(membership_thread_is_own(cl->thread) && cl->next == NULL);
+	/* If only replicas change, as when a holder has crashed, its read lease delays nothing. */
+	if (any_point(cl->thread, t, is_given))
+		invalidate_released(cl);
 	handover_complete(cl, t);
 	call_workers(cl, t, true);
 	store_release(&cl->next, (const struct topology *)NULL);

@@ -8,7 +8,8 @@
  *	               the others have all changes
  *	publish_topology                              the changes that wait go to the next owner
  *
- * A worker first lets the transactions end that hold locks (txn_lets_go).
+ * A worker first lets the transactions end that hold locks (txn_lets_go). It gives out no cached
+ * copies while it has released keys (read_limit_allows), and the earlier ones are invalidated.
  *
  * Reads go on: nobody changes the keys meanwhile. Where keepers vote they end as well when voters may count on the release. It takes some milliseconds, and RELEASE_MS where another node is slow to take
  * the last changes. A node that is dead releases nothing, and nobody waits for it.
@@ -23,10 +24,16 @@
 #include <stdbool.h>
 #include <stdint.h>
 
+#include "server/grant/grant.h"
+
 struct cluster;
 struct membership_thread;
 struct topology;
 struct worker;
+
+/* Invalidates all cached copies of this node's keys, and blocks until no holder serves one: for a
+ * round trip, or at most one read lease. The caller ends the barrier. The cluster's thread. */
+struct grant_barrier release_copies(struct cluster *cl);
 
 /* Releases the keys that T, which is about to be published, takes from this node. The cluster's thread. */
 void release_keys(struct cluster *cl, const struct topology *t);
