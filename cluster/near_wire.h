@@ -13,7 +13,7 @@
  *	RENEW   asked_at, hits, misses       LEASE    asked_at, length
  *	ACK     number                       INVALIDATE  number, key
  *	DROP    key                          RESET       number
- *	HEAT    key (clients read its copy)
+ *	HEAT    number, key (clients read its copy: NUMBER more times, or 0 if not counted)
  *
  * Each FETCH and each RENEW gets one answer, in order. Numbers never fall, and several messages of one
  * frame may share one. An ACK covers all messages up to its number, so it is sent after the whole

@@ -6,6 +6,8 @@
  *	                                 ^
  *	                                 end: a sample is read from its end, and the one before it ends where it begins
  *
+ * HOTKEYS_CACHED is stored with the bits of both MISSED and KIND.
+ *
  * Positions grow for ever. A sample that ends at END has its last word in front of ring[LEAD + END % RING]; one that ends
  * soon behind the beginning of the ring reaches into the lead in front of it, and so none is cut in two.
  *
@@ -192,6 +194,26 @@ hotkeys_sample(struct hotkeys *h, const struct store_key *keys, unsigned n, enum
 	h->skip = at - count;
 }
 
+void
+hotkeys_add(struct hotkeys *h, const struct store_key *key, uint64_t times, enum hotkeys_kind kind)
+{
+	const uint64_t about = h->about, end = h->end, now = monotonic_ms();
+	const bool is_cached = kind == HOTKEYS_CACHED;
+
+	/* Fewer than a sample stands for are sampled too. */
+	if (times < h->distance)
+		times = (uint64_t)gap(h) < 2 * times ? h->distance : 0;
+	for (unsigned i = 0; i < PACE && times > 0; i++) {
+		const uint64_t part = times < DISTANCE_MAX ? times : DISTANCE_MAX;
+
+		h->about = now << 25 | part << 10;
+		put(h, key, is_cached ? HOTKEYS_WRITE : kind, is_cached);
+		times -= part;
+	}
+	h->about = about;
+	h->seen += h->end - end; /* these samples do not show that the worker is busy */
+}
+
 /* ---------------------------------------------------------------- reading samples */
 
 struct sample {
@@ -223,7 +245,7 @@ sample_read(struct hotkeys *h, uint64_t end, struct sample *s)
 	s->ms = about >> 25;
 	s->distance = about >> 10 & DISTANCE_MAX;
 	s->missed = about >> 9 & 1;
-	s->kind = about >> 8 & 1 ? HOTKEYS_WRITE : HOTKEYS_READ;
+	s->kind = !(about >> 8 & 1) ? HOTKEYS_READ : s->missed ? HOTKEYS_CACHED : HOTKEYS_WRITE;
 	s->len = about & UINT8_MAX;
 	words = (s->len + 7) / 8 + 2;
 	s->begin = end > words ? end - words : 0;
@@ -344,7 +366,7 @@ meet(struct ranking *r, struct hotkeys *h, const struct sample *s, uint64_t end,
 {
 	struct met *met = met_find(r, s->hash);
 
-	r->weight += weight;
+	r->weight += s->kind != HOTKEYS_CACHED ? weight : 0;
 	if (met == NULL)
 		return;
 	if (met->seen++ == 0) {
@@ -373,7 +395,8 @@ ranking_add(struct ranking *r, struct hotkeys *h)
 static uint64_t
 weight_of(const struct met *met)
 {
-	return met->weights[HOTKEYS_READ] + met->weights[HOTKEYS_WRITE];
+	return met->weights[HOTKEYS_READ] + met->weights[HOTKEYS_WRITE] +
+	    met->weights[HOTKEYS_CACHED];
 }
 
 /* Puts MET into the N best, at its place; returns how many there are. */

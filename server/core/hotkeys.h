@@ -26,7 +26,9 @@
 /* How many keys ranking_top finds. */
 #define HOTKEYS_TOP 20u
 
-enum hotkeys_kind { HOTKEYS_READ, HOTKEYS_WRITE, HOTKEYS_KINDS };
+/* CACHED is a read of a cached copy on another node. It ranks the key, but is in no rate, because
+ * that node reports it. */
+enum hotkeys_kind { HOTKEYS_READ, HOTKEYS_WRITE, HOTKEYS_CACHED, HOTKEYS_KINDS };
 
 /* The samples of one worker. */
 struct hotkeys {
@@ -68,6 +70,10 @@ hotkeys_count(struct hotkeys *h, const struct store_key *keys, unsigned n, enum 
 	if (unlikely((h->skip -= (int32_t)n) < 0))
 		hotkeys_sample(h, keys, n, kind, missed);
 }
+
+/* A holder has served KEY so many TIMES. */
+void hotkeys_add(
+    struct hotkeys *h, const struct store_key *key, uint64_t times, enum hotkeys_kind kind);
 
 /* A turn of the worker begins at the second NOW. One that had much to do and has little now begins anew: its next sample
  * would be far off. */

@@ -119,6 +119,9 @@ on_held_key(struct grant_session *s, const struct near_message *m)
 	store_leave(&entry);
 	if (g != NULL && m->kind == NEAR_DROP)
 		granted_withdraw(g);
+	else if (g != NULL)
+		hotkeys_add(&s->owner->worker->hotkeys, &key, m->number,
+		    s->facts.is_sidecar ? HOTKEYS_READ : HOTKEYS_CACHED);
 }
 
 /* ---------------------------------------------------------------- leases */

@@ -5,6 +5,7 @@ server_near_libnear_a_SOURCES = \
 	server/near/near.c server/near/near.h \
 	server/near/read.c \
 	server/near/receive.c \
+	server/near/report.c \
 	server/near/session.c \
 	server/near/stats.c \
 	server/near/table.c

@@ -99,6 +99,7 @@ struct near_worker {
 	_Alignas(64) struct near *near;
 	struct near_session *sessions[TOPOLOGY_NODES_MAX]; /* by index in the topology, or NULL */
 	uint32_t random;
+	uint64_t reported_at, reported_hits; /* see report.c */
 
 	/* Atomic; its worker writes them. */
 	uint64_t hits, misses;
@@ -118,6 +119,7 @@ struct near {
 	/* Constant. */
 	const struct settings *settings;
 	bool is_sidecar;
+	char name[80];       /* by which primaries list a sidecar */
 	uint32_t warm_reads; /* a key with fewer reads between two visits has cooled */
 	uint32_t worker_count;
 	struct near_worker *workers;
@@ -178,6 +180,9 @@ bool near_admits(struct worker *w, const struct store_key *key);
 /* The number under which C's user is granted copies. Only a sidecar tells users apart. */
 unsigned near_user_of(struct near *n, const struct conn *c);
 
+/* Tells the primaries how often W serves its hottest keys, if that is due. */
+void near_report(struct worker *w);
+
 /* Frees the memory that no reader can see any more. */
 void near_collect(struct near *n);
 void near_free_entries(struct near *n);
@@ -206,7 +211,7 @@ void near_want(
 void near_kick(struct worker *w, const struct near_session *s);
 
 /* Queues a DROP or a HEAT for E. It may be lost. */
-void near_note(const struct near_entry *e, enum near_kind kind);
+void near_note(const struct near_entry *e, enum near_kind kind, uint64_t number);
 
 /* The owner of S sends what is due. L is its link to the primary, or NULL. */
 void near_send(struct worker *w, struct near_session *s, struct link *l);

@@ -1,5 +1,8 @@
 /* server/near/near.c: sets up the near cache, and keeps its sessions in line with the topology. */
+#include <limits.h>
+#include <stdio.h>
 #include <stdlib.h>
+#include <unistd.h>
 
 #include "server/near/impl.h"
 #include "server/settings/settings.h"
@@ -12,6 +15,18 @@ aligned_zeros(size_t size)
 	void *p = aligned_alloc(_Alignof(struct near), size);
 
 	return p != NULL ? memset(p, 0, size) : NULL;
+}
+
+/* The host name and the client port, or the process id if there is no fixed port. */
+static void
+set_name(struct near *n)
+{
+	const struct settings *s = n->settings;
+	char host[HOST_NAME_MAX + 1] = "";
+
+	(void)gethostname(host, sizeof(host) - 1);
+	(void)snprintf(n->name, sizeof(n->name), "%s:%d", host,
+	    s->port > 0 && s->unix_socket == NULL ? s->port : getpid());
 }
 
 bool
@@ -31,6 +46,7 @@ near_start(struct cluster *cl)
 	n->warm_reads = n->is_sidecar ? 1 : (settings->hot_keys_rate + 1) / 2;
 	n->worker_count = settings->threads;
 	n->user_count = 1;
+	set_name(n);
 	lock_init(&n->lock, LOCK_NEAR);
 	TAILQ_INIT(&n->entries);
 	while (buckets < near_limit(n) / BYTES_PER_BUCKET)
@@ -209,5 +225,6 @@ near_tick(struct worker *w)
 		near_sweep(n, w->now);
 		lock_release(&n->lock);
 	}
+	near_report(w);
 	send_all(w);
 }

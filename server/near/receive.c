@@ -99,7 +99,7 @@ on_copy(struct worker *w, struct near_session *s, const struct near_message *m, 
 	if (!is_item(m, &count) || (e = take_asked(s, m, now)) == NULL)
 		return false;
 	if ((copy = near_alloc(n, sizeof(*copy) + m->value.len)) == NULL) {
-		near_note(e, NEAR_DROP);
+		near_note(e, NEAR_DROP, 0);
 		rest(e, NEAR_REFUSED_UNFIT, now);
 		return true;
 	}

@@ -48,9 +48,9 @@ near_want(struct worker *w, struct near_session *s, const struct store_key *key,
 }
 
 void
-near_note(const struct near_entry *e, enum near_kind kind)
+near_note(const struct near_entry *e, enum near_kind kind, uint64_t number)
 {
-	const struct near_message m = {.kind = kind, .key = {e->key, e->len}};
+	const struct near_message m = {.kind = kind, .number = number, .key = {e->key, e->len}};
 	struct buffer *notes = &e->session->notes;
 	char *p;
 
@@ -87,7 +87,8 @@ near_close(struct near_session *s)
 static char *
 put_name(char *p, const struct cluster_worker *cw)
 {
-	struct near_message m = {.kind = NEAR_NAME};
+	struct near_message m = {
+	    .kind = NEAR_NAME, .key = slice_of_string(cw->cluster->near->name)};
 
 	if (cw->self != CLUSTER_NOT_LISTED)
 		m.key = topology_node(cw->topology, cw->self)->name;

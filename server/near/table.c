@@ -93,7 +93,7 @@ remove_entry(struct near *n, struct near_entry *e)
 
 	ASSERT(e->retry_at != NEAR_FETCHING);
 	if (near_copy_of(e) != NULL)
-		near_note(e, NEAR_DROP);
+		near_note(e, NEAR_DROP, 0);
 	near_replace(n, e, NULL);
 	while (*place != e)
 		place = &(*place)->next;
@@ -119,7 +119,7 @@ take_reads(const struct near *n, struct near_entry *e)
 	if (e->credit < CREDIT_MAX)
 		e->credit++;
 	if (near_copy_of(e) != NULL)
-		near_note(e, NEAR_HEAT);
+		near_note(e, NEAR_HEAT, 0);
 }
 
 static bool

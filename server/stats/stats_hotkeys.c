@@ -98,14 +98,16 @@ tell_extremes(
 {
 	const struct stats_label *label = NULL;
 	uint32_t largest = 0;
+	uint64_t highest = 0;
 
 	for (unsigned i = 0; i < count; i++) {
 		const uint32_t size = value_size(st, &top[i]);
+		const uint64_t rate = top[i].reads + top[i].writes;
 
+		highest = rate > highest ? rate : highest;
 		largest = size > largest ? size : largest;
 	}
-	STAT(top_rate, GAUGE, "requests", count > 0 ? top[0].reads + top[0].writes : 0,
-	    "requests per second for the hottest key");
+	STAT(top_rate, GAUGE, "requests", highest, "requests per second for the hottest key");
 	STAT(largest_value, GAUGE, "bytes", largest, "largest value among the hottest keys");
 }
 
@@ -129,7 +131,7 @@ hotkeys_more(struct stats_cursor *cursor, struct stats_sink *sink)
 	STAT(key_rate, GAUGE, "requests", all, "keys requested per second");
 	tell_extremes(sink, h->worker->store, top, count);
 	for (unsigned i = 0; i < count && load_relaxed(&server->settings->dump_enabled); i++)
-		tell_key(sink, h->worker->store, i + 1, &top[i], all);
+		tell_key(sink, h->worker->store, i + 1, &top[i], all > 0 ? all : 1);
 	return REPORT_DONE;
 }
 

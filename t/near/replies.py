@@ -8,6 +8,7 @@ import re
 import struct
 import sys
 from pathlib import Path
+from urllib.parse import unquote
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "lib"))
 import testlib  # noqa: E402
@@ -119,10 +120,23 @@ def expiry_and_transactions(pair):
         assert near.call("GET", key) is None
 
 
+def listed_at_the_primary(pair):
+    """The primary lists a key that only the holder serves, after its own sample of the set has aged out."""
+    def listed():
+        pair.control.ask(b"mg %s\r\n" % key * 200 + b"mn\r\n", b"MN\r\n")
+        stats = pair.primary.stats("hotkeys")
+        return [unquote(stats.get("hotkeys:1:" + name, "")) for name in ("key", "held_by", "write_rate")] == [key.decode(), "n0", "0"]
+
+    key = pair.key()
+    assert pair.control.set(key, b"value") == b"STORED\r\n"
+    pair.hit(pair.control.get, key)
+    testlib.wait_for(listed, "the key in the primary's stats hotkeys")
+
+
 def main():
     with testlib.Cluster(3, ["-t", "2", "-v", "--hot-keys", "--hot-keys-rate=1", "--hash-tags", "--http=127.0.0.1:0"]) as cluster:
         pair = Pair(cluster)
-        for case in (binary_and_rest, redis, expiry_and_transactions, text):
+        for case in (binary_and_rest, redis, expiry_and_transactions, listed_at_the_primary, text):
             case(pair)
 
 

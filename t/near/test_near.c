@@ -56,7 +56,7 @@ play_primary(struct link *l, const struct frame *frame)
 	primary.link = l;
 	while (body.len > 0) {
 		cr_assert(near_wire_take(&body, &m));
-		primary.seen[m.kind]++;
+		primary.seen[m.kind] += m.kind != NEAR_HEAT || m.number == 0;
 		primary.answer.asked_at = m.asked_at;
 		primary.answer.key = m.key;
 		if (m.kind == NEAR_FETCH)
