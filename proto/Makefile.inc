@@ -3,6 +3,7 @@ proto_libproto_a_SOURCES = \
 	proto/admin.c \
 	proto/base64.c proto/base64.h \
 	proto/binary.c proto/binary.h \
+	proto/cached.c proto/cached.h proto/tbl/cached_commands.h \
 	proto/classic.c proto/classic.h \
 	proto/command.c proto/command.h \
 	proto/escape.c proto/escape.h \

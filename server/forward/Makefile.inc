@@ -3,7 +3,7 @@ server_forward_libforward_a_SOURCES = \
 	server/forward/answer.c server/forward/answer.h \
 	server/forward/answer_keys.c \
 	server/forward/ask.c \
-	server/forward/cached.c server/forward/cached.h server/forward/tbl/cached_commands.h \
+	server/forward/cached.c server/forward/cached.h \
 	server/forward/command.c \
 	server/forward/errors.c \
 	server/forward/filled.c server/forward/filled.h \

@@ -6,31 +6,11 @@
  */
 #include "server/forward/cached.h"
 
-#include "proto/resp/table.h"
+#include "proto/cached.h"
 #include "server/command/command.h"
 #include "server/forward/kinds.h"
 #include "server/forward/order.h"
 #include "server/forward/route.h"
-
-/* The commands that a copy answers exactly. Their executors must read only in the ways that see a
- * loan (slab/loan.h). t/near/replies.py compares each with the primary. */
-static const bool reads_copies[RESP_OP_END] = {
-#define READS(symbol) [OP_##symbol] = true,
-#include "server/forward/tbl/cached_commands.h"
-#undef READS
-};
-
-static bool
-suits_copy(const struct command *cmd)
-{
-	/* These need the item's access history or its lock. N does nothing on a hit. */
-	const uint64_t needs_item = META_FLAG('h') | META_FLAG('l') | META_FLAG('C') |
-	    META_FLAG('E') | META_FLAG('R') | META_FLAG('T');
-
-	if (cmd->op == OP_MG || cmd->op == OP_REST_GET)
-		return (cmd->meta.flags & needs_item) == 0;
-	return reads_copies[cmd->op];
-}
 
 /* ---------------------------------------------------------------- order */
 
@@ -170,17 +150,17 @@ bool
 cached_execute(struct conn *c, const struct command_call *call, unsigned node)
 {
 	const struct command *cmd = call->cmd;
-	const bool is_redis = cmd->op >= RESP_OP_FIRST;
+	const enum copy_use use = command_copy_use(cmd);
 	struct store_loan loan;
 	struct cached_batch b;
 	int primary;
 
-	if (!suits_copy(cmd))
+	if (use == COPY_USE_NONE)
 		return false;
 	primary = route(c->worker, call->key, false);
-	find(&b, c, call->key, &primary, 1, is_redis);
+	find(&b, c, call->key, &primary, 1, use == COPY_USE_ANY);
 	if (b.hits != 0) {
-		near_serve(&b.reader, b.copies[0], is_redis, &loan);
+		near_serve(&b.reader, b.copies[0], use == COPY_USE_ANY, &loan);
 		execute_lent(c, call, &loan);
 	} else if (b.drains) {
 		forward_request(c, cmd->key, node, call->bytes,

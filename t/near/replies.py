@@ -15,7 +15,7 @@ import testlib  # noqa: E402
 import web  # noqa: E402
 from resp import Resp  # noqa: E402
 
-TABLE = Path(__file__).resolve().parents[2] / "server/forward/tbl/cached_commands.h"
+TABLE = Path(__file__).resolve().parents[2] / "proto/tbl/cached_commands.h"
 READS = """GET, MGET, STRLEN, GETRANGE 1 -2, SUBSTR 0 3, GETBIT 9, BITFIELD_RO GET u8 4, BITCOUNT, BITPOS 1, EXISTS, TYPE, TTL, PTTL,
     HEXISTS a, HGET a, HGETALL, HKEYS, HLEN, HMGET a x b, HRANDFIELD 9, HSCAN 0, HSTRLEN a, HVALS, LINDEX 1, LLEN, LPOS b, LRANGE 0 -1,
     SCARD, SISMEMBER a, SMEMBERS, SMISMEMBER a x, SRANDMEMBER 9, SSCAN 0, ZCARD, ZCOUNT 0 9, ZLEXCOUNT - +, ZMSCORE a x, ZRANDMEMBER 9,

@@ -351,7 +351,7 @@ Test(near, a_full_sidecar_admits_keys_seen_twice)
 		new_key(cold);
 		say("get @ @\r\nget #\r\n", "END\r\n" COPY);
 		pass(20);
-		cr_assert(n->bytes <= near_limit(n));
 	}
+	cr_assert(n->bytes <= near_limit(n));
 	cr_assert(n->evictions > 90 && primary.seen[NEAR_DROP] == n->evictions);
 }

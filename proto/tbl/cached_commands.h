@@ -1,5 +1,5 @@
-/* server/forward/tbl/cached_commands.h: the commands with one key that a cached copy can answer,
- * whatever their arguments: see cached.c.
+/* proto/tbl/cached_commands.h: the commands with one key that a cached copy can answer,
+ * whatever their arguments: see proto/cached.h.
  *
  * READS(symbol)
  */
