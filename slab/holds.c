@@ -135,6 +135,18 @@ store_hold_remove(struct store *st, struct store_hold *hold)
 	stripe_unlock(s);
 }
 
+void
+store_recall_holds(struct store *st, uint64_t hash)
+{
+	struct stripe *s = stripe_of(st, hash);
+
+	if (likely(load_relaxed(&s->holds) == NULL))
+		return;
+	stripe_lock(s);
+	(void)holds_recall(s, hash, false);
+	stripe_unlock(s);
+}
+
 bool
 store_is_held(struct store *st, uint64_t hash)
 {

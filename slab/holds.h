@@ -57,6 +57,9 @@ bool store_hold_withdraw(struct store *st, struct store_hold *hold);
 /* Removes HOLD. If it was the key's last one, the claims go on. */
 void store_hold_remove(struct store *st, struct store_hold *hold);
 
+/* Recalls the holds on the key with HASH, because a write will follow. */
+void store_recall_holds(struct store *st, uint64_t hash);
+
 bool store_is_held(struct store *st, uint64_t hash);
 
 #endif

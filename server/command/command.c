@@ -104,7 +104,7 @@ run_admitted(struct conn *c, const struct command_call *call)
 }
 
 /* `mg N` changes no item that exists, so it leaves cached copies alone. If the item was evicted,
- * the placeholder is a miss, and the write that fills it waits. */
+ * its empty successor is a miss, and the write that fills it waits. */
 static bool
 only_marks_a_miss(const struct command *cmd)
 {

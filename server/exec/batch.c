@@ -13,6 +13,7 @@
 #include "server/core/logins.h"
 #include "server/exec/impl.h"
 #include "server/exec/step.h"
+#include "slab/holds.h"
 
 /* ---------------------------------------------------------------- parsing ahead */
 
@@ -119,6 +120,21 @@ execute_logged(struct conn *c, unsigned i, struct slice input, size_t begin)
 	return done;
 }
 
+/* Command I of N waits. The cached copies of the writes behind it are invalidated meanwhile, or each
+ * would take a round trip of its own. */
+static __attribute__((noinline)) void
+recall_ahead(const struct conn *c, unsigned i, unsigned n)
+{
+	const struct worker *w = c->worker;
+
+	while (++i < n && exec_fast_path(c)) {
+		const unsigned flags = command_infos[w->commands[i].op].flags;
+
+		if ((flags & (CMD_KEY | CMD_READ | CMD_WRITE)) == (CMD_KEY | CMD_WRITE))
+			store_recall_holds(w->store, w->keys[i].hash);
+	}
+}
+
 /* Executes the first N commands of the batch, or as many as there is room for. Returns how far into INPUT they are
  * done; *ALL becomes false where the bytes behind them are not to be looked at yet. */
 static size_t
@@ -132,6 +148,7 @@ batch_execute(struct conn *c, unsigned n, struct slice input, bool *all)
 					: execute(c, i, input, done);
 		if (c->state != CONN_COMMANDS || unlikely(conn_full(c))) {
 			if (command_waits(c)) {
+				recall_ahead(c, i, n);
 				*all = false;
 				return i > 0 ? c->worker->ends[i - 1] : 0;
 			}

@@ -139,6 +139,21 @@ invalidate(struct granted *g)
 	grant_session_attend(s);
 }
 
+/* G is recalled. After a settled RESET, the holder has no such copy to invalidate. */
+static void
+finish(struct granted *g, uint64_t now)
+{
+	struct grant_session *s = session_of(g);
+
+	if (g->generation == s->generation || !read_grant_is_settled(&s->grant, s->reset, now)) {
+		invalidate(g);
+		return;
+	}
+	leave_live(s, g);
+	release(s->owner->worker, g);
+	grant_session_attend(s);
+}
+
 void
 granted_withdraw(struct granted *g)
 {
@@ -147,7 +162,7 @@ granted_withdraw(struct granted *g)
 }
 
 bool
-granted_send_recalls(struct grant_worker *gw)
+granted_send_recalls(struct grant_worker *gw, uint64_t now)
 {
 	struct granted *g;
 
@@ -159,7 +174,7 @@ granted_send_recalls(struct grant_worker *gw)
 		gw->recalled = g->next;
 		if (load_relaxed(&g->hold.is_awaited))
 			meter_note_recall(gw, &key);
-		invalidate(g);
+		finish(g, now);
 	}
 	return gw->recalled != NULL || load_relaxed(&gw->inbox) != NULL;
 }
@@ -205,12 +220,7 @@ end_oldest(struct grant_session *s, uint64_t now)
 	    !(is_obsolete ? read_grant_is_settled(&s->grant, s->reset, now) : has_too_many(s)) ||
 	    !store_hold_withdraw(w->store, &g->hold))
 		return false;
-	if (is_obsolete) {
-		leave_live(s, g);
-		release(w, g);
-	} else {
-		invalidate(g);
-	}
+	finish(g, now);
 	return true;
 }
 

@@ -149,7 +149,7 @@ void granted_withdraw(struct granted *g);
 
 /* These do a slice of work, and return whether more is due at once. The first invalidates recalled
  * copies. The second frees what is settled at NOW, and makes room in a full table. */
-bool granted_send_recalls(struct grant_worker *gw);
+bool granted_send_recalls(struct grant_worker *gw, uint64_t now);
 bool granted_settle(struct grant_session *s, uint64_t now, unsigned *budget);
 
 /* ---------------------------------------------------------------- meter.c */

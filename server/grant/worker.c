@@ -5,7 +5,7 @@
 #include "base/assert.h"
 #include "server/grant/impl.h"
 
-#define OLDEST_AT_ONCE 1024u /* copies that are freed or invalidated in one turn without a write */
+#define OLDEST_AT_ONCE 256u /* copies that are freed or invalidated in one turn without a write */
 
 void
 grant_init(struct cluster *cl)
@@ -71,7 +71,7 @@ advance(struct grant_session *s, uint64_t now, unsigned *budget)
 static uint64_t
 advance_all(struct grant_worker *gw, uint64_t now)
 {
-	uint64_t wait = granted_send_recalls(gw) ? 0 : UINT64_MAX;
+	uint64_t wait = granted_send_recalls(gw, now) ? 0 : UINT64_MAX;
 	struct grant_session *s = LIST_FIRST(&gw->busy), *after;
 	unsigned budget = OLDEST_AT_ONCE;
 

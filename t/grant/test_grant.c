@@ -326,6 +326,18 @@ Test(grant, a_pipeline_keeps_its_order)
 	buffer_fini(&replies);
 }
 
+Test(grant, pipelined_writes_share_a_round_trip)
+{
+	memcpy(far, key, sizeof(key));
+	new_key();
+	hold_key();
+	ask(text[0], "delete &;delete @;");
+	turns(10);
+	cr_assert_eq(got.count[NEAR_INVALIDATE], 2);
+	acknowledge();
+	HEAR(text[0], "DELETED\r\nDELETED\r\n");
+}
+
 /* ---------------------------------------------------------------- faults */
 
 /* Returns the milliseconds that a write takes. */
@@ -400,14 +412,16 @@ Test(grant, barriers_overlap)
 
 Test(grant, a_barrier_passes_without_the_worker)
 {
+	const struct store_key k = store_key(primary->store, key, strlen(key));
 	struct cluster *cl = &t->ns.nodes[0].cluster;
 	struct grant_barrier b = {0};
 
 	grant_barrier_begin(cl, &b);
 	t->ns.now += 110;
 	cr_assert(grant_barrier_has_passed(cl, &b));
+	(void)store_delete(primary->store, &k);
 	grant_barrier_end(cl, &b);
-	cr_assert(renew() > 0 && got.count[NEAR_RESET] == 1);
+	cr_assert(renew() > 0 && got.count[NEAR_RESET] == 1 && got.count[NEAR_INVALIDATE] == 0);
 }
 
 Test(grant, a_copy_behind_a_reset_keeps_its_hold)
