@@ -1,15 +1,23 @@
 /* server/resp/flush.c: FLUSHDB, FLUSHALL, FLUSH_PREFIX and SWAPDB. */
 #include "server/command/flush.h"
 
+#include "server/core/worker.h"
 #include "server/resp/call.h"
+#include "server/resp/tracking.h"
+#include "slab/flush.h"
 
 static void
 flush(const struct resp_call *call, struct flush_request request)
 {
+	struct worker *w = call->conn->worker;
+	const uint64_t before = store_flushed_ever(w->store);
 	enum flush_result result;
 
 	request.waits = true;
 	result = command_flush(call->conn, command_reply_to(call->cmd), &request);
+	/* The store does not report a flush that has nothing to remove, but Redis does. */
+	if (result != FLUSH_REFUSED && w->cluster == NULL && store_flushed_ever(w->store) == before)
+		tracking_note_flush(w->server);
 	if (result == FLUSH_DONE)
 		resp_ok(call->conn);
 	else if (result == FLUSH_REFUSED)

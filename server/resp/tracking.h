@@ -41,6 +41,9 @@ void tracking_worker_fini(struct worker *w);
 /* Sends some of the invalidations that are due, and has W woken for the rest. */
 void tracking_serve(struct worker *w);
 
+/* Has all workers send the null invalidation. Any thread. */
+void tracking_note_flush(const struct server *server);
+
 /* Changes --tracking-table-max-keys. */
 void tracking_set_limit(struct worker *w, uint32_t keys);
 

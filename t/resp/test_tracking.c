@@ -134,25 +134,38 @@ EVERYWHERE(bcast_reports_its_prefixes, "BCAST PREFIX key NOLOOP")
 	cr_assert_eq(stats(primary)->prefixes, 0);
 }
 
+Test(tracking, a_flush_of_nothing_is_reported)
+{
+	begin(0, 0, "");
+	for (unsigned i = 0; i < 3; i++)
+		SAY(reader, "FLUSHALL", OK DROP_ALL);
+	talk_free(t);
+}
+
 EVERYWHERE(keys_expire_in_order, "")
 {
 	struct store *st = talk_machine(t, primary)->server.store;
+	char keys[20][64];
 
 	for (unsigned i = 0; i < 20; i++) {
-		ASK(writer, OK, "SET {%s}%u v EX %u", key, i * 7 % 20, i * 7 % 20 * 10 + 5);
-		ASK(reader, ":1\r\n", "EXISTS {%s}%u", key, i * 7 % 20);
+		const unsigned place = i * 7 % 20;
+
+		(void)talk_key_of(t, primary, (char[]){(char)('a' + i), '\0'}, keys[place]);
+		ASK(writer, OK, "SET %s v EX %u", keys[place], place * 10 + 5);
+		ASK(reader, ":1\r\n", "EXISTS %s", keys[place]);
 	}
 	for (unsigned i = 0; i < 20; i++) {
 		QUIET(reader);
 		store_clock_set(st, store_clock(st) + 10);
-		HEAR(reader, PUSH);
-		HEAR(reader, array_of("{%s}%u", key, i));
+		INVALIDATED(reader, keys[i]);
 	}
 }
 
 EVERYWHERE(a_full_table_invalidates_its_oldest, "")
 {
-	SAY(talk_client(t, primary), "CONFIG SET tracking-table-max-keys 1", OK);
+	struct speaker *admin = talk_client(t, primary);
+
+	SAY(admin, "CONFIG SET tracking-table-max-keys 1", OK);
 	ASK(reader, "*2\r\n" NIL NIL, "MGET %s %s", key, other);
 	INVALIDATED(reader, key);
 	cr_assert_eq(stats(primary)->keys, 1);
@@ -265,6 +278,16 @@ Test(tracking, a_primary_without_a_lease_keeps_no_interest)
 	ASK(reader, NIL, "GET %s", key);
 	node_worker(&t->ns, 1)->cluster->standing = CLUSTER_WAITS;
 	HEAR(reader, DROP_ALL);
+	talk_free(t);
+}
+
+Test(tracking, a_starting_primary_keeps_no_interest)
+{
+	begin(3, 1, "");
+	t->ns.nodes[1].cluster.settled = false;
+	pass_time(t, 5);
+	ASK(reader, NIL, "GET %s", key);
+	INVALIDATED(reader, key);
 	talk_free(t);
 }
 

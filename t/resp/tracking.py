@@ -55,6 +55,14 @@ def eviction_and_expiry_reach_another_worker(server, _):
         assert recipient.read() == [b"invalidate", [b"old"]]
 
 
+def all_observers_of_the_store_fit(_, __):
+    with tempfile.TemporaryDirectory(prefix="ringcache-") as directory:
+        os.chmod(directory, 0o777)
+        with testlib.Cluster(1, ["--data-dir=%s/data" % directory, "--notify-keyspace-events=KA"]) as cluster, cluster.connect() as watcher:
+            assert watcher.ask(b"watch evictions\r\n") == b"OK\r\n"
+            tracking(cluster.port).close()
+
+
 class Cache:
     """Keeps what it reads until that is invalidated, or the connection ends."""
 
@@ -169,4 +177,5 @@ def setting(story):
 
 
 if __name__ == "__main__":
-    testlib.tell([bcast_obeys_permissions, eviction_and_expiry_reach_another_worker, no_invalidation_is_missed], ARGUMENTS, setting)
+    testlib.tell([bcast_obeys_permissions, eviction_and_expiry_reach_another_worker, all_observers_of_the_store_fit,
+                  no_invalidation_is_missed], ARGUMENTS, setting)

@@ -21,7 +21,8 @@ tenure_of(const struct worker *w)
 	if (cw == NULL)
 		return (struct tenure){0};
 	return (struct tenure){topology_epoch(cw->topology), cw->lapsed,
-	    cw->standing == CLUSTER_ANSWERS, cw->next != NULL, command_routes(w)->is_marked(w)};
+	    cw->standing == CLUSTER_ANSWERS && load_relaxed(&cw->cluster->settled),
+	    cw->next != NULL, command_routes(w)->is_marked(w)};
 }
 
 /* ---------------------------------------------------------------- life */
@@ -134,6 +135,17 @@ follower_may_read(const struct follower *f, struct slice prefix)
 	return user == NULL || (user_has(user, USER_READ) && user_has_key(user, prefix));
 }
 
+/* A node that has just started leaves its peers' reads to a replica. */
+static bool
+answers_for(const struct follower *f, const struct store_key *key)
+{
+	struct worker *w = f->home->worker;
+
+	if (f->link != NULL && !load_relaxed(&w->cluster->cluster->settled))
+		return false;
+	return w->cluster == NULL || command_routes(w)->primary(w, key, false) == ROUTE_LOCAL;
+}
+
 void
 follower_read(struct follower *f, unsigned db, struct slice key)
 {
@@ -142,8 +154,7 @@ follower_read(struct follower *f, unsigned db, struct slice key)
 	const struct slice name = key_encode(buffer, db, key);
 	const struct store_key k = store_key(w->store, name.ptr, name.len);
 
-	if ((w->cluster != NULL && command_routes(w)->primary(w, &k, false) != ROUTE_LOCAL) ||
-	    !follower_may_read(f, key) || !interest_add(f, &k, key))
+	if (!answers_for(f, &k) || !follower_may_read(f, key) || !interest_add(f, &k, key))
 		follower_invalidate_key(f, key);
 }
 

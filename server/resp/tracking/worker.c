@@ -97,20 +97,27 @@ tracking_wake(struct tracking_worker *tw)
 		push_wake(tw->server->push, tw->id);
 }
 
-static void
-observe(void *context, const struct store_mutation *m)
+void
+tracking_note_flush(const struct server *server)
 {
-	struct tracking_node *node = context;
-	const uint32_t used = load_relaxed(&node->used);
+	struct tracking_node *node = tracking_node_of(server);
 
-	for (struct tracking_worker *tw = node->workers; tw < node->workers + used; tw++) {
-		if (m->event == STORE_EVENT_FLUSH || m->event == STORE_EVENT_FLUSH_MARK) {
-			store_release(&tw->flushed, true);
-			tracking_wake(tw);
-		} else if (m->key != NULL && load_relaxed(&tw->listens) > 0) {
-			broadcast_note(tw, m);
-		}
+	for (uint32_t id = 0; id < load_relaxed(&node->used); id++) {
+		store_release(&node->workers[id].flushed, true);
+		tracking_wake(&node->workers[id]);
 	}
+}
+
+static void
+observe(void *server, const struct store_mutation *m)
+{
+	struct tracking_node *node = tracking_node_of(server);
+
+	if (m->event == STORE_EVENT_FLUSH || m->event == STORE_EVENT_FLUSH_MARK)
+		tracking_note_flush(server);
+	for (uint32_t id = 0; m->key != NULL && id < load_relaxed(&node->used); id++)
+		if (load_relaxed(&node->workers[id].listens) > 0)
+			broadcast_note(&node->workers[id], m);
 }
 
 /* ---------------------------------------------------------------- the worker */
@@ -124,9 +131,9 @@ tracking_observe(struct tracking_worker *tw, bool on)
 	if (node->used <= tw->id)
 		store_relaxed(&node->used, tw->id + 1);
 	if (on && node->observing++ == 0)
-		store_observe(tw->server->store, observe, node);
+		store_observe(tw->server->store, observe, tw->server);
 	else if (!on && --node->observing == 0)
-		store_unobserve(tw->server->store, observe, node);
+		store_unobserve(tw->server->store, observe, tw->server);
 	lock_release(&node->lock);
 }
 
