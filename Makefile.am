@@ -81,8 +81,10 @@ include server/txn/Makefile.inc
 include server/fanout/Makefile.inc
 include server/resp/Makefile.inc
 include server/resp/bits/Makefile.inc
+include server/resp/sidecar/Makefile.inc
 include server/resp/types/stream/Makefile.inc
 include server/membership/Makefile.inc
+include server/membership/sidecar/Makefile.inc
 include server/http/Makefile.inc
 include server/main/Makefile.inc
 include ringctl/Makefile.inc

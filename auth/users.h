@@ -47,7 +47,6 @@ struct user {
 	struct slice hash; /* see password.h; empty: no password fits */
 	unsigned groups;   /* bits of enum user_group */
 	unsigned line;     /* of the file */
-	bool via_sidecar;  /* nobody else that this node trusts has authorized its commands */
 	unsigned prefix_count;
 	const struct slice *prefixes; /* NULL: all keys */
 };

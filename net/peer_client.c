@@ -34,7 +34,8 @@ peer_client_handshake(struct peer_client *p, const struct hello *mine, struct sl
 	struct handshake *h = &p->handshake;
 
 	*h = (struct handshake){.secret = secret, .mine = *mine, .judge = judge, .asks = true};
-	h->mine.role = HANDSHAKE_OPERATOR;
+	if (mine->role != HANDSHAKE_SIDECAR)
+		h->mine.role = HANDSHAKE_OPERATOR;
 	ASSERT(getrandom(nonce, sizeof(nonce), 0) == (ssize_t)sizeof(nonce));
 	handshake_begin(h, nonce);
 	while (channel_send(&p->channel, handshake_output(h)) && h->state == HANDSHAKE_GOING) {

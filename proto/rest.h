@@ -35,6 +35,7 @@ enum rest_status {
 	REST_TOO_LARGE,
 	REST_FAILED,       /* an error message follows */
 	REST_PEER_TOO_OLD, /* the key's primary does not know this protocol; nothing was executed */
+	REST_FORBIDDEN,    /* like REST_FAILED: a node has refused a sidecar's user */
 };
 
 #define REST_NO_TTL UINT32_MAX

@@ -41,6 +41,7 @@ COMMAND(import,    "import", "URL",                     1, 1, "copy all items fr
 COMMAND(import,    "import", "FILE",                    1, 1, "load items from a JSON Lines file; a FILE of - reads standard input")
 COMMAND(certs,     "certs",  "DIR NAME=HOST...",     1, 999, "create a CA in DIR and issue TLS certificates for nodes and a client")
 COMMAND(certs,     "certs",  "DIR client:NAME...",   1, 999, "issue more client certificates")
+COMMAND(sidecar_secret, "sidecar-secret", "",           0, 0, "print the secret for sidecars, which is derived from the cluster secret")
 COMMAND(users,     "users",  "list",                    1, 999, "list the users in the --users file")
 COMMAND(users,     "users",  "add NAME PERMS [PREFIX...]", 1, 999, "add a user with permissions such as read,write, optionally limited to key prefixes")
 COMMAND(users,     "users",  "password NAME",           1, 999, "change a user's password, read from the terminal or standard input")

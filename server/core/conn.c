@@ -141,6 +141,7 @@ conn_inner_reset(struct conn *c)
 	input_release(c);
 	c->waiting = true;
 	c->not_owner = c->met_lock = false;
+	c->authenticated = true;
 	c->expects = 0;
 	conn_front(c)->user = NULL;
 }

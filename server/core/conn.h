@@ -194,6 +194,8 @@ struct conn_front {
 	_Alignas(16) const struct user *user; /* of worker.users; NULL: nobody */
 	uint32_t keys_allowed;                /* CONN_KEYS, exec: see multiget.c */
 	bool scripted; /* inner: it may wait and ask other nodes like a client */
+	bool
+	    for_sidecar; /* inner: it runs the steps of a transaction that no node has authorized */
 };
 
 static inline struct conn_front *

@@ -457,7 +457,11 @@ make(struct listen **out, const struct settings *s, const char *addresses, int32
 int
 listen_new(struct listen **out, const struct settings *s)
 {
-	int result = make(out, s, s->listen != NULL ? s->listen : "*", s->port);
+	int result = make(out, s,
+	    s->listen != NULL ? s->listen
+		: s->sidecar  ? "127.0.0.1"
+			      : "*",
+	    s->port);
 	bool good = true;
 
 	if (result != 0)

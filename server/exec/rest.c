@@ -94,6 +94,8 @@ write_outcome(char *p, const struct reply_to *to UNUSED, const struct outcome *o
 
 	if (outcome->kind == OUTCOME_OK)
 		return rest_write_reply(p, (struct rest_reply){.status = REST_OK});
+	if (outcome->kind == OUTCOME_NOT_PERMITTED)
+		return write_failure(p, REST_FORBIDDEN, outcome_text(outcome, text));
 	return write_failure(p,
 	    outcome->kind == OUTCOME_PEER_TOO_OLD ? REST_PEER_TOO_OLD : REST_FAILED,
 	    outcome_text(outcome, text));

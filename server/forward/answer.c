@@ -21,6 +21,7 @@
 #include "server/forward/request.h"
 #include "server/forward/sync.h"
 #include "server/forward/warming.h"
+#include "server/link/sidecar.h"
 #include "server/replicate/replicate.h"
 #include "server/replicate/wait.h"
 #include "slab/holds.h"
@@ -39,7 +40,8 @@ struct stream {
 	bool removed;    /* the value was refused, and the old one may still have cached copies */
 	bool locked;     /* the value is complete, but its key was locked */
 	struct conn *conn;
-	struct user user; /* of the client, if it has one */
+	struct user user;      /* of the client, if it has one */
+	struct user *own_user; /* in its place, if a sidecar has named it */
 	char name[];
 };
 
@@ -61,6 +63,7 @@ stream_free(struct answerer *a, struct stream *s)
 	LIST_REMOVE(s, entry);
 	a->stream_count--;
 	conn_free(&s->conn);
+	free(s->own_user);
 	free(s);
 }
 
@@ -183,6 +186,16 @@ defers_keys(struct link *l, const struct frame *frame, struct conn *v, const str
 	return true;
 }
 
+/* V authorizes its next command for USER, which is from link_user. */
+static void
+restrict_to(struct conn *v, const struct user *user)
+{
+	if (user == NULL)
+		return;
+	conn_front(v)->user = user;
+	v->authenticated = user_is_free(user);
+}
+
 bool
 forward_on_command(struct link *l, const struct frame *frame)
 {
@@ -204,6 +217,8 @@ forward_on_command(struct link *l, const struct frame *frame)
 		sync_mark(v->worker);
 	if (unlikely(origin.user.name.len > 0))
 		conn_front(v)->user = &origin.user;
+	if (unlikely(v->worker->users != NULL))
+		restrict_to(v, link_user(l, origin.user.name));
 	v->dialect = origin.dialect;
 	v->worker->awaits.pipeline = l;
 	if (protocol_of(v)->run_step != NULL)
@@ -303,8 +318,10 @@ stream_begin(struct link *l, struct answerer *a, uint64_t number, const struct o
 	if (s == NULL)
 		return;
 	s->number = number;
-	s->conn = inner_new(l, origin->protocol);
+	if (link_copy_user(l, name, &s->own_user))
+		s->conn = inner_new(l, origin->protocol);
 	if (s->conn == NULL) {
+		free(s->own_user);
 		free(s);
 		return;
 	}
@@ -314,6 +331,7 @@ stream_begin(struct link *l, struct answerer *a, uint64_t number, const struct o
 		s->user.name.ptr = memcpy(s->name, name.ptr, name.len);
 		conn_front(s->conn)->user = &s->user;
 	}
+	restrict_to(s->conn, s->own_user);
 	LIST_INSERT_HEAD(&a->streams, s, entry);
 	a->stream_count++;
 	stream_input(s, head);

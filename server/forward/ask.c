@@ -139,7 +139,7 @@ forward_call(struct forward *f, struct link *l, const struct frame *frame)
 	uint64_t id;
 	char *p;
 
-	ASSERT(f->state == FORWARD_IDLE && link_up(l));
+	ASSERT(f->state == FORWARD_IDLE && link_conn(l) != NULL);
 	f->call.kind = &call_kind;
 	f->call.deadline = 0;
 	f->link_bit = link_write_bit(l);
@@ -293,6 +293,8 @@ on_refusal(struct forward *f)
 static enum outcome_kind
 outcome_of_refusal(uint8_t flags)
 {
+	if (flags & FORWARD_FORBIDDEN)
+		return OUTCOME_NOT_PERMITTED;
 	if (flags & FORWARD_UNSYNCED)
 		return OUTCOME_NOT_SYNCED;
 	return flags & FORWARD_UNREPLICATED ? OUTCOME_NOT_REPLICATED : OUTCOME_PEER_REFUSED;

@@ -25,6 +25,7 @@
 #include "server/forward/route.h"
 #include "server/forward/sync.h"
 #include "server/forward/warming.h"
+#include "server/link/sidecar.h"
 #include "server/replicate/wait.h"
 
 /* One key that is asked for. */
@@ -67,6 +68,8 @@ keys_send(struct forward *f, struct link *l)
 	};
 
 	ASSERT(r->index == 0 && !r->sized);
+	if (unlikely(f->conn->worker->users != NULL))
+		link_act_for(l, f->conn);
 	if (unlikely(!origin_is_known(f->conn, l)) && !f->silent)
 		forward_fail_later(f, OUTCOME_PEER_TOO_OLD);
 	else if (likely(forward_call(f, l, &frame)))

@@ -55,7 +55,7 @@ locked_tick(struct worker *w)
 	while ((r = TAILQ_FIRST(&fw->locked)) != NULL && r->heartbeat < now) {
 		TAILQ_REMOVE(&fw->locked, r, by_heartbeat);
 		schedule_heartbeat(r);
-		if (link_up(r->link) && link_role(r->link) == HANDSHAKE_PEER &&
+		if (link_up(r->link) && link_role(r->link) != HANDSHAKE_OPERATOR &&
 		    link_version(r->link) >= FRAME_VERSION_REDIS)
 			(void)link_write(r->link, FRAME_REPLY, 0, r->frame.id, SLICE_LITERAL(""));
 	}

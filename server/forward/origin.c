@@ -12,7 +12,7 @@ size_t
 origin_write(const struct conn *c, char bytes[ORIGIN_MAX])
 {
 	const struct user *user = c->worker->users != NULL ? conn_user(c) : NULL;
-	const struct slice name = user != NULL ? user->name : SLICE_LITERAL("");
+	const struct slice name = c->worker->users != NULL ? conn_user_name(c) : SLICE_LITERAL("");
 
 	if (likely(name.len == 0 && origin_protocol(c) <= FORWARD_FLAG_PROTOCOL))
 		return 0;

@@ -10,7 +10,8 @@
  * the numbers 0 and 1 fit into the frame's lowest flag. Peers before FRAME_VERSION_ORIGIN know only
  * that flag.
  *
- * The sender has authorized the command. The primary does not look the name up in its own users.
+ * A peer has authorized the command, and the primary does not look the name up in its own users.
+ * From a sidecar, only the name counts (server/link/sidecar.h).
  */
 #ifndef SERVER_FORWARD_ORIGIN_H
 #define SERVER_FORWARD_ORIGIN_H

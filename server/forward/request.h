@@ -53,6 +53,9 @@ enum { FORWARD_UNREPLICATED = 16 };
 /* With both of these: the cause was the primary's own disk (--sync=always). */
 enum { FORWARD_UNSYNCED = 32 };
 
+/* With FORWARD_REFUSES: the user of a sidecar's request lacks the permission. */
+enum { FORWARD_FORBIDDEN = 64 };
+
 struct forward;
 struct forward_name;
 struct forward_worker;

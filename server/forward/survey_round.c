@@ -16,6 +16,7 @@
 #include "server/forward/answer.h"
 #include "server/forward/impl.h"
 #include "server/forward/request.h"
+#include "server/link/sidecar.h"
 
 #define HEAD_SIZE (2 * sizeof(uint64_t))
 
@@ -164,6 +165,7 @@ try_again(struct survey_round *r, const struct inquiry *q)
 	struct forward *f = &r->head;
 	struct worker *w = f->conn->worker;
 	const bool is_hopeless = q->error == OUTCOME_PEER_TOO_OLD ||
+	    q->error == OUTCOME_NOT_PERMITTED ||
 	    (q->error == OUTCOME_PEER_DOWN && !is_outdated(r) &&
 		forward_node_timed_out(w, q->node));
 
@@ -222,6 +224,8 @@ on_reply(struct pending_call *call, uint8_t flags, struct slice body, bool last)
 	buffer_append(&q->answer, body);
 	if (flags & FRAME_NOT_MINE)
 		inquiry_done(q, OUTCOME_PEER_UNSETTLED);
+	else if (flags & FORWARD_FORBIDDEN)
+		inquiry_done(q, OUTCOME_NOT_PERMITTED);
 	else if (flags & FORWARD_REFUSES)
 		inquiry_done(q, OUTCOME_PEER_REFUSED);
 	else if (q->answer.failed || q->answer.len > SURVEY_ANSWER_MAX)
@@ -261,6 +265,7 @@ inquiry_send(struct survey_round *r, struct inquiry *q)
 		return OUTCOME_PEER_TOO_OLD;
 	if (link_retires(l) || (r->mode != SURVEY_REACHABLE && !link_answers(l)))
 		return OUTCOME_PEER_SILENT;
+	link_act_for(l, r->head.conn);
 	q->call.kind = &call_kind;
 	id = link_expect(l, &q->call);
 	if (id == 0 ||

@@ -25,6 +25,7 @@
 #include "server/http/basic.h"
 #include "server/http/exchange.h"
 #include "server/http/impl.h"
+#include "server/http/inside.h"
 #include "server/http/origin.h"
 #include "server/http/reply.h"
 #include "server/http/tokens.h"
@@ -302,6 +303,8 @@ user_may(struct http_site *site, struct evhttp_request *request, const struct us
 		invite(site, request);
 		return refuse(request, refusal);
 	}
+	if (site->server->settings->sidecar)
+		site->user = inside_user_of(user->name);
 	return admit(site, request, user->name, access, rest);
 }
 
@@ -376,6 +379,7 @@ access_allows(
 	const char *refusal;
 
 	ASSERT(access <= ACCESS_ADMIN);
+	site->user = NULL;
 	if (access == ACCESS_ALL)
 		return true;
 	if (is_revoked(site, request))

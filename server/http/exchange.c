@@ -117,7 +117,8 @@ exchange_begin(struct http_site *site, struct evhttp_request *request, enum prot
 		return;
 	}
 	x->answer = answer;
-	x->inside = inside_ask(site->base, site->server, protocol, question, on_answer, x);
+	x->inside =
+	    inside_ask(site->base, site->server, site->user, protocol, question, on_answer, x);
 	if (x->inside == NULL)
 		refuse(end(x));
 }

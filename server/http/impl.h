@@ -23,6 +23,9 @@ struct http_site {
 	struct event_base *base; /* of the thread */
 	bool probes_only;        /* see http_start_probes */
 
+	/* access.c, on a sidecar: the user of the request at hand, or NULL */
+	const struct inside_user *user;
+
 	/* metrics.c and view.c: of workers, for the answer at hand */
 	struct figures figures;
 

@@ -32,7 +32,29 @@ struct inside {
 	{                                                                                          \
 		.fd = -1, .speaks = (protocol), .local = true, .trusted = true, .name = "http"     \
 	}
-static const struct listener text_here = HERE(PROTOCOL_TEXT), rest_here = HERE(PROTOCOL_REST);
+
+struct inside_user {
+	struct listener text, rest;
+	struct inside_user *next;
+};
+
+static const struct inside_user nobody = {HERE(PROTOCOL_TEXT), HERE(PROTOCOL_REST), NULL};
+
+const struct inside_user *
+inside_user_of(struct slice name)
+{
+	static struct inside_user *all; /* the workers' connections outlive this thread */
+	struct inside_user *user = all;
+
+	while (user != NULL && !slice_is(name, user->rest.user))
+		user = user->next;
+	if (user != NULL || (user = calloc(1, sizeof(*user) + name.len + 1)) == NULL)
+		return user;
+	*user = nobody;
+	user->text.user = user->rest.user = memcpy(user + 1, name.ptr, name.len);
+	user->next = all;
+	return all = user;
+}
 
 /* ---------------------------------------------------------------- where an answer ends */
 
@@ -146,12 +168,13 @@ connect_inside(struct event_base *base, struct server *server, const struct list
 }
 
 struct inside *
-inside_ask(struct event_base *base, struct server *server, enum protocol protocol,
-    struct evbuffer *question, inside_done *done, void *context)
+inside_ask(struct event_base *base, struct server *server, const struct inside_user *user,
+    enum protocol protocol, struct evbuffer *question, inside_done *done, void *context)
 {
+	const struct inside_user *as = user != NULL ? user : &nobody;
 	struct inside *inside = malloc(sizeof(*inside));
 	struct bufferevent *io = inside != NULL
-	    ? connect_inside(base, server, protocol == PROTOCOL_REST ? &rest_here : &text_here)
+	    ? connect_inside(base, server, protocol == PROTOCOL_REST ? &as->rest : &as->text)
 	    : NULL;
 
 	if (io == NULL) {

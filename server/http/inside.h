@@ -17,16 +17,22 @@
 #include "proto/command.h"
 
 struct inside;
+struct inside_user;
 struct server;
 
 /* Is called once, with the whole answer, or with NULL where there was none in time. Whoever asked must not free the question then. */
 typedef void inside_done(void *context, struct evbuffer *answer);
 
 /* Asks a worker of SERVER a question of one command in PROTOCOL (REST or text), which is moved out of QUESTION. NULL where that is impossible. */
-struct inside *inside_ask(struct event_base *base, struct server *server, enum protocol protocol,
-    struct evbuffer *question, inside_done *done, void *context);
+struct inside *inside_ask(struct event_base *base, struct server *server,
+    const struct inside_user *user, enum protocol protocol, struct evbuffer *question,
+    inside_done *done, void *context);
 
 /* Forgets the question: DONE is not called. Leaves NULL. */
 void inside_cancel(struct inside **inside);
+
+/* Returns the USER for inside_ask under which a sidecar forwards requests as NAME. It lasts as long as
+ * the process. NULL, which stands for nobody, if memory is out. */
+const struct inside_user *inside_user_of(struct slice name);
 
 #endif

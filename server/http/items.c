@@ -195,7 +195,8 @@ answer_failure(struct evhttp_request *request, enum rest_status status, struct e
 		reply_error(
 		    request, HTTP_ENTITYTOOLARGE, "the value exceeds the maximum item size (-I)");
 	else
-		reply_error(request, HTTP_SERVUNAVAIL, "%.*s", (int)evbuffer_get_length(message),
+		reply_error(request, status == REST_FORBIDDEN ? REPLY_FORBIDDEN : HTTP_SERVUNAVAIL,
+		    "%.*s", (int)evbuffer_get_length(message),
 		    (const char *)evbuffer_pullup(message, -1));
 }
 

@@ -35,7 +35,10 @@ on_answer(struct http_site *site UNUSED, struct evhttp_request *request, struct 
 	if (rest_read_reply(head).status == REST_OK)
 		reply_body(request, HTTP_NOCONTENT, NULL, NULL);
 	else
-		reply_error(request, HTTP_SERVUNAVAIL, "%.*s", (int)evbuffer_get_length(answer),
+		reply_error(request,
+		    rest_read_reply(head).status == REST_FORBIDDEN ? REPLY_FORBIDDEN
+								   : HTTP_SERVUNAVAIL,
+		    "%.*s", (int)evbuffer_get_length(answer),
 		    (const char *)evbuffer_pullup(answer, -1));
 }
 

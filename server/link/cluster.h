@@ -64,7 +64,7 @@ struct fanout_node {
 	uint64_t version; /* atomic: raised with each change of ANNOUNCERS */
 };
 
-/* See server/sidecar. All fields are atomic. */
+/* See server/membership/sidecar. All fields are atomic. */
 struct sidecar_state {
 	/* On a node. */
 	uint32_t count, links; /* of the sidecars that are attached */

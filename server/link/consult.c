@@ -114,6 +114,7 @@ thread_main(void *arg)
 struct poll_of_nodes {
 	const struct topology *mine;
 	uint64_t self;
+	bool is_sidecar;
 	struct secrets *secrets;
 	struct node_tls tls;
 	unsigned count;
@@ -137,6 +138,8 @@ question_new(
 	q->mine = (struct hello){.node_id = p->self,
 	    .epoch = topology_epoch(p->mine),
 	    .digest = topology_digest(p->mine)};
+	if (p->is_sidecar)
+		q->mine = (struct hello){.role = HANDSHAKE_SIDECAR, .worker = UINT16_MAX};
 	topology_cluster_id(p->mine, q->mine.cluster);
 	q->secrets = secrets_hold(p->secrets);
 	q->clear = p->tls.mode != PEER_TLS_REQUIRE;
@@ -283,16 +286,33 @@ consult_node(const struct topology *t, unsigned node, struct secrets *secrets, s
 {
 	const struct poll_of_nodes p = {.mine = t, .secrets = secrets, .tls = tls};
 	struct pollfd answer = {.fd = begin(&p, topology_node(t, node)), .events = POLLIN};
-	struct topology *theirs = NULL;
-	char bytes[TOPOLOGY_TEXT_MAX];
-	ssize_t n = 0;
 
 	*refusal = REFUSAL_NONE;
 	if (answer.fd < 0)
 		return NULL;
-	if (poll(&answer, 1, (int)milliseconds) > 0)
-		n = recv(answer.fd, bytes, sizeof(bytes), 0);
-	(void)close(answer.fd);
+	(void)poll(&answer, 1, (int)milliseconds);
+	return consult_answer(answer.fd, refusal);
+}
+
+int
+consult_as_sidecar(
+    const struct topology *t, unsigned node, struct secrets *secrets, struct node_tls tls)
+{
+	const struct poll_of_nodes p = {
+	    .mine = t, .secrets = secrets, .tls = tls, .is_sidecar = true};
+
+	return begin(&p, topology_node(t, node));
+}
+
+struct topology *
+consult_answer(int fd, enum refusal *refusal)
+{
+	struct topology *theirs = NULL;
+	char bytes[TOPOLOGY_TEXT_MAX];
+	const ssize_t n = recv(fd, bytes, sizeof(bytes), MSG_DONTWAIT);
+
+	*refusal = REFUSAL_NONE;
+	(void)close(fd);
 	if (n == 1)
 		*refusal = (enum refusal)bytes[0];
 	else if (n > 0)

@@ -22,6 +22,13 @@ struct topology *consult(const struct topology *mine, uint64_t self, struct secr
 struct topology *consult_node(const struct topology *t, unsigned node, struct secrets *secrets,
     struct node_tls tls, unsigned milliseconds, enum refusal *refusal);
 
+/* Begins the same for a sidecar. Returns a socket that becomes readable within seconds, or -1. */
+int consult_as_sidecar(
+    const struct topology *t, unsigned node, struct secrets *secrets, struct node_tls tls);
+
+/* Closes FD, which is such a socket, and returns what has arrived, like consult_node. */
+struct topology *consult_answer(int fd, enum refusal *refusal);
+
 /* Offers T to one of its nodes, as an operator would, and does not wait for that. */
 void consult_offer(
     const struct topology *t, unsigned node, struct secrets *secrets, struct node_tls tls);

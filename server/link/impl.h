@@ -11,6 +11,7 @@
 #include "server/core/worker.h"
 #include "server/link/cluster.h"
 #include "server/link/link.h"
+#include "server/link/sidecar.h"
 #include "server/link/write_tracking.h"
 
 TAILQ_HEAD(pending_call_list, pending_call);
@@ -72,7 +73,7 @@ struct link {
 	uint32_t waiters;
 	struct announcer *announcer;
 	struct grant_session *grant;
-	struct attachment *attachment;
+	struct attachment attachment;
 
 	struct link_users *users; /* of this connection; see sidecar.c */
 };

@@ -87,20 +87,21 @@ link_on_topology(struct link *l, const struct frame *frame)
 }
 
 /* The other node has the epoch THEIRS, and this one another. Sends the newer topology or asks for it, once for each
- * pair of epochs. A sidecar only asks, and is never asked. */
+ * pair of epochs. Sidecars go by status reports instead. */
 static void
 exchange_topologies(struct link *l, uint64_t theirs)
 {
 	uint64_t ours = topology_epoch(l->worker->cluster->topology);
 
 	ASSERT(ours != theirs);
-	if (l->role == HANDSHAKE_SIDECAR || (l->epoch_ours == ours && l->epoch_theirs == theirs))
+	if (l->role == HANDSHAKE_SIDECAR || l->worker->server->settings->sidecar ||
+	    (l->epoch_ours == ours && l->epoch_theirs == theirs))
 		return;
 	l->epoch_ours = ours;
 	l->epoch_theirs = theirs;
 	if (theirs > ours)
 		(void)link_write(l, FRAME_TOPOLOGY, 0, 0, SLICE_LITERAL(""));
-	else if (!l->worker->server->settings->sidecar)
+	else
 		send_topology(l, theirs);
 }
 

@@ -293,7 +293,7 @@ break_replaced(const struct link_list *incoming, const struct link *by)
 {
 	struct link *l;
 
-	if (by->role == HANDSHAKE_OPERATOR || by->outgoing)
+	if (by->role == HANDSHAKE_OPERATOR || by->node_id == 0 || by->outgoing)
 		return;
 	LIST_FOREACH(l, incoming, entry)
 		if (l != by && l->role == by->role && l->node_id == by->node_id &&

@@ -71,6 +71,27 @@ set_actor(struct link *l, struct slice name)
 	return l->users != NULL && set_name(&l->users->actor, name);
 }
 
+struct attachment *
+link_attachment(struct link *l)
+{
+	return &l->attachment;
+}
+
+int
+sidecar_compare_feeds(const void *left, const void *right)
+{
+	const uint64_t *a = left, *b = right;
+
+	return (*a > *b) - (*a < *b);
+}
+
+void
+link_end_feed(struct link *l, uint64_t feed)
+{
+	if (link_up(l) && !link_write(l, FRAME_SIDECAR, SIDECAR_FEED_END, feed, SLICE_LITERAL("")))
+		link_break(l, "no buffer space to end a subscription");
+}
+
 struct slice
 link_actor(const struct link *l)
 {
@@ -118,6 +139,15 @@ link_user(const struct link *l, struct slice name)
 		if (slice_equal(name_of(&l->users->proofs[i].name), name))
 			return proof_holds(l, &l->users->proofs[i], user) ? user : &nobody;
 	return &nobody;
+}
+
+bool
+link_copy_user(const struct link *l, struct slice name, struct user **user)
+{
+	const struct user *own = link_user(l, name);
+
+	*user = own != NULL ? user_copy(own) : NULL;
+	return own == NULL || *user != NULL;
 }
 
 bool
@@ -183,12 +213,6 @@ bool
 link_is_first(const struct link *l)
 {
 	return l->their_worker == 0;
-}
-
-struct attachment **
-link_attachment(struct link *l)
-{
-	return &l->attachment;
 }
 
 /* ---------------------------------------------------------------- at a sidecar */

@@ -9,6 +9,7 @@
 #define SERVER_LINK_SIDECAR_H
 
 #include "auth/users.h"
+#include "base/buffer.h"
 #include "server/link/link.h"
 
 /* The flags of a SIDECAR frame. Numbers and counted bytes are those of base/buffer.h. */
@@ -21,7 +22,7 @@ enum sidecar_message {
 	/* Its requests. The REPLY is in RESP. */
 	SIDECAR_RUN,       /* dialect, then a Redis command */
 	SIDECAR_FLUSH,     /* by mark, database, delay, slices, then the prefix */
-	SIDECAR_SUBSCRIBE, /* feed, then topics (server/fanout/wire.h) with a count of 1 or 0 */
+	SIDECAR_SUBSCRIBE, /* feed, kind, whether it subscribes, then counted names */
 
 	/* In both directions. The id is a feed: the messages for one subscriber. */
 	SIDECAR_FEED_END,
@@ -29,10 +30,44 @@ enum sidecar_message {
 	/* From a node. */
 	SIDECAR_FEED,   /* the feed's next bytes. Each message is counted, and has its kind, its
 			 * counted pattern and channel, and its payload */
-	SIDECAR_STATUS, /* topology digest, whether failover is automatic, then the shared settings */
+	SIDECAR_STATUS, /* digest, has_quorum, is_manual, then the shared settings */
 };
 
-#define SIDECAR_USERS_MAX 256u
+#define SIDECAR_USERS_MAX   256u
+#define SIDECAR_LINKS_MAX   4096u /* of one node */
+#define SIDECAR_REQUEST_MAX ((size_t)20 << 20)
+
+struct sidecar_status {
+	uint64_t epoch, digest; /* of the node's topology */
+	uint64_t has_quorum;
+	uint64_t is_manual; /* the cluster has no automatic failover */
+	uint64_t setting_changes;
+};
+
+/* What the higher modules keep for such a link. Zero at first. */
+struct attachment {
+	/* server/membership/sidecar */
+	struct sidecar_status status; /* the last one sent or received */
+	uint32_t secret_drops;        /* of the node when the link began */
+	uint64_t dismissed_at;        /* as link_now */
+
+	/* server/resp/sidecar */
+	void *feeds; /* tsearch(3) */
+	uint64_t last_feed;
+	LIST_HEAD(, agent) agents;
+	uint32_t agent_count;
+	bool is_backed_up; /* an agent has output for which the link had no room */
+	const void *users; /* the worker.users that the agents follow */
+	struct buffer pieces;
+};
+
+struct attachment *link_attachment(struct link *l);
+
+/* Orders the entries of attachment.feeds, which begin with their number. */
+int sidecar_compare_feeds(const void *left, const void *right);
+
+/* Sends SIDECAR_FEED_END, if L is up. */
+void link_end_feed(struct link *l, uint64_t feed);
 
 /* ---------------------------------------------------------------- at a node */
 
@@ -40,6 +75,9 @@ enum sidecar_message {
  * or unproved name gives a user without permissions. NULL means that all is permitted: L is not from
  * a sidecar, or the node has no users. The result is valid until the handler returns. */
 const struct user *link_user(const struct link *l, struct slice name);
+
+/* The same, but *USER is a copy from malloc, or NULL. False if memory is out. */
+bool link_copy_user(const struct link *l, struct slice name, struct user **user);
 
 /* Whether that user has the PERMISSIONS for the key with the stored name KEY, or for all keys that
  * begin with KEY. */
@@ -56,9 +94,6 @@ void links_visit_sidecars(struct worker *w, void (*visit)(struct link *l));
 
 /* Whether the other end of the incoming link L is the first worker of its process. */
 bool link_is_first(const struct link *l);
-
-/* A place for server/sidecar, like link_context. */
-struct attachment **link_attachment(struct link *l);
 
 /* ---------------------------------------------------------------- at a sidecar */
 

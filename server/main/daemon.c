@@ -24,6 +24,7 @@
 #include "base/log.h"
 #include "base/number.h"
 #include "server/http/http.h"
+#include "server/link/sidecar.h"
 
 int
 daemon_open_standard(void)
@@ -119,6 +120,9 @@ provide_descriptors(const struct settings *s)
 	rlim_t wanted = s->conn_limit + own_descriptors(s), got = raise_descriptor_limit(wanted);
 	uint32_t clients = s->conn_limit;
 
+	/* A node refuses the sidecars for which it has no descriptors. */
+	if (got >= wanted && (s->peers != NULL || s->join != NULL) && !s->sidecar)
+		(void)raise_descriptor_limit(wanted + SIDECAR_LINKS_MAX);
 	if (got >= wanted)
 		return clients;
 	if (s->peers != NULL || s->join != NULL)

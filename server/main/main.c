@@ -403,6 +403,10 @@ meet_peers(struct process *p)
 {
 	if (p->cluster == NULL)
 		return 0;
+	if (p->settings.sidecar) {
+		(void)membership_wait(p->cluster, MEET_MS);
+		return 0;
+	}
 	if (!membership_wait(p->cluster, MEET_MS)) {
 		log_notice("starting although some peers have not connected yet");
 		membership_begin_alone(p->cluster, (uint64_t)time(NULL));
@@ -463,11 +467,14 @@ become_ready(struct process *p)
 	for (size_t i = 0; i < count; i++)
 		log_info("listening on %s", sockets[i].name);
 	log_notice("started release %s as %s (pid %d)", PACKAGE_VERSION,
-	    p->cluster != NULL ? "a cluster node" : "a standalone server", (int)getpid());
+	    p->settings.sidecar      ? "a sidecar"
+		: p->cluster != NULL ? "a cluster node"
+				     : "a standalone server",
+	    (int)getpid());
 	exposure_warn(&p->settings, sockets, count);
 	if (p->ready_fd >= 0)
 		daemon_ready(&p->settings, p->ready_fd);
-	if (p->cluster != NULL) {
+	if (p->cluster != NULL && !p->settings.sidecar) {
 		health_start(&p->server, notify_health);
 		membership_tell(p->cluster, tell_whole);
 	} else {

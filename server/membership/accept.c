@@ -16,6 +16,7 @@ void
 accept_session_ended(struct session *s, enum session_end end)
 {
 	struct membership_thread *t = s->thread;
+	const bool is_sidecar = s->handshake.theirs.role == HANDSHAKE_SIDECAR;
 	bool handed = false;
 
 	ASSERT(s->dial == NULL && t->accepted_count > 0);
@@ -25,11 +26,11 @@ accept_session_ended(struct session *s, enum session_end end)
 		t->known.tls_failed_at = monotonic_ms();
 	if (end == SESSION_DONE)
 		handed = admit(t, s);
-	else if (end == SESSION_REFUSED && s->handshake.theirs.node_id != 0)
+	else if (end == SESSION_REFUSED && !is_sidecar && s->handshake.theirs.node_id != 0)
 		known_outcome(&t->known, s->handshake.theirs.node_id, s, s->handshake.refusal);
 	else if (end == SESSION_REFUSED)
 		known_refused_unknown(&t->known, s);
-	if (end == SESSION_REFUSED && s->handshake.refusal == REFUSAL_RING) {
+	if (end == SESSION_REFUSED && !is_sidecar && s->handshake.refusal == REFUSAL_RING) {
 		join_on_other_list(t, &s->handshake.theirs);
 		recovery_on_tie(t, &s->handshake.theirs);
 	}

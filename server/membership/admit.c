@@ -14,6 +14,7 @@
 #include "server/membership/impl.h"
 #include "server/membership/recovery.h"
 #include "server/membership/release.h"
+#include "server/membership/sidecar/attached.h"
 #include "server/settings/settings.h"
 
 /* ---------------------------------------------------------------- before the handshake */
@@ -28,7 +29,7 @@ admit_hello(const struct cluster *cl)
 	    .digest = topology_digest(cl->topology),
 	    .version = store_seqno(cl->server->store),
 	    .flushed = store_flushed(cl->server->store),
-	    .role = HANDSHAKE_PEER,
+	    .role = cl->server->settings->sidecar ? HANDSHAKE_SIDECAR : HANDSHAKE_PEER,
 	    .started = discovery_started(cl->discovery),
 	};
 
@@ -62,8 +63,12 @@ session_judge(void *context, const struct hello *theirs)
 	ASSERT(membership_thread_is_own(s->thread));
 	if (theirs->role == HANDSHAKE_OPERATOR)
 		return s->dial == NULL ? REFUSAL_NONE : REFUSAL_BYTES;
+	if (theirs->role == HANDSHAKE_SIDECAR && s->dial == NULL)
+		return attached_judge(cl, s->fd);
 	if (theirs->role != HANDSHAKE_PEER)
 		return REFUSAL_BYTES;
+	if (s->dial != NULL && thread_is_sidecar(s->thread))
+		return s->dial->node_id == theirs->node_id ? REFUSAL_NONE : REFUSAL_NODE;
 	if (theirs->node_id == cl->node_id)
 		return REFUSAL_SELF;
 	/* See compat.h. Older releases have a text for this refusal, and none for a new one. */
@@ -131,7 +136,7 @@ worker_for(struct membership_thread *t, const struct session *s)
 
 	if (s->dial != NULL)
 		return s->dial->worker;
-	if (theirs->role != HANDSHAKE_PEER)
+	if (theirs->role == HANDSHAKE_OPERATOR)
 		return t->next_worker++ % workers;
 	return (uint32_t)((theirs->node_id + theirs->worker) % workers);
 }
@@ -193,7 +198,10 @@ admit(struct membership_thread *t, struct session *s)
 	ASSERT(membership_thread_is_own(t) && s->handshake.state == HANDSHAKE_DONE);
 	if (tunnel_is_requested(s))
 		return tunnel_open(t, s);
-	learn(t, s);
+	if (thread_is_sidecar(t))
+		known_outcome(&t->known, s->handshake.theirs.node_id, s, REFUSAL_NONE);
+	else
+		learn(t, s);
 	if (!is_for_keeper(s))
 		return hand_over(t, s);
 	session_stop(s);

@@ -56,6 +56,8 @@ compat_load(struct cluster *cl, uint32_t word, bool is_exact)
 static bool
 send_state(struct link *l, uint32_t state)
 {
+	if (link_worker(l)->server->settings->sidecar)
+		return true;
 	if (state == COMPAT_STATE_FIRST || !link_up(l) || link_role(l) != HANDSHAKE_PEER ||
 	    link_version(l) < FRAME_VERSION_REDIS)
 		return true;
@@ -115,6 +117,9 @@ compat_ask(struct worker *w, bool writes, char *why)
 {
 	struct cluster *cl = w->cluster->cluster;
 
+	/* The primaries decide for a sidecar. */
+	if (w->server->settings->sidecar)
+		compat_raise(cl, compat_state_next(COMPAT_STATE_FIRST, COMPAT_MARKED));
 	if (compat_state(cl) == COMPAT_STATE_FIRST) {
 		if (!members_are_new(w, why))
 			return false;

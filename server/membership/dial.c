@@ -321,6 +321,8 @@ on_timer(evutil_socket_t nothing, short what, void *dial)
 	d->tunnelling = d->via != 0;
 	if (!topology_find_id(topology, d->node_id, &node))
 		dial_free(d);
+	else if (thread_is_sidecar(d->thread) && !d->thread->cluster->sidecars.has_topology)
+		pause_for(d, BACKOFF_MAX);
 	else if (d->worker != DIAL_PROBE && is_crowded(d))
 		pause_for(d, DIALS_PAUSE);
 	else if (d->tunnelling)
@@ -546,7 +548,7 @@ dial_session_ended(struct session *s, enum session_end end)
 
 	ASSERT(membership_thread_is_own(t) && d->session == s);
 	d->session = NULL;
-	if (d->worker != DIAL_PROBE)
+	if (d->worker != DIAL_PROBE && !thread_is_sidecar(t))
 		replicate_note_dial(t->cluster, d->node_id, s->port_closed && d->via == 0);
 	/* A node may not speak TLS yet. */
 	d->clear = t->cluster->tls.mode == PEER_TLS_ALLOW && end != SESSION_DONE && !d->clear &&

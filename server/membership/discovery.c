@@ -282,6 +282,20 @@ write_nodes(char *p, const struct conn *c)
 	return p;
 }
 
+/* A sidecar lists only itself, at the address where the client has reached it. */
+static char *
+write_sidecar(char *p, const struct conn *c)
+{
+	struct sockaddr_storage here = {0};
+	socklen_t len = sizeof(here);
+	char address[ADDRESS_MAX] = "localhost", port[8] = "0";
+
+	if (getsockname(c->fd, (struct sockaddr *)&here, &len) == 0 && here.ss_family != AF_UNIX)
+		(void)getnameinfo((struct sockaddr *)&here, len, address, sizeof(address), port,
+		    sizeof(port), NI_NUMERICHOST | NI_NUMERICSERV);
+	return p + snprintf(p, (size_t)3 * ADDRESS_MAX, "1\n%s|%s|%s\n", address, address, port);
+}
+
 void
 discovery_config(struct conn *c, const struct command *cmd)
 {
@@ -298,7 +312,8 @@ discovery_config(struct conn *c, const struct command *cmd)
 		exec_reply(c, REPLY_NO_MEMORY_OTHER);
 		return;
 	}
-	len = (size_t)(write_nodes(text, c) - text);
+	len =
+	    (size_t)((w->server->settings->sidecar ? write_sidecar : write_nodes)(text, c) - text);
 	if ((p = outq_reserve(&c->out, &w->source, len + 64)) != NULL) {
 		p = reply_slice(p, SLICE_LITERAL("CONFIG cluster 0 "));
 		p = reply_line_end(number_format_u64(p, len));

@@ -18,6 +18,8 @@
 #include "server/membership/compat.h"
 #include "server/membership/discovery.h"
 #include "server/membership/membership.h"
+#include "server/membership/sidecar/attached.h"
+#include "server/membership/sidecar/follow.h"
 #include "server/membership/stats.h"
 #include "server/membership/thread.h"
 #include "server/membership/votes.h"
@@ -26,6 +28,7 @@
 #include "server/replicate/replicate.h"
 #include "server/replicate/wait.h"
 #include "server/resp/script/script.h"
+#include "server/resp/sidecar/sidecar.h"
 #include "server/resp/tracking.h"
 #include "server/stats/stats.h"
 #include "server/txn/txn.h"
@@ -38,13 +41,23 @@
 /* The peer must keep old nodes out before it gets any data. The flush marks precede replication: a
  * restarted peer serves its items once replication has greeted it. */
 static void
-on_link_up(struct link *l)
+greet_peer(struct link *l)
 {
 	compat_link_up(l);
 	forward_send_marks(l);
 	replicate_on_link_up(l);
 	forward_link_up(l);
 	fanout_link_up(l);
+}
+
+static void
+on_link_up(struct link *l)
+{
+	if (link_role(l) == HANDSHAKE_SIDECAR) {
+		attached_link_up(l);
+		return;
+	}
+	(link_worker(l)->server->settings->sidecar ? link_prove_users : greet_peer)(l);
 	wake_note_routes(link_worker(l));
 }
 
@@ -52,6 +65,8 @@ static void
 on_link_down(struct link *l)
 {
 	near_link_down(l);
+	if (link_outgoing(l))
+		uplinks_down(l);
 	replicate_on_link_down(l);
 	forward_link_down(l);
 }
@@ -59,6 +74,8 @@ on_link_down(struct link *l)
 static void
 on_link_closed(struct link *l)
 {
+	if (link_role(l) == HANDSHAKE_SIDECAR)
+		attached_link_closed(l);
 	txn_link_closed(l);
 	wake_link_closed(l);
 	forward_link_closed(l);
@@ -173,8 +190,10 @@ static const struct link_hooks link_hooks = {
 	    [FRAME_PUBLISH] = fanout_on_publish,
 	    [FRAME_MISSED] = fanout_on_missed,
 	    [FRAME_NOTIFY_SETTING] = fanout_on_setting,
+	    [FRAME_SIDECAR] = uplinks_on_frame,
 	    [FRAME_TRACKING] = tracking_on_frame,
 	},
+    .from_sidecar = screen_frame,
     .look_ahead = forward_look_ahead,
     .up = on_link_up,
     .down = on_link_down,
@@ -293,6 +312,12 @@ delete_missing(struct worker *w, const struct store_key *key)
 	return replicate_delete_missing(w->cluster->replicate, key);
 }
 
+static void
+flush(struct conn *c, struct reply_to to, const struct flush_request *request)
+{
+	(c->worker->server->settings->sidecar ? delegate_flush : forward_flush)(c, to, request);
+}
+
 static const struct stats_group stats_groups[] = {
     {.name = "cluster", .begin = membership_stats},
     {.name = "activity", .begin = membership_activity},
@@ -302,6 +327,7 @@ static const struct stats_group stats_groups[] = {
     {.name = "nearkeys", .tell = near_tell_keys},
     {.name = "grant", .tell = grant_tell_stats},
     {.name = "holders", .begin = grant_stats_holders, .brief = true},
+    {.name = "sidecar", .tell = attached_tell_stats},
     {.name = NULL},
 };
 
@@ -319,7 +345,7 @@ static const struct cluster_hooks cluster_hooks = {
     .conn_closed = forward_conn_closed,
     .conn_can_resume = forward_can_resume,
     .conn_resume = forward_resume,
-    .flush = forward_flush,
+    .flush = flush,
     .wait = replicate_exec_wait,
     .config = discovery_config,
     .delete_missing = delete_missing,

@@ -35,6 +35,7 @@
 #include "server/membership/secret.h"
 #include "server/membership/session.h"
 #include "server/membership/settle.h"
+#include "server/membership/sidecar/follow.h"
 #include "server/membership/supervise.h"
 #include "server/membership/thread.h"
 #include "server/membership/tunnel.h"
@@ -100,6 +101,7 @@ struct membership_thread {
 	struct addresses addresses;
 	struct diagnosis diagnosis;
 	struct events events;
+	struct follow follow;
 	struct join join;
 	struct settle settle;
 	struct leave leave;
@@ -128,6 +130,12 @@ struct membership_thread {
 	 * topology, which may be freed as soon as the workers have adopted the next one. */
 	uint64_t epoch;
 };
+
+static inline bool
+thread_is_sidecar(const struct membership_thread *t)
+{
+	return t->follow.seeds != NULL;
+}
 
 static inline bool
 cluster_is_large(const struct membership_thread *t)

@@ -116,9 +116,8 @@ own_entry(const struct settings *s, const struct listen *listen, const struct to
 
 /* ---------------------------------------------------------------- the first list */
 
-/* Makes *T of the nodes that --join names. */
-static bool
-make_targets(struct topology **t, const struct settings *s, char *error)
+bool
+joining_targets(struct topology **t, const struct settings *s, char *error)
 {
 	const char *id = s->cluster_id != NULL ? s->cluster_id : "ringcache";
 	const struct topology_options options = {
@@ -274,7 +273,7 @@ joining_topology(
 	char entry[ENTRY_MAX];
 	bool good;
 
-	if (!make_targets(&targets, s, error))
+	if (!joining_targets(&targets, s, error))
 		return false;
 	theirs = ask(targets, cl, s->join, error);
 	good = theirs != NULL && has_wanted_tags(theirs, s, error) &&

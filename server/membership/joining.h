@@ -15,6 +15,7 @@ struct cluster;
 struct listen;
 struct membership_thread;
 struct settings;
+struct topology;
 
 /* Does what bootstrap_topology does. Waits until a node answers, for half a minute at most.
  * If none does, errno is ETIMEDOUT; if a stop signal ends the wait, ECANCELED. */
@@ -26,5 +27,8 @@ bool joining_goes_on(const struct membership_thread *t);
 
 /* Offers the list, where this node is not in the present one. Every 20 ms, in the cluster's thread. */
 void joining_tick(struct membership_thread *t);
+
+/* Makes *T of the nodes that --join names. */
+bool joining_targets(struct topology **t, const struct settings *s, char *error);
 
 #endif

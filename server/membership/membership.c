@@ -29,6 +29,15 @@
 /* So many versions a second for a node that begins alone: 32 bits of seconds take half of an epoch's versions. */
 #define VERSIONS_A_SECOND (UINT64_C(1) << (TOPOLOGY_EPOCH_SHIFT - 1 - 32))
 
+static bool
+find_topology(
+    struct cluster *cl, const struct settings *s, const struct listen *listen, char *error)
+{
+	if (s->sidecar)
+		return follow_begin(cl, s, error);
+	return (s->peers == NULL ? joining_topology : bootstrap_topology)(cl, s, listen, error);
+}
+
 struct cluster *
 membership_new(
     const struct settings *settings, const struct listen *listen, struct tls *tls, char *error)
@@ -52,8 +61,7 @@ membership_new(
 	if (cl->discovery == NULL)
 		(void)fail(error, "cannot set up the cluster: out of memory");
 	else if ((cl->secrets = secret_of(settings, error)) != NULL &&
-	    (settings->peers == NULL ? joining_topology : bootstrap_topology)(
-		cl, settings, listen, error)) {
+	    find_topology(cl, settings, listen, error)) {
 		peer_identity_warn(cl, settings);
 		return cl;
 	}
@@ -82,7 +90,7 @@ bool
 membership_keep(
     struct cluster *cl, const struct settings *settings, bool has_log, bool to_syslog, char *error)
 {
-	return votes_start(cl, settings, has_log, to_syslog, error);
+	return settings->sidecar || votes_start(cl, settings, has_log, to_syslog, error);
 }
 
 bool
@@ -94,15 +102,17 @@ membership_keeper_failed(const struct cluster *cl)
 bool
 membership_attach(struct cluster *cl, struct server *server, char *error)
 {
+	const bool is_sidecar = server->settings->sidecar;
+
 	membership_join(cl, server);
-	if (!near_start(cl) || !recovery_load(cl))
+	if (!near_start(cl) || (!is_sidecar && !recovery_load(cl)))
 		return fail(error, "cannot set up the cluster: out of memory");
 	publish_version_stride(cl, cl->topology);
 	store_seqno_raise(server->store, topology_epoch(cl->topology) << TOPOLOGY_EPOCH_SHIFT);
-	if (!replicate_start(cl) || !recovery_begin(cl))
+	if (!replicate_start(cl) || (!is_sidecar && !recovery_begin(cl)))
 		return fail(error, "cannot set up replication: out of memory");
 	cl->thread = membership_thread_new(cl, error);
-	if (cl->thread != NULL)
+	if (cl->thread != NULL && !is_sidecar)
 		cl->thread->waited = join_at_start(cl->thread);
 	return cl->thread != NULL;
 }
@@ -151,7 +161,7 @@ membership_begin_alone(struct cluster *cl, uint64_t seconds)
 int
 membership_leave(struct cluster *cl, unsigned milliseconds)
 {
-	return leave_begin(cl->thread, milliseconds);
+	return thread_is_sidecar(cl->thread) ? -1 : leave_begin(cl->thread, milliseconds);
 }
 
 void
@@ -163,7 +173,9 @@ membership_stop(struct cluster *cl)
 struct slice
 membership_save(struct cluster *cl, const struct store *st)
 {
-	return cl->replicate != NULL ? recovery_save(cl) : store_section(st, STORE_SECTION_CLUSTER);
+	return cl->replicate != NULL && cl->recovery != NULL
+	    ? recovery_save(cl)
+	    : store_section(st, STORE_SECTION_CLUSTER);
 }
 
 void

@@ -9,6 +9,7 @@
 
 #include "base/log.h"
 #include "cluster/secret_file.h"
+#include "cluster/sidecar_secret.h"
 #include "server/core/server.h"
 #include "server/membership/impl.h"
 #include "server/membership/membership.h"
@@ -40,13 +41,26 @@ secret_read(const char *path, char *error)
 	return secrets;
 }
 
+/* Returns SECRETS, unless they would give every sidecar the rights of a node. */
+static struct secrets *
+fit_role(const struct settings *s, struct secrets *secrets, char *error)
+{
+	if (secrets != NULL && !s->sidecar && sidecar_secret_is(secrets->list[0])) {
+		secrets_release(&secrets);
+		(void)fail(error,
+		    "%s contains a sidecar secret; add --sidecar, or use the cluster secret",
+		    s->secret);
+	}
+	return secrets;
+}
+
 struct secrets *
 secret_of(const struct settings *s, char *error)
 {
 	struct secrets *secrets;
 
 	if (s->secret != NULL || s->peer_tls != PEER_TLS_REQUIRE)
-		return secret_read(s->secret, error);
+		return fit_role(s, secret_read(s->secret, error), error);
 	if ((secrets = secrets_of_certificates()) == NULL)
 		(void)fail(error, "out of memory");
 	return secrets;
@@ -82,7 +96,7 @@ membership_reload(struct cluster *cl)
 
 	if (path == NULL)
 		return;
-	fresh = read_again(path, error);
+	fresh = fit_role(cl->server->settings, read_again(path, error), error);
 	if (fresh == NULL)
 		log_error("cannot reload the cluster secret, keeping the current one: %s", error);
 	else
@@ -107,6 +121,8 @@ secret_take(struct membership_thread *t, struct secrets *fresh)
 		log_notice("dropped the previous secret; only the secret in %s is accepted", path);
 	else
 		log_info("the secret in %s is unchanged", path);
+	if (before->count > before->present)
+		bump_relaxed(&t->cluster->sidecars.secret_drops, 1);
 	t->cluster->secrets = fresh;
 	secrets_release(&before);
 	/* SIGHUP may mean the file of users alone: handshakes that are under way go on then. */
@@ -133,7 +149,7 @@ secret_tick(struct membership_thread *t)
 	changed = file_watch_changed(&w->file, s->secret);
 	if (!w->file.exists || !(changed || w->failed))
 		return;
-	fresh = read_again(s->secret, error);
+	fresh = fit_role(s, read_again(s->secret, error), error);
 	w->failed = fresh == NULL;
 	if (w->failed && changed)
 		log_error("cannot reload the cluster secret, keeping the current one: %s", error);

@@ -76,7 +76,8 @@ standing_look(struct worker *w)
 	ASSERT(worker_is_own(w));
 	approve_waiting_replies(w);
 	drop_answers(w);
-	cw->votes = rule == KEEPER_VOTES;
+	cw->votes = w->server->settings->sidecar ? !load_relaxed(&cl->sidecars.is_manual)
+						 : rule == KEEPER_VOTES;
 	w->lease = NULL;
 	w->lease_over = false;
 	if (load_acquire(&cl->withheld) || (cw->votes && load_relaxed(&cl->disputed) == epoch))

@@ -17,6 +17,7 @@
 #include "server/core/worker.h"
 #include "server/exec/exec.h"
 #include "server/link/link.h"
+#include "server/link/sidecar.h"
 #include "server/membership/compat.h"
 #include "server/membership/coverage.h"
 #include "server/membership/downgrade.h"
@@ -238,13 +239,12 @@ on_reply(struct pending_call *t, uint8_t flags, struct slice body, bool last)
 {
 	struct node_answer *a = (struct node_answer *)t;
 
-	(void)flags;
 	if (body.len <= sizeof(a->text) - a->len) {
 		memcpy(a->text + a->len, body.ptr, body.len);
 		a->len += body.len;
 	}
 	if (last)
-		answered(a, ANSWER_HERE);
+		answered(a, flags == FRAME_LAST ? ANSWER_HERE : ANSWER_NONE);
 }
 
 static void
@@ -519,6 +519,8 @@ membership_stats(struct conn *c)
 	for (unsigned i = 0; i < count; i++) {
 		struct node_answer *a = &cursor->nodes[i];
 
+		if (link_to(w, i) != NULL)
+			link_act_for(link_to(w, i), c);
 		a->cursor = cursor;
 		a->id = topology_node(t, i)->id;
 		a->pending_call.kind = &answers;

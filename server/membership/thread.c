@@ -178,6 +178,10 @@ thread_take_offer(struct membership_thread *t, uint64_t from, struct slice bytes
 		log_warn("rejected a topology: %s", topology_status_text(status));
 		return;
 	}
+	if (thread_is_sidecar(t)) {
+		follow_offer(t, top);
+		return;
+	}
 	if (votes_rule(t->cluster)) {
 		take_offer_to_vote(t, from, top);
 		return;
@@ -229,13 +233,8 @@ thread_renew_epoch(struct membership_thread *t)
 /* ---------------------------------------------------------------- ticks */
 
 static void
-on_tick(evutil_socket_t fd, short what, void *thread)
+member_tick(struct membership_thread *t)
 {
-	struct membership_thread *t = thread;
-	const struct server *server = t->cluster->server;
-
-	(void)fd;
-	(void)what;
 	accept_resume(t);
 	known_tick(&t->known);
 	compat_tick(t);
@@ -260,6 +259,15 @@ on_tick(evutil_socket_t fd, short what, void *thread)
 	votes_tick(t);
 	thread_renew_epoch(t);
 	(void)publish_reap(t->cluster);
+}
+
+static void
+on_tick(evutil_socket_t fd UNUSED, short what UNUSED, void *thread)
+{
+	struct membership_thread *t = thread;
+	const struct server *server = t->cluster->server;
+
+	(thread_is_sidecar(t) ? follow_tick : member_tick)(t);
 	t->ticks++;
 	for (uint32_t i = 0; i < server->worker_count; i++) {
 		if (!idle_needs_tick(server->workers[i], t->ticks))
@@ -291,7 +299,7 @@ make_events(struct membership_thread *t)
 	t->leave.fd = eventfd(0, EFD_NONBLOCK | EFD_CLOEXEC);
 	t->base = event_base_new();
 	if (t->wake_fd < 0 || t->met_fd < 0 || t->settle.fd < 0 || t->leave.fd < 0 ||
-	    t->base == NULL || !votes_init(t) || !addresses_init(t))
+	    t->base == NULL || !votes_init(t) || !(thread_is_sidecar(t) || addresses_init(t)))
 		return false;
 	t->wake = event_new(t->base, t->wake_fd, EV_READ | EV_PERSIST, requests_on_wake, t);
 	t->tick = event_new(t->base, -1, EV_PERSIST, on_tick, t);
@@ -315,7 +323,7 @@ membership_thread_new(struct cluster *cl, char *error)
 	known_init(&t->known, cl);
 	compat_review(t);
 	requests_init(t);
-	if (!open_port(t, error)) {
+	if (cl->server->settings->sidecar ? !follow_init(t) : !open_port(t, error)) {
 		membership_thread_free(&t);
 		return NULL;
 	}
@@ -396,6 +404,7 @@ membership_thread_free(struct membership_thread **thread)
 	addresses_fini(t);
 	tunnels_fini(t);
 	events_fini(&t->events);
+	follow_fini(&t->follow);
 	join_fini(t);
 	loaders_fini(&t->loaders);
 	votes_fini(t);

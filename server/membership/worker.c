@@ -18,6 +18,8 @@
 #include "server/membership/membership.h"
 #include "server/membership/publish.h"
 #include "server/membership/release.h"
+#include "server/membership/sidecar/attached.h"
+#include "server/membership/sidecar/follow.h"
 #include "server/membership/standing.h"
 #include "server/membership/votes.h"
 #include "server/near/near.h"
@@ -117,6 +119,7 @@ membership_turn_begin(struct worker *w)
 	if (unlikely(publish_is_due(cw))) {
 		take_topology(w);
 		standing_look(w);
+		attached_tick(w);
 	}
 	if (unlikely(worker_lease_has_ended(w)) || unlikely(cw->standing != CLUSTER_ANSWERS))
 		standing_look(w);
@@ -140,6 +143,7 @@ membership_turn_begin(struct worker *w)
 		wake_tick(w);
 		downgrade_tick(w);
 		fanout_tick(w);
+		(w->server->settings->sidecar ? uplinks_tick : attached_tick)(w);
 		tracking_tick(w);
 		grant_tick(w);
 		if (w->server->warm != NULL)

@@ -351,8 +351,8 @@ close_slow(struct subscriber *s)
 	disconnect(s);
 }
 
-static void
-close_missed(struct subscriber *s)
+void
+subscriber_miss(struct subscriber *s)
 {
 	if (is_closing(s))
 		return;
@@ -369,7 +369,7 @@ subscribers_lose(struct worker *w, const struct losses *lost)
 	LIST_FOREACH(s, &push_worker_of(w)->subscribers, entry)
 		if ((s->total > 0 && s->first <= lost->message) ||
 		    (s->listeners > 0 && s->first <= lost->event))
-			close_missed(s);
+			subscriber_miss(s);
 }
 
 void
@@ -379,7 +379,7 @@ push_close_newer(struct worker *w, uint64_t since)
 
 	LIST_FOREACH(s, &push_worker_of(w)->subscribers, entry)
 		if (s->total > 0 && s->last >= since)
-			close_missed(s);
+			subscriber_miss(s);
 }
 
 /* Closes the subscribers with the largest backlogs, until all together have at most GOAL bytes. No
@@ -432,7 +432,7 @@ hold_back(struct subscriber *s, enum push_kind kind, struct slice pattern, struc
 	struct mail *mail = malloc(sizeof(*mail) + pattern.len);
 
 	if (mail == NULL) {
-		close_missed(s);
+		subscriber_miss(s);
 		return;
 	}
 	*mail = (struct mail){
@@ -487,6 +487,18 @@ deliver(const struct subscription *sub, struct push_message *m)
 		hold_back(s, t->kind, pattern, m);
 	}
 	limit_backlog(s);
+}
+
+void
+subscriber_take(
+    struct subscriber *s, enum push_kind kind, struct slice name, struct push_message *m)
+{
+	const struct subscription *sub = subscription_of(s, holder_of(s, kind, name));
+
+	if (sub != NULL)
+		deliver(sub, m);
+	if (s->is_due)
+		push_deliver_soon(s->worker);
 }
 
 void

@@ -67,6 +67,13 @@ void subscriber_remove(struct subscriber *s, enum push_kind kind, struct slice n
 /* The name of S's oldest subscription of KIND, which it has. Valid until that one ends. */
 struct slice subscriber_first(const struct subscriber *s, enum push_kind kind);
 
+/* On a sidecar: M has arrived for the subscription of S to NAME, which may have ended. */
+void subscriber_take(
+    struct subscriber *s, enum push_kind kind, struct slice name, struct push_message *m);
+
+/* Disconnects S, which may miss messages. */
+void subscriber_miss(struct subscriber *s);
+
 /* Writes the messages that were held back because the connection was not ready, or the worker had no
  * time. Call it before the connection's next reply. */
 void subscriber_catch_up(struct subscriber *s);

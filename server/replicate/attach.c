@@ -166,7 +166,7 @@ replicate_on_topology(struct worker *w)
 	struct replicate_placement placement = {.topology = t,
 	    .holders = holders,
 	    .is_drained = drained,
-	    .epoch = topology_epoch(t),
+	    .epoch = w->server->settings->sidecar ? 1 : topology_epoch(t), /* it must not go back */
 	    .kind = topology_kind(t),
 	    .count = (unsigned)topology_count(t),
 	    .self = cw->self,

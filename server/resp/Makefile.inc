@@ -25,7 +25,7 @@ server_resp_libresp_a_SOURCES = \
 	server/resp/pace.c \
 	server/resp/plan.c server/resp/plan.h server/resp/plan_gather.c server/resp/plan_impl.h \
 	server/resp/portions.c \
-	server/resp/pubsub.c server/resp/pubsub.h \
+	server/resp/pubsub.c server/resp/pubsub.h server/resp/pubsub_info.c \
 	server/resp/ranges.c \
 	server/resp/recognise.c \
 	server/resp/reply.c server/resp/reply.h \

@@ -347,6 +347,17 @@ tunes_encoding(struct slice name)
 		glob_match_nocase(SLICE_LITERAL("*-max-ziplist-*"), name));
 }
 
+static bool
+changes_cluster(const struct conn *c, const struct config_changes *changes)
+{
+	struct server *server = c->worker->server;
+
+	return (changes->named[PARAMETER_NOTIFY] &&
+		   changes->notify != shared_setting(server, SHARED_NOTIFY_FLAGS).value) ||
+	    (changes->named[PARAMETER_STREAM_BLOCK] &&
+		changes->stream_block != shared_setting(server, SHARED_STREAM_BLOCK).value);
+}
+
 /* False if the client has an error. */
 static bool
 parse_change(const struct resp_call *call, uint32_t i, struct config_changes *changes)
@@ -369,6 +380,9 @@ parse_change(const struct resp_call *call, uint32_t i, struct config_changes *ch
 		return false;
 	}
 	why = parse_value(call->conn, p, call->argv[i + 1], changes);
+	if (why == NULL && call->conn->worker->server->settings->sidecar &&
+	    changes_cluster(call->conn, changes))
+		why = "a sidecar cannot change the cluster's settings: set this on a node";
 	return why == NULL || refuse_value(call->conn, p, why);
 }
 

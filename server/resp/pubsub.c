@@ -7,7 +7,6 @@
 #include <stdlib.h>
 
 #include "base/buffer.h"
-#include "base/glob.h"
 #include "proto/resp/write.h"
 #include "server/command/authorize.h"
 #include "server/core/report.h"
@@ -18,7 +17,9 @@
 #include "server/push/rights.h"
 #include "server/push/subscriber.h"
 #include "server/resp/impl.h"
+#include "server/resp/sidecar/sidecar.h"
 #include "server/resp/tracking.h"
+#include "server/settings/settings.h"
 
 static_assert(FANOUT_REPLY_MAX >= RESP_HEAD_MAX, "the reply to PUBLISH is an integer");
 
@@ -31,19 +32,12 @@ static const struct {
 };
 
 /* A command changes so many subscriptions at a time. */
-#define NAMES_AT_ONCE 256u
+#define NAMES_AT_ONCE FEED_NAMES_MAX
 
 static enum report_result change_more(struct conn *c, struct conn_report *report);
 
-static struct registry *
-registry_of(const struct conn *c)
-{
-	return push_registry(c->worker->server->push);
-}
-
-/* Whether the client may use the names in the arguments [FROM, TO). If not, replies. */
-static bool
-may_use(const struct resp_call *call, enum push_kind kind, uint32_t from, uint32_t to)
+bool
+pubsub_may_use(const struct resp_call *call, enum push_kind kind, uint32_t from, uint32_t to)
 {
 	for (uint32_t i = from; i < to; i++) {
 		if (push_may_use(call->conn, kind, call->argv[i]))
@@ -55,8 +49,8 @@ may_use(const struct resp_call *call, enum push_kind kind, uint32_t from, uint32
 	return true;
 }
 
-static void
-refuse_length(struct conn *c, enum push_kind kind)
+void
+pubsub_refuse_length(struct conn *c, enum push_kind kind)
 {
 	if (kind == PUSH_PATTERN)
 		resp_error(c, "ERR pattern is longer than %zu bytes", PUSH_PATTERN_MAX);
@@ -64,17 +58,24 @@ refuse_length(struct conn *c, enum push_kind kind)
 		resp_error(c, "ERR channel name is longer than %zu bytes", PUSH_CHANNEL_MAX);
 }
 
+/* A sidecar has no peers: a node subscribes and publishes for its clients. */
+static bool
+has_peers(const struct worker *w)
+{
+	return w->cluster != NULL && !w->server->settings->sidecar;
+}
+
 /* In a cluster, what C outputs between these two waits until the other nodes know its changes. */
 static struct fanout_request *
 begin_change(struct conn *c, uint16_t op)
 {
-	return c->worker->cluster != NULL ? fanout_begin(c, op) : NULL;
+	return has_peers(c->worker) ? fanout_begin(c, op) : NULL;
 }
 
 static void
 end_change(struct conn *c, struct fanout_request *request)
 {
-	if (c->worker->cluster != NULL)
+	if (has_peers(c->worker))
 		fanout_end(c->worker, request);
 }
 
@@ -95,14 +96,14 @@ write_message(
 static void
 note_change(struct worker *w, enum push_kind kind, struct slice name, uint32_t count)
 {
-	if (w->cluster != NULL)
+	if (has_peers(w))
 		fanout_note(w, kind, name, count);
 }
 
 static void
 send_changes(struct worker *w)
 {
-	if (w->cluster != NULL)
+	if (has_peers(w))
 		fanout_end(w, NULL);
 }
 
@@ -169,6 +170,7 @@ resp_unsubscribe_all(struct conn *c)
 {
 	if (c->session->subscriber == NULL)
 		return;
+	feed_close(c);
 	subscriber_free(&c->session->subscriber);
 	update_counts(c->session);
 }
@@ -182,7 +184,7 @@ is_within_limits(struct conn *c, enum push_kind kind, const struct slice *names,
 	case SUBSCRIBER_FITS:
 		return true;
 	case SUBSCRIBER_NAME_LENGTH:
-		refuse_length(c, kind);
+		pubsub_refuse_length(c, kind);
 		break;
 	case SUBSCRIBER_OWN_LIMIT:
 		resp_error(c, "ERR a connection can have at most %u subscriptions",
@@ -211,9 +213,9 @@ can_subscribe(const struct resp_call *call, enum push_kind kind)
 	struct resp_session *s = call->session;
 	struct conn *c = call->conn;
 
-	if (!may_use(call, kind, 1, call->argc))
+	if (!pubsub_may_use(call, kind, 1, call->argc))
 		return false;
-	if (c->worker->cluster != NULL && !fanout_receives(c->worker)) {
+	if (has_peers(c->worker) && !fanout_receives(c->worker)) {
 		resp_error(
 		    c, "ERR this node is not a member of the cluster: subscribe on another node");
 		return false;
@@ -222,7 +224,7 @@ can_subscribe(const struct resp_call *call, enum push_kind kind)
 		resp_memory_error(c);
 		return false;
 	}
-	return is_within_limits(c, kind, call->argv + 1, call->argc - 1);
+	return is_within_limits(c, kind, call->argv + 1, call->argc - 1) && feed_open(c);
 }
 
 static void
@@ -272,6 +274,8 @@ change_some(struct conn *c, const struct change *change, const struct slice *nam
 	const bool has_effect = change->subscribes || s->subscribed[kind] > 0;
 	struct fanout_request *request = has_effect ? begin_change(c, change->op) : NULL;
 
+	if (has_effect)
+		feed_change(c, change->op, kind, change->subscribes, names, n);
 	for (size_t i = 0; i < n; i++)
 		(change->subscribes ? subscribe_one : unsubscribe_one)(c, kind, &names[i]);
 	for (size_t i = 0; change->ends_all && i < NAMES_AT_ONCE && s->subscribed[kind] > 0; i++) {
@@ -448,10 +452,10 @@ message_of(const struct resp_call *call, enum push_kind kind)
 {
 	struct push_message *m = NULL;
 
-	if (!may_use(call, kind, 1, 2))
+	if (!pubsub_may_use(call, kind, 1, 2))
 		return NULL;
 	if (call->argv[1].len > PUSH_CHANNEL_MAX)
-		refuse_length(call->conn, kind);
+		pubsub_refuse_length(call->conn, kind);
 	else if (call->argv[2].len > PUSH_PAYLOAD_MAX)
 		resp_error(call->conn, "ERR message is longer than %zu bytes", PUSH_PAYLOAD_MAX);
 	else if ((m = push_message_new(kind, call->argv[1], call->argv[2])) == NULL)
@@ -474,9 +478,9 @@ publish(const struct resp_call *call, enum push_kind kind)
 	if (m == NULL)
 		return;
 	push_count_published(c->worker);
-	if (c->worker->cluster != NULL)
+	if (has_peers(c->worker))
 		fanout_publish(c, call->cmd->op, m, write_receivers);
-	else
+	else if (!delegate_call(call))
 		resp_integer(c, (int64_t)push_publish(c->worker, m, NULL));
 	push_message_release(&m);
 	push_deliver(c->worker);
@@ -493,188 +497,6 @@ void
 resp_exec_spublish(const struct resp_call *call)
 {
 	publish(call, PUSH_SHARD);
-}
-
-/* ---------------------------------------------------------------- PUBSUB */
-
-/* Steps of base/glob.h: the most for one channel, and after which a piece of the report ends. */
-#define MATCH_STEPS_MAX     ((size_t)1 << 20)
-#define MATCH_STEPS_AT_ONCE ((size_t)1 << 17)
-
-/* Collects the channels, a stripe of the registry at a time, and then writes them. */
-struct listing {
-	struct conn_report report;
-	enum push_kind kind;
-	unsigned stripe;          /* the next one */
-	struct buffer candidates; /* counted: a copy of the last stripe */
-	struct slice unmatched;   /* of CANDIDATES */
-	struct buffer names;      /* counted */
-	size_t count;
-	size_t written;   /* bytes of NAMES */
-	bool has_head;    /* NAMES is complete, and the head of the array is written */
-	bool with_counts; /* each name is followed by its subscribers */
-	bool has_pattern;
-	size_t pattern_len;
-	char pattern[];
-};
-
-static void
-add_candidate(void *candidates, struct slice name)
-{
-	buffer_append_counted(candidates, name);
-}
-
-/* False if a channel takes too many steps. */
-static bool
-match_candidates(const struct conn *c, struct listing *l)
-{
-	const struct slice pattern = slice_of(l->pattern, l->pattern_len);
-	size_t steps = 0;
-	struct slice name;
-
-	while (steps < MATCH_STEPS_AT_ONCE && slice_take_counted(&l->unmatched, &name)) {
-		size_t budget = MATCH_STEPS_MAX;
-
-		if (push_may_use(c, l->kind, name) &&
-		    (!l->has_pattern || glob_match_within(pattern, name, &budget))) {
-			buffer_append_counted(&l->names, name);
-			l->count++;
-		}
-		if (budget == 0)
-			return false;
-		steps += MATCH_STEPS_MAX - budget;
-	}
-	return true;
-}
-
-static enum report_result
-collect_more(struct conn *c, struct listing *l)
-{
-	if (l->unmatched.len == 0 && l->stripe < REGISTRY_STRIPES) {
-		buffer_fini(&l->candidates);
-		registry_visit_topics(
-		    registry_of(c), l->kind, l->stripe++, add_candidate, &l->candidates);
-		l->unmatched = buffer_bytes(&l->candidates);
-	}
-	if (!l->candidates.failed && !match_candidates(c, l)) {
-		resp_error(c, "ERR comparing a channel with this pattern takes too long");
-		return REPORT_DONE;
-	}
-	if (l->candidates.failed || l->names.failed) {
-		resp_memory_error(c);
-		return REPORT_DONE;
-	}
-	if ((l->has_head = l->unmatched.len == 0 && l->stripe == REGISTRY_STRIPES))
-		resp_array(c, l->with_counts ? 2 * l->count : l->count);
-	return REPORT_MORE;
-}
-
-static enum report_result
-listing_more(struct conn *c, struct conn_report *report)
-{
-	struct listing *l = (void *)report;
-	struct slice rest = buffer_bytes(&l->names), name;
-
-	if (!l->has_head)
-		return collect_more(c, l);
-	slice_advance(&rest, l->written);
-	for (unsigned i = 0; i < NAMES_AT_ONCE && !conn_full(c) && slice_take_counted(&rest, &name);
-	     i++) {
-		resp_bulk(c, name);
-		if (l->with_counts)
-			resp_integer(c, (int64_t)registry_count(registry_of(c), l->kind, name));
-	}
-	l->written = l->names.len - rest.len;
-	return rest.len > 0 ? REPORT_MORE : REPORT_DONE;
-}
-
-static void
-listing_free(struct conn_report *report)
-{
-	buffer_fini(&((struct listing *)report)->candidates);
-	buffer_fini(&((struct listing *)report)->names);
-	free(report);
-}
-
-/* Begins a report on C, or replies that memory is out and returns NULL. */
-static struct listing *
-listing_begin(struct conn *c, enum push_kind kind, struct slice pattern)
-{
-	struct listing *l = malloc(sizeof(*l) + pattern.len);
-
-	if (l == NULL) {
-		resp_memory_error(c);
-		return NULL;
-	}
-	*l = (struct listing){
-	    .report = {listing_more, listing_free}, .kind = kind, .pattern_len = pattern.len};
-	bytes_copy(l->pattern, pattern.ptr, pattern.len);
-	report_begin(c, &l->report);
-	return l;
-}
-
-static void
-list_channels(const struct resp_call *call, enum push_kind kind)
-{
-	const struct slice pattern = call->argc > 2 ? call->argv[2] : SLICE_LITERAL("");
-	struct conn *c = call->conn;
-	struct listing *l;
-
-	if (call->argc > 3)
-		resp_error(c,
-		    "ERR unknown subcommand or wrong number of arguments for '%.*s'. Try PUBSUB HELP.",
-		    resp_shown(call->argv[1]), call->argv[1].ptr);
-	else if (pattern.len > PUSH_PATTERN_MAX)
-		refuse_length(c, PUSH_PATTERN);
-	else if ((l = listing_begin(c, kind, pattern)) != NULL)
-		l->has_pattern = call->argc > 2;
-}
-
-static void
-count_subscribers(const struct resp_call *call, enum push_kind kind)
-{
-	struct listing *l;
-
-	if (!may_use(call, kind, 2, call->argc) ||
-	    (l = listing_begin(call->conn, kind, SLICE_LITERAL(""))) == NULL)
-		return;
-	l->stripe = REGISTRY_STRIPES;
-	l->with_counts = true;
-	l->count = call->argc - 2;
-	for (uint32_t i = 2; i < call->argc; i++)
-		buffer_append_counted(&l->names, call->argv[i]);
-}
-
-void
-resp_exec_pubsub_channels(const struct resp_call *call)
-{
-	list_channels(call, PUSH_CHANNEL);
-}
-
-void
-resp_exec_pubsub_shardchannels(const struct resp_call *call)
-{
-	list_channels(call, PUSH_SHARD);
-}
-
-void
-resp_exec_pubsub_numsub(const struct resp_call *call)
-{
-	count_subscribers(call, PUSH_CHANNEL);
-}
-
-void
-resp_exec_pubsub_shardnumsub(const struct resp_call *call)
-{
-	count_subscribers(call, PUSH_SHARD);
-}
-
-void
-resp_exec_pubsub_numpat(const struct resp_call *call)
-{
-	const struct registry_totals totals = registry_totals(registry_of(call->conn));
-
-	resp_integer(call->conn, (int64_t)totals.topics[PUSH_PATTERN]);
 }
 
 /* ---------------------------------------------------------------- notify-keyspace-events */

@@ -6,6 +6,8 @@
 #include <stdbool.h>
 #include <stdint.h>
 
+#include "server/push/message.h"
+
 struct conn;
 struct resp_call;
 
@@ -17,6 +19,12 @@ void resp_unsubscribe_all(struct conn *c);
 /* Writes the messages that are due to C, which is between two replies. A subscriber thus gets a
  * message before the reply to any command that it sends after the publisher got its own reply. */
 void resp_catch_up(struct conn *c);
+
+/* Whether the client may use the names in the arguments [FROM, TO). If not, replies. */
+bool pubsub_may_use(const struct resp_call *call, enum push_kind kind, uint32_t from, uint32_t to);
+
+/* Replies that a name of KIND is too long. */
+void pubsub_refuse_length(struct conn *c, enum push_kind kind);
 
 /* Whether the client may change notify-keyspace-events. If not, replies. */
 bool resp_may_set_notify_flags(const struct resp_call *call);

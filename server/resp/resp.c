@@ -21,6 +21,7 @@
 #include "server/resp/pubsub.h"
 #include "server/resp/script/cache.h"
 #include "server/resp/several.h"
+#include "server/resp/sidecar/sidecar.h"
 #include "server/resp/tally.h"
 #include "server/resp/tools.h"
 #include "server/resp/tracking.h"
@@ -259,6 +260,15 @@ worker_fini(struct worker *w)
 	tracking_worker_fini(w);
 }
 
+static void
+wake_scripted(struct conn *c)
+{
+	if (c->session->agent != NULL)
+		agent_wake(c->session->agent);
+	else
+		frame_wake(c);
+}
+
 static const struct protocol_ops resp_protocol = {
     .guess_key = guess_key,
     .recognise = resp_recognise,
@@ -280,7 +290,7 @@ static const struct protocol_ops resp_protocol = {
     .report_ended = resp_catch_up,
     .run_step = resp_run_step,
     .host = resp_plan_host,
-    .wake_scripted = frame_wake,
+    .wake_scripted = wake_scripted,
     .worker_fini = worker_fini,
     .check_stall = resp_check_stall,
     .woken = woken,

@@ -84,6 +84,8 @@ struct resp_session {
 	bool is_amid_reply; /* the running command writes an element of the reply to EXEC or MGET */
 
 	struct program_frame *frame; /* of the program that replies on this inner connection */
+	struct agent *agent;         /* or the agent that does: see sidecar/sidecar.h */
+	struct feed *feed;           /* on a sidecar: brings the messages for SUBSCRIBER */
 
 	bool
 	    is_repeated; /* the running command has been given up, and will run again under a lock */

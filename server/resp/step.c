@@ -25,6 +25,7 @@
 #include "server/resp/item.h"
 #include "server/resp/plan_impl.h"
 #include "server/resp/several.h"
+#include "server/settings/settings.h"
 #include "server/txn/txn.h"
 #include "slab/keylock.h"
 
@@ -167,6 +168,10 @@ can_be_planned(const struct resp_call *call)
 	for (uint32_t i = 0; i < resp_key_count(call); i++)
 		if (call->argv[resp_key_index(call, i)].len > KEY_BYTES_MAX)
 			return false;
+	if (conn_front(call->conn)->for_sidecar)
+		return resp_is_permitted(call) &&
+		    (call->row->group != RESP_GROUP_SCRIPTING ||
+			load_relaxed(&call->conn->worker->server->settings->scripts));
 	return (call->conn->dialect & RESP_DIALECT_QUIET) || resp_is_permitted(call);
 }
 
@@ -236,6 +241,8 @@ run_read(struct conn *c, struct slice bytes)
 		return false;
 	item.name = slice_of(bytes.ptr + 1, bytes.len - 1);
 	if (!slice_take_u64(&item.name, &rank) || !may_use(c, &item, USER_READ | USER_WRITE))
+		return false;
+	if (conn_front(c)->for_sidecar && bytes.ptr[0] != 0 && !may_use(c, &item, USER_READ))
 		return false;
 	item.piece.rank = (uint32_t)rank;
 	if (resp_item_read(c, &item, bytes.ptr[0] != 0, &copy)) {

@@ -165,6 +165,38 @@ check_cluster(const struct settings *s, char *error)
 }
 
 static bool
+check_sidecar(struct settings *s, char *error)
+{
+	static const enum setting_id ids[] = {SETTING_peers, SETTING_node, SETTING_zone,
+	    SETTING_ring, SETTING_ring_points, SETTING_hash_tags, SETTING_replicas,
+	    SETTING_read_replicas, SETTING_min_replicas, SETTING_sync_replicas,
+	    SETTING_replication_backlog, SETTING_refill_rate, SETTING_failover, SETTING_witness,
+	    SETTING_minority, SETTING_state_dir, SETTING_authority, SETTING_replace_after,
+	    SETTING_resync_interval, SETTING_recover_wait, SETTING_peer_names, SETTING_data_dir,
+	    SETTING_memory_file, SETTING_warm_from, SETTING_notify_keyspace_events,
+	    SETTING_large_pages, SETTING_hot_keys, SETTING_hot_keys_rate, SETTING_hot_keys_memory,
+	    SETTING_held_keys_max};
+
+	if (!s->sidecar)
+		return true;
+	for (size_t i = 0; i < sizeof(ids) / sizeof(ids[0]); i++)
+		if (s->given[ids[i]])
+			return fail(error,
+			    "--%s applies only to a node, and cannot be used with --sidecar",
+			    settings_row(ids[i])->name);
+	if (s->join == NULL)
+		return fail(error, "--sidecar requires --join with some nodes of the cluster");
+	if (s->secret == NULL)
+		return fail(error,
+		    "--sidecar requires --secret=FILE with the output of `ringctl sidecar-secret`");
+	if (!s->given[SETTING_threads])
+		s->threads = 1;
+	s->pin &= s->given[SETTING_pin];
+	s->replication_backlog = (uint64_t)s->threads << 16;
+	return true;
+}
+
+static bool
 check_warming(const struct settings *s, char *error)
 {
 	static const enum setting_id ids[] = {
@@ -195,8 +227,8 @@ settings_check(struct settings *s, char *error)
 {
 	char buffer[SETTINGS_ERROR_MAX];
 
-	if (!check_sizes(s, error) || !check_authentication(s, error) || !check_cluster(s, error) ||
-	    !check_journal(s, error))
+	if (!check_sidecar(s, error) || !check_sizes(s, error) || !check_authentication(s, error) ||
+	    !check_cluster(s, error) || !check_journal(s, error))
 		return false;
 	if (!check_warming(s, error) || !check_notifications(s, error) ||
 	    !check_redis_version(s, error))

@@ -10,6 +10,7 @@ server_txn_libtxn_a_SOURCES = \
 	server/txn/peers.c \
 	server/txn/planning.c \
 	server/txn/tbl/verdicts.h \
+	server/txn/rights.c \
 	server/txn/txn.c server/txn/txn.h \
 	server/txn/watch.c
 EXTRA_DIST += server/txn/README.md

@@ -86,6 +86,7 @@ branch_fini(struct branch *b)
 		TAILQ_REMOVE(&b->worker->cluster->txn->branches, b, entry);
 	if (b->conn != NULL)
 		conn_free(&b->conn);
+	free(b->user);
 	free(b->wait.claim.locks);
 	buffer_fini(&b->first);
 	buffer_fini(&b->later);
@@ -397,7 +398,10 @@ make_conn(struct branch *b)
 {
 	if ((b->conn = conn_inner_new(b->worker, b->origin.protocol)) == NULL)
 		return false;
-	if (b->origin.user.name.len > 0)
+	conn_front(b->conn)->for_sidecar = b->sidecar != NULL;
+	if (b->user != NULL)
+		conn_front(b->conn)->user = b->user;
+	else if (b->origin.user.name.len > 0)
 		conn_front(b->conn)->user = &b->origin.user;
 	return true;
 }
@@ -635,6 +639,8 @@ branch_take(struct branch *b, unsigned asked, struct buffer *message)
 		branch_answer(b, VERDICT_NO_MEMORY);
 	else if (is_first ? !read_first(b) : !read_later(b))
 		return false;
+	else if (b->sidecar != NULL && (is_first || (asked & ASK_GROW)) && !branch_may_lock(b))
+		branch_answer(b, VERDICT_FORBIDDEN);
 	else if (is_first && (asked & ASK_HOST))
 		host(b);
 	else if (is_first || (asked & ASK_GROW))

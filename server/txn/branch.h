@@ -100,8 +100,11 @@ struct branch {
 	enum branch_state state;
 	bool writes;       /* some of its keys are to be written */
 	uint64_t position; /* of the replication backlog before its first step */
+	const struct link
+	    *sidecar; /* the coordinator's, if that is a sidecar; valid in branch_take */
 
 	/* branch.c's own. */
+	struct user *user;         /* this node's user for the sidecar's client; NULL = no limits */
 	TAILQ_ENTRY(branch) entry; /* in a cluster: in the worker's list */
 	struct growth *growths;    /* the newest first */
 	struct txn *hosted;
@@ -141,6 +144,9 @@ bool branch_take(struct branch *b, unsigned asked, struct buffer *message);
 
 /* Takes the next key off KEYS, without hashing it. False after the last, or if it is malformed. */
 bool branch_take_name(struct slice *keys, struct branch_key *k);
+
+/* rights.c: whether the user of B, whose coordinator is a sidecar, may lock b->wanted. */
+bool branch_may_lock(struct branch *b);
 
 /* Ends the present message. B may be freed after this. */
 void branch_answer(struct branch *b, enum verdict verdict);

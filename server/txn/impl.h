@@ -13,6 +13,9 @@
 #include "server/txn/branch.h"
 #include "server/txn/txn.h"
 
+/* What the key of every guard begins with: see open.c. */
+#define TXN_GUARD_NAME "\n\xffguard"
+
 /* Flags of FRAME_TXN, beside ASK_WAIT and ASK_END. The body begins with the number of a transaction
  * or watch, in 8 bytes. A message takes as many frames as it needs, and the id of its last frame
  * names the answer. */

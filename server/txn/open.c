@@ -13,7 +13,7 @@
 #include "cluster/ring.h"
 #include "server/txn/impl.h"
 
-#define GUARD_NAME SLICE_LITERAL("\n\xffguard")
+#define GUARD_NAME SLICE_LITERAL(TXN_GUARD_NAME)
 
 /* Up to so many keys are searched one by one. */
 #define UNINDEXED_MAX 16u

@@ -195,6 +195,7 @@ branch_new(struct link *l, uint64_t number)
 		return NULL;
 	branch_init(&pb->branch, link_worker(l), &ops, &pb->share);
 	outq_init(&pb->replies);
+	pb->branch.sidecar = link_role(l) == HANDSHAKE_SIDECAR ? l : NULL;
 	pb->link = l;
 	pb->branch.wait.claim.pipeline = l;
 	pb->number = number;
@@ -245,7 +246,7 @@ txn_on_frame(struct link *l, const struct frame *frame)
 	struct peer_watch *watch;
 	uint64_t number;
 
-	if (link_role(l) != HANDSHAKE_PEER || !slice_take_u64(&bytes, &number))
+	if (link_role(l) == HANDSHAKE_OPERATOR || !slice_take_u64(&bytes, &number))
 		return false;
 	if (frame->flags & TXN_UNWATCH) {
 		if ((watch = watch_find(l, number)) != NULL)

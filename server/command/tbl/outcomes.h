@@ -18,6 +18,7 @@ OUTCOME(NO_QUORUM,        false, "cannot flush: this node has no quorum")
 OUTCOME(TOO_MANY_MARKS,   false, "cannot flush: 65536 prefix flushes are pending; try again later, and start or drain any node that is down")
 OUTCOME(REFUSED,          false, "") /* the text is outcome.why */
 OUTCOME(NO_NODE,          false, "no node can answer for this key at the moment")
+OUTCOME(NO_HOME,          false, "the sidecar cannot reach the cluster")
 OUTCOME(NOT_INVALIDATED,  false, "cannot invalidate the old pool: nothing was changed")
 OUTCOME(KEY_LOCKED,       false, "another transaction has locked a key for too long: nothing was changed")
 OUTCOME(LOCKS_EXPIRED,    false, "the transaction has lost its locks")

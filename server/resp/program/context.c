@@ -45,6 +45,7 @@ program_context_init(struct program_context *x, struct conn *c, struct txn *t)
 		return false;
 	x->worker = w;
 	x->txn = t;
+	x->for_sidecar = c->inner && conn_front(c)->for_sidecar;
 	x->client = c->endpoint;
 	x->effort = w->effort;
 	LIST_INSERT_HEAD(&w->programs->contexts, x, entry);
@@ -100,6 +101,8 @@ program_context_take_step(struct program_context *x, struct slice step, unsigned
 	slice_advance(&step, 21);
 	(void)slice_take_u64(&step, &x->tokens.reader);
 	(void)slice_take_u64(&step, &x->tokens.writer);
+	if (x->for_sidecar)
+		return true;
 	x->names.len = 0;
 	buffer_append(&x->names, step);
 	return read_names(x);

@@ -8,6 +8,7 @@
  *
  * A node that misses a STORE fetches the script when it needs it.
  */
+#include "auth/users.h"
 #include "server/resp/script/cache.h"
 #include "server/resp/script/script.h"
 #include "server/resp/script/vm.h"
@@ -80,6 +81,12 @@ answer_question(struct worker *w, struct slice question, struct buffer *answer)
 	else
 		return false;
 	return true;
+}
+
+unsigned
+script_question_needs(struct slice question)
+{
+	return question.len > 0 && question.ptr[0] == KILL ? USER_ADMINISTER : USER_SCRIPT;
 }
 
 const struct survey_topic script_topic = {SURVEY_SCRIPTS, answer_question};

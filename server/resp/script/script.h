@@ -29,4 +29,7 @@ void script_take_followers(struct conn *c, struct slice *input);
 
 extern const struct survey_topic script_topic;
 
+/* The permissions that a sidecar's user needs for a QUESTION of script_topic. */
+unsigned script_question_needs(struct slice question);
+
 #endif

@@ -28,6 +28,9 @@ VERDICT(DECLINED,         PEER_CHANGING,    true,  false)
 VERDICT(SPREAD,           OK,               false, true)
 VERDICT(STUCK,            KEY_LOCKED,       false, true)
 
+/* Only for sidecars. */
+VERDICT(FORBIDDEN,        NOT_PERMITTED,    false, false)
+
 /* The coordinator finds these itself. */
 VERDICT(UNSENT,           PEER_DOWN,        true,  false)
 VERDICT(LOST,             PEER_SILENT,      true,  true)

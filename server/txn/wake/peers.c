@@ -4,6 +4,7 @@
 #include <stdlib.h>
 
 #include "base/buffer.h"
+#include "server/link/sidecar.h"
 #include "server/txn/wake/impl.h"
 
 struct peer_ticket {
@@ -75,7 +76,10 @@ join(struct link *l, const struct frame *frame)
 	struct peer_ticket *pt;
 	uint64_t waited_ms;
 
-	if (!take_target(frame->body, &target, &waited_ms) || (pt = malloc(sizeof(*pt))) == NULL)
+	if (!take_target(frame->body, &target, &waited_ms) ||
+	    !link_permits(
+		l, link_actor(l), target.use == WAKE_READS ? USER_READ : USER_WRITE, target.name) ||
+	    (pt = malloc(sizeof(*pt))) == NULL)
 		return false;
 	*pt = (struct peer_ticket){
 	    .ticket = {.worker = link_worker(l), .call = on_call}, .link = l, .number = frame->id};
@@ -94,8 +98,8 @@ wake_on_frame(struct link *l, const struct frame *frame)
 	struct worker *w = link_worker(l);
 	void **found;
 
-	if (link_role(l) != HANDSHAKE_PEER || w->server->wake == NULL || frame->flags > WAKE_CALL ||
-	    link_outgoing(l) != (frame->flags == WAKE_CALL))
+	if (link_role(l) == HANDSHAKE_OPERATOR || w->server->wake == NULL ||
+	    frame->flags > WAKE_CALL || link_outgoing(l) != (frame->flags == WAKE_CALL))
 		return false;
 	if (frame->flags == WAKE_CALL) {
 		sleepers_on_call(w, frame->id);

@@ -5,6 +5,7 @@
 
 #include "cluster/ring.h"
 #include "server/link/cluster.h"
+#include "server/link/sidecar.h"
 #include "server/txn/wake/impl.h"
 
 /* One target of a sleeper, and where it is queued: here, at another node, or nowhere yet. */
@@ -158,6 +159,7 @@ join_at(struct place *p, struct link *l, uint64_t waited_ms)
 	const uint64_t waited = htole64(waited_ms);
 	char *to;
 
+	link_act_for(l, p->sleeper->conn);
 	if (link_unsent(l) > LINK_UNSENT_MAX / 2 ||
 	    (to = link_frame(l, WAKE_JOIN_HEAD + size)) == NULL)
 		return false;

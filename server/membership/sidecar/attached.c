@@ -1,0 +1,140 @@
+/* server/membership/sidecar/attached.c: see attached.h. */
+#include "server/membership/sidecar/attached.h"
+
+#include <endian.h>
+#include <sys/resource.h>
+
+#include "server/core/worker.h"
+#include "server/forward/flush_news.h"
+#include "server/link/cluster.h"
+#include "server/membership/votes.h"
+#include "server/push/shared.h"
+#include "server/resp/sidecar/sidecar.h"
+#include "server/settings/settings.h"
+#include "server/stats/stats.h"
+
+/* Sidecars leave so many descriptors to peers. */
+#define SPARE_DESCRIPTORS 128u
+
+enum refusal
+attached_judge(const struct cluster *cl, int fd)
+{
+	struct rlimit limit;
+
+	if (cl->server->auth_required && cl->server->settings->users == NULL)
+		return REFUSAL_NO_USERS;
+	if (load_relaxed(&cl->sidecars.links) >= SIDECAR_LINKS_MAX ||
+	    (getrlimit(RLIMIT_NOFILE, &limit) == 0 &&
+		(rlim_t)fd + SPARE_DESCRIPTORS > limit.rlim_cur))
+		return REFUSAL_BUSY;
+	return REFUSAL_NONE;
+}
+
+bool
+attached_has_quorum(struct worker *w)
+{
+	return w->cluster->self != CLUSTER_NOT_LISTED && w->cluster->standing == CLUSTER_ANSWERS &&
+	    (!votes_may_rule(w->cluster->cluster) || flush_has_quorum(w));
+}
+
+/* Sends the node's status if it has changed. */
+static void
+report_status(struct link *l)
+{
+	struct worker *w = link_worker(l);
+	const struct sidecar_status now = {.epoch = topology_epoch(w->cluster->topology),
+	    .digest = topology_digest(w->cluster->topology),
+	    .has_quorum = attached_has_quorum(w),
+	    .is_manual = !votes_may_rule(w->cluster->cluster),
+	    .setting_changes = shared_setting_changes(w->server)};
+	uint64_t body[3 + SHARED_NAMES] = {
+	    htole64(now.digest), htole64(now.has_quorum), htole64(now.is_manual)};
+
+	if (!link_is_first(l) || memcmp(&now, &link_attachment(l)->status, sizeof(now)) == 0)
+		return;
+	for (enum shared_name name = 0; name < SHARED_NAMES; name++)
+		body[3 + name] = htole64(shared_setting(w->server, name).value);
+	if (link_write(
+		l, FRAME_SIDECAR, SIDECAR_STATUS, 0, slice_of((const char *)body, sizeof(body))))
+		link_attachment(l)->status = now;
+}
+
+static struct sidecar_state *
+state_of(const struct link *l)
+{
+	ASSERT(link_role(l) == HANDSHAKE_SIDECAR);
+	return &link_worker(l)->cluster->cluster->sidecars;
+}
+
+void
+attached_link_up(struct link *l)
+{
+	(void)add_relaxed(&state_of(l)->links, 1);
+	(void)add_relaxed(&state_of(l)->count, link_is_first(l));
+	link_attachment(l)->secret_drops = load_relaxed(&state_of(l)->secret_drops);
+	report_status(l);
+}
+
+void
+attached_link_closed(struct link *l)
+{
+	(void)sub_relaxed(&state_of(l)->links, 1);
+	(void)sub_relaxed(&state_of(l)->count, link_is_first(l));
+	agents_link_closed(l);
+}
+
+/* The sidecar may have proved a secret that is no longer valid. It gets time for its pending calls. */
+static void
+dismiss(struct link *l)
+{
+	struct attachment *at = link_attachment(l);
+	struct worker *w = link_worker(l);
+
+	if (at->dismissed_at == 0) {
+		at->dismissed_at = link_now(w);
+		(void)link_write(l, FRAME_PONG, FRAME_CLOSING, 0, SLICE_LITERAL(""));
+	} else if (link_now(w) - at->dismissed_at > w->server->settings->peer_timeout) {
+		link_break(l, "the sidecar has to prove the new secret");
+	}
+}
+
+static void
+tick_link(struct link *l)
+{
+	agents_tick(l);
+	report_status(l);
+	if (link_attachment(l)->secret_drops != load_relaxed(&state_of(l)->secret_drops))
+		dismiss(l);
+}
+
+void
+attached_tick(struct worker *w)
+{
+	if (load_relaxed(&w->cluster->cluster->sidecars.links) > 0)
+		links_visit_sidecars(w, tick_link);
+}
+
+void
+attached_tell_stats(struct conn *c, struct stats_sink *sink)
+{
+	const struct sidecar_state *s = &c->worker->cluster->cluster->sidecars;
+	const struct stats_label *label = NULL;
+
+	if (c->worker->server->settings->sidecar) {
+		STAT(known_nodes, GAUGE, "nodes",
+		    load_relaxed(&s->has_topology) ? topology_count(c->worker->cluster->topology)
+						   : 0,
+		    "nodes in this sidecar's topology; 0 until it has found the cluster");
+		STAT(reachable_nodes, GAUGE, "nodes", load_relaxed(&s->reachable),
+		    "nodes that answer this sidecar");
+		STAT(epoch, GAUGE, "number", topology_epoch(c->worker->cluster->topology),
+		    "epoch of this sidecar's topology");
+		return;
+	}
+	STAT(attached, GAUGE, "sidecars", load_relaxed(&s->count),
+	    "sidecars that are connected to this node");
+	STAT(links, GAUGE, "connections", load_relaxed(&s->links),
+	    "connections from sidecars, one for each of their threads");
+	STAT(violations, COUNTER, "connections", load_relaxed(&s->violations),
+	    "connections that were closed because a sidecar sent a forbidden or malformed frame");
+}

@@ -1,0 +1,161 @@
+/* server/membership/sidecar/screen.c: decides which frames from a sidecar reach their handlers.
+ *
+ * A type that SCREENS does not list ends the link. Frames that name their user are authorized by their
+ * handlers, with link_user. The others are authorized here, for the link's actor.
+ */
+#include "auth/audit.h"
+#include "base/key_name.h"
+#include "server/command/command.h"
+#include "server/forward/answer.h"
+#include "server/forward/request.h"
+#include "server/forward/survey.h"
+#include "server/link/cluster.h"
+#include "server/membership/sidecar/attached.h"
+#include "server/resp/script/script.h"
+#include "server/resp/sidecar/sidecar.h"
+#include "server/settings/settings.h"
+
+static bool
+pass(struct link *l, const struct frame *frame)
+{
+	link_handler *handler = link_worker(l)->cluster->cluster->hooks->frames[frame->type];
+
+	return handler != NULL && handler(l, frame);
+}
+
+static bool
+forbid(struct link *l, const struct frame *frame, const char *what)
+{
+	const struct user *user = link_user(l, link_actor(l));
+	char from[ENDPOINT_TEXT_MAX];
+
+	endpoint_text(&link_conn(l)->endpoint, from);
+	audit(LOG_LEVEL_WARN, user != NULL ? user->name : SLICE_LITERAL(""), from,
+	    "%s through a sidecar refused", what);
+	reply_flags(l, frame->id, FORWARD_REFUSES | FORWARD_FORBIDDEN);
+	return true;
+}
+
+/* Whether the actor is one of this node's users, and has PERMISSIONS. */
+static bool
+actor_has(const struct link *l, unsigned permissions)
+{
+	const struct user *user = link_user(l, link_actor(l));
+
+	return user == NULL || (user->groups != 0 && user_has(user, permissions));
+}
+
+/* A node without quorum may serve stale reads to its own clients (--minority). A sidecar would mix
+ * them with the answers of the majority. */
+static bool
+screen_command(struct link *l, const struct frame *frame)
+{
+	if (link_worker(l)->cluster->standing != CLUSTER_READS)
+		return pass(l, frame);
+	reply_flags(l, frame->id, FRAME_NOT_MINE);
+	return true;
+}
+
+static bool
+screen_keys(struct link *l, const struct frame *frame)
+{
+	const struct user *user = link_user(l, link_actor(l));
+	struct keys_body keys;
+
+	if (user == NULL || user_is_free(user))
+		return screen_command(l, frame);
+	if (!keys_body_read(link_worker(l), frame->body, &keys))
+		return false;
+	for (unsigned i = 0; i < keys.count; i++)
+		if (!user_has(user, keys.unlink ? USER_WRITE : command_rows[keys.op].permission) ||
+		    !user_has_key(user, key_name_parse(keys_body_next(&keys)).head))
+			return forbid(l, frame, command_infos[keys.op].name);
+	return screen_command(l, frame);
+}
+
+static bool
+screen_survey(struct link *l, const struct frame *frame)
+{
+	const struct settings *s = link_worker(l)->server->settings;
+	struct slice question = frame->body;
+	uint64_t topic, digest;
+
+	if (!slice_take_u64(&question, &topic) || !slice_take_u64(&question, &digest))
+		return false;
+	switch (topic) {
+	case SURVEY_KEY_COUNTS:
+		return actor_has(l, 0) ? pass(l, frame) : forbid(l, frame, "dbsize");
+	case SURVEY_KEY_SCAN:
+		return actor_has(l, USER_DUMP) && load_relaxed(&s->dump_enabled)
+		    ? pass(l, frame)
+		    : forbid(l, frame, "scan");
+	case SURVEY_SCRIPTS:
+		return actor_has(l, script_question_needs(question)) && load_relaxed(&s->scripts)
+		    ? pass(l, frame)
+		    : forbid(l, frame, "script");
+	default:
+		return forbid(l, frame, "survey");
+	}
+}
+
+/* Only what `stats cluster` shows. The other groups have keys and settings. */
+static bool
+screen_stats(struct link *l, const struct frame *frame)
+{
+	if (frame->body.len == 0 && actor_has(l, 0))
+		return pass(l, frame);
+	reply_flags(l, frame->id, FORWARD_REFUSES | FORWARD_FORBIDDEN);
+	return true;
+}
+
+/* A sidecar that searches has no epoch, and should not wait for a node without quorum. */
+static bool
+screen_topology(struct link *l, const struct frame *frame)
+{
+	if (frame->body.len > 0)
+		return false;
+	if (attached_has_quorum(link_worker(l)))
+		return link_on_topology(l, frame);
+	if (frame->epoch == 0)
+		link_break(l, "this node has no quorum, and gives a sidecar no topology");
+	return true;
+}
+
+static bool
+screen_message(struct link *l, const struct frame *frame)
+{
+	if (frame->flags == SIDECAR_USERS)
+		return link_on_users(l, frame);
+	if (frame->flags == SIDECAR_AS)
+		return link_on_actor(l, frame);
+	return frame->flags <= SIDECAR_FEED_END && agent_on_frame(l, frame);
+}
+
+static link_handler *const screens[FRAME_TYPES] = {
+    [FRAME_PING] = link_on_ping,
+    [FRAME_COMMAND] = screen_command,
+    [FRAME_KEYS] = screen_keys,
+    [FRAME_STREAM_BEGIN] = pass,
+    [FRAME_STREAM_DATA] = pass,
+    [FRAME_STREAM_END] = pass,
+    [FRAME_WAIT] = pass,
+    [FRAME_TOPOLOGY] = screen_topology,
+    [FRAME_STATS] = screen_stats,
+    [FRAME_CREDIT] = pass,
+    [FRAME_SURVEY] = screen_survey,
+    [FRAME_TXN] = pass,
+    [FRAME_WAKE] = pass,
+    [FRAME_NEAR] = pass,
+    [FRAME_TRACKING] = pass,
+    [FRAME_SIDECAR] = screen_message,
+};
+
+bool
+screen_frame(struct link *l, const struct frame *frame)
+{
+	ASSERT(link_role(l) == HANDSHAKE_SIDECAR && !link_outgoing(l));
+	if (screens[frame->type] != NULL && screens[frame->type](l, frame))
+		return true;
+	(void)add_relaxed(&link_worker(l)->cluster->cluster->sidecars.violations, 1);
+	return false;
+}

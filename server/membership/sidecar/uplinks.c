@@ -1,0 +1,94 @@
+/* server/membership/sidecar/uplinks.c: a sidecar's end of its links. See follow.h. */
+#include "server/core/worker.h"
+#include "server/link/cluster.h"
+#include "server/membership/sidecar/follow.h"
+#include "server/push/shared.h"
+#include "server/resp/sidecar/sidecar.h"
+#include "server/settings/settings.h"
+
+/* Asks for the node's topology if that is later. Returns whether it has asked. */
+static bool
+catch_up(struct link *l)
+{
+	const struct sidecar_status *status = &link_attachment(l)->status;
+
+	return status->has_quorum &&
+	    status->epoch > topology_epoch(link_worker(l)->cluster->topology) &&
+	    link_write(l, FRAME_TOPOLOGY, 0, 0, SLICE_LITERAL(""));
+}
+
+static bool
+on_status(struct link *l, const struct frame *frame)
+{
+	struct sidecar_status *status = &link_attachment(l)->status;
+	struct server *server = link_worker(l)->server;
+	struct slice body = frame->body;
+	uint64_t value;
+
+	status->epoch = frame->epoch;
+	if (!slice_take_u64(&body, &status->digest) ||
+	    !slice_take_u64(&body, &status->has_quorum) ||
+	    !slice_take_u64(&body, &status->is_manual))
+		return false;
+	if (!status->has_quorum)
+		return true;
+	store_relaxed(&server->cluster->sidecars.is_manual, status->is_manual != 0);
+	for (enum shared_name name = 0; name < SHARED_NAMES && slice_take_u64(&body, &value);
+	     name++)
+		shared_setting_change(server, name, (uint32_t)value, 0);
+	(void)catch_up(l);
+	return true;
+}
+
+bool
+uplinks_on_frame(struct link *l, const struct frame *frame)
+{
+	if (!link_worker(l)->server->settings->sidecar)
+		return false;
+	return frame->flags == SIDECAR_STATUS ? on_status(l, frame) : feed_on_frame(l, frame);
+}
+
+void
+uplinks_down(struct link *l)
+{
+	link_attachment(l)->status = (struct sidecar_status){0};
+	feeds_link_down(l);
+}
+
+static void
+count_nodes(struct worker *w)
+{
+	const struct topology *t = w->cluster->topology;
+	uint32_t reachable = 0, agreeing = 0;
+	bool has_asked = false;
+
+	for (unsigned i = 0; i < topology_count(t); i++) {
+		struct link *l = link_to(w, i);
+		const struct sidecar_status *status;
+
+		if (l == NULL || !link_answers(l))
+			continue;
+		status = &link_attachment(l)->status;
+		has_asked = has_asked || catch_up(l);
+		reachable++;
+		agreeing += status->has_quorum &&
+		    (status->epoch == topology_epoch(t) ? status->digest == topology_digest(t)
+							: status->epoch > topology_epoch(t));
+	}
+	store_relaxed(&w->cluster->cluster->sidecars.reachable, reachable);
+	store_relaxed(&w->cluster->cluster->sidecars.agreeing, agreeing);
+}
+
+void
+uplinks_tick(struct worker *w)
+{
+	struct cluster_worker *cw = w->cluster;
+
+	ASSERT(worker_is_own(w) && cw->self == CLUSTER_NOT_LISTED);
+	if (w->id == 0)
+		count_nodes(w);
+	for (unsigned i = 0; cw->proved_users != w->users && i < topology_count(cw->topology); i++)
+		if (link_to(w, i) != NULL && link_up(link_to(w, i)))
+			link_prove_users(link_to(w, i));
+	cw->proved_users = w->users;
+}
