@@ -311,6 +311,15 @@ parse_replicas_milliseconds(const struct words *words, struct command *command)
 }
 
 static struct slice
+parse_reader(const struct words *words, struct command *command)
+{
+	command->admin.numbers[0] = word_is(words, 1, "primary");
+	return words->count == 2 && (command->admin.numbers[0] || word_is(words, 1, "any"))
+	    ? good
+	    : REPLY_BAD_FORMAT;
+}
+
+static struct slice
 parse_done(const struct words *words, struct command *command)
 {
 	command->admin.numbers[0] = word_is(words, 1, "done");

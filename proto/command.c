@@ -30,6 +30,12 @@ command_only_reads(const struct command *cmd)
 	return (flags & CMD_READ) && !(flags & CMD_WRITE);
 }
 
+bool
+command_is_random(unsigned op)
+{
+	return op == OP_RESP_HRANDFIELD || op == OP_RESP_SRANDMEMBER || op == OP_RESP_ZRANDMEMBER;
+}
+
 /* ---------------------------------------------------------------- words */
 
 bool

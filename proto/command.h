@@ -181,6 +181,7 @@ enum shutdown_mode { SHUTDOWN_NOW, SHUTDOWN_GRACEFUL, SHUTDOWN_UNKNOWN };
  *	WATCH             numbers[0]: 1 << enum watch_stream of each; 0 = a word is unknown: REPLY_ERROR
  *	DEBUGTIME         words[0] is "p" or "r", or numbers[0] are seconds to add
  *	WAIT              numbers[0]: replicas; numbers[1]: milliseconds
+ *	READ_FROM         numbers[0]: 1 with "primary", 0 with "any"
  *	BACKUP            numbers[0]: 1 with "done", else 0
  *	CRAWLER_CRAWL, CRAWLER_METADUMP, CRAWLER_MGDUMP    words[0], as it came
  */
@@ -249,6 +250,9 @@ command_is_too_large(const struct command *cmd, const struct parse_limits *limit
 
 /* Whether CMD changes no item. An mg may, but does so only where its flags ask for it. */
 bool command_only_reads(const struct command *cmd);
+
+/* Whether the read OP may give another reply each time. */
+bool command_is_random(unsigned op);
 
 /* What remains of a command for a reply that is written later. */
 struct reply_to {

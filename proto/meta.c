@@ -596,6 +596,19 @@ meta_parse_mg(struct slice window, const struct parse_limits *limits, struct com
 	return parse_mg(window, limits, command, error, stop, len);
 }
 
+bool
+meta_reads_primary(const struct command *cmd)
+{
+	struct slice rest = cmd->meta.tokens, flag;
+
+	if (likely(!(cmd->meta.flags & META_FLAG('P'))))
+		return false;
+	while (meta_flag_next(&rest, &flag))
+		if (slice_is(flag, META_PRIMARY))
+			return true;
+	return false;
+}
+
 unsigned
 meta_replicas(const struct command *cmd)
 {

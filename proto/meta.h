@@ -38,4 +38,9 @@ meta_flag_next(struct slice *rest, struct slice *flag)
 /* Returns N of the flag Psync=N: how many replicas must have the change before the reply. 0 without it. */
 unsigned meta_replicas(const struct command *cmd);
 
+#define META_PRIMARY "Pprimary"
+
+/* Whether CMD has the flag META_PRIMARY: no replica may answer it. */
+bool meta_reads_primary(const struct command *cmd);
+
 #endif

@@ -144,6 +144,17 @@ put_marks(char *p, const struct meta_facts *facts)
 	return p;
 }
 
+void
+reply_meta_lose(char *reply, size_t len)
+{
+	const struct slice won = SLICE_LITERAL(" X W\r");
+	char *end = memchr(reply, '\n', len);
+
+	if (end != NULL && (size_t)(end - reply) >= won.len &&
+	    slice_equal(slice_of(end - won.len, won.len), won))
+		(void)PUT(end - won.len, " Z X");
+}
+
 static char *
 put_line(char *p, enum meta_code code, const struct answer *answer, const struct meta_facts *facts)
 {

@@ -210,4 +210,7 @@ char *reply_binary_failure(
 char *reply_binary_stat(
     char *p, const struct command *command, struct slice name, struct slice value);
 
+/* If REPLY, which has LEN bytes, wins a stale item, makes it the reply that the next client gets. */
+void reply_meta_lose(char *reply, size_t len);
+
 #endif

@@ -5,8 +5,12 @@
 #include <endian.h>
 #include <string.h>
 
+#include "proto/meta.h"
+
+enum { OPTION_TAGGED = 1, OPTION_PRIMARY = 2 };
+
 struct request_head {
-	uint8_t row, condition, key_len, tagged;
+	uint8_t row, condition, key_len, options;
 	uint32_t size, flags, exptime;
 	uint64_t version;
 };
@@ -18,8 +22,10 @@ char *
 rest_write_request(char *p, const struct rest_request *r)
 {
 	const struct request_head head = {(uint8_t)(r->op - OP_REST_GET), (uint8_t)r->condition,
-	    r->key_len, r->tagged, htole32(r->size), htole32(r->flags),
-	    htole32((uint32_t)r->exptime), htole64(r->version)};
+	    r->key_len,
+	    (uint8_t)((r->tagged ? OPTION_TAGGED : 0) | (r->reads_primary ? OPTION_PRIMARY : 0)),
+	    htole32(r->size), htole32(r->flags), htole32((uint32_t)r->exptime),
+	    htole64(r->version)};
 
 	memcpy(p, &head, REST_HEAD);
 	memcpy(p + REST_HEAD, r->key, r->key_len);
@@ -39,9 +45,13 @@ take_head(const struct request_head *head, struct command *command)
 	meta->tokens = SLICE_LITERAL("");
 	meta->mode = "SER"[head->condition];
 	meta->compare_cas = le64toh(head->version);
-	meta->flags = (head->tagged ? META_FLAG('b') : 0) |
+	meta->flags = (head->options & OPTION_TAGGED ? META_FLAG('b') : 0) |
 	    (command->op == OP_REST_GET ? META_FLAG('v') : 0) |
 	    (meta->compare_cas != 0 ? META_FLAG('C') : 0);
+	if (head->options & OPTION_PRIMARY) {
+		meta->tokens = SLICE_LITERAL(META_PRIMARY);
+		meta->flags |= META_FLAG('P');
+	}
 }
 
 static unsigned

@@ -1,7 +1,7 @@
 /* proto/rest.h: requests and replies of the REST API, on their way between the HTTP thread and the
  * worker that executes them. That worker may be on another node. Numbers are little-endian.
  *
- *	request   [row 1][condition 1][key length 1][tagged 1][size 4][flags 4][exptime 4][version 8]
+ *	request   [row 1][condition 1][key length 1][options 1][size 4][flags 4][exptime 4][version 8]
  *	          [key][value]
  *	reply     [status 4][size 4][flags 4][ttl 4][version 8][value or error message]
  *
@@ -22,7 +22,8 @@ struct rest_request {
 	uint64_t version; /* that the item must have; 0 = any */
 	uint32_t size, flags;
 	int32_t exptime;
-	bool tagged; /* text protocols can show the key only in base64 */
+	bool tagged;        /* text protocols can show the key only in base64 */
+	bool reads_primary; /* no replica may answer */
 	uint8_t key_len;
 	char key[PROTO_KEY_MAX];
 };

@@ -110,6 +110,8 @@ COMMAND(CONFIG_GET, ADMIN, "config get", "cluster", any, config,
     0, NOTHING, OTHER, "the nodes of the cluster, as Amazon ElastiCache's auto discovery has them")
 COMMAND(WAIT, ADMIN, "wait", "<replicas> <milliseconds>", replicas_milliseconds, wait,
     0, NOTHING, OTHER, "answer when what this connection wrote has been copied so often")
+COMMAND(READ_FROM, ADMIN, "read_from", "<primary|any>", reader, read_from,
+    0, NOTHING, OTHER, "choose whether replicas may answer this connection's reads")
 COMMAND(BACKUP, ADMIN, "backup", "[done]", done, backup,
     CMD_ADMIN, DUMP_READ, OTHER, "send all items whose primary is this node")
 COMMAND(DEBUGTIME, ADMIN, "debugtime", "<seconds>|p|r", clock, debugtime,

@@ -2,6 +2,7 @@
 #include "server/command/command.h"
 
 #include "base/assert.h"
+#include "proto/meta.h"
 #include "proto/resp/table.h"
 #include "server/command/authorize.h"
 #include "server/command/await.h"
@@ -10,6 +11,7 @@
 #include "server/command/keys.h"
 #include "server/command/outcome.h"
 #include "server/command/routes.h"
+#include "server/core/logins.h"
 #include "server/core/protocol.h"
 #include "server/settings/settings.h"
 
@@ -177,6 +179,25 @@ forward(struct conn *c, const struct command_call *call, unsigned node)
 		    &(struct forward_how){command_reply_to(cmd), command_only_reads(cmd)});
 }
 
+/* The node for an mg that this node may answer from a replica. Only the primary can choose the
+ * client that recomputes a stale item. */
+static __attribute__((noinline)) int
+route_to_win(struct conn *c, struct store_key *key)
+{
+	struct worker *w = c->worker;
+	const int primary = command_routes(w)->primary(w, key, false);
+	struct store_view view;
+
+	if (primary == ROUTE_LOCAL || c->inner || !conn_may_refill(c) ||
+	    !command_routes(w)->answers(w, (unsigned)primary))
+		return ROUTE_LOCAL;
+	do {
+		if (!store_read_begin(w->store, key, STORE_READ_META, &view))
+			return ROUTE_LOCAL;
+	} while (!store_read_end(w->store, &view));
+	return (view.marks & (STORE_STALE | STORE_WON)) == STORE_STALE ? primary : ROUTE_LOCAL;
+}
+
 static ALWAYS_INLINE bool
 dispatch(struct conn *c, const struct command_call *call)
 {
@@ -184,8 +205,12 @@ dispatch(struct conn *c, const struct command_call *call)
 	const unsigned flags = command_infos[cmd->op].flags;
 	int node = ROUTE_LOCAL;
 
-	if (c->worker->cluster != NULL && (flags & (CMD_KEY | CMD_KEYS)))
+	if (c->worker->cluster != NULL && (flags & (CMD_KEY | CMD_KEYS))) {
 		node = command_route(c, call->key, command_only_reads(cmd));
+		if (cmd->op == OP_MG && node == ROUTE_LOCAL &&
+		    c->worker->server->settings->read_replicas)
+			node = route_to_win(c, call->key);
+	}
 	/* A peer sends only commands with one key, and they are never forwarded again. */
 	if (unlikely(c->inner) && (node != ROUTE_LOCAL || !(flags & CMD_KEY))) {
 		c->not_owner = true;
@@ -208,6 +233,19 @@ command_dispatch(struct conn *c, const struct command_call *call)
 	return dispatch(c, call);
 }
 
+/* Dispatches CALL as if its connection insisted on the primary. */
+static __attribute__((noinline)) bool
+dispatch_to_primary(struct conn *c, const struct command_call *call)
+{
+	const bool before = c->reads_primary;
+	bool ran;
+
+	c->reads_primary = true;
+	ran = command_dispatch(c, call);
+	c->reads_primary = before;
+	return ran;
+}
+
 bool
 command_run(struct conn *c, const struct command_call *call)
 {
@@ -215,6 +253,10 @@ command_run(struct conn *c, const struct command_call *call)
 		return false;
 	if (unlikely(c->worker->server->audited != NULL) && !command_has_waited(c))
 		authorize_audit(c, call->cmd);
+	if (c->worker->cluster != NULL &&
+	    (call->cmd->op == OP_MG || call->cmd->op == OP_REST_GET) &&
+	    unlikely(meta_reads_primary(call->cmd)))
+		return dispatch_to_primary(c, call);
 	return dispatch(c, call);
 }
 

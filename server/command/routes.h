@@ -11,6 +11,7 @@
 #include "base/slice.h"
 #include "proto/command.h"
 #include "server/core/worker.h"
+#include "server/settings/settings.h"
 
 struct command_call;
 struct key_plan;
@@ -48,6 +49,9 @@ struct command_routes {
 
 	/* The node that answers a read of KEY, given that PRIMARY is another node. */
 	int (*reader)(struct conn *c, struct store_key *key, int primary);
+
+	/* Whether NODE is connected and not silent. */
+	bool (*answers)(struct worker *w, unsigned node);
 
 	/* Whether an item without the mark STORE_COPY shows that this node is its primary. */
 	bool (*is_marked)(const struct worker *w);
@@ -87,6 +91,12 @@ struct command_routes {
 	void (*execute_replicated)(
 	    struct conn *c, const struct command_call *call, unsigned replicas);
 
+	/* An mg calls WIN_BEGIN before it marks the item as won, and WIN_END after its reply. The
+	 * reply then waits until the key's next primary has the mark. The item may be locked during
+	 * WIN_BEGIN. WIN_END alone does nothing. */
+	void (*win_begin)(struct conn *c, const struct command *cmd);
+	void (*win_end)(struct conn *c, const struct store_key *key);
+
 	const struct share_ops *share;
 };
 
@@ -105,14 +115,23 @@ command_prepare_routes(struct worker *w, const struct store_key *keys, unsigned 
 		command_routes(w)->prepare(w, keys, n);
 }
 
+/* Whether only a key's primary may answer the reads of C. */
+static ALWAYS_INLINE bool
+command_reads_primary(const struct conn *c)
+{
+	return unlikely(c->reads_primary) ||
+	    (unlikely(conn_is_tracked(c)) && c->worker->server->settings->read_replicas);
+}
+
 /* The node that executes a command of C for KEY, in a cluster. With READS it changes nothing. */
 static ALWAYS_INLINE int
 command_route(struct conn *c, struct store_key *key, bool reads)
 {
 	const struct command_routes *routes = command_routes(c->worker);
-	const int primary = routes->primary(c->worker, key, reads);
+	const bool any = reads && !command_reads_primary(c);
+	const int primary = routes->primary(c->worker, key, any);
 
-	return likely(primary == ROUTE_LOCAL) || !reads ? primary : routes->reader(c, key, primary);
+	return likely(primary == ROUTE_LOCAL) || !any ? primary : routes->reader(c, key, primary);
 }
 
 #endif

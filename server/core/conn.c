@@ -629,7 +629,7 @@ void
 conn_close(struct conn *c, enum conn_reason reason)
 {
 	ASSERT(worker_is_own(c->worker));
-	if (c->state != CONN_CLOSING)
+	if (c->state != CONN_CLOSING && c->reason != CONN_IDLE)
 		c->reason = reason;
 	state_release(c);
 	conn_set_state(c, CONN_CLOSING);

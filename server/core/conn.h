@@ -166,14 +166,14 @@ struct conn {
 	bool met_lock : 1;             /* inner: it was asked for a locked key; see await_admit */
 	bool knows_classes : 1;        /* it has asked for `stats items` or `stats slabs` */
 	bool authenticated : 1;
+	bool reads_primary : 1; /* no replica may answer its reads */
 
 	/* core: its life. */
 	bool waiting : 1;            /* for bytes: its input is empty or ends within a command */
 	bool paused : 1;             /* its report waits for news, or its long value for memory */
 	bool queued : 1;             /* it is in the worker's list TURNS */
-	bool timed_out : 1;          /* it closes because it was idle */
 	bool inner : 1;              /* it has no socket and is in no list */
-	enum conn_reason reason : 2; /* CONN_CLOSING: why */
+	enum conn_reason reason : 2; /* why it closes */
 	uint8_t state;               /* atomic: enum conn_state; conn_set_state writes it */
 	uint32_t last_active;        /* atomic: store time of the last input; see also idle.h */
 	int fd;                      /* -1 of an inner one */

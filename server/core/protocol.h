@@ -26,6 +26,8 @@ struct txn;
  * executor never waits and never touches the input; a long reply is a report (report.h). */
 typedef void exec_function(struct conn *c, const struct command *cmd, const struct store_key *key);
 
+#define PROTOCOL_TAG_SIZE 4u
+
 enum recognition { RECOGNITION_NO, RECOGNITION_YES, RECOGNITION_UNDECIDED };
 
 struct protocol_ops {
@@ -86,6 +88,10 @@ struct protocol_ops {
 	bool (*is_key_reply)(
 	    struct slice key, bool ends, size_t size, size_t at, struct slice bytes);
 
+	/* Turns REPLY, the LEN bytes that another client got for the same read, into the reply for TO.
+	 * The reads may differ in PROTOCOL_TAG_SIZE bytes at TAG_AT. NULL if replies are equal. */
+	void (*share_reply)(char *reply, size_t len, const struct reply_to *to);
+
 	/* Executes KEY_OP for KEY on the inner connection C. NULL if there is no KEY_OP. Otherwise
 	 * the protocol also has PLAN_KEYS, but needs no IS_KEY_REPLY. */
 	void (*run_key)(struct conn *c, struct store_key *key);
@@ -122,6 +128,7 @@ struct protocol_ops {
 	uint16_t key_op;        /* a read without CMD_KEYS that is forwarded in batches */
 	struct slice trailer;   /* the bytes that follow a value */
 	uint8_t latency;        /* enum latency_protocol of forwarded commands */
+	uint8_t tag_at;         /* see SHARE_REPLY; 0 = commands have no tag */
 	bool keeps_login;       /* a failed login does not end the previous one */
 };
 

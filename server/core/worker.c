@@ -261,9 +261,9 @@ worker_sweep(struct worker *w)
 	commit_check(w);
 	for (c = TAILQ_FIRST(&w->conns); c != NULL; c = next) {
 		next = TAILQ_NEXT(c, all);
-		if (c->timed_out || c->linked || !is_to_close(w, c))
+		if (c->reason == CONN_IDLE || c->linked || !is_to_close(w, c))
 			continue;
-		c->timed_out = true;
+		c->reason = CONN_IDLE;
 		w->driver->close(c);
 	}
 	w->swept_at = w->now;

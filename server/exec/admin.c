@@ -168,6 +168,13 @@ exec_slow_threshold(struct conn *c, const struct command *cmd, const struct stor
 	exec_reply_unless_quiet(c, cmd, REPLY_OK);
 }
 
+void
+exec_read_from(struct conn *c, const struct command *cmd, const struct store_key *key UNUSED)
+{
+	c->reads_primary = cmd->admin.numbers[0] != 0;
+	exec_reply(c, REPLY_OK);
+}
+
 /* A node by itself has no replicas to wait for. */
 void
 exec_wait(struct conn *c, const struct command *cmd, const struct store_key *key UNUSED)

@@ -382,6 +382,18 @@ guess_key(struct slice command)
 	return slice_of(command.ptr + BINARY_HEADER_SIZE + header[4], header[3]);
 }
 
+/* Where the opaque value lies in the header of a request and of a reply. */
+#define OPAQUE_AT 12u
+
+static void
+share_reply(char *reply, size_t len, const struct reply_to *to)
+{
+	const uint32_t opaque = htobe32(to->binary.opaque);
+
+	if (len >= BINARY_HEADER_SIZE)
+		memcpy(reply + OPAQUE_AT, &opaque, sizeof(opaque));
+}
+
 const struct protocol_ops binary_protocol = {
     .guess_key = guess_key,
     .parse = parse,
@@ -393,5 +405,7 @@ const struct protocol_ops binary_protocol = {
     .log_request = binary_log_request,
     .log_invalid = binary_log_invalid,
     .log_reply = binary_log_reply,
+    .share_reply = share_reply,
+    .tag_at = OPAQUE_AT,
     .latency = LATENCY_BINARY,
 };

@@ -8,6 +8,7 @@
 
 #include "base/assert.h"
 #include "proto/reply.h"
+#include "server/command/routes.h"
 #include "server/core/logins.h"
 #include "server/core/worker.h"
 #include "server/exec/exec.h"
@@ -225,11 +226,35 @@ mg_make_empty(struct worker *w, const struct command *cmd, const struct store_ke
 	(void)storage_make(w, pending, key, &head, "");
 }
 
+/* Whether C's client may be told to recompute KEY. Each replica would choose a winner of its own. */
+static bool
+may_win(struct conn *c, const struct command *cmd, const struct store_key *key)
+{
+	struct worker *w = c->worker;
+
+	return !is_rest(cmd) && conn_may_refill(c) &&
+	    (w->cluster == NULL || command_routes(w)->primary(w, key, false) == ROUTE_LOCAL);
+}
+
+static void
+win_begin(struct conn *c, const struct command *cmd)
+{
+	if (c->worker->cluster != NULL)
+		command_routes(c->worker)->win_begin(c, cmd);
+}
+
+static void
+win_end(struct conn *c, const struct store_key *key)
+{
+	if (c->worker->cluster != NULL)
+		command_routes(c->worker)->win_end(c, key);
+}
+
 /* Changes the item of ENTRY as the flags ask, and fills in FACTS for the answer, with hits and age as they were
  * before this access. SEEN is what mg_read has found, which has counted the access already, or NULL. */
 static void
 mg_change(struct conn *c, const struct command *cmd, struct store_entry *entry, bool created,
-    const struct store_view *seen, struct meta_facts *facts)
+    bool can_win, const struct store_view *seen, struct meta_facts *facts)
 {
 	struct worker *w = c->worker;
 	struct expiry expiry;
@@ -242,13 +267,13 @@ mg_change(struct conn *c, const struct command *cmd, struct store_entry *entry, 
 		facts->fetched = seen->fetched;
 	}
 	facts->others_won = !created && (entry->view.marks & STORE_WON) != 0;
-	facts->won = created ||
-	    (!facts->others_won && (facts->stale || expiry.recache) && !is_rest(cmd) &&
-		conn_may_refill(c));
+	facts->won = created || (!facts->others_won && (facts->stale || expiry.recache) && can_win);
 	if (expiry.changed)
 		store_entry_touch(entry, expiry.after);
-	if (facts->won && !created)
+	if (facts->won && !created) {
+		win_begin(c, cmd);
 		store_entry_mark(entry, STORE_WON, 0, 0);
+	}
 	if (seen == NULL && !has(cmd, 'u'))
 		store_entry_count(entry);
 }
@@ -265,19 +290,23 @@ mg_locked(struct conn *c, const struct command *cmd, const struct store_key *key
 	struct meta_facts facts;
 	struct store_entry entry;
 	struct store_view view;
+	const bool can_win = may_win(c, cmd, key);
 	bool created = false;
 
 	ASSERT(seen == NULL || to_be_won(seen));
 	mg_make_empty(w, cmd, key, &pending);
 	store_enter(w->store, key, &entry);
-	if (!entry.found && pending.ref != 0)
+	if (!entry.found && pending.ref != 0) {
+		win_begin(c, cmd);
 		created = store_entry_put(&entry, &pending, wanted_version(cmd), STORE_WON);
+	}
 	if (!store_entry_has_string(&entry)) {
 		store_leave(&entry);
 		store_abort(w->store, &pending);
+		win_end(c, key);
 		return false;
 	}
-	mg_change(c, cmd, &entry, created, seen, &facts);
+	mg_change(c, cmd, &entry, created, can_win, seen, &facts);
 	view = entry.view;
 	mg.facts = &facts;
 	mg.code = has(cmd, 'v') && !(has(cmd, 'C') && cmd->meta.compare_cas == facts.cas) ? META_VA
@@ -285,6 +314,7 @@ mg_locked(struct conn *c, const struct command *cmd, const struct store_key *key
 	format = mg_format(&mg);
 	value_leave(c, &entry, &view, &format);
 	store_abort(w->store, &pending);
+	win_end(c, key);
 	return true;
 }
 

@@ -66,7 +66,9 @@ static inline bool
 is_here(struct conn *c, const struct store_key *key)
 {
 	return likely(c->worker->cluster == NULL) ||
-	    (!c->inner && command_routes(c->worker)->primary(c->worker, key, true) == ROUTE_LOCAL);
+	    (!c->inner &&
+		command_routes(c->worker)->primary(c->worker, key, !c->reads_primary) ==
+		    ROUTE_LOCAL);
 }
 
 /* Answers the reads of FORM, which READ recognises, that INPUT begins with. False where there are none, or where the

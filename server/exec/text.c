@@ -116,6 +116,13 @@ text_plan_keys(const struct conn *c, struct key_plan *plan)
 	plan->form = plan->ends ? READ_GET : READ_KEY;
 }
 
+static void
+text_share_reply(char *reply, size_t len, const struct reply_to *to)
+{
+	if (to->op == OP_MG)
+		reply_meta_lose(reply, len);
+}
+
 /* The reply is a VALUE line that names the key, or END alone. */
 static bool
 text_is_key_reply(struct slice key, bool ends, size_t size, size_t at, struct slice bytes)
@@ -224,6 +231,7 @@ const struct protocol_ops text_protocol = {
     .plan_keys = text_plan_keys,
     .end_keys = exec_keys_end,
     .is_key_reply = text_is_key_reply,
+    .share_reply = text_share_reply,
     .trailer = {"\r\n", 2},
     .latency = LATENCY_TEXT,
 };

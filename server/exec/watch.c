@@ -351,7 +351,7 @@ watch_closed(struct conn *c)
 	};
 
 	if (watch_wanted(c->worker, WATCH_CONNEVENTS))
-		tell_connection(c, "conn_close", reasons[c->timed_out ? CONN_IDLE : c->reason]);
+		tell_connection(c, "conn_close", reasons[c->reason]);
 }
 
 /* Tells evictions. The store calls it, on the thread that evicts and under the lock of the item's stripe. */

@@ -28,6 +28,7 @@ server_forward_libforward_a_SOURCES = \
 	server/forward/request.c server/forward/request.h \
 	server/forward/route.c server/forward/route.h \
 	server/forward/share.c server/forward/share.h \
+	server/forward/shared_read.c server/forward/shared_read.h \
 	server/forward/split.c \
 	server/forward/survey.c server/forward/survey.h \
 	server/forward/survey_round.c server/forward/survey_round.h \

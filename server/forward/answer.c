@@ -129,7 +129,7 @@ reply_command(struct link *l, const struct frame *request, struct conn *v)
 		outq_clear(&v->out, &v->worker->source);
 		v->out.broken = false;
 		reply_flags(l, id, FORWARD_REFUSES);
-	} else if (!sync_is_on(v->worker) || !sync_defer(l, request, SLICE_LITERAL(""), v)) {
+	} else if (!sync_may_hold(v->worker) || !sync_defer(l, request, SLICE_LITERAL(""), v)) {
 		reply_from(l, id, SLICE_LITERAL(""), v, request->credit);
 	}
 }
@@ -213,6 +213,7 @@ forward_on_command(struct link *l, const struct frame *frame)
 		return true;
 	}
 	reader_set_right(v, right_of(frame));
+	v->reads_primary = frame->flags & FORWARD_FLAG_PRIMARY;
 	if (sync_is_on(v->worker))
 		sync_mark(v->worker);
 	if (unlikely(origin.user.name.len > 0))
@@ -258,6 +259,7 @@ forward_on_keys(struct link *l, const struct frame *frame)
 	if (sync_is_on(v->worker))
 		sync_mark(v->worker);
 	v->worker->awaits.pipeline = l;
+	keys.reads_primary = frame->flags & FORWARD_FLAG_PRIMARY;
 	if (!keys_execute(v, &keys, right_of(frame), sizes)) {
 		if (!defers_keys(l, frame, v, &keys))
 			reply_flags(l, frame->id, FRAME_NOT_MINE);

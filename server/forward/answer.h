@@ -74,7 +74,8 @@ struct keys_body {
 	uint16_t op;     /* enum opcode, with CMD_KEYS, or a protocol_ops.key_op */
 	uint8_t dialect; /* for a key_op */
 	bool ends;
-	bool unlink; /* the keys are removed, and nothing is answered */
+	bool unlink;        /* the keys are removed, and nothing is answered */
+	bool reads_primary; /* from the flags of the frame */
 	uint16_t count;
 	int32_t exptime;
 	struct slice keys; /* COUNT times: length (1 byte), key */

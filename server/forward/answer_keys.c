@@ -170,7 +170,7 @@ static bool
 may_execute(
     struct worker *w, struct store_key *key, const struct keys_body *asked, enum reader_right right)
 {
-	bool reads = !asked->unlink && keys_only_read(asked->op);
+	bool reads = !asked->unlink && !asked->reads_primary && keys_only_read(asked->op);
 
 	return likely(route(w, key, reads) == ROUTE_LOCAL) ||
 	    (reads && reader_may_answer(w, key, right));

@@ -22,8 +22,6 @@
 #include "server/replicate/wait.h"
 #include "server/settings/settings.h"
 
-static const struct pending_call_kind call_kind;
-
 /* ---------------------------------------------------------------- later */
 
 void
@@ -136,11 +134,23 @@ forward_work_retries(struct worker *w, bool again)
 bool
 forward_call(struct forward *f, struct link *l, const struct frame *frame)
 {
+	uint8_t flags = frame->flags;
 	uint64_t id;
 	char *p;
 
 	ASSERT(f->state == FORWARD_IDLE && link_conn(l) != NULL);
-	f->call.kind = &call_kind;
+	if (f->reads) {
+		struct worker *w = f->conn->worker;
+
+		if (unlikely(--w->cluster->forward->shared.skip < 0) &&
+		    shared_read_joins(f, l, frame))
+			return false;
+		if (unlikely(f->reads_primary)) {
+			flags |= FORWARD_FLAG_PRIMARY;
+			counter_add(w, primary_reads, 1);
+		}
+	}
+	f->call.kind = &forward_call_kind;
 	f->call.deadline = 0;
 	f->link_bit = link_write_bit(l);
 	id = link_expect(l, &f->call);
@@ -157,7 +167,7 @@ forward_call(struct forward *f, struct link *l, const struct frame *frame)
 	}
 	memcpy(p, frame->body.ptr, frame->body.len);
 	link_frame_end_credit(
-	    l, (enum frame_type)frame->type, frame->flags, id, frame->credit, p + frame->body.len);
+	    l, (enum frame_type)frame->type, flags, id, frame->credit, p + frame->body.len);
 	return true;
 }
 
@@ -255,7 +265,7 @@ forward_answer_here(struct forward *f, struct conn *v)
 	}
 	if (!forward_fill_from(f, v))
 		forward_break(f->conn);
-	else if (sync_is_on(v->worker))
+	else if (sync_may_hold(v->worker))
 		sync_answer(f);
 	else
 		forward_answered(f);
@@ -382,5 +392,5 @@ on_silence(struct pending_call *call)
 		forward_retry_later(f, OUTCOME_PEER_SILENT);
 }
 
-static const struct pending_call_kind call_kind = {
+const struct pending_call_kind forward_call_kind = {
     .blocked = on_remainder, .reply = on_reply, .fail = on_failure, .silent = on_silence};

@@ -12,6 +12,7 @@
 #include "server/forward/flush_gate.h"
 #include "server/forward/flush_news.h"
 #include "server/forward/forward.h"
+#include "server/forward/shared_read.h"
 #include "server/link/cluster.h"
 
 struct flush_due;
@@ -68,6 +69,11 @@ struct forward_worker {
 	uint64_t sync_since;
 	bool sync_ran_write; /* since sync_mark, even if the command changed nothing */
 
+	/* The mg that is winning (sync_win_begin), and its request if a client has sent it here. */
+	bool is_winning;
+	struct forward *winner;
+	bool has_won; /* an inner connection has a reply with W, which is not held yet */
+
 	/* The last flush that worker 0 has passed on to the peers (flush_news.c). */
 	struct flush_news passed_on;
 
@@ -83,6 +89,8 @@ struct forward_worker {
 	const struct forward_name *named[TOPOLOGY_NODES_MAX];
 	uint64_t
 	    down[TOPOLOGY_NODES_MAX + 1]; /* the last one: since when nobody has owned some key */
+
+	struct shared_reads shared;
 };
 
 /* The inner connection of W for a protocol. NULL where memory is out. */

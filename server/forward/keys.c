@@ -396,6 +396,7 @@ key_again(struct keys_request *r, unsigned index, struct segment *slot, struct k
 	one->head.deadline = r->head.deadline;
 	one->head.round = r->head.round;
 	one->head.refusals = r->head.refusals;
+	one->head.reads_primary = r->head.reads_primary;
 	one->head.late = r->head.late;
 	one->head.follows_write = r->head.follows_write;
 	one->head.declined = r->head.declined;

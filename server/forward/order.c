@@ -210,6 +210,25 @@ order_recall_reads(struct forward *write)
 }
 
 void
+order_repeat_read(struct forward *read)
+{
+	struct forward_list woken = TAILQ_HEAD_INITIALIZER(woken);
+	struct forward *l = LIST_FIRST(&read->conn->forwards);
+
+	ASSERT(read->reads && read->state == FORWARD_ASKED);
+	for (; l != LIST_NEXT(read, entry); l = LIST_NEXT(l, entry)) {
+		l->pipeline |= ORDER_HAS_DEFERRED;
+		if (!l->reads || l->state != FORWARD_ASKED || l->partial || !share_a_key(read, l))
+			continue;
+		forward_withdraw(l);
+		forward_rewind(l);
+		l->state = FORWARD_DEFERRED;
+		TAILQ_INSERT_HEAD(&woken, l, retry);
+	}
+	TAILQ_CONCAT(&read->conn->worker->cluster->forward->woken, &woken, retry);
+}
+
+void
 order_fail_overtaken(struct forward *write)
 {
 	for (struct forward *e = LIST_NEXT(write, entry); e != NULL; e = LIST_NEXT(e, entry))

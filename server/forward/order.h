@@ -60,6 +60,10 @@ bool order_allows_retry(struct forward *f);
  * key would not see WRITE: takes them back, to be sent again after WRITE. */
 void order_recall_reads(struct forward *write);
 
+/* Sends READ, which is ASKED, again at the end of this turn, and behind it the later reads of its
+ * keys, which could otherwise return older values. */
+void order_repeat_read(struct forward *read);
+
 /* WRITE may have been executed. Fails earlier writes of its key, whose retry would undo it. */
 void order_fail_overtaken(struct forward *write);
 

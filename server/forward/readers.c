@@ -313,11 +313,12 @@ int
 reader_again(struct forward *f, struct store_key *key)
 {
 	struct worker *w = f->conn->worker;
-	int owner = route(w, key, true), reader;
+	const bool any = !f->reads_primary && !conn_is_tracked(f->conn);
+	int owner = route(w, key, any), reader;
 
 	ASSERT(f->reads && f->state == FORWARD_IDLE);
-	if (owner == ROUTE_LOCAL || (is_there(w, (unsigned)owner) && !f->declined) ||
-	    route_is_paused(w, key))
+	if (owner == ROUTE_LOCAL || f->reads_primary ||
+	    (is_there(w, (unsigned)owner) && !f->declined) || route_is_paused(w, key))
 		return owner;
 	f->declined = false;
 	if (awaits_write(LIST_NEXT(f, entry), owner)) {

@@ -37,6 +37,7 @@ forward_alloc(struct conn *c, const struct forward_ops *ops, size_t fixed, size_
 	f->capacity = capacity;
 	f->begun = c->worker->tally.begun;
 	f->resendable = true;
+	f->reads_primary = c->reads_primary;
 	PROBE_FIRE(2, forward_begin, f, c->fd);
 	return f;
 }
@@ -108,6 +109,8 @@ forward_new(struct conn *c, const struct forward_ops *ops, size_t fixed, size_t 
 void
 forward_withdraw(struct forward *f)
 {
+	if (unlikely(f->shared != NULL))
+		shared_read_leave(f);
 	if (f->state == FORWARD_ASKED)
 		link_cancel(&f->call);
 	else if (f->state == FORWARD_AWAITS_RETRY)

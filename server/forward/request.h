@@ -40,6 +40,9 @@
 /* A flag of STREAM_END frames. origin.h has those of COMMAND and STREAM_BEGIN. */
 enum { FORWARD_FLAG_ABORT = 2 };
 
+/* A flag of COMMAND and KEYS frames: conn.reads_primary. Older releases ignore it. */
+enum { FORWARD_FLAG_PRIMARY = 2 };
+
 /* Two bits of the flags of COMMAND and KEYS frames are an enum reader_right: what a node that does
  * not own the keys may answer reads from. */
 #define FORWARD_RIGHT_SHIFT 2u
@@ -59,6 +62,7 @@ enum { FORWARD_FORBIDDEN = 64 };
 struct forward;
 struct forward_name;
 struct forward_worker;
+struct shared_read;
 struct sync_hold;
 struct warming;
 
@@ -99,7 +103,7 @@ struct forward {
 	struct conn *conn;
 	struct pending_call call;
 	LIST_ENTRY(forward) entry;  /* in conn->forwards */
-	TAILQ_ENTRY(forward) retry; /* in the worker's list RETRIES or WOKEN */
+	TAILQ_ENTRY(forward) retry; /* in the worker's list RETRIES or WOKEN, or follows SHARED */
 	TAILQ_ENTRY(forward) delay; /* in the worker's list DELAYING */
 	size_t capacity;            /* of the buffer that begins here */
 	uint64_t begun;             /* when the client's bytes were found, in ticks (latency.h) */
@@ -133,8 +137,9 @@ struct forward {
 
 	struct reply_to reply_to; /* for an outcome in place of the answer */
 
-	struct sync_hold *sync;  /* its reply waits for replicas (sync.h); NULL otherwise */
-	struct warming *warming; /* it has asked the old pool (warming.h); NULL otherwise */
+	struct sync_hold *sync;     /* its reply waits for replicas (sync.h); NULL otherwise */
+	struct warming *warming;    /* it has asked the old pool (warming.h); NULL otherwise */
+	struct shared_read *shared; /* it leads or follows (shared_read.h); NULL otherwise */
 
 	/* See order.h. */
 	struct forward *blocker;
@@ -145,6 +150,7 @@ struct forward {
 
 	bool begins_alone;  /* OPS->AGAIN is called when the earlier requests of CONN have ended */
 	bool reads;         /* it changes nothing */
+	bool reads_primary; /* conn.reads_primary when the client sent it */
 	bool follows_write; /* it is pipelined behind a write, which replicas may still lack */
 	bool declined;      /* it reads, and the owner of the key has just refused it */
 	bool late;          /* it reads, and its deadline has passed once: it has a last try */
@@ -213,8 +219,11 @@ void forward_reply(struct forward *f, struct slice body, bool last);
 void forward_ask(struct forward *f);
 
 /* For forward_ops.send: sends FRAME, of which type, flags, credit and body are set, to L as the question that F
- * waits for. False where L takes none: F fails at the end of this turn. */
+ * waits for. False if nothing was sent: F shares another request, or fails at the end of this turn. */
 bool forward_call(struct forward *f, struct link *l, const struct frame *frame);
+
+/* Handles the reply to forward_call. */
+extern const struct pending_call_kind forward_call_kind;
 
 /* F is sent again at the next tick. If it is still in this state at its deadline, it fails with ERROR. */
 void forward_retry_later(struct forward *f, enum outcome_kind error);

@@ -144,7 +144,7 @@ static unsigned
 dispatch_gets(struct conn *c, struct store_key *keys, unsigned n, const struct key_plan *how)
 {
 	const unsigned own = how->runs != NULL ? answer_own(c, keys, n, how) : 0;
-	const bool reads = keys_only_read(how->op);
+	const bool reads = keys_only_read(how->op) && !command_reads_primary(c);
 	int nodes[WORKER_BATCH];
 
 	if (own == n || (own > 0 && conn_full(c)))
@@ -158,6 +158,14 @@ dispatch_gets(struct conn *c, struct store_key *keys, unsigned n, const struct k
 }
 
 /* ---------------------------------------------------------------- the table */
+
+static bool
+node_answers(struct worker *w, unsigned node)
+{
+	const struct link *l = link_to(w, node);
+
+	return l != NULL && link_answers(l);
+}
 
 static bool
 lacks_replicas(struct worker *w, const struct store_key *key)
@@ -178,6 +186,7 @@ const struct command_routes forward_routes = {
     .prepare = route_prepare,
     .primary = route,
     .reader = other_reader,
+    .answers = node_answers,
     .is_marked = route_is_marked,
     .forward = forward_request,
     .forward_value = relay_begin,
@@ -188,5 +197,7 @@ const struct command_routes forward_routes = {
     .lacks_replicas = lacks_replicas,
     .refused_silently = refused_silently,
     .execute_replicated = sync_execute,
+    .win_begin = sync_win_begin,
+    .win_end = sync_win_end,
     .share = &forward_share_ops,
 };

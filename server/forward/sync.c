@@ -21,6 +21,7 @@ struct sync_hold {
 	uint64_t position; /* of the log: see commit_position */
 	uint64_t begun;    /* as link_now */
 	bool is_flush;     /* it waits for no replica, and needs no lease */
+	bool is_win;       /* the reply leaves even if the wait fails */
 	bool awaits_note;  /* POSITION is not known yet: see flush_is_noted */
 	bool hopeless;     /* the key has moved, or the cluster has too few nodes */
 
@@ -92,11 +93,14 @@ hold_new(struct worker *w, size_t head_len)
 {
 	struct replicate_worker *r = w->cluster->replicate;
 	struct forward_worker *fw = w->cluster->forward;
-	const unsigned need = replicas_needed(w);
+	const bool is_win = fw->has_won;
+	const unsigned need = is_win ? 1 : replicas_needed(w);
 	struct sync_hold *h = calloc(1, sizeof(*h) + head_len);
 
-	ASSERT(worker_is_own(w) && sync_is_on(w));
-	counter_add(w, sync_writes, 1);
+	ASSERT(worker_is_own(w) && sync_may_hold(w));
+	fw->has_won = false;
+	counter_add(w, sync_writes, !is_win);
+	counter_add(w, win_waits, is_win);
 	if (h == NULL) {
 		counter_add(w, sync_failures, 1);
 		return NULL;
@@ -105,6 +109,7 @@ hold_new(struct worker *w, size_t head_len)
 	h->position = commit_position(w);
 	h->begun = link_now(w);
 	h->hopeless = need > replicate_copies(r);
+	h->is_win = is_win;
 	h->head_len = head_len;
 	outq_init(&h->out);
 	TAILQ_INSERT_TAIL(&fw->syncing, h, entry);
@@ -243,6 +248,41 @@ sync_execute(struct conn *c, const struct command_call *call, unsigned replicas)
 		(void)outq_end_group(&c->out, &c->worker->source);
 	if (f != NULL)
 		sync_answer(f);
+}
+
+/* With --sync-replicas the reply is held already, unless a client's mg counts as a read. */
+void
+sync_win_begin(struct conn *c, const struct command *cmd)
+{
+	struct worker *w = c->worker;
+	struct forward_worker *fw = w->cluster->forward;
+
+	ASSERT(!fw->is_winning);
+	if (replicate_copies(w->cluster->replicate) == 0 ||
+	    (sync_is_on(w) && (c->inner || !command_only_reads(cmd))))
+		return;
+	sync_mark(w);
+	fw->winner = sync_begin(c, cmd);
+	fw->is_winning = c->inner || fw->winner != NULL;
+}
+
+void
+sync_win_end(struct conn *c, const struct store_key *key)
+{
+	struct worker *w = c->worker;
+	struct forward_worker *fw = w->cluster->forward;
+
+	if (!fw->is_winning)
+		return;
+	fw->is_winning = false;
+	fw->has_won = has_written(w) && replicate_can_confirm(w->cluster->replicate, key);
+	counter_add(w, win_unconfirmed, has_written(w) && !fw->has_won);
+	if (c->inner)
+		return;
+	if (fw->has_won)
+		sync_answer(fw->winner);
+	else
+		succeed(fw->winner);
 }
 
 static void
@@ -400,6 +440,10 @@ finish(struct worker *w, struct sync_hold *h, enum outcome_kind result)
 	struct forward *f = h->forward;
 	struct write_waiter *waiter = h->waiter;
 
+	if (h->is_win && result != OUTCOME_OK) {
+		counter_add(w, win_unconfirmed, 1);
+		result = OUTCOME_OK;
+	}
 	if (result == OUTCOME_NOT_SYNCED)
 		(void)add_relaxed(&w->server->commits.timeouts, 1);
 	else if (result != OUTCOME_OK)
@@ -437,7 +481,8 @@ check(struct worker *w, struct sync_hold *h)
 {
 	struct cluster_worker *cw = w->cluster;
 	const uint64_t waited = link_now(w) - h->begun;
-	const bool overdue = waited >= replicate_hold_limit(w);
+	const bool overdue =
+	    waited >= (h->is_win ? w->server->settings->peer_timeout / 4 : replicate_hold_limit(w));
 
 	if (!h->hopeless && !is_on_disk(w, h)) {
 		if (overdue)
@@ -451,7 +496,7 @@ check(struct worker *w, struct sync_hold *h)
 		finish(w, h, replication_result(cw->replicate, &h->wait));
 	else if (h->hopeless || overdue)
 		finish(w, h, OUTCOME_NOT_REPLICATED);
-	else
+	else if (!h->is_win)
 		replicate_note_waiting(w, waited);
 }
 

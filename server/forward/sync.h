@@ -7,6 +7,10 @@
  * set aside. If the replicas do not acknowledge within three quarters of --peer-timeout, an error
  * replaces the reply. The write is not undone.
  *
+ * Without these options, only a reply of mg with the win flag waits, for one replica and at most a
+ * quarter of --peer-timeout. It is never replaced by an error, which would leave the key without a
+ * winner.
+ *
  * A write that changed nothing waits only for the log. All functions are for the worker that
  * executes the write.
  */
@@ -21,6 +25,7 @@
 #include "proto/command.h"
 #include "server/command/command.h"
 #include "server/core/worker.h"
+#include "server/forward/impl.h"
 
 struct forward;
 struct link;
@@ -31,6 +36,17 @@ sync_is_on(const struct worker *w)
 {
 	return unlikely(w->holds_writes);
 }
+
+/* Whether the reply of an inner connection must go to sync_answer or sync_defer. */
+static inline bool
+sync_may_hold(const struct worker *w)
+{
+	return sync_is_on(w) || unlikely(w->cluster->forward->has_won);
+}
+
+/* command_routes.win_begin and win_end. */
+void sync_win_begin(struct conn *c, const struct command *cmd);
+void sync_win_end(struct conn *c, const struct store_key *key);
 
 /* Notes the position in the backlog, before a command is executed. */
 void sync_mark(struct worker *w);

@@ -105,6 +105,19 @@ take_conditions(struct rest_request *wish, struct evhttp_request *request)
 					     : NULL;
 }
 
+/* Takes the header that chooses who answers a read. Returns what is wrong with it, or NULL. */
+static const char *
+take_reader(struct rest_request *wish, struct evhttp_request *request)
+{
+	const char *from =
+	    evhttp_find_header(evhttp_request_get_input_headers(request), "Ringcache-Read-From");
+
+	wish->reads_primary = from != NULL && strcmp(from, "primary") == 0;
+	if (from == NULL || wish->reads_primary || strcmp(from, "any") == 0)
+		return NULL;
+	return "Ringcache-Read-From must be primary or any";
+}
+
 /* Returns TTL as an exptime. The protocol's last point in time is in January 2038; a cache may
  * drop an item early, so a longer TTL ends there. */
 static int32_t
@@ -168,8 +181,9 @@ take_request(struct rest_request *wish, struct evhttp_request *request, const ch
 	const char *wrong;
 
 	*wish = (struct rest_request){.op = items_command(request)};
-	if ((wrong = take_key(wish, key)) != NULL || wish->op == OP_REST_GET ||
-	    (wrong = take_conditions(wish, request)) != NULL || wish->op != OP_REST_PUT)
+	if ((wrong = take_key(wish, key)) != NULL || (wrong = take_reader(wish, request)) != NULL ||
+	    wish->op == OP_REST_GET || (wrong = take_conditions(wish, request)) != NULL ||
+	    wish->op != OP_REST_PUT)
 		return wrong;
 	wish->size = (uint32_t)evbuffer_get_length(evhttp_request_get_input_buffer(request));
 	if ((wrong = take_query(wish, request)) == NULL &&

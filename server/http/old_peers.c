@@ -6,6 +6,7 @@
 
 #include "base/number.h"
 #include "proto/base64.h"
+#include "proto/meta.h"
 
 void
 old_peer_ask(struct evbuffer *question, const struct rest_request *r, struct evbuffer *value)
@@ -20,6 +21,8 @@ old_peer_ask(struct evbuffer *question, const struct rest_request *r, struct evb
 	if (r->op == OP_REST_PUT)
 		(void)evbuffer_add_printf(question, " %" PRIu32 " c F%" PRIu32 " T%" PRId32 " M%c",
 		    r->size, r->flags, r->exptime, "SER"[r->condition]);
+	if (r->reads_primary)
+		(void)evbuffer_add_printf(question, " %s", META_PRIMARY);
 	if (r->version > 0)
 		(void)evbuffer_add_printf(question, " C%" PRIu64, r->version);
 	(void)evbuffer_add_printf(

@@ -153,6 +153,17 @@ link_resume(struct pending_call *call, uint16_t credit)
 	return true;
 }
 
+void
+link_call_move(struct pending_call *from, struct pending_call *to)
+{
+	ASSERT(from->link != NULL && to->link == NULL);
+	*to = *from;
+	TAILQ_INSERT_BEFORE(from, to, entry);
+	TAILQ_REMOVE(list_of(from), from, entry);
+	*place_of(to->link, to->id) = to;
+	from->link = NULL;
+}
+
 /* Tells the other node to free what it has left of the reply to ID. */
 static void
 refuse_remainder(struct link *l, uint64_t id)

@@ -326,7 +326,7 @@ link_adopt(struct worker *w, struct link_start *start)
 
 /* ---------------------------------------------------------------- a connection goes */
 
-/* How many bytes of L's output the kernel has taken at most from C, whose connection has ended. */
+/* How many bytes of L's output the kernel has taken at most from C, its connection. */
 static uint64_t
 taken_of(const struct link *l, const struct conn *c)
 {
@@ -335,6 +335,12 @@ taken_of(const struct link *l, const struct conn *c)
 	if (c->out.broken || (driver->sending != NULL && driver->sending(c)))
 		return l->written;
 	return l->written - outq_bytes(&c->out);
+}
+
+bool
+link_call_is_unsent(const struct pending_call *call)
+{
+	return link_up(call->link) && call->position >= taken_of(call->link, call->link->conn);
 }
 
 void

@@ -223,6 +223,12 @@ uint64_t link_expect(struct link *l, struct pending_call *call);
  * stays blocked. */
 bool link_resume(struct pending_call *call, uint16_t credit);
 
+/* Whether no byte of the request of CALL, which is pending, can have left this process. */
+bool link_call_is_unsent(const struct pending_call *call);
+
+/* TO, which is not pending, takes the place of the pending call FROM. */
+void link_call_move(struct pending_call *from, struct pending_call *to);
+
 /* Ends CALL without a word to its kind; a reply is dropped when it comes. Harmless where CALL is not pending. */
 void link_cancel(struct pending_call *call);
 

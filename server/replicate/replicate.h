@@ -331,6 +331,9 @@ bool replicate_wrote_alone(const struct replicate *r);
 void replicate_track_writer(struct replicate_worker *w, uint32_t writer);
 uint32_t replicate_tracked_writer(const struct replicate_worker *w);
 
+/* Whether the next primary of KEY is connected and in sync, so that a wait could succeed soon. */
+bool replicate_can_confirm(struct replicate_worker *w, const struct store_key *key);
+
 /* Returns the position in the backlog behind all changes that W has made so far. */
 uint64_t replicate_position(const struct replicate_worker *w);
 

@@ -89,6 +89,25 @@ replicas_of_entry(struct replicate_worker *w, struct backlog_entry *e, uint64_t 
 	return n;
 }
 
+bool
+replicate_can_confirm(struct replicate_worker *w, const struct store_key *key)
+{
+	uint16_t holders[HOLDERS_MAX];
+	struct serve_copy copies[HOLDERS_MAX];
+	const unsigned n = replicate_holders(w, key, holders);
+	unsigned count = 0;
+
+	for (unsigned i = 0; i < n; i++) {
+		const struct replica_session *session = w->outgoing[holders[i]];
+
+		if (holders[i] != w->placement.self && placement_is_eligible(w, holders[i]))
+			copies[count++] =
+			    (struct serve_copy){.has = session != NULL && is_in_sync(session),
+				.last = w->placement.last != NULL && w->placement.last[holders[i]]};
+	}
+	return serve_copies(copies, count) > 0;
+}
+
 /* The position that all peers have acknowledged. If one is not connected, only what was released counts. */
 static uint64_t
 acked_by_all(const struct replicate_worker *w)

@@ -60,6 +60,7 @@ resp_session_clear(struct conn *c)
 	(void)resp_session_set(c, &c->session->name, SLICE_LITERAL(""));
 	store_relaxed(&c->session->no_evict, false);
 	resp_set_no_touch(c, false);
+	c->reads_primary = false;
 	c->session->mutes = 0;
 	resp_multi_clear(c);
 }

@@ -102,6 +102,13 @@ resp_exec_no_effect(const struct resp_call *call)
 }
 
 void
+resp_exec_read_from(const struct resp_call *call)
+{
+	call->conn->reads_primary = call->cmd->op == OP_RESP_READWRITE;
+	resp_ok(call->conn);
+}
+
+void
 resp_exec_cluster(const struct resp_call *call)
 {
 	resp_error(call->conn, "ERR This instance has cluster support disabled");

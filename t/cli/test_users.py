@@ -79,6 +79,7 @@ TEXT = {
     "REFRESH_CERTS": [("refresh_certs", "administer")],
     "EXTSTORE": [("extstore item_size 1", "")],  # an error for everybody
     "CONFIG_GET": [("config get cluster", "")],
+    "READ_FROM": [("read_from any", "")],
     "WAIT": [("wait 0 1", "")],
     "BACKUP": [("backup", "dump read"), ("backup done", "dump read")],
     "DEBUGTIME": [("debugtime 0", "administer")],

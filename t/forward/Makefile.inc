@@ -10,7 +10,7 @@ UNIT += \
 	t/forward/test_order \
 	t/forward/test_readers
 endif
-CRITERION_UNIT += t/forward/test_gets t/forward/test_locked
+CRITERION_UNIT += t/forward/test_gets t/forward/test_locked t/forward/test_shared
 
 # These scripts run real clusters.
 SCRIPT_TESTS += \
@@ -24,5 +24,6 @@ SCRIPT_TESTS += \
 	t/forward/reads.py \
 	t/forward/short_tokens.py \
 	t/forward/stall.py \
+	t/forward/stampede.py \
 	t/forward/unread.py
 THREAD_TESTS += t/forward/graceful.py

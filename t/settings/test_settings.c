@@ -455,6 +455,7 @@ test_stats(void **state)
 	    "data_dir NULL\nsync second\njournal all\n"
 	    "peers NULL\njoin NULL\nsidecar no\nnode NULL\nzone NULL\nsecret NULL\nwatch_secret no\npeer_tls off\npeer_ca NULL\npeer_names NULL\n"
 	    "cluster_id NULL\nring native\nring_points 0\nhash_tags no\nreplicas 1\nread_replicas no\n"
+	    "share_reads yes\n"
 	    "hot_keys no\nhot_keys_rate 1000\nhot_keys_memory 16777216\n"
 	    "min_replicas 0\nsync_replicas 0\nreplication_backlog 67108864\nrefill_rate 0\npeer_timeout 1000\nfailover_wait 2000\nfailover auto\n"
 	    "witness no\nminority readonly\nstate_dir NULL\nauthority NULL\nauthority_ca NULL\nauthority_cert NULL\nauthority_key NULL\n"

@@ -21,10 +21,10 @@ RESP(INFO, "info", SERVER, -1, 0, 0, 0, CMD_STATS, NOTHING, OTHER, info,
     "[section ...]", "Returns statistics of this node, and the number of keys on all nodes.")
 RESP(LASTSAVE, "lastsave", SERVER, 1, 0, 0, 0, RESP_FAST, NOTHING, OTHER, lastsave,
     "", "Returns the Unix time of this node's last snapshot, or of its start.")
-RESP(READONLY, "readonly", CONNECTION, 1, 0, 0, 0, RESP_FAST, NOTHING, OTHER, no_effect,
-    "", "Has no effect.")
-RESP(READWRITE, "readwrite", CONNECTION, 1, 0, 0, 0, RESP_FAST, NOTHING, OTHER, no_effect,
-    "", "Has no effect.")
+RESP(READONLY, "readonly", CONNECTION, 1, 0, 0, 0, RESP_FAST, NOTHING, OTHER, read_from,
+    "", "Lets replicas answer the connection's reads where the node allows that. This is the default.")
+RESP(READWRITE, "readwrite", CONNECTION, 1, 0, 0, 0, RESP_FAST, NOTHING, OTHER, read_from,
+    "", "Sends all reads of the connection to the key's primary.")
 RESP(ROLE, "role", SERVER, 1, 0, 0, 0, RESP_FAST, NOTHING, OTHER, role,
     "", "Returns the role master, because every node accepts writes.")
 RESP(TIME, "time", SERVER, 1, 0, 0, 0, RESP_FAST, NOTHING, OTHER, time,

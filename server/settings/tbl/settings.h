@@ -368,6 +368,8 @@ SETTING(hot_keys_rate, U32, OWN, ACTS, 0, "hot-keys-rate", 1000, 1, 1000000, "re
     "hot_keys_rate", NULL, "with --hot-keys, cache a key at this many forwarded reads per second")
 SETTING(hot_keys_memory, SIZE, OWN, ACTS, 0, "hot-keys-memory", 16 << 20, 1 * MIB, 65536 * MIB,
     "megabytes", "hot_keys_memory", NULL, "memory for --hot-keys, in addition to -m")
+SETTING(share_reads, BOOL, OWN, ACTS, 0, "share-reads", true, 0, 0, "", "share_reads", NULL,
+    "let identical concurrent reads share one forwarded request; they are never stale")
 SETTING(min_replicas, U32, OWN, ACTS, 0, "min-replicas", 0, 0, 8, "replicas", "min_replicas", NULL,
     "reject writes while fewer than this number of replicas are available")
 SETTING(sync_replicas, U32, OWN, ACTS, 0, "sync-replicas", 0, 0, 8, "replicas", "sync_replicas",
