@@ -11,6 +11,7 @@ ringctl_ringctl_SOURCES += \
 	ringctl/commands/failover.c \
 	ringctl/commands/give.c \
 	ringctl/commands/health.c \
+	ringctl/commands/holders.c ringctl/commands/holders.h \
 	ringctl/commands/hotkeys.c \
 	ringctl/commands/import.c \
 	ringctl/commands/jobs.c \

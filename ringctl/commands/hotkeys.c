@@ -3,8 +3,10 @@
  * Each node tells of the commands that it executes itself: what a client asked another node for counts at the owner of the key, or with
  * --read-replicas at a node that has a copy. So what the nodes say of a key is added up. Copies are no items of their own. */
 #include <stdio.h>
+#include <string.h>
 
 #include "base/number.h"
+#include "ringctl/commands/holders.h"
 #include "ringctl/key_text.h"
 #include "ringctl/ringctl.h"
 
@@ -28,6 +30,21 @@ find_key(json_t *keys, const char *key)
 	return json_array_append_new(keys, one) == 0 ? one : NULL;
 }
 
+/* A primary counts all holders of a key, and NAMES has the first few, separated by commas. */
+static void
+add_holders(json_t *one, const char *count, const char *names)
+{
+	json_t *list;
+
+	if (names == NULL)
+		return;
+	list = json_array();
+	for (size_t len; (len = strcspn(names, ",")) > 0; names += len + (names[len] == ','))
+		(void)json_array_append_new(list, json_stringn(names, len));
+	(void)json_object_set_new(one, "holders", json_integer(figure_number(count)));
+	(void)json_object_set_new(one, "cached_on", list);
+}
+
 /* Adds what the answer I says to KEYS, which has an object for each key. */
 static void
 add_node(json_t *keys, const struct answers *all, unsigned i)
@@ -44,6 +61,7 @@ add_node(json_t *keys, const struct answers *all, unsigned i)
 			(void)json_object_set_new(one, names[j],
 			    json_integer(number_in(one, names[j]) +
 				figure_number(answers_figure(all, i, rank, names[j]))));
+		add_holders(one, answers_figure(all, i, rank, "holders"), answers_figure(all, i, rank, "held_by"));
 		if (all->t != NULL)
 			(void)json_array_append_new(
 			    json_object_get(one, "nodes"), answers_name(all, i));
@@ -54,7 +72,7 @@ json_t *
 run_hotkeys(const struct options *o, const struct arguments *a, enum status *status)
 {
 	struct answers all = {.o = o, .group = "hotkeys", .figure = "key_rate"};
-	json_t *keys = json_array(), *one;
+	json_t *keys = json_array(), *one, *near;
 	long long rate = 0;
 	size_t j;
 
@@ -74,7 +92,8 @@ run_hotkeys(const struct options *o, const struct arguments *a, enum status *sta
 
 		(void)json_object_set_new(one, "share", json_real(share < 1 ? share : 1));
 	}
-	return json_pack("{s:I, s:o, s:o}", "rate", (json_int_t)rate, "keys", keys, "not_asked",
+	near = holders_ask(&all);
+	return json_pack("{s:I, s:o, s:o, s:o}", "rate", (json_int_t)rate, "keys", keys, "near_caches", near, "not_asked",
 	    answers_forget(&all));
 }
 
@@ -82,6 +101,8 @@ static void
 print_hotkey(json_t *one)
 {
 	json_t *nodes = json_object_get(one, "nodes"), *node;
+	json_t *holders = json_object_get(one, "cached_on");
+	const long long unnamed = number_in(one, "holders") - (long long)json_array_size(holders);
 	size_t i;
 
 	(void)printf("%-40s %10lld %7.2f%% %10lld %10lld %10.2f", string_in(one, "key_text"),
@@ -90,6 +111,10 @@ print_hotkey(json_t *one)
 	    (double)number_in(one, "byte_rate") / 1e6);
 	json_array_foreach(nodes, i, node)(void)
 	    printf("%s%s", i == 0 ? "  " : ",", json_string_value(node));
+	json_array_foreach(holders, i, node)(void)
+	    printf("%s%s", i == 0 ? "; cached on " : ",", json_string_value(node));
+	if (unnamed > 0)
+		(void)printf(" and %lld more", unnamed);
 	(void)putchar('\n');
 }
 
@@ -107,6 +132,7 @@ print_hotkeys(json_t *result)
 		(void)printf(
 		    "No hot keys. Only the last two seconds count, so run this under load.\n");
 	json_array_foreach(keys, i, one) print_hotkey(one);
+	holders_print(json_object_get(result, "near_caches"));
 	answers_print_missing(result);
 }
 

@@ -9,6 +9,7 @@
 
 struct holders_cursor {
 	struct stats_cursor base;
+	struct counters sum;
 	size_t next, count;
 	struct holder_facts holders[];
 };
@@ -44,11 +45,26 @@ tell_holder(struct stats_sink *sink, size_t place, const struct holder_facts *h)
 	    "misses in the holder's near cache, for all primaries");
 }
 
+static void
+tell_waits(struct stats_sink *sink, const struct counters *sum)
+{
+	const struct stats_label *label = NULL;
+
+	STAT(write_waits, COUNTER, "requests", sum->grant_write_waits,
+	    "writes that waited for holders");
+	STAT(write_wait_us, COUNTER, "microseconds", sum->grant_write_wait_us,
+	    "total time that writes waited for holders");
+	STAT(lease_timeouts, COUNTER, "times", sum->grant_lease_timeouts,
+	    "times that writes waited for the end of a silent holder's read lease");
+}
+
 static enum report_result
 holders_more(struct stats_cursor *cursor, struct stats_sink *sink)
 {
 	struct holders_cursor *h = (struct holders_cursor *)cursor;
 
+	if (h->next == 0)
+		tell_waits(sink, &h->sum);
 	for (unsigned n = 0; n < HOLDERS_AT_ONCE && h->next < h->count; n++, h->next++)
 		tell_holder(sink, h->next + 1, &h->holders[h->next]);
 	return h->next < h->count ? REPORT_MORE : REPORT_DONE;
@@ -65,6 +81,7 @@ grant_stats_holders(struct conn *c)
 	if (h == NULL)
 		return NULL;
 	*h = (struct holders_cursor){.base = {holders_more, stats_cursor_free}};
+	counters_sum(c->worker->server, &h->sum);
 	lock_take(&node->lock);
 	for (s = LIST_FIRST(&node->sessions); s != NULL && h->count < room;
 	     s = LIST_NEXT(s, of_node)) {

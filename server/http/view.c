@@ -259,7 +259,7 @@ gather(struct http_site *site, const char *const *groups, size_t count)
 
 /* ---------------------------------------------------------------- activity of all nodes */
 
-static const char *const activity_groups[] = {"hotkeys", "latency", "misses", "slow"};
+static const char *const activity_groups[] = {"hotkeys", "latency", "misses", "slow", "holders"};
 
 #define ACTIVITY_GROUPS (sizeof(activity_groups) / sizeof(activity_groups[0]))
 
@@ -286,7 +286,7 @@ has_number(const struct line *line)
 		whole.len = (size_t)(dot - whole.ptr);
 		fraction = slice_of(dot + 1, line->value.len - whole.len - 1);
 	}
-	return !has_suffix(line->name, ":key") && !has_suffix(line->name, ":node") &&
+	return !has_suffix(line->name, ":key") && !has_suffix(line->name, ":node") && !has_suffix(line->name, ":name") && !has_suffix(line->name, ":held_by") &&
 	    !is_text(&(struct line){line->name, whole}) &&
 	    !is_text(&(struct line){line->name, fraction});
 }

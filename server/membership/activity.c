@@ -1,8 +1,8 @@
 /* server/membership/activity.c: see activity.h.
  *
  * Each group is a separate FRAME_STATS request, the same that ringctl sends, so nodes of 0.2.0
- * answer too. They do not know "latency" and send their general statistics instead, which have no
- * label and are dropped. */
+ * answer too. They do not know "latency" and "holders", and send their general statistics
+ * instead, which are dropped. */
 #include "server/membership/activity.h"
 
 #include <stdio.h>
@@ -23,9 +23,9 @@
 /* Hot keys and slow requests that are reported per node. */
 #define RANKS_MAX 20u
 
-enum group { GROUP_HOTKEYS, GROUP_LATENCY, GROUP_MISSES, GROUP_SLOW, GROUPS };
+enum group { GROUP_HOTKEYS, GROUP_LATENCY, GROUP_MISSES, GROUP_SLOW, GROUP_HOLDERS, GROUPS };
 
-static const char *const group_names[GROUPS] = {"hotkeys", "latency", "misses", "slow"};
+static const char *const group_names[GROUPS] = {"hotkeys", "latency", "misses", "slow", "holders"};
 
 /* One group of one node, as lines "[<label>:]<name> <value>\n". */
 struct answer {
@@ -129,6 +129,8 @@ is_wanted(enum group group, struct slice name)
 	const char *colon = memchr(name.ptr, ':', name.len);
 	uint64_t rank;
 
+	if (group == GROUP_HOLDERS)
+		return colon != NULL || slice_is(name, "lease_timeouts") || slice_take_prefix(&name, "write_wait");
 	if (colon == NULL)
 		return group != GROUP_LATENCY;
 	/* The labelled lines of "misses" are key prefixes. */

@@ -496,6 +496,7 @@ Test(grant, a_drop_ends_the_hold)
 {
 	ask(text[0], "stats holders;");
 	HEAR(text[0],
+	    "STAT write_waits 0\r\nSTAT write_wait_us 0\r\nSTAT lease_timeouts 0\r\n"
 	    "STAT 1:name b\r\nSTAT 1:kind node\r\nSTAT 1:keys 1\r\nSTAT 1:hits 7\r\n"
 	    "STAT 1:misses 3\r\nEND\r\n");
 	post((struct near_message){.kind = NEAR_DROP, .key = slice_of_string(key)});

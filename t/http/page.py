@@ -239,6 +239,25 @@ def check_persistence(page):
         page.keep("persistence")
 
 
+def check_near_caches(page):
+    """Only the nodes that forward the key read it, as with a sidecar's clients."""
+    assert page.run("return document.querySelector('#near').hidden")
+    with testlib.Cluster(3, ["--failover=auto", "--hot-keys", "--hot-keys-rate=1", "-t", "1", "--http=127.0.0.1:0"]) as cluster:
+        key = next(key for key in (b"<i>%d" % i for i in range(100)) if cluster.holders(key)[0] != "n0")
+        page.open("http://127.0.0.1:%d/" % web.http_port(cluster.nodes[0]))
+        with cluster.nodes[0].connect() as c:
+            def under_load(condition):
+                testlib.wait_for(lambda: c.ask(b"get %s\r\n" % key * 100 + b"mn\r\n", b"MN\r\n") and condition(), "the near caches")
+
+            assert c.set(key, b"old") == b"STORED\r\n"
+            under_load(lambda: page.rows("#cached") == [[key.decode(), "1: n0"]])
+            under_load(lambda: [row[:3] for row in page.rows("#holders") if row[3] != "0"] == [["n0", "node", "1"]])
+            assert "invalidation: 0," in page.text("#waits")
+            assert c.set(key, b"new") == b"STORED\r\n"
+            under_load(lambda: "invalidation: 1," in page.text("#waits"))
+        page.keep("near-caches")
+
+
 def check_crowd(page):
     """A hundred nodes with the longest names that there are, and names with markup; some are down."""
     page.run(DISGUISE, """
@@ -360,6 +379,7 @@ def main():
         timed(check_users, page)
         timed(check_sub_path, page)
         timed(check_persistence, page)
+        timed(check_near_caches, page)
 
 
 if __name__ == "__main__":
