@@ -251,6 +251,13 @@ command_is_too_large(const struct command *cmd, const struct parse_limits *limit
 /* Whether CMD changes no item. An mg may, but does so only where its flags ask for it. */
 bool command_only_reads(const struct command *cmd);
 
+/* Whether CMD is an mg that changes nothing unless it wins. */
+static inline bool
+command_only_wins(const struct command *cmd)
+{
+	return cmd->op == OP_MG && !(cmd->meta.flags & META_FLAG('T'));
+}
+
 /* Whether the read OP may give another reply each time. */
 bool command_is_random(unsigned op);
 

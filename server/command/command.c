@@ -176,7 +176,8 @@ forward(struct conn *c, const struct command_call *call, unsigned node)
 		return;
 	else if (may_forward(c, cmd))
 		routes->forward(c, cmd->key, node, call->bytes,
-		    &(struct forward_how){command_reply_to(cmd), command_only_reads(cmd)});
+		    &(struct forward_how){
+			command_reply_to(cmd), command_only_reads(cmd), command_only_wins(cmd)});
 }
 
 /* The node for an mg that this node may answer from a replica. Only the primary can choose the

@@ -22,7 +22,8 @@ enum { ROUTE_LOCAL = -1 };
 
 struct forward_how {
 	struct reply_to reply_to;
-	bool reads; /* the command changes nothing */
+	bool reads;     /* the command changes nothing */
+	bool only_wins; /* see command_only_wins */
 };
 
 /* A share is the set of keys whose primary this node was at one moment. A backup reads it. */

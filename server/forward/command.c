@@ -107,6 +107,7 @@ forward_request(struct conn *c, struct slice key, unsigned node, struct slice by
 	}
 	f->reply_to = how->reply_to;
 	f->idempotent = f->reads = how->reads;
+	f->only_wins = how->only_wins;
 	r->origin_len = (uint32_t)origin_len;
 	r->size = (uint32_t)size;
 	r->key_len = (uint32_t)key.len;

@@ -25,6 +25,8 @@ struct sync_hold;
 TAILQ_HEAD(forward_list, forward);
 TAILQ_HEAD(remainder_list, remainder);
 
+#define LOST_WINS 256u
+
 struct forward_worker {
 	/* Routes: see route.h. */
 	struct route_cache *routes;
@@ -91,6 +93,7 @@ struct forward_worker {
 	    down[TOPOLOGY_NODES_MAX + 1]; /* the last one: since when nobody has owned some key */
 
 	struct shared_reads shared;
+	uint64_t lost_wins[LOST_WINS]; /* see is_loser in ask.c */
 };
 
 /* The inner connection of W for a protocol. NULL where memory is out. */

@@ -155,6 +155,7 @@ struct forward {
 	bool declined;      /* it reads, and the owner of the key has just refused it */
 	bool late;          /* it reads, and its deadline has passed once: it has a last try */
 	bool idempotent;    /* it may be executed twice */
+	bool only_wins;     /* see command_only_wins */
 	bool resendable;    /* all bytes to send are here */
 	bool silent;        /* no client waits for it, so it has no error */
 	bool outdated;      /* its node or its route may be of an earlier topology */

@@ -8,12 +8,14 @@ import contextlib
 import os
 import select
 import sys
+import tempfile
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "lib"))
 
 import testlib
 import voting
 import web
+from passwords import hashed
 from resp import Resp
 
 # With the long timeout, no win leaves unconfirmed on a loaded machine.
@@ -168,6 +170,30 @@ def one_winner_through_a_failover(cluster, chance):
     primary.start()
 
 
+def a_sidecar_shares_only_within_a_user():
+    """The sidecar lets anybody read, and the node does not."""
+    with contextlib.ExitStack() as stack:
+        def users(lines):
+            file = stack.enter_context(tempfile.NamedTemporaryFile("w", buffering=1))
+            file.write(lines)
+            return "--users=" + file.name
+
+        admin = "admin %s all\n" % hashed("secret")
+        cluster = stack.enter_context(testlib.Cluster(1, [users(admin + "* read probe:\n")]))
+        sidecar = stack.enter_context(testlib.Server(
+            "--sidecar", "-t", "1", "--join=" + cluster.list[0].split("=")[1], "--secret=" + cluster.secret.name, users(admin + "* read\n")))
+        testlib.wait_for(lambda: sidecar.stats("sidecar")["reachable_nodes"] == "1", "the sidecar")
+        clients = [stack.enter_context(sidecar.connect()) for _ in range(4)]
+        for c in clients[:2]:
+            assert c.set(b"login", b"admin secret") == b"STORED\r\n"
+        for _ in range(30):
+            with sidecar.standing_still():
+                for c in clients:
+                    c.send(b"get report\r\n")
+            assert [c.line() for c in clients] == [b"END\r\n"] * 2 + [b"CLIENT_ERROR not permitted\r\n"] * 2
+        assert stat(sidecar, "shared_reads") > 0
+
+
 # Without failover, the nodes keep their roles while they are paused.
 OPTIONS = {
     healthy_cluster: [*PATIENT, "--failover=off", "--http=127.0.0.1:0", "-v"],
@@ -177,3 +203,4 @@ OPTIONS = {
 
 if __name__ == "__main__":
     testlib.tell(list(OPTIONS), testlib.arguments_of(__doc__), lambda story: testlib.Cluster(3, OPTIONS[story]))
+    a_sidecar_shares_only_within_a_user()

@@ -79,14 +79,32 @@ Test(shared, sampling_finds_a_stampede_unless_the_option_is_off)
 	cr_assert(w->counters.shared_reads + w->counters.forwarded_out == 40 * CLIENTS);
 }
 
-Test(shared, a_request_that_has_left_is_not_joined)
+/* The primary executes the requests, and its replies stay there. */
+static void
+deliver_requests(void)
 {
-	tell(s[0], "mg @ v\r\n");
 	node_turn(&t->ns, 0);
 	for (unsigned round = 0; round < 100; round++)
 		for (struct wire *wire = t->ns.wires; wire < t->ns.wires + t->ns.wire_count; wire++)
 			if (wire->from == link_conn(link_to(w, 1)))
 				wire_carry(&t->ns, wire);
+}
+
+Test(shared, only_the_possible_winner_gets_an_error_if_replies_are_lost)
+{
+	tell(writer, "md @\r\n");
+	all_tell("mg @ N30\r\nmg @ N30\r\n");
+	deliver_requests();
+	link_break(link_to(w, 1), "test");
+	HEAR(s[0], "SERVER_ERROR peer b did not answer");
+	nodes_link(&t->ns, 0, 1);
+	hear_from(1, "HD Z\r\nHD Z\r\n");
+}
+
+Test(shared, a_request_that_has_left_is_not_joined)
+{
+	tell(s[0], "mg @ v\r\n");
+	deliver_requests();
 	tell(writer, "ms @ 3\r\nnew\r\n");
 	tell(s[1], "mg @ v\r\n");
 	HEAR(s[0], "VA 3\r\nold\r\n");
@@ -150,6 +168,15 @@ Test(shared, redis_clients_share_within_a_database_and_not_random_members)
 		talk_ask(s[i], "SRANDMEMBER %s", key);
 	hear_from(0, "$-1\r\n");
 	cr_assert(w->counters.shared_reads == 2 * (CLIENTS - 2));
+}
+
+Test(shared, a_tracked_read_is_not_shared)
+{
+	SAY(s[1], "CLIENT TRACKING on", "+OK\r\n");
+	for (unsigned i = 0; i < CLIENTS; i++)
+		talk_ask(s[i], "GET %s", key);
+	hear_from(0, "$3\r\nold\r\n");
+	cr_assert(w->counters.forwarded_out == 2);
 }
 
 Test(shared, a_leader_that_does_not_read_a_large_value_delays_nobody)
