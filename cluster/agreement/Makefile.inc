@@ -25,7 +25,6 @@ cluster_agreement_libagreement_a_SOURCES = \
 	cluster/agreement/voter.c cluster/agreement/voter.h \
 	cluster/agreement/wishes.c \
 	cluster/agreement/tbl/authority_has.h \
-	cluster/agreement/tbl/read_rules.h \
 	cluster/agreement/tbl/rules.h \
 	cluster/agreement/tbl/vote_messages.h
 EXTRA_DIST += cluster/agreement/README.md

@@ -14,7 +14,7 @@
  *	                   --ACK number------------->   read_grant_acknowledge, read_grant_is_settled
  *
  * Times are nanoseconds on the caller's own answer_clock. A zeroed struct is a new session.
- * The server and t/agreement/test_read_rules call the same functions (t/house/rules.py).
+ * The server and t/agreement/test_rules call the same functions (t/house/rules.py).
  */
 #ifndef CLUSTER_AGREEMENT_READ_LEASE_H
 #define CLUSTER_AGREEMENT_READ_LEASE_H

@@ -29,12 +29,14 @@ SEARCH_SOURCES = \
 	cluster/agreement/lease.c \
 	cluster/agreement/map.c \
 	cluster/agreement/proposer.c \
+	cluster/agreement/read_lease.c \
 	cluster/agreement/serve.c \
 	cluster/agreement/source.c \
 	cluster/agreement/voter.c \
 	t/agreement/search.c t/agreement/search.h \
 	t/agreement/search_agreement.c \
 	t/agreement/search_calm.c \
+	t/agreement/search_copies.c \
 	t/agreement/search_data.c \
 	t/agreement/search_item.c t/agreement/search_item.h \
 	t/agreement/search_leases.c \

@@ -328,6 +328,7 @@ search_rules(int argc, char **argv, double factor)
 	search_agreement();
 	search_data();
 	search_source();
+	search_copies();
 	if (*wanted == '\0' && !INSTRUMENTED)
 		check_rules();
 	if (surprises > 0)
