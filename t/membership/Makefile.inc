@@ -4,6 +4,7 @@ if HAVE_CMOCKA
 UNIT += \
 	t/membership/test_notice \
 	t/membership/test_publish \
+	t/membership/test_read_leases \
 	t/membership/test_replace \
 	t/membership/test_settle \
 	t/membership/test_whole
@@ -51,6 +52,8 @@ t_membership_test_whole_SOURCES = \
 	t/membership/judge_pipelines.c \
 	t/membership/scenarios.c \
 	t/membership/test_whole.c \
+	$(WHOLE_FILES)
+WHOLE_FILES = \
 	t/membership/whole.c t/membership/whole.h \
 	t/membership/whole_keepers.c \
 	t/membership/whole_process.c \
@@ -60,3 +63,6 @@ t_membership_test_whole_SOURCES = \
 	t/membership/whole_worker.c \
 	t/membership/whole_wrap.h
 t_membership_test_whole_LDFLAGS = $(AM_LDFLAGS) $(WHOLE_WRAPPED:%=-Wl,--wrap=%)
+t_membership_test_read_leases_SOURCES = t/membership/test_read_leases.c $(WHOLE_FILES)
+t_membership_test_read_leases_LDADD = $(t_membership_test_whole_LDADD)
+t_membership_test_read_leases_LDFLAGS = $(t_membership_test_whole_LDFLAGS)

@@ -28,6 +28,7 @@
 
 #define ROUNDS           UNLESS_SANITIZED(100u, 30u)
 #define STRUCTURE_ROUNDS 15u
+#define HOT_KEY_ROUNDS   10u
 #define SCENARIO_ROUNDS  UNLESS_SANITIZED(4u, 2u)
 
 /* Rounds that share a process. A failure ends the process, and the next one goes on behind it. */
@@ -45,7 +46,8 @@ enum variant {
 	REPLICAS_0,
 	REPLICAS_2,
 	N_FAILURES,
-	STRUCTURES
+	STRUCTURES,
+	HOT_KEYS
 };
 
 static const struct {
@@ -61,6 +63,7 @@ static const struct {
     [REPLICAS_2] = {"replicas-2", 25},
     [N_FAILURES] = {"n-failures", 0}, /* a stricter judge: see judge_history.h */
     [STRUCTURES] = {"structures", 0},
+    [HOT_KEYS] = {"hot-keys", 0},
 };
 
 /* What the command line asks for. The sets have a bit for each row of their table. */
@@ -183,6 +186,7 @@ run_round(const struct plan *p, uint64_t seed)
 	o.ring_points = 8 + (unsigned)random_below(&random, 16);
 	o.directory = directory;
 	o.structures = p->always >> STRUCTURES & 1;
+	o.hot_keys = p->always >> HOT_KEYS & 1;
 	r.counts = totals->faults;
 	whole_begin(&r.all, &o, random);
 	whole_note(&r.all, "seed %" PRIu64 ": %u nodes, --replicas=%u%s%s%s%s%s", seed, o.count,
@@ -343,6 +347,8 @@ run_default(void)
 	run_rounds(&everything, 1, ROUNDS);
 	run_rounds(&(struct plan){.always = 1u << STRUCTURES, .names = " structures"}, 1,
 	    STRUCTURE_ROUNDS);
+	run_rounds(
+	    &(struct plan){.always = 1u << HOT_KEYS, .names = " hot-keys"}, 1, HOT_KEY_ROUNDS);
 }
 
 /* ---------------------------------------------------------------- the process */

@@ -40,6 +40,7 @@ struct whole_options {
 	unsigned small_memory; /* the nodes, a bit each, that have -m 1 instead of -m 4 */
 	bool no_eviction;      /* -M */
 	bool structures;       /* some keys are hashes, and have Redis clients */
+	bool hot_keys;         /* --hot-keys --hot-keys-rate=1 */
 	const char *directory; /* holds the memory files */
 };
 
@@ -58,6 +59,7 @@ struct whole_end {
 	struct whole_end *peer;         /* NULL = closed */
 	unsigned other;                 /* the node of PEER */
 	const struct whole_node *relay; /* NULL = the link is direct */
+	bool stalled;                   /* nothing arrives here, not even the close */
 	struct answer input;
 	size_t at; /* bytes of INPUT that have arrived */
 	LIST_ENTRY(whole_end) entry;

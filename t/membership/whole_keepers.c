@@ -6,8 +6,6 @@
 #include "t/membership/whole.h"
 #include "t/membership/whole_wrap.h"
 
-/* As in server/keeper/process.c. */
-
 /* Mail gets through for this long after the opposite direction is blocked. */
 #define UNACKNOWLEDGED (400 * MILLISECOND)
 

@@ -70,6 +70,8 @@ choose_settings(struct whole_node *n)
 	s->replicas = o->replicas;
 	s->state_dir = o->state_dir ? (char *)(uintptr_t)o->directory : NULL;
 	s->memory_file = o->memory_file ? n->memory_file : NULL;
+	s->hot_keys = o->hot_keys;
+	s->hot_keys_rate = 1;
 	if (o->refuses)
 		s->minority = MINORITY_REFUSE;
 	if (o->no_eviction)
@@ -80,6 +82,12 @@ static void
 wake_maintenance(void *node)
 {
 	((struct whole_node *)node)->maintenance_due = 0;
+}
+
+static uint64_t
+read_clock(void *clock)
+{
+	return clock_ms(clock);
 }
 
 static void
@@ -99,6 +107,7 @@ open_store(struct whole_node *n)
 	restarted = store_restarted(m->server.store, &why);
 	clock_init(&m->clock, restarted ? store_clock(m->server.store) : CLOCK_BEGIN);
 	store_clock_set(m->server.store, clock_now(&m->clock));
+	store_clock_source_set(m->server.store, read_clock, &m->clock);
 	store_automove_set(m->server.store, m->settings.slab_automove);
 	store_waker_set(m->server.store, wake_maintenance, n);
 	whole_note(world, "%s starts%s%s", n->name, n->vote_file ? ", with its voter's file" : "",

@@ -1,5 +1,6 @@
 /* t/membership/whole_worker.c: the worker of a simulated node (whole.h): its turns, and the driver
  * that carries the bytes of its clients and links. */
+#include "server/command/await.h"
 #include "server/link/link.h"
 #include "server/membership/membership.h"
 #include "server/replicate/state.h"
@@ -197,7 +198,8 @@ links_receive(struct whole_node *n)
 	struct whole_end *e;
 
 	LIST_FOREACH(e, &n->ends, entry)
-		if (e->c != NULL && (e->input.len > 0 || e->peer == NULL) && is_open(n, e))
+		if (e->c != NULL && !e->stalled && (e->input.len > 0 || e->peer == NULL) &&
+		    is_open(n, e))
 			link_receive(n, e);
 }
 
@@ -353,7 +355,7 @@ turn_end(struct whole_node *n, struct worker *w)
 		if (e->c != NULL)
 			link_send(n, e);
 	free_closed_ends(n);
-	if (!TAILQ_EMPTY(&w->turns))
+	if (!TAILQ_EMPTY(&w->turns) || w->alarms.first != NULL)
 		n->worker_due = 0;
 	else if (wait_us != WORKER_WAITS && n->worker_due == NEVER)
 		n->worker_due = world->now + wait_us * UINT64_C(1000);
@@ -373,6 +375,8 @@ whole_worker_run(struct whole_node *n)
 			return;
 	}
 	if (n->part == WHOLE_EXECUTES) {
+		await_wake(w);
+		alarms_ring(w);
 		links_receive(n);
 		if (take_commands(n) && pauses_at(n, WHOLE_ANSWERS))
 			return;
