@@ -134,6 +134,17 @@ EVERYWHERE(bcast_reports_its_prefixes, "BCAST PREFIX key NOLOOP")
 	cr_assert_eq(stats(primary)->prefixes, 0);
 }
 
+EVERYWHERE(a_flush_is_reported_once, "")
+{
+	for (unsigned i = 0; i < 2; i++) {
+		ASK(reader, NIL, "GET %s", key);
+		ASK(writer, OK, "SET %s v", other);
+		SAY(writer, "FLUSHALL", OK);
+		HEAR(reader, DROP_ALL);
+		QUIET(reader);
+	}
+}
+
 Test(tracking, a_flush_of_nothing_is_reported)
 {
 	begin(0, 0, "");

@@ -124,12 +124,13 @@ def traffic(caches, node, chance):
 
 def check(caches, node):
     """A missed invalidation leaves a stale value for good."""
-    judge = Cache(node, ["OPTIN"])
+    judge, stale = Cache(node, ["OPTIN"]), []
 
-    def stale():
+    def are_right():
         truth = {key: judge.call("GET", key) for key in KEYS}
-        return [entry for cache in caches for entry in cache.stale_keys(truth)]
-    testlib.wait_for(lambda: not stale(), lambda: "invalidations of %s" % stale())
+        stale[:] = [entry for cache in caches for entry in cache.stale_keys(truth)]
+        return not stale
+    testlib.wait_for(are_right, lambda: "invalidations of %s" % stale)
     return sum(len(cache.values) for cache in caches)
 
 

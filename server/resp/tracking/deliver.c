@@ -144,12 +144,26 @@ may_see(const struct tracker *t, struct slice keys)
 	return user_has(user, USER_READ);
 }
 
+/* Each node reports a flush or a failover. One message is enough, unless other connections can fill
+ * the cache or the message can be lost. */
+static bool
+is_repeated(struct tracker *t, struct slice keys)
+{
+	const bool was_empty = t->is_empty;
+
+	if (keys.len > 0 || t->conn->worker->cluster == NULL || t->prefixes.len > 0 ||
+	    t->recipient.id != 0)
+		return false;
+	t->is_empty = t->conn->state == CONN_COMMANDS;
+	return was_empty;
+}
+
 static void
-write_message(const struct tracker *t, uint64_t kind, struct slice keys)
+write_message(struct tracker *t, uint64_t kind, struct slice keys)
 {
 	struct conn *c = t->conn;
 
-	if (kind == HELD_OWN && t->token == 0)
+	if (kind == HELD_OWN && (t->token == 0 || is_repeated(t, keys)))
 		return;
 	if (kind == HELD_OWN && t->prefixes.len > 0 && !may_see(t, keys))
 		disconnect(c);

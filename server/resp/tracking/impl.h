@@ -41,6 +41,7 @@ struct tracker {
 
 	bool is_recipient; /* its session is in tracking_worker.recipients */
 	bool is_running;   /* within tracking_run */
+	bool is_empty;     /* no command has run since its last null invalidation */
 	bool caching;      /* CLIENT CACHING applies to the next command or transaction */
 	bool tracks;       /* the reads of the present one */
 

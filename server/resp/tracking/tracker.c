@@ -133,6 +133,7 @@ tracking_run(struct conn *c, const struct command_call *call,
 	tracking_catch_up(c);
 	t->tracks = t->token != 0 && t->caching == ((s->tracking & TRACKING_OPTIN) != 0);
 	t->is_running = true;
+	t->is_empty = false;
 	tracking_writer = tracking_tokens_of(c).writer;
 	accepted = run(c, call);
 	tracking_writer = 0;
