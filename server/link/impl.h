@@ -56,14 +56,12 @@ struct link {
 	uint64_t address;       /* outgoing: a hash of the node's host and peer port */
 	bool leaving;           /* outgoing: its node has left; the last calls are waited for */
 	uint64_t lost;          /* when its last connection ended; 0 = it had none */
-	uint64_t dialed; /* when the cluster's thread was last asked again for a connection */
-	uint64_t heard;  /* when bytes last arrived */
-	uint64_t pinged; /* when the last PING was sent; 0 = none was */
-	uint64_t
-	    silence; /* outgoing: for how long the other node had owed an answer in silence at the last tick */
-	bool silent; /* outgoing: see link_answers */
-	bool
-	    probed; /* outgoing: it was pinged because of its silence, and nothing has come since */
+	uint64_t dialed;  /* when the cluster's thread was last asked again for a connection */
+	uint64_t heard;   /* when bytes last arrived */
+	uint64_t pinged;  /* when the last PING was sent; 0 = none was */
+	uint64_t silence; /* outgoing: how long a silent node had owed an answer at the last tick */
+	bool silent;      /* outgoing: see link_answers */
+	bool probed;      /* outgoing: pinged for its silence, and nothing has come since */
 	/* Outgoing: when link_retire was called. Incoming: when FRAME_CLOSING was sent. 0 = not yet. */
 	uint64_t retired;
 
@@ -74,7 +72,6 @@ struct link {
 	struct announcer *announcer;
 	struct grant_session *grant;
 	struct attachment attachment;
-
 	struct link_users *users; /* of this connection; see sidecar.c */
 };
 
