@@ -22,7 +22,7 @@ def functions(path):
     name, begin, table, rows = None, 0, None, 0
     for number, line in house.code_lines(path):
         match = NAME.match(line)
-        if match:
+        if match and not line.rstrip().endswith(";"):
             name, begin, rows = match.group(1), number, 0
         elif name and TABLE.match(line):
             table = number
