@@ -26,7 +26,7 @@ struct txn;
  * executor never waits and never touches the input; a long reply is a report (report.h). */
 typedef void exec_function(struct conn *c, const struct command *cmd, const struct store_key *key);
 
-#define PROTOCOL_TAG_SIZE 4u
+#define CLIENT_TAG_SIZE 4u
 
 enum recognition { RECOGNITION_NO, RECOGNITION_YES, RECOGNITION_UNDECIDED };
 
@@ -89,7 +89,7 @@ struct protocol_ops {
 	    struct slice key, bool ends, size_t size, size_t at, struct slice bytes);
 
 	/* Turns REPLY, the LEN bytes that another client got for the same read, into the reply for TO.
-	 * The reads may differ in PROTOCOL_TAG_SIZE bytes at TAG_AT. NULL if replies are equal. */
+	 * The reads may differ in CLIENT_TAG_SIZE bytes at TAG_AT. NULL if replies are equal. */
 	void (*share_reply)(char *reply, size_t len, const struct reply_to *to);
 
 	/* Executes KEY_OP for KEY on the inner connection C. NULL if there is no KEY_OP. Otherwise

@@ -220,10 +220,10 @@ body_of(const struct forward *f, const struct frame *frame)
 	if (tag_at == 0 || frame->type != FRAME_COMMAND ||
 	    !origin_read(frame->flags, &command, &origin))
 		return (struct read_body){SLICE_LITERAL(""), frame->body};
-	ASSERT(command.len >= tag_at + PROTOCOL_TAG_SIZE);
-	slice_advance(&command, tag_at + PROTOCOL_TAG_SIZE);
+	ASSERT(command.len >= tag_at + CLIENT_TAG_SIZE);
+	slice_advance(&command, tag_at + CLIENT_TAG_SIZE);
 	return (struct read_body){
-	    slice_of(frame->body.ptr, frame->body.len - command.len - PROTOCOL_TAG_SIZE), command};
+	    slice_of(frame->body.ptr, frame->body.len - command.len - CLIENT_TAG_SIZE), command};
 }
 
 /* The primary checks the users of a sidecar, which a KEYS frame does not contain. */

@@ -132,7 +132,8 @@ answer_near(
 	if (cached.hits == (UINT64_C(1) << n) - 1)
 		return cached_answer(&cached, c, keys, 0, n, how);
 	set_nodes(nodes, cached.hits, ROUTE_LOCAL); /* they need no reader */
-	readers_of(c, keys, n, nodes);
+	if (!command_reads_primary(c))
+		readers_of(c, keys, n, nodes);
 	set_nodes(nodes, cached.hits, ROUTE_CACHED);
 	n = answer_routed(c, keys, n, nodes, how, &cached);
 	cached_end(&cached, c);
@@ -144,15 +145,15 @@ static unsigned
 dispatch_gets(struct conn *c, struct store_key *keys, unsigned n, const struct key_plan *how)
 {
 	const unsigned own = how->runs != NULL ? answer_own(c, keys, n, how) : 0;
-	const bool reads = keys_only_read(how->op) && !command_reads_primary(c);
+	const bool any = keys_only_read(how->op) && !command_reads_primary(c);
 	int nodes[WORKER_BATCH];
 
 	if (own == n || (own > 0 && conn_full(c)))
 		return own;
-	route_all(c->worker, keys + own, n - own, reads, nodes);
-	if (unlikely(c->worker->near != NULL) && reads)
+	route_all(c->worker, keys + own, n - own, any, nodes);
+	if (unlikely(c->worker->near != NULL) && keys_only_read(how->op))
 		return own + answer_near(c, keys + own, n - own, nodes, how);
-	if (reads)
+	if (any)
 		readers_of(c, keys + own, n - own, nodes);
 	return own + answer_routed(c, keys + own, n - own, nodes, how, NULL);
 }

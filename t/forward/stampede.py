@@ -181,16 +181,16 @@ def a_sidecar_shares_only_within_a_user():
         admin = "admin %s all\n" % hashed("secret")
         cluster = stack.enter_context(testlib.Cluster(1, [users(admin + "* read probe:\n")]))
         sidecar = stack.enter_context(testlib.Server(
-            "--sidecar", "-t", "1", "--join=" + cluster.list[0].split("=")[1], "--secret=" + cluster.secret.name, users(admin + "* read\n")))
+            "--sidecar", "-t", "1", "--join=" + cluster.list[0].split("=")[1], "--secret=" + cluster.secret.name, users(admin + "* all\n")))
         testlib.wait_for(lambda: sidecar.stats("sidecar")["reachable_nodes"] == "1", "the sidecar")
-        clients = [stack.enter_context(sidecar.connect()) for _ in range(4)]
+        clients = [stack.enter_context(Resp(sidecar.port)) for _ in range(4)]
         for c in clients[:2]:
-            assert c.set(b"login", b"admin secret") == b"STORED\r\n"
+            assert c.call("AUTH", "admin", "secret") == "OK"
         for _ in range(30):
             with sidecar.standing_still():
                 for c in clients:
-                    c.send(b"get report\r\n")
-            assert [c.line() for c in clients] == [b"END\r\n"] * 2 + [b"CLIENT_ERROR not permitted\r\n"] * 2
+                    c.send("GET", KEY)
+            assert [str(c.read()).split()[0] for c in clients] == ["None"] * 2 + ["NOPERM"] * 2
         assert stat(sidecar, "shared_reads") > 0
 
 
