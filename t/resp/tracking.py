@@ -55,6 +55,25 @@ def eviction_and_expiry_reach_another_worker(server, _):
         assert recipient.read() == [b"invalidate", [b"old"]]
 
 
+def sidecar_of(cluster, *options):
+    sidecar = testlib.Server("--sidecar", "--join=" + cluster.list[0].split("=")[1], "--secret=" + cluster.secret.name, "-t", "1", *options)
+    testlib.wait_for(lambda: int(sidecar.stats("sidecar")["reachable_nodes"]) == len(cluster.nodes), "the sidecar's links")
+    return sidecar
+
+
+def a_primary_checks_a_sidecars_user(_, __):
+    """The sidecar has no users, so it permits any prefix."""
+    with tempfile.NamedTemporaryFile("w", prefix="ringcache-users-") as users:
+        users.write("* read open:\nadmin %s all\n" % passwords.hashed("pw"))
+        users.flush()
+        with testlib.Cluster(1, ["--users=" + users.name]) as cluster, sidecar_of(cluster) as sidecar, resp.Resp(cluster.port) as admin, \
+                tracking(sidecar.port, "BCAST", "PREFIX", "open:", "PREFIX", "secret:") as client:
+            assert admin.call("AUTH", "admin", "pw") == "OK"
+            for _ in range(2):
+                assert admin.pipeline([["SET", "secret:k", 1], ["SET", "open:k", 1]]) == ["OK", "OK"]
+                assert testlib.wait_for(lambda: client.read()[1], "a key") == [b"open:k"]
+
+
 def all_observers_of_the_store_fit(_, __):
     with tempfile.TemporaryDirectory(prefix="ringcache-") as directory:
         os.chmod(directory, 0o777)
@@ -128,6 +147,8 @@ def check(caches, node):
 
     def are_right():
         truth = {key: judge.call("GET", key) for key in KEYS}
+        for error in {value for value in truth.values() if isinstance(value, resp.Error)}:
+            print("no value to compare with: " + error, flush=True)
         stale[:] = [entry for cache in caches for entry in cache.stale_keys(truth)]
         return not stale
     testlib.wait_for(are_right, lambda: "invalidations of %s" % stale)
@@ -142,8 +163,12 @@ def killed(node):
 
 
 def no_invalidation_is_missed(cluster, chance):
-    caches = [Cache(node, options) for node in cluster.nodes for options in ([], ["BCAST"])]
     cluster.wait_recovered()
+    with sidecar_of(cluster, "--scripts") as sidecar:
+        fail_over(cluster, chance, [Cache(node, options) for node in [*cluster.nodes, sidecar] for options in ([], ["BCAST"])])
+
+
+def fail_over(cluster, chance, caches):
     with traffic(caches, cluster.nodes[0], chance) as progress:
         progress()
     checked = check(caches, cluster.nodes[0])
@@ -179,4 +204,4 @@ def setting(story):
 
 if __name__ == "__main__":
     testlib.tell([bcast_obeys_permissions, eviction_and_expiry_reach_another_worker, all_observers_of_the_store_fit,
-                  no_invalidation_is_missed], ARGUMENTS, setting)
+                  a_primary_checks_a_sidecars_user, no_invalidation_is_missed], ARGUMENTS, setting)
