@@ -15,6 +15,7 @@
 #define MAGIC "ringpeer"
 
 static const char knows_sidecars[] = {'s', 'i', 'd', 'e'};
+#define KNOWS_AT (HANDSHAKE_NONCE - sizeof(knows_sidecars))
 
 struct wire_hello {
 	unsigned char cluster[TOPOLOGY_CLUSTER_ID];
@@ -147,7 +148,7 @@ send_greet(struct handshake *h, const unsigned char *nonce)
 
 	memcpy(greet.nonce, nonce, HANDSHAKE_NONCE);
 	if (!h->asks)
-		memcpy(greet.nonce, knows_sidecars, sizeof(knows_sidecars));
+		memcpy(greet.nonce + KNOWS_AT, knows_sidecars, sizeof(knows_sidecars));
 	memcpy(output_reserve(h, sizeof(greet)), &greet, sizeof(greet));
 	transcript_add(h, &greet, sizeof(greet));
 }
@@ -253,7 +254,8 @@ take_greet(struct handshake *h, const unsigned char *bytes)
 		fail(h, REFUSAL_PROTOCOL, false);
 		return;
 	}
-	if (h->for_sidecar && memcmp(greet.nonce, knows_sidecars, sizeof(knows_sidecars)) != 0) {
+	if (h->for_sidecar &&
+	    memcmp(greet.nonce + KNOWS_AT, knows_sidecars, sizeof(knows_sidecars)) != 0) {
 		fail(h, REFUSAL_TOO_OLD, true);
 		return;
 	}

@@ -27,7 +27,7 @@
  *
  * If the asker's role is HANDSHAKE_SIDECAR, and only then, the key is the sidecar secret
  * (sidecar_secret.h). An older node would close the connection as for a wrong secret, so an answerer
- * that knows sidecars says so in the first four bytes of its nonce.
+ * that knows sidecars says so in the last four bytes of its nonce.
  *
  * Pure: bytes in, bytes out, no socket and no clock; the caller brings the nonce. All messages have fixed lengths.
  */

@@ -25,6 +25,7 @@ nobase_dist_doc_DATA = \
 	doc/scripts.md \
 	doc/client-tracking.md \
 	doc/security.md \
+	doc/sidecar.md \
 	doc/upgrading.md
 doc_DATA = doc/installed/README.md
 EXTRA_DIST += README.md doc/architecture.md doc/decisions.md doc/testing.md

@@ -5,6 +5,7 @@
 
 #include "cluster/frame.h"
 #include "cluster/handshake.h"
+#include "cluster/sidecar_secret.h"
 #include "t/lib/random.h"
 #include "t/lib/unit.h"
 
@@ -113,6 +114,29 @@ friends_meet(void **state)
 	assert_true(p.a.theirs.incarnation == 22 && p.a.theirs.flushed == 66);
 	assert_true(
 	    p.b.theirs.incarnation == 11 && p.b.theirs.version == 77 && p.b.theirs.epoch == 3);
+}
+
+static void
+the_sidecar_secret_proves_one_role(void **state)
+{
+	const unsigned char nonce[HANDSHAKE_NONCE] = {1};
+	char bytes[SIDECAR_SECRET_LEN];
+	const struct slice derived = {bytes, sizeof(bytes)};
+	struct pair p;
+
+	(void)state;
+	assert_true(sidecar_secret_derive(SECRET, bytes));
+	for (unsigned role = HANDSHAKE_PEER; role <= HANDSHAKE_SIDECAR; role++) {
+		begin(&p, derived, SECRET);
+		p.a.mine.role = (uint8_t)role;
+		handshake_begin(&p.a, nonce);
+		talk(&p);
+		assert_int_equal(
+		    p.b.state, role == HANDSHAKE_SIDECAR ? HANDSHAKE_DONE : HANDSHAKE_FAILED);
+	}
+	begin(&p, SECRET, derived);
+	talk(&p);
+	assert_int_equal(p.a.state, HANDSHAKE_FAILED);
 }
 
 /* The answerer takes any of its secrets, and answers by that one. */
@@ -307,6 +331,7 @@ main(void)
 	const struct CMUnitTest tests[] = {
 	    cmocka_unit_test(friends_meet),
 	    cmocka_unit_test(every_known_secret_is_taken),
+	    cmocka_unit_test(the_sidecar_secret_proves_one_role),
 	    cmocka_unit_test(strangers_learn_nothing),
 	    cmocka_unit_test(garbage_is_met_with_silence),
 	    cmocka_unit_test(refusals_are_told),

@@ -329,6 +329,24 @@ def secrets_are_kept(helm, chance):
     assert len(made) >= 32, new
 
 
+def sidecars(helm, chance):
+    """The example fits what the chart provides."""
+    with open(os.path.join(CHART, "examples", "sidecar.yaml"), encoding="utf-8") as f:
+        pod = yaml.safe_load(f)["spec"]["template"]
+    objects = helm.render(release="ringcache", sidecars={"enabled": True})
+    rule = parsed(objects, "NetworkPolicy")["spec"]["ingress"][-1]
+    assert rule["ports"] == [{"port": 21211}] and rule["from"][0]["podSelector"]["matchLabels"].items() <= pod["metadata"]["labels"].items()
+    assert parsed(objects, "Secret")["metadata"]["name"] == pod["spec"]["volumes"][0]["secret"]["secretName"]
+    full, derived = map(base64.b64decode, re.findall(r'(?m)^  secret: "(.*)"$', objects["Secret"]))
+    with tempfile.NamedTemporaryFile(buffering=0) as secret:
+        secret.write(full)
+        assert testlib.run("-S", secret.name, "sidecar-secret", program=testlib.ringctl_path()) == (0, derived.decode() + "\n")
+        arguments = [one.replace("$(NAMESPACE)", "shop") for one in pod["spec"]["initContainers"][0]["args"]]
+        status, text = testlib.run(*arguments, "--secret=" + secret.name, "--check-config")
+        assert status == 0, text
+    helm.refuse("sidecars.enabled", sidecars={"enabled": True}, passwords={"existingSecret": "passwords"})
+
+
 def main():
     arguments = testlib.arguments_of(__doc__)
     if shutil.which("helm") is None:
@@ -337,7 +355,7 @@ def main():
         helm = Helm(directory)
         stories = [as_it_comes, all_that_can_be_said, metrics, pods_stay_as_they_are, wrong_values, no_complaints, secrets_are_kept,
                    as_a_dependency, digits_stay_text, pods_avoid_each_other, only_configuration_restarts_pods, cert_manager, zone_lookup,
-                   values_of_release_0_2, items_on_a_volume]
+                   values_of_release_0_2, items_on_a_volume, sidecars]
         testlib.tell(stories, arguments, lambda story: contextlib.nullcontext(helm))
 
 

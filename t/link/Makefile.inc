@@ -4,7 +4,8 @@ t/link/%: LDADD = server/io/libio.a $(LIBS_MEMBERSHIP) $(TEST_LIBS)
 if HAVE_CMOCKA
 UNIT += \
 	t/link/test_link \
-	t/link/test_peer
+	t/link/test_peer \
+	t/link/test_sidecar
 endif
 
 # These scripts run real clusters.

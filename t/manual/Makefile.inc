@@ -18,6 +18,7 @@ SCRIPT_TESTS += \
 	t/manual/redis_types.py \
 	t/manual/scripts.py \
 	t/manual/security.py \
+	t/manual/sidecar.py \
 	t/manual/upgrading.py
 
 EXTRA_DIST += \

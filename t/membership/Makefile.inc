@@ -25,6 +25,7 @@ SCRIPT_TESTS += \
 	t/membership/names.py \
 	t/membership/own_zone.py \
 	t/membership/secret.py \
+	t/membership/sidecar.py \
 	t/membership/topology.py \
 	t/membership/unvoted_changes.py \
 	t/membership/unvoted_joins.py \

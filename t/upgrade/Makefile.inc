@@ -11,6 +11,7 @@ SCRIPT_TESTS += \
 	t/upgrade/rolling.py \
 	t/upgrade/rolling_failover.py \
 	t/upgrade/settings.py \
+	t/upgrade/sidecar.py \
 	t/upgrade/zones.py
 
 EXTRA_DIST += \

@@ -83,6 +83,11 @@ metrics:
   # Serve Prometheus metrics and HTTP probes on port 9150.
   enabled: false
 
+sidecars:
+  # Let application pods run a sidecar (examples/sidecar.yaml). Opens the peer port to pods with the
+  # label ringcache/sidecar-of=NAME, and creates the Secret NAME-sidecar unless clusterSecret is set.
+  enabled: false
+
 service:
   # ClusterIP, NodePort or LoadBalancer.
   type: ClusterIP
@@ -90,12 +95,14 @@ service:
   annotations: {}
 
 networkPolicy:
-  # Allow only this release's pods to reach the peer port (21211).
+  # Allow only this release's pods and sidecars to reach the peer port (21211).
   enabled: true
   # Sources allowed to reach port 11211, as in a NetworkPolicy's "from". If empty, all are allowed.
   clients: []
   # Sources allowed to reach the metrics port, in the same format.
   scrapers: []
+  # With sidecars.enabled: more sources allowed to reach the peer port, such as other namespaces.
+  sidecars: []
 
 # Resource requests and limits. If empty, they are derived from memory.
 resources: {}

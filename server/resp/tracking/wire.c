@@ -18,6 +18,7 @@
 #include "auth/users.h"
 #include "base/key_name.h"
 #include "server/core/logins.h"
+#include "server/link/sidecar.h"
 #include "server/resp/tracking/impl.h"
 
 void
@@ -80,6 +81,9 @@ on_begin(struct link *l, const struct frame *frame, uint64_t recipient, struct s
 	buffer_fini(&f->user);
 	if (link_role(l) == HANDSHAKE_SIDECAR)
 		buffer_append(&f->user, user);
+	/* A user who may read nothing cannot send messages to the clients of this node. */
+	if (link_user(l, user) != NULL && !user_has(link_user(l, user), USER_READ))
+		recipient = 0;
 	/* This node may have restarted with fewer workers. */
 	f->recipient =
 	    (struct recipient){recipient, 0, (uint32_t)(worker % tw->server->worker_count)};
@@ -120,7 +124,7 @@ at_primary(struct link *l, const struct frame *frame, uint64_t number, struct sl
 	    is_list(bytes, SIZE_MAX, KEY_BYTES_MAX))
 		recipient_post(tw, f->token, f->recipient, bytes);
 	else
-		return false;
+		return frame->flags == TRACK_RELAY && link_role(l) == HANDSHAKE_SIDECAR;
 	return true;
 }
 

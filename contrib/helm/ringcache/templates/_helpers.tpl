@@ -113,6 +113,9 @@ HTTP
 {{- if and (include "ringcache.oldImage" .) (or $tls.enabled .Values.config (.Values.zones).enabled) -}}
 {{- fail (printf "tls, config and zones require image.tag 0.3.0 or later, not %s" (include "ringcache.tag" .)) -}}
 {{- end -}}
+{{- if and (.Values.sidecars).enabled (or (include "ringcache.oldImage" .) .Values.passwords.existingSecret) -}}
+{{- fail "sidecars.enabled requires image.tag 0.3.0 or later, and users in place of passwords" -}}
+{{- end -}}
 {{- if .Values.persistence.items -}}
 {{- if not .Values.persistence.enabled -}}
 {{- fail "persistence.items requires persistence.enabled=true" -}}

@@ -26,6 +26,17 @@ spec:
       from:
         {{- toYaml . | nindent 8 }}
       {{- end }}
+    {{- if (.Values.sidecars).enabled }}
+    - ports:
+        - port: 21211
+      from:
+        - podSelector:
+            matchLabels:
+              ringcache/sidecar-of: {{ include "ringcache.name" . | quote }}
+        {{- with .Values.networkPolicy.sidecars }}
+        {{- toYaml . | nindent 8 }}
+        {{- end }}
+    {{- end }}
     {{- if .Values.metrics.enabled }}
     - ports:
         - port: 9150

@@ -1,0 +1,57 @@
+# An application with a sidecar, for the release "ringcache" with sidecars.enabled=true in the same
+# namespace. Before Kubernetes 1.29, move the sidecar to "containers" and remove restartPolicy.
+apiVersion: apps/v1
+kind: Deployment
+metadata:
+  name: app
+spec:
+  selector:
+    matchLabels:
+      app: app
+  template:
+    metadata:
+      labels:
+        app: app
+        ringcache/sidecar-of: ringcache  # the network policy admits this label to the peer port
+    spec:
+      containers:
+        - name: app
+          image: registry.example.org/app:latest  # connects to 127.0.0.1:11211
+      initContainers:
+        - name: ringcache
+          image: registry.example.org/ringcached:latest
+          restartPolicy: Always  # starts before the application, and stops after it
+          args:
+            - --sidecar
+            - --join=ringcache-nodes.$(NAMESPACE).svc
+            - --secret=/etc/ringcache/secret
+            - --watch-secret
+            - --memory-limit=64
+          env:
+            - name: NAMESPACE
+              valueFrom:
+                fieldRef:
+                  fieldPath: metadata.namespace
+          # Remove this probe if the application should start while the cluster is down.
+          startupProbe:
+            exec:
+              command: [ringctl, ready]
+            periodSeconds: 1
+            failureThreshold: 120
+          resources:
+            limits:
+              memory: 192Mi
+          securityContext:
+            allowPrivilegeEscalation: false
+            readOnlyRootFilesystem: true
+            runAsNonRoot: true
+            capabilities:
+              drop: [ALL]
+          volumeMounts:
+            - name: ringcache
+              mountPath: /etc/ringcache
+              readOnly: true
+      volumes:
+        - name: ringcache
+          secret:
+            secretName: ringcache-sidecar
