@@ -150,7 +150,8 @@ test_all_groups(void **state)
 {
 	static const char *const names[] = {"", "settings", "config", "items", "slabs", "sizes",
 	    "conns", "threads", "latency", "detail dump", "pubsub", "misses", "evictions",
-	    "hotkeys", "slow", "cluster", "activity", "node", "replication", "near", "nearkeys"};
+	    "hotkeys", "slow", "cluster", "activity", "node", "replication", "near", "nearkeys",
+	    "grant", "holders", "sidecar"};
 	static struct recorder r;
 	static struct nodes ns;
 	const struct stats_group *group = NULL;
@@ -167,9 +168,10 @@ test_all_groups(void **state)
 		before = r.count;
 		ask(&ns, client.c, group, &r);
 		print_message("'%s': %u figures\n", group->name, r.count - before);
-		/* Here no driver has answers leave, and nothing is evicted, of which these would tell. */
+		/* Here no driver has answers leave, and nothing is evicted or cached, of which these would tell. */
 		assert_true(r.count > before || strcmp(group->name, "latency") == 0 ||
-		    strcmp(group->name, "evictions") == 0);
+		    strcmp(group->name, "evictions") == 0 || strcmp(group->name, "nearkeys") == 0 ||
+		    strcmp(group->name, "holders") == 0);
 	}
 	assert_null(stats_group_next(client.c->worker, group));
 	client_free(&client);
