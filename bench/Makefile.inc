@@ -66,6 +66,7 @@ EXTRA_DIST += \
 	bench/failover \
 	bench/tracking \
 	bench/hitratio \
+	bench/hotkeys \
 	bench/instructions \
 	bench/joining.py \
 	bench/write_first.py \

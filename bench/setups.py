@@ -5,7 +5,7 @@ import dataclasses
 import os
 import tempfile
 import time
-from collections.abc import Callable
+from collections.abc import Callable, Sequence
 from pathlib import Path
 from typing import NoReturn
 
@@ -49,13 +49,14 @@ class Floor:
 class Running:
     """The processes of a Setup, which end with STACK. Bench.run accepts this in place of a server, and connects to the first node."""
 
-    def __init__(self, bench: benchlib.Bench, setup: Setup, build: Path, memory: int, stack: contextlib.ExitStack) -> None:
+    def __init__(self, bench: benchlib.Bench, setup: Setup, build: Path, memory: int, stack: contextlib.ExitStack, more: Sequence[str] = ()) -> None:
+        """MORE has options for the nodes of a cluster."""
         self.name, self.setup = str(setup), setup
         ports = benchlib.free_ports(2 * setup.nodes)
         self.port = ports[0]
         self.peers = ",".join(f"n{i}=127.0.0.1:{ports[i]}/{ports[setup.nodes + i]}" for i in range(setup.nodes))
-        secret = benchlib.make_secret(stack.enter_context(tempfile.TemporaryDirectory()))
-        options = [f"--peers={self.peers}", f"--secret={secret}", f"--replicas={setup.replicas}"]
+        self.secret = benchlib.make_secret(stack.enter_context(tempfile.TemporaryDirectory()))
+        options = [f"--peers={self.peers}", f"--secret={self.secret}", f"--replicas={setup.replicas}", *more]
         if bench.certificate:
             options += ["--peer-tls=require", "-o", "ssl_ca_cert={certificate}"]
         bench.commands[self.name] = bench.known_commands(build)["ringcached"]
