@@ -26,14 +26,14 @@ Setup = collections.namedtuple("Setup", "nodes replicas threads memory_file stat
 class FaultCluster:
     """Nodes are numbered from 1. Logs and state directories are in DIRECTORY."""
 
-    def __init__(self, setup, directory, seed):
+    def __init__(self, setup, directory, seed, more_machines=0):
         self.setup, self.directory, self.replicas = setup, directory, setup.replicas
         self.nodes = list(range(1, setup.nodes + 1))
         self.processes = {}
         self.log_readers = {}
         self.secret, self.wrong_secret = testlib.Secret(), testlib.Secret()
         self.memory = tempfile.TemporaryDirectory(prefix="ringcache-", dir="/dev/shm")
-        self.lab = netlab.Lab(setup.nodes, seed)
+        self.lab = netlab.Lab(setup.nodes + more_machines, seed)
 
     def __enter__(self):
         return self
@@ -60,13 +60,13 @@ class FaultCluster:
         """NODE as --peers lists it."""
         return "n%d=%s:%d%s" % (node, self.lab.address(node), PORT, "@z%d" % self.zone(node) if self.setup.zones else "")
 
-    def start(self, node, wrong_secret=False, piped_log=False):
+    def start(self, node, wrong_secret=False, piped_log=False, options=()):
         setup, (memory, state) = self.setup, self._directories(node)
         for directory in (memory, state):
             os.makedirs(directory, exist_ok=True)
         command = [*testlib.node_command(PORT), *OPTIONS, "-l", self.lab.address(node), "--node=n%d" % node, "-t", str(setup.threads),
                    "--peers=" + ",".join(map(self.entry, self.nodes)), "--secret=" + (self.wrong_secret if wrong_secret else self.secret).name,
-                   "--replicas=%d" % setup.replicas, "--minority=" + setup.minority]
+                   "--replicas=%d" % setup.replicas, "--minority=" + setup.minority, *options]
         command += ["-e", os.path.join(memory, "items")] if setup.memory_file else []
         command += ["--state-dir=" + state] if setup.state_dir else []
         with open(os.path.join(self.directory, "n%d.log" % node), "ab") as log:

@@ -16,6 +16,7 @@ LONG_SCRIPT_TESTS = \
 	t/long/failover_heat.py \
 	t/long/faults.py \
 	t/long/growing.py \
+	t/long/hot_keys.py \
 	t/long/hung_disk.py \
 	t/long/journals.py \
 	t/long/large_objects.py \

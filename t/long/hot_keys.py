@@ -1,0 +1,88 @@
+#!/usr/bin/python3
+"""Cached copies under random faults: no stale read in 10 million, and the time bounds of --hot-keys and --sidecar.
+
+    hot_keys.py [--reads N] [--nodes N] [--sidecars N] [--only FAULT,... | --only bounds]
+
+Each fault of t/consistency/near_faults.py strikes at least once. The seed fixes their order, but not their timing.
+"""
+
+import itertools
+import os
+import signal
+import sys
+import time
+
+sys.path[:0] = [os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", name) for name in ("lib", "consistency")]
+import near_cluster
+import near_faults
+import testlib
+import timing
+
+HOT_WITHIN = 2.0  # seconds
+WRITE_DELAY_MAX = 0.12  # of the first write after a holder has failed
+UNDELAYED = 0.02
+LOCAL_SHARE_MIN = 0.4  # of the reads that return a value
+DEPTH = 20
+
+
+def heat(cluster, holder, keys):
+    """Reads each key at most 2,000 times a second, until all reads are local hits. Returns how long that took."""
+    begin = time.monotonic()
+    with cluster.connect(holder, testlib.PATIENCE) as c:
+        def is_cached():
+            time.sleep(0.005)
+            before = cluster.local_hits(holder)
+            c.send(b"".join(b"get %s\r\n" % key for key in keys) * DEPTH)
+            assert {c.read_value() for _ in keys * DEPTH} == {b"old"}
+            return cluster.local_hits(holder) - before == len(keys) * DEPTH
+        testlib.wait_for(is_cached, "cached copies at n%d" % holder)
+    return time.monotonic() - begin
+
+
+def timed_set(c, key, value):
+    begin = time.monotonic()
+    assert c.set(key, value) == b"STORED\r\n"
+    return time.monotonic() - begin
+
+
+def bounds(seed):
+    """A key is cached soon, and a holder that fails delays only one write, by one read lease."""
+    failures = {"hung": lambda cluster, holder: cluster.signal(holder, signal.SIGSTOP),
+                "crashed": lambda cluster, holder: cluster.signal(holder, signal.SIGKILL),
+                "partitioned": lambda cluster, holder: cluster.lab.partition([holder], cluster.others(holder))}
+    for (state, fail), role in itertools.product(failures.items(), ("node", "sidecar")):
+        with near_cluster.running(3, 1, seed) as cluster, cluster.connect(1, testlib.PATIENCE) as c:
+            holder = 3 if role == "node" else cluster.sidecars[0]
+            keys = list(itertools.islice((key for n in range(500) if cluster.placement(key := b"key:%d" % n) == (1, 2)), 2))
+            for key in keys:
+                timed_set(c, key, b"old")
+            hot = heat(cluster, holder, keys)
+            fail(cluster, holder)
+            first, *later = [timed_set(c, key, b"new") for key in keys * 3]
+        what = "%s %s: cached after %.2f s; the first write took %.0f ms, later ones up to %.1f ms" % (state, role, hot, 1000 * first, 1000 * max(later))
+        print(what, flush=True)
+        timing.check(hot <= HOT_WITHIN and first <= WRITE_DELAY_MAX and max(later) <= UNDELAYED, what)
+
+
+def histories(arguments, faults):
+    with near_cluster.running(arguments.nodes, arguments.sidecars, arguments.seed) as cluster:
+        trial = near_faults.Trial(cluster, arguments.chance)
+        while trial.counts["reads"] < arguments.reads:
+            for fault in arguments.chance.sample(faults, len(faults)):
+                trial.play(fault)
+            print(trial.summary(), flush=True)
+    share = (trial.counts["hits at nodes"] + trial.counts["hits at sidecars"]) / trial.counts["reads"]
+    print("no stale read in %d, of which %.0f %% were local hits" % (trial.counts["reads"], 100 * share))
+    assert share >= LOCAL_SHARE_MIN, "too few reads were local hits"
+
+
+def main():
+    arguments = testlib.arguments_of(__doc__, reads=10_000_000, nodes=5, sidecars=16)
+    faults = {fault.__name__: fault for fault in near_faults.FAULTS}
+    if arguments.only in (None, "bounds"):
+        bounds(arguments.seed)
+    if arguments.only != "bounds":
+        histories(arguments, [faults[name] for name in (arguments.only.split(",") if arguments.only else faults)])
+
+
+timing.run(main)
