@@ -168,6 +168,7 @@ def one_winner_through_a_failover(cluster, chance):
             c.send(request * 100)
             assert c.exactly(600) == b"HD Z\r\n" * 100
     primary.start()
+    voting.wait_healthy(cluster.nodes)
 
 
 def a_sidecar_shares_only_within_a_user():
