@@ -30,8 +30,8 @@ add_holders(json_t *holders, const struct answers *all, unsigned i)
 		json_t *one = find_by(holders, "name", slice_of_string(name));
 
 		if (one == NULL) {
-			one = json_pack(
-			    "{s:s, s:s}", "name", name, "kind", answers_figure(all, i, rank, "kind"));
+			one = json_pack("{s:s, s:s}", "name", name, "kind",
+			    answers_figure(all, i, rank, "kind"));
 			if (json_array_append_new(holders, one) != 0)
 				return;
 		}

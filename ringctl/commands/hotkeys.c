@@ -61,7 +61,8 @@ add_node(json_t *keys, const struct answers *all, unsigned i)
 			(void)json_object_set_new(one, names[j],
 			    json_integer(number_in(one, names[j]) +
 				figure_number(answers_figure(all, i, rank, names[j]))));
-		add_holders(one, answers_figure(all, i, rank, "holders"), answers_figure(all, i, rank, "held_by"));
+		add_holders(one, answers_figure(all, i, rank, "holders"),
+		    answers_figure(all, i, rank, "held_by"));
 		if (all->t != NULL)
 			(void)json_array_append_new(
 			    json_object_get(one, "nodes"), answers_name(all, i));
@@ -93,8 +94,8 @@ run_hotkeys(const struct options *o, const struct arguments *a, enum status *sta
 		(void)json_object_set_new(one, "share", json_real(share < 1 ? share : 1));
 	}
 	near = holders_ask(&all);
-	return json_pack("{s:I, s:o, s:o, s:o}", "rate", (json_int_t)rate, "keys", keys, "near_caches", near, "not_asked",
-	    answers_forget(&all));
+	return json_pack("{s:I, s:o, s:o, s:o}", "rate", (json_int_t)rate, "keys", keys,
+	    "near_caches", near, "not_asked", answers_forget(&all));
 }
 
 static void

@@ -286,7 +286,8 @@ has_number(const struct line *line)
 		whole.len = (size_t)(dot - whole.ptr);
 		fraction = slice_of(dot + 1, line->value.len - whole.len - 1);
 	}
-	return !has_suffix(line->name, ":key") && !has_suffix(line->name, ":node") && !has_suffix(line->name, ":name") && !has_suffix(line->name, ":held_by") &&
+	return !has_suffix(line->name, ":key") && !has_suffix(line->name, ":node") &&
+	    !has_suffix(line->name, ":name") && !has_suffix(line->name, ":held_by") &&
 	    !is_text(&(struct line){line->name, whole}) &&
 	    !is_text(&(struct line){line->name, fraction});
 }

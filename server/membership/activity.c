@@ -130,7 +130,8 @@ is_wanted(enum group group, struct slice name)
 	uint64_t rank;
 
 	if (group == GROUP_HOLDERS)
-		return colon != NULL || slice_is(name, "lease_timeouts") || slice_take_prefix(&name, "write_wait");
+		return colon != NULL || slice_is(name, "lease_timeouts") ||
+		    slice_take_prefix(&name, "write_wait");
 	if (colon == NULL)
 		return group != GROUP_LATENCY;
 	/* The labelled lines of "misses" are key prefixes. */

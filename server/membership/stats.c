@@ -194,7 +194,8 @@ membership_on_stats(struct link *l, const struct frame *frame)
 		tell_voters(&r.sink, link_worker(l)->cluster);
 	} else if (slice_is(frame->body, "latency") || slice_is(frame->body, "hotkeys") ||
 	    slice_is(frame->body, "misses") || slice_is(frame->body, "slow") ||
-	    slice_is(frame->body, "holders") || slice_is(frame->body, "settings") || slice_is(frame->body, "config")) {
+	    slice_is(frame->body, "holders") || slice_is(frame->body, "settings") ||
+	    slice_is(frame->body, "config")) {
 		(void)stats_group_tell(
 		    link_worker(l), stats_group_find(link_worker(l), frame->body), &r.sink);
 	} else {

@@ -242,7 +242,7 @@ def check_persistence(page):
 def check_near_caches(page):
     """Only the nodes that forward the key read it, as with a sidecar's clients."""
     assert page.run("return document.querySelector('#near').hidden")
-    with testlib.Cluster(3, ["--failover=auto", "--hot-keys", "--hot-keys-rate=1", "-t", "1", "--http=127.0.0.1:0"]) as cluster:
+    with testlib.Cluster(3, ["--failover=auto", "--hot-keys", "--hot-keys-rate=1", "-t", "1", "--http=127.0.0.1:0", "-v"]) as cluster:
         key = next(key for key in (b"<i>%d" % i for i in range(100)) if cluster.holders(key)[0] != "n0")
         page.open("http://127.0.0.1:%d/" % web.http_port(cluster.nodes[0]))
         with cluster.nodes[0].connect() as c:
