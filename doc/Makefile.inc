@@ -5,12 +5,14 @@ nobase_dist_doc_DATA = \
 	bench/README.md \
 	doc/backup.md \
 	doc/changes.md \
+	doc/client-tracking.md \
 	doc/cluster.md \
 	doc/configuration.md \
 	doc/cpu-time.svg \
 	doc/dashboard.png \
 	doc/formats.md \
 	doc/guarantees.md \
+	doc/hot-keys.md \
 	doc/install.md \
 	doc/kubernetes.md \
 	doc/memcached.md \
@@ -23,7 +25,6 @@ nobase_dist_doc_DATA = \
 	doc/redis-types.md \
 	doc/redis.md \
 	doc/scripts.md \
-	doc/client-tracking.md \
 	doc/security.md \
 	doc/sidecar.md \
 	doc/upgrading.md

@@ -5,6 +5,7 @@ SCRIPT_TESTS += \
 	t/manual/cluster.py \
 	t/manual/configuration.py \
 	t/manual/guarantees.py \
+	t/manual/hot_keys.py \
 	t/manual/install.py \
 	t/manual/kubernetes.py \
 	t/manual/memcached.py \

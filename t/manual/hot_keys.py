@@ -1,0 +1,37 @@
+#!/usr/bin/python3
+"""doc/hot-keys.md: the option takes effect, and ringctl shows where a key is cached."""
+
+import json
+
+import runner
+import testlib
+
+LOAD = """
+import time
+from pymemcache.client.base import Client
+clients = [Client((f"10.0.0.{n}", 11211)) for n in (1, 2, 3)]
+for _ in range(6000):
+    for client in clients:
+        client.get_many(["config"] * 200)
+    time.sleep(0.02)
+"""
+
+
+def cached_twice(page):
+    shown = json.loads(page.shell("ringctl -s 10.0.0.1 --json hotkeys"))
+    names = {holder["name"] for holder in shown["near_caches"]["holders"] if holder["hits"] > 0 and holder["keys"] == 1}
+    return len(names) == 2 and [set(key.get("cached_on", ())) for key in shown["keys"]] == [names] and shown["near_caches"]
+
+
+runner.require("/usr/bin/python3 -c 'import pymemcache'", "pymemcache")
+with runner.page("doc/hot-keys.md") as opened:
+    runner.start_cluster(opened)
+    opened.run("Turn it on")
+    opened.shell("ringctl -s 10.0.0.1 set config old")
+    (opened.machines.home / "load.py").write_text(LOAD)
+    opened.background("/usr/bin/python3 load.py")
+    assert testlib.wait_for(lambda: cached_twice(opened), "two cached copies")["write_waits"] == 0
+    opened.shell("ringctl -s 10.0.0.1 set config new")
+    assert [opened.shell(f"ringctl -s 10.0.0.{n} get config").strip() for n in (1, 2, 3)] == ["new"] * 3
+    assert testlib.wait_for(lambda: cached_twice(opened), "new cached copies")["write_waits"] == 1
+    opened.run("See what is cached")
