@@ -581,6 +581,22 @@ member_ready(json_t *stats, const struct topology *t, enum status *status)
 	    node_figure(stats, name, "health_reason"));
 }
 
+/* Whether STATS, the reply to `stats cluster`, come from a sidecar. */
+static bool
+is_sidecar(const struct options *o, json_t *stats)
+{
+	const char *self = json_string_value(json_object_get(stats, "self")), *why;
+	struct slice list = slice_of_string(o->server);
+	struct address a;
+	json_t *own;
+
+	if ((self != NULL && self[0] != '\0') || !address_next(&list, &a) ||
+	    (own = client_group_at(o, &a, "sidecar", "known_nodes", &why)) == NULL)
+		return false;
+	json_decref(own);
+	return true;
+}
+
 json_t *
 run_ready(const struct options *o, const struct arguments *a, enum status *status)
 {
@@ -590,7 +606,8 @@ run_ready(const struct options *o, const struct arguments *a, enum status *statu
 	(void)a;
 	if (stats == NULL)
 		return standalone_ready(o, status);
-	result = member_ready(stats, t, status);
+	result =
+	    is_sidecar(o, stats) ? standalone_ready(o, status) : member_ready(stats, t, status);
 	json_decref(stats);
 	topology_free(&t);
 	return result;

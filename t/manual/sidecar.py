@@ -6,7 +6,8 @@ import runner
 with runner.page("doc/sidecar.md") as page:
     page.shell("ip address add 10.0.0.1/32 dev lo; (umask 077; echo a secret of sixteen bytes >ringcached.secret)")
     page.background("ringcached -u root -l 10.0.0.1 -t 1 --peers=10.0.0.1 --secret=ringcached.secret")
-    page.run("Start a sidecar", 0, 2)
+    page.run("Start a sidecar", 0, 1)
+    page.background(page.take("Start a sidecar", 1, 2)[0].text)
     page.shell("for _ in $(seq 600); do ringctl ready && break; sleep 0.1; done; ringctl ready")
     page.run("Start a sidecar", 2)
     page.shell("for user in app ops; do echo a long password | ringctl --users=users users add $user all; done")

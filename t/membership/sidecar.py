@@ -150,7 +150,8 @@ def follows_the_cluster(_):
         return [testlib.Node(ports[2 * i], ["-t", "1", "--peers=" + peers, "--secret=" + secret.name]) for i in numbers]
 
     with testlib.Server("--sidecar", "--join=%s,%s" % (places[0], places[3]), "--secret=" + derive(secret.name)) as sidecar:
-        assert sidecar.stats()["health"] == "link_down"
+        wait_stat(sidecar, "health", "link_down", "")
+        assert testlib.run("-s", str(sidecar.port), "ready", program=testlib.ringctl_path())[1] == "not ready: link_down\n"
         nodes = start(0, 1, 2)
         testlib.wait_for(lambda: all(node.wait_serving().votes() for node in nodes), "nodes that vote")
         voting.wait_healthy(nodes)
