@@ -133,7 +133,7 @@ attached_tell_stats(struct conn *c, struct stats_sink *sink)
 	}
 	STAT(attached, GAUGE, "sidecars", load_relaxed(&s->count),
 	    "sidecars that are connected to this node");
-	STAT(links, GAUGE, "connections", load_relaxed(&s->links),
+	STAT(links, GAUGE, "links", load_relaxed(&s->links),
 	    "connections from sidecars, one for each of their threads");
 	STAT(violations, COUNTER, "connections", load_relaxed(&s->violations),
 	    "connections that were closed because a sidecar sent a forbidden or malformed frame");
