@@ -169,6 +169,7 @@ def one_winner_through_a_failover(cluster, chance):
             assert c.exactly(600) == b"HD Z\r\n" * 100
     primary.start()
     voting.wait_healthy(cluster.nodes)
+    voting.stop(*cluster.nodes)
 
 
 def a_sidecar_shares_only_within_a_user():
