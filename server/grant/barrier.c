@@ -63,13 +63,10 @@ void
 grant_barrier_note_reset(struct grant_session *s)
 {
 	struct cluster *cl = s->owner->worker->cluster->cluster;
-	const struct grant_barrier oldest = {s->passed + 1};
 
 	if (s->passed == s->barrier)
 		return;
 	lock_take(&cl->grant.lock);
 	s->passed = s->barrier;
 	lock_release(&cl->grant.lock);
-	if (load_relaxed(&cl->grant.open_barriers) > 0 && grant_barrier_has_passed(cl, &oldest))
-		wake_all(cl->server);
 }

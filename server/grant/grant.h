@@ -29,7 +29,7 @@ struct grant_barrier {
 void grant_barrier_begin(struct cluster *cl, struct grant_barrier *b);
 
 /* Whether no holder can serve a copy any more. True at once if there are no holders, and at the latest
- * after one read lease. When the last holder is done, every worker gets a turn. */
+ * after one read lease. The caller polls. */
 bool grant_barrier_has_passed(struct cluster *cl, const struct grant_barrier *b);
 
 /* Ends B, passed or not, and zeroes it. Does nothing if B has not begun. */

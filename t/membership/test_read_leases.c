@@ -6,6 +6,7 @@
  */
 #include "cluster/agreement/read_lease.h"
 #include "cluster/compat_state.h"
+#include "server/grant/grant.h"
 #include "server/membership/regroup.h"
 #include "slab/flush.h"
 #include "t/lib/unit.h"
@@ -382,6 +383,15 @@ coordinator_dies(void **state UNUSED)
 	await_flush();
 }
 
+/* The teardown frees the workers while the barrier is open. */
+static void
+exit_during_a_barrier(void **state UNUSED)
+{
+	cut_off_holder();
+	grant_barrier_begin(all.nodes[primary].cluster, &(struct grant_barrier){0});
+	run_for(READ_LEASE_MAX / 2);
+}
+
 static void
 downgrade(void **state UNUSED)
 {
@@ -435,6 +445,7 @@ main(void)
 	    TEST(mark_as_news),
 	    TEST(flush_in_a_handshake),
 	    TEST(coordinator_dies),
+	    TEST(exit_during_a_barrier),
 	    TEST(downgrade),
 	    TEST(regroup),
 	};
