@@ -178,6 +178,10 @@ def assert_no_access(sidecar, login, key):
     assert not login or text.set(b"auth", " ".join(login).encode()) == STORED
     for line in (b"get #", b"gat 1 #", b"mg # v", b"delete #", b"set # 0 0 1\r\nx", b"set # 0 0 700000\r\n" + LARGE, b"flush_all", b"flush_prefix #"):
         assert (reply := text.ask(line.replace(b"#", key) + b"\r\n")) == FORBIDDEN, (line[:30], reply)
+    # A permitted set that is too large, for the node or for the sidecar, would delete the key.
+    for line in (b"set %s 0 0 %d", b"ms %s %d"):
+        for value in (2 * LARGE, 4 * LARGE):
+            assert b"_ERROR" in text.ask(line % (key, len(value)) + b"\r\n%s\r\n" % value)
     with Resp(sidecar.port) as client:
         assert not login or client.call("AUTH", *login) == "OK"
         for command in (["GET", key], ["MGET", key, key], ["STRLEN", key], ["SET", key, 1], ["SET", key, LARGE], ["COPY", key, "app:copy"], ["WATCH", key],
@@ -194,7 +198,8 @@ def users(_):
     path = file_of("users", ops + "* read probe:\napp %s read,write,script app:\n" % hashed("app"))
     claims = file_of("claims", "* all\napp %s all\nops %s all\n" % (hashed("app"), hashed("guess")))
     with testlib.Cluster(3, ["-t", "1", "--scripts", "--users=" + path]) as cluster, sidecar_of(cluster, "--scripts") as bare, \
-            sidecar_of(cluster, "--scripts", "--users=" + claims, "--http=127.0.0.1:0") as sidecar, Resp(cluster.port) as far, Resp(sidecar.port) as near:
+            sidecar_of(cluster, "-I2m", "--scripts", "--users=" + claims, "--http=127.0.0.1:0") as sidecar, \
+            Resp(cluster.port) as far, Resp(sidecar.port) as near:
         assert far.call("AUTH", "ops", "ops") == far.call("SET", "private", "value") == near.call("AUTH", "app", "app") == "OK"
         wait_stat(bare, "reachable_nodes", 3)
         wait_stat(sidecar, "reachable_nodes", 3)
