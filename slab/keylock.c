@@ -309,6 +309,13 @@ store_claim_has(struct store *st, const struct store_key *key)
 
 /* ---------------------------------------------------------------- commands on one key */
 
+/* A claim that only reads may still get the key after a write, and return the newer value. */
+static bool
+keeps_its_place(const struct store_claim *claim)
+{
+	return !claim->only_reads || load_relaxed(&claim->missing) > 0;
+}
+
 /* No claim can write while the key has holds. A read waits rather than search a long queue. */
 static bool
 may_pass(struct stripe *s, uint64_t hash, const void *pipeline) REQUIRES(s->lock)
@@ -319,7 +326,7 @@ may_pass(struct stripe *s, uint64_t hash, const void *pipeline) REQUIRES(s->lock
 		return false;
 	for (unsigned n = 0; pipeline != NULL && note != NULL; n++) {
 		if (n == PASSED_MAX ||
-		    (claim_of(note)->pipeline == pipeline && !claim_of(note)->only_reads))
+		    (claim_of(note)->pipeline == pipeline && keeps_its_place(claim_of(note))))
 			return false;
 		note = note->next != first ? note->next : NULL;
 	}

@@ -21,6 +21,7 @@ struct conn_wait {
 };
 
 static _Thread_local const struct conn *unserved; /* see await_take_served */
+static _Thread_local bool barred_reads;           /* see await_barred_reads */
 
 /* Tests play workers that have no eventfd, and call await_wake in each turn. */
 static void
@@ -289,6 +290,7 @@ await_bar(struct conn *v, const struct store_key *key)
 	ASSERT(v->inner);
 	(void)outq_slot(&v->out, &v->worker->source, CONN_OUTPUT_LIMIT + 1);
 	v->met_lock = true;
+	barred_reads = false;
 	v->worker->awaits.barred_hash = key->hash;
 }
 
@@ -305,7 +307,14 @@ await_admit(struct conn *c, const struct store_key *key, bool reads)
 		await_bar(c, key);
 	else if (wait_of(c) == NULL)
 		wait_for_key(c, &key->hash, false);
+	barred_reads = reads;
 	return false;
+}
+
+bool
+await_barred_reads(void)
+{
+	return barred_reads;
 }
 
 bool

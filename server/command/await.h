@@ -85,6 +85,9 @@ command_has_waited(const struct conn *c)
  * output of V. The command is still in its input. */
 bool await_take_barred(struct conn *v, uint64_t *hash);
 
+/* After await_take_barred: whether the command's claim may leave cached copies alone. */
+bool await_barred_reads(void);
+
 /* A write of C has left KEY reserved for blocked clients. Its reply and the later commands of C wait
  * until those are served. For an inner connection, whoever owns it asks await_take_served. */
 void await_served(struct conn *c, const struct store_key *key);

@@ -167,7 +167,7 @@ defers_command(struct link *l, const struct frame *frame, struct conn *v)
 	if (!await_take_barred(v, &hash))
 		return false;
 	conn_inner_reset(v);
-	(void)locked_defer(l, frame, forward_on_command, &hash, 1, false);
+	(void)locked_defer(l, frame, forward_on_command, &hash, 1, await_barred_reads());
 	return true;
 }
 

@@ -326,11 +326,44 @@ Test(grant, a_pipeline_keeps_its_order)
 	buffer_fini(&replies);
 }
 
-Test(grant, pipelined_writes_share_a_round_trip)
+/* A delete of FAR from node 1 waits, and a read of both keys queues behind it. */
+static void
+queue_a_read(void)
+{
+	ask(redis[1], "DEL &;");
+	turns(5);
+	ask(text[1], "get & @;mg @ v f;");
+	turns(10);
+	acknowledge();
+}
+
+static void
+hold_two_keys(void)
 {
 	memcpy(far, key, sizeof(key));
 	new_key();
 	hold_key();
+}
+
+Test(grant, a_read_stays_behind_a_queued_read)
+{
+	hold_two_keys();
+	ask(text[0], "delete @;");
+	queue_a_read();
+	HEAR(text[1], "END\r\nEN\r\n");
+}
+
+Test(grant, a_queued_read_invalidates_nothing)
+{
+	hold_two_keys();
+	queue_a_read();
+	HEAR(text[1], "VALUE");
+	cr_assert_eq(got.count[NEAR_INVALIDATE], 1);
+}
+
+Test(grant, pipelined_writes_share_a_round_trip)
+{
+	hold_two_keys();
 	ask(text[0], "delete &;delete @;");
 	turns(10);
 	cr_assert_eq(got.count[NEAR_INVALIDATE], 2);
