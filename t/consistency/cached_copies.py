@@ -2,6 +2,7 @@
 """No read of a cached copy is stale while sidecars and nodes fail. t/long/hot_keys.py has more faults, in random order."""
 
 import os
+import signal
 import sys
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "lib"))
@@ -9,19 +10,69 @@ import near_cluster
 import near_faults as faults
 import testlib
 
-SCRIPT = (faults.flush_all, faults.flush_prefixes, faults.kill_sidecar, faults.drain_node, faults.kill_node_unseen, faults.pause_sidecar,
+SCRIPT = (faults.flush_prefixes, faults.kill_sidecar, faults.drain_node, faults.kill_node_unseen, faults.pause_sidecar,
           faults.partition_sidecar, faults.partition_node)
+KEY = b"key"
+
+
+def repeat(c, request, reply):
+    testlib.wait_for_reply(lambda: c.ask(request), reply, request)
+
+
+def store(c, value):
+    repeat(c, b"ms %s %d\r\n%s\r\n" % (KEY, len(value), value), b"HD\r\n")
+
+
+def unheard_changes(arguments):
+    """A sidecar hears nothing just after a local hit. Each change must outlast its read lease. Without load, there is time to see that."""
+    def overwrite(c):
+        store(c, b"new")
+
+    def overwrite_with_late_leases(c):
+        overwrite(c)
+
+    def flush_all(c):
+        repeat(c, b"flush_all\r\n", b"OK\r\n")
+
+    def flush_prefix(c):
+        repeat(c, b"flush_prefix %s\r\n" % KEY, b"OK\r\n")
+
+    def crash(c):
+        cluster.signal(primary, signal.SIGKILL)
+        testlib.wait_for(lambda: "~" in c.stats("node")["topology"], "the failover")
+        overwrite(c)
+
+    changes = (overwrite, overwrite_with_late_leases, flush_all, flush_prefix, crash)
+    with near_cluster.running(3, len(changes), arguments.seed) as cluster:
+        primary, replica = cluster.placement(KEY)
+        for change, sidecar in zip(changes, cluster.sidecars):
+            with cluster.connect(replica, testlib.PATIENCE) as writer, cluster.connect(sidecar, testlib.PATIENCE) as reader:
+                assert reader.ask(b"read_from primary\r\n") == b"OK\r\n"
+                store(writer, b"old")
+                cluster.lab.rule(None, sidecar, delay=30 if change is overwrite_with_late_leases else 0)
+                testlib.wait_for(lambda: reader.get(KEY) == b"old" and reader.stats("near")["hits"] != "0", "a local hit")
+                cluster.lab.cut(None, sidecar)
+                change(writer)
+                reader.send(b"mg %s v\r\nmn\r\n" % KEY)
+                cluster.lab.heal()
+                reply = reader.until(b"MN\r\n")
+                assert reply.startswith((b"VA 3\r\nnew\r\n", b"EN\r\n", b"SERVER_ERROR")), "after %s: %r" % (change.__name__, reply)
+
+
+def histories(arguments):
+    # On a busy machine, the clients cannot reach the default rate.
+    with near_cluster.running(3, 5, arguments.seed, ["--hot-keys-rate=1"]) as cluster:
+        trial = faults.Trial(cluster, arguments.chance)
+        for fault in SCRIPT:
+            trial.play(fault)
+        print(trial.summary())
 
 
 def main():
     arguments = testlib.arguments_of(__doc__)
-    # On a busy machine, the clients cannot reach the default rate.
-    with near_cluster.running(3, 4, arguments.seed, ["--hot-keys-rate=1"]) as cluster:
-        trial = faults.Trial(cluster, arguments.chance)
-        for fault in SCRIPT:
-            if testlib.is_selected(fault, arguments):
-                trial.play(fault)
-        print(trial.summary())
+    for story in (unheard_changes, histories):
+        if testlib.is_selected(story, arguments):
+            story(arguments)
 
 
 main()

@@ -17,7 +17,7 @@ from near_requests import INSIST, REPLY, SHARED, TTL, WAIT, Failed
 from resp import encode
 
 READ_PAUSE = 0.02  # seconds between the pipelines of a reader
-NODE_DEPTH, SIDECAR_DEPTH = 48, 32  # a node caches a key only at 1,000 reads a second
+DEPTH = 32  # of a pipeline
 WRITE_PAUSE = (0.15, 0.35)  # seconds; a key with more than 10 writes a second is not cached
 INSISTING_SHARE = 0.75  # of the readers; see freshness.py
 LARGE_SIZES = (3000, 20000, 60000, 70000)
@@ -68,7 +68,7 @@ class Reader(Client):
         self.node = node
         self.insists = self.chance.random() < INSISTING_SHARE
         self.protocol, self.request = self.chance.choice(near_requests.reads(key, self.insists))
-        self.depth = 1 if key.startswith(b"large") else SIDECAR_DEPTH if node in load.cluster.sidecars else NODE_DEPTH
+        self.depth = 1 if key.startswith(b"large") else DEPTH
         self.begin = None
 
     def connect(self):

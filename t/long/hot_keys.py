@@ -65,12 +65,14 @@ def bounds(seed):
 
 
 def histories(arguments, faults):
-    with near_cluster.running(arguments.nodes, arguments.sidecars, arguments.seed) as cluster:
+    # On a busy machine, the clients cannot reach the default rate.
+    with near_cluster.running(arguments.nodes, arguments.sidecars, arguments.seed, ["--hot-keys-rate=100"]) as cluster:
         trial = near_faults.Trial(cluster, arguments.chance)
+        for fault in arguments.chance.sample(faults, len(faults)):
+            trial.play(fault)
         while trial.counts["reads"] < arguments.reads:
-            for fault in arguments.chance.sample(faults, len(faults)):
-                trial.play(fault)
-            print(trial.summary(), flush=True)
+            trial.play(arguments.chance.choice(faults))
+        print(trial.summary(), flush=True)
     share = (trial.counts["hits at nodes"] + trial.counts["hits at sidecars"]) / trial.counts["reads"]
     print("no stale read in %d, of which %.0f %% were local hits" % (trial.counts["reads"], 100 * share))
     assert share >= LOCAL_SHARE_MIN, "too few reads were local hits"
