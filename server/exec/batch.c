@@ -34,8 +34,8 @@ ends_batch(const struct conn *c, const struct command *cmd, unsigned flags)
 static inline bool
 is_multiget(const struct conn *c, const struct command *cmd, unsigned flags)
 {
-	return (flags & CMD_KEYS) && cmd->rest.len > 0 &&
-	    ((!c->inner && !worker_verbose(c->worker)) || !c->authenticated);
+	return (flags & CMD_KEYS) && cmd->rest.len > 0 && !c->inner &&
+	    (!worker_verbose(c->worker) || !c->authenticated);
 }
 
 /* What a batch has come to. */

@@ -18,7 +18,9 @@ entry_of(struct structure *s, uint32_t rank)
 	static const char zeros[2 * ENTRY_ALLOWANCE];
 
 	if (unlikely(rank >= s->count)) {
-		ASSERT(structure_has_failed(s));
+		/* Imported entries need not have the layout that their type expects. */
+		if (!structure_has_failed(s))
+			s->failure = STRUCTURE_INVALID;
 		return (struct entry){zeros, ENTRY_ALLOWANCE, ENTRY_ALLOWANCE};
 	}
 	return s->is_tree ? tree_entry(&s->state->tree, rank)

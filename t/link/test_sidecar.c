@@ -13,8 +13,6 @@
 #include "slab/flush.h"
 #include "t/lib/nodes.h"
 
-#define USERS "* write open:\nops all\n"
-
 static struct {
 	struct nodes ns;
 	struct worker *w;
@@ -36,24 +34,44 @@ attach(void)
 	s.to = s.from = (struct frame_lane){0};
 }
 
+/* Only the first of PEERS runs. */
 static int
-set_up(void **state UNUSED)
+set_up_with(const char *peers, const char *users)
 {
 	const int fd = memfd_create("users", 0);
 	char path[32];
 
 	memset(&s, 0, sizeof(s));
 	random_init(&s.ns.r);
-	nodes_init(&s.ns, 1, s.ns.r);
+	nodes_init(&s.ns, 0, s.ns.r);
+	node_init(&s.ns, s.ns.count++, peers);
 	s.w = node_worker(&s.ns, 0);
 	(void)snprintf(path, sizeof(path), "/proc/self/fd/%d", fd);
-	assert_int_equal(write(fd, USERS, strlen(USERS)), strlen(USERS));
+	assert_int_equal(write(fd, users, strlen(users)), strlen(users));
 	assert_true(logins_new(&s.w->server->logins, LOGINS_USERS, path));
 	assert_true(resp_init(s.w->server));
 	s.w->users = logins_take(s.w->server->logins);
 	s.w->server->auth_required = true;
 	attach();
 	return close(fd);
+}
+
+static int
+set_up(void **state UNUSED)
+{
+	return set_up_with("a=x:1", "* write open:\nops all\n");
+}
+
+static int
+set_up_pair(void **state UNUSED)
+{
+	return set_up_with("a=x:1,b=x:2", "* read,write open:\n");
+}
+
+static int
+set_up_reader(void **state UNUSED)
+{
+	return set_up_with("a=x:1", "* read,write open:\n");
 }
 
 static int
@@ -196,6 +214,64 @@ test_steps_that_nodes_need_not_authorize(void **state UNUSED)
 	assert_true(slice_is(transact(SLICE_LITERAL("\10\1k"), SLICE_LITERAL("")), forbidden));
 }
 
+/* A node never forwards what it was sent. Some of these keys belong to the other node. */
+static void
+test_several_keys_in_a_command(void **state UNUSED)
+{
+	const struct slice line =
+	    SLICE_LITERAL("get open:1 open:2 open:3 open:4 open:5 open:6 open:7 open:8\r\n");
+
+	assert_true(ask(FRAME_COMMAND, 0, line).flags & FRAME_NOT_MINE);
+}
+
+/* Stores a few entries that no command would make. */
+static void
+put_random_structure(unsigned type)
+{
+	char step[256] = "\0\0*4\r\n$4\r\n_put\r\n$6\r\nopen:1\r\n$6\r\n";
+	const char head[6] = {(char)type, (char)random_below(&s.ns.r, 2), 1, 1};
+	char entries[160], *e = entries, *p = mempcpy(strchr(step + 2, '\0'), head, sizeof(head));
+
+	for (uint64_t n = 1 + random_below(&s.ns.r, 3); n > 0; n--) {
+		const uint64_t key = random_below(&s.ns.r, 19), value = random_below(&s.ns.r, 19);
+
+		*e++ = (char)(2 * key + 1);
+		*e++ = (char)value;
+		for (uint64_t i = 0; i < key + value; i++)
+			*e++ = (char)(random_below(&s.ns.r, 5) - 1);
+	}
+	p += snprintf(p, 16, "\r\n$%d\r\n", (int)(e - entries));
+	p = mempcpy(mempcpy(p, entries, (size_t)(e - entries)), "\r\n", 2);
+	(void)transact(SLICE_LITERAL("\1\6open:1"), slice_of(step, (size_t)(p - step)));
+}
+
+static void
+test_malformed_structures(void **state UNUSED)
+{
+	static const char *const commands[][2] = {{"HGETALL", ""}, {"HSET", "a b"},
+	    {"HRANDFIELD", "2"}, {"HSCAN", "0"}, {"SMEMBERS", ""}, {"SPOP", ""}, {"SSCAN", "0"},
+	    {"LRANGE", "0 -1"}, {"LPOP", ""}, {"ZRANGE", "0 -1 WITHSCORES"}, {"ZSCAN", "0"},
+	    {"ZADD", "1 a"}, {"ZPOPMIN", ""}, {"ZREMRANGEBYRANK", "0 0"}, {"XRANGE", "- +"},
+	    {"XINFO STREAM", "FULL"}, {"XADD", "* a b"}, {"XTRIM", "MAXLEN 0"},
+	    {"XREVRANGE", "+ -"}, {"XGROUP CREATE", "g 0"}, {"ZPOPMAX", "3"}, {"ZRANDMEMBER", "2"},
+	    {"ZREMRANGEBYSCORE", "-1 1"}, {"ZREMRANGEBYLEX", "- +"}, {"ZREM", "a"}, {"DUMP", ""}};
+	char step[64] = {0};
+
+	for (unsigned round = 0; round < 1000; round++) {
+		put_random_structure(round % (STORE_TYPES + 1));
+		for (unsigned i = 0; i < 20; i++) {
+			const char *const *words =
+			    commands[random_below(&s.ns.r, sizeof(commands) / sizeof(commands[0]))];
+			const int n = snprintf(
+			    step + 2, sizeof(step) - 2, "%s open:1 %s\r\n", words[0], words[1]);
+
+			assert_true(
+			    transact(SLICE_LITERAL("\1\6open:1"), slice_of(step, 2 + (size_t)n))
+				.len > 1);
+		}
+	}
+}
+
 static void
 test_no_reads_without_quorum(void **state UNUSED)
 {
@@ -233,6 +309,8 @@ main(void)
 	    TEST(test_steps_that_nodes_need_not_authorize),
 	    TEST(test_no_reads_without_quorum),
 	    TEST(test_random_messages),
+	    cmocka_unit_test_setup_teardown(test_malformed_structures, set_up_reader, tear_down),
+	    cmocka_unit_test_setup_teardown(test_several_keys_in_a_command, set_up_pair, tear_down),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);
