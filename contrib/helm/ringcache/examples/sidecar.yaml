@@ -40,7 +40,7 @@ spec:
             failureThreshold: 120
           resources:
             limits:
-              memory: 192Mi
+              memory: 192Mi  # twice --memory-limit, plus 64
           securityContext:
             allowPrivilegeEscalation: false
             readOnlyRootFilesystem: true
