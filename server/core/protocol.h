@@ -30,6 +30,8 @@ typedef void exec_function(struct conn *c, const struct command *cmd, const stru
 
 enum recognition { RECOGNITION_NO, RECOGNITION_YES, RECOGNITION_UNDECIDED };
 
+enum get_result { GET_RESULT_NONE, GET_RESULT_HIT, GET_RESULT_MISS };
+
 struct protocol_ops {
 	/* Whether WINDOW, the first bytes of a connection, is this protocol. Only RESP is asked. */
 	enum recognition (*recognise)(struct slice window);
@@ -91,6 +93,9 @@ struct protocol_ops {
 	/* Turns REPLY, the LEN bytes that another client got for the same read, into the reply for TO.
 	 * The reads may differ in CLIENT_TAG_SIZE bytes at TAG_AT. NULL if replies are equal. */
 	void (*share_reply)(char *reply, size_t len, const struct reply_to *to);
+
+	/* Whether the read OP of one key has found it, as far as its REPLY shows. May be NULL. */
+	enum get_result (*get_result)(unsigned op, struct slice reply);
 
 	/* Executes KEY_OP for KEY on the inner connection C. NULL if there is no KEY_OP. Otherwise
 	 * the protocol also has PLAN_KEYS, but needs no IS_KEY_REPLY. */

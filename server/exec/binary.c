@@ -394,6 +394,18 @@ share_reply(char *reply, size_t len, const struct reply_to *to)
 		memcpy(reply + OPAQUE_AT, &opaque, sizeof(opaque));
 }
 
+/* The low byte of a reply's status. */
+#define STATUS_AT 7u
+
+/* A quiet miss has no reply. */
+static enum get_result
+get_result(unsigned op UNUSED, struct slice reply)
+{
+	if (reply.len < BINARY_HEADER_SIZE || reply.ptr[STATUS_AT] == BINARY_STATUS_KEY_ENOENT)
+		return GET_RESULT_MISS;
+	return reply.ptr[STATUS_AT] == BINARY_STATUS_OK ? GET_RESULT_HIT : GET_RESULT_NONE;
+}
+
 const struct protocol_ops binary_protocol = {
     .guess_key = guess_key,
     .parse = parse,
@@ -406,6 +418,7 @@ const struct protocol_ops binary_protocol = {
     .log_invalid = binary_log_invalid,
     .log_reply = binary_log_reply,
     .share_reply = share_reply,
+    .get_result = get_result,
     .tag_at = OPAQUE_AT,
     .latency = LATENCY_BINARY,
 };

@@ -123,6 +123,17 @@ text_share_reply(char *reply, size_t len, const struct reply_to *to)
 		reply_meta_lose(reply, len);
 }
 
+/* "EN" and "VA" also begin END and VALUE. */
+static enum get_result
+text_get_result(unsigned op, struct slice reply)
+{
+	if (op != OP_ME && (reply.len == 0 || slice_has_prefix(reply, "EN")))
+		return GET_RESULT_MISS;
+	if (slice_has_prefix(reply, "VA") || slice_has_prefix(reply, "HD"))
+		return GET_RESULT_HIT;
+	return GET_RESULT_NONE;
+}
+
 /* The reply is a VALUE line that names the key, or END alone. */
 static bool
 text_is_key_reply(struct slice key, bool ends, size_t size, size_t at, struct slice bytes)
@@ -232,6 +243,7 @@ const struct protocol_ops text_protocol = {
     .end_keys = exec_keys_end,
     .is_key_reply = text_is_key_reply,
     .share_reply = text_share_reply,
+    .get_result = text_get_result,
     .trailer = {"\r\n", 2},
     .latency = LATENCY_TEXT,
 };

@@ -1,6 +1,8 @@
 /* server/forward/order.c: see order.h. A connection's list has its newest request first. */
 #include "server/forward/order.h"
 
+#include <stddef.h>
+
 #include "base/assert.h"
 #include "server/forward/impl.h"
 
@@ -209,21 +211,41 @@ order_recall_reads(struct forward *write)
 			forward_retry_later(l, OUTCOME_PEER_CHANGING);
 }
 
+/* The request that F's connection has made after F, or NULL. */
+static struct forward *
+next_later(struct forward *f)
+{
+	if (f == LIST_FIRST(&f->conn->forwards))
+		return NULL;
+	return (void *)((char *)f->entry.le_prev - offsetof(struct forward, entry.le_next));
+}
+
+static bool
+shares_a_key_with_any(struct forward *f, const struct forward_list *list)
+{
+	struct forward *other;
+
+	TAILQ_FOREACH(other, list, retry)
+		if (share_a_key(f, other))
+			return true;
+	return false;
+}
+
 void
 order_repeat_read(struct forward *read)
 {
 	struct forward_list woken = TAILQ_HEAD_INITIALIZER(woken);
-	struct forward *l = LIST_FIRST(&read->conn->forwards);
 
 	ASSERT(read->reads && read->state == FORWARD_ASKED);
-	for (; l != LIST_NEXT(read, entry); l = LIST_NEXT(l, entry)) {
+	for (struct forward *l = read; l != NULL; l = next_later(l)) {
 		l->pipeline |= ORDER_HAS_DEFERRED;
-		if (!l->reads || l->state != FORWARD_ASKED || l->partial || !share_a_key(read, l))
+		if (!l->reads || l->state != FORWARD_ASKED || l->partial ||
+		    (l != read && !shares_a_key_with_any(l, &woken)))
 			continue;
 		forward_withdraw(l);
 		forward_rewind(l);
 		l->state = FORWARD_DEFERRED;
-		TAILQ_INSERT_HEAD(&woken, l, retry);
+		TAILQ_INSERT_TAIL(&woken, l, retry);
 	}
 	TAILQ_CONCAT(&read->conn->worker->cluster->forward->woken, &woken, retry);
 }

@@ -60,8 +60,8 @@ bool order_allows_retry(struct forward *f);
  * key would not see WRITE: takes them back, to be sent again after WRITE. */
 void order_recall_reads(struct forward *write);
 
-/* Sends READ, which is ASKED, again at the end of this turn, and behind it the later reads of its
- * keys, which could otherwise return older values. */
+/* Sends READ, which is ASKED, again at the end of this turn, and behind it each later read that
+ * shares a key with a repeated one, and could otherwise return the older value. */
 void order_repeat_read(struct forward *read);
 
 /* WRITE may have been executed. Fails earlier writes of its key, whose retry would undo it. */

@@ -1,6 +1,7 @@
 /* server/forward/shared_read.c: see shared_read.h. */
 #include "server/forward/shared_read.h"
 
+#include <endian.h>
 #include <stddef.h>
 #include <stdlib.h>
 #include <string.h>
@@ -108,19 +109,58 @@ of_call(struct pending_call *call)
 	return f->shared;
 }
 
-/* The primary does not see F, so this node reports its keys in `stats hotkeys`. */
+/* Counts REPLY, which is for one key. The tally keeps step, since F has the latency of a forwarded
+ * read. */
 static void
-count_follower(const struct forward *f)
+count_result(const struct forward *f, struct slice reply)
+{
+	const struct protocol_ops *protocol = protocol_of(f->conn);
+	struct worker *w = f->conn->worker;
+	enum get_result result;
+
+	if (protocol->get_result == NULL)
+		return;
+	result = protocol->get_result(f->reply_to.op, reply);
+	counter_add(w, get_hits, result == GET_RESULT_HIT);
+	counter_add(w, get_misses, result == GET_RESULT_MISS);
+	w->tally.hits += result == GET_RESULT_HIT;
+	w->tally.missed += result == GET_RESULT_MISS;
+}
+
+/* BODY is the reply to a KEYS frame with N keys. */
+static void
+count_results(const struct forward *f, struct slice body, unsigned n)
+{
+	uint32_t size;
+	size_t at = n * sizeof(size);
+
+	for (unsigned i = 0; i < n && at <= body.len; i++, at += size) {
+		memcpy(&size, body.ptr + i * sizeof(size), sizeof(size));
+		size = le32toh(size);
+		if (size > body.len - at)
+			return;
+		count_result(f, slice_of(body.ptr + at, size));
+	}
+}
+
+/* The primary does not see F, a frame of TYPE with the reply BODY, so this node counts its keys. */
+static void
+count_follower(const struct forward *f, uint8_t type, struct slice body)
 {
 	struct worker *w = f->conn->worker;
 	struct slice name;
+	unsigned n = 0;
 
-	for (unsigned i = 0; (name = f->ops->key(f, i)).len > 0; i++) {
+	for (; (name = f->ops->key(f, n)).len > 0; n++) {
 		const struct store_key key = store_key(w->store, name.ptr, name.len);
 
 		hotkeys_count(&w->hotkeys, &key, 1, HOTKEYS_READ, 0);
-		counter_add(w, shared_reads, 1);
 	}
+	counter_add(w, shared_reads, n);
+	if (type == FRAME_KEYS)
+		count_results(f, body, n);
+	else
+		count_result(f, body);
 }
 
 /* Gives the followers of S the only frame of the reply. They stay if memory is out. */
@@ -141,7 +181,7 @@ answer_followers(
 		if (copy != NULL)
 			protocol->share_reply(copy, body.len, &f->reply_to);
 		if (is_answer)
-			count_follower(f);
+			count_follower(f, s->type, body);
 		forward_call_kind.reply(&f->call, flags, body, true);
 	}
 	free(copy);

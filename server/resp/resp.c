@@ -246,6 +246,17 @@ guess_key(struct slice command)
 	return word;
 }
 
+/* The null of other commands does not show whether the key exists. */
+static enum get_result
+get_result(unsigned op, struct slice reply)
+{
+	if (op != OP_RESP_GET || slice_has_prefix(reply, "-"))
+		return GET_RESULT_NONE;
+	if (slice_has_prefix(reply, "_") || slice_has_prefix(reply, "$-"))
+		return GET_RESULT_MISS;
+	return GET_RESULT_HIT;
+}
+
 static void
 woken(struct worker *w)
 {
@@ -277,6 +288,7 @@ static const struct protocol_ops resp_protocol = {
     .reject = reject,
     .fast_path = resp_fast_path,
     .plan_keys = resp_plan_keys,
+    .get_result = get_result,
     .key_op = OP_RESP_GET,
     .run_key = resp_run_key,
     .incomplete = incomplete,

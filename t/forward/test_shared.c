@@ -1,5 +1,6 @@
 /* t/forward/test_shared.c: identical reads share a forwarded request (shared_read.h). */
 #include "server/forward/impl.h"
+#include "server/forward/request.h"
 #include "t/resp/dialogue.h"
 
 #define CLIENTS 8u
@@ -101,6 +102,38 @@ Test(shared, only_the_possible_winner_gets_an_error_if_replies_are_lost)
 	hear_from(1, "HD Z\r\nHD Z\r\n");
 }
 
+Test(shared, a_lost_mg_is_repeated_only_once)
+{
+	all_tell("mg @ N30\r\n");
+	for (unsigned i = 0; i < 2; i++) {
+		deliver_requests();
+		link_break(link_to(w, 1), "test");
+		HEAR(s[i], "SERVER_ERROR peer b did not answer");
+		nodes_link(&t->ns, 0, 1);
+		forward_work_retries(w, true);
+	}
+	hear_from(2, "SERVER_ERROR peer b did not answer");
+}
+
+Test(shared, without_failover_an_mg_that_times_out_is_not_repeated)
+{
+	t->ns.nodes[1].stands = true;
+	all_tell("mg @ N30\r\n");
+	hear_from(0, "SERVER_ERROR peer b did not answer");
+	cr_assert(w->counters.forwarded_out == CLIENTS);
+}
+
+Test(shared, followers_count_as_hits_and_misses)
+{
+	all_tell("get @ @\r\nmg @\r\n");
+	hear_from(0, "VALUE @ 0 3\r\nold\r\nVALUE @ 0 3\r\nold\r\nEND\r\nHD\r\n");
+	tell(writer, "md @\r\n");
+	all_tell("get @\r\nmg @ q\r\nmn\r\n");
+	hear_from(0, "END\r\nMN\r\n");
+	cr_assert(w->counters.get_hits == w->counters.shared_reads - w->counters.get_misses);
+	cr_assert(w->counters.get_hits == 3 * (CLIENTS - 1) && w->counters.get_misses > 0);
+}
+
 Test(shared, a_request_that_has_left_is_not_joined)
 {
 	tell(s[0], "mg @ v\r\n");
@@ -149,7 +182,7 @@ Test(shared, binary_clients_get_their_own_opaque)
 
 		cr_assert(talk_receives(s[i], slice_of(head, sizeof(head))));
 	}
-	cr_assert(w->counters.forwarded_out == 1);
+	cr_assert(w->counters.forwarded_out == 1 && w->counters.get_hits == CLIENTS - 1);
 }
 
 Test(shared, redis_clients_share_within_a_database_and_not_random_members)
@@ -168,6 +201,7 @@ Test(shared, redis_clients_share_within_a_database_and_not_random_members)
 		talk_ask(s[i], "SRANDMEMBER %s", key);
 	hear_from(0, "$-1\r\n");
 	cr_assert(w->counters.shared_reads == 2 * (CLIENTS - 2));
+	cr_assert(w->counters.get_hits == CLIENTS - 2);
 }
 
 Test(shared, a_tracked_read_is_not_shared)
@@ -200,6 +234,26 @@ Test(shared, a_leader_that_does_not_read_a_large_value_delays_nobody)
 		cr_assert(talk_receives(s[i], slice_of(value, sizeof(value))));
 	hear_from(0, "\r\nHD s300000\r\nMN\r\n");
 	conn_free(&stuck);
+}
+
+/* The large reply makes the second client repeat all three reads, behind the third's write. */
+Test(shared, repeated_reads_do_not_go_back_in_time)
+{
+	static const char zeros[LARGE];
+	char other[64];
+
+	talk_ask(s[2], "SETRANGE %s %d x", talk_key_of(t, 1, "other", other), LARGE);
+	HEAR(s[2], ":300001\r\n");
+	talk_ask(s[0], "GETRANGE %s 0 -2", other);
+	talk_ask(s[1], "GETRANGE %s 0 -2", other);
+	talk_ask(s[1], "MGET %s %s", key, other);
+	talk_ask(s[1], "STRLEN %s", key);
+	talk_ask(s[2], "SET %s newer", key);
+	HEAR(s[1], "$300000\r\n");
+	cr_assert(talk_receives(s[1], slice_of(zeros, LARGE)));
+	HEAR(s[1], "\r\n*2\r\n$5\r\nnewer\r\n$300001\r\n");
+	cr_assert(talk_receives(s[1], slice_of(zeros, LARGE)));
+	HEAR(s[1], "x\r\n:5\r\n");
 }
 
 static void
