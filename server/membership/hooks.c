@@ -152,6 +152,19 @@ on_near(struct link *l, const struct frame *frame)
 	return link_outgoing(l) ? near_on_frame(l, frame) : grant_on_frame(l, frame);
 }
 
+/* Invalidations leave together with the reply to their write, as in Redis. Otherwise a tracking
+ * client could read the old value from its cache after its own write. */
+static bool
+on_link_input(struct conn *c, struct slice *input)
+{
+	const bool goes_on = link_input(c, input);
+	const struct client_tracking_stats *tracked = &c->worker->server->client_tracking;
+
+	if (unlikely((load_relaxed(&tracked->keys) | load_relaxed(&tracked->prefixes)) != 0))
+		tracking_serve(c->worker);
+	return goes_on;
+}
+
 static const struct link_hooks link_hooks = {
     .frames =
 	{
@@ -371,5 +384,5 @@ membership_join(struct cluster *cl, struct server *server)
 	server->handlers[CONN_RELAY] =
 	    (struct conn_handler){"conn_nread", forward_relay_input, forward_relay_release};
 	server->handlers[CONN_LINK] =
-	    (struct conn_handler){"conn_read", link_input, link_conn_closed};
+	    (struct conn_handler){"conn_read", on_link_input, link_conn_closed};
 }

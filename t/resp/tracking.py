@@ -82,6 +82,20 @@ def all_observers_of_the_store_fit(_, __):
             tracking(cluster.port).close()
 
 
+def an_own_write_is_invalidated_with_its_reply(_, __):
+    """A library answers its next read from the cache as soon as it has the reply."""
+    with testlib.Cluster(2, ["-t", "1", "--replicas=0", "--peer-timeout=60000"]) as cluster:
+        for options in [], ["BCAST"]:
+            with tracking(cluster.nodes[0].port, *options) as client:
+                for key in KEYS:
+                    client.socket.sendall(resp.encode("EXISTS", key) + resp.encode("SET", key, 1))
+                    received = b""
+                    while b"+OK" not in received:
+                        assert (part := client.socket.recv(4096))
+                        received += part
+                    assert b"invalidate" in received, received
+
+
 class Cache:
     """Keeps what it reads until that is invalidated, or the connection ends."""
 
@@ -204,4 +218,4 @@ def setting(story):
 
 if __name__ == "__main__":
     testlib.tell([bcast_obeys_permissions, eviction_and_expiry_reach_another_worker, all_observers_of_the_store_fit,
-                  a_primary_checks_a_sidecars_user, no_invalidation_is_missed], ARGUMENTS, setting)
+                  a_primary_checks_a_sidecars_user, an_own_write_is_invalidated_with_its_reply, no_invalidation_is_missed], ARGUMENTS, setting)
