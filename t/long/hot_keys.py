@@ -4,6 +4,7 @@
     hot_keys.py [--reads N] [--nodes N] [--sidecars N] [--only FAULT,... | --only bounds]
 
 Each fault of t/consistency/near_faults.py strikes at least once. The seed fixes their order, but not their timing.
+The run continues until local hits reach half of --reads. That takes longer on a busy machine, where read leases lapse.
 """
 
 import itertools
@@ -21,7 +22,7 @@ import timing
 HOT_WITHIN = 2.0  # seconds
 WRITE_DELAY_MAX = 0.12  # of the first write after a holder has failed
 UNDELAYED = 0.02
-LOCAL_SHARE_MIN = 0.4  # of the reads that return a value
+OVERTIME = 3  # times --reads: a run that has too few local hits by then fails
 DEPTH = 20
 
 
@@ -64,18 +65,21 @@ def bounds(seed):
         timing.check(hot <= HOT_WITHIN and first <= WRITE_DELAY_MAX and max(later) <= UNDELAYED, what)
 
 
+def local_hits(trial):
+    return trial.counts["hits at nodes"] + trial.counts["hits at sidecars"]
+
+
 def histories(arguments, faults):
     # On a busy machine, the clients cannot reach the default rate.
     with near_cluster.running(arguments.nodes, arguments.sidecars, arguments.seed, ["--hot-keys-rate=100"]) as cluster:
         trial = near_faults.Trial(cluster, arguments.chance)
         for fault in arguments.chance.sample(faults, len(faults)):
             trial.play(fault)
-        while trial.counts["reads"] < arguments.reads:
+        while trial.counts["reads"] < arguments.reads or 2 * local_hits(trial) < arguments.reads:
+            assert trial.counts["reads"] < OVERTIME * arguments.reads, "too few local hits: " + trial.summary()
             trial.play(arguments.chance.choice(faults))
         print(trial.summary(), flush=True)
-    share = (trial.counts["hits at nodes"] + trial.counts["hits at sidecars"]) / trial.counts["reads"]
-    print("no stale read in %d, of which %.0f %% were local hits" % (trial.counts["reads"], 100 * share))
-    assert share >= LOCAL_SHARE_MIN, "too few reads were local hits"
+    print("no stale read in %d, of which %d were local hits" % (trial.counts["reads"], local_hits(trial)))
 
 
 def main():
