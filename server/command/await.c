@@ -300,7 +300,8 @@ await_admit(struct conn *c, const struct store_key *key, bool reads)
 	struct worker *w = c->worker;
 
 	w->awaits.resumed = NULL;
-	if (likely(reads ? store_admit_read(w->store, key, c->inner ? w->awaits.pipeline : NULL)
+	if (likely(!w->awaits.bars_all) &&
+	    likely(reads ? store_admit_read(w->store, key, c->inner ? w->awaits.pipeline : NULL)
 			 : store_admit(w->store, key)))
 		return true;
 	if (c->inner)

@@ -48,7 +48,8 @@ struct handoff {
 
 /* Commands and transactions that wait for locked keys: see server/command/await.h. */
 struct worker_awaits {
-	bool on; /* commands look for locks */
+	bool on;       /* commands look for locks */
+	bool bars_all; /* every key counts as locked for the running request of PIPELINE */
 	TAILQ_HEAD(, key_wait) early;
 	LIST_HEAD(, conn_wait) conns;
 	bool yielded; /* a wait wants its next turn after the other connections */

@@ -63,7 +63,7 @@ exec_fast_path(const struct conn *c)
 	const struct worker *w = c->worker;
 	const struct settings *settings = w->server->settings;
 
-	return c->authenticated && load_relaxed(&settings->verbosity) <= 1 &&
+	return c->authenticated && !w->awaits.bars_all && load_relaxed(&settings->verbosity) <= 1 &&
 	    !load_relaxed(&settings->detail_enabled) &&
 	    !watch_wanted_any(w, 1u << WATCH_FETCHERS | 1u << WATCH_MUTATIONS | WATCHED_BY_AUDIT);
 }

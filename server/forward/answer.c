@@ -140,7 +140,8 @@ reply_command(struct link *l, const struct frame *request, struct conn *v)
 static enum reader_right
 right_of(const struct frame *frame)
 {
-	unsigned right = (frame->flags & ~(unsigned)FORWARD_FLAG_ORIGIN) >> FORWARD_RIGHT_SHIFT;
+	unsigned right = (frame->flags & ~(unsigned)(FORWARD_FLAG_ORIGIN | FORWARD_FLAG_FOLLOWS)) >>
+	    FORWARD_RIGHT_SHIFT;
 
 	return right < READER_ALL ? (enum reader_right)right : READER_ALL;
 }
@@ -155,6 +156,16 @@ refuses_all(struct link *l, const struct frame *frame)
 		return false;
 	reply_flags(l, frame->id, FRAME_NOT_MINE);
 	return true;
+}
+
+/* Whether a request from L with FLAGS could overtake a write of its client that waits. */
+static bool
+must_queue(struct link *l, uint8_t flags)
+{
+	const struct answerer *a = answerer_of(l);
+
+	return unlikely(a->waiting_writes > 0) && (flags & FORWARD_FLAG_FOLLOWS) &&
+	    a->granted == NULL;
 }
 
 /* V has refused FRAME, a COMMAND. If that was for a key lock, FRAME waits, and is counted when it
@@ -224,7 +235,10 @@ forward_on_command(struct link *l, const struct frame *frame)
 	v->worker->awaits.pipeline = l;
 	if (protocol_of(v)->run_step != NULL)
 		v->slicing = answerer_of(l)->granted != NULL ? SLICING_LOCKED : SLICING_UNLOCKED;
+	if (await_is_on(v->worker))
+		v->worker->awaits.bars_all = must_queue(l, frame->flags);
 	conn_input(v, command.ptr, command.len);
+	v->worker->awaits.bars_all = false;
 	if (unlikely(v->met_lock) && defers_command(l, frame, v))
 		return true;
 	counter_add(link_worker(l), forwarded_in, 1);
@@ -246,6 +260,7 @@ forward_on_keys(struct link *l, const struct frame *frame)
 	struct keys_body keys;
 	struct slice head;
 	struct conn *v;
+	bool has_run;
 
 	if (!keys_body_read(link_worker(l), frame->body, &keys))
 		return false;
@@ -260,7 +275,11 @@ forward_on_keys(struct link *l, const struct frame *frame)
 		sync_mark(v->worker);
 	v->worker->awaits.pipeline = l;
 	keys.reads_primary = frame->flags & FORWARD_FLAG_PRIMARY;
-	if (!keys_execute(v, &keys, right_of(frame), sizes)) {
+	if (await_is_on(v->worker))
+		v->worker->awaits.bars_all = must_queue(l, frame->flags);
+	has_run = keys_execute(v, &keys, right_of(frame), sizes);
+	v->worker->awaits.bars_all = false;
+	if (!has_run) {
 		if (!defers_keys(l, frame, v, &keys))
 			reply_flags(l, frame->id, FRAME_NOT_MINE);
 		return true;
@@ -289,18 +308,21 @@ stream_find(const struct answerer *a, uint64_t number)
 	return NULL;
 }
 
+/* With QUEUES, the command is not executed even if BYTES complete it. */
 static void
-stream_input(struct stream *s, struct slice bytes)
+stream_input(struct stream *s, struct slice bytes, bool queues)
 {
 	uint64_t hash;
 
 	s->since = replicate_position(s->conn->worker->cluster->replicate);
+	s->conn->worker->awaits.bars_all = queues;
 	if (unlikely(s->locked)) {
 		s->conn->waiting = false;
 		conn_resume(s->conn);
 	} else {
 		conn_input(s->conn, bytes.ptr, bytes.len);
 	}
+	s->conn->worker->awaits.bars_all = false;
 	s->locked = await_take_barred(s->conn, &s->hash);
 	if (await_take_served(s->conn, &hash) && store_is_held(s->conn->worker->store, hash)) {
 		s->removed = true;
@@ -336,7 +358,7 @@ stream_begin(struct link *l, struct answerer *a, uint64_t number, const struct o
 	restrict_to(s->conn, s->own_user);
 	LIST_INSERT_HEAD(&a->streams, s, entry);
 	a->stream_count++;
-	stream_input(s, head);
+	stream_input(s, head, false);
 }
 
 /* Answers the question FRAME, with which the value of S ends; S is NULL where stream_begin found no memory. If the
@@ -345,7 +367,7 @@ static void
 stream_answer(struct link *l, struct answerer *a, const struct frame *frame, struct stream *s)
 {
 	if (s != NULL && s->locked)
-		stream_input(s, SLICE_LITERAL(""));
+		stream_input(s, SLICE_LITERAL(""), must_queue(l, frame->flags));
 	if (s != NULL && (s->locked || s->removed)) {
 		s->removed = false;
 		if (!locked_defer(l, frame, forward_on_stream, &s->hash, 1, false))
@@ -384,8 +406,9 @@ forward_on_stream(struct link *l, const struct frame *frame)
 			return false;
 		stream_begin(l, a, number, &origin, bytes);
 	} else if (frame->type == FRAME_STREAM_DATA) {
+		/* Only STREAM_END tells whether the value follows another write. */
 		if (s != NULL)
-			stream_input(s, bytes);
+			stream_input(s, bytes, must_queue(l, FORWARD_FLAG_FOLLOWS));
 	} else if (!(frame->flags & FORWARD_FLAG_ABORT)) {
 		if (!refuses_all(l, frame))
 			stream_answer(l, a, frame, s);

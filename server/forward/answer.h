@@ -36,7 +36,8 @@ struct answerer {
 	/* Requests that wait for locked keys (locked.c). */
 	LIST_HEAD(, locked) locked;
 	size_t locked_bytes;
-	struct locked *granted; /* the one that is being executed, or NULL */
+	unsigned waiting_writes; /* those that may write and have not begun */
+	struct locked *granted;  /* the one that is being executed, or NULL */
 };
 
 /* The answering part of L, made when it is needed; NULL where memory is out. */

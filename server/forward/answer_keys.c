@@ -183,8 +183,9 @@ meets_lock(struct conn *v, const struct store_key *keys, const struct keys_body 
 	const bool reads = !asked->unlink && keys_only_read(asked->op);
 
 	for (const struct store_key *key = keys; key != keys + asked->count; key++)
-		if (unlikely(store_is_barred(
-			v->worker->store, key, reads, v->worker->awaits.pipeline)) &&
+		if (unlikely(v->worker->awaits.bars_all ||
+			store_is_barred(
+			    v->worker->store, key, reads, v->worker->awaits.pipeline)) &&
 		    route(v->worker, key, true) == ROUTE_LOCAL) {
 			await_bar(v, key);
 			return true;

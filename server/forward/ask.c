@@ -149,6 +149,8 @@ forward_call(struct forward *f, struct link *l, const struct frame *frame)
 			flags |= FORWARD_FLAG_PRIMARY;
 			counter_add(w, primary_reads, 1);
 		}
+	} else if (f->follows_write && link_version(l) >= FRAME_VERSION_REDIS) {
+		flags |= FORWARD_FLAG_FOLLOWS;
 	}
 	f->call.kind = &forward_call_kind;
 	f->call.deadline = 0;

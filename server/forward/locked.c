@@ -16,6 +16,7 @@
 #include "server/replicate/replicate.h"
 #include "server/replicate/wait.h"
 #include "server/settings/settings.h"
+#include "slab/holds.h"
 
 /* Bytes of the requests of one link. */
 #define LOCKED_MAX ((size_t)128 << 20)
@@ -32,8 +33,11 @@ struct locked {
 	struct conn *conn; /* see locked_take_over */
 	uint64_t position; /* of the replication backlog before the request ran */
 	bool has_written;
+	bool is_in_line;
+	struct key_wait place; /* in the line, for a write that does not wait for its turn */
+	struct store_lock place_lock;
 	struct replicate_group group; /* of its slices */
-	struct store_lock locks[];    /* followed by the body of FRAME */
+	struct store_lock locks[];    /* of its keys and the line; then the body of FRAME */
 };
 
 static void
@@ -62,8 +66,44 @@ locked_tick(struct worker *w)
 }
 
 static void
+on_first_in_line(struct key_wait *place UNUSED)
+{
+}
+
+/* Call this before the claim of R begins, so that no write is behind R for a key but ahead in the line. */
+static void
+join_line(struct locked *r)
+{
+	struct worker *w = link_worker(r->link);
+	const uintptr_t name = (uintptr_t)r->link;
+	/* A shadow, because a client could use the same bytes as a key. */
+	const uint64_t line =
+	    store_shadow_of(store_key(w->store, (const char *)&name, sizeof(name)).hash);
+
+	r->is_in_line = true;
+	answerer_of(r->link)->waiting_writes++;
+	if (r->frame.flags & FORWARD_FLAG_FOLLOWS) {
+		r->locks[r->wait.claim.count++].note.hash = line;
+		return;
+	}
+	r->place_lock.note.hash = line;
+	r->place = (struct key_wait){
+	    .claim = {.locks = &r->place_lock, .count = 1}, .granted = on_first_in_line};
+	(void)key_wait_begin(w, &r->place);
+}
+
+static void
+leave_line(struct locked *r)
+{
+	answerer_of(r->link)->waiting_writes -= r->is_in_line;
+	r->is_in_line = false;
+	key_wait_end(&r->place);
+}
+
+static void
 locked_free(struct locked *r)
 {
+	leave_line(r);
 	TAILQ_REMOVE(&link_worker(r->link)->cluster->forward->locked, r, by_heartbeat);
 	LIST_REMOVE(r, entry);
 	answerer_of(r->link)->locked_bytes -= r->size;
@@ -127,6 +167,7 @@ on_granted(struct key_wait *wait)
 {
 	struct locked *r = (struct locked *)wait;
 
+	leave_line(r);
 	if ((r->conn == NULL && link_up(r->link)) || is_unfinished(r))
 		run(r);
 	if (is_unfinished(r)) {
@@ -149,7 +190,8 @@ static struct locked *
 locked_new(struct link *l, const struct frame *frame, link_handler *handler, const uint64_t *hashes,
     unsigned n)
 {
-	const size_t size = sizeof(struct locked) + n * sizeof(struct store_lock) + frame->body.len;
+	const size_t size =
+	    sizeof(struct locked) + (n + 1) * sizeof(struct store_lock) + frame->body.len;
 	struct answerer *a = answerer_of(l);
 	struct locked *r = a->locked_bytes + size <= LOCKED_MAX ? malloc(size) : NULL;
 
@@ -163,7 +205,7 @@ locked_new(struct link *l, const struct frame *frame, link_handler *handler, con
 	    .frame = *frame,
 	    .size = size,
 	};
-	r->frame.body.ptr = memcpy(&r->locks[n], frame->body.ptr, frame->body.len);
+	r->frame.body.ptr = memcpy(&r->locks[n + 1], frame->body.ptr, frame->body.len);
 	for (unsigned i = 0; i < n; i++)
 		r->locks[i].note.hash = hashes[i];
 	LIST_INSERT_HEAD(&a->locked, r, entry);
@@ -183,6 +225,8 @@ locked_defer(struct link *l, const struct frame *frame, link_handler *handler,
 		return false;
 	}
 	r->wait.claim.only_reads = only_reads;
+	if (!only_reads || (frame->flags & FORWARD_FLAG_FOLLOWS))
+		join_line(r);
 	if (key_wait_begin(link_worker(l), &r->wait))
 		on_granted(&r->wait);
 	else
@@ -197,8 +241,15 @@ locked_hold_reply(struct link *l, const struct frame *frame, struct conn *v)
 	struct locked *r;
 	uint64_t hash;
 
-	if (!await_take_served(v, &hash) || sync_is_on(v->worker) ||
-	    (r = locked_new(l, frame, NULL, &hash, 1)) == NULL)
+	if (!await_take_served(v, &hash))
+		return false;
+	if (store_is_held(v->worker->store, hash)) {
+		outq_clear(&v->out, &v->worker->source);
+		conn_inner_reset(v);
+		(void)locked_defer(l, frame, forward_on_command, &hash, 1, false);
+		return true;
+	}
+	if (sync_is_on(v->worker) || (r = locked_new(l, frame, NULL, &hash, 1)) == NULL)
 		return false;
 	take_conn(r, v);
 	if (key_wait_begin(link_worker(l), &r->wait))

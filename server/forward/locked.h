@@ -4,6 +4,10 @@
  * (server/command/await.h), and the link goes on. Later requests for these keys find them locked
  * and queue behind it, so each key still sees a client's commands in order.
  *
+ * A client's writes of different keys keep their order too. Each write that waits stands in the
+ * link's *line*, the queue of a key that does not exist. A write with FORWARD_FLAG_FOLLOWS also waits
+ * until it is first there. Its claim has recalled the holds on its own key by then.
+ *
  * The worker that owns the link calls all functions.
  */
 #ifndef SERVER_FORWARD_LOCKED_H
@@ -23,7 +27,8 @@ bool locked_defer(struct link *l, const struct frame *frame, link_handler *handl
 void locked_take_over(struct link *l, struct conn *v);
 
 /* V, the inner connection of L, has executed FRAME. If the reply waits for blocked clients
- * (await_served), takes V away from L and returns true. */
+ * (await_served), takes V away from L and returns true. Also true if FRAME is a refused set whose key
+ * has holds: it is executed again when they are gone. */
 bool locked_hold_reply(struct link *l, const struct frame *frame, struct conn *v);
 
 /* Sends heartbeats for the requests that wait or run in slices, four in each --peer-timeout. A

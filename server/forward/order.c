@@ -63,11 +63,21 @@ may_follow(const struct forward *f, const struct forward *earlier)
 	    (f->reads || !earlier->several_keys);
 }
 
+static bool
+must_await(struct forward *f, struct forward *earlier)
+{
+	if (may_follow(f, earlier))
+		return false;
+	return (earlier->state == FORWARD_DEFERRED && !earlier->reads && !f->reads &&
+		   earlier->node == f->node) ||
+	    share_a_key(f, earlier);
+}
+
 /* The first request from EARLIER on that F must wait for, or NULL. */
 static struct forward *
 find_blocker(struct forward *f, struct forward *earlier)
 {
-	while (earlier != NULL && (may_follow(f, earlier) || !share_a_key(f, earlier)))
+	while (earlier != NULL && !must_await(f, earlier))
 		earlier = LIST_NEXT(earlier, entry);
 	return earlier;
 }

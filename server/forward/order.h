@@ -9,8 +9,10 @@
  *	write    write   if only the first is refused, it fails
  *	read     write   never: a repeated read would see the write
  *
- * Otherwise the later request is DEFERRED, and so are those for its key behind it. Commands for
- * other keys go on. Local commands are not checked: while a key may have become local, requests
+ * Otherwise the later request is DEFERRED, and so are those for its key behind it. A deferred
+ * write also defers the later writes for its node. Other commands go on.
+ *
+ * Local commands are not checked: while a key may have become local, requests
  * block their connection (order_pause, forward_retry_later).
  *
  * The worker that owns the connection calls all functions.

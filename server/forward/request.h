@@ -43,6 +43,10 @@ enum { FORWARD_FLAG_ABORT = 2 };
 /* A flag of COMMAND and KEYS frames: conn.reads_primary. Older releases ignore it. */
 enum { FORWARD_FLAG_PRIMARY = 2 };
 
+/* A flag of COMMAND, KEYS and STREAM_END frames since FRAME_VERSION_REDIS: a write that is pipelined
+ * behind another write (locked.h). */
+enum { FORWARD_FLAG_FOLLOWS = 64 };
+
 /* Two bits of the flags of COMMAND and KEYS frames are an enum reader_right: what a node that does
  * not own the keys may answer reads from. */
 #define FORWARD_RIGHT_SHIFT 2u

@@ -2,6 +2,7 @@
  * Time passes only with the turns, a millisecond each. */
 #include "cluster/agreement/read_lease.h"
 #include "cluster/near_wire.h"
+#include "proto/rest.h"
 #include "server/grant/grant.h"
 #include "t/grant/leased.h"
 #include "t/resp/dialogue.h"
@@ -192,6 +193,17 @@ TestSuite(grant, .init = start, .fini = stop);
 
 /* ---------------------------------------------------------------- writes */
 
+/* Whether the primary still has the item of new_key under NAME. A client's read could wait. */
+static bool
+is_unchanged(const char *name)
+{
+	struct store_key k = store_key(primary->store, name, strlen(name));
+	struct store_view view;
+
+	return store_read_begin(primary->store, &k, STORE_READ_META, &view) &&
+	    store_read_end(primary->store, &view) && view.flags == 5;
+}
+
 /* S has sent WHAT, a write of the key. It is neither applied nor answered before the ACK. */
 static void
 expect_wait(struct speaker *s, const char *what, const char *reply)
@@ -258,6 +270,73 @@ Test(grant, every_write_waits)
 	}
 }
 
+Test(grant, restore_and_rest_wait)
+{
+	ask(text[0], "restore @ 0 0 0 d;;");
+	expect_wait(text[0], "restore", "HD");
+	for (unsigned i = 0; i < 4; i++) {
+		struct rest_request r = {
+		    .op = i < 2 ? OP_REST_PUT : OP_REST_DELETE, .key_len = (uint8_t)strlen(key)};
+		struct speaker *s = talk_client(t, i % 2);
+		char bytes[REST_HEAD + PROTO_KEY_MAX];
+
+		memcpy(r.key, key, r.key_len);
+		s->c->protocol = PROTOCOL_REST;
+		talk_send(s, slice_of(bytes, (size_t)(rest_write_request(bytes, &r) - bytes)));
+		turns(25);
+		cr_assert(s->received.len == 0 && is_unchanged(key));
+		acknowledge();
+		cr_assert(s->received.len == REST_HEAD && !is_unchanged(key));
+		new_key();
+		hold_key();
+	}
+}
+
+/* The turns ring no alarms, and a flush polls its barrier by one. */
+static void
+ring_first_alarm(void)
+{
+	struct alarm *alarm = primary->alarms.first;
+
+	if (alarm == NULL)
+		return;
+	alarm_cancel(primary, alarm);
+	alarm->ring(alarm);
+}
+
+Test(grant, nothing_overtakes_a_silent_write)
+{
+	static const char *const pipelines[][2] = {
+	    {"set @ 0 0 1 noreply;2;wait 0 0;", "W"},
+	    {"ms @ 1 q;2;mn;", "M"},
+	    {"CLIENT REPLY SKIP;SET @ 2;WAIT 0 0;", ":"},
+	    {"CLIENT REPLY SKIP;SET @ 2;PUBLISH c m;", ":"},
+	    {"CLIENT REPLY SKIP;SET @ 2;MULTI;SET & 2;EXEC;", "+OK\r\n+QUEUED\r\n*"},
+	    {"set @ 0 0 1 noreply;2;flush_all;get @;", "OK\r\nEND"},
+	};
+
+	for (unsigned i = 0; i < 2 * sizeof(pipelines) / sizeof(pipelines[0]); i++) {
+		const char *const *p = pipelines[i / 2];
+		struct speaker *s = p[0][0] >= 'a' ? text[i % 2] : redis[i % 2];
+
+		ask(text[2], "set & 5 0 1;1;");
+		HEAR(text[2], "STORED\r\n");
+		ask(s, p[0]);
+		turns(25);
+		cr_assert(s->received.len < strlen(p[1]) && is_unchanged(key), "%s", p[0]);
+		ask(text[2], "mg & v;");
+		HEAR(text[2], "VA 1\r\n1\r\n");
+		for (unsigned n = 0; n < 8; n++) { /* a flush sends a RESET too */
+			acknowledge();
+			ring_first_alarm();
+		}
+		HEAR(s, p[1]);
+		s->received.len = 0;
+		new_key();
+		hold_key();
+	}
+}
+
 Test(grant, reads_invalidate_nothing)
 {
 	for (unsigned node = 0; node < 2; node++) {
@@ -288,6 +367,33 @@ Test(grant, the_error_of_a_refused_set_waits)
 		new_key();
 		hold_key();
 	}
+}
+
+Test(grant, the_error_of_a_short_set_waits_with_synchronous_writes)
+{
+	talk_machine(t, 0)->server.limits.item_size_max = 1024;
+	primary->holds_writes = true;
+	set_large(text[2], 2000);
+	turns(40);
+	cr_assert_eq(text[2]->received.len, 0);
+	acknowledge();
+	HEAR(text[2], "SERVER_ERROR object too large");
+	cr_assert_not(is_unchanged(key));
+}
+
+Test(grant, the_refill_of_an_evicted_key_waits)
+{
+	const struct store_key k = store_key(primary->store, key, strlen(key));
+
+	(void)store_unlink_older(
+	    primary->store, &k, STORE_SEQNO_MAX, STORE_EVENT_EVICT, STORE_FROM_SELF);
+	ask(text[2], "mg @ N30;");
+	HEAR(text[2], "HD W\r\n");
+	ask(text[2], "ms @ 1;2;");
+	turns(20);
+	cr_assert_eq(text[2]->received.len, 0);
+	acknowledge();
+	HEAR(text[2], "HD\r\n");
 }
 
 Test(grant, the_delete_of_an_evicted_key_waits)
@@ -363,12 +469,44 @@ Test(grant, a_queued_read_invalidates_nothing)
 
 Test(grant, pipelined_writes_share_a_round_trip)
 {
-	hold_two_keys();
-	ask(text[0], "delete &;delete @;");
-	turns(10);
-	cr_assert_eq(got.count[NEAR_INVALIDATE], 2);
-	acknowledge();
-	HEAR(text[0], "DELETED\r\nDELETED\r\n");
+	for (unsigned node = 0; node < 2; node++, new_key(), hold_key()) {
+		hold_two_keys();
+		ask(text[node], "delete &;delete @;");
+		turns(10);
+		cr_assert_eq(got.count[NEAR_INVALIDATE], 2 + 2 * node);
+		acknowledge();
+		HEAR(text[node], "DELETED\r\nDELETED\r\n");
+	}
+}
+
+/* FAR is held. KEY is not, and has the same primary. */
+Test(grant, forwarded_writes_of_different_keys_keep_their_order)
+{
+	static const char *const pipelines[] = {"delete &;", "delete &;set @ 0 0 1;2;",
+	    "delete &;gat -1 @;", "get &;delete &;delete @;", "SET & 2;DEL @;", "SET & 2;"};
+	struct speaker *other = talk_client(t, 2);
+	char unrelated[64];
+
+	(void)talk_key_of(t, 0, "other", unrelated);
+	for (size_t i = 0; i < sizeof(pipelines) / sizeof(pipelines[0]); i++) {
+		struct speaker *s = pipelines[i][0] >= 'a' ? text[2] : redis[2];
+
+		memcpy(far, key, sizeof(key));
+		new_key();
+		ask(s, pipelines[i]);
+		if (i == 0)
+			set_large(s, LARGE);
+		if (i == 5)
+			talk_ask(s, "SET %s 2", key);
+		turns(25);
+		talk_ask(other, "SET %s 2", unrelated);
+		HEAR(other, "+OK\r\n");
+		cr_assert(is_unchanged(far) && is_unchanged(key), "%s", pipelines[i]);
+		acknowledge();
+		cr_assert(!is_unchanged(far) && !is_unchanged(key), "%s", pipelines[i]);
+		new_key();
+		hold_key();
+	}
 }
 
 /* ---------------------------------------------------------------- faults */
