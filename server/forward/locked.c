@@ -70,6 +70,14 @@ on_first_in_line(struct key_wait *place UNUSED)
 {
 }
 
+/* Without holders, reads queue behind a write that waits, so no client sees that it was overtaken. */
+static bool
+needs_line(struct link *l)
+{
+	return answerer_of(l)->waiting_writes > 0 ||
+	    load_relaxed(&link_worker(l)->cluster->cluster->grant.session_count) > 0;
+}
+
 /* Call this before the claim of R begins, so that no write is behind R for a key but ahead in the line. */
 static void
 join_line(struct locked *r)
@@ -225,7 +233,7 @@ locked_defer(struct link *l, const struct frame *frame, link_handler *handler,
 		return false;
 	}
 	r->wait.claim.only_reads = only_reads;
-	if (!only_reads || (frame->flags & FORWARD_FLAG_FOLLOWS))
+	if ((!only_reads || (frame->flags & FORWARD_FLAG_FOLLOWS)) && needs_line(l))
 		join_line(r);
 	if (key_wait_begin(link_worker(l), &r->wait))
 		on_granted(&r->wait);

@@ -4,9 +4,10 @@
  * (server/command/await.h), and the link goes on. Later requests for these keys find them locked
  * and queue behind it, so each key still sees a client's commands in order.
  *
- * A client's writes of different keys keep their order too. Each write that waits stands in the
- * link's *line*, the queue of a key that does not exist. A write with FORWARD_FLAG_FOLLOWS also waits
- * until it is first there. Its claim has recalled the holds on its own key by then.
+ * A client's writes of different keys keep their order too. If the node has holders, each write
+ * that waits is in the link's *line*, the queue of a key that does not exist. A write with
+ * FORWARD_FLAG_FOLLOWS also waits until it is first there. Its claim has recalled the holds on its own
+ * key by then.
  *
  * The worker that owns the link calls all functions.
  */

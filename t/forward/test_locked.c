@@ -138,8 +138,8 @@ Test(locked, commands_wait_and_keep_their_order)
 			    "STORED\r\nSTORED\r\n");
 			hold();
 			say(&waiting, stories[i].request, "");
-			say(&going, "set $ 0 0 1\r\n2\r\nget $\r\n",
-			    "STORED\r\nVALUE $ 0 1\r\n2\r\nEND\r\n");
+			say(&going, "set $ 0 0 1\r\n1\r\nset $ 0 0 1\r\n2\r\nget $\r\n",
+			    "STORED\r\nSTORED\r\nVALUE $ 0 1\r\n2\r\nEND\r\n");
 			outlast_peer_timeout();
 			key_wait_end(&holder);
 			say(&waiting, "", stories[i].reply);
