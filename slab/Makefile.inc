@@ -48,3 +48,4 @@ slab_libslab_a_SOURCES = \
 EXTRA_DIST += slab/README.md
 
 include slab/tree/Makefile.inc
+include slab/compress/Makefile.inc

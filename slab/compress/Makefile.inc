@@ -1,0 +1,2 @@
+slab_libslab_a_SOURCES += \
+	slab/compress/codec.h
