@@ -27,6 +27,7 @@ slab_libslab_a_SOURCES = \
 	slab/observe.c slab/observe.h \
 	slab/pending.c slab/pending.h \
 	slab/queue.c slab/queue.h \
+	slab/quota.h \
 	slab/quota_setting.c slab/quota_table.c slab/quota_table.h \
 	slab/read.c slab/read.h \
 	slab/ref.h \

@@ -79,6 +79,8 @@ struct observer {
 
 struct store {
 	/* Each request reads these; they change seldom. */
+	struct quota_rules
+	    *rules;       /* atomic, and first: see quota_rules. Changes under GROW and PAGES */
 	char *chunk_base; /* CHUNK_UNIT before the arena; see ref.h */
 	struct stripe *stripes;
 	struct bucket *buckets;
