@@ -23,6 +23,7 @@ bench_libbench_a_SOURCES = \
 	bench/tbl/counters.h \
 	bench/tbl/options.h \
 	bench/trace.c bench/trace.h \
+	bench/values.c bench/values.h \
 	bench/wire.h \
 	bench/zipf.c bench/zipf.h
 
@@ -56,11 +57,13 @@ EXTRA_DIST += \
 	bench/README.md \
 	bench/all \
 	bench/benchlib.py \
+	bench/capacity \
 	bench/chart \
 	bench/cluster \
 	bench/clusters.py \
 	bench/compare \
 	bench/connections \
+	bench/corpus.py \
 	bench/cost.py \
 	bench/density \
 	bench/failover \

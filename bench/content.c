@@ -17,6 +17,7 @@ content_init(struct content *c, uint64_t keys, const struct dist *key_size,
 	c->keys = keys;
 	c->key_size = *key_size;
 	c->value_size = *value_size;
+	c->values = NULL;
 	c->resize = resize;
 	random_init(
 	    &r, 0x72696e67); /* the same in every process, so that one can check another's values */
@@ -37,11 +38,24 @@ content_key_size(const struct content *c, uint64_t key)
 	return (uint16_t)(size > digits ? size : digits);
 }
 
+static uint64_t
+size_hash(const struct content *c, uint64_t key, uint32_t version)
+{
+	return random_mix(c->resize ? key ^ ((uint64_t)version << 32) : key);
+}
+
+static struct slice
+real_value(const struct content *c, uint64_t key, uint32_t version)
+{
+	return c->values->all[size_hash(c, key, version) % c->values->count];
+}
+
 uint32_t
 content_value_size(const struct content *c, uint64_t key, uint32_t version)
 {
-	return dist_at(
-	    &c->value_size, random_mix(c->resize ? key ^ ((uint64_t)version << 32) : key));
+	if (c->values != NULL)
+		return (uint32_t)real_value(c, key, version).len;
+	return dist_at(&c->value_size, size_hash(c, key, version));
 }
 
 char *
@@ -79,6 +93,8 @@ content_value(const struct content *c, char *p, uint64_t key, uint32_t version, 
 	uint64_t hash = content_hash(key, version);
 	size_t at = hash % CONTENT_BLOCK;
 
+	if (c->values != NULL)
+		return mempcpy(p, real_value(c, key, version).ptr, size);
 	if (size <= HEAD) {
 		memcpy(p, &hash, size);
 		return p + size;
@@ -99,6 +115,12 @@ content_check(
 {
 	uint64_t hash = content_hash(key, version);
 
+	if (c->values != NULL) {
+		struct slice value = real_value(c, key, version);
+
+		return offset + piece.len <= value.len &&
+		    (piece.len == 0 || memcmp(piece.ptr, value.ptr + offset, piece.len) == 0);
+	}
 	if (offset < HEAD && piece.len > 0) {
 		size_t n = HEAD - offset < piece.len ? HEAD - offset : piece.len;
 

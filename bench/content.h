@@ -4,6 +4,7 @@
  * room. A value follows from the key's number and a version: its first 8 bytes are a hash of both, the rest is a
  * piece of one block of random bytes whose place the hash gives. So a value can be checked without having
  * been remembered, at the price of a memcmp, and making one costs no more than copying it.
+ * With VALUES, a value is one of those instead, and it follows from the same numbers as its size.
  */
 #ifndef BENCH_CONTENT_H
 #define BENCH_CONTENT_H
@@ -15,6 +16,7 @@
 #include "base/number.h"
 #include "base/slice.h"
 #include "bench/dist.h"
+#include "bench/values.h"
 
 #define CONTENT_BLOCK 65536u
 
@@ -22,6 +24,7 @@ struct content {
 	uint64_t keys;                 /* numbers 0 to KEYS - 1; 0 = any, from a trace */
 	struct dist key_size;          /* borrowed */
 	struct dist value_size;        /* borrowed */
+	const struct values *values;   /* borrowed; NULL unless set after content_init */
 	bool resize;                   /* a value's size follows from the version too */
 	char block[2 * CONTENT_BLOCK]; /* its second half repeats the first */
 };

@@ -274,6 +274,9 @@ check_replay(const struct options *o, const char **why)
 	    "--replay requires one thread and cannot be used with --rate, --prefill or --multi-get";
 	if (o->threads != 1 || o->rate > 0 || o->prefill || o->prefill_only || o->multi != 1)
 		return false;
+	*why = "--replay cannot be used with --values";
+	if (o->values != NULL)
+		return false;
 	*why = "--relabel: 1 to 1000 copies";
 	return o->relabel >= 1 && o->relabel <= 1000;
 }

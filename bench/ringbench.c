@@ -37,6 +37,7 @@ struct bench {
 	struct address address;
 	struct shards shards;
 	struct login_file login;
+	struct values values;
 	struct content content;
 	struct control control;
 	struct trace *trace;
@@ -153,6 +154,21 @@ open_trace(struct bench *b)
 }
 
 static bool
+read_values(struct bench *b)
+{
+	const char *why;
+
+	if (b->options.values == NULL)
+		return true;
+	if (!values_init(&b->values, b->options.values, &why)) {
+		fprintf(stderr, "ringbench: --values %s: %s\n", b->options.values, why);
+		return false;
+	}
+	b->content.values = &b->values;
+	return true;
+}
+
+static bool
 open_idle(struct bench *b)
 {
 	b->idle = calloc(b->options.idle + 1, sizeof(*b->idle));
@@ -197,7 +213,7 @@ bench_init(struct bench *b)
 	b->control.shards = &b->shards;
 	return address_init(&b->address, o->server, o->unix_path) && begin_tls(b) &&
 	    read_login(b) && shards_init(&b->shards, o, &b->content, &b->address) &&
-	    open_trace(b) && open_idle(b);
+	    open_trace(b) && read_values(b) && open_idle(b);
 }
 
 static void
@@ -212,6 +228,7 @@ bench_fini(struct bench *b)
 	shards_fini(&b->shards);
 	SSL_CTX_free(b->address.tls);
 	trace_free(&b->trace);
+	values_fini(&b->values);
 	options_fini(&b->options);
 }
 

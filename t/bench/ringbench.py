@@ -216,6 +216,24 @@ def sharded():
         run(a.port, *words, "-p", "hot", status=2)
 
 
+def values_from_a_file(server):
+    def records(*values):
+        return b"".join(len(value).to_bytes(4, "little") + value for value in values)
+
+    with tempfile.TemporaryDirectory() as directory:
+        path = Path(directory, "values")
+        options = ("--values", path, "-K", 31, "-k", 100, "-n", 500, "-c", 1, "--verify")
+        path.write_bytes(records(b"", b"one\r\n", b"x" * 70000))
+        result = run(server.port, *options, "--refill", "--resize")
+        check("values from a file are read back", result["counters"]["hits"] > 300, result)
+        path.write_bytes(records(b"", b"two\r\n", b"x" * 70000))
+        result = run(server.port, *options, "--resize", "-R", "1:0", status=1)
+        check("another file's values are noticed", result["counters"]["mismatches"] > 0, result)
+        for damaged in (b"", b"a line of text\n", *(records(b"one", b"two")[:-cut] for cut in range(1, 7))):
+            path.write_bytes(damaged)
+            check("a damaged file is refused", run(server.port, *options, status=1) is None)
+
+
 def wrong_options():
     for words in (["-c", "0"], ["-m", "1001"], ["-P", "http"], ["-v", "9-1"], ["-d", "0"], ["--burst", "2"], ["--tls", "--unix", "x"], ["--nothing"]):
         run(1, *words, status=2)
@@ -234,6 +252,7 @@ with Server("-m", "64", "-t", "1") as cache:
     for protocol in ("text", "meta", "binary"):
         verified(cache, protocol)
         replayed(cache, protocol)
+    values_from_a_file(cache)
 short = ("--rounds", "1", "--seconds", "0.1")
 comparison("compare", "--servers", "ringcached,floor-epoll", "--workloads", "nopipe-32", "--warmup", "0", *short)
 comparison("compare", "--tls", "--servers", "ringcached,floor-epoll", "--warmup", "0", *short)
