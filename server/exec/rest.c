@@ -101,6 +101,19 @@ write_outcome(char *p, const struct reply_to *to UNUSED, const struct outcome *o
 	    outcome_text(outcome, text));
 }
 
+static enum get_result
+get_result(unsigned op, struct slice reply)
+{
+	uint32_t status;
+
+	if (op != OP_REST_GET || reply.len < REST_HEAD)
+		return GET_RESULT_NONE;
+	status = rest_read_reply(reply.ptr).status;
+	if (status == REST_NOT_FOUND)
+		return GET_RESULT_MISS;
+	return status == REST_OK ? GET_RESULT_HIT : GET_RESULT_NONE;
+}
+
 static exec_function *const executors[OP_COUNT] = {
 #define COMMAND(symbol, surface, name, arguments, grammar, executor, ...)                          \
 	[OP_##symbol] = exec_##executor,
@@ -115,6 +128,7 @@ const struct protocol_ops rest_protocol = {
     .executors = executors,
     .store = storage_end,
     .write_outcome = write_outcome,
+    .get_result = get_result,
     .log_request = binary_log_request,
     .log_invalid = binary_log_invalid,
     .log_reply = binary_log_reply,

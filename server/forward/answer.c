@@ -114,8 +114,8 @@ inner_of(struct link *l, enum protocol protocol)
 	return a->inner[protocol];
 }
 
-void
-reply_command(struct link *l, const struct frame *request, struct conn *v)
+static ALWAYS_INLINE void
+reply_executed(struct link *l, const struct frame *request, struct conn *v, bool missed)
 {
 	const uint64_t id = request->id;
 
@@ -130,8 +130,15 @@ reply_command(struct link *l, const struct frame *request, struct conn *v)
 		v->out.broken = false;
 		reply_flags(l, id, FORWARD_REFUSES);
 	} else if (!sync_may_hold(v->worker) || !sync_defer(l, request, SLICE_LITERAL(""), v)) {
-		reply_from(l, id, SLICE_LITERAL(""), v, request->credit);
+		if (likely(!missed) || v->protocol != PROTOCOL_RESP || !reply_missed(l, id, v))
+			reply_from(l, id, SLICE_LITERAL(""), v, request->credit);
 	}
+}
+
+void
+reply_command(struct link *l, const struct frame *request, struct conn *v)
+{
+	reply_executed(l, request, v, false);
 }
 
 /* ---------------------------------------------------------------- frames */
@@ -213,6 +220,7 @@ forward_on_command(struct link *l, const struct frame *frame)
 	struct slice command = frame->body;
 	struct origin origin;
 	struct conn *v;
+	uint64_t misses;
 
 	if (!origin_read(frame->flags, &command, &origin))
 		return false;
@@ -237,6 +245,7 @@ forward_on_command(struct link *l, const struct frame *frame)
 		v->slicing = answerer_of(l)->granted != NULL ? SLICING_LOCKED : SLICING_UNLOCKED;
 	if (await_is_on(v->worker))
 		v->worker->awaits.bars_all = must_queue(l, frame->flags);
+	misses = load_relaxed(&v->worker->counters.get_misses);
 	conn_input(v, command.ptr, command.len);
 	v->worker->awaits.bars_all = false;
 	if (unlikely(v->met_lock) && defers_command(l, frame, v))
@@ -248,7 +257,7 @@ forward_on_command(struct link *l, const struct frame *frame)
 	}
 	if (await_is_on(v->worker) && locked_hold_reply(l, frame, v))
 		return true;
-	reply_command(l, frame, v);
+	reply_executed(l, frame, v, load_relaxed(&v->worker->counters.get_misses) != misses);
 	conn_inner_reset(v);
 	return true;
 }

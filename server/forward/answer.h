@@ -62,6 +62,9 @@ void reply_flags(struct link *l, uint64_t id, uint8_t flags);
  * output is empty then. */
 void reply_from(struct link *l, uint64_t id, struct slice head, struct conn *v, uint16_t credit);
 
+/* The same with FORWARD_MISSED. False if the output is too long for that: nothing was sent. */
+bool reply_missed(struct link *l, uint64_t id, struct conn *v);
+
 /* Goes on with remainders whose links have little to send. */
 void remainders_send(struct worker *w);
 

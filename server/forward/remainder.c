@@ -146,17 +146,23 @@ reply_some(struct link *l, uint64_t id, struct slice head, struct outq *q, size_
 }
 
 /* Sends Q if it is one piece that any credit covers, as the reply to a write is. */
-static bool
-reply_short(struct link *l, uint64_t id, struct outq *q, struct outq_source *src)
+static ALWAYS_INLINE bool
+reply_short(struct link *l, uint64_t id, uint8_t flags, struct outq *q, struct outq_source *src)
 {
 	const struct slice bytes = outq_plain(q);
 
 	if (!outq_is_plain(q) || bytes.len == 0 || bytes.len > FRAME_CREDIT_UNIT)
 		return false;
-	(void)link_write(l, FRAME_REPLY, FRAME_LAST, id, bytes);
+	(void)link_write(l, FRAME_REPLY, flags, id, bytes);
 	outq_sent(q, src, bytes.len);
 	q->is_kept = q->is_prompt = false;
 	return true;
+}
+
+bool
+reply_missed(struct link *l, uint64_t id, struct conn *v)
+{
+	return reply_short(l, id, FRAME_LAST | FORWARD_MISSED, &v->out, &v->worker->source);
 }
 
 void
@@ -167,7 +173,7 @@ reply_from(struct link *l, uint64_t id, struct slice head, struct conn *v, uint1
 	struct remainder *r;
 
 	ASSERT(v->inner && !v->out.broken);
-	if (head.len == 0 && reply_short(l, id, &v->out, &w->source))
+	if (head.len == 0 && reply_short(l, id, FRAME_LAST, &v->out, &w->source))
 		return;
 	if (unlikely(outq_bytes(&v->out) > bytes) && !v->out.is_kept && !v->out.is_prompt &&
 	    w->cluster->forward->waiting > WAITING_MAX / w->server->worker_count) {

@@ -63,6 +63,10 @@ enum { FORWARD_UNSYNCED = 32 };
 /* With FORWARD_REFUSES: the user of a sidecar's request lacks the permission. */
 enum { FORWARD_FORBIDDEN = 64 };
 
+/* A flag of REPLY frames: a Redis read did not find its key, which a null or a 0 does not show.
+ * It serves only the statistics of shared reads, and long replies lack it. */
+enum { FORWARD_MISSED = 128 };
+
 struct forward;
 struct forward_name;
 struct forward_worker;

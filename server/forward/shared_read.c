@@ -112,7 +112,7 @@ of_call(struct pending_call *call)
 /* Counts REPLY, which is for one key. The tally keeps step, since F has the latency of a forwarded
  * read. */
 static void
-count_result(const struct forward *f, struct slice reply)
+count_result(const struct forward *f, uint8_t flags, struct slice reply)
 {
 	const struct protocol_ops *protocol = protocol_of(f->conn);
 	struct worker *w = f->conn->worker;
@@ -120,7 +120,8 @@ count_result(const struct forward *f, struct slice reply)
 
 	if (protocol->get_result == NULL)
 		return;
-	result = protocol->get_result(f->reply_to.op, reply);
+	result =
+	    flags & FORWARD_MISSED ? GET_RESULT_MISS : protocol->get_result(f->reply_to.op, reply);
 	counter_add(w, get_hits, result == GET_RESULT_HIT);
 	counter_add(w, get_misses, result == GET_RESULT_MISS);
 	w->tally.hits += result == GET_RESULT_HIT;
@@ -139,13 +140,13 @@ count_results(const struct forward *f, struct slice body, unsigned n)
 		size = le32toh(size);
 		if (size > body.len - at)
 			return;
-		count_result(f, slice_of(body.ptr + at, size));
+		count_result(f, 0, slice_of(body.ptr + at, size));
 	}
 }
 
 /* The primary does not see F, a frame of TYPE with the reply BODY, so this node counts its keys. */
 static void
-count_follower(const struct forward *f, uint8_t type, struct slice body)
+count_follower(const struct forward *f, uint8_t type, uint8_t flags, struct slice body)
 {
 	struct worker *w = f->conn->worker;
 	struct slice name;
@@ -160,7 +161,7 @@ count_follower(const struct forward *f, uint8_t type, struct slice body)
 	if (type == FRAME_KEYS)
 		count_results(f, body, n);
 	else
-		count_result(f, body);
+		count_result(f, flags, body);
 }
 
 /* Gives the followers of S the only frame of the reply. They stay if memory is out. */
@@ -181,7 +182,7 @@ answer_followers(
 		if (copy != NULL)
 			protocol->share_reply(copy, body.len, &f->reply_to);
 		if (is_answer)
-			count_follower(f, s->type, body);
+			count_follower(f, s->type, flags, body);
 		forward_call_kind.reply(&f->call, flags, body, true);
 	}
 	free(copy);

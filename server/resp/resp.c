@@ -246,13 +246,14 @@ guess_key(struct slice command)
 	return word;
 }
 
-/* The null of other commands does not show whether the key exists. */
+/* Only the null of GET shows that the key is missing. The primary flags the other misses. */
 static enum get_result
 get_result(unsigned op, struct slice reply)
 {
-	if (op != OP_RESP_GET || slice_has_prefix(reply, "-"))
+	if (command_rows[op].latency % LATENCY_KINDS != LATENCY_GET_HIT ||
+	    slice_has_prefix(reply, "-"))
 		return GET_RESULT_NONE;
-	if (slice_has_prefix(reply, "_") || slice_has_prefix(reply, "$-"))
+	if (op == OP_RESP_GET && (slice_has_prefix(reply, "_") || slice_has_prefix(reply, "$-")))
 		return GET_RESULT_MISS;
 	return GET_RESULT_HIT;
 }

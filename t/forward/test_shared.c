@@ -1,4 +1,5 @@
 /* t/forward/test_shared.c: identical reads share a forwarded request (shared_read.h). */
+#include "proto/rest.h"
 #include "server/forward/impl.h"
 #include "server/forward/request.h"
 #include "t/resp/dialogue.h"
@@ -132,6 +133,52 @@ Test(shared, followers_count_as_hits_and_misses)
 	hear_from(0, "END\r\nMN\r\n");
 	cr_assert(w->counters.get_hits == w->counters.shared_reads - w->counters.get_misses);
 	cr_assert(w->counters.get_hits == 3 * (CLIENTS - 1) && w->counters.get_misses > 0);
+}
+
+static void
+all_say(const char *command, const char *reply)
+{
+	for (unsigned i = 0; i < CLIENTS; i++)
+		talk_ask(s[i], "%s", keyed(command));
+	hear_from(0, reply);
+}
+
+Test(shared, a_missing_field_is_a_hit_and_a_missing_hash_is_a_miss)
+{
+	SAY(s[0], keyed("DEL @"), ":1\r\n");
+	all_say("HGET @ other", "$-1\r\n");
+	cr_assert(w->counters.get_hits == 0 && w->counters.get_misses == CLIENTS - 1);
+	SAY(s[0], keyed("HSET @ field 1"), ":1\r\n");
+	all_say("HGET @ other", "$-1\r\n");
+	all_say("TTL @", ":-1\r\n");
+	cr_assert(w->counters.get_hits == CLIENTS - 1 && w->counters.get_misses == CLIENTS - 1);
+}
+
+static void
+all_get_by_rest(void)
+{
+	struct rest_request request = {.op = OP_REST_GET, .key_len = (uint8_t)strlen(key)};
+	char bytes[REST_HEAD + PROTO_KEY_MAX];
+	size_t len;
+
+	memcpy(request.key, key, request.key_len);
+	len = (size_t)(rest_write_request(bytes, &request) - bytes);
+	for (unsigned i = 0; i < CLIENTS; i++) {
+		s[i]->c->protocol = PROTOCOL_REST;
+		s[i]->received.len = 0;
+		talk_send(s[i], slice_of(bytes, len));
+	}
+	for (unsigned i = 0; i < TALK_TURNS && s[CLIENTS - 1]->received.len == 0; i++)
+		talk_turn(t);
+}
+
+Test(shared, rest_followers_count_as_hits_and_misses)
+{
+	all_get_by_rest();
+	cr_assert(w->counters.get_hits == CLIENTS - 1 && w->counters.get_misses == 0);
+	tell(writer, "md @\r\n");
+	all_get_by_rest();
+	cr_assert(w->counters.get_hits == CLIENTS - 1 && w->counters.get_misses == CLIENTS - 1);
 }
 
 Test(shared, a_request_that_has_left_is_not_joined)
