@@ -44,6 +44,13 @@ quota_slot(const struct store *st, const struct store_key *key)
 	return likely(rules == NULL) ? 0 : quota_match(rules, slice_of(key->data, key->len));
 }
 
+/* False if the pool of NAME has journal=no. RULES may be NULL. */
+static inline bool
+quota_is_journaled(const struct quota_rules *rules, struct slice name)
+{
+	return rules == NULL || rules->pools[quota_match(rules, name)]->journal != QUOTA_OFF;
+}
+
 /* Any thread that holds no entry may call the functions below, at any time. */
 
 /* Installs a copy of the valid TABLE without waiting for other threads. Quotas that do not fit the

@@ -120,4 +120,13 @@ quota_switch_is_on(enum quota_switch value, bool node_option)
 	return value == QUOTA_INHERIT ? node_option : value == QUOTA_ON;
 }
 
+static inline bool
+quota_table_journals_all(const struct quota_table *t)
+{
+	for (unsigned i = 0; i < t->count; i++)
+		if (t->pools[i].journal == QUOTA_OFF)
+			return false;
+	return true;
+}
+
 #endif
