@@ -6,6 +6,7 @@ slab_libslab_a_SOURCES = \
 	slab/check.c \
 	slab/class.c slab/class.h \
 	slab/concat.c slab/concat.h \
+	slab/donor.c slab/donor.h \
 	slab/entry.c slab/entry.h \
 	slab/evict.c slab/evict.h \
 	slab/expire.c slab/expire.h \
@@ -33,13 +34,14 @@ slab_libslab_a_SOURCES = \
 	slab/ref.h \
 	slab/release.c slab/release.h \
 	slab/relink.c slab/relink.h \
+	slab/relocate.c slab/relocate.h \
 	slab/reserve.c slab/reserve.h \
 	slab/restart.c slab/restart.h \
 	slab/sampled.c slab/sampled.h \
 	slab/seqno.c slab/seqno.h \
 	slab/split.c slab/split.h \
 	slab/state.h \
-	slab/stats.c \
+	slab/stats.c slab/stats.h \
 	slab/store.c slab/store.h slab/store_options.h slab/store_stats.h \
 	slab/tail.c slab/tail.h \
 	slab/thread.c slab/thread.h \
@@ -49,5 +51,6 @@ slab_libslab_a_SOURCES = \
 	slab/write.c
 EXTRA_DIST += slab/README.md
 
+include slab/quota/Makefile.inc
 include slab/tree/Makefile.inc
 include slab/compress/Makefile.inc

@@ -24,14 +24,15 @@
 #include <math.h>
 
 #include "slab/balance.h"
+#include "slab/donor.h"
 #include "slab/ghost.h"
 #include "slab/maintenance.h"
 #include "slab/move.h"
+#include "slab/quota/slot.h"
 #include "slab/ref.h"
 #include "slab/split.h"
 #include "slab/thread.h"
 
-#define WORTH_RATIO      1.3
 #define MOVE_SHARE       50   /* one page in so many may move in a window */
 #define STEP_CLAIM       64   /* units of work that an allocation does on a move */
 #define STEP_BYTES       128  /* and one more for so many bytes that its class has evicted */
@@ -46,12 +47,6 @@
 #define REST_UNUSED      100 /* the same while less than half of the memory has ever been used */
 #define REST_MOVER       1   /* the same while another thread has the mover */
 #define QUIET_SHARE      16 /* a class is idle if this share of the limit is written without a hit */
-#define LOSS_OF_ONLY     1e30 /* above any worth and rate */
-#define LOSS_OF_UNREAD   1e12 /* likewise, but less */
-#define LOOSE_PAGES_X2   5    /* half pages of free chunks that a class may keep, as in memcached */
-#define KEEP_SECONDS     10   /* a class keeps its only page for so long after a write */
-#define AGE_RATIO_NUM    3
-#define AGE_RATIO_DEN    2
 
 /* For classes with items that are written first and read later. */
 #define URGENCY       4  /* the factor for the worth and the growth of a class that loses them */
@@ -112,7 +107,7 @@ protect_unread(struct slab_class *c, double weight, bool is_active) REQUIRES(c->
 
 /* SETS are those of the last window. Only late first reads show that C needs more pages. */
 static void
-allow_top_ups(const struct store *st, struct slab_class *c, uint64_t sets) REQUIRES(c->lock)
+allow_top_ups(struct slab_class *c, uint64_t sets) REQUIRES(c->lock)
 {
 	const uint64_t late = load_relaxed(&c->split.late_reads) - c->window_late_reads;
 
@@ -126,27 +121,44 @@ allow_top_ups(const struct store *st, struct slab_class *c, uint64_t sets) REQUI
 	if (c->topped_up > 0)
 		c->topped_up--;
 	c->peak_pages = c->npages;
-	store_relaxed(
-	    &c->may_top_up, st->eviction == STORE_EVICT_S3FIFO && c->vain_windows < TRIAL_WINDOWS);
+	store_relaxed(&c->may_top_up,
+	    class_eviction(c) == STORE_EVICT_S3FIFO && c->vain_windows < TRIAL_WINDOWS);
+}
+
+/* The factor for the worth of all classes of SLOT. A pool gains nothing by having larger items. */
+static double
+slot_weight(const struct store *st, unsigned slot)
+{
+	double pages = 0, sum = 0;
+
+	for (uint32_t n = 1; store_has_pools(st) && n <= st->nclasses; n++) {
+		const struct slab_class *c = slot_class(st, slot, n);
+		const double held = load_relaxed(&c->npages);
+
+		pages += held;
+		sum += held * sqrt(c->chunk_size);
+	}
+	return pages > 0 ? pages / sum : 1;
 }
 
 static void
-window_class(struct store *st, struct slab_class *c) REQUIRES(st->mover.lock)
+window_class(struct store *st, struct slab_class *c, double factor) REQUIRES(st->mover.lock)
 {
 	const uint64_t hits = thread_hits(st, c->id), sets = thread_sets(st, c->id);
 	double worth, old, ghosts, weight;
 
 	lock_take(&c->lock);
 	ghosts = take_ghost_hits(c, sets - c->window_sets);
-	weight = c->per_page * pow(c->chunk_size, exponents[st->options.balance]) /
+	weight = factor * c->per_page * pow(c->chunk_size, exponents[st->options.balance]) /
 	    (double)ghost_window(c);
-	if (c->id == st->node_class && c->bytes > (c->small.count + c->main.count) * c->chunk_size)
+	if (c->number == st->node_class &&
+	    c->bytes > (c->small.count + c->main.count) * c->chunk_size)
 		weight *= (double)(c->small.count + c->main.count) / (double)(c->used + 1);
 	__atomic_load(&c->worth, &old, __ATOMIC_RELAXED);
 	c->urgent = split_loses_items(c);
 	worth = (ghosts * weight * (c->urgent ? URGENCY : 1) + old) / 2;
 	__atomic_store(&c->worth, &worth, __ATOMIC_RELAXED);
-	allow_top_ups(st, c, sets - c->window_sets);
+	allow_top_ups(c, sets - c->window_sets);
 	protect_unread(c, weight, hits != c->window_hits && sets != c->window_sets);
 	store_relaxed(
 	    &c->hit_rate, c->npages == 0 ? 0 : (hits - c->window_hits + c->npages - 1) / c->npages);
@@ -164,7 +176,7 @@ mark_turn(struct store *st, uint64_t bytes) REQUIRES(st->mover.lock)
 
 	if ((bytes - st->mover.mark_bytes) * QUIET_SHARE < limit)
 		return;
-	for (uint32_t id = 1; id <= st->nclasses; id++) {
+	for (uint32_t id = 1; id <= classes_made(st); id++) {
 		struct slab_class *c = &st->classes[id];
 		uint64_t hits = thread_hits(st, id), sets = thread_sets(st, id);
 
@@ -172,6 +184,8 @@ mark_turn(struct store *st, uint64_t bytes) REQUIRES(st->mover.lock)
 			c->written = load_relaxed(&st->now);
 		c->mark_sets = sets;
 		c->quiet = hits == c->mark_hits;
+		if (!c->quiet)
+			c->read_at = load_relaxed(&st->now);
 		c->mark_hits = hits;
 	}
 	st->mover.mark_bytes = bytes;
@@ -191,182 +205,19 @@ window_turn(struct store *st) REQUIRES(st->mover.lock)
 		return;
 	if (requests == st->mover.window_requests)
 		return;
-	for (uint32_t id = 1; id <= st->nclasses; id++)
-		window_class(st, &st->classes[id]);
+	for (unsigned slot = 0; slot < slots_made(st); slot++) {
+		const double factor = slot_weight(st, slot);
+
+		for (uint32_t n = 1; n <= st->nclasses; n++)
+			window_class(st, slot_class(st, slot, n), factor);
+	}
 	st->mover.window_requests = requests;
 	st->mover.window_bytes = bytes;
 	st->mover.moves_left = URGENCY * (1 + load_relaxed(&st->pages_limit) / MOVE_SHARE);
 	st->mover.top_ups_left = load_relaxed(&st->pages_limit) / TOP_UP_SHARE;
 }
 
-static double
-class_worth(struct slab_class *c)
-{
-	double worth;
-
-	__atomic_load(&c->worth, &worth, __ATOMIC_RELAXED);
-	return worth;
-}
-
 /* ---------------------------------------------------------------- claims */
-
-static bool
-class_holds_items(struct slab_class *c)
-{
-	bool holds;
-
-	lock_take(&c->lock);
-	holds = c->small.count + c->main.count > 0;
-	lock_release(&c->lock);
-	return holds;
-}
-
-/* How old the item of C next in line is, in changes of the store: what C would lose with a page. */
-static uint64_t
-class_tail_age(const struct store *st, struct slab_class *c)
-{
-	uint64_t now = load_relaxed(&st->seqno), birth = now;
-
-	lock_take(&c->lock);
-	if (c->small.tail != 0)
-		birth = item_seqno(item_at(st, c->small.tail));
-	else if (c->main.tail != 0)
-		birth = item_seqno(item_at(st, c->main.tail));
-	lock_release(&c->lock);
-	return birth < now ? now - birth : 0;
-}
-
-/* A class with a page full of free chunks; 0 = there is none. */
-static uint32_t
-donor_with_spare(struct store *st, const struct slab_class *to)
-{
-	for (uint32_t id = 1; id <= st->nclasses; id++)
-		if (id != to->id && class_has_spare_page(&st->classes[id]))
-			return id;
-	return 0;
-}
-
-/* Whether C has just needed a top-up, has given enough in this window, or is being written and has
- * a single page. A flood of large values turns the windows within
- * milliseconds, so that C looks idle before any client can read what it has just stored. */
-static bool
-class_keeps_page(const struct store *st, const struct slab_class *c) REQUIRES(st->mover.lock)
-{
-	if (c->topped_up > 0 || class_shields_items(st, c) || class_is_stuck(st, c))
-		return true;
-	if (load_relaxed(&c->npages) <= c->pages_kept &&
-	    (!c->quiet || thread_hits(st, c->id) != c->mark_hits))
-		return true;
-	return load_relaxed(&c->npages) == 1 &&
-	    (thread_sets(st, c->id) != c->mark_sets ||
-		(c->written != 0 && load_relaxed(&st->now) - c->written < KEEP_SECONDS));
-}
-
-/* Whether C is of no use beside TO: nobody missed what it evicted, and it was hit much less in the
- * last window, or not at all between the last two marks and since. */
-static bool
-class_idle(const struct store *st, struct slab_class *c, const struct slab_class *to)
-    REQUIRES(st->mover.lock)
-{
-	if (load_relaxed(&c->npages) == 0 || load_relaxed(&c->ghost_rate) != 0 ||
-	    load_relaxed(&c->split.late_reads) != c->window_late_reads || class_keeps_page(st, c))
-		return false;
-	return load_relaxed(&c->hit_rate) * 2 <= load_relaxed(&to->hit_rate) ||
-	    (c->quiet && thread_hits(st, c->id) == c->mark_hits);
-}
-
-/* How old the next item in line of C would be with a page less, if things go on as in this window.
- * So a class that still grows does not lose its only page. */
-static uint64_t
-age_without_page(const struct store *st, struct slab_class *c)
-{
-	uint64_t age = class_tail_age(st, c), pages = load_relaxed(&c->npages);
-
-	return thread_sets(st, c->id) == c->window_sets ? age : age / pages * (pages - 1);
-}
-
-/* The idle class whose next item in line is the oldest, if even with a page less that is older than
- * TO's; 0 = there is none. While there is one, TO claims a page with each item that it evicts. */
-static uint32_t
-donor_idle(struct store *st, struct slab_class *to) REQUIRES(st->mover.lock)
-{
-	const uint64_t tail = class_tail_age(st, to);
-	const uint64_t victim = load_relaxed(&st->seqno) - load_relaxed(&to->sampled_victim);
-	uint64_t oldest = 0;
-	uint32_t best = 0;
-
-	for (uint32_t id = 1; id <= st->nclasses; id++) {
-		struct slab_class *c = &st->classes[id];
-		uint64_t age = c == to || !class_idle(st, c, to) ? 0 : age_without_page(st, c);
-		uint64_t mine = tail;
-
-		/* A sampling policy can keep TO's oldest item while it evicts all new items. */
-		if (age > 0 && victim < tail && thread_sets(st, id) == c->window_sets)
-			mine = victim;
-		if (age > oldest && age > mine / AGE_RATIO_DEN * AGE_RATIO_NUM) {
-			oldest = age;
-			best = id;
-		}
-	}
-	store_relaxed(&to->claim_after, best == 0 ? to->per_page : 0u);
-	return best;
-}
-
-static bool
-class_serves_sessions(const struct slab_class *c)
-{
-	return (c->is_read_late || c->topped_up > 0) && load_relaxed(&c->split.holds_sessions);
-}
-
-/* The class that loses least with a page, whatever that is. */
-static uint32_t
-donor_any(struct store *st, const struct slab_class *to)
-{
-	double least = INFINITY;
-	uint32_t best = 0;
-
-	for (uint32_t id = 1; id <= st->nclasses; id++) {
-		struct slab_class *c = &st->classes[id];
-		double loss = class_worth(c) + (double)load_relaxed(&c->hit_rate);
-
-		if (c == to || load_relaxed(&c->npages) == 0 || !class_holds_items(c) ||
-		    class_is_stuck(st, c))
-			continue;
-		if (class_shields_items(st, c))
-			loss += 2 * LOSS_OF_ONLY;
-		/* The class has just got its only page, and no time yet to show what that is worth. */
-		if (load_relaxed(&c->npages) == 1)
-			loss += LOSS_OF_ONLY;
-		else if (class_serves_sessions(c))
-			loss += LOSS_OF_UNREAD;
-		if (loss < least) {
-			least = loss;
-			best = id;
-		}
-	}
-	return best;
-}
-
-static uint32_t
-donor_choose(struct store *st, struct slab_class *to, bool any) REQUIRES(st->mover.lock)
-{
-	uint32_t spare = donor_with_spare(st, to), from = 0;
-
-	ASSERT(lock_is_held(&st->mover.lock) && spare != to->id);
-	/* A class that is short of pages has just got these, and is about to fill them. */
-	if (!any && spare != 0 && load_relaxed(&st->classes[spare].ghost_rate) > 0 &&
-	    load_relaxed(&to->ghost_rate) == 0)
-		spare = 0;
-	/* A spare page that the mover could not empty just now would be chosen again and again. */
-	if (spare != 0 && !mover_gave_up(st))
-		return spare;
-	if (st->eviction == STORE_EVICT_NONE)
-		return 0;
-	from = donor_idle(st, to);
-	if (from == 0 && any)
-		from = donor_any(st, to);
-	return from == 0 && any ? spare : from;
-}
 
 /* Takes the mover; WAIT: even if another thread has it. That thread may wait until this one lets go
  * of what it read, so this one pauses meanwhile. */
@@ -422,6 +273,20 @@ claim_work(struct store *st, struct slab_class *c, enum claim how) REQUIRES(st->
 	return budget == 0 ? MOVE_UNDER_WAY : move_step(st, budget, false);
 }
 
+/* Redirects PAGE, which is on its way to class *TO, to C. False if the quotas forbid that. */
+static bool
+redirect(const struct store *st, uint32_t page, uint32_t *to, const struct slab_class *c)
+    REQUIRES(st->mover.lock)
+{
+	const unsigned payer = st->pages[page].payer;
+
+	if (payer != c->slot &&
+	    (slot_is_capped(c->pool) || (*to != 0 && st->classes[*to].slot == payer)))
+		return false;
+	*to = c->id;
+	return true;
+}
+
 /* Lets the mover empty a page for C, unless it is at one already; false = there is none. A class
  * that needs a page gets the one under way for another. */
 static bool
@@ -431,7 +296,7 @@ claim_start(struct store *st, struct slab_class *c, enum claim how) REQUIRES(st-
 
 	if (st->mover.page != NONE) {
 		if (how >= CLAIM_NEED)
-			st->mover.to = c->id;
+			(void)redirect(st, st->mover.page, &st->mover.to, c);
 		return true;
 	}
 	if (st->mover.nleaving == LEAVING_MAX)
@@ -453,7 +318,7 @@ claim_empty(struct store *st, struct slab_class *c) REQUIRES(st->mover.lock)
 	if (st->mover.nleaving == 0)
 		return false;
 	ASSERT(lock_is_held(&st->mover.lock));
-	st->mover.leaving[0].to = c->id;
+	(void)redirect(st, st->mover.leaving[0].page, &st->mover.leaving[0].to, c);
 	move_await(st, st->mover.leaving[0].number);
 	return move_arrivals(st, c->id);
 }
@@ -468,6 +333,8 @@ claim_press(struct store *st, struct slab_class *c) REQUIRES(st->mover.lock)
 	for (int tries = 0; tries < CLAIM_TRIES && thread_worked < end;) {
 		if (claim_empty(st, c))
 			return true;
+		if (st->mover.nleaving > 0)
+			continue;
 		if (!claim_start(st, c, CLAIM_MUST))
 			return false;
 		tries += move_step(st, STEP_MOST, false) == MOVE_GIVEN_UP;
@@ -483,9 +350,10 @@ claim_step(struct store *st, struct slab_class *c, enum claim how) REQUIRES(st->
 
 	if (move_arrivals(st, c->id))
 		return true;
-	if (how >= CLAIM_NEED && st->mover.nleaving > 0)
-		st->mover.leaving[0].to = c->id;
-	else if (claim_start(st, c, how))
+	if (how >= CLAIM_NEED && st->mover.nleaving > 0 &&
+	    redirect(st, st->mover.leaving[0].page, &st->mover.leaving[0].to, c))
+		return false;
+	if (claim_start(st, c, how))
 		state = claim_work(st, c, how);
 	else
 		class_granted(c, c->per_page / 2 + 1); /* so that it does not try again at once */
@@ -496,7 +364,7 @@ claim_step(struct store *st, struct slab_class *c, enum claim how) REQUIRES(st->
 static bool
 claim_reserve(struct store *st, struct slab_class *c, enum page_reserve reserve)
 {
-	uint32_t page = page_pool_take(st, reserve);
+	uint32_t page = page_pool_take(st, c->slot, reserve);
 	bool gained;
 
 	if (page == NONE)
@@ -510,12 +378,26 @@ claim_reserve(struct store *st, struct slab_class *c, enum page_reserve reserve)
 	return gained;
 }
 
+/* Whether C's pool can neither get a page nor free one. Its writes then fail without the mover. */
+static bool
+slot_is_stuck(const struct store *st, const struct slab_class *c)
+{
+	if (class_eviction(c) != STORE_EVICT_NONE || !slot_is_capped(c->pool))
+		return false;
+	for (uint32_t n = 1; n <= st->nclasses; n++)
+		if (class_has_spare_page(slot_class(st, c->slot, n)))
+			return false;
+	return load_relaxed(&c->pool->leaving) == 0;
+}
+
 bool
 balance_claim(struct store *st, struct slab_class *c, enum claim how)
 {
 	bool came;
 
-	ASSERT(c->id > 0 && c->id <= st->nclasses);
+	ASSERT(c->id > 0 && c->id <= classes_made(st));
+	if (slot_is_stuck(st, c))
+		return false;
 	if (load_relaxed(&st->automove) == 0 && how == CLAIM_WANT)
 		return false;
 	if (how >= CLAIM_NEED &&
@@ -525,7 +407,8 @@ balance_claim(struct store *st, struct slab_class *c, enum claim how)
 		return false;
 	came = how == CLAIM_MUST ? claim_press(st, c) : claim_step(st, c, how);
 	lock_release(&st->mover.lock);
-	return came;
+	/* Pages may have become free while this thread waited. */
+	return came || (how == CLAIM_MUST && claim_reserve(st, c, RESERVE_ALL));
 }
 
 /* Classes with few items hand spare pages back and forth, so only growth is limited. */
@@ -539,7 +422,8 @@ top_up(struct store *st, struct slab_class *c) REQUIRES(st->mover.lock)
 
 	c->wanted_top_up = true;
 	if ((grows && (st->mover.top_ups_left < cost || load_relaxed(&c->npages) >= most)) ||
-	    load_relaxed(&from->npages) <= PAGES_FEW || class_serves_sessions(from)) {
+	    load_relaxed(&from->npages) <= PAGES_FEW || class_serves_sessions(from) ||
+	    slot_is_capped(c->pool) || (from->slot != c->slot && !c->is_read_late)) {
 		store_relaxed(&c->may_top_up, false);
 		return false;
 	}
@@ -572,48 +456,6 @@ balance_top_up(struct store *st, struct slab_class *c)
 
 /* ---------------------------------------------------------------- maintenance */
 
-/* The classes that would gain most and lose least by a move; false = no move is worth it. */
-static bool
-balance_choose(struct store *st, uint32_t *from, uint32_t *to) REQUIRES(st->mover.lock)
-{
-	double best = 0, poorest = INFINITY;
-
-	*from = *to = 0;
-	for (uint32_t id = 1; id <= st->nclasses; id++) {
-		struct slab_class *c = &st->classes[id];
-		double worth = class_worth(c);
-
-		if (worth > best && load_relaxed(&c->ghost_rate) > 0) {
-			best = worth;
-			*to = id;
-		}
-		worth = fmax(worth, c->stake);
-		if (worth < poorest && load_relaxed(&c->npages) > 0 && !class_keeps_page(st, c)) {
-			poorest = worth;
-			*from = id;
-		}
-	}
-	return *to != 0 && *from != 0 && *to != *from && best >= poorest * WORTH_RATIO;
-}
-
-/* A class with much more room than it uses, as after many items were deleted or have expired; 0 =
- * there is none, or some memory was never used. */
-static uint32_t
-donor_loose(struct store *st)
-{
-	if (page_pool_taken(st) < load_relaxed(&st->pages_limit))
-		return 0;
-	for (uint32_t id = 1; id <= st->nclasses; id++) {
-		struct slab_class *c = &st->classes[id];
-		uint64_t chunks = (uint64_t)load_relaxed(&c->npages) * c->per_page;
-
-		if (chunks * 2 > load_relaxed(&c->used) * 2 + LOOSE_PAGES_X2 * c->per_page &&
-		    load_relaxed(&c->gained) != load_relaxed(&st->now))
-			return id;
-	}
-	return 0;
-}
-
 /* How many of the pages that wait for readers will go to the pool. */
 static uint32_t
 pages_to_pool(const struct store *st) REQUIRES(st->mover.lock)
@@ -625,24 +467,26 @@ pages_to_pool(const struct store *st) REQUIRES(st->mover.lock)
 	return n;
 }
 
+static bool
+is_short_of_pages(const struct store *st)
+{
+	for (unsigned slot = 0; slot < slots_made(st); slot++)
+		if (slot_is_capped(&st->slots[slot]))
+			return true;
+	return load_relaxed(&st->limit_kept);
+}
+
 /* Starts the next move, if there is reason for one. */
 static void
 balance_start(struct store *st) REQUIRES(st->mover.lock)
 {
 	uint32_t from, to, cost;
 
-	if (page_pool_excess(st) > pages_to_pool(st)) {
-		struct slab_class nobody = {.id = 0};
-
-		from = donor_with_spare(st, &nobody);
-		/* A class that has just got a page because it needed one keeps it long enough to
-		 * use it. */
-		if (from != 0 && load_relaxed(&st->classes[from].gained) == load_relaxed(&st->now))
-			from = 0;
-		if (from == 0 && st->eviction != STORE_EVICT_NONE)
-			from = donor_any(st, &nobody);
-		if (from != 0)
-			(void)move_start(st, from, 0);
+	from = mover_gave_up(st) ? 0 : donor_for_quota(st);
+	if (from == 0 && page_pool_excess(st) > pages_to_pool(st))
+		from = donor_for_limit(st);
+	if (from != 0) {
+		(void)move_start(st, from, 0);
 		return;
 	}
 	if (load_relaxed(&st->automove) == 0)
@@ -652,8 +496,7 @@ balance_start(struct store *st) REQUIRES(st->mover.lock)
 		(void)move_start(st, from, 0);
 		return;
 	}
-	if (st->mover.moves_left == 0 || !load_relaxed(&st->limit_kept) ||
-	    st->eviction != STORE_EVICT_S3FIFO || !balance_choose(st, &from, &to))
+	if (st->mover.moves_left == 0 || !is_short_of_pages(st) || !donor_pair(st, &from, &to))
 		return;
 	cost = st->classes[to].urgent ? 1 : URGENCY;
 	st->mover.moves_left -= cost < st->mover.moves_left ? cost : st->mover.moves_left;
@@ -681,7 +524,7 @@ balance_maintenance(struct store *st)
 	/* A page that the mover gave up may stay busy for long, so it does not try again at once. */
 	if (left != 0 || state != MOVE_GIVEN_UP)
 		return 0;
-	if (load_relaxed(&st->limit_kept))
+	if (is_short_of_pages(st))
 		return REST_FULL;
 	return load_relaxed(&st->pages_made) < load_relaxed(&st->pages_limit) / 2 ? REST_UNUSED
 										  : REST;
@@ -698,13 +541,26 @@ reassign_from_pool(struct store *st, struct slab_class *to)
 	spare = st->free_pages > 0;
 	lock_release(&st->pages_lock);
 	if (spare)
-		page = page_pool_take(st, RESERVE_KEPT);
+		page = page_pool_take(st, to->slot, RESERVE_KEPT);
 	if (page == NONE)
 		return STORE_REASSIGN_NOSPARE;
 	lock_take(&to->lock);
 	gained = class_add_page(st, to, page);
 	lock_release(&to->lock);
 	return gained ? STORE_REASSIGN_OK : STORE_REASSIGN_NOSPARE;
+}
+
+/* The slot with the most pages in its class NUMBER. */
+static unsigned
+richest_slot(const struct store *st, uint32_t number)
+{
+	unsigned best = 0;
+
+	for (unsigned slot = 1; slot < slots_made(st); slot++)
+		if (load_relaxed(&slot_class(st, slot, number)->npages) >
+		    load_relaxed(&slot_class(st, best, number)->npages))
+			best = slot;
+	return best;
 }
 
 /* Starts to empty a page of class FROM; -1 = of the class that loses least with it. */
@@ -718,6 +574,11 @@ reassign_start(struct store *st, int from, int to) REQUIRES(st->mover.lock)
 		from = (int)donor_any(st, &st->classes[to]);
 		if (load_relaxed(&st->classes[from].npages) < 2)
 			return STORE_REASSIGN_BADCLASS;
+	} else {
+		const int base = (int)(richest_slot(st, (uint32_t)from) * st->nclasses);
+
+		from += base;
+		to += to != STORE_POOL ? base : 0;
 	}
 	if (load_relaxed(&st->classes[from].npages) > 1 &&
 	    move_start(st, (uint32_t)from, (uint32_t)to))

@@ -5,6 +5,7 @@
 #include "slab/evict.h"
 #include "slab/ghost.h"
 #include "slab/index.h"
+#include "slab/quota/slot.h"
 
 /* Below this limit the program alone takes about a fifth of it, so a charge would not help. */
 #define LIMIT_LEAST ((size_t)64 << 20)
@@ -30,10 +31,27 @@ tables_bytes(const struct store *st)
 	const size_t initial = (size_t)8 << st->options.index_power;
 	const size_t buckets =
 	    (size_t)load_relaxed(&st->nbuckets) + load_relaxed(&st->overflow_made);
-	const size_t bytes = buckets * sizeof(struct bucket) +
-	    (size_t)load_relaxed(&st->ghost_buckets) * GHOST_WAYS * sizeof(uint32_t);
+	size_t bytes = buckets * sizeof(struct bucket);
 
+	for (unsigned slot = 0; slot < slots_made(st); slot++)
+		bytes += (size_t)load_relaxed(&st->slots[slot].ghost_buckets) * GHOST_WAYS *
+		    sizeof(uint32_t);
 	return bytes > initial ? bytes - initial : 0;
+}
+
+/* The pages of pools that protect some items, and those that the other pools need beside them. */
+static uint32_t
+pages_protected(const struct store *st) REQUIRES(st->pages_lock)
+{
+	uint32_t held = 0, needed = 0;
+
+	for (const struct quota_slot *s = st->slots; s < st->slots + slots_made(st); s++) {
+		if (eviction_takes_any(s->eviction))
+			needed += s->guarantee;
+		else
+			held += s->pages;
+	}
+	return held > 0 ? held + needed : 0;
 }
 
 static uint32_t
@@ -42,6 +60,7 @@ pages_due(const struct store *st) REQUIRES(st->pages_lock)
 	const size_t limit = (size_t)st->pages_limit << st->page_shift;
 	const size_t extra = limit / 100 * EXTRA_PERCENT, tables = tables_bytes(st);
 	size_t allowance = limit / ALLOWANCE_SHARE, due;
+	const uint32_t held = pages_protected(st);
 	uint32_t most = st->pages_limit / CHARGE_SHARE;
 
 	if (extra > allowance + st->options.process_overhead)
@@ -49,9 +68,9 @@ pages_due(const struct store *st) REQUIRES(st->pages_lock)
 	if (limit < LIMIT_LEAST || tables <= allowance)
 		return 0;
 	/* A policy that protects some items can give up only pages that no class holds. */
-	if (!eviction_takes_any(st->eviction)) {
+	if (held > 0) {
 		const uint32_t allowed = pages_allowed(st, RESERVE_KEPT);
-		const uint32_t spare = allowed > st->pages_held ? allowed - st->pages_held : 0;
+		const uint32_t spare = allowed > held ? allowed - held : 0;
 
 		if (most > st->pages_charged + spare)
 			most = st->pages_charged + spare;
@@ -72,7 +91,10 @@ budget_maintenance(struct store *st)
 	due = pages_due(st);
 	if (due < st->pages_charged)
 		store_relaxed(&st->limit_kept, false);
-	store_relaxed(&st->pages_charged, due);
+	if (due != st->pages_charged) {
+		store_relaxed(&st->pages_charged, due);
+		quota_limits_update(st);
+	}
 	if (due > 0 && load_relaxed(&st->now) - st->released_at >= RELEASE_AGAIN) {
 		st->released_at = load_relaxed(&st->now);
 		st->free_released = 0;

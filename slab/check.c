@@ -100,6 +100,7 @@ check_class(struct store *st, struct slab_class *c, uint64_t *items)
 		const struct page *p = &st->pages[c->pages[i]];
 
 		ASSERT(st->page_class[c->pages[i]] == c->id && p->slot == i);
+		ASSERT(p->payer == c->slot);
 		ASSERT(p->carved <= c->per_page && p->used <= p->carved);
 		ASSERT(p->roomy == (p->state == PAGE_ACTIVE && p->used < c->per_page));
 		roomy += p->roomy;
@@ -185,6 +186,25 @@ check_index(struct store *st)
 	return items;
 }
 
+static void
+check_slot(const struct store *st, unsigned slot)
+{
+	const struct quota_slot *s = &st->slots[slot];
+	uint32_t pages = 0;
+
+	for (unsigned i = 0; i < st->mover.nleaving; i++)
+		pages += st->pages[st->mover.leaving[i].page].payer == slot;
+	ASSERT(pages == s->leaving);
+	for (uint32_t n = 1; n <= st->nclasses; n++) {
+		const struct slab_class *c = slot_class(st, slot, n);
+
+		ASSERT(c->served_by >= c->id && st->classes[c->served_by].slot == slot);
+		pages += c->npages;
+	}
+	ASSERT(pages == s->pages && s->min <= s->ceiling && s->ceiling <= s->max);
+	ASSERT(slot == 0 || pages == 0 || st->has_pools);
+}
+
 void
 store_check(struct store *st)
 {
@@ -194,7 +214,7 @@ store_check(struct store *st)
 	for (uint32_t i = 0; i <= st->stripe_bits / CACHE_LINE; i++)
 		ASSERT((st->stripes[i].sequence & 1) == 0);
 	ASSERT(thread_deferred == 0);
-	for (uint32_t id = 1; id <= st->nclasses; id++) {
+	for (uint32_t id = 1; id <= classes_made(st); id++) {
 		check_class(st, &st->classes[id], &items);
 		held += st->classes[id].npages;
 	}
@@ -210,5 +230,7 @@ store_check(struct store *st)
 	ASSERT(held == st->pages_held && free_pages == st->free_pages);
 	ASSERT(held + free_pages == st->pages_made);
 	ASSERT(check_index(st) == items && items == st->items);
+	for (unsigned slot = 0; slot < st->nslots; slot++)
+		check_slot(st, slot);
 	sampled_check(st);
 }

@@ -11,6 +11,7 @@
 
 #include "slab/class.h"
 #include "slab/maintenance.h"
+#include "slab/quota/slot.h"
 #include "slab/ref.h"
 #include "slab/split.h"
 
@@ -72,13 +73,17 @@ class_next(const struct store *st, uint32_t id, uint32_t size)
 }
 
 static void
-class_setup(struct store *st, uint32_t id, uint32_t size)
+class_setup(struct store *st, unsigned slot, uint32_t number, uint32_t size)
 {
+	const uint32_t id = slot * st->nclasses + number;
 	struct slab_class *c = &st->classes[id];
 	uint32_t last = (1u << st->page_ref_shift) - 1;
 
 	lock_init(&c->lock, LOCK_CLASS);
-	c->id = id;
+	c->id = c->served_by = id;
+	c->slot = (uint16_t)slot;
+	c->number = (uint16_t)number;
+	c->pool = &st->slots[slot];
 	c->chunk_size = size;
 	c->per_page = st->page_size / size;
 	c->ref_step = st->by_page ? 1 : size / CHUNK_UNIT;
@@ -97,13 +102,18 @@ int
 classes_init(struct store *st)
 {
 	uint32_t size = (st->options.chunk_min + CHUNK_UNIT - 1) / CHUNK_UNIT * CHUNK_UNIT;
+	const size_t bytes = sizeof(struct slab_class) * CLASS_IDS;
 	uint32_t filled = 0;
 
-	st->classes = aligned_alloc(CACHE_LINE, sizeof(struct slab_class) * CLASSES_MAX);
-	st->size_class = calloc(1, st->chunk_max / CHUNK_UNIT + 1);
-	if (st->classes == NULL || st->size_class == NULL)
+	/* This touches no memory for sets that are never made. */
+	if (reserve_init(&st->class_sets, bytes, -1, true) != 0 ||
+	    !reserve_grow(&st->class_sets, bytes))
 		return -ENOMEM;
-	memset(st->classes, 0, sizeof(struct slab_class) * CLASSES_MAX);
+	reserve_sparse(&st->class_sets);
+	st->classes = (struct slab_class *)(void *)st->class_sets.base;
+	st->classes[0].pool = &st->slots[0];
+	if ((st->size_class = calloc(1, st->chunk_max / CHUNK_UNIT + 1)) == NULL)
+		return -ENOMEM;
 	for (uint32_t id = 1;; id++) {
 		double next = class_next(st, id, size);
 
@@ -111,7 +121,7 @@ classes_init(struct store *st)
 		size = id == CLASSES_MAX - 1 ? st->chunk_max : snap_to_page(st, size);
 		/* Snapping to the page may have added more than the factor. */
 		next = fmax(next, (double)size + CHUNK_UNIT);
-		class_setup(st, id, size);
+		class_setup(st, 0, id, size);
 		for (; filled <= size / CHUNK_UNIT; filled++)
 			st->size_class[filled] = (uint8_t)id;
 		st->nclasses = id;
@@ -130,13 +140,20 @@ classes_init(struct store *st)
 }
 
 void
+classes_add_set(struct store *st, unsigned slot)
+{
+	for (uint32_t number = 1; number <= st->nclasses; number++)
+		class_setup(st, slot, number, st->classes[number].chunk_size);
+}
+
+void
 classes_fini(struct store *st)
 {
-	for (uint32_t id = 1; st->classes != NULL && id <= st->nclasses; id++) {
+	for (uint32_t id = 1; st->classes != NULL && id <= classes_made(st); id++) {
 		lock_fini(&st->classes[id].lock);
 		free(st->classes[id].pages);
 	}
-	free(st->classes);
+	reserve_fini(&st->class_sets);
 	free(st->size_class);
 }
 
@@ -155,7 +172,7 @@ uint32_t
 pages_allowed(const struct store *st, enum page_reserve reserve)
 {
 	const uint32_t usable = st->pages_limit - st->pages_charged;
-	uint32_t kept = st->eviction == STORE_EVICT_NONE ? 0 : st->pages_limit / RESERVE_SHARE;
+	uint32_t kept = store_may_evict(st) ? st->pages_limit / RESERVE_SHARE : 0;
 
 	ASSERT(lock_is_held(&st->pages_lock));
 	if (kept > RESERVE_MOST)
@@ -211,18 +228,21 @@ pages_prefault_size(const struct store *st)
 }
 
 uint32_t
-page_pool_take(struct store *st, enum page_reserve reserve)
+page_pool_take(struct store *st, unsigned slot, enum page_reserve reserve)
 {
 	uint32_t page = NONE;
 	bool cold;
 
 	lock_take(&st->pages_lock);
-	if (st->pages_held < pages_allowed(st, reserve))
+	if (st->pages_held < pages_allowed(st, reserve) && !slot_is_capped(&st->slots[slot]))
 		page = page_pool_next(st);
-	if (page != NONE)
+	if (page != NONE) {
 		store_relaxed(&st->pages_held, st->pages_held + 1);
-	else
+		st->pages[page].payer = (uint8_t)slot;
+		quota_charge(st, slot, 1);
+	} else if (!slot_is_capped(&st->slots[slot])) {
 		store_relaxed(&st->limit_kept, true);
+	}
 	cold = page != NONE &&
 	    reserve_lags(
 		&st->arena, (size_t)st->pages_made << st->page_shift, pages_prefault_size(st));
@@ -230,6 +250,24 @@ page_pool_take(struct store *st, enum page_reserve reserve)
 	if (cold)
 		(void)prefault_request(st);
 	return page;
+}
+
+bool
+page_pool_transfer(struct store *st, uint32_t page, unsigned slot)
+{
+	struct page *p = &st->pages[page];
+	bool is_charged;
+
+	lock_take(&st->pages_lock);
+	if (p->payer != slot && !slot_is_capped(&st->slots[slot])) {
+		quota_charge(st, p->payer, -1);
+		quota_charge(st, slot, 1);
+		p->payer = (uint8_t)slot;
+		quota_limits_update(st);
+	}
+	is_charged = p->payer == slot;
+	lock_release(&st->pages_lock);
+	return is_charged;
 }
 
 void
@@ -245,6 +283,7 @@ page_pool_release(struct store *st, uint32_t page)
 	if (st->free_pages++ == 0)
 		st->free_last = page;
 	store_relaxed(&st->pages_held, st->pages_held - 1);
+	quota_charge(st, p->payer, -1);
 	store_relaxed(&st->limit_kept, st->pages_held >= pages_allowed(st, RESERVE_KEPT));
 	lock_release(&st->pages_lock);
 }
@@ -390,7 +429,8 @@ class_add_page(struct store *st, struct slab_class *c, uint32_t page)
 	p->roomy = false;
 	c->pages[c->npages] = page;
 	store_relaxed(&c->npages, c->npages + 1);
-	store_relaxed(&st->page_class[page], (uint8_t)c->id);
+	/* Release: a walk over the pages may not have seen a new pool's classes yet. */
+	store_release(&st->page_class[page], (uint16_t)c->id);
 	if (st->by_page)
 		store_relaxed(&st->page_cut[page], (uint16_t)(c->chunk_size / CHUNK_UNIT));
 	class_room_add(st, c, page);
@@ -409,7 +449,7 @@ class_remove_page(struct store *st, struct slab_class *c, uint32_t page)
 	store_relaxed(&c->npages, c->npages - 1);
 	c->pages[p->slot] = last;
 	st->pages[last].slot = p->slot;
-	store_relaxed(&st->page_class[page], (uint8_t)0);
+	store_relaxed(&st->page_class[page], (uint16_t)0);
 	c->n.pages_out++;
 }
 
@@ -459,7 +499,7 @@ chunk_take(struct store *st, struct slab_class *c)
 	lock_take(&c->lock);
 	if (c->roomy == NONE) {
 		uint32_t page =
-		    load_relaxed(&st->limit_kept) ? NONE : page_pool_take(st, RESERVE_KEPT);
+		    class_is_full(st, c) ? NONE : page_pool_take(st, c->slot, RESERVE_KEPT);
 
 		if (page != NONE && class_add_page(st, c, page))
 			class_granted(c, c->per_page);

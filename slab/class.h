@@ -4,6 +4,7 @@
 #define SLAB_CLASS_H
 
 #include "slab/item.h"
+#include "slab/ref.h"
 #include "slab/state.h"
 
 #define HEAD_MIN  48u    /* bytes of the smallest chunk */
@@ -27,7 +28,8 @@ struct page {
 	uint32_t walked;     /* the clock at the last walk over the page */
 	uint64_t flushed;    /* the store's FLUSHES at that walk */
 	enum page_state state;
-	bool roomy; /* the class lists it among its pages with room */
+	bool roomy;    /* the class lists it among its pages with room */
+	uint8_t payer; /* PAGES: the slot that it is charged to, unless it is free */
 };
 
 /* A doubly linked list of references: the newest item is at HEAD, the oldest at TAIL. */
@@ -42,6 +44,7 @@ struct class_counters {
 	uint64_t no_memory, reclaimed, walked, expired_unfetched, ghost_hits, promotions,
 	    direct_reclaims;
 	uint64_t pages_in, pages_out, deletes, touches;
+	uint64_t evicted_at_max, evicted_for_pool, evicted_by_peer; /* parts of EVICTED */
 };
 
 /* Means over the last few hundred items that a class has evicted; the newest weigh most. */
@@ -100,15 +103,18 @@ struct split {
 struct slab_class {
 	struct lock lock;
 
-	/* Set when the store is made. */
+	/* Set when the class is made. */
 	uint32_t id;
+	uint16_t slot, number; /* its set, and its number there; users see only NUMBER */
+	struct quota_slot *pool;
 	uint32_t chunk_size, per_page;
 	uint32_t ref_step; /* from the reference of a chunk to that of the next */
 
 	uint32_t roomy;  /* first page with free chunks */
 	uint32_t *pages; /* all pages of the class, in no order */
 	uint32_t npages, pages_room;
-	uint64_t used; /* chunks in use */
+	uint64_t used;              /* chunks in use */
+	uint32_t demand, served_by; /* atomic; see quota/subset.c */
 
 	struct queue small, main;
 	uint64_t bytes;          /* bytes that the queued items ask for */
@@ -138,6 +144,7 @@ struct slab_class {
 	uint64_t mark_hits;  /* hits until the last mark */
 	uint64_t mark_sets;  /* writes until the last mark */
 	uint32_t written; /* the clock at the last mark that found new writes; 0 = there was none */
+	uint32_t read_at; /* the same for hits */
 	uint32_t claim_after; /* chunks evicted after which the class claims a page; atomic */
 	uint32_t pages_kept;  /* it gives up no more pages in this window, while it is being read */
 	uint32_t wary;        /* counts windows down since it was URGENT */
@@ -157,6 +164,86 @@ struct slab_class {
  * also frees what a failed classes_init leaves. */
 int classes_init(struct store *st);
 void classes_fini(struct store *st);
+
+/* Makes the classes of SLOT, with the sizes of slot 0. */
+void classes_add_set(struct store *st, unsigned slot);
+
+static inline struct slab_class *
+slot_class(const struct store *st, unsigned slot, uint32_t number)
+{
+	return &st->classes[slot * st->nclasses + number];
+}
+
+/* Class 0, which stands for the free pages, is in no pool. */
+static inline bool
+classes_share_pool(const struct slab_class *from, const struct slab_class *to)
+{
+	return to->id != 0 && from->slot == to->slot;
+}
+
+static inline bool
+slot_is_capped(const struct quota_slot *s)
+{
+	return load_relaxed(&s->pages) >= load_relaxed(&s->ceiling);
+}
+
+static inline bool
+slot_is_below_min(const struct quota_slot *s)
+{
+	return load_relaxed(&s->pages) < load_relaxed(&s->min);
+}
+
+/* Whether C gets no free page. */
+static inline bool
+class_is_full(const struct store *st, const struct slab_class *c)
+{
+	return load_relaxed(&st->limit_kept) || slot_is_capped(c->pool);
+}
+
+/* The policy can change at any time. */
+static inline enum store_eviction
+class_eviction(const struct slab_class *c)
+{
+	return load_relaxed(&c->pool->eviction);
+}
+
+static inline bool
+eviction_is_lfu(enum store_eviction e)
+{
+	return e == STORE_EVICT_LFU || e == STORE_EVICT_VOLATILE_LFU;
+}
+
+/* False if no class can get a page by eviction. */
+static inline bool
+store_may_evict(const struct store *st)
+{
+	return load_relaxed(&st->slots[0].eviction) != STORE_EVICT_NONE || store_has_pools(st);
+}
+
+/* The next three compute the slot. A reader without a lock may not have seen a new class yet. */
+static inline unsigned
+class_id_slot(const struct store *st, uint32_t id)
+{
+	return likely(id <= st->nclasses) ? 0 : (id - 1) / st->nclasses;
+}
+
+static inline unsigned
+ref_slot(const struct store *st, uint32_t ref)
+{
+	return class_id_slot(st, ref_class(st, ref));
+}
+
+static inline enum store_eviction
+item_eviction(const struct store *st, const struct item *it)
+{
+	return load_relaxed(&st->slots[class_id_slot(st, item_class(st, it))].eviction);
+}
+
+static inline bool
+item_is_lfu(const struct store *st, const struct item *it)
+{
+	return unlikely(load_relaxed(&st->lfu)) && eviction_is_lfu(item_eviction(st, it));
+}
 
 /* The number of the class whose chunks hold SIZE bytes; 0 = no class has chunks as large. */
 static inline uint32_t
@@ -236,9 +323,12 @@ enum page_reserve {
 	RESERVE_ALL   /* for a class that can have nothing else */
 };
 
-/* A free page for the caller to put into a class; NONE = the limit is reached. The page counts as
- * held from here on. Takes PAGES, as do all functions of the pool. */
-uint32_t page_pool_take(struct store *st, enum page_reserve reserve);
+/* A free page for the caller to put into a class of SLOT; NONE = a limit is reached. The page
+ * counts as held from here on. Takes PAGES, as do all functions of the pool. */
+uint32_t page_pool_take(struct store *st, unsigned slot, enum page_reserve reserve);
+
+/* Charges PAGE, which has left its class, to SLOT. False if that is another slot, at its ceiling. */
+bool page_pool_transfer(struct store *st, uint32_t page, unsigned slot);
 
 /* Puts PAGE, which belongs to no class, back into the pool. No reader may use what lay in it. */
 void page_pool_release(struct store *st, uint32_t page);

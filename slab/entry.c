@@ -13,6 +13,7 @@
 #include "slab/large.h"
 #include "slab/observe.h"
 #include "slab/queue.h"
+#include "slab/quota/slot.h"
 #include "slab/release.h"
 #include "slab/sampled.h"
 #include "slab/seqno.h"
@@ -341,19 +342,22 @@ item_enqueue(struct store *st, struct slab_class *c, uint32_t ref, const struct 
     uint64_t hash) REQUIRES(c->lock)
 {
 	struct item *it = item_at(st, ref);
-	bool main = st->eviction != STORE_EVICT_S3FIFO;
+	bool main = class_eviction(c) != STORE_EVICT_S3FIFO;
 
 	if (old != NULL) {
 		main |= !!(load_relaxed(&old->life) & LIFE_MAIN);
 		store_relaxed(&it->heat, (uint8_t)(load_relaxed(&old->heat) & HEAT_COUNT));
 	} else if (load_relaxed(&st->has_ghosts)) {
-		main = ghost_take(st, c, hash);
-		c->n.ghost_hits += main;
+		const bool was_ghost = ghost_take(st, c, hash);
+
+		main |= was_ghost;
+		c->n.ghost_hits += was_ghost;
 		if (!main && !item_is_copy(it))
 			split_note_insert(st, c, hash);
 	}
 	queue_push(st, c, ref, main);
 	c->bytes += item_asks(it);
+	strays_note(st, c, it);
 }
 
 /* Queues and counts the item REF, which the index names in place of OLD (0 = of none), and releases

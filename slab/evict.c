@@ -17,6 +17,7 @@
 #include "slab/balance.h"
 #include "slab/expire.h"
 #include "slab/queue.h"
+#include "slab/quota/slot.h"
 #include "slab/release.h"
 #include "slab/split.h"
 #include "slab/thread.h"
@@ -26,6 +27,7 @@
 #define FREED_FOR_ONE 64  /* pieces of released values that an allocation frees */
 #define ROUNDS_MAX    256 /* items looked at; then the next in line is evicted, whatever it is */
 #define ALLOC_TRIES   1000
+#define STRAY_LOOKS   64 /* awaited strays that one eviction passes over */
 #define PRESS_TRIES   16
 #define SHARE_WORK    2048u      /* units of work on page moves that a request does at most */
 #define SHARE_FREE    (1u << 20) /* bytes of a value; for what is beyond, its request does more */
@@ -115,16 +117,16 @@ eviction_takes_any(enum store_eviction e)
 
 /* How much the policy wants to evict IT; 0 = it never does. */
 static uint64_t
-item_cost(const struct store *st, const struct item *it)
+item_cost(const struct store *st, enum store_eviction e, const struct item *it)
 {
 	uint16_t idle = (uint16_t)(load_relaxed(&st->now) - load_relaxed(&it->atime));
 	unsigned count = load_relaxed(&it->heat) & HEAT_COUNT;
 
 	if (item_dead(st, it))
 		return UINT64_MAX;
-	if (policy_wants_expiry(st->eviction) && item_expiry(it) == 0)
+	if (policy_wants_expiry(e) && item_expiry(it) == 0)
 		return 0;
-	switch (st->eviction) {
+	switch (e) {
 	case STORE_EVICT_LRU:
 	case STORE_EVICT_VOLATILE_LRU:
 		/* Sequence numbers tell which of two items is older that were last read in the same
@@ -144,7 +146,9 @@ item_cost(const struct store *st, const struct item *it)
 bool
 evictable(const struct store *st, const struct item *it)
 {
-	return item_dead(st, it) || (st->eviction != STORE_EVICT_NONE && item_cost(st, it) != 0);
+	const enum store_eviction e = item_eviction(st, it);
+
+	return item_dead(st, it) || (e != STORE_EVICT_NONE && item_cost(st, e, it) != 0);
 }
 
 /* A random item of C; 0 = the chunk that was drawn holds none. A piece or a node stands for its
@@ -178,16 +182,19 @@ sample_one(struct store *st, struct slab_class *c) REQUIRES(c->lock)
 static uint32_t
 sample_victim(struct store *st, struct slab_class *c) REQUIRES(c->lock)
 {
+	const enum store_eviction e = class_eviction(c);
 	uint32_t victim = 0;
 	uint64_t worst = 0;
 	unsigned drawn = 0, wanted = st->options.eviction_samples;
 
 	ASSERT(lock_is_held(&c->lock) && wanted > 0);
-	if (st->eviction == STORE_EVICT_RANDOM || st->eviction == STORE_EVICT_VOLATILE_RANDOM)
+	if (e == STORE_EVICT_NONE)
+		return 0;
+	if (e == STORE_EVICT_RANDOM || e == STORE_EVICT_VOLATILE_RANDOM)
 		wanted = 1;
 	for (unsigned tries = 0; drawn < wanted && tries < wanted * 16; tries++) {
 		uint32_t ref = sample_one(st, c);
-		uint64_t cost = ref != 0 ? item_cost(st, item_at(st, ref)) : 0;
+		uint64_t cost = ref != 0 ? item_cost(st, e, item_at(st, ref)) : 0;
 
 		drawn += cost != 0;
 		if (cost > worst) {
@@ -195,7 +202,7 @@ sample_victim(struct store *st, struct slab_class *c) REQUIRES(c->lock)
 			victim = ref;
 		}
 	}
-	if (victim == 0 && !policy_wants_expiry(st->eviction))
+	if (victim == 0 && !policy_wants_expiry(e))
 		victim = c->main.tail != 0 ? c->main.tail : c->small.tail;
 	if (victim != 0)
 		store_relaxed(&c->sampled_victim, item_seqno(item_at(st, victim)));
@@ -207,7 +214,7 @@ sample_victim(struct store *st, struct slab_class *c) REQUIRES(c->lock)
 static bool
 is_mostly_trees(const struct store *st, const struct slab_class *c) REQUIRES(c->lock)
 {
-	return c->id == st->node_class &&
+	return c->number == st->node_class &&
 	    c->bytes > 2 * (c->small.count + c->main.count) * c->chunk_size;
 }
 
@@ -220,11 +227,20 @@ is_young(const struct store *st, const struct item *it)
 	    load_relaxed(&st->items) / YOUNG_PART;
 }
 
+/* The pages to which shields refer. They must not let a flood of trees take over other pools. */
+static uint32_t
+shield_base(const struct store *st, const struct quota_slot *s)
+{
+	if (!store_has_pools(st))
+		return load_relaxed(&st->pages_limit);
+	return load_relaxed(&s->pages) + (slot_is_capped(s) ? 0 : QUOTA_PAGES_LEAST);
+}
+
 /* IT is shielded while C has no more than this many pages. */
 static uint32_t
 shield_pages(const struct store *st, const struct slab_class *c, struct item *it) REQUIRES(c->lock)
 {
-	const uint32_t all = load_relaxed(&st->pages_limit);
+	const uint32_t all = shield_base(st, c->pool);
 
 	if ((uint16_t)(load_relaxed(&st->now) - load_relaxed(&it->atime)) >= SHIELD_SECONDS)
 		return 0;
@@ -244,7 +260,7 @@ shield_pages(const struct store *st, const struct slab_class *c, struct item *it
 static inline bool
 is_shielded(const struct store *st, const struct slab_class *c, struct item *it) REQUIRES(c->lock)
 {
-	if (likely(item_type(it) == STORE_STRING && c->id != st->node_class))
+	if (likely(item_type(it) == STORE_STRING && c->number != st->node_class))
 		return false;
 	return c->npages <= shield_pages(st, c, it) && !item_dead(st, it);
 }
@@ -254,13 +270,16 @@ static uint32_t
 victim(struct store *st, struct slab_class *c, bool is_forced) REQUIRES(c->lock)
 {
 	uint32_t ref = 0;
-	int most = 2;
+	int most = 2, strays = 0;
 
 	for (int tries = 0; tries < most; tries++) {
-		ref = st->eviction == STORE_EVICT_S3FIFO ? s3fifo_victim(st, c)
-							 : sample_victim(st, c);
+		ref = class_eviction(c) == STORE_EVICT_S3FIFO ? s3fifo_victim(st, c)
+							      : sample_victim(st, c);
 		if (ref != 0 && unlikely(is_shielded(st, c, item_at(st, ref))) && !is_forced)
 			most = SHIELD_LOOKS;
+		else if (store_has_pools(st) && ref != 0 && strays++ < STRAY_LOOKS &&
+		    stray_is_awaited(st, c, item_at(st, ref)))
+			tries--;
 		else if (likely(ref == 0 || ref != thread_protected))
 			return ref;
 		queue_remove(st, c, ref);
@@ -313,7 +332,7 @@ class_barren(struct slab_class *c)
 static struct slab_class *
 lender(struct store *st, struct slab_class *c)
 {
-	for (uint32_t id = c->id + 1; id <= st->nclasses; id++) {
+	for (uint32_t id = c->id + 1; id <= (c->slot + 1u) * st->nclasses; id++) {
 		struct slab_class *d = &st->classes[id];
 
 		if (d->chunk_size > c->chunk_size * BORROW_FACTOR)
@@ -330,11 +349,14 @@ make_room(struct store *st, struct slab_class *c)
 {
 	if (expire_glance(st, c) > 0)
 		return true;
-	if ((c->id == st->piece_class || c->id == st->node_class) &&
+	if ((c->number == st->piece_class || c->number == st->node_class) &&
 	    lazyfree_some(st, FREED_FOR_ONE))
 		return true;
-	if (st->eviction == STORE_EVICT_NONE)
-		return expire_class(st, c) > 0 || balance_claim(st, c, CLAIM_WANT);
+	if (class_eviction(c) == STORE_EVICT_NONE)
+		return expire_class(st, c) > 0 ||
+		    balance_claim(st, c, store_has_pools(st) ? CLAIM_NEED : CLAIM_WANT);
+	if (store_has_pools(st) && quota_is_owed(st, c) && balance_claim(st, c, CLAIM_MUST))
+		return true;
 	if (unlikely(load_relaxed(&c->may_top_up)) && balance_top_up(st, c))
 		return true;
 	if (load_relaxed(&c->since_grant) > load_relaxed(&c->claim_after) &&
@@ -392,12 +414,15 @@ chunk_last_resort(struct store *st, struct slab_class *c)
 static uint32_t
 chunk_press(struct store *st, struct slab_class *c)
 {
-	uint32_t ref = 0;
+	/* An item that is never evicted would waste the larger chunk for good. */
+	const bool evicts = class_eviction(c) != STORE_EVICT_NONE;
+	uint32_t ref = evicts ? 0 : chunk_of_new_page(st, c);
 
-	for (uint32_t id = c->id + 1; ref == 0 && id <= st->nclasses; id++)
+	for (uint32_t id = c->id + 1; ref == 0 && id <= (c->slot + 1u) * st->nclasses; id++)
 		if (!class_barren(&st->classes[id]))
-			ref = chunk_try(st, &st->classes[id]);
-	return ref != 0 ? ref : chunk_of_new_page(st, c);
+			ref = evicts ? chunk_try(st, &st->classes[id])
+				     : chunk_take(st, &st->classes[id]);
+	return ref != 0 || !evicts ? ref : chunk_of_new_page(st, c);
 }
 
 /* Sets thread_share to what is left of the work of the request that makes PENDING. */
@@ -424,7 +449,7 @@ chunk_make(struct store *st, struct slab_class *c)
 	ref = chunk_try(st, from);
 	if (ref == 0 && from != c)
 		ref = chunk_try(st, c);
-	if (ref == 0 && st->eviction != STORE_EVICT_NONE)
+	if (ref == 0 && store_may_evict(st))
 		ref = chunk_press(st, c);
 	return ref != 0 ? ref : chunk_last_resort(st, c);
 }
@@ -445,27 +470,38 @@ chunk_alloc(struct store *st, uint32_t slab_class, struct store_pending *pending
 }
 
 uint32_t
-chunk_alloc_node(struct store *st)
+chunk_alloc_node(struct store *st, unsigned slot)
 {
-	struct slab_class *c = &st->classes[st->node_class];
+	struct slab_class *c = slot_class(st, slot, st->node_class);
 	uint32_t ref;
 
 	thread_share = thread_worked + SHARE_WORK;
 	ref = chunk_try(st, c);
-	if (ref == 0 && st->eviction != STORE_EVICT_NONE)
+	if (ref == 0 && store_may_evict(st))
 		ref = chunk_of_new_page(st, c);
 	return ref != 0 ? ref : chunk_last_resort(st, c);
+}
+
+uint32_t
+chunk_alloc_stray(struct store *st, struct slab_class *c)
+{
+	uint32_t ref = slot_is_capped(c->pool) ? 0 : chunk_of_new_page(st, c);
+
+	thread_share = thread_worked + SHARE_WORK;
+	if (ref == 0)
+		ref = chunk_try(st, c);
+	return ref != 0 ? ref : chunk_of_new_page(st, c);
 }
 
 void
 chunk_reserve(struct store *st, struct store_pending *pending)
 {
-	struct slab_class *c = &st->classes[st->piece_class];
+	struct slab_class *c = slot_class(st, ref_slot(st, pending->ref), st->piece_class);
 	uint64_t chunks = (uint64_t)load_relaxed(&c->npages) * c->per_page;
 	uint64_t begin = thread_worked;
 	bool barren;
 
-	if (!load_relaxed(&st->limit_kept) || st->eviction == STORE_EVICT_NONE)
+	if (!class_is_full(st, c) || class_eviction(c) == STORE_EVICT_NONE)
 		return;
 	share_begin(pending);
 	barren = class_barren(c);

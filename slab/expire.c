@@ -147,7 +147,7 @@ look_at_batch(struct store *st, struct slab_class *c, uint32_t page, uint32_t n,
 static unsigned
 expire_page(struct store *st, uint32_t page)
 {
-	struct slab_class *c = &st->classes[load_relaxed(&st->page_class[page])];
+	struct slab_class *c = &st->classes[load_acquire(&st->page_class[page])];
 	struct findings f = {.earliest = NONE};
 	unsigned unlinked = 0;
 	bool more = c->id != 0;
@@ -265,7 +265,7 @@ expire_maintenance(struct store *st)
 		st->walk_page++;
 		if (load_relaxed(&st->page_class[page]) == 0 || !page_due(st, page))
 			continue;
-		walked += st->classes[load_relaxed(&st->page_class[page])].per_page;
+		walked += st->classes[load_acquire(&st->page_class[page])].per_page;
 		unlinked += expire_page(st, page);
 	}
 	return unlinked * 20 > walked ? 1 : 10;

@@ -222,7 +222,7 @@ static void
 make_pages_due(struct store *st) REQUIRES(st->marks->lock)
 {
 	store_relaxed(&st->flushes, st->flushes + 1);
-	for (uint32_t id = 1; id <= st->nclasses; id++)
+	for (uint32_t id = 1; id <= classes_made(st); id++)
 		store_relaxed(&st->classes[id].earliest, 1u);
 }
 

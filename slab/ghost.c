@@ -1,4 +1,4 @@
-/* slab/ghost.c: which keys were evicted lately.
+/* slab/ghost.c: which keys were evicted lately. Each pool has its own table.
  *
  * A table of buckets of eight 4-byte entries. An entry holds 12 bits of the key's hash, the class
  * and queue that evicted it, and the time. That time counts evictions of the class, in steps, and
@@ -60,9 +60,9 @@ tag_of(uint64_t hash)
 }
 
 static struct slab_class *
-class_of(const struct store *st, uint32_t entry)
+class_of(const struct store *st, unsigned slot, uint32_t entry)
 {
-	return &st->classes[(uint8_t)(entry >> CLASS_SHIFT)];
+	return slot_class(st, slot, (uint8_t)(entry >> CLASS_SHIFT));
 }
 
 static unsigned
@@ -87,37 +87,36 @@ count_hit(struct slab_class *c, uint32_t entry) REQUIRES(c->lock)
 }
 
 static void
-count_unrepaired(const struct store *st, uint32_t entry, int32_t change)
+count_unrepaired(struct slab_class *c, uint32_t entry, int32_t change)
 {
-	(void)add_relaxed(
-	    &class_of(st, entry)->ghosts.unrepaired[(entry & FROM_MAIN) != 0], change);
+	(void)add_relaxed(&c->ghosts.unrepaired[(entry & FROM_MAIN) != 0], change);
 }
 
 static struct ghost_bucket *
-ghost_bucket(const struct store *st, uint64_t hash)
+ghost_bucket(const struct quota_slot *s, uint64_t hash)
 {
-	struct ghost_bucket *buckets = (struct ghost_bucket *)(void *)st->ghost.base;
+	struct ghost_bucket *buckets = (struct ghost_bucket *)(void *)s->ghost.base;
 
-	return &buckets[bucket_number(hash >> 8, load_acquire(&st->ghost_buckets))];
+	return &buckets[bucket_number(hash >> 8, load_acquire(&s->ghost_buckets))];
 }
 
 void
-ghost_prefetch(const struct store *st, uint64_t hash)
+ghost_prefetch(const struct slab_class *c, uint64_t hash)
 {
-	__builtin_prefetch(ghost_bucket(st, hash));
+	__builtin_prefetch(ghost_bucket(c->pool, hash));
 }
 
 void
 ghost_add(struct store *st, struct slab_class *c, uint64_t hash, bool main)
 {
-	struct ghost_bucket *b = ghost_bucket(st, hash);
+	struct ghost_bucket *b = ghost_bucket(c->pool, hash);
 
 	ASSERT(lock_is_held(&c->lock));
 	for (unsigned i = GHOST_WAYS - 1; i > 0; i--)
 		store_relaxed(&b->entries[i], load_relaxed(&b->entries[i - 1]));
 	store_relaxed(&b->entries[0],
-	    tag_of(hash) << TAG_SHIFT | c->id << CLASS_SHIFT | (main ? FROM_MAIN : 0) |
-		(c->ghosts.clock & TIME_MASK));
+	    tag_of(hash) << TAG_SHIFT | (uint32_t)c->number << CLASS_SHIFT |
+		(main ? FROM_MAIN : 0) | (c->ghosts.clock & TIME_MASK));
 	if (++c->ghosts.evictions >= step_of(c)) {
 		c->ghosts.evictions = 0;
 		c->ghosts.clock++;
@@ -129,9 +128,9 @@ ghost_add(struct store *st, struct slab_class *c, uint64_t hash, bool main)
 
 /* Finds the first entry whose tag is that of HASH, but for the last bit. Returns its place or NULL. */
 static inline uint32_t *
-find_similar(const struct store *st, uint64_t hash, uint32_t *entry)
+find_similar(const struct quota_slot *s, uint64_t hash, uint32_t *entry)
 {
-	struct ghost_bucket *b = ghost_bucket(st, hash);
+	struct ghost_bucket *b = ghost_bucket(s, hash);
 	const uint32_t wanted = tag_of(hash) >> 1;
 
 #pragma GCC unroll 8
@@ -144,21 +143,21 @@ find_similar(const struct store *st, uint64_t hash, uint32_t *entry)
 }
 
 void
-ghost_read(struct store *st, uint64_t hash)
+ghost_read(struct store *st, unsigned slot, uint64_t hash)
 {
-	uint32_t entry, *place = find_similar(st, hash, &entry);
+	uint32_t entry, *place = find_similar(&st->slots[slot], hash, &entry);
 	struct slab_class *c;
 
 	if (place == NULL || (entry & WAS_READ))
 		return;
-	c = class_of(st, entry);
+	c = class_of(st, slot, entry);
 	store_relaxed(place, entry | WAS_READ);
 	if (entry >> TAG_SHIFT != tag_of(hash)) {
 		(void)add_relaxed(&c->ghosts.by_chance, 1);
-		count_unrepaired(st, entry, -1);
+		count_unrepaired(c, entry, -1);
 		return;
 	}
-	count_unrepaired(st, entry, 1);
+	count_unrepaired(c, entry, 1);
 	lock_take(&c->lock);
 	count_hit(c, entry);
 	lock_release(&c->lock);
@@ -167,17 +166,17 @@ ghost_read(struct store *st, uint64_t hash)
 bool
 ghost_take(struct store *st, struct slab_class *c, uint64_t hash)
 {
-	uint32_t entry, *place = find_similar(st, hash, &entry);
+	uint32_t entry, *place = find_similar(c->pool, hash, &entry);
 	bool matches, is_near;
 
 	ASSERT(lock_is_held(&c->lock));
 	if (place == NULL)
 		return false;
 	matches = entry >> TAG_SHIFT == tag_of(hash);
-	is_near = class_of(st, entry) == c && range_of(c, entry) < GHOST_NEAR_RANGES;
+	is_near = class_of(st, c->slot, entry) == c && range_of(c, entry) < GHOST_NEAR_RANGES;
 	store_relaxed(place, 0u);
 	if (entry & WAS_READ)
-		count_unrepaired(st, entry, matches ? -1 : 1);
+		count_unrepaired(class_of(st, c->slot, entry), entry, matches ? -1 : 1);
 	else if (is_near && matches)
 		count_hit(c, entry);
 	else if (is_near)
@@ -186,53 +185,97 @@ ghost_take(struct store *st, struct slab_class *c, uint64_t hash)
 }
 
 int
-ghost_init(struct store *st)
+ghost_init(struct store *st, unsigned slot)
 {
-	size_t most =
-	    (size_t)st->pages_max << st->page_shift >> 3; /* an entry for the smallest item */
-	int error;
+	const size_t least = sizeof(struct ghost_bucket) * BUCKETS_MIN;
+	/* An entry for the smallest item. Named pools save addresses. */
+	const size_t most = (size_t)st->pages_max << st->page_shift >> (slot == 0 ? 3 : 5);
+	struct quota_slot *s = &st->slots[slot];
+	const int error = reserve_init(
+	    &s->ghost, most > least ? most : least, -1, slot != 0 || store_thrifty(st));
 
-	if (most < sizeof(struct ghost_bucket) * BUCKETS_MIN)
-		most = sizeof(struct ghost_bucket) * BUCKETS_MIN;
-	error = reserve_init(&st->ghost, most, -1, store_thrifty(st));
 	if (error != 0)
 		return error;
-	if (!reserve_grow(&st->ghost, sizeof(struct ghost_bucket) * BUCKETS_MIN))
+	if (!reserve_grow(&s->ghost, least)) {
+		reserve_fini(&s->ghost);
 		return -ENOMEM;
-	st->ghost_buckets = BUCKETS_MIN;
+	}
+	s->ghost_buckets = BUCKETS_MIN;
 	return 0;
 }
 
 void
 ghost_fini(struct store *st)
 {
-	reserve_fini(&st->ghost);
+	for (unsigned slot = 0; slot < st->nslots; slot++)
+		reserve_fini(&st->slots[slot].ghost);
 }
 
-/* The table has three entries for four items: a fourth more gained nothing. A new bucket begins
- * with the entries of the one that it is split from, since later look-ups may seek them in
- * either. */
-void
-ghost_grow(struct store *st)
+/* A table has three entries for four items: a fourth more gained nothing. A small pool has enough
+ * to show what it would gain with an equal share. */
+static uint64_t
+entries_wanted(const struct store *st, unsigned slot)
 {
-	struct ghost_bucket *buckets = (struct ghost_bucket *)(void *)st->ghost.base;
-	uint32_t n = st->ghost_buckets, end = n + GROW_STEP;
+	const uint64_t share = load_relaxed(&st->items) / load_relaxed(&st->npools);
+	const struct quota_slot *s = &st->slots[slot];
+	uint64_t chunks = 0;
 
-	ASSERT(lock_is_held(&st->grow_lock));
-	if (!load_relaxed(&st->limit_kept)) {
-		if (load_relaxed(&st->pages_held) > load_relaxed(&st->pages_limit) / 2)
-			reserve_prefault(&st->ghost, n * sizeof(*buckets), 0);
-		return;
-	}
-	for (; n < end && load_relaxed(&st->items) / 4 * 3 > (uint64_t)n * GHOST_WAYS; n++) {
+	if (load_relaxed(&s->is_unused) || load_relaxed(&s->eviction) == STORE_EVICT_NONE)
+		return 0;
+	for (uint32_t n = 1; store_has_pools(st) && n <= st->nclasses; n++)
+		if (n != st->node_class)
+			chunks += load_relaxed(&slot_class(st, slot, n)->used);
+	return (chunks > share ? chunks : share) / 4 * 3;
+}
+
+/* A new bucket begins with the entries of the one that it is split from, since later look-ups may
+ * seek them in either. */
+static void
+table_grow(struct quota_slot *s, uint64_t entries)
+{
+	struct ghost_bucket *buckets = (struct ghost_bucket *)(void *)s->ghost.base;
+	uint32_t n = s->ghost_buckets, end = n + GROW_STEP;
+
+	for (; n < end && entries > (uint64_t)n * GHOST_WAYS; n++) {
 		const struct ghost_bucket *from = &buckets[n & ~(1u << (31 - __builtin_clz(n)))];
 
-		if (!reserve_grow(&st->ghost, ((size_t)n + 1) * sizeof(*buckets)))
+		if (!reserve_grow(&s->ghost, ((size_t)n + 1) * sizeof(*buckets)))
 			break;
 		for (unsigned k = 0; k < GHOST_WAYS; k++)
 			store_relaxed(&buckets[n].entries[k], load_relaxed(&from->entries[k]));
 	}
 	/* Pairs with the acquire in ghost_bucket: a thread that sees the new number also sees the
 	 * copied entries. */
-	store_release(&st->ghost_buckets, n);
+	store_release(&s->ghost_buckets, n);
+}
+
+/* Otherwise each pool would keep the table of its largest size. Released buckets stay usable. */
+static void
+table_shrink(struct quota_slot *s, uint64_t entries)
+{
+	const uint32_t old = s->ghost_buckets, n = (old - 1) / GROW_STEP * GROW_STEP;
+
+	if ((uint64_t)n * GHOST_WAYS <= 2 * entries)
+		return;
+	store_release(&s->ghost_buckets, n);
+	reserve_release(
+	    &s->ghost, n * sizeof(struct ghost_bucket), (old - n) * sizeof(struct ghost_bucket));
+}
+
+void
+ghost_grow(struct store *st)
+{
+	ASSERT(lock_is_held(&st->grow_lock));
+	for (unsigned slot = 0; slot < st->nslots; slot++) {
+		struct quota_slot *s = &st->slots[slot];
+		const uint64_t entries = entries_wanted(st, slot);
+
+		if (st->nslots > 1)
+			table_shrink(s, entries);
+		if (load_relaxed(&st->limit_kept) || slot_is_capped(s))
+			table_grow(s, entries);
+		else if (load_relaxed(&st->pages_held) > load_relaxed(&st->pages_limit) / 2)
+			reserve_prefault(
+			    &s->ghost, s->ghost_buckets * sizeof(struct ghost_bucket), 0);
+	}
 }

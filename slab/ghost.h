@@ -15,18 +15,18 @@ ghost_reach(unsigned range)
 	return (double)(1u << range) / (1u << (GHOST_NEAR_RANGES - 1));
 }
 
-/* 0 or a negative errno; ghost_fini also takes what a failed ghost_init leaves. */
-int ghost_init(struct store *st);
+/* Makes the table of SLOT: 0 or a negative errno. ghost_fini frees all tables. */
+int ghost_init(struct store *st, unsigned slot);
 void ghost_fini(struct store *st);
 
 /* Fetches what ghost_add and ghost_take of HASH will touch into the cache. */
-void ghost_prefetch(const struct store *st, uint64_t hash);
+void ghost_prefetch(const struct slab_class *c, uint64_t hash);
 
 /* Remembers that C has evicted the key with HASH, from its MAIN queue or its small queue. */
 void ghost_add(struct store *st, struct slab_class *c, uint64_t hash, bool main) REQUIRES(c->lock);
 
 /* A read of the key with HASH has missed. The caller holds no class. */
-void ghost_read(struct store *st, uint64_t hash);
+void ghost_read(struct store *st, unsigned slot, uint64_t hash);
 
 /* The key with HASH is being stored in C. Forgets its ghost; returns whether that was in the window. */
 bool ghost_take(struct store *st, struct slab_class *c, uint64_t hash) REQUIRES(c->lock);

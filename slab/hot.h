@@ -149,7 +149,7 @@ item_count(const struct store *st, struct item *it, const struct stripe *s)
 	unsigned heat = load_relaxed(&it->heat);
 	uint16_t now = (uint16_t)load_relaxed(&st->now);
 
-	if (unlikely(st->lfu))
+	if (item_is_lfu(st, it))
 		item_count_lfu(st, it);
 	else if (heat < (HEAT_FETCHED | HITS_MAX))
 		item_heat(st, it, s, heat);

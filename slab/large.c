@@ -7,6 +7,7 @@
  */
 #include "slab/large.h"
 #include "slab/evict.h"
+#include "slab/quota/slot.h"
 #include "slab/ref.h"
 #include "slab/thread.h"
 
@@ -23,6 +24,20 @@ store_may_hold(const struct store *st, const struct store_pending *pending, size
 
 	ASSERT(pending->ref != 0 && n <= pending->size - pending->written);
 	return all == pending->held || all + n <= most || !item_is_large(item_at(st, pending->ref));
+}
+
+bool
+pieces_admit(struct store *st, const struct store_key *key, size_t size)
+{
+	struct slab_class *c = slot_class(st, quota_slot(st, key), st->piece_class);
+
+	/* The head and the last piece may need a page each. */
+	if (!store_has_pools(st) || size + (size_t)2 * st->page_size <= quota_capacity(st, c->slot))
+		return true;
+	lock_take(&c->lock);
+	c->n.no_memory++;
+	lock_release(&c->lock);
+	return false;
 }
 
 static void
@@ -49,7 +64,7 @@ piece_new(struct store *st, struct store_pending *pending)
 	uint32_t rest = pending->size - pending->written;
 	uint32_t most = st->chunk_max - PIECE_HEADER;
 	uint32_t size = PIECE_HEADER + (rest < most ? rest : most);
-	uint32_t ref = chunk_alloc(st, class_for(st, size), pending);
+	uint32_t ref = chunk_alloc(st, quota_class(st, ref_slot(st, pending->ref), size), pending);
 	struct piece *piece;
 
 	ASSERT(pending->written < pending->size && pending->ref != 0);

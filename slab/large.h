@@ -5,6 +5,9 @@
 
 #include "slab/state.h"
 
+/* False, and counts a refusal, if a value of SIZE bytes would empty KEY's pool and still not fit. */
+bool pieces_admit(struct store *st, const struct store_key *key, size_t size);
+
 /* store_pending_write for a value in pieces. */
 enum store_result pieces_write(
     struct store *st, struct store_pending *pending, const char *data, size_t n);

@@ -29,7 +29,7 @@ struct look {
 	struct store *store;
 	struct stripe *stripes;
 	const char *base; /* one byte behind that of the chunks, as in item_class */
-	const uint8_t *page_class;
+	const uint16_t *page_class;
 	uint64_t *hits; /* hits of this thread, by class */
 	uint64_t stripe_bits;
 	uint32_t page_shift;
@@ -51,7 +51,7 @@ look_of(struct store *st)
 	    .page_shift = st->page_shift,
 	    .mortal = load_relaxed(&st->flush_horizon) == 0,
 	    .now = (uint16_t)load_relaxed(&st->now),
-	    .heat_full = st->heat_full,
+	    .heat_full = load_relaxed(&st->heat_full),
 	};
 }
 

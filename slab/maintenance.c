@@ -14,6 +14,7 @@
 #include "slab/flush_marks.h"
 #include "slab/ghost.h"
 #include "slab/index.h"
+#include "slab/quota/slot.h"
 #include "slab/release.h"
 #include "slab/sampled.h"
 #include "slab/seqno.h"
@@ -100,6 +101,9 @@ store_maintenance(struct store *st)
 	}
 	sampled_maintenance(st);
 	if (budget_maintenance(st))
+		delay = 0;
+	quota_free_replaced(st);
+	if (strays_maintenance(st))
 		delay = 0;
 	moves = balance_maintenance(st);
 	return delay < moves ? delay : moves;

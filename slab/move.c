@@ -18,23 +18,23 @@
 #include "slab/ghost.h"
 #include "slab/maintenance.h"
 #include "slab/queue.h"
+#include "slab/quota/slot.h"
 #include "slab/release.h"
+#include "slab/relocate.h"
 #include "slab/split.h"
 #include "slab/thread.h"
 #include "slab/tree/node.h"
 #include "slab/unlink.h"
 
 #define PASSES_MAX   3
-#define WAITS_MAX    64    /* passes that may leave chunks to the maintenance thread */
-#define DRAWS        4     /* pages drawn to find a cheap one */
-#define LOOKS        16    /* chunks looked at in each */
-#define PREFETCHED   16    /* chunks whose surroundings are prefetched together */
-#define ROOMY_LOOKS  64    /* pages with room among which the mover seeks an empty one */
-#define PART_WORTH   16    /* small items evicted for the head or the last piece of a large one */
-#define VICTIM_LOOKS 16    /* items searched for the next victim */
-#define UNREAD_WORTH 2     /* the same for an item that awaits its first read */
-#define WORK_COPY    2048u /* copied bytes that count as a unit of work */
-#define PIECES_MANY  64 /* pieces of a value that only the maintenance thread gives a new owner */
+#define WAITS_MAX    64 /* passes that may leave chunks to the maintenance thread */
+#define DRAWS        4  /* pages drawn to find a cheap one */
+#define LOOKS        16 /* chunks looked at in each */
+#define PREFETCHED   16 /* chunks whose surroundings are prefetched together */
+#define ROOMY_LOOKS  64 /* pages with room among which the mover seeks an empty one */
+#define PART_WORTH   16 /* small items evicted for the head or the last piece of a large one */
+#define VICTIM_LOOKS 16 /* items searched for the next victim */
+#define UNREAD_WORTH 2  /* the same for an item that awaits its first read */
 
 /* ---------------------------------------------------------------- choosing */
 
@@ -161,238 +161,13 @@ copy_room(struct store *st, struct slab_class *c, unsigned worth)
 {
 	uint32_t ref = chunk_take(st, c);
 
-	if (st->eviction == STORE_EVICT_NONE)
+	if (class_eviction(c) == STORE_EVICT_NONE)
 		return ref;
 	for (; ref == 0 && worth > 0 && evict_one(st, c, st->mover.is_forced); worth--) {
 		ref = chunk_take(st, c);
 		thread_worked++;
 	}
 	return ref;
-}
-
-/* Copies a detached item into the fresh chunk REF, whose version is 0. A thread that walks over the
- * page knows an item by its key length; so before that, the links must say that the copy is in no
- * queue. A reader with a stale hint may still find the key of an earlier item in the chunk; it does
- * not believe that while the version is 0, so the version comes last. */
-static void
-item_copy(struct item *to, uint32_t ref, const struct item *it)
-{
-	ASSERT(version_load(to) << 1 == 0);
-	store_relaxed(&to->next, ref);
-	store_relaxed(&to->prev, ref);
-	store_release(&to->nkey, load_relaxed(&it->nkey));
-	store_relaxed(&to->life, load_relaxed(&it->life));
-	store_relaxed(&to->heat, load_relaxed(&it->heat));
-	store_relaxed(&to->vlen, load_relaxed(&it->vlen));
-	store_relaxed(&to->atime, load_relaxed(&it->atime));
-	chunk_write(to->data, it->data, item_head_size(it) - ITEM_HEADER);
-	thread_worked += item_head_size(it) / WORK_COPY;
-	fence_stores_after(to->version); /* pairs with the one in version_load_first */
-	version_store(to, version_load(it));
-}
-
-/* Tells the pieces of the large item IT that OWNER is its head. */
-static void
-pieces_own(struct store *st, struct item *it, uint32_t owner)
-{
-	uint32_t next;
-
-	for (uint32_t p = item_aux(it)->piece; p != 0; p = next) {
-		next = load_relaxed(&piece_at(st, p)->next);
-		store_relaxed(&piece_at(st, p)->owner, owner);
-		thread_worked++;
-	}
-}
-
-/* Copies the detached item REF to COPY, and lets the slot and the pieces refer to that. TOLD: the
- * pieces do so already, and this thread has a hold of the item for that. */
-static void
-item_transfer(struct store *st, struct slab_class *c, uint32_t ref, uint32_t copy, struct slot slot,
-    bool told)
-{
-	struct item *it = item_at(st, ref), *new = item_at(st, copy);
-
-	if (told)
-		(void)sub_relaxed(&item_aux(it)->references, 1);
-	else if (item_is_large(it))
-		pieces_own(st, it, copy);
-	item_copy(new, copy, it);
-	if (item_is_tree(it))
-		store_release(&node_at(st, item_tree(it)->root)->parent, copy);
-	store_relaxed(&slot.bucket->refs[slot.n], copy);
-	item_set_version(it, 0);
-	queue_attach(st, c, copy);
-	item_note_expiry(st, copy);
-}
-
-/* Puts the detached item REF back into its queue. If another thread has unlinked it meanwhile, that
- * left it to this one to free. */
-static void
-item_put_back(struct store *st, uint32_t ref)
-{
-	struct item *it = item_at(st, ref);
-	struct store_key key = item_key(st, it);
-	struct stripe *s = stripe_of(st, key.hash);
-	struct slot slot;
-	bool linked;
-
-	ASSERT(item_detached(ref, it));
-	stripe_lock(s);
-	linked = index_find_ref(st, key.hash, ref, &slot);
-	if (linked)
-		queue_attach(st, queue_class(st, it), ref);
-	stripe_unlock(s);
-	if (!linked)
-		item_release(st, ref);
-}
-
-/* Whether another thread holds the value of IT, whose stripe is locked. TOLD: this thread has a
- * hold itself. Acquire: the threads that have dropped their holds have read the value. */
-static bool
-item_pinned(struct item *it, bool told)
-{
-	return vlen_pinnable(it->vlen) && load_acquire(&item_aux(it)->references) != 1u + told;
-}
-
-static bool
-pieces_many(const struct store *st, struct item *it)
-{
-	return item_is_large(it) && item_aux(it)->size / st->chunk_max >= PIECES_MANY;
-}
-
-/* Tells the pieces of the detached item REF, with no lock held, that COPY will be its head; false =
- * another thread has pinned or unlinked it. A hold keeps the pieces meanwhile. Nothing is found by
- * an owner that is not linked yet. */
-static bool
-head_announce(struct store *st, uint32_t ref, uint32_t copy)
-{
-	struct item *it = item_at(st, ref);
-	struct store_key key = item_key(st, it);
-	struct stripe *s = stripe_of(st, key.hash);
-	struct slot slot;
-	bool held;
-
-	stripe_lock(s);
-	held = index_find_ref(st, key.hash, ref, &slot) && !item_pinned(it, false);
-	if (held)
-		(void)add_relaxed(&item_aux(it)->references, 1);
-	stripe_unlock(s);
-	lock_assert_below(LOCK_STRIPE);
-	if (held)
-		pieces_own(st, it, copy);
-	return held;
-}
-
-/* Puts COPY in the place of the detached item REF and frees REF. If another thread has unlinked the
- * item meanwhile, frees both. If another thread has pinned it, frees COPY and puts the item back;
- * the answer is false then. */
-static bool
-item_relocate(struct store *st, uint32_t ref, uint32_t copy)
-{
-	struct item *it = item_at(st, ref);
-	struct store_key key = item_key(st, it);
-	struct stripe *s = stripe_of(st, key.hash);
-	struct slab_class *c = queue_class(st, it);
-	bool many = pieces_many(st, it), told = many && head_announce(st, ref, copy);
-	bool linked, pinned = false;
-	struct slot slot;
-
-	ASSERT(item_detached(ref, it) && copy != ref);
-	stripe_lock(s);
-	linked = index_find_ref(st, key.hash, ref, &slot);
-	if (linked)
-		pinned = (many && !told) || item_pinned(it, told);
-	if (linked && pinned) {
-		queue_attach(st, c, ref);
-	} else if (linked) {
-		stripe_change(s);
-		item_transfer(st, c, ref, copy, slot, told);
-	}
-	stripe_unlock(s);
-	if (told && (pinned || !linked)) {
-		pieces_own(st, it, ref);
-		item_release(st, ref);
-	}
-	chunk_free(st, linked && !pinned ? ref : copy);
-	if (!linked)
-		item_release(st, ref);
-	return !pinned;
-}
-
-/* Copies a piece into a fresh chunk, which becomes a piece when all else is there. */
-static void
-piece_copy(struct piece *to, const struct piece *from)
-{
-	store_relaxed(&to->next, load_relaxed(&from->next));
-	store_relaxed(&to->prev, load_relaxed(&from->prev));
-	store_relaxed(&to->owner, load_relaxed(&from->owner));
-	store_relaxed(&to->used, load_relaxed(&from->used));
-	chunk_write(to->data, from->data, from->used);
-	thread_worked += from->used / WORK_COPY;
-	store_release(&to->kind, (uint16_t)CHUNK_PIECE);
-}
-
-/* Puts COPY in the place of the piece REF of the item IT, which is linked and its stripe locked;
- * false = REF is no piece any more. The page gives no chunks while it is emptied, so REF can only
- * have become free. If IT is a newer item in the chunk of the old owner, REF was freed before that
- * chunk was. */
-static bool
-piece_replace(struct store *st, struct item *it, uint32_t ref, uint32_t copy)
-{
-	struct piece *piece = piece_at(st, ref);
-	uint32_t prev = load_relaxed(&piece->prev), next = load_relaxed(&piece->next);
-	uint32_t *link;
-
-	if (load_relaxed(&piece->kind) != CHUNK_PIECE)
-		return false;
-	link = prev == 0 ? &item_aux(it)->piece : &piece_at(st, prev)->next;
-	ASSERT(load_relaxed(link) == ref);
-	piece_copy(piece_at(st, copy), piece);
-	store_relaxed(&piece->owner, 0u);
-	store_relaxed(link, copy);
-	if (next != 0)
-		store_relaxed(&piece_at(st, next)->prev, copy);
-	return true;
-}
-
-/* The item of the piece or node REF; 0 = none. */
-static uint32_t
-part_owner(const struct store *st, uint32_t ref)
-{
-	if (load_acquire(&piece_at(st, ref)->kind) == CHUNK_PIECE)
-		return load_relaxed(&piece_at(st, ref)->owner);
-	return node_owner(st, ref);
-}
-
-/* Moves the piece or node REF to another chunk; false = it cannot move now. Its owner may be gone,
- * and the key read there be that of something else. But what the index names, with the stripe of
- * that key locked, is sound. */
-static bool
-piece_relocate(struct store *st, struct slab_class *c, uint32_t ref, unsigned worth)
-{
-	uint32_t copy = copy_room(st, c, worth), owner = part_owner(st, ref);
-	struct item *it = item_at(st, owner);
-	struct stripe *s;
-	struct store_key key;
-	struct slot slot;
-	bool done;
-
-	if (copy == 0)
-		return false;
-	if (owner == 0) {
-		chunk_free(st, copy);
-		return false;
-	}
-	key = item_key(st, it);
-	s = stripe_of(st, key.hash);
-	stripe_lock(s);
-	done = index_find_ref(st, key.hash, owner, &slot) && item_is_large(it) &&
-	    !item_pinned(it, false) &&
-	    (piece_replace(st, it, ref, copy) ||
-		(item_is_tree(it) && node_replace(st, owner, ref, copy)));
-	stripe_unlock(s);
-	chunk_free(st, done ? ref : copy);
-	return done;
 }
 
 /* What stands in a chunk of the page that the mover empties. */
@@ -427,14 +202,16 @@ chunk_occupant(struct store *st, struct slab_class *c, uint32_t ref, bool mainte
 		return o;
 
 	it = item_at(st, o.item);
-	q = owned || item_is_large(it) ? &st->classes[st->piece_class] : c;
-	if (item_is_tree(it))
-		q = &st->classes[st->node_class];
+	q = queue_class(st, it);
+	/* A stale owner can lie in a free page, or in a pool that this thread has not seen yet. */
+	if (q == st->classes || q > st->classes + classes_made(st) || (owned && !item_is_large(it)))
+		return o;
 	lock_take(&q->lock);
 	if (queue_holds(st, o.item) && queue_class(st, it) == q) {
 		o.kind = owned ? CHUNK_OWNED : CHUNK_ITEM;
 		o.dead = item_dead(st, it);
-		o.part = !o.dead && item_is_large(it) && (q != c || item_is_tree(it));
+		o.part =
+		    !o.dead && item_is_large(it) && (q->number != c->number || item_is_tree(it));
 		/* A page mixes pieces of old and new values, so even an unread value is worth the
 		 * eviction of the one that is next in line. */
 		o.worth = o.part ? PART_WORTH : owned || (load_relaxed(&it->heat) & HEAT_COUNT) > 0;
@@ -443,7 +220,7 @@ chunk_occupant(struct store *st, struct slab_class *c, uint32_t ref, bool mainte
 		if (!o.part && !owned && !item_is_large(it) && displaces_younger(st, q, it))
 			o.worth = 0;
 		o.evictable = evictable(st, it);
-		if (!o.evictable)
+		if (!o.evictable || stray_is_awaited(st, c, it))
 			o.worth = PART_WORTH;
 		if (!owned && !maintenance && pieces_many(st, it))
 			o.kind = CHUNK_WAITS;
@@ -467,16 +244,8 @@ owner_evict(struct store *st, uint32_t owner)
 	bool held;
 
 	stripe_lock(s);
-	held = index_find_ref(st, key.hash, owner, &slot) && item_is_large(it) && evictable(st, it);
-	if (held) {
-		struct slab_class *q = queue_class(st, it);
-
-		lock_take(&q->lock);
-		held = queue_holds(st, owner);
-		if (held)
-			queue_detach(st, q, owner);
-		lock_release(&q->lock);
-	}
+	held = index_find_ref(st, key.hash, owner, &slot) && item_is_large(it) &&
+	    evictable(st, it) && queue_try_detach(st, owner);
 	stripe_unlock(s);
 	if (held)
 		item_unlink_detached(
@@ -488,7 +257,9 @@ owner_evict(struct store *st, uint32_t owner)
 static bool
 part_drain(struct store *st, struct slab_class *c, uint32_t ref, const struct occupant *o)
 {
-	if (!o->dead && piece_relocate(st, c, ref, o->worth)) {
+	const uint32_t copy = o->dead ? 0 : copy_room(st, c, o->worth);
+
+	if (copy != 0 && part_relocate(st, ref, copy)) {
 		bump_relaxed(&st->moves.piece_rescues, 1);
 		return true;
 	}
@@ -534,7 +305,7 @@ chunk_drain(struct store *st, struct slab_class *c, uint32_t ref, bool maintenan
 	    (o.kind == CHUNK_OWNED ? part_drain(st, c, ref, &o) : item_drain(st, c, &o)))
 		return true;
 	bump_relaxed(&st->moves.busy, 1);
-	if (o.kind == CHUNK_BUSY || o.evictable || st->eviction == STORE_EVICT_NONE)
+	if (o.kind == CHUNK_BUSY || o.evictable || class_eviction(c) == STORE_EVICT_NONE)
 		return true;
 	return class_has_room(c) || evict_one(st, c, st->mover.is_forced) ||
 	    (class_shields_items(st, c) && !st->mover.is_forced);
@@ -553,6 +324,7 @@ move_leave(struct store *st, struct slab_class *c) REQUIRES(st->mover.lock)
 	class_remove_page(st, c, m->page);
 	st->pages[m->page].state = PAGE_LEAVING;
 	lock_release(&c->lock);
+	(void)add_relaxed(&c->pool->leaving, 1);
 	m->leaving[m->nleaving++] = (struct leaving){m->page, m->to, ++m->left};
 	store_relaxed(&m->page, NONE);
 	class_granted(&st->classes[m->to], st->classes[m->to].per_page);
@@ -578,8 +350,9 @@ move_await(struct store *st, uint64_t left)
 static void
 page_arrive(struct store *st, uint32_t page, uint32_t to) REQUIRES(st->mover.lock)
 {
-	ASSERT(st->pages[page].state == PAGE_LEAVING && to <= st->nclasses);
-	if (to == 0) {
+	ASSERT(st->pages[page].state == PAGE_LEAVING && to <= classes_made(st));
+	(void)sub_relaxed(&st->slots[st->pages[page].payer].leaving, 1);
+	if (to == 0 || !page_pool_transfer(st, page, st->classes[to].slot)) {
 		if (load_relaxed(&st->pages_held) > load_relaxed(&st->pages_limit))
 			reserve_release(&st->arena, (size_t)page << st->page_shift, st->page_size);
 		page_pool_release(st, page);
@@ -647,7 +420,7 @@ move_prefetch(struct store *st, struct slab_class *c)
 		key = item_key(st, it);
 		__builtin_prefetch(stripe_of(st, key.hash));
 		__builtin_prefetch(bucket_of(st, key.hash));
-		ghost_prefetch(st, key.hash);
+		ghost_prefetch(c, key.hash);
 		__builtin_prefetch(item_at(st, load_relaxed(&it->next)));
 		__builtin_prefetch(item_at(st, load_relaxed(&it->prev)));
 	}
@@ -671,8 +444,8 @@ move_pass(struct store *st, struct slab_class *c) REQUIRES(st->mover.lock)
 	return MOVE_GIVEN_UP;
 }
 
-enum move_state
-move_step(struct store *st, unsigned budget, bool maintenance)
+static enum move_state
+drain_some(struct store *st, unsigned budget, bool maintenance) REQUIRES(st->mover.lock)
 {
 	struct slab_class *c = &st->classes[st->mover.from];
 	struct page *p = &st->pages[st->mover.page];
@@ -695,4 +468,18 @@ move_step(struct store *st, unsigned budget, bool maintenance)
 		return MOVE_LEFT;
 	}
 	return st->mover.cursor < p->carved ? MOVE_UNDER_WAY : move_pass(st, c);
+}
+
+enum move_state
+move_step(struct store *st, unsigned budget, bool maintenance)
+{
+	const struct slab_class *from = &st->classes[st->mover.from];
+	enum move_state state;
+
+	thread_gives_page = store_has_pools(st) &&
+	    !classes_share_pool(from, &st->classes[st->mover.to]) &&
+	    load_relaxed(&from->pool->pages) <= load_relaxed(&from->pool->ceiling);
+	state = drain_some(st, budget, maintenance);
+	thread_gives_page = false;
+	return state;
 }

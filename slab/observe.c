@@ -86,7 +86,7 @@ observers_tell_set(const struct store *st, const struct store_key *key, uint32_t
 		.key = key,
 		.view = &view,
 		.version = view.version,
-		.slab_class = (int)ref_class(st, ref)});
+		.slab_class = st->classes[ref_class(st, ref)].number});
 }
 
 static inline void
@@ -98,7 +98,7 @@ tell_entry(const struct store_entry *entry, enum store_event event, uint64_t ver
 		.key = entry->key,
 		.view = &entry->view,
 		.version = version,
-		.slab_class = (int)queue_class(entry->store, entry->view.item)->id,
+		.slab_class = (int)queue_class(entry->store, entry->view.item)->number,
 		.created = created,
 		.change = event == STORE_EVENT_SET ? thread_change : NULL});
 }
@@ -180,7 +180,7 @@ store_heat(struct store *st, const struct store_key *key)
 	if (ref == 0 || !item_is_copy(it))
 		return false;
 	heat = load_relaxed(&it->heat);
-	if (st->lfu)
+	if (item_is_lfu(st, it))
 		item_count_lfu(st, it);
 	else if (heat < (HEAT_FETCHED | HITS_MAX))
 		store_relaxed(&it->heat, (uint8_t)((heat + 1) | HEAT_FETCHED));
@@ -201,7 +201,7 @@ store_entry_warmth(const struct store_entry *entry)
 
 	ASSERT(entry->found);
 	/* The hits that took an item to the main queue were spent there. */
-	if (st->eviction == STORE_EVICT_S3FIFO && (load_relaxed(&it->life) & LIFE_MAIN) &&
+	if (item_eviction(st, it) == STORE_EVICT_S3FIFO && (load_relaxed(&it->life) & LIFE_MAIN) &&
 	    hits < st->options.promote_hits)
 		hits = st->options.promote_hits;
 	if (hits == 0 && (uint16_t)(load_relaxed(&st->now) - load_relaxed(&it->atime)) < COLD_AFTER)
@@ -212,15 +212,15 @@ store_entry_warmth(const struct store_entry *entry)
 void
 store_warm(struct store *st, const struct store_key *key, uint8_t warmth)
 {
-	const unsigned most = st->lfu ? HEAT_COUNT : HITS_MAX;
-	unsigned hits = warmth > STORE_COLD ? warmth - (unsigned)STORE_COLD : 0, heat;
+	unsigned hits = warmth > STORE_COLD ? warmth - (unsigned)STORE_COLD : 0, heat, most;
 	struct store_entry entry;
 	struct item *it;
 
-	hits = hits < most ? hits : most;
 	store_enter(st, key, &entry);
 	if (entry.found) {
 		it = item_at(st, entry.view.ref);
+		most = item_is_lfu(st, it) ? HEAT_COUNT : HITS_MAX;
+		hits = hits < most ? hits : most;
 		heat = load_relaxed(&it->heat);
 		if (hits > (heat & HEAT_COUNT))
 			store_relaxed(&it->heat, (uint8_t)((heat & HEAT_FETCHED) | hits));

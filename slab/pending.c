@@ -3,6 +3,7 @@
 #include "slab/pending.h"
 #include "slab/evict.h"
 #include "slab/large.h"
+#include "slab/quota/slot.h"
 #include "slab/ref.h"
 #include "slab/release.h"
 
@@ -16,9 +17,9 @@ too_large(const struct store *st, const struct store_key *key, const struct stor
 /* The first value of the hit counter. That of LFU begins where chance comes in, else a new item
  * would always be the next to go. */
 static uint8_t
-heat_new(const struct store *st)
+heat_new(const struct store *st, const struct item *it)
 {
-	return st->lfu ? LFU_NEW : 0;
+	return item_is_lfu(st, it) ? LFU_NEW : 0;
 }
 
 static ALWAYS_INLINE void
@@ -36,7 +37,7 @@ item_init(struct store *st, uint32_t ref, const struct store_key *key,
 	 * queue. */
 	store_release(&it->nkey, (uint8_t)key->len);
 	store_relaxed(&it->life, expiry_of(head));
-	store_relaxed(&it->heat, heat_new(st));
+	store_relaxed(&it->heat, heat_new(st, it));
 	store_relaxed(&it->vlen, (uint16_t)vlen);
 	store_relaxed(&it->atime, (uint16_t)load_relaxed(&st->now));
 	chunk_write(it->data, key->data, key->len);
@@ -73,8 +74,10 @@ store_alloc(struct store *st, struct store_pending *pending, const struct store_
 	if (head->size < VLEN_LARGE &&
 	    value_offset(key->len, ext_size, (uint32_t)head->size) + head->size <= st->chunk_max)
 		vlen = (uint32_t)head->size;
+	else if (!pieces_admit(st, key, head->size))
+		return STORE_NO_MEMORY;
 	need = value_offset(key->len, ext_size, vlen) + (vlen == VLEN_LARGE ? 0 : vlen);
-	pending->ref = chunk_alloc(st, class_for(st, need), pending);
+	pending->ref = chunk_alloc(st, quota_class_of_key(st, key, need), pending);
 	if (pending->ref == 0)
 		return STORE_NO_MEMORY;
 	item_init(st, pending->ref, key, head, ext, vlen);
@@ -86,11 +89,12 @@ store_would_evict(
     const struct store *st, const struct store_key *key, const struct store_head *head)
 {
 	const uint32_t size = head->size < st->chunk_max ? (uint32_t)head->size : st->chunk_max;
-	const uint32_t id =
-	    class_for(st, value_offset(key->len, item_ext_size(ext_kind_of(head)), size) + size);
-	const struct slab_class *c = &st->classes[id != 0 ? id : st->piece_class];
+	const uint32_t need = value_offset(key->len, item_ext_size(ext_kind_of(head)), size) + size;
+	const struct slab_class *c = &st->classes[quota_class_peek(
+	    st, quota_slot(st, key), need < st->chunk_max ? need : st->chunk_max)];
 
-	return load_relaxed(&st->limit_kept) && st->eviction != STORE_EVICT_NONE &&
+	return class_is_full(st, c) && class_eviction(c) != STORE_EVICT_NONE &&
+	    !slot_is_below_min(c->pool) &&
 	    load_relaxed(&c->used) >= (uint64_t)load_relaxed(&c->npages) * c->per_page;
 }
 

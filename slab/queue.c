@@ -10,6 +10,7 @@
  * it counts.
  */
 #include "slab/queue.h"
+#include "slab/quota/slot.h"
 
 #define PLACE_LOOKS 64 /* items looked at to find the place of a large value */
 
@@ -66,6 +67,20 @@ queue_detach(struct store *st, struct slab_class *c, uint32_t ref)
 	c->bytes -= item_asks(it);
 	store_relaxed(&it->next, ref);
 	store_relaxed(&it->prev, ref);
+}
+
+bool
+queue_try_detach(struct store *st, uint32_t ref)
+{
+	struct slab_class *c = queue_class(st, item_at(st, ref));
+	bool held;
+
+	lock_take(&c->lock);
+	held = queue_holds(st, ref);
+	if (held)
+		queue_detach(st, c, ref);
+	lock_release(&c->lock);
+	return held;
 }
 
 bool
@@ -132,5 +147,6 @@ queue_attach(struct store *st, struct slab_class *c, uint32_t ref)
 	else
 		queue_push(st, c, ref, q == &c->main);
 	c->bytes += item_asks(it);
+	strays_note(st, c, it);
 	lock_release(&c->lock);
 }

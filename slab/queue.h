@@ -7,13 +7,22 @@
 #include "slab/ref.h"
 
 /* The class whose lock guards the links of IT: a large item is queued with its pieces, a tree with
- * its nodes, any other with its chunk. */
+ * its nodes, any other with its chunk. The class is always in the slot of IT's own chunk. */
+static inline uint32_t
+queue_class_id(const struct store *st, const struct item *it)
+{
+	const uint32_t id = item_class(st, it);
+
+	if (likely(!item_is_large(it)))
+		return id;
+	return class_id_slot(st, id) * st->nclasses +
+	    (item_is_tree(it) ? st->node_class : st->piece_class);
+}
+
 static inline struct slab_class *
 queue_class(const struct store *st, const struct item *it)
 {
-	if (likely(!item_is_large(it)))
-		return &st->classes[item_class(st, it)];
-	return &st->classes[item_is_tree(it) ? st->node_class : st->piece_class];
+	return &st->classes[queue_class_id(st, it)];
 }
 
 /* Whether IT, which is chunk REF, is in no queue. The thread that detached an item from its queue,
@@ -35,6 +44,9 @@ void queue_remove(struct store *st, struct slab_class *c, uint32_t ref) REQUIRES
 /* Takes the queued item REF off its queue and marks it as detached. The caller has to free it or to
  * attach it again. */
 void queue_detach(struct store *st, struct slab_class *c, uint32_t ref) REQUIRES(c->lock);
+
+/* Detaches the linked item REF, whose stripe is locked. False if another thread has done so. */
+bool queue_try_detach(struct store *st, uint32_t ref);
 
 /* Puts a detached item, or its copy, into the queue that it names: as the newest, but a large one
  * where its age says. Takes the class's lock. */

@@ -61,6 +61,9 @@ bool quota_install(struct store *st, const struct quota_table *table);
 /* Copies the installed table to TABLE. Returns the number of installations so far. */
 uint64_t quota_installed(struct store *st, struct quota_table *table);
 
+/* The lowest maximum, in bytes, that quota_fits accepts. */
+uint64_t quota_smallest_max(const struct store *st);
+
 /* quota_table_fits for this store, which also needs a number of pages for each maximum. */
 bool quota_fits(
     const struct store *st, const struct quota_table *table, char error[QUOTA_ERROR_SIZE]);

@@ -78,7 +78,10 @@ item_count_lfu(const struct store *st, struct item *it)
 unsigned
 store_view_class(const struct store *st, const struct store_view *view)
 {
-	return view->item != NULL ? queue_class(st, view->item)->id : 0; /* a loan has no class */
+	/* A loan has no class. */
+	const uint32_t id = view->item != NULL ? queue_class_id(st, view->item) : 0;
+
+	return id - class_id_slot(st, id) * st->nclasses;
 }
 
 uint64_t
@@ -93,10 +96,10 @@ store_view_hits(const struct store *st, const struct store_view *view)
 	const struct item *it = view->item;
 	const unsigned hits = load_relaxed(&it->heat) & HEAT_COUNT;
 
-	if (st->lfu)
+	if (item_is_lfu(st, it))
 		return hits > LFU_NEW ? hits - LFU_NEW : 0;
 	/* The hits that took an item to the main queue were spent there. */
-	if (st->eviction == STORE_EVICT_S3FIFO && (load_relaxed(&it->life) & LIFE_MAIN) &&
+	if (item_eviction(st, it) == STORE_EVICT_S3FIFO && (load_relaxed(&it->life) & LIFE_MAIN) &&
 	    hits < st->options.promote_hits)
 		return st->options.promote_hits;
 	return hits;
@@ -181,7 +184,7 @@ store_unpin(struct store *st, struct store_pin *pin)
 static void
 class_count_hit(struct store *st, const struct item *it)
 {
-	uint64_t *hits = &thread_counters(st)->hits[queue_class(st, it)->id];
+	uint64_t *hits = &thread_counters(st)->hits[queue_class_id(st, it)];
 
 	bump_relaxed(hits, 1);
 }
@@ -332,18 +335,33 @@ store_read_end(struct store *st, struct store_view *view)
 	return true;
 }
 
-void
-store_wanted(struct store *st, const struct store_key *key)
+static inline void
+note_wanted(struct store *st, unsigned slot, const struct store_key *key)
 {
 	if (load_relaxed(&st->has_ghosts)) {
 		split_note_miss(st, key->hash);
-		ghost_read(st, key->hash);
+		ghost_read(st, slot, key->hash);
 	}
+}
+
+void
+store_wanted(struct store *st, const struct store_key *key)
+{
+	note_wanted(st, quota_slot(st, key), key);
+}
+
+void
+quota_count_read(struct store *st, const struct store_key *key, bool hit)
+{
+	bump_relaxed(&thread_counters(st)->slot_reads[quota_slot(st, key)][hit], 1);
 }
 
 void
 store_missed(struct store *st, const struct store_key *key)
 {
-	store_wanted(st, key);
+	const unsigned slot = quota_slot(st, key);
+
+	bump_relaxed(&thread_counters_unchecked(st)->slot_reads[slot][false], 1);
+	note_wanted(st, slot, key);
 	sampled_miss(st, key->hash);
 }

@@ -115,6 +115,12 @@ reserve_huge(struct reserve *r)
 }
 
 void
+reserve_sparse(const struct reserve *r)
+{
+	(void)madvise(r->base, r->size, MADV_NOHUGEPAGE);
+}
+
+void
 reserve_touch(const struct reserve *r, size_t offset, size_t n)
 {
 	ASSERT(offset + n <= __atomic_load_n(&r->committed, __ATOMIC_RELAXED));

@@ -50,6 +50,9 @@ void reserve_touched(struct reserve *r, size_t bytes);
  * changed, where the system has too few, and for a file. */
 bool reserve_huge(struct reserve *r);
 
+/* Keeps huge pages out of a committed range of which little will be touched. */
+void reserve_sparse(const struct reserve *r);
+
 /* Faults in N committed bytes at OFFSET. */
 void reserve_touch(const struct reserve *r, size_t offset, size_t n);
 

@@ -19,11 +19,15 @@
 #include <xxhash.h>
 
 #include "slab/flush_marks.h"
+#include "slab/quota/slot.h"
 #include "slab/ref.h"
 #include "slab/relink.h"
 #include "slab/restart.h"
 
 #define META_MAGIC "RCSTORE\n"
+
+/* A struct quota_saved for each set of classes, if there is more than one. */
+#define SECTION_POOLS (STORE_SECTION_REQUIRED | 4u)
 
 /* FILE.meta: a head, CLASSES classes (from 1), PAGES pages (from 0), in native byte order. With
  * another byte order FORMAT is wrong. In format 5, sections follow up to the end of the file: each
@@ -154,7 +158,8 @@ sections_load(struct store *st, const struct meta *m)
 
 	while (section_take(&rest, &section))
 		if ((section.type & STORE_SECTION_REQUIRED) &&
-		    section.type != STORE_SECTION_EPOCH && section.type != STORE_SECTION_TYPES)
+		    section.type != STORE_SECTION_EPOCH && section.type != STORE_SECTION_TYPES &&
+		    section.type != SECTION_POOLS)
 			return "the memory file uses a feature of a later release";
 	if (rest.len > 0)
 		return "the .meta file is corrupt";
@@ -202,20 +207,20 @@ ext_bits_in_use(const struct store *st)
 {
 	unsigned bits = 0;
 
-	for (uint32_t id = 1; st->was_timed && id <= st->nclasses; id++)
+	for (uint32_t id = 1; st->was_timed && id <= classes_made(st); id++)
 		bits |= queue_ext_bits(st, &st->classes[id].small) |
 		    queue_ext_bits(st, &st->classes[id].main);
 	return bits;
 }
 
 static void
-meta_fill(const struct store *st, struct meta *m, uint64_t wall)
+meta_fill(const struct store *st, struct meta *m, uint32_t classes, uint64_t wall)
 {
 	*m->head =
 	    (struct meta_head){.format = m->sections_size > 0 ? STORE_FORMAT : STORE_FORMAT_PLAIN,
 		.page_shift = st->page_shift,
 		.page_ref_shift = st->page_ref_shift,
-		.classes = st->nclasses,
+		.classes = classes,
 		.pages = st->pages_made,
 		.pages_limit = st->pages_limit,
 		.now = st->now,
@@ -225,7 +230,7 @@ meta_fill(const struct store *st, struct meta *m, uint64_t wall)
 		.flush_seqno = st->flush_seqno,
 		.item_size_max = st->options.item_size_max};
 	memcpy(m->head->magic, META_MAGIC, sizeof(m->head->magic));
-	for (uint32_t id = 1; id <= st->nclasses; id++) {
+	for (uint32_t id = 1; id <= m->head->classes; id++) {
 		const struct slab_class *c = &st->classes[id];
 
 		m->classes[id - 1] =
@@ -287,23 +292,28 @@ save_with(struct store *st, uint64_t wall, const struct store_section *sections,
     const struct store_section *marks)
 {
 	const unsigned bits = ext_bits_in_use(st);
+	struct quota_saved pools[QUOTA_SLOTS];
+	const unsigned slots = quota_save(st, pools);
 	const struct store_section own[] = {
 	    {STORE_SECTION_EPOCH,
 		slice_of((const char *)&st->epoch_ms, bits & EXT_MS ? sizeof(st->epoch_ms) : 0)},
 	    {STORE_SECTION_TYPES, slice_of("\1", bits >> EXT_TYPE_SHIFT != 0)},
+	    {SECTION_POOLS, slice_of((const char *)pools, slots > 1 ? slots * sizeof(*pools) : 0)},
 	    *marks,
 	};
+	const unsigned own_count = sizeof(own) / sizeof(*own);
 	const size_t size = sections_write(sections, count, NULL);
 	struct meta m;
 	int error;
 
 	if (msync(st->arena.base, st->arena.committed, MS_SYNC) != 0)
 		return -errno;
-	if (!meta_alloc(&m, st->nclasses, st->pages_made, size + sections_write(own, 3, NULL)))
+	if (!meta_alloc(&m, slots * st->nclasses, st->pages_made,
+		size + sections_write(own, own_count, NULL)))
 		return -ENOMEM;
 	(void)sections_write(sections, count, m.sections);
-	(void)sections_write(own, 3, m.sections + size);
-	meta_fill(st, &m, wall);
+	(void)sections_write(own, own_count, m.sections + size);
+	meta_fill(st, &m, slots * st->nclasses, wall);
 	error = meta_write(st, &m);
 	free(m.head);
 	return error;
@@ -369,7 +379,7 @@ meta_check(const struct store *st, struct meta *m)
 	if (memcmp(h->magic, META_MAGIC, sizeof(h->magic)) != 0 ||
 	    (h->format != STORE_FORMAT && h->format != STORE_FORMAT_PLAIN))
 		return "the .meta file has an unsupported format version";
-	if (h->classes != st->nclasses || h->pages > st->pages_max ||
+	if (h->classes == 0 || h->classes % st->nclasses != 0 || h->pages > st->pages_max ||
 	    h->page_shift != st->page_shift || h->page_ref_shift != st->page_ref_shift ||
 	    h->pages_limit != st->pages_limit || h->item_size_max != st->options.item_size_max)
 		return "the memory file was created with a different memory limit (-m) or item size (-I)";
@@ -382,7 +392,7 @@ meta_check(const struct store *st, struct meta *m)
 	if (meta_sum(m) != h->sum)
 		return "the .meta file is corrupt";
 	for (uint32_t i = 0; i < h->classes; i++)
-		if (m->classes[i].chunk_size != st->classes[i + 1].chunk_size)
+		if (m->classes[i].chunk_size != st->classes[i % st->nclasses + 1].chunk_size)
 			return "the memory file was created with different slab classes (-f, -n)";
 	return NULL;
 }
@@ -392,10 +402,12 @@ pages_check(struct store *st, const struct meta *m)
 {
 	if (!reserve_grow(&st->arena, ((size_t)m->head->pages << st->page_shift) + READ_MARGIN))
 		return "the memory file cannot be mapped";
+	if (!quota_load(st, section_find(st, SECTION_POOLS), m->head->classes / st->nclasses))
+		return "the pools of the memory file cannot be loaded";
 	for (uint32_t page = 0; page < m->head->pages; page++) {
 		const struct meta_page *p = &m->pages[page];
 
-		if (p->slab_class > st->nclasses ||
+		if (p->slab_class > m->head->classes ||
 		    (p->slab_class != 0 && p->carved > st->classes[p->slab_class].per_page))
 			return "the .meta file is corrupt";
 		if (p->slab_class != 0 &&
@@ -431,7 +443,11 @@ pages_load(struct store *st, const struct meta *m)
 	for (uint32_t page = m->head->pages; page-- > 0;) {
 		struct slab_class *c = &st->classes[m->pages[page].slab_class];
 
+		lock_take(&st->pages_lock);
 		st->pages_held++;
+		st->pages[page].payer = (uint8_t)c->slot;
+		quota_charge(st, c->slot, 1);
+		lock_release(&st->pages_lock);
 		if (c->id == 0) {
 			page_pool_release(st, page);
 			continue;
@@ -453,7 +469,7 @@ items_load(struct store *st, const struct meta *m)
 	uint64_t *reached = calloc(chunks / 64 + 1, sizeof(*reached));
 	bool sound = reached != NULL;
 
-	for (uint32_t id = 1; sound && id <= st->nclasses; id++) {
+	for (uint32_t id = 1; sound && id <= m->head->classes; id++) {
 		struct slab_class *c = &st->classes[id];
 
 		sound = queue_load(st, c, reached, &c->small, &m->classes[id - 1].small) &&
@@ -509,7 +525,8 @@ restart_load(struct store *st, bool *broken)
 bool
 restart_reserve(const struct store *st)
 {
-	size_t size = sizeof(struct meta_head) + sizeof(struct meta_class) * CLASSES_MAX +
+	size_t size = sizeof(struct meta_head) + sizeof(struct meta_class) * CLASS_IDS +
+	    section_room(QUOTA_SLOTS * sizeof(struct quota_saved)) +
 	    sizeof(struct meta_page) * st->pages_max + section_room(sizeof(st->epoch_ms)) +
 	    section_room(1) + (st->options.has_sections ? STORE_SECTIONS_ROOM : 0);
 	char path[4096];

@@ -260,8 +260,10 @@ void
 sampled_take_hit(const struct store *st, const struct item *it)
 {
 	uint64_t hash = item_key(st, it).hash;
-	struct sampled *s =
-	    store_samples(hash) && st->eviction == STORE_EVICT_S3FIFO ? enter(st, hash) : NULL;
+	struct sampled *s = store_samples(hash) && st->options.eviction == STORE_EVICT_S3FIFO
+	    ? enter(st, hash)
+	    : NULL;
+	const uint32_t id = item_class(st, it);
 	unsigned missing;
 	uint16_t k;
 
@@ -272,8 +274,9 @@ sampled_take_hit(const struct store *st, const struct item *it)
 	count(s, missing);
 	if (missing != 0)
 		store(st, s, k,
-		    key_at(s, k)->size != 0 ? key_at(s, k)->size
-					    : st->classes[item_class(st, it)].chunk_size);
+		    key_at(s, k)->size != 0
+			? key_at(s, k)->size
+			: st->classes[id - class_id_slot(st, id) * st->nclasses].chunk_size);
 	leave(s);
 }
 
@@ -364,7 +367,10 @@ sampled_take_miss(const struct store *st, uint64_t hash)
 static bool
 can_advise(const struct store *st)
 {
-	switch (st->eviction) {
+	/* They know nothing of quotas, or of another policy than the node's. */
+	if (store_has_pools(st) || load_relaxed(&st->slots[0].eviction) != st->options.eviction)
+		return false;
+	switch (st->options.eviction) {
 	case STORE_EVICT_S3FIFO:
 	case STORE_EVICT_LRU:
 	case STORE_EVICT_LFU:
@@ -484,7 +490,7 @@ sampled_init(struct store *st)
 	s->miniatures.share = SPLIT_LEAST;
 	s->buckets = calloc(capacity, sizeof(*s->buckets));
 	s->miniatures.keys = calloc(capacity + 1, sizeof(*s->miniatures.keys));
-	if (st->eviction == STORE_EVICT_S3FIFO)
+	if (st->options.eviction == STORE_EVICT_S3FIFO)
 		s->miniatures.promote_hits = st->options.promote_hits;
 	return s->buckets != NULL && s->miniatures.keys != NULL ? 0 : -ENOMEM;
 }

@@ -339,7 +339,7 @@ split_mean_share(const struct store *st)
 {
 	uint64_t sum = 0, pages = 0;
 
-	for (uint32_t id = 1; id <= st->nclasses; id++) {
+	for (uint32_t id = 1; id <= classes_made(st); id++) {
 		const uint64_t n = load_relaxed(&st->classes[id].npages);
 
 		sum += n * load_relaxed(&st->classes[id].split.share);

@@ -6,12 +6,15 @@
 #ifndef SLAB_STATE_H
 #define SLAB_STATE_H
 
+#include "base/atomics.h"
 #include "base/lock.h"
+#include "slab/quota.h"
 #include "slab/reserve.h"
 #include "slab/store.h"
 
 #define CACHE_LINE       64
-#define CLASSES_MAX      192
+#define CLASSES_MAX      192 /* in the set of one pool */
+#define CLASS_IDS        ((size_t)CLASSES_MAX * QUOTA_SLOTS)
 #define NONE             UINT32_MAX /* the number of no page; an expiry later than any */
 #define HASH_SECRET_SIZE 192u
 #define MISSED_KEYS      16384u
@@ -77,15 +80,53 @@ struct observer {
 	bool on; /* atomic */
 };
 
+/* The counters of a slot since the store was made. */
+struct slot_counters {
+	uint64_t hits, misses, sets, expired, refused;
+	uint64_t evicted, evicted_at_max, evicted_for_pool, evicted_by_peer;
+};
+
+/* See slab/quota/README.md. */
+struct quota_slot {
+	/* Written under PAGES, read by anybody. Amounts are pages; NONE = no limit. */
+	uint32_t pages, min, guarantee, max, ceiling;
+	enum store_eviction eviction;
+	bool is_unused; /* no pool has the slot */
+
+	/* Written under GROW. */
+	uint32_t ghost_buckets;
+	struct reserve ghost;
+	char name[QUOTA_NAME_MAX + 1]; /* of the pool that had it last */
+	uint64_t generation;
+
+	uint32_t changes, sorted; /* atomic: changes of prefixes, and those that a walk has seen */
+	bool has_strays;          /* atomic */
+	uint32_t walk_at, rest;   /* the maintenance thread's: when to walk again, and the pause */
+
+	uint32_t leaving; /* written under MOVE: of PAGES, those that wait for readers */
+	struct slot_counters at_reset; /* PAGES */
+
+	uint64_t until_review
+	    __attribute__((aligned(CACHE_LINE))); /* atomic: bytes; see subset.c */
+};
+
+/* Where the maintenance thread looks for strays. */
+struct stray_walk {
+	uint32_t class_id;                 /* atomic; 0 = no walk */
+	uint32_t slot, place, page, chunk; /* PLACE: in the class's list of pages */
+	uint32_t changes;                  /* of the slot when the walk began */
+	uint32_t full_slots;               /* a bit for each slot that could make no room */
+	bool has_moved;
+};
+
 struct store {
 	/* Each request reads these; they change seldom. */
-	struct quota_rules
-	    *rules;       /* atomic, and first: see quota_rules. Changes under GROW and PAGES */
-	char *chunk_base; /* CHUNK_UNIT before the arena; see ref.h */
+	struct quota_rules *rules; /* first: see quota_rules. Changes under GROW and PAGES */
+	char *chunk_base;          /* CHUNK_UNIT before the arena; see ref.h */
 	struct stripe *stripes;
 	struct bucket *buckets;
-	uint8_t *page_class; /* the class of each page; 0 = none */
-	uint16_t *page_cut;  /* BY_PAGE: CHUNK_UNITs from one chunk of a page to the next */
+	uint16_t *page_class; /* the class of each page; 0 = none */
+	uint16_t *page_cut;   /* BY_PAGE: CHUNK_UNITs from one chunk of a page to the next */
 	struct thread_counters *threads;
 	uint64_t
 	    flush_horizon;    /* no item above this sequence number is flushed; see flush_marks.c */
@@ -95,9 +136,9 @@ struct store {
 	bool by_page;            /* a reference is a page and the number of a chunk; see ref.h */
 	uint32_t now;
 	uint32_t nbuckets;
-	enum store_eviction eviction;
-	uint32_t heat_full;   /* a hit does not raise an item's hit counter from here on */
-	bool lfu;             /* hit counters are those of LFU */
+	uint32_t heat_full;   /* atomic: a hit does not raise an item's hit counter from here on */
+	bool lfu;             /* atomic: some pool has the hit counters of LFU */
+	bool has_pools;       /* atomic; see store_has_pools */
 	bool replicated;      /* atomic; see store_replicated */
 	uint64_t flush_seqno; /* items up to this sequence number are gone */
 	uint64_t flushes;     /* how often FLUSH_SEQNO or a flush mark has risen */
@@ -118,14 +159,14 @@ struct store {
 	struct flush_marks *marks;
 	store_clock_source *clock_source; /* NULL = the clock has no milliseconds */
 	void *clock_context;
-	uint32_t nclasses, piece_class, chunk_max;
-	uint32_t node_class, node_size; /* for trees */
-	uint32_t pages_max;             /* pages that there are addresses for */
-	uint8_t *size_class;            /* the class for a size in CHUNK_UNITs, rounded up */
-	struct slab_class *classes;     /* numbered from 1 to NCLASSES */
+	uint32_t nclasses, piece_class, chunk_max; /* classes are those of slot 0 */
+	uint32_t node_class, node_size;            /* for trees */
+	uint32_t pages_max;                        /* pages that there are addresses for */
+	uint8_t *size_class;        /* the class for a size in CHUNK_UNITs, rounded up */
+	struct slab_class *classes; /* numbered from 1 to classes_made */
 	struct observer observers[STORE_OBSERVERS_MAX];
 	unsigned nobservers;
-	struct reserve arena, table, overflow, ghost, counters;
+	struct reserve arena, table, overflow, counters, class_sets;
 	int memory_fd;      /* of the memory file, -1 without one */
 	bool memory_is_new; /* the memory file was empty */
 	bool saves;         /* there is room for what store_save writes beside it */
@@ -143,6 +184,9 @@ struct store {
 	uint32_t pages_charged; /* pages of the limit that the tables use; see budget.h */
 	uint32_t pages_held;    /* pages in classes, or on their way from one to another */
 	bool limit_kept;        /* memory is full: a class gets no new page */
+	unsigned npools;        /* atomic: in the table */
+	uint64_t installs;
+	struct quota_rules *replaced; /* a list of tables that wait for their readers */
 
 	/* The hash of a key chooses one; see concat_put. */
 	struct lock joins[JOIN_LOCKS] __attribute__((aligned(CACHE_LINE)));
@@ -156,9 +200,10 @@ struct store {
 	struct lock overflow_lock __attribute__((aligned(CACHE_LINE)));
 	uint32_t overflow_made, overflow_free, overflow_used;
 
-	uint32_t ghost_buckets __attribute__((aligned(CACHE_LINE))); /* changes under GROW */
-	bool has_ghosts;   /* atomic: S3-FIFO has evicted an item */
-	uint32_t flush_at; /* when the next flush is due; 0 = none is */
+	unsigned nslots
+	    __attribute__((aligned(CACHE_LINE))); /* see slots_made; changes under GROW */
+	bool has_ghosts;                          /* atomic: an evicted item has left a ghost */
+	uint32_t flush_at;                        /* when the next flush is due; 0 = none is */
 	uint32_t flushing; /* threads between clearing FLUSH_AT and raising FLUSH_SEQNO */
 	unsigned automove;
 	/* atomic: wakes the maintenance thread; NULL = there is no such thread */
@@ -187,9 +232,32 @@ struct store {
 	/* The page from which the maintenance thread goes on to look for expired items. */
 	uint32_t walk_page;
 
+	struct stray_walk strays;
+	struct quota_slot slots[QUOTA_SLOTS];
+
 	/* Atomic: 8 bits of the hashes of the last keys that reads have missed; see split.c. */
 	uint8_t missed_keys[MISSED_KEYS] __attribute__((aligned(CACHE_LINE)));
 };
+
+/* Whether pages are subject to quotas. If not, all are in slot 0. */
+static inline bool
+store_has_pools(const struct store *st)
+{
+	return unlikely(load_relaxed(&st->has_pools));
+}
+
+/* The slots below this number have classes. It never falls. */
+static inline unsigned
+slots_made(const struct store *st)
+{
+	return load_acquire(&st->nslots);
+}
+
+static inline uint32_t
+classes_made(const struct store *st)
+{
+	return slots_made(st) * st->nclasses;
+}
 
 /* Whether the memory limit is so small that 2 MiB for each table would be a good part of it. */
 static inline bool

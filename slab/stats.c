@@ -2,7 +2,9 @@
  *
  * Counters never go back. A reset notes what they stand at, and each figure is the difference.
  */
+#include "slab/stats.h"
 #include "slab/class.h"
+#include "slab/quota/slot.h"
 #include "slab/ref.h"
 #include "slab/sampled.h"
 #include "slab/thread.h"
@@ -89,7 +91,7 @@ store_stats(struct store *st, struct store_stats *s)
 	memset(s, 0, sizeof(*s));
 	s->classes = st->nclasses;
 	s->page_size = st->page_size;
-	for (uint32_t id = 1; id <= st->nclasses; id++)
+	for (uint32_t id = 1; id <= classes_made(st); id++)
 		stats_add_class(st, s, &st->classes[id]);
 	s->items = load_relaxed(&st->items);
 	s->memory_taken = (uint64_t)page_pool_taken(st) << st->page_shift;
@@ -103,9 +105,10 @@ store_stats(struct store *st, struct store_stats *s)
 	s->index_buckets = load_relaxed(&st->nbuckets);
 	lock_take(&st->overflow_lock);
 	s->overflow_buckets = st->overflow_used;
-	s->index_bytes = load_relaxed(&st->table.committed) +
-	    load_relaxed(&st->overflow.committed) + load_relaxed(&st->ghost.committed);
+	s->index_bytes = load_relaxed(&st->table.committed) + load_relaxed(&st->overflow.committed);
 	lock_release(&st->overflow_lock);
+	for (unsigned slot = 0; slot < slots_made(st); slot++)
+		s->index_bytes += load_relaxed(&st->slots[slot].ghost.committed);
 	stats_add_reads(st, s);
 }
 
@@ -119,55 +122,149 @@ tail_age(const struct store *st, const struct slab_class *c)
 	    : (uint16_t)(load_relaxed(&st->now) - load_relaxed(&item_at(st, ref)->atime));
 }
 
-bool
-store_class_stats(struct store *st, unsigned slab_class, struct store_class_stats *s)
+/* Adds C to S. *WEIGHT counts the evictions that the means in S stand for. */
+static void
+class_stats_add(
+    struct store *st, struct slab_class *c, struct store_class_stats *s, uint64_t *weight)
 {
-	struct slab_class *c;
 	struct class_counters n;
 	uint64_t hits_before, sets_before;
 
-	if (slab_class < 1 || slab_class > st->nclasses)
-		return false;
-	c = &st->classes[slab_class];
 	lock_take(&c->lock);
 	ASSERT(c->used <= (uint64_t)c->npages * c->per_page);
 	n = counters_now(c);
 	hits_before = c->hits_at_reset;
 	sets_before = c->sets_at_reset;
-	*s = (struct store_class_stats){
-	    .chunk_size = c->chunk_size,
-	    .chunks_per_page = c->per_page,
-	    .pages = c->npages,
-	    .used_chunks = c->used,
-	    .free_chunks = (uint64_t)c->npages * c->per_page - c->used,
-	    .items = c->small.count + c->main.count,
-	    .bytes = c->bytes,
-	    .small_items = c->small.count,
-	    .main_items = c->main.count,
-	    .age = tail_age(st, c),
-	    .evicted_age = c->evicted.age,
-	    .evicted_idle = c->evicted.idle,
-	    .evicted_unread = c->evicted.unread,
-	};
+	s->pages += c->npages;
+	s->used_chunks += c->used;
+	s->free_chunks += (uint64_t)c->npages * c->per_page - c->used;
+	s->items += c->small.count + c->main.count;
+	s->bytes += c->bytes;
+	s->small_items += c->small.count;
+	s->main_items += c->main.count;
+	if (tail_age(st, c) > s->age)
+		s->age = tail_age(st, c);
+	if (c->n.evicted > 0) {
+		const double part = (double)c->n.evicted / (double)(*weight += c->n.evicted);
+
+		s->evicted_age += (c->evicted.age - s->evicted_age) * part;
+		s->evicted_idle += (c->evicted.idle - s->evicted_idle) * part;
+		s->evicted_unread += (c->evicted.unread - s->evicted_unread) * part;
+	}
 	lock_release(&c->lock);
-	s->evicted = n.evicted;
-	s->evicted_nonzero = n.evicted_nonzero;
-	s->evicted_unfetched = n.evicted_unfetched;
-	s->evicted_active = n.evicted_active;
-	s->evicted_time = n.evicted_time;
-	s->no_memory = n.no_memory;
-	s->reclaimed = n.reclaimed;
-	s->walked = n.walked;
-	s->expired_unfetched = n.expired_unfetched;
-	s->ghost_hits = n.ghost_hits;
-	s->promotions = n.promotions;
-	s->direct_reclaims = n.direct_reclaims;
-	s->pages_in = n.pages_in;
-	s->pages_out = n.pages_out;
-	s->sets = thread_sets(st, slab_class) - sets_before;
-	s->deletes = n.deletes;
-	s->touches = n.touches;
-	s->hits = thread_hits(st, slab_class) - hits_before;
+	s->evicted += n.evicted;
+	s->evicted_nonzero += n.evicted_nonzero;
+	s->evicted_unfetched += n.evicted_unfetched;
+	s->evicted_active += n.evicted_active;
+	if (n.evicted_time > s->evicted_time)
+		s->evicted_time = n.evicted_time;
+	s->no_memory += n.no_memory;
+	s->reclaimed += n.reclaimed;
+	s->walked += n.walked;
+	s->expired_unfetched += n.expired_unfetched;
+	s->ghost_hits += n.ghost_hits;
+	s->promotions += n.promotions;
+	s->direct_reclaims += n.direct_reclaims;
+	s->pages_in += n.pages_in;
+	s->pages_out += n.pages_out;
+	s->sets += thread_sets(st, c->id) - sets_before;
+	s->deletes += n.deletes;
+	s->touches += n.touches;
+	s->hits += thread_hits(st, c->id) - hits_before;
+}
+
+bool
+store_class_stats(struct store *st, unsigned slab_class, struct store_class_stats *s)
+{
+	uint64_t weight = 0;
+
+	if (slab_class < 1 || slab_class > st->nclasses)
+		return false;
+	*s = (struct store_class_stats){.chunk_size = st->classes[slab_class].chunk_size,
+	    .chunks_per_page = st->classes[slab_class].per_page};
+	for (unsigned slot = 0; slot < slots_made(st); slot++)
+		class_stats_add(st, slot_class(st, slot, slab_class), s, &weight);
+	return true;
+}
+
+/* Returns the counters of SLOT, and adds its items, bytes and age at eviction to S. */
+static struct slot_counters
+slot_sums(struct store *st, unsigned slot, struct quota_stats *s)
+{
+	struct slot_counters n = {.hits = thread_slot_reads(st, slot, true),
+	    .misses = thread_slot_reads(st, slot, false)};
+
+	for (uint32_t number = 1; number <= st->nclasses; number++) {
+		struct slab_class *c = slot_class(st, slot, number);
+
+		n.hits += thread_hits(st, c->id);
+		n.sets += thread_sets(st, c->id);
+		lock_take(&c->lock);
+		n.expired += c->n.reclaimed;
+		n.refused += c->n.no_memory;
+		n.evicted += c->n.evicted;
+		n.evicted_at_max += c->n.evicted_at_max;
+		n.evicted_for_pool += c->n.evicted_for_pool;
+		n.evicted_by_peer += c->n.evicted_by_peer;
+		s->items += c->small.count + c->main.count;
+		s->bytes += c->bytes;
+		if (c->n.evicted > 0)
+			s->eviction_age += (c->evicted.age - s->eviction_age) *
+			    (double)c->n.evicted / (double)n.evicted;
+		lock_release(&c->lock);
+	}
+	return n;
+}
+
+void
+stats_restart_slot(struct store *st, unsigned slot)
+{
+	struct quota_stats unused = {0};
+	const struct slot_counters n = slot_sums(st, slot, &unused);
+
+	lock_take(&st->pages_lock);
+	st->slots[slot].at_reset = n;
+	lock_release(&st->pages_lock);
+}
+
+bool
+quota_stats(struct store *st, unsigned slot, struct quota_stats *s)
+{
+	const struct quota_pool *pool;
+	struct slot_counters now, then;
+
+	if (slot >= slots_made(st))
+		return false;
+	lock_take(&st->pages_lock);
+	*s = (struct quota_stats){
+	    .pool.name = QUOTA_DEFAULT_NAME,
+	    .generation = load_relaxed(&st->slots[slot].generation),
+	    .eviction = st->slots[slot].eviction,
+	    .min_bytes = (uint64_t)st->slots[slot].min << st->page_shift,
+	    .max_bytes = quota_capacity(st, slot),
+	    .memory = (uint64_t)st->slots[slot].pages << st->page_shift,
+	};
+	pool = st->rules != NULL ? st->rules->pools[slot] : NULL;
+	if (pool != NULL)
+		s->pool = *pool;
+	then = st->slots[slot].at_reset;
+	lock_release(&st->pages_lock);
+	if (pool == NULL && slot != 0)
+		return false;
+	now = slot_sums(st, slot, s);
+	s->hits = now.hits - then.hits;
+	s->misses = now.misses - then.misses;
+	s->sets = now.sets - then.sets;
+	s->expired = now.expired - then.expired;
+	s->refused_writes = now.refused - then.refused;
+	s->evictions = now.evicted - then.evicted;
+	s->evictions_max = now.evicted_at_max - then.evicted_at_max;
+	s->evictions_rebalance = now.evicted_for_pool - then.evicted_for_pool;
+	s->evictions_peer = now.evicted_by_peer - then.evicted_by_peer;
+	s->evictions_memory =
+	    s->evictions - s->evictions_max - s->evictions_rebalance - s->evictions_peer;
+	if (s->evictions == 0)
+		s->eviction_age = 0;
 	return true;
 }
 
@@ -181,7 +278,7 @@ note(uint64_t *noted, uint64_t now)
 void
 store_stats_reset(struct store *st)
 {
-	for (uint32_t id = 1; id <= st->nclasses; id++) {
+	for (uint32_t id = 1; id <= classes_made(st); id++) {
 		struct slab_class *c = &st->classes[id];
 
 		lock_take(&c->lock);
@@ -190,6 +287,8 @@ store_stats_reset(struct store *st)
 		c->sets_at_reset = thread_sets(st, id);
 		lock_release(&c->lock);
 	}
+	for (unsigned slot = 0; slot < slots_made(st); slot++)
+		stats_restart_slot(st, slot);
 	sampled_reset(st);
 	note(&st->pages_moved_at_reset, load_relaxed(&st->pages_moved));
 	note(&st->moves_at_reset.rescues, load_relaxed(&st->moves.rescues));

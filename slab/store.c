@@ -8,6 +8,7 @@
 #include "slab/ghost.h"
 #include "slab/index.h"
 #include "slab/observe.h"
+#include "slab/quota/slot.h"
 #include "slab/restart.h"
 #include "slab/sampled.h"
 #include "slab/seqno.h"
@@ -153,7 +154,7 @@ pages_init(struct store *st)
 		return error;
 	st->chunk_base = st->arena.base - CHUNK_UNIT;
 	st->pages = calloc(st->pages_max, sizeof(*st->pages));
-	st->page_class = calloc(st->pages_max, 1);
+	st->page_class = calloc(st->pages_max, sizeof(*st->page_class));
 	if (st->pages == NULL || st->page_class == NULL)
 		return -ENOMEM;
 	if (st->by_page) {
@@ -168,6 +169,7 @@ pages_init(struct store *st)
 		error = -ENOMEM;
 	if (error != 0)
 		return error;
+	reserve_sparse(&st->counters);
 	st->threads = (struct thread_counters *)(void *)st->counters.base;
 	lock_init(&st->pages_lock, LOCK_PAGES);
 	lock_init(&st->mover.lock, LOCK_MOVE);
@@ -206,7 +208,7 @@ parts_init(struct store *st, const char **error)
 	if (result == 0)
 		result = index_init(st);
 	if (result == 0)
-		result = ghost_init(st);
+		result = ghost_init(st, 0);
 	if (result == 0)
 		result = sampled_init(st);
 	if (result == 0)
@@ -260,9 +262,7 @@ store_new(struct store **out, const struct store_options *options, const char **
 		return -EINVAL;
 	}
 	hash_init(st, st->options.hash_seed);
-	st->eviction = st->options.eviction;
-	st->lfu = st->eviction == STORE_EVICT_LFU || st->eviction == STORE_EVICT_VOLATILE_LFU;
-	st->heat_full = st->lfu ? UINT32_MAX : HEAT_FETCHED | HITS_MAX;
+	quota_init(st);
 	st->now = 1;
 	st->automove = 1;
 	choose_units(st);
@@ -287,6 +287,7 @@ store_free(struct store **stp)
 	ghost_fini(st);
 	index_fini(st);
 	classes_fini(st);
+	quota_fini(st);
 	reserve_fini(&st->arena);
 	if (st->memory_fd >= 0)
 		(void)close(st->memory_fd);
@@ -444,6 +445,7 @@ store_limit_set(struct store *st, size_t bytes)
 	store_relaxed(&st->pages_limit, pages);
 	store_relaxed(&st->pages_charged, 0u);
 	store_relaxed(&st->limit_kept, false);
+	quota_limits_update(st);
 	lock_release(&st->pages_lock);
 	return true;
 }

@@ -17,6 +17,7 @@ HOT_THREAD_LOCAL unsigned thread_number;
 HOT_THREAD_LOCAL size_t thread_place;
 HOT_THREAD_LOCAL uint16_t thread_lapses;
 _Thread_local uint32_t thread_protected;
+_Thread_local bool thread_gives_page;
 _Thread_local uint64_t thread_worked;
 _Thread_local uint64_t thread_share;
 
@@ -129,6 +130,13 @@ thread_sets(const struct store *st, uint32_t slab_class)
 }
 
 uint64_t
+thread_slot_reads(const struct store *st, unsigned slot, bool hit)
+{
+	return sum_of(
+	    st, offsetof(struct thread_counters, slot_reads) + (2 * slot + hit) * sizeof(uint64_t));
+}
+
+uint64_t
 thread_set_bytes(const struct store *st)
 {
 	return sum_of(st, offsetof(struct thread_counters, set_bytes));
@@ -143,7 +151,7 @@ thread_requests(const struct store *st)
 	for (unsigned i = 0; i < used; i++) {
 		const struct thread_counters *one = &st->threads[i];
 
-		for (uint32_t id = 1; id <= st->nclasses; id++)
+		for (uint32_t id = 1; id <= classes_made(st); id++)
 			sum += load_relaxed(&one->hits[id]) + load_relaxed(&one->sets[id]);
 	}
 	return sum;

@@ -12,8 +12,8 @@
 
 /* The counters of one thread in one store. That thread writes them, any thread reads them. */
 struct thread_counters {
-	uint64_t hits[CLASSES_MAX];
-	uint64_t sets[CLASSES_MAX];
+	uint64_t hits[CLASS_IDS];
+	uint64_t slot_reads[QUOTA_SLOTS][2]; /* misses, and hits that no class has counted */
 	uint64_t set_bytes;
 	uint64_t read_retries;
 	uint64_t found_expired, found_flushed;         /* look-ups that met a dead item */
@@ -25,6 +25,8 @@ struct thread_counters {
 	 * in all. */
 	uint32_t heats;
 	uint32_t heated[HEATED_MAX];
+
+	uint64_t sets[CLASS_IDS]; /* last, because most of it is never touched */
 } __attribute__((aligned(CACHE_LINE)));
 
 /* The store is never part of a shared library, so one instruction can reach a thread's variable. */
@@ -43,6 +45,9 @@ extern HOT_THREAD_LOCAL uint16_t thread_lapses;
 /* The item that this thread does not evict, or 0: the thread makes a longer item that will replace
  * it. */
 extern _Thread_local uint32_t thread_protected;
+
+/* This thread is emptying a page that will leave its pool. */
+extern _Thread_local bool thread_gives_page;
 
 /* How much work this thread has done for page moves and for other threads: chunks emptied, items
  * evicted to make room for those that move, pieces freed or given a new owner, bytes copied. A unit
@@ -90,6 +95,7 @@ unsigned thread_count(void);
 /* Sums over all threads. */
 uint64_t thread_hits(const struct store *st, uint32_t slab_class);
 uint64_t thread_sets(const struct store *st, uint32_t slab_class);
+uint64_t thread_slot_reads(const struct store *st, unsigned slot, bool hit);
 uint64_t thread_set_bytes(const struct store *st);
 uint64_t thread_requests(const struct store *st); /* hits and sets of all classes */
 uint64_t thread_retries(const struct store *st);

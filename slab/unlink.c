@@ -16,6 +16,7 @@
 #include "slab/release.h"
 #include "slab/sampled.h"
 #include "slab/seqno.h"
+#include "slab/thread.h"
 
 #define EVICTED_FEW 256u /* the means of a class are over about so many items */
 
@@ -50,6 +51,17 @@ count_unlinked(const struct store *st, struct slab_class *c, const struct item *
 		c->n.walked += reason == UNLINK_WALKED;
 		c->n.expired_unfetched += !fetched;
 	}
+}
+
+static void
+count_cause(struct slab_class *c, enum store_origin origin) REQUIRES(c->lock)
+{
+	if (origin != STORE_FROM_SELF)
+		c->n.evicted_by_peer++;
+	else if (thread_gives_page)
+		c->n.evicted_for_pool++;
+	else if (slot_is_capped(c->pool))
+		c->n.evicted_at_max++;
 }
 
 static enum fate
@@ -137,15 +149,18 @@ item_leave_index(struct store *st, const struct store_key *key, uint32_t ref, st
 			.key = key,
 			.view = &view,
 			.version = view.version,
-			.slab_class = (int)c->id});
+			.slab_class = c->number});
 	}
 	if (reason == UNLINK_EVICTED)
-		PROBE_FIRE(3, evict, c->id, key->data, key->len);
+		PROBE_FIRE(3, evict, (uint32_t)c->number, key->data, key->len);
 	sampled_gone(st, key->hash, it, fate_of(st, it, reason));
 	item_unindex(st, key->hash, slot, it);
 	lock_take(&c->lock);
 	count_unlinked(st, c, it, reason);
-	if (reason == UNLINK_EVICTED && st->eviction == STORE_EVICT_S3FIFO)
+	if (reason == UNLINK_EVICTED)
+		count_cause(c, origin);
+	if (reason == UNLINK_EVICTED &&
+	    (class_eviction(c) == STORE_EVICT_S3FIFO || store_has_pools(st)))
 		ghost_add(st, c, key->hash, (load_relaxed(&it->life) & LIFE_MAIN) != 0);
 	lock_release(&c->lock);
 }

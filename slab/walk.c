@@ -22,7 +22,7 @@ visit_chain(struct store *st, uint32_t number, store_visitor *visit, void *conte
 				continue;
 			key = item_key(st, item_at(st, b->refs[i]));
 			item_view(st, b->refs[i], &view);
-			visit(context, &key, &view, (int)queue_class(st, view.item)->id);
+			visit(context, &key, &view, (int)queue_class(st, view.item)->number);
 		}
 	}
 }

@@ -349,8 +349,8 @@ store_restore(struct store *st, const struct store_key *key, struct store_pendin
 	entry_open(st, key, &entry);
 	entry.origin = STORE_FROM_DISK;
 	if (entry_put(&entry, pending, former->seqno, former->version, former->marks))
-		store_relaxed(
-		    &item_at(st, entry.view.ref)->heat, (uint8_t)(hits + (st->lfu ? LFU_NEW : 0)));
+		store_relaxed(&item_at(st, entry.view.ref)->heat,
+		    (uint8_t)(hits + (item_is_lfu(st, item_at(st, entry.view.ref)) ? LFU_NEW : 0)));
 	else
 		result = STORE_NO_MEMORY;
 	store_leave(&entry);

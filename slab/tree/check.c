@@ -1,4 +1,5 @@
 /* slab/tree/check.c: the invariants of a tree, for store_check and for loading a memory file. */
+#include "slab/class.h"
 #include "slab/tree/node.h"
 
 struct survey {
@@ -20,7 +21,8 @@ visit(struct survey *v, uint32_t ref, uint32_t parent)
 		return NULL;
 	n = node_at(v->store, ref);
 	v->nodes++;
-	if (ref_class(v->store, ref) != v->store->node_class || n->nkey != 0)
+	if (v->store->classes[ref_class(v->store, ref)].number != v->store->node_class ||
+	    n->nkey != 0)
 		return NULL;
 	return n->kind == CHUNK_NODE && n->parent == parent && n->next == 0 ? n : NULL;
 }

@@ -9,6 +9,7 @@
 #include "slab/observe.h"
 #include "slab/pending.h"
 #include "slab/queue.h"
+#include "slab/quota/slot.h"
 #include "slab/release.h"
 #include "slab/sampled.h"
 #include "slab/seqno.h"
@@ -87,7 +88,8 @@ spare_item_alloc(struct structure *s)
 	if (s->spare_item != 0 && item_fits(s, s->spare_item))
 		return true;
 	spare_item_free(s);
-	return spare_item_init(s, chunk_alloc(s->store, class_for(s->store, size), &work));
+	return spare_item_init(
+	    s, chunk_alloc(s->store, quota_class_of_key(s->store, s->key, size), &work));
 }
 
 /* spare_item_alloc without eviction, for a caller that holds the stripe. */
@@ -100,7 +102,8 @@ spare_item_take(struct structure *s)
 		return item_fits(s, s->spare_item);
 	if (s->is_tree && s->tail.len > 0)
 		return false;
-	return spare_item_init(s, chunk_take(st, &st->classes[class_for(st, size_of(s))]));
+	return spare_item_init(
+	    s, chunk_take(st, &st->classes[quota_class_of_key(st, s->key, size_of(s))]));
 }
 
 /* ---------------------------------------------------------------- writing the item */
@@ -210,7 +213,11 @@ stays_in_place(struct structure *s)
 
 	if (!s->found || !item_fits(s, ref))
 		return false;
-	return s->is_tree || size_of(s) > chunk_size_of(s->store, ref) / 2 || !spare_item_take(s);
+	if (s->is_tree || size_of(s) > chunk_size_of(s->store, ref) / 2)
+		return true;
+	return quota_class_peek(s->store, ref_slot(s->store, ref), size_of(s)) >=
+	    ref_class(s->store, ref) ||
+	    !spare_item_take(s);
 }
 
 enum structure_result

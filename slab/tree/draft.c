@@ -6,6 +6,8 @@
 #include <stdlib.h>
 
 #include "slab/flush.h"
+#include "slab/queue.h"
+#include "slab/quota/slot.h"
 #include "slab/tree/state.h"
 
 struct draft {
@@ -68,6 +70,8 @@ structure_draft_take(struct structure *draft, const struct store_key *key, uint6
 		state_begin_tree(draft, item_tree(entry.view.item));
 		tree_give(draft, draft->spare_item);
 		store_relaxed(&item_tree(entry.view.item)->root, 0u);
+		strays_note(draft->store, queue_class(draft->store, entry.view.item),
+		    item_at(draft->store, draft->spare_item));
 		store_entry_delete(&entry);
 	}
 	store_leave(&entry);

@@ -6,6 +6,7 @@
 #include <limits.h>
 
 #include "slab/evict.h"
+#include "slab/quota/slot.h"
 #include "slab/tree/tree.h"
 
 /* At each level, a step saves a few nodes and the parents of their children. */
@@ -43,7 +44,8 @@ spare_nodes_fill(struct structure *s, uint32_t count)
 {
 	uint32_t ref;
 
-	while (s->spare_count < count && (ref = chunk_alloc_node(s->store)) != 0)
+	while (s->spare_count < count &&
+	    (ref = chunk_alloc_node(s->store, quota_slot(s->store, s->key))) != 0)
 		spare_push(s, ref);
 }
 
@@ -59,13 +61,14 @@ provide(struct tree *t, uint32_t nodes)
 {
 	struct structure *s = t->owner;
 	struct store *st = t->store;
+	struct slab_class *c = slot_class(st, quota_slot(st, s->key), st->node_class);
 	uint32_t ref;
 
-	if (((uint64_t)t->head.nodes + nodes) * st->node_size > store_limit(st) / 2)
+	if (((uint64_t)t->head.nodes + nodes) * st->node_size > quota_capacity(st, c->slot) / 2)
 		return STRUCTURE_TOO_LARGE;
 	if (t->is_draft)
 		spare_nodes_fill(s, nodes);
-	while (s->spare_count < nodes && (ref = chunk_take(st, &st->classes[st->node_class])) != 0)
+	while (s->spare_count < nodes && (ref = chunk_take(st, c)) != 0)
 		spare_push(s, ref);
 	if (s->spare_count >= nodes)
 		return STRUCTURE_OK;

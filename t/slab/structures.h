@@ -57,7 +57,7 @@ tear_down(void)
 		store_clock_set(st, store_clock(st) + 1);
 		(void)store_maintenance(st);
 		used = 0;
-		for (uint32_t id = 1; id <= st->nclasses; id++)
+		for (uint32_t id = 1; id <= classes_made(st); id++)
 			used += st->classes[id].used;
 	}
 	ASSERT(used == 0);

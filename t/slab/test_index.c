@@ -288,7 +288,7 @@ ghosts_grow(void **state)
 	struct store *st = make();
 	struct slab_class *c = &st->classes[1];
 	uint64_t hash = 0x123456789abcdef0;
-	uint32_t last = st->ghost_buckets;
+	uint32_t last = st->slots[0].ghost_buckets;
 	unsigned slices = 0;
 
 	(void)state;
@@ -299,10 +299,10 @@ ghosts_grow(void **state)
 	st->items = 100000;
 	lock_take(&st->grow_lock);
 	ghost_grow(st);
-	assert_int_equal(st->ghost_buckets, last);
+	assert_int_equal(st->slots[0].ghost_buckets, last);
 	st->limit_kept = true;
-	for (ghost_grow(st); st->ghost_buckets != last; ghost_grow(st)) {
-		last = st->ghost_buckets;
+	for (ghost_grow(st); st->slots[0].ghost_buckets != last; ghost_grow(st)) {
+		last = st->slots[0].ghost_buckets;
 		slices++;
 	}
 	lock_release(&st->grow_lock);

@@ -55,7 +55,7 @@ ranges_of(const struct store *st)
 	add(st->arena.base, st->arena.committed);
 	add(st->table.base, st->table.committed);
 	add(st->overflow.base, st->overflow.committed);
-	add(st->ghost.base, st->ghost.committed);
+	add(st->slots[0].ghost.base, st->slots[0].ghost.committed);
 	add(st->stripes, st->stripe_bits + sizeof(*st->stripes));
 	add(st->classes, CLASSES_MAX * sizeof(*st->classes));
 	add(st->page_class, st->pages_max);

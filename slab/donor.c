@@ -1,0 +1,315 @@
+/* slab/donor.c: see donor.h. */
+#include <math.h>
+
+#include "slab/donor.h"
+#include "slab/move.h"
+#include "slab/quota/slot.h"
+#include "slab/thread.h"
+
+#define WORTH_RATIO    1.3
+#define LOSS_OF_ONLY   1e30 /* above any worth and rate */
+#define LOSS_OF_UNREAD 1e12 /* likewise, but less */
+#define LOOSE_PAGES_X2 5    /* half pages of free chunks that a class may keep, as in memcached */
+#define KEEP_SECONDS   10   /* a class keeps its only page for so long after a write */
+#define AGE_RATIO_NUM  3
+#define AGE_RATIO_DEN  2
+#define IDLE_SECONDS   60 /* without a hit, until the writes of another pool may take a page */
+
+static double
+class_worth(struct slab_class *c)
+{
+	double worth;
+
+	__atomic_load(&c->worth, &worth, __ATOMIC_RELAXED);
+	return worth;
+}
+
+static bool
+class_holds_items(struct slab_class *c)
+{
+	bool holds;
+
+	lock_take(&c->lock);
+	holds = c->small.count + c->main.count > 0;
+	lock_release(&c->lock);
+	return holds;
+}
+
+/* How old the item of C next in line is, in changes of the store: what C would lose with a page. */
+static uint64_t
+class_tail_age(const struct store *st, struct slab_class *c)
+{
+	uint64_t now = load_relaxed(&st->seqno), birth = now;
+
+	lock_take(&c->lock);
+	if (c->small.tail != 0)
+		birth = item_seqno(item_at(st, c->small.tail));
+	else if (c->main.tail != 0)
+		birth = item_seqno(item_at(st, c->main.tail));
+	lock_release(&c->lock);
+	return birth < now ? now - birth : 0;
+}
+
+/* A class with a page full of free chunks; 0 = there is none. */
+static uint32_t
+donor_with_spare(struct store *st, const struct slab_class *to) REQUIRES(st->mover.lock)
+{
+	for (uint32_t id = 1; id <= classes_made(st); id++)
+		if (id != to->id && class_has_spare_page(&st->classes[id]) &&
+		    quota_may_move(st, &st->classes[id], to))
+			return id;
+	return 0;
+}
+
+/* Whether C has just needed a top-up, has given enough in this window, or is being written and has
+ * a single page. A flood of large values turns the windows within
+ * milliseconds, so that C looks idle before any client can read what it has just stored. */
+static bool
+class_keeps_page(const struct store *st, const struct slab_class *c) REQUIRES(st->mover.lock)
+{
+	if (c->topped_up > 0 || class_shields_items(st, c) || class_is_stuck(st, c))
+		return true;
+	if (load_relaxed(&c->npages) <= c->pages_kept &&
+	    (!c->quiet || thread_hits(st, c->id) != c->mark_hits))
+		return true;
+	return load_relaxed(&c->npages) == 1 &&
+	    (thread_sets(st, c->id) != c->mark_sets ||
+		(c->written != 0 && load_relaxed(&st->now) - c->written < KEEP_SECONDS));
+}
+
+/* Whether the pools allow that C evicts items to give TO a page. */
+static bool
+may_evict_for(const struct store *st, const struct slab_class *c, const struct slab_class *to)
+    REQUIRES(st->mover.lock)
+{
+	if (!store_has_pools(st))
+		return true;
+	if (class_eviction(c) == STORE_EVICT_NONE)
+		return false;
+	return classes_share_pool(c, to) ? !quota_is_owed(st, to) : quota_may_move(st, c, to);
+}
+
+static bool
+was_read_lately(const struct store *st, const struct slab_class *c) REQUIRES(st->mover.lock)
+{
+	return (c->read_at != 0 && load_relaxed(&st->now) - c->read_at < IDLE_SECONDS) ||
+	    thread_hits(st, c->id) != c->mark_hits;
+}
+
+/* Whether C is of no use beside TO: nobody missed what it evicted, and it was hit much less in the
+ * last window, or not at all between the last two marks and since. */
+static bool
+class_idle(const struct store *st, struct slab_class *c, const struct slab_class *to)
+    REQUIRES(st->mover.lock)
+{
+	if (load_relaxed(&c->npages) == 0 || load_relaxed(&c->ghost_rate) != 0 ||
+	    load_relaxed(&c->split.late_reads) != c->window_late_reads || class_keeps_page(st, c))
+		return false;
+	if (!may_evict_for(st, c, to) || (c->slot != to->slot && was_read_lately(st, c)))
+		return false;
+	return load_relaxed(&c->hit_rate) * 2 <= load_relaxed(&to->hit_rate) ||
+	    (c->quiet && thread_hits(st, c->id) == c->mark_hits);
+}
+
+/* How old the next item in line of C would be with a page less, if things go on as in this window.
+ * So a class that still grows does not lose its only page. */
+static uint64_t
+age_without_page(const struct store *st, struct slab_class *c)
+{
+	uint64_t age = class_tail_age(st, c), pages = load_relaxed(&c->npages);
+
+	return thread_sets(st, c->id) == c->window_sets ? age : age / pages * (pages - 1);
+}
+
+/* The idle class whose next item in line is the oldest, if even with a page less that is older than
+ * TO's; 0 = there is none. While there is one, TO claims a page with each item that it evicts. */
+static uint32_t
+donor_idle(struct store *st, struct slab_class *to) REQUIRES(st->mover.lock)
+{
+	const uint64_t tail = class_tail_age(st, to);
+	const uint64_t victim = load_relaxed(&st->seqno) - load_relaxed(&to->sampled_victim);
+	uint64_t oldest = 0;
+	uint32_t best = 0;
+
+	for (uint32_t id = 1; id <= classes_made(st); id++) {
+		struct slab_class *c = &st->classes[id];
+		uint64_t age = c == to || !class_idle(st, c, to) ? 0 : age_without_page(st, c);
+		uint64_t mine = tail;
+
+		/* A sampling policy can keep TO's oldest item while it evicts all new items. */
+		if (age > 0 && victim < tail && thread_sets(st, id) == c->window_sets)
+			mine = victim;
+		if (age > oldest && age > mine / AGE_RATIO_DEN * AGE_RATIO_NUM) {
+			oldest = age;
+			best = id;
+		}
+	}
+	store_relaxed(&to->claim_after, best == 0 ? to->per_page : 0u);
+	return best;
+}
+
+/* donor_any among the classes FIRST to LAST. */
+static uint32_t
+least_loss(struct store *st, const struct slab_class *to, uint32_t first, uint32_t last)
+    REQUIRES(st->mover.lock)
+{
+	double least = INFINITY;
+	uint32_t best = 0;
+
+	for (uint32_t id = first; id <= last; id++) {
+		struct slab_class *c = &st->classes[id];
+		double loss = class_worth(c) + (double)load_relaxed(&c->hit_rate);
+
+		if (c == to || load_relaxed(&c->npages) == 0 || !may_evict_for(st, c, to) ||
+		    !class_holds_items(c) || class_is_stuck(st, c))
+			continue;
+		if (class_shields_items(st, c))
+			loss += 2 * LOSS_OF_ONLY;
+		/* The class has just got its only page, and no time yet to show what that is worth. */
+		if (load_relaxed(&c->npages) == 1)
+			loss += LOSS_OF_ONLY;
+		else if (class_serves_sessions(c))
+			loss += LOSS_OF_UNREAD;
+		if (loss < least) {
+			least = loss;
+			best = id;
+		}
+	}
+	return best;
+}
+
+uint32_t
+donor_any(struct store *st, const struct slab_class *to)
+{
+	return least_loss(st, to, 1, classes_made(st));
+}
+
+uint32_t
+donor_choose(struct store *st, struct slab_class *to, bool any)
+{
+	uint32_t spare = donor_with_spare(st, to), from = 0;
+
+	ASSERT(lock_is_held(&st->mover.lock) && spare != to->id);
+	/* A class that is short of pages has just got these, and is about to fill them. */
+	if (!any && spare != 0 && load_relaxed(&st->classes[spare].ghost_rate) > 0 &&
+	    load_relaxed(&to->ghost_rate) == 0)
+		spare = 0;
+	/* A spare page that the mover could not empty just now would be chosen again and again. */
+	if (spare != 0 && !mover_gave_up(st))
+		return spare;
+	if (!store_may_evict(st))
+		return 0;
+	from = donor_idle(st, to);
+	if (from == 0 && any)
+		from = donor_any(st, to);
+	return from == 0 && any ? spare : from;
+}
+
+uint32_t
+donor_loose(struct store *st)
+{
+	if (page_pool_taken(st) < load_relaxed(&st->pages_limit))
+		return 0;
+	for (uint32_t id = 1; id <= classes_made(st); id++) {
+		struct slab_class *c = &st->classes[id];
+		uint64_t chunks = (uint64_t)load_relaxed(&c->npages) * c->per_page;
+
+		if (chunks * 2 > load_relaxed(&c->used) * 2 + LOOSE_PAGES_X2 * c->per_page &&
+		    load_relaxed(&c->gained) != load_relaxed(&st->now))
+			return id;
+	}
+	return 0;
+}
+
+uint32_t
+donor_for_limit(struct store *st)
+{
+	const struct slab_class *nobody = &st->classes[0];
+	const uint32_t spare = donor_with_spare(st, nobody);
+
+	/* Strays are about to leave as many pages as they have taken from the reserve. */
+	for (unsigned slot = 0; slot < slots_made(st); slot++)
+		if (strays_are_unsorted(&st->slots[slot]) &&
+		    load_relaxed(&st->pages_held) <= load_relaxed(&st->pages_limit))
+			return spare;
+	/* A class that has just got a page because it needed one keeps it long enough to use it. */
+	if (spare != 0 && load_relaxed(&st->classes[spare].gained) != load_relaxed(&st->now))
+		return spare;
+	return store_may_evict(st) ? donor_any(st, nobody) : 0;
+}
+
+uint32_t
+donor_for_quota(struct store *st)
+{
+	for (unsigned slot = 0; store_has_pools(st) && slot < slots_made(st); slot++) {
+		const struct quota_slot *s = &st->slots[slot];
+		const bool is_above =
+		    load_relaxed(&s->pages) - s->leaving > load_relaxed(&s->ceiling);
+		const uint32_t first = slot * st->nclasses + 1, last = first + st->nclasses - 1;
+		uint32_t from;
+
+		if (strays_are_unsorted(s) || (!is_above && !load_relaxed(&s->is_unused)))
+			continue;
+		for (from = first; from <= last; from++)
+			if (class_has_spare_page(&st->classes[from]))
+				return from;
+		if (is_above && (from = least_loss(st, &st->classes[0], first, last)) != 0)
+			return from;
+	}
+	return 0;
+}
+
+/* ---------------------------------------------------------------- by marginal hits */
+
+/* The classes of one pool that would gain most by a page, and lose least. */
+struct bid {
+	struct slab_class *taker, *giver;
+	double gain, loss;
+};
+
+static struct bid
+bid_of(struct store *st, unsigned slot) REQUIRES(st->mover.lock)
+{
+	const enum store_eviction e = load_relaxed(&st->slots[slot].eviction);
+	struct bid bid = {.loss = INFINITY};
+
+	if (store_has_pools(st) ? e == STORE_EVICT_NONE : e != STORE_EVICT_S3FIFO)
+		return bid;
+	for (uint32_t n = 1; n <= st->nclasses; n++) {
+		struct slab_class *c = slot_class(st, slot, n);
+		double worth = class_worth(c);
+
+		if (worth > bid.gain && load_relaxed(&c->ghost_rate) > 0 && class_is_full(st, c)) {
+			bid.gain = worth;
+			bid.taker = c;
+		}
+		worth = fmax(worth, c->stake);
+		if (worth < bid.loss && load_relaxed(&c->npages) > 0 && !class_keeps_page(st, c)) {
+			bid.loss = worth;
+			bid.giver = c;
+		}
+	}
+	return bid;
+}
+
+bool
+donor_pair(struct store *st, uint32_t *from, uint32_t *to)
+{
+	const unsigned count = slots_made(st);
+	struct bid bids[QUOTA_SLOTS];
+	double best = 0;
+
+	for (unsigned slot = 0; slot < count; slot++)
+		bids[slot] = bid_of(st, slot);
+	for (const struct bid *t = bids; t < bids + count; t++) {
+		for (const struct bid *g = bids; t->taker != NULL && g < bids + count; g++) {
+			if (g->giver == NULL || t->gain < g->loss * WORTH_RATIO ||
+			    t->gain - g->loss <= best || !quota_may_move(st, g->giver, t->taker))
+				continue;
+			best = t->gain - g->loss;
+			*from = g->giver->id;
+			*to = t->taker->id;
+		}
+	}
+	return best > 0;
+}

@@ -1,0 +1,34 @@
+/* slab/donor.h: chooses the class that gives a page, within the quotas of the pools. balance.c
+ * explains the rules. A result of 0 means none. As TO, class 0 stands for the free pages.
+ */
+#ifndef SLAB_DONOR_H
+#define SLAB_DONOR_H
+
+#include "slab/class.h"
+
+static inline bool
+class_serves_sessions(const struct slab_class *c)
+{
+	return (c->is_read_late || c->topped_up > 0) && load_relaxed(&c->split.holds_sessions);
+}
+
+/* The class that loses least with a page, whatever that is. */
+uint32_t donor_any(struct store *st, const struct slab_class *to) REQUIRES(st->mover.lock);
+
+/* A class that has no use for a page; failing that and with ANY, donor_any. */
+uint32_t donor_choose(struct store *st, struct slab_class *to, bool any) REQUIRES(st->mover.lock);
+
+/* The classes that would gain most and lose least by a move; false = no move is worth it. */
+bool donor_pair(struct store *st, uint32_t *from, uint32_t *to) REQUIRES(st->mover.lock);
+
+/* A class with much more room than it uses, as after many items were deleted or have expired. There
+ * is none while some memory was never used. */
+uint32_t donor_loose(struct store *st);
+
+/* The class that gives a page because the store holds too many. */
+uint32_t donor_for_limit(struct store *st) REQUIRES(st->mover.lock);
+
+/* The class that gives a page because its pool is above its ceiling, or was removed. */
+uint32_t donor_for_quota(struct store *st) REQUIRES(st->mover.lock);
+
+#endif

@@ -1,0 +1,25 @@
+/* slab/relocate.h: moves an item, a piece or a node to another chunk. The caller holds MOVE and no
+ * stripe. COPY is a fresh chunk, which is freed if it is not used.
+ */
+#ifndef SLAB_RELOCATE_H
+#define SLAB_RELOCATE_H
+
+#include "slab/class.h"
+
+/* Puts COPY in the place of the detached item REF and frees REF. If another thread has unlinked the
+ * item meanwhile, frees both. If it is pinned or does not fit, puts it back and returns false. */
+bool item_relocate(struct store *st, uint32_t ref, uint32_t copy);
+
+/* Puts the detached item REF back into its queue, or frees it if it was unlinked meanwhile. */
+void item_put_back(struct store *st, uint32_t ref);
+
+/* Whether IT has so many pieces that only the maintenance thread should move its head. */
+bool pieces_many(const struct store *st, struct item *it);
+
+/* The item of the piece or node REF; 0 = none. */
+uint32_t part_owner(const struct store *st, uint32_t ref);
+
+/* Moves the piece or node REF to COPY, which is no smaller. False if it cannot move now. */
+bool part_relocate(struct store *st, uint32_t ref, uint32_t copy);
+
+#endif
