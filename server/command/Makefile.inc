@@ -7,6 +7,7 @@ server_command_libcommand_a_SOURCES = \
 	server/command/gate.c server/command/gate.h \
 	server/command/hold.c server/command/hold.h \
 	server/command/keys.c server/command/keys.h \
+	server/command/lifetime.c server/command/lifetime.h \
 	server/command/outcome.c server/command/outcome.h \
 	server/command/routes.h \
 	server/command/tbl/outcomes.h

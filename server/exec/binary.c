@@ -7,6 +7,7 @@
 #include "base/log.h"
 #include "proto/reply.h"
 #include "server/command/flush.h"
+#include "server/command/lifetime.h"
 #include "server/command/outcome.h"
 #include "server/core/worker.h"
 #include "server/exec/exec.h"
@@ -119,7 +120,7 @@ exec_binary_touch(struct conn *c, const struct command *cmd, const struct store_
 		store_leave(&entry);
 	} else {
 		store_entry_count(&entry);
-		store_entry_touch(&entry, exec_exptime(w, (uint32_t)cmd->exptime));
+		store_entry_touch(&entry, lifetime_exptime(w, key, (uint32_t)cmd->exptime));
 		view = entry.view;
 		view.version = cas_shown(w, view.version);
 		if (cmd->op == OP_BIN_TOUCH) {
@@ -138,11 +139,11 @@ exec_binary_touch(struct conn *c, const struct command *cmd, const struct store_
 
 /* The binary protocol has no negative times. */
 static struct store_head
-binary_item(const struct worker *w, const struct command *cmd)
+binary_item(const struct worker *w, const struct command *cmd, const struct store_key *key)
 {
 	return (struct store_head){
 	    .flags = cmd->client_flags,
-	    .exptime = exec_exptime(w, (uint32_t)cmd->exptime),
+	    .exptime = lifetime_exptime(w, key, (uint32_t)cmd->exptime),
 	    .size = cmd->size,
 	};
 }
@@ -264,7 +265,7 @@ exec_binary_arithmetic(struct conn *c, const struct command *cmd, const struct s
 	    .compare_to = cmd->cas,
 	    .create = cmd->exptime != -1,
 	    .initial = cmd->initial,
-	    .create_exptime = exec_exptime(w, (uint32_t)cmd->exptime),
+	    .create_exptime = lifetime_exptime(w, key, (uint32_t)cmd->exptime),
 	};
 	enum delta_result result;
 	char *p;

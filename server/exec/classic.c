@@ -2,6 +2,7 @@
  * see runs.c. */
 #include "base/assert.h"
 #include "proto/reply.h"
+#include "server/command/lifetime.h"
 #include "server/core/worker.h"
 #include "server/exec/exec.h"
 #include "server/exec/impl.h"
@@ -107,7 +108,7 @@ exec_key(struct conn *c, enum opcode op, const struct store_key *key, int32_t ex
 		hit = op == OP_GET ? get(c, key) : get_with_cas(c, key);
 		count_get(w, key, hit);
 	} else {
-		hit = get_and_touch(c, key, op == OP_GATS, exec_exptime(w, exptime));
+		hit = get_and_touch(c, key, op == OP_GATS, lifetime_exptime(w, key, exptime));
 		count_touch(w, key, hit);
 	}
 	note_get(c, key, hit);
@@ -129,11 +130,11 @@ exec_get(struct conn *c, const struct command *cmd, const struct store_key *key)
 /* ---------------------------------------------------------------- storing */
 
 static struct store_head
-classic_item(const struct worker *w, const struct command *cmd)
+classic_item(const struct worker *w, const struct command *cmd, const struct store_key *key)
 {
 	return (struct store_head){
 	    .flags = cmd->client_flags,
-	    .exptime = exec_exptime(w, cmd->exptime),
+	    .exptime = lifetime_exptime(w, key, cmd->exptime),
 	    .size = cmd->size,
 	};
 }
@@ -216,7 +217,7 @@ exec_touch(struct conn *c, const struct command *cmd, const struct store_key *ke
 	found = store_entry_has_string(&entry);
 	if (found) {
 		store_entry_count(&entry);
-		store_entry_touch(&entry, exec_exptime(w, cmd->exptime));
+		store_entry_touch(&entry, lifetime_exptime(w, key, cmd->exptime));
 	}
 	store_leave(&entry);
 	count_touch(w, key, found);

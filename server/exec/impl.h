@@ -91,7 +91,8 @@ enum delta_result delta_apply(struct conn *c, const struct store_key *key, struc
 /* How the storage commands of a surface differ from those of the others. */
 struct storage {
 	/* The item that CMD asks for. */
-	struct store_head (*item)(const struct worker *w, const struct command *cmd);
+	struct store_head (*item)(
+	    const struct worker *w, const struct command *cmd, const struct store_key *key);
 
 	/* Puts PENDING, which may be an offer, under KEY, and answers with what came out, unless it is
 	 * STORE_NO_MEMORY. */

@@ -8,6 +8,7 @@
 
 #include "base/assert.h"
 #include "proto/reply.h"
+#include "server/command/lifetime.h"
 #include "server/command/routes.h"
 #include "server/core/logins.h"
 #include "server/core/worker.h"
@@ -70,8 +71,8 @@ struct expiry {
 
 /* Works the flags of CMD through for an item that expires at EXPTIME, or that CMD has CREATED. */
 static void
-work_expiry(const struct worker *w, const struct command *cmd, bool created, uint32_t exptime,
-    struct expiry *result)
+work_expiry(const struct worker *w, const struct command *cmd, const struct store_key *key,
+    bool created, uint32_t exptime, struct expiry *result)
 {
 	struct slice rest = cmd->meta.tokens, flag;
 
@@ -80,9 +81,9 @@ work_expiry(const struct worker *w, const struct command *cmd, bool created, uin
 		uint32_t *after = &result->after;
 
 		if (flag.ptr[0] == 'T')
-			*after = exec_exptime(w, cmd->meta.ttl);
+			*after = lifetime_exptime(w, key, cmd->meta.ttl);
 		else if (flag.ptr[0] == 'N' && created)
-			*after = exec_exptime(w, cmd->meta.vivify_ttl);
+			*after = lifetime_exptime(w, key, cmd->meta.vivify_ttl);
 		else if (flag.ptr[0] == 'R' && !created && *after != 0)
 			result->recache |= *after < exec_exptime(w, cmd->meta.recache_ttl);
 		else if (flag.ptr[0] == 't')
@@ -221,7 +222,7 @@ mg_make_empty(struct worker *w, const struct command *cmd, const struct store_ke
 
 	if (!has(cmd, 'N'))
 		return;
-	work_expiry(w, cmd, true, 0, &expiry);
+	work_expiry(w, cmd, key, true, 0, &expiry);
 	head.exptime = expiry.after;
 	(void)storage_make(w, pending, key, &head, "");
 }
@@ -259,7 +260,7 @@ mg_change(struct conn *c, const struct command *cmd, struct store_entry *entry, 
 	struct worker *w = c->worker;
 	struct expiry expiry;
 
-	work_expiry(w, cmd, created, created ? 0 : entry->view.exptime, &expiry);
+	work_expiry(w, cmd, entry->key, created, created ? 0 : entry->view.exptime, &expiry);
 	meta_facts_of(w, &entry->view, facts);
 	facts->ttl = time_left(w, expiry.shown);
 	if (seen != NULL) {
@@ -459,11 +460,11 @@ size_now(struct worker *w, const struct store_key *key)
 }
 
 static struct store_head
-meta_item(const struct worker *w, const struct command *cmd)
+meta_item(const struct worker *w, const struct command *cmd, const struct store_key *key)
 {
 	return (struct store_head){
 	    .flags = cmd->client_flags,
-	    .exptime = exec_exptime(w, cmd->exptime),
+	    .exptime = lifetime_exptime(w, key, cmd->exptime),
 	    .size = cmd->size,
 	    .versioned = has(cmd, 'E'),
 	    .tagged = has(cmd, 'b'),
@@ -518,7 +519,7 @@ md_change(struct worker *w, const struct command *cmd, struct store_entry *entry
 		uint64_t version = wanted_version(cmd);
 
 		if (has(cmd, 'T'))
-			store_entry_touch(entry, exec_exptime(w, cmd->meta.ttl));
+			store_entry_touch(entry, lifetime_exptime(w, entry->key, cmd->meta.ttl));
 		store_entry_mark(
 		    entry, STORE_STALE, STORE_WON, version != 0 ? version : STORE_VERSION_NEXT);
 	} else if (!has(cmd, 'x')) {
@@ -563,7 +564,7 @@ exec_meta_delete(struct conn *c, const struct command *cmd, const struct store_k
 	note_lookup(c, key);
 	note_item(c, key, &item);
 	if (has(cmd, 'x')) {
-		head.exptime = has(cmd, 'T') ? exec_exptime(w, cmd->meta.ttl) : 0;
+		head.exptime = lifetime_exptime(w, key, has(cmd, 'T') ? cmd->meta.ttl : 0);
 		if (!storage_make(w, &emptied, key, &head, ""))
 			result = STORE_NO_MEMORY;
 	}
@@ -585,7 +586,8 @@ exec_meta_delete(struct conn *c, const struct command *cmd, const struct store_k
 /* ---------------------------------------------------------------- ma */
 
 static void
-ma_answer(struct conn *c, const struct command *cmd, const struct delta *delta)
+ma_answer(struct conn *c, const struct command *cmd, const struct store_key *key,
+    const struct delta *delta)
 {
 	struct worker *w = c->worker;
 	struct meta_facts facts = {.cas = delta->cas};
@@ -594,7 +596,7 @@ ma_answer(struct conn *c, const struct command *cmd, const struct delta *delta)
 
 	if (cmd->noreply)
 		return;
-	work_expiry(w, cmd, delta->created, delta->old_exptime, &expiry);
+	work_expiry(w, cmd, key, delta->created, delta->old_exptime, &expiry);
 	facts.ttl = time_left(w, expiry.shown);
 	p = outq_reserve(&c->out, &c->worker->source, REPLY_META_MAX + REPLY_NUMBER_MAX);
 	if (p != NULL)
@@ -613,7 +615,7 @@ exec_meta_arithmetic(struct conn *c, const struct command *cmd, const struct sto
 	    .compare_to = has(cmd, 'C') ? cmd->meta.compare_cas : 0,
 	    .version = wanted_version(cmd),
 	    .touch = has(cmd, 'T'),
-	    .exptime = has(cmd, 'T') ? exec_exptime(w, cmd->meta.ttl) : 0,
+	    .exptime = has(cmd, 'T') ? lifetime_exptime(w, key, cmd->meta.ttl) : 0,
 	    .create = has(cmd, 'N'),
 	    .initial = cmd->meta.initial,
 	    .tagged = has(cmd, 'b'),
@@ -621,11 +623,11 @@ exec_meta_arithmetic(struct conn *c, const struct command *cmd, const struct sto
 	enum delta_result result;
 
 	counter_add(c->worker, cmd_meta, 1);
-	work_expiry(w, cmd, true, 0, &expiry);
+	work_expiry(w, cmd, key, true, 0, &expiry);
 	delta.create_exptime = expiry.after;
 	result = delta_apply(c, key, &delta);
 	if (result == DELTA_OK)
-		ma_answer(c, cmd, &delta);
+		ma_answer(c, cmd, key, &delta);
 	else if (result == DELTA_NOT_FOUND)
 		reply_code(c, cmd, META_NF, NULL);
 	else if (result == DELTA_EXISTS)

@@ -10,11 +10,13 @@ has(const struct command *cmd, char flag)
 	return (cmd->meta.flags & META_FLAG(flag)) != 0;
 }
 
+/* The item keeps the expiry that it had, whatever its pool's TTL and jitter are. */
 static struct store_head
-restore_item(const struct worker *w, const struct command *cmd)
+restore_item(const struct worker *w, const struct command *cmd, const struct store_key *key)
 {
-	struct store_head head = meta_storage.item(w, cmd);
+	struct store_head head = meta_storage.item(w, cmd, key);
 
+	head.exptime = exec_exptime(w, cmd->exptime);
 	if (has(cmd, 'p')) {
 		const int64_t at = (int64_t)cmd->meta.initial - clock_epoch_ms(w->server->clock);
 
@@ -51,7 +53,7 @@ static void
 restore_piece(struct conn *c, const struct command *cmd, const struct store_key *key)
 {
 	const struct object_ops *objects = c->worker->server->objects;
-	const struct store_head head = restore_item(c->worker, cmd);
+	const struct store_head head = restore_item(c->worker, cmd, key);
 
 	if (objects == NULL || c->inner || has(cmd, 'd'))
 		exec_reply(c, REPLY_BAD_FORMAT);

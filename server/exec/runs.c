@@ -6,6 +6,7 @@
 #include "proto/meta.h"
 #include "proto/plain_read.h"
 #include "proto/reply.h"
+#include "server/command/lifetime.h"
 #include "server/core/worker.h"
 #include "server/exec/exec.h"
 #include "server/exec/impl.h"
@@ -243,7 +244,7 @@ exec_sets(struct conn *c, const struct plain_set *sets, const struct store_key *
 	for (; i < n; i++) {
 		struct store_head head = {
 		    .flags = sets[i].client_flags,
-		    .exptime = exec_exptime(w, sets[i].exptime),
+		    .exptime = lifetime_exptime(w, &keys[i], sets[i].exptime),
 		    .size = sets[i].value.len,
 		};
 

@@ -4,6 +4,7 @@
  */
 #include "base/assert.h"
 #include "proto/reply.h"
+#include "server/command/lifetime.h"
 #include "server/core/worker.h"
 #include "server/exec/exec.h"
 #include "server/exec/impl.h"
@@ -67,7 +68,7 @@ put(struct conn *c, const struct command *cmd, const struct store_key *key,
 void
 storage_store(struct conn *c, const struct command *cmd, const struct store_key *key, bool offer)
 {
-	struct store_head head = storage_of(cmd)->item(c->worker, cmd);
+	struct store_head head = storage_of(cmd)->item(c->worker, cmd, key);
 	struct store *st = c->worker->store;
 	struct store_pending pending;
 	enum store_result result;
@@ -99,7 +100,7 @@ exec_set(struct conn *c, const struct command *cmd, const struct store_key *key)
 	struct worker *w = c->worker;
 	struct store_head head = {
 	    .flags = cmd->client_flags,
-	    .exptime = exec_exptime(w, cmd->exptime),
+	    .exptime = lifetime_exptime(w, key, cmd->exptime),
 	    .size = cmd->size,
 	};
 	enum store_result result;
@@ -121,7 +122,7 @@ bool
 storage_begin(struct conn *c, const struct command *cmd, const struct store_key *key,
     struct store_pending *pending)
 {
-	struct store_head head = storage_of(cmd)->item(c->worker, cmd);
+	struct store_head head = storage_of(cmd)->item(c->worker, cmd, key);
 	enum store_result result;
 
 	ASSERT(worker_is_own(c->worker) && cmd->size > c->worker->server->limits.inline_value_max);

@@ -35,7 +35,8 @@ old_text(const struct counter *counter)
 static enum store_result
 replace(struct counter *counter)
 {
-	const struct store_head head = item_head_like(&counter->old.view, counter->text.len);
+	const struct store_head head =
+	    item_head_like(&counter->target, &counter->old, counter->text.len);
 	struct store_pending pending;
 	const enum store_result result =
 	    item_make(&counter->target, &head, counter->text.ptr, &pending);

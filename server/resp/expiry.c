@@ -2,6 +2,7 @@
 #include "server/resp/expiry.h"
 
 #include "server/command/command.h"
+#include "server/command/lifetime.h"
 #include "server/core/clock.h"
 #include "server/core/conn.h"
 #include "server/core/worker.h"
@@ -36,6 +37,18 @@ uint64_t
 deadline_left(const struct worker *w, uint64_t deadline)
 {
 	return deadline > w->now_ms ? deadline - w->now_ms : 0;
+}
+
+uint64_t
+deadline_in_pool(const struct target *t, enum expiry_form form, uint64_t deadline)
+{
+	const struct worker *w = t->conn->worker;
+
+	if (form == EXPIRY_NONE || form == EXPIRY_KEEPTTL)
+		return lifetime_deadline(w, &t->key, 0);
+	if ((form == EXPIRY_EX || form == EXPIRY_PX) && deadline > w->now_ms)
+		return lifetime_deadline(w, &t->key, deadline - w->now_ms);
+	return deadline;
 }
 
 /* False if the Unix time in milliseconds does not fit into 64 bits. */
@@ -122,6 +135,7 @@ expiry_option_deadline(
 enum { IF_NONE = 1u, IF_ANY = 2u, IF_LATER = 4u, IF_EARLIER = 8u }; /* NX, XX, GT and LT */
 
 struct change {
+	enum expiry_form form;
 	uint64_t deadline;
 	unsigned conditions;
 	struct snapshot *value; /* receives the item, unless it is NULL */
@@ -188,6 +202,7 @@ change_once(const struct target *t, struct change *change)
 static void
 change_expiry(const struct target *t, struct change *change)
 {
+	change->deadline = deadline_in_pool(t, change->form, change->deadline);
 	notify_begin(change->deadline == DEADLINE_NEVER ? NOTIFY_PERSIST : NOTIFY_EXPIRE);
 	for (; change_once(t, change) != STORE_OK; change->tries++)
 		if (change->value != NULL)
@@ -246,7 +261,7 @@ parse_conditions(const struct resp_call *call, unsigned *conditions)
 static void
 expire(const struct resp_call *call, enum expiry_form form)
 {
-	struct change change = {0};
+	struct change change = {.form = form};
 	int64_t time;
 
 	if (!parse_conditions(call, &change.conditions) || !resp_integer_arg(call, 2, &time))
@@ -284,7 +299,9 @@ resp_exec_pexpireat(const struct resp_call *call)
 void
 resp_exec_persist(const struct resp_call *call)
 {
-	reply_change(call, &(struct change){.deadline = DEADLINE_NEVER, .conditions = IF_ANY});
+	reply_change(call,
+	    &(struct change){
+		.form = EXPIRY_PERSIST, .deadline = DEADLINE_NEVER, .conditions = IF_ANY});
 }
 
 /* Redis checks the time only if the key exists. */
@@ -292,7 +309,7 @@ static void
 get_and_expire(const struct resp_call *call, const struct expiry_option *option)
 {
 	struct snapshot value;
-	struct change change = {.value = &value};
+	struct change change = {.form = option->form, .value = &value};
 	struct target t;
 
 	target_of(&t, call, 0);

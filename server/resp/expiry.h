@@ -8,6 +8,8 @@
 #include "base/slice.h"
 #include "server/resp/call.h"
 
+struct target;
+
 /* A deadline is a time in milliseconds on the store's clock, or one of these. */
 #define DEADLINE_NEVER UINT64_C(0)
 #define DEADLINE_PAST  UINT64_C(1)
@@ -40,6 +42,9 @@ bool expiry_option_deadline(
 /* The deadline at a Unix time in milliseconds, and the one that is MS from now. */
 uint64_t deadline_at(const struct worker *w, int64_t unix_ms);
 uint64_t deadline_in(const struct worker *w, uint64_t ms);
+
+/* Applies the default TTL and the jitter of T's pool to DEADLINE, which a client gave in FORM. */
+uint64_t deadline_in_pool(const struct target *t, enum expiry_form form, uint64_t deadline);
 
 /* The milliseconds until DEADLINE, or 0 if it has passed. */
 uint64_t deadline_left(const struct worker *w, uint64_t deadline);

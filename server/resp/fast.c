@@ -9,6 +9,7 @@
 #include "proto/resp/write.h"
 #include "server/command/gate.h"
 #include "server/command/keys.h"
+#include "server/command/lifetime.h"
 #include "server/core/compat.h"
 #include "server/exec/read_loop.h"
 #include "server/exec/step.h"
@@ -335,16 +336,19 @@ sets_here(
 {
 	struct worker *w = c->worker;
 	const uint64_t begun = latency_ticks();
+	const bool has_pools = quota_rules(w->store) != NULL;
 	char *p = outq_reserve(&c->out, &w->source, n * RESP_OK.len);
 	unsigned i = 0;
 
 	if (unlikely(p == NULL))
 		return n;
+	if (unlikely(has_pools))
+		(void)worker_clock_ms(w);
 	for (; i < n; i++) {
 		struct store_head head = {.size = sets[i].value.len};
 
-		if (sets[i].ttl_ms != 0)
-			store_head_expire(&head, w->now_ms + sets[i].ttl_ms);
+		if ((sets[i].ttl_ms | has_pools) != 0)
+			store_head_expire(&head, lifetime_deadline(w, &keys[i], sets[i].ttl_ms));
 		if (head.size >= STORE_PREPARED_VALUE_MIN && i + 1 < n)
 			store_prepare_value(&keys[i + 1], sets[i + 1].value.len);
 		if (unlikely(store_set(w->store, &keys[i], &head, sets[i].value.ptr) != STORE_OK))

@@ -128,11 +128,13 @@ apply_all(const struct resp_call *call, struct resp_item *items)
 	return result;
 }
 
+/* A tree lies in its pool's memory, so another pool gets a copy. */
 static bool
 moves_tree(const struct resp_call *call, const struct resp_item *items)
 {
 	return call->cmd->op != OP_RESP_COPY && stored_key_count(call) == 2 &&
-	    items[1].change == ITEM_PUT && items[1].piece.is_tree;
+	    items[1].change == ITEM_PUT && items[1].piece.is_tree &&
+	    resp_item_stays_in_pool(call->conn, &items[1]);
 }
 
 /* Executes CALL for the next piece of ITEMS. False if another piece follows, and there is no reply yet.
@@ -167,7 +169,7 @@ run_piece(const struct resp_call *call, struct resp_item *items)
 	return is_done;
 }
 
-/* A COPY of several pieces, as a step of a transaction. The step's bytes stay until it has ended. */
+/* A copy of several pieces, as a step of a transaction. The step's bytes stay until it has ended. */
 struct long_copy {
 	struct conn_report report; /* the first member */
 	struct slice bytes;

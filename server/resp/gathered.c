@@ -4,6 +4,7 @@
 #include <stdlib.h>
 
 #include "base/assert.h"
+#include "server/command/lifetime.h"
 #include "server/core/conn.h"
 #include "server/push/notify.h"
 #include "server/resp/expiry.h"
@@ -97,6 +98,28 @@ resp_item_follow_flush(const struct target *t, const struct resp_item *item)
 	notify_end();
 }
 
+bool
+resp_item_stays_in_pool(struct conn *c, const struct resp_item *item)
+{
+	struct target source, t;
+
+	target_init(&source, c, item->source_db, item->source);
+	target_init(&t, c, item->db, item->name);
+	return quota_slot(t.store, &source.key) == quota_slot(t.store, &t.key);
+}
+
+uint64_t
+resp_item_deadline(const struct target *t, const struct resp_item *item)
+{
+	const uint64_t fresh = lifetime_deadline(t->conn->worker, &t->key, 0);
+
+	if (item->ttl_ms != 0)
+		return deadline_in(t->conn->worker, item->ttl_ms);
+	if (fresh != DEADLINE_NEVER && item->seqno != 0 && resp_item_stays_in_pool(t->conn, item))
+		return DEADLINE_NEVER;
+	return fresh;
+}
+
 enum store_result
 resp_item_apply(struct conn *c, const struct resp_item *item)
 {
@@ -107,8 +130,7 @@ resp_item_apply(struct conn *c, const struct resp_item *item)
 	target_init(&t, c, item->db, item->name);
 	if (item->change == ITEM_PUT && item->piece.type != STORE_STRING)
 		return transfer_store(&t, item) == STRUCTURE_OK ? STORE_OK : STORE_NO_MEMORY;
-	if (item->ttl_ms != 0)
-		store_head_expire(&head, deadline_in(c->worker, item->ttl_ms));
+	store_head_expire(&head, resp_item_deadline(&t, item));
 	notify_begin((enum notify_change)item->event);
 	if (item->change == ITEM_PUT)
 		result = item_set(&t, &head, item->value.ptr, STORE_SET);

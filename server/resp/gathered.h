@@ -73,7 +73,14 @@ bool resp_item_read(struct conn *c, struct resp_item *item, bool with_value, cha
  * value too. */
 enum store_result resp_item_apply(struct conn *c, const struct resp_item *item);
 
-/* The last part of that: ITEM has just been stored under T. */
+/* Whether ITEM is in the same pool as its source. */
+bool resp_item_stays_in_pool(struct conn *c, const struct resp_item *item);
+
+/* The deadline for ITEM under T. A copied or renamed value keeps its expiry. Without one it gets
+ * the default TTL of T's pool, unless it was in that pool already. */
+uint64_t resp_item_deadline(const struct target *t, const struct resp_item *item);
+
+/* The last part of resp_item_apply: ITEM has just been stored under T. */
 void resp_item_follow_flush(const struct target *t, const struct resp_item *item);
 
 #endif

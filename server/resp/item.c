@@ -7,6 +7,7 @@
 #include "base/key_name.h"
 #include "cluster/key_encode.h"
 #include "server/command/command.h"
+#include "server/command/lifetime.h"
 #include "server/core/conn.h"
 #include "server/core/worker.h"
 #include "server/exec/count.h"
@@ -235,8 +236,21 @@ snapshot_reply(struct snapshot *s, const struct target *t)
 /* ---------------------------------------------------------------- writing */
 
 struct store_head
-item_head_like(const struct store_view *view, size_t size)
+item_head_new(const struct target *t, size_t size)
 {
+	struct store_head head = {.size = size};
+
+	store_head_expire(&head, lifetime_deadline(t->conn->worker, &t->key, 0));
+	return head;
+}
+
+struct store_head
+item_head_like(const struct target *t, const struct snapshot *old, size_t size)
+{
+	const struct store_view *view = &old->view;
+
+	if (!old->found)
+		return item_head_new(t, size);
 	return (struct store_head){
 	    .flags = view->flags,
 	    .exptime = view->exptime,

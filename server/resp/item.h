@@ -93,8 +93,11 @@ void snapshot_reply(struct snapshot *s, const struct target *t);
 
 /* ---------------------------------------------------------------- writing */
 
-/* The head of a new value of SIZE bytes that keeps the flags and the expiry of VIEW. */
-struct store_head item_head_like(const struct store_view *view, size_t size);
+/* The head of a new value of SIZE bytes that has the default TTL of T's pool, if there is one. */
+struct store_head item_head_new(const struct target *t, size_t size);
+
+/* The same, but if OLD was found, the head keeps its flags and its expiry. */
+struct store_head item_head_like(const struct target *t, const struct snapshot *old, size_t size);
 
 /* Allocates PENDING and fills it with head->size bytes of VALUE. */
 enum store_result item_make(const struct target *t, const struct store_head *head,

@@ -107,7 +107,7 @@ static enum store_result
 try_append(struct edit *edit)
 {
 	const struct target *t = &edit->target;
-	const struct store_head head = {.size = edit->bytes.len};
+	const struct store_head head = item_head_new(t, edit->bytes.len);
 	struct store_put put = {.mode = STORE_ADD};
 	struct slice tail = t->tail;
 	enum store_result result;
@@ -161,7 +161,7 @@ splice(struct edit *edit, const struct snapshot *old)
 	const struct target *t = &edit->target;
 	const size_t size = old->view.size, end = edit->offset + edit->bytes.len;
 	const size_t before = edit->offset < size ? edit->offset : size;
-	const struct store_head head = item_head_like(&old->view, edit->size);
+	const struct store_head head = item_head_like(t, old, edit->size);
 	const enum store_result result =
 	    store_alloc_value(t->store, &edit->pending, &t->key, &head, t->tail);
 

@@ -26,14 +26,19 @@ is_allowed(const struct set *set, const struct store_entry *entry)
 	return set->mode == STORE_SET || entry->found == (set->mode == STORE_REPLACE);
 }
 
-/* For KEEPTTL: gives the head the expiry of VIEW, or none. False if it had another. */
+/* For KEEPTTL: gives the head the expiry of VIEW, or that of a new key. False if it had another. */
 static bool
-adopt_expiry(struct store_head *head, const struct store_view *view)
+adopt_expiry(struct set *set, const struct store_view *view)
 {
+	struct store_head *head = &set->head;
 	const struct store_head was = *head;
 
-	head->exptime = view != NULL ? view->exptime : 0;
-	head->ms = view != NULL ? view->ms : 0;
+	if (view != NULL) {
+		head->exptime = view->exptime;
+		head->ms = view->ms;
+	} else {
+		store_head_expire(head, set->deadline);
+	}
 	return head->exptime == was.exptime && head->ms == was.ms;
 }
 
@@ -44,7 +49,7 @@ exchange_locked(struct store_entry *entry, struct set *set, struct store_pending
     const struct target *t, struct snapshot *old)
 {
 	if (set->expiry.form == EXPIRY_KEEPTTL && is_allowed(set, entry) &&
-	    !adopt_expiry(&set->head, entry->found ? &entry->view : NULL))
+	    !adopt_expiry(set, entry->found ? &entry->view : NULL))
 		return STORE_EXISTS;
 	if (set->get)
 		snapshot_take(old, t, entry);
@@ -89,7 +94,7 @@ exchange(const struct target *t, struct set *set, struct snapshot *old)
 
 	note_lookup(t->conn, &t->key);
 	if (set->expiry.form == EXPIRY_KEEPTTL) {
-		(void)adopt_expiry(&set->head, item_peek(t, 0, &view) ? &view : NULL);
+		(void)adopt_expiry(set, item_peek(t, 0, &view) ? &view : NULL);
 		notify_begin(NOTIFY_SET_KEEPTTL);
 	}
 	do {
@@ -110,6 +115,7 @@ run_set(const struct resp_call *call, struct set *set)
 	if (!expiry_option_deadline(call, &set->expiry, &set->deadline))
 		return;
 	target_of(&t, call, 0);
+	set->deadline = deadline_in_pool(&t, set->expiry.form, set->deadline);
 	set->head.size = set->value.len;
 	store_head_expire(&set->head, set->deadline);
 	old.view.pin = NULL;
@@ -174,15 +180,17 @@ resp_exec_getset(const struct resp_call *call)
 	run_set(call, &(struct set){.value = call->argv[2], .get = true});
 }
 
-/* Stores the value behind key number I, without an expiry. */
+/* Stores the value behind key number I. */
 static enum store_result
 set_pair(const struct resp_call *call, uint32_t i, enum store_mode mode)
 {
 	const struct slice value = call->argv[resp_key_index(call, i) + 1];
+	struct store_head head;
 	struct target t;
 
 	target_of(&t, call, i);
-	return item_set(&t, &(struct store_head){.size = value.len}, value.ptr, mode);
+	head = item_head_new(&t, value.len);
+	return item_set(&t, &head, value.ptr, mode);
 }
 
 void

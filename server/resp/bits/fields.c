@@ -165,7 +165,7 @@ operate_on_copy(struct fields *f, const struct snapshot *old)
 {
 	const struct target *t = &f->target;
 	const size_t size = f->size > old->view.size ? f->size : old->view.size;
-	const struct store_head head = item_head_like(&old->view, size);
+	const struct store_head head = item_head_like(t, old, size);
 	enum store_result result = STORE_OK;
 	struct store_pending pending;
 	char *copy;

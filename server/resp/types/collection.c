@@ -1,6 +1,7 @@
 /* server/resp/types/collection.c: see collection.h. */
 #include "server/command/await.h"
 #include "server/command/command.h"
+#include "server/command/lifetime.h"
 #include "server/exec/count.h"
 #include "server/resp/types/attempt.h"
 #include "server/resp/types/prefetch.h"
@@ -68,12 +69,24 @@ cancel(struct collection *k, enum structure_result result)
 	return result;
 }
 
+static void
+give_default_ttl(struct collection *k)
+{
+	struct store_head head;
+
+	store_head_expire(&head, lifetime_deadline(k->conn->worker, k->s.key, 0));
+	k->s.stamp.exptime = head.exptime;
+	k->s.stamp.ms = head.ms;
+}
+
 /* A replica may still have a key that was evicted here, with the member that the client removes. */
 static ALWAYS_INLINE enum structure_result
 close_written(struct collection *k)
 {
 	enum structure_result result;
 
+	if (unlikely(!k->s.found))
+		give_default_ttl(k);
 	notify_begin(k->event);
 	notify_then = k->then;
 	result = structure_close(&k->s);

@@ -3,7 +3,6 @@
 
 #include "server/exec/count.h"
 #include "server/journal/group.h"
-#include "server/resp/expiry.h"
 #include "server/resp/item.h"
 #include "server/resp/types/collection.h"
 #include "server/resp/types/zset/zset.h"
@@ -43,8 +42,7 @@ link_draft(const struct target *t, struct structure *draft, const struct resp_it
 		(void)item_delete(t, NULL);
 		return STRUCTURE_OK;
 	}
-	if (item->ttl_ms != 0)
-		store_head_expire(&expiry, deadline_in(t->conn->worker, item->ttl_ms));
+	store_head_expire(&expiry, resp_item_deadline(t, item));
 	draft->stamp.exptime = expiry.exptime;
 	draft->stamp.ms = expiry.ms;
 	note_lookup(t->conn, &t->key);
