@@ -10,6 +10,7 @@ server_journal_libjournal_a_SOURCES = \
 	server/journal/load.c \
 	server/journal/lookahead.c server/journal/lookahead.h \
 	server/journal/observe.c \
+	server/journal/omit.c \
 	server/journal/open_groups.c server/journal/open_groups.h \
 	server/journal/plan.c \
 	server/journal/prefetch.c server/journal/prefetch.h \

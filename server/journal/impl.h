@@ -21,6 +21,7 @@
 #include "server/journal/key_list.h"
 #include "server/journal/unfinished.h"
 #include "slab/flush.h"
+#include "slab/quota.h"
 #include "slab/store.h"
 #include "slab/structure.h"
 
@@ -147,11 +148,20 @@ struct saver {
 	struct key_list postponed;
 	uint64_t first_position, bytes, items, items_expected;
 
+	uint64_t purge_serial, purge_cursor; /* see omit.c */
+
 	bool is_busy, is_snapshots_turn;
 
 	/* For journal_watch_lag. */
 	uint64_t lag_checked_at;
 	bool was_late, lag_logged;
+};
+
+/* See omit.c. Tables are named by quota_rules.serial; 0 = none. */
+struct omissions {
+	uint64_t since;     /* the oldest table by which an item is missing in the log */
+	uint64_t purged;    /* the table for which the log has been purged */
+	uint32_t purged_at; /* on the store's clock */
 };
 
 struct journal {
@@ -176,6 +186,7 @@ struct journal {
 	bool stopping;
 	enum journal_state state;
 	uint64_t tree_hash; /* of the key of TREE_CURSOR, with HASH_IN_USE; 0 = none */
+	struct omissions omissions;
 
 	struct journal_buffer buffer;
 
@@ -351,6 +362,31 @@ bool journal_move_takes(struct journal *j, const struct store_mutation *m);
 /* If M stores the target of a move, names the source in R, whose value then lies in ROOM. */
 void journal_move_describe(
     const struct store_mutation *m, struct logfile_record *r, struct buffer *room);
+
+/* ---------------------------------------------------------------- omit.c */
+
+enum omit_verdict {
+	OMIT_NOTHING,
+	OMIT_VALUE,  /* the log may have an older value, so a change is logged as a REMOVE */
+	OMIT_RECORD, /* the log has no item of the key's pool */
+};
+
+enum omit_verdict omit_judge_by(
+    struct journal *j, const struct quota_rules *rules, const struct store_key *key);
+
+/* What the log leaves out for KEY, whose stripe is locked. */
+static inline enum omit_verdict
+omit_judge(struct journal *j, const struct store_key *key)
+{
+	const struct quota_rules *rules = quota_rules(j->store);
+
+	return likely(rules == NULL) ? OMIT_NOTHING : omit_judge_by(j, rules, key);
+}
+
+/* For each step of the saver. Returns whether the step should call omit_purge, which it may do only
+ * between two items. */
+bool omit_follow_table(struct journal *j);
+void omit_purge(struct journal *j);
 
 /* ---------------------------------------------------------------- save_tree.c */
 

@@ -223,6 +223,20 @@ log_flush_mark(struct journal *j, const struct store_mutation *m, enum logfile_k
 	journal_append(j, &r);
 }
 
+/* Handles M if its pool has journal=no. The purge has not seen the items that had expired. */
+static __attribute__((noinline)) bool
+log_omitted(struct journal *j, const struct store_mutation *m)
+{
+	const enum omit_verdict verdict = m->key != NULL ? omit_judge(j, m->key) : OMIT_NOTHING;
+
+	if (m->event == STORE_EVENT_EXPIRE)
+		return verdict == OMIT_RECORD &&
+		    m->view->exptime > load_relaxed(&j->omissions.purged_at) + 1;
+	if (verdict == OMIT_VALUE)
+		log_key(j, m, LOGFILE_REMOVE);
+	return verdict != OMIT_NOTHING;
+}
+
 /* Evictions are logged because a later delete of the key finds nothing and calls no observer. */
 void
 journal_observe(void *context, const struct store_mutation *m)
@@ -234,6 +248,8 @@ journal_observe(void *context, const struct store_mutation *m)
 			key_list_add(j->drops, slice_of(m->key->data, m->key->len));
 		return;
 	}
+	if (unlikely(quota_rules(j->store) != NULL) && log_omitted(j, m))
+		return;
 	switch (m->event) {
 	case STORE_EVENT_SET:
 	case STORE_EVENT_MARK:

@@ -144,13 +144,15 @@ begin_item(struct journal *j, struct slice name, uint64_t seqno)
 	struct store_entry entry;
 	struct store_key key;
 	char room[STRUCTURE_PACKED_BYTES];
+	bool is_wanted;
 
 	memcpy(s->key, name.ptr, name.len);
 	key = store_key(j->store, s->key, name.len);
 	store_enter_from(j->store, &key, &entry, STORE_FROM_SELF);
-	if (entry.found && structure_view_is_tree(&entry.view)) {
+	is_wanted = entry.found && omit_judge(j, &key) == OMIT_NOTHING;
+	if (is_wanted && structure_view_is_tree(&entry.view)) {
 		save_tree_begin(j, &entry);
-	} else if (entry.found && (seqno == 0 || seqno == store_view_seqno(&entry.view))) {
+	} else if (is_wanted && (seqno == 0 || seqno == store_view_seqno(&entry.view))) {
 		s->piece = journal_record_of(j, &key, &entry.view, LOGFILE_BY_SNAPSHOT);
 		if (take_value(&s->piece, &key, &entry.view, room)) {
 			saver_append(j, &s->piece);
@@ -327,6 +329,8 @@ visit(void *context, const struct store_key *key, const struct store_view *view,
 
 	(void)slab_class;
 	j->saver.items++;
+	if (omit_judge(j, key) != OMIT_NOTHING)
+		return;
 	if (likely(take_value(&put, key, view, room) &&
 		buffer_put(&j->buffer, &put, j->buffer.size / 8 * 3)))
 		j->saver.bytes += logfile_record_size(&put);
@@ -424,11 +428,15 @@ bool
 saver_step(struct journal *j)
 {
 	struct saver *s = &j->saver;
+	const bool purges = omit_follow_table(j);
 	const struct orders o = read_orders(j);
 
-	s->is_busy = is_amid_item(s) || o.deferred != NULL || o.is_walking || o.wanted || o.broken;
+	s->is_busy =
+	    is_amid_item(s) || o.deferred != NULL || o.is_walking || o.wanted || o.broken || purges;
 	if (!o.may_append || buffer_used(&j->buffer) > j->buffer.size / 4)
 		return false;
+	if (purges && !is_amid_item(s))
+		omit_purge(j);
 	if (!is_amid_item(s) && o.may_begin && is_due(j, &o)) {
 		begin_snapshot(j, &o);
 		return true;
@@ -438,7 +446,7 @@ saver_step(struct journal *j)
 	    step_snapshot(j, &o))
 		return true;
 	if (!is_amid_item(s) && o.deferred == NULL)
-		return false;
+		return purges;
 	step_large(j, o.deferred);
 	return true;
 }

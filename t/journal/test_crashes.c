@@ -56,7 +56,7 @@ static struct run {
 	struct state interim[KEYS][INTERIM_MAX];
 	unsigned interim_counts[KEYS];
 
-	bool has_structures, has_groups;
+	bool has_structures, has_groups, has_pools;
 	bool has_one_past; /* the last load was safe at once */
 	bool may_lose;     /* something has happened that may cost items */
 	unsigned stepping; /* a bit for each step function that is on the stack */
@@ -71,7 +71,7 @@ static struct run {
 
 static struct {
 	uint64_t crashes, in_recovery, hits, snapshots, failures, skipped, dropped, open_groups,
-	    provisional;
+	    provisional, purges;
 } seen;
 
 static uint64_t
@@ -170,6 +170,9 @@ matches(const struct state *s, struct rig_item found)
 static bool
 may_miss(unsigned key, unsigned first)
 {
+	/* The keys that change_pools can leave out. A tree may be renamed to any key. */
+	if (run.has_pools && (key == 1 || key == 2 || key >= 10 || run.has_groups))
+		return true;
 	for (unsigned i = first + is_strict(); i < run.counts[key]; i++)
 		if (run.states[key][i].item.is_deferred)
 			return true;
@@ -452,10 +455,25 @@ flush(void)
 }
 
 static void
+change_pools(void)
+{
+	static const char *const tables[] = {"", "a,prefix=1", "a,prefix=1,journal=no",
+	    "a,prefix=2,journal=no", "a,prefix=1,journal=no;b,prefix=11;c,prefix=2,journal=no"};
+	char error[QUOTA_ERROR_SIZE];
+	struct quota_table table;
+
+	seen.purges += run.rig.journal->omissions.purged != 0;
+	ASSERT(quota_table_parse(&table, slice_of_string(tables[below(5)]), error));
+	ASSERT(quota_install(run.rig.store, &table));
+}
+
+static void
 act(void)
 {
 	const uint64_t kind = below(400);
 
+	if (run.has_pools && below(30) == 0)
+		change_pools();
 	if (kind < 150)
 		change_key();
 	else if (kind < 330)
@@ -681,6 +699,19 @@ Test(crashes, leave_no_part_of_a_group)
 		(void)play(first + i, 0);
 	cr_assert(run_count() < 1000 ||
 	    (seen.open_groups > 0 && seen.provisional > 0 && seen.snapshots > 0));
+}
+
+Test(crashes, leave_nothing_stale_when_pools_change)
+{
+	const uint64_t first = first_seed();
+
+	run.has_pools = true;
+	for (uint64_t i = 0; i < (run_count() + 7) / 8; i++) {
+		run.has_structures = (first + i) % 3 > 0;
+		run.has_groups = (first + i) % 3 > 1;
+		(void)play(first + i, 0);
+	}
+	cr_assert(run_count() < 1000 || (seen.purges > 0 && seen.hits > 0));
 }
 
 Test(crashes, at_every_call)
