@@ -17,6 +17,7 @@ server_http_libhttp_a_SOURCES = \
 	server/http/metrics.c \
 	server/http/old_peers.c server/http/old_peers.h \
 	server/http/origin.c server/http/origin.h \
+	server/http/pool_header.c \
 	server/http/prefixes.c \
 	server/http/reply.c server/http/reply.h \
 	server/http/session.c server/http/session.h \

@@ -68,6 +68,12 @@ find(const char *path, const char **rest)
 	return NULL;
 }
 
+static bool
+takes_key(const struct path *path)
+{
+	return path->access == ACCESS_ITEM || path->access == ACCESS_PREFIX;
+}
+
 /* Whether METHOD is one of the list ALLOW. */
 static bool
 is_allowed(const char *allow, enum evhttp_cmd_type method)
@@ -114,6 +120,7 @@ answer_request(struct http_site *site, struct evhttp_request *request)
 	}
 	if (site->probes_only && path->answer != tell_health)
 		tell_readiness(site, request, rest);
-	else if (access_allows(site, request, path->access, rest))
+	else if ((!takes_key(path) || pool_header_apply(site, request, &rest)) &&
+	    access_allows(site, request, path->access, rest))
 		path->answer(site, request, rest);
 }

@@ -90,6 +90,13 @@ void metrics_fini(struct http_site *site);
 /* Answers with what Prometheus reads. Figures are at most 100 ms old. */
 void metrics_answer(struct http_site *site, struct evhttp_request *request, const char *rest);
 
+/* ---------------------------------------------------------------- pool_header.c */
+
+/* Puts the prefix of the pool that X-Pool names in front of *REST, the end of REQUEST's path. False
+ * after an error reply. */
+bool pool_header_apply(
+    const struct http_site *site, struct evhttp_request *request, const char **rest);
+
 /* ---------------------------------------------------------------- items.c */
 
 /* Reads, stores or deletes the item of KEY, which is written as in a URI. */
