@@ -19,6 +19,7 @@
 #include "server/replicate/position_table.h"
 #include "server/replicate/replicate.h"
 #include "server/settings/settings.h"
+#include "slab/quota.h"
 
 #define NOTE_FORMAT 1u
 #define NOTE_HEAD   16u
@@ -74,6 +75,7 @@ struct logged {
 	struct map_set outdated; /* primaries whose replicas it drops */
 	struct map_set sources;  /* replicas that refill its own ranges */
 	struct replicate_ranges dropped;
+	struct map_set survivors; /* replicas that refill only the pools with journal=no */
 
 	uint64_t refilled_at; /* when a source last had a link, as monotonic_ms */
 
@@ -397,6 +399,37 @@ choose_sources(struct logged *l, const struct positions *known)
 	return count;
 }
 
+/* The log says nothing about a pool with journal=no, so the node is refilled as if it had started
+ * empty. Only a replica that has stayed up has such items. Returns whether there is one. */
+static bool
+choose_survivors(struct logged *l)
+{
+	struct quota_table table;
+	bool any = false;
+
+	(void)quota_installed(l->cl->server->store, &table);
+	if (quota_table_journals_all(&table) || topology_options(l->topology)->replicas == 0)
+		return false;
+	for (unsigned i = 0; i < topology_count(l->topology); i++) {
+		const struct topology_node *node = topology_node(l->topology, i);
+
+		if (i != l->self && node->eligible && !node->witness &&
+		    has_stayed_up(l, node->id)) {
+			map_set_add(&l->survivors, i);
+			any = true;
+		}
+	}
+	return any;
+}
+
+static enum replicate_source
+source_of(const struct logged *l, unsigned i)
+{
+	if (map_set_has(&l->sources, i))
+		return REPLICATE_ALL_ITEMS;
+	return map_set_has(&l->survivors, i) ? REPLICATE_UNJOURNALED_ITEMS : REPLICATE_NO_ITEMS;
+}
+
 static bool
 may_stand_in(const struct logged *l, uint64_t primary, const struct positions *known)
 {
@@ -448,10 +481,11 @@ set_sources(const struct logged *l, bool source)
 	for (unsigned i = 0; i < topology_count(l->topology); i++) {
 		const struct slice name = topology_node_name(l->topology, i);
 
-		if (!map_set_has(&l->sources, i))
+		if (source_of(l, i) == REPLICATE_NO_ITEMS)
 			continue;
-		replicate_set_source(l->cl->replicate, topology_node(l->topology, i)->id, source);
-		if (source)
+		replicate_set_source(l->cl->replicate, topology_node(l->topology, i)->id,
+		    source ? source_of(l, i) : REPLICATE_NO_ITEMS);
+		if (source && map_set_has(&l->sources, i))
 			log_notice("replica %.*s has writes that this node's journal lacks; "
 				   "reloading the keys that they share from the replica",
 			    (int)name.len, name.ptr);
@@ -506,6 +540,7 @@ judge(struct logged *l, const struct census *c)
 	if (!votes && sources > 0 && c->running_primaries == c->primaries &&
 	    (sources == c->primaries || !is_exact(l)))
 		return "the replicas have stayed up and may have later writes than the journal";
+	sources += choose_survivors(l);
 	if (!judge_replicas(l, informed ? known : NULL) && sources == 0) {
 		end(l);
 		return NULL;
@@ -529,7 +564,8 @@ is_refilled(struct logged *l)
 		unsigned index;
 		enum replicate_lack lack;
 
-		if (!map_set_has(&l->sources, i) || !topology_find_id(l->cl->topology, id, &index))
+		if (source_of(l, i) == REPLICATE_NO_ITEMS ||
+		    !topology_find_id(l->cl->topology, id, &index))
 			continue;
 		lack = replicate_lacks(l->cl->replicate, id, 1, true);
 		if (lack == REPLICATE_LACKS)

@@ -32,6 +32,7 @@ server_replicate_libreplicate_a_SOURCES = \
 	server/replicate/mutation.c server/replicate/mutation.h \
 	server/replicate/pace.c server/replicate/pace.h \
 	server/replicate/placement.c server/replicate/placement.h \
+	server/replicate/pool_set.c server/replicate/pool_set.h \
 	server/replicate/position_table.c server/replicate/position_table.h \
 	server/replicate/reclaim.c server/replicate/reclaim.h \
 	server/replicate/record.c server/replicate/record.h \

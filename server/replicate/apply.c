@@ -21,6 +21,7 @@
 #include "server/replicate/compare.h"
 #include "server/replicate/mutation.h"
 #include "server/replicate/placement.h"
+#include "server/replicate/pool_set.h"
 #include "server/replicate/session.h"
 #include "server/replicate/state.h"
 #include "server/replicate/wall_clock.h"
@@ -102,10 +103,23 @@ count_result(struct replica_session *session, enum store_result result)
 		bump_relaxed(&session->counts.refused, 1);
 }
 
+static void
+refuse_in_ack(const struct apply_context *ctx)
+{
+	struct replica_ack *ack = ctx->ack;
+	uint64_t pools;
+
+	if (ctx->anti_entropy)
+		return;
+	pools = pool_set_of(ctx->session->worker->replicate->store, ctx->record->key);
+	ack->pools = ack->refuses ? pool_set_union(ack->pools, pools) : pools;
+	ack->refuses = true;
+}
+
 void
 apply_note_refused(const struct apply_context *ctx)
 {
-	ctx->ack->refuses |= !ctx->anti_entropy;
+	refuse_in_ack(ctx);
 	/* What the primary lacks is deleted. Replicas would otherwise pass the item back and forth. */
 	if (ctx->anti_entropy && ctx->self_is_primary)
 		(void)replica_session_send_gone(
@@ -270,8 +284,8 @@ apply_set_piece(struct apply_context *ctx)
 	}
 	/* Only the ACK for the last piece covers the write. */
 	if (!as->active) {
-		ctx->ack->refuses |=
-		    as->refused && !ctx->anti_entropy && as->record.seqno == record->seqno;
+		if (as->refused && as->record.seqno == record->seqno)
+			refuse_in_ack(ctx);
 		return;
 	}
 	if (store_pending_write(st, &as->pending, record->value.ptr, record->value.len) !=
@@ -413,7 +427,7 @@ apply_evict(const struct apply_context *ctx)
 	struct replicate_worker *w = ctx->session->worker;
 	const struct record *record = ctx->record;
 	const bool from_replica = !ctx->ahead || (record->flags & EVICTED_BY_REPLICA);
-	const bool keeps = from_replica && headroom_of(w) != HEADROOM_NONE &&
+	const bool keeps = from_replica && headroom_of(w, &ctx->key) != HEADROOM_NONE &&
 	    placement_is_primary(w, record->key, w->placement.self);
 	enum store_result result;
 
@@ -424,7 +438,7 @@ apply_evict(const struct apply_context *ctx)
 	    keeps ? record->seqno - 1 : record->seqno, STORE_EVENT_EVICT, STORE_FROM_PEER);
 	count_result(ctx->session, result);
 	if (keeps && result == STORE_EXISTS)
-		headroom_note_kept(ctx->session);
+		headroom_note_kept(ctx->session, &ctx->key);
 }
 
 static void

@@ -162,12 +162,14 @@ compare_memory(const struct replica_session *session, const struct store_key *ke
  * round with the primary, so a node that evicts what it fetches would resync for ever. And each
  * background round would fetch all that a small node has evicted, only to evict as much again. */
 static bool
-stays_evicted(struct replica_session *session, const struct source_side *theirs)
+stays_evicted(
+    struct replica_session *session, const struct store_key *key, const struct source_side *theirs)
 {
 	if (!headroom_may_have_evicted(session->worker->replicate, theirs->version))
 		return false;
 	return !theirs->primary ||
-	    (anti_entropy_runs(session, true) && headroom_of(session->worker) == HEADROOM_NONE);
+	    (anti_entropy_runs(session, true) &&
+		headroom_of(session->worker, key) == HEADROOM_NONE);
 }
 
 /* A GONE frame must not overtake the rest of the group that has deleted KEY. */
@@ -216,7 +218,7 @@ compare_versions(struct replica_session *session, const struct store_key *key, u
 		(void)apply_drop(w->replicate, key, seqno, 0);
 		return VERDICT_WANT;
 	case SOURCE_FETCH:
-		if (seqno == 0 && !ours.primary && stays_evicted(session, &theirs))
+		if (seqno == 0 && !ours.primary && stays_evicted(session, key, &theirs))
 			return VERDICT_NOTHING;
 		return seqno == 0 && is_left_to_other(session, listed->key) ? VERDICT_LEAVE
 									    : VERDICT_WANT;

@@ -23,22 +23,43 @@ measure(struct store *st)
 	return HEADROOM_NONE;
 }
 
-enum headroom
-headroom_of(struct replicate_worker *w)
+/* A pool can be full on an empty node, and can grow to its minimum on a full one. A pool that does
+ * not evict does not follow a replica either, which may still have an older table. */
+static enum headroom
+measure_pool(struct store *st, unsigned slot)
 {
-	if (w->headroom == HEADROOM_UNKNOWN)
-		w->headroom = measure(w->replicate->store);
-	return w->headroom;
+	const enum headroom of_node = measure(st);
+	struct quota_stats s;
+
+	if (quota_rules(st) == NULL || !quota_stats(st, slot, &s))
+		return of_node;
+	if (s.eviction == STORE_EVICT_NONE)
+		return HEADROOM_SOME;
+	if (s.memory >= s.max_bytes / 8 * 7)
+		return HEADROOM_NONE;
+	if (of_node == HEADROOM_NONE)
+		return s.memory < s.min_bytes / 8 * 7 ? HEADROOM_SOME : HEADROOM_NONE;
+	return s.memory < s.max_bytes / 2 ? of_node : HEADROOM_SOME;
+}
+
+enum headroom
+headroom_of(struct replicate_worker *w, const struct store_key *key)
+{
+	const unsigned slot = quota_slot(w->replicate->store, key);
+
+	if (w->headroom[slot] == HEADROOM_UNKNOWN)
+		w->headroom[slot] = (uint8_t)measure_pool(w->replicate->store, slot);
+	return (enum headroom)w->headroom[slot];
 }
 
 /* Equal nodes do not fill up at the same moment either, so a small difference gets no warning. */
 void
-headroom_note_kept(struct replica_session *session)
+headroom_note_kept(struct replica_session *session, const struct store_key *key)
 {
 	struct replicate_worker *w = session->worker;
 	uint64_t now, due;
 
-	if (w->small_peer != NULL || headroom_of(w) != HEADROOM_PLENTY)
+	if (w->small_peer != NULL || headroom_of(w, key) != HEADROOM_PLENTY)
 		return;
 	now = w->replicate->transport->clock();
 	due = load_relaxed(&session->peer->warning_due);

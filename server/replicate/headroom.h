@@ -15,14 +15,16 @@
 struct replica_session;
 struct replicate;
 struct replicate_worker;
+struct store_key;
 
-/* How much memory this node has free. Each tick resets a worker's value to HEADROOM_UNKNOWN. */
+/* How much memory this node has free for the pool of a key. Each tick resets a worker's values to
+ * HEADROOM_UNKNOWN. */
 enum headroom { HEADROOM_UNKNOWN, HEADROOM_NONE, HEADROOM_SOME, HEADROOM_PLENTY };
 
-enum headroom headroom_of(struct replicate_worker *w);
+enum headroom headroom_of(struct replicate_worker *w, const struct store_key *key);
 
 /* This node keeps an item that the peer has evicted. See replicate_take_small_peer. */
-void headroom_note_kept(struct replica_session *session);
+void headroom_note_kept(struct replica_session *session, const struct store_key *key);
 
 /* Whether an eviction can explain that this node has no copy with SEQNO. Any thread, any lock. */
 bool headroom_may_have_evicted(const struct replicate *r, uint64_t seqno);

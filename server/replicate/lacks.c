@@ -372,8 +372,11 @@ lacks_is_source(const struct replica_session *session, struct slice key)
 	struct replicate_worker *w = session->worker;
 	uint16_t holders[HOLDERS_MAX];
 	unsigned n, first = 1;
+	const enum replicate_source source = load_relaxed(&session->peer->source);
 
-	if (!load_relaxed(&session->peer->is_source))
+	if (source == REPLICATE_NO_ITEMS ||
+	    (source == REPLICATE_UNJOURNALED_ITEMS &&
+		quota_is_journaled(quota_rules(w->replicate->store), key)))
 		return false;
 	n = placement_holders(w, placement_point(w, key), holders);
 	while (first < n && !placement_is_eligible(w, holders[first]))
@@ -420,12 +423,12 @@ replicate_take_nothing_until(struct replicate *r, uint64_t version)
 }
 
 void
-replicate_set_source(struct replicate *r, uint64_t node_id, bool source)
+replicate_set_source(struct replicate *r, uint64_t node_id, enum replicate_source source)
 {
 	struct replicate_peer *peer = replicate_peer_get(r, node_id);
 
 	if (peer != NULL)
-		store_relaxed(&peer->is_source, source);
+		store_relaxed(&peer->source, source);
 }
 
 enum replicate_lack

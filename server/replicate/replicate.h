@@ -295,9 +295,10 @@ void replicate_refill(struct replicate *r, uint64_t epoch);
 /* As a primary, this node takes no missing item with a version up to VERSION from its replicas. */
 void replicate_take_nothing_until(struct replicate *r, uint64_t version);
 
-/* While SOURCE is set, this node takes every missing item of its own ranges from NODE_ID, if that is
- * their first eligible replica. It must accept no writes meanwhile. */
-void replicate_set_source(struct replicate *r, uint64_t node_id, bool source);
+/* This node takes these missing items of its own ranges from NODE_ID, if that is their first eligible
+ * replica. It must accept no writes meanwhile. */
+enum replicate_source { REPLICATE_NO_ITEMS, REPLICATE_UNJOURNALED_ITEMS, REPLICATE_ALL_ITEMS };
+void replicate_set_source(struct replicate *r, uint64_t node_id, enum replicate_source source);
 
 /* What a peer can know about the time before this process started. */
 enum replicate_past {

@@ -20,6 +20,7 @@
 #include "server/replicate/heat.h"
 #include "server/replicate/lacks.h"
 #include "server/replicate/placement.h"
+#include "server/replicate/pool_set.h"
 #include "server/replicate/wall_clock.h"
 
 /* Flags of ACK frames. Nodes of 0.2.0 neither send nor read them. */
@@ -237,7 +238,7 @@ receive_ack(struct replica_session *session, const struct frame *frame)
 {
 	struct stream *s = &session->stream;
 	struct slice rest = frame->body;
-	uint64_t changed, messages = 0, received = 0;
+	uint64_t changed, messages = 0, received = 0, pools = POOL_SET_ALL;
 
 	if (!session->outgoing || rest.len < sizeof(changed) || frame->id > s->framed)
 		return false;
@@ -245,7 +246,7 @@ receive_ack(struct replica_session *session, const struct frame *frame)
 	slice_advance(&rest, sizeof(changed));
 	if (rest.len > 0 &&
 	    (!slice_take_u64(&rest, &messages) || !slice_take_u64(&rest, &received) ||
-		rest.len > 0))
+		(rest.len > 0 && !slice_take_u64(&rest, &pools)) || rest.len > 0))
 		return false;
 	session->sender.received = received;
 	if (messages > session->sender.acked && frame->id <= s->acked)
@@ -262,19 +263,23 @@ receive_ack(struct replica_session *session, const struct frame *frame)
 	if (!is_entry_end(&session->worker->backlog, s->acked, frame->id))
 		return false;
 	if (unlikely(frame->flags & ACK_REFUSED))
-		stream_mark_refused(session, frame->id, frame->flags & ACK_IGNORED);
+		stream_mark_refused(session, frame->id, pools, frame->flags & ACK_IGNORED);
 	s->acked = frame->id == s->framed ? s->sent : frame->id;
 	session->worker->acked = true;
 	count_delay(session, changed);
 	return true;
 }
 
-/* ACK stays due if the link has no room. Older peers send no messages, and get no count. */
+/* ACK stays due if the link has no room. Older peers send no messages, and get no count. A cluster
+ * with such a peer has no pools. */
 static void
 write_ack(struct replica_session *session, struct replica_ack *ack)
 {
 	const struct replicate_transport *transport = session->worker->replicate->transport;
-	const uint64_t words[] = {ack->time, htole64(ack->messages), htole64(ack->received)};
+	const uint64_t words[] = {
+	    ack->time, htole64(ack->messages), htole64(ack->received), htole64(ack->pools)};
+	const bool has_pools = ack->refuses && !ack->ignores && ack->pools != POOL_SET_ALL;
+	const size_t count = has_pools ? 4 : ack->received != 0 ? 3 : 1;
 	char *body =
 	    edit_receiver_report(session) ? transport->frame(session->link, sizeof(words)) : NULL;
 
@@ -286,7 +291,7 @@ write_ack(struct replica_session *session, struct replica_ack *ack)
 	transport->frame_end(session->link, FRAME_ACK,
 	    (ack->refuses ? ACK_REFUSED : 0) | (ack->ignores ? ACK_IGNORED : 0) |
 		(session->ack_was_fit ? 0 : ACK_UNFIT),
-	    ack->position, body + (ack->received != 0 ? sizeof(words) : sizeof(ack->time)));
+	    ack->position, body + count * sizeof(words[0]));
 	ack->due = ack->refuses = ack->ignores = false;
 }
 

@@ -30,6 +30,7 @@
 #include "server/replicate/reclaim.h"
 #include "server/replicate/replicate.h"
 #include "server/replicate/stream.h"
+#include "slab/quota.h"
 
 struct anti_entropy;
 struct edit_follower;
@@ -134,7 +135,7 @@ struct replicate_peer {
 	/* Atomic; only with --data-dir. */
 	uint64_t stream_version; /* the highest stamp in the peer's stream */
 	bool logged;             /* see replicate_vouch_for_log */
-	bool is_source;          /* see replicate_set_source */
+	enum replicate_source source;
 
 	/* Atomic; worker 0 writes it: what ANTI_ENTROPY_WANTED was when the last round began. */
 	uint64_t anti_entropy_begun;
@@ -156,6 +157,7 @@ struct replicate_peer {
 struct replica_ack {
 	uint64_t position, time;
 	uint64_t messages, received; /* of the edit log: applied; applied or held */
+	uint64_t pools;              /* with REFUSES: those of the records; see pool_set.h */
 	bool due;
 	bool refuses; /* a record since the last ACK could not be stored */
 	bool ignores; /* the same for deletes and touches */
@@ -294,7 +296,7 @@ struct replicate_worker {
 	struct reclaim reclaim;
 	uint64_t worked; /* when this turn has last worked as PACE allows; 0 = it has not */
 
-	enum headroom headroom;
+	uint8_t headroom[QUOTA_SLOTS];           /* enum headroom */
 	const struct replicate_peer *small_peer; /* see replicate_take_small_peer */
 
 	uint32_t writer; /* the writer whose changes this thread makes */

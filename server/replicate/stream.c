@@ -18,6 +18,7 @@
 #include "server/replicate/edits/log.h"
 #include "server/replicate/lacks.h"
 #include "server/replicate/placement.h"
+#include "server/replicate/pool_set.h"
 #include "server/replicate/state.h"
 #include "server/replicate/wall_clock.h"
 #include "slab/structure.h"
@@ -461,14 +462,16 @@ stream_send(struct replica_session *session, struct stream *s, const struct back
 }
 
 void
-stream_mark_refused(struct replica_session *session, uint64_t position, bool all)
+stream_mark_refused(struct replica_session *session, uint64_t position, uint64_t pools, bool all)
 {
+	const struct store *st = session->worker->replicate->store;
 	const struct backlog *b = &session->worker->backlog;
 	uint64_t at = session->stream.acked < b->tail ? b->tail : session->stream.acked;
 	struct backlog_entry *e;
 
 	while (at < position && (e = backlog_next(b, &at)) != NULL)
-		if ((all || e->what == BACKLOG_SET) && is_for_peer(session, e))
+		if ((all || e->what == BACKLOG_SET) && is_for_peer(session, e) &&
+		    pool_set_has(pools, st, slice_of(e->key, e->nkey)))
 			e->refused = true;
 	if (session->worker->refused < position)
 		session->worker->refused = position;

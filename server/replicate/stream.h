@@ -55,8 +55,9 @@ void stream_send(struct replica_session *session, struct stream *s, const struct
 bool stream_has_room(const struct replica_session *session);
 
 /* The peer acknowledges the stream of SESSION up to POSITION, but could not store one of the items.
- * Marks the sets since its last acknowledgement as refused, or with ALL every write. */
-void stream_mark_refused(struct replica_session *session, uint64_t position, bool all);
+ * Marks the sets of POOLS since its last acknowledgement as refused, or with ALL every write. */
+void stream_mark_refused(
+    struct replica_session *session, uint64_t position, uint64_t pools, bool all);
 
 /* Unpins the long value that is under way. Its entry is sent again from the beginning. */
 void stream_unpin(struct replica_session *session, struct stream *s);

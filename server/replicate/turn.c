@@ -393,7 +393,7 @@ replicate_tick(struct replicate_worker *w)
 	bool more;
 
 	ASSERT(replicate_worker_is_own(w));
-	w->headroom = HEADROOM_UNKNOWN;
+	memset(w->headroom, HEADROOM_UNKNOWN, sizeof(w->headroom));
 	w->is_quiet = false;
 	heat_tick(w);
 	reclaim_tick(w);

@@ -1,0 +1,19 @@
+/* server/replicate/pool_set.h: a set of pools in 64 bits, for an ACK that reports refused writes.
+ *
+ * One ACK covers many writes, and a full pool must not fail the waits for other pools. The low bits
+ * are indexes in the table of pools, and the other bits are a hash of that table's prefixes. To a
+ * node with other prefixes, the set has all pools. The calling thread has joined the store. */
+#ifndef SERVER_REPLICATE_POOL_SET_H
+#define SERVER_REPLICATE_POOL_SET_H
+
+#include "slab/store.h"
+
+#define POOL_SET_ALL UINT64_C(0)
+
+/* The set with only the pool of KEY, or POOL_SET_ALL if the store has no pools. */
+uint64_t pool_set_of(const struct store *st, struct slice key);
+
+uint64_t pool_set_union(uint64_t a, uint64_t b);
+bool pool_set_has(uint64_t set, const struct store *st, struct slice key);
+
+#endif
