@@ -54,9 +54,9 @@ AC_SUBST([RC_SAN_LDFLAGS])
 
 AC_ARG_ENABLE([debug-commands],
 	[AS_HELP_STRING([--enable-debug-commands],
-		[build in the debugtime command, which moves the server's clock (for tests)])])
+		[build in the debugtime and debugcompress commands (for tests)])])
 AS_IF([test "x$enable_debug_commands" = xyes],
-	[AC_DEFINE([DEBUG_COMMANDS], [1], [Define to build in the debugtime command.])])
+	[AC_DEFINE([DEBUG_COMMANDS], [1], [Define to build in the commands for tests.])])
 
 AC_ARG_ENABLE([lock-checks],
 	[AS_HELP_STRING([--enable-lock-checks],
@@ -87,6 +87,7 @@ AC_CHECK_HEADER([xxh_x86dispatch.h],
 		[AC_DEFINE([HAVE_XXH3_DISPATCH], [1], [libxxhash can choose vector instructions at run time.])],
 		[], [$XXHASH_LIBS])])
 PKG_CHECK_MODULES([URCU], [liburcu-qsbr >= 0.13])
+PKG_CHECK_MODULES([ZSTD], [libzstd >= 1.4])
 PKG_CHECK_MODULES([CMOCKA], [cmocka >= 1.1.5], [have_cmocka=yes], [have_cmocka=no])
 AM_CONDITIONAL([HAVE_CMOCKA], [test "x$have_cmocka" = xyes])
 PKG_CHECK_MODULES([CRITERION], [criterion >= 2.4], [have_criterion=yes],
@@ -130,10 +131,6 @@ AC_ARG_ENABLE([sasl],
 AS_IF([test "x$enable_sasl" = xyes],
 	[PKG_CHECK_MODULES([SASL], [libsasl2],
 		[AC_DEFINE([HAVE_SASL], [1], [Define to ask libsasl2 for passwords.])])])
-
-PKG_CHECK_MODULES([ZSTD], [libzstd >= 1.4],
-	[AC_DEFINE([HAVE_ZSTD], [1], [Define where libzstd is there: ringbench reads compressed traces.])],
-	[AC_MSG_NOTICE([libzstd is missing: ringbench will not read compressed traces (Debian: libzstd-dev)])])
 
 AC_ARG_WITH([systemdsystemunitdir],
 	[AS_HELP_STRING([--with-systemdsystemunitdir@<:@=DIR@:>@],

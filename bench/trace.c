@@ -6,11 +6,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "config.h"
-
-#ifdef HAVE_ZSTD
 #include <zstd.h>
-#endif
 #define XXH_INLINE_ALL
 #include <xxhash.h>
 
@@ -28,15 +24,12 @@ struct trace {
 	size_t in_at, in_len; /* the part of INPUT not yet decompressed */
 	bool compressed;
 	bool ended;
-#ifdef HAVE_ZSTD
 	ZSTD_DStream *stream;
 	size_t frame_left; /* not 0 while a frame is open */
-#endif
 	char text[TEXT_SIZE];
 	char input[INPUT_SIZE];
 };
 
-#ifdef HAVE_ZSTD
 static bool
 open_zstd(struct trace *t, const char **why)
 {
@@ -81,28 +74,6 @@ read_zstd(struct trace *t, char *p, size_t room)
 	}
 	return out.pos;
 }
-#else
-static bool
-open_zstd(struct trace *t, const char **why)
-{
-	(void)t;
-	*why = "built without libzstd: decompress the trace first";
-	return false;
-}
-
-static void
-close_zstd(struct trace *t)
-{
-	(void)t;
-}
-
-static size_t
-read_zstd(struct trace *t, char *p, size_t room)
-{
-	(void)t, (void)p, (void)room;
-	return 0;
-}
-#endif
 
 struct trace *
 trace_new(const char *path, const char **why)

@@ -1,5 +1,6 @@
 /* slab/check.c: checks all invariants of a store that no other thread uses. */
 
+#include "slab/compress/value.h"
 #include "slab/index.h"
 #include "slab/keyspace.h"
 #include "slab/queue.h"
@@ -233,4 +234,5 @@ store_check(struct store *st)
 	for (unsigned slot = 0; slot < st->nslots; slot++)
 		check_slot(st, slot);
 	sampled_check(st);
+	compressed_check(st);
 }

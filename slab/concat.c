@@ -17,7 +17,7 @@
 struct old_value {
 	struct store_view view;
 	uint64_t seqno;
-	char copy[PIN_MIN];
+	char copy[STORE_COMPRESSED_MAX];
 };
 
 static enum store_result
@@ -38,9 +38,9 @@ old_value_take(struct store *st, const struct store_key *key, const struct store
 		old->view = entry.view;
 		old->seqno = store_view_seqno(&entry.view);
 		if (vlen_pinnable(item_at(st, entry.view.ref)->vlen))
-			old->view.pin = store_entry_pin(&entry);
-		else
-			store_copy(old->copy, entry.view.value, entry.view.size);
+			old->view.pin = store_view_pin(&entry.view);
+		if (old->view.pin == NULL)
+			store_copy(old->copy, store_view_value(st, &entry.view), entry.view.size);
 	}
 	store_leave(&entry);
 	return result;

@@ -5,6 +5,7 @@
  * item that they overwrite in place (write.c).
  */
 #include "slab/entry.h"
+#include "slab/compress/value.h"
 #include "slab/expire.h"
 #include "slab/flush.h"
 #include "slab/ghost.h"
@@ -249,6 +250,12 @@ store_entry_mark(struct store_entry *entry, uint8_t set, uint8_t clear, uint64_t
 		entry_tell(entry, STORE_EVENT_MARK, entry->view.version);
 }
 
+static bool
+is_plain_string(const struct item *it)
+{
+	return item_ext_kind(it) >> EXT_TYPE_SHIFT == STORE_STRING;
+}
+
 bool
 store_entry_overwrite(struct store_entry *entry, const char *value, size_t size, uint64_t version)
 {
@@ -256,7 +263,7 @@ store_entry_overwrite(struct store_entry *entry, const char *value, size_t size,
 	struct item *it = item_at(st, entry->view.ref);
 
 	ASSERT(entry->found);
-	if (size != it->vlen || vlen_pinnable(it->vlen) || item_type(it) != STORE_STRING)
+	if (size != it->vlen || vlen_pinnable(it->vlen) || !is_plain_string(it))
 		return false;
 	if (version != 0 && !(item_ext_kind(it) & EXT_SEQNO))
 		return false;
@@ -273,7 +280,7 @@ store_entry_may_patch(const struct store_entry *entry)
 {
 	struct item *it = entry->view.item;
 
-	return entry->found && item_type(it) == STORE_STRING &&
+	return entry->found && is_plain_string(it) &&
 	    (!vlen_pinnable(it->vlen) || load_acquire(&item_aux(it)->references) == 1);
 }
 
@@ -370,6 +377,8 @@ item_replace(struct store *st, uint32_t ref, uint32_t old, uint64_t hash, bool c
 	enum tally before = TALLY_NONE;
 	bool rest = old != 0;
 
+	if (rest && item_is_compressed(gone))
+		compressed_unlink(st, gone);
 	if (unlikely(rest && item_is_copy(gone)))
 		item_count_copy(st, gone, false);
 	else if (rest)

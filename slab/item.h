@@ -22,7 +22,8 @@
  *	aux      only with values above PIN_MIN, aligned to 4: holds, length, first piece (4 bytes each)
  *
  * A structure has its type in the top three EXT_ bits. If it is a tree, it is a large item whose
- * pieces hold the tail of its key, and a struct tree_head follows aux.
+ * pieces hold the tail of its key, and a struct tree_head follows aux. A compressed string has
+ * all three bits set: see slab/compress/value.h.
  *
  * A piece of a large value, and a free chunk:
  *
@@ -146,8 +147,12 @@ struct tree_head {
 #define EXT_COPY         8u /* a copy; only beside other bits */
 #define EXT_MS           16u
 #define EXT_TYPE_SHIFT   5u    /* enum store_type; only beside EXT_MS */
+#define EXT_COMPRESSED   0xe0u /* in place of a type; with any other bits */
 #define EXT_ALL          0xf7u /* all bits but EXT_COPY */
 
+#define TYPE_COMPRESSED (EXT_COMPRESSED >> EXT_TYPE_SHIFT) /* only view_fill shows it */
+
+static_assert(STORE_TYPES <= TYPE_COMPRESSED, "the type is free");
 static_assert(LIFE_EXPIRY == STORE_EXPTIME_MAX, "expiry field");
 static_assert(VERSION_COPY == VERSION_EXPLICIT, "the bit is free: such versions need EXT_SEQNO");
 static_assert(STORE_SEQNO_MAX < VERSION_EXPLICIT, "sequence numbers are versions of our own");
@@ -243,16 +248,19 @@ item_set_version(struct item *it, uint64_t version)
 	version_store(it, version | (version_load(it) & VERSION_EXT));
 }
 
+/* The sizes of ext for one type: 16 without EXT_MS, of which FIRST has no bit at all, and 16 with it. */
+#define EXT_SIZES(first)                                                                           \
+	first, 5, 9, 13, 1, 5, 9, 13, 1, 5, 9, 13, 1, 5, 9, 13, 3, 7, 11, 15, 3, 7, 11, 15, 3, 7,  \
+	    11, 15, 3, 7, 11, 15
+
 /* Bytes of ext with the bits KIND. */
 static inline uint32_t
 item_ext_size(unsigned kind)
 {
-	static const uint8_t sizes[2 * EXT_MS] = {
-	    0, 5, 9, 13, 1, 5, 9, 13, 1, 5, 9, 13, 1, 5, 9, 13,    /* without EXT_MS */
-	    3, 7, 11, 15, 3, 7, 11, 15, 3, 7, 11, 15, 3, 7, 11, 15 /* with it */
-	};
+	static const uint8_t sizes[UINT8_MAX + 1] = {EXT_SIZES(0), EXT_SIZES(1), EXT_SIZES(1),
+	    EXT_SIZES(1), EXT_SIZES(1), EXT_SIZES(1), EXT_SIZES(1), EXT_SIZES(1)};
 
-	return sizes[kind % (2 * EXT_MS)];
+	return sizes[(uint8_t)kind];
 }
 
 static inline unsigned
@@ -386,10 +394,18 @@ item_is_large(const struct item *it)
 	return load_relaxed(&it->vlen) == VLEN_LARGE;
 }
 
+static inline bool
+item_is_compressed(const struct item *it)
+{
+	return unlikely(item_ext_kind(it) >= EXT_COMPRESSED);
+}
+
 static inline unsigned
 item_type(const struct item *it)
 {
-	return item_ext_kind(it) >> EXT_TYPE_SHIFT;
+	const unsigned type = item_ext_kind(it) >> EXT_TYPE_SHIFT;
+
+	return type == TYPE_COMPRESSED ? STORE_STRING : type;
 }
 
 static inline bool

@@ -20,6 +20,7 @@
 #ifndef SLAB_LOOK_H
 #define SLAB_LOOK_H
 
+#include "slab/compress/value.h"
 #include "slab/expire.h"
 #include "slab/hot.h"
 
@@ -120,6 +121,10 @@ look_copies(uint32_t size)
 /* May be added to what a look is asked for: an item with the mark STORE_COPY is not simple. */
 #define LOOK_OWN 0x100u
 
+/* For look_any: the caller ends this view before it opens another, so the value may be decompressed.
+ * It can then have up to STORE_COMPRESSED_MAX bytes. */
+#define LOOK_SINGLE 0x200u
+
 /* Whether the hint of KEY leads to its item, and that has no flags, as most items. Then this fills
  * in VERSION, FLAGS, SIZE and VALUE; with STORE_READ_META all fields. The caller has to ask
  * look_copies before it copies the value. */
@@ -207,6 +212,18 @@ enum look_result {
 	LOOK_HARD, /* not simple: ask store_read_begin */
 };
 
+static ALWAYS_INLINE bool
+look_compressed(
+    const struct look *look, const struct store_key *key, unsigned how, struct store_view *view)
+{
+	if (view->type != TYPE_COMPRESSED || !look_is_alive(look, view->item))
+		return false;
+	if (how & STORE_READ_VALUE)
+		return (how & LOOK_SINGLE) && compressed_read(look->store, key, how, view);
+	compressed_show(view);
+	return true;
+}
+
 /* Does the same for any KEY, with more work. Without an item SIZE is 0. */
 static inline enum look_result
 look_any(
@@ -227,8 +244,10 @@ look_any(
 	version = view_fill(it, view);
 	if (how & STORE_READ_META)
 		view_fill_meta(look->store, it, version, view);
-	if (unlikely(view->type != STORE_STRING) || (unlikely(how & LOOK_OWN) && item_is_copy(it)))
+	if (unlikely(how & LOOK_OWN) && item_is_copy(it))
 		return LOOK_HARD;
+	if (unlikely(view->type != STORE_STRING))
+		return look_compressed(look, key, how, view) ? LOOK_ITEM : LOOK_HARD;
 	return vlen_pinnable(view->size) || item_dead(look->store, it) ? LOOK_HARD : LOOK_ITEM;
 }
 

@@ -10,6 +10,7 @@
 
 #include "slab/balance.h"
 #include "slab/budget.h"
+#include "slab/compress/dictionary.h"
 #include "slab/expire.h"
 #include "slab/flush_marks.h"
 #include "slab/ghost.h"
@@ -100,6 +101,7 @@ store_maintenance(struct store *st)
 		lock_release(&st->grow_lock);
 	}
 	sampled_maintenance(st);
+	codec_maintenance(st);
 	if (budget_maintenance(st))
 		delay = 0;
 	quota_free_replaced(st);

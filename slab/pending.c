@@ -52,11 +52,10 @@ item_init(struct store *st, uint32_t ref, const struct store_key *key,
 }
 
 void
-item_init_typed(struct store *st, const struct store_pending *pending, const struct store_key *key,
-    unsigned type, uint32_t vlen)
+item_init_ext(struct store *st, const struct store_pending *pending, const struct store_key *key,
+    unsigned ext, uint32_t vlen)
 {
-	item_init(st, pending->ref, key, &(struct store_head){.size = pending->size},
-	    EXT_MS | type << EXT_TYPE_SHIFT, vlen);
+	item_init(st, pending->ref, key, &(struct store_head){.size = pending->size}, ext, vlen);
 }
 
 enum store_result

@@ -4,6 +4,7 @@
  * cases: after several torn reads in a row, and for a value above PIN_MIN. In the first it copies
  * with the lock held; in the second it pins the value and unlocks.
  */
+#include "slab/compress/value.h"
 #include "slab/expire.h"
 #include "slab/ghost.h"
 #include "slab/hot.h"
@@ -109,8 +110,11 @@ void
 item_view(const struct store *st, uint32_t ref, struct store_view *view)
 {
 	struct item *it = item_at(st, ref);
+	const uint64_t version = view_fill(it, view);
 
-	view_fill_meta(st, it, view_fill(it, view), view);
+	if (unlikely(view->type == TYPE_COMPRESSED))
+		compressed_show(view);
+	view_fill_meta(st, it, version, view);
 	view->pin = NULL;
 	view->item = it;
 	view->ref = ref;
@@ -137,6 +141,8 @@ store_view_pin(const struct store_view *view)
 {
 	struct item *it = view->item;
 
+	if (item_is_compressed(it))
+		return NULL;
 	ASSERT(view->locked && vlen_pinnable(it->vlen));
 	return pin_for_view(item_pin(it), view);
 }
@@ -146,7 +152,7 @@ store_entry_pin(struct store_entry *entry)
 {
 	struct item *it = item_at(entry->store, entry->view.ref);
 
-	ASSERT(entry->found && vlen_pinnable(it->vlen));
+	ASSERT(entry->found && vlen_pinnable(it->vlen) && !item_is_compressed(it));
 	return item_pin(it);
 }
 
@@ -226,7 +232,9 @@ read_locked(struct store *st, const struct store_key *key, unsigned how,
 	view->stripe = stripe_of(st, key->hash);
 	view->sequence =
 	    load_relaxed(&stripe_of(st, key->hash)->sequence) ^ 1; /* odd; see store_read_end */
-	if (!vlen_pinnable(it->vlen))
+	if (item_is_compressed(it) && (how & STORE_READ_VALUE))
+		view->value = compressed_plain(st, it, view->size);
+	if (!vlen_pinnable(it->vlen) || item_is_compressed(it))
 		return true;
 	if (how & STORE_READ_VALUE)
 		view->pin = item_pin(it);
@@ -250,6 +258,17 @@ read_lent(struct stripe *s, unsigned how, struct store_view *view)
 	view->how = HOW_SOUND;
 	view->stripe = s;
 	return !is_hidden(view, how);
+}
+
+/* Whether the reader can use VIEW without the lock. */
+static inline bool
+is_readable(struct store *st, const struct store_key *key, unsigned how, struct store_view *view)
+{
+	if (likely(view->type == STORE_STRING))
+		return !vlen_pinnable(view->size);
+	if (view->type == TYPE_COMPRESSED)
+		return compressed_read(st, key, how, view);
+	return !vlen_pinnable(view->size) && !is_hidden(view, how);
 }
 
 bool
@@ -279,16 +298,14 @@ store_read_begin(
 		version = view_fill(it, view);
 		if (how & STORE_READ_META)
 			view_fill_meta(st, it, version, view);
-		if (unlikely(
-			vlen_pinnable(view->size) || is_hidden(view, how) || item_dead(st, it)))
-			return read_locked(st, key, how, view);
 		view->pin = NULL;
 		view->item = it;
 		view->how = (uint8_t)how;
 		view->locked = false;
 		view->sequence = sequence;
 		view->stripe = s;
-		return true;
+		return likely(!item_dead(st, it) && is_readable(st, key, how, view)) ||
+		    read_locked(st, key, how, view);
 	}
 }
 

@@ -1,5 +1,6 @@
 /* slab/relink.c: enters the items of a loaded memory file into a new index. See restart.c. */
 #include "slab/relink.h"
+#include "slab/compress/value.h"
 #include "slab/index.h"
 #include "slab/keyspace.h"
 #include "slab/queue.h"
@@ -93,6 +94,11 @@ item_load(struct store *st, struct slab_class *c, uint64_t *reached, uint32_t re
 		return false;
 	if (item_is_tree(it) && !tree_is_sound(st, ref, node_reach, &(struct reach){st, reached}))
 		return false;
+	if (item_is_compressed(it)) {
+		if (!compressed_is_sound(st, it))
+			return false;
+		compressed_link(st, it);
+	}
 	c->bytes += item_asks(it);
 	if (!item_index(st, ref))
 		return false;

@@ -1,5 +1,6 @@
 /* slab/relocate.c: see relocate.h. */
 #include "slab/relocate.h"
+#include "slab/compress/value.h"
 #include "slab/expire.h"
 #include "slab/index.h"
 #include "slab/queue.h"
@@ -57,6 +58,10 @@ item_transfer(struct store *st, uint32_t ref, uint32_t copy, struct slot slot, b
 	else if (item_is_large(it))
 		pieces_own(st, it, copy);
 	item_copy(new, copy, it);
+	if (item_is_compressed(it)) {
+		compressed_link(st, new);
+		compressed_unlink(st, it);
+	}
 	if (item_is_tree(it))
 		store_release(&node_at(st, item_tree(it)->root)->parent, copy);
 	store_relaxed(&slot.bucket->refs[slot.n], copy);

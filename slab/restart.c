@@ -18,6 +18,7 @@
 
 #include <xxhash.h>
 
+#include "slab/compress/dictionary.h"
 #include "slab/flush_marks.h"
 #include "slab/quota/slot.h"
 #include "slab/ref.h"
@@ -27,7 +28,8 @@
 #define META_MAGIC "RCSTORE\n"
 
 /* A struct quota_saved for each set of classes, if there is more than one. */
-#define SECTION_POOLS (STORE_SECTION_REQUIRED | 4u)
+#define SECTION_DICTIONARIES (STORE_SECTION_REQUIRED | 3u)
+#define SECTION_POOLS        (STORE_SECTION_REQUIRED | 4u)
 
 /* FILE.meta: a head, CLASSES classes (from 1), PAGES pages (from 0), in native byte order. With
  * another byte order FORMAT is wrong. In format 5, sections follow up to the end of the file: each
@@ -159,7 +161,7 @@ sections_load(struct store *st, const struct meta *m)
 	while (section_take(&rest, &section))
 		if ((section.type & STORE_SECTION_REQUIRED) &&
 		    section.type != STORE_SECTION_EPOCH && section.type != STORE_SECTION_TYPES &&
-		    section.type != SECTION_POOLS)
+		    section.type != SECTION_DICTIONARIES && section.type != SECTION_POOLS)
 			return "the memory file uses a feature of a later release";
 	if (rest.len > 0)
 		return "the .meta file is corrupt";
@@ -197,7 +199,8 @@ queue_ext_bits(const struct store *st, const struct queue *q)
 
 	for (uint32_t ref = q->head; ref != 0 && bits >> EXT_TYPE_SHIFT == 0;
 	     ref = item_at(st, ref)->next)
-		bits |= item_ext_kind(item_at(st, ref));
+		bits |= (item_ext_kind(item_at(st, ref)) & EXT_MS) |
+		    item_type(item_at(st, ref)) << EXT_TYPE_SHIFT;
 	return bits;
 }
 
@@ -289,7 +292,7 @@ meta_write(const struct store *st, const struct meta *m)
 
 static int
 save_with(struct store *st, uint64_t wall, const struct store_section *sections, unsigned count,
-    const struct store_section *marks)
+    struct slice marks, struct slice dictionaries)
 {
 	const unsigned bits = ext_bits_in_use(st);
 	struct quota_saved pools[QUOTA_SLOTS];
@@ -299,7 +302,8 @@ save_with(struct store *st, uint64_t wall, const struct store_section *sections,
 		slice_of((const char *)&st->epoch_ms, bits & EXT_MS ? sizeof(st->epoch_ms) : 0)},
 	    {STORE_SECTION_TYPES, slice_of("\1", bits >> EXT_TYPE_SHIFT != 0)},
 	    {SECTION_POOLS, slice_of((const char *)pools, slots > 1 ? slots * sizeof(*pools) : 0)},
-	    *marks,
+	    {STORE_SECTION_FLUSH_MARKS, marks},
+	    {SECTION_DICTIONARIES, dictionaries},
 	};
 	const unsigned own_count = sizeof(own) / sizeof(*own);
 	const size_t size = sections_write(sections, count, NULL);
@@ -323,6 +327,7 @@ save_with(struct store *st, uint64_t wall, const struct store_section *sections,
 int
 store_save(struct store *st, uint64_t wall, const struct store_section *sections, unsigned count)
 {
+	struct buffer dictionaries = {0};
 	char *marks;
 	size_t size;
 	int error;
@@ -332,8 +337,12 @@ store_save(struct store *st, uint64_t wall, const struct store_section *sections
 	store_sweep_all(st);
 	if (!flush_marks_save(st, &marks, &size))
 		return -ENOMEM;
-	error = save_with(st, wall, sections, count,
-	    &(struct store_section){STORE_SECTION_FLUSH_MARKS, slice_of(marks, size)});
+	dictionaries_save(st, &dictionaries);
+	error = -ENOMEM;
+	if (!dictionaries.failed)
+		error = save_with(
+		    st, wall, sections, count, slice_of(marks, size), buffer_bytes(&dictionaries));
+	buffer_fini(&dictionaries);
 	free(marks);
 	return error;
 }
@@ -514,7 +523,8 @@ restart_load(struct store *st, bool *broken)
 	if (error == NULL) {
 		clock_load(st, m.head, st->options.wall);
 		pages_load(st, &m);
-		*broken = !items_load(st, &m);
+		*broken = !dictionaries_load(st, section_find(st, SECTION_DICTIONARIES)) ||
+		    !items_load(st, &m);
 		if (*broken)
 			error = "the memory file failed its consistency check";
 	}
@@ -523,12 +533,13 @@ restart_load(struct store *st, bool *broken)
 }
 
 bool
-restart_reserve(const struct store *st)
+restart_reserve(const struct store *st, size_t dictionaries)
 {
 	size_t size = sizeof(struct meta_head) + sizeof(struct meta_class) * CLASS_IDS +
 	    section_room(QUOTA_SLOTS * sizeof(struct quota_saved)) +
 	    sizeof(struct meta_page) * st->pages_max + section_room(sizeof(st->epoch_ms)) +
-	    section_room(1) + (st->options.has_sections ? STORE_SECTIONS_ROOM : 0);
+	    section_room(1) + section_room(dictionaries) +
+	    (st->options.has_sections ? STORE_SECTIONS_ROOM : 0);
 	char path[4096];
 	bool good;
 	int fd;

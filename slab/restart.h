@@ -13,8 +13,9 @@ struct store;
  * (static storage). *BROKEN: loading failed half-way, and the store must be made again. */
 const char *restart_load(struct store *st, bool *broken);
 
-/* Takes the room for the file that store_save will write. False where there is none. */
-bool restart_reserve(const struct store *st);
+/* Takes the room for the file that store_save will write, with DICTIONARIES bytes for those.
+ * Other threads may be running. False where there is none. */
+bool restart_reserve(const struct store *st, size_t dictionaries);
 
 /* Takes the room for pages that were given back to the file system; true without a memory file. */
 bool memory_file_fill(const struct store *st);

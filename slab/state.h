@@ -157,6 +157,7 @@ struct store {
 	struct store_options options __attribute__((aligned(CACHE_LINE)));
 	struct sampled *sampled;
 	struct flush_marks *marks;
+	struct codec *codec;
 	store_clock_source *clock_source; /* NULL = the clock has no milliseconds */
 	void *clock_context;
 	uint32_t nclasses, piece_class, chunk_max; /* classes are those of slot 0 */

@@ -4,6 +4,7 @@
 #include <sys/resource.h>
 #include <unistd.h>
 
+#include "slab/compress/dictionary.h"
 #include "slab/flush_marks.h"
 #include "slab/ghost.h"
 #include "slab/index.h"
@@ -140,7 +141,7 @@ arena_init(struct store *st)
 		    st->options.memory_file, reserve_round(size), &st->memory_is_new);
 		if (st->memory_fd < 0)
 			return st->memory_fd;
-		st->saves = restart_reserve(st);
+		st->saves = restart_reserve(st, 0);
 	}
 	return reserve_init(&st->arena, size, st->memory_fd, false);
 }
@@ -213,6 +214,8 @@ parts_init(struct store *st, const char **error)
 		result = sampled_init(st);
 	if (result == 0)
 		result = flush_marks_init(st);
+	if (result == 0)
+		result = codec_init(st);
 	if (result == 0) {
 		*error = memory_prepare(st);
 		result = *error == NULL ? 0 : -ENOMEM;
@@ -282,6 +285,7 @@ store_free(struct store **stp)
 
 	if (st == NULL)
 		return;
+	codec_fini(st);
 	flush_marks_fini(st);
 	sampled_fini(st);
 	ghost_fini(st);

@@ -19,7 +19,6 @@
 #include <stddef.h>
 #include <stdint.h>
 
-#include "base/advice.h"
 #include "base/assert.h"
 #include "base/key_name.h"
 #include "base/slice.h"
@@ -223,6 +222,20 @@ store_copy(void *to, const void *from, size_t n)
 	bytes_copy(to, from, n);
 }
 #endif
+
+/* A compressed string is never pinned. Its plain value lies in a buffer of the calling thread, until
+ * that thread reads another item. store_copied_max: readers get a pin for all longer values. */
+#define STORE_COMPRESSED_MAX 65536u
+size_t store_copied_max(const struct store *st);
+const char *store_view_decompress(const struct store *st, const struct store_view *view);
+
+/* Returns the value of a VIEW under the stripe's lock, or NULL if that needs a pin. VIEW->value is
+ * also NULL for a compressed item. Observers and visitors may call this. */
+static inline const char *
+store_view_value(const struct store *st, const struct store_view *view)
+{
+	return likely(view->value != NULL) ? view->value : store_view_decompress(st, view);
+}
 
 /* Walks over the pieces of a pinned value: *CURSOR is 0 at first; false after the last piece. */
 bool store_pin_next(
@@ -445,13 +458,13 @@ void store_entry_delete(struct store_entry *entry);
 void store_entry_drop(struct store_entry *entry); /* the same for an item that is elsewhere now */
 
 /* Writes VALUE over the present one, and gives the item VERSION, or the next where that is 0.
- * False, and nothing is changed, where SIZE is not the present size, the value is a large one or
- * the item has no room for a chosen VERSION: put a new item then. */
+ * False, and nothing is changed, where SIZE is not the present size, the value is large or
+ * compressed, or the item has no room for a chosen VERSION: put a new item then. */
 bool store_entry_overwrite(
     struct store_entry *entry, const char *value, size_t size, uint64_t version);
 
-/* These change parts of a string of any size in place, which is possible unless it is pinned. OFFSET
- * counts the tail of a long key. store_entry_patched makes the patches one change. */
+/* These change parts of a string of any size in place, which is possible unless it is pinned or
+ * compressed. OFFSET counts the tail of a long key. store_entry_patched makes them one change. */
 bool store_entry_may_patch(const struct store_entry *entry);
 void store_entry_patch(struct store_entry *entry, size_t offset, const char *bytes, size_t n);
 void store_entry_patched(struct store_entry *entry);
@@ -462,7 +475,7 @@ void store_entry_patched(struct store_entry *entry);
 bool store_entry_put(
     struct store_entry *entry, struct store_pending *pending, uint64_t version, uint8_t marks);
 
-/* Holds the value beyond store_leave, until store_unpin; only where SIZE > 0 and VALUE is NULL. */
+/* Holds the value beyond store_leave, until store_unpin; only if SIZE > 0 and store_view_value is NULL. */
 struct store_pin *store_entry_pin(struct store_entry *entry);
 
 /* ---------------------------------------------------------------- milliseconds */
@@ -731,7 +744,7 @@ uint32_t store_scan_steps(const struct store *st);
  * much since the scan began that a step would hold its stripe for long. */
 bool store_scan_is_valid(const struct store *st, uint32_t steps);
 
-/* store_entry_pin for a view of a walk. */
+/* store_entry_pin for any view under the lock. NULL if the item is compressed: copy its value. */
 struct store_pin *store_view_pin(const struct store_view *view);
 
 /* ---------------------------------------------------------------- why reads miss */
@@ -751,34 +764,11 @@ void store_missed(struct store *st, const struct store_key *key);
 /* The same for a touch: it guides eviction, but is left out of store_misses. */
 void store_wanted(struct store *st, const struct store_key *key);
 
-/* What had become of the item. UNKNOWN: it was never there, or is gone for so long that nobody
- * remembers: a store of twice the memory would not have it either. */
-enum store_miss {
-	STORE_MISS_EVICTED,
-	STORE_MISS_EXPIRED,
-	STORE_MISS_DELETED,
-	STORE_MISS_FLUSHED,
-	STORE_MISS_UNKNOWN,
-	STORE_MISSES
-};
-
-/* All are estimates by the sample. A miss counts once: not again before the key is stored. */
-struct store_misses {
-	uint64_t first[STORE_MISSES]; /* by enum store_miss */
-	uint64_t one_in;              /* the sample has one key of so many */
-
-	/* Within the last two hours, or the last one at least: misses, and how many of them would
-	 * be hits with more memory, one for each of ADVICE_PERCENTS. */
-	uint64_t lately, saved[ADVICES];
-
-	/* Whether SAVED is to be believed. The store cannot tell how much random, volatile-random,
-	 * volatile-ttl and noeviction would save. */
-	bool advises;
-};
-void store_misses(const struct store *st, struct store_misses *misses);
-
 /* Sets all counters to zero; levels stay. */
 void store_stats_reset(struct store *st);
+
+/* For tests: compresses all items that it can without evicting, and returns how many. */
+uint64_t store_compress_all(struct store *st);
 
 /* Checks all invariants and panics where one does not hold. No other thread may call the store
  * meanwhile. */

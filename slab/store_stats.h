@@ -6,6 +6,7 @@
 #include <stddef.h>
 #include <stdint.h>
 
+#include "base/advice.h"
 #include "base/key_name.h"
 
 struct store;
@@ -62,5 +63,31 @@ struct store_class_stats {
 /* Fills *STATS for class number SLAB_CLASS, 1 to store_stats.classes; false for any other
  * number. */
 bool store_class_stats(struct store *st, unsigned slab_class, struct store_class_stats *stats);
+
+/* Why a read has missed. UNKNOWN: it was never there, or is gone for so long that nobody
+ * remembers: a store of twice the memory would not have it either. */
+enum store_miss {
+	STORE_MISS_EVICTED,
+	STORE_MISS_EXPIRED,
+	STORE_MISS_DELETED,
+	STORE_MISS_FLUSHED,
+	STORE_MISS_UNKNOWN,
+	STORE_MISSES
+};
+
+/* All are estimates by the sample. A miss counts once: not again before the key is stored. */
+struct store_misses {
+	uint64_t first[STORE_MISSES]; /* by enum store_miss */
+	uint64_t one_in;              /* the sample has one key of so many */
+
+	/* Within the last two hours, or the last one at least: misses, and how many of them would
+	 * be hits with more memory, one for each of ADVICE_PERCENTS. */
+	uint64_t lately, saved[ADVICES];
+
+	/* Whether SAVED is to be believed. The store cannot tell how much random, volatile-random,
+	 * volatile-ttl and noeviction would save. */
+	bool advises;
+};
+void store_misses(const struct store *st, struct store_misses *misses);
 
 #endif

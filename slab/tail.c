@@ -5,6 +5,7 @@
  * key ends in zeros.
  */
 #include "slab/tail.h"
+#include "slab/compress/value.h"
 #include "slab/ref.h"
 
 static size_t
@@ -104,6 +105,11 @@ store_view_read(
 		return;
 	}
 	ASSERT(view->locked || view->pin != NULL);
+	if (item_is_compressed(view->item)) {
+		offset += compressed_size(item_value(view->item)) - view->size;
+		memcpy(to, compressed_plain(st, view->item, offset + n) + offset, n);
+		return;
+	}
 	ref = seek(st, view->item, stored_size(view->item) - view->size + offset, &bytes);
 	while (n > bytes.len) {
 		chunk_read(to, bytes.ptr, bytes.len);

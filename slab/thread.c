@@ -3,6 +3,7 @@
  */
 #include <urcu-qsbr.h>
 
+#include "slab/compress/frame.h"
 #include "slab/thread.h"
 #include "slab/tree/state.h"
 
@@ -49,6 +50,7 @@ store_thread_join(void)
 	lock_release(&numbers_lock);
 	thread_number = n + 1;
 	thread_place = n * sizeof(struct thread_counters);
+	decoders_join();
 	urcu_qsbr_register_thread();
 }
 

@@ -7,6 +7,7 @@
  */
 #include "slab/unlink.h"
 #include "base/probes.h"
+#include "slab/compress/value.h"
 #include "slab/expire.h"
 #include "slab/ghost.h"
 #include "slab/keyspace.h"
@@ -91,6 +92,8 @@ item_unindex(struct store *st, uint64_t hash, struct slot slot, struct item *it)
 		item_count_copy(st, it, false);
 	else
 		keyspace_count(st, it, tally_of(false, item_expiry(it)), TALLY_NONE);
+	if (item_is_compressed(it))
+		compressed_unlink(st, it);
 	index_remove(st, hash, slot);
 }
 

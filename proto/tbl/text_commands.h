@@ -116,3 +116,5 @@ COMMAND(BACKUP, ADMIN, "backup", "[done]", done, backup,
     CMD_ADMIN, DUMP_READ, OTHER, "send all items whose primary is this node")
 COMMAND(DEBUGTIME, ADMIN, "debugtime", "<seconds>|p|r", clock, debugtime,
     CMD_ADMIN | CMD_DEBUG, ADMINISTER, OTHER, "move, stop (p) or restart (r) the server's clock")
+COMMAND(DEBUGCOMPRESS, ADMIN, "debugcompress", "", any, debugcompress,
+    CMD_ADMIN | CMD_DEBUG, ADMINISTER, OTHER, "compress all items of this node now")

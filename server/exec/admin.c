@@ -104,6 +104,20 @@ exec_debugtime(struct conn *c, const struct command *cmd, const struct store_key
 #endif
 }
 
+void
+exec_debugcompress(struct conn *c, const struct command *cmd, const struct store_key *key UNUSED)
+{
+#ifdef DEBUG_COMMANDS
+	char line[32];
+	const int n = snprintf(line, sizeof(line), "OK %llu\r\n",
+	    (unsigned long long)store_compress_all(c->worker->store));
+
+	exec_reply_unless_quiet(c, cmd, slice_of(line, (size_t)n));
+#else
+	exec_reply_unless_quiet(c, cmd, REPLY_ERROR);
+#endif
+}
+
 /* What this server was built without: it answers as memcached built without it. */
 void
 exec_unsupported(struct conn *c, const struct command *cmd, const struct store_key *key UNUSED)

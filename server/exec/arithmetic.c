@@ -83,6 +83,7 @@ work_out(const struct worker *w, const struct store_entry *entry, struct delta *
     struct number_text *text)
 {
 	const struct store_view *view = &entry->view;
+	const char *value;
 	uint64_t old;
 
 	delta->created = !entry->found;
@@ -96,8 +97,8 @@ work_out(const struct worker *w, const struct store_entry *entry, struct delta *
 		return DELTA_NOT_NUMERIC;
 	if (delta->compare && !cas_is(w, view, delta->compare_to))
 		return DELTA_EXISTS;
-	if (view->value == NULL || view->size > NUMBER_LEN_MAX ||
-	    !parse_number(slice_of(view->value, view->size), &old))
+	if (view->size > NUMBER_LEN_MAX || (value = store_view_value(w->store, view)) == NULL ||
+	    !parse_number(slice_of(value, view->size), &old))
 		return DELTA_NOT_NUMERIC;
 	delta->number = new_number(delta, old);
 	number_text(text, delta->number, view->size);

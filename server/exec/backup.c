@@ -77,7 +77,8 @@ send_item(const struct backup *b, const struct store_key *key, const struct stor
 {
 	struct conn *c = b->conn;
 	struct worker *w = c->worker;
-	const bool is_large = view->value == NULL && view->size > 0;
+	const char *value = store_view_value(w->store, view);
+	const bool is_large = value == NULL && view->size > 0;
 	const size_t copied = is_large ? 0 : view->size;
 	char *p;
 
@@ -89,7 +90,7 @@ send_item(const struct backup *b, const struct store_key *key, const struct stor
 		outq_pin(&c->out, &w->source, store_view_pin(view), view->size);
 		exec_reply(c, SLICE_LITERAL("\r\n"));
 	} else {
-		outq_commit(&c->out, reply_line_end(reply_slice(p, slice_of(view->value, copied))));
+		outq_commit(&c->out, reply_line_end(reply_slice(p, slice_of(value, copied))));
 	}
 }
 

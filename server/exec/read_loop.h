@@ -113,7 +113,7 @@ answer_other(struct conn *c, const struct store_key *key, const struct read_kind
 	const struct look look = look_of(w->store);
 	struct slice name = slice_of(key->data, key->len);
 	struct store_view view;
-	enum look_result found = look_any(&look, key, how, &view);
+	enum look_result found = look_any(&look, key, how | LOOK_SINGLE, &view);
 	char *p, *next;
 
 	if (found == LOOK_HARD || (own && found == LOOK_NONE) ||

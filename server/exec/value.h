@@ -95,12 +95,14 @@ value_read(
 
 /* Answers with VIEW, which is of ENTRY, and leaves ENTRY. */
 static inline void
-value_leave(struct conn *c, struct store_entry *entry, const struct store_view *view,
+value_leave(struct conn *c, struct store_entry *entry, struct store_view *view,
     const struct value_format *format)
 {
 	struct store_pin *pin = NULL;
 	char *end = NULL;
 
+	if (!format->omit)
+		view->value = store_view_value(c->worker->store, view);
 	if (!format->omit && view->value == NULL && view->size > 0)
 		pin = store_entry_pin(entry);
 	else

@@ -83,7 +83,7 @@ reply_element(const struct resp_call *call, uint32_t i)
 
 	reply_value(call, i);
 	added = outq_bytes(&call->conn->out) - before;
-	return added <= SNAPSHOT_COPY_MAX + RESP_HEAD_MAX ? added : 0;
+	return added <= store_copied_max(call->conn->worker->store) + RESP_HEAD_MAX ? added : 0;
 }
 
 void

@@ -172,14 +172,17 @@ copies_too_much(const struct resp_call *call)
 {
 	const uint32_t n = resp_key_count(call);
 	struct store_view view;
-	size_t copied = 0;
+	size_t copied = 0, longest;
 	struct target t;
 
-	if (call->cmd->op != OP_RESP_MGET || n <= COPIED_AT_ONCE / SNAPSHOT_COPY_MAX)
+	if (call->cmd->op != OP_RESP_MGET)
+		return false;
+	longest = store_copied_max(call->conn->worker->store);
+	if (n * longest <= COPIED_AT_ONCE)
 		return false;
 	for (uint32_t i = 0; i < n && copied <= COPIED_AT_ONCE; i++) {
 		target_of(&t, call, i);
-		if (item_peek(&t, 0, &view) && view.size <= SNAPSHOT_COPY_MAX)
+		if (item_peek(&t, 0, &view) && view.size <= longest)
 			copied += view.size;
 	}
 	return copied > COPIED_AT_ONCE;

@@ -15,7 +15,7 @@
 
 /* Bytes of a plain value, with the tail of a long key. */
 #define CODEC_VALUE_MIN 128u
-#define CODEC_VALUE_MAX 65536u
+#define CODEC_VALUE_MAX STORE_COMPRESSED_MAX
 
 #define CODEC_OVERHEAD     4u   /* bytes that an item needs beside those of zstd, at most */
 #define CODEC_DICTIONARIES 255u /* in a store, including retired ones that still have items */
@@ -46,6 +46,7 @@ const struct codec_dictionary *codec_current(const struct store *st, unsigned sl
 struct codec_item {
 	struct store_key key;
 	struct slice value;  /* plain */
+	uint32_t ref;        /* its chunk; the new one after CODEC_SWAPPED */
 	unsigned slot;       /* of KEY */
 	bool is_compressed;  /* in the store, when it was taken */
 	bool is_outdated;    /* compressed, but not with the current dictionary of SLOT */

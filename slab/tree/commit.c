@@ -67,7 +67,8 @@ spare_item_init(struct structure *s, uint32_t ref)
 		return false;
 	/* The free chunk still names its successor, which the next structure of this size takes. */
 	prefetch_chunk(s->store, load_relaxed(&item_at(s->store, ref)->next), size_of(s));
-	item_init_typed(s->store, &pending, s->key, s->type, vlen_of(s));
+	item_init_ext(
+	    s->store, &pending, s->key, EXT_MS | (unsigned)s->type << EXT_TYPE_SHIFT, vlen_of(s));
 	if (s->is_tree)
 		chunk_write(item_tree(item_at(s->store, ref)), &empty, sizeof(empty));
 	if (s->tail.len > 0 &&

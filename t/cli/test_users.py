@@ -82,6 +82,7 @@ TEXT = {
     "READ_FROM": [("read_from any", "")],
     "WAIT": [("wait 0 1", "")],
     "BACKUP": [("backup", "dump read"), ("backup done", "dump read")],
+    "DEBUGCOMPRESS": [("debugcompress", "administer")],
     "DEBUGTIME": [("debugtime 0", "administer")],
 }
 # The same of the binary protocol: opcode, extras, whether there is a key, value, groups.

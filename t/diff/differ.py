@@ -259,6 +259,7 @@ class Run:
     def batch(self, batch):
         """Raises Mismatch."""
         keys = batch.keys()
+        testlib.compress_if_asked(node.port for node in getattr(self.ours.server, "nodes", [self.ours.server]))
         here, there = self.ours.learn(keys), self.theirs.learn(keys)
         if set(here) != set(there):
             raise Mismatch("before the batch: keys that are here and not there: %r, there and not here: %r" % (

@@ -703,6 +703,13 @@ class Connection:
         self.close()
 
 
+def compress_if_asked(ports):
+    """With $DIFF_COMPRESS, compresses all items of the servers at PORTS."""
+    for port in ports if os.environ.get("DIFF_COMPRESS") else ():
+        with Connection(port) as c:
+            assert c.ask(b"debugcompress\r\n").startswith(b"OK ")
+
+
 def listens(port):
     try:
         Connection(port).close()

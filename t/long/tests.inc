@@ -9,6 +9,7 @@ LONG_SCRIPT_TESTS = \
 	t/long/absences.py \
 	t/long/acknowledged.py \
 	t/long/busy_worker.py \
+	t/long/compressed.py \
 	t/long/converge.py \
 	t/long/database_groups.py \
 	t/long/deaths.py \

@@ -96,6 +96,7 @@ class Run:
 
     def __init__(self, reference, ports, exact_times):
         self.pairs = [(Client(reference.port), Client(port)) for port, _ in zip(itertools.cycle(ports), range(CLIENTS + 1))]
+        self.ports = ports
         self.queued = [[] for _ in self.pairs]
         self.context = Context(reference.is_valkey, exact_times)
         self.began = time.monotonic()
@@ -112,6 +113,7 @@ class Run:
         self.pipeline(0, [(b"CONFIG", b"SET", b"notify-keyspace-events", b""), (b"FLUSHALL",)])
         for (number, is_dialogue), steps in itertools.groupby(stream, lambda step: (step[0], step[1][0] in (SCAN_ALL, SWAP_DUMPS))):
             commands = [command for _, command in steps]
+            testlib.compress_if_asked(self.ports)
             if number != SUBSCRIBER and not is_dialogue:
                 self.pipeline(number, commands)
                 continue

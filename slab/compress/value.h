@@ -1,0 +1,70 @@
+/* slab/compress/value.h: what the rest of the store does with a compressed item (value.c).
+ *
+ * The item has the type EXT_COMPRESSED and lies in one chunk. Its VLEN bytes are:
+ *
+ *	 0            1                3
+ *	 +------------+----------------+--------------------+------------+
+ *	 | dictionary | plain size - 1 | tail of a long key | zstd block |
+ *	 +------------+----------------+--------------------+------------+
+ *
+ * They never change while the item is linked. A plain value is returned in the thread's decoder, and
+ * is valid until that thread reads another compressed item.
+ */
+#ifndef SLAB_COMPRESS_VALUE_H
+#define SLAB_COMPRESS_VALUE_H
+
+#include "slab/item.h"
+
+#define COMPRESSED_HEAD 3u
+
+/* The plain size, given the STORED bytes. */
+static inline uint32_t
+compressed_size(const char *stored)
+{
+	uint16_t last;
+
+	chunk_read(&last, stored + 1, sizeof(last));
+	return last + 1u;
+}
+
+static inline uint8_t
+compressed_dictionary(const char *stored)
+{
+	return load_relaxed((const uint8_t *)stored);
+}
+
+static inline size_t
+compressed_tail_len(const char *name, size_t len)
+{
+	return likely(len != KEY_NAME_MAX) ? 0 : key_name_parse(slice_of(name, len)).tail_len;
+}
+
+/* Turns what view_fill has made of a compressed item into a string's view without VALUE. */
+static inline void
+compressed_show(struct store_view *view)
+{
+	view->type = STORE_STRING;
+	view->size = compressed_size(view->value);
+	view->value = NULL;
+}
+
+/* The same for a reader without a lock, with VALUE if HOW asks for it. VIEW has STRIPE and SEQUENCE.
+ * False if the read was torn. */
+bool compressed_read(
+    const struct store *st, const struct store_key *key, unsigned how, struct store_view *view);
+
+/* Returns at least the first N bytes of the plain value of IT. The caller holds the stripe. */
+const char *compressed_plain(const struct store *st, struct item *it, size_t n);
+
+/* Counts that IT enters the index, or leaves it. The caller holds the stripe. To enter, the
+ * dictionary must have another hold, unless the store is being loaded. */
+void compressed_link(const struct store *st, struct item *it);
+void compressed_unlink(const struct store *st, struct item *it);
+
+/* Whether IT, which comes from a memory file, has a dictionary and possible lengths. */
+bool compressed_is_sound(const struct store *st, struct item *it);
+
+/* For store_check. */
+void compressed_check(struct store *st);
+
+#endif

@@ -1,0 +1,150 @@
+/* t/slab/test_codec_races.c: threads write, read and compress the same few keys, while pages move and
+ * dictionaries and pools change. No read is torn or stale. $SCALE makes it longer.
+ *
+ * Each key has one writer. An item's flags are the number of the write, which determines the value.
+ */
+#include <pthread.h>
+#include <unistd.h>
+
+#include "t/slab/compressed.h"
+
+#define THREADS 3u
+#define KEYS    (4 * THREADS)
+
+static struct store *st;
+static uint32_t completed[KEYS]; /* atomic: the number of the last write or delete */
+static unsigned running;         /* atomic */
+static uint64_t swaps;           /* atomic */
+
+struct player {
+	pthread_t thread;
+	unsigned number;
+	struct random_state chance;
+	struct codec_item *item;
+	char got[TEXT_MAX];
+};
+
+/* Four writes in a row have the same size, so they happen in place. */
+static struct slice
+value_of(uint32_t n, uint32_t write)
+{
+	struct slice value = text_piece(&(struct random_state){(uint64_t)(write / 4) * KEYS + n});
+
+	value.ptr += write % 4;
+	return value;
+}
+
+static void
+write_key(struct player *p, const struct store_key *key, uint32_t n)
+{
+	const uint32_t write = load_relaxed(&completed[n]) + 1;
+	const struct slice value = value_of(n, write);
+	const struct store_head head = {.size = value.len, .flags = write};
+
+	if (below(&p->chance, 8) == 0 || store_set(st, key, &head, value.ptr) != STORE_OK)
+		(void)store_delete(st, key);
+	store_release(&completed[n], write);
+}
+
+static void
+read_key(struct player *p, const struct store_key *key, uint32_t n)
+{
+	const uint32_t least = load_acquire(&completed[n]), way = below(&p->chance, 5);
+	struct store_entry entry;
+	struct slice value;
+
+	if (way > 0) {
+		entry.found = value_get(st, key, way % 2, &entry.view, p->got);
+	} else {
+		store_enter(st, key, &entry);
+		if (entry.found)
+			store_view_read(st, &entry.view, 0, p->got, entry.view.size);
+		store_leave(&entry);
+	}
+	if (!entry.found)
+		return;
+	value = value_of(n, entry.view.flags);
+	ASSERT(entry.view.flags >= least && entry.view.size == value.len);
+	ASSERT(memcmp(p->got, value.ptr, value.len) == 0);
+}
+
+static void
+step(struct player *p)
+{
+	const uint32_t n = below(&p->chance, KEYS), kind = below(&p->chance, 1000);
+	char name[KEY_NAME_MAX];
+	struct store_key key = key_make(st, name, n);
+
+	store_prepare(st, &key, 1);
+	if (kind < 2)
+		change_pools(st, &p->chance);
+	else if (kind < 10)
+		change_dictionary(st, &p->chance);
+	else if (kind < 30)
+		move_page_of(st, &key);
+	else if (kind < 60 && codec_take_key(st, &key, p->item))
+		(void)codec_swap_plain(st, p->item, true);
+	else if (kind < 250 && compress_key(st, &key, p->item, &p->chance))
+		(void)add_relaxed(&swaps, codec_swap(st, p->item, true) == CODEC_SWAPPED);
+	else if (kind < 700 && n % THREADS == p->number)
+		write_key(p, &key, n);
+	else
+		read_key(p, &key, n);
+}
+
+static void *
+play(void *context)
+{
+	struct player *p = context;
+
+	store_thread_join();
+	p->item = codec_item_new();
+	for (uint32_t left = model_scaled(4000); left > 0; left--) {
+		step(p);
+		store_thread_quiescent();
+	}
+	codec_item_free(&p->item);
+	store_thread_leave();
+	(void)sub_relaxed(&running, 1);
+	return NULL;
+}
+
+static void
+reads_are_whole_and_fresh(void **state)
+{
+	static struct player players[THREADS];
+	struct random_state chance;
+	const char *error;
+
+	(void)state;
+	random_init(&chance);
+	assert_int_equal(
+	    store_new(&st, &(struct store_options){.memory_limit = 12 << 20}, &error), 0);
+	running = THREADS;
+	for (unsigned i = 0; i < THREADS; i++) {
+		players[i].number = i;
+		players[i].chance = (struct random_state){random_next(&chance)};
+		assert_int_equal(pthread_create(&players[i].thread, NULL, play, &players[i]), 0);
+	}
+	while (load_relaxed(&running) > 0) {
+		(void)store_maintenance(st);
+		store_thread_pause();
+		(void)usleep(100);
+		store_thread_resume();
+	}
+	for (unsigned i = 0; i < THREADS; i++)
+		assert_int_equal(pthread_join(players[i].thread, NULL), 0);
+	assert_true(swaps > 0);
+	store_check(st);
+	expect_nothing_left(st);
+	store_free(&st);
+}
+
+int
+main(void)
+{
+	const struct CMUnitTest tests[] = {cmocka_unit_test(reads_are_whole_and_fresh)};
+
+	text_make();
+	return cmocka_run_group_tests(tests, model_join, model_leave);
+}
