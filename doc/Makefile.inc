@@ -19,6 +19,7 @@ nobase_dist_doc_DATA = \
 	doc/migration.md \
 	doc/monitoring.md \
 	doc/persistence.md \
+	doc/pools.md \
 	doc/protocol.md \
 	doc/recipes.md \
 	doc/redis-commands.md \

@@ -142,6 +142,13 @@ parse_one_word(const struct words *words, struct command *command)
 }
 
 static struct slice
+parse_some_words(const struct words *words, struct command *command)
+{
+	(void)words;
+	return command->admin.count > 0 ? good : REPLY_ERROR;
+}
+
+static struct slice
 parse_megabytes(const struct words *words, struct command *command)
 {
 	int64_t *megabytes = &command->admin.numbers[0];

@@ -255,6 +255,7 @@ exit_with_help(int argc, char **argv, const char *shorts, const struct option *l
 static void
 parse_options(struct options *o, bool given[OPTION_LETTERS], int argc, char **argv)
 {
+	static const char POOL_LETTERS[] = POOL_OPTIONS;
 	struct long_options longs = {0};
 	char shorts[2 * OPTION_LETTERS + 1] = "";
 	size_t n = 0;
@@ -269,9 +270,13 @@ parse_options(struct options *o, bool given[OPTION_LETTERS], int argc, char **ar
 	}
 	long_options_keep_abbreviations(&longs, RELEASED, COUNT_OF(RELEASED));
 	while ((letter = getopt_long(argc, argv, shorts, longs.rows, NULL)) != -1) {
+		const char *of_pool = strchr(POOL_LETTERS, letter);
+
 		if (letter == 'h')
 			exit_with_help(argc, argv, shorts, longs.rows);
-		if (!apply_to_import(&o->import, letter, optarg))
+		if (of_pool != NULL)
+			o->pool[of_pool - POOL_LETTERS] = optarg;
+		else if (!apply_to_import(&o->import, letter, optarg))
 			apply(o, letter, optarg);
 		given[letter] = true;
 	}
@@ -306,6 +311,8 @@ only_reads(const struct command *command, const struct arguments *a)
 {
 	if (command->run == run_databases)
 		return a->count == 0;
+	if (command->run == run_pools)
+		return a->count == 0 || has_word("list", a->words[0]);
 	if (command->run == run_users)
 		return has_word("list check", a->words[0]);
 	return has_word(

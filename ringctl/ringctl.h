@@ -37,6 +37,9 @@ struct import_options {
 	uint32_t parallel; /* connections that read from each server */
 };
 
+/* The letters of the options of `pools set`. Their long names are those of the settings. */
+#define POOL_OPTIONS "xmMElJoO"
+
 struct options {
 	const char *server, *config;
 	const char *secret, *user, *users; /* paths, or NULL */
@@ -51,6 +54,7 @@ struct options {
 	bool has_redis_db;
 	uint32_t redis_db;
 	struct import_options import;
+	const char *pool[sizeof(POOL_OPTIONS) - 1]; /* in that order; NULL = not given */
 };
 
 /* The words behind the command. */

@@ -136,27 +136,50 @@ check(const struct quota_table *t, char *error)
 }
 
 bool
-quota_table_fits(const struct quota_table *t, uint64_t limit, char error[QUOTA_ERROR_SIZE])
+quota_pool_fits(
+    const struct quota_pool *p, uint64_t limit, uint64_t smallest, char error[QUOTA_ERROR_SIZE])
 {
-	double megabytes = (double)limit / MEGABYTE;
+	const uint64_t max = quota_pool_max(p, limit);
+
+	if (has_max(p) && max < smallest)
+		return refuse(error,
+		    "pool %s: max is too small: %.2f MB of %.0f MB, but a pool needs %g MB",
+		    p->name, (double)max / MEGABYTE, (double)limit / MEGABYTE,
+		    (double)smallest / MEGABYTE);
+	if (has_max(p) && quota_pool_min(p, limit) > bytes_of(p->max, limit))
+		return refuse(error, "pool %s: min is above max with %.0f MB of memory", p->name,
+		    (double)limit / MEGABYTE);
+	return true;
+}
+
+uint64_t
+quota_minimums(const struct quota_table *t, uint64_t limit)
+{
 	uint64_t sum = 0;
 
-	for (const struct quota_pool *p = t->pools; p < t->pools + t->count; p++) {
-		uint64_t min = quota_pool_min(p, limit), max = quota_pool_max(p, limit);
+	for (unsigned i = 0; i < t->count; i++)
+		sum += quota_pool_min(&t->pools[i], limit);
+	return sum;
+}
 
-		if (has_max(p) && max < QUOTA_SMALLEST_MAX)
-			return refuse(error,
-			    "pool %s: max is too small: %.2f MB of %.0f MB, but a pool needs %.0f MB",
-			    p->name, (double)max / MEGABYTE, megabytes,
-			    QUOTA_SMALLEST_MAX / MEGABYTE);
-		if (has_max(p) && min > bytes_of(p->max, limit))
-			return refuse(error, "pool %s: min is above max with %.0f MB of memory",
-			    p->name, megabytes);
-		sum += min;
-	}
+bool
+quota_minimums_fit(const struct quota_table *t, uint64_t limit, char error[QUOTA_ERROR_SIZE])
+{
+	const uint64_t sum = quota_minimums(t, limit);
+
 	return sum <= limit ||
 	    refuse(error, "the minimums of all pools add up to %.1f MB, more than 100%% of %.0f MB",
-		(double)sum / MEGABYTE, megabytes);
+		(double)sum / MEGABYTE, (double)limit / MEGABYTE);
+}
+
+bool
+quota_table_fits(const struct quota_table *t, uint64_t limit, char error[QUOTA_ERROR_SIZE])
+{
+	for (unsigned i = 0; i < t->count; i++) {
+		if (!quota_pool_fits(&t->pools[i], limit, QUOTA_SMALLEST_MAX, error))
+			return false;
+	}
+	return quota_minimums_fit(t, limit, error);
 }
 
 /* Parsing */

@@ -95,6 +95,14 @@ bool quota_table_parse(struct quota_table *t, struct slice text, char error[QUOT
  * the other rules. */
 bool quota_table_fits(const struct quota_table *t, uint64_t limit, char error[QUOTA_ERROR_SIZE]);
 
+/* Its two parts. SMALLEST is the lowest maximum that works on the node, in bytes. */
+bool quota_pool_fits(
+    const struct quota_pool *p, uint64_t limit, uint64_t smallest, char error[QUOTA_ERROR_SIZE]);
+bool quota_minimums_fit(const struct quota_table *t, uint64_t limit, char error[QUOTA_ERROR_SIZE]);
+
+/* Returns the sum of the minimums, in bytes. */
+uint64_t quota_minimums(const struct quota_table *t, uint64_t limit);
+
 /* These write the canonical text, which is printable ASCII without spaces or quotes, and return its
  * length. The text of the empty table, and of an unset setting, is empty. */
 size_t quota_table_print(const struct quota_table *t, char out[QUOTA_TABLE_TEXT_SIZE]);

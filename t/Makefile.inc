@@ -46,6 +46,7 @@ include t/forward/Makefile.inc
 include t/resp/Makefile.inc
 include t/types/Makefile.inc
 include t/link/Makefile.inc
+include t/pools/Makefile.inc
 include t/warm/Makefile.inc
 include t/lib/Makefile.inc
 include t/cli/Makefile.inc

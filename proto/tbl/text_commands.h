@@ -104,6 +104,12 @@ COMMAND(SNAPSHOT, ADMIN, "snapshot", "", any, snapshot,
     CMD_ADMIN, ADMINISTER, OTHER, "save all items to the journal now")
 COMMAND(WARM_RESUME, ADMIN, "warm resume", "<host:port>|all", one_word, warm_resume,
     CMD_ADMIN, ADMINISTER, OTHER, "fetch from an old server of --warm-from again")
+COMMAND(POOLS_LIST, ADMIN, "pools list", "", any, pools,
+    CMD_UNPADDED, NOTHING, OTHER, "the pools and their settings")
+COMMAND(POOLS_SET, ADMIN, "pools set", "<name> [setting=value*]", some_words, pools,
+    CMD_ADMIN | CMD_UNPADDED, ADMINISTER, OTHER, "create a pool, or change its settings")
+COMMAND(POOLS_REMOVE, ADMIN, "pools remove", "<name>", one_word, pools,
+    CMD_ADMIN | CMD_UNPADDED, ADMINISTER, OTHER, "remove a pool, but keep its items")
 COMMAND(EXTSTORE, ADMIN, "extstore", "<option> <number>", refused, unsupported,
     CMD_ADMIN, ADMINISTER, OTHER, "answered as by a server without extstore")
 COMMAND(CONFIG_GET, ADMIN, "config get", "cluster", any, config,

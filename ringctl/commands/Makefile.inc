@@ -20,6 +20,7 @@ ringctl_ringctl_SOURCES += \
 	ringctl/commands/lists.c \
 	ringctl/commands/misses.c \
 	ringctl/commands/nodes.c \
+	ringctl/commands/pools.c \
 	ringctl/commands/show.c \
 	ringctl/commands/sidecar_secret.c \
 	ringctl/commands/slow.c \

@@ -15,7 +15,7 @@ struct survey {
 	struct topology *t;
 	struct node_report {
 		uint32_t state;
-		bool pending;
+		bool pending, has_pools;
 		long long deleted;
 		const char *why; /* not NULL if the node did not answer */
 	} nodes[TOPOLOGY_NODES_MAX];
@@ -38,6 +38,7 @@ ask_node(void *survey, unsigned i)
 
 	s->nodes[i] = (struct node_report){(uint32_t)figure_number(text_in(stats, "compat_state")),
 	    figure_number(text_in(stats, "compat_pending")) != 0,
+	    figure_number(text_in(stats, "compat_pools")) != 0,
 	    figure_number(text_in(stats, "compat_deleted")), stats == NULL ? why : NULL};
 	json_decref(stats);
 }
@@ -65,6 +66,16 @@ require_answers(const struct survey *s, const char *remedy)
 			die(STATUS_REFUSED, "cannot reach node %.*s: %s. %s", (int)name.len,
 			    name.ptr, s->nodes[i].why, remedy);
 	}
+}
+
+static void
+require_no_pools(const struct survey *s)
+{
+	for (unsigned i = 0; i < count_of(s); i++)
+		if (s->nodes[i].has_pools)
+			die(STATUS_REFUSED,
+			    "release 0.2.0 has no pools. Remove them with ringctl pools remove, and "
+			    "from the configuration files, then repeat the command");
 }
 
 static void
@@ -157,6 +168,7 @@ run_downgrade(const struct options *o, const struct arguments *a, enum status *s
 		die(STATUS_REFUSED,
 		    "release 0.2.0 cannot be a member of a cluster with --hash-tags; nothing was deleted");
 	require_answers(&s, remedy);
+	require_no_pools(&s);
 	if (compat_phase(state) == COMPAT_MARKED || compat_phase(state) == COMPAT_DROPPING)
 		reach(&s, compat_state_next(state, COMPAT_DROPPING), remedy);
 	if (topology_special_databases(s.t) != 0) {
@@ -164,6 +176,7 @@ run_downgrade(const struct options *o, const struct arguments *a, enum status *s
 		(void)ask_nodes(&s);
 		require_answers(&s, remedy);
 	}
+	require_no_pools(&s); /* one may have been made before the nodes began to refuse that */
 	reach(&s, compat_state_next(state, COMPAT_CLOSED), remedy);
 	deleted = deleted_of(&s) > deleted ? deleted_of(&s) - deleted : 0;
 	topology_free(&s.t);

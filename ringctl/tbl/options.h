@@ -63,6 +63,22 @@ OPTION('e', "source-cert", "FILE", SOME, "import",
     "import: client certificate for the source; implies --source-tls")
 OPTION('k', "source-key", "FILE", SOME, "import",
     "import: private key for --source-cert (default: read from the certificate file)")
+OPTION('x', "prefix", "PREFIX", SOME, "pools",
+    "pools set: the pool holds the keys that begin with PREFIX; the longest prefix wins")
+OPTION('m', "min", "SIZE", SOME, "pools",
+    "pools set: memory that the pool can always get on each node, such as 20% or 512m")
+OPTION('M', "max", "SIZE", SOME, "pools",
+    "pools set: the most memory that the pool may use on each node")
+OPTION('E', "eviction", "POLICY", SOME, "pools",
+    "pools set: eviction policy, such as lru or noeviction (default: that of the node)")
+OPTION('l', "ttl", "SECONDS", SOME, "pools",
+    "pools set: TTL of items that are written without one, such as 1h")
+OPTION('J', "jitter", "PERCENT", SOME, "pools",
+    "pools set: shorten each TTL by a random amount of up to PERCENT")
+OPTION('o', "compress", "yes|no", SOME, "pools",
+    "pools set: compress the pool's items (default: as the node's --compress)")
+OPTION('O', "journal", "yes|no", SOME, "pools",
+    "pools set: write the pool's items to the journal in --data-dir")
 OPTION('j', "json", NULL, ANY, "", "print JSON")
 OPTION('h', "help", NULL, ANY, "", "print this help and exit")
 OPTION('V', "version", NULL, ANY, "", "print the version and exit")

@@ -38,6 +38,7 @@ struct journal;
 struct link_start;
 struct listen;
 struct logins;
+struct pools;
 struct prefixes;
 struct protocol_ops;
 struct push;
@@ -163,6 +164,15 @@ struct warm_hooks {
 	bool (*drain)(struct worker *w, unsigned round);
 };
 
+/* The table of pools (server/pools/). Any worker calls these. */
+struct pools_hooks {
+	void (*command)(struct conn *c, const struct command *cmd); /* executes `pools ...` */
+	void (*woken)(struct worker *w);
+
+	/* Prints the --pool options of the last reload, like quota_table_print. */
+	size_t (*options)(struct pools *pools, char *text);
+};
+
 /* All atomic. server/resp/tracking writes them; see tbl/stats_pubsub.h in server/stats. */
 struct client_tracking_stats {
 	uint64_t clients, keys, prefixes, invalidations, resets, evictions, closed_slow;
@@ -236,6 +246,10 @@ struct server {
 
 	struct commit_stats commits;
 	struct client_tracking_stats client_tracking;
+
+	/* pools, by pools_attach; NULL on a sidecar. */
+	struct pools *pools;
+	const struct pools_hooks *pools_hooks;
 
 	struct health health; /* has its own lock */
 };

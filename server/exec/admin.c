@@ -155,6 +155,17 @@ exec_snapshot(struct conn *c, const struct command *cmd, const struct store_key 
 }
 
 void
+exec_pools(struct conn *c, const struct command *cmd, const struct store_key *key UNUSED)
+{
+	const struct server *server = c->worker->server;
+
+	if (server->pools != NULL)
+		server->pools_hooks->command(c, cmd);
+	else
+		exec_reply(c, SLICE_LITERAL("SERVER_ERROR a sidecar has no pools: ask a node\r\n"));
+}
+
+void
 exec_warm_resume(struct conn *c, const struct command *cmd, const struct store_key *key UNUSED)
 {
 	static const char *const replies[] = {

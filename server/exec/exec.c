@@ -38,6 +38,8 @@ woken(struct worker *w)
 	errand_take(w);
 	await_wake(w);
 	alarms_ring(w);
+	if (w->server->pools != NULL)
+		w->server->pools_hooks->woken(w);
 	if (w->server->protocols[PROTOCOL_RESP] != NULL)
 		w->server->protocols[PROTOCOL_RESP]->woken(w);
 }

@@ -57,14 +57,13 @@ state_directories(void)
 	return getenv("STATE_DIRECTORY");
 }
 
-/* A cluster node, or a server that warms, uses systemd's first state directory by default. An empty --state-dir means none. */
+/* The default is systemd's first state directory. An empty --state-dir means none. */
 static void
 choose_state_dir(struct settings *s)
 {
 	const char *directories = state_directories();
 
-	if (s->state_dir == NULL && directories != NULL &&
-	    (s->peers != NULL || s->join != NULL || s->warm_from != NULL))
+	if (s->state_dir == NULL && directories != NULL)
 		s->state_dir = strndup(directories, strcspn(directories, ":"));
 	if (s->state_dir != NULL && s->state_dir[0] == '\0') {
 		free(s->state_dir);

@@ -20,6 +20,7 @@ struct process {
 	struct clock clock;
 	struct store *store;
 	struct journal *journal; /* NULL = no --data-dir */
+	struct pools *pools;     /* NULL on a sidecar */
 	struct listen *listen;
 	struct listen *http_listen; /* NULL = --http was not given */
 	struct tokens *tokens;      /* NULL = --http-token was not given */
@@ -46,6 +47,14 @@ int open_store(struct process *p);
 /* Saves the store to the memory file or the journal, and frees it. All other threads that use the
  * store must have stopped. */
 void close_store(struct process *p);
+
+/* ---------------------------------------------------------------- process_pools.c */
+
+/* The steps for the table of pools. open_store calls the first one before it loads the journal. */
+int load_pools(struct process *p);
+int attach_pools(struct process *p);
+int start_pools(struct process *p);
+void stop_pools(struct process *p);
 
 /* ---------------------------------------------------------------- process_warm.c */
 

@@ -13,6 +13,7 @@
 #include "server/core/latency.h"
 #include "server/main/daemon.h"
 #include "server/main/process.h"
+#include "server/pools/pools.h"
 #include "server/settings/settings_error.h"
 
 /* The only change that can fail, so it comes before all others. */
@@ -57,6 +58,10 @@ apply(struct process *p, const struct settings *fresh, enum setting_id id)
 {
 	char old_value[SETTINGS_ERROR_MAX], new_value[SETTINGS_ERROR_MAX];
 
+	if (id == SETTING_pool) { /* pools_reload applies and logs it */
+		(void)settings_copy(&p->configuration.applied, fresh, id);
+		return;
+	}
 	log_notice("changed %s from %s to %s", settings_row(id)->name,
 	    settings_spell(&p->settings, id, old_value), settings_spell(fresh, id, new_value));
 	(void)settings_copy(&p->configuration.applied, fresh, id);
@@ -116,10 +121,13 @@ reload_settings(struct process *p)
 		return true;
 	settings_init(&fresh);
 	good = configuration_reload(&p->configuration, &fresh, error) &&
+	    (p->pools == NULL || pools_may_reload(p->pools, &fresh, error)) &&
 	    resize_store(p, fresh.memory_limit, error);
 	if (good) {
 		configuration_log_notes(&p->configuration);
 		apply_all(p, &fresh);
+		if (p->pools != NULL)
+			pools_reload(p->pools, &fresh);
 	} else {
 		log_failure(error);
 	}

@@ -10,6 +10,7 @@
 #include "server/main/daemon.h"
 #include "server/main/process.h"
 #include "server/membership/membership.h"
+#include "server/pools/pools.h"
 #include "slab/store.h"
 
 static uint64_t
@@ -54,7 +55,11 @@ prepare_store(struct process *p)
 		    "not enough space for %s.meta, so the cache will not survive a restart; make the tmpfs a few megabytes larger than -m",
 		    s->memory_file);
 	store_automove_set(p->store, s->slab_automove);
-	if (p->journal != NULL && (status = load_journal(p)) != 0) {
+	status = load_pools(p);
+	if (status == 0 && p->journal != NULL)
+		status = load_journal(p);
+	if (status != 0) {
+		pools_free(&p->pools);
 		store_free(&p->store);
 		return status;
 	}
@@ -117,6 +122,7 @@ close_store(struct process *p)
 	if (p->journal != NULL && p->cluster != NULL)
 		(void)membership_save(p->cluster, p->store);
 	close_journal(p);
+	pools_free(&p->pools);
 	store_free(&p->store);
 	store_thread_leave();
 }

@@ -63,12 +63,10 @@ note_override(
 
 static bool
 merge_given(struct sources *s, const struct settings *layer, enum setting_id id, enum source source,
-    const char *origin)
+    const char *origin, char *problem)
 {
-	char error[SETTINGS_ERROR_MAX];
-
 	if (s->source[id] == source && settings_is_list(id))
-		return settings_set(&s->merged, id, settings_string(layer, id), error);
+		return settings_set(&s->merged, id, settings_string(layer, id), problem);
 	if (s->source[id] != source || id != SETTING_verbosity)
 		note_override(s, layer, id, origin);
 	free(s->origin[id]);
@@ -89,13 +87,14 @@ merge(struct sources *s, const struct settings *layer, enum source source, const
 	bool good = true;
 
 	settings_init(&defaults);
+	(void)fail(problem, "out of memory");
 	for (unsigned id = 0; id < SETTING_COUNT && good; id++) {
 		if (layer->given[id])
-			good = merge_given(s, layer, id, source, origin);
+			good = merge_given(s, layer, id, source, origin, problem);
 		else if (!settings_equal(layer, &defaults, id))
 			good = settings_copy(&s->merged, layer, id);
 	}
-	return good || fail(problem, "out of memory");
+	return good;
 }
 
 /* ---------------------------------------------------------------- one line or variable */

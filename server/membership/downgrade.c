@@ -8,6 +8,7 @@
 #include "server/grant/grant.h"
 #include "server/link/cluster.h"
 #include "server/membership/compat.h"
+#include "server/pools/pools.h"
 #include "server/stats/stats.h"
 
 #define SLICE_MS  2u /* of each tick */
@@ -160,6 +161,7 @@ downgrade_tell(const struct cluster *cl, struct stats_sink *sink)
 
 	STAT(compat_state, GAUGE, "number", word & ~COMPAT_HOLDS, "see cluster/compat_state.h");
 	STAT(compat_pending, GAUGE, "number", is_pending(cl, word), "1 until the walk has ended");
+	STAT(compat_pools, GAUGE, "number", pools_exist(cl->server->pools), "1 if there are pools");
 	STAT(compat_deleted, COUNTER, "items", load_relaxed(&cl->downgrade.deleted),
 	    "items that this node has deleted as their primary");
 }

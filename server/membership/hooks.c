@@ -24,6 +24,7 @@
 #include "server/membership/thread.h"
 #include "server/membership/votes.h"
 #include "server/near/near.h"
+#include "server/pools/pools.h"
 #include "server/replicate/attach.h"
 #include "server/replicate/replicate.h"
 #include "server/replicate/wait.h"
@@ -44,6 +45,7 @@ static void
 greet_peer(struct link *l)
 {
 	compat_link_up(l);
+	pools_link_up(l);
 	forward_send_marks(l);
 	replicate_on_link_up(l);
 	forward_link_up(l);
@@ -205,6 +207,7 @@ static const struct link_hooks link_hooks = {
 	    [FRAME_NOTIFY_SETTING] = fanout_on_setting,
 	    [FRAME_SIDECAR] = uplinks_on_frame,
 	    [FRAME_TRACKING] = tracking_on_frame,
+	    [FRAME_POOLS] = pools_on_frame,
 	},
     .from_sidecar = screen_frame,
     .look_ahead = forward_look_ahead,

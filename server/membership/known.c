@@ -111,7 +111,7 @@ reason_of_refusal(const struct session *s, enum refusal refusal)
 {
 	if (refusal == REFUSAL_PROTOCOL && !s->handshake.by_them &&
 	    s->handshake.theirs.node_id != 0)
-		return "runs a release before 0.3.0, and the cluster may hold Redis data (upgrade the "
+		return "runs a release before 0.3.0, and the cluster may hold Redis data or pools (upgrade the "
 		       "node; to roll back, run `ringctl downgrade` first)";
 	return refusal_text(refusal);
 }

@@ -358,6 +358,34 @@ set_string(const struct setting_row *row, char **field, const char *text)
 	return true;
 }
 
+void
+settings_pools(const struct settings *s, struct quota_table *table)
+{
+	char error[QUOTA_ERROR_SIZE];
+
+	if (s->pool == NULL || !quota_table_parse(table, slice_of_string(s->pool), error))
+		quota_table_init(table);
+}
+
+/* The value is always the canonical text of a valid table. */
+static bool
+add_pools(struct settings *s, const char *text, char *error)
+{
+	char canonical[QUOTA_TABLE_TEXT_SIZE], *joined;
+	struct quota_table table;
+	bool is_valid;
+
+	if (asprintf(&joined, "%s;%s", s->pool != NULL ? s->pool : "", text) < 0)
+		return fail(error, "out of memory");
+	is_valid = quota_table_parse(&table, slice_of_string(joined), error);
+	free(joined);
+	if (!is_valid)
+		return false;
+	free(s->pool);
+	s->pool = strdup(quota_table_print(&table, canonical) > 0 ? canonical : QUOTA_DEFAULT_NAME);
+	return s->pool != NULL || fail(error, "out of memory");
+}
+
 static bool
 set_field(const struct setting_row *row, void *field, const char *text)
 {
@@ -441,6 +469,11 @@ settings_set(struct settings *s, enum setting_id id, const char *text, char *err
 		s->slab_automove = 1;
 	} else if (text == NULL && id != SETTING_resp_obj_mem_limit) {
 		return fail(error, "Missing %s argument", row->name);
+	} else if (id == SETTING_pool && text[0] == '\0') {
+		return fail(error, "pool requires a value");
+	} else if (id == SETTING_pool) {
+		if (!add_pools(s, text, error))
+			return false;
 	} else if (text != NULL && !set_field(row, field, text)) {
 		return refuse(row, text, error);
 	}

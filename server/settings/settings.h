@@ -16,6 +16,7 @@
 #include "base/log.h"
 #include "cluster/ring.h"
 #include "server/journal/journal.h"
+#include "slab/quota_table.h"
 #include "slab/store.h"
 
 /* CHOICE(symbol, name, text): the enumerations of the table beside STORE_EVICTIONS. */
@@ -150,6 +151,9 @@ settings_item_overhead(const struct settings *s)
 {
 	return s->cas ? MEMCACHED_ITEM_HEADER_CAS : MEMCACHED_ITEM_HEADER;
 }
+
+/* The table that the --pool options describe. */
+void settings_pools(const struct settings *s, struct quota_table *table);
 
 /* What the store is to be made with. */
 void settings_store_options(const struct settings *s, struct store_options *options);

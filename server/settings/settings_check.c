@@ -175,7 +175,7 @@ check_sidecar(struct settings *s, char *error)
 	    SETTING_resync_interval, SETTING_recover_wait, SETTING_peer_names, SETTING_data_dir,
 	    SETTING_memory_file, SETTING_warm_from, SETTING_notify_keyspace_events,
 	    SETTING_large_pages, SETTING_hot_keys, SETTING_hot_keys_rate, SETTING_hot_keys_memory,
-	    SETTING_held_keys_max};
+	    SETTING_held_keys_max, SETTING_pool};
 
 	if (!s->sidecar)
 		return true;
@@ -222,6 +222,15 @@ scale_backlog(struct settings *s)
 		s->replication_backlog = share > least ? share : least;
 }
 
+static bool
+check_pools(const struct settings *s, char *error)
+{
+	struct quota_table table;
+
+	settings_pools(s, &table);
+	return s->witness || quota_table_fits(&table, s->memory_limit, error);
+}
+
 bool
 settings_check(struct settings *s, char *error)
 {
@@ -231,7 +240,7 @@ settings_check(struct settings *s, char *error)
 	    !check_cluster(s, error) || !check_journal(s, error))
 		return false;
 	if (!check_warming(s, error) || !check_notifications(s, error) ||
-	    !check_redis_version(s, error))
+	    !check_redis_version(s, error) || !check_pools(s, error))
 		return false;
 	if (s->hot_lru_pct + s->warm_lru_pct > 80)
 		return fail(error, "hot_lru_pct + warm_lru_pct cannot be more than 80%% combined");

@@ -213,15 +213,24 @@ tell_option(struct stats_sink *sink, const struct setting_row *row, const char *
 	free(copy);
 }
 
+/* A reload changes --pool, but never a string of the settings. */
+static const char *
+spell_option(const struct server *server, enum setting_id id, char *buffer)
+{
+	if (id != SETTING_pool || server->pools == NULL)
+		return settings_spell(server->settings, id, buffer);
+	return server->pools_hooks->options(server->pools, buffer) > 0 ? buffer : "NULL";
+}
+
 void
 stats_config(struct conn *c, struct stats_sink *sink)
 {
-	char buffer[SETTINGS_ERROR_MAX];
+	char buffer[QUOTA_TABLE_TEXT_SIZE];
 
 	for (unsigned id = 0; id < SETTING_COUNT; id++)
 		if (settings_row(id)->name != NULL && !settings_is_action(id))
-			tell_option(sink, settings_row(id),
-			    settings_spell(c->worker->server->settings, id, buffer));
+			tell_option(
+			    sink, settings_row(id), spell_option(c->worker->server, id, buffer));
 }
 
 /* ---------------------------------------------------------------- stats threads */

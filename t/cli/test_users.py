@@ -75,6 +75,9 @@ TEXT = {
     "CRAWLER_SLEEP": [("lru_crawler sleep 1", "administer")],
     "WATCH": [("watch evictions", "watch")],
     "SNAPSHOT": [("snapshot", "administer")],
+    "POOLS_LIST": [("pools list", "")],
+    "POOLS_SET": [("pools set default", "administer")],
+    "POOLS_REMOVE": [("pools remove default", "administer")],
     "WARM_RESUME": [("warm resume all", "administer")],
     "REFRESH_CERTS": [("refresh_certs", "administer")],
     "EXTSTORE": [("extstore item_size 1", "")],  # an error for everybody

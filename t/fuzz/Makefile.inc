@@ -29,6 +29,7 @@ FUZZ_TARGETS = \
 	t/fuzz/fuzz_near \
 	t/fuzz/fuzz_object \
 	t/fuzz/fuzz_pem \
+	t/fuzz/fuzz_pools \
 	t/fuzz/fuzz_positions \
 	t/fuzz/fuzz_replicate \
 	t/fuzz/fuzz_resp \
@@ -98,6 +99,7 @@ t_fuzz_fuzz_topology_LDADD = $(FUZZ_MAIN) $(LIBS_CLUSTER)
 t_fuzz_fuzz_users_LDADD = $(FUZZ_MAIN) $(LIBS_SERVER)
 t_fuzz_fuzz_vote_LDADD = $(FUZZ_MAIN) $(LIBS_AGREEMENT)
 t_fuzz_fuzz_wake_LDADD = $(FUZZ_MAIN) $(LIBS_MEMBERSHIP)
+t_fuzz_fuzz_pools_LDADD = $(FUZZ_MAIN) $(LIBS_POOLS)
 t_fuzz_fuzz_warm_reply_LDADD = $(FUZZ_MAIN) $(LIBS_WARM)
 
 # What is found lands beside the targets; what is new is not added to the corpus by itself.

@@ -13,6 +13,7 @@ SCRIPT_TESTS += \
 	t/manual/monitoring.py \
 	t/manual/pages.py \
 	t/manual/persistence.py \
+	t/manual/pools.py \
 	t/manual/readme.py \
 	t/manual/recipes.py \
 	t/manual/redis_page.py \

@@ -6,6 +6,7 @@ SCRIPT_TESTS += \
 	t/upgrade/full_restart.py \
 	t/upgrade/journal.py \
 	t/upgrade/memory_file.py \
+	t/upgrade/pools.py \
 	t/upgrade/redis_data.py \
 	t/upgrade/rest.py \
 	t/upgrade/rolling.py \

@@ -275,6 +275,9 @@ SETTING(config_restart_needed, U32, STATE, ACTS, 0, NULL, 0, 0, UINT32_MAX, "opt
 
 SETTING(eviction, EVICTION, OWN, ACTS, 0, "eviction", STORE_EVICT_S3FIFO, 0, 0, "policy",
     "eviction", NULL, "eviction policy when memory is full")
+SETTING(pool, LIST, OWN, LIVE, 0, "pool", NULL, 0, 0, "name,settings", NULL, NULL,
+    "give the keys with a prefix their own quota and policies, as in sessions,prefix=sess:,min=20%,max=40%. The other settings are "
+    "eviction, ttl, jitter, compress and journal. Repeat the option for up to 16 pools. The pool named default holds all other keys")
 SETTING(eviction_samples, U32, OWN, ACTS, 0, "eviction-samples", 5, 1, 64, "items",
     "eviction_samples", NULL,
     "number of items that the sampling eviction policies examine per eviction")
@@ -398,7 +401,7 @@ SETTING(witness, BOOL, OWN, ACTS, 0, "witness", false, 0, 0, "", "witness", NULL
 SETTING(minority, MINORITY, OWN, ACTS, 0, "minority", MINORITY_READONLY, 0, 0, "mode", "minority",
     NULL, "what a node serves while it has no quorum")
 SETTING(state_dir, STRING, OWN, ACTS, 0, "state-dir", NULL, 0, 0, "directory", "state_dir", NULL,
-    "directory for this node's voting state, so that it remains a voter after a restart "
+    "directory for this node's pools and voting state, so that they survive a restart "
     "(default: $STATE_DIRECTORY, which the systemd unit sets; an empty value means none)")
 SETTING(authority, STRING, OWN, ACTS, 0, "authority", NULL, 0, 0, "etcd:urls", "authority", NULL,
     "use etcd (3.4 or later) as the coordinator: it stores the topology and decides failovers in place of voting. Give comma-separated "

@@ -1,0 +1,50 @@
+/* server/main/process_pools.c: the steps for the table of pools. See process.h. */
+#include <sysexits.h>
+
+#include "base/log.h"
+#include "cluster/compat_state.h"
+#include "server/link/cluster.h"
+#include "server/main/process.h"
+#include "server/membership/compat.h"
+#include "server/pools/pools.h"
+
+int
+load_pools(struct process *p)
+{
+	const uint64_t node = p->cluster != NULL ? p->cluster->node_id : 0;
+	char error[QUOTA_ERROR_SIZE];
+
+	if (p->settings.sidecar)
+		return 0;
+	p->pools = pools_new(p->store, &p->settings, node, error);
+	if (p->pools != NULL)
+		return 0;
+	log_error("%s", error);
+	return EX_CONFIG;
+}
+
+/* Saved pools keep release 0.2.0 out, even if the node has lost its items and their mark. */
+int
+attach_pools(struct process *p)
+{
+	if (p->pools != NULL)
+		pools_attach(p->pools, &p->server);
+	if (p->cluster != NULL && pools_exist(p->pools))
+		compat_raise(p->cluster, compat_state_next(COMPAT_STATE_FIRST, COMPAT_MARKED));
+	return 0;
+}
+
+int
+start_pools(struct process *p)
+{
+	if (p->pools != NULL)
+		pools_start(p->pools);
+	return 0;
+}
+
+void
+stop_pools(struct process *p)
+{
+	if (p->pools != NULL)
+		pools_stop(p->pools);
+}

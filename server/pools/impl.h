@@ -1,0 +1,130 @@
+/* server/pools/impl.h: what the files of this module share. */
+#ifndef SERVER_POOLS_IMPL_H
+#define SERVER_POOLS_IMPL_H
+
+#include <pthread.h>
+#include <semaphore.h>
+
+#include "server/core/report.h"
+#include "server/core/server.h"
+#include "server/core/worker.h"
+#include "server/link/cluster.h"
+#include "server/pools/change.h"
+#include "server/pools/pools.h"
+
+#define POOLS_REPLY_SIZE (QUOTA_ERROR_SIZE + 256u)
+
+#define POOLS_STOPPING "the server is shutting down"
+
+enum pools_action { POOLS_SET, POOLS_REMOVE, POOLS_DECLARE };
+enum pools_result { POOLS_DONE, POOLS_INVALID, POOLS_FAILED };
+
+/* A change that waits for its turn, or for the other nodes. */
+struct pools_change {
+	enum pools_action action;
+	struct slice text; /* for quota_table_set or quota_table_remove */
+	uint64_t since;    /* monotonic_ms */
+	unsigned attempts;
+	bool is_pending;
+	bool was_written; /* an attempt has reached step 2, and so may have taken effect */
+	char reply[POOLS_REPLY_SIZE]; /* once it is not pending: a line without its end */
+};
+
+/* A client's command. Its connection owns it. */
+struct pools_request {
+	struct conn_report report;
+	struct conn *conn;
+	struct worker *worker;
+	struct pools_change change;
+	TAILQ_ENTRY(pools_request) entry;
+	char text[];
+};
+
+/* This node's attempt to make one change: see record.h for the steps. */
+struct pools_round {
+	struct pools_change *change; /* NULL: there is none */
+	struct pools_ballot ballot;
+	bool has_written;
+	uint64_t since;      /* monotonic_ms at the start of the step */
+	uint64_t not_before; /* of the next round, after a conflict */
+};
+
+struct pools_peer {
+	uint64_t id;
+	uint64_t heard; /* monotonic_ms */
+	struct pools_vote vote;
+};
+
+struct pools_file {
+	char *path; /* constant; NULL if the node has no place for it */
+	pthread_t thread;
+	sem_t wake;
+	bool has_thread;
+	bool is_due; /* the file is out of date */
+	bool has_failed;
+};
+
+struct pools {
+	/* Constant while there are workers. */
+	struct server *server;
+	struct store *store;
+	const struct settings *settings;
+	uint64_t node;
+
+	bool is_used;     /* atomic. Until it is set, workers do nothing here and send no frames. */
+	unsigned waiting; /* atomic: the length of REQUESTS */
+
+	struct lock lock; /* guards the rest */
+	struct pools_state state;
+	struct quota_table options;      /* this node's --pool */
+	struct quota_table applied;      /* the same, when it was last merged into the record */
+	struct pools_change declaration; /* merges OPTIONS */
+	bool is_provisional;             /* the store has OPTIONS before the nodes have agreed */
+	bool is_blocked;                 /* the log has said that an old release is in the way */
+	bool must_install, must_send, is_stopping;
+	TAILQ_HEAD(, pools_request) requests;
+	struct pools_round round;
+	struct pools_file file;
+	struct pools_peer peers[TOPOLOGY_NODES_MAX];
+};
+
+/* ---------------------------------------------------------------- without the lock */
+
+void pools_command(struct conn *c, const struct command *cmd);
+
+/* Chooses the file, and loads it if it exists. False if memory is out. */
+bool pools_file_init(struct pools *p);
+void pools_file_fini(struct pools *p);
+
+/* Waits for the last save. */
+void pools_file_stop(struct pools *p);
+
+/* Returns the microseconds since 1970. */
+uint64_t pools_wall_clock(void);
+
+/* ---------------------------------------------------------------- with the lock */
+
+/* Has worker 0, which proposes and sends, look at the state. */
+void pools_wake(struct pools *p);
+
+/* Installs, saves and sends the record. */
+void pools_record_changed(struct pools *p);
+
+/* Has the file's thread save the record and APPLIED, and then raise state.vote.saved. */
+void pools_file_save(struct pools *p);
+
+/* Worker 0: advances the pending changes; sends the state to all peers. */
+void pools_propose(struct pools *p, struct worker *w);
+void pools_send(struct pools *p, struct worker *w);
+
+/* Ends the pending change C. WHY is empty with POOLS_DONE. */
+void pools_finish(
+    struct pools *p, struct pools_change *c, enum pools_result result, const char *why);
+
+/* Returns the last vote of the node ID, which may be this node, or NULL. */
+const struct pools_vote *pools_vote_of(const struct pools *p, uint64_t id);
+
+/* Resumes the connections of W whose requests have their reply. */
+void pools_resume_clients(struct pools *p, struct worker *w);
+
+#endif

@@ -1,0 +1,248 @@
+/* server/pools/pools.c: the life cycle, --pool, and the table in the store. See pools.h. */
+#include "base/log.h"
+#include "base/monotonic.h"
+#include "server/pools/impl.h"
+#include "server/settings/settings.h"
+#include "slab/quota.h"
+
+uint64_t
+pools_wall_clock(void)
+{
+	return clock_read_ns(CLOCK_REALTIME) / 1000;
+}
+
+void
+pools_wake(struct pools *p)
+{
+	store_relaxed(&p->is_used, true);
+	if (!p->is_stopping)
+		worker_wake(p->server->workers[0]);
+}
+
+/* ---------------------------------------------------------------- the store */
+
+static void
+warn_if_adjusted(const struct pools *p, const struct quota_table *table)
+{
+	char error[QUOTA_ERROR_SIZE];
+
+	if (p->state.vote.memory > 0 && !quota_fits(p->store, table, error))
+		log_warn("this node adjusts the pools to its memory limit: %s", error);
+}
+
+static void
+install(struct pools *p)
+{
+	char text[QUOTA_TABLE_TEXT_SIZE], error[QUOTA_ERROR_SIZE];
+	struct pools_record next = p->state.record;
+	struct quota_table installed;
+
+	if (p->is_provisional)
+		(void)pools_declare(&next, &p->options, error);
+	(void)quota_installed(p->store, &installed);
+	p->must_install = !pools_tables_equal(&installed, &next.table);
+	if (!p->must_install || !quota_install(p->store, &next.table))
+		return;
+	p->must_install = false;
+	log_notice("pools in effect: %s", quota_table_print(&next.table, text) > 0 ? text : "none");
+	warn_if_adjusted(p, &next.table);
+}
+
+void
+pools_record_changed(struct pools *p)
+{
+	install(p);
+	pools_file_save(p);
+	p->must_send = true;
+}
+
+static void
+note_memory(struct pools *p)
+{
+	const uint64_t memory = p->settings->witness ? 0 : load_relaxed(&p->settings->memory_limit);
+
+	if (memory == p->state.vote.memory)
+		return;
+	p->state.vote.memory = memory;
+	p->state.vote.smallest_max = quota_smallest_max(p->store);
+	p->must_send = true;
+	warn_if_adjusted(p, &p->state.record.table);
+}
+
+bool
+pools_exist(struct pools *p)
+{
+	bool exist;
+
+	if (p == NULL)
+		return false;
+	lock_take(&p->lock);
+	exist = !quota_table_is_empty(&p->state.record.table);
+	lock_release(&p->lock);
+	return exist;
+}
+
+/* ---------------------------------------------------------------- --pool */
+
+/* A declaration that was written but not confirmed must be undone, even by the applied options. */
+static void
+take_options(struct pools *p, const struct settings *settings)
+{
+	const bool was_written = p->declaration.is_pending && p->declaration.was_written;
+
+	settings_pools(settings, &p->options);
+	p->declaration = (struct pools_change){.action = POOLS_DECLARE,
+	    .is_pending = was_written || !pools_tables_equal(&p->options, &p->applied),
+	    .was_written = was_written};
+	if (p->round.change == &p->declaration)
+		p->round.change = NULL;
+	p->is_provisional &= p->declaration.is_pending;
+	install(p);
+}
+
+bool
+pools_may_reload(struct pools *p, const struct settings *fresh, char error[QUOTA_ERROR_SIZE])
+{
+	struct quota_table options;
+	struct pools_state next;
+	bool good;
+
+	settings_pools(fresh, &options);
+	lock_take(&p->lock);
+	next = p->state;
+	if (next.vote.memory > 0)
+		next.vote.memory = fresh->memory_limit;
+	good = pools_tables_equal(&options, &p->applied) ||
+	    (pools_declare(&next.record, &options, error) &&
+		pools_change_fits(&p->state.record.table, &next.record.table, &next.vote, error));
+	lock_release(&p->lock);
+	return good;
+}
+
+void
+pools_reload(struct pools *p, const struct settings *fresh)
+{
+	lock_take(&p->lock);
+	take_options(p, fresh);
+	if (p->declaration.is_pending)
+		pools_wake(p);
+	lock_release(&p->lock);
+}
+
+static size_t
+print_options(struct pools *p, char *text)
+{
+	size_t len;
+
+	lock_take(&p->lock);
+	len = quota_table_print(&p->options, text);
+	lock_release(&p->lock);
+	return len;
+}
+
+/* ---------------------------------------------------------------- life */
+
+/* In a cluster, each tick wakes the workers. A standalone server has no timeouts. */
+static void
+woken(struct worker *w)
+{
+	struct pools *p = w->server->pools;
+
+	if (likely(!load_relaxed(&p->is_used)) || (w->id != 0 && load_relaxed(&p->waiting) == 0))
+		return;
+	lock_take(&p->lock);
+	if (w->id == 0) {
+		note_memory(p);
+		if (!p->is_stopping)
+			pools_propose(p, w);
+		if (p->must_install)
+			install(p);
+		if (p->must_send && w->cluster != NULL)
+			pools_send(p, w);
+	}
+	pools_resume_clients(p, w);
+	lock_release(&p->lock);
+}
+
+/* Promises are not saved. The clock stands in for those of the previous process. */
+static void
+resume_voting(struct pools *p)
+{
+	p->state.vote.promised = p->state.vote.saved = p->state.record.ballot;
+	(void)pools_state_promise(&p->state, p->node, pools_wall_clock());
+}
+
+struct pools *
+pools_new(struct store *store, const struct settings *settings, uint64_t node,
+    char error[QUOTA_ERROR_SIZE])
+{
+	struct pools *p = calloc(1, sizeof(*p));
+
+	(void)snprintf(error, QUOTA_ERROR_SIZE, "out of memory");
+	if (p == NULL)
+		return NULL;
+	p->store = store;
+	p->settings = settings;
+	p->node = node;
+	p->must_send = true;
+	lock_init(&p->lock, LOCK_POOLS);
+	TAILQ_INIT(&p->requests);
+	pools_state_init(&p->state);
+	quota_table_init(&p->applied);
+	note_memory(p);
+	settings_pools(settings, &p->options);
+	if (!pools_file_init(p) || !(settings->witness || quota_fits(store, &p->options, error))) {
+		pools_free(&p);
+		return NULL;
+	}
+	resume_voting(p);
+	p->is_provisional = true;
+	take_options(p, settings);
+	return p;
+}
+
+void
+pools_free(struct pools **p)
+{
+	if (*p == NULL)
+		return;
+	ASSERT(TAILQ_EMPTY(&(*p)->requests));
+	pools_file_fini(*p);
+	free(*p);
+	*p = NULL;
+}
+
+void
+pools_attach(struct pools *p, struct server *server)
+{
+	static const struct pools_hooks hooks = {pools_command, woken, print_options};
+
+	p->server = server;
+	server->pools = p;
+	server->pools_hooks = &hooks;
+}
+
+void
+pools_start(struct pools *p)
+{
+	lock_take(&p->lock);
+	if (p->declaration.is_pending || p->state.record.ballot.number != 0)
+		pools_wake(p);
+	lock_release(&p->lock);
+}
+
+/* From here on no thread wakes a worker, which may have ended. */
+void
+pools_stop(struct pools *p)
+{
+	struct pools_request *r;
+
+	lock_take(&p->lock);
+	TAILQ_FOREACH(r, &p->requests, entry) {
+		if (r->change.is_pending)
+			pools_finish(p, &r->change, POOLS_FAILED, POOLS_STOPPING);
+	}
+	p->is_stopping = true;
+	lock_release(&p->lock);
+	pools_file_stop(p);
+}

@@ -1,0 +1,41 @@
+/* server/pools/pools.h: owns the table of pools: takes changes from commands and from --pool, agrees
+ * on them with the other nodes, saves the table and installs it in the store. */
+#ifndef SERVER_POOLS_POOLS_H
+#define SERVER_POOLS_POOLS_H
+
+#include "server/link/link.h"
+#include "slab/quota_table.h"
+
+struct pools;
+struct server;
+struct settings;
+struct store;
+
+/* ---------------------------------------------------------------- the main thread */
+
+/* Loads the saved table, merges --pool into it, and installs it in STORE. NODE is 0 on a standalone
+ * server. On failure, returns NULL with the reason in ERROR. */
+struct pools *pools_new(struct store *store, const struct settings *settings, uint64_t node,
+    char error[QUOTA_ERROR_SIZE]);
+void pools_free(struct pools **p);
+
+/* Call these before the workers start, after they have started, and before they stop. */
+void pools_attach(struct pools *p, struct server *server);
+void pools_start(struct pools *p);
+void pools_stop(struct pools *p);
+
+/* A reload: checks the --pool options of FRESH against the table, and proposes them. */
+bool pools_may_reload(struct pools *p, const struct settings *fresh, char error[QUOTA_ERROR_SIZE]);
+void pools_reload(struct pools *p, const struct settings *fresh);
+
+/* ---------------------------------------------------------------- any thread */
+
+/* Whether the agreed table has a pool or a setting. P may be NULL. */
+bool pools_exist(struct pools *p);
+
+/* ---------------------------------------------------------------- workers */
+
+void pools_link_up(struct link *l);
+link_handler pools_on_frame;
+
+#endif

@@ -1,0 +1,291 @@
+/* server/pools/propose.c: takes this node's changes through the steps of record.h, one at a time.
+ * A standalone server is its own majority. Worker 0 runs this, with the lock. */
+#include <assert.h>
+
+#include "base/log.h"
+#include "base/monotonic.h"
+#include "server/core/compat.h"
+#include "server/pools/impl.h"
+
+#define STRAGGLER_MS 1000u  /* a step waits so long for connected nodes beyond the majority */
+#define CONNECT_MS   1000u  /* a command waits so long for links to a majority */
+#define COMMAND_MS   10000u /* and so long in total */
+#define BACKOFF_MS   40u    /* doubled after each conflict, up to */
+#define DOUBLINGS    5u
+#define WHY_SIZE     (QUOTA_ERROR_SIZE + 128u)
+
+static_assert(WHY_SIZE >= COMPAT_WHY_MAX, "compat_permits writes to such a buffer");
+
+/* ---------------------------------------------------------------- the members */
+
+struct tally {
+	unsigned members, connected, agreeing;
+	bool has_straggler; /* a connected member does not agree yet */
+};
+
+static struct tally
+count_votes(const struct pools *p, struct worker *w, pools_vote_test *agrees)
+{
+	const struct cluster_worker *cw = w->cluster;
+	struct tally t = {.members = cw != NULL ? (unsigned)topology_count(cw->topology) : 1};
+
+	for (unsigned i = 0; i < t.members; i++) {
+		const uint64_t id = cw != NULL ? topology_node(cw->topology, i)->id : p->node;
+		const struct pools_vote *vote = pools_vote_of(p, id);
+		const bool is_connected =
+		    id == p->node || (link_to(w, i) != NULL && link_up(link_to(w, i)));
+
+		t.connected += is_connected;
+		if (vote != NULL && agrees(vote, p->round.ballot))
+			t.agreeing++;
+		else
+			t.has_straggler |= is_connected;
+	}
+	return t;
+}
+
+static bool
+has_quorum(const struct pools *p, struct worker *w, char *why)
+{
+	const struct tally t = count_votes(p, w, pools_vote_promises);
+
+	if (w->cluster != NULL && w->cluster->self == CLUSTER_NOT_LISTED) {
+		(void)snprintf(why, WHY_SIZE, "this node is not a member of the cluster");
+		return false;
+	}
+	(void)snprintf(why, WHY_SIZE,
+	    "changing pools needs a majority, but only %u of %u nodes can be reached", t.connected,
+	    t.members);
+	return 2 * t.connected > t.members;
+}
+
+/* A member that is down is judged by the last limit that it has reported. */
+static bool
+fits_all(const struct pools *p, const struct worker *w, const struct quota_table *next, char *why)
+{
+	const struct quota_table *before = &p->state.record.table;
+	char error[QUOTA_ERROR_SIZE];
+
+	if (w->cluster == NULL)
+		return pools_change_fits(before, next, &p->state.vote, why);
+	for (unsigned i = 0; i < topology_count(w->cluster->topology); i++) {
+		const struct slice name = topology_node_name(w->cluster->topology, i);
+		const struct pools_vote *vote =
+		    pools_vote_of(p, topology_node(w->cluster->topology, i)->id);
+
+		if (vote != NULL && !pools_change_fits(before, next, vote, error)) {
+			(void)snprintf(
+			    why, WHY_SIZE, "%s (node %.*s)", error, (int)name.len, name.ptr);
+			return false;
+		}
+	}
+	return true;
+}
+
+/* ---------------------------------------------------------------- one change */
+
+static void
+finish_declaration(struct pools *p, enum pools_result result, const char *why)
+{
+	p->is_provisional = p->is_blocked = false;
+	p->must_install = true;
+	if (result != POOLS_DONE) {
+		log_error("cannot apply the pool options, keeping the current pools: %s", why);
+		return;
+	}
+	p->applied = p->options;
+	pools_file_save(p);
+}
+
+void
+pools_finish(struct pools *p, struct pools_change *c, enum pools_result result, const char *why)
+{
+	static const char *const heads[] = {[POOLS_DONE] = "OK",
+	    [POOLS_INVALID] = "CLIENT_ERROR ",
+	    [POOLS_FAILED] = "SERVER_ERROR "};
+	const struct pools_request *r;
+
+	c->is_pending = false;
+	if (p->round.change == c)
+		p->round.change = NULL;
+	if (c == &p->declaration)
+		finish_declaration(p, result, why);
+	(void)snprintf(c->reply, sizeof(c->reply), "%s%s%s", heads[result], why,
+	    result != POOLS_DONE && c->was_written ? "; the change may have taken effect" : "");
+	TAILQ_FOREACH(r, &p->requests, entry) {
+		if (&r->change == c && !p->is_stopping)
+			worker_wake(r->worker);
+	}
+}
+
+/* Each action can be repeated on a record that already has it. */
+static bool
+apply(const struct pools *p, const struct pools_change *c, struct pools_record *r, char *why)
+{
+	switch (c->action) {
+	case POOLS_SET:
+		return quota_table_set(&r->table, c->text, why);
+	case POOLS_REMOVE:
+		return quota_table_remove(&r->table, c->text, why) || c->was_written;
+	case POOLS_DECLARE:
+		return pools_declare(r, &p->options, why);
+	}
+	return false;
+}
+
+/* Pools can always be removed, since a rollback requires that. */
+static bool
+releases_permit(const struct pools *p, struct worker *w, const struct pools_change *c,
+    enum compat_use use, char *why)
+{
+	return c->action == POOLS_REMOVE ||
+	    (c->action == POOLS_DECLARE && quota_table_is_empty(&p->options)) ||
+	    compat_permits(w, use, why);
+}
+
+static void
+write_record(struct pools *p, struct worker *w, uint64_t now)
+{
+	struct pools_change *c = p->round.change;
+	struct pools_record next = p->state.record;
+	char why[WHY_SIZE];
+
+	if (!apply(p, c, &next, why) || !fits_all(p, w, &next.table, why)) {
+		pools_finish(p, c, POOLS_INVALID, why);
+		return;
+	}
+	if (!releases_permit(p, w, c, COMPAT_WRITES, why)) {
+		pools_finish(p, c, POOLS_FAILED, why);
+		return;
+	}
+	next.ballot = p->round.ballot;
+	pools_state_write(&p->state, &next);
+	c->was_written = p->round.has_written = true;
+	p->round.since = now;
+	pools_record_changed(p);
+}
+
+/* The nanoseconds of the clock are random enough to separate two proposers. */
+static void
+back_off(struct pools_round *round, uint64_t now)
+{
+	const unsigned attempts = round->change->attempts++;
+	const unsigned most = BACKOFF_MS << (attempts < DOUBLINGS ? attempts : DOUBLINGS);
+
+	round->not_before = now + monotonic_ns() % (most + 1);
+	round->change = NULL;
+}
+
+/* Returns false if the round has to wait. */
+static bool
+advance(struct pools *p, struct worker *w, uint64_t now)
+{
+	struct pools_round *round = &p->round;
+	const struct tally t =
+	    count_votes(p, w, round->has_written ? pools_vote_accepts : pools_vote_promises);
+	const bool is_overtaken = !pools_vote_promises(&p->state.vote, round->ballot);
+	const bool has_passed = 2 * t.agreeing > t.members &&
+	    (!t.has_straggler || is_overtaken || now - round->since >= STRAGGLER_MS);
+
+	if (has_passed && round->has_written)
+		pools_finish(p, round->change, POOLS_DONE, "");
+	else if (is_overtaken || 2 * t.connected <= t.members)
+		back_off(round, now);
+	else if (has_passed)
+		write_record(p, w, now);
+	else
+		return false;
+	return true;
+}
+
+/* ---------------------------------------------------------------- the next change */
+
+/* A member that has only not been reached yet does not withdraw the provisional pools. */
+static void
+note_blocked(struct pools *p, const struct worker *w, const char *why)
+{
+	if (p->is_blocked ||
+	    (load_relaxed(&w->cluster->cluster->old_member) == 0 &&
+		compat_phase(load_relaxed(&w->server->compat)) == COMPAT_UNMARKED))
+		return;
+	log_warn("the pool options are not in effect yet: %s", why);
+	p->is_blocked = p->must_install = true;
+	p->is_provisional = false;
+}
+
+/* If another node has written the same options, that node sees them through. */
+static bool
+may_declare(struct pools *p, struct worker *w)
+{
+	struct pools_change *c = &p->declaration;
+	char why[WHY_SIZE];
+
+	if (!c->is_pending)
+		return false;
+	if (!c->was_written && pools_tables_equal(&p->options, &p->state.record.declared))
+		pools_finish(p, c, POOLS_DONE, "");
+	else if (!releases_permit(p, w, c, COMPAT_READS, why))
+		note_blocked(p, w, why);
+	else
+		return has_quorum(p, w, why);
+	return false;
+}
+
+static bool
+may_command(struct pools *p, struct worker *w, struct pools_change *c, uint64_t now)
+{
+	char why[WHY_SIZE];
+	const bool is_permitted = releases_permit(p, w, c, COMPAT_READS, why);
+
+	if (is_permitted && has_quorum(p, w, why))
+		return true;
+	if (!is_permitted || now - c->since >= CONNECT_MS)
+		pools_finish(p, c, POOLS_FAILED, why);
+	return false;
+}
+
+static struct pools_change *
+next_change(struct pools *p, struct worker *w, uint64_t now)
+{
+	struct pools_request *r;
+
+	if (may_declare(p, w))
+		return &p->declaration;
+	TAILQ_FOREACH(r, &p->requests, entry) {
+		if (r->change.is_pending && may_command(p, w, &r->change, now))
+			return &r->change;
+	}
+	return NULL;
+}
+
+static bool
+begin_round(struct pools *p, struct worker *w, uint64_t now)
+{
+	struct pools_change *c = next_change(p, w, now);
+
+	if (c == NULL || now < p->round.not_before)
+		return false;
+	p->round = (struct pools_round){.change = c,
+	    .ballot = pools_state_promise(&p->state, p->node, pools_wall_clock()),
+	    .since = now};
+	p->must_send = true;
+	return true;
+}
+
+void
+pools_propose(struct pools *p, struct worker *w)
+{
+	struct pools_request *r;
+	uint64_t now;
+
+	if (!p->declaration.is_pending && TAILQ_EMPTY(&p->requests))
+		return;
+	now = monotonic_ms();
+	while (p->round.change != NULL ? advance(p, w, now) : begin_round(p, w, now))
+		continue;
+	TAILQ_FOREACH(r, &p->requests, entry) {
+		if (r->change.is_pending && now - r->change.since >= COMMAND_MS)
+			pools_finish(p, &r->change, POOLS_FAILED,
+			    "timed out waiting for a majority of the nodes to save the pools");
+	}
+}

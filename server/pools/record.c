@@ -1,0 +1,162 @@
+/* server/pools/record.c: see record.h. */
+#include "server/pools/record.h"
+
+#include <xxhash.h>
+
+#define FILE_MAGIC "RCPOOLS1"
+#define NUMBER_MAX (UINT64_C(1) << 62) /* of a ballot, so that the next one cannot overflow */
+
+int
+pools_ballot_compare(struct pools_ballot a, struct pools_ballot b)
+{
+	if (a.number != b.number)
+		return a.number < b.number ? -1 : 1;
+	return (a.node > b.node) - (a.node < b.node);
+}
+
+void
+pools_state_init(struct pools_state *s)
+{
+	memset(s, 0, sizeof(*s));
+	quota_table_init(&s->record.table);
+	quota_table_init(&s->record.declared);
+}
+
+struct pools_ballot
+pools_state_promise(struct pools_state *s, uint64_t node, uint64_t now)
+{
+	const uint64_t next = s->vote.promised.number + 1;
+
+	s->vote.promised = (struct pools_ballot){next > now ? next : now, node};
+	return s->vote.promised;
+}
+
+void
+pools_state_write(struct pools_state *s, const struct pools_record *record)
+{
+	ASSERT(pools_vote_promises(&s->vote, record->ballot));
+	s->record = *record;
+	s->vote.accepted = record->ballot;
+}
+
+bool
+pools_state_merge(struct pools_state *s, const struct pools_state *theirs)
+{
+	const bool is_later = pools_ballot_compare(theirs->record.ballot, s->record.ballot) > 0;
+	const bool is_higher = pools_ballot_compare(theirs->vote.promised, s->vote.promised) > 0;
+
+	if (is_later) {
+		s->record = theirs->record;
+		if (pools_ballot_compare(s->vote.promised, s->record.ballot) <= 0)
+			s->vote.accepted = s->record.ballot;
+	}
+	if (is_higher)
+		s->vote.promised = theirs->vote.promised;
+	return is_later || is_higher;
+}
+
+bool
+pools_vote_promises(const struct pools_vote *v, struct pools_ballot ballot)
+{
+	return pools_ballot_compare(v->promised, ballot) == 0;
+}
+
+bool
+pools_vote_accepts(const struct pools_vote *v, struct pools_ballot ballot)
+{
+	return pools_ballot_compare(v->accepted, ballot) == 0 &&
+	    pools_ballot_compare(v->saved, ballot) >= 0;
+}
+
+/* ---------------------------------------------------------------- formats */
+
+static void
+append_ballot(struct buffer *out, struct pools_ballot b)
+{
+	buffer_append_u64(out, b.number);
+	buffer_append_u64(out, b.node);
+}
+
+static bool
+take_ballot(struct slice *from, struct pools_ballot *b)
+{
+	return slice_take_u64(from, &b->number) && slice_take_u64(from, &b->node) &&
+	    b->number < NUMBER_MAX;
+}
+
+static void
+append_table(struct buffer *out, const struct quota_table *t)
+{
+	char text[QUOTA_TABLE_TEXT_SIZE];
+	const size_t len = quota_table_print(t, text);
+
+	buffer_append_counted(out, slice_of(text, len));
+}
+
+static bool
+take_table(struct slice *from, struct quota_table *t)
+{
+	char error[QUOTA_ERROR_SIZE];
+	struct slice text;
+
+	return slice_take_counted(from, &text) && quota_table_parse(t, text, error);
+}
+
+static void
+append_record(struct buffer *out, const struct pools_record *r)
+{
+	append_ballot(out, r->ballot);
+	append_table(out, &r->table);
+	append_table(out, &r->declared);
+}
+
+static bool
+take_record(struct slice *from, struct pools_record *r)
+{
+	return take_ballot(from, &r->ballot) && take_table(from, &r->table) &&
+	    take_table(from, &r->declared);
+}
+
+void
+pools_state_encode(const struct pools_state *s, struct buffer *out)
+{
+	append_ballot(out, s->vote.promised);
+	append_ballot(out, s->vote.accepted);
+	append_ballot(out, s->vote.saved);
+	buffer_append_u64(out, s->vote.memory);
+	buffer_append_u64(out, s->vote.smallest_max);
+	append_record(out, &s->record);
+}
+
+/* A later release may append fields. */
+bool
+pools_state_decode(struct pools_state *s, struct slice bytes)
+{
+	struct pools_vote *v = &s->vote;
+
+	return take_ballot(&bytes, &v->promised) && take_ballot(&bytes, &v->accepted) &&
+	    take_ballot(&bytes, &v->saved) && slice_take_u64(&bytes, &v->memory) &&
+	    slice_take_u64(&bytes, &v->smallest_max) && take_record(&bytes, &s->record) &&
+	    pools_ballot_compare(s->record.ballot, v->promised) <= 0;
+}
+
+void
+pools_file_encode(
+    const struct pools_record *r, const struct quota_table *applied, struct buffer *out)
+{
+	buffer_append(out, SLICE_LITERAL(FILE_MAGIC));
+	append_record(out, r);
+	append_table(out, applied);
+	buffer_append_u64(out, XXH3_64bits(buffer_bytes(out).ptr, buffer_bytes(out).len));
+}
+
+bool
+pools_file_decode(struct pools_record *r, struct quota_table *applied, struct slice bytes)
+{
+	struct slice rest = bytes;
+	uint64_t checksum;
+
+	return slice_take_prefix(&rest, FILE_MAGIC) && take_record(&rest, r) &&
+	    take_table(&rest, applied) && slice_take_u64(&rest, &checksum) && rest.len == 0 &&
+	    checksum == XXH3_64bits(bytes.ptr, bytes.len - sizeof(checksum));
+}
