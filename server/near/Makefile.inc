@@ -6,6 +6,7 @@ server_near_libnear_a_SOURCES = \
 	server/near/read.c \
 	server/near/receive.c \
 	server/near/report.c \
+	server/near/segment.c \
 	server/near/session.c \
 	server/near/stats.c \
 	server/near/table.c

@@ -55,7 +55,7 @@ near_admits(struct worker *w, const struct store_key *key)
 	ASSERT(worker_is_own(w));
 	if (!n->is_sidecar)
 		return is_hot(w, slot, key->hash);
-	if (load_relaxed(&n->bytes) < near_limit(n) / 8 * 7 || load_relaxed(slot) == key->hash)
+	if (load_relaxed(&n->bytes) < near_capacity(n) / 8 * 7 || load_relaxed(slot) == key->hash)
 		return true;
 	store_relaxed(slot, key->hash);
 	return false;

@@ -31,8 +31,9 @@
 
 /* The first member of entries and copies. */
 struct near_block {
-	struct near_block *next_retired;
+	struct near_entry *owner; /* the entry itself, or that of the copy; NULL once retired */
 	uint32_t bytes;
+	uint32_t offset; /* in its segment */
 };
 
 struct near_copy {
@@ -110,9 +111,9 @@ struct near_worker {
 	bool is_due;                        /* atomic: one of its sessions has something to send */
 };
 
-struct near_garbage {
-	struct near_block *first;
-	size_t bytes;
+struct near_segments {
+	TAILQ_HEAD(, near_segment) list;
+	size_t bytes; /* resident */
 };
 
 struct near {
@@ -123,6 +124,7 @@ struct near {
 	uint32_t warm_reads; /* a key with fewer reads between two visits has cooled */
 	uint32_t worker_count;
 	struct near_worker *workers;
+	size_t index_bytes;
 	size_t mask;                 /* of a hash, for the next two */
 	struct near_entry **buckets; /* atomic */
 	uint64_t *candidates;        /* atomic: see admit.c */
@@ -136,9 +138,11 @@ struct near {
 
 	_Alignas(64) struct lock lock;
 	TAILQ_HEAD(, near_entry) entries; /* the longest unvisited first */
-	size_t bytes;                     /* atomic; without garbage */
-	struct near_garbage retired;      /* in this round */
-	struct near_garbage expiring;     /* in the round before */
+	size_t bytes;                     /* atomic: of the index and the live blocks */
+	struct near_segment *open;        /* takes new blocks */
+	struct near_segments closed;      /* have live blocks */
+	struct near_segments retired;     /* in this round */
+	struct near_segments expiring;    /* in the round before */
 	uint64_t round;                   /* atomic */
 	uint64_t invalidations, fetches, refusals, evictions;
 	uint32_t session_count; /* no later session has ever been used */
@@ -171,6 +175,9 @@ near_copy_of(const struct near_entry *e)
 
 size_t near_limit(const struct near *n);
 
+/* The limit of near.bytes. The rest of the memory is for the gaps in segments. */
+size_t near_capacity(const struct near *n);
+
 /* Sums the hits and misses of all workers. */
 void near_sum_reads(const struct near *n, uint64_t *hits, uint64_t *misses);
 
@@ -185,12 +192,23 @@ void near_report(struct worker *w);
 
 /* Frees the memory that no reader can see any more. */
 void near_collect(struct near *n);
-void near_free_entries(struct near *n);
+
+void near_segments_init(struct near *n);
+void near_segments_fini(struct near *n);
 
 /* ---------------------------------------------------------------- under the lock */
 
-/* table.c. Memory for an entry or a copy; NULL if there is no room. It may evict any entry that is
- * not NEAR_FETCHING. */
+/* segment.c. A zeroed block, whatever the limit, or NULL. The caller sets its owner. */
+void *near_block_new(struct near *n, size_t size);
+void near_block_retire(struct near *n, struct near_block *b);
+
+/* The first block of a segment that is worth emptying, and the block after B. Either may be a
+ * retired block, or NULL. */
+struct near_block *near_sparse_blocks(struct near *n);
+struct near_block *near_block_next(struct near_block *b);
+
+/* table.c. Memory for an entry or a copy; NULL if there is no room. It may move any copy, and evict
+ * or move any entry that is not NEAR_FETCHING. */
 void *near_alloc(struct near *n, size_t size);
 
 /* Adds an entry without a copy, or returns NULL. It may evict. */

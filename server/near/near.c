@@ -49,10 +49,12 @@ near_start(struct cluster *cl)
 	set_name(n);
 	lock_init(&n->lock, LOCK_NEAR);
 	TAILQ_INIT(&n->entries);
+	near_segments_init(n);
 	while (buckets < near_limit(n) / BYTES_PER_BUCKET)
 		buckets *= 2;
 	n->mask = buckets - 1;
-	n->bytes = buckets * (sizeof(struct near_entry *) + sizeof(*n->candidates));
+	n->bytes = n->index_bytes =
+	    buckets * (sizeof(struct near_entry *) + sizeof(*n->candidates));
 	n->buckets = calloc(buckets, sizeof(struct near_entry *));
 	n->candidates = calloc(buckets, sizeof(*n->candidates));
 	n->workers = aligned_zeros(n->worker_count * sizeof(*n->workers));
@@ -66,7 +68,7 @@ near_stop(struct cluster *cl)
 
 	if (n == NULL)
 		return;
-	near_free_entries(n);
+	near_segments_fini(n);
 	for (uint32_t i = 0; i < n->session_count; i++)
 		buffer_fini(&n->sessions[i].notes);
 	lock_fini(&n->lock);

@@ -1,14 +1,14 @@
-/* server/near/table.c: the memory of entries and copies: insertion, eviction by the CLOCK algorithm,
- * cooling, and freeing. */
-#include <stdlib.h>
-
+/* server/near/table.c: insertion, eviction by the CLOCK algorithm, compaction and cooling. */
 #include "server/near/impl.h"
 #include "server/settings/settings.h"
 
-#define MALLOC_OVERHEAD 16u
-#define CREDIT_MAX      3u
-#define PASSED_MAX      32u  /* entries that one allocation spares for their credit */
-#define STEPS_MAX       512u /* entries that one allocation or one sweep looks at */
+#define CREDIT_MAX  3u
+#define PASSED_MAX  32u  /* entries that one allocation spares for their credit */
+#define STEPS_MAX   512u /* entries that one allocation or one sweep looks at */
+#define EMPTIED_MAX 8u   /* segments that either empties */
+
+/* Nothing new is cached while more memory than this waits to be freed. */
+#define GARBAGE_MAX ((size_t)8 << 20)
 
 /* Seconds between two visits of an entry. */
 #define VISIT_HOT_S     2u
@@ -21,56 +21,10 @@ near_limit(const struct near *n)
 			     : n->settings->hot_keys_memory;
 }
 
-/* ---------------------------------------------------------------- freeing */
-
-static void
-retire(struct near *n, struct near_block *b)
+size_t
+near_capacity(const struct near *n)
 {
-	ASSERT(n->bytes >= b->bytes);
-	store_relaxed(&n->bytes, n->bytes - b->bytes);
-	b->next_retired = n->retired.first;
-	n->retired.first = b;
-	n->retired.bytes += b->bytes;
-}
-
-static void
-free_blocks(struct near_block *b)
-{
-	for (struct near_block *next; b != NULL; b = next) {
-		next = b->next_retired;
-		free(b);
-	}
-}
-
-/* Both orders pair with near_tick. A worker that has seen a round cannot find what was retired
- * before it. */
-void
-near_collect(struct near *n)
-{
-	struct near_block *unseen;
-
-	for (uint32_t i = 0; i < n->worker_count; i++)
-		if (load_acquire(&n->workers[i].round) != n->round)
-			return;
-	lock_take(&n->lock);
-	unseen = n->expiring.first;
-	n->expiring = n->retired;
-	n->retired = (struct near_garbage){0};
-	store_release(&n->round, n->round + 1);
-	lock_release(&n->lock);
-	free_blocks(unseen);
-}
-
-void
-near_free_entries(struct near *n)
-{
-	for (struct near_entry *e = TAILQ_FIRST(&n->entries), *next; e != NULL; e = next) {
-		next = TAILQ_NEXT(e, age);
-		free(e->copy);
-		free(e);
-	}
-	free_blocks(n->retired.first);
-	free_blocks(n->expiring.first);
+	return near_limit(n) / 8 * 7;
 }
 
 /* ---------------------------------------------------------------- entries */
@@ -82,24 +36,32 @@ near_replace(struct near *n, struct near_entry *e, struct near_copy *copy)
 	e->session->items += copy != NULL;
 	e->session->items -= near_copy_of(e) != NULL;
 	if (e->copy != NULL)
-		retire(n, &e->copy->block);
+		near_block_retire(n, &e->copy->block);
+	if (copy != NULL)
+		copy->block.owner = e;
 	store_release(&e->copy, copy);
+}
+
+static struct near_entry **
+place_of(const struct near *n, const struct near_entry *e)
+{
+	struct near_entry **place = &n->buckets[e->hash & n->mask];
+
+	while (*place != e)
+		place = &(*place)->next;
+	return place;
 }
 
 static void
 remove_entry(struct near *n, struct near_entry *e)
 {
-	struct near_entry **place = &n->buckets[e->hash & n->mask];
-
 	ASSERT(e->retry_at != NEAR_FETCHING);
 	if (near_copy_of(e) != NULL)
 		near_note(e, NEAR_DROP, 0);
 	near_replace(n, e, NULL);
-	while (*place != e)
-		place = &(*place)->next;
-	store_release(place, e->next);
+	store_release(place_of(n, e), e->next);
 	TAILQ_REMOVE(&n->entries, e, age);
-	retire(n, &e->block);
+	near_block_retire(n, &e->block);
 }
 
 static void
@@ -125,7 +87,7 @@ take_reads(const struct near *n, struct near_entry *e)
 static bool
 make_room(struct near *n, size_t bytes)
 {
-	const size_t limit = near_limit(n);
+	const size_t limit = near_capacity(n);
 
 	for (unsigned i = 0; n->bytes + bytes > limit; i++) {
 		struct near_entry *e = TAILQ_FIRST(&n->entries);
@@ -146,19 +108,90 @@ make_room(struct near *n, size_t bytes)
 	return true;
 }
 
+/* ---------------------------------------------------------------- compaction */
+
+static void
+relocate_copy(struct near *n, struct near_entry *e)
+{
+	const struct near_copy *old = near_copy_of(e);
+	struct near_copy *copy = old != NULL ? near_block_new(n, old->block.bytes) : NULL;
+	const size_t head = sizeof(struct near_block);
+
+	if (copy != NULL)
+		memcpy((char *)copy + head, (const char *)old + head, old->block.bytes - head);
+	near_replace(n, e, copy);
+}
+
+/* Invalidations will not reach OLD, so a reader that is still there must find no copy. */
+static void
+relocate_entry(struct near *n, struct near_entry *old)
+{
+	struct near_entry *e = near_block_new(n, old->block.bytes);
+
+	if (e == NULL)
+		return;
+	*e = (struct near_entry){.block = {e, e->block.bytes, e->block.offset},
+	    .visited = old->visited,
+	    .refusals = old->refusals,
+	    .credit = old->credit,
+	    .retry_at = old->retry_at,
+	    .next = old->next,
+	    .copy = old->copy,
+	    .reads = load_relaxed(&old->reads),
+	    .session = old->session,
+	    .hash = old->hash,
+	    .len = old->len};
+	memcpy(e->key, old->key, old->len);
+	if (e->copy != NULL)
+		e->copy->block.owner = e;
+	TAILQ_INSERT_BEFORE(old, e, age);
+	TAILQ_REMOVE(&n->entries, old, age);
+	store_release(place_of(n, old), e);
+	store_release(&old->copy, NULL);
+	near_block_retire(n, &old->block);
+}
+
+static void
+empty_sparse_segment(struct near *n)
+{
+	for (struct near_block *b = near_sparse_blocks(n); b != NULL; b = near_block_next(b)) {
+		if (b->owner == NULL)
+			continue;
+		if (b != &b->owner->block)
+			relocate_copy(n, b->owner);
+		else if (b->owner->retry_at != NEAR_FETCHING)
+			relocate_entry(n, b->owner);
+	}
+}
+
+static bool
+has_much_garbage(const struct near *n)
+{
+	const size_t bytes = n->retired.bytes + n->expiring.bytes;
+
+	return bytes > GARBAGE_MAX || bytes > near_limit(n) / 2;
+}
+
+/* Returns whether the segments are within the limit. */
+static bool
+compact(struct near *n)
+{
+	for (unsigned i = 0; n->index_bytes + n->closed.bytes > near_limit(n); i++) {
+		if (i == EMPTIED_MAX || has_much_garbage(n))
+			return false;
+		empty_sparse_segment(n);
+	}
+	return true;
+}
+
+/* ---------------------------------------------------------------- insertion and cooling */
+
 void *
 near_alloc(struct near *n, size_t size)
 {
-	const size_t bytes = size + MALLOC_OVERHEAD;
-	struct near_block *b;
-
-	lock_assert_held(&n->lock);
-	if (n->retired.bytes + n->expiring.bytes > near_limit(n) / 8 || !make_room(n, bytes) ||
-	    (b = calloc(1, size)) == NULL)
+	if (has_much_garbage(n) || !make_room(n, size) || !compact(n))
 		return NULL;
-	b->bytes = (uint32_t)bytes;
-	store_relaxed(&n->bytes, n->bytes + bytes);
-	return b;
+	return near_block_new(n, size);
 }
 
 struct near_entry *
@@ -170,6 +203,7 @@ near_insert(struct near *n, struct near_session *s, const struct store_key *key,
 	ASSERT(key->len <= STORE_KEY_MAX);
 	if (e == NULL)
 		return NULL;
+	e->block.owner = e;
 	e->session = s;
 	e->hash = key->hash;
 	e->len = (uint8_t)key->len;
@@ -198,6 +232,7 @@ near_sweep(struct near *n, uint32_t now)
 
 	lock_assert_held(&n->lock);
 	(void)make_room(n, 0); /* -m may have been lowered */
+	(void)compact(n);
 	for (unsigned i = 0; i < STEPS_MAX; i++) {
 		struct near_entry *e = TAILQ_FIRST(&n->entries);
 

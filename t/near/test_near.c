@@ -355,3 +355,35 @@ Test(near, a_full_sidecar_admits_keys_seen_twice)
 	cr_assert(n->bytes <= near_limit(n));
 	cr_assert(n->evictions > 90 && primary.seen[NEAR_DROP] == n->evictions);
 }
+
+/* Small keys that stay in use lie between large ones that come and go. */
+Test(near, gaps_count_towards_the_limit)
+{
+	static const char large[30000];
+	char kept[80][sizeof(cold)];
+	const struct near *n;
+
+	start(0);
+	n = ns.nodes[0].cluster.near;
+	for (unsigned i = 0; i < 80; i++) {
+		new_key(cold);
+		memcpy(kept[i], cold, sizeof(cold));
+		primary.answer.value = SLICE_LITERAL("C");
+		say("get @\r\n", "END\r\n");
+		primary.answer.value = slice_of(large, sizeof(large));
+		say("get #\r\n", PRIMARY);
+		tell((struct near_message){
+		    .kind = NEAR_INVALIDATE, .number = 1 + i, .key = slice_of_string(hot)});
+		pass(20);
+		cr_assert(n->index_bytes + n->closed.bytes <= near_limit(n));
+	}
+	for (unsigned i = 0; i < 80; i++) {
+		memcpy(cold, kept[i], sizeof(cold));
+		say("get @\r\n", "VALUE @ 0 1\r\nC\r\nEND\r\n");
+		tell((struct near_message){
+		    .kind = NEAR_INVALIDATE, .number = 100 + i, .key = slice_of_string(cold)});
+		settle();
+		say("get @\r\n", "END\r\n");
+		primary.answer.value = SLICE_LITERAL("D");
+	}
+}

@@ -40,7 +40,7 @@ spec:
             failureThreshold: 120
           resources:
             limits:
-              memory: 192Mi  # twice --memory-limit, plus 64
+              memory: 128Mi  # --memory-limit, plus 64 for the program and its buffers
           securityContext:
             allowPrivilegeEscalation: false
             readOnlyRootFilesystem: true
