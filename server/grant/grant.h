@@ -40,6 +40,9 @@ void grant_barrier_end(struct cluster *cl, struct grant_barrier *b);
 /* A NEAR frame on an incoming link. */
 link_handler grant_on_frame;
 
+/* Has the holder at the incoming link L, if there is one, drop all its copies. */
+void grant_revoke(struct link *l);
+
 /* The incoming link L is about to be freed. Its holds stay until its lease is over. */
 void grant_link_closed(struct link *l);
 

@@ -153,6 +153,17 @@ grant_session_follow(struct grant_session *s)
 	s->users = (uintptr_t)w->users;
 }
 
+void
+grant_revoke(struct link *l)
+{
+	struct grant_session *s = *link_grant(l);
+
+	if (s == NULL)
+		return;
+	grant_session_reset(s);
+	grant_session_flush(s);
+}
+
 bool
 grant_session_is_refused(const struct grant_session *s)
 {

@@ -9,6 +9,7 @@
 #include "server/forward/answer.h"
 #include "server/forward/request.h"
 #include "server/forward/survey.h"
+#include "server/grant/grant.h"
 #include "server/link/cluster.h"
 #include "server/membership/sidecar/attached.h"
 #include "server/resp/script/script.h"
@@ -124,8 +125,10 @@ screen_topology(struct link *l, const struct frame *frame)
 static bool
 screen_message(struct link *l, const struct frame *frame)
 {
-	if (frame->flags == SIDECAR_USERS)
+	if (frame->flags == SIDECAR_USERS) {
+		grant_revoke(l); /* the copies were granted to the previous passwords */
 		return link_on_users(l, frame);
+	}
 	if (frame->flags == SIDECAR_AS)
 		return link_on_actor(l, frame);
 	return frame->flags <= SIDECAR_FEED_END && agent_on_frame(l, frame);
