@@ -31,6 +31,7 @@ enum sidecar_message {
 	SIDECAR_FEED,   /* the feed's next bytes. Each message is counted, and has its kind, its
 			 * counted pattern and channel, and its payload */
 	SIDECAR_STATUS, /* digest, has_quorum, is_manual, then the shared settings */
+	SIDECAR_UNCONFIRMED, /* a link that has carried writes of hosted transactions has broken */
 };
 
 #define SIDECAR_USERS_MAX   256u

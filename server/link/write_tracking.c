@@ -87,3 +87,20 @@ write_tracking_settle(struct conn *c, bool confirmed)
 	c->links_written &= ~broken;
 	c->reported = c->unconfirmed;
 }
+
+struct conn *
+write_tracking_guest(struct link *l)
+{
+	return l->conn;
+}
+
+bool
+write_tracking_take_loss(struct conn *c)
+{
+	bool has_loss;
+
+	write_tracking_settle(c, false);
+	has_loss = c->unconfirmed;
+	c->unconfirmed = c->reported = false;
+	return has_loss;
+}

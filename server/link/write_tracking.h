@@ -21,6 +21,7 @@
 #include <stdint.h>
 
 struct conn;
+struct link;
 struct worker;
 
 /* Which bits of a worker are in use; zeroed at first. */
@@ -46,5 +47,11 @@ void write_tracking_lose(struct conn *c);
  * client has been told that it is not; changes that are unconfirmed by then count again in each `wait` until C writes
  * through a link once more. */
 void write_tracking_settle(struct conn *c, bool confirmed);
+
+/* The connection that notes the writes of the transactions that this node hosts for the sidecar at L. */
+struct conn *write_tracking_guest(struct link *l);
+
+/* Whether C has unconfirmed changes. They are forgotten: C is the link of a sidecar, which the caller tells. */
+bool write_tracking_take_loss(struct conn *c);
 
 #endif

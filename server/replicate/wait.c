@@ -235,6 +235,7 @@ waiter_finish(struct waiter *waiter)
 
 	ASSERT(!waiter->done);
 	waiter->done = true;
+	waiter->unconfirmed |= waiter->conn != NULL && !waiter->holds && waiter->conn->unconfirmed;
 	waiter->unsynced = !commit_is_synced(waiter->worker, waiter->position);
 	if (acked < waiter->acked)
 		waiter->acked = acked;
@@ -366,9 +367,8 @@ ask(struct waiter *waiter, struct wait_question *question, struct link *l)
 /* Asks the nodes that have executed writes of the connection. Of writes that went over a link which
  * has broken since, nobody can say where they are. */
 static void
-ask_other_nodes(struct waiter *waiter)
+ask_other_nodes(struct waiter *waiter, const struct conn *c)
 {
-	const struct conn *c = waiter->conn;
 	unsigned nodes = (unsigned)topology_count(waiter->worker->cluster->topology);
 	uint32_t asked = 0;
 
@@ -386,10 +386,11 @@ ask_other_nodes(struct waiter *waiter)
 
 /* ---------------------------------------------------------------- the wait */
 
+/* A sidecar's link writes to other nodes too, by the transactions that this node hosts. */
 static void
 waiter_begin(struct waiter *waiter)
 {
-	const struct conn *c = waiter->conn;
+	const struct conn *c = waiter->conn != NULL ? waiter->conn : link_conn(waiter->link);
 
 	ASSERT(!waiter->begun);
 	replicate_wait_begin(waiter->worker->cluster->replicate, &waiter->wait, waiter->writer,
@@ -397,7 +398,7 @@ waiter_begin(struct waiter *waiter)
 	waiter->position = commit_position(waiter->worker);
 	waiter->begun = true;
 	if (c != NULL && !waiter->holds && (c->links_written != 0 || c->unconfirmed))
-		ask_other_nodes(waiter);
+		ask_other_nodes(waiter, c);
 }
 
 /* The connection's report: answers when the wait is done. The wait begins when the connection

@@ -362,6 +362,7 @@ resp_plan_new(struct conn *c)
 	}
 	p->worker = c->worker;
 	p->client = c;
+	p->programs.txn = p->txn;
 	p->begun = c->worker->tally.begun;
 	return p;
 }
@@ -464,6 +465,8 @@ resp_plan_run(struct resp_plan *p)
 {
 	if (!p->started && txn_may_start(p->client)) {
 		p->started = true;
+		if (command_count(p) > 1)
+			txn_note_several(p->txn);
 		txn_start(p->txn);
 	}
 	return p->over;
@@ -471,19 +474,42 @@ resp_plan_run(struct resp_plan *p)
 
 /* ---------------------------------------------------------------- for programs */
 
+/* A sidecar has sent the interests of these reads on other links, where they may arrive too late. So
+ * the keys of other primaries are invalidated at once. */
+static bool
+track_reads(struct resp_plan *p)
+{
+	struct stored_call s;
+
+	for (size_t i = 0; p->programs.tokens.reader != 0 && i < command_count(p); i++) {
+		const struct planned *command = command_at(p, i);
+
+		p->client->dialect = command->dialect;
+		if (p->bytes.failed ||
+		    !stored_call_init(
+			&s, p->client, slice_of(p->bytes.data + command->at, command->len)))
+			return false;
+		tracking_note_scripted(&s.call, p->programs.tokens.reader);
+		resp_call_fini(&s.call);
+	}
+	return true;
+}
+
 struct txn *
 resp_plan_host(struct conn *c, struct slice steps)
 {
 	struct resp_plan *p = resp_plan_new(c);
 	struct slice first, step;
 	struct stored_call s;
-	bool good = p != NULL && slice_take_counted(&steps, &first);
+	bool good = p != NULL && slice_take_counted(&steps, &first) &&
+	    program_context_init(&p->programs, c, p->txn);
 
 	while (good && slice_take_counted(&steps, &step) && (good = step_take_call(step, c, &s))) {
 		resp_plan_add(p, &s.call, c->dialect);
 		resp_call_fini(&s.call);
 	}
-	if (!good || !program_context_take_step(&p->programs, first, resp_db(c))) {
+	if (!good || !program_context_take_step(&p->programs, first, resp_db(c)) ||
+	    (p->programs.for_sidecar && !track_reads(p))) {
 		resp_plan_free(&p);
 		return NULL;
 	}

@@ -11,7 +11,8 @@
  *	              [type, plus 256 for a tree 8][rank 4][next rank 4][value]
  *
  * The client's node has authorized each command. The primary checks the permissions that came with
- * the transaction again, and that the transaction has locked every key.
+ * the transaction again, and that the transaction has locked every key. A sidecar may send only
+ * commands, and no internal one that writes, so it cannot store a malformed structure.
  */
 #include <endian.h>
 #include <stdlib.h>
@@ -170,6 +171,7 @@ can_be_planned(const struct resp_call *call)
 			return false;
 	if (conn_front(call->conn)->for_sidecar)
 		return resp_is_permitted(call) &&
+		    (!(call->row->flags & RESP_INTERNAL) || call->cmd->op == OP_RESP_XPROBE) &&
 		    (call->row->group != RESP_GROUP_SCRIPTING ||
 			load_relaxed(&call->conn->worker->server->settings->scripts));
 	return (call->conn->dialect & RESP_DIALECT_QUIET) || resp_is_permitted(call);
@@ -242,8 +244,6 @@ run_read(struct conn *c, struct slice bytes)
 	item.name = slice_of(bytes.ptr + 1, bytes.len - 1);
 	if (!slice_take_u64(&item.name, &rank) || !may_use(c, &item, USER_READ | USER_WRITE))
 		return false;
-	if (conn_front(c)->for_sidecar && bytes.ptr[0] != 0 && !may_use(c, &item, USER_READ))
-		return false;
 	item.piece.rank = (uint32_t)rank;
 	if (resp_item_read(c, &item, bytes.ptr[0] != 0, &copy)) {
 		head[0] = item.found ? '1' : '0';
@@ -287,7 +287,8 @@ run_step(struct conn *c, struct slice step)
 	const unsigned char *head = (const unsigned char *)step.ptr;
 
 	ASSERT(c->inner);
-	if (step.len >= STEP_HEAD && head[0] <= STEP_CHANGE) {
+	if (step.len >= STEP_HEAD &&
+	    head[0] <= (conn_front(c)->for_sidecar ? STEP_COMMAND : STEP_CHANGE)) {
 		c->dialect = head[1];
 		if (kinds[head[0]](c, slice_of(step.ptr + STEP_HEAD, step.len - STEP_HEAD)))
 			return;

@@ -76,6 +76,7 @@ enum branch_state {
 };
 
 struct branch;
+struct txn_watch;
 struct watch_set;
 
 struct branch_ops {
@@ -85,6 +86,11 @@ struct branch_ops {
 	/* Where the watch with NUMBER is kept. NULL if it does not exist and CREATE is false, or memory
 	 * is out. */
 	struct watch_set *(*watch)(struct branch *b, uint64_t number, bool create);
+
+	/* Only for a host. The place of the watch with NUMBER that it keeps for a sidecar, or NULL; and
+	 * the connection of that sidecar, or NULL if it has gone. */
+	struct txn_watch **(*hosted_watch)(struct branch *b, uint64_t number, bool create);
+	struct conn *(*guest)(struct branch *b);
 
 	/* Returns room for the next N bytes of replies, at most OUTQ_BLOCK. NULL if memory is out. */
 	char *(*extend)(struct branch *b, size_t n);

@@ -10,6 +10,7 @@
 #include "server/command/hold.h"
 #include "server/link/cluster.h"
 #include "server/link/link.h"
+#include "server/settings/settings.h"
 #include "server/txn/branch.h"
 #include "server/txn/txn.h"
 
@@ -73,8 +74,10 @@ struct txn_watch {
 	uint64_t number;
 	struct buffer names; /* counted */
 	size_t count;
-	size_t recent; /* where in NAMES txn_watch_has begins */
-	bool broken;   /* some key is not watched at its primary */
+	size_t recent;      /* where in NAMES txn_watch_has begins */
+	bool broken;        /* some key is not watched at its primary */
+	unsigned borrowers; /* hosted transactions; each calls txn_watch_free too */
+	uint64_t host_id;   /* on a sidecar: the node that keeps the watch */
 	struct watch_set here;
 	struct buffer nodes; /* the ids of the other nodes that watch keys */
 };
@@ -149,6 +152,7 @@ struct txn {
 	bool is_interactive;
 	bool is_guest, stays; /* another node hosts it; none may */
 	struct branch *host;  /* it is hosted here, for this branch's coordinator */
+	bool for_sidecar;     /* that is a sidecar, so the keys may be anywhere */
 	bool was_declined, is_suspended, starts_again;
 
 	/* open.c. */
@@ -213,6 +217,12 @@ txn_may_start_again(const struct txn *t)
 	return !t->changed && (t->conn != NULL || t->host != NULL);
 }
 
+static inline bool
+txn_is_on_sidecar(const struct txn *t)
+{
+	return t->worker->server->settings->sidecar;
+}
+
 /* txn_add_key with bits of enum key_use. */
 void txn_add_key_for(struct txn *t, struct slice name, unsigned use);
 
@@ -223,7 +233,11 @@ void txn_on_verdict(struct txn *t);
  * says whether waiting can help. */
 enum outcome_kind parts_make(struct txn *t, bool *retry);
 
-/* The same for the keys from t->locked on, which join the present parts or get new ones. */
+/* On a sidecar, after that: if T would hold locks between two messages, makes it the guest of one node,
+ * and returns true. */
+bool parts_choose_host(struct txn *t);
+
+/* parts_make for the keys from t->locked on, which join the present parts or get new ones. */
 enum outcome_kind parts_extend(struct txn *t, bool *retry);
 
 /* Releases and frees them. */

@@ -202,6 +202,44 @@ parts_make(struct txn *t, bool *retry)
 	return OUTCOME_OK;
 }
 
+/* A watch stays with the host of its first keys. If that node is out of reach, another one is asked,
+ * which finds the watch incomplete. */
+static uint64_t
+host_of(const struct txn *t)
+{
+	const uint64_t first = t->parts[txn_key_at(t, 0)->part].node_id;
+	struct txn_watch *watch = t->watch;
+
+	if (watch == NULL)
+		return first;
+	if (t->loose && t->watch_place == 0) {
+		if (watch->host_id != 0)
+			txn_tell(t->worker, watch->host_id, TXN_UNWATCH, watch->number);
+		watch->host_id = first;
+	}
+	return link_of(t->worker, watch->host_id) != NULL ? watch->host_id : first;
+}
+
+bool
+parts_choose_host(struct txn *t)
+{
+	struct part host = {.txn = t, .writes = t->writes_all};
+
+	if (t->stays)
+		t->part_count = 0;
+	if (t->part_count == 0 ||
+	    (t->watch == NULL && !t->is_interactive && (t->loose || t->part_count == 1)))
+		return false;
+	host.node_id = host_of(t);
+	for (unsigned i = 0; i < t->part_count; i++)
+		host.writes |= t->parts[i].writes;
+	for (size_t i = 0; i < txn_key_count(t); i++)
+		txn_key_at(t, i)->part = 0;
+	t->parts[0] = host;
+	t->part_count = 1;
+	return true;
+}
+
 /* The part of NODE, which may be new. NULL if nodes have joined, and there is no room for it. */
 static struct part *
 part_of_node(struct txn *t, unsigned node)
@@ -259,7 +297,7 @@ size_t
 part_begin_keys(struct part *p)
 {
 	const struct txn *t = p->txn;
-	const uint64_t watch = t->host != NULL ? t->host->watch : 0;
+	const uint64_t watch = t->host != NULL && !t->for_sidecar ? t->host->watch : 0;
 
 	if (!p->holds) {
 		buffer_append(&p->message, slice_of(t->origin, t->origin_len));
@@ -401,7 +439,8 @@ watch_here(struct branch *b, uint64_t number, bool create)
 {
 	const struct txn *t = ((struct part *)b)->txn;
 
-	return t->host != NULL ? t->host->ops->watch(t->host, number, create) : &t->watch->here;
+	return t->watch == NULL && t->host != NULL ? t->host->ops->watch(t->host, number, create)
+						   : &t->watch->here;
 }
 
 static char *
@@ -482,7 +521,8 @@ static void
 on_reply(struct pending_call *call, uint8_t flags, struct slice body, bool last)
 {
 	struct part *p = part_of_call(call);
-	struct conn *c = p->txn->conn;
+	const struct txn *t = p->txn;
+	struct conn *c = t->for_sidecar ? t->host->ops->guest(t->host) : t->conn;
 	const struct link *l;
 
 	p->answer.failed = p->answer.failed || !has_room_for(p, body.len);

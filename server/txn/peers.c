@@ -9,6 +9,7 @@
 #include "base/assert.h"
 #include "server/forward/answer.h"
 #include "server/forward/sync.h"
+#include "server/link/write_tracking.h"
 #include "server/replicate/wait.h"
 #include "server/settings/settings.h"
 #include "server/txn/impl.h"
@@ -31,6 +32,7 @@ struct peer_branch {
 
 struct peer_watch {
 	struct watch_set set;
+	struct txn_watch *hosted; /* for a sidecar, in place of SET */
 	LIST_ENTRY(peer_watch) chain;
 	struct link *link;
 	uint64_t number;
@@ -60,11 +62,12 @@ watch_free(struct peer_watch *watch)
 {
 	LIST_REMOVE(watch, chain);
 	watch_set_clear(link_worker(watch->link), &watch->set);
+	txn_watch_free(&watch->hosted);
 	free(watch);
 }
 
-static struct watch_set *
-watch_of(struct branch *b, uint64_t number, bool create)
+static struct peer_watch *
+watch_lookup(struct branch *b, uint64_t number, bool create)
 {
 	struct link *l = ((struct peer_branch *)b)->link;
 	struct peer_watch *watch = l != NULL ? watch_find(l, number) : NULL;
@@ -74,7 +77,23 @@ watch_of(struct branch *b, uint64_t number, bool create)
 		watch->number = number;
 		LIST_INSERT_HEAD(&part_of(l)->watches[number % TXN_CHAINS], watch, chain);
 	}
+	return watch;
+}
+
+static struct watch_set *
+watch_of(struct branch *b, uint64_t number, bool create)
+{
+	struct peer_watch *watch = watch_lookup(b, number, create);
+
 	return watch != NULL ? &watch->set : NULL;
+}
+
+static struct txn_watch **
+hosted_watch_of(struct branch *b, uint64_t number, bool create)
+{
+	struct peer_watch *watch = watch_lookup(b, number, create);
+
+	return watch != NULL ? &watch->hosted : NULL;
 }
 
 /* ---------------------------------------------------------------- branches */
@@ -171,6 +190,14 @@ on_running(struct branch *b)
 		replicate_track_link(l);
 }
 
+static struct conn *
+guest_of(struct branch *b)
+{
+	struct link *l = ((struct peer_branch *)b)->link;
+
+	return l != NULL ? write_tracking_guest(l) : NULL;
+}
+
 static char *
 extend_replies(struct branch *b, size_t n)
 {
@@ -187,6 +214,8 @@ branch_new(struct link *l, uint64_t number)
 {
 	static const struct branch_ops ops = {.running = on_running,
 	    .watch = watch_of,
+	    .hosted_watch = hosted_watch_of,
+	    .guest = guest_of,
 	    .extend = extend_replies,
 	    .answered = on_answered};
 	struct peer_branch *pb = answerer_make(l) != NULL ? calloc(1, sizeof(*pb)) : NULL;
@@ -227,6 +256,8 @@ take_bytes(struct peer_branch *pb, const struct frame *frame, struct slice bytes
 	buffer_append(&pb->message, bytes);
 	if (frame->flags & TXN_MORE)
 		return true;
+	if (pb->branch.sidecar != NULL && !(frame->flags & ASK_END))
+		return false; /* it would hold locks */
 	txn_share_clear(&pb->share);
 	pb->id = frame->id;
 	pb->credit = frame->credit;

@@ -32,6 +32,8 @@ txn_free(struct txn **txn)
 		return;
 	ASSERT(t->phase == PHASE_NEW || t->phase == PHASE_OVER);
 	parts_free(t);
+	if (t->for_sidecar)
+		txn_watch_free(&t->watch);
 	buffer_fini(&t->names);
 	buffer_fini(&t->keys);
 	free(t->index);
@@ -108,6 +110,7 @@ txn_check_watch(struct txn *t, struct txn_watch *watch)
 {
 	struct slice names = buffer_bytes(&watch->names), name;
 
+	txn_note_several(t);
 	t->watch = watch;
 	t->watch_from = t->keys.len / sizeof(struct txn_key);
 	while (slice_take_counted(&names, &name))
@@ -239,6 +242,16 @@ void
 txn_stay(struct txn *t)
 {
 	t->stays = true;
+}
+
+void
+txn_note_several(struct txn *t)
+{
+	if (!t->stays || !txn_is_on_sidecar(t))
+		return;
+	t->stays = false;
+	if (txn_key_count(t) == 0)
+		txn_open(t, TXN_WIDE, t->db);
 }
 
 bool

@@ -12,6 +12,7 @@
 
 #include "base/assert.h"
 #include "server/forward/request.h"
+#include "server/link/write_tracking.h"
 #include "server/settings/settings.h"
 #include "server/txn/impl.h"
 
@@ -193,6 +194,8 @@ grow(struct txn *t)
 
 	if (t->has_widened && txn_may_start_again(t))
 		start_again(t);
+	else if (txn_is_on_sidecar(t))
+		retry_or_fail(t, OUTCOME_NOT_PERMITTED, false);
 	else if ((refusal = parts_extend(t, &retry)) != OUTCOME_OK)
 		retry_or_fail(t, refusal, retry);
 	else
@@ -384,9 +387,16 @@ note_peers(struct txn *t)
 			continue;
 		if (t->watch != NULL && t->loose)
 			watch_add_node(t->watch, p->node_id);
-		if (t->delay == NULL && !t->is_deputy && t->why.kind == OUTCOME_OK)
+		if (t->delay == NULL && t->conn != NULL && t->why.kind == OUTCOME_OK)
 			t->delay = outq_slot(&t->conn->out, &t->worker->source, 0);
 	}
+}
+
+static bool
+suits_one_peer(const struct txn *t)
+{
+	return t->is_interactive && t->host == NULL && !t->stays && !t->was_declined &&
+	    t->part_count == 1 && !t->parts[0].is_here;
 }
 
 static void
@@ -398,7 +408,7 @@ begin(struct txn *t)
 
 	txn_add_guards(t);
 	refusal = t->keys.failed ? OUTCOME_NO_MEMORY : parts_make(t, &retry);
-	if (refusal == OUTCOME_OK && t->host != NULL && txn_has_remote_part(t))
+	if (refusal == OUTCOME_OK && t->host != NULL && !t->for_sidecar && txn_has_remote_part(t))
 		refusal = OUTCOME_PEER_CHANGING;
 	if (refusal != OUTCOME_OK) {
 		retry_or_fail(t, refusal, retry);
@@ -407,15 +417,14 @@ begin(struct txn *t)
 	t->round = 0;
 	t->waits_in_order = t->has_confirmed = t->lapsed = false;
 	t->begun = t->kept = t->worker->cluster != NULL ? clock_of(t->worker) : 0;
+	t->is_guest = txn_is_on_sidecar(t) ? parts_choose_host(t) : suits_one_peer(t);
 	note_peers(t);
 	t->locks_one_first = t->gives_way = t->has_widened = t->starts_again = false;
-	t->is_guest = t->is_interactive && !t->stays && !t->was_declined && t->part_count == 1 &&
-	    !t->parts[0].is_here;
 	t->phase = PHASE_LOCK;
 	if (txn_send_deputy(t))
 		return;
 	first = t->part_count == 1 ? t->parts : txn_wide_part(t);
-	if (t->is_interactive && !t->is_guest && first != NULL) {
+	if (t->is_interactive && !t->is_guest && t->part_count > 0 && first != NULL) {
 		lock_first(t, first);
 		return;
 	}
@@ -507,13 +516,14 @@ txn_abandon(struct txn *t)
 		if (t->parts[i].is_here && t->parts[i].asked)
 			here = &t->parts[i];
 	if (t->phase != PHASE_GROW &&
-	    (t->phase != PHASE_RUN || t->loose ||
+	    (t->phase != PHASE_RUN || t->loose || (t->stays && txn_is_on_sidecar(t)) ||
 		(here != NULL && here->branch.state == BRANCH_WAITING))) {
 		txn_cancel(t);
 		return;
 	}
 	t->conn = NULL;
-	t->watch = NULL;
+	if (!t->for_sidecar)
+		t->watch = NULL;
 	if (here != NULL && here->branch.state == BRANCH_OVER)
 		here->sync.done(&here->sync, OUTCOME_OK);
 	else if (here != NULL && t->worker->cluster == NULL && !t->is_interactive)
@@ -573,6 +583,22 @@ txn_tick(struct worker *w)
 			txn_on_verdict(t);
 		}
 	}
+}
+
+void
+txn_lose_writes(struct link *l)
+{
+	struct worker *w = link_worker(l);
+	struct conn *c;
+	struct txn *t;
+
+	TAILQ_FOREACH(c, &w->conns, all)
+		if (c->links_written & link_write_bit(l))
+			write_tracking_lose(c);
+	TAILQ_FOREACH(t, &w->cluster->txn->txns, entry)
+		if (t->conn != NULL && t->is_guest && t->part_count == 1 && t->parts[0].writes &&
+		    t->parts[0].node_id == link_node_id(l))
+			write_tracking_lose(t->conn);
 }
 
 bool

@@ -136,13 +136,17 @@ void txn_cancel(struct txn *t);
 /* Before the start: the steps of T depend on earlier replies. T need not have keys. */
 void txn_make_interactive(struct txn *t);
 
-/* Whether T runs on the other node that has all of its keys. Its one round then has the steps for
- * protocol_ops.host. txn_stay prevents that, until txn_start_again. */
+/* Whether T runs on the other node that has all of its keys, or on any node for a sidecar. Its one
+ * round then has the steps for protocol_ops.host. txn_stay prevents that, until txn_start_again. */
 bool txn_is_guest(const struct txn *t);
 
 /* The context of txn_new. */
 void *txn_context(const struct txn *t);
 void txn_stay(struct txn *t);
+
+/* Before the start: T has more than one command. On a sidecar that undoes txn_stay, because a
+ * transaction that stays there gets no locks, and may add no steps. */
+void txn_note_several(struct txn *t);
 
 /* At that node, PLAN passes on a counted reply for each step, and DONE answers. */
 bool txn_is_hosted(const struct txn *t);
@@ -220,6 +224,9 @@ bool txn_lets_go(struct worker *w);
 
 /* The link_handler of FRAME_TXN. */
 bool txn_on_frame(struct link *l, const struct frame *frame);
+
+/* On a sidecar: the node at the end of L cannot confirm what it has hosted so far, or hosts now. */
+void txn_lose_writes(struct link *l);
 
 /* The incoming link L is about to be freed: its locks and watches end. */
 void txn_link_closed(struct link *l);

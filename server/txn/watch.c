@@ -102,7 +102,7 @@ txn_watch_free(struct txn_watch **watch)
 	uint64_t id;
 
 	*watch = NULL;
-	if (it == NULL)
+	if (it == NULL || it->borrowers-- > 0)
 		return;
 	for (nodes = buffer_bytes(&it->nodes); slice_take_u64(&nodes, &id);)
 		txn_tell(it->worker, id, TXN_UNWATCH, it->number);

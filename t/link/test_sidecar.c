@@ -17,21 +17,28 @@ static struct {
 	struct nodes ns;
 	struct worker *w;
 	struct conn *conn; /* NULL: the node has ended the link */
+	enum handshake_role role;
 	struct frame_lane to, from;
 	struct answer bytes;
 } s;
 
 static void
-attach(void)
+attach_as(enum handshake_role role)
 {
 	struct link_start *start = malloc(sizeof(*start));
 
 	assert_non_null(start);
-	*start = (struct link_start){
-	    .fd = -1, .role = HANDSHAKE_SIDECAR, .version = FRAME_VERSION_ACCEPTED};
+	*start = (struct link_start){.fd = -1, .role = role, .version = FRAME_VERSION_ACCEPTED};
 	link_adopt(s.w, start);
+	s.role = role;
 	s.conn = newest(s.w);
 	s.to = s.from = (struct frame_lane){0};
+}
+
+static void
+attach(void)
+{
+	attach_as(HANDSHAKE_SIDECAR);
 }
 
 /* Only the first of PEERS runs. */
@@ -110,7 +117,8 @@ ask(enum frame_type type, uint8_t flags, struct slice body)
 		assert_int_equal(frame_parse(&s.from,
 				     slice_of(s.bytes.bytes + at, s.bytes.len - at), &frame, &used),
 		    FRAME_WHOLE);
-		assert_true(frame.type == FRAME_REPLY || frame.type == FRAME_SIDECAR);
+		assert_true(frame.type == FRAME_REPLY || frame.type == FRAME_SIDECAR ||
+		    s.role != HANDSHAKE_SIDECAR);
 		if (frame.type == FRAME_REPLY && reply.id == 0)
 			reply = frame;
 	}
@@ -225,7 +233,7 @@ test_several_keys_in_a_command(void **state UNUSED)
 }
 
 /* Stores a few entries that no command would make. */
-static void
+static struct slice
 put_random_structure(unsigned type)
 {
 	char step[256] = "\0\0*4\r\n$4\r\n_put\r\n$6\r\nopen:1\r\n$6\r\n";
@@ -242,9 +250,37 @@ put_random_structure(unsigned type)
 	}
 	p += snprintf(p, 16, "\r\n$%d\r\n", (int)(e - entries));
 	p = mempcpy(mempcpy(p, entries, (size_t)(e - entries)), "\r\n", 2);
-	(void)transact(SLICE_LITERAL("\1\6open:1"), slice_of(step, (size_t)(p - step)));
+	return transact(SLICE_LITERAL("\1\6open:1"), slice_of(step, (size_t)(p - step)));
 }
 
+static void
+test_no_raw_structures(void **state UNUSED)
+{
+	const struct slice key = SLICE_LITERAL("\1\6open:1");
+	char change[19 + 48 + 4] =
+	    "\2\0\1\0\0\6\0\0\0open:1"; /* a STEP_CHANGE, its item, one entry */
+
+	change[19 + 32] = STORE_HASH;
+	change[19 + 48] = 3;
+	change[19 + 49] = 1;
+	assert_true(has(put_random_structure(STORE_HASH), "NOPERM"));
+	assert_true(has(transact(key, slice_of(change, sizeof(change))), "NOPERM"));
+	attach_as(HANDSHAKE_PEER);
+	assert_true(has(transact(key, slice_of(change, sizeof(change))), "+OK"));
+}
+
+static void
+test_no_locks_between_messages(void **state UNUSED)
+{
+	char message[] = "\1\0\0\0\0\0\0\0?\0\0\0\0\0\0\0\0\0\0\10\0\0\0\1\6open:1";
+	const struct slice body = {message, sizeof(message) - 1};
+
+	message[8] = PROTOCOL_RESP - PROTOCOL_FIRST;
+	assert_int_equal(ask(FRAME_TXN, TXN_BEGINS | ASK_END, body).body.len, 1);
+	assert_ends_link(FRAME_TXN, TXN_BEGINS, body);
+}
+
+/* Only a faulty node can store these. */
 static void
 test_malformed_structures(void **state UNUSED)
 {
@@ -257,8 +293,9 @@ test_malformed_structures(void **state UNUSED)
 	    {"ZREMRANGEBYSCORE", "-1 1"}, {"ZREMRANGEBYLEX", "- +"}, {"ZREM", "a"}, {"DUMP", ""}};
 	char step[64] = {0};
 
+	attach_as(HANDSHAKE_PEER);
 	for (unsigned round = 0; round < 1000; round++) {
-		put_random_structure(round % (STORE_TYPES + 1));
+		(void)put_random_structure(round % (STORE_TYPES + 1));
 		for (unsigned i = 0; i < 20; i++) {
 			const char *const *words =
 			    commands[random_below(&s.ns.r, sizeof(commands) / sizeof(commands[0]))];
@@ -307,6 +344,8 @@ main(void)
 	    TEST(test_no_administration),
 	    TEST(test_a_name_proves_nothing),
 	    TEST(test_steps_that_nodes_need_not_authorize),
+	    TEST(test_no_raw_structures),
+	    TEST(test_no_locks_between_messages),
 	    TEST(test_no_reads_without_quorum),
 	    TEST(test_random_messages),
 	    cmocka_unit_test_setup_teardown(test_malformed_structures, set_up_reader, tear_down),

@@ -90,6 +90,32 @@ def redis(sidecar, node):
         assert near.pipeline([["MULTI"], ["FLUSHDB"], ["PUBSUB", "NUMPAT"], ["DBSIZE"], ["EXEC"]])[-1] == ["OK", 0, 0]
 
 
+def transactions(sidecar, node):
+    """The keys have several primaries, and one node coordinates."""
+    with Resp(sidecar.port, version=3) as near, Resp(node.port) as far:
+        for changed in (None, *KEYS[:6]):
+            assert near.call("WATCH", *KEYS[:3]) == near.call("WATCH", *KEYS[3:6]) == "OK"
+            assert not changed or far.call("SET", changed, 1) == "OK"
+            assert near.pipeline([["MULTI"], ["MSET", *KEYS], ["EXEC"]])[-1] == (None if changed else ["OK"])
+        assert near.pipeline([["WATCH", *KEYS], ["MULTI"], ["EXEC"]])[-1] == []
+        assert near.call("DEL", *KEYS) == 13 and near.call("SADD", KEYS[0], *range(1000)) == 1000
+        for old, new in zip(KEYS, KEYS[1:6]):
+            assert near.call("RENAME", old, new) == "OK"
+        assert near.call("SUNIONSTORE", *KEYS) == far.call("SCARD", KEYS[0]) == 1000 and near.call("DEL", *KEYS) == 2
+        assert near.call("XREAD", "BLOCK", 1, "STREAMS", *KEYS[:6], *"$" * 6) is None
+        shas = [far.call("SCRIPT", "LOAD", "for _, k in ipairs(ARGV) do redis.call('incr', k) end return %d" % n) for n in range(3)]
+        if "LuaJIT" not in str(shas):
+            assert near.call("EVALSHA", "0" * 40, 2, *KEYS).startswith("NOSCRIPT") and near.call("EVALSHA", shas[0], 1, "k", *KEYS) == 0
+            assert near.pipeline([["MULTI"], *(["EVALSHA", sha, 0, *KEYS] for sha in shas[1:]), ["EXEC"]])[-1] == [1, 2]
+            assert near.call("WAIT", 1, 30000) == 1 and far.call("MGET", *KEYS) == [b"3"] * 20
+        assert near.call("CLIENT", "TRACKING", "ON") == "OK"
+        near.pipeline([["MULTI"], ["MGET", *KEYS], ["EXEC"]])
+        far.call("MSET", *(word for key in KEYS for word in (key, 0)))
+        stale = set(KEYS)
+        while stale:
+            stale -= set(near.read()[1] or KEYS)
+
+
 def pubsub(sidecar, node):
     with Resp(sidecar.port) as near, Resp(node.port) as far, Resp(sidecar.port) as one, Resp(sidecar.port, version=3) as many:
         assert one.call("SUBSCRIBE", "news") == [b"subscribe", b"news", 1]
@@ -132,13 +158,50 @@ def clients(arguments):
             for node in cluster.nodes:
                 wait_stat(node, "links", 2)
             wait_stat(sidecar, "reachable_nodes", 3)
-            for part in (memcached_and_rest, redis, pubsub):
+            for part in (memcached_and_rest, redis, transactions, pubsub):
                 part(sidecar, cluster.nodes[1])
         crowd(cluster, arguments.crowd)
         assert cluster.stats("sidecar")["violations"] == 0
 
 
 # ---------------------------------------------------------------- faults
+
+def hangs(_):
+    """A lock that a paused sidecar held would outlast this test."""
+    increments = [["MULTI"], *(["INCR", key] for key in KEYS), ["EXEC"]]
+    script = ["EVAL", "for _, k in ipairs(ARGV) do redis.call('incr', k) end", 0, *KEYS]
+    options = ["-t", "1", "--scripts", "--peer-timeout=60000"]
+    with testlib.Cluster(3, options) as cluster, sidecar_of(cluster, *options) as sidecar, Resp(cluster.port) as far:
+        wait_stat(sidecar, "reachable_nodes", 3)
+        voting.wait_writable([sidecar])
+        for commands in 3 * (increments, [["WATCH", "a", "b", "c"], *increments], [script], [["BLPOP", *"abcdef", 0.001]]):
+            with Resp(sidecar.port) as near:
+                for command in commands * 30:
+                    near.send(*command)
+                near.read()
+                with sidecar.standing_still():
+                    assert len(set(far.pipeline(increments)[-1])) == 1 and far.call("DEL", *"abcdef") == 0
+        with contextlib.ExitStack() as stack:
+            for _ in range(8):
+                stack.enter_context(Resp(sidecar.port)).send("BLPOP", "queue", 0)
+            near = stack.enter_context(Resp(sidecar.port))
+            testlib.wait_for(lambda: b"blocked_clients:8" in near.call("INFO", "clients"), "blocked clients")
+            with sidecar.standing_still():
+                assert far.call("RPUSH", "queue", "job") == 1 and far.call("LPOP", "queue") == b"job"
+
+
+def waits(_):
+    """WAIT covers the nodes that the coordinator has written to, whichever node coordinates."""
+    with testlib.Cluster(4, ["-t", "1", "--failover=off"]) as cluster, sidecar_of(cluster) as sidecar, contextlib.ExitStack() as stack:
+        cluster.wait_linked()
+        wait_stat(sidecar, "reachable_nodes", 4)
+        pairs = [word for n in range(100) for word in (n, n)]
+        writers = [stack.enter_context(Resp(sidecar.port)) for _ in range(8)]
+        for key, near in zip(KEYS, writers):
+            assert near.pipeline([["MSET", key, 1, *pairs], ["WAIT", 1, 30000], ["MSET", key, 2, *pairs]]) == ["OK", 1, "OK"]
+        cluster.nodes.pop().kill()
+        assert [near.call("WAIT", 1, 100) for near in writers] == [0] * 8
+
 
 def follows_the_cluster(_):
     """It starts first, sees a failover, and then a new cluster with a lower epoch and other addresses."""
@@ -193,6 +256,17 @@ def assert_no_access(sidecar, login, key):
         assert is_disconnected(client)
 
 
+def password_only_at_the_sidecar(cluster, line):
+    path = file_of("changing", "* all\n" + line)
+    with sidecar_of(cluster, "--users=" + path, user="root") as sidecar, Resp(sidecar.port) as old, Resp(sidecar.port) as new:
+        assert old.call("AUTH", "app", "app") == "OK"
+        testlib.wait_for(lambda: old.call("GET", KEYS[0]) == KEYS[1] and sidecar.stats("near")["hits"] != "0", "a local hit")
+        file_of("changing", "* all\napp %s all\n" % hashed("guess"))
+        sidecar.process.send_signal(signal.SIGHUP)
+        wait_stat(sidecar, "items", 0, "near")
+        assert new.call("AUTH", "app", "guess") == "OK" and str(new.call("GET", KEYS[0])).startswith("NOPERM")
+
+
 def users(_):
     ops = "ops %s all\n" % hashed("ops")
     path = file_of("users", ops + "* read probe:\napp %s read,write,script app:\n" % hashed("app"))
@@ -214,6 +288,7 @@ def users(_):
         assert_no_access(sidecar, ("ops", "guess"), KEYS[0])
         assert_no_access(sidecar, ("app", "app"), b"private")
         assert far.call("MGET", KEYS[0], "private") == [KEYS[1], b"value"]
+        password_only_at_the_sidecar(cluster, "app %s all\n" % hashed("app"))
         file_of("users", ops + "app %s all\n" % hashed("changed"))
         for node in cluster.nodes:
             node.process.send_signal(signal.SIGHUP)
@@ -253,7 +328,7 @@ def refusals(_):
 
 if __name__ == "__main__":
     ARGUMENTS = testlib.arguments_of(__doc__, crowd=3)
-    for story in (clients, follows_the_cluster, users, credentials, refusals):
+    for story in (clients, hangs, waits, follows_the_cluster, users, credentials, refusals):
         if testlib.is_selected(story, ARGUMENTS):
             story(ARGUMENTS)
             print(story.__name__, flush=True)

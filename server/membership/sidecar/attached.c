@@ -7,6 +7,7 @@
 #include "server/core/worker.h"
 #include "server/forward/flush_news.h"
 #include "server/link/cluster.h"
+#include "server/link/write_tracking.h"
 #include "server/membership/votes.h"
 #include "server/push/shared.h"
 #include "server/resp/sidecar/sidecar.h"
@@ -101,6 +102,9 @@ dismiss(struct link *l)
 static void
 tick_link(struct link *l)
 {
+	if (write_tracking_take_loss(write_tracking_guest(l)) &&
+	    !link_write(l, FRAME_SIDECAR, SIDECAR_UNCONFIRMED, 0, SLICE_LITERAL("")))
+		write_tracking_lose(write_tracking_guest(l));
 	agents_tick(l);
 	report_status(l);
 	if (link_attachment(l)->secret_drops != load_relaxed(&state_of(l)->secret_drops))

@@ -5,6 +5,7 @@
 #include "server/push/shared.h"
 #include "server/resp/sidecar/sidecar.h"
 #include "server/settings/settings.h"
+#include "server/txn/txn.h"
 
 /* Asks for the node's topology if that is later. Returns whether it has asked. */
 static bool
@@ -45,6 +46,10 @@ uplinks_on_frame(struct link *l, const struct frame *frame)
 {
 	if (!link_worker(l)->server->settings->sidecar)
 		return false;
+	if (frame->flags == SIDECAR_UNCONFIRMED) {
+		txn_lose_writes(l);
+		return true;
+	}
 	return frame->flags == SIDECAR_STATUS ? on_status(l, frame) : feed_on_frame(l, frame);
 }
 

@@ -312,7 +312,7 @@ script_declare(const struct resp_call *call, struct txn *t, unsigned db)
 		txn_write_all(t);
 	if ((s = script_of(call, error)) != NULL) {
 		txn_open(t, (enum txn_reach)load_relaxed(&s->reach), db);
-	} else if (!call->conn->inner) {
+	} else if (!call->conn->inner || conn_front(call->conn)->for_sidecar) {
 		txn_open(t, txn_key_count(t) > 0 ? TXN_GROUP : TXN_CLOSED, db);
 		txn_stay(t);
 	}

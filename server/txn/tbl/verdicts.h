@@ -31,9 +31,11 @@ VERDICT(STUCK,            KEY_LOCKED,       false, true)
 /* Only for sidecars. */
 VERDICT(FORBIDDEN,        NOT_PERMITTED,    false, false)
 
+/* The coordinator finds these in the flags of a reply, and a host passes them on. */
+VERDICT(NOT_REPLICATED,   NOT_REPLICATED,   false, true)
+VERDICT(NOT_SYNCED,       NOT_SYNCED,       false, true)
+
 /* The coordinator finds these itself. */
 VERDICT(UNSENT,           PEER_DOWN,        true,  false)
 VERDICT(LOST,             PEER_SILENT,      true,  true)
 VERDICT(WRONG,            PEER_WRONG,       false, true)
-VERDICT(NOT_REPLICATED,   NOT_REPLICATED,   false, true)
-VERDICT(NOT_SYNCED,       NOT_SYNCED,       false, true)

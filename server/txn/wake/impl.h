@@ -30,6 +30,7 @@ struct ticket {
 	void (*call)(struct ticket *ticket);
 	struct wake_queue *queue; /* NULL: it is in none */
 	enum wake_use use;
+	bool of_sidecar;
 	uint64_t called_at, overdue_at; /* as worker_clock_ms */
 
 	/* Under wake_node.lock. */

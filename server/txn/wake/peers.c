@@ -83,6 +83,7 @@ join(struct link *l, const struct frame *frame)
 		return false;
 	*pt = (struct peer_ticket){
 	    .ticket = {.worker = link_worker(l), .call = on_call}, .link = l, .number = frame->id};
+	pt->ticket.of_sidecar = link_role(l) == HANDSHAKE_SIDECAR;
 	LIST_INSERT_HEAD(&ww->peer_list, pt, entry);
 	if (tsearch(pt, &ww->peer_tree, compare_tickets) != NULL &&
 	    ticket_join(&pt->ticket, &target, waited_ms))

@@ -16,7 +16,8 @@
 
 /* How long a called ticket holds up its queue. This is halved for each overdue ticket, so any number
  * of tickets from a hung node take twice as long as one. */
-#define GRACE_MS 128u
+#define GRACE_MS         128u
+#define GRACE_SIDECAR_MS 48u
 
 /* A call that takes so long may be in a deadlock. That is checked again whenever its age doubles. */
 #define SLOW_MS 2u
@@ -391,7 +392,8 @@ take_due(struct worker *w, uint32_t *grace_ms)
 	if ((t = TAILQ_FIRST(&wake_worker_of(w)->due)) != NULL) {
 		set_state(t, TICKET_CALLED);
 		t->tested = t->queue->changes;
-		*grace_ms = t->queue->overdue < 32 ? GRACE_MS >> t->queue->overdue : 0;
+		*grace_ms = t->of_sidecar ? GRACE_SIDECAR_MS : GRACE_MS;
+		*grace_ms = t->queue->overdue < 32 ? *grace_ms >> t->queue->overdue : 0;
 	}
 	lock_release(&node->lock);
 	return t;
