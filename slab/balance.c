@@ -33,6 +33,8 @@
 #include "slab/split.h"
 #include "slab/thread.h"
 
+#define NEWS_MOST        0.5 /* see slot_news */
+#define NEWS_LEAST       0.03
 #define MOVE_SHARE       50   /* one page in so many may move in a window */
 #define STEP_CLAIM       64   /* units of work that an allocation does on a move */
 #define STEP_BYTES       128  /* and one more for so many bytes that its class has evicted */
@@ -86,7 +88,8 @@ take_ghost_hits(struct slab_class *c, uint64_t sets) REQUIRES(c->lock)
 
 /* Sets what keeps C from giving pages in the next window. WEIGHT turns hits into worth. */
 static void
-protect_unread(struct slab_class *c, double weight, bool is_active) REQUIRES(c->lock)
+protect_unread(const struct store *st, struct slab_class *c, double weight, bool is_active)
+    REQUIRES(c->lock)
 {
 	const uint64_t late = load_relaxed(&c->split.late_reads);
 
@@ -99,7 +102,9 @@ protect_unread(struct slab_class *c, double weight, bool is_active) REQUIRES(c->
 		c->pages_kept = c->npages;
 		if (c->npages > PAGES_FEW || c->wary == 0)
 			c->pages_kept -= (c->npages + YIELD_PART - 1) / YIELD_PART;
-		weight *= STAKE_FACTOR;
+		/* A flood of writes makes a class cautious too, which must not cost other pools. */
+		if (!store_has_pools(st) || c->is_read_late || c->wary > 0)
+			weight *= STAKE_FACTOR;
 	}
 	c->stake = ((double)(late - c->window_late_reads) * weight + c->stake) / 2;
 	c->window_late_reads = late;
@@ -141,8 +146,27 @@ slot_weight(const struct store *st, unsigned slot)
 	return pages > 0 ? pages / sum : 1;
 }
 
+/* The part of the worth of SLOT's classes that the last window decides. */
+static double
+slot_news(const struct store *st, unsigned slot) REQUIRES(st->mover.lock)
+{
+	uint64_t requests = 0, chunks = 1;
+
+	if (!store_has_pools(st))
+		return NEWS_MOST;
+	for (uint32_t n = 1; n <= st->nclasses; n++) {
+		const struct slab_class *c = slot_class(st, slot, n);
+
+		requests += thread_hits(st, c->id) - c->window_hits + thread_sets(st, c->id) -
+		    c->window_sets;
+		chunks += load_relaxed(&c->used);
+	}
+	return fmax(NEWS_LEAST, NEWS_MOST * (double)requests / (double)(requests + chunks));
+}
+
 static void
-window_class(struct store *st, struct slab_class *c, double factor) REQUIRES(st->mover.lock)
+window_class(struct store *st, struct slab_class *c, double factor, double news)
+    REQUIRES(st->mover.lock)
 {
 	const uint64_t hits = thread_hits(st, c->id), sets = thread_sets(st, c->id);
 	double worth, old, ghosts, weight;
@@ -156,13 +180,16 @@ window_class(struct store *st, struct slab_class *c, double factor) REQUIRES(st-
 		weight *= (double)(c->small.count + c->main.count) / (double)(c->used + 1);
 	__atomic_load(&c->worth, &old, __ATOMIC_RELAXED);
 	c->urgent = split_loses_items(c);
-	worth = (ghosts * weight * (c->urgent ? URGENCY : 1) + old) / 2;
+	if (store_has_pools(st))
+		old *= (c->window_pages + 1.0) / (c->npages + 1.0);
+	worth = ghosts * weight * (c->urgent ? URGENCY : 1) * news + old * (1 - news);
 	__atomic_store(&c->worth, &worth, __ATOMIC_RELAXED);
 	allow_top_ups(c, sets - c->window_sets);
-	protect_unread(c, weight, hits != c->window_hits && sets != c->window_sets);
+	protect_unread(st, c, weight, hits != c->window_hits && sets != c->window_sets);
 	store_relaxed(
 	    &c->hit_rate, c->npages == 0 ? 0 : (hits - c->window_hits + c->npages - 1) / c->npages);
 	store_relaxed(&c->ghost_rate, (uint64_t)ghosts);
+	c->window_pages = c->npages;
 	c->window_hits = hits;
 	c->window_sets = sets;
 	lock_release(&c->lock);
@@ -206,10 +233,10 @@ window_turn(struct store *st) REQUIRES(st->mover.lock)
 	if (requests == st->mover.window_requests)
 		return;
 	for (unsigned slot = 0; slot < slots_made(st); slot++) {
-		const double factor = slot_weight(st, slot);
+		const double factor = slot_weight(st, slot), news = slot_news(st, slot);
 
 		for (uint32_t n = 1; n <= st->nclasses; n++)
-			window_class(st, slot_class(st, slot, n), factor);
+			window_class(st, slot_class(st, slot, n), factor, news);
 	}
 	st->mover.window_requests = requests;
 	st->mover.window_bytes = bytes;
@@ -385,7 +412,7 @@ slot_is_stuck(const struct store *st, const struct slab_class *c)
 	if (class_eviction(c) != STORE_EVICT_NONE || !slot_is_capped(c->pool))
 		return false;
 	for (uint32_t n = 1; n <= st->nclasses; n++)
-		if (class_has_spare_page(slot_class(st, c->slot, n)))
+		if (class_can_spare(st, slot_class(st, c->slot, n)))
 			return false;
 	return load_relaxed(&c->pool->leaving) == 0;
 }
@@ -411,13 +438,32 @@ balance_claim(struct store *st, struct slab_class *c, enum claim how)
 	return came || (how == CLAIM_MUST && claim_reserve(st, c, RESERVE_ALL));
 }
 
+bool
+balance_claim_due(struct store *st, struct slab_class *c)
+{
+	bool came;
+
+	if (quota_is_owed(st, c))
+		return balance_claim(st, c, CLAIM_MUST);
+	if (!load_relaxed(&st->strays.left_room) || slot_is_capped(c->pool) ||
+	    !mover_take(st, true))
+		return false;
+	came = (st->mover.nleaving > 0 || donor_with_spare(st, c) != 0) && claim_press(st, c);
+	store_relaxed(&st->strays.left_room, came);
+	lock_release(&st->mover.lock);
+	return came;
+}
+
 /* Classes with few items hand spare pages back and forth, so only growth is limited. */
 static bool
 top_up(struct store *st, struct slab_class *c) REQUIRES(st->mover.lock)
 {
 	const struct slab_class *from = &st->classes[donor_any(st, c)];
 	const bool grows = load_relaxed(&c->npages) >= c->peak_pages;
-	const uint32_t most = load_relaxed(&st->pages_limit) / (c->is_read_late ? 2 : TRIAL_SHARE);
+	const uint32_t all = load_relaxed(&st->pages_limit);
+	const uint32_t most = c->is_read_late
+	    ? all / 2
+	    : (store_has_pools(st) ? load_relaxed(&c->pool->pages) : all) / TRIAL_SHARE;
 	const uint32_t cost = c->is_read_late ? 1 : TRIAL_SHARE / TOP_UP_SHARE;
 
 	c->wanted_top_up = true;
@@ -498,7 +544,7 @@ balance_start(struct store *st) REQUIRES(st->mover.lock)
 	}
 	if (st->mover.moves_left == 0 || !is_short_of_pages(st) || !donor_pair(st, &from, &to))
 		return;
-	cost = st->classes[to].urgent ? 1 : URGENCY;
+	cost = st->classes[to].urgent || store_has_pools(st) ? 1 : URGENCY;
 	st->mover.moves_left -= cost < st->mover.moves_left ? cost : st->mover.moves_left;
 	(void)move_start(st, from, to);
 }

@@ -150,6 +150,7 @@ struct slab_class {
 	uint32_t wary;        /* counts windows down since it was URGENT */
 	uint32_t topped_up;   /* counts windows down since it last needed a top-up */
 	uint32_t peak_pages;  /* the most pages that it had in this window */
+	uint32_t window_pages; /* NPAGES when the window began */
 	uint32_t vain_windows; /* windows with top-ups since it was last read late */
 	bool wanted_top_up;    /* in this window */
 	bool is_read_late;     /* in the last window, many first reads came late, or too late */
@@ -270,6 +271,25 @@ class_has_spare_page(const struct slab_class *c)
 	uint64_t chunks = (uint64_t)load_relaxed(&c->npages) * c->per_page;
 
 	return chunks >= load_relaxed(&c->used) + c->per_page;
+}
+
+/* Whether C is closed (see quota/subset.c), and the class that serves it has room for its last page. */
+static inline bool
+class_can_merge(const struct store *st, const struct slab_class *c)
+{
+	const struct slab_class *to = &st->classes[load_relaxed(&c->served_by)];
+
+	return store_has_pools(st) && to != c && load_relaxed(&c->npages) == 1 &&
+	    c->number != st->node_class &&
+	    load_relaxed(&c->used) + load_relaxed(&to->used) <=
+	    (uint64_t)load_relaxed(&to->npages) * to->per_page;
+}
+
+/* Whether C can give a page without evicting. */
+static inline bool
+class_can_spare(const struct store *st, const struct slab_class *c)
+{
+	return class_has_spare_page(c) || class_can_merge(st, c);
 }
 
 static inline bool

@@ -2,6 +2,7 @@
 #include <math.h>
 
 #include "slab/donor.h"
+#include "slab/ghost.h"
 #include "slab/move.h"
 #include "slab/quota/slot.h"
 #include "slab/thread.h"
@@ -13,6 +14,8 @@
 #define KEEP_SECONDS   10   /* a class keeps its only page for so long after a write */
 #define AGE_RATIO_NUM  3
 #define AGE_RATIO_DEN  2
+#define PAGES_NONE     0.25 /* stands for no page in a logarithm */
+#define GIVEN_PART     8u /* a pool's class gives this part of its pages per window, and one more */
 #define IDLE_SECONDS   60 /* without a hit, until the writes of another pool may take a page */
 
 static double
@@ -50,12 +53,11 @@ class_tail_age(const struct store *st, struct slab_class *c)
 	return birth < now ? now - birth : 0;
 }
 
-/* A class with a page full of free chunks; 0 = there is none. */
-static uint32_t
-donor_with_spare(struct store *st, const struct slab_class *to) REQUIRES(st->mover.lock)
+uint32_t
+donor_with_spare(struct store *st, const struct slab_class *to)
 {
 	for (uint32_t id = 1; id <= classes_made(st); id++)
-		if (id != to->id && class_has_spare_page(&st->classes[id]) &&
+		if (id != to->id && class_can_spare(st, &st->classes[id]) &&
 		    quota_may_move(st, &st->classes[id], to))
 			return id;
 	return 0;
@@ -233,7 +235,9 @@ donor_for_limit(struct store *st)
 		    load_relaxed(&st->pages_held) <= load_relaxed(&st->pages_limit))
 			return spare;
 	/* A class that has just got a page because it needed one keeps it long enough to use it. */
-	if (spare != 0 && load_relaxed(&st->classes[spare].gained) != load_relaxed(&st->now))
+	if (spare != 0 &&
+	    (load_relaxed(&st->strays.left_room) ||
+		load_relaxed(&st->classes[spare].gained) != load_relaxed(&st->now)))
 		return spare;
 	return store_may_evict(st) ? donor_any(st, nobody) : 0;
 }
@@ -251,7 +255,7 @@ donor_for_quota(struct store *st)
 		if (strays_are_unsorted(s) || (!is_above && !load_relaxed(&s->is_unused)))
 			continue;
 		for (from = first; from <= last; from++)
-			if (class_has_spare_page(&st->classes[from]))
+			if (class_can_spare(st, &st->classes[from]))
 				return from;
 		if (is_above && (from = least_loss(st, &st->classes[0], first, last)) != 0)
 			return from;
@@ -267,6 +271,29 @@ struct bid {
 	double gain, loss;
 };
 
+/* Turns the worth of C into that of the page after its first PAGES. The worth is a mean over the
+ * ghost window, and a pool's classes have so few pages that each one changes it. This assumes that
+ * hits grow with the logarithm of the size. */
+static double
+page_factor(const struct store *st, const struct slab_class *c, double pages)
+    REQUIRES(st->mover.lock)
+{
+	const double window = fmax(c->window_pages, GHOST_PAGES_LEAST);
+
+	if (!store_has_pools(st))
+		return 1;
+	return window * log1p(1 / fmax(pages, PAGES_NONE)) /
+	    log1p(window / fmax(c->window_pages, PAGES_NONE));
+}
+
+/* A class that has all it needs shows no worth, so it must lose pages slowly to find its size. */
+static bool
+has_given_enough(const struct store *st, const struct slab_class *c) REQUIRES(st->mover.lock)
+{
+	return store_has_pools(st) && load_relaxed(&c->hit_rate) > 0 &&
+	    load_relaxed(&c->npages) + c->window_pages / GIVEN_PART < c->window_pages;
+}
+
 static struct bid
 bid_of(struct store *st, unsigned slot) REQUIRES(st->mover.lock)
 {
@@ -277,15 +304,19 @@ bid_of(struct store *st, unsigned slot) REQUIRES(st->mover.lock)
 		return bid;
 	for (uint32_t n = 1; n <= st->nclasses; n++) {
 		struct slab_class *c = slot_class(st, slot, n);
-		double worth = class_worth(c);
+		const double worth = class_worth(c), pages = load_relaxed(&c->npages);
+		double gain = 0, loss = INFINITY;
 
-		if (worth > bid.gain && load_relaxed(&c->ghost_rate) > 0 && class_is_full(st, c)) {
-			bid.gain = worth;
+		if (load_relaxed(&c->ghost_rate) > 0 && class_is_full(st, c))
+			gain = worth * page_factor(st, c, pages);
+		if (pages > 0 && !has_given_enough(st, c))
+			loss = fmax(worth * page_factor(st, c, pages - 1), c->stake);
+		if (gain > bid.gain) {
+			bid.gain = gain;
 			bid.taker = c;
 		}
-		worth = fmax(worth, c->stake);
-		if (worth < bid.loss && load_relaxed(&c->npages) > 0 && !class_keeps_page(st, c)) {
-			bid.loss = worth;
+		if (loss < bid.loss && !class_keeps_page(st, c)) {
+			bid.loss = loss;
 			bid.giver = c;
 		}
 	}

@@ -12,6 +12,9 @@ class_serves_sessions(const struct slab_class *c)
 	return (c->is_read_late || c->topped_up > 0) && load_relaxed(&c->split.holds_sessions);
 }
 
+/* A class that can give a page without evicting. */
+uint32_t donor_with_spare(struct store *st, const struct slab_class *to) REQUIRES(st->mover.lock);
+
 /* The class that loses least with a page, whatever that is. */
 uint32_t donor_any(struct store *st, const struct slab_class *to) REQUIRES(st->mover.lock);
 

@@ -265,21 +265,35 @@ is_shielded(const struct store *st, const struct slab_class *c, struct item *it)
 	return c->npages <= shield_pages(st, c, it) && !item_dead(st, it);
 }
 
+/* The policy's choice; 0 = none. Awaited strays are shielded, but stay in their queue. */
+static uint32_t
+policy_victim(struct store *st, struct slab_class *c, bool is_forced) REQUIRES(c->lock)
+{
+	for (int looks = 0; looks < STRAY_LOOKS; looks++) {
+		const uint32_t ref = class_eviction(c) == STORE_EVICT_S3FIFO ? s3fifo_victim(st, c)
+									     : sample_victim(st, c);
+
+		if (!store_has_pools(st) || ref == 0 || is_forced ||
+		    !stray_is_awaited(st, c, item_at(st, ref)))
+			return ref;
+		queue_remove(st, c, ref);
+		queue_push(st, c, ref, (load_relaxed(&item_at(st, ref)->life) & LIFE_MAIN) != 0);
+	}
+	store_relaxed(&c->shields_until, load_relaxed(&st->now) + 1);
+	return 0;
+}
+
 /* The item to evict; 0 = there is none. It is never the one that this thread is about to extend. */
 static uint32_t
 victim(struct store *st, struct slab_class *c, bool is_forced) REQUIRES(c->lock)
 {
 	uint32_t ref = 0;
-	int most = 2, strays = 0;
+	int most = 2;
 
 	for (int tries = 0; tries < most; tries++) {
-		ref = class_eviction(c) == STORE_EVICT_S3FIFO ? s3fifo_victim(st, c)
-							      : sample_victim(st, c);
+		ref = policy_victim(st, c, is_forced);
 		if (ref != 0 && unlikely(is_shielded(st, c, item_at(st, ref))) && !is_forced)
 			most = SHIELD_LOOKS;
-		else if (store_has_pools(st) && ref != 0 && strays++ < STRAY_LOOKS &&
-		    stray_is_awaited(st, c, item_at(st, ref)))
-			tries--;
 		else if (likely(ref == 0 || ref != thread_protected))
 			return ref;
 		queue_remove(st, c, ref);
@@ -355,7 +369,7 @@ make_room(struct store *st, struct slab_class *c)
 	if (class_eviction(c) == STORE_EVICT_NONE)
 		return expire_class(st, c) > 0 ||
 		    balance_claim(st, c, store_has_pools(st) ? CLAIM_NEED : CLAIM_WANT);
-	if (store_has_pools(st) && quota_is_owed(st, c) && balance_claim(st, c, CLAIM_MUST))
+	if (store_has_pools(st) && balance_claim_due(st, c))
 		return true;
 	if (unlikely(load_relaxed(&c->may_top_up)) && balance_top_up(st, c))
 		return true;

@@ -38,7 +38,7 @@ struct ghost_bucket {
 uint64_t
 ghost_window(const struct slab_class *c)
 {
-	uint64_t items = c->small.count + c->main.count, least = 4ull * c->per_page;
+	uint64_t items = c->small.count + c->main.count, least = GHOST_PAGES_LEAST * c->per_page;
 
 	return items > least ? items : least;
 }

@@ -5,8 +5,9 @@
 
 #include "slab/class.h"
 
-#define GHOST_WAYS  8   /* entries of a bucket */
-#define GHOST_STEPS 64u /* of a class's clock in a window */
+#define GHOST_WAYS        8    /* entries of a bucket */
+#define GHOST_STEPS       64u  /* of a class's clock in a window */
+#define GHOST_PAGES_LEAST 4ull /* a window has the items of at least this many pages */
 
 /* The age, in windows, at which RANGE ends. */
 static inline double

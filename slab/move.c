@@ -161,6 +161,8 @@ copy_room(struct store *st, struct slab_class *c, unsigned worth)
 {
 	uint32_t ref = chunk_take(st, c);
 
+	if (ref == 0 && class_can_merge(st, c))
+		ref = chunk_take(st, &st->classes[load_relaxed(&c->served_by)]);
 	if (class_eviction(c) == STORE_EVICT_NONE)
 		return ref;
 	for (; ref == 0 && worth > 0 && evict_one(st, c, st->mover.is_forced); worth--) {
@@ -219,8 +221,9 @@ chunk_occupant(struct store *st, struct slab_class *c, uint32_t ref, bool mainte
 			o.worth = UNREAD_WORTH;
 		if (!o.part && !owned && !item_is_large(it) && displaces_younger(st, q, it))
 			o.worth = 0;
-		o.evictable = evictable(st, it);
-		if (!o.evictable || stray_is_awaited(st, c, it))
+		o.evictable =
+		    evictable(st, it) && (st->mover.is_forced || !stray_is_awaited(st, c, it));
+		if (!o.evictable)
 			o.worth = PART_WORTH;
 		if (!owned && !maintenance && pieces_many(st, it))
 			o.kind = CHUNK_WAITS;
@@ -263,7 +266,7 @@ part_drain(struct store *st, struct slab_class *c, uint32_t ref, const struct oc
 		bump_relaxed(&st->moves.piece_rescues, 1);
 		return true;
 	}
-	return !o->part && owner_evict(st, o->item);
+	return !o->part && o->evictable && owner_evict(st, o->item);
 }
 
 /* Empties the chunk of an item. */

@@ -101,6 +101,7 @@ struct quota_slot {
 
 	uint32_t changes, sorted; /* atomic: changes of prefixes, and those that a walk has seen */
 	bool has_strays;          /* atomic */
+	uint32_t walks;           /* the maintenance thread's: since SORTED last changed */
 	uint32_t walk_at, rest;   /* the maintenance thread's: when to walk again, and the pause */
 
 	uint32_t leaving; /* written under MOVE: of PAGES, those that wait for readers */
@@ -117,6 +118,7 @@ struct stray_walk {
 	uint32_t changes;                  /* of the slot when the walk began */
 	uint32_t full_slots;               /* a bit for each slot that could make no room */
 	bool has_moved;
+	bool left_room; /* atomic: strays may have left pages to spare */
 };
 
 struct store {

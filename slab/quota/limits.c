@@ -144,7 +144,7 @@ quota_may_move(const struct store *st, const struct slab_class *from, const stru
 	if (to->id != 0 && slot_is_capped(to->pool))
 		return false;
 	if ((class_eviction(from) == STORE_EVICT_NONE || strays_are_unsorted(s)) &&
-	    class_has_spare_page(from))
+	    class_can_spare(st, from))
 		return true;
 	competes = to->id != 0 && gives_back(to->pool) && !slot_is_below_min(to->pool);
 	return load_relaxed(&s->pages) - s->leaving >

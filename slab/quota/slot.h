@@ -83,7 +83,7 @@ strays_note(struct store *st, const struct slab_class *c, const struct item *it)
 		strays_expect(st, c->slot);
 }
 
-/* Whether the first walk after a change has yet to finish SLOT. */
+/* Whether the first walks after a change have yet to finish SLOT. */
 static inline bool
 strays_are_unsorted(const struct quota_slot *slot)
 {

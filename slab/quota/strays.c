@@ -16,6 +16,7 @@
 
 #define SLICE_WORK 1024u
 #define MOVE_WORK  2u  /* for a chunk that moves */
+#define WALKS_MOST 16u /* without a pause after a change */
 #define REST_MOST  32u /* seconds between walks that move nothing */
 
 unsigned
@@ -165,7 +166,11 @@ walk_end(struct store *st, struct stray_walk *w)
 	else if (s->rest < REST_MOST)
 		s->rest *= 2;
 	s->walk_at = load_relaxed(&st->now) + s->rest;
-	store_relaxed(&s->sorted, w->changes);
+	/* The mover puts strays behind the walk when it gathers the room that others have left. */
+	if (!w->has_moved || !load_relaxed(&s->has_strays) || ++s->walks >= WALKS_MOST) {
+		store_relaxed(&s->sorted, w->changes);
+		s->walks = 0;
+	}
 	walk_enter(w, 0);
 }
 
@@ -216,10 +221,12 @@ walk_some(struct store *st, struct stray_walk *w, uint64_t end, uint32_t *spare)
 		if (copy == 0 && (copy = chunk_take(st, to)) == 0 &&
 		    !(w->full_slots >> to->slot & 1))
 			return to;
-		if (copy != 0 && chunk_move(st, c, ref, copy))
+		if (copy != 0 && chunk_move(st, c, ref, copy)) {
 			w->has_moved = true;
-		else
+			store_relaxed(&w->left_room, true);
+		} else {
 			strays_expect(st, c->slot);
+		}
 	}
 	return NULL;
 }

@@ -8,11 +8,11 @@
 
 #include "slab/quota/slot.h"
 
-#define OPEN_GAIN     1.0 /* pages that a class must save to be opened, */
-#define CLOSE_GAIN    0.5 /* and to stay open */
-#define ANCHOR_FACTOR 4u  /* classes this far apart in size are always open */
-#define PAGES_SETTLED 4u  /* so is a class with this many pages */
-#define REVIEW_PART   32u /* a review is due after writes of this part of the pool, or of a page */
+#define OPEN_GAIN     0.5  /* pages that a class must save to be opened, */
+#define CLOSE_GAIN    0.15 /* and to stay open */
+#define ANCHOR_FACTOR 4u   /* classes this far apart in size are always open */
+#define PAGES_SETTLED 4u   /* so is a class with this many pages */
+#define REVIEW_PART   32u  /* a review is due after writes of this part of the pool, or of a page */
 
 /* Arrays are indexed by the class's number in its set. */
 struct review {
