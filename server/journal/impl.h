@@ -324,6 +324,7 @@ journal_record_of(const struct journal *j, const struct store_key *key,
 {
 	const uint64_t seqno = store_view_seqno(view);
 	const unsigned hits = store_view_hits(j->store, view);
+	const char *value = store_view_value(j->store, view);
 
 	return (struct logfile_record){
 	    .kind = LOGFILE_PUT,
@@ -337,7 +338,7 @@ journal_record_of(const struct journal *j, const struct store_key *key,
 	    .seqno = seqno,
 	    .version = view->version != seqno ? view->version : 0,
 	    .key = slice_of(key->data, key->len),
-	    .value = slice_of(view->value, view->value != NULL ? view->size : 0),
+	    .value = slice_of(value, value != NULL ? view->size : 0),
 	};
 }
 

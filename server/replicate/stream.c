@@ -7,6 +7,7 @@
  */
 #include "server/replicate/stream.h"
 
+#include <assert.h>
 #include <string.h>
 
 #include "base/assert.h"
@@ -29,6 +30,9 @@
 #define DATA_BODY_MAX                                                                              \
 	((size_t)96 << 10) /* bytes of the longest record; longer values go out in pieces */
 #define UNSENT_MAX ((size_t)1 << 20) /* a stream stops while its link has more to send */
+
+static_assert(RECORD_HEAD + STORE_KEY_MAX + STORE_COMPRESSED_MAX <= DATA_BODY_MAX,
+    "a compressed item cannot be pinned");
 
 #define BATCH_MAX 16u
 
@@ -263,6 +267,8 @@ write_item(
 	    : STORE_WARMTH_UNKNOWN;
 	size = record.kind == RECORD_SET ? record.size : 0;
 	*need = RECORD_HEAD + record.key.len + size;
+	if (unlikely(entry->view.value == NULL) && *need <= room && size > 0)
+		entry->view.value = store_view_value(entry->store, &entry->view);
 	if (*need > DATA_BODY_MAX || (*need <= room && entry->view.value == NULL && size > 0)) {
 		value_begin(&f->stream->value, &record, store_entry_pin(entry));
 		return true;

@@ -124,10 +124,8 @@ snapshot_take(struct snapshot *s, const struct target *t, struct store_entry *en
 		s->view.value = s->copy;
 		return;
 	}
-	if (s->view.size > sizeof(s->copy)) {
-		s->view.pin = store_view_pin(&s->view);
+	if (s->view.size > SNAPSHOT_COPY_MAX && (s->view.pin = store_view_pin(&s->view)) != NULL)
 		return;
-	}
 	store_view_read(t->store, &s->view, 0, s->copy, s->view.size);
 	s->view.value = s->copy;
 }

@@ -58,7 +58,7 @@ const char *item_type_name(unsigned type);
 /* Counts a read of the value. The command's latency kind must be GET_HIT. */
 void item_count_read(const struct target *t, bool hit);
 
-/* The store can pin only values that are longer than this. */
+/* The store can pin only values that are longer than this, and not compressed. */
 #define SNAPSHOT_COPY_MAX 8192u
 
 /* An item as it was at one moment. A structure has its view.type, and an empty value. */
@@ -66,7 +66,7 @@ struct snapshot {
 	bool found;
 	uint64_t seqno;
 	struct store_view view; /* of the value alone; all zero without an item */
-	char copy[SNAPSHOT_COPY_MAX];
+	char copy[STORE_COMPRESSED_MAX];
 };
 
 /* Copies or pins the value of ENTRY, if it has one. Call snapshot_release after store_leave. */
