@@ -5,6 +5,9 @@
 #include <stdarg.h>
 #include <strings.h>
 
+#include "slab/page_size.h"
+#include "slab/quota/slot.h"
+
 #define MEGABYTE   1048576.0
 #define QUOTED_MAX 40u /* bytes of the user's text that a message repeats */
 #define QUOTED(s)  (int)((s).len < QUOTED_MAX ? (s).len : QUOTED_MAX), (s).len > 0 ? (s).ptr : ""
@@ -143,7 +146,7 @@ quota_pool_fits(
 
 	if (has_max(p) && max < smallest)
 		return refuse(error,
-		    "pool %s: max is too small: %.2f MB of %.0f MB, but a pool needs %g MB",
+		    "pool %s: max is too small: %.2f MB of %.0f MB, but a pool needs at least %g MB",
 		    p->name, (double)max / MEGABYTE, (double)limit / MEGABYTE,
 		    (double)smallest / MEGABYTE);
 	if (has_max(p) && quota_pool_min(p, limit) > bytes_of(p->max, limit))
@@ -175,8 +178,11 @@ quota_minimums_fit(const struct quota_table *t, uint64_t limit, char error[QUOTA
 bool
 quota_table_fits(const struct quota_table *t, uint64_t limit, char error[QUOTA_ERROR_SIZE])
 {
+	const uint64_t pages = (uint64_t)QUOTA_PAGES_LEAST << page_shift_for(limit);
+	const uint64_t smallest = pages > QUOTA_SMALLEST_MAX ? pages : QUOTA_SMALLEST_MAX;
+
 	for (unsigned i = 0; i < t->count; i++) {
-		if (!quota_pool_fits(&t->pools[i], limit, QUOTA_SMALLEST_MAX, error))
+		if (!quota_pool_fits(&t->pools[i], limit, smallest, error))
 			return false;
 	}
 	return quota_minimums_fit(t, limit, error);
@@ -212,12 +218,22 @@ take_word(struct slice *text)
 	return word;
 }
 
-static struct slice
-without_quotes(struct slice s)
+/* VALUE is not empty. A stray quote or a wildcard would make a prefix that matches no key. */
+static bool
+apply_value(struct quota_pool *p, enum quota_setting setting, struct slice value, char *error)
 {
-	if (s.len >= 2 && (*s.ptr == '"' || *s.ptr == '\'') && s.ptr[s.len - 1] == *s.ptr)
-		return slice_of(s.ptr + 1, s.len - 2);
-	return s;
+	if (*value.ptr == '"' || *value.ptr == '\'') {
+		if (value.len < 2 || value.ptr[value.len - 1] != *value.ptr)
+			return refuse(error,
+			    "pool %s: %s lacks its closing quote; in a prefix, write a space as %%20 "
+			    "and a comma as %%2C",
+			    p->name, quota_setting_name(setting));
+		value = slice_of(value.ptr + 1, value.len - 2);
+	}
+	if (setting == QUOTA_SETTING_PREFIX && value.len > 0 && value.ptr[value.len - 1] == '*')
+		return refuse(
+		    error, "pool %s: a prefix is not a pattern; leave out the *", p->name);
+	return quota_setting_parse(p, setting, value, error);
 }
 
 /* WORD is NAME=VALUE, or --NAME=VALUE as it is written for ringctl. */
@@ -236,7 +252,7 @@ apply_word(struct quota_pool *p, struct slice word, char *error)
 		if (word.len == 0)
 			return refuse(
 			    error, "pool %s: expected %s=VALUE, without spaces", p->name, known);
-		return quota_setting_parse(p, s, without_quotes(word), error);
+		return apply_value(p, s, word, error);
 	}
 #define SETTING(symbol, name, expected) " " name
 	return refuse(error,

@@ -9,17 +9,16 @@
 #include "slab/ghost.h"
 #include "slab/index.h"
 #include "slab/observe.h"
+#include "slab/page_size.h"
 #include "slab/quota/slot.h"
 #include "slab/restart.h"
 #include "slab/sampled.h"
 #include "slab/seqno.h"
 #include "slab/thread.h"
 
-#define PAGE_SIZE_MAX (1u << 20)
-#define PAGES_WANTED  256u
-#define LIMIT_MIN     (1u << 20)
-#define REFS_BY_UNIT  ((size_t)CHUNK_UNIT << 32) /* bytes that references by unit reach */
-#define CHUNKS_SHIFT  5u /* by page: a reference for each 32 bytes of a page, or for more */
+#define LIMIT_MIN    (1u << 20)
+#define REFS_BY_UNIT ((size_t)CHUNK_UNIT << 32) /* bytes that references by unit reach */
+#define CHUNKS_SHIFT 5u /* by page: a reference for each 32 bytes of a page, or for more */
 
 /* A store reserves addresses for so many times its limit, and for at least so much. Addresses cost
  * nothing, except in a process that may have few of them. */
@@ -117,9 +116,7 @@ choose_units(struct store *st)
 {
 	size_t limit = st->options.memory_limit;
 
-	st->page_shift = 14;
-	while ((1u << st->page_shift) < PAGE_SIZE_MAX && (limit >> st->page_shift) > PAGES_WANTED)
-		st->page_shift++;
+	st->page_shift = page_shift_for(limit);
 	st->page_size = 1u << st->page_shift;
 	choose_references(st);
 	st->pages_max = (uint32_t)(st->options.memory_max >> st->page_shift);

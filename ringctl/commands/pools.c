@@ -176,7 +176,7 @@ write_value(FILE *request, const char *setting, const char *value)
 		die(STATUS_USAGE, "invalid --%s %s: see ringctl help pools", setting, value);
 	(void)fprintf(request, " %s=", setting);
 	for (const unsigned char *c = (const unsigned char *)value; *c != '\0'; c++) {
-		if (isalnum(*c) || strchr(is_prefix ? ":" : "%.-_", *c) != NULL)
+		if (isalnum(*c) || strchr(is_prefix ? ":*" : "%.-_", *c) != NULL)
 			(void)fputc(*c, request);
 		else if (is_prefix || !isspace(*c))
 			(void)fprintf(request, "%%%02X", *c);

@@ -342,7 +342,7 @@ static const char man_tail[] =
     "One option each, such as RINGCACHE_OPT_MEMORY_LIMIT=4096. Empty variables are ignored.\n"
     ".TP\n"
     ".B STATE_DIRECTORY\n"
-    "Default for \\-\\-state\\-dir on a cluster node. systemd sets it.\n"
+    "Default for \\-\\-state\\-dir. systemd sets it.\n"
     ".SH EXIT STATUS\n"
     ".TP\n"
     ".B 0\n"

@@ -12,15 +12,14 @@ int
 load_pools(struct process *p)
 {
 	const uint64_t node = p->cluster != NULL ? p->cluster->node_id : 0;
-	char error[QUOTA_ERROR_SIZE];
 
 	if (p->settings.sidecar)
 		return 0;
-	p->pools = pools_new(p->store, &p->settings, node, error);
+	p->pools = pools_new(p->store, &p->settings, node);
 	if (p->pools != NULL)
 		return 0;
-	log_error("%s", error);
-	return EX_CONFIG;
+	log_error("out of memory");
+	return EX_OSERR;
 }
 
 /* Saved pools keep release 0.2.0 out, even if the node has lost its items and their mark. */

@@ -126,13 +126,13 @@ reload_settings(struct process *p)
 	if (good) {
 		configuration_log_notes(&p->configuration);
 		apply_all(p, &fresh);
-		if (p->pools != NULL)
-			pools_reload(p->pools, &fresh);
 	} else {
 		log_failure(error);
 	}
-	settings_fini(&fresh);
 	store_relaxed(&p->settings.config_reload_failed, !good);
+	if (good && p->pools != NULL)
+		pools_reload(p->pools, &fresh); /* the other nodes may still refuse */
+	settings_fini(&fresh);
 	store_relaxed(&p->settings.config_reloads, p->settings.config_reloads + 1);
 	return good;
 }

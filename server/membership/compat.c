@@ -211,8 +211,8 @@ log_state(uint32_t state)
 {
 	static const char *const texts[] = {
 	    [COMPAT_MARKED] =
-		"the cluster may hold Redis data or prefix flushes; nodes of releases "
-		"before 0.3.0 are rejected until you run `ringctl downgrade`",
+		"the cluster may hold Redis data, pools or prefix flushes; nodes of "
+		"releases before 0.3.0 are rejected until you run `ringctl downgrade`",
 	    [COMPAT_DROPPING] = "preparing for a rollback to 0.2.0: refusing Redis commands, and "
 				"deleting the items that 0.2.0 cannot hold",
 	    [COMPAT_CLOSED] = "the cluster is prepared for a rollback to 0.2.0; Redis commands are "

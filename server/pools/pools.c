@@ -173,12 +173,10 @@ resume_voting(struct pools *p)
 }
 
 struct pools *
-pools_new(struct store *store, const struct settings *settings, uint64_t node,
-    char error[QUOTA_ERROR_SIZE])
+pools_new(struct store *store, const struct settings *settings, uint64_t node)
 {
 	struct pools *p = calloc(1, sizeof(*p));
 
-	(void)snprintf(error, QUOTA_ERROR_SIZE, "out of memory");
 	if (p == NULL)
 		return NULL;
 	p->store = store;
@@ -190,8 +188,7 @@ pools_new(struct store *store, const struct settings *settings, uint64_t node,
 	pools_state_init(&p->state);
 	quota_table_init(&p->applied);
 	note_memory(p);
-	settings_pools(settings, &p->options);
-	if (!pools_file_init(p) || !(settings->witness || quota_fits(store, &p->options, error))) {
+	if (!pools_file_init(p)) {
 		pools_free(&p);
 		return NULL;
 	}

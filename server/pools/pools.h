@@ -14,9 +14,8 @@ struct store;
 /* ---------------------------------------------------------------- the main thread */
 
 /* Loads the saved table, merges --pool into it, and installs it in STORE. NODE is 0 on a standalone
- * server. On failure, returns NULL with the reason in ERROR. */
-struct pools *pools_new(struct store *store, const struct settings *settings, uint64_t node,
-    char error[QUOTA_ERROR_SIZE]);
+ * server. Returns NULL if memory is out. */
+struct pools *pools_new(struct store *store, const struct settings *settings, uint64_t node);
 void pools_free(struct pools **p);
 
 /* Call these before the workers start, after they have started, and before they stop. */

@@ -6,6 +6,7 @@
 #include "base/monotonic.h"
 #include "server/core/compat.h"
 #include "server/pools/impl.h"
+#include "server/settings/settings.h"
 
 #define STRAGGLER_MS 1000u  /* a step waits so long for connected nodes beyond the majority */
 #define CONNECT_MS   1000u  /* a command waits so long for links to a majority */
@@ -91,6 +92,7 @@ finish_declaration(struct pools *p, enum pools_result result, const char *why)
 	p->must_install = true;
 	if (result != POOLS_DONE) {
 		log_error("cannot apply the pool options, keeping the current pools: %s", why);
+		store_relaxed(&p->server->settings->config_reload_failed, true);
 		return;
 	}
 	p->applied = p->options;

@@ -171,17 +171,9 @@ quota_fits(const struct store *st, const struct quota_table *table, char error[Q
 {
 	const uint64_t limit = store_limit(st), least = quota_smallest_max(st);
 
-	/* In a store with small pages, the rule of quota_table_fits is the stricter one. */
-	for (unsigned i = 0; least > QUOTA_SMALLEST_MAX && i < table->count; i++) {
-		const uint64_t max = quota_pool_max(&table->pools[i], limit);
-
-		if (max < least && max < limit) {
-			(void)snprintf(error, QUOTA_ERROR_SIZE,
-			    "the maximum of pool %s is too small: with a memory limit of %u MB, "
-			    "a pool needs at least %u MB",
-			    table->pools[i].name, (unsigned)(limit >> 20), (unsigned)(least >> 20));
+	for (unsigned i = 0; i < table->count; i++) {
+		if (!quota_pool_fits(&table->pools[i], limit, least, error))
 			return false;
-		}
 	}
-	return quota_table_fits(table, limit, error);
+	return quota_minimums_fit(table, limit, error);
 }

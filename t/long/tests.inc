@@ -23,6 +23,7 @@ LONG_SCRIPT_TESTS = \
 	t/long/large_objects.py \
 	t/long/large_pops.py \
 	t/long/order.py \
+	t/long/pool_table.py \
 	t/long/random_faults.py \
 	t/long/large_cluster.py \
 	t/long/redis_trials.py \

@@ -72,6 +72,10 @@ def a_node_joins(cluster):
     assert "of 16 MB (node small)" in reply, reply
     reply = settle(cluster.nodes[0], "set a max=20%")
     assert "max is too small" in reply and "node small" in reply, reply
+    (cluster.directory / "conf").write_text("pool %s,max=20%%" % DECLARED)
+    reload(cluster.nodes[0])
+    testlib.wait_for(lambda: cluster.nodes[0].stats()["config_reload_failed"] == "1", "a refused reload")
+    assert table(cluster.nodes[0]) == [DECLARED + ",ttl=2h"]
 
 
 def with_votes(cluster, _):
@@ -119,9 +123,12 @@ def a_sidecar_refuses(cluster):
 def with_a_witness(cluster, _):
     """It votes, but its memory does not matter."""
     first, second, witness = cluster.nodes
+    first.wait_output("make node n2 a witness")
     second.kill()
     change(first, "set a min=32m")
     converge([first, witness], DECLARED + ",min=32m")
+    second.start()
+    converge([second], DECLARED + ",min=32m")
 
 
 def under_faults(cluster, chance):

@@ -49,6 +49,7 @@ def bad_input_is_refused(directory, _):
         assert table(server) == [first]
         assert {ask(server, "set p%d prefix=p%d" % (n, n)) for n in range(15)} == {"OK"}
         assert "the limit is 16 pools" in ask(server, "set more prefix=more")
+    assert "max is too small" in testlib.run("-m", "1024", "--pool=a,prefix=a,max=5m", "--check-config")[1]
     assert testlib.run("--po=1", "--check-config")[0] == 0
 
 

@@ -43,6 +43,8 @@ Test(pools, refusals_change_nothing)
 	    {"b", "needs a prefix"},
 	    {"b prefix=%61", "same prefix"},
 	    {"b prefix=5%", "%25"},
+	    {"b prefix=b:*", "not a pattern"},
+	    {"b prefix='b", "closing quote"},
 	    {"b prefix=b;c", "%3B"},
 	    {"b prefix=b min=41%", "101%"},
 	    {"default prefix=b", "cannot have a prefix"},
