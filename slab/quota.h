@@ -87,13 +87,15 @@ struct quota_stats {
 	uint64_t evictions_peer;       /* another node had evicted the item */
 	uint64_t expired;              /* or flushed */
 	uint64_t refused_writes;
+	uint64_t compressed_items;
+	uint64_t compressed_bytes, plain_bytes; /* of their values */
 	double eviction_age; /* mean seconds from write to eviction, of the latest evictions */
 };
 
 /* False if no pool has SLOT. */
 bool quota_stats(struct store *st, unsigned slot, struct quota_stats *stats);
 
-/* Counts a read of KEY that the store has not seen. The thread has joined. */
+/* Counts a client's read of KEY, unless slab/look.h or store_missed does. The thread has joined. */
 void quota_count_read(struct store *st, const struct store_key *key, bool hit);
 
 #endif

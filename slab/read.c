@@ -190,7 +190,7 @@ store_unpin(struct store *st, struct store_pin *pin)
 static void
 class_count_hit(struct store *st, const struct item *it)
 {
-	uint64_t *hits = &thread_counters(st)->hits[queue_class_id(st, it)];
+	uint64_t *hits = &thread_counters(st)->accesses[queue_class_id(st, it)];
 
 	bump_relaxed(hits, 1);
 }
@@ -345,7 +345,7 @@ store_read_end(struct store *st, struct store_view *view)
 		return read_settled(st, view);
 	if (view->how & STORE_READ_COUNT) {
 		item_count(st, view->item, s);
-		bump_relaxed(&mine->hits[item_class(st, view->item)], 1);
+		bump_relaxed(&mine->accesses[item_class(st, view->item)], 1);
 	}
 	if (unlikely(mine->failed != 0))
 		mine->failed = 0;
@@ -370,7 +370,7 @@ store_wanted(struct store *st, const struct store_key *key)
 void
 quota_count_read(struct store *st, const struct store_key *key, bool hit)
 {
-	bump_relaxed(&thread_counters(st)->slot_reads[quota_slot(st, key)][hit], 1);
+	bump_relaxed(&thread_counters_unchecked(st)->slot_reads[quota_slot(st, key)][hit], 1);
 }
 
 void

@@ -4,6 +4,7 @@
  */
 #include "slab/stats.h"
 #include "slab/class.h"
+#include "slab/compress/codec.h"
 #include "slab/quota/slot.h"
 #include "slab/ref.h"
 #include "slab/sampled.h"
@@ -197,7 +198,7 @@ slot_sums(struct store *st, unsigned slot, struct quota_stats *s)
 	for (uint32_t number = 1; number <= st->nclasses; number++) {
 		struct slab_class *c = slot_class(st, slot, number);
 
-		n.hits += thread_hits(st, c->id);
+		n.hits += thread_look_hits(st, c->id);
 		n.sets += thread_sets(st, c->id);
 		lock_take(&c->lock);
 		n.expired += c->n.reclaimed;
@@ -232,6 +233,7 @@ quota_stats(struct store *st, unsigned slot, struct quota_stats *s)
 {
 	const struct quota_pool *pool;
 	struct slot_counters now, then;
+	struct codec_stats codec;
 
 	if (slot >= slots_made(st))
 		return false;
@@ -265,6 +267,10 @@ quota_stats(struct store *st, unsigned slot, struct quota_stats *s)
 	    s->evictions - s->evictions_max - s->evictions_rebalance - s->evictions_peer;
 	if (s->evictions == 0)
 		s->eviction_age = 0;
+	codec = codec_stats(st, slot);
+	s->compressed_items = codec.items;
+	s->compressed_bytes = codec.stored_bytes;
+	s->plain_bytes = codec.plain_bytes;
 	return true;
 }
 

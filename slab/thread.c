@@ -122,6 +122,13 @@ sum_of(const struct store *st, size_t offset)
 uint64_t
 thread_hits(const struct store *st, uint32_t slab_class)
 {
+	return thread_look_hits(st, slab_class) +
+	    sum_of(st, offsetof(struct thread_counters, accesses) + slab_class * sizeof(uint64_t));
+}
+
+uint64_t
+thread_look_hits(const struct store *st, uint32_t slab_class)
+{
 	return sum_of(st, offsetof(struct thread_counters, hits) + slab_class * sizeof(uint64_t));
 }
 
@@ -154,7 +161,8 @@ thread_requests(const struct store *st)
 		const struct thread_counters *one = &st->threads[i];
 
 		for (uint32_t id = 1; id <= classes_made(st); id++)
-			sum += load_relaxed(&one->hits[id]) + load_relaxed(&one->sets[id]);
+			sum += load_relaxed(&one->hits[id]) + load_relaxed(&one->accesses[id]) +
+			    load_relaxed(&one->sets[id]);
 	}
 	return sum;
 }

@@ -12,8 +12,8 @@
 
 /* The counters of one thread in one store. That thread writes them, any thread reads them. */
 struct thread_counters {
-	uint64_t hits[CLASS_IDS];
-	uint64_t slot_reads[QUOTA_SLOTS][2]; /* misses, and hits that no class has counted */
+	uint64_t hits[CLASS_IDS];            /* by slab/look.h, which only gets use */
+	uint64_t slot_reads[QUOTA_SLOTS][2]; /* misses, and the hits that HITS lacks */
 	uint64_t set_bytes;
 	uint64_t read_retries;
 	uint64_t found_expired, found_flushed;         /* look-ups that met a dead item */
@@ -26,7 +26,9 @@ struct thread_counters {
 	uint32_t heats;
 	uint32_t heated[HEATED_MAX];
 
-	uint64_t sets[CLASS_IDS]; /* last, because most of it is never touched */
+	/* Last, because most of them are never touched. */
+	uint64_t sets[CLASS_IDS];
+	uint64_t accesses[CLASS_IDS]; /* all other hits, including those of writes such as INCR */
 } __attribute__((aligned(CACHE_LINE)));
 
 /* The store is never part of a shared library, so one instruction can reach a thread's variable. */
@@ -93,7 +95,8 @@ thread_count_set(const struct store *st, uint32_t slab_class, uint64_t bytes)
 unsigned thread_count(void);
 
 /* Sums over all threads. */
-uint64_t thread_hits(const struct store *st, uint32_t slab_class);
+uint64_t thread_hits(const struct store *st, uint32_t slab_class); /* with accesses */
+uint64_t thread_look_hits(const struct store *st, uint32_t slab_class);
 uint64_t thread_sets(const struct store *st, uint32_t slab_class);
 uint64_t thread_slot_reads(const struct store *st, unsigned slot, bool hit);
 uint64_t thread_set_bytes(const struct store *st);

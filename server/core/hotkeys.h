@@ -58,6 +58,13 @@ struct hotkeys {
 bool hotkeys_init(struct hotkeys *h, uint64_t seed);
 void hotkeys_fini(struct hotkeys *h);
 
+/* The fast half of hotkeys_count. If it returns true, hotkeys_sample must follow. */
+static ALWAYS_INLINE bool
+hotkeys_is_due(struct hotkeys *h, unsigned n)
+{
+	return (h->skip -= (int32_t)n) < 0;
+}
+
 /* The slow half of hotkeys_count: takes samples of the N keys, with which SKIP has fallen below 0. */
 void hotkeys_sample(struct hotkeys *h, const struct store_key *keys, unsigned n,
     enum hotkeys_kind kind, uint64_t missed);
@@ -67,7 +74,7 @@ static ALWAYS_INLINE void
 hotkeys_count(struct hotkeys *h, const struct store_key *keys, unsigned n, enum hotkeys_kind kind,
     uint64_t missed)
 {
-	if (unlikely((h->skip -= (int32_t)n) < 0))
+	if (unlikely(hotkeys_is_due(h, n)))
 		hotkeys_sample(h, keys, n, kind, missed);
 }
 

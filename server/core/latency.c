@@ -4,6 +4,7 @@
  * it: the maintenance thread adds to it once a second, and workers that tell figures read it. */
 #include "server/core/latency.h"
 
+#include <assert.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -15,9 +16,11 @@
 #define SECONDS 11u /* the last ten, and where they begin */
 #define TENS    7u  /* the same of the last minute */
 
+static_assert(LATENCY_ROWS <= 64, "a bit for each row");
+
 /* Counts wrap around; differences do not, as long as a minute has fewer answers than a 32-bit number. */
 struct sums {
-	uint32_t counts[LATENCY_CLASSES][LATENCY_BUCKETS];
+	uint32_t counts[LATENCY_ROWS][LATENCY_BUCKETS];
 };
 
 struct latency_history {
@@ -28,9 +31,10 @@ struct latency_history {
 	double tick GUARDED_BY(lock);           /* nanoseconds; 0 = not known yet */
 	uint32_t limit GUARDED_BY(lock);        /* see latency_set_limit */
 	uint64_t first_ticks, first_ns;         /* both clocks at the start */
-	uint64_t all[LATENCY_CLASSES][LATENCY_BUCKETS] GUARDED_BY(lock); /* since the start */
-	struct sums seconds[SECONDS] GUARDED_BY(lock); /* by second modulo SECONDS */
-	struct sums tens[TENS] GUARDED_BY(lock);       /* by tenth second modulo TENS */
+	uint64_t generations[LATENCY_POOLS] GUARDED_BY(lock);         /* see latency_assign_pool */
+	uint64_t all[LATENCY_ROWS][LATENCY_BUCKETS] GUARDED_BY(lock); /* since the start */
+	struct sums seconds[SECONDS] GUARDED_BY(lock);                /* by second modulo SECONDS */
+	struct sums tens[TENS] GUARDED_BY(lock); /* by tenth second modulo TENS */
 };
 
 struct latency_history *
@@ -164,7 +168,7 @@ latency_second(struct latency_history *h)
 		used |= load_relaxed(&h->workers[i]->latencies->used);
 	h->tick = measure_tick(h);
 	tell_limit(h);
-	for (unsigned class = 0; class < LATENCY_CLASSES; class ++) {
+	for (unsigned class = 0; class < LATENCY_ROWS; class ++) {
 		/* The rest of the memory is never touched. */
 		if ((used >> class & 1) == 0)
 			continue;
@@ -176,22 +180,46 @@ latency_second(struct latency_history *h)
 	lock_release(&h->lock);
 }
 
+/* Makes all windows of ROW begin now. */
+static void
+forget(struct latency_history *h, unsigned row) REQUIRES(h->lock)
+{
+	uint32_t sums[LATENCY_BUCKETS];
+
+	sum_class(h, row, sums);
+	for (unsigned i = 0; i < SECONDS; i++)
+		memcpy(h->seconds[i].counts[row], sums, sizeof(sums));
+	for (unsigned i = 0; i < TENS; i++)
+		memcpy(h->tens[i].counts[row], sums, sizeof(sums));
+}
+
+void
+latency_assign_pool(struct latency_history *h, unsigned slot, uint64_t generation)
+{
+	ASSERT(slot < LATENCY_POOLS);
+	lock_take(&h->lock);
+	if (h->generations[slot] != generation)
+		forget(h, LATENCY_POOL(slot));
+	h->generations[slot] = generation;
+	lock_release(&h->lock);
+}
+
 /* ---------------------------------------------------------------- telling */
 
-/* Where a window begins; NULL = at the start of the server. */
+/* Where a window begins; NULL = at the start of the server. Sums from before the start are 0. */
 static const struct sums *
 begin_of(const struct latency_history *h, enum latency_window window) REQUIRES(h->lock)
 {
-	if (window == LATENCY_1 && h->passed >= 1)
-		return &h->seconds[(h->passed - 1) % SECONDS];
-	if (window == LATENCY_10 && h->passed >= 10)
-		return &h->seconds[(h->passed - 10) % SECONDS];
-	if (window == LATENCY_60 && h->passed >= 60)
-		return &h->tens[(h->passed / 10 - 6) % TENS];
+	if (window == LATENCY_1)
+		return &h->seconds[(h->passed + SECONDS - 1) % SECONDS];
+	if (window == LATENCY_10)
+		return &h->seconds[(h->passed + SECONDS - 10) % SECONDS];
+	if (window == LATENCY_60)
+		return &h->tens[(h->passed / 10 + TENS - 6) % TENS];
 	return NULL;
 }
 
-/* Copies what was counted of CLASS in a window that ends with the last second that is over. */
+/* Adds to COUNTS what was counted of CLASS in a window that ends with the last second that is over. */
 static void
 count_window(const struct latency_history *h, unsigned class, enum latency_window window,
     uint64_t counts[LATENCY_BUCKETS]) REQUIRES(h->lock)
@@ -200,7 +228,7 @@ count_window(const struct latency_history *h, unsigned class, enum latency_windo
 	const struct sums *begin = begin_of(h, window);
 
 	for (uint32_t b = 0; b < LATENCY_BUCKETS; b++)
-		counts[b] =
+		counts[b] +=
 		    begin != NULL ? (uint32_t)(end[b] - begin->counts[class][b]) : h->all[class][b];
 }
 
@@ -219,13 +247,22 @@ void
 latency_figures(struct latency_history *h, unsigned class, enum latency_window window,
     struct latency_figures *f)
 {
-	uint64_t counts[LATENCY_BUCKETS];
+	ASSERT(class < LATENCY_CLASSES);
+	latency_figures_of(h, UINT64_C(1) << class, window, f);
+}
+
+void
+latency_figures_of(
+    struct latency_history *h, uint64_t rows, enum latency_window window, struct latency_figures *f)
+{
+	uint64_t counts[LATENCY_BUCKETS] = {0};
 	double tick;
 
-	ASSERT(class < LATENCY_CLASSES);
+	ASSERT(rows >> LATENCY_ROWS == 0);
 	*f = (struct latency_figures){0};
 	lock_take(&h->lock);
-	count_window(h, class, window, counts);
+	for (; rows != 0; rows &= rows - 1)
+		count_window(h, (unsigned)__builtin_ctzll(rows), window, counts);
 	tick = h->tick;
 	lock_release(&h->lock);
 	for (uint32_t b = 0; b < LATENCY_BUCKETS; b++)

@@ -38,6 +38,12 @@ enum latency_protocol {
 #define LATENCY_CLASS(protocol, kind)                                                              \
 	((unsigned)(protocol) * (unsigned)LATENCY_KINDS + (unsigned)(kind))
 
+/* Each class has a histogram, a *row*. The sampled reads of each pool (server/stats/pools.h) have one
+ * too, and are counted like a class. */
+#define LATENCY_POOLS      17u
+#define LATENCY_POOL(slot) (LATENCY_CLASSES + (slot))
+#define LATENCY_ROWS       (LATENCY_CLASSES + LATENCY_POOLS)
+
 /* Answers that are about to leave. The worker's thread alone.
  *
  * The counters of the worker tell how many keys were read: HITS and MISSED are what they were when answers last left, and READS is the class of those
@@ -55,7 +61,7 @@ struct latency_tally {
 	unsigned reads;     /* class of the hits; that of the misses is the next one */
 	uint64_t *hits_row; /* the histogram of READS */
 	uint64_t classes;   /* a bit for each that COUNTS has any of */
-	uint32_t counts[LATENCY_CLASSES];
+	uint32_t counts[LATENCY_ROWS];
 };
 
 /* Each doubling of a time is cut into so many equal buckets. */
@@ -66,7 +72,7 @@ struct latency_tally {
 /* The histograms of a worker. Its thread writes them, others read them. */
 struct latencies {
 	uint64_t used; /* atomic: a bit for each class that may have any */
-	uint64_t counts[LATENCY_CLASSES][LATENCY_BUCKETS]; /* atomic */
+	uint64_t counts[LATENCY_ROWS][LATENCY_BUCKETS]; /* atomic */
 };
 
 static inline uint64_t
@@ -165,5 +171,13 @@ void latency_second(struct latency_history *h);
 /* Tells of CLASS in a window; COUNT is 0 where there was nothing. Any thread. */
 void latency_figures(struct latency_history *h, unsigned class, enum latency_window window,
     struct latency_figures *f);
+
+/* The same for several ROWS together, with a bit for each. */
+void latency_figures_of(struct latency_history *h, uint64_t rows, enum latency_window window,
+    struct latency_figures *f);
+
+/* The pool GENERATION has SLOT. If another pool had it, empties its windows but LATENCY_ALL. Any
+ * thread. */
+void latency_assign_pool(struct latency_history *h, unsigned slot, uint64_t generation);
 
 #endif

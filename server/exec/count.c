@@ -9,6 +9,7 @@
 #include "server/exec/watch.h"
 #include "server/settings/settings.h"
 #include "server/stats/prefix.h"
+#include "slab/quota.h"
 
 void
 count_cas(struct worker *w, enum store_result result)
@@ -26,6 +27,7 @@ count_get(struct worker *w, const struct store_key *key, bool hit)
 {
 	if (hit) {
 		counter_add(w, get_hits, 1);
+		quota_count_read(w->store, key, true);
 	} else {
 		counter_add(w, get_misses, 1);
 		store_missed(w->store, key);

@@ -6,6 +6,7 @@
 #include "base/probes.h"
 #include "proto/command.h"
 #include "server/core/worker.h"
+#include "server/stats/pools.h"
 #include "slab/store.h"
 
 /* Fires the probe for each of N keys. */
@@ -16,7 +17,10 @@ static ALWAYS_INLINE void
 note_keys(struct conn *c, const struct store_key *keys, unsigned n, enum hotkeys_kind kind,
     uint64_t missed)
 {
-	hotkeys_count(&c->worker->hotkeys, keys, n, kind, missed);
+	if (kind != HOTKEYS_READ)
+		hotkeys_count(&c->worker->hotkeys, keys, n, kind, missed);
+	else if (unlikely(hotkeys_is_due(&c->worker->hotkeys, n)))
+		pools_sample_reads(c, keys, n, missed);
 	if (PROBE_ON(key))
 		probe_keys(c, keys, n, kind == HOTKEYS_WRITE);
 }

@@ -22,6 +22,7 @@
 #include "server/exec/watch.h"
 #include "server/push/push.h"
 #include "server/settings/settings.h"
+#include "server/stats/pools.h"
 #include "server/stats/prefix.h"
 #include "server/stats/slow.h"
 #include "server/tls/tls.h"
@@ -118,6 +119,7 @@ exec_second(void *server)
 	counters_second(s);
 	uploads_second(s->uploads, store_clock(s->store));
 	input_budget_second(s);
+	pools_second(s);
 	latency_second(s->latency);
 	if (s->tls != NULL)
 		tls_follow_files(s->tls);

@@ -15,6 +15,7 @@
 #include "server/core/worker.h"
 #include "server/exec/count.h"
 #include "slab/look.h"
+#include "slab/quota.h"
 
 static_assert(WORKER_KEYS <= 64 && WORKER_BATCH <= 64, "a bit for each key that is missed");
 
@@ -271,6 +272,7 @@ answer_copy(struct conn *c, const struct store_key *key, const struct read_kind 
 
 	if (likely(p != NULL))
 		outq_commit(&c->out, kind->hit(p, w, slice_of(key->data, key->len), view));
+	quota_count_read(w->store, key, true);
 	note_reads(c, key, 1, 0);
 }
 

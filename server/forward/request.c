@@ -11,6 +11,8 @@
 #include "server/forward/request.h"
 #include "server/forward/sync.h"
 #include "server/forward/warming.h"
+#include "server/stats/pools.h"
+#include "slab/quota.h"
 
 static struct forward_worker *
 part_of(const struct forward *f)
@@ -238,6 +240,15 @@ forward_rewind(struct forward *f)
 	outq_slot_empty(&c->worker->source, f->slot);
 }
 
+/* One of the N keys of F stands for all. The clock's noisy bits choose it. */
+static __attribute__((noinline)) void
+note_pool_latency(const struct forward *f, uint32_t n)
+{
+	if (f->reads && f->ops->key != NULL && n > 0)
+		pools_sample_forwarded(
+		    f->conn->worker, f->ops->key(f, (uint32_t)(f->begun >> 6) % n), f->begun, n);
+}
+
 void
 forward_note_latency(const struct forward *f, uint32_t n)
 {
@@ -247,6 +258,8 @@ forward_note_latency(const struct forward *f, uint32_t n)
 	    LATENCY_CLASS(protocol_of(c)->latency,
 		f->reads ? LATENCY_FORWARDED_READ : LATENCY_FORWARDED_CHANGE),
 	    f->begun, n);
+	if (unlikely(quota_rules(c->worker->store) != NULL))
+		note_pool_latency(f, n);
 }
 
 void

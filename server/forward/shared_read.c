@@ -15,6 +15,7 @@
 #include "server/forward/origin.h"
 #include "server/forward/request.h"
 #include "server/settings/settings.h"
+#include "slab/quota.h"
 
 #define SAMPLE_DISTANCE 16
 #define ENGAGED_READS   256u
@@ -109,19 +110,25 @@ of_call(struct pending_call *call)
 	return f->shared;
 }
 
-/* Counts REPLY, which is for one key. The tally keeps step, since F has the latency of a forwarded
- * read. */
+/* Counts REPLY, which is for key number I. The tally keeps step, since F has the latency of a
+ * forwarded read. */
 static void
-count_result(const struct forward *f, uint8_t flags, struct slice reply)
+count_result(const struct forward *f, unsigned i, uint8_t flags, struct slice reply)
 {
 	const struct protocol_ops *protocol = protocol_of(f->conn);
+	const struct slice name = f->ops->key(f, i);
 	struct worker *w = f->conn->worker;
-	enum get_result result;
+	const struct store_key key = store_key(w->store, name.ptr, name.len);
+	enum get_result result = GET_RESULT_NONE;
 
-	if (protocol->get_result == NULL)
+	if (flags & FORWARD_MISSED)
+		result = GET_RESULT_MISS;
+	else if (protocol->get_result != NULL)
+		result = protocol->get_result(f->reply_to.op, reply);
+	hotkeys_count(&w->hotkeys, &key, 1, HOTKEYS_READ, result == GET_RESULT_MISS);
+	if (result == GET_RESULT_NONE)
 		return;
-	result =
-	    flags & FORWARD_MISSED ? GET_RESULT_MISS : protocol->get_result(f->reply_to.op, reply);
+	quota_count_read(w->store, &key, result == GET_RESULT_HIT);
 	counter_add(w, get_hits, result == GET_RESULT_HIT);
 	counter_add(w, get_misses, result == GET_RESULT_MISS);
 	w->tally.hits += result == GET_RESULT_HIT;
@@ -140,7 +147,7 @@ count_results(const struct forward *f, struct slice body, unsigned n)
 		size = le32toh(size);
 		if (size > body.len - at)
 			return;
-		count_result(f, 0, slice_of(body.ptr + at, size));
+		count_result(f, i, 0, slice_of(body.ptr + at, size));
 	}
 }
 
@@ -149,19 +156,15 @@ static void
 count_follower(const struct forward *f, uint8_t type, uint8_t flags, struct slice body)
 {
 	struct worker *w = f->conn->worker;
-	struct slice name;
 	unsigned n = 0;
 
-	for (; (name = f->ops->key(f, n)).len > 0; n++) {
-		const struct store_key key = store_key(w->store, name.ptr, name.len);
-
-		hotkeys_count(&w->hotkeys, &key, 1, HOTKEYS_READ, 0);
-	}
+	while (f->ops->key(f, n).len > 0)
+		n++;
 	counter_add(w, shared_reads, n);
 	if (type == FRAME_KEYS)
 		count_results(f, body, n);
-	else
-		count_result(f, flags, body);
+	else if (n > 0)
+		count_result(f, 0, flags, body);
 }
 
 /* Gives the followers of S the only frame of the reply. They stay if memory is out. */

@@ -259,7 +259,8 @@ gather(struct http_site *site, const char *const *groups, size_t count)
 
 /* ---------------------------------------------------------------- activity of all nodes */
 
-static const char *const activity_groups[] = {"hotkeys", "latency", "misses", "slow", "holders"};
+static const char *const activity_groups[] = {
+    "hotkeys", "latency", "misses", "slow", "holders", "pools"};
 
 #define ACTIVITY_GROUPS (sizeof(activity_groups) / sizeof(activity_groups[0]))
 
@@ -288,7 +289,7 @@ has_number(const struct line *line)
 	}
 	return !has_suffix(line->name, ":key") && !has_suffix(line->name, ":node") &&
 	    !has_suffix(line->name, ":name") && !has_suffix(line->name, ":held_by") &&
-	    !is_text(&(struct line){line->name, whole}) &&
+	    !has_suffix(line->name, ":prefix") && !is_text(&(struct line){line->name, whole}) &&
 	    !is_text(&(struct line){line->name, fraction});
 }
 
@@ -306,7 +307,8 @@ put_activity_group(struct json *j, const char *group, struct slice *text)
 		if (!slice_is(take_part(&name), group))
 			break;
 		/* An entry of a list keeps the group in its name. */
-		if (name.len > 0 && name.ptr[0] >= '0' && name.ptr[0] <= '9')
+		if (strcmp(group, "pools") == 0 ||
+		    (name.len > 0 && name.ptr[0] >= '0' && name.ptr[0] <= '9'))
 			name = line.name;
 		put_statistic(j, name, line.value, !has_number(&line));
 	}

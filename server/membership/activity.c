@@ -1,8 +1,8 @@
 /* server/membership/activity.c: see activity.h.
  *
  * Each group is a separate FRAME_STATS request, the same that ringctl sends, so nodes of 0.2.0
- * answer too. They do not know "latency" and "holders", and send their general statistics
- * instead, which are dropped. */
+ * answer too. They do not know "latency", "holders" and "pools", and send their general
+ * statistics instead, which are dropped. */
 #include "server/membership/activity.h"
 
 #include <stdio.h>
@@ -23,9 +23,18 @@
 /* Hot keys and slow requests that are reported per node. */
 #define RANKS_MAX 20u
 
-enum group { GROUP_HOTKEYS, GROUP_LATENCY, GROUP_MISSES, GROUP_SLOW, GROUP_HOLDERS, GROUPS };
+enum group {
+	GROUP_HOTKEYS,
+	GROUP_LATENCY,
+	GROUP_MISSES,
+	GROUP_SLOW,
+	GROUP_HOLDERS,
+	GROUP_POOLS,
+	GROUPS
+};
 
-static const char *const group_names[GROUPS] = {"hotkeys", "latency", "misses", "slow", "holders"};
+static const char *const group_names[GROUPS] = {
+    "hotkeys", "latency", "misses", "slow", "holders", "pools"};
 
 /* One group of one node, as lines "[<label>:]<name> <value>\n". */
 struct answer {
@@ -132,11 +141,13 @@ is_wanted(enum group group, struct slice name)
 	if (group == GROUP_HOLDERS)
 		return colon != NULL || slice_is(name, "lease_timeouts") ||
 		    slice_take_prefix(&name, "write_wait");
+	if (group == GROUP_LATENCY || group == GROUP_POOLS)
+		return colon != NULL;
 	if (colon == NULL)
-		return group != GROUP_LATENCY;
+		return true;
 	/* The labelled lines of "misses" are key prefixes. */
-	if (group == GROUP_LATENCY || group == GROUP_MISSES)
-		return group == GROUP_LATENCY;
+	if (group == GROUP_MISSES)
+		return false;
 	return number_parse_u64(slice_of(name.ptr, (size_t)(colon - name.ptr)), &rank) &&
 	    rank <= RANKS_MAX;
 }

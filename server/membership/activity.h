@@ -1,5 +1,6 @@
-/* server/membership/activity.h: `stats activity`, the hot keys, latency, miss reasons and slow log of
- * all nodes. The dashboard shows them. The worker that owns the connection calls all functions. */
+/* server/membership/activity.h: `stats activity`, the hot keys, latency, miss reasons, slow log and
+ * pools of all nodes. The dashboard shows them. The worker that owns the connection calls all
+ * functions. */
 #ifndef SERVER_MEMBERSHIP_ACTIVITY_H
 #define SERVER_MEMBERSHIP_ACTIVITY_H
 

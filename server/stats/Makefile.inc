@@ -1,6 +1,7 @@
 noinst_LIBRARIES += server/stats/libstats.a
 server_stats_libstats_a_SOURCES = \
 	server/stats/impl.h \
+	server/stats/pools.c server/stats/pools.h \
 	server/stats/prefix.c server/stats/prefix.h \
 	server/stats/process.c server/stats/process.h \
 	server/stats/slow.c server/stats/slow.h \
@@ -14,6 +15,7 @@ server_stats_libstats_a_SOURCES = \
 	server/stats/tbl/stats_general.h \
 	server/stats/tbl/stats_items.h \
 	server/stats/tbl/stats_journal.h \
+	server/stats/tbl/stats_pools.h \
 	server/stats/tbl/stats_prefixes.h \
 	server/stats/tbl/stats_pubsub.h \
 	server/stats/tbl/stats_slabs.h

@@ -59,6 +59,7 @@ static const struct stats_group groups[] = {
     {.name = "pubsub", .tell = stats_pubsub},
     {.name = "misses", .tell = stats_misses},
     {.name = "evictions", .prefix = "evictions:", .tell = stats_evictions},
+    {.name = "pools", .prefix = "pools:", .tell = stats_pools},
     {.name = "hotkeys", .prefix = "hotkeys:", .begin = stats_hotkeys, .brief = true},
     {.name = "slow", .prefix = "slow:", .begin = stats_slow, .brief = true},
     {.name = NULL},

@@ -2,6 +2,7 @@
 #include "proto/rest.h"
 #include "server/forward/impl.h"
 #include "server/forward/request.h"
+#include "slab/quota.h"
 #include "t/resp/dialogue.h"
 
 #define CLIENTS 8u
@@ -126,6 +127,8 @@ Test(shared, without_failover_an_mg_that_times_out_is_not_repeated)
 
 Test(shared, followers_count_as_hits_and_misses)
 {
+	struct quota_stats pool;
+
 	all_tell("get @ @\r\nmg @\r\n");
 	hear_from(0, "VALUE @ 0 3\r\nold\r\nVALUE @ 0 3\r\nold\r\nEND\r\nHD\r\n");
 	tell(writer, "md @\r\n");
@@ -133,6 +136,8 @@ Test(shared, followers_count_as_hits_and_misses)
 	hear_from(0, "END\r\nMN\r\n");
 	cr_assert(w->counters.get_hits == w->counters.shared_reads - w->counters.get_misses);
 	cr_assert(w->counters.get_hits == 3 * (CLIENTS - 1) && w->counters.get_misses > 0);
+	cr_assert(quota_stats(w->store, 0, &pool));
+	cr_assert(pool.hits == w->counters.get_hits && pool.misses == w->counters.get_misses);
 }
 
 static void

@@ -258,6 +258,27 @@ def check_near_caches(page):
         page.keep("near-caches")
 
 
+def check_pools(page):
+    """One pool evicts and another refuses writes. The panel adds up both nodes."""
+    assert page.run("return document.querySelector('#pools').hidden")
+    pools = ["--pool=sessions,prefix=<i>,min=4m,max=4m,eviction=noeviction", "--pool=pages,prefix=page:,max=4m"]
+    with testlib.Cluster(2, [*pools, "-m", "64", "-t", "1", "--http=127.0.0.1:0", "-v"]) as cluster, cluster.nodes[0].connect() as c:
+        testlib.wait_for(lambda: all("pools:pages:items" in node.stats("pools") for node in cluster.nodes), "the pools")
+        for number in range(1000):
+            c.set(b"page:%d" % number, b"x" * 10000)
+            c.set(b"<i>%d" % number, b"x" * 10000)
+        assert [bool(c.get(b"<i>%d" % number)) for number in (0, 1, 2, -1)] == [True, True, True, False]
+        page.open("http://127.0.0.1:%d/" % web.http_port(cluster.nodes[0]))
+        testlib.wait_for(lambda: [row[3] for row in page.rows("#pool-rows") if row[0] == "sessions"] == ["75.0%"], "the hit ratio")
+        pages, sessions, default = rows = page.rows("#pool-rows")
+        assert pages[1].endswith(" of 8.0 MB") and pages[5] != "0" and sessions[5] == "0" and sessions[7] != "0" and default[2] == "0", rows
+        assert "%3Ci%3E*, noeviction" in page.text("#pool-rows") and "at maximum" in page.text("#pool-rows")
+        for name, width in (("pools-phone", 390), ("pools", 1280)):
+            page.resize(width, 844)
+            page.keep(name)
+            assert page.run("return document.documentElement.scrollWidth") <= width
+
+
 def check_crowd(page):
     """A hundred nodes with the longest names that there are, and names with markup; some are down."""
     page.run(DISGUISE, """
@@ -380,6 +401,7 @@ def main():
         timed(check_sub_path, page)
         timed(check_persistence, page)
         timed(check_near_caches, page)
+        timed(check_pools, page)
 
 
 if __name__ == "__main__":

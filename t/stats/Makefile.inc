@@ -9,6 +9,7 @@ SCRIPT_TESTS += \
 	t/stats/hotkeys.py \
 	t/stats/latency.py \
 	t/stats/misses.py \
+	t/stats/pools.py \
 	t/stats/slow.py
 
 t_stats_test_slow_LDADD = $(LIBS_EXEC) $(TEST_LIBS)

@@ -149,7 +149,7 @@ static void
 test_all_groups(void **state)
 {
 	static const char *const names[] = {"", "settings", "config", "items", "slabs", "sizes",
-	    "conns", "threads", "latency", "detail dump", "pubsub", "misses", "evictions",
+	    "conns", "threads", "latency", "detail dump", "pubsub", "misses", "evictions", "pools",
 	    "hotkeys", "slow", "cluster", "activity", "node", "replication", "near", "nearkeys",
 	    "grant", "holders", "sidecar"};
 	static struct recorder r;

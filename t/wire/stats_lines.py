@@ -22,7 +22,7 @@ OPAQUE = 0xfeedbeef
 # Commands in an order that leaves each of them something to tell.
 ALONE = ["", "settings", "items", "slabs", "sizes", "conns", "threads", "detail", "detail x", "detail on", "detail dump", "detail off",
          "cachedump", "cachedump 1", "cachedump x 0", "cachedump 1000 0", "cachedump 1 0", "cachedump 1 1", "replication", "cluster",
-         "extstore", "Items", "replication more", "nothing", "sizes_disable", "sizes", "sizes_enable", "pubsub", "reset"]
+         "extstore", "Items", "replication more", "nothing", "sizes_disable", "sizes", "sizes_enable", "pubsub", "pools", "reset"]
 OF_A_CLUSTER = ["", "threads", "replication", "cluster", "node"]
 OF_TLS = r"\tSTAT (ssl_(?!enabled)|time_since_server_cert)"
 LONG_ENDS = rb"(END|RESET|ERROR|OK|STAT sizes_status (en|dis)abled|(CLIENT|SERVER)_ERROR [^\r]*)\r\n"
