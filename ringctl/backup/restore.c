@@ -481,11 +481,12 @@ print_exceptions(json_t *result)
 	    {"existing", "skipped, because the target already has the key"},
 	    {"expired", "expired since the backup"},
 	    {"too_large", "refused as too large; raise the target's -I"},
-	    {"no_memory", "refused, because the target is full; raise its -m"},
+	    {"no_memory", "refused, because the target is full; raise its -m or the pool's max"},
 	    {"invalid", "refused as malformed structures"},
 	    {"unsupported", "of a type that only a newer ringctl can restore"},
 	    {"unconfirmed", "stored, but not confirmed by the replicas; check ringctl status"},
-	    {"evicted", "evicted by the target meanwhile, because it is full; raise its -m"},
+	    {"evicted",
+		"evicted by the target meanwhile, because it is full; raise its -m or the pool's max"},
 	};
 	char count[HUMAN_MAX];
 

@@ -13,5 +13,5 @@ SKIP(KEY_LENGTH, "key_length",  "key is above 250 bytes (186 with white space; 6
 SKIP(TYPE,       "unsupported", "Redis type or encoding that the target does not support")
 SKIP(MOVED,      "moved",       "moved to another Redis Cluster node; import again")
 SKIP(UNREADABLE, "unreadable",  "the source refused to return it")
-SKIP(NO_MEMORY,  "no_memory",   "the target is full, or the key needs more than half of its -m")
+SKIP(NO_MEMORY,  "no_memory",   "the target or its pool is full, or the key needs more than half of its -m")
 SKIP(INVALID,    "invalid",     "invalid line")
