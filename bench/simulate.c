@@ -5,6 +5,7 @@
  * times (TTLs then count). Resident memory is what the process has more at the end than before it made the store: pages,
  * index and ghosts as far as they were touched.
  */
+#include <err.h>
 #include <getopt.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -15,6 +16,8 @@
 #include "base/number.h"
 #include "bench/content.h"
 #include "bench/trace.h"
+#include "bench/values.h"
+#include "slab/compress/compressor.h"
 #include "slab/store.h"
 
 #define REQUESTS_PER_SECOND 150000u
@@ -27,13 +30,15 @@ struct simulation {
 	const char *trace;
 	uint64_t copies, rate;
 	bool trace_clock, warm;
+	struct values values; /* if it has any, they replace the sizes of the trace */
+	uint64_t slice_gap;   /* requests between two slices of the compressor, at least */
 
 	struct trace_line *lines;
 	size_t nlines;
 	struct store *store;
 	uint64_t requests, misses, bytes, missed_bytes, errors;
 	uint64_t reads, lost; /* gets without a refill, and their misses */
-	uint64_t upkeep_at;
+	uint64_t upkeep_at, slice_at;
 	char value[STORE_VALUE_MAX >> 10];
 };
 
@@ -59,21 +64,21 @@ get(struct simulation *s, const struct store_key *key)
 	struct store_view view;
 
 	do {
-		if (!store_read_begin(s->store, key, STORE_READ_COUNT, &view))
+		if (!store_read_begin(s->store, key, STORE_READ_COUNT | STORE_READ_VALUE, &view))
 			return false;
 	} while (!store_read_end(s->store, &view));
 	return true;
 }
 
 static void
-set(struct simulation *s, const struct store_key *key, uint32_t size, uint32_t ttl)
+set(struct simulation *s, const struct store_key *key, struct slice value, uint32_t ttl)
 {
-	struct store_head head = {.size = size, .exptime = ttl};
+	struct store_head head = {.size = value.len, .exptime = ttl};
 	struct store_put put = {.mode = STORE_SET};
 	struct store_pending pending;
 	uint64_t version;
 
-	if (store_offer(s->store, &pending, key, &head, s->value) != STORE_OK ||
+	if (store_offer(s->store, &pending, key, &head, value.ptr) != STORE_OK ||
 	    store_put(s->store, key, &pending, &put, &version) != STORE_OK)
 		s->errors++;
 }
@@ -85,12 +90,15 @@ request(struct simulation *s, const struct trace_line *line, uint64_t number)
 	size_t digits = content_key_digits(number);
 	size_t size = line->key_size > digits ? line->key_size : digits;
 	uint32_t ttl = s->trace_clock && line->ttl != 0 ? store_clock(s->store) + line->ttl : 0;
+	struct slice value = slice_of(s->value, line->value_size);
 	struct store_key key;
 
+	if (s->values.count > 0)
+		value = s->values.all[number % s->values.count];
 	(void)content_key(text, number, size);
 	key = store_key(s->store, text, size);
 	if (line->kind == OP_SET) {
-		set(s, &key, line->value_size, ttl);
+		set(s, &key, value, ttl);
 		return;
 	}
 	if (line->kind == OP_DELETE) {
@@ -99,16 +107,16 @@ request(struct simulation *s, const struct trace_line *line, uint64_t number)
 	}
 	s->requests++;
 	s->reads += line->no_refill;
-	s->bytes += line->value_size;
+	s->bytes += value.len;
 	if (get(s, &key))
 		return;
 	s->misses++;
 	store_missed(s->store, &key);
-	s->missed_bytes += line->value_size;
+	s->missed_bytes += value.len;
 	if (line->no_refill)
 		s->lost++;
 	else
-		set(s, &key, line->value_size, ttl);
+		set(s, &key, value, ttl);
 }
 
 /* Forgets the misses so far, in which a cache fills. */
@@ -117,6 +125,21 @@ count_anew(struct simulation *s)
 {
 	s->requests = s->misses = s->bytes = s->missed_bytes = s->reads = s->lost = 0;
 	store_stats_reset(s->store);
+}
+
+static void
+wake_compressor(void *context)
+{
+	((struct simulation *)context)->slice_at = 0;
+}
+
+static void
+run_compressor(struct simulation *s, uint64_t n)
+{
+	if (n % s->slice_gap != 0 || n < s->slice_at || !compressor_exists(s->store))
+		return;
+	compressor_waker_set(s->store, wake_compressor, s);
+	s->slice_at = n + compressor_slice(s->store) * s->rate / 1000;
 }
 
 static void
@@ -138,6 +161,8 @@ replay(struct simulation *s)
 			if (n >= s->upkeep_at)
 				s->upkeep_at =
 				    n + (store_maintenance(s->store) == 0 ? UPKEEP_BUSY : UPKEEP);
+			if (s->options.compress)
+				run_compressor(s, n);
 		}
 	}
 }
@@ -184,6 +209,8 @@ usage(void)
 		    "  -f FACTOR   growth factor of the classes\n"
 		    "  -q RATE     requests per second (150000)\n"
 		    "  -s SEED     hash seed; vary it to measure noise\n"
+		    "  -v FILE     use the values of bench/corpus.py\n"
+		    "  -c GAP      compress, with at most one slice per GAP requests\n"
 		    "  -t          the trace's times and TTLs\n"
 		    "  -w          count in the second half of the trace only, with a full cache\n",
 	    stderr);
@@ -203,9 +230,10 @@ eviction_of(const char *name)
 static void
 options_read(struct simulation *s, int argc, char **argv)
 {
+	const char *why;
 	int c;
 
-	while ((c = getopt(argc, argv, "m:r:e:p:b:f:q:s:tw")) != -1) {
+	while ((c = getopt(argc, argv, "m:r:e:p:b:f:q:s:v:c:tw")) != -1) {
 		switch (c) {
 		case 'm':
 			s->options.memory_limit = (size_t)(strtod(optarg, NULL) * (1 << 20));
@@ -230,6 +258,14 @@ options_read(struct simulation *s, int argc, char **argv)
 			break;
 		case 's':
 			s->options.hash_seed = strtoull(optarg, NULL, 10);
+			break;
+		case 'v':
+			if (!values_init(&s->values, optarg, &why))
+				errx(1, "%s: %s", optarg, why);
+			break;
+		case 'c':
+			s->slice_gap = strtoull(optarg, NULL, 10);
+			s->options.compress = s->slice_gap > 0;
 			break;
 		case 't':
 			s->trace_clock = true;
@@ -278,6 +314,18 @@ report(struct simulation *s, size_t memory)
 	    s->reads > 0 ? (double)s->lost / (double)s->reads : 0.0);
 }
 
+static void
+report_compression(const struct simulation *s)
+{
+	const struct compressor_stats c = compressor_stats(s->store);
+
+	printf(
+	    "compressed=%lu ratio=%.2f compressions=%lu by_writers=%lu rejections=%lu expansions=%lu "
+	    "trainings=%lu dictionaries=%lu\n",
+	    c.items, (double)c.plain_bytes / (double)(c.stored_bytes + 1), c.n.compressions,
+	    c.n.by_writers, c.n.rejections, c.n.expansions, c.n.trainings, c.dictionaries);
+}
+
 int
 main(int argc, char **argv)
 {
@@ -302,8 +350,11 @@ main(int argc, char **argv)
 	replay(&s);
 	report(&s, resident() - before);
 	report_misses(&s);
+	if (s.options.compress)
+		report_compression(&s);
 	store_thread_leave();
 	store_free(&s.store);
+	values_fini(&s.values);
 	free(s.lines);
 	return 0;
 }

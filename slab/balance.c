@@ -24,6 +24,7 @@
 #include <math.h>
 
 #include "slab/balance.h"
+#include "slab/compress/hooks.h"
 #include "slab/donor.h"
 #include "slab/ghost.h"
 #include "slab/maintenance.h"
@@ -78,6 +79,8 @@ take_ghost_hits(struct slab_class *c, uint64_t sets) REQUIRES(c->lock)
 	    __atomic_exchange_n(&c->ghosts.by_chance, 0, __ATOMIC_RELAXED) + sets / NOISE_SETS;
 	double best = 0, hits = -NOISE_FACTOR * (double)noise;
 
+	c->ghosts.hits[GHOST_NEAR_RANGES - 1] +=
+	    __atomic_exchange_n(&c->ghosts.elsewhere, 0, __ATOMIC_RELAXED);
 	for (unsigned range = 0; range < GHOST_RANGES; range++) {
 		hits += (double)c->ghosts.hits[range];
 		c->ghosts.hits[range] = 0;
@@ -157,8 +160,8 @@ slot_news(const struct store *st, unsigned slot) REQUIRES(st->mover.lock)
 	for (uint32_t n = 1; n <= st->nclasses; n++) {
 		const struct slab_class *c = slot_class(st, slot, n);
 
-		requests += thread_hits(st, c->id) - c->window_hits + thread_sets(st, c->id) -
-		    c->window_sets;
+		requests +=
+		    thread_hits(st, c->id) - c->window_hits + class_writes(st, c) - c->window_sets;
 		chunks += load_relaxed(&c->used);
 	}
 	return fmax(NEWS_LEAST, NEWS_MOST * (double)requests / (double)(requests + chunks));
@@ -168,7 +171,7 @@ static void
 window_class(struct store *st, struct slab_class *c, double factor, double news)
     REQUIRES(st->mover.lock)
 {
-	const uint64_t hits = thread_hits(st, c->id), sets = thread_sets(st, c->id);
+	const uint64_t hits = thread_hits(st, c->id), sets = class_writes(st, c);
 	double worth, old, ghosts, weight;
 
 	lock_take(&c->lock);
@@ -205,7 +208,7 @@ mark_turn(struct store *st, uint64_t bytes) REQUIRES(st->mover.lock)
 		return;
 	for (uint32_t id = 1; id <= classes_made(st); id++) {
 		struct slab_class *c = &st->classes[id];
-		uint64_t hits = thread_hits(st, id), sets = thread_sets(st, id);
+		uint64_t hits = thread_hits(st, id), sets = class_writes(st, c);
 
 		if (sets != c->mark_sets)
 			c->written = load_relaxed(&st->now);

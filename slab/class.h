@@ -61,11 +61,12 @@ struct evicted {
 
 /* See ghost.c. */
 struct class_ghosts {
-	uint32_t clock;     /* in steps */
+	uint32_t clock;     /* in steps; atomic */
 	uint32_t evictions; /* in the current step */
 
 	/* Since the balancer's window began. */
 	uint64_t hits[GHOST_RANGES];
+	uint64_t elsewhere; /* atomic: near hits by writes into other classes */
 	uint64_t by_chance; /* atomic: about this many of HITS were for other keys */
 
 	int32_t
@@ -97,6 +98,18 @@ struct split {
 	uint32_t share;
 	bool holds_sessions; /* most new items seem to be written first and read later */
 	bool is_strict;      /* a promotion needs one more hit */
+};
+
+/* See slab/compress/attempt.c. */
+struct compress_backoff {
+	uint32_t failures, skipped;
+};
+
+/* The compressor's estimates. All are atomic. */
+struct class_compress {
+	uint64_t arrivals;                    /* items that were compressed into the class */
+	uint64_t plain_chunks, passed_chunks; /* of hot plain items: in all, in the current scan */
+	struct compress_backoff fresh, scanned;
 };
 
 /* LOCK guards all fields but those that say otherwise. */
@@ -134,6 +147,7 @@ struct slab_class {
 	struct class_counters at_reset; /* N when the statistics were reset */
 	uint64_t hits_at_reset, sets_at_reset;
 	struct class_ghosts ghosts;
+	struct class_compress compress;
 
 	/* The mover's lock guards these, any thread reads them; see balance.c. */
 	uint64_t window_late_reads, window_hits, window_sets; /* counters when the window began */

@@ -1,6 +1,7 @@
 /* slab/donor.c: see donor.h. */
 #include <math.h>
 
+#include "slab/compress/hooks.h"
 #include "slab/donor.h"
 #include "slab/ghost.h"
 #include "slab/move.h"
@@ -69,13 +70,14 @@ donor_with_spare(struct store *st, const struct slab_class *to)
 static bool
 class_keeps_page(const struct store *st, const struct slab_class *c) REQUIRES(st->mover.lock)
 {
-	if (c->topped_up > 0 || class_shields_items(st, c) || class_is_stuck(st, c))
+	if (c->topped_up > 0 || class_shields_items(st, c) || class_stages_items(c) ||
+	    class_is_stuck(st, c))
 		return true;
 	if (load_relaxed(&c->npages) <= c->pages_kept &&
 	    (!c->quiet || thread_hits(st, c->id) != c->mark_hits))
 		return true;
 	return load_relaxed(&c->npages) == 1 &&
-	    (thread_sets(st, c->id) != c->mark_sets ||
+	    (class_writes(st, c) != c->mark_sets ||
 		(c->written != 0 && load_relaxed(&st->now) - c->written < KEEP_SECONDS));
 }
 
@@ -120,7 +122,7 @@ age_without_page(const struct store *st, struct slab_class *c)
 {
 	uint64_t age = class_tail_age(st, c), pages = load_relaxed(&c->npages);
 
-	return thread_sets(st, c->id) == c->window_sets ? age : age / pages * (pages - 1);
+	return class_writes(st, c) == c->window_sets ? age : age / pages * (pages - 1);
 }
 
 /* The idle class whose next item in line is the oldest, if even with a page less that is older than
@@ -139,7 +141,7 @@ donor_idle(struct store *st, struct slab_class *to) REQUIRES(st->mover.lock)
 		uint64_t mine = tail;
 
 		/* A sampling policy can keep TO's oldest item while it evicts all new items. */
-		if (age > 0 && victim < tail && thread_sets(st, id) == c->window_sets)
+		if (age > 0 && victim < tail && class_writes(st, c) == c->window_sets)
 			mine = victim;
 		if (age > oldest && age > mine / AGE_RATIO_DEN * AGE_RATIO_NUM) {
 			oldest = age;
@@ -170,7 +172,7 @@ least_loss(struct store *st, const struct slab_class *to, uint32_t first, uint32
 		/* The class has just got its only page, and no time yet to show what that is worth. */
 		if (load_relaxed(&c->npages) == 1)
 			loss += LOSS_OF_ONLY;
-		else if (class_serves_sessions(c))
+		else if (class_serves_sessions(c) || class_stages_items(c))
 			loss += LOSS_OF_UNREAD;
 		if (loss < least) {
 			least = loss;
@@ -210,8 +212,10 @@ donor_choose(struct store *st, struct slab_class *to, bool any)
 uint32_t
 donor_loose(struct store *st)
 {
-	if (page_pool_taken(st) < load_relaxed(&st->pages_limit))
-		return 0;
+	const uint32_t emptied = store_compresses(st) ? compressor_loose_class(st) : 0;
+
+	if (emptied != 0 || page_pool_taken(st) < load_relaxed(&st->pages_limit))
+		return emptied;
 	for (uint32_t id = 1; id <= classes_made(st); id++) {
 		struct slab_class *c = &st->classes[id];
 		uint64_t chunks = (uint64_t)load_relaxed(&c->npages) * c->per_page;

@@ -15,6 +15,7 @@
  */
 #include "slab/evict.h"
 #include "slab/balance.h"
+#include "slab/compress/hooks.h"
 #include "slab/expire.h"
 #include "slab/queue.h"
 #include "slab/quota/slot.h"
@@ -304,6 +305,19 @@ victim(struct store *st, struct slab_class *c, bool is_forced) REQUIRES(c->lock)
 	return 0;
 }
 
+uint32_t
+evict_next(struct store *st, struct slab_class *c)
+{
+	uint32_t ref;
+
+	lock_take(&c->lock);
+	ref = class_eviction(c) == STORE_EVICT_S3FIFO ? s3fifo_victim(st, c) : sample_victim(st, c);
+	if (ref == 0)
+		ref = c->main.head;
+	lock_release(&c->lock);
+	return ref;
+}
+
 bool
 evict_one(struct store *st, struct slab_class *c, bool is_forced)
 {
@@ -365,6 +379,8 @@ make_room(struct store *st, struct slab_class *c)
 		return true;
 	if ((c->number == st->piece_class || c->number == st->node_class) &&
 	    lazyfree_some(st, FREED_FOR_ONE))
+		return true;
+	if (store_compresses(st) && compressor_make_room(st, c))
 		return true;
 	if (class_eviction(c) == STORE_EVICT_NONE)
 		return expire_class(st, c) > 0 ||

@@ -26,6 +26,10 @@ void chunk_reserve(struct store *st, struct store_pending *pending);
  * With IS_FORCED, that may be a shielded item (see evict.c). */
 bool evict_one(struct store *st, struct slab_class *c, bool is_forced);
 
+/* The item that evict_one is likely to take; the newest item if C evicts none; 0 if C is empty. The
+ * reference may be stale. Locks as evict_one. */
+uint32_t evict_next(struct store *st, struct slab_class *c);
+
 /* Whether policy E may evict every item. */
 bool eviction_takes_any(enum store_eviction e);
 

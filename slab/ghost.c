@@ -14,6 +14,7 @@
  */
 #include <errno.h>
 
+#include "slab/compress/hooks.h"
 #include "slab/ghost.h"
 #include "slab/index.h"
 #include "slab/split.h"
@@ -119,7 +120,7 @@ ghost_add(struct store *st, struct slab_class *c, uint64_t hash, bool main)
 		(main ? FROM_MAIN : 0) | (c->ghosts.clock & TIME_MASK));
 	if (++c->ghosts.evictions >= step_of(c)) {
 		c->ghosts.evictions = 0;
-		c->ghosts.clock++;
+		store_relaxed(&c->ghosts.clock, c->ghosts.clock + 1);
 	}
 	if (unlikely(!load_relaxed(&st->has_ghosts)))
 		store_relaxed(&st->has_ghosts, true);
@@ -163,6 +164,20 @@ ghost_read(struct store *st, unsigned slot, uint64_t hash)
 	lock_release(&c->lock);
 }
 
+/* An item is written plain, but evicted from the class of its compressed form, which is not locked. */
+static __attribute__((noinline)) bool
+take_from_other(struct slab_class *other, uint32_t entry, bool matches)
+{
+	const bool is_near =
+	    ((load_relaxed(&other->ghosts.clock) - entry) & TIME_MASK) < GHOST_STEPS;
+
+	if (entry & WAS_READ)
+		count_unrepaired(other, entry, matches ? -1 : 1);
+	else if (is_near)
+		(void)add_relaxed(matches ? &other->ghosts.elsewhere : &other->ghosts.by_chance, 1);
+	return matches && is_near;
+}
+
 bool
 ghost_take(struct store *st, struct slab_class *c, uint64_t hash)
 {
@@ -175,6 +190,9 @@ ghost_take(struct store *st, struct slab_class *c, uint64_t hash)
 	matches = entry >> TAG_SHIFT == tag_of(hash);
 	is_near = class_of(st, c->slot, entry) == c && range_of(c, entry) < GHOST_NEAR_RANGES;
 	store_relaxed(place, 0u);
+	if (store_compresses(st) && class_of(st, c->slot, entry) != c &&
+	    compressor_is_active(st, c->slot))
+		return take_from_other(class_of(st, c->slot, entry), entry, matches);
 	if (entry & WAS_READ)
 		count_unrepaired(class_of(st, c->slot, entry), entry, matches ? -1 : 1);
 	else if (is_near && matches)

@@ -11,6 +11,7 @@
 #include "slab/balance.h"
 #include "slab/budget.h"
 #include "slab/compress/dictionary.h"
+#include "slab/compress/hooks.h"
 #include "slab/expire.h"
 #include "slab/flush_marks.h"
 #include "slab/ghost.h"
@@ -89,6 +90,7 @@ store_maintenance(struct store *st)
 
 	ASSERT(thread_number != 0);
 	seqno_note(st);
+	compressor_maintenance(st);
 	memory_prefault(st);
 	freed = lazyfree_some(st, FREED_SLICE);
 	if (freed)

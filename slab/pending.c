@@ -1,6 +1,7 @@
 /* slab/pending.c: items in the making. Only their maker sees them until they are linked (entry.c).
  */
 #include "slab/pending.h"
+#include "slab/compress/hooks.h"
 #include "slab/evict.h"
 #include "slab/large.h"
 #include "slab/quota/slot.h"
@@ -64,7 +65,7 @@ store_alloc(struct store *st, struct store_pending *pending, const struct store_
 {
 	unsigned ext = ext_kind_of(head);
 	uint32_t ext_size = item_ext_size(ext);
-	uint32_t vlen = VLEN_LARGE, need;
+	uint32_t vlen = VLEN_LARGE, need, id;
 
 	ASSERT(key->len > 0 && key->len <= STORE_KEY_MAX);
 	*pending = (struct store_pending){.size = (uint32_t)head->size};
@@ -76,7 +77,9 @@ store_alloc(struct store *st, struct store_pending *pending, const struct store_
 	else if (!pieces_admit(st, key, head->size))
 		return STORE_NO_MEMORY;
 	need = value_offset(key->len, ext_size, vlen) + (vlen == VLEN_LARGE ? 0 : vlen);
-	pending->ref = chunk_alloc(st, quota_class_of_key(st, key, need), pending);
+	id = quota_class_of_key(st, key, need);
+	pending->ref = store_compresses(st) ? compressor_alloc(st, id, pending, key)
+					    : chunk_alloc(st, id, pending);
 	if (pending->ref == 0)
 		return STORE_NO_MEMORY;
 	item_init(st, pending->ref, key, head, ext, vlen);

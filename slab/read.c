@@ -5,6 +5,7 @@
  * with the lock held; in the second it pins the value and unlocks.
  */
 #include "slab/compress/value.h"
+#include "slab/compress/hooks.h"
 #include "slab/expire.h"
 #include "slab/ghost.h"
 #include "slab/hot.h"
@@ -203,6 +204,8 @@ store_entry_count(struct store_entry *entry)
 	entry->view.fetched = true;
 	entry->view.age = 0;
 	class_count_hit(entry->store, entry->view.item);
+	if (store_compresses(entry->store) && item_is_compressed(entry->view.item))
+		compressor_note_read(entry->store, entry->view.ref, entry->key->hash);
 }
 
 static inline bool

@@ -308,11 +308,11 @@ review_interval(const struct slab_class *c) REQUIRES(c->lock)
 /* A class whose items are deleted or expire in time has no reviews. The balancer must still know
  * whether it needs its pages. */
 void
-split_note_insert(const struct store *st, struct slab_class *c, uint64_t hash)
+split_note_arrival(const struct store *st, struct slab_class *c, bool is_unasked)
 {
 	struct split *s = &c->split;
 
-	s->unasked += load_relaxed(&st->missed_keys[missed_slot(hash)]) != missed_tag(hash);
+	s->unasked += is_unasked;
 	if (++s->inserts < 2 * review_interval(c))
 		return;
 	if (unasked_writes_rise(s)) {
@@ -322,6 +322,18 @@ split_note_insert(const struct store *st, struct slab_class *c, uint64_t hash)
 	/* Otherwise a class that has lost items and then got enough pages would stay urgent. */
 	s->lost[0] *= FADE;
 	mark_late_part(st, c);
+}
+
+bool
+split_was_missed(const struct store *st, uint64_t hash)
+{
+	return load_relaxed(&st->missed_keys[missed_slot(hash)]) == missed_tag(hash);
+}
+
+void
+split_note_insert(const struct store *st, struct slab_class *c, uint64_t hash)
+{
+	split_note_arrival(st, c, !split_was_missed(st, hash));
 }
 
 void

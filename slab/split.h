@@ -39,6 +39,11 @@ void split_note_miss(struct store *st, uint64_t hash);
 void split_note_insert(const struct store *st, struct slab_class *c, uint64_t hash)
     REQUIRES(c->lock);
 
+/* Its two halves, for an item that reaches its class later. */
+bool split_was_missed(const struct store *st, uint64_t hash);
+void split_note_arrival(const struct store *st, struct slab_class *c, bool is_unasked)
+    REQUIRES(c->lock);
+
 /* IT is being read for the first time. The caller need not hold a lock. */
 void split_note_first_read(const struct store *st, const struct item *it);
 

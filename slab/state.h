@@ -158,6 +158,7 @@ struct store {
 	/* Set when the store is made. */
 	struct store_options options __attribute__((aligned(CACHE_LINE)));
 	struct sampled *sampled;
+	struct compressor *compressor; /* atomic; NULL until a pool is to be compressed */
 	struct flush_marks *marks;
 	struct codec *codec;
 	store_clock_source *clock_source; /* NULL = the clock has no milliseconds */

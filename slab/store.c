@@ -5,6 +5,7 @@
 #include <unistd.h>
 
 #include "slab/compress/dictionary.h"
+#include "slab/compress/hooks.h"
 #include "slab/flush_marks.h"
 #include "slab/ghost.h"
 #include "slab/index.h"
@@ -283,6 +284,7 @@ store_free(struct store **stp)
 	if (st == NULL)
 		return;
 	codec_fini(st);
+	compressor_fini(st);
 	flush_marks_fini(st);
 	sampled_fini(st);
 	ghost_fini(st);

@@ -1,6 +1,8 @@
 noinst_LIBRARIES += server/main/libmain.a
 server_main_libmain_a_SOURCES = \
 	server/main/certificate.c server/main/certificate.h \
+	server/main/compression.c \
+	server/main/compression.h \
 	server/main/configuration.c server/main/configuration.h \
 	server/main/daemon.c server/main/daemon.h \
 	server/main/exposure.c server/main/exposure.h \

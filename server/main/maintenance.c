@@ -11,13 +11,15 @@
 
 #include "base/assert.h"
 #include "base/atomics.h"
+#include "server/main/compression.h"
 
 struct maintain {
 	struct store *store;
 	struct clock *clock;
 	pthread_t thread;
-	int wake_fd;   /* an eventfd: somebody wants something */
-	bool stopping; /* atomic */
+	struct compression *compression; /* this thread starts it when a pool needs it */
+	int wake_fd;                     /* an eventfd: somebody wants something */
+	bool stopping;                   /* atomic */
 	void (*second)(void *context);
 	void *context;
 };
@@ -73,6 +75,8 @@ maintenance_main(void *arg)
 		if (now != before && m->second != NULL)
 			m->second(m->context);
 		wanted = store_maintenance(m->store);
+		if (m->compression == NULL)
+			m->compression = compression_start(m->store);
 		store_thread_quiescent();
 	} while (rest(m, wanted));
 	store_thread_leave();
@@ -117,6 +121,7 @@ maintenance_stop(struct maintain **out)
 	store_release(&m->stopping, true);
 	wake(m);
 	ASSERT(pthread_join(m->thread, NULL) == 0);
+	compression_stop(&m->compression);
 	(void)close(m->wake_fd);
 	free(m);
 }

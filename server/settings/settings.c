@@ -643,6 +643,7 @@ settings_store_options(const struct settings *s, struct store_options *options)
 	    .eviction_samples = s->eviction_samples,
 	    .promote_hits = s->promote_hits,
 	    .balance = s->balance,
+	    .compress = s->compress,
 	    .huge_pages = s->large_pages,
 	    .preallocate = s->large_pages,
 	    .memory_file = s->memory_file,

@@ -20,6 +20,7 @@
 #include "server/stats/impl.h"
 #include "server/stats/prefix.h"
 #include "server/tls/tls.h"
+#include "slab/compress/compressor.h"
 #include "slab/flush.h"
 
 /* The figures of a worker's counters: `stats` tells their sums over all workers, `stats threads` those of each. */
@@ -120,6 +121,7 @@ stats_general(struct conn *c, struct stats_sink *sink)
 	struct store_stats store;
 	struct counters sum;
 	const struct health_report health = health_read(c->worker->server);
+	const struct compressor_stats compressed = compressor_stats(server->store);
 	char buffer[SECONDS_TEXT_MAX];
 
 	(void)getrusage(RUSAGE_SELF, &usage);

@@ -2,6 +2,7 @@
 #include "slab/compress/value.h"
 #include "slab/compress/dictionary.h"
 #include "slab/compress/frame.h"
+#include "slab/compress/hooks.h"
 #include "slab/index.h"
 #include "slab/queue.h"
 
@@ -48,6 +49,8 @@ compressed_read(
 		return false;
 	frame_decompress(d, dictionary, view->size);
 	view->value = d->plain;
+	if (store_compresses(st) && (how & STORE_READ_COUNT))
+		compressor_note_read(st, ref_of(st, view->item), key->hash);
 	return true;
 }
 

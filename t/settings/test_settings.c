@@ -450,7 +450,7 @@ test_stats(void **state)
 	    "idle_timeout 0\nwatcher_logbuf_size 262144\nworker_logbuf_size 65536\nread_buf_mem_limit 0\n"
 	    "track_sizes no\ninline_ascii_response no\nslab_automove_freeratio 0.010\nssl_enabled no\n"
 	    "num_napi_ids 0\nmemory_file (null)\n"
-	    "eviction s3fifo\neviction_samples 5\nbalance hits\npromote_hits 1\npin yes\nio auto\nhttp NULL\nhttp_token NULL\nhttp_hosts NULL\n"
+	    "eviction s3fifo\neviction_samples 5\ncompress no\nbalance hits\npromote_hits 1\npin yes\nio auto\nhttp NULL\nhttp_token NULL\nhttp_hosts NULL\n"
 	    "warm_from NULL\nwarm_hash NULL\nwarm_timeout 400\nwarm_max_ttl 0\nusers NULL\n"
 	    "data_dir NULL\nsync second\njournal all\n"
 	    "peers NULL\njoin NULL\nsidecar no\nnode NULL\nzone NULL\nsecret NULL\nwatch_secret no\npeer_tls off\npeer_ca NULL\npeer_names NULL\n"

@@ -42,6 +42,7 @@ THREAD_TESTS += \
 endif
 CRITERION_UNIT += t/slab/test_observe t/slab/test_sampled t/slab/test_scan
 if HAVE_CMOCKA
+UNIT += t/slab/test_compressor
 UNIT += t/slab/test_codec t/slab/test_codec_races t/slab/test_holds
 THREAD_TESTS += t/slab/test_codec_races t/slab/test_holds
 endif

@@ -281,6 +281,8 @@ SETTING(pool, LIST, OWN, LIVE, 0, "pool", NULL, 0, 0, "name,settings", NULL, NUL
 SETTING(eviction_samples, U32, OWN, ACTS, 0, "eviction-samples", 5, 1, 64, "items",
     "eviction_samples", NULL,
     "number of items that the sampling eviction policies examine per eviction")
+SETTING(compress, BOOL, OWN, ACTS, 0, "compress", false, 0, 0, "", "compress", NULL,
+    "compress strings of 128 bytes to 64 KiB in memory, unless they are read often. Clients see plain values. A pool's own setting overrides this option")
 SETTING(balance, BALANCE, OWN, ACTS, 0, "balance", STORE_BALANCE_HITS, 0, 0, "goal", "balance",
     NULL, "what to optimize when rebalancing memory between slab classes")
 SETTING(promote_hits, U32, OWN, ACTS, 0, "promote-hits", 1, 1, 3, "hits", "promote_hits", NULL,

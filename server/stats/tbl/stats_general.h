@@ -7,7 +7,7 @@
  *	COUNTED_IF(shown, name)  the same, told only where SHOWN is true
  *
  * Values are expressions over SERVER, SUM (struct counters), LISTEN (struct accept_stats), STORE (struct store_stats),
- * WATCH (struct watch_stats), USAGE (struct rusage) and BUFFER (for one text). Names of parts that memcached may be
+ * WATCH (struct watch_stats), USAGE (struct rusage), COMPRESSED and BUFFER (for one text). Names of parts that memcached may be
  * built without are left out.
  */
 STAT(pid, GAUGE, "number", (uint64_t)getpid(), "process ID")
@@ -179,3 +179,19 @@ STAT(flush_marks, GAUGE, "number", store_flush_stats(server->store).marks,
     "prefix and database flushes that the node remembers; at 65536, new ones are refused")
 STAT(flush_marks_sweeping, GAUGE, "number", store_flush_stats(server->store).active,
     "prefix and database flushes whose items are still being freed")
+STAT(compressed_items, GAUGE, "items", compressed.items, "items that are stored compressed")
+STAT(compressed_bytes, GAUGE, "bytes", compressed.stored_bytes, "size of the compressed values")
+STAT(compressed_plain_bytes, GAUGE, "bytes", compressed.plain_bytes,
+    "size of the compressed values before compression")
+STAT(compressions, COUNTER, "items", compressed.n.compressions, "items that were compressed")
+STAT(compressions_by_writers, COUNTER, "items", compressed.n.by_writers,
+    "items that a write had to compress, because the background thread was behind")
+STAT(compression_rejections, COUNTER, "times", compressed.n.rejections,
+    "attempts to compress a value that saved less than a quarter")
+STAT(compression_expansions, COUNTER, "items", compressed.n.expansions,
+    "compressed items that became plain again because they were read often")
+STAT(compression_trainings, COUNTER, "times", compressed.n.trainings,
+    "dictionaries trained, including those that were no improvement")
+STAT(compression_dictionaries, GAUGE, "number", compressed.dictionaries, "dictionaries in use")
+STAT(compression_dictionary_bytes, GAUGE, "bytes", compressed.dictionary_bytes,
+    "memory of the dictionaries, in addition to -m")

@@ -1,0 +1,78 @@
+/* slab/compress/pressure.c: how short of memory a pool is, and which pages it can spare.
+ *
+ * Compression needs pages for the compressed items before it has emptied any. So the pressure is high
+ * while a quarter of the memory is still free.
+ */
+#include "slab/compress/policy.h"
+
+#define HIGH_PART    4u /* of the pages are free, at most */
+#define LOW_PART     3u /* of the pages are free, at least */
+#define HOT_PART     10
+#define BACKLOG_PART 32
+
+static bool
+has_free_part(const struct store *st, unsigned slot, unsigned part)
+{
+	const uint32_t limit = load_relaxed(&st->pages_limit);
+	const uint32_t ceiling = load_relaxed(&st->slots[slot].ceiling);
+
+	return load_relaxed(&st->pages_held) + load_relaxed(&st->pages_charged) <
+	    limit - limit / part &&
+	    load_relaxed(&st->slots[slot].pages) < ceiling - ceiling / part;
+}
+
+bool
+pressure_is_high(const struct store *st, unsigned slot)
+{
+	return !has_free_part(st, slot, HIGH_PART);
+}
+
+bool
+pressure_is_low(const struct store *st, unsigned slot)
+{
+	return has_free_part(st, slot, LOW_PART);
+}
+
+static int64_t
+pool_bytes(const struct store *st, unsigned slot)
+{
+	return (int64_t)load_relaxed(&st->slots[slot].pages) << st->page_shift;
+}
+
+/* Faster reads are not worth a refused write. */
+int64_t
+pressure_hot_share(const struct store *st, unsigned slot)
+{
+	if (load_relaxed(&st->slots[slot].eviction) == STORE_EVICT_NONE)
+		return 0;
+	return pool_bytes(st, slot) / HOT_PART;
+}
+
+bool
+pressure_is_urgent(const struct store *st, unsigned slot)
+{
+	const struct plain_bytes *plain = &pool_in(st, slot)->plain;
+	const int64_t excess = load_relaxed(&plain->hot) - pressure_hot_share(st, slot);
+
+	return pressure_is_high(st, slot) &&
+	    load_relaxed(&plain->other) + (excess > 0 ? excess : 0) >
+	    pool_bytes(st, slot) / BACKLOG_PART;
+}
+
+/* The balancer gives a class pages before it needs them, so a class with missed ghosts keeps those. */
+uint32_t
+compressor_loose_class(const struct store *st)
+{
+	for (unsigned slot = 0; slot < slots_made(st); slot++) {
+		for (uint32_t n = st->nclasses; n > 0 && compressor_is_active(st, slot); n--) {
+			const struct slab_class *c = slot_class(st, slot, n);
+			const uint64_t chunks = (uint64_t)load_relaxed(&c->npages) * c->per_page;
+			const uint64_t slack =
+			    load_relaxed(&c->ghost_rate) > 0 ? chunks / 4 + c->per_page : 0;
+
+			if (chunks > load_relaxed(&c->used) + c->per_page * 3 / 2 + slack)
+				return c->id;
+		}
+	}
+	return 0;
+}
