@@ -108,6 +108,36 @@ groups:
           summary: "{{ $labels.instance }} is rejecting writes for lack of memory"
           description: "Eviction is off (-M, --eviction=noeviction), or clients are sending many large values at once. Raise -m or enable eviction."
 
+      - alert: RingcachePoolRefusesWrites
+        expr: sum by (job, pool) (rate(ringcache_pools_refused_writes_total{pool!="default"}[5m])) > 0
+        for: 5m
+        labels:
+          severity: warning
+        annotations:
+          summary: "Pool {{ $labels.pool }} is full and is rejecting writes"
+          description: "Raise its quota, shorten its TTL or allow eviction, with ringctl pools set."
+
+      # A pool keeps its pages when items are deleted, so the items must fill them too.
+      - alert: RingcachePoolNearlyFull
+        expr: >-
+          max by (job, pool) (ringcache_pools_memory_bytes{pool!="default"} / ringcache_pools_max_bytes
+          and ringcache_pools_bytes > 0.6 * ringcache_pools_max_bytes and ringcache_pools_evicts == 0) > 0.9
+        for: 10m
+        labels:
+          severity: warning
+        annotations:
+          summary: "Pool {{ $labels.pool }} cannot evict, and has {{ $value | humanizePercentage }} of its maximum"
+          description: "It will reject writes when its pages are full. Raise its maximum or shorten its TTL, with ringctl pools set."
+
+      - alert: RingcachePoolTooSmall
+        expr: sum by (job, pool) (increase(ringcache_pools_evictions_total{pool!="default"}[10m])) > sum by (job, pool) (ringcache_pools_items)
+        for: 30m
+        labels:
+          severity: warning
+        annotations:
+          summary: "Pool {{ $labels.pool }} evicts as many items as it holds every ten minutes"
+          description: "See stats pools. If evictions_max rises, raise the pool's maximum; otherwise raise its minimum or -m."
+
       - alert: RingcacheRefusesConnections
         expr: rate(memcached_connections_rejected_total[5m]) > 0 or rate(memcached_connections_listener_disabled_total[5m]) > 0
         for: 1m

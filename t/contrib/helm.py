@@ -347,6 +347,19 @@ def sidecars(helm, chance):
     helm.refuse("sidecars.enabled", sidecars={"enabled": True}, passwords={"existingSecret": "passwords"})
 
 
+def pools(helm, chance):
+    objects = helm.render(compress=True, pools={
+        "default": {"jitter": "5%"}, "removed": None,
+        "sessions": {"prefix": "a b,+%;#\n:", "min": "20%", "max": "512m", "eviction": "noeviction", "ttl": 2592000, "compress": False}})
+    assert_taken(helm, objects, 3)
+    lines = [line for line in parsed(objects, "ConfigMap")["data"]["ringcached.conf"].splitlines() if line.startswith(("pool", "compress"))]
+    assert lines == ["compress", "pool default,jitter=5%",
+                     "pool sessions,compress=no,eviction=noeviction,max=512m,min=20%,prefix=a%20b%2C%2B%25%3B%23%0A:,ttl=2592000s"], lines
+    helm.refuse("pools.pages", "prefix", pools={"pages": {"max": "10%"}})
+    helm.refuse("maximum", pools={"pages": {"prefix": "p", "maximum": "10%"}})
+    helm.refuse("0.3.0", compress=True, image={"tag": "0.2.0"})
+
+
 def main():
     arguments = testlib.arguments_of(__doc__)
     if shutil.which("helm") is None:
@@ -355,7 +368,7 @@ def main():
         helm = Helm(directory)
         stories = [as_it_comes, all_that_can_be_said, metrics, pods_stay_as_they_are, wrong_values, no_complaints, secrets_are_kept,
                    as_a_dependency, digits_stay_text, pods_avoid_each_other, only_configuration_restarts_pods, cert_manager, zone_lookup,
-                   values_of_release_0_2, items_on_a_volume, sidecars]
+                   values_of_release_0_2, items_on_a_volume, sidecars, pools]
         testlib.tell(stories, arguments, lambda story: contextlib.nullcontext(helm))
 
 

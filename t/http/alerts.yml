@@ -388,3 +388,53 @@ tests:
         exp_samples:
           - labels: '{alertname="RingcacheBackupTooOld", job="ringcache"}'
             value: 1
+
+  - name: one pool is full and cannot evict, one was full, one evicts fast and one slowly
+    interval: 1m
+    input_series:
+      - series: 'ringcache_pools_memory_bytes{job="ringcache", instance="a:9150", pool="sessions"}'
+        values: 95x60
+      - series: 'ringcache_pools_bytes{job="ringcache", instance="a:9150", pool="sessions"}'
+        values: 80x60
+      - series: 'ringcache_pools_max_bytes{job="ringcache", instance="a:9150", pool="sessions"}'
+        values: 100x60
+      - series: 'ringcache_pools_evicts{job="ringcache", instance="a:9150", pool="sessions"}'
+        values: 0x60
+      - series: 'ringcache_pools_refused_writes_total{job="ringcache", instance="a:9150", pool="sessions"}'
+        values: 0+5x60
+      - series: 'ringcache_pools_memory_bytes{job="ringcache", instance="a:9150", pool="emptied"}'
+        values: 100x60
+      - series: 'ringcache_pools_bytes{job="ringcache", instance="a:9150", pool="emptied"}'
+        values: 10x60
+      - series: 'ringcache_pools_max_bytes{job="ringcache", instance="a:9150", pool="emptied"}'
+        values: 100x60
+      - series: 'ringcache_pools_evicts{job="ringcache", instance="a:9150", pool="emptied"}'
+        values: 0x60
+      - series: 'ringcache_pools_refused_writes_total{job="ringcache", instance="a:9150", pool="emptied"}'
+        values: 7x60
+      - series: 'ringcache_pools_memory_bytes{job="ringcache", instance="a:9150", pool="pages"}'
+        values: 100x60
+      - series: 'ringcache_pools_bytes{job="ringcache", instance="a:9150", pool="pages"}'
+        values: 90x60
+      - series: 'ringcache_pools_max_bytes{job="ringcache", instance="a:9150", pool="pages"}'
+        values: 100x60
+      - series: 'ringcache_pools_evicts{job="ringcache", instance="a:9150", pool="pages"}'
+        values: 1x60
+      - series: 'ringcache_pools_items{job="ringcache", instance="a:9150", pool="pages"}'
+        values: 1000x60
+      - series: 'ringcache_pools_evictions_total{job="ringcache", instance="a:9150", pool="pages"}'
+        values: 0+200x60
+      - series: 'ringcache_pools_items{job="ringcache", instance="a:9150", pool="calm"}'
+        values: 1000x60
+      - series: 'ringcache_pools_evictions_total{job="ringcache", instance="a:9150", pool="calm"}'
+        values: 0+20x60
+    promql_expr_test:
+      - expr: count by (alertname, pool) (ALERTS{alertstate="firing"})
+        eval_time: 50m
+        exp_samples:
+          - labels: '{alertname="RingcachePoolRefusesWrites", pool="sessions"}'
+            value: 1
+          - labels: '{alertname="RingcachePoolNearlyFull", pool="sessions"}'
+            value: 1
+          - labels: '{alertname="RingcachePoolTooSmall", pool="pages"}'
+            value: 1

@@ -54,3 +54,4 @@ with runner.page("doc/kubernetes.md") as page:
     values = values_in(page.run("Keep items on a volume"))
     assert values["persistence"]["items"]
     jsonschema.validate(values, schema)
+    jsonschema.validate(values_in(page.run("Declare pools and compression")), schema)

@@ -10,6 +10,11 @@ threads: 4
 config: ""
 # Let Redis clients run Lua scripts. Their memory is in addition to that of the items.
 scripts: false
+# Compress items that have not been read lately (--compress).
+compress: false
+# Up to 16 pools by name, and "default", with the settings of doc/pools.md. For example:
+#   sessions: {prefix: "sess:", min: 20%, max: 40%, eviction: noeviction, ttl: 1h, jitter: 10%}
+pools: {}
 # Command-line options, such as ["-v"]. They override the configuration file.
 extraArgs: []
 

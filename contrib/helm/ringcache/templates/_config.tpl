@@ -12,6 +12,14 @@ state-dir /var/lib/ringcached
 {{- if .Values.scripts }}
 scripts
 {{- end }}
+{{- if .Values.compress }}
+compress
+{{- end }}
+{{- range $name, $pool := .Values.pools }}
+{{- if $pool }}
+pool {{ $name }}{{ range $setting, $value := $pool }},{{ $setting }}={{ include "ringcache.poolValue" (list $setting $value) }}{{ end }}
+{{- end }}
+{{- end }}
 {{- if .Values.persistence.items }}
 data-dir /var/lib/ringcached
 sync {{ .Values.persistence.sync | default "second" }}
@@ -38,4 +46,14 @@ include /run/ringcache/zone.conf
 {{- if .Values.config }}
 include /etc/ringcache/extra.conf
 {{- end }}
+{{- end }}
+
+{{/* The value of a pool's setting, given as (list SETTING VALUE). A prefix is percent-encoded. */}}
+{{- define "ringcache.poolValue" -}}
+{{- $value := last . -}}
+{{- if eq (first .) "prefix" }}{{ urlquery $value | replace "+" "%20" | replace "%3A" ":" }}
+{{- else if kindIs "bool" $value }}{{ ternary "yes" "no" $value }}
+{{- else if kindIs "string" $value }}{{ $value }}
+{{- else }}{{ int64 $value }}s
+{{- end -}}
 {{- end }}

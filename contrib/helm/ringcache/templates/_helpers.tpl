@@ -113,6 +113,14 @@ HTTP
 {{- if and (include "ringcache.oldImage" .) (or $tls.enabled .Values.config (.Values.zones).enabled) -}}
 {{- fail (printf "tls, config and zones require image.tag 0.3.0 or later, not %s" (include "ringcache.tag" .)) -}}
 {{- end -}}
+{{- if and (include "ringcache.oldImage" .) (or .Values.pools .Values.compress) -}}
+{{- fail (printf "pools and compress require image.tag 0.3.0 or later, not %s" (include "ringcache.tag" .)) -}}
+{{- end -}}
+{{- range $name, $pool := .Values.pools -}}
+{{- if and $pool (eq (eq $name "default") (hasKey ($pool | default dict) "prefix")) -}}
+{{- fail (printf "pools.%s: every pool requires a prefix, except default, which takes none" $name) -}}
+{{- end -}}
+{{- end -}}
 {{- if and (.Values.sidecars).enabled (or (include "ringcache.oldImage" .) .Values.passwords.existingSecret) -}}
 {{- fail "sidecars.enabled requires image.tag 0.3.0 or later, and users in place of passwords" -}}
 {{- end -}}
