@@ -86,7 +86,8 @@ struct quota_stats {
 	uint64_t evictions_rebalance;  /* the item's page left the pool */
 	uint64_t evictions_peer;       /* another node had evicted the item */
 	uint64_t expired;              /* or flushed */
-	uint64_t refused_writes;
+	uint64_t refused_writes;       /* failed allocations; one command may try several */
+	uint64_t refused_commands;     /* calls of quota_count_refusal */
 	uint64_t compressed_items;
 	uint64_t compressed_bytes, plain_bytes; /* of their values */
 	double eviction_age; /* mean seconds from write to eviction, of the latest evictions */
@@ -97,5 +98,8 @@ bool quota_stats(struct store *st, unsigned slot, struct quota_stats *stats);
 
 /* Counts a client's read of KEY, unless slab/look.h or store_missed does. The thread has joined. */
 void quota_count_read(struct store *st, const struct store_key *key, bool hit);
+
+/* Counts a client's write of KEY that has failed for lack of memory. The thread has joined. */
+void quota_count_refusal(struct store *st, const struct store_key *key);
 
 #endif

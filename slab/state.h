@@ -82,6 +82,7 @@ struct observer {
 
 /* The counters of a slot since the store was made. */
 struct slot_counters {
+	uint64_t refused_commands;
 	uint64_t hits, misses, sets, expired, refused;
 	uint64_t evicted, evicted_at_max, evicted_for_pool, evicted_by_peer;
 };
@@ -106,6 +107,7 @@ struct quota_slot {
 
 	uint32_t leaving; /* written under MOVE: of PAGES, those that wait for readers */
 	struct slot_counters at_reset; /* PAGES */
+	uint64_t refused_commands;     /* atomic */
 
 	uint64_t until_review
 	    __attribute__((aligned(CACHE_LINE))); /* atomic: bytes; see subset.c */

@@ -188,12 +188,19 @@ store_class_stats(struct store *st, unsigned slab_class, struct store_class_stat
 	return true;
 }
 
+void
+quota_count_refusal(struct store *st, const struct store_key *key)
+{
+	(void)add_relaxed(&st->slots[quota_slot(st, key)].refused_commands, 1);
+}
+
 /* Returns the counters of SLOT, and adds its items, bytes and age at eviction to S. */
 static struct slot_counters
 slot_sums(struct store *st, unsigned slot, struct quota_stats *s)
 {
 	struct slot_counters n = {.hits = thread_slot_reads(st, slot, true),
-	    .misses = thread_slot_reads(st, slot, false)};
+	    .misses = thread_slot_reads(st, slot, false),
+	    .refused_commands = load_relaxed(&st->slots[slot].refused_commands)};
 
 	for (uint32_t number = 1; number <= st->nclasses; number++) {
 		struct slab_class *c = slot_class(st, slot, number);
@@ -259,6 +266,7 @@ quota_stats(struct store *st, unsigned slot, struct quota_stats *s)
 	s->sets = now.sets - then.sets;
 	s->expired = now.expired - then.expired;
 	s->refused_writes = now.refused - then.refused;
+	s->refused_commands = now.refused_commands - then.refused_commands;
 	s->evictions = now.evicted - then.evicted;
 	s->evictions_max = now.evicted_at_max - then.evicted_at_max;
 	s->evictions_rebalance = now.evicted_for_pool - then.evicted_for_pool;

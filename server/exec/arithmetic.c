@@ -11,6 +11,7 @@
 #include "base/number.h"
 #include "server/core/worker.h"
 #include "server/exec/impl.h"
+#include "slab/quota.h"
 
 /* Longer values are not read: they are no numbers. */
 #define NUMBER_LEN_MAX 8192u
@@ -214,7 +215,9 @@ delta_apply(struct conn *c, const struct store_key *key, struct delta *delta)
 	ASSERT(worker_is_own(c->worker) && delta->version <= STORE_VERSION_MAX);
 	note_lookup(c, key);
 	result = change(c->worker, key, delta);
-	if (!delta->created || result == DELTA_NOT_FOUND)
+	if (unlikely(result == DELTA_NO_MEMORY))
+		quota_count_refusal(c->worker->store, key);
+	else if (!delta->created || result == DELTA_NOT_FOUND)
 		count_delta(c->worker, delta->decrement, result);
 	else if (result == DELTA_OK)
 		note_created(c, key);

@@ -134,6 +134,8 @@ note_set(struct conn *c, const struct command *cmd, const struct store_key *key,
 
 	if (detail_enabled(w))
 		prefixes_count_set(w->server->prefixes, slice_of(key->data, key->len));
+	if (unlikely(result == STORE_NO_MEMORY))
+		quota_count_refusal(w->store, key);
 	if (unlikely(watch_wanted(w, WATCH_MUTATIONS)))
 		watch_store(c, cmd, key, result);
 }

@@ -7,6 +7,8 @@ STAT_TEXT(eviction, TEXT, "", setting(text, &pool, QUOTA_SETTING_EVICTION), "evi
 STAT(evicts, GAUGE, "flag", s->eviction != STORE_EVICT_NONE, "0 if the policy is noeviction")
 STAT(ttl, GAUGE, "seconds", pool.ttl, "TTL of items that are written without one; 0 = none")
 STAT(jitter, GAUGE, "percent", pool.jitter, "percentage by which a TTL may be shortened")
+STAT(compress, GAUGE, "flag", quota_switch_is_on(pool.compress, server->settings->compress),
+    "1 if compression is on for the pool")
 STAT(journal, GAUGE, "flag", server->journal != NULL && quota_switch_is_on(pool.journal, true),
     "1 if the pool's items are journaled")
 
@@ -31,7 +33,7 @@ STAT(evictions_peer, COUNTER, "items", s->evictions_peer, "items removed because
 STAT(eviction_age, GAUGE, "seconds", (uint64_t)s->eviction_age,
     "mean time from last write to eviction, over the latest evictions")
 STAT(expired, COUNTER, "items", s->expired, "expired or flushed items that were removed")
-STAT(refused_writes, COUNTER, "commands", s->refused_writes, "writes refused for lack of memory")
+STAT(refused_writes, COUNTER, "commands", s->refused_commands, "writes refused for lack of memory")
 
 STAT(compressed_items, GAUGE, "items", s->compressed_items, "compressed items")
 STAT(compressed_bytes, GAUGE, "bytes", s->compressed_bytes, "stored size of the compressed values")
