@@ -328,7 +328,8 @@ outq_sent_segments(struct outq *q, struct outq_source *src, size_t n)
 		segment_free(seg, src);
 	}
 	ASSERT((size_t)(q->at - q->open) >= n);
-	q->open += n;
+	if (n > 0) /* OPEN is NULL without a block */
+		q->open += n;
 	if (q->open == q->at && q->block != NULL)
 		outq_release_block(q, src);
 }
