@@ -32,24 +32,37 @@ check_messages(struct slice body, struct store *st)
 	}
 }
 
+/* Nodes take far longer to start than an input takes to run, so each input gets only a new link. */
+static void
+start(struct nodes *ns)
+{
+	static const struct answer_lease ended;
+
+	log_set_level(LOG_LEVEL_ERROR);
+	nodes_init(ns, 2, (struct random_state){1});
+	node_give_lease(ns, 0);
+	ns->nodes[0].m.settings.held_keys_max = 4;
+	node_worker(ns, 0)->lease = &ended; /* or a session would outlive its link */
+}
+
 int
 LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
-	static const struct answer_lease ended;
 	static struct nodes ns;
 	const struct frame frame = {.body = {(const char *)data, size}};
+	struct conn *incoming;
 	struct worker *w;
 
-	log_set_level(LOG_LEVEL_ERROR);
-	nodes_init(&ns, 2, (struct random_state){1});
-	node_give_lease(&ns, 0);
-	ns.nodes[0].m.settings.held_keys_max = 4;
+	if (ns.count == 0)
+		start(&ns);
 	w = node_worker(&ns, 0);
-	w->lease = &ended; /* or nodes_fini would sleep until the read lease is over */
+	incoming = adopt(&ns, 0, 1, false, 1, 2);
 	check_messages(frame.body, w->store);
-	for (unsigned i = 0; i < 2 && grant_on_frame(newest(w)->link, &frame); i++)
+	for (unsigned i = 0; i < 2 && grant_on_frame(incoming->link, &frame); i++)
 		grant_turn_end(w);
-	nodes_fini(&ns);
+	conn_free(&incoming);
+	grant_turn_end(w);
+	grant_tick(w);
 	ASSERT(ns.nodes[0].cluster.grant.holds == 0 && ns.nodes[0].cluster.grant.live == 0);
 	return 0;
 }

@@ -30,6 +30,17 @@ feed(struct link *l, struct slice *input)
 	return true;
 }
 
+/* Nodes take far longer to start than an input takes to run, so each input gets only a new link. */
+static void
+start(struct nodes *ns)
+{
+	log_set_level(LOG_LEVEL_ERROR);
+	nodes_init(ns, 2, (struct random_state){1});
+	if (!resp_init(&ns->nodes[0].m.server))
+		panic("no memory");
+	ns->nodes[0].m.settings.tracking_keys = 4;
+}
+
 int
 LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
@@ -38,18 +49,13 @@ LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 	struct server *server = &ns.nodes[0].m.server;
 	struct conn *incoming;
 
-	log_set_level(LOG_LEVEL_ERROR);
-	nodes_init(&ns, 2, (struct random_state){1});
-	if (!resp_init(server))
-		panic("no memory");
-	server->settings->tracking_keys = 4;
-	incoming = newest(node_worker(&ns, 0));
+	if (ns.count == 0)
+		start(&ns);
+	incoming = adopt(&ns, 0, 1, false, 1, 2);
 	while (feed(incoming->link, &input))
 		tracking_serve(node_worker(&ns, 0));
 	conn_free(&incoming);
 	tracking_serve(node_worker(&ns, 0));
 	ASSERT(server->client_tracking.keys + server->client_tracking.prefixes == 0);
-	nodes_fini(&ns);
-	resp_fini(server);
 	return 0;
 }
