@@ -156,15 +156,22 @@ def traffic(caches, node, chance):
 
 
 def check(caches, node):
-    """A missed invalidation leaves a stale value for good."""
-    judge, stale = Cache(node, ["OPTIN"]), []
+    """A missed invalidation leaves a stale value for good. An error is no value to compare with, and its time is not the caches'."""
+    judge, truth, stale = Cache(node, ["OPTIN"]), {}, []
+
+    def has_value(key):
+        truth[key] = judge.call("GET", key)
+        return not isinstance(truth[key], resp.Error)
+
+    def read_truth(keys):
+        for key in keys:
+            testlib.wait_for(lambda: has_value(key), lambda: "a value of %r, not %r; %s" % (key, truth[key], node.stats("cluster")))
 
     def are_right():
-        truth = {key: judge.call("GET", key) for key in KEYS}
-        for error in {value for value in truth.values() if isinstance(value, resp.Error)}:
-            print("no value to compare with: " + error, flush=True)
+        read_truth({key for _, _, key, _, _ in stale})
         stale[:] = [entry for cache in caches for entry in cache.stale_keys(truth)]
         return not stale
+    read_truth(KEYS)
     testlib.wait_for(are_right, lambda: "invalidations of %s" % stale)
     return sum(len(cache.values) for cache in caches)
 
