@@ -93,10 +93,13 @@ struct command_routes {
 	    struct conn *c, const struct command_call *call, unsigned replicas);
 
 	/* An mg calls WIN_BEGIN before it marks the item as won, and WIN_END after its reply. The
-	 * reply then waits until the key's next primary has the mark. The item may be locked during
+	 * reply then waits until the key's next primary has the mark. The item is locked during
 	 * WIN_BEGIN. WIN_END alone does nothing. */
-	void (*win_begin)(struct conn *c, const struct command *cmd);
+	void (*win_begin)(struct conn *c, const struct command *cmd, const struct store_key *key);
 	void (*win_end)(struct conn *c, const struct store_key *key);
+
+	/* Whether the mg on C, an inner connection, repeats the request that last won KEY. */
+	bool (*has_won)(const struct conn *c, const struct store_key *key);
 
 	const struct share_ops *share;
 };

@@ -237,11 +237,17 @@ may_win(struct conn *c, const struct command *cmd, const struct store_key *key)
 	    (w->cluster == NULL || command_routes(w)->primary(w, key, false) == ROUTE_LOCAL);
 }
 
+static bool
+has_won(const struct conn *c, const struct store_key *key)
+{
+	return c->inner && c->worker->cluster != NULL && command_routes(c->worker)->has_won(c, key);
+}
+
 static void
-win_begin(struct conn *c, const struct command *cmd)
+win_begin(struct conn *c, const struct command *cmd, const struct store_key *key)
 {
 	if (c->worker->cluster != NULL)
-		command_routes(c->worker)->win_begin(c, cmd);
+		command_routes(c->worker)->win_begin(c, cmd, key);
 }
 
 static void
@@ -269,10 +275,14 @@ mg_change(struct conn *c, const struct command *cmd, struct store_entry *entry, 
 	}
 	facts->others_won = !created && (entry->view.marks & STORE_WON) != 0;
 	facts->won = created || (!facts->others_won && (facts->stale || expiry.recache) && can_win);
+	if (facts->others_won && has_won(c, entry->key)) {
+		facts->others_won = false;
+		facts->won = true;
+	}
 	if (expiry.changed)
 		store_entry_touch(entry, expiry.after);
-	if (facts->won && !created) {
-		win_begin(c, cmd);
+	if (facts->won && !created && can_win) {
+		win_begin(c, cmd, entry->key);
 		store_entry_mark(entry, STORE_WON, 0, 0);
 	}
 	if (seen == NULL && !has(cmd, 'u'))
@@ -298,7 +308,7 @@ mg_locked(struct conn *c, const struct command *cmd, const struct store_key *key
 	mg_make_empty(w, cmd, key, &pending);
 	store_enter(w->store, key, &entry);
 	if (!entry.found && pending.ref != 0) {
-		win_begin(c, cmd);
+		win_begin(c, cmd, key);
 		created = store_entry_put(&entry, &pending, wanted_version(cmd), STORE_WON);
 	}
 	if (!store_entry_has_string(&entry)) {
@@ -330,16 +340,17 @@ mg_needs_lock(const struct command *cmd)
 void
 exec_meta_get(struct conn *c, const struct command *cmd, const struct store_key *key)
 {
+	const bool needs_lock = mg_needs_lock(cmd) || has_won(c, key);
 	struct store_view seen;
 	enum mg_result result = MG_MISS;
 	bool hit = false;
 
 	counter_add(c->worker, cmd_meta, 1);
-	if (!mg_needs_lock(cmd))
+	if (!needs_lock)
 		result = mg_read(c, cmd, key, &seen);
 	if (result == MG_ANSWERED)
 		hit = true;
-	else if (result == MG_WIN || mg_needs_lock(cmd) || has(cmd, 'N'))
+	else if (result == MG_WIN || needs_lock || has(cmd, 'N'))
 		hit = mg_locked(c, cmd, key, result == MG_WIN ? &seen : NULL);
 	note_get(c, key, hit);
 	if (hit)

@@ -246,7 +246,9 @@ forward_on_command(struct link *l, const struct frame *frame)
 	if (await_is_on(v->worker))
 		v->worker->awaits.bars_all = must_queue(l, frame->flags);
 	misses = load_relaxed(&v->worker->counters.get_misses);
+	v->worker->cluster->forward->attempt = (struct attempt){l, frame->id, origin.win_token};
 	conn_input(v, command.ptr, command.len);
+	v->worker->cluster->forward->attempt.link = NULL;
 	v->worker->awaits.bars_all = false;
 	if (unlikely(v->met_lock) && defers_command(l, frame, v))
 		return true;

@@ -347,25 +347,13 @@ on_remainder(struct pending_call *call, uint16_t kib)
 	of_call(call)->remainder = kib * FRAME_CREDIT_UNIT;
 }
 
-/* Whether F, a write without a reply, is an mg behind another such mg for its key. Only the first
- * can have won, and its client must learn of the failure. Errors for the others would send them all
- * to the database. After a timeout, only a failover could answer them. */
+/* Whether F, a write without a reply, is an mg that has either changed nothing or can claim its win
+ * with its token. After a timeout, only a failover could answer it. */
 static bool
-is_loser(const struct forward *f, enum link_failure why)
+may_repeat_mg(const struct forward *f, enum link_failure why)
 {
-	const struct worker *w = f->conn->worker;
-	struct forward_worker *fw = w->cluster->forward;
-	struct slice key;
-	uint64_t mark;
-
-	if (f->reads || f->partial || !f->only_wins || (why == LINK_TIMEOUT && !w->cluster->votes))
-		return false;
-	key = f->ops->key(f, 0);
-	mark = store_key(w->store, key.ptr, key.len).hash + fw->ticks;
-	if (fw->lost_wins[mark % LOST_WINS] == mark)
-		return true;
-	fw->lost_wins[mark % LOST_WINS] = mark;
-	return false;
+	return !f->reads && !f->partial && f->only_wins && f->win_token != 0 &&
+	    (why != LINK_TIMEOUT || f->conn->worker->cluster->votes);
 }
 
 static void
@@ -375,8 +363,8 @@ on_failure(struct pending_call *call, enum link_failure why)
 	struct worker *w = f->conn->worker;
 
 	f->state = FORWARD_IDLE;
-	if (why != LINK_UNSENT && is_loser(f, why)) {
-		why = LINK_UNSENT;    /* it has changed nothing */
+	if (why != LINK_UNSENT && may_repeat_mg(f, why)) {
+		why = LINK_UNSENT;
 		f->only_wins = false; /* once, because it gets a new deadline */
 	}
 	/* A write that has not left waits for an owner, however long its link was silent before it broke. */

@@ -5,10 +5,12 @@
  */
 #include <assert.h>
 #include <stddef.h>
+#include <stdlib.h>
 #include <string.h>
 
 #include "base/assert.h"
 #include "server/core/worker.h"
+#include "server/forward/impl.h"
 #include "server/forward/kinds.h"
 #include "server/forward/order.h"
 #include "server/forward/origin.h"
@@ -31,6 +33,28 @@ of(const struct forward *f)
 	return (const void *)f;
 }
 
+/* Sends FRAME, an mg that may have won already, with its token. */
+static __attribute__((noinline)) void
+repeat_mg(struct forward *f, struct link *l, struct frame frame)
+{
+	const struct command_request *r = of(f);
+	const size_t size = r->size - r->origin_len;
+	char *body = malloc(ORIGIN_MAX + size);
+	size_t len;
+
+	if (body == NULL) {
+		forward_fail_later(f, OUTCOME_PEER_MEMORY);
+		return;
+	}
+	len = origin_add_token(f->conn, slice_of(r->bytes, r->origin_len), f->win_token, body);
+	memcpy(body + len, r->bytes + r->origin_len, size);
+	frame.body = slice_of(body, len + size);
+	frame.flags |= FORWARD_FLAG_ORIGIN;
+	if (forward_call(f, l, &frame))
+		counter_add(f->conn->worker, forwarded_out, 1);
+	free(body);
+}
+
 static void
 command_send(struct forward *f, struct link *l)
 {
@@ -43,10 +67,15 @@ command_send(struct forward *f, struct link *l)
 
 	frame.flags = (uint8_t)(origin_flags(f->conn, l, r->origin_len, &frame.body) |
 	    f->right << FORWARD_RIGHT_SHIFT);
-	if (unlikely(!origin_is_known(f->conn, l)))
+	if (unlikely(!origin_is_known(f->conn, l))) {
 		forward_fail_later(f, OUTCOME_PEER_TOO_OLD);
-	else if (likely(forward_call(f, l, &frame)))
+	} else if (unlikely(f->win_token != 0) && link_version(l) >= FRAME_VERSION_REDIS) {
+		repeat_mg(f, l, frame);
+	} else if (likely(forward_call(f, l, &frame))) {
 		counter_add(f->conn->worker, forwarded_out, 1);
+		if (f->reply_to.op == OP_MG && link_version(l) >= FRAME_VERSION_REDIS)
+			f->win_token = link_call_token(l, f->call.id);
+	}
 }
 
 static struct slice
@@ -66,6 +95,7 @@ command_again(struct forward *f)
 	if (v == NULL)
 		return;
 	v->dialect = origin_dialect(r->bytes, r->origin_len);
+	v->worker->cluster->forward->attempt = (struct attempt){.win_token = f->win_token};
 	conn_input(v, r->bytes + r->origin_len, r->size - r->origin_len);
 	forward_answer_here(f, v);
 }

@@ -25,7 +25,12 @@ struct sync_hold;
 TAILQ_HEAD(forward_list, forward);
 TAILQ_HEAD(remainder_list, remainder);
 
-#define LOST_WINS 256u
+/* The command that an inner connection is executing. Whoever may give it an mg sets this first. */
+struct attempt {
+	const struct link *link; /* NULL if the client is on this node */
+	uint64_t id;
+	uint32_t win_token; /* of an earlier attempt, or 0 */
+};
 
 struct forward_worker {
 	/* Routes: see route.h. */
@@ -93,7 +98,7 @@ struct forward_worker {
 	    down[TOPOLOGY_NODES_MAX + 1]; /* the last one: since when nobody has owned some key */
 
 	struct shared_reads shared;
-	uint64_t lost_wins[LOST_WINS]; /* see is_loser in ask.c */
+	struct attempt attempt;
 };
 
 /* The inner connection of W for a protocol. NULL where memory is out. */

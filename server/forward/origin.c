@@ -1,12 +1,17 @@
 /* server/forward/origin.c: see origin.h. */
 #include "server/forward/origin.h"
 
+#include <endian.h>
+#include <string.h>
+
 #include "server/core/logins.h"
 #include "server/core/protocol.h"
 #include "server/link/link.h"
 
 #define ORIGIN_HEAD 3u
 #define HAS_DIALECT 128u
+#define HAS_TOKEN   64u
+#define TOKEN_SIZE  4u
 
 size_t
 origin_write(const struct conn *c, char bytes[ORIGIN_MAX])
@@ -26,6 +31,21 @@ origin_write(const struct conn *c, char bytes[ORIGIN_MAX])
 	bytes[0] = (char)(origin_protocol(c) | HAS_DIALECT);
 	bytes[ORIGIN_HEAD + name.len] = (char)c->dialect;
 	return ORIGIN_HEAD + name.len + 1;
+}
+
+size_t
+origin_add_token(const struct conn *c, struct slice origin, uint32_t token, char bytes[ORIGIN_MAX])
+{
+	const char nobody[ORIGIN_HEAD] = {(char)origin_protocol(c), (char)USER_ALL, 0};
+
+	ASSERT(origin_dialect(origin.ptr, origin.len) == 0);
+	if (origin.len == 0)
+		origin = slice_of(nobody, sizeof(nobody));
+	memcpy(bytes, origin.ptr, origin.len);
+	bytes[0] = (char)((uint8_t)bytes[0] | HAS_TOKEN);
+	token = htole32(token);
+	memcpy(bytes + origin.len, &token, TOKEN_SIZE);
+	return origin.len + TOKEN_SIZE;
 }
 
 uint8_t
@@ -54,9 +74,11 @@ bool
 origin_read(uint8_t flags, struct slice *body, struct origin *origin)
 {
 	const unsigned char *p = (const unsigned char *)body->ptr;
+	unsigned protocol;
 	size_t len;
 
 	origin->dialect = 0;
+	origin->win_token = 0;
 	origin->protocol = (enum protocol)(PROTOCOL_FIRST + (flags & FORWARD_FLAG_PROTOCOL));
 	origin->user.name.len = 0;
 	if (likely(!(flags & FORWARD_FLAG_ORIGIN)))
@@ -64,9 +86,16 @@ origin_read(uint8_t flags, struct slice *body, struct origin *origin)
 	if (body->len < ORIGIN_HEAD)
 		return false;
 	len = ORIGIN_HEAD + p[2] + (p[0] & HAS_DIALECT ? 1u : 0u);
-	if (body->len < len || (p[0] & ~HAS_DIALECT) >= PROTOCOLS - PROTOCOL_FIRST)
+	protocol = p[0] & ~HAS_DIALECT;
+	if (unlikely(protocol & HAS_TOKEN) && body->len >= len + TOKEN_SIZE) {
+		memcpy(&origin->win_token, p + ORIGIN_HEAD + p[2], TOKEN_SIZE);
+		origin->win_token = le32toh(origin->win_token);
+		protocol &= ~HAS_TOKEN;
+		len += TOKEN_SIZE;
+	}
+	if (body->len < len || protocol >= PROTOCOLS - PROTOCOL_FIRST)
 		return false;
-	origin->protocol = (enum protocol)(PROTOCOL_FIRST + (p[0] & ~HAS_DIALECT));
+	origin->protocol = (enum protocol)(PROTOCOL_FIRST + protocol);
 	origin->dialect = origin_dialect(body->ptr, len);
 	origin->user =
 	    (struct user){.name = {body->ptr + ORIGIN_HEAD, p[2]}, .groups = p[1] & USER_ALL};

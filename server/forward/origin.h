@@ -2,9 +2,10 @@
  *
  * With FORWARD_FLAG_ORIGIN, they precede the command in a COMMAND or STREAM_BEGIN frame:
  *
- *	[protocol 1][permissions 1][length 1][user name][dialect 1]
+ *	[protocol 1][permissions 1][length 1][user name][token 4][dialect 1]
  *
  * The dialect (conn.dialect) is there only if it is not 0. The protocol then has its highest bit set.
+ * The token (server/replicate/wins.h) is there only if an mg is repeated, and sets the next bit.
  *
  * Protocols are numbered from 0 here. A client without a user usually needs no such bytes, because
  * the numbers 0 and 1 fit into the frame's lowest flag. Peers before FRAME_VERSION_ORIGIN know only
@@ -29,12 +30,13 @@ struct link;
 
 enum { FORWARD_FLAG_PROTOCOL = 1, FORWARD_FLAG_ORIGIN = 128 };
 
-#define ORIGIN_MAX (4u + USER_TEXT_MAX)
+#define ORIGIN_MAX (8u + USER_TEXT_MAX)
 
 struct origin {
 	enum protocol protocol;
 	uint8_t dialect;
-	struct user user; /* its name is empty if the client has no user, and lies in the frame */
+	uint32_t win_token; /* 0 if there is none */
+	struct user user;   /* its name is empty if the client has no user, and lies in the frame */
 };
 
 /* The number of C's protocol between nodes. */
@@ -46,6 +48,11 @@ origin_protocol(const struct conn *c)
 
 /* Writes the origin of C's commands to BYTES. Returns its length: 0 if the flag says it all. */
 size_t origin_write(const struct conn *c, char bytes[ORIGIN_MAX]);
+
+/* Copies ORIGIN, which origin_write has written for C's mg, to BYTES, and adds TOKEN. Returns the new
+ * length. Only peers with FRAME_VERSION_REDIS understand the result. */
+size_t origin_add_token(
+    const struct conn *c, struct slice origin, uint32_t token, char bytes[ORIGIN_MAX]);
 
 /* *BODY begins with LEN bytes of origin_write. Returns the frame's flags for L, and takes the bytes
  * off *BODY if the peer does not understand them. */

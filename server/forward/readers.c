@@ -267,12 +267,12 @@ awaits_primary(struct worker *w, const struct store_key *key)
 static int
 confirm(struct worker *w, struct store_key *key, int owner, int reader)
 {
-	if (reader != ROUTE_LOCAL)
-		return reader;
-	if (awaits_primary(w, key))
+	if (reader == owner || (reader == ROUTE_LOCAL && awaits_primary(w, key)))
 		return owner;
-	hide_if_stale(w, key);
-	return ROUTE_LOCAL;
+	counter_add(w, fallback_reads, 1);
+	if (reader == ROUTE_LOCAL)
+		hide_if_stale(w, key);
+	return reader;
 }
 
 int

@@ -117,7 +117,8 @@ struct forward {
 	uint64_t begun;             /* when the client's bytes were found, in ticks (latency.h) */
 	uint64_t
 	    unread; /* ticks in which its answer waited for the client to read; while it does so, less the begin of that */
-	uint8_t state; /* enum forward_state */
+	uint32_t win_token; /* of an mg that was sent (server/replicate/wins.h); 0 otherwise */
+	uint8_t state;      /* enum forward_state */
 
 	/* Where it was sent: the node's index in the topology of that turn, its name for errors, and the link's bit
 	 * in the sets of server/link/write_tracking.h. */

@@ -97,6 +97,8 @@ shared_read_leave(struct forward *f)
 	link_call_move(&f->call, &s->leader->call);
 	s->leader->call.kind = &leader_kind;
 	s->leader->shared = s;
+	s->leader->win_token = f->win_token; /* a win goes with the call */
+	f->win_token = 0;
 }
 
 /* ---------------------------------------------------------------- the leader's call */
@@ -384,8 +386,8 @@ shared_read_joins(struct forward *f, struct link *l, const struct frame *frame)
 	all->engaged = all->engaged > 0 ? all->engaged - 1 : ENGAGED_READS;
 	body = body_of(f, frame);
 	hash = hash_of(body);
-	if (f->conn->inner || conn_is_tracked(f->conn) || command_is_random(f->reply_to.op) ||
-	    is_large(part_of(f), hash))
+	if (f->conn->inner || f->win_token != 0 || conn_is_tracked(f->conn) ||
+	    command_is_random(f->reply_to.op) || is_large(part_of(f), hash))
 		return false;
 	place = &all->open[hash % SHARED_PLACES];
 	if (*place == NULL || (*place)->hash != hash || !may_join(*place, f, l, frame, body)) {

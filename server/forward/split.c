@@ -200,5 +200,6 @@ const struct command_routes forward_routes = {
     .execute_replicated = sync_execute,
     .win_begin = sync_win_begin,
     .win_end = sync_win_end,
+    .has_won = sync_has_won,
     .share = &forward_share_ops,
 };

@@ -12,6 +12,7 @@
 #include "server/replicate/handover.h"
 #include "server/replicate/replicate.h"
 #include "server/replicate/wait.h"
+#include "server/replicate/wins.h"
 #include "server/settings/settings.h"
 
 /* A reply that waits for replicas or the disk, in the worker's list SYNCING. */
@@ -250,14 +251,36 @@ sync_execute(struct conn *c, const struct command_call *call, unsigned replicas)
 		sync_answer(f);
 }
 
+static uint32_t
+win_token_of(const struct conn *c)
+{
+	const struct attempt *a = &c->worker->cluster->forward->attempt;
+
+	if (!c->inner)
+		return 0;
+	if (a->win_token != 0 || a->link == NULL)
+		return a->win_token;
+	return link_call_token(a->link, a->id);
+}
+
+bool
+sync_has_won(const struct conn *c, const struct store_key *key)
+{
+	const struct cluster_worker *cw = c->worker->cluster;
+	const uint32_t token = cw->forward->attempt.win_token;
+
+	return token != 0 && token == wins_token(cw->cluster->replicate, key);
+}
+
 /* With --sync-replicas the reply is held already, unless a client's mg counts as a read. */
 void
-sync_win_begin(struct conn *c, const struct command *cmd)
+sync_win_begin(struct conn *c, const struct command *cmd, const struct store_key *key)
 {
 	struct worker *w = c->worker;
 	struct forward_worker *fw = w->cluster->forward;
 
 	ASSERT(!fw->is_winning);
+	wins_note(w->cluster->cluster->replicate, key, win_token_of(c));
 	if (replicate_copies(w->cluster->replicate) == 0 ||
 	    (sync_is_on(w) && (c->inner || !command_only_reads(cmd))))
 		return;

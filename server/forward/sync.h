@@ -44,9 +44,10 @@ sync_may_hold(const struct worker *w)
 	return sync_is_on(w) || unlikely(w->cluster->forward->has_won);
 }
 
-/* command_routes.win_begin and win_end. */
-void sync_win_begin(struct conn *c, const struct command *cmd);
+/* command_routes.win_begin, win_end and has_won. */
+void sync_win_begin(struct conn *c, const struct command *cmd, const struct store_key *key);
 void sync_win_end(struct conn *c, const struct store_key *key);
+bool sync_has_won(const struct conn *c, const struct store_key *key);
 
 /* Notes the position in the backlog, before a command is executed. */
 void sync_mark(struct worker *w);

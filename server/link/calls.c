@@ -153,6 +153,15 @@ link_resume(struct pending_call *call, uint16_t credit)
 	return true;
 }
 
+uint32_t
+link_call_token(const struct link *l, uint64_t id)
+{
+	const uint64_t mixed = (l->in.key + l->out.key) * UINT64_C(0x9e3779b97f4a7c15);
+	const uint32_t token = (uint32_t)((mixed >> 32) + id);
+
+	return token != 0 ? token : UINT32_MAX / 2;
+}
+
 void
 link_call_move(struct pending_call *from, struct pending_call *to)
 {

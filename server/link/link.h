@@ -226,6 +226,10 @@ bool link_resume(struct pending_call *call, uint16_t credit);
 /* Whether no byte of the request of CALL, which is pending, can have left this process. */
 bool link_call_is_unsent(const struct pending_call *call);
 
+/* A name for the request ID on the present connection of L: the same at both ends, never 0, and
+ * equal to that of another request only by chance, once in 2^32. */
+uint32_t link_call_token(const struct link *l, uint64_t id);
+
 /* TO, which is not pending, takes the place of the pending call FROM. */
 void link_call_move(struct pending_call *from, struct pending_call *to);
 

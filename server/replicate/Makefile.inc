@@ -46,6 +46,7 @@ server_replicate_libreplicate_a_SOURCES = \
 	server/replicate/turn.c \
 	server/replicate/wait.c server/replicate/wait.h \
 	server/replicate/wall_clock.c server/replicate/wall_clock.h \
+	server/replicate/wins.c server/replicate/wins.h \
 	server/replicate/worker.c \
 	server/replicate/tbl/stats.h
 EXTRA_DIST += server/replicate/README.md server/replicate/edits/README.md

@@ -25,6 +25,7 @@
 #include "server/replicate/session.h"
 #include "server/replicate/state.h"
 #include "server/replicate/wall_clock.h"
+#include "server/replicate/wins.h"
 #include "slab/flush.h"
 
 /* The marks that a record can change. The others are fixed when an item is made. */
@@ -73,6 +74,8 @@ apply_is_newer(void *context, const struct store_entry *entry)
 	}
 	if (ctx->sender_is_primary)
 		tombstone_put(r->stamps, ctx->key.hash, record->stamp);
+	if (unlikely(record->marks & STORE_WON))
+		wins_note(r, &ctx->key, record->in_ms ? 0 : record->sent);
 	return true;
 }
 

@@ -5,8 +5,9 @@
 
 #include "server/replicate/state.h"
 #include "server/replicate/wall_clock.h"
+#include "server/replicate/wins.h"
 
-/* Puts into RECORD what VIEW says of the item, but for the value. */
+/* Puts into RECORD what VIEW says of the item, but for the value. RECORD has its key. */
 static inline void
 describe_head(struct replicate *r, const struct store_view *view, struct record *record)
 {
@@ -14,6 +15,11 @@ describe_head(struct replicate *r, const struct store_view *view, struct record 
 	record->stamp = store_seqno(r->store);
 	record->version = view->version != record->seqno ? view->version : 0;
 	record->marks = view->marks & (STORE_STALE | STORE_WON | STORE_TAGGED);
+	if (unlikely(view->marks & STORE_WON)) {
+		const struct store_key key = store_key(r->store, record->key.ptr, record->key.len);
+
+		record->sent = wins_token(r, &key);
+	}
 	if (view->ms == 0)
 		record->expiry = expiry_to_wall(r, NULL, view->exptime);
 	else

@@ -8,6 +8,7 @@
  * Little endian. LENGTH is of the whole record, NK of the key, SIZE of the whole value. A
  * value that is longer than a frame comes in pieces: records in a row that differ in
  * OFFSET and VALUE alone. Bit 4 of MARK is IN_MS; release 0.2.0 refuses such a record.
+ * Without IN_MS, SENT of an item with STORE_WON is the winner's token (wins.h), which 0.2.0 ignores.
  *
  * The VALUE of a structure's record is the tail of its key, followed by encoded entries or edits
  * (slab/structure.h). Its FLAGS have the type.

@@ -8,6 +8,7 @@
 #include "server/replicate/edits/log.h"
 #include "server/replicate/mutation.h"
 #include "server/replicate/state.h"
+#include "server/replicate/wins.h"
 
 #define TOMBSTONES       65536u
 #define BACKGROUND_BYTES ((size_t)1 << 20)
@@ -29,8 +30,9 @@ replicate_new(const struct replicate_options *options)
 	r->deleted = tombstones_new(TOMBSTONES);
 	r->stamps = tombstones_new(TOMBSTONES);
 	r->workers = calloc(options->workers, sizeof(struct replicate_worker *));
-	if (r->deleted == NULL || r->stamps == NULL || r->workers == NULL || !edit_logs_init(r) ||
-	    !backlog_init(&r->background, BACKGROUND_BYTES)) {
+	r->wins = calloc(WIN_PLACES, sizeof(*r->wins));
+	if (r->wins == NULL || r->deleted == NULL || r->stamps == NULL || r->workers == NULL ||
+	    !edit_logs_init(r) || !backlog_init(&r->background, BACKGROUND_BYTES)) {
 		replicate_free(&r);
 		return NULL;
 	}
@@ -59,6 +61,7 @@ replicate_free(struct replicate **rp)
 	tombstones_free(&r->deleted);
 	tombstones_free(&r->stamps);
 	lock_fini(&r->lock);
+	free(r->wins);
 	free(r->workers);
 	free(r);
 }

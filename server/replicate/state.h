@@ -367,6 +367,7 @@ struct replicate {
 	unsigned finished;           /* workers; see replicate_finish */
 
 	/* Atomic. */
+	uint32_t *wins;        /* see wins.h */
 	uint64_t random;       /* the seeds of anti-entropy */
 	uint64_t marked_epoch; /* see replicate_marked_epoch */
 	uint64_t

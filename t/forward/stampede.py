@@ -172,6 +172,29 @@ def one_winner_through_a_failover(cluster, chance):
     voting.stop(*cluster.nodes)
 
 
+def a_win_outlives_its_reply(cluster, chance):
+    """The primary is killed when the wins have reached the socket of the replica, which has not confirmed them."""
+    primary, replica, other = roles(cluster)
+    keys = (key for key in (b"report%d" % n for n in range(1000)) if cluster.holders(key) == cluster.holders(KEY))
+    with contextlib.ExitStack() as stack:
+        writer, cases = stack.enter_context(primary.connect()), []
+        for (prepare, request, won, lost), key in zip(WINS[:2], keys):
+            assert writer.set(key, b"v") == b"STORED\r\n" and writer.ask(prepare.replace(KEY, key)) == b"HD\r\n"
+            cases.append(([stack.enter_context(other.connect()) for _ in range(4)], request.replace(KEY, key), won, lost))
+        with replica.standing_still():
+            for clients, request, _, _ in cases:
+                for c in clients:
+                    c.send(request * 5)
+            testlib.wait_for(lambda: stat(writer, "win_waits") + stat(writer, "win_unconfirmed") >= len(cases), "the wins")
+            primary.kill()
+        for clients, _, won, lost in cases:
+            replies = sorted(c.line() for c in clients for _ in range(5))
+            assert replies == [won] + [lost] * 19, replies
+    primary.start()
+    voting.wait_healthy(cluster.nodes)
+    voting.stop(*cluster.nodes)
+
+
 def a_sidecar_shares_only_within_a_user():
     """The sidecar lets anybody read, and the node does not."""
     with contextlib.ExitStack() as stack:
@@ -201,6 +224,7 @@ OPTIONS = {
     healthy_cluster: [*PATIENT, "--failover=off", "--http=127.0.0.1:0", "-v"],
     a_win_needs_no_replica: [*PATIENT[:-1], "--failover=off"],
     one_winner_through_a_failover: PATIENT,
+    a_win_outlives_its_reply: [*PATIENT, "--failover-wait=60000"],
 }
 
 if __name__ == "__main__":

@@ -93,15 +93,29 @@ deliver_requests(void)
 				wire_carry(&t->ns, wire);
 }
 
-Test(shared, only_the_possible_winner_gets_an_error_if_replies_are_lost)
+Test(shared, the_winner_keeps_its_win_if_replies_are_lost)
 {
 	tell(writer, "md @\r\n");
 	all_tell("mg @ N30\r\nmg @ N30\r\n");
 	deliver_requests();
 	link_break(link_to(w, 1), "test");
-	HEAR(s[0], "SERVER_ERROR peer b did not answer");
+	nodes_turn(&t->ns, 1);
 	nodes_link(&t->ns, 0, 1);
+	HEAR(s[0], "HD W\r\nHD Z\r\n");
 	hear_from(1, "HD Z\r\nHD Z\r\n");
+}
+
+Test(shared, a_repeated_mg_does_not_take_a_later_win)
+{
+	tell(writer, "md @\r\n");
+	tell(s[0], "mg @ N30\r\n");
+	deliver_requests();
+	link_break(link_to(w, 1), "test");
+	tell(writer, "md @\r\nmg @ N30\r\n");
+	HEAR(writer, "HD\r\nHD\r\nHD W\r\n");
+	nodes_turn(&t->ns, 1);
+	nodes_link(&t->ns, 0, 1);
+	HEAR(s[0], "HD Z\r\n");
 }
 
 Test(shared, a_lost_mg_is_repeated_only_once)
@@ -110,11 +124,11 @@ Test(shared, a_lost_mg_is_repeated_only_once)
 	for (unsigned i = 0; i < 2; i++) {
 		deliver_requests();
 		link_break(link_to(w, 1), "test");
-		HEAR(s[i], "SERVER_ERROR peer b did not answer");
+		nodes_turn(&t->ns, 1);
 		nodes_link(&t->ns, 0, 1);
 		forward_work_retries(w, true);
 	}
-	hear_from(2, "SERVER_ERROR peer b did not answer");
+	hear_from(0, "SERVER_ERROR peer b did not answer");
 }
 
 Test(shared, without_failover_an_mg_that_times_out_is_not_repeated)
@@ -308,6 +322,38 @@ Test(shared, repeated_reads_do_not_go_back_in_time)
 	HEAR(s[1], "x\r\n:5\r\n");
 }
 
+/* The large reply makes the second client repeat its mg, which has won. HEIR follows that mg. */
+static void
+repeat_a_win(struct speaker *heir)
+{
+	static const char zeros[LARGE];
+
+	tell(writer, "ms @ 300000\r\n");
+	talk_send(writer, slice_of(zeros, LARGE));
+	tell(writer, "\r\nmd @ I\r\n");
+	HEAR(writer, "HD\r\nHD\r\n");
+	tell(s[0], "get @\r\n");
+	tell(s[1], "get @\r\nmg @\r\n");
+	if (heir != NULL)
+		tell(heir, "mg @\r\n");
+	HEAR(s[1], keyed("VALUE @ 0 300000\r\n"));
+	cr_assert(talk_receives(s[1], slice_of(zeros, LARGE)));
+	HEAR(s[1], "\r\nEND\r\n");
+}
+
+Test(shared, an_mg_behind_a_large_get_keeps_its_win)
+{
+	repeat_a_win(NULL);
+	HEAR(s[1], "HD X W\r\n");
+}
+
+Test(shared, an_mg_that_leaves_its_call_to_a_follower_leaves_the_win_too)
+{
+	repeat_a_win(s[2]);
+	HEAR(s[1], "HD Z X\r\n");
+	HEAR(s[2], "HD X W\r\n");
+}
+
 static void
 replicate_key(void)
 {
@@ -331,6 +377,21 @@ Test(shared, all_are_retried_if_the_primary_refuses)
 	t->ns.nodes[1].cluster.settled = false;
 	all_tell("mg @ v\r\n");
 	hear_from(0, "VA 3\r\nold\r\n");
+}
+
+/* The read begins right after the write, but ends only when the primary has been silent for 100 ms. */
+Test(shared, a_replica_can_lack_the_last_write_of_a_silent_primary)
+{
+	uint64_t begin;
+
+	replicate_key();
+	tell(writer, "ms @ 3\r\nnew\r\n");
+	t->ns.nodes[1].stands = true;
+	HEAR(writer, "HD\r\n");
+	begin = t->ns.now;
+	tell(s[0], "mg @ v\r\n");
+	HEAR(s[0], "VA 3\r\nold\r\n");
+	cr_assert(t->ns.now - begin >= 100 && w->counters.fallback_reads == 1);
 }
 
 Test(shared, all_leave_a_silent_primary_unless_they_insist)

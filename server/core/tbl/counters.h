@@ -50,6 +50,7 @@ CLUSTER_COUNTER(forwarded_out,  "requests", "commands and get keys forwarded to 
 CLUSTER_COUNTER(forwarded_in,   "requests", "commands and get keys received from other nodes")
 CLUSTER_COUNTER(shared_reads,   "requests", "commands and get keys answered by the forwarded request of another client")
 CLUSTER_COUNTER(primary_reads,  "requests", "forwarded read requests that insisted on the primary")
+CLUSTER_COUNTER(fallback_reads, "requests", "reads directed to a replica because the primary was silent, was down or refused them")
 CLUSTER_COUNTER(win_waits,      "requests", "mg replies with the win flag that waited for a replica")
 CLUSTER_COUNTER(win_unconfirmed, "requests", "mg replies with the win flag that were sent although the replica was down or late")
 CLUSTER_COUNTER(sync_writes,    "requests", "writes whose reply waited for replicas because of --sync-replicas or --sync=always")

@@ -50,7 +50,8 @@ parked_add(struct replica_session *session, struct released *m)
 		structure_draft_free(&m->draft);
 		return false;
 	}
-	q->message.record.sent -= clock_of(session);
+	if (m->record.in_ms)
+		q->message.record.sent -= clock_of(session);
 	STAILQ_INSERT_TAIL(&p->messages, q, entry);
 	parked->bytes += queued_size(&m->record);
 	return true;
@@ -71,7 +72,8 @@ parked_release(struct replica_session *session, uint64_t flags, uint64_t frame_e
 		next = STAILQ_NEXT(q, entry);
 		m->flags |= flags & MESSAGE_VOID;
 		m->frame_epoch = frame_epoch;
-		m->record.sent += now;
+		if (m->record.in_ms)
+			m->record.sent += now;
 		e->parked.bytes -= queued_size(&m->record);
 		applier_take(session, q);
 	}
