@@ -4,6 +4,7 @@
 import os
 import signal
 import sys
+import time
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "lib"))
 import near_cluster
@@ -59,11 +60,21 @@ def unheard_changes(arguments):
                 assert reply.startswith((b"VA 3\r\nnew\r\n", b"EN\r\n", b"SERVER_ERROR")), "after %s: %r" % (change.__name__, reply)
 
 
+def lose_etcd(trial):
+    """The nodes give each other leases meanwhile, so cached copies are still served."""
+    *others, coordinator = trial.cluster.machines
+    trial.lab.partition([coordinator], others)
+    time.sleep(3 * near_cluster.LEASE)
+    trial.node()
+    trial.load.await_writes()
+    trial.lab.heal()
+
+
 def histories(arguments):
     # On a busy machine, the clients cannot reach the default rate.
     with near_cluster.running(3, 5, arguments.seed, ["--hot-keys-rate=1"]) as cluster:
         trial = faults.Trial(cluster, arguments.chance)
-        for fault in SCRIPT:
+        for fault in SCRIPT + (faults.kill_machine, lose_etcd) * near_cluster.WITH_ETCD:
             trial.play(fault)
         print(trial.summary())
 

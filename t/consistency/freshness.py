@@ -7,8 +7,8 @@ The ledger excuses all reads for 1.6 s after a fault, which would hide a read le
 write that a replica has confirmed. For other writes, two exceptions of "When a read can be stale" (doc/guarantees.md) apply:
 
 - A Failure can lose a write that may have reached the failed primary, but not one that its successor has executed.
-- A replica answers if the primary is silent for 100 ms, which happens at any time on a busy machine. So most readers insist on the
-  primary. They still get cached copies, and this exception does not apply to them.
+- A replica answers if the primary is silent for 100 ms, which happens at any time on a busy machine. This applies only while the
+  statistic fallback_reads of the reader's node rises, and not to readers that insist on the primary, as most do.
 """
 
 import bisect
@@ -56,6 +56,7 @@ class History:
         self.by_number = {}
         self.reads = []
         self.failures = []
+        self.fallbacks = collections.defaultdict(list)  # of each node: the periods in which it may have asked a replica
         self.allowed = collections.Counter()
 
     def write(self, key, command, node, now, stores=True):
@@ -71,7 +72,9 @@ class History:
             return None
         if any(failure.may_hide(newer, read) for failure in self.failures):
             return "unconfirmed write at a failed primary"
-        return None if read.insists else "read that a replica may have answered"
+        if not read.insists and any(begin <= read.end and read.begin <= end for begin, end in self.fallbacks[read.node]):
+            return "read while its node fell back to a replica"
+        return None
 
     def _violation(self, read):
         source = self.by_number.get((read.key, read.number))

@@ -1,4 +1,6 @@
-"""t/consistency/near_cluster.py: nodes with --hot-keys and their sidecars, each in its own network namespace."""
+"""t/consistency/near_cluster.py: nodes with --hot-keys and their sidecars, each in its own network namespace.
+
+With RINGCACHED_ETCD=1, an etcd on one more machine is the coordinator."""
 
 import contextlib
 import glob
@@ -8,25 +10,37 @@ import tempfile
 from pathlib import Path
 
 import crashes
+import ledger
 import netlab
 import testlib
+import votinglab
 from faultcluster import OPTIONS, PORT, FaultCluster, Setup
 
 HTTP_PORT = 9150
 THREADS = 2
+WITH_ETCD = bool(os.environ.get("RINGCACHED_ETCD"))
+LEASE = 1.5 if WITH_ETCD else ledger.LEASE  # seconds
 
 
 class NearCluster(FaultCluster):
-    """The machines are numbered: first the nodes, then one for a node that joins later, then the sidecars."""
+    """The machines are numbered: first the nodes, then one for a node that joins later, then the sidecars, then etcd."""
 
     def __init__(self, nodes, sidecars, options, directory, seed):
         # By default, a node without quorum may serve stale reads.
         setup = Setup(nodes, replicas=1, threads=THREADS, memory_file=False, state_dir=True, minority="refuse", zones=False)
-        super().__init__(setup, directory, seed, more_machines=1 + sidecars)
+        super().__init__(setup, directory, seed, more_machines=1 + sidecars + WITH_ETCD)
         self.options = ["--hot-keys", "--http=127.0.0.1:%d" % HTTP_PORT, *options]
         self.newcomer = nodes + 1
         self.sidecars = list(range(nodes + 2, nodes + 2 + sidecars))
         self.machines = [*self.nodes, self.newcomer, *self.sidecars]
+
+    @contextlib.contextmanager
+    def coordinated(self):
+        """Runs etcd for the nodes that start in the body."""
+        self.machines.append(len(self.machines) + 1)
+        with open(os.path.join(self.directory, "etcd.log"), "ab") as log, votinglab.coordinator(self.lab, self.machines[-1], log) as option:
+            self.options.append(option)
+            yield
 
     def holders(self):
         return self.nodes + self.sidecars
@@ -94,7 +108,8 @@ def running(nodes, sidecars, seed, options=()):
     """A NearCluster that has settled. OPTIONS are for its nodes."""
     if reason := netlab.skip_reason():
         testlib.skip(reason)
-    with tempfile.TemporaryDirectory(prefix="ringcache-") as directory, NearCluster(nodes, sidecars, options, directory, seed) as cluster:
+    with tempfile.TemporaryDirectory(prefix="ringcache-") as directory, NearCluster(nodes, sidecars, options, directory, seed) as cluster, \
+            cluster.coordinated() if WITH_ETCD else contextlib.nullcontext():
         try:
             for node in cluster.holders():
                 cluster.start(node)

@@ -9,7 +9,7 @@ import time
 import near_requests
 import testlib
 from freshness import Failure, History
-from ledger import LEASE
+from near_cluster import LEASE
 from near_load import Load, Reader
 from near_requests import SHARED
 

@@ -20,6 +20,7 @@ READ_PAUSE = 0.02  # seconds between the pipelines of a reader
 DEPTH = 32  # of a pipeline
 WRITE_PAUSE = (0.15, 0.35)  # seconds; a key with more than 10 writes a second is not cached
 INSISTING_SHARE = 0.75  # of the readers; see freshness.py
+SAMPLE_PAUSE = 0.25  # seconds between two samples of fallback_reads
 LARGE_SIZES = (3000, 20000, 60000, 70000)
 EXPIRY_SLACK = 0.01  # seconds: clocks have whole milliseconds
 LOST = (OSError, EOFError, Failed)
@@ -167,6 +168,25 @@ class Writer(Client):
         self.due.clear()
 
 
+class FallbackSampler(Client):
+    """Records when NODE directs reads to replicas. If NODE dies, the time since the last sample counts too."""
+
+    def __init__(self, load, node):
+        super().__init__(load, None)
+        self.node, self.count, self.sampled = node, None, time.monotonic()
+        self.step()
+
+    def step(self):
+        begin, cluster = time.monotonic(), self.load.cluster
+        count = cluster.processes.get(self.node), cluster.stats(self.node, "").get("fallback_reads")
+        if count != self.count:
+            self.history.fallbacks[self.node].append((self.sampled, time.monotonic()))
+        self.count, self.sampled = count, begin
+
+    def pause(self):
+        time.sleep(SAMPLE_PAUSE)
+
+
 class Load:
     """A writer for each of KEYS, and readers at all nodes and sidecars, during a with statement."""
 
@@ -177,7 +197,7 @@ class Load:
         self.flushes = self.stopping = False
         self.errors, self.clients, self.threads = [], [], []
         self.writers = [Writer(self, key) for key in keys]
-        self.keys_read = {}
+        self.keys_read, self.samplers = {}, {}
 
     def start(self, client):
         self.clients.append(client)
@@ -186,6 +206,9 @@ class Load:
 
     def read_at(self, node, count):
         """Starts readers of COUNT keys."""
+        if node not in self.samplers:
+            self.samplers[node] = FallbackSampler(self, node)
+            self.start(self.samplers[node])
         self.keys_read[node] = self.chance.sample(list(self.written), count)
         for key in self.keys_read[node]:
             self.start(Reader(self, key, node))
@@ -201,6 +224,8 @@ class Load:
         if kind is None:
             for thread in self.threads:
                 thread.join()
+            for sampler in self.samplers.values():
+                sampler.step()
         if self.errors:
             raise self.errors[0]
 

@@ -56,7 +56,15 @@ class Checks(unittest.TestCase):
         self.assertTrue(self.may_read(self.old, 13))
         self.assertFalse(self.may_read(self.old, 15))
 
+    def test_a_replica_answers_only_during_a_fallback(self):
+        self.history.fallbacks[1] = [(13, 14)]
+        self.write(10)
+        self.assertEqual([self.may_read(self.old, at, insists=False) for at in (12, 13, 15)], [False, True, False])
+        self.assertFalse(self.may_read(self.old, 13, node=2, insists=False))
+        self.assertFalse(self.may_read(self.old, 13))
+
     def test_a_replica_lacks_no_confirmed_write(self):
+        self.history.fallbacks[1] = [(12, 16)]
         self.write(10).confirmed = 14
         self.assertTrue(self.may_read(self.old, 13, insists=False))
         self.assertFalse(self.may_read(self.old, 15, insists=False))
