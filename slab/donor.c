@@ -214,7 +214,8 @@ donor_loose(struct store *st)
 {
 	const uint32_t emptied = store_compresses(st) ? compressor_loose_class(st) : 0;
 
-	if (emptied != 0 || page_pool_taken(st) < load_relaxed(&st->pages_limit))
+	if (emptied != 0 ||
+	    (!store_has_pools(st) && page_pool_taken(st) < load_relaxed(&st->pages_limit)))
 		return emptied;
 	for (uint32_t id = 1; id <= classes_made(st); id++) {
 		struct slab_class *c = &st->classes[id];

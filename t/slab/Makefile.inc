@@ -42,16 +42,16 @@ THREAD_TESTS += \
 endif
 CRITERION_UNIT += t/slab/test_observe t/slab/test_sampled t/slab/test_scan
 if HAVE_CMOCKA
-UNIT += t/slab/test_compressor
+UNIT += t/slab/test_compressor t/slab/test_quota t/slab/test_quota_hits
 UNIT += t/slab/test_codec t/slab/test_codec_races t/slab/test_holds
-THREAD_TESTS += t/slab/test_codec_races t/slab/test_holds
+THREAD_TESTS += t/slab/test_codec_races t/slab/test_holds t/slab/test_quota
 endif
 
 CRITERION_UNIT += t/slab/test_keylock t/slab/test_split t/slab/test_timed
 
 CRITERION_UNIT += t/slab/test_flush_marks t/slab/test_structure
 
-EXTRA_DIST += t/slab/compressed.h t/slab/model.h t/slab/structures.h
+EXTRA_DIST += t/slab/compressed.h t/slab/model.h t/slab/pools.h t/slab/structures.h
 
 BY_PAGE_CPPFLAGS = $(AM_CPPFLAGS) -DMODEL_BY_PAGE=true
 t_slab_test_expire_by_page_SOURCES = t/slab/test_expire.c
