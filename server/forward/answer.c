@@ -130,7 +130,8 @@ reply_executed(struct link *l, const struct frame *request, struct conn *v, bool
 		v->out.broken = false;
 		reply_flags(l, id, FORWARD_REFUSES);
 	} else if (!sync_may_hold(v->worker) || !sync_defer(l, request, SLICE_LITERAL(""), v)) {
-		if (likely(!missed) || v->protocol != PROTOCOL_RESP || !reply_missed(l, id, v))
+		if (likely(!missed) || protocol_of(v)->frame_version < FRAME_VERSION_REDIS ||
+		    !reply_missed(l, id, v))
 			reply_from(l, id, SLICE_LITERAL(""), v, request->credit);
 	}
 }

@@ -160,7 +160,7 @@ def check_contrib(port):
             testlib.Server("--http=127.0.0.1:0", "--data-dir=" + directory, user="root") as server:
         types |= {name: kind for name, kind in scrape(http_port(server))[0].items() if name.startswith("ringcache_journal_")}
     with open(DASHBOARD, encoding="utf-8") as f:
-        names = {re.sub("_bucket$", "", name) for name in re.findall(r"\b(?:memcached|ringcache)_[a-z_]+", f.read())}
+        names = {re.sub("_bucket$", "", name) for name in re.findall(r"\b(?:memcached|ringcache)_[a-z0-9_]+", f.read())}
     assert len(names) > 5 and names <= set(types), names - set(types)
     with open(DASHBOARD, encoding="utf-8") as f:
         assert json.load(f)["title"] == "Ringcache"
