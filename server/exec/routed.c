@@ -21,8 +21,9 @@ read_cached(struct conn *c, enum read_form form, unsigned i, struct slice input,
 static __attribute__((noinline)) unsigned
 routed_others(struct conn *c, enum read_form form, unsigned n, struct slice input)
 {
-	struct forward_how how = {
-	    .reply_to.op = form == READ_MG ? OP_MG : OP_BIN_GET, .reads = true};
+	struct forward_how how = {.reply_to.op = form == READ_MG ? OP_MG : OP_BIN_GET,
+	    .reads = true,
+	    .only_wins = form == READ_MG};
 	struct worker *w = c->worker;
 	unsigned i = 0;
 

@@ -164,8 +164,9 @@ cached_execute(struct conn *c, const struct command_call *call, unsigned node)
 		execute_lent(c, call, &loan);
 	} else if (b.drains) {
 		forward_request(c, cmd->key, node, call->bytes,
-		    &(struct forward_how){
-			.reply_to = command_reply_to(cmd), .reads = command_only_reads(cmd)});
+		    &(struct forward_how){.reply_to = command_reply_to(cmd),
+			.reads = command_only_reads(cmd),
+			.only_wins = command_only_wins(cmd)});
 		cached_end(&b, c);
 	}
 	return b.hits != 0 || b.drains;

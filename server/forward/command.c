@@ -73,7 +73,7 @@ command_send(struct forward *f, struct link *l)
 		repeat_mg(f, l, frame);
 	} else if (likely(forward_call(f, l, &frame))) {
 		counter_add(f->conn->worker, forwarded_out, 1);
-		if (f->reply_to.op == OP_MG && link_version(l) >= FRAME_VERSION_REDIS)
+		if (f->only_wins && link_version(l) >= FRAME_VERSION_REDIS)
 			f->win_token = link_call_token(l, f->call.id);
 	}
 }
