@@ -102,7 +102,7 @@ def systemd_provides_the_default():
     with tempfile.TemporaryDirectory() as folder, unittest.mock.patch.dict(os.environ, STATE_DIRECTORY=folder + ":/nonexistent"):
         os.environ.pop("SYSTEMD_EXEC_PID", None)
         with testlib.ringcached() as alone:
-            assert alone.stats("settings")["state_dir"] == "NULL"
+            assert alone.stats("settings")["state_dir"] == folder, "a standalone server keeps its pools there"
         own = os.path.join(folder, "own")
         os.mkdir(own)
         with voting.Nodes(3, state=False, own_options={1: ["--state-dir=" + own], 2: ["--state-dir="]}) as cluster:
