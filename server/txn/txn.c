@@ -11,6 +11,7 @@
 #include <stdlib.h>
 
 #include "base/assert.h"
+#include "cluster/ring.h"
 #include "server/forward/request.h"
 #include "server/link/write_tracking.h"
 #include "server/settings/settings.h"
@@ -392,11 +393,19 @@ note_peers(struct txn *t)
 	}
 }
 
+/* Whether T is likely to lock further keys on any node. WAIT could not follow a host there. */
+static bool
+may_spread(const struct txn *t)
+{
+	return t->reach == TXN_WIDE &&
+	    !ring_kind_groups(topology_kind(t->worker->cluster->topology), t->db);
+}
+
 static bool
 suits_one_peer(const struct txn *t)
 {
 	return t->is_interactive && t->host == NULL && !t->stays && !t->was_declined &&
-	    t->part_count == 1 && !t->parts[0].is_here;
+	    t->part_count == 1 && !t->parts[0].is_here && !may_spread(t);
 }
 
 static void
@@ -408,7 +417,8 @@ begin(struct txn *t)
 
 	txn_add_guards(t);
 	refusal = t->keys.failed ? OUTCOME_NO_MEMORY : parts_make(t, &retry);
-	if (refusal == OUTCOME_OK && t->host != NULL && !t->for_sidecar && txn_has_remote_part(t))
+	if (refusal == OUTCOME_OK && t->host != NULL && !t->for_sidecar &&
+	    (txn_has_remote_part(t) || may_spread(t)))
 		refusal = OUTCOME_PEER_CHANGING;
 	if (refusal != OUTCOME_OK) {
 		retry_or_fail(t, refusal, retry);

@@ -100,6 +100,19 @@ def transfer(node, seed, database, groups, rounds):
             assert replies[-1] == wanted and not isinstance(replies[4], Error) and sum(map(int, replies[4][2])) == 0, (commands, replies)
 
 
+def wait_confirms_undeclared_keys(cluster, chance, rounds):
+    """One of the nodes has the database's guard, and must not run these for the others."""
+    cluster.wait_linked()
+    script = "for i = 1, 20 do redis.call(ARGV[1], i) end"
+    leaver = "redis.call('get', '%s') redis.call('get', 'x') redis.call('get', 'y') redis.call('get', 'z') return %d"
+    for node in cluster.nodes:
+        with Resp(node.port) as c:
+            leavers = [("EVAL", leaver % (tag, node.port), 1, "{%s}" % tag) for tag in "abcdefghijkl"]
+            for command in ("EVAL", script, 0, "get"), ("EVAL", script, 0, "incr"), ("SELECT", 1), *leavers:
+                reply, replicas = c.pipeline([command, ("WAIT", 1, 30000)])
+                assert not isinstance(reply, Error) and replicas == 1, (command, reply, replicas)
+
+
 def transfers_keep_their_sum(cluster, chance, rounds):
     """Database 1 honours the hash tags, and database 0 does not. A deadlock would outlast the clients' timeout."""
     cluster.wait_linked()
@@ -219,7 +232,7 @@ def main():
         print("app {0} read,write,script app:\nplain {0} read,write\n* all".format(passwords.hashed("pw")), file=users, flush=True)
         os.chmod(users.name, 0o644)
         options = {replies_equal_those_of_redis: patient, transfers_keep_their_sum: patient, a_group_stays_whole_if_a_node_is_killed: [],
-                   pipelines_keep_their_order: patient,
+                   pipelines_keep_their_order: patient, wait_confirms_undeclared_keys: patient,
                    users_keep_to_their_rights: [*patient, "--users=" + users.name],
                    commands_are_audited: [*patient, "--users=" + users.name, "--audit-keys=app:"]}
         common = ["-m", "64", "-t", "2", "--scripts", "--script-timeout=60000"]
