@@ -294,6 +294,9 @@ on_plan(void *context, unsigned round)
 		txn_yield(p->txn);
 		return false;
 	}
+	/* An interactive transaction counts only the replies of its present round. */
+	if (p->programs.worker != NULL && p->frame == NULL)
+		txn_share_overdraw(&p->share, p->worker->server, p->replies.len - p->share.bytes);
 	if (txn_is_guest(p->txn))
 		program_context_add_step(&p->programs);
 	while (g->stage == STAGE_NONE && p->planned < command_count(p))

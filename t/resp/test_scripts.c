@@ -436,6 +436,28 @@ Test(scripts, lose_no_pop_to_the_reply_budget)
 	}
 }
 
+/* Each COPY begins a new round. All transactions that a node hosts for a sidecar run this way. */
+Test(scripts, replies_of_earlier_rounds_count_against_the_budget)
+{
+	start(3);
+	talk_ask(me, "SETRANGE %s 99999 x", keys[0]);
+	HEAR(me, ":100000\r\n");
+	talk_machine(t, 0)->server.txn_held = TXN_BUDGET_MIN - 1000000;
+	SAY(me, "MULTI", OK);
+	SAY(me, "EVAL_RO return 0", "+QUEUED\r\n");
+	for (unsigned i = 0; i < 10; i++) {
+		talk_ask(me, "MGET %s %s %s %s", keys[0], keys[0], keys[0], keys[0]);
+		HEAR(me, "+QUEUED\r\n");
+		talk_ask(me, "COPY %s %s", keys[1], keys[2]);
+		HEAR(me, "+QUEUED\r\n");
+	}
+	talk_ask(me, "EXEC");
+	HEAR(me, "*21\r\n");
+	turns(100);
+	cr_assert(me->received.len > 1000000 && me->received.len < 2000000);
+	cr_assert_eq(talk_machine(t, 0)->server.txn_held, TXN_BUDGET_MIN - 1000000);
+}
+
 /* The second key needs a wider guard, for which a transaction without writes starts again. */
 Test(scripts, run_once_if_they_write_a_key_that_was_only_read)
 {
