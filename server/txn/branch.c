@@ -639,7 +639,7 @@ branch_take(struct branch *b, unsigned asked, struct buffer *message)
 		branch_answer(b, VERDICT_NO_MEMORY);
 	else if (is_first ? !read_first(b) : !read_later(b))
 		return false;
-	else if (b->sidecar != NULL && (is_first || (asked & ASK_GROW)) && !branch_may_lock(b))
+	else if (b->sidecar != NULL && !branch_may_lock(b))
 		branch_answer(b, VERDICT_FORBIDDEN);
 	else if (is_first && (asked & ASK_HOST))
 		host(b);

@@ -21,11 +21,13 @@ branch_may_lock(struct branch *b)
 	struct slice keys = b->wanted;
 	struct branch_key k;
 
-	ASSERT(b->state == BRANCH_NEW || b->state == BRANCH_HOLDING);
-	if (b->state == BRANCH_NEW && !link_copy_user(b->sidecar, b->origin.user.name, &b->user))
+	ASSERT(b->state == BRANCH_NEW);
+	if (!link_copy_user(b->sidecar, b->origin.user.name, &b->user))
 		return false;
 	while (b->user != NULL && branch_take_name(&keys, &k))
 		if (!may_lock(b->user, &k))
 			return false;
+	if (b->user != NULL)
+		b->user->groups &= b->origin.user.groups; /* the sidecar's file may grant less */
 	return true;
 }

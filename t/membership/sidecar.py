@@ -160,6 +160,7 @@ def clients(arguments):
             wait_stat(sidecar, "reachable_nodes", 3)
             for part in (memcached_and_rest, redis, transactions, pubsub):
                 part(sidecar, cluster.nodes[1])
+        narrower_at_the_sidecar(cluster)
         crowd(cluster, arguments.crowd)
         assert cluster.stats("sidecar")["violations"] == 0
 
@@ -267,10 +268,36 @@ def password_only_at_the_sidecar(cluster, line):
         assert new.call("AUTH", "app", "guess") == "OK" and str(new.call("GET", KEYS[0])).startswith("NOPERM")
 
 
+def narrower_at_the_sidecar(cluster, *more):
+    """Nodes run the scripts, and apply the sidecar's limits too."""
+    path = file_of("narrow", "* all\napp %s read,script app:1 private\nops %s read,script app:1\n" % (hashed("app"), hashed("ops")))
+    with sidecar_of(cluster, "--scripts", "--users=" + path) as sidecar, Resp(sidecar.port) as near:
+        wait_stat(sidecar, "reachable_nodes", 3)
+        script = ("EVAL", "return redis.call(unpack(ARGV))", 0)
+        for user, refused in (("ops", ["GET app:0"]), ("app", ["GET app:0", "DEL app:10", *more])):
+            assert near.call("AUTH", user, user) == "OK"
+            if "LuaJIT" in str(reply := near.call(*script, "EXISTS", "app:1:missing")):
+                return
+            assert reply == 0, reply
+            for command in refused:
+                assert "ACL failure" in str(reply := near.call(*script, *command.split())), (user, command, reply)
+
+
+def renames_as_on_a_node(sidecar, node):
+    for server in (node, sidecar):
+        with Resp(server.port) as client:
+            renames = [["RENAME", "app:r%d" % n, "app:r%d" % (n + 1)] for n in range(10)]
+            assert client.call("AUTH", "writer", "writer") == client.call("SET", "app:r0", 1) == "OK"
+            assert all(reply.startswith("NOPERM") for reply in client.pipeline(renames))
+            assert client.pipeline([["AUTH", "app", "app"], *renames]) == ["OK"] * 11
+            for keys in (("app:r10", "private"), ("private", "app:r10")):
+                assert client.call("RENAME", *keys).startswith("NOPERM")
+
+
 def users(_):
     ops = "ops %s all\n" % hashed("ops")
-    path = file_of("users", ops + "* read probe:\napp %s read,write,script app:\n" % hashed("app"))
-    claims = file_of("claims", "* all\napp %s all\nops %s all\n" % (hashed("app"), hashed("guess")))
+    path = file_of("users", ops + "* read probe:\napp %s read,write,script app:\nwriter %s write app:\n" % (hashed("app"), hashed("writer")))
+    claims = file_of("claims", "* all\napp %s all\nops %s all\nwriter %s all\n" % (hashed("app"), hashed("guess"), hashed("writer")))
     with testlib.Cluster(3, ["-t", "1", "--scripts", "--users=" + path]) as cluster, sidecar_of(cluster, "--scripts") as bare, \
             sidecar_of(cluster, "-I2m", "--scripts", "--users=" + claims, "--http=127.0.0.1:0") as sidecar, \
             Resp(cluster.port) as far, Resp(sidecar.port) as near:
@@ -287,6 +314,8 @@ def users(_):
         assert_no_access(bare, None, KEYS[0])
         assert_no_access(sidecar, ("ops", "guess"), KEYS[0])
         assert_no_access(sidecar, ("app", "app"), b"private")
+        renames_as_on_a_node(sidecar, cluster)
+        narrower_at_the_sidecar(cluster, "GET private")
         assert far.call("MGET", KEYS[0], "private") == [KEYS[1], b"value"]
         password_only_at_the_sidecar(cluster, "app %s all\n" % hashed("app"))
         file_of("users", ops + "app %s all\n" % hashed("changed"))

@@ -18,10 +18,13 @@ read_names(struct program_context *x)
 {
 	struct slice names = buffer_bytes(&x->names), prefix;
 
-	x->user.name.len = 0;
+	x->user.name.len = x->prefixes.len = 0;
 	(void)slice_take_counted(&names, &x->user.name);
-	while (slice_take_counted(&names, &prefix))
+	while (slice_take_counted(&names, &prefix)) {
+		if (prefix.len == 0)
+			return false;
 		buffer_append(&x->prefixes, slice_of((const char *)&prefix, sizeof(prefix)));
+	}
 	x->user.prefixes = (void *)x->prefixes.data;
 	x->user.prefix_count = (unsigned)(x->prefixes.len / sizeof(prefix));
 	return !x->names.failed && !x->prefixes.failed && names.len == 0 &&
@@ -86,6 +89,47 @@ program_context_add_step(const struct program_context *x)
 	memcpy(p + STEP_HEAD, buffer_bytes(&x->names).ptr, x->names.len);
 }
 
+static void
+append_prefixes_within(struct buffer *names, const struct user *user, const struct user *other)
+{
+	for (unsigned i = 0; i < user->prefix_count; i++)
+		if (user_has_key(other, user->prefixes[i]))
+			buffer_append_counted(names, user->prefixes[i]);
+}
+
+/* Limits the user of X to the keys that OTHER has too. */
+static bool
+intersect_keys(struct program_context *x, const struct user *other)
+{
+	struct buffer names = {0};
+
+	buffer_append_counted(&names, x->user.name);
+	append_prefixes_within(&names, &x->user, other);
+	append_prefixes_within(&names, other, &x->user);
+	buffer_fini(&x->names);
+	x->names = names;
+	if (!read_names(x))
+		return false;
+	if (x->user.prefix_count == 0) /* that would mean all keys */
+		x->user.groups = 0;
+	return true;
+}
+
+/* A sidecar does not see the commands of a script, so this node enforces the sidecar's prefixes. */
+static bool
+narrow_user(struct program_context *x, struct slice names)
+{
+	struct program_context guest = {0};
+	bool good;
+
+	buffer_append(&guest.names, names);
+	good =
+	    read_names(&guest) && (guest.user.prefix_count == 0 || intersect_keys(x, &guest.user));
+	buffer_fini(&guest.names);
+	buffer_fini(&guest.prefixes);
+	return good;
+}
+
 bool
 program_context_take_step(struct program_context *x, struct slice step, unsigned db)
 {
@@ -102,7 +146,7 @@ program_context_take_step(struct program_context *x, struct slice step, unsigned
 	(void)slice_take_u64(&step, &x->tokens.reader);
 	(void)slice_take_u64(&step, &x->tokens.writer);
 	if (x->for_sidecar)
-		return true;
+		return narrow_user(x, step);
 	x->names.len = 0;
 	buffer_append(&x->names, step);
 	return read_names(x);

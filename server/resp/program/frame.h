@@ -21,7 +21,7 @@ struct program_context {
 	struct worker *worker; /* NULL: the transaction has no programs */
 	struct txn *txn;
 	LIST_ENTRY(program_context) entry;
-	bool for_sidecar;              /* USER is this node's, whatever the guest claims */
+	bool for_sidecar;              /* USER is this node's; the guest can only narrow it */
 	bool is_convoy;                /* see resp_plan_make_convoy */
 	struct tracking_tokens tokens; /* valid even without programs */
 
