@@ -30,7 +30,7 @@ enum sidecar_message {
 	/* From a node. */
 	SIDECAR_FEED,   /* the feed's next bytes. Each message is counted, and has its kind, its
 			 * counted pattern and channel, and its payload */
-	SIDECAR_STATUS, /* digest, has_quorum, is_manual, then the shared settings */
+	SIDECAR_STATUS, /* digest, has_quorum, is_manual, the shared settings, the pools as text */
 	SIDECAR_UNCONFIRMED, /* a link that has carried writes of hosted transactions has broken */
 };
 
@@ -43,6 +43,7 @@ struct sidecar_status {
 	uint64_t has_quorum;
 	uint64_t is_manual; /* the cluster has no automatic failover */
 	uint64_t setting_changes;
+	uint64_t pools_serial, pools_period;
 };
 
 /* What the higher modules keep for such a link. Zero at first. */

@@ -13,9 +13,14 @@
 #include "server/resp/sidecar/sidecar.h"
 #include "server/settings/settings.h"
 #include "server/stats/stats.h"
+#include "slab/quota.h"
 
 /* Sidecars leave so many descriptors to peers. */
 #define SPARE_DESCRIPTORS 128u
+
+/* A sidecar keeps the last pools that it was sent. Repeating them corrects those of a node that was
+ * behind, and then failed. */
+#define POOLS_PERIOD_MS 2000u
 
 enum refusal
 attached_judge(const struct cluster *cl, int fd)
@@ -38,25 +43,46 @@ attached_has_quorum(struct worker *w)
 	    (!votes_may_rule(w->cluster->cluster) || flush_has_quorum(w));
 }
 
+/* A sidecar needs only names and prefixes, for X-Pool. */
+static size_t
+print_prefixes(const struct quota_table *all, char text[QUOTA_TABLE_TEXT_SIZE])
+{
+	struct quota_table t = {.count = all->count};
+
+	for (unsigned i = 0; i < t.count; i++) {
+		memcpy(t.pools[i].name, all->pools[i].name, sizeof(t.pools[i].name));
+		memcpy(t.pools[i].prefix, all->pools[i].prefix, sizeof(t.pools[i].prefix));
+		t.pools[i].prefix_len = all->pools[i].prefix_len;
+	}
+	return quota_table_print(&t, text);
+}
+
 /* Sends the node's status if it has changed. */
 static void
 report_status(struct link *l)
 {
 	struct worker *w = link_worker(l);
+	const struct quota_rules *rules = quota_rules(w->store);
 	const struct sidecar_status now = {.epoch = topology_epoch(w->cluster->topology),
 	    .digest = topology_digest(w->cluster->topology),
 	    .has_quorum = attached_has_quorum(w),
 	    .is_manual = !votes_may_rule(w->cluster->cluster),
-	    .setting_changes = shared_setting_changes(w->server)};
-	uint64_t body[3 + SHARED_NAMES] = {
+	    .setting_changes = shared_setting_changes(w->server),
+	    .pools_serial = rules != NULL ? rules->serial : 0,
+	    .pools_period = rules != NULL ? link_now(w) / POOLS_PERIOD_MS : 0};
+	uint64_t words[3 + SHARED_NAMES] = {
 	    htole64(now.digest), htole64(now.has_quorum), htole64(now.is_manual)};
+	char body[sizeof(words) + QUOTA_TABLE_TEXT_SIZE];
+	size_t len = sizeof(words);
 
 	if (!link_is_first(l) || memcmp(&now, &link_attachment(l)->status, sizeof(now)) == 0)
 		return;
 	for (enum shared_name name = 0; name < SHARED_NAMES; name++)
-		body[3 + name] = htole64(shared_setting(w->server, name).value);
-	if (link_write(
-		l, FRAME_SIDECAR, SIDECAR_STATUS, 0, slice_of((const char *)body, sizeof(body))))
+		words[3 + name] = htole64(shared_setting(w->server, name).value);
+	memcpy(body, words, len);
+	if (rules != NULL)
+		len += print_prefixes(&rules->table, body + len);
+	if (link_write(l, FRAME_SIDECAR, SIDECAR_STATUS, 0, slice_of(body, len)))
 		link_attachment(l)->status = now;
 }
 

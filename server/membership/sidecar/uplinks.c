@@ -6,6 +6,7 @@
 #include "server/resp/sidecar/sidecar.h"
 #include "server/settings/settings.h"
 #include "server/txn/txn.h"
+#include "slab/quota.h"
 
 /* Asks for the node's topology if that is later. Returns whether it has asked. */
 static bool
@@ -16,6 +17,18 @@ catch_up(struct link *l)
 	return status->has_quorum &&
 	    status->epoch > topology_epoch(link_worker(l)->cluster->topology) &&
 	    link_write(l, FRAME_TOPOLOGY, 0, 0, SLICE_LITERAL(""));
+}
+
+static void
+take_pools(struct store *st, struct slice text)
+{
+	char present[QUOTA_TABLE_TEXT_SIZE], error[QUOTA_ERROR_SIZE];
+	struct quota_table table;
+
+	(void)quota_installed(st, &table);
+	if (!slice_equal(text, slice_of(present, quota_table_print(&table, present))) &&
+	    quota_table_parse(&table, text, error))
+		(void)quota_install(st, &table);
 }
 
 static bool
@@ -37,6 +50,7 @@ on_status(struct link *l, const struct frame *frame)
 	for (enum shared_name name = 0; name < SHARED_NAMES && slice_take_u64(&body, &value);
 	     name++)
 		shared_setting_change(server, name, (uint32_t)value, 0);
+	take_pools(server->store, body);
 	(void)catch_up(l);
 	return true;
 }
