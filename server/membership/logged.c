@@ -76,6 +76,7 @@ struct logged {
 	struct map_set sources;  /* replicas that refill its own ranges */
 	struct replicate_ranges dropped;
 	struct map_set survivors; /* replicas that refill only the pools with journal=no */
+	struct quota_table pools; /* as at the start; the cluster may have changed them since */
 
 	uint64_t refilled_at; /* when a source last had a link, as monotonic_ms */
 
@@ -230,6 +231,8 @@ logged_begin(struct logged *l, const struct saved *saved, bool from_saved, const
 {
 	struct positions *start = &l->scratch;
 
+	(void)quota_installed(l->cl->server->store, &l->pools);
+	replicate_set_log_pools(l->cl->replicate, &l->pools);
 	l->topology = saved->topology;
 	*fault = logged_has_loaded(l) ? find_fault(l, from_saved) : NULL;
 	*start = l->log;
@@ -404,11 +407,9 @@ choose_sources(struct logged *l, const struct positions *known)
 static bool
 choose_survivors(struct logged *l)
 {
-	struct quota_table table;
 	bool any = false;
 
-	(void)quota_installed(l->cl->server->store, &table);
-	if (quota_table_journals_all(&table) || topology_options(l->topology)->replicas == 0)
+	if (quota_table_journals_all(&l->pools) || topology_options(l->topology)->replicas == 0)
 		return false;
 	for (unsigned i = 0; i < topology_count(l->topology); i++) {
 		const struct topology_node *node = topology_node(l->topology, i);

@@ -366,17 +366,29 @@ replicate_has_resynced(const struct replicate_worker *w, unsigned node)
 	return epoch != 0 && epoch >= placement_since(w, node);
 }
 
+static bool
+was_journaled(const struct quota_table *t, struct slice name)
+{
+	const struct slice key = key_name_parse(name).head;
+	const struct quota_pool *best = t->pools;
+
+	for (const struct quota_pool *p = best + 1; p < t->pools + t->count; p++)
+		if (p->prefix_len > best->prefix_len && p->prefix_len <= key.len &&
+		    memcmp(p->prefix, key.ptr, p->prefix_len) == 0)
+			best = p;
+	return best->journal != QUOTA_OFF;
+}
+
 bool
 lacks_is_source(const struct replica_session *session, struct slice key)
 {
 	struct replicate_worker *w = session->worker;
 	uint16_t holders[HOLDERS_MAX];
 	unsigned n, first = 1;
-	const enum replicate_source source = load_relaxed(&session->peer->source);
+	const enum replicate_source source = load_acquire(&session->peer->source);
 
 	if (source == REPLICATE_NO_ITEMS ||
-	    (source == REPLICATE_UNJOURNALED_ITEMS &&
-		quota_is_journaled(quota_rules(w->replicate->store), key)))
+	    (source == REPLICATE_UNJOURNALED_ITEMS && was_journaled(w->replicate->log_pools, key)))
 		return false;
 	n = placement_holders(w, placement_point(w, key), holders);
 	while (first < n && !placement_is_eligible(w, holders[first]))
@@ -428,7 +440,13 @@ replicate_set_source(struct replicate *r, uint64_t node_id, enum replicate_sourc
 	struct replicate_peer *peer = replicate_peer_get(r, node_id);
 
 	if (peer != NULL)
-		store_relaxed(&peer->source, source);
+		store_release(&peer->source, source);
+}
+
+void
+replicate_set_log_pools(struct replicate *r, const struct quota_table *table)
+{
+	r->log_pools = table;
 }
 
 enum replicate_lack

@@ -300,6 +300,10 @@ void replicate_take_nothing_until(struct replicate *r, uint64_t version);
 enum replicate_source { REPLICATE_NO_ITEMS, REPLICATE_UNJOURNALED_ITEMS, REPLICATE_ALL_ITEMS };
 void replicate_set_source(struct replicate *r, uint64_t node_id, enum replicate_source source);
 
+/* Call it before REPLICATE_UNJOURNALED_ITEMS. TABLE says which those are, and outlives the workers. */
+struct quota_table;
+void replicate_set_log_pools(struct replicate *r, const struct quota_table *table);
+
 /* What a peer can know about the time before this process started. */
 enum replicate_past {
 	REPLICATE_NOT_MET,

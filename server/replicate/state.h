@@ -372,13 +372,14 @@ struct replicate {
 	uint64_t marked_epoch; /* see replicate_marked_epoch */
 	uint64_t
 	    copied_until; /* by --refill-rate: when what was sent so far would be over, by the transport's clock */
-	bool has_written;                 /* a client's write was executed on some worker */
-	uint64_t vanished;                /* the highest version that has expired or was evicted */
-	uint64_t evicted_copy;            /* the highest version of a copy that did not fit */
-	uint64_t floor;                   /* see replicate_take_nothing_until */
-	uint64_t successor_epoch;         /* see replicate_set_successor */
-	uint64_t refill_epoch;            /* see replicate_refill */
-	uint64_t discards, discards_done; /* see replicate_discard */
+	bool has_written;      /* a client's write was executed on some worker */
+	uint64_t vanished;     /* the highest version that has expired or was evicted */
+	uint64_t evicted_copy; /* the highest version of a copy that did not fit */
+	uint64_t floor;        /* see replicate_take_nothing_until */
+	const struct quota_table *log_pools;      /* published by the release of a peer's SOURCE */
+	uint64_t successor_epoch;                 /* see replicate_set_successor */
+	uint64_t refill_epoch;                    /* see replicate_refill */
+	uint64_t discards, discards_done;         /* see replicate_discard */
 	const struct replicate_ranges *discarded; /* by the last discard; NULL = all items */
 	bool has_history;         /* it has executed a write, or see replicate_inherit */
 	bool suspended;           /* see replicate_suspend */
