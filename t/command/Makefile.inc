@@ -5,4 +5,5 @@ UNIT += t/command/test_doc
 endif
 
 SCRIPT_TESTS += t/command/every_row.py \
+	t/command/pool_policy.py \
 	t/command/sync_always.py
