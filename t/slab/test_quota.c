@@ -207,6 +207,22 @@ earlier_sessions_move_in_a_full_store(void **state UNUSED)
 }
 
 static void
+removal_in_a_full_store_loses_nothing(void **state UNUSED)
+{
+	uint64_t items;
+
+	install("s,prefix=s,max=40%,eviction=noeviction");
+	for (uint32_t n = 0; n < 6000; n++)
+		(void)put('s', n, 100 + below(100u << below(4)));
+	(void)fill('x', 0, 2000, 3000);
+	settle();
+	items = st->items;
+	install("t,prefix=t");
+	settle();
+	assert_int_equal(stats_of('x').items, items);
+}
+
+static void
 flood_spares_a_pool_that_is_seldom_read(void **state UNUSED)
 {
 	install("a,prefix=a");
@@ -495,6 +511,7 @@ main(void)
 	    SCENARIO(emptied_pool_makes_room_for_another),
 	    SCENARIO(sixteen_pools_use_the_memory_well),
 	    SCENARIO(earlier_sessions_move_in_a_full_store),
+	    SCENARIO(removal_in_a_full_store_loses_nothing),
 	    SCENARIO(flood_spares_a_pool_that_is_seldom_read),
 	    SCENARIO(each_pool_counts_hits_its_own_way),
 	    cmocka_unit_test(changes_and_restarts_lose_nothing_that_fits),
