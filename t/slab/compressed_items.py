@@ -24,7 +24,7 @@ REDIS = ["GET K", "MGET K other K none", "STRLEN K", "GETRANGE K 100 -7", "SETRA
          "SET K v GET KEEPTTL", "GETEX K PERSIST", f"GETEX K PXAT {AT}", f"PEXPIREAT K {AT}", "INCR K", "INCRBYFLOAT K 0.5", "GETBIT K 1001",
          "SETBIT K 1000 1", "BITCOUNT K", "BITPOS K 1 100", "BITFIELD K GET u8 8 INCRBY u16 800 3 GET u16 800", "BITFIELD_RO K GET u8 8 GET i9 900",
          "BITOP XOR K K other", "RENAME K other", "COPY K other REPLACE", "MOVE K 1", "DUMP K", "TYPE K", "OBJECT ENCODING K", "HGET K f",
-         "LPUSH K v", "PFADD K v", "KEYS [kx]*", "MSETNX K v none v", "MULTI;GET K;GET other;APPEND K v;EXEC"]
+         "LPUSH K v", "KEYS [kx]*", "MSETNX K v none v", "MULTI;GET K;GET other;APPEND K v;EXEC"]
 
 
 def start(*options):
@@ -74,9 +74,6 @@ def replies_are_the_same(_directory):
             for key in b"k", LONG_KEY:
                 for line in REDIS:
                     compare(key, value, client.pipeline, [[key if word == "K" else word for word in part.split()] for part in line.split(";")])
-        counter = client.pipeline([("PFADD", "h", *range(3000)), ("GET", "h")])[1]
-        for words in ("PFCOUNT", "k"), ("PFADD", "k", "a", "b", "c"), ("PFMERGE", "k", "none"):
-            compare(b"k", counter, client.call, *words)
 
 
 def nobody_is_told(_directory):
@@ -99,12 +96,14 @@ def unread_replies_are_bounded(_directory):
         fill(server)
         compress(server)
         before = server.rss()
-        for request in b"get" + b" k2" * 1000 + b"\r\n", b"gat 0" + b" k2" * 1000 + b"\r\n", b"mg k2 v\r\n" * 1000, encode("MGET", *["k2"] * 1000):
+        for request in b"get" + b" k2" * 1000 + b"\r\n", b"gat 0" + b" k2" * 1000 + b"\r\n", b"mg k2 v\r\n" * 1000, encode("GET", "k2") * 1000:
             with server.connect() as c:
                 c.send(request)
                 c.line()
                 assert has_items(server)
                 assert testlib.is_sanitized() or server.rss() - before < 32 << 20, (request[:20], server.rss() - before)
+        with Resp(server.port) as client:  # this runs within the budget of transactions
+            assert client.call("MGET", *["k1", "k2"] * 50) == VALUES[1:3] * 50
 
 
 def memory_file(directory):

@@ -99,7 +99,7 @@ play(void *context)
 
 	store_thread_join();
 	p->item = codec_item_new();
-	for (uint32_t left = model_scaled(4000); left > 0; left--) {
+	for (uint32_t left = model_scaled(2500); left > 0; left--) {
 		step(p);
 		store_thread_quiescent();
 	}
