@@ -195,12 +195,18 @@ count(struct sampled *s, unsigned missing)
 }
 
 static void
-store(const struct store *st, struct sampled *s, uint16_t k, uint64_t size)
+resize(const struct store *st, struct sampled *s, uint16_t k, uint64_t size)
 {
 	uint64_t all = room(st, s), most = all / LARGEST;
 
 	miniatures_set_room(&s->miniatures, all);
 	miniatures_resize(&s->miniatures, k, (uint32_t)(size < most ? size : most));
+}
+
+static void
+store(const struct store *st, struct sampled *s, uint16_t k, uint64_t size)
+{
+	resize(st, s, k, size);
 	miniatures_store(&s->miniatures, k);
 }
 
@@ -240,6 +246,25 @@ note(struct sampled_key *key, const struct item *it, enum fate fate)
 	key->missed = false;
 }
 
+static uint64_t
+memory_of(const struct store *st, struct item *it)
+{
+	return item_is_large(it) ? item_asks(it) : st->classes[item_class(st, it)].chunk_size;
+}
+
+void
+sampled_swap(const struct store *st, uint64_t hash, struct item *it)
+{
+	struct sampled *s = store_samples(hash) ? enter(st, hash) : NULL;
+	uint16_t k;
+
+	if (s == NULL)
+		return;
+	if ((k = find(s, hash)) != 0)
+		resize(st, s, k, memory_of(st, it));
+	leave(s);
+}
+
 void
 sampled_take_put(const struct store *st, uint64_t hash, struct item *it)
 {
@@ -250,8 +275,7 @@ sampled_take_put(const struct store *st, uint64_t hash, struct item *it)
 		return;
 	k = find_or_add(s, hash);
 	note(key_at(s, k), it, FATE_PRESENT);
-	store(st, s, k,
-	    item_is_large(it) ? item_asks(it) : st->classes[item_class(st, it)].chunk_size);
+	store(st, s, k, memory_of(st, it));
 	sweep(st, s);
 	leave(s);
 }

@@ -63,6 +63,9 @@ sampled_miss(const struct store *st, uint64_t hash)
 		sampled_take_miss(st, hash);
 }
 
+/* IT has replaced its compressed or plain form. */
+void sampled_swap(const struct store *st, uint64_t hash, struct item *it);
+
 /* IT leaves the index, or has just left it. */
 static inline void
 sampled_gone(const struct store *st, uint64_t hash, const struct item *it, enum fate fate)

@@ -239,6 +239,7 @@ finish(struct store *st, struct copy *copy, struct store_pending *pending)
 	if (old != 0 && may_replace(st, item_at(st, old), copy)) {
 		stripe_change(s);
 		replace(st, pending->ref, old, slot);
+		sampled_swap(st, copy->item.key.hash, item_at(st, pending->ref));
 		copy->item.ref = pending->ref;
 		pending->ref = 0;
 		result = CODEC_SWAPPED;

@@ -165,12 +165,30 @@ def replicas(_directory):
         testlib.wait_for(lambda: has_items(first) and tokens() == before, "the same values and CAS tokens")
 
 
+def cached_copies(directory):
+    with testlib.Cluster(3, ["-t", "1", "-m", "64", "--peer-timeout=60000"]) as cluster:
+        def is_cached():
+            assert [near.get(b"k%d" % n) for n in range(len(VALUES))] == VALUES
+            return sidecar.stats("near")["items"] == str(len(VALUES))
+
+        cluster.wait_linked()
+        with cluster.connect() as far:
+            testlib.wait_for(lambda: all(far.set(b"k%d" % n, value) == b"STORED\r\n" for n, value in enumerate(VALUES)), "writes")
+        assert sum(map(compress, cluster.nodes)) >= len(VALUES)
+        with open(os.open(f"{directory}/secret", os.O_CREAT | os.O_WRONLY, 0o600), "w", encoding="ascii") as secret:
+            secret.write(testlib.run("-S", cluster.secret.name, "sidecar-secret", program=testlib.ringctl_path())[1])
+        with start("--sidecar", "--join=" + cluster.list[0].split("=")[1], f"--secret={directory}/secret") as sidecar, sidecar.connect() as near:
+            testlib.wait_for(lambda: all(near.ask(b"mg k%d\r\n" % n) == b"HD\r\n" for n in range(len(VALUES))), "the sidecar's links")
+            for _ in range(2):
+                testlib.wait_for(is_cached, "cached copies")
+
+
 def main():
     arguments = testlib.arguments_of(__doc__)
     with start() as server, server.connect() as c:
         if c.ask(b"debugcompress\r\n") == b"ERROR\r\n":
             testlib.skip("the server was built without --enable-debug-commands")
-    for story in replies_are_the_same, nobody_is_told, unread_replies_are_bounded, memory_file, journal_and_backup, replicas:
+    for story in replies_are_the_same, nobody_is_told, unread_replies_are_bounded, memory_file, journal_and_backup, replicas, cached_copies:
         if testlib.is_selected(story, arguments):
             with tempfile.TemporaryDirectory() as directory:
                 os.chmod(directory, 0o777)

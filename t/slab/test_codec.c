@@ -529,6 +529,33 @@ damaged_files_are_refused(void **state)
 	}
 }
 
+/* All keys would fit into twice the memory, but only because they are compressed. */
+static void
+advice_counts_compressed_sizes(void **state)
+{
+	struct random_state fixed = {1};
+	struct store_misses misses;
+	struct store_view view;
+	char name[KEY_NAME_MAX], value[8000] = {0};
+
+	(void)state;
+	model_fill(value, 900, 1);
+	assert_true(store_limit_set(st, 4 << 20));
+	for (unsigned i = 0; i < 50000; i++) {
+		const struct store_key key =
+		    key_make(st, name, KEYS + 1 + 40 * below(&fixed, 6000));
+
+		if (value_get(st, &key, true, &view, got))
+			continue;
+		store_missed(st, &key);
+		(void)store_set(st, &key, &(struct store_head){.size = sizeof(value)}, value);
+		if (compress_key(st, &key, item, &fixed))
+			(void)codec_swap(st, item, true);
+	}
+	store_misses(st, &misses);
+	assert_in_range(misses.saved[ADVICES - 1], misses.lately * 2 / 5 + 1, misses.lately);
+}
+
 static int
 set_up(void **state)
 {
@@ -561,6 +588,7 @@ main(void)
 	    TEST(dictionary_numbers_are_reused),
 	    TEST(only_compressed_items_change_the_format),
 	    TEST(damaged_files_are_refused),
+	    TEST(advice_counts_compressed_sizes),
 	    TEST(random_operations),
 	};
 
