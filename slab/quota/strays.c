@@ -83,8 +83,8 @@ destination(struct store *st, const struct slab_class *c, uint32_t ref)
 		strays_expect(st, c->slot);
 		return NULL;
 	}
-	/* The items of a removed pool need no more pages than before if they keep their chunk size. */
-	if (load_relaxed(&c->pool->is_unused) || (is_part && c->number == st->node_class))
+	/* Usually all items leave a named pool. With the same chunk size they need no more pages. */
+	if (c->slot != 0 || (is_part && c->number == st->node_class))
 		return slot_class(st, home, c->number);
 	size = is_part ? c->chunk_size : item_head_size(it);
 	return &st->classes[quota_class(st, home, size < c->chunk_size ? size : c->chunk_size)];
