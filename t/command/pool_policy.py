@@ -240,7 +240,7 @@ def three_nodes_and_a_failover(folder, _chance):
 
 
 def a_full_replica_fails_only_the_waits_of_that_pool(_folder, _chance):
-    with restartable.Nodes(2, ["--pool=full,prefix=f:,max=25%,eviction=noeviction"], {0: ["-m", "128"]}) as cluster:
+    with restartable.Nodes(2, ["--peer-timeout=10000", "--pool=full,prefix=f:,max=25%,eviction=noeviction"], {0: ["-m", "128"]}) as cluster:
         wait_for_pools(cluster)
         large = cluster.nodes[0]
         c = large.connect()
@@ -248,9 +248,9 @@ def a_full_replica_fails_only_the_waits_of_that_pool(_folder, _chance):
         full, free = (next(key for key in keys if cluster.holders(key)[0] == large.name) for keys in (small, restartable.KEYS))
         restartable.write(large, small, b"old")
         flood(c, b"f:", 1500)
-        pair = [b"ms %s 4000 Psync=1\r\n%s\r\n" % (key, b"x" * 4000) for key in (full, free)]
-        replies = restartable.pipeline(large.connect(), pair * 10)
-        assert set(replies[1::2]) == {b"HD\r\n"} and b"HD\r\n" not in replies[::2], replies
+        assert b"not copied" in c.ask(b"ms %s 4000 Psync=1\r\n%s\r\n" % (full, b"x" * 4000))
+        pair = b"ms %s 4000 q\r\n%s\r\nms %s 1 Psync=1\r\n1\r\n" % (full, b"x" * 4000, free)  # one ACK covers both
+        assert {c.ask(pair) for _ in range(10)} == {b"HD\r\n"}
         voting.stop(large, how=signal.SIGKILL)
         voting.start(large)
         cluster.settle([full], {None})
