@@ -128,7 +128,7 @@ count_anew(struct simulation *s)
 }
 
 static void
-wake_compressor(void *context)
+wake_compressor(void *context, bool is_late UNUSED)
 {
 	((struct simulation *)context)->slice_at = 0;
 }

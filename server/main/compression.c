@@ -11,6 +11,8 @@
 #include "base/atomics.h"
 #include "slab/compress/compressor.h"
 
+#define WRITER_DELAY_US 50u
+
 struct compression {
 	struct store *store;
 	pthread_t thread;
@@ -19,12 +21,14 @@ struct compression {
 };
 
 static void
-wake(void *context)
+wake(void *context, bool is_late)
 {
 	const struct compression *c = context;
 
 	/* It fails only if the counter is full, and then the thread is awake. */
 	(void)eventfd_write(c->wake_fd, 1);
+	if (is_late)
+		(void)usleep(WRITER_DELAY_US);
 }
 
 static void *
@@ -74,7 +78,7 @@ compression_stop(struct compression **c)
 		return;
 	compressor_waker_set((*c)->store, NULL, NULL);
 	store_release(&(*c)->is_stopping, true);
-	wake(*c);
+	wake(*c, false);
 	ASSERT(pthread_join((*c)->thread, NULL) == 0);
 	(void)close((*c)->wake_fd);
 	free(*c);

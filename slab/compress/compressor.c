@@ -53,7 +53,7 @@ compressor_maintenance(struct store *st)
 	cr = compressor_of(st);
 	if (cr != NULL && slots != load_relaxed(&cr->enabled)) {
 		store_relaxed(&cr->enabled, slots);
-		(void)compressor_wake(st);
+		(void)compressor_wake(st, false);
 	}
 }
 
@@ -85,24 +85,23 @@ compressor_is_active(const struct store *st, unsigned slot)
 }
 
 void
-compressor_waker_set(struct store *st, store_waker *wake, void *context)
+compressor_waker_set(struct store *st, compressor_waker *wake, void *context)
 {
 	struct compressor *cr = compressor_of(st);
 
-	ASSERT(cr != NULL);
 	if (wake != NULL)
 		store_relaxed(&cr->wake_context, context);
 	store_release(&cr->wake, wake);
 }
 
 bool
-compressor_wake(const struct store *st)
+compressor_wake(const struct store *st, bool is_late)
 {
 	const struct compressor *cr = compressor_of(st);
-	store_waker *wake = load_acquire(&cr->wake);
+	compressor_waker *wake = load_acquire(&cr->wake);
 
 	if (wake != NULL)
-		wake(load_relaxed(&cr->wake_context));
+		wake(load_relaxed(&cr->wake_context), is_late);
 	return wake != NULL;
 }
 

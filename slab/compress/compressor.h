@@ -17,8 +17,12 @@ bool compressor_exists(const struct store *st);
  * until the next call. The thread has joined and holds nothing of the store. */
 unsigned compressor_slice(struct store *st);
 
-/* As store_waker_set, for the thread that calls compressor_slice. */
-void compressor_waker_set(struct store *st, store_waker *wake, void *context);
+/* Wakes the thread that calls compressor_slice. With IS_LATE, the caller is a writer that is about to
+ * fill a pool before its first dictionary: the waker should also delay it by some microseconds. */
+typedef void compressor_waker(void *context, bool is_late);
+
+/* As store_waker_set. */
+void compressor_waker_set(struct store *st, compressor_waker *wake, void *context);
 
 /* Since the store was made. */
 struct compressor_counters {

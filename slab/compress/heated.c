@@ -45,7 +45,7 @@ compressor_note_read(const struct store *st, uint32_t ref, uint64_t hash)
 	n = __atomic_fetch_add(&r->head, 1, __ATOMIC_RELAXED);
 	store_relaxed(&r->entries[n % RING_SIZE], (uint64_t)ref);
 	if (n % WAKE_ENTRIES == 0)
-		(void)compressor_wake(st);
+		(void)compressor_wake(st, false);
 }
 
 /* A class of plain items must not evict one hot item for another, so it takes a page. That also

@@ -58,7 +58,7 @@ struct ring {
 
 struct compressor {
 	uint32_t enabled; /* a bit for each slot */
-	store_waker *wake;
+	compressor_waker *wake;
 	void *wake_context;
 	struct codec_item *tools[THREADS_MAX + 1]; /* each only for the thread of that number */
 	struct compress_pool pools[QUOTA_SLOTS];
@@ -106,7 +106,7 @@ ring_take(struct ring *r, uint32_t end)
 extern _Thread_local enum compress_role { ROLE_NONE, ROLE_WRITER, ROLE_SLICE } compress_role;
 
 /* False if no thread runs the slices. */
-bool compressor_wake(const struct store *st);
+bool compressor_wake(const struct store *st, bool is_late);
 
 /* The calling thread's; NULL if memory is out. */
 struct codec_item *compressor_tool(const struct store *st);

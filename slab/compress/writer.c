@@ -5,22 +5,19 @@
  * plain items take much memory, it also does a step of the scan. So a write compresses at most a few
  * items, and no rate of writes can fill the memory with plain values.
  */
-#include <time.h>
-
 #include "slab/compress/policy.h"
 #include "slab/evict.h"
 #include "slab/index.h"
 #include "slab/queue.h"
 #include "slab/split.h"
 
-#define WAKE_BYTES       (64u << 10) /* written under high pressure between two wake-ups */
-#define WAKE_BYTES_RARE  (2u << 20)  /* the same otherwise */
-#define TRAINING_WAIT_NS 50000
+#define WAKE_BYTES      (64u << 10) /* written under high pressure between two wake-ups */
+#define WAKE_BYTES_RARE (2u << 20)  /* the same otherwise */
 
 static void
 request_slice(struct store *st)
 {
-	if (!compressor_wake(st))
+	if (!compressor_wake(st, false))
 		(void)compressor_slice(st);
 }
 
@@ -46,9 +43,8 @@ await_dictionary(struct store *st, unsigned slot, uint32_t size)
 		return;
 	count_written(st, slot, size, WAKE_BYTES);
 	due = is_reviewed ? load_relaxed(&pool->due) : 0;
-	if (load_relaxed(&pool->written) >= due && !pressure_is_low(st, slot) &&
-	    compressor_wake(st))
-		(void)nanosleep(&(struct timespec){.tv_nsec = TRAINING_WAIT_NS}, NULL);
+	if (load_relaxed(&pool->written) >= due && !pressure_is_low(st, slot))
+		(void)compressor_wake(st, true);
 }
 
 /* Returns a free place in the ring. */

@@ -125,7 +125,7 @@ close_store(void **state UNUSED)
 }
 
 static void
-ignore_wake(void *context UNUSED)
+ignore_wake(void *context UNUSED, bool is_late UNUSED)
 {
 }
 
