@@ -7,6 +7,7 @@ nobase_dist_doc_DATA = \
 	doc/changes.md \
 	doc/client-tracking.md \
 	doc/cluster.md \
+	doc/compression.md \
 	doc/configuration.md \
 	doc/cpu-time.svg \
 	doc/dashboard.png \

@@ -3,6 +3,7 @@
 SCRIPT_TESTS += \
 	t/manual/backup.py \
 	t/manual/cluster.py \
+	t/manual/compression.py \
 	t/manual/configuration.py \
 	t/manual/guarantees.py \
 	t/manual/hot_keys.py \
