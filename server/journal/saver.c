@@ -13,6 +13,7 @@
 #include <stdlib.h>
 
 #include "server/journal/impl.h"
+#include "slab/compress/compressor.h"
 
 #define DEFERRED_MAX 65536u
 
@@ -261,20 +262,29 @@ read_orders(struct journal *j)
 	return o;
 }
 
+/* The journal has plain values. */
+static uint64_t
+live_bytes(struct store *st)
+{
+	const struct compressor_stats c = compressor_stats(st);
+	struct store_stats live;
+
+	store_stats(st, &live);
+	return live.bytes + (c.plain_bytes > c.stored_bytes ? c.plain_bytes - c.stored_bytes : 0);
+}
+
 /* A snapshot halves a log that is twice the live data. On a full disk, any gain is worth it. Each
  * restart adds a segment, however small. */
 static bool
 has_outgrown(const struct journal *j, const struct orders *o)
 {
 	const uint64_t bytes = load_relaxed(&j->disk_bytes), segment = j->options.segment_size;
-	struct store_stats live;
 
 	if (load_relaxed(&j->segment_count) > 2 * (bytes / segment) + 16)
 		return true;
 	if (bytes < o->bytes_after_snapshot + segment || (bytes < 4 * segment && !o->full))
 		return false;
-	store_stats(j->store, &live);
-	return bytes > (o->full ? 1 : 2) * live.bytes + segment;
+	return bytes > (o->full ? 1 : 2) * live_bytes(j->store) + segment;
 }
 
 static bool
