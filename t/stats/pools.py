@@ -10,6 +10,7 @@ import unittest
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "lib"))
 import testlib  # noqa: E402
 import web  # noqa: E402
+from resp import Resp  # noqa: E402
 
 OPTIONS = ["--http=127.0.0.1:0", "-m", "64", "-t", "1"]
 READS = 11  # of read_in_all_ways
@@ -83,6 +84,10 @@ class Pools(unittest.TestCase):
                 self.assertEqual(c.ask(b"pools set p%d prefix=p%d:\r\n" % (n, n)), b"OK\r\n")
             values = [value for name, value in server.stats("pools").items() if name.endswith((":hits", ":misses", ":latency_p99"))]
             self.assertEqual(values, ["0"] * 3 * 17)
+
+    def test_a_key_outgrows_its_pool(self):
+        with testlib.Server(*OPTIONS, "--pool=a,prefix=a:,max=4m") as server, Resp(server.port) as r:
+            self.assertIn("its pool", r.pipeline([("RPUSH", "a:list", *[b"x" * 4000] * 10)] * 60)[-1])
 
     def test_a_refused_write_counts_once(self):
         with testlib.Server(*OPTIONS, "--pool=a,prefix=a:,max=4m,eviction=noeviction") as server, server.connect() as c, server.connect() as r:

@@ -16,6 +16,8 @@ collection_reply_refusal(struct conn *c, enum structure_result result)
 		(void)item_reply_refusal(c, STORE_NO_MEMORY);
 	else if (result == STRUCTURE_ENTRY_TOO_LARGE)
 		(void)item_reply_refusal(c, STORE_TOO_LARGE);
+	else if (result == STRUCTURE_TOO_LARGE && quota_rules(c->worker->store) != NULL)
+		resp_error(c, "OOM a key may use at most half of its pool's memory");
 	else if (result == STRUCTURE_TOO_LARGE)
 		resp_error(c, "OOM a key may use at most half of 'maxmemory' (--memory-limit)");
 	else if (result != STRUCTURE_OK)
