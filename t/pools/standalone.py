@@ -63,6 +63,19 @@ def pools_survive_a_crash(directory, _):
             assert table(server) == ["a,prefix=a"], place
 
 
+def the_journal_loads_into_the_pools(directory, _):
+    """The later items no longer fit, and would evict the session."""
+    with start("--data-dir=%s" % directory, "--eviction=lru") as server:
+        assert ask(server, "set sessions prefix=sess: min=25% eviction=noeviction") == "OK"
+        client, value = server.connect(), b"x" * 10000
+        for key in (b"sess:1", *(b"%d" % n for n in range(2000))):
+            client.set(key, value)
+        assert server.stop() == 0
+        server.options += ["-m", "16"]
+        server.start()
+        assert server.connect().get(b"sess:1") == value and int(server.stats()["curr_items"]) < 2000
+
+
 def disk_faults_are_reported(directory, _):
     with start("--state-dir=%s/late" % directory) as server:
         assert "cannot write its file" in ringctl(server, "pools", "set", "a", "--prefix=a")
@@ -98,5 +111,5 @@ def scratch(_):
         yield Path(name)
 
 
-testlib.tell([ringctl_changes_and_lists, bad_input_is_refused, pools_survive_a_crash, disk_faults_are_reported, the_latest_change_wins],
-             testlib.arguments_of(__doc__), scratch)
+testlib.tell([ringctl_changes_and_lists, bad_input_is_refused, pools_survive_a_crash, the_journal_loads_into_the_pools,
+              disk_faults_are_reported, the_latest_change_wins], testlib.arguments_of(__doc__), scratch)
