@@ -232,6 +232,7 @@ make_server(struct process *p)
 {
 	p->server.store = p->store;
 	p->server.journal = p->journal;
+	p->server.pools = p->pools;
 	p->server.settings = &p->settings;
 	p->server.clock = &p->clock;
 	p->server.tls = p->tls;

@@ -16,10 +16,10 @@
 #include "server/membership/impl.h"
 #include "server/membership/inherit.h"
 #include "server/membership/saved.h"
+#include "server/pools/pools.h"
 #include "server/replicate/position_table.h"
 #include "server/replicate/replicate.h"
 #include "server/settings/settings.h"
-#include "slab/quota.h"
 
 #define NOTE_FORMAT 1u
 #define NOTE_HEAD   16u
@@ -76,7 +76,8 @@ struct logged {
 	struct map_set sources;  /* replicas that refill its own ranges */
 	struct replicate_ranges dropped;
 	struct map_set survivors; /* replicas that refill only the pools with journal=no */
-	struct quota_table pools; /* as at the start; the cluster may have changed them since */
+	struct quota_table pools; /* those that the log was written with */
+	bool has_survivors;
 
 	uint64_t refilled_at; /* when a source last had a link, as monotonic_ms */
 
@@ -231,7 +232,7 @@ logged_begin(struct logged *l, const struct saved *saved, bool from_saved, const
 {
 	struct positions *start = &l->scratch;
 
-	(void)quota_installed(l->cl->server->store, &l->pools);
+	pools_agreed(l->cl->server->pools, &l->pools);
 	replicate_set_log_pools(l->cl->replicate, &l->pools);
 	l->topology = saved->topology;
 	*fault = logged_has_loaded(l) ? find_fault(l, from_saved) : NULL;
@@ -384,7 +385,22 @@ is_outranked_by(const struct logged *l, uint64_t id, const struct positions *kno
 	return positions_outrank(report, &l->log, known, is_exact(l));
 }
 
-/* Returns how many sources there are. */
+/* Whether the node ID may refill the pools with journal=no. The log lacks their deletes too, so the
+ * node must have kept up. With voters, a replica that was cut off doubts itself only in a failover. */
+static bool
+is_survivor(const struct logged *l, uint64_t id, const struct positions *known)
+{
+	const struct positions *report = position_table_report(l->cl->replicate, id);
+
+	if (quota_table_journals_all(&l->pools) || topology_options(l->topology)->replicas == 0 ||
+	    !has_stayed_up(l, id))
+		return false;
+	if (report == NULL)
+		return !votes_may_rule(l->cl);
+	return positions_cover(report, l->log.node, known) && !positions_trail(report, &l->log);
+}
+
+/* Returns how many sources there are, without the survivors. */
 static unsigned
 choose_sources(struct logged *l, const struct positions *known)
 {
@@ -393,34 +409,17 @@ choose_sources(struct logged *l, const struct positions *known)
 	for (unsigned i = 0; i < topology_count(l->topology); i++) {
 		const struct topology_node *node = topology_node(l->topology, i);
 
-		if (i == l->self || !node->eligible || node->witness ||
-		    !is_outranked_by(l, node->id, known))
+		if (i == l->self || !node->eligible || node->witness)
 			continue;
-		map_set_add(&l->sources, i);
-		count++;
-	}
-	return count;
-}
-
-/* The log says nothing about a pool with journal=no, so the node is refilled as if it had started
- * empty. Only a replica that has stayed up has such items. Returns whether there is one. */
-static bool
-choose_survivors(struct logged *l)
-{
-	bool any = false;
-
-	if (quota_table_journals_all(&l->pools) || topology_options(l->topology)->replicas == 0)
-		return false;
-	for (unsigned i = 0; i < topology_count(l->topology); i++) {
-		const struct topology_node *node = topology_node(l->topology, i);
-
-		if (i != l->self && node->eligible && !node->witness &&
-		    has_stayed_up(l, node->id)) {
+		if (is_outranked_by(l, node->id, known)) {
+			map_set_add(&l->sources, i);
+			count++;
+		} else if (is_survivor(l, node->id, known)) {
 			map_set_add(&l->survivors, i);
-			any = true;
+			l->has_survivors = true;
 		}
 	}
-	return any;
+	return count;
 }
 
 static enum replicate_source
@@ -541,8 +540,7 @@ judge(struct logged *l, const struct census *c)
 	if (!votes && sources > 0 && c->running_primaries == c->primaries &&
 	    (sources == c->primaries || !is_exact(l)))
 		return "the replicas have stayed up and may have later writes than the journal";
-	sources += choose_survivors(l);
-	if (!judge_replicas(l, informed ? known : NULL) && sources == 0) {
+	if (!judge_replicas(l, informed ? known : NULL) && sources == 0 && !l->has_survivors) {
 		end(l);
 		return NULL;
 	}

@@ -69,17 +69,24 @@ note_memory(struct pools *p)
 	warn_if_adjusted(p, &p->state.record.table);
 }
 
+void
+pools_agreed(struct pools *p, struct quota_table *table)
+{
+	quota_table_init(table);
+	if (p == NULL)
+		return;
+	lock_take(&p->lock);
+	*table = p->state.record.table;
+	lock_release(&p->lock);
+}
+
 bool
 pools_exist(struct pools *p)
 {
-	bool exist;
+	struct quota_table table;
 
-	if (p == NULL)
-		return false;
-	lock_take(&p->lock);
-	exist = !quota_table_is_empty(&p->state.record.table);
-	lock_release(&p->lock);
-	return exist;
+	pools_agreed(p, &table);
+	return !quota_table_is_empty(&table);
 }
 
 /* ---------------------------------------------------------------- --pool */
@@ -215,7 +222,6 @@ pools_attach(struct pools *p, struct server *server)
 	static const struct pools_hooks hooks = {pools_command, woken, print_options};
 
 	p->server = server;
-	server->pools = p;
 	server->pools_hooks = &hooks;
 }
 

@@ -29,6 +29,10 @@ void pools_reload(struct pools *p, const struct settings *fresh);
 
 /* ---------------------------------------------------------------- any thread */
 
+/* Copies the agreed table. Until the workers start, that is the saved one, without new --pool
+ * options. P may be NULL. */
+void pools_agreed(struct pools *p, struct quota_table *table);
+
 /* Whether the agreed table has a pool or a setting. P may be NULL. */
 bool pools_exist(struct pools *p);
 

@@ -3,7 +3,7 @@
 
     pool_policy.py [--only NAME] [--modes 2]
 
-With --modes 2, nodes also restart from their journals with automatic failover.
+With --modes 2, nodes also restart from their journals with automatic failover, and with etcd in a partition.
 """
 
 import base64
@@ -17,10 +17,12 @@ import time
 
 sys.path.insert(0, str(pathlib.Path(__file__).resolve().parent.parent / "lib"))
 import journaled
+import netlab
 import passwords
 import restartable
 import testlib
 import voting
+import votinglab
 import web
 from resp import Error, Resp
 
@@ -117,6 +119,8 @@ def check_header(server):
             status, headers, body = web.ask(port, "/v1/cache/restA", X_Pool=pool)
             assert (status, headers["vary"], body) == (200, "X-Pool", b"v")
             assert web.ask(port, "/v1/" + route, "DELETE", X_Pool=pool)[0] == 204 and c.get(prefix + b"restA") is None
+    for path in "/v1/cache/", "/v1/prefixes/":
+        assert web.ask(port, path, "DELETE", X_Pool="odd")[0] == 404, path
     status, _, body = web.ask(port, "/v1/cache/a", X_Pool="absent")
     assert status == 400 and b"no pool is named 'absent'" in body
     assert web.ask(port, "/v1/cache/a", X_Pool="timed", x_pool="odd")[0] == web.ask(port, "/v1/cache/" + "k" * 249, X_Pool="timed")[0] == 400
@@ -276,8 +280,33 @@ def replicas_refill_what_the_journal_left_out(_folder, _chance):
             cluster.wait_steady()
             voting.stop(cluster.nodes[1])
             change_pools(cluster.nodes[0], b"set off prefix=other")
+            voting.set_option(cluster.nodes[1], "--pool", "off,prefix=edited,journal=no")
             voting.start(cluster.nodes[1])
             cluster.expect_settled_and_warm()
+
+
+def a_replica_that_was_cut_off_refills_nothing(_folder, _chance):
+    """Both nodes reach etcd, so neither fails over. Then etcd is unreachable until the primary is back."""
+    if netlab.skip_reason():
+        testlib.skip(netlab.skip_reason())
+    with netlab.Lab(3) as lab, tempfile.TemporaryFile() as log, votinglab.coordinator(lab, 3, log) as authority, \
+            restartable.Nodes(2, [journaled.DATA_DIR, authority, "--pool=off,prefix=key,journal=no"], lab=lab) as cluster:
+        primary = cluster.nodes[0]
+        testlib.wait_for(lambda: all(node.votes() for node in cluster.nodes), "the first vote")
+        cluster.settle()
+        keys = cluster.keys_of(primary, among=restartable.KEYS[:30])
+        restartable.write(primary, keys, b"old")
+        lab.cut(1, 2)
+        lab.cut(2, 1)
+        for _ in range(20):  # for longer than a failover may undo
+            journaled.acknowledge(primary, [b"delete %s\r\n" % key for key in keys], {b"DELETED\r\n", b"NOT_FOUND\r\n"})
+            time.sleep(0.4)
+        lab.partition([1], [2], [3])
+        voting.power_off(primary)
+        voting.start(primary)
+        lab.heal()
+        cluster.settle()
+        restartable.expect(cluster.nodes, keys, {None})
 
 
 STORIES = [one_node, permissions_see_the_full_key, the_journal_leaves_a_pool_out, three_nodes_and_a_failover,
@@ -285,4 +314,6 @@ STORIES = [one_node, permissions_see_the_full_key, the_journal_leaves_a_pool_out
 
 if __name__ == "__main__":
     ARGUMENTS = testlib.arguments_of(__doc__, modes=1)
+    if ARGUMENTS.modes > 1:
+        STORIES.append(a_replica_that_was_cut_off_refills_nothing)
     testlib.tell(STORIES, ARGUMENTS, lambda _story: tempfile.TemporaryDirectory(prefix="ringcache-pools-"))

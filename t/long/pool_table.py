@@ -1,8 +1,10 @@
 #!/usr/bin/python3
-"""All stories of t/pools/cluster.py: also etcd, a witness, and competing changes while nodes are killed and paused."""
+"""The longer stories of pools: etcd, a witness, competing changes under faults, and restarts with journal=no."""
 
-import os
 import sys
+from pathlib import Path
 
-script = os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "pools", "cluster.py")
-os.execv(sys.executable, [sys.executable, script, "--all", "1", "--rounds", "100"])
+sys.path.insert(0, str(Path(__file__).resolve().parents[1] / "lib"))
+import testlib
+
+testlib.run_again([("pools/cluster.py", "--all", "1", "--rounds", "100"), ("command/pool_policy.py", "--modes", "2")])
