@@ -33,6 +33,14 @@ def memory_file_of_one_server(directory, _):
         memory_file.check(server.connect())
 
 
+def memory_file_with_pools(directory, _):
+    path = os.path.join(directory, "items")
+    with testlib.Server("-e", path, *memory_file.ARGS, program=old("ringcached"), user="root").wait_ready() as server:
+        memory_file.store(server.connect())
+        assert server.stop(signal.SIGUSR1) == 0
+    memory_file.check_with_pools(path, user="root")
+
+
 def memory_file_of_a_node(directory, _):
     """The node is upgraded while the cluster runs. Its file loads, and keys that were deleted meanwhile stay deleted."""
     keys = [b"key:%d" % n for n in range(300)]
@@ -109,5 +117,5 @@ def temporary_directory(_):
 
 
 if __name__ == "__main__":
-    testlib.tell([memory_file_of_one_server, memory_file_of_a_node, state_directory, etcd_keys, users_file], testlib.arguments_of(__doc__),
+    testlib.tell([memory_file_of_one_server, memory_file_with_pools, memory_file_of_a_node, state_directory, etcd_keys, users_file], testlib.arguments_of(__doc__),
                  temporary_directory)

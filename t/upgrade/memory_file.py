@@ -13,7 +13,7 @@ import time
 
 sys.path.insert(0, os.path.join(os.path.dirname(__file__), "..", "lib"))
 
-from testlib import Server  # noqa: E402
+from testlib import Server, wait_for  # noqa: E402
 
 HERE = os.path.dirname(os.path.abspath(__file__))
 ARGS = ("-m", "2", "-I", "1m", "-t", "2")
@@ -91,6 +91,19 @@ def check(client):
         assert abs(time.time() + left - EXPIRES) < 60, left
 
 
+def check_with_pools(path, **how):
+    """Items that match no prefix stay in the default pool. The others move, and none is lost."""
+    with Server("-e", path, *ARGS, "--compress", "--pool=early,prefix=n1,eviction=noeviction", "--pool=empty,prefix=z", **how).wait_ready() as server:
+        moved = sum(key.startswith(b"n1") for key in ITEMS)
+
+        def counts():
+            stats = server.stats("pools")
+            return [int(stats[f"pools:{name}:items"]) for name in ("default", "early", "empty")]
+        wait_for(lambda: counts() == [len(ITEMS) + 2 - moved, moved, 0], lambda: f"items in their pools: {counts()}")
+        check(server.connect())
+        assert server.stop() == 0
+
+
 def main():
     if len(sys.argv) == 4 and sys.argv[1] == "--make":
         make(sys.argv[2], sys.argv[3])
@@ -102,6 +115,7 @@ def main():
             assert f"restarted with {len(ITEMS) + 2} items" in server.output(), server.output()
             check(server.connect())
             assert server.stop() == 0
+        check_with_pools(unpack(directory))
     finally:
         shutil.rmtree(directory)
     print("all items are there")
