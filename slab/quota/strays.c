@@ -13,11 +13,13 @@
 #include "slab/quota/slot.h"
 #include "slab/relocate.h"
 #include "slab/thread.h"
+#include "slab/unlink.h"
 
 #define SLICE_WORK 1024u
 #define MOVE_WORK  2u  /* for a chunk that moves */
 #define WALKS_MOST 16u /* without a pause after a change */
 #define REST_MOST  32u /* seconds between walks that move nothing */
+#define FREE_PART  8u  /* memory is short if less than this part is free */
 
 unsigned
 item_home(const struct store *st, const struct item *it)
@@ -124,6 +126,41 @@ chunk_move(struct store *st, const struct slab_class *c, uint32_t ref, uint32_t 
 	return false;
 }
 
+/* Whether C's pool or the store is nearly full, apart from the room that strays have left in C. */
+static bool
+memory_is_short(const struct store *st, const struct slab_class *c)
+{
+	const int64_t room =
+	    (int64_t)load_relaxed(&c->npages) - (int64_t)(load_relaxed(&c->used) / c->per_page);
+	const uint32_t all = load_relaxed(&st->pages_limit) - load_relaxed(&st->pages_charged);
+	const uint32_t ceiling = load_relaxed(&c->pool->ceiling);
+
+	return load_relaxed(&st->pages_held) - room > all - all / FREE_PART ||
+	    load_relaxed(&c->pool->pages) - room > ceiling - ceiling / FREE_PART;
+}
+
+/* The chunk REF of C finds no room in TO. If it is part of an item whose head has moved already, C
+ * cannot evict that item, and TO's pool may never do so. So it is evicted here, if memory is short. */
+static bool
+overflow_evict(
+    struct store *st, const struct slab_class *c, uint32_t ref, const struct slab_class *to)
+{
+	const uint32_t owner = load_relaxed(&item_at(st, ref)->nkey) == 0 ? part_owner(st, ref) : 0;
+
+	if (owner == 0 || ref_slot(st, owner) != to->slot || !slot_is_capped(to->pool) ||
+	    !eviction_takes_any(class_eviction(c)))
+		return false;
+	if (!memory_is_short(st, c) || !detach(st, owner))
+		return false;
+	/* Another item may have got the owner's chunk meanwhile. */
+	if (!item_is_large(item_at(st, owner)) || part_owner(st, ref) != owner) {
+		item_put_back(st, owner);
+		return false;
+	}
+	item_unlink_detached(st, owner, UNLINK_EVICTED);
+	return true;
+}
+
 /* ---------------------------------------------------------------- the walk */
 
 static void
@@ -222,7 +259,8 @@ walk_some(struct store *st, struct stray_walk *w, uint64_t end, uint32_t *spare)
 		if (copy == 0 && (copy = chunk_take(st, to)) == 0 &&
 		    !(w->full_slots >> to->slot & 1))
 			return to;
-		if (copy != 0 && chunk_move(st, c, ref, copy)) {
+		if (copy != 0 ? chunk_move(st, c, ref, copy) : overflow_evict(st, c, ref, to)) {
+			w->full_slots &= ~(1u << to->slot);
 			w->has_moved = true;
 			store_relaxed(&w->left_room, true);
 		} else {

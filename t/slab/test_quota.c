@@ -207,6 +207,53 @@ earlier_sessions_move_in_a_full_store(void **state UNUSED)
 }
 
 static void
+put_list(char letter, uint32_t n)
+{
+	const struct store_key key = key_in(letter, n);
+	struct structure s;
+
+	structure_init(&s, st, &key, NOTHING, STORE_LIST);
+	do {
+		ASSERT(structure_open(&s, STRUCTURE_WRITE) == STRUCTURE_OK);
+		for (unsigned i = 0; i < 200; i++)
+			structure_insert(&s, s.count, NOTHING, NOTHING, slice_of(noise, 100));
+	} while (structure_close(&s) == STRUCTURE_AGAIN);
+	structure_fini(&s);
+}
+
+/* All heads fit into the new pool, but most pieces or nodes do not. */
+static void
+overflow_new_pool(void)
+{
+	const uint64_t items = st->items;
+
+	install("s,prefix=s,max=20%,eviction=noeviction");
+	settle();
+	assert_int_equal(st->items, items);
+	for (uint32_t i = 0; i < 8; i++) {
+		assert_int_equal(fill('x', i * 1000, 1000, 1000), 1000);
+		settle();
+	}
+	assert_in_range(stats_of('s').bytes * 100 / MEMORY, 14, 20);
+	assert_false(quota_is_moving(st));
+}
+
+static void
+large_values_do_not_stay_beyond_a_maximum(void **state UNUSED)
+{
+	assert_int_equal(fill('s', 0, 150, 12000), 150);
+	overflow_new_pool();
+}
+
+static void
+trees_do_not_stay_beyond_a_maximum(void **state UNUSED)
+{
+	for (uint32_t n = 0; n < 100; n++)
+		put_list('s', n);
+	overflow_new_pool();
+}
+
+static void
 removal_in_a_full_store_loses_nothing(void **state UNUSED)
 {
 	uint64_t items;
@@ -511,6 +558,8 @@ main(void)
 	    SCENARIO(emptied_pool_makes_room_for_another),
 	    SCENARIO(sixteen_pools_use_the_memory_well),
 	    SCENARIO(earlier_sessions_move_in_a_full_store),
+	    SCENARIO(large_values_do_not_stay_beyond_a_maximum),
+	    SCENARIO(trees_do_not_stay_beyond_a_maximum),
 	    SCENARIO(removal_in_a_full_store_loses_nothing),
 	    SCENARIO(flood_spares_a_pool_that_is_seldom_read),
 	    SCENARIO(each_pool_counts_hits_its_own_way),
