@@ -135,6 +135,7 @@ struct slab_class {
 	uint64_t sampled_victim; /* the seqno of a sampling policy's last victim, or 0; atomic */
 	uint32_t since_grant;    /* chunks evicted since the class last got a page; atomic */
 	uint32_t shields_until;  /* atomic: until then it has only shielded items; see evict.c */
+	uint32_t stray_rest;     /* see STRAY_REST in evict.c */
 	uint32_t stuck_until;    /* atomic: until then it has nothing that the policy may evict */
 	uint32_t gained;         /* the clock when it did */
 	uint32_t earliest;       /* no item of this class expires before; any thread lowers it */

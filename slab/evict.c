@@ -28,7 +28,9 @@
 #define FREED_FOR_ONE 64  /* pieces of released values that an allocation frees */
 #define ROUNDS_MAX    256 /* items looked at; then the next in line is evicted, whatever it is */
 #define ALLOC_TRIES   1000
-#define STRAY_LOOKS   64 /* awaited strays that one eviction passes over */
+#define STRAY_LOOKS   16  /* awaited strays that one eviction passes over, */
+#define STRAY_DRAWS   512 /* and random items that it tries then */
+#define STRAY_REST    32  /* evictions without such a search after one has failed */
 #define PRESS_TRIES   16
 #define SHARE_WORK    2048u      /* units of work on page moves that a request does at most */
 #define SHARE_FREE    (1u << 20) /* bytes of a value; for what is beyond, its request does more */
@@ -266,20 +268,49 @@ is_shielded(const struct store *st, const struct slab_class *c, struct item *it)
 	return c->npages <= shield_pages(st, c, it) && !item_dead(st, it);
 }
 
+static inline uint32_t
+policy_next(struct store *st, struct slab_class *c) REQUIRES(c->lock)
+{
+	return class_eviction(c) == STORE_EVICT_S3FIFO ? s3fifo_victim(st, c)
+						       : sample_victim(st, c);
+}
+
+/* A victim in place of the awaited stray REF; 0 = none was found. Millions of strays may be next in
+ * line, so after a few of them any other item will do. */
+static __attribute__((noinline)) uint32_t
+stray_substitute(struct store *st, struct slab_class *c, uint32_t ref) REQUIRES(c->lock)
+{
+	if (c->stray_rest > 0) {
+		c->stray_rest--;
+		return 0;
+	}
+	for (int looks = 0; ref != 0 && looks < STRAY_LOOKS; looks++) {
+		queue_remove(st, c, ref);
+		queue_push(st, c, ref, (load_relaxed(&item_at(st, ref)->life) & LIFE_MAIN) != 0);
+		if ((ref = policy_next(st, c)) != 0 && !stray_is_awaited(st, c, item_at(st, ref)))
+			return ref;
+	}
+	for (int draws = 0; draws < STRAY_DRAWS; draws++)
+		if ((ref = sample_one(st, c)) != 0 && !stray_is_awaited(st, c, item_at(st, ref)) &&
+		    evictable(st, item_at(st, ref)))
+			return ref;
+	c->stray_rest = STRAY_REST;
+	return 0;
+}
+
 /* The policy's choice; 0 = none. Awaited strays are shielded, but stay in their queue. */
 static uint32_t
 policy_victim(struct store *st, struct slab_class *c, bool is_forced) REQUIRES(c->lock)
 {
-	for (int looks = 0; looks < STRAY_LOOKS; looks++) {
-		const uint32_t ref = class_eviction(c) == STORE_EVICT_S3FIFO ? s3fifo_victim(st, c)
-									     : sample_victim(st, c);
+	const uint32_t ref = policy_next(st, c);
+	uint32_t other;
 
-		if (!store_has_pools(st) || ref == 0 || is_forced ||
-		    !stray_is_awaited(st, c, item_at(st, ref)))
-			return ref;
-		queue_remove(st, c, ref);
-		queue_push(st, c, ref, (load_relaxed(&item_at(st, ref)->life) & LIFE_MAIN) != 0);
-	}
+	if (!store_has_pools(st) || ref == 0 || !stray_is_awaited(st, c, item_at(st, ref)))
+		return ref;
+	if ((other = stray_substitute(st, c, ref)) != 0)
+		return other;
+	if (is_forced)
+		return ref;
 	store_relaxed(&c->shields_until, load_relaxed(&st->now) + 1);
 	return 0;
 }
@@ -311,7 +342,7 @@ evict_next(struct store *st, struct slab_class *c)
 	uint32_t ref;
 
 	lock_take(&c->lock);
-	ref = class_eviction(c) == STORE_EVICT_S3FIFO ? s3fifo_victim(st, c) : sample_victim(st, c);
+	ref = policy_next(st, c);
 	if (ref == 0)
 		ref = c->main.head;
 	lock_release(&c->lock);

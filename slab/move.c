@@ -210,6 +210,8 @@ chunk_occupant(struct store *st, struct slab_class *c, uint32_t ref, bool mainte
 		return o;
 	lock_take(&q->lock);
 	if (queue_holds(st, o.item) && queue_class(st, it) == q) {
+		const bool is_awaited = stray_is_awaited(st, c, it);
+
 		o.kind = owned ? CHUNK_OWNED : CHUNK_ITEM;
 		o.dead = item_dead(st, it);
 		o.part =
@@ -221,9 +223,8 @@ chunk_occupant(struct store *st, struct slab_class *c, uint32_t ref, bool mainte
 			o.worth = UNREAD_WORTH;
 		if (!o.part && !owned && !item_is_large(it) && displaces_younger(st, q, it))
 			o.worth = 0;
-		o.evictable =
-		    evictable(st, it) && (st->mover.is_forced || !stray_is_awaited(st, c, it));
-		if (!o.evictable)
+		o.evictable = evictable(st, it) && (st->mover.is_forced || !is_awaited);
+		if (!o.evictable || is_awaited)
 			o.worth = PART_WORTH;
 		if (!owned && !maintenance && pieces_many(st, it))
 			o.kind = CHUNK_WAITS;

@@ -206,6 +206,22 @@ earlier_sessions_move_in_a_full_store(void **state UNUSED)
 	assert_int_equal(present('s', 0, 3000), 3000);
 }
 
+/* The sessions are next in line, and no other class has a page to give. */
+static void
+oldest_items_move_during_a_flood(void **state UNUSED)
+{
+	for (uint32_t n = 0; st->pages_held < 252; n++)
+		assert_true(put(n < 7000 ? 's' : 'x', n, 300));
+	install("s,prefix=s,eviction=noeviction");
+	for (uint32_t n = 0; n < 8000; n++) {
+		assert_true(put('y', n, n < 1500 ? 300 : 1000));
+		if (n % 200 == 199)
+			(void)store_maintenance(st);
+	}
+	settle();
+	assert_int_equal(stats_of('s').items, 7000);
+}
+
 static void
 put_list(char letter, uint32_t n)
 {
@@ -558,6 +574,7 @@ main(void)
 	    SCENARIO(emptied_pool_makes_room_for_another),
 	    SCENARIO(sixteen_pools_use_the_memory_well),
 	    SCENARIO(earlier_sessions_move_in_a_full_store),
+	    SCENARIO(oldest_items_move_during_a_flood),
 	    SCENARIO(large_values_do_not_stay_beyond_a_maximum),
 	    SCENARIO(trees_do_not_stay_beyond_a_maximum),
 	    SCENARIO(removal_in_a_full_store_loses_nothing),
