@@ -117,5 +117,5 @@ def temporary_directory(_):
 
 
 if __name__ == "__main__":
-    testlib.tell([memory_file_of_one_server, memory_file_with_pools, memory_file_of_a_node, state_directory, etcd_keys, users_file], testlib.arguments_of(__doc__),
-                 temporary_directory)
+    testlib.tell([memory_file_of_one_server, memory_file_with_pools, memory_file_of_a_node, state_directory, etcd_keys, users_file],
+                 testlib.arguments_of(__doc__), temporary_directory)
