@@ -4,8 +4,8 @@
  * cases: after several torn reads in a row, and for a value above PIN_MIN. In the first it copies
  * with the lock held; in the second it pins the value and unlocks.
  */
-#include "slab/compress/value.h"
 #include "slab/compress/hooks.h"
+#include "slab/compress/value.h"
 #include "slab/expire.h"
 #include "slab/ghost.h"
 #include "slab/hot.h"
