@@ -9,7 +9,7 @@
 #define TRAIN_LEVEL      3 /* zstd's */
 #define TRAIN_SAMPLE_MAX (2u << 20)
 
-/* About 3 MiB, which go back to the system when it is freed. */
+/* About 2.5 MiB, which go back to the system when it is freed. */
 struct trainer;
 
 struct trainer *trainer_new(void); /* NULL if memory is out */
@@ -21,7 +21,7 @@ bool trainer_add(struct trainer *t, struct slice value);
 /* Bytes added so far. */
 size_t trainer_size(const struct trainer *t);
 
-/* Takes about 20 ms. The result lies in T, and is empty if the values have nothing in common. */
+/* Takes about 5 ms. The result lies in T, and is empty if zstd fails. */
 struct slice trainer_run(struct trainer *t);
 
 /* Some values are kept out of the training, to judge the result. Iterates over them; *AT starts as 0. */

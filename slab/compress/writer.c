@@ -29,7 +29,7 @@ count_written(struct store *st, unsigned slot, uint32_t size, uint32_t wake_byte
 		request_slice(st);
 }
 
-/* A small pool can fill up in the 20 ms that its first dictionary takes, so writers slow down. */
+/* A small pool can fill up before its first dictionary is ready, so writers slow down. */
 static void
 await_dictionary(struct store *st, unsigned slot, uint32_t size)
 {
