@@ -114,8 +114,13 @@ attempt_compress(struct store *st, uint64_t entry)
 	size = shrink(st, item);
 	if (attempt_pays(item->value.len, size))
 		result = codec_swap(st, item, true);
-	backoff_note(
-	    entry & ATTEMPT_SCANNED ? &from->scanned : &from->fresh, result != CODEC_TOO_LARGE);
+	if (entry & ATTEMPT_SCANNED)
+		backoff_note(&from->scanned, result != CODEC_TOO_LARGE && result != CODEC_NO_ROOM);
+	else
+		backoff_note(&from->fresh, result != CODEC_TOO_LARGE);
+	/* Ask for another scan, because room can appear without a write. */
+	if (result == CODEC_NO_ROOM)
+		(void)add_relaxed(&pool_in(st, item->slot)->passed.other, 1);
 	count(st, item, size, result != CODEC_TOO_LARGE);
 	if (result != CODEC_SWAPPED)
 		return false;

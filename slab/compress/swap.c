@@ -263,6 +263,20 @@ fits_chunk(const struct store *st, const struct copy *copy, unsigned ext, uint32
 	return size < VLEN_LARGE && chunk_need(copy, ext, size) <= st->chunk_max;
 }
 
+/* An item that is never evicted keeps its chunk for good. So unlike a write, this takes a larger chunk
+ * only if that still saves memory, and a failure does not count as a refused write. */
+static uint32_t
+chunk_for_good(struct store *st, struct slab_class *c, size_t plain_size)
+{
+	uint32_t ref = chunk_take(st, c);
+
+	if (ref == 0)
+		ref = chunk_alloc_stray(st, c);
+	while (ref == 0 && c->number < st->nclasses && (++c)->chunk_size < plain_size)
+		ref = chunk_take(st, c);
+	return ref;
+}
+
 /* store_alloc with the bits EXT, for PENDING->size bytes. */
 static bool
 allocate(struct store *st, struct copy *copy, unsigned ext, bool may_evict,
@@ -271,14 +285,20 @@ allocate(struct store *st, struct copy *copy, unsigned ext, bool may_evict,
 	const uint32_t vlen = fits_chunk(st, copy, ext, pending->size) ? pending->size : VLEN_LARGE;
 	const uint32_t protected = thread_protected;
 	struct codec_item *item = &copy->item;
+	struct slab_class *c;
 
 	item->slab_class = quota_class_of_key(st, &item->key, chunk_need(copy, ext, vlen));
 	if (vlen == VLEN_LARGE && !may_evict &&
 	    store_would_evict(st, &item->key, &(struct store_head){.size = pending->size}))
 		return false;
 	thread_protected = protected != 0 ? protected : item->ref;
-	pending->ref = may_evict ? chunk_alloc(st, item->slab_class, pending)
-				 : chunk_take(st, &st->classes[item->slab_class]);
+	c = &st->classes[item->slab_class];
+	if (!may_evict)
+		pending->ref = chunk_take(st, c);
+	else if (class_eviction(c) == STORE_EVICT_NONE)
+		pending->ref = chunk_for_good(st, c, item->value.len);
+	else
+		pending->ref = chunk_alloc(st, c->id, pending);
 	thread_protected = protected;
 	if (pending->ref != 0)
 		item_init_ext(st, pending, &item->key, ext, vlen);

@@ -199,18 +199,57 @@ the_dictionary_follows_the_values(void **state UNUSED)
 }
 
 static void
-a_pool_compresses_without_the_option(void **state UNUSED)
+set_pools(const char *text)
 {
 	char error[QUOTA_ERROR_SIZE];
 	struct quota_table table;
 
+	assert_true(quota_table_parse(&table, slice_of(text, strlen(text)), error));
+	assert_true(quota_install(st, &table));
+	(void)store_maintenance(st);
+}
+
+/* The free chunks are as large as the plain items, so to use them would save nothing. */
+static void
+a_full_pool_waits_for_room(void **state UNUSED)
+{
+	struct store_stats before, after;
+	unsigned count;
+
+	open_store(STORE_EVICT_S3FIFO, false);
+	set_pools("p,prefix=key:,eviction=noeviction,max=40%");
+	for (unsigned n = 0; n < PLAIN_FIT; n++) {
+		const struct store_key key = key_of(n);
+		const struct slice value = value_of(n);
+
+		(void)store_set(st, &key, &(struct store_head){.size = value.len}, value.ptr);
+	}
+	for (unsigned n = 0; n < 5; n++) {
+		const struct store_key key = key_of(n);
+
+		(void)store_delete(st, &key);
+	}
+	count = read_keys(0, PLAIN_FIT);
+	store_stats(st, &before);
+	set_pools("p,prefix=key:,eviction=noeviction,max=40%,compress=yes");
+	pass(10);
+	store_stats(st, &after);
+	assert_in_range(compressor_stats(st).items, 0, count / 10);
+	assert_int_equal(after.no_memory, before.no_memory);
+	set_pools("p,prefix=key:,eviction=noeviction,max=50%,compress=yes");
+	pass(20);
+	assert_int_equal(compressor_stats(st).items, count);
+	assert_int_equal(read_keys(0, PLAIN_FIT), count);
+	write_keys(PLAIN_FIT, 2 * count);
+}
+
+static void
+a_pool_compresses_without_the_option(void **state UNUSED)
+{
 	open_store(STORE_EVICT_S3FIFO, false);
 	write_keys(0, 100);
 	assert_false(compressor_exists(st));
-	assert_true(quota_table_parse(
-	    &table, SLICE_LITERAL("pages,prefix=page:,max=50%,compress=yes"), error));
-	assert_true(quota_install(st, &table));
-	(void)store_maintenance(st);
+	set_pools("pages,prefix=page:,max=50%,compress=yes");
 	prefix = "page:";
 	write_keys(0, PLAIN_FIT * 5 / 4);
 	pass(10);
@@ -227,6 +266,7 @@ main(void)
 	    cmocka_unit_test_teardown(writers_help_and_ghosts_promote, close_store),
 	    cmocka_unit_test_teardown(the_dictionary_follows_the_values, close_store),
 	    cmocka_unit_test_teardown(a_pool_compresses_without_the_option, close_store),
+	    cmocka_unit_test_teardown(a_full_pool_waits_for_room, close_store),
 	};
 	int failed;
 
