@@ -1,18 +1,21 @@
 /* t/slab/test_codec_races.c: threads write, read and compress the same few keys, while pages move and
- * dictionaries and pools change. No read is torn or stale. $SCALE makes it longer.
+ * dictionaries and pools change. In a second test, the compressor works on a full store.
+ * No read is torn or stale. $SCALE makes it longer.
  *
  * Each key has one writer. An item's flags are the number of the write, which determines the value.
  */
 #include <pthread.h>
 #include <unistd.h>
 
+#include "slab/compress/compressor.h"
 #include "t/slab/compressed.h"
 
 #define THREADS 3u
 #define KEYS    (4 * THREADS)
+#define MANY    (2000 * THREADS)
 
 static struct store *st;
-static uint32_t completed[KEYS]; /* atomic: the number of the last write or delete */
+static uint32_t completed[MANY]; /* atomic: the number of the last write or delete */
 static unsigned running;         /* atomic */
 static uint64_t swaps;           /* atomic */
 
@@ -28,7 +31,7 @@ struct player {
 static struct slice
 value_of(uint32_t n, uint32_t write)
 {
-	struct slice value = text_piece(&(struct random_state){(uint64_t)(write / 4) * KEYS + n});
+	struct slice value = text_piece(&(struct random_state){(uint64_t)(write / 4) * MANY + n});
 
 	value.ptr += write % 4;
 	return value;
@@ -109,29 +112,81 @@ play(void *context)
 	return NULL;
 }
 
+/* Writes many keys and reads a few of them often, until the compressor has had its turn. */
+static void *
+fill(void *context)
+{
+	struct player *p = context;
+
+	store_thread_join();
+	for (uint32_t i = 0; i < model_scaled(1500) || load_relaxed(&swaps) < 500; i++) {
+		const uint32_t own = below(&p->chance, MANY / THREADS) * THREADS + p->number;
+		const uint32_t n = i % 2 ? own : below(&p->chance, i % 4 ? 100 : MANY);
+		const struct store_key key = store_key(st, (const char *)&n, sizeof(n));
+
+		ASSERT(i < model_scaled(1000000));
+		(i % 2 ? write_key : read_key)(p, &key, n);
+		if (i % 1500 == 300 && p->number == 0 && load_relaxed(&swaps) > 0)
+			store_flush(st, 0);
+		store_thread_quiescent();
+	}
+	store_thread_leave();
+	(void)sub_relaxed(&running, 1);
+	return NULL;
+}
+
 static void
-reads_are_whole_and_fresh(void **state)
+rest(void)
+{
+	store_thread_pause();
+	(void)usleep(100);
+	store_thread_resume();
+}
+
+static void *
+run_slices(void *context UNUSED)
+{
+	store_thread_join();
+	while (load_relaxed(&running) > 0) {
+		(void)compressor_slice(st);
+		store_relaxed(&swaps, compressor_stats(st).n.compressions);
+		rest();
+	}
+	store_thread_leave();
+	return NULL;
+}
+
+static void
+race(const struct store_options *options, void *(*player)(void *))
 {
 	static struct player players[THREADS];
+	const bool compresses = options->compress;
 	struct random_state chance;
+	pthread_t compressor = {0};
 	const char *error;
 
-	(void)state;
 	random_init(&chance);
-	assert_int_equal(
-	    store_new(&st, &(struct store_options){.memory_limit = 12 << 20}, &error), 0);
+	assert_int_equal(store_new(&st, options, &error), 0);
+	(void)store_maintenance(st);
 	running = THREADS;
+	swaps = 0;
+	if (compresses)
+		assert_int_equal(pthread_create(&compressor, NULL, run_slices, NULL), 0);
 	for (unsigned i = 0; i < THREADS; i++) {
 		players[i].number = i;
 		players[i].chance = (struct random_state){random_next(&chance)};
-		assert_int_equal(pthread_create(&players[i].thread, NULL, play, &players[i]), 0);
+		assert_int_equal(pthread_create(&players[i].thread, NULL, player, &players[i]), 0);
 	}
-	while (load_relaxed(&running) > 0) {
+	for (unsigned turn = 1; load_relaxed(&running) > 0; turn++) {
+		if (compresses && turn % 16 == 0)
+			store_clock_set(st, store_clock(st) + 1);
 		(void)store_maintenance(st);
-		store_thread_pause();
-		(void)usleep(100);
-		store_thread_resume();
+		rest();
 	}
+	store_thread_pause();
+	if (compresses)
+		assert_int_equal(pthread_join(compressor, NULL), 0);
+	store_thread_resume();
 	for (unsigned i = 0; i < THREADS; i++)
 		assert_int_equal(pthread_join(players[i].thread, NULL), 0);
 	assert_true(swaps > 0);
@@ -140,10 +195,24 @@ reads_are_whole_and_fresh(void **state)
 	store_free(&st);
 }
 
+static void
+reads_are_whole_and_fresh(void **state UNUSED)
+{
+	race(&(struct store_options){.memory_limit = 12 << 20}, play);
+}
+
+/* There is no waker, so writers compete with the thread for the slices. */
+static void
+the_compressor_changes_no_value(void **state UNUSED)
+{
+	race(&(struct store_options){.memory_limit = 4 << 20, .compress = true}, fill);
+}
+
 int
 main(void)
 {
-	const struct CMUnitTest tests[] = {cmocka_unit_test(reads_are_whole_and_fresh)};
+	const struct CMUnitTest tests[] = {cmocka_unit_test(reads_are_whole_and_fresh),
+	    cmocka_unit_test(the_compressor_changes_no_value)};
 
 	text_make();
 	return cmocka_run_group_tests(tests, model_join, model_leave);
