@@ -227,6 +227,7 @@ store_copy(void *to, const void *from, size_t n)
  * that thread reads another item. store_copied_max: readers get a pin for all longer values. */
 #define STORE_COMPRESSED_MAX 65536u
 size_t store_copied_max(const struct store *st);
+bool store_view_is_copied(const struct store_view *view); /* a guess after store_read_end */
 const char *store_view_decompress(const struct store *st, const struct store_view *view);
 
 /* Returns the value of a VIEW under the stripe's lock, or NULL if that needs a pin. VIEW->value is

@@ -172,17 +172,16 @@ copies_too_much(const struct resp_call *call)
 {
 	const uint32_t n = resp_key_count(call);
 	struct store_view view;
-	size_t copied = 0, longest;
+	size_t copied = 0;
 	struct target t;
 
 	if (call->cmd->op != OP_RESP_MGET)
 		return false;
-	longest = store_copied_max(call->conn->worker->store);
-	if (n * longest <= COPIED_AT_ONCE)
+	if (n * store_copied_max(call->conn->worker->store) <= COPIED_AT_ONCE)
 		return false;
 	for (uint32_t i = 0; i < n && copied <= COPIED_AT_ONCE; i++) {
 		target_of(&t, call, i);
-		if (item_peek(&t, 0, &view) && view.size <= longest)
+		if (item_peek(&t, 0, &view) && store_view_is_copied(&view))
 			copied += view.size;
 	}
 	return copied > COPIED_AT_ONCE;

@@ -96,6 +96,13 @@ store_view_decompress(const struct store *st, const struct store_view *view)
 	return compressed_plain(st, view->item, size) + (size - view->size);
 }
 
+/* A loan has no item. */
+bool
+store_view_is_copied(const struct store_view *view)
+{
+	return view->size <= PIN_MIN || view->item == NULL || item_is_compressed(view->item);
+}
+
 /* ---------------------------------------------------------------- counting */
 
 static struct codec_dictionary *

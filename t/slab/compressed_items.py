@@ -106,6 +106,18 @@ def unread_replies_are_bounded(_directory):
             assert client.call("MGET", *["k1", "k2"] * 50) == VALUES[1:3] * 50
 
 
+def plain_values_do_not_limit_mget(_directory):
+    with start() as server, server.connect() as c:
+        fill(server)
+        compress(server)
+        assert c.set(b"plain", TEXT[:65000]) == b"STORED\r\n"
+        with server.connect() as reader:
+            reader.send(encode("MGET", *["plain"] * 2400))
+            assert reader.line() == b"*2400\r\n"
+            element = b"$65000\r\n%s\r\n" % TEXT[:65000]
+            assert all(reader.exactly(len(element)) == element for _ in range(2400))
+
+
 def memory_file(directory):
     with start("-m", "16", "-e", f"{directory}/items") as server:
         fill(server)
@@ -188,7 +200,8 @@ def main():
     with start() as server, server.connect() as c:
         if c.ask(b"debugcompress\r\n") == b"ERROR\r\n":
             testlib.skip("the server was built without --enable-debug-commands")
-    for story in replies_are_the_same, nobody_is_told, unread_replies_are_bounded, memory_file, journal_and_backup, replicas, cached_copies:
+    for story in (replies_are_the_same, nobody_is_told, unread_replies_are_bounded, plain_values_do_not_limit_mget, memory_file,
+                  journal_and_backup, replicas, cached_copies):
         if testlib.is_selected(story, arguments):
             with tempfile.TemporaryDirectory() as directory:
                 os.chmod(directory, 0o777)
