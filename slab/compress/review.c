@@ -12,7 +12,8 @@
 
 #define SAMPLE_MIN    (64u << 10)
 #define SAMPLE_GOOD   (TRAIN_SAMPLE_MAX / 2)
-#define SAMPLE_PART   8u /* of a small pool is enough for its first dictionary */
+#define SAMPLE_PROBE  (SAMPLE_GOOD / 4) /* enough to see whether values shrink at all */
+#define SAMPLE_PART   8u                /* of a small pool is enough for its first dictionary */
 #define SAMPLE_ITEMS  16384u
 #define QUEUE_LOOKS   4096u /* items of a queue, under its class's lock */
 #define QUEUE_MISSES  128u  /* unsuitable items in a row that end the search */
@@ -22,7 +23,8 @@
 #define ROUTINE_TIMES 16u          /* after this multiple of DUE, train even if the ratio holds */
 #define WAIT_SECONDS  2u
 #define VAIN_MAX      5u
-#define RENEW_ABOVE   8u /* dictionaries of a pool */
+#define PROBE_GAP_MAX (1u << 30) /* bytes written between two samples that do not shrink */
+#define RENEW_ABOVE   8u         /* dictionaries of a pool */
 
 /* ---------------------------------------------------------------- sampling */
 
@@ -76,6 +78,9 @@ sample(struct store *st, unsigned slot, uint64_t since, size_t least)
 		const struct codec_item *item = attempt_take(st, d->refs[i]);
 
 		if (item != NULL && item->slot == slot && !trainer_add(t, item->value))
+			break;
+		if (pool_in(st, slot)->phase == PHASE_INCOMPRESSIBLE &&
+		    trainer_size(t) >= SAMPLE_PROBE)
 			break;
 		store_thread_quiescent();
 	}
@@ -169,7 +174,7 @@ static void
 retrain(struct store *st, unsigned slot)
 {
 	struct compress_pool *pool = pool_in(st, slot);
-	struct trainer *t = sample(st, slot, pool->recent[0], SAMPLE_GOOD / 4);
+	struct trainer *t = sample(st, slot, pool->recent[0], SAMPLE_PROBE);
 	uint64_t n;
 
 	if (t == NULL)
@@ -184,7 +189,10 @@ retrain(struct store *st, unsigned slot)
 	trainer_free(&t);
 	/* Values that change all the time must not pile up dictionaries. */
 	n = pool->phase == PHASE_ACTIVE ? codec_stats(st, slot).dictionaries : 1;
-	store_relaxed(&pool->due, sample_due(st, slot) * n * n << pool->vain);
+	if (pool->phase != PHASE_INCOMPRESSIBLE)
+		store_relaxed(&pool->due, sample_due(st, slot) * n * n << pool->vain);
+	else if (pool->due < PROBE_GAP_MAX)
+		store_relaxed(&pool->due, 2 * pool->due);
 	store_relaxed(&pool->written, 0);
 	store_relaxed(&pool->tried, 0);
 	store_relaxed(&pool->kept, 0);

@@ -29,6 +29,18 @@ count_written(struct store *st, unsigned slot, uint32_t size, uint32_t wake_byte
 		request_slice(st);
 }
 
+/* Such writes must stay cheap, so they rarely touch the shared counter. */
+static void
+count_incompressible(struct store *st, unsigned slot, uint32_t size)
+{
+	static _Thread_local uint32_t uncounted[QUOTA_SLOTS];
+
+	if ((uncounted[slot] += size) < WAKE_BYTES)
+		return;
+	count_written(st, slot, uncounted[slot], WAKE_BYTES_RARE);
+	uncounted[slot] = 0;
+}
+
 /* A small pool can fill up before its first dictionary is ready, so writers slow down. */
 static void
 await_dictionary(struct store *st, unsigned slot, uint32_t size)
@@ -37,10 +49,12 @@ await_dictionary(struct store *st, unsigned slot, uint32_t size)
 	const bool is_reviewed = load_relaxed(&pool->flushed) == load_relaxed(&st->flush_seqno);
 	uint64_t due;
 
-	if (!(load_relaxed(&compressor_of(st)->enabled) >> slot & 1) ||
-	    (load_relaxed(&pool->phase) == PHASE_INCOMPRESSIBLE && is_reviewed &&
-		load_relaxed(&compressor_of(st)->wake) != NULL))
+	if (!(load_relaxed(&compressor_of(st)->enabled) >> slot & 1))
 		return;
+	if (load_relaxed(&pool->phase) == PHASE_INCOMPRESSIBLE && is_reviewed) {
+		count_incompressible(st, slot, size);
+		return;
+	}
 	count_written(st, slot, size, WAKE_BYTES);
 	due = is_reviewed ? load_relaxed(&pool->due) : 0;
 	if (load_relaxed(&pool->written) >= due && !pressure_is_low(st, slot))

@@ -198,6 +198,21 @@ the_dictionary_follows_the_values(void **state UNUSED)
 	}
 }
 
+/* The clock stands still. */
+static void
+writes_end_the_pause_after_random_values(void **state UNUSED)
+{
+	open_store(STORE_EVICT_S3FIFO, true);
+	compressor_waker_set(st, ignore_wake, NULL);
+	has_thread = true;
+	vocabulary = RANDOM;
+	write_keys(0, 2501);
+	assert_int_equal(compressor_stats(st).n.trainings, 1);
+	vocabulary = 1;
+	write_keys(2501, 2500);
+	assert_int_equal(compressor_stats(st).dictionaries, 1);
+}
+
 static void
 set_pools(const char *text)
 {
@@ -267,6 +282,7 @@ main(void)
 	    cmocka_unit_test_teardown(the_dictionary_follows_the_values, close_store),
 	    cmocka_unit_test_teardown(a_pool_compresses_without_the_option, close_store),
 	    cmocka_unit_test_teardown(a_full_pool_waits_for_room, close_store),
+	    cmocka_unit_test_teardown(writes_end_the_pause_after_random_values, close_store),
 	};
 	int failed;
 
