@@ -441,6 +441,25 @@ balance_claim(struct store *st, struct slab_class *c, enum claim how)
 	return came || (how == CLAIM_MUST && claim_reserve(st, c, RESERVE_ALL));
 }
 
+/* Gets C a page from donor_for_share. After a failure, its pool waits for the next second. */
+static bool
+claim_share(struct store *st, struct slab_class *c)
+{
+	const uint32_t now = load_relaxed(&st->now);
+	bool came = false;
+
+	if (now < load_relaxed(&c->pool->claim_at) || load_relaxed(&c->pool->pages) == 0)
+		return false;
+	if (load_relaxed(&st->automove) != 0 && !slot_is_capped(c->pool) &&
+	    load_relaxed(&c->pool->pages) < quota_share(st) && mover_take(st, true)) {
+		came = donor_for_share(st, c) != 0 && claim_press(st, c);
+		lock_release(&st->mover.lock);
+	}
+	if (!came)
+		store_relaxed(&c->pool->claim_at, now + 1);
+	return came;
+}
+
 bool
 balance_claim_due(struct store *st, struct slab_class *c)
 {
@@ -448,6 +467,8 @@ balance_claim_due(struct store *st, struct slab_class *c)
 
 	if (quota_is_owed(st, c))
 		return balance_claim(st, c, CLAIM_MUST);
+	if (claim_share(st, c))
+		return true;
 	if (!load_relaxed(&st->strays.left_room) || slot_is_capped(c->pool) ||
 	    !mover_take(st, true))
 		return false;

@@ -21,8 +21,8 @@ bool balance_claim(struct store *st, struct slab_class *c, enum claim how);
 /* Like balance_claim, but only if C's next victim probably awaits its first read. */
 bool balance_top_up(struct store *st, struct slab_class *c);
 
-/* Like CLAIM_MUST, but only if C should not evict: its pool is below its minimum, or strays have
- * left a page to spare. */
+/* Like CLAIM_MUST, but only if C should not evict: its pool is below its minimum, there is a
+ * donor_for_share, or strays have left a page to spare. */
 bool balance_claim_due(struct store *st, struct slab_class *c);
 
 /* A slice of balancing, for the maintenance thread; returns the milliseconds until the next is

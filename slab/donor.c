@@ -17,7 +17,10 @@
 #define AGE_RATIO_DEN  2
 #define PAGES_NONE     0.25 /* stands for no page in a logarithm */
 #define GIVEN_PART     8u /* a pool's class gives this part of its pages per window, and one more */
-#define IDLE_SECONDS   60 /* without a hit, until the writes of another pool may take a page */
+#define IDLE_SECONDS   60 /* after a hit or a write, until other pools count the memory as unused */
+#define FIT_HITS       100u /* a class fits with this many hits per ghost hit */
+#define CAUTION        4    /* a gain can be overstated by this factor: URGENCY in balance.c */
+#define SAMPLE_ITEMS   16u
 
 static double
 class_worth(struct slab_class *c)
@@ -100,6 +103,38 @@ was_read_lately(const struct store *st, const struct slab_class *c) REQUIRES(st-
 	    thread_hits(st, c->id) != c->mark_hits;
 }
 
+static bool
+was_used_lately(const struct store *st, const struct slab_class *c) REQUIRES(st->mover.lock)
+{
+	return was_read_lately(st, c) || class_writes(st, c) != c->mark_sets ||
+	    (c->written != 0 && load_relaxed(&st->now) - c->written < IDLE_SECONDS);
+}
+
+/* Whether C has too few ghost hits to show what it would lose with a page. */
+static bool
+class_fits(const struct slab_class *c)
+{
+	return load_relaxed(&c->ghost_rate) * FIT_HITS <=
+	    load_relaxed(&c->hit_rate) * load_relaxed(&c->npages);
+}
+
+static bool
+is_above_share(const struct store *st, const struct slab_class *c) REQUIRES(st->mover.lock)
+{
+	return load_relaxed(&c->pool->pages) - c->pool->leaving > quota_share(st);
+}
+
+/* Whether C is in use, and its pool stays within its equal share without evicting. */
+static bool
+class_is_modest(const struct store *st, const struct slab_class *c) REQUIRES(st->mover.lock)
+{
+	const uint32_t claim_at = load_relaxed(&c->pool->claim_at);
+
+	return store_has_pools(st) &&
+	    (claim_at == 0 || load_relaxed(&st->now) >= claim_at + KEEP_SECONDS) &&
+	    !is_above_share(st, c) && was_used_lately(st, c);
+}
+
 /* Whether C is of no use beside TO: nobody missed what it evicted, and it was hit much less in the
  * last window, or not at all between the last two marks and since. */
 static bool
@@ -109,7 +144,7 @@ class_idle(const struct store *st, struct slab_class *c, const struct slab_class
 	if (load_relaxed(&c->npages) == 0 || load_relaxed(&c->ghost_rate) != 0 ||
 	    load_relaxed(&c->split.late_reads) != c->window_late_reads || class_keeps_page(st, c))
 		return false;
-	if (!may_evict_for(st, c, to) || (c->slot != to->slot && was_read_lately(st, c)))
+	if (!may_evict_for(st, c, to) || (c->slot != to->slot && was_used_lately(st, c)))
 		return false;
 	return load_relaxed(&c->hit_rate) * 2 <= load_relaxed(&to->hit_rate) ||
 	    (c->quiet && thread_hits(st, c->id) == c->mark_hits);
@@ -174,6 +209,8 @@ least_loss(struct store *st, const struct slab_class *to, uint32_t first, uint32
 			loss += LOSS_OF_ONLY;
 		else if (class_serves_sessions(c) || class_stages_items(c))
 			loss += LOSS_OF_UNREAD;
+		if (!classes_share_pool(c, to) && class_is_modest(st, c))
+			loss += 2 * LOSS_OF_UNREAD;
 		if (loss < least) {
 			least = loss;
 			best = id;
@@ -186,6 +223,27 @@ uint32_t
 donor_any(struct store *st, const struct slab_class *to)
 {
 	return least_loss(st, to, 1, classes_made(st));
+}
+
+uint32_t
+donor_for_share(struct store *st, const struct slab_class *to)
+{
+	uint32_t best = 0, most = 1;
+
+	if (!store_has_pools(st) || load_relaxed(&to->pool->pages) >= quota_share(st))
+		return 0;
+	for (uint32_t id = 1; id <= classes_made(st); id++) {
+		struct slab_class *c = &st->classes[id];
+		const uint32_t pages = load_relaxed(&c->npages);
+
+		if (pages > most && is_above_share(st, c) && class_fits(c) &&
+		    !was_read_lately(st, c) && may_evict_for(st, c, to) &&
+		    !class_keeps_page(st, c) && class_holds_items(c)) {
+			most = pages;
+			best = id;
+		}
+	}
+	return best;
 }
 
 uint32_t
@@ -203,7 +261,9 @@ donor_choose(struct store *st, struct slab_class *to, bool any)
 		return spare;
 	if (!store_may_evict(st))
 		return 0;
-	from = donor_idle(st, to);
+	from = donor_for_share(st, to);
+	if (from == 0)
+		from = donor_idle(st, to);
 	if (from == 0 && any)
 		from = donor_any(st, to);
 	return from == 0 && any ? spare : from;
@@ -270,10 +330,16 @@ donor_for_quota(struct store *st)
 
 /* ---------------------------------------------------------------- by marginal hits */
 
+struct offer {
+	struct slab_class *giver;
+	double loss;
+};
+
 /* The classes of one pool that would gain most by a page, and lose least. */
 struct bid {
-	struct slab_class *taker, *giver;
-	double gain, loss;
+	struct slab_class *taker;
+	double gain;
+	struct offer inside, outside; /* to the same pool, and to the others */
 };
 
 /* Turns the worth of C into that of the page after its first PAGES. The worth is a mean over the
@@ -299,11 +365,41 @@ has_given_enough(const struct store *st, const struct slab_class *c) REQUIRES(st
 	    load_relaxed(&c->npages) + c->window_pages / GIVEN_PART < c->window_pages;
 }
 
+/* Whether most of the oldest items in C's longer queue were read lately, OR_WRITTEN. */
+static bool
+is_used_throughout(const struct store *st, struct slab_class *c, bool or_written)
+{
+	unsigned seen = 0, used = 0;
+	uint32_t ref;
+
+	lock_take(&c->lock);
+	ref = c->small.count > c->main.count ? c->small.tail : c->main.tail;
+	for (; ref != 0 && seen < SAMPLE_ITEMS; seen++) {
+		const struct item *it = item_at(st, ref);
+
+		used += (or_written || (load_relaxed(&it->heat) & HEAT_FETCHED) != 0) &&
+		    (uint16_t)(load_relaxed(&st->now) - load_relaxed(&it->atime)) < IDLE_SECONDS;
+		ref = load_relaxed(&it->prev);
+	}
+	lock_release(&c->lock);
+	return used * 2 > seen;
+}
+
+/* What C is assumed to lose with a page that goes to another pool, if its ghosts cannot tell. */
+static double
+assumed_loss(const struct store *st, struct slab_class *c) REQUIRES(st->mover.lock)
+{
+	if (!store_has_pools(st) || !class_fits(c) ||
+	    !is_used_throughout(st, c, class_is_modest(st, c)))
+		return 0;
+	return is_above_share(st, c) ? (double)load_relaxed(&c->hit_rate) * CAUTION : INFINITY;
+}
+
 static struct bid
 bid_of(struct store *st, unsigned slot) REQUIRES(st->mover.lock)
 {
 	const enum store_eviction e = load_relaxed(&st->slots[slot].eviction);
-	struct bid bid = {.loss = INFINITY};
+	struct bid bid = {.inside.loss = INFINITY, .outside.loss = INFINITY};
 
 	if (store_has_pools(st) ? e == STORE_EVICT_NONE : e != STORE_EVICT_S3FIFO)
 		return bid;
@@ -320,10 +416,13 @@ bid_of(struct store *st, unsigned slot) REQUIRES(st->mover.lock)
 			bid.gain = gain;
 			bid.taker = c;
 		}
-		if (loss < bid.loss && !class_keeps_page(st, c)) {
-			bid.loss = loss;
-			bid.giver = c;
-		}
+		if (loss >= bid.outside.loss || class_keeps_page(st, c))
+			continue;
+		if (loss < bid.inside.loss)
+			bid.inside = (struct offer){c, loss};
+		loss = fmax(loss, assumed_loss(st, c));
+		if (loss < bid.outside.loss)
+			bid.outside = (struct offer){c, loss};
 	}
 	return bid;
 }
@@ -338,7 +437,9 @@ donor_pair(struct store *st, uint32_t *from, uint32_t *to)
 	for (unsigned slot = 0; slot < count; slot++)
 		bids[slot] = bid_of(st, slot);
 	for (const struct bid *t = bids; t < bids + count; t++) {
-		for (const struct bid *g = bids; t->taker != NULL && g < bids + count; g++) {
+		for (const struct bid *b = bids; t->taker != NULL && b < bids + count; b++) {
+			const struct offer *g = b == t ? &b->inside : &b->outside;
+
 			if (g->giver == NULL || t->gain < g->loss * WORTH_RATIO ||
 			    t->gain - g->loss <= best || !quota_may_move(st, g->giver, t->taker))
 				continue;

@@ -18,6 +18,9 @@ uint32_t donor_with_spare(struct store *st, const struct slab_class *to) REQUIRE
 /* The class that loses least with a page, whatever that is. */
 uint32_t donor_any(struct store *st, const struct slab_class *to) REQUIRES(st->mover.lock);
 
+/* If TO's pool is below its equal share: a class that nobody reads, in a pool above that share. */
+uint32_t donor_for_share(struct store *st, const struct slab_class *to) REQUIRES(st->mover.lock);
+
 /* A class that has no use for a page; failing that and with ANY, donor_any. */
 uint32_t donor_choose(struct store *st, struct slab_class *to, bool any) REQUIRES(st->mover.lock);
 

@@ -108,6 +108,7 @@ struct quota_slot {
 	uint32_t leaving; /* written under MOVE: of PAGES, those that wait for readers */
 	struct slot_counters at_reset; /* PAGES */
 	uint64_t refused_commands;     /* atomic */
+	uint32_t claim_at;             /* atomic: the second after it last had to evict, or 0 */
 
 	uint64_t until_review
 	    __attribute__((aligned(CACHE_LINE))); /* atomic: bytes; see subset.c */

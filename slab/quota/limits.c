@@ -133,6 +133,16 @@ quota_is_owed(const struct store *st, const struct slab_class *c)
 	return false;
 }
 
+uint32_t
+quota_share(const struct store *st)
+{
+	uint32_t pools = 0;
+
+	for (unsigned slot = 0; slot < slots_made(st); slot++)
+		pools += load_relaxed(&st->slots[slot].pages) > 0;
+	return load_relaxed(&st->pages_held) / larger(pools, 1);
+}
+
 bool
 quota_may_move(const struct store *st, const struct slab_class *from, const struct slab_class *to)
 {

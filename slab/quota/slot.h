@@ -40,6 +40,9 @@ void quota_charge(struct store *st, unsigned slot, int change) REQUIRES(st->page
 /* Whether C's pool is below its minimum, and another pool can give it a page. */
 bool quota_is_owed(const struct store *st, const struct slab_class *c);
 
+/* The equal share of each pool that holds memory, in pages. */
+uint32_t quota_share(const struct store *st);
+
 /* Whether the quotas let FROM give a page to TO. Class 0 stands for the free pages. */
 bool quota_may_move(const struct store *st, const struct slab_class *from,
     const struct slab_class *to) REQUIRES(st->mover.lock);

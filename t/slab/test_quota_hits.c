@@ -139,6 +139,82 @@ pools_beat_the_best_split_of_lru_caches(void **state UNUSED)
 	assert_true(pools <= lru);
 }
 
+static void
+fill(char letter, uint32_t count, uint32_t size)
+{
+	for (uint32_t n = 0; n < count; n++) {
+		ASSERT(put(letter, n, size));
+		if (n % 16 == 0)
+			maintain();
+	}
+}
+
+/* A small store with COUNT items in the default pool. */
+static void
+begin_with(uint32_t count)
+{
+	set_up();
+	st = make_store((struct store_options){.memory_limit = MEGABYTES_LEAST * MB});
+	install(FOUR(""));
+	fill('z', count, 1000);
+}
+
+/* Reads HOT of COUNT items during a flood that has ghost hits. Returns how many were evicted. */
+static uint64_t
+lost_to_flood(uint32_t count, uint32_t hot)
+{
+	uint64_t lost;
+
+	begin_with(count);
+	store_clock_set(st, store_clock(st) + 61);
+	for (uint32_t n = count - hot; n < count; n++)
+		assert_true(get('z', n));
+	for (uint32_t i = 0; i < 100000; i++) {
+		const uint32_t n = below(25000);
+
+		if (!get('a', n))
+			ASSERT(put('a', n, 2000));
+		(void)get('z', count - 1 - below(hot));
+		if (i % 128 == 0)
+			maintain();
+	}
+	lost = count - stats_of('z').items;
+	tear_down();
+	return lost;
+}
+
+static void
+pool_that_fits_keeps_only_what_is_read(void **state UNUSED)
+{
+	assert_in_range(lost_to_flood(2500, 2500), 0, 25);
+	assert_in_range(lost_to_flood(9000, 9000), 0, 90);
+	assert_in_range(lost_to_flood(9000, 10), 7000, 9000);
+}
+
+static void
+writes_spare_unread_items_for_a_minute(void **state UNUSED)
+{
+	begin_with(2500);
+	fill('a', 20000, 2000);
+	fill('a', 100, 500000);
+	assert_int_equal(stats_of('z').items, 2500);
+	store_clock_set(st, store_clock(st) + 61);
+	fill('a', 20000, 2000);
+	assert_in_range(stats_of('z').items, 0, 1250);
+	tear_down();
+}
+
+static void
+new_pools_take_unread_memory_before_they_evict(void **state UNUSED)
+{
+	begin_with(20000);
+	for (const char *letter = "abcd"; *letter != '\0'; letter++) {
+		fill(*letter, 1000, 2000);
+		assert_int_equal(stats_of(*letter).items, 1000);
+	}
+	tear_down();
+}
+
 int
 main(void)
 {
@@ -147,6 +223,9 @@ main(void)
 	    cmocka_unit_test_prestate(flood_costs_others_at_most_a_point, quotas),
 	    cmocka_unit_test_prestate(flood_costs_others_at_most_a_point, mixed),
 	    cmocka_unit_test(pools_beat_the_best_split_of_lru_caches),
+	    cmocka_unit_test(pool_that_fits_keeps_only_what_is_read),
+	    cmocka_unit_test(writes_spare_unread_items_for_a_minute),
+	    cmocka_unit_test(new_pools_take_unread_memory_before_they_evict),
 	};
 	const char *size = getenv("MEGABYTES");
 
