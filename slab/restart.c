@@ -535,7 +535,8 @@ restart_load(struct store *st, bool *broken)
 bool
 restart_reserve(const struct store *st, size_t dictionaries)
 {
-	size_t size = sizeof(struct meta_head) + sizeof(struct meta_class) * CLASS_IDS +
+	const size_t per_slot = sizeof(struct meta_class) * CLASSES_MAX;
+	const size_t size = sizeof(struct meta_head) +
 	    section_room(QUOTA_SLOTS * sizeof(struct quota_saved)) +
 	    sizeof(struct meta_page) * st->pages_max + section_room(sizeof(st->epoch_ms)) +
 	    section_room(1) + section_room(dictionaries) +
@@ -549,7 +550,9 @@ restart_reserve(const struct store *st, size_t dictionaries)
 	fd = open(path, O_WRONLY | O_CREAT | O_CLOEXEC, 0600);
 	if (fd < 0)
 		return false;
-	good = posix_fallocate(fd, 0, (off_t)size) == 0;
+	/* A file system that has no room for later pools still serves a store without them. */
+	good = posix_fallocate(fd, 0, (off_t)(size + per_slot * QUOTA_SLOTS)) == 0 ||
+	    (slots_made(st) <= 1 && posix_fallocate(fd, 0, (off_t)(size + per_slot)) == 0);
 	(void)close(fd);
 	return good;
 }
