@@ -233,7 +233,8 @@ def three_nodes_and_a_failover(folder, _chance):
         flood(c, b"f:", 300, b"old")
         written = flood(c, b"f:", 2500)
         assert set(written.values()) == {STORED, NO_MEMORY}
-        restartable.write(first, restartable.KEYS, b"copied")
+        # `wait` would also cover the refused writes that were forwarded over the same links.
+        restartable.change(first, [b"ms %s 6 Psync=1\r\ncopied\r\n" % key for key in restartable.KEYS], {b"HD\r\n"}, 0)
         expiries = r.pipeline([("EXPIRETIME", key) for key in keys])
         voting.stop(last, how=signal.SIGKILL)
         restartable.wait_failover(cluster.nodes[:2], last)
