@@ -15,6 +15,17 @@
 #include "slab/ref.h"
 #include "slab/split.h"
 
+#if defined(__SANITIZE_ADDRESS__)
+#define FINDS_LEAKS 1
+#elif defined(__has_feature)
+#define FINDS_LEAKS __has_feature(address_sanitizer)
+#else
+#define FINDS_LEAKS 0
+#endif
+#if FINDS_LEAKS
+#include <sanitizer/lsan_interface.h>
+#endif
+
 #define SIZES_FEW       8.0 /* size classes for each doubling of the size */
 #define SIZES_MANY      15.0
 #define PAGES_MANY      512u               /* a store of so many pages has SIZES_MANY */
@@ -111,6 +122,9 @@ classes_init(struct store *st)
 		return -ENOMEM;
 	reserve_sparse(&st->class_sets);
 	st->classes = (struct slab_class *)(void *)st->class_sets.base;
+#if FINDS_LEAKS
+	__lsan_register_root_region(st->classes, bytes); /* it does not search mappings otherwise */
+#endif
 	st->classes[0].pool = &st->slots[0];
 	if ((st->size_class = calloc(1, st->chunk_max / CHUNK_UNIT + 1)) == NULL)
 		return -ENOMEM;
@@ -153,6 +167,10 @@ classes_fini(struct store *st)
 		lock_fini(&st->classes[id].lock);
 		free(st->classes[id].pages);
 	}
+#if FINDS_LEAKS
+	if (st->classes != NULL)
+		__lsan_unregister_root_region(st->classes, sizeof(struct slab_class) * CLASS_IDS);
+#endif
 	reserve_fini(&st->class_sets);
 	free(st->size_class);
 }
