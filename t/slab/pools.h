@@ -49,10 +49,12 @@ stats_of(char letter)
 static inline bool
 put(char letter, uint32_t n, uint32_t size)
 {
+	static char zeros[MB];
 	const struct store_key key = key_in(letter, n);
+	const char *value = size + size % 99 <= sizeof(noise) ? noise + size % 99 : zeros;
 
-	return store_set(st, &key, &(struct store_head){.size = size}, noise + size % 99) ==
-	    STORE_OK;
+	ASSERT(size <= sizeof(zeros));
+	return store_set(st, &key, &(struct store_head){.size = size}, value) == STORE_OK;
 }
 
 static inline bool
