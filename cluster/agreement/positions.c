@@ -18,8 +18,8 @@ positions_encode(const struct positions *p, char *bytes)
 	static_assert(sizeof(head) == POSITIONS_HEAD, "layout");
 	for (unsigned i = 0; i < p->count; i++) {
 		const struct position *e = &p->entries[i];
-		const uint64_t entry[] = {
-		    htole64(e->node), htole64(e->served), htole64(e->version), htole64(e->current)};
+		const uint64_t entry[] = {htole64(e->node), htole64(e->served), htole64(e->version),
+		    htole64(e->current | (uint64_t)e->level << 1)};
 
 		static_assert(sizeof(entry) == POSITIONS_ENTRY, "layout");
 		end = mempcpy(end, entry, sizeof(entry));
@@ -57,8 +57,8 @@ positions_decode(struct positions *p, struct slice *rest)
 	while (p->count < head[7]) {
 		if (!take_words(rest, entry, sizeof(entry)) || entry[1] >= POSITIONS_TIME_MAX)
 			return false;
-		p->entries[p->count++] =
-		    (struct position){entry[0], entry[1], entry[2], entry[3] & 1};
+		p->entries[p->count++] = (struct position){
+		    entry[0], entry[1], entry[2], entry[3] & 1, entry[3] >> 1 & 1};
 	}
 	return true;
 }

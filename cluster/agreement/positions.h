@@ -13,7 +13,7 @@
  *	 | node | epoch | time | version | window | waited | flags | count | entries |
  *	 +------+-------+------+---------+--------+--------+-------+-------+- - - - -+
  *
- *	 an entry:  | node 8 | served 8 | version 8 | current 8 |
+ *	 an entry:  | node 8 | served 8 | version 8 | flags 8 |     1 = current, 2 = level
  *
  * These functions are pure.
  */
@@ -58,6 +58,7 @@ struct position {
 	uint64_t served;  /* the last log time at which NODE accepted writes; 0 = unknown */
 	uint64_t version; /* NODE's version counter, as of the last write that it sent here */
 	bool current;     /* the replicas of NODE's keys have its writes up to SERVED */
+	bool level;       /* NODE has acknowledged every write: see server/replicate/level.h */
 };
 
 struct positions {

@@ -134,6 +134,9 @@ void journal_listen(struct journal *j, journal_listener *listener, void *context
  * holds no lock of the store. */
 uint64_t journal_note(struct journal *j, struct slice note);
 
+/* Raises store_seqno and logs that, so that a load ends above the present version. */
+void journal_advance_version(struct journal *j);
+
 /* Starts a snapshot at full speed, after the current one if there is one. */
 void journal_snapshot(struct journal *j);
 

@@ -79,6 +79,15 @@ journal_note(struct journal *j, struct slice note)
 	return journal_position(j);
 }
 
+/* Any record will do: the head of each block has the store's version. */
+void
+journal_advance_version(struct journal *j)
+{
+	store_seqno_raise(j->store, store_seqno(j->store) + 1);
+	journal_append(
+	    j, &(struct logfile_record){.kind = LOGFILE_FLUSH, .cause = LOGFILE_BY_EVICTION});
+}
+
 void
 journal_snapshot(struct journal *j)
 {

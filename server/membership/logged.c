@@ -150,6 +150,16 @@ add_skipped_time(struct logged *l, struct slice note)
 		l->log.time = last->time;
 }
 
+/* If the log goes on after its last note, any replica may lack a write (server/replicate/level.h). */
+static void
+check_levels(struct logged *l)
+{
+	if ((l->log.flags & POSITIONS_CLEAN) || store_seqno(l->cl->server->store) <= l->log.version)
+		return;
+	for (unsigned i = 0; i < l->log.count; i++)
+		l->log.entries[i].level = false;
+}
+
 struct logged *
 logged_new(struct cluster *cl)
 {
@@ -163,6 +173,7 @@ logged_new(struct cluster *cl)
 	add_skipped_time(l, journal_loaded(l->journal)->skipped_note);
 	if (!journal_loaded(l->journal)->complete && cl->server->settings->journal == JOURNAL_ALL)
 		l->log.flags |= POSITIONS_PARTIAL;
+	check_levels(l);
 	store_seqno_raise(cl->server->store, l->log.version);
 	return l;
 }
@@ -386,14 +397,14 @@ is_outranked_by(const struct logged *l, uint64_t id, const struct positions *kno
 }
 
 /* Whether the node ID may refill the pools with journal=no. The log lacks their deletes too, so the
- * node must have kept up. With voters, a replica that was cut off doubts itself only in a failover. */
+ * node must have had every write. */
 static bool
 is_survivor(const struct logged *l, uint64_t id, const struct positions *known)
 {
 	const struct positions *report = position_table_report(l->cl->replicate, id);
 
 	if (quota_table_journals_all(&l->pools) || topology_options(l->topology)->replicas == 0 ||
-	    !has_stayed_up(l, id))
+	    !has_stayed_up(l, id) || !positions_of(&l->log, id).level)
 		return false;
 	if (report == NULL)
 		return !votes_may_rule(l->cl);

@@ -28,6 +28,7 @@ server_replicate_libreplicate_a_SOURCES = \
 	server/replicate/heat.c server/replicate/heat.h \
 	server/replicate/inbox.c server/replicate/inbox.h \
 	server/replicate/lacks.c server/replicate/lacks.h \
+	server/replicate/level.c server/replicate/level.h \
 	server/replicate/mark.c server/replicate/mark.h \
 	server/replicate/mutation.c server/replicate/mutation.h \
 	server/replicate/pace.c server/replicate/pace.h \

@@ -13,6 +13,7 @@
 #include "server/core/worker.h"
 #include "server/link/cluster.h"
 #include "server/link/link.h"
+#include "server/replicate/level.h"
 #include "server/replicate/position_table.h"
 #include "server/replicate/replicate.h"
 #include "server/replicate/stream.h"
@@ -216,6 +217,8 @@ replicate_worker_start(struct worker *w)
 void
 replicate_worker_stop(struct worker *w)
 {
+	if (w->cluster->replicate != NULL)
+		level_stop(w->cluster->replicate);
 	replicate_worker_free(&w->cluster->replicate);
 }
 
@@ -229,13 +232,18 @@ replicate_on_turn_begin(struct worker *w)
 bool
 replicate_on_turn_end(struct worker *w)
 {
+	bool more;
+
 	ASSERT(worker_is_own(w));
 	if (unlikely(load_relaxed(&w->stopping)))
 		replicate_hurry(w->cluster->replicate);
 	/* Not the writes that --minority=serve accepts: they lose against those of the majority. */
 	if (unlikely(load_relaxed(&w->cluster->cluster->alone)) && serves_without_voters(w))
 		replicate_note_alone(w->cluster->replicate);
-	return replicate_turn_end(w->cluster->replicate);
+	more = replicate_turn_end(w->cluster->replicate);
+	if (unlikely(w->server->journal != NULL))
+		level_turn_end(w->cluster->replicate, w->server->journal);
+	return more;
 }
 
 static void

@@ -9,6 +9,7 @@
 #include "base/monotonic.h"
 #include "server/link/link.h"
 #include "server/replicate/lacks.h"
+#include "server/replicate/level.h"
 #include "server/replicate/state.h"
 
 struct position_table {
@@ -120,12 +121,15 @@ position_table_read(struct replicate *r, const struct topology *top, struct posi
 	for (unsigned i = 0; i < p->count; i++) {
 		p->entries[i] = positions_of(&t->own, topology_node(top, i)->id);
 		p->entries[i].node = topology_node(top, i)->id;
+		p->entries[i].level = false;
 	}
 	LIST_FOREACH(peer, &r->peers, entry) {
 		unsigned index;
 
-		if (topology_find_id(top, peer->id, &index))
-			update_entry(&p->entries[index], peer);
+		if (!topology_find_id(top, peer->id, &index))
+			continue;
+		update_entry(&p->entries[index], peer);
+		p->entries[index].level = level_claim(r, peer);
 	}
 	p->flags = t->own.flags;
 	t->own = *p;

@@ -136,6 +136,8 @@ struct replicate_peer {
 	uint64_t stream_version; /* the highest stamp in the peer's stream */
 	bool logged;             /* see replicate_vouch_for_log */
 	enum replicate_source source;
+	uint32_t
+	    level_workers; /* how many of its sessions have IS_LEVEL; it outlasts the workers */
 
 	/* Atomic; worker 0 writes it: what ANTI_ENTROPY_WANTED was when the last round began. */
 	uint64_t anti_entropy_begun;
@@ -190,9 +192,10 @@ struct replica_session {
 	uint64_t sent_at;      /* when changes last went out, by the transport's clock */
 	uint64_t replay_end;   /* the backlog's head when the link came up */
 	bool replay_limited;   /* see refill.h */
-	bool replays; /* the stream is before REPLAY_END, and counted in the peer's REPLAYS */
-	bool gathers; /* what there is waits for more: see turn.c */
-	bool unfit;   /* the peer's last ACK had ACK_UNFIT */
+	bool replays;  /* the stream is before REPLAY_END, and counted in the peer's REPLAYS */
+	bool gathers;  /* what there is waits for more: see turn.c */
+	bool unfit;    /* the peer's last ACK had ACK_UNFIT */
+	bool is_level; /* see level.h */
 
 	/* Of what the peer sends. The pieces of its stream and those of anti-entropy mix, so there
 	 * is an assembly for each: [0] and [1]. */
@@ -276,9 +279,10 @@ struct replicate_worker {
 	struct replica_session *outgoing[RING_NODES_MAX]; /* by node */
 	struct mark_walk *mark_walk;                      /* worker 0's; NULL = none is under way */
 	bool marks;                                       /* it can go on in the next turn */
-	bool has_written; /* a client's write was executed on this worker */
-	bool eligible;    /* this node is, by PLACEMENT */
-	bool checks;      /* a background round that this worker began is under way */
+	bool has_written;  /* a client's write was executed on this worker */
+	bool eligible;     /* this node is, by PLACEMENT */
+	bool checks;       /* a background round that this worker began is under way */
+	bool tracks_level; /* a pool had journal=no in the last turn */
 
 	/* Entries up to this number were appended under an earlier placement, or while items could
 	 * be stale: whether a peer is to get them must be asked of the ring. */
@@ -381,11 +385,12 @@ struct replicate {
 	uint64_t refill_epoch;                    /* see replicate_refill */
 	uint64_t discards, discards_done;         /* see replicate_discard */
 	const struct replicate_ranges *discarded; /* by the last discard; NULL = all items */
-	bool has_history;         /* it has executed a write, or see replicate_inherit */
-	bool suspended;           /* see replicate_suspend */
-	bool wrote_alone;         /* see replicate_note_alone */
-	bool peer_wrote_alone;    /* see replicate_peer_wrote_alone */
-	bool background_pending;  /* BACKGROUND has entries that worker 0 has not taken */
+	bool has_history;        /* it has executed a write, or see replicate_inherit */
+	bool suspended;          /* see replicate_suspend */
+	bool wrote_alone;        /* see replicate_note_alone */
+	bool peer_wrote_alone;   /* see replicate_peer_wrote_alone */
+	bool level_claimed;      /* a note was written since a peer last fell behind; see level.h */
+	bool background_pending; /* BACKGROUND has entries that worker 0 has not taken */
 	struct handover handover; /* the last one by this node */
 
 	struct lock lock; /* guards what follows */

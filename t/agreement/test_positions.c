@@ -16,7 +16,8 @@ begin_log(struct positions *p, uint64_t node)
 	*p = (struct positions){
 	    .node = node, .epoch = 5, .time = END, .version = 700, .window = WINDOW};
 	for (uint64_t other = PRIMARY; other <= THIRD; other++)
-		*positions_add(p, other) = (struct position){other, END, 700, other != node};
+		*positions_add(p, other) =
+		    (struct position){other, END, 700, other != node, other > node};
 	positions_merge(&known, p);
 }
 

@@ -9,8 +9,10 @@ With --modes 2, nodes also restart from their journals with automatic failover, 
 import base64
 import contextlib
 import pathlib
+import re
 import signal
 import struct
+import subprocess
 import sys
 import tempfile
 import time
@@ -310,8 +312,36 @@ def a_replica_that_was_cut_off_refills_nothing(_folder, _chance):
         restartable.expect(cluster.nodes, keys, {None})
 
 
+def a_replica_that_missed_the_last_writes_refills_nothing(_folder, _chance):
+    """The link breaks just before the primary stops, so the replica has no reason to doubt its items."""
+    options = [journaled.DATA_DIR, "--pool=off,prefix=key:1,journal=no", "--peer-timeout=400"]
+    with restartable.in_lab(2, options) as cluster:
+        wait_for_pools(cluster)
+        primary, lab = cluster.nodes[0], cluster.lab
+        keys = cluster.keys_of(primary, among=restartable.KEYS[100:130])
+        peer_ports = set(map(int, re.findall(r":\d+/(\d+)", " ".join(primary.options))))
+        for how in signal.SIGKILL, signal.SIGTERM:
+            journaled.acknowledge(primary, restartable.sets(keys, b"old") + [b"wait 1 1000\r\n"], {STORED, b"WAIT 1\r\n"})
+            for _ in range(3):  # notes, which say that the replica has all writes
+                before = primary.stats("journal")["written_bytes"]
+                testlib.wait_for(lambda before=before: primary.stats("journal")["written_bytes"] != before, "a note")
+            listing = subprocess.check_output([*primary.prefix, "ss", "-Htn", "not dst", primary.host], text=True)
+            lab.cut(1, 2)
+            restartable.delete(primary, keys[::2], replicas=0)
+            restartable.write(primary, keys[1::2], b"new", replicas=0)
+            testlib.wait_for(lambda: primary.stats("journal")["buffer_used_bytes"] == "0", "an empty journal buffer")
+            voting.stop(primary, how=how)
+            for port in set(map(int, re.findall(r":(\d+)", listing))) - peer_ports:  # the kernel would still deliver the writes
+                lab.cut_connection(port)
+            lab.rule(1, 2, drop=0)
+            voting.start(primary)
+            cluster.settle()
+            restartable.expect(cluster.nodes, keys, {None})
+
+
 STORIES = [one_node, permissions_see_the_full_key, the_journal_leaves_a_pool_out, three_nodes_and_a_failover,
-           a_full_replica_fails_only_the_waits_of_that_pool, replicas_refill_what_the_journal_left_out]
+           a_full_replica_fails_only_the_waits_of_that_pool, replicas_refill_what_the_journal_left_out,
+           a_replica_that_missed_the_last_writes_refills_nothing]
 
 if __name__ == "__main__":
     ARGUMENTS = testlib.arguments_of(__doc__, modes=1)
