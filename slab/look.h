@@ -20,6 +20,7 @@
 #ifndef SLAB_LOOK_H
 #define SLAB_LOOK_H
 
+#include "slab/compress/hooks.h"
 #include "slab/compress/value.h"
 #include "slab/expire.h"
 #include "slab/hot.h"
@@ -95,6 +96,18 @@ look_fetch(const struct store_key *key, const struct store_key *end, size_t size
 	__builtin_prefetch((const void *)(first + CACHE_LINE));
 	__builtin_prefetch((const void *)(last - CACHE_LINE));
 	__builtin_prefetch((const void *)last);
+}
+
+#define LOOK_VALUES_AHEAD 3u
+
+/* If KEY may have to be decompressed, fetches the values of the next keys before END meanwhile. */
+static ALWAYS_INLINE void
+look_fetch_values(const struct look *look, const struct store_key *key, const struct store_key *end)
+{
+	if (!store_compresses(look->store))
+		return;
+	for (unsigned i = 0; i < LOOK_VALUES_AHEAD && ++key != end; i++)
+		store_prepare_value(key, load_relaxed(&((const struct item *)key->hint)->vlen));
 }
 
 /* Whether IT, which has an expiry or may be flushed, is dead. */

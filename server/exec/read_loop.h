@@ -190,6 +190,7 @@ answer(struct conn *c, const struct store_key *keys, unsigned n, const struct re
 		if (unlikely(!look_for(&look, key, kind, how, &view) ||
 			((how & STORE_READ_META) && view.marks != 0))) {
 			outq_commit(&c->out, p);
+			look_fetch_values(&look, key, end);
 			other = answer_other(c, key, kind, own, &none, &size);
 			/* answer_other may have begun another block, even without an answer. */
 			p = c->out.at;

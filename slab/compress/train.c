@@ -15,8 +15,8 @@
 #define VALUES_MAX    16384u
 #define TEST_PART     8u /* one value in this many is kept out */
 #define TEST_MAX      (128u << 10)
-#define CONTENT_MAX   (224u << 10)
-#define CONTENT_PART  4u /* of the sample, at most */
+#define CONTENT_MAX   (124u << 10) /* README.md has the reason */
+#define CONTENT_PART  4u           /* of the sample, at most */
 #define TABLES_MAX    1024u
 #define TABLES_SAMPLE (256u << 10) /* bytes from which zstd derives them */
 
