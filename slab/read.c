@@ -200,12 +200,12 @@ void
 store_entry_count(struct store_entry *entry)
 {
 	ASSERT(entry->found);
+	if (store_compresses(entry->store) && item_is_compressed(entry->view.item))
+		compressor_note_read(entry->store, entry->view.ref, entry->key->hash);
 	item_count(entry->store, entry->view.item, entry->view.stripe);
 	entry->view.fetched = true;
 	entry->view.age = 0;
 	class_count_hit(entry->store, entry->view.item);
-	if (store_compresses(entry->store) && item_is_compressed(entry->view.item))
-		compressor_note_read(entry->store, entry->view.ref, entry->key->hash);
 }
 
 static inline bool

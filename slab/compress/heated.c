@@ -1,37 +1,75 @@
 /* slab/compress/heated.c: finds compressed items that are used often, and makes them plain again.
  *
- * Each use writes a tag of the key into a small table. A key is hot if it is used three times before
- * another key takes its place. So the measure is relative: the busier the node, the more it takes.
+ * While memory is free, an item's header decides. Otherwise only the hottest items qualify: each use
+ * writes a tag of the key into a small table, and the key must be used three times before another
+ * key takes its place. That measure is relative: the busier the node, the more uses it requires.
  */
 #include "slab/balance.h"
 #include "slab/compress/policy.h"
 #include "slab/evict.h"
 #include "slab/queue.h"
 
-#define USES_MASK      3u /* the low bits of an entry; the rest is the tag */
-#define PERIOD_SHIFT   3u /* tags change every 8 seconds */
-#define FILTER_MIN     256u
-#define BYTES_PER_SLOT 16384u /* of the memory limit, unless the pressure is low */
-#define WAKE_ENTRIES   128u
+#define IDLE_SECONDS     5u
+#define IDLE_SECONDS_HOT 30u
+#define REUSE_SECONDS    2u /* between two reads that make an item plain */
+#define USES_MASK        3u /* the low bits of an entry; the rest is the tag */
+#define PERIOD_SHIFT     3u /* tags change every 8 seconds */
+#define FILTER_MIN       256u
+#define BYTES_PER_SLOT   16384u /* of the memory limit */
+#define WAKE_ENTRIES     128u
+
+static unsigned
+idle_seconds(const struct store *st, const struct item *it)
+{
+	return (uint16_t)(load_relaxed(&st->now) - load_relaxed(&it->atime));
+}
 
 bool
-heated_count(const struct store *st, unsigned slot, uint64_t hash)
+heated_is_hot(const struct store *st, const struct item *it)
+{
+	return (load_relaxed(&it->heat) & HEAT_COUNT) >=
+	    (item_is_lfu(st, it) ? LFU_NEW + 1 : HITS_MAX);
+}
+
+bool
+heated_is_idle(const struct store *st, const struct item *it)
+{
+	return idle_seconds(st, it) >= (heated_is_hot(st, it) ? IDLE_SECONDS_HOT : IDLE_SECONDS);
+}
+
+/* Counts a use of the key with HASH in the table. Returns whether it is among the hottest. */
+static bool
+filter_count(const struct store *st, unsigned slot, uint64_t hash)
 {
 	const uint32_t tag =
 	    ((uint32_t)(hash >> 32) + (load_relaxed(&st->now) >> PERIOD_SHIFT)) * (USES_MASK + 1);
-	uint64_t size = FILTER_SIZE;
-	uint32_t *place, entry;
+	const uint64_t size = FILTER_MIN + st->options.memory_limit / BYTES_PER_SLOT;
+	uint32_t *place = &compressor_of(st)->filter[((uint32_t)hash * size >> 32) % FILTER_SIZE];
+	uint32_t entry;
 
-	if (!pressure_is_low(st, slot)) {
-		if (load_relaxed(&pool_in(st, slot)->allowance) <= 0)
-			return false;
-		size = FILTER_MIN + st->options.memory_limit / BYTES_PER_SLOT;
-	}
-	place = &compressor_of(st)->filter[((uint32_t)hash * size >> 32) % FILTER_SIZE];
+	if (load_relaxed(&pool_in(st, slot)->allowance) <= 0)
+		return false;
 	entry = load_relaxed(place);
 	entry = ((entry & ~USES_MASK) == tag ? entry : tag) + 1;
 	store_relaxed(place, entry == (tag | USES_MASK) ? 0 : entry);
 	return entry == (tag | USES_MASK);
+}
+
+bool
+heated_count_write(const struct store *st, unsigned slot, const struct item *old, uint64_t hash)
+{
+	return (pressure_leaves_spare(st, slot) && heated_is_hot(st, old) &&
+		   !heated_is_idle(st, old)) ||
+	    filter_count(st, slot, hash);
+}
+
+/* To expand an item and compress it again costs as much as six reads of it. */
+static bool
+count_read(const struct store *st, unsigned slot, const struct item *it, uint64_t hash)
+{
+	if (!pressure_leaves_spare(st, slot))
+		return filter_count(st, slot, hash);
+	return heated_is_hot(st, it) && idle_seconds(st, it) < REUSE_SECONDS;
 }
 
 void
@@ -40,7 +78,7 @@ compressor_note_read(const struct store *st, uint32_t ref, uint64_t hash)
 	struct ring *r = &compressor_of(st)->heated;
 	uint32_t n;
 
-	if (!heated_count(st, ref_slot(st, ref), hash))
+	if (!count_read(st, ref_slot(st, ref), item_at(st, ref), hash))
 		return;
 	n = __atomic_fetch_add(&r->head, 1, __ATOMIC_RELAXED);
 	store_relaxed(&r->entries[n % RING_SIZE], (uint64_t)ref);
@@ -87,7 +125,7 @@ heated_expand(struct store *st, uint32_t ref)
 	if (!item_is_compressed(item_at(st, ref)) || (item = attempt_take(st, ref)) == NULL)
 		return;
 	pool = pool_in(st, item->slot);
-	if (!pressure_is_low(st, item->slot) && load_relaxed(&pool->allowance) <= 0)
+	if (!pressure_leaves_spare(st, item->slot) && load_relaxed(&pool->allowance) <= 0)
 		return;
 	if (!item->is_compressed || !swap_plain(st, item))
 		return;

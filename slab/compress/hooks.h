@@ -26,7 +26,8 @@ uint32_t compressor_alloc(struct store *st, uint32_t slab_class, struct store_pe
  * yet. Locks as chunk_alloc. */
 bool compressor_make_room(struct store *st, struct slab_class *c);
 
-/* A client reads the compressed item REF, whose key has HASH. The caller may hold any lock. */
+/* A client reads the compressed item REF, whose key has HASH. The read is not counted in the
+ * item yet. The caller may hold any lock. */
 void compressor_note_read(const struct store *st, uint32_t ref, uint64_t hash);
 
 /* Whether new items of the pool in SLOT are likely to change their class. */

@@ -117,8 +117,12 @@ struct codec_item *compressor_tool(const struct store *st);
 bool pressure_is_high(const struct store *st, unsigned slot);
 bool pressure_is_low(const struct store *st, unsigned slot);
 
-/* Bytes of hot values that stay plain under high pressure. */
+/* Whether so much memory is free that any hot item may become plain. */
+bool pressure_leaves_spare(const struct store *st, unsigned slot);
+
+/* Bytes of hot values that stay plain: in a full pool, and with the memory that is free now. */
 int64_t pressure_hot_share(const struct store *st, unsigned slot);
+int64_t pressure_hot_limit(const struct store *st, unsigned slot);
 
 /* Whether the pressure is high and much is left to compress. */
 bool pressure_is_urgent(const struct store *st, unsigned slot);
@@ -162,8 +166,15 @@ bool scan_step(struct store *st);
 
 /* ---------------------------------------------------------------- heated.c */
 
-/* Counts a use of the compressed item with HASH. Returns whether it is used often. */
-bool heated_count(const struct store *st, unsigned slot, uint64_t hash);
+/* Whether the hit counter of IT shows repeated reads. */
+bool heated_is_hot(const struct store *st, const struct item *it);
+
+/* Whether IT has been unused for so long that it is compressed even if memory is free. */
+bool heated_is_idle(const struct store *st, const struct item *it);
+
+/* Counts an overwrite of OLD, whose key has HASH. Returns whether the new value should stay plain. */
+bool heated_count_write(
+    const struct store *st, unsigned slot, const struct item *old, uint64_t hash);
 
 /* Makes the item REF plain if its pool can afford that. */
 void heated_expand(struct store *st, uint32_t ref);

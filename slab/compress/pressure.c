@@ -1,12 +1,14 @@
 /* slab/compress/pressure.c: how short of memory a pool is, and which pages it can spare.
  *
  * Compression needs pages for the compressed items before it has emptied any. So the pressure is high
- * while a quarter of the memory is still free.
+ * while a quarter of the memory is still free. Hot items may use most of that quarter.
  */
 #include "slab/compress/policy.h"
 
-#define HIGH_PART    4u /* of the pages are free, at most */
-#define LOW_PART     3u /* of the pages are free, at least */
+#define HIGH_PART    4u  /* of the pages are free, at most */
+#define LOW_PART     3u  /* of the pages are free, at least */
+#define SPARE_PART   12u /* of the pages are free: more items may become plain */
+#define RESERVE_PART 16u /* of the pages are free: hot items may exceed their share */
 #define HOT_PART     10
 #define BACKLOG_PART 32
 
@@ -40,19 +42,38 @@ pool_bytes(const struct store *st, unsigned slot)
 }
 
 /* Faster reads are not worth a refused write. */
+static bool
+affords_hot_items(const struct store *st, unsigned slot)
+{
+	return load_relaxed(&st->slots[slot].eviction) != STORE_EVICT_NONE;
+}
+
+bool
+pressure_leaves_spare(const struct store *st, unsigned slot)
+{
+	return affords_hot_items(st, slot) ? has_free_part(st, slot, SPARE_PART)
+					   : pressure_is_low(st, slot);
+}
+
 int64_t
 pressure_hot_share(const struct store *st, unsigned slot)
 {
-	if (load_relaxed(&st->slots[slot].eviction) == STORE_EVICT_NONE)
-		return 0;
-	return pool_bytes(st, slot) / HOT_PART;
+	return affords_hot_items(st, slot) ? pool_bytes(st, slot) / HOT_PART : 0;
+}
+
+int64_t
+pressure_hot_limit(const struct store *st, unsigned slot)
+{
+	if (affords_hot_items(st, slot) && has_free_part(st, slot, RESERVE_PART))
+		return INT64_MAX;
+	return pressure_hot_share(st, slot);
 }
 
 bool
 pressure_is_urgent(const struct store *st, unsigned slot)
 {
 	const struct plain_bytes *plain = &pool_in(st, slot)->plain;
-	const int64_t excess = load_relaxed(&plain->hot) - pressure_hot_share(st, slot);
+	const int64_t excess = load_relaxed(&plain->hot) - pressure_hot_limit(st, slot);
 
 	return pressure_is_high(st, slot) &&
 	    load_relaxed(&plain->other) + (excess > 0 ? excess : 0) >

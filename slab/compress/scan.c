@@ -10,8 +10,6 @@
 #include "slab/queue.h"
 
 #define STEP_CHUNKS      32u
-#define IDLE_SECONDS     5u
-#define IDLE_SECONDS_HOT 30u
 #define ITEMS_PER_SECOND 200000u /* the pause between scans grows with the store */
 #define TURNOVER_PART    8       /* of the hot share may be replaced per scan */
 
@@ -60,28 +58,19 @@ finish(struct store *st)
 }
 
 static bool
-is_hot(const struct store *st, const struct item *it)
-{
-	return (load_relaxed(&it->heat) & HEAT_COUNT) >=
-	    (item_is_lfu(st, it) ? LFU_NEW + 1 : HITS_MAX);
-}
-
-static bool
 stays_plain(const struct store *st, unsigned slot, uint32_t ref)
 {
 	const struct item *it = item_at(st, ref);
-	const uint32_t now = load_relaxed(&st->now);
-	const uint16_t idle = (uint16_t)(now - load_relaxed(&it->atime));
 	const int64_t hot = load_relaxed(&pool_in(st, slot)->plain.hot);
 	uint64_t random;
 
-	if (idle >= (is_hot(st, it) ? IDLE_SECONDS_HOT : IDLE_SECONDS))
+	if (heated_is_idle(st, it))
 		return false;
 	if (!pressure_is_high(st, slot))
 		return true;
 	random = (ref + thread_worked) * 0x9e3779b97f4a7c15u >> 8;
-	return is_hot(st, it) &&
-	    (hot > 0 ? (int64_t)random % hot : 0) < pressure_hot_share(st, slot);
+	return heated_is_hot(st, it) &&
+	    (hot > 0 ? (int64_t)random % hot : 0) < pressure_hot_limit(st, slot);
 }
 
 static void
@@ -91,7 +80,7 @@ visit(struct store *st, unsigned slot, uint32_t ref)
 	struct slab_class *c = queue_class(st, it);
 	struct compress_pool *pool = pool_in(st, slot);
 	const uint32_t size = attempt_size(it);
-	const bool was_hot = is_hot(st, it);
+	const bool was_hot = heated_is_hot(st, it);
 
 	if (c->id == 0)
 		return;

@@ -11,8 +11,8 @@
 #include "slab/queue.h"
 #include "slab/split.h"
 
-#define WAKE_BYTES      (64u << 10) /* written under high pressure between two wake-ups */
-#define WAKE_BYTES_RARE (2u << 20)  /* the same otherwise */
+#define WAKE_BYTES      (128u << 10) /* written under high pressure between two wake-ups */
+#define WAKE_BYTES_RARE (2u << 20)   /* the same otherwise */
 
 static void
 request_slice(struct store *st)
@@ -97,7 +97,12 @@ admit(struct store *st, struct slab_class *c, const struct store_key *key, uint3
 	if (old != 0 && attempt_size(item_at(st, old)) > size / 4)
 		return NULL;
 	count_written(st, c->slot, size, is_pressed ? WAKE_BYTES : WAKE_BYTES_RARE);
-	if (!is_pressed || (old != 0 && heated_count(st, c->slot, key->hash))) {
+	if (is_pressed && old != 0 &&
+	    heated_count_write(st, c->slot, item_at(st, old), key->hash)) {
+		(void)add_relaxed(&pool->plain.hot, size);
+		return NULL;
+	}
+	if (!is_pressed) {
 		(void)add_relaxed(&pool->plain.other, size);
 		(void)add_relaxed(&pool->passed.other, size);
 		return NULL;

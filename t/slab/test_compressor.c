@@ -155,6 +155,30 @@ idle_items_shrink_and_hot_items_do_not(void **state UNUSED)
 }
 
 static void
+hot_items_borrow_free_memory(void **state UNUSED)
+{
+	const unsigned count = 3 * PLAIN_FIT, more = PLAIN_FIT;
+	struct store_stats stats;
+
+	open_store(STORE_EVICT_S3FIFO, true);
+	write_keys(0, count);
+	pass(10);
+	for (unsigned round = 0; round < 6; round++) {
+		for (unsigned first = 0; first < PLAIN_FIT; first += 100) {
+			assert_int_equal(read_keys(first, 100), 100);
+			(void)compressor_slice(st);
+		}
+		pass(1);
+	}
+	assert_in_range(count - compressor_stats(st).items, PLAIN_FIT * 4 / 10, PLAIN_FIT);
+	compressor_waker_set(st, ignore_wake, NULL);
+	has_thread = true;
+	write_keys(count, more);
+	store_stats(st, &stats);
+	assert_int_equal(stats.evictions, 0);
+}
+
+static void
 a_load_without_threads_is_not_refused(void **state UNUSED)
 {
 	open_store(STORE_EVICT_NONE, true);
@@ -277,6 +301,7 @@ main(void)
 {
 	const struct CMUnitTest tests[] = {
 	    cmocka_unit_test_teardown(idle_items_shrink_and_hot_items_do_not, close_store),
+	    cmocka_unit_test_teardown(hot_items_borrow_free_memory, close_store),
 	    cmocka_unit_test_teardown(a_load_without_threads_is_not_refused, close_store),
 	    cmocka_unit_test_teardown(writers_help_and_ghosts_promote, close_store),
 	    cmocka_unit_test_teardown(the_dictionary_follows_the_values, close_store),
