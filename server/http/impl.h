@@ -93,9 +93,8 @@ void metrics_answer(struct http_site *site, struct evhttp_request *request, cons
 /* ---------------------------------------------------------------- pool_header.c */
 
 /* Puts the prefix of the pool that X-Pool names in front of *REST, the end of REQUEST's path. False
- * after an error reply. */
-bool pool_header_apply(
-    const struct http_site *site, struct evhttp_request *request, const char **rest);
+ * after an error reply, or while a password is being checked. */
+bool pool_header_apply(struct http_site *site, struct evhttp_request *request, const char **rest);
 
 /* ---------------------------------------------------------------- items.c */
 

@@ -2,6 +2,7 @@
  *
  * The prefix is written into the request's path, and the header is removed. So permissions, the
  * audit log and a request that begins anew after a password check all see the same full key. */
+#include <event2/keyvalq_struct.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -38,8 +39,32 @@ insert_prefix(struct evhttp_request *request, const struct quota_pool *pool, con
 	return done;
 }
 
+static unsigned
+count_headers(const struct evkeyvalq *headers)
+{
+	const struct evkeyval *header;
+	unsigned count = 0;
+
+	TAILQ_FOREACH(header, headers, next)
+		count += strcasecmp(header->key, HEADER) == 0;
+	return count;
+}
+
+/* Only a client that may list the pools learns that NAME is not one of them. */
+static void
+refuse(struct http_site *site, struct evhttp_request *request, const char *name)
+{
+	if (!access_allows(site, request, ACCESS_CLIENT, ""))
+		return;
+	if (count_headers(evhttp_request_get_input_headers(request)) > 1)
+		reply_error(request, HTTP_BADREQUEST, "send only one " HEADER " header");
+	else
+		reply_error(request, HTTP_BADREQUEST,
+		    HEADER ": no pool is named '%.64s'; see ringctl pools list", name);
+}
+
 bool
-pool_header_apply(const struct http_site *site, struct evhttp_request *request, const char **rest)
+pool_header_apply(struct http_site *site, struct evhttp_request *request, const char **rest)
 {
 	struct evkeyvalq *headers = evhttp_request_get_input_headers(request);
 	const char *name = evhttp_find_header(headers, HEADER);
@@ -52,17 +77,13 @@ pool_header_apply(const struct http_site *site, struct evhttp_request *request, 
 		return true;
 	(void)quota_installed(site->server->store, &table);
 	pool = quota_table_find(&table, slice_of_string(name));
-	if (pool == NULL) {
-		reply_error(request, HTTP_BADREQUEST,
-		    HEADER ": no pool is named '%.64s'; see ringctl pools list", name);
+	if (pool == NULL || count_headers(headers) > 1) {
+		refuse(site, request, name);
 		return false;
 	}
 	(void)evhttp_remove_header(headers, HEADER);
-	if (evhttp_find_header(headers, HEADER) != NULL)
-		reply_error(request, HTTP_BADREQUEST, "send only one " HEADER " header");
-	else if (pool->prefix_len > 0 && !insert_prefix(request, pool, rest))
-		reply_error(request, HTTP_SERVUNAVAIL, "the server is out of memory");
-	else
+	if (pool->prefix_len == 0 || insert_prefix(request, pool, rest))
 		return true;
+	reply_error(request, HTTP_SERVUNAVAIL, "the server is out of memory");
 	return false;
 }
