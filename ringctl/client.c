@@ -11,7 +11,7 @@ const char client_no_member[] =
     "the server is not part of a cluster (it was started without --peers or --join)";
 const char client_refused[] =
     "authentication failed; check the user and password in the --user file";
-static const char client_denied[] = "permission denied for the user in the --user file";
+const char client_denied[] = "permission denied for the user in the --user file";
 static const char client_locked[] =
     "authentication required; use --user=FILE with a NAME:PASSWORD line, or --secret=FILE with the cluster secret";
 static const char client_silent[] =

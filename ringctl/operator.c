@@ -241,6 +241,12 @@ operator_command(struct peer_client *op, struct slice request, size_t *len, cons
 					: ask_in_parts(op, request, len, why);
 }
 
+char *
+operator_pools(struct peer_client *op, struct slice line, size_t *len, const char **why)
+{
+	return ask(op, FRAME_POOLS, line, len, why);
+}
+
 const char *
 operator_give(struct peer_client *op, const struct topology *t)
 {

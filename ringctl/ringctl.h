@@ -151,7 +151,7 @@ struct slice client_login(const struct options *o, char text[CLIENT_LOGIN_MAX]);
 bool client_needs_secret(const char *why);
 
 /* Whether WHY will not change by waiting: the server answers, and does not do what it is asked for. */
-extern const char client_no_member[], client_refused[];
+extern const char client_no_member[], client_refused[], client_denied[];
 bool client_is_refusal(const char *why);
 
 /* Ends the program: no server of the options answers. */
@@ -287,6 +287,9 @@ struct topology *operator_topology(struct peer_client *op, const char **why);
  * malloc, with a zero behind the LEN bytes. */
 char *operator_figures(struct peer_client *op, struct slice group, size_t *len, const char **why);
 char *operator_command(struct peer_client *op, struct slice request, size_t *len, const char **why);
+
+/* The same for a `pools` command, whose LINE has no end. */
+char *operator_pools(struct peer_client *op, struct slice line, size_t *len, const char **why);
 
 /* Asks the node of OP for a job, by the body of a frame JOB (cluster/tbl/frames.h). NULL, or why not. */
 const char *operator_ask_for_job(struct peer_client *op, struct slice body);

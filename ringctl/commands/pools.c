@@ -4,7 +4,6 @@
 #include <string.h>
 
 #include "ringctl/commands/commands.h"
-#include "ringctl/fleet.h"
 #include "ringctl/session.h"
 #include "ringctl/table.h"
 #include "ringctl/usage.h"
@@ -33,23 +32,87 @@ setting_name(size_t i)
 
 /* ---------------------------------------------------------------- the table */
 
-/* Returns the first line of the reply. Dies if that is an error. */
-static struct slice
-send_request(struct session *s, const struct fleet *f, struct slice request, const char *needs)
-{
-	struct slice line;
+/* The node that gets the commands. */
+struct target {
+	const struct options *o;
+	struct address address;
+	bool is_member;
+};
 
-	if (!session_open(s, f->o, &f->server, request, &line))
-		client_give_up(f->o, s->why);
+/* Chooses the first address of --server that answers. A change is never sent to a second one. */
+static struct target
+find_target(const struct options *o)
+{
+	const char *why = "no server specified; use --server";
+	struct slice list = slice_of_string(o->server);
+	struct target target = {.o = o};
+
+	while (address_next(&list, &target.address)) {
+		struct topology *t = NULL;
+		json_t *stats = client_cluster_at(o, &target.address, &t, &why);
+
+		target.is_member = stats != NULL;
+		json_decref(stats);
+		topology_free(&t);
+		if (target.is_member || why == client_no_member)
+			return target;
+	}
+	client_give_up(o, why);
+}
+
+static bool
+reply_ends(const char *reply, size_t len)
+{
+	return slice_has_prefix(slice_of(reply, len), "POOL ") ? strstr(reply, "\nEND\r\n") != NULL
+							       : client_line_end(reply, len);
+}
+
+/* An operator uses the peer port if the client port requires a login or lacks the text protocol. */
+static char *
+exchange(const struct target *t, struct slice request)
+{
+	const char *why;
+	size_t len;
+	char *reply = client_ask_at(t->o, &t->address, request, reply_ends, &len, &why);
+
+	if (reply == NULL && t->is_member && is_operator(t->o) && client_needs_secret(why)) {
+		struct peer_client *op = operator_open(t->o, &t->address, &why);
+
+		request.len -= strlen("\r\n");
+		reply = op != NULL ? operator_pools(op, request, &len, &why) : NULL;
+		operator_close(&op);
+	}
+	if (reply == NULL && why == client_denied)
+		die(STATUS_REFUSED, "%s: %s; changing pools needs the administer permission",
+		    t->o->server, why);
+	if (reply == NULL)
+		client_give_up(t->o, why);
+	return reply;
+}
+
+static struct slice
+take_line(struct slice *rest)
+{
+	struct slice line = slice_take_until(rest, '\n');
+
+	return slice_take_until(&line, '\r');
+}
+
+/* Returns the reply, from malloc. Dies if that is an error. */
+static char *
+send_request(const struct target *t, struct slice request)
+{
+	char *reply = exchange(t, request);
+	struct slice rest = slice_of_string(reply), line = take_line(&rest);
+
 	if (slice_is(line, "OK") || slice_has_prefix(line, "POOL "))
-		return line;
-	if (!session_is_denied(line) &&
-	    (slice_take_prefix(&line, "CLIENT_ERROR ") ||
-		slice_take_prefix(&line, "SERVER_ERROR "))) {
+		return reply;
+	if (slice_take_prefix(&line, "CLIENT_ERROR ") ||
+	    slice_take_prefix(&line, "SERVER_ERROR ")) {
 		line = printable_write(allocated(malloc(PRINTABLE_MAX(line.len))), line);
 		die(STATUS_REFUSED, "%.*s", (int)line.len, line.ptr);
 	}
-	session_reject(f->o, slice_of_string(f->name), "pools", needs, line);
+	session_reject(t->o, slice_of_string(t->o->server), "pools", "a login", line);
 }
 
 /* TEXT is NAME,SETTING=VALUE,... Unset settings become null. */
@@ -75,21 +138,20 @@ pool_of(struct slice text)
 }
 
 static json_t *
-read_table(const struct fleet *f)
+read_table(const struct target *t)
 {
 	json_t *pools = json_array(), *result = json_pack("{s:o}", "pools", pools);
-	struct session s = {0};
-	struct slice line = send_request(&s, f, SLICE_LITERAL("pools list\r\n"), "a login");
+	char *reply = send_request(t, SLICE_LITERAL("pools list\r\n"));
 
-	while (!slice_is(line, "END")) {
+	for (struct slice rest = slice_of_string(reply); rest.len > 0;) {
+		struct slice line = take_line(&rest);
+
 		if (slice_take_prefix(&line, "POOL "))
 			(void)json_array_append_new(pools, pool_of(line));
 		else if (slice_take_prefix(&line, "STORAGE "))
 			(void)json_object_set_new(result, "storage", json_of(line));
-		if (!session_line(&s, &line))
-			client_give_up(f->o, s.why);
 	}
-	session_close(&s);
+	free(reply);
 	return result;
 }
 
@@ -145,10 +207,10 @@ use_of(const struct answers *all, const char *pool)
 }
 
 static json_t *
-list_pools(const struct fleet *f)
+list_pools(const struct target *t)
 {
-	json_t *result = read_table(f), *pools = json_object_get(result, "pools");
-	struct answers all = {.o = f->o, .group = "pools"};
+	json_t *result = read_table(t), *pools = json_object_get(result, "pools");
+	struct answers all = {.o = t->o, .group = "pools"};
 
 	answers_ask(&all);
 	for (size_t i = 0; i < json_array_size(pools); i++) {
@@ -184,27 +246,25 @@ write_value(FILE *request, const char *setting, const char *value)
 }
 
 static json_t *
-change_pool(const struct fleet *f, const char *action, const char *name)
+change_pool(const struct target *t, const char *action, const char *name)
 {
 	json_t *table, *result;
-	struct session s = {0};
 	char *text = NULL;
 	size_t len = 0;
 	FILE *request = allocated(open_memstream(&text, &len));
 
 	(void)fprintf(request, "pools %s %s", action, name);
 	for (size_t i = 0; i < SETTING_COUNT; i++)
-		if (f->o->pool[i] != NULL)
-			write_value(request, setting_name(i), f->o->pool[i]);
+		if (t->o->pool[i] != NULL)
+			write_value(request, setting_name(i), t->o->pool[i]);
 	(void)fputs("\r\n", request);
 	(void)fclose(request);
-	(void)send_request(&s, f, slice_of(allocated(text), len), "the administer permission");
-	session_close(&s);
+	free(send_request(t, slice_of(allocated(text), len)));
 	free(text);
-	table = read_table(f);
+	table = read_table(t);
 	result = json_pack("{s:s, s:O?, s:s, s:b}", "name", name, "pool",
 	    find_by(json_object_get(table, "pools"), "name", slice_of_string(name)), "storage",
-	    string_in(table, "storage"), "cluster", f->topology != NULL);
+	    string_in(table, "storage"), "cluster", t->is_member);
 	json_decref(table);
 	return result;
 }
@@ -226,8 +286,7 @@ run_pools(const struct options *o, const struct arguments *a, enum status *statu
 	const char *action = a->count > 0 ? a->words[0] : "list";
 	const bool lists = strcmp(action, "list") == 0, sets = strcmp(action, "set") == 0;
 	struct options patient = *o;
-	struct fleet f;
-	json_t *result;
+	struct target t;
 
 	if (lists ? a->count > 1 : a->count != 2 || !(sets || strcmp(action, "remove") == 0))
 		die(STATUS_USAGE,
@@ -238,12 +297,10 @@ run_pools(const struct options *o, const struct arguments *a, enum status *statu
 			    setting_name(i));
 	if (!lists)
 		check_name(a->words[1]);
-	fleet_init(&f, &patient);
+	t = find_target(&patient);
 	if (!lists && !o->has_timeout)
 		patient.timeout = CHANGE_TIMEOUT_MS;
-	result = lists ? list_pools(&f) : change_pool(&f, action, a->words[1]);
-	fleet_fini(&f);
-	return result;
+	return lists ? list_pools(&t) : change_pool(&t, action, a->words[1]);
 }
 
 /* ---------------------------------------------------------------- printing */

@@ -71,6 +71,7 @@ on_link_down(struct link *l)
 		uplinks_down(l);
 	replicate_on_link_down(l);
 	forward_link_down(l);
+	pools_link_down(l);
 }
 
 static void

@@ -30,10 +30,12 @@ struct pools_change {
 	char reply[POOLS_REPLY_SIZE]; /* once it is not pending: a line without its end */
 };
 
-/* A client's command. Its connection owns it. */
+/* A client's command, which CONN owns; or that of the operator at LINK, which ends with the link. */
 struct pools_request {
 	struct conn_report report;
 	struct conn *conn;
+	struct link *link;
+	uint64_t id; /* of the operator's frame */
 	struct worker *worker;
 	struct pools_change change;
 	TAILQ_ENTRY(pools_request) entry;
@@ -91,6 +93,7 @@ struct pools {
 /* ---------------------------------------------------------------- without the lock */
 
 void pools_command(struct conn *c, const struct command *cmd);
+link_handler pools_on_operator;
 
 /* Chooses the file, and loads it if it exists. False if memory is out. */
 bool pools_file_init(struct pools *p);
@@ -124,7 +127,7 @@ void pools_finish(
 /* Returns the last vote of the node ID, which may be this node, or NULL. */
 const struct pools_vote *pools_vote_of(const struct pools *p, uint64_t id);
 
-/* Resumes the connections of W whose requests have their reply. */
+/* Resumes the connections of W whose requests have their reply, and answers such operators. */
 void pools_resume_clients(struct pools *p, struct worker *w);
 
 #endif

@@ -71,6 +71,8 @@ pools_on_frame(struct link *l, const struct frame *frame)
 	struct pools_state theirs;
 	struct pools_ballot before;
 
+	if (p != NULL && link_role(l) == HANDSHAKE_OPERATOR)
+		return pools_on_operator(l, frame);
 	if (p == NULL || link_outgoing(l) || link_role(l) != HANDSHAKE_PEER ||
 	    !pools_state_decode(&theirs, frame->body))
 		return false;

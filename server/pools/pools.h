@@ -39,6 +39,7 @@ bool pools_exist(struct pools *p);
 /* ---------------------------------------------------------------- workers */
 
 void pools_link_up(struct link *l);
+void pools_link_down(struct link *l);
 link_handler pools_on_frame;
 
 #endif

@@ -7,8 +7,10 @@
 """
 
 import contextlib
+import os
 import tempfile
 import time
+import unittest.mock
 from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
@@ -120,6 +122,30 @@ def a_sidecar_refuses(cluster):
         assert "ask a node" in ringctl(sidecar, "pools", "remove", "a", status=1)
 
 
+def on_the_peer_port():
+    """With SASL there is no text protocol, and with -Y it needs a login. The cluster secret replaces both."""
+    with tempfile.NamedTemporaryFile(buffering=0) as users, unittest.mock.patch.dict(os.environ, MEMCACHED_SASL_PWDB=users.name):
+        users.write(b"app:password\n")
+        secret, ports = testlib.Secret(), testlib.free_ports(4)
+        addresses = ["127.0.0.1:%d/%d" % (ports[i], ports[i + 2]) for i in range(2)]
+        common = ["-v", "-t", "2", "--peers=n0=%s,n1=%s" % tuple(addresses), "--secret=" + secret.name]
+        nodes = [testlib.Node(ports[i], [*common, "--node=n%d" % i, *login]) for i, login in enumerate([["-S"], ["-Y", users.name]])]
+
+        def pools(node, *words):
+            return testlib.run("-t", "60000", "-s", addresses[node], "-S", secret.name, "pools", *words, program=testlib.ringctl_path())
+        with testlib.Cluster.of(nodes):
+            testlib.wait_for(lambda: pools(0, "set", "b", "--prefix=b:")[1].startswith("pool b,prefix=b:\n"), "a new pool")
+            nodes[0].wait_output("(operator)")
+            assert all("b:" in pools(node, "list")[1] for node in range(2))
+            status, output = pools(0, "set", "c", "--prefix=b:")
+            assert status == 1 and "prefix" in output, output
+            assert "--secret" in ringctl(nodes[1], "pools", "remove", "b", status=1)
+            with nodes[1].standing_still():  # the operator leaves before the reply
+                assert pools(0, "set", "b", "--ttl=1h", "-t", "200")[0] != 0
+            testlib.wait_for(lambda: pools(1, "remove", "b")[0] == 0, "the removal")
+            assert "b:" not in pools(0, "list")[1]
+
+
 def with_a_witness(cluster, _):
     """It votes, but its memory does not matter."""
     first, second, witness = cluster.nodes
@@ -172,3 +198,5 @@ def three_nodes(story):
 arguments = testlib.arguments_of(__doc__, all=0, rounds=30)
 MORE = [with_etcd, with_a_witness, under_faults]
 testlib.tell([with_votes, without_failover, *(MORE if arguments.all or arguments.only else [])], arguments, three_nodes)
+if testlib.is_selected(on_the_peer_port, arguments):
+    on_the_peer_port()
