@@ -119,6 +119,15 @@ positions_learn(struct positions *own, const struct positions *p, uint64_t windo
 	positions_merge(own, p);
 }
 
+void
+positions_check_levels(struct positions *log, uint64_t version)
+{
+	if ((log->flags & POSITIONS_CLEAN) || version <= log->version)
+		return;
+	for (unsigned i = 0; i < log->count; i++)
+		log->entries[i].level = false;
+}
+
 /* ---------------------------------------------------------------- the rules */
 
 bool

@@ -90,6 +90,9 @@ void positions_merge(struct positions *known, const struct positions *p);
  * their primary has gone on for more than WINDOW. */
 void positions_learn(struct positions *own, const struct positions *p, uint64_t window);
 
+/* The log with the last positions LOG ends at VERSION. If it went on after them, no node is level. */
+void positions_check_levels(struct positions *log, uint64_t version);
+
 /* ---------------------------------------------------------------- the rules
  *
  * KNOWN is the merge of all positions that a node has heard, including its own.

@@ -150,16 +150,6 @@ add_skipped_time(struct logged *l, struct slice note)
 		l->log.time = last->time;
 }
 
-/* If the log goes on after its last note, any replica may lack a write (server/replicate/level.h). */
-static void
-check_levels(struct logged *l)
-{
-	if ((l->log.flags & POSITIONS_CLEAN) || store_seqno(l->cl->server->store) <= l->log.version)
-		return;
-	for (unsigned i = 0; i < l->log.count; i++)
-		l->log.entries[i].level = false;
-}
-
 struct logged *
 logged_new(struct cluster *cl)
 {
@@ -173,7 +163,7 @@ logged_new(struct cluster *cl)
 	add_skipped_time(l, journal_loaded(l->journal)->skipped_note);
 	if (!journal_loaded(l->journal)->complete && cl->server->settings->journal == JOURNAL_ALL)
 		l->log.flags |= POSITIONS_PARTIAL;
-	check_levels(l);
+	positions_check_levels(&l->log, store_seqno(cl->server->store));
 	store_seqno_raise(cl->server->store, l->log.version);
 	return l;
 }
