@@ -20,6 +20,7 @@
 #include "server/forward/warming.h"
 #include "server/link/write_tracking.h"
 #include "server/replicate/wait.h"
+#include "server/replicate/written_pools.h"
 #include "server/settings/settings.h"
 
 /* ---------------------------------------------------------------- later */
@@ -312,6 +313,17 @@ outcome_of_refusal(uint8_t flags)
 	return flags & FORWARD_UNREPLICATED ? OUTCOME_NOT_REPLICATED : OUTCOME_PEER_REFUSED;
 }
 
+static __attribute__((noinline)) void
+note_pools(const struct forward *f, const struct quota_rules *rules)
+{
+	uint32_t bits = 0;
+	struct slice key;
+
+	for (unsigned i = 0; (key = f->ops->key(f, i)).len > 0; i++)
+		bits |= pool_set_bit(rules, key);
+	written_pools_note(f->conn, rules, bits);
+}
+
 static void
 on_reply(struct pending_call *call, uint8_t flags, struct slice body, bool last)
 {
@@ -330,6 +342,10 @@ on_reply(struct pending_call *call, uint8_t flags, struct slice body, bool last)
 		return;
 	}
 	if (last && !f->reads) {
+		const struct quota_rules *rules = quota_rules(f->conn->worker->store);
+
+		if (unlikely(rules != NULL))
+			note_pools(f, rules);
 		write_tracking_note(f->conn, f->link_bit);
 		if (unlikely(!TAILQ_EMPTY(&f->conn->worker->cluster->forward->retries)))
 			order_fail_overtaken(f);

@@ -38,6 +38,7 @@ server_replicate_libreplicate_a_SOURCES = \
 	server/replicate/reclaim.c server/replicate/reclaim.h \
 	server/replicate/record.c server/replicate/record.h \
 	server/replicate/refill.c server/replicate/refill.h \
+	server/replicate/refusals.c server/replicate/refusals.h \
 	server/replicate/replicate.c server/replicate/replicate.h \
 	server/replicate/session.c server/replicate/session.h \
 	server/replicate/state.h \
@@ -49,5 +50,6 @@ server_replicate_libreplicate_a_SOURCES = \
 	server/replicate/wall_clock.c server/replicate/wall_clock.h \
 	server/replicate/wins.c server/replicate/wins.h \
 	server/replicate/worker.c \
+	server/replicate/written_pools.c server/replicate/written_pools.h \
 	server/replicate/tbl/stats.h
 EXTRA_DIST += server/replicate/README.md server/replicate/edits/README.md

@@ -353,12 +353,18 @@ struct replicate_wait {
 	uint64_t checked; /* changes before this position are on NEED replicas */
 	uint64_t end;
 	unsigned before; /* changes before BEGIN are on so many replicas, at the least */
+	uint64_t pools;  /* see replicate_wait_begin_in */
 };
 
 /* Begins to wait until the changes that WRITER has made so far are on NEED replicas: all that are
  * not known to be on every replica with SINCE 0, else those behind the position SINCE. */
 void replicate_wait_begin(struct replicate_worker *w, struct replicate_wait *wait, uint32_t writer,
     unsigned need, uint64_t since);
+
+/* The same, for one of the clients that share WRITER. It has written only to POOLS (pool_set.h), so
+ * refused changes in other pools are left for the waits of other clients. */
+void replicate_wait_begin_in(struct replicate_worker *w, struct replicate_wait *wait,
+    uint32_t writer, unsigned need, uint64_t since, uint64_t pools);
 
 /* Whether each of the changes is on NEED replicas, or a replica has refused one. Ask again when a peer has acknowledged
  * something (replicate_notify_acked), and from time to time, since one call looks at a

@@ -28,8 +28,10 @@
 #include "server/replicate/heat.h"
 #include "server/replicate/pace.h"
 #include "server/replicate/reclaim.h"
+#include "server/replicate/refusals.h"
 #include "server/replicate/replicate.h"
 #include "server/replicate/stream.h"
+#include "server/replicate/written_pools.h"
 #include "slab/quota.h"
 
 struct anti_entropy;
@@ -252,9 +254,10 @@ struct tracked_writes {
 	uint32_t copies;
 };
 
-/* A writer that a failover may have cost a write. */
+/* A writer that may have lost a write, which its next wait would not find in the backlog. */
 struct loser {
 	uint32_t writer;  /* 0 = this place is free */
+	uint64_t pools;   /* of those writes */
 	uint64_t told_at; /* when a wait first reported it, by the transport's clock */
 };
 
@@ -306,21 +309,22 @@ struct replicate_worker {
 	uint32_t writer; /* the writer whose changes this thread makes */
 	struct tracked_writes writes[TRACKED_WRITERS];
 	struct loser losers[TRACKED_WRITERS];
+	struct refusals refusals;
+	struct written_pools written_pools;
 	bool has_losers;   /* there has been one */
 	uint64_t discards; /* how many of the process's discards have failed this worker's writes */
-	uint64_t refused;  /* the position behind the last entry that a replica has refused */
 	uint64_t timed;    /* entries before this position have their time */
 	bool hurries;      /* see replicate_hurry */
 	bool acked;        /* a peer has acknowledged something in this turn */
 	void (*on_acked)(void *context);
 	void *on_acked_context;
 
-	struct pace log_pace;        /* of the copies of a resync */
-	uint64_t marked;             /* the position behind the last marker in BACKLOG */
-	uint64_t log_acks, refusals; /* those of the process, as last seen */
-	uint32_t edits_rest;         /* the last result of edits_turn_end */
-	bool awaits_logs;            /* a peer had yet to acknowledge an entry or a job then */
-	bool is_finished;            /* see replicate_finish */
+	struct pace log_pace; /* of the copies of a resync */
+	uint64_t marked;      /* the position behind the last marker in BACKLOG */
+	uint64_t log_acks;    /* that of the process, as last seen */
+	uint32_t edits_rest;  /* the last result of edits_turn_end */
+	bool awaits_logs;     /* a peer had yet to acknowledge an entry or a job then */
+	bool is_finished;     /* see replicate_finish */
 
 	/* The worker writes; others read HEAD and TAIL. */
 	struct backlog backlog;
@@ -363,12 +367,12 @@ struct replicate {
 
 	/* Atomic; see edits/log.h. */
 	bool uses_logs;
-	enum ring_kind kind;         /* of the latest placement, for threads that have none */
-	uint32_t *grouped;           /* by the key's hash: changes in groups that have not ended */
-	bool *awaiting;              /* by worker: wake it when LOG_ACKS changes */
-	uint64_t log_acks, refusals; /* how often a peer has acknowledged, and refused */
-	uint64_t log_growth;         /* bytes that the logs have beyond their shares */
-	unsigned finished;           /* workers; see replicate_finish */
+	enum ring_kind kind; /* of the latest placement, for threads that have none */
+	uint32_t *grouped;   /* by the key's hash: changes in groups that have not ended */
+	bool *awaiting;      /* by worker: wake it when LOG_ACKS changes */
+	uint64_t log_acks;   /* how often a peer has acknowledged */
+	uint64_t log_growth; /* bytes that the logs have beyond their shares */
+	unsigned finished;   /* workers; see replicate_finish */
 
 	/* Atomic. */
 	uint32_t *wins;        /* see wins.h */

@@ -477,10 +477,12 @@ stream_mark_refused(struct replica_session *session, uint64_t position, uint64_t
 
 	while (at < position && (e = backlog_next(b, &at)) != NULL)
 		if ((all || e->what == BACKLOG_SET) && is_for_peer(session, e) &&
-		    pool_set_has(pools, st, slice_of(e->key, e->nkey)))
+		    pool_set_has(pools, st, slice_of(e->key, e->nkey))) {
 			e->refused = true;
-	if (session->worker->refused < position)
-		session->worker->refused = position;
+			refusals_add(&session->worker->refusals, e->writer, pools, at);
+		}
+	if (session->stream.acked < b->tail)
+		refusals_add(&session->worker->refusals, REFUSALS_ANY_WRITER, pools, position);
 }
 
 void

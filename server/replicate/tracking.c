@@ -154,15 +154,17 @@ find_loser(struct replicate_worker *w, uint32_t writer, uint32_t wanted)
 }
 
 static void
-add_loser(struct replicate_worker *w, uint32_t writer)
+add_loser(struct replicate_worker *w, uint32_t writer, uint64_t pools)
 {
 	struct loser *place = find_loser(w, writer, writer);
 
-	if (place == NULL)
+	if (place != NULL)
+		pools = pool_set_union(pools, place->pools);
+	else
 		place = find_loser(w, writer, 0);
 	if (place == NULL)
 		place = &w->losers[writer % TRACKED_WRITERS];
-	*place = (struct loser){.writer = writer};
+	*place = (struct loser){.writer = writer, .pools = pools};
 	w->has_losers = true;
 }
 
@@ -170,12 +172,12 @@ void
 replicate_fail_writer(struct replicate_worker *w)
 {
 	ASSERT(replicate_worker_is_own(w));
-	add_loser(w, w->writer);
+	add_loser(w, w->writer, POOL_SET_ALL);
 }
 
-/* Whether a wait of WRITER must report a lost write. Waits do so for REFUSED_US. */
+/* Whether a wait of WRITER for POOLS must report a lost write. Waits do so for REFUSED_US. */
 static bool
-report_loss(struct replicate_worker *w, uint32_t writer)
+report_loss(struct replicate_worker *w, uint32_t writer, uint64_t pools)
 {
 	struct loser *loser = w->has_losers && writer != 0 ? find_loser(w, writer, writer) : NULL;
 	uint64_t now;
@@ -183,11 +185,42 @@ report_loss(struct replicate_worker *w, uint32_t writer)
 	if (loser == NULL)
 		return false;
 	now = w->replicate->transport->clock();
+	if (loser->told_at != 0 && now - loser->told_at >= REFUSED_US)
+		loser->writer = 0;
+	if (loser->writer == 0 || !pool_sets_overlap(loser->pools, pools))
+		return false;
 	if (loser->told_at == 0)
 		loser->told_at = now;
-	if (now - loser->told_at >= REFUSED_US)
-		loser->writer = 0;
-	return loser->writer != 0;
+	return true;
+}
+
+/* Whether WAIT may ignore refused writes to POOLS. Later waits of its writer then begin behind those
+ * writes, so the loss is recorded for them. */
+static bool
+passes_pools(struct replicate_worker *w, const struct replicate_wait *wait, uint64_t pools)
+{
+	if (pool_sets_overlap(wait->pools, pools))
+		return false;
+	add_loser(w, wait->writer, pools);
+	return true;
+}
+
+static bool
+passes_refused(
+    struct replicate_worker *w, const struct replicate_wait *wait, const struct backlog_entry *e)
+{
+	return e->refused &&
+	    passes_pools(w, wait, pool_set_of(w->replicate->store, slice_of(e->key, e->nkey)));
+}
+
+/* Whether a write that has left the backlog may have been refused, and WAIT must report that. */
+static bool
+is_refused_before_tail(struct replicate_worker *w, const struct replicate_wait *wait)
+{
+	uint64_t pools;
+
+	return refusals_find(&w->refusals, wait->writer, wait->checked, &pools) &&
+	    !passes_pools(w, wait, pools);
 }
 
 /* ---------------------------------------------------------------- waits */
@@ -222,6 +255,13 @@ void
 replicate_wait_begin(struct replicate_worker *w, struct replicate_wait *wait, uint32_t writer,
     unsigned need, uint64_t since)
 {
+	replicate_wait_begin_in(w, wait, writer, need, since, POOL_SET_ALL);
+}
+
+void
+replicate_wait_begin_in(struct replicate_worker *w, struct replicate_wait *wait, uint32_t writer,
+    unsigned need, uint64_t since, uint64_t pools)
+{
 	struct tracked_writes *writes = &w->writes[writer % TRACKED_WRITERS];
 
 	ASSERT(replicate_worker_is_own(w) && since <= w->backlog.head);
@@ -229,7 +269,8 @@ replicate_wait_begin(struct replicate_worker *w, struct replicate_wait *wait, ui
 	*wait = (struct replicate_wait){.writer = writer,
 	    .need = need,
 	    .tracked = since == 0,
-	    .refused = since == 0 && report_loss(w, writer),
+	    .refused = since == 0 && report_loss(w, writer, pools),
+	    .pools = pools,
 	    .begin = since,
 	    .end = w->backlog.head,
 	    .before = replicate_copies(w)};
@@ -292,7 +333,8 @@ resend(struct replicate_worker *w, struct replicate_wait *wait)
 	for (uint64_t position = wait->checked; position < wait->end;) {
 		const struct backlog_entry *e = backlog_next(b, &position);
 
-		wait->refused |= e->refused && is_waited_for(wait, e);
+		wait->refused |=
+		    e->refused && is_waited_for(wait, e) && !passes_refused(w, wait, e);
 		if (is_waited_for(wait, e) && !e->refused &&
 		    placement_is_primary(w, slice_of(e->key, e->nkey), w->placement.self))
 			(void)backlog_append(b,
@@ -370,10 +412,10 @@ replicate_fail_writes(struct replicate_worker *w)
 	     (e = backlog_next(&w->backlog, &position)) != NULL;) {
 		if (position > acked && !e->refused && e->what < BACKLOG_EVICT &&
 		    !was_confirmed(w, e, position))
-			add_loser(w, e->writer);
+			add_loser(w, e->writer, POOL_SET_ALL);
 		e->refused = true;
 	}
-	w->refused = w->backlog.head;
+	refusals_add(&w->refusals, REFUSALS_ANY_WRITER, POOL_SET_ALL, w->backlog.head);
 }
 
 bool
@@ -381,7 +423,7 @@ replicate_wait_done(struct replicate_worker *w, struct replicate_wait *wait)
 {
 	ASSERT(replicate_worker_is_own(w) && wait->end <= w->backlog.head);
 	if (wait->checked < w->backlog.tail) {
-		if (wait->checked < w->refused)
+		if (is_refused_before_tail(w, wait))
 			return wait->refused = true;
 		if (!has_replicas_before_tail(w))
 			return false;
@@ -397,9 +439,9 @@ replicate_wait_done(struct replicate_worker *w, struct replicate_wait *wait)
 
 		if (looks == WAIT_ENTRIES_MAX)
 			return false;
-		if (unlikely(e->refused) && is_waited_for(wait, e))
-			return wait->refused = true;
-		if (is_waited_for(wait, e) && replicas_of_entry(w, e, after) < wait->need)
+		if (is_waited_for(wait, e) &&
+		    (e->refused || replicas_of_entry(w, e, after) < wait->need) &&
+		    !passes_refused(w, wait, e))
 			return wait->refused = e->refused;
 		wait->checked = after;
 	}
@@ -415,7 +457,9 @@ replicas_of_all(struct replicate_worker *w, const struct replicate_wait *wait)
 	unsigned least = wait->before, acked, known;
 	uint64_t position = wait->begin;
 
-	if (wait->refused)
+	if (wait->refused ||
+	    (wait->checked < w->backlog.tail && wait->checked < wait->end &&
+		is_refused_before_tail(w, wait)))
 		return 0;
 	known = wait->checked < wait->end ? 0 : wait->need < least ? wait->need : least;
 	if (position < w->backlog.tail) {
@@ -431,7 +475,8 @@ replicas_of_all(struct replicate_worker *w, const struct replicate_wait *wait)
 		if (!is_waited_for(wait, e))
 			continue;
 		acked = replicas_of_entry(w, e, position);
-		least = acked < least ? acked : least;
+		if (!passes_refused(w, wait, e) && acked < least)
+			least = acked;
 	}
 	/* A new placement does not take back what the replicas have confirmed. */
 	return least > known ? least : known;

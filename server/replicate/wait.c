@@ -13,6 +13,7 @@
 #include <string.h>
 
 #include "base/assert.h"
+#include "base/buffer.h"
 #include "server/command/outcome.h"
 #include "server/core/protocol.h"
 #include "server/core/report.h"
@@ -21,6 +22,7 @@
 #include "server/link/write_tracking.h"
 #include "server/replicate/handover.h"
 #include "server/replicate/replicate.h"
+#include "server/replicate/written_pools.h"
 #include "server/settings/settings.h"
 
 #define WAITERS_MAX 16384u /* of the other end of one link */
@@ -57,6 +59,7 @@ struct waiter {
 	struct replicate_wait wait;
 	uint32_t writer;
 	uint64_t since;
+	uint64_t pools; /* those that a FRAME_WAIT has named, or POOL_SET_ALL */
 	unsigned need;
 	uint64_t position;       /* of this node's log: see commit_position */
 	uint64_t made, deadline; /* as link_now */
@@ -341,22 +344,26 @@ on_fail(struct pending_call *call, enum link_failure why)
 static const struct pending_call_kind question_kind = {.reply = on_reply, .fail = on_fail};
 
 /* Asks the node at the other end of L on how many replicas the changes are that came over L: a
- * FRAME_WAIT with NEED and the milliseconds that it has. */
+ * FRAME_WAIT with NEED and the milliseconds that it has, 4 bytes each. If the client has written
+ * only to some pools, 8 more bytes have their set. */
 static void
 ask(struct waiter *waiter, struct wait_question *question, struct link *l)
 {
 	uint64_t now = link_now(waiter->worker), id;
 	uint32_t left = (uint32_t)(waiter->deadline > now ? waiter->deadline - now : 0);
 	uint32_t there = left - (left / 2 < REPLY_MS ? left / 2 : REPLY_MS);
-	uint32_t body[2] = {htole32(waiter->need), htole32(there)};
+	const uint64_t pools =
+	    waiter->conn != NULL ? written_pools_of(waiter->conn) : waiter->pools;
+	const uint64_t body[] = {htole64(waiter->need | (uint64_t)there << 32), htole64(pools)};
+	const bool has_pools = pools != POOL_SET_ALL && link_version(l) >= FRAME_VERSION_REDIS;
+	const size_t len = has_pools ? sizeof(body) : sizeof(body[0]);
 	struct pending_call *call = &question->pending_call;
 
 	question->waiter = waiter;
 	call->kind = &question_kind;
 	call->deadline = waiter->deadline + waiter->worker->server->settings->peer_timeout;
 	id = link_expect(l, call);
-	if (id == 0 ||
-	    !link_write(l, FRAME_WAIT, 0, id, slice_of((const char *)body, sizeof(body)))) {
+	if (id == 0 || !link_write(l, FRAME_WAIT, 0, id, slice_of((const char *)body, len))) {
 		link_cancel(call);
 		waiter->unconfirmed = true;
 		return;
@@ -393,8 +400,8 @@ waiter_begin(struct waiter *waiter)
 	const struct conn *c = waiter->conn != NULL ? waiter->conn : link_conn(waiter->link);
 
 	ASSERT(!waiter->begun);
-	replicate_wait_begin(waiter->worker->cluster->replicate, &waiter->wait, waiter->writer,
-	    waiter->need, waiter->since);
+	replicate_wait_begin_in(waiter->worker->cluster->replicate, &waiter->wait, waiter->writer,
+	    waiter->need, waiter->since, waiter->pools);
 	waiter->position = commit_position(waiter->worker);
 	waiter->begun = true;
 	if (c != NULL && !waiter->holds && (c->links_written != 0 || c->unconfirmed))
@@ -536,15 +543,17 @@ replicate_hold_take_over(struct link *l, uint64_t id, struct conn *v)
 bool
 replicate_on_wait(struct link *l, const struct frame *frame)
 {
-	uint32_t body[2];
+	struct slice rest = frame->body;
+	uint64_t terms, pools = POOL_SET_ALL;
 	struct waiter *waiter;
 
-	if (link_outgoing(l) || frame->body.len != sizeof(body))
+	if (link_outgoing(l) || !slice_take_u64(&rest, &terms) ||
+	    (rest.len > 0 && !slice_take_u64(&rest, &pools)) || rest.len > 0)
 		return false;
-	memcpy(body, frame->body.ptr, sizeof(body));
-	waiter = waiter_new(link_worker(l), le32toh(body[0]), le32toh(body[1]), false);
+	waiter = waiter_new(link_worker(l), (uint32_t)terms, terms >> 32, false);
 	if (waiter == NULL)
 		return false;
+	waiter->pools = pools;
 	waiter->writer = writer_of(link_conn(l));
 	wait_for_link(waiter, l, frame->id);
 	return true;

@@ -59,6 +59,7 @@ replicate_worker_free(struct replicate_worker **wp)
 		replica_session_free(session);
 	lock_release(&w->replicate->lock);
 	mark_free(w);
+	free(w->written_pools.bits);
 	backlog_fini(&w->backlog);
 	free(w->point_cache);
 	free(w);

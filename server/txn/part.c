@@ -11,6 +11,7 @@
 #include "server/forward/sync.h"
 #include "server/link/write_tracking.h"
 #include "server/replicate/wait.h"
+#include "server/replicate/written_pools.h"
 #include "server/txn/impl.h"
 
 /* A long message waits while its link has more than this to send. */
@@ -517,6 +518,25 @@ has_room_for(struct part *p, size_t n)
 	    txn_share_grow(&p->txn->share, p->txn->worker->server, n);
 }
 
+/* A script can write keys that this node does not know of. A program comes here in each round, so
+ * it would take too long with many keys. */
+static void
+note_pools(const struct txn *t, const struct conn *c)
+{
+	enum { PROGRAM_KEYS_MAX = 64 };
+	const struct quota_rules *rules = quota_rules(t->worker->store);
+	const bool is_known =
+	    !t->writes_all && (!t->is_interactive || txn_key_count(t) <= PROGRAM_KEYS_MAX);
+	uint32_t bits = WRITTEN_POOLS_UNKNOWN;
+
+	if (rules == NULL)
+		return;
+	for (size_t i = 0; is_known && i < txn_key_count(t); i++)
+		if (txn_key_at(t, i)->use & USE_WRITES)
+			bits |= pool_set_bit(rules, txn_key_name(t, i));
+	written_pools_note(c, rules, bits);
+}
+
 static void
 on_reply(struct pending_call *call, uint8_t flags, struct slice body, bool last)
 {
@@ -530,6 +550,7 @@ on_reply(struct pending_call *call, uint8_t flags, struct slice body, bool last)
 	if (!last)
 		return;
 	if (c != NULL && p->writes && p->steps > 0) {
+		note_pools(t, c);
 		if ((l = link_of_branch(p)) != NULL)
 			write_tracking_note(c, link_write_bit(l));
 		else

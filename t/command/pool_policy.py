@@ -166,6 +166,10 @@ def permissions_see_the_full_key(folder, _chance):
     users.write_text("app %s read,write t:\n" % passwords.hashed("secret"))
     with testlib.ringcached(["-t", "1", "--users=%s" % users, *OPTIONS]) as server:
         port, login = web.http_port(server), {"Authorization": "Basic " + base64.b64encode(b"app:secret").decode()}
+        for stranger in {}, {"Authorization": "Basic " + base64.b64encode(b"app:wrong").decode()}:
+            known, unknown = (web.ask(port, "/v1/cache/a", X_Pool=name, **stranger)[::2] for name in ("timed", "nope"))
+            assert known == unknown and known[0] == 401, (known, unknown)
+        assert web.ask(port, "/v1/cache/a", X_Pool="nope", **login)[0] == 400
         assert web.ask(port, "/v1/cache/a", "PUT", b"1", X_Pool="timed", **login)[0] == 204
         assert web.ask(port, "/v1/cache/t:a", **login)[2] == b"1"
         assert web.ask(port, "/v1/cache/t:a", X_Pool="spread", **login)[0] == 403
@@ -235,8 +239,7 @@ def three_nodes_and_a_failover(folder, _chance):
         flood(c, b"f:", 300, b"old")
         written = flood(c, b"f:", 2500)
         assert set(written.values()) == {STORED, NO_MEMORY}
-        # `wait` would also cover the refused writes that were forwarded over the same links.
-        restartable.change(first, [b"ms %s 6 Psync=1\r\ncopied\r\n" % key for key in restartable.KEYS], {b"HD\r\n"}, 0)
+        restartable.write(first, restartable.KEYS, b"copied")
         expiries = r.pipeline([("EXPIRETIME", key) for key in keys])
         voting.stop(last, how=signal.SIGKILL)
         restartable.wait_failover(cluster.nodes[:2], last)
@@ -246,18 +249,49 @@ def three_nodes_and_a_failover(folder, _chance):
         cluster.settle(restartable.KEYS, {b"copied"})
 
 
-def a_full_replica_fails_only_the_waits_of_that_pool(_folder, _chance):
-    with restartable.Nodes(2, ["--peer-timeout=10000", "--pool=full,prefix=f:,max=25%,eviction=noeviction"], {0: ["-m", "128"]}) as cluster:
+def check_waits(entry, full, free, refuse, order):
+    """The clients of ENTRY share a link. REFUSE(client) writes a value to FULL for which the replica has no room."""
+    wait = ("WAIT", 1, 30000)
+    for overwritten in order:  # the first failure lasts for two seconds, and would hide a missing second one
+        loser, other, filler = Resp(entry.port), Resp(entry.port), Resp(entry.port)
+        assert other.call("SET", free, 1) == "OK"
+        refuse(loser, full)
+        assert loser.call("SET", free, 1) == "OK"
+        for _ in range(10 * overwritten):  # until the refused write has left the backlog
+            filler.pipeline([("SET", free, 1)] * 500)
+            with entry.connect() as c:
+                assert c.ask(b"ms %s 1 Psync=1\r\n1\r\n" % free) == b"HD\r\n"
+        assert other.call(*wait) == 1, overwritten
+        assert other.pipeline([("MULTI",), ("EXISTS", full), ("SET", free, 2), ("EXEC",), wait])[-1] == 1
+        assert loser.call(*wait) == 0, overwritten
+
+
+def set_too_much(client, key):
+    assert client.call("SET", key, b"x" * 4000) == "OK"
+
+
+def push_too_much(client, key):
+    assert client.pipeline([("MULTI",), ("DEL", key), ("RPUSH", key, *[b"x" * 40] * 90), ("EXEC",)])[-1][1] == 90
+
+
+def a_full_replica_fails_only_the_waits_of_that_pool(folder, _chance):
+    options = ["--peer-timeout=10000", "--pool=full,prefix=f:,max=25%,eviction=noeviction", "--pool=" + POOLS[0], "--replication-backlog=1", "-t", "1"]
+    with restartable.Nodes(2, options, {0: ["-m", "128"]}) as cluster:
         wait_for_pools(cluster)
         large = cluster.nodes[0]
         c = large.connect()
         small = [b"f:x%04d" % n for n in range(20)]  # several, so that their page stays in use
-        full, free = (next(key for key in keys if cluster.holders(key)[0] == large.name) for keys in (small, restartable.KEYS))
+        long = [key.ljust(200, b"x") for key in restartable.KEYS]  # to fill the backlog
+        full, free = (next(key for key in keys if cluster.holders(key)[0] == large.name) for keys in (small, long))
         restartable.write(large, small, b"old")
         flood(c, b"f:", 1500)
         assert b"not copied" in c.ask(b"ms %s 4000 Psync=1\r\n%s\r\n" % (full, b"x" * 4000))
         pair = b"ms %s 4000 q\r\n%s\r\nms %s 1 Psync=1\r\n1\r\n" % (full, b"x" * 4000, free)  # one ACK covers both
         assert {c.ask(pair) for _ in range(10)} == {b"HD\r\n"}
+        for entry in cluster.nodes:
+            check_waits(entry, full, free, set_too_much, [False, True])
+        with sidecar_of(cluster, folder) as sidecar:
+            check_waits(sidecar, full, free, push_too_much, [True, False])
         voting.stop(large, how=signal.SIGKILL)
         voting.start(large)
         cluster.settle([full], {None})

@@ -25,7 +25,8 @@ MAY |= {room: BELOW | set(house.ROOMS[: i + 1]) for i, room in enumerate(house.R
 FACES = {
     "slab": {"slab/store.h", "slab/flush.h", "slab/look.h", "slab/keylock.h", "slab/holds.h",
              "slab/loan.h", "slab/compress/compressor.h", "slab/quota.h", "slab/quota_table.h", "slab/structure.h"},
-    "replicate": {f"server/replicate/{name}.h" for name in ("attach", "group", "handover", "position_table", "replicate", "wait", "wins")},
+    "replicate": {f"server/replicate/{name}.h"
+                  for name in ("attach", "group", "handover", "position_table", "replicate", "wait", "wins", "written_pools")},
 }
 FAST = {"slab/look.h": {"server/exec/read_loop.h", "server/forward/route.c"}}
 SOCKETS = r"(sys/socket|sys/epoll|netinet/.*|arpa/.*|netdb|event2/.*|event|liburing)\.h"

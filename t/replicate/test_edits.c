@@ -463,15 +463,15 @@ a_lost_link_leaves_no_omitted_key_stale(void **state)
 static void
 a_lost_link_leaves_no_refused_key_stale(void **state)
 {
-	const struct replicate *primary = sim.nodes[0].replicate;
-	const uint64_t refusals = primary->refusals;
+	const struct refusals *refusals = &sim.nodes[0].workers[0]->refusals;
+	const uint64_t before = refusals->any_writer;
 	const struct store_key key = store_key(sim.nodes[1].store, name.ptr, name.len);
 
 	(void)state;
 	backoff_begin(sim.nodes[1].replicate, &key);
 	(void)enter(0);
 	link_whole(&sim, 0, name, BIG);
-	for (unsigned i = 0; primary->refusals == refusals; i++) {
+	for (unsigned i = 0; refusals->any_writer == before; i++) {
 		assert_true(i < 200);
 		exchange();
 	}

@@ -31,6 +31,8 @@ struct edit_log {
 	uint64_t needed; /* TAKEN of the slowest peer that is connected, even if it is silent */
 	uint64_t large_end, large_bytes; /* of the largest recent group */
 	uint64_t epoch; /* of the latest placement by which entries were sent or skipped */
+	uint64_t
+	    refused; /* for the log's worker: ~(pools with new refusals in any log); 0 = none */
 
 	/* The log's worker only. */
 	uint64_t sent_at, reclaim_at, reclaim_head;

@@ -233,11 +233,26 @@ edit_sender_take_ack(struct replica_session *session, uint64_t messages, bool fi
 	return true;
 }
 
+static void
+add_refused_pools(struct edit_log *log, uint64_t pools)
+{
+	uint64_t seen = load_relaxed(&log->refused);
+
+	while (!__atomic_compare_exchange_n(&log->refused, &seen,
+	    ~(seen == 0 ? pools : pool_set_union(~seen, pools)), false, __ATOMIC_RELAXED,
+	    __ATOMIC_RELAXED))
+		;
+}
+
 void
 edit_sender_refuse(struct replica_session *session, const struct store_key *key, uint64_t seqno)
 {
+	struct replicate *r = session->worker->replicate;
+	const uint64_t pools = pool_set_of(r->store, slice_of(key->data, key->len));
+
 	tombstone_put(session->peer->refusals, key->hash, seqno);
-	(void)add_relaxed(&session->worker->replicate->refusals, 1);
+	for (unsigned i = 0; i < r->options.workers; i++)
+		add_refused_pools(&r->logs[i], pools);
 	edit_logs_tell_writers(session->worker);
 }
 

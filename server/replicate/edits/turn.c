@@ -122,9 +122,9 @@ edits_turn_end(struct replicate_worker *w)
 	w->acked |= acks != w->log_acks || (w->awaits_logs && !awaits);
 	w->awaits_logs = awaits;
 	w->log_acks = acks;
-	if (w->refusals != load_relaxed(&r->refusals)) {
-		w->refusals = load_relaxed(&r->refusals);
-		w->refused = w->backlog.head;
-	}
+	if (load_relaxed(&r->logs[w->id].refused) != 0)
+		refusals_add(&w->refusals, REFUSALS_ANY_WRITER,
+		    ~__atomic_exchange_n(&r->logs[w->id].refused, 0, __ATOMIC_RELAXED),
+		    w->backlog.head);
 	return rest;
 }
