@@ -88,6 +88,8 @@ def command_of(test: str) -> list[str]:
         program = [sys.executable if path.endswith(".py") else "bash", str(SOURCE / path)]
     else:
         program = ["./" + path]
+        # Simulators allocate many large buffers. Remapping their shadow memory each time causes page faults.
+        variables.insert(0, "ASAN_OPTIONS=clear_shadow_mmap_threshold=4194304:" + os.environ.get("ASAN_OPTIONS", ""))
     return ["env", *variables, *program, *arguments]
 
 

@@ -25,8 +25,12 @@ random_key(struct random_state *r)
 static void
 add_value(struct answer *a, struct random_state *r, size_t size, const char *end)
 {
-	for (size_t i = 0; i < size; i++)
-		answer_add(a, &"abcdefgh"[random_below(r, 8)], 1);
+	for (size_t i = 0; i < size; i += sizeof(uint64_t)) {
+		const uint64_t letters =
+		    (random_next(r) & 0x0707070707070707u) + 0x6161616161616161u; /* a to h */
+
+		answer_add(a, &letters, size - i < sizeof(letters) ? size - i : sizeof(letters));
+	}
 	answer_add(a, end, 2);
 }
 

@@ -5,11 +5,12 @@
  * a miss, unless the run is one in which nothing may be lost. All keys must have their states of
  * one position, and the changes of a group have the position of its end.
  *
- * By default the seeds are 1 to 1000. RUNS=n tries so many new ones, SEED=n repeats them, and
- * TRACE=1 shows the journal's log. */
+ * By default the seeds are 1 to 1000, or to 200 under a sanitizer. RUNS=n tries so many new ones,
+ * SEED=n repeats them, and TRACE=1 shows the journal's log. */
 #include <criterion/criterion.h>
 
 #include "t/journal/rig.h"
+#include "t/lib/rounds.h"
 
 #define KEYS        24u
 #define LISTS       3u /* the keys that a run with structures changes */
@@ -650,7 +651,8 @@ play(uint64_t seed, uint64_t crash_at)
 static uint64_t
 run_count(void)
 {
-	return getenv("RUNS") != NULL ? strtoull(getenv("RUNS"), NULL, 10) : 1000;
+	return getenv("RUNS") != NULL ? strtoull(getenv("RUNS"), NULL, 10)
+				      : UNLESS_SANITIZED(1000, 200);
 }
 
 static uint64_t
@@ -718,7 +720,7 @@ Test(crashes, at_every_call)
 {
 	const uint64_t first = first_seed();
 
-	for (uint64_t i = 0; i < run_count() / 1000; i++)
+	for (uint64_t i = 0; i < (run_count() + 999) / 1000; i++)
 		for (uint64_t call = 1; play(first + i, call); call++)
 			;
 }

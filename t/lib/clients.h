@@ -53,10 +53,11 @@ compare(const struct answer *got, const struct answer *wanted)
 {
 	size_t at = 0;
 
+	if (got->len == wanted->len &&
+	    (got->len == 0 || memcmp(got->bytes, wanted->bytes, got->len) == 0))
+		return;
 	while (at < got->len && at < wanted->len && got->bytes[at] == wanted->bytes[at])
 		at++;
-	if (at == got->len && at == wanted->len)
-		return;
 	fail_msg("%zu bytes in place of %zu; at %zu:\n%.*s\nin place of:\n%.*s", got->len,
 	    wanted->len, at, (int)(got->len - at < 200 ? got->len - at : 200), got->bytes + at,
 	    (int)(wanted->len - at < 200 ? wanted->len - at : 200), wanted->bytes + at);
@@ -128,11 +129,13 @@ add(struct answer *a, const char *format, ...)
 static inline size_t
 value_of(unsigned key, unsigned size, char *value)
 {
-	size_t n = 0;
+	const size_t unit = (size_t)snprintf(value, 16, "<%u>", key);
+	const size_t total = (size + unit - 1) / unit * unit;
 
-	while (n < size)
-		n += (size_t)snprintf(value + n, 16, "<%u>", key);
-	return n;
+	for (size_t n = unit; n < total; n *= 2)
+		memcpy(value + n, value, n < total - n ? n : total - n);
+	value[total] = '\0';
+	return total;
 }
 
 /* Connects all links that are down. */

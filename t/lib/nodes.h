@@ -48,7 +48,6 @@ struct nodes {
 	uint64_t incarnations; /* so far: each start of a node is one */
 	unsigned min_replicas; /* of each node; set before nodes_init */
 	unsigned replicas;     /* copies of each key; set before nodes_init */
-	size_t backlog;        /* of each node, in bytes; 0 = as the server has it */
 	uint32_t version;      /* of links that are made from now on; 0 = FRAME_VERSION_ACCEPTED */
 };
 
@@ -174,8 +173,10 @@ node_init(struct nodes *ns, unsigned i, const char *list)
 	node->m.settings.failover_wait = 2000;
 	node->m.settings.threads = 1;
 	node->m.settings.min_replicas = ns->min_replicas;
-	if (ns->backlog > 0)
-		node->m.settings.replication_backlog = ns->backlog;
+#ifdef __SANITIZE_ADDRESS__
+	/* The sanitizer marks every byte, which for the default size takes longer than most tests. */
+	node->m.settings.replication_backlog = (size_t)8 << 20;
+#endif
 	if (topology_parse(&t, &options, slice_of(list, strlen(list))) != TOPOLOGY_OK)
 		panic("no topology of %s", list);
 	node->cluster = (struct cluster){

@@ -238,14 +238,18 @@ talk_key_of(struct talk *t, unsigned node, const char *prefix, char key[64])
 	panic("node %u has no keys", node);
 }
 
-/* WANTED is a C string. */
-#define HEAR(s, wanted)                                                                            \
-	do {                                                                                       \
-		const bool heard_ = talk_receives(s, slice_of_string(wanted));                     \
-		cr_assert(heard_, "got \"%.*s\", wanted \"%.400s\"",                               \
-		    (int)((s)->received.len < 400 ? (s)->received.len : 400),                      \
-		    (s)->received.len > 0 ? (s)->received.bytes : "", wanted);                     \
-	} while (0)
+/* A function, because hundreds of expansions of cr_assert take long to compile. */
+static inline void
+talk_hear(struct speaker *s, const char *wanted, const char *file, int line)
+{
+	const bool heard = talk_receives(s, slice_of_string(wanted));
+
+	cr_assert(heard, "%s:%d: got \"%.*s\", wanted \"%.400s\"", file, line,
+	    (int)(s->received.len < 400 ? s->received.len : 400),
+	    s->received.len > 0 ? s->received.bytes : "", wanted);
+}
+
+#define HEAR(s, wanted) talk_hear(s, wanted, __FILE__, __LINE__)
 
 #define SAY(s, command, wanted)                                                                    \
 	do {                                                                                       \

@@ -246,5 +246,8 @@ main(void)
 	    cmocka_unit_test(threads_edit_evict_and_move_at_once),
 	};
 
+#ifdef __SANITIZE_THREAD__
+	cmocka_set_test_filter("threads_*"); /* the other tests have one thread */
+#endif
 	return cmocka_run_group_tests(tests, NULL, NULL);
 }
