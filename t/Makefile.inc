@@ -122,7 +122,7 @@ check-plain:
 # script/test quick: the source checks, the wire tests, and the unit tests except for long randomized ones.
 NOT_QUICK = t/fuzz/% t/agreement/test_agreement t/agreement/test_authority t/cluster/test_ring_% t/core/test_hotkeys t/forward/test_forward \
 	t/membership/test_whole% t/journal/test_crashes t/replicate/test_converge t/replicate/test_replicate t/slab/test_sampled t/slab/test_stops \
-	t/slab/test_store t/slab/test_storm% t/slab/test_versions% t/slab/%_by_page
+	t/slab/test_store t/slab/test_storm% t/slab/test_versions% t/slab/%_by_page t/slab/test_quota_hits
 QUICK_UNIT = $(filter-out $(NOT_QUICK),$(UNIT))
 check-quick:
 	$(MAKE) $(AM_MAKEFLAGS) $(CHECK) TESTS='$(HOUSE_TESTS) $(filter t/wire/%,$(SCRIPT_TESTS)) $(QUICK_UNIT)' check_PROGRAMS='$(QUICK_UNIT)'
@@ -139,12 +139,14 @@ ALWAYS_SANITIZED = t/forward/forward.py t/forward/graceful.py t/link/tls.py t/re
 	t/upgrade/memory_file.py
 FAULT_TESTS = $(filter-out $(ALWAYS_SANITIZED),$(filter $(FAULT_PATTERNS),$(SCRIPT_TESTS)))
 
-# Of the programs only those that run are built.
+# Of the programs only those that run are built. Two scripts have their full size in check-threads-faults.
+SHORTENED_FOR_THREADS = t/replicate/replication.py t/resp/transfers.py
 check-threads:
+	REPLICATION_WRITES=500 TRANSFERS_TRANSFERS=600 \
 	$(MAKE) $(AM_MAKEFLAGS) $(CHECK) TESTS='$(filter-out $(FAULT_TESTS),$(THREAD_TESTS))' \
 		check_PROGRAMS='$(filter-out %.py,$(THREAD_TESTS))'
 check-threads-faults:
-	$(MAKE) $(AM_MAKEFLAGS) $(CHECK) TESTS='$(filter $(FAULT_TESTS),$(THREAD_TESTS))' check_PROGRAMS=
+	$(MAKE) $(AM_MAKEFLAGS) $(CHECK) TESTS='$(filter $(FAULT_TESTS),$(THREAD_TESTS)) $(SHORTENED_FOR_THREADS)' check_PROGRAMS=
 
 # Without the tests for which a sanitizer changes nothing: of the sources, of time, of other software, of pure tables.
 NOT_SANITIZED = t/house/% t/http/page.py t/upgrade/c% t/upgrade/rolling.py t/upgrade/zones.py t/slab/test_stops t/cluster/test_ring% t/agreement/test_rules \
@@ -163,7 +165,9 @@ BUILD_DEPENDENT = $(basename $(shell cd $(srcdir) && grep -lE '__SANITIZE_ADDRES
 # Slow scripts whose checks do not depend on the build.
 SLOW_AND_ALIKE = t/bench/ringbench.py t/diff/binary.py t/diff/classic.py t/diff/meta.py t/hostile/clients.py \
 	t/io/event.py t/journal/structures.py t/link/tls.py t/tls/everywhere.py t/tls/files.py t/tls/revocation.py \
-	t/tls/trust.py t/tls/unfinished.py
+	t/tls/trust.py t/tls/unfinished.py t/cli/test_restart.py t/command/every_row.py t/forward/forward.py \
+	t/http/protocol.py t/ringctl/test_completion.py t/ringctl/test_import.py t/stats/hotkeys.py t/stats/misses.py \
+	t/tls/clients.py t/tls/renewal.py t/types/blocking.py t/types/objects.py t/types/stream_diff.py t/wire/behaviours.py
 ONLY_SANITIZED = $(filter-out $(NOT_SANITIZED) $(BUILD_DEPENDENT) $(THREAD_TESTS) t/base/%,$(UNIT)) $(SLOW_AND_ALIKE)
 check-plain-rest:
 	$(MAKE) $(AM_MAKEFLAGS) $(CHECK) TESTS='$(filter-out $(ONLY_SANITIZED),$(PLAIN_TESTS))' \

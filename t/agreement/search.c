@@ -275,7 +275,6 @@ run(const struct search_case *c, int rule)
 	    (wrong == NULL) == (rule < 0) ? "" : "  <-- UNEXPECTED");
 	(void)fflush(stdout);
 	surprises += (wrong == NULL) != (rule < 0);
-	rules_needed |= rule < 0 ? 0 : UINT64_C(1) << rule;
 }
 
 /* A rule without which nothing ever goes wrong is none, or the search is blind for it. */
@@ -299,8 +298,11 @@ search_try(const struct search_case *c)
 	size = c->size;
 	walks = c->length > 0;
 	run(c, -1);
-	for (const int *rule = c->needed; !INSTRUMENTED && *rule >= 0; rule++)
-		run(c, *rule);
+	for (const int *rule = c->needed; !INSTRUMENTED && *rule >= 0; rule++) {
+		rules_needed |= UINT64_C(1) << *rule;
+		if (amounts >= 1 || rule == c->needed)
+			run(c, *rule);
+	}
 }
 
 static void

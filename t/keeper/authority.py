@@ -168,7 +168,8 @@ def outcomes(node, value):
 
 def a_node_is_lost_as_well(_chance, _away):
     """While the etcd is away: the others answer reads, and take no writes until it is back. Then they take over."""
-    with Etcd() as etcd, cluster_of(3, etcd, "--failover-wait=100") as cluster:
+    # Each forwarded write is refused only after --peer-timeout.
+    with Etcd() as etcd, cluster_of(3, etcd, "--failover-wait=100", "--peer-timeout=2000") as cluster:
         with cluster.nodes[0].connect() as c:
             for n in range(KEYS):
                 assert c.set(b"kept:%d" % n, b"1") == b"STORED\r\n"

@@ -16,6 +16,7 @@ LONG_SCRIPT_TESTS = \
 	t/long/etcd.py \
 	t/long/failover_heat.py \
 	t/long/faults.py \
+	t/long/full_restarts.py \
 	t/long/growing.py \
 	t/long/hot_keys.py \
 	t/long/hung_disk.py \
@@ -23,6 +24,7 @@ LONG_SCRIPT_TESTS = \
 	t/long/large_objects.py \
 	t/long/large_pops.py \
 	t/long/order.py \
+	t/long/partitions.py \
 	t/long/pool_table.py \
 	t/long/random_faults.py \
 	t/long/large_cluster.py \

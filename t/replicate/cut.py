@@ -118,8 +118,8 @@ def a_part_with_fewer_nodes_changes_nothing(nodes, wanted):
 STORIES = [two_nodes_do_not_reach_each_other, a_part_with_fewer_nodes_changes_nothing]
 
 
-def main():
-    arguments = testlib.arguments_of(__doc__, keys=2000)
+def main(keys=400):
+    arguments = testlib.arguments_of(__doc__, keys=keys)
     wanted = {b"key:%d" % n: b"old" for n in range(arguments.keys)}
     reason = netlab.skip_reason()
     if reason:

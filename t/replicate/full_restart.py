@@ -51,9 +51,9 @@ RESTARTS = [(stop_together, start_together), (stop_in_turn, start_together), (st
             (stop_in_turn, start_when_ready), (stop_in_turn, start_in_reverse), (stop_together, start_two_seconds_apart)]
 
 
-def keeps_all_items(count, options):
+def keeps_all_items(count, options, restarts):
     with restartable.Nodes(count, [MEMORY_FILE, *options]) as cluster:
-        for stop_all, start_all in RESTARTS:
+        for stop_all, start_all in restarts:
             print("  %d nodes %s: %s, %s" % (count, options, stop_all.__name__, start_all.__name__), flush=True)
             value = b"%d" % time.time_ns()
             write(cluster.nodes[0], KEYS, value, replicas=0 if "--replicas=0" in options else 1)
@@ -64,10 +64,12 @@ def keeps_all_items(count, options):
             expect(cluster.nodes, KEYS, {value})
 
 
-def every_item_is_kept():
-    """Two groups: sixteen sanitized nodes that start at once can starve a worker for longer than a lease."""
-    restartable.side_by_side(keeps_all_items, [(3, [STATE_DIR]), (3, []), (2, [])])
-    restartable.side_by_side(keeps_all_items, [(5, [STATE_DIR]), (3, ["--replicas=0"])])
+def every_item_is_kept(stride=3):
+    """Each cluster gets one in STRIDE of the restarts; t/long/full_restarts.py runs them all.
+
+    Two groups: sixteen sanitized nodes that start at once can starve a worker for longer than a lease."""
+    for group in [(3, [STATE_DIR]), (3, []), (2, [])], [(5, [STATE_DIR]), (3, ["--replicas=0"])]:
+        restartable.side_by_side(keeps_all_items, [(*cluster, RESTARTS[n % stride::stride]) for n, cluster in enumerate(group)])
 
 
 def writes_after_a_flush_can_be_read():
