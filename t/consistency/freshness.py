@@ -6,9 +6,13 @@ As in t/lib/ledger.py, each write stores a unique number, so a read identifies i
 The ledger excuses all reads for 1.6 s after a fault, which would hide a read lease that lasts too long. Here no read may overlook a
 write that a replica has confirmed. For other writes, two exceptions of "When a read can be stale" (doc/guarantees.md) apply:
 
-- A Failure can lose a write that may have reached the failed primary, but not one that its successor has executed.
+- A Failure can lose a write that may have reached the failed primary, but not one that its successor has executed. The loss shows only
+  after the failover.
 - A replica answers if the primary is silent for 100 ms, which happens at any time on a busy machine. This applies only while the
   statistic fallback_reads of the reader's node rises, and not to readers that insist on the primary, as most do.
+
+A client cannot tell who answered, so either exception could hide a stale cached copy. Only *strict* reads are evidence: those to which
+no exception applies, whatever value they return.
 """
 
 import bisect
@@ -31,12 +35,23 @@ class Write:
     confirmed: float = math.inf
 
 
-Read = collections.namedtuple("Read", "key number protocol insists node begin end")
+@dataclasses.dataclass(slots=True)
+class Read:
+    """COUNT equal replies to one pipeline. The first arrived at END."""
+
+    key: bytes
+    number: int
+    protocol: str
+    insists: bool
+    node: int
+    begin: float
+    end: float
+    count: int = 1
 
 
 @dataclasses.dataclass
 class Failure:
-    """The primary of KEYS failed after BEGIN. It may have executed writes that were sent through the nodes WRITERS before END."""
+    """KEYS failed over after BEGIN. Their old primary may have executed writes that were sent through the nodes WRITERS before END."""
 
     keys: list
     writers: list
@@ -57,7 +72,8 @@ class History:
         self.reads = []
         self.failures = []
         self.fallbacks = collections.defaultdict(list)  # of each node: the periods in which it may have asked a replica
-        self.allowed = collections.Counter()
+        self.strict = 0  # reads
+        self.allowed = collections.Counter()  # stale reads, by exception
 
     def write(self, key, command, node, now, stores=True):
         """Records a write that is about to be sent. The caller fills in its outcome."""
@@ -76,6 +92,13 @@ class History:
             return "read while its node fell back to a replica"
         return None
 
+    def _is_strict(self, read):
+        """Every stale value is older than the latest known write, so only that write matters."""
+        writes = self.writes[read.key]
+        earlier = (writes[i] for i in reversed(range(bisect.bisect(writes, read.begin, key=lambda write: write.begin))))
+        latest = next((write for write in earlier if write.known < read.begin), None)
+        return latest is not None and self._excuse(read, latest) is None
+
     def _violation(self, read):
         source = self.by_number.get((read.key, read.number))
         if source is None or read.end < source.begin:
@@ -89,7 +112,7 @@ class History:
                 if reason is None:
                     return "stale by %.1f ms: %s\n  from    %s\n  despite %s" % (1000 * (read.begin - newer.known), read, source, newer)
         if reason:
-            self.allowed[reason] += 1
+            self.allowed[reason] += read.count
         return None
 
     def check(self):
@@ -100,4 +123,5 @@ class History:
         for read in reads:
             if source := self.by_number.get((read.key, read.number)):
                 source.known = min(source.known, read.end)
+        self.strict += sum(read.count for read in reads if self._is_strict(read))
         return list(filter(None, map(self._violation, reads)))

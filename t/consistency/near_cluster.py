@@ -96,6 +96,11 @@ class NearCluster(FaultCluster):
             return not self.unsettled() and all(map(self.is_attached, self.sidecars))
         testlib.wait_for(settled, lambda: self.unsettled() or "sidecars that reach all nodes")
 
+    def check_logs(self):
+        """A process continues after some sanitizer reports, and is killed before its exit status could show them."""
+        for path in Path(self.directory).glob("n*.log"):
+            assert not crashes.EVIDENCE.search(path.read_text(encoding="utf-8", errors="replace")), "a report in " + path.name
+
     def show_logs(self):
         for path in sorted(glob.glob(os.path.join(self.directory, "*.log"))):
             crashes.show_report(path)
@@ -115,6 +120,7 @@ def running(nodes, sidecars, seed, options=()):
                 cluster.start(node)
             cluster.settle()
             yield cluster
+            cluster.check_logs()
         except BaseException:
             cluster.show_logs()
             raise

@@ -14,6 +14,7 @@ from near_load import Load, Reader
 from near_requests import SHARED
 
 KEYS_PER_SIDECAR = 3
+TOPOLOGY_PAUSE = 0.02  # seconds between two looks at the topology
 
 
 class Trial:
@@ -66,18 +67,30 @@ class Trial:
                 reader.insists, (reader.protocol, reader.request) = True, read
                 testlib.wait_for(lambda: reader.attempt(reader.step) or self.count_hits(node), "a local hit of %s at n%d" % (read, node))
         self.counts.clear()
+        self.history.reads.clear()
 
     @contextlib.contextmanager
-    def losing(self, node, companions=()):
-        """The body makes NODE fail; only COMPANIONS may still reach it. All keys are then written at once, while read leases still run."""
+    def losing(self, node, seconds=0, companions=()):
+        """The body makes NODE fail; only COMPANIONS may still reach it. All keys are then written at once, while read leases still run.
+        Returns after SECONDS."""
         everyone, begin = self.cluster.machines, time.monotonic()
         self.load.entries = [other for other in self.load.entries if other not in (node, *companions)]
         yield
         end = time.monotonic()
         keys = [key for key, (primary, _) in self.placements.items() if primary == node]
-        if keys:
-            self.history.failures += [Failure(keys, everyone, begin, end), Failure(keys, [node, *companions], begin, end + LEASE)]
         self.load.wake_writers()
+        if keys:
+            begin = self.before_failover(keys, begin, end + seconds)
+            self.history.failures += [Failure(keys, everyone, begin, end), Failure(keys, [node, *companions], begin, end + LEASE)]
+        time.sleep(max(0, end + seconds - time.monotonic()))
+
+    def before_failover(self, keys, begin, end):
+        """Watches the replicas of KEYS until END. Returns a late moment from BEGIN on at which none had been promoted."""
+        replicas, looks = {self.placements[key][1] for key in keys}, [begin, begin]
+        while (now := time.monotonic()) < end and not any("~" in self.cluster.stats(node, "node").get("topology", "~") for node in replicas):
+            looks.append(now)
+            time.sleep(TOPOLOGY_PAUSE)
+        return looks[-2]  # at the last look, another worker may have been ahead
 
     @contextlib.contextmanager
     def probing(self, node, recover):
@@ -112,8 +125,19 @@ class Trial:
         assert not wrong, "%d wrong reads in %s:\n%s\nlatest failures: %s\nplacements: %s" % (
             len(wrong), fault.__name__, "\n".join(wrong[:3] + wrong[3:][-1:]), self.history.failures[-2:], self.placements)
 
+    def other_reads(self):
+        """The number of reads that were not strict."""
+        return self.counts["reads"] - self.history.strict
+
+    def strict_hits(self):
+        """A lower bound, which takes all other reads for local hits."""
+        return max(0, self.counts["hits at nodes"] + self.counts["hits at sidecars"] - self.other_reads())
+
     def summary(self):
-        return "%s; pipelines under a documented exception: %s" % (dict(self.counts), dict(self.history.allowed))
+        allowed = self.history.allowed
+        return ("%s\nstale reads under a documented exception: %s\nno stale read in %d to which no exception applied, at least %d of them local hits; "
+                "%d stale in %d others, which followed an unconfirmed write during a failover or fallback") % (
+            dict(self.counts), dict(allowed), self.history.strict, self.strict_hits(), allowed.total(), self.other_reads())
 
 
 def kill(t, node, with_keeper=False):
@@ -128,17 +152,15 @@ def kill(t, node, with_keeper=False):
 def pause(t, node, seconds, with_keeper=False):
     """Lasts for a time, because a writer may be waiting for a reply from NODE."""
     with t.probing(node, lambda: t.cluster.signal(node, signal.SIGCONT, keeper=with_keeper)):
-        with t.losing(node):
+        with t.losing(node, seconds):
             t.cluster.signal(node, signal.SIGSTOP, keeper=with_keeper)
-        time.sleep(seconds)
 
 
 def partition(t, node, seconds, companions=()):
     side = [node, *companions]
     with t.probing(node, t.lab.heal):
-        with t.losing(node, companions):
+        with t.losing(node, seconds, companions):
             t.lab.partition(side, [other for other in t.cluster.machines if other not in side])
-        time.sleep(seconds)
 
 
 def no_fault(t):

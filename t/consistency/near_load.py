@@ -90,10 +90,14 @@ class Reader(Client):
         for _ in range(self.depth):
             value = reply(c)
             self.counts["misses" if value is None else "reads"] += 1
-            if value not in (None, previous):
+            if value is None:
+                continue
+            if value != previous:
                 number = int(value.rpartition(b",")[2])
-                self.history.reads.append(Read(self.key, number, self.protocol, self.insists, self.node, self.begin, time.monotonic()))
+                read = Read(self.key, number, self.protocol, self.insists, self.node, self.begin, time.monotonic(), count=0)
+                self.history.reads.append(read)
                 previous = value
+            read.count += 1
         self.counts["pipelines"] += 1
 
     def step(self):

@@ -2,6 +2,7 @@
 """t/consistency/test_freshness.py: the check of histories reports each kind of stale read, and allows only what it is told to."""
 
 import dataclasses
+import itertools
 import unittest
 
 from freshness import Failure, History, Read
@@ -80,6 +81,16 @@ class Checks(unittest.TestCase):
         self.write(10)
         self.write(13)
         self.assertFalse(self.may_read(self.old, 15))
+
+    def test_a_fresh_read_is_strict_only_if_a_stale_one_would_be_reported(self):
+        self.history.failures = [FAILOVER]
+        self.history.fallbacks[1] = [(22, 26)]
+        lost, kept = self.write(9), self.write(20)
+        kept.confirmed = 24
+        for (new, at), insists in itertools.product(((lost, 10.5), (lost, 13), (kept, 21.5), (kept, 23), (kept, 25)), (True, False)):
+            self.history.strict = 0
+            self.assertTrue(self.may_read(new, at, insists=insists))
+            self.assertEqual(self.history.strict, not self.may_read(self.old, at, insists=insists), (at, insists))
 
 
 if __name__ == "__main__":

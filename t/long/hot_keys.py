@@ -4,6 +4,7 @@
     hot_keys.py [--reads N] [--nodes N] [--sidecars N] [--only FAULT,... | --only bounds]
 
 Each fault of t/consistency/near_faults.py strikes at least once. The seed fixes their order, but not their timing.
+Only reads to which no exception applies count (t/consistency/freshness.py).
 The run continues until local hits reach half of --reads. That takes longer on a busy machine, where read leases lapse.
 """
 
@@ -65,21 +66,16 @@ def bounds(seed):
         timing.check(hot <= HOT_WITHIN and first <= WRITE_DELAY_MAX and max(later) <= UNDELAYED, what)
 
 
-def local_hits(trial):
-    return trial.counts["hits at nodes"] + trial.counts["hits at sidecars"]
-
-
 def histories(arguments, faults):
     # On a busy machine, the clients cannot reach the default rate.
     with near_cluster.running(arguments.nodes, arguments.sidecars, arguments.seed, ["--hot-keys-rate=100"]) as cluster:
         trial = near_faults.Trial(cluster, arguments.chance)
         for fault in arguments.chance.sample(faults, len(faults)):
             trial.play(fault)
-        while trial.counts["reads"] < arguments.reads or 2 * local_hits(trial) < arguments.reads:
-            assert trial.counts["reads"] < OVERTIME * arguments.reads, "too few local hits: " + trial.summary()
+        while trial.history.strict < arguments.reads or 2 * trial.strict_hits() < arguments.reads:
+            assert trial.counts["reads"] < OVERTIME * arguments.reads, "too few strict reads or local hits: " + trial.summary()
             trial.play(arguments.chance.choice(faults))
-        print(trial.summary(), flush=True)
-    print("no stale read in %d, of which %d were local hits" % (trial.counts["reads"], local_hits(trial)))
+    print(trial.summary())
 
 
 def main():
