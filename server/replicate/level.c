@@ -5,10 +5,10 @@
 #include "server/replicate/level.h"
 
 #include "server/journal/journal.h"
-#include "server/replicate/edits/log.h"
 #include "server/replicate/lacks.h"
 #include "server/replicate/state.h"
 
+/* A peer stays level when its links close, as they do in a clean stop. */
 static bool
 is_level(const struct replica_session *session)
 {
@@ -18,7 +18,7 @@ is_level(const struct replica_session *session)
 	    session_acked(session) == w->backlog.head &&
 	    load_relaxed(&session->peer->compared) != 0 && !lacks_has_gap(session->peer) &&
 	    replicate_has_resynced(w, session->node) &&
-	    !(edit_logs_are_used(w->replicate) && edit_logs_owe(session));
+	    load_acquire(&session->peer->owed_jobs) == 0;
 }
 
 /* Returns whether the peer has fallen behind. */

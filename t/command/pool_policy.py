@@ -304,6 +304,7 @@ def replicas_refill_what_the_journal_left_out(_folder, _chance):
             wait_for_pools(cluster)
             for how in signal.SIGTERM, signal.SIGKILL:
                 cluster.change()
+                Resp(cluster.nodes[1].port).pipeline([("HSET", "hash%d" % n, 1, 1) for n in range(60)])  # each edit log
                 cluster.wait_steady()
                 voting.stop(cluster.nodes[1], how=how)
                 voting.start(cluster.nodes[1])
