@@ -172,6 +172,7 @@ class Nodes:
         begin = time.monotonic()
 
         def missing():
+            assert not self.history.wrong, "\n".join(self.history.wrong[:5])
             wanted = {(key, n) for key in self.history.answers for n in numbers}
             found = {(key, a.node) for key, answers in self.history.answers.items() for a in answers[-300:] if a.written and a.begin > begin}
             return wanted - found if each else {key for key, _ in wanted} - {key for key, _ in found}
