@@ -371,6 +371,11 @@ void replicate_wait_begin_in(struct replicate_worker *w, struct replicate_wait *
  * limited number of changes. */
 bool replicate_wait_done(struct replicate_worker *w, struct replicate_wait *wait);
 
+/* Whether WAIT has failed because of lost writes, which later waits of its writer will soon stop
+ * reporting. *POOLS has the pools of all such writes. */
+bool replicate_wait_lost(
+    struct replicate_worker *w, const struct replicate_wait *wait, uint64_t *pools);
+
 /* Whether the wait can continue when the topology TO follows FROM: every write that it still waits
  * for keeps its primary. Call it before W gets the placement of TO.
  * HANDED_OVER: see handover.h. */

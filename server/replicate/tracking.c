@@ -448,6 +448,23 @@ replicate_wait_done(struct replicate_worker *w, struct replicate_wait *wait)
 	return true;
 }
 
+bool
+replicate_wait_lost(struct replicate_worker *w, const struct replicate_wait *wait, uint64_t *pools)
+{
+	const struct loser *loser;
+	bool is_refused;
+
+	if (!wait->tracked || !wait->refused)
+		return false;
+	loser = find_loser(w, wait->writer, wait->writer);
+	is_refused = refusals_find(&w->refusals, wait->writer, wait->begin, pools);
+	if (loser != NULL)
+		*pools = is_refused ? pool_set_union(*pools, loser->pools) : loser->pools;
+	else if (!is_refused)
+		*pools = POOL_SET_ALL;
+	return true;
+}
+
 /* On how many replicas each change is, at the least. Where entries were overwritten that
  * some peer may lack, or there are too many to look at, it is what replicate_wait_done has
  * found: NEED, or nothing. */

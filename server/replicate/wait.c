@@ -38,6 +38,7 @@ struct waiter;
 struct wait_question {
 	struct pending_call pending_call;
 	struct waiter *waiter;
+	uint32_t link_bit; /* see link_write_bit */
 };
 
 struct waiter {
@@ -187,15 +188,26 @@ waiter_reply(const struct waiter *waiter, char text[OUTCOME_REPLY_MAX])
 	    (size_t)(waiter->protocol->write_outcome(text, &waiter->reply_to, &outcome) - text));
 }
 
-/* Answers the other end of the link and frees the waiter. The reply to a FRAME_WAIT is the number
- * of replicas in 4 bytes. */
+/* The reply to a FRAME_WAIT, in TEXT: the number of replicas in 4 bytes. If writes are lost, 8 more
+ * bytes have the set of their pools. Older nodes take a reply of that length for 0 replicas. */
+static struct slice
+count_reply(const struct waiter *waiter, char text[OUTCOME_REPLY_MAX])
+{
+	const uint32_t acked = htole32(waiter->acked);
+	char *end = mempcpy(text, &acked, sizeof(acked));
+	uint64_t pools;
+
+	if (replicate_wait_lost(waiter->worker->cluster->replicate, &waiter->wait, &pools))
+		end = mempcpy(end, &(uint64_t){htole64(pools)}, sizeof(pools));
+	return slice_of(text, (size_t)(end - text));
+}
+
+/* Answers the other end of the link and frees the waiter. */
 static void
 reply_to_link(struct waiter *waiter)
 {
-	uint32_t acked = htole32(waiter->acked);
 	char text[OUTCOME_REPLY_MAX];
-	struct slice body = waiter->holds ? waiter_reply(waiter, text)
-					  : slice_of((const char *)&acked, sizeof(acked));
+	struct slice body = waiter->holds ? waiter_reply(waiter, text) : count_reply(waiter, text);
 
 	link_note_executed(waiter->link);
 	(void)link_write(waiter->link, FRAME_REPLY, FRAME_LAST, waiter->id, body);
@@ -302,12 +314,12 @@ wait_on_topology(struct worker *w, const struct topology *from)
 
 /* ---------------------------------------------------------------- other nodes */
 
-static struct waiter *
-waiter_of(struct pending_call *call)
+static struct wait_question *
+question_of(struct pending_call *call)
 {
 	char *question = (char *)call - offsetof(struct wait_question, pending_call);
 
-	return ((struct wait_question *)(void *)question)->waiter;
+	return (void *)question;
 }
 
 /* One of the nodes asked has the changes on ACKED replicas. */
@@ -321,24 +333,42 @@ take_answer(struct waiter *waiter, unsigned acked)
 	waiter_check(waiter);
 }
 
+/* The other node has lost writes to POOLS. It cannot tell whose they were, and soon forgets them. So
+ * the other clients that may have made them must remember the loss until their next wait. */
+static void
+share_loss(const struct wait_question *question, uint64_t pools)
+{
+	struct conn *c;
+
+	TAILQ_FOREACH(c, &question->waiter->worker->conns, all)
+		if ((c->links_written & question->link_bit) && !c->unconfirmed &&
+		    c != question->waiter->conn && pool_sets_overlap(written_pools_of(c), pools))
+			write_tracking_lose(c);
+}
+
 static void
 on_reply(struct pending_call *call, uint8_t flags, struct slice body, bool last)
 {
 	uint32_t acked = 0;
+	uint64_t pools;
 
 	(void)flags;
 	if (!last)
 		return;
 	if (body.len == sizeof(acked))
 		memcpy(&acked, body.ptr, sizeof(acked));
-	take_answer(waiter_of(call), le32toh(acked));
+	if (body.len == sizeof(acked) + sizeof(pools)) {
+		memcpy(&pools, body.ptr + sizeof(acked), sizeof(pools));
+		share_loss(question_of(call), le64toh(pools));
+	}
+	take_answer(question_of(call)->waiter, le32toh(acked));
 }
 
 static void
 on_fail(struct pending_call *call, enum link_failure why)
 {
 	(void)why;
-	take_answer(waiter_of(call), 0);
+	take_answer(question_of(call)->waiter, 0);
 }
 
 static const struct pending_call_kind question_kind = {.reply = on_reply, .fail = on_fail};
@@ -360,6 +390,7 @@ ask(struct waiter *waiter, struct wait_question *question, struct link *l)
 	struct pending_call *call = &question->pending_call;
 
 	question->waiter = waiter;
+	question->link_bit = link_write_bit(l);
 	call->kind = &question_kind;
 	call->deadline = waiter->deadline + waiter->worker->server->settings->peer_timeout;
 	id = link_expect(l, call);

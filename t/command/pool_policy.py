@@ -266,6 +266,19 @@ def check_waits(entry, full, free, refuse, order):
         assert loser.call(*wait) == 0, overwritten
 
 
+def check_late_wait(entry, full, free):
+    """The primary stops reporting a refusal two seconds after it has told one client of the link."""
+    wait = ("WAIT", 1, 30000)
+    early, late, other = (Resp(entry.port) for _ in range(3))
+    assert other.call("SET", free, 1) == "OK"
+    set_too_much(late, full)
+    set_too_much(early, full)
+    assert early.call(*wait) == 0
+    testlib.wait_for(lambda: early.pipeline([("SET", free, 1), wait])[1] == 1, "a confirmed write")
+    assert (late.call(*wait), other.call(*wait)) == (0, 1)
+    assert late.pipeline([("SET", free, 1), wait])[1] == 1
+
+
 def set_too_much(client, key):
     assert client.call("SET", key, b"x" * 4000) == "OK"
 
@@ -288,6 +301,7 @@ def a_full_replica_fails_only_the_waits_of_that_pool(folder, _chance):
         assert b"not copied" in c.ask(b"ms %s 4000 Psync=1\r\n%s\r\n" % (full, b"x" * 4000))
         pair = b"ms %s 4000 q\r\n%s\r\nms %s 1 Psync=1\r\n1\r\n" % (full, b"x" * 4000, free)  # one ACK covers both
         assert {c.ask(pair) for _ in range(10)} == {b"HD\r\n"}
+        check_late_wait(cluster.nodes[1], full, free)
         for entry in cluster.nodes:
             check_waits(entry, full, free, set_too_much, [False, True])
         with sidecar_of(cluster, folder) as sidecar:
