@@ -202,7 +202,8 @@ check_slot(const struct store *st, unsigned slot)
 		ASSERT(c->served_by >= c->id && st->classes[c->served_by].slot == slot);
 		pages += c->npages;
 	}
-	ASSERT(pages == s->pages && s->min <= s->ceiling && s->ceiling <= s->max);
+	ASSERT(pages == s->pages && s->min <= s->ceiling);
+	ASSERT(s->ceiling <= s->max || s->ceiling == s->grace);
 	ASSERT(slot == 0 || pages == 0 || st->has_pools);
 }
 

@@ -94,6 +94,9 @@ struct quota_slot {
 	enum store_eviction eviction;
 	bool is_unused; /* no pool has the slot */
 
+	/* The same. A lower MAX waits for some scans of the compressor, with this ceiling; 0 = none. */
+	uint32_t grace, grace_scans;
+
 	/* Written under GROW. */
 	uint32_t ghost_buckets;
 	struct reserve ghost;

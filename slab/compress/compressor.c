@@ -3,6 +3,7 @@
 
 #include "slab/balance.h"
 #include "slab/compress/policy.h"
+#include "slab/quota/slot.h"
 
 #define SLICE_WORK  4096u /* units of thread_worked for each kind of work */
 #define SLICE_MOVES 16u   /* steps of the page mover */
@@ -146,9 +147,12 @@ scan_some(struct store *st, struct compressor *cr)
 	for (unsigned slot = 0; slot < QUOTA_SLOTS; slot++) {
 		const struct plain_bytes *plain = &cr->pools[slot].plain;
 
-		if (!compressor_is_active(st, slot))
+		if (!compressor_is_active(st, slot)) {
+			quota_grace_shorten(st, slot, QUOTA_GRACE_SCANS);
 			continue;
-		is_urgent |= pressure_is_urgent(st, slot);
+		}
+		is_urgent |=
+		    pressure_is_urgent(st, slot) || load_relaxed(&st->slots[slot].grace) != 0;
 		is_wanted |=
 		    was_written || load_relaxed(&plain->hot) > 0 || load_relaxed(&plain->other) > 0;
 	}

@@ -16,11 +16,13 @@ static bool
 has_free_part(const struct store *st, unsigned slot, unsigned part)
 {
 	const uint32_t limit = load_relaxed(&st->pages_limit);
-	const uint32_t ceiling = load_relaxed(&st->slots[slot].ceiling);
+	const struct quota_slot *s = &st->slots[slot];
+	const uint32_t ceiling =
+	    load_relaxed(&s->grace) != 0 ? load_relaxed(&s->max) : load_relaxed(&s->ceiling);
 
 	return load_relaxed(&st->pages_held) + load_relaxed(&st->pages_charged) <
 	    limit - limit / part &&
-	    load_relaxed(&st->slots[slot].pages) < ceiling - ceiling / part;
+	    load_relaxed(&s->pages) < ceiling - ceiling / part;
 }
 
 bool

@@ -8,6 +8,7 @@
  */
 #include "slab/compress/policy.h"
 #include "slab/queue.h"
+#include "slab/quota/slot.h"
 
 #define STEP_CHUNKS      32u
 #define ITEMS_PER_SECOND 200000u /* the pause between scans grows with the store */
@@ -39,6 +40,7 @@ finish_pool(struct store *st, unsigned slot)
 	store_relaxed(&pool->plain.other, load_relaxed(&pool->passed.other));
 	store_relaxed(&pool->allowance, (hot < share ? share - hot : 0) + share / TURNOVER_PART);
 	store_relaxed(&pool->renews, false);
+	quota_grace_shorten(st, slot, 1);
 }
 
 static void

@@ -1,6 +1,7 @@
 /* slab/quota/limits.c: how many pages a pool may hold. README.md defines the terms. */
 #include <stdio.h>
 
+#include "slab/compress/hooks.h"
 #include "slab/evict.h"
 #include "slab/quota/slot.h"
 
@@ -42,7 +43,7 @@ ceilings_update(struct store *st) REQUIRES(st->pages_lock)
 		const uint32_t left = usable - smaller(usable, all - spoken_for(s));
 
 		store_relaxed(&s->ceiling,
-		    gives_back(s) || !st->has_pools ? s->max
+		    gives_back(s) || !st->has_pools ? larger(s->max, s->grace)
 						    : smaller(s->max, larger(left, s->guarantee)));
 	}
 }
@@ -75,6 +76,36 @@ max_pages(const struct store *st, const struct quota_pool *p)
 	return max < limit ? larger((uint32_t)(max >> st->page_shift), QUOTA_PAGES_LEAST) : NONE;
 }
 
+/* A pool above its new MAX may fit once its plain items are compressed, which needs some free pages.
+ * A store above its limit cannot wait for that. */
+static void
+set_max(struct store *st, unsigned slot, uint32_t max) REQUIRES(st->pages_lock)
+{
+	struct quota_slot *s = &st->slots[slot];
+
+	if (max < s->max && max <= s->pages && gives_back(s) && store_compresses(st) &&
+	    compressor_is_active(st, slot) && st->pages_held <= load_relaxed(&st->pages_limit)) {
+		store_relaxed(&s->grace, smaller(s->ceiling, s->pages + QUOTA_PAGES_LEAST));
+		s->grace_scans = QUOTA_GRACE_SCANS;
+	}
+	store_relaxed(&s->max, max);
+}
+
+void
+quota_grace_shorten(struct store *st, unsigned slot, unsigned scans)
+{
+	struct quota_slot *s = &st->slots[slot];
+
+	if (load_relaxed(&s->grace) == 0)
+		return;
+	lock_take(&st->pages_lock);
+	s->grace_scans -= smaller(scans, s->grace_scans);
+	if (s->grace_scans == 0)
+		store_relaxed(&s->grace, 0);
+	ceilings_update(st);
+	lock_release(&st->pages_lock);
+}
+
 void
 quota_limits_update(struct store *st)
 {
@@ -101,7 +132,7 @@ quota_limits_update(struct store *st)
 		if (wanted > room && min > least)
 			min = least + (uint32_t)((uint64_t)(min - least) * room / wanted);
 		store_relaxed(&s->min, min);
-		store_relaxed(&s->max, p != NULL ? max_pages(st, p) : NONE);
+		set_max(st, slot, p != NULL ? max_pages(st, p) : NONE);
 		store_relaxed(&s->is_unused, p == NULL && slot != 0);
 		store_relaxed(&s->guarantee, s->is_unused ? 0 : larger(min, least));
 	}

@@ -34,6 +34,12 @@ void quota_free_replaced(struct store *st);
 /* Computes the quotas again, after a change of the table or of the usable memory. */
 void quota_limits_update(struct store *st) REQUIRES(st->pages_lock);
 
+/* Scans before a lower maximum evicts. The first may be partial, and the second counts the hot items. */
+#define QUOTA_GRACE_SCANS 3u
+
+/* Takes SCANS off the grace period of SLOT, if it has one. Takes the PAGES lock. */
+void quota_grace_shorten(struct store *st, unsigned slot, unsigned scans);
+
 /* Adds CHANGE to the pages of SLOT. */
 void quota_charge(struct store *st, unsigned slot, int change) REQUIRES(st->pages_lock);
 

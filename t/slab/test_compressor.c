@@ -296,6 +296,38 @@ a_pool_compresses_without_the_option(void **state UNUSED)
 	assert_int_equal(compressor_stats(st).items, PLAIN_FIT * 5 / 4);
 }
 
+/* The page mover gets its turn before the compressor. */
+static void
+lower_max(const char *pools)
+{
+	set_pools(pools);
+	for (unsigned round = 0; round < 2; round++) {
+		for (unsigned i = 0; i < 200; i++)
+			(void)store_maintenance(st);
+		pass(1);
+	}
+}
+
+static void
+a_lower_max_compresses_before_it_evicts(void **state UNUSED)
+{
+	const unsigned count = PLAIN_FIT * 6 / 10;
+	struct store_stats stats;
+
+	open_store(STORE_EVICT_S3FIFO, true);
+	write_keys(0, count);
+	compressor_waker_set(st, ignore_wake, NULL);
+	lower_max("default,max=40%");
+	assert_int_equal(read_keys(0, count), count);
+
+	compressor_waker_set(st, NULL, NULL);
+	set_pools("default,max=100%");
+	write_keys(count, 3 * PLAIN_FIT);
+	lower_max("default,max=40%");
+	store_stats(st, &stats);
+	assert_in_range(stats.bytes, MEMORY / 5, MEMORY * 4 / 10);
+}
+
 int
 main(void)
 {
@@ -306,6 +338,7 @@ main(void)
 	    cmocka_unit_test_teardown(writers_help_and_ghosts_promote, close_store),
 	    cmocka_unit_test_teardown(the_dictionary_follows_the_values, close_store),
 	    cmocka_unit_test_teardown(a_pool_compresses_without_the_option, close_store),
+	    cmocka_unit_test_teardown(a_lower_max_compresses_before_it_evicts, close_store),
 	    cmocka_unit_test_teardown(a_full_pool_waits_for_room, close_store),
 	    cmocka_unit_test_teardown(writes_end_the_pause_after_random_values, close_store),
 	};
