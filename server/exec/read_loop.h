@@ -192,8 +192,7 @@ answer(struct conn *c, const struct store_key *keys, unsigned n, const struct re
 			outq_commit(&c->out, p);
 			look_fetch_values(&look, key, end);
 			other = answer_other(c, key, kind, own, &none, &size);
-			/* answer_other may have begun another block, even without an answer. */
-			p = c->out.at;
+			p = c->out.at; /* maybe in another block, even without an answer */
 			stop = short_stop(c, kind);
 			if (!other)
 				break;
