@@ -4,6 +4,7 @@
 #include "base/atomics.h"
 #include "base/log.h"
 #include "server/membership/impl.h"
+#include "server/replicate/attach.h"
 
 /* All times are milliseconds. */
 #define LOOK_MS 100u
@@ -20,6 +21,10 @@
 #define PROBES    3u
 #define FLAPS_MAX 4u
 #define FLAP_MS   120000u
+
+/* So many more while a node catches up. New links would restart its resync, or make it drop the
+ * items that it is about to take over. */
+#define RESYNC_PROBES 10u
 
 static struct detour *
 find(struct membership_thread *t, uint64_t node_id)
@@ -109,6 +114,14 @@ begin_relaying(struct membership_thread *t, struct detour *d, uint64_t now)
 
 /* ---------------------------------------------------------------- leaving it */
 
+static unsigned
+probes_needed(const struct cluster *cl, const struct detour *d)
+{
+	const bool resyncs = load_relaxed(&cl->catching_up) || replicate_peer_catches_up(cl);
+
+	return (PROBES << d->flaps) + (resyncs ? RESYNC_PROBES : 0);
+}
+
 static void
 restore(struct membership_thread *t, struct detour *d)
 {
@@ -138,7 +151,7 @@ detour_probed(struct membership_thread *t, uint64_t node_id, uint64_t via, bool 
 		return;
 	if (d->state == DETOUR_RELAYED && via == 0) {
 		d->successes = reached ? d->successes + 1 : 0;
-		if (d->successes >= PROBES << d->flaps)
+		if (d->successes >= probes_needed(t->cluster, d))
 			restore(t, d);
 	} else if (d->state == DETOUR_DIRECT && via != 0 && reached) {
 		/* The peer may just have started, so the direct path gets another chance. */
