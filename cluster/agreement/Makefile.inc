@@ -5,6 +5,7 @@ cluster_agreement_libagreement_a_SOURCES = \
 	cluster/agreement/authority.c cluster/agreement/authority.h \
 	cluster/agreement/ballots.c cluster/agreement/ballots.h \
 	cluster/agreement/founding.c cluster/agreement/founding.h \
+	cluster/agreement/grace.c cluster/agreement/grace.h \
 	cluster/agreement/job.c cluster/agreement/job.h \
 	cluster/agreement/job_board.c cluster/agreement/job_board.h \
 	cluster/agreement/lease.c cluster/agreement/lease.h \

@@ -186,6 +186,7 @@ ask_for_lease(struct agreement *a, uint64_t now)
 
 	a->asked = now;
 	a->decides = find_authority(a, now);
+	grace_report(a, &lease, now);
 	agreement_tell_voters(a, &lease, now);
 	if (map_authority(map) != 0)
 		agreement_send(a, MAP_AUTHORITY, &lease);
@@ -344,11 +345,17 @@ static void
 tell_leases(struct agreement *a, uint64_t from, struct vote_message *answer, uint64_t now)
 {
 	const uint64_t window = a->options.lease / ASKS_A_LEASE * 3 / 2;
+	unsigned self, old;
 
 	agreement_peer(a, from)->leased = now;
 	for (unsigned i = 0; i < topology_count(a->voter.vote.map->topology); i++)
 		if (a->voter.quiet[i] + window >= now + a->voter.silence)
 			map_set_add(&answer->silent, i);
+	/* A voter always grants its own node's requests, which alone lets that node serve nothing. */
+	if (has_keys(a, a->lease.map, &self) && until(a, &a->lease) <= now &&
+	    (a->before.map == NULL || !has_keys(a, a->before.map, &old) ||
+		until(a, &a->before) <= now))
+		map_set_remove(&answer->silent, self);
 }
 
 static void
@@ -372,6 +379,8 @@ answer_question(struct agreement *a, uint64_t from, const struct vote_message *m
 	if (m->type == VOTE_PREPARE || m->type == VOTE_ACCEPT)
 		a->pause = now + 3 * BALLOTS_TURN(a);
 	if (m->type == VOTE_LEASE && !gives_word(a, from, m, now))
+		return;
+	if (m->type == VOTE_ACCEPT && grace_delays_vote(a, m->map, now))
 		return;
 	step = voter_take(&a->voter, m, now, &vote, &answer);
 	if (step == VOTER_ANSWERS && answer.type == VOTE_GRANTED)
@@ -465,6 +474,7 @@ note_sender(struct agreement *a, uint64_t from, const struct vote_message *m, ui
 	    topology_find_id(map.map->topology, from, &index))
 		peer->resumed =
 		    map.map->voter_count > 0 && lease_is_for(map.map, index, m->incarnation);
+	grace_note(a, from, m, now);
 	peer->witness |= m->type == VOTE_WITNESS;
 	if (m->type == VOTE_READY && m->epoch == map_epoch(a->voter.vote.map))
 		peer->ready = m->incarnation;

@@ -18,6 +18,7 @@
 
 #include "cluster/agreement/authority.h"
 #include "cluster/agreement/founding.h"
+#include "cluster/agreement/grace.h"
 #include "cluster/agreement/lease.h"
 #include "cluster/agreement/proposer.h"
 
@@ -41,6 +42,10 @@ struct agreement_caller {
 	/* Asks the authority outside of the cluster, if the node has been given one. agreement_answered follows, and before it there is no other
 	 * request. */
 	void (*ask)(void *context, const struct registry_request *request);
+
+	/* The server would keep its replicas of the node INDEX of the map of EPOCH in a failover, if
+	 * that node's last lease began before the returned time. 0 = it would not, or does not know. */
+	uint64_t (*covered_until)(void *context, uint64_t epoch, unsigned index);
 };
 
 struct agreement_options {
@@ -53,6 +58,7 @@ struct agreement_options {
 	uint64_t recover_wait;
 	/* How long to wait for a node that has stopped with its items; 0 = nodes save none. */
 	uint64_t save_wait;
+	uint64_t grace; /* how long a failover waits if it would drop items (grace.h) */
 	bool logs;      /* nodes keep their items in a crash too, so SAVE_WAIT applies to one */
 	bool witness;   /* the node votes, and holds no items */
 	bool authority; /* the node has been given an authority outside of the cluster */
@@ -88,6 +94,7 @@ struct agreement_peer {
 	unsigned flaps;     /* so many times it has lost them soon, one time after the other */
 	bool witness;       /* by its word */
 	uint64_t authority; /* the one that it reaches (authority.h), as it last said */
+	struct grace_peer grace;
 };
 
 /* The last time that a node has lost its keys without its consent. */
@@ -115,6 +122,7 @@ struct agreement {
 	bool possible; /* the cluster can decide by itself: see agreement_list */
 	bool told;     /* the server has said whether that is so */
 	bool abstains; /* see agreement_set_abstains */
+	bool fenced;   /* the server has gone on as another incarnation: see agreement_gone */
 
 	struct voter voter;
 	struct authority authority;
@@ -140,6 +148,7 @@ struct agreement {
 	struct agreement_peer peers[TOPOLOGY_NODES_MAX]; /* in any order; node 0 = nobody */
 
 	struct agreement_failover failover;
+	uint64_t graces; /* how many grace periods this node has begun */
 
 	/* The ballot of this node's voter, and where there are too few voters, the founding for it. */
 	enum agreement_phase phase;

@@ -190,12 +190,25 @@ count_vote(struct agreement *a, const struct vote_message *answer, uint64_t now)
 
 /* ---------------------------------------------------------------- the phases */
 
+/* Whether the silent node INDEX stays a primary because its failover is delayed. A planned change
+ * must not take keys from it: only its release proves that the next primaries have all writes. */
+static bool
+is_spared(struct agreement *a, unsigned index)
+{
+	const struct map *map = a->proposer.map, *next = a->proposer.proposal;
+	unsigned i;
+
+	return topology_find_id(next->topology, topology_node(map->topology, index)->id, &i) &&
+	    topology_node(next->topology, i)->eligible &&
+	    next->incarnations[i] == map->incarnations[index] && grace_may_return(a, index);
+}
+
 /* Takes the nodes from SET that are gone. */
 static void
-leave_living(const struct agreement *a, struct map_set *set)
+leave_living(struct agreement *a, struct map_set *set)
 {
 	for (unsigned i = 0; i < topology_count(a->proposer.map->topology); i++)
-		if (proposer_can_take(&a->proposer, i))
+		if (proposer_can_take(&a->proposer, i) && !is_spared(a, i))
 			map_set_remove(set, i);
 }
 
@@ -287,6 +300,8 @@ ask_for_votes(struct agreement *a, uint64_t now)
 	const bool first = !a->founds && !a->unanimous && map_authority(a->proposer.map) != 0;
 
 	a->sent = now;
+	if (grace_delays_vote(a, a->proposer.proposal, now))
+		return;
 	if (!first)
 		ask_others(a, &others, now);
 	m.epoch = map_epoch(a->proposer.map);

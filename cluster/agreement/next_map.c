@@ -295,13 +295,15 @@ drop_silent(struct agreement *a, struct draft *d, uint64_t now)
 	struct map_set silent = {{0}};
 	bool any = false;
 
-	for (unsigned i = 0; i < count; i++) {
-		if (is_silent(a, i, now) && !is_ready(a, i, now) && !is_awaited(a, d, i, now)) {
+	for (unsigned i = 0; i < count; i++)
+		if (is_silent(a, i, now) && !is_ready(a, i, now) && !is_awaited(a, d, i, now))
 			map_set_add(&silent, i);
+	(void)grace_spare(a, &silent, now);
+	for (unsigned i = 0; i < count; i++) {
+		if (map_set_has(&silent, i))
 			any = true;
-		} else {
+		else
 			left += d->nodes[i].eligible && !d->nodes[i].witness;
-		}
 	}
 	if (!any || (left == 0 && promote_living(a, d, now) == 0))
 		return false;

@@ -70,7 +70,8 @@ struct vote_message {
 	uint64_t
 	    digest; /* RELEASE: of the map that takes the keys; LEASE: 1 = it has none; REFUSED: 1 = the voter has voted */
 	/* PROMISED: nodes from which the voter would take keys at once.
-	 * GRANTED: nodes to which the voter has just granted a lease. */
+	 * GRANTED: nodes to which the voter has just granted a lease.
+	 * LEASE, GONE: primaries that the sender could not replace (grace.h). */
 	struct map_set silent;
 	uint64_t
 	    authority; /* the one outside of the cluster that the sender reaches, or why it reaches none (authority.h) */

@@ -149,7 +149,11 @@ agreement_released(struct agreement *a, uint64_t digest, uint64_t now)
 void
 agreement_gone(struct agreement *a, uint64_t incarnation, uint64_t now)
 {
-	agreement_tell_voters(a, &(struct vote_message){.type = VOTE_GONE}, now);
+	struct vote_message gone = {.type = VOTE_GONE};
+
+	a->fenced = incarnation != 0;
+	grace_report(a, &gone, now);
+	agreement_tell_voters(a, &gone, now);
 	a->ready = 0;
 	authority_renew(&a->authority, incarnation);
 	if (incarnation == 0)

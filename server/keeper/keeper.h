@@ -83,6 +83,7 @@ struct keeper_options {
 	uint64_t lease;        /* nanoseconds */
 	uint64_t recover_wait; /* nanoseconds; see struct agreement_options */
 	uint64_t save_wait;    /* the same */
+	uint64_t grace;        /* the same */
 	bool logs;             /* the same */
 	bool witness;          /* the node votes, and holds no items */
 	const char *state_dir; /* where the file of the voter is; NULL = it lives in memory */

@@ -45,11 +45,16 @@ struct keeper_page {
 	 * one its id, whether its process had ended, the time from its last sign to the decision, and when that was, as time(2). */
 	uint64_t failovers, failover_node, failover_us, failover_at;
 	uint32_t failover_ended;
+	uint64_t failovers_delayed;
 
 	/* For each node of the map that was followed last: when a voter last granted it a lease, by answer_clock. */
 	struct {
 		uint64_t node, at;
 	} leased[TOPOLOGY_NODES_MAX];
+
+	/* The cluster thread writes these, atomically, and the epoch last. See covered_until in
+	 * cluster/agreement/agreement.h. */
+	uint64_t covered_epoch, covered_until[TOPOLOGY_NODES_MAX];
 
 	/* The workers write these. */
 	_Alignas(64) uint32_t threads;  /* atomic: that there are */

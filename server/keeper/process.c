@@ -69,6 +69,7 @@ write_figures(struct keeper_process *k, uint64_t now)
 	store_relaxed(&p->voters_heard, heard);
 	store_relaxed(&p->authority, map_authority(map) != 0);
 	store_relaxed(&p->lease_us, until == UINT64_MAX || until <= now ? 0 : (until - now) / 1000);
+	store_relaxed(&p->failovers_delayed, k->agreement.graces);
 	if (load_relaxed(&p->failovers) == f->count)
 		return;
 	PROBE_FIRE(2, failover, f->node, f->after / 1000);
@@ -257,7 +258,17 @@ on_ask(void *keeper, const struct registry_request *request)
 	registry_ask(keeper, request);
 }
 
-const struct agreement_caller keeper_caller = {on_send, on_save, on_release, on_follow, on_ask};
+static uint64_t
+covered_until(void *keeper, uint64_t epoch, unsigned index)
+{
+	const struct keeper_page *p = ((const struct keeper_process *)keeper)->page;
+
+	return load_acquire(&p->covered_epoch) == epoch ? load_relaxed(&p->covered_until[index])
+							: 0;
+}
+
+const struct agreement_caller keeper_caller = {
+    on_send, on_save, on_release, on_follow, on_ask, covered_until};
 
 /* ---------------------------------------------------------------- what the server says */
 
@@ -559,6 +570,7 @@ begin(struct keeper_process *k)
 	    .lease = o->lease,
 	    .recover_wait = o->recover_wait,
 	    .save_wait = o->save_wait,
+	    .grace = o->grace,
 	    .logs = o->logs,
 	    .witness = o->witness,
 	    .authority = o->etcd != NULL,

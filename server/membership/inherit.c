@@ -114,6 +114,27 @@ inherit_doubt_all(struct cluster *cl, const struct topology *t, enum source_trus
 }
 
 /* A process that has just started may have stray records of a primary that was failed over. */
+static bool
+keeps_items(const struct cluster *cl, uint64_t id, enum source_trust trust)
+{
+	return source_keeps_items(trust) && replicate_was_replica(cl->replicate, id);
+}
+
+void
+inherit_tell_keeper(const struct cluster *cl)
+{
+	struct keeper_page *p = cl->keeper.page;
+
+	for (unsigned i = 0; i < topology_count(cl->topology); i++) {
+		const uint64_t id = topology_node(cl->topology, i)->id;
+		const bool keeps =
+		    id != cl->node_id && keeps_items(cl, id, replicate_trust(cl->replicate, id));
+
+		store_relaxed(&p->covered_until[i], keeps ? replicate_covered_until(cl, id) : 0);
+	}
+	store_release(&p->covered_epoch, topology_epoch(cl->topology));
+}
+
 static void
 judge_primary(struct heritage *h, unsigned index)
 {
@@ -122,8 +143,7 @@ judge_primary(struct heritage *h, unsigned index)
 	h->trust[index] = replicate_trust(h->cl->replicate, id);
 	if (h->trust[index] == SOURCE_CURRENT && replicate_was_cut_off(h->cl, id))
 		h->trust[index] = SOURCE_BEHIND;
-	h->keeps[index] =
-	    source_keeps_items(h->trust[index]) && replicate_was_replica(h->cl->replicate, id);
+	h->keeps[index] = keeps_items(h->cl, id, h->trust[index]);
 }
 
 /* Whether this node may differ from the primaries unnoticed: it has failed over with writes of its

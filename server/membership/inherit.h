@@ -20,6 +20,9 @@ struct cluster;
 bool inherit(struct cluster *cl, const struct topology *from, const struct topology *to,
     struct map_set *dropped);
 
+/* Tells the keeper whose items this node would keep in a failover. For the cluster's thread. */
+void inherit_tell_keeper(const struct cluster *cl);
+
 /* Lowers the trust in all items to TRUST, until each node of T has resynced with this one. */
 void inherit_doubt_all(struct cluster *cl, const struct topology *t, enum source_trust trust);
 

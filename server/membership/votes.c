@@ -16,6 +16,7 @@
 #include "server/keeper/etcd.h"
 #include "server/keeper/keeper.h"
 #include "server/membership/impl.h"
+#include "server/membership/inherit.h"
 #include "server/membership/publish.h"
 #include "server/membership/recovery.h"
 #include "server/membership/release.h"
@@ -101,6 +102,7 @@ votes_start(
 	    .witness = settings->witness,
 	    .recover_wait = loads ? wait : 0,
 	    .save_wait = wait,
+	    .grace = settings->failover_grace * UINT64_C(1000000),
 	    .logs = settings->data_dir != NULL,
 	    .state_dir = saved_state_dir(settings, beside_file, sizeof(beside_file)),
 	    .list = topology_encode(cl->topology),
@@ -163,6 +165,7 @@ votes_figures(const struct cluster *cl)
 	    .authority = load_relaxed(&p->authority),
 	    .lease_us = down ? 0 : load_relaxed(&p->lease_us),
 	    .failovers = load_acquire(&p->failovers),
+	    .failovers_delayed = load_relaxed(&p->failovers_delayed),
 	    .failover_node = load_relaxed(&p->failover_node),
 	    .failover_us = load_relaxed(&p->failover_us),
 	    .failover_ended = load_relaxed(&p->failover_ended),
@@ -553,6 +556,7 @@ votes_tick(struct membership_thread *t)
 	}
 	tell_why_not(t);
 	tell_whole(t);
+	inherit_tell_keeper(t->cluster);
 	end_release(t);
 }
 

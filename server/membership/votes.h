@@ -23,7 +23,8 @@ struct topology;
 /* What `stats cluster` tells: see server/keeper/page.h. */
 struct votes_figures {
 	uint64_t voters, voters_heard, authority, lease_us;
-	uint64_t failovers, failover_node, failover_us, failover_ended, failover_at;
+	uint64_t failovers, failovers_delayed, failover_node, failover_us, failover_ended,
+	    failover_at;
 	bool keeper_down;      /* it has exited or is hung: the node serves none of its own keys */
 	bool state_dir_failed; /* --state-dir is full, read-only or hung */
 };

@@ -79,6 +79,9 @@ void replicate_note_dial(struct cluster *cl, uint64_t node_id, bool refused);
 /* The node's host has accepted a connection on which the node does not answer. The cluster thread. */
 void replicate_note_hung(struct cluster *cl, uint64_t node_id);
 
+/* Two leases after this node last had all writes of NODE_ID, by answer_clock. The cluster thread. */
+uint64_t replicate_covered_until(const struct cluster *cl, uint64_t node_id);
+
 /* Whether NODE_ID still had its lease more than two leases after this node last had all of its
  * writes. The voters tell that even if this node cannot reach it. The cluster thread. */
 bool replicate_was_cut_off(const struct cluster *cl, uint64_t node_id);

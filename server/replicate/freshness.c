@@ -22,6 +22,7 @@
  */
 #include <endian.h>
 #include <string.h>
+#include <sys/param.h>
 
 #include "base/assert.h"
 #include "base/atomics.h"
@@ -370,18 +371,28 @@ replicate_is_reported_fresh(const struct worker *w, unsigned node)
 }
 
 /* A resync that has just ended counts, because the peer's next status may be yet to come. */
+uint64_t
+replicate_covered_until(const struct cluster *cl, uint64_t node_id)
+{
+	const struct replicate_peer *peer = replicate_peer_get(cl->replicate, node_id);
+	uint64_t finished, since_resync, now, at;
+
+	if (peer == NULL)
+		return 0;
+	finished = load_relaxed(&peer->finished);
+	since_resync = (cl->replicate->transport->clock() - finished) * 1000;
+	now = answer_clock();
+	at = now > since_resync ? now - since_resync : 0;
+	at = MAX(at, load_relaxed(&peer->freshness.complete_at));
+	at = MAX(at, load_relaxed(&peer->freshness.quiet_at));
+	return at != 0 ? at + fresh_for(cl) : 0;
+}
+
 bool
 replicate_was_cut_off(const struct cluster *cl, uint64_t node_id)
 {
-	const struct replicate_peer *peer = replicate_peer_get(cl->replicate, node_id);
-	const uint64_t leased =
-	    cl->keeper.page != NULL ? keeper_leased_at(cl->keeper.page, node_id) : 0;
-	uint64_t since_resync;
-
-	if (peer == NULL || leased == 0 || is_in_touch(cl, peer, leased))
-		return false;
-	since_resync = (cl->replicate->transport->clock() - load_relaxed(&peer->finished)) * 1000;
-	return answer_clock() + fresh_for(cl) < leased + since_resync;
+	return cl->keeper.page != NULL &&
+	    keeper_leased_at(cl->keeper.page, node_id) > replicate_covered_until(cl, node_id);
 }
 
 bool

@@ -131,10 +131,10 @@ check_cluster(const struct settings *s, char *error)
 	    SETTING_ring, SETTING_ring_points, SETTING_hash_tags, SETTING_replicas,
 	    SETTING_read_replicas, SETTING_hot_keys, SETTING_hot_keys_rate, SETTING_hot_keys_memory,
 	    SETTING_min_replicas, SETTING_sync_replicas, SETTING_replication_backlog,
-	    SETTING_refill_rate, SETTING_peer_timeout, SETTING_failover_wait, SETTING_replace_after,
-	    SETTING_failover, SETTING_witness, SETTING_minority, SETTING_authority,
-	    SETTING_authority_ca, SETTING_authority_cert, SETTING_authority_key,
-	    SETTING_authority_login, SETTING_zone, SETTING_watch_secret};
+	    SETTING_refill_rate, SETTING_peer_timeout, SETTING_failover_wait,
+	    SETTING_failover_grace, SETTING_replace_after, SETTING_failover, SETTING_witness,
+	    SETTING_minority, SETTING_authority, SETTING_authority_ca, SETTING_authority_cert,
+	    SETTING_authority_key, SETTING_authority_login, SETTING_zone, SETTING_watch_secret};
 
 	const char *option = s->join != NULL ? "join" : "peers";
 
@@ -172,10 +172,10 @@ check_sidecar(struct settings *s, char *error)
 	    SETTING_read_replicas, SETTING_min_replicas, SETTING_sync_replicas,
 	    SETTING_replication_backlog, SETTING_refill_rate, SETTING_failover, SETTING_witness,
 	    SETTING_minority, SETTING_state_dir, SETTING_authority, SETTING_replace_after,
-	    SETTING_resync_interval, SETTING_recover_wait, SETTING_peer_names, SETTING_data_dir,
-	    SETTING_memory_file, SETTING_warm_from, SETTING_notify_keyspace_events,
-	    SETTING_large_pages, SETTING_hot_keys, SETTING_hot_keys_rate, SETTING_hot_keys_memory,
-	    SETTING_held_keys_max, SETTING_pool};
+	    SETTING_resync_interval, SETTING_recover_wait, SETTING_failover_grace,
+	    SETTING_peer_names, SETTING_data_dir, SETTING_memory_file, SETTING_warm_from,
+	    SETTING_notify_keyspace_events, SETTING_large_pages, SETTING_hot_keys,
+	    SETTING_hot_keys_rate, SETTING_hot_keys_memory, SETTING_held_keys_max, SETTING_pool};
 
 	if (!s->sidecar)
 		return true;

@@ -3,6 +3,7 @@ t/agreement/%: LDADD = $(LIBS_AGREEMENT) $(TEST_LIBS)
 UNIT += \
 	t/agreement/test_agreement \
 	t/agreement/test_authority \
+	t/agreement/test_grace \
 	t/agreement/test_logs
 if HAVE_CMOCKA
 UNIT += t/agreement/test_stale
@@ -19,6 +20,7 @@ EXTRA_DIST += t/agreement/maps.h
 
 ASSEMBLY = t/agreement/assembly.c t/agreement/assembly.h t/agreement/shelf.c t/agreement/shelf.h
 t_agreement_test_agreement_SOURCES = t/agreement/test_agreement.c $(ASSEMBLY)
+t_agreement_test_grace_SOURCES = t/agreement/test_grace.c $(ASSEMBLY)
 t_agreement_test_logs_SOURCES = t/agreement/test_logs.c $(ASSEMBLY)
 t_agreement_test_authority_SOURCES = t/agreement/test_authority.c $(ASSEMBLY)
 

@@ -109,7 +109,17 @@ on_ask(void *context, const struct registry_request *request)
 		shelf_send(&a->shelf, request, n->index, n->asked, due);
 }
 
-static const struct agreement_caller caller = {on_send, on_save, on_release, on_follow, on_ask};
+static uint64_t
+covered_until(void *node, uint64_t epoch, unsigned index)
+{
+	const struct assembly_node *n = node;
+
+	(void)epoch;
+	return map_set_has(&n->lacks, index) ? 0 : UINT64_MAX;
+}
+
+static const struct agreement_caller caller = {
+    on_send, on_save, on_release, on_follow, on_ask, covered_until};
 
 /* ---------------------------------------------------------------- a node */
 
@@ -153,6 +163,7 @@ begin_keeper(struct assembly_node *n, const struct vote *vote)
 	    .incarnation = incarnation_of(n),
 	    .lease = ASSEMBLY_LEASE,
 	    .random = random_next(&a->r),
+	    .grace = a->grace,
 	    .recover_wait = vote->map != NULL ? a->log_wait : 0,
 	    .save_wait = a->log_wait,
 	    .logs = a->log_wait > 0,

@@ -56,6 +56,7 @@ struct assembly_node {
 	struct map *release;    /* the keys that it takes are released */
 	uint64_t map_due, release_due, ready_due, whole_due;
 	bool released;
+	struct map_set lacks; /* the primaries whose items it would drop in a failover */
 };
 
 struct assembly {
@@ -79,6 +80,7 @@ struct assembly {
 
 	/* Nodes that start from then on have logs, and wait so long for each other's; 0 = no logs. */
 	uint64_t log_wait;
+	uint64_t grace; /* their --failover-grace */
 
 	unsigned
 	    zones; /* in which the nodes are, one behind the other; set before assembly_begin, 0 = none */

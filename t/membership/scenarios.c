@@ -455,6 +455,34 @@ partition_heals_unevenly(struct round *r)
 	}
 }
 
+/* A primary loses the link to a replica, and is then partitioned or hung for two seconds. */
+static void
+lagged_primary_returns(struct round *r)
+{
+	const bool hangs = random_below(&r->all.r, 2) == 0;
+
+	act_partition(r, NODE(B), NODE(C), true);
+	for (unsigned ms = 0; ms < 2000; ms++) {
+		whole_break(&r->all, B, C);
+		judge_run(&r->judge, 1);
+	}
+	if (hangs)
+		act_pause(r, B, false, WHOLE_WAITS);
+	else
+		act_partition(r, NODE(B), NODE(A), true);
+	for (unsigned ms = 0; ms < 5000; ms += 10) {
+		if (ms == 2000) {
+			act_heal(r, NODE(B), hangs ? NODE(C) : NODE(A) | NODE(C), true);
+			whole_resume(&r->all, B);
+		}
+		judge_run(&r->judge, 10);
+	}
+	for (unsigned key = 0; key < JUDGE_KEYS; key++)
+		if (((r->judge.nodes[B].keys & JUDGE_COLD) >> key & 1) &&
+		    judge_peek(&r->judge, B, key, (char[16]){0}) == 0)
+			judge_fail(&r->judge, key, "lost: b is back without its items");
+}
+
 /* Waiting writes ask for a new replica while the node with the only copies is saving them. */
 static void
 replica_is_wanted_in_shutdown(struct round *r)
@@ -620,6 +648,7 @@ const struct scenario scenarios[] = {
     {"general-stall", all_servers_stall, {.count = 5, .replicas = 1}},
     {"general-freeze", all_machines_stall, {.count = 5, .replicas = 1}},
     {"uneven-heal", partition_heals_unevenly, {THREE}},
+    {"lagged-primary", lagged_primary_returns, {THREE}},
     {"stall-then-hang", one_server_stays_hung, {THREE}},
     {"replica-in-shutdown", replica_is_wanted_in_shutdown,
 	{THREE, .memory_file = true, .state_dir = true}},

@@ -109,6 +109,7 @@ begin_agreement(struct whole_node *n)
 	    .lease = o->lease,
 	    .recover_wait = o->recover_wait,
 	    .save_wait = o->save_wait,
+	    .grace = o->grace,
 	    .logs = o->logs,
 	    .random = random_next(&n->all->r),
 	    .caller = &caller,

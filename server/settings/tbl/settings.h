@@ -396,6 +396,9 @@ SETTING(peer_timeout, U32, OWN, ACTS, 0, "peer-timeout", 1000, 10, 60000, "milli
 SETTING(failover_wait, U32, OWN, ACTS, 0, "failover-wait", 2000, 0, 600000, "milliseconds",
     "failover_wait", NULL,
     "how long writes wait for a failover or for their primary to return, counted from when it went down; later writes fail")
+SETTING(failover_grace, U32, OWN, ACTS, 0, "failover-grace", 3000, 0, 600000, "milliseconds",
+    "failover_grace", NULL,
+    "how long to delay the failover of an unreachable or hung node if its replicas are too far behind to keep its items; requests for its keys wait or fail meanwhile")
 SETTING(failover, FAILOVER, OWN, ACTS, 0, "failover", FAILOVER_AUTO, 0, 0, "mode", "failover", NULL,
     "automatic failover, which requires at least three nodes or --authority")
 SETTING(witness, BOOL, OWN, ACTS, 0, "witness", false, 0, 0, "", "witness", NULL,

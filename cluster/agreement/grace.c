@@ -1,0 +1,185 @@
+/* cluster/agreement/grace.c: see grace.h. */
+#include "cluster/agreement/grace.h"
+
+#include "cluster/agreement/ballots.h"
+#include "cluster/agreement/stall.h"
+#include "cluster/arcs.h"
+
+/* A report is valid for this part of a lease. It is then newer than a silent node's last lease. */
+#define REPORT_PART 2u
+
+/* A node gets a new grace period if it has needed none for so many leases. */
+#define RENEW_LEASES 2u
+
+static struct agreement_peer *
+peer_at(struct agreement *a, unsigned index)
+{
+	return agreement_peer(a, topology_node(a->voter.vote.map->topology, index)->id);
+}
+
+/* ---------------------------------------------------------------- reports */
+
+/* Whether this node would keep the items of the node INDEX if that failed over now. */
+static bool
+is_covered(struct agreement *a, unsigned index)
+{
+	const struct topology *t = a->voter.vote.map->topology;
+
+	return stall_last_used_lease(a, topology_node(t, index)->id) <
+	    a->options.caller->covered_until(a->options.context, topology_epoch(t), index);
+}
+
+void
+grace_report(struct agreement *a, struct vote_message *m, uint64_t now)
+{
+	const struct topology *t = a->voter.vote.map->topology;
+
+	m->epoch = topology_epoch(t);
+	for (unsigned i = 0; i < topology_count(t); i++)
+		if (topology_node(t, i)->id == a->options.node ? a->fenced : !is_covered(a, i))
+			map_set_add(&m->silent, i);
+	grace_note(a, a->options.node, m, now);
+}
+
+void
+grace_note(struct agreement *a, uint64_t from, const struct vote_message *m, uint64_t now)
+{
+	const struct topology *t = a->voter.vote.map->topology;
+	struct grace_peer *g;
+	unsigned index;
+
+	if ((m->type != VOTE_LEASE && m->type != VOTE_GONE) || m->epoch != topology_epoch(t) ||
+	    !topology_find_id(t, from, &index))
+		return;
+	g = &agreement_peer(a, from)->grace;
+	g->lacks = m->silent;
+	g->epoch = m->epoch;
+	g->reported = now;
+	g->fenced = map_set_has(&m->silent, index);
+}
+
+/* ---------------------------------------------------------------- what a failover would drop */
+
+bool
+grace_may_return(struct agreement *a, unsigned index)
+{
+	const struct agreement_peer *peer = peer_at(a, index);
+	const uint64_t incarnation =
+	    peer->node == a->options.node ? a->options.incarnation : peer->incarnation;
+
+	if (incarnation == 0 || incarnation == peer->leaving)
+		return false;
+	return peer->grace.fenced ||
+	    (lease_is_for(a->voter.vote.map, index, incarnation) &&
+		!map_set_has(&a->voter.gone, index));
+}
+
+static bool
+can_replace(struct agreement *a, unsigned replica, unsigned primary, uint64_t now)
+{
+	const struct agreement_peer *peer = peer_at(a, replica);
+	const struct grace_peer *g = &peer->grace;
+
+	if (peer->node == a->options.node)
+		return is_covered(a, primary);
+	return g->epoch == map_epoch(a->voter.vote.map) &&
+	    now < g->reported + a->options.lease / REPORT_PART && !map_set_has(&g->lacks, primary);
+}
+
+/* Whether the node INDEX has failed over earlier, and runs again. */
+static bool
+is_back(struct agreement *a, unsigned index, uint64_t now)
+{
+	const struct agreement_peer *peer = peer_at(a, index);
+
+	return map_gives_back(a->voter.vote.map, index) && agreement_hears(a, peer->node, now) &&
+	    now > peer->stalled + a->options.lease && peer->heard > peer->ended + a->options.lease;
+}
+
+/* Whether a range with these HOLDERS has a replica that is up but cannot take it over. If all its
+ * replicas are down, the range gets an empty primary at once. */
+static bool
+has_unfit_replica(struct agreement *a, const uint16_t *holders, unsigned count,
+    const struct map_set *failing, uint64_t now)
+{
+	bool unfit = false;
+
+	for (unsigned i = 1; i < count; i++) {
+		if (map_set_has(failing, holders[i]))
+			continue;
+		if (topology_node(a->voter.vote.map->topology, holders[i])->eligible)
+			return !can_replace(a, holders[i], holders[0], now);
+		/* See rescue_orphans in next_map.c. */
+		if (is_back(a, holders[i], now))
+			unfit |=
+			    now < a->plan_pause || !can_replace(a, holders[i], holders[0], now);
+	}
+	return unfit;
+}
+
+static bool
+would_drop_items(struct agreement *a, unsigned index, const struct map_set *failing, uint64_t now)
+{
+	const struct topology *t = a->voter.vote.map->topology;
+	struct arcs arcs = arcs_of(t, t);
+
+	while (arcs_next(&arcs)) {
+		uint16_t holders[TOPOLOGY_HOLDERS_MAX];
+		unsigned n =
+		    topology_holders(t, (uint32_t)arcs.begin, holders, TOPOLOGY_HOLDERS_MAX);
+
+		if (n > 0 && holders[0] == index && has_unfit_replica(a, holders, n, failing, now))
+			return true;
+	}
+	return false;
+}
+
+/* ---------------------------------------------------------------- the grace period */
+
+static bool
+has_time_left(struct agreement *a, struct grace_peer *g, uint64_t now)
+{
+	if (g->last == 0 || now - g->last > RENEW_LEASES * a->options.lease) {
+		g->began = now;
+		a->graces++;
+	}
+	g->last = now;
+	return now - g->began < a->options.grace;
+}
+
+unsigned
+grace_spare(struct agreement *a, struct map_set *failing, uint64_t now)
+{
+	const struct map_set all = *failing;
+	unsigned spared = 0;
+
+	if (a->options.grace == 0)
+		return 0;
+	for (unsigned i = 0; i < topology_count(a->voter.vote.map->topology); i++) {
+		if (!map_set_has(&all, i) || !grace_may_return(a, i) ||
+		    !would_drop_items(a, i, &all, now) ||
+		    !has_time_left(a, &peer_at(a, i)->grace, now))
+			continue;
+		map_set_remove(failing, i);
+		spared++;
+	}
+	return spared;
+}
+
+bool
+grace_delays_vote(struct agreement *a, const struct map *proposal, uint64_t now)
+{
+	const struct topology *t = a->voter.vote.map->topology;
+	struct map_set failing = {{0}};
+	unsigned next;
+
+	if (map_epoch(proposal) != topology_epoch(t) + 1)
+		return false;
+	for (unsigned i = 0; i < topology_count(t); i++)
+		if (topology_node(t, i)->eligible && a->voter.released[i] != proposal->digest &&
+		    topology_find_id(proposal->topology, topology_node(t, i)->id, &next) &&
+		    !topology_node(proposal->topology, next)->eligible &&
+		    map_gives_back(proposal, next))
+			map_set_add(&failing, i);
+	return grace_spare(a, &failing, now) > 0;
+}

@@ -1,0 +1,44 @@
+/* cluster/agreement/grace.h: delays a failover that would drop items (--failover-grace).
+ *
+ * A replica that may have missed writes drops its items when it becomes their primary (source.h).
+ * Packet loss makes replicas lag and primaries miss their leases at the same time, so a few bad
+ * seconds could empty a cluster in which every node runs.
+ *
+ * So each node reports with its lease requests which primaries it could not replace. Unless the
+ * replicas of a silent primary have just reported that they could, voters neither propose nor accept
+ * its failover until the grace period ends. A primary whose process has exited gets no grace.
+ *
+ * Safety does not depend on any of this. Release 0.2.0 sends empty reports and ignores ours.
+ */
+#ifndef CLUSTER_AGREEMENT_GRACE_H
+#define CLUSTER_AGREEMENT_GRACE_H
+
+#include "cluster/agreement/vote.h"
+
+struct agreement;
+
+/* What a node knows about a peer, or about itself. */
+struct grace_peer {
+	struct map_set lacks; /* the last report, by the indices of the map of EPOCH */
+	uint64_t epoch, reported;
+	bool fenced; /* the peer's keeper has given up the keys of a server that was only paused */
+	uint64_t began, last; /* when the peer's failover was first and last found to drop items */
+};
+
+/* Adds this node's report to M, a VOTE_LEASE or VOTE_GONE. The sender's own bit means FENCED. */
+void grace_report(struct agreement *a, struct vote_message *m, uint64_t now);
+
+/* Records the report in M, if it has one. */
+void grace_note(struct agreement *a, uint64_t from, const struct vote_message *m, uint64_t now);
+
+/* Whether the process that has the items of the node INDEX may still exist. */
+bool grace_may_return(struct agreement *a, unsigned index);
+
+/* Removes the nodes whose failover is to wait from FAILING. Returns how many it has removed. */
+unsigned grace_spare(struct agreement *a, struct map_set *failing, uint64_t now);
+
+/* Whether this node's vote for PROPOSAL is to wait. A ballot can take seconds on a bad network, so
+ * the replicas may have fallen behind since it was proposed. */
+bool grace_delays_vote(struct agreement *a, const struct map *proposal, uint64_t now);
+
+#endif
