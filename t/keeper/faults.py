@@ -31,6 +31,7 @@ AWAY = float(os.environ.get("FAULTS_AWAY", "5"))  # seconds for which the etcd i
 HAS_ETCD = bool(os.environ.get("RINGCACHED_ETCD"))
 LEASE = 1.5 if HAS_ETCD else 0.8  # seconds: so long a node may answer that no other one hears
 CLIENTS = 3  # at each node
+PROBES = 30  # keys: enough for each node to be the primary of some
 EPHEMERAL = 32768  # the first port that the system gives to who connects
 
 
@@ -120,8 +121,11 @@ class Nodes:
 
     def signal(self, number, what, whole):
         pid = self.processes[number].pid
-        with open("/proc/%d/task/%d/children" % (pid, pid)) as f:
-            keepers = [int(word) for word in f.read().split()]
+
+        def children():
+            with open("/proc/%d/task/%d/children" % (pid, pid)) as f:
+                return [int(word) for word in f.read().split()]
+        keepers = testlib.wait_for(children, "the keeper of node %d" % number)
         assert len(keepers) == 1, keepers
         for one in [pid, *keepers] if whole else [pid]:
             os.kill(one, what)
@@ -205,6 +209,16 @@ class Nodes:
         """Whether each node owns its keys, and none waits for what others have."""
         stats = [self.stats_at(n) for n in self.numbers]
         return not any("~" in one["topology"] or any(int(value) for name, value in one.items() if name.endswith(":due_us")) for one in stats)
+
+    def is_replicated(self, number):
+        """Whether all replicas confirm writes through the node. A replica that would drop its items in a failover does not."""
+        writes = b"".join(b"set probe%d 0 0 1\r\n0\r\n" % i for i in range(PROBES))
+        try:
+            with self.connect(number, LEASE / 2) as c:
+                c.send(writes + b"wait %d 200\r\n" % self.copies)
+                return [c.line() for _ in range(PROBES + 1)] == [b"STORED\r\n"] * PROBES + [b"WAIT %d\r\n" % self.copies]
+        except (OSError, EOFError):
+            return False
 
     @contextlib.contextmanager
     def watched(self):
@@ -441,7 +455,7 @@ def anything_at_once(nodes, chance):
     ways = [(a, b) for a in nodes.numbers for b in nodes.others(a)]
     for _ in range(chance.randint(10, 30)):
         what, number, way = chance.choice(("kill", "freeze", "cut", "cut", "mend", "heal", "lose")), chance.choice(nodes.numbers), chance.choice(ways)
-        if what == "kill" and not dead and not frozen and nodes.have_caught_up():
+        if what == "kill" and not dead and not frozen and nodes.have_caught_up() and nodes.is_replicated(number):
             nodes.kill(number)
             dead.append(number)
         elif what == "freeze" and not dead and not frozen:
@@ -525,14 +539,18 @@ def returns_alone(nodes, chance):
 
 
 REFUSES = ["--minority=refuse"]
+# No miss is accepted, so the grace period must outlast the faults.
+KEEPS_ITEMS = [*REFUSES, "--failover-grace=50000"]
 SETTINGS = [
     Setting(3, 1, False, REFUSES, [
         dies, end_in_turn, freezes, freezes_for_moments, starves, is_cut_off, hears_nobody, is_heard_by_nobody, loses_the_way_to_one, two_lose_each_other,
         loses_connections, restart_in_turn, lose_packets, lose_links_in_turn, lose_some_ways, lose_some_ways_for_long]),
     Setting(4, 2, False, REFUSES, [two_lose_two]),
     Setting(3, 1, False, [], [all_lose_each_other, reads_alone]),
-    Setting(3, 2, True, REFUSES, [two_restart_at_once, all_restart_at_once, returns_alone, two_return_together, anything_at_once]),
-    Setting(3, 2, False, REFUSES, [two_restart_at_once, all_restart_at_once, returns_alone, two_return_together, anything_at_once]),
+    Setting(3, 2, True, REFUSES, [two_restart_at_once, all_restart_at_once, returns_alone, two_return_together]),
+    Setting(3, 2, False, REFUSES, [two_restart_at_once, all_restart_at_once, returns_alone, two_return_together]),
+    Setting(3, 2, True, KEEPS_ITEMS, [anything_at_once]),
+    Setting(3, 2, False, KEEPS_ITEMS, [anything_at_once]),
 ]
 if HAS_ETCD:
     SETTINGS[0].stories.append(lose_the_etcd)
