@@ -9,6 +9,7 @@ cluster_agreement_libagreement_a_SOURCES = \
 	cluster/agreement/job.c cluster/agreement/job.h \
 	cluster/agreement/job_board.c cluster/agreement/job_board.h \
 	cluster/agreement/lease.c cluster/agreement/lease.h \
+	cluster/agreement/lease_news.c cluster/agreement/lease_news.h \
 	cluster/agreement/map.c cluster/agreement/map.h \
 	cluster/agreement/next_map.c cluster/agreement/next_map.h \
 	cluster/agreement/next_voters.c cluster/agreement/next_voters.h \

@@ -5,6 +5,7 @@
 
 #include "base/assert.h"
 #include "cluster/agreement/ballots.h"
+#include "cluster/agreement/lease_news.h"
 #include "cluster/agreement/outage.h"
 #include "cluster/agreement/stall.h"
 
@@ -181,8 +182,9 @@ static void
 ask_for_lease(struct agreement *a, uint64_t now)
 {
 	const struct map *map = a->voter.vote.map;
-	struct vote_message lease = {
-	    .type = VOTE_LEASE, .asked = now, .digest = until(a, &a->lease) <= now};
+	struct vote_message lease = {.type = VOTE_LEASE,
+	    .asked = now,
+	    .digest = until(a, &a->lease) <= now ? lease_news_gap(a, now) + 1 : 0};
 
 	a->asked = now;
 	a->decides = find_authority(a, now);
@@ -338,36 +340,6 @@ gives_word(const struct agreement *a, uint64_t from, const struct vote_message *
 		!authority_can_take(&a->authority, index, now));
 }
 
-/* ANSWER grants a lease to the node FROM. It also names the nodes that got one in the last round,
- * so that a replica knows that a primary which it cannot reach is still serving. Requests are a
- * little more than a round apart, so a window of exactly one round could miss a node every time. */
-static void
-tell_leases(struct agreement *a, uint64_t from, struct vote_message *answer, uint64_t now)
-{
-	const uint64_t window = a->options.lease / ASKS_A_LEASE * 3 / 2;
-	unsigned self, old;
-
-	agreement_peer(a, from)->leased = now;
-	for (unsigned i = 0; i < topology_count(a->voter.vote.map->topology); i++)
-		if (a->voter.quiet[i] + window >= now + a->voter.silence)
-			map_set_add(&answer->silent, i);
-	/* A voter always grants its own node's requests, which alone lets that node serve nothing. */
-	if (has_keys(a, a->lease.map, &self) && until(a, &a->lease) <= now &&
-	    (a->before.map == NULL || !has_keys(a, a->before.map, &old) ||
-		until(a, &a->before) <= now))
-		map_set_remove(&answer->silent, self);
-}
-
-static void
-take_leases(struct agreement *a, const struct vote_message *m)
-{
-	const struct topology *t = a->voter.vote.map->topology;
-
-	for (unsigned i = 0; m->epoch == topology_epoch(t) && i < topology_count(t); i++)
-		if (map_set_has(&m->silent, i) && m->asked <= a->asked)
-			agreement_peer(a, topology_node(t, i)->id)->leased = m->asked;
-}
-
 static void
 answer_question(struct agreement *a, uint64_t from, const struct vote_message *m, uint64_t now)
 {
@@ -383,8 +355,9 @@ answer_question(struct agreement *a, uint64_t from, const struct vote_message *m
 	if (m->type == VOTE_ACCEPT && grace_delays_vote(a, m->map, now))
 		return;
 	step = voter_take(&a->voter, m, now, &vote, &answer);
+	/* Requests are a little more than a round apart, so a window of one round could miss a node. */
 	if (step == VOTER_ANSWERS && answer.type == VOTE_GRANTED)
-		tell_leases(a, from, &answer, now);
+		lease_news_tell(a, m, &answer, a->options.lease / ASKS_A_LEASE * 3 / 2, now);
 	if (step == VOTER_WRITES && answer.type == VOTE_PROMISED)
 		stall_spare_unheard(a, &answer.silent, now);
 	if (step == VOTER_ANSWERS || (step == VOTER_WRITES && agreement_write(a, &vote, now)))
@@ -410,7 +383,8 @@ take_grant(struct agreement *a, uint64_t from, const struct vote_message *m, uin
 {
 	if (m->node != a->options.node || m->incarnation != a->options.incarnation)
 		return;
-	take_leases(a, m);
+	if (m->asked <= now)
+		lease_news_take(a, m);
 	lease_granted(&a->lease, m, now);
 	lease_take_word(&a->lease, from, m, now);
 	if (a->before.map == NULL)
@@ -539,6 +513,7 @@ static void
 end_turn(struct agreement *a, uint64_t now)
 {
 	ask_authority(a, now);
+	lease_news_track(a, now);
 	follow(a, now);
 	agreement_sweep(a);
 }
@@ -576,27 +551,13 @@ take_authority_grant(struct agreement *a, const struct vote_message *m, uint64_t
 		take_grant(a, MAP_AUTHORITY, m, now);
 }
 
-/* A node that reaches only the authority keeps its lease, and no peer can report that. */
-static void
-take_renewals(struct agreement *a)
-{
-	const struct topology *t = a->voter.vote.map->topology;
-
-	for (unsigned i = 0; i < topology_count(t); i++) {
-		struct agreement_peer *peer = agreement_peer(a, topology_node(t, i)->id);
-
-		if (peer->leased < a->authority.beats[i].renewed)
-			peer->leased = a->authority.beats[i].renewed;
-	}
-}
-
 void
 agreement_answered(struct agreement *a, const struct registry_answer *answer, uint64_t now)
 {
 	struct vote_message messages[AUTHORITY_ANSWERS];
 	unsigned count = authority_take(&a->authority, &a->voter, answer, now, messages);
 
-	take_renewals(a);
+	lease_news_take_renewals(a);
 	for (unsigned i = 0; i < count; i++) {
 		const struct vote_message *m = &messages[i];
 

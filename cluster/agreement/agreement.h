@@ -133,6 +133,7 @@ struct agreement {
 	    decides; /* the authority by which the next map is to be decided, or AUTHORITY_NONE: by nodes; UNKNOWN: as it is */
 	/* By the newest map, and by the one that the server has had before; map NULL = none. */
 	struct lease lease, before;
+	uint64_t leased_until; /* the end of its latest lease; 0 = it needs none (lease_news.h) */
 	uint64_t ready; /* the server has all items of its keys since this epoch; 0 = it has not */
 	uint64_t asked; /* when leases were last asked for */
 	uint64_t followed; /* the epoch of the map that the server was last told of */

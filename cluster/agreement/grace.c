@@ -2,14 +2,15 @@
 #include "cluster/agreement/grace.h"
 
 #include "cluster/agreement/ballots.h"
-#include "cluster/agreement/stall.h"
+#include "cluster/agreement/lease_news.h"
 #include "cluster/arcs.h"
+#include "cluster/compat_state.h"
 
 /* A report is valid for this part of a lease. It is then newer than a silent node's last lease. */
 #define REPORT_PART 2u
 
-/* A node gets a new grace period if it has needed none for so many leases. */
-#define RENEW_LEASES 2u
+/* A node gets a new grace period if it has needed none for so many leases. No ballot lasts as long. */
+#define RENEW_LEASES 3u
 
 static struct agreement_peer *
 peer_at(struct agreement *a, unsigned index)
@@ -21,11 +22,11 @@ peer_at(struct agreement *a, unsigned index)
 
 /* Whether this node would keep the items of the node INDEX if that failed over now. */
 static bool
-is_covered(struct agreement *a, unsigned index)
+is_covered(struct agreement *a, unsigned index, uint64_t now)
 {
 	const struct topology *t = a->voter.vote.map->topology;
 
-	return stall_last_used_lease(a, topology_node(t, index)->id) <
+	return lease_news_latest(a, topology_node(t, index)->id, now) <
 	    a->options.caller->covered_until(a->options.context, topology_epoch(t), index);
 }
 
@@ -36,7 +37,7 @@ grace_report(struct agreement *a, struct vote_message *m, uint64_t now)
 
 	m->epoch = topology_epoch(t);
 	for (unsigned i = 0; i < topology_count(t); i++)
-		if (topology_node(t, i)->id == a->options.node ? a->fenced : !is_covered(a, i))
+		if (topology_node(t, i)->id == a->options.node ? a->fenced : !is_covered(a, i, now))
 			map_set_add(&m->silent, i);
 	grace_note(a, a->options.node, m, now);
 }
@@ -81,7 +82,7 @@ can_replace(struct agreement *a, unsigned replica, unsigned primary, uint64_t no
 	const struct grace_peer *g = &peer->grace;
 
 	if (peer->node == a->options.node)
-		return is_covered(a, primary);
+		return is_covered(a, primary, now);
 	return g->epoch == map_epoch(a->voter.vote.map) &&
 	    now < g->reported + a->options.lease / REPORT_PART && !map_set_has(&g->lacks, primary);
 }
@@ -117,24 +118,36 @@ has_unfit_replica(struct agreement *a, const uint16_t *holders, unsigned count,
 	return unfit;
 }
 
-static bool
-would_drop_items(struct agreement *a, unsigned index, const struct map_set *failing, uint64_t now)
+/* Returns the nodes of FAILING whose items a running replica would drop. */
+static struct map_set
+find_endangered(struct agreement *a, const struct map_set *failing, uint64_t now)
 {
 	const struct topology *t = a->voter.vote.map->topology;
 	struct arcs arcs = arcs_of(t, t);
+	struct map_set found = {{0}};
 
 	while (arcs_next(&arcs)) {
 		uint16_t holders[TOPOLOGY_HOLDERS_MAX];
 		unsigned n =
 		    topology_holders(t, (uint32_t)arcs.begin, holders, TOPOLOGY_HOLDERS_MAX);
 
-		if (n > 0 && holders[0] == index && has_unfit_replica(a, holders, n, failing, now))
-			return true;
+		if (n > 0 && map_set_has(failing, holders[0]) && !map_set_has(&found, holders[0]) &&
+		    has_unfit_replica(a, holders, n, failing, now))
+			map_set_add(&found, holders[0]);
 	}
-	return false;
+	return found;
 }
 
 /* ---------------------------------------------------------------- the grace period */
+
+static bool
+has_old_member(const struct map *map)
+{
+	for (unsigned i = 0; i < topology_count(map->topology); i++)
+		if (map->incarnations[i] > MAP_PROCESS && !compat_is_signed(map->incarnations[i]))
+			return true;
+	return false;
+}
 
 static bool
 has_time_left(struct agreement *a, struct grace_peer *g, uint64_t now)
@@ -147,23 +160,25 @@ has_time_left(struct agreement *a, struct grace_peer *g, uint64_t now)
 	return now - g->began < a->options.grace;
 }
 
-unsigned
-grace_spare(struct agreement *a, struct map_set *failing, uint64_t now)
+bool
+grace_delays(struct agreement *a, const struct map_set *failing, uint64_t now)
 {
-	const struct map_set all = *failing;
-	unsigned spared = 0;
+	const size_t count = topology_count(a->voter.vote.map->topology);
+	struct map_set endangered;
+	bool any = false, delays = false;
 
-	if (a->options.grace == 0)
-		return 0;
-	for (unsigned i = 0; i < topology_count(a->voter.vote.map->topology); i++) {
-		if (!map_set_has(&all, i) || !grace_may_return(a, i) ||
-		    !would_drop_items(a, i, &all, now) ||
-		    !has_time_left(a, &peer_at(a, i)->grace, now))
-			continue;
-		map_set_remove(failing, i);
-		spared++;
+	for (unsigned i = 0; i < count; i++) {
+		if (map_set_has(failing, i) && !grace_may_return(a, i))
+			return false;
+		any |= map_set_has(failing, i);
 	}
-	return spared;
+	if (!any || a->options.grace == 0 || has_old_member(a->voter.vote.map))
+		return false;
+	endangered = find_endangered(a, failing, now);
+	for (unsigned i = 0; i < count; i++)
+		if (map_set_has(&endangered, i))
+			delays |= has_time_left(a, &peer_at(a, i)->grace, now);
+	return delays;
 }
 
 bool
@@ -181,5 +196,5 @@ grace_delays_vote(struct agreement *a, const struct map *proposal, uint64_t now)
 		    !topology_node(proposal->topology, next)->eligible &&
 		    map_gives_back(proposal, next))
 			map_set_add(&failing, i);
-	return grace_spare(a, &failing, now) > 0;
+	return grace_delays(a, &failing, now);
 }

@@ -8,7 +8,8 @@
  * replicas of a silent primary have just reported that they could, voters neither propose nor accept
  * its failover until the grace period ends. A primary whose process has exited gets no grace.
  *
- * Safety does not depend on any of this. Release 0.2.0 sends empty reports and ignores ours.
+ * The silent node stays eligible and misses writes meanwhile; lease_news.h makes it notice that.
+ * Release 0.2.0 sends no such news, so nothing waits while one of its nodes is a member.
  */
 #ifndef CLUSTER_AGREEMENT_GRACE_H
 #define CLUSTER_AGREEMENT_GRACE_H
@@ -34,8 +35,9 @@ void grace_note(struct agreement *a, uint64_t from, const struct vote_message *m
 /* Whether the process that has the items of the node INDEX may still exist. */
 bool grace_may_return(struct agreement *a, unsigned index);
 
-/* Removes the nodes whose failover is to wait from FAILING. Returns how many it has removed. */
-unsigned grace_spare(struct agreement *a, struct map_set *failing, uint64_t now);
+/* Whether the failover of the nodes FAILING is to wait. All of them wait or none does, so that no
+ * silent node inherits the keys of another. */
+bool grace_delays(struct agreement *a, const struct map_set *failing, uint64_t now);
 
 /* Whether this node's vote for PROPOSAL is to wait. A ballot can take seconds on a bad network, so
  * the replicas may have fallen behind since it was proposed. */

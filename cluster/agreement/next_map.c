@@ -13,6 +13,7 @@
 struct draft {
 	struct topology_node nodes[TOPOLOGY_NODES_MAX];
 	struct map form;
+	bool delayed; /* a failover waits (grace.h), and the silent node can release no keys */
 };
 
 /* ---------------------------------------------------------------- nodes that are gone */
@@ -295,17 +296,16 @@ drop_silent(struct agreement *a, struct draft *d, uint64_t now)
 	struct map_set silent = {{0}};
 	bool any = false;
 
-	for (unsigned i = 0; i < count; i++)
-		if (is_silent(a, i, now) && !is_ready(a, i, now) && !is_awaited(a, d, i, now))
-			map_set_add(&silent, i);
-	(void)grace_spare(a, &silent, now);
 	for (unsigned i = 0; i < count; i++) {
-		if (map_set_has(&silent, i))
+		if (is_silent(a, i, now) && !is_ready(a, i, now) && !is_awaited(a, d, i, now)) {
+			map_set_add(&silent, i);
 			any = true;
-		else
+		} else {
 			left += d->nodes[i].eligible && !d->nodes[i].witness;
+		}
 	}
-	if (!any || (left == 0 && promote_living(a, d, now) == 0))
+	d->delayed = any && grace_delays(a, &silent, now);
+	if (!any || d->delayed || (left == 0 && promote_living(a, d, now) == 0))
 		return false;
 	for (unsigned i = 0; i < count; i++)
 		d->nodes[i].eligible &= !map_set_has(&silent, i);
@@ -380,12 +380,12 @@ all_are_whole(struct agreement *a, uint64_t now)
 
 /* What a job waits for comes with another map. */
 static bool
-job_is_due(struct agreement *a, uint64_t now)
+job_is_due(struct agreement *a, const struct draft *d, uint64_t now)
 {
 	const struct map *map = a->voter.vote.map;
 
 	if (map->job.state != MAP_JOB_RUNS || a->stuck == map_epoch(map) || now < a->plan_pause ||
-	    !all_are_whole(a, now))
+	    d->delayed || !all_are_whole(a, now))
 		return false;
 	if (job_next(map, NULL, NULL) != JOB_WAITS)
 		return true;
@@ -471,6 +471,7 @@ wish_is_due(struct agreement *a, const struct draft *d, uint64_t now)
 	const struct map_job *job = &a->voter.vote.map->job;
 
 	return a->wish != NULL && now >= a->plan_pause && !wish_endangers_file(a, d, now) &&
+	    !(d->delayed && wish_adds_holder(a)) &&
 	    (a->wish->job.state != MAP_JOB_CANCELLED ||
 		(job->state == MAP_JOB_RUNS && job->id == a->wish->job.id));
 }
@@ -572,6 +573,7 @@ begin_draft(const struct agreement *a, struct draft *d)
 
 	memcpy(d->nodes, topology_nodes(map->topology),
 	    topology_count(map->topology) * sizeof(d->nodes[0]));
+	d->delayed = false;
 	d->form =
 	    (struct map){.history = map->history, .voter_count = map->voter_count, .job = map->job};
 	memcpy(d->form.voters, map->voters, sizeof(map->voters));
@@ -634,7 +636,7 @@ plan(struct agreement *a, struct draft *d, uint64_t now)
 {
 	bool changed;
 
-	if (now < a->plan_pause)
+	if (now < a->plan_pause || d->delayed)
 		return false;
 	if (is_last(a, a->voter.vote.map->topology) &&
 	    (!a->possible || all_have_keys(a->voter.vote.map))) {
@@ -662,7 +664,7 @@ next_map(struct agreement *a, uint64_t now)
 		return make_wish(a, &d.form);
 	if (plan(a, &d, now) || is_undecided(a))
 		return make_draft(a, &d);
-	return job_is_due(a, now) ? go_on_with_job(a, &d.form) : NULL;
+	return job_is_due(a, &d, now) ? go_on_with_job(a, &d.form) : NULL;
 }
 
 bool
@@ -672,5 +674,5 @@ next_map_is_due(struct agreement *a, uint64_t now)
 
 	begin_draft(a, &d);
 	return is_undecided(a) || a->renews || drop_silent(a, &d, now) || wish_is_due(a, &d, now) ||
-	    plan(a, &d, now) || job_is_due(a, now);
+	    plan(a, &d, now) || job_is_due(a, &d, now);
 }

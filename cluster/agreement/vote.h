@@ -68,7 +68,7 @@ struct vote_message {
 	    incarnation; /* LEASE, GRANTED, RELEASE, GONE: who may answer for keys; else the sender */
 	uint64_t asked; /* LEASE, GRANTED: when, by the clock of the node that asks */
 	uint64_t
-	    digest; /* RELEASE: of the map that takes the keys; LEASE: 1 = it has none; REFUSED: 1 = the voter has voted */
+	    digest; /* RELEASE: of the map that takes the keys; LEASE: 1 + lease_news_gap if it has none; REFUSED: 1 = the voter has voted */
 	/* PROMISED: nodes from which the voter would take keys at once.
 	 * GRANTED: nodes to which the voter has just granted a lease.
 	 * LEASE, GONE: primaries that the sender could not replace (grace.h). */

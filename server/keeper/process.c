@@ -16,6 +16,7 @@
 #include "base/log.h"
 #include "base/probes.h"
 #include "cluster/agreement/ballots.h"
+#include "cluster/agreement/lease_news.h"
 #include "cluster/agreement/read_lease.h"
 #include "cluster/agreement/stall.h"
 #include "cluster/compat_state.h"
@@ -233,7 +234,8 @@ on_follow(void *keeper, const struct map *map)
 	for (unsigned i = 0; i < topology_count(map->topology); i++) {
 		const uint64_t node = topology_node(map->topology, i)->id;
 
-		store_relaxed(&k->page->leased[i].at, stall_last_used_lease(&k->agreement, node));
+		store_relaxed(
+		    &k->page->leased[i].at, lease_news_latest(&k->agreement, node, answer_clock()));
 		store_relaxed(&k->page->leased[i].node, node);
 	}
 	free(k->follow);

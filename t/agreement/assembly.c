@@ -8,6 +8,7 @@
 
 #include "base/assert.h"
 #include "cluster/changes.h"
+#include "cluster/compat_state.h"
 
 /* ---------------------------------------------------------------- what the agreement calls */
 
@@ -126,7 +127,7 @@ static const struct agreement_caller caller = {
 static uint64_t
 incarnation_of(const struct assembly_node *n)
 {
-	return (uint64_t)(n->index + 1) << 32 | n->starts;
+	return (n->is_signed ? compat_sign(0) : 0) | (uint64_t)(n->index + 1) << 32 | n->starts;
 }
 
 /* The keeper writes into the page what the agreement says. */

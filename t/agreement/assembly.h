@@ -33,6 +33,7 @@ struct assembly_node {
 	uint64_t id;
 	uint64_t clock, rate; /* the rate: parts of a million that the clock is faster than time */
 	uint64_t starts;      /* so many times the node was started */
+	bool is_signed;       /* its incarnations show that it is newer than 0.2.0 */
 	bool has_shelf;       /* it has been given the shelf as its authority */
 	uint64_t asked,
 	    asked_at; /* the number of its last request to that, and when it was sent; 0 = that has had an answer */

@@ -28,6 +28,8 @@ begin(void **state)
 	memset(&all, 0, sizeof(all));
 	all.grace = GRACE_MS * MILLISECOND;
 	all.has_shelf = setup->authority;
+	for (unsigned i = 0; i < setup->count; i++)
+		all.nodes[i].is_signed = true;
 	assembly_begin(&all, setup->count, r);
 	assembly_run(&all, 4000);
 	(void)assembly_settle(&all, 1000);
@@ -90,6 +92,19 @@ an_exited_primary_gets_no_grace(void **state)
 	fails_over_within(200);
 }
 
+static void
+nothing_waits_beside_an_old_node(void **state)
+{
+	(void)state;
+	assembly_kill(&all, THIRD);
+	all.nodes[THIRD].is_signed = false;
+	assembly_start(&all, THIRD, true);
+	assembly_run(&all, 4000);
+	fall_behind(REPLICA);
+	assembly_kill(&all, PRIMARY);
+	fails_over_within(FAILOVER_MS);
+}
+
 /* With seven nodes, the last is no voter. */
 static void
 the_grace_period_ends(void **state)
@@ -144,6 +159,30 @@ a_vote_waits_too(void **state)
 	fails_over_within(2 * FAILOVER_MS);
 }
 
+/* Otherwise the silent node would inherit keys. */
+static void
+a_crash_of_another_node_ends_the_wait(void **state)
+{
+	(void)state;
+	fall_behind(REPLICA);
+	assembly_kill(&all, PRIMARY);
+	keeps_keys_for(FAILOVER_MS);
+	assembly_crash(&all, THIRD);
+	fails_over_within(200);
+}
+
+static void
+two_silent_nodes_share_one_period(void **state)
+{
+	(void)state;
+	fall_behind(REPLICA);
+	assembly_kill(&all, PRIMARY);
+	assembly_kill(&all, THIRD);
+	keeps_keys_for(GRACE_MS);
+	fails_over_within(FAILOVER_MS);
+	assert_false(has_keys(THIRD));
+}
+
 /* A node asks for its keys back while the primary that has them is silent. */
 static void
 a_failback_needs_the_silent_primary(void **state)
@@ -174,7 +213,10 @@ main(void)
 	    CASES(the_grace_period_ends),
 	    CASES(a_paused_primary_keeps_its_keys),
 	    CASES(a_replica_that_catches_up_ends_the_wait),
+	    CASE(nothing_waits_beside_an_old_node, 3, false),
 	    CASE(a_vote_waits_too, 3, false),
+	    CASE(a_crash_of_another_node_ends_the_wait, 5, false),
+	    CASE(two_silent_nodes_share_one_period, 5, false),
 	    CASE(a_failback_needs_the_silent_primary, 5, false),
 	};
 

@@ -455,6 +455,30 @@ partition_heals_unevenly(struct round *r)
 	}
 }
 
+/* While the failover of b waits, b misses writes of a. It returns just after a has died. */
+static void
+spared_node_inherits(struct round *r)
+{
+	act_partition(r, NODE(B), NODE(A) | NODE(C), true);
+	r->all.current = &r->all.nodes[C];
+	replicate_doubt(r->all.current->cluster->replicate, r->all.nodes[B].id, SOURCE_BEHIND);
+	r->all.current = NULL;
+	judge_send(&r->judge, A, r->judge.nodes[A].keys & JUDGE_COLD, JUDGE_SET_PLAIN);
+	judge_run(&r->judge, 3000);
+	act_kill(r, NODE(A), random_below(&r->all.r, 2) == 0);
+	if (random_below(&r->all.r, 2) == 0) {
+		act_kill(r, NODE(C), true);
+		act_start(r, NODE(C), KEEP_FILES);
+	}
+	judge_run(&r->judge, 300);
+	act_heal(r, NODE(B), NODE(C), true);
+	await_failover(r);
+	await_failover(r);
+	insist(r, B, JUDGE_GET);
+	act_heal(r, NODE(B), NODE(A), true);
+	act_start(r, NODE(A), KEEP_FILES);
+}
+
 /* A primary loses the link to a replica, and is then partitioned or hung for two seconds. */
 static void
 lagged_primary_returns(struct round *r)
@@ -649,6 +673,7 @@ const struct scenario scenarios[] = {
     {"general-freeze", all_machines_stall, {.count = 5, .replicas = 1}},
     {"uneven-heal", partition_heals_unevenly, {THREE}},
     {"lagged-primary", lagged_primary_returns, {THREE}},
+    {"spared-heir", spared_node_inherits, {THREE, .state_dir = true, .refuses = true}},
     {"stall-then-hang", one_server_stays_hung, {THREE}},
     {"replica-in-shutdown", replica_is_wanted_in_shutdown,
 	{THREE, .memory_file = true, .state_dir = true}},

@@ -43,7 +43,7 @@ NODE_STAT(lease_us, GAUGE, "microseconds", votes.lease_us,
     "time left on the node's lease, during which it may serve its keys without quorum")
 NODE_STAT(failovers, COUNTER, "nodes", votes.failovers, "failovers that this node has observed")
 NODE_STAT(failovers_delayed, COUNTER, "nodes", votes.failovers_delayed,
-    "failovers that this node has delayed because a replica was behind (--failover-grace)")
+    "failovers that this node has delayed because a replica may have been behind (--failover-grace)")
 NODE_STAT(
     failover_node, GAUGE, "number", votes.failover_node, "ID of the node that last failed over")
 NODE_STAT(failover_us, GAUGE, "microseconds", votes.failover_us,
