@@ -9,6 +9,9 @@
 /* A report is valid for this part of a lease. It is then newer than a silent node's last lease. */
 #define REPORT_PART 2u
 
+/* A replica leaves this part of a lease for leases that it learns of after its report. */
+#define MARGIN_PART 3u
+
 /* A node gets a new grace period if it has needed none for so many leases. No ballot lasts as long. */
 #define RENEW_LEASES 3u
 
@@ -26,7 +29,8 @@ is_covered(struct agreement *a, unsigned index, uint64_t now)
 {
 	const struct topology *t = a->voter.vote.map->topology;
 
-	return lease_news_latest(a, topology_node(t, index)->id, now) <
+	return lease_news_latest(a, topology_node(t, index)->id, now) +
+	    a->options.lease / MARGIN_PART <
 	    a->options.caller->covered_until(a->options.context, topology_epoch(t), index);
 }
 
