@@ -105,7 +105,7 @@ enum {
 };
 
 /* STRUCTURE_OK, also if there is no item. After any other result S is not open. A thread has one open
- * structure at a time. */
+ * structure at a time. With STRUCTURE_WRITE, this may first compress or evict items. */
 enum structure_result structure_open(struct structure *s, unsigned how);
 
 /* Makes the edits one change of the item, or none. A structure without entries is deleted. Without

@@ -15,6 +15,7 @@ struct thread_counters {
 	uint64_t hits[CLASS_IDS];            /* by slab/look.h, which only gets use */
 	uint64_t slot_reads[QUOTA_SLOTS][2]; /* misses, and the hits that HITS lacks */
 	uint64_t set_bytes;
+	uint64_t set_bytes_seen; /* by compressor_keep_reserve */
 	uint64_t read_retries;
 	uint64_t found_expired, found_flushed;         /* look-ups that met a dead item */
 	uint64_t admitted;                             /* its command on one key: see keylock.c */

@@ -22,6 +22,10 @@ void compressor_fini(struct store *st);
 uint32_t compressor_alloc(struct store *st, uint32_t slab_class, struct store_pending *pending,
     const struct store_key *key);
 
+/* Precedes a write to any pool. If the store is nearly full, compresses plain items in proportion
+ * to what this thread has written. Locks as chunk_alloc. */
+void compressor_keep_reserve(struct store *st);
+
 /* C has no free chunk. Returns true if it has compressed an item, so that C need not evict or refuse
  * yet. Locks as chunk_alloc. */
 bool compressor_make_room(struct store *st, struct slab_class *c);

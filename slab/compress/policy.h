@@ -127,6 +127,9 @@ int64_t pressure_hot_limit(const struct store *st, unsigned slot);
 /* Whether the pressure is high and much is left to compress. */
 bool pressure_is_urgent(const struct store *st, unsigned slot);
 
+/* Whether the store is using up its last free pages, and some pool has much left to compress. */
+bool pressure_is_urgent_for_all(const struct store *st);
+
 /* ---------------------------------------------------------------- attempt.c */
 
 /* What else is known of an item, above its reference. */

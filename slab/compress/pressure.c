@@ -13,16 +13,22 @@
 #define BACKLOG_PART 32
 
 static bool
-has_free_part(const struct store *st, unsigned slot, unsigned part)
+store_has_free_part(const struct store *st, unsigned part)
 {
 	const uint32_t limit = load_relaxed(&st->pages_limit);
+
+	return load_relaxed(&st->pages_held) + load_relaxed(&st->pages_charged) <
+	    limit - limit / part;
+}
+
+static bool
+has_free_part(const struct store *st, unsigned slot, unsigned part)
+{
 	const struct quota_slot *s = &st->slots[slot];
 	const uint32_t ceiling =
 	    load_relaxed(&s->grace) != 0 ? load_relaxed(&s->max) : load_relaxed(&s->ceiling);
 
-	return load_relaxed(&st->pages_held) + load_relaxed(&st->pages_charged) <
-	    limit - limit / part &&
-	    load_relaxed(&s->pages) < ceiling - ceiling / part;
+	return store_has_free_part(st, part) && load_relaxed(&s->pages) < ceiling - ceiling / part;
 }
 
 bool
@@ -71,15 +77,33 @@ pressure_hot_limit(const struct store *st, unsigned slot)
 	return pressure_hot_share(st, slot);
 }
 
-bool
-pressure_is_urgent(const struct store *st, unsigned slot)
+/* Bytes of plain values that a scan under high pressure would compress. */
+static int64_t
+backlog(const struct store *st, unsigned slot)
 {
 	const struct plain_bytes *plain = &pool_in(st, slot)->plain;
 	const int64_t excess = load_relaxed(&plain->hot) - pressure_hot_limit(st, slot);
 
+	return load_relaxed(&plain->other) + (excess > 0 ? excess : 0);
+}
+
+bool
+pressure_is_urgent(const struct store *st, unsigned slot)
+{
 	return pressure_is_high(st, slot) &&
-	    load_relaxed(&plain->other) + (excess > 0 ? excess : 0) >
-	    pool_bytes(st, slot) / BACKLOG_PART;
+	    backlog(st, slot) > pool_bytes(st, slot) / BACKLOG_PART;
+}
+
+bool
+pressure_is_urgent_for_all(const struct store *st)
+{
+	if (store_has_free_part(st, RESERVE_PART))
+		return false;
+	for (unsigned slot = 0; slot < slots_made(st); slot++)
+		if (compressor_is_active(st, slot) && pressure_is_urgent(st, slot) &&
+		    backlog(st, slot) > st->page_size)
+			return true;
+	return false;
 }
 
 /* The balancer gives a class pages before it needs them, so a class with missed ghosts keeps those. */

@@ -4,15 +4,24 @@
  * If the thread is a whole ring behind, the writer compresses the oldest entry itself. While older
  * plain items take much memory, it also does a step of the scan. So a write compresses at most a few
  * items, and no rate of writes can fill the memory with plain values.
+ *
+ * Plain items also borrow free memory that any other write may need: one to another pool, or of a
+ * value that is never compressed. So all writers help with the scan when the last pages are going.
  */
 #include "slab/compress/policy.h"
 #include "slab/evict.h"
 #include "slab/index.h"
+#include "slab/maintenance.h"
 #include "slab/queue.h"
 #include "slab/split.h"
 
 #define WAKE_BYTES      (128u << 10) /* written under high pressure between two wake-ups */
 #define WAKE_BYTES_RARE (2u << 20)   /* the same otherwise */
+
+/* For compressor_keep_reserve: bytes that a thread has written. */
+#define OWED_MIN      4096u
+#define OWED_MAX      (512u << 10)
+#define OWED_PER_WORK 16u /* enough to compress three times as many bytes */
 
 static void
 request_slice(struct store *st)
@@ -112,6 +121,36 @@ admit(struct store *st, struct slab_class *c, const struct store_key *key, uint3
 	return help(st, c->slot);
 }
 
+/* Only the maintenance thread turns the emptied chunks into free pages, and it may be asleep. */
+static __attribute__((noinline)) void
+scan_for_reserve(struct store *st, uint64_t owed)
+{
+	const uint64_t limit = thread_worked + (owed < OWED_MAX ? owed : OWED_MAX) / OWED_PER_WORK;
+
+	if (compress_role != ROLE_NONE || !pressure_is_urgent_for_all(st))
+		return;
+	compress_role = ROLE_WRITER;
+	scan_start(st);
+	while (thread_worked < limit && scan_step(st))
+		;
+	compress_role = ROLE_NONE;
+	(void)compressor_wake(st, false);
+	if (compressor_loose_class(st) != 0)
+		(void)maintenance_wake(st);
+}
+
+void
+compressor_keep_reserve(struct store *st)
+{
+	struct thread_counters *mine = thread_counters(st);
+	const uint64_t owed = load_relaxed(&mine->set_bytes) - mine->set_bytes_seen;
+
+	if (owed < OWED_MIN)
+		return;
+	mine->set_bytes_seen += owed;
+	scan_for_reserve(st, owed);
+}
+
 uint32_t
 compressor_alloc(struct store *st, uint32_t slab_class, struct store_pending *pending,
     const struct store_key *key)
@@ -121,6 +160,7 @@ compressor_alloc(struct store *st, uint32_t slab_class, struct store_pending *pe
 	uint64_t flags = 0, *place = NULL;
 	uint32_t ref;
 
+	compressor_keep_reserve(st);
 	if (size < CODEC_VALUE_MIN || size > CODEC_VALUE_MAX || compress_role != ROLE_NONE)
 		return chunk_alloc(st, slab_class, pending);
 	if (size > c->chunk_size)

@@ -1,4 +1,5 @@
 /* slab/tree/open.c: opens and closes structures, and describes them to holders of a view. */
+#include "slab/compress/hooks.h"
 #include "slab/index.h"
 #include "slab/loan.h"
 #include "slab/thread.h"
@@ -190,6 +191,8 @@ structure_open(struct structure *s, unsigned how)
 		return open_lent(s);
 	if ((how & STRUCTURE_WRITE) && s->tail.len != tail_len_of(s->key->data, s->key->len))
 		return STRUCTURE_INVALID;
+	if ((how & STRUCTURE_WRITE) && store_compresses(s->store))
+		compressor_keep_reserve(s->store);
 	state->is_locked = (how & (STRUCTURE_WRITE | STRUCTURE_LOCK)) || !open_unlocked(s);
 	if (state->is_locked) {
 		store_enter(s->store, s->key, &s->entry);

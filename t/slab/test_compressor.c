@@ -4,6 +4,7 @@
 
 #include "slab/compress/compressor.h"
 #include "slab/quota.h"
+#include "slab/structure.h"
 #include "t/lib/unit.h"
 
 #define MEMORY    (8u << 20)
@@ -154,13 +155,10 @@ idle_items_shrink_and_hot_items_do_not(void **state UNUSED)
 	assert_int_equal(compressor_stats(st).dictionaries, 0);
 }
 
+/* Leaves COUNT items, and hot plain ones in nearly all of the free memory. */
 static void
-hot_items_borrow_free_memory(void **state UNUSED)
+fill_with_hot_items(unsigned count)
 {
-	const unsigned count = 3 * PLAIN_FIT, more = PLAIN_FIT;
-	struct store_stats stats;
-
-	open_store(STORE_EVICT_S3FIFO, true);
 	write_keys(0, count);
 	pass(10);
 	for (unsigned round = 0; round < 6; round++) {
@@ -173,7 +171,16 @@ hot_items_borrow_free_memory(void **state UNUSED)
 	assert_in_range(count - compressor_stats(st).items, PLAIN_FIT * 4 / 10, PLAIN_FIT);
 	compressor_waker_set(st, ignore_wake, NULL);
 	has_thread = true;
-	write_keys(count, more);
+}
+
+static void
+hot_items_borrow_free_memory(void **state UNUSED)
+{
+	struct store_stats stats;
+
+	open_store(STORE_EVICT_S3FIFO, true);
+	fill_with_hot_items(3 * PLAIN_FIT);
+	write_keys(3 * PLAIN_FIT, PLAIN_FIT);
 	store_stats(st, &stats);
 	assert_int_equal(stats.evictions, 0);
 }
@@ -246,6 +253,74 @@ set_pools(const char *text)
 	assert_true(quota_table_parse(&table, slice_of(text, strlen(text)), error));
 	assert_true(quota_install(st, &table));
 	(void)store_maintenance(st);
+}
+
+static void
+write_zeros(unsigned n, enum store_type type, size_t size)
+{
+	static const char zeros[100000];
+	const struct store_key key = key_of(n);
+	const struct slice none = slice_of(zeros, 0);
+	enum structure_result result;
+	struct structure s;
+
+	if (type == STORE_STRING) {
+		assert_int_equal(
+		    store_set(st, &key, &(struct store_head){.size = size}, zeros), STORE_OK);
+		return;
+	}
+	structure_init(&s, st, &key, none, type);
+	do {
+		assert_int_equal(structure_open(&s, STRUCTURE_WRITE), STRUCTURE_OK);
+		structure_insert(&s, 0, none, none, slice_of(zeros, size));
+	} while ((result = structure_close(&s)) == STRUCTURE_AGAIN);
+	assert_int_equal(result, STRUCTURE_OK);
+	structure_fini(&s);
+}
+
+/* The compressor's thread gets no time during the burst. */
+static void
+burst_beside_hot_items(const char *pools, enum store_type type, size_t size)
+{
+	struct store_stats stats;
+
+	open_store(STORE_EVICT_S3FIFO, true);
+	set_pools(pools);
+	fill_with_hot_items(2 * PLAIN_FIT);
+	prefix = "burst:";
+	for (unsigned n = 0; n < MEMORY / 3 / (size + 50); n++) {
+		write_zeros(n, type, size);
+		if (n % (1 + 50000 / size) == 0)
+			for (unsigned i = 0; i < 100 && store_maintenance(st) == 0; i++)
+				;
+	}
+	store_stats(st, &stats);
+	assert_int_equal(stats.evictions, 0);
+	prefix = "key:";
+	assert_int_equal(read_keys(0, 2 * PLAIN_FIT), 2 * PLAIN_FIT);
+	store_free(&st);
+}
+
+static void
+hot_items_shrink_for_another_pool(void **state UNUSED)
+{
+	burst_beside_hot_items("b,prefix=burst:,compress=no,min=50%", STORE_STRING, 1000);
+	burst_beside_hot_items("b,prefix=burst:,eviction=noeviction", STORE_STRING, 1000);
+	burst_beside_hot_items("b,prefix=burst:,compress=no", STORE_STRING, 30000);
+}
+
+static void
+hot_items_shrink_for_small_and_large_values(void **state UNUSED)
+{
+	burst_beside_hot_items("default", STORE_STRING, 100);
+	burst_beside_hot_items("default", STORE_STRING, 100000);
+}
+
+static void
+hot_items_shrink_for_structures(void **state UNUSED)
+{
+	burst_beside_hot_items("default", STORE_HASH, 1000);
+	burst_beside_hot_items("b,prefix=burst:,min=50%", STORE_HASH, 30000);
 }
 
 /* The free chunks are as large as the plain items, so to use them would save nothing. */
@@ -334,6 +409,9 @@ main(void)
 	const struct CMUnitTest tests[] = {
 	    cmocka_unit_test_teardown(idle_items_shrink_and_hot_items_do_not, close_store),
 	    cmocka_unit_test_teardown(hot_items_borrow_free_memory, close_store),
+	    cmocka_unit_test_teardown(hot_items_shrink_for_another_pool, close_store),
+	    cmocka_unit_test_teardown(hot_items_shrink_for_small_and_large_values, close_store),
+	    cmocka_unit_test_teardown(hot_items_shrink_for_structures, close_store),
 	    cmocka_unit_test_teardown(a_load_without_threads_is_not_refused, close_store),
 	    cmocka_unit_test_teardown(writers_help_and_ghosts_promote, close_store),
 	    cmocka_unit_test_teardown(the_dictionary_follows_the_values, close_store),
