@@ -12,7 +12,7 @@
 /* A replica leaves this part of a lease for leases that it learns of after its report. */
 #define MARGIN_PART 3u
 
-/* A node gets a new grace period if it has needed none for so many leases. No ballot lasts as long. */
+/* A node gets a new grace period if it has needed none for this many leases. No ballot lasts as long. */
 #define RENEW_LEASES 3u
 
 static struct agreement_peer *

@@ -22,7 +22,7 @@
 #define FLAPS_MAX 4u
 #define FLAP_MS   120000u
 
-/* So many more while a node catches up. New links would restart its resync, or make it drop the
+/* Extra probes while a node catches up. New links would restart its resync, or make it drop the
  * items that it is about to take over. */
 #define RESYNC_PROBES 10u
 
