@@ -399,7 +399,8 @@ key_again(struct keys_request *r, unsigned index, struct segment *slot, struct k
 	one->head.reads_primary = r->head.reads_primary;
 	one->head.late = r->head.late;
 	one->head.follows_write = r->head.follows_write;
-	one->head.declined = r->head.declined;
+	/* One key that has moved fails a whole frame. The primary may still write the other keys. */
+	one->head.declined = r->head.declined && r->count == 1;
 	one->head.warming = r->head.warming; /* only a request for one key has it */
 	r->head.warming = NULL;
 	/* It takes the place of R among the requests of C. */
