@@ -124,6 +124,7 @@ discard_forgotten(struct cluster *cl)
 	discard_items(
 	    cl, "most nodes restarted without their state and forgot this node's topology");
 	replicate_take_nothing_until(cl->replicate, store_seqno(cl->server->store));
+	replicate_forget_versions(cl->replicate);
 }
 
 /* What the peers can tell about the time since this node stopped. */

@@ -435,6 +435,13 @@ replicate_take_nothing_until(struct replicate *r, uint64_t version)
 }
 
 void
+replicate_forget_versions(struct replicate *r)
+{
+	tombstones_clear(r->deleted);
+	tombstones_clear(r->stamps);
+}
+
+void
 replicate_set_source(struct replicate *r, uint64_t node_id, enum replicate_source source)
 {
 	struct replicate_peer *peer = replicate_peer_get(r, node_id);

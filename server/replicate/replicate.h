@@ -295,6 +295,9 @@ void replicate_refill(struct replicate *r, uint64_t epoch);
 /* As a primary, this node takes no missing item with a version up to VERSION from its replicas. */
 void replicate_take_nothing_until(struct replicate *r, uint64_t version);
 
+/* Drops the tombstones and stamps. The peers have started afresh, so these could outrank new writes. */
+void replicate_forget_versions(struct replicate *r);
+
 /* This node takes these missing items of its own ranges from NODE_ID, if that is their first eligible
  * replica. It must accept no writes meanwhile. */
 enum replicate_source { REPLICATE_NO_ITEMS, REPLICATE_UNJOURNALED_ITEMS, REPLICATE_ALL_ITEMS };

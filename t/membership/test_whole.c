@@ -320,7 +320,9 @@ static const struct {
     {"last-nodes-stop", 39},
     {"links-in-turn", 16},   /* the replica always asks for its lease just before the primary */
     {"general-freeze", 196}, /* two voters resume well before the other nodes */
+    {"", 6988},              /* a multi-get behind a delete is refused because of its other key */
     {"", 7112},              /* re-replication would move a range away from its temporary primary */
+    {"", 10970},             /* a delete from a forgotten epoch arrives late */
     {"", 31515},             /* a relay is paused */
     {"", 51128},             /* the refill of a restarted primary overflows its backlog */
     {"", 90951},             /* a relay is partitioned from the primary */
