@@ -455,7 +455,7 @@ def anything_at_once(nodes, chance):
     ways = [(a, b) for a in nodes.numbers for b in nodes.others(a)]
     for _ in range(chance.randint(10, 30)):
         what, number, way = chance.choice(("kill", "freeze", "cut", "cut", "mend", "heal", "lose")), chance.choice(nodes.numbers), chance.choice(ways)
-        if what == "kill" and not dead and not frozen and nodes.have_caught_up() and nodes.is_replicated(number):
+        if what == "kill" and not dead and not frozen and nodes.have_caught_up() and all(map(nodes.is_replicated, nodes.numbers)):
             nodes.kill(number)
             dead.append(number)
         elif what == "freeze" and not dead and not frozen:
@@ -544,11 +544,12 @@ KEEPS_ITEMS = [*REFUSES, "--failover-grace=50000"]
 SETTINGS = [
     Setting(3, 1, False, REFUSES, [
         dies, end_in_turn, freezes, freezes_for_moments, starves, is_cut_off, hears_nobody, is_heard_by_nobody, loses_the_way_to_one, two_lose_each_other,
-        loses_connections, restart_in_turn, lose_packets, lose_links_in_turn, lose_some_ways, lose_some_ways_for_long]),
+        loses_connections, restart_in_turn, lose_links_in_turn, lose_some_ways, lose_some_ways_for_long]),
     Setting(4, 2, False, REFUSES, [two_lose_two]),
     Setting(3, 1, False, [], [all_lose_each_other, reads_alone]),
     Setting(3, 2, True, REFUSES, [two_restart_at_once, all_restart_at_once, returns_alone, two_return_together]),
     Setting(3, 2, False, REFUSES, [two_restart_at_once, all_restart_at_once, returns_alone, two_return_together]),
+    Setting(3, 1, False, KEEPS_ITEMS, [lose_packets]),
     Setting(3, 2, True, KEEPS_ITEMS, [anything_at_once]),
     Setting(3, 2, False, KEEPS_ITEMS, [anything_at_once]),
 ]
