@@ -88,6 +88,9 @@ worker_free(struct worker **worker)
 		w->server->cluster_hooks->worker_fini(w);
 	if (w->users != NULL)
 		logins_release(w->server->logins, &w->users);
+	/* Only now: the maintenance thread wakes W as long as W has a hold in the store. */
+	if (w->wake_fd >= 0)
+		(void)close(w->wake_fd);
 	lock_fini(&w->awaits.lock);
 	lock_fini(&w->conns_lock);
 	lock_fini(&w->handoff_lock);
@@ -627,11 +630,7 @@ workers_stop(struct server *server, bool drain)
 	commit_stop(server);
 	free_loops(server);
 	for (uint32_t i = 0; i < server->worker_count; i++) {
-		struct worker *w = server->workers[i];
-
-		handoffs_drop(w);
-		if (w->wake_fd >= 0)
-			(void)close(w->wake_fd);
+		handoffs_drop(server->workers[i]);
 		worker_free(&server->workers[i]);
 	}
 	free(server->workers);

@@ -19,6 +19,7 @@
 #include "base/assert.h"
 #include "server/core/clock.h"
 #include "server/core/listen.h"
+#include "server/core/protocol.h"
 #include "server/core/server.h"
 #include "server/core/worker.h"
 #include "server/exec/exec.h"
@@ -406,6 +407,18 @@ test_draining_answers_what_has_arrived(void **state)
 	}
 }
 
+/* The maintenance thread may do so, if a key expires that the worker has granted a copy of. */
+static void
+test_a_worker_can_be_woken_while_it_is_freed(void **state)
+{
+	static const struct protocol_ops wakes = {.worker_fini = worker_wake};
+	struct fixture *f = *state;
+
+	f->server.protocols[PROTOCOL_REST] = &wakes;
+	start(f, 2);
+	workers_stop(&f->server, false);
+}
+
 static void
 test_least_loaded_worker_gets_the_next(void **state)
 {
@@ -461,6 +474,7 @@ main(void)
 	    WITH_SERVER(test_more_ready_than_one_look_finds),
 	    WITH_SERVER(test_idle_connection_is_closed),
 	    WITH_SERVER(test_draining_answers_what_has_arrived),
+	    WITH_SERVER(test_a_worker_can_be_woken_while_it_is_freed),
 	    WITH_SERVER(test_least_loaded_worker_gets_the_next),
 	    WITH_SERVER(test_watcher_of_another_worker),
 	};
