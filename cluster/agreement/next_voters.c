@@ -62,14 +62,16 @@ can_vote(struct agreement *a, uint64_t node, uint64_t now)
 	    !agreement_abstains(a, node, now);
 }
 
+/* After a pause of this keeper, every peer seems silent until it is expected (stall_resume). */
 static bool
 is_lost(struct agreement *a, uint64_t node, uint64_t now)
 {
+	const struct agreement_peer *peer = agreement_peer(a, node);
 	const uint64_t timeout = LOST_LEASES * a->options.lease;
 
 	return agreement_abstains(a, node, now) ||
-	    (node != a->options.node && now - a->since > timeout &&
-		agreement_peer(a, node)->heard + timeout < now);
+	    (node != a->options.node && now - a->since > timeout && now >= peer->expected &&
+		peer->heard + timeout < now);
 }
 
 /* Whether a node is reliable enough to take the seat of a working voter. */

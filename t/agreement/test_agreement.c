@@ -505,6 +505,21 @@ voters_do_not_flap(void **state)
 	assembly_end(&all);
 }
 
+/* The pause is longer than a voter may be silent. The nodes resume 40 ms apart. */
+static void
+voters_keep_their_seats_if_all_nodes_pause(void **state)
+{
+	(void)state;
+	begin_voting(6, 3);
+	assembly_run(&all, 2000);
+	for (unsigned last = 0; last < 6; last++) {
+		for (unsigned i = 0; i < 6; i++)
+			assembly_freeze(&all, (last + 1 + i) % 6, true, 10000 + 40 * i);
+		assert_no_new_map(13000);
+	}
+	assembly_end(&all);
+}
+
 /* ---------------------------------------------------------------- disks that fail */
 
 /* The node follows each topology, and votes again when its disk works. */
@@ -683,6 +698,7 @@ main(int argc, char **argv)
 	    cmocka_unit_test(voters_follow_the_topology),
 	    cmocka_unit_test(any_two_of_five_may_fail),
 	    cmocka_unit_test(voters_do_not_flap),
+	    cmocka_unit_test(voters_keep_their_seats_if_all_nodes_pause),
 	    cmocka_unit_test(a_disk_fails),
 	    cmocka_unit_test(a_voter_without_a_disk_is_replaced),
 	    cmocka_unit_test(a_binding_vote_needs_no_release),
