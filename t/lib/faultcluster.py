@@ -20,7 +20,10 @@ ZONES = 3
 # Apart from these small sizes, which let a light load fill them, the nodes run with the defaults.
 OPTIONS = ["-p", str(PORT), "-u", "root", "-v", "-m", str(MEMORY_MB), "--replication-backlog=%d" % BACKLOG_MB]
 
-Setup = collections.namedtuple("Setup", "nodes replicas threads memory_file state_dir minority zones")
+# For Setup.features. At this rate, even a light load makes keys hot.
+FEATURES = ["--hot-keys", "--hot-keys-rate=1", "--compress"]
+
+Setup = collections.namedtuple("Setup", "nodes replicas threads memory_file state_dir minority zones features", defaults=[False])
 
 
 class FaultCluster:
@@ -69,6 +72,7 @@ class FaultCluster:
                    "--replicas=%d" % setup.replicas, "--minority=" + setup.minority, *options]
         command += ["-e", os.path.join(memory, "items")] if setup.memory_file else []
         command += ["--state-dir=" + state] if setup.state_dir else []
+        command += FEATURES if setup.features else []
         with open(os.path.join(self.directory, "n%d.log" % node), "ab") as log:
             self._end_log_reader(node)
             if piped_log:
@@ -164,6 +168,13 @@ class FaultCluster:
             return c.ask(b"version\r\n").startswith(b"VERSION ")
         return False
 
+    def pools(self, node):
+        """The POOL lines of NODE, or None if it does not answer."""
+        with contextlib.suppress(OSError, EOFError), self.connect(node, 5) as c:
+            c.send(b"pools list\r\n")
+            return tuple(line for line in iter(c.line, b"END\r\n") if line.startswith(b"POOL "))
+        return None
+
     def ringctl(self, node, *arguments):
         """Runs ringctl on NODE's machine. Returns its exit status and its output."""
         command = [testlib.ringctl_path(), "-s", "%s:%d" % (self.lab.address(node), PORT), "-S", self.secret.name, *arguments]
@@ -186,4 +197,6 @@ class FaultCluster:
             if any(int(value) for name, value in stats.items() if name.endswith(":due_us")):
                 return "node %d reports a pending resync" % node
             topologies.add(stats["topology"])
+        if self.setup.features and len(tables := set(map(self.pools, self.nodes))) > 1:
+            return "pools: %s" % tables
         return None if len(topologies) == 1 and "~" not in min(topologies) else "topologies: %s" % sorted(topologies)

@@ -59,9 +59,12 @@ Violation = collections.namedtuple("Violation", "kind text")
 
 
 class Ledger:
-    """Clients may call write() and append to reads from any thread. The checks run while they pause."""
+    """Clients may call write() and append to reads from any thread. The checks run while they pause.
 
-    def __init__(self):
+    Each value is a number, followed by PADDING."""
+
+    def __init__(self, padding=b""):
+        self.padding = padding
         self.numbers = itertools.count(1)
         self.writes = collections.defaultdict(list)
         self.by_value = {}
@@ -74,7 +77,7 @@ class Ledger:
 
     def write(self, key, node, now, stores=True, ttl=0):
         """Records a write that is about to be sent. The caller fills in its outcome."""
-        write = Write(key, b"%d" % next(self.numbers) if stores else None, ttl, node, now)
+        write = Write(key, b"%d%s" % (next(self.numbers), self.padding) if stores else None, ttl, node, now)
         self.writes[key].append(write)
         if stores:
             self.by_value[write.value] = write

@@ -96,6 +96,13 @@ class Client:
                 reads += self._receive(write.key, write.begin, write)
         return reads
 
+    def command(self, line):
+        """Sends a command that changes no value. Returns whether the reply is OK."""
+        if self._connect():
+            with self._exchange() as c:
+                return c.ask(line + b"\r\n") == b"OK\r\n"
+        return False
+
     def flush_all(self):
         self.write([("flush_all", EVERY_KEY)])
 
@@ -133,6 +140,8 @@ class Client:
 class Load(threading.Thread):
     """A light, steady mix of requests through one Client, until finish(). With READ_BACK, some writes have a read in their pipeline."""
 
+    pause = PAUSE
+
     def __init__(self, client, seed, kinds=KINDS, read_back=True):
         super().__init__(daemon=True)
         self.client, self.kinds, self.read_back = client, kinds, read_back
@@ -143,7 +152,7 @@ class Load(threading.Thread):
 
     def run(self):
         try:
-            while not self.stopping.wait(PAUSE):
+            while not self.stopping.wait(self.pause):
                 self.step()
         except Exception as error:  # raised again by finish()
             self.error = error
@@ -161,3 +170,16 @@ class Load(threading.Thread):
         self.join()
         if self.error:
             raise self.error
+
+
+class PoolChanges(Load):
+    """Moves the ledger's keys between pools, and changes their policies. No change may lose an item."""
+
+    pause = 2.0
+
+    def step(self):
+        pick = self.chance.choice
+        name, prefix = pick(((b"hot", b"hot:"), (b"cold", b"cold:1"), (b"cold", b"cold:2")))
+        settings = b"prefix=%s eviction=%s compress=%s" % (prefix, pick((b"lru", b"noeviction", b"default")), pick((b"no", b"default")))
+        change = b"remove " + name if self.chance.random() < 0.2 else b"set %s %s" % (name, settings)
+        self.client.counts["pool changes"] += self.client.command(b"pools " + change)

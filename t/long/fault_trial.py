@@ -8,12 +8,13 @@ import time
 import ledger
 from faultcluster import BACKLOG_MB, MEMORY_MB
 from ledger import Violation
-from ledger_client import COLD, HOT, KINDS, Client, Load
+from ledger_client import COLD, HOT, KINDS, Client, Load, PoolChanges
 
 PROBES = [b"probe:%d" % n for n in range(40)]  # enough to reach every primary
 WRITABLE_WITHIN = 15  # seconds; a failover takes one, and a node that flaps waits up to 13 to fail back
 SETTLED_WITHIN = 60
 BATCH = 100
+COMPRESSIBLE = b' {"name": "value", "more": [1, 2, 3]}' * 8
 
 
 class Stuck(Exception):
@@ -26,7 +27,7 @@ class Trial:
     def __init__(self, cluster, chance):
         self.cluster, self.chance, self.setup = cluster, chance, cluster.setup
         self.nodes, self.others = cluster.nodes, cluster.others
-        self.ledger = ledger.Ledger()
+        self.ledger = ledger.Ledger(COMPRESSIBLE if self.setup.features else b"")
         self.violations = []
         self.counts = collections.Counter()
         self.steps = []
@@ -163,6 +164,13 @@ class Trial:
         with self.client(node) as client:
             client.flush_all()
 
+    def compress_items(self):
+        """A fault is often over before the items are idle enough. A build without debug commands ignores this."""
+        for node in self.nodes:
+            with self.client(node) as client:
+                client.command(b"debugcompress")
+        self.count_stat("compressed items", "", "compressed_items", self.nodes)
+
     def overflow_backlog(self, node):
         """The backlog holds keys but no values, so long keys fill it fastest."""
         self.note("overflow the backlog through %d" % node)
@@ -252,6 +260,8 @@ class Trial:
         with contextlib.ExitStack() as stack:
             for node in self.nodes:
                 stack.callback(Load(stack.enter_context(self.client(node)), self.chance.getrandbits(32)).finish)
+            if self.setup.features:
+                stack.callback(PoolChanges(stack.enter_context(self.client(self.chance.choice(self.nodes))), self.chance.getrandbits(32)).finish)
             yield
 
     def close_fault(self):
@@ -268,6 +278,8 @@ class Trial:
         """Runs FAULT under load and checks the result."""
         self.steps = []
         self.change_keys(self.nodes, ("set",), share=0.7)
+        if self.setup.features:
+            self.compress_items()
         self.errors, self.unnoticed = [], False
         recovered = True
         try:

@@ -4,7 +4,8 @@
     random_faults.py [--seconds S] [--seed N] [--only FAULT[,FAULT...]]
 
 Each cluster has a random setup (size, zones, replicas, -e, --state-dir, --minority) and goes through a few
-faults of fault_kinds.py under a light load. The checks:
+faults of fault_kinds.py under a light load. Half of the clusters also cache hot keys, compress their
+items, and change their pools during the faults. The checks:
 
 - No read returns a deleted, overwritten, flushed or expired value, except as t/lib/ledger.py lists.
 - No write that was waited for is lost to a single failure.
@@ -35,7 +36,7 @@ from faultcluster import FaultCluster, Setup
 FAULTS_PER_CLUSTER = 4
 EXAMPLES = 2  # violations of each kind that are printed for one fault
 SETUPS = {"nodes": (3, 3, 5), "replicas": (1, 1, 2), "threads": (1, 2), "memory_file": (False, True), "state_dir": (False, True),
-          "minority": ("readonly", "refuse"), "zones": (False,)}
+          "minority": ("readonly", "refuse"), "zones": (False,), "features": (False, True)}
 
 
 def random_setup(chance, faults):
@@ -111,6 +112,7 @@ def run_cluster(seed, faults, end, report):
     with FaultCluster(setup, directory, seed) as cluster:
         trial = Trial(cluster, chance)
         good = run_faults(trial, faults, end, report)
+        trial.count_stat("local hits", "near", "hits", trial.nodes)
     report.requests += trial.counts
     report.excused += trial.ledger.excused
     if good:
