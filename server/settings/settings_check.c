@@ -175,7 +175,8 @@ check_sidecar(struct settings *s, char *error)
 	    SETTING_resync_interval, SETTING_recover_wait, SETTING_failover_grace,
 	    SETTING_peer_names, SETTING_data_dir, SETTING_memory_file, SETTING_warm_from,
 	    SETTING_notify_keyspace_events, SETTING_large_pages, SETTING_hot_keys,
-	    SETTING_hot_keys_rate, SETTING_hot_keys_memory, SETTING_held_keys_max, SETTING_pool};
+	    SETTING_hot_keys_rate, SETTING_hot_keys_memory, SETTING_held_keys_max, SETTING_pool,
+	    SETTING_compress};
 
 	if (!s->sidecar)
 		return true;

@@ -349,7 +349,7 @@ def refusals(_):
     secret = "--secret=" + derive(file_of("secret", "the cluster's own secret"))
     join = "--join=127.0.0.1:1"
     cases = [(["--sidecar", secret], "requires --join"), (["--sidecar", join], "requires --secret"), ([join, secret], "contains a sidecar secret")]
-    cases += [(["--sidecar", join, secret, option], "cannot be used with --sidecar") for option in ("--witness", "--data-dir=.", "--replicas=2")]
+    cases += [(["--sidecar", join, secret, option], "cannot be used with --sidecar") for option in ("--witness", "--data-dir=.", "--replicas=2", "--compress")]
     for options, expected in cases:
         status, text = testlib.run("--check-config", *options)
         assert status != 0 and expected in text, (options, text)
