@@ -153,6 +153,14 @@ displaces_younger(const struct store *st, const struct slab_class *c, const stru
 	return false;
 }
 
+/* Whether the mover may evict nothing in C. A pool below its minimum gives only spare pages, but
+ * writes can use up the spare room during the move. */
+static bool
+class_keeps_items(const struct store *st, const struct slab_class *c)
+{
+	return class_eviction(c) == STORE_EVICT_NONE || quota_is_owed(st, c);
+}
+
 /* A chunk of C for a copy; 0 = there is none. Up to WORTH other items are evicted for it. One may
  * not be enough: the items next in line are likely to lie in the page that the mover empties, and
  * so does the chunk that they leave. */
@@ -163,7 +171,7 @@ copy_room(struct store *st, struct slab_class *c, unsigned worth)
 
 	if (ref == 0 && class_can_merge(st, c))
 		ref = chunk_take(st, &st->classes[load_relaxed(&c->served_by)]);
-	if (class_eviction(c) == STORE_EVICT_NONE)
+	if (class_keeps_items(st, c))
 		return ref;
 	for (; ref == 0 && worth > 0 && evict_one(st, c, st->mover.is_forced); worth--) {
 		ref = chunk_take(st, c);
@@ -223,7 +231,8 @@ chunk_occupant(struct store *st, struct slab_class *c, uint32_t ref, bool mainte
 			o.worth = UNREAD_WORTH;
 		if (!o.part && !owned && !item_is_large(it) && displaces_younger(st, q, it))
 			o.worth = 0;
-		o.evictable = evictable(st, it) && (st->mover.is_forced || !is_awaited);
+		o.evictable = evictable(st, it) && (st->mover.is_forced || !is_awaited) &&
+		    (o.dead || !quota_is_owed(st, c));
 		if (!o.evictable || is_awaited)
 			o.worth = PART_WORTH;
 		if (!owned && !maintenance && pieces_many(st, it))
@@ -309,7 +318,7 @@ chunk_drain(struct store *st, struct slab_class *c, uint32_t ref, bool maintenan
 	    (o.kind == CHUNK_OWNED ? part_drain(st, c, ref, &o) : item_drain(st, c, &o)))
 		return true;
 	bump_relaxed(&st->moves.busy, 1);
-	if (o.kind == CHUNK_BUSY || o.evictable || class_eviction(c) == STORE_EVICT_NONE)
+	if (o.kind == CHUNK_BUSY || o.evictable || class_keeps_items(st, c))
 		return true;
 	return class_has_room(c) || evict_one(st, c, st->mover.is_forced) ||
 	    (class_shields_items(st, c) && !st->mover.is_forced);

@@ -3,6 +3,7 @@
 #include <pthread.h>
 #include <unistd.h>
 
+#include "slab/move.h"
 #include "t/slab/pools.h"
 
 #define MEMORY (4 * MB) /* 256 pages, as in a store of the default size */
@@ -283,6 +284,31 @@ removal_in_a_full_store_loses_nothing(void **state UNUSED)
 	install("t,prefix=t");
 	settle();
 	assert_int_equal(stats_of('x').items, items);
+}
+
+/* Writes or strays can use up the room that made a page spare, before the mover has emptied it. */
+static void
+page_move_spares_a_pool_below_its_minimum(void **state UNUSED)
+{
+	struct slab_class *c;
+	uint32_t n;
+
+	install("a,prefix=a,min=50%");
+	for (n = 0; n < 1000; n++)
+		assert_true(put('a', n, 300));
+	(void)fill('x', 0, 14000, 200);
+	for (c = slot_class(st, 1, st->nclasses); c->npages < 10; c--)
+		;
+	for (uint32_t i = 0; i < n; i += 10)
+		assert_true(put('a', i, 20));
+	assert_true(class_has_spare_page(c));
+	lock_take(&st->mover.lock);
+	ASSERT(move_start(st, c->id, 0));
+	lock_release(&st->mover.lock);
+	while (class_has_room(c))
+		assert_true(put('a', n++, 300));
+	settle();
+	assert_int_equal(present('a', 0, n), n);
 }
 
 static void
@@ -578,6 +604,7 @@ main(void)
 	    SCENARIO(large_values_do_not_stay_beyond_a_maximum),
 	    SCENARIO(trees_do_not_stay_beyond_a_maximum),
 	    SCENARIO(removal_in_a_full_store_loses_nothing),
+	    SCENARIO(page_move_spares_a_pool_below_its_minimum),
 	    SCENARIO(flood_spares_a_pool_that_is_seldom_read),
 	    SCENARIO(each_pool_counts_hits_its_own_way),
 	    cmocka_unit_test(changes_and_restarts_lose_nothing_that_fits),
