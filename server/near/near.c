@@ -4,6 +4,7 @@
 #include <stdlib.h>
 #include <unistd.h>
 
+#include "base/log.h"
 #include "server/near/impl.h"
 #include "server/settings/settings.h"
 
@@ -39,6 +40,9 @@ near_start(struct cluster *cl)
 	ASSERT(cl->near == NULL && settings->threads > 0);
 	if (!settings->hot_keys && !settings->sidecar)
 		return true;
+	if (settings->hot_keys && (settings->failover == FAILOVER_OFF || settings->replicas == 0))
+		log_warn("--hot-keys has no effect without automatic failover; remove %s",
+		    settings->replicas == 0 ? "--replicas=0" : "--failover=off");
 	if ((cl->near = n = aligned_zeros(sizeof(*n))) == NULL)
 		return false;
 	n->settings = settings;

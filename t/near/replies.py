@@ -133,7 +133,13 @@ def listed_at_the_primary(pair):
     testlib.wait_for(listed, "the key in the primary's stats hotkeys")
 
 
+def warning_without_failover():
+    with testlib.Cluster(1, ["--hot-keys", "--failover=off"]) as cluster:
+        assert "--hot-keys has no effect without automatic failover" in cluster.output(), cluster.output()
+
+
 def main():
+    warning_without_failover()
     with testlib.Cluster(3, ["-t", "2", "-v", "--hot-keys", "--hot-keys-rate=1", "--hash-tags", "--http=127.0.0.1:0"]) as cluster:
         pair = Pair(cluster)
         for case in (binary_and_rest, redis, expiry_and_transactions, listed_at_the_primary, text):
