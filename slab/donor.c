@@ -441,7 +441,7 @@ donor_pair(struct store *st, uint32_t *from, uint32_t *to)
 			const struct offer *g = b == t ? &b->inside : &b->outside;
 
 			if (g->giver == NULL || t->gain < g->loss * WORTH_RATIO ||
-			    t->gain - g->loss <= best || !quota_may_move(st, g->giver, t->taker))
+			    t->gain - g->loss <= best || !may_evict_for(st, g->giver, t->taker))
 				continue;
 			best = t->gain - g->loss;
 			*from = g->giver->id;

@@ -153,8 +153,8 @@ displaces_younger(const struct store *st, const struct slab_class *c, const stru
 	return false;
 }
 
-/* Whether the mover may evict nothing in C. A pool below its minimum gives only spare pages, but
- * writes can use up the spare room during the move. */
+/* Whether the mover may evict nothing in C. The balancer takes only spare pages from a pool below
+ * its minimum, but writes can use up the spare room during the move. */
 static bool
 class_keeps_items(const struct store *st, const struct slab_class *c)
 {

@@ -3,6 +3,7 @@
 #include <pthread.h>
 #include <unistd.h>
 
+#include "slab/donor.h"
 #include "slab/move.h"
 #include "t/slab/pools.h"
 
@@ -311,6 +312,41 @@ page_move_spares_a_pool_below_its_minimum(void **state UNUSED)
 	assert_int_equal(present('a', 0, n), n);
 }
 
+static bool
+balancer_takes_from(unsigned slot)
+{
+	uint32_t from = 0, to;
+
+	lock_take(&st->mover.lock);
+	(void)donor_pair(st, &from, &to);
+	lock_release(&st->mover.lock);
+	return from != 0 && st->classes[from].slot == slot;
+}
+
+/* The mover would evict nothing there, so it would give up the same move again and again. */
+static void
+balancer_takes_no_page_from_a_pool_below_its_minimum(void **state UNUSED)
+{
+	struct slab_class *c;
+	uint32_t n = 0;
+
+	install("a,prefix=a");
+	for (; n < 2000; n++)
+		assert_true(put('a', n, n % 2 ? 100 : 300));
+	(void)fill('x', 0, 20000, 200);
+	for (c = slot_class(st, 1, st->nclasses); c->npages < 10; c--)
+		;
+	while (!class_is_full(st, c))
+		assert_true(put('a', n++, 300));
+	for (unsigned i = 1; i <= st->nclasses; i++)
+		slot_class(st, 0, i)->worth = 1;
+	c->ghost_rate = 1;
+	c->worth = 100;
+	assert_true(balancer_takes_from(1));
+	install("a,prefix=a,min=50%");
+	assert_false(balancer_takes_from(1));
+}
+
 static void
 flood_spares_a_pool_that_is_seldom_read(void **state UNUSED)
 {
@@ -605,6 +641,7 @@ main(void)
 	    SCENARIO(trees_do_not_stay_beyond_a_maximum),
 	    SCENARIO(removal_in_a_full_store_loses_nothing),
 	    SCENARIO(page_move_spares_a_pool_below_its_minimum),
+	    SCENARIO(balancer_takes_no_page_from_a_pool_below_its_minimum),
 	    SCENARIO(flood_spares_a_pool_that_is_seldom_read),
 	    SCENARIO(each_pool_counts_hits_its_own_way),
 	    cmocka_unit_test(changes_and_restarts_lose_nothing_that_fits),
