@@ -160,6 +160,8 @@ def a_dead_link_to_a_live_node_is_reported():
     """n0 runs out of descriptors, so a restarted n2 reaches it neither directly nor through n1."""
     with Site(3) as site:
         site.start_in_order()
+        # Before the first vote, n2 would be ready as a node that waits for its peers to start.
+        testlib.wait_for(lambda: all(node.votes() for node in site.nodes.values()), "nodes that vote")
         limits = resource.prlimit(site.nodes[0].pid, resource.RLIMIT_NOFILE)
         resource.prlimit(site.nodes[0].pid, resource.RLIMIT_NOFILE, (3, limits[1]))
         site.start(2)
