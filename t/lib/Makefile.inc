@@ -16,6 +16,7 @@ EXTRA_DIST += \
 	t/lib/failing_disk.c \
 	t/lib/failing_malloc.c \
 	t/lib/faultcluster.py \
+	t/lib/forms.py \
 	t/lib/grouping.py \
 	t/lib/history.py \
 	t/lib/journaled.py \

@@ -739,7 +739,9 @@ def arguments_of(description, **numbers):
 
 def is_selected(story, arguments):
     """Whether STORY is to run. script/run_tests.py sets $UNSTABLE_CASES from t/unstable.txt."""
-    return arguments.only in (None, story.__name__) and story.__name__ not in os.environ.get("UNSTABLE_CASES", "").split()
+    if story.__name__ in os.environ.get("UNSTABLE_CASES", "").split():
+        return False
+    return arguments.only == story.__name__ if arguments.only else not getattr(story, "is_left_out", False)
 
 
 def tell(stories, arguments, setting, *more):
