@@ -16,6 +16,7 @@ import time
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "lib"))
 import testlib  # noqa: E402
 from etcd import Etcd, text64  # noqa: E402
+from forms import full_story, sized  # noqa: E402
 
 OPTIONS = ["-m", "64", "-t", "2", "--failover=auto", "--peer-timeout=10000", "-v"]
 KEYS = 20  # of each client
@@ -121,6 +122,7 @@ def state_of(etcd, name):
     return next(node["state"] for node in nodes if node["name"] == name)
 
 
+@full_story
 def two_nodes_take_over(_chance, _away):
     """Each for the other, without a third; what others read in the etcd tells of it."""
     with Etcd() as etcd, cluster_of(2, etcd) as cluster:
@@ -166,6 +168,7 @@ def outcomes(node, value):
         return None
 
 
+@full_story
 def a_node_is_lost_as_well(_chance, _away):
     """While the etcd is away: the others answer reads, and take no writes until it is back. Then they take over."""
     # Each forwarded write is refused only after --peer-timeout.
@@ -188,6 +191,7 @@ def a_node_is_lost_as_well(_chance, _away):
         wait_whole(cluster)
 
 
+@full_story
 def its_leader_changes(chance, away):
     """Each second another member leads, or has to be found after one was killed."""
     with Etcd(3) as etcd, cluster_of(2, etcd) as cluster:
@@ -208,6 +212,7 @@ def its_leader_changes(chance, away):
         assert {list_at(node) for node in cluster.nodes} == {before}
 
 
+@full_story
 def others_write_there(_chance, _away):
     """No owner changes, and the log names it. Nodes write their own map again; that of another cluster they leave alone."""
     with Etcd() as etcd, cluster_of(2, etcd) as cluster:
@@ -228,6 +233,7 @@ def others_write_there(_chance, _away):
         assert {list_at(node) for node in cluster.nodes} == {before}
 
 
+@full_story
 def the_etcd_is_full(_chance, _away):
     """It takes no writes any more until somebody makes room."""
     with Etcd(options=["--quota-backend-bytes=%d" % (16 << 20)]) as etcd, cluster_of(2, etcd) as cluster:
@@ -257,6 +263,7 @@ def restart_with(cluster, node, authority):
     wait_whole(cluster)
 
 
+@full_story
 def clusters_move(_chance, _away):
     """From votes to an etcd and back, node by node. Clients of a node that is restarted go to another one."""
     with Etcd() as etcd, testlib.Cluster(3, OPTIONS) as cluster:
@@ -273,7 +280,7 @@ STORIES = [two_nodes_take_over, the_etcd_is_away, a_node_is_lost_as_well, its_le
 
 
 def main():
-    arguments = testlib.arguments_of(__doc__, away=4)
+    arguments = testlib.arguments_of(__doc__, away=sized(2, 4))
     for story in STORIES:
         if testlib.is_selected(story, arguments):
             begun = time.monotonic()

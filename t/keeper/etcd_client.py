@@ -15,6 +15,7 @@ import testlib  # noqa: E402
 from certificates import Certificates  # noqa: E402
 import etcd  # noqa: E402
 from etcd import Etcd, Refused, text64  # noqa: E402
+from forms import full_test  # noqa: E402
 
 ASK = os.path.join(os.environ.get("RC_BUILDDIR", "."), "t/keeper/ask_etcd")
 
@@ -137,6 +138,7 @@ class Members(unittest.TestCase):
         self.etcd.members[1].kill()
         self.asker.ask_until_answered("put a 3")
 
+    @full_test
     def test_member_that_stands_still_is_replaced(self):
         self.assertTrue(self.asker.ask("put a 1")["done"])
         self.etcd.members[0].stop()
@@ -145,6 +147,7 @@ class Members(unittest.TestCase):
         self.asker.ask_until_answered("put a 3")
         self.etcd.members[0].go_on()
 
+    @full_test
     def test_one_of_three_has_no_leader(self):
         for member in self.etcd.members[1:]:
             member.kill()
@@ -194,10 +197,12 @@ class Guarded(unittest.TestCase):
             self.check_refused("for a different host name", authority.replace("127.0.0.1", "127.0.0.2"), self.ca)
             self.check_refused("if it uses TLS, use an https:// URL", authority.replace("https", "http"))
 
+    @full_test
     def test_clear_text_where_tls_is_wanted(self):
         with Etcd() as etcd:
             self.check_refused("if it does not use TLS, use an http:// URL", etcd.authority().replace("http", "https"), self.ca)
 
+    @full_test
     def test_certificates_of_clients(self):
         with Etcd(certificates=self.own, mutual=True) as etcd:
             own = [self.own.file("client.pem"), self.own.file("client.key")]
@@ -207,6 +212,7 @@ class Guarded(unittest.TestCase):
             etcd.add_user("cache", "secret")
             self.check_refused("without a common name", etcd.authority(), self.ca, *own, self.login("cache:secret"))
 
+    @full_test
     def test_users(self):
         with Etcd() as etcd:
             login = self.login("\ufeffcache:se:cret \r\n")
@@ -224,6 +230,7 @@ class Guarded(unittest.TestCase):
             self.check_refused("requires a user and password", etcd.authority())
             self.check_refused("denied permission", etcd.authority("/elsewhere"), "", "", "", login)
 
+    @full_test
     def test_files_are_read_again(self):
         with Etcd(certificates=self.own) as etcd:
             etcd.add_user("cache", "secret")
@@ -253,6 +260,7 @@ class Guarded(unittest.TestCase):
                 asker.ask_until_answered("put a 3")
                 self.assertIn("keeping the previous files", asker.output())
 
+    @full_test
     def test_full(self):
         with Etcd(options=["--quota-backend-bytes", "1000000"]) as etcd:
             with self.assertRaises(Refused):

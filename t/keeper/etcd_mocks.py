@@ -13,6 +13,7 @@ sys.path.insert(0, os.path.dirname(os.path.abspath(__file__)))
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "lib"))
 import testlib  # noqa: E402
 from etcd_client import Asker  # noqa: E402
+from forms import full_test, sized  # noqa: E402
 
 HEADER = {"cluster_id": "9", "member_id": "1", "revision": "7"}
 STATUS = {"header": HEADER, "version": "3.4.23", "leader": "1"}
@@ -114,16 +115,18 @@ class Mocks(unittest.TestCase):
             self.assertTrue(asker.output().endswith("is responding again\n"), asker.output())
 
     def test_answers_that_are_none(self):
-        for answer in (b"x", b"", b"{}", b"[" * 100000, {"header": 7}, {**DONE, "responses": 7}, {**DONE, "header": {}}, b"\xff\x00"):
+        for answer in [b"[" * 100000] + sized([], [b"x", b"", b"{}", {"header": 7}, {**DONE, "responses": 7}, {**DONE, "header": {}}, b"\xff\x00"]):
             with self.subTest(answer=answer[:20] if isinstance(answer, bytes) else answer):
                 self.check_trouble("invalid response", reply(answer))
 
     def test_answer_that_ends_early(self):
         self.check_trouble("closed the connection", lambda connection: connection.sendall(reply(DONE)[:-5]))
 
+    @full_test
     def test_connection_that_ends_early(self):
         self.check_trouble("closed the connection", None)
 
+    @full_test
     def test_no_http(self):
         self.check_trouble("not HTTP", b"SSH-2.0-OpenSSH\r\n" * 10)
         self.check_trouble("not HTTP", answers={"/v3/maintenance/status": b"220 mail.example.com\r\n"})
@@ -138,11 +141,13 @@ class Mocks(unittest.TestCase):
         with Mock(byte_by_byte) as server, Asker(server.url) as asker:
             self.assertTrue(asker.ask("read a")["done"])
 
+    @full_test
     def test_no_etcd(self):
         self.check_trouble("is not etcd", answers={"/v3/maintenance/status": reply(b"<html>", "404 Not Found")})
         self.check_trouble("redirect to http://elsewhere/",
                            answers={"/v3/maintenance/status": reply(b"", "302 Found", "Location: http://elsewhere/\r\n")})
 
+    @full_test
     def test_no_leader(self):
         self.check_trouble("has no leader", answers={"/v3/maintenance/status": reply({"header": HEADER})})
         self.check_trouble("has no leader", reply({"error": "etcdserver: no leader", "code": 14}, "503 Service Unavailable"))

@@ -9,6 +9,7 @@ import sys
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "lib"))
 import voting
 from etcd import Etcd
+from forms import sized
 
 
 def cluster_with(etcd):
@@ -68,4 +69,4 @@ def nodes_restart_while_etcd_is_down():
 
 
 if __name__ == "__main__":
-    voting.run([an_old_backup_is_restored, nodes_restart_while_etcd_is_down], __doc__)
+    voting.run(sized([], [an_old_backup_is_restored]) + [nodes_restart_while_etcd_is_down], __doc__)

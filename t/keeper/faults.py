@@ -24,6 +24,7 @@ import etcd
 import history
 import netlab
 import testlib
+from forms import sized
 
 PORT = 11211
 OPTIONS = ["-p", str(PORT), "-U", "0", "-u", "root", "-m", "64", "-t", "2", "-v", "--failover=auto"]
@@ -556,7 +557,7 @@ SETTINGS = [
 if HAS_ETCD:
     SETTINGS[0].stories.append(lose_the_etcd)
 UNWATCHED = [all_restart_at_once, returns_alone]  # before clients write anything
-SOME = [dies, freezes, is_cut_off, lose_some_ways, loses_connections, all_lose_each_other, reads_alone, two_restart_at_once]
+SOME = [dies, freezes, is_cut_off, reads_alone] + sized([], [lose_some_ways, loses_connections, all_lose_each_other, two_restart_at_once])
 
 
 def tell(setting, stories, arguments, directory):

@@ -8,6 +8,7 @@ import sys
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "lib"))
 import testlib
 import voting
+from forms import full_story
 
 EX_SOFTWARE = 70
 
@@ -44,6 +45,7 @@ def keeper_is_paused(cluster, chance):
     voting.wait_healthy(cluster.nodes)
 
 
+@full_story
 def keeper_stays_paused(cluster, chance):
     node = chance.choice(cluster.nodes)
     keeper = voting.keeper_of(node)

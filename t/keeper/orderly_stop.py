@@ -14,6 +14,7 @@ import time
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "lib"))
 
 import testlib
+from forms import full_story, sized
 
 KEYS = [b"key:%d" % n for n in range(200)]
 
@@ -61,7 +62,7 @@ def fill(cluster):
 def hasty_rolling_restart(cluster, chance):
     """Each node is stopped 0.5 s after the previous one answers `version`."""
     fill(cluster)
-    for node in cluster.nodes * 2:
+    for node in cluster.nodes * sized(1, 2):
         clients = [Client(other) for other in cluster.nodes if other is not node]
         assert node.stop() == 0
         node.start()
@@ -70,6 +71,7 @@ def hasty_rolling_restart(cluster, chance):
             client.finish()
 
 
+@full_story
 def slow_resync(cluster, chance):
     """The next node is stopped at once, while the first needs about ten seconds for its items."""
     keys, value = [b"large:%d" % n for n in range(2400)], b"v" * 10000

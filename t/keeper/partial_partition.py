@@ -15,6 +15,7 @@ sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), ".."
 
 import testlib
 import votinglab
+from forms import full_story, sized
 
 KEYS = [b"key:%d" % n for n in range(90)]
 
@@ -53,7 +54,7 @@ def silent_link(nodes, chance):
     epoch = nodes.topology(3)[0]
     nodes.lab.partition([1], [2])
     is_relayed(nodes)
-    until = time.monotonic() + 4
+    until = time.monotonic() + sized(2, 4)
     serves_until(nodes, lambda: time.monotonic() > until, "a quiet period")
     nodes.lab.heal()
     serves_until(nodes, lambda: relayed_peers(nodes) == 0, "a direct link")
@@ -71,6 +72,7 @@ def waited_writes_survive_a_cut_in_one_direction(nodes, chance):
     assert all(set(nodes.read(n, KEYS).values()) == {b"new"} for n in nodes.numbers)
 
 
+@full_story
 def connections_fail_at_once_without_failover(nodes, chance):
     """Node 1 has no route to node 2. The relay needs no voters."""
     nodes.fill(KEYS, b"old")
@@ -80,6 +82,7 @@ def connections_fail_at_once_without_failover(nodes, chance):
     assert nodes.topology(3) == (1, []) and relayed_peers(nodes) > 0
 
 
+@full_story
 def only_the_workers_links(nodes, chance):
     """The keepers of nodes 1 and 2 keep their connections. All other packets between the two are lost."""
     nodes.fill(KEYS, b"old")
@@ -93,6 +96,7 @@ def only_the_workers_links(nodes, chance):
     is_relayed(nodes)
 
 
+@full_story
 def relay_with_peer_tls(nodes, chance):
     nodes.fill(KEYS, b"old")
     nodes.lab.partition([1], [2])

@@ -12,6 +12,7 @@ import unittest.mock
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "lib"))
 import testlib
 import voting
+from forms import sized
 
 
 def voter_file(directory):
@@ -143,6 +144,7 @@ def the_saved_topology_wins_over_an_old_peers_option():
 
 STORIES = [a_disk_is_full, a_disk_hangs, the_voter_is_replaced, the_directory_fails_from_the_start, systemd_provides_the_default,
            an_edited_peers_option_wins, the_saved_topology_wins_over_an_old_peers_option]
+SHORT = [a_disk_is_full, systemd_provides_the_default, the_saved_topology_wins_over_an_old_peers_option]
 
 if __name__ == "__main__":
-    voting.run(STORIES, __doc__)
+    voting.run(sized(SHORT, STORIES), __doc__)

@@ -16,6 +16,7 @@ import restartable
 import testlib
 import timing
 import voting
+from forms import sized
 from restartable import ERROR, KEYS, STATE_DIR, delete, expect, read, stop, write
 
 
@@ -69,8 +70,8 @@ def all_are_paused():
 
 
 def two_of_three_come_back():
-    """Each node in turn is the one that stays down."""
-    for absent in range(3):
+    """In the full form, each node in turn is the one that stays down."""
+    for absent in range(sized(1, 3)):
         with restartable.Nodes(3, [STATE_DIR]) as cluster:
             for node in cluster.nodes:
                 stop(node)
@@ -80,4 +81,4 @@ def two_of_three_come_back():
 
 
 if __name__ == "__main__":
-    timing.run(lambda: voting.run([two_of_five_are_killed, two_of_five_are_paused, all_are_paused, two_of_three_come_back], __doc__))
+    timing.run(lambda: voting.run([two_of_five_are_killed, two_of_five_are_paused, *sized([], [all_are_paused]), two_of_three_come_back], __doc__))

@@ -7,6 +7,7 @@ import sys
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "lib"))
 import testlib
 import voting
+from forms import full_story
 
 
 def status_text(cluster):
@@ -14,6 +15,7 @@ def status_text(cluster):
     return testlib.run("-s", "127.0.0.1:%d" % node.port, "status", program=testlib.ringctl_path())[1]
 
 
+@full_story
 def a_zone_fails_and_returns(cluster, _):
     """The nodes are listed zone by zone. The first zone stays down until its voters have been replaced."""
     first, second, third = (cluster.nodes[i:i + 3] for i in (0, 3, 6))

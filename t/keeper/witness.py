@@ -2,7 +2,8 @@
 """Two data nodes and a witness. Each of the three crashes, hangs, is partitioned and is restarted.
 
 The other two keep accepting writes. No acknowledged value is lost, and no overwritten value is
-served. Each node has a network namespace.
+served. Each node has a network namespace. In the short form, each fault hits one data node, and the
+witness only crashes.
 """
 
 import contextlib
@@ -15,6 +16,7 @@ sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), ".."
 import netlab
 import testlib
 import voting
+from forms import sized
 
 PORT = 11211
 NUMBERS = (1, 2, 3)
@@ -125,8 +127,8 @@ def main():
         try:
             testlib.wait_for(lambda: all("!" in voting.topology(node)[1][-1] for node in nodes), "a topology with a witness")
             wait_whole(nodes)
-            for fault in (crashes, hangs, is_partitioned, restarts):
-                for victim in nodes if testlib.is_selected(fault, arguments) else []:
+            for fault, some in ((crashes, nodes[::2]), (hangs, nodes[1:2]), (is_partitioned, nodes[:1]), (restarts, nodes[1:2])):
+                for victim in sized(some, nodes) if testlib.is_selected(fault, arguments) else []:
                     print("node %d %s" % (victim.number, fault.__name__), flush=True)
                     survive(nodes, fault, victim)
         except BaseException:
