@@ -8,6 +8,7 @@ import sys
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "lib"))
 import testlib
 import voting
+from forms import sized
 
 
 def restart_at(cluster, ports, how=signal.SIGTERM):
@@ -62,4 +63,5 @@ def two_nodes_without_voters_move():
 
 
 if __name__ == "__main__":
-    voting.run([all_nodes_move, a_majority_moves, nodes_swap_addresses, one_node_moves_without_a_state_directory, two_nodes_without_voters_move], __doc__)
+    VARIANTS = sized([], [a_majority_moves, nodes_swap_addresses, one_node_moves_without_a_state_directory])
+    voting.run([all_nodes_move, *VARIANTS, two_nodes_without_voters_move], __doc__)

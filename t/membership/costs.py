@@ -9,6 +9,7 @@ import time
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "lib"))
 import expected_skips  # noqa: E402
 import testlib  # noqa: E402
+from forms import full_story  # noqa: E402
 
 MIB = 1 << 20
 
@@ -50,6 +51,7 @@ def the_backlog_follows_the_memory_limit():
         assert int(cluster.nodes[0].stats("replication")["backlog_bytes"]) == 8 * MIB
 
 
+@full_story
 def the_acknowledged_backlog_is_released():
     with testlib.Cluster(3, ["-t", "1", "--replication-backlog=64"]) as cluster:
         first, _, last = cluster.nodes
@@ -65,6 +67,7 @@ def the_acknowledged_backlog_is_released():
         last.start()
 
 
+@full_story
 def the_refill_rate_limits_the_backlog_too():
     """A restarted node gets 8 MB, half of them from its peer's backlog."""
     with testlib.Cluster(2, ["-t", "1", "--refill-rate=2"]) as cluster:
@@ -78,6 +81,7 @@ def the_refill_rate_limits_the_backlog_too():
         assert time.monotonic() - begun > 3.5, "8 MB took %.1f s" % (time.monotonic() - begun)
 
 
+@full_story
 def hot_items_survive_a_resync_into_a_full_cache():
     """A node restarts with memory for half of its items."""
     with testlib.Cluster(3, ["-t", "1", "-m", "32", "--replication-backlog=1"]) as cluster:
@@ -123,12 +127,12 @@ def a_class_that_is_written_keeps_a_page():
 
 
 def main():
-    only = testlib.arguments_of(__doc__).only
+    arguments = testlib.arguments_of(__doc__)
     for story in (plain_sets_have_a_latency, a_dead_replica_has_no_lag, the_backlog_follows_the_memory_limit,
                   the_acknowledged_backlog_is_released, an_idle_worker_is_not_in_iowait,
                   a_class_that_is_written_keeps_a_page, the_refill_rate_limits_the_backlog_too,
                   hot_items_survive_a_resync_into_a_full_cache):
-        if only in (None, story.__name__):
+        if testlib.is_selected(story, arguments):
             begun = time.monotonic()
             story()
             print("%-44s %.1f s" % (story.__name__, time.monotonic() - begun), flush=True)

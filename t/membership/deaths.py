@@ -21,6 +21,7 @@ import time
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "lib"))
 import testlib
 import timing
+from forms import full_story, sized
 
 CLIENTS = os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "clients")
 OPTIONS = ["-m", "64", "-t", "2", "--peer-timeout=1000", "--failover-wait=60000", "--failover=auto"]
@@ -200,6 +201,7 @@ def one_of_three(cluster, chance, rounds):
     deaths(cluster, chance, rounds, 2)
 
 
+@full_story
 def two_of_five(cluster, chance, rounds):
     """One after the other, with two replicas of each item."""
     deaths(cluster, chance, max(1, rounds // 4), 3)
@@ -209,7 +211,7 @@ STORIES = [one_of_three, two_of_five]
 
 
 def main():
-    arguments = testlib.arguments_of(__doc__, rounds=10)
+    arguments = testlib.arguments_of(__doc__, rounds=sized(4, 10))
 
     def setting(story):
         if story is two_of_five:

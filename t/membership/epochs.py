@@ -12,6 +12,7 @@ import tempfile
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "lib"))
 import testlib
+from forms import full_story
 
 LISTS = 5
 
@@ -50,6 +51,7 @@ def set_nodes(cluster, nodes, told):
     testlib.wait_for(is_set, "epoch %d" % epoch)
 
 
+@full_story
 def missed_lists_cost_no_item(keys):
     """A node stands still while five lists come. No other node has a copy of its items, and all lists leave them to it."""
     with testlib.Cluster(3, ["-m", "64", "-t", "2", "--replicas=0", "--peer-timeout=500"]) as cluster:
@@ -137,6 +139,7 @@ def start_together(cluster):
     cluster.wait()
 
 
+@full_story
 def all_start_anew_with_their_items(keys):
     """All nodes end and start again at the same time, and each has what it had. They agree soon on who owns what, and lose nothing."""
     many = [b"more:%d" % n for n in range(30 * len(keys))]

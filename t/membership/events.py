@@ -12,6 +12,7 @@ import unittest
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "lib"))
 import testlib  # noqa: E402
 import web  # noqa: E402
+from forms import full_test  # noqa: E402
 
 SMALL = ["-t", "1", "-m", "64"]
 CLIENT = r"requested by tcp:127\.0\.0\.1:\d+"
@@ -98,17 +99,21 @@ class Healthy(unittest.TestCase):
             self.assertRegex(log, "(?m)notice: node %s has failed over: it is shutting down" % name + details("requested by that node"))
             self.assertRegex(log, "(?m)notice: node %s is now the primary of its keys" % name + details("decided by the cluster"))
 
+    @full_test
     def test_with_memory_files(self):
         directory = self.enterContext(tempfile.TemporaryDirectory())
         for count in 3, 2:
             self.check(count, "-e", "%s/{node}-of-%d" % (directory, count))
 
+    @full_test
     def test_with_peer_tls(self):
         self.check(3, "--peer-tls=require", "-o", "ssl_chain_cert={0},ssl_ca_cert={0}".format(testlib.certificate()))
 
+    @full_test
     def test_a_node_that_does_not_vote(self):
         self.check(4)
 
+    @full_test
     def test_without_automatic_failover(self):
         self.check(2)
 
@@ -141,9 +146,11 @@ class Changes(unittest.TestCase):
     def test_requests(self):
         self.check_requests(4)
 
+    @full_test
     def test_requests_without_voters(self):
         self.check_requests(4, "--failover=off")
 
+    @full_test
     def test_a_primary_that_stays_down_gets_a_warning(self):
         with testlib.Cluster(2, SMALL) as cluster:
             cluster.wait_linked()

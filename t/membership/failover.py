@@ -17,6 +17,7 @@ import time
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "lib"))
 import testlib
 import timing
+from forms import full_story, sized
 
 try:
     from pymemcache.client.base import Client
@@ -27,6 +28,7 @@ except ImportError:
 OPTIONS = ["-m", "64", "-t", "2", "--failover=off"]
 PATIENT = ["--failover-wait=60000"]
 KEYS = [b"key:%d" % n for n in range(300)]
+SAMPLE = KEYS[:sized(24, 60)]  # finding the primary of a key takes a run of ringctl
 AT_ONCE = 5.0  # seconds: 0.1 on a quiet machine
 
 
@@ -51,8 +53,8 @@ def refused(cluster, status, text, *arguments):
 
 
 def owned_by(cluster, name):
-    """Those of KEYS that the node owns."""
-    return [key for key in KEYS[:60] if cluster.holders(key)[0] == name]
+    """Those of SAMPLE that the node owns."""
+    return [key for key in SAMPLE if cluster.holders(key)[0] == name]
 
 
 def fill(c, value):
@@ -87,7 +89,8 @@ def lose_and_fail_over(cluster, lose, get_back):
         fill(c, b"old")
         copied(cluster)
         lost = owned_by(cluster, "n1")
-        others = [key for key in KEYS[:60] if key not in lost]
+        assert len(lost) >= 5, lost
+        others = [key for key in SAMPLE if key not in lost]
         lose(cluster.nodes[1])
         see_loss(cluster)
         ends = {}
@@ -158,6 +161,7 @@ def frozen(cluster, chance):
                        lambda node: node.process.send_signal(signal.SIGCONT))
 
 
+@full_story
 def restarted_while_marked(cluster, chance):
     """It owns nothing and forwards, whatever its command line says."""
     with cluster.nodes[0].connect() as c:
@@ -236,6 +240,7 @@ def catch_self_marked(cluster):
     raise AssertionError("n1 had all items before it marked itself, 20 times")
 
 
+@full_story
 def marked_by_itself(cluster, chance):
     """An operator decides about the mark that a node has given itself: it stays, or goes at once. A node that ends with it keeps it."""
     def goes_on():
@@ -266,6 +271,7 @@ def marked_by_itself(cluster, chance):
     done(cluster, "failover", "--back", "n1")
 
 
+@full_story
 def wrong_input(cluster, chance):
     with cluster.nodes[0].connect() as c:
         fill(c, b"value")
@@ -289,6 +295,7 @@ def wrong_input(cluster, chance):
     cluster.nodes[1].start()
 
 
+@full_story
 def two_operators(cluster, chance):
     """Who is told that it is done finds the own mark; who is not is told why."""
     program = [testlib.ringctl_path(), "-S", cluster.secret.name, "-s"]
@@ -322,6 +329,7 @@ def memory_is_full(cluster, chance):
     cluster.nodes[1].start()
 
 
+@full_story
 def errors_in_time(cluster, chance):
     """Without a new owner a write has its error --failover-wait after the loss, and those that follow at once."""
     victims = owned_by(cluster, "n1")

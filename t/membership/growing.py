@@ -21,6 +21,7 @@ import time
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "lib"))
 import testlib  # noqa: E402
 from etcd import Etcd  # noqa: E402
+from forms import sized  # noqa: E402
 
 PLAIN = ["-m", "64", "-t", "2", "--failover=auto", "--replicas=1", "--peer-timeout=1000"]
 OPTIONS = [*PLAIN]
@@ -390,7 +391,7 @@ def restarted_under_load(cluster, chance, rounds):
     print("%d requests, the slowest took %.0f ms" % (sum(c.requests for c in clients), 1000 * max(c.slowest for c in clients)))
 
 
-SOME = [three_to_six_to_four, ready_when_whole, grows_from_one]  # without --rounds
+SOME = sized([three_to_six_to_four], [three_to_six_to_four, ready_when_whole, grows_from_one])  # without --rounds
 STORIES = [three_to_six_to_four, joins_by_itself, other_shares_and_copies, ready_when_whole, restarted_under_load, refills_in_bounds, one_dies_meanwhile,
            grows_from_one, two_leave_among_slow_nodes]
 
@@ -414,4 +415,5 @@ def main():
 
 
 if __name__ == "__main__":
+    ITEMS = sized(5000, ITEMS)
     main()

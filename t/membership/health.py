@@ -17,6 +17,7 @@ import certificates  # noqa: E402
 import testlib  # noqa: E402
 import voting  # noqa: E402
 import web  # noqa: E402
+from forms import full_story  # noqa: E402
 
 NOT_READY = 8  # exit status of ringctl
 PTRACE_DETACH, PTRACE_SEIZE, PTRACE_INTERRUPT = 17, 0x4206, 0x4207
@@ -121,6 +122,7 @@ def a_node_without_quorum_is_alive_but_not_ready():
         site.await_ready(1)
 
 
+@full_story
 def a_majority_without_its_state_is_reported():
     with Site(3) as site:
         site.start_in_order()
@@ -136,6 +138,7 @@ def a_majority_without_its_state_is_reported():
         testlib.wait_for(lambda: "waiting for all peers" in site.nodes[0].stats("node")["n0:health_reason"], "the reason")
 
 
+@full_story
 def five_nodes_start_in_order_twice():
     with Site(5) as site:
         directories = [tempfile.mkdtemp(dir=site.directory.name) for _ in range(5)]
@@ -144,6 +147,7 @@ def five_nodes_start_in_order_twice():
             voting.power_off(*site.nodes.values())
 
 
+@full_story
 def a_failed_state_directory_is_reported():
     with Site(3) as site:
         directories = [tempfile.mkdtemp(dir=site.directory.name) for _ in range(3)]
@@ -156,6 +160,7 @@ def a_failed_state_directory_is_reported():
         assert site.ringctl(1, "--wait=1", "wait")[0] == NOT_READY
 
 
+@full_story
 def a_dead_link_to_a_live_node_is_reported():
     """n0 runs out of descriptors, so a restarted n2 reaches it neither directly nor through n1."""
     with Site(3) as site:
@@ -187,6 +192,7 @@ def hung(pid, name):
         libc.ptrace(PTRACE_DETACH, tid, None, None)
 
 
+@full_story
 def a_hung_worker_fails_readiness_and_then_liveness():
     with testlib.Server("-t", "2", "--http=127.0.0.1:0", user="root") as server:
         port = web.http_port(server)
@@ -198,12 +204,12 @@ def a_hung_worker_fails_readiness_and_then_liveness():
 
 
 def main():
-    only = testlib.arguments_of(__doc__).only
+    arguments = testlib.arguments_of(__doc__)
     for story in (a_misconfigured_node_stops_a_rolling_restart, a_node_without_quorum_is_alive_but_not_ready,
                   a_majority_without_its_state_is_reported,
                   five_nodes_start_in_order_twice, a_failed_state_directory_is_reported,
                   a_hung_worker_fails_readiness_and_then_liveness, a_dead_link_to_a_live_node_is_reported):
-        if only in (None, story.__name__):
+        if testlib.is_selected(story, arguments):
             begun = time.monotonic()
             story()
             print("%-52s %.1f s" % (story.__name__, time.monotonic() - begun), flush=True)

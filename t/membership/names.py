@@ -17,6 +17,7 @@ import time
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "lib"))
 import netlab
 import testlib
+from forms import full_story
 
 PORT = 11211
 PEER_PORT = 21211
@@ -198,6 +199,7 @@ def names_that_mean_the_machine_itself(machines, chance, secret):
     told_alike(machines[:2], "cache1|10.77.0.1|11211 cache2|10.77.0.2|11211")
 
 
+@full_story
 def names_with_two_addresses(machines, chance, secret):
     """The peer port is open at all addresses of a name, and other nodes try them all: nothing comes through by IPv6 here."""
     for machine in machines[:2]:
@@ -355,6 +357,7 @@ def a_third_node_is_added(nothing, chance, secret):
         assert third.stop() == 0
 
 
+@full_story
 def a_third_node_is_early(nothing, chance, secret):
     """The same where the others could not be asked when it was started."""
     with testlib.Cluster(2) as cluster:
@@ -375,6 +378,7 @@ def a_third_node_is_added_by_restarts(nothing, chance, secret):
         assert third.stop() == 0
 
 
+@full_story
 def clients_hear_of_longer_lists(nothing, chance, secret):
     """The version of the list grows when all nodes were stopped and are started with another one, and when it is changed as they run."""
     begun = time.monotonic()

@@ -15,6 +15,7 @@ import testlib  # noqa: E402
 import voting  # noqa: E402
 import web  # noqa: E402
 from certificates import Certificates  # noqa: E402
+from forms import sized  # noqa: E402
 from passwords import hashed  # noqa: E402
 from resp import Error, Resp  # noqa: E402
 
@@ -175,7 +176,7 @@ def hangs(_):
     with testlib.Cluster(3, options) as cluster, sidecar_of(cluster, *options) as sidecar, Resp(cluster.port) as far:
         wait_stat(sidecar, "reachable_nodes", 3)
         voting.wait_writable([sidecar])
-        for commands in 3 * (increments, [["WATCH", "a", "b", "c"], *increments], [script], [["BLPOP", *"abcdef", 0.001]]):
+        for commands in sized(1, 3) * (increments, [["WATCH", "a", "b", "c"], *increments], [script], [["BLPOP", *"abcdef", 0.001]]):
             with Resp(sidecar.port) as near:
                 for command in commands * 30:
                     near.send(*command)

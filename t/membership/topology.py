@@ -4,6 +4,7 @@
     topology.py [--rounds N] [--only NAME] [--seed N]
 """
 
+import functools
 import os
 import signal
 import subprocess
@@ -12,6 +13,7 @@ import threading
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "lib"))
 import testlib
+from forms import full_story, sized
 
 # The test sets every topology itself and counts epochs, so the nodes must not vote.
 OPTIONS = ["-m", "64", "-t", "2", "--failover=off", "--peer-timeout=500", "--read-replicas"]
@@ -160,6 +162,7 @@ def nothing_is_kept(cluster, chance, number):
                      "each key is on two nodes")
 
 
+@full_story
 def one_list_after_the_other(cluster, chance, number):
     """ringctl waits until the nodes have what a list gives them: with a copy of each key nothing is lost, however fast lists come."""
     keys = [b"many%d:%d" % (number, n) for n in range(MANY)]
@@ -194,13 +197,13 @@ STORIES = [nothing_is_kept, one_list_after_the_other, two_lists_at_once, leaves_
 
 
 def main():
-    arguments = testlib.arguments_of(__doc__, rounds=2)
+    arguments = testlib.arguments_of(__doc__, rounds=sized(1, 2))
 
     def rounds(story):
+        @functools.wraps(story)
         def all_rounds(cluster, chance, count):
             for number in range(1 if story is misses_both_changes else count):
                 story(cluster, chance, number)
-        all_rounds.__name__ = story.__name__
         return all_rounds
 
     def setting(story):

@@ -5,8 +5,10 @@
 """
 
 from unvoted_changes import NO_REPLICAS, SMALL, check, load, main, start
+from forms import full_story
 
 
+@full_story
 def no_replicas(cluster, chance):
     """One node joins, and then two at once."""
     with load(cluster, chance):
