@@ -22,6 +22,7 @@ import time
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "lib"))
 import testlib
 import timing
+from forms import full_story, sized
 
 GREET = 48
 HANDSHAKE = 2.0  # seconds until a node ends a handshake that is not complete
@@ -54,6 +55,7 @@ def end(*nodes):
 
 # ---------------------------------------------------------------- refusals
 
+@full_story
 def refusals(cluster, chance, seconds):
     """The logs of both nodes name the setting that differs, once and not with every try."""
     other = testlib.Secret()
@@ -186,6 +188,7 @@ def unknown_senders(cluster, chance, seconds):
     well_again(cluster)
 
 
+@full_story
 def floods(cluster, chance, seconds):
     """Of hundreds of silent connections a node keeps a few, none of them long, and other nodes still connect."""
     node, other = cluster.nodes
@@ -248,7 +251,7 @@ def no_descriptors(cluster, chance, seconds):
 def stands_still(cluster, chance, seconds):
     """The link to a stopped node ends and comes back, and the log says so; the stopped node itself ends no link for its own silence."""
     node, still = cluster.nodes
-    for _ in range(3):
+    for _ in range(sized(1, 3)):
         os.kill(still.pid, signal.SIGSTOP)
         time.sleep(2)
         with testlib.Connection(node.port) as c:
@@ -288,6 +291,7 @@ def pour(node, key, answers):
                 return
 
 
+@full_story
 def a_stuck_node_slows_nobody(cluster, chance, seconds):
     """While much waits for a stopped node, commands for other nodes are answered at once, and what waits is bounded."""
     node, still = cluster.nodes
@@ -545,9 +549,10 @@ def number_of(c, key):
 
 def harm_on_the_wire(cluster, chance, seconds):
     """Bytes that are cut, changed, repeated or lost end the link, which comes back. No answer is wrong, and no command is executed twice."""
-    bad_wire({cuts: "", flips: "received a corrupt frame", repeats: "", loses: ""}, chance, seconds)
+    bad_wire({cuts: "", flips: "received a corrupt frame", **sized({}, {repeats: "", loses: ""})}, chance, seconds)
 
 
+@full_story
 def slow_wire(cluster, chance, seconds):
     """The same for what comes late, in pieces, or hardly ever."""
     bad_wire({delays: "", stalls: ""}, chance, seconds)
@@ -574,7 +579,7 @@ def setting(story):
 
 
 def main():
-    arguments = testlib.arguments_of(__doc__, seconds=1.5)
+    arguments = testlib.arguments_of(__doc__, seconds=sized(0.5, 1.5))
     stories = STORIES
     if not can_mount():
         print("stories with a bad wire need root")

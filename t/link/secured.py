@@ -13,6 +13,7 @@ from concurrent.futures import ThreadPoolExecutor, wait
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "lib"))
 import testlib  # noqa: E402
 from certificates import Certificates  # noqa: E402
+from forms import full_test  # noqa: E402
 
 
 class Secured(unittest.TestCase):
@@ -59,6 +60,7 @@ class Secured(unittest.TestCase):
     def wait_for_status(self, text):
         testlib.wait_for(lambda: text in self.ctl("status").stdout, lambda: "%r in %s" % (text, self.ctl("status")))
 
+    @full_test
     def test_the_secret_shows_latency_and_voters(self):
         self.cluster()
         with testlib.Connection(self.ports[0]) as c:
@@ -83,6 +85,7 @@ class Secured(unittest.TestCase):
         self.assertIn("requires a node certificate", self.ctl("status", cert="client").stderr)
         self.assertIn("requires the cluster secret", self.ctl("status", secret=False).stderr)
 
+    @full_test
     def test_a_dead_node_causes_no_tls_warnings(self):
         nodes = self.cluster()
         nodes[2].kill()
@@ -96,6 +99,7 @@ class Secured(unittest.TestCase):
         nodes[2].launch()
         nodes[0].wait_output("node n2 is now the primary of its keys")
 
+    @full_test
     def test_status_without_quorum(self):
         advice = "no quorum, so all writes fail. Start these nodes, or restore the network to them: n1, n2\n"
         self.member(0)
@@ -107,6 +111,7 @@ class Secured(unittest.TestCase):
         self.wait_for_status(advice)
         self.assertNotIn("ringctl failover", self.ctl("status").stdout)
 
+    @full_test
     def test_removal_warns_and_stays_on_record(self):
         self.cluster()
         one, two = (self.ctl("--dry-run", "nodes", "remove", *names).stderr for names in (["n2"], ["n1", "n2"]))

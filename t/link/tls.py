@@ -12,6 +12,7 @@ import time
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "lib"))
 import testlib  # noqa: E402
 from certificates import Certificates  # noqa: E402
+from forms import sized  # noqa: E402
 
 VALUE = os.urandom(200000)
 
@@ -102,7 +103,8 @@ def main():
     begun = time.monotonic()
     with tempfile.TemporaryDirectory() as folder:
         certificates = Certificates(folder)
-        for modes, with_secret in ((("require",) * 3, False), (("allow", "", "allow"), True), (("require", "allow", "allow"), True)):
+        mixed = sized([], [(("allow", "", "allow"), True), (("require", "allow", "allow"), True)])
+        for modes, with_secret in ((("require",) * 3, False), *mixed):
             with Nodes(certificates, modes, with_secret) as cluster:
                 if not with_secret:
                     cluster.wait_votes()
