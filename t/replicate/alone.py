@@ -12,6 +12,7 @@ import sys
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "lib"))
 import testlib
+from forms import sized
 from labcluster import NODES, in_lab
 
 # A partitioned node accepts writes only without failover. The short timeout shortens each round.
@@ -73,7 +74,7 @@ def has_met(cluster):
 def main():
     arguments = testlib.arguments_of(__doc__, rounds=1)
     for number in range(arguments.rounds):
-        for node in NODES:
+        for node in sized(NODES[:1], NODES):
             for _ in range(20):
                 # each in a cluster of its own, since it holds once in an epoch
                 with in_lab(arguments.seed + number, (1,), OPTIONS) as (lab, clusters):

@@ -14,6 +14,7 @@ sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), ".."
 import restartable
 import testlib
 import voting
+from forms import full_story
 from restartable import KEYS, delete, expect, peer_stat, pipeline, sets, write
 
 EVERY_SECOND = "--resync-interval=1"
@@ -33,6 +34,7 @@ def wait_replicated(cluster):
     testlib.wait_for(lambda: total(cluster, "lag_operations") == total(cluster, "due_us") == 0, "replication to catch up")
 
 
+@full_story
 def a_healthy_cluster_has_no_differences():
     chance = random.Random(1)
     with restartable.Nodes(3, [EVERY_SECOND]) as cluster:

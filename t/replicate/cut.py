@@ -11,6 +11,7 @@ import tempfile
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "lib"))
 import netlab
 import testlib
+from forms import full_story, sized
 
 COUNT = 5
 PORT = 11211
@@ -83,6 +84,7 @@ def check(nodes, numbers, wanted):
         assert not wrong, "node %d lacks %d of %d items, first %r" % (number, len(wrong), len(wanted), wrong[0])
 
 
+@full_story
 def two_nodes_do_not_reach_each_other(nodes, wanted):
     """They connect through a third node, so no node is replaced for long and every key can be written."""
     before = nodes.list_at(2)[0]
@@ -118,7 +120,7 @@ def a_part_with_fewer_nodes_changes_nothing(nodes, wanted):
 STORIES = [two_nodes_do_not_reach_each_other, a_part_with_fewer_nodes_changes_nothing]
 
 
-def main(keys=400):
+def main(keys=sized(100, 400)):
     arguments = testlib.arguments_of(__doc__, keys=keys)
     wanted = {b"key:%d" % n: b"old" for n in range(arguments.keys)}
     reason = netlab.skip_reason()

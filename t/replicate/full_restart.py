@@ -13,6 +13,7 @@ sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), ".."
 import restartable
 import testlib
 import voting
+from forms import FULL, full_story, sized
 from restartable import KEYS, MEMORY_FILE, STATE_DIR, expect, start_and_wait_ready, stop, write
 
 
@@ -64,6 +65,7 @@ def keeps_all_items(count, options, restarts):
             expect(cluster.nodes, KEYS, {value})
 
 
+@full_story
 def every_item_is_kept(stride=3):
     """Each cluster gets one in STRIDE of the restarts; t/long/full_restarts.py runs them all.
 
@@ -72,6 +74,11 @@ def every_item_is_kept(stride=3):
         restartable.side_by_side(keeps_all_items, [(*cluster, RESTARTS[n % stride::stride]) for n, cluster in enumerate(group)])
 
 
+def one_restart_keeps_every_item():
+    restartable.side_by_side(keeps_all_items, [(3, [STATE_DIR], RESTARTS[:1]), (3, [], RESTARTS[1:2])])
+
+
+@full_story
 def writes_after_a_flush_can_be_read():
     """The rolling restart raises the epoch, and the files keep the flush mark of that epoch."""
     with restartable.Nodes(3, [MEMORY_FILE]) as cluster:
@@ -160,9 +167,10 @@ def play(story, options):
 
 def a_delayed_flush_is_kept():
     stories = [due_after_the_start, only_one_node_remembers, due_while_down, due_while_one_is_down]
-    restartable.side_by_side(play, [(story, []) for story in stories])
-    restartable.side_by_side(play, [(story, ["--replicas=0"]) for story in [*stories, one_node_never_heard]])
+    restartable.side_by_side(play, [(story, []) for story in sized([due_while_down], stories)])
+    if FULL:
+        restartable.side_by_side(play, [(story, ["--replicas=0"]) for story in [*stories, one_node_never_heard]])
 
 
 if __name__ == "__main__":
-    voting.run([every_item_is_kept, writes_after_a_flush_can_be_read, a_delayed_flush_is_kept], __doc__)
+    voting.run([one_restart_keeps_every_item, every_item_is_kept, writes_after_a_flush_can_be_read, a_delayed_flush_is_kept], __doc__)

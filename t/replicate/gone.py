@@ -14,6 +14,7 @@ import time
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "lib"))
 import testlib
+from forms import sized
 from labcluster import NODES, in_lab
 
 COUNT = 40
@@ -101,7 +102,7 @@ def one_round(lab, cluster, seed):
 
 
 def main():
-    arguments = testlib.arguments_of(__doc__, rounds=3)
+    arguments = testlib.arguments_of(__doc__, rounds=sized(1, 3))
     with in_lab(arguments.seed, (1, 2)) as (lab, clusters):
         for seed in range(arguments.seed, arguments.seed + arguments.rounds):
             for cluster in clusters:

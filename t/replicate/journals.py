@@ -21,6 +21,7 @@ import journaled
 import restartable
 import testlib
 import voting
+from forms import FULL
 from restartable import KEYS, start_and_wait_ready, wait_failover
 
 ALWAYS, MANUAL, NO_REPLICAS = "--sync=always", "--failover=off", "--replicas=0"
@@ -335,9 +336,12 @@ def not_even_with_a_missing_node(cluster):
 # ---------------------------------------------------------------- the cases
 
 def common_faults():
+    play_all((restarts, 3, [], 60), (one_node_is_missing, 3, [], 1), (one_node_failed_earlier, 3, [], 60),
+             (no_acknowledged_write_is_lost, 3, [ALWAYS], 60))
+    if not FULL:
+        return
     with etcd.Etcd() as coordinator:
-        play_all((restarts, 3, [], 60), (one_node_is_missing, 3, [], 1), (one_node_failed_earlier, 3, [], 60),
-                 (no_acknowledged_write_is_lost, 3, [ALWAYS], 60), (a_recent_copy, 2, ["--authority=" + coordinator.authority()], 60),
+        play_all((a_recent_copy, 2, ["--authority=" + coordinator.authority()], 60),
                  (an_old_copy, 2, [], 60), (nodes_load_slowly, 2, [], 1), (one_node_returns, 2, [], 60),
                  (one_node_returns, 2, [ALWAYS], 60))
 

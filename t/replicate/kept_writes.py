@@ -14,6 +14,7 @@ sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), ".."
 import restartable
 import testlib
 import voting
+from forms import full_story
 from restartable import ERROR, KEYS, delete, expect, peer_stat, pipeline, read, sets, wait_failover, write
 
 LARGE = b"n" * 20000
@@ -52,10 +53,12 @@ def psync_fails_if_the_replica_is_full():
     a_replica_is_full(with_psync)
 
 
+@full_story
 def wait_fails_if_the_replica_is_full():
     a_replica_is_full(with_wait)
 
 
+@full_story
 def psync_fails_if_a_value_in_several_frames_is_refused():
     value = b"v" * 900000
     with restartable.Nodes(3, ["-M", "-m", "64"], own_options={1: ["-m", "8"]}) as cluster:
@@ -69,6 +72,7 @@ def psync_fails_if_a_value_in_several_frames_is_refused():
         assert 0 < len(confirmed) < len(keys)
 
 
+@full_story
 def the_replica_has_a_lower_item_size_limit():
     """For values in one frame and in several, and for a value that grows."""
     with restartable.Nodes(3, ["-m", "64", "-I", "8m"], own_options={1: ["-I", "2k", "-o", "slab_chunk_max=1024"]}) as cluster:
@@ -91,6 +95,7 @@ def the_replica_has_a_lower_item_size_limit():
         cluster.settle(keys, {None})
 
 
+@full_story
 def a_node_crashes_in_a_large_idle_cluster():
     with restartable.Nodes(9) as cluster:
         first, lost = cluster.nodes[0], cluster.nodes[4]
@@ -101,6 +106,7 @@ def a_node_crashes_in_a_large_idle_cluster():
         expect([first], KEYS, {b"kept"})
 
 
+@full_story
 def only_the_second_replica_has_the_writes():
     with restartable.in_lab(3, ["--replicas=2"]) as cluster:
         primary, first, second = cluster.nodes
@@ -132,6 +138,7 @@ def forget_topology(*nodes):
     voting.start(*nodes)
 
 
+@full_story
 def the_majority_writes_after_it_forgot_the_topology():
     with restartable.in_lab(3) as cluster:
         a, b, c = cluster.nodes

@@ -15,6 +15,7 @@ sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), ".."
 import restartable
 import testlib
 import voting
+from forms import full_story, sized
 from restartable import ERROR, KEYS, MEMORY_FILE, STATE_DIR, delete, expect, stop, wait_failover, write
 
 DELETED, OVERWRITTEN = KEYS[:60], KEYS[60:120]
@@ -52,17 +53,20 @@ def in_orders(orders, options, automatic=True):
 
 
 def three_nodes():
-    in_orders(itertools.permutations(range(3)), [])
+    in_orders(sized([(2, 0, 1)], itertools.permutations(range(3))), [])
 
 
+@full_story
 def with_a_state_directory():
     in_orders([(2, 0, 1), (0, 2, 1), (0, 1, 2)], [STATE_DIR])
 
 
+@full_story
 def two_nodes():
     in_orders([(1, 0), (0, 1)], [], automatic=False)
 
 
+@full_story
 def without_automatic_failover():
     in_orders([(2, 0, 1), (0, 2, 1), (0, 1, 2)], ["--failover=off"], automatic=False)
 
@@ -88,10 +92,11 @@ def flush_and_crash(count, options, stopped, saves_again):
 
 def crashes_forget_a_flush():
     clusters = [(3, ["--replicas=0"], 1), (3, ["--failover=off"], 2), (2, [], 1), (3, [], 1)]
-    for saves_again in (False, True):
-        restartable.side_by_side(flush_and_crash, [(*cluster, saves_again) for cluster in clusters])
+    for saves_again in sized([False], [False, True]):
+        restartable.side_by_side(flush_and_crash, [(*cluster, saves_again) for cluster in sized(clusters[2:], clusters)])
 
 
+@full_story
 def the_others_start_with_an_older_topology():
     """By their command line the drained node is a primary, and its replicas are of the epoch that they learn next."""
     with restartable.Nodes(3, [MEMORY_FILE, STATE_DIR]) as cluster:

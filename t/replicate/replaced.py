@@ -13,6 +13,7 @@ import threading
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "lib"))
 import testlib
+from forms import full_story, sized
 
 # The stories kill half of the nodes or more, and the rest could not vote.
 OPTIONS = ["-m", "64", "-t", "2", "--replicas=2", "--failover=off"]
@@ -92,6 +93,7 @@ def no_item_is_missed_while_nodes_die(keys):
         assert all(not missed(node, keys) for node in cluster.nodes)
 
 
+@full_story
 def no_item_is_missed_while_a_zone_is_down(keys):
     with testlib.Cluster(4, [*OPTIONS, "--replicas=1"], zones="aabb") as cluster:
         fill(cluster.nodes[0], keys)
@@ -114,7 +116,7 @@ STORIES = [no_item_is_missed_while_nodes_die, no_item_is_missed_while_a_zone_is_
 
 
 def main():
-    arguments = testlib.arguments_of(__doc__, keys=5000)
+    arguments = testlib.arguments_of(__doc__, keys=sized(1000, 5000))
     keys = [b"key:%d" % n for n in range(arguments.keys)]
     for story in STORIES:
         if testlib.is_selected(story, arguments):

@@ -12,6 +12,7 @@ import time
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "lib"))
 import testlib
+from forms import full_story, sized
 
 NODES = 3
 OPTIONS = ["-m", "64", "-t", "2", "--peer-timeout=300", "--read-replicas"]
@@ -78,7 +79,7 @@ def command(chance):
         return b"md %s I T100\r\n" % key
     if what == 3:
         return b"incr %s 5\r\n" % key
-    size = chance.choice((1, 30, 30, 30, 300, 9000, 200000))
+    size = chance.choice((1, 30, 30, 30, 300, 9000, sized(70000, 200000)))
     value = b"%d" % chance.randrange(10 ** 9) if size == 1 else b"x" * size
     return b"set %s %d %d %d\r\n%s\r\n" % (key, chance.choice((0, 7)), chance.choice((0, 0, 900)), len(value), value)
 
@@ -95,6 +96,7 @@ def mutate(cluster, chance, count):
             pass
 
 
+@full_story
 def quiet_nodes_agree(cluster, chance, options):
     mutate(cluster, chance, 50)
     assert assert_converges(cluster, 2) > KEYS / 3
@@ -108,7 +110,7 @@ def links_break(cluster, chance, options):
         os.kill(node.pid, signal.SIGSTOP)
         rest = [n for n in cluster.nodes if n is not node]
         mutate(type("Some", (), {"nodes": rest}), chance, 5)
-        time.sleep(chance.choice((0, 0.1, 0.5)))
+        time.sleep(chance.choice(sized([0.5], [0, 0.1, 0.5])))
         os.kill(node.pid, signal.SIGCONT)
         mutate(cluster, chance, 5)
     assert_converges(cluster, 2)
@@ -119,7 +121,7 @@ def nodes_are_lost(cluster, chance, options):
     mutate(cluster, chance, 40)
     assert_converges(cluster, 2)
     before = {key for node in cluster.nodes for key in dump(node)}
-    for node in cluster.nodes:
+    for node in sized(cluster.nodes[:1], cluster.nodes):
         cluster.wait_recovered()
         node.kill()
         mutate(type("Some", (), {"nodes": [n for n in cluster.nodes if n is not node]}), chance, 2)
@@ -180,7 +182,7 @@ STORIES = [quiet_nodes_agree, links_break, nodes_are_lost, waited_writes_survive
 
 
 def main():
-    arguments = testlib.arguments_of(__doc__, seconds=3.0, writes=2000)
+    arguments = testlib.arguments_of(__doc__, seconds=sized(1.0, 3.0), writes=sized(500, 2000))
     testlib.tell(STORIES, arguments, lambda _: testlib.Cluster(NODES, OPTIONS, arguments.seed), arguments)
 
 

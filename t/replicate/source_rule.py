@@ -13,6 +13,7 @@ sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), ".."
 import restartable
 import testlib
 import voting
+from forms import full_story
 from restartable import KEYS, delete, expect, peer_stat, read, wait_failover, write
 
 SMALL_BACKLOG = "--replication-backlog=1"
@@ -41,11 +42,13 @@ def an_overwrite_has_expired():
         write(node, KEYS, b"new", exptime=1, replicas=0)
 
 
+@full_story
 def an_overwrite_had_a_negative_exptime():
     with one_node_misses_writes() as node:
         write(node, KEYS, b"new", exptime=-1, replicas=0)
 
 
+@full_story
 def an_overwrite_was_evicted():
     value = b"n" * 20000
     with one_node_misses_writes() as node:
@@ -53,6 +56,7 @@ def an_overwrite_was_evicted():
         write(node, [b"filler:%d" % n for n in range(4000)], value, replicas=0)
 
 
+@full_story
 def deletes_are_forgotten_in_a_rolling_restart():
     with restartable.in_lab(5) as cluster:
         *majority, lone = cluster.nodes
@@ -85,6 +89,7 @@ def a_replica_is_promoted_during_its_resync():
         expect([replica], keys[1::2], {None})
 
 
+@full_story
 def a_primary_restarts_empty_after_a_partition():
     """Two nodes have no voters. The replica has lost touch, so it must not refill the primary."""
     with restartable.in_lab(2) as cluster:

@@ -13,6 +13,7 @@ sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), ".."
 
 import testlib
 import votinglab
+from forms import full_story
 
 KEYS = [b"key:%d" % n for n in range(120)]
 TWO_LEASES = 1.6
@@ -45,6 +46,7 @@ def isolated_primary_without_failover(nodes, chance):
     assert int(nodes.stats(1)["stale_replica_misses"]) + int(nodes.stats(3)["stale_replica_misses"]) > 0
 
 
+@full_story
 def local_replica_reads(nodes, chance):
     nodes.fill(KEYS, b"old")
     assert set(nodes.read(2, KEYS).values()) == {b"old"}
@@ -53,12 +55,14 @@ def local_replica_reads(nodes, chance):
     overwrite_behind(nodes, 2, 1)
 
 
+@full_story
 def two_nodes(nodes, chance):
     nodes.fill(KEYS, b"old")
     nodes.lab.partition([1], [2])
     overwrite_behind(nodes, 1, 2)
 
 
+@full_story
 def primary_seems_stopped(nodes, chance):
     """Node 1 cannot tell a process that has exited from a firewall that refuses connections."""
     nodes.fill(KEYS, b"old")
@@ -68,6 +72,7 @@ def primary_seems_stopped(nodes, chance):
     assert [key for key in KEYS if found[key] == b"old"] == nodes.write(1, KEYS, b"new")
 
 
+@full_story
 def isolated_primary_with_etcd(nodes, chance):
     """Node 2 reaches only etcd, so it keeps its lease and accepts writes. It fails over much later."""
     nodes.fill(KEYS, b"old")
@@ -79,6 +84,7 @@ def isolated_primary_with_etcd(nodes, chance):
     assert written and b"old" not in nodes.read(1, written).values()
 
 
+@full_story
 def overflowed_backlog(nodes, chance):
     """Node 1 is paused while the backlog of node 2 overflows. It resumes when node 2 is paused, with old frames in its sockets."""
     nodes.fill(KEYS, b"old")

@@ -12,6 +12,7 @@ import sys
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "lib"))
 
 import testlib
+from forms import full_story
 from resp import Resp
 
 KEYS = [b"key:%d" % n for n in range(60)]
@@ -106,10 +107,12 @@ def wait_is_met_after_a_crash(cluster, chance):
     write_with_one_node_down(cluster, write)
 
 
+@full_story
 def writes_resume_after_a_crash(cluster, chance):
     write_with_one_node_down(cluster, lambda c, key: testlib.wait_for(lambda: c.set(key, b"value") == b"STORED\r\n", "a write"))
 
 
+@full_story
 def restart_without_waits_copies_nothing(cluster, chance):
     cluster.nodes[2].stop()
     with cluster.nodes[0].connect() as c:

@@ -6,6 +6,7 @@ import sys
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "lib"))
 import testlib  # noqa: E402
+from forms import full_story  # noqa: E402
 
 KEYS = [b"key:%d" % n for n in range(3000)]
 OLD = b"o" * 10000
@@ -82,6 +83,7 @@ def more_memory_restores_the_replicas(cluster):
     assert cluster.ringctl("status")["small_nodes"] == []
 
 
+@full_story
 def a_resync_with_two_replicas_ends():
     """Each large node offers the small one the other's items. They were read, so none is declined."""
     with testlib.Cluster(3, ["-t", "1", "-m", "64", "--replicas=2"]) as cluster:

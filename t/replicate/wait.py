@@ -11,6 +11,7 @@ import sys
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "lib"))
 import testlib
+from forms import full_story
 
 OPTIONS = ["-m", "64", "-t", "1"]
 # These stories need a topology in which a dead or hung node stays the primary or the next replica.
@@ -38,6 +39,7 @@ def set_and_ask(c, key, asked, wanted):
     assert got == wanted, "%s instead of %s after a set of %s" % (got, wanted, key)
 
 
+@full_story
 def other_nodes_do_not_matter(cluster, chance):
     """A wait asks only the nodes that have executed writes of the connection. It does not matter that another one is
     down."""
@@ -69,6 +71,7 @@ def a_broken_link_is_not_forgotten(cluster, chance):
         set_and_ask(c, key, [b"wait 1 5000\r\n"], [b"WAIT 1\r\n"])
 
 
+@full_story
 def no_more_than_there_are(cluster, chance):
     """With one of two replicas down the answer is 1, however often `wait` is asked and for how many."""
     here = key_of(cluster, ("n0", "n1"), b"here")
