@@ -9,6 +9,7 @@ import sys
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "lib"))
 import testlib
+from forms import full_story
 
 OPTIONS = ["-m", "64", "-t", "2"]
 KEYS = [b"key:%d" % n for n in range(60)]
@@ -44,6 +45,7 @@ def pass_by(cluster, seconds):
     testlib.wait_for(lambda: now(cluster) >= end, "%d seconds" % seconds)
 
 
+@full_story
 def all_nodes_do_it(cluster, chance):
     fill(cluster)
     flush(cluster, b"flush_all 2\r\n")
@@ -71,6 +73,7 @@ def one_was_away(cluster, chance):
     assert left(cluster) == len(KEYS)
 
 
+@full_story
 def the_last_one_counts(cluster, chance):
     for later in (b"flush_all\r\n", b"flush_all 1000\r\n"):
         fill(cluster)

@@ -15,6 +15,7 @@ import time
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "lib"))
 import testlib
 import timing
+from forms import full_story, sized
 
 NODES = 3
 OPTIONS = ["-m", "256", "-t", "2"]
@@ -191,7 +192,7 @@ def long_values(cluster, chance, seconds):
 def long_lines(cluster, chance, seconds):
     """A line that would be too long for a frame between nodes ends the client's connection before it is forwarded."""
     for size in (16385, 65535, 65536, 200000):
-        for n in range(6):
+        for n in range(sized(3, 6)):
             with cluster.connect() as c:
                 line = b"set %s 0 0 5" % key(n, b"line")
                 # The line arrives whole: at once behind a long get, or in the largest piece that a node receives.
@@ -240,7 +241,7 @@ def slow_clients(cluster, chance, seconds):
     slow = [cluster.connect() for _ in range(10)]
     for c in slow:
         c.send(b"".join(b"get %s\r\n" % key(n % 50, b"slow") for n in range(200)))
-    multi_gets(cluster, chance, 2)
+    multi_gets(cluster, chance, sized(1, 2))
     for node in cluster.nodes:
         assert node.rss() < 700 << 20, "a node has %d MB" % (node.rss() >> 20)
     for c in slow:
@@ -306,6 +307,7 @@ def ask_all(cluster, node, size, limit=LIMIT):
     return hits, errors
 
 
+@full_story
 def a_node_stands_still(cluster, chance, seconds):
     """There are no copies: gets of keys of a stopped node miss in bounded time, others are answered. When the node goes on all are answered."""
     fill(cluster, 100, 3000)
@@ -322,6 +324,7 @@ def a_node_stands_still(cluster, chance, seconds):
     testlib.wait_for(well, "answers of all nodes")
 
 
+@full_story
 def a_node_dies(cluster, chance, seconds):
     """There are no copies: gets of keys of a dead node miss in bounded time, others are answered. The node comes back empty, and takes keys
     again."""
@@ -348,6 +351,7 @@ def a_node_dies(cluster, chance, seconds):
     testlib.wait_for(lambda: ask_all(cluster, other, 3000) == (100, 0), "all keys again")
 
 
+@full_story
 def a_node_dies_in_a_long_value(cluster, chance, seconds):
     """A node dies while clients send or read 1 MB: each gets the right answer, an error, or the end of its connection."""
     fill(cluster, 60, 900000)
@@ -379,7 +383,7 @@ NOTICED = "peer n2 is down"
 def long_values_outlive_a_node(cluster, chance, seconds):
     """A node dies while 1 MB values pass to it, and comes back: the other node sends them again, and they are stored."""
     dead, other = cluster.nodes[2], cluster.nodes[0]
-    for _ in range(3):
+    for _ in range(sized(1, 3)):
         clients = [testlib.Connection(other.port) for _ in range(20)]
         for n, c in enumerate(clients):
             c.send(b"set %s 0 0 900000\r\n%s" % (key(n), value_of(key(n), 900000)[:300000]))
@@ -400,6 +404,7 @@ def long_values_outlive_a_node(cluster, chance, seconds):
         cluster.wait_recovered()
 
 
+@full_story
 def copies_are_read(cluster, chance, seconds):
     """With --read-replicas and two copies of each item, each of three nodes answers all reads itself."""
     fill(cluster, 200, 50)
@@ -442,11 +447,15 @@ MORE_OPTIONS = {
 
 
 def main():
-    arguments = testlib.arguments_of(__doc__, seconds=2.0)
+    arguments = testlib.arguments_of(__doc__, seconds=sized(0.5, 2.0))
 
     def setting(story):
         return testlib.Cluster(NODES, OPTIONS + MORE_OPTIONS.get(story, []), arguments.seed)
-    testlib.tell(STORIES, arguments, setting, arguments.seconds)
+    sharing = [story for story in STORIES if story not in MORE_OPTIONS and testlib.is_selected(story, arguments)]
+    if sharing:
+        with setting(sharing[0]) as cluster:
+            testlib.tell(sharing, arguments, lambda _: contextlib.nullcontext(cluster), arguments.seconds)
+    testlib.tell(list(MORE_OPTIONS), arguments, setting, arguments.seconds)
 
 
 if __name__ == "__main__":

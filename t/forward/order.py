@@ -19,6 +19,7 @@ sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), ".."
 import resp
 import testlib
 import voting
+from forms import full_story
 
 OPTIONS = ["-m", "64", "-t", "2"]
 # On a busy machine a primary can be silent for long enough that its replica serves reads, or takes over.
@@ -210,6 +211,7 @@ def ringctl(cluster, *arguments):
     assert status == 0, output
 
 
+@full_story
 def join_and_removal(cluster, chance, common):
     ports, name = testlib.free_ports(2), "new%d" % chance.randrange(10 ** 6)
     entry = "%s=127.0.0.1:%d/%d" % (name, *ports)
@@ -222,6 +224,7 @@ def join_and_removal(cluster, chance, common):
         voting.wait_healthy(cluster.nodes)
 
 
+@full_story
 def hang(cluster, chance, _):
     """Writes in flight fail, which noreply would hide."""
     first, hung = cluster.nodes[:2]

@@ -11,6 +11,7 @@ sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), ".."
 
 import testlib
 import votinglab
+from forms import full_story
 
 KEYS = [b"key:%d" % n for n in range(120)]
 
@@ -60,6 +61,7 @@ def crosses_a_partial_partition(nodes, chance):
     assert not values(nodes, 2) & {b"old", b"new"}
 
 
+@full_story
 def delayed_flush_is_passed_on(nodes, chance):
     nodes.fill(KEYS, b"old")
     nodes.lab.partition([1], [2])

@@ -17,6 +17,7 @@ import time
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "lib"))
 import testlib
 import timing
+from forms import full_story, sized
 
 KEYS = 600
 OPTIONS = ["-m", "64", "-t", "2", "--peer-timeout=60000"]
@@ -125,8 +126,8 @@ def one_of_three_dies(cluster, chance, seconds):
     """Its process ends at once. It comes back empty, and still no key is missed."""
     fill(cluster, 2)
     lost = chance.choice(cluster.nodes)
-    read_during(cluster, [lost], lost.kill, seconds)
-    read_during(cluster, [lost], lost.start, seconds)
+    read_during(cluster, [lost], lost.kill, sized(seconds / 4, seconds))
+    read_during(cluster, [lost], lost.start, sized(seconds / 2, seconds))
 
 
 def one_of_three_stands_still(cluster, chance, seconds):
@@ -142,6 +143,7 @@ def one_of_three_stands_still(cluster, chance, seconds):
         testlib.wait_for(lambda: c.get(key(chance.randrange(KEYS))) and asked_of(lost) > before, "a request for the node that is back")
 
 
+@full_story
 def two_of_five_are_lost(cluster, chance, seconds):
     """One after the other, with two replicas of each item: one dies, one stands still."""
     fill(cluster, 3)

@@ -15,6 +15,7 @@ sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), ".."
 import testlib
 import voting
 import web
+from forms import full_story
 from passwords import hashed
 from resp import Resp
 
@@ -172,6 +173,7 @@ def one_winner_through_a_failover(cluster, chance):
     voting.stop(*cluster.nodes)
 
 
+@full_story
 def a_win_outlives_its_reply(cluster, chance):
     """The primary is killed when the wins have reached the socket of the replica, which has not confirmed them."""
     primary, replica, other = roles(cluster)

@@ -10,6 +10,7 @@ import time
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "lib"))
 import testlib
+from forms import full_story
 
 CLIENTS = 30
 GETS = 500
@@ -105,10 +106,12 @@ def long_values(cluster, chance):
     story(cluster, chance, 1000000, get, got)
 
 
+@full_story
 def long_values_of_meta(cluster, chance):
     story(cluster, chance, 1000000, meta, meta_got)
 
 
+@full_story
 def values_that_are_copied(cluster, chance):
     story(cluster, chance, 60000, get, got)
 
@@ -117,6 +120,7 @@ def values_that_are_copied_of_meta(cluster, chance):
     story(cluster, chance, 60000, meta, meta_got)
 
 
+@full_story
 def after_small_ones(cluster, chance):
     """A connection that got short answers so far gets long ones: the memory of the nodes is bounded all the same."""
     keys = not_of(cluster, cluster.nodes[0], 40)
