@@ -9,6 +9,7 @@ import sys
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "lib"))
 import testlib  # noqa: E402
 from backups import Item, assert_same, command, fill, items_of, numbered, ringctl  # noqa: E402
+from forms import full_story  # noqa: E402
 
 OPTIONS = ["-m", "128", "-t", "1", "-I", "2m"]
 FEW = sorted([*numbered(2000, 50), Item(b"large", b"0123456789" * 150000)])
@@ -79,6 +80,7 @@ def a_node_dies_during_a_backup(cluster, _):
         assert_complete(found, interruptions)
 
 
+@full_story
 def keys_move_and_a_node_dies_during_a_restore(cluster, _):
     items = numbered(9000, 500)
     with testlib.ringcached() as source, source.connect() as c:

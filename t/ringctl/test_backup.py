@@ -26,6 +26,7 @@ import passwords  # noqa: E402
 import testlib  # noqa: E402
 import web  # noqa: E402
 from backups import Item, assert_same, command, fill, items_of, numbered, ringctl  # noqa: E402
+from forms import full_test, sized  # noqa: E402
 
 # A backup in format 1, with one expired item. Every later release must restore it, so never regenerate it.
 VERSION_1 = Path(__file__).with_name("version-1.rcb")
@@ -126,6 +127,7 @@ class Backups(unittest.TestCase):
         self.assertEqual([result[name] for name in ("items", "stored", "existing", "too_large")], [3, 1, 1, 1])
         assert_same(self.saved(target), [*live, Item(b"only", b"old")])
 
+    @full_test
     def test_a_flushed_target_is_empty(self):
         """The server counts flushed items until it has freed them."""
         target = self.server()
@@ -135,6 +137,7 @@ class Backups(unittest.TestCase):
         ringctl(target.port, "restore", VERSION_1)
         assert_same(self.saved(target), VERSION_1_ITEMS)
 
+    @full_test
     def test_the_wrong_kind_of_file_is_named(self):
         port = self.closed_port()
         for verb, data, advice in (("import", VERSION_1.read_bytes(), "with ringctl restore"),
@@ -164,6 +167,7 @@ class Backups(unittest.TestCase):
         self.assertIn(b"remove 2>&1", mixed.stdout)
         assert_same(items_of(ringctl(source.port, "backup", "-", preexec_fn=lambda: os.close(2))[0]), numbered(10, 10))
 
+    @full_test
     def test_a_full_target_is_reported(self):
         ringctl(self.server(items=numbered(100, 100000)).port, "backup", self.file)
         result = json.loads(ringctl(self.server("-M", "-m", "4").port, "--json", "restore", self.file, status=1)[0])
@@ -188,7 +192,7 @@ class Backups(unittest.TestCase):
                                  (good[:8] + struct.pack("<HH", 999, 0xffff ^ 999) + good[12:], "has format version 999"),
                                  (b"\x28\xb5\x2f\xfd" + good, "is not a Ringcache backup")]:
             self.file.write_bytes(content)
-            for dry_run in [], ["--dry-run"]:
+            for dry_run in sized([[]], [[], ["--dry-run"]]):
                 self.assertRegex(ringctl(target.port, "restore", *dry_run, self.file, status=1)[1], message + ".*Nothing was restored")
         self.assertIn("cannot open", ringctl(target.port, "restore", self.folder / "absent", status=1)[1])
         self.assertEqual(target.stats()["total_items"], "0")
@@ -226,6 +230,7 @@ class Backups(unittest.TestCase):
         ringctl(source.port, "backup", link)
         self.assertEqual((link.is_symlink(), items_of(self.file.read_bytes())), (True, []))
 
+    @full_test
     def test_a_terminal_shows_progress_and_gets_no_backup(self):
         source, (screen, terminal) = self.server(items=numbered(2000, 1000)), pty.openpty()
         self.addCleanup(os.close, screen)

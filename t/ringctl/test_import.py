@@ -26,6 +26,7 @@ from pathlib import Path
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "lib"))
 import testlib  # noqa: E402
 from certificates import Certificates  # noqa: E402
+from forms import full_test  # noqa: E402
 from resp import Resp  # noqa: E402
 
 DAY = 86400
@@ -282,6 +283,7 @@ class Memcached(Case):
         self.assertEqual((result["imported"], skipped(result)), (1, {"changed": 1, "unreadable": 1}))
         self.assert_item(b"plain", b"v", 7, 3600)
 
+    @full_test
     def test_waits_for_a_busy_crawler(self):
         source = self.memcached()
         fill(source.connect(), 10)
@@ -291,6 +293,7 @@ class Memcached(Case):
         self.through("memcached", source, answering(b"metadump", *[busy] * 100), "--wait=1",
                      status=1, says="still busy after 1 s")
 
+    @full_test
     def test_reads_the_whole_dump_while_copying_stands_still(self):
         source, count = self.memcached(), 18000
         fill(source.connect(), count, b"%0250d")
@@ -323,6 +326,7 @@ class Memcached(Case):
         self.assertEqual((process.returncode, json.loads(out)["imported"]), (1, self.items()))
         self.assertIn(b"interrupted", err)
 
+    @full_test
     def test_interrupt_that_also_ends_the_reader_of_its_messages(self):
         source = self.memcached()
         fill(source.connect(), 1000)
@@ -333,6 +337,7 @@ class Memcached(Case):
             process.send_signal(signal.SIGTERM)
         self.assertEqual(process.returncode, 1)
 
+    @full_test
     def test_warns_of_unchecked_items_if_it_loses_the_target(self):
         source = self.memcached()
         fill(source.connect(), 100)
@@ -361,12 +366,14 @@ class Memcached(Case):
         self.run_import("--source-user", login, url("memcached", without_login))
         self.assertEqual(without_login.stats()["cmd_set"], "0")
 
+    @full_test
     def test_servers_that_cannot_list_keys(self):
         for options, says in ((["-X"], "-X"), (["-o", "no_lru_crawler"], "no_lru_crawler"),
                               (["-B", "binary"], "SASL")):
             self.run_import(url("memcached", self.memcached(*options)), status=1, says=says)
         self.run_import(url("memcached", self.redis()), status=1, says="not a memcached server")
 
+    @full_test
     def test_dead_and_hung_servers(self):
         source = self.memcached()
         fill(source.connect(), 10)
@@ -429,6 +436,7 @@ class Memcached(Case):
         for key in keys:
             self.assertIn(self.target.get(key), [old.get(key), *[None] * (key in changed)], key)
 
+    @full_test
     def test_pool_into_a_cluster(self):
         pool = [self.memcached(), self.memcached()]
         for number, source in enumerate(pool):
@@ -504,6 +512,7 @@ class RedisSource(Case):
         result = self.run_import(url("redis", source), says="refuses DUMP")
         self.assertEqual((result["imported"], skipped(result)), (1, {"unreadable": 1}))
 
+    @full_test
     def test_asks_for_few_large_values_at_once(self):
         source, most = self.redis(), [0]
         source.call(*[("SETRANGE", n, 200000, "v") for n in range(60)])
@@ -514,6 +523,7 @@ class RedisSource(Case):
         self.assertEqual(self.through("redis", source, count, "-n")["imported"], 60)
         self.assertIn(most[0], range(1, 17))
 
+    @full_test
     def test_warns_of_a_replica(self):
         replica = self.redis("--replicaof", "127.0.0.1", str(testlib.free_ports(1)[0]))
         self.run_import(url("redis", replica), says="is a replica")
@@ -532,6 +542,7 @@ class RedisSource(Case):
         result = self.run_import("--source-user", login, url("redis", source))
         self.assertEqual((result["imported"], skipped(result)), (1, {"unreadable": 1}))
 
+    @full_test
     def test_each_primary_of_a_cluster(self):
         buses = testlib.free_ports(2)
         first, second = [self.redis("--cluster-enabled", "yes", "--cluster-port", str(bus))
@@ -612,6 +623,7 @@ class File(Case):
         self.assertEqual(skipped(result), {"invalid": 10})
         self.run_import("-", stdin=b"\x1f\x8b\x08", status=1, says="compressed")
 
+    @full_test
     def test_slow_pipe(self):
         with subprocess.Popen(self.command("-"), stdin=subprocess.PIPE,
                               stdout=subprocess.DEVNULL) as process:
@@ -620,6 +632,7 @@ class File(Case):
             testlib.wait_for(self.items, "the item, while the pipe is open")
         self.assertEqual(process.returncode, 0)
 
+    @full_test
     def test_usage_errors(self):
         self.file("items.jsonl", b"")
         for arguments, says in (

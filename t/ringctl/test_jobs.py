@@ -8,6 +8,7 @@ import unittest
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "lib"))
 import testlib  # noqa: E402
+from forms import full_test  # noqa: E402
 
 OPTIONS = ["-m", "64", "-t", "1", "--failover=auto", "--replicas=1"]
 SLOWLY = ["--refill-rate=1"]  # megabytes a second: a job lasts for some seconds
@@ -96,6 +97,7 @@ class Jobs(unittest.TestCase):
         self.assertEqual(ringctl(self.cluster, "jobs")[:2], (0, "job %d was cancelled\n" % first["job"]))
         self.assertEqual(ringctl(self.cluster, "cancel")[0], 1)
 
+    @full_test
     def test_marks_of_a_list(self):
         """`nodes set` takes a list with a node that is to own nothing, and one by which it owns keys again."""
         peers = ringctl(self.cluster, "nodes", "list")[1].strip()

@@ -13,6 +13,7 @@ import unittest.mock
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "lib"))
 import testlib  # noqa: E402
+from forms import FULL, full_test  # noqa: E402
 
 PROGRAM = testlib.ringctl_path()
 OPTIONS = ["-m", "64", "-t", "2"]
@@ -304,6 +305,7 @@ class Commands(unittest.TestCase):
 class Health(unittest.TestCase):
     """Who is down, who catches up, and statuses that scripts can use."""
 
+    @full_test
     def test_all_is_well(self):
         with testlib.Cluster(3, OPTIONS) as cluster:
             status, out, err = ringctl(cluster.port, "wait")
@@ -338,6 +340,7 @@ class Health(unittest.TestCase):
             cluster.nodes[1].start()
             self.assertEqual(ringctl(cluster.port, "wait")[0], 0)
 
+    @full_test
     def test_lists_differ(self):
         """Two nodes with another list of the same epoch refuse each other."""
         with testlib.Cluster(2, OPTIONS) as cluster:
@@ -349,6 +352,7 @@ class Health(unittest.TestCase):
             self.assertEqual(status, 5, (out, err))
             self.assertIn("n1 has a different topology with the same epoch 1", out)
 
+    @full_test
     def test_one_node_after_the_other(self):
         """No item is lost when each node is started anew with an empty store, and the next one only after ringctl wait."""
         count = 50000
@@ -397,6 +401,7 @@ class Plan(unittest.TestCase):
         self.assertEqual(epochs(cluster), before)
         return err
 
+    @full_test
     def test_nodes_go_and_come(self):
         with testlib.Cluster(4, MANUAL) as cluster:
             self.fill(cluster)
@@ -446,6 +451,7 @@ class Plan(unittest.TestCase):
             self.assertEqual(status, 0, err)
             cluster.nodes[3].start()
 
+    @full_test
     def test_two_nodes_at_a_time(self):
         """Some keys get both of the new nodes as their holders. Each change waits for the one before."""
         with testlib.Cluster(4, MANUAL) as cluster:
@@ -458,6 +464,7 @@ class Plan(unittest.TestCase):
             self.assertEqual(status, 0, err)
             self.assertEqual(self.found(cluster.nodes[3]), self.ITEMS)
 
+    @full_test
     def test_a_node_comes_back_at_another_address(self):
         """It has its name, and by that its keys; the items come from the copies."""
         with testlib.Cluster(3, MANUAL) as cluster:
@@ -476,6 +483,7 @@ class Plan(unittest.TestCase):
             self.assertEqual(ringctl(port, "wait")[0], 0)
             self.assertEqual(self.found(last), self.ITEMS)
 
+    @full_test
     def test_without_copies_no_change_loses(self):
         with testlib.Cluster(3, MANUAL + ["--replicas=0"]) as cluster:
             self.assertEqual(self.nodes(cluster, "remove", "n2")[0], 0)  # there is nothing to lose
@@ -485,6 +493,7 @@ class Plan(unittest.TestCase):
             self.assertIn("no items will be lost", err)
             self.assertEqual(self.found(cluster.nodes[2]), self.ITEMS)
 
+    @full_test
     def test_new_nodes_that_cannot_take_part(self):
         with testlib.Cluster(2, MANUAL) as cluster, testlib.Cluster(2, MANUAL) as others, testlib.ringcached(["-m", "64"]) as alone:
             dead, peer = testlib.free_ports(2)
@@ -565,7 +574,8 @@ class Passwords(unittest.TestCase):
         self.assertIn("HOST:PORT/PEER-PORT", err)
         self.all_commands(cluster, "--secret=" + cluster.secret.name)
         self.all_commands(cluster, "--user=" + self.users.name)
-        self.change(cluster)
+        if FULL:
+            self.change(cluster)
         with tempfile.NamedTemporaryFile(mode="w") as wrong:
             wrong.write("joe:another\n")
             wrong.flush()
@@ -577,6 +587,7 @@ class Passwords(unittest.TestCase):
             self.assertEqual(status, 2)
             self.assertIn("NAME:PASSWORD", err)
 
+    @full_test
     def test_of_the_binary_protocol(self):
         with unittest.mock.patch.dict(os.environ, {"MEMCACHED_SASL_PWDB": self.users.name}):
             cluster = self.start("-S", "--cluster-id=another")
@@ -613,6 +624,7 @@ class Change(unittest.TestCase):
                     self.assertEqual(c.get(key), value, (key, node.port))
         self.assertTrue(cluster.alive())
 
+    @full_test
     def test_a_node_goes_and_comes(self):
         with testlib.Cluster(3, MANUAL) as cluster:
             every = list_of(cluster)
@@ -625,6 +637,7 @@ class Change(unittest.TestCase):
             self.answers_everywhere(cluster, cluster.nodes, b"again")
             self.assertEqual(epochs(cluster), [2 + ADD_STEPS] * 3)
 
+    @full_test
     def test_a_fourth_node(self):
         with testlib.Cluster(4, MANUAL) as cluster:
             every = list_of(cluster)
@@ -633,6 +646,7 @@ class Change(unittest.TestCase):
             testlib.wait_for(lambda: epochs(cluster) == [2 + ADD_STEPS] * 4, "one epoch on all nodes")
             self.answers_everywhere(cluster, cluster.nodes, b"four")
 
+    @full_test
     def test_a_node_that_was_away_learns_it(self):
         """It starts again with the old list, as its command line has it, and takes the newer one from whom it meets."""
         with testlib.Cluster(3, MANUAL) as cluster:
@@ -648,6 +662,7 @@ class Change(unittest.TestCase):
             testlib.wait_for(lambda: epochs(cluster) == [2, 2, 2], "the epoch of the node that was away")
             self.answers_everywhere(cluster, cluster.nodes, b"back")
 
+    @full_test
     def test_comparisons_are_waited_for(self):
         """A node that answers clients and that no other node can reach: what it may have nobody has compared."""
         with testlib.Cluster(3, MANUAL) as cluster:
@@ -671,6 +686,7 @@ class Change(unittest.TestCase):
             self.assertNotIn("waiting", err)
             self.assertEqual(epochs(cluster), [2, 2, 1])
 
+    @full_test
     def test_through_a_node_with_an_old_list(self):
         """It does not know how far the others are; they are asked."""
         with testlib.Cluster(3, MANUAL) as cluster:
@@ -716,6 +732,7 @@ class Change(unittest.TestCase):
             cluster.wait()
             self.answers_everywhere(cluster, cluster.nodes, b"back")
 
+    @full_test
     def test_many_changes_under_load(self):
         """Each change of the list comes while a client works: it gets right answers or errors, never another value."""
         with testlib.Cluster(3, MANUAL) as cluster:
