@@ -1,6 +1,6 @@
 #!/usr/bin/python3
 """Every row of the command tables is authorized, counted in `stats latency` and named in the slow log: on a standalone server, on
-its key's primary, and forwarded. The requests are made from the tables, so a new row is tested without a change here."""
+its key's primary (in the full form), and forwarded. The requests are made from the tables, so a new row is tested without a change here."""
 
 import base64
 import collections
@@ -16,8 +16,10 @@ from pathlib import Path
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "lib"))
 import passwords  # noqa: E402
+import restartable  # noqa: E402
 import testlib  # noqa: E402
 import web  # noqa: E402
+from forms import FULL  # noqa: E402
 from resp import Error, Resp  # noqa: E402
 
 TABLES = Path(__file__).resolve().parents[2] / "proto" / "tbl"
@@ -285,19 +287,23 @@ def with_own_key(cluster, number):
     return cluster.nodes[number], next(key for key in keys if cluster.holders(key)[0] == "n%d" % number)
 
 
+def check_protocol(client, options):
+    with testlib.ringcached(options) as node:
+        walk(client, (node, b"k"), (node, b"k"))
+    # Without replicas no other node can answer a read, however late the primary is.
+    with testlib.Cluster(2, [*options, "--replicas=0", "--peer-timeout=30000"]) as cluster:
+        first, second = with_own_key(cluster, 0), with_own_key(cluster, 1)
+        if FULL:
+            walk(client, first, first)
+        walk(client, first, second)
+        if client is Redis:
+            keys_of_two_primaries(first, second)
+
+
 def main():
     with users_file() as users:
         options = ["-t", "1", "-v", "--scripts", "--users=" + users.name, "--http=127.0.0.1:0", "--slow-threshold=1", "--slow-length=1024"]
-        for client in Text, Binary, Rest, Redis:
-            with testlib.ringcached(options) as node:
-                walk(client, (node, b"k"), (node, b"k"))
-            # Without replicas no other node can answer a read, however late the primary is.
-            with testlib.Cluster(2, [*options, "--replicas=0", "--peer-timeout=30000"]) as cluster:
-                first, second = with_own_key(cluster, 0), with_own_key(cluster, 1)
-                walk(client, first, first)
-                walk(client, first, second)
-                if client is Redis:
-                    keys_of_two_primaries(first, second)
+        restartable.side_by_side(check_protocol, [(client, options) for client in (Text, Binary, Rest, Redis)])
 
 
 if __name__ == "__main__":

@@ -26,6 +26,7 @@ import testlib
 import voting
 import votinglab
 import web
+from forms import full_story, sized
 from resp import Error, Resp
 
 STORED, NO_MEMORY = b"STORED\r\n", b"SERVER_ERROR out of memory storing object\r\n"
@@ -287,6 +288,7 @@ def push_too_much(client, key):
     assert client.pipeline([("MULTI",), ("DEL", key), ("RPUSH", key, *[b"x" * 40] * 90), ("EXEC",)])[-1][1] == 90
 
 
+@full_story
 def a_full_replica_fails_only_the_waits_of_that_pool(folder, _chance):
     options = ["--peer-timeout=10000", "--pool=full,prefix=f:,max=25%,eviction=noeviction", "--pool=" + POOLS[0], "--replication-backlog=1", "-t", "1"]
     with restartable.Nodes(2, options, {0: ["-m", "128"]}) as cluster:
@@ -311,6 +313,7 @@ def a_full_replica_fails_only_the_waits_of_that_pool(folder, _chance):
         cluster.settle([full], {None})
 
 
+@full_story
 def replicas_refill_what_the_journal_left_out(_folder, _chance):
     omitted = [key for key in restartable.KEYS if key.startswith(b"key:1")]
     for options in [["--failover=off"], []][:ARGUMENTS.modes]:
@@ -369,7 +372,7 @@ def a_replica_that_missed_the_last_writes_refills_nothing(_folder, _chance):
         primary, lab = cluster.nodes[0], cluster.lab
         keys = cluster.keys_of(primary, among=restartable.KEYS[100:130])
         peer_ports = set(map(int, re.findall(r":\d+/(\d+)", " ".join(primary.options))))
-        for how in signal.SIGKILL, signal.SIGTERM:
+        for how in sized([signal.SIGKILL], [signal.SIGKILL, signal.SIGTERM]):
             journaled.acknowledge(primary, restartable.sets(keys, b"old") + [b"wait 1 1000\r\n"], {STORED, b"WAIT 1\r\n"})
             for _ in range(3):  # notes, which say that the replica has all writes
                 before = primary.stats("journal")["written_bytes"]
