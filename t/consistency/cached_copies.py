@@ -10,9 +10,11 @@ sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), ".."
 import near_cluster
 import near_faults as faults
 import testlib
+from forms import sized
 
 SCRIPT = (faults.flush_prefixes, faults.kill_sidecar, faults.drain_node, faults.kill_node_unseen, faults.pause_sidecar,
           faults.partition_sidecar, faults.partition_node)
+SHORT_SCRIPT = (faults.partition_node,)  # unheard_changes has a flush, a crash and a partitioned sidecar
 KEY = b"key"
 
 
@@ -74,7 +76,7 @@ def histories(arguments):
     # On a busy machine, the clients cannot reach the default rate.
     with near_cluster.running(3, 5, arguments.seed, ["--hot-keys-rate=1"]) as cluster:
         trial = faults.Trial(cluster, arguments.chance)
-        for fault in SCRIPT + (faults.kill_machine, lose_etcd) * near_cluster.WITH_ETCD:
+        for fault in sized(SHORT_SCRIPT, SCRIPT) + (faults.kill_machine, lose_etcd) * near_cluster.WITH_ETCD:
             trial.play(fault)
         print(trial.summary())
 

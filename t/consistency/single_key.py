@@ -19,6 +19,7 @@ import traceback
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "lib"))
 import testlib
+from forms import sized
 
 CLIENTS = 4
 FORK = multiprocessing.get_context("fork")
@@ -359,7 +360,7 @@ def round_of(options, stories, seconds, evicting):
 
 def main():
     parser = argparse.ArgumentParser()
-    parser.add_argument("--seconds", type=float, default=float(os.environ.get("CONSISTENCY_SECONDS", "1.5")))
+    parser.add_argument("--seconds", type=float, default=float(os.environ.get("CONSISTENCY_SECONDS", sized("0.3", "1.5"))))
     parser.add_argument("--only", default="")
     arguments = parser.parse_args()
     stories = [s for s in STORIES if arguments.only in s[0]]
