@@ -18,6 +18,7 @@ import testlib
 from diff_commands import CLIENTS, SCAN_ALL, SUBSCRIBER, SWAP_DUMPS, Round
 from diff_replies import DIFFERENCES, Context, same, same_pushes
 from diff_structures import TYPES
+from forms import sized
 
 FAMILIES = "strings,keys,several,transactions,keyspace,channels,events,scripts," + ",".join(TYPES)
 OPTIONS = ["-t", "2", "-m", "256", "-I", "32m", "--scripts"]
@@ -236,7 +237,7 @@ def check_manual():
 
 
 def main():
-    arguments = testlib.arguments_of(__doc__, rounds=45, replicas=0, families=FAMILIES)
+    arguments = testlib.arguments_of(__doc__, rounds=sized(15, 45), replicas=0, families=FAMILIES)
     program = shutil.which("valkey-server") or shutil.which("redis-server")
     if program is None:
         testlib.skip("redis-server is not installed")

@@ -19,6 +19,7 @@ sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), ".."
 import passwords
 import testlib
 from diff import Reference
+from forms import full_story, sized
 from resp import Error, Resp
 from transfers import together
 
@@ -152,6 +153,7 @@ def a_group_stays_whole_if_a_node_is_killed(cluster, chance, rounds):
     cluster.nodes.remove(victim)
 
 
+@full_story
 def pipelines_keep_their_order(cluster, chance, rounds):
     """Meanwhile a node leaves. A script that fails then may have run, but no script runs twice."""
     incr, over, done = "return redis.call('incr', KEYS[1])", threading.Event(), []
@@ -202,6 +204,7 @@ def users_keep_to_their_rights(cluster, chance, rounds):
     assert cluster.stats()["scripts_refused"] == 6, cluster.stats()
 
 
+@full_story
 def commands_are_audited(cluster, chance, rounds):
     """Through two of the three nodes, another node runs the script."""
     def lines(client):
@@ -221,7 +224,7 @@ def commands_are_audited(cluster, chance, rounds):
 
 
 def main():
-    arguments = testlib.arguments_of(__doc__, rounds=60)
+    arguments = testlib.arguments_of(__doc__, rounds=sized(16, 60))
     patient = ["--failover=off", "--peer-timeout=60000"]
     if shutil.which("redis-server") is None:
         testlib.skip("redis-server is not installed")

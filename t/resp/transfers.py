@@ -17,6 +17,7 @@ import threading
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "lib"))
 
 import testlib
+from forms import sized
 from resp import Error, Resp
 
 ACCOUNTS = ["account:%d" % n for n in range(24)]
@@ -72,7 +73,7 @@ def transfers_keep_their_sum(cluster, chance, count):
 
 def mget_is_a_snapshot(server, chance, count):
     """On a standalone server, MGET takes no locks. Other workers change, delete and create its first and last key together."""
-    names, count = ["key:%d" % n for n in range(200)], min(count, 50000)
+    names, count = ["key:%d" % n for n in range(200)], min(count, sized(300, 50000))
     over = threading.Event()
 
     def write():
@@ -175,5 +176,5 @@ STORIES = {
 }
 
 if __name__ == "__main__":
-    arguments = testlib.arguments_of(__doc__, transfers=2400)
+    arguments = testlib.arguments_of(__doc__, transfers=sized(600, 2400))
     testlib.tell(list(STORIES), arguments, lambda story: STORIES[story](), arguments.transfers)
