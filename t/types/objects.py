@@ -18,6 +18,7 @@ sys.path[:0] = [os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", n
 import testlib
 from backups import command, ringctl
 from diff import Reference
+from forms import full_story, sized
 from resp import Error, Resp
 
 OPTIONS = ["-t", "2", "-m", "1024"]
@@ -132,7 +133,7 @@ MALFORMED = [b"\x01\0", b"\x02\x02\x01a\x01a", b"\x04\x02\x01a\0\x01a\0", b"\x05
 
 def dumped_while_the_type_changes(server, *_):
     with Resp(server.port) as writer, Resp(server.port) as reader:
-        for _ in range(100):
+        for _ in range(sized(20, 100)):
             writer.socket.sendall(b"PING\r\n" + b"DEL k\r\nSADD k m\r\nSET k v\r\n" * 300)
             reader.socket.sendall(b"PING\r\n" + b"DUMP k\r\n" * 900)
             assert not any(isinstance(c.read(), Error) for c in (writer, reader) for _ in range(901))
@@ -176,6 +177,7 @@ def imported_saved_and_restored(server, _, arguments):
         assert json.loads(ringctl(small.port, "--json", "restore", "-", input=backup, status=1)[0])["too_large"] >= 5
 
 
+@full_story
 def changed_during_a_backup(server, *_):
     """The list is larger than the socket's buffers, and is rotated all the time."""
     elements = [b"%05d" % n * 4000 for n in range(1000)]
@@ -196,6 +198,7 @@ def changed_during_a_backup(server, *_):
     assert found == elements[first:] + elements[:first]
 
 
+@full_story
 def moved_during_a_restore(server, *_):
     with Resp(server.port) as client:
         run(client, [("RPUSH", "list", *1000 * ["%020d" % n]) for n in range(400)])

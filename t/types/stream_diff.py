@@ -12,6 +12,7 @@ import sys
 sys.path[:0] = [os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", name) for name in ("lib", "resp")]
 import testlib
 from diff import Client, Reference, short
+from forms import sized
 
 ROUND_COMMANDS = 600
 TOP = 2 ** 64 - 1
@@ -145,7 +146,7 @@ def setting(story):
 
 
 def main():
-    arguments = testlib.arguments_of(__doc__, rounds=6, reference="redis-server")
+    arguments = testlib.arguments_of(__doc__, rounds=sized(2, 6), reference="redis-server")
     program = shutil.which(arguments.reference)
     if program is None:
         testlib.skip("redis-server is not installed")
