@@ -98,31 +98,32 @@ OTHERS = (
 )
 
 
-def forwarded(row):
+def forwarded(cluster, use):
     """How many commands were forwarded while the client worked."""
-    _, ring, named, use = row
-    with testlib.Cluster(NODES, ["-m", "64", "-t", "2", "--ring=" + ring], named=named) as cluster:
-        before = cluster.stats()["forwarded_out"]
-        with testlib.without_tls(*(node.port for node in cluster.nodes)) as ports:
-            use(ports)
-        return cluster.stats()["forwarded_out"] - before
+    before = cluster.stats()["forwarded_out"]
+    with testlib.without_tls(*(node.port for node in cluster.nodes)) as ports:
+        use(ports)
+    return cluster.stats()["forwarded_out"] - before
 
 
 def main():
-    done = 0
+    by_ring = {}
     for rows, right in ((MATCHING, lambda n: n == 0), (OTHERS, lambda n: n > MANY / 4)):
-        for number, row in enumerate(rows):
-            if not row[0]():
+        for number, (is_installed, ring, named, use) in enumerate(rows):
+            if not is_installed():
                 testlib.skip_part("the client of row %d is not installed" % number)
-                continue
-            if testlib.SPEAKS_TLS and not row[2]:
-                continue
-            count = forwarded(row)
-            check(right(count), "row %d, ring %s: %d forwarded" % (number, row[1], count))
-            done += 1
-    if done == 0:
+            elif named or not testlib.SPEAKS_TLS:
+                by_ring.setdefault((ring, named), []).append((number, use, right))
+    if not by_ring:
         testlib.skip("none of these clients is there")
-    print("%d clients" % done)
+    for (ring, named), clients in by_ring.items():
+        with testlib.Cluster(NODES, ["-m", "64", "-t", "2", "--ring=" + ring], named=named) as cluster:
+            for number, use, right in clients:
+                with cluster.connect() as c:
+                    check(c.ask(b"flush_all\r\n") == b"OK\r\n", "flush_all")
+                count = forwarded(cluster, use)
+                check(right(count), "row %d, ring %s: %d forwarded" % (number, ring, count))
+    print("%d clients" % sum(map(len, by_ring.values())))
 
 
 main()
