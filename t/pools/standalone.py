@@ -7,6 +7,7 @@ import tempfile
 from pathlib import Path
 
 from pooling import ask, converge, reload, ringctl, table, testlib
+from forms import full_story
 
 SESSIONS = "sessions,prefix=sess:,min=20%,max=40%,eviction=noeviction,ttl=1h,jitter=10%"
 
@@ -63,6 +64,7 @@ def pools_survive_a_crash(directory, _):
             assert table(server) == ["a,prefix=a"], place
 
 
+@full_story
 def the_journal_loads_into_the_pools(directory, _):
     """The later items no longer fit, and would evict the session."""
     with start("--data-dir=%s" % directory, "--eviction=lru") as server:
