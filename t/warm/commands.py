@@ -10,6 +10,7 @@ import tempfile
 import threading
 
 from oldpool import PATIENT, PATIENT_NODES, OldServer, expect, names, testlib, wait_state, warm_from
+from forms import sized
 
 LARGE = b"L" * 300000
 
@@ -192,7 +193,7 @@ def permissions_also_guard_the_old_pool():
 
 
 def main():
-    for driver in ("--io=auto", "--io=event"):
+    for driver in sized(["--io=auto"], ["--io=auto", "--io=event"]):
         with OldServer("-I", "2m") as old, testlib.ringcached([warm_from(old), *PATIENT, "-t", "3", driver]) as cache:
             tell(cache, old)
     # These stories expect hits, and a replica that answers for a slow primary does not fetch.
