@@ -8,8 +8,8 @@ import sys
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "lib"))
 import voting
+from forms import full_story
 from etcd import Etcd
-from forms import sized
 
 
 def cluster_with(etcd):
@@ -30,6 +30,7 @@ def assert_fails_over(cluster):
     voting.wait_writable(cluster.nodes[1:])
 
 
+@full_story
 def an_old_backup_is_restored():
     with Etcd() as etcd, cluster_with(etcd) as cluster:
         (member,) = etcd.members
@@ -69,4 +70,4 @@ def nodes_restart_while_etcd_is_down():
 
 
 if __name__ == "__main__":
-    voting.run(sized([], [an_old_backup_is_restored]) + [nodes_restart_while_etcd_is_down], __doc__)
+    voting.run([an_old_backup_is_restored, nodes_restart_while_etcd_is_down], __doc__)

@@ -12,7 +12,7 @@ import unittest.mock
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "lib"))
 import testlib
 import voting
-from forms import sized
+from forms import full_story
 
 
 def voter_file(directory):
@@ -76,10 +76,12 @@ def a_disk_is_full():
     survives(full)
 
 
+@full_story
 def a_disk_hangs():
     survives(hung)
 
 
+@full_story
 def the_voter_is_replaced():
     """The node notices the fault without waiting for a vote."""
     with voting.Nodes(4) as cluster, missing(cluster.directories[0]):
@@ -88,6 +90,7 @@ def the_voter_is_replaced():
         voting.wait_writable([cluster.nodes[0], *cluster.nodes[2:]])
 
 
+@full_story
 def the_directory_fails_from_the_start():
     """The first vote needs every node."""
     with tempfile.TemporaryDirectory() as folder:
@@ -128,6 +131,7 @@ def restart_with(cluster, numbers, peers):
     return [entry.split("=")[0] for entry in voting.topology(nodes[0])[1]]
 
 
+@full_story
 def an_edited_peers_option_wins():
     with voting.Nodes(4) as cluster:
         assert restart_with(cluster, [0, 1, 3], peers=[0, 1, 3]) == ["n0", "n1", "n3"]
@@ -144,7 +148,6 @@ def the_saved_topology_wins_over_an_old_peers_option():
 
 STORIES = [a_disk_is_full, a_disk_hangs, the_voter_is_replaced, the_directory_fails_from_the_start, systemd_provides_the_default,
            an_edited_peers_option_wins, the_saved_topology_wins_over_an_old_peers_option]
-SHORT = [a_disk_is_full, systemd_provides_the_default, the_saved_topology_wins_over_an_old_peers_option]
 
 if __name__ == "__main__":
-    voting.run(sized(SHORT, STORIES), __doc__)
+    voting.run(STORIES, __doc__)

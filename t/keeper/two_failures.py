@@ -16,7 +16,7 @@ import restartable
 import testlib
 import timing
 import voting
-from forms import sized
+from forms import full_story, sized
 from restartable import ERROR, KEYS, STATE_DIR, delete, expect, read, stop, write
 
 
@@ -58,6 +58,7 @@ def two_of_five_are_paused():
     two_of_five(paused)
 
 
+@full_story
 def all_are_paused():
     """No node could take over, so no item is lost. The keepers run during the first pause."""
     with restartable.Nodes(5) as cluster:
@@ -81,4 +82,4 @@ def two_of_three_come_back():
 
 
 if __name__ == "__main__":
-    timing.run(lambda: voting.run([two_of_five_are_killed, two_of_five_are_paused, *sized([], [all_are_paused]), two_of_three_come_back], __doc__))
+    timing.run(lambda: voting.run([two_of_five_are_killed, two_of_five_are_paused, all_are_paused, two_of_three_come_back], __doc__))

@@ -167,9 +167,9 @@ class Nodes(testlib.Cluster):
 
 def run(stories, description):
     """Runs STORIES, which make their own clusters, or the one that --only names."""
-    only = testlib.arguments_of(description).only
+    arguments = testlib.arguments_of(description)
     for story in stories:
-        if only in (None, story.__name__):
+        if testlib.is_selected(story, arguments):
             begun = time.monotonic()
             story()
             print("%-48s %.1f s" % (story.__name__, time.monotonic() - begun), flush=True)

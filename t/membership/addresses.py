@@ -8,7 +8,7 @@ import sys
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "lib"))
 import testlib
 import voting
-from forms import sized
+from forms import full_story
 
 
 def restart_at(cluster, ports, how=signal.SIGTERM):
@@ -38,16 +38,19 @@ def all_nodes_move():
         voting.wait_writable(cluster.nodes[1:])
 
 
+@full_story
 def a_majority_moves():
     with voting.Nodes(3) as cluster:
         restart_at(cluster, new_ports(0, 2), how=signal.SIGKILL)
 
 
+@full_story
 def nodes_swap_addresses():
     with voting.Nodes(3) as cluster:
         restart_at(cluster, {i: cluster.ports[(i + 1) % 3] for i in range(3)}, how=signal.SIGKILL)
 
 
+@full_story
 def one_node_moves_without_a_state_directory():
     with voting.Nodes(3, state=False) as cluster:
         restart_at(cluster, new_ports(1))
@@ -63,5 +66,4 @@ def two_nodes_without_voters_move():
 
 
 if __name__ == "__main__":
-    VARIANTS = sized([], [a_majority_moves, nodes_swap_addresses, one_node_moves_without_a_state_directory])
-    voting.run([all_nodes_move, *VARIANTS, two_nodes_without_voters_move], __doc__)
+    voting.run([all_nodes_move, a_majority_moves, nodes_swap_addresses, one_node_moves_without_a_state_directory, two_nodes_without_voters_move], __doc__)
