@@ -75,14 +75,16 @@ def is_sanitized():
 
 def wait_for(condition, what):
     """The first true value of condition(). WHAT is a text or a function that makes one."""
-    end = time.monotonic() + PATIENCE
+    begun = time.monotonic()
     while True:
         value = condition()
         if value:
             return value
-        if time.monotonic() > end:
+        waited = time.monotonic() - begun
+        if waited > PATIENCE:
             raise AssertionError("not after %g s: %s" % (PATIENCE, what() if callable(what) else what))
-        time.sleep(0.005)
+        # Long waits poll less often, which leaves CPU time to the servers.
+        time.sleep(min(max(0.005, waited / 20), 0.03))
 
 
 def wait_for_reply(ask, expected, what):
