@@ -40,6 +40,8 @@ uint64_t rules_left_out;
 
 static struct random_state chance;
 static double amounts; /* times those of the cases */
+static bool each_case_disables;
+static search_model *last_model;
 static bool tells;
 static const char *wanted = ""; /* part of the names of the cases that are tried */
 static unsigned surprises;
@@ -300,9 +302,11 @@ search_try(const struct search_case *c)
 	run(c, -1);
 	for (const int *rule = c->needed; !INSTRUMENTED && *rule >= 0; rule++) {
 		rules_needed |= UINT64_C(1) << *rule;
-		if (amounts >= 1 || rule == c->needed)
+		if (amounts >= 1 ||
+		    (rule == c->needed && (each_case_disables || c->model != last_model)))
 			run(c, *rule);
 	}
+	last_model = c->model;
 }
 
 static void
@@ -322,8 +326,9 @@ read_arguments(int argc, char **argv)
 }
 
 int
-search_rules(int argc, char **argv, double factor)
+search_rules(int argc, char **argv, double factor, bool each_case)
 {
+	each_case_disables = each_case;
 	amounts = factor;
 	read_arguments(argc, argv);
 	random_init(&chance);

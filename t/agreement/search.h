@@ -41,7 +41,8 @@ void search_source(void);
 
 /* Tries all cases, FACTOR times their amounts. The arguments are [-v] [FACTOR] [WORD]: -v tells the way to
  * each fault, WORD is a part of the names of the cases that are tried. Returns the exit status: 0 where all ended as
- * expected. With a FACTOR below 1, each case disables only the first rule that it needs. */
-int search_rules(int argc, char **argv, double factor);
+ * expected. With a FACTOR below 1, each case disables only the first rule that it needs; unless
+ * EACH_CASE is true, only the first case of a model does. */
+int search_rules(int argc, char **argv, double factor, bool each_case);
 
 #endif

@@ -14,8 +14,8 @@
 
 static struct assembly all;
 
-#define MANY_NODES UNLESS_SANITIZED(48u, 16u)
-static unsigned rounds = UNLESS_SANITIZED(25, 6);
+#define MANY_NODES UNLESS_SANITIZED(SIZED(24u, 48u), SIZED(9u, 16u))
+static unsigned rounds;
 
 static void
 begin(unsigned count, unsigned zones)
@@ -706,6 +706,7 @@ main(int argc, char **argv)
 	    cmocka_unit_test(all_faults_with_logs),
 	};
 
+	rounds = UNLESS_SANITIZED(SIZED(8, 25), SIZED(1, 6));
 	if (argc > 1)
 		rounds = (unsigned)strtoul(argv[1], NULL, 0);
 	if (argc > 2)

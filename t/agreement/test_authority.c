@@ -13,7 +13,7 @@
 #include "t/lib/unit.h"
 
 static struct assembly all;
-static unsigned rounds = UNLESS_SANITIZED(25, 5);
+static unsigned rounds;
 
 static unsigned
 any(unsigned n)
@@ -109,7 +109,7 @@ static void
 a_third_dies(void **state)
 {
 	(void)state;
-	begin_deciding(rounds > 25 ? 128 : UNLESS_SANITIZED(36, 15));
+	begin_deciding(rounds > 25 ? 128 : UNLESS_SANITIZED(SIZED(18, 36), SIZED(9, 15)));
 	for (unsigned dead = 0; dead < all.count / 3;) {
 		unsigned node = any(all.count);
 
@@ -601,6 +601,7 @@ main(int argc, char **argv)
 	    cmocka_unit_test(all_faults_at_any_time),
 	};
 
+	rounds = UNLESS_SANITIZED(SIZED(8, 25), SIZED(1, 5));
 	if (argc > 1)
 		rounds = (unsigned)strtoul(argv[1], NULL, 0);
 	if (argc > 2)

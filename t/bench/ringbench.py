@@ -15,6 +15,7 @@ from xml.etree import ElementTree
 
 sys.path.insert(0, str(Path(__file__).resolve().parent.parent / "lib"))
 from certificates import Certificates, SecureServer  # noqa: E402
+from forms import FULL, sized  # noqa: E402
 from testlib import PATIENCE, Server, skip_part  # noqa: E402
 
 build = Path(os.environ.get("RC_BUILDDIR", "."))
@@ -137,7 +138,7 @@ def over_tls():
 
 def verified(cache, wire):
     load = ["-P", wire, "-k", 500, "-v", "loguniform:1-20000", "-K", "uniform:5-60", "--verify"]
-    c = counters(run(cache.port, *load, "-f", "-n", 20000, "-R", "1:1", "-d", 9, "-c", 6, "--resize"))
+    c = counters(run(cache.port, *load, "-f", "-n", sized(4000, 20000), "-R", "1:1", "-d", 9, "-c", 6, "--resize"))
     check("all values are right", c.get("mismatches") == 0 and c.get("misses") == 0, c)
     run(cache.port, *load, "--prefill-only")
     c = counters(run(cache.port, *load, "-n", 300, "-m", 40, "-R", "1:0", "--resize"))
@@ -255,9 +256,10 @@ with Server("-m", "64", "-t", "1") as cache:
     values_from_a_file(cache)
 short = ("--rounds", "1", "--seconds", "0.1")
 comparison("compare", "--servers", "ringcached,floor-epoll", "--workloads", "nopipe-32", "--warmup", "0", *short)
-comparison("compare", "--tls", "--servers", "ringcached,floor-epoll", "--warmup", "0", *short)
 chart()
-comparison("scaling", "--servers", "ringcached", *short)
+if FULL:
+    comparison("compare", "--tls", "--servers", "ringcached,floor-epoll", "--warmup", "0", *short)
+    comparison("scaling", "--servers", "ringcached", *short)
 comparison("connections", "--servers", "ringcached", "--count", "100", *short)
 print(f"{failures} failures" if failures else "all passed")
 sys.exit(1 if failures else 0)

@@ -18,6 +18,7 @@ import unittest
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "lib"))
 import testlib  # noqa: E402
+from forms import sized  # noqa: E402
 import timing  # noqa: E402
 from passwords import hashed  # noqa: E402
 
@@ -264,7 +265,7 @@ class Commands(unittest.TestCase):
     def test_three_nodes(self):
         """Whoever owns the key: the node that the client speaks to says no."""
         with testlib.Cluster(3, [by_groups().option(), "-m", "64", "-t", "2"]) as cluster:
-            for node in cluster.nodes:
+            for node in sized(cluster.nodes[:1], cluster.nodes):
                 self.check_text(node)
                 self.check_binary(node)
                 self.check_keys(node)

@@ -9,9 +9,10 @@
 #include <stdio.h>
 
 #include "t/cluster/nodes.h"
+#include "t/lib/rounds.h"
 #include "t/lib/unit.h"
 
-#define KEYS        50000u
+#define KEYS        SIZED(10000u, 50000u)
 #define KEYS_TIED   200000u
 #define SERVERS_MAX 64u
 

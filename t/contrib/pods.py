@@ -21,6 +21,7 @@ import time
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "lib"))
 import netlab
 import testlib
+from forms import sized
 
 CHART = os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "..", "contrib", "helm", "ringcache")
 PORT = 11211
@@ -301,7 +302,7 @@ def kubernetes(story):
 
 
 def main():
-    arguments = testlib.arguments_of(__doc__, items=20000)
+    arguments = testlib.arguments_of(__doc__, items=sized(4000, 20000))
     reason = netlab.skip_reason()
     if reason:
         testlib.skip(reason)

@@ -9,6 +9,7 @@ sys.path.insert(0, os.path.dirname(os.path.abspath(__file__)))
 import classic
 import differ
 from differ import Batch, Cas, Command, Mismatch
+from forms import sized
 
 CONFIGURATIONS = [("plain", classic._BIG, classic._BIG), ("reqs-1", classic._BIG + ["-R", "1"], classic._BIG + ["-R", "1"])]
 # Not sent, but in t/hostile/cve.py: bodies of more than 1 GiB, which are invalid arguments today and were too large or not
@@ -216,4 +217,4 @@ def _show(theirs, ours, at):
 
 
 if __name__ == "__main__":
-    differ.main(sys.modules[__name__], 200000)
+    differ.main(sys.modules[__name__], sized(30000, 200000))

@@ -8,6 +8,7 @@ import sys
 sys.path.insert(0, os.path.dirname(os.path.abspath(__file__)))
 import differ
 from differ import Batch, Cas, Command, Mismatch
+from forms import sized
 
 # name, options of memcached, options of ringcached. Memory is ample: what is evicted is not a matter of bytes.
 _BIG = ["-m", "1024", "-t", "2"]
@@ -528,4 +529,4 @@ def _same(cas, a, b):
 
 
 if __name__ == "__main__":
-    differ.main(sys.modules[__name__], 120000)
+    differ.main(sys.modules[__name__], sized(30000, 120000))

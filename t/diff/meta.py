@@ -10,6 +10,7 @@ sys.path.insert(0, os.path.dirname(os.path.abspath(__file__)))
 import classic
 import differ
 from differ import Batch, Cas, Command, Mismatch
+from forms import sized
 
 CONFIGURATIONS = [("plain", classic._BIG, classic._BIG), ("reqs-1", classic._BIG + ["-R", "1"], classic._BIG + ["-R", "1"])]
 
@@ -279,4 +280,4 @@ def _same_me(cas, a, b):
 
 
 if __name__ == "__main__":
-    differ.main(sys.modules[__name__], 200000)
+    differ.main(sys.modules[__name__], sized(40000, 200000))

@@ -20,6 +20,7 @@ sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), ".."
 
 import journaled
 import testlib
+from forms import full_story
 import voting
 from resp import Error, Resp
 
@@ -310,6 +311,7 @@ def skipped_seconds_outdate_no_journal(cluster, _chance):
     assert "is outdated" not in cluster.output()
 
 
+@full_story
 def a_node_joins_under_writes(cluster, chance):
     tags = make_tags(cluster.nodes[0], 8)
     for _ in range(ARGUMENTS.rounds):

@@ -188,6 +188,12 @@ class Story(unittest.TestCase):
         return self.enterContext(SecureServer(addresses, "--io=" + self.io, *options, **more))
 
 
+def default_driver(case):
+    """Runs CASE only with the driver that the server chooses."""
+    case.io = "auto"
+    return case
+
+
 def each_driver(case):
     """Puts a class for each driver into the module of CASE, in its place."""
     for io in ("event", "uring"):

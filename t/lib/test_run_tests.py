@@ -13,7 +13,7 @@ RUNNER = LIB.parent.parent / "script" / "run_tests.py"
 PROLOGUE = f"""
 import os, sys, unittest
 sys.path.insert(0, {str(LIB)!r})
-import skips, testlib, timing
+import forms, skips, testlib, timing
 FIRST = not os.path.exists("ran")
 open("ran", "w").close()
 """
@@ -111,6 +111,14 @@ class Unstable(unittest.TestCase):
         body = "assert (os.environ.get('SEED'), sys.argv[1:]) != ('7', ['x'])"
         self.assertEqual(totals(body, unstable="SEED=7 t/case.py x"), PASSED)
         self.assertEqual(totals(body, unstable="SEED=7 t/case.py x", arguments=["--unstable"]), FAILED)
+
+
+class Forms(unittest.TestCase):
+    def test_a_full_story_runs_in_the_full_form_or_by_name(self):
+        body = "assert testlib.is_selected(forms.full_story(main), testlib.arguments_of(''))"
+        self.assertEqual(totals(body), FAILED)
+        self.assertEqual(totals(body, TEST_FORM="full"), PASSED)
+        self.assertEqual(totals(body, arguments=["t/case.py --only main"]), PASSED)
 
 
 class Skips(unittest.TestCase):

@@ -4,5 +4,5 @@
 int
 main(int argc, char **argv)
 {
-	return search_rules(argc, argv, 20);
+	return search_rules(argc, argv, 20, true);
 }

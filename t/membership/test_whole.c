@@ -26,10 +26,10 @@
 #include "t/lib/rounds.h"
 #include "t/membership/faults.h"
 
-#define ROUNDS           UNLESS_SANITIZED(100u, 30u)
-#define STRUCTURE_ROUNDS 15u
-#define HOT_KEY_ROUNDS   10u
-#define SCENARIO_ROUNDS  UNLESS_SANITIZED(4u, 2u)
+#define ROUNDS           UNLESS_SANITIZED(100u, SIZED(8u, 30u))
+#define STRUCTURE_ROUNDS UNLESS_SANITIZED(15u, SIZED(4u, 15u))
+#define HOT_KEY_ROUNDS   UNLESS_SANITIZED(10u, SIZED(3u, 10u))
+#define SCENARIO_ROUNDS  UNLESS_SANITIZED(4u, SIZED(1u, 2u))
 
 /* Rounds that share a process. A failure ends the process, and the next one goes on behind it. */
 #define BATCH 200u

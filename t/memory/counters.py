@@ -9,6 +9,7 @@ import sys
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "lib"))
 import testlib
+from forms import full_story
 
 MIB = 1 << 20
 CHUNK = 48  # the smallest
@@ -38,6 +39,7 @@ def from_empty(server, chance, megabytes):
     assert fill_with_counters(server, megabytes) > 0.8
 
 
+@full_story
 def after_a_flush(server, chance, megabytes):
     """Pages that large items have used are resident although they are free."""
     store(server, megabytes * MIB // 1000, b"x" * 1000)

@@ -6,10 +6,11 @@ import sys
 
 sys.path.insert(0, os.path.dirname(os.path.abspath(__file__)))
 import fill
+from forms import sized
 
 
 def main():
-    megabytes = int(os.environ.get("MEMORY_MB", "64"))
+    megabytes = int(os.environ.get("MEMORY_MB", sized(32, 64)))
     steps = [fill.single(n) for n in (100, 10000, 500000, 100)]
     failures = fill.run(megabytes, steps)
     # LFU never evicts the old items in the first size's last page. That size must still get its pages back.

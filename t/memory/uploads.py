@@ -11,6 +11,7 @@ import unittest
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "lib"))
 import fill  # noqa: E402
 import testlib  # noqa: E402
+from forms import full_test  # noqa: E402
 
 MIB = 1 << 20
 VALUE = bytes(range(256)) * (4 * MIB // 256)
@@ -168,6 +169,7 @@ class Together(unittest.TestCase):
             stopped.close()
             self.check_stored(server, [b"%d" % i for i in range(16)])
 
+    @full_test
     def test_crowd_that_stops_at_once(self):
         with self.start(*OPTIONS) as server:
             for i in range(500):
@@ -176,6 +178,7 @@ class Together(unittest.TestCase):
             self.check_stored(server, [b"%d" % i for i in range(8)])
             self.check_memory(server)
 
+    @full_test
     def test_who_waits_is_not_idle(self):
         """Those that are not read for longer than the idle timeout go on when there is memory."""
         with testlib.Server("-o", "idle_timeout=1", *OPTIONS) as server:

@@ -4,6 +4,7 @@
  */
 #include "server/replicate/anti_entropy.h"
 #include "server/replicate/state.h"
+#include "t/lib/rounds.h"
 #include "t/replicate/keys.h"
 
 #define STEPS 6000u
@@ -237,6 +238,7 @@ converge(struct load *l, unsigned seeds)
 	struct random_state seed;
 
 	random_init(&seed);
+	seeds = SIZED((seeds + 2) / 3, seeds);
 	if (getenv("REPLICATION_ROUNDS") != NULL)
 		seeds *= (unsigned)strtoul(getenv("REPLICATION_ROUNDS"), NULL, 10);
 	for (unsigned round = 0; round < seeds; round++) {

@@ -5,6 +5,7 @@
 #include "cluster/ring.h"
 #include "server/replicate/anti_entropy.h"
 #include "server/replicate/placement.h"
+#include "t/lib/rounds.h"
 #include "t/replicate/steps.h"
 
 /* What a node has under NAME, as a command would find it there. */
@@ -48,7 +49,7 @@ with_keys_that_come_back(void **state)
 
 	(void)state;
 	random_init(&seed);
-	for (unsigned round = 0; round < 200; round++) {
+	for (unsigned round = 0; round < SIZED(30, 200); round++) {
 		struct sim sim = {.count = 3, .copies = 1, .memory = 16u << 20, .backlog = 1 << 16};
 		unsigned moves = 3 + (unsigned)random_below(&seed, 4);
 		char name[NAME_ROOM];

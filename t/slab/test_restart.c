@@ -5,10 +5,11 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "t/lib/rounds.h"
 #include "t/slab/model.h"
 
 #define ITEMS 3000u
-#define FLIPS 400
+#define FLIPS SIZED(120, 400)
 
 static char file[64], meta[80];
 static struct random_state chance;

@@ -15,6 +15,7 @@
 #include "slab/move.h"
 #include "slab/ref.h"
 #include "slab/thread.h"
+#include "t/lib/rounds.h"
 #include "t/slab/model.h"
 
 #define MIB  (1u << 20)
@@ -261,7 +262,7 @@ moves_are_done_in_steps(void **state)
 	struct load l;
 
 	(void)state;
-	load_init(&l, 32 * MIB);
+	load_init(&l, SIZED(16, 32) * MIB);
 	maintenance_start(&l);
 	shift_all(&l);
 	maintenance_stop(&l);

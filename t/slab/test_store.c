@@ -2,10 +2,11 @@
  * have what the model has, but for what the policy allows it to evict. store_check runs between the
  * operations.
  */
+#include "t/lib/rounds.h"
 #include "t/slab/model.h"
 
 #define KEYS      1500u
-#define OPS       60000u
+#define OPS       SIZED(24000u, 60000u)
 #define VALUE_TOP (2u << 20)
 
 struct model_item {

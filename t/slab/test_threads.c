@@ -9,11 +9,13 @@
 #include <time.h>
 
 #include "slab/maintenance.h"
+#include "t/lib/rounds.h"
 #include "t/slab/model.h"
 
 #define THREADS_TOP 8
 #define STAMP       16 /* bytes: key number, seed */
 #define VALUE_TOP   (1u << 20)
+#define OPS(full)   UNLESS_SANITIZED(full, SIZED((full) / 3, full))
 
 struct shared {
 	struct store *st;
@@ -193,26 +195,26 @@ static void
 two_threads(void **state)
 {
 	(void)state;
-	run(2, 64u << 20, 20000, model_scaled(20000));
+	run(2, 64u << 20, 20000, model_scaled(OPS(20000u)));
 }
 
 static void
 eight_threads_on_few_keys(void **state)
 {
 	(void)state;
-	run(8, 64u << 20, 20, model_scaled(4000));
+	run(8, 64u << 20, 20, model_scaled(OPS(4000u)));
 }
 
 static void
 four_threads_short_of_memory(void **state)
 {
 	(void)state;
-	run(4, 4u << 20, 50000, model_scaled(10000));
+	run(4, 4u << 20, 50000, model_scaled(OPS(10000u)));
 }
 
 /* ---------------------------------------------------------------- a waker that comes and goes */
 
-#define WAKERS 500000
+#define WAKERS OPS(500000u)
 
 struct woken {
 	struct store *st;

@@ -14,6 +14,7 @@ from pathlib import Path
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "lib"))
 import testlib  # noqa: E402
+from forms import sized  # noqa: E402
 from certificates import BOTH_USES, LOOPBACK, PEER_GREETING, Certificates  # noqa: E402
 from passwords import hashed  # noqa: E402
 from resp import encode  # noqa: E402
@@ -242,7 +243,7 @@ def compare(cluster):
     assert list(table) == list(credentials), set(table) ^ set(credentials)
     for name, make in credentials.items():
         who = make()
-        for version in VERSIONS:
+        for version in sized(VERSIONS[1:], VERSIONS):
             found = cluster.outcomes(who, version)
             assert found == table[name], "%s, %s: %s" % (name, version.name, found)
         print(name, *found.values(), sep=" | ", flush=True)

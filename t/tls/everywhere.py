@@ -6,6 +6,7 @@ import sys
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "lib"))
 
+from forms import FULL  # noqa: E402, F401 (the tests below have full forms)
 from testlib import WITH_TLS, run_again  # noqa: E402
 
 TESTS = (

@@ -9,7 +9,8 @@ from contextlib import closing
 from http.client import HTTPSConnection
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "lib"))
-from certificates import Certificates, SecureServer, Story, each_driver  # noqa: E402
+from certificates import Certificates, SecureServer, Story, default_driver, each_driver  # noqa: E402
+from forms import sized  # noqa: E402
 from testlib import PATIENCE, free_ports, memcached_path, wait_for  # noqa: E402
 
 VERSIONS = (ssl.TLSVersion.TLSv1_2, ssl.TLSVersion.TLSv1_3)
@@ -17,7 +18,7 @@ ALL = {"none", "good", "foreign", "expired", "alone"}
 BY_MODE = [ALL, {"none", "good"}, {"good"}, {"good"}]
 
 
-@each_driver
+@sized(default_driver, each_driver)
 class Trust(Story):
     @classmethod
     def setUpClass(cls):

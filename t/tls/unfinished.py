@@ -12,7 +12,8 @@ import time
 import unittest
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "lib"))
-from certificates import Story, each_driver  # noqa: E402
+from certificates import Story, default_driver, each_driver  # noqa: E402
+from forms import sized  # noqa: E402
 from testlib import PATIENCE, wait_for  # noqa: E402
 
 MANY = 1000
@@ -32,7 +33,7 @@ def raise_limit():
         resource.setrlimit(resource.RLIMIT_NOFILE, (min(2 * MANY, hard), hard))
 
 
-@each_driver
+@sized(default_driver, each_driver)
 class Unfinished(Story):
     def setUp(self):
         self.server = self.serve("-c", str(2 * MANY), *self.own.options(), addresses=("127.0.0.1", "notls:127.0.0.1"))

@@ -1,5 +1,5 @@
 #!/usr/bin/python3
-"""Runs behaviours.txt: every case whole, and cut in two at every byte.
+"""Runs behaviours.txt: every case whole, and cut in two at every byte (every fifth in the short form).
 
     behaviours.py [--oracle] [--fast] [--only TEXT]
 
@@ -14,6 +14,7 @@ import time
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "lib"))
 import testlib
+from forms import sized
 
 HERE = os.path.dirname(os.path.abspath(__file__))
 WHOLE_CUTS = 400  # a request up to this long is cut at each of its bytes
@@ -180,7 +181,7 @@ def cuts_of(data):
 
 
 def run_cut(server, case, oracle):
-    """The case's requests as one stream, cut in two at every byte."""
+    """The case's requests as one stream, cut in two at every byte, or at every fifth in the short form."""
     pieces = [s for s in case.steps if s[0] == "expect"]
     patterns = [pattern_of(s, oracle) for s in pieces]
     if None in patterns or len(set(b"".join(unescape(s[1]) for s in case.steps if s[0] == "send"))) < 2:
@@ -190,7 +191,7 @@ def run_cut(server, case, oracle):
     reset = b"".join(b"delete %s noreply\r\n" % k for k in case.keys()) + b"version\r\n"
     count = 0
     with server.connect() as control:
-        for cut in cuts_of(data):
+        for cut in cuts_of(data)[::sized(5, 1)]:
             if control.ask(reset)[:7] != b"VERSION":
                 raise Failure("the reset was not answered")
             with server.connect() as c:
