@@ -193,6 +193,8 @@ static const char *const RELEASED[] = {
     "verify seed idle linger replay relabel speed server-pid json quiet help version",
     /* 0.2.0 */
     "tls ca",
+    /* 0.3.0 */
+    "shard user values",
 };
 
 /* What getopt_long wants: its value for a row is the row's number above all letters. */

@@ -34,6 +34,13 @@ static const char *const RELEASED[] = {
     "http http-token users join peer-tls refill-rate failover-wait failover witness no-witness "
     "minority state-dir authority authority-ca authority-cert authority-key authority-login "
     "replace-after slow-threshold slow-length log-format",
+    /* 0.3.0 */
+    "config check-config pool compress no-compress http-hosts warm-from warm-hash warm-timeout "
+    "warm-max-ttl audit-keys data-dir sync journal sidecar no-sidecar zone watch-secret "
+    "no-watch-secret peer-ca peer-names hash-tags no-hash-tags hot-keys no-hot-keys "
+    "hot-keys-rate hot-keys-memory share-reads no-share-reads sync-replicas held-keys-max "
+    "failover-grace resync-interval recover-wait notify-keyspace-events subscriber-buffer "
+    "tracking-table-max-keys redis-version scripts no-scripts script-timeout script-memory",
 };
 
 /* Blanks behind a flag, as in "-d ", are letters to getopt. */
