@@ -29,7 +29,7 @@
 struct seat {
 	struct peer_client *op;
 	struct topology *t;
-	char *figures, *replication; /* lines "name value" */
+	json_t *figures, *replication;
 	const char *why;
 };
 
@@ -40,32 +40,29 @@ struct table {
 	unsigned node;      /* that is to be marked, or is */
 	struct seat seats[TOPOLOGY_NODES_MAX];
 	const struct topology *next;
-	bool gives[TOPOLOGY_NODES_MAX]; /* in this round the node gets NEXT */
+	bool gives[TOPOLOGY_NODES_MAX];  /* in this round the node gets NEXT */
+	bool warned[TOPOLOGY_NODES_MAX]; /* that its resyncs are unknown */
 };
 
 /* ---------------------------------------------------------------- asking */
 
-/* The figure NAME of the lines TEXT, about the node ABOUT where that has a name; OTHERWISE where it is not there. */
+/* The statistic NAME of the node of SEAT, or 0. */
 static uint64_t
-figure(const char *text, struct slice about, const char *name, uint64_t otherwise)
+figure(const struct seat *seat, const char *name)
 {
-	char full[TOPOLOGY_NAME_MAX + 64];
-	int n = snprintf(full, sizeof(full), "%.*s%s%s ", (int)about.len, about.ptr,
-	    about.len > 0 ? ":" : "", name);
+	const char *text = text_in(seat->figures, name);
 
-	for (const char *line = text; line != NULL && *line != '\0';
-	     line = strchr(line, '\n') != NULL ? strchr(line, '\n') + 1 : NULL)
-		if (strncmp(line, full, (size_t)n) == 0)
-			return strtoull(line + n, NULL, 10);
-	return otherwise;
+	return text != NULL ? strtoull(text, NULL, 10) : 0;
 }
 
 /* What node I says of node J. */
 static uint64_t
 figure_of(const struct table *table, unsigned i, unsigned j, const char *name, uint64_t otherwise)
 {
-	return figure(
-	    table->seats[i].replication, topology_node_name(table->t, j), name, otherwise);
+	const char *text =
+	    node_figure(table->seats[i].replication, topology_node_name(table->t, j), name);
+
+	return text != NULL ? strtoull(text, NULL, 10) : otherwise;
 }
 
 static void
@@ -73,8 +70,8 @@ leave(struct seat *seat)
 {
 	operator_close(&seat->op);
 	topology_free(&seat->t);
-	free(seat->figures);
-	free(seat->replication);
+	json_decref(seat->figures);
+	json_decref(seat->replication);
 	*seat = (struct seat){.why = "the other nodes cannot reach it"};
 }
 
@@ -82,24 +79,40 @@ leave(struct seat *seat)
 static void
 look(struct seat *seat)
 {
-	size_t len;
-
 	topology_free(&seat->t);
-	free(seat->figures);
-	free(seat->replication);
+	json_decref(seat->figures);
+	json_decref(seat->replication);
 	seat->figures = seat->replication = NULL;
 	seat->t = operator_topology(seat->op, &seat->why);
 	if (seat->t != NULL)
-		seat->figures = operator_figures(seat->op, SLICE_LITERAL(""), &len, &seat->why);
+		seat->figures = operator_group_on(seat->op, "", &seat->why);
 	if (seat->figures != NULL)
-		seat->replication =
-		    operator_figures(seat->op, SLICE_LITERAL("replication"), &len, &seat->why);
+		seat->replication = operator_group_on(seat->op, "replication", &seat->why);
 	if (seat->replication == NULL) {
 		const char *why = seat->why;
 
 		leave(seat);
 		seat->why = why;
 	}
+}
+
+/* Release 0.1.0 reports its resyncs only on the client port. */
+static void
+ask_old_node(struct table *table, unsigned i)
+{
+	const struct slice name = topology_node_name(table->t, i);
+	struct seat *seat = &table->seats[i];
+	struct options patient = table->o;
+	const char *why;
+
+	patient.timeout = table->timeout;
+	json_decref(seat->replication);
+	seat->replication = client_replication_at(&patient, topology_node(table->t, i), &why);
+	if (seat->replication != NULL || table->warned[i])
+		return;
+	table->warned[i] = true;
+	(void)fprintf(stderr, "ringctl: warning: cannot check whether %.*s has caught up: %s\n",
+	    (int)name.len, name.ptr, why);
 }
 
 static void
@@ -113,6 +126,8 @@ ask(struct table *table, unsigned i)
 		return;
 	(void)channel_set_timeout(&seat->op->channel, table->timeout);
 	look(seat);
+	if (seat->op != NULL && text_in(seat->replication, "marked") == NULL)
+		ask_old_node(table, i);
 }
 
 static void
@@ -200,17 +215,33 @@ first_list(const struct options *o, const struct options *quick)
 
 /* ---------------------------------------------------------------- what a failover costs */
 
-/* Whether node I has what it holds by the list: it has not where it has started anew and not compared since. */
+static bool
+has_compared(const struct table *table, unsigned i, unsigned j)
+{
+	uint64_t epoch = topology_epoch(table->t);
+
+	return figure_of(table, i, j, "compared", epoch) == epoch;
+}
+
+static bool
+responds(const struct table *table, unsigned i)
+{
+	return table->seats[i].op != NULL;
+}
+
+/* Whether node I is known to have its items. It is not while a resync is pending that may be the
+ * first since its start. Release 0.1.0 does not report the age of a resync, so any may be. */
 static bool
 has_copies(const struct table *table, unsigned i)
 {
 	const struct seat *seat = &table->seats[i];
-	uint64_t uptime = figure(seat->figures, SLICE_LITERAL(""), "uptime", 0) * SECOND;
+	uint64_t uptime = figure(seat, "uptime") * SECOND;
 
 	if (seat->op == NULL)
 		return false;
 	for (unsigned j = 0; j < topology_count(table->t); j++) {
-		uint64_t due = figure_of(table, i, j, "due_us", 0);
+		uint64_t due =
+		    figure_of(table, i, j, "due_us", has_compared(table, i, j) ? 0 : uptime + 1);
 
 		if (j != i && table->seats[j].op != NULL && due > 0 && due + START_US >= uptime)
 			return false;
@@ -225,25 +256,22 @@ items_of(const struct table *table, double share)
 	double items = 0, held = 0;
 
 	for (unsigned i = 0; i < topology_count(table->t); i++) {
-		const char *figures = table->seats[i].figures;
-
-		if (figures == NULL)
+		if (!responds(table, i))
 			continue;
-		items += (double)figure(figures, SLICE_LITERAL(""), "curr_items", 0);
+		items += (double)figure(&table->seats[i], "curr_items");
 		held += (double)moves_held(table->t, i) / (double)RING_SPACE;
 	}
 	return held > 0 ? (unsigned long long)(items / held * share + 0.999) : 0;
 }
 
-/* The share of the keys that no other node can own, since none that answers has their items. */
+/* The share of the keys that no other node can own, if only those nodes count that are FIT. */
 static double
-irreplaceable(const struct table *table)
+irreplaceable(const struct table *table, bool (*fit)(const struct table *, unsigned))
 {
 	bool can[TOPOLOGY_NODES_MAX];
 
 	for (unsigned i = 0; i < topology_count(table->t); i++)
-		can[i] = i != table->node && topology_node(table->t, i)->eligible &&
-		    has_copies(table, i);
+		can[i] = i != table->node && topology_node(table->t, i)->eligible && fit(table, i);
 	return (double)moves_irreplaceable(table->t, table->node, can) / (double)RING_SPACE;
 }
 
@@ -267,44 +295,7 @@ check_refusals(const struct table *table)
 	}
 }
 
-/* Refuses to mark the last node that can own some keys. */
-static void
-check_heirs(struct table *table, const char *name)
-{
-	struct slice node;
-	double share = irreplaceable(table);
-	unsigned long long items;
-
-	/* A node may be busy, and answer if it has more time. */
-	if (share > 0 && table->o.timeout < table->timeout) {
-		table->o.timeout = table->timeout;
-		gather(table, name, false);
-		share = irreplaceable(table);
-	}
-	if (share == 0)
-		return;
-	check_refusals(table);
-	node = topology_node_name(table->t, table->node);
-	items = items_of(table, share);
-	if (!table->o.force)
-		die(STATUS_REFUSED,
-		    "nothing was changed: %.1f%% of the keys (about %llu items) have no reachable replica, so only %.*s can serve them. Restart it, or "
-		    "run ringctl nodes remove %.*s to reassign the keys without their items. Use --force to fail over anyway",
-		    100 * share, items, (int)node.len, node.ptr, (int)node.len, node.ptr);
-	(void)fprintf(stderr,
-	    "ringctl: %.1f%% of the keys (about %llu items) have no reachable replica\n",
-	    100 * share, items);
-}
-
 /* ---------------------------------------------------------------- waiting for items */
-
-static bool
-has_compared(const struct table *table, unsigned i, unsigned j)
-{
-	uint64_t epoch = topology_epoch(table->t);
-
-	return figure_of(table, i, j, "compared", epoch) == epoch;
-}
 
 /* Whether the marked node has what the list gives it; if not, TEXT says what is waited for. */
 static bool
@@ -332,7 +323,7 @@ is_back(const struct table *table, char text[TEXT_MAX])
 			continue;
 		(void)snprintf(text, TEXT_MAX, "%.*s to resync with %.*s; it has %llu items",
 		    (int)name.len, name.ptr, (int)other.len, other.ptr,
-		    (unsigned long long)figure(seat->figures, SLICE_LITERAL(""), "curr_items", 0));
+		    (unsigned long long)figure(seat, "curr_items"));
 		return false;
 	}
 	return true;
@@ -358,13 +349,23 @@ is_replicated(const struct table *table, char text[TEXT_MAX])
 	return true;
 }
 
+/* False if only a pending resync keeps the replicas from taking over. Sets TEXT like is_back. */
+static bool
+are_heirs_settled(const struct table *table, char text[TEXT_MAX])
+{
+	(void)snprintf(
+	    text, TEXT_MAX, "the replicas to resync; --force skips this and can lose items");
+	return irreplaceable(table, has_copies) == 0 || irreplaceable(table, responds) > 0;
+}
+
 static void
-await_items(struct table *table, const char *name, bool back)
+await_items(
+    struct table *table, const char *name, bool (*done)(const struct table *, char[TEXT_MAX]))
 {
 	uint64_t end = monotonic_ms() + (uint64_t)table->o.wait * 1000;
 	char text[TEXT_MAX], told[TEXT_MAX] = "";
 
-	while (!(back ? is_back : is_replicated)(table, text)) {
+	while (!done(table, text)) {
 		if (table->o.force)
 			return;
 		if (monotonic_ms() >= end)
@@ -376,8 +377,38 @@ await_items(struct table *table, const char *name, bool back)
 			    stderr, "ringctl: waiting for %s (up to %d s)\n", text, table->o.wait);
 		(void)snprintf(told, sizeof(told), "%s", text);
 		rest(WAIT_MS);
-		gather(table, name, back);
+		gather(table, name, table->o.back);
 	}
+}
+
+/* Refuses to mark the last node that can own some keys. */
+static void
+check_heirs(struct table *table, const char *name)
+{
+	struct slice node;
+	double share;
+	unsigned long long items;
+
+	/* A node may be busy, and answer if it has more time. */
+	if (irreplaceable(table, has_copies) > 0 && table->o.timeout < table->timeout) {
+		table->o.timeout = table->timeout;
+		gather(table, name, false);
+	}
+	await_items(table, name, are_heirs_settled);
+	share = irreplaceable(table, has_copies);
+	if (share == 0)
+		return;
+	check_refusals(table);
+	node = topology_node_name(table->t, table->node);
+	items = items_of(table, share);
+	if (!table->o.force)
+		die(STATUS_REFUSED,
+		    "nothing was changed: %.1f%% of the keys (about %llu items) have no reachable replica, so only %.*s can serve them. Restart it, or "
+		    "run ringctl nodes remove %.*s to reassign the keys without their items. Use --force to fail over anyway",
+		    100 * share, items, (int)node.len, node.ptr, (int)node.len, node.ptr);
+	(void)fprintf(stderr,
+	    "ringctl: %.1f%% of the keys (about %llu items) have no reachable replica\n",
+	    100 * share, items);
 }
 
 /* ---------------------------------------------------------------- the next list */
@@ -520,8 +551,8 @@ claim_mark(struct table *table)
 	struct topology *same =
 	    marked_list(table->t, table->node, true, topology_epoch(table->t) + 1);
 
-	table->next = same;
-	give_to(table, true);
+	/* The other nodes get it too: release 0.1.0 drops all its items if it skips an epoch. */
+	give_all(table, same, false);
 	settle(table);
 	topology_free(&table->t);
 	table->t = same;
@@ -532,7 +563,7 @@ static bool
 nodes_vote(const struct table *table)
 {
 	for (unsigned i = 0; i < topology_count(table->t); i++)
-		if (figure(table->seats[i].figures, SLICE_LITERAL(""), "voters", 0) > 0)
+		if (figure(&table->seats[i], "voters") > 0)
 			return true;
 	return false;
 }
@@ -593,7 +624,7 @@ return_keys(struct table *table, const char *name, json_t **others)
 		    "%s is already the primary for its keys; there is nothing to fail back", name);
 	}
 	if (is_marked(table))
-		await_items(table, name, true);
+		await_items(table, name, is_back);
 	if (!is_marked(table))
 		return marked_list(table->t, table->node, false, topology_epoch(table->t));
 	if (table->o.force && !table->o.dry_run)
@@ -607,7 +638,7 @@ take_keys(struct table *table, const char *name, json_t **others)
 {
 	check_heirs(table, name);
 	if (!nodes_vote(table) && !is_marked(table) && !table->o.dry_run) {
-		await_items(table, name, false);
+		await_items(table, name, is_replicated);
 		if (!table->o.force)
 			check_heirs(table, name);
 	}
