@@ -1,7 +1,9 @@
 # Earlier releases next to this build.
 
 SCRIPT_TESTS += \
+	t/upgrade/cluster.py \
 	t/upgrade/command_lines.py \
+	t/upgrade/drain.py \
 	t/upgrade/files.py \
 	t/upgrade/full_restart.py \
 	t/upgrade/journal.py \
@@ -11,10 +13,18 @@ SCRIPT_TESTS += \
 	t/upgrade/rest.py \
 	t/upgrade/rolling.py \
 	t/upgrade/rolling_failover.py \
+	t/upgrade/rolling_redis.py \
 	t/upgrade/settings.py \
 	t/upgrade/sidecar.py \
 	t/upgrade/zones.py
 
+# These require release 0.1.0.
+FULL_ONLY_TESTS += \
+	t/upgrade/cluster.py \
+	t/upgrade/rolling.py \
+	t/upgrade/zones.py
+
 EXTRA_DIST += \
 	t/upgrade/memory_file_4.xz \
+	t/upgrade/redis_items.py \
 	t/upgrade/release.py

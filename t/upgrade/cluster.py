@@ -10,7 +10,7 @@ import sys
 sys.path.insert(0, os.path.dirname(os.path.abspath(__file__)))
 
 import release  # noqa: E402
-from testlib import Cluster, Connection, ringcached_path, ringctl_path, wait_for  # noqa: E402
+from testlib import Cluster, Connection, ringcached_path, ringctl_path, run, wait_for  # noqa: E402
 
 KEYS = 2000
 COPIES = 2
@@ -95,7 +95,9 @@ def fail_over(cluster, round_):
     """Others own the keys of each node for a while, whichever release they are of."""
     for i in range(len(cluster.nodes)):
         for back in ([], ["--back"]):
-            cluster.ringctl("failover", *back, "n%d" % i)
+            words = ["failover", *back, "n%d" % i]
+            status, output = run("-t", "60000", "-s", "127.0.0.1:%d" % cluster.nodes[0].port, "-S", cluster.secret.name, *words, program=ringctl_path())
+            assert status == 0, "ringctl %s: %d: %s" % (" ".join(words), status, output)
             check(cluster, round_)
             fill(cluster, round_)
 
@@ -113,7 +115,7 @@ def main():
     seed = int(os.environ.get("SEED", random.randrange(1 << 30)))
     print("SEED=%d" % seed)
     random.seed(seed)
-    old = release.programs()
+    old = release.programs("0.1.0")
     # A node of 0.1.0 that ends gracefully may wait for others in vain, for twice this time.
     patient = "--peer-timeout=10000"
     with Cluster(3, ["-t", "2", "-m", "64", patient, "--replicas=%d" % (COPIES - 1)], program=old + "/ringcached") as cluster:

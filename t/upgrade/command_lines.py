@@ -1,5 +1,6 @@
 """t/upgrade/command_lines.py: command lines of every release keep their meaning: options, abbreviations and settings."""
 
+import functools
 import os
 import re
 import shlex
@@ -9,6 +10,7 @@ import sys
 sys.path.insert(0, os.path.dirname(os.path.abspath(__file__)))
 
 import release  # noqa: E402
+from forms import FULL  # noqa: E402
 from testlib import Secret, Server, free_ports, ringcached_path  # noqa: E402
 
 # Command lines as unit files, charts and scripts have them; `stats settings` must say the same of each.
@@ -41,9 +43,19 @@ CLUSTER_LINES = r"""
 {cluster} --failover-=300 --mino=serve --repla=0 --ref=3 --slow-t=20 --slow-l=16 --log=json
 {cluster} --mi=1 --peer-=700 --replicat=8 --read --no-w
 """.strip().splitlines()
+
+# Options that release 0.3.0 introduced.
+LINES_0_3 = r"""
+-m 1g -B memcached --compress --pool=a,prefix=a:,min=10%,ttl=1h --eviction=volatile-lru
+--comp --noti=KEA --sub=8 --tr=5000 --red=7.4.0 --script-t=100 --script-m=8
+{cluster} --hash-tags --hot-keys --hot-keys-rate=50 --share-reads --sync-replicas=1 --failover-grace=100
+{cluster} --ha --hot-keys-m=4 --sh --held=1000 --res=60 --rec=1 --no-wa
+""".strip().splitlines()
+LINES_OF = {"0.1.0": LINES, "0.2.0": LINES + CLUSTER_LINES, "0.3.0": LINES + CLUSTER_LINES + LINES_0_3}
 PROGRAMS = ("ringcached", "ringctl/ringctl", "ringbench")
 
 
+@functools.cache
 def settings(program, line):
     """What the server says of itself when it is started by LINE; what a machine or a release gives by chance left out."""
     with Server(*shlex.split(line), program=program, user="root", verbose=0) as server:
@@ -71,6 +83,7 @@ def abbreviations(names):
     return {**{prefix: found[0] for prefix, found in matches.items() if len(found) == 1}, **{name: name for name in names}}
 
 
+@functools.cache
 def effect(program, option):
     """What PROGRAM does with OPTION. The invalid value makes most options name themselves in an error."""
     status, text = output(program, option, "?", "--version")
@@ -91,11 +104,11 @@ def compare_abbreviations(old, new, meanings):
     return len(meanings)
 
 
-def compare_settings(old, lines):
+def compare_settings(version, lines):
     for line in lines:
-        before, after = settings(old, line), settings(ringcached_path(), line)
-        # In a cluster, the default size of the backlog follows -m.
-        if "--peers" in line and "--replicat" not in line:
+        before, after = dict(settings(release.server(version), line)), settings(ringcached_path(), line)
+        # In a cluster, the default size of the backlog follows -m from 0.3.0 on.
+        if version == "0.2.0" and "--peers" in line and "--replicat" not in line:
             del before["replication_backlog"]
         gone = {name: (value, after.get(name)) for name, value in before.items() if after.get(name) != value}
         assert not gone, "%s: (before, after) %s" % (line, gone)
@@ -106,14 +119,17 @@ def main():
     meanings = {program: {} for program in PROGRAMS}
     secret = Secret()
     cluster = "--node=a --peers=a=127.0.0.1:%d/%d --secret=%s" % (*free_ports(2), secret.name)
-    for version, lines in (("0.1.0", LINES), ("0.2.0", LINES + [line.format(cluster=cluster) for line in CLUSTER_LINES])):
+    for version in release.COMMITS:
+        if version == "0.1.0" and not FULL:
+            continue
+        lines = [line.format(cluster=cluster) for line in LINES_OF[version]]
         old = release.programs(version)
         for program in PROGRAMS:
             new = os.path.join(os.path.dirname(ringcached_path()), program)
             if os.access(new, os.X_OK):
                 count = compare_abbreviations(os.path.join(old, program), new, meanings[program])
                 print("%s: %d options and abbreviations of %s" % (version, count, program))
-        print("%s: %d command lines have the same settings" % (version, compare_settings(old + "/ringcached", lines)))
+        print("%s: %d command lines have the same settings" % (version, compare_settings(version, lines)))
 
 
 if __name__ == "__main__":

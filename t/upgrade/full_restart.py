@@ -1,5 +1,5 @@
 #!/usr/bin/python3
-"""A whole cluster with memory files (-e) is stopped as release 0.2.0 and started as this build, and the other way round.
+"""A whole cluster with memory files (-e) or journals is stopped as an earlier release and started as this build, and the other way round.
 
     full_restart.py [--only NAME]
 """
@@ -10,14 +10,13 @@ import sys
 sys.path.insert(0, os.path.dirname(os.path.abspath(__file__)))
 
 import release
+import redis_items
 import restartable
 import testlib
 import voting
+from forms import sized
+from journaled import DATA_DIR
 from restartable import KEYS, MEMORY_FILE, STATE_DIR, delete, expect, read, stop, wait_failover, write
-
-
-def old_server():
-    return os.path.join(release.programs("0.2.0"), "ringcached")
 
 
 def start_as(program, cluster):
@@ -34,7 +33,7 @@ def writes_can_be_read(cluster):
 
 def upgrade(options, one_file_is_older):
     """The files of 0.2.0 name no topology, so items may be lost."""
-    with restartable.Nodes(3, [MEMORY_FILE, *options], program=old_server()) as cluster:
+    with restartable.Nodes(3, [MEMORY_FILE, *options], program=release.server("0.2.0")) as cluster:
         a, b, c = cluster.nodes
         write(a, KEYS, b"old")
         if one_file_is_older:
@@ -52,25 +51,41 @@ def upgrade(options, one_file_is_older):
 
 
 def upgrade_with_a_state_directory():
-    upgrade([STATE_DIR], one_file_is_older=False)
-    upgrade([STATE_DIR], one_file_is_older=True)
+    for one_file_is_older in sized([False], [False, True]):
+        upgrade([STATE_DIR], one_file_is_older)
 
 
 def upgrade_without_a_state_directory():
-    upgrade([], one_file_is_older=False)
-    upgrade([], one_file_is_older=True)
+    for one_file_is_older in sized([True], [False, True]):
+        upgrade([], one_file_is_older)
 
 
 def a_rollback_starts_empty():
-    for options in [], [STATE_DIR]:
+    for options in sized([[STATE_DIR]], [[], [STATE_DIR]]):
         with restartable.Nodes(3, [MEMORY_FILE, *options]) as cluster:
             write(cluster.nodes[0], KEYS, b"old")
             cluster.stop()
-            start_as(old_server(), cluster)
+            start_as(release.server("0.2.0"), cluster)
             cluster.settle(KEYS, {None})
             assert cluster.stats()["curr_items"] == 0
             writes_can_be_read(cluster)
 
 
+def files_of_0_3_keep_all_items():
+    old = release.server("0.3.0")
+    for options in [MEMORY_FILE, STATE_DIR], [DATA_DIR]:
+        with restartable.Nodes(3, options, program=old) as cluster:
+            write(cluster.nodes[0], KEYS, b"old")
+            delete(cluster.nodes[0], KEYS[1::2])
+            redis_items.store(cluster.nodes[0], replicas=1)
+            for program in sized([testlib.ringcached_path()], [testlib.ringcached_path(), old]):
+                cluster.stop()
+                start_as(program, cluster)
+                cluster.settle(KEYS[::2], {b"old"})
+                expect(cluster.nodes, KEYS[1::2], {None})
+                redis_items.check(cluster.nodes[1])
+            writes_can_be_read(cluster)
+
+
 if __name__ == "__main__":
-    voting.run([upgrade_with_a_state_directory, upgrade_without_a_state_directory, a_rollback_starts_empty], __doc__)
+    voting.run([upgrade_with_a_state_directory, upgrade_without_a_state_directory, a_rollback_starts_empty, files_of_0_3_keep_all_items], __doc__)

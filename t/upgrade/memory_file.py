@@ -79,13 +79,17 @@ def unpack(directory):
     return path
 
 
-def check(client):
+def check(client, restored=False):
+    """A backup has neither CAS tokens nor stale items."""
     for key, (flags, data, more) in ITEMS.items():
         expected = b"VALUE %s %d %d\r\n%s\r\nEND\r\n" % (key, flags, len(data), data)
         assert client.ask(b"get %s\r\n" % key, b"END\r\n") == expected, key
-        if more:
+        if more and not restored:
             assert client.ask(b"mg %s c\r\n" % key) == b"HD c%s\r\n" % more[2:]
-    assert client.ask(b"mg stale v\r\n", b"\r\nold\r\n") == b"VA 3 X W\r\nold\r\n"
+    if restored:
+        assert client.ask(b"mg stale\r\n") == b"EN\r\n"
+    else:
+        assert client.ask(b"mg stale v\r\n", b"\r\nold\r\n") == b"VA 3 X W\r\nold\r\n"
     if time.time() < EXPIRES:
         left = int(client.ask(b"mg expires t\r\n").split(b" t")[1])
         assert abs(time.time() + left - EXPIRES) < 60, left

@@ -1,4 +1,7 @@
-"""t/upgrade/release.py: builds earlier releases from git history, for tests that run them beside this build."""
+"""t/upgrade/release.py: builds earlier releases from git history, for tests that run them beside this build.
+
+    release.py VERSION...    builds these releases ahead of the tests; run it in the source root
+"""
 
 import fcntl
 import os
@@ -12,7 +15,20 @@ from testlib import skip  # noqa: E402
 COMMITS = {
     "0.1.0": "97fe39304a4c5892a9b0215407387223f6db93ca",
     "0.2.0": "22f4bdf0f5e6aa551c0fdb28763d53c03889153b",
+    "0.3.0": "c6f81762d2d280c21059e400d5631f824942830b",
 }
+
+# Saves CPU time: automake skips the tests, and the server's common headers are precompiled in place of
+# base/banned.h, which every file includes. The last make compiles the files that conflict with those headers.
+BUILD = r"""
+: >t/Makefile.inc
+autoreconf -fi
+./configure --quiet --disable-dependency-tracking --enable-debug-commands CFLAGS='-O0 -pipe -w'
+printf '#include "%s"\n' base/banned.h errno.h unistd.h server/core/worker.h server/settings/settings.h server/link/cluster.h >common.h
+gcc -I. -std=gnu17 -pthread -o base/banned.h.gch common.h && make -sk -j2 RC_WARN_CFLAGS= ringcached || true
+rm -f base/banned.h.gch
+make -s -j2 RC_WARN_CFLAGS= ringcached ringctl/ringctl ringbench
+"""
 
 
 def build_folder(source):
@@ -21,7 +37,7 @@ def build_folder(source):
     return shared if os.access(shared, os.W_OK) else os.environ.get("RC_BUILDDIR", os.getcwd())
 
 
-def programs(version="0.1.0"):
+def programs(version):
     """The directory with ringcached, ringctl/ringctl and ringbench of release VERSION, which is built once.
 
     Skips the test if the clone does not have the release's commit."""
@@ -38,14 +54,29 @@ def programs(version="0.1.0"):
     return at
 
 
+def server(version):
+    return os.path.join(programs(version), "ringcached")
+
+
 def make(source, commit, at):
     environment = {name: value for name, value in os.environ.items() if name not in ("MAKEFLAGS", "MAKELEVEL", "CFLAGS", "CC")}
     packed = subprocess.run(["git", "-C", source, "archive", commit], stdout=subprocess.PIPE, check=True).stdout
     subprocess.run(["tar", "-x", "-C", at], input=packed, check=True)
     with open(at + "/log", "w") as log:
-        for command in (["autoreconf", "-fi"], ["./configure", "--quiet", "CFLAGS=-O0"],
-                        ["make", "-s", "-j2", "ringcached", "ringctl/ringctl", "ringbench"]):
-            done = subprocess.run(command, cwd=at, env=environment, stdin=subprocess.DEVNULL, stdout=log, stderr=log, check=False)
-            if done.returncode != 0:
-                sys.exit("%s\n%s: status %d" % (open(at + "/log").read()[-4000:], " ".join(command), done.returncode))
+        done = subprocess.run(["sh", "-exc", BUILD], cwd=at, env=environment, stdin=subprocess.DEVNULL, stdout=log, stderr=log, check=False)
+    if done.returncode != 0:
+        sys.exit("%s\nthe build in %s failed with status %d" % (open(at + "/log").read()[-4000:], at, done.returncode))
     open(at + "/.made", "w").close()
+
+
+def main(versions):
+    if not versions or not set(versions) <= set(COMMITS):
+        sys.exit("usage: release.py VERSION... (one or more of %s)" % ", ".join(COMMITS))
+    # Tests look in build/ once it exists.
+    os.makedirs(os.path.join(os.environ.get("srcdir", "."), "build"), exist_ok=True)
+    for version in versions:
+        programs(version)
+
+
+if __name__ == "__main__":
+    main(sys.argv[1:])

@@ -18,6 +18,7 @@ sys.path[:0] = [os.path.join(os.path.dirname(os.path.abspath(__file__)), name) f
 
 import growing  # noqa: E402
 import release  # noqa: E402
+import restartable  # noqa: E402
 from testlib import Cluster, arguments_of, ringcached_path, ringctl_path, wait_for  # noqa: E402
 
 # A node of 0.1.0 that ends gracefully may wait for others in vain, for twice the time of --peer-timeout.
@@ -32,9 +33,17 @@ def ringctl(cluster, *arguments):
     begun = time.monotonic()
     done = subprocess.run([ringctl_path(), "-s", servers, "-S", cluster.secret.name, *arguments], stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True,
                           check=False)
-    print("%.3f: ringctl %s took %.1f s" % (begun, " ".join(arguments), time.monotonic() - begun), flush=True)
+    print("%.3f: ringctl %s took %.1f s\n%s" % (begun, " ".join(arguments), time.monotonic() - begun, done.stdout), end="", flush=True)
     assert done.returncode == 0, "ringctl %s: %d: %s" % (" ".join(arguments), done.returncode, done.stdout)
     return done.stdout
+
+
+def fill(cluster):
+    """Checks each reply: if a node stalls, 0.1.0 drops noreply writes, and `wait` does not report that."""
+    for number, node in enumerate(cluster.nodes):
+        restartable.write(node, [b"item:%d" % n for n in range(number, ITEMS, len(cluster.nodes))], b"v" * 100)
+    counts = growing.items_of(cluster)
+    assert sum(counts) == 2 * ITEMS, "items are missing before the first failover: %s" % counts
 
 
 def replace(cluster, number, program):
@@ -53,10 +62,10 @@ def replace(cluster, number, program):
 
 def main():
     arguments = arguments_of(__doc__, rounds=1)
-    old = release.programs() + "/ringcached"
+    old = release.server("0.1.0")
     growing.ITEMS = ITEMS
     with Cluster(3, OPTIONS, arguments.seed, program=old) as cluster:
-        growing.fill(cluster)
+        fill(cluster)
         clients = growing.clients_at(cluster.nodes, arguments.chance)
         for _ in range(arguments.rounds):
             for program in (ringcached_path(), old):

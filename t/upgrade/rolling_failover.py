@@ -5,6 +5,7 @@
 
 Clients set, delete and read through all nodes. No read may be stale, and no waited write may be lost.
 While the versions are mixed, a node of each version is also killed, and the others must take over.
+The short form runs one story, and rolls back one node.
 """
 
 import collections
@@ -19,6 +20,7 @@ sys.path.insert(0, os.path.dirname(os.path.abspath(__file__)))
 import release
 import testlib
 from etcd import Etcd
+from forms import sized
 from ledger import Ledger
 from ledger_client import COLD, HOT, Client, Load
 
@@ -30,6 +32,7 @@ KINDS = ("set", "set", "delete")
 class Upgrade:
     """A cluster of three nodes, and a ledger of all requests."""
 
+    version = "0.2.0"
     replicas = 1
 
     def __init__(self, cluster, chance):
@@ -61,12 +64,21 @@ class Upgrade:
         topologies = {one["topology"] for one in stats}
         return not behind and len(topologies) == 1 and "~" not in min(topologies)
 
-    def restart(self, number, program, crash=False):
-        """Replaces a node under load. The keys change while it is down."""
-        node = self.cluster.nodes[number]
+    def fill(self):
+        self.change_keys(0, ("set",), len(COLD))
+
+    @contextlib.contextmanager
+    def load(self, restarted):
+        """Clients work at all nodes, including the one with the number RESTARTED."""
         with contextlib.ExitStack() as stack:
             for one in range(3):
                 stack.callback(Load(self.client(one), self.chance.getrandbits(32), KINDS, read_back=False).finish)
+            yield stack
+
+    def restart(self, number, program, crash=False):
+        """Replaces a node under load. The keys change while it is down."""
+        node = self.cluster.nodes[number]
+        with self.load(number):
             if crash:
                 self.ledger.failures.append(time.monotonic())
                 node.kill()
@@ -92,9 +104,9 @@ class Upgrade:
     def there_and_back(self, with_crashes=False):
         new, old = testlib.ringcached_path(), self.cluster.nodes[0].program
         testlib.wait_for(self.is_settled, "the cluster to settle")
-        self.change_keys(0, ("set",), len(COLD))
-        for program in (new, old):
-            for number in range(3):
+        self.fill()
+        for program, count in ((new, 3), (old, sized(1, 3))):
+            for number in range(count):
                 self.restart(number, program)
                 if with_crashes and (program, number) == (new, 0):
                     self.restart(1, old, crash=True)
@@ -103,21 +115,23 @@ class Upgrade:
         print(dict(sum((client.counts for client in self.clients), collections.Counter())))
 
 
-def without_files(cluster, chance):
-    Upgrade(cluster, chance).there_and_back(with_crashes=True)
+def without_files(cluster, chance, upgrade):
+    upgrade(cluster, chance).there_and_back(with_crashes=True)
 
 
-def with_state_directories(cluster, chance):
-    Upgrade(cluster, chance).there_and_back()
+def with_state_directories(cluster, chance, upgrade):
+    upgrade(cluster, chance).there_and_back()
 
 
-def with_etcd(cluster, chance):
-    Upgrade(cluster, chance).there_and_back()
+def with_etcd(cluster, chance, upgrade):
+    upgrade(cluster, chance).there_and_back()
+
+
+STORIES = [without_files, with_state_directories, with_etcd]
 
 
 @contextlib.contextmanager
-def old_cluster(story):
-    program = release.programs("0.2.0") + "/ringcached"
+def old_cluster(story, program):
     with contextlib.ExitStack() as stack:
         more = []
         if story is with_state_directories:
@@ -127,5 +141,11 @@ def old_cluster(story):
         yield stack.enter_context(testlib.Cluster(3, OPTIONS + more, program=program))
 
 
+def main(upgrade, stories, usage):
+    """UPGRADE is Upgrade or a subclass."""
+    arguments, program = testlib.arguments_of(usage), release.server(upgrade.version)
+    testlib.tell(STORIES if arguments.only else stories, arguments, lambda story: old_cluster(story, program), upgrade)
+
+
 if __name__ == "__main__":
-    testlib.tell([without_files, with_state_directories, with_etcd], testlib.arguments_of(__doc__), old_cluster)
+    main(Upgrade, sized([without_files], STORIES), __doc__)

@@ -32,7 +32,7 @@ def change(cluster, *words):
 
 
 def main():
-    old = release.programs()
+    old = release.programs("0.1.0")
     with Cluster(4, ["-t", "2", "-m", "64", "--replicas=1", "--peer-timeout=1000"], zones="aabb") as cluster:
         *others, last = cluster.nodes
         plain = [one[:-2] for one in cluster.list]
