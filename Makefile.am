@@ -104,6 +104,11 @@ format:
 		-exec clang-format -i {} +
 .PHONY: format
 
+# With the dash, make reads the file instead of Automake.
+if QUICK_BUILD
+-include $(srcdir)/script/quick_build.mk
+endif
+
 AM_DISTCHECK_CONFIGURE_FLAGS = --enable-werror --enable-debug-commands --enable-lock-checks \
 	--with-systemdsystemunitdir='$$dc_install_base/lib/systemd/system' \
 	--with-sysusersdir='$$dc_install_base/lib/sysusers.d'
@@ -126,6 +131,9 @@ EXTRA_DIST += \
 	debian/source/format \
 	script/bootstrap \
 	script/lib.sh \
+	script/quick_build.mk \
+	script/rotation.py \
 	script/run_tests.py \
 	script/server \
+	script/smoke.sh \
 	script/test

@@ -1,10 +1,16 @@
 AC_PREREQ([2.71])
-AC_INIT([ringcache], [0.3.0])
+AC_INIT([ringcache], [0.4.0])
 AC_CONFIG_SRCDIR([slab/store.h])
 AC_CONFIG_AUX_DIR([build-aux])
 AC_CONFIG_HEADERS([config.h])
 AM_INIT_AUTOMAKE([1.16 foreign subdir-objects dist-xz no-dist-gzip -Wall -Wno-override -Wno-portability])
 AM_SILENT_RULES([yes])
+
+AC_ARG_ENABLE([quick-build],
+	[AS_HELP_STRING([--enable-quick-build],
+		[compile faster, with precompiled headers and the compiler's own dependency tracking])])
+AM_CONDITIONAL([QUICK_BUILD], [test "x$enable_quick_build" = xyes])
+AM_COND_IF([QUICK_BUILD], [enable_dependency_tracking=no])
 
 AC_PROG_CC
 AC_USE_SYSTEM_EXTENSIONS

@@ -11,11 +11,6 @@ make_all() {
 	make -s -j"$(nproc)" all
 }
 
-# build_in_place: the same in a tree that is configured itself.
-build_in_place() {
-	(flock 9 && make_all) 9>build/.lock
-}
-
 # source_of_builds: prints the sources that directories below build/ are configured for. For a tree that is configured
 # itself configure refuses any other directory, since make would take its objects for up to date: such builds have a copy
 # of the sources, as a release has them.
@@ -46,11 +41,10 @@ configure_tree() {
 	(
 		flock 9
 		cd "$directory" || exit
-		# Objects of other sources, where the tree was moved or has been configured itself since then.
-		if [ -e Makefile ] && ! [ "$(sed -n 's/^abs_top_srcdir = //p' Makefile)" -ef "$root" ]; then
+		# Objects with other flags, or of other sources: the tree was moved, or has been configured itself.
+		if [ ! -e Makefile ] || [ "$(cat .arguments 2>/dev/null)" != "$*" ] ||
+			! [ "$(sed -n 's/^abs_top_srcdir = //p' Makefile)" -ef "$root" ]; then
 			find . -mindepth 1 ! -name .lock -delete || exit
-		fi
-		if [ ! -e Makefile ] || [ "$(cat .arguments 2>/dev/null)" != "$*" ]; then
 			"$root/configure" --quiet "$@" && printf '%s\n' "$*" >.arguments || exit
 		fi
 	) 9>"$directory/.lock"
@@ -61,13 +55,24 @@ build_tree() {
 	configure_tree "$@" && (flock 9 && cd "$1" && make_all) 9>"$1/.lock"
 }
 
+# configure_release: configures build/release, which script/server runs. It has the default optimization, and
+# symbols but no debug information.
+configure_release() {
+	configure_tree build/release --enable-quick-build CFLAGS=-O2
+}
+
+# make_release [make's arguments...]: runs make in build/release. The other builds look for warnings.
+make_release() {
+	flock build/release/.lock make -sC build/release -j"$(nproc)" RC_WARN_CFLAGS= "$@"
+}
+
 # unpack_tarball DIRECTORY: unpacks the result of make dist into a new DIRECTORY. In a clone, fails if
 # the tarball lacks a file that git tracks.
 unpack_tarball() {
 	local tracked file status=0
 
 	rm -f build/dist/*.tar.xz
-	configure_tree build/dist && XZ_OPT=-0 make -sC build/dist dist-xz || return
+	configure_tree build/dist --disable-dependency-tracking && XZ_OPT=-0 make -sC build/dist dist-xz || return
 	mkdir -p "$1" && tar -xf build/dist/*.tar.xz -C "$1" --strip-components=1 || return
 	[ -e .git ] || return 0
 	tracked=$(git ls-files -- ':!.git*') || return

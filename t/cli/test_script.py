@@ -15,7 +15,7 @@ sys.path.insert(0, os.path.join(os.path.dirname(__file__), "..", "lib"))
 from testlib import IS_ROOT, PATIENCE, die_with_parent, ringcached_path, skip, wait_for  # noqa: E402
 
 SCRIPTS = os.path.join(os.environ.get("srcdir", "."), "script")
-BOTH = "ringcached is listening on 127.0.0.1 port 11211"
+BOTH = "ringcached is listening on 127.0.0.1 port 11211 (memcached and Redis protocols)"
 
 
 class Tree(unittest.TestCase):
@@ -76,6 +76,7 @@ class Server(Tree):
                 process = self.start("", *arguments)
                 wait_for(lambda: said in self.read("said") or process.poll() is not None, "its greeting")
                 self.assertIn(said, self.read("said"))
+                self.assertIn("memcached and Redis protocols", self.read("said"))
                 self.end(process)
 
     def test_scripts_are_enabled_only_on_loopback(self):
@@ -115,6 +116,23 @@ class Build(Tree):
         self.write("configure.ac", "AC_INIT([small], [1])\nAM_INIT_AUTOMAKE([foreign])\nAC_PROG_CC\nAC_CONFIG_FILES([Makefile])\nAC_OUTPUT\n")
         self.write("Makefile.am", "bin_PROGRAMS = program\nprogram_SOURCES = program.c\n")
         self.program("one")
+
+    def test_the_server_alone_is_built_with_progress(self):
+        def start():
+            done = subprocess.run(["script/server", "-V"], cwd=self.tree, capture_output=True, text=True, timeout=5 * PATIENCE, check=False)
+            return done.returncode, done.stdout, done.stderr
+
+        self.write("Makefile.am", "bin_PROGRAMS = ringcached other\nringcached_SOURCES = program.c\n")
+        self.write("configure.ac", self.read("configure.ac").replace("AC_PROG_CC", "AM_SILENT_RULES([yes])\nAC_PROG_CC"))
+        self.write("other.c", "#error not needed\n")
+        status, output, progress = start()
+        self.assertEqual((status, output), (0, "one\n"), progress)
+        self.assertRegex(progress, r"configuring.*\n.*compiling file 1 of 1 ")
+        self.assertEqual(start(), (0, "one\n", ""))
+        self.write("program.c", "#error a mistake\n")
+        status, output, progress = start()
+        self.assertEqual((status, output), (1, ""))
+        self.assertRegex(progress, r"(?s)a mistake.*the build failed")
 
     def test_a_file_that_the_tarball_lacks(self):
         self.write("forgotten.py", "")
