@@ -7,9 +7,8 @@ CRITERION_UNIT =
 # Tests that are about threads: the thread sanitizer's build runs these.
 THREAD_TESTS =
 # Tests that are scripts. The longest start first, so they are listed here and not in their
-# directories. t/upgrade/cluster.py also builds what the other tests of t/upgrade need.
+# directories.
 SCRIPT_TESTS = \
-	t/upgrade/cluster.py \
 	t/ringctl/test_ringctl.py \
 	t/link/link.py \
 	t/keeper/faults.py \
@@ -17,6 +16,8 @@ SCRIPT_TESTS = \
 	t/replicate/gone.py \
 	t/keeper/authority.py \
 	t/keeper/etcd_faults.py
+# Scripts of SCRIPT_TESTS that have no short form, so that script/test leaves them to long.
+FULL_ONLY_TESTS =
 # Programs that make check does not build.
 EXTRA_PROGRAMS = $(LONG_UNIT)
 
@@ -115,7 +116,7 @@ RANDOM_FAULT_TESTS = t/forward/stall.py t/replicate/absences.py t/replicate/conv
 LINT_TESTS = t/house/format.py t/house/lint.py
 HOUSE_TESTS = $(filter-out $(LINT_TESTS),$(filter t/house/%,$(SCRIPT_TESTS)))
 
-PLAIN_TESTS = $(HOUSE_TESTS) $(filter-out t/house/% $(RANDOM_FAULT_TESTS),$(TESTS))
+PLAIN_TESTS = $(HOUSE_TESTS) $(filter-out t/house/% $(RANDOM_FAULT_TESTS) $(FULL_ONLY_TESTS),$(TESTS))
 check-plain:
 	$(MAKE) $(AM_MAKEFLAGS) $(CHECK) TESTS='$(PLAIN_TESTS)'
 
@@ -139,43 +140,61 @@ ALWAYS_SANITIZED = t/forward/forward.py t/forward/graceful.py t/link/tls.py t/re
 	t/upgrade/memory_file.py
 FAULT_TESTS = $(filter-out $(ALWAYS_SANITIZED),$(filter $(FAULT_PATTERNS),$(SCRIPT_TESTS)))
 
-# Of the programs only those that run are built. Two scripts have their full size in check-threads-faults.
-SHORTENED_FOR_THREADS = t/replicate/replication.py t/resp/transfers.py
+# $(call tests_with,PATTERN): the scripts and programs whose source matches.
+tests_with = $(patsubst %.c,%,$(shell cd $(srcdir) && grep -lE '$(1)' t/*/*.c t/*/*.py))
+# Tests with a short and a full form (t/lib/forms.py, t/lib/rounds.h). A *_by_page program shares a source.
+SHORTENED = $(foreach test,$(call tests_with,^from forms import|\bSIZED\b),$(test) $(test)_by_page) $(FULL_ONLY_TESTS)
+# $(call only,TESTS): arguments for a make that runs TESTS, and builds no other test program.
+only = TESTS='$(1)' check_PROGRAMS='$(filter $(1),$(check_PROGRAMS)) $(filter-out $(TESTS),$(check_PROGRAMS))'
+
+# Of the programs only those that run are built.
+THREADS_STEP = $(filter-out $(FAULT_TESTS),$(THREAD_TESTS))
+THREADS_BUILD = check_PROGRAMS='$(filter-out %.py,$(THREAD_TESTS))'
 check-threads:
-	REPLICATION_WRITES=500 TRANSFERS_TRANSFERS=600 \
-	$(MAKE) $(AM_MAKEFLAGS) $(CHECK) TESTS='$(filter-out $(FAULT_TESTS),$(THREAD_TESTS))' \
-		check_PROGRAMS='$(filter-out %.py,$(THREAD_TESTS))'
+	$(MAKE) $(AM_MAKEFLAGS) $(CHECK) TESTS='$(THREADS_STEP)' $(THREADS_BUILD)
 check-threads-faults:
-	$(MAKE) $(AM_MAKEFLAGS) $(CHECK) TESTS='$(filter $(FAULT_TESTS),$(THREAD_TESTS)) $(SHORTENED_FOR_THREADS)' check_PROGRAMS=
+	$(MAKE) $(AM_MAKEFLAGS) $(CHECK) TESTS='$(filter $(FAULT_TESTS) $(SHORTENED),$(THREAD_TESTS))' $(THREADS_BUILD)
 
 # Without the tests for which a sanitizer changes nothing: of the sources, of time, of other software, of pure tables.
 NOT_SANITIZED = t/house/% t/http/page.py t/upgrade/c% t/upgrade/rolling.py t/upgrade/zones.py t/slab/test_stops t/cluster/test_ring% t/agreement/test_rules \
 	t/bench/readers.py t/cli/test_manual.sh t/cli/test_script.py t/membership/deaths.py t/cluster/nutcracker.py t/manual/% t/contrib/% t/lib/% \
 	t/memory/counters.py t/memory/idle.py
-SANITIZED_BUILD = check_PROGRAMS='$(filter-out $(NOT_SANITIZED),$(check_PROGRAMS))' TEST_CFLAGS=-Og
+SANITIZED_TESTS = $(filter-out $(NOT_SANITIZED) $(FAULT_TESTS),$(TESTS))
+sanitized = $(call only,$(1)) TEST_CFLAGS=-Og
 check-sanitized:
-	$(MAKE) $(AM_MAKEFLAGS) $(CHECK) TESTS='$(filter-out $(NOT_SANITIZED) $(FAULT_TESTS),$(TESTS))' $(SANITIZED_BUILD)
+	$(MAKE) $(AM_MAKEFLAGS) $(CHECK) $(call sanitized,$(SANITIZED_TESTS))
 check-sanitized-faults:
-	$(MAKE) $(AM_MAKEFLAGS) $(CHECK) TESTS='$(filter-out $(NOT_SANITIZED),$(FAULT_TESTS))' $(SANITIZED_BUILD)
+	$(MAKE) $(AM_MAKEFLAGS) $(CHECK) $(call sanitized,$(filter-out $(NOT_SANITIZED),$(FAULT_TESTS)))
 
-# check-plain without the programs that do the same in check-sanitized. These run in both: programs
-# that ask which build they are in, threads that race at full speed, and base, which has code of its
-# own for sanitizers.
-BUILD_DEPENDENT = $(basename $(shell cd $(srcdir) && grep -lE '__SANITIZE_ADDRESS__|UNLESS_SANITIZED|pthread_create' t/*/*.c))
-# Slow scripts whose checks do not depend on the build.
-SLOW_AND_ALIKE = t/bench/ringbench.py t/diff/binary.py t/diff/classic.py t/diff/meta.py t/hostile/clients.py \
-	t/io/event.py t/journal/structures.py t/link/tls.py t/tls/everywhere.py t/tls/files.py t/tls/revocation.py \
-	t/tls/trust.py t/tls/unfinished.py t/cli/test_restart.py t/command/every_row.py t/forward/forward.py \
-	t/http/protocol.py t/ringctl/test_completion.py t/ringctl/test_import.py t/stats/hotkeys.py t/stats/misses.py \
-	t/tls/clients.py t/tls/renewal.py t/types/blocking.py t/types/objects.py t/types/stream_diff.py t/wire/behaviours.py
-ONLY_SANITIZED = $(filter-out $(NOT_SANITIZED) $(BUILD_DEPENDENT) $(THREAD_TESTS) t/base/%,$(UNIT)) $(SLOW_AND_ALIKE)
+# A whole run of script/test divides the tests among its builds. A script runs in the first of threads,
+# address and plain that has it, except for PLAIN_INSTEAD. These scripts check memory use, or require
+# gdb, mlockall or libsasl2, so they run in plain, also if threads has them:
+PLAIN_INSTEAD = t/cli/test_auth.py t/cli/test_lifecycle.py t/exec/probes.py t/hostile/clients.py t/hostile/memory_out.py \
+	t/http/api.py t/http/metrics.py t/memory/% t/slab/compressed_items.py
+# These tests generate load or measure hit ratios, which takes several times as long under a sanitizer:
+PLAIN_INSTEAD += t/agreement/test_grace t/bench/ringbench.py t/consistency/single_key.py t/slab/test_quota_hits \
+	t/slab/test_sampled t/slab/test_split t/stats/misses.py
+THREAD_SCRIPT_TESTS = $(filter %.py,$(THREADS_STEP))
+# These programs run in both plain and address: programs that ask which build they are in, threads that
+# race at full speed, and base, which has code of its own for sanitizers.
+BUILD_DEPENDENT = $(filter t/base/% $(THREAD_TESTS) $(call tests_with,__SANITIZE_ADDRESS__|UNLESS_SANITIZED|pthread_create),$(UNIT))
+SANITIZED_REST = $(filter-out $(PLAIN_INSTEAD) $(THREAD_SCRIPT_TESTS),$(SANITIZED_TESTS))
+PLAIN_REST = $(filter-out $(filter-out $(PLAIN_INSTEAD) $(BUILD_DEPENDENT),$(SANITIZED_TESTS)),$(PLAIN_TESTS))
 check-plain-rest:
-	$(MAKE) $(AM_MAKEFLAGS) $(CHECK) TESTS='$(filter-out $(ONLY_SANITIZED),$(PLAIN_TESTS))' \
-		check_PROGRAMS='$(filter-out $(ONLY_SANITIZED),$(check_PROGRAMS))'
+	$(MAKE) $(AM_MAKEFLAGS) $(CHECK) $(call only,$(PLAIN_REST))
+check-sanitized-rest:
+	$(MAKE) $(AM_MAKEFLAGS) $(CHECK) $(call sanitized,$(SANITIZED_REST))
 
-# The other parts of script/test long.
+# The other parts of script/test long, which sets TEST_FORM=full.
+OLD_RELEASE_TESTS = $(call tests_with,^import release)
+check-plain-full:
+	$(MAKE) $(AM_MAKEFLAGS) $(CHECK) $(call only,$(filter-out $(OLD_RELEASE_TESTS),$(filter $(SHORTENED),$(PLAIN_REST) $(FULL_ONLY_TESTS))))
+check-sanitized-full:
+	$(MAKE) $(AM_MAKEFLAGS) $(CHECK) $(call sanitized,$(filter $(SHORTENED) $(PLAIN_INSTEAD) $(THREAD_SCRIPT_TESTS),$(SANITIZED_TESTS)))
+check-old-releases:
+	$(MAKE) $(AM_MAKEFLAGS) $(CHECK) $(call only,$(filter $(OLD_RELEASE_TESTS),$(TESTS)))
 check-random:
-	$(MAKE) $(AM_MAKEFLAGS) $(CHECK) TESTS='$(RANDOM_FAULT_TESTS)'
+	$(MAKE) $(AM_MAKEFLAGS) $(CHECK) $(call only,$(RANDOM_FAULT_TESTS))
 check-timing:
 	$(MAKE) $(AM_MAKEFLAGS) $(CHECK) TESTS='$(shell grep -o '^t/[^ ]*' $(srcdir)/t/timing_dependent.txt)'
 check-unstable:
@@ -184,8 +203,9 @@ check-unstable:
 # One test at a time. LONG_ONLY=word selects the tests whose path contains the word.
 LONG_TESTS = $(foreach test,$(LONG_UNIT) $(LONG_SCRIPT_TESTS),$(if $(findstring $(or $(LONG_ONLY),t/),$(test)),$(test)))
 check-long:
-	TEST_JOBS=1 TEST_LIMIT=$${TEST_LIMIT:-5400} PYTHONUNBUFFERED=1 $(MAKE) $(AM_MAKEFLAGS) $(CHECK:check=run-tests) \
+	TEST_FORM=full TEST_JOBS=1 TEST_LIMIT=$${TEST_LIMIT:-5400} PYTHONUNBUFFERED=1 $(MAKE) $(AM_MAKEFLAGS) $(CHECK:check=run-tests) \
 		TESTS='$(LONG_TESTS)' check_PROGRAMS='$(check_PROGRAMS) $(LONG_UNIT)'
 
 .PHONY: test-programs run-tests check-plain check-plain-rest check-quick check-threads check-threads-faults check-sanitized \
+	check-sanitized-rest check-plain-full check-sanitized-full check-old-releases \
 	check-sanitized-faults check-random check-timing check-unstable check-long

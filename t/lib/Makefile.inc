@@ -3,6 +3,7 @@
 SCRIPT_TESTS += \
 	t/lib/netlab.py \
 	t/lib/test_ledger.py \
+	t/lib/test_rotation.py \
 	t/lib/test_run_tests.py
 
 EXTRA_DIST += \

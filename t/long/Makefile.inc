@@ -3,7 +3,8 @@ include t/long/tests.inc
 EXTRA_DIST += \
 	t/long/fault_kinds.py \
 	t/long/fault_trial.py \
-	t/long/hung_disk.c
+	t/long/hung_disk.c \
+	t/long/last_runs.txt
 
 t_long_test_rules_SOURCES = t/long/test_rules.c $(SEARCH_SOURCES)
 t_long_test_rules_CPPFLAGS = $(SEARCH_CPPFLAGS)

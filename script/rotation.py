@@ -1,0 +1,71 @@
+"""script/rotation.py: chooses the parts for `script/test long rotate`, from the last run of each part.
+
+    rotation.py FILE next SECONDS PART...          print the part to run next, or nothing if none fits into SECONDS
+    rotation.py FILE first PART...                 print the part that has waited longest
+    rotation.py FILE record PART SECONDS OUTCOME   record that PART has just run
+"""
+
+import sys
+from datetime import datetime, timezone
+from pathlib import Path
+from typing import NamedTuple
+
+HEADER = """\
+# The last run of each part of script/test long: end, seconds without the shared builds, and outcome.
+# script/test writes this file. Commit it, so that `script/test long rotate` continues in other clones.
+"""
+TIME_FORMAT = "%Y-%m-%dT%H:%M:%SZ"
+
+
+class Run(NamedTuple):
+    end: datetime
+    seconds: int
+    outcome: str
+
+
+# A part that has never run is expected to take half of the budget for a part.
+NEVER = Run(datetime.min, 600, "")
+
+
+def load(path: Path) -> dict[str, Run]:
+    runs = {}
+    text = path.read_text(encoding="utf-8-sig", errors="replace") if path.exists() else ""
+    for number, line in enumerate(text.splitlines(), 1):
+        if words := line.partition("#")[0].split():
+            try:
+                part, end, seconds, outcome = words
+                runs[part] = Run(datetime.strptime(end, TIME_FORMAT), int(seconds), outcome)
+            except ValueError:
+                sys.exit(f"{path}:{number}: expected PART YYYY-MM-DDTHH:MM:SSZ SECONDS OUTCOME; correct or delete the line")
+    return runs
+
+
+def save(path: Path, runs: dict[str, Run]) -> None:
+    rows = (f"{part:20} {run.end:{TIME_FORMAT}} {run.seconds:5} {run.outcome}\n" for part, run in sorted(runs.items()))
+    path.write_text(HEADER + "".join(rows), encoding="utf-8")
+
+
+def oldest(runs: dict[str, Run], parts: list[str]) -> str:
+    return min(parts, key=lambda part: runs.get(part, NEVER).end, default="")
+
+
+def fitting(runs: dict[str, Run], parts: list[str], seconds: int) -> list[str]:
+    """A part fits if the rotation ends closer to its target time with the part than without it."""
+    return [part for part in parts if runs.get(part, NEVER).seconds < 2 * seconds]
+
+
+def main(arguments: list[str]) -> None:
+    match arguments:
+        case [file, "first", *parts]:
+            print(oldest(load(Path(file)), parts))
+        case [file, "next", seconds, *parts]:
+            runs = load(Path(file))
+            print(oldest(runs, fitting(runs, parts, int(seconds))))
+        case [file, "record", part, seconds, outcome]:
+            save(Path(file), load(Path(file)) | {part: Run(datetime.now(timezone.utc), int(seconds), outcome)})
+        case _:
+            sys.exit(__doc__)
+
+
+if __name__ == "__main__":
+    main(sys.argv[1:])
