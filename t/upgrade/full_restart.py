@@ -73,7 +73,7 @@ def a_rollback_starts_empty():
 
 def files_of_0_3_keep_all_items():
     old = release.server("0.3.0")
-    for options in [MEMORY_FILE, STATE_DIR], [DATA_DIR]:
+    for options in sized([[DATA_DIR]], [[DATA_DIR], [MEMORY_FILE, STATE_DIR]]):
         with restartable.Nodes(3, options, program=old) as cluster:
             write(cluster.nodes[0], KEYS, b"old")
             delete(cluster.nodes[0], KEYS[1::2])
