@@ -60,10 +60,13 @@ struct resp_plan {
 	size_t passed;         /* bytes of REPLIES that a host has passed on */
 };
 
+/* A guest has one part, its host, which also gets the programs that have no keys. */
 static inline unsigned
 part_of(const struct resp_plan *p, const struct planned *command, uint32_t key)
 {
-	return p->parts != NULL ? p->parts[key] : txn_part_of(p->txn, command->first_key + key);
+	if (p->parts != NULL)
+		return p->parts[key];
+	return txn_is_guest(p->txn) ? 0 : txn_part_of(p->txn, command->first_key + key);
 }
 
 static inline bool

@@ -111,6 +111,14 @@ STORY(commands_are_queued_and_answered_in_order)
 	TALK(me, "MULTI;EXEC;MULTI;PING;EXEC", OK "*0\r\n" OK QUEUED "*1\r\n+PONG\r\n");
 }
 
+/* The primary of the only key hosts the transaction. */
+STORY(the_last_program_has_no_keys)
+{
+	TALK(me, "MULTI;SET %b 1;SINTERCARD 3 %a %b;EXEC",
+	    OK QUEUED QUEUED "*2\r\n" OK
+			     "-ERR Number of keys can't be greater than number of args\r\n");
+}
+
 STORY(errors_before_exec)
 {
 	TALK(me, "EXEC;DISCARD", "-ERR EXEC without MULTI\r\n-ERR DISCARD without MULTI\r\n");
