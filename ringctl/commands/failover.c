@@ -36,6 +36,7 @@ struct seat {
 struct table {
 	struct options o;   /* their timeout is that of a first word */
 	int timeout;        /* of all others, in ms */
+	uint64_t wait_ends; /* for items, as monotonic_ms */
 	struct topology *t; /* the latest list */
 	unsigned node;      /* that is to be marked, or is */
 	struct seat seats[TOPOLOGY_NODES_MAX];
@@ -362,13 +363,12 @@ static void
 await_items(
     struct table *table, const char *name, bool (*done)(const struct table *, char[TEXT_MAX]))
 {
-	uint64_t end = monotonic_ms() + (uint64_t)table->o.wait * 1000;
 	char text[TEXT_MAX], told[TEXT_MAX] = "";
 
 	while (!done(table, text)) {
 		if (table->o.force)
 			return;
-		if (monotonic_ms() >= end)
+		if (monotonic_ms() >= table->wait_ends)
 			die(STATUS_REFUSED,
 			    "nothing was changed: timed out after %d s waiting for %s",
 			    table->o.wait, text);
@@ -659,6 +659,7 @@ run_failover(const struct options *o, const struct arguments *a, enum status *st
 	table->o.timeout = o->timeout < GLANCE_MS ? o->timeout : GLANCE_MS;
 	table->t = first_list(o, &table->o);
 	gather(table, a->words[0], o->back);
+	table->wait_ends = monotonic_ms() + (uint64_t)o->wait * 1000;
 	next = (o->back ? return_keys : take_keys)(table, a->words[0], &others);
 	result =
 	    json_pack("{s:I, s:o, s:b, s:b, s:o, s:o*}", "epoch", (json_int_t)topology_epoch(next),
