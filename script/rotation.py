@@ -45,6 +45,14 @@ def save(path: Path, runs: dict[str, Run]) -> None:
     path.write_text(HEADER + "".join(rows), encoding="utf-8")
 
 
+def record(path: Path, part: str, seconds: int, outcome: str) -> None:
+    runs = load(path)
+    # A run that has failed or skipped tests may have ended early.
+    if outcome != "passed" and part in runs:
+        seconds = max(seconds, runs[part].seconds)
+    save(path, runs | {part: Run(datetime.now(timezone.utc), seconds, outcome)})
+
+
 def oldest(runs: dict[str, Run], parts: list[str]) -> str:
     return min(parts, key=lambda part: runs.get(part, NEVER).end, default="")
 
@@ -62,7 +70,7 @@ def main(arguments: list[str]) -> None:
             runs = load(Path(file))
             print(oldest(runs, fitting(runs, parts, int(seconds))))
         case [file, "record", part, seconds, outcome]:
-            save(Path(file), load(Path(file)) | {part: Run(datetime.now(timezone.utc), int(seconds), outcome)})
+            record(Path(file), part, int(seconds), outcome)
         case _:
             sys.exit(__doc__)
 

@@ -55,9 +55,17 @@ class Rotation(unittest.TestCase):
         self.assertEqual(self.rotate("1")[0], "a")
 
     def test_a_failure_is_recorded_and_stops_nothing(self):
-        self.given(broken=(2001, 1), a=(2002, 1))
+        self.given(broken=(2001, 500), a=(2002, 1))
         self.assertEqual(self.rotate("10", status=1), ["broken", "a"])
         self.assertEqual(re.findall("failed in its last run: (.*)", self.long("b").stdout), ["broken"])
+        self.assertIn(" 500 failed", self.file.read_text())
+
+    def test_a_failed_build_ends_the_rotation_without_a_record(self):
+        self.given(a=(2001, 1), b=(2002, 1))
+        before = self.file.read_text()
+        (self.tree / "script/lib.sh").write_text("build_tree() { false; }\n")
+        self.assertEqual(self.rotate("10", status=1), ["a"])
+        self.assertEqual(self.file.read_text(), before)
 
     def test_only_a_whole_part_counts(self):
         self.given(a=(2001, HOURS), b=(2002, HOURS))
