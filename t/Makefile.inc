@@ -169,8 +169,8 @@ check-sanitized-faults:
 # A whole run of script/test divides the tests among its builds. A script runs in the first of threads,
 # address and plain that has it, except for PLAIN_INSTEAD. These scripts check memory use, or require
 # gdb, mlockall or libsasl2, so they run in plain, also if threads has them:
-PLAIN_INSTEAD = t/cli/test_auth.py t/cli/test_lifecycle.py t/exec/probes.py t/hostile/clients.py t/hostile/memory_out.py \
-	t/http/api.py t/http/metrics.py t/memory/% t/slab/compressed_items.py
+PLAIN_INSTEAD = t/cli/test_auth.py t/cli/test_lifecycle.py t/exec/probes.py t/hostile/memory_out.py \
+	t/http/api.py t/http/metrics.py t/io/event.py t/memory/% t/slab/compressed_items.py
 # These tests generate load or measure hit ratios, which takes several times as long under a sanitizer:
 PLAIN_INSTEAD += t/agreement/test_grace t/bench/ringbench.py t/consistency/single_key.py t/slab/test_quota_hits \
 	t/slab/test_sampled t/slab/test_split t/stats/misses.py
@@ -186,9 +186,9 @@ check-sanitized-rest:
 	$(MAKE) $(AM_MAKEFLAGS) $(CHECK) $(call sanitized,$(SANITIZED_REST))
 
 # The other parts of script/test long, which sets TEST_FORM=full.
-OLD_RELEASE_TESTS = $(call tests_with,^import release)
+OLD_RELEASE_TESTS = t/upgrade/% $(call tests_with,^import release)
 check-plain-full:
-	$(MAKE) $(AM_MAKEFLAGS) $(CHECK) $(call only,$(filter-out $(OLD_RELEASE_TESTS),$(filter $(SHORTENED),$(PLAIN_REST) $(FULL_ONLY_TESTS))))
+	$(MAKE) $(AM_MAKEFLAGS) $(CHECK) $(call only,$(filter-out $(OLD_RELEASE_TESTS),$(filter $(SHORTENED),$(PLAIN_REST) $(filter-out $(PLAIN_REST),$(THREAD_SCRIPT_TESTS)) $(FULL_ONLY_TESTS))))
 check-sanitized-full:
 	$(MAKE) $(AM_MAKEFLAGS) $(CHECK) $(call sanitized,$(filter $(SHORTENED) $(PLAIN_INSTEAD) $(THREAD_SCRIPT_TESTS),$(SANITIZED_TESTS)))
 check-old-releases:

@@ -324,7 +324,6 @@ def a_node_stands_still(cluster, chance, seconds):
     testlib.wait_for(well, "answers of all nodes")
 
 
-@full_story
 def a_node_dies(cluster, chance, seconds):
     """There are no copies: gets of keys of a dead node miss in bounded time, others are answered. The node comes back empty, and takes keys
     again."""

@@ -6,14 +6,13 @@ import sys
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "lib"))
 
-from forms import sized  # noqa: E402
 from testlib import Server, run_again, skip  # noqa: E402
 
 SHORT = (
     ("cli/test_limits.py",),
     ("cli/test_lifecycle.py",),
-    ("hostile/clients.py", *sized(["--only", "read"], [])),
-    *sized([], [("hostile/cve.py",)]),
+    ("hostile/clients.py",),
+    ("hostile/cve.py",),
     ("io/silent.py",),
 )
 LONG = (

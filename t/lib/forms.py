@@ -20,5 +20,5 @@ def full_story(story):
 
 
 def full_test(test):
-    """Hides a test method or a test class from unittest in the short form."""
+    """Hides a test method or a test class from unittest in the short form, even if the command line names it."""
     return test if FULL else None

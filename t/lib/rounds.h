@@ -1,6 +1,6 @@
 /* t/lib/rounds.h: how long a seeded search runs.
  *
- * The plain build runs every round and finds the faults of logic. A sanitizer is several times
+ * The plain build runs the most rounds and finds the faults of logic. A sanitizer is several times
  * slower, and needs only enough rounds to reach the code. script/test runs a program that uses
  * UNLESS_SANITIZED in both builds (t/Makefile.inc).
  *

@@ -209,7 +209,7 @@ def main():
     arguments = testlib.arguments_of(__doc__)
     common = [memory_file_of_one_server, memory_file_with_pools, memory_file_of_a_node, state_directory, etcd_keys, users_file]
     newer = [memory_file_5, journal_3, backup_3, configuration_file]
-    stories = {"0.2.0": sized([memory_file_of_one_server, memory_file_with_pools, state_directory, users_file], common),
+    stories = {"0.2.0": sized([memory_file_of_one_server, memory_file_with_pools, state_directory, etcd_keys, users_file], common),
                "0.3.0": sized([memory_file_of_a_node, state_directory, users_file], common) + newer}
     for version in stories:
         print("release", version)
