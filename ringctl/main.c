@@ -239,8 +239,8 @@ static const char *const RELEASED[] = {
     /* 0.2.0 */
     "user tls ca cert no-tls key users no-password no-wait check dry-run back",
     /* 0.3.0 */
-    "config redis-db max-ttl rate parallel source-hash source-user source-tls source-ca "
-    "source-cert source-key prefix min max eviction ttl jitter compress journal",
+    ("config redis-db max-ttl rate parallel source-hash source-user source-tls source-ca "
+     "source-cert source-key prefix min max eviction ttl jitter compress journal"),
 };
 
 /* Prints the help for the command on the command line, if there is one. The remaining options are
