@@ -5,7 +5,7 @@
  * a miss, unless the run is one in which nothing may be lost. All keys must have their states of
  * one position, and the changes of a group have the position of its end.
  *
- * By default the seeds are 1 to 1000, or to 200 under a sanitizer. RUNS=n tries so many new ones,
+ * By default the seeds are 1 to 1000, or fewer under a sanitizer. RUNS=n tries so many new ones,
  * SEED=n repeats them, and TRACE=1 shows the journal's log. */
 #include <criterion/criterion.h>
 
@@ -652,7 +652,7 @@ static uint64_t
 run_count(void)
 {
 	return getenv("RUNS") != NULL ? strtoull(getenv("RUNS"), NULL, 10)
-				      : UNLESS_SANITIZED(SIZED(500, 1000), SIZED(60, 200));
+				      : UNLESS_SANITIZED(1000, SIZED(60, 200));
 }
 
 static uint64_t
