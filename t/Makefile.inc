@@ -136,8 +136,7 @@ FAULT_PATTERNS = t/forward/% t/keeper/% t/link/% t/membership/% t/replicate/% t/
 	t/ringctl/test_ringctl.py t/ringctl/test_top.py t/stats/slow.py t/tls/credentials.py t/tls/peers.py \
 	t/clients/pool_settings.py t/io/idle_timeout.py t/warm/faults.py t/warm/migration.py \
 	t/consistency/cached_copies.py t/command/pool_policy.py t/pools/cluster.py
-ALWAYS_SANITIZED = t/forward/forward.py t/forward/graceful.py t/link/tls.py t/replicate/replication.py \
-	t/upgrade/memory_file.py
+ALWAYS_SANITIZED = t/forward/forward.py t/forward/graceful.py t/link/tls.py t/upgrade/memory_file.py
 FAULT_TESTS = $(filter-out $(ALWAYS_SANITIZED),$(filter $(FAULT_PATTERNS),$(SCRIPT_TESTS)))
 
 # $(call tests_with,PATTERN): the scripts and programs whose source matches.
