@@ -304,7 +304,8 @@ take_restore_flag(struct slice word, struct command *command)
 	struct meta_request *meta = &command->meta;
 	const char letter = word.ptr[0];
 
-	if (letter == '\0' || strchr("bdmop", letter) == NULL || (meta->flags & META_FLAG(letter)))
+	if (letter == '\0' || strchr("Cbcdmop", letter) == NULL ||
+	    (meta->flags & META_FLAG(letter)))
 		return false;
 	meta->flags |= META_FLAG(letter);
 	slice_advance(&word, 1);
@@ -312,9 +313,11 @@ take_restore_flag(struct slice word, struct command *command)
 		return number_parse_u64(word, &meta->initial) && meta->initial <= INT64_MAX / 2;
 	if (letter == 'o')
 		return number_parse_u64(word, &meta->delta);
+	if (letter == 'C')
+		return number_parse_u64(word, &meta->compare_cas) && (meta->flags & META_FLAG('d'));
 	if (letter == 'm')
 		return word.len == 0 && (meta->flags & META_FLAG('o'));
-	return word.len == 0 && (letter == 'b' || command->size == 0);
+	return word.len == 0 && (letter != 'd' || command->size == 0);
 }
 
 /* Reads the words of a restore, other than its size, as the ms in add mode that it stands for. */

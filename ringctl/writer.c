@@ -28,7 +28,7 @@
 
 #define KEY_MAX          250u
 #define VALUE_MAX        ((size_t)1 << 30) /* the highest -I */
-#define COMMAND_LINE_MAX (20 + 3 * KEY_MAX + 5 * (2 + NUMBER_U64_MAX_LEN))
+#define COMMAND_LINE_MAX (24 + 3 * KEY_MAX + 5 * (2 + NUMBER_U64_MAX_LEN))
 
 #define PIECE_BYTES   ((size_t)8 << 10)
 #define WINDOW_PIECES 128u /* are sent before their replies are read */
@@ -36,6 +36,7 @@
 #define WAIT_MS       2000   /* for the replicas of a batch */
 #define WAIT_PAUSE_MS 10000u /* after a wait has failed, so that a lost replica costs little time */
 #define TROUBLE_MAX   1024u
+#define UNCHANGED     "nothing was changed" /* ends the errors of commands that have not run */
 
 struct writer {
 	struct fleet fleet;
@@ -50,6 +51,10 @@ struct entry {
 	uint32_t lead_len; /* bytes of each */
 	uint32_t point;    /* of its key on the ring */
 	bool is_removal;
+	/* The flag c or C, which release 0.3.0 rejects: its length, and the bytes that follow it. */
+	uint8_t flag_len;
+	size_t after_flag;
+	struct writer_receipt *receipt; /* may be NULL */
 };
 
 struct batch {
@@ -61,6 +66,8 @@ struct pipe {
 	struct session session;
 	struct batch filling, sent;
 	uint32_t answered;   /* leads of the first entry of SENT */
+	bool lacks_receipts; /* the server rejects the flags c and C */
+	bool has_sent;       /* SENT may have reached the server */
 	bool waits;          /* a `wait` follows SENT */
 	uint64_t wait_after; /* monotonic_ms before which no `wait` is sent */
 };
@@ -167,6 +174,8 @@ add_command(struct batch *b, const struct writer_item *item, size_t offset, size
 	if (item->is_structure)
 		p += snprintf(p, NUMBER_U64_MAX_LEN + 5, " o%013zu%s", offset,
 		    offset + len < item->value.len ? " m" : "");
+	if (item->receipt != NULL && offset + len == item->value.len)
+		p = put_slice(p, SLICE_LITERAL(" c"));
 	p = put_slice(p, SLICE_LITERAL("\r\n"));
 	if (len > 0)
 		p = mempcpy(p, item->value.ptr + offset, len);
@@ -178,7 +187,7 @@ add_command(struct batch *b, const struct writer_item *item, size_t offset, size
 static void
 batch_add_item(struct batch *b, const struct writer_item *item, uint32_t point)
 {
-	struct entry entry = {.point = point};
+	struct entry entry = {.point = point, .receipt = item->receipt};
 	size_t offset = 0;
 
 	for (; item->is_structure && item->value.len - offset > PIECE_BYTES;
@@ -188,19 +197,37 @@ batch_add_item(struct batch *b, const struct writer_item *item, uint32_t point)
 		entry.leads++;
 	}
 	entry.len += add_command(b, item, offset, item->value.len - offset);
+	entry.flag_len = item->receipt != NULL;
+	entry.after_flag = item->value.len - offset + 4;
 	buffer_append(&b->entries, &entry, sizeof(entry));
 }
 
 /* `md` would take a binary key only up to 186 bytes. */
 static void
-batch_add_removal(struct batch *b, struct slice key, uint32_t point)
+batch_add_removal(struct batch *b, struct slice key, uint32_t point, uint64_t number)
 {
 	char command[COMMAND_LINE_MAX];
 	char *p = put_key(put_slice(command, SLICE_LITERAL("restore ")), key);
+	char *flag = put_slice(p, SLICE_LITERAL(" 0 0 0 d"));
+	struct entry entry = {.point = point, .is_removal = true, .after_flag = 4};
 
-	p = put_slice(p, SLICE_LITERAL(" 0 0 0 d\r\n\r\n"));
-	batch_add(b, command,
-	    (struct entry){.len = (size_t)(p - command), .point = point, .is_removal = true});
+	p = number != 0 ? number_format_u64(put_slice(flag, SLICE_LITERAL(" C")), number) : flag;
+	entry.flag_len = (uint8_t)(p - flag);
+	entry.len = (size_t)(put_slice(p, SLICE_LITERAL("\r\n\r\n")) - command);
+	batch_add(b, command, entry);
+}
+
+static void
+batch_blank_receipts(struct batch *b)
+{
+	char *end = b->commands.data;
+
+	for (size_t i = 0; i < batch_count(b); i++) {
+		const struct entry entry = batch_entry(b, i);
+
+		end += entry.len;
+		memset(end - entry.after_flag - entry.flag_len, ' ', entry.flag_len);
+	}
 }
 
 /* ---------------------------------------------------------------- pipes */
@@ -223,7 +250,8 @@ reject(const struct writer_lane *lane, unsigned node, struct slice line)
 }
 
 /* Connects with a probe: the first key of the batch, with an empty item that has already expired.
- * A server that does not know `restore` would execute the lines of a real value as commands. */
+ * A server that does not know `restore` would execute the lines of a real value as commands.
+ * A second probe asks for a receipt. */
 static void
 pipe_open(struct writer_lane *lane, unsigned node)
 {
@@ -246,6 +274,9 @@ pipe_open(struct writer_lane *lane, unsigned node)
 	    !slice_has_prefix(line, "SERVER_ERROR ")) {
 		reject(lane, node, line);
 	}
+	end = put_slice(end - strlen("\r\n\r\n"), SLICE_LITERAL(" c\r\n\r\n"));
+	p->lacks_receipts = session_send(&p->session, slice_of(probe, (size_t)(end - probe))) &&
+	    session_line(&p->session, &line) && slice_has_prefix(line, "CLIENT_ERROR ");
 }
 
 /* Counts the reply LINE of NODE. Returns false if the command must be sent again. */
@@ -254,7 +285,7 @@ count_reply(struct writer_lane *lane, unsigned node, struct slice line)
 {
 	struct writer_counts *counts = &lane->counts;
 
-	if (slice_is(line, "HD")) {
+	if (slice_has_prefix(line, "HD")) {
 		counts->stored++;
 	} else if (slice_is(line, "NS")) {
 		counts->existing++;
@@ -290,21 +321,49 @@ skip_replies(struct pipe *p, uint32_t count)
 		p->answered++;
 }
 
+/* A repeated command finds the item of an earlier attempt, so a refusal leaves the receipt as it is. */
+static void
+fill_receipt(struct writer_receipt *receipt, enum writer_fate before, struct slice line)
+{
+	if (slice_take_prefix(&line, "HD")) {
+		receipt->number = 0;
+		if (line.len == 0 ||
+		    (slice_take_prefix(&line, " c") && number_parse_u64(line, &receipt->number)))
+			receipt->fate = WRITER_STORED;
+	} else if (!slice_take_prefix(&line, "SERVER_ERROR ") ||
+	    slice_has_prefix(line, "object too large") || slice_has_prefix(line, "out of memory") ||
+	    memmem(line.ptr, line.len, UNCHANGED, strlen(UNCHANGED)) != NULL) {
+		receipt->fate = before;
+	}
+}
+
 /* Reads the replies of NODE to ENTRY. Returns false if the entry must be sent again. */
 static bool
 read_replies(struct writer_lane *lane, unsigned node, struct entry entry)
 {
 	struct session *session = &lane->pipes[node].session;
+	const enum writer_fate before =
+	    entry.receipt != NULL ? entry.receipt->fate : WRITER_NOT_STORED;
 	struct slice line;
 
+	if (entry.receipt != NULL && lane->pipes[node].has_sent)
+		entry.receipt->fate = WRITER_IN_DOUBT;
 	skip_replies(&lane->pipes[node], entry.leads);
 	lane->pipes[node].answered = 0;
 	if (!session_line(session, &line))
 		return false;
+	if (entry.receipt != NULL)
+		fill_receipt(entry.receipt, before, line);
 	if (!entry.is_removal)
 		return count_reply(lane, node, line);
-	if (slice_is(line, "HD") || slice_is(line, "NF"))
+	if (slice_is(line, "HD") || slice_is(line, "NF")) {
+		lane->counts.taken_back++;
 		return true;
+	}
+	if (slice_is(line, "EX")) {
+		lane->counts.rewritten++;
+		return true;
+	}
 	if (!slice_take_prefix(&line, "SERVER_ERROR "))
 		reject(lane, node, line);
 	note_trouble(lane, node, line);
@@ -342,6 +401,8 @@ publish_counts(struct writer_lane *lane)
 	all->no_memory += own->no_memory;
 	all->invalid += own->invalid;
 	all->unconfirmed += own->unconfirmed;
+	all->taken_back += own->taken_back;
+	all->rewritten += own->rewritten;
 	(void)pthread_mutex_unlock(&lane->writer->lock);
 	*own = (struct writer_counts){0};
 }
@@ -423,6 +484,9 @@ pipe_send(struct writer_lane *lane, unsigned node)
 	p->sent = full;
 	if (!p->session.is_open)
 		pipe_open(lane, node);
+	if (p->lacks_receipts)
+		batch_blank_receipts(&p->sent);
+	p->has_sent = p->session.is_open;
 	p->waits = lane->replicas > 0 && monotonic_ms() >= p->wait_after;
 	if (p->waits)
 		buffer_append(&p->sent.commands, wait,
@@ -558,6 +622,8 @@ writer_put(struct writer_lane *lane, const struct writer_item *item)
 	uint32_t point;
 
 	ASSERT(item->key.len > 0 && item->key.len <= KEY_MAX);
+	if (item->receipt != NULL)
+		*item->receipt = (struct writer_receipt){.fate = WRITER_NOT_STORED};
 	if (item->expires != 0 &&
 	    item->expires * 1000 + item->ms <= clock_read_ns(CLOCK_REALTIME) / 1000000) {
 		lane->counts.expired++;
@@ -577,11 +643,12 @@ writer_put(struct writer_lane *lane, const struct writer_item *item)
 }
 
 void
-writer_remove(struct writer_lane *lane, struct slice key)
+writer_take_back(struct writer_lane *lane, struct slice key, const struct writer_receipt *receipt)
 {
 	const uint32_t point = fleet_point(&lane->fleet, key);
 
-	batch_add_removal(batch_for(lane, point), key, point);
+	ASSERT(receipt->fate == WRITER_STORED);
+	batch_add_removal(batch_for(lane, point), key, point, receipt->number);
 }
 
 /* ---------------------------------------------------------------- life */

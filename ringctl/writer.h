@@ -21,6 +21,16 @@ struct options;
 struct writer;
 struct writer_lane;
 
+/* What has become of one item. The writer fills it in, at the latest when the lane is flushed. */
+struct writer_receipt {
+	enum writer_fate {
+		WRITER_NOT_STORED,
+		WRITER_IN_DOUBT, /* a reply was lost: the key has this item, or the target's own */
+		WRITER_STORED,
+	} fate;
+	uint64_t number; /* identifies a stored item; 0 from a server of release 0.3.0 */
+};
+
 struct writer_item {
 	struct slice key; /* 1 to 250 arbitrary bytes */
 	struct slice value;
@@ -29,6 +39,8 @@ struct writer_item {
 	uint16_t ms;       /* the item lives so many milliseconds longer, up to 1000 */
 	bool base64;       /* meta commands return the key in base64 */
 	bool is_structure; /* the value is an object (proto/resp/rdb.h) */
+
+	struct writer_receipt *receipt; /* NULL, or valid until the lane is flushed */
 };
 
 /* Each item is counted once. If a reply was lost, a stored item can count as existing. */
@@ -40,6 +52,8 @@ struct writer_counts {
 	uint64_t no_memory;   /* the target is full and does not evict */
 	uint64_t invalid;     /* a structure that contradicts itself */
 	uint64_t unconfirmed; /* of the stored items, those that replicas did not confirm in time */
+	uint64_t taken_back;  /* of the stored items, those that writer_take_back has removed */
+	uint64_t rewritten;   /* and those that it has left, because a client has written to them */
 };
 
 /* Reads the topology from --server, and dies if a node runs with --warm-from. O must outlive the
@@ -59,9 +73,10 @@ void writer_lane_free(struct writer_lane **lane);
 /* Queues ITEM, whose bytes the caller may reuse afterwards. Blocks while the target is busy. */
 void writer_put(struct writer_lane *lane, const struct writer_item *item);
 
-/* Queues the deletion of KEY. It is not counted. Flush the lane between putting a key and removing
- * it. */
-void writer_remove(struct writer_lane *lane, struct slice key);
+/* Queues the deletion of the item that was stored under KEY with RECEIPT. If a client has written to
+ * the key since, the key stays, except on a server of release 0.3.0. */
+void writer_take_back(
+    struct writer_lane *lane, struct slice key, const struct writer_receipt *receipt);
 
 /* Sends all queued items and waits for their replies. */
 void writer_flush(struct writer_lane *lane);

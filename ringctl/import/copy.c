@@ -52,6 +52,7 @@ struct copier {
 	const struct listed_key *step;
 	struct listed_key sent[BATCH_KEYS];
 	struct reading as_read[BATCH_KEYS];
+	struct writer_receipt receipts[BATCH_KEYS];
 	bool is_checked[BATCH_KEYS];
 	size_t sent_count;
 	uint64_t bytes_read;
@@ -83,7 +84,7 @@ store_item(void *context, size_t i, const struct reading *r)
 	c->bytes_read += r->item.value.len;
 	if (r->skip != SKIP_NONE) {
 		sink_skip(c->lane.sink, r->skip);
-	} else if (sink_put(&c->lane, &r->item)) {
+	} else if (sink_put(&c->lane, &r->item, &c->receipts[c->sent_count])) {
 		c->is_checked[c->sent_count] = false;
 		c->sent[c->sent_count] = c->step[i];
 		c->as_read[c->sent_count] = *r;
@@ -109,7 +110,7 @@ check_item(void *context, size_t i, const struct reading *r)
 	const uint64_t now = import_now_ms();
 
 	if (!is_unchanged(&c->as_read[i], r, now > c->asked_ms ? now - c->asked_ms : 0))
-		sink_take_back(&c->lane, &c->as_read[i].item);
+		sink_take_back(&c->lane, &c->as_read[i].item, &c->receipts[i]);
 	c->is_checked[i] = true;
 }
 
@@ -142,7 +143,7 @@ copy_step(struct copier *c, const struct listed_key *keys, size_t count)
 		    .visit = check_item});
 	for (size_t i = 0; i < c->sent_count; i++)
 		if (!c->is_checked[i])
-			sink_take_back(&c->lane, &c->as_read[i].item);
+			sink_take_back(&c->lane, &c->as_read[i].item, &c->receipts[i]);
 	sink_flush(&c->lane);
 	return ok;
 }
@@ -361,7 +362,8 @@ warn_of_unchecked_items(void)
 	if (sink_has_stored(running_sink))
 		(void)fputs(
 		    "ringctl: the last items were not checked against the source and may be "
-		    "stale; flush the target before you import again\n",
+		    "stale; delete the imported keys before you import again, or flush the target "
+		    "if it has no keys of its own\n",
 		    stderr);
 }
 

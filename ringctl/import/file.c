@@ -81,7 +81,7 @@ put_item(struct loader *l, const struct import_item *item)
 	}
 	l->allowed--;
 	l->valid++;
-	(void)sink_put(&l->lane, item);
+	(void)sink_put(&l->lane, item, NULL);
 }
 
 /* Returns false to give up the file. */

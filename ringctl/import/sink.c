@@ -11,7 +11,6 @@
 #include "ringctl/import/interrupt.h"
 #include "ringctl/key_text.h"
 #include "ringctl/progress.h"
-#include "ringctl/writer.h"
 
 #define STEPS_PER_SECOND 10u
 #define NAP_MS           100u
@@ -24,7 +23,6 @@ struct sink {
 
 	pthread_mutex_t lock;  /* guards the rest */
 	uint64_t items, bytes; /* that were put */
-	uint64_t taken_back;
 	uint64_t skipped[SKIP_COUNT];
 	uint64_t next_turn_ns; /* when --rate allows the next key */
 	enum status status;
@@ -114,14 +112,15 @@ put_with_tail(struct writer_lane *writer, struct writer_item stored, struct slic
 }
 
 bool
-sink_put(struct sink_lane *lane, const struct import_item *item)
+sink_put(struct sink_lane *lane, const struct import_item *item, struct writer_receipt *receipt)
 {
 	struct sink *s = lane->sink;
 	char name[KEY_NAME_MAX];
 	struct writer_item stored = {.key = name_of(s, item, name),
 	    .value = item->value,
 	    .flags = item->flags,
-	    .is_structure = item->is_structure};
+	    .is_structure = item->is_structure,
+	    .receipt = receipt};
 
 	stored.base64 = key_name_form(stored.key) == 0 && key_needs_base64(stored.key);
 	if (!item->is_redis && !key_fits_meta(item->key)) {
@@ -141,15 +140,23 @@ sink_put(struct sink_lane *lane, const struct import_item *item)
 }
 
 void
-sink_take_back(struct sink_lane *lane, const struct import_item *item)
+sink_take_back(
+    struct sink_lane *lane, const struct import_item *item, const struct writer_receipt *receipt)
 {
 	struct sink *s = lane->sink;
 	char name[KEY_NAME_MAX];
 
-	writer_remove(lane->writer, name_of(s, item, name));
-	(void)pthread_mutex_lock(&s->lock);
-	s->taken_back++;
-	(void)pthread_mutex_unlock(&s->lock);
+	if (receipt->fate == WRITER_STORED) {
+		writer_take_back(lane->writer, name_of(s, item, name), receipt);
+	} else if (receipt->fate == WRITER_IN_DOUBT) {
+		json_t *key = printable_text(item->key);
+
+		sink_fail(s, STATUS_REFUSED,
+		    "key %s in database %u may be stale: the target did not confirm whether this import "
+		    "stored it. Delete the key, unless the target had it before",
+		    json_string_value(key), item->is_redis ? database_of(s, item) : 0);
+		json_decref(key);
+	}
 }
 
 void
@@ -229,7 +236,7 @@ sink_has_stored(struct sink *s)
 }
 
 /* Moves the items that the target did not store from ITEMS to SKIPPED. */
-static uint64_t
+static struct writer_counts
 settle(struct sink *s)
 {
 	const struct writer_counts counts = writer_counts(s->writer);
@@ -240,7 +247,7 @@ settle(struct sink *s)
 	s->skipped[SKIP_TOO_LARGE] += counts.too_large;
 	s->skipped[SKIP_NO_MEMORY] += counts.no_memory;
 	s->skipped[SKIP_TYPE] += counts.invalid;
-	return counts.unconfirmed;
+	return counts;
 }
 
 json_t *
@@ -251,16 +258,17 @@ sink_result(struct sink *s, enum status *status)
 #include "ringctl/tbl/skips.h"
 #undef SKIP
 	};
-	const uint64_t unconfirmed = s->writer != NULL ? settle(s) : 0;
+	const struct writer_counts counts =
+	    s->writer != NULL ? settle(s) : (struct writer_counts){0};
 	json_t *skipped = allocated(json_object());
 
 	for (size_t i = 0; i < SKIP_COUNT; i++)
 		(void)json_object_set_new(
 		    skipped, names[i], json_integer((json_int_t)s->skipped[i]));
 	*status = s->status;
-	return json_pack("{s:b, s:I, s:o, s:I, s:I, s:I, s:I, s:O}", "dry_run", s->o->dry_run,
+	return json_pack("{s:b, s:I, s:o, s:I, s:I, s:I, s:I, s:I, s:O}", "dry_run", s->o->dry_run,
 	    "imported", (json_int_t)s->items, "skipped", skipped, "taken_back",
-	    (json_int_t)s->taken_back, "unconfirmed", (json_int_t)unconfirmed, "bytes_read",
-	    (json_int_t)s->bytes, "milliseconds", (json_int_t)(monotonic_ms() - s->started_ms),
-	    "errors", s->errors);
+	    (json_int_t)counts.taken_back, "rewritten", (json_int_t)counts.rewritten, "unconfirmed",
+	    (json_int_t)counts.unconfirmed, "bytes_read", (json_int_t)s->bytes, "milliseconds",
+	    (json_int_t)(monotonic_ms() - s->started_ms), "errors", s->errors);
 }

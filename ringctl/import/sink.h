@@ -9,6 +9,7 @@
 
 #include "ringctl/import/item.h"
 #include "ringctl/ringctl.h"
+#include "ringctl/writer.h"
 
 struct sink;
 
@@ -28,11 +29,14 @@ void sink_lane_init(struct sink_lane *lane, struct sink *s);
 void sink_lane_fini(struct sink_lane *lane);
 
 /* Queues ITEM, which is stored unless the target has its key. Returns false, and counts a skip, if
- * it has expired or no command could name its key. */
-bool sink_put(struct sink_lane *lane, const struct import_item *item);
+ * it has expired or no command could name its key. RECEIPT is as in struct writer_item. */
+bool sink_put(
+    struct sink_lane *lane, const struct import_item *item, struct writer_receipt *receipt);
 
-/* Queues the deletion of the key of ITEM, which was put and flushed before, and counts it. */
-void sink_take_back(struct sink_lane *lane, const struct import_item *item);
+/* Queues the deletion of ITEM, which was put with RECEIPT and flushed, if the target has stored it.
+ * If that is unknown, the key stays, and the import fails with its name. */
+void sink_take_back(
+    struct sink_lane *lane, const struct import_item *item, const struct writer_receipt *receipt);
 
 /* Returns when the target has applied all that was queued. */
 void sink_flush(struct sink_lane *lane);

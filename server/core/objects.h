@@ -7,6 +7,7 @@
 #define SERVER_CORE_OBJECTS_H
 
 #include "proto/command.h"
+#include "proto/reply.h"
 #include "slab/structure.h"
 
 struct conn;
@@ -38,5 +39,14 @@ struct object_ops {
 	const char *(*type_name)(unsigned type);
 	uint32_t (*length)(struct structure *s);
 };
+
+/* Writes the reply to a `restore` with the flag c, which has stored an item with SEQNO. */
+#define OBJECT_RECEIPT_MAX (4 + REPLY_NUMBER_MAX)
+
+static inline struct slice
+object_receipt(char line[OBJECT_RECEIPT_MAX], uint64_t seqno)
+{
+	return slice_of(line, (size_t)(reply_number(mempcpy(line, "HD c", 4), seqno) - line));
+}
 
 #endif

@@ -39,12 +39,31 @@ may_restore_extended(struct conn *c)
 	return false;
 }
 
+/* The receipt is the item's sequence number: unlike a CAS token, it exists with -C too, and no client
+ * can choose it. */
+static enum store_result
+add_with_receipt(struct conn *c, const struct store_key *key, struct store_pending *pending)
+{
+	const struct store_put put = {.mode = STORE_ADD};
+	char line[OBJECT_RECEIPT_MAX];
+	uint64_t seqno;
+	const enum store_result result = store_put(c->worker->store, key, pending, &put, &seqno);
+
+	counter_add(c->worker, cmd_meta, 1);
+	if (result == STORE_OK)
+		exec_reply(c, object_receipt(line, seqno));
+	else if (result != STORE_NO_MEMORY)
+		exec_reply(c, SLICE_LITERAL("NS\r\n"));
+	return result;
+}
+
 static enum store_result
 restore_put(struct conn *c, const struct command *cmd, const struct store_key *key,
     struct store_pending *pending)
 {
 	if ((!has(cmd, 'p') && key_name_form(cmd->key) == 0) || may_restore_extended(c))
-		return meta_storage.put(c, cmd, key, pending);
+		return has(cmd, 'c') ? add_with_receipt(c, key, pending)
+				     : meta_storage.put(c, cmd, key, pending);
 	store_abort(c->worker->store, pending);
 	return STORE_NOT_STORED;
 }
@@ -69,6 +88,25 @@ restore_refuse(struct conn *c, const struct command *cmd, bool too_large)
 
 const struct storage restore_storage = {restore_item, restore_put, restore_refuse};
 
+/* Returns the reply. */
+static struct slice
+take_back(struct worker *w, const struct command *cmd, const struct store_key *key)
+{
+	struct store_entry entry;
+	bool found, matches;
+
+	do {
+		store_enter(w->store, key, &entry);
+		found = entry.found;
+		matches = found &&
+		    (!has(cmd, 'C') || store_view_seqno(&entry.view) == cmd->meta.compare_cas);
+		if (matches)
+			store_entry_delete(&entry);
+		store_leave(&entry);
+	} while (!found && !command_remove_missing(w, key));
+	return slice_of_string(matches ? "HD\r\n" : found ? "EX\r\n" : "NF\r\n");
+}
+
 void
 exec_restore(struct conn *c, const struct command *cmd, const struct store_key *key)
 {
@@ -76,8 +114,6 @@ exec_restore(struct conn *c, const struct command *cmd, const struct store_key *
 		restore_piece(c, cmd, key);
 	else if (!has(cmd, 'd'))
 		storage_store(c, cmd, key, true);
-	else if (command_remove(c->worker, key) == STORE_OK)
-		exec_reply(c, SLICE_LITERAL("HD\r\n"));
 	else
-		exec_reply(c, SLICE_LITERAL("NF\r\n"));
+		exec_reply(c, take_back(c->worker, cmd, key));
 }

@@ -506,6 +506,57 @@ class RedisSource(Case):
         result = self.through("redis", source, before_second(b"DUMP", change))
         self.assertEqual((result["taken_back"], self.items()), (1, 0))
 
+    def test_never_takes_back_the_keys_of_the_target(self):
+        source = self.redis()
+        source.call(("MSET", "list", "v", "string", "v", "new", "v", "large", "v" * 70000),
+                    ("RPUSH", "queue", "v"), ("RPUSH", "text", "v"))
+        target = self.enterContext(Resp(self.server.port))
+        target.pipeline([("RPUSH", "list", "own"), ("RPUSH", "queue", "own"),
+                         ("MSET", "string", "own", "text", "own", "large", "own")])
+
+        def change(request):
+            source.call(("FLUSHALL",))
+            return request
+        for action, status in (lambda request: None, 3), (change, 0):
+            result = self.through("redis", source, before_second(b"GET", action), status=status)
+            self.assertEqual(target.call("MGET", "string", "text", "large", "new"), [b"own"] * 3 + [None])
+            self.assertEqual([target.call("LRANGE", key, 0, -1) for key in ("list", "queue")], [[b"own"]] * 2)
+            self.assertEqual(result["taken_back"], 1)
+
+    def test_never_takes_back_a_later_write(self):
+        self.server = self.enterContext(testlib.Server("-t", "1", "-C"))
+        source, target = self.redis(), self.enterContext(Resp(self.server.port))
+        source.call(("MSET", "string", "old", "counter", 1, "stale", "old" * 30000), ("RPUSH", "queue", "old"),
+                    *[("RPUSH", key, *range(9000)) for key in ("long", "long stale")])
+
+        def change(request):
+            source.call(("FLUSHALL",))
+            target.pipeline([("SET", "string", "own"), ("INCR", "counter"), ("RPUSH", "queue", "own"), ("RPUSH", "long", "own")])
+            return request
+        result = self.through("redis", source, before_second(b"GET", change))
+        self.assertEqual(sorted(target.call("KEYS", "*")), [b"counter", b"long", b"queue", b"string"])
+        self.assertEqual((result["taken_back"], result["rewritten"]), (2, 4))
+
+    def import_a_vanishing_source(self, edit, **more):
+        """The target has one of two keys, and is behind a relay with EDIT."""
+        source = self.redis()
+        source.call(("MSET", "own", "theirs", "new", "theirs"))
+        put(self.target, b"own", b"own")
+
+        def change(request):
+            source.call(("FLUSHALL",))
+            return request
+        with Relay(self.server.port, edit) as self.server:
+            self.through("redis", source, before_second(b"GET", change), **more)
+        self.assert_item(b"own", b"own")
+        self.assertIsNone(read(self.target, b"new"))
+
+    def test_names_a_changed_key_whose_reply_was_lost(self):
+        self.import_a_vanishing_source(answering(b"theirs", None), status=1, says="key own in database 0 may be stale")
+
+    def test_takes_back_from_a_target_without_receipts(self):
+        self.import_a_vanishing_source(lambda data, _client: data.replace(b" c\r", b" ?\r").replace(b" C", b" ?"))
+
     def test_skips_structures_without_dump(self):
         source = self.redis("--rename-command", "DUMP", "")
         source.call(("SADD", "set", "a"), ("SET", "string", "v"))

@@ -107,9 +107,9 @@ add_piece(struct object_upload *u, struct slice piece)
 	u->rest.len = input.len;
 }
 
-/* Returns the reply. */
+/* Returns the reply. RECEIPT is room for object_receipt, or NULL if the client wants none. */
 static struct slice
-finish(struct object_upload *u, const struct store_head *head)
+finish(struct object_upload *u, const struct store_head *head, char *receipt)
 {
 	struct worker *w = u->conn->worker;
 	enum structure_result result;
@@ -121,7 +121,8 @@ finish(struct object_upload *u, const struct store_head *head)
 	notify_end();
 	switch (result) {
 	case STRUCTURE_OK:
-		return SLICE_LITERAL("HD\r\n");
+		return receipt != NULL ? object_receipt(receipt, u->builder.draft->seqno)
+				       : SLICE_LITERAL("HD\r\n");
 	case STRUCTURE_REFUSED:
 		return SLICE_LITERAL("NS\r\n");
 	case STRUCTURE_ENTRY_TOO_LARGE:
@@ -158,7 +159,9 @@ restore(struct conn *c, const struct command *cmd, const struct store_key *key,
 		alarm_set(c->worker, &u->alarm, worker_clock_ms(c->worker) + PATIENCE_MS);
 		resp_raw(c, SLICE_LITERAL("HD\r\n"));
 	} else {
-		resp_raw(c, finish(u, head));
+		char receipt[OBJECT_RECEIPT_MAX];
+
+		resp_raw(c, finish(u, head, cmd->meta.flags & META_FLAG('c') ? receipt : NULL));
 		abandon(c);
 	}
 	worker_add_effort(c->worker, effort);
