@@ -45,6 +45,8 @@ journal_group_end(struct journal_group *group)
 		    &(struct logfile_record){.kind = LOGFILE_COMMIT, .group = group->id});
 		(void)__atomic_sub_fetch(&group->journal->open_groups, 1, __ATOMIC_RELEASE);
 	}
+	if (unlikely(group->omitted != NULL))
+		(void)__atomic_sub_fetch(group->omitted, 1, __ATOMIC_RELEASE);
 	*group = (struct journal_group){0};
 }
 

@@ -16,6 +16,7 @@ struct store_key;
 struct journal_group {
 	struct journal *journal; /* NULL until the first change */
 	uint32_t id;
+	uint32_t *omitted; /* the counter that has this group, once a change got no record */
 	const struct store_key *source; /* of the move in progress */
 	uint64_t source_seqno;          /* 0 until SOURCE is deleted */
 };

@@ -193,6 +193,7 @@ struct journal {
 	/* Atomic. */
 	_Alignas(64) uint64_t wanted; /* the position of journal_hurry */
 	uint32_t last_group, open_groups;
+	uint32_t omitted_groups; /* see omit.c */
 	struct bell writer_bell, syncer_bell, saver_bell;
 	_Alignas(64) uint64_t safe; /* journal_synced */
 	uint64_t disk_bytes, segment_count, dropped_segments, skipped_values, snapshot_percent;
@@ -383,6 +384,12 @@ omit_judge(struct journal *j, const struct store_key *key)
 
 	return likely(rules == NULL) ? OMIT_NOTHING : omit_judge_by(j, rules, key);
 }
+
+/* For the observer: a write gets no record. */
+void omit_write(struct journal *j);
+
+/* Whether the saver may copy no item now. It asks under the item's stripe lock, after omit_judge. */
+bool omit_delays_copies(const struct journal *j);
 
 /* For each step of the saver. Returns whether the step should call omit_purge, which it may do only
  * between two items. */

@@ -234,6 +234,8 @@ log_omitted(struct journal *j, const struct store_mutation *m)
 		    m->view->exptime > load_relaxed(&j->omissions.purged_at) + 1;
 	if (verdict == OMIT_VALUE)
 		log_key(j, m, LOGFILE_REMOVE);
+	else if (verdict == OMIT_RECORD)
+		omit_write(j);
 	return verdict != OMIT_NOTHING;
 }
 

@@ -6,7 +6,10 @@
  * the pool, and writes log nothing until the table changes. A load needs no table.
  *
  * The table is read under the key's stripe lock. A writer that saw an older table has therefore
- * appended its record before the walk reaches the key. */
+ * appended its record before the walk reaches the key.
+ *
+ * A load cannot tell that an unfinished group has changed a key without a record. So after a change
+ * of the table, the saver copies nothing until the groups with such changes have ended. */
 #include "server/journal/impl.h"
 
 #define WALK_CALLS 8 /* in one step */
@@ -30,6 +33,28 @@ omit_judge_by(struct journal *j, const struct quota_rules *rules, const struct s
 		return OMIT_NOTHING;
 	note_omission(&j->omissions, rules->serial);
 	return load_acquire(&j->omissions.purged) == rules->serial ? OMIT_RECORD : OMIT_VALUE;
+}
+
+void
+omit_write(struct journal *j)
+{
+	struct journal_group *g = journal_current_group;
+
+	if (g != NULL && g->omitted == NULL) {
+		g->omitted = &j->omitted_groups;
+		(void)add_relaxed(g->omitted, 1);
+	}
+}
+
+/* The load pairs with the release in journal_group_end, so a copy follows the group's COMMIT. */
+bool
+omit_delays_copies(const struct journal *j)
+{
+	const struct quota_rules *rules = quota_rules(j->store);
+	const uint64_t purged = load_relaxed(&j->omissions.purged);
+
+	return purged != 0 && (rules == NULL || rules->serial != purged) &&
+	    load_acquire(&j->omitted_groups) > 0;
 }
 
 /* Under a new table, omitted items may belong into the log. */
@@ -71,6 +96,9 @@ omit_purge(struct journal *j)
 {
 	for (int i = 0; i < WALK_CALLS; i++)
 		if (!store_walk(j->store, &j->saver.purge_cursor, visit, j)) {
+			j->saver.purge_cursor = 0;
+			if (omit_delays_copies(j))
+				return;
 			store_relaxed(&j->omissions.purged_at, store_clock(j->store));
 			store_release(&j->omissions.purged, j->saver.purge_serial);
 			return;

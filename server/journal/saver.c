@@ -137,21 +137,23 @@ take_value(struct logfile_record *put, const struct store_key *key, const struct
 }
 
 /* Logs the item under KEY, or begins to. SEQNO 0 accepts any item. A tree may have been edited
- * since it had SEQNO. */
-static void
+ * since it had SEQNO. False if the caller must try again later. */
+static bool
 begin_item(struct journal *j, struct slice name, uint64_t seqno)
 {
 	struct saver *s = &j->saver;
 	struct store_entry entry;
 	struct store_key key;
 	char room[STRUCTURE_PACKED_BYTES];
-	bool is_wanted;
+	bool is_wanted, has_begun = true;
 
 	memcpy(s->key, name.ptr, name.len);
 	key = store_key(j->store, s->key, name.len);
 	store_enter_from(j->store, &key, &entry, STORE_FROM_SELF);
 	is_wanted = entry.found && omit_judge(j, &key) == OMIT_NOTHING;
-	if (is_wanted && structure_view_is_tree(&entry.view)) {
+	if (is_wanted && omit_delays_copies(j)) {
+		has_begun = false;
+	} else if (is_wanted && structure_view_is_tree(&entry.view)) {
 		save_tree_begin(j, &entry);
 	} else if (is_wanted && (seqno == 0 || seqno == store_view_seqno(&entry.view))) {
 		s->piece = journal_record_of(j, &key, &entry.view, LOGFILE_BY_SNAPSHOT);
@@ -167,6 +169,7 @@ begin_item(struct journal *j, struct slice name, uint64_t seqno)
 		}
 	}
 	store_leave(&entry);
+	return has_begun;
 }
 
 /* A pinned item keeps its address. If the key has another item by now, that has its own record. */
@@ -206,8 +209,8 @@ log_piece(struct journal *j)
 	s->piece.offset += (uint32_t)value->len;
 }
 
-/* Continues the large value in progress, or begins NEXT. */
-static void
+/* Continues the large value in progress, or begins NEXT. False if that has to wait. */
+static bool
 step_large(struct journal *j, struct deferred *next)
 {
 	struct saver *s = &j->saver;
@@ -219,12 +222,16 @@ step_large(struct journal *j, struct deferred *next)
 		save_tree_step(j);
 	} else {
 		s->source = next;
-		begin_item(j, slice_of(next->key, next->len), next->seqno);
+		if (!begin_item(j, slice_of(next->key, next->len), next->seqno)) {
+			s->source = NULL;
+			return false;
+		}
 	}
 	if (!is_amid_item(s) && s->source != NULL) {
 		finish_deferred(j, s->source);
 		s->source = NULL;
 	}
+	return true;
 }
 
 /* ---------------------------------------------------------------- when a snapshot begins */
@@ -341,7 +348,7 @@ visit(void *context, const struct store_key *key, const struct store_view *view,
 	j->saver.items++;
 	if (omit_judge(j, key) != OMIT_NOTHING)
 		return;
-	if (likely(take_value(&put, key, view, room) &&
+	if (likely(!omit_delays_copies(j) && take_value(&put, key, view, room) &&
 		buffer_put(&j->buffer, &put, j->buffer.size / 8 * 3)))
 		j->saver.bytes += logfile_record_size(&put);
 	else
@@ -414,6 +421,15 @@ is_ahead(const struct journal *j, const struct orders *o)
 }
 
 static bool
+begin_postponed(struct journal *j, struct slice key)
+{
+	if (begin_item(j, key, 0))
+		return true;
+	key_list_add(&j->saver.postponed, slice_of(j->saver.key, key.len));
+	return false;
+}
+
+static bool
 step_snapshot(struct journal *j, const struct orders *o)
 {
 	struct slice key;
@@ -421,8 +437,8 @@ step_snapshot(struct journal *j, const struct orders *o)
 	if (is_ahead(j, o))
 		return false;
 	if (key_list_take(&j->saver.postponed, &key))
-		begin_item(j, key, 0);
-	else if (!j->saver.marks_saved)
+		return begin_postponed(j, key);
+	if (!j->saver.marks_saved)
 		save_marks(j);
 	else if (!j->saver.walked)
 		walk(j);
@@ -443,7 +459,7 @@ saver_step(struct journal *j)
 
 	s->is_busy =
 	    is_amid_item(s) || o.deferred != NULL || o.is_walking || o.wanted || o.broken || purges;
-	if (!o.may_append || buffer_used(&j->buffer) > j->buffer.size / 4)
+	if (!o.may_append || buffer_used(&j->buffer) > j->buffer.size / 4 || omit_delays_copies(j))
 		return false;
 	if (purges && !is_amid_item(s))
 		omit_purge(j);
@@ -457,8 +473,7 @@ saver_step(struct journal *j)
 		return true;
 	if (!is_amid_item(s) && o.deferred == NULL)
 		return purges;
-	step_large(j, o.deferred);
-	return true;
+	return step_large(j, o.deferred);
 }
 
 uint64_t

@@ -151,6 +151,52 @@ Test(groups, stay_undone_after_a_crash_during_the_next_start)
 	}
 }
 
+static void
+set_pools(const char *text)
+{
+	char error[QUOTA_ERROR_SIZE];
+	struct quota_table table;
+
+	cr_assert(quota_table_parse(&table, slice_of_string(text), error));
+	cr_assert(quota_install(rig.store, &table));
+	journal_snapshot(rig.journal);
+	rig_sync(&rig);
+}
+
+/* The log has no record of the group's write to key 1. */
+static void
+open_group_and_turn_the_journal_on(void)
+{
+	uint64_t position;
+
+	rig_start(&rig);
+	set_pools("a,prefix=1,journal=no");
+	set(0, 1);
+	(void)journal_group_enter(&group);
+	position = journal_position(rig.journal);
+	set(1, 2);
+	cr_assert_eq(journal_position(rig.journal), position);
+	set(0, 2);
+	journal_group_leave(NULL);
+	set_pools("a,prefix=1");
+}
+
+Test(groups, stay_undone_when_their_pool_gets_the_journal)
+{
+	open_group_and_turn_the_journal_on();
+	rig_restart(&rig, RIG_POWER_LOSS);
+	cr_assert(id_of(0) == 1 && id_of(1) == 0);
+}
+
+Test(groups, are_saved_after_their_end_when_their_pool_gets_the_journal)
+{
+	open_group_and_turn_the_journal_on();
+	journal_group_end(&group);
+	rig_sync(&rig);
+	rig_restart(&rig, RIG_POWER_LOSS);
+	cr_assert(id_of(0) == 2 && id_of(1) == 2);
+}
+
 static struct journal_disk working_disk;
 static int reads_until_error;
 
