@@ -1,12 +1,14 @@
 /* server/keeper/state_dir.c: see state_dir.h. Helpers return 0 or an errno. */
 #include "server/keeper/state_dir.h"
 
+#include <dirent.h>
 #include <endian.h>
 #include <errno.h>
 #include <fcntl.h>
 #include <inttypes.h>
 #include <limits.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <unistd.h>
 
 static int
@@ -114,20 +116,83 @@ store_peers(struct state_dir *d)
 	return error;
 }
 
-int
-state_dir_store(void *arg)
+static int
+replace_file(const struct state_dir *d, const char *kind)
 {
-	struct state_dir *d = arg;
 	char path[PATH_MAX], fresh[PATH_MAX];
-	int error = name_file(d, "voter", ".new", fresh);
+	int error = name_file(d, kind, ".new", fresh);
 
 	if (error == 0)
-		error = name_file(d, "voter", "", path);
+		error = name_file(d, kind, "", path);
 	if (error == 0)
 		error = write_file(fresh, d->bytes, d->size, true);
 	if (error == 0 && rename(fresh, path) != 0)
 		error = errno;
-	if (error == 0)
-		error = sync_directory(d->path);
+	return error == 0 ? sync_directory(d->path) : error;
+}
+
+int
+state_dir_store(void *arg)
+{
+	struct state_dir *d = arg;
+	const int error = replace_file(d, "voter");
+
 	return error == 0 && d->peers != d->saved_peers ? store_peers(d) : error;
+}
+
+int
+state_dir_store_members(void *arg)
+{
+	return replace_file(arg, "members");
+}
+
+/* Reads the file NAME into D if it is of KIND, and sets d->node. */
+static bool
+read_named(struct state_dir *d, const char *name, const char *kind)
+{
+	const size_t len = strlen(kind);
+	char *end;
+
+	if (strncmp(name, kind, len) != 0 || name[len] != '-')
+		return false;
+	d->node = strtoull(name + len + 1, &end, 16);
+	d->size = sizeof(d->bytes);
+	return *end == '\0' && read_file(d, kind, d->bytes, &d->size) == 0;
+}
+
+static void
+visit_file(struct state_dir *d, const char *name, state_dir_visitor *visit, void *context)
+{
+	struct topology *t;
+	struct vote vote;
+
+	if (read_named(d, name, "members") &&
+	    topology_decode(&t, slice_of(d->bytes, d->size)) == TOPOLOGY_OK) {
+		visit(context, d->node, t, false);
+		topology_free(&t);
+	} else if (read_named(d, name, "voter") &&
+	    vote_file_decode(&vote, slice_of(d->bytes, d->size))) {
+		struct map *map = (struct map *)(uintptr_t)vote.map;
+		struct map *proposal = (struct map *)(uintptr_t)vote.proposal;
+
+		if (map != NULL)
+			visit(context, d->node, map->topology, map->history != 0);
+		map_free(&map);
+		map_free(&proposal);
+	}
+}
+
+void
+state_dir_visit(const char *path, state_dir_visitor *visit, void *context)
+{
+	struct state_dir *d = calloc(1, sizeof(*d));
+	DIR *dir = d != NULL ? opendir(path) : NULL;
+
+	if (dir != NULL) {
+		d->path = path;
+		for (const struct dirent *entry; (entry = readdir(dir)) != NULL;)
+			visit_file(d, entry->d_name, visit, context);
+		(void)closedir(dir);
+	}
+	free(d);
 }

@@ -2,6 +2,7 @@
  *
  *	voter-ID  the voter's file (cluster/agreement/vote.h); written as voter-ID.new, synced and renamed
  *	peers-ID  a digest of the --peers with which the voter's file was last written
+ *	members-ID  see server/membership/roster.h; written like the voter's file, but by the server
  *	probe-ID  exists for a moment, to check that the directory is writable
  *
  * The functions that take ARG are disk jobs (disk.h) on a struct state_dir. */
@@ -29,5 +30,13 @@ int state_dir_read(void *arg);
 int state_dir_store(void *arg);
 
 int state_dir_probe(void *arg);
+
+/* Stores BYTES as members-ID. */
+int state_dir_store_members(void *arg);
+
+/* Visits the topology in each readable voter-ID and members-ID of the directory PATH. NODE is the ID. */
+typedef void state_dir_visitor(
+    void *context, uint64_t node, const struct topology *t, bool is_voted);
+void state_dir_visit(const char *path, state_dir_visitor *visit, void *context);
 
 #endif

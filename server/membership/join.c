@@ -163,6 +163,7 @@ join_fini(struct membership_thread *t)
 
 	ASSERT(!t->started);
 	end_asking(j);
+	roster_fini(&j->roster);
 	topology_free(&j->listed);
 	topology_free(&j->mine);
 	topology_free(&j->theirs);

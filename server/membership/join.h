@@ -17,6 +17,8 @@
 #include <stdbool.h>
 #include <stdint.h>
 
+#include "server/membership/roster.h"
+
 struct hello;
 struct membership_thread;
 struct secrets;
@@ -44,6 +46,7 @@ struct join {
 	unsigned offers; /* so far */
 
 	uint64_t seen, epoch_at; /* the epoch at the last tick, and when it was first seen */
+	struct roster roster;
 };
 
 /* Asks the others for their list, and begins with that where it does not name this node. There are no workers yet. Returns for

@@ -159,10 +159,64 @@ ask_each(const struct topology *targets, const struct cluster *cl, char *error)
 	return theirs;
 }
 
-/* Returns the topology of a node of TARGETS, which --join lists as JOIN. If there is none in time,
- * or a signal stops the wait, returns NULL with the reason in ERROR. */
+/* The search for the first topology. */
+struct start {
+	const struct settings *settings;
+	const struct listen *listen;
+	struct topology *targets; /* the nodes of --join */
+	struct topology *saved;   /* from roster_load, or NULL */
+	bool has_loaded, lasts;
+	char entry[ENTRY_MAX]; /* this node, once it is known */
+};
+
+/* A roster_is_self. The saved node finds the route, because the names in --join may not resolve. */
+static bool
+is_saved_self(void *start, const struct topology *t, unsigned index)
+{
+	struct start *s = start;
+	const struct topology_options *options = topology_options(s->targets);
+	char entry[ENTRY_MAX], error[SETTINGS_ERROR_MAX], problem[NODE_LIST_PROBLEM_MAX];
+	struct topology *self;
+	bool same;
+
+	if (!slice_equal(topology_options(t)->cluster, options->cluster) ||
+	    !own_entry(s->settings, s->listen, topology_node(t, index), entry, error) ||
+	    node_list_parse(&self, topology_options(t), slice_of_string(entry), problem) !=
+		TOPOLOGY_OK)
+		return false;
+	same = topology_node(self, 0)->id == topology_node(t, index)->id;
+	topology_free(&self);
+	if (same)
+		memcpy(s->entry, entry, sizeof(entry));
+	return same;
+}
+
+/* If the cluster forgets its membership when it stops, its other nodes may start with an older
+ * --peers. Nodes that started from a saved topology would then form a second cluster, so they only
+ * ask the saved members. */
 static struct topology *
-ask(const struct topology *targets, const struct cluster *cl, const char *join, char *error)
+fall_back(struct start *s, const struct cluster *cl, char *error)
+{
+	struct topology *saved;
+
+	if (!s->has_loaded)
+		s->saved = roster_load(s->settings, is_saved_self, s, &s->lasts);
+	s->has_loaded = true;
+	if (s->saved == NULL || stop_is_pending())
+		return NULL;
+	if (!s->lasts)
+		return ask_each(s->saved, cl, error);
+	log_notice("%s; starting with the saved topology",
+	    error[0] != '\0' ? error : "--join: no node responded");
+	saved = s->saved;
+	s->saved = NULL;
+	return saved;
+}
+
+/* Returns the topology to start with. If there is none in time, or a signal stops the wait, returns
+ * NULL with the reason in ERROR. */
+static struct topology *
+ask(struct start *s, const struct cluster *cl, char *error)
 {
 	const struct timespec rest = {0, ANSWER_MS / 2 * 1000000};
 	uint64_t end = monotonic_ms() + PATIENCE_MS;
@@ -171,9 +225,9 @@ ask(const struct topology *targets, const struct cluster *cl, const char *join, 
 	error[0] = '\0';
 	while (monotonic_ms() < end) {
 		uint64_t begun = monotonic_ms();
-		struct topology *theirs = ask_each(targets, cl, error);
+		struct topology *theirs = ask_each(s->targets, cl, error);
 
-		if (theirs != NULL)
+		if (theirs != NULL || (theirs = fall_back(s, cl, error)) != NULL)
 			return theirs;
 		if (stop_is_pending()) {
 			(void)fail(error, "--join: stopped by a signal before joining");
@@ -191,7 +245,7 @@ ask(const struct topology *targets, const struct cluster *cl, const char *join, 
 	if (error[0] == '\0')
 		(void)fail(error,
 		    "--join: no node responded at %s. If a node is running there, check its log, its peer port and --peer-tls",
-		    join);
+		    s->settings->join);
 	return NULL;
 }
 
@@ -265,23 +319,35 @@ has_wanted_tags(const struct topology *theirs, const struct settings *s, char *e
 		"changed; remove the option");
 }
 
+/* Any node whose name resolves shows which address of this machine the cluster sees. */
+static bool
+find_entry(struct start *s, char *error)
+{
+	bool found = s->entry[0] != '\0';
+
+	for (unsigned i = 0; i < topology_count(s->targets) && !found; i++)
+		found = own_entry(
+		    s->settings, s->listen, topology_node(s->targets, i), s->entry, error);
+	return found;
+}
+
 bool
 joining_topology(
     struct cluster *cl, const struct settings *s, const struct listen *listen, char *error)
 {
-	struct topology *targets, *theirs;
-	char entry[ENTRY_MAX];
+	struct start start = {.settings = s, .listen = listen};
+	struct topology *theirs;
 	bool good;
 
-	if (!joining_targets(&targets, s, error))
+	if (!joining_targets(&start.targets, s, error))
 		return false;
-	theirs = ask(targets, cl, s->join, error);
+	theirs = ask(&start, cl, error);
 	good = theirs != NULL && has_wanted_tags(theirs, s, error) &&
 	    (forget_marks(&theirs) || fail(error, "--join: out of memory")) &&
-	    own_entry(s, listen, topology_node(targets, 0), entry, error) &&
-	    add_self(cl, theirs, entry, error);
+	    find_entry(&start, error) && add_self(cl, theirs, start.entry, error);
 	errno = theirs != NULL ? 0 : stop_is_pending() ? ECANCELED : ETIMEDOUT;
-	topology_free(&targets);
+	topology_free(&start.targets);
+	topology_free(&start.saved);
 	topology_free(&theirs);
 	return good;
 }
@@ -354,6 +420,9 @@ joining_tick(struct membership_thread *t)
 	unsigned self;
 
 	ASSERT(membership_thread_is_own(t));
+	if (t->cluster->server->settings->join != NULL &&
+	    t->cluster->server->settings->peers == NULL)
+		roster_tick(&j->roster, t->cluster);
 	if (t->cluster->server->settings->join == NULL || j->listed == NULL || j->joined)
 		return;
 	if (j->offer_at == 0)

@@ -4,6 +4,8 @@
  * know it yet, so it begins as a node that waits to be listed (join.h), and offers them a list that names it, until one does. By that it
  * owns nothing before it has its items.
  *
+ * If no node of --join answers, a node that has been a member uses its saved topology (roster.h).
+ *
  * With --peers, too, the first list is that: nodes that start together found a cluster, and one that comes later joins it.
  */
 #ifndef SERVER_MEMBERSHIP_JOINING_H
@@ -17,7 +19,8 @@ struct membership_thread;
 struct settings;
 struct topology;
 
-/* Does what bootstrap_topology does. Waits until a node answers, for half a minute at most.
+/* Does what bootstrap_topology does. Unless it can start from its saved topology, it waits
+ * until a node answers, for half a minute at most.
  * If none does, errno is ETIMEDOUT; if a stop signal ends the wait, ECANCELED. */
 bool joining_topology(
     struct cluster *cl, const struct settings *settings, const struct listen *listen, char *error);

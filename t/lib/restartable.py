@@ -158,6 +158,7 @@ class Nodes(testlib.Cluster):
         ports = [testlib.free_ports(2) for _ in range(count)]
         peers = ",".join("n%d=%s:%d/%d" % (i, lab.address(i + 1) if lab else "127.0.0.1", *ports[i]) for i in range(count))
         common = ["-m", "16", "-t", "2", "-v", "--peers=" + peers, "--secret=" + self.secret.name, *options]
+        self.common, self.addresses = common, dict(entry.split("=") for entry in peers.split(","))
         nodes = []
         for i in range(count):
             directory = os.path.join(self.folder.name, "n%d" % i)
@@ -169,6 +170,25 @@ class Nodes(testlib.Cluster):
             node.wait_serving()
         if count > 2 and self._can_fail_over():
             testlib.wait_for(lambda: all(node.votes() for node in nodes), "the first vote")
+        self.settle()
+
+    def joining(self, options, name, target):
+        """OPTIONS of the node NAME, with --join=TARGET in place of --peers."""
+        return [*(option for option in options if not option.startswith(("--peers=", "--node="))),
+                "--node=%s=%s" % (name, self.addresses[name]), "--join=" + self.addresses[target.name]]
+
+    def join(self, target, *options):
+        """Starts one more node on the loopback interface, with further OPTIONS."""
+        name, ports = "n%d" % len(self.addresses), testlib.free_ports(2)
+        self.addresses[name] = "127.0.0.1:%d/%d" % tuple(ports)
+        directory = os.path.join(self.folder.name, name)
+        os.mkdir(directory)
+        own = [option.format(directory=directory) for option in self.joining([*self.common, *options], name, target)]
+        self.nodes.append(Node(name, ports[0], own, None, None, 0))
+        return self.nodes[-1].wait_serving()
+
+    def wait_member(self, node):
+        testlib.wait_for(lambda: node.name + "=" in self.nodes[0].stats("cluster")["topology"], "%s to join" % node.name)
         self.settle()
 
     def is_settled(self):
