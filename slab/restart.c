@@ -18,6 +18,7 @@
 
 #include <xxhash.h>
 
+#include "base/losses.h"
 #include "slab/compress/dictionary.h"
 #include "slab/flush_marks.h"
 #include "slab/quota/slot.h"
@@ -507,11 +508,28 @@ clock_load(struct store *st, const struct meta_head *h, uint64_t wall)
 	st->flush_horizon = st->flush_seqno = h->flush_seqno;
 }
 
+/* How many items M describes, even if this store cannot load them. */
+static uint64_t
+meta_items(struct meta *m)
+{
+	const struct meta_class *classes;
+	uint64_t items = 0;
+
+	if (meta_sum(m) != m->head->sum ||
+	    m->size < sizeof(*m->head) + sizeof(*classes) * m->head->classes)
+		return LOSS_UNKNOWN;
+	classes = (const struct meta_class *)(const void *)(m->head + 1);
+	for (uint32_t i = 0; i < m->head->classes; i++)
+		items += classes[i].small.count + classes[i].main.count;
+	return items;
+}
+
 const char *
 restart_load(struct store *st, bool *broken)
 {
 	struct meta m = {0};
 	const char *error = meta_read(st, &m);
+	const bool has_meta = error == NULL;
 
 	*broken = false;
 	if (error == NULL)
@@ -528,6 +546,9 @@ restart_load(struct store *st, bool *broken)
 		if (*broken)
 			error = "the memory file failed its consistency check";
 	}
+	/* A node of a cluster has lost the items only if no replica refills it. */
+	if (error != NULL && !st->memory_is_new && !st->options.has_sections)
+		losses_add(LOSS_MEMORY_FILE, has_meta ? meta_items(&m) : LOSS_UNKNOWN);
 	free(m.head);
 	return error;
 }

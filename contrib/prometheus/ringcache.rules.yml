@@ -227,6 +227,16 @@ groups:
           summary: "{{ $labels.instance }} has more than twice the median load"
           description: "Run ringctl hotkeys. If no key stands out, compare the nodes' shares with ringctl ring."
 
+      # A loss at startup precedes the first scrape, so increase() would miss it.
+      - alert: RingcacheItemsLost
+        expr: time() - (max_over_time(ringcache_losses_last_timestamp_seconds[1h]) > 0) < 3600
+        for: 1m
+        labels:
+          severity: warning
+        annotations:
+          summary: "{{ $labels.instance }} has lost items ({{ $labels.reason }})"
+          description: "Run ringctl status. If it shows a journal that is set aside, ringctl restore can bring the items back."
+
       - alert: RingcacheJournalBehind
         expr: ringcache_journal_behind_seconds > 10 or ringcache_journal_healthy == 0
         for: 2m

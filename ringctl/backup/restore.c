@@ -2,7 +2,7 @@
  *
  * A regular file is checked to its end before the first item is sent. A pipe can be read only once,
  * so its blocks are checked as they arrive. Several threads take turns at reading a block, and send
- * its items in parallel.
+ * its items in parallel. A directory is a journal, whose items one thread sends.
  */
 #include <errno.h>
 #include <fcntl.h>
@@ -16,6 +16,7 @@
 #include <unistd.h>
 
 #include "cluster/backup_reader.h"
+#include "ringctl/backup/journal_source.h"
 #include "ringctl/fleet.h"
 #include "ringctl/progress.h"
 #include "ringctl/writer.h"
@@ -33,6 +34,12 @@ struct restore {
 	off_t start;   /* of the backup in a regular file; -1 for a pipe */
 	uint64_t size; /* bytes of a regular file */
 	struct writer *writer;
+	uint64_t created;            /* Unix time */
+	struct backup_totals totals; /* after a pass */
+
+	bool is_journal;
+	struct journal_source journal;
+	struct writer_lane *lane; /* for the journal's items; NULL in a dry run */
 
 	pthread_mutex_t lock;
 	struct backup_reader reader;
@@ -71,7 +78,7 @@ describe_fault(const struct restore *r, char text[TEXT_MAX])
 
 	switch (r->status) {
 	case BACKUP_JOURNAL:
-		return "is a journal segment, not a backup; use it with --data-dir";
+		return "is a journal segment, not a backup; use it with --data-dir, or restore its directory";
 	case BACKUP_FOREIGN:
 		return "is not a Ringcache backup; if it is compressed, decompress it first. "
 		       "For JSON Lines or Redis, use ringctl import";
@@ -143,7 +150,12 @@ open_backup(struct restore *r, const char *path)
 	r->start = S_ISREG(status.st_mode) ? lseek(r->fd, 0, SEEK_CUR) : -1;
 	r->size =
 	    r->start >= 0 && status.st_size > r->start ? (uint64_t)(status.st_size - r->start) : 0;
-	read_from_start(r);
+	r->is_journal = S_ISDIR(status.st_mode) && !is_stdin;
+	if (r->is_journal)
+		journal_source_init(&r->journal, path);
+	else
+		read_from_start(r);
+	r->created = r->is_journal ? r->journal.created : r->reader.head.wall;
 }
 
 static uint64_t
@@ -177,7 +189,8 @@ begin_pass(const struct restore *r, const char *label)
 	if (r->start >= 0)
 		progress_expect(PROGRESS_BYTES, r->size);
 	else
-		progress_expect(PROGRESS_ITEMS, r->reader.head.items);
+		progress_expect(
+		    PROGRESS_ITEMS, r->is_journal ? r->journal.items : r->reader.head.items);
 }
 
 static bool
@@ -186,6 +199,7 @@ read_chunk(struct restore *r, struct backup_chunk *chunk)
 	const uint64_t items = r->reader.totals.items, offset = r->offset;
 
 	r->status = backup_read(&r->reader, chunk);
+	r->totals = r->reader.totals;
 	progress_add(r->reader.totals.items - items, r->offset - offset);
 	return r->status == BACKUP_OK;
 }
@@ -215,6 +229,43 @@ check_all(struct restore *r)
 	expect(r, BACKUP_END);
 }
 
+static void
+send_item(struct writer_lane *lane, const struct logfile_record *item)
+{
+	writer_put(lane,
+	    &(struct writer_item){.key = item->key,
+		.value = item->value,
+		.flags = item->flags,
+		.expires = item->expiry,
+		.ms = item->ms,
+		.is_structure = item->type != LOGFILE_STRING,
+		.base64 = (item->marks & LOGFILE_TAGGED) != 0});
+}
+
+static void
+take_from_journal(void *restore, const struct logfile_record *item)
+{
+	struct restore *r = restore;
+
+	r->totals.items++;
+	r->totals.bytes += item->key.len + item->value.len;
+	progress_add(1, item->key.len + item->value.len);
+	if (r->lane != NULL)
+		send_item(r->lane, item);
+}
+
+static void
+pass_journal(struct restore *r)
+{
+	begin_pass(r, r->writer != NULL ? "restore" : "check");
+	if (r->writer != NULL)
+		r->lane = writer_lane_new(r->writer);
+	journal_source_each(&r->journal, take_from_journal, r);
+	if (r->lane != NULL)
+		writer_lane_free(&r->lane);
+	progress_end();
+}
+
 /* Returns how many items of CHUNK are not supported. */
 static uint64_t
 send_chunk(struct writer_lane *lane, struct backup_chunk *chunk)
@@ -224,14 +275,7 @@ send_chunk(struct writer_lane *lane, struct backup_chunk *chunk)
 
 	while (backup_chunk_next(chunk, &item))
 		if (is_supported(&item))
-			writer_put(lane,
-			    &(struct writer_item){.key = item.key,
-				.value = item.value,
-				.flags = item.flags,
-				.expires = item.expiry,
-				.ms = item.ms,
-				.is_structure = item.type != LOGFILE_STRING,
-				.base64 = (item.marks & LOGFILE_TAGGED) != 0});
+			send_item(lane, &item);
 		else
 			unsupported++;
 	return unsupported;
@@ -270,11 +314,16 @@ send_all(struct restore *r)
 	struct writer_counts counts;
 	char age[TEXT_MAX];
 
-	progress_note("restoring a backup %s", describe_age(age, r->reader.head.wall));
-	begin_pass(r, "restore");
-	in_parallel(LANES, run_lane, r);
-	progress_end();
-	expect(r, BACKUP_END);
+	progress_note("restoring a %s %s", r->is_journal ? "journal" : "backup",
+	    describe_age(age, r->created));
+	if (r->is_journal) {
+		pass_journal(r);
+	} else {
+		begin_pass(r, "restore");
+		in_parallel(LANES, run_lane, r);
+		progress_end();
+		expect(r, BACKUP_END);
+	}
 	counts = writer_counts(r->writer);
 	writer_free(&r->writer);
 	return counts;
@@ -366,6 +415,11 @@ check_target(const struct restore *r, struct census *census)
 	const struct slice name = fleet_name(&census->fleet, census->silent);
 	char age[TEXT_MAX];
 
+	if (r->journal.damaged && !r->o->force)
+		die(STATUS_REFUSED,
+		    "the journal in %s is damaged, so a restore can bring back values that were deleted or "
+		    "overwritten in the damaged part. Use --force to restore anyway",
+		    r->name);
 	if (r->o->force)
 		return;
 	if (target == TARGET_UNKNOWN)
@@ -376,8 +430,8 @@ check_target(const struct restore *r, struct census *census)
 	if (target == TARGET_HAS_ITEMS)
 		die(STATUS_REFUSED,
 		    "the target already has items. A restore keeps them, but brings back every key that "
-		    "was deleted since the backup %s. Use --force to restore anyway",
-		    describe_age(age, r->reader.head.wall));
+		    "was deleted since the %s %s. Use --force to restore anyway",
+		    r->is_journal ? "journal" : "backup", describe_age(age, r->created));
 }
 
 /* Counts the nodes that answer both times. */
@@ -410,7 +464,10 @@ dry_run(struct restore *r, json_t *result)
 	enum target target;
 	const char *why;
 
-	check_all(r);
+	if (r->is_journal)
+		pass_journal(r);
+	else
+		check_all(r);
 	put_count(result, "expired", r->expired);
 	target =
 	    fleet_try(&census.fleet, r->o, &why) ? take_settled_census(&census) : TARGET_UNKNOWN;
@@ -456,17 +513,22 @@ run_restore(const struct options *o, const struct arguments *a, enum status *sta
 	    "{s:o, s:b}", "file", json_of(slice_of_string(a->words[0])), "dry_run", o->dry_run));
 
 	open_backup(&r, a->words[0]);
-	put_count(result, "created", r.reader.head.wall);
-	put_count(result, "age_seconds", age_of(r.reader.head.wall));
+	put_count(result, "created", r.created);
+	put_count(result, "age_seconds", age_of(r.created));
 	if (o->dry_run)
 		dry_run(&r, result);
 	else
 		*status = restore(&r, result);
 	put_count(result, "unsupported", r.unsupported);
-	put_count(result, "items", r.reader.totals.items);
-	put_count(result, "bytes", r.reader.totals.bytes);
+	put_count(result, "items", r.totals.items);
+	put_count(result, "bytes", r.totals.bytes);
 	(void)json_object_set_new(
 	    result, "seconds", json_real((double)(monotonic_ms() - began) / 1000));
+	if (r.is_journal) {
+		(void)json_object_set_new(
+		    result, "journal", json_string(r.journal.damaged ? "damaged" : "intact"));
+		journal_source_fini(&r.journal);
+	}
 	backup_reader_fini(&r.reader);
 	(void)close(r.fd);
 	return result;
@@ -501,6 +563,7 @@ void
 print_restore(json_t *result)
 {
 	json_t *target = json_object_get(result, "target_has_items");
+	const char *journal = text_in(result, "journal");
 	char items[HUMAN_MAX], other[HUMAN_MAX], age[TEXT_MAX];
 
 	(void)human_count(items, (uint64_t)number_in(result, "items"));
@@ -509,8 +572,10 @@ print_restore(json_t *result)
 		    human_count(other, (uint64_t)number_in(result, "stored")), items,
 		    json_real_value(json_object_get(result, "seconds")));
 	else
-		(void)printf("the backup %s is intact: %s items, %s\n",
-		    describe_age(age, (uint64_t)number_in(result, "created")), items,
+		(void)printf("the %s %s is %s: %s items, %s\n",
+		    journal != NULL ? "journal" : "backup",
+		    describe_age(age, (uint64_t)number_in(result, "created")),
+		    journal != NULL ? journal : "intact", items,
 		    human_bytes(other, (uint64_t)number_in(result, "bytes")));
 	print_exceptions(result);
 	if (target != NULL)

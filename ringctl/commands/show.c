@@ -6,6 +6,7 @@
 
 #include "cluster/key_encode.h"
 #include "ringctl/commands/commands.h"
+#include "ringctl/commands/losses.h"
 #include "ringctl/commands/standalone.h"
 
 /* Whether the figure NAME is the id of a node: it may be above the numbers of JSON, and is text there. */
@@ -183,7 +184,7 @@ small_nodes(const struct topology *t, json_t *nodes)
 }
 
 static json_t *
-look(const struct options *o, bool with_settings, enum status *status)
+look(const struct options *o, bool is_full, enum status *status)
 {
 	static const char *const names[] = {"id", "state", "epoch", "uptime", "threads",
 	    "curr_connections", "curr_items", "bytes", "own_items", "own_bytes", "copy_items",
@@ -195,9 +196,11 @@ look(const struct options *o, bool with_settings, enum status *status)
 	json_t *stats = client_cluster_if_any(o, &t), *result, *nodes, *troubles;
 	unsigned long long job;
 
+	result = stats != NULL ? json_object() : standalone_status(o, status);
+	if (is_full)
+		status_add_losses(result, o, stats != NULL ? t : NULL, stats);
 	if (stats == NULL)
-		return standalone_status(o, status);
-	result = json_object();
+		return result;
 	nodes = json_array();
 	if (job_runs(stats, &job))
 		(void)json_object_set_new(result, "job", json_integer((json_int_t)job));
@@ -230,7 +233,7 @@ look(const struct options *o, bool with_settings, enum status *status)
 	troubles = health_troubles(o, t, stats, o->check);
 	(void)json_object_set_new(result, "troubles", troubles);
 	(void)json_object_set_new(result, "advice", advice_of(troubles, t, stats));
-	if (with_settings)
+	if (is_full)
 		(void)json_object_set_new(
 		    result, "different_settings", config_differences(o, t, stats));
 	if (o->check)
@@ -369,6 +372,7 @@ print_status(json_t *result)
 
 	if (json_is_true(json_object_get(result, "standalone"))) {
 		standalone_print_status(result);
+		status_print_losses(result);
 		return;
 	}
 	(void)printf("cluster %s, epoch %lld, %zu nodes", string_in(result, "cluster_id"),
@@ -405,6 +409,7 @@ print_status(json_t *result)
 		    number_in(result, "job"));
 	print_different_settings(json_object_get(result, "different_settings"));
 	print_small_nodes(json_object_get(result, "small_nodes"));
+	status_print_losses(result);
 	print_troubles(json_object_get(result, "troubles"));
 	json_array_foreach(json_object_get(result, "advice"), i, one)(void)
 	    printf("%s%s\n", i == 0 ? "\n" : "", json_string_value(one));

@@ -2,6 +2,7 @@
 #include "server/command/command.h"
 
 #include "base/assert.h"
+#include "base/losses.h"
 #include "proto/meta.h"
 #include "proto/resp/table.h"
 #include "server/command/authorize.h"
@@ -325,8 +326,8 @@ command_unlink(struct conn *c, const struct command *cmd, const struct store_key
 void
 command_unlink_here(struct worker *w, const struct store_key *key)
 {
-	if (gate_refusal(w, GATE_UNLINK, key) == OUTCOME_OK)
-		(void)command_remove(w, key);
+	if (gate_refusal(w, GATE_UNLINK, key) == OUTCOME_OK && command_remove(w, key) == STORE_OK)
+		losses_add(LOSS_OVERWRITE_REFUSED, 1);
 }
 
 enum store_result

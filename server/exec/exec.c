@@ -6,6 +6,7 @@
 #include <string.h>
 
 #include "base/assert.h"
+#include "base/losses.h"
 #include "proto/reply.h"
 #include "server/command/authorize.h"
 #include "server/command/await.h"
@@ -116,6 +117,7 @@ exec_second(void *server)
 	struct server *s = server;
 
 	health_second(s);
+	losses_log(LOSSES_LOG_PAUSE);
 	counters_second(s);
 	uploads_second(s->uploads, store_clock(s->store));
 	input_budget_second(s);

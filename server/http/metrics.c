@@ -11,8 +11,8 @@
 #define FRESH_MS 100u
 
 static const char *const groups[] = {"", "settings", "items", "slabs", "misses", "evictions",
-    "hotkeys", "journal", "warm", "pubsub", "pools", "node", "replication", "near", "grant",
-    "sidecar"};
+    "hotkeys", "journal", "warm", "pubsub", "losses", "pools", "node", "replication", "near",
+    "grant", "sidecar"};
 
 static bool
 gather(struct http_site *site)

@@ -1,5 +1,6 @@
 noinst_LIBRARIES += server/journal/libjournal.a
 server_journal_libjournal_a_SOURCES = \
+	server/journal/aside.c server/journal/aside.h \
 	server/journal/bell.h \
 	server/journal/buffer.c server/journal/buffer.h \
 	server/journal/disk.c server/journal/disk.h \
@@ -9,6 +10,7 @@ server_journal_libjournal_a_SOURCES = \
 	server/journal/key_list.c server/journal/key_list.h \
 	server/journal/load.c \
 	server/journal/lookahead.c server/journal/lookahead.h \
+	server/journal/missing.c server/journal/missing.h \
 	server/journal/observe.c \
 	server/journal/omit.c \
 	server/journal/open_groups.c server/journal/open_groups.h \
@@ -17,6 +19,7 @@ server_journal_libjournal_a_SOURCES = \
 	server/journal/reader.c server/journal/reader.h \
 	server/journal/replay.c server/journal/replay.h \
 	server/journal/replay_structure.c \
+	server/journal/salvage.c \
 	server/journal/save_tree.c \
 	server/journal/saver.c \
 	server/journal/segments.c \

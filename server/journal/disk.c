@@ -23,6 +23,8 @@
 struct real_disk {
 	struct journal_disk calls;
 	int directory; /* holds the lock */
+	int access;    /* O_RDWR or O_RDONLY */
+	uint64_t end;  /* see journal_disk_new_read_only */
 };
 
 static int
@@ -91,9 +93,10 @@ list_segments(struct journal_disk *d, segment_visitor *visit, void *context)
 static int
 open_segment(struct journal_disk *d, uint32_t number, uint64_t *size)
 {
+	const struct real_disk *real = (const struct real_disk *)d;
 	char name[NAME_SIZE];
 	const int fd =
-	    openat(directory_of(d), name_of(number, name), O_RDWR | O_NOFOLLOW | O_CLOEXEC);
+	    openat(directory_of(d), name_of(number, name), real->access | O_NOFOLLOW | O_CLOEXEC);
 	struct stat info;
 	int error;
 
@@ -105,6 +108,8 @@ open_segment(struct journal_disk *d, uint32_t number, uint64_t *size)
 		return -error;
 	}
 	*size = (uint64_t)info.st_size;
+	if (number == real->end >> 32 && *size > (uint32_t)real->end)
+		*size = (uint32_t)real->end;
 	(void)posix_fadvise(fd, 0, 0, POSIX_FADV_SEQUENTIAL);
 	return fd;
 }
@@ -297,10 +302,9 @@ open_directory(const char *path)
 	return -error;
 }
 
-int
-journal_disk_new(struct journal_disk **out, const char *path)
+static int
+disk_new(struct journal_disk **out, int fd, int mode, uint64_t end)
 {
-	const int fd = open_directory(path);
 	struct real_disk *d;
 
 	if (fd < 0)
@@ -309,9 +313,27 @@ journal_disk_new(struct journal_disk **out, const char *path)
 		(void)close(fd);
 		return -ENOMEM;
 	}
-	*d = (struct real_disk){real_calls, fd};
+	*d = (struct real_disk){real_calls, fd, mode, end};
 	*out = &d->calls;
 	return 0;
+}
+
+int
+journal_disk_new(struct journal_disk **out, const char *path)
+{
+	return disk_new(out, open_directory(path), O_RDWR, UINT64_MAX);
+}
+
+int
+journal_disk_new_read_only(struct journal_disk **out, const char *path, uint64_t end)
+{
+	const int fd = result_of(open(path, O_RDONLY | O_DIRECTORY | O_CLOEXEC));
+
+	if (fd >= 0 && flock(fd, LOCK_SH | LOCK_NB) != 0 && errno == EWOULDBLOCK) {
+		(void)close(fd);
+		return -EWOULDBLOCK;
+	}
+	return disk_new(out, fd, O_RDONLY, end);
 }
 
 void

@@ -56,4 +56,8 @@ struct journal_disk {
 int journal_disk_new(struct journal_disk **out, const char *path);
 void journal_disk_free(struct journal_disk **disk);
 
+/* The same for a log that is only read. The segment in the upper half of END seems to end at the
+ * offset in its lower half. */
+int journal_disk_new_read_only(struct journal_disk **out, const char *path, uint64_t end);
+
 #endif

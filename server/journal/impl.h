@@ -19,6 +19,7 @@
 #include "server/journal/group.h"
 #include "server/journal/journal.h"
 #include "server/journal/key_list.h"
+#include "server/journal/missing.h"
 #include "server/journal/unfinished.h"
 #include "slab/flush.h"
 #include "slab/quota.h"
@@ -170,8 +171,11 @@ struct journal {
 	struct journal_disk *disk, *own_disk;
 	struct store *store;
 	uint64_t id;
-	int64_t zero;           /* the log's clock minus the store's */
-	struct key_list *drops; /* during the load: takes the keys of evicted items */
+	int64_t zero;                    /* the log's clock minus the store's */
+	struct key_list *drops;          /* during the load: takes the keys of evicted items */
+	struct missing missing;          /* during the load */
+	struct asides *asides;           /* NULL with a disk from the options */
+	struct journal_salvage *salvage; /* set if the load only reads, for journal_salvage */
 	struct journal_loaded loaded;
 	char *loaded_note;
 	struct buffer skipped_note;
@@ -472,6 +476,24 @@ void segments_close_before(struct journal *j, uint32_t number);
 
 /* Deletes the segments from FIRST up to but not including END. False if they may come back. */
 bool segments_remove(struct journal *j, uint32_t first, uint32_t end);
+
+/* ---------------------------------------------------------------- aside.c, for the syncer */
+
+/* Finds the logs that are set aside. False if memory or descriptors are out. */
+bool aside_init(struct journal *j);
+void aside_fini(struct journal *j);
+
+/* Carries out journal_set_aside. With NEEDS_SPACE, it makes sure that a segment fits on the disk. */
+void aside_step(struct journal *j, bool needs_space);
+
+/* Sets all segments aside at once. None of them may be written afterwards. */
+void aside_keep_all(struct journal *j, uint64_t items, uint64_t lost);
+
+/* Deletes a log that is set aside, to gain space. False if there is none that takes any. */
+bool aside_give_way(struct journal *j);
+
+/* The place at which the log in DIRECTORY ends if it is set aside, and otherwise UINT64_MAX. */
+uint64_t aside_end_of(const char *directory);
 
 /* ---------------------------------------------------------------- plan.c */
 

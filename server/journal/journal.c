@@ -41,6 +41,7 @@ journal_free(struct journal *j)
 {
 	if (j->disk != NULL)
 		segments_close_before(j, UINT32_MAX);
+	aside_fini(j);
 	journal_disk_free(&j->own_disk);
 	journal_buffer_fini(&j->buffer);
 	lock_fini(&j->lock);
@@ -99,7 +100,8 @@ journal_open(const struct journal_options *options, char error[JOURNAL_ERROR_MAX
 	(void)snprintf(error, JOURNAL_ERROR_MAX, "out of memory");
 	if (j == NULL)
 		return NULL;
-	if ((j->disk != NULL || open_disk(j, error)) && plan_make(j, error))
+	if ((j->disk != NULL || open_disk(j, error)) && plan_make(j, error) &&
+	    (j->own_disk == NULL || aside_init(j)))
 		return j;
 	journal_free(j);
 	return NULL;
@@ -309,7 +311,12 @@ remove_spare(struct journal *j)
 static void
 discard_log(struct journal *j)
 {
+	struct store_stats live;
+
+	store_stats(j->store, &live);
 	segments_close_before(j, UINT32_MAX);
+	if (live.items > 0)
+		aside_keep_all(j, live.items, j->options.clustered ? 0 : live.items);
 	if (segments_remove(j, 0, UINT32_MAX))
 		log_warn(
 		    "journal: the last writes could not be saved in %s, so the log was deleted",

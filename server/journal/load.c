@@ -10,6 +10,7 @@
 #include <stdlib.h>
 
 #include "base/log.h"
+#include "server/journal/aside.h"
 #include "server/journal/prefetch.h"
 #include "server/journal/reader.h"
 #include "server/journal/replay.h"
@@ -38,7 +39,7 @@ struct load {
 	struct logfile_block last; /* without its payload */
 	uint32_t first;            /* the first segment of the replay */
 	uint64_t ceiling;          /* of the newest head */
-	bool has_items, ended, damaged;
+	bool has_items, ended, damaged, is_foreign;
 	bool needs_snapshot;
 
 	bool has_scouted;
@@ -87,6 +88,12 @@ forget(struct load *l)
 static void
 report_damage(struct load *l, uint32_t number, const char *what)
 {
+	if (l->journal->salvage != NULL) {
+		l->damaged = true;
+		return;
+	}
+	if (l->has_items)
+		missing_add_all(l->journal, MISSING_DAMAGED);
 	if (!l->damaged || l->has_items)
 		log_warn("journal: %s/" SEGMENT_NAME " %s; only later writes are loaded",
 		    l->journal->options.directory, number, what);
@@ -241,6 +248,8 @@ load_segment(struct load *l, struct segment *s, const struct segment *end)
 	if (!l->ended)
 		sealed = load_blocks(l, s);
 	leave_segment(l, s);
+	/* A log that is set aside may end with a seal. */
+	sealed &= l->journal->salvage == NULL || s + 1 < end;
 	if (sealed && s->limit == 0 && (s + 1 == end || s[1].number != s->number + 1))
 		report_damage(l, s->number + 1, "is missing");
 }
@@ -375,7 +384,8 @@ discard_if_foreign(struct load *l)
 	log_warn(
 	    "journal: a cluster node wrote %s, and other nodes may have changed its items; starting empty",
 	    j->options.directory);
-	l->damaged = true;
+	missing_add_all(l->journal, MISSING_FOREIGN);
+	l->is_foreign = true;
 	forget(l);
 }
 
@@ -448,7 +458,8 @@ report(const struct load *l, uint64_t began_at)
 	j->loaded = (struct journal_loaded){
 	    .found = j->exists,
 	    .clean = is_clean(l) && l->end != 0,
-	    .complete = j->exists && !l->damaged && !(l->last.flags & LOGFILE_PARTIAL),
+	    .complete =
+		j->exists && !l->damaged && !l->is_foreign && !(l->last.flags & LOGFILE_PARTIAL),
 	    .has_gap = l->replay.has_gap,
 	    .note = slice_of(j->loaded_note, j->note_len),
 	    .skipped_note = buffer_bytes(&j->skipped_note),
@@ -457,6 +468,18 @@ report(const struct load *l, uint64_t began_at)
 	    .milliseconds = (journal_now(j) - began_at) / 1000,
 	};
 	return 0;
+}
+
+static void
+report_losses(const struct load *l)
+{
+	struct journal *j = l->journal;
+
+	missing_report(j, l->damaged, l->last.flags & LOGFILE_PARTIAL);
+	if (j->salvage == NULL)
+		return;
+	j->salvage->wall = l->last.wall;
+	j->salvage->damaged = l->damaged;
 }
 
 static void
@@ -480,6 +503,9 @@ load(struct load *l)
 	if (l->error == 0)
 		l->error = report(l, began_at);
 	if (l->error == 0)
+		report_losses(l);
+	missing_fini(&j->missing);
+	if (l->error == 0 && j->salvage == NULL)
 		begin_logging(l);
 	else
 		store_unobserve(j->store, journal_observe, j);
@@ -505,7 +531,7 @@ journal_load(struct journal *j, struct store *st, journal_progress *progress, vo
 	reader_fini(&l.scout);
 	reader_fini(&l.reader);
 	store_stats_reset(st);
-	if (l.error != 0)
+	if (l.error != 0 || j->salvage != NULL)
 		j->store = NULL;
 	return l.error;
 }

@@ -239,6 +239,13 @@ log_omitted(struct journal *j, const struct store_mutation *m)
 	return verdict != OMIT_NOTHING;
 }
 
+static __attribute__((noinline)) void
+note_evicted_by_load(struct journal *j, const struct store_mutation *m)
+{
+	key_list_add(j->drops, slice_of(m->key->data, m->key->len));
+	missing_add(&j->missing, m->key, m->view, MISSING_EVICTED);
+}
+
 /* Evictions are logged because a later delete of the key finds nothing and calls no observer. */
 void
 journal_observe(void *context, const struct store_mutation *m)
@@ -247,7 +254,7 @@ journal_observe(void *context, const struct store_mutation *m)
 
 	if (unlikely(j->drops != NULL)) {
 		if (m->event == STORE_EVENT_EVICT)
-			key_list_add(j->drops, slice_of(m->key->data, m->key->len));
+			note_evicted_by_load(j, m);
 		return;
 	}
 	if (unlikely(quota_rules(j->store) != NULL) && log_omitted(j, m))

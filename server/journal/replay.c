@@ -60,6 +60,7 @@ replay_drop(struct replay *r, const struct store_key *key)
 	replay_abandon_tree(r, key);
 	(void)store_delete(r->store, key);
 	key_list_add(&r->drops, slice_of(key->data, key->len));
+	missing_add(&r->journal->missing, key, NULL, MISSING_REFUSED);
 }
 
 static void
@@ -239,9 +240,12 @@ replay_batch(struct replay *r, struct slice *bytes)
 	}
 	if (n > 0)
 		store_prepare(r->store, keys, n);
-	for (unsigned i = 0; i < n; i++)
+	for (unsigned i = 0; i < n; i++) {
 		if (likely(!r->ahead->at_end) || !is_withheld(r, &keys[i], &records[i]))
 			apply(r, &keys[i], &records[i]);
+		if (unlikely(r->journal->missing.keys != NULL))
+			missing_follow(r->journal, &keys[i], &records[i]);
+	}
 	return mark == NULL || apply_flush_mark(r, mark);
 }
 

@@ -109,6 +109,8 @@ segments_drop_oldest(struct journal *j)
 	const struct syncer *s = &j->syncer;
 	const size_t before = s->count;
 
+	if (aside_give_way(j))
+		return true;
 	if (journal_is_strict(j) || before == 0 || s->segments[0].fd >= 0)
 		return false;
 	(void)segments_remove(j, 0, s->segments[0].number + 1);

@@ -251,6 +251,7 @@ syncer_step(struct journal *j)
 	wants_room = j->write_full && phase == PHASE_RUNNING;
 	full_spare = j->no_space ? j->spare_fd : -1;
 	lock_release(&j->lock);
+	aside_step(j, wants_spare || wants_room);
 	if (full_spare >= 0)
 		segments_check_space(j, full_spare);
 	if (phase == PHASE_RELEASED) {

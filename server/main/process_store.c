@@ -7,6 +7,7 @@
 
 #include "base/assert.h"
 #include "base/log.h"
+#include "base/losses.h"
 #include "server/main/daemon.h"
 #include "server/main/process.h"
 #include "server/membership/membership.h"
@@ -122,6 +123,7 @@ close_store(struct process *p)
 	if (p->journal != NULL && p->cluster != NULL)
 		(void)membership_save(p->cluster, p->store);
 	close_journal(p);
+	losses_log(0);
 	pools_free(&p->pools);
 	store_free(&p->store);
 	store_thread_leave();

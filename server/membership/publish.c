@@ -18,6 +18,7 @@
 #include "server/membership/release.h"
 #include "server/membership/thread.h"
 #include "server/membership/votes.h"
+#include "server/replicate/custody.h"
 #include "server/replicate/replicate.h"
 #include "server/settings/settings.h"
 
@@ -102,6 +103,7 @@ pass(struct passage *p, struct topology *from, const struct topology *to)
 	const bool drops = inherit(p->cl, from, to, &dropped);
 	bool same;
 
+	custody_pass(p->cl->replicate, from, to, &dropped);
 	regroup_note(p->regrouping, from, to);
 	unchanged_follow(&p->unchanged, from, to, p->cl->node_id);
 	same = p->unchanged.own < until;
@@ -149,6 +151,7 @@ pass_resumed(struct passage *p, const struct topology *from, const struct topolo
 static bool
 pass_unknown(struct passage *p, struct topology *from, const struct topology *t)
 {
+	custody_pass(p->cl->replicate, from, t, NULL);
 	regroup_note(p->regrouping, from, t);
 	unchanged_begin(&p->unchanged, t);
 	replicate_refill(p->cl->replicate, topology_epoch(t));

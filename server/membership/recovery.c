@@ -11,6 +11,7 @@
 #include "server/membership/inherit.h"
 #include "server/membership/logged.h"
 #include "server/membership/saved.h"
+#include "server/replicate/custody.h"
 #include "server/replicate/position_table.h"
 #include "server/replicate/replicate.h"
 #include "server/settings/settings.h"
@@ -258,6 +259,18 @@ recovery_load(struct cluster *cl)
 	return true;
 }
 
+static enum custody_start
+start_of(const struct cluster *cl, const char *fault)
+{
+	const char *why;
+
+	if (cl->recovery->state == RECOVERY_PENDING)
+		return fault != NULL && cl->recovery->saved.topology == NULL ? CUSTODY_FOREIGN
+									     : CUSTODY_LOADED;
+	return !store_restarted(cl->server->store, &why) && why != NULL ? CUSTODY_UNREADABLE
+									: CUSTODY_EMPTY;
+}
+
 bool
 recovery_begin(struct cluster *cl)
 {
@@ -269,6 +282,9 @@ recovery_begin(struct cluster *cl)
 	if (r->state == RECOVERY_PENDING)
 		inherit_doubt_all(cl, cl->topology, SOURCE_VOID);
 	if (r->logged != NULL && !logged_begin(r->logged, &r->saved, r->from_saved, &fault))
+		return false;
+	if (!custody_init(
+		cl->replicate, cl->server->journal, cl->node_id, cl->topology, start_of(cl, fault)))
 		return false;
 	if (fault != NULL)
 		discard_items(cl, fault);
@@ -664,6 +680,8 @@ recovery_tick(struct membership_thread *t)
 	if (votes_rule(cl))
 		store_relaxed(&cl->alone, false);
 	apply_state(cl);
+	if (t->known.epoch <= topology_epoch(cl->topology))
+		custody_tick(cl->replicate, cl->topology, accepts_writes(cl));
 	if (r->logged == NULL)
 		return;
 	position_table_set_serving(cl->replicate, accepts_writes(cl));

@@ -174,7 +174,7 @@ static void tell_voters(struct stats_sink *sink, const struct cluster_worker *cw
 
 /* Without a body the frame asks for the figures that `stats cluster` has of each node; that is what other nodes ask
  * for. An operator may ask for "replication", "compat", "job" (which includes the voters), "latency",
- * "hotkeys", "holders", "misses", "slow", "pools", "settings" or "config", which nodes that do not know them take for
+ * "hotkeys", "holders", "misses", "slow", "pools", "losses", "settings" or "config", which nodes that do not know them take for
  * the same question. */
 bool
 membership_on_stats(struct link *l, const struct frame *frame)
@@ -195,7 +195,8 @@ membership_on_stats(struct link *l, const struct frame *frame)
 	} else if (slice_is(frame->body, "latency") || slice_is(frame->body, "hotkeys") ||
 	    slice_is(frame->body, "misses") || slice_is(frame->body, "slow") ||
 	    slice_is(frame->body, "holders") || slice_is(frame->body, "settings") ||
-	    slice_is(frame->body, "config") || slice_is(frame->body, "pools")) {
+	    slice_is(frame->body, "config") || slice_is(frame->body, "pools") ||
+	    slice_is(frame->body, "losses")) {
 		(void)stats_group_tell(
 		    link_worker(l), stats_group_find(link_worker(l), frame->body), &r.sink);
 	} else {

@@ -33,6 +33,7 @@
 #include "base/assert.h"
 #include "base/atomics.h"
 #include "server/replicate/compare.h"
+#include "server/replicate/custody.h"
 #include "server/replicate/edits/takeover.h"
 #include "server/replicate/inbox.h"
 #include "server/replicate/mutation.h"
@@ -409,7 +410,7 @@ receive_gone(struct replica_session *session, const struct frame *frame)
 	struct replicate_worker *w = session->worker;
 	struct slice name = frame->body;
 	struct store_key key;
-	bool deleted, silent;
+	bool deleted, silent, lost;
 
 	if (name.len == 0 || name.len > STORE_KEY_MAX || frame->id == 0 ||
 	    frame->id > STORE_SEQNO_MAX)
@@ -420,10 +421,15 @@ receive_gone(struct replica_session *session, const struct frame *frame)
 	if (takeover_overrules(session, &key, frame->id))
 		return true;
 	silent = anti_entropy_runs(session, true) && !expires_now(w->replicate->store, &key);
+	lost = (frame->flags & GONE_LOST) && !expires_now(w->replicate->store, &key);
+	if (lost)
+		custody_expect_loss(w->replicate);
 	if (frame->flags & GONE_UNTRUSTED)
 		deleted = apply_drop(w->replicate, &key, frame->id, frame->id - 1);
 	else
 		deleted = apply_delete(w->replicate, &key, frame->id);
+	if (deleted && lost)
+		custody_count_loss(w->replicate);
 	if (deleted && silent)
 		anti_entropy_repaired(session, frame->id);
 	/* Two nodes may each take itself for the primary. The other's distrust is no deletion. */

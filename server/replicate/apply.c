@@ -15,10 +15,12 @@
 
 #include "base/assert.h"
 #include "base/atomics.h"
+#include "base/losses.h"
 #include "base/probes.h"
 #include "server/replicate/anti_entropy.h"
 #include "server/replicate/apply_context.h"
 #include "server/replicate/compare.h"
+#include "server/replicate/custody.h"
 #include "server/replicate/mutation.h"
 #include "server/replicate/placement.h"
 #include "server/replicate/pool_set.h"
@@ -126,7 +128,7 @@ apply_note_refused(const struct apply_context *ctx)
 	/* What the primary lacks is deleted. Replicas would otherwise pass the item back and forth. */
 	if (ctx->anti_entropy && ctx->self_is_primary)
 		(void)replica_session_send_gone(
-		    ctx->session, ctx->record->key, ctx->record->seqno, GONE_UNTRUSTED);
+		    ctx->session, ctx->record->key, ctx->record->seqno, GONE_UNTRUSTED | GONE_LOST);
 	bump_relaxed(&ctx->session->counts.refused, 1);
 }
 
@@ -136,6 +138,7 @@ static void
 refuse(const struct apply_context *ctx)
 {
 	(void)apply_delete(ctx->session->worker->replicate, &ctx->key, ctx->record->seqno - 1);
+	losses_add(LOSS_COPY_REFUSED, 1);
 	apply_note_refused(ctx);
 }
 
@@ -170,6 +173,8 @@ apply_note_put(const struct apply_context *ctx, enum store_result result)
 	count_result(ctx->session, result);
 	if (unlikely(record->warmth > STORE_COLD) && result == STORE_OK)
 		store_warm(st, &ctx->key, record->warmth);
+	if (unlikely(ctx->anti_entropy))
+		custody_note_fetch(ctx->session, record->seqno);
 	if (result == STORE_OK && ctx->anti_entropy &&
 	    (ctx->found ||
 		!headroom_may_have_evicted(ctx->session->worker->replicate, record->seqno)))

@@ -1,4 +1,5 @@
 /* server/replicate/apply_structure.c: applies the records of structures; see apply_context.h. */
+#include "base/losses.h"
 #include "server/replicate/apply_context.h"
 #include "server/replicate/edits/backoff.h"
 #include "server/replicate/mutation.h"
@@ -69,6 +70,7 @@ refuse(struct apply_context *ctx)
 		return;
 	if (ctx->record->flags & RECORD_TREE)
 		backoff_begin(replicate_of(ctx), &ctx->key);
+	losses_add(LOSS_COPY_REFUSED, 1);
 	apply_note_refused(ctx);
 }
 

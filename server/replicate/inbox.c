@@ -6,6 +6,7 @@
 
 #include "base/assert.h"
 #include "server/replicate/compare.h"
+#include "server/replicate/custody.h"
 #include "server/replicate/session.h"
 
 /* Items whose keys are looked up together, so that they wait for memory at the same time. */
@@ -48,6 +49,15 @@ wants_add(struct inbox *in, struct wants *wants, struct slice key)
 
 /* ---------------------------------------------------------------- comparing */
 
+static uint8_t
+gone_flags(const struct inbox *in, const struct digest_item *item, enum verdict verdict)
+{
+	if (verdict != VERDICT_UNTRUSTED)
+		return 0;
+	return custody_has_lost(in->session, item->key, item->seqno) ? GONE_UNTRUSTED | GONE_LOST
+								     : GONE_UNTRUSTED;
+}
+
 static void
 compare_items(struct inbox *in, const struct digest_item *items, unsigned n, struct wants *wants)
 {
@@ -69,8 +79,8 @@ compare_items(struct inbox *in, const struct digest_item *items, unsigned n, str
 		if (verdict == VERDICT_WANT)
 			wants_add(in, wants, items[i].key);
 		else if ((verdict == VERDICT_DELETED || verdict == VERDICT_UNTRUSTED) &&
-		    !replica_session_send_gone(in->session, items[i].key, deleted,
-			verdict == VERDICT_UNTRUSTED ? GONE_UNTRUSTED : 0))
+		    !replica_session_send_gone(
+			in->session, items[i].key, deleted, gone_flags(in, &items[i], verdict)))
 			in->failed = true;
 		in->leaves |= verdict == VERDICT_LEAVE;
 	}

@@ -24,6 +24,7 @@
 #include "base/assert.h"
 #include "base/atomics.h"
 #include "server/replicate/anti_entropy.h"
+#include "server/replicate/custody.h"
 #include "server/replicate/placement.h"
 #include "server/replicate/state.h"
 
@@ -54,6 +55,14 @@ replicate_marked_epoch(const struct replicate *r)
 
 /* ---------------------------------------------------------------- stale items */
 
+static void
+drop(struct replicate_worker *w, struct slice key, struct store_entry *entry)
+{
+	if (w->placement.stale != NULL || replicate_discards(w->replicate))
+		custody_note_drop(w, key, &entry->view);
+	store_entry_drop(entry);
+}
+
 void
 replicate_release_stale(struct replicate_worker *w)
 {
@@ -73,7 +82,7 @@ replicate_remove_if_stale(struct replicate_worker *w, const struct store_key *ke
 		return;
 	store_enter_from(w->replicate->store, key, &entry, STORE_FROM_SELF);
 	if (entry.found && placement_is_stale(w, name, store_view_seqno(&entry.view)))
-		store_entry_drop(&entry);
+		drop(w, name, &entry);
 	store_leave(&entry);
 }
 
@@ -131,7 +140,7 @@ set_mark(struct replicate_worker *w, struct slice key, struct store_entry *entry
 	enum mark mark = wanted_mark(w, key, store_view_seqno(&entry->view));
 
 	if (mark == MARK_REMOVE)
-		store_entry_drop(entry);
+		drop(w, key, entry);
 	else if (mark != MARK_ANY)
 		store_entry_mark(entry, mark == MARK_COPY ? STORE_COPY : 0,
 		    mark == MARK_COPY ? 0 : STORE_COPY, 0);
@@ -245,6 +254,7 @@ replicate_suspend(struct replicate *r, bool suspended)
 void
 replicate_discard_ranges(struct replicate *r, const struct replicate_ranges *ranges)
 {
+	custody_discard(r, ranges);
 	replicate_set_successor(r, 0);
 	store_release(&r->discarded, ranges);
 	(void)__atomic_add_fetch(&r->discards, 1, __ATOMIC_RELEASE);

@@ -5,6 +5,7 @@
 #include <stdlib.h>
 
 #include "base/assert.h"
+#include "server/replicate/custody.h"
 #include "server/replicate/edits/log.h"
 #include "server/replicate/mutation.h"
 #include "server/replicate/state.h"
@@ -56,6 +57,7 @@ replicate_free(struct replicate **rp)
 		edit_followers_fini(r, peer);
 		free(peer);
 	}
+	custody_fini(r);
 	edit_logs_fini(r);
 	backlog_fini(&r->background);
 	tombstones_free(&r->deleted);

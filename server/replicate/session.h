@@ -40,6 +40,9 @@ bool replica_session_send_gone(
  * node. So the receiver must not tell others that this version was deleted. */
 enum { GONE_UNTRUSTED = 1 };
 
+/* With GONE_UNTRUSTED: the item is lost (custody.h). Releases up to 0.3.0 ignore this flag. */
+enum { GONE_LOST = 2 };
+
 /* Asks the peer for the items of KEYS, each behind its length in one byte. FLAGS say why; without WANT_ALONE the
  * question is a part of the round of anti-entropy. False where the link is down or takes nothing more. */
 enum {

@@ -133,6 +133,7 @@ struct replicate_peer {
 	uint64_t loaded_version;
 	bool has_positions; /* it runs with --data-dir */
 	bool takes_union;   /* see replicate_takes_union */
+	bool sent_loaded;   /* a resync has brought an item that it had loaded from a file */
 
 	/* Atomic; only with --data-dir. */
 	uint64_t stream_version; /* the highest stamp in the peer's stream */
@@ -358,6 +359,7 @@ struct replicate {
 	uint64_t log_share;               /* bytes of an edit log that has not grown */
 	uint64_t begun;                   /* by the transport's clock */
 	struct position_table *positions; /* NULL without --data-dir */
+	struct custody *custody;          /* NULL until custody_init */
 
 	/* Any thread; they have locks of their own. */
 	struct tombstones *deleted;

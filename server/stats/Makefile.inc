@@ -10,6 +10,7 @@ server_stats_libstats_a_SOURCES = \
 	server/stats/stats_general.c \
 	server/stats/stats_hotkeys.c \
 	server/stats/stats_journal.c \
+	server/stats/stats_losses.c \
 	server/stats/stats_pubsub.c \
 	server/stats/stats_walk.c \
 	server/stats/tbl/stats_general.h \

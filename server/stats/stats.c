@@ -4,6 +4,7 @@
 #include <stdlib.h>
 
 #include "base/assert.h"
+#include "base/losses.h"
 #include "server/core/slow.h"
 #include "server/core/worker.h"
 #include "server/stats/impl.h"
@@ -29,6 +30,7 @@ void
 stats_reset(struct server *server)
 {
 	counters_reset(server);
+	losses_reset();
 	store_stats_reset(server->store);
 	prefixes_reset(server->prefixes);
 	slow_log_reset(server->slow);
@@ -57,6 +59,7 @@ static const struct stats_group groups[] = {
     {.name = "journal", .tell = stats_journal}, /* only with --data-dir */
     {.name = "warm", .tell = stats_warm},       /* only with --warm-from */
     {.name = "pubsub", .tell = stats_pubsub},
+    {.name = "losses", .tell = stats_losses},
     {.name = "misses", .tell = stats_misses},
     {.name = "evictions", .prefix = "evictions:", .tell = stats_evictions},
     {.name = "pools", .prefix = "pools:", .tell = stats_pools},

@@ -26,9 +26,11 @@ FACES = {
     "slab": {"slab/store.h", "slab/flush.h", "slab/look.h", "slab/keylock.h", "slab/holds.h",
              "slab/loan.h", "slab/compress/compressor.h", "slab/quota.h", "slab/quota_table.h", "slab/structure.h"},
     "replicate": {f"server/replicate/{name}.h"
-                  for name in ("attach", "group", "handover", "position_table", "replicate", "wait", "wins", "written_pools")},
+                  for name in ("attach", "custody", "group", "handover", "position_table", "replicate", "wait", "wins", "written_pools")},
 }
 FAST = {"slab/look.h": {"server/exec/read_loop.h", "server/forward/route.c"}}
+# Only the server's own code can replay a journal and encode its structures.
+BORROWED = {"ringctl/backup/journal_source.c": {"server/journal/aside.h", "server/resp/types/object/object.h"}}
 SOCKETS = r"(sys/socket|sys/epoll|netinet/.*|arpa/.*|netdb|event2/.*|event|liburing)\.h"
 NOT_FOR = {
     "slab": SOCKETS,
@@ -70,7 +72,7 @@ def check_quoted(path, number, name):
         house.find(path, number, f'there is no "{name}"')
     elif target == "t" and path.parts[0] != "t":
         house.find(path, number, f'"{name}" is for tests')
-    elif target == "t" or user is None:
+    elif target == "t" or user is None or name in BORROWED.get(str(path), ()):
         return
     elif target not in MAY[user]:
         house.find(path, number, f'{user} must not know {target} ("{name}")')

@@ -355,6 +355,23 @@ tests:
           - labels: '{alertname="RingcacheWritesNotSynced", instance="b:9150"}'
             value: 1
 
+  - name: a node loses items at startup, and restarts; the alert ends after an hour
+    interval: 1m
+    input_series:
+      - series: 'ringcache_losses_last_timestamp_seconds{job="ringcache", instance="a:9150", reason="load_no_room"}'
+        values: _x5 290x3 0x70
+      - series: 'ringcache_losses_last_timestamp_seconds{job="ringcache", instance="a:9150", reason="resync"}'
+        values: 0x80
+    promql_expr_test:
+      - expr: count by (alertname, reason) (ALERTS{alertstate="firing"})
+        eval_time: 20m
+        exp_samples:
+          - labels: '{alertname="RingcacheItemsLost", reason="load_no_room"}'
+            value: 1
+      - expr: ALERTS
+        eval_time: 66m
+        exp_samples: []
+
   - name: one cluster stops warming from an old server; another resumes at once
     interval: 1m
     input_series:

@@ -1,6 +1,7 @@
 t/journal/%: LDADD = $(LIBS_JOURNAL) $(TEST_LIBS)
 
 CRITERION_UNIT += \
+	t/journal/test_aside \
 	t/journal/test_crashes \
 	t/journal/test_groups \
 	t/journal/test_journal
@@ -8,6 +9,7 @@ UNIT += t/journal/test_threads
 THREAD_TESTS += t/journal/test_threads
 
 JOURNAL_RIG = t/journal/rig.c t/journal/rig.h t/journal/sim_disk.c t/journal/sim_disk.h
+t_journal_test_aside_LDFLAGS = $(AM_LDFLAGS) -Wl,--wrap=fstatvfs
 t_journal_test_crashes_SOURCES = t/journal/test_crashes.c $(JOURNAL_RIG)
 t_journal_test_groups_SOURCES = t/journal/test_groups.c $(JOURNAL_RIG)
 t_journal_test_groups_LDFLAGS = $(AM_LDFLAGS) -Wl,--wrap=journal_append
@@ -17,4 +19,5 @@ t_journal_test_threads_LDADD = $(LIBS_JOURNAL)
 t_fuzz_fuzz_journal_SOURCES = t/fuzz/fuzz_journal.c $(JOURNAL_RIG)
 
 SCRIPT_TESTS += t/journal/restart.py t/journal/structures.py
+SCRIPT_TESTS += t/journal/losses.py
 EXTRA_DIST += t/journal/format1 t/journal/format2 t/journal/slow_read.c

@@ -222,7 +222,7 @@ def crash_and_damage(cluster, node):
     """NODE loads only what follows the bad block. With --sync=always that block is known to be synced."""
     cluster.wait_steady()
     cluster.crash()
-    for path in pathlib.Path(cluster.data_dir(node)).iterdir():
+    for path in pathlib.Path(cluster.data_dir(node)).glob("journal-*.log"):
         path.write_bytes(path.read_bytes().replace(b"key:2", b"KEY:2"))
 
 

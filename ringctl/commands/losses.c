@@ -1,0 +1,141 @@
+/* ringctl/commands/losses.c: see losses.h. */
+#include "ringctl/commands/losses.h"
+
+#include <stdio.h>
+#include <time.h>
+
+#include "base/losses.h"
+#include "ringctl/commands/commands.h"
+#include "ringctl/progress.h"
+
+#define TIMEOUT_MS 500
+
+struct survey {
+	struct options o;
+	const struct topology *t;
+	json_t *cluster_stats;
+	json_t *answers[TOPOLOGY_NODES_MAX];
+};
+
+static json_t *
+ask_at(const struct survey *s, struct address a)
+{
+	const char *why;
+
+	return client_group_at(&s->o, &a, "losses", "aside_journals", &why);
+}
+
+static void
+ask(void *survey, unsigned i)
+{
+	struct survey *s = survey;
+	struct slice list = slice_of_string(s->o.server);
+	struct address a;
+
+	if (s->t == NULL) {
+		while (s->answers[i] == NULL && address_next(&list, &a))
+			s->answers[i] = ask_at(s, a);
+	} else if (node_figure(s->cluster_stats, topology_node_name(s->t, i), "release") != NULL) {
+		s->answers[i] = ask_at(s, address_of(topology_node(s->t, i)));
+	}
+}
+
+static json_int_t
+number_of(json_t *stats, const char *label, const char *name)
+{
+	return figure_number(node_figure(stats, slice_of_string(label), name));
+}
+
+static void
+add_reasons(json_t *list, struct slice node, json_t *stats)
+{
+	for (enum loss_reason reason = 0; reason < LOSS_REASONS; reason++) {
+		const char *name = loss_name(reason);
+		const json_int_t items = number_of(stats, name, "lost_items"),
+				 uncounted = number_of(stats, name, "uncounted");
+
+		if (items > 0 || uncounted > 0)
+			(void)json_array_append_new(list,
+			    json_pack("{s:o, s:s, s:I, s:I, s:I, s:s}", "node", json_of(node),
+				"reason", name, "items", items, "uncounted", uncounted, "at",
+				number_of(stats, name, "last_timestamp"), "text",
+				loss_text(reason)));
+	}
+}
+
+static void
+add_journals(json_t *list, struct slice node, json_t *stats)
+{
+	for (char label[] = "0"; label[0] <= '9'; label[0]++) {
+		const char *path = node_figure(stats, slice_of_string(label), "aside_path");
+
+		if (path != NULL)
+			(void)json_array_append_new(list,
+			    json_pack("{s:o, s:o, s:I, s:I, s:I, s:I}", "node", json_of(node),
+				"path", json_of(slice_of_string(path)), "items",
+				number_of(stats, label, "aside_items"), "lost",
+				number_of(stats, label, "aside_lost"), "bytes",
+				number_of(stats, label, "aside_bytes"), "at",
+				number_of(stats, label, "aside_timestamp")));
+	}
+}
+
+void
+status_add_losses(
+    json_t *status, const struct options *o, const struct topology *t, json_t *cluster_stats)
+{
+	struct survey s = {.o = *o, .t = t, .cluster_stats = cluster_stats};
+	const unsigned count = t != NULL ? (unsigned)topology_count(t) : 1;
+	json_t *losses = json_array(), *journals = json_array();
+
+	if (!o->check && s.o.timeout > TIMEOUT_MS)
+		s.o.timeout = TIMEOUT_MS;
+	in_parallel(count, ask, &s);
+	for (unsigned i = 0; i < count; i++) {
+		const struct slice node =
+		    t != NULL ? topology_node_name(t, i) : slice_of_string(o->server);
+
+		add_reasons(losses, node, s.answers[i]);
+		add_journals(journals, node, s.answers[i]);
+		json_decref(s.answers[i]);
+	}
+	(void)json_object_set_new(status, "losses", losses);
+	(void)json_object_set_new(status, "set_aside", journals);
+}
+
+static const char *
+age_of(json_t *one, char text[HUMAN_MAX])
+{
+	const long long now = time(NULL), at = number_in(one, "at");
+
+	return human_duration(text, at > 0 && now > at ? (uint64_t)(now - at) : 0);
+}
+
+void
+status_print_losses(json_t *status)
+{
+	json_t *journals = json_object_get(status, "set_aside"), *one;
+	char amount[LOSS_AMOUNT_MAX], age[HUMAN_MAX], size[HUMAN_MAX];
+	size_t i;
+
+	json_array_foreach(json_object_get(status, "losses"), i, one)
+	{
+		const struct loss loss = {.items = (uint64_t)number_in(one, "items"),
+		    .uncounted = (uint64_t)number_in(one, "uncounted")};
+
+		(void)printf("%s%s lost %s (%s, last %s ago): %s\n", i == 0 ? "\n" : "",
+		    string_in(one, "node"), loss_amount(&loss, amount), string_in(one, "reason"),
+		    age_of(one, age), string_in(one, "text"));
+	}
+	json_array_foreach(journals, i, one)
+	{
+		(void)printf(
+		    "%s%s set aside a journal %s ago (%lld items, %lld counted as lost, %s): %s\n",
+		    i == 0 ? "\n" : "", string_in(one, "node"), age_of(one, age),
+		    number_in(one, "items"), number_in(one, "lost"),
+		    human_bytes(size, (uint64_t)number_in(one, "bytes")), string_in(one, "path"));
+	}
+	if (json_array_size(journals) > 0)
+		(void)printf(
+		    "If items are missing, run `ringctl restore DIRECTORY` on that host. Then delete the directory.\n");
+}

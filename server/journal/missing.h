@@ -1,0 +1,47 @@
+/* server/journal/missing.h: finds out how many items a load has lost.
+ *
+ * An item that the replay drops is not lost if the log later deletes or replaces it, or if it has
+ * expired. So a table follows the dropped keys to the end of the log. Beyond 65,536 keys it follows
+ * a sample of them. Only the loading thread calls these functions. */
+#ifndef SERVER_JOURNAL_MISSING_H
+#define SERVER_JOURNAL_MISSING_H
+
+#include "cluster/logfile.h"
+#include "slab/store.h"
+
+struct journal;
+
+enum missing_cause {
+	MISSING_NOT,
+	MISSING_REFUSED,
+	MISSING_EVICTED,
+	MISSING_DAMAGED,
+	MISSING_FOREIGN,
+	MISSING_CAUSES
+};
+
+/* Zeroed at first. */
+struct missing {
+	struct missing_key *keys; /* NULL until the first drop */
+	uint32_t used;
+	unsigned shift; /* the sample has one key of 2^SHIFT */
+};
+
+/* The item of KEY is dropped. VIEW is NULL if the store has refused the present record. */
+void missing_add(struct missing *m, const struct store_key *key, const struct store_view *view,
+    enum missing_cause cause);
+
+/* All items in J's store are about to be dropped. */
+void missing_add_all(struct journal *j, enum missing_cause cause);
+
+/* RECORD has been applied. Call it only if j->missing.keys is set. */
+void missing_follow(
+    struct journal *j, const struct store_key *key, const struct logfile_record *record);
+
+/* After the replay: counts the losses, and sets the log aside if it has lost items. DAMAGED: a part
+ * of the log was unreadable. PARTIAL: its writer had left out values. */
+void missing_report(struct journal *j, bool damaged, bool partial);
+
+void missing_fini(struct missing *m);
+
+#endif
