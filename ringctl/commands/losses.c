@@ -32,12 +32,18 @@ ask(void *survey, unsigned i)
 	struct slice list = slice_of_string(s->o.server);
 	struct address a;
 
-	if (s->t == NULL) {
-		while (s->answers[i] == NULL && address_next(&list, &a))
-			s->answers[i] = ask_at(s, a);
-	} else if (node_figure(s->cluster_stats, topology_node_name(s->t, i), "release") != NULL) {
+	if (s->t != NULL) {
+		const struct slice name = topology_node_name(s->t, i);
+
+		if (node_figure(s->cluster_stats, name, "release") == NULL)
+			return;
 		s->answers[i] = ask_at(s, address_of(topology_node(s->t, i)));
+		/* Through a tunnel, only the node in --server may be reachable. */
+		if (!slice_is(name, string_in(s->cluster_stats, "self")))
+			return;
 	}
+	while (s->answers[i] == NULL && address_next(&list, &a))
+		s->answers[i] = ask_at(s, a);
 }
 
 static json_int_t

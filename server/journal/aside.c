@@ -151,7 +151,7 @@ measure(const struct asides *a, struct journal_aside *log)
 		if (!is_segment(entry) || fstatat(dirfd(dir), entry->d_name, &info, 0) != 0)
 			continue;
 		log->bytes += (uint64_t)info.st_size;
-		takes_space |= info.st_nlink == 1;
+		takes_space |= info.st_nlink == 1 && info.st_size > 0;
 	}
 	(void)closedir(dir);
 	return takes_space;

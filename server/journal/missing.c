@@ -20,6 +20,12 @@ struct missing_key {
 	enum missing_cause cause;
 };
 
+static uint32_t
+bytes_of(const struct store_key *key, const struct store_view *view)
+{
+	return ITEM_HEAD_LEAST + key->len + view->size;
+}
+
 static bool
 is_sampled(const struct missing *m, uint64_t hash)
 {
@@ -75,7 +81,7 @@ missing_add(struct missing *m, const struct store_key *key, const struct store_v
 		return;
 	slot->seqno = store_view_seqno(view);
 	slot->exptime = view->exptime;
-	slot->bytes = ITEM_HEAD_LEAST + key->len + view->size;
+	slot->bytes = bytes_of(key, view);
 }
 
 struct adding {
@@ -159,6 +165,31 @@ newest_head(const struct journal *j)
 	return (struct logfile_head){0};
 }
 
+static void
+add_bytes(void *sum, const struct store_key *key, const struct store_view *view, int slab_class)
+{
+	(void)slab_class;
+	*(uint64_t *)sum += bytes_of(key, view);
+}
+
+/* A full cache also evicts with the same -m, because a load divides the pages differently. The
+ * store's statistics include expired items, so only a walk can confirm that they exceed -m. */
+static bool
+exceeds_memory(struct store *st, const struct logfile_head *head, uint64_t evicted_bytes)
+{
+	uint64_t cursor = 0, bytes = evicted_bytes;
+	struct store_stats stats;
+
+	store_stats(st, &stats);
+	if (head->bytes > stats.memory_limit)
+		return true;
+	if (stats.bytes + evicted_bytes <= stats.memory_limit)
+		return false;
+	while (bytes <= stats.memory_limit && store_walk(st, &cursor, add_bytes, &bytes))
+		;
+	return bytes > stats.memory_limit;
+}
+
 void
 missing_report(struct journal *j, bool damaged, bool partial)
 {
@@ -166,12 +197,9 @@ missing_report(struct journal *j, bool damaged, bool partial)
 	const uint64_t loaded = j->loaded.items;
 	uint64_t counts[MISSING_CAUSES] = {0}, no_room, lost, unexplained;
 	const uint64_t evicted_bytes = count_by_cause(j, counts);
-	struct store_stats live;
 
-	store_stats(j->store, &live);
 	no_room = counts[MISSING_REFUSED];
-	/* A full cache also evicts with the same -m, because a load divides the pages differently. */
-	if (MAX(head.bytes, live.bytes + evicted_bytes) > live.memory_limit)
+	if (evicted_bytes > 0 && exceeds_memory(j->store, &head, evicted_bytes))
 		no_room += counts[MISSING_EVICTED];
 	lost = no_room + counts[MISSING_FOREIGN];
 	unexplained = head.items - MIN(head.items, loaded + lost);

@@ -9,8 +9,10 @@
 #include "server/replicate/lacks.h"
 #include "server/replicate/placement.h"
 
-#define SECTOR_SHIFT 18u
-#define SECTORS      ((uint32_t)(RING_SPACE >> SECTOR_SHIFT))
+/* The more nodes there are, the smaller is the share of the ring that two of them can lose. */
+#define FEW_NODES  8u
+#define SHIFT_FEW  20u
+#define SHIFT_MANY 17u
 
 #define REVIEW_US 100000u
 #define ABSENT_US 2000000u /* a peer that has no link for so long refills nothing */
@@ -44,7 +46,9 @@ struct custody {
 	    is_current; /* it has reached the peers' topology; earlier changes were another process's */
 	bool has_missing;
 	uint64_t review_at;
-	struct sector sectors[SECTORS];
+	unsigned shift; /* a sector has 2^SHIFT points */
+	uint32_t count;
+	struct sector sectors[];
 };
 
 struct holders {
@@ -69,7 +73,7 @@ holders_of(const struct custody *c, const struct topology *t, const struct arcs 
 static struct sector *
 sector_from(struct custody *c, uint64_t point)
 {
-	return c->sectors + ((point + (1u << SECTOR_SHIFT) - 1) >> SECTOR_SHIFT);
+	return c->sectors + ((point + (1u << c->shift) - 1) >> c->shift);
 }
 
 /* A primary that misses its copy lacks the items up to VERSION. */
@@ -251,13 +255,17 @@ bool
 custody_init(struct replicate *r, struct journal *journal, uint64_t self, const struct topology *t,
     enum custody_start start)
 {
-	struct custody *c = r->custody = calloc(1, sizeof(*c));
+	const unsigned shift = topology_count(t) <= FEW_NODES ? SHIFT_FEW : SHIFT_MANY;
+	const uint32_t count = (uint32_t)(RING_SPACE >> shift);
+	struct custody *c = r->custody = calloc(1, sizeof(*c) + count * sizeof(*c->sectors));
 	struct arcs arc = arcs_of(t, t);
 
 	if (c == NULL)
 		return false;
 	c->journal = journal;
 	c->self = self;
+	c->shift = shift;
+	c->count = count;
 	c->start = start;
 	while (arcs_next(&arc)) {
 		const struct holders h = holders_of(c, t, &arc);
@@ -390,8 +398,8 @@ custody_discard(struct replicate *r, const struct replicate_ranges *ranges)
 		discard_foreign(r);
 		return;
 	}
-	for (uint32_t i = 0; i < SECTORS; i++) {
-		if (ranges != NULL && !ranges->has(ranges->context, i << SECTOR_SHIFT))
+	for (uint32_t i = 0; i < c->count; i++) {
+		if (ranges != NULL && !ranges->has(ranges->context, i << c->shift))
 			continue;
 		set_missing(c, &c->sectors[i], ranges != NULL ? LEARNING : DISCARDED, version);
 		any = true;
@@ -405,11 +413,12 @@ custody_discard(struct replicate *r, const struct replicate_ranges *ranges)
 void
 custody_note_drop(struct replicate_worker *w, struct slice key, const struct store_view *view)
 {
+	struct custody *c = w->replicate->custody;
 	struct sector *s;
 
-	if (w->replicate->custody == NULL)
+	if (c == NULL)
 		return;
-	s = &w->replicate->custody->sectors[placement_point(w, key) >> SECTOR_SHIFT];
+	s = &c->sectors[placement_point(w, key) >> c->shift];
 	(void)add_relaxed(&s->dropped, 1);
 	if (!(view->marks & STORE_COPY))
 		(void)add_relaxed(&s->dropped_own, 1);
@@ -433,10 +442,11 @@ custody_has_lost(const struct replica_session *session, struct slice key, uint64
 	const bool is_older = !lacks_has_ever_resynced(session->peer) &&
 	    !load_relaxed(&session->peer->takes_union) &&
 	    load_acquire(&session->peer->past) >= REPLICATE_LOADED;
-	const uint32_t first = placement_point(session->worker, key) >> SECTOR_SHIFT;
+	const uint32_t point = placement_point(session->worker, key);
 
-	for (uint32_t i = first; c != NULL && i <= first + 1; i++) {
-		const uint64_t until = load_relaxed(&c->sectors[i % SECTORS].lost_until);
+	for (uint32_t i = 0; c != NULL && i < 2; i++) {
+		const uint64_t until =
+		    load_relaxed(&c->sectors[((point >> c->shift) + i) % c->count].lost_until);
 
 		if (until != 0 && (seqno < until || is_older))
 			return true;

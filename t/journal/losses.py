@@ -252,7 +252,7 @@ def routine_work():
                 entry = voting.topology(first)[1][-1].replace("+", "")
                 cluster.ringctl("nodes", "remove", last.name)
                 cluster.ringctl("nodes", "add", entry)
-            assert misses(first) == 0 and not losses(first), ringctl(first, "status")
+            assert misses(first) == 0 and not losses(first) and (count == 2 or not set_aside(first)), ringctl(first, "status")
 
 
 if __name__ == "__main__":
