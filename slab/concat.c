@@ -1,4 +1,4 @@
-/* slab/concat.c: append and prepend, and store_expire, which also copies the old value.
+/* slab/concat.c: append and prepend, and the other edits that copy the old value.
  *
  * The thread makes a new value of the old one and the added one, and links it if the item is still
  * the same. It copies the old value without the lock of its stripe, so a try is lost where the item
@@ -7,8 +7,11 @@
  * It can still lose against sets.
  */
 #include "slab/concat.h"
+#include "slab/entry.h"
 #include "slab/ref.h"
 #include "slab/seqno.h"
+#include "slab/string_edit.h"
+#include "slab/tail.h"
 #include "slab/thread.h"
 
 #define CONCAT_TRIES 100
@@ -90,6 +93,20 @@ write_joined(struct store *st, struct store_pending *to, const struct old_value 
 	return result;
 }
 
+/* store_entry_put of the present value, with any further bytes of COPY at OFFSET. */
+static bool
+put_edited(struct store_entry *entry, struct store_pending *copy, uint32_t offset, uint64_t version,
+    uint8_t marks)
+{
+	bool is_put;
+
+	string_edit_reported = (struct string_edit){
+	    store_view_seqno(&entry->view), offset, copy->size - entry->view.size, true};
+	is_put = store_entry_put(entry, copy, version, marks);
+	string_edit_reported = (struct string_edit){0};
+	return is_put;
+}
+
 /* Links the joined value if the item is still the one that was extended; false = try again. The
  * sequence number tells: a client may have chosen the same version twice. */
 static bool
@@ -104,7 +121,8 @@ concat_link(struct store *st, const struct store_key *key, struct store_pending 
 	same = entry.found && store_view_seqno(&entry.view) == old->seqno;
 	if (same) {
 		item_set_expiry(item_at(st, joined->ref), entry.view.exptime, entry.view.ms);
-		*result = store_entry_put(&entry, joined, put->version, put->marks)
+		*result = put_edited(&entry, joined, put->mode == STORE_APPEND ? old->view.size : 0,
+			      put->version, put->marks)
 		    ? STORE_OK
 		    : STORE_NO_MEMORY;
 		*version = entry.view.version;
@@ -203,8 +221,7 @@ copy_link(struct store *st, const struct store_key *key, const struct store_head
 	else if (copy->ref == 0)
 		store_entry_touch_ms(&entry, head->exptime, head->ms);
 	else
-		(void)store_entry_put(
-		    &entry, copy, 0, entry.view.marks & (STORE_STALE | STORE_WON));
+		(void)put_edited(&entry, copy, 0, 0, entry.view.marks & (STORE_STALE | STORE_WON));
 	store_leave(&entry);
 	return result;
 }
@@ -229,4 +246,67 @@ store_expire(struct store *st, const struct store_key *key, uint64_t seqno, uint
 	store_abort(st, &copy);
 	old_value_release(st, &old);
 	return result;
+}
+
+/* ---------------------------------------------------------------- repeating an edit */
+
+static bool
+edit_fits(const struct string_edit *edit, const struct store_entry *entry, size_t size)
+{
+	if (!store_entry_has_string(entry) || store_view_seqno(&entry->view) != edit->before)
+		return false;
+	if (size == entry->view.size)
+		return (size_t)edit->offset + edit->len <= size;
+	return size == (size_t)entry->view.size + edit->len &&
+	    (edit->offset == 0 || edit->offset == entry->view.size);
+}
+
+/* Makes COPY of the string under KEY, with BYTES at OFFSET. */
+static enum store_result
+copy_edited(struct store *st, const struct store_key *key, const struct store_head *head,
+    uint32_t offset, struct slice bytes, struct store_pending *copy)
+{
+	struct old_value old;
+	enum store_result result;
+
+	if (old_value_take(st, key, &(struct store_put){0}, &old) != STORE_OK)
+		return STORE_NOT_FOUND;
+	thread_protected = old.view.ref;
+	result = store_alloc(st, copy, key, head);
+	if (result == STORE_OK && offset == 0)
+		result = store_pending_write(st, copy, bytes.ptr, head->size - old.view.size);
+	if (result == STORE_OK)
+		result = write_old(st, copy, &old);
+	if (result == STORE_OK)
+		result = store_pending_write(st, copy, bytes.ptr, copy->size - copy->written);
+	if (result == STORE_OK && head->size == old.view.size)
+		value_write_at(st, item_at(st, copy->ref), offset, bytes);
+	thread_protected = 0;
+	old_value_release(st, &old);
+	return result;
+}
+
+enum store_result
+string_edit_restore(struct store *st, const struct store_key *key, const struct string_edit *edit,
+    const char *bytes, const struct store_head *head, const struct store_former *former)
+{
+	const unsigned room = (head->ms != 0 ? EXT_MS : 0u) | (head->versioned ? EXT_SEQNO : 0u);
+	struct store_pending copy;
+	struct store_entry entry;
+	enum store_result result;
+	bool fits, is_in_place;
+
+	store_enter_from(st, key, &entry, STORE_FROM_DISK);
+	fits = edit_fits(edit, &entry, head->size);
+	is_in_place = fits && head->size == entry.view.size && store_entry_may_patch(&entry) &&
+	    (item_ext_kind(entry.view.item) & room) == room;
+	if (is_in_place) {
+		value_write_at(st, entry.view.item, edit->offset, slice_of(bytes, edit->len));
+		entry_restore(&entry, head, former);
+	}
+	store_leave(&entry);
+	if (!fits || is_in_place)
+		return fits ? STORE_OK : STORE_NOT_FOUND;
+	result = copy_edited(st, key, head, edit->offset, slice_of(bytes, edit->len), &copy);
+	return result == STORE_OK ? store_restore(st, key, &copy, former) : result;
 }

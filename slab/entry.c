@@ -18,9 +18,12 @@
 #include "slab/release.h"
 #include "slab/sampled.h"
 #include "slab/seqno.h"
+#include "slab/string_edit.h"
 #include "slab/structure.h"
 #include "slab/tail.h"
 #include "slab/unlink.h"
+
+_Thread_local struct string_edit string_edit_reported;
 
 /* ---------------------------------------------------------------- entering */
 
@@ -223,7 +226,7 @@ store_entry_expire(struct store_entry *entry, uint64_t at)
 	if (!(item_ext_kind(it) & EXT_MS))
 		return false;
 	entry_set_expiry(entry, head.exptime, head.ms);
-	entry_renew(entry, it, 0);
+	store_entry_patched(entry);
 	return true;
 }
 
@@ -232,6 +235,7 @@ store_entry_mark(struct store_entry *entry, uint8_t set, uint8_t clear, uint64_t
 {
 	struct item *it = item_at(entry->store, entry->view.ref);
 	uint32_t life_set = life_marks(set), life_clear = life_marks(clear);
+	const uint64_t before = item_seqno(it);
 	bool copy = item_is_copy(it);
 
 	ASSERT(entry->found);
@@ -246,8 +250,11 @@ store_entry_mark(struct store_entry *entry, uint8_t set, uint8_t clear, uint64_t
 		keyspace_count(entry->store, it, tally_of(copy, item_expiry(it)), item_tally(it));
 	}
 	entry->view.version = item_version(it);
-	if ((set | clear) & (uint8_t)~STORE_COPY)
+	if ((set | clear) & (uint8_t)~STORE_COPY) {
+		string_edit_reported.before = before;
 		entry_tell(entry, STORE_EVENT_MARK, entry->view.version);
+		string_edit_reported.before = 0;
+	}
 }
 
 static bool
@@ -287,7 +294,13 @@ store_entry_may_patch(const struct store_entry *entry)
 void
 store_entry_patch(struct store_entry *entry, size_t offset, const char *bytes, size_t n)
 {
+	struct string_edit *all = &string_edit_reported;
+	const size_t end = all->offset + all->len;
+
 	ASSERT(store_entry_may_patch(entry) && offset + n <= entry->view.size);
+	if (all->len == 0 || offset < all->offset)
+		all->offset = (uint32_t)offset;
+	all->len = (uint32_t)(offset + n > end ? offset + n : end) - all->offset;
 	stripe_change(entry->view.stripe);
 	value_write_at(entry->store, entry->view.item, offset, slice_of(bytes, n));
 }
@@ -295,7 +308,25 @@ store_entry_patch(struct store_entry *entry, size_t offset, const char *bytes, s
 void
 store_entry_patched(struct store_entry *entry)
 {
+	string_edit_reported.before = item_seqno(entry->view.item);
 	entry_renew(entry, entry->view.item, 0);
+	string_edit_reported = (struct string_edit){0};
+}
+
+void
+entry_restore(
+    struct store_entry *entry, const struct store_head *head, const struct store_former *former)
+{
+	struct item *it = entry->view.item;
+
+	store_entry_mark(entry, 0, STORE_STALE | STORE_WON | STORE_COPY, 0);
+	entry_set_expiry(entry, head->exptime, head->ms);
+	seqno_raise(entry->store, former->seqno);
+	item_set_seqno(it, former->seqno);
+	item_set_version(it,
+	    former->version == 0 ? former->seqno
+				 : version_choose(entry->store, it, former->version));
+	store_entry_mark(entry, former->marks, 0, 0);
 }
 
 /* ---------------------------------------------------------------- unlinking */

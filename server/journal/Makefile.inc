@@ -8,6 +8,7 @@ server_journal_libjournal_a_SOURCES = \
 	server/journal/impl.h \
 	server/journal/journal.c server/journal/journal.h \
 	server/journal/key_list.c server/journal/key_list.h \
+	server/journal/large_string.c \
 	server/journal/load.c \
 	server/journal/lookahead.c server/journal/lookahead.h \
 	server/journal/missing.c server/journal/missing.h \

@@ -37,30 +37,49 @@ journal_buffer_fini(struct journal_buffer *b)
 }
 
 bool
+buffer_put_read(struct journal_buffer *b, const struct logfile_record *r, buffer_reader *read,
+    const void *context, size_t limit)
+{
+	const size_t full_parts = (r->size - 1) / BUFFER_PART_MAX;
+	const size_t rest = r->size - full_parts * BUFFER_PART_MAX;
+	struct logfile_record part = *r;
+	size_t head, stride;
+	uint64_t position;
+
+	ASSERT(r->size > 0);
+	part.in_parts = true;
+	part.value = SLICE_LITERAL("");
+	head = logfile_record_length(&part);
+	stride = logfile_padded(head + BUFFER_PART_MAX);
+	if (!buffer_claim(b, full_parts * stride + logfile_padded(head + rest), limit, &position))
+		return false;
+	for (size_t i = 0; i <= full_parts; i++, position += stride) {
+		const size_t n = i < full_parts ? BUFFER_PART_MAX : rest;
+
+		part.kind = r->kind == LOGFILE_PUT && i < full_parts ? LOGFILE_PIECE : r->kind;
+		part.offset = (uint32_t)(i * BUFFER_PART_MAX);
+		read(context, part.offset, b->bytes + (position & (b->size - 1)) + head, n);
+		buffer_publish(b, position, &part, head + n);
+	}
+	return true;
+}
+
+static void
+read_memory(const void *bytes, size_t offset, char *to, size_t n)
+{
+	memcpy(to, (const char *)bytes + offset, n);
+}
+
+bool
 buffer_put_parts(struct journal_buffer *b, const struct logfile_record *r, size_t limit)
 {
-	struct logfile_record part = *r;
-	size_t full_parts, size;
-	uint64_t position;
+	struct logfile_record whole;
 
 	if (likely(r->value.len <= BUFFER_PART_MAX))
 		return buffer_put(b, r, limit);
-	full_parts = (r->value.len - 1) / BUFFER_PART_MAX;
-	part.in_parts = true;
-	part.size = (uint32_t)r->value.len;
-	part.value.len -= full_parts * BUFFER_PART_MAX;
-	size = logfile_record_size(&part);
-	part.value.len = BUFFER_PART_MAX;
-	if (!buffer_claim(b, size + full_parts * logfile_record_size(&part), limit, &position))
-		return false;
-	for (size_t i = 0; i <= full_parts; i++) {
-		part.offset = (uint32_t)(i * BUFFER_PART_MAX);
-		part.value = slice_of(r->value.ptr + part.offset,
-		    i < full_parts ? BUFFER_PART_MAX : part.size - part.offset);
-		buffer_publish(b, position, &part, logfile_record_length(&part));
-		position += logfile_record_size(&part);
-	}
-	return true;
+	whole = *r;
+	whole.size = (uint32_t)r->value.len;
+	return buffer_put_read(b, &whole, read_memory, r->value.ptr, limit);
 }
 
 void

@@ -81,6 +81,11 @@ buffer_put(struct journal_buffer *b, const struct logfile_record *r, size_t limi
 /* The same for a value of any size. If it needs parts, no other record comes between them. */
 bool buffer_put_parts(struct journal_buffer *b, const struct logfile_record *r, size_t limit);
 
+/* The same, always in parts, for a value of R->size bytes that READ provides. */
+typedef void buffer_reader(const void *context, size_t offset, char *to, size_t n);
+bool buffer_put_read(struct journal_buffer *b, const struct logfile_record *r, buffer_reader *read,
+    const void *context, size_t limit);
+
 /* Reports a lost record. */
 void buffer_overflow(struct journal_buffer *b);
 

@@ -88,6 +88,7 @@ struct deferred {
 	uint64_t position; /* of its LOGFILE_DEFERRED */
 	uint64_t end;      /* the position behind its PUT; 0 until then */
 	uint64_t seqno;
+	bool is_edit;
 	uint8_t len;
 	char key[];
 };
@@ -354,6 +355,31 @@ struct slice journal_packed_value(
 /* Appends the tail of a structure's KEY to TO. The stripe is locked. */
 void journal_add_tail(const struct store *st, const struct store_key *key,
     const struct store_view *view, struct buffer *to);
+
+/* ---------------------------------------------------------------- large_string.c */
+
+/* Precedes the new bytes in the DEFERRED of an edit. Little endian. */
+struct logged_edit {
+	uint64_t version; /* as in a PUT */
+	uint32_t size, offset;
+};
+_Static_assert(sizeof(struct logged_edit) == 16, "files have this layout");
+
+/* A huge value does not enter the buffer at once. */
+static inline bool
+large_string_is_huge(const struct journal *j, const struct store_view *view)
+{
+	return view->size > j->buffer.size / 4;
+}
+
+/* Appends PUT with the value of VIEW, unless that is huge or the buffer would then hold more than
+ * LIMIT bytes. The stripe is locked. The caller of this function or the next wakes the writer. */
+bool large_string_put(struct journal *j, const struct logfile_record *put,
+    const struct store_view *view, size_t limit);
+
+/* For the observer: logs M, whose record PUT still lacks the value. It may change PUT. */
+void large_string_log(
+    struct journal *j, const struct store_mutation *m, struct logfile_record *put);
 
 /* ---------------------------------------------------------------- group.c, for the observer */
 

@@ -194,6 +194,8 @@ load_block(struct load *l, const struct segment *s, struct logfile_block *block,
 static void
 enter_head(struct load *l, const struct segment *s)
 {
+	if (!(l->last.flags & LOGFILE_SEALED))
+		replay_end_run(&l->replay);
 	l->replay.has_gap |= l->has_items && (s->head.flags & LOGFILE_AFTER_GAP);
 	l->end = place_of(s->number, LOGFILE_HEAD);
 	l->last.flags &= (uint8_t)~LOGFILE_SEALED;
@@ -264,6 +266,7 @@ load_segments(struct load *l)
 		if (!all->segments[i].unused)
 			load_segment(l, &all->segments[i], all->segments + all->count);
 	prefetch_stop(&l->prefetch);
+	replay_end_run(&l->replay);
 	reader_close(&l->ahead.reader);
 	for (size_t i = 0; i < all->count; i++)
 		all->segments[i].unused |= all->segments[i].number > place_segment(l->end);

@@ -72,6 +72,13 @@ log_hole(struct journal *j, const struct store_mutation *m)
 	log_key(j, m, LOGFILE_REMOVE);
 }
 
+static __attribute__((noinline)) void
+log_large(struct journal *j, const struct store_mutation *m, struct logfile_record *put)
+{
+	large_string_log(j, m, put);
+	wake_writer(j);
+}
+
 static void
 log_item(struct journal *j, const struct store_mutation *m)
 {
@@ -79,7 +86,7 @@ log_item(struct journal *j, const struct store_mutation *m)
 
 	put.group = group_of(j, m);
 	if (unlikely(put.value.len != m->view->size) && j->options.scope == JOURNAL_ALL)
-		log_key(j, m, LOGFILE_DEFERRED);
+		log_large(j, m, &put);
 	else if (likely(buffer_put(&j->buffer, &put, load_relaxed(&j->put_limit))))
 		wake_writer(j);
 	else if (journal_is_strict(j))

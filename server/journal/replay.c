@@ -1,6 +1,8 @@
 /* server/journal/replay.c: see replay.h. */
 #include "server/journal/replay.h"
 
+#include "slab/string_edit.h"
+
 #define BATCH 16u /* records whose keys are fetched together */
 
 /* The store's clock follows the log's, so that expired items make room. It stays CLOCK_LAG seconds
@@ -15,18 +17,25 @@ replay_init(struct replay *r, struct journal *j, struct lookahead *ahead)
 }
 
 static void
-abort_parts(struct replay *r)
+abort_parts(struct replay *r, struct partial *p)
 {
-	if (r->key_len > 0)
-		store_abort(r->store, &r->pending);
-	r->key_len = 0;
+	if (p->key_len > 0)
+		store_abort(r->store, &p->pending);
+	p->key_len = 0;
+}
+
+void
+replay_end_run(struct replay *r)
+{
+	abort_parts(r, &r->observed);
+	abort_parts(r, &r->saved);
+	replay_structure_fini(r);
 }
 
 void
 replay_fini(struct replay *r)
 {
-	abort_parts(r);
-	replay_structure_fini(r);
+	replay_end_run(r);
 	key_list_fini(&r->drops);
 }
 
@@ -43,6 +52,13 @@ head_of(const struct replay *r, const struct logfile_record *record)
 	    .versioned = record->version != 0,
 	    .tagged = record->marks & LOGFILE_TAGGED,
 	};
+}
+
+static struct store_former
+former_of(const struct logfile_record *record)
+{
+	return (struct store_former){record->seqno, record->version,
+	    record->marks & (uint8_t)~LOGFILE_TAGGED, record->warmth};
 }
 
 static bool
@@ -67,8 +83,7 @@ static void
 restore(struct replay *r, const struct store_key *key, const struct logfile_record *record,
     struct store_pending *pending)
 {
-	const struct store_former former = {record->seqno, record->version,
-	    record->marks & (uint8_t)~LOGFILE_TAGGED, record->warmth};
+	const struct store_former former = former_of(record);
 
 	if (store_restore(r->store, key, pending, &former) != STORE_OK)
 		replay_drop(r, key);
@@ -100,61 +115,119 @@ touch(struct replay *r, const struct store_key *key, const struct logfile_record
 	store_leave(&entry);
 }
 
+/* Without the string that the edit builds on, the key is a miss until the saver's copy. */
+static void
+edit(struct replay *r, const struct store_key *key, const struct logfile_record *record)
+{
+	struct string_edit change = {.before = record->version};
+	enum store_result result = STORE_NOT_FOUND;
+	struct logfile_record item = *record;
+	struct logged_edit logged;
+	struct store_former former;
+	struct store_head head;
+
+	memcpy(&logged, item.value.ptr, sizeof(logged));
+	slice_advance(&item.value, sizeof(logged));
+	change.offset = le32toh(logged.offset);
+	change.len = (uint32_t)item.value.len;
+	item.version = le64toh(logged.version);
+	item.size = le32toh(logged.size);
+	head = head_of(r, &item);
+	former = former_of(&item);
+	if (is_live(r, key, &item, head.exptime))
+		result =
+		    string_edit_restore(r->store, key, &change, item.value.ptr, &head, &former);
+	if (result == STORE_NOT_FOUND)
+		(void)store_delete(r->store, key);
+	else if (result != STORE_OK)
+		replay_drop(r, key);
+}
+
 /* ---------------------------------------------------------------- values in parts */
 
+static bool
+has_item(struct replay *r, const struct store_key *key, uint64_t seqno)
+{
+	struct store_entry entry;
+	bool has;
+
+	store_enter_from(r->store, key, &entry, STORE_FROM_DISK);
+	has = entry.found && store_view_seqno(&entry.view) == seqno;
+	store_leave(&entry);
+	return has;
+}
+
+/* A value that earlier records have stored needs no second copy. Two copies might not fit. */
 static void
-begin_parts(struct replay *r, const struct store_key *key, const struct logfile_record *record)
+begin_parts(struct replay *r, struct partial *p, const struct store_key *key,
+    const struct logfile_record *record)
 {
 	struct store_head head = head_of(r, record);
 
-	abort_parts(r);
+	abort_parts(r, p);
+	if (p == &r->saved && !r->has_gap && has_item(r, key, record->seqno)) {
+		store_warm(r->store, key, (uint8_t)(STORE_COLD + record->warmth));
+		return;
+	}
 	head.exptime = head.ms != 0 ? STORE_EXPTIME_MAX - 1 : 0; /* the PUT has the latest */
-	if (store_alloc(r->store, &r->pending, key, &head) != STORE_OK) {
+	if (store_alloc(r->store, &p->pending, key, &head) != STORE_OK) {
 		replay_drop(r, key);
 		return;
 	}
-	memcpy(r->key, key->data, key->len);
-	r->key_len = key->len;
-	r->seqno = record->seqno;
-	r->versioned = head.versioned;
+	memcpy(p->key, key->data, key->len);
+	p->key_len = key->len;
+	p->seqno = record->seqno;
+	p->versioned = head.versioned;
 }
 
 static bool
-continues(const struct replay *r, const struct logfile_record *record)
+continues(const struct partial *p, const struct logfile_record *record)
 {
-	return slice_equal(record->key, slice_of(r->key, r->key_len)) &&
-	    record->seqno == r->seqno && record->size == r->pending.size &&
-	    record->offset == r->pending.written && (record->version != 0) == r->versioned;
+	return slice_equal(record->key, slice_of(p->key, p->key_len)) &&
+	    record->seqno == p->seqno && record->size == p->pending.size &&
+	    record->offset == p->pending.written && (record->version != 0) == p->versioned;
 }
 
 static void
-end_parts(struct replay *r, const struct store_key *key, const struct logfile_record *record)
+end_parts(struct replay *r, struct partial *p, const struct store_key *key,
+    const struct logfile_record *record)
 {
 	if (is_live(r, key, record, head_of(r, record).exptime)) {
-		restore(r, key, record, &r->pending);
+		restore(r, key, record, &p->pending);
 		touch(r, key, record);
 	} else {
 		(void)store_delete(r->store, key);
 	}
-	abort_parts(r);
+	abort_parts(r, p);
 }
 
-/* Parts without their beginning change nothing: a DEFERRED has removed any older value. */
+/* Parts without their beginning change nothing. The log has no older value then. */
 static void
 add_part(struct replay *r, const struct store_key *key, const struct logfile_record *record)
 {
+	struct partial *p = record->cause == LOGFILE_BY_SNAPSHOT ? &r->saved : &r->observed;
+
 	if (record->offset == 0)
-		begin_parts(r, key, record);
-	if (!continues(r, record))
+		begin_parts(r, p, key, record);
+	if (!continues(p, record))
 		return;
 	if (record->value.len > 0 &&
-	    store_pending_write(r->store, &r->pending, record->value.ptr, record->value.len) !=
+	    store_pending_write(r->store, &p->pending, record->value.ptr, record->value.len) !=
 		STORE_OK) {
-		abort_parts(r);
+		abort_parts(r, p);
 		replay_drop(r, key);
 	} else if (record->kind == LOGFILE_PUT) {
-		end_parts(r, key, record);
+		end_parts(r, p, key, record);
 	}
+}
+
+/* The saver does not end a value that was replaced or removed meanwhile. */
+static void
+abandon_saved(struct replay *r, const struct logfile_record *record)
+{
+	if (slice_equal(record->key, slice_of(r->saved.key, r->saved.key_len)) &&
+	    (record->kind == LOGFILE_REMOVE || record->seqno != r->saved.seqno))
+		abort_parts(r, &r->saved);
 }
 
 /* ---------------------------------------------------------------- blocks */
@@ -162,6 +235,8 @@ add_part(struct replay *r, const struct store_key *key, const struct logfile_rec
 static void
 apply(struct replay *r, const struct store_key *key, const struct logfile_record *record)
 {
+	if (unlikely(r->saved.key_len > 0))
+		abandon_saved(r, record);
 	if (unlikely(record->type != LOGFILE_STRING)) {
 		replay_structure(r, key, record);
 		return;
@@ -174,6 +249,9 @@ apply(struct replay *r, const struct store_key *key, const struct logfile_record
 		put(r, key, record);
 	else if (record->kind == LOGFILE_TOUCH)
 		touch(r, key, record);
+	else if (record->kind == LOGFILE_DEFERRED &&
+	    record->value.len >= sizeof(struct logged_edit))
+		edit(r, key, record);
 	else
 		(void)store_delete(r->store, key);
 }

@@ -12,6 +12,15 @@ struct joined {
 	struct buffer bytes;
 };
 
+/* A string whose parts are arriving, if KEY_LEN is above 0. */
+struct partial {
+	struct store_pending pending;
+	char key[STORE_KEY_MAX];
+	size_t key_len;
+	uint64_t seqno;
+	bool versioned;
+};
+
 struct replay {
 	struct journal *journal;
 	struct store *store;
@@ -23,12 +32,8 @@ struct replay {
 	/* Keys that the log has and the store may lack: because of -m, -I or an unfinished group. */
 	struct key_list drops;
 
-	/* The value whose parts are arriving, if KEY_LEN is above 0. */
-	struct store_pending pending;
-	char key[STORE_KEY_MAX];
-	size_t key_len;
-	uint64_t seqno;
-	bool versioned;
+	/* An observer's parts can lie between the saver's. */
+	struct partial observed, saved;
 
 	struct joined edits;
 	struct buffer tail;
@@ -43,6 +48,9 @@ struct replay {
 
 void replay_init(struct replay *r, struct journal *j, struct lookahead *ahead);
 void replay_fini(struct replay *r);
+
+/* Frees the values that the run has left incomplete. */
+void replay_end_run(struct replay *r);
 
 /* False if a record is malformed; the block is then applied in part. */
 bool replay_block(struct replay *r, const struct logfile_block *block);

@@ -3,8 +3,8 @@
  * A snapshot walks the store and appends every item to the log, among the other changes. Once it is
  * synced, the segments from before its start are of no more use.
  *
- * An observer cannot read a value that is in pieces, so it logs a DEFERRED, which removes the key.
- * The saver pins the value, appends it in parts, and ends with a PUT if the item is still the same.
+ * For a value that an observer has not logged whole, the log has a DEFERRED (large_string.c). The
+ * saver pins a huge string, appends it in parts, and ends with a PUT if the item is still the same.
  * A tree that was stored whole takes the same way, through save_tree.c.
  *
  * The saver uses only the first quarter of the buffer, so it never causes clients' changes to be
@@ -36,7 +36,10 @@ enqueue(struct journal *j, const struct logfile_record *r, uint64_t position)
 
 	if (d == NULL)
 		return false;
-	*d = (struct deferred){.position = position, .seqno = r->seqno, .len = (uint8_t)r->key.len};
+	*d = (struct deferred){.position = position,
+	    .seqno = r->seqno,
+	    .is_edit = r->version != 0,
+	    .len = (uint8_t)r->key.len};
 	memcpy(d->key, r->key.ptr, r->key.len);
 	lock_take(&j->lock);
 	if ((fits = j->deferred_count < DEFERRED_MAX)) {
@@ -136,38 +139,61 @@ take_value(struct logfile_record *put, const struct store_key *key, const struct
 	return true;
 }
 
-/* Logs the item under KEY, or begins to. SEQNO 0 accepts any item. A tree may have been edited
- * since it had SEQNO. False if the caller must try again later. */
+/* A later change has its own records. But an edit builds on the value that the saver owes. */
 static bool
-begin_item(struct journal *j, struct slice name, uint64_t seqno)
+is_superseded(const struct journal *j, const struct store_view *view)
+{
+	const struct deferred *d = j->saver.source;
+
+	return d != NULL && d->seqno != store_view_seqno(view) &&
+	    (d->is_edit || !journal_is_strict(j) || large_string_is_huge(j, view));
+}
+
+/* For all items but trees. False if the buffer has no room. */
+static bool
+begin_value(struct journal *j, struct store_entry *entry)
+{
+	struct saver *s = &j->saver;
+	char room[STRUCTURE_PACKED_BYTES];
+
+	s->piece = journal_record_of(j, entry->key, &entry->view, LOGFILE_BY_SNAPSHOT);
+	if (take_value(&s->piece, entry->key, &entry->view, room)) {
+		saver_append(j, &s->piece);
+	} else if (!large_string_is_huge(j, &entry->view)) {
+		if (!large_string_put(j, &s->piece, &entry->view, j->buffer.size / 8 * 3))
+			return false;
+		s->bytes += s->source == NULL ? entry->view.size : 0;
+		bell_ring(&j->writer_bell);
+	} else {
+		s->piece.kind = LOGFILE_PIECE;
+		s->piece.in_parts = true;
+		s->piece.size = entry->view.size;
+		s->item = entry->view.item;
+		s->pin = store_entry_pin(entry);
+		s->pin_cursor = 0;
+	}
+	return true;
+}
+
+/* Logs the item under NAME, or begins to. False if the caller must try again later. */
+static bool
+begin_item(struct journal *j, struct slice name)
 {
 	struct saver *s = &j->saver;
 	struct store_entry entry;
 	struct store_key key;
-	char room[STRUCTURE_PACKED_BYTES];
 	bool is_wanted, has_begun = true;
 
 	memcpy(s->key, name.ptr, name.len);
 	key = store_key(j->store, s->key, name.len);
 	store_enter_from(j->store, &key, &entry, STORE_FROM_SELF);
 	is_wanted = entry.found && omit_judge(j, &key) == OMIT_NOTHING;
-	if (is_wanted && omit_delays_copies(j)) {
+	if (is_wanted && omit_delays_copies(j))
 		has_begun = false;
-	} else if (is_wanted && structure_view_is_tree(&entry.view)) {
+	else if (is_wanted && structure_view_is_tree(&entry.view))
 		save_tree_begin(j, &entry);
-	} else if (is_wanted && (seqno == 0 || seqno == store_view_seqno(&entry.view))) {
-		s->piece = journal_record_of(j, &key, &entry.view, LOGFILE_BY_SNAPSHOT);
-		if (take_value(&s->piece, &key, &entry.view, room)) {
-			saver_append(j, &s->piece);
-		} else {
-			s->piece.kind = LOGFILE_PIECE;
-			s->piece.in_parts = true;
-			s->piece.size = entry.view.size;
-			s->item = entry.view.item;
-			s->pin = store_entry_pin(&entry);
-			s->pin_cursor = 0;
-		}
-	}
+	else if (is_wanted && !is_superseded(j, &entry.view))
+		has_begun = begin_value(j, &entry);
 	store_leave(&entry);
 	return has_begun;
 }
@@ -222,7 +248,7 @@ step_large(struct journal *j, struct deferred *next)
 		save_tree_step(j);
 	} else {
 		s->source = next;
-		if (!begin_item(j, slice_of(next->key, next->len), next->seqno)) {
+		if (!begin_item(j, slice_of(next->key, next->len))) {
 			s->source = NULL;
 			return false;
 		}
@@ -423,7 +449,7 @@ is_ahead(const struct journal *j, const struct orders *o)
 static bool
 begin_postponed(struct journal *j, struct slice key)
 {
-	if (begin_item(j, key, 0))
+	if (begin_item(j, key))
 		return true;
 	key_list_add(&j->saver.postponed, slice_of(j->saver.key, key.len));
 	return false;

@@ -34,13 +34,18 @@ read_saved(struct unfinished *u, const struct logfile_record *r)
 		u->groups.all[i].is_awaited |= (u->groups.all[i].keys & filter) == filter;
 }
 
-/* A resync or a stream of large strings may never pause, so neither is waited for. */
+/* A resync may never pause, so its trees and new strings are not waited for. */
 static bool
 is_owed(const struct logfile_record *r, bool is_strict)
 {
+	const bool is_string = r->type == LOGFILE_STRING;
+	const bool is_marked = is_string && r->warmth == DEFERRED_IS_OWED;
+
 	if (!is_strict)
-		return r->version != 0;
-	return r->group != 0 || (r->type != LOGFILE_STRING && r->cause == LOGFILE_BY_CLIENT);
+		return r->version != 0 && (is_marked || !is_string);
+	if (is_string && r->version != 0)
+		return is_marked;
+	return is_marked || r->group != 0 || (!is_string && r->cause == LOGFILE_BY_CLIENT);
 }
 
 void

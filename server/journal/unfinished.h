@@ -7,6 +7,9 @@
 #include "cluster/logfile.h"
 #include "server/journal/open_groups.h"
 
+/* The warmth in the DEFERRED of a string, if the key may lose a value until the saver is done. */
+enum { DEFERRED_IS_OWED = 1 };
+
 struct unfinished {
 	struct open_groups groups;
 	uint64_t owed;  /* 1 + the position of the last DEFERRED whose value must not be lost */
@@ -14,7 +17,8 @@ struct unfinished {
 };
 
 /* Reads RECORDS, which begin at POSITION. They may have been read before. With IS_STRICT, the saver
- * owes all values of groups and the trees of clients; otherwise only trees that have moved. */
+ * owes all values of groups, the trees of clients and the strings with DEFERRED_IS_OWED. Otherwise
+ * it owes only trees that have moved, and such strings if they were edited. */
 void unfinished_read(struct unfinished *u, struct slice records, uint64_t position, bool is_strict);
 
 /* Whether a load that ended here would lack a value that is owed. */

@@ -4,7 +4,8 @@ CRITERION_UNIT += \
 	t/journal/test_aside \
 	t/journal/test_crashes \
 	t/journal/test_groups \
-	t/journal/test_journal
+	t/journal/test_journal \
+	t/journal/test_large
 UNIT += t/journal/test_threads
 THREAD_TESTS += t/journal/test_threads
 
@@ -14,6 +15,7 @@ t_journal_test_crashes_SOURCES = t/journal/test_crashes.c $(JOURNAL_RIG)
 t_journal_test_groups_SOURCES = t/journal/test_groups.c $(JOURNAL_RIG)
 t_journal_test_groups_LDFLAGS = $(AM_LDFLAGS) -Wl,--wrap=journal_append
 t_journal_test_journal_SOURCES = t/journal/test_journal.c $(JOURNAL_RIG)
+t_journal_test_large_SOURCES = t/journal/test_large.c $(JOURNAL_RIG)
 t_journal_test_threads_SOURCES = t/journal/test_threads.c $(JOURNAL_RIG)
 t_journal_test_threads_LDADD = $(LIBS_JOURNAL)
 t_fuzz_fuzz_journal_SOURCES = t/fuzz/fuzz_journal.c $(JOURNAL_RIG)

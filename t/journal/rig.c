@@ -171,6 +171,37 @@ rig_touch(struct rig *r, unsigned key, uint32_t ttl)
 	store_leave(&entry);
 }
 
+void
+rig_append(struct rig *r, unsigned key, uint32_t bytes)
+{
+	const struct rig_item old = rig_get(r, key);
+	struct store_pending pending;
+	struct rig_key k;
+	uint64_t version;
+
+	if (old.size + bytes <= RIG_VALUE_MAX &&
+	    store_offer(r->store, &pending, rig_key(r, &k, key),
+		&(struct store_head){.size = bytes}, value_of(old.id) + old.size) == STORE_OK)
+		(void)store_put(r->store, &k.key, &pending,
+		    &(struct store_put){.mode = STORE_APPEND}, &version);
+}
+
+void
+rig_expire(struct rig *r, unsigned key, uint32_t ttl)
+{
+	const uint64_t at = exptime_of(r, ttl) * UINT64_C(1000);
+	struct store_entry entry;
+	uint64_t seqno = 0;
+	struct rig_key k;
+
+	store_enter(r->store, rig_key(r, &k, key), &entry);
+	if (store_entry_has_string(&entry) && !store_entry_expire(&entry, at))
+		seqno = store_view_seqno(&entry.view);
+	store_leave(&entry);
+	if (seqno != 0)
+		(void)store_expire(r->store, &k.key, seqno, at);
+}
+
 /* ---------------------------------------------------------------- structures */
 
 static void

@@ -56,6 +56,12 @@ void rig_set(struct rig *r, unsigned key, struct rig_item item);
 void rig_delete(struct rig *r, unsigned key);
 void rig_touch(struct rig *r, unsigned key, uint32_t ttl);
 
+/* Makes a string longer by the next BYTES of its value. */
+void rig_append(struct rig *r, unsigned key, uint32_t bytes);
+
+/* Gives a string a TTL as EXPIRE does, which ends 1 ms after a whole second. */
+void rig_expire(struct rig *r, unsigned key, uint32_t ttl);
+
 /* Changes the list under KEY at random, or replaces the item with one. Returns whether the saver has
  * to log the result. */
 bool rig_edit(struct rig *r, unsigned key, struct random_state *chance);

@@ -57,7 +57,7 @@ static struct run {
 	struct state interim[KEYS][INTERIM_MAX];
 	unsigned interim_counts[KEYS];
 
-	bool has_structures, has_groups, has_pools;
+	bool has_structures, has_groups, has_pools, has_large;
 	bool has_one_past; /* the last load was safe at once */
 	bool may_lose;     /* something has happened that may cost items */
 	unsigned stepping; /* a bit for each step function that is on the stack */
@@ -285,6 +285,20 @@ invalidate(unsigned key)
 }
 
 static void
+change_large(unsigned key, uint64_t kind)
+{
+	struct rig_item item = random_item();
+
+	item.size = LARGE + (uint32_t)below(35000);
+	if (kind < 5)
+		rig_set(&run.rig, key, item);
+	else if (kind < 8)
+		rig_append(&run.rig, key, (uint32_t)below(3000));
+	else
+		rig_expire(&run.rig, key, 1000 + (uint32_t)below(1000));
+}
+
+static void
 change(unsigned key)
 {
 	const uint64_t kind = below(20);
@@ -292,6 +306,8 @@ change(unsigned key)
 
 	if (run.has_structures && below(run.has_groups ? 3 : 8) > 0)
 		run.is_deferred[key] |= rig_edit(&run.rig, key, &run.chance);
+	else if (run.has_large && kind < 11)
+		change_large(key, kind);
 	else if (kind < 13)
 		rig_set(&run.rig, key, random_item());
 	else if (kind < 16)
@@ -306,14 +322,15 @@ change(unsigned key)
 	run.last_version = store_seqno(run.rig.store);
 }
 
-/* With --sync=always, only a large string outside a group can leave a miss. */
+/* With --sync=always, a large value can leave a miss only in place of a miss. */
 static void
 unlock(unsigned key)
 {
 	const uint64_t position = journal_position(run.rig.journal);
 	struct rig_item now = rig_get(&run.rig, key);
 
-	now.is_deferred = is_strict() ? now.size >= LARGE && run.locks[key] == NULL
+	now.is_deferred = is_strict() ? now.size >= LARGE && run.locks[key] == NULL &&
+		matches(&run.states[key][run.counts[key] - 1], (struct rig_item){0})
 				      : now.size >= LARGE || run.is_deferred[key];
 	for (unsigned i = 0; i < run.interim_counts[key] && !is_strict(); i++) {
 		add_state(key, run.interim[key][i].item, position);
@@ -336,9 +353,9 @@ end_group(struct journal_group *group)
 static unsigned
 random_key(void)
 {
-	return (unsigned)below(run.has_groups ? LISTS + 2 * GROUPS
-		: run.has_structures          ? LISTS
-					      : KEYS);
+	return (unsigned)below(run.has_groups         ? LISTS + 2 * GROUPS
+		: run.has_structures || run.has_large ? LISTS
+						      : KEYS);
 }
 
 static void
@@ -701,6 +718,17 @@ Test(crashes, leave_no_part_of_a_group)
 		(void)play(first + i, 0);
 	cr_assert(run_count() < 1000 ||
 	    (seen.open_groups > 0 && seen.provisional > 0 && seen.snapshots > 0));
+}
+
+Test(crashes, lose_no_large_string)
+{
+	const uint64_t first = first_seed();
+
+	run.has_large = true;
+	for (uint64_t i = 0; i < (run_count() + 7) / 8; i++) {
+		run.has_groups = (first + i) % 2;
+		(void)play(first + i, 0);
+	}
 }
 
 Test(crashes, leave_nothing_stale_when_pools_change)

@@ -1,0 +1,168 @@
+/* t/journal/test_large.c: a crash at each step after a write to a large string. */
+#include <criterion/criterion.h>
+#include <xxhash.h>
+
+#include "t/journal/rig.h"
+
+#define LARGE      20000u
+#define HUGE_VALUE 40000u /* above a quarter of the rig's buffer */
+
+enum command { TOUCH, PERSIST, EXPIRE, INVALIDATE, APPEND, PREPEND, PATCH, OVERWRITE, COMMANDS };
+
+static struct rig rig;
+
+static void
+change_in_place(enum command command)
+{
+	struct store_entry entry;
+	struct rig_key k;
+
+	store_enter(rig.store, rig_key(&rig, &k, 0), &entry);
+	if (command == INVALIDATE) {
+		store_entry_mark(&entry, STORE_STALE, 0, STORE_VERSION_NEXT);
+	} else if (store_entry_may_patch(&entry)) {
+		store_entry_patch(&entry, 8300, "one", 3);
+		store_entry_patch(&entry, 8000, "two", 3);
+		store_entry_patched(&entry);
+	}
+	store_leave(&entry);
+}
+
+static void
+prepend(void)
+{
+	const struct store_put put = {.mode = STORE_PREPEND, .version = 77};
+	const struct store_head head = {.size = 5};
+	struct store_pending pending;
+	struct rig_key k;
+	uint64_t version;
+
+	cr_assert_eq(
+	    store_offer(rig.store, &pending, rig_key(&rig, &k, 0), &head, "front"), STORE_OK);
+	cr_assert_eq(store_put(rig.store, &k.key, &pending, &put, &version), STORE_OK);
+}
+
+static void
+execute(enum command command, uint32_t size)
+{
+	if (command == TOUCH || command == PERSIST)
+		rig_touch(&rig, 0, command == TOUCH ? 2050 : 0);
+	else if (command == EXPIRE)
+		rig_expire(&rig, 0, 3050);
+	else if (command == APPEND)
+		rig_append(&rig, 0, 100);
+	else if (command == PREPEND)
+		prepend();
+	else if (command == OVERWRITE)
+		rig_set(&rig, 0, (struct rig_item){.id = 2, .size = size});
+	else
+		change_in_place(command);
+}
+
+/* Of the value, its token, flags and marks, and roughly its TTL. 0 = a miss. */
+static uint64_t
+digest(void)
+{
+	static char value[RIG_VALUE_MAX];
+	struct store_entry entry;
+	const struct store_view *v = &entry.view;
+	uint64_t result = 0;
+	struct rig_key k;
+
+	store_enter(rig.store, rig_key(&rig, &k, 0), &entry);
+	if (entry.found) {
+		const uint64_t meta[] = {v->version, v->flags, v->marks, v->ms, v->exptime / 100};
+
+		store_view_read(rig.store, v, 0, value, v->size);
+		result = XXH3_64bits_withSeed(value, v->size, XXH3_64bits(meta, sizeof(meta)));
+	}
+	store_leave(&entry);
+	return result;
+}
+
+static void
+start_with_value(enum journal_sync sync, uint32_t size)
+{
+	rig_init(&rig, 1);
+	rig.options.sync = sync;
+	rig.options.segment_size = 256 << 10;
+	rig_start(&rig);
+	rig_set(&rig, 0, (struct rig_item){.id = 1, .size = size, .ttl = 1050});
+	rig_sync(&rig);
+}
+
+/* The saver comes last, so all else is synced before each of its steps. */
+static bool
+step(void)
+{
+	journal_hurry(rig.journal);
+	return syncer_step(rig.journal) || writer_step(rig.journal) || saver_step(rig.journal);
+}
+
+/* Returns whether the crash has interrupted the journal. */
+static bool
+crash_after(unsigned steps, enum command command, uint32_t size)
+{
+	const uint64_t before = digest();
+	uint64_t after, position;
+	bool is_busy = true, is_safe;
+
+	execute(command, size);
+	after = digest();
+	position = journal_position(rig.journal);
+	for (unsigned i = 0; i < steps; i++)
+		is_busy = step();
+	is_safe = journal_synced(rig.journal) >= position;
+	rig_restart(&rig, RIG_KILL);
+	cr_assert(before != after && (is_busy || is_safe));
+	cr_assert(digest() == after || (digest() == before && !is_safe),
+	    "command %d, %u bytes, %u steps", (int)command, size, steps);
+	rig_fini(&rig);
+	return is_busy;
+}
+
+static void
+crash_at_each_step(enum journal_sync sync, uint32_t size, enum command end)
+{
+	for (enum command command = 0; command < end; command++) {
+		unsigned steps = 0;
+
+		do
+			start_with_value(sync, size);
+		while (crash_after(++steps, command, size));
+	}
+}
+
+Test(large, strings_have_the_previous_or_the_next_state)
+{
+	crash_at_each_step(JOURNAL_SYNC_SECOND, LARGE, COMMANDS);
+	crash_at_each_step(JOURNAL_SYNC_SECOND, HUGE_VALUE, OVERWRITE);
+}
+
+Test(large, strings_of_any_size_have_one_of_them_with_always)
+{
+	crash_at_each_step(JOURNAL_SYNC_ALWAYS, LARGE, COMMANDS);
+	crash_at_each_step(JOURNAL_SYNC_ALWAYS, HUGE_VALUE, COMMANDS);
+}
+
+Test(large, strings_survive_a_snapshot_while_they_keep_changing)
+{
+	uint64_t last;
+
+	start_with_value(JOURNAL_SYNC_SECOND, LARGE);
+	journal_snapshot(rig.journal);
+	for (int i = 0; i < 2000; i++) {
+		execute(i % 2 ? PATCH : EXPIRE, LARGE);
+		(void)saver_step(rig.journal);
+		while (writer_step(rig.journal) || syncer_step(rig.journal))
+			continue;
+		if (i == 1500)
+			journal_snapshot(rig.journal);
+	}
+	cr_assert_gt(sim_disk_nth(&rig.disk, 0)->number, 1);
+	cr_assert_lt(rig_stats(&rig).written_bytes, 100 * (uint64_t)LARGE);
+	last = digest();
+	rig_restart(&rig, RIG_KILL);
+	cr_assert_eq(digest(), last);
+	rig_fini(&rig);
+}
