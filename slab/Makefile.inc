@@ -26,6 +26,7 @@ slab_libslab_a_SOURCES = \
 	slab/move.c slab/move.h \
 	slab/notes.c slab/notes.h \
 	slab/observe.c slab/observe.h \
+	slab/overdraft.c slab/overdraft.h \
 	slab/page_size.h \
 	slab/pending.c slab/pending.h \
 	slab/queue.c slab/queue.h \

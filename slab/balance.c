@@ -579,7 +579,7 @@ balance_maintenance(struct store *st)
 	enum move_state state = MOVE_GIVEN_UP;
 	uint64_t left = 0;
 
-	if (!lock_try(&st->mover.lock))
+	if (st->overdraft.is_open || !lock_try(&st->mover.lock))
 		return REST_MOVER;
 	window_turn(st);
 	(void)move_arrivals(st, 0);

@@ -252,7 +252,8 @@ page_pool_take(struct store *st, unsigned slot, enum page_reserve reserve)
 	bool cold;
 
 	lock_take(&st->pages_lock);
-	if (st->pages_held < pages_allowed(st, reserve) && !slot_is_capped(&st->slots[slot]))
+	if (reserve == RESERVE_BEYOND ||
+	    (st->pages_held < pages_allowed(st, reserve) && !slot_is_capped(&st->slots[slot])))
 		page = page_pool_next(st);
 	if (page != NONE) {
 		store_relaxed(&st->pages_held, st->pages_held + 1);

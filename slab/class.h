@@ -353,9 +353,10 @@ uint64_t class_random(struct slab_class *c) REQUIRES(c->lock);
 
 /* How far page_pool_take may go into the pages that the pool keeps back. */
 enum page_reserve {
-	RESERVE_KEPT, /* not at all */
-	RESERVE_SOME, /* half of them: for a class that has nothing */
-	RESERVE_ALL   /* for a class that can have nothing else */
+	RESERVE_KEPT,  /* not at all */
+	RESERVE_SOME,  /* half of them: for a class that has nothing */
+	RESERVE_ALL,   /* for a class that can have nothing else */
+	RESERVE_BEYOND /* past all limits: see overdraft.h */
 };
 
 /* A free page for the caller to put into a class of SLOT; NONE = a limit is reached. The page

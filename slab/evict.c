@@ -17,6 +17,7 @@
 #include "slab/balance.h"
 #include "slab/compress/hooks.h"
 #include "slab/expire.h"
+#include "slab/overdraft.h"
 #include "slab/queue.h"
 #include "slab/quota/slot.h"
 #include "slab/release.h"
@@ -413,6 +414,8 @@ make_room(struct store *st, struct slab_class *c)
 		return true;
 	if (store_compresses(st) && compressor_make_room(st, c))
 		return true;
+	if (unlikely(st->overdraft.is_open) && overdraft_make_room(st, c))
+		return true;
 	if (class_eviction(c) == STORE_EVICT_NONE)
 		return expire_class(st, c) > 0 ||
 		    balance_claim(st, c, store_has_pools(st) ? CLAIM_NEED : CLAIM_WANT);
@@ -446,7 +449,8 @@ chunk_of_new_page(struct store *st, struct slab_class *c)
 	uint32_t ref = 0;
 
 	for (int tries = 0; ref == 0 && tries < PRESS_TRIES; tries++) {
-		if (!balance_claim(st, c, CLAIM_MUST))
+		if (!(st->overdraft.is_open && overdraft_make_room(st, c)) &&
+		    !balance_claim(st, c, CLAIM_MUST))
 			break;
 		ref = chunk_take(st, c);
 	}
@@ -505,7 +509,8 @@ chunk_make(struct store *st, struct slab_class *c)
 	uint32_t ref;
 
 	ASSERT(thread_deferred == 0);
-	if (class_barren(c) && add_relaxed(&c->since_grant, 1) < c->per_page)
+	if (class_barren(c) && !st->overdraft.is_open &&
+	    add_relaxed(&c->since_grant, 1) < c->per_page)
 		from = lender(st, c);
 	ref = chunk_try(st, from);
 	if (ref == 0 && from != c)
@@ -562,7 +567,7 @@ chunk_reserve(struct store *st, struct store_pending *pending)
 	uint64_t begin = thread_worked;
 	bool barren;
 
-	if (!class_is_full(st, c) || class_eviction(c) == STORE_EVICT_NONE)
+	if (!class_is_full(st, c) || class_eviction(c) == STORE_EVICT_NONE || st->overdraft.is_open)
 		return;
 	share_begin(pending);
 	barren = class_barren(c);

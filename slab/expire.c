@@ -248,6 +248,14 @@ expire_class(struct store *st, struct slab_class *c)
 	return unlinked;
 }
 
+void
+expire_all(struct store *st)
+{
+	for (uint32_t page = 0; page < load_relaxed(&st->pages_made); page++)
+		if (page_due(st, page))
+			(void)expire_page(st, page);
+}
+
 unsigned
 expire_maintenance(struct store *st)
 {

@@ -46,6 +46,9 @@ void item_note_expiry(struct store *st, uint32_t ref);
 unsigned expire_glance(struct store *st, struct slab_class *c);
 unsigned expire_class(struct store *st, struct slab_class *c);
 
+/* Removes the dead items of all pages. */
+void expire_all(struct store *st);
+
 /* A slice of the walk over all pages, for the maintenance thread; returns the milliseconds until
  * the next is due. */
 unsigned expire_maintenance(struct store *st);

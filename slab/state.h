@@ -127,6 +127,14 @@ struct stray_walk {
 	bool left_room; /* atomic: strays may have left pages to spare */
 };
 
+/* See overdraft.h. It changes only while one thread uses the store. */
+struct overdraft {
+	bool is_open, has_failed;
+	uint32_t time;            /* up to which the clock may be moved */
+	uint64_t nodes;           /* that trees have taken since they were last compacted */
+	uint32_t exhausted_slots; /* a bit for each slot that got no room at that time */
+};
+
 struct store {
 	/* Each request reads these; they change seldom. */
 	struct quota_rules *rules; /* first: see quota_rules. Changes under GROW and PAGES */
@@ -237,6 +245,7 @@ struct store {
 	size_t sections_size;
 	const char *restart_error;
 
+	struct overdraft overdraft;
 	struct ages ages;
 
 	/* The page from which the maintenance thread goes on to look for expired items. */

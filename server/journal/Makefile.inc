@@ -24,6 +24,7 @@ server_journal_libjournal_a_SOURCES = \
 	server/journal/save_tree.c \
 	server/journal/saver.c \
 	server/journal/segments.c \
+	server/journal/space.c \
 	server/journal/state.c \
 	server/journal/syncer.c \
 	server/journal/unfinished.c server/journal/unfinished.h \

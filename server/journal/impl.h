@@ -152,6 +152,10 @@ struct saver {
 
 	uint64_t purge_serial, purge_cursor; /* see omit.c */
 
+	/* See space.c. */
+	bool fits;
+	uint64_t empty_check_at;
+
 	bool is_busy, is_snapshots_turn;
 
 	/* For journal_watch_lag. */
@@ -192,6 +196,7 @@ struct journal {
 	enum journal_state state;
 	uint64_t tree_hash; /* of the key of TREE_CURSOR, with HASH_IN_USE; 0 = none */
 	struct omissions omissions;
+	uint32_t dead_before; /* the earlier segments have no item that is alive: see space.c */
 
 	struct journal_buffer buffer;
 
@@ -436,6 +441,19 @@ void save_tree_step(struct journal *j);
 
 /* For the observer: the edits of M have been logged. */
 void save_tree_follow(struct journal *j, const struct store_mutation *m);
+
+/* ---------------------------------------------------------------- space.c, for the saver */
+
+enum space_verdict {
+	SPACE_ENOUGH,
+	SPACE_WAIT,  /* the snapshot pauses */
+	SPACE_FITS,  /* the disk is full, but the snapshot may continue */
+	SPACE_BEGIN, /* the same, and a new snapshot would free more than the present one */
+};
+enum space_verdict space_judge(struct journal *j);
+
+/* About the bytes of a snapshot. */
+uint64_t space_of_items(struct store *st);
 
 /* ---------------------------------------------------------------- the steps */
 

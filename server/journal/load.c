@@ -14,6 +14,7 @@
 #include "server/journal/prefetch.h"
 #include "server/journal/reader.h"
 #include "server/journal/replay.h"
+#include "slab/overdraft.h"
 
 /* Bounds on the store's clock, which has room for 17 years. Items that expired more than HISTORY
  * seconds ago are simply expired, and a longer downtime than DOWNTIME counts as that. */
@@ -495,12 +496,14 @@ load(struct load *l)
 	j->drops = &l->replay.drops;
 	store_observe(j->store, journal_observe, j);
 	store_keep_flush_marks(j->store, true);
+	overdraft_begin(j->store);
 	load_segments(l);
 	store_keep_flush_marks(j->store, j->options.clustered);
 	store_sweep_all(j->store);
 	discard_if_foreign(l);
 	warn_of_clock(l);
 	catch_up(l);
+	overdraft_end(j->store);
 	limit_drops(l);
 	j->drops = NULL;
 	if (l->error == 0)

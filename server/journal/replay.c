@@ -1,12 +1,14 @@
 /* server/journal/replay.c: see replay.h. */
 #include "server/journal/replay.h"
 
+#include "slab/overdraft.h"
 #include "slab/string_edit.h"
 
 #define BATCH 16u /* records whose keys are fetched together */
 
 /* The store's clock follows the log's, so that expired items make room. It stays CLOCK_LAG seconds
- * behind, because a touch may have waited in the buffer while its item was due. */
+ * behind, because a touch may have waited in the buffer while its item was due. If memory
+ * is short, the store moves it further (slab/overdraft.h). */
 #define CLOCK_LAG 10u
 
 void
@@ -79,27 +81,29 @@ replay_drop(struct replay *r, const struct store_key *key)
 	missing_add(&r->journal->missing, key, NULL, MISSING_REFUSED);
 }
 
-static void
+static inline enum store_result
 restore(struct replay *r, const struct store_key *key, const struct logfile_record *record,
-    struct store_pending *pending)
+    const struct store_head *head)
 {
 	const struct store_former former = former_of(record);
+	struct store_pending pending;
+	const enum store_result result =
+	    store_offer(r->store, &pending, key, head, record->value.ptr);
 
-	if (store_restore(r->store, key, pending, &former) != STORE_OK)
-		replay_drop(r, key);
+	return likely(result == STORE_OK) ? store_restore(r->store, key, &pending, &former)
+					  : result;
 }
 
+/* The server may have overwritten the value in place, without memory for both. */
 static void
 put(struct replay *r, const struct store_key *key, const struct logfile_record *record)
 {
 	const struct store_head head = head_of(r, record);
-	struct store_pending pending;
 
 	if (unlikely(!is_live(r, key, record, head.exptime)))
 		(void)store_delete(r->store, key);
-	else if (likely(store_offer(r->store, &pending, key, &head, record->value.ptr) == STORE_OK))
-		restore(r, key, record, &pending);
-	else
+	else if (unlikely(restore(r, key, record, &head) != STORE_OK) &&
+	    (store_delete(r->store, key) != STORE_OK || restore(r, key, record, &head) != STORE_OK))
 		replay_drop(r, key);
 }
 
@@ -192,12 +196,14 @@ static void
 end_parts(struct replay *r, struct partial *p, const struct store_key *key,
     const struct logfile_record *record)
 {
-	if (is_live(r, key, record, head_of(r, record).exptime)) {
-		restore(r, key, record, &p->pending);
-		touch(r, key, record);
-	} else {
+	const struct store_former former = former_of(record);
+
+	if (!is_live(r, key, record, head_of(r, record).exptime))
 		(void)store_delete(r->store, key);
-	}
+	else if (store_restore(r->store, key, &p->pending, &former) == STORE_OK)
+		touch(r, key, record);
+	else
+		replay_drop(r, key);
 	abort_parts(r, p);
 }
 
@@ -333,6 +339,7 @@ replay_block(struct replay *r, const struct logfile_block *block)
 	const uint32_t time = journal_store_time(r->journal, block->time);
 	struct slice bytes = block->payload;
 
+	overdraft_date(r->store, time);
 	if (block->flushed > store_flushed(r->store))
 		store_flush_seqno(r->store, block->flushed, STORE_FROM_DISK);
 	if (store_flush_stats(r->store).marks > 2 * STORE_FLUSH_MARKS_MAX)

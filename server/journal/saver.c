@@ -13,7 +13,6 @@
 #include <stdlib.h>
 
 #include "server/journal/impl.h"
-#include "slab/compress/compressor.h"
 
 #define DEFERRED_MAX 65536u
 
@@ -266,6 +265,7 @@ step_large(struct journal *j, struct deferred *next)
 struct orders {
 	bool may_append, is_walking, may_begin;
 	bool wanted, broken, full;
+	enum space_verdict space;
 	struct deferred *deferred;
 	uint64_t since_begin, since_end, bytes_after_snapshot;
 };
@@ -274,18 +274,21 @@ static struct orders
 read_orders(struct journal *j)
 {
 	const uint64_t now = journal_now(j);
+	const enum space_verdict space = space_judge(j);
 	struct orders o;
 
 	lock_take(&j->lock);
 	o = (struct orders){
 	    .may_append = j->phase == PHASE_RUNNING &&
 		place_segment(j->written.place) >= j->run_base &&
-		(j->spare_fd >= 0 || place_offset(j->written.place) < j->options.segment_size),
+		(j->spare_fd >= 0 || space >= SPACE_FITS ||
+		    place_offset(j->written.place) < j->options.segment_size),
 	    .is_walking = j->stage == SNAPSHOT_WALKING,
 	    .may_begin = j->stage == SNAPSHOT_NONE,
 	    .wanted = j->snapshot_wanted,
 	    .broken = j->broken,
 	    .full = j->no_space,
+	    .space = space,
 	    .deferred = j->next_deferred,
 	    .since_begin = now - j->snapshot_began_at,
 	    .since_end = now > j->snapshot_ended_at ? now - j->snapshot_ended_at : 0,
@@ -293,17 +296,6 @@ read_orders(struct journal *j)
 	};
 	lock_release(&j->lock);
 	return o;
-}
-
-/* The journal has plain values. */
-static uint64_t
-live_bytes(struct store *st)
-{
-	const struct compressor_stats c = compressor_stats(st);
-	struct store_stats live;
-
-	store_stats(st, &live);
-	return live.bytes + (c.plain_bytes > c.stored_bytes ? c.plain_bytes - c.stored_bytes : 0);
 }
 
 /* A snapshot halves a log that is twice the live data. On a full disk, any gain is worth it. Each
@@ -317,7 +309,7 @@ has_outgrown(const struct journal *j, const struct orders *o)
 		return true;
 	if (bytes < o->bytes_after_snapshot + segment || (bytes < 4 * segment && !o->full))
 		return false;
-	return bytes > (o->full ? 1 : 2) * live_bytes(j->store) + segment;
+	return bytes > (o->full ? 1 : 2) * space_of_items(j->store) + segment;
 }
 
 static bool
@@ -329,6 +321,8 @@ is_due(const struct journal *j, const struct orders *o)
 	/* The writer knows no group whose records were lost. New writes are refused meanwhile. */
 	if (o->broken && journal_is_strict(j) && load_acquire(&j->open_groups) > 0)
 		return false;
+	if (o->space == SPACE_BEGIN || !o->may_begin)
+		return o->space == SPACE_BEGIN;
 	if (o->wanted || j->settling)
 		return o->wanted;
 	return o->broken || (load_relaxed(&j->has_holes) && o->since_end >= interval) ||
@@ -460,7 +454,7 @@ step_snapshot(struct journal *j, const struct orders *o)
 {
 	struct slice key;
 
-	if (is_ahead(j, o))
+	if (is_ahead(j, o) || o->space == SPACE_WAIT)
 		return false;
 	if (key_list_take(&j->saver.postponed, &key))
 		return begin_postponed(j, key);
@@ -489,7 +483,7 @@ saver_step(struct journal *j)
 		return false;
 	if (purges && !is_amid_item(s))
 		omit_purge(j);
-	if (!is_amid_item(s) && o.may_begin && is_due(j, &o)) {
+	if (!is_amid_item(s) && is_due(j, &o)) {
 		begin_snapshot(j, &o);
 		return true;
 	}
@@ -497,8 +491,8 @@ saver_step(struct journal *j)
 	if (!is_amid_item(s) && o.is_walking && (o.deferred == NULL || s->is_snapshots_turn) &&
 	    step_snapshot(j, &o))
 		return true;
-	if (!is_amid_item(s) && o.deferred == NULL)
-		return purges;
+	if (o.deferred == NULL && (!is_amid_item(s) || o.space == SPACE_WAIT))
+		return purges && !is_amid_item(s);
 	return step_large(j, o.deferred);
 }
 

@@ -224,6 +224,15 @@ make_room(struct journal *j)
 	return true;
 }
 
+static void
+remove_dead_segments(struct journal *j)
+{
+	const uint32_t end = load_relaxed(&j->dead_before);
+
+	if (j->syncer.count > 0 && j->syncer.segments[0].number < end)
+		(void)segments_remove(j, 0, end);
+}
+
 /* ---------------------------------------------------------------- the step */
 
 /* A run gets a spare only when its current segment has been synced. So at most two segments have
@@ -252,6 +261,7 @@ syncer_step(struct journal *j)
 	full_spare = j->no_space ? j->spare_fd : -1;
 	lock_release(&j->lock);
 	aside_step(j, wants_spare || wants_room);
+	remove_dead_segments(j);
 	if (full_spare >= 0)
 		segments_check_space(j, full_spare);
 	if (phase == PHASE_RELEASED) {

@@ -25,6 +25,7 @@ struct orders {
 	enum phase phase;
 	uint64_t synced_place;
 	bool has_spare, is_partial;
+	bool saves_space;   /* see space.c */
 	bool has_gap;       /* changes were lost, and no snapshot is written yet */
 	bool ends_snapshot; /* all of the snapshot is written */
 	uint32_t snapshot_base;
@@ -41,6 +42,7 @@ read_orders(struct journal *j)
 	    .phase = j->phase,
 	    .synced_place = j->synced.place,
 	    .has_spare = j->spare_fd >= 0,
+	    .saves_space = j->no_space && journal_is_strict(j),
 	    .ends_snapshot = j->stage == SNAPSHOT_WALKED && j->buffer.tail >= j->snapshot_end,
 	    .snapshot_base = j->snapshot_base,
 	    .snapshot_end = j->snapshot_end,
@@ -320,7 +322,7 @@ needs_empty_block(const struct journal *j, const struct orders *o)
 	const struct writer *w = &j->writer;
 
 	return o->ends_snapshot || place_offset(w->place) == LOGFILE_HEAD ||
-	    (!j->settling && journal_now(j) - w->block_at >= SECOND_US);
+	    (!j->settling && !o->saves_space && journal_now(j) - w->block_at >= SECOND_US);
 }
 
 /* The walk may have seen the changes of an open group, or missed a tree that has moved. A load needs

@@ -248,3 +248,36 @@ structure_commit(struct structure *s, const struct structure_change *change)
 	thread_change = NULL;
 	return result;
 }
+
+/* ---------------------------------------------------------------- compacting */
+
+static void
+compact_item(void *context, const struct store_key *key, const struct store_view *view,
+    int slab_class UNUSED)
+{
+	struct structure *s = context;
+	struct tree *t = &s->state->tree;
+
+	if (!structure_view_is_tree(view))
+		return;
+	s->key = key;
+	t->head = *item_tree(view->item);
+	t->leaf = NULL;
+	tree_compact(t);
+	(void)resize(s, queue_class(s->store, view->item), view->ref);
+	tree_give(s, view->ref);
+}
+
+/* The thread's own state may belong to the edit that needs the memory. */
+void
+trees_compact(struct store *st)
+{
+	struct structure_state state = {.tree = {.store = st, .is_draft = true}};
+	struct structure s = {.is_tree = true, .store = st, .state = &state};
+	uint64_t cursor = 0;
+
+	state.tree.owner = &s;
+	while (store_walk(st, &cursor, compact_item, &s))
+		;
+	undo_forget(&state.tree);
+}

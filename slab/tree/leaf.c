@@ -64,14 +64,14 @@ cut_slots(struct tree *t, struct node *n, uint32_t first, uint32_t count, uint32
 	set_sizes(t, n, left, n->heap, n->used - size);
 }
 
-/* Moves the cells of FROM, from FIRST on, to the end of TO, whose gap has room. */
+/* Moves the cells of FROM, from FIRST up to END, to the end of TO, whose gap has room. */
 static void
-move_cells(struct tree *t, struct node *to, struct node *from, uint32_t first)
+move_cells(struct tree *t, struct node *to, struct node *from, uint32_t first, uint32_t end)
 {
 	const struct store *st = t->store;
 	uint32_t count = to->count, heap = to->heap;
 
-	for (uint32_t i = first; i < from->count; i++) {
+	for (uint32_t i = first; i < end; i++) {
 		const uint32_t len = cell_size(st, leaf_cell(from, i));
 		const uint32_t blob = from->spills ? link_load(node_link(st, from, i)) : 0;
 
@@ -83,7 +83,7 @@ move_cells(struct tree *t, struct node *to, struct node *from, uint32_t first)
 			NODE_SET(t, to->spills, 1);
 		}
 	}
-	cut_slots(t, from, first, from->count - first, to->heap - heap);
+	cut_slots(t, from, first, end - first, to->heap - heap);
 	set_sizes(t, to, count, heap, to->used + (to->heap - heap));
 }
 
@@ -100,7 +100,7 @@ split(struct tree *t, uint32_t at, uint32_t blobs)
 	if (!undo_prepare(t, inner_split_cost(t) + blobs))
 		return false;
 	right = node_new(t, NODE_LEAF, 0);
-	move_cells(t, right, left, at);
+	move_cells(t, right, left, at, left->count);
 	inner_attach(t, left, right);
 	if (right->count == 0)
 		inner_point(t, right, base + at);
@@ -237,7 +237,7 @@ merge_leaves(struct tree *t, struct node *parent, uint32_t row)
 	if (leaf_load(left) + leaf_load(right) > leaf_room(t->store) * 7 / 8)
 		return false;
 	widen_gap(t, left, leaf_load(right));
-	move_cells(t, left, right, 0);
+	move_cells(t, left, right, 0, right->count);
 	inner_join(t, parent, row);
 	return true;
 }
@@ -280,4 +280,44 @@ tree_remove(struct tree *t, uint32_t rank, uint32_t n)
 		remove_cells(t, first, count);
 		n -= count;
 	}
+}
+
+/* ---------------------------------------------------------------- compacting */
+
+/* Fills the leaf that begins at BASE from the next leaf. Returns the rank at which to continue. */
+static uint32_t
+fill_leaf(struct tree *t, uint32_t base)
+{
+	struct node *left, *right;
+	uint32_t end, n = 0, load;
+
+	tree_descend(t, base);
+	left = t->leaf;
+	if ((end = base + left->count) == t->head.count)
+		return end;
+	tree_descend(t, end);
+	right = t->leaf;
+	for (load = leaf_load(left); n < right->count; n++)
+		if ((load += cell_size(t->store, leaf_cell(right, n)) + SLOT_BYTES) >
+		    leaf_room(t->store))
+			break;
+	if (n == 0)
+		return end;
+	widen_gap(t, left, leaf_room(t->store) - leaf_load(left));
+	move_cells(t, left, right, 0, n);
+	inner_recount(t, 0, -n);
+	inner_point(t, left, base);
+	inner_recount(t, end - base, n);
+	if (right->count > 0)
+		return end + n;
+	inner_detach(t, right);
+	return base;
+}
+
+void
+tree_compact(struct tree *t)
+{
+	ASSERT(t->is_draft);
+	for (uint32_t rank = 0; rank < t->head.count;)
+		rank = fill_leaf(t, rank);
 }

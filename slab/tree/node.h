@@ -188,6 +188,10 @@ bool node_replace(struct store *st, uint32_t owner, uint32_t ref, uint32_t copy)
  * lists the rest. The caller holds no stripe. */
 unsigned nodes_free(struct store *st, uint32_t *first, unsigned most);
 
+/* Fills the leaves of all linked trees, and frees the other leaves. Observers are not told. No
+ * other thread may use the store. */
+void trees_compact(struct store *st);
+
 /* Whether the tree of the item REF has all its invariants (check.c). REACH is asked about each node
  * before that is read. */
 typedef bool node_filter(void *context, uint32_t ref);

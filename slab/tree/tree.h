@@ -97,6 +97,9 @@ uint32_t blob_write(struct tree *t, uint32_t parent, struct slice bytes);
 void tree_insert(struct tree *t, uint32_t rank, const char *encoded);
 void tree_remove(struct tree *t, uint32_t rank, uint32_t n);
 
+/* Fills all leaves. It needs no memory and cannot be undone, so IS_DRAFT is set. */
+void tree_compact(struct tree *t);
+
 /* False if the entry is large, or has a value of another length. */
 bool tree_overwrite(struct tree *t, uint32_t rank, struct slice value);
 

@@ -62,10 +62,15 @@ provide(struct tree *t, uint32_t nodes)
 	struct structure *s = t->owner;
 	struct store *st = t->store;
 	struct slab_class *c = slot_class(st, quota_slot(st, s->key), st->node_class);
+	const uint64_t bytes = ((uint64_t)t->head.nodes + nodes) * st->node_size;
+	const uint64_t most = quota_capacity(st, c->slot) / 2;
 	uint32_t ref;
 
-	if (((uint64_t)t->head.nodes + nodes) * st->node_size > quota_capacity(st, c->slot) / 2)
+	/* A tree that is loaded may fill its nodes differently. */
+	if (bytes > most && (!st->overdraft.is_open || bytes > most + most / 2))
 		return STRUCTURE_TOO_LARGE;
+	if (unlikely(st->overdraft.is_open))
+		st->overdraft.nodes += nodes;
 	if (t->is_draft)
 		spare_nodes_fill(s, nodes);
 	while (s->spare_count < nodes && (ref = chunk_take(st, c)) != 0)

@@ -39,6 +39,7 @@ rig_init(struct rig *r, uint64_t seed)
 	    .disk = &r->disk.calls};
 	r->store_options = (struct store_options){
 	    .memory_limit = 4 << 20, .index_power = 6, .threads = 1, .hash_seed = seed};
+	r->pools = NULL;
 	r->store = NULL;
 	r->journal = NULL;
 }
@@ -53,16 +54,28 @@ rig_fini(struct rig *r)
 }
 
 void
+rig_set_pools(struct rig *r, const char *text)
+{
+	char error[QUOTA_ERROR_SIZE];
+	struct quota_table table;
+
+	ASSERT(quota_table_parse(&table, slice_of_string(text), error));
+	ASSERT(quota_install(r->store, &table));
+}
+
+void
 rig_start(struct rig *r)
 {
 	char error[JOURNAL_ERROR_MAX];
 	const char *why;
 
 	r->store_options.hash_seed++;
-	r->store_options.memory_max = r->store_options.memory_limit;
+	r->store_options.memory_max = 2 * r->store_options.memory_limit;
 	if ((r->journal = journal_open(&r->options, error)) == NULL)
 		panic("%s", error);
 	ASSERT(store_new(&r->store, &r->store_options, &why) == 0);
+	if (r->pools != NULL)
+		rig_set_pools(r, r->pools);
 	ASSERT(journal_load(r->journal, r->store, NULL, NULL) == 0);
 }
 

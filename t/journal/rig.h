@@ -12,6 +12,7 @@ struct rig {
 	struct sim_disk disk;
 	struct journal_options options;
 	struct store_options store_options;
+	const char *pools; /* as for quota_table_parse, or NULL */
 
 	struct store *store; /* NULL while no process runs */
 	struct journal *journal;
@@ -23,6 +24,9 @@ void rig_fini(struct rig *r);
 
 /* Starts a process, which loads the log. */
 void rig_start(struct rig *r);
+
+/* Changes the pools of the running process. */
+void rig_set_pools(struct rig *r, const char *text);
 
 enum rig_end { RIG_STOP, RIG_KILL, RIG_POWER_LOSS };
 void rig_end(struct rig *r, enum rig_end how);

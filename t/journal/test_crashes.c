@@ -477,12 +477,9 @@ change_pools(void)
 {
 	static const char *const tables[] = {"", "a,prefix=1", "a,prefix=1,journal=no",
 	    "a,prefix=2,journal=no", "a,prefix=1,journal=no;b,prefix=11;c,prefix=2,journal=no"};
-	char error[QUOTA_ERROR_SIZE];
-	struct quota_table table;
 
 	seen.purges += run.rig.journal->omissions.purged != 0;
-	ASSERT(quota_table_parse(&table, slice_of_string(tables[below(5)]), error));
-	ASSERT(quota_install(run.rig.store, &table));
+	rig_set_pools(&run.rig, tables[below(5)]);
 }
 
 static void

@@ -154,11 +154,7 @@ Test(groups, stay_undone_after_a_crash_during_the_next_start)
 static void
 set_pools(const char *text)
 {
-	char error[QUOTA_ERROR_SIZE];
-	struct quota_table table;
-
-	cr_assert(quota_table_parse(&table, slice_of_string(text), error));
-	cr_assert(quota_install(rig.store, &table));
+	rig_set_pools(&rig, text);
 	journal_snapshot(rig.journal);
 	rig_sync(&rig);
 }
