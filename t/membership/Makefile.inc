@@ -42,7 +42,7 @@ WHOLE_WRAPPED = \
 	join_on_other_list keeper_start keeper_stop log_write madvise membership_thread_start \
 	msync mutation_observe nanosleep port_open posix_fallocate recvmsg secret_of sendmsg \
 	session_free session_new session_stop socket time tombstones_new worker_hand_over_link \
-	worker_wake
+	worker_wake refill_holds_round
 t_membership_test_whole_LDADD = $(LIBS_SERVER) $(TEST_LIBS)
 t_membership_test_whole_SOURCES = \
 	t/membership/actions.c \
@@ -57,6 +57,8 @@ t_membership_test_whole_SOURCES = \
 	$(WHOLE_FILES)
 WHOLE_FILES = \
 	t/membership/whole.c t/membership/whole.h \
+	t/journal/sim_disk.c t/journal/sim_disk.h \
+	t/membership/whole_journal.c \
 	t/membership/whole_keepers.c \
 	t/membership/whole_process.c \
 	t/membership/whole_routes.c \

@@ -25,7 +25,7 @@ void
 act_kill(struct round *r, unsigned nodes, bool machine)
 {
 	FOR_NODES(i, nodes) {
-		note_loss(r, i, machine ? JUDGE_UNNOTICED : JUDGE_NOTICED);
+		note_loss(r, i, r->all.options.journal ? JUDGE_ORDERLY : machine ? JUDGE_UNNOTICED : JUDGE_NOTICED);
 		whole_kill(&r->all, i, machine);
 	}
 }
@@ -35,7 +35,7 @@ act_stop(struct round *r, unsigned nodes)
 {
 	const struct whole_options *o = &r->all.options;
 	bool keeps_votes = r->all.nodes[0].keeper_options.state_dir != NULL || o->replicas == 0;
-	bool orderly = o->memory_file && keeps_votes;
+	bool orderly = (o->memory_file || o->journal) && keeps_votes;
 	uint64_t end = r->all.now + STOP_TIMEOUT;
 	unsigned stopping = 0;
 

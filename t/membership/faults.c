@@ -66,7 +66,7 @@ write_just_before(struct round *r)
 static bool
 may_await_files(const struct round *r)
 {
-	return r->all.options.memory_file &&
+	return (r->all.options.memory_file || r->all.options.journal) &&
 	    (unsigned)__builtin_popcount(r->judge.failed) > r->all.options.replicas;
 }
 
@@ -95,7 +95,7 @@ endure(struct round *r)
 static void
 take_down(struct round *r, unsigned nodes)
 {
-	bool clean = below(r, 4) < (r->all.options.memory_file ? 3 : 1), at_once = maybe(r);
+	bool clean = below(r, 4) < (r->all.options.memory_file ? 3u : 1u + r->all.options.journal), at_once = maybe(r);
 	unsigned first = any_node(r);
 
 	write_just_before(r);

@@ -49,7 +49,7 @@ enum judge_request {
 };
 
 enum judge_failure {
-	JUDGE_ORDERLY,   /* a clean stop that keeps all files: alone, it may lose nothing */
+	JUDGE_ORDERLY,   /* the items and votes are in files: alone, it may lose nothing */
 	JUDGE_NOTICED,   /* a process ends */
 	JUDGE_UNNOTICED, /* a pause, a partition, or a machine that is gone */
 };

@@ -336,6 +336,9 @@ acknowledge(struct judge *j, const struct judge_client *client)
 		if (client->sync > 0 || j->all->options.replicas == 0) {
 			w->confirmed = now;
 			w->copies = client->sync;
+		} else if (j->all->options.journal) {
+			w->confirmed = now;
+			w->copies = 1;
 		}
 	}
 }

@@ -575,6 +575,56 @@ wait_comes_after_failover(struct round *r)
 	close_client(r, &client);
 }
 
+/* ---------------------------------------------------------------- journals */
+
+static void
+stop_in_turn(struct round *r)
+{
+	for (unsigned i = 0; i < r->all.options.count; i++) {
+		act_stop(r, NODE(i));
+		judge_send(&r->judge, r->all.options.count - 1, JUDGE_HOT, JUDGE_SET);
+		judge_run(&r->judge, 300 + random_below(&r->all.r, 200));
+	}
+}
+
+/* Waiting writes start a re-replication, and the next node stops before the copy has ended. */
+static void
+nodes_stop_in_turn(struct round *r)
+{
+	stop_in_turn(r);
+	act_start(r, all_nodes(r), KEEP_FILES);
+}
+
+/* The node that stopped last starts after --recover-wait. The judge accepts any miss then, but b's
+ * journal is current. */
+static void
+last_node_is_late(struct round *r)
+{
+	const uint32_t keys = r->judge.nodes[B].keys & JUDGE_COLD;
+	char value[16];
+
+	stop_in_turn(r);
+	act_start(r, NODE(A) | NODE(B), KEEP_FILES);
+	judge_run(&r->judge, 15000);
+	act_start(r, NODE(C), KEEP_FILES);
+	judge_settle(&r->judge);
+	for (unsigned key = 0; key < JUDGE_KEYS; key++)
+		if ((keys >> key & 1) && judge_peek(&r->judge, B, key, value) == 0)
+			judge_fail(&r->judge, key, "lost: b has dropped k%u of its journal", key);
+}
+
+/* A rolling restart that waits for no node. */
+static void
+restarts_do_not_wait(struct round *r)
+{
+	for (unsigned i = 0; i < r->all.options.count; i++) {
+		act_stop(r, NODE(i));
+		judge_run(&r->judge, random_below(&r->all.r, 500));
+		act_start(r, NODE(i), KEEP_FILES);
+		judge_run(&r->judge, random_below(&r->all.r, 100));
+	}
+}
+
 /* ---------------------------------------------------------------- outages */
 
 /* The keeper of a hung node cannot reach one voter, and keeps opening ballots against it. */
@@ -641,6 +691,7 @@ client_stays_connected(struct round *r)
 }
 
 #define THREE .count = 3, .replicas = 1
+#define JOURNALS .journal = true, .slow_resync = true
 
 const struct scenario scenarios[] = {
     {"expired-overwrite", overwrites_expire, {THREE}},
@@ -677,6 +728,10 @@ const struct scenario scenarios[] = {
     {"stall-then-hang", one_server_stays_hung, {THREE}},
     {"replica-in-shutdown", replica_is_wanted_in_shutdown,
 	{THREE, .memory_file = true, .state_dir = true}},
+    {"stop-in-turn", nodes_stop_in_turn, {THREE, JOURNALS}},
+    {"five-stop-in-turn", nodes_stop_in_turn, {.count = 5, .replicas = 1, JOURNALS}},
+    {"last-node-late", last_node_is_late, {THREE, JOURNALS}},
+    {"hasty-restart", restarts_do_not_wait, {THREE, JOURNALS}},
     {"late-wait", wait_comes_after_failover, {THREE}},
     {"hung-voter", hung_node_has_dead_link, {THREE}},
     {"resume-first", resume_meets_failback,

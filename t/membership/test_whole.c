@@ -47,7 +47,9 @@ enum variant {
 	REPLICAS_2,
 	N_FAILURES,
 	STRUCTURES,
-	HOT_KEYS
+	HOT_KEYS,
+	JOURNAL,
+	SLOW_RESYNC
 };
 
 static const struct {
@@ -64,6 +66,8 @@ static const struct {
     [N_FAILURES] = {"n-failures", 0}, /* a stricter judge: see judge_history.h */
     [STRUCTURES] = {"structures", 0},
     [HOT_KEYS] = {"hot-keys", 0},
+    [JOURNAL] = {"journal", 0},
+    [SLOW_RESYNC] = {"slow-resync", 0},
 };
 
 /* What the command line asks for. The sets have a bit for each row of their table. */
@@ -187,11 +191,14 @@ run_round(const struct plan *p, uint64_t seed)
 	o.directory = directory;
 	o.structures = p->always >> STRUCTURES & 1;
 	o.hot_keys = p->always >> HOT_KEYS & 1;
+	o.journal |= p->always >> JOURNAL & 1;
+	o.memory_file &= !o.journal;
+	o.slow_resync |= p->always >> SLOW_RESYNC & 1;
 	r.counts = totals->faults;
 	whole_begin(&r.all, &o, random);
-	whole_note(&r.all, "seed %" PRIu64 ": %u nodes, --replicas=%u%s%s%s%s%s", seed, o.count,
+	whole_note(&r.all, "seed %" PRIu64 ": %u nodes, --replicas=%u%s%s%s%s%s%s", seed, o.count,
 	    o.replicas, o.state_dir ? " --state-dir" : "", o.memory_file ? " -e" : "",
-	    o.refuses ? " --minority=refuse" : "", o.small_memory ? " -m 1" : "",
+	    o.journal ? " --data-dir --sync=always" : "", o.refuses ? " --minority=refuse" : "", o.small_memory ? " -m 1" : "",
 	    o.no_eviction ? " -M" : "");
 	judge_begin(&r.judge, &r.all);
 	r.judge.history.n_failures = p->always >> N_FAILURES & 1;

@@ -30,7 +30,7 @@ whole_note(struct whole *a, const char *format, ...)
 	answer_add(&a->story, "\n", 1);
 }
 
-/* Writes T like "epoch 7: a ~b c", where a node with a tilde owns no keys. */
+/* Writes T like "epoch 7: a +~b c", with the marks of cluster/topology.h. */
 static const char *
 describe(const struct topology *t)
 {
@@ -38,8 +38,8 @@ describe(const struct topology *t)
 	int n = snprintf(text, sizeof(text), "epoch %" PRIu64 ":", topology_epoch(t));
 
 	for (unsigned i = 0; i < topology_count(t); i++)
-		n += snprintf(text + n, sizeof(text) - (size_t)n, " %s%c",
-		    topology_node(t, i)->eligible ? "" : "~", topology_node_name(t, i).ptr[0]);
+		n += snprintf(text + n, sizeof(text) - (size_t)n, " %s%s%c",
+		    topology_node(t, i)->replaced ? "+" : "", topology_node(t, i)->eligible ? "" : "~", topology_node_name(t, i).ptr[0]);
 	return text;
 }
 
@@ -81,7 +81,7 @@ node_due(const struct whole_node *n)
 
 	if (n->phase == WHOLE_DOWN)
 		return whole_keeper_due(n);
-	due = earlier(due, n->thread_due);
+	due = earlier(due, earlier(n->thread_due, whole_journal_due(n)));
 	return earlier(due > n->paused ? due : n->paused, whole_keeper_due(n));
 }
 
@@ -96,6 +96,9 @@ run_keepers_and_workers(struct whole *a)
 		if (a->nodes[i].worker_due <= a->now && whole_is_running(&a->nodes[i]))
 			whole_worker_run(&a->nodes[i]);
 	replicate_current = NULL;
+	for (unsigned i = 0; i < a->options.count; i++)
+		if (whole_is_running(&a->nodes[i]) && whole_journal_due(&a->nodes[i]) <= a->now)
+			whole_journal_run(&a->nodes[i]);
 }
 
 /* A cluster thread waits for its worker. */
@@ -193,6 +196,7 @@ whole_end(struct whole *a)
 		whole_kill(a, i, true);
 		whole_lose_vote_file(a, i);
 		whole_descriptors_free(&a->nodes[i]);
+		sim_disk_fini(&a->nodes[i].disk);
 	}
 	whole_mail_free(&a->mail);
 	answer_free(&a->story);

@@ -1,6 +1,6 @@
 /* t/membership/whole.h: simulates whole nodes in one thread. Each node runs the real start-up,
- * store, worker, links, forwarding, replication, cluster thread and keeper. Sockets, handshakes,
- * clocks and the event loop are simulated, and one seed decides everything.
+ * store, worker, links, forwarding, replication, journal, cluster thread and keeper. Sockets,
+ * handshakes, disks, clocks and the event loop are simulated, and one seed decides everything.
  *
  *	clients --> worker --links--> other workers     break, stall, and are dialled again
  *	              |  page, turns
@@ -20,6 +20,7 @@
 
 #include "server/keeper/impl.h"
 #include "server/membership/impl.h"
+#include "t/journal/sim_disk.h"
 #include "t/lib/machine.h"
 #include "t/lib/mail.h"
 #include "t/lib/random.h"
@@ -36,6 +37,8 @@ struct whole_options {
 	unsigned count, replicas, ring_points;
 	bool state_dir;        /* --state-dir */
 	bool memory_file;      /* -e */
+	bool journal;          /* --data-dir --sync=always */
+	bool slow_resync;      /* a resync takes as long as with many items */
 	bool refuses;          /* --minority=refuse instead of the default */
 	unsigned small_memory; /* the nodes, a bit each, that have -m 1 instead of -m 4 */
 	bool no_eviction;      /* -M */
@@ -120,6 +123,8 @@ struct whole_node {
 	bool machine_is_down;
 	size_t memory;
 	char name[2], memory_file[256];
+	struct sim_disk disk;
+	uint64_t disk_busy; /* the journal does nothing before */
 
 	/* The server process. */
 	enum whole_phase phase;
@@ -128,7 +133,7 @@ struct whole_node {
 	int leave_fd;
 	struct machine m;
 	struct cluster *cluster;
-	uint64_t maintenance_due;
+	uint64_t maintenance_due, journal_due;
 	unsigned met; /* a bit for each node with whose present process it has shaken hands */
 
 	/* Its cluster thread. */
@@ -236,18 +241,29 @@ whole_has_path(const struct whole *a, unsigned node, unsigned other, const struc
 /* Starts a node that is down, with the files that it has. */
 void whole_start(struct whole *a, unsigned node);
 
-/* SIGKILL. The keeper reports it, unless the MACHINE is gone. */
+/* SIGKILL. The keeper reports it, unless the MACHINE loses power. */
 void whole_kill(struct whole *a, unsigned node, bool machine);
 
 /* SIGTERM. The node is down some steps later. */
 void whole_stop(struct whole *a, unsigned node);
 
-/* Removes the voter's file or the memory file of a node that is down. */
+/* Removes the voter's file, or the memory file and the journal, of a node that is down. */
 void whole_lose_vote_file(struct whole *a, unsigned node);
 void whole_lose_memory_file(struct whole *a, unsigned node);
 
 /* Does what the main thread and the maintenance thread have to do now. */
 void whole_process_run(struct whole_node *n);
+
+/* ---------------------------------------------------------------- whole_journal.c */
+
+/* Opens the journal, if the options ask for one. Returns whether the disk has a log. */
+bool whole_journal_open(struct whole_node *n);
+void whole_journal_close(struct whole_node *n, bool cleanly);
+
+/* Returns when the journal's threads have something to do. */
+uint64_t whole_journal_due(const struct whole_node *n);
+
+void whole_journal_run(struct whole_node *n);
 
 /* ---------------------------------------------------------------- whole_worker.c */
 

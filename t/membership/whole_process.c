@@ -20,6 +20,9 @@
 /* The real number would take most of the time of a simulation. */
 #define TOMBSTONES_KEPT 1024u
 
+#define RESYNC_PERIOD (900 * MILLISECOND)
+#define RESYNC_MOMENT (100 * MILLISECOND)
+
 #define PEERS       "a=127.0.0.1:1,b=127.0.0.1:2,c=127.0.0.1:3,d=127.0.0.1:4,e=127.0.0.1:5"
 #define PEER_LENGTH (sizeof(PEERS) / WHOLE_NODES)
 
@@ -39,6 +42,13 @@ WRAP(void, mutation_observe, (void *context, const struct store_mutation *m))
 	if (m->event == STORE_EVENT_EVICT && world->evicted != NULL)
 		world->evicted(world->context, slice_of(m->key->data, m->key->len));
 	__real_mutation_observe(context, m);
+}
+
+/* Rounds advance only for a moment in each period. */
+WRAP(bool, refill_holds_round, (const struct replica_session *session))
+{
+	return __real_refill_holds_round(session) ||
+	    (world->options.slow_resync && world->now % RESYNC_PERIOD >= RESYNC_MOMENT);
 }
 
 static void
@@ -72,6 +82,10 @@ choose_settings(struct whole_node *n)
 	s->memory_file = o->memory_file ? n->memory_file : NULL;
 	s->hot_keys = o->hot_keys;
 	s->hot_keys_rate = 1;
+	if (o->journal) {
+		s->data_dir = (char *)(uintptr_t)o->directory;
+		s->sync = JOURNAL_SYNC_ALWAYS;
+	}
 	if (o->refuses)
 		s->minority = MINORITY_REFUSE;
 	if (o->no_eviction)
@@ -105,13 +119,17 @@ open_store(struct whole_node *n)
 	if (store_new(&m->server.store, &options, &why) != 0)
 		panic("cannot make the store: %s", why);
 	restarted = store_restarted(m->server.store, &why);
-	clock_init(&m->clock, restarted ? store_clock(m->server.store) : CLOCK_BEGIN);
+	if (m->server.journal != NULL) {
+		ASSERT(journal_load(m->server.journal, m->server.store, NULL, NULL) == 0);
+		restarted = journal_loaded(m->server.journal)->found;
+	}
+	clock_init(&m->clock, restarted || m->server.journal != NULL ? store_clock(m->server.store) : CLOCK_BEGIN);
 	store_clock_set(m->server.store, clock_now(&m->clock));
 	store_clock_source_set(m->server.store, read_clock, &m->clock);
 	store_automove_set(m->server.store, m->settings.slab_automove);
 	store_waker_set(m->server.store, wake_maintenance, n);
 	whole_note(world, "%s starts%s%s", n->name, n->vote_file ? ", with its voter's file" : "",
-	    restarted ? ", with its memory file" : "");
+	    restarted ? ", with its items" : "");
 }
 
 static void
@@ -122,6 +140,7 @@ start_worker(struct machine *m)
 	ASSERT(m->worker != NULL);
 	m->worker->driver = &whole_driver;
 	m->server.worker_count = 1;
+	commit_start(&m->server);
 }
 
 void
@@ -139,7 +158,7 @@ whole_start(struct whole *a, unsigned node)
 	memset(m, 0, sizeof(*m));
 	choose_settings(n);
 	if ((n->cluster = membership_new(&m->settings, NULL, NULL, error)) == NULL ||
-	    !membership_keep(n->cluster, &m->settings, false, false, error))
+	    !membership_keep(n->cluster, &m->settings, whole_journal_open(n), false, error))
 		panic("cannot start: %s", error);
 	open_store(n);
 	m->server.settings = &m->settings;
@@ -167,6 +186,7 @@ end_process(struct whole_node *n, bool saves)
 {
 	struct machine *m = &n->m;
 
+	commit_stop(&m->server);
 	whole_worker_close_all(n);
 	worker_free(&m->worker);
 	m->server.worker_count = 0;
@@ -180,6 +200,9 @@ end_process(struct whole_node *n, bool saves)
 
 		ASSERT(store_save(m->server.store, (uint64_t)time(NULL), &cluster, 1) == 0);
 	}
+	if (saves && m->server.journal != NULL)
+		(void)membership_save(n->cluster, m->server.store);
+	whole_journal_close(n, saves);
 	store_free(&m->server.store);
 	membership_free(&n->cluster);
 	enter_phase(n, WHOLE_DOWN);
@@ -195,8 +218,10 @@ whole_kill(struct whole *a, unsigned node, bool machine)
 		end_process(n, false);
 	}
 	n->machine_is_down |= machine;
-	if (machine)
+	if (machine) {
 		whole_keeper_end(n);
+		sim_disk_restart(&n->disk, true);
+	}
 }
 
 static void
@@ -233,7 +258,7 @@ drain(struct whole_node *n)
 
 	whole_worker_run(n);
 	n->worker_due = 0;
-	if (!whole_is_running(n) ||
+	if (!whole_is_running(n) || commit_is_pending(&n->m.worker->commit) ||
 	    (n->leave_fd >= 0 && round < 2 * n->m.settings.peer_timeout &&
 		n->m.server.cluster_hooks->busy(n->m.worker, round)))
 		return;
@@ -255,6 +280,8 @@ whole_lose_memory_file(struct whole *a, unsigned node)
 	static const char *const suffixes[] = {"", ".meta", ".meta.new"};
 	char path[sizeof(a->nodes[node].memory_file) + 16];
 
+	sim_disk_fini(&a->nodes[node].disk);
+	sim_disk_init(&a->nodes[node].disk, a->r.state);
 	for (unsigned i = 0; i < 3 && a->options.memory_file; i++) {
 		(void)snprintf(path, sizeof(path), "%s%s", a->nodes[node].memory_file, suffixes[i]);
 		(void)unlink(path);

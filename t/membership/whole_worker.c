@@ -351,6 +351,8 @@ turn_end(struct whole_node *n, struct worker *w)
 	}
 	run_turns(w);
 	wait_us = membership_turn_end(w);
+	if (w->commit.due)
+		commit_turn_end(w);
 	LIST_FOREACH(e, &n->ends, entry)
 		if (e->c != NULL)
 			link_send(n, e);
@@ -375,6 +377,7 @@ whole_worker_run(struct whole_node *n)
 			return;
 	}
 	if (n->part == WHOLE_EXECUTES) {
+		commit_check(w);
 		await_wake(w);
 		alarms_ring(w);
 		links_receive(n);
