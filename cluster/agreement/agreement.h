@@ -46,6 +46,9 @@ struct agreement_caller {
 	/* The server would keep its replicas of the node INDEX of the map of EPOCH in a failover, if
 	 * that node's last lease began before the returned time. 0 = it would not, or does not know. */
 	uint64_t (*covered_until)(void *context, uint64_t epoch, unsigned index);
+
+	/* Returns the RANK of the server's holder_report (complete.h). Called after covered_until. */
+	unsigned (*learner_rank)(void *context);
 };
 
 struct agreement_options {
@@ -256,6 +259,9 @@ bool agreement_abstains(struct agreement *a, uint64_t node, uint64_t now);
 
 /* Whether the node of VOTER has restarted without its file, and so is no longer that voter. */
 bool agreement_voter_is_lost(struct agreement *a, const struct map_voter *voter);
+
+/* Whether the cluster can still decide when the nodes that are stopping have exited. */
+bool agreement_goes_on(struct agreement *a, uint64_t now);
 
 /* Whether a majority of the voters has not answered for a lease: others may go by other maps. */
 bool agreement_is_minority(const struct agreement *a);

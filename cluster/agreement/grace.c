@@ -34,6 +34,24 @@ is_covered(struct agreement *a, unsigned index, uint64_t now)
 	    a->options.caller->covered_until(a->options.context, topology_epoch(t), index);
 }
 
+/* A lease request has no room for the rank, and older releases reject any other layout. */
+static void
+report_rank(struct agreement *a, uint64_t now)
+{
+	struct vote_message m = {.type = VOTE_NOTED,
+	    .voter = a->voter.vote.id,
+	    .digest = VOTE_LEARNS,
+	    .asked = a->options.caller->learner_rank(a->options.context)};
+	struct map_voter voters[TOPOLOGY_NODES_MAX];
+
+	if (m.asked == 0)
+		return;
+	grace_note(a, a->options.node, &m, now);
+	for (unsigned n = agreement_find_deciders(a, voters); n-- > 0;)
+		if (voters[n].node != a->options.node)
+			agreement_send(a, voters[n].node, &m);
+}
+
 void
 grace_report(struct agreement *a, struct vote_message *m, uint64_t now)
 {
@@ -43,6 +61,7 @@ grace_report(struct agreement *a, struct vote_message *m, uint64_t now)
 	for (unsigned i = 0; i < topology_count(t); i++)
 		if (topology_node(t, i)->id == a->options.node ? a->fenced : !is_covered(a, i, now))
 			map_set_add(&m->silent, i);
+	report_rank(a, now);
 	grace_note(a, a->options.node, m, now);
 }
 
@@ -53,14 +72,31 @@ grace_note(struct agreement *a, uint64_t from, const struct vote_message *m, uin
 	struct grace_peer *g;
 	unsigned index;
 
+	if (m->type == VOTE_NOTED && m->epoch == 0 && m->digest == VOTE_LEARNS) {
+		g = &agreement_peer(a, from)->grace;
+		g->report.rank = (unsigned)m->asked;
+		g->learned = now;
+	}
 	if ((m->type != VOTE_LEASE && m->type != VOTE_GONE) || m->epoch != topology_epoch(t) ||
 	    !topology_find_id(t, from, &index))
 		return;
 	g = &agreement_peer(a, from)->grace;
-	g->lacks = m->silent;
+	g->report.lacks = m->silent;
+	if (now >= g->learned + a->options.lease / REPORT_PART)
+		g->report.rank = 0;
 	g->epoch = m->epoch;
 	g->reported = now;
 	g->fenced = map_set_has(&m->silent, index);
+}
+
+const struct holder_report *
+grace_report_of(struct agreement *a, unsigned index, uint64_t now)
+{
+	const struct grace_peer *g = &peer_at(a, index)->grace;
+
+	if (g->epoch != map_epoch(a->voter.vote.map) || now >= g->reported + a->options.lease / REPORT_PART)
+		return NULL;
+	return &g->report;
 }
 
 /* ---------------------------------------------------------------- what a failover would drop */
@@ -82,13 +118,11 @@ grace_may_return(struct agreement *a, unsigned index)
 static bool
 can_replace(struct agreement *a, unsigned replica, unsigned primary, uint64_t now)
 {
-	const struct agreement_peer *peer = peer_at(a, replica);
-	const struct grace_peer *g = &peer->grace;
+	const struct holder_report *report = grace_report_of(a, replica, now);
 
-	if (peer->node == a->options.node)
+	if (peer_at(a, replica)->node == a->options.node)
 		return is_covered(a, primary, now);
-	return g->epoch == map_epoch(a->voter.vote.map) &&
-	    now < g->reported + a->options.lease / REPORT_PART && !map_set_has(&g->lacks, primary);
+	return report != NULL && !map_set_has(&report->lacks, primary);
 }
 
 /* Whether the node INDEX has failed over earlier, and runs again. */

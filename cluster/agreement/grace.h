@@ -1,6 +1,7 @@
 /* cluster/agreement/grace.h: delays a failover that would drop items (--failover-grace).
  *
  * A replica that may have missed writes drops its items when it becomes their primary (source.h).
+ * A learner (complete.h) has not even got them all.
  * Packet loss makes replicas lag and primaries miss their leases at the same time, so a few bad
  * seconds could empty a cluster in which every node runs.
  *
@@ -14,14 +15,16 @@
 #ifndef CLUSTER_AGREEMENT_GRACE_H
 #define CLUSTER_AGREEMENT_GRACE_H
 
+#include "cluster/agreement/complete.h"
 #include "cluster/agreement/vote.h"
 
 struct agreement;
 
 /* What a node knows about a peer, or about itself. */
 struct grace_peer {
-	struct map_set lacks; /* the last report, by the indices of the map of EPOCH */
+	struct holder_report report; /* the last one, by the indices of the map of EPOCH */
 	uint64_t epoch, reported;
+	uint64_t learned; /* when the last VOTE_LEARNS came */
 	bool fenced; /* the peer's keeper has given up the keys of a server that was only paused */
 	uint64_t began, last; /* when the peer's failover was first and last found to drop items */
 };
@@ -31,6 +34,9 @@ void grace_report(struct agreement *a, struct vote_message *m, uint64_t now);
 
 /* Records the report in M, if it has one. */
 void grace_note(struct agreement *a, uint64_t from, const struct vote_message *m, uint64_t now);
+
+/* Returns the report of the node INDEX, or NULL if there is no recent one for the present map. */
+const struct holder_report *grace_report_of(struct agreement *a, unsigned index, uint64_t now);
 
 /* Whether the process that has the items of the node INDEX may still exist. */
 bool grace_may_return(struct agreement *a, unsigned index);

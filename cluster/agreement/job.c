@@ -244,7 +244,11 @@ prepare_stand_ins(struct draft *d, const struct map *map)
 	for (unsigned i = 0; i < d->count && prepared < at_a_time(d); i++) {
 		if (!owns(&d->nodes[i]) || stays(&d->nodes[i], map->job.goal))
 			continue;
-		changed |= replace(d, i);
+		/* A node with the mark stands in for nobody, and it may be a primary as a stand-in. */
+		if (replace(d, i)) {
+			d->nodes[i].replaced = keeps_owners(d, map);
+			changed |= d->nodes[i].replaced;
+		}
 		prepared++;
 		/* Nodes that stay take turns: the others need memory for all of their items. */
 		if (d->options.replicas == 0 &&

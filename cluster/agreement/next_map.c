@@ -142,33 +142,24 @@ is_leaving(struct agreement *a, unsigned index)
 	    map->incarnations[index];
 }
 
-/* When the node INDEX finished a clean stop; UINT64_MAX if it has not. */
-static uint64_t
-stopped_at(struct agreement *a, unsigned index)
-{
-	const struct agreement_peer *peer =
-	    agreement_peer(a, topology_node(a->voter.vote.map->topology, index)->id);
-	const bool has_ended =
-	    peer->ended > (peer->incarnation == peer->leaving ? peer->started : 0);
-
-	return is_leaving(a, index) && has_ended ? peer->ended : UINT64_MAX;
-}
-
-/* Whether the node INDEX has keys for which no other holder stays: the others are ineligible in D,
- * silent, or stopping too. Without memory files, one of several that stop may as well go first.
- * A holder that has started since INDEX stopped does not count: it would drop its replicas. */
+/* Whether the node INDEX has keys that no complete holder can take: the others are learners, behind,
+ * ineligible in D, silent, or stopping too. Without files, one of several that stop may as well go
+ * first. If the quorum ends anyway, a failover helps no client and only voids the node's files. */
 static bool
 is_needed(struct agreement *a, const struct draft *d, unsigned index, uint64_t now)
 {
 	const struct topology *t = a->voter.vote.map->topology;
-	const uint64_t stopped = stopped_at(a, index);
+	const struct holder_report *reports[TOPOLOGY_NODES_MAX];
 	bool away[TOPOLOGY_NODES_MAX];
 
-	for (unsigned i = 0; i < topology_count(t); i++)
+	if (a->options.save_wait > 0 && !agreement_goes_on(a, now))
+		return true;
+	for (unsigned i = 0; i < topology_count(t); i++) {
 		away[i] = !d->nodes[i].eligible || is_silent(a, i, now) ||
-		    (a->options.save_wait > 0 && is_leaving(a, i)) ||
-		    agreement_peer(a, d->nodes[i].id)->started > stopped;
-	return changes_need(t, index, away);
+		    (a->options.save_wait > 0 && is_leaving(a, i));
+		reports[i] = grace_report_of(a, i, now);
+	}
+	return complete_needs(t, index, away, reports);
 }
 
 /* Nanoseconds for a node that is back to hear the logs of its peers, and to reload from its replicas
@@ -181,7 +172,7 @@ is_log_awaited(struct agreement *a, const struct draft *d, unsigned index, uint6
 {
 	const struct agreement_peer *peer = agreement_peer(a, d->nodes[index].id);
 	const bool is_back = peer->incarnation != a->voter.vote.map->incarnations[index] &&
-	    agreement_hears(a, peer->node, now);
+	    !peer->grace.fenced && agreement_hears(a, peer->node, now);
 	const uint64_t wait =
 	    a->options.save_wait + (is_back && a->options.save_wait > 0 ? REFILL_WAIT : 0);
 	uint64_t since = a->voter.vote.map->incarnations[index] == peer->incarnation

@@ -19,7 +19,7 @@ positions_encode(const struct positions *p, char *bytes)
 	for (unsigned i = 0; i < p->count; i++) {
 		const struct position *e = &p->entries[i];
 		const uint64_t entry[] = {htole64(e->node), htole64(e->served), htole64(e->version),
-		    htole64(e->current | (uint64_t)e->level << 1)};
+		    htole64(e->current | (uint64_t)e->level << 1 | (uint64_t)e->rank << 8)};
 
 		static_assert(sizeof(entry) == POSITIONS_ENTRY, "layout");
 		end = mempcpy(end, entry, sizeof(entry));
@@ -58,7 +58,7 @@ positions_decode(struct positions *p, struct slice *rest)
 		if (!take_words(rest, entry, sizeof(entry)) || entry[1] >= POSITIONS_TIME_MAX)
 			return false;
 		p->entries[p->count++] = (struct position){
-		    entry[0], entry[1], entry[2], entry[3] & 1, entry[3] >> 1 & 1};
+		    entry[0], entry[1], entry[2], entry[3] & 1, entry[3] >> 1 & 1, (uint8_t)(entry[3] >> 8)};
 	}
 	return true;
 }
@@ -167,17 +167,28 @@ positions_trail(const struct positions *replica, const struct positions *primary
 	    positions_of(primary, primary->node).served > seen.served + POSITIONS_TRAIL;
 }
 
+static bool
+is_ahead(const struct positions *replica, const struct positions *primary)
+{
+	return !(primary->flags & POSITIONS_CLEAN) &&
+	    positions_of(replica, primary->node).version > primary->version;
+}
+
+bool
+positions_lead(const struct positions *replica, const struct positions *primary)
+{
+	return is_ahead(replica, primary) &&
+	    positions_of(replica, primary->node).served > primary->time + POSITIONS_LEAD;
+}
+
 bool
 positions_outrank(const struct positions *replica, const struct positions *primary,
     const struct positions *known, bool exact)
 {
-	const struct position seen = positions_of(replica, primary->node);
-	const bool ahead = !(primary->flags & POSITIONS_CLEAN) && seen.version > primary->version;
-
-	if (ahead && seen.served > primary->time + POSITIONS_LEAD)
+	if (positions_lead(replica, primary))
 		return true;
 	if ((replica->flags & POSITIONS_PARTIAL) || !positions_cover(replica, primary->node, known))
 		return false;
-	return (ahead && exact) ||
+	return (is_ahead(replica, primary) && exact) ||
 	    ((primary->flags & POSITIONS_PARTIAL) && !positions_trail(replica, primary));
 }

@@ -13,7 +13,7 @@
  *	 | node | epoch | time | version | window | waited | flags | count | entries |
  *	 +------+-------+------+---------+--------+--------+-------+-------+- - - - -+
  *
- *	 an entry:  | node 8 | served 8 | version 8 | flags 8 |     1 = current, 2 = level
+ *	 an entry:  | node 8 | served 8 | version 8 | flags 8 |     1 = current, 2 = level, 256 * rank
  *
  * These functions are pure.
  */
@@ -59,6 +59,7 @@ struct position {
 	uint64_t version; /* NODE's version counter, as of the last write that it sent here */
 	bool current;     /* the replicas of NODE's keys have its writes up to SERVED */
 	bool level;       /* NODE has acknowledged every write: see server/replicate/level.h */
+	uint8_t rank;     /* from which on the replicas of NODE's keys are incomplete: see complete.h */
 };
 
 struct positions {
@@ -107,6 +108,9 @@ bool positions_cover(const struct positions *log, uint64_t primary, const struct
 /* Whether the log of PRIMARY is clearly more complete than that of REPLICA. The replicas then do
  * not stand in for it even if they cover it: a better log exists. */
 bool positions_trail(const struct positions *replica, const struct positions *primary);
+
+/* Whether REPLICA has writes that the log of PRIMARY lacks, and that were no longer in flight. */
+bool positions_lead(const struct positions *replica, const struct positions *primary);
 
 /* Whether the log of PRIMARY must give way to that of REPLICA in the ranges that the two share,
  * because REPLICA has writes or items that PRIMARY has lost. Without EXACT, writes that were in

@@ -34,6 +34,7 @@ struct keeper_page {
 	uint32_t rule;     /* enum keeper_rule */
 	uint32_t outlived; /* bool: see struct agreement */
 	uint32_t minority; /* bool: most voters do not answer */
+	uint32_t goes_on;  /* bool: see agreement_goes_on */
 	uint32_t voters, voters_heard;
 	uint32_t authority;        /* bool: the voter is an authority outside of the cluster */
 	uint32_t state_dir_failed; /* bool */
@@ -55,6 +56,7 @@ struct keeper_page {
 	/* The cluster thread writes these, atomically, and the epoch last. See covered_until in
 	 * cluster/agreement/agreement.h. */
 	uint64_t covered_epoch, covered_until[TOPOLOGY_NODES_MAX];
+	uint32_t learner_rank;
 
 	/* The workers write these. */
 	_Alignas(64) uint32_t threads;  /* atomic: that there are */

@@ -68,6 +68,7 @@ write_figures(struct keeper_process *k, uint64_t now)
 	}
 	store_release(&p->voters, map->voter_count);
 	store_relaxed(&p->voters_heard, heard);
+	store_relaxed(&p->goes_on, agreement_goes_on(&k->agreement, now));
 	store_relaxed(&p->authority, map_authority(map) != 0);
 	store_relaxed(&p->lease_us, until == UINT64_MAX || until <= now ? 0 : (until - now) / 1000);
 	store_relaxed(&p->failovers_delayed, k->agreement.graces);
@@ -269,8 +270,14 @@ covered_until(void *keeper, uint64_t epoch, unsigned index)
 							: 0;
 }
 
+static unsigned
+learner_rank(void *keeper)
+{
+	return load_relaxed(&((const struct keeper_process *)keeper)->page->learner_rank);
+}
+
 const struct agreement_caller keeper_caller = {
-    on_send, on_save, on_release, on_follow, on_ask, covered_until};
+    on_send, on_save, on_release, on_follow, on_ask, covered_until, learner_rank};
 
 /* ---------------------------------------------------------------- what the server says */
 

@@ -21,6 +21,7 @@ server_membership_libmembership_a_SOURCES = \
 	server/membership/joining.c server/membership/joining.h \
 	server/membership/keeper_certs.c server/membership/keeper_certs.h \
 	server/membership/known.c server/membership/known.h \
+	server/membership/learner.c server/membership/learner.h \
 	server/membership/leave.c server/membership/leave.h \
 	server/membership/loaders.c server/membership/loaders.h \
 	server/membership/logged.c server/membership/logged.h \

@@ -29,6 +29,7 @@
 #include "server/membership/join.h"
 #include "server/membership/keeper_certs.h"
 #include "server/membership/known.h"
+#include "server/membership/learner.h"
 #include "server/membership/leave.h"
 #include "server/membership/loaders.h"
 #include "server/membership/replace.h"
@@ -104,6 +105,7 @@ struct membership_thread {
 	struct follow follow;
 	struct join join;
 	struct settle settle;
+	struct learner learner;
 	struct leave leave;
 	struct loaders loaders;
 	struct replace replace;

@@ -123,15 +123,17 @@ keeps_items(const struct cluster *cl, uint64_t id, enum source_trust trust)
 void
 inherit_tell_keeper(const struct cluster *cl)
 {
+	const struct holder_report report = learner_report(cl);
 	struct keeper_page *p = cl->keeper.page;
 
 	for (unsigned i = 0; i < topology_count(cl->topology); i++) {
 		const uint64_t id = topology_node(cl->topology, i)->id;
 		const bool keeps =
-		    id != cl->node_id && keeps_items(cl, id, replicate_trust(cl->replicate, id));
+		    id != cl->node_id && !map_set_has(&report.lacks, i) && keeps_items(cl, id, replicate_trust(cl->replicate, id));
 
 		store_relaxed(&p->covered_until[i], keeps ? replicate_covered_until(cl, id) : 0);
 	}
+	store_relaxed(&p->learner_rank, report.rank);
 	store_release(&p->covered_epoch, topology_epoch(cl->topology));
 }
 

@@ -100,6 +100,26 @@ is_needed(struct membership_thread *t, uint64_t begun)
 	return true;
 }
 
+/* Whether the handover may only be waiting for a replica to copy this node's items. */
+static bool
+awaits_copy(const struct membership_thread *t, uint64_t begun)
+{
+	const struct cluster *cl = t->cluster;
+	const struct topology *top = cl->topology;
+
+	if (!votes_rule(cl) || !load_relaxed(&cl->keeper.page->goes_on) || t->settle.lost ||
+	    monotonic_ms() - begun >= peer_wait(t))
+		return false;
+	for (unsigned i = 0; i < topology_count(top); i++) {
+		const struct topology_node *node = topology_node(top, i);
+
+		if (node->id != cl->node_id && node->eligible && !node->witness &&
+		    replicate_lacks(cl->replicate, node->id, topology_epoch(top), true) == REPLICATE_LACKS)
+			return true;
+	}
+	return false;
+}
+
 void
 leave_tick(struct membership_thread *t)
 {
@@ -111,8 +131,12 @@ leave_tick(struct membership_thread *t)
 	    begun == 0 && (t->settle.state != SETTLE_DONE || t->settle.lost));
 	if (begun == 0 || l->done || (l->until == 0 && is_needed(t, begun)))
 		return;
-	if (l->until == 0)
+	if (l->until == 0 || awaits_copy(t, begun))
 		l->until = monotonic_ms() + l->limit;
+	if (!l->delayed && l->until > begun + 2 * (uint64_t)l->limit) {
+		log_info("delaying the shutdown until the replicas have copied this node's items");
+		l->delayed = true;
+	}
 	/* Without heirs the voters must know too, so that they wait for the memory file. */
 	if (has_keys(t->cluster) && votes_rule(t->cluster))
 		votes_leave(t);

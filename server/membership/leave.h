@@ -9,6 +9,7 @@
  * connections end. Where no keepers vote, the node ends as it is, and others answer its reads.
  *
  * In either mode the node first waits for any peer that has just restarted and is loading its keys.
+ * The time for the handover does not run out while a replica is still copying this node's items.
  */
 #ifndef SERVER_MEMBERSHIP_LEAVE_H
 #define SERVER_MEMBERSHIP_LEAVE_H

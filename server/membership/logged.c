@@ -225,6 +225,7 @@ vouch_for_replicas(struct logged *l)
 			continue;
 		map_set_add(&l->vouched, i);
 		replicate_vouch_for_log(l->cl->replicate, id);
+		replicate_set_learner_rank(l->cl->replicate, id, positions_of(&l->log, id).rank);
 	}
 }
 
@@ -367,6 +368,17 @@ has_heard_enough(const struct logged *l, const struct membership_thread *t, cons
 
 /* ---------------------------------------------------------------- choosing the sources */
 
+/* Whether the node ID could send back all ranges that this node would drop in its favour. */
+static bool
+can_refill(const struct logged *l, uint64_t id, const struct positions *report)
+{
+	unsigned index;
+
+	return topology_find_id(l->cl->topology, id, &index) &&
+	    topology_node(l->cl->topology, index)->eligible &&
+	    positions_of(report, l->log.node).rank != RANK_SUCCESSOR;
+}
+
 /* Whether the node ID has later writes of this node than the log. A node that has stayed up has
  * lost none, whatever its own log was like, so it outranks the log even by a single write. With
  * --sync=always it must also have resynced, or acknowledged writes would be lost. */
@@ -381,8 +393,10 @@ is_outranked_by(const struct logged *l, uint64_t id, const struct positions *kno
 	if (report == NULL)
 		return survived;
 	if (survived && positions_of(report, l->log.node).version > l->log.version &&
-	    (!is_exact(l) || positions_cover(report, l->log.node, known)))
+	    (!is_exact(l) || (can_refill(l, id, report) && positions_cover(report, l->log.node, known))))
 		return true;
+	if (!can_refill(l, id, report))
+		return positions_lead(report, &l->log);
 	return positions_outrank(report, &l->log, known, is_exact(l));
 }
 

@@ -104,6 +104,7 @@ pass(struct passage *p, struct topology *from, const struct topology *to)
 	bool same;
 
 	custody_pass(p->cl->replicate, from, to, &dropped);
+	learner_follow(p->cl, from, to);
 	regroup_note(p->regrouping, from, to);
 	unchanged_follow(&p->unchanged, from, to, p->cl->node_id);
 	same = p->unchanged.own < until;
@@ -152,6 +153,7 @@ static bool
 pass_unknown(struct passage *p, struct topology *from, const struct topology *t)
 {
 	custody_pass(p->cl->replicate, from, t, NULL);
+	learner_follow(p->cl, NULL, t);
 	regroup_note(p->regrouping, from, t);
 	unchanged_begin(&p->unchanged, t);
 	replicate_refill(p->cl->replicate, topology_epoch(t));

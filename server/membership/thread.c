@@ -248,6 +248,7 @@ member_tick(struct membership_thread *t)
 	diagnosis_tick(t);
 	settle_tell(t);
 	leave_tick(t);
+	learner_tick(t);
 	replace_tick(t);
 	zone_tick(t);
 	coverage_tick(t);

@@ -3,6 +3,7 @@
 
 #include "base/assert.h"
 #include "base/atomics.h"
+#include "cluster/agreement/complete.h"
 #include "server/replicate/compare.h"
 #include "server/replicate/placement.h"
 #include "server/replicate/state.h"
@@ -85,6 +86,24 @@ replicate_vouch_for_log(struct replicate *r, uint64_t node_id)
 	replicate_vouch(r, node_id);
 	if (peer != NULL)
 		store_relaxed(&peer->logged, true);
+}
+
+void
+replicate_set_learner_rank(struct replicate *r, uint64_t node_id, uint8_t rank)
+{
+	struct replicate_peer *peer = replicate_peer_get(r, node_id);
+
+	if (peer == NULL)
+		panic("out of memory for the state of a peer");
+	store_relaxed(&peer->learner_rank, rank);
+}
+
+uint8_t
+replicate_learner_rank(struct replicate *r, uint64_t node_id)
+{
+	const struct replicate_peer *peer = replicate_peer_get(r, node_id);
+
+	return peer != NULL ? load_relaxed(&peer->learner_rank) : RANK_SUCCESSOR;
 }
 
 void

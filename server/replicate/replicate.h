@@ -216,6 +216,11 @@ bool replicate_has_copy(struct replicate_worker *w, const struct store_key *key)
 /* Whether this node has completed a resync with NODE since the keys that they share last changed. */
 bool replicate_has_resynced(const struct replicate_worker *w, unsigned node);
 
+/* The rank from which on this node has yet to copy the ranges of the primary NODE_ID
+ * (cluster/agreement/complete.h). 0 = it has all. */
+uint8_t replicate_learner_rank(struct replicate *r, uint64_t node_id);
+void replicate_set_learner_rank(struct replicate *r, uint64_t node_id, uint8_t rank);
+
 /* Whether a write to KEY is refused: fewer than --min-replicas of the key's replicas are
  * connected and up to date. */
 bool replicate_refuses(struct replicate_worker *w, const struct store_key *key);

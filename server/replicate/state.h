@@ -95,6 +95,9 @@ struct replicate_peer {
 	uint32_t owed_jobs, round_jobs;
 	uint32_t held_jobs[HOLD_BUCKETS]; /* those of holds, by hold_bucket */
 
+	/* Atomic; the cluster thread writes it. */
+	uint8_t learner_rank;
+
 	/* Atomic; see edits/takeover.h. */
 	uint64_t fence;
 	uint32_t applying;

@@ -27,6 +27,7 @@ t_agreement_test_authority_SOURCES = t/agreement/test_authority.c $(ASSEMBLY)
 # The search compiles the rules of agreement itself, so that it can leave one out (cluster/agreement/rules.h).
 check_PROGRAMS += t/agreement/test_rules
 SEARCH_SOURCES = \
+	cluster/agreement/complete.c \
 	cluster/agreement/founding.c \
 	cluster/agreement/lease.c \
 	cluster/agreement/map.c \
@@ -38,6 +39,7 @@ SEARCH_SOURCES = \
 	t/agreement/search.c t/agreement/search.h \
 	t/agreement/search_agreement.c \
 	t/agreement/search_calm.c \
+	t/agreement/search_complete.c \
 	t/agreement/search_copies.c \
 	t/agreement/search_data.c \
 	t/agreement/search_item.c t/agreement/search_item.h \

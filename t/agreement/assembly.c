@@ -119,8 +119,14 @@ covered_until(void *node, uint64_t epoch, unsigned index)
 	return map_set_has(&n->lacks, index) ? 0 : UINT64_MAX;
 }
 
+static unsigned
+learner_rank(void *node)
+{
+	return ((const struct assembly_node *)node)->learner_rank;
+}
+
 static const struct agreement_caller caller = {
-    on_send, on_save, on_release, on_follow, on_ask, covered_until};
+    on_send, on_save, on_release, on_follow, on_ask, covered_until, learner_rank};
 
 /* ---------------------------------------------------------------- a node */
 

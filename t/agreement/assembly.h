@@ -58,6 +58,7 @@ struct assembly_node {
 	uint64_t map_due, release_due, ready_due, whole_due;
 	bool released;
 	struct map_set lacks; /* the primaries whose items it would drop in a failover */
+	unsigned learner_rank;
 };
 
 struct assembly {

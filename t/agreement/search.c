@@ -336,6 +336,7 @@ search_rules(int argc, char **argv, double factor, bool each_case)
 	search_data();
 	search_source();
 	search_copies();
+	search_complete();
 	if (*wanted == '\0' && !INSTRUMENTED)
 		check_rules();
 	if (surprises > 0)

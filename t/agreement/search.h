@@ -35,6 +35,7 @@ void search_try(const struct search_case *c);
 
 /* The cases of each model. */
 void search_agreement(void);
+void search_complete(void);
 void search_copies(void);
 void search_data(void);
 void search_source(void);

@@ -1,0 +1,47 @@
+/* cluster/agreement/complete.h: which holders of a range have all of its items.
+ *
+ * A topology makes a node a holder at once, and the items follow in a resync. Until then the node is
+ * a *learner* of that range. It confirms new writes, but if it became the primary, the source rule
+ * (source.h) would delete every item that it lacks on all other holders.
+ *
+ * So each node tracks what it learns, and reports that with its lease requests (grace.h). The voters
+ * let a node go only if each of its ranges keeps a primary that has reported, in the present epoch,
+ * that it is complete.
+ *
+ * A holder's *rank* is the number of eligible holders that precede it in a failover: 0 for the
+ * primary, 1 for its successor. New holders come last, so a node need not remember single ranges. For
+ * each primary it keeps the lowest rank at which it learns, and distrusts its ranges from there on.
+ *
+ * These functions are pure. t/agreement/search_complete.c tries them in every order of events.
+ */
+#ifndef CLUSTER_AGREEMENT_COMPLETE_H
+#define CLUSTER_AGREEMENT_COMPLETE_H
+
+#include "cluster/agreement/map.h"
+
+#define RANK_SUCCESSOR 1u
+
+/* What one node learns, by the index of the primary. 0 = it has all ranges of that primary. */
+struct learning {
+	uint8_t ranks[TOPOLOGY_NODES_MAX];
+};
+
+/* Turns what the node ID learns under FROM into what it learns under TO. Walks over both rings. */
+void learning_follow(
+    struct learning *l, const struct topology *from, const struct topology *to, uint64_t id);
+
+/* What a holder tells the voters. */
+struct holder_report {
+	struct map_set lacks; /* the primaries that it cannot succeed without a loss */
+	unsigned rank;        /* the lowest rank at which it learns of any other primary; 0 = none */
+};
+
+struct holder_report learning_report(const struct learning *l, const struct topology *t);
+
+/* Whether a range that the node INDEX holds would have no complete primary without INDEX and the nodes
+ * that are AWAY. REPORTS has NULL for a node without a current report. Both have a place for each
+ * node of T. Walks over the ring. */
+bool complete_needs(const struct topology *t, unsigned index, const bool *away,
+    const struct holder_report *const *reports);
+
+#endif

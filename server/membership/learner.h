@@ -1,0 +1,34 @@
+/* server/membership/learner.h: tracks the ranges that this node holds and has not copied yet
+ * (cluster/agreement/complete.h).
+ *
+ *	a topology adds ranges --> learner --resync with their primary--> --journal synced--> complete
+ *
+ * The ranks are kept with replication's peers, from where they reach the journal's notes. All
+ * functions are for the cluster thread.
+ */
+#ifndef SERVER_MEMBERSHIP_LEARNER_H
+#define SERVER_MEMBERSHIP_LEARNER_H
+
+#include "cluster/agreement/complete.h"
+
+struct cluster;
+struct membership_thread;
+
+struct learner {
+	uint64_t complete_in; /* the last epoch in which the node had nothing left to learn */
+
+	/* The primaries of EPOCH whose items are in the journal once it is synced up to POSITION. */
+	struct map_set copied;
+	uint64_t epoch, position;
+};
+
+/* The topology TO follows FROM, which is NULL if the node keeps no items from before. */
+void learner_follow(struct cluster *cl, const struct topology *from, const struct topology *to);
+
+/* Notices the copies that have ended. Every 20 ms. */
+void learner_tick(struct membership_thread *t);
+
+/* Returns what the voters must know, by the present topology. */
+struct holder_report learner_report(const struct cluster *cl);
+
+#endif
