@@ -317,36 +317,6 @@ count_ended_voters(struct agreement *a, uint64_t now)
 	a->outlived = map->voter_count > 0 && 2 * left <= map->voter_count;
 }
 
-/* A keeper is still heard for a moment after its server has ended. */
-static bool
-stays(struct agreement *a, unsigned index, uint64_t now)
-{
-	const struct map *map = a->voter.vote.map;
-	const struct agreement_peer *peer = agreement_peer(a, topology_node(map->topology, index)->id);
-	const uint64_t process =
-	    peer->node == a->options.node ? a->options.incarnation : peer->incarnation;
-
-	return agreement_hears(a, peer->node, now) && process != peer->leaving &&
-	    (process != map->incarnations[index] || !map_set_has(&a->voter.gone, index) ||
-		peer->grace.fenced);
-}
-
-bool
-agreement_goes_on(struct agreement *a, uint64_t now)
-{
-	const struct map *map = a->voter.vote.map;
-	unsigned voters = 0, index;
-
-	for (unsigned i = 0; map_authority(map) != 0 && i < topology_count(map->topology); i++)
-		if (stays(a, i, now))
-			return true;
-	for (unsigned i = 0; i < map->voter_count; i++)
-		voters += topology_find_id(map->topology, map->voters[i].node, &index)
-		    ? stays(a, index, now)
-		    : map_authority(map) == 0 && agreement_hears(a, map->voters[i].node, now);
-	return 2 * voters > map->voter_count;
-}
-
 bool
 agreement_is_minority(const struct agreement *a)
 {

@@ -260,9 +260,6 @@ bool agreement_abstains(struct agreement *a, uint64_t node, uint64_t now);
 /* Whether the node of VOTER has restarted without its file, and so is no longer that voter. */
 bool agreement_voter_is_lost(struct agreement *a, const struct map_voter *voter);
 
-/* Whether the cluster can still decide when the nodes that are stopping have exited. */
-bool agreement_goes_on(struct agreement *a, uint64_t now);
-
 /* Whether a majority of the voters has not answered for a lease: others may go by other maps. */
 bool agreement_is_minority(const struct agreement *a);
 

@@ -78,6 +78,26 @@ is_complete(const struct holder_report *report, unsigned primary, unsigned rank)
 	    !(RULE(LEARNER_RANK) && learns_at(report->rank, rank));
 }
 
+/* A holder that is away becomes the primary too if the voters wait for it. */
+static bool
+has_heir(const struct topology *t, const uint16_t *holders, unsigned n, unsigned index,
+    const bool *away, const struct holder_report *const *reports)
+{
+	for (unsigned i = 0, rank = 0; i < n; i++) {
+		const unsigned node = holders[i];
+
+		if (!topology_node(t, node)->eligible)
+			continue;
+		if (node != index && (!away[node] || RULE(LEARNER_AWAY)) &&
+		    !is_complete(reports[node], holders[0], rank))
+			return false;
+		if (node != index && !away[node])
+			return true;
+		rank++;
+	}
+	return false;
+}
+
 bool
 complete_needs(const struct topology *t, unsigned index, const bool *away,
     const struct holder_report *const *reports)
@@ -89,20 +109,10 @@ complete_needs(const struct topology *t, unsigned index, const bool *away,
 		uint16_t holders[TOPOLOGY_HOLDERS_MAX];
 		const unsigned n =
 		    topology_holders(t, (uint32_t)arcs.begin, holders, TOPOLOGY_HOLDERS_MAX);
-		unsigned heir = MAP_NOBODY, rank = 0;
-		bool holds = false;
 
-		for (unsigned i = 0; i < n; i++) {
-			holds |= holders[i] == index;
-			if (heir != MAP_NOBODY || !topology_node(t, holders[i])->eligible)
-				continue;
-			if (holders[i] == index || away[holders[i]])
-				rank++;
-			else
-				heir = holders[i];
-		}
-		if (holds && (heir == MAP_NOBODY || !is_complete(reports[heir], holders[0], rank)))
-			return true;
+		for (unsigned i = 0; i < n; i++)
+			if (holders[i] == index && !has_heir(t, holders, n, index, away, reports))
+				return true;
 	}
 	return false;
 }

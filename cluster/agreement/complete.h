@@ -33,13 +33,13 @@ void learning_follow(
 /* What a holder tells the voters. */
 struct holder_report {
 	struct map_set lacks; /* the primaries that it cannot succeed without a loss */
-	unsigned rank;        /* the lowest rank at which it learns of any other primary; 0 = none */
+	unsigned rank; /* the lowest rank at which it learns of any other primary; 0 = none */
 };
 
 struct holder_report learning_report(const struct learning *l, const struct topology *t);
 
 /* Whether a range that the node INDEX holds would have no complete primary without INDEX and the nodes
- * that are AWAY. REPORTS has NULL for a node without a current report. Both have a place for each
+ * that are AWAY. REPORTS has NULL for a node without a report for T. Both have a place for each
  * node of T. Walks over the ring. */
 bool complete_needs(const struct topology *t, unsigned index, const bool *away,
     const struct holder_report *const *reports);

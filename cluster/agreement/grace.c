@@ -90,11 +90,12 @@ grace_note(struct agreement *a, uint64_t from, const struct vote_message *m, uin
 }
 
 const struct holder_report *
-grace_report_of(struct agreement *a, unsigned index, uint64_t now)
+grace_report_of(struct agreement *a, unsigned index, bool away, uint64_t now)
 {
 	const struct grace_peer *g = &peer_at(a, index)->grace;
 
-	if (g->epoch != map_epoch(a->voter.vote.map) || now >= g->reported + a->options.lease / REPORT_PART)
+	if (g->epoch != map_epoch(a->voter.vote.map) ||
+	    (!away && now >= g->reported + a->options.lease / REPORT_PART))
 		return NULL;
 	return &g->report;
 }
@@ -118,7 +119,7 @@ grace_may_return(struct agreement *a, unsigned index)
 static bool
 can_replace(struct agreement *a, unsigned replica, unsigned primary, uint64_t now)
 {
-	const struct holder_report *report = grace_report_of(a, replica, now);
+	const struct holder_report *report = grace_report_of(a, replica, false, now);
 
 	if (peer_at(a, replica)->node == a->options.node)
 		return is_covered(a, primary, now);

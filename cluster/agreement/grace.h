@@ -35,8 +35,10 @@ void grace_report(struct agreement *a, struct vote_message *m, uint64_t now);
 /* Records the report in M, if it has one. */
 void grace_note(struct agreement *a, uint64_t from, const struct vote_message *m, uint64_t now);
 
-/* Returns the report of the node INDEX, or NULL if there is no recent one for the present map. */
-const struct holder_report *grace_report_of(struct agreement *a, unsigned index, uint64_t now);
+/* Returns the last report of the node INDEX for the present map, or NULL. A report that is not
+ * recent counts only if the node is AWAY. */
+const struct holder_report *grace_report_of(
+    struct agreement *a, unsigned index, bool away, uint64_t now);
 
 /* Whether the process that has the items of the node INDEX may still exist. */
 bool grace_may_return(struct agreement *a, unsigned index);

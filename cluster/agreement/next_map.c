@@ -13,7 +13,8 @@
 struct draft {
 	struct topology_node nodes[TOPOLOGY_NODES_MAX];
 	struct map form;
-	bool delayed; /* a failover waits (grace.h), and the silent node can release no keys */
+	bool delayed;  /* a failover waits (grace.h), and the silent node can release no keys */
+	bool together; /* all silent nodes fail over, so none of them inherits keys */
 };
 
 /* ---------------------------------------------------------------- nodes that are gone */
@@ -142,22 +143,61 @@ is_leaving(struct agreement *a, unsigned index)
 	    map->incarnations[index];
 }
 
+/* A keeper is still heard for a moment after its server has ended. */
+static bool
+stays(struct agreement *a, unsigned index, uint64_t now)
+{
+	const struct map *map = a->voter.vote.map;
+	const struct agreement_peer *peer =
+	    agreement_peer(a, topology_node(map->topology, index)->id);
+	const uint64_t process =
+	    peer->node == a->options.node ? a->options.incarnation : peer->incarnation;
+
+	return agreement_hears(a, peer->node, now) && process != peer->leaving &&
+	    (process != map->incarnations[index] || !map_set_has(&a->voter.gone, index) ||
+		peer->grace.fenced);
+}
+
+/* Whether the cluster can still decide when the nodes that are stopping have exited. */
+static bool
+quorum_stays(struct agreement *a, uint64_t now)
+{
+	const struct map *map = a->voter.vote.map;
+	unsigned voters = 0, index;
+
+	for (unsigned i = 0; map_authority(map) != 0 && i < topology_count(map->topology); i++)
+		if (stays(a, i, now))
+			return true;
+	for (unsigned i = 0; i < map->voter_count; i++)
+		voters += topology_find_id(map->topology, map->voters[i].node, &index)
+		    ? stays(a, index, now)
+		    : map_authority(map) == 0 && agreement_hears(a, map->voters[i].node, now);
+	return 2 * voters > map->voter_count;
+}
+
 /* Whether the node INDEX has keys that no complete holder can take: the others are learners, behind,
  * ineligible in D, silent, or stopping too. Without files, one of several that stop may as well go
- * first. If the quorum ends anyway, a failover helps no client and only voids the node's files. */
+ * first. If the quorum ends anyway, a failover helps no client and only voids the node's files.
+ * If the node's process may still run, grace.h decides how long to wait for a complete holder. */
 static bool
 is_needed(struct agreement *a, const struct draft *d, unsigned index, uint64_t now)
 {
 	const struct topology *t = a->voter.vote.map->topology;
+	static const struct holder_report complete;
+	const bool has_grace = grace_may_return(a, index);
 	const struct holder_report *reports[TOPOLOGY_NODES_MAX];
 	bool away[TOPOLOGY_NODES_MAX];
 
-	if (a->options.save_wait > 0 && !agreement_goes_on(a, now))
+	if (a->options.save_wait > 0 && !quorum_stays(a, now))
 		return true;
 	for (unsigned i = 0; i < topology_count(t); i++) {
-		away[i] = !d->nodes[i].eligible || is_silent(a, i, now) ||
+		const bool silent = is_silent(a, i, now);
+
+		away[i] = !d->nodes[i].eligible || silent ||
 		    (a->options.save_wait > 0 && is_leaving(a, i));
-		reports[i] = grace_report_of(a, i, now);
+		reports[i] = has_grace || (silent && d->together)
+		    ? &complete
+		    : grace_report_of(a, i, away[i], now);
 	}
 	return complete_needs(t, index, away, reports);
 }
@@ -279,6 +319,12 @@ rescue_orphans(struct agreement *a, struct draft *d, const struct map_set *silen
 			(void)promote(a, d, i, now);
 }
 
+static bool
+may_drop(struct agreement *a, const struct draft *d, unsigned index, uint64_t now)
+{
+	return !is_ready(a, index, now) && !is_awaited(a, d, index, now);
+}
+
 /* Takes the keys of all silent nodes from them, unless no other node is up. One that is back already gets them at once. */
 static bool
 drop_silent(struct agreement *a, struct draft *d, uint64_t now)
@@ -287,14 +333,18 @@ drop_silent(struct agreement *a, struct draft *d, uint64_t now)
 	struct map_set silent = {{0}};
 	bool any = false;
 
+	d->together = true;
+	for (unsigned i = 0; i < count && d->together; i++)
+		d->together = !is_silent(a, i, now) || may_drop(a, d, i, now);
 	for (unsigned i = 0; i < count; i++) {
-		if (is_silent(a, i, now) && !is_ready(a, i, now) && !is_awaited(a, d, i, now)) {
+		if (is_silent(a, i, now) && (d->together || may_drop(a, d, i, now))) {
 			map_set_add(&silent, i);
 			any = true;
 		} else {
 			left += d->nodes[i].eligible && !d->nodes[i].witness;
 		}
 	}
+	d->together = false;
 	d->delayed = any && grace_delays(a, &silent, now);
 	if (!any || d->delayed || (left == 0 && promote_living(a, d, now) == 0))
 		return false;
@@ -564,7 +614,7 @@ begin_draft(const struct agreement *a, struct draft *d)
 
 	memcpy(d->nodes, topology_nodes(map->topology),
 	    topology_count(map->topology) * sizeof(d->nodes[0]));
-	d->delayed = false;
+	d->delayed = d->together = false;
 	d->form =
 	    (struct map){.history = map->history, .voter_count = map->voter_count, .job = map->job};
 	memcpy(d->form.voters, map->voters, sizeof(map->voters));
@@ -656,6 +706,21 @@ next_map(struct agreement *a, uint64_t now)
 	if (plan(a, &d, now) || is_undecided(a))
 		return make_draft(a, &d);
 	return job_is_due(a, &d, now) ? go_on_with_job(a, &d.form) : NULL;
+}
+
+bool
+next_map_awaits_handover(struct agreement *a, uint64_t now)
+{
+	const struct topology *t = a->voter.vote.map->topology;
+
+	for (unsigned i = 0; i < TOPOLOGY_NODES_MAX && a->peers[i].node != 0; i++) {
+		unsigned index;
+
+		if (a->peers[i].leaving != 0 && topology_find_id(t, a->peers[i].node, &index) &&
+		    topology_node(t, index)->eligible && is_leaving(a, index))
+			return quorum_stays(a, now);
+	}
+	return false;
 }
 
 bool

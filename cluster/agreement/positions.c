@@ -57,8 +57,8 @@ positions_decode(struct positions *p, struct slice *rest)
 	while (p->count < head[7]) {
 		if (!take_words(rest, entry, sizeof(entry)) || entry[1] >= POSITIONS_TIME_MAX)
 			return false;
-		p->entries[p->count++] = (struct position){
-		    entry[0], entry[1], entry[2], entry[3] & 1, entry[3] >> 1 & 1, (uint8_t)(entry[3] >> 8)};
+		p->entries[p->count++] = (struct position){entry[0], entry[1], entry[2],
+		    entry[3] & 1, entry[3] >> 1 & 1, (uint8_t)(entry[3] >> 8)};
 	}
 	return true;
 }

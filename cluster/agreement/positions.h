@@ -59,7 +59,7 @@ struct position {
 	uint64_t version; /* NODE's version counter, as of the last write that it sent here */
 	bool current;     /* the replicas of NODE's keys have its writes up to SERVED */
 	bool level;       /* NODE has acknowledged every write: see server/replicate/level.h */
-	uint8_t rank;     /* from which on the replicas of NODE's keys are incomplete: see complete.h */
+	uint8_t rank; /* from which on the replicas of NODE's keys are incomplete: see complete.h */
 };
 
 struct positions {

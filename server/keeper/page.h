@@ -34,7 +34,7 @@ struct keeper_page {
 	uint32_t rule;     /* enum keeper_rule */
 	uint32_t outlived; /* bool: see struct agreement */
 	uint32_t minority; /* bool: most voters do not answer */
-	uint32_t goes_on;  /* bool: see agreement_goes_on */
+	uint32_t handover; /* bool: see next_map_awaits_handover */
 	uint32_t voters, voters_heard;
 	uint32_t authority;        /* bool: the voter is an authority outside of the cluster */
 	uint32_t state_dir_failed; /* bool */

@@ -17,6 +17,7 @@
 #include "base/probes.h"
 #include "cluster/agreement/ballots.h"
 #include "cluster/agreement/lease_news.h"
+#include "cluster/agreement/next_map.h"
 #include "cluster/agreement/read_lease.h"
 #include "cluster/agreement/stall.h"
 #include "cluster/compat_state.h"
@@ -68,7 +69,7 @@ write_figures(struct keeper_process *k, uint64_t now)
 	}
 	store_release(&p->voters, map->voter_count);
 	store_relaxed(&p->voters_heard, heard);
-	store_relaxed(&p->goes_on, agreement_goes_on(&k->agreement, now));
+	store_relaxed(&p->handover, next_map_awaits_handover(&k->agreement, now));
 	store_relaxed(&p->authority, map_authority(map) != 0);
 	store_relaxed(&p->lease_us, until == UINT64_MAX || until <= now ? 0 : (until - now) / 1000);
 	store_relaxed(&p->failovers_delayed, k->agreement.graces);

@@ -128,8 +128,8 @@ inherit_tell_keeper(const struct cluster *cl)
 
 	for (unsigned i = 0; i < topology_count(cl->topology); i++) {
 		const uint64_t id = topology_node(cl->topology, i)->id;
-		const bool keeps =
-		    id != cl->node_id && !map_set_has(&report.lacks, i) && keeps_items(cl, id, replicate_trust(cl->replicate, id));
+		const bool keeps = id != cl->node_id && !map_set_has(&report.lacks, i) &&
+		    keeps_items(cl, id, replicate_trust(cl->replicate, id));
 
 		store_relaxed(&p->covered_until[i], keeps ? replicate_covered_until(cl, id) : 0);
 	}

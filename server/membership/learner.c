@@ -3,11 +3,81 @@
 
 #include <string.h>
 
+#include "base/atomics.h"
+#include "base/log.h"
+#include "cluster/arcs.h"
 #include "server/core/commit.h"
 #include "server/core/server.h"
 #include "server/journal/journal.h"
 #include "server/membership/impl.h"
+#include "server/membership/publish.h"
 #include "server/replicate/replicate.h"
+#include "server/settings/settings.h"
+
+/* ---------------------------------------------------------------- deferring a copy */
+
+/* Returns the part of the ring that this node holds by T. */
+static double
+share_of(const struct cluster *cl, const struct topology *t)
+{
+	struct arcs arcs = arcs_of(t, t);
+	uint64_t points = 1;
+	unsigned primary;
+
+	while (arcs_next(&arcs))
+		if (map_holds(t, (uint32_t)arcs.begin, cl->node_id, &primary))
+			points += arcs.end - arcs.begin;
+	return (double)points / (double)RING_SPACE;
+}
+
+static uint64_t
+replace_after_ms(const struct cluster *cl)
+{
+	return cl->server->settings->replace_after * UINT64_C(1000);
+}
+
+/* Whether this node is a working stand-in by T, for nodes that may still be back soon, and no
+ * job or handover waits for its copy. */
+static bool
+may_defer(struct cluster *cl, const struct topology *t)
+{
+	for (unsigned i = 0; i < topology_count(t); i++) {
+		const struct topology_node *node = topology_node(t, i);
+
+		if (node->replaced &&
+		    (node->id == cl->node_id ||
+			known_away(&cl->thread->known, node->id) >= replace_after_ms(cl)))
+			return false;
+	}
+	return topology_replaced(t) > 0 && !job_board_runs(&cl->job) && !cl->thread->settle.lost &&
+	    !load_relaxed(&cl->keeper.page->handover);
+}
+
+static void
+begin_deferral(struct cluster *cl, const struct topology *from, const struct topology *to)
+{
+	if (!votes_rule(cl) || cl->thread->learner.deferred_at != 0 ||
+	    topology_replaced(to) <= topology_replaced(from) || !may_defer(cl, to) ||
+	    replicate_has_room(cl->replicate, share_of(cl, to) / share_of(cl, from)))
+		return;
+	log_notice(
+	    "not enough free memory to re-replicate without evictions; this node copies only "
+	    "new writes until the missing node is back or --replace-after is over");
+	cl->thread->learner.deferred_at = monotonic_ms();
+	replicate_defer_copies(cl->replicate, true);
+}
+
+static void
+end_deferral(struct learner *l, struct cluster *cl)
+{
+	if (l->deferred_at == 0 || !publish_is_taken(cl) ||
+	    (may_defer(cl, cl->topology) && monotonic_ms() - l->deferred_at < replace_after_ms(cl)))
+		return;
+	l->deferred_at = 0;
+	replicate_defer_copies(cl->replicate, false);
+}
+
+/* ---------------------------------------------------------------- ranks */
 
 static struct learning
 learning_of(const struct cluster *cl, const struct topology *t)
@@ -30,13 +100,14 @@ learner_follow(struct cluster *cl, const struct topology *from, const struct top
 	} else {
 		l = learning_of(cl, from);
 		learning_follow(&l, from, to, cl->node_id);
+		begin_deferral(cl, from, to);
 	}
 	for (unsigned i = 0; i < topology_count(to); i++) {
 		const struct topology_node *node = topology_node(to, i);
 
 		if (node->id != cl->node_id)
-			replicate_set_learner_rank(
-			    cl->replicate, node->id, node->eligible && !node->witness ? l.ranks[i] : 0);
+			replicate_set_learner_rank(cl->replicate, node->id,
+			    node->eligible && !node->witness ? l.ranks[i] : 0);
 	}
 }
 
@@ -55,7 +126,9 @@ find_copied(struct learner *l, const struct cluster *cl)
 	const struct learning learning = learning_of(cl, cl->topology);
 	bool learns = false;
 
-	*l = (struct learner){.epoch = topology_epoch(cl->topology)};
+	l->copied = (struct map_set){{0}};
+	l->epoch = topology_epoch(cl->topology);
+	l->position = 0;
 	for (unsigned i = 0; i < topology_count(cl->topology); i++) {
 		struct replicate_stats stats;
 
@@ -82,6 +155,7 @@ learner_tick(struct membership_thread *t)
 	struct learner *l = &t->learner;
 
 	ASSERT(membership_thread_is_own(t));
+	end_deferral(l, t->cluster);
 	if (l->complete_in == topology_epoch(top))
 		return;
 	if (l->epoch != topology_epoch(top) || l->position == 0)

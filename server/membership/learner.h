@@ -3,6 +3,9 @@
  *
  *	a topology adds ranges --> learner --resync with their primary--> --journal synced--> complete
  *
+ * Waiting writes start a re-replication at once (replace.h), but need only the new writes copied.
+ * So a stand-in without room for the other items defers its resync until --replace-after is over.
+ *
  * The ranks are kept with replication's peers, from where they reach the journal's notes. All
  * functions are for the cluster thread.
  */
@@ -16,6 +19,7 @@ struct membership_thread;
 
 struct learner {
 	uint64_t complete_in; /* the last epoch in which the node had nothing left to learn */
+	uint64_t deferred_at; /* as monotonic_ms; 0 = the copy is not deferred */
 
 	/* The primaries of EPOCH whose items are in the journal once it is synced up to POSITION. */
 	struct map_set copied;

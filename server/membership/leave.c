@@ -107,14 +107,15 @@ awaits_copy(const struct membership_thread *t, uint64_t begun)
 	const struct cluster *cl = t->cluster;
 	const struct topology *top = cl->topology;
 
-	if (!votes_rule(cl) || !load_relaxed(&cl->keeper.page->goes_on) || t->settle.lost ||
+	if (!votes_rule(cl) || !load_relaxed(&cl->keeper.page->handover) || t->settle.lost ||
 	    monotonic_ms() - begun >= peer_wait(t))
 		return false;
 	for (unsigned i = 0; i < topology_count(top); i++) {
 		const struct topology_node *node = topology_node(top, i);
 
 		if (node->id != cl->node_id && node->eligible && !node->witness &&
-		    replicate_lacks(cl->replicate, node->id, topology_epoch(top), true) == REPLICATE_LACKS)
+		    replicate_lacks(cl->replicate, node->id, topology_epoch(top), true) ==
+			REPLICATE_LACKS)
 			return true;
 	}
 	return false;

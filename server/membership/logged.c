@@ -11,6 +11,7 @@
 #include "base/log.h"
 #include "cluster/agreement/positions.h"
 #include "cluster/agreement/stale.h"
+#include "cluster/arcs.h"
 #include "server/core/server.h"
 #include "server/journal/journal.h"
 #include "server/membership/impl.h"
@@ -368,15 +369,29 @@ has_heard_enough(const struct logged *l, const struct membership_thread *t, cons
 
 /* ---------------------------------------------------------------- choosing the sources */
 
-/* Whether the node ID could send back all ranges that this node would drop in its favour. */
+static bool
+is_node(const struct topology *t, unsigned index, uint64_t id)
+{
+	return index != MAP_NOBODY && topology_node(t, index)->id == id;
+}
+
+/* Whether the node ID could send back all ranges that this node would drop in its favour: it is
+ * complete, and still their first replica. */
 static bool
 can_refill(const struct logged *l, uint64_t id, const struct positions *report)
 {
-	unsigned index;
+	const struct topology *now = l->cl->topology;
+	struct arcs arcs = arcs_of(l->topology, now);
 
-	return topology_find_id(l->cl->topology, id, &index) &&
-	    topology_node(l->cl->topology, index)->eligible &&
-	    positions_of(report, l->log.node).rank != RANK_SUCCESSOR;
+	while (topology_digest(now) != topology_digest(l->topology) && arcs_next(&arcs)) {
+		const struct map_roles before = map_roles_of(l->topology, (uint32_t)arcs.begin);
+		const struct map_roles after = map_roles_of(now, (uint32_t)arcs.begin);
+
+		if (before.owner == l->self && is_node(l->topology, before.copy, id) &&
+		    is_node(now, after.owner, l->log.node) && !is_node(now, after.copy, id))
+			return false;
+	}
+	return positions_of(report, l->log.node).rank != RANK_SUCCESSOR;
 }
 
 /* Whether the node ID has later writes of this node than the log. A node that has stayed up has
@@ -393,7 +408,8 @@ is_outranked_by(const struct logged *l, uint64_t id, const struct positions *kno
 	if (report == NULL)
 		return survived;
 	if (survived && positions_of(report, l->log.node).version > l->log.version &&
-	    (!is_exact(l) || (can_refill(l, id, report) && positions_cover(report, l->log.node, known))))
+	    (!is_exact(l) ||
+		(can_refill(l, id, report) && positions_cover(report, l->log.node, known))))
 		return true;
 	if (!can_refill(l, id, report))
 		return positions_lead(report, &l->log);

@@ -102,6 +102,15 @@ make_plain(struct membership_thread *t, unsigned old)
 
 /* ---------------------------------------------------------------- this node was replaced */
 
+/* With voters, this node has resynced before its failback. A stand-in may defer the next resync. */
+static bool
+is_level_with(const struct cluster *cl, uint64_t id, const struct replicate_stats *stats)
+{
+	return stats->compared >= topology_epoch(cl->topology) ||
+	    (votes_rule(cl) && !cl->thread->settle.lost && replicate_is_fit(cl->replicate, id) &&
+		replicate_learner_rank(cl->replicate, id) == 0);
+}
+
 /* Whether this node has compared what it holds with all others, by the present list. Those that are replaced may be away. */
 static bool
 has_caught_up(const struct membership_thread *t, unsigned self)
@@ -115,7 +124,8 @@ has_caught_up(const struct membership_thread *t, unsigned self)
 		if (i == self)
 			continue;
 		replicate_stats(t->cluster->replicate, node->id, &stats);
-		if (stats.links == 0 ? !node->replaced : stats.compared < topology_epoch(top))
+		if (stats.links == 0 ? !node->replaced
+				     : !is_level_with(t->cluster, node->id, &stats))
 			return false;
 	}
 	return true;

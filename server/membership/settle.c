@@ -259,7 +259,7 @@ has_all_items(const struct membership_thread *t)
 		return lacks(t, 1, false, is_ineligible) == REPLICATE_LACKS_NONE;
 	/* Until then items may go that have just come (server/replicate/mark.c). */
 	return replicate_marked_epoch(cl->replicate) == epoch &&
-	    !replicate_discards(cl->replicate) &&
+	    !replicate_discards(cl->replicate) && t->learner.complete_in == epoch &&
 	    lacks(t, epoch, true, is_ineligible) == REPLICATE_LACKS_NONE;
 }
 

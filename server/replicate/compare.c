@@ -134,7 +134,8 @@ is_left_to_other(const struct replica_session *session, struct slice key)
 	unsigned n;
 
 	if (w->placement.copies + w->placement.replaced < 2 ||
-	    load_relaxed(&session->peer->listed) >= placement_since(w, session->node))
+	    load_relaxed(&session->peer->listed) >= placement_since(w, session->node) ||
+	    lacks_is_source(session, key))
 		return false;
 	n = placement_holders(w, placement_point(w, key), holders);
 	while (n > 0 && holders[n - 1] != session->node) {
@@ -144,6 +145,16 @@ is_left_to_other(const struct replica_session *session, struct slice key)
 			return true;
 	}
 	return false;
+}
+
+/* Whether this primary has dropped KEY, and the replica that refills it has not listed it yet. A
+ * deletion at another replica would spread to that one. */
+static bool
+awaits_source(const struct replica_session *session, struct slice key)
+{
+	const struct replicate_peer *source = lacks_source_of(session->worker, key);
+
+	return source != NULL && source != session->peer && load_relaxed(&source->listed) == 0;
 }
 
 /* Returns what this node remembers about KEY in case it has no item. */
@@ -210,6 +221,8 @@ compare_versions(struct replica_session *session, const struct store_key *key, u
 		verdict = seqno != 0 ? SOURCE_KEEP : SOURCE_DELETE;
 	switch (verdict) {
 	case SOURCE_DELETE:
+		if (ours.primary && awaits_source(session, listed->key))
+			return VERDICT_LEAVE;
 		if (leaves_deletion_to_log(session, key, ours.primary))
 			return VERDICT_NOTHING;
 		*deleted = memory.deleted > listed->seqno ? memory.deleted : listed->seqno;

@@ -52,6 +52,27 @@ headroom_of(struct replicate_worker *w, const struct store_key *key)
 	return (enum headroom)w->headroom[slot];
 }
 
+static bool
+fits(uint64_t used, double factor, uint64_t limit)
+{
+	return (double)used * factor < (double)limit * 7 / 8;
+}
+
+bool
+replicate_has_room(struct replicate *r, double factor)
+{
+	struct store_stats s;
+	struct quota_stats pool;
+
+	for (unsigned slot = 0; quota_rules(r->store) != NULL && slot < QUOTA_SLOTS; slot++)
+		if (quota_stats(r->store, slot, &pool) && pool.memory > 0 &&
+		    !fits(pool.memory, factor, pool.max_bytes))
+			return false;
+	store_stats(r->store, &s);
+	return fits(2 * s.bytes, factor, s.memory_limit) ||
+	    fits(s.memory_used + s.index_bytes, factor, s.memory_limit);
+}
+
 /* Equal nodes do not fill up at the same moment either, so a small difference gets no warning. */
 void
 headroom_note_kept(struct replica_session *session, const struct store_key *key)

@@ -325,14 +325,24 @@ replicate_trust(struct replicate *r, uint64_t node_id)
 	return peer != NULL ? lacks_trust(peer) : SOURCE_BEHIND;
 }
 
+/* NULL if memory is out. */
+static const struct replicate_peer *
+peer_of(struct replicate_worker *w, unsigned node)
+{
+	if (w->outgoing[node] != NULL)
+		return w->outgoing[node]->peer;
+	return replicate_peer_get(w->replicate, w->placement.ids[node]);
+}
+
 enum source_trust
 lacks_trust_of(struct replicate_worker *w, unsigned node)
 {
+	const struct replicate_peer *peer;
+
 	if (node == w->placement.self)
 		return SOURCE_CURRENT;
-	if (w->outgoing[node] != NULL)
-		return lacks_trust(w->outgoing[node]->peer);
-	return replicate_trust(w->replicate, w->placement.ids[node]);
+	peer = peer_of(w, node);
+	return peer != NULL ? lacks_trust(peer) : SOURCE_BEHIND;
 }
 
 bool
@@ -358,6 +368,21 @@ lacks_is_fit(const struct replicate_peer *peer)
 {
 	return lacks_trust(peer) == SOURCE_CURRENT && lacks_has_ever_resynced(peer) &&
 	    !load_relaxed(&peer->freshness.lapsed);
+}
+
+bool
+lacks_both_are_fit(const struct replicate_peer *peer)
+{
+	return lacks_is_fit(peer) && load_relaxed(&peer->listed) != 0 && !lacks_has_gap(peer) &&
+	    !load_relaxed(&peer->unfit);
+}
+
+bool
+replicate_is_fit(struct replicate *r, uint64_t node_id)
+{
+	const struct replicate_peer *peer = replicate_peer_get(r, node_id);
+
+	return peer != NULL && lacks_both_are_fit(peer);
 }
 
 bool
@@ -398,21 +423,32 @@ was_journaled(const struct quota_table *t, struct slice name)
 	return best->journal != QUOTA_OFF;
 }
 
+const struct replicate_peer *
+lacks_source_of(struct replicate_worker *w, struct slice key)
+{
+	uint16_t holders[HOLDERS_MAX];
+	const unsigned n = placement_holders(w, placement_point(w, key), holders);
+	const struct replicate_peer *peer;
+	enum replicate_source source;
+	unsigned first = 1;
+
+	while (first < n && !placement_is_eligible(w, holders[first]))
+		first++;
+	if (first >= n || holders[0] != w->placement.self)
+		return NULL;
+	peer = peer_of(w, holders[first]);
+	source = peer != NULL ? load_acquire(&peer->source) : REPLICATE_NO_ITEMS;
+	if (source == REPLICATE_NO_ITEMS ||
+	    (source == REPLICATE_UNJOURNALED_ITEMS && was_journaled(w->replicate->log_pools, key)))
+		return NULL;
+	return peer;
+}
+
 bool
 lacks_is_source(const struct replica_session *session, struct slice key)
 {
-	struct replicate_worker *w = session->worker;
-	uint16_t holders[HOLDERS_MAX];
-	unsigned n, first = 1;
-	const enum replicate_source source = load_acquire(&session->peer->source);
-
-	if (source == REPLICATE_NO_ITEMS ||
-	    (source == REPLICATE_UNJOURNALED_ITEMS && was_journaled(w->replicate->log_pools, key)))
-		return false;
-	n = placement_holders(w, placement_point(w, key), holders);
-	while (first < n && !placement_is_eligible(w, holders[first]))
-		first++;
-	return first < n && holders[0] == w->placement.self && holders[first] == session->node;
+	return load_acquire(&session->peer->source) != REPLICATE_NO_ITEMS &&
+	    lacks_source_of(session->worker, key) == session->peer;
 }
 
 /* What a node forgets as a replica of other ranges does not matter to a primary that is refilled:

@@ -70,7 +70,12 @@ bool lacks_has_ever_resynced(const struct replicate_peer *peer);
 /* Whether this node would keep its items of PEER's ranges if PEER failed now. */
 bool lacks_is_fit(const struct replicate_peer *peer);
 
-/* Whether the peer of SESSION refills this node's range of KEY: see replicate_set_source. */
+/* See replicate_is_fit. */
+bool lacks_both_are_fit(const struct replicate_peer *peer);
+
+/* Returns the peer that refills this node's range of KEY (replicate_set_source), or NULL; and whether
+ * that is the peer of SESSION. */
+const struct replicate_peer *lacks_source_of(struct replicate_worker *w, struct slice key);
 bool lacks_is_source(const struct replica_session *session, struct slice key);
 
 /* Returns the version up to which this node may have forgotten a removal of KEY, which the peer

@@ -2,6 +2,7 @@
 #include "server/replicate/refill.h"
 
 #include "base/atomics.h"
+#include "server/replicate/lacks.h"
 #include "server/replicate/placement.h"
 #include "server/replicate/state.h"
 
@@ -70,8 +71,18 @@ refill_replay(struct replica_session *session, uint64_t now)
 	refill_count(r, after > before ? after - before : 0, now);
 }
 
+void
+replicate_defer_copies(struct replicate *r, bool defers)
+{
+	store_relaxed(&r->defers_copies, defers);
+}
+
 bool
 refill_holds_round(const struct replica_session *session)
 {
-	return load_relaxed(&session->peer->replays) > 0;
+	const struct replicate_peer *peer = session->peer;
+
+	return load_relaxed(&peer->replays) > 0 ||
+	    (load_relaxed(&session->worker->replicate->defers_copies) &&
+		load_relaxed(&peer->learner_rank) != 0 && lacks_both_are_fit(peer));
 }

@@ -29,7 +29,7 @@ void refill_update(struct replica_session *session);
 /* Sends the next slice of SESSION's replay, if the rate allows it at NOW. */
 void refill_replay(struct replica_session *session, uint64_t now);
 
-/* Whether the resync on SESSION must wait for the replay of any worker. */
+/* Whether the resync on SESSION must wait for the replay of any worker, or is deferred. */
 bool refill_holds_round(const struct replica_session *session);
 
 #endif

@@ -221,6 +221,16 @@ bool replicate_has_resynced(const struct replicate_worker *w, unsigned node);
 uint8_t replicate_learner_rank(struct replicate *r, uint64_t node_id);
 void replicate_set_learner_rank(struct replicate *r, uint64_t node_id, uint8_t rank);
 
+/* While DEFERS is set, a resync waits if it is due only because this node is a learner. */
+void replicate_defer_copies(struct replicate *r, bool defers);
+
+/* Whether the present processes of this node and of NODE_ID have resynced, and neither has missed a
+ * write of the other since. */
+bool replicate_is_fit(struct replicate *r, uint64_t node_id);
+
+/* Whether the store and each pool can grow by FACTOR, and still have room for writes. */
+bool replicate_has_room(struct replicate *r, double factor);
+
 /* Whether a write to KEY is refused: fewer than --min-replicas of the key's replicas are
  * connected and up to date. */
 bool replicate_refuses(struct replicate_worker *w, const struct store_key *key);

@@ -395,6 +395,7 @@ struct replicate {
 	uint64_t discards, discards_done;         /* see replicate_discard */
 	const struct replicate_ranges *discarded; /* by the last discard; NULL = all items */
 	bool has_history;        /* it has executed a write, or see replicate_inherit */
+	bool defers_copies;      /* see replicate_defer_copies */
 	bool suspended;          /* see replicate_suspend */
 	bool wrote_alone;        /* see replicate_note_alone */
 	bool peer_wrote_alone;   /* see replicate_peer_wrote_alone */

@@ -64,7 +64,8 @@ decide(const struct state *before, unsigned failed_over, unsigned replaced, cons
 
 		if (failed_over >> n & 1)
 			continue;
-		learning_follow(&l, from->topology, to->topology, topology_node(to->topology, n)->id);
+		learning_follow(
+		    &l, from->topology, to->topology, topology_node(to->topology, n)->id);
 		memcpy(s.ranks[n], l.ranks, NODES);
 		s.items[n] = before->items[n] & to->holds[n];
 	}
@@ -92,7 +93,8 @@ fail_over(const struct state *s, unsigned down, bool reported)
 		if (away[n] && !complete_needs(t, n, away, heard))
 			spare |= 1u << n;
 	if (spare != 0)
-		decide(s, s->failed_over | spare, s->replaced, "the set of nodes # fails over", spare);
+		decide(
+		    s, s->failed_over | spare, s->replaced, "the set of nodes # fails over", spare);
 }
 
 static void
@@ -113,16 +115,29 @@ fail_back(const struct state *before, unsigned node)
 	decide(&s, s.failed_over & ~(1u << node), s.replaced, "node # fails back", node);
 }
 
+static const uint8_t no_ranks[NODES][NODES];
+
+static bool
+mark_keeps_primaries(const struct state *s, unsigned node)
+{
+	const struct topology *next = layouts[s->failed_over][s->replaced ^ 1u << node].topology;
+
+	return next != NULL && changes_keep_owners(layout_of(s)->topology, next);
+}
+
 /* Only a job (job.h) re-replicates an eligible node, and only when all copies have ended. */
 static bool
 may_replace(const struct state *s, unsigned node)
 {
-	static const uint8_t none[NODES][NODES];
-	const struct topology *next = layouts[s->failed_over][s->replaced | 1u << node].topology;
-
 	return (s->failed_over >> node & 1) ||
-	    (next != NULL && memcmp(s->ranks, none, sizeof(none)) == 0 &&
-		changes_keep_owners(layout_of(s)->topology, next));
+	    (memcmp(s->ranks, no_ranks, sizeof(no_ranks)) == 0 && mark_keeps_primaries(s, node));
+}
+
+/* As in server/membership/replace.c. */
+static bool
+may_count_again(const struct state *s, unsigned node)
+{
+	return memcmp(s->ranks[node], no_ranks, NODES) == 0 && mark_keeps_primaries(s, node);
 }
 
 static const char *
@@ -141,10 +156,12 @@ model(const void *state)
 	for (unsigned n = 0; n < NODES; n++) {
 		if (s->failed_over >> n & 1)
 			fail_back(s, n);
-		else if (s->replaced >> n & 1)
-			decide(s, s->failed_over, s->replaced & ~(1u << n), "node # counts again", n);
+		else if ((s->replaced >> n & 1) && may_count_again(s, n))
+			decide(
+			    s, s->failed_over, s->replaced & ~(1u << n), "node # counts again", n);
 		if (!(s->replaced >> n & 1) && may_replace(s, n))
-			decide(s, s->failed_over, s->replaced | 1u << n, "node # is re-replicated", n);
+			decide(
+			    s, s->failed_over, s->replaced | 1u << n, "node # is re-replicated", n);
 		for (unsigned primary = 0; primary < NODES; primary++) {
 			struct state next = *s;
 
@@ -188,14 +205,14 @@ layout_init(struct layout *l, const struct topology *first, unsigned failed_over
 static void
 try_case(const char *name, const char *text, const int *needed)
 {
-	struct state first = {.maps = 8};
+	struct state first = {.maps = 7};
 	struct topology *t;
 
 	ASSERT(topology_decode(&t, slice_of_string(text)) == TOPOLOGY_OK);
 	for (unsigned i = 0; i < SETS * SETS; i++)
 		layout_init(&layouts[i / SETS][i % SETS], t, i / SETS, i % SETS);
 	memcpy(first.items, layouts[0][0].holds, sizeof(first.items));
-	search_try(&(struct search_case){name, model, &first, sizeof(first), 200000, 0, needed});
+	search_try(&(struct search_case){name, model, &first, sizeof(first), 60000, 0, needed});
 	for (unsigned i = 0; i < SETS * SETS; i++)
 		topology_free(&layouts[i / SETS][i % SETS].topology);
 	topology_free(&t);
@@ -207,7 +224,7 @@ void
 search_complete(void)
 {
 	try_case("learners, one replica", TOPOLOGY("1"),
-	    (const int[]){
-		RULE_LEARNER, RULE_LEARNER_RANK, RULE_LEARNER_STAYS, RULE_LEARNER_SILENT, -1});
+	    (const int[]){RULE_LEARNER, RULE_LEARNER_RANK, RULE_LEARNER_AWAY, RULE_LEARNER_STAYS,
+		RULE_LEARNER_SILENT, -1});
 	try_case("learners, two replicas", TOPOLOGY("2"), (const int[]){-1});
 }

@@ -382,3 +382,22 @@ Test(job, goes_to_any_list_without_voters)
 		topology_free(&goal);
 	}
 }
+
+/* All regular holders of some keys are down, so their primary is a stand-in. */
+Test(job, keeps_a_stand_in_that_is_a_primary)
+{
+	const struct map *now = map_of_list("a:1+~,b:1~,c:1~,d:1,e:1,f:1", 5, 3);
+	struct map form = *now, *map;
+	struct topology *next = NULL;
+
+	for (unsigned i = 0; i < topology_count(now->topology); i++)
+		form.incarnations[i] = MAP_PROCESS;
+	form.job =
+	    (struct map_job){5, MAP_JOB_RUNS, map_of_list("a:1,b:1,c:1,e:1,f:1", 5, 3)->topology};
+	cr_assert_eq(map_new(&map, now->topology, &form), TOPOLOGY_OK);
+	maps_keep(map);
+	if (job_next(map, &next, &form) != JOB_WAITS)
+		cr_assert(
+		    changes_keep_owners(now->topology, next), "%s", topology_encode(next).ptr);
+	topology_free(&next);
+}

@@ -189,11 +189,55 @@ a_long_refill_voids_no_log(void **state)
 	assembly_end(&all);
 }
 
+/* The first RANK nodes fail while the others are learners at that rank. */
+static void
+learners_delay_a_failover(unsigned rank)
+{
+	begin_with_logs(5);
+	if (rank > RANK_SUCCESSOR) {
+		const struct topology *t = assembly_newest_map(&all)->topology;
+		struct topology_node nodes[5];
+		struct topology *next;
+
+		memcpy(nodes, topology_nodes(t), sizeof(nodes));
+		nodes[0].replaced = true;
+		assert_int_equal(
+		    topology_with_nodes(&next, t, nodes, topology_epoch(t) + 1), TOPOLOGY_OK);
+		assembly_wish(&all, 0, next);
+		topology_free(&next);
+	}
+	for (unsigned i = rank; i < all.count; i++) {
+		all.nodes[i].learner_rank = rank > RANK_SUCCESSOR ? rank : 0;
+		all.nodes[i].lacks = (struct map_set){{rank == RANK_SUCCESSOR}};
+	}
+	assembly_run(&all, 1000);
+	for (unsigned i = 0; i < rank; i++)
+		assembly_crash(&all, i);
+	assembly_run(&all, 2500);
+	assert_true(owns_keys(0) || owns_keys(rank - 1));
+	for (unsigned i = rank; i < all.count; i++) {
+		all.nodes[i].learner_rank = 0;
+		all.nodes[i].lacks = (struct map_set){{0}};
+	}
+	assembly_run(&all, 1500);
+	assert_false(owns_keys(0) || owns_keys(rank - 1));
+	assembly_end(&all);
+}
+
+static void
+a_log_is_awaited_until_its_heirs_are_complete(void **state)
+{
+	(void)state;
+	learners_delay_a_failover(RANK_SUCCESSOR);
+	learners_delay_a_failover(RANK_SUCCESSOR + 1);
+}
+
 int
 main(int argc, char **argv)
 {
 	const struct CMUnitTest tests[] = {
 	    cmocka_unit_test(no_failover_voids_the_last_log_of_a_key),
+	    cmocka_unit_test(a_log_is_awaited_until_its_heirs_are_complete),
 	    cmocka_unit_test(the_wait_for_logs_ends),
 	    cmocka_unit_test(a_long_refill_voids_no_log),
 	    cmocka_unit_test(a_node_with_an_old_file_follows_the_newest_map),

@@ -25,7 +25,10 @@ void
 act_kill(struct round *r, unsigned nodes, bool machine)
 {
 	FOR_NODES(i, nodes) {
-		note_loss(r, i, r->all.options.journal ? JUDGE_ORDERLY : machine ? JUDGE_UNNOTICED : JUDGE_NOTICED);
+		note_loss(r, i,
+		    r->all.options.journal ? JUDGE_ORDERLY
+			: machine          ? JUDGE_UNNOTICED
+					   : JUDGE_NOTICED);
 		whole_kill(&r->all, i, machine);
 	}
 }

@@ -95,7 +95,8 @@ endure(struct round *r)
 static void
 take_down(struct round *r, unsigned nodes)
 {
-	bool clean = below(r, 4) < (r->all.options.memory_file ? 3u : 1u + r->all.options.journal), at_once = maybe(r);
+	bool clean = below(r, 4) < (r->all.options.memory_file ? 3u : 1u + r->all.options.journal),
+	     at_once = maybe(r);
 	unsigned first = any_node(r);
 
 	write_just_before(r);

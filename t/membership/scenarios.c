@@ -613,6 +613,34 @@ last_node_is_late(struct round *r)
 			judge_fail(&r->judge, key, "lost: b has dropped k%u of its journal", key);
 }
 
+/* Only c has synced the last writes. The primary reloads some ranges from b, which lacks those. */
+static void
+replicas_differ_after_crash(struct round *r)
+{
+	judge_run(&r->judge, 400);
+	for (unsigned i = A; i <= B; i++) {
+		r->all.nodes[i].disk_busy = r->all.now + 100 * MILLISECOND;
+		judge_send(&r->judge, A, r->judge.nodes[A].keys, JUDGE_SET);
+		judge_run(&r->judge, 40);
+	}
+	act_kill(r, all_nodes(r), true);
+	act_start(r, all_nodes(r), KEEP_FILES);
+}
+
+/* Replicas have writes that their primaries lose, and a last failover may be decided. */
+static void
+crashes_interrupt_writes(struct round *r)
+{
+	judge_run(&r->judge, 400);
+	for (unsigned i = r->all.options.count; i-- > 0;) {
+		r->all.nodes[i].disk_busy = r->all.now + 50 * MILLISECOND;
+		judge_send(&r->judge, i, r->judge.nodes[i].keys, JUDGE_SET);
+		judge_run(&r->judge, 40);
+		act_kill(r, NODE(i), i != C);
+	}
+	act_start(r, all_nodes(r), KEEP_FILES);
+}
+
 /* A rolling restart that waits for no node. */
 static void
 restarts_do_not_wait(struct round *r)
@@ -690,7 +718,7 @@ client_stays_connected(struct round *r)
 	act_heal(r, NODE(A), NODE(B) | NODE(C), true);
 }
 
-#define THREE .count = 3, .replicas = 1
+#define THREE    .count = 3, .replicas = 1
 #define JOURNALS .journal = true, .slow_resync = true
 
 const struct scenario scenarios[] = {
@@ -731,6 +759,8 @@ const struct scenario scenarios[] = {
     {"stop-in-turn", nodes_stop_in_turn, {THREE, JOURNALS}},
     {"five-stop-in-turn", nodes_stop_in_turn, {.count = 5, .replicas = 1, JOURNALS}},
     {"last-node-late", last_node_is_late, {THREE, JOURNALS}},
+    {"source-fails-over", crashes_interrupt_writes, {.count = 4, .replicas = 1, .journal = true}},
+    {"replicas-differ", replicas_differ_after_crash, {.count = 3, .replicas = 2, .journal = true}},
     {"hasty-restart", restarts_do_not_wait, {THREE, JOURNALS}},
     {"late-wait", wait_comes_after_failover, {THREE}},
     {"hung-voter", hung_node_has_dead_link, {THREE}},

@@ -29,6 +29,7 @@
 #define ROUNDS           UNLESS_SANITIZED(100u, SIZED(8u, 30u))
 #define STRUCTURE_ROUNDS UNLESS_SANITIZED(15u, SIZED(4u, 15u))
 #define HOT_KEY_ROUNDS   UNLESS_SANITIZED(10u, SIZED(3u, 10u))
+#define JOURNAL_ROUNDS   UNLESS_SANITIZED(15u, SIZED(3u, 10u))
 #define SCENARIO_ROUNDS  UNLESS_SANITIZED(4u, SIZED(1u, 2u))
 
 /* Rounds that share a process. A failure ends the process, and the next one goes on behind it. */
@@ -198,8 +199,8 @@ run_round(const struct plan *p, uint64_t seed)
 	whole_begin(&r.all, &o, random);
 	whole_note(&r.all, "seed %" PRIu64 ": %u nodes, --replicas=%u%s%s%s%s%s%s", seed, o.count,
 	    o.replicas, o.state_dir ? " --state-dir" : "", o.memory_file ? " -e" : "",
-	    o.journal ? " --data-dir --sync=always" : "", o.refuses ? " --minority=refuse" : "", o.small_memory ? " -m 1" : "",
-	    o.no_eviction ? " -M" : "");
+	    o.journal ? " --data-dir --sync=always" : "", o.refuses ? " --minority=refuse" : "",
+	    o.small_memory ? " -m 1" : "", o.no_eviction ? " -M" : "");
 	judge_begin(&r.judge, &r.all);
 	r.judge.history.n_failures = p->always >> N_FAILURES & 1;
 	bootstrap(&r);
@@ -358,6 +359,7 @@ run_default(void)
 	    STRUCTURE_ROUNDS);
 	run_rounds(
 	    &(struct plan){.always = 1u << HOT_KEYS, .names = " hot-keys"}, 1, HOT_KEY_ROUNDS);
+	run_rounds(&(struct plan){.always = 1u << JOURNAL, .names = " journal"}, 1, JOURNAL_ROUNDS);
 }
 
 /* ---------------------------------------------------------------- the process */

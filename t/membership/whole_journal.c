@@ -82,6 +82,7 @@ whole_journal_run(struct whole_node *n)
 		ASSERT(steps++ < STEPS_MAX);
 	while (writer_step(j) || saver_step(j))
 		ASSERT(steps++ < STEPS_MAX);
-	n->journal_due = world->now + 1000 * MIN(writer_rest(j), MIN(syncer_rest(j), saver_rest(j)));
+	n->journal_due =
+	    world->now + 1000 * MIN(writer_rest(j), MIN(syncer_rest(j), saver_rest(j)));
 	n->disk_busy = world->now + random_below(&world->r, SYNC_MS_MAX) * MILLISECOND;
 }

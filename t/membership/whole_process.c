@@ -123,7 +123,8 @@ open_store(struct whole_node *n)
 		ASSERT(journal_load(m->server.journal, m->server.store, NULL, NULL) == 0);
 		restarted = journal_loaded(m->server.journal)->found;
 	}
-	clock_init(&m->clock, restarted || m->server.journal != NULL ? store_clock(m->server.store) : CLOCK_BEGIN);
+	clock_init(&m->clock,
+	    restarted || m->server.journal != NULL ? store_clock(m->server.store) : CLOCK_BEGIN);
 	store_clock_set(m->server.store, clock_now(&m->clock));
 	store_clock_source_set(m->server.store, read_clock, &m->clock);
 	store_automove_set(m->server.store, m->settings.slab_automove);

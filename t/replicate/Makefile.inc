@@ -23,6 +23,7 @@ SCRIPT_TESTS += \
 	t/replicate/cut.py \
 	t/replicate/full_restart.py \
 	t/replicate/journals.py \
+	t/replicate/stops.py \
 	t/replicate/kept_writes.py \
 	t/replicate/missed.py \
 	t/replicate/old_memory_file.py \

@@ -35,6 +35,7 @@ AGREEMENT_RULE(SOURCE_HEIR, "a replica that has missed writes starts empty when 
 AGREEMENT_RULE(SOURCE_VOID, "versions of another history never beat those of the primary")
 AGREEMENT_RULE(LEARNER, "a node stays while its successor has not copied all of its ranges")
 AGREEMENT_RULE(LEARNER_RANK, "the same for a later holder, if the successor goes too")
+AGREEMENT_RULE(LEARNER_AWAY, "and for a successor that is down, because it may return")
 AGREEMENT_RULE(LEARNER_STAYS, "a learner stays one when the topology changes again")
 AGREEMENT_RULE(LEARNER_SILENT, "a holder that has not reported in this epoch counts as a learner")
 AGREEMENT_RULE(READ_WAIT, "a write is applied after the acknowledgement, or when the earlier leases are over")
