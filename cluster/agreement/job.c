@@ -433,7 +433,8 @@ stop_here(struct draft *d, const struct map *map, bool leave)
 
 		if (leave && !node->eligible && !node->witness && why == MAP_JOINS)
 			continue;
-		if (!node->witness && (node->eligible ? node->replaced : why == MAP_ASIDE))
+		/* A node that was to go and still has its keys keeps them: its heirs may lack room. */
+		if (!node->witness && (node->eligible ? is_back(node, map) : why == MAP_ASIDE))
 			why = MAP_RETURNS;
 		node->eligible &= why != MAP_RETURNS;
 		append(d, node, why);
@@ -461,6 +462,22 @@ job_is_reached(const struct topology *t, const struct topology *goal)
 {
 	return has_nodes_of(t, goal) &&
 	    topology_options(t)->replicas == topology_options(goal)->replicas;
+}
+
+bool
+job_burdens(const struct topology *t, const struct topology *goal, uint64_t node)
+{
+	unsigned index;
+
+	for (unsigned i = 0; i < topology_count(goal); i++)
+		if (!topology_find_id(t, topology_node(goal, i)->id, &index))
+			return false;
+	if (!topology_find_id(t, node, &index) || !owns(topology_node(t, index)))
+		return false;
+	for (unsigned i = 0; i < topology_count(t); i++)
+		if (i != index && owns(topology_node(t, i)) && !stays(topology_node(t, i), goal))
+			return true;
+	return false;
 }
 
 /* What a node of the goal becomes by the list TO, which follows NOW. NULL: it goes. */

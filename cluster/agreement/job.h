@@ -38,6 +38,9 @@ void job_cancel(const struct map *map, struct topology **next, struct map *form)
 struct topology *job_merge(
     const struct topology *goal, const struct topology *now, const struct topology *to);
 
+/* Whether the next steps from T to GOAL may move the keys of another node to NODE. Nodes are added first. */
+bool job_burdens(const struct topology *t, const struct topology *goal, uint64_t node);
+
 /* Whether T has all nodes of GOAL, and no others, with their shares. */
 bool job_is_reached(const struct topology *t, const struct topology *goal);
 

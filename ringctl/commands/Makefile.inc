@@ -22,6 +22,7 @@ ringctl_ringctl_SOURCES += \
 	ringctl/commands/misses.c \
 	ringctl/commands/nodes.c \
 	ringctl/commands/pools.c \
+	ringctl/commands/room.c ringctl/commands/room.h \
 	ringctl/commands/show.c \
 	ringctl/commands/sidecar_secret.c \
 	ringctl/commands/slow.c \

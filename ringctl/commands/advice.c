@@ -7,6 +7,7 @@
 #include "cluster/compat_state.h"
 #include "cluster/moves.h"
 #include "ringctl/commands/commands.h"
+#include "ringctl/commands/room.h"
 
 static void __attribute__((format(printf, 2, 3))) add(json_t *advice, const char *format, ...)
 {
@@ -179,6 +180,20 @@ advise_paused(json_t *advice, const struct topology *t)
 		    __builtin_ctz(left));
 }
 
+/* Returns true if a change waits for the node NAME. Its trouble then has the remedy. */
+static bool
+advise_room(json_t *advice, json_t *stats, struct slice name)
+{
+	const char *reason = node_figure(stats, name, "cannot_store");
+
+	if (room_awaited(stats, name) != NULL)
+		return true;
+	if (reason != NULL)
+		add(advice, "a failover could lose items, because %.*s " ROOM_TROUBLE,
+		    (int)name.len, name.ptr, reason);
+	return false;
+}
+
 json_t *
 advice_of(json_t *troubles, const struct topology *t, json_t *stats)
 {
@@ -195,7 +210,8 @@ advice_of(json_t *troubles, const struct topology *t, json_t *stats)
 		waits |= status == STATUS_DOWN && !topology_node(t, i)->replaced;
 		late |= status == STATUS_CATCHING_UP;
 		old |= is_old_node(stats, topology_node_name(t, i));
-		advise(advice, t, i, status, answers);
+		if (!advise_room(advice, stats, topology_node_name(t, i)))
+			advise(advice, t, i, status, answers);
 	}
 	if (late && !waits)
 		add(advice,

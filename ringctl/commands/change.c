@@ -14,6 +14,7 @@
 
 #include "cluster/moves.h"
 #include "ringctl/commands/commands.h"
+#include "ringctl/commands/room.h"
 
 #define POLL_MS 50
 
@@ -376,6 +377,7 @@ give_at_once(const struct options *o, const struct topology *now, struct topolog
 		await_comparisons(o, now);
 	if (!o->force)
 		keep_marks(o, now, next);
+	room_check_heirs(o, now, *next);
 	plan = check_plan(o, now, *next);
 	if (!o->dry_run)
 		return give_list(o, now, *next, &plan, status);
@@ -401,6 +403,7 @@ give_changed(const struct options *o, const struct arguments *a, enum status *st
 	check_new_nodes(o, now, next);
 	if (topology_digest(next) != topology_digest(now) || strcmp(a->words[0], "set") == 0)
 		check_readers(o, now, next);
+	room_check_goal(o, now, next);
 	steps = votes || o->force ? NULL : steps_new(o, a, now, next);
 	if (steps != NULL)
 		result = steps_run(steps, status);

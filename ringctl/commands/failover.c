@@ -13,6 +13,7 @@
 
 #include "base/assert.h"
 #include "ringctl/commands/commands.h"
+#include "ringctl/commands/room.h"
 
 #define GLANCE_MS 300 /* how long a node may take that may be dead */
 #define SETTLE_MS 200 /* how long the owners before may take to release their keys */
@@ -591,6 +592,20 @@ was_outvoted(struct table *table)
 	return false;
 }
 
+/* Asks no further question unless a node lacks room: clients may be waiting for this failover. */
+static void
+check_room(const struct table *table, const struct topology *next)
+{
+	struct options patient = table->o;
+	bool is_short = false;
+
+	patient.timeout = table->timeout;
+	for (unsigned i = 0; i < topology_count(table->t); i++)
+		is_short |= text_in(table->seats[i].figures, "cannot_store") != NULL;
+	if (is_short && responds(table, table->node))
+		room_check_heirs(&patient, table->t, next);
+}
+
 /* Drains the node, or with BACK fails it back, and returns that topology. After a failure the
  * voters make changes of their own, so the request is repeated if one of these wins the epoch. */
 static struct topology *
@@ -600,6 +615,7 @@ change_mark(struct table *table, const char *name, bool back, json_t **others)
 		struct topology *next =
 		    marked_list(table->t, table->node, !back, topology_epoch(table->t) + 1);
 
+		check_room(table, next);
 		if (table->o.dry_run)
 			return next;
 		give_all(table, next, back);

@@ -11,6 +11,7 @@
 
 #include "cluster/moves.h"
 #include "ringctl/commands/commands.h"
+#include "ringctl/commands/room.h"
 #include "ringctl/commands/standalone.h"
 
 #define SECOND    1000000u
@@ -346,6 +347,19 @@ judge_journal(struct health *h, unsigned i)
 		(void)add(h, i, STATUS_NOT_READY, 0, text);
 }
 
+static bool
+awaits_room(struct health *h, unsigned i)
+{
+	const char *reason = room_awaited(h->nodes[i].cluster, topology_node_name(h->t, i));
+	char text[512];
+
+	if (reason == NULL)
+		return false;
+	(void)snprintf(text, sizeof(text), ROOM_TROUBLE, reason);
+	(void)add(h, i, STATUS_CATCHING_UP, 0, text);
+	return true;
+}
+
 /* Adds what the other nodes, and ringctl itself, see of node I. */
 static void
 judge(struct health *h, unsigned i, bool all)
@@ -355,7 +369,7 @@ judge(struct health *h, unsigned i, bool all)
 			judge_silent(h, i);
 	} else if (!agrees(h, i)) {
 		add_other_list(h, i);
-	} else if (!is_cut_off(h, i) && !is_catching_up(h, i)) {
+	} else if (!is_cut_off(h, i) && !awaits_room(h, i) && !is_catching_up(h, i)) {
 		judge_lag(h, i);
 	}
 }

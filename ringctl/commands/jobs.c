@@ -9,6 +9,7 @@
 #include "cluster/agreement/map.h"
 #include "cluster/moves.h"
 #include "ringctl/commands/commands.h"
+#include "ringctl/commands/room.h"
 
 #define POLL_MS   100
 #define BEGINS_MS 1000u /* a job runs so long after it was asked for, or another list came first */
@@ -250,7 +251,7 @@ has_begun(const struct options *o, const struct topology *goal, unsigned long lo
 
 /* ---------------------------------------------------------------- waiting for it */
 
-/* Waits until the job ID is over. Returns its state, from malloc; NULL where that takes too long. */
+/* Waits until the job ID is over. Returns its state, from malloc; NULL where that takes too long, or a node lacks room. */
 static char *
 follow(const struct options *o, const struct topology *goal, unsigned long long id)
 {
@@ -265,7 +266,11 @@ follow(const struct options *o, const struct topology *goal, unsigned long long 
 		char *state = NULL;
 		bool runs;
 
-		if (monotonic_ms() >= end) {
+		if (monotonic_ms() >= end ||
+		    (stats != NULL && before.at != 0 && job_runs(stats, &last) &&
+			room_stops(stats, goal))) {
+			if (stats != NULL)
+				topology_free(&now);
 			json_decref(stats);
 			return NULL;
 		}
@@ -354,6 +359,7 @@ change_by_job(const struct options *o, const struct arguments *a, enum status *s
 		if (tries == 0)
 			check_new_nodes(o, w.now, w.goal);
 		if (o->dry_run || (tries == 0 && !same)) {
+			room_check_goal(o, w.now, w.goal);
 			tell_plan(&plan);
 			advice_on_change(w.now, w.goal, w.stats);
 		}

@@ -16,6 +16,7 @@
 #include "cluster/agreement/job.h"
 #include "cluster/changes.h"
 #include "ringctl/commands/commands.h"
+#include "ringctl/commands/room.h"
 
 #define POLL_MS     50
 #define OFFER_MS    2000u  /* between offers of one step: see server/membership/replace.h */
@@ -396,6 +397,8 @@ steps_run(struct steps *s, enum status *status)
 	while (await_step(s)) {
 		const enum job_step step = find_next(s, s->now, &next);
 
+		if (step != JOB_WAITS)
+			room_check_heirs(s->o, s->now, step == JOB_ENDS ? s->wanted : next);
 		if (step == JOB_ENDS)
 			return give_request(s, &plan, status);
 		if (step == JOB_WAITS)

@@ -33,6 +33,7 @@
 #include "server/membership/leave.h"
 #include "server/membership/loaders.h"
 #include "server/membership/replace.h"
+#include "server/membership/room.h"
 #include "server/membership/secret.h"
 #include "server/membership/session.h"
 #include "server/membership/settle.h"
@@ -109,6 +110,7 @@ struct membership_thread {
 	struct leave leave;
 	struct loaders loaders;
 	struct replace replace;
+	struct room room;
 	struct detours detours;
 	struct tunnels tunnels;
 	struct votes votes;

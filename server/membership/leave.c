@@ -129,7 +129,8 @@ leave_tick(struct membership_thread *t)
 
 	ASSERT(membership_thread_is_own(t));
 	store_relaxed(&t->cluster->catching_up,
-	    begun == 0 && (t->settle.state != SETTLE_DONE || t->settle.lost));
+	    begun == 0 && !t->room.is_awaited &&
+		(t->settle.state != SETTLE_DONE || t->settle.lost));
 	if (begun == 0 || l->done || (l->until == 0 && is_needed(t, begun)))
 		return;
 	if (l->until == 0 || awaits_copy(t, begun))

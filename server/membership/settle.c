@@ -275,7 +275,8 @@ settle_by_vote(struct membership_thread *t)
 	if (s->state == SETTLE_DONE && !s->lost)
 		return;
 	has_all = has_all_items(t);
-	if (has_all && s->lost && recovery_may_ask_for_keys(t->cluster))
+	if (has_all && s->lost && !room_refuses_keys(t->cluster) &&
+	    recovery_may_ask_for_keys(t->cluster))
 		votes_ready(t);
 	if (s->state != SETTLE_DONE && (has_all || monotonic_ms() - s->begun >= SETTLE_MS))
 		open_to_all(t, SETTLE_DONE);
@@ -403,6 +404,8 @@ settle_tick(struct membership_thread *t)
 		return;
 	}
 	lack = s->joins ? lack_of_new_node(t) : look_around(t, s->marked > 0 ? s->marked : 1);
+	if (lack == REPLICATE_LACKS_NONE && room_is_short(t->cluster))
+		lack = REPLICATE_LACKS;
 	if (lack == REPLICATE_LACKS_NONE)
 		take_back(t, self);
 	else if (lack == REPLICATE_LACKS && !owns && s->state == SETTLE_LEARNS)

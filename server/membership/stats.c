@@ -23,6 +23,7 @@
 #include "server/membership/downgrade.h"
 #include "server/membership/membership.h"
 #include "server/membership/regroup.h"
+#include "server/membership/room.h"
 #include "server/membership/votes.h"
 #include "server/replicate/attach.h"
 #include "server/replicate/replicate.h"
@@ -110,6 +111,8 @@ write_figures(const struct worker *w, char text[FIGURES_MAX])
 	    text + len, FIGURES_MAX - len, #name " %llu\n", (unsigned long long)(value));
 #include "server/membership/tbl/node_stats.h"
 #undef NODE_STAT
+	len += room_write_figures(
+	    server->cluster, w->cluster->topology, text + len, FIGURES_MAX - len);
 	len += write_journal_figures(server->journal, text + len, FIGURES_MAX - len);
 	len += (size_t)snprintf(text + len, FIGURES_MAX - len,
 	    "health %s\nhealth_reason %s\nrelease " PACKAGE_VERSION "\n", health_name(health.state),
@@ -281,6 +284,9 @@ static const struct stats_figure node_figures[] = {
     {"journal_behind_seconds", STATS_GAUGE, "seconds",
 	"age of the oldest write that the journal has not synced", false},
     {"journal_bytes", STATS_GAUGE, "bytes", "size of the log in --data-dir", false},
+    {"cannot_store", STATS_TEXT, "", "why the node lacks room for some of its items", false},
+    {"awaits_room", STATS_GAUGE, "number",
+	"1 if a join, failback or job waits for that room, otherwise 0", false},
     {"health", STATS_TEXT, "", "ok, or the name of the node's fault", false},
     {"health_reason", STATS_TEXT, "", "description of the fault, or none", false},
     {"release", STATS_TEXT, "", "Ringcache release", false},

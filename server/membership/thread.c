@@ -251,6 +251,7 @@ member_tick(struct membership_thread *t)
 	learner_tick(t);
 	replace_tick(t);
 	zone_tick(t);
+	room_tick(t);
 	coverage_tick(t);
 	secret_tick(t);
 	keeper_certs_tick(t);

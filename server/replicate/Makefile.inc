@@ -43,6 +43,7 @@ server_replicate_libreplicate_a_SOURCES = \
 	server/replicate/replicate.c server/replicate/replicate.h \
 	server/replicate/session.c server/replicate/session.h \
 	server/replicate/state.h \
+	server/replicate/shortfall.c server/replicate/shortfall.h \
 	server/replicate/stats.c \
 	server/replicate/stream.c server/replicate/stream.h \
 	server/replicate/tracking.c \

@@ -25,6 +25,7 @@
 #include "server/replicate/placement.h"
 #include "server/replicate/pool_set.h"
 #include "server/replicate/session.h"
+#include "server/replicate/shortfall.h"
 #include "server/replicate/state.h"
 #include "server/replicate/wall_clock.h"
 #include "server/replicate/wins.h"
@@ -122,11 +123,13 @@ refuse_in_ack(const struct apply_context *ctx)
 }
 
 void
-apply_note_refused(const struct apply_context *ctx)
+apply_note_refused(const struct apply_context *ctx, enum structure_result why)
 {
 	refuse_in_ack(ctx);
 	/* What the primary lacks is deleted. Replicas would otherwise pass the item back and forth. */
-	if (ctx->anti_entropy && ctx->self_is_primary)
+	if (!ctx->self_is_primary || shortfall_can_yield(ctx->session->worker->replicate))
+		shortfall_note(ctx->session, &ctx->key, why);
+	else if (ctx->anti_entropy)
 		(void)replica_session_send_gone(
 		    ctx->session, ctx->record->key, ctx->record->seqno, GONE_UNTRUSTED | GONE_LOST);
 	bump_relaxed(&ctx->session->counts.refused, 1);
@@ -135,11 +138,12 @@ apply_note_refused(const struct apply_context *ctx)
 /* The item of a record cannot be stored. The value that it overwrites must not stay, and the
  * primary must not count this node as a replica that has the write. */
 static void
-refuse(const struct apply_context *ctx)
+refuse(const struct apply_context *ctx, enum store_result why)
 {
 	(void)apply_delete(ctx->session->worker->replicate, &ctx->key, ctx->record->seqno - 1);
 	losses_add(LOSS_COPY_REFUSED, 1);
-	apply_note_refused(ctx);
+	apply_note_refused(
+	    ctx, why == STORE_TOO_LARGE ? STRUCTURE_ENTRY_TOO_LARGE : STRUCTURE_NO_MEMORY);
 }
 
 /* Asks for a round of anti-entropy with the key's primary. One replica has got the item from
@@ -210,7 +214,7 @@ put(struct apply_context *ctx, struct store_pending *pending)
 	enum store_result result = store_put(st, &ctx->key, pending, &how, &version);
 
 	if (result == STORE_NO_MEMORY || result == STORE_TOO_LARGE) {
-		refuse(ctx);
+		refuse(ctx, result);
 		return;
 	}
 	apply_note_put(ctx, result);
@@ -229,7 +233,7 @@ apply_set(struct apply_context *ctx)
 	if (result == STORE_OK)
 		put(ctx, &pending);
 	else
-		refuse(ctx);
+		refuse(ctx, result);
 }
 
 /* ---------------------------------------------------------------- long values */
@@ -264,7 +268,7 @@ assembly_begin(struct apply_context *ctx, struct assembly *as)
 	memcpy(as->key, ctx->key.data, ctx->key.len);
 	as->record.key.ptr = as->key;
 	if (!as->active)
-		refuse(ctx);
+		refuse(ctx, result);
 }
 
 /* Whether RECORD is the next piece of the value that is under way. */
@@ -300,7 +304,7 @@ apply_set_piece(struct apply_context *ctx)
 	    STORE_OK) {
 		as->active = false;
 		as->refused = true;
-		refuse(ctx);
+		refuse(ctx, STORE_NO_MEMORY);
 	} else if (as->pending.written == as->pending.size) {
 		put(ctx, &as->pending);
 		as->active = false;

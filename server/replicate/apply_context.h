@@ -3,6 +3,7 @@
 #define SERVER_REPLICATE_APPLY_CONTEXT_H
 
 #include "server/replicate/state.h"
+#include "slab/structure.h"
 
 /* One record on its way into the store. */
 struct apply_context {
@@ -27,9 +28,9 @@ bool apply_is_newer(void *context, const struct store_entry *entry);
 /* What the store must know of the item before it gets the value. */
 struct store_head apply_head(const struct replica_session *session, const struct record *record);
 
-/* Count what has become of the record, and tell the nodes that must know. */
+/* Count what has become of the record, and tell the nodes that must know. For WHY see shortfall_note. */
 void apply_note_put(const struct apply_context *ctx, enum store_result result);
-void apply_note_refused(const struct apply_context *ctx);
+void apply_note_refused(const struct apply_context *ctx, enum structure_result why);
 
 /* Applies a record of a kind from RECORD_PACKED on. */
 void apply_structure(struct apply_context *ctx);

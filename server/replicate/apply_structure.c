@@ -64,14 +64,14 @@ drop_older(struct apply_context *ctx)
 }
 
 static void
-refuse(struct apply_context *ctx)
+refuse(struct apply_context *ctx, enum structure_result why)
 {
 	if (!drop_older(ctx))
 		return;
 	if (ctx->record->flags & RECORD_TREE)
 		backoff_begin(replicate_of(ctx), &ctx->key);
 	losses_add(LOSS_COPY_REFUSED, 1);
-	apply_note_refused(ctx);
+	apply_note_refused(ctx, why);
 }
 
 static void
@@ -80,7 +80,7 @@ conclude(struct apply_context *ctx, enum structure_result result)
 	if (result == STRUCTURE_OK || result == STRUCTURE_REFUSED)
 		apply_note_put(ctx, result == STRUCTURE_OK ? STORE_OK : STORE_EXISTS);
 	else
-		refuse(ctx);
+		refuse(ctx, result);
 }
 
 /* Applies a RECORD_EDIT or RECORD_PACKED. STRUCTURE_REFUSED if it is not for the present item. */
@@ -125,7 +125,7 @@ apply_edit(struct apply_context *ctx)
 		conclude(ctx, result);
 	} else if ((ctx->record->flags & RECORD_TREE) &&
 	    backoff_lasts(replicate_of(ctx), &ctx->key)) {
-		apply_note_refused(ctx);
+		apply_note_refused(ctx, STRUCTURE_AGAIN);
 	} else {
 		ctx->is_missing = true;
 		bump_relaxed(&ctx->session->counts.edits_missed, 1);
@@ -142,7 +142,7 @@ apply_structure(struct apply_context *ctx)
 	} else if (ctx->record->kind == RECORD_NOTICE) {
 		(void)drop_older(ctx);
 	} else if (ctx->draft == NULL) {
-		refuse(ctx);
+		refuse(ctx, STRUCTURE_AGAIN);
 	} else {
 		ctx->draft->stamp = stamp_of(ctx);
 		conclude(ctx, structure_draft_link(ctx->draft, may_replace, ctx));

@@ -16,6 +16,7 @@
 #include "server/replicate/level.h"
 #include "server/replicate/position_table.h"
 #include "server/replicate/replicate.h"
+#include "server/replicate/state.h"
 #include "server/replicate/stream.h"
 #include "server/replicate/wait.h"
 #include "server/settings/settings.h"
@@ -133,6 +134,8 @@ replicate_start(struct cluster *cl)
 
 	ASSERT(getrandom(&options.seed, sizeof(options.seed), 0) == (ssize_t)sizeof(options.seed));
 	cl->replicate = replicate_new(&options);
+	if (cl->replicate != NULL)
+		cl->replicate->settled = &cl->settled;
 	return cl->replicate != NULL;
 }
 

@@ -6,6 +6,7 @@
 #include "cluster/agreement/complete.h"
 #include "server/replicate/compare.h"
 #include "server/replicate/placement.h"
+#include "server/replicate/shortfall.h"
 #include "server/replicate/state.h"
 
 /* A node begins a round itself if its peer should have, after so many microseconds. */
@@ -612,6 +613,8 @@ lacks_round_begin(struct replica_session *session, struct lacks_round *round)
 	}
 	if (round->initiator)
 		store_relaxed(&peer->anti_entropy_begun, load_relaxed(&peer->anti_entropy_wanted));
+	if (round->initiator)
+		shortfall_round_begin(peer);
 	round->doubts = load_relaxed(&peer->doubts);
 	round->gaps = load_relaxed(&peer->gaps);
 	(void)add_relaxed(&peer->rounds, 1);
@@ -640,6 +643,7 @@ lacks_round_finish(
 	if (load_relaxed(&peer->anti_entropy_wanted) != load_relaxed(&peer->anti_entropy_begun))
 		return;
 	if (round->initiator) {
+		shortfall_round_complete(peer);
 		raise_relaxed(&peer->doubts_cleared, round->doubts);
 		raise_relaxed(&peer->gaps_closed, round->gaps);
 		store_relaxed(&peer->wrote_alone, false);

@@ -148,6 +148,8 @@ struct replicate_peer {
 	/* Atomic; worker 0 writes it: what ANTI_ENTROPY_WANTED was when the last round began. */
 	uint64_t anti_entropy_begun;
 
+	uint64_t shortfall; /* atomic; see shortfall.c */
+
 	struct freshness freshness;
 	struct handover handover; /* the last one that the peer has announced */
 
@@ -357,6 +359,7 @@ session_acked(const struct replica_session *session)
 struct replicate {
 	/* Never changed. */
 	struct replicate_options options;
+	const bool *settled; /* cluster.settled, or NULL */
 	struct store *store;
 	const struct replicate_transport *transport;
 	uint64_t log_share;               /* bytes of an edit log that has not grown */

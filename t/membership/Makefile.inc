@@ -25,6 +25,7 @@ SCRIPT_TESTS += \
 	t/membership/names.py \
 	t/membership/own_zone.py \
 	t/membership/rejoins.py \
+	t/membership/room.py \
 	t/membership/secret.py \
 	t/membership/sidecar.py \
 	t/membership/topology.py \

@@ -13,6 +13,7 @@
 #include "server/replicate/edits/takeover.h"
 #include "server/replicate/edits/wire.h"
 #include "server/replicate/session.h"
+#include "server/replicate/shortfall.h"
 #include "slab/structure.h"
 
 #define REPORT_HEAD  24u
@@ -125,6 +126,7 @@ take_slice(struct replica_session *session, struct structure **draft, const stru
 	else
 		structure_draft_free(draft);
 	if (*draft == NULL || structure_has_failed(*draft)) {
+		shortfall_note(session, &key, *draft != NULL ? (*draft)->failure : STRUCTURE_AGAIN);
 		structure_draft_free(draft);
 		backoff_begin(r, &key);
 		edit_receiver_add_report(e, APPLY_REFUSED, e->messages, slice);

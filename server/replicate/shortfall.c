@@ -1,0 +1,89 @@
+/* server/replicate/shortfall.c: see shortfall.h.
+ *
+ * The lower half of replicate_peer.shortfall has a bit for each cause that is remembered, and the
+ * upper half has those since the start of the last round. */
+#include "server/replicate/shortfall.h"
+
+#include <assert.h>
+
+#include "base/atomics.h"
+#include "server/replicate/state.h"
+
+/* The bits below these stand for the slots of full pools. */
+#define ABOVE_HALF_OF_MEMORY (UINT64_C(1) << 30)
+#define ABOVE_ITEM_SIZE      (UINT64_C(1) << 31)
+#define RECENT_SHIFT         32u
+
+static_assert(QUOTA_SLOTS <= 30, "a bit for each slot");
+
+void
+shortfall_note(
+    struct replica_session *session, const struct store_key *key, enum structure_result why)
+{
+	uint64_t *all = &session->peer->shortfall;
+	uint64_t causes = UINT64_C(1) << quota_slot(session->worker->replicate->store, key);
+
+	if (why == STRUCTURE_ENTRY_TOO_LARGE)
+		causes = ABOVE_ITEM_SIZE;
+	else if (why == STRUCTURE_TOO_LARGE)
+		causes = ABOVE_HALF_OF_MEMORY;
+	else if (why == STRUCTURE_AGAIN)
+		causes |= load_relaxed(all) & UINT32_MAX;
+	(void)__atomic_fetch_or(all, causes | causes << RECENT_SHIFT, __ATOMIC_RELAXED);
+}
+
+void
+shortfall_round_begin(struct replicate_peer *peer)
+{
+	(void)__atomic_fetch_and(&peer->shortfall, UINT32_MAX, __ATOMIC_RELAXED);
+}
+
+/* If a refusal comes in between, all causes stay until the next round. */
+void
+shortfall_round_complete(struct replicate_peer *peer)
+{
+	uint64_t all = load_relaxed(&peer->shortfall);
+	const uint64_t recent = all >> RECENT_SHIFT;
+
+	(void)__atomic_compare_exchange_n(&peer->shortfall, &all, recent | recent << RECENT_SHIFT,
+	    false, __ATOMIC_RELAXED, __ATOMIC_RELAXED);
+}
+
+static enum shortfall
+shortfall_of_slot(struct store *st, unsigned slot)
+{
+	struct quota_stats s;
+	struct store_stats all;
+
+	if (!quota_stats(st, slot, &s) || s.eviction == STORE_EVICT_S3FIFO ||
+	    s.eviction == STORE_EVICT_LRU || s.eviction == STORE_EVICT_LFU ||
+	    s.eviction == STORE_EVICT_RANDOM)
+		return SHORTFALL_NONE;
+	store_stats(st, &all);
+	return s.max_bytes < all.memory_limit / 8 * 7 && s.memory >= s.max_bytes / 8 * 7
+	    ? SHORTFALL_POOL
+	    : SHORTFALL_MEMORY;
+}
+
+enum shortfall
+shortfall_of(struct replicate *r, uint64_t node_id, bool recent)
+{
+	const struct replicate_peer *peer = replicate_peer_get(r, node_id);
+	const uint64_t causes =
+	    peer != NULL ? load_relaxed(&peer->shortfall) >> (recent ? RECENT_SHIFT : 0) : 0;
+	enum shortfall worst = causes & ABOVE_HALF_OF_MEMORY ? SHORTFALL_MEMORY : SHORTFALL_NONE;
+
+	for (unsigned slot = 0; causes != 0 && slot < QUOTA_SLOTS; slot++) {
+		const enum shortfall one =
+		    causes >> slot & 1 ? shortfall_of_slot(r->store, slot) : SHORTFALL_NONE;
+
+		worst = one > worst ? one : worst;
+	}
+	return causes & ABOVE_ITEM_SIZE ? SHORTFALL_ITEM_SIZE : worst;
+}
+
+bool
+shortfall_can_yield(const struct replicate *r)
+{
+	return r->settled != NULL && !load_acquire(r->settled);
+}

@@ -1,0 +1,34 @@
+/* server/replicate/shortfall.h: whether a peer has items that this node should hold and cannot store.
+ *
+ * A resync ends even if items were refused, and what a primary lacks is deleted. So a refusal is
+ * remembered until this node has begun and completed a round with that peer without another one.
+ * server/membership/room.h draws the consequences. Any thread may call these functions.
+ */
+#ifndef SERVER_REPLICATE_SHORTFALL_H
+#define SERVER_REPLICATE_SHORTFALL_H
+
+#include "slab/structure.h"
+
+struct replica_session;
+struct replicate;
+struct replicate_peer;
+
+/* The peer of SESSION has sent KEY in vain. WHY is STRUCTURE_ENTRY_TOO_LARGE for a string above -I
+ * too, and STRUCTURE_AGAIN if the item was not tried because it has failed before. */
+void shortfall_note(
+    struct replica_session *session, const struct store_key *key, enum structure_result why);
+
+/* For the rounds that this node begins. */
+void shortfall_round_begin(struct replicate_peer *peer);
+void shortfall_round_complete(struct replicate_peer *peer);
+
+enum shortfall { SHORTFALL_NONE, SHORTFALL_POOL, SHORTFALL_MEMORY, SHORTFALL_ITEM_SIZE };
+
+/* Returns why this node lacks items of NODE_ID. A full pool that may evict any item lacks none.
+ * With RECENT, only the refusals since the start of the last round count. Hold no lock of the store. */
+enum shortfall shortfall_of(struct replicate *r, uint64_t node_id, bool recent);
+
+/* Whether this node has just started, and may still leave its keys to their replicas. */
+bool shortfall_can_yield(const struct replicate *r);
+
+#endif
