@@ -32,14 +32,6 @@ gate_refusal(struct worker *w, enum gate_change change, const struct store_key *
 	return disk_refusal(w->commit.journal);
 }
 
-static void
-note_disk_refusal(struct worker *w, struct reply_to to)
-{
-	(void)add_relaxed(&w->server->commits.refused, 1);
-	if (to.noreply && w->cluster != NULL)
-		command_routes(w)->refused_silently(w);
-}
-
 bool
 gate_passes(struct conn *c, const struct command *cmd, const struct store_key *key)
 {
@@ -52,7 +44,7 @@ gate_passes(struct conn *c, const struct command *cmd, const struct store_key *k
 	if (likely(refusal == OUTCOME_OK))
 		return true;
 	if (refusal != OUTCOME_TOO_FEW_REPLICAS)
-		note_disk_refusal(c->worker, command_reply_to(cmd));
+		(void)add_relaxed(&c->worker->server->commits.refused, 1);
 	outcome_reply(c, command_reply_to(cmd), (struct outcome){.kind = refusal});
 	return false;
 }

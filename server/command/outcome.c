@@ -4,6 +4,7 @@
 #include <stdio.h>
 
 #include "base/assert.h"
+#include "server/command/routes.h"
 #include "server/core/protocol.h"
 
 static const struct {
@@ -31,6 +32,14 @@ outcome_text(const struct outcome *outcome, char text[OUTCOME_TEXT_MAX])
 	return slice_of_string(text);
 }
 
+bool
+outcome_loses_write(enum outcome_kind kind)
+{
+	return kind != OUTCOME_OK && kind != OUTCOME_REPLICAS && kind != OUTCOME_NOT_PERMITTED &&
+	    kind != OUTCOME_NOT_REPLICATED && kind != OUTCOME_NOT_SYNCED &&
+	    kind != OUTCOME_REPLY_TOO_LARGE;
+}
+
 void
 outcome_reply(struct conn *c, struct reply_to to, struct outcome outcome)
 {
@@ -40,4 +49,6 @@ outcome_reply(struct conn *c, struct reply_to to, struct outcome outcome)
 	if (end > reply)
 		outq_append_slice(
 		    &c->out, &c->worker->source, slice_of(reply, (size_t)(end - reply)));
+	else if (c->worker->cluster != NULL && outcome_loses_write(outcome.kind))
+		command_routes(c->worker)->refused_silently(c);
 }

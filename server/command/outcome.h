@@ -33,7 +33,10 @@ struct outcome {
 /* Returns the error message of OUTCOME, which lies in TEXT. */
 struct slice outcome_text(const struct outcome *outcome, char text[OUTCOME_TEXT_MAX]);
 
-/* Appends the reply for OUTCOME to C's output. */
+/* Whether a write that ends with KIND may not have been executed, through no fault of its client. */
+bool outcome_loses_write(enum outcome_kind kind);
+
+/* Appends the reply for OUTCOME to C's output. If a lost write has no reply, C's next `wait` fails. */
 void outcome_reply(struct conn *c, struct reply_to to, struct outcome outcome);
 
 #endif

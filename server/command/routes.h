@@ -84,8 +84,8 @@ struct command_routes {
 	/* Whether a write of KEY would reach too few replicas. */
 	bool (*lacks_replicas)(struct worker *w, const struct store_key *key);
 
-	/* The running command was refused and has no reply to say so: its writer's next `wait` fails. */
-	void (*refused_silently)(struct worker *w);
+	/* A write of C was refused and has no reply to say so: its writer's next `wait` fails. */
+	void (*refused_silently)(struct conn *c);
 
 	/* Calls command_execute, and delays the reply until the write is on REPLICAS replicas, or on
 	 * --sync-replicas if that is more. */

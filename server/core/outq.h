@@ -242,6 +242,9 @@ bool outq_fill(
 /* Returns how many bytes SLOT holds. */
 size_t outq_slot_held(const struct segment *slot);
 
+/* Whether the client will never get what SLOT is filled with. */
+bool outq_slot_discards(const struct segment *slot);
+
 /* Drops the bytes that SLOT holds. */
 void outq_slot_empty(struct outq_source *src, struct segment *slot);
 

@@ -307,3 +307,9 @@ outq_cut(struct outq *q, struct outq_source *src, struct segment *slot)
 		segment_drop(q, src, seg);
 	q->at = q->open;
 }
+
+bool
+outq_slot_discards(const struct segment *slot)
+{
+	return slot->discards;
+}

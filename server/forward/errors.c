@@ -1,9 +1,10 @@
 /* server/forward/errors.c: requests that end without an answer: the client gets an error in its place, which names
- * the node. */
+ * the node. If the client wants no reply to a write, its next `wait` reports the failure. */
 #include "base/assert.h"
 #include "server/core/protocol.h"
 #include "server/core/worker.h"
 #include "server/forward/request.h"
+#include "server/link/write_tracking.h"
 
 void
 forward_fail_slot(struct forward *f, struct segment *slot, struct slice error, unsigned times)
@@ -38,6 +39,9 @@ forward_fail(struct forward *f, enum outcome_kind error)
 	f->error = (uint8_t)error;
 	if (error != OUTCOME_PEER_TOO_OLD) /* the front end asks again in another protocol */
 		counter_add(c->worker, forward_errors, 1);
+	if (!f->reads && outcome_loses_write(error) &&
+	    (end == reply || (f->slot != NULL && outq_slot_discards(f->slot))))
+		write_tracking_lose(c);
 	if (f->partial) {
 		forward_break(c);
 		return;

@@ -177,12 +177,6 @@ lacks_replicas(struct worker *w, const struct store_key *key)
 	return true;
 }
 
-static void
-refused_silently(struct worker *w)
-{
-	replicate_fail_writer(w->cluster->replicate);
-}
-
 const struct command_routes forward_routes = {
     .prepare = route_prepare,
     .primary = route,
@@ -196,7 +190,7 @@ const struct command_routes forward_routes = {
     .execute_cached = cached_execute,
     .read_cached = cached_read,
     .lacks_replicas = lacks_replicas,
-    .refused_silently = refused_silently,
+    .refused_silently = replicate_fail_conn,
     .execute_replicated = sync_execute,
     .win_begin = sync_win_begin,
     .win_end = sync_win_end,

@@ -101,6 +101,17 @@ replicate_track_conn(struct conn *c)
 }
 
 void
+replicate_fail_conn(struct conn *c)
+{
+	struct replicate_worker *r = c->worker->cluster->replicate;
+	const uint32_t running = replicate_tracked_writer(r);
+
+	replicate_track_writer(r, c->inner ? running : writer_of(c));
+	replicate_fail_writer(r);
+	replicate_track_writer(r, running);
+}
+
+void
 replicate_track_link(struct link *l)
 {
 	link_note_executed(l);

@@ -29,6 +29,9 @@ void replicate_track_conn(struct conn *c);
 /* The same for the requests from the incoming link L, which is up, when one is executed late. */
 void replicate_track_link(struct link *l);
 
+/* A write of C was not executed, and its client is not told. Fails the next wait of that client. */
+void replicate_fail_conn(struct conn *c);
+
 /* Replies with the number of replicas that have all writes of C, as soon as that is REPLICAS or
  * MILLISECONDS have passed. */
 void replicate_exec_wait(

@@ -13,6 +13,7 @@
 #include "base/monotonic.h"
 #include "proto/resp/write.h"
 #include "server/command/command.h"
+#include "server/command/routes.h"
 #include "server/core/worker.h"
 #include "server/resp/plan_impl.h"
 #include "server/resp/script/script.h"
@@ -586,6 +587,10 @@ resp_plan_reply_failure(struct resp_plan *p, bool is_portion)
 
 	if (result == TXN_DONE)
 		why.kind = OUTCOME_NO_MEMORY;
+	if (result != TXN_CONFLICT && p->client->worker->cluster != NULL &&
+	    p->client->session != NULL && p->client->session->drops_output &&
+	    outcome_loses_write(why.kind))
+		command_routes(p->client->worker)->refused_silently(p->client);
 	if (result == TXN_CONFLICT)
 		resp_null_array(p->client);
 	else if (!is_portion && (result == TXN_REFUSED || result == TXN_UNCONFIRMED))

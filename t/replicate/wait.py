@@ -12,6 +12,7 @@ import sys
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "lib"))
 import testlib
 from forms import full_story
+from resp import Resp
 
 OPTIONS = ["-m", "64", "-t", "1"]
 # These stories need a topology in which a dead or hung node stays the primary or the next replica.
@@ -115,10 +116,42 @@ def what_is_held_is_all_of_it(cluster, chance):
             assert answer == b"SERVER_ERROR stored here, but not copied in time\r\nMN\r\n", (room, answer)
 
 
+def silent_failures_are_reported(cluster, _chance):
+    """Writes without a reply fail while their primary is hung."""
+    entry, _, hung = cluster.nodes
+    key, other = key_of(cluster, ["n2"], b"k"), key_of(cluster, ["n1", "n0"], b"k")
+    writes = b"".join(b"set %s 0 0 1 noreply\r\nv\r\n" % k for k in (key, key, other))
+    c, told, muted = entry.connect(), entry.connect(), [Resp(entry.port), Resp(entry.port)]
+    with hung.standing_still():
+        c.send(writes)
+        for r, command in zip(muted, [b"SET %s v" % key, b"MSET %s v %s v" % (key, other)]):
+            r.socket.sendall(b"CLIENT REPLY OFF\r\n%s\r\n" % command)
+        assert told.set(key, b"v").startswith(b"SERVER_ERROR")
+        assert c.ask(b"mn\r\n") == b"MN\r\n"
+        assert [r.call("CLIENT", "REPLY", "ON") for r in muted] == ["OK", "OK"]
+    cluster.wait_linked()
+    assert c.ask(b"wait 1 30000\r\n") == b"WAIT 0\r\n"
+    assert [r.call("WAIT", 1, 30000) for r in muted] == [0, 0]
+    set_and_ask(told, key, [b"wait 1 30000\r\n"], [b"WAIT 1\r\n"])
+    assert c.ask(writes + b"wait 1 30000\r\n") == b"WAIT 1\r\n"
+
+
+def silent_refusals_are_reported(cluster, _chance):
+    entry, _, replica = cluster.nodes
+    keys = [key_of(cluster, [primary, "n2"], b"k") for primary in ("n0", "n1")]
+    assert replica.stop() == 0
+    for key in keys:
+        c = entry.connect()
+        testlib.wait_for(lambda: b"too few replicas" in c.ask(b"touch %s 0\r\n" % key), "a refusal")
+        assert c.ask(b"set %s 0 0 1 noreply\r\nv\r\nwait 1 30000\r\n" % key) == b"WAIT 0\r\n"
+
+
 STORIES = [other_nodes_do_not_matter, a_broken_link_is_not_forgotten, no_more_than_there_are, the_successor_comes_first,
-           what_is_held_is_all_of_it]
+           what_is_held_is_all_of_it, silent_failures_are_reported, silent_refusals_are_reported]
 MORE_OPTIONS = {a_broken_link_is_not_forgotten: NO_FAILOVER, no_more_than_there_are: ["--replicas=2"],
-                the_successor_comes_first: ["--replicas=2", *NO_FAILOVER]}
+                the_successor_comes_first: ["--replicas=2", *NO_FAILOVER],
+                silent_refusals_are_reported: ["--min-replicas=1", *NO_FAILOVER],
+                silent_failures_are_reported: ["--failover-wait=200", *NO_FAILOVER]}  # so that the writes fail soon
 
 
 def main():
