@@ -396,22 +396,24 @@ can_refill(const struct logged *l, uint64_t id, const struct positions *report)
 
 /* Whether the node ID has later writes of this node than the log. A node that has stayed up has
  * lost none, whatever its own log was like, so it outranks the log even by a single write. With
- * --sync=always it must also have resynced, or acknowledged writes would be lost. */
+ * --sync=always the log has every acknowledged write, so it gives way only if it gets them back. */
 static bool
 is_outranked_by(const struct logged *l, uint64_t id, const struct positions *known)
 {
 	const struct positions *report = position_table_report(l->cl->replicate, id);
 	const bool survived = has_stayed_up(l, id) && !(l->log.flags & POSITIONS_CLEAN);
+	bool refills;
 
 	if (topology_options(l->topology)->replicas == 0)
 		return false;
 	if (report == NULL)
 		return survived;
-	if (survived && positions_of(report, l->log.node).version > l->log.version &&
-	    (!is_exact(l) ||
-		(can_refill(l, id, report) && positions_cover(report, l->log.node, known))))
+	refills = can_refill(l, id, report) && positions_cover(report, l->log.node, known);
+	if (is_exact(l) && !refills)
+		return false;
+	if (survived && positions_of(report, l->log.node).version > l->log.version)
 		return true;
-	if (!can_refill(l, id, report))
+	if (!refills)
 		return positions_lead(report, &l->log);
 	return positions_outrank(report, &l->log, known, is_exact(l));
 }

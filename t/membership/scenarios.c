@@ -623,7 +623,7 @@ replicas_differ_after_crash(struct round *r)
 		judge_send(&r->judge, A, r->judge.nodes[A].keys, JUDGE_SET);
 		judge_run(&r->judge, 40);
 	}
-	act_kill(r, all_nodes(r), true);
+	act_kill(r, all_nodes(r), false);
 	act_start(r, all_nodes(r), KEEP_FILES);
 }
 
