@@ -60,8 +60,8 @@ worst_shortfall(const struct cluster *cl, const struct topology *t, bool recent)
 
 /* A pool has the same max on all nodes. If a full pool prevented failbacks, one tenant could stop
  * every rolling restart. */
-bool
-room_is_short(struct cluster *cl)
+static bool
+lacks_room(struct cluster *cl)
 {
 	const enum shortfall worst = worst_shortfall(cl, cl->topology, false);
 
@@ -72,12 +72,24 @@ room_is_short(struct cluster *cl)
 }
 
 bool
-room_refuses_keys(struct cluster *cl)
+room_is_short(struct cluster *cl)
+{
+	return shortfall_is_sidelined(cl->replicate) || lacks_room(cl);
+}
+
+static bool
+is_drained(const struct cluster *cl)
 {
 	unsigned self;
 
 	return topology_find_id(cl->topology, cl->node_id, &self) &&
-	    !topology_node(cl->topology, self)->eligible && room_is_short(cl);
+	    !topology_node(cl->topology, self)->eligible;
+}
+
+bool
+room_refuses_keys(struct cluster *cl)
+{
+	return is_drained(cl) && room_is_short(cl);
 }
 
 bool
@@ -88,7 +100,7 @@ room_stops_job(struct cluster *cl)
 	char *text;
 	bool stops;
 
-	if (!room_is_short(cl))
+	if (!lacks_room(cl))
 		return false;
 	(void)job_board_read(&cl->job, &state, &text);
 	stops = text != NULL && topology_decode(&goal, slice_of_string(text)) == TOPOLOGY_OK &&
@@ -154,7 +166,7 @@ room_tick(struct membership_thread *t)
 	r->look_at = now + LOOK_MS;
 	if ((reason = reasons[worst_shortfall(cl, cl->topology, false)]) != r->reason)
 		note_reason(r, reason, now);
-	if (reason == NULL || (!room_refuses_keys(cl) && !room_stops_job(cl))) {
+	if (reason == NULL || !lacks_room(cl) || (!is_drained(cl) && !room_stops_job(cl))) {
 		r->held_since = 0;
 		store_relaxed(&r->is_awaited, false);
 	} else if (r->held_since == 0) {
@@ -164,6 +176,7 @@ room_tick(struct membership_thread *t)
 	    worst_shortfall(cl, cl->topology, true) != SHORTFALL_NONE) {
 		store_relaxed(&r->is_awaited, true);
 	}
+	shortfall_sideline(cl->replicate, r->is_awaited && is_drained(cl));
 	if (reason != NULL)
 		retry(r, cl, now);
 }

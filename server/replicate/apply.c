@@ -115,7 +115,9 @@ refuse_in_ack(const struct apply_context *ctx)
 	struct replica_ack *ack = ctx->ack;
 	uint64_t pools;
 
-	if (ctx->anti_entropy)
+	if (ctx->anti_entropy ||
+	    (ack == &ctx->session->ack && !ctx->session->worker->eligible &&
+		shortfall_is_sidelined(ctx->session->worker->replicate)))
 		return;
 	pools = pool_set_of(ctx->session->worker->replicate->store, ctx->record->key);
 	ack->pools = ack->refuses ? pool_set_union(ack->pools, pools) : pools;
@@ -125,13 +127,13 @@ refuse_in_ack(const struct apply_context *ctx)
 void
 apply_note_refused(const struct apply_context *ctx, enum structure_result why)
 {
-	refuse_in_ack(ctx);
 	/* What the primary lacks is deleted. Replicas would otherwise pass the item back and forth. */
 	if (!ctx->self_is_primary || shortfall_can_yield(ctx->session->worker->replicate))
 		shortfall_note(ctx->session, &ctx->key, why);
 	else if (ctx->anti_entropy)
 		(void)replica_session_send_gone(
 		    ctx->session, ctx->record->key, ctx->record->seqno, GONE_UNTRUSTED | GONE_LOST);
+	refuse_in_ack(ctx);
 	bump_relaxed(&ctx->session->counts.refused, 1);
 }
 
@@ -141,7 +143,8 @@ static void
 refuse(const struct apply_context *ctx, enum store_result why)
 {
 	(void)apply_delete(ctx->session->worker->replicate, &ctx->key, ctx->record->seqno - 1);
-	losses_add(LOSS_COPY_REFUSED, 1);
+	if (ctx->session->worker->eligible)
+		losses_add(LOSS_COPY_REFUSED, 1);
 	apply_note_refused(
 	    ctx, why == STORE_TOO_LARGE ? STRUCTURE_ENTRY_TOO_LARGE : STRUCTURE_NO_MEMORY);
 }

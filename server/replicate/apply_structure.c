@@ -70,7 +70,8 @@ refuse(struct apply_context *ctx, enum structure_result why)
 		return;
 	if (ctx->record->flags & RECORD_TREE)
 		backoff_begin(replicate_of(ctx), &ctx->key);
-	losses_add(LOSS_COPY_REFUSED, 1);
+	if (ctx->session->worker->eligible)
+		losses_add(LOSS_COPY_REFUSED, 1);
 	apply_note_refused(ctx, why);
 }
 

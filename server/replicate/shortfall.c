@@ -29,7 +29,7 @@ shortfall_note(
 		causes = ABOVE_HALF_OF_MEMORY;
 	else if (why == STRUCTURE_AGAIN)
 		causes |= load_relaxed(all) & UINT32_MAX;
-	(void)__atomic_fetch_or(all, causes | causes << RECENT_SHIFT, __ATOMIC_RELAXED);
+	(void)__atomic_fetch_or(all, causes | causes << RECENT_SHIFT, __ATOMIC_SEQ_CST);
 }
 
 void
@@ -69,8 +69,9 @@ enum shortfall
 shortfall_of(struct replicate *r, uint64_t node_id, bool recent)
 {
 	const struct replicate_peer *peer = replicate_peer_get(r, node_id);
-	const uint64_t causes =
-	    peer != NULL ? load_relaxed(&peer->shortfall) >> (recent ? RECENT_SHIFT : 0) : 0;
+	const uint64_t causes = peer != NULL
+	    ? __atomic_load_n(&peer->shortfall, __ATOMIC_SEQ_CST) >> (recent ? RECENT_SHIFT : 0)
+	    : 0;
 	enum shortfall worst = causes & ABOVE_HALF_OF_MEMORY ? SHORTFALL_MEMORY : SHORTFALL_NONE;
 
 	for (unsigned slot = 0; causes != 0 && slot < QUOTA_SLOTS; slot++) {
@@ -86,4 +87,18 @@ bool
 shortfall_can_yield(const struct replicate *r)
 {
 	return r->settled != NULL && !load_acquire(r->settled);
+}
+
+/* Sequentially consistent, like the note and its reading: a refusal is either acknowledged as one, or
+ * seen before the node asks for keys. */
+void
+shortfall_sideline(struct replicate *r, bool is_sidelined)
+{
+	__atomic_store_n(&r->is_sidelined, is_sidelined, __ATOMIC_SEQ_CST);
+}
+
+bool
+shortfall_is_sidelined(const struct replicate *r)
+{
+	return __atomic_load_n(&r->is_sidelined, __ATOMIC_SEQ_CST);
 }

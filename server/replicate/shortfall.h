@@ -31,4 +31,9 @@ enum shortfall shortfall_of(struct replicate *r, uint64_t node_id, bool recent);
 /* Whether this node has just started, and may still leave its keys to their replicas. */
 bool shortfall_can_yield(const struct replicate *r);
 
+/* While a node is sidelined, it asks for no keys. No write depends on it then, so its refusals need
+ * not fail the waits of its primaries. Call shortfall_note before asking. */
+void shortfall_sideline(struct replicate *r, bool is_sidelined);
+bool shortfall_is_sidelined(const struct replicate *r);
+
 #endif

@@ -360,6 +360,7 @@ struct replicate {
 	/* Never changed. */
 	struct replicate_options options;
 	const bool *settled; /* cluster.settled, or NULL */
+	bool is_sidelined;   /* atomic; see shortfall.h */
 	struct store *store;
 	const struct replicate_transport *transport;
 	uint64_t log_share;               /* bytes of an edit log that has not grown */

@@ -55,6 +55,7 @@ def joins_with_smaller_elements(*options):
         assert client.pipeline([*[("RPUSH", key, "a", LARGE) for key in KEYS], ("WAIT", 1, 0)])[-1] == 1
         new = cluster.join(cluster.nodes[0], *SMALL_ITEMS)
         wait_refusal(cluster, new, "larger than its -I")
+        assert client.pipeline([*[("LSET", key, 1, LARGE) for key in KEYS], ("WAIT", 1, 30000)])[-1] == 1
         restartable.stop(new)
         del new.options[new.options.index("-I"):new.options.index("-I") + 2]
         new.start()
@@ -69,6 +70,8 @@ def joins_with_less_memory(*options):
         restartable.write(cluster.nodes[0], MANY, VALUE)
         new = cluster.join(cluster.nodes[0], "-m", "8")
         wait_refusal(cluster, new, "Raise its -m")
+        restartable.write(cluster.nodes[0], MANY[:300], VALUE)
+        assert "copy_refused" not in new.output()
         raise_memory(new)
         cluster.settle()
         restartable.expect([new], MANY, {VALUE})
