@@ -191,6 +191,7 @@ struct journal {
 	bool has_holes;   /* that has happened since the last snapshot began */
 	uint32_t
 	    logged_time; /* on the store's clock: the block of some record has at least this time */
+	bool snapshot_is_starved; /* large values must leave the buffer to the saver */
 	bool writer_asleep;
 	bool stopping;
 	enum journal_state state;
@@ -482,6 +483,9 @@ void saver_append(struct journal *j, const struct logfile_record *r);
 
 /* Leaves a value to the next snapshot, because ACTION has failed with the errno ERROR. */
 void saver_skip(struct journal *j, const char *action, int error);
+
+/* The bytes that others have appended since the last snapshot began. */
+uint64_t saver_bytes_of_others(const struct journal *j);
 
 void saver_fini(struct journal *j);
 

@@ -64,10 +64,11 @@ void
 large_string_log(struct journal *j, const struct store_mutation *m, struct logfile_record *put)
 {
 	const size_t share = load_relaxed(&j->put_limit) / 4;
+	const bool yields = m->created || load_relaxed(&j->snapshot_is_starved);
 
 	if ((string_edit_reported.has_copied && large_string_put(j, put, m->view, share)) ||
 	    log_edit(j, m->view, *put) ||
-	    large_string_put(j, put, m->view, m->created ? share : 3 * share))
+	    large_string_put(j, put, m->view, yields ? share : 3 * share))
 		return;
 	put->kind = LOGFILE_DEFERRED;
 	put->version = 0;

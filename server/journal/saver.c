@@ -429,15 +429,32 @@ end_snapshot(struct journal *j)
 	bell_ring(&j->writer_bell);
 }
 
+uint64_t
+saver_bytes_of_others(const struct journal *j)
+{
+	const uint64_t all = journal_position(j) - j->saver.first_position;
+
+	return all > j->saver.bytes ? all - j->saver.bytes : 0;
+}
+
+/* Large values that outrun the disk would otherwise keep the log growing. */
+static void
+report_starvation(struct journal *j, const struct orders *o)
+{
+	const bool is_starved =
+	    o->is_walking && saver_bytes_of_others(j) > j->saver.bytes + j->buffer.size / 4;
+
+	if (is_starved != load_relaxed(&j->snapshot_is_starved))
+		store_relaxed(&j->snapshot_is_starved, is_starved);
+}
+
 static bool
 is_ahead(const struct journal *j, const struct orders *o)
 {
 	const struct saver *s = &j->saver;
-	const uint64_t all = journal_position(j) - s->first_position;
-	const uint64_t others = all > s->bytes ? all - s->bytes : 0;
 
 	return s->paced && !o->wanted &&
-	    s->bytes > PACE_BYTES * o->since_begin + PACE_FACTOR * others;
+	    s->bytes > PACE_BYTES * o->since_begin + PACE_FACTOR * saver_bytes_of_others(j);
 }
 
 static bool
@@ -479,14 +496,17 @@ saver_step(struct journal *j)
 
 	s->is_busy =
 	    is_amid_item(s) || o.deferred != NULL || o.is_walking || o.wanted || o.broken || purges;
-	if (!o.may_append || buffer_used(&j->buffer) > j->buffer.size / 4 || omit_delays_copies(j))
+	report_starvation(j, &o);
+	if (!o.may_append || omit_delays_copies(j))
 		return false;
-	if (purges && !is_amid_item(s))
-		omit_purge(j);
 	if (!is_amid_item(s) && is_due(j, &o)) {
 		begin_snapshot(j, &o);
 		return true;
 	}
+	if (buffer_used(&j->buffer) > j->buffer.size / 4)
+		return false;
+	if (purges && !is_amid_item(s))
+		omit_purge(j);
 	s->is_snapshots_turn = !s->is_snapshots_turn;
 	if (!is_amid_item(s) && o.is_walking && (o.deferred == NULL || s->is_snapshots_turn) &&
 	    step_snapshot(j, &o))

@@ -101,5 +101,6 @@ space_judge(struct journal *j)
 	if (is_full)
 		return judge_full(j, end < size ? size - end : 0, is_walking, would_gain);
 	j->saver.fits = false;
-	return end < limit ? SPACE_ENOUGH : SPACE_WAIT;
+	/* If clients fill that room anyway, a snapshot that waited would never end. */
+	return end < limit || j->saver.bytes < saver_bytes_of_others(j) ? SPACE_ENOUGH : SPACE_WAIT;
 }

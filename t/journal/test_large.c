@@ -166,3 +166,33 @@ Test(large, strings_survive_a_snapshot_while_they_keep_changing)
 	cr_assert_eq(digest(), last);
 	rig_fini(&rig);
 }
+
+/* Clients fill the buffer again after each block. */
+Test(large, writes_do_not_starve_the_snapshots)
+{
+	for (enum journal_sync sync = JOURNAL_SYNC_SECOND; sync <= JOURNAL_SYNC_ALWAYS; sync++) {
+		uint32_t id = 0;
+
+		rig_init(&rig, 1);
+		rig.options.sync = sync;
+		rig_start(&rig);
+		for (int i = 0; i < 1000; i++) {
+			while (buffer_used(&rig.journal->buffer) < 36000 &&
+			    rig.journal->deferred_count == 0 &&
+			    !rig.journal->writer.is_provisional) {
+				const size_t before = buffer_used(&rig.journal->buffer);
+
+				id++;
+				rig_set(&rig, id % 8, (struct rig_item){.id = id, .size = 9000});
+				if (buffer_used(&rig.journal->buffer) < before + 9000)
+					break;
+			}
+			(void)saver_step(rig.journal);
+			(void)writer_step(rig.journal);
+			journal_hurry(rig.journal);
+			(void)syncer_step(rig.journal);
+			cr_assert_lt(sim_disk_used(&rig.disk), 1 << 20, "sync %d", (int)sync);
+		}
+		rig_fini(&rig);
+	}
+}
