@@ -416,7 +416,8 @@ meanwhile(void *context)
 
 	(void)context;
 	run.may_lose |= !is_strict() &&
-	    (run.trouble == FULL_DISK || (j != NULL && (j->broken || j->has_holes)));
+	    (run.trouble == FULL_DISK ||
+		(j != NULL && (j->broken || j->has_holes || j->filling_holes)));
 	while (run.stepping != 0 && below(3) == 0) {
 		if (below(2) == 0)
 			change_key();
