@@ -104,6 +104,7 @@ def a_misconfigured_node_stops_a_rolling_restart():
 def a_node_without_quorum_is_alive_but_not_ready():
     with Site(3) as site:
         site.start_in_order()
+        testlib.wait_for(lambda: all(node.votes() for node in site.nodes.values()), "nodes that vote")
         others = [pid for i in (1, 2) for pid in (site.nodes[i].pid, voting.keeper_of(site.nodes[i]))]
         with voting.paused(*others):
             site.await_unready(0, "no quorum: 1 of 3 voters")
