@@ -20,7 +20,7 @@
 #define PAUSE_MIN_MS 1000u
 #define PAUSE_MAX_MS 32000u
 #define IDLE_FACTOR  20u
-#define FREED_PART   16u /* of -m: so much new free memory ends a pause */
+#define FREED_PART   16u /* of -m: so much new free memory resets the pause */
 
 static const char *const reasons[] = {
     [SHORTFALL_NONE] = NULL,
@@ -124,8 +124,11 @@ retry(struct room *r, const struct cluster *cl, uint64_t now)
 
 	store_stats(cl->server->store, &store);
 	r->spare = spare_bytes(&store) < r->spare ? spare_bytes(&store) : r->spare;
-	if (spare_bytes(&store) > r->spare + store.memory_limit / FREED_PART)
-		r->pause = 0;
+	if (spare_bytes(&store) > r->spare + store.memory_limit / FREED_PART) {
+		r->spare = spare_bytes(&store);
+		r->tried_at = now;
+		r->pause = r->held_since != 0 ? 0 : PAUSE_MIN_MS;
+	}
 	if (now < r->tried_at + r->pause * (r->held_since != 0 ? 1 : IDLE_FACTOR))
 		return;
 	r->tried_at = now;
