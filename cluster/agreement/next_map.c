@@ -158,6 +158,15 @@ stays(struct agreement *a, unsigned index, uint64_t now)
 		peer->grace.fenced);
 }
 
+static bool
+any_stays(struct agreement *a, uint64_t now)
+{
+	for (unsigned i = 0; i < topology_count(a->voter.vote.map->topology); i++)
+		if (stays(a, i, now))
+			return true;
+	return false;
+}
+
 /* Whether the cluster can still decide when the nodes that are stopping have exited. */
 static bool
 quorum_stays(struct agreement *a, uint64_t now)
@@ -165,13 +174,12 @@ quorum_stays(struct agreement *a, uint64_t now)
 	const struct map *map = a->voter.vote.map;
 	unsigned voters = 0, index;
 
-	for (unsigned i = 0; map_authority(map) != 0 && i < topology_count(map->topology); i++)
-		if (stays(a, i, now))
-			return true;
+	if (map_authority(map) != 0)
+		return any_stays(a, now);
 	for (unsigned i = 0; i < map->voter_count; i++)
 		voters += topology_find_id(map->topology, map->voters[i].node, &index)
 		    ? stays(a, index, now)
-		    : map_authority(map) == 0 && agreement_hears(a, map->voters[i].node, now);
+		    : agreement_hears(a, map->voters[i].node, now);
 	return 2 * voters > map->voter_count;
 }
 
@@ -718,7 +726,7 @@ next_map_awaits_handover(struct agreement *a, uint64_t now)
 
 		if (a->peers[i].leaving != 0 && topology_find_id(t, a->peers[i].node, &index) &&
 		    topology_node(t, index)->eligible && is_leaving(a, index))
-			return quorum_stays(a, now);
+			return a->options.save_wait > 0 ? quorum_stays(a, now) : any_stays(a, now);
 	}
 	return false;
 }

@@ -17,7 +17,7 @@ bool next_map_is_due(struct agreement *a, uint64_t now);
 /* Returns the map that the ballot which is under way should propose. NULL where there is no reason for one, or no memory. */
 const struct map *next_map(struct agreement *a, uint64_t now);
 
-/* Whether a primary is stopping, and the cluster will go on without it. */
+/* Whether a primary is stopping, and is to hand its keys over once their holders are complete. */
 bool next_map_awaits_handover(struct agreement *a, uint64_t now);
 
 #endif

@@ -12,6 +12,7 @@
 #include <string.h>
 
 #include "base/assert.h"
+#include "cluster/agreement/complete.h"
 #include "ringctl/commands/commands.h"
 #include "ringctl/commands/room.h"
 
@@ -239,7 +240,7 @@ has_copies(const struct table *table, unsigned i)
 	const struct seat *seat = &table->seats[i];
 	uint64_t uptime = figure(seat, "uptime") * SECOND;
 
-	if (seat->op == NULL)
+	if (seat->op == NULL || figure_of(table, i, table->node, "learning", 0) == RANK_SUCCESSOR)
 		return false;
 	for (unsigned j = 0; j < topology_count(table->t); j++) {
 		uint64_t due =

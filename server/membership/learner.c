@@ -12,6 +12,7 @@
 #include "server/membership/impl.h"
 #include "server/membership/publish.h"
 #include "server/replicate/replicate.h"
+#include "server/replicate/shortfall.h"
 #include "server/settings/settings.h"
 
 /* ---------------------------------------------------------------- deferring a copy */
@@ -119,6 +120,15 @@ learner_report(const struct cluster *cl)
 	return learning_report(&l, cl->topology);
 }
 
+/* Whether the files of the primary ID are worth waiting for, because this node had no room for
+ * some of its items. For a node that wants its own keys back, room.h decides. */
+static bool
+has_refused(const struct cluster *cl, uint64_t id)
+{
+	return (cl->server->journal != NULL || cl->server->settings->memory_file != NULL) &&
+	    !cl->thread->settle.lost && shortfall_of(cl->replicate, id, false) != SHORTFALL_NONE;
+}
+
 /* With --sync=always, a copy must survive a power cut before the voters rely on it. */
 static void
 find_copied(struct learner *l, const struct cluster *cl)
@@ -136,7 +146,8 @@ find_copied(struct learner *l, const struct cluster *cl)
 			continue;
 		learns = true;
 		replicate_stats(cl->replicate, topology_node(cl->topology, i)->id, &stats);
-		if (stats.compared < l->epoch)
+		if (stats.compared < l->epoch ||
+		    has_refused(cl, topology_node(cl->topology, i)->id))
 			continue;
 		map_set_add(&l->copied, i);
 		if (commit_is_on(cl->server)) {

@@ -29,6 +29,7 @@
 /* Flags of a note. */
 #define NOTE_HAS_STALE    1u /* the log still has items that the node had found to be stale */
 #define NOTE_HAS_OLD_PEER 2u /* see has_old_peer */
+#define NOTE_HAS_WINDOW   4u /* writes were acknowledged before they were synced */
 
 #define OLD_PEER_FAULT "a peer runs release 0.2.0 or earlier, which cannot confirm the journal"
 
@@ -396,21 +397,24 @@ can_refill(const struct logged *l, uint64_t id, const struct positions *report)
 
 /* Whether the node ID has later writes of this node than the log. A node that has stayed up has
  * lost none, whatever its own log was like, so it outranks the log even by a single write. With
- * --sync=always the log has every acknowledged write, so it gives way only if it gets them back. */
+ * --sync=always an undamaged log has every acknowledged write, so it gives way only if it gets them
+ * back. */
 static bool
 is_outranked_by(const struct logged *l, uint64_t id, const struct positions *known)
 {
 	const struct positions *report = position_table_report(l->cl->replicate, id);
 	const bool survived = has_stayed_up(l, id) && !(l->log.flags & POSITIONS_CLEAN);
+	const bool whole = !(l->log.flags & POSITIONS_PARTIAL);
 	bool refills;
 
 	if (topology_options(l->topology)->replicas == 0)
 		return false;
 	if (report == NULL)
 		return survived;
-	refills = can_refill(l, id, report) && positions_cover(report, l->log.node, known);
-	if (is_exact(l) && !refills)
-		return false;
+	refills =
+	    (!whole || can_refill(l, id, report)) && positions_cover(report, l->log.node, known);
+	if (is_exact(l) && !(l->loaded_flags & NOTE_HAS_WINDOW) && !refills)
+		return !whole && positions_lead(report, &l->log);
 	if (survived && positions_of(report, l->log.node).version > l->log.version)
 		return true;
 	if (!refills)
@@ -508,6 +512,29 @@ is_dropped(const void *logged, uint32_t point)
 	return roles.owner != MAP_NOBODY && map_set_has(&l->outdated, roles.owner);
 }
 
+/* Whether the source of POINT has failed over, or is a stand-in that has not finished its copy. */
+static bool
+is_lost(const void *logged, uint32_t point)
+{
+	const struct logged *l = logged;
+	const struct map_roles roles = map_roles_of(l->topology, point);
+	const struct positions *report;
+	uint16_t holders[TOPOLOGY_HOLDERS_MAX];
+	unsigned n = topology_copies(l->topology, point, holders);
+	uint64_t id;
+
+	if (roles.owner != l->self)
+		return false;
+	id = topology_node(l->topology, roles.copy)->id;
+	if (!is_node(l->cl->topology, map_roles_of(l->cl->topology, point).copy, id))
+		return true;
+	report = position_table_report(l->cl->replicate, id);
+	while (holders[n - 1] != roles.copy)
+		n--;
+	return n > 1 + topology_options(l->topology)->replicas && report != NULL &&
+	    positions_of(report, l->log.node).rank == RANK_SUCCESSOR;
+}
+
 static void
 set_sources(const struct logged *l, bool source)
 {
@@ -577,7 +604,7 @@ judge(struct logged *l, const struct census *c)
 		end(l);
 		return NULL;
 	}
-	l->dropped = (struct replicate_ranges){is_dropped, l};
+	l->dropped = (struct replicate_ranges){is_dropped, is_lost, l};
 	replicate_discard_ranges(l->cl->replicate, &l->dropped);
 	set_sources(l, true);
 	l->state = LOGGED_REFILLS;
@@ -677,7 +704,7 @@ note_flags(struct logged *l, unsigned flags)
 {
 	const bool has_stale = (flags & LOGGED_DOOMED) || (flags == 0 && has_stale_items(l));
 
-	return (has_stale ? NOTE_HAS_STALE : 0) |
+	return (has_stale ? NOTE_HAS_STALE : 0) | (is_exact(l) ? 0 : NOTE_HAS_WINDOW) |
 	    (!(flags & LOGGED_CLEAN) && has_old_peer(l) ? NOTE_HAS_OLD_PEER : 0);
 }
 

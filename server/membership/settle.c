@@ -245,8 +245,17 @@ settle_on_vote(struct membership_thread *t, bool lost)
 	s->lost = lost;
 }
 
+static bool
+is_eligible(const struct cluster *cl)
+{
+	unsigned self;
+
+	return topology_find_id(cl->topology, cl->node_id, &self) &&
+	    topology_node(cl->topology, self)->eligible;
+}
+
 /* Whether this node has what the eligible nodes have. One that waits for its keys has compared
- * with each of them by the present list. */
+ * with each of them by the present list. It waits for its disk only while others serve its keys. */
 static bool
 has_all_items(const struct membership_thread *t)
 {
@@ -259,7 +268,8 @@ has_all_items(const struct membership_thread *t)
 		return lacks(t, 1, false, is_ineligible) == REPLICATE_LACKS_NONE;
 	/* Until then items may go that have just come (server/replicate/mark.c). */
 	return replicate_marked_epoch(cl->replicate) == epoch &&
-	    !replicate_discards(cl->replicate) && t->learner.complete_in == epoch &&
+	    !replicate_discards(cl->replicate) &&
+	    (t->learner.complete_in == epoch || is_eligible(cl)) &&
 	    lacks(t, epoch, true, is_ineligible) == REPLICATE_LACKS_NONE;
 }
 

@@ -22,10 +22,11 @@ enum state {
 	HELD,
 
 	/* The copy is missing, because */
-	STARTED,   /* the process started without it */
-	DISCARDED, /* the node discarded it */
-	LEARNING,  /* the range is new here, or stale, and a former holder can supply it */
-	ORPHANED,  /* the node became the primary when no former holder could */
+	STARTED,    /* the process started without it */
+	DISCARDED,  /* the node discarded it */
+	LEARNING,   /* the range is new here, or stale, and a former holder can supply it */
+	ORPHANED,   /* the node became the primary when no former holder could */
+	SACRIFICED, /* the primary discarded it, although no replica could supply it */
 };
 
 struct sector {
@@ -147,6 +148,8 @@ judge(const struct custody *c, const struct review *v, const struct sector *s,
 	const bool needs_memory = answers && s->state != LEARNING;
 	bool awaits = !answers || !v->may_judge;
 
+	if (s->state == SACRIFICED)
+		return LOST;
 	for (unsigned i = 0; i < h->count && (answers || i == 0) && s->state != ORPHANED; i++) {
 		const struct topology_node *node = topology_node(v->t, h->nodes[i]);
 		const struct peer_view *peer = &v->peers[h->nodes[i]];
@@ -167,7 +170,7 @@ add_lost(const struct custody *c, struct review *v, const struct sector *s)
 {
 	const uint32_t dropped = load_relaxed(s->is_primary ? &s->dropped : &s->dropped_own);
 
-	if (s->state == DISCARDED)
+	if (s->state == DISCARDED || s->state == SACRIFICED)
 		v->discarded += dropped;
 	else if (s->was_held)
 		v->dropped += dropped;
@@ -399,9 +402,14 @@ custody_discard(struct replicate *r, const struct replicate_ranges *ranges)
 		return;
 	}
 	for (uint32_t i = 0; i < c->count; i++) {
+		enum state state = DISCARDED;
+
 		if (ranges != NULL && !ranges->has(ranges->context, i << c->shift))
 			continue;
-		set_missing(c, &c->sectors[i], ranges != NULL ? LEARNING : DISCARDED, version);
+		if (ranges != NULL)
+			state =
+			    ranges->is_lost(ranges->context, i << c->shift) ? SACRIFICED : LEARNING;
+		set_missing(c, &c->sectors[i], state, version);
 		any = true;
 	}
 	if (any)

@@ -2,6 +2,7 @@
 #include "server/replicate/refill.h"
 
 #include "base/atomics.h"
+#include "cluster/agreement/complete.h"
 #include "server/replicate/lacks.h"
 #include "server/replicate/placement.h"
 #include "server/replicate/state.h"
@@ -77,12 +78,19 @@ replicate_defer_copies(struct replicate *r, bool defers)
 	store_relaxed(&r->defers_copies, defers);
 }
 
+/* A primary that was paused gets its keys back only after a resync. */
+static bool
+may_defer(const struct replicate_peer *peer)
+{
+	const uint8_t rank = load_relaxed(&peer->learner_rank);
+
+	return rank != 0 && lacks_both_are_fit(peer) &&
+	    !(rank == RANK_SUCCESSOR && (load_relaxed(&peer->freshness.flags) & FRAME_CATCHING_UP));
+}
+
 bool
 refill_holds_round(const struct replica_session *session)
 {
-	const struct replicate_peer *peer = session->peer;
-
-	return load_relaxed(&peer->replays) > 0 ||
-	    (load_relaxed(&session->worker->replicate->defers_copies) &&
-		load_relaxed(&peer->learner_rank) != 0 && lacks_both_are_fit(peer));
+	return load_relaxed(&session->peer->replays) > 0 ||
+	    (load_relaxed(&session->worker->replicate->defers_copies) && may_defer(session->peer));
 }

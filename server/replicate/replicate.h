@@ -442,6 +442,8 @@ bool replicate_discards(const struct replicate *r);
 /* Some ranges of the ring. Worker 0 calls HAS. */
 struct replicate_ranges {
 	bool (*has)(const void *context, uint32_t point);
+	/* Whether no node can refill a POINT that it HAS. For the cluster thread. */
+	bool (*is_lost)(const void *context, uint32_t point);
 	const void *context;
 };
 

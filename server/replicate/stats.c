@@ -99,7 +99,7 @@ replicate_stats(struct replicate *r, uint64_t node_id, struct replicate_stats *s
 	if (peer != NULL) {
 		sum = peer->closed;
 		stats->copies_pending = load_relaxed(&peer->owed_jobs);
-		stats->learning = load_relaxed(&peer->learner_rank) != 0;
+		stats->learning = load_relaxed(&peer->learner_rank);
 		stats->compared = load_relaxed(&peer->compared);
 	}
 	for (unsigned i = 0; i < r->options.workers; i++)

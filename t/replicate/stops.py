@@ -30,12 +30,16 @@ def fill(node, keys=KEYS, value=VALUE):
         acknowledge(node, restartable.sets(keys[at:at + 500], value), {b"STORED\r\n"})
 
 
-def expect_all(node, keys=KEYS, value=VALUE):
+def count_lost(node, keys, value):
     def read(some):
         found = restartable.read(node, some)
         return restartable.ERROR not in found and found
-    kept = sum(testlib.wait_for(lambda: read(keys[at:at + 500]), "reads")[value] for at in range(0, len(keys), 500))
-    assert kept == len(keys), "%d of %d items are lost" % (len(keys) - kept, len(keys))
+    return len(keys) - sum(testlib.wait_for(lambda: read(keys[at:at + 500]), "reads")[value] for at in range(0, len(keys), 500))
+
+
+def expect_all(node, keys=KEYS, value=VALUE):
+    lost = count_lost(node, keys, value)
+    assert lost == 0, "%d of %d items are lost" % (lost, len(keys))
 
 
 @contextlib.contextmanager
@@ -164,6 +168,36 @@ def a_short_absence_refuses_nothing():
 
 
 @full_story
+def a_learner_without_room_gets_no_keys():
+    with etcd.Etcd() as coordinator, restartable.Nodes(3, [*ALWAYS, "-M", "--authority=" + coordinator.authority()]) as cluster:
+        fill(cluster.nodes[0], MANY_KEYS, LARGE_VALUE)
+        stop_in_turn(cluster)
+        voting.start(*cluster.nodes)
+        cluster.settle()
+        expect_all(cluster.nodes[0], MANY_KEYS, LARGE_VALUE)
+
+
+@full_story
+def a_crash_beside_a_learner_loses_nothing_silently():
+    for options in ALWAYS, [DATA_DIR, *SYNC_REPLICAS]:
+        with restartable.Nodes(3, [*options, "--refill-rate=64k"]) as cluster:
+            a, b, c = cluster.nodes
+            fill(a, KEYS[:6000])
+            with writes(cluster):
+                restartable.stop(a)
+                testlib.wait_for(lambda: restartable.peer_stat(c, b, "learning") == 1, "a learner")
+                fill(b, restartable.KEYS)
+                voting.stop(b, how=signal.SIGKILL)
+            voting.start(b)
+            lost = count_lost(c, KEYS[:6000], VALUE)
+            print("  %d items are lost" % lost)
+            if lost > 0:
+                assert options != ALWAYS
+                testlib.wait_for(lambda: "(discarded)" in b.output(), "a report of the loss")
+            voting.power_off(b)
+
+
+@full_story
 def a_deferred_copy_begins_after_replace_after():
     with restartable.Nodes(3, [*SYNC_REPLICAS, "--replace-after=3"]) as cluster:
         a, b, c = cluster.nodes
@@ -178,4 +212,5 @@ def a_deferred_copy_begins_after_replace_after():
 if __name__ == "__main__":
     voting.run([nodes_stop_in_turn, other_clusters_stop_in_turn, the_last_node_starts_late, a_rolling_restart_does_not_wait,
                 a_second_stop_waits_for_the_copy, a_short_absence_evicts_nothing, a_short_absence_refuses_nothing,
+                a_learner_without_room_gets_no_keys, a_crash_beside_a_learner_loses_nothing_silently,
                 a_deferred_copy_begins_after_replace_after], __doc__)

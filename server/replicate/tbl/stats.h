@@ -31,4 +31,4 @@ REPLICATE_STAT(edit_bytes,      COUNTER, "bytes",        "bytes sent to the peer
 REPLICATE_STAT(edits_missed,    COUNTER, "records",      "edits from the peer for a structure that this node lacked or had in an older version")
 REPLICATE_STAT(tree_copies,     COUNTER, "items",        "whole copies of large structures that were started for the peer")
 REPLICATE_STAT(copies_pending,  GAUGE,   "items",        "items that the peer must receive whole before WAIT counts it for them")
-REPLICATE_STAT(learning,        GAUGE,   "number",       "1 while this node holds keys of the peer whose items it has not copied yet")
+REPLICATE_STAT(learning,        GAUGE,   "number",       "this node's place in the failover order for keys of the peer whose items it has not copied yet; 0 if it has all")
