@@ -130,7 +130,7 @@ def grows_when_full(*options):
 
 STORIES = [joins_with_smaller_items, joins_with_smaller_elements, joins_with_less_memory, restarts_with_smaller_items,
            leaves_too_little_memory, leaves_to_a_smaller_node, grows_when_full]
-SHORT = [[(joins_with_less_memory,), (restarts_with_smaller_items, MANUAL), (leaves_to_a_smaller_node,)]]
+SHORT = [[(joins_with_less_memory,), (restarts_with_smaller_items, MANUAL)]]
 FULL = [*([(story,), (story, MANUAL)] for story in STORIES), [(leaves_to_a_smaller_node, "--replicas=0")]]
 
 if __name__ == "__main__":
