@@ -125,6 +125,7 @@ struct agreement {
 	bool possible; /* the cluster can decide by itself: see agreement_list */
 	bool told;     /* the server has said whether that is so */
 	bool abstains; /* see agreement_set_abstains */
+	bool halts;    /* set by the caller: all nodes are about to stop, so it opens no ballot */
 	bool fenced;   /* the server has gone on as another incarnation: see agreement_gone */
 
 	struct voter voter;

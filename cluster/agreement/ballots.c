@@ -411,7 +411,7 @@ ballots_go_on(struct agreement *a, uint64_t now)
 	}
 	a->founds = a->possible && needs_founding(a);
 	a->unanimous = !a->founds && outage_needs_ballot(a, now);
-	if (a->founds ? !can_found(a, now) : !wants_ballot(a, now)) {
+	if (a->halts || (a->founds ? !can_found(a, now) : !wants_ballot(a, now))) {
 		a->due = a->futile = 0;
 		return;
 	}

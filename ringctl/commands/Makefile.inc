@@ -24,6 +24,7 @@ ringctl_ringctl_SOURCES += \
 	ringctl/commands/pools.c \
 	ringctl/commands/room.c ringctl/commands/room.h \
 	ringctl/commands/show.c \
+	ringctl/commands/shutdown.c \
 	ringctl/commands/sidecar_secret.c \
 	ringctl/commands/slow.c \
 	ringctl/commands/standalone.c ringctl/commands/standalone.h \

@@ -35,6 +35,7 @@ struct keeper_page {
 	uint32_t outlived; /* bool: see struct agreement */
 	uint32_t minority; /* bool: most voters do not answer */
 	uint32_t handover; /* bool: see next_map_awaits_handover */
+	uint32_t halted;   /* bool: it has seen HALT_UNTIL, and has no open ballot */
 	uint32_t voters, voters_heard;
 	uint32_t authority;        /* bool: the voter is an authority outside of the cluster */
 	uint32_t state_dir_failed; /* bool */
@@ -62,6 +63,7 @@ struct keeper_page {
 	_Alignas(64) uint32_t threads;  /* atomic: that there are */
 	uint32_t guarded;               /* atomic: that hold their guard */
 	uint64_t read_until;            /* atomic: see server/link/read_limit.h */
+	uint64_t halt_until;            /* atomic: see server/membership/halt.h */
 	uint64_t beats[KEEPER_THREADS]; /* atomic */
 	pthread_mutex_t guards[KEEPER_THREADS];
 };

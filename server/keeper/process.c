@@ -494,7 +494,10 @@ keeper_tick(struct keeper_process *k, uint64_t now)
 		watch_disk(k, now);
 	}
 	report_stop(k, now);
+	k->agreement.halts = now < load_relaxed(&k->page->halt_until);
 	agreement_tick(&k->agreement, now);
+	store_relaxed(
+	    &k->page->halted, k->agreement.halts && k->agreement.phase == AGREEMENT_RESTS);
 	tell_follow(k);
 	keeper_write_page(k);
 	write_figures(k, now);

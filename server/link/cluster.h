@@ -179,6 +179,11 @@ struct cluster {
 	 * with release after the note, so the journal position of a reader covers the note. */
 	uint64_t noted_flush;
 
+	/* Atomic; workers set them. See server/membership/halt.h. */
+	uint64_t halt_until; /* the end of the pause, by answer_clock */
+	uint32_t quiet_workers;
+	bool halts_together; /* all nodes were quiet when this one was told to stop */
+
 	/* These have locks of their own. */
 	struct flush_plan flush;
 	struct job_board job;
@@ -192,6 +197,14 @@ enum cluster_standing {
 	CLUSTER_ANSWERS, /* it answers for them */
 	CLUSTER_WAITS,   /* it has no lease: others may own them, and it is about to hear of that */
 	CLUSTER_READS, /* it has none and reaches too few others: it answers reads, which may be old (--minority) */
+};
+
+/* How far a worker has paused for `ringctl shutdown`. */
+enum cluster_halt {
+	HALT_NONE,
+	HALT_DRAINS, /* transactions that hold locks are ending */
+	HALT_PAUSED, /* it answers for no key */
+	HALT_QUIET,  /* and the replicas have all its writes */
 };
 
 /* One for each worker: worker->cluster. Only that worker touches it, but for the atomic fields. */
@@ -211,6 +224,7 @@ struct cluster_worker {
 	uint64_t offered;     /* the last of CLUSTER->offered that this worker has sent */
 	uint32_t compat_told; /* atomic: the same of server->compat */
 
+	enum cluster_halt halt;
 	enum cluster_standing standing; /* see server/membership/standing.c */
 	bool
 	    votes; /* keepers decide about the list: only the next owner of a key answers reads beside its owner */

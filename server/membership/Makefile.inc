@@ -13,6 +13,7 @@ server_membership_libmembership_a_SOURCES = \
 	server/membership/discovery.c server/membership/discovery.h \
 	server/membership/downgrade.c server/membership/downgrade.h \
 	server/membership/events.c server/membership/events.h \
+	server/membership/halt.c server/membership/halt.h \
 	server/membership/hooks.c \
 	server/membership/idle.c server/membership/idle.h \
 	server/membership/impl.h \

@@ -17,6 +17,7 @@
 #include "server/membership/activity.h"
 #include "server/membership/compat.h"
 #include "server/membership/discovery.h"
+#include "server/membership/halt.h"
 #include "server/membership/membership.h"
 #include "server/membership/sidecar/attached.h"
 #include "server/membership/sidecar/follow.h"
@@ -127,9 +128,12 @@ static bool
 on_job(struct link *l, const struct frame *frame)
 {
 	struct membership_thread *thread = link_worker(l)->cluster->cluster->thread;
+	struct slice step = frame->body;
 
 	if (link_role(l) != HANDSHAKE_OPERATOR)
 		return false;
+	if (slice_take_prefix(&step, "halt "))
+		return halt_on_request(l, step);
 	note_request(l, SLICE_LITERAL(""));
 	if (thread != NULL)
 		membership_thread_ask_for_job(thread, frame->body);

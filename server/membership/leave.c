@@ -6,6 +6,7 @@
 #include "base/atomics.h"
 #include "base/log.h"
 #include "server/core/server.h"
+#include "server/membership/halt.h"
 #include "server/membership/impl.h"
 #include "server/membership/membership.h"
 #include "server/membership/publish.h"
@@ -24,7 +25,8 @@
 int
 leave_begin(struct membership_thread *t, unsigned milliseconds)
 {
-	if (!t->started || (!votes_rule(t->cluster) && !replicate_peer_catches_up(t->cluster)))
+	if (!t->started || halt_is_stopping(t->cluster) ||
+	    (!votes_rule(t->cluster) && !replicate_peer_catches_up(t->cluster)))
 		return -1;
 	t->leave.limit = milliseconds < LEAVE_MS ? milliseconds : LEAVE_MS;
 	store_release(&t->leave.begun, monotonic_ms());

@@ -11,7 +11,9 @@
 #include "base/log.h"
 #include "cluster/changes.h"
 #include "net/resolve.h"
+#include "server/core/server.h"
 #include "server/membership/impl.h"
+#include "server/settings/settings.h"
 
 #define LOOK_MS  250u
 #define LIMIT_MS 600000u
@@ -33,7 +35,7 @@ struct loader {
 	unsigned tries;
 	uint64_t tried; /* as monotonic_ms */
 	bool wanted;    /* in the present look */
-	bool logged;
+	bool logged, warned;
 	LIST_ENTRY(loader) entry;
 };
 
@@ -135,10 +137,26 @@ sweep(struct loaders *all)
 	}
 }
 
+static void
+warn_if_overdue(struct loader *l, struct slice name)
+{
+	const struct membership_thread *t = l->thread;
+
+	if (l->warned ||
+	    monotonic_ms() - t->known.begun <
+		t->cluster->server->settings->recover_wait * UINT64_C(1000))
+		return;
+	log_warn("still waiting for peer %.*s, whose journal is needed after ringctl shutdown. "
+		 "To go on without it and lose items, restart the nodes with --recover-wait=0",
+	    (int)name.len, name.ptr);
+	l->warned = true;
+}
+
 /* With voters, the logs of the replicas can stand in for that of a slow node. Without voters, every
  * log must confirm the others. */
 static bool
-is_awaited(struct membership_thread *t, unsigned index, const bool *unmet)
+is_awaited(
+    struct membership_thread *t, unsigned index, const bool *unmet, enum loaders_absent absent)
 {
 	const struct topology *top = t->cluster->topology;
 	const struct topology_node *node = topology_node(top, index);
@@ -149,13 +167,16 @@ is_awaited(struct membership_thread *t, unsigned index, const bool *unmet)
 	enum loads loads;
 	struct loader *l;
 
-	if (node->witness || (votes && !node->eligible) || rejects ||
+	if (node->witness || (votes && !node->eligible) || (rejects && absent == ABSENT_IGNORED) ||
 	    (l = loader_of(t, node->id)) == NULL)
 		return false;
 	l->wanted = true;
 	loads = look_at(l, node);
-	if (loads == LOADS_NOT || (votes && !changes_need(top, index, unmet)))
+	if ((loads == LOADS_NOT && absent == ABSENT_IGNORED) ||
+	    (votes && absent != ABSENT_AWAITED && !changes_need(top, index, unmet)))
 		return false;
+	if (loads == LOADS_NOT)
+		warn_if_overdue(l, name);
 	if (loads == LOADS && !l->logged)
 		log_notice("peer %.*s is still loading its journal; waiting for it", (int)name.len,
 		    name.ptr);
@@ -164,7 +185,7 @@ is_awaited(struct membership_thread *t, unsigned index, const bool *unmet)
 }
 
 static bool
-any_is_awaited(struct membership_thread *t)
+any_is_awaited(struct membership_thread *t, enum loaders_absent absent)
 {
 	const struct topology *top = t->cluster->topology;
 	const unsigned count = (unsigned)topology_count(top);
@@ -174,12 +195,12 @@ any_is_awaited(struct membership_thread *t)
 		unmet[i] = topology_node(top, i)->id != t->cluster->node_id &&
 		    !known_has_met(&t->known, topology_node(top, i)->id);
 	for (unsigned i = 0; i < count; i++)
-		any |= unmet[i] && is_awaited(t, i, unmet);
+		any |= unmet[i] && is_awaited(t, i, unmet, absent);
 	return any;
 }
 
 bool
-loaders_tick(struct membership_thread *t)
+loaders_tick(struct membership_thread *t, enum loaders_absent absent)
 {
 	struct loaders *all = &t->loaders;
 	const uint64_t now = monotonic_ms();
@@ -188,7 +209,8 @@ loaders_tick(struct membership_thread *t)
 	if (now < all->next)
 		return all->awaited;
 	all->next = now + LOOK_MS;
-	all->awaited = now - t->known.begun < LIMIT_MS && any_is_awaited(t);
+	all->awaited = (absent != ABSENT_IGNORED || now - t->known.begun < LIMIT_MS) &&
+	    any_is_awaited(t, absent);
 	sweep(all);
 	if (all->awaited && votes_may_rule(t->cluster))
 		votes_wait_again(t);

@@ -19,10 +19,13 @@ struct loaders {
 	bool awaited;  /* see loaders_tick */
 };
 
+/* What to do about a peer that has not even begun to load. The wait for it has no time limit. */
+enum loaders_absent { ABSENT_IGNORED, ABSENT_AWAITED_IF_NEEDED, ABSENT_AWAITED };
+
 /* Every 20 ms, in a node that has loaded a log. Returns whether the cluster would lose items if it
  * went on without a peer that is loading. The keeper is then told to wait too. A peer that takes
  * more than ten minutes is not awaited: it may be hung. */
-bool loaders_tick(struct membership_thread *t);
+bool loaders_tick(struct membership_thread *t, enum loaders_absent absent);
 
 void loaders_fini(struct loaders *all);
 

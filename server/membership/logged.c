@@ -327,6 +327,12 @@ count_nodes(const struct logged *l, const struct membership_thread *t)
 	return c;
 }
 
+bool
+logged_is_unconfirmed(const struct logged *l, const struct membership_thread *t)
+{
+	return logged_hears(l) && count_nodes(l, t).informed == 0;
+}
+
 static bool
 lacks_quorum(const struct cluster *cl)
 {

@@ -60,6 +60,9 @@ bool logged_begin(struct logged *l, const struct saved *saved, bool from_saved, 
 bool logged_hears(const struct logged *l);
 bool logged_is_busy(const struct logged *l);
 
+/* Whether the state is HEARS, and no peer has been heard that has loaded a log or has stayed up. */
+bool logged_is_unconfirmed(const struct logged *l, const struct membership_thread *t);
+
 /* Whether INCARNATION is the PROCESS of the loaded note. */
 bool logged_names(const struct logged *l, uint64_t incarnation);
 

@@ -321,9 +321,11 @@ write_note(struct cluster *cl, unsigned flags)
 	const struct recovery *r = cl->recovery;
 	const bool undecided = r->state == RECOVERY_PENDING || logged_is_busy(r->logged);
 	struct saved saved = {cl->node_id, r->incarnation, r->peers, undecided, r->forgetful,
-	    saved_pending_flush(cl), cl->topology, load_relaxed(&cl->server->compat)};
+	    saved_pending_flush(cl), cl->topology, load_relaxed(&cl->server->compat),
+	    load_relaxed(&cl->halts_together)};
 
 	if (undecided) {
+		saved.halted = r->saved.halted;
 		saved.peers = r->saved.peers;
 		saved.topology = r->saved.topology;
 		flags |= LOGGED_UNDECIDED;
@@ -359,7 +361,8 @@ recovery_save(struct cluster *cl)
 		return store_section(cl->server->store, STORE_SECTION_CLUSTER);
 	note_meetings(cl);
 	saved = (struct saved){cl->node_id, r->incarnation, r->peers, r->state == RECOVERY_PENDING,
-	    r->forgetful, saved_pending_flush(cl), cl->topology, load_relaxed(&cl->server->compat)};
+	    r->forgetful, saved_pending_flush(cl), cl->topology, load_relaxed(&cl->server->compat),
+	    false};
 	return slice_of(r->section, saved_encode(&saved, r->section));
 }
 
@@ -620,6 +623,19 @@ recovery_on_tie(struct membership_thread *t, const struct hello *theirs)
 
 /* ---------------------------------------------------------------- with --data-dir */
 
+/* After `ringctl shutdown` every peer has a valid log, so no timer gives one up. The replicas in
+ * this node's log can stand in for a peer only when another log has confirmed them. */
+static enum loaders_absent
+absent_peers(const struct membership_thread *t)
+{
+	const struct recovery *r = t->cluster->recovery;
+
+	if (!r->saved.halted || !r->from_saved || !recovery_is_pending(t->cluster) ||
+	    t->cluster->server->settings->recover_wait == 0)
+		return ABSENT_IGNORED;
+	return logged_is_unconfirmed(r->logged, t) ? ABSENT_AWAITED : ABSENT_AWAITED_IF_NEEDED;
+}
+
 static void
 judge_log(struct membership_thread *t)
 {
@@ -628,7 +644,7 @@ judge_log(struct membership_thread *t)
 	const bool heard = logged_hears(r->logged);
 	const char *fault;
 
-	if (r->saved.topology != NULL && loaders_tick(t))
+	if (r->saved.topology != NULL && loaders_tick(t, absent_peers(t)))
 		r->begun = monotonic_ms();
 	if ((fault = logged_tick(r->logged, t)) != NULL)
 		discard_items(cl, fault);

@@ -21,7 +21,7 @@
 #include "server/settings/settings.h"
 #include "slab/store.h"
 
-enum { SAVED_UNVERIFIED = 1, SAVED_FORGETFUL = 2 };
+enum { SAVED_UNVERIFIED = 1, SAVED_FORGETFUL = 2, SAVED_HALTED = 4 };
 
 /* ---------------------------------------------------------------- the section */
 
@@ -30,7 +30,7 @@ saved_encode(const struct saved *s, char *bytes)
 {
 	const uint64_t head[] = {htole64(s->node), htole64(s->incarnation), htole64(s->peers),
 	    htole64((s->unverified ? SAVED_UNVERIFIED : 0) | (s->forgetful ? SAVED_FORGETFUL : 0) |
-		(uint64_t)s->compat << 32),
+		(s->halted ? SAVED_HALTED : 0) | (uint64_t)s->compat << 32),
 	    htole64(s->flush.order), htole64(s->flush.due)};
 	const struct slice text = topology_encode(s->topology);
 
@@ -55,7 +55,8 @@ saved_decode(struct saved *s, struct slice bytes)
 		return false;
 	*s = (struct saved){le64toh(head[0]), le64toh(head[1]), le64toh(head[2]),
 	    le64toh(head[3]) & SAVED_UNVERIFIED, le64toh(head[3]) & SAVED_FORGETFUL,
-	    {le64toh(head[4]), le64toh(head[5])}, t, (uint32_t)(le64toh(head[3]) >> 32)};
+	    {le64toh(head[4]), le64toh(head[5])}, t, (uint32_t)(le64toh(head[3]) >> 32),
+	    le64toh(head[3]) & SAVED_HALTED};
 	return true;
 }
 

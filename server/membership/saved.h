@@ -37,6 +37,7 @@ struct saved {
 	struct saved_flush flush;
 	const struct topology *topology;
 	uint32_t compat; /* server->compat, in the upper half of FLAGS */
+	bool halted;     /* in a journal: `ringctl shutdown` has stopped all nodes together */
 };
 
 /* Writes S to BYTES, which has SAVED_MAX, and returns the length. */

@@ -80,7 +80,8 @@ standing_look(struct worker *w)
 						 : rule == KEEPER_VOTES;
 	w->lease = NULL;
 	w->lease_over = false;
-	if (load_acquire(&cl->withheld) || (cw->votes && load_relaxed(&cl->disputed) == epoch))
+	if (load_acquire(&cl->withheld) || cw->halt >= HALT_PAUSED ||
+	    (cw->votes && load_relaxed(&cl->disputed) == epoch))
 		standing = CLUSTER_WAITS;
 	else if (needs_lease && !answer_may_leave(lease, epoch))
 		standing = without_lease(w);

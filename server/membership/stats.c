@@ -21,6 +21,7 @@
 #include "server/membership/compat.h"
 #include "server/membership/coverage.h"
 #include "server/membership/downgrade.h"
+#include "server/membership/halt.h"
 #include "server/membership/membership.h"
 #include "server/membership/regroup.h"
 #include "server/membership/room.h"
@@ -190,6 +191,8 @@ membership_on_stats(struct link *l, const struct frame *frame)
 		replicate_tell_figures(link_worker(l), &r.sink);
 	} else if (slice_is(frame->body, "compat")) {
 		downgrade_tell(link_worker(l)->cluster->cluster, &r.sink);
+	} else if (slice_is(frame->body, "halt")) {
+		halt_tell(link_worker(l), &r.sink);
 	} else if (slice_is(frame->body, "regroup")) {
 		regroup_tell_progress(link_worker(l), &r.sink);
 	} else if (slice_is(frame->body, "job")) {

@@ -17,6 +17,7 @@
 #include "server/core/worker.h"
 #include "server/membership/coverage.h"
 #include "server/membership/discovery.h"
+#include "server/membership/halt.h"
 #include "server/membership/idle.h"
 #include "server/membership/impl.h"
 #include "server/membership/joining.h"
@@ -249,7 +250,8 @@ member_tick(struct membership_thread *t)
 	settle_tell(t);
 	leave_tick(t);
 	learner_tick(t);
-	replace_tick(t);
+	if (!halt_is_paused(t->cluster))
+		replace_tick(t);
 	zone_tick(t);
 	room_tick(t);
 	coverage_tick(t);

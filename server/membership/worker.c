@@ -14,6 +14,7 @@
 #include "server/link/link.h"
 #include "server/membership/compat.h"
 #include "server/membership/downgrade.h"
+#include "server/membership/halt.h"
 #include "server/membership/idle.h"
 #include "server/membership/membership.h"
 #include "server/membership/publish.h"
@@ -132,6 +133,7 @@ membership_turn_begin(struct worker *w)
 	if (unlikely(load_relaxed(&cw->tick))) {
 		store_relaxed(&cw->tick, false);
 		membership_show_life(w);
+		halt_tick(w);
 		standing_look(w);
 		release_take(w);
 		idle_update(w);

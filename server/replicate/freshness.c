@@ -140,6 +140,13 @@ held_buckets(const struct replicate_peer *peer)
 	return held;
 }
 
+/* After `ringctl shutdown` no node accepts writes, so replicas miss none while the links close. */
+static bool
+has_halted(const struct worker *w)
+{
+	return w->cluster->halt == HALT_QUIET && load_relaxed(&w->stopping);
+}
+
 bool
 replicate_on_ping(struct link *l, const struct frame *frame)
 {
@@ -153,7 +160,8 @@ replicate_on_ping(struct link *l, const struct frame *frame)
 		return position_table_receive(l, frame);
 	if (!(frame->flags & FRAME_STATUS) || session == NULL)
 		return link_on_ping(l, frame);
-	position_table_on_status(session, frame->body);
+	if (!has_halted(link_worker(l)))
+		position_table_on_status(session, frame->body);
 	status[0] = htole64(lag_of(cl->replicate, session->peer));
 	status[1] = htole64(held_buckets(session->peer));
 	(void)link_write(l, FRAME_PONG,
@@ -286,7 +294,8 @@ replicate_ask_status(struct worker *w)
 		return;
 	ask.idle = load_relaxed(&w->cluster->idle) && node_is_idle(w);
 	ask.now = answer_clock();
-	ask.body = position_table_announce(rw->replicate, ask.idle, &log_time, &ask.at_once);
+	ask.body = position_table_announce(
+	    rw->replicate, ask.idle || has_halted(w), &log_time, &ask.at_once);
 	for (unsigned i = 0; i < rw->placement.count; i++)
 		if (rw->outgoing[i] != NULL)
 			watch_peer(w, rw->outgoing[i], &ask);

@@ -167,6 +167,21 @@ position_table_has_heard(struct replicate *r, uint64_t node_id)
 	    (!load_relaxed(&peer->has_positions) || position_table_report(r, node_id) != NULL);
 }
 
+bool
+position_table_lags(struct replicate *r, uint64_t node_id)
+{
+	const struct replicate_peer *peer = replicate_peer_get(r, node_id);
+	struct position e;
+
+	if (r->positions == NULL || peer == NULL || !load_relaxed(&peer->has_positions))
+		return false;
+	lock_take(&r->lock);
+	e = positions_of(&r->positions->own, node_id);
+	lock_release(&r->lock);
+	update_entry(&e, peer);
+	return e.served == 0 || !e.current;
+}
+
 uint64_t
 position_table_waited(struct replicate *r, bool restart)
 {

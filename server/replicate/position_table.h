@@ -43,6 +43,10 @@ const struct positions *position_table_report(struct replicate *r, uint64_t node
 /* Whether NODE_ID has greeted this node, and has reported its positions if it has any. */
 bool position_table_has_heard(struct replicate *r, uint64_t node_id);
 
+/* Whether both nodes have logs, and a note written now would not let this node's log stand in for
+ * that of NODE_ID, as in the moment after a start. Any thread. */
+bool position_table_lags(struct replicate *r, uint64_t node_id);
+
 /* Returns for how many milliseconds this node, or a peer before it, has waited for positions. With
  * RESTART the wait begins again. */
 uint64_t position_table_waited(struct replicate *r, bool restart);

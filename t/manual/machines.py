@@ -144,6 +144,8 @@ class Machines:
         stops = action in (["stop"], ["restart"], ["disable", "--now"])
         starts = action in (["start"], ["restart"])
         assert stops or starts, f"unknown action {action}"
+        if number in self.nodes and self.nodes[number].poll() == 0:
+            del self.nodes[number]
         if stops and number in self.nodes:
             status = self.stop(number, signal.SIGUSR1)
             assert status == 0, f"ringcached exited with {status}"

@@ -132,7 +132,7 @@ class DryRun(unittest.TestCase):
         with testlib.ringcached(["-t", "1"]) as server, tempfile.TemporaryDirectory() as directory:
             ask(server, "set", "k", "v")
             for words in (["set", "k", "new"], ["del", "k"], ["cancel"], ["certs", directory, "a=127.0.0.1"],
-                          ["flush-prefix", "k"], ["downgrade"], ["upgrade"], ["backup", directory + "/backup"],
+                          ["flush-prefix", "k"], ["shutdown"], ["downgrade"], ["upgrade"], ["backup", directory + "/backup"],
                           ["users", "add", "app", "read", "--no-password", "--users", directory + "/users"]):
                 self.assertEqual(ringctl("-s", str(server.port), "--dry-run", *words),
                                  (2, "ringctl: %s does not support --dry-run; nothing was changed\n" % words[0]))
