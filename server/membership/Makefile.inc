@@ -26,11 +26,13 @@ server_membership_libmembership_a_SOURCES = \
 	server/membership/leave.c server/membership/leave.h \
 	server/membership/loaders.c server/membership/loaders.h \
 	server/membership/logged.c server/membership/logged.h \
+	server/membership/logged_impl.h server/membership/logged_note.c \
 	server/membership/membership.c server/membership/membership.h \
 	server/membership/notice.c server/membership/notice.h \
 	server/membership/peer_identity.c server/membership/peer_identity.h \
 	server/membership/publish.c server/membership/publish.h \
 	server/membership/recovery.c server/membership/recovery.h \
+	server/membership/recovery_epoch.c server/membership/recovery_impl.h \
 	server/membership/regroup.c server/membership/regroup.h \
 	server/membership/release.c server/membership/release.h \
 	server/membership/replace.c server/membership/replace.h \

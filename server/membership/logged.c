@@ -10,33 +10,19 @@
 #include "base/buffer.h"
 #include "base/log.h"
 #include "cluster/agreement/positions.h"
-#include "cluster/agreement/stale.h"
 #include "cluster/arcs.h"
 #include "server/core/server.h"
 #include "server/journal/journal.h"
 #include "server/membership/impl.h"
 #include "server/membership/inherit.h"
+#include "server/membership/logged_impl.h"
 #include "server/membership/saved.h"
 #include "server/pools/pools.h"
 #include "server/replicate/position_table.h"
 #include "server/replicate/replicate.h"
 #include "server/settings/settings.h"
 
-#define NOTE_FORMAT 1u
-#define NOTE_HEAD   16u
-#define NOTE_MAX    (NOTE_HEAD + POSITIONS_MAX + SAVED_MAX)
-
-/* Flags of a note. */
-#define NOTE_HAS_STALE    1u /* the log still has items that the node had found to be stale */
-#define NOTE_HAS_OLD_PEER 2u /* see has_old_peer */
-#define NOTE_HAS_WINDOW   4u /* writes were acknowledged before they were synced */
-
 #define OLD_PEER_FAULT "a peer runs release 0.2.0 or earlier, which cannot confirm the journal"
-
-/* Milliseconds between two notes, while the store changes and while it does not. With
- * --sync=always a change is noted at the next tick. */
-#define NOTE_BUSY_MS 100u
-#define NOTE_IDLE_MS 500u
 
 /* Milliseconds that a power loss can take off a log: the sync interval, the intervals of notes and
  * of status requests, and some time for the sync itself. */
@@ -46,75 +32,11 @@
 /* The lost end of a log has used fewer versions. */
 #define LOST_VERSIONS (UINT64_C(1) << 32)
 
-#define HEAR_MIN_MS  1000u /* the wait for peers with --recover-wait=0 */
-#define ARRIVE_MS    5000u /* so much longer for a peer that is connecting */
-#define SYNC_WAIT_MS 1000u /* see logged_may_ask_for_keys */
+#define HEAR_MIN_MS 1000u /* the wait for peers with --recover-wait=0 */
+#define ARRIVE_MS   5000u /* so much longer for a peer that is connecting */
 
 static_assert(NOTE_MAX <= JOURNAL_NOTE_MAX, "a note fits into the journal");
 static_assert(WINDOW_NEVER_MS < POSITIONS_LEAP, "a start outdates earlier logs");
-
-/* What makes a note due at once when it changes. */
-struct note_state {
-	uint64_t epoch, incarnation, process, flush;
-	uint64_t flags; /* enum logged_flag, and more above them */
-};
-
-struct logged {
-	struct cluster *cl;
-	struct journal *journal;
-	enum { LOGGED_IDLE, LOGGED_HEARS, LOGGED_REFILLS } state;
-
-	/* From the loaded note. LOG.NODE is 0 if there was none. */
-	struct positions log;
-	struct slice section;
-	uint64_t loaded_process;
-	uint32_t loaded_flags;
-	const struct topology *topology;
-	unsigned self; /* this node's index in TOPOLOGY */
-
-	/* By index in TOPOLOGY. Worker 0 reads the last two after replicate_discard_ranges. */
-	struct map_set vouched;  /* primaries whose replicas this node has kept so far */
-	struct map_set outdated; /* primaries whose replicas it drops */
-	struct map_set sources;  /* replicas that refill its own ranges */
-	struct replicate_ranges dropped;
-	struct map_set survivors; /* replicas that refill only the pools with journal=no */
-	struct quota_table pools; /* those that the log was written with */
-	bool has_survivors;
-
-	uint64_t refilled_at; /* when a source last had a link, as monotonic_ms */
-
-	uint64_t process;
-	uint64_t asked_at;       /* when PROCESS was set, as monotonic_ms */
-	uint64_t asked_position; /* behind the first note with it; 0 = there is none yet */
-
-	struct note_state noted;
-	uint64_t noted_at, noted_version;
-	uint64_t stale_epoch; /* the epoch for which HAS_STALE was worked out */
-	bool has_stale;
-
-	struct positions scratch;
-	char note[NOTE_MAX];
-};
-
-static bool
-is_exact(const struct logged *l)
-{
-	return l->cl->server->settings->sync == JOURNAL_SYNC_ALWAYS;
-}
-
-/* A node of release 0.2.0 records no positions, so it cannot tell that a log is outdated. It also
- * takes the log's items in a resync. Beside such a node only the log of a clean stop is used. */
-static bool
-has_old_peer(const struct logged *l)
-{
-	const struct topology *top = l->cl->topology;
-
-	for (unsigned i = 0; i < topology_count(top); i++)
-		if (topology_node(top, i)->id != l->cl->node_id &&
-		    replicate_takes_union(l->cl->replicate, topology_node(top, i)->id))
-			return true;
-	return false;
-}
 
 /* ---------------------------------------------------------------- starting */
 
@@ -664,98 +586,4 @@ logged_tick(struct logged *l, const struct membership_thread *t)
 	if (!replicate_discards(l->cl->replicate) && is_refilled(l))
 		end(l);
 	return NULL;
-}
-
-/* ---------------------------------------------------------------- writing notes */
-
-static bool
-has_stale_items(struct logged *l)
-{
-	const struct cluster *cl = l->cl;
-
-	if (cl->stale == NULL)
-		return false;
-	if (l->stale_epoch != topology_epoch(cl->topology))
-		l->has_stale = stale_ownership_affects(cl->stale, cl->topology, cl->node_id);
-	l->stale_epoch = topology_epoch(cl->topology);
-	return l->has_stale;
-}
-
-static bool
-is_due(const struct logged *l, const struct note_state *state, uint64_t now)
-{
-	const bool changed = store_seqno(l->cl->server->store) != l->noted_version;
-
-	if (memcmp(state, &l->noted, sizeof(*state)) != 0)
-		return true;
-	if (state->flags & LOGGED_UNDECIDED)
-		return false;
-	return (changed && is_exact(l)) ||
-	    now - l->noted_at >= (changed ? NOTE_BUSY_MS : NOTE_IDLE_MS);
-}
-
-static const struct positions *
-present_positions(struct logged *l, unsigned flags)
-{
-	if (flags & LOGGED_UNDECIDED)
-		return &l->log;
-	position_table_read(l->cl->replicate, l->cl->topology, &l->scratch);
-	l->scratch.flags = flags & LOGGED_CLEAN ? POSITIONS_CLEAN : 0;
-	return &l->scratch;
-}
-
-/* At a clean stop the caller has removed the stale items. */
-static unsigned
-note_flags(struct logged *l, unsigned flags)
-{
-	const bool has_stale = (flags & LOGGED_DOOMED) || (flags == 0 && has_stale_items(l));
-
-	return (has_stale ? NOTE_HAS_STALE : 0) | (is_exact(l) ? 0 : NOTE_HAS_WINDOW) |
-	    (!(flags & LOGGED_CLEAN) && has_old_peer(l) ? NOTE_HAS_OLD_PEER : 0);
-}
-
-void
-logged_write(struct logged *l, const struct saved *saved, unsigned flags)
-{
-	const unsigned faults = note_flags(l, flags);
-	const struct note_state state = {topology_epoch(saved->topology), saved->incarnation,
-	    flags & LOGGED_UNDECIDED ? l->loaded_process : l->process, saved->flush.order,
-	    flags | (unsigned)saved->forgetful << 8 | faults << 9 | (uint64_t)saved->compat << 32};
-	const uint64_t head[] = {
-	    htole64(NOTE_FORMAT | (uint64_t)faults << 32), htole64(state.process)};
-	const uint64_t now = monotonic_ms();
-	size_t len = NOTE_HEAD;
-	uint64_t position;
-
-	if (!is_due(l, &state, now))
-		return;
-	l->noted_version = store_seqno(l->cl->server->store);
-	memcpy(l->note, head, NOTE_HEAD);
-	len += positions_encode(present_positions(l, flags), l->note + len);
-	len += saved_encode(saved, l->note + len);
-	position = journal_note(l->journal, slice_of(l->note, len));
-	store_release(&l->cl->noted_flush, saved->flush.order);
-	if (memcmp(&state, &l->noted, sizeof(state)) != 0)
-		journal_hurry(l->journal);
-	if (l->asked_position == 0 && l->process != 0 && state.process == l->process)
-		l->asked_position = position;
-	l->noted = state;
-	l->noted_at = now;
-}
-
-bool
-logged_may_ask_for_keys(struct logged *l)
-{
-	if (l->process == 0) {
-		l->process = l->cl->incarnation;
-		l->asked_at = monotonic_ms();
-	}
-	return (l->asked_position != 0 && journal_synced(l->journal) >= l->asked_position) ||
-	    monotonic_ms() - l->asked_at >= SYNC_WAIT_MS;
-}
-
-void
-logged_has_keys(struct logged *l)
-{
-	l->process = l->asked_position = 0;
 }

@@ -10,54 +10,11 @@
 #include "server/membership/impl.h"
 #include "server/membership/inherit.h"
 #include "server/membership/logged.h"
-#include "server/membership/saved.h"
+#include "server/membership/recovery_impl.h"
 #include "server/replicate/custody.h"
 #include "server/replicate/position_table.h"
 #include "server/replicate/replicate.h"
 #include "server/settings/settings.h"
-
-/* Versions of a later epoch usually mean that its topology is on its way. After so many
- * milliseconds the node raises the epoch itself; later if its keeper follows the voters. */
-#define AHEAD_MS       200u
-#define AHEAD_VOTED_MS 2000u
-
-/* In a tie, the node with the lower digest lets its peer go first for so many milliseconds. */
-#define TIE_MS 500u
-
-/* The epoch is raised by one at a time, which keeps all items, unless it is further behind. */
-#define STEPS_MAX (HISTORY_LENGTH * 3 / 4)
-
-struct recovery {
-	enum { RECOVERY_DONE, RECOVERY_PENDING, RECOVERY_RESUMES } state;
-	struct saved saved;      /* from the file; a file of format 4 has no topology */
-	struct logged *logged;   /* NULL without --data-dir */
-	uint64_t peers;          /* the digest of the command line's topology */
-	bool has_begun;          /* recovery_begin has succeeded */
-	bool from_saved;         /* the process has started with the saved topology */
-	bool source;             /* see recovery_is_source */
-	bool forgetful;          /* see struct saved */
-	uint64_t loaded_version; /* for cl->loaded_version */
-	uint64_t begun;          /* as monotonic_ms */
-
-	uint64_t incarnation; /* see struct saved */
-	uint64_t history;     /* of the last map that was followed; 0 = none */
-	bool exposed;  /* the lease is over, and a majority may have decided without this node */
-	bool misleads; /* while EXPOSED: see recovery_on_new_peer */
-
-	uint64_t
-	    ahead_since; /* since when the store has versions of a later epoch; 0 = it has not */
-	bool catches_up; /* writes wait until the epoch has been raised */
-
-	uint64_t tied_epoch, tied_at; /* the last tie with a member, and when it was first seen */
-
-	char section[SAVED_MAX];
-};
-
-static uint64_t
-epoch_of(uint64_t version)
-{
-	return version >> TOPOLOGY_EPOCH_SHIFT;
-}
 
 static bool
 is_eligible(const struct cluster *cl, const struct topology *t)
@@ -577,50 +534,6 @@ judge_by_peers(struct membership_thread *t, bool overdue)
 		keep_items(cl);
 }
 
-/* ---------------------------------------------------------------- the epoch */
-
-static void
-raise_epoch(struct membership_thread *t, uint64_t now)
-{
-	struct cluster *cl = t->cluster;
-	struct recovery *r = cl->recovery;
-	const uint64_t epoch = topology_epoch(cl->topology);
-	const uint64_t seen = epoch_of(store_seqno(cl->server->store));
-	struct topology *next;
-
-	r->catches_up = seen > epoch &&
-	    (r->catches_up || !votes_rule(cl) || epoch_of(cl->loaded_version) > epoch);
-	if (seen <= epoch || r->ahead_since == 0)
-		r->ahead_since = seen > epoch ? now : 0;
-	if (seen <= epoch || t->known.epoch > epoch || recovery_is_pending(cl) ||
-	    now - r->ahead_since < (r->catches_up ? AHEAD_MS : AHEAD_VOTED_MS))
-		return;
-	if (topology_renew(&next, cl->topology,
-		seen - epoch > STEPS_MAX && !votes_rule(cl) ? seen : epoch + 1) == TOPOLOGY_OK)
-		thread_publish_own(t, next);
-}
-
-void
-recovery_on_tie(struct membership_thread *t, const struct hello *theirs)
-{
-	const struct topology *present = t->cluster->topology;
-	const uint64_t epoch = topology_epoch(present), now = monotonic_ms();
-	struct recovery *r = t->cluster->recovery;
-	struct topology *next;
-	unsigned index;
-
-	if (r == NULL || epoch == 1 || theirs->epoch != epoch ||
-	    theirs->digest == topology_digest(present) || !votes_await_bootstrap(t->cluster) ||
-	    !topology_find_id(present, theirs->node_id, &index))
-		return;
-	if (r->tied_epoch != epoch)
-		r->tied_at = now;
-	r->tied_epoch = epoch;
-	if ((theirs->digest < topology_digest(present) || now - r->tied_at >= TIE_MS) &&
-	    topology_renew(&next, present, epoch + 1) == TOPOLOGY_OK)
-		thread_publish_own(t, next);
-}
-
 /* ---------------------------------------------------------------- with --data-dir */
 
 /* After `ringctl shutdown` every peer has a valid log, so no timer gives one up. The replicas in
@@ -692,7 +605,7 @@ recovery_tick(struct membership_thread *t)
 				      : "no quorum has confirmed that the memory file is current");
 	note_meetings(cl);
 	watch_lease(t);
-	raise_epoch(t, now);
+	recovery_raise_epoch(t, now);
 	if (votes_rule(cl))
 		store_relaxed(&cl->alone, false);
 	apply_state(cl);
