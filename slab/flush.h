@@ -119,4 +119,7 @@ char *store_flush_mark_encode(char *to, const struct store_flush_mark *mark);
 /* Takes a mark off the front of *BYTES; its prefix points into them. False if they hold none. */
 bool store_flush_mark_decode(struct store_flush_mark *mark, struct slice *bytes);
 
+/* Drops the flush that store_flush has scheduled, if it is not due yet. */
+void store_flush_cancel(struct store *st);
+
 #endif

@@ -433,6 +433,13 @@ store_flush(struct store *st, uint32_t at)
 	}
 }
 
+void
+store_flush_cancel(struct store *st)
+{
+	if (__atomic_exchange_n(&st->flush_at, 0u, __ATOMIC_RELEASE) != 0)
+		tell_flush(st, STORE_EVENT_FLUSH_AT, 0, STORE_FROM_CLIENT);
+}
+
 /* ---------------------------------------------------------------- the limit */
 
 bool

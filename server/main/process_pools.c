@@ -15,6 +15,8 @@ load_pools(struct process *p)
 
 	if (p->settings.sidecar)
 		return 0;
+	if (p->cluster != NULL && topology_count(p->cluster->topology) == 1)
+		pools_adopt_file(&p->settings, node);
 	p->pools = pools_new(p->store, &p->settings, node);
 	if (p->pools != NULL)
 		return 0;

@@ -27,6 +27,7 @@ server_membership_libmembership_a_SOURCES = \
 	server/membership/loaders.c server/membership/loaders.h \
 	server/membership/logged.c server/membership/logged.h \
 	server/membership/logged_impl.h server/membership/logged_note.c \
+	server/membership/lone.c server/membership/lone.h \
 	server/membership/membership.c server/membership/membership.h \
 	server/membership/notice.c server/membership/notice.h \
 	server/membership/peer_identity.c server/membership/peer_identity.h \

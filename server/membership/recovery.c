@@ -7,14 +7,17 @@
 #include "base/log.h"
 #include "cluster/agreement/job.h"
 #include "server/core/server.h"
+#include "server/journal/journal.h"
 #include "server/membership/impl.h"
 #include "server/membership/inherit.h"
 #include "server/membership/logged.h"
+#include "server/membership/lone.h"
 #include "server/membership/recovery_impl.h"
 #include "server/replicate/custody.h"
 #include "server/replicate/position_table.h"
 #include "server/replicate/replicate.h"
 #include "server/settings/settings.h"
+#include "slab/flush.h"
 
 static bool
 is_eligible(const struct cluster *cl, const struct topology *t)
@@ -52,11 +55,12 @@ apply_state(struct cluster *cl)
 	    cl->replicate, r->state == RECOVERY_PENDING || r->exposed || logged_hears(r->logged));
 }
 
-/* A log that has not been judged may still be discarded, and the node refilled. */
+/* A log that has not been judged, or that of a cluster of one, may still be discarded, and the
+ * node refilled. */
 static void
 keep_items(struct cluster *cl)
 {
-	if (logged_hears(cl->recovery->logged))
+	if (logged_hears(cl->recovery->logged) || cl->recovery->is_lone)
 		return;
 	cl->recovery->source = true;
 	replicate_take_nothing_until(cl->replicate, cl->loaded_version);
@@ -66,6 +70,14 @@ static void
 discard_items(struct cluster *cl, const char *why)
 {
 	log_warn("discarding all items rather than serve stale values: %s", why);
+	if (cl->recovery->standalone && !cl->recovery->is_lone)
+		log_warn(
+		    "to keep the items of a standalone server, start it with only itself in --peers, and the other nodes with --join%s",
+		    cl->recovery->logged != NULL
+			? ". If this cluster is new, pass the set-aside journal to ringctl restore to get them back"
+			: "");
+	store_flush_cancel(cl->server->store);
+	cl->recovery->standalone = cl->recovery->is_lone = false;
 	cl->recovery->state = RECOVERY_DONE;
 	cl->recovery->source = false;
 	if (cl->recovery->logged != NULL)
@@ -138,7 +150,8 @@ starts_from_saved(const struct cluster *cl, const struct saved *saved)
 	    job_is_reached(saved->topology, cl->topology);
 }
 
-#define REGROUPED "they were saved with other grouped databases; see ringctl databases"
+#define STANDALONE "a standalone server saved them, and other nodes may have later writes"
+#define REGROUPED  "they were saved with other grouped databases; see ringctl databases"
 
 /* Whether the node starts with a new --peers, by which loaded items would have other points. */
 static bool
@@ -174,6 +187,15 @@ has_loaded(const struct cluster *cl, struct slice *section)
 	return true;
 }
 
+/* The memory files of nodes before 0.3.0 have no section either, but their versions have an epoch. */
+static bool
+is_from_standalone(const struct cluster *cl, struct slice section)
+{
+	if (cl->server->journal != NULL)
+		return journal_loaded(cl->server->journal)->note.len == 0;
+	return section.len == 0 && epoch_of(store_seqno(cl->server->store)) == 0;
+}
+
 bool
 recovery_load(struct cluster *cl)
 {
@@ -190,6 +212,7 @@ recovery_load(struct cluster *cl)
 		return true;
 	r->state = RECOVERY_PENDING;
 	r->loaded_version = store_seqno(st) > 0 ? store_seqno(st) : 1;
+	r->standalone = is_from_standalone(cl, section);
 	if (saved_decode(&r->saved, section)) {
 		saved_resume_flush(cl, &r->saved, is_eligible(cl, r->saved.topology));
 		if (!is_ours(cl, &r->saved))
@@ -240,6 +263,9 @@ recovery_begin(struct cluster *cl)
 		inherit_doubt_all(cl, cl->topology, SOURCE_VOID);
 	if (r->logged != NULL && !logged_begin(r->logged, &r->saved, r->from_saved, &fault))
 		return false;
+	r->is_lone = topology_count(cl->topology) == 1 && (r->standalone || r->from_saved);
+	if (r->standalone && r->logged != NULL)
+		fault = r->is_lone ? NULL : STANDALONE;
 	if (!custody_init(
 		cl->replicate, cl->server->journal, cl->node_id, cl->topology, start_of(cl, fault)))
 		return false;
@@ -281,6 +307,8 @@ write_note(struct cluster *cl, unsigned flags)
 	    saved_pending_flush(cl), cl->topology, load_relaxed(&cl->server->compat),
 	    load_relaxed(&cl->halts_together)};
 
+	if (undecided && r->saved.topology == NULL)
+		return; /* the log stays that of a standalone server */
 	if (undecided) {
 		saved.halted = r->saved.halted;
 		saved.peers = r->saved.peers;
@@ -526,12 +554,53 @@ judge_by_peers(struct membership_thread *t, bool overdue)
 		    r->logged != NULL
 			? "too few peers can confirm that the journal is current"
 			: "too few peers can confirm that the memory file is current");
+	else if (r->standalone && (all.stayed_up || epoch_of(all.newest) > 0))
+		discard_items(cl, STANDALONE);
 	else if (forgets_groups(r, cl->topology))
 		discard_items(cl, REGROUPED);
 	else if (!vouched && replicated && !r->from_saved && epoch_of(all.newest) > 1)
 		judge_by_versions(cl, &all);
 	else
 		keep_items(cl);
+}
+
+/* ---------------------------------------------------------------- a cluster of one */
+
+static void
+take_verdict(struct cluster *cl, enum lone_verdict verdict)
+{
+	struct recovery *r = cl->recovery;
+
+	r->state = verdict == LONE_UNKNOWN ? RECOVERY_PENDING : RECOVERY_DONE;
+	if (verdict == LONE_OUTDATED)
+		discard_items(cl, "they were saved before the other nodes joined the cluster");
+	if (verdict != LONE_CURRENT)
+		return;
+	r->is_lone = topology_count(cl->topology) == 1;
+	if (!r->standalone)
+		return;
+	log_notice("adopted the items of a standalone server; other nodes can join with --join");
+	r->standalone = false;
+	lone_adopt_flush(cl);
+	if (r->logged != NULL)
+		write_note(cl, 0);
+	store_flush_cancel(cl->server->store);
+}
+
+void
+recovery_check_growth(struct membership_thread *t, const struct topology *top)
+{
+	struct cluster *cl = t->cluster;
+	struct recovery *r = cl->recovery;
+	enum lone_verdict verdict;
+
+	if (r == NULL || !r->is_lone || topology_count(cl->topology) > 1 ||
+	    topology_count(top) == 1 || topology_epoch(top) <= topology_epoch(cl->topology))
+		return;
+	verdict = lone_judge_topology(t, top);
+	take_verdict(cl, verdict);
+	r->is_lone = verdict == LONE_UNKNOWN;
+	apply_state(cl);
 }
 
 /* ---------------------------------------------------------------- with --data-dir */
@@ -594,7 +663,10 @@ recovery_tick(struct membership_thread *t)
 	overdue = now - r->begun >= s->recover_wait * UINT64_C(1000) + AHEAD_MS;
 	if (r->logged != NULL)
 		judge_log(t);
-	if (r->state == RECOVERY_PENDING && !votes_may_rule(cl))
+	if (r->state == RECOVERY_PENDING && r->is_lone && !votes_rule(cl) &&
+	    (r->standalone || topology_count(cl->topology) > 1))
+		take_verdict(cl, lone_judge_peers(cl, now - r->begun));
+	else if (r->state == RECOVERY_PENDING && !votes_may_rule(cl))
 		judge_by_peers(t, overdue);
 	else if (r->state == RECOVERY_RESUMES && !votes_may_rule(cl))
 		r->state = RECOVERY_DONE;

@@ -68,6 +68,10 @@ void recovery_on_tie(struct membership_thread *t, const struct hello *theirs);
  * before a topology is published. */
 void recovery_check_voters(struct cluster *cl);
 
+/* Discards the items of a cluster of one if TOP shows that they are from before it grew (lone.h).
+ * Call it before TOP is published. */
+void recovery_check_growth(struct membership_thread *t, const struct topology *top);
+
 /* Whether it is still unknown if the loaded items are valid. */
 bool recovery_is_pending(const struct cluster *cl);
 

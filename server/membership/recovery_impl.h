@@ -23,6 +23,10 @@ struct recovery {
 	uint64_t loaded_version; /* for cl->loaded_version */
 	uint64_t begun;          /* as monotonic_ms */
 
+	/* See lone.h. */
+	bool standalone; /* a standalone server has saved the items, and they are not judged yet */
+	bool is_lone; /* the node has loaded items as a cluster of one, and has not grown since */
+
 	uint64_t incarnation; /* see struct saved */
 	uint64_t history;     /* of the last map that was followed; 0 = none */
 	bool exposed;  /* the lease is over, and a majority may have decided without this node */

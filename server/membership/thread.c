@@ -54,6 +54,7 @@ void
 thread_publish(struct membership_thread *t, struct topology *top)
 {
 	recovery_check_voters(t->cluster);
+	recovery_check_growth(t, top);
 	if (!publish_topology(t->cluster, top))
 		return;
 	t->votes.next = 0;

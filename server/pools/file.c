@@ -12,6 +12,7 @@
 #include "server/settings/settings.h"
 
 #define RETRY_SECONDS 5
+#define PATH_FORMAT   "%s%cpools-%016" PRIx64
 
 /* ---------------------------------------------------------------- loading */
 
@@ -48,7 +49,7 @@ consider(struct pools *p, const char *place, char separator)
 
 	if (place == NULL)
 		return true;
-	if (asprintf(&path, "%s%cpools-%016" PRIx64, place, separator, p->node) < 0)
+	if (asprintf(&path, PATH_FORMAT, place, separator, p->node) < 0)
 		return false;
 	load(p, path);
 	if (p->file.path == NULL)
@@ -64,6 +65,27 @@ pools_file_init(struct pools *p)
 	(void)sem_init(&p->file.wake, 0, 0);
 	return consider(p, p->settings->data_dir, '/') &&
 	    consider(p, p->settings->state_dir, '/') && consider(p, p->settings->memory_file, '.');
+}
+
+/* The old name stays if it can, in case the server runs standalone again. */
+void
+pools_adopt_file(const struct settings *s, uint64_t node)
+{
+	const char *const places[] = {s->data_dir, s->state_dir, s->memory_file};
+
+	for (size_t i = 0; i < sizeof(places) / sizeof(places[0]); i++) {
+		const char separator = places[i] == s->memory_file ? '.' : '/';
+		char from[PATH_MAX], to[PATH_MAX];
+
+		if (places[i] == NULL ||
+		    snprintf(from, sizeof(from), PATH_FORMAT, places[i], separator, UINT64_C(0)) >=
+			PATH_MAX ||
+		    snprintf(to, sizeof(to), PATH_FORMAT, places[i], separator, node) >= PATH_MAX)
+			continue;
+		if (access(from, F_OK) == 0 && access(to, F_OK) != 0 && link(from, to) != 0 &&
+		    rename(from, to) != 0)
+			log_warn("ignoring the saved pools in %s: %s", from, strerror(errno));
+	}
 }
 
 void

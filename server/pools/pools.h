@@ -13,6 +13,9 @@ struct store;
 
 /* ---------------------------------------------------------------- the main thread */
 
+/* Gives NODE the saved table of a standalone server, unless it has its own. Call it before pools_new. */
+void pools_adopt_file(const struct settings *s, uint64_t node);
+
 /* Loads the saved table, merges --pool into it, and installs it in STORE. NODE is 0 on a standalone
  * server. Returns NULL if memory is out. */
 struct pools *pools_new(struct store *store, const struct settings *settings, uint64_t node);

@@ -22,6 +22,7 @@ SCRIPT_TESTS += \
 	t/membership/events.py \
 	t/membership/growing.py \
 	t/membership/health.py \
+	t/membership/lone.py \
 	t/membership/names.py \
 	t/membership/own_zone.py \
 	t/membership/rejoins.py \
