@@ -58,14 +58,13 @@ worst_shortfall(const struct cluster *cl, const struct topology *t, bool recent)
 	return worst;
 }
 
-/* A pool has the same max on all nodes. If a full pool prevented failbacks, one tenant could stop
- * every rolling restart. */
+/* A cluster can be full for good. If that prevented failbacks, no rolling restart would end. */
 static bool
 lacks_room(struct cluster *cl)
 {
 	const enum shortfall worst = worst_shortfall(cl, cl->topology, false);
 
-	if (worst == SHORTFALL_POOL)
+	if (worst == SHORTFALL_POOL || worst == SHORTFALL_MEMORY)
 		return job_board_runs(&cl->job) ||
 		    (cl->thread->join.listed != NULL && !cl->thread->settle.was_whole);
 	return worst != SHORTFALL_NONE;

@@ -27,8 +27,8 @@ struct room {
 	bool is_awaited;          /* atomic: a change waits, and another resync has not helped */
 };
 
-/* Whether a connected peer has items that this node cannot store. A pool at its max counts only
- * during a membership change. */
+/* Whether a connected peer has items that this node cannot store. Full memory or a full pool counts
+ * only during a membership change. */
 bool room_is_short(struct cluster *cl);
 
 /* Whether this node must stay ineligible; whether the running job must not take its next step. */
