@@ -125,8 +125,11 @@ inbox_compare(struct inbox *in, uint64_t until)
 	while (
 	    in->owed > 0 && replica_session_send_want(in->session, SLICE_LITERAL(""), WANT_LISTED))
 		in->owed--;
-	while (in->at < in->size && (until == UINT64_MAX || transport->clock() < until))
+	while (in->at < in->size) {
 		compare_some(in, &wants);
+		if (until != UINT64_MAX && transport->clock() >= until)
+			break;
+	}
 	if (wants.size > 0)
 		wants_send(in, &wants, 0);
 	if (in->at == in->size)

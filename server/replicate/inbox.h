@@ -33,7 +33,7 @@ struct inbox {
 bool inbox_take(struct inbox *in, struct slice body);
 
 /* Compares what is there until the time UNTIL on the transport's clock, and sends WANT and GONE frames. The last WANT
- * frame for a LIST frame has the flag WANT_LISTED. */
+ * frame for a LIST frame has the flag WANT_LISTED. It compares some items even if the time is over. */
 void inbox_compare(struct inbox *in, uint64_t until);
 
 static inline bool

@@ -117,10 +117,13 @@ sim_unsent(const void *link)
 	return ((const struct sim_side *)link)->unsent + sim_unsent_extra;
 }
 
+/* Microseconds that a slow machine adds between two readings of the clock. */
+static uint64_t sim_slowness;
+
 static inline uint64_t
 sim_clock(void)
 {
-	return sim_time += 7;
+	return sim_time += 7 + sim_slowness;
 }
 
 static inline uint64_t

@@ -542,6 +542,21 @@ copies_come_from_replicas(void **state)
 	sim_stop(&sim);
 }
 
+/* Each slice of a resync is over before it has begun. */
+static void
+with_a_slow_machine(void **state)
+{
+	struct sim sim;
+
+	(void)state;
+	begin_with_an_empty_node(&sim);
+	sim_slowness = PACE_SLICE_US;
+	assert_true(sim_go_on(&sim));
+	sim_slowness = 0;
+	last_node_has_all(&sim);
+	sim_stop(&sim);
+}
+
 /* The node that was to send items is lost before it has: the other one sends them. */
 static void
 with_a_replica_lost_while_it_sends(void **state)
@@ -642,6 +657,7 @@ main(void)
 	    cmocka_unit_test(copies_come_from_replicas),
 	    cmocka_unit_test(with_a_replica_lost_while_it_sends),
 	    cmocka_unit_test(points_are_remembered),
+	    cmocka_unit_test(with_a_slow_machine),
 	};
 
 	return cmocka_run_group_tests(tests, sim_join, sim_leave);
