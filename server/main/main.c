@@ -269,18 +269,23 @@ attach_cluster(struct process *p)
 
 /* From here on there are threads, so what the log is to be must be known; what fails now is said on stderr too. */
 static int
-start_workers(struct process *p)
+start_log(struct process *p)
 {
-	const struct io_driver *driver;
-	const char *error = "";
-	int result;
-
 	log_init("ringcached", settings_log_level(p->settings.verbosity), logs_to_syslog(p));
 	if (!log_start()) {
 		(void)fprintf(stderr, "cannot start the log thread\n");
 		return EX_OSERR;
 	}
-	driver = io_choose(p->settings.io, &error);
+	return 0;
+}
+
+static int
+start_workers(struct process *p)
+{
+	const char *error = "";
+	const struct io_driver *driver = io_choose(p->settings.io, &error);
+	int result;
+
 	if (driver == NULL) {
 		(void)fprintf(stderr, "%s\n", error);
 		return EX_UNAVAILABLE;
@@ -581,6 +586,7 @@ static const struct step {
     {attach_cluster, NULL},
     {attach_pools, NULL},
     {open_warm, close_warm},
+    {start_log, NULL},
     {start_maintenance, stop_maintenance},
     {start_workers, stop_workers},
     {start_journal, NULL},
