@@ -187,12 +187,13 @@ has_loaded(const struct cluster *cl, struct slice *section)
 	return true;
 }
 
-/* The memory files of nodes before 0.3.0 have no section either, but their versions have an epoch. */
+/* A node's files lack the section too if they predate 0.3.0 or have a gap, but their versions have an
+ * epoch. */
 static bool
 is_from_standalone(const struct cluster *cl, struct slice section)
 {
 	if (cl->server->journal != NULL)
-		return journal_loaded(cl->server->journal)->note.len == 0;
+		section = journal_loaded(cl->server->journal)->note;
 	return section.len == 0 && epoch_of(store_seqno(cl->server->store)) == 0;
 }
 
