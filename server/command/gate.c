@@ -16,7 +16,7 @@ disk_refusal(const struct journal *journal)
 	    [JOURNAL_FAILED] = OUTCOME_DISK_FAILED,
 	};
 
-	return journal != NULL ? refusals[journal_state(journal)] : OUTCOME_OK;
+	return journal != NULL ? refusals[journal_write_state(journal)] : OUTCOME_OK;
 }
 
 /* Only writes need replicas. A refused touch would cost the client its read; a refused removal would leave an old

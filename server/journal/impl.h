@@ -102,7 +102,8 @@ struct writer {
 	uint64_t block_at;                 /* when the last block was written */
 	uint64_t probe_position, probe_at; /* what the buffer's head was, and when */
 	struct unfinished unfinished;
-	bool is_provisional; /* the last block was */
+	bool is_provisional;             /* the last block was */
+	uint64_t debt_position, debt_at; /* where and when the provisional blocks began */
 };
 
 struct syncer {
@@ -192,6 +193,7 @@ struct journal {
 	uint32_t
 	    logged_time; /* on the store's clock: the block of some record has at least this time */
 	bool snapshot_is_starved; /* large values must leave the buffer to the saver */
+	bool owes_too_much;       /* see journal_write_state */
 	bool writer_asleep;
 	bool stopping;
 	enum journal_state state;

@@ -152,6 +152,10 @@ enum journal_state {
 /* With --sync=always, writes should be refused unless the state is JOURNAL_OK. The journal returns
  * to that state when the disk works again. */
 enum journal_state journal_state(const struct journal *j);
+
+/* The same for admitting a write with --sync=always. It is also BEHIND while large values arrive
+ * faster than they are saved: no write is confirmed and no snapshot ends until they pause. */
+enum journal_state journal_write_state(const struct journal *j);
 const char *journal_state_name(enum journal_state state);
 
 /* server/stats/tbl/stats_journal.h explains the fields. */

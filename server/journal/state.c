@@ -177,6 +177,14 @@ journal_state(const struct journal *j)
 	return state;
 }
 
+enum journal_state
+journal_write_state(const struct journal *j)
+{
+	const enum journal_state state = journal_state(j);
+
+	return state == JOURNAL_OK && load_relaxed(&j->owes_too_much) ? JOURNAL_BEHIND : state;
+}
+
 const char *
 journal_state_name(enum journal_state state)
 {

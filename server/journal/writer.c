@@ -20,6 +20,10 @@
 /* Without --sync=always, clients can keep renaming trees faster than the saver copies them. */
 #define MOVES_WAIT_US (5 * SECOND_US)
 
+/* Writes are refused if a value is deferred after so many buffers, or so long, of provisional blocks. */
+#define OWED_BUFFERS 2u
+#define OWED_US      (SECOND_US / 2)
+
 /* What the other threads had said when a step began. */
 struct orders {
 	enum phase phase;
@@ -345,6 +349,25 @@ is_provisional(const struct journal *j, const struct orders *o)
 	    ((o->has_gap && !o->ends_snapshot) || unfinished_lacks_value(&j->writer.unfinished));
 }
 
+/* Call it for each BLOCK before its records leave the buffer. */
+static void
+watch_debt(struct journal *j, const struct logfile_block *block)
+{
+	struct writer *w = &j->writer;
+
+	if (!(block->flags & LOGFILE_PROVISIONAL)) {
+		if (j->owes_too_much)
+			store_relaxed(&j->owes_too_much, false);
+	} else if (!w->is_provisional) {
+		w->debt_position = j->buffer.tail;
+		w->debt_at = journal_now(j);
+	} else if (w->unfinished.owed > j->buffer.tail &&
+	    (j->buffer.tail - w->debt_position > OWED_BUFFERS * j->buffer.size ||
+		journal_now(j) - w->debt_at > OWED_US)) {
+		store_relaxed(&j->owes_too_much, true);
+	}
+}
+
 static bool
 write_records(struct journal *j, struct orders *o)
 {
@@ -371,6 +394,7 @@ write_records(struct journal *j, struct orders *o)
 		return false;
 	if (kinds & 1u << LOGFILE_DEFERRED)
 		saver_defer(j, records, j->buffer.tail);
+	watch_debt(j, &block);
 	buffer_take(&j->buffer, records.len);
 	publish(j, &block, o->ends_snapshot);
 	return true;

@@ -196,3 +196,26 @@ Test(large, writes_do_not_starve_the_snapshots)
 		rig_fini(&rig);
 	}
 }
+
+/* A client overwrites huge values without waiting for replies, unless it is refused. */
+Test(large, endless_overwrites_do_not_stop_the_syncs)
+{
+	uint32_t id = 0;
+
+	rig_init(&rig, 1);
+	rig.options.sync = JOURNAL_SYNC_ALWAYS;
+	rig_start(&rig);
+	for (int i = 0; i < 2000; i++) {
+		(void)saver_step(rig.journal);
+		if (journal_write_state(rig.journal) == JOURNAL_OK) {
+			id++;
+			rig_set(&rig, id % 4, (struct rig_item){.id = id, .size = HUGE_VALUE});
+		}
+		while (writer_step(rig.journal) || syncer_step(rig.journal))
+			journal_hurry(rig.journal);
+		rig_pass(&rig, 5000);
+	}
+	cr_assert_gt(id, 100);
+	cr_assert_gt(journal_synced(rig.journal), journal_position(rig.journal) / 2);
+	rig_fini(&rig);
+}
