@@ -346,7 +346,7 @@ class Memcached(Case):
             self.server.kill()
             return request
         self.through("memcached", source, before_second(b"mg ", lose_target), "-p1", "--wait=1",
-                     status=3, says="flush the target before you import again")
+                     status=3, says="delete the imported keys before you import again")
 
     def test_login(self):
         login = self.file("login", f"me:{PASSWORD}\n".encode())
