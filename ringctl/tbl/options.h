@@ -33,7 +33,7 @@ OPTION('P', "no-password", NULL, SOME, "users",
     "users add: create a user who authenticates only with a certificate")
 OPTION('w', "wait", "SECONDS", SOME,
     "nodes replicas rebalance failover shutdown databases downgrade backup restore import",
-    "timeout for a membership change, shutdown or downgrade (default: 600), and other waits (60)")
+    "timeout for a membership change, shutdown or downgrade (default: 600); other waits: 60")
 OPTION('N', "no-wait", NULL, SOME, "nodes replicas rebalance",
     "return as soon as a membership change has started; follow it with ringctl jobs")
 OPTION('c', "check", NULL, SOME, "status",
