@@ -17,7 +17,7 @@ begin_log(struct positions *p, uint64_t node)
 	    .node = node, .epoch = 5, .time = END, .version = 700, .window = WINDOW};
 	for (uint64_t other = PRIMARY; other <= THIRD; other++)
 		*positions_add(p, other) =
-		    (struct position){other, END, 700, other != node, other > node};
+		    (struct position){other, END, 700, other != node, other > node, 0};
 	positions_merge(&known, p);
 }
 
