@@ -20,6 +20,7 @@
 #include "cluster/topology_impl.h"
 
 #define MAGIC     "ringcache-topology 1 "
+#define DURABLE   "durable/"
 #define GROUPABLE ((1u << KEY_DATABASES) - 2) /* all databases but 0 */
 
 const char *
@@ -178,6 +179,7 @@ parse_node(struct slice text, struct topology_node *node)
 	uint32_t weight = 1;
 
 	*node = (struct topology_node){.eligible = !cut_mark(&text, '~')};
+	node->awaited = text.len > 1 && text.ptr[text.len - 2] == '+' && cut_mark(&text, '?');
 	node->replaced = cut_mark(&text, '+');
 	node->witness = cut_mark(&text, '!');
 	if (cut_tail(&text, '#', &tail) && (!parse_id(tail, &node->id) || node->id == 0))
@@ -284,6 +286,7 @@ parse_nodes(struct topology *t, struct slice list, bool checked)
 			return status;
 		find_zone(t, t->count);
 		t->replaced += t->nodes[t->count].replaced;
+		t->awaited += t->nodes[t->count].awaited;
 		if (t->replaced > TOPOLOGY_REPLACED_MAX)
 			return TOPOLOGY_MANY_REPLACED;
 		name_node(t, t->count);
@@ -382,7 +385,9 @@ add_node(struct topology *t, size_t i)
 	    (int)node->host.len, node->host.ptr, v6 ? "]" : "", node->port, node->peer_port,
 	    node->zone.len > 0 ? "@" : "", (int)node->zone.len, node->zone.ptr, node->weight,
 	    (unsigned long long)node->id, node->witness ? "!" : "", node->replaced ? "+" : "",
-	    node->eligible ? "" : "~");
+	    !node->eligible                       ? "~"
+		: node->awaited && node->replaced ? "?"
+						  : "");
 }
 
 /* Writes the text of T, whose nodes point into the list that it was made of. Equal topologies have equal texts. False
@@ -398,7 +403,8 @@ write_text(struct topology *t)
 	fits = add_text(t, MAGIC "%llu ", (unsigned long long)o->epoch);
 	begin = t->text_len;
 	fits = fits &&
-	    add_text(t, "%.*s %s", (int)o->cluster.len, o->cluster.ptr, ring_kind_name(o->kind)) &&
+	    add_text(t, "%.*s %s%s", (int)o->cluster.len, o->cluster.ptr, o->durable ? DURABLE : "",
+		ring_kind_name(o->kind)) &&
 	    ((o->grouped | o->paused) == 0 || add_text(t, ":%u:%u", o->grouped, o->paused)) &&
 	    add_text(t, " %u %u ", o->points, o->replicas);
 	for (size_t i = 0; fits && i < t->count; i++)
@@ -438,6 +444,7 @@ read_ring(struct slice text, struct topology_options *options)
 {
 	struct slice grouped, paused;
 
+	options->durable = slice_take_prefix(&text, DURABLE);
 	options->grouped = options->paused = 0;
 	if (cut_tail(&text, ':', &paused) &&
 	    !(cut_tail(&text, ':', &grouped) && number_parse_u32(grouped, &options->grouped) &&

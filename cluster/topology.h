@@ -11,6 +11,10 @@
  * A node that has been down for long is marked as replaced. It stays a holder, and the next node on the ring stands in for
  * it as one more.
  *
+ * In a durable cluster a node can be down and have the only complete copy of some ranges. It is then
+ * marked as replaced and as awaited ("?"). It stays eligible, but holds only the ranges in which all
+ * of the first 1 + REPLICAS holders are awaited or ineligible. The other ranges go on without it.
+ *
  * Nodes may be in zones, which fail together: machines of one room, or of one provider's zone. Then the holders are the
  * next nodes of different zones, as long as there are others. The first one does not depend on zones. All nodes without a
  * zone are in one.
@@ -18,9 +22,9 @@
  * As text (operators write the list, nodes send each other the whole):
  *
  *	list = node {"," node}
- *	node = [name "="] host ":" port ["/" peer-port] ["@" zone] ["*" weight] ["#" id] ["!"] ["+"] ["~"]
+ *	node = [name "="] host ":" port ["/" peer-port] ["@" zone] ["*" weight] ["#" id] ["!"] ["+" ["?"]] ["~"]
  *	all  = "ringcache-topology 1 " epoch " " cluster " " ring " " points " " replicas " " list
- *	ring = kind [":" grouped ":" paused]
+ *	ring = ["durable/"] kind [":" grouped ":" paused]
  *
  * The host is a name, an IPv4 address or an IPv6 address in brackets; the id has 16 hexadecimal digits; an exclamation mark
  * stands behind a witness, which votes and is no holder of any key; a plus marks a
@@ -69,6 +73,7 @@ struct topology_node {
 	bool eligible;
 	bool replaced; /* another node holds its keys in its place, beside it */
 	bool witness;  /* it votes, and holds nothing */
+	bool awaited;  /* see above; it is ignored unless the node is eligible and replaced */
 };
 
 struct topology_options {
@@ -81,6 +86,8 @@ struct topology_options {
 	/* Bit masks of the Redis databases 1 to 15; see server/membership/regroup.h. */
 	uint32_t grouped; /* all keys have one point */
 	uint32_t paused;  /* no key has a primary */
+
+	bool durable; /* all members run with --durable: see cluster/agreement/durable.h */
 };
 
 struct topology;
@@ -170,6 +177,15 @@ topology_special_databases(const struct topology *t)
 
 /* Returns how many nodes are marked as replaced. */
 unsigned topology_replaced(const struct topology *t);
+
+/* Returns how many nodes are marked as awaited. */
+unsigned topology_awaited(const struct topology *t);
+
+static inline bool
+topology_is_durable(const struct topology *t)
+{
+	return topology_options(t)->durable;
+}
 
 /* Returns how many nodes are no witnesses. */
 unsigned topology_members(const struct topology *t);

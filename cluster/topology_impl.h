@@ -8,7 +8,7 @@
 struct topology {
 	struct topology_options options;
 	size_t count;
-	unsigned replaced; /* nodes with that mark */
+	unsigned replaced, awaited; /* nodes with these marks */
 	unsigned zones;
 	struct topology_node *nodes;
 	struct slice *names;

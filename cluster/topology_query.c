@@ -50,6 +50,12 @@ topology_replaced(const struct topology *t)
 }
 
 unsigned
+topology_awaited(const struct topology *t)
+{
+	return t->awaited;
+}
+
+unsigned
 topology_members(const struct topology *t)
 {
 	unsigned members = 0;
@@ -132,6 +138,22 @@ add_successors(const struct topology *t, uint32_t point, uint16_t *holders, unsi
 	return n;
 }
 
+/* Takes the awaited nodes out of the N HOLDERS if their range can do without them. Returns how many
+ * holders are left. A stand-in may still be copying, so it does not count. */
+static unsigned
+omit_awaited(const struct topology *t, uint16_t *holders, unsigned n)
+{
+	bool has_other = false;
+	unsigned count = 0;
+
+	for (unsigned i = 0; i < n && i <= t->options.replicas; i++)
+		has_other |= t->nodes[holders[i]].eligible && !t->nodes[holders[i]].awaited;
+	for (unsigned i = 0; i < n; i++)
+		if (!has_other || !t->nodes[holders[i]].awaited)
+			holders[count++] = holders[i];
+	return count;
+}
+
 unsigned
 topology_copies(const struct topology *t, uint32_t point, uint16_t holders[TOPOLOGY_HOLDERS_MAX])
 {
@@ -139,6 +161,8 @@ topology_copies(const struct topology *t, uint32_t point, uint16_t holders[TOPOL
 	    ? (unsigned)ring_holders(t->ring, point, holders, t->options.replicas + 1)
 	    : holders_table_find(t->holders, ring_place(t->ring, point), holders);
 
+	if (unlikely(t->awaited > 0))
+		n = omit_awaited(t, holders, n);
 	return likely(n == 0 || t->nodes[holders[0]].eligible) || t->options.replicas == 0
 	    ? n
 	    : add_successors(t, point, holders, n);

@@ -53,6 +53,8 @@ struct journal_options {
 	 * server discards a log that has a note: other nodes may have changed its items. */
 	bool clustered;
 
+	bool durable; /* --durable */
+
 	uint64_t memory_limit; /* of the store; a small store gets small segments */
 
 	/* For tests; 0 or NULL selects the default. */

@@ -169,7 +169,9 @@ struct cluster {
 	uint64_t
 	    loaded_version; /* the last version of the loaded memory file; 0 = none was loaded */
 	bool withheld;      /* atomic: this node answers for none of its keys */
-	bool alone;         /* atomic: it serves without having met all of its peers */
+	bool
+	    incomplete; /* atomic: it is withheld because its directory may lack confirmed writes */
+	bool alone;     /* atomic: it serves without having met all of its peers */
 
 	/* The cluster's thread sets it for one publish_topology: the items are those of this topology,
 	 * and the topologies since do not matter. NULL = they are those of TOPOLOGY. */

@@ -2,6 +2,7 @@
 #include <errno.h>
 #include <signal.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 #include <sysexits.h>
 #include <unistd.h>
@@ -25,6 +26,7 @@ open_journal(struct process *p)
 	    .sync = s->sync,
 	    .scope = s->journal,
 	    .clustered = p->cluster != NULL,
+	    .durable = s->durable,
 	    .memory_limit = s->memory_limit,
 	};
 	char error[JOURNAL_ERROR_MAX];

@@ -130,7 +130,8 @@ replicate_start(struct cluster *cl)
 	    .wall_clock = load_relaxed(&server->clock->wall_zero),
 	    .resync_interval = server->settings->resync_interval * UINT64_C(1000000),
 	    .loaded_version = cl->loaded_version,
-	    .min_replicas = server->settings->min_replicas};
+	    .min_replicas = server->settings->min_replicas,
+	    .durable = server->settings->durable};
 
 	ASSERT(getrandom(&options.seed, sizeof(options.seed), 0) == (ssize_t)sizeof(options.seed));
 	cl->replicate = replicate_new(&options);

@@ -124,6 +124,7 @@ struct replicate_options {
 	uint64_t
 	    loaded_version;    /* the last version of the loaded memory file; 0 = none was loaded */
 	unsigned min_replicas; /* see replicate_refuses */
+	bool durable;          /* --durable */
 };
 
 /* ---------------------------------------------------------------- the process */

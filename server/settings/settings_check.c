@@ -232,11 +232,21 @@ check_pools(const struct settings *s, char *error)
 	return s->witness || quota_table_fits(&table, s->memory_limit, error);
 }
 
+static void
+apply_durable_defaults(struct settings *s)
+{
+	if (s->durable && !s->given[SETTING_sync])
+		s->sync = JOURNAL_SYNC_ALWAYS;
+	if (s->durable && !s->given[SETTING_eviction])
+		s->eviction = STORE_EVICT_NONE;
+}
+
 bool
 settings_check(struct settings *s, char *error)
 {
 	char buffer[SETTINGS_ERROR_MAX];
 
+	apply_durable_defaults(s);
 	if (!check_sidecar(s, error) || !check_sizes(s, error) || !check_authentication(s, error) ||
 	    !check_cluster(s, error) || !check_journal(s, error))
 		return false;

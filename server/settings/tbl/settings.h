@@ -327,6 +327,9 @@ SETTING(sync, SYNC, OWN, ACTS, 0, "sync", JOURNAL_SYNC_SECOND, 0, 0, "mode", "sy
     "when the journal in --data-dir is synced to the disk")
 SETTING(journal, SCOPE, OWN, ACTS, 0, "journal", JOURNAL_ALL, 0, 0, "mode", "journal", NULL,
     "what the journal in --data-dir records")
+SETTING(durable, BOOL, OWN, ACTS, 0, "durable", false, 0, 0, "", "durable", NULL,
+    "keep every confirmed write: wait or refuse rather than lose data. Requires --data-dir, and changes the defaults to "
+    "--eviction=noeviction and --sync=always. Set it on every node")
 
 SETTING(peers, LIST, OWN, ACTS, 0, "peers", NULL, 0, 0, "nodes", "peers", NULL,
     "form a cluster of these comma-separated nodes, including this one: [name=]host[:port][/peer-port][@zone][*weight]. The port defaults to that of -p. Use the same "
