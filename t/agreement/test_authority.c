@@ -601,7 +601,7 @@ main(int argc, char **argv)
 	    cmocka_unit_test(all_faults_at_any_time),
 	};
 
-	rounds = UNLESS_SANITIZED(SIZED(8, 25), SIZED(1, 5));
+	rounds = UNLESS_SANITIZED(SIZED(4, 25), SIZED(1, 5));
 	if (argc > 1)
 		rounds = (unsigned)strtoul(argv[1], NULL, 0);
 	if (argc > 2)

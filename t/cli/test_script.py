@@ -12,6 +12,7 @@ import tempfile
 import unittest
 
 sys.path.insert(0, os.path.join(os.path.dirname(__file__), "..", "lib"))
+from forms import full_test  # noqa: E402
 from testlib import IS_ROOT, PATIENCE, die_with_parent, ringcached_path, skip, wait_for  # noqa: E402
 
 SCRIPTS = os.path.join(os.environ.get("srcdir", "."), "script")
@@ -141,6 +142,7 @@ class Build(Tree):
         self.assertEqual((done.returncode, done.stdout), (1, "complete\n"), done.stderr)
         self.assertIn("forgotten.py: error: not in the tarball", done.stderr)
 
+    @full_test
     def test_a_tree_that_is_configured_itself(self):
         os.mkdir(self.path("build"))
         for command in ("autoreconf -fi", "./configure --quiet", "make -s"):

@@ -217,4 +217,4 @@ def _show(theirs, ours, at):
 
 
 if __name__ == "__main__":
-    differ.main(sys.modules[__name__], sized(30000, 200000))
+    differ.main(sys.modules[__name__], sized(15000, 200000))

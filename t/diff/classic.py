@@ -529,4 +529,4 @@ def _same(cas, a, b):
 
 
 if __name__ == "__main__":
-    differ.main(sys.modules[__name__], sized(30000, 120000))
+    differ.main(sys.modules[__name__], sized(15000, 120000))

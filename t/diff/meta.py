@@ -280,4 +280,4 @@ def _same_me(cas, a, b):
 
 
 if __name__ == "__main__":
-    differ.main(sys.modules[__name__], sized(40000, 200000))
+    differ.main(sys.modules[__name__], sized(15000, 200000))

@@ -15,6 +15,7 @@ sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), ".."
 import browser  # noqa: E402
 import testlib  # noqa: E402
 import web  # noqa: E402
+from forms import FULL  # noqa: E402
 from passwords import hashed  # noqa: E402
 
 SCREENSHOTS = os.path.join(os.environ.get("RC_BUILDDIR", "."), "t", "http")
@@ -393,15 +394,17 @@ def main():
         timed(check_silence, page, cluster.nodes[0])
         timed(check_warnings, page)
         timed(check_not_ready, page)
-        timed(check_crowd, page)
+        if FULL:
+            timed(check_crowd, page)
         asked = page.requests()
         assert len(asked) > 5 and all(address.startswith((site, "data:")) for address in asked), set(asked)
-        timed(check_token, page)
         timed(check_users, page)
-        timed(check_sub_path, page)
         timed(check_persistence, page)
-        timed(check_near_caches, page)
         timed(check_pools, page)
+        if FULL:
+            timed(check_token, page)
+            timed(check_sub_path, page)
+            timed(check_near_caches, page)
 
 
 if __name__ == "__main__":

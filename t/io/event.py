@@ -10,12 +10,12 @@ from testlib import Server, run_again, skip  # noqa: E402
 
 SHORT = (
     ("cli/test_limits.py",),
-    ("cli/test_lifecycle.py",),
-    ("hostile/clients.py",),
     ("hostile/cve.py",),
     ("io/silent.py",),
 )
 LONG = (
+    ("cli/test_lifecycle.py",),
+    ("hostile/clients.py",),
     ("wire/behaviours.py",),
     ("diff/classic.py",),
     ("consistency/single_key.py",),

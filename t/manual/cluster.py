@@ -2,6 +2,7 @@
 """doc/cluster.md: the tasks work one after another, and lose no item."""
 
 import runner
+from forms import FULL
 
 ITEMS = 5000
 THREE = {"a": 1, "b": 2, "c": 3}
@@ -40,6 +41,9 @@ def start_and_restart(page):
 
 
 def restart_all(page):
+    if not FULL:
+        page.cannot_run("Restart all nodes", "left to the full form")
+        return
     each = 'for host in 10.0.0.1 10.0.0.2 10.0.0.3; do ssh $host "%s"; done'
     page.shell(each % "sed -i 's|^memory-limit.*|memory-limit 64|; 1i memory-file /dev/shm/items' /etc/ringcached.conf")
     page.run("Rolling restart")

@@ -26,7 +26,7 @@
 #include "t/lib/rounds.h"
 #include "t/membership/faults.h"
 
-#define ROUNDS           UNLESS_SANITIZED(100u, SIZED(8u, 30u))
+#define ROUNDS           UNLESS_SANITIZED(SIZED(40u, 100u), SIZED(8u, 30u))
 #define STRUCTURE_ROUNDS UNLESS_SANITIZED(15u, SIZED(4u, 15u))
 #define HOT_KEY_ROUNDS   UNLESS_SANITIZED(10u, SIZED(3u, 10u))
 #define JOURNAL_ROUNDS   UNLESS_SANITIZED(15u, SIZED(3u, 10u))

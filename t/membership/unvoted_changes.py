@@ -15,6 +15,7 @@ sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), ".."
 import growing  # noqa: E402
 import release  # noqa: E402
 import testlib  # noqa: E402
+from forms import full_story  # noqa: E402
 
 growing.ITEMS = 3000
 SMALL = ["-m", "64", "-t", "2"]
@@ -120,6 +121,7 @@ def interrupt(cluster, marks, *words):
     assert growing.missing(cluster.nodes[0]) == 0
 
 
+@full_story
 def interrupted(cluster, chance):
     with cluster.connect() as c:
         for n in range(300):

@@ -176,5 +176,5 @@ STORIES = {
 }
 
 if __name__ == "__main__":
-    arguments = testlib.arguments_of(__doc__, transfers=sized(600, 2400))
+    arguments = testlib.arguments_of(__doc__, transfers=sized(300, 2400))
     testlib.tell(list(STORIES), arguments, lambda story: STORIES[story](), arguments.transfers)

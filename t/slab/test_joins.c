@@ -7,17 +7,18 @@
 #include <stdatomic.h>
 
 #include "slab/index.h"
+#include "t/lib/rounds.h"
 #include "t/slab/model.h"
 
 #define THREADS 4
 #define LONG    (300u << 10) /* before the first record, so that an append would lose many races */
 #if defined(__SANITIZE_THREAD__)
 /* The sanitizer looks at each byte that is copied. */
-#define JOINS 20u
-#define LOST  2u
+#define JOINS SIZED(6u, 20u)
+#define LOST  SIZED(1u, 2u)
 #else
-#define JOINS 200u
-#define LOST  20u
+#define JOINS SIZED(80u, 200u)
+#define LOST  SIZED(5u, 20u)
 #endif
 
 struct record {

@@ -5,6 +5,7 @@
 
 #include "slab/donor.h"
 #include "slab/move.h"
+#include "t/lib/rounds.h"
 #include "t/slab/pools.h"
 
 #define MEMORY (4 * MB) /* 256 pages, as in a store of the default size */
@@ -392,7 +393,7 @@ struct model {
 	uint64_t version[KEYS]; /* 0 = no item */
 };
 
-static uint32_t steps = 12000;
+static uint32_t steps;
 
 static char
 letter_of(uint32_t k)
@@ -650,8 +651,7 @@ main(void)
 	};
 	const char *count = getenv("STEPS");
 
-	if (count != NULL)
-		steps = (uint32_t)strtoul(count, NULL, 10);
+	steps = count != NULL ? (uint32_t)strtoul(count, NULL, 10) : SIZED(6000, 12000);
 #if defined(TSAN_BUILD)
 	cmocka_set_test_filter("*threads");
 #endif

@@ -9,7 +9,7 @@
 #include "t/slab/model.h"
 
 #define ITEMS 3000u
-#define FLIPS SIZED(120, 400)
+#define FLIPS SIZED(64, 400)
 
 static char file[64], meta[80];
 static struct random_state chance;

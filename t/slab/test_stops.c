@@ -248,7 +248,8 @@ shift_all(struct load *l)
 	    {"10 B", 10, 10},
 	};
 
-	for (size_t i = 0; i < sizeof(all) / sizeof(all[0]); i++) {
+	/* The short form has a shift to larger values, to chunked values, and back. */
+	for (size_t i = 0; i < SIZED(5, sizeof(all) / sizeof(all[0])); i++) {
 		shift(l, &all[i]);
 		assert_true(l->beyond <= BEYOND);
 		assert_true(l->most <= STEP_MUST);

@@ -9,15 +9,16 @@
 #include <stdatomic.h>
 #include <time.h>
 
+#include "t/lib/rounds.h"
 #include "t/slab/model.h"
 
 #define ACTORS 4
 #define KEYS   600u
 #define PINS   6
 #if defined(__SANITIZE_THREAD__)
-#define OPS 400u
+#define OPS SIZED(200u, 400u)
 #else
-#define OPS 6000u
+#define OPS SIZED(3000u, 6000u)
 #endif
 #define MEMORY    (4u << 20)
 #define VALUE_TOP (300u << 10)

@@ -4,9 +4,10 @@
 #include <pthread.h>
 
 #include "base/atomics.h"
+#include "t/lib/rounds.h"
 #include "t/slab/model.h"
 
-#define ROUNDS 20000u
+#define ROUNDS SIZED(5000u, 20000u)
 
 static struct store *
 fresh(void)

@@ -11,14 +11,15 @@ import unittest
 import urllib.request
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "lib"))
-from certificates import Story, each_driver  # noqa: E402
+from certificates import Story, default_driver, each_driver  # noqa: E402
+from forms import sized  # noqa: E402
 from testlib import PATIENCE, free_ports, wait_for  # noqa: E402
 
 VERSIONS = (ssl.TLSVersion.TLSv1_2, ssl.TLSVersion.TLSv1_3)
 GREETING = b"VALUE greeting 0 5\r\nhello\r\nEND\r\n"
 
 
-@each_driver
+@sized(default_driver, each_driver)
 class Clients(Story):
     def test_protocols(self):
         server = self.serve(*self.own.options())
@@ -78,7 +79,7 @@ class Clients(Story):
         server = self.serve(*self.own.options(), "-I", "2m", "-m", "64")
         value = os.urandom(1 << 20)
         large = b"VALUE large 0 %d\r\n%s\r\nEND\r\n" % (len(value), value)
-        for version in VERSIONS:
+        for version in sized(VERSIONS[1:], VERSIONS):
             c, late = (server.join(self.own.context(version=version)) for _ in range(2))
             self.assertEqual(c.set(b"large", value), b"STORED\r\n")
             late.send(b"get large\r\n" * 50)
@@ -113,7 +114,7 @@ class Clients(Story):
                         incoming.write(s.recv(1 << 16))
 
             finish(side.do_handshake)
-            for cut in (0, 3, 20):
+            for cut in sized([20], [0, 3, 20]):
                 side.write(b"get nothing\r\n")
                 record = outgoing.read()
                 s.sendall(record[:cut])

@@ -8,11 +8,12 @@ import sys
 import unittest
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "lib"))
-from certificates import Certificates, Story, each_driver  # noqa: E402
+from certificates import Certificates, Story, default_driver, each_driver  # noqa: E402
+from forms import sized  # noqa: E402
 from testlib import wait_for  # noqa: E402
 
 
-@each_driver
+@sized(default_driver, each_driver)
 class Renewal(Story):
     def setUp(self):
         """The server reads the files "live", which are those of n1 at first."""

@@ -9,11 +9,12 @@ from contextlib import closing
 from http.client import HTTPSConnection
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "lib"))
-from certificates import DAY, IS_CA, Certificates, Story, each_driver  # noqa: E402
+from certificates import DAY, IS_CA, Certificates, Story, default_driver, each_driver  # noqa: E402
+from forms import sized  # noqa: E402
 from testlib import PATIENCE, free_ports, wait_for  # noqa: E402
 
 
-@each_driver
+@sized(default_driver, each_driver)
 class Revocation(Story):
     def setUp(self):
         self.own = Certificates(os.path.join(self.folder.name, self.id()))
