@@ -188,3 +188,16 @@ changes_waits_skip_nobody(const struct topology *t)
 		eligible += topology_node(t, i)->eligible && !topology_node(t, i)->witness;
 	return eligible <= 1;
 }
+
+bool
+changes_fail_back(const struct topology *from, const struct topology *to)
+{
+	unsigned index;
+
+	for (unsigned i = 0; i < topology_count(from); i++)
+		if (!topology_node(from, i)->eligible &&
+		    topology_find_id(to, topology_node(from, i)->id, &index) &&
+		    topology_node(to, index)->eligible)
+			return true;
+	return false;
+}

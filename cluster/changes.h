@@ -47,4 +47,7 @@ void unchanged_follow(struct unchanged *since, const struct topology *from,
  * or no eligible one. Such a replica then lacks no confirmed write. */
 bool changes_waits_skip_nobody(const struct topology *t);
 
+/* Whether a node that is ineligible in FROM is eligible in TO. */
+bool changes_fail_back(const struct topology *from, const struct topology *to);
+
 #endif

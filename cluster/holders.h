@@ -20,4 +20,7 @@ void holders_table_free(struct holders_table **table);
 unsigned holders_table_find(
     const struct holders_table *table, size_t place, uint16_t holders[TOPOLOGY_HOLDERS_MAX]);
 
+/* Returns how many of topology_copies are regular holders. The stand-ins follow them. */
+unsigned topology_regular_copies(const struct topology *t, uint32_t point);
+
 #endif

@@ -168,6 +168,18 @@ topology_copies(const struct topology *t, uint32_t point, uint16_t holders[TOPOL
 	    : add_successors(t, point, holders, n);
 }
 
+unsigned
+topology_regular_copies(const struct topology *t, uint32_t point)
+{
+	uint16_t holders[TOPOLOGY_HOLDERS_MAX];
+	const unsigned most = t->options.replicas + 1;
+	const unsigned n = t->holders == NULL
+	    ? (unsigned)ring_holders(t->ring, point, holders, most)
+	    : holders_table_find(t->holders, ring_place(t->ring, point), holders);
+
+	return omit_awaited(t, holders, n < most ? n : most);
+}
+
 static __attribute__((noinline)) unsigned
 primary_first(const struct topology *t, uint32_t point, uint16_t *holders, unsigned want)
 {

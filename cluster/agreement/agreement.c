@@ -212,7 +212,8 @@ ask_for_lease(struct agreement *a, uint64_t now)
 bool
 agreement_goes_by_list(const struct agreement *a)
 {
-	return a->voter.vote.map->voter_count == 0 && (!a->possible || a->serves);
+	return a->voter.vote.map->voter_count == 0 && (!a->possible || a->serves) &&
+	    !durable_rules(a);
 }
 
 bool
@@ -442,6 +443,7 @@ note_sender(struct agreement *a, uint64_t from, const struct vote_message *m, ui
 	if (m->incarnation != peer->incarnation) {
 		peer->voter = m->type >= VOTE_GRANTED && m->type <= VOTE_BEHIND ? m->voter : 0;
 		peer->started = now;
+		peer->durable = DURABLE_UNSET;
 	}
 	peer->incarnation = m->incarnation;
 	if (a->options.recover_wait != 0 && !peer->resumed && m->type == VOTE_LEASE &&
@@ -456,6 +458,8 @@ note_sender(struct agreement *a, uint64_t from, const struct vote_message *m, ui
 		peer->abstained = now;
 	if (m->type == VOTE_NOTED && m->epoch == 0 && m->digest == VOTE_STALLS)
 		stall_note(peer, m->asked, now);
+	if (m->type == VOTE_NOTED && m->epoch == 0 && m->digest == VOTE_DURABLE)
+		peer->durable = m->asked == DURABLE_ON ? DURABLE_ON : DURABLE_OFF;
 	if (m->type == VOTE_NOTED && m->epoch == map_epoch(map.map))
 		peer->confirmed = m->epoch;
 	if (m->type == VOTE_GONE)
@@ -604,6 +608,7 @@ agreement_tick(struct agreement *a, uint64_t now)
 	    now - a->asked >= a->options.lease /
 		    (map_authority(a->voter.vote.map) != 0 ? ASKS_AUTHORITY : ASKS_A_LEASE)) {
 		ask_for_lease(a, now);
+		durable_announce(a);
 		ballots_meet(a, now);
 		outage_ask_peers(a);
 		if (a->abstains)

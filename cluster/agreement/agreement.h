@@ -17,6 +17,7 @@
 #include <stdint.h>
 
 #include "cluster/agreement/authority.h"
+#include "cluster/agreement/durable.h"
 #include "cluster/agreement/founding.h"
 #include "cluster/agreement/grace.h"
 #include "cluster/agreement/lease.h"
@@ -65,6 +66,7 @@ struct agreement_options {
 	bool logs;      /* nodes keep their items in a crash too, so SAVE_WAIT applies to one */
 	bool witness;   /* the node votes, and holds no items */
 	bool authority; /* the node has been given an authority outside of the cluster */
+	enum durable_option durable;
 	const struct agreement_caller *caller;
 	void *context;
 };
@@ -97,6 +99,7 @@ struct agreement_peer {
 	unsigned flaps;     /* so many times it has lost them soon, one time after the other */
 	bool witness;       /* by its word */
 	uint64_t authority; /* the one that it reaches (authority.h), as it last said */
+	enum durable_option durable; /* of its present process, if that has announced it */
 	struct grace_peer grace;
 };
 
@@ -153,7 +156,8 @@ struct agreement {
 	struct agreement_peer peers[TOPOLOGY_NODES_MAX]; /* in any order; node 0 = nobody */
 
 	struct agreement_failover failover;
-	uint64_t graces; /* how many grace periods this node has begun */
+	uint64_t graces;                      /* how many grace periods this node has begun */
+	uint64_t blocked_since, blocked_last; /* when durable.h first and last refused a failover */
 
 	/* The ballot of this node's voter, and where there are too few voters, the founding for it. */
 	enum agreement_phase phase;

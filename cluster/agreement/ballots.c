@@ -198,7 +198,8 @@ is_spared(struct agreement *a, unsigned index)
 	const struct map *map = a->proposer.map, *next = a->proposer.proposal;
 	unsigned i;
 
-	return topology_find_id(next->topology, topology_node(map->topology, index)->id, &i) &&
+	return !durable_rules(a) &&
+	    topology_find_id(next->topology, topology_node(map->topology, index)->id, &i) &&
 	    topology_node(next->topology, i)->eligible &&
 	    next->incarnations[i] == map->incarnations[index] && grace_may_return(a, index);
 }
@@ -225,6 +226,7 @@ find_losers(struct agreement *a)
 	a->releases = losers;
 	map_owners(map, next, &losers, &a->releases);
 	leave_living(a, &a->releases);
+	durable_add_releases(a, next->topology, &a->releases);
 }
 
 static void
@@ -467,7 +469,8 @@ take_note(struct agreement *a, uint64_t from, const struct vote_message *m, uint
 		a->met = now;
 	}
 	founding_heard(&a->founding, index, m);
-	a->serves |= founding_serves(&a->founding);
+	/* The missing node may have the only disk that is left. */
+	a->serves |= founding_serves(&a->founding) && a->options.durable != DURABLE_ON;
 }
 
 void

@@ -4,6 +4,8 @@
 #include "base/assert.h"
 #include "cluster/agreement/rules.h"
 #include "cluster/arcs.h"
+#include "cluster/changes.h"
+#include "cluster/holders.h"
 
 /* A node's place among the holders of one range. */
 struct place {
@@ -115,4 +117,120 @@ complete_needs(const struct topology *t, unsigned index, const bool *away,
 				return true;
 	}
 	return false;
+}
+
+/* ---------------------------------------------------------------- durable clusters */
+
+/* A node's part in one range. */
+enum role { NO_HOLDER, INELIGIBLE, STAND_IN, REGULAR };
+
+struct range {
+	unsigned count, eligible;
+	unsigned primary; /* a position in NODES, if any node is eligible */
+	uint16_t nodes[TOPOLOGY_HOLDERS_MAX];
+	uint64_t ids[TOPOLOGY_HOLDERS_MAX + 1];
+	enum role roles[TOPOLOGY_HOLDERS_MAX + 1];
+};
+
+static struct range
+range_at(const struct topology *t, uint32_t point)
+{
+	const unsigned regular = topology_regular_copies(t, point);
+	struct range r = {0};
+
+	r.count = topology_copies(t, point, r.nodes);
+	for (unsigned i = 0; i < r.count; i++) {
+		const struct topology_node *node = topology_node(t, r.nodes[i]);
+
+		r.ids[i] = node->id;
+		r.roles[i] = !node->eligible ? INELIGIBLE : i < regular ? REGULAR : STAND_IN;
+		if (node->eligible && r.eligible++ == 0)
+			r.primary = i;
+	}
+	return r;
+}
+
+/* Returns COUNT, whose role is NO_HOLDER, if R does not have the node ID. */
+static unsigned
+position_in(const struct range *r, uint64_t id)
+{
+	unsigned i = 0;
+
+	while (i < r->count && r->ids[i] != id)
+		i++;
+	return i;
+}
+
+/* Whether the maps so far prove that the holder at position I has copied R. */
+static bool
+has_copied(const struct range *r, unsigned i, const struct complete_view *v)
+{
+	return i == r->primary || (r->roles[i] == REGULAR && !v->job_ran);
+}
+
+static bool
+is_known_complete(const struct range *r, unsigned i, const struct complete_view *v)
+{
+	const struct holder_report *report;
+
+	if (r->roles[i] == NO_HOLDER || (RULE(DURABLE_UP) && !map_set_has(&v->up, r->nodes[i])))
+		return false;
+	if (has_copied(r, i, v) || !RULE(DURABLE_REPORT))
+		return true;
+	report = v->reports[r->nodes[i]];
+	return report != NULL && !map_set_has(&report->lacks, r->nodes[r->primary]);
+}
+
+static bool
+range_allows(const struct range *before, const struct range *after, const struct topology *to,
+    const struct complete_view *v)
+{
+	unsigned kept = 0, complete = 0;
+
+	for (unsigned i = 0; i < after->count; i++) {
+		const unsigned old = position_in(before, after->ids[i]);
+		const bool stays_learner = after->roles[i] == STAND_IN ||
+		    (v->job_runs && !topology_node(to, after->nodes[i])->awaited);
+
+		if (after->roles[i] == INELIGIBLE)
+			continue;
+		kept += before->roles[old] >= STAND_IN;
+		if (is_known_complete(before, old, v))
+			complete++;
+		else if (before->roles[old] == INELIGIBLE ||
+		    (RULE(DURABLE_PRIMARY) && i == after->primary && old != before->primary) ||
+		    (RULE(DURABLE_REGULAR) && !stays_learner && !has_copied(before, old, v) &&
+			(before->roles[old] != REGULAR || !v->job_runs)))
+			return false;
+	}
+	return complete > 0 || kept == before->eligible || !RULE(DURABLE_LAST);
+}
+
+static bool
+all_primaries_are_up(const struct topology *t, const struct complete_view *v)
+{
+	for (unsigned i = 0; i < topology_count(t); i++)
+		if (topology_node(t, i)->eligible && !topology_node(t, i)->witness &&
+		    !map_set_has(&v->up, i))
+			return false;
+	return true;
+}
+
+bool
+complete_allows(
+    const struct topology *from, const struct topology *to, const struct complete_view *view)
+{
+	struct arcs arcs = arcs_of(from, to);
+
+	if (RULE(DURABLE_FAILBACK) && changes_fail_back(from, to) &&
+	    !all_primaries_are_up(from, view))
+		return false;
+	while (arcs_next(&arcs)) {
+		const struct range before = range_at(from, (uint32_t)arcs.begin);
+		const struct range after = range_at(to, (uint32_t)arcs.begin);
+
+		if (after.eligible == 0 || !range_allows(&before, &after, to, view))
+			return false;
+	}
+	return true;
 }

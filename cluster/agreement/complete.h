@@ -44,4 +44,22 @@ struct holder_report learning_report(const struct learning *l, const struct topo
 bool complete_needs(const struct topology *t, unsigned index, const bool *away,
     const struct holder_report *const *reports);
 
+/* What the voters of a durable cluster (durable.h) know, by the indices of the present topology. */
+struct complete_view {
+	struct map_set up;
+	const struct holder_report *reports[TOPOLOGY_NODES_MAX]; /* LACKS covers all ranks */
+	bool job_ran, job_runs; /* in the present map, and in the next */
+};
+
+/* Whether TO keeps every write that was confirmed up to FROM. In each range,
+ *
+ *  - a new primary, and a holder that fails back, is up and complete;
+ *  - if an eligible holder goes, one that is up and complete stays;
+ *  - only a stand-in is an eligible learner, unless a job runs. So the map itself records that the
+ *    other eligible holders are complete, and their promotion needs no report.
+ *
+ * Walks over both rings. t/agreement/search_durable.c tries every order of events. */
+bool complete_allows(
+    const struct topology *from, const struct topology *to, const struct complete_view *view);
+
 #endif

@@ -211,7 +211,7 @@ grace_delays(struct agreement *a, const struct map_set *failing, uint64_t now)
 			return false;
 		any |= map_set_has(failing, i);
 	}
-	if (!any || a->options.grace == 0 || has_old_member(a->voter.vote.map))
+	if (!any || a->options.grace == 0 || durable_rules(a) || has_old_member(a->voter.vote.map))
 		return false;
 	endangered = find_endangered(a, failing, now);
 	for (unsigned i = 0; i < count; i++)

@@ -13,9 +13,20 @@
 struct draft {
 	struct topology_node nodes[TOPOLOGY_NODES_MAX];
 	struct map form;
+	bool durable;
 	bool delayed;  /* a failover waits (grace.h), and the silent node can release no keys */
 	bool together; /* all silent nodes fail over, so none of them inherits keys */
 };
+
+/* False, with D unchanged, if a durable cluster would lose writes. */
+static bool
+set_eligible(struct agreement *a, struct draft *d, unsigned index, bool eligible, uint64_t now)
+{
+	d->nodes[index].eligible = eligible;
+	if (!durable_allows_nodes(a, d->nodes, now))
+		d->nodes[index].eligible = !eligible;
+	return d->nodes[index].eligible == eligible;
+}
 
 /* ---------------------------------------------------------------- nodes that are gone */
 
@@ -121,7 +132,9 @@ return_keys(struct agreement *a, struct draft *d, uint64_t now)
 		if (!is_ready(a, i, now) || (only_primaries && !d->nodes[i].eligible) ||
 		    (waits && is_of_job(a->voter.vote.map, i)))
 			continue;
-		d->nodes[i].eligible = any = true;
+		if (!d->nodes[i].eligible && !set_eligible(a, d, i, true, now))
+			continue;
+		any = true;
 		d->form.incarnations[i] = agreement_peer(a, d->nodes[i].id)->ready;
 	}
 	return any;
@@ -250,9 +263,10 @@ is_awaited(struct agreement *a, const struct draft *d, unsigned index, uint64_t 
 	const uint64_t back = peer->started > peer->steady ? peer->started : peer->steady;
 	const uint64_t last_sign = peer->incarnation == peer->leaving ? peer->heard : back;
 
-	if (is_log_awaited(a, d, index, now) || may_reconnect(a, index, now))
+	if (may_reconnect(a, index, now) ||
+	    (d->durable ? !quorum_stays(a, now) : is_log_awaited(a, d, index, now)))
 		return true;
-	if (wait > 0 && is_leaving(a, index) &&
+	if (wait > 0 && !d->durable && is_leaving(a, index) &&
 	    (now < last_sign + wait || now < a->regained + wait) && is_needed(a, d, index, now))
 		return true;
 	if (a->options.recover_wait == 0 ||
@@ -353,6 +367,8 @@ drop_silent(struct agreement *a, struct draft *d, uint64_t now)
 		}
 	}
 	d->together = false;
+	if (d->durable)
+		return any && durable_fail_over(a, d->nodes, &silent, now);
 	d->delayed = any && grace_delays(a, &silent, now);
 	if (!any || d->delayed || (left == 0 && promote_living(a, d, now) == 0))
 		return false;
@@ -375,8 +391,7 @@ let_go(struct agreement *a, struct draft *d, uint64_t now)
 		    d->form.incarnations[i] != a->voter.vote.map->incarnations[i] ||
 		    is_needed(a, d, i, now))
 			continue;
-		d->nodes[i].eligible = false;
-		any = true;
+		any |= set_eligible(a, d, i, false, now);
 	}
 	return any;
 }
@@ -395,7 +410,8 @@ make(struct agreement *a, const struct topology *t, const struct map *form)
 static bool
 is_last(const struct agreement *a, const struct topology *t)
 {
-	return a->told && (!a->possible || !agreement_suits(t, a->decides != AUTHORITY_NONE));
+	return a->told && !durable_rules(a) &&
+	    (!a->possible || !agreement_suits(t, a->decides != AUTHORITY_NONE));
 }
 
 /* FORM is that of the last map, which has the list T: nobody goes on with a job. */
@@ -427,6 +443,23 @@ all_are_whole(struct agreement *a, uint64_t now)
 	return true;
 }
 
+/* Whether a durable cluster may take the job's next step, or with CANCELS may end the job. */
+static bool
+job_is_safe(struct agreement *a, bool cancels, uint64_t now)
+{
+	struct map form = *a->voter.vote.map;
+	struct topology *next = NULL;
+	bool safe;
+
+	if (cancels)
+		job_cancel(a->voter.vote.map, &next, &form);
+	else
+		(void)job_next(a->voter.vote.map, &next, &form);
+	safe = next != NULL && durable_allows(a, next, form.job.state == MAP_JOB_RUNS, now);
+	topology_free(&next);
+	return safe;
+}
+
 /* What a job waits for comes with another map. */
 static bool
 job_is_due(struct agreement *a, const struct draft *d, uint64_t now)
@@ -437,7 +470,7 @@ job_is_due(struct agreement *a, const struct draft *d, uint64_t now)
 	    d->delayed || !all_are_whole(a, now))
 		return false;
 	if (job_next(map, NULL, NULL) != JOB_WAITS)
-		return true;
+		return !d->durable || job_is_safe(a, false, now);
 	a->stuck = map_epoch(map);
 	return false;
 }
@@ -482,14 +515,8 @@ static bool
 wish_adds_holder(const struct agreement *a)
 {
 	const struct topology *t = a->voter.vote.map->topology, *wished = a->wish->topology;
-	unsigned index;
 
-	for (unsigned i = 0; i < topology_count(t); i++)
-		if (!topology_node(t, i)->eligible &&
-		    topology_find_id(wished, topology_node(t, i)->id, &index) &&
-		    topology_node(wished, index)->eligible)
-			return true;
-	return topology_replaced(wished) > topology_replaced(t);
+	return changes_fail_back(t, wished) || topology_replaced(wished) > topology_replaced(t);
 }
 
 /* A wish can give a range a holder without items, and then the node with the only copy would not be
@@ -519,10 +546,13 @@ wish_is_due(struct agreement *a, const struct draft *d, uint64_t now)
 {
 	const struct map_job *job = &a->voter.vote.map->job;
 
-	return a->wish != NULL && now >= a->plan_pause && !wish_endangers_file(a, d, now) &&
-	    !(d->delayed && wish_adds_holder(a)) &&
-	    (a->wish->job.state != MAP_JOB_CANCELLED ||
-		(job->state == MAP_JOB_RUNS && job->id == a->wish->job.id));
+	if (a->wish == NULL || now < a->plan_pause || (d->delayed && wish_adds_holder(a)) ||
+	    (d->durable ? has_ready_primary(a, now) : wish_endangers_file(a, d, now)))
+		return false;
+	if (a->wish->job.state != MAP_JOB_CANCELLED)
+		return durable_allows(a, a->wish->topology, job->state == MAP_JOB_RUNS, now);
+	return job->state == MAP_JOB_RUNS && job->id == a->wish->job.id &&
+	    (!d->durable || job_is_safe(a, true, now));
 }
 
 /* FORM gets the job that is wished for, as a part of the one that runs. That gets what the list of the wish changes. False where memory is
@@ -592,29 +622,6 @@ make_wish(struct agreement *a, struct map *form)
 	return next;
 }
 
-/* The first map that names voters. */
-static const struct map *
-found(struct agreement *a, struct draft *d, uint64_t now)
-{
-	const struct topology *t = a->voter.vote.map->topology;
-	const struct map *next;
-	struct topology *renewed;
-
-	a->random = (a->random + topology_epoch(t)) * UINT64_C(0x9e3779b97f4a7c15);
-	d->form.history = a->random | 1;
-	d->form.voter_count = 0;
-	(void)next_voters(a, &d->form, now);
-	for (unsigned i = 0; i < topology_count(t); i++)
-		d->form.incarnations[i] = d->nodes[i].id == a->options.node
-		    ? a->options.incarnation
-		    : agreement_peer(a, d->nodes[i].id)->incarnation;
-	if (topology_renew(&renewed, t, topology_epoch(t) + 1) != TOPOLOGY_OK)
-		return NULL;
-	next = make(a, renewed, &d->form);
-	topology_free(&renewed);
-	return next;
-}
-
 static void
 begin_draft(const struct agreement *a, struct draft *d)
 {
@@ -623,6 +630,7 @@ begin_draft(const struct agreement *a, struct draft *d)
 	memcpy(d->nodes, topology_nodes(map->topology),
 	    topology_count(map->topology) * sizeof(d->nodes[0]));
 	d->delayed = d->together = false;
+	d->durable = durable_rules(a);
 	d->form =
 	    (struct map){.history = map->history, .voter_count = map->voter_count, .job = map->job};
 	memcpy(d->form.voters, map->voters, sizeof(map->voters));
@@ -642,10 +650,13 @@ static const struct map *
 make_draft(struct agreement *a, const struct draft *d)
 {
 	const struct topology *t = a->voter.vote.map->topology;
+	struct topology_options options = *topology_options(t);
 	const struct map *map;
 	struct topology *next;
 
-	if (topology_with_nodes(&next, t, d->nodes, topology_epoch(t) + 1) != TOPOLOGY_OK)
+	options.epoch++;
+	options.durable = d->durable;
+	if (topology_of_nodes(&next, &options, d->nodes, topology_count(t)) != TOPOLOGY_OK)
 		return NULL;
 	map = make(a, next, &d->form);
 	topology_free(&next);
@@ -654,7 +665,7 @@ make_draft(struct agreement *a, const struct draft *d)
 
 /* Nodes that hold nothing, by their own word, get no keys. */
 static bool
-name_witnesses(struct agreement *a, struct draft *d)
+name_witnesses(struct agreement *a, struct draft *d, uint64_t now)
 {
 	unsigned count = (unsigned)topology_count(a->voter.vote.map->topology);
 	unsigned members = topology_members(a->voter.vote.map->topology);
@@ -663,10 +674,33 @@ name_witnesses(struct agreement *a, struct draft *d)
 	for (unsigned i = 0; i < count && members > 1; i++) {
 		if (d->nodes[i].witness || !agreement_peer(a, d->nodes[i].id)->witness)
 			continue;
-		d->nodes[i].witness = any = true;
-		members--;
+		d->nodes[i].witness = true;
+		d->nodes[i].witness = durable_allows_nodes(a, d->nodes, now);
+		any |= d->nodes[i].witness;
+		members -= d->nodes[i].witness;
 	}
 	return any;
+}
+
+/* The first map that names voters. If the cluster was durable before, a process may have started
+ * without its directory, so each must ask for its keys. */
+static const struct map *
+found(struct agreement *a, struct draft *d, uint64_t now)
+{
+	const struct topology *t = a->voter.vote.map->topology;
+
+	a->random = (a->random + topology_epoch(t)) * UINT64_C(0x9e3779b97f4a7c15);
+	d->form.history = a->random | 1;
+	d->form.voter_count = 0;
+	(void)next_voters(a, &d->form, now);
+	for (unsigned i = 0; i < topology_count(t); i++)
+		if (!d->durable)
+			d->form.incarnations[i] = incarnation_of(a, d->nodes[i].id);
+		else if (a->voter.vote.map->voter_count == 0)
+			d->form.incarnations[i] = MAP_PROCESS;
+	if (topology_epoch(t) == 1 && (d->durable = durable_is_wanted(a, now)))
+		(void)name_witnesses(a, d, now);
+	return make_draft(a, d);
 }
 
 /* Whether no node waits for keys: after the last vote nobody would give them back. */
@@ -692,9 +726,14 @@ plan(struct agreement *a, struct draft *d, uint64_t now)
 		end_votes(&d->form, a->voter.vote.map->topology);
 		return true;
 	}
-	changed = name_witnesses(a, d);
+	changed = name_witnesses(a, d, now);
 	changed |= return_keys(a, d, now);
 	changed |= let_go(a, d, now);
+	changed = changed || durable_dismiss(a, d->nodes, now);
+	if (!changed && durable_is_wanted(a, now) != d->durable) {
+		d->durable = !d->durable;
+		return true;
+	}
 	return next_voters(a, &d->form, now) || changed;
 }
 

@@ -4,6 +4,7 @@
 #include "base/assert.h"
 #include "cluster/agreement/map.h"
 #include "cluster/agreement/rules.h"
+#include "cluster/changes.h"
 
 /* The roles of a key by node id, which is stable across topologies; 0 = nobody. */
 struct role_ids {
@@ -21,6 +22,14 @@ ids_at(const struct topology *t, uint32_t point)
 	};
 }
 
+/* In a durable cluster, every holder that fails back needs all confirmed writes. */
+static bool
+awaits_failback(const struct serve_view *view)
+{
+	return view->next != NULL && topology_is_durable(view->topology) &&
+	    changes_fail_back(view->topology, view->next);
+}
+
 enum serve_role
 serve_role(const struct serve_view *view, uint32_t point, bool marked)
 {
@@ -32,7 +41,9 @@ serve_role(const struct serve_view *view, uint32_t point, bool marked)
 	if (now.owner == self) {
 		/* Writes also stop for a new first replica, which needs every waited write. */
 		if (next.owner == self)
-			return next.copy == now.copy || !view->votes ? SERVE_ALL : SERVE_READS;
+			return (next.copy == now.copy && !awaits_failback(view)) || !view->votes
+			    ? SERVE_ALL
+			    : SERVE_READS;
 		return view->given ? SERVE_NOTHING : SERVE_READS;
 	}
 	if (now.copy != self || (!marked && RULE(MARK)))

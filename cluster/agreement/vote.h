@@ -83,6 +83,7 @@ struct vote_message {
 #define VOTE_ABSTAINS 1u /* the sender cannot write its file */
 #define VOTE_STALLS   2u /* the sender's server is paused; ASKED is STILL of stall_report */
 #define VOTE_LEARNS   3u /* precedes a LEASE; ASKED is the RANK of the sender's holder_report */
+#define VOTE_DURABLE  4u /* ASKED is the sender's enum durable_option */
 
 #define VOTE_MESSAGE_HEAD 128u
 #define VOTE_MESSAGE_MAX  (VOTE_MESSAGE_HEAD + MAP_BYTES_MAX)

@@ -17,6 +17,7 @@
 #include <sys/types.h>
 
 #include "base/slice.h"
+#include "cluster/agreement/durable.h"
 #include "cluster/agreement/map.h"
 #include "server/keeper/etcd.h"
 #include "server/keeper/page.h"
@@ -86,6 +87,7 @@ struct keeper_options {
 	uint64_t grace;        /* the same */
 	bool logs;             /* the same */
 	bool witness;          /* the node votes, and holds no items */
+	enum durable_option durable;
 	const char *state_dir; /* where the file of the voter is; NULL = it lives in memory */
 	const struct etcd_options
 	    *etcd;         /* the authority outside of the cluster; NULL = nodes vote */

@@ -585,6 +585,7 @@ begin(struct keeper_process *k)
 	    .save_wait = o->save_wait,
 	    .grace = o->grace,
 	    .logs = o->logs,
+	    .durable = o->durable,
 	    .witness = o->witness,
 	    .authority = o->etcd != NULL,
 	    .caller = &keeper_caller,

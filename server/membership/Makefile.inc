@@ -33,7 +33,9 @@ server_membership_libmembership_a_SOURCES = \
 	server/membership/peer_identity.c server/membership/peer_identity.h \
 	server/membership/publish.c server/membership/publish.h \
 	server/membership/recovery.c server/membership/recovery.h \
+	server/membership/recovery_durable.c \
 	server/membership/recovery_epoch.c server/membership/recovery_impl.h \
+	server/membership/recovery_query.c \
 	server/membership/regroup.c server/membership/regroup.h \
 	server/membership/release.c server/membership/release.h \
 	server/membership/replace.c server/membership/replace.h \

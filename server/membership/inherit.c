@@ -28,7 +28,8 @@ is_eligible(const struct topology *t, uint64_t id)
 {
 	unsigned index;
 
-	return topology_find_id(t, id, &index) && topology_node(t, index)->eligible;
+	return topology_find_id(t, id, &index) && topology_node(t, index)->eligible &&
+	    !topology_node(t, index)->awaited;
 }
 
 /* A process that has just started goes from its command line's topology to the voters'. It has
@@ -47,7 +48,7 @@ has_confirmed_writes(const struct heritage *h)
 	unsigned self;
 
 	if (votes_rule(h->cl))
-		return !is_first_from_voters(h->cl);
+		return topology_is_durable(h->to) || !is_first_from_voters(h->cl);
 	return topology_epoch(h->from) + 1 == topology_epoch(h->to) &&
 	    topology_find_id(h->from, h->cl->node_id, &self) &&
 	    topology_node(h->from, self)->eligible && !topology_node(h->from, self)->replaced;
@@ -76,7 +77,7 @@ pass_range(struct heritage *h, uint32_t point)
 	else
 		h->takes_others = true;
 	if (held && h->keeps[before]) {
-		if (!is_first_from_voters(h->cl))
+		if (topology_is_durable(h->to) || !is_first_from_voters(h->cl))
 			replicate_inherit(h->cl->replicate);
 		return;
 	}
@@ -120,6 +121,20 @@ keeps_items(const struct cluster *cl, uint64_t id, enum source_trust trust)
 	return source_keeps_items(trust) && replicate_was_replica(cl->replicate, id);
 }
 
+/* An eligible holder of a durable cluster misses no confirmed write, so only its copy matters. */
+static uint64_t
+covered_until(const struct cluster *cl, uint64_t id, bool learns)
+{
+	const bool keeps = keeps_items(cl, id, replicate_trust(cl->replicate, id));
+
+	if (!topology_is_durable(cl->topology))
+		return keeps && !learns ? replicate_covered_until(cl, id) : 0;
+	return replicate_learner_rank(cl->replicate, id) == 0 &&
+		(keeps || is_eligible(cl->topology, cl->node_id))
+	    ? UINT64_MAX
+	    : 0;
+}
+
 void
 inherit_tell_keeper(const struct cluster *cl)
 {
@@ -128,10 +143,9 @@ inherit_tell_keeper(const struct cluster *cl)
 
 	for (unsigned i = 0; i < topology_count(cl->topology); i++) {
 		const uint64_t id = topology_node(cl->topology, i)->id;
-		const bool keeps = id != cl->node_id && !map_set_has(&report.lacks, i) &&
-		    keeps_items(cl, id, replicate_trust(cl->replicate, id));
 
-		store_relaxed(&p->covered_until[i], keeps ? replicate_covered_until(cl, id) : 0);
+		store_relaxed(&p->covered_until[i],
+		    id != cl->node_id ? covered_until(cl, id, map_set_has(&report.lacks, i)) : 0);
 	}
 	store_relaxed(&p->learner_rank, report.rank);
 	store_release(&p->covered_epoch, topology_epoch(cl->topology));
@@ -145,7 +159,7 @@ judge_primary(struct heritage *h, unsigned index)
 	h->trust[index] = replicate_trust(h->cl->replicate, id);
 	if (h->trust[index] == SOURCE_CURRENT && replicate_was_cut_off(h->cl, id))
 		h->trust[index] = SOURCE_BEHIND;
-	h->keeps[index] = keeps_items(h->cl, id, h->trust[index]);
+	h->keeps[index] = topology_is_durable(h->to) || keeps_items(h->cl, id, h->trust[index]);
 }
 
 /* Whether this node may differ from the primaries unnoticed: it has failed over with writes of its
@@ -197,7 +211,10 @@ inherit(struct cluster *cl, const struct topology *from, const struct topology *
 	for (unsigned i = 0; i < topology_count(to); i++)
 		if (h.moved[i] != SOURCE_CURRENT)
 			replicate_doubt(cl->replicate, topology_node(to, i)->id, h.moved[i]);
-	if (loses_trust(cl, from, to))
+	if (topology_is_durable(to) && is_eligible(from, cl->node_id) &&
+	    !is_eligible(to, cl->node_id))
+		inherit_doubt_all(cl, to, SOURCE_VOID);
+	else if (loses_trust(cl, from, to))
 		inherit_doubt_all(cl, to, SOURCE_BEHIND);
 	if (h.refills)
 		replicate_refill(cl->replicate, topology_epoch(to));

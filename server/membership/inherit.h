@@ -4,6 +4,8 @@
  * it drops its items of that primary's ranges. If another node becomes the primary, the doubt moves
  * to that node. A node that becomes ineligible doubts all of its items, unless it has handed its
  * keys over and is their only replica.
+ *
+ * A durable cluster drops nothing: its voters promote only a node with every confirmed write.
  */
 #ifndef SERVER_MEMBERSHIP_INHERIT_H
 #define SERVER_MEMBERSHIP_INHERIT_H

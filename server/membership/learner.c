@@ -11,6 +11,7 @@
 #include "server/journal/journal.h"
 #include "server/membership/impl.h"
 #include "server/membership/publish.h"
+#include "server/membership/recovery.h"
 #include "server/replicate/replicate.h"
 #include "server/replicate/shortfall.h"
 #include "server/settings/settings.h"
@@ -50,8 +51,8 @@ may_defer(struct cluster *cl, const struct topology *t)
 			known_away(&cl->thread->known, node->id) >= replace_after_ms(cl)))
 			return false;
 	}
-	return topology_replaced(t) > 0 && !job_board_runs(&cl->job) && !cl->thread->settle.lost &&
-	    !load_relaxed(&cl->keeper.page->handover);
+	return topology_replaced(t) > 0 && topology_awaited(t) == 0 && !job_board_runs(&cl->job) &&
+	    !cl->thread->settle.lost && !load_relaxed(&cl->keeper.page->handover);
 }
 
 static void
@@ -91,12 +92,25 @@ learning_of(const struct cluster *cl, const struct topology *t)
 	return l;
 }
 
+/* In a durable cluster, a node that is voted out has to copy and sync its ranges again. */
+static bool
+is_voted_out(const struct cluster *cl, const struct topology *from, const struct topology *to)
+{
+	unsigned before, after;
+
+	return topology_is_durable(to) && topology_find_id(from, cl->node_id, &before) &&
+	    topology_find_id(to, cl->node_id, &after) && topology_node(from, before)->eligible &&
+	    !topology_node(to, after)->eligible;
+}
+
 void
 learner_follow(struct cluster *cl, const struct topology *from, const struct topology *to)
 {
 	struct learning l;
 
-	if (from == NULL) {
+	if (cl->thread != NULL)
+		cl->thread->learner.complete_in = cl->thread->learner.position = 0;
+	if (from == NULL || is_voted_out(cl, from, to)) {
 		memset(l.ranks, RANK_SUCCESSOR, sizeof(l.ranks));
 	} else {
 		l = learning_of(cl, from);
@@ -134,6 +148,7 @@ static void
 find_copied(struct learner *l, const struct cluster *cl)
 {
 	const struct learning learning = learning_of(cl, cl->topology);
+	const bool durable = cl->server->settings->durable;
 	bool learns = false;
 
 	l->copied = (struct map_set){{0}};
@@ -147,10 +162,11 @@ find_copied(struct learner *l, const struct cluster *cl)
 		learns = true;
 		replicate_stats(cl->replicate, topology_node(cl->topology, i)->id, &stats);
 		if (stats.compared < l->epoch ||
+		    (durable && (cl->stale != NULL || recovery_is_pending(cl))) ||
 		    has_refused(cl, topology_node(cl->topology, i)->id))
 			continue;
 		map_set_add(&l->copied, i);
-		if (commit_is_on(cl->server)) {
+		if (durable || commit_is_on(cl->server)) {
 			l->position = journal_position(cl->server->journal);
 			journal_hurry(cl->server->journal);
 		}

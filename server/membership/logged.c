@@ -22,6 +22,7 @@
 #include "server/replicate/replicate.h"
 #include "server/settings/settings.h"
 
+#define OUTDATED_FAULT "the journal is outdated: peers saw this node accept writes after its end"
 #define OLD_PEER_FAULT "a peer runs release 0.2.0 or earlier, which cannot confirm the journal"
 
 /* Milliseconds that a power loss can take off a log: the sync interval, the intervals of notes and
@@ -111,6 +112,12 @@ logged_section(const struct logged *l)
 	return l->section;
 }
 
+bool
+logged_was_complete(const struct logged *l)
+{
+	return l != NULL && l->log.node != 0 && !(l->loaded_flags & NOTE_INCOMPLETE);
+}
+
 /* Without voters no new epoch follows a restart, and a CAS token must never be given twice. */
 void
 logged_skip_lost_versions(const struct logged *l)
@@ -126,6 +133,8 @@ find_fault(const struct logged *l, bool from_saved)
 {
 	if (l->topology == NULL)
 		return "the journal was not written by this node in this cluster";
+	if (topology_is_durable(l->topology) && from_saved)
+		return l->log.flags & POSITIONS_PARTIAL ? "the journal is damaged" : NULL;
 	if (l->loaded_flags & NOTE_HAS_STALE)
 		return "the node stopped before it had removed outdated items from its journal";
 	if (l->loaded_flags & NOTE_HAS_OLD_PEER)
@@ -145,11 +154,13 @@ vouch_for_replicas(struct logged *l)
 	for (unsigned i = 0; i < topology_count(l->topology); i++) {
 		const uint64_t id = topology_node(l->topology, i)->id;
 
-		if (i == l->self || !positions_cover(&l->log, id, &l->log))
+		if (i == l->self)
+			continue;
+		replicate_set_learner_rank(l->cl->replicate, id, positions_of(&l->log, id).rank);
+		if (topology_is_durable(l->topology) || !positions_cover(&l->log, id, &l->log))
 			continue;
 		map_set_add(&l->vouched, i);
 		replicate_vouch_for_log(l->cl->replicate, id);
-		replicate_set_learner_rank(l->cl->replicate, id, positions_of(&l->log, id).rank);
 	}
 }
 
@@ -523,7 +534,7 @@ judge(struct logged *l, const struct census *c)
 	if (!informed && !(l->log.flags & POSITIONS_CLEAN))
 		return "no peer can confirm that the journal is current";
 	if (positions_are_outdated(&l->log, known))
-		return "the journal is outdated: peers saw this node accept writes after its end";
+		return OUTDATED_FAULT;
 	sources = choose_sources(l, known);
 	if (!votes && sources > 0 && c->running_primaries == c->primaries &&
 	    (sources == c->primaries || !is_exact(l)))
@@ -584,6 +595,22 @@ logged_tick(struct logged *l, const struct membership_thread *t)
 		return has_heard_enough(l, t, &c) ? judge(l, &c) : NULL;
 	}
 	if (!replicate_discards(l->cl->replicate) && is_refilled(l))
+		end(l);
+	return NULL;
+}
+
+const char *
+logged_tick_durable(struct logged *l, const struct membership_thread *t, bool needs_all)
+{
+	struct census c;
+
+	if (!logged_hears(l))
+		return logged_tick(l, t);
+	c = count_nodes(l, t);
+	position_table_known(l->cl->replicate, &l->scratch);
+	if (positions_are_outdated(&l->log, &l->scratch))
+		return OUTDATED_FAULT;
+	if (has_heard_enough(l, t, &c) && !(needs_all && c.unheard_primaries > 0))
 		end(l);
 	return NULL;
 }

@@ -43,6 +43,9 @@ void logged_free(struct logged **l);
 bool logged_has_loaded(const struct logged *l);
 struct slice logged_section(const struct logged *l);
 
+/* Whether there was a note, and it lacks LOGGED_INCOMPLETE. L may be NULL. */
+bool logged_was_complete(const struct logged *l);
+
 /* Raises the store's version counter above all versions that the log's lost end may have had. */
 void logged_skip_lost_versions(const struct logged *l);
 
@@ -72,19 +75,26 @@ void logged_abandon(struct logged *l);
 /* Every 20 ms. Returns why all items must be discarded, or NULL. */
 const char *logged_tick(struct logged *l, const struct membership_thread *t);
 
+/* The same for a durable cluster, in which a log that is not outdated is always the source. With
+ * NEEDS_ALL, no timer ends the wait for a primary. */
+const char *logged_tick_durable(
+    struct logged *l, const struct membership_thread *t, bool needs_all);
+
 /* ---------------------------------------------------------------- writing notes */
 
 enum logged_flag {
 	LOGGED_UNDECIDED = 1, /* the log is not judged yet: the note repeats the loaded positions */
 	LOGGED_DOOMED = 2,    /* the items are to be discarded */
 	LOGGED_CLEAN = 4,     /* the workers have stopped */
+	LOGGED_INCOMPLETE = 8, /* see recovery_durable.c */
 };
 
 /* Appends a note with SAVED and the enum logged_flag FLAGS if one is due. Every 20 ms. */
 void logged_write(struct logged *l, const struct saved *saved, unsigned flags);
 
 /* The node is about to ask for keys. Returns true once a note says so and is synced, together with
- * the items before it, or if the disk takes too long. logged_has_keys ends the request. */
+ * the items before it, or in a cache if the disk takes too long.
+ * logged_has_keys ends the request. */
 bool logged_may_ask_for_keys(struct logged *l);
 void logged_has_keys(struct logged *l);
 

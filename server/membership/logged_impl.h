@@ -20,6 +20,7 @@
 #define NOTE_HAS_STALE    1u /* the log still has items that the node had found to be stale */
 #define NOTE_HAS_OLD_PEER 2u /* see has_old_peer */
 #define NOTE_HAS_WINDOW   4u /* writes were acknowledged before they were synced */
+#define NOTE_INCOMPLETE   8u /* LOGGED_INCOMPLETE, with --durable */
 
 /* What makes a note due at once when it changes. */
 struct note_state {
@@ -57,6 +58,9 @@ struct logged {
 
 	struct note_state noted;
 	uint64_t noted_at, noted_version;
+	struct {
+		uint64_t position, time, version;
+	} unsynced;           /* a note whose time is yet to be announced; POSITION 0 = none */
 	uint64_t stale_epoch; /* the epoch for which HAS_STALE was worked out */
 	bool has_stale;
 

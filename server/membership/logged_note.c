@@ -14,6 +14,12 @@
 #define SYNC_WAIT_MS 1000u /* see logged_may_ask_for_keys */
 
 static bool
+is_durable(const struct logged *l)
+{
+	return l->cl->server->settings->durable || topology_is_durable(l->cl->topology);
+}
+
+static bool
 has_stale_items(struct logged *l)
 {
 	const struct cluster *cl = l->cl;
@@ -53,10 +59,44 @@ present_positions(struct logged *l, unsigned flags)
 static unsigned
 note_flags(struct logged *l, unsigned flags)
 {
-	const bool has_stale = (flags & LOGGED_DOOMED) || (flags == 0 && has_stale_items(l));
+	const bool has_stale = (flags & LOGGED_DOOMED) ||
+	    (!(flags & (LOGGED_UNDECIDED | LOGGED_CLEAN)) && has_stale_items(l));
 
 	return (has_stale ? NOTE_HAS_STALE : 0) | (is_exact(l) ? 0 : NOTE_HAS_WINDOW) |
+	    ((flags & LOGGED_INCOMPLETE) && is_durable(l) ? NOTE_INCOMPLETE : 0) |
 	    (!(flags & LOGGED_CLEAN) && has_old_peer(l) ? NOTE_HAS_OLD_PEER : 0);
+}
+
+/* Peers of a durable node hear only of notes that no crash can undo. So a log that ends earlier is
+ * certainly an old copy, and a slow disk never makes it look like one. */
+static void
+announce_synced(struct logged *l)
+{
+	if (l->unsynced.position == 0 || journal_synced(l->journal) < l->unsynced.position)
+		return;
+	position_table_set_synced(l->cl->replicate, l->unsynced.time, l->unsynced.version);
+	l->unsynced.position = 0;
+}
+
+static void
+await_sync(struct logged *l, uint64_t position)
+{
+	if (l->unsynced.position != 0)
+		return;
+	if (is_exact(l) && l->scratch.version != l->unsynced.version)
+		journal_hurry(l->journal);
+	l->unsynced.position = position;
+	l->unsynced.time = l->scratch.time;
+	l->unsynced.version = l->scratch.version;
+}
+
+/* A bootstrap and an operator give keys to a process that has not asked for them. */
+static uint64_t
+process_of(const struct logged *l, unsigned flags)
+{
+	if (flags & LOGGED_UNDECIDED)
+		return l->loaded_process;
+	return is_durable(l) ? l->cl->incarnation : l->process;
 }
 
 void
@@ -64,7 +104,7 @@ logged_write(struct logged *l, const struct saved *saved, unsigned flags)
 {
 	const unsigned faults = note_flags(l, flags);
 	const struct note_state state = {topology_epoch(saved->topology), saved->incarnation,
-	    flags & LOGGED_UNDECIDED ? l->loaded_process : l->process, saved->flush.order,
+	    process_of(l, flags), saved->flush.order,
 	    flags | (unsigned)saved->forgetful << 8 | faults << 9 | (uint64_t)saved->compat << 32};
 	const uint64_t head[] = {
 	    htole64(NOTE_FORMAT | (uint64_t)faults << 32), htole64(state.process)};
@@ -72,6 +112,7 @@ logged_write(struct logged *l, const struct saved *saved, unsigned flags)
 	size_t len = NOTE_HEAD;
 	uint64_t position;
 
+	announce_synced(l);
 	if (!is_due(l, &state, now))
 		return;
 	l->noted_version = store_seqno(l->cl->server->store);
@@ -82,6 +123,8 @@ logged_write(struct logged *l, const struct saved *saved, unsigned flags)
 	store_release(&l->cl->noted_flush, saved->flush.order);
 	if (memcmp(&state, &l->noted, sizeof(state)) != 0)
 		journal_hurry(l->journal);
+	if (topology_is_durable(saved->topology) && !(flags & LOGGED_UNDECIDED))
+		await_sync(l, position);
 	if (l->asked_position == 0 && l->process != 0 && state.process == l->process)
 		l->asked_position = position;
 	l->noted = state;
@@ -94,9 +137,10 @@ logged_may_ask_for_keys(struct logged *l)
 	if (l->process == 0) {
 		l->process = l->cl->incarnation;
 		l->asked_at = monotonic_ms();
+		l->noted.process = 0;
 	}
 	return (l->asked_position != 0 && journal_synced(l->journal) >= l->asked_position) ||
-	    monotonic_ms() - l->asked_at >= SYNC_WAIT_MS;
+	    (!is_durable(l) && monotonic_ms() - l->asked_at >= SYNC_WAIT_MS);
 }
 
 void

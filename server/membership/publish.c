@@ -161,6 +161,19 @@ pass_unknown(struct passage *p, struct topology *from, const struct topology *t)
 	return p->stale != NULL;
 }
 
+/* The same in a durable cluster. The node has stayed complete where it is an eligible regular holder.
+ * Its other items stay until a resync replaces them, because they may be the best copy left. */
+static bool
+pass_unknown_durable(struct passage *p, struct topology *from, const struct topology *t)
+{
+	const bool passed = pass(p, from, t);
+
+	learner_follow(p->cl, NULL, t);
+	inherit_doubt_all(p->cl, t, SOURCE_VOID);
+	unchanged_begin(&p->unchanged, t);
+	return passed;
+}
+
 /* Passes from FROM, which is the function's, over the topologies that this node has missed to T. False where memory is
  * out. */
 static bool
@@ -201,9 +214,11 @@ retire(struct cluster *cl, const struct topology *t, struct regrouping *regroupi
 	struct topology *old = (struct topology *)(uintptr_t)cl->topology, *copy;
 	uint64_t epoch = topology_epoch(old);
 	const struct topology *resumed = is_newer_than_history(cl) ? old : cl->resumes_from;
+	const bool durable = topology_is_durable(t);
 	bool known = resumed != NULL || knows_all_until(cl, old, t);
 	uint64_t since = cl->unchanged.epoch == epoch ? cl->unchanged.own : epoch;
-	bool clean = replicate_marked_epoch(cl->replicate) >= since, goes_on = known && !clean;
+	bool clean = replicate_marked_epoch(cl->replicate) >= since,
+	     goes_on = (known || durable) && !clean;
 	struct passage p = {cl, cl->unchanged, goes_on ? cl->stale : NULL, clean, regrouping};
 	struct stale_ownership *retired = NULL;
 	bool passed;
@@ -213,6 +228,8 @@ retire(struct cluster *cl, const struct topology *t, struct regrouping *regroupi
 		passed = pass_resumed(&p, resumed, t);
 	else if (topology_renew(&copy, old, epoch) != TOPOLOGY_OK)
 		return false;
+	else if (durable && !known)
+		passed = pass_unknown_durable(&p, copy, t);
 	else
 		passed = known ? pass_all(&p, copy, t) : pass_unknown(&p, copy, t);
 	if (passed)

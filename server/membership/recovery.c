@@ -19,15 +19,6 @@
 #include "server/settings/settings.h"
 #include "slab/flush.h"
 
-static bool
-is_eligible(const struct cluster *cl, const struct topology *t)
-{
-	unsigned self;
-
-	return topology_find_id(t, cl->node_id, &self) && topology_node(t, self)->eligible &&
-	    !topology_node(t, self)->witness;
-}
-
 /* The cluster carries out a due flush only after this node has begun to answer again. */
 static void
 apply_due_flush(struct cluster *cl)
@@ -45,14 +36,16 @@ static void
 apply_state(struct cluster *cl)
 {
 	struct recovery *r = cl->recovery;
+	const bool held = recovery_is_held(cl);
 
 	apply_due_flush(cl);
+	store_relaxed(&cl->incomplete, held && topology_is_durable(cl->topology));
 	r->misleads &= r->exposed;
 	store_release(&cl->withheld,
-	    r->state != RECOVERY_DONE || r->catches_up || r->misleads ||
+	    held || r->state != RECOVERY_DONE || r->catches_up || r->misleads ||
 		logged_is_busy(r->logged) || replicate_discards(cl->replicate));
-	replicate_suspend(
-	    cl->replicate, r->state == RECOVERY_PENDING || r->exposed || logged_hears(r->logged));
+	replicate_suspend(cl->replicate,
+	    held || r->state == RECOVERY_PENDING || r->exposed || logged_hears(r->logged));
 }
 
 /* A log that has not been judged, or that of a cluster of one, may still be discarded, and the
@@ -69,6 +62,11 @@ keep_items(struct cluster *cl)
 static void
 discard_items(struct cluster *cl, const char *why)
 {
+	if (topology_is_durable(cl->topology) && cl->recovery->saved.topology != NULL) {
+		recovery_distrust(cl, why);
+		return;
+	}
+	cl->recovery->incomplete = cl->recovery->distrusted = true;
 	log_warn("discarding all items rather than serve stale values: %s", why);
 	if (cl->recovery->standalone && !cl->recovery->is_lone)
 		log_warn(
@@ -91,6 +89,8 @@ discard_items(struct cluster *cl, const char *why)
 static void
 discard_forgotten(struct cluster *cl)
 {
+	if (topology_is_durable(cl->topology))
+		return;
 	discard_items(
 	    cl, "most nodes restarted without their state and forgot this node's topology");
 	replicate_take_nothing_until(cl->replicate, store_seqno(cl->server->store));
@@ -209,6 +209,7 @@ recovery_load(struct cluster *cl)
 		return false;
 	r->peers = topology_digest(first);
 	r->forgetful = true;
+	r->incomplete = !logged_was_complete(r->logged);
 	if (!has_loaded(cl, &section))
 		return true;
 	r->state = RECOVERY_PENDING;
@@ -318,7 +319,7 @@ write_note(struct cluster *cl, unsigned flags)
 	}
 	if (undecided ? is_unconfirmable(cl) : replicate_discards(cl->replicate))
 		flags |= LOGGED_DOOMED;
-	logged_write(r->logged, &saved, flags);
+	logged_write(r->logged, &saved, flags | (r->incomplete ? LOGGED_INCOMPLETE : 0));
 }
 
 static void
@@ -361,34 +362,6 @@ recovery_free(struct cluster *cl)
 	}
 	free(cl->recovery);
 	cl->recovery = NULL;
-}
-
-bool
-recovery_is_pending(const struct cluster *cl)
-{
-	return cl->recovery != NULL &&
-	    (cl->recovery->state == RECOVERY_PENDING || logged_is_busy(cl->recovery->logged));
-}
-
-bool
-recovery_is_source(const struct cluster *cl)
-{
-	return cl->recovery != NULL && cl->recovery->source &&
-	    !logged_is_busy(cl->recovery->logged);
-}
-
-bool
-recovery_awaits_logs(const struct cluster *cl)
-{
-	return cl->recovery != NULL && logged_hears(cl->recovery->logged);
-}
-
-bool
-recovery_may_ask_for_keys(struct cluster *cl)
-{
-	struct logged *logged = cl->recovery != NULL ? cl->recovery->logged : NULL;
-
-	return logged == NULL || (!logged_is_busy(logged) && logged_may_ask_for_keys(logged));
 }
 
 /* ---------------------------------------------------------------- with voters */
@@ -462,18 +435,30 @@ recovery_on_follow(
 	if (r->history != 0 && r->history != m->history &&
 	    (r->exposed || r->state == RECOVERY_RESUMES))
 		discard_forgotten(cl);
-	if (r->state != RECOVERY_DONE)
+	if (topology_is_durable(top))
+		recovery_follow_durable(cl, m, top);
+	else if (r->state != RECOVERY_DONE)
 		judge_by_map(cl, m, top);
+	r->incomplete &= !has_keys;
 	r->history = m->history;
 	r->source &= r->state == RECOVERY_RESUMES;
 	r->exposed &= has_keys;
-	if (r->state == RECOVERY_DONE)
+	if (r->state == RECOVERY_DONE && !topology_is_durable(top))
 		r->incarnation = has_keys ? m->incarnation : 0;
 	if (r->logged != NULL && has_keys)
 		logged_has_keys(r->logged);
 	apply_state(cl);
 	if (r->logged != NULL)
 		write_note(cl, 0);
+}
+
+void
+recovery_on_published(struct cluster *cl)
+{
+	if (cl->recovery == NULL || !votes_rule(cl))
+		return;
+	cl->recovery->followed = true;
+	apply_state(cl);
 }
 
 void
@@ -662,7 +647,9 @@ recovery_tick(struct membership_thread *t)
 	if (r == NULL)
 		return;
 	overdue = now - r->begun >= s->recover_wait * UINT64_C(1000) + AHEAD_MS;
-	if (r->logged != NULL)
+	if (topology_is_durable(cl->topology))
+		recovery_tick_durable(t);
+	else if (r->logged != NULL)
 		judge_log(t);
 	if (r->state == RECOVERY_PENDING && r->is_lone && !votes_rule(cl) &&
 	    (r->standalone || topology_count(cl->topology) > 1))

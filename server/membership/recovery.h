@@ -12,6 +12,7 @@
  *	 DONE, with its items or after discarding them <----------------------------'
  *
  * A log (--data-dir) takes the same way, and logged.h adds the checks that only a log needs.
+ * recovery_durable.c has the rules of a durable cluster.
  *
  * A running node discards its items if it lost its lease and the cluster then bootstraps again: the
  * majority may have failed it over and forgotten that.
@@ -54,6 +55,9 @@ void recovery_tick(struct membership_thread *t);
 void recovery_on_follow(
     struct membership_thread *t, const struct keeper_message *m, const struct topology *top);
 
+/* That topology is published. */
+void recovery_on_published(struct cluster *cl);
+
 /* A peer connects that knows only the first topology. It takes this node for a primary, even if the
  * majority has failed this node over. So a node without a lease stops answering reads under
  * --minority=readonly, before the link is used: the peer's clients may be on the majority's side. */
@@ -74,6 +78,10 @@ void recovery_check_growth(struct membership_thread *t, const struct topology *t
 
 /* Whether it is still unknown if the loaded items are valid. */
 bool recovery_is_pending(const struct cluster *cl);
+
+/* Whether the node has keys by its topology, and its directory may lack confirmed writes. It must
+ * neither serve them nor ask for them. Only with --durable. */
+bool recovery_is_held(const struct cluster *cl);
 
 /* Whether the loaded items make this node the source of its ranges: it has nothing to fetch. */
 bool recovery_is_source(const struct cluster *cl);

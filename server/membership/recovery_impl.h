@@ -23,6 +23,12 @@ struct recovery {
 	uint64_t loaded_version; /* for cl->loaded_version */
 	uint64_t begun;          /* as monotonic_ms */
 
+	/* See recovery_durable.c. */
+	bool incomplete;
+	bool distrusted; /* this process has found a fault in the directory */
+	bool followed;   /* a topology from the voters is published */
+	bool unnamed;    /* their map gives keys to a process that the directory does not know */
+
 	/* See lone.h. */
 	bool standalone; /* a standalone server has saved the items, and they are not judged yet */
 	bool is_lone; /* the node has loaded items as a cluster of one, and has not grown since */
@@ -46,6 +52,22 @@ epoch_of(uint64_t version)
 {
 	return version >> TOPOLOGY_EPOCH_SHIFT;
 }
+
+static inline bool
+is_eligible(const struct cluster *cl, const struct topology *t)
+{
+	unsigned self;
+
+	return topology_find_id(t, cl->node_id, &self) && topology_node(t, self)->eligible &&
+	    !topology_node(t, self)->witness;
+}
+
+/* For a durable topology, in place of discarding the items, of judging them by the map of M, and of
+ * judging the log at each tick. */
+void recovery_distrust(struct cluster *cl, const char *why);
+void recovery_follow_durable(
+    struct cluster *cl, const struct keeper_message *m, const struct topology *top);
+void recovery_tick_durable(struct membership_thread *t);
 
 /* At each tick: raises the epoch if the store has versions of a later one. */
 void recovery_raise_epoch(struct membership_thread *t, uint64_t now);

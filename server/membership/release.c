@@ -182,6 +182,7 @@ static void
 find_heirs(const struct cluster *cl, const struct topology *t, bool heirs[TOPOLOGY_NODES_MAX])
 {
 	const struct topology *now = cl->topology;
+	const bool all = topology_is_durable(now) && changes_fail_back(now, t);
 	struct arcs arcs = arcs_of(now, t);
 
 	memset(heirs, 0, TOPOLOGY_NODES_MAX * sizeof(heirs[0]));
@@ -198,6 +199,8 @@ find_heirs(const struct cluster *cl, const struct topology *t, bool heirs[TOPOLO
 			heirs[holders[0]] = true;
 		if (i < n)
 			heirs[holders[i]] = true;
+		while (all && ++i < n)
+			heirs[holders[i]] |= topology_node(t, holders[i])->eligible;
 	}
 }
 

@@ -162,7 +162,8 @@ count_again(struct membership_thread *t, unsigned self)
 
 	/* A primary that is still loading may lack items that only the stand-ins have. */
 	if (t->settle.state != SETTLE_DONE || job_board_runs(&t->cluster->job) ||
-	    is_held(t, self) || !has_caught_up(t, self) || replicate_peer_catches_up(t->cluster))
+	    topology_node(top, self)->awaited || is_held(t, self) || !has_caught_up(t, self) ||
+	    replicate_peer_catches_up(t->cluster))
 		return;
 	copy_nodes(nodes, top);
 	nodes[self].replaced = false;

@@ -325,8 +325,8 @@ awaits_start_of_others(const struct membership_thread *t)
 {
 	const struct cluster *cl = t->cluster;
 	const struct topology *top = cl->topology;
-	const bool stuck =
-	    recovery_is_pending(cl) || (votes_rule(cl) && load_relaxed(&cl->keeper.page->minority));
+	const bool stuck = recovery_is_pending(cl) || recovery_is_held(cl) ||
+	    (votes_rule(cl) && load_relaxed(&cl->keeper.page->minority));
 	bool awaited = false;
 
 	for (unsigned i = 0; i < topology_count(top); i++) {

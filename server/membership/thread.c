@@ -348,8 +348,8 @@ thread_reaches_primaries(const struct membership_thread *t)
 	for (unsigned i = 0; i < topology_count(top); i++) {
 		const struct topology_node *node = topology_node(top, i);
 
-		if (node->eligible && !node->witness && node->id != t->cluster->node_id &&
-		    !known_is_there(&t->known, node->id))
+		if (node->eligible && !node->witness && !node->awaited &&
+		    node->id != t->cluster->node_id && !known_is_there(&t->known, node->id))
 			return false;
 	}
 	return true;

@@ -104,6 +104,9 @@ votes_start(
 	    .save_wait = wait,
 	    .grace = settings->failover_grace * UINT64_C(1000000),
 	    .logs = settings->data_dir != NULL,
+	    .durable = settings->durable           ? DURABLE_ON
+		: settings->given[SETTING_durable] ? DURABLE_OFF
+						   : DURABLE_UNSET,
 	    .state_dir = saved_state_dir(settings, beside_file, sizeof(beside_file)),
 	    .list = topology_encode(cl->topology),
 	    .configured = settings->peers != NULL,
@@ -506,6 +509,7 @@ on_follow(struct membership_thread *t, const struct keeper_message *m)
 			dispute(t, top);
 		}
 		t->cluster->resumes_from = NULL;
+		recovery_on_published(t->cluster);
 	}
 	topology_free(&top);
 	/* Who reads that a job is done finds the list with which it has ended. */

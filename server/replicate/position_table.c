@@ -26,6 +26,8 @@ struct position_table {
 	uint64_t waits_since;   /* as monotonic_ms */
 	struct positions own;   /* of the log while the table is frozen */
 	struct positions known; /* see position_table_known */
+	bool durable;           /* the topology of the last position_table_read was */
+	uint64_t synced_time, synced_version, announced_version;
 	unsigned report_count;
 	struct positions *reports[TOPOLOGY_NODES_MAX];
 };
@@ -71,6 +73,7 @@ position_table_new(struct replicate *r, const struct positions *start, uint64_t 
 	if (t == NULL)
 		return false;
 	t->window = window;
+	t->durable = (start->flags & POSITIONS_LOADED) && start->window == 0;
 	t->own = t->known = *start;
 	t->waits_since = monotonic_ms();
 	t->origin = clock_read_ns(CLOCK_REALTIME) / 1000000 - monotonic_ms();
@@ -93,6 +96,15 @@ position_table_set_serving(struct replicate *r, bool serving)
 	store_relaxed(&r->positions->serving, serving);
 }
 
+void
+position_table_set_synced(struct replicate *r, uint64_t time, uint64_t version)
+{
+	lock_take(&r->lock);
+	r->positions->synced_time = time;
+	r->positions->synced_version = version;
+	lock_release(&r->lock);
+}
+
 /* Replicas stay current when their primary falls silent: SERVED tells up to when they are. */
 static void
 update_entry(struct position *e, const struct replicate_peer *peer)
@@ -113,11 +125,12 @@ position_table_read(struct replicate *r, const struct topology *top, struct posi
 
 	lock_take(&r->lock);
 	ASSERT(!is_frozen(t));
+	t->durable = topology_is_durable(top);
 	*p = (struct positions){.node = t->own.node,
 	    .epoch = topology_epoch(top),
 	    .time = log_time(t),
 	    .version = store_seqno(r->store),
-	    .window = t->window,
+	    .window = t->durable ? 0 : t->window,
 	    .count = (unsigned)topology_count(top)};
 	for (unsigned i = 0; i < p->count; i++) {
 		p->entries[i] = positions_of(&t->own, topology_node(top, i)->id);
@@ -232,8 +245,11 @@ position_table_announce(struct replicate *r, bool idle, uint64_t *bytes, bool *n
 	t->announced = !idle && load_relaxed(&t->serving);
 	*news &= t->announced;
 	lock_take(&r->lock);
-	if (t->announced && !is_frozen(t) && (own = positions_add(&t->own, t->own.node)) != NULL) {
-		own->served = log_time(t);
+	if ((t->durable ? t->synced_time != 0 : t->announced) && !is_frozen(t) &&
+	    (own = positions_add(&t->own, t->own.node)) != NULL) {
+		*news |= t->durable && t->announced_version != t->synced_version;
+		t->announced_version = t->synced_version;
+		own->served = t->durable ? t->synced_time : log_time(t);
 		*bytes = htole64(own->served);
 	}
 	lock_release(&r->lock);

@@ -33,6 +33,10 @@ void position_table_free(struct replicate *r);
 /* Tells whether this node accepts writes. */
 void position_table_set_serving(struct replicate *r, bool serving);
 
+/* The note with the log time TIME and the version counter VERSION is synced. A durable node announces
+ * that time, whether it accepts writes or not, and its positions have no window. */
+void position_table_set_synced(struct replicate *r, uint64_t time, uint64_t version);
+
 /* Fills P with the present positions of the nodes of T. The table must not be frozen. */
 void position_table_read(struct replicate *r, const struct topology *t, struct positions *p);
 

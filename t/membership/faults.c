@@ -70,6 +70,13 @@ may_await_files(const struct round *r)
 	    (unsigned)__builtin_popcount(r->judge.failed) > r->all.options.replicas;
 }
 
+/* A durable cluster promises full service only after one failure from full redundancy. */
+static bool
+may_await_holder(struct round *r)
+{
+	return r->all.options.durable && (r->faults > 1 || __builtin_popcount(r->judge.failed) > 1);
+}
+
 /* A fault lasts: often beyond a lease, and sometimes beyond two. Meanwhile clients change and read
  * keys, and another fault may come and go. */
 static void
@@ -80,7 +87,7 @@ endure(struct round *r)
 
 	r->overlap = NULL;
 	judge_run(&r->judge, below(r, longest[below(r, 4)]));
-	if (below(r, 3) == 0)
+	if (below(r, 3) == 0 && !may_await_holder(r))
 		(void)judge_check_writable(
 		    &r->judge, JUDGE_WRITABLE_MS + (may_await_files(r) ? RECOVER_WAIT_MS : 0));
 	judge_send(&r->judge, JUDGE_ANY_NODE, some_keys(r), JUDGE_ANY_CHANGE);
@@ -126,7 +133,8 @@ bring_up(struct round *r, unsigned nodes)
 	for (unsigned i = 0; i < r->all.options.count; i++) {
 		unsigned now = nodes & 1u << (first + i) % r->all.options.count;
 
-		act_start(r, now, below(r, 6) == 0 ? 1 + below(r, 3) : KEEP_FILES);
+		act_start(r, now,
+		    below(r, 6) == 0 && !r->all.options.durable ? 1 + below(r, 3) : KEEP_FILES);
 		nodes &= ~now;
 		if (now != 0 && nodes != 0)
 			judge_run(&r->judge, below(r, pause));
@@ -219,6 +227,75 @@ backlog_overflows(struct round *r)
 	endure(r);
 	act_overflow_backlog(r, any_other(r, node));
 	whole_resume(&r->all, node);
+}
+
+/* ---------------------------------------------------------------- durable clusters */
+
+/* Nodes end and start in any order, with pauses that outlast every timer. */
+static void
+nodes_come_and_go(struct round *r)
+{
+	static const unsigned longest[] = {50, 500, 500, 3000, 3000, 2 * RECOVER_WAIT_MS};
+
+	for (unsigned steps = 3 + below(r, 8); steps > 0; steps--) {
+		const unsigned node = any_node(r);
+
+		if (r->all.nodes[node].phase == WHOLE_DOWN)
+			act_start(r, 1u << node, KEEP_FILES);
+		else
+			take_down(r, 1u << node | (below(r, 4) == 0 ? below(r, all_nodes(r)) : 0));
+		judge_run(&r->judge, below(r, longest[below(r, 6)]));
+		judge_send(&r->judge, JUDGE_ANY_NODE, some_keys(r), JUDGE_GET);
+	}
+	bring_up(r, all_nodes(r));
+}
+
+/* Ends NODE alone, or cuts the power of all nodes. Returns whether it was alone. */
+static bool
+lose_node(struct round *r, unsigned node)
+{
+	const bool alone = maybe(r);
+
+	write_just_before(r);
+	act_kill(r, alone ? 1u << node : all_nodes(r), !alone || maybe(r));
+	return alone;
+}
+
+static void
+node_dies_for_good(struct round *r)
+{
+	const unsigned node = any_node(r);
+	const unsigned wait = JUDGE_WRITABLE_MS + (lose_node(r, node) ? 0 : 2 * RECOVER_WAIT_MS);
+
+	bring_up(r, all_nodes(r) & ~(1u << node));
+	judge_insist(&r->judge, any_other(r, node), JUDGE_ALL, JUDGE_GET, wait);
+	judge_insist(&r->judge, any_other(r, node), JUDGE_HOT | some_keys(r),
+	    r->all.options.no_eviction ? JUDGE_DELETE : JUDGE_SET, JUDGE_WRITABLE_MS);
+	act_start(r, 1u << node, LOSE_VOTE_FILE | LOSE_MEMORY_FILE);
+}
+
+/* The node returns without its journal, or with a damaged one, and may crash once more. */
+static void
+disk_is_lost(struct round *r)
+{
+	const unsigned node = any_node(r);
+	struct sim_file *oldest;
+
+	(void)lose_node(r, node);
+	bring_up(r, below(r, all_nodes(r)) & ~(1u << node));
+	judge_run(&r->judge, maybe(r) ? 0 : below(r, 1200));
+	oldest = sim_disk_nth(&r->all.nodes[node].disk, 0);
+	if (maybe(r)) {
+		whole_note(&r->all, "the journal of %c is damaged", 'a' + node);
+		sim_file_flip(oldest, below(r, (unsigned)oldest->size / 2 + 1));
+		act_start(r, 1u << node, KEEP_FILES);
+	} else {
+		act_start(r, 1u << node, LOSE_MEMORY_FILE | (maybe(r) ? LOSE_VOTE_FILE : 0));
+	}
+	judge_run(&r->judge, below(r, 1500));
+	if (maybe(r))
+		act_kill(r, 1u << node, maybe(r));
+	bring_up(r, all_nodes(r));
 }
 
 /* ---------------------------------------------------------------- the network */
@@ -517,6 +594,9 @@ const struct family families[] = {
     {"flush", client_flushes, 2, .overlaps = true},
     {"drain", operator_drains, 1, .needs_votes = true},
     {"change", membership_changes, 1, .overlaps = false},
+    {"come-and-go", nodes_come_and_go, 8, .needs_durable = true},
+    {"death", node_dies_for_good, 3, .needs_durable = true},
+    {"lost-disk", disk_is_lost, 3, .needs_durable = true},
     {.name = NULL},
 };
 
@@ -525,5 +605,6 @@ fault_happen(struct round *r, const struct family *f)
 {
 	whole_note(&r->all, "FAULT %s", f->name);
 	r->counts[f - families]++;
+	r->faults++;
 	f->happen(r);
 }

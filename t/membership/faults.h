@@ -11,6 +11,7 @@ struct round {
 	struct judge judge;
 	const struct family *overlap; /* happens during the next fault; NULL = nothing */
 	uint64_t *counts;             /* of faults, by family */
+	unsigned faults;              /* since the cluster last settled */
 };
 
 struct family {
@@ -19,6 +20,7 @@ struct family {
 	unsigned weight;
 	bool overlaps;    /* it can happen during another fault */
 	bool needs_votes; /* it cannot happen with --replicas=0 */
+	bool needs_durable;
 };
 
 struct scenario {

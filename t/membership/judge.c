@@ -76,7 +76,7 @@ judge_note_failure(struct judge *j, unsigned failed, enum judge_failure how)
 	judge_pipelines_start(j);
 	j->failed |= failed;
 	j->undrained |= failed;
-	j->disorderly |= how != JUDGE_ORDERLY;
+	j->disorderly |= how != JUDGE_ORDERLY && !j->all->options.durable;
 	write_history_fault(&j->history,
 	    j->disorderly ? (unsigned)__builtin_popcount(j->failed) : 0, how != JUDGE_UNNOTICED,
 	    judge_now(j));
@@ -85,7 +85,7 @@ judge_note_failure(struct judge *j, unsigned failed, enum judge_failure how)
 void
 judge_note_lost_votes(struct judge *j)
 {
-	if (__builtin_popcount(j->failed) > 1)
+	if (__builtin_popcount(j->failed) > 1 && !j->all->options.durable)
 		write_history_votes_lost(&j->history, (unsigned)__builtin_popcount(j->failed));
 }
 
@@ -102,6 +102,8 @@ on_evicted(void *judge, struct slice key)
 {
 	struct judge *j = judge;
 
+	if (j->all->options.durable)
+		return;
 	for (unsigned i = 0; i < JUDGE_KEYS && key.ptr[0] == 'k'; i++)
 		if (slice_equal(key, slice_of_string(j->keys[i])))
 			j->history.evicted[i] = judge_now(j);
@@ -155,7 +157,7 @@ note_topology(struct judge *j, unsigned node, const struct topology *t)
 		keys = keys_of(j, t, j->all->nodes[i].id);
 		if (n->keys & ~keys)
 			write_history_failover(&j->history, i, n->keys & ~keys, judge_now(j));
-		if (n->answers && j->all->options.no_eviction)
+		if (n->answers && j->all->options.no_eviction && !j->all->options.durable)
 			note_hand_over(j, t, n->keys & ~keys);
 		if (i == node)
 			n->keys = keys;
@@ -243,7 +245,7 @@ watch(struct judge *j, unsigned node)
 		n->keys = 0;
 	if (!up)
 		n->lost_link = 0; /* a link of an earlier process excuses nothing */
-	if (!up && !j->disorderly && (j->undrained >> node & 1) &&
+	if (!up && !j->disorderly && !j->all->options.durable && (j->undrained >> node & 1) &&
 	    j->all->now > n->last_up + ORDERLY_GRACE && has_leased_node(j))
 		judge_note_failure(j, 1u << node, JUDGE_NOTICED);
 	if (!up)

@@ -182,6 +182,9 @@ void judge_insist(struct judge *j, unsigned node, uint32_t keys, enum judge_requ
  * MILLISECONDS. Returns whether there is such a majority. */
 bool judge_check_writable(struct judge *j, unsigned milliseconds);
 
+/* Waits until all nodes own their keys, and with --durable until all holders are complete. */
+void judge_await_calm(struct judge *j);
+
 /* All faults are healed. The cluster must accept writes, all nodes must get their keys back, and
  * the replicas must agree. Reads every key. */
 void judge_settle(struct judge *j);

@@ -336,7 +336,7 @@ acknowledge(struct judge *j, const struct judge_client *client)
 		if (client->sync > 0 || j->all->options.replicas == 0) {
 			w->confirmed = now;
 			w->copies = client->sync;
-		} else if (j->all->options.journal) {
+		} else if (j->all->options.journal && !j->all->options.sync_second) {
 			w->confirmed = now;
 			w->copies = 1;
 		}
@@ -355,7 +355,7 @@ judge_write_reply(struct judge *j, const struct judge_client *client, const char
 	}
 	/* A write that no replica has confirmed shows a writable cluster, but promises nothing. */
 	if (begins_with(text, "SERVER_ERROR"))
-		return begins_with(text, "SERVER_ERROR stored here");
+		return begins_with(text, "SERVER_ERROR stored here") && !j->all->options.durable;
 	if (begins_with(text, "NOT_FOUND") || begins_with(text, "NF")) {
 		if (kind == WRITE_DELETE)
 			acknowledge(j, client);

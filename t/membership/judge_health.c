@@ -116,14 +116,16 @@ is_calm(const struct whole *a)
 		if (!n->ready || (a->options.replicas > 0 && !votes_rule(n->cluster)) ||
 		    topology_epoch(t) != topology_epoch(first) ||
 		    topology_count(t) != a->options.count || !topology_node(t, i)->eligible ||
+		    (a->options.durable &&
+			(topology_replaced(t) > 0 || n->cluster->thread->settle.lost)) ||
 		    !settle_has_caught_up(n->cluster->thread))
 			return false;
 	}
 	return true;
 }
 
-static void
-await_calm(struct judge *j)
+void
+judge_await_calm(struct judge *j)
 {
 	uint64_t end = j->all->now + FAIL_BACK;
 
@@ -185,10 +187,13 @@ void
 judge_settle(struct judge *j)
 {
 	whole_note(j->all, "all faults are healed");
+	/* A write needs a replica that has resynced. */
+	if (j->all->options.durable)
+		judge_await_calm(j);
 	judge_insist(j, JUDGE_ANY_NODE, JUDGE_HOT, JUDGE_GET, JUDGE_WRITABLE_MS);
 	judge_insist(j, JUDGE_ANY_NODE, JUDGE_HOT, JUDGE_SET_PLAIN, JUDGE_WRITABLE_MS);
 	judge_insist(j, JUDGE_ANY_NODE, JUDGE_ALL, JUDGE_GET, JUDGE_WRITABLE_MS);
-	await_calm(j);
+	judge_await_calm(j);
 	j->rests = true;
 	await_clients(j);
 	write_history_settle(&j->history, judge_now(j));

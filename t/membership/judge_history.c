@@ -164,7 +164,7 @@ static enum history_exception
 exception_for(const struct write_history *h, const struct write *w, const struct read *r)
 {
 	unsigned copies = w->confirmed < r->begun ? w->copies : 0;
-	bool everywhere = copies > 0 && copies >= h->options->replicas;
+	bool everywhere = copies > 0 && (h->options->durable || copies >= h->options->replicas);
 
 	if (w->in_failover && !everywhere && (copies == 0 || w->failures > copies))
 		return HISTORY_FAILOVER;
@@ -177,7 +177,7 @@ exception_for(const struct write_history *h, const struct write *w, const struct
 static bool
 is_touched_since(const struct write_history *h, const struct write *w, const struct read *r)
 {
-	if (w->kind == WRITE_SET && w->in_failover && w->confirmed == NEVER)
+	if (w->kind == WRITE_SET && w->in_failover && w->confirmed == NEVER && !h->options->durable)
 		return false;
 	FOR_WRITES(touch, h, r->key)
 		if (touch->kind == WRITE_TOUCH && comes_between(touch, w, r) &&
@@ -244,7 +244,7 @@ may_remove(const struct write_history *h, const struct write *w, uint64_t now)
 	if (w->ttl > 0 && w->begun + (uint64_t)w->ttl * SECOND <= now + EXPIRY_GRAIN)
 		return true;
 	/* A node that has no memory for a write drops the item before it. */
-	return stores && h->options->small_memory &&
+	return stores && h->options->small_memory && !h->options->durable &&
 	    (!w->acknowledged || (w->troubled && w->copies < h->options->replicas));
 }
 

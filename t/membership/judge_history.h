@@ -21,6 +21,8 @@
  *  - the write was not waited for, and there has been a fault since;
  *  - a node without quorum has answered; or
  *  - there are no replicas, and a fault goes on: a key whose primary is unreachable misses.
+ *
+ * With --durable, no failure and no lack of memory excuses the loss of a confirmed write.
  */
 #ifndef T_MEMBERSHIP_JUDGE_HISTORY_H
 #define T_MEMBERSHIP_JUDGE_HISTORY_H

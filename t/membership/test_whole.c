@@ -50,7 +50,9 @@ enum variant {
 	STRUCTURES,
 	HOT_KEYS,
 	JOURNAL,
-	SLOW_RESYNC
+	SLOW_RESYNC,
+	DURABLE,
+	DURABLE_SECOND
 };
 
 static const struct {
@@ -69,6 +71,8 @@ static const struct {
     [HOT_KEYS] = {"hot-keys", 0},
     [JOURNAL] = {"journal", 0},
     [SLOW_RESYNC] = {"slow-resync", 0},
+    [DURABLE] = {"durable", 0},
+    [DURABLE_SECOND] = {"durable-second", 0},
 };
 
 /* What the command line asks for. The sets have a bit for each row of their table. */
@@ -125,7 +129,8 @@ draw_family(const struct plan *p, struct round *r, bool overlaps)
 
 	for (const struct family *f = families; f->name != NULL; f++) {
 		if ((p->families != 0 && !(p->families >> (f - families) & 1)) ||
-		    (overlaps && !f->overlaps) || (f->needs_votes && r->all.options.replicas == 0))
+		    (overlaps && !f->overlaps) || (f->needs_durable && !r->all.options.durable) ||
+		    (f->needs_votes && r->all.options.replicas == 0))
 			continue;
 		weights += f->weight;
 		if (random_below(&r->all.r, weights) < f->weight)
@@ -146,6 +151,7 @@ play_faults(const struct plan *p, struct round *r)
 	}
 	while (count-- > 0 && (f = draw_family(p, r, false)) != NULL) {
 		r->overlap = random_below(&r->all.r, 3) > 0 ? draw_family(p, r, true) : NULL;
+		r->faults = 0;
 		fault_happen(r, f);
 		judge_settle(&r->judge);
 	}
@@ -166,7 +172,8 @@ static void
 bootstrap(struct round *r)
 {
 	act_await_ready(r, all_nodes(r), JUDGE_WRITABLE_MS);
-	judge_insist(&r->judge, JUDGE_ANY_NODE, JUDGE_HOT, JUDGE_SET_PLAIN, 0);
+	judge_insist(&r->judge, JUDGE_ANY_NODE, JUDGE_HOT, JUDGE_SET_PLAIN,
+	    r->all.options.durable ? JUDGE_WRITABLE_MS : 0);
 	while (!has_bootstrapped(&r->all)) {
 		if (r->all.now > 10 * SECOND)
 			judge_fail(
@@ -175,7 +182,22 @@ bootstrap(struct round *r)
 	}
 	judge_insist(&r->judge, JUDGE_ANY_NODE, JUDGE_ALL, JUDGE_SET, JUDGE_WRITABLE_MS);
 	r->judge.rests = false;
+	if (r->all.options.durable)
+		judge_await_calm(&r->judge);
 	judge_run(&r->judge, 20 + random_below(&r->all.r, 200));
+}
+
+static void
+make_durable(struct whole_options *o, const struct plan *p, struct random_state *r)
+{
+	o->sync_second |= p->always >> DURABLE_SECOND & 1;
+	o->durable |= o->sync_second || (p->always >> DURABLE & 1);
+	if (!o->durable)
+		return;
+	o->journal = o->refuses = true;
+	o->replicas += o->replicas == 0;
+	o->no_eviction = o->small_memory != 0;
+	o->slow_resync |= random_below(r, 4) == 0 && !(p->never >> SLOW_RESYNC & 1);
 }
 
 static void
@@ -193,14 +215,18 @@ run_round(const struct plan *p, uint64_t seed)
 	o.structures = p->always >> STRUCTURES & 1;
 	o.hot_keys = p->always >> HOT_KEYS & 1;
 	o.journal |= p->always >> JOURNAL & 1;
+	make_durable(&o, p, &random);
 	o.memory_file &= !o.journal;
 	o.slow_resync |= p->always >> SLOW_RESYNC & 1;
 	r.counts = totals->faults;
 	whole_begin(&r.all, &o, random);
 	whole_note(&r.all, "seed %" PRIu64 ": %u nodes, --replicas=%u%s%s%s%s%s%s", seed, o.count,
 	    o.replicas, o.state_dir ? " --state-dir" : "", o.memory_file ? " -e" : "",
-	    o.journal ? " --data-dir --sync=always" : "", o.refuses ? " --minority=refuse" : "",
-	    o.small_memory ? " -m 1" : "", o.no_eviction ? " -M" : "");
+	    o.durable       ? " --durable"
+		: o.journal ? " --data-dir --sync=always"
+			    : "",
+	    o.refuses ? " --minority=refuse" : "", o.small_memory ? " -m 1" : "",
+	    o.no_eviction ? " -M" : "");
 	judge_begin(&r.judge, &r.all);
 	r.judge.history.n_failures = p->always >> N_FAILURES & 1;
 	bootstrap(&r);

@@ -38,6 +38,8 @@ struct whole_options {
 	bool state_dir;        /* --state-dir */
 	bool memory_file;      /* -e */
 	bool journal;          /* --data-dir --sync=always */
+	bool durable;          /* --durable, with JOURNAL */
+	bool sync_second;      /* --sync=second, with DURABLE */
 	bool slow_resync;      /* a resync takes as long as with many items */
 	bool refuses;          /* --minority=refuse instead of the default */
 	unsigned small_memory; /* the nodes, a bit each, that have -m 1 instead of -m 4 */

@@ -25,6 +25,7 @@ whole_journal_open(struct whole_node *n)
 	const struct journal_options options = {.directory = n->name,
 	    .sync = n->m.settings.sync,
 	    .clustered = true,
+	    .durable = n->m.settings.durable,
 	    .buffer_size = BUFFER_SIZE,
 	    .segment_size = SEGMENT_SIZE,
 	    .disk = &n->disk.calls};

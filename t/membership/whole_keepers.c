@@ -111,6 +111,7 @@ begin_agreement(struct whole_node *n)
 	    .save_wait = o->save_wait,
 	    .grace = o->grace,
 	    .logs = o->logs,
+	    .durable = o->durable,
 	    .random = random_next(&n->all->r),
 	    .caller = &caller,
 	    .context = n};

@@ -84,11 +84,12 @@ choose_settings(struct whole_node *n)
 	s->hot_keys_rate = 1;
 	if (o->journal) {
 		s->data_dir = (char *)(uintptr_t)o->directory;
-		s->sync = JOURNAL_SYNC_ALWAYS;
+		s->sync = o->sync_second ? JOURNAL_SYNC_SECOND : JOURNAL_SYNC_ALWAYS;
+		s->durable = o->durable;
 	}
 	if (o->refuses)
 		s->minority = MINORITY_REFUSE;
-	if (o->no_eviction)
+	if (o->no_eviction || o->durable)
 		s->eviction = STORE_EVICT_NONE;
 }
 

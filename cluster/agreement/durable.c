@@ -1,0 +1,242 @@
+/* cluster/agreement/durable.c: see durable.h. */
+#include "cluster/agreement/durable.h"
+
+#include <string.h>
+
+#include "base/assert.h"
+#include "cluster/agreement/ballots.h"
+#include "cluster/changes.h"
+
+/* An awaited node has to copy its other ranges again, so a quick restart gets this many leases. */
+#define AWAIT_LEASES 2u
+
+static const struct topology *
+present(const struct agreement *a)
+{
+	return a->voter.vote.map->topology;
+}
+
+bool
+durable_rules(const struct agreement *a)
+{
+	return topology_is_durable(present(a));
+}
+
+static bool
+is_primary(const struct topology_node *node)
+{
+	return node->eligible && !node->witness;
+}
+
+static bool
+is_up(struct agreement *a, unsigned index, uint64_t now)
+{
+	const struct topology_node *node = topology_node(present(a), index);
+	const struct agreement_peer *peer = agreement_peer(a, node->id);
+	const uint64_t process =
+	    node->id == a->options.node ? a->options.incarnation : peer->incarnation;
+
+	if (peer->heard == 0 || now >= peer->heard + a->options.lease / 2)
+		return false;
+	return !node->eligible ||
+	    (lease_is_for(a->voter.vote.map, index, process) &&
+		!map_set_has(&a->voter.gone, index));
+}
+
+/* ---------------------------------------------------------------- turning it on and off */
+
+void
+durable_announce(struct agreement *a)
+{
+	agreement_peer(a, a->options.node)->durable = a->options.durable;
+	if (a->options.durable == (durable_rules(a) ? DURABLE_OFF : DURABLE_ON))
+		agreement_notify_all(a, VOTE_DURABLE, a->options.durable);
+}
+
+/* Whether the node INDEX is up, and could succeed each of its primaries. */
+static bool
+is_in_sync(struct agreement *a, unsigned index, uint64_t now)
+{
+	const struct topology *t = present(a);
+	const struct holder_report *report = grace_report_of(a, index, false, now);
+
+	if (!is_up(a, index, now) || report == NULL || report->rank != 0)
+		return false;
+	for (unsigned i = 0; i < topology_count(t); i++)
+		if (i != index && is_primary(topology_node(t, i)) && map_set_has(&report->lacks, i))
+			return false;
+	return true;
+}
+
+/* The two modes trust different holders, so the mode changes only while all are complete. A new
+ * cluster has no items yet. */
+bool
+durable_is_wanted(struct agreement *a, uint64_t now)
+{
+	const struct topology *t = present(a);
+	const bool is_on = durable_rules(a);
+	bool all_on = true, any_off = false;
+
+	if (!is_on && a->options.durable != DURABLE_ON)
+		return false;
+	for (unsigned i = 0; i < topology_count(t); i++) {
+		const struct agreement_peer *peer = agreement_peer(a, topology_node(t, i)->id);
+
+		all_on &= peer->durable == DURABLE_ON;
+		any_off |= peer->durable == DURABLE_OFF;
+	}
+	if (!(is_on ? any_off : all_on) || topology_awaited(t) > 0 ||
+	    !agreement_suits(t, a->decides != AUTHORITY_NONE))
+		return is_on;
+	for (unsigned i = 0; i < topology_count(t) && topology_epoch(t) > 1; i++)
+		if (is_primary(topology_node(t, i)) && !is_in_sync(a, i, now))
+			return is_on;
+	return !is_on;
+}
+
+/* ---------------------------------------------------------------- the rule */
+
+static bool
+allows_without(struct agreement *a, const struct topology *next, bool job_runs,
+    const struct map_set *silent, uint64_t now)
+{
+	const struct topology *t = present(a);
+	struct complete_view view = {
+	    .job_ran = a->voter.vote.map->job.state == MAP_JOB_RUNS, .job_runs = job_runs};
+
+	for (unsigned i = 0; i < topology_count(t); i++) {
+		if (is_up(a, i, now) && !map_set_has(silent, i))
+			map_set_add(&view.up, i);
+		view.reports[i] = grace_report_of(a, i, false, now);
+	}
+	return complete_allows(t, next, &view);
+}
+
+bool
+durable_allows(struct agreement *a, const struct topology *next, bool job_runs, uint64_t now)
+{
+	if (!durable_rules(a) || !topology_is_durable(next))
+		return durable_rules(a) == topology_is_durable(next);
+	return agreement_suits(next, a->decides != AUTHORITY_NONE) &&
+	    allows_without(a, next, job_runs, &(struct map_set){{0}}, now);
+}
+
+static bool
+allows_nodes_without(struct agreement *a, const struct topology_node *nodes,
+    const struct map_set *silent, uint64_t now)
+{
+	struct topology *next;
+	bool allows;
+
+	if (topology_with_nodes(&next, present(a), nodes, topology_epoch(present(a))) !=
+	    TOPOLOGY_OK)
+		return false;
+	allows = allows_without(a, next, a->voter.vote.map->job.state == MAP_JOB_RUNS, silent, now);
+	topology_free(&next);
+	return allows;
+}
+
+bool
+durable_allows_nodes(struct agreement *a, const struct topology_node *nodes, uint64_t now)
+{
+	return !durable_rules(a) || allows_nodes_without(a, nodes, &(struct map_set){{0}}, now);
+}
+
+/* Nobody has waited for a node that fails back, so every primary must bring it up to date. */
+void
+durable_add_releases(
+    const struct agreement *a, const struct topology *next, struct map_set *releases)
+{
+	const struct topology *t = present(a);
+
+	if (!durable_rules(a) || !changes_fail_back(t, next))
+		return;
+	for (unsigned i = 0; i < topology_count(t); i++)
+		if (is_primary(topology_node(t, i)))
+			map_set_add(releases, i);
+}
+
+/* ---------------------------------------------------------------- failover */
+
+enum mark { FAILED_OVER, AWAITED };
+
+/* Gives the nodes CHOSEN in NODES the MARK, if that changes something and is allowed. */
+static bool
+try_mark(struct agreement *a, struct topology_node *nodes, const struct map_set *chosen,
+    enum mark mark, const struct map_set *silent, uint64_t now)
+{
+	const size_t count = topology_count(present(a));
+	struct topology_node next[TOPOLOGY_NODES_MAX];
+	bool changes = false;
+
+	memcpy(next, nodes, count * sizeof(next[0]));
+	for (unsigned i = 0; i < count; i++) {
+		if (!map_set_has(chosen, i) || (mark == AWAITED && next[i].awaited))
+			continue;
+		next[i].eligible = next[i].awaited = mark == AWAITED;
+		next[i].replaced |= mark == AWAITED;
+		changes = true;
+	}
+	if (!changes || !allows_nodes_without(a, next, silent, now))
+		return false;
+	memcpy(nodes, next, count * sizeof(next[0]));
+	return true;
+}
+
+/* Tries all of the nodes CHOSEN together, and then each alone. */
+static bool
+try_marks(struct agreement *a, struct topology_node *nodes, const struct map_set *chosen,
+    enum mark mark, const struct map_set *silent, uint64_t now)
+{
+	bool any = false;
+
+	if (try_mark(a, nodes, chosen, mark, silent, now))
+		return true;
+	for (unsigned i = 0; i < topology_count(present(a)); i++) {
+		struct map_set one = {{0}};
+
+		map_set_add(&one, i);
+		if (map_set_has(chosen, i) && memcmp(&one, chosen, sizeof(one)) != 0)
+			any |= try_mark(a, nodes, &one, mark, silent, now);
+	}
+	return any;
+}
+
+static bool
+has_other_primary(struct agreement *a, const struct map_set *silent, uint64_t now)
+{
+	for (unsigned i = 0; i < topology_count(present(a)); i++)
+		if (is_primary(topology_node(present(a), i)) && !map_set_has(silent, i) &&
+		    is_up(a, i, now))
+			return true;
+	return false;
+}
+
+bool
+durable_fail_over(
+    struct agreement *a, struct topology_node *nodes, const struct map_set *silent, uint64_t now)
+{
+	ASSERT(durable_rules(a));
+	if (!has_other_primary(a, silent, now))
+		return false;
+	if (try_marks(a, nodes, silent, FAILED_OVER, silent, now))
+		return true;
+	if (a->blocked_last < a->since || now > a->blocked_last + a->options.lease)
+		a->blocked_since = now;
+	a->blocked_last = now;
+	return now >= a->blocked_since + AWAIT_LEASES * a->options.lease &&
+	    try_marks(a, nodes, silent, AWAITED, silent, now);
+}
+
+bool
+durable_dismiss(struct agreement *a, struct topology_node *nodes, uint64_t now)
+{
+	struct map_set awaited = {{0}};
+
+	if (topology_awaited(present(a)) == 0)
+		return false;
+	for (unsigned i = 0; i < topology_count(present(a)); i++)
+		if (nodes[i].awaited && is_up(a, i, now))
+			map_set_add(&awaited, i);
+	return try_marks(a, nodes, &awaited, FAILED_OVER, &(struct map_set){{0}}, now);
+}

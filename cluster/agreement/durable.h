@@ -1,0 +1,48 @@
+/* cluster/agreement/durable.h: the voters of a durable cluster (--durable).
+ *
+ * A write is confirmed only when all eligible holders of its key have synced it. So an eligible
+ * holder that has copied its range has every confirmed write, however far it lags. The voters keep
+ * that true: they propose only maps that complete_allows (complete.h), and no timer overrides that.
+ *
+ * The disk of a silent node may be lost, so only nodes that are up count. A restarted node is up once
+ * a map names its new process, and it asks for that only if its directory is complete.
+ *
+ * A silent node that cannot fail over is marked as awaited (topology.h), which frees the ranges that
+ * do not need it. When no range needs it any more, it fails over, resyncs and fails back.
+ */
+#ifndef CLUSTER_AGREEMENT_DURABLE_H
+#define CLUSTER_AGREEMENT_DURABLE_H
+
+#include "cluster/agreement/vote.h"
+
+struct agreement;
+
+/* What a node's command line says. */
+enum durable_option { DURABLE_UNSET, DURABLE_ON, DURABLE_OFF };
+
+/* Whether the newest map is durable. */
+bool durable_rules(const struct agreement *a);
+
+/* Sends this node's option to all nodes if the map differs from it. With each lease request. */
+void durable_announce(struct agreement *a);
+
+/* Whether the next map is to be durable. */
+bool durable_is_wanted(struct agreement *a, uint64_t now);
+
+/* Whether NEXT, or the present topology with NODES, may follow the newest map. Always true in a
+ * cache. JOB_RUNS: the next map has a job. */
+bool durable_allows(struct agreement *a, const struct topology *next, bool job_runs, uint64_t now);
+bool durable_allows_nodes(struct agreement *a, const struct topology_node *nodes, uint64_t now);
+
+/* Marks as many of the nodes SILENT in NODES as is safe. False if it has changed nothing. */
+bool durable_fail_over(
+    struct agreement *a, struct topology_node *nodes, const struct map_set *silent, uint64_t now);
+
+/* Fails over an awaited node in NODES that no range needs any more. False if there is none. */
+bool durable_dismiss(struct agreement *a, struct topology_node *nodes, uint64_t now);
+
+/* Adds to RELEASES the nodes that must finish their writes before NEXT is decided. */
+void durable_add_releases(
+    const struct agreement *a, const struct topology *next, struct map_set *releases);
+
+#endif
