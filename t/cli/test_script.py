@@ -80,6 +80,12 @@ class Server(Tree):
                 self.assertIn("memcached and Redis protocols", self.read("said"))
                 self.end(process)
 
+    def test_each_durable_node_gets_a_directory(self):
+        process = self.start("", "--cluster 3 -u root --durable --data-dir=data")
+        wait_for(lambda: "Started" in self.read("said") or process.poll() is not None, "its greeting")
+        self.assertIn("Started a cluster", self.read("said"))
+        self.assertEqual(sorted(os.listdir(self.path("data"))), ["n1", "n2", "n3"])
+
     def test_scripts_are_enabled_only_on_loopback(self):
         os.remove(self.path("ringcached"))
         os.symlink("/bin/echo", self.path("ringcached"))

@@ -147,6 +147,22 @@ def passes_startup_probe(objects, port):
     return testlib.run(flags, script.replace("11211", str(port)), program=shutil.which("bash"))[0] == 0
 
 
+def durable(helm, chance):
+    volume = {"enabled": True, "items": True, "size": "5Gi"}
+    for value, lines in ("always", {"durable", "sync always"}), ("second", {"durable", "sync second"}), ("disabled", {"no-durable"}):
+        objects = helm.render(persistence={**volume, "durable": value})
+        assert lines <= set(parsed(objects, "ConfigMap")["data"]["ringcached.conf"].splitlines())
+        assert parsed(objects, "StatefulSet")["spec"]["podManagementPolicy"] == "Parallel", "a first start needs all pods"
+        assert_taken(helm, objects, 3)
+    always = {**volume, "durable": "always"}
+    helm.render(persistence=always, nodes=2, extraArgs=["--authority=etcd:http://etcd:2379"])
+    helm.refuse("two nodes", persistence=always, nodes=2)
+    helm.refuse("requires replicas", persistence=always, replicas=0)
+    helm.refuse("0.4.0 or later", persistence=always, image={"tag": "0.3.0"})
+    helm.refuse("remove persistence.sync", persistence={**always, "sync": "never"})
+    helm.refuse("requires persistence.items", persistence={"durable": "always"})
+
+
 def items_on_a_volume(helm, chance):
     """A node that is loading its journal accepts connections, but does not answer yet."""
     assert "data-dir" not in helm.render(persistence={"enabled": True})["ConfigMap"]
@@ -368,7 +384,7 @@ def main():
         helm = Helm(directory)
         stories = [as_it_comes, all_that_can_be_said, metrics, pods_stay_as_they_are, wrong_values, no_complaints, secrets_are_kept,
                    as_a_dependency, digits_stay_text, pods_avoid_each_other, only_configuration_restarts_pods, cert_manager, zone_lookup,
-                   values_of_release_0_2, items_on_a_volume, sidecars, pools]
+                   values_of_release_0_2, items_on_a_volume, durable, sidecars, pools]
         testlib.tell(stories, arguments, lambda story: contextlib.nullcontext(helm))
 
 

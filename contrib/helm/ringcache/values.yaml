@@ -77,6 +77,9 @@ persistence:
   items: false
   # With items: when the journal is synced (--sync): second, always or never.
   sync: second
+  # With items: keep every confirmed write (--durable). "always" confirms each write on two disks, and
+  # "second" only on request; either replaces sync. "disabled" turns the mode off after it was on.
+  durable: ""
   # With items: how long a pod may take to load its journal before it is restarted.
   loadTimeoutSeconds: 900
   # If empty, the default storage class is used.

@@ -22,7 +22,12 @@ pool {{ $name }}{{ range $setting, $value := $pool }},{{ $setting }}={{ include 
 {{- end }}
 {{- if .Values.persistence.items }}
 data-dir /var/lib/ringcached
-sync {{ .Values.persistence.sync | default "second" }}
+{{- if include "ringcache.durable" . }}
+durable
+{{- else if .Values.persistence.durable }}
+no-durable
+{{- end }}
+sync {{ include "ringcache.durable" . | default .Values.persistence.sync | default "second" }}
 {{- end }}
 {{- if not (include "ringcache.oldImage" .) }}
 watch-secret

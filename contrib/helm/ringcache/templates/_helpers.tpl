@@ -94,8 +94,31 @@ HTTP
 {{- div (mul (atoi (regexFind "^[0-9]+" $size)) (get $units (regexFind "[A-Za-z]*$" $size))) 1048576 -}}
 {{- end }}
 
+{{/* The --sync of a durable release; otherwise empty. */}}
+{{- define "ringcache.durable" -}}
+{{- if has .Values.persistence.durable (list "always" "second") }}{{ .Values.persistence.durable }}{{ end -}}
+{{- end }}
+
+{{- define "ringcache.checkDurable" -}}
+{{- $durable := include "ringcache.durable" . -}}
+{{- $more := print (join "\n" (.Values.extraArgs | default list)) "\n" (.Values.config | default "") -}}
+{{- if not .Values.persistence.items -}}
+{{- fail "persistence.durable requires persistence.items=true" -}}
+{{- else if regexMatch "^v?0\\.[123]($|[^0-9])" (include "ringcache.tag" .) -}}
+{{- fail (printf "persistence.durable requires image.tag 0.4.0 or later, not %s" (include "ringcache.tag" .)) -}}
+{{- else if not $durable -}}
+{{- else if not (has (.Values.persistence.sync | default "second") (list "second" $durable)) -}}
+{{- fail (printf "persistence.durable=%s replaces persistence.sync; remove persistence.sync" $durable) -}}
+{{- else if eq (int .Values.replicas) 0 -}}
+{{- fail "persistence.durable requires replicas of 1 or more" -}}
+{{- else if and (eq (int .Values.nodes) 2) (not (regexMatch "(?m)^\\s*(--)?authority([=\\s]|$)" $more)) -}}
+{{- fail "persistence.durable cannot work with two nodes; set nodes=3, or add --authority to extraArgs" -}}
+{{- end -}}
+{{- end }}
+
 {{/* Refuses values that conflict. */}}
 {{- define "ringcache.check" -}}
+{{- if .Values.persistence.durable }}{{ include "ringcache.checkDurable" . }}{{ end -}}
 {{- $tls := .Values.tls | default dict -}}
 {{- $issuer := (($tls.certManager).issuerRef).name -}}
 {{- if and $tls.enabled (eq (empty $tls.existingSecret) (empty $issuer)) -}}
