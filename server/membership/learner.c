@@ -140,7 +140,8 @@ static bool
 has_refused(const struct cluster *cl, uint64_t id)
 {
 	return (cl->server->journal != NULL || cl->server->settings->memory_file != NULL) &&
-	    !cl->thread->settle.lost && shortfall_of(cl->replicate, id, false) != SHORTFALL_NONE;
+	    (!cl->thread->settle.lost || topology_is_durable(cl->topology)) &&
+	    shortfall_of(cl->replicate, id, false) != SHORTFALL_NONE;
 }
 
 /* With --sync=always, a copy must survive a power cut before the voters rely on it. */

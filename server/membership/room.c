@@ -15,7 +15,8 @@
 #define LOOK_MS    200u
 #define CONFIRM_MS 1500u /* until a change counts as stopped */
 
-/* The pause between resyncs doubles within these bounds while a change waits. Otherwise it is
+/* The pause between resyncs doubles within these bounds while a change waits, and in a durable
+ * cluster. Otherwise it is
  * IDLE_FACTOR times as long, because a cluster can be full for good. */
 #define PAUSE_MIN_MS 1000u
 #define PAUSE_MAX_MS 32000u
@@ -58,13 +59,15 @@ worst_shortfall(const struct cluster *cl, const struct topology *t, bool recent)
 	return worst;
 }
 
-/* A cluster can be full for good. If that prevented failbacks, no rolling restart would end. */
+/* A cluster can be full for good. If that prevented failbacks, no rolling restart would end. But
+ * a durable node must not become the primary without all items. */
 static bool
 lacks_room(struct cluster *cl)
 {
 	const enum shortfall worst = worst_shortfall(cl, cl->topology, false);
 
-	if (worst == SHORTFALL_POOL || worst == SHORTFALL_MEMORY)
+	if ((worst == SHORTFALL_POOL || worst == SHORTFALL_MEMORY) &&
+	    !topology_is_durable(cl->topology))
 		return job_board_runs(&cl->job) ||
 		    (cl->thread->join.listed != NULL && !cl->thread->settle.was_whole);
 	return worst != SHORTFALL_NONE;
@@ -120,15 +123,16 @@ retry(struct room *r, const struct cluster *cl, uint64_t now)
 {
 	struct replicate_stats stats;
 	struct store_stats store;
+	const bool hurries = r->held_since != 0 || topology_is_durable(cl->topology);
 
 	store_stats(cl->server->store, &store);
 	r->spare = spare_bytes(&store) < r->spare ? spare_bytes(&store) : r->spare;
 	if (spare_bytes(&store) > r->spare + store.memory_limit / FREED_PART) {
 		r->spare = spare_bytes(&store);
 		r->tried_at = now;
-		r->pause = r->held_since != 0 ? 0 : PAUSE_MIN_MS;
+		r->pause = hurries ? 0 : PAUSE_MIN_MS;
 	}
-	if (now < r->tried_at + r->pause * (r->held_since != 0 ? 1 : IDLE_FACTOR))
+	if (now < r->tried_at + r->pause * (hurries ? 1 : IDLE_FACTOR))
 		return;
 	r->tried_at = now;
 	r->spare = spare_bytes(&store);

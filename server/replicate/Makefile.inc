@@ -4,6 +4,7 @@ server_replicate_libreplicate_a_SOURCES = \
 	server/replicate/apply.c server/replicate/apply.h \
 	server/replicate/apply_context.h server/replicate/apply_structure.c \
 	server/replicate/attach.c server/replicate/attach.h \
+	server/replicate/authority.c server/replicate/authority.h \
 	server/replicate/backlog.c server/replicate/backlog.h \
 	server/replicate/compare.c server/replicate/compare.h \
 	server/replicate/copies.c \
@@ -17,6 +18,7 @@ server_replicate_libreplicate_a_SOURCES = \
 	server/replicate/edits/parked.c server/replicate/edits/parked.h \
 	server/replicate/edits/job.c server/replicate/edits/job.h \
 	server/replicate/edits/log.c server/replicate/edits/log.h \
+	server/replicate/edits/mend.c server/replicate/edits/mend.h \
 	server/replicate/edits/receiver.c server/replicate/edits/receiver.h \
 	server/replicate/edits/sender.c server/replicate/edits/sender.h \
 	server/replicate/edits/takeover.c server/replicate/edits/takeover.h \

@@ -34,6 +34,7 @@
 #include "base/atomics.h"
 #include "server/replicate/compare.h"
 #include "server/replicate/custody.h"
+#include "server/replicate/edits/mend.h"
 #include "server/replicate/edits/takeover.h"
 #include "server/replicate/inbox.h"
 #include "server/replicate/mutation.h"
@@ -64,6 +65,8 @@
 enum {
 	ROUND_ANSWERS = 1,    /* a flag of DIGESTS and DIFFER: the sender answers each LIST frame */
 	ROUND_BACKGROUND = 2, /* a flag of DIGESTS */
+	ROUND_INCOMPLETE =
+	    4, /* a flag of COMPARED in a durable cluster: the sender has left something out */
 };
 
 /* The clocks of two nodes may differ by so many seconds when an item expires. */
@@ -202,6 +205,12 @@ transport_of(const struct anti_entropy *ae)
 	return ae->session->worker->replicate->transport;
 }
 
+static bool
+is_incomplete(const struct anti_entropy *ae)
+{
+	return ae->repeat || ae->inbox.failed;
+}
+
 /* Sends a frame of the round, with the flag ROUND_ANSWERS where it is DIFFER. False where the link takes nothing
  * more. */
 static bool
@@ -209,6 +218,8 @@ send_frame(struct anti_entropy *ae, enum frame_type type, const void *body, size
 {
 	uint8_t flags = type == FRAME_DIFFER ? ROUND_ANSWERS : 0;
 
+	if (type == FRAME_COMPARED && ae->session->worker->placement.durable && is_incomplete(ae))
+		flags = ROUND_INCOMPLETE;
 	return replica_session_send(ae->session, type, flags, ae->mine.seed, body, n);
 }
 
@@ -319,7 +330,8 @@ list_pauses(const struct anti_entropy *ae)
 {
 	return transport_of(ae)->unsent(ae->session->link) > LIST_UNSENT ||
 	    ae->queue.head - ae->stream.sent > QUEUE_LISTS ||
-	    load_relaxed(&ae->session->peer->round_jobs) > JOBS_MAX ||
+	    load_relaxed(&ae->session->peer->round_jobs) >
+	    (mend_is_due(ae->session) ? MEND_JOBS_MAX : JOBS_MAX) ||
 	    (ae->answers && ae->unanswered >= LISTS_UNANSWERED);
 }
 
@@ -439,6 +451,15 @@ receive_gone(struct replica_session *session, const struct frame *frame)
 	return true;
 }
 
+/* Whether a round with FRAME cannot show that a durable replica has all items. */
+static bool
+spoils_round(const struct replica_session *session, const struct frame *frame)
+{
+	return session->worker->placement.durable &&
+	    (frame->epoch < placement_since(session->worker, session->node) ||
+		(frame->type == FRAME_COMPARED && (frame->flags & ROUND_INCOMPLETE)));
+}
+
 /* The peer begins a round, on a session that came from it. One that was under way there is over. */
 static bool
 receive_digests(struct replica_session *session, const struct frame *frame)
@@ -453,6 +474,7 @@ receive_digests(struct replica_session *session, const struct frame *frame)
 	if (ae == NULL)
 		return false;
 	ae->answers = frame->flags & ROUND_ANSWERS;
+	ae->repeat = spoils_round(session, frame);
 	digest_init(&ae->theirs, frame->id);
 	for (unsigned i = 0; i < DIGEST_PARTS; i++) {
 		uint64_t part;
@@ -505,6 +527,7 @@ anti_entropy_receive(struct replica_session *session, const struct frame *frame)
 	/* The frame may be of a round that this node has given up. */
 	if (ae == NULL || frame->id != ae->mine.seed)
 		return true;
+	ae->repeat |= spoils_round(session, frame);
 	if (frame->type == FRAME_DIFFER)
 		return receive_differ(ae, frame);
 	if (frame->type == FRAME_LIST)
@@ -531,6 +554,25 @@ continue_walk(struct anti_entropy *ae, uint64_t until)
 	}
 }
 
+/* Whether each difference is sent, or has its job. */
+static bool
+has_answered(const struct anti_entropy *ae)
+{
+	return ae->ends_received[END_WANTS] && ae->stream.sent == ae->queue.head &&
+	    ae->ends_sent[END_WANTS];
+}
+
+/* Returns false if a mend needs another round. This one would wait for the mend's jobs for ever. */
+static bool
+serves_mend(struct anti_entropy *ae)
+{
+	if (!ae->session->worker->placement.durable || ae->round.background || !has_answered(ae))
+		return true;
+	if (!is_incomplete(ae))
+		mend_note_compared(ae->session, &ae->round);
+	return !ae->round.initiator || !mend_is_due(ae->session);
+}
+
 static void
 answer_peer(struct anti_entropy *ae, uint64_t until)
 {
@@ -541,8 +583,7 @@ answer_peer(struct anti_entropy *ae, uint64_t until)
 		send_end(ae, END_WANTS);
 	if (ae->stream.sent < ae->queue.head)
 		stream_send(session, &ae->stream, &ae->queue, true, until);
-	if (ae->ends_received[END_WANTS] && ae->stream.sent == ae->queue.head &&
-	    ae->ends_sent[END_WANTS] && load_acquire(&session->peer->round_jobs) == 0)
+	if (has_answered(ae) && load_acquire(&session->peer->round_jobs) == 0)
 		send_end(ae, END_SENT);
 	bump_relaxed(&session->counts.compared_sent, session->counts.sent - sent);
 }
@@ -552,7 +593,7 @@ finish(struct anti_entropy *ae)
 {
 	struct replica_session *session = ae->session;
 
-	lacks_round_finish(session, &ae->round, ae->repeat || ae->inbox.failed, ae->inbox.leaves);
+	lacks_round_finish(session, &ae->round, is_incomplete(ae), ae->inbox.leaves);
 	if (ae->round.background)
 		bump_relaxed(&session->counts.checks, 1);
 	anti_entropy_free(session);
@@ -579,7 +620,9 @@ anti_entropy_slice(struct replica_session *session, uint64_t until)
 	inbox_compare(&ae->inbox, until);
 	answer_peer(ae, until);
 	continue_walk(ae, until);
-	if (ae->state == ANTI_ENTROPY_ENDS && ae->ends_sent[END_SENT] &&
+	if (!serves_mend(ae))
+		anti_entropy_abort(session);
+	else if (ae->state == ANTI_ENTROPY_ENDS && ae->ends_sent[END_SENT] &&
 	    ae->ends_received[END_SENT])
 		finish(ae);
 }

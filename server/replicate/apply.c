@@ -19,6 +19,7 @@
 #include "base/probes.h"
 #include "server/replicate/anti_entropy.h"
 #include "server/replicate/apply_context.h"
+#include "server/replicate/authority.h"
 #include "server/replicate/compare.h"
 #include "server/replicate/custody.h"
 #include "server/replicate/mutation.h"
@@ -137,14 +138,17 @@ apply_note_refused(const struct apply_context *ctx, enum structure_result why)
 	bump_relaxed(&ctx->session->counts.refused, 1);
 }
 
-/* The item of a record cannot be stored. The value that it overwrites must not stay, and the
+/* The item of a record cannot be stored. The value that it overwrites must not be served, and the
  * primary must not count this node as a replica that has the write. */
 static void
 refuse(const struct apply_context *ctx, enum store_result why)
 {
-	(void)apply_delete(ctx->session->worker->replicate, &ctx->key, ctx->record->seqno - 1);
-	if (ctx->session->worker->eligible)
-		losses_add(LOSS_COPY_REFUSED, 1);
+	if (!apply_keeps_previous(ctx)) {
+		(void)apply_delete(
+		    ctx->session->worker->replicate, &ctx->key, ctx->record->seqno - 1);
+		if (ctx->session->worker->eligible)
+			losses_add(LOSS_COPY_REFUSED, 1);
+	}
 	apply_note_refused(
 	    ctx, why == STORE_TOO_LARGE ? STRUCTURE_ENTRY_TOO_LARGE : STRUCTURE_NO_MEMORY);
 }
@@ -390,8 +394,10 @@ apply_touch(struct apply_context *ctx)
 	count_result(ctx->session, touched ? STORE_OK : STORE_EXISTS);
 	if (touched && ctx->self_is_primary)
 		mutation_propagate(ctx->session->worker, BACKLOG_TOUCH, record->key, record->seqno);
-	if (present < record->seqno && record->seqno > store_flushed_key(r->store, &ctx->key))
-		ask_for_set(ctx);
+	if (present >= record->seqno || record->seqno <= store_flushed_key(r->store, &ctx->key))
+		return;
+	ctx->is_missing = ctx->session->worker->placement.durable;
+	ask_for_set(ctx);
 }
 
 static void
@@ -525,6 +531,8 @@ is_authorised(struct apply_context *ctx, const struct frame *frame)
 
 	ctx->self_is_primary = ctx->late = false;
 	ctx->sender_is_primary = true;
+	if (unlikely(w->placement.durable))
+		return authority_admits(ctx, frame);
 	if (ctx->anti_entropy) {
 		ctx->self_is_primary = placement_is_primary(w, ctx->record->key, w->placement.self);
 		ctx->sender_is_primary =

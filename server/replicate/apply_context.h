@@ -22,6 +22,14 @@ struct apply_context {
 	struct structure *draft; /* of a RECORD_SLICE; NULL if the copy has failed */
 };
 
+/* Whether the key's item stays if the record cannot be stored. An ineligible node is not promoted, and
+ * may need the memory for the replacement. */
+static inline bool
+apply_keeps_previous(const struct apply_context *ctx)
+{
+	return ctx->session->worker->placement.durable && ctx->session->worker->eligible;
+}
+
 /* The guard of a record; CONTEXT is its struct apply_context. */
 bool apply_is_newer(void *context, const struct store_entry *entry);
 

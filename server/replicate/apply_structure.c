@@ -35,11 +35,11 @@ may_replace(void *context, const struct store_entry *entry)
 	    apply_is_newer(ctx, entry);
 }
 
-/* Removes an item that is older than the record, and returns whether the record's change is still
+/* Removes an item that is older than the record, unless KEEPS, and returns whether the record's change is still
  * missing. The stamp keeps the primary's older records out. A tombstone would also delete the item
  * from a replica that is promoted in this node's place. */
 static bool
-drop_older(struct apply_context *ctx)
+drop_older(struct apply_context *ctx, bool keeps)
 {
 	struct replicate *r = replicate_of(ctx);
 	const uint64_t seqno = ctx->record->seqno;
@@ -49,7 +49,7 @@ drop_older(struct apply_context *ctx)
 	store_enter_from(r->store, &ctx->key, &entry, STORE_FROM_PEER);
 	ctx->deleted = tombstone_find(r->deleted, ctx->key.hash);
 	is_missing = (entry.found ? store_view_seqno(&entry.view) : ctx->deleted) < seqno;
-	drops = is_missing && entry.found;
+	drops = is_missing && entry.found && !keeps;
 	if (drops)
 		store_entry_drop(&entry);
 	if (is_missing && ctx->sender_is_primary)
@@ -66,11 +66,11 @@ drop_older(struct apply_context *ctx)
 static void
 refuse(struct apply_context *ctx, enum structure_result why)
 {
-	if (!drop_older(ctx))
+	if (!drop_older(ctx, apply_keeps_previous(ctx)))
 		return;
 	if (ctx->record->flags & RECORD_TREE)
 		backoff_begin(replicate_of(ctx), &ctx->key);
-	if (ctx->session->worker->eligible)
+	if (ctx->session->worker->eligible && !apply_keeps_previous(ctx))
 		losses_add(LOSS_COPY_REFUSED, 1);
 	apply_note_refused(ctx, why);
 }
@@ -122,7 +122,8 @@ apply_edit(struct apply_context *ctx)
 {
 	const enum structure_result result = write_record(ctx);
 
-	if (result != STRUCTURE_REFUSED || !drop_older(ctx)) {
+	if (result != STRUCTURE_REFUSED ||
+	    !drop_older(ctx, ctx->session->worker->placement.durable)) {
 		conclude(ctx, result);
 	} else if ((ctx->record->flags & RECORD_TREE) &&
 	    backoff_lasts(replicate_of(ctx), &ctx->key)) {
@@ -141,7 +142,7 @@ apply_structure(struct apply_context *ctx)
 	} else if (ctx->record->kind == RECORD_PACKED) {
 		conclude(ctx, write_record(ctx));
 	} else if (ctx->record->kind == RECORD_NOTICE) {
-		(void)drop_older(ctx);
+		(void)drop_older(ctx, apply_keeps_previous(ctx));
 	} else if (ctx->draft == NULL) {
 		refuse(ctx, STRUCTURE_AGAIN);
 	} else {

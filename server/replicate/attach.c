@@ -179,6 +179,7 @@ replicate_on_topology(struct worker *w)
 		? topology_options(t)->replicas
 		: topology_members(t) - 1,
 	    .replaced = topology_replaced(t),
+	    .durable = topology_is_durable(t),
 	    .ids = ids,
 	    .shared_since = unchanged->epoch == topology_epoch(t) ? unchanged->shared : NULL,
 	    .own_since = unchanged->own,

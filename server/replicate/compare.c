@@ -7,8 +7,10 @@
 #include "base/assert.h"
 #include "base/atomics.h"
 #include "server/replicate/anti_entropy.h"
+#include "server/replicate/authority.h"
 #include "server/replicate/edits/capture.h"
 #include "server/replicate/edits/log.h"
+#include "server/replicate/edits/mend.h"
 #include "server/replicate/edits/takeover.h"
 #include "server/replicate/lacks.h"
 #include "server/replicate/placement.h"
@@ -193,7 +195,8 @@ leaves_deletion_to_log(
 	if (!is_primary)
 		return capture_is_ordered(w->placement.kind, key, NULL) &&
 		    placement_has_third_primary(session, slice_of(key->data, key->len));
-	if (!edit_logs_are_used(w->replicate) || !edit_is_in_flight(session, key))
+	if (!mend_covers(session, key) &&
+	    (!edit_logs_are_used(w->replicate) || !edit_is_in_flight(session, key)))
 		return false;
 	job_request(session, key,
 	    (struct job_terms){.since = JOB_OWES_NOTHING, .for_round = true, .probes = true});
@@ -240,6 +243,20 @@ compare_versions(struct replica_session *session, const struct store_key *key, u
 	}
 }
 
+/* The same in a durable cluster. */
+static enum verdict
+compare_durably(struct replica_session *session, const struct store_key *key, uint64_t seqno,
+    const struct digest_item *listed, uint64_t *deleted)
+{
+	const enum verdict verdict = authority_judge(session, key, seqno, listed->seqno, deleted);
+	const struct source_side theirs = {.version = listed->seqno, .primary = true};
+
+	if ((verdict == VERDICT_UNTRUSTED && leaves_deletion_to_log(session, key, true)) ||
+	    (verdict == VERDICT_WANT && seqno == 0 && stays_evicted(session, key, &theirs)))
+		return VERDICT_NOTHING;
+	return verdict;
+}
+
 /* Items with the same sequence number differ where the expiry or the marks have changed: then the
  * primary's state counts. */
 enum verdict
@@ -258,7 +275,8 @@ compare_listed(struct replica_session *session, bool initiator, const struct sto
 	if (!found && !placement_both_hold(w, theirs->key, session->node))
 		return VERDICT_NOTHING;
 	if (!found || ours.seqno != theirs->seqno)
-		return compare_versions(session, key, found ? ours.seqno : 0, theirs, deleted);
+		return (w->placement.durable ? compare_durably : compare_versions)(
+		    session, key, found ? ours.seqno : 0, theirs, deleted);
 	if (ours.expiry == theirs->expiry && ours.marks == theirs->marks)
 		return VERDICT_NOTHING;
 	return placement_is_primary(w, theirs->key, session->node) ? VERDICT_WANT : VERDICT_NOTHING;

@@ -129,15 +129,20 @@ lag_of(struct replicate *r, struct replicate_peer *peer)
 	return now > all.oldest ? now - all.oldest : 0;
 }
 
-/* Ask after lag_of: a write has its job before it stops counting as lag. */
+/* Ask after lag_of: a write has its job before it stops counting as lag. A durable replica
+ * also keeps outdated items outside holds, and nothing counts those by point. */
 static uint64_t
-held_buckets(const struct replicate_peer *peer)
+held_buckets(const struct replicate *r, const struct replicate_peer *peer)
 {
-	uint64_t held = 0;
+	uint64_t held = 0, jobs = 0;
 
-	for (unsigned i = 0; i < HOLD_BUCKETS; i++)
-		held |= (uint64_t)(load_acquire(&peer->held_jobs[i]) > 0) << i;
-	return held;
+	for (unsigned i = 0; i < HOLD_BUCKETS; i++) {
+		const uint32_t n = load_acquire(&peer->held_jobs[i]);
+
+		held |= (uint64_t)(n > 0) << i;
+		jobs += n;
+	}
+	return r->options.durable && load_acquire(&peer->owed_jobs) > jobs ? UINT64_MAX : held;
 }
 
 /* After `ringctl shutdown` no node accepts writes, so replicas miss none while the links close. */
@@ -163,7 +168,7 @@ replicate_on_ping(struct link *l, const struct frame *frame)
 	if (!has_halted(link_worker(l)))
 		position_table_on_status(session, frame->body);
 	status[0] = htole64(lag_of(cl->replicate, session->peer));
-	status[1] = htole64(held_buckets(session->peer));
+	status[1] = htole64(held_buckets(cl->replicate, session->peer));
 	(void)link_write(l, FRAME_PONG,
 	    FRAME_STATUS | (load_relaxed(&cl->catching_up) ? FRAME_CATCHING_UP : 0), frame->id,
 	    slice_of((const char *)status, status[1] != 0 ? sizeof(status) : sizeof(status[0])));

@@ -100,11 +100,17 @@ replicate_set_learner_rank(struct replicate *r, uint64_t node_id, uint8_t rank)
 }
 
 uint8_t
+lacks_learner_rank(const struct replicate_peer *peer)
+{
+	return shortfall_is_torn(peer) ? RANK_SUCCESSOR : load_relaxed(&peer->learner_rank);
+}
+
+uint8_t
 replicate_learner_rank(struct replicate *r, uint64_t node_id)
 {
 	const struct replicate_peer *peer = replicate_peer_get(r, node_id);
 
-	return peer != NULL ? load_relaxed(&peer->learner_rank) : RANK_SUCCESSOR;
+	return peer != NULL ? lacks_learner_rank(peer) : RANK_SUCCESSOR;
 }
 
 void
@@ -162,6 +168,9 @@ lacks_link_up(struct replica_session *session, uint64_t incarnation)
 	struct replicate_peer *peer = session->peer;
 
 	note_contact(w->replicate, peer, incarnation);
+	/* Either process may have lost unconfirmed writes that the other has. */
+	if (w->placement.durable && load_relaxed(&peer->last_incarnation) != incarnation)
+		lacks_gap(peer);
 	note_restart(peer, incarnation, w->placement.epoch);
 	if (!session->outgoing ||
 	    exchange_incarnation(&peer->incarnation, incarnation) == incarnation)
@@ -349,6 +358,12 @@ lacks_trust_of(struct replicate_worker *w, unsigned node)
 bool
 replicate_is_current(struct replicate_worker *w, unsigned primary)
 {
+	const struct replicate_peer *peer;
+
+	/* A durable replica keeps the values that refused writes have replaced. */
+	if (unlikely(w->placement.durable) && primary != w->placement.self &&
+	    (peer = peer_of(w, primary)) != NULL && load_relaxed(&peer->shortfall) != 0)
+		return false;
 	return lacks_trust_of(w, primary) == SOURCE_CURRENT;
 }
 

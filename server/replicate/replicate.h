@@ -89,6 +89,7 @@ struct replicate_placement {
 	unsigned self;       /* this node's index; COUNT or above = it is not in the topology */
 	unsigned copies;     /* replicas of each key */
 	unsigned replaced;   /* nodes that hold keys beside these, because they do not count */
+	bool durable;        /* the topology is: see authority.h */
 	const uint64_t *ids; /* COUNT ids of nodes */
 
 	/* COUNT times whether a node answers for a lost primary only where no other holder does, because the topology marks it.

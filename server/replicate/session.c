@@ -17,6 +17,7 @@
 #include "base/atomics.h"
 #include "server/replicate/anti_entropy.h"
 #include "server/replicate/edits/log.h"
+#include "server/replicate/edits/takeover.h"
 #include "server/replicate/heat.h"
 #include "server/replicate/lacks.h"
 #include "server/replicate/placement.h"
@@ -397,6 +398,18 @@ apply_paced(struct replica_session *session, const struct frame *frame)
 	return valid;
 }
 
+/* Another worker may already serve the keys of a peer that has failed over. */
+static bool
+apply_fenced(struct replica_session *session, const struct frame *frame)
+{
+	bool valid;
+
+	session->receiver.fence = takeover_enter(session->peer);
+	valid = session->worker->busy ? apply_paced(session, frame) : apply_data(session, frame);
+	takeover_leave(session->peer);
+	return valid;
+}
+
 bool
 replica_session_receive(struct replica_session *session, const struct frame *frame)
 {
@@ -409,6 +422,8 @@ replica_session_receive(struct replica_session *session, const struct frame *fra
 	replica_session_check_epoch(session, frame);
 	switch (frame->type) {
 	case FRAME_REPLICATE:
+		if (unlikely(session->worker->placement.durable))
+			return apply_fenced(session, frame);
 		return unlikely(session->worker->busy) ? apply_paced(session, frame)
 						       : apply_data(session, frame);
 	case FRAME_ACK:

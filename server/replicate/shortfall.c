@@ -10,11 +10,12 @@
 #include "server/replicate/state.h"
 
 /* The bits below these stand for the slots of full pools. */
+#define TORN                 (UINT64_C(1) << 29)
 #define ABOVE_HALF_OF_MEMORY (UINT64_C(1) << 30)
 #define ABOVE_ITEM_SIZE      (UINT64_C(1) << 31)
 #define RECENT_SHIFT         32u
 
-static_assert(QUOTA_SLOTS <= 30, "a bit for each slot");
+static_assert(QUOTA_SLOTS <= 29, "a bit for each slot");
 
 void
 shortfall_note(
@@ -29,7 +30,24 @@ shortfall_note(
 		causes = ABOVE_HALF_OF_MEMORY;
 	else if (why == STRUCTURE_AGAIN)
 		causes |= load_relaxed(all) & UINT32_MAX;
+	causes |= load_relaxed(all) & TORN;
 	(void)__atomic_fetch_or(all, causes | causes << RECENT_SHIFT, __ATOMIC_SEQ_CST);
+}
+
+void
+shortfall_note_torn(struct replica_session *session, struct slice name)
+{
+	const struct replicate_placement *placement = &session->worker->placement;
+
+	if (placement->durable && ring_key_is_tagged(placement->kind, name))
+		(void)__atomic_fetch_or(
+		    &session->peer->shortfall, TORN | TORN << RECENT_SHIFT, __ATOMIC_SEQ_CST);
+}
+
+bool
+shortfall_is_torn(const struct replicate_peer *peer)
+{
+	return load_relaxed(&peer->shortfall) & TORN;
 }
 
 void
@@ -72,7 +90,8 @@ shortfall_of(struct replicate *r, uint64_t node_id, bool recent)
 	const uint64_t causes = peer != NULL
 	    ? __atomic_load_n(&peer->shortfall, __ATOMIC_SEQ_CST) >> (recent ? RECENT_SHIFT : 0)
 	    : 0;
-	enum shortfall worst = causes & ABOVE_HALF_OF_MEMORY ? SHORTFALL_MEMORY : SHORTFALL_NONE;
+	enum shortfall worst =
+	    causes & (ABOVE_HALF_OF_MEMORY | TORN) ? SHORTFALL_MEMORY : SHORTFALL_NONE;
 
 	for (unsigned slot = 0; causes != 0 && slot < QUOTA_SLOTS; slot++) {
 		const enum shortfall one =

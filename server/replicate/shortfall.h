@@ -18,6 +18,11 @@ struct replicate_peer;
 void shortfall_note(
     struct replica_session *session, const struct store_key *key, enum structure_result why);
 
+/* This node has refused a group with the key NAME, or a part of one. If the key has a hash tag and the
+ * cluster is durable, the node counts as a learner until it lacks nothing of that peer. */
+void shortfall_note_torn(struct replica_session *session, struct slice name);
+bool shortfall_is_torn(const struct replicate_peer *peer);
+
 /* For the rounds that this node begins. */
 void shortfall_round_begin(struct replicate_peer *peer);
 void shortfall_round_complete(struct replicate_peer *peer);

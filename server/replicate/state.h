@@ -102,6 +102,10 @@ struct replicate_peer {
 	uint64_t fence;
 	uint32_t applying;
 
+	/* Atomic; see edits/mend.h. */
+	uint32_t mend_jobs;
+	uint64_t mended_gaps, mended_epoch;
+
 	/* Atomic; any worker writes them. */
 	uint64_t incarnation;         /* the last one that a session came up with; 0 = none */
 	int64_t skew;                 /* our wall clock minus the peer's, in seconds */
@@ -395,6 +399,7 @@ struct replicate {
 	uint64_t floor;        /* see replicate_take_nothing_until */
 	const struct quota_table *log_pools;      /* published by the release of a peer's SOURCE */
 	uint64_t successor_epoch;                 /* see replicate_set_successor */
+	uint64_t mends_until;                     /* after a failover; see edits/mend.h */
 	uint64_t refill_epoch;                    /* see replicate_refill */
 	uint64_t discards, discards_done;         /* see replicate_discard */
 	const struct replicate_ranges *discarded; /* by the last discard; NULL = all items */

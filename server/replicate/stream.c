@@ -14,9 +14,11 @@
 #include "base/atomics.h"
 #include "base/probes.h"
 #include "server/replicate/anti_entropy.h"
+#include "server/replicate/authority.h"
 #include "server/replicate/describe.h"
 #include "server/replicate/edits/capture.h"
 #include "server/replicate/edits/log.h"
+#include "server/replicate/edits/mend.h"
 #include "server/replicate/lacks.h"
 #include "server/replicate/placement.h"
 #include "server/replicate/pool_set.h"
@@ -219,12 +221,18 @@ deleted_up_to(const struct replicate_worker *w, const struct backlog_entry *e)
 
 /* Writes the record of a key that the store does not have. */
 static void
-write_deleted(struct frame_writer *f, const struct backlog_entry *e)
+write_deleted(struct frame_writer *f, const struct backlog_entry *e, const struct store_key *key)
 {
 	struct replicate_worker *w = f->session->worker;
 	struct record record = {
 	    .kind = RECORD_DELETE, .key = slice_of(e->key, e->nkey), .seqno = deleted_up_to(w, e)};
 
+	if (unlikely(w->placement.durable) && !load_acquire(&w->replicate->suspended)) {
+		record.seqno = authority_deleted(w, key);
+		if (placement_is_primary(w, record.key, w->placement.self))
+			f->at = record_write(f->at, &record);
+		return;
+	}
 	/* A process that has executed no write has only dropped this item, as it may while it loads.
 	 * Other nodes may have valid copies, so only older versions count as deleted. */
 	if (!load_relaxed(&w->replicate->has_written) && e->what == BACKLOG_SET) {
@@ -256,7 +264,10 @@ write_item(
 	struct record record; /* an initializer would compile to a slow `rep stos` */
 	size_t room = (size_t)(f->limit - f->at), size;
 
-	record.kind = e->what == BACKLOG_TOUCH ? RECORD_TOUCH : RECORD_SET;
+	/* A replica acknowledges a touch even if it lacks the item, so a durable one gets both. */
+	record.kind = e->what == BACKLOG_TOUCH && !f->session->worker->placement.durable
+	    ? RECORD_TOUCH
+	    : RECORD_SET;
 	record.key = slice_of(e->key, e->nkey);
 	record.value = slice_of(NULL, 0);
 	record.in_ms = false;
@@ -315,7 +326,7 @@ leave_to_log(
 	if (f->anti_entropy && capture_is_ordered(w->placement.kind, entry->key, view) &&
 	    placement_has_third_primary(session, slice_of(e->key, e->nkey)))
 		return true;
-	if (!is_tree &&
+	if (!is_tree && !(unlikely(w->placement.durable) && mend_covers(session, entry->key)) &&
 	    !(edit_logs_are_used(w->replicate) && edit_is_in_flight(session, entry->key)))
 		return false;
 	job_request(session, entry->key,
@@ -341,7 +352,7 @@ write_present(struct frame_writer *f, const struct backlog_entry *e, const struc
 	if (unlikely(leave_to_log(f, e, &entry)))
 		*need = 0;
 	else if (!entry.found)
-		write_deleted(f, e);
+		write_deleted(f, e, key);
 	else if (likely(entry.view.type == STORE_STRING))
 		fits = write_item(f, e, &entry, need);
 	else

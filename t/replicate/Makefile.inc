@@ -5,6 +5,7 @@ UNIT += \
 	t/replicate/test_applier \
 	t/replicate/test_backlog \
 	t/replicate/test_converge \
+	t/replicate/test_durable \
 	t/replicate/test_edits \
 	t/replicate/test_groups \
 	t/replicate/test_heat \

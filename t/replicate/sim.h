@@ -65,6 +65,7 @@ struct sim {
 	unsigned count, copies;
 	size_t memory, backlog;
 	unsigned min_replicas;
+	bool durable;
 	struct sim_node nodes[SIM_NODES];
 	struct sim_link links[SIM_LINKS];
 	struct random_state chance;
@@ -190,9 +191,12 @@ sim_node_start(struct sim *sim, unsigned i)
 	    .workers = SIM_WORKERS,
 	    .wall_clock = 1000000 + i,
 	    .min_replicas = sim->min_replicas,
+	    .durable = sim->durable,
 	    .seed = random_next(&sim->chance)};
 	const char *error;
 
+	if (sim->durable)
+		options.eviction = STORE_EVICT_NONE;
 	assert_int_equal(store_new(&node->store, &options, &error), 0);
 	store_clock_set(node->store, 100);
 	sim_lane(node->store, i);
@@ -210,6 +214,7 @@ sim_node_start(struct sim *sim, unsigned i)
 	    .count = sim->count,
 	    .self = i,
 	    .copies = sim->copies,
+	    .durable = sim->durable,
 	    .ids = sim_ids,
 	    .own_since = sim_epoch};
 	for (unsigned w = 0; w < SIM_WORKERS; w++) {

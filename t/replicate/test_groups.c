@@ -1,6 +1,7 @@
 /* t/replicate/test_groups.c: random changes and transactions on structures and strings, from both
  * workers and under faults. All holders converge. While no node has lost anything, a replica only
  * ever shows a hash tag as the primary had it between two transactions, and has each waited write.
+ * A durable replica also keeps its tags whole after an overflow.
  * REPLICATION_ROUNDS multiplies the rounds.
  */
 #include "t/replicate/structures.h"
@@ -20,7 +21,15 @@ struct family {
 	struct replicate_wait wait;
 };
 
-enum { CUTS = 1, OVERFLOWS = 2, FLUSHES = 4, RESTARTS = 8, MOVES = 16, EVICTIONS = 32 };
+enum {
+	CUTS = 1,
+	OVERFLOWS = 2,
+	FLUSHES = 4,
+	RESTARTS = 8,
+	MOVES = 16,
+	EVICTIONS = 32,
+	DURABLE = 64
+};
 
 static struct sim sim;
 static struct family families[FAMILIES];
@@ -254,7 +263,7 @@ run_round(void)
 			command(below(FAMILIES));
 		for (unsigned n = 0; n < 4; n++)
 			sim_step(&sim);
-		if (faults <= CUTS)
+		if (faults <= CUTS || (sim.durable && !(faults & MOVES)))
 			check_history(i % FAMILIES);
 	}
 	commit_all();
@@ -276,6 +285,7 @@ converges(void **state)
 	random_init(&seed);
 	for (unsigned long i = 4 * (rounds != NULL ? strtoul(rounds, NULL, 10) : 1); i > 0; i--) {
 		sim = (struct sim){.memory = 64u << 20, .chance.state = random_next(&seed)};
+		sim.durable = faults & DURABLE;
 		sim.count = 2 + below(2);
 		sim.copies = 1 + below(sim.count - 1);
 		sim.backlog = faults & OVERFLOWS ? (size_t)8192 << below(8) : (size_t)8 << 20;
@@ -302,6 +312,8 @@ main(void)
 	    WITH(CUTS | FLUSHES | EVICTIONS),
 	    WITH(CUTS | OVERFLOWS | RESTARTS),
 	    WITH(CUTS | OVERFLOWS | MOVES),
+	    WITH(DURABLE | CUTS | OVERFLOWS),
+	    WITH(DURABLE | CUTS | OVERFLOWS | MOVES),
 	};
 
 	return cmocka_run_group_tests(tests, sim_join, sim_leave);

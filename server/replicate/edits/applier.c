@@ -7,6 +7,7 @@
 #include "server/replicate/edits/takeover.h"
 #include "server/replicate/edits/wire.h"
 #include "server/replicate/session.h"
+#include "server/replicate/shortfall.h"
 #include "slab/structure.h"
 
 /* A group is long from this effort on. */
@@ -35,6 +36,11 @@ apply(struct replica_session *session, struct released *m)
 	    m->is_fenced ? APPLY_REFUSED : apply_logged(session, &origin, &m->record, m->draft);
 	journal_group_leave(outer);
 	structure_draft_free(&m->draft);
+	if (result == APPLY_REFUSED && !m->is_fenced && m->group != 0)
+		shortfall_note_torn(session, m->record.key);
+	/* The outdated item must not be read. The primary's next status says for how long. */
+	if (result == APPLY_MISSING && session->worker->placement.durable)
+		store_relaxed(&session->peer->freshness.held, UINT64_MAX);
 	if (result == APPLY_OUTDATED && m->epoch >= m->frame_epoch)
 		result = APPLY_REFUSED;
 	if (result != APPLY_DONE)

@@ -19,7 +19,9 @@ backoff_begin(struct replicate *r, const struct store_key *key)
 
 	if (now < end)
 		return;
-	level = end == 0 || now > end + FORGIVEN_US ? 0 : level + (level < LEVEL_MAX);
+	level = r->options.durable || end == 0 || now > end + FORGIVEN_US
+	    ? 0
+	    : level + (level < LEVEL_MAX);
 	tombstone_put(
 	    r->backoffs, key->hash, ((now + (FIRST_US << 2 * level)) & ~LEVEL_BITS) | level);
 }

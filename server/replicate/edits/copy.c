@@ -7,10 +7,12 @@
 
 #include <string.h>
 
+#include "server/replicate/authority.h"
 #include "server/replicate/describe.h"
 #include "server/replicate/edits/capture.h"
 #include "server/replicate/edits/hold.h"
 #include "server/replicate/edits/log.h"
+#include "server/replicate/edits/mend.h"
 #include "server/replicate/edits/wire.h"
 #include "server/replicate/lacks.h"
 #include "server/replicate/placement.h"
@@ -108,7 +110,9 @@ send_missing(const struct copier *c)
 	uint64_t seqno = tombstone_find(c->r->deleted, job->key.hash);
 	struct description d;
 
-	if (c->is_primary && load_relaxed(&c->r->has_history) &&
+	if (c->is_primary && placement->durable)
+		seqno = authority_deleted(c->session->worker, &job->key);
+	else if (c->is_primary && load_relaxed(&c->r->has_history) &&
 	    job->terms.epoch >= placement->own_since && placement->stale == NULL)
 		seqno = store_seqno(c->r->store);
 	else
@@ -195,6 +199,14 @@ step(struct copier *c)
 		(!job->terms.for_round || job->terms.since != JOB_OWES_NOTHING ||
 		    job->terms.epoch < placement_since(w, c->session->node))))
 		return STEP_DROP;
+	/* Another worker may have begun a mend in this turn. */
+	c->session->sender.mends |=
+	    job->terms.mends && !c->session->sender.in_group && mend_is_due(c->session);
+	if (c->session->sender.mends) {
+		lock_take(c->lock);
+		mend_hold(c->session, name, placement_point_cached(w, &key));
+		lock_release(c->lock);
+	}
 	replicate_remove_if_stale(w, &key);
 	structure_init(&s, c->r->store, &key, SLICE_LITERAL(""), STORE_STRING);
 	if (structure_open(&s, STRUCTURE_LOCK) == STRUCTURE_OK) {

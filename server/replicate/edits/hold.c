@@ -26,6 +26,14 @@ key_of(const struct replica_session *session, const struct record *record)
 	return store_key(session->worker->replicate->store, record->key.ptr, record->key.len);
 }
 
+/* Whether the peer can be promoted, and must then have all confirmed writes. */
+static bool
+is_relied_on(const struct replica_session *session)
+{
+	return session->worker->placement.durable &&
+	    placement_is_eligible(session->worker, session->node);
+}
+
 /* A deletion can have the sequence number of the item that it deletes. */
 static struct job_terms
 terms_of(const struct replica_session *session, uint32_t point, const struct record *record,
@@ -49,7 +57,8 @@ begin(struct replica_session *session, uint32_t point, const struct record *noti
 	if ((hold = jobs_find_hold(jobs_of(session), point)) == NULL)
 		return;
 	hold->bytes += jobs_take_copied(jobs_of(session), &key);
-	hold->is_endless = session->peer->transport->clock() > hold->began + LAST_NOTICE_US;
+	hold->is_endless = !is_relied_on(session) &&
+	    session->peer->transport->clock() > hold->began + LAST_NOTICE_US;
 }
 
 void
@@ -120,6 +129,8 @@ release(struct replica_session *session, struct hold *hold)
 	omit_all(session, hold, &jobs->active);
 	for (unsigned i = 0; i < JOB_CLASSES; i++)
 		omit_all(session, hold, &jobs->waiting[i]);
+	hold->is_void |= session->worker->placement.durable &&
+	    !placement_streams_to(session->worker, hold->point, session->node);
 	edit_sender_put(session,
 	    message_for(MESSAGE_RELEASE | (hold->is_void ? MESSAGE_VOID : 0), hold->point), 0,
 	    NULL);
@@ -147,7 +158,9 @@ holds_release(struct replica_session *session)
 		if (largest == NULL || hold->bytes > largest->bytes)
 			largest = hold;
 	}
-	if (largest != NULL && (bytes > w->replicate->options.backlog || bytes > PARKED_MAX))
+	if (largest != NULL &&
+	    ((bytes > w->replicate->options.backlog && !is_relied_on(session)) ||
+		bytes > PARKED_MAX))
 		release(session, largest);
 	lock_release(lock);
 }

@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "server/replicate/edits/log.h"
+#include "server/replicate/edits/mend.h"
 #include "server/replicate/lacks.h"
 #include "server/replicate/placement.h"
 
@@ -48,8 +49,12 @@ count(struct jobs *jobs, const struct job *job, uint32_t n)
 	if (job_holds(job))
 		(void)__atomic_add_fetch(
 		    &jobs->peer->held_jobs[hold_bucket(job->terms.point)], n, __ATOMIC_RELEASE);
+	if (job->terms.mends)
+		(void)__atomic_add_fetch(&jobs->peer->mend_jobs, n, __ATOMIC_RELEASE);
 	if (job->state >= JOB_PARKED)
 		return;
+	if (job->terms.mends)
+		(void)add_relaxed(&jobs->unsent_mends, n);
 	(void)add_relaxed(&jobs->unsent[class_of(job)], n);
 	if (job_holds(job))
 		hold_of(jobs, job)->unsent += n;
@@ -82,6 +87,7 @@ merged(struct job_terms a, struct job_terms b)
 	    .is_bulk = a.is_bulk || b.is_bulk,
 	    .is_urgent = a.is_urgent || b.is_urgent,
 	    .for_round = a.for_round || b.for_round,
+	    .mends = a.mends || b.mends,
 	    .probes = a.probes && b.probes};
 }
 
@@ -180,6 +186,8 @@ job_request(struct replica_session *session, const struct store_key *key, struct
 
 	edit_logs_use(w->replicate);
 	terms.epoch = w->placement.epoch;
+	terms.mends = mend_is_due(session) && mend_covers(session, key);
+	terms.probes &= !terms.mends;
 	lock_take(&w->replicate->logs[i].lock);
 	job_add(&session->peer->followers[i].jobs, key, terms);
 	lock_release(&w->replicate->logs[i].lock);

@@ -36,6 +36,7 @@ struct job_terms {
 	uint32_t point; /* of the hold, with HELD or JOB_PARKED */
 	bool is_urgent, is_bulk;
 	bool for_round; /* resyncs with the peer do not end before it */
+	bool mends;     /* no hold ends before it is sent; see mend.h */
 	bool probes;    /* a tree is copied only if the peer reports that it has another version */
 };
 
@@ -72,6 +73,7 @@ struct jobs {
 	struct job_queue waiting[JOB_CLASSES], active, sent;
 	struct job_bucket *buckets;   /* NULL until the first job */
 	uint32_t unsent[JOB_CLASSES]; /* atomic */
+	uint32_t unsent_mends;        /* atomic */
 	LIST_HEAD(, hold) holds, hold_buckets[HOLD_BUCKETS];
 };
 

@@ -8,6 +8,7 @@
 #include <stdlib.h>
 
 #include "server/replicate/edits/wire.h"
+#include "server/replicate/shortfall.h"
 #include "server/replicate/state.h"
 #include "slab/structure.h"
 
@@ -57,21 +58,44 @@ parked_add(struct replica_session *session, struct released *m)
 	return true;
 }
 
+/* Returns a message of P that stands for a copy which has not come, or NULL. */
+static const struct released *
+find_omitted(const struct parked_point *p)
+{
+	const struct queued *q;
+
+	STAILQ_FOREACH(q, &p->messages, entry)
+		if (q->message.record.kind == RECORD_NOTICE ||
+		    (q->message.record.kind == RECORD_SLICE && q->message.draft == NULL))
+			return &q->message;
+	return NULL;
+}
+
+/* A durable replica applies all messages or none: a RENAME without its copy would only delete. */
 void
 parked_release(struct replica_session *session, uint64_t flags, uint64_t frame_epoch)
 {
 	struct edit_receiver *e = &session->receiver;
 	struct parked_point *p = find(&e->parked, message_point(flags));
 	const uint32_t now = clock_of(session);
+	const bool durable = session->worker->placement.durable;
+	const struct released *omitted;
 
 	if (p == NULL)
 		return;
+	if (durable && session->worker->eligible && !(flags & MESSAGE_VOID) &&
+	    (omitted = find_omitted(p)) != NULL) {
+		flags |= MESSAGE_VOID;
+		shortfall_note_torn(session, omitted->record.key);
+	}
 	for (struct queued *q = STAILQ_FIRST(&p->messages), *next; q != NULL; q = next) {
 		struct released *m = &q->message;
 
 		next = STAILQ_NEXT(q, entry);
 		m->flags |= flags & MESSAGE_VOID;
 		m->frame_epoch = frame_epoch;
+		if (durable)
+			m->epoch = frame_epoch;
 		if (m->record.in_ms)
 			m->record.sent += now;
 		e->parked.bytes -= queued_size(&m->record);

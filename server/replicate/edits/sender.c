@@ -7,6 +7,7 @@
 #include "server/replicate/edits/copy.h"
 #include "server/replicate/edits/hold.h"
 #include "server/replicate/edits/log.h"
+#include "server/replicate/edits/mend.h"
 #include "server/replicate/edits/wire.h"
 #include "server/replicate/lacks.h"
 #include "server/replicate/placement.h"
@@ -17,7 +18,8 @@
 #define TURN_BYTES    ((uint64_t)512 << 10) /* of the log in one turn, unless a job needs its end */
 #define LOCKED_BYTES  ((uint64_t)8 << 10)   /* of the log in one hold of its lock */
 #define RETRY_US      200u
-#define FRAME_REST_US 500u /* the longest wait between two frames of a large group */
+#define FRAME_REST_US 500u  /* the longest wait between two frames of a large group */
+#define MEND_REST_US  2000u /* until a sender looks again whether its mend has ended */
 
 /* A link that has taken nothing for so long is tried only at ticks. */
 #define STUCK_US 1200000u
@@ -120,6 +122,8 @@ take_entry(struct replica_session *session, const struct backlog_entry *e)
 	if (!edit_sender_read(session, e, &record, &point))
 		return;
 	is_followed = record.kind == RECORD_EDIT && copy_follow(session, &record);
+	if (unlikely(session->sender.mends))
+		mend_hold(session, record.key, point);
 	if (unlikely((hold = jobs_find_hold(&follower_of(session)->jobs, point)) != NULL)) {
 		if (hold_take(session, hold, &record, e->seqno))
 			flags = message_for(MESSAGE_PARK, point);
@@ -350,6 +354,7 @@ skip_lost(struct replica_session *session)
 	session->sender.taken = log_of(session)->entries.head;
 	lock_release(&log_of(session)->lock);
 	edit_sender_put(session, MESSAGE_DISCARD, 0, NULL);
+	mend_update(session);
 }
 
 /* ---------------------------------------------------------------- turns */
@@ -377,6 +382,8 @@ make_messages(struct replica_session *session, uint64_t now)
 {
 	struct edit_sender *s = &session->sender;
 
+	if (unlikely(session->worker->placement.durable || s->mends) && !s->in_group)
+		mend_update(session);
 	if (s->taken < load_relaxed(&log_of(session)->entries.tail))
 		skip_lost(session);
 	else if (edit_sender_take_log(session, turn_bytes(session, now)))
@@ -385,7 +392,8 @@ make_messages(struct replica_session *session, uint64_t now)
 		return;
 	if (s->more)
 		edit_sender_put(session, 0, 0, NULL);
-	holds_release(session);
+	if (!s->mends)
+		holds_release(session);
 	add_checkpoint(s);
 }
 
@@ -423,5 +431,6 @@ edit_sender_send(struct replica_session *session, uint64_t now)
 		return RETRY_US;
 	if (s->taken < load_relaxed(&entries->head))
 		return s->taken - taken >= TURN_BYTES ? 0 : RETRY_US;
-	return copy_rest(session, now);
+	return s->mends && copy_rest(session, now) > MEND_REST_US ? MEND_REST_US
+								  : copy_rest(session, now);
 }

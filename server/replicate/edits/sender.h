@@ -30,6 +30,7 @@ struct edit_sender {
 	bool more;                /* the last message had MESSAGE_MORE */
 	bool in_group;            /* TAKEN is within a group */
 	bool is_blocked;          /* a job has met a key in an open group */
+	bool mends;               /* see mend_update */
 	uint64_t announced;       /* bytes of strings that holds have yet to send */
 	uint64_t framed_at, acked_at;
 	struct tree_copy copies[JOB_CLASSES];

@@ -5,6 +5,7 @@
 
 #include "server/replicate/anti_entropy.h"
 #include "server/replicate/edits/capture.h"
+#include "server/replicate/edits/mend.h"
 #include "server/replicate/lacks.h"
 #include "server/replicate/placement.h"
 
@@ -16,6 +17,7 @@ replicate_fence(struct replicate *r, uint64_t node_id, uint64_t epoch)
 
 	if (peer == NULL)
 		return;
+	store_relaxed(&r->mends_until, r->transport->clock() + MEND_FAILOVER_US);
 	__atomic_store_n(&peer->fence, epoch, __ATOMIC_SEQ_CST);
 	while (__atomic_load_n(&peer->applying, __ATOMIC_SEQ_CST) > 0)
 		(void)sched_yield();
@@ -82,6 +84,26 @@ is_from_before(const struct replica_session *session, uint64_t seqno)
 	return seqno >> TOPOLOGY_EPOCH_SHIFT < epoch && epoch <= w->placement.epoch;
 }
 
+/* The job makes the round wait for the new version. */
+static void
+overrule(struct replica_session *session, const struct store_key *key, uint64_t seqno)
+{
+	struct store *st = session->worker->replicate->store;
+	struct store_entry entry;
+
+	store_seqno_raise(st, seqno);
+	store_enter(st, key, &entry);
+	if (entry.found && store_view_seqno(&entry.view) <= seqno)
+		renew(session, &entry);
+	if (entry.found && store_view_seqno(&entry.view) <= seqno)
+		compare_again(session);
+	else if (entry.found)
+		job_request(session, key,
+		    (struct job_terms){
+			.since = JOB_OWES_NOTHING, .for_round = true, .probes = true});
+	store_leave(&entry);
+}
+
 bool
 takeover_overrules(struct replica_session *session, const struct store_key *key, uint64_t seqno)
 {
@@ -89,6 +111,12 @@ takeover_overrules(struct replica_session *session, const struct store_key *key,
 	const struct slice name = slice_of(key->data, key->len);
 	struct store_entry entry;
 
+	if (w->placement.durable) {
+		if (placement_is_primary(w, name, w->placement.self) &&
+		    !load_acquire(&w->replicate->suspended))
+			overrule(session, key, seqno);
+		return !placement_is_primary(w, name, session->node);
+	}
 	if (!is_from_before(session, seqno) || !capture_is_ordered(w->placement.kind, key, NULL) ||
 	    !placement_is_primary(w, name, w->placement.self) || lacks_is_source(session, name))
 		return false;

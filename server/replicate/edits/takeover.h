@@ -3,6 +3,7 @@
  *
  * The failed node and other replicas may have unconfirmed groups that this node lacks. Taking them
  * key by key, while clients write, would leave parts of them. So this node's state is final.
+ * In a durable cluster that holds for every key, at all times (../authority.h).
  */
 #ifndef SERVER_REPLICATE_EDITS_TAKEOVER_H
 #define SERVER_REPLICATE_EDITS_TAKEOVER_H
