@@ -97,12 +97,12 @@ run_admitted(struct conn *c, const struct command_call *call)
 		return false;
 	if (w->cluster != NULL && (flags & CMD_REPLICAS))
 		replicas = protocol_of(c)->replicas(cmd);
-	if (likely(replicas == 0 && !w->holds_writes) || command_only_reads(cmd))
+	if (likely(replicas == 0 && !w->gates_writes) || command_only_reads(cmd))
 		command_execute(c, call);
 	else if (w->cluster != NULL)
 		command_routes(w)->execute_replicated(c, call, replicas);
 	else
-		execute_held(c, call);
+		(w->holds_writes ? execute_held : command_execute)(c, call);
 	return true;
 }
 

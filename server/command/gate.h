@@ -34,7 +34,7 @@ static inline bool
 gate_is_open(const struct worker *w)
 {
 	return likely(
-	    !w->holds_writes && (w->cluster == NULL || w->server->settings->min_replicas == 0));
+	    !w->gates_writes && (w->cluster == NULL || w->server->settings->min_replicas == 0));
 }
 
 #endif

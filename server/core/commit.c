@@ -13,19 +13,24 @@
 bool
 commit_is_on(const struct server *server)
 {
-	return server->journal != NULL && server->settings->sync == JOURNAL_SYNC_ALWAYS;
+	return server->journal != NULL &&
+	    (server->settings->sync == JOURNAL_SYNC_ALWAYS || server->settings->durable);
 }
 
 uint64_t
 commit_position(struct worker *w)
 {
+	return w->commit.journal != NULL ? commit_demand(w) : 0;
+}
+
+uint64_t
+commit_demand(struct worker *w)
+{
 	struct commit_worker *cw = &w->commit;
 	uint64_t position;
 
 	ASSERT(worker_is_own(w));
-	if (cw->journal == NULL)
-		return 0;
-	position = journal_position_with_flushes(cw->journal, &cw->flushes);
+	position = journal_position_with_flushes(w->server->journal, &cw->flushes);
 	if (position > cw->needed) {
 		cw->needed = position;
 		cw->due = true;
@@ -37,7 +42,7 @@ commit_position(struct worker *w)
 bool
 commit_is_synced(const struct worker *w, uint64_t position)
 {
-	return position <= w->commit.seen || position <= journal_synced(w->commit.journal);
+	return position <= w->commit.seen || position <= journal_synced(w->server->journal);
 }
 
 /* Has W woken as soon as the synced position is past the one that it has seen. */
@@ -47,7 +52,7 @@ await_sync(struct worker *w)
 	struct commit_worker *cw = &w->commit;
 
 	(void)__atomic_exchange_n(&cw->waits, true, __ATOMIC_ACQ_REL);
-	if (journal_synced(cw->journal) > cw->seen)
+	if (journal_synced(w->server->journal) > cw->seen)
 		worker_wake(w);
 }
 
@@ -61,7 +66,7 @@ commit_turn_end(struct worker *w)
 	if (w->cluster == NULL)
 		w->wait_us = WORKER_WAITS;
 	if (!commit_is_synced(w, cw->needed))
-		journal_hurry(cw->journal);
+		journal_hurry(w->server->journal);
 	await_sync(w);
 }
 
@@ -73,7 +78,7 @@ commit_check(struct worker *w)
 	ASSERT(worker_is_own(w));
 	if (!commit_is_pending(cw))
 		return;
-	cw->seen = journal_synced(cw->journal);
+	cw->seen = journal_synced(w->server->journal);
 	if (w->cluster != NULL)
 		w->server->cluster_hooks->synced(w);
 	else
@@ -98,13 +103,13 @@ wake_workers(void *context)
 void
 commit_start(struct server *server)
 {
-	if (commit_is_on(server))
+	if (server->journal != NULL)
 		journal_listen(server->journal, wake_workers, server);
 }
 
 void
 commit_stop(struct server *server)
 {
-	if (commit_is_on(server))
+	if (server->journal != NULL)
 		journal_listen(server->journal, NULL, NULL);
 }

@@ -1,4 +1,4 @@
-/* server/core/commit.h: --sync=always: the group commit, as the workers see it.
+/* server/core/commit.h: the group commit, as the workers see it.
  *
  * A write is executed at once, and only its reply waits, for a position of the journal. At the end of
  * its turn a worker asks for one sync that covers all the turn's writes. It never waits for the
@@ -36,18 +36,22 @@ struct commit_stats {
 
 /* A worker's part. */
 struct commit_worker {
-	struct journal *journal;  /* NULL: replies do not wait for the disk */
+	struct journal *journal;  /* NULL unless commit_is_on */
 	uint64_t needed;          /* the highest position that anything waits for */
 	uint64_t seen;            /* all that waited for this position has been released */
 	bool due;                 /* NEEDED has grown in this turn */
 	bool waits;               /* atomic: the journal is to wake the worker */
 	TAILQ_HEAD(, hold) holds; /* server/command/hold.c: oldest first */
 	struct journal_flushes flushes;
+	uint64_t behind_since; /* server/command/gate.c: writes have waited since; 0 = none has */
 };
 
 /* Returns the position that covers all changes so far, by any thread. W calls commit_check once
- * that is synced. 0 without --sync=always. */
+ * that is synced. 0 unless commit_is_on. */
 uint64_t commit_position(struct worker *w);
+
+/* The same for any server that has a journal. */
+uint64_t commit_demand(struct worker *w);
 
 /* Whether POSITION, a result of commit_position, is synced. */
 bool commit_is_synced(const struct worker *w, uint64_t position);
@@ -66,7 +70,7 @@ void commit_turn_end(struct worker *w);
  * second. */
 void commit_check(struct worker *w);
 
-/* Whether SERVER runs with --sync=always. Any thread. */
+/* Whether confirmations wait for the disk: with --sync=always or --durable. Any thread. */
 bool commit_is_on(const struct server *server);
 
 /* The journal wakes the workers of SERVER between these two calls, which workers_start and

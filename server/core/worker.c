@@ -57,11 +57,13 @@ worker_new(struct server *server, uint32_t id)
 	TAILQ_INIT(&w->turns);
 	TAILQ_INIT(&w->commit.holds);
 	TAILQ_INIT(&w->awaits.early);
+	TAILQ_INIT(&w->awaits.delayed);
 	TAILQ_INIT(&w->awaits.grants);
 	lock_init(&w->awaits.lock, LOCK_GRANTS);
 	w->commit.journal = commit_is_on(server) ? server->journal : NULL;
-	w->holds_writes = commit_is_on(server) ||
+	w->holds_writes = (commit_is_on(server) && server->settings->sync == JOURNAL_SYNC_ALWAYS) ||
 	    (server->cluster_hooks != NULL && server->settings->sync_replicas > 0);
+	w->gates_writes = w->holds_writes || commit_is_on(server);
 	lock_init(&w->handoff_lock, LOCK_HANDOFF);
 	lock_init(&w->conns_lock, LOCK_CONNS);
 	TAILQ_INIT(&w->conns);

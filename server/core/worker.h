@@ -50,7 +50,7 @@ struct handoff {
 struct worker_awaits {
 	bool on;       /* commands look for locks */
 	bool bars_all; /* every key counts as locked for the running request of PIPELINE */
-	TAILQ_HEAD(, key_wait) early;
+	TAILQ_HEAD(, key_wait) early, delayed;
 	LIST_HEAD(, conn_wait) conns;
 	bool yielded; /* a wait wants its next turn after the other connections */
 	const struct conn *resumed;
@@ -79,6 +79,7 @@ struct worker {
 	bool lease_over; /* it was over when an answer was to leave */
 
 	bool holds_writes; /* their replies wait: --sync=always, or --sync-replicas in a cluster */
+	bool gates_writes; /* HOLDS_WRITES or --durable: writes take no fast path */
 
 	struct pool pool;
 	struct outq_source source;

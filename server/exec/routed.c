@@ -92,7 +92,7 @@ held_sets(struct conn *c, unsigned n)
 
 	if (gate_refusal(w, GATE_WRITE, &w->keys[0]) != OUTCOME_OK)
 		return 0;
-	h = hold_begin(c);
+	h = w->holds_writes ? hold_begin(c) : NULL;
 	n = exec_sets(c, w->sets, w->keys, n);
 	hold_end(h, (struct reply_to){.op = OP_SET}, n, true);
 	latency_count(&w->tally, LATENCY_CLASS(LATENCY_TEXT, LATENCY_SET), n);

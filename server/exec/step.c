@@ -128,7 +128,7 @@ run_sets(struct conn *c, struct slice input)
 	store_prepare(w->store, w->keys, n);
 	if (unlikely(w->cluster != NULL))
 		return routed_sets(c, n, input);
-	if (unlikely(w->holds_writes))
+	if (unlikely(w->gates_writes))
 		return held_sets(c, n);
 	n = exec_sets(c, w->sets, w->keys, n);
 	latency_count(&w->tally, LATENCY_CLASS(LATENCY_TEXT, LATENCY_SET), n);

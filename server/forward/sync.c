@@ -3,14 +3,17 @@
 
 #include <stdlib.h>
 #include <string.h>
+#include <sys/param.h>
 
 #include "base/assert.h"
+#include "server/command/await.h"
 #include "server/command/hold.h"
 #include "server/forward/answer.h"
 #include "server/forward/impl.h"
 #include "server/forward/request.h"
 #include "server/replicate/handover.h"
 #include "server/replicate/replicate.h"
+#include "server/replicate/restate.h"
 #include "server/replicate/wait.h"
 #include "server/replicate/wins.h"
 #include "server/settings/settings.h"
@@ -82,7 +85,7 @@ static unsigned
 replicas_needed(const struct worker *w)
 {
 	const unsigned least =
-	    w->commit.journal != NULL && replicate_copies(w->cluster->replicate) > 0;
+	    w->commit.journal != NULL ? replicate_least_copies(w->cluster->replicate) : 0;
 	const unsigned asked = w->server->settings->sync_replicas;
 
 	return asked > least ? asked : least;
@@ -98,7 +101,7 @@ hold_new(struct worker *w, size_t head_len)
 	const unsigned need = is_win ? 1 : replicas_needed(w);
 	struct sync_hold *h = calloc(1, sizeof(*h) + head_len);
 
-	ASSERT(worker_is_own(w) && sync_may_hold(w));
+	ASSERT(worker_is_own(w) && (w->gates_writes || is_win));
 	fw->has_won = false;
 	counter_add(w, sync_writes, !is_win);
 	counter_add(w, win_waits, is_win);
@@ -229,6 +232,19 @@ sync_answer(struct forward *f)
 		f->conn->out.broken = true;
 }
 
+/* A transaction that the command has begun restates its own keys. */
+static void
+execute_write(struct conn *c, const struct command_call *call)
+{
+	struct replicate_worker *r = c->worker->cluster->replicate;
+	const uint64_t before = replicate_position(r);
+
+	command_execute(c, call);
+	if (restate_is_on(r) && !(command_infos[call->cmd->op].flags & CMD_READ) &&
+	    !command_waits(c) && (c->inner || c->state != CONN_REPORT))
+		restate_unchanged(r, call->key, before);
+}
+
 void
 sync_execute(struct conn *c, const struct command_call *call, unsigned replicas)
 {
@@ -238,12 +254,12 @@ sync_execute(struct conn *c, const struct command_call *call, unsigned replicas)
 
 	if (replicas > 0) {
 		replicate_hold_begin(c, replicas > least ? replicas : least, &hold);
-		command_execute(c, call);
+		execute_write(c, call);
 		replicate_hold_end(c, command_reply_to(call->cmd), &hold);
 		return;
 	}
-	f = sync_begin(c, call->cmd);
-	command_execute(c, call);
+	f = sync_is_on(c->worker) ? sync_begin(c, call->cmd) : NULL;
+	execute_write(c, call);
 	c->worker->cluster->forward->sync_ran_write = c->state != CONN_REPORT;
 	if (f != NULL && !call->more_keys)
 		(void)outq_end_group(&c->out, &c->worker->source);
@@ -485,7 +501,10 @@ finish(struct worker *w, struct sync_hold *h, enum outcome_kind result)
 static enum outcome_kind
 replication_result(struct replicate_worker *r, const struct replicate_wait *wait)
 {
-	return replicate_wait_end(r, wait) >= wait->need ? OUTCOME_OK : OUTCOME_NOT_REPLICATED;
+	return replicate_wait_end(r, wait) >= wait->need &&
+		(!wait->refused || replicate_copies(r) == 0)
+	    ? OUTCOME_OK
+	    : OUTCOME_NOT_REPLICATED;
 }
 
 static bool
@@ -507,6 +526,8 @@ check(struct worker *w, struct sync_hold *h)
 	const bool overdue =
 	    waited >= (h->is_win ? w->server->settings->peer_timeout / 4 : replicate_hold_limit(w));
 
+	if (!h->is_win && topology_is_durable(cw->topology))
+		h->wait.need = MIN(h->wait.need, replicas_needed(w));
 	if (!h->hopeless && !is_on_disk(w, h)) {
 		if (overdue)
 			finish(w, h, OUTCOME_NOT_SYNCED);

@@ -11,8 +11,8 @@
  * quarter of --peer-timeout. It is never replaced by an error, which would leave the key without a
  * winner.
  *
- * A write that changed nothing waits only for the log. All functions are for the worker that
- * executes the write.
+ * A write that changed nothing waits only for the log, unless the cluster is durable
+ * (server/replicate/restate.h). All functions are for the worker that executes the write.
  */
 #ifndef SERVER_FORWARD_SYNC_H
 #define SERVER_FORWARD_SYNC_H

@@ -14,6 +14,7 @@
 #include "server/membership/impl.h"
 #include "server/replicate/handover.h"
 #include "server/replicate/replicate.h"
+#include "server/settings/settings.h"
 #include "server/txn/txn.h"
 
 /* The last changes are waited for so long at most. */
@@ -175,14 +176,15 @@ release_keys(struct cluster *cl, const struct topology *t)
 }
 
 /* A node that lacks changes older than this many milliseconds is not about to get keys. */
-#define NEARLY_MS 20u
+#define NEARLY_MS        20u
+#define NEARLY_SYNCED_MS 250u /* with --durable, where the lag includes up to two syncs */
 
 /* Finds the nodes that T gives something of this node's keys: they become the owner, or the first copy. */
 static void
 find_heirs(const struct cluster *cl, const struct topology *t, bool heirs[TOPOLOGY_NODES_MAX])
 {
 	const struct topology *now = cl->topology;
-	const bool all = topology_is_durable(now) && changes_fail_back(now, t);
+	const bool fails_back = changes_fail_back(now, t);
 	struct arcs arcs = arcs_of(now, t);
 
 	memset(heirs, 0, TOPOLOGY_NODES_MAX * sizeof(heirs[0]));
@@ -199,7 +201,9 @@ find_heirs(const struct cluster *cl, const struct topology *t, bool heirs[TOPOLO
 			heirs[holders[0]] = true;
 		if (i < n)
 			heirs[holders[i]] = true;
-		while (all && ++i < n)
+		/* Waits take the writes to keys that were handed over for confirmed. */
+		while (topology_is_durable(now) && ++i < n &&
+		    (fails_back || topology_node(t, holders[0])->id != cl->node_id))
 			heirs[holders[i]] |= topology_node(t, holders[i])->eligible;
 	}
 }
@@ -232,7 +236,7 @@ bool
 release_for(struct cluster *cl, const struct topology *t)
 {
 	ASSERT(membership_thread_is_own(cl->thread) && cl->next == NULL);
-	if (heirs_lack(cl, t, NEARLY_MS))
+	if (heirs_lack(cl, t, cl->server->settings->durable ? NEARLY_SYNCED_MS : NEARLY_MS))
 		return false;
 	call_workers(cl, t, false);
 	store_release(&cl->next, (const struct topology *)NULL);

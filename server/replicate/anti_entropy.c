@@ -67,6 +67,7 @@ enum {
 	ROUND_BACKGROUND = 2, /* a flag of DIGESTS */
 	ROUND_INCOMPLETE =
 	    4, /* a flag of COMPARED in a durable cluster: the sender has left something out */
+	ROUND_SYNCS = 8, /* a flag of DIGESTS: see may_end */
 };
 
 /* The clocks of two nodes may differ by so many seconds when an item expires. */
@@ -93,6 +94,8 @@ struct anti_entropy {
 	bool ends_sent[END_KINDS], ends_received[END_KINDS];
 	bool answers;        /* the peer answers each LIST frame */
 	unsigned unanswered; /* LIST frames without an answer */
+	bool syncs;          /* the initiator has sent ROUND_SYNCS */
+	uint64_t sync_until; /* a position of the journal; 0 = not known yet */
 
 	/* The walk over the store: of digests, then of lists. */
 	bool walking; /* it has begun; over when CURSOR is 0 again */
@@ -237,8 +240,9 @@ send_digests(struct anti_entropy *ae)
 		memcpy(body + sizeof(part) * i, &part, sizeof(part));
 	}
 	transport_of(ae)->frame_end(ae->session->link, FRAME_DIGESTS,
-	    ROUND_ANSWERS | (ae->round.background ? ROUND_BACKGROUND : 0), ae->mine.seed,
-	    body + DIGEST_BODY);
+	    ROUND_ANSWERS | (ae->round.background ? ROUND_BACKGROUND : 0) |
+		(lacks_has_gap(ae->session->peer) ? ROUND_SYNCS : 0),
+	    ae->mine.seed, body + DIGEST_BODY);
 	return true;
 }
 
@@ -475,6 +479,7 @@ receive_digests(struct replica_session *session, const struct frame *frame)
 		return false;
 	ae->answers = frame->flags & ROUND_ANSWERS;
 	ae->repeat = spoils_round(session, frame);
+	ae->syncs = frame->flags & ROUND_SYNCS;
 	digest_init(&ae->theirs, frame->id);
 	for (unsigned i = 0; i < DIGEST_PARTS; i++) {
 		uint64_t part;
@@ -573,6 +578,22 @@ serves_mend(struct anti_entropy *ae)
 	return !ae->round.initiator || !mend_is_due(ae->session);
 }
 
+/* When the initiator closes a gap, its waits count this node for the writes that the stream has
+ * skipped. So those must be on the disk, like the writes that an ACK covers. */
+static bool
+may_end(struct anti_entropy *ae)
+{
+	const struct replicate_disk *disk = ae->session->worker->replicate->options.disk;
+
+	if (!ae->syncs || disk == NULL)
+		return true;
+	if (!ae->ends_received[END_SENT])
+		return false;
+	if (ae->sync_until == 0)
+		ae->sync_until = disk->position(ae->session->link);
+	return disk->is_synced(ae->session->link, ae->sync_until);
+}
+
 static void
 answer_peer(struct anti_entropy *ae, uint64_t until)
 {
@@ -583,7 +604,7 @@ answer_peer(struct anti_entropy *ae, uint64_t until)
 		send_end(ae, END_WANTS);
 	if (ae->stream.sent < ae->queue.head)
 		stream_send(session, &ae->stream, &ae->queue, true, until);
-	if (has_answered(ae) && load_acquire(&session->peer->round_jobs) == 0)
+	if (has_answered(ae) && load_acquire(&session->peer->round_jobs) == 0 && may_end(ae))
 		send_end(ae, END_SENT);
 	bump_relaxed(&session->counts.compared_sent, session->counts.sent - sent);
 }

@@ -9,6 +9,7 @@
 #include "base/log.h"
 #include "base/monotonic.h"
 #include "cluster/agreement/stale.h"
+#include "cluster/arcs.h"
 #include "server/core/clock.h"
 #include "server/core/worker.h"
 #include "server/link/cluster.h"
@@ -160,6 +161,29 @@ serves_without_voters(const struct worker *w)
 	return rule == KEEPER_NONE || rule == KEEPER_LISTS;
 }
 
+static void
+find_followers(struct replicate_placement *p, const struct topology *t)
+{
+	struct arcs arcs = arcs_of(t, t);
+	unsigned primaries = 0;
+
+	for (unsigned i = 0; i < p->count; i++)
+		primaries += !drained(t, i) && !topology_node(t, i)->witness;
+	p->may_be_alone = p->durable && (primaries == 1 || topology_awaited(t) > 0);
+	while (arcs_next(&arcs)) {
+		uint16_t nodes[TOPOLOGY_HOLDERS_MAX];
+		const unsigned n = holders(t, (uint32_t)arcs.begin, nodes, TOPOLOGY_HOLDERS_MAX);
+		bool has_any = false;
+
+		if (n == 0 || nodes[0] != p->self)
+			continue;
+		for (unsigned i = 1; i < n; i++)
+			if (!drained(t, nodes[i]))
+				p->is_follower[nodes[i]] = has_any = true;
+		p->lacks_follower |= !has_any && p->copies > 0;
+	}
+}
+
 void
 replicate_on_topology(struct worker *w)
 {
@@ -196,6 +220,8 @@ replicate_on_topology(struct worker *w)
 		some_last |= last[i];
 	}
 	placement.last = some_last ? last : NULL;
+	if (w->server->settings->durable || placement.durable)
+		find_followers(&placement, t);
 	replicate_set_placement(cw->replicate, &placement);
 }
 

@@ -5,6 +5,7 @@
 #include "server/replicate/edits/log.h"
 #include "server/replicate/mutation.h"
 #include "server/replicate/placement.h"
+#include "server/replicate/restate.h"
 #include "server/replicate/state.h"
 
 /* Less than REPLICATED_MS in server/forward/readers.c. */
@@ -16,6 +17,12 @@ replicate_copies(const struct replicate_worker *w)
 	unsigned others = w->placement.count > 0 ? w->placement.count - 1 : 0;
 
 	return w->placement.copies < others ? w->placement.copies : others;
+}
+
+unsigned
+replicate_least_copies(const struct replicate_worker *w)
+{
+	return replicate_copies(w) > 0 && !w->placement.may_be_alone;
 }
 
 bool
@@ -131,7 +138,7 @@ replicate_delete_missing(struct replicate_worker *w, const struct store_key *key
 	if (entry.found) {
 		result = STORE_EXISTS;
 	} else {
-		mutation_observe(r,
+		restate_observe(r,
 		    &(struct store_mutation){.event = STORE_EVENT_DELETE,
 			.key = key,
 			.version = store_seqno_take(r->store)});

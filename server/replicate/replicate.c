@@ -8,6 +8,7 @@
 #include "server/replicate/custody.h"
 #include "server/replicate/edits/log.h"
 #include "server/replicate/mutation.h"
+#include "server/replicate/restate.h"
 #include "server/replicate/state.h"
 #include "server/replicate/wins.h"
 
@@ -37,7 +38,7 @@ replicate_new(const struct replicate_options *options)
 		replicate_free(&r);
 		return NULL;
 	}
-	store_observe(r->store, mutation_observe, r);
+	store_observe(r->store, options->durable ? restate_observe : mutation_observe, r);
 	store_replicated(r->store, true);
 	return r;
 }

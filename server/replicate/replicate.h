@@ -68,7 +68,7 @@ struct replicate_transport {
 	void (*fail)(void *link);
 };
 
-/* With --sync=always: commit_position and commit_is_synced (server/core/commit.h) for the worker at
+/* If commit_is_on: commit_position and commit_is_synced (server/core/commit.h) for the worker at
  * this end of LINK. A replica acknowledges only what it has synced. */
 struct replicate_disk {
 	uint64_t (*position)(void *link);
@@ -108,6 +108,11 @@ struct replicate_placement {
 	 * missed changes since (cluster/agreement/stale.h). STALE is NULL where none are. */
 	const void *stale;
 	bool (*is_stale)(const void *stale, uint32_t point, uint64_t seqno);
+
+	/* Only with --durable. A follower is an eligible replica of some keys of this node. */
+	bool is_follower[RING_NODES_MAX];
+	bool lacks_follower; /* some keys have none */
+	bool may_be_alone;   /* and no node could stand in */
 };
 
 struct replicate_options {
@@ -191,6 +196,10 @@ bool replica_session_receive(struct replica_session *session, const struct frame
 
 /* How many replicas each key has while all nodes are there. */
 unsigned replicate_copies(const struct replicate_worker *w);
+
+/* How many replicas a write needs to count as synced: 1, unless none can be had. In a durable
+ * cluster even a wait for 0 replicas waits for the eligible ones. */
+unsigned replicate_least_copies(const struct replicate_worker *w);
 
 /* Whether a peer is connected that has not acknowledged all changes of W. */
 bool replicate_is_behind(const struct replicate_worker *w);
@@ -390,6 +399,13 @@ void replicate_wait_begin_in(struct replicate_worker *w, struct replicate_wait *
  * something (replicate_notify_acked), and from time to time, since one call looks at a
  * limited number of changes. */
 bool replicate_wait_done(struct replicate_worker *w, struct replicate_wait *wait);
+
+/* Whether replicate_wait_done has found all changes on their replicas. */
+static inline bool
+replicate_wait_is_met(const struct replicate_wait *wait)
+{
+	return wait->checked >= wait->end && !wait->refused;
+}
 
 /* Whether WAIT has failed because of lost writes, which later waits of its writer will soon stop
  * reporting. *POOLS has the pools of all such writes. */

@@ -98,8 +98,8 @@ stream_start(struct replica_session *session, uint64_t incarnation)
 		lacks_gap(session->peer);
 	} else {
 		session->stream.acked = w->backlog.tail;
-		session->unfit = false;
-		store_relaxed(&session->peer->unfit, false);
+		session->unfit = w->replicate->options.disk != NULL; /* until its first ACK */
+		store_relaxed(&session->peer->unfit, session->unfit);
 		if (w->backlog.tail > 0 &&
 		    load_relaxed(&session->peer->incarnation) == incarnation &&
 		    load_relaxed(&session->peer->listed) != 0)
@@ -288,7 +288,7 @@ write_ack(struct replica_session *session, struct replica_ack *ack)
 		return;
 	memcpy(body, words, sizeof(words));
 	session->ack_sent = true;
-	session->ack_was_fit = lacks_is_fit(session->peer);
+	session->ack_was_fit = !ack->unfit && lacks_is_fit(session->peer);
 	transport->frame_end(session->link, FRAME_ACK,
 	    (ack->refuses ? ACK_REFUSED : 0) | (ack->ignores ? ACK_IGNORED : 0) |
 		(session->ack_was_fit ? 0 : ACK_UNFIT),
@@ -315,6 +315,7 @@ send_synced_ack(struct replica_session *session, const struct replicate_disk *di
 	write_held_ack(session, disk);
 	if (!held->due && is_news) {
 		*held = *ack;
+		held->unfit = !lacks_is_fit(session->peer);
 		ack->refuses = ack->ignores = false;
 		session->held_until = disk->position(session->link);
 		write_held_ack(session, disk);

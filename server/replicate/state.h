@@ -175,6 +175,7 @@ struct replica_ack {
 	bool due;
 	bool refuses; /* a record since the last ACK could not be stored */
 	bool ignores; /* the same for deletes and touches */
+	bool unfit;   /* a held ACK: what has made this node fit since is not synced with it */
 };
 
 /* This node's side of a link between one of its workers and one of the peer's. An outgoing session
@@ -271,6 +272,14 @@ struct loser {
 	uint64_t told_at; /* when a wait first reported it, by the transport's clock */
 };
 
+/* The last changes of a worker, by the key's hash; see restate.h. */
+#define CHANGED_KEYS 1024u
+
+struct changed_key {
+	uint64_t hash;
+	uint64_t position; /* the head of the backlog before the change */
+};
+
 /* A worker as a writer of one edit log. */
 struct logged {
 	uint64_t position; /* behind its last entry */
@@ -319,6 +328,7 @@ struct replicate_worker {
 	uint32_t writer; /* the writer whose changes this thread makes */
 	struct tracked_writes writes[TRACKED_WRITERS];
 	struct loser losers[TRACKED_WRITERS];
+	struct changed_key changed[CHANGED_KEYS];
 	struct refusals refusals;
 	struct written_pools written_pools;
 	bool has_losers;   /* there has been one */

@@ -66,7 +66,8 @@ has_entry(
 
 /* How many replicas count for the entry E, which ends at POSITION. An ineligible node is never
  * promoted with its items, so its copies protect nothing. A key can have an extra holder for a
- * while. That holder can be promoted too, so the last replica counts only if it has the write. */
+ * while. That holder can be promoted too, so the last replica counts only if it has the write.
+ * With --durable, none counts unless all have it. */
 static unsigned
 replicas_of_entry(struct replicate_worker *w, struct backlog_entry *e, uint64_t position)
 {
@@ -80,6 +81,8 @@ replicas_of_entry(struct replicate_worker *w, struct backlog_entry *e, uint64_t 
 			continue;
 		copies[count] = (struct serve_copy){.has = has_entry(w, holders[i], e, position),
 		    .last = w->placement.last != NULL && w->placement.last[holders[i]]};
+		if (!copies[count].has && w->replicate->options.durable)
+			return 0;
 		lacking |= !copies[count].has && !copies[count].last;
 		count++;
 	}
@@ -87,6 +90,20 @@ replicas_of_entry(struct replicate_worker *w, struct backlog_entry *e, uint64_t 
 	if (lacking && n >= w->placement.copies)
 		return w->placement.copies > 0 ? w->placement.copies - 1 : 0;
 	return n;
+}
+
+/* How many replicas WAIT needs for E. */
+static unsigned
+need_of(struct replicate_worker *w, const struct replicate_wait *wait, struct backlog_entry *e)
+{
+	uint16_t holders[HOLDERS_MAX];
+
+	if (wait->need > 0 || !w->placement.durable)
+		return wait->need;
+	for (unsigned n = placement_holders(w, placement_entry_point(w, e), holders); n-- > 0;)
+		if (holders[n] != w->placement.self && placement_is_eligible(w, holders[n]))
+			return 1;
+	return 0;
 }
 
 bool
@@ -300,6 +317,22 @@ awaits_resync(const struct replicate_worker *w)
 	return false;
 }
 
+/* With --durable, only eligible replicas matter. */
+static bool
+eligible_have_tail(const struct replicate_worker *w)
+{
+	for (unsigned i = 0; i < w->placement.count; i++) {
+		const struct replica_session *session = w->outgoing[i];
+
+		if (w->placement.is_follower[i] &&
+		    (session == NULL || !is_in_sync(session) ||
+			session_acked(session) < w->backlog.tail || !replicate_has_resynced(w, i) ||
+			(edit_logs_are_used(w->replicate) && edit_logs_owe(session))))
+			return false;
+	}
+	return true;
+}
+
 /* Whether the writes that have left the backlog are on all their replicas. Nobody knows their keys
  * any more, so a peer that is down may have been their replica: it must have been re-replicated. */
 static bool
@@ -307,6 +340,8 @@ has_replicas_before_tail(const struct replicate_worker *w)
 {
 	unsigned down = 0;
 
+	if (w->replicate->options.durable)
+		return eligible_have_tail(w) && !w->placement.lacks_follower;
 	for (unsigned i = 0; i < w->placement.count; i++) {
 		if (w->outgoing[i] == NULL || session_is_up(w->outgoing[i]))
 			continue;
@@ -425,11 +460,13 @@ replicate_wait_done(struct replicate_worker *w, struct replicate_wait *wait)
 	if (wait->checked < w->backlog.tail) {
 		if (is_refused_before_tail(w, wait))
 			return wait->refused = true;
-		if (!has_replicas_before_tail(w))
+		if (wait->need == 0 && w->placement.durable ? !eligible_have_tail(w)
+							    : !has_replicas_before_tail(w))
 			return false;
 		wait->checked = w->backlog.tail;
 	}
-	if (unlikely(wait->checked < w->placed_at) && wait->checked < wait->end && awaits_resync(w))
+	if (unlikely(wait->checked < w->placed_at) && wait->checked < wait->end &&
+	    (w->replicate->options.durable || awaits_resync(w)))
 		resend(w, wait);
 	if (unlikely(wait->refused))
 		return true;
@@ -440,7 +477,7 @@ replicate_wait_done(struct replicate_worker *w, struct replicate_wait *wait)
 		if (looks == WAIT_ENTRIES_MAX)
 			return false;
 		if (is_waited_for(wait, e) &&
-		    (e->refused || replicas_of_entry(w, e, after) < wait->need) &&
+		    (e->refused || replicas_of_entry(w, e, after) < need_of(w, wait, e)) &&
 		    !passes_refused(w, wait, e))
 			return wait->refused = e->refused;
 		wait->checked = after;
@@ -532,7 +569,7 @@ replicate_wait_end(struct replicate_worker *w, const struct replicate_wait *wait
 		writes->refused_at = w->replicate->transport->clock();
 	} else if (acked == replicate_copies(w)) {
 		writes->unconfirmed = next_unconfirmed(w, wait);
-	} else if (acked > 0) {
+	} else if (acked > 0 || (w->placement.durable && replicate_wait_is_met(wait))) {
 		writes->confirmed = wait->end;
 		writes->copies = acked;
 	}

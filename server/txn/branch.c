@@ -13,6 +13,7 @@
 #include "server/core/report.h"
 #include "server/forward/route.h"
 #include "server/replicate/replicate.h"
+#include "server/replicate/restate.h"
 #include "server/settings/settings.h"
 #include "server/txn/impl.h"
 
@@ -416,6 +417,18 @@ delays_move(const struct branch *b)
 	    !b->has_run && b->steps.len == 0;
 }
 
+static void
+restate_keys(struct branch *b)
+{
+	struct replicate_group *group = replicate_group_enter(&b->group);
+	struct branch_key k;
+
+	for (struct slice keys = b->keys; take_key(b, &keys, &k);)
+		if ((k.use & (USE_WRITES | USE_GUARD)) == USE_WRITES)
+			restate_unchanged(b->worker->cluster->replicate, &k.key, b->position);
+	replicate_group_leave(group);
+}
+
 /* Does the next piece of work with the keys of B. VERDICTS: there is more. */
 static enum verdict
 work(struct branch *b)
@@ -438,6 +451,9 @@ work(struct branch *b)
 		run_slice(b);
 		replicate_group_leave(group);
 	}
+	if (verdict == VERDICT_OK && (b->asked & ASK_END) && b->worker->gates_writes &&
+	    b->worker->cluster != NULL && !has_more(b))
+		restate_keys(b);
 	store_claim_leave(outer);
 	if (verdict != VERDICT_OK)
 		return verdict;

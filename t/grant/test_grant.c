@@ -372,7 +372,7 @@ Test(grant, the_error_of_a_refused_set_waits)
 Test(grant, the_error_of_a_short_set_waits_with_synchronous_writes)
 {
 	talk_machine(t, 0)->server.limits.item_size_max = 1024;
-	primary->holds_writes = true;
+	primary->holds_writes = primary->gates_writes = true;
 	set_large(text[2], 2000);
 	turns(40);
 	cr_assert_eq(text[2]->received.len, 0);

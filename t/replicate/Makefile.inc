@@ -4,6 +4,7 @@ if HAVE_CMOCKA
 UNIT += \
 	t/replicate/test_applier \
 	t/replicate/test_backlog \
+	t/replicate/test_confirm \
 	t/replicate/test_converge \
 	t/replicate/test_durable \
 	t/replicate/test_edits \

@@ -66,6 +66,7 @@ struct sim {
 	size_t memory, backlog;
 	unsigned min_replicas;
 	bool durable;
+	const struct replicate_disk *disk;
 	struct sim_node nodes[SIM_NODES];
 	struct sim_link links[SIM_LINKS];
 	struct random_state chance;
@@ -192,6 +193,7 @@ sim_node_start(struct sim *sim, unsigned i)
 	    .wall_clock = 1000000 + i,
 	    .min_replicas = sim->min_replicas,
 	    .durable = sim->durable,
+	    .disk = sim->disk,
 	    .seed = random_next(&sim->chance)};
 	const char *error;
 
@@ -217,6 +219,8 @@ sim_node_start(struct sim *sim, unsigned i)
 	    .durable = sim->durable,
 	    .ids = sim_ids,
 	    .own_since = sim_epoch};
+	for (unsigned rank = 1; rank <= sim->copies && rank < sim->count; rank++)
+		node->placement.is_follower[(i + rank) % sim->count] = true;
 	for (unsigned w = 0; w < SIM_WORKERS; w++) {
 		node->workers[w] = replicate_worker_new(node->replicate, w);
 		assert_non_null(node->workers[w]);

@@ -208,6 +208,7 @@ Test(connection, replicas_delay_writes_and_answer_reads)
 		talk_turn(t);
 	talk_machine(t, 0)->settings.sync_replicas = 1;
 	talk_machine(t, 0)->worker->holds_writes = true;
+	talk_machine(t, 0)->worker->gates_writes = true;
 	t->ns.nodes[1].stands = true;
 	replicate_current = talk_machine(t, 0)->worker->cluster->replicate; /* as in its thread */
 	talk_ask(s, "SET %s new PX 9000000", key);
