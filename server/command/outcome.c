@@ -40,6 +40,26 @@ outcome_loses_write(enum outcome_kind kind)
 	    kind != OUTCOME_REPLY_TOO_LARGE;
 }
 
+static _Thread_local const struct conn *loser;
+
+bool
+outcome_take_loss(const struct conn *c)
+{
+	const bool has_lost = loser == c;
+
+	loser = NULL;
+	return has_lost;
+}
+
+void
+outcome_lose_write(struct conn *c)
+{
+	if (c->worker->cluster != NULL)
+		command_routes(c->worker)->refused_silently(c);
+	else
+		c->unconfirmed = true;
+}
+
 void
 outcome_reply(struct conn *c, struct reply_to to, struct outcome outcome)
 {
@@ -49,6 +69,10 @@ outcome_reply(struct conn *c, struct reply_to to, struct outcome outcome)
 	if (end > reply)
 		outq_append_slice(
 		    &c->out, &c->worker->source, slice_of(reply, (size_t)(end - reply)));
-	else if (c->worker->cluster != NULL && outcome_loses_write(outcome.kind))
-		command_routes(c->worker)->refused_silently(c);
+	if (!outcome_loses_write(outcome.kind))
+		return;
+	if (end > reply)
+		loser = c;
+	else
+		outcome_lose_write(c);
 }

@@ -39,4 +39,9 @@ bool outcome_loses_write(enum outcome_kind kind);
 /* Appends the reply for OUTCOME to C's output. If a lost write has no reply, C's next `wait` fails. */
 void outcome_reply(struct conn *c, struct reply_to to, struct outcome outcome);
 
+/* Whether the last lost write that had a reply was one of C. It forgets that write. Whoever drops
+ * such a reply calls outcome_lose_write for the client. */
+bool outcome_take_loss(const struct conn *c);
+void outcome_lose_write(struct conn *c);
+
 #endif

@@ -79,6 +79,11 @@ commit_check(struct worker *w)
 	if (!commit_is_pending(cw))
 		return;
 	cw->seen = journal_synced(w->server->journal);
+	for (struct commit_watch *watch = LIST_FIRST(&cw->watches), *next; watch != NULL;
+	     watch = next) {
+		next = LIST_NEXT(watch, entry);
+		watch->check(watch);
+	}
 	if (w->cluster != NULL)
 		w->server->cluster_hooks->synced(w);
 	else

@@ -34,6 +34,12 @@ struct commit_stats {
 	uint64_t timeouts; /* writes whose sync came too late */
 };
 
+/* While it is in its worker's list, commit_check calls CHECK, which may remove only this entry. */
+struct commit_watch {
+	void (*check)(struct commit_watch *watch);
+	LIST_ENTRY(commit_watch) entry;
+};
+
 /* A worker's part. */
 struct commit_worker {
 	struct journal *journal;  /* NULL unless commit_is_on */
@@ -42,6 +48,7 @@ struct commit_worker {
 	bool due;                 /* NEEDED has grown in this turn */
 	bool waits;               /* atomic: the journal is to wake the worker */
 	TAILQ_HEAD(, hold) holds; /* server/command/hold.c: oldest first */
+	LIST_HEAD(, commit_watch) watches;
 	struct journal_flushes flushes;
 	uint64_t behind_since; /* server/command/gate.c: writes have waited since; 0 = none has */
 };

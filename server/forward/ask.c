@@ -255,6 +255,12 @@ forward_meets_lock(struct forward *f, struct conn *v)
 	return true;
 }
 
+static bool
+is_muted_write(const struct forward *f)
+{
+	return !f->reads && f->slot != NULL && outq_slot_discards(f->slot);
+}
+
 void
 forward_answer_here(struct forward *f, struct conn *v)
 {
@@ -266,6 +272,8 @@ forward_answer_here(struct forward *f, struct conn *v)
 		conn_inner_reset(v);
 		outcome_reply(v, f->reply_to, (struct outcome){.kind = OUTCOME_NOT_REPLICATED});
 	}
+	if (outcome_take_loss(v) && is_muted_write(f))
+		write_tracking_lose(f->conn);
 	if (!forward_fill_from(f, v))
 		forward_break(f->conn);
 	else if (sync_may_hold(v->worker))
@@ -324,6 +332,16 @@ note_pools(const struct forward *f, const struct quota_rules *rules)
 	written_pools_note(f->conn, rules, bits);
 }
 
+/* A primary does not know of CLIENT REPLY OFF, and refuses a write in an ordinary reply. */
+static __attribute__((noinline)) void
+note_error(const struct forward *f, struct slice body)
+{
+	const struct slice words = SLICE_LITERAL(": nothing was changed");
+
+	if (is_muted_write(f) && memmem(body.ptr, body.len, words.ptr, words.len) != NULL)
+		write_tracking_lose(f->conn);
+}
+
 static void
 on_reply(struct pending_call *call, uint8_t flags, struct slice body, bool last)
 {
@@ -347,6 +365,8 @@ on_reply(struct pending_call *call, uint8_t flags, struct slice body, bool last)
 		if (unlikely(rules != NULL))
 			note_pools(f, rules);
 		write_tracking_note(f->conn, f->link_bit);
+		if (body.len > 0 && unlikely(body.ptr[0] == '-'))
+			note_error(f, body);
 		if (unlikely(!TAILQ_EMPTY(&f->conn->worker->cluster->forward->retries)))
 			order_fail_overtaken(f);
 	}

@@ -312,9 +312,11 @@ wait_on_topology(struct worker *w, const struct topology *from)
 	unsigned self;
 
 	ASSERT(worker_is_own(w));
-	if (!planned && !cluster_has_keys(cw) &&
-	    topology_find_id(from, cw->cluster->node_id, &self) &&
-	    topology_node(from, self)->eligible)
+	if (!planned && topology_find_id(from, cw->cluster->node_id, &self) &&
+	    topology_node(from, self)->eligible &&
+	    (!cluster_has_keys(cw) ||
+		(topology_node(cw->topology, cw->self)->awaited &&
+		    !topology_node(from, self)->awaited)))
 		replicate_fail_writes(cw->replicate);
 	LIST_FOREACH(waiter, &cw->waiters, entry)
 		if (waiter->begun && !waiter->done &&

@@ -3,6 +3,7 @@
 
 #include "server/command/await.h"
 #include "server/command/command.h"
+#include "server/command/outcome.h"
 #include "server/core/report.h"
 #include "server/resp/call.h"
 #include "server/resp/pubsub.h"
@@ -53,7 +54,10 @@ resp_run_muted(struct conn *c, const struct command_call *call,
 	}
 	s->mutes = (before & RESP_MUTES_ALL) | RESP_MUTES_THIS;
 	mark = only_pushes(call) && s->divert == NULL ? NULL : mute_begin(c);
+	(void)outcome_take_loss(c);
 	accepted = run(c, call);
+	if (outcome_take_loss(c) && (resp_row(call->cmd->op)->flags & CMD_WRITE))
+		outcome_lose_write(c);
 	mute_end(c, mark);
 	if (command_waits(c))
 		s->mutes |= before; /* it will be run again */

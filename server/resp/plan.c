@@ -587,10 +587,9 @@ resp_plan_reply_failure(struct resp_plan *p, bool is_portion)
 
 	if (result == TXN_DONE)
 		why.kind = OUTCOME_NO_MEMORY;
-	if (result != TXN_CONFLICT && p->client->worker->cluster != NULL &&
-	    p->client->session != NULL && p->client->session->drops_output &&
-	    outcome_loses_write(why.kind))
-		command_routes(p->client->worker)->refused_silently(p->client);
+	if (result != TXN_CONFLICT && p->client->session != NULL &&
+	    p->client->session->drops_output && outcome_loses_write(why.kind))
+		outcome_lose_write(p->client);
 	if (result == TXN_CONFLICT)
 		resp_null_array(p->client);
 	else if (!is_portion && (result == TXN_REFUSED || result == TXN_UNCONFIRMED))

@@ -122,7 +122,7 @@ with_a_replica_that_has_restarted(void **state UNUSED)
 	assert_true(sim_settle(&sim));
 	backlog_release(&w->backlog, w->backlog.head);
 	sim_restart(&sim, 1);
-	hang_disk(1);
+	synced[1] = 0;
 	for (unsigned i = 0; i < SIM_LINKS; i++)
 		if (sim.links[i].used && !sim.links[i].up)
 			sim_link_up(&sim, &sim.links[i]);
