@@ -77,7 +77,7 @@ peer_wait(const struct membership_thread *t)
 
 	if (cl->server->settings->memory_file != NULL ||
 	    (votes_rule(cl) && 2 * votes.voters_heard <= votes.voters) ||
-	    !thread_reaches_primaries(t))
+	    !thread_reaches_primaries(t) || topology_awaited(cl->topology) > 0)
 		return PEER_WAIT_SHORT_MS;
 	return PEER_WAIT_LONG_MS;
 }

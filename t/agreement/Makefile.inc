@@ -42,6 +42,7 @@ SEARCH_SOURCES = \
 	t/agreement/search_complete.c \
 	t/agreement/search_copies.c \
 	t/agreement/search_data.c \
+	t/agreement/search_durable.c \
 	t/agreement/search_item.c t/agreement/search_item.h \
 	t/agreement/search_leases.c \
 	t/agreement/search_source.c \

@@ -337,6 +337,7 @@ search_rules(int argc, char **argv, double factor, bool each_case)
 	search_source();
 	search_copies();
 	search_complete();
+	search_durable();
 	if (*wanted == '\0' && !INSTRUMENTED)
 		check_rules();
 	if (surprises > 0)

@@ -38,6 +38,7 @@ void search_agreement(void);
 void search_complete(void);
 void search_copies(void);
 void search_data(void);
+void search_durable(void);
 void search_source(void);
 
 /* Tries all cases, FACTOR times their amounts. The arguments are [-v] [FACTOR] [WORD]: -v tells the way to

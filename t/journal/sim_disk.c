@@ -397,6 +397,25 @@ sim_disk_fini(struct sim_disk *d)
 		sim_file_delete(&d->files[i]);
 }
 
+static void *
+duplicate(const void *bytes, size_t size)
+{
+	return size > 0 ? memcpy(widen(NULL, 0, size), bytes, size) : NULL;
+}
+
+void
+sim_disk_copy(struct sim_disk *copy, const struct sim_disk *d)
+{
+	*copy = *d;
+	for (struct sim_file *f = copy->files; f < copy->files + copy->file_count; f++) {
+		f->bytes = duplicate(f->bytes, f->room);
+		f->medium = duplicate(f->medium, f->room);
+		f->dirty = duplicate(f->dirty, f->room / SECTOR);
+		f->opened = 0;
+		free_if_gone(f);
+	}
+}
+
 static void
 lose_power(struct sim_disk *d, struct sim_file *f)
 {

@@ -56,6 +56,9 @@ struct sim_disk {
 void sim_disk_init(struct sim_disk *d, uint64_t seed);
 void sim_disk_fini(struct sim_disk *d);
 
+/* Makes COPY a snapshot of D, with no open files. */
+void sim_disk_copy(struct sim_disk *copy, const struct sim_disk *d);
+
 /* Prepares D for the next process. Without POWER_LOSS the kernel's cache survives. */
 void sim_disk_restart(struct sim_disk *d, bool power_loss);
 

@@ -9,6 +9,10 @@
 /* The default of --recover-wait. */
 #define RECOVER_WAIT_MS 10000u
 
+/* Peers detect an old copy of a durable journal if its node has run on for so long. */
+#define OLD_COPY_MS        200u
+#define OLD_COPY_SECOND_MS 3000u
+
 /* A job waits for nodes that are down, but ends within this time. */
 #define JOB_TIMEOUT (60 * SECOND)
 
@@ -269,8 +273,8 @@ node_dies_for_good(struct round *r)
 
 	bring_up(r, all_nodes(r) & ~(1u << node));
 	judge_insist(&r->judge, any_other(r, node), JUDGE_ALL, JUDGE_GET, wait);
-	judge_insist(&r->judge, any_other(r, node), JUDGE_HOT | some_keys(r),
-	    r->all.options.no_eviction ? JUDGE_DELETE : JUDGE_SET, JUDGE_WRITABLE_MS);
+	judge_insist(&r->judge, any_other(r, node), JUDGE_HOT | some_keys(r), JUDGE_SET_PLAIN,
+	    JUDGE_WRITABLE_MS);
 	act_start(r, 1u << node, LOSE_VOTE_FILE | LOSE_MEMORY_FILE);
 }
 
@@ -295,6 +299,48 @@ disk_is_lost(struct round *r)
 	judge_run(&r->judge, below(r, 1500));
 	if (maybe(r))
 		act_kill(r, 1u << node, maybe(r));
+	bring_up(r, all_nodes(r));
+}
+
+/* The node returns with a copy of its journal from before some confirmed writes. */
+static void
+journal_is_old(struct round *r)
+{
+	static struct sim_disk copy;
+	const unsigned node = any_node(r);
+
+	sim_disk_copy(&copy, &r->all.nodes[node].disk);
+	if (maybe(r)) {
+		one_restarts(r);
+		judge_settle(&r->judge);
+	}
+	judge_send(&r->judge, JUDGE_ANY_NODE, JUDGE_ALL, JUDGE_ANY_CHANGE);
+	judge_run(&r->judge, r->all.options.sync_second ? OLD_COPY_SECOND_MS : OLD_COPY_MS);
+	(void)lose_node(r, node);
+	whole_note(&r->all, "%c gets an old journal", 'a' + node);
+	sim_disk_fini(&r->all.nodes[node].disk);
+	r->all.nodes[node].disk = copy;
+	bring_up(r, all_nodes(r));
+}
+
+/* Writes and syncs fail on some disks, perhaps until a crash. */
+static void
+disks_fail(struct round *r)
+{
+	const unsigned nodes = maybe(r) ? 1u << any_node(r) : 1 + below(r, all_nodes(r));
+
+	write_just_before(r);
+	judge_note_failure(&r->judge, nodes, JUDGE_UNNOTICED);
+	for (unsigned i = 0; i < r->all.options.count; i++) {
+		if (!(nodes >> i & 1))
+			continue;
+		whole_note(&r->all, "the disk of %c fails", 'a' + i);
+		r->all.nodes[i].disk.failing = 1 + below(r, SIM_ALL_CHANGES);
+	}
+	endure(r);
+	act_kill(r, maybe(r) ? 0 : below(r, all_nodes(r) + 1), maybe(r));
+	for (unsigned i = 0; i < r->all.options.count; i++)
+		r->all.nodes[i].disk.failing = 0;
 	bring_up(r, all_nodes(r));
 }
 
@@ -597,6 +643,8 @@ const struct family families[] = {
     {"come-and-go", nodes_come_and_go, 8, .needs_durable = true},
     {"death", node_dies_for_good, 3, .needs_durable = true},
     {"lost-disk", disk_is_lost, 3, .needs_durable = true},
+    {"old-journal", journal_is_old, 2, .needs_durable = true},
+    {"disk-fault", disks_fail, 2, .needs_durable = true},
     {.name = NULL},
 };
 

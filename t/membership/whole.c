@@ -39,7 +39,9 @@ describe(const struct topology *t)
 
 	for (unsigned i = 0; i < topology_count(t); i++)
 		n += snprintf(text + n, sizeof(text) - (size_t)n, " %s%s%c",
-		    topology_node(t, i)->replaced ? "+" : "",
+		    topology_node(t, i)->awaited        ? "?"
+			: topology_node(t, i)->replaced ? "+"
+							: "",
 		    topology_node(t, i)->eligible ? "" : "~", topology_node_name(t, i).ptr[0]);
 	return text;
 }
