@@ -213,7 +213,7 @@ bool
 agreement_goes_by_list(const struct agreement *a)
 {
 	return a->voter.vote.map->voter_count == 0 && (!a->possible || a->serves) &&
-	    !durable_rules(a);
+	    (!durable_rules(a) || topology_count(a->voter.vote.map->topology) == 1);
 }
 
 bool

@@ -15,6 +15,7 @@ server_journal_libjournal_a_SOURCES = \
 	server/journal/observe.c \
 	server/journal/omit.c \
 	server/journal/open_groups.c server/journal/open_groups.h \
+	server/journal/peek.c server/journal/peek.h \
 	server/journal/plan.c \
 	server/journal/prefetch.c server/journal/prefetch.h \
 	server/journal/reader.c server/journal/reader.h \

@@ -62,13 +62,15 @@ membership_digest(const struct topology *t)
 }
 
 /* Whether the operator has edited --peers to a membership that the cluster of VOTE does not have.
- * An unchanged --peers may just predate `ringctl nodes`, so the saved topology wins over that. */
+ * An unchanged --peers may just predate `ringctl nodes`, so the saved topology wins over that.
+ * A durable topology always wins. */
 static bool
 is_reconfigured(const struct state_dir *d, const struct vote *vote)
 {
 	const struct map *map = vote->map;
 
-	return map != NULL && d->peers != 0 && d->saved_peers != 0 && d->peers != d->saved_peers &&
+	return map != NULL && !topology_is_durable(map->topology) && d->peers != 0 &&
+	    d->saved_peers != 0 && d->peers != d->saved_peers &&
 	    d->peers != membership_digest(map->topology) &&
 	    (map->job.goal == NULL || d->peers != membership_digest(map->job.goal));
 }

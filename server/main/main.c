@@ -25,6 +25,7 @@
 #include "server/main/maintenance.h"
 #include "server/main/process.h"
 #include "server/membership/membership.h"
+#include "server/membership/vet.h"
 #include "server/resp/resp.h"
 #include "server/tls/tls.h"
 
@@ -171,6 +172,17 @@ static bool
 logs_to_syslog(const struct process *p)
 {
 	return p->settings.daemonize && p->settings.verbosity == 0;
+}
+
+static int
+vet_cluster(struct process *p)
+{
+	char error[SETTINGS_ERROR_MAX];
+
+	if (p->cluster == NULL || vet_start(p->cluster, &p->settings, p->journal, error))
+		return 0;
+	log_error("%s", error);
+	return EX_CONFIG;
 }
 
 /* Before there are threads and memory for items: the process is forked. */
@@ -557,6 +569,8 @@ serve(struct process *p)
 		log_info("Gracefully stopping");
 	if (p->cluster != NULL && membership_keeper_failed(p->cluster))
 		return EX_SOFTWARE;
+	if (p->cluster != NULL && vet_has_refused(p->cluster))
+		return EX_CONFIG;
 	leave_cluster(p, &sink);
 	return 0;
 }
@@ -578,6 +592,7 @@ static const struct step {
     {open_cluster, close_cluster},
     {drop_privileges, NULL},
     {open_journal, close_journal},
+    {vet_cluster, NULL},
     {start_keeper, NULL},
     {listen_unprivileged, listen_end},
     {open_store, close_store},

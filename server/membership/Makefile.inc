@@ -13,6 +13,7 @@ server_membership_libmembership_a_SOURCES = \
 	server/membership/discovery.c server/membership/discovery.h \
 	server/membership/downgrade.c server/membership/downgrade.h \
 	server/membership/events.c server/membership/events.h \
+	server/membership/growth.c server/membership/growth.h \
 	server/membership/halt.c server/membership/halt.h \
 	server/membership/hooks.c \
 	server/membership/idle.c server/membership/idle.h \
@@ -52,6 +53,7 @@ server_membership_libmembership_a_SOURCES = \
 	server/membership/supervise.c server/membership/supervise.h \
 	server/membership/thread.c server/membership/thread.h \
 	server/membership/tunnel.c server/membership/tunnel.h \
+	server/membership/vet.c server/membership/vet.h \
 	server/membership/votes.c server/membership/votes.h \
 	server/membership/worker.c \
 	server/membership/zone.c server/membership/zone.h \

@@ -7,6 +7,7 @@
 #include "net/local.h"
 #include "net/resolve.h"
 #include "server/membership/impl.h"
+#include "server/membership/recovery.h"
 
 /* Milliseconds between two requests. Nodes take turns, because each epoch can grant only one. */
 #define AGAIN_MS 300u
@@ -16,7 +17,7 @@
 bool
 addresses_init(struct membership_thread *t)
 {
-	const struct topology *top = t->cluster->topology;
+	const struct topology *top = recovery_configured(t->cluster);
 
 	return topology_renew(&t->addresses.configured, top, topology_epoch(top)) == TOPOLOGY_OK;
 }

@@ -25,8 +25,10 @@ wait_to_be_listed(struct membership_thread *t, struct topology *mine, uint64_t e
 	if (t->cluster->server->settings->join != NULL)
 		return;
 	log_warn(
-	    "this node is not in the cluster's topology yet and forwards all requests; add it with `ringctl nodes add`, or restart the other "
-	    "nodes with the same --peers");
+	    "this node is not in the cluster's topology yet and forwards all requests; add it with `ringctl nodes add`%s",
+	    t->cluster->server->settings->durable
+		? ""
+		: ", or restart the other nodes with the same --peers");
 }
 
 /* Returns the list of any node of MINE that answers, if it does not name this one. */
@@ -78,6 +80,8 @@ join_on_node(struct membership_thread *t, const struct hello *theirs)
 	struct topology *top;
 
 	ASSERT(membership_thread_is_own(t));
+	if (t->cluster->server->settings->durable || topology_is_durable(t->cluster->topology))
+		return;
 	/* With another epoch, an operator has given a list since: that counts. */
 	if (j->listed == NULL || epoch != j->epoch || theirs->epoch > epoch ||
 	    theirs->digest != topology_digest(j->listed) ||
@@ -164,6 +168,7 @@ join_fini(struct membership_thread *t)
 	ASSERT(!t->started);
 	end_asking(j);
 	roster_fini(&j->roster);
+	topology_free(&j->growth.waiting);
 	topology_free(&j->listed);
 	topology_free(&j->mine);
 	topology_free(&j->theirs);

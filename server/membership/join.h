@@ -5,6 +5,7 @@
  *
  * - an operator gives the cluster a list that names it, or
  * - it meets a node that was started with the same list as itself: that list holds from then on, with the next epoch.
+ *   Not with --durable: the new nodes would get keys without their items.
  *
  * It asks the others for their list before it has workers (consult.h). Where they could not be reached then, they refuse its
  * links later, and it asks again, in a thread of its own. All functions are for the cluster's thread, or for the owner of the
@@ -17,6 +18,7 @@
 #include <stdbool.h>
 #include <stdint.h>
 
+#include "server/membership/growth.h"
 #include "server/membership/roster.h"
 
 struct hello;
@@ -47,6 +49,9 @@ struct join {
 
 	uint64_t seen, epoch_at; /* the epoch at the last tick, and when it was first seen */
 	struct roster roster;
+
+	struct growth growth;
+	bool refused; /* atomic: see vet_topology */
 };
 
 /* Asks the others for their list, and begins with that where it does not name this node. There are no workers yet. Returns for

@@ -383,7 +383,8 @@ note_listed(struct membership_thread *t, unsigned self)
 	const struct topology *top = t->cluster->topology;
 
 	log_notice("this node joined the cluster and is catching up");
-	if (!votes_may_rule(t->cluster) && !topology_node(top, self)->eligible)
+	if (!votes_may_rule(t->cluster) && !topology_is_durable(top) &&
+	    !topology_node(top, self)->eligible)
 		settle_join(t);
 }
 
@@ -403,11 +404,36 @@ awaits_turn(const struct membership_thread *t, uint64_t now)
 	return false;
 }
 
+/* See growth.h. */
+static bool
+needs_third_node(const struct cluster *cl)
+{
+	const struct settings *s = cl->server->settings;
+
+	return s->durable && s->authority == NULL && topology_count(cl->topology) == 1;
+}
+
+/* Only a durable node knows that it must not add a second node alone. */
+static void
+offer(struct membership_thread *t, const struct topology *next)
+{
+	const struct cluster *cl = t->cluster;
+
+	if (needs_third_node(cl) && t->join.offers == 0)
+		log_notice(
+		    "this node forwards all requests until a third node or a --witness joins too, "
+		    "because two nodes cannot vote. All three require --durable");
+	if (!needs_third_node(cl) || topology_is_durable(cl->topology))
+		consult_offer(next, t->join.offers % (unsigned)topology_count(cl->topology),
+		    cl->secrets, cl->tls);
+	t->join.offers++;
+}
+
 bool
 joining_goes_on(const struct membership_thread *t)
 {
 	return t->cluster->server->settings->join != NULL && t->join.listed != NULL &&
-	    t->join.named == 0;
+	    t->join.named == 0 && !needs_third_node(t->cluster);
 }
 
 void
@@ -442,8 +468,7 @@ joining_tick(struct membership_thread *t)
 	    !awaits_turn(t, now) && (next = with_self(t)) != NULL) {
 		j->named = 0;
 		j->again = now + AGAIN_MS;
-		consult_offer(next, j->offers++ % (unsigned)topology_count(present),
-		    t->cluster->secrets, t->cluster->tls);
+		offer(t, next);
 		topology_free(&next);
 	}
 }

@@ -98,4 +98,8 @@ void logged_write(struct logged *l, const struct saved *saved, unsigned flags);
 bool logged_may_ask_for_keys(struct logged *l);
 void logged_has_keys(struct logged *l);
 
+/* Reads the section of NOTE, which any node may have written, as saved_decode does. *COMPLETE is
+ * what logged_was_complete would return. */
+bool logged_decode_saved(struct saved *saved, bool *complete, struct slice note);
+
 #endif

@@ -2,6 +2,7 @@
 #include <endian.h>
 #include <string.h>
 
+#include "base/buffer.h"
 #include "cluster/agreement/stale.h"
 #include "server/membership/logged_impl.h"
 #include "server/replicate/position_table.h"
@@ -147,4 +148,17 @@ void
 logged_has_keys(struct logged *l)
 {
 	l->process = l->asked_position = 0;
+}
+
+bool
+logged_decode_saved(struct saved *saved, bool *complete, struct slice note)
+{
+	struct positions positions;
+	uint64_t head, process;
+
+	if (!slice_take_u64(&note, &head) || (uint32_t)head != NOTE_FORMAT)
+		return false;
+	*complete = !((head >> 32) & NOTE_INCOMPLETE);
+	return slice_take_u64(&note, &process) && positions_decode(&positions, &note) &&
+	    saved_decode(saved, note);
 }

@@ -8,6 +8,9 @@
 /* Twice the longest pause between a peer's attempts to connect (dial.c). */
 #define LISTEN_MS 2000u
 
+/* Epochs that a durable cluster needs to add a node, vote, give it keys and take them away again. */
+#define FAILOVER_STEPS 4u
+
 /* A node that joins has no keys at first, and two such nodes may use an epoch each. Nodes that are
  * started with a longer --peers have keys at once, so only their past can tell. */
 enum lone_verdict
@@ -22,6 +25,8 @@ lone_judge_topology(const struct membership_thread *t, const struct topology *to
 	for (unsigned i = 0; i < topology_count(top); i++)
 		others_have_keys |=
 		    topology_node(top, i)->id != cl->node_id && topology_node(top, i)->eligible;
+	if (topology_is_durable(cl->topology))
+		return others_have_keys || steps >= FAILOVER_STEPS ? LONE_OUTDATED : LONE_CURRENT;
 	if (votes_rule(cl) || steps > (others_have_keys ? 1u : 2u))
 		return LONE_OUTDATED;
 	return others_have_keys && t->votes.operators != topology_epoch(top) ? LONE_UNKNOWN

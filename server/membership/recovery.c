@@ -13,6 +13,7 @@
 #include "server/membership/logged.h"
 #include "server/membership/lone.h"
 #include "server/membership/recovery_impl.h"
+#include "server/membership/vet.h"
 #include "server/replicate/custody.h"
 #include "server/replicate/position_table.h"
 #include "server/replicate/replicate.h"
@@ -141,11 +142,12 @@ is_ours(const struct cluster *cl, const struct saved *saved)
 		topology_options(cl->topology)->cluster);
 }
 
-/* If the operator has changed --peers to something else, the node starts with that. */
+/* If the operator has changed --peers to something else, a cache starts with that. */
 static bool
 starts_from_saved(const struct cluster *cl, const struct saved *saved)
 {
 	return cl->server->settings->peers == NULL ||
+	    vet_is_binding(cl->server->settings, saved->topology, !cl->recovery->incomplete) ||
 	    saved->peers == topology_digest(cl->topology) ||
 	    job_is_reached(saved->topology, cl->topology);
 }
@@ -236,7 +238,7 @@ recovery_load(struct cluster *cl)
 	if (topology_renew(&copy, r->saved.topology, topology_epoch(r->saved.topology)) !=
 	    TOPOLOGY_OK)
 		return false;
-	topology_free(&first);
+	r->configured = first;
 	cl->topology = copy;
 	return true;
 }
@@ -359,6 +361,7 @@ recovery_free(struct cluster *cl)
 	if (cl->recovery != NULL) {
 		logged_free(&cl->recovery->logged);
 		forget_saved(cl->recovery);
+		topology_free(&cl->recovery->configured);
 	}
 	free(cl->recovery);
 	cl->recovery = NULL;

@@ -92,4 +92,11 @@ bool recovery_awaits_logs(const struct cluster *cl);
 /* The node has the items of its keys. Returns whether they are safe enough to ask for the keys. */
 bool recovery_may_ask_for_keys(struct cluster *cl);
 
+/* During the start: the topology that has the addresses to listen at and to announce. */
+const struct topology *recovery_configured(const struct cluster *cl);
+
+/* For a cluster of one node that changes its mode. False until its former peers, if there are any,
+ * have had time to connect. From then on the node counts as complete, unless lone.h objects. */
+bool recovery_begin_lone(struct cluster *cl);
+
 #endif

@@ -15,7 +15,9 @@
 #include "server/journal/aside.h"
 #include "server/membership/inherit.h"
 #include "server/membership/logged.h"
+#include "server/membership/lone.h"
 #include "server/membership/recovery_impl.h"
+#include "server/membership/vet.h"
 #include "server/replicate/replicate.h"
 #include "server/settings/settings.h"
 
@@ -45,7 +47,8 @@ recovery_is_held(const struct cluster *cl)
 	if (r == NULL || !r->incomplete || !is_eligible(cl, cl->topology))
 		return false;
 	return topology_is_durable(cl->topology) ||
-	    (cl->server->settings->durable && votes_may_rule(cl) && !r->followed);
+	    (cl->server->settings->durable && !r->followed &&
+		(votes_may_rule(cl) || topology_count(cl->topology) == 1));
 }
 
 void
@@ -75,10 +78,36 @@ recovery_tick_durable(struct membership_thread *t)
 {
 	struct cluster *cl = t->cluster;
 	struct recovery *r = cl->recovery;
-	const char *fault = r->followed ? logged_tick_durable(r->logged, t, r->unnamed) : NULL;
+	const char *fault = r->followed || topology_count(cl->topology) == 1
+	    ? logged_tick_durable(r->logged, t, r->unnamed)
+	    : NULL;
 
 	if (fault != NULL)
 		recovery_distrust(cl, fault);
 	if (!r->incomplete && !logged_is_busy(r->logged))
 		replicate_take_nothing_until(cl->replicate, cl->loaded_version);
+}
+
+const struct topology *
+recovery_configured(const struct cluster *cl)
+{
+	const struct recovery *r = cl->recovery;
+
+	return r != NULL && r->configured != NULL &&
+		vet_is_binding(cl->server->settings, cl->topology, true)
+	    ? r->configured
+	    : cl->topology;
+}
+
+bool
+recovery_begin_lone(struct cluster *cl)
+{
+	struct recovery *r = cl->recovery;
+
+	if (r == NULL || recovery_is_pending(cl) ||
+	    lone_judge_peers(cl, monotonic_ms() - r->begun) != LONE_CURRENT)
+		return false;
+	r->incomplete = r->distrusted = false;
+	r->is_lone = true;
+	return true;
 }

@@ -13,15 +13,16 @@
 
 struct recovery {
 	enum { RECOVERY_DONE, RECOVERY_PENDING, RECOVERY_RESUMES } state;
-	struct saved saved;      /* from the file; a file of format 4 has no topology */
-	struct logged *logged;   /* NULL without --data-dir */
-	uint64_t peers;          /* the digest of the command line's topology */
-	bool has_begun;          /* recovery_begin has succeeded */
-	bool from_saved;         /* the process has started with the saved topology */
-	bool source;             /* see recovery_is_source */
-	bool forgetful;          /* see struct saved */
-	uint64_t loaded_version; /* for cl->loaded_version */
-	uint64_t begun;          /* as monotonic_ms */
+	struct saved saved;          /* from the file; a file of format 4 has no topology */
+	struct logged *logged;       /* NULL without --data-dir */
+	uint64_t peers;              /* the digest of the command line's topology */
+	struct topology *configured; /* that topology, if the saved one has replaced it; or NULL */
+	bool has_begun;              /* recovery_begin has succeeded */
+	bool from_saved;             /* the process has started with the saved topology */
+	bool source;                 /* see recovery_is_source */
+	bool forgetful;              /* see struct saved */
+	uint64_t loaded_version;     /* for cl->loaded_version */
+	uint64_t begun;              /* as monotonic_ms */
 
 	/* See recovery_durable.c. */
 	bool incomplete;

@@ -24,6 +24,7 @@
 #include "server/membership/publish.h"
 #include "server/membership/recovery.h"
 #include "server/membership/release.h"
+#include "server/membership/vet.h"
 #include "server/membership/votes.h"
 
 static const struct timeval TICK = {0, 20000};
@@ -53,6 +54,10 @@ thread_note_met(struct membership_thread *t)
 void
 thread_publish(struct membership_thread *t, struct topology *top)
 {
+	if (!vet_topology(t, top)) {
+		topology_free(&top);
+		return;
+	}
 	recovery_check_voters(t->cluster);
 	recovery_check_growth(t, top);
 	if (!publish_topology(t->cluster, top))
@@ -195,6 +200,8 @@ thread_take_offer(struct membership_thread *t, uint64_t from, struct slice bytes
 		return;
 	}
 	if (from == 0) {
+		if ((top = growth_take_offer(t, top)) == NULL)
+			return;
 		t->votes.operators = topology_epoch(top);
 		settle_heed(t, top);
 		replace_heed(t, top);
@@ -237,6 +244,8 @@ thread_renew_epoch(struct membership_thread *t)
 static void
 member_tick(struct membership_thread *t)
 {
+	if (vet_has_refused(t->cluster) || !vet_topology(t, t->cluster->topology))
+		return;
 	accept_resume(t);
 	known_tick(&t->known);
 	compat_tick(t);
@@ -246,6 +255,7 @@ member_tick(struct membership_thread *t)
 	addresses_tick(t);
 	publish_postponed(t);
 	recovery_tick(t);
+	growth_tick(t);
 	settle_tick(t);
 	diagnosis_tick(t);
 	settle_tell(t);
@@ -288,7 +298,7 @@ on_tick(evutil_socket_t fd UNUSED, short what UNUSED, void *thread)
 static bool
 open_port(struct membership_thread *t, char *error)
 {
-	const struct topology *topology = t->cluster->topology;
+	const struct topology *topology = recovery_configured(t->cluster);
 	unsigned self;
 
 	ASSERT(topology_find_id(topology, t->cluster->node_id, &self));

@@ -21,6 +21,7 @@
 #include "server/membership/recovery.h"
 #include "server/membership/release.h"
 #include "server/membership/saved.h"
+#include "server/membership/vet.h"
 #include "server/settings/settings.h"
 
 /* How long a node may answer without most of the voters, in nanoseconds: with --failover=auto, and =fast. */
@@ -109,7 +110,7 @@ votes_start(
 						   : DURABLE_UNSET,
 	    .state_dir = saved_state_dir(settings, beside_file, sizeof(beside_file)),
 	    .list = topology_encode(cl->topology),
-	    .configured = settings->peers != NULL,
+	    .configured = settings->peers != NULL && !settings->durable,
 	    .to_syslog = to_syslog,
 	    .confined = settings->drop_privileges};
 
@@ -497,7 +498,7 @@ on_follow(struct membership_thread *t, const struct keeper_message *m)
 		top = NULL;
 	} else if (m->epoch < epoch) {
 		urge_voters(t, top);
-	} else {
+	} else if (vet_topology(t, top)) {
 		compat_on_map(t, top, &m->nodes);
 		recovery_on_follow(t, m, top);
 		if (m->epoch > epoch) {

@@ -12,6 +12,7 @@ EXTRA_DIST += \
 	t/lib/child.h \
 	t/lib/clients.h \
 	t/lib/crashes.py \
+	t/lib/durable_nodes.py \
 	t/lib/etcd.py \
 	t/lib/expected_skips.py \
 	t/lib/failing_disk.c \

@@ -49,8 +49,8 @@ def acknowledge(node, requests, expected):
 class Nodes(restartable.Nodes):
     """The model maps each key to its last acknowledged value, or to None. WAIT is --recover-wait."""
 
-    def __init__(self, count, options=(), wait=60, seed=0):
-        super().__init__(count, [DATA_DIR, "--recover-wait=%d" % wait, *options])
+    def __init__(self, count, options=(), wait=60, seed=0, **more):
+        super().__init__(count, [DATA_DIR, "--recover-wait=%d" % wait, *options], **more)
         self.chance = random.Random(seed)
         self.replicas = int(self.nodes[0].stats("settings")["replicas"])
         self.model = dict.fromkeys(KEYS)

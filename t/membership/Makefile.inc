@@ -18,6 +18,8 @@ SCRIPT_TESTS += \
 	t/membership/blocked_log.py \
 	t/membership/costs.py \
 	t/membership/deaths.py \
+	t/membership/durable_starts.py \
+	t/membership/durable_stops.py \
 	t/membership/epochs.py \
 	t/membership/events.py \
 	t/membership/growing.py \

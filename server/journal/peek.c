@@ -1,0 +1,49 @@
+/* server/journal/peek.c: see peek.h. */
+#include "server/journal/peek.h"
+
+#include "base/buffer.h"
+#include "server/journal/impl.h"
+#include "server/journal/reader.h"
+
+/* Every segment of a node gets a note, but the newest may end before it. */
+#define SEGMENTS_WITH_KEYS 3u
+
+/* Returns whether S has a key. */
+static bool
+peek_segment(struct reader *reader, const struct segment *s, struct buffer *note)
+{
+	struct logfile_block block;
+	struct logfile_record record;
+	uint32_t offset = 0;
+	bool has_keys = false;
+
+	reader_open(reader, s->number, s->limit);
+	while (reader_next(reader, &offset, &block) ||
+	    (reader_seek(reader, &offset) && reader_next(reader, &offset, &block)))
+		while (logfile_record_decode(&record, &block.payload) == LOGFILE_OK) {
+			has_keys |= record.key.len > 0;
+			if (record.kind != LOGFILE_NOTE)
+				continue;
+			note->len = 0;
+			buffer_append(note, record.value);
+		}
+	reader_close(reader);
+	return has_keys;
+}
+
+bool
+journal_peek(const struct journal *j, struct buffer *note, bool *has_keys)
+{
+	struct reader reader;
+	const bool good = reader_init(&reader, j->disk, j->id);
+	unsigned with_keys = 0;
+	size_t i = j->syncer.count;
+
+	ASSERT(j->store == NULL && note->len == 0);
+	while (good && i-- > 0 && note->len == 0 && with_keys < SEGMENTS_WITH_KEYS)
+		if (!j->syncer.segments[i].unused)
+			with_keys += peek_segment(&reader, &j->syncer.segments[i], note);
+	reader_fini(&reader);
+	*has_keys = with_keys > 0;
+	return good && !note->failed;
+}
