@@ -152,7 +152,8 @@ evictable(const struct store *st, const struct item *it)
 {
 	const enum store_eviction e = item_eviction(st, it);
 
-	return item_dead(st, it) || (e != STORE_EVICT_NONE && item_cost(st, e, it) != 0);
+	return item_dead(st, it) ||
+	    (e != STORE_EVICT_NONE && item_cost(st, e, it) != 0 && !stray_is_kept(st, it));
 }
 
 /* A random item of C; 0 = the chunk that was drawn holds none. A piece or a node stands for its
@@ -310,7 +311,7 @@ policy_victim(struct store *st, struct slab_class *c, bool is_forced) REQUIRES(c
 		return ref;
 	if ((other = stray_substitute(st, c, ref)) != 0)
 		return other;
-	if (is_forced)
+	if (is_forced && !stray_is_kept(st, item_at(st, ref)))
 		return ref;
 	store_relaxed(&c->shields_until, load_relaxed(&st->now) + 1);
 	return 0;

@@ -49,6 +49,7 @@ struct store_options {
 	/* explicit huge pages where the system has some; it always asks for transparent ones */
 	bool huge_pages;
 	bool compress;      /* unless a pool has its own setting; see slab/compress/compressor.h */
+	bool keeps_strays;  /* see stray_is_kept in slab/quota/slot.h */
 	bool preallocate;   /* fault in all memory at once */
 	bool by_page;       /* name chunks as stores above 8 GiB do; for tests of small stores */
 	uint64_t hash_seed; /* random in production, so that no client can aim at one bucket */

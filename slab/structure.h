@@ -228,4 +228,7 @@ uint64_t structure_view_bytes(const struct store_view *view); /* of memory */
 /* The encoded entries of a packed structure. */
 struct slice structure_view_entries(const struct store_view *view);
 
+/* Appends the edits that build a tree from nothing. */
+void structure_view_edits(struct store *st, const struct store_view *view, struct buffer *to);
+
 #endif

@@ -315,6 +315,8 @@ command_unlink(struct conn *c, const struct command *cmd, const struct store_key
 {
 	const int node = c->inner ? ROUTE_LOCAL : primary_of(c->worker, key);
 
+	if (c->worker->server->settings->durable)
+		return;
 	if (node == ROUTE_LOCAL) {
 		command_unlink_here(c->worker, key);
 		await_invalidated(c, key);
@@ -326,7 +328,8 @@ command_unlink(struct conn *c, const struct command *cmd, const struct store_key
 void
 command_unlink_here(struct worker *w, const struct store_key *key)
 {
-	if (gate_refusal(w, GATE_UNLINK, key) == OUTCOME_OK && command_remove(w, key) == STORE_OK)
+	if (!w->server->settings->durable && gate_refusal(w, GATE_UNLINK, key) == OUTCOME_OK &&
+	    command_remove(w, key) == STORE_OK)
 		losses_add(LOSS_OVERWRITE_REFUSED, 1);
 }
 

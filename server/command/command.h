@@ -59,7 +59,7 @@ bool command_run_here(struct conn *c, const struct command_call *call);
 void command_execute(struct conn *c, const struct command_call *call);
 
 /* Deletes KEY at its primary because CMD, which was to replace its value, was refused. A client
- * must not take the old value for the new one. */
+ * must not take the old value for the new one. With --durable the value stays. */
 void command_unlink(struct conn *c, const struct command *cmd, const struct store_key *key);
 
 /* The same for a key of this node. */

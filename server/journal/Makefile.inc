@@ -11,6 +11,7 @@ server_journal_libjournal_a_SOURCES = \
 	server/journal/large_string.c \
 	server/journal/load.c \
 	server/journal/lookahead.c server/journal/lookahead.h \
+	server/journal/marker.c \
 	server/journal/missing.c server/journal/missing.h \
 	server/journal/observe.c \
 	server/journal/omit.c \
@@ -19,6 +20,7 @@ server_journal_libjournal_a_SOURCES = \
 	server/journal/plan.c \
 	server/journal/prefetch.c server/journal/prefetch.h \
 	server/journal/reader.c server/journal/reader.h \
+	server/journal/refusal.c \
 	server/journal/replay.c server/journal/replay.h \
 	server/journal/replay_structure.c \
 	server/journal/salvage.c \

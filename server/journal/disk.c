@@ -25,6 +25,7 @@ struct real_disk {
 	int directory; /* holds the lock */
 	int access;    /* O_RDWR or O_RDONLY */
 	uint64_t end;  /* see journal_disk_new_read_only */
+	int marker;    /* -1 = not open */
 };
 
 static int
@@ -239,6 +240,43 @@ close_segment(struct journal_disk *d, int fd)
 	(void)close(fd);
 }
 
+static int
+open_marker(struct journal_disk *d, int flags)
+{
+	struct real_disk *real = (struct real_disk *)d;
+
+	if (real->marker < 0)
+		real->marker = openat(real->directory, MARKER_NAME,
+		    real->access | O_NOFOLLOW | O_CLOEXEC | flags, 0600);
+	return result_of(real->marker);
+}
+
+static ssize_t
+read_marker(struct journal_disk *d, char *to, size_t n)
+{
+	const int fd = open_marker(d, 0);
+
+	return fd < 0 ? fd : read_segment(d, fd, to, n, 0);
+}
+
+static int
+set_marker(struct journal_disk *d, bool exists)
+{
+	const int result =
+	    exists ? open_marker(d, O_CREAT) : result_of(unlinkat(directory_of(d), MARKER_NAME, 0));
+
+	return result < 0 ? result : sync_directory(d);
+}
+
+static int
+write_marker(struct journal_disk *d, struct slice bytes, bool syncs)
+{
+	const int fd = open_marker(d, 0);
+	const int result = fd < 0 ? fd : write_segment(d, fd, bytes, SLICE_LITERAL(""), 0);
+
+	return result == 0 && syncs ? sync_segment(d, fd) : result;
+}
+
 static uint64_t
 read_monotonic(struct journal_disk *d)
 {
@@ -269,6 +307,9 @@ static const struct journal_disk real_calls = {
     .now_us = read_monotonic,
     .wall = read_wall,
     .prefetch = prefetch_segment,
+    .read_marker = read_marker,
+    .set_marker = set_marker,
+    .write_marker = write_marker,
 };
 
 /* A new directory survives a power loss only if its parent is synced. */
@@ -313,7 +354,7 @@ disk_new(struct journal_disk **out, int fd, int mode, uint64_t end)
 		(void)close(fd);
 		return -ENOMEM;
 	}
-	*d = (struct real_disk){real_calls, fd, mode, end};
+	*d = (struct real_disk){real_calls, fd, mode, end, -1};
 	*out = &d->calls;
 	return 0;
 }
@@ -341,6 +382,8 @@ journal_disk_free(struct journal_disk **disk)
 {
 	if (*disk == NULL)
 		return;
+	if (((struct real_disk *)*disk)->marker >= 0)
+		(void)close(((struct real_disk *)*disk)->marker);
 	(void)close(directory_of(*disk));
 	free(*disk);
 	*disk = NULL;

@@ -5,6 +5,7 @@
 #ifndef SERVER_JOURNAL_DISK_H
 #define SERVER_JOURNAL_DISK_H
 
+#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 #include <sys/types.h>
@@ -12,6 +13,7 @@
 #include "base/slice.h"
 
 #define SEGMENT_NAME "journal-%010u.log"
+#define MARKER_NAME  "durable"
 
 /* Returns 0 to continue, or the result for `list`. */
 typedef int segment_visitor(void *context, uint32_t number);
@@ -49,6 +51,12 @@ struct journal_disk {
 
 	/* Starts reading N bytes into the cache. NULL if only one thread may call this disk. */
 	void (*prefetch)(struct journal_disk *d, int fd, uint64_t offset, size_t n);
+
+	/* The file MARKER_NAME; all NULL if this disk has none. The first returns -ENOENT if it is
+	 * missing. The second creates or deletes it, and syncs the directory. */
+	ssize_t (*read_marker)(struct journal_disk *d, char *to, size_t n);
+	int (*set_marker)(struct journal_disk *d, bool exists);
+	int (*write_marker)(struct journal_disk *d, struct slice bytes, bool syncs);
 };
 
 /* Creates PATH if it is missing and locks it. Returns 0, -EWOULDBLOCK if another process holds the

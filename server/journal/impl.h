@@ -129,6 +129,15 @@ struct saved_tree {
 	uint64_t hash, position; /* of the key, and at which its last copy began */
 };
 
+/* See journal_watch_window. */
+#define WINDOW_STEP_US (SECOND_US / 10)
+#define WINDOW_STEPS   19u
+
+struct window {
+	uint64_t step;                    /* the time, in steps */
+	uint64_t positions[WINDOW_STEPS]; /* one that was read in each of the last steps */
+};
+
 struct saver {
 	/* The large value that is being logged, if PIN is set. */
 	struct store_pin *pin;
@@ -162,6 +171,15 @@ struct saver {
 	/* For journal_watch_lag. */
 	uint64_t lag_checked_at;
 	bool was_late, lag_logged;
+
+	struct window window;
+};
+
+/* See marker.c. It belongs to the syncer. */
+struct marker {
+	bool exists;
+	uint64_t id, place;
+	uint64_t empty_before; /* a log whose base is an earlier segment has no items */
 };
 
 /* See omit.c. Tables are named by quota_rules.serial; 0 = none. */
@@ -186,6 +204,7 @@ struct journal {
 	char *loaded_note;
 	struct buffer skipped_note;
 	bool exists;
+	char refusal[JOURNAL_ERROR_MAX];
 
 	/* Atomic, and rarely written. */
 	size_t put_limit; /* if the buffer holds more bytes, a REMOVE replaces a PUT */
@@ -200,6 +219,7 @@ struct journal {
 	uint64_t tree_hash; /* of the key of TREE_CURSOR, with HASH_IN_USE; 0 = none */
 	struct omissions omissions;
 	uint32_t dead_before; /* the earlier segments have no item that is alive: see space.c */
+	uint64_t empty_at;    /* the position at which that was found */
 
 	struct journal_buffer buffer;
 
@@ -209,11 +229,13 @@ struct journal {
 	uint32_t omitted_groups; /* see omit.c */
 	struct bell writer_bell, syncer_bell, saver_bell;
 	_Alignas(64) uint64_t safe; /* journal_synced */
+	uint64_t overdue;           /* writes are not admitted while SAFE is below this */
 	uint64_t disk_bytes, segment_count, dropped_segments, skipped_values, snapshot_percent;
 
 	/* Each belongs to the thread that calls its step function. */
 	_Alignas(64) struct writer writer;
 	_Alignas(64) struct syncer syncer;
+	struct marker marker;
 	_Alignas(64) struct saver saver;
 	pthread_t threads[3];
 	unsigned thread_count;
@@ -256,7 +278,8 @@ struct journal {
 
 	char *note;
 	size_t note_len;
-	bool note_is_doubtful; /* it was loaded after a crash, and has not been replaced */
+	bool note_is_doubtful;     /* it was loaded after a crash, and has not been replaced */
+	uint64_t incomplete_until; /* after an incomplete load: the position behind the next note */
 
 	struct journal_stats stats; /* the counters */
 };
@@ -267,10 +290,18 @@ journal_now(const struct journal *j)
 	return j->disk->now_us(j->disk);
 }
 
+/* A strict journal gives up no item, and has writes refused instead. Where comments in this module
+ * say --sync=always, they mean every strict journal. */
 static inline bool
 journal_is_strict(const struct journal *j)
 {
-	return j->options.sync == JOURNAL_SYNC_ALWAYS;
+	return j->options.sync == JOURNAL_SYNC_ALWAYS || j->options.durable;
+}
+
+static inline bool
+journal_has_window(const struct journal *j)
+{
+	return j->options.durable && j->options.sync == JOURNAL_SYNC_SECOND;
 }
 
 /* A time of the store on the log's clock. 0 stays 0: never. */
@@ -309,6 +340,9 @@ void journal_warn_of_disk(const struct journal *j, const char *what);
 /* Logs when the journal falls seconds behind, and when it has caught up. The saver's thread calls
  * it, because that thread never waits for the disk. */
 void journal_watch_lag(struct journal *j);
+
+/* If journal_has_window, the saver calls this every WINDOW_STEP_US, to bound what a crash can undo. */
+void journal_watch_window(struct journal *j);
 
 /* Appends the last note again. */
 void journal_repeat_note(struct journal *j) REQUIRES(j->lock);
@@ -521,6 +555,9 @@ bool segments_drop_oldest(struct journal *j);
 /* Deletes the segments before BASE and the unused ones. Returns 0 or a negative errno. */
 int segments_trim(struct journal *j, uint32_t base);
 
+/* Gives back the space that the previous process had reserved. */
+void segments_shrink_loaded(struct journal *j);
+
 /* Closes the segments before NUMBER. */
 void segments_close_before(struct journal *j, uint32_t number);
 
@@ -544,6 +581,32 @@ bool aside_give_way(struct journal *j);
 
 /* The place at which the log in DIRECTORY ends if it is set aside, and otherwise UINT64_MAX. */
 uint64_t aside_end_of(const char *directory);
+
+/* ---------------------------------------------------------------- marker.c */
+
+/* False if the marker is unreadable, or if the options ignore that the directory is durable. */
+bool marker_read(struct journal *j, char error[JOURNAL_ERROR_MAX]);
+
+/* Whether a log that ends at the place END lacks blocks that were synced. */
+bool marker_is_ahead(const struct journal *j, uint64_t end);
+
+/* Creates or deletes the marker. Returns 0 or a negative errno. */
+int marker_follow_options(struct journal *j);
+
+/* For the syncer: the log is synced up to PLACE. */
+void marker_advance(struct journal *j, uint64_t place);
+
+/* For the syncer: the store was empty at POSITION. False if the older segments must stay. */
+bool marker_declare_empty(struct journal *j, uint64_t position);
+
+/* ---------------------------------------------------------------- refusal.c, for the load
+ *
+ * Each returns whether the start is refused, and then sets journal_refusal. */
+
+/* WHAT ("is missing") describes the segment NUMBER. */
+bool refusal_of_damage(struct journal *j, uint32_t number, const char *what, bool is_read_error);
+bool refusal_of_foreign_log(struct journal *j);
+bool refusal_of_limits(struct journal *j); /* after the replay */
 
 /* ---------------------------------------------------------------- plan.c */
 

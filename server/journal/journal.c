@@ -97,11 +97,13 @@ journal_open(const struct journal_options *options, char error[JOURNAL_ERROR_MAX
 	struct journal *j = journal_new(options);
 
 	ASSERT(options->sync != JOURNAL_SYNC_ALWAYS || options->scope == JOURNAL_ALL);
+	ASSERT(!options->durable ||
+	    (options->sync != JOURNAL_SYNC_NEVER && options->scope == JOURNAL_ALL));
 	(void)snprintf(error, JOURNAL_ERROR_MAX, "out of memory");
 	if (j == NULL)
 		return NULL;
-	if ((j->disk != NULL || open_disk(j, error)) && plan_make(j, error) &&
-	    (j->own_disk == NULL || aside_init(j)))
+	if ((j->disk != NULL || open_disk(j, error)) && marker_read(j, error) &&
+	    plan_make(j, error) && (j->own_disk == NULL || aside_init(j)))
 		return j;
 	journal_free(j);
 	return NULL;
@@ -335,6 +337,10 @@ finish(struct journal *j)
 	journal_settle(j);
 	if (j->synced.position != journal_position(j) && !journal_is_strict(j))
 		discard_log(j);
+	else if (journal_synced(j) != journal_position(j) && journal_has_window(j))
+		log_warn(
+		    "journal: the last writes could not be saved in %s, so the next start undoes them",
+		    j->options.directory);
 	remove_spare(j);
 }
 

@@ -53,7 +53,9 @@ struct journal_options {
 	 * server discards a log that has a note: other nodes may have changed its items. */
 	bool clustered;
 
-	bool durable; /* --durable */
+	/* --durable. What this file says of --sync=always then holds for --sync=second too. */
+	bool durable;
+	bool ends_durable; /* --durable=no */
 
 	uint64_t memory_limit; /* of the store; a small store gets small segments */
 
@@ -65,7 +67,8 @@ struct journal_options {
 
 /* Creates the directory if necessary, locks it and reads the heads of its segments. It changes no
  * file. Returns NULL, with a message in ERROR, if another process uses the directory, if a later
- * release wrote the log, or if the directory cannot be used. */
+ * release wrote the log, if the directory is durable and neither option is set, or if the directory
+ * cannot be used. */
 struct journal *journal_open(const struct journal_options *options, char error[JOURNAL_ERROR_MAX]);
 
 /* Whether journal_open found a log. */
@@ -76,10 +79,15 @@ typedef bool journal_progress(void *context, uint64_t done, uint64_t total);
 
 /* Replays the log into ST, which must be empty and have no other user, and then begins to observe
  * ST. It moves the store's clock to the present: the caller continues from store_clock. The calling
- * thread has joined the store. Damage costs items but is no error. Returns 0, -ECANCELED or -ENOMEM. */
+ * thread has joined the store. Damage costs items but is no error. Returns 0, -ECANCELED or -ENOMEM.
+ *
+ * With --durable it returns -EPERM, and has changed no file, if items would be lost; only a cluster
+ * node accepts damage. journal_refusal then has the reason and the remedy. */
 int journal_load(struct journal *j, struct store *st, journal_progress *progress, void *context);
+const char *journal_refusal(const struct journal *j);
 
-/* What journal_load found. */
+/* What journal_load found. With --durable, COMPLETE means that no synced write is missing. If it
+ * is false in a cluster, it stays so for later loads until the next journal_note. */
 struct journal_loaded {
 	bool found;    /* there was a log */
 	bool clean;    /* its writer stopped in order, so no change is missing at its end */
@@ -156,7 +164,8 @@ enum journal_state {
 enum journal_state journal_state(const struct journal *j);
 
 /* The same for admitting a write with --sync=always. It is also BEHIND while large values arrive
- * faster than they are saved: no write is confirmed and no snapshot ends until they pause. */
+ * faster than they are saved: no write is confirmed and no snapshot ends until they pause. With
+ * --durable --sync=second, it is BEHIND while journal_synced lacks a change from 2 s ago. */
 enum journal_state journal_write_state(const struct journal *j);
 const char *journal_state_name(enum journal_state state);
 

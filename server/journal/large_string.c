@@ -72,6 +72,8 @@ large_string_log(struct journal *j, const struct store_mutation *m, struct logfi
 		return;
 	put->kind = LOGFILE_DEFERRED;
 	put->version = 0;
-	put->warmth = m->created ? 0 : DEFERRED_IS_OWED;
+	put->warmth = !m->created || (j->options.durable && put->cause == LOGFILE_BY_CLIENT)
+	    ? DEFERRED_IS_OWED
+	    : 0;
 	journal_append(j, put);
 }

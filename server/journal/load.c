@@ -7,6 +7,7 @@
  * At the end the log must hold no item that the store lacks: a delete of such a key would find
  * nothing and not be logged, and a later load could bring the item back. */
 #include <errno.h>
+#include <stdio.h>
 #include <stdlib.h>
 
 #include "base/log.h"
@@ -25,6 +26,8 @@
 #define DROPS_LEAST       ((size_t)16 << 20)
 #define MAINTENANCE_BYTES ((uint64_t)1 << 20)
 
+#define FORMAT_PROVISIONAL 3u /* the first with provisional blocks */
+
 struct load {
 	struct journal *journal;
 	struct replay replay;
@@ -41,7 +44,7 @@ struct load {
 	uint32_t first;            /* the first segment of the replay */
 	uint64_t ceiling;          /* of the newest head */
 	bool has_items, ended, damaged, is_foreign;
-	bool needs_snapshot;
+	bool needs_snapshot, has_read_error;
 
 	bool has_scouted;
 	uint64_t vouched; /* the highest place that a block after the first break calls synced */
@@ -62,6 +65,7 @@ scout_segment(struct load *l, const struct segment *s, uint32_t offset)
 	/* Nobody knows what an unreadable segment would say. */
 	if ((l->scout.failed || s->unreadable) && place_of(s->number, UINT32_MAX) > l->vouched)
 		l->vouched = place_of(s->number, UINT32_MAX);
+	l->has_read_error |= l->scout.failed;
 	reader_close(&l->scout);
 }
 
@@ -86,6 +90,17 @@ forget(struct load *l)
 	l->end = 0;
 }
 
+/* Whether the load ends here. */
+static bool
+refuses_damage(struct load *l, uint32_t number, const char *what)
+{
+	const bool is_read_error = l->has_read_error || l->reader.failed || l->ahead.reader.failed;
+
+	if (l->error == 0 && refusal_of_damage(l->journal, number, what, is_read_error))
+		l->error = -EPERM;
+	return l->error != 0;
+}
+
 static void
 report_damage(struct load *l, uint32_t number, const char *what)
 {
@@ -93,6 +108,8 @@ report_damage(struct load *l, uint32_t number, const char *what)
 		l->damaged = true;
 		return;
 	}
+	if (refuses_damage(l, number, what))
+		return;
 	if (l->has_items)
 		missing_add_all(l->journal, MISSING_DAMAGED);
 	if (!l->damaged || l->has_items)
@@ -192,12 +209,14 @@ load_block(struct load *l, const struct segment *s, struct logfile_block *block,
 		l->error = -ECANCELED;
 }
 
+/* A run after a gap is skipped or replaces all items, so a durable log shows no gap. */
 static void
 enter_head(struct load *l, const struct segment *s)
 {
 	if (!(l->last.flags & LOGFILE_SEALED))
 		replay_end_run(&l->replay);
-	l->replay.has_gap |= l->has_items && (s->head.flags & LOGFILE_AFTER_GAP);
+	l->replay.has_gap |= l->has_items && (s->head.flags & LOGFILE_AFTER_GAP) &&
+	    (!l->journal->options.durable || s->head.version < FORMAT_PROVISIONAL);
 	l->end = place_of(s->number, LOGFILE_HEAD);
 	l->last.flags &= (uint8_t)~LOGFILE_SEALED;
 }
@@ -231,10 +250,8 @@ leave_segment(struct load *l, const struct segment *s)
 	struct journal_disk *disk = l->journal->disk;
 	const int fd = l->reader.fd;
 
-	if (fd >= 0 && l->error == 0) {
+	if (fd >= 0 && l->error == 0)
 		disk->forget(disk, fd, UINT32_MAX);
-		(void)disk->shrink(disk, fd);
-	}
 	reader_close(&l->reader);
 	l->needs_snapshot |= s->is_unsynced;
 	l->done += s->size;
@@ -257,6 +274,23 @@ load_segment(struct load *l, struct segment *s, const struct segment *end)
 		report_damage(l, s->number + 1, "is missing");
 }
 
+/* The store was emptied while the disk was full, and the log had no room to say so. */
+static bool
+forget_if_emptied(struct load *l)
+{
+	struct journal *j = l->journal;
+	const size_t note_len = j->note_len;
+
+	if (l->last.base >= j->marker.empty_before || l->error != 0)
+		return false;
+	if (!replay_forget(&l->replay))
+		l->error = -ENOMEM;
+	missing_fini(&j->missing);
+	j->note_len = note_len;
+	l->needs_snapshot = true;
+	return true;
+}
+
 static void
 load_segments(struct load *l)
 {
@@ -269,9 +303,17 @@ load_segments(struct load *l)
 	prefetch_stop(&l->prefetch);
 	replay_end_run(&l->replay);
 	reader_close(&l->ahead.reader);
+	if (marker_is_ahead(l->journal, l->end))
+		report_damage(
+		    l, place_segment(l->journal->marker.place), "is missing, cut short or damaged");
 	for (size_t i = 0; i < all->count; i++)
 		all->segments[i].unused |= all->segments[i].number > place_segment(l->end);
-	if (l->error == 0 && !l->damaged && l->last.base != 0 && l->first > l->last.base)
+	if (l->damaged)
+		l->journal->marker.empty_before = 0;
+	if (forget_if_emptied(l))
+		return;
+	if (!l->damaged && l->last.base != 0 && l->first > l->last.base &&
+	    !refuses_damage(l, l->first - 1, "is missing"))
 		log_warn(
 		    "journal: %s/" SEGMENT_NAME
 		    " is missing, or was deleted because the disk was full; only later writes are loaded",
@@ -296,6 +338,15 @@ size_index(const struct journal *j, const struct logfile_head *head)
 
 	store_expect(j->store,
 	    head->bytes > limit ? head->items / (head->bytes / (limit / 64)) * 64 : head->items);
+}
+
+/* The plan may be wrong without this head. */
+static void
+check_head(struct load *l, const struct segment *s)
+{
+	if (s->unreadable && (!s->unused || !l->journal->exists) &&
+	    refusal_of_damage(l->journal, s->number, "cannot be read", true))
+		l->error = -EPERM;
 }
 
 /* Chooses the store's clock so that the whole log fits on it. */
@@ -383,8 +434,12 @@ discard_if_foreign(struct load *l)
 {
 	const struct journal *j = l->journal;
 
-	if (j->note_len == 0 || j->options.clustered)
+	if (j->note_len == 0 || j->options.clustered || l->error != 0)
 		return;
+	if (refusal_of_foreign_log(l->journal)) {
+		l->error = -EPERM;
+		return;
+	}
 	log_warn(
 	    "journal: a cluster node wrote %s, and other nodes may have changed its items; starting empty",
 	    j->options.directory);
@@ -431,6 +486,8 @@ begin_logging(struct load *l)
 	/* The snapshot hides the gap, so the next load must not find a note that overlooks it. */
 	if (l->replay.has_gap)
 		j->note_len = 0;
+	if (j->options.clustered && !j->loaded.complete && (j->exists || l->damaged))
+		j->incomplete_until = UINT64_MAX;
 	j->note_is_doubtful = j->note_len > 0 && !is_clean(l);
 	/* Even before a snapshot: a crash during its clean-up leaves a tail of the old log. */
 	log_drops(l);
@@ -486,6 +543,24 @@ report_losses(const struct load *l)
 	j->salvage->damaged = l->damaged;
 }
 
+/* The last check of a start, and its first change to the directory. */
+static int
+accept_load(struct journal *j)
+{
+	int result;
+
+	if (refusal_of_limits(j))
+		return -EPERM;
+	if ((result = marker_follow_options(j)) != 0) {
+		(void)snprintf(j->refusal, sizeof(j->refusal),
+		    "cannot %s the file \"" MARKER_NAME "\": %s",
+		    j->options.durable ? "create" : "delete", strerror(-result));
+		return -EPERM;
+	}
+	segments_shrink_loaded(j);
+	return 0;
+}
+
 static void
 load(struct load *l)
 {
@@ -493,6 +568,8 @@ load(struct load *l)
 	const uint64_t began_at = journal_now(j);
 
 	prepare(l);
+	for (size_t i = 0; i < j->syncer.count; i++)
+		check_head(l, &j->syncer.segments[i]);
 	j->drops = &l->replay.drops;
 	store_observe(j->store, journal_observe, j);
 	store_keep_flush_marks(j->store, true);
@@ -508,6 +585,8 @@ load(struct load *l)
 	j->drops = NULL;
 	if (l->error == 0)
 		l->error = report(l, began_at);
+	if (l->error == 0 && j->salvage == NULL)
+		l->error = accept_load(j);
 	if (l->error == 0)
 		report_losses(l);
 	missing_fini(&j->missing);

@@ -46,7 +46,10 @@ slot_of(const struct missing *m, uint64_t hash)
 static bool
 rebuild(struct missing *m)
 {
-	struct missing next = {.keys = calloc(SLOTS, sizeof(*m->keys)), .shift = m->shift};
+	struct missing next = {.keys = calloc(SLOTS, sizeof(*m->keys)),
+	    .shift = m->shift,
+	    .has_refused = m->has_refused,
+	    .is_inexact = m->is_inexact};
 	const uint32_t slots = m->keys != NULL ? SLOTS : 0;
 	uint32_t count = 0;
 
@@ -72,8 +75,12 @@ missing_add(struct missing *m, const struct store_key *key, const struct store_v
 {
 	struct missing_key *slot;
 
-	if (((m->keys == NULL || m->used >= USED_MAX) && !rebuild(m)) || !is_sampled(m, key->hash))
+	m->has_refused |= cause == MISSING_REFUSED;
+	if (((m->keys == NULL || m->used >= USED_MAX) && !rebuild(m)) ||
+	    !is_sampled(m, key->hash)) {
+		m->is_inexact = true;
 		return;
+	}
 	slot = slot_of(m, key->hash);
 	m->used += slot->hash == 0;
 	*slot = (struct missing_key){.hash = key->hash, .seqno = STORE_SEQNO_MAX, .cause = cause};
@@ -153,6 +160,18 @@ count_by_cause(const struct journal *j, uint64_t counts[MISSING_CAUSES])
 		evicted_bytes += k->cause == MISSING_EVICTED ? (uint64_t)k->bytes << m->shift : 0;
 	}
 	return evicted_bytes;
+}
+
+uint64_t
+missing_refused(const struct journal *j)
+{
+	const struct missing *m = &j->missing;
+	uint64_t counts[MISSING_CAUSES] = {0};
+
+	(void)count_by_cause(j, counts);
+	if (counts[MISSING_REFUSED] == 0 && m->has_refused)
+		return m->is_inexact || m->shift > 0;
+	return counts[MISSING_REFUSED];
 }
 
 /* It tells what the store held when the last segment began. */

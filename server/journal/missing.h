@@ -25,6 +25,7 @@ struct missing {
 	struct missing_key *keys; /* NULL until the first drop */
 	uint32_t used;
 	unsigned shift; /* the sample has one key of 2^SHIFT */
+	bool has_refused, is_inexact;
 };
 
 /* The item of KEY is dropped. VIEW is NULL if the store has refused the present record. */
@@ -37,6 +38,9 @@ void missing_add_all(struct journal *j, enum missing_cause cause);
 /* RECORD has been applied. Call it only if j->missing.keys is set. */
 void missing_follow(
     struct journal *j, const struct store_key *key, const struct logfile_record *record);
+
+/* After the replay: the number of items that the store has refused. 0 is certain. */
+uint64_t missing_refused(const struct journal *j);
 
 /* After the replay: counts the losses, and sets the log aside if it has lost items. DAMAGED: a part
  * of the log was unreadable. PARTIAL: its writer had left out values. */

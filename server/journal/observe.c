@@ -100,6 +100,8 @@ log_item(struct journal *j, const struct store_mutation *m)
 /* Edits up to this size take little more room than the REMOVE that would lose the structure. */
 #define SMALL_EDITS 256u
 
+#define SMALL_TREE ((uint64_t)256 << 10) /* bytes of memory */
+
 static size_t
 tail_len_of(const struct store_key *key)
 {
@@ -163,6 +165,29 @@ has_usable_edits(const struct journal *j, const struct store_mutation *m)
 	    (m->change->before != 0 || tail_len_of(m->key) == 0);
 }
 
+/* A durable log confirms nothing while it owes a tree, and a resync can replace trees without a
+ * pause. So a small tree is logged at once, as the edits that build it. A tree that moves is not,
+ * because a load would need memory for two. */
+static bool
+log_small_tree(struct journal *j, const struct store_mutation *m, struct logfile_record r)
+{
+	struct buffer edits = {0};
+	bool is_logged;
+
+	if (!j->options.durable || structure_view_bytes(m->view) > SMALL_TREE ||
+	    tail_len_of(m->key) > 0 ||
+	    (journal_current_group != NULL && journal_current_group->source_seqno != 0))
+		return false;
+	structure_view_edits(j->store, m->view, &edits);
+	r.kind = LOGFILE_EDITS;
+	r.version = 0;
+	r.value = buffer_bytes(&edits);
+	is_logged = !edits.failed && buffer_put_parts(&j->buffer, &r, j->buffer.size / 8 * 3);
+	buffer_fini(&edits);
+	wake_writer(j);
+	return is_logged;
+}
+
 static void
 defer_tree(struct journal *j, const struct store_mutation *m, struct logfile_record *r)
 {
@@ -171,6 +196,7 @@ defer_tree(struct journal *j, const struct store_mutation *m, struct logfile_rec
 	r->kind = LOGFILE_DEFERRED;
 	r->version = 0;
 	r->value.len = 0;
+	r->warmth = j->options.durable && !m->created ? DEFERRED_IS_OWED : 0;
 	journal_move_describe(m, r, &room);
 	journal_append(j, r);
 	buffer_fini(&room);
@@ -193,7 +219,7 @@ log_structure(struct journal *j, const struct store_mutation *m)
 	} else if (!structure_view_is_tree(m->view)) {
 		r.value = journal_packed_value(m->key, m->view, room);
 		log_change(j, m, &r);
-	} else {
+	} else if (!log_small_tree(j, m, r)) {
 		defer_tree(j, m, &r);
 	}
 }

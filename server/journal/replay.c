@@ -71,13 +71,19 @@ is_live(const struct replay *r, const struct store_key *key, const struct logfil
 	    (exptime == 0 || exptime + (record->ms != 0) > r->now);
 }
 
-/* A value that does not fit still replaces the one before it. */
 void
-replay_drop(struct replay *r, const struct store_key *key)
+replay_postpone(struct replay *r, const struct store_key *key)
 {
 	replay_abandon_tree(r, key);
 	(void)store_delete(r->store, key);
 	key_list_add(&r->drops, slice_of(key->data, key->len));
+}
+
+/* A value that does not fit still replaces the one before it. */
+void
+replay_drop(struct replay *r, const struct store_key *key)
+{
+	replay_postpone(r, key);
 	missing_add(&r->journal->missing, key, NULL, MISSING_REFUSED);
 }
 
@@ -325,12 +331,33 @@ replay_batch(struct replay *r, struct slice *bytes)
 	if (n > 0)
 		store_prepare(r->store, keys, n);
 	for (unsigned i = 0; i < n; i++) {
-		if (likely(!r->ahead->at_end) || !is_withheld(r, &keys[i], &records[i]))
-			apply(r, &keys[i], &records[i]);
+		if (unlikely(r->ahead->at_end) && is_withheld(r, &keys[i], &records[i]))
+			continue;
+		apply(r, &keys[i], &records[i]);
 		if (unlikely(r->journal->missing.keys != NULL))
 			missing_follow(r->journal, &keys[i], &records[i]);
 	}
 	return mark == NULL || apply_flush_mark(r, mark);
+}
+
+/* If the disk stalls, a touch waits longer than CLOCK_LAG. So with --durable, a block's time counts
+ * only after all records that can have been in the buffer then. */
+static void
+follow_clock(struct replay *r, uint32_t block_time, size_t bytes)
+{
+	uint32_t time = block_time;
+
+	if (r->journal->options.durable) {
+		if ((r->bytes_since += bytes) < r->journal->buffer.size)
+			return;
+		time = r->next_time;
+		r->next_time = block_time;
+		r->bytes_since = 0;
+	}
+	if (time > r->now + CLOCK_LAG) {
+		r->now = time - CLOCK_LAG;
+		store_clock_set(r->store, r->now);
+	}
 }
 
 bool
@@ -347,10 +374,7 @@ replay_block(struct replay *r, const struct logfile_block *block)
 	while (bytes.len > 0)
 		if (!replay_batch(r, &bytes))
 			return false;
-	if (time > r->now + CLOCK_LAG) {
-		r->now = time - CLOCK_LAG;
-		store_clock_set(r->store, r->now);
-	}
+	follow_clock(r, time, block->payload.len);
 	return true;
 }
 

@@ -26,6 +26,8 @@ struct replay {
 	struct store *store;
 	struct lookahead *ahead;
 	uint32_t now;
+	uint32_t next_time; /* see follow_clock */
+	uint64_t bytes_since;
 	bool has_gap;         /* the items lack changes, none of which was acknowledged */
 	bool has_undone_copy; /* the saver has logged a value of an unfinished group */
 
@@ -57,6 +59,9 @@ bool replay_block(struct replay *r, const struct logfile_block *block);
 
 /* Removes all items and the note. False if memory is out. */
 bool replay_forget(struct replay *r);
+
+/* Removes the item under KEY, which a later record will replace. */
+void replay_postpone(struct replay *r, const struct store_key *key);
 
 /* Removes the item under KEY, which the log has but the store cannot keep. */
 void replay_drop(struct replay *r, const struct store_key *key);

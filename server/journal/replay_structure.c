@@ -225,7 +225,7 @@ add_edits(struct replay *r, const struct store_key *key, const struct logfile_re
 	buffer_fini(&r->edits.bytes);
 }
 
-/* Without the source, the key is a miss until the saver's copy. */
+/* Without the source, the key is a miss until the saver's copy. A durable log always has that. */
 static void
 move_tree(struct replay *r, const struct store_key *key, const struct logfile_record *record)
 {
@@ -244,7 +244,9 @@ move_tree(struct replay *r, const struct store_key *key, const struct logfile_re
 		    structure_draft_link(draft, NULL, NULL) == STRUCTURE_OK;
 	}
 	structure_draft_free(&draft);
-	if (!moved)
+	if (!moved && r->journal->options.durable)
+		replay_postpone(r, key);
+	else if (!moved)
 		replay_drop(r, key);
 }
 

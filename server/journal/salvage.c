@@ -35,7 +35,8 @@ load_into_new_store(struct journal *j, struct journal_salvage *out)
 bool
 journal_salvage(struct journal_salvage *out, const char *directory, char error[JOURNAL_ERROR_MAX])
 {
-	struct journal_options options = {.directory = directory, .clustered = true};
+	struct journal_options options = {
+	    .directory = directory, .clustered = true, .ends_durable = true};
 	const int result =
 	    journal_disk_new_read_only(&options.disk, directory, aside_end_of(directory));
 	struct journal *j = result == 0 ? journal_open(&options, error) : NULL;

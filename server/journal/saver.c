@@ -497,6 +497,8 @@ saver_step(struct journal *j)
 	s->is_busy =
 	    is_amid_item(s) || o.deferred != NULL || o.is_walking || o.wanted || o.broken || purges;
 	report_starvation(j, &o);
+	if (journal_has_window(j))
+		journal_watch_window(j);
 	if (!o.may_append || omit_delays_copies(j))
 		return false;
 	if (!is_amid_item(s) && is_due(j, &o)) {
@@ -520,7 +522,8 @@ uint64_t
 saver_rest(struct journal *j)
 {
 	if (!j->saver.is_busy)
-		return SECOND_US;
+		return journal_has_window(j) ? WINDOW_STEP_US - journal_now(j) % WINDOW_STEP_US
+					     : SECOND_US;
 	return journal_state(j) == JOURNAL_OK ? BUSY_REST_US : 10 * BUSY_REST_US;
 }
 

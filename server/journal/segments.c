@@ -39,6 +39,20 @@ segments_close_before(struct journal *j, uint32_t number)
 	}
 }
 
+void
+segments_shrink_loaded(struct journal *j)
+{
+	for (size_t i = 0; i < j->syncer.count; i++) {
+		uint64_t size;
+		const int fd = j->disk->open(j->disk, j->syncer.segments[i].number, &size);
+
+		if (fd < 0)
+			continue;
+		(void)j->disk->shrink(j->disk, fd);
+		j->disk->close(j->disk, fd);
+	}
+}
+
 /* ---------------------------------------------------------------- deleting */
 
 /* A failed write may have left more bytes than were counted. */

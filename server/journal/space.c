@@ -48,14 +48,15 @@ store_is_empty(struct journal *j)
 static void
 find_dead_segments(struct journal *j, uint32_t synced)
 {
-	const uint64_t now = journal_now(j);
+	const uint64_t now = journal_now(j), position = journal_position(j);
 
 	if (load_relaxed(&j->dead_before) >= synced || now < j->saver.empty_check_at)
 		return;
 	j->saver.empty_check_at = now + SECOND_US;
 	if (!store_is_empty(j))
 		return;
-	store_relaxed(&j->dead_before, synced);
+	store_relaxed(&j->empty_at, position);
+	store_release(&j->dead_before, synced); /* pairs with the acquire in syncer.c */
 	journal_snapshot(j);
 	bell_ring(&j->syncer_bell);
 }

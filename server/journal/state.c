@@ -75,6 +75,8 @@ journal_note(struct journal *j, struct slice note)
 	j->note_len = note.len;
 	j->note_is_doubtful = false;
 	journal_repeat_note(j);
+	if (j->incomplete_until == UINT64_MAX)
+		j->incomplete_until = journal_position(j);
 	lock_release(&j->lock);
 	return journal_position(j);
 }
@@ -177,12 +179,36 @@ journal_state(const struct journal *j)
 	return state;
 }
 
+static bool
+is_overdue(const struct journal *j)
+{
+	return journal_has_window(j) && load_relaxed(&j->overdue) > journal_synced(j);
+}
+
 enum journal_state
 journal_write_state(const struct journal *j)
 {
 	const enum journal_state state = journal_state(j);
 
-	return state == JOURNAL_OK && load_relaxed(&j->owes_too_much) ? JOURNAL_BEHIND : state;
+	if (state == JOURNAL_OK && (load_relaxed(&j->owes_too_much) || is_overdue(j)))
+		return JOURNAL_BEHIND;
+	return state;
+}
+
+void
+journal_watch_window(struct journal *j)
+{
+	const uint64_t step = journal_now(j) / WINDOW_STEP_US, position = journal_position(j);
+	struct window *w = &j->saver.window;
+
+	if (step - w->step > WINDOW_STEPS + 1)
+		w->step = step - WINDOW_STEPS - 1;
+	while (w->step < step) {
+		uint64_t *oldest = &w->positions[++w->step % WINDOW_STEPS];
+
+		store_relaxed(&j->overdue, *oldest);
+		*oldest = position;
+	}
 }
 
 const char *
@@ -216,7 +242,8 @@ journal_stats(struct journal *j, struct journal_stats *stats)
 	stats->snapshot_running = j->stage != SNAPSHOT_NONE;
 	lock_release(&j->lock);
 	stats->state = journal_state(j);
-	if (stats->state == JOURNAL_OK && stats->behind_seconds >= BEHIND_SECONDS)
+	if (stats->state == JOURNAL_OK &&
+	    (stats->behind_seconds >= BEHIND_SECONDS || is_overdue(j)))
 		stats->state = JOURNAL_BEHIND;
 	stats->buffer_used = buffer_used(&j->buffer);
 	stats->buffer_size = j->buffer.size;
@@ -233,7 +260,8 @@ void
 journal_warn_of_disk(const struct journal *j, const char *what)
 {
 	log_warn("journal: the disk of %s %s; %s", j->options.directory, what,
-	    journal_is_strict(j)
+	    journal_has_window(j) ? "a crash would undo up to 2 s of acknowledged writes"
+		: journal_is_strict(j)
 		? "all acknowledged writes are synced"
 		: "if the server is killed now, empty the directory before the next start, or "
 		  "stale values come back");

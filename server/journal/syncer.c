@@ -130,6 +130,7 @@ run_round(struct journal *j, const struct round *r)
 	}
 	j->syncer.run_synced = true;
 	publish_sync(j, r);
+	marker_advance(j, r->mark.place);
 	forget_pages(j, r->mark.place);
 	segments_close_before(j, place_segment(r->mark.place));
 	if ((result = segments_trim(j, r->mark.base)) != 0)
@@ -227,10 +228,11 @@ make_room(struct journal *j)
 static void
 remove_dead_segments(struct journal *j)
 {
-	const uint32_t end = load_relaxed(&j->dead_before);
+	const uint32_t end = load_acquire(&j->dead_before);
 
-	if (j->syncer.count > 0 && j->syncer.segments[0].number < end)
-		(void)segments_remove(j, 0, end);
+	if (j->syncer.count > 0 && j->syncer.segments[0].number < end &&
+	    !(marker_declare_empty(j, load_relaxed(&j->empty_at)) && segments_remove(j, 0, end)))
+		store_relaxed(&j->dead_before, 0);
 }
 
 /* ---------------------------------------------------------------- the step */
@@ -254,6 +256,7 @@ syncer_step(struct journal *j)
 	enum phase phase;
 	int full_spare;
 
+	remove_dead_segments(j);
 	lock_take(&j->lock);
 	phase = j->phase;
 	wants_spare = needs_spare(j);
@@ -261,7 +264,6 @@ syncer_step(struct journal *j)
 	full_spare = j->no_space ? j->spare_fd : -1;
 	lock_release(&j->lock);
 	aside_step(j, wants_spare || wants_room);
-	remove_dead_segments(j);
 	if (full_spare >= 0)
 		segments_check_space(j, full_spare);
 	if (phase == PHASE_RELEASED) {

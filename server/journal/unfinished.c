@@ -34,12 +34,12 @@ read_saved(struct unfinished *u, const struct logfile_record *r)
 		u->groups.all[i].is_awaited |= (u->groups.all[i].keys & filter) == filter;
 }
 
-/* A resync may never pause, so its trees and new strings are not waited for. */
+/* A resync may never pause, so its values are waited for only if they are marked. */
 static bool
 is_owed(const struct logfile_record *r, bool is_strict)
 {
 	const bool is_string = r->type == LOGFILE_STRING;
-	const bool is_marked = is_string && r->warmth == DEFERRED_IS_OWED;
+	const bool is_marked = r->warmth == DEFERRED_IS_OWED;
 
 	if (!is_strict)
 		return r->version != 0 && (is_marked || !is_string);

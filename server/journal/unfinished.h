@@ -7,7 +7,7 @@
 #include "cluster/logfile.h"
 #include "server/journal/open_groups.h"
 
-/* The warmth in the DEFERRED of a string, if the key may lose a value until the saver is done. */
+/* The warmth in the DEFERRED of an item, if the key may lose a value until the saver is done. */
 enum { DEFERRED_IS_OWED = 1 };
 
 struct unfinished {
@@ -17,7 +17,7 @@ struct unfinished {
 };
 
 /* Reads RECORDS, which begin at POSITION. They may have been read before. With IS_STRICT, the saver
- * owes all values of groups, the trees of clients and the strings with DEFERRED_IS_OWED. Otherwise
+ * owes all values of groups, the trees of clients and the items with DEFERRED_IS_OWED. Otherwise
  * it owes only trees that have moved, and such strings if they were edited. */
 void unfinished_read(struct unfinished *u, struct slice records, uint64_t position, bool is_strict);
 

@@ -29,6 +29,7 @@ struct orders {
 	enum phase phase;
 	uint64_t synced_place;
 	bool has_spare, is_partial;
+	bool is_incomplete; /* the load has lost writes, and no note says so yet */
 	bool saves_space;   /* see space.c */
 	bool has_gap;       /* changes were lost, and no snapshot is written yet */
 	bool ends_snapshot; /* all of the snapshot is written */
@@ -52,6 +53,7 @@ read_orders(struct journal *j)
 	    .snapshot_end = j->snapshot_end,
 	    .snapshot_walked_at = j->snapshot_walked_at,
 	    .is_partial = j->broken || j->filling_holes,
+	    .is_incomplete = j->written.firm < j->incomplete_until,
 	    .has_gap = j->broken && j->stage != SNAPSHOT_WRITTEN,
 	};
 	lock_release(&j->lock);
@@ -132,6 +134,15 @@ phase_of(const struct journal *j, uint32_t now, uint32_t wall)
 	return phase > 0 && phase < 2 * LOGFILE_PHASE_ZERO ? (uint16_t)phase : 0;
 }
 
+/* A durable log has every synced write, even after a failure. */
+static bool
+lacks_items(const struct journal *j, const struct orders *o)
+{
+	if (j->options.durable)
+		return o->is_incomplete;
+	return (o->is_partial && !o->ends_snapshot) || load_relaxed(&j->has_holes);
+}
+
 /* The store is read after PAYLOAD was taken, so the block has the effect of every flush in it. */
 static struct logfile_block
 block_of(const struct journal *j, const struct orders *o, struct slice payload)
@@ -144,9 +155,7 @@ block_of(const struct journal *j, const struct orders *o, struct slice payload)
 	    .time = journal_log_time(j, now),
 	    .wall = j->disk->wall(j->disk),
 	    .base = o->ends_snapshot ? o->snapshot_base : j->writer.base,
-	    .flags = (o->is_partial && !o->ends_snapshot) || load_relaxed(&j->has_holes)
-		? LOGFILE_PARTIAL
-		: 0,
+	    .flags = lacks_items(j, o) ? LOGFILE_PARTIAL : 0,
 	};
 
 	block.phase = phase_of(j, now, block.wall);

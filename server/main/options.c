@@ -74,7 +74,8 @@ add_row(struct getopt_tables *t, enum setting_id id)
 		long_options_add(&t->longs, row->name,
 		    id == SETTING_verbosity ? optional_argument : argument, row->letter);
 	} else if (row->place == PLACE_OWN) {
-		long_options_add(&t->longs, row->name, argument, VALUE_OWN + (int)id);
+		long_options_add(&t->longs, row->name,
+		    id == SETTING_durable ? optional_argument : argument, VALUE_OWN + (int)id);
 		if (flag && !settings_is_action(id)) {
 			(void)snprintf(
 			    t->no_names[id], sizeof(t->no_names[id]), "no-%s", row->name);
@@ -268,6 +269,17 @@ options_set_extended(struct settings *s, const char *list, char *error)
 	return status;
 }
 
+static bool
+set_yes_or_no(struct settings *s, enum setting_id id, const char *text, char *error)
+{
+	bool on;
+
+	if (!config_parse_bool(text, &on))
+		return fail(
+		    error, "--%s requires yes or no, not \"%.100s\"", settings_row(id)->name, text);
+	return on ? settings_set(s, id, NULL, error) : settings_unset(s, id, error);
+}
+
 static int
 set_option(struct settings *s, int value, const char *text, char *error)
 {
@@ -286,6 +298,8 @@ set_option(struct settings *s, int value, const char *text, char *error)
 		(void)fail(error, "Illegal argument \"%c\"", value);
 		return EXIT_FAILURE;
 	}
+	if (id == SETTING_durable && text != NULL)
+		return status_of(set_yes_or_no(s, id, text, error), id);
 	return options_set_value(s, id, text, error);
 }
 

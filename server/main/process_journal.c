@@ -17,6 +17,17 @@
 #define LOOK_MS   100u  /* between two looks for a signal */
 #define REPORT_MS 2000u /* between two lines of progress */
 
+/* These settings suggest that the items exist nowhere else. */
+static void
+suggest_durable(const struct settings *s)
+{
+	if (!s->given[SETTING_durable] && (s->sync == JOURNAL_SYNC_ALWAYS || !s->evictions))
+		log_warn(
+		    "even with %s, this server is a cache and drops items after some faults; "
+		    "add --durable if they exist nowhere else, or --durable=no to silence this warning",
+		    s->sync == JOURNAL_SYNC_ALWAYS ? "--sync=always" : "noeviction and a journal");
+}
+
 int
 open_journal(struct process *p)
 {
@@ -27,6 +38,7 @@ open_journal(struct process *p)
 	    .scope = s->journal,
 	    .clustered = p->cluster != NULL,
 	    .durable = s->durable,
+	    .ends_durable = !s->durable && s->given[SETTING_durable],
 	    .memory_limit = s->memory_limit,
 	};
 	char error[JOURNAL_ERROR_MAX];
@@ -35,10 +47,12 @@ open_journal(struct process *p)
 		return 0;
 	/* A limit on the size of files is a failing disk, and no reason to end the process. */
 	(void)signal(SIGXFSZ, SIG_IGN);
-	if ((p->journal = journal_open(&options, error)) != NULL)
-		return 0;
-	log_error("--data-dir: %s", error);
-	return EX_CONFIG;
+	if ((p->journal = journal_open(&options, error)) == NULL) {
+		log_error("--data-dir: %s", error);
+		return EX_CONFIG;
+	}
+	suggest_durable(s);
+	return 0;
 }
 
 void
@@ -144,6 +158,11 @@ load_journal(struct process *p)
 		http_stop(&l.http);
 	if (l.reload_wanted)
 		(void)kill(getpid(), SIGHUP);
+	if (result == -EPERM) {
+		log_error("--durable: refusing to start from the journal in %s: %s",
+		    p->settings.data_dir, journal_refusal(p->journal));
+		return EX_CONFIG;
+	}
 	if (result == 0)
 		report_loaded(p);
 	else if (result != -ECANCELED)

@@ -42,6 +42,10 @@ is_due(const struct logged *l, const struct note_state *state, uint64_t now)
 		return true;
 	if (state->flags & LOGGED_UNDECIDED)
 		return false;
+	/* Idle notes would use up the room that a full disk needs for a snapshot. */
+	if (!changed && topology_is_durable(l->cl->topology) &&
+	    journal_state(l->journal) == JOURNAL_FULL)
+		return false;
 	return (changed && is_exact(l)) ||
 	    now - l->noted_at >= (changed ? NOTE_BUSY_MS : NOTE_IDLE_MS);
 }

@@ -137,7 +137,7 @@ resp_item_apply(struct conn *c, const struct resp_item *item)
 	else if (item->change == ITEM_DELETE)
 		(void)item_delete(&t, NULL);
 	notify_end();
-	if (item->change == ITEM_PUT)
+	if (item->change == ITEM_PUT && result == STORE_OK)
 		resp_item_follow_flush(&t, item);
 	return result;
 }

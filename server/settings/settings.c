@@ -644,6 +644,7 @@ settings_store_options(const struct settings *s, struct store_options *options)
 	    .promote_hits = s->promote_hits,
 	    .balance = s->balance,
 	    .compress = s->compress,
+	    .keeps_strays = s->durable,
 	    .huge_pages = s->large_pages,
 	    .preallocate = s->large_pages,
 	    .memory_file = s->memory_file,

@@ -232,6 +232,39 @@ check_pools(const struct settings *s, char *error)
 	return s->witness || quota_table_fits(&table, s->memory_limit, error);
 }
 
+static bool
+check_durable(const struct settings *s, char *error)
+{
+	const struct {
+		bool applies;
+		const char *option, *why;
+	} conflicts[] = {
+	    {s->sidecar, "--sidecar", "a sidecar stores no items. Set --durable only on the nodes"},
+	    {s->sync == JOURNAL_SYNC_NEVER, "--sync=never",
+		"nothing would limit what a power loss undoes. Use --sync=always or --sync=second"},
+	    {s->journal == JOURNAL_KEYS, "--journal=keys",
+		"a crash would lose the values. Use --journal=all"},
+	    {s->replicas == 0, "--replicas=0",
+		"the loss of one disk would lose items. Use --replicas=1 or more"},
+	    {s->failover == FAILOVER_OFF, "--failover=off",
+		"only voters or etcd know which copies are complete. Use --failover=auto"},
+	    {s->minority == MINORITY_SERVE, "--minority=serve",
+		"a partition would lose the writes of one side. Omit --minority"},
+	    {s->replace_after == 0, "--replace-after=0",
+		"a node that is down would get no stand-in, and writes need a replica. Use a time above 0"},
+	};
+
+	if (!s->durable)
+		return true;
+	for (size_t i = 0; i < sizeof(conflicts) / sizeof(conflicts[0]); i++)
+		if (conflicts[i].applies)
+			return fail(error, "--durable and %s cannot be used together: %s",
+			    conflicts[i].option, conflicts[i].why);
+	return s->data_dir != NULL ||
+	    fail(error,
+		"--durable requires --data-dir=DIRECTORY, on a disk that survives a restart");
+}
+
 static void
 apply_durable_defaults(struct settings *s)
 {
@@ -247,8 +280,8 @@ settings_check(struct settings *s, char *error)
 	char buffer[SETTINGS_ERROR_MAX];
 
 	apply_durable_defaults(s);
-	if (!check_sidecar(s, error) || !check_sizes(s, error) || !check_authentication(s, error) ||
-	    !check_cluster(s, error) || !check_journal(s, error))
+	if (!check_durable(s, error) || !check_sidecar(s, error) || !check_sizes(s, error) ||
+	    !check_authentication(s, error) || !check_cluster(s, error) || !check_journal(s, error))
 		return false;
 	if (!check_warming(s, error) || !check_notifications(s, error) ||
 	    !check_redis_version(s, error) || !check_pools(s, error))

@@ -99,6 +99,10 @@ strays_are_unsorted(const struct quota_slot *slot)
 	return load_relaxed(&slot->sorted) != load_relaxed(&slot->changes);
 }
 
+/* With store_options.keeps_strays: whether the pool of its key would not evict IT. No other pool may
+ * do so then, even if a write fails. */
+bool stray_is_kept(const struct store *st, const struct item *it);
+
 /* Whether IT, an item of C, waits to move to a pool that would not evict it. */
 bool stray_is_awaited(const struct store *st, const struct slab_class *c, const struct item *it);
 

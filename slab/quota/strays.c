@@ -21,10 +21,9 @@
 #define REST_MOST  32u /* seconds between walks that move nothing */
 #define FREE_PART  8u  /* memory is short if less than this part is free */
 
-unsigned
-item_home(const struct store *st, const struct item *it)
+static unsigned
+home_by(const struct quota_rules *rules, const struct item *it)
 {
-	const struct quota_rules *rules = quota_rules(st);
 	const size_t nkey = load_relaxed(&it->nkey);
 #if defined(TSAN_BUILD)
 	char name[UINT8_MAX];
@@ -34,6 +33,27 @@ item_home(const struct store *st, const struct item *it)
 	const char *name = it->data;
 #endif
 	return rules != NULL ? quota_match(rules, slice_of(name, nkey)) : 0;
+}
+
+unsigned
+item_home(const struct store *st, const struct item *it)
+{
+	return home_by(quota_rules(st), it);
+}
+
+/* The policy comes from the table, because a slot's policy changes before its keys do. */
+bool
+stray_is_kept(const struct store *st, const struct item *it)
+{
+	const struct quota_rules *rules = quota_rules(st);
+	const struct quota_pool *home;
+	enum store_eviction e;
+
+	if (!st->options.keeps_strays || item_dead(st, it))
+		return false;
+	home = rules != NULL ? rules->pools[home_by(rules, it)] : NULL;
+	e = home != NULL && home->has_eviction ? home->eviction : st->options.eviction;
+	return e == STORE_EVICT_NONE || (!eviction_takes_any(e) && item_expiry(it) == 0);
 }
 
 void
@@ -48,6 +68,8 @@ stray_is_awaited(const struct store *st, const struct slab_class *c, const struc
 {
 	const struct quota_slot *home;
 
+	if (unlikely(st->options.keeps_strays) && stray_is_kept(st, it))
+		return true;
 	if (!strays_are_unsorted(c->pool))
 		return false;
 	home = &st->slots[item_home(st, it)];
@@ -153,7 +175,8 @@ overflow_evict(
 	if (!memory_is_short(st, c) || !detach(st, owner))
 		return false;
 	/* Another item may have got the owner's chunk meanwhile. */
-	if (!item_is_large(item_at(st, owner)) || part_owner(st, ref) != owner) {
+	if (!item_is_large(item_at(st, owner)) || part_owner(st, ref) != owner ||
+	    stray_is_kept(st, item_at(st, owner))) {
 		item_put_back(st, owner);
 		return false;
 	}

@@ -199,6 +199,35 @@ structure_apply_part(struct structure *s, struct slice edits)
 	make_edits(s, edits, true);
 }
 
+static void
+add_edit_head(struct buffer *to, enum edit_kind kind, uint32_t rank)
+{
+	char head[1 + VARINT_MAX] = {(char)kind};
+
+	buffer_append(to, slice_of(head, (size_t)(varint_put(head + 1, rank) - head)));
+}
+
+/* The thread's own state may belong to the edit that is being observed. */
+void
+structure_view_edits(struct store *st, const struct store_view *view, struct buffer *to)
+{
+	struct structure_state state = {0};
+	struct structure s = {.store = st, .state = &state};
+	struct tree *t = &state.tree;
+
+	ASSERT(structure_view_is_tree(view));
+	state_begin_tree(&s, item_tree(view->item));
+	add_edit_head(to, EDIT_TREE, 0);
+	if (!scratch_reserve(&t->key, t->head.longest) ||
+	    !scratch_reserve(&t->value, t->head.longest))
+		to->failed = true;
+	for (uint32_t rank = 0; rank < s.count && !to->failed; rank++) {
+		add_edit_head(to, EDIT_INSERT, rank);
+		(void)structure_export(&s, rank, 1, to);
+	}
+	state_trim(&state, 0);
+}
+
 uint32_t
 structure_edits_shift(struct slice edits, uint32_t count)
 {

@@ -3,6 +3,7 @@ t/journal/%: LDADD = $(LIBS_JOURNAL) $(TEST_LIBS)
 CRITERION_UNIT += \
 	t/journal/test_aside \
 	t/journal/test_crashes \
+	t/journal/test_durable \
 	t/journal/test_full \
 	t/journal/test_groups \
 	t/journal/test_journal \
@@ -13,6 +14,7 @@ THREAD_TESTS += t/journal/test_threads
 JOURNAL_RIG = t/journal/rig.c t/journal/rig.h t/journal/sim_disk.c t/journal/sim_disk.h
 t_journal_test_aside_LDFLAGS = $(AM_LDFLAGS) -Wl,--wrap=fstatvfs
 t_journal_test_crashes_SOURCES = t/journal/test_crashes.c $(JOURNAL_RIG)
+t_journal_test_durable_SOURCES = t/journal/test_durable.c $(JOURNAL_RIG)
 t_journal_test_full_SOURCES = t/journal/test_full.c $(JOURNAL_RIG)
 t_journal_test_groups_SOURCES = t/journal/test_groups.c $(JOURNAL_RIG)
 t_journal_test_groups_LDFLAGS = $(AM_LDFLAGS) -Wl,--wrap=journal_append
@@ -23,5 +25,5 @@ t_journal_test_threads_LDADD = $(LIBS_JOURNAL)
 t_fuzz_fuzz_journal_SOURCES = t/fuzz/fuzz_journal.c $(JOURNAL_RIG)
 
 SCRIPT_TESTS += t/journal/restart.py t/journal/structures.py
-SCRIPT_TESTS += t/journal/losses.py
+SCRIPT_TESTS += t/journal/durable.py t/journal/losses.py
 EXTRA_DIST += t/journal/format1 t/journal/format2 t/journal/slow_read.c

@@ -64,7 +64,15 @@ rig_set_pools(struct rig *r, const char *text)
 }
 
 void
-rig_start(struct rig *r)
+rig_make_durable(struct rig *r)
+{
+	r->options.durable = r->store_options.keeps_strays = true;
+	r->store_options.eviction = STORE_EVICT_NONE;
+	sim_disk_allow_marker(&r->disk);
+}
+
+bool
+rig_try_start(struct rig *r)
 {
 	char error[JOURNAL_ERROR_MAX];
 	const char *why;
@@ -76,7 +84,19 @@ rig_start(struct rig *r)
 	ASSERT(store_new(&r->store, &r->store_options, &why) == 0);
 	if (r->pools != NULL)
 		rig_set_pools(r, r->pools);
-	ASSERT(journal_load(r->journal, r->store, NULL, NULL) == 0);
+	if (journal_load(r->journal, r->store, NULL, NULL) == 0)
+		return true;
+	ASSERT(r->options.durable);
+	log_info("refused: %s", journal_refusal(r->journal));
+	journal_close(&r->journal);
+	store_free(&r->store);
+	return false;
+}
+
+void
+rig_start(struct rig *r)
+{
+	ASSERT(rig_try_start(r));
 }
 
 void

@@ -22,8 +22,12 @@ struct rig {
 void rig_init(struct rig *r, uint64_t seed);
 void rig_fini(struct rig *r);
 
-/* Starts a process, which loads the log. */
+/* Sets the options of --durable, except for --sync. */
+void rig_make_durable(struct rig *r);
+
+/* Starts a process, which loads the log. The second returns false if the start is refused. */
 void rig_start(struct rig *r);
+bool rig_try_start(struct rig *r);
 
 /* Changes the pools of the running process. */
 void rig_set_pools(struct rig *r, const char *text);

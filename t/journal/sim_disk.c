@@ -377,15 +377,60 @@ wall(struct journal_disk *disk)
 	return (uint32_t)(FIRST_WALL + d->wall_step + (int64_t)(d->now_us / 1000000));
 }
 
+/* ---------------------------------------------------------------- the marker */
+
+static ssize_t
+read_marker(struct journal_disk *disk, char *to, size_t n)
+{
+	const struct sim_disk *d = sim_of(disk);
+
+	memcpy(to, d->marker, n);
+	return d->has_marker ? (ssize_t)n : -ENOENT;
+}
+
+static int
+set_marker(struct journal_disk *disk, bool exists)
+{
+	struct sim_disk *d = sim_of(disk);
+
+	if (fate_of(d, 0) != WORKS)
+		return -EIO;
+	d->has_marker = exists;
+	memset(d->marker, 0, sizeof(d->marker));
+	memset(d->marker_on_medium, 0, sizeof(d->marker));
+	return 0;
+}
+
+static int
+write_marker(struct journal_disk *disk, struct slice bytes, bool syncs)
+{
+	struct sim_disk *d = sim_of(disk);
+
+	if (fate_of(d, SIM_WRITE) != WORKS)
+		return -EIO;
+	memcpy(d->marker, bytes.ptr, bytes.len);
+	if (syncs || toss(d))
+		memcpy(d->marker_on_medium, d->marker, sizeof(d->marker));
+	return 0;
+}
+
+void
+sim_disk_allow_marker(struct sim_disk *d)
+{
+	d->calls.read_marker = read_marker;
+	d->calls.set_marker = set_marker;
+	d->calls.write_marker = write_marker;
+}
+
 /* ---------------------------------------------------------------- the disk's life */
 
 void
 sim_disk_init(struct sim_disk *d, uint64_t seed)
 {
 	memset(d, 0, sizeof(*d));
-	d->calls =
-	    (struct journal_disk){list, open_file, create, remove_file, sync_directory, allocate,
-		shrink, read_file, write_file, sync_file, forget, close_file, now_us, wall, NULL};
+	d->calls = (struct journal_disk){list, open_file, create, remove_file, sync_directory,
+	    allocate, shrink, read_file, write_file, sync_file, forget, close_file, now_us, wall,
+	    NULL, NULL, NULL, NULL};
 	d->chance.state = seed;
 	d->now_us = UINT64_C(1000) * 1000000;
 }
@@ -437,6 +482,8 @@ sim_disk_restart(struct sim_disk *d, bool power_loss)
 		if (power_loss && d->files[i].number != 0)
 			lose_power(d, &d->files[i]);
 	}
+	if (power_loss)
+		memcpy(d->marker, d->marker_on_medium, sizeof(d->marker));
 	d->dead = false;
 	d->call_count = d->crash_at = 0;
 }

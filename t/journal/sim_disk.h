@@ -37,6 +37,9 @@ struct sim_disk {
 	struct sim_file files[SIM_FILES_MAX];
 	unsigned file_count;
 
+	bool has_marker;
+	char marker[32], marker_on_medium[32];
+
 	uint64_t now_us;
 	int64_t wall_step; /* seconds by which the wall clock was set */
 	size_t capacity;   /* bytes; 0 = no limit */
@@ -58,6 +61,9 @@ void sim_disk_fini(struct sim_disk *d);
 
 /* Makes COPY a snapshot of D, with no open files. */
 void sim_disk_copy(struct sim_disk *copy, const struct sim_disk *d);
+
+/* Gives D the calls for the marker of --durable. */
+void sim_disk_allow_marker(struct sim_disk *d);
 
 /* Prepares D for the next process. Without POWER_LOSS the kernel's cache survives. */
 void sim_disk_restart(struct sim_disk *d, bool power_loss);

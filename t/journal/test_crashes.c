@@ -3,7 +3,8 @@
  * The model keeps every state that each key has had, with the journal's position behind it. After a
  * crash a key may have the last state that was promised to be safe, or any later one. It may also be
  * a miss, unless the run is one in which nothing may be lost. All keys must have their states of
- * one position, and the changes of a group have the position of its end.
+ * one position, and the changes of a group have the position of its end. With --durable
+ * nothing may be lost: a start has every key, or is refused because of damage or its limits.
  *
  * By default the seeds are 1 to 1000, or fewer under a sanitizer. RUNS=n tries so many new ones,
  * SEED=n repeats them, and TRACE=1 shows the journal's log. */
@@ -57,7 +58,8 @@ static struct run {
 	struct state interim[KEYS][INTERIM_MAX];
 	unsigned interim_counts[KEYS];
 
-	bool has_structures, has_groups, has_pools, has_large;
+	bool has_structures, has_groups, has_pools, has_large, is_durable;
+	bool is_damaged;   /* a load may find the log incomplete */
 	bool has_one_past; /* the last load was safe at once */
 	bool may_lose;     /* something has happened that may cost items */
 	unsigned stepping; /* a bit for each step function that is on the stack */
@@ -90,7 +92,7 @@ seconds(void)
 static bool
 is_strict(void)
 {
-	return run.rig.options.sync == JOURNAL_SYNC_ALWAYS;
+	return run.rig.options.sync == JOURNAL_SYNC_ALWAYS || run.is_durable;
 }
 
 /* ---------------------------------------------------------------- the model */
@@ -174,6 +176,8 @@ may_miss(unsigned key, unsigned first)
 	/* The keys that change_pools can leave out. A tree may be renamed to any key. */
 	if (run.has_pools && (key == 1 || key == 2 || key >= 10 || run.has_groups))
 		return true;
+	if (run.is_durable)
+		return false;
 	for (unsigned i = first + is_strict(); i < run.counts[key]; i++)
 		if (run.states[key][i].item.is_deferred)
 			return true;
@@ -466,7 +470,7 @@ toggle_trouble(void)
 static void
 flush(void)
 {
-	const uint32_t delay = below(2) == 0 ? 0 : 1 + (uint32_t)below(3);
+	const uint32_t delay = run.is_durable || below(2) == 0 ? 0 : 1 + (uint32_t)below(3);
 
 	/* The model does not follow a flush that comes due between two processes. */
 	run.may_lose |= delay > 0;
@@ -548,8 +552,8 @@ damage(void)
 	struct sim_disk *disk = &run.rig.disk;
 	struct sim_file *f = sim_disk_nth(disk, -1 - (int)below(4));
 
-	run.may_lose = true;
-	if (f != NULL && f != sim_disk_nth(disk, -1) && below(3) == 0)
+	run.may_lose = run.is_damaged = true;
+	if (f != NULL && (run.is_durable || f != sim_disk_nth(disk, -1)) && below(3) == 0)
 		sim_file_delete(f);
 	else if (f != NULL && f->size > 0)
 		sim_file_flip(
@@ -602,12 +606,22 @@ start(uint64_t crash_at, uint64_t promised)
 	rig_pass(r, below(4) == 0 ? below(10 * SECOND_US) : below(SECOND_US));
 	choose_limits();
 	r->disk.crash_at = crash_at;
-	rig_start(r);
+	if (!rig_try_start(r) && !r->disk.dead && run.trouble == OTHER_LIMITS) {
+		r->store_options.item_size_max = 0;
+		r->store_options.memory_limit = 4 << 20;
+		(void)rig_try_start(r);
+	}
+	if (r->store == NULL && !r->disk.dead) {
+		cr_assert(run.is_damaged, "SEED=%" PRIu64 " RUNS=1: refused (trouble %d)", run.seed,
+		    (int)run.trouble);
+		return false;
+	}
 	if (r->disk.dead) {
 		seen.in_recovery++;
 		rig_end(r, below(2) == 0 ? RIG_KILL : RIG_POWER_LOSS);
 		return false;
 	}
+	ASSERT(!run.is_durable || r->journal->loaded.complete || !r->journal->loaded.found);
 	check_load(promised);
 	run.may_lose = store_flush_due(r->store) != 0 || (run.may_lose && r->journal->broken) ||
 	    r->options.scope == JOURNAL_KEYS ||
@@ -623,14 +637,16 @@ begin_run(uint64_t seed)
 	run.seed = run.chance.state = seed;
 	rig_init(&run.rig, random_next(&run.chance));
 	run.rig.disk.meanwhile = meanwhile;
-	o->sync = below(2) == 0 ? JOURNAL_SYNC_ALWAYS
-	    : below(4) == 0     ? JOURNAL_SYNC_NEVER
-				: JOURNAL_SYNC_SECOND;
+	o->sync = below(2) == 0                ? JOURNAL_SYNC_ALWAYS
+	    : below(4) == 0 && !run.is_durable ? JOURNAL_SYNC_NEVER
+					       : JOURNAL_SYNC_SECOND;
+	if (run.is_durable)
+		rig_make_durable(&run.rig);
 	o->scope = !is_strict() && below(6) == 0 ? JOURNAL_KEYS : JOURNAL_ALL;
 	run.trouble = below(4) == 0 ? NO_TROUBLE : (enum trouble)below(TROUBLES);
 	run.last_id = 0;
 	run.last_version = 0;
-	run.may_lose = run.has_one_past = false;
+	run.may_lose = run.has_one_past = run.is_damaged = false;
 	for (unsigned key = 0; key < KEYS; key++) {
 		run.counts[key] = 0;
 		add_state(key, (struct rig_item){0}, 0);
@@ -740,6 +756,20 @@ Test(crashes, leave_nothing_stale_when_pools_change)
 		(void)play(first + i, 0);
 	}
 	cr_assert(run_count() < 1000 || (seen.purges > 0 && seen.hits > 0));
+}
+
+Test(crashes, lose_nothing_with_durable)
+{
+	const uint64_t first = first_seed();
+
+	run.is_durable = true;
+	for (uint64_t seed = first; seed - first < (run_count() + 2) / 3; seed++) {
+		run.has_groups = seed % 2;
+		run.has_structures = seed % 3 == 1;
+		run.has_large = seed % 3 == 2;
+		run.has_pools = seed % 11 == 0;
+		(void)play(seed, 0);
+	}
 }
 
 Test(crashes, at_every_call)

@@ -242,6 +242,29 @@ Test(disk, is_freed_by_a_flush_that_cannot_be_written)
 	expect_recovery(false);
 }
 
+Test(disk, is_freed_or_keeps_all_items_with_durable)
+{
+	bool has_crashed = true;
+
+	for (uint64_t call = 1; has_crashed; call++) {
+		rig_make_durable(&rig);
+		fill_disk(50);
+		store_flush(rig.store, 0);
+		rig.disk.crash_at = rig.disk.call_count + call;
+		for (int i = 0; i < 4; i++)
+			pass_second();
+		has_crashed = rig.disk.dead;
+		cr_assert(has_crashed || rig_stats(&rig).state == JOURNAL_OK);
+		rig_restart(&rig, RIG_POWER_LOSS);
+		for (unsigned key = 1000; key < 1080; key++)
+			cr_assert_eq(rig_get(&rig, key).id != 0, rig_get(&rig, 2).id != 0);
+		store_flush(rig.store, 0);
+		expect_recovery(false);
+		end();
+		begin();
+	}
+}
+
 Test(disk, is_freed_by_a_flush_after_a_restart)
 {
 	fill_disk(50);

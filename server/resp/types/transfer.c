@@ -50,7 +50,8 @@ link_draft(const struct target *t, struct structure *draft, const struct resp_it
 	result = structure_draft_link(draft, NULL, NULL);
 	notify_end();
 	item_count_change(t, result == STRUCTURE_OK ? STORE_OK : STORE_NO_MEMORY);
-	resp_item_follow_flush(t, item);
+	if (result == STRUCTURE_OK)
+		resp_item_follow_flush(t, item);
 	return result;
 }
 

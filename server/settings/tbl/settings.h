@@ -329,7 +329,7 @@ SETTING(journal, SCOPE, OWN, ACTS, 0, "journal", JOURNAL_ALL, 0, 0, "mode", "jou
     "what the journal in --data-dir records")
 SETTING(durable, BOOL, OWN, ACTS, 0, "durable", false, 0, 0, "", "durable", NULL,
     "keep every confirmed write: wait or refuse rather than lose data. Requires --data-dir, and changes the defaults to "
-    "--eviction=noeviction and --sync=always. Set it on every node")
+    "--eviction=noeviction and --sync=always. Set it on every node. --durable=no turns a durable directory into a cache")
 
 SETTING(peers, LIST, OWN, ACTS, 0, "peers", NULL, 0, 0, "nodes", "peers", NULL,
     "form a cluster of these comma-separated nodes, including this one: [name=]host[:port][/peer-port][@zone][*weight]. The port defaults to that of -p. Use the same "

@@ -1,0 +1,153 @@
+#!/usr/bin/python3
+"""A standalone server with --durable refuses every start and every write that would lose an item.
+
+    durable.py [--only NAME]
+"""
+
+import contextlib
+import os
+import pathlib
+import subprocess
+import sys
+import tempfile
+from unittest import mock
+
+sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "lib"))
+
+import journaled
+import testlib
+import voting
+from resp import Error, Resp
+
+EX_CONFIG = 78
+KEYS = ["item:%d" % n for n in range(600)]
+VALUE = b"v" * 20000
+
+
+@contextlib.contextmanager
+def data_dir():
+    with tempfile.TemporaryDirectory(prefix="ringcache-", dir="/dev/shm") as path:
+        yield pathlib.Path(path)
+
+
+def standalone(data, *options):
+    return testlib.ringcached(["-t", "1", "--data-dir=%s" % data, *options])
+
+
+def run(*options):
+    return subprocess.run([testlib.ringcached_path(), "-u", "root", *options], capture_output=True, text=True, timeout=testlib.PATIENCE, check=False)
+
+
+def files(data):
+    return {path: (path.stat().st_mtime_ns, path.stat().st_size) for path in [data, *data.iterdir()]}
+
+
+def expect_refusal(data, options, *words):
+    before = files(data)
+    with data_dir() as other:
+        done = run("-s", other / "socket", "--data-dir=%s" % data, *options)
+    assert done.returncode == EX_CONFIG and all(word in done.stderr for word in words), done
+    assert files(data) == before
+
+
+def fill(c, keys, value=VALUE):
+    """Returns the keys that were stored."""
+    return [key for key, reply in zip(keys, c.pipeline([("SET", key, value) for key in keys])) if not isinstance(reply, Error)]
+
+
+def conflicting_options():
+    assert "--durable requires --data-dir" in run("--check-config", "--durable").stderr
+    assert "yes or no" in run("--check-config", "--durable=maybe").stderr
+    for option in "--sync=never", "--journal=keys", "--replicas=0", "--failover=off", "--minority=serve", "--replace-after=0", "--sidecar":
+        done = run("--check-config", "--durable", "--data-dir=/tmp", option)
+        assert done.returncode != 0 and "--durable and %s cannot" % option in done.stderr, done
+
+
+def the_option_is_missing():
+    with data_dir() as data, data_dir() as other:
+        (other / "conf").write_text("durable no\n")
+        for options, variables in (["--durable=no"], {}), ([], {"RINGCACHE_OPT_DURABLE": "no"}), (["--config=%s/conf" % other], {}):
+            with standalone(data, "--durable") as server:
+                fill(Resp(server.port), KEYS[:1])
+            expect_refusal(data, [], "last used with --durable", "--durable=no")
+            with mock.patch.dict(os.environ, variables), standalone(data, "-M", *options) as server:
+                assert Resp(server.port).call("DEL", KEYS[0]) == 1 and "--durable" not in server.output()
+        for option in "-M", "--sync=always":
+            with standalone(data, option) as server:
+                server.wait_output("add --durable")
+
+
+def the_items_do_not_fit():
+    with data_dir() as data:
+        with standalone(data, "--durable") as server:
+            fill(Resp(server.port), KEYS)
+            server.kill()
+        for option in "-m8", "-I10k", "--pool=items,prefix=item:,max=6m":
+            expect_refusal(data, ["--durable", option], "too small", "--durable=no")
+        with standalone(data, "--durable", "-m16") as server:
+            assert Resp(server.port).call("DBSIZE") == len(KEYS)
+        with standalone(data, "--durable=no", "-M", "-m8") as server:
+            server.wait_output("set aside")
+        with standalone(data, "--durable", "-m8") as server:
+            assert 0 < Resp(server.port).call("DBSIZE") < len(KEYS)
+
+
+def the_journal_is_damaged():
+    with data_dir() as data:
+        for key in KEYS[:3]:
+            with standalone(data, "--durable") as server:
+                fill(Resp(server.port), [key])
+        for path in sorted(data.glob("journal-*")):
+            whole = path.read_bytes()
+            for damaged in whole[:1000], whole.replace(b"vvvv", b"vwvv", 1):
+                path.write_bytes(damaged)
+                expect_refusal(data, ["--durable"], path.name, "damaged")
+            path.unlink()
+            expect_refusal(data, ["--durable"], path.name, "missing")
+            path.write_bytes(whole)
+        with standalone(data, "--durable") as server:
+            assert Resp(server.port).call("DBSIZE") == 3
+
+
+def a_node_starts_standalone():
+    with journaled.Nodes(2) as cluster:
+        cluster.change()
+        voting.stop(*cluster.nodes)
+        expect_refusal(pathlib.Path(cluster.data_dir(cluster.nodes[0])), ["--durable"], "--peers")
+        voting.start(*cluster.nodes)
+        cluster.expect_warm()
+
+
+def an_overwrite_is_refused():
+    with data_dir() as data, standalone(data, "--durable", "-m8") as server, server.connect() as text:
+        c = Resp(server.port)
+        c.pipeline([("SET", "string", "old"), ("RPUSH", "list", "old"), ("SET", "source", VALUE * 20), ("SADD", "set", *range(30000))])
+        dumps = c.pipeline([("DUMP", "source"), ("DUMP", "set")])
+        assert len(fill(c, KEYS)) < len(KEYS)
+        for key in "string", "list":
+            commands = [("COPY", "source", key, "REPLACE"), ("COPY", "set", key, "REPLACE"), ("RENAME", "source", key), ("SUNIONSTORE", key, "set"),
+                        ("BITOP", "NOT", key, "source"), *[("RESTORE", key, 0, dump, "REPLACE") for dump in dumps]]
+            for value in VALUE * 20, VALUE * 60:
+                commands += [("SET", key, value), ("SET", key, value, "XX", "KEEPTTL"), ("GETSET", key, value), ("MSET", key, value)]
+                for head in b"set %s 0 0 %d\r\n", b"ms %s %d\r\n":
+                    assert text.ask(head % (key.encode(), len(value)) + value + b"\r\n").startswith(b"SERVER_ERROR")
+            for command in commands:
+                assert isinstance(c.call(*command), Error), command[0]
+        assert c.pipeline([("GET", "string"), ("LPOP", "list"), ("EXISTS", "source", "set")]) == [b"old", b"old", 2]
+
+
+def limits_change():
+    with data_dir() as data, standalone(data, "--durable", "-m32", "--compress") as server, server.connect() as text:
+        c, value = Resp(server.port), os.urandom(len(VALUE))
+        assert text.ask(b"pools set cache,prefix=i,eviction=lru\r\n") == b"OK\r\n"
+        assert fill(c, KEYS, value) == KEYS
+        for change in b"pools set items,prefix=item:,max=4m", b"cache_memlimit 16", b"pools set cache,prefix=ix,eviction=lru", b"pools remove items":
+            assert text.ask(change + b"\r\n") == b"OK\r\n", change
+            for size in len(value), 9000:
+                fill(c, ["ix%d:%d" % (size, n) for n in range(1200)], value[:size])
+            assert c.call("EXISTS", *KEYS) == len(KEYS), change
+
+
+if __name__ == "__main__":
+    voting.run([conflicting_options, the_option_is_missing, the_items_do_not_fit, the_journal_is_damaged, a_node_starts_standalone,
+                an_overwrite_is_refused, limits_change], __doc__)
