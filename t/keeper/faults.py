@@ -37,7 +37,8 @@ EPHEMERAL = 32768  # the first port that the system gives to who connects
 
 
 # COUNT nodes that keep COPIES beside the owner's, with more OPTIONS, and what happens to them. Where they keep FILES, voters survive a restart.
-Setting = collections.namedtuple("Setting", "count copies files options stories")
+# With MAY_LOSE, keys may be lost if the nodes count the loss.
+Setting = collections.namedtuple("Setting", "count copies files options stories may_lose", defaults=[False])
 
 
 class Nodes:
@@ -52,6 +53,8 @@ class Nodes:
         self.options = [*OPTIONS, *setting.options, "--replicas=%d" % setting.copies, "--secret=" + self.secret.name,
                         "--peers=" + ",".join("n%d=%s:%d" % (n, lab.address(n), PORT) for n in self.numbers)]
         self.processes = {}
+        self.may_lose = setting.may_lose
+        self.lost_by_killed = 0
         self.etcd = None
         if HAS_ETCD:
             self.start_etcd()
@@ -68,17 +71,14 @@ class Nodes:
     def start_etcd(self):
         """On a machine of its own, behind the nodes."""
         self.machine = len(self.numbers) + 1
-        url = "http://%s:2379" % self.lab.address(self.machine)
-        with open(os.path.join(self.directory, "etcd.log"), "ab") as log:
-            self.etcd = self.lab.popen(self.machine, [
-                etcd.path(), "--data-dir", os.path.join(self.directory, "etcd"), "--listen-client-urls", url, "--advertise-client-urls", url,
-                "--unsafe-no-fsync"], stdout=log, stderr=log, preexec_fn=testlib.die_with_parent)
-        self.options.append("--authority=etcd:" + url)
+        self.etcd, option = etcd.start_in_lab(self.lab, self.machine, self.directory)
+        self.options.append(option)
 
     def start(self, number):
         with open(os.path.join(self.directory, "n%d.log" % number), "ab") as log:
             self.processes[number] = self.lab.popen(number, [
-                *testlib.node_command(PORT), "-l", self.lab.address(number), "--node=n%d" % number, *self.options],
+                *testlib.node_command(PORT), "-l", self.lab.address(number), "--node=n%d" % number, *self.options,
+                *["--data-dir=%s/data%d" % (self.directory, number)] * ("--durable" in self.options)],
                 stderr=log, preexec_fn=testlib.die_with_parent)
 
     def kill(self, number):
@@ -158,6 +158,13 @@ class Nodes:
                 return None
         return testlib.wait_for(asked, "node %d that serves" % number)
 
+    def lost_at(self, number):
+        with self.connect(number) as c:
+            return sum(int(value) for name, value in c.stats("losses").items() if name.endswith(":lost_items"))
+
+    def counted_losses(self):
+        return self.lost_by_killed + sum(map(self.lost_at, self.numbers))
+
     def list_at(self, number):
         """The epoch of the node's list, and the numbers of those that own nothing."""
         words = self.stats_at(number)["topology"].split(" ")
@@ -227,6 +234,8 @@ class Nodes:
         testlib.wait_for(self.are_whole, lambda: "nodes that are one cluster: %s" % str(self.wrong)[:2000])
         with self.connect(1) as c:
             self.history.begin(c)
+        self.history.missed = set() if self.may_lose else None
+        counted = self.counted_losses()
         clients = [history.Client(self.history, n, lambda patience, n=n: self.connect(n, patience), self.chance.getrandbits(32))
                    for n in self.numbers for _ in range(CLIENTS)]
         try:
@@ -242,8 +251,12 @@ class Nodes:
             for c in clients:
                 c.join(testlib.PATIENCE)
         for a in self.history.check():
+            assert "--durable" not in self.options or "--sync=second" in self.options, "confirmed and lost: %s" % (a,)
             assert a.begin < self.broken + LEASE, "acknowledged and lost %.1f s after the fault: %s" % (a.begin - self.broken, a)
         testlib.wait_for(self.are_whole, lambda: "the same copies everywhere: %s" % str(self.wrong)[:2000])
+        if missed := self.history.missed:
+            testlib.wait_for(lambda: self.counted_losses() - counted >= len(missed), "the nodes to count the loss of %s" % sorted(missed))
+            print("    %d keys were lost, and counted" % len(missed))
 
     def stop(self):
         for process in self.processes.values():
@@ -457,6 +470,7 @@ def anything_at_once(nodes, chance):
     for _ in range(chance.randint(10, 30)):
         what, number, way = chance.choice(("kill", "freeze", "cut", "cut", "mend", "heal", "lose")), chance.choice(nodes.numbers), chance.choice(ways)
         if what == "kill" and not dead and not frozen and nodes.have_caught_up() and all(map(nodes.is_replicated, nodes.numbers)):
+            nodes.lost_by_killed += nodes.lost_at(number)
             nodes.kill(number)
             dead.append(number)
         elif what == "freeze" and not dead and not frozen:
@@ -540,8 +554,7 @@ def returns_alone(nodes, chance):
 
 
 REFUSES = ["--minority=refuse"]
-# No miss is accepted, so the grace period must outlast the faults.
-KEEPS_ITEMS = [*REFUSES, "--failover-grace=50000"]
+DURABLE = [*REFUSES, "--durable"]
 SETTINGS = [
     Setting(3, 1, False, REFUSES, [
         dies, end_in_turn, freezes, freezes_for_moments, starves, is_cut_off, hears_nobody, is_heard_by_nobody, loses_the_way_to_one, two_lose_each_other,
@@ -550,9 +563,11 @@ SETTINGS = [
     Setting(3, 1, False, [], [all_lose_each_other, reads_alone]),
     Setting(3, 2, True, REFUSES, [two_restart_at_once, all_restart_at_once, returns_alone, two_return_together]),
     Setting(3, 2, False, REFUSES, [two_restart_at_once, all_restart_at_once, returns_alone, two_return_together]),
-    Setting(3, 1, False, KEEPS_ITEMS, [lose_packets]),
-    Setting(3, 2, True, KEEPS_ITEMS, [anything_at_once]),
-    Setting(3, 2, False, KEEPS_ITEMS, [anything_at_once]),
+    Setting(3, 1, False, REFUSES, [lose_packets], may_lose=True),
+    Setting(3, 2, True, REFUSES, [anything_at_once], may_lose=True),
+    Setting(3, 2, False, REFUSES, [anything_at_once], may_lose=True),
+    Setting(3, 1, False, DURABLE, [lose_packets, anything_at_once]),
+    Setting(3, 2, False, [*DURABLE, "--sync=second"], [lose_packets, anything_at_once]),
 ]
 if HAS_ETCD:
     SETTINGS[0].stories.append(lose_the_etcd)

@@ -32,6 +32,15 @@ def path():
     return found
 
 
+def start_in_lab(lab, machine, directory):
+    """Starts one member on a MACHINE of a netlab.Lab. Returns its process and the nodes' option."""
+    url = "http://%s:2379" % lab.address(machine)
+    with open(os.path.join(directory, "etcd.log"), "ab") as log:
+        process = lab.popen(machine, [path(), "--data-dir", os.path.join(directory, "etcd"), "--listen-client-urls", url, "--advertise-client-urls", url,
+                                      "--unsafe-no-fsync"], stdout=log, stderr=log, preexec_fn=testlib.die_with_parent)
+    return process, "--authority=etcd:" + url
+
+
 def text64(text):
     return base64.b64encode(text.encode()).decode()
 

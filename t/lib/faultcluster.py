@@ -10,6 +10,7 @@ import signal
 import subprocess
 import tempfile
 
+import etcd
 import netlab
 import testlib
 
@@ -23,7 +24,9 @@ OPTIONS = ["-p", str(PORT), "-u", "root", "-v", "-m", str(MEMORY_MB), "--replica
 # For Setup.features. At this rate, even a light load makes keys hot.
 FEATURES = ["--hot-keys", "--hot-keys-rate=1", "--compress"]
 
-Setup = collections.namedtuple("Setup", "nodes replicas threads memory_file state_dir minority zones features", defaults=[False])
+# SYNC is that of the journal, or None without --data-dir.
+Setup = collections.namedtuple("Setup", "nodes replicas threads memory_file state_dir minority zones features sync durable etcd structures",
+                               defaults=[False, None, False, False, False])
 
 
 class FaultCluster:
@@ -36,7 +39,10 @@ class FaultCluster:
         self.log_readers = {}
         self.secret, self.wrong_secret = testlib.Secret(), testlib.Secret()
         self.memory = tempfile.TemporaryDirectory(prefix="ringcache-", dir="/dev/shm")
-        self.lab = netlab.Lab(setup.nodes + more_machines, seed)
+        self.lab = netlab.Lab(setup.nodes + more_machines + setup.etcd, seed)
+        self.etcd_machines = [setup.nodes + more_machines + 1] * setup.etcd
+        if setup.etcd:
+            self.etcd_process, self.etcd_option = etcd.start_in_lab(self.lab, *self.etcd_machines, self.memory.name)
 
     def __enter__(self):
         return self
@@ -46,11 +52,20 @@ class FaultCluster:
             self.kill(node, with_keeper=True)
         for node in list(self.log_readers):
             self._end_log_reader(node)
+        if self.setup.etcd:
+            self.etcd_process.kill()
+            self.etcd_process.wait()
         self.lab.close()
         self.memory.cleanup()
 
     def others(self, *nodes):
         return [node for node in self.nodes if node not in nodes]
+
+    def confirms(self, replicas):
+        """Whether an acknowledged write must last if a wait has then reported so many REPLICAS."""
+        if self.setup.durable:
+            return self.setup.sync == "always" or replicas in range(1, len(self.nodes))
+        return replicas == self.replicas
 
     def _directories(self, node):
         return os.path.join(self.memory.name, str(node)), os.path.join(self.directory, "state%d" % node)
@@ -72,6 +87,9 @@ class FaultCluster:
                    "--replicas=%d" % setup.replicas, "--minority=" + setup.minority, *options]
         command += ["-e", os.path.join(memory, "items")] if setup.memory_file else []
         command += ["--state-dir=" + state] if setup.state_dir else []
+        command += ["--data-dir=" + memory, "--sync=" + setup.sync] if setup.sync else []
+        command += ["--durable"] if setup.durable else []
+        command += [self.etcd_option] if setup.etcd else []
         command += FEATURES if setup.features else []
         with open(os.path.join(self.directory, "n%d.log" % node), "ab") as log:
             self._end_log_reader(node)
@@ -115,7 +133,7 @@ class FaultCluster:
                 subprocess.run([*inside, "umount", "--lazy", state], check=True)
 
     def wipe(self, node):
-        """Removes the memory file and the state directory of a stopped node."""
+        """Removes the memory file, the journal and the state directory of a stopped node."""
         for directory in self._directories(node):
             shutil.rmtree(directory, ignore_errors=True)
 
@@ -199,4 +217,4 @@ class FaultCluster:
             topologies.add(stats["topology"])
         if self.setup.features and len(tables := set(map(self.pools, self.nodes))) > 1:
             return "pools: %s" % tables
-        return None if len(topologies) == 1 and "~" not in min(topologies) else "topologies: %s" % sorted(topologies)
+        return None if len(topologies) == 1 and not set("~?") & set(min(topologies)) else "topologies: %s" % sorted(topologies)

@@ -39,6 +39,7 @@ class History:
         self.copies = copies
         self.misses = misses
         self.without_quorum = None  # a node that may serve stale reads in this round (--minority=readonly)
+        self.missed = None  # a set, if the caller accounts for lost keys itself
         self.round = 0
         self.answers = {}
         self.deleted = []
@@ -194,5 +195,9 @@ class Client(threading.Thread):
             answers[key].append(Answer(begin, end, written, copied, int(head[-1][1:]), value, self.node))
         elif head[0] == b"SERVER_ERROR" or (head[0] == b"EN" and self.history.misses):
             self.history.errors[b" ".join(head)] += 1
+        elif head[0] in (b"EN", b"NF") and self.history.missed is not None:
+            self.history.missed.add(key)
+            # A lost counter continues above all of its values.
+            c.ask(b"add %s 0 0 19\r\n%d\r\n" % (key, 10 ** 18 + time.monotonic_ns()))
         else:
             raise AssertionError("%r: %r" % (request, head))

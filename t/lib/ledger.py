@@ -6,7 +6,8 @@ durability audit means that a waited write was lost.
 
 Stale reads are excused only in the documented cases: at a node without quorum under
 --minority=readonly, for two leases after a lost link, and after a write that was not waited for in
-the moment of a failure. Unlike history.py, this check does not rely on CAS tokens, so it also holds
+the moment of a failure, or that a crash of several journals with --sync=second can undo.
+Unlike history.py, this check does not rely on CAS tokens, so it also holds
 across full restarts.
 """
 
@@ -65,6 +66,9 @@ class Ledger:
 
     def __init__(self, padding=b""):
         self.padding = padding
+        self.grace, self.in_flight = LINK_GRACE, IN_FLIGHT
+        self.replies_confirm = False  # every acknowledged write counts as waited for
+        self.crashes = []  # when nodes were killed whose journals may lack their last waited writes
         self.numbers = itertools.count(1)
         self.writes = collections.defaultdict(list)
         self.by_value = {}
@@ -90,10 +94,12 @@ class Ledger:
         """The documented exception that allows READ to overlook the write NEWER, or None."""
         if any(node == read.node and begin <= read.end and read.begin <= end for node, begin, end in self.without_quorum):
             return "read without quorum"
-        if any(at - IN_FLIGHT <= newer.end and at <= read.end and read.begin <= at + LINK_GRACE for at in self.failures):
+        if any(at - IN_FLIGHT <= newer.end and at <= read.end and read.begin <= at + self.grace for at in self.failures):
             return "read within two leases of a lost link"
-        if not newer.waited and any(at - IN_FLIGHT <= newer.end and at <= read.end and newer.begin <= at + LINK_GRACE for at in self.failures):
+        if not newer.waited and any(at - self.in_flight <= newer.end and at <= read.end and newer.begin <= at + self.grace for at in self.failures):
             return "write not waited for during a failover"
+        if any(at - IN_FLIGHT <= newer.end and newer.begin <= at <= read.end for at in self.crashes):
+            return "write inside the journal's window"
         return None
 
     def _check_hit(self, read):

@@ -86,6 +86,7 @@ class Client:
                 reply = self._reply(*expected)
                 if reply in expected:
                     write.end, write.acknowledged = time.monotonic(), True
+                    write.waited = self.ledger.replies_confirm
                 if reply in (b"STORED\r\n", b"DELETED\r\n"):
                     changed.append(write)
             if wait and self._reply(b"WAIT ") == b"WAIT %d\r\n" % self.cluster.replicas:

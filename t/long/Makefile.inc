@@ -2,6 +2,7 @@ include t/long/tests.inc
 
 EXTRA_DIST += \
 	t/long/fault_kinds.py \
+	t/long/fault_queues.py \
 	t/long/fault_trial.py \
 	t/long/hung_disk.c \
 	t/long/last_runs.txt

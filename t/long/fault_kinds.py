@@ -11,7 +11,7 @@ import signal
 
 import testlib
 from fault_trial import WRITABLE_WITHIN
-from ledger import LINK_GRACE, Violation
+from ledger import Violation
 from ledger_client import COLD
 
 RECOVER_WAIT = 60  # seconds for which a restarted cluster may wait for a missing node's items
@@ -32,7 +32,7 @@ def work_without(t, *nodes):
     """The other nodes take over. They change keys after the exceptions for a failover have run out."""
     rest = t.others(*nodes)
     t.expect_writable(rest)
-    t.sleep(LINK_GRACE, LINK_GRACE + 0.5)
+    t.sleep(t.ledger.grace, t.ledger.grace + 0.5)
     t.change_keys(rest)
 
 
@@ -149,7 +149,7 @@ def partial_partition(t):
 def lose_keeper(t, number):
     node, _ = pick(t)
     t.signal_keeper(node, number)
-    t.sleep(LINK_GRACE, LINK_GRACE + 0.5)
+    t.sleep(t.ledger.grace, t.ledger.grace + 0.5)
     t.change_keys(t.others(node))
 
 
@@ -232,7 +232,7 @@ def pause_all(t):
         with t.failure("the signals were too far apart", t.nodes):
             t.allow_losses()
         return
-    t.sleep(LINK_GRACE, LINK_GRACE + 0.5)
+    t.sleep(t.ledger.grace, t.ledger.grace + 0.5)
     if epoch() != before:
         t.violations.append(Violation("needless failover", "the epoch went from %s to %s" % (before, epoch())))
 
@@ -260,6 +260,9 @@ def drain_and_fail_back(t):
 
 
 def remove_and_add(t):
+    if t.setup.durable and len(t.nodes) == 3 and not t.setup.etcd:
+        drain_and_fail_back(t)  # Two nodes could not vote, so the removal is refused.
+        return
     node, _ = pick(t)
     take_out_and_back(t, node, ("nodes", "remove", "n%d" % node), ("nodes", "add", t.cluster.entry(node)))
 
@@ -272,15 +275,17 @@ def kill_two(t):
     rest = t.others(*lost)
     voters, _ = t.cluster.voters(rest[0])
     t.kill(*lost)
-    t.sleep(LINK_GRACE, LINK_GRACE + 0.5)
-    if voters >= 5 or 2 * t.cluster.voters(rest[0])[1] > voters:
+    t.sleep(t.ledger.grace, t.ledger.grace + 0.5)
+    if t.setup.durable or t.setup.sync:
+        t.change_keys(rest, share=0.1)  # Keys without another holder wait for the two journals.
+    elif voters >= 5 or 2 * t.cluster.voters(rest[0])[1] > voters:
         work_without(t, *lost)
     start_staggered(t, lost)
 
 
 def restart_all_cleanly(t):
-    """With memory files and state directories, nothing is lost."""
-    if not (t.setup.memory_file and t.setup.state_dir):
+    """With journals, or memory files and state directories, nothing is lost."""
+    if not (t.setup.sync or (t.setup.memory_file and t.setup.state_dir)):
         t.allow_losses()
     t.stop(*t.nodes)
     start_staggered(t, t.nodes)
@@ -322,11 +327,37 @@ def stop_all_and_start_most(t):
         t.stop(node)
     late, rest = pick(t)
     start_staggered(t, rest)
-    if t.setup.state_dir and len(t.nodes) == 3:
+    if t.setup.state_dir and len(t.nodes) == 3 and not t.setup.durable:
         t.expect_writable(rest, RECOVER_WAIT + WRITABLE_WITHIN)
-    t.sleep(LINK_GRACE, LINK_GRACE + 0.5)
+    t.sleep(t.ledger.grace, t.ledger.grace + 0.5)
     t.change_keys(rest, share=0.1)
     t.start(late)
+
+
+def stop_and_start_in_any_order(t):
+    """The longest delay exceeds --recover-wait."""
+    def delay():
+        t.sleep(*t.chance.choice(((0, 0), (0, 0.3), (0, 0.3), (0.3, 3), (0.3, 3), (13, 16))))
+    t.allow_losses()
+    down = set()
+    for node in shuffled(t, t.nodes)[:t.chance.randint(2, len(t.nodes))] + t.chance.choices(t.nodes, k=t.chance.randint(0, 4)):
+        if node in down:
+            t.start(node)
+            testlib.wait_for(lambda: t.cluster.answers_version(node) or t.cluster.exited(), "a reply to version")
+        else:
+            take_down(t, node)
+        down ^= {node}
+        delay()
+    for node in shuffled(t, sorted(down)):
+        delay()
+        t.start(node)
+
+
+def kill_all_and_lose_a_disk(t):
+    t.allow_losses()
+    t.kill(*t.nodes)
+    t.wipe(t.chance.choice(t.nodes))
+    start_staggered(t, t.nodes)
 
 
 def restart_the_rest_during_partition(t):
@@ -339,7 +370,7 @@ def restart_the_rest_during_partition(t):
         take_down(t, *group)
         t.start(*group)
         t.sleep(1.5, 2.5)
-    t.sleep(LINK_GRACE, LINK_GRACE + 0.5)
+    t.sleep(t.ledger.grace, t.ledger.grace + 0.5)
     t.change_keys(rest, share=0.1)
     t.heal()
 
@@ -372,8 +403,9 @@ FAULTS = [kill_one, restart_one_at_once, stop_one, rolling_restart, pause_one, p
           pause_keeper, flush_while_healthy, flush_during_partition, kill_two, restart_all_cleanly, kill_all, flush_and_restart_all,
           restart_all_with_an_outdated_node, stop_all_and_start_most, restart_the_rest_during_partition, cut_links_at_random, evict_while_one_is_away,
           zone_outage, restart_beside_failed_state_dir, hasty_rolling_restart, return_with_wrong_secret, restart_beside_blocked_stderr, pause_all,
-          drain_and_fail_back, remove_and_add]
+          drain_and_fail_back, remove_and_add, stop_and_start_in_any_order, kill_all_and_lose_a_disk]
 # The values that a fault requires for some fields of the Setup.
-REQUIRES = {zone_outage: {"zones": [True], "nodes": [5, 6, 9]}, restart_beside_failed_state_dir: {"state_dir": [True]}}
+REQUIRES = {zone_outage: {"zones": [True], "nodes": [5, 6, 9]}, restart_beside_failed_state_dir: {"state_dir": [True], "etcd": [False]},
+            evict_while_one_is_away: {"durable": [False]}}
 # A full cache may evict any item, so the cluster cannot be checked for lost writes afterwards.
 FINAL_FAULTS = [evict_while_one_is_away]

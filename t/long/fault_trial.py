@@ -6,6 +6,7 @@ import signal
 import time
 
 import ledger
+from fault_queues import Queues
 from faultcluster import BACKLOG_MB, MEMORY_MB
 from ledger import Violation
 from ledger_client import COLD, HOT, KINDS, Client, Load, PoolChanges
@@ -14,6 +15,8 @@ PROBES = [b"probe:%d" % n for n in range(40)]  # enough to reach every primary
 WRITABLE_WITHIN = 15  # seconds; a failover takes one, and a node that flaps waits up to 13 to fail back
 SETTLED_WITHIN = 60
 BATCH = 100
+ETCD_LEASE = 1.5
+DURABLE_WINDOW = 2.5  # seconds of unconfirmed writes that a failure can undo with --durable --sync=second
 COMPRESSIBLE = b' {"name": "value", "more": [1, 2, 3]}' * 8
 
 
@@ -28,6 +31,13 @@ class Trial:
         self.cluster, self.chance, self.setup = cluster, chance, cluster.setup
         self.nodes, self.others = cluster.nodes, cluster.others
         self.ledger = ledger.Ledger(COMPRESSIBLE if self.setup.features else b"")
+        self.ledger.replies_confirm = self.setup.durable and self.setup.sync == "always"
+        if self.setup.durable:
+            self.ledger.in_flight = DURABLE_WINDOW
+        if self.setup.etcd:
+            self.ledger.grace = 2 * ETCD_LEASE
+        self.queues = None
+        self.flushed = False
         self.violations = []
         self.counts = collections.Counter()
         self.steps = []
@@ -63,8 +73,8 @@ class Trial:
         self.ledger.failures.append(time.monotonic())
 
     def allow_losses(self):
-        """This fault is more than a single failure: waited writes may become misses."""
-        self.lossy = True
+        """This fault is more than a single failure: waited writes may become misses, except with --durable."""
+        self.lossy = not self.setup.durable
 
     def expect_unnoticed(self):
         """Clients must not notice this fault, except that connections close. See check_unnoticed()."""
@@ -74,6 +84,8 @@ class Trial:
         with self.failure("kill %s" % (nodes,)):
             for node in nodes:
                 self.cluster.kill(node, with_keeper=self.chance.random() < 0.5)
+        if self.lossy and self.setup.sync == "second":
+            self.ledger.crashes.append(time.monotonic())
 
     def stop(self, *nodes):
         self.note("stop %s" % (nodes,))
@@ -98,6 +110,9 @@ class Trial:
             raise Stuck()
 
     def wipe(self, *nodes):
+        """A durable cluster survives the loss of one disk only."""
+        if self.setup.durable and len(nodes) > 1:
+            return
         self.note("wipe %s" % (nodes,))
         for node in nodes:
             self.cluster.wipe(node)
@@ -131,7 +146,7 @@ class Trial:
                 self.cluster.lab.cut(*way)
 
     def isolate(self, *nodes):
-        self.cut([way for node in nodes for other in self.others(*nodes) for way in ((node, other), (other, node))], nodes)
+        self.cut([way for node in nodes for other in self.others(*nodes) + self.cluster.etcd_machines for way in ((node, other), (other, node))], nodes)
 
     def heal(self):
         self.note("heal")
@@ -161,6 +176,7 @@ class Trial:
 
     def flush_all(self, node):
         self.note("flush_all through %d" % node)
+        self.flushed = True
         with self.client(node) as client:
             client.flush_all()
 
@@ -262,12 +278,15 @@ class Trial:
                 stack.callback(Load(stack.enter_context(self.client(node)), self.chance.getrandbits(32)).finish)
             if self.setup.features:
                 stack.callback(PoolChanges(stack.enter_context(self.client(self.chance.choice(self.nodes))), self.chance.getrandbits(32)).finish)
+            if self.setup.structures:
+                self.queues = Queues(self.cluster, self.chance.getrandbits(32))
+                stack.callback(self.queues.finish)
             yield
 
     def close_fault(self):
         """Ends the exceptions that the current fault has opened."""
         now = time.monotonic()
-        if self.setup.minority == "readonly":
+        if self.setup.minority == "readonly" and not self.setup.durable:
             self.ledger.without_quorum += [(node, since, now) for node, since in self.cut_off]
         if self.lossy:
             self.ledger.durable_since = now
@@ -280,7 +299,7 @@ class Trial:
         self.change_keys(self.nodes, ("set",), share=0.7)
         if self.setup.features:
             self.compress_items()
-        self.errors, self.unnoticed = [], False
+        self.errors, self.unnoticed, self.flushed = [], False, False
         recovered = True
         try:
             with self.load():
@@ -292,6 +311,9 @@ class Trial:
             recovered = False
         if self.unnoticed and not self.lossy:
             self.check_unnoticed()
+        if recovered and self.queues:
+            self.violations += self.queues.check(self.lossy or self.flushed)
+            self.counts["confirmed transactions"] += sum(map(len, self.queues.confirmed.values()))
         self.close_fault()
         audit = self.read_keys(self.nodes)
         self.violations += self.ledger.check_reads()

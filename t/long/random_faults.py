@@ -1,14 +1,15 @@
 #!/usr/bin/python3
 """Random faults in clusters of real processes, for 20 minutes: no stale value, no lost write, no needless outage.
 
-    random_faults.py [--seconds S] [--seed N] [--only FAULT[,FAULT...]]
+    random_faults.py [--seconds S] [--seed N] [--only FAULT[,FAULT...]] [--setup FIELD=VALUE[,...]]
 
-Each cluster has a random setup (size, zones, replicas, -e, --state-dir, --minority) and goes through a few
+Each cluster has a random setup (size, zones, replicas, -e, --state-dir, --minority, --data-dir, --durable
+with either --sync, etcd, structures), of which --setup fixes fields, as in durable=True. It goes through a few
 faults of fault_kinds.py under a light load. Half of the clusters also cache hot keys, compress their
 items, and change their pools during the faults. The checks:
 
 - No read returns a deleted, overwritten, flushed or expired value, except as t/lib/ledger.py lists.
-- No write that was waited for is lost to a single failure.
+- No write that was waited for is lost to a single failure, or with --durable to any fault.
 - All keys are writable while a majority of the voters is up and connected.
 - Requests do not fail during a planned change, or when all nodes pause.
 - The cluster recovers completely after each fault, and no node crashes.
@@ -36,12 +37,24 @@ from faultcluster import FaultCluster, Setup
 FAULTS_PER_CLUSTER = 4
 EXAMPLES = 2  # violations of each kind that are printed for one fault
 SETUPS = {"nodes": (3, 3, 5), "replicas": (1, 1, 2), "threads": (1, 2), "memory_file": (False, True), "state_dir": (False, True),
-          "minority": ("readonly", "refuse"), "zones": (False,), "features": (False, True)}
+          "minority": ("readonly", "refuse"), "zones": (False,), "features": (False, True),
+          "sync": (None, None, "second", "always"), "durable": (False, True), "etcd": (False, False, True), "structures": (False, True)}
 
 
 def random_setup(chance, faults):
     choices = collections.ChainMap(*(REQUIRES.get(fault, {}) for fault in faults), SETUPS)
-    return Setup(*(chance.choice(choices[field]) for field in Setup._fields))
+    setup = Setup(*(chance.choice(choices[field]) for field in Setup._fields))
+    if setup.durable and not setup.sync:
+        setup = setup._replace(sync=chance.choice(("second", "always")))
+    return setup._replace(memory_file=setup.memory_file and not setup.sync)
+
+
+def fix_fields(text):
+    for field, _, wanted in (pair.partition("=") for pair in text.split(",") if pair):
+        values = [value for value in SETUPS.get(field, ()) if str(value) == wanted]
+        if not values:
+            sys.exit("--setup takes these fields and values: %s" % SETUPS)
+        SETUPS[field] = values
 
 
 def deck(faults, chance):
@@ -122,7 +135,8 @@ def run_cluster(seed, faults, end, report):
 
 
 def main():
-    arguments = testlib.arguments_of(__doc__, seconds=1200.0)
+    arguments = testlib.arguments_of(__doc__, seconds=1200.0, setup="")
+    fix_fields(arguments.setup)
     by_name = {fault.__name__: fault for fault in FAULTS}
     names = arguments.only.split(",") if arguments.only else list(by_name)
     if not set(names) <= set(by_name):
