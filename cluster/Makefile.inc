@@ -18,6 +18,7 @@ cluster_libcluster_a_SOURCES = \
 	cluster/near_wire.c cluster/near_wire.h \
 	cluster/next_topology.c \
 	cluster/node_list.c cluster/node_list.h \
+	cluster/node_names.c cluster/node_names.h \
 	cluster/object_digest.c cluster/object_digest.h \
 	cluster/ring.c cluster/ring.h \
 	cluster/ring_hash.c \

@@ -154,7 +154,25 @@ groups:
           severity: critical
         annotations:
           summary: "{{ $value | humanizePercentage }} of the keys have no reachable primary"
-          description: "Writes to these keys fail. Run ringctl status, then start the node that is down or run ringctl failover NODE."
+          description: "Writes to these keys fail. Run ringctl status, then start the node that is down or follow its advice."
+
+      - alert: RingcacheRedundancyReduced
+        expr: max by (job) (ringcache_cluster_underreplicated_ratio) > 0 and max by (job) (ringcache_cluster_durable_in_effect) == 1
+        for: 5m
+        labels:
+          severity: warning
+        annotations:
+          summary: "{{ $value | humanizePercentage }} of the keys of a durable cluster have too few complete copies"
+          description: "The loss of one more disk can lose confirmed writes. Run ringctl status, then start or fail back the node that it names."
+
+      - alert: RingcacheDurabilityNotInEffect
+        expr: max by (job) (ringcache_cluster_durable) > max by (job) (ringcache_cluster_durable_in_effect)
+        for: 15m
+        labels:
+          severity: warning
+        annotations:
+          summary: "Nodes run with --durable, but it is not in effect"
+          description: "A failover can still lose confirmed writes. Run ringctl status to see which nodes lack the option."
 
       - alert: RingcacheHighLatency
         expr: |

@@ -8,6 +8,7 @@ ringctl_ringctl_SOURCES += \
 	ringctl/commands/config.c \
 	ringctl/commands/databases.c \
 	ringctl/commands/downgrade.c \
+	ringctl/commands/durability.c ringctl/commands/durability.h \
 	ringctl/commands/failover.c \
 	ringctl/commands/give.c \
 	ringctl/commands/health.c \

@@ -7,6 +7,7 @@
 #include "cluster/compat_state.h"
 #include "cluster/moves.h"
 #include "ringctl/commands/commands.h"
+#include "ringctl/commands/durability.h"
 #include "ringctl/commands/room.h"
 
 static void __attribute__((format(printf, 2, 3))) add(json_t *advice, const char *format, ...)
@@ -53,6 +54,10 @@ advise(json_t *advice, const struct topology *t, unsigned i, enum status status,
 		add(advice,
 		    "%.*s has caught up but is still drained. To fail back, run: ringctl failover --back %.*s",
 		    len, name.ptr, len, name.ptr);
+	else if (!topology_node(t, i)->eligible && status == STATUS_DOWN && topology_is_durable(t))
+		add(advice,
+		    "%.*s is down and has failed over. Restart it, with an empty data directory if its disk is lost",
+		    len, name.ptr);
 	else if (!topology_node(t, i)->eligible && status == STATUS_DOWN)
 		add(advice,
 		    "%.*s is down and has failed over. Restart it, or remove it permanently with: ringctl nodes remove %.*s",
@@ -200,7 +205,7 @@ advice_of(json_t *troubles, const struct topology *t, json_t *stats)
 	bool lives[TOPOLOGY_NODES_MAX], old = false, waits = false, late = false;
 	json_t *advice = json_array();
 
-	if (advise_quorum(advice, troubles, t, stats))
+	if (durability_advise(advice, t, stats) || advise_quorum(advice, troubles, t, stats))
 		return advice;
 	for (unsigned i = 0; i < topology_count(t); i++) {
 		bool answers;

@@ -14,6 +14,7 @@
 
 #include "cluster/moves.h"
 #include "ringctl/commands/commands.h"
+#include "ringctl/commands/durability.h"
 #include "ringctl/commands/room.h"
 
 #define POLL_MS 50
@@ -276,8 +277,11 @@ keep_replaced(struct topology **next, const struct topology *now)
 
 	for (unsigned i = 0; i < topology_count(*next); i++) {
 		nodes[i] = *topology_node(*next, i);
-		if (topology_find_id(now, nodes[i].id, &index))
-			nodes[i].replaced |= topology_node(now, index)->replaced;
+		nodes[i].awaited = false;
+		if (!topology_find_id(now, nodes[i].id, &index))
+			continue;
+		nodes[i].replaced |= topology_node(now, index)->replaced;
+		nodes[i].awaited = topology_node(now, index)->awaited;
 	}
 	marked = list_with_nodes(*next, nodes, topology_epoch(*next));
 	topology_free(next);
@@ -400,6 +404,7 @@ give_changed(const struct options *o, const struct arguments *a, enum status *st
 	topology_free(&next);
 	next = next_list(now, a);
 	keep_replaced(&next, now);
+	durability_check_change(o, now, next);
 	check_new_nodes(o, now, next);
 	if (topology_digest(next) != topology_digest(now) || strcmp(a->words[0], "set") == 0)
 		check_readers(o, now, next);

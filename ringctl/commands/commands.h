@@ -72,6 +72,9 @@ struct topology *list_parse(const struct topology *now, const char *list);
 struct topology *list_with_nodes(
     const struct topology *t, const struct topology_node *nodes, uint64_t epoch);
 
+/* Returns T as a list of EPOCH in which the node INDEX is MARKED, that is, owns nothing, or is not. */
+struct topology *marked_list(const struct topology *t, unsigned index, bool marked, uint64_t epoch);
+
 /* Returns the index of the node of this name, or at this host and port. Dies where there is none. */
 unsigned find_node(const struct topology *t, const char *name);
 
@@ -154,11 +157,6 @@ json_t *node_list(const struct topology *t);
 
 /* Returns a list of --peers. */
 json_t *peers_of(const struct topology *t);
-
-/* ---------------------------------------------------------------- failover.c */
-
-/* Returns T as a list of EPOCH in which the node INDEX is MARKED, that is, owns nothing, or is not. */
-struct topology *marked_list(const struct topology *t, unsigned index, bool marked, uint64_t epoch);
 
 /* ---------------------------------------------------------------- databases.c */
 

@@ -12,6 +12,7 @@
 #include "base/number.h"
 #include "cluster/compat_state.h"
 #include "ringctl/commands/commands.h"
+#include "ringctl/commands/durability.h"
 
 #define POLL_MS     5
 #define REOFFER_MS  250u
@@ -328,6 +329,7 @@ run_databases(const struct options *o, const struct arguments *a, enum status *s
 
 		need_operator(o, "databases");
 		check_cluster(stats, goal);
+		durability_check_change(o, t, t);
 		change_grouping(o, &t, databases, goal);
 	} else {
 		databases = topology_special_databases(t);

@@ -164,6 +164,9 @@ run_downgrade(const struct options *o, const struct arguments *a, enum status *s
 
 	(void)a;
 	(void)status;
+	if (topology_is_durable(s.t))
+		die(STATUS_REFUSED,
+		    "release 0.2.0 cannot be a member of a durable cluster; nothing was deleted. First restart each node with --no-durable");
 	if (topology_kind(s.t) & RING_HASH_TAGS)
 		die(STATUS_REFUSED,
 		    "release 0.2.0 cannot be a member of a cluster with --hash-tags; nothing was deleted");

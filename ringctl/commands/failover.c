@@ -11,9 +11,9 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "base/assert.h"
 #include "cluster/agreement/complete.h"
 #include "ringctl/commands/commands.h"
+#include "ringctl/commands/durability.h"
 #include "ringctl/commands/room.h"
 
 #define GLANCE_MS 300 /* how long a node may take that may be dead */
@@ -415,17 +415,6 @@ check_heirs(struct table *table, const char *name)
 
 /* ---------------------------------------------------------------- the next list */
 
-struct topology *
-marked_list(const struct topology *t, unsigned index, bool marked, uint64_t epoch)
-{
-	struct topology_node nodes[TOPOLOGY_NODES_MAX];
-
-	ASSERT(index < topology_count(t));
-	memcpy(nodes, topology_nodes(t), topology_count(t) * sizeof(nodes[0]));
-	nodes[index].eligible = !marked;
-	return list_with_nodes(t, nodes, epoch);
-}
-
 static void
 give(void *context, unsigned i)
 {
@@ -676,6 +665,9 @@ run_failover(const struct options *o, const struct arguments *a, enum status *st
 	table->o.timeout = o->timeout < GLANCE_MS ? o->timeout : GLANCE_MS;
 	table->t = first_list(o, &table->o);
 	gather(table, a->words[0], o->back);
+	next = marked_list(table->t, table->node, !o->back, topology_epoch(table->t));
+	durability_check_change(o, table->t, next);
+	topology_free(&next);
 	table->wait_ends = monotonic_ms() + (uint64_t)o->wait * 1000;
 	next = (o->back ? return_keys : take_keys)(table, a->words[0], &others);
 	result =

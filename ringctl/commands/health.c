@@ -11,6 +11,7 @@
 
 #include "cluster/moves.h"
 #include "ringctl/commands/commands.h"
+#include "ringctl/commands/durability.h"
 #include "ringctl/commands/room.h"
 #include "ringctl/commands/standalone.h"
 
@@ -392,6 +393,7 @@ health_troubles(const struct options *o, const struct topology *t, json_t *seen,
 		judge_relays(h, i);
 		judge_journal(h, i);
 	}
+	durability_add_troubles(troubles, t, seen);
 	forget(h);
 	free(h);
 	return troubles;

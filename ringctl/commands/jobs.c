@@ -9,6 +9,7 @@
 #include "cluster/agreement/map.h"
 #include "cluster/moves.h"
 #include "ringctl/commands/commands.h"
+#include "ringctl/commands/durability.h"
 #include "ringctl/commands/room.h"
 
 #define POLL_MS   100
@@ -172,6 +173,7 @@ make_wish(const struct options *o, const struct arguments *a)
 	(void)job_runs(w.stats, &w.job);
 	w.running = goal_of(w.stats);
 	next = a != NULL ? next_list(w.running != NULL ? w.running : w.now, a) : NULL;
+	durability_check_change(o, w.now, next != NULL ? next : w.now);
 	w.goal = without_marks(next != NULL ? next : w.now, topology_epoch(w.now) + 1);
 	topology_free(&next);
 	if (topology_encode(w.goal).len >= MAP_GOAL_MAX)

@@ -3,6 +3,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/assert.h"
 #include "base/number.h"
 #include "cluster/node_list.h"
 #include "ringctl/commands/commands.h"
@@ -29,6 +30,17 @@ list_with_nodes(const struct topology *t, const struct topology_node *nodes, uin
 		die(STATUS_REFUSED,
 		    "cannot create the new topology: a size or epoch limit was reached");
 	return copy;
+}
+
+struct topology *
+marked_list(const struct topology *t, unsigned index, bool marked, uint64_t epoch)
+{
+	struct topology_node nodes[TOPOLOGY_NODES_MAX];
+
+	ASSERT(index < topology_count(t));
+	memcpy(nodes, topology_nodes(t), topology_count(t) * sizeof(nodes[0]));
+	nodes[index].eligible = !marked;
+	return list_with_nodes(t, nodes, epoch);
 }
 
 bool

@@ -47,10 +47,11 @@ node_list(const struct topology *t)
 		struct slice name = topology_node_name(t, i);
 
 		(void)json_array_append_new(nodes,
-		    json_pack("{s:o, s:o, s:i, s:i, s:o, s:i, s:b, s:b}", "name", json_of(name),
-			"host", json_of(node->host), "port", node->port, "peer_port",
+		    json_pack("{s:o, s:o, s:i, s:i, s:o, s:i, s:b, s:b, s:b}", "name",
+			json_of(name), "host", json_of(node->host), "port", node->port, "peer_port",
 			node->peer_port, "zone", json_of(node->zone), "weight", (int)node->weight,
-			"eligible", node->eligible, "replaced", node->replaced));
+			"eligible", node->eligible, "replaced", node->replaced, "awaited",
+			node->awaited));
 	}
 	return nodes;
 }

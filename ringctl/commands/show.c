@@ -6,6 +6,7 @@
 
 #include "cluster/key_encode.h"
 #include "ringctl/commands/commands.h"
+#include "ringctl/commands/durability.h"
 #include "ringctl/commands/losses.h"
 #include "ringctl/commands/standalone.h"
 
@@ -230,6 +231,7 @@ look(const struct options *o, bool is_full, enum status *status)
 	(void)json_object_set_new(result, "nodes", nodes);
 	(void)json_object_set_new(result, "small_nodes", small_nodes(t, nodes));
 	(void)json_object_set_new(result, "votes", votes_of(t, stats));
+	status_add_durability(result, t, stats);
 	troubles = health_troubles(o, t, stats, o->check);
 	(void)json_object_set_new(result, "troubles", troubles);
 	(void)json_object_set_new(result, "advice", advice_of(troubles, t, stats));
@@ -403,6 +405,7 @@ print_status(json_t *result)
 		    string_in(one, "release"));
 	}
 	print_votes(json_object_get(result, "votes"));
+	status_print_durability(result);
 	if (json_object_get(result, "job") != NULL)
 		(void)printf(
 		    "\nmembership change in progress (job %lld); run `ringctl jobs` for details\n",

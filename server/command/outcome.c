@@ -23,6 +23,11 @@ outcome_text(const struct outcome *outcome, char text[OUTCOME_TEXT_MAX])
 	if (outcome->kind == OUTCOME_REFUSED)
 		return slice_of(outcome->why.ptr,
 		    outcome->why.len < OUTCOME_TEXT_MAX ? outcome->why.len : OUTCOME_TEXT_MAX);
+	if (outcome->kind == OUTCOME_NO_NODE && outcome->peer.len > 0) {
+		(void)snprintf(text, OUTCOME_TEXT_MAX, "%s: waiting for %.*s",
+		    outcomes[OUTCOME_NO_NODE].text, (int)outcome->peer.len, outcome->peer.ptr);
+		return slice_of_string(text);
+	}
 	if (!outcomes[outcome->kind].of_peer)
 		return slice_of_string(outcomes[outcome->kind].text);
 	if (outcome->peer.len == 0)

@@ -33,6 +33,7 @@ server_forward_libforward_a_SOURCES = \
 	server/forward/survey.c server/forward/survey.h \
 	server/forward/survey_round.c server/forward/survey_round.h \
 	server/forward/sync.c server/forward/sync.h \
+	server/forward/unavailable.c server/forward/unavailable.h \
 	server/forward/warming.c server/forward/warming.h \
 	server/forward/window.c \
 	server/forward/worker.c

@@ -17,6 +17,7 @@
 #include "server/forward/request.h"
 #include "server/forward/route.h"
 #include "server/forward/sync.h"
+#include "server/forward/unavailable.h"
 #include "server/forward/warming.h"
 #include "server/link/write_tracking.h"
 #include "server/replicate/wait.h"
@@ -25,8 +26,8 @@
 
 /* ---------------------------------------------------------------- later */
 
-void
-forward_retry_later(struct forward *f, enum outcome_kind error)
+static void
+enqueue(struct forward *f, enum outcome_kind error)
 {
 	struct conn *c = f->conn;
 
@@ -43,10 +44,21 @@ forward_retry_later(struct forward *f, enum outcome_kind error)
 void
 forward_fail_later(struct forward *f, enum outcome_kind error)
 {
-	forward_retry_later(f, error);
+	enqueue(f, error);
 	f->deadline = 0;
 	f->failing = true;
 	f->conn->worker->cluster->forward->some_failed = true;
+}
+
+void
+forward_retry_later(struct forward *f, enum outcome_kind error)
+{
+	if (f->outdated || !unavailable_lasts(f->conn->worker, forward_outcome(f, error))) {
+		enqueue(f, error);
+		return;
+	}
+	f->late = true;
+	forward_fail_later(f, error);
 }
 
 uint64_t
@@ -83,6 +95,7 @@ await_node(struct forward *f)
 {
 	const struct link *l = link_to(f->conn->worker, f->node);
 
+	f->late |= unavailable_lasts(f->conn->worker, forward_outcome(f, OUTCOME_PEER_DOWN));
 	if (!f->reads && (l == NULL || !link_up(l)))
 		forward_hold(f);
 	else if (f->reads && (!f->resendable || forward_node_timed_out(f->conn->worker, f->node)))

@@ -4,6 +4,7 @@
 #include "server/core/protocol.h"
 #include "server/core/worker.h"
 #include "server/forward/request.h"
+#include "server/forward/unavailable.h"
 #include "server/link/write_tracking.h"
 
 void
@@ -25,12 +26,18 @@ forward_fail_one(struct forward *f, struct slice error)
 	forward_fail_slot(f, f->slot, error, 1);
 }
 
+struct outcome
+forward_outcome(const struct forward *f, enum outcome_kind error)
+{
+	return (struct outcome){.kind = error,
+	    .peer = f->name != NULL ? forward_name_text(f->name) : SLICE_LITERAL("")};
+}
+
 void
 forward_fail(struct forward *f, enum outcome_kind error)
 {
 	struct conn *c = f->conn;
-	const struct outcome outcome = {.kind = error,
-	    .peer = f->name != NULL ? forward_name_text(f->name) : SLICE_LITERAL("")};
+	const struct outcome outcome = unavailable_explain(c->worker, forward_outcome(f, error));
 	char reply[OUTCOME_REPLY_MAX];
 	const char *end =
 	    f->silent ? reply : protocol_of(c)->write_outcome(reply, &f->reply_to, &outcome);

@@ -27,6 +27,8 @@ forward_node_awaited(struct worker *w, unsigned node, uint64_t otherwise)
 		end = w->cluster->lapsed + w->server->settings->failover_wait;
 		return link_now(w) < end ? end : 0;
 	}
+	if (l != NULL && topology_node(w->cluster->topology, node)->awaited)
+		return 0;
 	if (l == NULL || link_lost(l) == 0)
 		return forward_node_timed_out(w, node) ? 0 : otherwise;
 	end = link_lost(l) + w->server->settings->failover_wait;

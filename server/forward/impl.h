@@ -6,6 +6,7 @@
 #include <stdint.h>
 #include <sys/queue.h>
 
+#include "cluster/node_names.h"
 #include "cluster/topology.h"
 #include "server/core/worker.h"
 #include "server/forward/filled.h"
@@ -94,6 +95,7 @@ struct forward_worker {
 	 * (0 = they can). */
 	SLIST_HEAD(, forward_name) names;
 	const struct forward_name *named[TOPOLOGY_NODES_MAX];
+	char awaited[NODE_NAMES_MAX]; /* see unavailable_explain */
 	uint64_t
 	    down[TOPOLOGY_NODES_MAX + 1]; /* the last one: since when nobody has owned some key */
 

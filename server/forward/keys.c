@@ -24,6 +24,7 @@
 #include "server/forward/request.h"
 #include "server/forward/route.h"
 #include "server/forward/sync.h"
+#include "server/forward/unavailable.h"
 #include "server/forward/warming.h"
 #include "server/link/sidecar.h"
 #include "server/replicate/wait.h"
@@ -324,7 +325,7 @@ keys_in_slot(const struct keys_request *r, unsigned i)
 static bool
 leaves_out(const struct forward *f, bool ends)
 {
-	return !ends && !f->reads &&
+	return !ends && !f->reads && !unavailable_is_error(f->conn->worker) &&
 	    (f->error == OUTCOME_PEER_DOWN || f->error == OUTCOME_PEER_SILENT ||
 		f->error == OUTCOME_PEER_CROWDED);
 }

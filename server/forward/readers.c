@@ -9,6 +9,7 @@
 #include "server/forward/impl.h"
 #include "server/forward/request.h"
 #include "server/forward/route.h"
+#include "server/forward/unavailable.h"
 #include "server/link/cluster.h"
 #include "server/link/link.h"
 #include "server/replicate/attach.h"
@@ -44,7 +45,8 @@ may_answer(const struct worker *w)
 static bool
 is_voted(const struct worker *w)
 {
-	return w->cluster->votes && w->cluster->standing != CLUSTER_READS;
+	return (w->cluster->votes && w->cluster->standing != CLUSTER_READS) ||
+	    unavailable_is_error(w);
 }
 
 /* Whether NODE answers, or has been silent for less than a lease. */
@@ -68,6 +70,19 @@ lacks_quorum(struct worker *w)
 	return 2 * reached <= nodes;
 }
 
+/* Whether this node has every confirmed write of PRIMARY. Its lease shows that it has not been
+ * voted out. */
+static bool
+is_complete(struct worker *w, unsigned primary)
+{
+	const struct cluster_worker *cw = w->cluster;
+	const struct topology_node *node = topology_node(cw->topology, primary);
+
+	return cw->standing == CLUSTER_ANSWERS && cluster_has_keys(cw) && !node->awaited &&
+	    replicate_has_resynced(cw->replicate, primary) &&
+	    replicate_learner_rank(cw->cluster->replicate, node->id) == 0;
+}
+
 bool
 reader_trusts(struct worker *w, unsigned primary)
 {
@@ -78,6 +93,8 @@ reader_trusts(struct worker *w, unsigned primary)
 	/* The primary continues to write, and no longer replicates to this node. */
 	if (primary != cw->self && load_relaxed(&cw->cluster->closing))
 		return false;
+	if (primary != cw->self && unavailable_is_error(w))
+		return is_complete(w, primary) && replicate_is_fresh(w, primary);
 	/* A firewall or a proxy can make a primary that is writing look stopped. */
 	if (primary != cw->self && !cw->votes && w->server->settings->minority == MINORITY_REFUSE)
 		return replicate_is_reported_fresh(w, primary);
@@ -127,11 +144,12 @@ reader_has_copy(struct worker *w, const struct store_key *key)
 }
 
 /* No other node can answer for KEY, so this one does. If its item may be stale, the read must miss.
- * The item itself stays, since a failover may need it. */
+ * The item itself stays, since a failover may need it. A durable node gets here only if it was
+ * complete a moment ago. */
 static void
 hide_if_stale(struct worker *w, struct store_key *key)
 {
-	if (is_recent(w, key))
+	if (unavailable_is_error(w) || is_recent(w, key))
 		return;
 	counter_add(w, stale_replica_misses, 1);
 	store_key_hide(key);
@@ -172,7 +190,8 @@ successor(struct worker *w, const struct store_key *key, int owner)
 
 	if (reads_as_replica(w, point, roles))
 		return ROUTE_LOCAL;
-	if (!is_there(w, roles.copy) || is_long_unheard(w, owner))
+	if (!is_there(w, roles.copy) || is_long_unheard(w, owner) ||
+	    topology_node(w->cluster->topology, roles.owner)->awaited)
 		return owner;
 	return with_right(roles.copy, READER_COPIES);
 }

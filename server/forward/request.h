@@ -235,7 +235,8 @@ bool forward_call(struct forward *f, struct link *l, const struct frame *frame);
 /* Handles the reply to forward_call. */
 extern const struct pending_call_kind forward_call_kind;
 
-/* F is sent again at the next tick. If it is still in this state at its deadline, it fails with ERROR. */
+/* F is sent again at the next tick. If it is still in this state at its deadline, it fails with ERROR.
+ * If unavailable_lasts, it fails at the end of this turn. */
 void forward_retry_later(struct forward *f, enum outcome_kind error);
 
 /* F fails with ERROR at the end of this turn, when no caller is in the middle of its connection. */
@@ -275,6 +276,9 @@ void forward_hold(struct forward *f);
 void forward_unhold(struct forward *f);
 
 /* ---------------------------------------------------------------- errors.c */
+
+/* Returns ERROR with the name of F's node. */
+struct outcome forward_outcome(const struct forward *f, enum outcome_kind error);
 
 /* Ends F with an error in place of its answer. Breaks the connection where a part of the answer is with the client. */
 void forward_fail(struct forward *f, enum outcome_kind error);

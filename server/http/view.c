@@ -153,6 +153,7 @@ tell_nodes(struct json *j, const struct topology *t, const struct shares *shares
 		json_put_number(j, "weight", node->weight);
 		json_put_flag(j, "witness", node->witness);
 		json_put_flag(j, "owns", node->eligible && !node->witness);
+		json_put_flag(j, "awaited", node->awaited);
 		json_put_real(j, "share", shares != NULL ? shares->of[i] : 0);
 		tell_figures(j, topology_node_name(t, i), &text);
 		json_close(j, '}');
@@ -184,6 +185,7 @@ tell_cluster(struct json *j, struct http_site *site, struct slice text)
 	json_put_number(j, "epoch", topology_epoch(t));
 	json_put_string(j, "ring", slice_of_string(ring_kind_name(topology_kind(t))));
 	json_put_number(j, "replicas", topology_options(t)->replicas);
+	json_put_flag(j, "durable", topology_is_durable(t));
 	json_put_string(j, "self", value_of(text, "self"));
 	json_open(j, "job", '{');
 	json_member(j, slice_of("id", 2), value_of(text, "job"), false);

@@ -81,9 +81,10 @@ is_rejected(const struct membership_thread *t, const struct census *c, struct he
 }
 
 /* The voters fail over a node that is down. So a peer that stays a primary is up, and requests for
- * its keys fail here. Without voters or replicas, nothing tells a dead link from a dead peer. */
+ * its keys fail here. Without voters or replicas, nothing tells a dead link from a dead peer. A durable
+ * cluster may wait for a primary, and its other nodes must stay ready to serve the other keys. */
 static bool
-has_dead_link(const struct membership_thread *t, struct health_report *r)
+has_dead_link(const struct membership_thread *t, const struct census *c, struct health_report *r)
 {
 	const struct topology *top = t->cluster->topology;
 	const struct dial *d;
@@ -100,6 +101,10 @@ has_dead_link(const struct membership_thread *t, struct health_report *r)
 		    topology_node(top, i)->witness)
 			continue;
 		name = topology_node_name(top, i);
+		if (topology_is_durable(top) && (c->up > 0 || topology_node(top, i)->awaited))
+			return found(r, HEALTH_WAITING,
+			    "waiting for peer %.*s; requests for its keys fail until it returns or has failed over",
+			    (int)name.len, name.ptr);
 		return found(r, HEALTH_LINK_DOWN,
 		    "cannot reach peer %.*s, which is still a primary; requests for its keys fail",
 		    (int)name.len, name.ptr);
@@ -140,6 +145,9 @@ cannot_write(
 {
 	const struct cluster *cl = t->cluster;
 
+	if (load_relaxed(&cl->incomplete))
+		return found(r, HEALTH_NO_LEASE,
+		    "incomplete: its data directory is empty, old or damaged; see ringctl status");
 	if (lacks_quorum(cl) && v->authority != 0)
 		return found(r, HEALTH_NO_QUORUM, "no quorum: cannot reach etcd and some peers");
 	if (lacks_quorum(cl) && v->voters == 0)
@@ -256,7 +264,7 @@ examine(const struct membership_thread *t, struct health_report *r)
 		    r, HEALTH_STATE_DIR, "cannot write to --state-dir, so the node does not vote");
 	return waits_for_peers(t, &peers, r) || waits_for_logs(t, &peers, r) ||
 	    awaits_first_vote(t, &peers, r) || cannot_write(t, &votes, r) ||
-	    waits_for_memory_file(t, r) || has_dead_link(t, r);
+	    waits_for_memory_file(t, r) || has_dead_link(t, &peers, r);
 }
 
 /* The keeper of a node that has just started needs time to connect to the voters. */

@@ -118,10 +118,11 @@ struct membership_thread {
 	struct supervision supervision;
 	struct zone_request zone;
 	struct secret_watch secret_watch;
-	uint64_t coverage_due;      /* as monotonic_ms */
-	struct topology *postponed; /* see thread_take_offer; NULL = none */
-	uint64_t postponed_at;      /* as monotonic_ms */
-	unsigned waited;            /* milliseconds for which the start has waited for others */
+	uint64_t coverage_due;           /* as monotonic_ms */
+	uint32_t underreplicated_points; /* atomic: see coverage.h */
+	struct topology *postponed;      /* see thread_take_offer; NULL = none */
+	uint64_t postponed_at;           /* as monotonic_ms */
+	unsigned waited; /* milliseconds for which the start has waited for others */
 
 	/* Any thread touches these. */
 	bool stopping;    /* atomic */

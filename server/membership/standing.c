@@ -6,6 +6,7 @@
 #include "server/core/server.h"
 #include "server/core/worker.h"
 #include "server/forward/forward.h"
+#include "server/forward/unavailable.h"
 #include "server/link/cluster.h"
 #include "server/link/link.h"
 #include "server/settings/settings.h"
@@ -15,7 +16,7 @@ without_lease(const struct worker *w)
 {
 	const struct cluster *cl = w->cluster->cluster;
 
-	if (!load_relaxed(&cl->keeper.page->minority))
+	if (!load_relaxed(&cl->keeper.page->minority) || unavailable_is_error(w))
 		return CLUSTER_WAITS;
 	switch (w->server->settings->minority) {
 	case MINORITY_SERVE:

@@ -423,18 +423,6 @@ tell_voters(struct stats_sink *sink, const struct cluster_worker *cw)
 }
 
 static void
-tell_coverage(struct stats_sink *sink, const struct cluster *cl)
-{
-	const struct stats_label *label = NULL;
-	char ratio[16];
-
-	(void)snprintf(ratio, sizeof(ratio), "%.4f",
-	    (double)load_relaxed(&cl->unserved_points) / COVERAGE_POINTS);
-	STAT_TEXT(unserved_ratio, GAUGE, "ratio", slice_of_string(ratio),
-	    "share of the keys that have no primary that this node can reach");
-}
-
-static void
 tell_cluster(struct stats_sink *sink, const struct cluster_worker *cw)
 {
 	const struct topology *t = cw->topology;
@@ -455,7 +443,7 @@ tell_cluster(struct stats_sink *sink, const struct cluster_worker *cw)
 	tell_list(sink, t);
 	tell_job(sink, &cw->cluster->job);
 	tell_voters(sink, cw);
-	tell_coverage(sink, cw->cluster);
+	coverage_tell(sink, cw);
 	STAT_TEXT(upgrade_phase, TEXT, "",
 	    slice_of_string(compat_phase_name(compat_phase(compat_state(cw->cluster)))),
 	    "unmarked; marked once nodes of 0.2.0 are rejected; dropping or closed after ringctl downgrade");

@@ -2,6 +2,7 @@
 #include <stdlib.h>
 
 #include "base/assert.h"
+#include "server/forward/unavailable.h"
 #include "server/txn/impl.h"
 
 /* ---------------------------------------------------------------- making one */
@@ -205,7 +206,7 @@ enum txn_result
 txn_result(const struct txn *t, struct outcome *why)
 {
 	ASSERT(t->phase == PHASE_OVER);
-	*why = t->why;
+	*why = unavailable_explain(t->worker, t->why);
 	return t->result;
 }
 

@@ -13,6 +13,7 @@
 #include "base/assert.h"
 #include "cluster/ring.h"
 #include "server/forward/request.h"
+#include "server/forward/unavailable.h"
 #include "server/link/write_tracking.h"
 #include "server/settings/settings.h"
 #include "server/txn/impl.h"
@@ -76,7 +77,8 @@ retry_or_fail(struct txn *t, enum outcome_kind error, bool retry)
 {
 	t->why.kind = error;
 	if (!retry || t->tries_once || t->changed || t->conn == NULL ||
-	    t->worker->cluster == NULL || link_now(t->worker) >= t->deadline) {
+	    t->worker->cluster == NULL || link_now(t->worker) >= t->deadline ||
+	    unavailable_lasts(t->worker, t->why)) {
 		finish(t, t->changed ? TXN_INTERRUPTED : TXN_REFUSED);
 		return;
 	}

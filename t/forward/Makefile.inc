@@ -25,5 +25,6 @@ SCRIPT_TESTS += \
 	t/forward/short_tokens.py \
 	t/forward/stall.py \
 	t/forward/stampede.py \
+	t/forward/unavailable.py \
 	t/forward/unread.py
 THREAD_TESTS += t/forward/graceful.py

@@ -281,6 +281,30 @@ tests:
           - labels: '{alertname="RingcacheKeysUnserved"}'
             value: 1
 
+  - name: a durable cluster lacks copies, and another is not durable yet
+    interval: 1m
+    input_series:
+      - series: 'ringcache_cluster_underreplicated_ratio{job="on", instance="a"}'
+        values: 0.5x30
+      - series: 'ringcache_cluster_durable{job="on", instance="a"}'
+        values: 1x30
+      - series: 'ringcache_cluster_durable_in_effect{job="on", instance="a"}'
+        values: 1x30
+      - series: 'ringcache_cluster_underreplicated_ratio{job="pending", instance="a"}'
+        values: 0.5x30
+      - series: 'ringcache_cluster_durable{job="pending", instance="a"}'
+        values: 1x30
+      - series: 'ringcache_cluster_durable_in_effect{job="pending", instance="a"}'
+        values: 0x30
+    promql_expr_test:
+      - expr: count by (alertname, job) (ALERTS{alertstate="firing"})
+        eval_time: 20m
+        exp_samples:
+          - labels: '{alertname="RingcacheRedundancyReduced", job="on"}'
+            value: 1
+          - labels: '{alertname="RingcacheDurabilityNotInEffect", job="pending"}'
+            value: 1
+
   - name: certificates expire in 1, 10 and 60 days
     interval: 1m
     input_series:

@@ -6,6 +6,7 @@
 
 #include "server/core/worker.h"
 #include "server/forward/flush_news.h"
+#include "server/forward/unavailable.h"
 #include "server/link/cluster.h"
 #include "server/link/write_tracking.h"
 #include "server/membership/votes.h"
@@ -66,7 +67,7 @@ report_status(struct link *l)
 	const struct sidecar_status now = {.epoch = topology_epoch(w->cluster->topology),
 	    .digest = topology_digest(w->cluster->topology),
 	    .has_quorum = attached_has_quorum(w),
-	    .is_manual = !votes_may_rule(w->cluster->cluster),
+	    .is_manual = !votes_may_rule(w->cluster->cluster) && !unavailable_is_error(w),
 	    .setting_changes = shared_setting_changes(w->server),
 	    .pools_serial = rules != NULL ? rules->serial : 0,
 	    .pools_period = rules != NULL ? link_now(w) / POOLS_PERIOD_MS : 0};

@@ -1,7 +1,7 @@
 /* server/membership/tbl/node_stats.h: what nodes tell each other for `stats cluster`, once.
  *
  * NODE_STAT(name, kind, unit, value, text): kind and unit as in server/stats/stats.h. VALUE is a number, an expression
- * over SERVER, SUM (struct counters), STORE (struct store_stats), LAG (struct replicate_stats: the worst of all
+ * over W, SERVER, SUM (struct counters), STORE (struct store_stats), LAG (struct replicate_stats: the worst of all
  * nodes that have copies of the node's items) and VOTES (struct votes_figures).
  */
 NODE_STAT(epoch, GAUGE, "number", topology_epoch(load_acquire(&server->cluster->topology)),
@@ -63,3 +63,11 @@ NODE_STAT(max_connections, GAUGE, "connections", load_relaxed(&server->settings-
     "maximum client connections (-c)")
 NODE_STAT(ssl_cert_ends, GAUGE, "seconds", certificate_expiry(server),
     "Unix time at which the node's certificate expires; 0 without TLS")
+NODE_STAT(durable, GAUGE, "number", server->settings->durable,
+    "1 if the node runs with --durable, otherwise 0")
+NODE_STAT(withheld, GAUGE, "number", load_relaxed(&server->cluster->withheld),
+    "1 while the node serves no keys because it is recovering or incomplete, otherwise 0")
+NODE_STAT(incomplete, GAUGE, "number", load_relaxed(&server->cluster->incomplete),
+    "1 if the node's data directory may lack confirmed writes (--durable), otherwise 0")
+NODE_STAT(learning, GAUGE, "number", coverage_is_learner(w->cluster),
+    "1 while the node has yet to copy the items of keys that it has begun to hold, otherwise 0")

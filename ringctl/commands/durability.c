@@ -1,0 +1,273 @@
+/* ringctl/commands/durability.c: see durability.h. */
+#include "ringctl/commands/durability.h"
+
+#include <stdio.h>
+
+#include "cluster/agreement/agreement.h"
+#include "cluster/node_names.h"
+#include "ringctl/commands/commands.h"
+
+#define REFUSED  "nothing was changed: "
+#define TURN_OFF "To turn durability off, restart the nodes with --no-durable"
+
+/* The arrays are by index in the topology. */
+struct durability {
+	bool lacks_option[TOPOLOGY_NODES_MAX], incomplete[TOPOLOGY_NODES_MAX];
+	bool awaited[TOPOLOGY_NODES_MAX]; /* down or incomplete, and keys wait for it */
+	bool learns[TOPOLOGY_NODES_MAX];
+	double waiting, underreplicated; /* shares of the keys */
+};
+
+static bool
+has_flag(const struct topology *t, json_t *stats, unsigned i, const char *name)
+{
+	return figure_number(node_figure(stats, topology_node_name(t, i), name)) != 0;
+}
+
+static bool
+is_up(const struct topology *t, json_t *stats, unsigned i)
+{
+	return has_flag(t, stats, i, "epoch");
+}
+
+/* Whether no key is served before more nodes are up: there is no quorum, or no first vote. */
+static bool
+needs_votes(const struct topology *t, json_t *stats)
+{
+	const long long voters = highest_figure(t, stats, "voters");
+
+	if (voters == 0)
+		return highest_figure(t, stats, "withheld") > 0;
+	return highest_figure(t, stats, "authority") == 0 &&
+	    2 * highest_figure(t, stats, "voters_heard") <= voters;
+}
+
+static struct durability
+examine(const struct topology *t, json_t *stats)
+{
+	static const bool none[TOPOLOGY_NODES_MAX];
+	const bool all_wait = needs_votes(t, stats);
+	struct durability d = {.waiting = all_wait};
+	bool counts[TOPOLOGY_NODES_MAX] = {false};
+
+	for (unsigned i = 0; i < topology_count(t); i++) {
+		const struct topology_node *node = topology_node(t, i);
+		const bool up = is_up(t, stats, i), holds = node->eligible && !node->witness;
+
+		d.lacks_option[i] = up && !has_flag(t, stats, i, "durable");
+		d.incomplete[i] = has_flag(t, stats, i, "incomplete");
+		d.awaited[i] = (!up || d.incomplete[i]) && (holds || all_wait);
+		d.learns[i] = has_flag(t, stats, i, "learning");
+		counts[i] = holds && !d.awaited[i];
+		if (!all_wait && (d.awaited[i] || has_flag(t, stats, i, "withheld")))
+			d.waiting += (double)moves_irreplaceable(t, i, none) / (double)RING_SPACE;
+	}
+	d.underreplicated = (double)moves_short(t, counts) / (double)RING_SPACE;
+	return d;
+}
+
+bool
+durability_is_wanted(const struct topology *t, json_t *stats)
+{
+	return topology_is_durable(t) || highest_figure(t, stats, "durable") > 0;
+}
+
+/* ---------------------------------------------------------------- status */
+
+/* Returns why the node I, which is up, keeps the cluster from being healthy, or NULL. */
+static const char *
+trouble_of(const struct durability *d, const struct topology *t, json_t *stats, unsigned i)
+{
+	const struct topology_node *node = topology_node(t, i);
+	char names[NODE_NAMES_MAX];
+
+	if (d->incomplete[i])
+		return "is incomplete: its data directory is empty, old or damaged";
+	if (has_flag(t, stats, i, "withheld"))
+		return "is recovering, and does not serve its keys yet";
+	if (!topology_is_durable(t))
+		return *node_names(names, t, d->lacks_option) == '\0' &&
+			has_flag(t, stats, i, "voters")
+		    ? "is waiting for --durable to take effect"
+		    : NULL;
+	if (node->awaited || d->learns[i])
+		return "is catching up";
+	if (!node->eligible && !node->witness && d->underreplicated > 0)
+		return "is drained or has failed over, so its copies do not count";
+	return NULL;
+}
+
+void
+durability_add_troubles(json_t *troubles, const struct topology *t, json_t *stats)
+{
+	struct durability d;
+
+	if (!durability_is_wanted(t, stats))
+		return;
+	d = examine(t, stats);
+	for (unsigned i = 0; i < topology_count(t); i++) {
+		const struct slice name = topology_node_name(t, i);
+		const char *text = is_up(t, stats, i) ? trouble_of(&d, t, stats, i) : NULL;
+
+		if (text != NULL && find_by(troubles, "node", name) == NULL)
+			(void)json_array_append_new(troubles,
+			    json_pack("{s:o, s:i, s:s, s:s}", "node", json_of(name), "status",
+				STATUS_CATCHING_UP, "text", text, "health", "ok"));
+	}
+}
+
+json_t *
+chosen_nodes(const struct topology *t, const bool *chosen)
+{
+	json_t *names = json_array();
+
+	for (unsigned i = 0; i < topology_count(t); i++)
+		if (chosen[i])
+			(void)json_array_append_new(names, json_of(topology_node_name(t, i)));
+	return names;
+}
+
+void
+status_add_durability(json_t *status, const struct topology *t, json_t *stats)
+{
+	struct durability d;
+
+	if (!durability_is_wanted(t, stats))
+		return;
+	d = examine(t, stats);
+	(void)json_object_set_new(status, "durability",
+	    json_pack("{s:b, s:o, s:o, s:o, s:o, s:f, s:f}", "in_effect", topology_is_durable(t),
+		"without_option", chosen_nodes(t, d.lacks_option), "awaited",
+		chosen_nodes(t, d.awaited), "incomplete", chosen_nodes(t, d.incomplete), "learners",
+		chosen_nodes(t, d.learns), "waiting", d.waiting, "underreplicated",
+		d.underreplicated));
+}
+
+static void
+print_names(json_t *durability, const char *key, const char *title)
+{
+	json_t *names = json_object_get(durability, key);
+
+	for (size_t i = 0; i < json_array_size(names); i++)
+		(void)printf("%s%s%s", i == 0 ? title : ", ",
+		    json_string_value(json_array_get(names, i)),
+		    i + 1 == json_array_size(names) ? "\n" : "");
+}
+
+void
+status_print_durability(json_t *status)
+{
+	json_t *d = json_object_get(status, "durability");
+	const double few = json_real_value(json_object_get(d, "underreplicated"));
+
+	if (d == NULL)
+		return;
+	(void)printf("\ndurability: %s\n",
+	    json_is_true(json_object_get(d, "in_effect"))
+		? "in effect"
+		: "NOT in effect; it requires automatic failover, and all nodes up with --durable");
+	print_names(d, "without_option", "nodes without --durable: ");
+	if (few > 0)
+		(void)printf(
+		    "reduced redundancy: %.1f%% of the keys have too few complete copies\n",
+		    100 * few);
+	print_names(
+	    d, "learners", "reduced redundancy until these nodes have copied their items: ");
+	print_names(d, "awaited", "awaited nodes: ");
+	print_names(d, "incomplete", "incomplete nodes (empty, old or damaged data directory): ");
+}
+
+/* Returns NULL if no key waits for a node. */
+static json_t *
+remedy_of(const struct topology *t, json_t *stats)
+{
+	const struct durability d = examine(t, stats);
+	char names[NODE_NAMES_MAX];
+
+	if (*node_names(names, t, d.awaited) == '\0')
+		return NULL;
+	if (topology_is_durable(t))
+		return json_sprintf(
+		    "%s%.1f%% of the keys are unavailable and wait for %s. Start each awaited node with its data directory. "
+		    "If that data is gone for good, see what would be lost with: ringctl promote %s",
+		    needs_votes(t, stats) ? "the cluster has no quorum, so " : "", 100 * d.waiting,
+		    names, names);
+	if (highest_figure(t, stats, "voters") == 0 && needs_votes(t, stats))
+		return json_sprintf(
+		    "a new cluster with --durable serves no key until all nodes are up. Start %s",
+		    names);
+	return NULL;
+}
+
+bool
+durability_advise(json_t *advice, const struct topology *t, json_t *stats)
+{
+	return durability_is_wanted(t, stats) &&
+	    json_array_append_new(advice, remedy_of(t, stats)) == 0;
+}
+
+/* ---------------------------------------------------------------- changes */
+
+static unsigned
+count_eligible(const struct topology *t)
+{
+	unsigned count = 0;
+
+	for (unsigned i = 0; i < topology_count(t); i++)
+		count += topology_node(t, i)->eligible && !topology_node(t, i)->witness;
+	return count;
+}
+
+/* A drain takes no steps, so the keys must have their next primaries already. */
+static void
+check_drains(const struct topology *now, const struct topology *next)
+{
+	bool stays[TOPOLOGY_NODES_MAX] = {false};
+	unsigned index;
+
+	for (unsigned i = 0; i < topology_count(now); i++)
+		stays[i] = topology_node(now, i)->eligible &&
+		    (!topology_find_id(next, topology_node(now, i)->id, &index) ||
+			topology_node(next, index)->eligible);
+	for (unsigned i = 0; i < topology_count(now); i++) {
+		const struct slice name = topology_node_name(now, i);
+
+		if (!stays[i] && moves_irreplaceable(now, i, stays) > 0)
+			die(STATUS_REFUSED,
+			    REFUSED "no replica could take over some keys of %.*s. "
+				    "Drain one node at a time, with ringctl wait in between",
+			    (int)name.len, name.ptr);
+	}
+}
+
+void
+durability_check_change(
+    const struct options *o, const struct topology *now, const struct topology *next)
+{
+	struct topology *seen;
+	json_t *stats, *remedy;
+
+	if (!topology_is_durable(now))
+		return;
+	if (o->force)
+		die(STATUS_REFUSED,
+		    REFUSED "a durable cluster does not accept --force. "
+			    "To give up a node whose data is gone, use ringctl promote");
+	stats = client_cluster(o, &seen);
+	if ((remedy = remedy_of(seen, stats)) != NULL)
+		die(STATUS_REFUSED, REFUSED "%s", json_string_value(remedy));
+	if (topology_options(next)->replicas == 0)
+		die(STATUS_REFUSED, REFUSED "a durable cluster requires a replica. " TURN_OFF);
+	if (!agreement_suits(next, highest_figure(seen, stats, "authority") > 0))
+		die(STATUS_REFUSED,
+		    REFUSED "a durable cluster requires three nodes, or two with etcd. "
+			    "Add a node or a witness first, or use ringctl nodes replace");
+	if (topology_members(next) < 2 ||
+	    (count_eligible(next) < 2 && count_eligible(next) < count_eligible(now)))
+		die(STATUS_REFUSED,
+		    REFUSED "no replica would be left to confirm writes. "
+			    "Start, fail back or add another node first");
+	check_drains(now, next);
+	json_decref(stats);
+	topology_free(&seen);
+}

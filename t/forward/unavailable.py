@@ -1,0 +1,129 @@
+#!/usr/bin/env python3
+"""With --durable, a key that cannot be served is an error that names the awaited nodes, and ringctl explains it."""
+
+import os
+import shutil
+import struct
+import subprocess
+import sys
+
+sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "lib"))
+
+import journaled  # noqa: E402
+import resp  # noqa: E402
+import restartable  # noqa: E402
+import testlib  # noqa: E402
+import voting  # noqa: E402
+import web  # noqa: E402
+from forms import full_story  # noqa: E402
+from restartable import ERROR, KEYS  # noqa: E402
+
+HTTP = "--http=127.0.0.1:0"
+WAITING = "no node can answer for this key at the moment: waiting for "
+
+
+def expect_ringctl(cluster, status, text, *words):
+    done = subprocess.run([testlib.ringctl_path(), "-s", "127.0.0.1:%d" % cluster.running()[0].port, "-S", cluster.secret.name, *words],
+                          capture_output=True, text=True, timeout=testlib.PATIENCE, check=False)
+    assert done.returncode == status and text in done.stdout + done.stderr, done
+
+
+def sidecar_of(cluster):
+    return testlib.Server("--sidecar", "-t", "1", HTTP, "--join=" + cluster.addresses["n0"], "--secret=" + cluster.secret.name)
+
+
+def expect_errors(server, key, names):
+    """Every way to ask SERVER for KEY fails."""
+    text = WAITING + names
+    with server.connect() as c:
+        for request in b"get K", b"gets K K", b"gat 0 K K", b"mg K v", b"mg K v q", b"touch K 0", b"delete K", b"incr K 1", b"add K 0 0 1\r\nx":
+            reply = c.ask(request.replace(b"K", key) + b"\r\nmn\r\n", b"MN\r\n")
+            assert reply.decode() == "SERVER_ERROR %s\r\nMN\r\n" % text, (request, reply)
+    with server.connect() as c:
+        c.send(struct.pack(">BBHIIIQ", 0x80, 0x0d, len(key), 0, len(key), 0, 0) + key)  # GETKQ, whose miss is silent
+        assert c.exactly(struct.unpack(">8xI12x", c.exactly(24))[0]).decode() == text
+    with resp.Resp(server.port) as r:
+        for command in ("GET @", "MGET @ @", "EXISTS @ @", "TTL @", "HGETALL @", "LPOP @", "BLPOP @ 0.01", "SUNION @ @", "XREAD STREAMS @ 0", "DEL @ @",
+                        "EVAL return(redis.call('get',KEYS[1])) 1 @", "DBSIZE", "KEYS *", "SCAN 0 COUNT 1000000"):
+            reply = r.call(*command.replace("@", key.decode()).split())
+            assert isinstance(reply, resp.Error) and text in reply, (command, reply)
+    status, _, body = web.ask(web.http_port(server), "/v1/cache/" + key.decode())
+    assert status == 503 and text in body.decode(), (status, body)
+
+
+def without_quorum():
+    with journaled.Nodes(3, ["--durable", "-t", "1", HTTP]) as cluster:
+        a, b, c = cluster.nodes
+        cluster.change()
+        keys = [cluster.keys_of(*holders, among=KEYS[:20])[0] for holders in ([a], [b, a], [b, c])]
+        cluster.ringctl("wait")
+        expect_ringctl(cluster, 0, "durability: in effect", "status", "--check")
+        for text, *words in (("three nodes", "nodes", "remove", "n2"), ("requires a replica", "replicas", "0"), ("--no-durable", "downgrade"),
+                             ("ringctl promote", "failover", "--force", "n1")):
+            expect_ringctl(cluster, 1, text, *words)
+        voting.power_off(b, c)
+        voting.wait_stat([a], "health", "no_quorum")
+        for key in keys:
+            expect_errors(a, key, "n1,n2")
+        expect_ringctl(cluster, 4, "no quorum, so 100.0% of the keys are unavailable and wait for n1,n2", "status", "--check")
+        voting.wait_stat([a], "unserved_ratio", "1.0000")
+
+
+def with_awaited_nodes():
+    """A request that waited for a failover would outlast the test."""
+    with journaled.Nodes(5, ["--durable", "-t", "1", HTTP, "--failover-wait=60000", "--read-replicas"]) as cluster, sidecar_of(cluster) as sidecar:
+        a, _, _, d, e = cluster.nodes
+        cluster.change()
+        web.ready_http_port(sidecar)
+        voting.power_off(d, e)
+        testlib.wait_for(lambda: all(server.stats("node")["awaited_nodes"] != "0" for server in (*cluster.running(), sidecar)), "the mark")
+        found = journaled.values(a, KEYS)
+        waiting = [key for key in KEYS if found[key] != cluster.model[key]]
+        assert {found[key] for key in waiting} == {ERROR} and len(waiting) < len(KEYS) / 4, found
+        names = voting.own_stats(a)["awaited_names"]
+        for server in a, sidecar:
+            expect_errors(server, waiting[0], names)
+        durability = cluster.ringctl("status")["durability"]
+        assert ",".join(durability["awaited"]) == names and 0 < durability["waiting"] < 0.25 and durability["underreplicated"] > 0, durability
+        for words in ["nodes", "remove", "n3", "n4"], ["failover", "n4"], ["rebalance"], ["databases", "group", "1"]:
+            expect_ringctl(cluster, 1, "ringctl promote " + names, *words)
+        expect_ringctl(cluster, 1, "", "backup", "--wait=1", cluster.folder.name + "/backup")
+        voting.wait_stat([a], "health", "waiting_for_peers")
+        for node in d, e:
+            shutil.rmtree(cluster.data_dir(node))
+        voting.start(d, e)
+        testlib.wait_for(lambda: ",".join(cluster.ringctl("status")["durability"]["incomplete"]) == names, "incomplete nodes")
+        for server in a, e, sidecar:
+            expect_errors(server, waiting[0], names)
+
+
+def keys_wait():
+    restartable.side_by_side(lambda story: story(), [(without_quorum,), (with_awaited_nodes,)])
+
+
+@full_story
+def the_first_start_waits_for_all_nodes():
+    with journaled.Nodes(3, ["--durable", "-t", "1", HTTP]) as cluster:
+        cluster.crash()
+        for node in cluster.nodes:
+            shutil.rmtree(cluster.data_dir(node))
+        voting.start(*cluster.nodes[:2])
+        for key in KEYS[:6]:
+            expect_errors(cluster.nodes[0], key, "n2")
+        expect_ringctl(cluster, 4, "until all nodes are up. Start n2", "status", "--check")
+
+
+@full_story
+def a_drained_node_reduces_redundancy():
+    with journaled.Nodes(3, ["--durable"]) as cluster:
+        cluster.ringctl("failover", "n2")
+        expect_ringctl(cluster, 1, "no replica would be left", "failover", "n1")
+        status = cluster.ringctl("status")
+        assert status["troubles"] or status["durability"]["underreplicated"] == 0, status
+        cluster.ringctl("failover", "--back", "n2")
+        cluster.ringctl("wait")
+        voting.wait_stat(cluster.nodes, "underreplicated_ratio", "0.0000")
+
+
+if __name__ == "__main__":
+    voting.run([keys_wait, the_first_start_waits_for_all_nodes, a_drained_node_reduces_redundancy], __doc__)
