@@ -217,6 +217,9 @@ apply(struct options *o, int letter, const char *value)
 	case 'f':
 		o->force = true;
 		return;
+	case 'y':
+		o->yes = true;
+		return;
 	case 'b':
 		o->back = true;
 		return;

@@ -48,7 +48,7 @@ struct options {
 	const char *timeout_text;          /* as given, or NULL: the command says what it is */
 	int wait;                          /* seconds */
 	int job_wait;                      /* the same for a job */
-	bool json, force, check, dry_run, back, no_wait, no_password;
+	bool json, force, check, dry_run, back, no_wait, no_password, yes;
 	bool has_timeout; /* TIMEOUT is not the default */
 	bool tls, clear;  /* at the port of clients; CLEAR counts */
 	bool has_redis_db;

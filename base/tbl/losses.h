@@ -12,3 +12,4 @@ LOSS(NO_COPY, "no_copy", "the node became the primary of keys without a current 
 LOSS(RESYNC, "resync", "a resync deleted them, because their primary had started without them")
 LOSS(COPY_REFUSED, "copy_refused", "copies from other nodes did not fit into -m, -I or their pool")
 LOSS(OVERWRITE_REFUSED, "overwrite_refused", "a write that did not fit deleted the previous value")
+LOSS(PROMOTE, "promote", "ringctl promote gave up the nodes with their only complete copies")

@@ -4,8 +4,10 @@ cluster_agreement_libagreement_a_SOURCES = \
 	cluster/agreement/agreement_state.c \
 	cluster/agreement/authority.c cluster/agreement/authority.h \
 	cluster/agreement/ballots.c cluster/agreement/ballots.h \
+	cluster/agreement/best_copy.c cluster/agreement/best_copy.h \
 	cluster/agreement/complete.c cluster/agreement/complete.h \
 	cluster/agreement/durable.c cluster/agreement/durable.h \
+	cluster/agreement/forced_map.c cluster/agreement/forced_map.h \
 	cluster/agreement/founding.c cluster/agreement/founding.h \
 	cluster/agreement/grace.c cluster/agreement/grace.h \
 	cluster/agreement/job.c cluster/agreement/job.h \

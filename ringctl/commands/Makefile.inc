@@ -23,6 +23,7 @@ ringctl_ringctl_SOURCES += \
 	ringctl/commands/misses.c \
 	ringctl/commands/nodes.c \
 	ringctl/commands/pools.c \
+	ringctl/commands/promote.c \
 	ringctl/commands/room.c ringctl/commands/room.h \
 	ringctl/commands/show.c \
 	ringctl/commands/shutdown.c \

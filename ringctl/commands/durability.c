@@ -4,6 +4,8 @@
 #include <stdio.h>
 
 #include "cluster/agreement/agreement.h"
+#include "cluster/arcs.h"
+#include "cluster/holders.h"
 #include "cluster/node_names.h"
 #include "ringctl/commands/commands.h"
 
@@ -42,13 +44,35 @@ needs_votes(const struct topology *t, json_t *stats)
 	    2 * highest_figure(t, stats, "voters_heard") <= voters;
 }
 
+/* A learner does not report which copies it has finished, so it counts nowhere as a stand-in. */
+static double
+share_underreplicated(const struct durability *d, const struct topology *t)
+{
+	const unsigned members = topology_members(t);
+	struct arcs arcs = arcs_of(t, t);
+	uint64_t share = 0;
+
+	while (arcs_next(&arcs)) {
+		uint16_t holders[TOPOLOGY_HOLDERS_MAX];
+		const unsigned n = topology_copies(t, (uint32_t)arcs.begin, holders);
+		const unsigned regular = topology_regular_copies(t, (uint32_t)arcs.begin);
+		unsigned complete = 0;
+
+		for (unsigned i = 0; i < n; i++)
+			complete += topology_node(t, holders[i])->eligible &&
+			    !d->awaited[holders[i]] && (i < regular || !d->learns[holders[i]]);
+		if (complete <= topology_options(t)->replicas && complete < members)
+			share += arcs.end - arcs.begin;
+	}
+	return (double)share / (double)RING_SPACE;
+}
+
 static struct durability
 examine(const struct topology *t, json_t *stats)
 {
 	static const bool none[TOPOLOGY_NODES_MAX];
 	const bool all_wait = needs_votes(t, stats);
 	struct durability d = {.waiting = all_wait};
-	bool counts[TOPOLOGY_NODES_MAX] = {false};
 
 	for (unsigned i = 0; i < topology_count(t); i++) {
 		const struct topology_node *node = topology_node(t, i);
@@ -58,11 +82,10 @@ examine(const struct topology *t, json_t *stats)
 		d.incomplete[i] = has_flag(t, stats, i, "incomplete");
 		d.awaited[i] = (!up || d.incomplete[i]) && (holds || all_wait);
 		d.learns[i] = has_flag(t, stats, i, "learning");
-		counts[i] = holds && !d.awaited[i];
 		if (!all_wait && (d.awaited[i] || has_flag(t, stats, i, "withheld")))
 			d.waiting += (double)moves_irreplaceable(t, i, none) / (double)RING_SPACE;
 	}
-	d.underreplicated = (double)moves_short(t, counts) / (double)RING_SPACE;
+	d.underreplicated = share_underreplicated(&d, t);
 	return d;
 }
 
@@ -169,10 +192,9 @@ status_print_durability(json_t *status)
 	print_names(d, "without_option", "nodes without --durable: ");
 	if (few > 0)
 		(void)printf(
-		    "reduced redundancy: %.1f%% of the keys have too few complete copies\n",
+		    "reduced redundancy: up to %.1f%% of the keys have too few complete copies\n",
 		    100 * few);
-	print_names(
-	    d, "learners", "reduced redundancy until these nodes have copied their items: ");
+	print_names(d, "learners", "nodes that have yet to copy items: ");
 	print_names(d, "awaited", "awaited nodes: ");
 	print_names(d, "incomplete", "incomplete nodes (empty, old or damaged data directory): ");
 }
@@ -247,7 +269,7 @@ durability_check_change(
 	struct topology *seen;
 	json_t *stats, *remedy;
 
-	if (!topology_is_durable(now))
+	if (!topology_is_durable(now) || (topology_count(now) == 1 && next == now))
 		return;
 	if (o->force)
 		die(STATUS_REFUSED,

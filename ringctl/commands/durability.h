@@ -21,7 +21,8 @@ void status_print_durability(json_t *status);
 /* If keys wait for a node, adds the remedy to ADVICE and returns true. */
 bool durability_advise(json_t *advice, const struct topology *t, json_t *stats);
 
-/* Ends the program if NOW is durable, and the change to NEXT could lose data or stop writes. */
+/* Ends the program if NOW is durable, and the change to NEXT could lose data or stop writes. NEXT is
+ * NOW for a change that moves no keys between nodes. */
 void durability_check_change(
     const struct options *o, const struct topology *now, const struct topology *next);
 

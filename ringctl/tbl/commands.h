@@ -19,6 +19,7 @@ COMMAND(rebalance, "rebalance", "",                     0, 0, "fail back all dra
 COMMAND(jobs,      "jobs",   "",                        0, 0, "show the progress of the current membership change, or the last result")
 COMMAND(cancel,    "cancel", "[JOB]",                   0, 1, "cancel the membership change; completed steps are not undone")
 COMMAND(failover,  "failover", "NODE",                  1, 1, "drain NODE, whether it is up or down, and promote its replicas; --back fails back")
+COMMAND(promote,   "promote", "NODE...",                1, 999, "--durable: give up dead or incomplete nodes, and promote the best copies left")
 COMMAND(shutdown,  "shutdown", "",                      0, 0, "stop all nodes together, so that their journals or memory files stay valid")
 COMMAND(databases, "databases", "",                     0, 2, "list the grouped Redis databases, with their primaries and replicas")
 COMMAND(databases, "databases", "group DB",             0, 2, "keep all keys of the empty database DB (1 to 15) on one primary, as for a job queue")

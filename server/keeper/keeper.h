@@ -38,6 +38,7 @@ enum keeper_message_type {
 	KEEPER_RELEASED, /* no thread answers any more for what the map with DIGEST takes from this node */
 	KEEPER_UNLINK,     /* close the connection with NODE: the outgoing one if FLAG is set */
 	KEEPER_WAIT_AGAIN, /* see agreement_wait_again */
+	KEEPER_FORCE,      /* TEXT is the request of forced_map_decide */
 
 	/* To the server. */
 	KEEPER_DIAL, /* there is no connection to the keeper of NODE; there have been COUNT ones */

@@ -43,6 +43,9 @@ struct keeper_page {
 	uint64_t voter_nodes[MAP_VOTERS_MAX]; /* node ids; VOTERS of them are valid */
 	uint64_t lease_us;                    /* how long the present one lasts yet */
 
+	/* For server/membership/promotion.h. VOTER is 0 while it abstains. */
+	uint64_t map_epoch, voter, incarnation, authority_id;
+
 	/* Nodes that have lost their keys because they were gone, as far as this one has seen: how many since it was started, and of the last
 	 * one its id, whether its process had ended, the time from its last sign to the decision, and when that was, as time(2). */
 	uint64_t failovers, failover_node, failover_us, failover_at;

@@ -16,6 +16,7 @@
 #include "base/log.h"
 #include "base/probes.h"
 #include "cluster/agreement/ballots.h"
+#include "cluster/agreement/forced_map.h"
 #include "cluster/agreement/lease_news.h"
 #include "cluster/agreement/next_map.h"
 #include "cluster/agreement/read_lease.h"
@@ -69,6 +70,10 @@ write_figures(struct keeper_process *k, uint64_t now)
 	}
 	store_release(&p->voters, map->voter_count);
 	store_relaxed(&p->voters_heard, heard);
+	store_relaxed(&p->map_epoch, map_epoch(map));
+	store_relaxed(&p->voter, k->agreement.abstains ? 0 : k->agreement.voter.vote.id);
+	store_relaxed(&p->incarnation, k->agreement.options.incarnation);
+	store_relaxed(&p->authority_id, k->agreement.authority.id);
 	store_relaxed(&p->handover, next_map_awaits_handover(&k->agreement, now));
 	store_relaxed(&p->authority, map_authority(map) != 0);
 	store_relaxed(&p->lease_us, until == UINT64_MAX || until <= now ? 0 : (until - now) / 1000);
@@ -287,7 +292,9 @@ keeper_take_message(struct keeper_process *k, const struct keeper_message *m, in
 {
 	struct topology *t = NULL;
 
-	if (m->length > 0 && topology_decode(&t, slice_of(m->text, m->length)) != TOPOLOGY_OK)
+	if (m->type == KEEPER_FORCE)
+		forced_map_decide(&k->agreement, slice_of(m->text, m->length), now);
+	else if (m->length > 0 && topology_decode(&t, slice_of(m->text, m->length)) != TOPOLOGY_OK)
 		return;
 	switch (m->type) {
 	case KEEPER_LINK:
@@ -496,11 +503,11 @@ keeper_tick(struct keeper_process *k, uint64_t now)
 	report_stop(k, now);
 	k->agreement.halts = now < load_relaxed(&k->page->halt_until);
 	agreement_tick(&k->agreement, now);
-	store_relaxed(
-	    &k->page->halted, k->agreement.halts && k->agreement.phase == AGREEMENT_RESTS);
 	tell_follow(k);
 	keeper_write_page(k);
 	write_figures(k, now);
+	store_release(
+	    &k->page->halted, k->agreement.halts && k->agreement.phase == AGREEMENT_RESTS);
 	bump_relaxed(&k->page->ticks, 1);
 }
 

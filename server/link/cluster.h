@@ -171,7 +171,9 @@ struct cluster {
 	bool withheld;      /* atomic: this node answers for none of its keys */
 	bool
 	    incomplete; /* atomic: it is withheld because its directory may lack confirmed writes */
-	bool alone;     /* atomic: it serves without having met all of its peers */
+	bool
+	    lacks_directory; /* atomic: the cause of INCOMPLETE, which lasts until it has keys again */
+	bool alone;          /* atomic: it serves without having met all of its peers */
 
 	/* The cluster's thread sets it for one publish_topology: the items are those of this topology,
 	 * and the topologies since do not matter. NULL = they are those of TOPOLOGY. */

@@ -32,6 +32,7 @@ server_membership_libmembership_a_SOURCES = \
 	server/membership/membership.c server/membership/membership.h \
 	server/membership/notice.c server/membership/notice.h \
 	server/membership/peer_identity.c server/membership/peer_identity.h \
+	server/membership/promotion.c server/membership/promotion.h \
 	server/membership/publish.c server/membership/publish.h \
 	server/membership/recovery.c server/membership/recovery.h \
 	server/membership/recovery_durable.c \

@@ -110,9 +110,10 @@ halt_tick(struct worker *w)
 	if (next == last)
 		return;
 	if (w->id == 0 && last == HALT_NONE)
-		log_notice("pausing requests and failover for ringctl shutdown");
+		log_notice("pausing requests and failover for ringctl shutdown or promote");
 	else if (w->id == 0 && next == HALT_NONE)
-		log_notice("ringctl shutdown did not finish; resuming requests and failover");
+		log_notice(
+		    "the pause has ended without a shutdown; resuming requests and failover");
 	if (next == HALT_QUIET)
 		(void)add_relaxed(&w->server->cluster->quiet_workers, 1);
 	else if (last == HALT_QUIET)

@@ -32,6 +32,7 @@
 #include "server/membership/learner.h"
 #include "server/membership/leave.h"
 #include "server/membership/loaders.h"
+#include "server/membership/promotion.h"
 #include "server/membership/replace.h"
 #include "server/membership/room.h"
 #include "server/membership/secret.h"
@@ -106,6 +107,7 @@ struct membership_thread {
 	struct follow follow;
 	struct join join;
 	struct settle settle;
+	struct promotion promotion;
 	struct learner learner;
 	struct leave leave;
 	struct loaders loaders;

@@ -40,6 +40,7 @@ apply_state(struct cluster *cl)
 	const bool held = recovery_is_held(cl);
 
 	apply_due_flush(cl);
+	store_relaxed(&cl->lacks_directory, r->incomplete);
 	store_relaxed(&cl->incomplete, held && topology_is_durable(cl->topology));
 	r->misleads &= r->exposed;
 	store_release(&cl->withheld,

@@ -23,6 +23,7 @@
 #include "server/membership/downgrade.h"
 #include "server/membership/halt.h"
 #include "server/membership/membership.h"
+#include "server/membership/promotion.h"
 #include "server/membership/regroup.h"
 #include "server/membership/room.h"
 #include "server/membership/votes.h"
@@ -193,6 +194,8 @@ membership_on_stats(struct link *l, const struct frame *frame)
 		downgrade_tell(link_worker(l)->cluster->cluster, &r.sink);
 	} else if (slice_is(frame->body, "halt")) {
 		halt_tell(link_worker(l), &r.sink);
+	} else if (slice_is(frame->body, "promote")) {
+		promotion_tell(link_worker(l), &r.sink);
 	} else if (slice_is(frame->body, "regroup")) {
 		regroup_tell_progress(link_worker(l), &r.sink);
 	} else if (slice_is(frame->body, "job")) {

@@ -60,6 +60,7 @@ thread_publish(struct membership_thread *t, struct topology *top)
 	}
 	recovery_check_voters(t->cluster);
 	recovery_check_growth(t, top);
+	promotion_on_topology(t, top);
 	if (!publish_topology(t->cluster, top))
 		return;
 	t->votes.next = 0;

@@ -232,7 +232,7 @@ votes_ask_for_job(struct membership_thread *t, struct slice body)
 	struct topology *goal;
 	bool returns;
 
-	if (!votes_rule(t->cluster))
+	if (promotion_on_request(t, body) || !votes_rule(t->cluster))
 		return;
 	if (slice_take_prefix(&body, "cancel ")) {
 		m = begin(t, KEEPER_JOB);
@@ -245,6 +245,18 @@ votes_ask_for_job(struct membership_thread *t, struct slice body)
 		(void)tell_list(t, KEEPER_JOB, goal, returns);
 		topology_free(&goal);
 	}
+}
+
+void
+votes_force(struct membership_thread *t, struct slice request)
+{
+	struct keeper_message *m = begin(t, KEEPER_FORCE);
+
+	if (request.len > sizeof(m->text))
+		return;
+	m->length = (uint32_t)request.len;
+	memcpy(m->text, request.ptr, request.len);
+	(void)keeper_tell(&t->cluster->keeper, m, -1);
 }
 
 /* A job goes on when all nodes have what the last list gives them. */

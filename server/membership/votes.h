@@ -83,6 +83,9 @@ void votes_wish(struct membership_thread *t, const struct topology *top);
 /* Asks for a job, by the body of a frame JOB (cluster/tbl/frames.h). */
 void votes_ask_for_job(struct membership_thread *t, struct slice body);
 
+/* Passes REQUEST to forced_map_decide. */
+void votes_force(struct membership_thread *t, struct slice request);
+
 /* This node has all items of its keys. */
 void votes_ready(struct membership_thread *t);
 

@@ -209,6 +209,21 @@ position_table_waited(struct replicate *r, bool restart)
 	return waited;
 }
 
+uint64_t
+position_table_idle_ms(struct replicate *r)
+{
+	const struct position_table *t = r->positions;
+	uint64_t served, now;
+
+	if (t == NULL)
+		return 0;
+	lock_take(&r->lock);
+	served = positions_of(&t->own, t->own.node).served;
+	now = log_time(t);
+	lock_release(&r->lock);
+	return now > served ? now - served : 0;
+}
+
 void
 position_table_known(struct replicate *r, struct positions *known)
 {

@@ -55,6 +55,10 @@ bool position_table_lags(struct replicate *r, uint64_t node_id);
  * RESTART the wait begins again. */
 uint64_t position_table_waited(struct replicate *r, bool restart);
 
+/* Returns an upper bound of the time since this node last accepted writes; 0 without a table. Any
+ * thread. */
+uint64_t position_table_idle_ms(struct replicate *r);
+
 /* Fills KNOWN with the merge of the log's positions and all reports. */
 void position_table_known(struct replicate *r, struct positions *known);
 

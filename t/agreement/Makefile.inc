@@ -9,6 +9,7 @@ if HAVE_CMOCKA
 UNIT += t/agreement/test_stale
 endif
 CRITERION_UNIT += \
+	t/agreement/test_best_copy \
 	t/agreement/test_job \
 	t/agreement/test_map \
 	t/agreement/test_positions \

@@ -15,10 +15,10 @@ import restartable  # noqa: E402
 import testlib  # noqa: E402
 import voting  # noqa: E402
 import web  # noqa: E402
-from forms import full_story  # noqa: E402
+from forms import full_story, sized  # noqa: E402
 from restartable import ERROR, KEYS  # noqa: E402
 
-HTTP = "--http=127.0.0.1:0"
+OPTIONS = ["-t", "1", "--scripts", "--http=127.0.0.1:0"]
 WAITING = "no node can answer for this key at the moment: waiting for "
 
 
@@ -29,7 +29,7 @@ def expect_ringctl(cluster, status, text, *words):
 
 
 def sidecar_of(cluster):
-    return testlib.Server("--sidecar", "-t", "1", HTTP, "--join=" + cluster.addresses["n0"], "--secret=" + cluster.secret.name)
+    return testlib.Server("--sidecar", *OPTIONS, "--join=" + cluster.addresses["n0"], "--secret=" + cluster.secret.name)
 
 
 def expect_errors(server, key, names):
@@ -52,7 +52,7 @@ def expect_errors(server, key, names):
 
 
 def without_quorum():
-    with journaled.Nodes(3, ["--durable", "-t", "1", HTTP]) as cluster:
+    with journaled.Nodes(3, ["--durable", *OPTIONS]) as cluster:
         a, b, c = cluster.nodes
         cluster.change()
         keys = [cluster.keys_of(*holders, among=KEYS[:20])[0] for holders in ([a], [b, a], [b, c])]
@@ -71,7 +71,7 @@ def without_quorum():
 
 def with_awaited_nodes():
     """A request that waited for a failover would outlast the test."""
-    with journaled.Nodes(5, ["--durable", "-t", "1", HTTP, "--failover-wait=60000", "--read-replicas"]) as cluster, sidecar_of(cluster) as sidecar:
+    with journaled.Nodes(5, ["--durable", *OPTIONS, "--failover-wait=60000", "--read-replicas"]) as cluster, sidecar_of(cluster) as sidecar:
         a, _, _, d, e = cluster.nodes
         cluster.change()
         web.ready_http_port(sidecar)
@@ -87,14 +87,16 @@ def with_awaited_nodes():
         assert ",".join(durability["awaited"]) == names and 0 < durability["waiting"] < 0.25 and durability["underreplicated"] > 0, durability
         for words in ["nodes", "remove", "n3", "n4"], ["failover", "n4"], ["rebalance"], ["databases", "group", "1"]:
             expect_ringctl(cluster, 1, "ringctl promote " + names, *words)
-        expect_ringctl(cluster, 1, "", "backup", "--wait=1", cluster.folder.name + "/backup")
         voting.wait_stat([a], "health", "waiting_for_peers")
+        if not sized(False, True):
+            return
         for node in d, e:
             shutil.rmtree(cluster.data_dir(node))
         voting.start(d, e)
         testlib.wait_for(lambda: ",".join(cluster.ringctl("status")["durability"]["incomplete"]) == names, "incomplete nodes")
         for server in a, e, sidecar:
             expect_errors(server, waiting[0], names)
+        expect_ringctl(cluster, 3, "the backup failed", "backup", "--wait=1", cluster.folder.name + "/backup")
 
 
 def keys_wait():
@@ -103,13 +105,13 @@ def keys_wait():
 
 @full_story
 def the_first_start_waits_for_all_nodes():
-    with journaled.Nodes(3, ["--durable", "-t", "1", HTTP]) as cluster:
+    with journaled.Nodes(3, ["--durable", *OPTIONS]) as cluster:
         cluster.crash()
         for node in cluster.nodes:
             shutil.rmtree(cluster.data_dir(node))
         voting.start(*cluster.nodes[:2])
-        for key in KEYS[:6]:
-            expect_errors(cluster.nodes[0], key, "n2")
+        with cluster.nodes[0].connect() as c:
+            assert {c.ask(b"get %s\r\n" % key).decode() for key in KEYS} == {"SERVER_ERROR %sn2\r\n" % WAITING}
         expect_ringctl(cluster, 4, "until all nodes are up. Start n2", "status", "--check")
 
 
