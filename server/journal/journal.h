@@ -52,6 +52,7 @@ struct journal_options {
 	/* A cluster's epochs keep CAS tokens unique, so the journal reserves none. A standalone
 	 * server discards a log that has a note: other nodes may have changed its items. */
 	bool clustered;
+	bool alone; /* the cluster has one node, so no peer can replace a damaged log */
 
 	/* --durable. What this file says of --sync=always then holds for --sync=second too. */
 	bool durable;

@@ -3,10 +3,16 @@
 
 #include "server/journal/impl.h"
 
+static bool
+has_peers(const struct journal *j)
+{
+	return j->options.clustered && !j->options.alone;
+}
+
 static const char *
 way_to_accept(const struct journal *j)
 {
-	return j->options.clustered
+	return has_peers(j)
 	    ? "If the other nodes serve all keys, you can also start with an empty directory"
 	    : "To accept the loss, start once with --durable=no, which sets the journal aside for "
 	      "ringctl restore";
@@ -26,7 +32,7 @@ refusal_of_damage(struct journal *j, uint32_t number, const char *what, bool is_
 {
 	char reason[128];
 
-	if (!j->options.durable || (j->options.clustered && !is_read_error))
+	if (!j->options.durable || (has_peers(j) && !is_read_error))
 		return false;
 	(void)snprintf(reason, sizeof(reason), SEGMENT_NAME " %s", number, what);
 	return refuse(

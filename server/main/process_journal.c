@@ -11,6 +11,7 @@
 #include "base/monotonic.h"
 #include "server/http/http.h"
 #include "server/journal/journal.h"
+#include "server/link/cluster.h"
 #include "server/main/daemon.h"
 #include "server/main/process.h"
 
@@ -37,6 +38,7 @@ open_journal(struct process *p)
 	    .sync = s->sync,
 	    .scope = s->journal,
 	    .clustered = p->cluster != NULL,
+	    .alone = p->cluster != NULL && topology_count(p->cluster->topology) == 1,
 	    .durable = s->durable,
 	    .ends_durable = !s->durable && s->given[SETTING_durable],
 	    .memory_limit = s->memory_limit,

@@ -48,8 +48,11 @@ class Nodes(journaled.Nodes):
         self.change(confirm=len(self.nodes) > 1)
 
     def let_timers_expire(self):
+        """Reads only some keys, because a read without a primary takes long to fail."""
         time.sleep(LATE)
-        self.read_all()
+        for node in self.running()[:sized(1, None)]:
+            found = journaled.values(node, KEYS[:sized(16, 60)])
+            assert all(value in (ERROR, self.model[key]) for key, value in found.items()), found
 
     @contextlib.contextmanager
     def other_writes(self):
@@ -66,6 +69,11 @@ class Nodes(journaled.Nodes):
         finally:
             done.set()
             thread.join()
+
+    def damage(self, node):
+        path = min(Path(self.data_dir(node)).glob("journal-*.log"))
+        assert b"key:15" in path.read_bytes()
+        path.write_bytes(path.read_bytes().replace(b"key:15", b"KEY:15"))
 
     def files_of_stopped(self):
         return {path: path.read_bytes() for node in self.nodes if not node.alive()

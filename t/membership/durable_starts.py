@@ -165,6 +165,20 @@ def a_standalone_directory_cannot_join():
         cluster.expect_refusal(cluster.joining(a.options, "n0", b), "standalone server", "without --join")
 
 
+def the_only_journal_is_damaged():
+    with Nodes(1) as cluster:
+        a = cluster.nodes[0]
+        cluster.ringctl("status", "--check")
+        cluster.wait_for_notes()
+        voting.stop(a)
+        cluster.damage(a)
+        cluster.expect_refusal(a.options, "is damaged", "--durable=no")
+        a.options = [*without(a, "--durable"), "--durable=no"]
+        voting.start(a)
+        cluster.wait_durable(False)
+        cluster.change(confirm=False)
+
+
 def crash_while_growing(victims, epoch):
     with Nodes(1) as cluster:
         a = cluster.nodes[0]
@@ -217,7 +231,7 @@ def growth_with_a_witness_or_etcd():
 
 
 def one_of_each_kind():
-    restartable.side_by_side(lambda story: story(), [(wrong_directories,), (peers_gain_a_node,), (a_server_grows,)])
+    restartable.side_by_side(lambda story: story(), [(wrong_directories,), (peers_gain_a_node,), (a_server_grows,), (the_only_journal_is_damaged,)])
 
 
 if __name__ == "__main__":

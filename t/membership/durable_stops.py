@@ -4,7 +4,6 @@
 import os
 import shutil
 import sys
-from pathlib import Path
 
 sys.path[:0] = [os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", name) for name in ("lib", "upgrade")]
 
@@ -69,11 +68,6 @@ def wipe(cluster, node):
     shutil.rmtree(cluster.data_dir(node))
 
 
-def damage(cluster, node):
-    path = min(Path(cluster.data_dir(node)).glob("journal-*.log"))
-    path.write_bytes(path.read_bytes().replace(b"key:150", b"KEY:150"))
-
-
 def lose_disk(fault, starts_first=False):
     with Nodes(3) as cluster:
         a, b, c = cluster.nodes
@@ -92,7 +86,7 @@ def lose_disk(fault, starts_first=False):
 @full_story
 def a_bad_directory():
     for starts_first in False, True:
-        restartable.side_by_side(lose_disk, [(fault, starts_first) for fault in (wipe, Nodes.restore, damage)])
+        restartable.side_by_side(lose_disk, [(fault, starts_first) for fault in (wipe, Nodes.restore, Nodes.damage)])
 
 
 def roll(cluster, option):
@@ -108,7 +102,11 @@ def roll(cluster, option):
 def turn_on_from_0_3():
     with Nodes(3, ["--sync=always"], program=release.server("0.3.0")) as cluster:
         roll(cluster, DURABLE)
-        cluster.expect_warm()
+        cluster.wait_steady()
+        cluster.crash()
+        wipe(cluster, cluster.nodes[0])
+        voting.start(*cluster.nodes)
+        cluster.expect_all()
 
 
 @full_story
@@ -121,8 +119,9 @@ def turn_on_and_off():
 
 
 def one_of_each_kind():
-    restartable.side_by_side(lambda story, *more: story(*more), [(the_last_is_late,), (two_and_a_witness,), (two_of_five_are_down,), (lose_disk, wipe)])
+    release.programs("0.3.0")  # A skip must happen in this process.
+    restartable.side_by_side(lambda story: story(), [(the_last_is_late,), (two_and_a_witness,), (two_of_five_are_down,), (turn_on_from_0_3,)])
 
 
 if __name__ == "__main__":
-    voting.run([one_of_each_kind, turn_on_from_0_3, two_and_etcd, two_of_five_are_cut_off, a_bad_directory, turn_on_and_off], __doc__)
+    voting.run([one_of_each_kind, two_and_etcd, two_of_five_are_cut_off, a_bad_directory, turn_on_and_off], __doc__)
