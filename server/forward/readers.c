@@ -196,13 +196,15 @@ successor(struct worker *w, const struct store_key *key, int owner)
 	return with_right(roles.copy, READER_COPIES);
 }
 
-/* Whether OWNER has answered on a retired link so recently that its replicas may lack that write. */
+/* Whether OWNER has answered on a retired link so recently that its replicas may lack that write. If
+ * a relay ends, OWNER is up, and its links to its replicas may be reconnecting too. */
 static bool
 is_just_retired(struct worker *w, int owner)
 {
 	const struct link *l = link_to(w, (unsigned)owner);
 
-	return l != NULL && link_was_retired(l) && link_now(w) - link_heard(l) < REPLICATED_MS;
+	return l != NULL && link_was_retired(l) &&
+	    (link_leaves_relay(l) || link_now(w) - link_heard(l) < REPLICATED_MS);
 }
 
 /* The next holder of KEY in place of OWNER, which is away or refuses. REFUSALS of them have refused already. OWNER where there

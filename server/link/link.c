@@ -57,6 +57,14 @@ link_was_retired(const struct link *l)
 }
 
 bool
+link_leaves_relay(const struct link *l)
+{
+	enum { RECONNECT_MS = 500 };
+
+	return l->relayed && l->retired != 0 && link_now(l->worker) < l->retired + RECONNECT_MS;
+}
+
+bool
 link_retires(const struct link *l)
 {
 	return link_up(l) && l->retired != 0;

@@ -174,6 +174,9 @@ bool link_retires(const struct link *l);
 /* Whether the present or the last connection of L was retired. */
 bool link_was_retired(const struct link *l);
 
+/* Whether that connection went through a relay, and was retired a moment ago. */
+bool link_leaves_relay(const struct link *l);
+
 /* ---------------------------------------------------------------- pending calls */
 
 /* Why a call has no reply. */

@@ -31,7 +31,8 @@ def every_node_serves(nodes, turn):
         value = b"%d.%d" % (turn, n)
         replies = set(nodes.replies(n, KEYS, value).values())
         assert replies == {b"STORED\r\n"}, "writes through node %d: %s" % (n, replies)
-        assert set(nodes.read(n % 3 + 1, KEYS).values()) == {value}
+        found = set(nodes.read(n % 3 + 1, KEYS).values())
+        assert found == {value}, "reads after writing %s: %s" % (value, found)
 
 
 def serves_until(nodes, condition, what):

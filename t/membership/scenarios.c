@@ -718,6 +718,27 @@ client_stays_connected(struct round *r)
 	act_heal(r, NODE(A), NODE(B) | NODE(C), true);
 }
 
+/* Reads arrive while a relayed link becomes direct again. Their primary is up, so no replica answers. */
+static void
+relay_ends(struct round *r)
+{
+	struct worker *w = r->all.nodes[A].m.worker;
+	uint64_t before;
+
+	r->judge.rests = true;
+	act_partition(r, NODE(A), NODE(B), true);
+	await_failover(r);
+	act_heal(r, NODE(A), NODE(B), true);
+	for (unsigned ms = 0; !link_was_retired(link_to(w, B)); ms++) {
+		ASSERT(ms < 20000);
+		judge_run(&r->judge, 1);
+	}
+	before = w->counters.fallback_reads;
+	insist(r, A, JUDGE_GET);
+	if (w->counters.fallback_reads != before)
+		judge_fail(&r->judge, JUDGE_KEYS, "stale: a replica has answered for b");
+}
+
 #define THREE    .count = 3, .replicas = 1
 #define JOURNALS .journal = true, .slow_resync = true
 
@@ -743,6 +764,7 @@ const struct scenario scenarios[] = {
     {"handover-crash", crash_in_handover, {THREE}},
     {"dead-link-crash", crash_follows_dead_link, {THREE}},
     {"paused-relay", relay_is_paused, {THREE}},
+    {"relay-ends", relay_ends, {THREE}},
     {"failback-resume", failback_meets_resume, {THREE, .memory_file = true, .state_dir = true}},
     {"new-voter", new_voter_awaits_file,
 	{.count = 4, .replicas = 1, .memory_file = true, .state_dir = true}},
