@@ -45,7 +45,8 @@ struct agreement_caller {
 	void (*ask)(void *context, const struct registry_request *request);
 
 	/* The server would keep its replicas of the node INDEX of the map of EPOCH in a failover, if
-	 * that node's last lease began before the returned time. 0 = it would not, or does not know. */
+	 * that node's last lease began before the returned time. 0 = it would not, or does not know.
+	 * For its own index: whether it has all ranges of which it is a regular holder. */
 	uint64_t (*covered_until)(void *context, uint64_t epoch, unsigned index);
 
 	/* Returns the RANK of the server's holder_report (complete.h). Called after covered_until. */

@@ -161,11 +161,32 @@ position_in(const struct range *r, uint64_t id)
 	return i;
 }
 
-/* Whether the maps so far prove that the holder at position I has copied R. */
+bool
+learning_turns_regular(
+    const struct learning *l, const struct topology *from, const struct topology *to, uint64_t id)
+{
+	struct arcs arcs = arcs_of(from, to);
+
+	while (arcs_next(&arcs)) {
+		const struct range before = range_at(from, (uint32_t)arcs.begin);
+		const struct range after = range_at(to, (uint32_t)arcs.begin);
+		const enum role was = before.roles[position_in(&before, id)];
+
+		if (after.roles[position_in(&after, id)] == REGULAR && was != REGULAR &&
+		    (was == NO_HOLDER || l->ranks[before.nodes[before.primary]] != 0))
+			return true;
+	}
+	return false;
+}
+
+/* Whether the holder at position I has copied R, whatever else it learns of the same primary. */
 static bool
 has_copied(const struct range *r, unsigned i, const struct complete_view *v)
 {
-	return i == r->primary || (r->roles[i] == REGULAR && !v->job_ran);
+	if (i == r->primary || r->roles[i] != REGULAR)
+		return i == r->primary;
+	return !v->job_ran ||
+	    (v->reports[r->nodes[i]] != NULL && v->reports[r->nodes[i]]->rank == 0);
 }
 
 static bool

@@ -44,10 +44,16 @@ struct holder_report learning_report(const struct learning *l, const struct topo
 bool complete_needs(const struct topology *t, unsigned index, const bool *away,
     const struct holder_report *const *reports);
 
+/* Whether the node ID, which learns L under FROM, becomes a regular holder of a range that it may not
+ * have copied. Walks over both rings. */
+bool learning_turns_regular(
+    const struct learning *l, const struct topology *from, const struct topology *to, uint64_t id);
+
 /* What the voters of a durable cluster (durable.h) know, by the indices of the present topology. */
 struct complete_view {
 	struct map_set up;
-	const struct holder_report *reports[TOPOLOGY_NODES_MAX]; /* LACKS covers all ranks */
+	/* LACKS covers all ranks. RANK is 0 if the node learns only as a stand-in. */
+	const struct holder_report *reports[TOPOLOGY_NODES_MAX];
 	bool job_ran, job_runs; /* in the present map, and in the next */
 };
 

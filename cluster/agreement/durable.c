@@ -160,6 +160,21 @@ durable_add_releases(
 
 enum mark { FAILED_OVER, AWAITED };
 
+/* A node that has failed over must not stand in for an awaited one: it may only have room for its own
+ * share, and the awaited node may be needed until it has failed back. */
+static void
+replace_failed(struct topology_node *nodes, size_t count)
+{
+	unsigned replaced = 0;
+
+	for (size_t i = 0; i < count; i++)
+		replaced += nodes[i].replaced;
+	for (size_t i = 0; i < count && replaced < TOPOLOGY_REPLACED_MAX; i++) {
+		replaced += !nodes[i].eligible && !nodes[i].replaced;
+		nodes[i].replaced |= !nodes[i].eligible;
+	}
+}
+
 /* Gives the nodes CHOSEN in NODES the MARK, if that changes something and is allowed. */
 static bool
 try_mark(struct agreement *a, struct topology_node *nodes, const struct map_set *chosen,
@@ -177,6 +192,8 @@ try_mark(struct agreement *a, struct topology_node *nodes, const struct map_set 
 		next[i].replaced |= mark == AWAITED;
 		changes = true;
 	}
+	if (mark == AWAITED)
+		replace_failed(next, count);
 	if (!changes || !allows_nodes_without(a, next, silent, now))
 		return false;
 	memcpy(nodes, next, count * sizeof(next[0]));

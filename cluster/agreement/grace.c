@@ -52,6 +52,18 @@ report_rank(struct agreement *a, uint64_t now)
 			agreement_send(a, voters[n].node, &m);
 }
 
+/* Whether the server goes by the present map, and learns only as a stand-in. A durable cluster has no
+ * older releases, so the lease request says that in ACCEPTED, where it cannot be lost alone. */
+static bool
+has_regular_ranges(struct agreement *a)
+{
+	const struct topology *t = a->voter.vote.map->topology;
+	unsigned self;
+
+	return topology_find_id(t, a->options.node, &self) &&
+	    a->options.caller->covered_until(a->options.context, topology_epoch(t), self) != 0;
+}
+
 void
 grace_report(struct agreement *a, struct vote_message *m, uint64_t now)
 {
@@ -61,7 +73,10 @@ grace_report(struct agreement *a, struct vote_message *m, uint64_t now)
 	for (unsigned i = 0; i < topology_count(t); i++)
 		if (topology_node(t, i)->id == a->options.node ? a->fenced : !is_covered(a, i, now))
 			map_set_add(&m->silent, i);
-	report_rank(a, now);
+	if (!durable_rules(a))
+		report_rank(a, now);
+	else if (m->type == VOTE_LEASE && has_regular_ranges(a))
+		m->accepted = (struct ballot){1, 1};
 	grace_note(a, a->options.node, m, now);
 }
 
@@ -72,7 +87,8 @@ grace_note(struct agreement *a, uint64_t from, const struct vote_message *m, uin
 	struct grace_peer *g;
 	unsigned index;
 
-	if (m->type == VOTE_NOTED && m->epoch == 0 && m->digest == VOTE_LEARNS) {
+	if (m->type == VOTE_NOTED && m->epoch == 0 && m->digest == VOTE_LEARNS &&
+	    !durable_rules(a)) {
 		g = &agreement_peer(a, from)->grace;
 		g->report.rank = (unsigned)m->asked;
 		g->learned = now;
@@ -82,7 +98,9 @@ grace_note(struct agreement *a, uint64_t from, const struct vote_message *m, uin
 		return;
 	g = &agreement_peer(a, from)->grace;
 	g->report.lacks = m->silent;
-	if (now >= g->learned + a->options.lease / REPORT_PART)
+	if (durable_rules(a))
+		g->report.rank = m->accepted.number == 0;
+	else if (now >= g->learned + a->options.lease / REPORT_PART)
 		g->report.rank = 0;
 	g->epoch = m->epoch;
 	g->reported = now;

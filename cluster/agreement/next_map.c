@@ -143,7 +143,8 @@ return_keys(struct agreement *a, struct draft *d, uint64_t now)
 /* ---------------------------------------------------------------- nodes that may be back soon */
 
 /* While the cluster recovers, a node that has restarted is awaited unless it is silent for so many
- * leases. It may be loading its file. */
+ * leases. It may be loading its file. In a durable cluster it may be incomplete and never
+ * resume, so they count from the last map, in which the others have resumed. */
 #define GRACE_LEASES 3u
 
 static bool
@@ -274,7 +275,7 @@ is_awaited(struct agreement *a, const struct draft *d, unsigned index, uint64_t 
 		return false;
 	return peer->heard == 0 ||
 	    (!peer->resumed && peer->incarnation != a->voter.vote.map->incarnations[index] &&
-		now < peer->heard + GRACE_LEASES * a->options.lease);
+		now < (d->durable ? a->since : peer->heard) + GRACE_LEASES * a->options.lease);
 }
 
 /* ---------------------------------------------------------------- failover */
@@ -548,6 +549,9 @@ wish_is_due(struct agreement *a, const struct draft *d, uint64_t now)
 
 	if (a->wish == NULL || now < a->plan_pause || (d->delayed && wish_adds_holder(a)) ||
 	    (d->durable ? has_ready_primary(a, now) : wish_endangers_file(a, d, now)))
+		return false;
+	if (d->durable && a->wish->job.goal != NULL &&
+	    !agreement_suits(a->wish->job.goal, a->decides != AUTHORITY_NONE))
 		return false;
 	if (a->wish->job.state != MAP_JOB_CANCELLED)
 		return durable_allows(a, a->wish->topology, job->state == MAP_JOB_RUNS, now);

@@ -94,6 +94,8 @@ is_whole(const struct vote_message *m)
 
 	if (votes != (m->ballot.number > 0) && m->type != VOTE_REFUSED && m->type != VOTE_NOTED)
 		return false;
+	if (m->type == VOTE_LEASE)
+		return m->map == NULL && m->accepted.number <= 1;
 	if (m->accepted.number > 0 && m->type != VOTE_PROMISED)
 		return false;
 	if (m->type == VOTE_MAP)

@@ -63,7 +63,7 @@ struct vote_message {
 	uint64_t voter; /* the voter that is asked, or that answers */
 	uint64_t epoch; /* of the newest map that the sender knows; votes are for the next one */
 	struct ballot ballot;   /* of the question; REFUSED, NOTED: the one that is promised */
-	struct ballot accepted; /* PROMISED: the last vote, for MAP */
+	struct ballot accepted; /* PROMISED: the last vote, for MAP. LEASE: see grace.c */
 	uint64_t node,
 	    incarnation; /* LEASE, GRANTED, RELEASE, GONE: who may answer for keys; else the sender */
 	uint64_t asked; /* LEASE, GRANTED: when, by the clock of the node that asks */

@@ -139,13 +139,15 @@ void
 inherit_tell_keeper(const struct cluster *cl)
 {
 	const struct holder_report report = learner_report(cl);
+	const bool has_regular = cl->thread->learner.has_regular;
 	struct keeper_page *p = cl->keeper.page;
 
 	for (unsigned i = 0; i < topology_count(cl->topology); i++) {
 		const uint64_t id = topology_node(cl->topology, i)->id;
 
 		store_relaxed(&p->covered_until[i],
-		    id != cl->node_id ? covered_until(cl, id, map_set_has(&report.lacks, i)) : 0);
+		    id != cl->node_id ? covered_until(cl, id, map_set_has(&report.lacks, i))
+				      : has_regular);
 	}
 	store_relaxed(&p->learner_rank, report.rank);
 	store_release(&p->covered_epoch, topology_epoch(cl->topology));

@@ -47,6 +47,7 @@ ask_one(const struct cluster *cl, const struct topology *mine)
 	/* One that has not begun either may be the next to ask this node. */
 	if (theirs != NULL &&
 	    (topology_find_id(theirs, self, &index) ||
+		topology_epoch(theirs) < topology_epoch(mine) ||
 		topology_digest(theirs) == topology_digest(mine)))
 		topology_free(&theirs);
 	return theirs;
@@ -58,11 +59,15 @@ join_at_start(struct membership_thread *t)
 	struct cluster *cl = t->cluster;
 	struct topology *mine = (struct topology *)(uintptr_t)cl->topology;
 	uint64_t begun = monotonic_ms();
-	struct topology *theirs = cl->server->settings->join != NULL
-	    ? ask_one(cl, mine)
-	    : consult(mine, cl->node_id, cl->secrets, cl->tls, CONSULT_MS);
+	struct topology *theirs;
 
 	ASSERT(!t->started && cl->server->worker_count == 0);
+	/* A peer may have lost its disk. Only the voters can take this node's keys. */
+	if (topology_is_durable(mine) && cl->loaded_version != 0)
+		return 0;
+	theirs = cl->server->settings->join != NULL
+	    ? ask_one(cl, mine)
+	    : consult(mine, cl->node_id, cl->secrets, cl->tls, CONSULT_MS);
 	if (theirs != NULL) {
 		cl->topology = theirs;
 		wait_to_be_listed(t, mine, topology_epoch(theirs));

@@ -51,8 +51,8 @@ may_defer(struct cluster *cl, const struct topology *t)
 			known_away(&cl->thread->known, node->id) >= replace_after_ms(cl)))
 			return false;
 	}
-	return topology_replaced(t) > 0 && topology_awaited(t) == 0 && !job_board_runs(&cl->job) &&
-	    !cl->thread->settle.lost && !load_relaxed(&cl->keeper.page->handover);
+	return topology_replaced(t) > 0 && !job_board_runs(&cl->job) && !cl->thread->settle.lost &&
+	    !load_relaxed(&cl->keeper.page->handover);
 }
 
 static void
@@ -107,15 +107,20 @@ void
 learner_follow(struct cluster *cl, const struct topology *from, const struct topology *to)
 {
 	struct learning l;
+	bool keeps_regular = false;
 
-	if (cl->thread != NULL)
-		cl->thread->learner.complete_in = cl->thread->learner.position = 0;
 	if (from == NULL || is_voted_out(cl, from, to)) {
 		memset(l.ranks, RANK_SUCCESSOR, sizeof(l.ranks));
 	} else {
 		l = learning_of(cl, from);
+		keeps_regular =
+		    topology_is_durable(to) && !learning_turns_regular(&l, from, to, cl->node_id);
 		learning_follow(&l, from, to, cl->node_id);
 		begin_deferral(cl, from, to);
+	}
+	if (cl->thread != NULL) {
+		cl->thread->learner.complete_in = cl->thread->learner.position = 0;
+		cl->thread->learner.has_regular &= keeps_regular;
 	}
 	for (unsigned i = 0; i < topology_count(to); i++) {
 		const struct topology_node *node = topology_node(to, i);
@@ -173,6 +178,7 @@ find_copied(struct learner *l, const struct cluster *cl)
 		}
 	}
 	l->complete_in = learns ? 0 : l->epoch;
+	l->has_regular |= !learns;
 }
 
 void

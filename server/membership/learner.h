@@ -19,6 +19,7 @@ struct membership_thread;
 
 struct learner {
 	uint64_t complete_in; /* the last epoch in which the node had nothing left to learn */
+	bool has_regular;     /* it learns only as a stand-in; kept up in a durable cluster */
 	uint64_t deferred_at; /* as monotonic_ms; 0 = the copy is not deferred */
 
 	/* The primaries of EPOCH whose items are in the journal once it is synced up to POSITION. */

@@ -5,6 +5,7 @@
 #include "base/buffer.h"
 #include "cluster/agreement/stale.h"
 #include "server/membership/logged_impl.h"
+#include "server/membership/recovery.h"
 #include "server/replicate/position_table.h"
 
 /* Milliseconds between two notes, while the store changes and while it does not. With
@@ -73,7 +74,8 @@ note_flags(struct logged *l, unsigned flags)
 }
 
 /* Peers of a durable node hear only of notes that no crash can undo. So a log that ends earlier is
- * certainly an old copy, and a slow disk never makes it look like one. */
+ * certainly an old copy, and a slow disk never makes it look like one. A node that is held
+ * confirms nothing and announces nothing: its real volume may only be unmounted. */
 static void
 announce_synced(struct logged *l)
 {
@@ -128,7 +130,8 @@ logged_write(struct logged *l, const struct saved *saved, unsigned flags)
 	store_release(&l->cl->noted_flush, saved->flush.order);
 	if (memcmp(&state, &l->noted, sizeof(state)) != 0)
 		journal_hurry(l->journal);
-	if (topology_is_durable(saved->topology) && !(flags & LOGGED_UNDECIDED))
+	if (topology_is_durable(saved->topology) && !(flags & LOGGED_UNDECIDED) &&
+	    !recovery_is_held(l->cl))
 		await_sync(l, position);
 	if (l->asked_position == 0 && l->process != 0 && state.process == l->process)
 		l->asked_position = position;

@@ -663,7 +663,7 @@ recovery_tick(struct membership_thread *t)
 	else if (r->state == RECOVERY_RESUMES && !votes_may_rule(cl))
 		r->state = RECOVERY_DONE;
 	else if (r->state != RECOVERY_DONE && overdue && s->minority == MINORITY_SERVE &&
-	    load_relaxed(&cl->keeper.page->minority))
+	    !topology_is_durable(cl->topology) && load_relaxed(&cl->keeper.page->minority))
 		discard_items(cl,
 		    r->logged != NULL ? "no quorum has confirmed that the journal is current"
 				      : "no quorum has confirmed that the memory file is current");

@@ -82,6 +82,8 @@ recovery_tick_durable(struct membership_thread *t)
 	    ? logged_tick_durable(r->logged, t, r->unnamed)
 	    : NULL;
 
+	if (r->saved.topology != NULL)
+		(void)loaders_tick(t, ABSENT_IGNORED);
 	if (fault != NULL)
 		recovery_distrust(cl, fault);
 	if (!r->incomplete && !logged_is_busy(r->logged))

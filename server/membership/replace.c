@@ -121,7 +121,7 @@ has_caught_up(const struct membership_thread *t, unsigned self)
 		const struct topology_node *node = topology_node(top, i);
 		struct replicate_stats stats;
 
-		if (i == self)
+		if (i == self || (topology_is_durable(top) && (!node->eligible || node->witness)))
 			continue;
 		replicate_stats(t->cluster->replicate, node->id, &stats);
 		if (stats.links == 0 ? !node->replaced
@@ -318,7 +318,8 @@ replace_tick(struct membership_thread *t)
 	/* A primary that is down cannot fill a new replica, and the voters would take the empty
 	 * replica as a reason not to wait for that primary's memory file. */
 	wanted = __atomic_exchange_n(&t->cluster->replica_wanted, false, __ATOMIC_RELAXED) &&
-	    votes_rule(t->cluster) && !job_board_runs(&t->cluster->job) &&
+	    votes_rule(t->cluster) &&
+	    (topology_is_durable(top) || !job_board_runs(&t->cluster->job)) &&
 	    thread_reaches_primaries(t);
 	if (t->replace.epoch != topology_epoch(top))
 		t->replace.epoch_at = now;

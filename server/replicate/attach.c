@@ -169,7 +169,9 @@ find_followers(struct replicate_placement *p, const struct topology *t)
 
 	for (unsigned i = 0; i < p->count; i++)
 		primaries += !drained(t, i) && !topology_node(t, i)->witness;
-	p->may_be_alone = p->durable && (primaries == 1 || topology_awaited(t) > 0);
+	p->may_be_alone = p->durable &&
+	    (primaries == 1 || topology_awaited(t) > 0 ||
+		topology_replaced(t) == TOPOLOGY_REPLACED_MAX);
 	while (arcs_next(&arcs)) {
 		uint16_t nodes[TOPOLOGY_HOLDERS_MAX];
 		const unsigned n = holders(t, (uint32_t)arcs.begin, nodes, TOPOLOGY_HOLDERS_MAX);

@@ -26,6 +26,7 @@ struct state {
 	uint8_t empty;       /* a bit for the node that has lost its disk, until it fails over */
 	uint8_t disks, maps; /* that may still be lost, and decided */
 	bool job;
+	uint8_t learns_regular[NODES], padding[4];
 };
 
 static struct layout {
@@ -53,6 +54,7 @@ resync(struct state *s, unsigned node, unsigned primary)
 	s->items[node] |=
 	    layout_of(s)->holds[node] & layout_of(s)->owns[primary] & s->items[primary];
 	s->ranks[node][primary] = 0;
+	s->learns_regular[node] &= memcmp(s->ranks[node], (uint8_t[NODES]){0}, NODES) != 0;
 }
 
 /* A node that has failed over claims to have resynced, which may have been a moment ago. */
@@ -67,6 +69,7 @@ is_allowed(const struct state *before, const struct state *after)
 	view.job_runs = after->job;
 	for (unsigned n = 0; n < NODES; n++) {
 		reports[n].lacks.words[0] = 0;
+		reports[n].rank = before->learns_regular[n];
 		for (unsigned primary = 0; primary < NODES; primary++)
 			if (before->ranks[n][primary] != 0)
 				map_set_add(&reports[n].lacks, primary);
@@ -94,11 +97,14 @@ decide(const struct state *before, unsigned node, enum mark mark, bool job)
 
 		if (s.marks[n] < FAILED_OVER) {
 			memcpy(l.ranks, s.ranks[n], NODES);
+			s.learns_regular[n] |= s.job &&
+			    learning_turns_regular(&l, from->topology, to->topology,
+				topology_node(to->topology, n)->id);
 			learning_follow(
 			    &l, from->topology, to->topology, topology_node(to->topology, n)->id);
 			s.items[n] &= to->holds[n];
 		} else {
-			s.items[n] = 0;
+			s.items[n] = s.learns_regular[n] = 0;
 			s.empty &= (uint8_t) ~(1u << n);
 		}
 		memcpy(s.ranks[n], l.ranks, NODES);

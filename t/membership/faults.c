@@ -251,7 +251,28 @@ nodes_come_and_go(struct round *r)
 		judge_run(&r->judge, below(r, longest[below(r, 6)]));
 		judge_send(&r->judge, JUDGE_ANY_NODE, some_keys(r), JUDGE_GET);
 	}
+	judge_run(&r->judge, 100);
+	judge_check_held_keys(&r->judge);
 	bring_up(r, all_nodes(r));
+}
+
+/* A restart turns the mode off, and a second one turns it on. In between, writes of the weaker form
+ * would be confirmed without a sync. */
+static void
+mode_is_toggled(struct round *r)
+{
+	const unsigned node = 1u << any_node(r);
+
+	for (unsigned turn = 0;
+	     turn < 2 && !r->all.options.sync_second && !r->all.options.no_eviction; turn++) {
+		r->all.options.turns_off = turn == 0;
+		act_stop(r, node);
+		act_start(r, node, KEEP_FILES);
+		judge_settle(&r->judge);
+		judge_run(&r->judge, 2000);
+		if (topology_is_durable(r->all.nodes[0].cluster->topology) == (turn == 0))
+			judge_fail(&r->judge, JUDGE_KEYS, "unsettled: the mode has not changed");
+	}
 }
 
 /* Ends NODE alone, or cuts the power of all nodes. Returns whether it was alone. */
@@ -320,6 +341,25 @@ journal_is_old(struct round *r)
 	whole_note(&r->all, "%c gets an old journal", 'a' + node);
 	sim_disk_fini(&r->all.nodes[node].disk);
 	r->all.nodes[node].disk = copy;
+	bring_up(r, all_nodes(r));
+}
+
+/* The last complete holder of some keys starts once without its volume. */
+static void
+volume_is_unmounted(struct round *r)
+{
+	static struct sim_disk volume;
+	const unsigned node = any_node(r), other = any_other(r, node);
+
+	act_kill(r, 1u << other, false);
+	judge_run(&r->judge, 50);
+	act_kill(r, 1u << node, maybe(r));
+	sim_disk_copy(&volume, &r->all.nodes[node].disk);
+	act_start(r, 1u << node, LOSE_MEMORY_FILE);
+	judge_run(&r->judge, below(r, 5000));
+	act_kill(r, 1u << node, false);
+	sim_disk_fini(&r->all.nodes[node].disk);
+	r->all.nodes[node].disk = volume;
 	bring_up(r, all_nodes(r));
 }
 
@@ -592,12 +632,25 @@ change_in_steps(struct round *r, struct topology *goal)
 	topology_free(&goal);
 }
 
+/* Frees HOME. */
+static void
+add_all_again(struct round *r, struct topology *home)
+{
+	const uint64_t end = r->all.now + JOB_TIMEOUT;
+
+	await_job(r, end);
+	do {
+		ask_for_job(r, home, true);
+		await_job(r, end);
+	} while (topology_count(latest(r)->topology) < r->all.options.count);
+	topology_free(&home);
+}
+
 /* Nodes leave and get other weights, unless the job is cancelled. Then all are added again. */
 static void
 membership_changes(struct round *r)
 {
 	struct topology *home;
-	uint64_t end;
 	char body[32];
 
 	ASSERT(topology_renew(&home, latest(r)->topology, 1) == TOPOLOGY_OK);
@@ -617,13 +670,23 @@ membership_changes(struct round *r)
 		(void)snprintf(body, sizeof(body), "cancel %" PRIu64, latest(r)->job.id);
 		whole_ask_for_job(&r->all, any_node(r), slice_of_string(body));
 	}
-	end = r->all.now + JOB_TIMEOUT;
-	await_job(r, end);
-	do {
-		ask_for_job(r, home, true);
-		await_job(r, end);
-	} while (topology_count(latest(r)->topology) < r->all.options.count);
-	topology_free(&home);
+	add_all_again(r, home);
+}
+
+static void
+node_dies_in_change(struct round *r)
+{
+	const unsigned node = any_node(r);
+	struct topology *home;
+
+	ASSERT(topology_renew(&home, latest(r)->topology, 1) == TOPOLOGY_OK);
+	ask_for_job(r, home, false);
+	judge_run(&r->judge, below(r, 600));
+	act_kill(r, 1u << node, maybe(r));
+	judge_run(&r->judge, 3000);
+	judge_check_held_keys(&r->judge);
+	act_start(r, 1u << node, KEEP_FILES);
+	add_all_again(r, home);
 }
 
 const struct family families[] = {
@@ -645,6 +708,9 @@ const struct family families[] = {
     {"lost-disk", disk_is_lost, 3, .needs_durable = true},
     {"old-journal", journal_is_old, 2, .needs_durable = true},
     {"disk-fault", disks_fail, 2, .needs_durable = true},
+    {"toggle", mode_is_toggled, 1, .needs_durable = true},
+    {"unmounted", volume_is_unmounted, 1, .needs_durable = true},
+    {"death-in-change", node_dies_in_change, 1, .needs_durable = true},
     {.name = NULL},
 };
 

@@ -2,6 +2,8 @@
  * judge.h. */
 #include "t/membership/judge.h"
 
+#include "cluster/holders.h"
+
 /* A client pauses this long before it repeats requests that have failed. */
 #define RETRY_MS 100u
 
@@ -99,6 +101,45 @@ judge_check_writable(struct judge *j, unsigned milliseconds)
 		return true;
 	}
 	return false;
+}
+
+static bool
+is_serving(const struct judge *j, const struct topology_node *node)
+{
+	return node->eligible && is_up(&j->all->nodes[node->name.ptr[0] - 'a']);
+}
+
+static uint32_t
+keys_with_holder(const struct judge *j, const struct topology *t)
+{
+	uint32_t keys = 0;
+	unsigned out = 0;
+
+	for (unsigned i = 0; i < topology_count(t); i++)
+		out += !is_serving(j, topology_node(t, i));
+	for (unsigned key = 0; key < JUDGE_KEYS && out <= 2; key++) {
+		uint16_t holders[TOPOLOGY_HOLDERS_MAX];
+
+		(void)topology_copies(t, j->points[key], holders);
+		for (unsigned i = 0; i < topology_regular_copies(t, j->points[key]); i++)
+			keys |= (uint32_t)is_serving(j, topology_node(t, holders[i])) << key;
+	}
+	return keys;
+}
+
+void
+judge_check_held_keys(struct judge *j)
+{
+	for (unsigned node = 0; node < j->all->options.count; node++) {
+		uint32_t keys;
+
+		if (!is_up(&j->all->nodes[node]) || !has_majority(j->all, node))
+			continue;
+		keys = keys_with_holder(j, j->all->nodes[node].cluster->topology);
+		judge_insist(j, node, keys, JUDGE_GET, 4 * JUDGE_WRITABLE_MS);
+		judge_insist(j, node, keys & JUDGE_HOT, JUDGE_SET_PLAIN, 4 * JUDGE_WRITABLE_MS);
+		return;
+	}
 }
 
 /* ---------------------------------------------------------------- after faults */

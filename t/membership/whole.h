@@ -40,6 +40,7 @@ struct whole_options {
 	bool journal;          /* --data-dir --sync=always */
 	bool durable;          /* --durable, with JOURNAL */
 	bool sync_second;      /* --sync=second, with DURABLE */
+	bool turns_off;        /* nodes that start have --no-durable instead */
 	bool slow_resync;      /* a resync takes as long as with many items */
 	bool refuses;          /* --minority=refuse instead of the default */
 	unsigned small_memory; /* the nodes, a bit each, that have -m 1 instead of -m 4 */

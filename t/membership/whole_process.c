@@ -85,7 +85,8 @@ choose_settings(struct whole_node *n)
 	if (o->journal) {
 		s->data_dir = (char *)(uintptr_t)o->directory;
 		s->sync = o->sync_second ? JOURNAL_SYNC_SECOND : JOURNAL_SYNC_ALWAYS;
-		s->durable = o->durable;
+		s->durable = o->durable && !o->turns_off;
+		s->given[SETTING_durable] = o->durable;
 	}
 	if (o->refuses)
 		s->minority = MINORITY_REFUSE;
