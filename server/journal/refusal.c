@@ -14,7 +14,7 @@ way_to_accept(const struct journal *j)
 {
 	return has_peers(j)
 	    ? "If the other nodes serve all keys, you can also start with an empty directory"
-	    : "To accept the loss, start once with --durable=no, which sets the journal aside for "
+	    : "To accept the loss, start once with --durable=no -M, which sets the journal aside for "
 	      "ringctl restore";
 }
 

@@ -1,5 +1,5 @@
 #!/usr/bin/python3
-"""A standalone server with --durable refuses every start and every write that would lose an item.
+"""A server with --durable refuses every start and every write that would lose an item.
 
     durable.py [--only NAME]
 """
@@ -10,13 +10,16 @@ import pathlib
 import subprocess
 import sys
 import tempfile
+import time
 from unittest import mock
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "lib"))
 
-import journaled
+import durable_nodes
+import preload
 import testlib
 import voting
+from forms import sized
 from resp import Error, Resp
 
 EX_CONFIG = 78
@@ -110,12 +113,26 @@ def the_journal_is_damaged():
 
 
 def a_node_starts_standalone():
-    with journaled.Nodes(2) as cluster:
-        cluster.change()
+    with durable_nodes.Nodes(sized(1, 3)) as cluster:
         voting.stop(*cluster.nodes)
         expect_refusal(pathlib.Path(cluster.data_dir(cluster.nodes[0])), ["--durable"], "--peers")
         voting.start(*cluster.nodes)
         cluster.expect_warm()
+
+
+def a_full_disk_gets_no_idle_notes():
+    """They would use up the room for a snapshot. Here they would stay in the buffer, two a second."""
+    def is_idle():
+        before = cluster.journal_stat("buffer_used_bytes")
+        time.sleep(1.1)
+        return cluster.journal_stat("buffer_used_bytes") == before and set(cluster.journal_stat("state")) == {"full"}
+
+    with preload.library("failing_disk"), durable_nodes.Nodes(1) as cluster:
+        orders = pathlib.Path(cluster.data_dir(cluster.nodes[0]) + ".orders")
+        orders.write_bytes(b"f")
+        testlib.wait_for(is_idle, "an idle journal")
+        orders.write_bytes(b"-")
+        cluster.change(confirm=False)
 
 
 def an_overwrite_is_refused():
@@ -143,11 +160,11 @@ def limits_change():
         assert fill(c, KEYS, value) == KEYS
         for change in b"pools set items,prefix=item:,max=4m", b"cache_memlimit 16", b"pools set cache,prefix=ix,eviction=lru", b"pools remove items":
             assert text.ask(change + b"\r\n") == b"OK\r\n", change
-            for size in len(value), 9000:
+            for size in sized([len(value)], [len(value), 9000]):
                 fill(c, ["ix%d:%d" % (size, n) for n in range(1200)], value[:size])
             assert c.call("EXISTS", *KEYS) == len(KEYS), change
 
 
 if __name__ == "__main__":
     voting.run([conflicting_options, the_option_is_missing, the_items_do_not_fit, the_journal_is_damaged, a_node_starts_standalone,
-                an_overwrite_is_refused, limits_change], __doc__)
+                a_full_disk_gets_no_idle_notes, an_overwrite_is_refused, limits_change], __doc__)

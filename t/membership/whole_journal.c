@@ -34,6 +34,7 @@ whole_journal_open(struct whole_node *n)
 	if (!n->all->options.journal)
 		return false;
 	set_clocks(n);
+	sim_disk_allow_marker(&n->disk);
 	if ((n->m.server.journal = journal_open(&options, error)) == NULL)
 		panic("cannot open the journal: %s", error);
 	n->journal_due = 0;
