@@ -124,7 +124,7 @@ add_steps(struct resp_plan *p, struct planned *command)
 {
 	char *to;
 
-	command->is_whole = txn_is_guest(p->txn) || runs_whole(p, command);
+	command->is_whole = txn_is_guest(p->txn) || (!p->is_move && runs_whole(p, command));
 	if (command->is_whole) {
 		to = step_add_command(
 		    p->txn, part_of(p, command, 0), command->dialect, command->len);
@@ -286,6 +286,8 @@ on_plan(void *context, unsigned round)
 		p->programs.effort = p->worker->effort;
 		frame_end(&p->frame);
 		txn_share_clear(&p->share);
+		if (unlikely(p->is_move))
+			txn_secure_next(p->txn, true);
 	}
 	if (p->bytes.failed || p->commands.failed || (round == 0 && lacks_room_for_pops(p))) {
 		txn_lacks_memory(p->txn);
@@ -447,7 +449,8 @@ resp_plan_add(struct resp_plan *p, const struct resp_call *call, uint8_t dialect
 		    tokens.reader; /* CLIENT CACHING NO may follow a script */
 		p->programs.tokens.writer = tokens.writer;
 	}
-	if (resp_is_program(call) && p->programs.worker == NULL)
+	p->is_move = command_count(p) == 1 && moves_between_groups(call, dialect & RESP_DIALECT_DB);
+	if ((resp_is_program(call) || p->is_move) && p->programs.worker == NULL)
 		p->commands.failed |= !program_context_init(&p->programs, p->client, p->txn);
 	if (call->row->group == RESP_GROUP_SCRIPTING)
 		script_declare(call, p->txn, dialect & RESP_DIALECT_DB);

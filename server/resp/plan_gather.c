@@ -105,6 +105,9 @@ gathering_advance(struct resp_plan *p)
 		return;
 	}
 	g->stage = next;
+	if (p->is_move)
+		txn_secure_next(
+		    p->txn, next == STAGE_PUT && !gather_has_more(g->items, g->command->keys));
 	for (uint32_t i = 0; i < g->command->keys; i++)
 		if (has_step(g, next, i))
 			step_add_change(p->txn, part_of(p, g->command, i), &g->items[i]);

@@ -36,6 +36,7 @@ struct resp_plan {
 	struct txn *txn;
 	uint64_t begun; /* in latency ticks */
 	bool started, over, writes, pops;
+	bool is_move;   /* its only command moves_between_groups */
 	bool is_staged; /* it has one long command, from resp_session.staged */
 
 	struct buffer bytes, commands; /* COMMANDS: an array of struct planned */

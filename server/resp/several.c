@@ -245,21 +245,54 @@ run_as_plan(const struct resp_call *call)
 
 /* Whether the keys of CALL have one point on the ring, so that they always have one primary. */
 static bool
-is_one_group(const struct resp_call *call)
+is_one_group(const struct resp_call *call, unsigned db)
 {
 	const struct cluster_worker *cw = call->conn->worker->cluster;
 	char buffer[STORE_KEY_MAX];
 	uint32_t first = 0;
 
-	for (uint32_t i = 0; cw != NULL && i < resp_key_count(call); i++) {
-		const uint32_t point = ring_hash_key(topology_kind(cw->topology),
-		    stored_key_name(call, resp_db(call->conn), i, buffer));
+	for (uint32_t i = 0; cw != NULL && i < stored_key_count(call); i++) {
+		const uint32_t point = ring_hash_key(
+		    topology_kind(cw->topology), stored_key_name(call, db, i, buffer));
 
 		if (i > 0 && point != first)
 			return false;
 		first = point;
 	}
 	return true;
+}
+
+static bool
+is_tagged(const struct resp_call *call, unsigned db, uint32_t i)
+{
+	char buffer[STORE_KEY_MAX];
+
+	return ring_key_is_tagged(topology_kind(call->conn->worker->cluster->topology),
+	    stored_key_name(call, db, i, buffer));
+}
+
+bool
+moves_between_groups(const struct resp_call *call, unsigned db)
+{
+	const struct cluster_worker *cw = call->conn->worker->cluster;
+
+	switch (call->cmd->op) {
+	case OP_RESP_LMOVE:
+	case OP_RESP_BLMOVE:
+	case OP_RESP_RPOPLPUSH:
+	case OP_RESP_BRPOPLPUSH:
+	case OP_RESP_SMOVE:
+	case OP_RESP_RENAME:
+	case OP_RESP_RENAMENX:
+	case OP_RESP_MOVE:
+		/* An untagged string bypasses the edit log, even if it has the point of the other key. */
+		return cw != NULL && topology_is_durable(cw->topology) &&
+		    !(is_one_group(call, db) &&
+			(resp_is_program(call) ||
+			    (is_tagged(call, db, 0) && is_tagged(call, db, 1))));
+	default:
+		return false;
+	}
 }
 
 /* A replica may lack a write from before the WATCH, and EXEC would not notice that the client has
@@ -277,7 +310,7 @@ goes_one_by_one(const struct resp_call *call)
 {
 	return call->cmd->op == OP_RESP_MGET && call->conn->worker->server->warm == NULL &&
 	    !reads_under_watch(call) &&
-	    (resp_key_count(call) > PLAN_WHOLE_MAX || !is_one_group(call));
+	    (resp_key_count(call) > PLAN_WHOLE_MAX || !is_one_group(call, resp_db(call->conn)));
 }
 
 static bool
@@ -333,7 +366,7 @@ resp_run_several(const struct resp_call *call)
 		resp_execute(call);
 	else if (!has_whole_pairs(call))
 		resp_arity_error(call);
-	else if (run_at_once(call))
+	else if (!moves_between_groups(call, resp_db(call->conn)) && run_at_once(call))
 		return;
 	else if (goes_one_by_one(call))
 		mget_one_by_one(call);

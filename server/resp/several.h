@@ -31,6 +31,10 @@ void report_resume(struct conn *c, struct conn_report *report);
 /* Runs CALL, a command of a client, as a transaction of its own. */
 void run_as_plan(const struct resp_call *call);
 
+/* Whether CALL, in the database DB of a durable cluster, moves data between keys that are replicated
+ * separately. A failover could keep only the removal, unless the addition is confirmed first. */
+bool moves_between_groups(const struct resp_call *call, unsigned db);
+
 /* Whether every key of CALL has its value, as MSET requires. */
 bool has_whole_pairs(const struct resp_call *call);
 

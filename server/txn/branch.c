@@ -12,6 +12,7 @@
 #include "server/core/protocol.h"
 #include "server/core/report.h"
 #include "server/forward/route.h"
+#include "server/forward/sync.h"
 #include "server/replicate/replicate.h"
 #include "server/replicate/restate.h"
 #include "server/settings/settings.h"
@@ -64,6 +65,7 @@ unlock(struct branch *b)
 {
 	if (b->worker->server->warm != NULL)
 		warm_cancel(&b->warm);
+	write_waiter_cancel(&b->secured);
 	replicate_group_end(&b->group);
 	while (b->growths != NULL) {
 		struct growth *g = b->growths;
@@ -106,88 +108,6 @@ branch_answer(struct branch *b, enum verdict verdict)
 	b->ops->answered(b, verdict);
 }
 
-/* ---------------------------------------------------------------- messages */
-
-bool
-branch_take_name(struct slice *keys, struct branch_key *k)
-{
-	size_t len = keys->len >= 2 ? (unsigned char)keys->ptr[1] : 0;
-
-	if (len == 0 || len > STORE_KEY_MAX || keys->len - 2 < len)
-		return false;
-	k->use = (unsigned char)keys->ptr[0];
-	k->key = (struct store_key){.data = keys->ptr + 2, .len = (uint16_t)len};
-	slice_advance(keys, 2 + len);
-	return !(k->use & (USE_WATCH | USE_CHECK)) || slice_take_u64(keys, &k->place);
-}
-
-static bool
-take_key(const struct branch *b, struct slice *keys, struct branch_key *k)
-{
-	if (!branch_take_name(keys, k))
-		return false;
-	k->key = store_key(b->worker->store, k->key.data, k->key.len);
-	return true;
-}
-
-static bool
-are_steps(struct slice steps)
-{
-	struct slice step;
-
-	while (steps.len > 0)
-		if (!slice_take_counted(&steps, &step))
-			return false;
-	return true;
-}
-
-/* Takes the keys off the front of b->steps. */
-static bool
-read_keys(struct branch *b)
-{
-	struct branch_key k;
-
-	if (!slice_take_counted(&b->steps, &b->wanted))
-		return false;
-	b->uses = 0;
-	b->wanted_count = 0;
-	for (struct slice keys = b->wanted; keys.len > 0; b->wanted_count++) {
-		if (!branch_take_name(&keys, &k))
-			return false;
-		b->uses |= k.use;
-	}
-	b->is_gated = b->writes;
-	b->writes |= b->uses & USE_WRITES;
-	return true;
-}
-
-static bool
-read_later(struct branch *b)
-{
-	if (!(b->asked & ASK_GROW))
-		return are_steps(b->steps);
-	if (!read_keys(b) || b->steps.len > 0)
-		return false;
-	if (b->all_keys.len == 0)
-		buffer_append(&b->all_keys, b->keys);
-	buffer_append(&b->all_keys, b->wanted);
-	b->keys = buffer_bytes(&b->all_keys);
-	b->lost_reply |= b->all_keys.failed;
-	return true;
-}
-
-static bool
-read_first(struct branch *b)
-{
-	b->steps = buffer_bytes(&b->first);
-	if (!origin_read(FORWARD_FLAG_ORIGIN, &b->steps, &b->origin) ||
-	    b->worker->server->protocols[b->origin.protocol]->run_step == NULL ||
-	    !slice_take_u64(&b->steps, &b->watch) || !read_keys(b))
-		return false;
-	b->keys = b->wanted;
-	return are_steps(b->steps);
-}
-
 /* ---------------------------------------------------------------- may it have its keys? */
 
 static struct warm_view
@@ -204,7 +124,7 @@ are_local(const struct branch *b, struct slice keys)
 {
 	struct branch_key k;
 
-	while (b->worker->cluster != NULL && take_key(b, &keys, &k))
+	while (b->worker->cluster != NULL && branch_take_key(b, &keys, &k))
 		if (route(b->worker, &k.key, false) != ROUTE_LOCAL)
 			return false;
 	return true;
@@ -243,7 +163,7 @@ gate_verdict(const struct branch *b)
 		return VERDICT_REFUSED;
 	if (!b->writes || gate_is_open(b->worker))
 		return VERDICT_OK;
-	while (refusal == OUTCOME_OK && take_key(b, &keys, &k))
+	while (refusal == OUTCOME_OK && branch_take_key(b, &keys, &k))
 		if (k.use & USE_WRITES)
 			refusal = gate_refusal(b->worker, GATE_WRITE, &k.key);
 	while (verdict < VERDICT_REFUSED && verdict_outcome(verdict) != refusal)
@@ -261,7 +181,7 @@ watch_verdict(struct branch *b)
 	struct branch_key k = {0};
 	bool checks = false;
 
-	while (b->watch != 0 && take_key(b, &keys, &k)) {
+	while (b->watch != 0 && branch_take_key(b, &keys, &k)) {
 		if (!(k.use & (USE_WATCH | USE_CHECK)))
 			continue;
 		if (set == NULL && (set = b->ops->watch(b, b->watch, k.use & USE_WATCH)) != NULL)
@@ -356,6 +276,12 @@ has_more(const struct branch *b)
 	return b->steps.len > 0 || outq_bytes(&b->conn->out) > 0 || b->conn->state == CONN_REPORT;
 }
 
+static bool
+may_secure(const struct branch *b)
+{
+	return b->worker->cluster != NULL && !(b->asked & ASK_END);
+}
+
 /* Executes the next step, or the next slice of a long one. Returns its size and effort. */
 static size_t
 run_step(struct branch *b)
@@ -364,10 +290,15 @@ run_step(struct branch *b)
 	struct slice step = {0};
 
 	b->conn->slicing = SLICING_LOCKED;
-	if (b->conn->state == CONN_REPORT)
+	if (b->conn->state == CONN_REPORT) {
 		report_advance(b->conn);
-	else if (slice_take_counted(&b->steps, &step))
+	} else if (slice_take_counted(&b->steps, &step)) {
+		if (unlikely(step.len == 0) && may_secure(b)) {
+			b->secures = true;
+			return 0;
+		}
 		protocol_of(b->conn)->run_step(b->conn, step);
+	}
 	if (b->conn->state != CONN_REPORT)
 		begin_reply(b);
 	return step.len + (size_t)(b->worker->effort - effort);
@@ -423,7 +354,7 @@ restate_keys(struct branch *b)
 	struct replicate_group *group = replicate_group_enter(&b->group);
 	struct branch_key k;
 
-	for (struct slice keys = b->keys; take_key(b, &keys, &k);)
+	for (struct slice keys = b->keys; branch_take_key(b, &keys, &k);)
 		if ((k.use & (USE_WRITES | USE_GUARD)) == USE_WRITES)
 			restate_unchanged(b->worker->cluster->replicate, &k.key, b->position);
 	replicate_group_leave(group);
@@ -438,7 +369,7 @@ work(struct branch *b)
 
 	if (b->lingers)
 		return VERDICT_OK;
-	if (!owns_keys(b) || delays_move(b))
+	if (!owns_keys(b) || delays_move(b) || b->is_unsecured)
 		return b->has_run ? VERDICT_CUT_SHORT : VERDICT_MOVED;
 	b->ops->running(b);
 	outer = store_claim_enter(b->worker->store, &b->wait.claim);
@@ -488,6 +419,24 @@ linger(struct branch *b)
 }
 
 static void
+on_secured(struct write_waiter *waiter, enum outcome_kind result)
+{
+	struct branch *b = (void *)((char *)waiter - offsetof(struct branch, secured));
+
+	b->is_unsecured = result != OUTCOME_OK;
+	key_wait_yield(&b->wait);
+}
+
+static void
+secure(struct branch *b)
+{
+	b->secures = false;
+	b->secured.done = on_secured;
+	replicate_group_end(&b->group);
+	sync_wait(b->worker, b->position, &b->secured);
+}
+
+static void
 on_keys(struct key_wait *wait)
 {
 	struct branch *b = (struct branch *)wait;
@@ -495,6 +444,9 @@ on_keys(struct key_wait *wait)
 
 	if (verdict == VERDICTS)
 		key_wait_yield(wait);
+	else if (verdict == VERDICT_OK && unlikely(b->secures) &&
+	    b->worker->server->settings->durable)
+		secure(b);
 	else if (verdict != VERDICT_OK || !(b->asked & ASK_END) || !linger(b))
 		branch_answer(b, verdict);
 }
@@ -556,7 +508,7 @@ lock_keys(struct branch *b)
 		branch_answer(b, VERDICT_NO_MEMORY);
 		return;
 	}
-	while (take_key(b, &keys, &k))
+	while (branch_take_key(b, &keys, &k))
 		wait->claim.locks[wait->claim.count++].note.hash = k.key.hash;
 	wait->claim.is_open = b->is_open;
 	wait->claim.only_reads = !b->writes;
@@ -653,7 +605,7 @@ branch_take(struct branch *b, unsigned asked, struct buffer *message)
 	b->steps = buffer_bytes(mine);
 	if (mine->failed)
 		branch_answer(b, VERDICT_NO_MEMORY);
-	else if (is_first ? !read_first(b) : !read_later(b))
+	else if (is_first ? !branch_read_first(b) : !branch_read_later(b))
 		return false;
 	else if (b->sidecar != NULL && !branch_may_lock(b))
 		branch_answer(b, VERDICT_FORBIDDEN);

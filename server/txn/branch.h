@@ -10,6 +10,8 @@
  *	step, reply     [size 4][bytes]
  *	answer          [verdict 1][a reply for each step]
  *
+ * An empty step has no reply. It makes the answer wait for the disks: see txn_secure_next.
+ *
  * The worker that owns the branch calls all functions.
  */
 #ifndef SERVER_TXN_BRANCH_H
@@ -21,6 +23,7 @@
 
 #include "base/buffer.h"
 #include "server/command/await.h"
+#include "server/command/hold.h"
 #include "server/command/outcome.h"
 #include "server/forward/origin.h"
 #include "server/replicate/group.h"
@@ -119,6 +122,7 @@ struct branch {
 	size_t wanted_count;
 	unsigned uses; /* of those */
 	struct replicate_group group;
+	struct write_waiter secured;
 	struct warm_wait warm;
 	struct warm_view view; /* by which its keys were last found to be this node's */
 	struct buffer first, later;
@@ -130,11 +134,13 @@ struct branch {
 	size_t replied;            /* bytes, in all answers */
 	size_t served, lock_count; /* while it lingers: its place in its former locks */
 	unsigned asked;
-	bool is_open;    /* it counts in server.open_branches */
-	bool is_gated;   /* earlier keys than WANTED have passed the gate */
-	bool has_run;    /* it has executed a step of the present message */
-	bool lingers;    /* it is RUNNING, but has unlocked, and waits for blocked clients */
-	bool lost_reply; /* memory was out */
+	bool is_open;      /* it counts in server.open_branches */
+	bool is_gated;     /* earlier keys than WANTED have passed the gate */
+	bool has_run;      /* it has executed a step of the present message */
+	bool lingers;      /* it is RUNNING, but has unlocked, and waits for blocked clients */
+	bool secures;      /* the present message has had an empty step */
+	bool is_unsecured; /* the wait for the disks has failed */
+	bool lost_reply;   /* memory was out */
 };
 
 /* Long replies are added to SHARE. */
@@ -150,6 +156,13 @@ bool branch_take(struct branch *b, unsigned asked, struct buffer *message);
 
 /* Takes the next key off KEYS, without hashing it. False after the last, or if it is malformed. */
 bool branch_take_name(struct slice *keys, struct branch_key *k);
+
+/* The same, with the hash. */
+bool branch_take_key(const struct branch *b, struct slice *keys, struct branch_key *k);
+
+/* message.c: read the message that B has taken, up to its steps. False if it is malformed. */
+bool branch_read_first(struct branch *b);
+bool branch_read_later(struct branch *b);
 
 /* rights.c: whether the user of B, whose coordinator is a sidecar, may lock b->wanted. */
 bool branch_may_lock(struct branch *b);

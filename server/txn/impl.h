@@ -145,6 +145,7 @@ struct txn {
 
 	struct buffer names, keys; /* KEYS: an array of struct txn_key */
 	bool loose, tries_once;
+	bool secures; /* see txn_secure_next */
 	struct txn_watch *watch;
 	size_t watch_from;    /* the first key that is one of WATCH */
 	uint64_t watch_place; /* its place there */

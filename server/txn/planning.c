@@ -246,6 +246,12 @@ txn_stay(struct txn *t)
 }
 
 void
+txn_secure_next(struct txn *t, bool secures)
+{
+	t->secures = secures;
+}
+
+void
 txn_note_several(struct txn *t)
 {
 	if (!t->stays || !txn_is_on_sidecar(t))

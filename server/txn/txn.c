@@ -212,6 +212,12 @@ send_round(struct txn *t)
 	const unsigned last = ASK_WAIT | ASK_END | (t->is_guest ? ASK_HOST : 0);
 
 	ASSERT(t->last_round || t->part_count == 0 || t->parts[0].holds);
+	for (unsigned i = 0; unlikely(t->secures) && !t->last_round && i < t->part_count; i++) {
+		if (!t->parts[i].may_change)
+			continue;
+		buffer_append_counted(&t->parts[i].message, SLICE_LITERAL(""));
+		t->secures = false;
+	}
 	for (int here = 0; here <= 1; here++)
 		for (struct part *p = t->parts; p < t->parts + t->part_count; p++)
 			if (p->is_here == here && (p->steps > 0 || t->last_round))

@@ -148,6 +148,10 @@ void txn_stay(struct txn *t);
  * transaction that stays there gets no locks, and may add no steps. */
 void txn_note_several(struct txn *t);
 
+/* With SECURES, the next round that writes ends only when the disks of its primary and replicas have all
+ * writes so far. The keys stay locked, but later writes form another group. Only in a durable cluster. */
+void txn_secure_next(struct txn *t, bool secures);
+
 /* At that node, PLAN passes on a counted reply for each step, and DONE answers. */
 bool txn_is_hosted(const struct txn *t);
 void txn_host_reply(struct txn *t, struct slice bytes);

@@ -1,0 +1,83 @@
+/* server/txn/message.c: reads the messages of a branch; see branch.h. */
+#include "server/core/protocol.h"
+#include "server/txn/impl.h"
+
+bool
+branch_take_name(struct slice *keys, struct branch_key *k)
+{
+	size_t len = keys->len >= 2 ? (unsigned char)keys->ptr[1] : 0;
+
+	if (len == 0 || len > STORE_KEY_MAX || keys->len - 2 < len)
+		return false;
+	k->use = (unsigned char)keys->ptr[0];
+	k->key = (struct store_key){.data = keys->ptr + 2, .len = (uint16_t)len};
+	slice_advance(keys, 2 + len);
+	return !(k->use & (USE_WATCH | USE_CHECK)) || slice_take_u64(keys, &k->place);
+}
+
+bool
+branch_take_key(const struct branch *b, struct slice *keys, struct branch_key *k)
+{
+	if (!branch_take_name(keys, k))
+		return false;
+	k->key = store_key(b->worker->store, k->key.data, k->key.len);
+	return true;
+}
+
+static bool
+are_steps(struct slice steps)
+{
+	struct slice step;
+
+	while (steps.len > 0)
+		if (!slice_take_counted(&steps, &step))
+			return false;
+	return true;
+}
+
+/* Takes the keys off the front of b->steps. */
+static bool
+read_keys(struct branch *b)
+{
+	struct branch_key k;
+
+	if (!slice_take_counted(&b->steps, &b->wanted))
+		return false;
+	b->uses = 0;
+	b->wanted_count = 0;
+	for (struct slice keys = b->wanted; keys.len > 0; b->wanted_count++) {
+		if (!branch_take_name(&keys, &k))
+			return false;
+		b->uses |= k.use;
+	}
+	b->is_gated = b->writes;
+	b->writes |= b->uses & USE_WRITES;
+	return true;
+}
+
+bool
+branch_read_later(struct branch *b)
+{
+	if (!(b->asked & ASK_GROW))
+		return are_steps(b->steps);
+	if (!read_keys(b) || b->steps.len > 0)
+		return false;
+	if (b->all_keys.len == 0)
+		buffer_append(&b->all_keys, b->keys);
+	buffer_append(&b->all_keys, b->wanted);
+	b->keys = buffer_bytes(&b->all_keys);
+	b->lost_reply |= b->all_keys.failed;
+	return true;
+}
+
+bool
+branch_read_first(struct branch *b)
+{
+	b->steps = buffer_bytes(&b->first);
+	if (!origin_read(FORWARD_FLAG_ORIGIN, &b->steps, &b->origin) ||
+	    b->worker->server->protocols[b->origin.protocol]->run_step == NULL ||
+	    !slice_take_u64(&b->steps, &b->watch) || !read_keys(b))
+		return false;
+	b->keys = b->wanted;
+	return are_steps(b->steps);
+}
