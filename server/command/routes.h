@@ -84,6 +84,9 @@ struct command_routes {
 	/* Whether a write of KEY would reach too few replicas. */
 	bool (*lacks_replicas)(struct worker *w, const struct store_key *key);
 
+	/* See reserve_refuses in server/replicate/reserve.h. */
+	bool (*lacks_room)(struct worker *w, const struct store_key *key, bool adds);
+
 	/* A write of C was refused and has no reply to say so: its writer's next `wait` fails. */
 	void (*refused_silently)(struct conn *c);
 

@@ -15,6 +15,7 @@
 #include "server/forward/share.h"
 #include "server/forward/sync.h"
 #include "server/replicate/replicate.h"
+#include "server/replicate/reserve.h"
 #include "server/replicate/wait.h"
 
 /* Who answers a read of C for KEY, which OWNER owns: another node, or this one, ROUTE_LOCAL. */
@@ -177,6 +178,12 @@ lacks_replicas(struct worker *w, const struct store_key *key)
 	return true;
 }
 
+static bool
+lacks_room(struct worker *w, const struct store_key *key, bool adds)
+{
+	return reserve_refuses(w->cluster->replicate, key, adds);
+}
+
 const struct command_routes forward_routes = {
     .prepare = route_prepare,
     .primary = route,
@@ -190,6 +197,7 @@ const struct command_routes forward_routes = {
     .execute_cached = cached_execute,
     .read_cached = cached_read,
     .lacks_replicas = lacks_replicas,
+    .lacks_room = lacks_room,
     .refused_silently = replicate_fail_conn,
     .execute_replicated = sync_execute,
     .win_begin = sync_win_begin,

@@ -40,6 +40,7 @@
 #include "server/replicate/mutation.h"
 #include "server/replicate/placement.h"
 #include "server/replicate/session.h"
+#include "server/replicate/shortfall.h"
 #include "server/replicate/state.h"
 
 #define DIFFER_BODY sizeof(struct digest_set)
@@ -65,9 +66,9 @@
 enum {
 	ROUND_ANSWERS = 1,    /* a flag of DIGESTS and DIFFER: the sender answers each LIST frame */
 	ROUND_BACKGROUND = 2, /* a flag of DIGESTS */
-	ROUND_INCOMPLETE =
-	    4, /* a flag of COMPARED in a durable cluster: the sender has left something out */
-	ROUND_SYNCS = 8, /* a flag of DIGESTS: see may_end */
+	ROUND_INCOMPLETE = 4, /* a flag of COMPARED: the sender has left something out */
+	ROUND_SYNCS = 8,      /* a flag of DIGESTS: see may_end */
+	ROUND_MENDS = 16,     /* a flag of DIGESTS and DIFFER: see shortfall_note_torn */
 };
 
 /* The clocks of two nodes may differ by so many seconds when an item expires. */
@@ -92,6 +93,8 @@ struct anti_entropy {
 	uint64_t seqno; /* of the store when it began: later writes may still be in flight */
 	enum anti_entropy_state state;
 	bool ends_sent[END_KINDS], ends_received[END_KINDS];
+	bool mends;          /* it counts in the peer's MEND_ROUNDS */
+	bool is_skipped;     /* a background round is too slow for a mend, so it finds nothing */
 	bool answers;        /* the peer answers each LIST frame */
 	unsigned unanswered; /* LIST frames without an answer */
 	bool syncs;          /* the initiator has sent ROUND_SYNCS */
@@ -151,10 +154,34 @@ anti_entropy_new(struct replica_session *session, uint64_t seed, bool initiator,
 }
 
 static void
+set_mends(struct anti_entropy *ae, bool mends)
+{
+	if (mends != ae->mends)
+		(void)__atomic_add_fetch(
+		    &ae->session->peer->mend_rounds, mends ? 1 : UINT32_MAX, __ATOMIC_RELEASE);
+	ae->mends = mends;
+}
+
+static uint8_t
+opening_flags(const struct anti_entropy *ae)
+{
+	return ROUND_ANSWERS | (shortfall_is_torn(ae->session->peer) ? ROUND_MENDS : 0);
+}
+
+static void
+take_opening_flags(struct anti_entropy *ae, uint8_t flags)
+{
+	ae->answers = flags & ROUND_ANSWERS;
+	ae->is_skipped = ae->round.background && ((flags | opening_flags(ae)) & ROUND_MENDS);
+	set_mends(ae, (flags & ROUND_MENDS) && !ae->round.background);
+}
+
+static void
 anti_entropy_free(struct replica_session *session)
 {
 	struct anti_entropy *ae = session->anti_entropy;
 
+	set_mends(ae, false);
 	stream_rewind(session, &ae->stream);
 	backlog_fini(&ae->queue);
 	lacks_round_end(session, &ae->round);
@@ -219,7 +246,7 @@ is_incomplete(const struct anti_entropy *ae)
 static bool
 send_frame(struct anti_entropy *ae, enum frame_type type, const void *body, size_t n)
 {
-	uint8_t flags = type == FRAME_DIFFER ? ROUND_ANSWERS : 0;
+	uint8_t flags = type == FRAME_DIFFER ? opening_flags(ae) : 0;
 
 	if (type == FRAME_COMPARED && ae->session->worker->placement.durable && is_incomplete(ae))
 		flags = ROUND_INCOMPLETE;
@@ -240,7 +267,7 @@ send_digests(struct anti_entropy *ae)
 		memcpy(body + sizeof(part) * i, &part, sizeof(part));
 	}
 	transport_of(ae)->frame_end(ae->session->link, FRAME_DIGESTS,
-	    ROUND_ANSWERS | (ae->round.background ? ROUND_BACKGROUND : 0) |
+	    opening_flags(ae) | (ae->round.background ? ROUND_BACKGROUND : 0) |
 		(lacks_has_gap(ae->session->peer) ? ROUND_SYNCS : 0),
 	    ae->mine.seed, body + DIGEST_BODY);
 	return true;
@@ -265,7 +292,8 @@ static void
 send_differ(struct anti_entropy *ae)
 {
 	struct digest_set set;
-	unsigned differing = digest_differ(&ae->mine, &ae->theirs, &ae->differing);
+	unsigned differing =
+	    digest_differ(&ae->mine, ae->is_skipped ? &ae->mine : &ae->theirs, &ae->differing);
 
 	ASSERT(!ae->round.initiator && ae->state == ANTI_ENTROPY_DIGESTS);
 	for (unsigned i = 0; i < DIGEST_PARTS / 64; i++)
@@ -477,7 +505,7 @@ receive_digests(struct replica_session *session, const struct frame *frame)
 	ae = anti_entropy_new(session, frame->id, false, frame->flags & ROUND_BACKGROUND);
 	if (ae == NULL)
 		return false;
-	ae->answers = frame->flags & ROUND_ANSWERS;
+	take_opening_flags(ae, frame->flags);
 	ae->repeat = spoils_round(session, frame);
 	ae->syncs = frame->flags & ROUND_SYNCS;
 	digest_init(&ae->theirs, frame->id);
@@ -498,7 +526,7 @@ receive_differ(struct anti_entropy *ae, const struct frame *frame)
 
 	if (ae->state != ANTI_ENTROPY_WAITS || body.len != DIFFER_BODY)
 		return false;
-	ae->answers = frame->flags & ROUND_ANSWERS;
+	take_opening_flags(ae, frame->flags);
 	memcpy(&ae->differing, body.ptr, DIFFER_BODY);
 	for (unsigned i = 0; i < DIGEST_PARTS / 64; i++) {
 		ae->differing.bits[i] = le64toh(ae->differing.bits[i]);
@@ -575,7 +603,8 @@ serves_mend(struct anti_entropy *ae)
 		return true;
 	if (!is_incomplete(ae))
 		mend_note_compared(ae->session, &ae->round);
-	return !ae->round.initiator || !mend_is_due(ae->session);
+	set_mends(ae, false);
+	return !ae->round.initiator || !mend_needs_round(ae->session);
 }
 
 /* When the initiator closes a gap, its waits count this node for the writes that the stream has

@@ -100,17 +100,11 @@ replicate_set_learner_rank(struct replicate *r, uint64_t node_id, uint8_t rank)
 }
 
 uint8_t
-lacks_learner_rank(const struct replicate_peer *peer)
-{
-	return shortfall_is_torn(peer) ? RANK_SUCCESSOR : load_relaxed(&peer->learner_rank);
-}
-
-uint8_t
 replicate_learner_rank(struct replicate *r, uint64_t node_id)
 {
 	const struct replicate_peer *peer = replicate_peer_get(r, node_id);
 
-	return peer != NULL ? lacks_learner_rank(peer) : RANK_SUCCESSOR;
+	return peer != NULL ? load_relaxed(&peer->learner_rank) : RANK_SUCCESSOR;
 }
 
 void

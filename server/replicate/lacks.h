@@ -62,9 +62,6 @@ enum source_trust lacks_trust(const struct replicate_peer *peer);
 /* The same for the ranges whose primary has the index NODE in W's placement. */
 enum source_trust lacks_trust_of(struct replicate_worker *w, unsigned node);
 
-/* See replicate_learner_rank. */
-uint8_t lacks_learner_rank(const struct replicate_peer *peer);
-
 bool lacks_has_gap(const struct replicate_peer *peer);
 
 /* Whether this process has ever completed a round with PEER. */

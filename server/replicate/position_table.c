@@ -114,7 +114,7 @@ update_entry(struct position *e, const struct replicate_peer *peer)
 	if (version != 0)
 		e->version = version;
 	e->current = lacks_is_fit(peer) || (e->current && lacks_trust(peer) == SOURCE_CURRENT);
-	e->rank = lacks_learner_rank(peer);
+	e->rank = load_relaxed(&peer->learner_rank);
 }
 
 void

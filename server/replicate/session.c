@@ -29,6 +29,7 @@ enum {
 	ACK_REFUSED = 1, /* the replica could not store one of the items that it acknowledges */
 	ACK_UNFIT = 2,   /* it would drop the items in a failover, so waits must not count it yet */
 	ACK_IGNORED = 4, /* with ACK_REFUSED: deletes and touches may not be applied either */
+	ACK_FULL = 8,    /* see reserve.h */
 };
 
 /* ---------------------------------------------------------------- making and freeing */
@@ -250,6 +251,7 @@ receive_ack(struct replica_session *session, const struct frame *frame)
 		(rest.len > 0 && !slice_take_u64(&rest, &pools)) || rest.len > 0))
 		return false;
 	session->sender.received = received;
+	session->is_full = frame->flags & ACK_FULL;
 	if (messages > session->sender.acked && frame->id <= s->acked)
 		count_delay(session, changed);
 	if (!edit_sender_take_ack(session, messages, !(frame->flags & ACK_UNFIT)))
@@ -288,10 +290,11 @@ write_ack(struct replica_session *session, struct replica_ack *ack)
 		return;
 	memcpy(body, words, sizeof(words));
 	session->ack_sent = true;
+	session->is_full = load_relaxed(&session->worker->replicate->is_full);
 	session->ack_was_fit = !ack->unfit && lacks_is_fit(session->peer);
 	transport->frame_end(session->link, FRAME_ACK,
 	    (ack->refuses ? ACK_REFUSED : 0) | (ack->ignores ? ACK_IGNORED : 0) |
-		(session->ack_was_fit ? 0 : ACK_UNFIT),
+		(session->ack_was_fit ? 0 : ACK_UNFIT) | (session->is_full ? ACK_FULL : 0),
 	    ack->position, body + count * sizeof(words[0]));
 	ack->due = ack->refuses = ack->ignores = false;
 }
@@ -342,7 +345,8 @@ void
 replica_session_report_fit(struct replica_session *session)
 {
 	if (session->outgoing ||
-	    (session->ack_sent && session->ack_was_fit == lacks_is_fit(session->peer)))
+	    (session->ack_sent && session->ack_was_fit == lacks_is_fit(session->peer) &&
+		session->is_full == load_relaxed(&session->worker->replicate->is_full)))
 		return;
 	session->ack.due = true;
 	replica_session_send_ack(session);

@@ -21,7 +21,7 @@ void replica_session_free(struct replica_session *session);
 /* Sends an ACK where DATA frames were applied since the last one. */
 void replica_session_send_ack(struct replica_session *session);
 
-/* At each tick: repeats the last ACK if lacks_is_fit has changed since. */
+/* At each tick: repeats the last ACK if lacks_is_fit or the reserve has changed since. */
 void replica_session_report_fit(struct replica_session *session);
 
 /* Requests a resync if FRAME was sent under a topology that differs for the two nodes. */

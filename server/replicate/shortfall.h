@@ -19,7 +19,7 @@ void shortfall_note(
     struct replica_session *session, const struct store_key *key, enum structure_result why);
 
 /* This node has refused a group with the key NAME, or a part of one. If the key has a hash tag and the
- * cluster is durable, the node counts as a learner until it lacks nothing of that peer. */
+ * cluster is durable, each round with that peer is a mend (edits/mend.h) until nothing is lacking. */
 void shortfall_note_torn(struct replica_session *session, struct slice name);
 bool shortfall_is_torn(const struct replicate_peer *peer);
 

@@ -103,7 +103,7 @@ struct replicate_peer {
 	uint32_t applying;
 
 	/* Atomic; see edits/mend.h. */
-	uint32_t mend_jobs;
+	uint32_t mend_jobs, mend_rounds;
 	uint64_t mended_gaps, mended_epoch;
 
 	/* Atomic; any worker writes them. */
@@ -208,6 +208,7 @@ struct replica_session {
 	bool replays;  /* the stream is before REPLAY_END, and counted in the peer's REPLAYS */
 	bool gathers;  /* what there is waits for more: see turn.c */
 	bool unfit;    /* the peer's last ACK had ACK_UNFIT */
+	bool is_full;  /* it had ACK_FULL; in an incoming session, the last one sent */
 	bool is_level; /* see level.h */
 
 	/* Of what the peer sends. The pieces of its stream and those of anti-entropy mix, so there
@@ -414,6 +415,7 @@ struct replicate {
 	uint64_t discards, discards_done;         /* see replicate_discard */
 	const struct replicate_ranges *discarded; /* by the last discard; NULL = all items */
 	bool has_history;        /* it has executed a write, or see replicate_inherit */
+	bool is_full;            /* see reserve.h */
 	bool defers_copies;      /* see replicate_defer_copies */
 	bool suspended;          /* see replicate_suspend */
 	bool wrote_alone;        /* see replicate_note_alone */

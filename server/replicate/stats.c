@@ -7,7 +7,6 @@
 #include "server/core/worker.h"
 #include "server/link/cluster.h"
 #include "server/replicate/attach.h"
-#include "server/replicate/lacks.h"
 #include "server/replicate/state.h"
 #include "server/stats/stats.h"
 
@@ -100,7 +99,7 @@ replicate_stats(struct replicate *r, uint64_t node_id, struct replicate_stats *s
 	if (peer != NULL) {
 		sum = peer->closed;
 		stats->copies_pending = load_relaxed(&peer->owed_jobs);
-		stats->learning = lacks_learner_rank(peer);
+		stats->learning = load_relaxed(&peer->learner_rank);
 		stats->compared = load_relaxed(&peer->compared);
 	}
 	for (unsigned i = 0; i < r->options.workers; i++)

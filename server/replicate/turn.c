@@ -10,6 +10,7 @@
 #include "server/replicate/mark.h"
 #include "server/replicate/pace.h"
 #include "server/replicate/refill.h"
+#include "server/replicate/reserve.h"
 #include "server/replicate/session.h"
 #include "server/replicate/state.h"
 #include "server/replicate/wall_clock.h"
@@ -397,6 +398,7 @@ replicate_tick(struct replicate_worker *w)
 	w->is_quiet = false;
 	heat_tick(w);
 	reclaim_tick(w);
+	reserve_tick(w);
 	if (edit_logs_are_used(w->replicate))
 		edit_log_reclaim(w);
 	more = mark_slice(w);

@@ -20,6 +20,7 @@
 
 #include "base/key_name.h"
 #include "cluster/key_encode.h"
+#include "server/command/gate.h"
 #include "server/core/logins.h"
 #include "server/push/notify.h"
 #include "server/resp/impl.h"
@@ -215,7 +216,9 @@ run_command(struct conn *c, struct slice bytes)
 	valid = !resp_is_program(&s.call) && can_be_planned(&s.call) && has_locked_keys(&s.call);
 	if (valid && (c->dialect & RESP_DIALECT_QUIET))
 		resp_execute_quietly(&s.call);
-	else if (valid)
+	else if (valid &&
+	    (likely(!c->worker->gates_writes) || !(s.call.row->flags & CMD_WRITE) ||
+		gate_has_room(c, &s.cmd, s.call.key)))
 		resp_execute(&s.call);
 	resp_call_fini(&s.call);
 	return valid;

@@ -23,6 +23,7 @@ SCRIPT_TESTS += \
 	t/replicate/background_resync.py \
 	t/replicate/converge.py \
 	t/replicate/cut.py \
+	t/replicate/durable_queues.py \
 	t/replicate/full_restart.py \
 	t/replicate/journals.py \
 	t/replicate/stops.py \

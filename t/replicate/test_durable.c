@@ -157,7 +157,6 @@ free_successor(void)
 	replicate_compare(sim.nodes[1].replicate, sim_ids[0]);
 	assert_true(sim_settle(&sim));
 	assert_true(replicate_is_current(enter(1), 0));
-	assert_int_equal(replicate_learner_rank(sim.nodes[1].replicate, sim_ids[0]), 0);
 }
 
 /* ---------------------------------------------------------------- a hash tag */
@@ -282,7 +281,11 @@ a_refused_copy_keeps_the_whole_tag(void **state)
 	change_tag(BIG);
 	assert_true(sim_settle(&sim));
 	assert_int_equal(tag_at(1), before);
-	assert_int_equal(replicate_learner_rank(sim.nodes[1].replicate, sim_ids[0]), 1);
+	for (unsigned node = 0; node < 2; node++) {
+		replicate_compare(sim.nodes[node].replicate, sim_ids[1 - node]);
+		assert_true(sim_settle(&sim));
+		assert_int_equal(tag_at(1), before);
+	}
 	free_successor();
 	assert_int_equal(tag_at(1), tag_at(0));
 }

@@ -8,7 +8,7 @@
 #include "server/replicate/placement.h"
 
 bool
-mend_is_due(const struct replica_session *session)
+mend_needs_round(const struct replica_session *session)
 {
 	const struct replicate_worker *w = session->worker;
 	const struct replicate_peer *peer = session->peer;
@@ -19,6 +19,12 @@ mend_is_due(const struct replica_session *session)
 	    (w->placement.copies > 1 &&
 		load_acquire(&peer->mended_epoch) < placement_since(w, session->node) &&
 		peer->transport->clock() < load_relaxed(&w->replicate->mends_until));
+}
+
+bool
+mend_is_due(const struct replica_session *session)
+{
+	return load_acquire(&session->peer->mend_rounds) > 0 || mend_needs_round(session);
 }
 
 static void

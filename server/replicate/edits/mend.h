@@ -5,6 +5,8 @@
  * No hold ends until a round has found all differences and their copies are sent. Each tag then goes
  * from its earlier state to the primary's in one group. A replica with a gap confirms nothing anyway.
  *
+ * A replica that has refused a group asks for a mend with each round (shortfall.h).
+ *
  * After a failover, a second replica can differ from the new primary too. Writes wait for that mend, so it
  * has a time limit. Any mend is given up if the replica has to park too much.
  *
@@ -22,6 +24,9 @@
 
 /* Whether the differences between this node and the peer are still to be found. */
 bool mend_is_due(const struct replica_session *session);
+
+/* The same, but only a new round of this node can find them. */
+bool mend_needs_round(const struct replica_session *session);
 
 /* ROUND has made a job for each difference. */
 void mend_note_compared(struct replica_session *session, const struct lacks_round *round);
