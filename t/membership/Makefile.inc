@@ -46,7 +46,7 @@ WHOLE_WRAPPED = \
 	join_on_other_list keeper_start keeper_stop log_write madvise membership_thread_start \
 	msync mutation_observe nanosleep port_open posix_fallocate recvmsg secret_of sendmsg \
 	session_free session_new session_stop socket time tombstones_new worker_hand_over_link \
-	worker_wake refill_holds_round
+	worker_wake node_list_parse refill_holds_round
 t_membership_test_whole_LDADD = $(LIBS_SERVER) $(TEST_LIBS)
 t_membership_test_whole_SOURCES = \
 	t/membership/actions.c \
@@ -56,6 +56,7 @@ t_membership_test_whole_SOURCES = \
 	t/membership/judge_health.c \
 	t/membership/judge_history.c t/membership/judge_history.h \
 	t/membership/judge_pipelines.c \
+	t/membership/judge_queues.c t/membership/judge_queues.h \
 	t/membership/scenarios.c \
 	t/membership/test_whole.c \
 	$(WHOLE_FILES)

@@ -559,21 +559,6 @@ ask_for_job(struct round *r, const struct topology *home, bool all)
 	topology_free(&goal);
 }
 
-/* Under -M a job waits for a node that reports a lack of memory, until an operator frees some. */
-static void
-make_room(struct round *r)
-{
-	for (unsigned i = 0; i < r->all.options.count; i++) {
-		const struct cluster *cl = r->all.nodes[i].cluster;
-
-		if (cl == NULL || !cl->thread->room.is_awaited)
-			continue;
-		judge_insist(&r->judge, JUDGE_ANY_NODE, JUDGE_ALL, JUDGE_GET, JUDGE_WRITABLE_MS);
-		judge_send_flush(&r->judge, JUDGE_ANY_NODE);
-		judge_run(&r->judge, 500);
-	}
-}
-
 static void
 await_job(struct round *r, uint64_t end)
 {
@@ -581,7 +566,7 @@ await_job(struct round *r, uint64_t end)
 		if (r->all.now >= end)
 			judge_fail(
 			    &r->judge, JUDGE_KEYS, "unsettled: a membership change does not end");
-		make_room(r);
+		judge_make_room(&r->judge);
 		judge_run(&r->judge, 100);
 	} while (job_board_runs(&latest(r)->job));
 }

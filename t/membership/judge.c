@@ -285,6 +285,7 @@ judge_step(struct judge *j, uint64_t limit)
 	if (j->changed && j->undrained != 0)
 		note_drained(j);
 	j->changed = false;
+	judge_queues_step(j);
 	if (a->replied || a->now >= j->due)
 		judge_clients_run(j);
 }
@@ -315,7 +316,7 @@ judge_begin(struct judge *j, struct whole *a)
 	a->evicted = on_evicted;
 	a->context = j;
 	a->keys = j->keys;
-	a->key_count = JUDGE_KEYS;
+	a->key_count = a->options.queues ? 0 : JUDGE_KEYS;
 	for (unsigned key = 0; key < JUDGE_KEYS; key++) {
 		(void)snprintf(j->keys[key], sizeof(j->keys[key]), "k%u.%u", key, salt);
 		j->points[key] = ring_hash_key(
@@ -338,6 +339,7 @@ judge_end(struct judge *j)
 		connection_fini(j, &j->clients[i].connection);
 	for (unsigned i = 0; i < WHOLE_NODES; i++)
 		connection_fini(j, &j->pipelines[i].client.connection);
+	judge_queues_end(j);
 	j->all->evicted = NULL;
 	write_history_fini(&j->history);
 }

@@ -10,6 +10,7 @@
 #define T_MEMBERSHIP_JUDGE_H
 
 #include "t/membership/judge_history.h"
+#include "t/membership/judge_queues.h"
 
 /* Sets of keys, a bit each. */
 #define JUDGE_ALL      0xffffffu
@@ -100,6 +101,7 @@ struct judge {
 	struct judge_client clients[JUDGE_KEYS + JUDGE_BACKGROUND + 1];
 	struct judge_pipeline pipelines[WHOLE_NODES];
 	struct random_state pipeline_random;
+	struct judge_queues queues;
 	uint64_t due, stamp;
 	unsigned large; /* the percentage of values that are large */
 	bool rests;     /* background clients send nothing */
@@ -188,6 +190,9 @@ void judge_check_held_keys(struct judge *j);
 
 /* Waits until all nodes own their keys, and with --durable until all holders are complete. */
 void judge_await_calm(struct judge *j);
+
+/* Under -M a job or a durable failback waits for a node that lacks memory. An operator frees some. */
+void judge_make_room(struct judge *j);
 
 /* All faults are healed. The cluster must accept writes, all nodes must get their keys back, and
  * the replicas must agree. Reads every key. */

@@ -166,6 +166,22 @@ is_calm(const struct whole *a)
 }
 
 void
+judge_make_room(struct judge *j)
+{
+	for (unsigned i = 0; i < j->all->options.count; i++) {
+		const struct cluster *cl = j->all->nodes[i].cluster;
+
+		if (cl == NULL || !cl->thread->room.is_awaited)
+			continue;
+		judge_insist(j, JUDGE_ANY_NODE, JUDGE_ALL, JUDGE_GET, JUDGE_WRITABLE_MS);
+		if (j->all->options.durable)
+			judge_insist(j, JUDGE_ANY_NODE, JUDGE_HOT, JUDGE_DELETE, JUDGE_WRITABLE_MS);
+		judge_send_flush(j, JUDGE_ANY_NODE);
+		judge_run(j, 500);
+	}
+}
+
+void
 judge_await_calm(struct judge *j)
 {
 	uint64_t end = j->all->now + FAIL_BACK;
@@ -173,6 +189,8 @@ judge_await_calm(struct judge *j)
 	while (!is_calm(j->all)) {
 		if (j->all->now >= end)
 			judge_fail(j, JUDGE_KEYS, "unsettled: not all nodes have their keys back");
+		if (j->all->options.durable)
+			judge_make_room(j);
 		judge_run(j, 40);
 	}
 }
@@ -249,4 +267,5 @@ judge_settle(struct judge *j)
 	await_replicas(j, JUDGE_HOT);
 	judge_insist(j, JUDGE_ANY_NODE, JUDGE_HOT, JUDGE_GET, JUDGE_WRITABLE_MS);
 	j->rests = false;
+	judge_queues_settle(j);
 }

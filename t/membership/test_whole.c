@@ -30,6 +30,7 @@
 #define STRUCTURE_ROUNDS UNLESS_SANITIZED(15u, SIZED(4u, 15u))
 #define HOT_KEY_ROUNDS   UNLESS_SANITIZED(10u, SIZED(3u, 10u))
 #define JOURNAL_ROUNDS   UNLESS_SANITIZED(15u, SIZED(3u, 10u))
+#define QUEUE_ROUNDS     UNLESS_SANITIZED(SIZED(4u, 20u), SIZED(1u, 4u))
 #define SCENARIO_ROUNDS  UNLESS_SANITIZED(4u, SIZED(1u, 2u))
 
 /* Rounds that share a process. A failure ends the process, and the next one goes on behind it. */
@@ -51,6 +52,7 @@ enum variant {
 	HOT_KEYS,
 	JOURNAL,
 	SLOW_RESYNC,
+	QUEUES,
 	DURABLE,
 	DURABLE_SECOND
 };
@@ -71,6 +73,7 @@ static const struct {
     [HOT_KEYS] = {"hot-keys", 0},
     [JOURNAL] = {"journal", 0},
     [SLOW_RESYNC] = {"slow-resync", 0},
+    [QUEUES] = {"queues", 0},
     [DURABLE] = {"durable", 0},
     [DURABLE_SECOND] = {"durable-second", 0},
 };
@@ -191,7 +194,10 @@ static void
 make_durable(struct whole_options *o, const struct plan *p, struct random_state *r)
 {
 	o->sync_second |= p->always >> DURABLE_SECOND & 1;
-	o->durable |= o->sync_second || (p->always >> DURABLE & 1);
+	o->queues = p->always >> QUEUES & 1;
+	o->structures |= o->queues;
+	o->small_memory = o->queues ? 0 : o->small_memory;
+	o->durable |= o->sync_second || o->queues || (p->always >> DURABLE & 1);
 	if (!o->durable)
 		return;
 	o->journal = o->refuses = true;
@@ -381,6 +387,7 @@ run_default(void)
 		run_rounds(&p, rare[i].seed, 1);
 	}
 	run_rounds(&everything, 1, ROUNDS);
+	run_rounds(&(struct plan){.always = 1u << QUEUES, .names = " queues"}, 1, QUEUE_ROUNDS);
 	run_rounds(&(struct plan){.always = 1u << STRUCTURES, .names = " structures"}, 1,
 	    STRUCTURE_ROUNDS);
 	run_rounds(

@@ -99,9 +99,11 @@ run_keepers_and_workers(struct whole *a)
 		if (a->nodes[i].worker_due <= a->now && whole_is_running(&a->nodes[i]))
 			whole_worker_run(&a->nodes[i]);
 	replicate_current = NULL;
+	a->skips_pauses = true;
 	for (unsigned i = 0; i < a->options.count; i++)
 		if (whole_is_running(&a->nodes[i]) && whole_journal_due(&a->nodes[i]) <= a->now)
 			whole_journal_run(&a->nodes[i]);
+	a->skips_pauses = false;
 }
 
 /* A cluster thread waits for its worker. */
@@ -111,6 +113,8 @@ WRAP(int, nanosleep, (const struct timespec *wanted, struct timespec *left))
 
 	(void)wanted;
 	(void)left;
+	if (world->skips_pauses)
+		return 0;
 	ASSERT(!world->sleeping);
 	world->sleeping = true;
 	world->now += MILLISECOND;

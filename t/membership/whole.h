@@ -30,6 +30,7 @@
 #define NEVER       UINT64_MAX
 
 #define WHOLE_NODES       5u
+#define WHOLE_GROUPED_DB  2u  /* with whole_options.queues */
 #define WHOLE_DESCRIPTORS 16u /* per node */
 
 /* The options with which all nodes are started. */
@@ -46,6 +47,7 @@ struct whole_options {
 	unsigned small_memory; /* the nodes, a bit each, that have -m 1 instead of -m 4 */
 	bool no_eviction;      /* -M */
 	bool structures;       /* some keys are hashes, and have Redis clients */
+	bool queues;           /* see judge_queues.h; with DURABLE and STRUCTURES */
 	bool hot_keys;         /* --hot-keys --hot-keys-rate=1 */
 	const char *directory; /* holds the memory files */
 };
@@ -160,6 +162,7 @@ struct whole {
 	uint64_t now;
 	struct whole_node *current; /* whose code runs; NULL = the test's */
 	bool sleeping;              /* a cluster thread is in nanosleep */
+	bool skips_pauses;          /* a worker or journal runs: nanosleep takes no time */
 	bool replied;               /* a client has got bytes or lost its connection; reset it */
 	uint64_t link_keys;
 

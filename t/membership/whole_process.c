@@ -3,6 +3,7 @@
 #include <stdio.h>
 #include <unistd.h>
 
+#include "cluster/node_list.h"
 #include "cluster/tombstone.h"
 #include "server/membership/membership.h"
 #include "server/replicate/state.h"
@@ -42,6 +43,17 @@ WRAP(void, mutation_observe, (void *context, const struct store_mutation *m))
 	if (m->event == STORE_EVENT_EVICT && world->evicted != NULL)
 		world->evicted(world->context, slice_of(m->key->data, m->key->len));
 	__real_mutation_observe(context, m);
+}
+
+WRAP(enum topology_status, node_list_parse,
+    (struct topology * *t, const struct topology_options *options, struct slice list,
+	char *problem))
+{
+	struct topology_options grouped = *options;
+
+	if (world != NULL && world->options.queues)
+		grouped.grouped = 1u << WHOLE_GROUPED_DB;
+	return __real_node_list_parse(t, &grouped, list, problem);
 }
 
 /* Rounds advance only for a moment in each period. */

@@ -350,7 +350,9 @@ turn_end(struct whole_node *n, struct worker *w)
 			on_serve(client->c);
 	}
 	run_turns(w);
+	world->skips_pauses = true;
 	wait_us = membership_turn_end(w);
+	world->skips_pauses = false;
 	if (w->commit.due)
 		commit_turn_end(w);
 	LIST_FOREACH(e, &n->ends, entry)
