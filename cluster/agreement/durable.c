@@ -229,10 +229,29 @@ has_other_primary(struct agreement *a, const struct map_set *silent, uint64_t no
 	return false;
 }
 
+/* Returns the nodes of SILENT, without those that have just restarted and may be about to resume. */
+static struct map_set
+find_absent(struct agreement *a, const struct map_set *silent, uint64_t now)
+{
+	struct map_set absent = *silent;
+
+	for (unsigned i = 0; i < topology_count(present(a)); i++) {
+		const struct agreement_peer *peer =
+		    agreement_peer(a, topology_node(present(a), i)->id);
+
+		if (agreement_hears(a, peer->node, now) &&
+		    now < peer->started + a->options.save_wait)
+			map_set_remove(&absent, i);
+	}
+	return absent;
+}
+
 bool
 durable_fail_over(
     struct agreement *a, struct topology_node *nodes, const struct map_set *silent, uint64_t now)
 {
+	const struct map_set absent = find_absent(a, silent, now);
+
 	ASSERT(durable_rules(a));
 	if (!has_other_primary(a, silent, now))
 		return false;
@@ -242,7 +261,7 @@ durable_fail_over(
 		a->blocked_since = now;
 	a->blocked_last = now;
 	return now >= a->blocked_since + AWAIT_LEASES * a->options.lease &&
-	    try_marks(a, nodes, silent, AWAITED, silent, now);
+	    try_marks(a, nodes, &absent, AWAITED, silent, now);
 }
 
 bool

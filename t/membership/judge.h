@@ -185,7 +185,7 @@ void judge_insist(struct judge *j, unsigned node, uint32_t keys, enum judge_requ
 bool judge_check_writable(struct judge *j, unsigned milliseconds);
 
 /* If there is such a majority, a durable cluster must serve each key that has a regular eligible
- * holder on a node that is up, unless more than two nodes are down or have failed over. */
+ * holder on a node that is up, unless more than two nodes are down, awaited or failed over. */
 void judge_check_held_keys(struct judge *j);
 
 /* Waits until all nodes own their keys, and with --durable until all holders are complete. */

@@ -116,7 +116,7 @@ keys_with_holder(const struct judge *j, const struct topology *t)
 	unsigned out = 0;
 
 	for (unsigned i = 0; i < topology_count(t); i++)
-		out += !is_serving(j, topology_node(t, i));
+		out += !is_serving(j, topology_node(t, i)) || topology_node(t, i)->awaited;
 	for (unsigned key = 0; key < JUDGE_KEYS && out <= 2; key++) {
 		uint16_t holders[TOPOLOGY_HOLDERS_MAX];
 

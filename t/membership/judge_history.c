@@ -7,6 +7,9 @@
 /* Replication over healthy links takes no longer than this. */
 #define MOMENT (20 * MILLISECOND)
 
+/* With --durable --sync=second, a failure undoes no older write. */
+#define SYNC_WINDOW (2 * SECOND)
+
 /* Expiry counts whole seconds on each node's clock, and again after a restart. */
 #define EXPIRY_GRAIN (2 * SECOND)
 
@@ -91,11 +94,16 @@ write_history_votes_lost(struct write_history *h, unsigned failures)
 void
 write_history_failover(struct write_history *h, unsigned node, uint32_t keys, uint64_t now)
 {
+	const uint64_t window = h->options->sync_second ? SYNC_WINDOW : MOMENT;
+
 	if (h->undecided_since == NEVER)
 		return;
 	for (struct write *w = h->writes + 1; w < h->writes + h->count; w++) {
+		/* Writes stop soon after a disk fails, and the last ones stay unsynced meanwhile. */
+		bool stuck = h->options->sync_second && w->ended <= h->undecided_since + window;
 		bool recent = w->ended == NEVER ||
-		    (w->ended + THREE_LEASES >= now && w->ended + MOMENT >= h->undecided_since);
+		    ((stuck || w->ended + THREE_LEASES >= now) &&
+			w->ended + window >= h->undecided_since);
 
 		w->in_failover |=
 		    recent && (w->kind == WRITE_FLUSH ? w->node == node : keys >> w->key & 1);

@@ -31,6 +31,7 @@
 #define HOT_KEY_ROUNDS   UNLESS_SANITIZED(10u, SIZED(3u, 10u))
 #define JOURNAL_ROUNDS   UNLESS_SANITIZED(15u, SIZED(3u, 10u))
 #define QUEUE_ROUNDS     UNLESS_SANITIZED(SIZED(4u, 20u), SIZED(1u, 4u))
+#define DURABLE_ROUNDS   UNLESS_SANITIZED(20u, SIZED(2u, 10u))
 #define SCENARIO_ROUNDS  UNLESS_SANITIZED(4u, SIZED(1u, 2u))
 
 /* Rounds that share a process. A failure ends the process, and the next one goes on behind it. */
@@ -393,6 +394,9 @@ run_default(void)
 	run_rounds(
 	    &(struct plan){.always = 1u << HOT_KEYS, .names = " hot-keys"}, 1, HOT_KEY_ROUNDS);
 	run_rounds(&(struct plan){.always = 1u << JOURNAL, .names = " journal"}, 1, JOURNAL_ROUNDS);
+	run_rounds(&(struct plan){.always = 1u << DURABLE, .names = " durable"}, 1, DURABLE_ROUNDS);
+	run_rounds(&(struct plan){.always = 1u << DURABLE_SECOND, .names = " durable-second"},
+	    1 + DURABLE_ROUNDS, DURABLE_ROUNDS);
 }
 
 /* ---------------------------------------------------------------- the process */
