@@ -90,6 +90,7 @@ class FaultCluster:
         command += ["--data-dir=" + memory, "--sync=" + setup.sync] if setup.sync else []
         command += ["--durable"] if setup.durable else []
         command += [self.etcd_option] if setup.etcd else []
+        command += ["--hash-tags"] if setup.structures else []  # Only keys of one primary fail together.
         command += FEATURES if setup.features else []
         with open(os.path.join(self.directory, "n%d.log" % node), "ab") as log:
             self._end_log_reader(node)
