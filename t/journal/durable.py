@@ -158,7 +158,8 @@ def limits_change():
         c, value = Resp(server.port), os.urandom(len(VALUE))
         assert text.ask(b"pools set cache,prefix=i,eviction=lru\r\n") == b"OK\r\n"
         assert fill(c, KEYS, value) == KEYS
-        for change in b"pools set items,prefix=item:,max=4m", b"cache_memlimit 16", b"pools set cache,prefix=ix,eviction=lru", b"pools remove items":
+        changes = [b"pools set items,prefix=item:,max=4m", b"cache_memlimit 16", b"pools set cache,prefix=ix,eviction=lru", b"pools remove items"]
+        for change in sized(changes[:2], changes):
             assert text.ask(change + b"\r\n") == b"OK\r\n", change
             for size in sized([len(value)], [len(value), 9000]):
                 fill(c, ["ix%d:%d" % (size, n) for n in range(1200)], value[:size])
