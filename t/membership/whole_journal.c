@@ -22,17 +22,14 @@ set_clocks(struct whole_node *n)
 bool
 whole_journal_open(struct whole_node *n)
 {
-	const struct journal_options options = {
-		.directory = n->name,
-		.sync = n->m.settings.sync,
-		.clustered = true,
-		.durable = n->m.settings.durable,
-		if (!n->m.settings.given[SETTING_durable] &&
-		    (n->m.settings.sync == JOURNAL_SYNC_ALWAYS || !n->m.settings.evictions))
-		    .buffer_size = BUFFER_SIZE,
-		.segment_size = SEGMENT_SIZE,
-		.disk = &n->disk.calls
-	};
+	const struct journal_options options = {.directory = n->name,
+	    .sync = n->m.settings.sync,
+	    .clustered = true,
+	    .durable = n->m.settings.durable,
+	    .ends_durable = n->all->options.turns_off,
+	    .buffer_size = BUFFER_SIZE,
+	    .segment_size = SEGMENT_SIZE,
+	    .disk = &n->disk.calls};
 	char error[JOURNAL_ERROR_MAX];
 
 	if (!n->all->options.journal)
