@@ -3,6 +3,9 @@
 
 #include "cluster/agreement/ballots.h"
 
+/* Time for a connection to a voter that is up. */
+#define RECONNECT_LEASES 4u
+
 static bool
 may_follow(const struct agreement *a, const struct map *request)
 {
@@ -66,4 +69,37 @@ forced_map_decide(struct agreement *a, struct slice request, uint64_t now)
 	for (unsigned i = 0; i < topology_count(m.map->topology); i++)
 		if (topology_node(m.map->topology, i)->id != a->options.node)
 			agreement_send(a, topology_node(m.map->topology, i)->id, &m);
+}
+
+static bool
+all_have_granted(const struct lease *l, uint64_t since)
+{
+	for (unsigned i = 0; i < l->map->voter_count; i++)
+		if (l->granted[i] < since)
+			return false;
+	return true;
+}
+
+bool
+forced_map_may_exist(struct forced_watch *w, const struct agreement *a, uint64_t now)
+{
+	const struct map *map = a->lease.map;
+	const uint64_t until = agreement_until(a, map_epoch(map));
+
+	if (!durable_rules(a) || map_authority(map) != 0 || until == UINT64_MAX) {
+		*w = (struct forced_watch){0};
+		return false;
+	}
+	if (w->leased_until != 0 && now > w->leased_until + a->options.lease &&
+	    !all_have_granted(&a->lease, w->leased_until)) {
+		if (until <= now && now >= w->doubts_until)
+			w->doubts_until = 0;
+		else if (w->doubts_until == 0)
+			w->doubts_until = now + RECONNECT_LEASES * a->options.lease;
+		if (w->doubts_until == 0 || now < w->doubts_until)
+			return true;
+	}
+	if (until > now)
+		*w = (struct forced_watch){.leased_until = until};
+	return false;
 }

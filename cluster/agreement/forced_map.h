@@ -15,6 +15,7 @@
 #ifndef CLUSTER_AGREEMENT_FORCED_MAP_H
 #define CLUSTER_AGREEMENT_FORCED_MAP_H
 
+#include <stdbool.h>
 #include <stdint.h>
 
 #include "base/slice.h"
@@ -27,5 +28,16 @@ struct agreement;
  * and the incarnations of the eligible nodes that are up; the rest comes from the newest map.
  * Ignores a request that is invalid, late, or was made for an earlier map. */
 void forced_map_decide(struct agreement *a, struct slice request, uint64_t now);
+
+/* All zeros at the start. */
+struct forced_watch {
+	uint64_t leased_until; /* the end of the last lease that was used */
+	uint64_t doubts_until; /* 0 = no new lease is being held back */
+};
+
+/* Whether the node must not use its lease yet. Voters that were given up while they hung can grant
+ * each other leases before they have reconnected to a survivor. So after a long gap, a durable node
+ * waits a moment for the grants of all voters. Call it whenever the lease may have changed. */
+bool forced_map_may_exist(struct forced_watch *w, const struct agreement *a, uint64_t now);
 
 #endif

@@ -39,7 +39,7 @@ needs_votes(const struct topology *t, json_t *stats)
 	const long long voters = highest_figure(t, stats, "voters");
 
 	if (voters == 0)
-		return highest_figure(t, stats, "withheld") > 0;
+		return topology_count(t) > 1 && highest_figure(t, stats, "withheld") > 0;
 	return highest_figure(t, stats, "authority") == 0 &&
 	    2 * highest_figure(t, stats, "voters_heard") <= voters;
 }

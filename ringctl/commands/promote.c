@@ -327,7 +327,7 @@ tell_risks(const struct promote *p)
 		(void)fprintf(stderr,
 		    "These nodes are down too, and may have better copies; start them first if you can: %s\n",
 		    names);
-	if (!highest(p, "has_quorum"))
+	if (!highest(p, "has_quorum") && p->count > 1)
 		(void)fputs(
 		    "There is no quorum. If the missing nodes went on without these survivors, those writes are lost too.\n"
 		    "Make sure that the missing nodes are stopped, and not merely unreachable.\n",
@@ -355,7 +355,7 @@ tell_losses(const struct promote *p)
 	return json_pack("{s:b, s:I, s:o, s:f, s:o, s:b, s:b}", "dry_run", p->o->dry_run, "epoch",
 	    (json_int_t)topology_epoch(p->best.next), "given_up", chosen_nodes(p->t, p->named),
 	    "lost", lost, "copies", copies, "quorum", highest(p, "has_quorum") != 0,
-	    "needs_replica", up < 2);
+	    "needs_replica", up < 2 && p->count > 1);
 }
 
 /* Idle connections may time out meanwhile, and a node may return. So all are asked again. */

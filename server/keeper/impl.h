@@ -7,6 +7,7 @@
 #include <sys/queue.h>
 
 #include "cluster/agreement/agreement.h"
+#include "cluster/agreement/forced_map.h"
 #include "cluster/frame.h"
 #include "server/keeper/keeper.h"
 #include "server/keeper/vote_file.h"
@@ -22,6 +23,7 @@ struct keeper_process {
 	struct event *hear, *tick, *guards, *signals;
 	const struct timeval *interval; /* of TICK: see pace.c */
 	int guards_fd;                  /* see guards_watch; 0 = not yet */
+	struct forced_watch forced;
 	struct agreement agreement;
 	struct vote_file *file; /* NULL = there is no state directory */
 	TAILQ_HEAD(keeper_links, keeper_link) links;

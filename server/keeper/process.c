@@ -103,13 +103,14 @@ keeper_write_page(struct keeper_process *k)
 {
 	const struct agreement *a = &k->agreement;
 	const struct lease *leases[] = {&a->before, &a->lease};
+	const bool withholds =
+	    forced_map_may_exist(&k->forced, a, answer_clock()) || k->ended != 0 || k->stopping;
 
 	for (unsigned i = 0; i < 2; i++) {
 		uint64_t epoch = leases[i]->map == NULL ? 0 : map_epoch(leases[i]->map);
 
 		if (epoch > 0)
-			write_lease(
-			    k->page, epoch, k->ended != 0 || k->stopping ? 0 : lease_end(a, epoch));
+			write_lease(k->page, epoch, withholds ? 0 : lease_end(a, epoch));
 	}
 	store_relaxed(&k->page->rule,
 	    a->lease.map->voter_count > 0                ? KEEPER_VOTES

@@ -11,6 +11,7 @@
 #include "server/journal/aside.h"
 #include "server/membership/halt.h"
 #include "server/membership/impl.h"
+#include "server/membership/recovery.h"
 #include "server/replicate/position_table.h"
 #include "server/stats/stats.h"
 
@@ -54,6 +55,17 @@ promotion_tell(struct worker *w, struct stats_sink *sink)
 	    "1 if the node answers for its keys");
 }
 
+/* A cluster of one has no voters, and must get none (growth.h). */
+static void
+promote_alone(struct membership_thread *t, uint64_t epoch)
+{
+	struct topology *next;
+
+	if (recovery_begin_lone(t->cluster) &&
+	    topology_renew(&next, t->cluster->topology, epoch) == TOPOLOGY_OK)
+		thread_publish_own(t, next);
+}
+
 bool
 promotion_on_request(struct membership_thread *t, struct slice body)
 {
@@ -66,7 +78,9 @@ promotion_on_request(struct membership_thread *t, struct slice body)
 		return true;
 	p.decides = body.len > 0;
 	t->promotion = p;
-	if (p.decides)
+	if (p.decides && topology_count(t->cluster->topology) == 1)
+		promote_alone(t, p.epoch);
+	else if (p.decides)
 		votes_force(t, body);
 	return true;
 }
