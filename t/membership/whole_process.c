@@ -137,8 +137,13 @@ open_store(struct whole_node *n)
 		ASSERT(journal_load(m->server.journal, m->server.store, NULL, NULL) == 0);
 		restarted = journal_loaded(m->server.journal)->found;
 	}
-	clock_init(&m->clock,
-	    restarted || m->server.journal != NULL ? store_clock(m->server.store) : CLOCK_BEGIN);
+	if (store_epoch(m->server.store) != 0)
+		clock_resume(&m->clock, store_epoch(m->server.store), store_clock(m->server.store));
+	else
+		clock_init(&m->clock,
+		    restarted || m->server.journal != NULL ? store_clock(m->server.store)
+							   : CLOCK_BEGIN);
+	store_epoch_set(m->server.store, clock_epoch_ms(&m->clock));
 	store_clock_set(m->server.store, clock_now(&m->clock));
 	store_clock_source_set(m->server.store, read_clock, &m->clock);
 	store_automove_set(m->server.store, m->settings.slab_automove);
