@@ -267,7 +267,10 @@ struct journal {
 
 	enum snapshot_stage stage;
 	bool snapshot_wanted;
-	bool filling_holes; /* the log has holes until the snapshot is written */
+	bool filling_holes;      /* the log has holes until the snapshot is written */
+	uint64_t deferred_end;   /* the position behind the last large value */
+	uint64_t drops_seen;     /* DROPPED_SEGMENTS when the last snapshot began */
+	uint64_t drops_repaired; /* the same for the last complete one */
 	uint32_t snapshot_base;
 	uint64_t snapshot_end; /* a position */
 	uint64_t snapshot_began_at, snapshot_walked_at, snapshot_ended_at, bytes_after_snapshot;

@@ -100,7 +100,7 @@ finish_deferred(struct journal *j, struct deferred *d)
 		.cause = LOGFILE_BY_SNAPSHOT,
 		.seqno = d->position,
 		.value = slice_of(d->key, d->len)});
-	d->end = journal_position(j);
+	j->deferred_end = d->end = journal_position(j);
 	j->next_deferred = STAILQ_NEXT(d, link);
 	if (!journal_is_strict(j))
 		(void)saver_confirm(j, UINT64_MAX);
@@ -350,6 +350,7 @@ begin_snapshot(struct journal *j, const struct orders *o)
 		j->snapshot_wanted &= !o->wanted;
 		j->snapshot_base = place_segment(j->written.place);
 		j->snapshot_began_at = now;
+		j->drops_seen = load_relaxed(&j->dropped_segments);
 		j->filling_holes |= __atomic_exchange_n(&j->has_holes, false, __ATOMIC_RELAXED);
 	}
 	lock_release(&j->lock);

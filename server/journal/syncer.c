@@ -109,6 +109,7 @@ finish_snapshot(struct journal *j, const struct round *r)
 		j->stage = SNAPSHOT_NONE;
 		j->broken = false;
 		j->snapshot_ended_at = now;
+		j->drops_repaired = j->drops_seen;
 		j->bytes_after_snapshot = load_relaxed(&j->disk_bytes);
 		j->stats.snapshots++;
 		j->stats.snapshot_milliseconds = (now - j->snapshot_began_at) / 1000;

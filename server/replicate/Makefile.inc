@@ -53,6 +53,7 @@ server_replicate_libreplicate_a_SOURCES = \
 	server/replicate/tracking.c \
 	server/replicate/turn.c \
 	server/replicate/wait.c server/replicate/wait.h \
+	server/replicate/wait_disk.c server/replicate/wait_disk.h \
 	server/replicate/wall_clock.c server/replicate/wall_clock.h \
 	server/replicate/wins.c server/replicate/wins.h \
 	server/replicate/worker.c \

@@ -22,6 +22,7 @@
 #include "server/link/write_tracking.h"
 #include "server/replicate/handover.h"
 #include "server/replicate/replicate.h"
+#include "server/replicate/wait_disk.h"
 #include "server/replicate/written_pools.h"
 #include "server/settings/settings.h"
 
@@ -32,7 +33,8 @@
 /* How often a waiting Redis client is checked for having left, in milliseconds. */
 #define LOOK_MS 1000u
 
-struct waiter;
+/* In the count of a reply: the wait with WAIT_SYNCED has succeeded. */
+#define COUNT_SYNCED (UINT32_C(1) << 31)
 
 /* The question to one other node. */
 struct wait_question {
@@ -61,7 +63,8 @@ struct waiter {
 	uint32_t writer;
 	uint64_t since;
 	uint64_t pools; /* those that a FRAME_WAIT has named, or POOL_SET_ALL */
-	unsigned need;
+	unsigned need, flags;
+	struct wait_disk disk;   /* in a cache, with WAIT_SYNCED */
 	uint64_t position;       /* of this node's log: see commit_position */
 	uint64_t made, deadline; /* as link_now */
 	uint64_t looked;         /* the same: see client_has_left */
@@ -71,6 +74,7 @@ struct waiter {
 	bool done;        /* ACKED is the result */
 	bool unconfirmed; /* nobody can say where some of the changes are: the result is 0 */
 	bool unsynced;    /* this node's disk was too late: the result is 0 */
+	bool is_synced;   /* it has WAIT_SYNCED, and no node has failed that */
 	unsigned acked;   /* the changes are on at most so many replicas, by the answers so far */
 
 	/* The questions to other nodes, of which UNANSWERED have no answer yet. */
@@ -204,7 +208,7 @@ waiter_reply(const struct waiter *waiter, char text[OUTCOME_REPLY_MAX])
 static struct slice
 count_reply(const struct waiter *waiter, char text[OUTCOME_REPLY_MAX])
 {
-	const uint32_t acked = htole32(waiter->acked);
+	const uint32_t acked = htole32(waiter->acked | (waiter->is_synced ? COUNT_SYNCED : 0));
 	char *end = mempcpy(text, &acked, sizeof(acked));
 	uint64_t pools;
 
@@ -240,17 +244,31 @@ client_has_left(struct waiter *waiter)
 	return poll(&end, 1, 0) > 0;
 }
 
+/* Whether this node's own part is over. In a durable cluster, every wait covers the disks. */
+static bool
+is_done_here(struct waiter *waiter)
+{
+	struct worker *w = waiter->worker;
+	struct replicate_worker *r = w->cluster->replicate;
+
+	if ((waiter->flags & WAIT_SYNCED) && !topology_is_durable(w->cluster->topology))
+		return wait_disk_is_over(w, &waiter->disk, waiter->flags, waiter->need);
+	if ((waiter->flags & WAIT_SYNCED) && replicate_least_copies(r) == 0)
+		waiter->wait.need = 0;
+	return commit_is_synced(w, waiter->position) && replicate_wait_done(r, &waiter->wait);
+}
+
 /* Whether nothing can change the result any more. */
 static bool
 waiter_is_over(struct waiter *waiter)
 {
+	const bool is_done = waiter->begun && (waiter->unanswered == 0 || waiter->flags != 0) &&
+	    waiter->worker->cluster->standing == CLUSTER_ANSWERS && is_done_here(waiter);
+
 	if (link_now(waiter->worker) >= waiter->deadline || waiter->unconfirmed ||
 	    client_has_left(waiter))
 		return true;
-	return waiter->begun && waiter->unanswered == 0 &&
-	    commit_is_synced(waiter->worker, waiter->position) &&
-	    waiter->worker->cluster->standing == CLUSTER_ANSWERS &&
-	    replicate_wait_done(waiter->worker->cluster->replicate, &waiter->wait);
+	return is_done && waiter->unanswered == 0;
 }
 
 static void
@@ -267,8 +285,14 @@ waiter_finish(struct waiter *waiter)
 		waiter->acked = acked;
 	/* Without a lease, another primary may have overwritten the keys. */
 	if (waiter->unanswered > 0 || waiter->unconfirmed || waiter->unsynced ||
-	    waiter->worker->cluster->standing != CLUSTER_ANSWERS)
+	    waiter->worker->cluster->standing != CLUSTER_ANSWERS) {
 		waiter->acked = 0;
+		waiter->is_synced = false;
+	}
+	waiter->is_synced &= waiter->begun &&
+	    (topology_is_durable(waiter->worker->cluster->topology)
+		    ? replicate_wait_is_met(&waiter->wait)
+		    : waiter->disk.state == WAIT_DISK_SYNCED && !waiter->wait.refused);
 	if (waiter->acked < waiter->need && waiter->need <= replicate_copies(r))
 		replicate_want_replica(waiter->worker);
 }
@@ -341,6 +365,8 @@ take_answer(struct waiter *waiter, unsigned acked)
 {
 	ASSERT(waiter->begun && waiter->unanswered > 0);
 	waiter->unanswered--;
+	waiter->is_synced &= (acked & COUNT_SYNCED) != 0;
+	acked &= ~COUNT_SYNCED;
 	if (acked < waiter->acked)
 		waiter->acked = acked;
 	waiter_check(waiter);
@@ -407,7 +433,9 @@ ask(struct waiter *waiter, struct wait_question *question, struct link *l)
 	call->kind = &question_kind;
 	call->deadline = waiter->deadline + waiter->worker->server->settings->peer_timeout;
 	id = link_expect(l, call);
-	if (id == 0 || !link_write(l, FRAME_WAIT, 0, id, slice_of((const char *)body, len))) {
+	if (id == 0 ||
+	    !link_write(l, FRAME_WAIT, (uint8_t)(waiter->flags & (WAIT_SYNCED | WAIT_BARRIER)), id,
+		slice_of((const char *)body, len))) {
 		link_cancel(call);
 		waiter->unconfirmed = true;
 		return;
@@ -426,13 +454,18 @@ ask_other_nodes(struct waiter *waiter, const struct conn *c)
 	waiter->questions = calloc(nodes, sizeof(waiter->questions[0]));
 	for (unsigned i = 0; waiter->questions != NULL && i < nodes; i++) {
 		struct link *l = link_to(waiter->worker, i);
+		const struct topology_node *node =
+		    topology_node(waiter->worker->cluster->topology, i);
+		const bool must =
+		    (waiter->flags & WAIT_EVERYWHERE) && node->eligible && !node->witness;
 
-		if (l == NULL || !(link_write_bit(l) & c->links_written))
+		if (l == NULL || !(must || (link_write_bit(l) & c->links_written)))
 			continue;
 		asked |= link_write_bit(l);
 		ask(waiter, &waiter->questions[waiter->question_count++], l);
 	}
-	waiter->unconfirmed |= c->unconfirmed || (c->links_written & ~asked);
+	waiter->unconfirmed |=
+	    waiter->questions == NULL || c->unconfirmed || (c->links_written & ~asked);
 }
 
 /* ---------------------------------------------------------------- the wait */
@@ -446,15 +479,32 @@ waiter_begin(struct waiter *waiter)
 	ASSERT(!waiter->begun);
 	replicate_wait_begin_in(waiter->worker->cluster->replicate, &waiter->wait, waiter->writer,
 	    waiter->need, waiter->since, waiter->pools);
-	waiter->position = commit_position(waiter->worker);
+	/* A node that has lost its keys to a bad disk still forwards writes. */
+	if (waiter->wait.begin != UINT64_MAX || cluster_has_keys(waiter->worker->cluster))
+		waiter->position = commit_position(waiter->worker);
+	waiter->is_synced = waiter->flags & WAIT_SYNCED;
 	waiter->begun = true;
-	if (c != NULL && !waiter->holds && (c->links_written != 0 || c->unconfirmed))
+	if (c != NULL && !waiter->holds &&
+	    (c->links_written != 0 || c->unconfirmed || (waiter->flags & WAIT_EVERYWHERE)))
 		ask_other_nodes(waiter, c);
 }
 
-/* The connection's report: answers when the wait is done. The wait begins when the connection
- * has the answers to all that it has asked of other nodes, since only then those writes are
- * known to be executed. */
+/* The wait begins when the connection has the answers to all that it has asked of other nodes,
+ * since only then those writes are known to be executed. */
+static bool
+advance(struct waiter *waiter)
+{
+	if (!waiter->begun && LIST_EMPTY(&waiter->conn->forwards) && !waiter->done) {
+		waiter_begin(waiter);
+		waiter_check(waiter);
+	}
+	if (waiter->done)
+		conn_note_executed(
+		    waiter->conn, true); /* so the lease is checked before the send */
+	return waiter->done;
+}
+
+/* The connection's report: answers when the wait is done. */
 static enum report_result
 wait_more(struct conn *c, struct conn_report *report)
 {
@@ -462,13 +512,8 @@ wait_more(struct conn *c, struct conn_report *report)
 	char text[OUTCOME_REPLY_MAX];
 
 	ASSERT(waiter->conn == c && worker_is_own(c->worker));
-	if (!waiter->begun && LIST_EMPTY(&c->forwards)) {
-		waiter_begin(waiter);
-		waiter_check(waiter);
-	}
-	if (!waiter->done)
+	if (!advance(waiter))
 		return REPORT_PAUSE;
-	conn_note_executed(c, true); /* so the lease is checked before the send */
 	if (!waiter->holds)
 		write_tracking_settle(
 		    c, waiter->acked == replicate_copies(c->worker->cluster->replicate));
@@ -510,6 +555,37 @@ replicate_exec_wait(struct conn *c, struct reply_to to, unsigned replicas, uint6
 		outcome_reply(c, to, (struct outcome){.kind = OUTCOME_NO_MEMORY});
 	else
 		wait_for_conn(c, to, waiter);
+}
+
+struct waiter *
+wait_new(struct conn *c, unsigned flags, unsigned replicas, uint64_t milliseconds)
+{
+	struct waiter *waiter = waiter_new(c->worker, replicas, milliseconds, false);
+
+	if (waiter == NULL)
+		return NULL;
+	waiter->conn = c;
+	waiter->writer = writer_of(c);
+	waiter->flags = flags;
+	return waiter;
+}
+
+void
+wait_free(struct waiter **waiter)
+{
+	if (*waiter != NULL)
+		waiter_free(&(*waiter)->report);
+	*waiter = NULL;
+}
+
+bool
+wait_poll(struct waiter *waiter, unsigned *replicas, bool *is_synced)
+{
+	const bool is_over = advance(waiter);
+
+	*replicas = waiter->acked;
+	*is_synced = waiter->is_synced;
+	return is_over;
 }
 
 /* ---------------------------------------------------------------- Psync */
@@ -598,6 +674,7 @@ replicate_on_wait(struct link *l, const struct frame *frame)
 	if (waiter == NULL)
 		return false;
 	waiter->pools = pools;
+	waiter->flags = frame->flags & (WAIT_SYNCED | WAIT_BARRIER);
 	waiter->writer = writer_of(link_conn(l));
 	wait_for_link(waiter, l, frame->id);
 	return true;

@@ -20,6 +20,7 @@
 struct conn;
 struct link;
 struct topology;
+struct waiter;
 struct worker;
 
 /* The changes that C's worker makes from now on are C's. Called before C's
@@ -36,6 +37,14 @@ void replicate_fail_conn(struct conn *c);
  * MILLISECONDS have passed. */
 void replicate_exec_wait(
     struct conn *c, struct reply_to to, unsigned replicas, uint64_t milliseconds);
+
+/* The same for a report of C that writes its own reply, and calls write_tracking_settle. FLAGS are
+ * those of wait_disk.h. Returns NULL if memory is out. */
+struct waiter *wait_new(struct conn *c, unsigned flags, unsigned replicas, uint64_t milliseconds);
+void wait_free(struct waiter **waiter);
+
+/* False: C will be woken. *IS_SYNCED is the result of WAIT_SYNCED. */
+bool wait_poll(struct waiter *waiter, unsigned *replicas, bool *is_synced);
 
 /* A write lacks a replica: asks for re-replication without waiting for --replace-after. */
 void replicate_want_replica(struct worker *w);

@@ -40,7 +40,8 @@ server_resp_libresp_a_SOURCES = \
 	server/resp/stall.c \
 	server/resp/step.c \
 	server/resp/tally.c server/resp/tally.h \
-	server/resp/tools.c server/resp/tools.h
+	server/resp/tools.c server/resp/tools.h \
+	server/resp/wait.c
 EXTRA_DIST += server/resp/README.md
 include server/resp/types/Makefile.inc
 include server/resp/program/Makefile.inc

@@ -3,6 +3,7 @@
 
 #include "server/core/worker.h"
 #include "server/resp/call.h"
+#include "server/resp/tools.h"
 #include "server/resp/tracking.h"
 #include "slab/flush.h"
 
@@ -14,6 +15,7 @@ flush(const struct resp_call *call, struct flush_request request)
 	enum flush_result result;
 
 	request.waits = true;
+	resp_note_untracked(call->conn);
 	result = command_flush(call->conn, command_reply_to(call->cmd), &request);
 	/* The store does not report a flush that has nothing to remove, but Redis does. */
 	if (result != FLUSH_REFUSED && w->cluster == NULL && store_flushed_ever(w->store) == before)

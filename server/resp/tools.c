@@ -174,42 +174,6 @@ resp_exec_bgsave(const struct resp_call *call)
 	}
 }
 
-/* ---------------------------------------------------------------- WAIT */
-
-static bool
-parse_timeout(const struct resp_call *call, int64_t *milliseconds)
-{
-	if (!resp_parse_integer(call->argv[2], milliseconds))
-		resp_error(call->conn, "ERR timeout is not an integer or out of range");
-	else if (*milliseconds < 0)
-		resp_error(call->conn, "ERR timeout is negative");
-	else
-		return true;
-	return false;
-}
-
-/* A timeout of 0 means none. More replicas than each key has would never come, so unlike Redis this
- * waits only for those that exist. */
-void
-resp_exec_wait(const struct resp_call *call)
-{
-	struct conn *c = call->conn;
-	const struct cluster_worker *cw = c->worker->cluster;
-	int64_t replicas, milliseconds, most;
-
-	if (!resp_integer_arg(call, 1, &replicas) || !parse_timeout(call, &milliseconds))
-		return;
-	if (cw == NULL) {
-		resp_integer(c, 0);
-		return;
-	}
-	most = replicate_copies(cw->replicate);
-	replicas = replicas < most ? replicas : most;
-	c->worker->server->cluster_hooks->wait(c, command_reply_to(call->cmd),
-	    replicas > 0 ? (unsigned)replicas : 0,
-	    milliseconds == 0 || milliseconds > UINT32_MAX ? UINT32_MAX : (uint64_t)milliseconds);
-}
-
 /* ---------------------------------------------------------------- ACL */
 
 void

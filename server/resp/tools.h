@@ -33,6 +33,9 @@ const char *resp_address(const struct endpoint *endpoint, char text[ENDPOINT_TEX
 /* Writes N random hexadecimal digits to TEXT. False if the system has no random numbers. */
 bool resp_random_digits(char *text, size_t n);
 
+/* wait.c: C has made changes that write tracking does not know, or is about to forget. */
+void resp_note_untracked(struct conn *c);
+
 /* Unix time of the last snapshot, or of the start of the process. */
 uint64_t resp_last_save(const struct server *server);
 

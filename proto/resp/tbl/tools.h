@@ -11,6 +11,8 @@ RESP(SCAN, "scan", GENERIC, -2, 0, 0, 0, CMD_READ, DUMP, OTHER, scan,
     "cursor [MATCH pattern] [COUNT count] [TYPE type]", "Iterates over the keys of all nodes.")
 RESP(WAIT, "wait", GENERIC, 3, 0, 0, 0, 0, NOTHING, OTHER, wait,
     "numreplicas timeout", "Waits until the connection's writes are on replicas.")
+RESP(WAITAOF, "waitaof", GENERIC, 4, 0, 0, 0, 0, NOTHING, OTHER, waitaof,
+    "numlocal numreplicas timeout", "Waits until the connection's writes are synced to disk.")
 
 /* This node. */
 RESP(BGSAVE, "bgsave", SERVER, -1, 0, 0, 0, CMD_ADMIN, ADMINISTER, OTHER, bgsave,

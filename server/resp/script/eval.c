@@ -187,6 +187,10 @@ admit(void *state, const struct resp_call *call)
 	}
 	if (!is_valid(call) || !is_permitted(call) || !has_valid_keys(call, txn_of(r)))
 		return false;
+	if (op == OP_RESP_WAITAOF) {
+		resp_exec_waitaof(call);
+		return false;
+	}
 	if (op == OP_RESP_WAIT) {
 		resp_integer(call->conn, 0);
 		return false;

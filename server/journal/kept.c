@@ -1,0 +1,44 @@
+/* server/journal/kept.c: see kept.h. */
+#include "server/journal/kept.h"
+
+#include "server/journal/impl.h"
+
+bool
+journal_keeps_values(const struct journal *j)
+{
+	return j != NULL && j->options.scope == JOURNAL_ALL;
+}
+
+/* Whether only a snapshot can bring some items back into the log. */
+static bool
+lacks_items(const struct journal *j) REQUIRES(j->lock)
+{
+	return j->broken || j->filling_holes || load_relaxed(&j->has_holes) ||
+	    load_relaxed(&j->dropped_segments) != j->drops_repaired;
+}
+
+/* The saver skips a value that has been overwritten, so later values count too. */
+static bool
+owes_values(const struct journal *j) REQUIRES(j->lock)
+{
+	return !STAILQ_EMPTY(&j->deferred) || j->synced.firm < j->deferred_end ||
+	    j->stage == SNAPSHOT_WRITTEN;
+}
+
+bool
+journal_has_kept(struct journal *j, uint64_t position)
+{
+	bool has_kept = journal_synced(j) >= position, needs_snapshot;
+
+	if (!has_kept || journal_is_strict(j))
+		return has_kept;
+	lock_take(&j->lock);
+	has_kept = j->synced.firm >= position && !lacks_items(j) && !owes_values(j);
+	needs_snapshot = lacks_items(j) && j->stage == SNAPSHOT_NONE && !j->no_space;
+	lock_release(&j->lock);
+	if (needs_snapshot)
+		journal_snapshot(j);
+	else if (!has_kept)
+		journal_hurry(j);
+	return has_kept;
+}

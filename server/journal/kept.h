@@ -1,0 +1,20 @@
+/* server/journal/kept.h: whether a load would have the values before a position, for WAITAOF.
+ *
+ * Unless the journal is strict, journal_synced only promises that no stale value returns. Any
+ * thread may call these functions, and none waits for the disk.
+ */
+#ifndef SERVER_JOURNAL_KEPT_H
+#define SERVER_JOURNAL_KEPT_H
+
+#include <stdbool.h>
+#include <stdint.h>
+
+struct journal;
+
+/* False if J is NULL, or logs only keys. */
+bool journal_keeps_values(const struct journal *j);
+
+/* The caller has called journal_hurry. This asks for any further sync or snapshot that is needed. */
+bool journal_has_kept(struct journal *j, uint64_t position);
+
+#endif
