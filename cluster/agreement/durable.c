@@ -276,3 +276,41 @@ durable_dismiss(struct agreement *a, struct topology_node *nodes, uint64_t now)
 			map_set_add(&awaited, i);
 	return try_marks(a, nodes, &awaited, FAILED_OVER, &(struct map_set){{0}}, now);
 }
+
+/* ---------------------------------------------------------------- nodes that block writes */
+
+void
+durable_note_unfit(struct agreement *a, uint64_t node, uint64_t now)
+{
+	unsigned index;
+
+	if (topology_find_id(present(a), node, &index))
+		agreement_peer(a, node)->unfit_until = now + a->options.lease;
+}
+
+void
+durable_report_unfit(struct agreement *a, uint64_t node, uint64_t now)
+{
+	durable_note_unfit(a, node, now);
+	agreement_notify_all(a, VOTE_UNFIT, node);
+}
+
+/* If most nodes are unfit, the others would only share their fate. */
+bool
+durable_drain_unfit(struct agreement *a, struct topology_node *nodes, uint64_t now)
+{
+	struct map_set unfit = {{0}};
+	unsigned count = 0, primaries = 0;
+
+	for (unsigned i = 0; durable_rules(a) && i < topology_count(present(a)); i++) {
+		if (!is_primary(&nodes[i]) || !is_up(a, i, now))
+			continue;
+		primaries++;
+		if (now < agreement_peer(a, nodes[i].id)->unfit_until) {
+			map_set_add(&unfit, i);
+			count++;
+		}
+	}
+	return count > 0 && 2 * count <= primaries &&
+	    try_marks(a, nodes, &unfit, FAILED_OVER, &unfit, now);
+}

@@ -41,6 +41,14 @@ bool durable_fail_over(
 /* Fails over an awaited node in NODES that no range needs any more. False if there is none. */
 bool durable_dismiss(struct agreement *a, struct topology_node *nodes, uint64_t now);
 
+/* NODE is up, but blocks writes: its disk does not work, or it stays behind. The first function tells
+ * all nodes, which call the second. A report counts for a lease. */
+void durable_report_unfit(struct agreement *a, uint64_t node, uint64_t now);
+void durable_note_unfit(struct agreement *a, uint64_t node, uint64_t now);
+
+/* Drains such nodes in NODES, as far as that is safe. False if it has changed nothing. */
+bool durable_drain_unfit(struct agreement *a, struct topology_node *nodes, uint64_t now);
+
 /* Adds to RELEASES the nodes that must finish their writes before NEXT is decided. */
 void durable_add_releases(
     const struct agreement *a, const struct topology *next, struct map_set *releases);

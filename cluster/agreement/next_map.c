@@ -730,6 +730,8 @@ plan(struct agreement *a, struct draft *d, uint64_t now)
 		end_votes(&d->form, a->voter.vote.map->topology);
 		return true;
 	}
+	if (durable_drain_unfit(a, d->nodes, now))
+		return true;
 	changed = name_witnesses(a, d, now);
 	changed |= return_keys(a, d, now);
 	changed |= let_go(a, d, now);

@@ -84,6 +84,7 @@ struct vote_message {
 #define VOTE_STALLS   2u /* the sender's server is paused; ASKED is STILL of stall_report */
 #define VOTE_LEARNS   3u /* precedes a LEASE; ASKED is the RANK of the sender's holder_report */
 #define VOTE_DURABLE  4u /* ASKED is the sender's enum durable_option */
+#define VOTE_UNFIT    5u /* ASKED is a node: see durable_report_unfit */
 
 #define VOTE_MESSAGE_HEAD 128u
 #define VOTE_MESSAGE_MAX  (VOTE_MESSAGE_HEAD + MAP_BYTES_MAX)

@@ -22,6 +22,7 @@ struct conn_wait {
 
 static _Thread_local const struct conn *unserved; /* see await_take_served */
 static _Thread_local bool barred_reads;           /* see await_barred_reads */
+static _Thread_local bool was_delayed;
 
 /* Tests play workers that have no eventfd, and call await_wake in each turn. */
 static void
@@ -110,7 +111,7 @@ key_wait_begin(struct worker *w, struct key_wait *wait)
 	ASSERT(worker_is_own(w) && wait->worker == NULL);
 	wait->worker = w;
 	wait->claim.granted = on_granted;
-	wait->ready = false;
+	wait->ready = wait->delayed = false;
 	wait->held_since = 0;
 	wait->early = !await_prepare(w);
 	if (likely(!wait->early))
@@ -131,6 +132,8 @@ key_wait_end(struct key_wait *wait)
 		TAILQ_REMOVE(&w->awaits.early, wait, entry);
 	else
 		store_claim_end(w->store, &wait->claim);
+	if (unlikely(wait->delayed))
+		TAILQ_REMOVE(&w->awaits.delayed, wait, entry);
 	if (wait->ready) {
 		lock_take(&w->awaits.lock);
 		TAILQ_REMOVE(&w->awaits.grants, wait, entry);
@@ -146,6 +149,26 @@ key_wait_yield(struct key_wait *wait)
 	wait->worker->awaits.yielded = true;
 	wait->worker->yield.is_due = true;
 	on_granted(&wait->claim);
+}
+
+void
+key_wait_delay(struct key_wait *wait)
+{
+	ASSERT(!wait->early && !wait->ready && !wait->delayed);
+	wait->delayed = true;
+	TAILQ_INSERT_TAIL(&wait->worker->awaits.delayed, wait, entry);
+}
+
+void
+await_end_delays(struct worker *w)
+{
+	struct key_wait *wait;
+
+	while ((wait = TAILQ_FIRST(&w->awaits.delayed)) != NULL) {
+		TAILQ_REMOVE(&w->awaits.delayed, wait, entry);
+		wait->delayed = false;
+		on_granted(&wait->claim);
+	}
 }
 
 static void
@@ -250,9 +273,9 @@ resume(struct key_wait *wait)
 	worker_queue_turn(w, c);
 }
 
-/* HASH is NULL to wait only for the next turn. */
-static void
-wait_for_key(struct conn *c, const uint64_t *hash, bool has_run)
+/* Returns a wait that has not begun. NULL if memory is out. */
+static struct conn_wait *
+wait_new(struct conn *c, const uint64_t *hash, bool has_run)
 {
 	struct worker *w = c->worker;
 	struct segment *slot = outq_slot(&c->out, &w->source, CONN_OUTPUT_LIMIT + 1);
@@ -260,7 +283,7 @@ wait_for_key(struct conn *c, const uint64_t *hash, bool has_run)
 
 	if (cw == NULL) {
 		c->out.broken = true;
-		return;
+		return NULL;
 	}
 	if (!has_run)
 		outq_slot_flush_now(slot);
@@ -272,6 +295,18 @@ wait_for_key(struct conn *c, const uint64_t *hash, bool has_run)
 	    .has_run = has_run,
 	};
 	LIST_INSERT_HEAD(&w->awaits.conns, cw, entry);
+	return cw;
+}
+
+/* HASH is NULL to wait only for the next turn. */
+static void
+wait_for_key(struct conn *c, const uint64_t *hash, bool has_run)
+{
+	struct conn_wait *cw = wait_new(c, hash, has_run);
+	struct worker *w = c->worker;
+
+	if (cw == NULL)
+		return;
 	w->awaits.yielded |= hash == NULL;
 	if (key_wait_begin(w, &cw->wait))
 		on_granted(&cw->wait.claim);
@@ -290,8 +325,26 @@ await_bar(struct conn *v, const struct store_key *key)
 	ASSERT(v->inner);
 	(void)outq_slot(&v->out, &v->worker->source, CONN_OUTPUT_LIMIT + 1);
 	v->met_lock = true;
-	barred_reads = false;
+	barred_reads = was_delayed = false;
 	v->worker->awaits.barred_hash = key->hash;
+}
+
+void
+await_delay(struct conn *c, const struct store_key *key)
+{
+	struct conn_wait *cw;
+
+	if (c->inner)
+		await_bar(c, key);
+	else if ((cw = wait_new(c, NULL, false)) != NULL && key_wait_begin(c->worker, &cw->wait))
+		key_wait_delay(&cw->wait);
+	was_delayed = true;
+}
+
+bool
+await_was_delayed(void)
+{
+	return was_delayed;
 }
 
 bool

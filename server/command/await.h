@@ -4,8 +4,8 @@
  * takes its place in the key's queue. When the claim is granted, the connection runs again. So
  * commands and transactions get a key in the order in which they have asked for it.
  *
- * Until the first claim of the process, commands do not look for locks. That claim waits until
- * every worker has begun to look.
+ * Without --durable, commands do not look for locks until the first claim of the process. That claim
+ * waits until every worker has begun to look.
  *
  * The worker that owns the connection or the wait calls all functions.
  */
@@ -32,6 +32,7 @@ struct key_wait {
 	TAILQ_ENTRY(key_wait) entry;
 	uint64_t held_since; /* microseconds, if the claim has met holds */
 	bool early;          /* not queued yet, because some workers do not look for locks */
+	bool delayed;        /* see key_wait_delay */
 	bool ready;          /* in the worker's list of grants */
 };
 
@@ -43,6 +44,10 @@ void key_wait_end(struct key_wait *wait);
 
 /* WAIT keeps its keys, and GRANTED is called again after the worker has served its sockets. */
 void key_wait_yield(struct key_wait *wait);
+
+/* The same, but GRANTED is called only after the next await_end_delays. */
+void key_wait_delay(struct key_wait *wait);
+void await_end_delays(struct worker *w);
 
 /* W was woken: calls GRANTED for the waits that have got their keys. */
 void await_wake(struct worker *w);
@@ -64,6 +69,11 @@ bool await_admit(struct conn *c, const struct store_key *key, bool reads);
 
 /* The command of C, a client's connection, runs again after the other connections have had a turn. */
 void await_turn(struct conn *c);
+
+/* The gate has delayed the command of C. For an inner connection, KEY counts as locked, and its
+ * owner tells the two cases apart by await_was_delayed. */
+void await_delay(struct conn *c, const struct store_key *key);
+bool await_was_delayed(void);
 
 /* Treats KEY as locked for the running command of V, an inner connection. */
 void await_bar(struct conn *v, const struct store_key *key);

@@ -3,12 +3,48 @@
 
 #include "base/assert.h"
 #include "proto/resp/table.h"
+#include "server/command/await.h"
 #include "server/command/routes.h"
 #include "server/journal/journal.h"
 
-/* With --sync=always: why a change could not be synced now. */
+/* Whether writes wait for a journal in STATE. The time counts from the first write that has. */
+static bool
+awaits_disk(struct worker *w, enum journal_state state)
+{
+	uint64_t *since = &w->commit.behind_since;
+
+	if (state != JOURNAL_BEHIND || !w->server->settings->durable) {
+		*since = 0;
+		return false;
+	}
+	if (*since == 0)
+		*since = worker_clock_ms(w);
+	return worker_clock_ms(w) - *since < w->server->settings->failover_wait;
+}
+
+bool
+gate_delays(struct worker *w, const struct store_key *key)
+{
+	if (!w->server->settings->durable || w->commit.journal == NULL)
+		return false;
+	if (awaits_disk(w, journal_write_state(w->commit.journal))) {
+		(void)commit_position(w); /* the sync wakes W */
+		return true;
+	}
+	return w->cluster != NULL && command_routes(w)->awaits_replicas(w, key);
+}
+
+void
+gate_check(struct worker *w)
+{
+	if (w->commit.behind_since == 0 ||
+	    !awaits_disk(w, journal_write_state(w->commit.journal)) || w->cluster != NULL)
+		await_end_delays(w);
+}
+
+/* Why a change could not be synced now. */
 static enum outcome_kind
-disk_refusal(const struct journal *journal)
+disk_refusal(struct worker *w)
 {
 	static const enum outcome_kind refusals[] = {
 	    [JOURNAL_OK] = OUTCOME_OK,
@@ -16,8 +52,10 @@ disk_refusal(const struct journal *journal)
 	    [JOURNAL_FULL] = OUTCOME_DISK_FULL,
 	    [JOURNAL_FAILED] = OUTCOME_DISK_FAILED,
 	};
+	const enum journal_state state =
+	    w->commit.journal != NULL ? journal_write_state(w->commit.journal) : JOURNAL_OK;
 
-	return journal != NULL ? refusals[journal_write_state(journal)] : OUTCOME_OK;
+	return awaits_disk(w, state) ? OUTCOME_OK : refusals[state];
 }
 
 /* Only writes need replicas. A refused touch would cost the client its read; a refused removal would leave an old
@@ -30,7 +68,7 @@ gate_refusal(struct worker *w, enum gate_change change, const struct store_key *
 		return OUTCOME_OK;
 	if (w->cluster != NULL && command_routes(w)->lacks_replicas(w, key))
 		return OUTCOME_TOO_FEW_REPLICAS;
-	return disk_refusal(w->commit.journal);
+	return disk_refusal(w);
 }
 
 /* Consumers must be able to drain a queue, so moves and reads of a stream's group are left out. */
@@ -71,6 +109,10 @@ gate_passes(struct conn *c, const struct command *cmd, const struct store_key *k
 
 	if (!(flags & CMD_WRITE) || gate_is_open(c->worker))
 		return true;
+	if (!(flags & CMD_READ) && gate_delays(c->worker, key)) {
+		await_delay(c, key);
+		return false;
+	}
 	refusal = gate_refusal(c->worker, flags & CMD_READ ? GATE_TOUCH : GATE_WRITE, key);
 	if (likely(refusal == OUTCOME_OK))
 		return gate_has_room(c, cmd, key);

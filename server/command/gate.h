@@ -26,7 +26,15 @@ enum gate_change {
 enum outcome_kind gate_refusal(
     struct worker *w, enum gate_change change, const struct store_key *key);
 
-/* Whether CMD may be executed for KEY. If not, answers it. Commands that change nothing always pass. */
+/* With --durable: whether a write of KEY should wait for the disk or the replicas to catch up
+ * (key_wait_delay). Ask this first: gate_refusal reports these faults only after a deadline. */
+bool gate_delays(struct worker *w, const struct store_key *key);
+
+/* Has the delayed writes try again: after a sync, or in a cluster at each tick. */
+void gate_check(struct worker *w);
+
+/* Whether CMD may be executed for KEY. If not, answers it, or has it wait (command_waits).
+ * Commands that change nothing always pass. */
 bool gate_passes(struct conn *c, const struct command *cmd, const struct store_key *key);
 
 /* The part of that for the memory of a durable cluster (server/replicate/reserve.h). CMD writes. */

@@ -4,6 +4,7 @@
 #include <stdlib.h>
 
 #include "base/assert.h"
+#include "server/command/gate.h"
 #include "server/command/outcome.h"
 #include "server/core/protocol.h"
 #include "server/core/worker.h"
@@ -138,6 +139,7 @@ holds_check(struct worker *w)
 	struct hold *h;
 
 	ASSERT(worker_is_own(w));
+	gate_check(w);
 	while ((h = TAILQ_FIRST(&w->commit.holds)) != NULL) {
 		const bool synced = commit_is_synced(w, h->position);
 

@@ -87,6 +87,9 @@ struct command_routes {
 	/* See reserve_refuses in server/replicate/reserve.h. */
 	bool (*lacks_room)(struct worker *w, const struct store_key *key, bool adds);
 
+	/* With --durable: whether it should wait for its replicas. LACKS_REPLICAS is false then. */
+	bool (*awaits_replicas)(struct worker *w, const struct store_key *key);
+
 	/* A write of C was refused and has no reply to say so: its writer's next `wait` fails. */
 	void (*refused_silently)(struct conn *c);
 

@@ -70,13 +70,20 @@ commit_turn_end(struct worker *w)
 	await_sync(w);
 }
 
+static bool
+depends_on_disk(const struct worker *w)
+{
+	return commit_is_pending(&w->commit) || w->commit.behind_since != 0 ||
+	    (w->cluster == NULL && !TAILQ_EMPTY(&w->awaits.delayed));
+}
+
 void
 commit_check(struct worker *w)
 {
 	struct commit_worker *cw = &w->commit;
 
 	ASSERT(worker_is_own(w));
-	if (!commit_is_pending(cw))
+	if (!depends_on_disk(w))
 		return;
 	cw->seen = journal_synced(w->server->journal);
 	for (struct commit_watch *watch = LIST_FIRST(&cw->watches), *next; watch != NULL;
@@ -88,7 +95,7 @@ commit_check(struct worker *w)
 		w->server->cluster_hooks->synced(w);
 	else
 		w->server->front->synced(w);
-	if (commit_is_pending(cw))
+	if (depends_on_disk(w))
 		await_sync(w);
 }
 

@@ -264,7 +264,7 @@ forward_meets_lock(struct forward *f, struct conn *v)
 	if (!await_take_barred(v, &hash))
 		return false;
 	conn_inner_reset(v);
-	forward_retry_later(f, OUTCOME_KEY_LOCKED);
+	forward_retry_later(f, await_was_delayed() ? OUTCOME_TOO_FEW_REPLICAS : OUTCOME_KEY_LOCKED);
 	return true;
 }
 

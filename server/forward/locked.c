@@ -34,6 +34,7 @@ struct locked {
 	uint64_t position; /* of the replication backlog before the request ran */
 	bool has_written;
 	bool is_in_line;
+	bool is_delayed;       /* by the gate, in its last run */
 	struct key_wait place; /* in the line, for a write that does not wait for its turn */
 	struct store_lock place_lock;
 	struct replicate_group group; /* of its slices */
@@ -74,7 +75,7 @@ on_first_in_line(struct key_wait *place UNUSED)
 static bool
 needs_line(struct link *l)
 {
-	return answerer_of(l)->waiting_writes > 0 ||
+	return answerer_of(l)->waiting_writes > 0 || await_was_delayed() ||
 	    load_relaxed(&link_worker(l)->cluster->cluster->grant.session_count) > 0;
 }
 
@@ -175,9 +176,16 @@ on_granted(struct key_wait *wait)
 {
 	struct locked *r = (struct locked *)wait;
 
-	leave_line(r);
+	r->is_delayed = false;
+	if (!link_worker(r->link)->server->settings->durable)
+		leave_line(r);
 	if ((r->conn == NULL && link_up(r->link)) || is_unfinished(r))
 		run(r);
+	if (r->is_delayed) {
+		key_wait_delay(wait); /* it keeps its keys and its place in the line */
+		return;
+	}
+	leave_line(r);
 	if (is_unfinished(r)) {
 		key_wait_yield(wait);
 		return;
@@ -226,9 +234,13 @@ bool
 locked_defer(struct link *l, const struct frame *frame, link_handler *handler,
     const uint64_t *hashes, unsigned n, bool only_reads)
 {
-	struct locked *r = locked_new(l, frame, handler, hashes, n);
+	struct locked *r = answerer_of(l)->granted;
 
-	if (r == NULL) {
+	if (r != NULL && await_was_delayed()) {
+		r->is_delayed = true;
+		return true;
+	}
+	if ((r = locked_new(l, frame, handler, hashes, n)) == NULL) {
 		reply_flags(l, frame->id, FORWARD_REFUSES);
 		return false;
 	}

@@ -14,6 +14,7 @@
 #include "server/forward/route.h"
 #include "server/forward/share.h"
 #include "server/forward/sync.h"
+#include "server/replicate/admission.h"
 #include "server/replicate/replicate.h"
 #include "server/replicate/reserve.h"
 #include "server/replicate/wait.h"
@@ -169,11 +170,30 @@ node_answers(struct worker *w, unsigned node)
 	return l != NULL && link_answers(l);
 }
 
+/* Whether the replicas of a durable cluster block a write of KEY, FOR_TOO_LONG or not. */
+static bool
+is_blocked(struct worker *w, const struct store_key *key, bool for_too_long)
+{
+	uint64_t waited;
+
+	if (!topology_is_durable(w->cluster->topology) ||
+	    !admission_is_closed(w->cluster->replicate, key, &waited))
+		return false;
+	replicate_want_replica(w);
+	return (waited >= w->server->settings->failover_wait) == for_too_long;
+}
+
+static bool
+awaits_replicas(struct worker *w, const struct store_key *key)
+{
+	return is_blocked(w, key, false);
+}
+
 static bool
 lacks_replicas(struct worker *w, const struct store_key *key)
 {
 	if (!replicate_refuses(w->cluster->replicate, key))
-		return false;
+		return is_blocked(w, key, true);
 	replicate_want_replica(w);
 	return true;
 }
@@ -198,6 +218,7 @@ const struct command_routes forward_routes = {
     .read_cached = cached_read,
     .lacks_replicas = lacks_replicas,
     .lacks_room = lacks_room,
+    .awaits_replicas = awaits_replicas,
     .refused_silently = replicate_fail_conn,
     .execute_replicated = sync_execute,
     .win_begin = sync_win_begin,

@@ -24,6 +24,7 @@ struct sync_hold {
 	struct replicate_wait wait;
 	uint64_t position; /* of the log: see commit_position */
 	uint64_t begun;    /* as link_now */
+	uint64_t beaten;   /* how long it had waited at its last heartbeat */
 	bool is_flush;     /* it waits for no replica, and needs no lease */
 	bool is_win;       /* the reply leaves even if the wait fails */
 	bool awaits_note;  /* POSITION is not known yet: see flush_is_noted */
@@ -517,14 +518,32 @@ is_on_disk(struct worker *w, struct sync_hold *h)
 	return !h->awaits_note && commit_is_synced(w, h->position);
 }
 
+/* In a durable cluster, a reply outwaits the failover of a replica. Its link gets heartbeats, as
+ * in locked.h. */
+static bool
+is_overdue(struct worker *w, struct sync_hold *h, uint64_t waited)
+{
+	const struct settings *s = w->server->settings;
+
+	if (h->is_win)
+		return waited >= s->peer_timeout / 4;
+	if (!topology_is_durable(w->cluster->topology) || !cluster_has_keys(w->cluster) ||
+	    (h->link != NULL && link_role(h->link) == HANDSHAKE_OPERATOR))
+		return waited >= replicate_hold_limit(w);
+	if (h->link != NULL && waited >= h->beaten + s->peer_timeout / 4) {
+		h->beaten = waited;
+		(void)link_write(h->link, FRAME_REPLY, 0, h->id, SLICE_LITERAL(""));
+	}
+	return waited >= MAX(s->failover_wait, replicate_hold_limit(w));
+}
+
 /* Finishes H if its result is known. */
 static void
 check(struct worker *w, struct sync_hold *h)
 {
 	struct cluster_worker *cw = w->cluster;
 	const uint64_t waited = link_now(w) - h->begun;
-	const bool overdue =
-	    waited >= (h->is_win ? w->server->settings->peer_timeout / 4 : replicate_hold_limit(w));
+	const bool overdue = is_overdue(w, h, waited);
 
 	if (!h->is_win && topology_is_durable(cw->topology))
 		h->wait.need = MIN(h->wait.need, replicas_needed(w));

@@ -3,6 +3,7 @@
 #include <string.h>
 
 #include "base/assert.h"
+#include "server/command/gate.h"
 #include "server/forward/answer.h"
 #include "server/forward/flush_news.h"
 #include "server/forward/impl.h"
@@ -172,6 +173,7 @@ forward_tick(struct worker *w)
 	flush_tick(w);
 	marks_tick(w);
 	locked_tick(w);
+	gate_check(w);
 	sync_check(w);
 	forward_end_delays(w);
 	w->cluster->forward->ticks++;

@@ -326,6 +326,9 @@ keeper_take_message(struct keeper_process *k, const struct keeper_message *m, in
 	case KEEPER_LEAVE:
 		agreement_leave(&k->agreement, now);
 		break;
+	case KEEPER_UNFIT:
+		durable_report_unfit(&k->agreement, m->node, now);
+		break;
 	case KEEPER_WAIT_AGAIN:
 		agreement_wait_again(&k->agreement, now);
 		break;

@@ -55,6 +55,7 @@ server_membership_libmembership_a_SOURCES = \
 	server/membership/thread.c server/membership/thread.h \
 	server/membership/tunnel.c server/membership/tunnel.h \
 	server/membership/vet.c server/membership/vet.h \
+	server/membership/unfit.c server/membership/unfit.h \
 	server/membership/votes.c server/membership/votes.h \
 	server/membership/worker.c \
 	server/membership/zone.c server/membership/zone.h \

@@ -42,6 +42,7 @@
 #include "server/membership/supervise.h"
 #include "server/membership/thread.h"
 #include "server/membership/tunnel.h"
+#include "server/membership/unfit.h"
 #include "server/membership/votes.h"
 #include "server/membership/zone.h"
 
@@ -110,6 +111,7 @@ struct membership_thread {
 	struct promotion promotion;
 	struct learner learner;
 	struct leave leave;
+	struct unfit unfit;
 	struct loaders loaders;
 	struct replace replace;
 	struct room room;

@@ -285,7 +285,7 @@ settle_by_vote(struct membership_thread *t)
 	if (s->state == SETTLE_DONE && !s->lost)
 		return;
 	has_all = has_all_items(t);
-	if (has_all && s->lost && !room_refuses_keys(t->cluster) &&
+	if (has_all && s->lost && !room_refuses_keys(t->cluster) && !unfit_refuses_keys(t) &&
 	    recovery_may_ask_for_keys(t->cluster))
 		votes_ready(t);
 	if (s->state != SETTLE_DONE && (has_all || monotonic_ms() - s->begun >= SETTLE_MS))

@@ -261,6 +261,7 @@ member_tick(struct membership_thread *t)
 	diagnosis_tick(t);
 	settle_tell(t);
 	leave_tick(t);
+	unfit_tick(t);
 	learner_tick(t);
 	if (!halt_is_paused(t->cluster))
 		replace_tick(t);

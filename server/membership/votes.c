@@ -289,6 +289,15 @@ votes_wait_again(struct membership_thread *t)
 }
 
 void
+votes_report_unfit(struct membership_thread *t, uint64_t node_id)
+{
+	struct keeper_message *m = begin(t, KEEPER_UNFIT);
+
+	m->node = node_id;
+	(void)keeper_tell(&t->cluster->keeper, m, -1);
+}
+
+void
 votes_leave(struct membership_thread *t)
 {
 	(void)keeper_tell(&t->cluster->keeper, begin(t, KEEPER_LEAVE), -1);

@@ -95,6 +95,9 @@ void votes_wait_again(struct membership_thread *t);
 /* This node is about to end. To be said again until others own its keys. */
 void votes_leave(struct membership_thread *t);
 
+/* See unfit.h. */
+void votes_report_unfit(struct membership_thread *t, uint64_t node_id);
+
 /* Gives the keeper the connection of S, whose other end is a keeper. False where it does not take it. */
 bool votes_take_session(struct membership_thread *t, const struct session *s);
 

@@ -1,5 +1,6 @@
 noinst_LIBRARIES += server/replicate/libreplicate.a
 server_replicate_libreplicate_a_SOURCES = \
+	server/replicate/admission.c server/replicate/admission.h \
 	server/replicate/anti_entropy.c server/replicate/anti_entropy.h \
 	server/replicate/apply.c server/replicate/apply.h \
 	server/replicate/apply_context.h server/replicate/apply_structure.c \

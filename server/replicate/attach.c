@@ -132,6 +132,8 @@ replicate_start(struct cluster *cl)
 	    .resync_interval = server->settings->resync_interval * UINT64_C(1000000),
 	    .loaded_version = cl->loaded_version,
 	    .min_replicas = server->settings->min_replicas,
+	    .holds_writes = server->settings->sync == JOURNAL_SYNC_ALWAYS ||
+		server->settings->sync_replicas > 0,
 	    .durable = server->settings->durable};
 
 	ASSERT(getrandom(&options.seed, sizeof(options.seed), 0) == (ssize_t)sizeof(options.seed));

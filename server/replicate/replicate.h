@@ -130,6 +130,7 @@ struct replicate_options {
 	uint64_t
 	    loaded_version;    /* the last version of the loaded memory file; 0 = none was loaded */
 	unsigned min_replicas; /* see replicate_refuses */
+	bool holds_writes;     /* every reply to a write waits for the replicas */
 	bool durable;          /* --durable */
 };
 

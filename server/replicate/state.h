@@ -152,6 +152,8 @@ struct replicate_peer {
 	/* Atomic; worker 0 writes it: what ANTI_ENTROPY_WANTED was when the last round began. */
 	uint64_t anti_entropy_begun;
 
+	uint64_t
+	    late_at; /* atomic: when some worker last found it too far behind; see admission.c */
 	uint64_t shortfall; /* atomic; see shortfall.c */
 
 	struct freshness freshness;
@@ -281,6 +283,17 @@ struct changed_key {
 	uint64_t position; /* the head of the backlog before the change */
 };
 
+/* See admission.h. Times are by the transport's clock and by node; 0 = not now. */
+struct admission {
+	uint64_t blocks_since[RING_NODES_MAX]; /* writes wait for it */
+	uint64_t owed_since[RING_NODES_MAX];   /* it has lacked some copy at every tick */
+	uint64_t alone_since;                  /* writes wait for a stand-in */
+	struct {
+		uint32_t point;
+		uint64_t since;
+	} copies[HOLD_BUCKETS]; /* writes to that point wait for a copy */
+};
+
 /* A worker as a writer of one edit log. */
 struct logged {
 	uint64_t position; /* behind its last entry */
@@ -330,6 +343,7 @@ struct replicate_worker {
 	struct tracked_writes writes[TRACKED_WRITERS];
 	struct loser losers[TRACKED_WRITERS];
 	struct changed_key changed[CHANGED_KEYS];
+	struct admission admission;
 	struct refusals refusals;
 	struct written_pools written_pools;
 	bool has_losers;   /* there has been one */
@@ -399,6 +413,7 @@ struct replicate {
 	unsigned finished;   /* workers; see replicate_finish */
 
 	/* Atomic. */
+	uint64_t blocker;      /* see admission_take_blocker */
 	uint32_t *wins;        /* see wins.h */
 	uint64_t random;       /* the seeds of anti-entropy */
 	uint64_t marked_epoch; /* see replicate_marked_epoch */

@@ -3,6 +3,7 @@
 #include "server/replicate/edits/turn.h"
 #include "base/assert.h"
 #include "base/atomics.h"
+#include "server/replicate/admission.h"
 #include "server/replicate/anti_entropy.h"
 #include "server/replicate/edits/log.h"
 #include "server/replicate/heat.h"
@@ -399,6 +400,8 @@ replicate_tick(struct replicate_worker *w)
 	heat_tick(w);
 	reclaim_tick(w);
 	reserve_tick(w);
+	if (w->placement.durable)
+		admission_tick(w);
 	if (edit_logs_are_used(w->replicate))
 		edit_log_reclaim(w);
 	more = mark_slice(w);

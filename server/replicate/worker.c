@@ -140,6 +140,7 @@ replicate_set_placement(struct replicate_worker *w, const struct replicate_place
 	w->eligible = placement_is_eligible(w, placement->self);
 	take_changes(w, placement);
 	w->placed_at = w->backlog.head;
+	memset(&w->admission, 0, sizeof(w->admission));
 	if (w->placement.own_since > w->previous_epoch ||
 	    w->placement.own_since == placement->epoch)
 		w->old_entries = w->backlog.number;

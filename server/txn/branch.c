@@ -7,14 +7,12 @@
 #include <string.h>
 
 #include "base/assert.h"
-#include "server/command/gate.h"
 #include "server/core/compat.h"
 #include "server/core/protocol.h"
 #include "server/core/report.h"
 #include "server/forward/route.h"
 #include "server/forward/sync.h"
 #include "server/replicate/replicate.h"
-#include "server/replicate/restate.h"
 #include "server/settings/settings.h"
 #include "server/txn/impl.h"
 
@@ -150,27 +148,6 @@ owns_keys(struct branch *b)
 	return are_local(b, b->keys);
 }
 
-static enum verdict
-gate_verdict(const struct branch *b)
-{
-	enum outcome_kind refusal = OUTCOME_OK;
-	struct slice keys = b->wanted;
-	enum verdict verdict = VERDICT_OK;
-	char why[COMPAT_WHY_MAX];
-	struct branch_key k;
-
-	if (b->writes && !compat_permits(b->worker, COMPAT_WRITES, why))
-		return VERDICT_REFUSED;
-	if (!b->writes || gate_is_open(b->worker))
-		return VERDICT_OK;
-	while (refusal == OUTCOME_OK && branch_take_key(b, &keys, &k))
-		if (k.use & USE_WRITES)
-			refusal = gate_refusal(b->worker, GATE_WRITE, &k.key);
-	while (verdict < VERDICT_REFUSED && verdict_outcome(verdict) != refusal)
-		verdict++;
-	return verdict;
-}
-
 /* Begins to watch keys of B, or checks that they have not changed. */
 static enum verdict
 watch_verdict(struct branch *b)
@@ -211,7 +188,7 @@ admit(struct branch *b)
 	if (w->cluster != NULL)
 		b->position = replicate_position(w->cluster->replicate);
 	verdict = watch_verdict(b);
-	return verdict == VERDICT_OK ? gate_verdict(b) : verdict;
+	return verdict == VERDICT_OK ? branch_gate_verdict(b) : verdict;
 }
 
 /* ---------------------------------------------------------------- steps */
@@ -348,18 +325,6 @@ delays_move(const struct branch *b)
 	    !b->has_run && b->steps.len == 0;
 }
 
-static void
-restate_keys(struct branch *b)
-{
-	struct replicate_group *group = replicate_group_enter(&b->group);
-	struct branch_key k;
-
-	for (struct slice keys = b->keys; branch_take_key(b, &keys, &k);)
-		if ((k.use & (USE_WRITES | USE_GUARD)) == USE_WRITES)
-			restate_unchanged(b->worker->cluster->replicate, &k.key, b->position);
-	replicate_group_leave(group);
-}
-
 /* Does the next piece of work with the keys of B. VERDICTS: there is more. */
 static enum verdict
 work(struct branch *b)
@@ -382,9 +347,9 @@ work(struct branch *b)
 		run_slice(b);
 		replicate_group_leave(group);
 	}
-	if (verdict == VERDICT_OK && (b->asked & ASK_END) && b->worker->gates_writes &&
-	    b->worker->cluster != NULL && !has_more(b))
-		restate_keys(b);
+	if (verdict == VERDICT_OK && ((b->asked & ASK_END) || b->secures) &&
+	    b->worker->gates_writes && b->worker->cluster != NULL && !has_more(b))
+		branch_restate_keys(b);
 	store_claim_leave(outer);
 	if (verdict != VERDICT_OK)
 		return verdict;
@@ -440,9 +405,11 @@ static void
 on_keys(struct key_wait *wait)
 {
 	struct branch *b = (struct branch *)wait;
-	const enum verdict verdict = work(b);
+	enum verdict verdict;
 
-	if (verdict == VERDICTS)
+	if (branch_is_delayed(b, wait))
+		return;
+	if ((verdict = work(b)) == VERDICTS)
 		key_wait_yield(wait);
 	else if (verdict == VERDICT_OK && unlikely(b->secures) &&
 	    b->worker->server->settings->durable)
@@ -471,8 +438,10 @@ on_growth(struct key_wait *wait)
 {
 	struct branch *b = ((struct growth *)wait)->branch;
 
+	if (branch_is_delayed(b, wait))
+		return;
 	store_claim_adopt(b->worker->store, &b->wait.claim, &wait->claim);
-	branch_answer(b, b->is_gated ? VERDICT_OK : gate_verdict(b));
+	branch_answer(b, b->is_gated ? VERDICT_OK : branch_gate_verdict(b));
 }
 
 /* Returns the wait for b->wanted, with room for its locks. NULL if memory is out. */

@@ -164,6 +164,13 @@ bool branch_take_key(const struct branch *b, struct slice *keys, struct branch_k
 bool branch_read_first(struct branch *b);
 bool branch_read_later(struct branch *b);
 
+/* writes.c: the gate for b->wanted. If the first returns true, WAIT will be granted again. */
+bool branch_is_delayed(const struct branch *b, struct key_wait *wait);
+enum verdict branch_gate_verdict(const struct branch *b);
+
+/* writes.c: see server/replicate/restate.h. */
+void branch_restate_keys(struct branch *b);
+
 /* rights.c: whether the user of B, whose coordinator is a sidecar, may lock b->wanted. */
 bool branch_may_lock(struct branch *b);
 

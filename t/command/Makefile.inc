@@ -5,5 +5,6 @@ UNIT += t/command/test_doc
 endif
 
 SCRIPT_TESTS += t/command/every_row.py \
+	t/command/confirm.py \
 	t/command/pool_policy.py \
 	t/command/sync_always.py

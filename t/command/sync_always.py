@@ -6,7 +6,6 @@
 
 import contextlib
 import os
-import pathlib
 import select
 import signal
 import socket
@@ -20,6 +19,7 @@ import preload
 import testlib
 import voting
 from certificates import has_uring
+from disks import Disk
 from resp import Resp
 from web import ask, http_port
 
@@ -47,34 +47,6 @@ WRITES = [
     (b"*5\r\n$4\r\nMSET\r\n$4\r\nKEY!\r\n$1\r\n2\r\n$4\r\nKEY!\r\n$1\r\n3\r\n", b"+OK\r\n"),
     (BINARY_SET, b"\x81\x01\0\0\0\0\0\0"),
 ]
-
-
-class Disk:
-    """A data directory whose syncs obey the test: see t/lib/failing_disk.c."""
-
-    def __init__(self, directory):
-        self.option = "--data-dir=" + directory
-        self.orders, self.counter = pathlib.Path(directory + ".orders"), pathlib.Path(directory + ".syncs")
-        self.orders.write_bytes(b"-")
-        self.counter.touch()
-
-    def syncs(self):
-        return self.counter.stat().st_size
-
-    def order(self, order):
-        with open(self.orders, "r+b") as f:
-            f.write(order)
-
-    @contextlib.contextmanager
-    def ordered(self, order):
-        self.order(order)
-        try:
-            yield
-        finally:
-            self.order(b"-")
-
-    def hanging(self):
-        return self.ordered(b"h")
 
 
 def is_silent(c):

@@ -26,9 +26,8 @@ FACES = {
     "slab": {"slab/store.h", "slab/flush.h", "slab/look.h", "slab/keylock.h", "slab/holds.h", "slab/string_edit.h", "slab/overdraft.h",
              "slab/loan.h", "slab/compress/compressor.h", "slab/quota.h", "slab/quota_table.h", "slab/structure.h"},
     "replicate": {f"server/replicate/{name}.h"
-                  for name in ("attach", "custody", "group", "handover", "position_table", "replicate", "reserve", "restate",
-                               "shortfall",
-                               "wait", "wins", "written_pools")},
+                  for name in ("admission", "attach", "custody", "group", "handover", "position_table", "replicate", "shortfall",
+                               "reserve", "restate", "wait", "wait_disk", "wins", "written_pools")},
 }
 FAST = {"slab/look.h": {"server/exec/read_loop.h", "server/forward/route.c"}}
 # Only the server's own code can replay a journal and encode its structures.

@@ -1,0 +1,155 @@
+/* server/replicate/admission.c: see admission.h. */
+#include "server/replicate/admission.h"
+
+#include <sys/param.h>
+
+#include "base/assert.h"
+#include "server/replicate/edits/log.h"
+#include "server/replicate/lacks.h"
+#include "server/replicate/placement.h"
+
+/* The limits of the lag. Writes whose replies wait should not pile up unconfirmed. */
+#define LAG_US      1000000u
+#define HELD_LAG_US 250000u
+
+/* The lag of one worker stops the others too, for so long after its tick. */
+#define SHARED_US 100000u
+
+/* A replica that blocks writes for so long is reported. Its stand-in would need a resync too. */
+#define BLOCKS_US        1000000u
+#define RESYNC_BLOCKS_US 10000000u
+
+static bool
+awaits_resync(const struct replica_session *session)
+{
+	return session == NULL || !session_is_up(session) || session->unfit ||
+	    lacks_has_gap(session->peer);
+}
+
+static bool
+is_late(const struct replicate_worker *w, uint64_t since, uint64_t now)
+{
+	return since != 0 &&
+	    now > since + (w->replicate->options.holds_writes ? HELD_LAG_US : LAG_US);
+}
+
+static bool
+is_behind(const struct replicate_worker *w, unsigned node, uint64_t now)
+{
+	return awaits_resync(w->outgoing[node]) ||
+	    is_late(w, w->outgoing[node]->counts.lag_since, now) ||
+	    now < load_relaxed(&w->outgoing[node]->peer->late_at) + SHARED_US;
+}
+
+/* Writes that wait for a copy are acknowledged, so they are no part of the lag. */
+static bool
+awaits_copy(const struct replica_session *session, const struct store_key *key, uint32_t point)
+{
+	struct replicate *r = session->worker->replicate;
+	const unsigned log = edit_log_of(r, point);
+	const struct jobs *jobs = &session->peer->followers[log].jobs;
+	bool awaits;
+
+	lock_take(&r->logs[log].lock);
+	awaits = jobs_find_hold(jobs, point) != NULL || jobs_owe(jobs, key, STORE_SEQNO_MAX);
+	lock_release(&r->logs[log].lock);
+	return awaits;
+}
+
+/* Returns *SINCE, which begins at NOW if it is 0. */
+static uint64_t
+begun(uint64_t *since, uint64_t now)
+{
+	if (*since == 0)
+		*since = now;
+	return *since;
+}
+
+/* OWED is owed_since of the replica whose copy blocks POINT, or 0. Returns since when a copy has
+ * done so, or UINT64_MAX. */
+static uint64_t
+note_copy(struct admission *a, uint32_t point, uint64_t owed, uint64_t now)
+{
+	const unsigned i = hold_bucket(point);
+
+	if (a->copies[i].since < owed || (owed == 0 && a->copies[i].point == point))
+		a->copies[i].since = 0;
+	if (owed == 0)
+		return UINT64_MAX;
+	if (a->copies[i].point != point)
+		a->copies[i].since = 0;
+	a->copies[i].point = point;
+	return begun(&a->copies[i].since, now);
+}
+
+bool
+admission_is_closed(struct replicate_worker *w, const struct store_key *key, uint64_t *waited)
+{
+	const uint64_t now = w->replicate->transport->clock();
+	const uint32_t point = placement_point_cached(w, key);
+	struct admission *a = &w->admission;
+	uint16_t holders[HOLDERS_MAX];
+	const unsigned n = placement_holders(w, point, holders);
+	bool lacks_replica = replicate_least_copies(w) > 0;
+	uint64_t since = UINT64_MAX, owed = 0, copying;
+
+	ASSERT(replicate_worker_is_own(w) && w->placement.durable);
+	if (n == 0 || holders[0] != w->placement.self)
+		return false;
+	for (const uint16_t *node = holders + 1; node < holders + n; node++) {
+		if (!placement_is_eligible(w, *node))
+			continue;
+		lacks_replica = false;
+		if (is_behind(w, *node, now))
+			since = MIN(since, begun(&a->blocks_since[*node], now));
+		else if (is_late(w, a->owed_since[*node], now) &&
+		    awaits_copy(w->outgoing[*node], key, point))
+			owed = a->owed_since[*node];
+	}
+	copying = note_copy(a, point, owed, now);
+	since = MIN(since, copying);
+	if (lacks_replica)
+		since = begun(&a->alone_since, now);
+	*waited = since < now ? (now - since) / 1000 : 0;
+	return since != UINT64_MAX;
+}
+
+/* If most replicas are behind, the fault is more likely this node's. */
+void
+admission_tick(struct replicate_worker *w)
+{
+	const uint64_t now = w->replicate->transport->clock();
+	struct admission *a = &w->admission;
+	unsigned behind = 0, followers = 0;
+	uint64_t blocker = 0;
+
+	for (unsigned i = 0; i < w->placement.count; i++) {
+		const struct replica_session *session = w->outgoing[i];
+		const bool is_owed = session != NULL && load_relaxed(&session->peer->owed_jobs) > 0;
+
+		if (!w->placement.is_follower[i])
+			continue;
+		followers++;
+		if (session != NULL && session->counts.lag_since != 0 &&
+		    now > session->counts.lag_since + LAG_US)
+			store_relaxed(&session->peer->late_at, now);
+		a->owed_since[i] = is_owed ? begun(&a->owed_since[i], now) : 0;
+		if (!is_behind(w, i, now)) {
+			a->blocks_since[i] = 0;
+			continue;
+		}
+		behind++;
+		if (a->blocks_since[i] != 0 &&
+		    now > a->blocks_since[i] +
+			    (awaits_resync(session) ? RESYNC_BLOCKS_US : BLOCKS_US))
+			blocker = w->placement.ids[i];
+	}
+	if (blocker != 0 && 2 * behind <= followers + 1)
+		store_relaxed(&w->replicate->blocker, blocker);
+}
+
+uint64_t
+admission_take_blocker(struct replicate *r)
+{
+	return __atomic_exchange_n(&r->blocker, 0, __ATOMIC_RELAXED);
+}

@@ -1,0 +1,27 @@
+/* server/replicate/admission.h: whether the replicas of a durable cluster can follow another write.
+ *
+ * Any eligible replica can be promoted with what it has. So the lag at which a primary stops
+ * admitting writes is the most that a failover can undo.
+ *
+ * The time that writes may wait counts from the first write that has met the fault, so that no
+ * client waits for a replica that others have waited for in vain. A new placement restarts it.
+ */
+#ifndef SERVER_REPLICATE_ADMISSION_H
+#define SERVER_REPLICATE_ADMISSION_H
+
+#include <stdbool.h>
+#include <stdint.h>
+
+struct replicate;
+struct replicate_worker;
+struct store_key;
+
+/* Whether a write of KEY must not be executed now. If so, sets *WAITED to that time, in
+ * milliseconds. W's thread, also for the tick. */
+bool admission_is_closed(struct replicate_worker *w, const struct store_key *key, uint64_t *waited);
+void admission_tick(struct replicate_worker *w);
+
+/* Returns a replica that has blocked writes for too long since the last call, or 0. Any thread. */
+uint64_t admission_take_blocker(struct replicate *r);
+
+#endif

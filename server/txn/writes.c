@@ -1,0 +1,54 @@
+/* server/txn/writes.c: what a branch does for the keys that it may write, before and after its steps. */
+#include "server/command/gate.h"
+#include "server/core/compat.h"
+#include "server/link/cluster.h"
+#include "server/replicate/restate.h"
+#include "server/txn/impl.h"
+
+bool
+branch_is_delayed(const struct branch *b, struct key_wait *wait)
+{
+	struct branch_key k;
+
+	if (!b->writes || b->is_gated || b->state != BRANCH_WAITING || !b->worker->gates_writes)
+		return false;
+	for (struct slice keys = b->wanted; branch_take_key(b, &keys, &k);)
+		if ((k.use & USE_WRITES) && gate_delays(b->worker, &k.key)) {
+			key_wait_delay(wait);
+			return true;
+		}
+	return false;
+}
+
+enum verdict
+branch_gate_verdict(const struct branch *b)
+{
+	enum outcome_kind refusal = OUTCOME_OK;
+	struct slice keys = b->wanted;
+	enum verdict verdict = VERDICT_OK;
+	char why[COMPAT_WHY_MAX];
+	struct branch_key k;
+
+	if (b->writes && !compat_permits(b->worker, COMPAT_WRITES, why))
+		return VERDICT_REFUSED;
+	if (!b->writes || gate_is_open(b->worker))
+		return VERDICT_OK;
+	while (refusal == OUTCOME_OK && branch_take_key(b, &keys, &k))
+		if (k.use & USE_WRITES)
+			refusal = gate_refusal(b->worker, GATE_WRITE, &k.key);
+	while (verdict < VERDICT_REFUSED && verdict_outcome(verdict) != refusal)
+		verdict++;
+	return verdict;
+}
+
+void
+branch_restate_keys(struct branch *b)
+{
+	struct replicate_group *group = replicate_group_enter(&b->group);
+	struct branch_key k;
+
+	for (struct slice keys = b->keys; branch_take_key(b, &keys, &k);)
+		if ((k.use & (USE_WRITES | USE_GUARD)) == USE_WRITES)
+			restate_unchanged(b->worker->cluster->replicate, &k.key, b->position);
+	replicate_group_leave(group);
+}
