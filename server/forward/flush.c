@@ -335,6 +335,8 @@ round_done(struct flush *flush)
 		start_again(flush, OUTCOME_PEER_SILENT);
 	} else if (flush->round != FLUSH_FLAG_ASK) {
 		(flush->request.slices > 0 ? sweep_all : finish)(flush);
+	} else if (flush_is_ahead(w, flush->version)) {
+		start_again(flush, OUTCOME_NO_QUORUM);
 	} else if (flush_is_outdated(flush->asked, flush->version) &&
 	    link_now(w) < flush->timeout) {
 		store_seqno_raise(w->store, flush->version);

@@ -143,6 +143,13 @@ flush_is_outdated(uint64_t asked, uint64_t highest)
 	return highest > asked + FLUSH_UNASKED_VERSIONS / 2;
 }
 
+bool
+flush_is_ahead(const struct worker *w, uint64_t version)
+{
+	return w->cluster->votes &&
+	    version >> TOPOLOGY_EPOCH_SHIFT > topology_epoch(w->cluster->topology);
+}
+
 /* Answers the first round, whose sender was at the version ASKED. The frame may have been stuck in
  * a partition while the flush ended without this node; later writes must survive it. */
 static uint64_t
@@ -289,7 +296,8 @@ due_done(struct flush_due *due)
 	const bool complete = !due->failed && !flush_find_unreachable(w, &node);
 
 	/* A version that misses some primary would pass for the whole flush: try again. */
-	if (w->cluster->votes && (!complete || !flush_has_quorum(w)))
+	if (w->cluster->votes &&
+	    (!complete || !flush_has_quorum(w) || flush_is_ahead(w, news.version)))
 		return;
 	if (!flush_plan_done(&w->cluster->cluster->flush, news.order))
 		return;

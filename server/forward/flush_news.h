@@ -58,6 +58,10 @@ uint64_t flush_so_far(struct worker *w);
  * the version ASKED. Such a node answers the round, but removes nothing. */
 bool flush_is_outdated(uint64_t asked, uint64_t highest);
 
+/* Whether VERSION is from a later epoch than W's. This node's next versions would be below it, so a
+ * flush with VERSION must not end before this node has that epoch. */
+bool flush_is_ahead(const struct worker *w, uint64_t version);
+
 /* Returns the version up to which a flush removes items. HIGHEST is the highest that a peer has
  * reported. COMPLETE: every node that has keys has reported. */
 uint64_t flush_version(struct worker *w, uint64_t highest, bool complete);

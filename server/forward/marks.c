@@ -58,8 +58,7 @@ marks_set(struct worker *w, const struct store_flush_mark *mark, enum store_orig
 {
 	(void)store_flush_prefix(w->store, mark, origin);
 	counter_add(w, cmd_flush_prefix, 1);
-	return !w->cluster->votes ||
-	    mark->seqno >> TOPOLOGY_EPOCH_SHIFT <= topology_epoch(w->cluster->topology);
+	return !flush_is_ahead(w, mark->seqno);
 }
 
 /* ---------------------------------------------------------------- taking frames */

@@ -402,3 +402,25 @@ Test(flush, is_not_survived_by_a_busy_counter)
 	HEAR(s, "$0\r\n\r\n");
 	talk_free(t);
 }
+
+/* The other node's mark would remove the writes that follow the flush, whose versions are late. */
+Test(flush, does_not_end_on_a_node_in_an_earlier_epoch)
+{
+	struct talk *t = talk_new(3);
+	struct speaker *s = talk_client(t, 0);
+	struct cluster_worker *cw = talk_machine(t, 0)->worker->cluster;
+	const uint64_t next = (topology_epoch(cw->topology) + 1) << TOPOLOGY_EPOCH_SHIFT;
+
+	SAY(s, "FLUSH_PREFIX k", OK);
+	store_version_stride(store_of(t, 0), 8, 0, next);
+	store_version_late(store_of(t, 0), next - 4096);
+	for (unsigned i = 0; i < 3; i++)
+		store_seqno_raise(store_of(t, i), next + 1);
+	talk_ask(s, "FLUSH_PREFIX k");
+	for (unsigned i = 0; i < 20; i++) {
+		cw->votes = true;
+		talk_turn(t);
+	}
+	cr_assert(s->received.len == 0);
+	talk_free(t);
+}
