@@ -507,8 +507,8 @@ static const struct forward_ops flush_ops = {
     .free = flush_free,
 };
 
-void
-forward_flush(struct conn *c, struct reply_to to, const struct flush_request *request)
+static void
+begin_request(struct conn *c, struct reply_to to, const struct flush_request *request)
 {
 	const struct cluster_worker *cw = c->worker->cluster;
 	unsigned nodes = (unsigned)topology_count(cw->topology);
@@ -537,4 +537,18 @@ forward_flush(struct conn *c, struct reply_to to, const struct flush_request *re
 			    .node_id = topology_node(cw->topology, i)->id};
 	if (LIST_NEXT(f, entry) == NULL)
 		flush_begin(f);
+}
+
+/* No vote records a delayed flush, so a restarted node could repeat it, or miss its cancellation. */
+void
+forward_flush(struct conn *c, struct reply_to to, const struct flush_request *request)
+{
+	if (topology_is_durable(c->worker->cluster->topology) &&
+	    milliseconds_to(c->worker, request->delay) > 0)
+		outcome_reply(c, to,
+		    (struct outcome){.kind = OUTCOME_REFUSED,
+			.why = SLICE_LITERAL(
+			    "a durable cluster has no delayed flush: send flush_all without a delay")});
+	else
+		begin_request(c, to, request);
 }

@@ -17,6 +17,7 @@
 #include <string.h>
 
 #include "base/assert.h"
+#include "base/log.h"
 #include "server/command/flush.h"
 #include "server/forward/flush_news.h"
 #include "server/forward/impl.h"
@@ -400,6 +401,16 @@ is_first(struct worker *w)
 	return true;
 }
 
+static void
+cancel_delayed(struct worker *w)
+{
+	const struct flush_news news = last_news(w);
+
+	if (news.milliseconds > 0 && flush_plan_done(&w->cluster->cluster->flush, news.order))
+		log_warn(
+		    "cancelled a delayed flush_all because the cluster is durable; send it again without a delay");
+}
+
 void
 flush_tick(struct worker *w)
 {
@@ -410,8 +421,11 @@ flush_tick(struct worker *w)
 
 	if (w->id != 0)
 		return;
+	if (topology_is_durable(w->cluster->topology))
+		cancel_delayed(w);
 	pass_on_to_all(w);
-	if (w->cluster->forward->due != NULL || !flush_plan_due(plan, now, &order))
+	if (w->cluster->forward->due != NULL || topology_is_durable(w->cluster->topology) ||
+	    !flush_plan_due(plan, now, &order))
 		return;
 	if (w->cluster->votes && (!flush_has_quorum(w) || flush_find_unreachable(w, &node)))
 		return;

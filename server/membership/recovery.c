@@ -27,7 +27,8 @@ apply_due_flush(struct cluster *cl)
 	struct store *st = cl->server->store;
 	uint64_t order;
 
-	if (load_relaxed(&cl->withheld) && store_flushed(st) < cl->loaded_version &&
+	if (!cl->server->settings->durable && load_relaxed(&cl->withheld) &&
+	    store_flushed(st) < cl->loaded_version &&
 	    flush_plan_due(&cl->flush, monotonic_ms(), &order))
 		store_flush_seqno(st, cl->loaded_version, STORE_FROM_SELF);
 }

@@ -87,7 +87,7 @@ saved_resume_flush(struct cluster *cl, const struct saved *s, bool eligible)
 	const struct saved_flush *flush = &s->flush;
 	const uint64_t now = wall_ms();
 
-	if (flush->order == 0)
+	if (flush->order == 0 || cl->server->settings->durable)
 		return;
 	if (flush->due > now) {
 		(void)flush_plan_learn(&cl->flush, flush->order, monotonic_ms(),

@@ -163,6 +163,7 @@ def writes_wait_at_the_bound():
     with durable_nodes.Nodes(3, [*WEAK, "--scripts", "--failover-wait=30000"]) as cluster:
         disks, keys = disks_of(cluster), list(itertools.islice(keys_on(cluster, "n0", "n1"), 7))
         expect_dependent_writes(cluster, disks)
+        assert b"no delayed flush" in cluster.nodes[0].connect().ask(b"flush_all 100\r\n")
         forms = [lambda key: [("SET", key, 1), ("APPEND", key, 2)], lambda key: [("SET", key, LARGE), ("SET", key, 12)],
                  lambda key: [("MSET", key, 1, key, 12)]]
         requests = [(Resp(cluster.nodes[n % 2].port), [*forms[n // 2](key), ("GET", key)]) for n, key in enumerate(keys[:6])]
