@@ -23,11 +23,12 @@ struct apply_context {
 };
 
 /* Whether the key's item stays if the record cannot be stored. An ineligible node is not promoted, and
- * may need the memory for the replacement. */
+ * may need the memory for the replacement. By a later topology it may have failed back. */
 static inline bool
 apply_keeps_previous(const struct apply_context *ctx)
 {
-	return ctx->session->worker->placement.durable && ctx->session->worker->eligible;
+	return ctx->session->worker->placement.durable &&
+	    (ctx->session->worker->eligible || ctx->ahead);
 }
 
 /* The guard of a record; CONTEXT is its struct apply_context. */

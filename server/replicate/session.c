@@ -22,6 +22,7 @@
 #include "server/replicate/lacks.h"
 #include "server/replicate/placement.h"
 #include "server/replicate/pool_set.h"
+#include "server/replicate/shortfall.h"
 #include "server/replicate/wall_clock.h"
 
 /* Flags of ACK frames. Nodes of 0.2.0 neither send nor read them. */
@@ -254,13 +255,13 @@ receive_ack(struct replica_session *session, const struct frame *frame)
 	session->is_full = frame->flags & ACK_FULL;
 	if (messages > session->sender.acked && frame->id <= s->acked)
 		count_delay(session, changed);
-	if (!edit_sender_take_ack(session, messages, !(frame->flags & ACK_UNFIT)))
-		return false;
 	if (unlikely(session->unfit != ((frame->flags & ACK_UNFIT) != 0))) {
 		session->unfit = !session->unfit;
 		session->worker->acked = true;
 		store_relaxed(&session->peer->unfit, session->unfit);
 	}
+	if (!edit_sender_take_ack(session, messages, !(frame->flags & ACK_UNFIT)))
+		return false;
 	if (frame->id <= s->acked)
 		return true;
 	if (!is_entry_end(&session->worker->backlog, s->acked, frame->id))
@@ -271,6 +272,18 @@ receive_ack(struct replica_session *session, const struct frame *frame)
 	session->worker->acked = true;
 	count_delay(session, changed);
 	return true;
+}
+
+/* Writes are confirmed without an ineligible node. If it refuses one after it has asked for its keys,
+ * only this keeps the primary from handing them over. */
+static bool
+is_fit(const struct replica_session *session)
+{
+	const struct replicate_worker *w = session->worker;
+
+	return lacks_is_fit(session->peer) &&
+	    (likely(w->eligible) || !w->placement.durable ||
+		shortfall_of(w->replicate, session->peer->id, false) == SHORTFALL_NONE);
 }
 
 /* ACK stays due if the link has no room. Older peers send no messages, and get no count. A cluster
@@ -291,7 +304,7 @@ write_ack(struct replica_session *session, struct replica_ack *ack)
 	memcpy(body, words, sizeof(words));
 	session->ack_sent = true;
 	session->is_full = load_relaxed(&session->worker->replicate->is_full);
-	session->ack_was_fit = !ack->unfit && lacks_is_fit(session->peer);
+	session->ack_was_fit = !ack->unfit && is_fit(session);
 	transport->frame_end(session->link, FRAME_ACK,
 	    (ack->refuses ? ACK_REFUSED : 0) | (ack->ignores ? ACK_IGNORED : 0) |
 		(session->ack_was_fit ? 0 : ACK_UNFIT) | (session->is_full ? ACK_FULL : 0),
@@ -318,7 +331,7 @@ send_synced_ack(struct replica_session *session, const struct replicate_disk *di
 	write_held_ack(session, disk);
 	if (!held->due && is_news) {
 		*held = *ack;
-		held->unfit = !lacks_is_fit(session->peer);
+		held->unfit = !is_fit(session);
 		ack->refuses = ack->ignores = false;
 		session->held_until = disk->position(session->link);
 		write_held_ack(session, disk);
@@ -345,7 +358,7 @@ void
 replica_session_report_fit(struct replica_session *session)
 {
 	if (session->outgoing ||
-	    (session->ack_sent && session->ack_was_fit == lacks_is_fit(session->peer) &&
+	    (session->ack_sent && session->ack_was_fit == is_fit(session) &&
 		session->is_full == load_relaxed(&session->worker->replicate->is_full)))
 		return;
 	session->ack.due = true;

@@ -243,7 +243,7 @@ judge_send_flush(struct judge *j, unsigned node)
 	if (!begin(j, client, node, JUDGE_FLUSH))
 		return;
 	whole_note(j->all, "a client sends %s to %c", command, 'a' + client->connection.node);
-	j->queues.are_flushed = true;
+	j->queues.are_void = true;
 	client->write = j->history.count;
 	for (unsigned key = 0; key < JUDGE_KEYS; key++)
 		(void)write_history_add(

@@ -175,7 +175,8 @@ judge_make_room(struct judge *j)
 			continue;
 		judge_insist(j, JUDGE_ANY_NODE, JUDGE_ALL, JUDGE_GET, JUDGE_WRITABLE_MS);
 		if (j->all->options.durable)
-			judge_insist(j, JUDGE_ANY_NODE, JUDGE_HOT, JUDGE_DELETE, JUDGE_WRITABLE_MS);
+			judge_insist(
+			    j, JUDGE_ANY_NODE, JUDGE_HOT, JUDGE_SET_PLAIN, JUDGE_WRITABLE_MS);
 		judge_send_flush(j, JUDGE_ANY_NODE);
 		judge_run(j, 500);
 	}

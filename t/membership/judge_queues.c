@@ -330,16 +330,21 @@ is_on_replicas(const struct judge *j, unsigned n, const char *key)
 
 /* ---------------------------------------------------------------- the judge's calls */
 
-/* A flush ignores transactions, and one that has failed can take effect until the faults are healed. */
+/* A flush ignores transactions, and one that has failed can take effect until the faults are healed.
+ * A cluster that has become a cache promises less. */
 void
 judge_queues_step(struct judge *j)
 {
-	if (!j->all->options.queues || j->queues.are_flushed)
+	if (!j->all->options.queues)
 		return;
-	for (unsigned i = 0; i < j->all->options.count; i++)
-		if (j->nodes[i].epoch > j->queues.epoch)
-			j->queues.epoch = j->nodes[i].epoch;
-	for (unsigned n = 0; n < CLIENTS; n++) {
+	for (unsigned i = 0; i < j->all->options.count; i++) {
+		if (j->nodes[i].epoch <= j->queues.epoch || j->all->nodes[i].phase == WHOLE_DOWN)
+			continue;
+		j->queues.epoch = j->nodes[i].epoch;
+		j->queues.are_void |= j->queues.all[0].id > 0 &&
+		    !topology_is_durable(j->all->nodes[i].cluster->topology);
+	}
+	for (unsigned n = 0; n < CLIENTS && !j->queues.are_void; n++) {
 		const struct judge_queue *q = &j->queues.all[n];
 
 		if (q->replies > 0)
@@ -359,12 +364,14 @@ judge_queues_settle(struct judge *j)
 {
 	const uint64_t end = j->all->now + JUDGE_WRITABLE_MS * MILLISECOND;
 
+	if (!j->all->options.queues || !topology_is_durable(j->all->nodes[0].cluster->topology))
+		return;
 	for (unsigned n = 0; n < CLIENTS; n++) {
-		j->queues.all[n].is_checked = !j->all->options.queues;
-		if (j->queues.are_flushed)
+		j->queues.all[n].is_checked = false;
+		if (j->queues.are_void)
 			begin_again(j, &j->queues.all[n]);
 	}
-	j->queues.are_flushed = false;
+	j->queues.are_void = false;
 	for (unsigned n = 0; n < CLIENTS; n++) {
 		while (!j->queues.all[n].is_checked && j->all->now < end)
 			judge_step(j, end);

@@ -33,7 +33,7 @@ struct judge_queue {
 struct judge_queues {
 	struct judge_queue all[JUDGE_QUEUES + JUDGE_MOVERS];
 	uint64_t epoch; /* the highest that any node has had */
-	bool are_flushed;
+	bool are_void;  /* until the faults are healed; then they begin again */
 };
 
 /* The parts of judge_step, judge_settle and judge_end for these clients. */

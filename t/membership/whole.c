@@ -174,6 +174,7 @@ machine_begin(struct whole *a, unsigned index)
 	n->boot = 1000 * SECOND + random_below(&a->r, 1000000) * MILLISECOND;
 	n->rate = random_below(&a->r, MILLISECOND / 100);
 	n->memory = (size_t)(a->options.small_memory >> index & 1 ? 1 : 4) << 20;
+	n->memory *= a->options.queues ? 4 : 1;
 	(void)snprintf(
 	    n->memory_file, sizeof(n->memory_file), "%s/%c", a->options.directory, n->name[0]);
 	TAILQ_INIT(&n->sessions);

@@ -54,7 +54,7 @@ def work(node, confirmed, over):
 
 
 def kill_under_load(cluster, victims, confirmed):
-    over, goal = threading.Event(), len(confirmed) + 60
+    over, goal = threading.Event(), len(confirmed) + sized(30, 300)
     with concurrent.futures.ThreadPoolExecutor(len(cluster.nodes)) as pool:
         clients = [pool.submit(work, node, confirmed, over) for node in cluster.nodes]
         try:
@@ -86,8 +86,8 @@ def queues_survive_kills():
     confirmed = []
     with restartable.Nodes(3, [*DURABLE, "-m", "128"]) as cluster:
         with connect(cluster.nodes[0]) as c:
-            for tag in TAGS[::2]:
-                testlib.wait_for(lambda: enqueue(c, tag, 400, confirmed), "a large queue")
+            for tag in TAGS[::sized(3, 1)]:
+                testlib.wait_for(lambda: enqueue(c, tag, 300, confirmed), "a large queue")
         for turn in range(sized(1, 6)):
             victim, survivor = cluster.nodes[turn % 3], cluster.nodes[turn % 3 - 1]
             kill_under_load(cluster, cluster.nodes, confirmed)

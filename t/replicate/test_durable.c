@@ -290,6 +290,32 @@ a_refused_copy_keeps_the_whole_tag(void **state)
 	assert_int_equal(tag_at(1), tag_at(0));
 }
 
+static bool
+is_successor(const void *topology, unsigned node)
+{
+	(void)topology;
+	return node == 1;
+}
+
+static void
+a_drained_node_that_refuses_a_write_gets_no_keys(void **state)
+{
+	(void)state;
+	shrink_successor();
+	fill_successor(true);
+	for (unsigned node = 0; node < sim.count; node++)
+		sim.nodes[node].placement.is_drained = is_successor;
+	sim_publish(&sim, true);
+	assert_true(sim_settle(&sim));
+	assert_false(replicate_would_drop(sim.nodes[0].replicate, sim_ids[1]));
+	(void)enter(0);
+	assert_int_equal(set_at(0, name, 20000), STORE_OK);
+	copy_to(&sim, 0, 1);
+	assert_true(replicate_would_drop(sim.nodes[0].replicate, sim_ids[1]));
+	free_successor();
+	assert_false(replicate_would_drop(sim.nodes[0].replicate, sim_ids[1]));
+}
+
 static void
 a_long_hold_does_not_end_early(void **state)
 {
@@ -409,6 +435,7 @@ main(void)
 	    TEST(a_missed_edit_keeps_the_tree_and_is_not_confirmed),
 	    TEST(a_full_replica_keeps_the_value_and_serves_no_read),
 	    TEST(a_refused_copy_keeps_the_whole_tag),
+	    TEST(a_drained_node_that_refuses_a_write_gets_no_keys),
 	    TEST(a_long_hold_does_not_end_early),
 	    TEST(a_replica_that_is_ahead_returns_to_the_primarys_tag),
 	    TEST(a_new_process_gets_the_missed_transaction_whole),

@@ -83,8 +83,9 @@ parked_release(struct replica_session *session, uint64_t flags, uint64_t frame_e
 
 	if (p == NULL)
 		return;
-	if (durable && session->worker->eligible && !(flags & MESSAGE_VOID) &&
-	    (omitted = find_omitted(p)) != NULL) {
+	if (durable &&
+	    (session->worker->eligible || frame_epoch > session->worker->placement.epoch) &&
+	    !(flags & MESSAGE_VOID) && (omitted = find_omitted(p)) != NULL) {
 		flags |= MESSAGE_VOID;
 		shortfall_note_torn(session, omitted->record.key);
 	}
