@@ -11,6 +11,7 @@ nobase_dist_doc_DATA = \
 	doc/configuration.md \
 	doc/cpu-time.svg \
 	doc/dashboard.png \
+	doc/durable.md \
 	doc/formats.md \
 	doc/guarantees.md \
 	doc/hot-keys.md \

@@ -5,7 +5,7 @@ import re
 
 import runner
 
-WITHOUT_COMMANDS = {"changes", "client-tracking", "redis-commands"}
+WITHOUT_COMMANDS = {"changes", "client-tracking", "durable", "redis-commands"}
 NOT_FOR_USERS = {"architecture", "decisions", "formats", "protocol", "testing"}
 LANGUAGES = {"sh", "console", "python", "memcache", "ini", "json", "text"}
 
