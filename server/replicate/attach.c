@@ -163,6 +163,13 @@ serves_without_voters(const struct worker *w)
 	return rule == KEEPER_NONE || rule == KEEPER_LISTS;
 }
 
+static bool
+can_replace_another(const struct topology *t)
+{
+	return topology_replaced(t) < TOPOLOGY_REPLACED_MAX &&
+	    topology_replaced(t) + topology_options(t)->replicas + 1 < topology_members(t);
+}
+
 static void
 find_followers(struct replicate_placement *p, const struct topology *t)
 {
@@ -171,9 +178,6 @@ find_followers(struct replicate_placement *p, const struct topology *t)
 
 	for (unsigned i = 0; i < p->count; i++)
 		primaries += !drained(t, i) && !topology_node(t, i)->witness;
-	p->may_be_alone = p->durable &&
-	    (primaries == 1 || topology_awaited(t) > 0 ||
-		topology_replaced(t) == TOPOLOGY_REPLACED_MAX);
 	while (arcs_next(&arcs)) {
 		uint16_t nodes[TOPOLOGY_HOLDERS_MAX];
 		const unsigned n = holders(t, (uint32_t)arcs.begin, nodes, TOPOLOGY_HOLDERS_MAX);
@@ -186,6 +190,8 @@ find_followers(struct replicate_placement *p, const struct topology *t)
 				p->is_follower[nodes[i]] = has_any = true;
 		p->lacks_follower |= !has_any && p->copies > 0;
 	}
+	p->may_be_alone = p->durable && p->lacks_follower &&
+	    (primaries == 1 || topology_awaited(t) > 0 || !can_replace_another(t));
 }
 
 void
