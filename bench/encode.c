@@ -208,8 +208,18 @@ resp_mget(const struct encoder *e, char *p, const struct op *op)
 }
 
 static char *
+resp_waitaof(char *p, unsigned replicas)
+{
+	p = put_literal(p, "*4\r\n$7\r\nWAITAOF\r\n$1\r\n1\r\n$1\r\n");
+	*p++ = (char)('0' + replicas);
+	return put_literal(p, "\r\n$1\r\n0\r\n");
+}
+
+static char *
 resp_op(const struct encoder *e, char *p, const struct op *op)
 {
+	if (op->kind == OP_SET && e->disks > 0)
+		return resp_waitaof(resp_set(e, p, op), e->disks - 1);
 	if (op->kind == OP_SET)
 		return resp_set(e, p, op);
 	if (op->count > 1)

@@ -13,6 +13,7 @@ struct encoder {
 	bool
 	    show_keys; /* replies to gets carry key and client flags in every protocol (text: always) */
 	const struct content *content;
+	unsigned disks; /* see --fsync */
 };
 
 /* Bytes that encode_op writes at most. */

@@ -38,6 +38,7 @@ open_conn(struct loop *l, struct conn *c, uint32_t depth)
 		return false;
 	}
 	conn_init(c, link, depth, o->wire, o->multi > 1);
+	c->scanner.disks = (unsigned)o->waitaof;
 	c->shard = shard;
 	return true;
 }
@@ -53,7 +54,7 @@ loop_init(struct loop *l, struct control *control, unsigned number)
 	l->control = control;
 	l->options = o;
 	l->number = number;
-	l->encoder = (struct encoder){o->wire, o->verify, control->content};
+	l->encoder = (struct encoder){o->wire, o->verify, control->content, (unsigned)o->waitaof};
 	l->tally = &l->tallies[PHASE_BEFORE];
 	l->epoll = epoll_create1(EPOLL_CLOEXEC);
 	l->conns = calloc(count, sizeof(*l->conns));

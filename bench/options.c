@@ -263,6 +263,9 @@ check_load(const struct options *o, const char **why)
 	*why = "--protocol resp cannot be used with --verify";
 	if (o->wire == WIRE_RESP && o->verify)
 		return false;
+	*why = "--fsync: 0 to 9 disks; it requires -P resp -R 0:1";
+	if (o->waitaof > 0 && (o->waitaof > 9 || o->wire != WIRE_RESP || o->ratio.get_share > 0))
+		return false;
 	*why = "--refill cannot be used with --multi-get";
 	return !o->refill || o->multi == 1;
 }

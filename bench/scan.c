@@ -176,6 +176,26 @@ resp_line(struct scanner *s, struct slice *window, struct slice line, struct sca
 	return begin_value(s, window, item, size, true);
 }
 
+/* The four lines of a SET and its WAITAOF, which count as one request. */
+static enum scan_event
+waitaof_line(struct scanner *s, struct slice line, struct scan_item *item)
+{
+	const uint32_t index = s->elements++;
+	uint32_t count;
+
+	if (index == 0)
+		s->failed = !slice_is(line, "+OK");
+	if (index == 0 || (index == 1 && slice_is(line, "*2")))
+		return SCAN_MORE;
+	s->failed |= !slice_take_prefix(&line, ":") || !number_parse_u32(line, &count) ||
+	    count < (index == 2 ? 1 : s->disks - 1);
+	if (index == 2)
+		return SCAN_MORE;
+	s->elements = 0;
+	item->text = index == 1 ? line : SLICE_LITERAL("a write was refused or not confirmed");
+	return done(item, s->failed ? REPLY_ERROR : REPLY_OK);
+}
+
 static enum scan_event
 next_line(struct scanner *s, struct slice *window, struct scan_item *item)
 {
@@ -190,7 +210,8 @@ next_line(struct scanner *s, struct slice *window, struct scan_item *item)
 	slice_advance(window, line.len + 1);
 	line.len--;
 	if (s->wire == WIRE_RESP)
-		return resp_line(s, window, line, item);
+		return s->disks > 0 ? waitaof_line(s, line, item)
+				    : resp_line(s, window, line, item);
 	if (line.len > 6 && memcmp(line.ptr, "VALUE ", 6) == 0)
 		return text_value(s, window, slice_of(line.ptr + 6, line.len - 6), item);
 	if (line.len > 3 && memcmp(line.ptr, "VA ", 3) == 0)

@@ -51,6 +51,8 @@ struct scanner {
 
 	uint32_t elements; /* that the reply to an MGET still lacks */
 	bool failed;       /* one of its elements was an error */
+
+	unsigned disks; /* see --fsync; the caller sets it */
 };
 
 void scan_init(struct scanner *s, enum wire wire, bool multi);

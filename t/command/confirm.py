@@ -47,6 +47,7 @@ def disks_of(cluster):
 
 
 def keys_on(cluster, *holders):
+    """Yields keys that are on HOLDERS, of which the first is the primary."""
     return (key for key in ("on%d" % n for n in range(500)) if cluster.holders(key.encode()) == list(holders))
 
 
@@ -102,7 +103,7 @@ def waitaof_covers_skipped_and_large_values():
 def waitaof_in_a_cache():
     with journaled.Nodes(3, ["--sync=never"]) as cluster, sidecar_of(cluster) as sidecar:
         disks, key = disks_of(cluster), next(keys_on(cluster, "n1", "n2"))
-        for node in (*cluster.nodes[:2], sidecar):
+        for node in sized([cluster.nodes[0], sidecar], [*cluster.nodes[:2], sidecar]):
             with Resp(node.port) as c:
                 with disks[2].hanging():
                     assert c.pipeline([("SET", key, 1), ("WAITAOF", 1, 0, 0)]) == ["OK", [1, 0]]
