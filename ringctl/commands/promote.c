@@ -354,8 +354,8 @@ tell_losses(const struct promote *p)
 		up += p->members[i].op != NULL && !topology_node(p->t, i)->witness;
 	return json_pack("{s:b, s:I, s:o, s:f, s:o, s:b, s:b}", "dry_run", p->o->dry_run, "epoch",
 	    (json_int_t)topology_epoch(p->best.next), "given_up", chosen_nodes(p->t, p->named),
-	    "lost", lost, "copies", copies, "quorum", highest(p, "has_quorum") != 0,
-	    "needs_replica", up < 2 && p->count > 1);
+	    "lost", lost, "copies", copies, "quorum", highest(p, "has_quorum") != 0, "single_copy",
+	    up < 2 && p->count > 1);
 }
 
 /* Idle connections may time out meanwhile, and a node may return. So all are asked again. */
@@ -526,7 +526,7 @@ print_promote(json_t *result)
 		return;
 	}
 	(void)printf("all keys are served again (epoch %lld)\n", number_in(result, "epoch"));
-	if (json_is_true(json_object_get(result, "needs_replica")))
-		(void)puts("Writes fail until a second node is up to confirm them.");
+	if (json_is_true(json_object_get(result, "single_copy")))
+		(void)puts("Writes reach only one disk until a second node is up.");
 	(void)puts("Start the missing nodes with empty data directories, then run: ringctl wait");
 }
