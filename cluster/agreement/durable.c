@@ -295,7 +295,7 @@ durable_report_unfit(struct agreement *a, uint64_t node, uint64_t now)
 	agreement_notify_all(a, VOTE_UNFIT, node);
 }
 
-/* If most nodes are unfit, the others would only share their fate. */
+/* Half of the nodes stay. Fewer would only share the fate of the unfit ones, with fewer copies. */
 bool
 durable_drain_unfit(struct agreement *a, struct topology_node *nodes, uint64_t now)
 {
@@ -311,6 +311,6 @@ durable_drain_unfit(struct agreement *a, struct topology_node *nodes, uint64_t n
 			count++;
 		}
 	}
-	return count > 0 && 2 * count <= primaries &&
+	return count > 0 && 2 * (primaries - count) >= topology_members(present(a)) &&
 	    try_marks(a, nodes, &unfit, FAILED_OVER, &unfit, now);
 }

@@ -114,6 +114,15 @@ admission_is_closed(struct replicate_worker *w, const struct store_key *key, uin
 	return since != UINT64_MAX;
 }
 
+/* After a restart all replicas resync. The last one gets twice as long as the others have needed. */
+static uint64_t
+blamed_from(const struct admission *a, const struct replica_session *session, uint64_t since)
+{
+	if (!awaits_resync(session))
+		return since + BLOCKS_US;
+	return since + RESYNC_BLOCKS_US + 2 * (MAX(a->most_behind_at, since) - since);
+}
+
 /* If most replicas are behind, the fault is more likely this node's. */
 void
 admission_tick(struct replicate_worker *w)
@@ -139,12 +148,12 @@ admission_tick(struct replicate_worker *w)
 			continue;
 		}
 		behind++;
-		if (a->blocks_since[i] != 0 &&
-		    now > a->blocks_since[i] +
-			    (awaits_resync(session) ? RESYNC_BLOCKS_US : BLOCKS_US))
+		if (a->blocks_since[i] != 0 && now > blamed_from(a, session, a->blocks_since[i]))
 			blocker = w->placement.ids[i];
 	}
-	if (blocker != 0 && 2 * behind <= followers + 1)
+	if (2 * behind > followers + 1)
+		a->most_behind_at = now;
+	else if (blocker != 0)
 		store_relaxed(&w->replicate->blocker, blocker);
 }
 

@@ -285,6 +285,7 @@ struct changed_key {
 
 /* See admission.h. Times are by the transport's clock and by node; 0 = not now. */
 struct admission {
+	uint64_t most_behind_at;               /* when most replicas last were */
 	uint64_t blocks_since[RING_NODES_MAX]; /* writes wait for it */
 	uint64_t owed_since[RING_NODES_MAX];   /* it has lacked some copy at every tick */
 	uint64_t alone_since;                  /* writes wait for a stand-in */
