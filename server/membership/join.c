@@ -71,8 +71,28 @@ join_at_start(struct membership_thread *t)
 	if (theirs != NULL) {
 		cl->topology = theirs;
 		wait_to_be_listed(t, mine, topology_epoch(theirs));
+	} else if (cl->server->settings->durable && cl->server->settings->join != NULL &&
+	    topology_epoch(mine) == 1) {
+		(void)topology_renew(&t->join.unconfirmed, mine, 1);
 	}
 	return (unsigned)(monotonic_ms() - begun);
+}
+
+/* If no member has answered at the start, the first topology from a peer is the answer. */
+static void
+confirm(struct membership_thread *t)
+{
+	const struct topology *present = t->cluster->topology;
+	struct topology *mine = t->join.unconfirmed;
+	unsigned self;
+
+	if (mine == NULL || topology_epoch(present) == 1)
+		return;
+	t->join.unconfirmed = NULL;
+	if (topology_find_id(present, t->cluster->node_id, &self))
+		topology_free(&mine);
+	else
+		wait_to_be_listed(t, mine, topology_epoch(present));
 }
 
 /* ---------------------------------------------------------------- a node with the same list */
@@ -150,6 +170,7 @@ join_tick(struct membership_thread *t)
 	struct topology *top;
 
 	ASSERT(membership_thread_is_own(t));
+	confirm(t);
 	if (!j->asking || !load_acquire(&j->answered))
 		return;
 	end_asking(j);
@@ -173,6 +194,7 @@ join_fini(struct membership_thread *t)
 	ASSERT(!t->started);
 	end_asking(j);
 	roster_fini(&j->roster);
+	topology_free(&j->unconfirmed);
 	topology_free(&j->growth.waiting);
 	topology_free(&j->listed);
 	topology_free(&j->mine);

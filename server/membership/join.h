@@ -50,6 +50,8 @@ struct join {
 	uint64_t seen, epoch_at; /* the epoch at the last tick, and when it was first seen */
 	struct roster roster;
 
+	/* With --durable and --join: this node's first topology, until it learns whether it is a member. */
+	struct topology *unconfirmed;
 	struct growth growth;
 	bool refused; /* atomic: see vet_topology */
 };

@@ -48,7 +48,7 @@ recovery_is_held(const struct cluster *cl)
 		return false;
 	return topology_is_durable(cl->topology) ||
 	    (cl->server->settings->durable && !r->followed &&
-		(votes_may_rule(cl) || topology_count(cl->topology) == 1));
+		(votes_may_rule(cl) || topology_count(cl->topology) <= 2));
 }
 
 void
