@@ -325,6 +325,26 @@ delays_move(const struct branch *b)
 	    !b->has_run && b->steps.len == 0;
 }
 
+/* A durable primary that loses its lease, or releases its keys, would keep and replicate a part of
+ * the group. So a branch that has begun to write runs to its end, and then reports a failure. */
+static bool
+must_finish(struct branch *b)
+{
+	const struct cluster_worker *cw = b->worker->cluster;
+	struct branch_key k;
+
+	if (cw == NULL || b->group.count == 0 || !b->worker->server->settings->durable)
+		return false;
+	for (struct slice keys = b->keys; branch_take_key(b, &keys, &k);) {
+		uint16_t holders[TOPOLOGY_HOLDERS_MAX];
+
+		if (replicate_holders(cw->replicate, &k.key, holders) == 0 ||
+		    holders[0] != cw->self)
+			return false;
+	}
+	return b->has_lapsed = true;
+}
+
 /* Does the next piece of work with the keys of B. VERDICTS: there is more. */
 static enum verdict
 work(struct branch *b)
@@ -334,7 +354,7 @@ work(struct branch *b)
 
 	if (b->lingers)
 		return VERDICT_OK;
-	if (!owns_keys(b) || delays_move(b) || b->is_unsecured)
+	if ((!owns_keys(b) && !must_finish(b)) || delays_move(b) || b->is_unsecured)
 		return b->has_run ? VERDICT_CUT_SHORT : VERDICT_MOVED;
 	b->ops->running(b);
 	outer = store_claim_enter(b->worker->store, &b->wait.claim);
@@ -353,7 +373,9 @@ work(struct branch *b)
 	store_claim_leave(outer);
 	if (verdict != VERDICT_OK)
 		return verdict;
-	if (b->has_run && !owns_keys(b))
+	if (b->has_run && !owns_keys(b) && !must_finish(b))
+		return VERDICT_CUT_SHORT;
+	if (unlikely(b->has_lapsed) && (b->asked & ASK_END) && !has_more(b))
 		return VERDICT_CUT_SHORT;
 	return has_more(b) ? VERDICTS : VERDICT_OK;
 }

@@ -140,6 +140,7 @@ struct branch {
 	bool lingers;      /* it is RUNNING, but has unlocked, and waits for blocked clients */
 	bool secures;      /* the present message has had an empty step */
 	bool is_unsecured; /* the wait for the disks has failed */
+	bool has_lapsed;   /* see must_finish */
 	bool lost_reply;   /* memory was out */
 };
 

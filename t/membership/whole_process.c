@@ -270,6 +270,8 @@ whole_stop(struct whole *a, unsigned node)
 		begin_drain(n);
 }
 
+#define DRAIN_SYNC_ROUNDS 10000u
+
 /* One round of drain in server/core/worker.c. */
 static void
 drain(struct whole_node *n)
@@ -278,7 +280,8 @@ drain(struct whole_node *n)
 
 	whole_worker_run(n);
 	n->worker_due = 0;
-	if (!whole_is_running(n) || commit_is_pending(&n->m.worker->commit) ||
+	if (!whole_is_running(n) ||
+	    (commit_is_pending(&n->m.worker->commit) && round < DRAIN_SYNC_ROUNDS) ||
 	    (n->leave_fd >= 0 && round < 2 * n->m.settings.peer_timeout &&
 		n->m.server.cluster_hooks->busy(n->m.worker, round)))
 		return;

@@ -1,5 +1,6 @@
 /* t/resp/test_multi.c: MULTI, WATCH and commands with several keys: Redis' semantics on one server
  * and across nodes, and each way in which a transaction's locks end. */
+#include "server/command/await.h"
 #include "server/core/logins.h"
 #include "server/core/protocol.h"
 #include "server/resp/multi.h"
@@ -508,6 +509,34 @@ Test(multi, a_primary_whose_lease_has_ended_reads_nothing)
 	talk_ask(third, "DEL %s", keys[0]);
 	HEAR(me, ":0\r\n");
 	stop();
+}
+
+static void
+end_lease_within_exec(bool durable, const char *count)
+{
+	static const struct answer_lease ended;
+	struct speaker *third;
+
+	start(3, 1);
+	third = client_of(0);
+	talk_machine(t, 0)->settings.durable = durable;
+	TALK(me, "MULTI", OK);
+	for (unsigned i = 0; i < 600; i++)
+		TALK(me, "INCR %a", QUEUED);
+	replicate_worker_enter(node_worker(&t->ns, 0)->cluster->replicate);
+	ask(me, "EXEC");
+	node_worker(&t->ns, 0)->lease = &ended;
+	await_wake(node_worker(&t->ns, 0));
+	replicate_current = NULL;
+	node_worker(&t->ns, 0)->lease = NULL;
+	TALK(third, "GET %a", count);
+	stop();
+}
+
+Test(multi, a_durable_primary_finishes_a_transaction_without_its_lease)
+{
+	end_lease_within_exec(false, "$3\r\n512\r\n");
+	end_lease_within_exec(true, "$3\r\n600\r\n");
 }
 
 Test(multi, no_replica_answers_a_client_that_watches)
