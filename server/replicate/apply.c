@@ -143,7 +143,7 @@ apply_note_refused(const struct apply_context *ctx, enum structure_result why)
 static void
 refuse(const struct apply_context *ctx, enum store_result why)
 {
-	if (!apply_keeps_previous(ctx)) {
+	if (apply_makes_room(ctx)) {
 		(void)apply_delete(
 		    ctx->session->worker->replicate, &ctx->key, ctx->record->seqno - 1);
 		if (ctx->session->worker->eligible)
@@ -241,6 +241,19 @@ apply_set(struct apply_context *ctx)
 		put(ctx, &pending);
 	else
 		refuse(ctx, result);
+}
+
+/* A durable primary sends a touch with its value, for which this node may have no memory. */
+static __attribute__((noinline)) bool
+has_value(const struct apply_context *ctx)
+{
+	struct store_entry entry;
+	bool has;
+
+	store_enter(ctx->session->worker->replicate->store, &ctx->key, &entry);
+	has = entry.found && store_view_seqno(&entry.view) == ctx->record->seqno;
+	store_leave(&entry);
+	return has;
 }
 
 /* ---------------------------------------------------------------- long values */
@@ -471,7 +484,9 @@ apply_record(struct apply_context *ctx)
 	case RECORD_SET:
 		if (unlikely(record->warmth == STORE_COLD) && decline(ctx))
 			break;
-		if (record->value.len == record->size)
+		if (unlikely(ctx->session->worker->placement.durable) && has_value(ctx))
+			apply_touch(ctx);
+		else if (record->value.len == record->size)
 			apply_set(ctx);
 		else
 			apply_set_piece(ctx);

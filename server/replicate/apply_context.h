@@ -2,6 +2,7 @@
 #ifndef SERVER_REPLICATE_APPLY_CONTEXT_H
 #define SERVER_REPLICATE_APPLY_CONTEXT_H
 
+#include "server/replicate/custody.h"
 #include "server/replicate/state.h"
 #include "slab/structure.h"
 
@@ -29,6 +30,15 @@ apply_keeps_previous(const struct apply_context *ctx)
 {
 	return ctx->session->worker->placement.durable &&
 	    (ctx->session->worker->eligible || ctx->ahead);
+}
+
+/* The opposite. A durable node first sets its journal aside, which may become the best copy left. */
+static inline bool
+apply_makes_room(const struct apply_context *ctx)
+{
+	if (ctx->session->worker->placement.durable && !apply_keeps_previous(ctx))
+		custody_expect_loss(ctx->session->worker->replicate);
+	return !apply_keeps_previous(ctx);
 }
 
 /* The guard of a record; CONTEXT is its struct apply_context. */

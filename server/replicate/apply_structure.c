@@ -66,7 +66,7 @@ drop_older(struct apply_context *ctx, bool keeps)
 static void
 refuse(struct apply_context *ctx, enum structure_result why)
 {
-	if (!drop_older(ctx, apply_keeps_previous(ctx)))
+	if (!drop_older(ctx, !apply_makes_room(ctx)))
 		return;
 	if (ctx->record->flags & RECORD_TREE)
 		backoff_begin(replicate_of(ctx), &ctx->key);
@@ -142,7 +142,7 @@ apply_structure(struct apply_context *ctx)
 	} else if (ctx->record->kind == RECORD_PACKED) {
 		conclude(ctx, write_record(ctx));
 	} else if (ctx->record->kind == RECORD_NOTICE) {
-		(void)drop_older(ctx, apply_keeps_previous(ctx));
+		(void)drop_older(ctx, !apply_makes_room(ctx));
 	} else if (ctx->draft == NULL) {
 		refuse(ctx, STRUCTURE_AGAIN);
 	} else {

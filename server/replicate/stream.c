@@ -487,8 +487,9 @@ stream_mark_refused(struct replica_session *session, uint64_t position, uint64_t
 	struct backlog_entry *e;
 
 	while (at < position && (e = backlog_next(b, &at)) != NULL)
-		if ((all || e->what == BACKLOG_SET) && is_for_peer(session, e) &&
-		    pool_set_has(pools, st, slice_of(e->key, e->nkey))) {
+		if ((all || e->what == BACKLOG_SET ||
+			(e->what == BACKLOG_TOUCH && session->worker->placement.durable)) &&
+		    is_for_peer(session, e) && pool_set_has(pools, st, slice_of(e->key, e->nkey))) {
 			e->refused = true;
 			refusals_add(&session->worker->refusals, e->writer, pools, at);
 		}

@@ -426,6 +426,23 @@ a_round_with_a_lost_list_is_not_complete(void **state)
 	}
 }
 
+static void
+a_full_replica_has_the_touch_that_it_confirms(void **state)
+{
+	uint64_t since;
+
+	(void)state;
+	shrink_successor();
+	assert_int_equal(set_at(0, name, 20000), STORE_OK);
+	assert_true(sim_settle(&sim));
+	fill_successor(true);
+	since = replicate_position(enter(0));
+	touch_at(0);
+	assert_true(sim_settle(&sim));
+	assert_true(is_confirmed(0, since, 1));
+	assert_int_not_equal(found_at(1).expiry, 0);
+}
+
 #define TEST(name) cmocka_unit_test_setup_teardown(name, start, stop)
 
 int
@@ -434,6 +451,7 @@ main(void)
 	const struct CMUnitTest tests[] = {
 	    TEST(a_missed_edit_keeps_the_tree_and_is_not_confirmed),
 	    TEST(a_full_replica_keeps_the_value_and_serves_no_read),
+	    TEST(a_full_replica_has_the_touch_that_it_confirms),
 	    TEST(a_refused_copy_keeps_the_whole_tag),
 	    TEST(a_drained_node_that_refuses_a_write_gets_no_keys),
 	    TEST(a_long_hold_does_not_end_early),
