@@ -101,7 +101,8 @@ struct agreement_peer {
 	unsigned flaps;     /* so many times it has lost them soon, one time after the other */
 	bool witness;       /* by its word */
 	uint64_t authority; /* the one that it reaches (authority.h), as it last said */
-	enum durable_option durable; /* of its present process, if that has announced it */
+	enum durable_option durable;   /* of its present process, if that has announced it */
+	uint64_t spared, spared_until; /* the stopping process that durable_spares has seen */
 	struct grace_peer grace;
 };
 

@@ -158,6 +158,26 @@ durable_add_releases(
 
 /* ---------------------------------------------------------------- failover */
 
+/* In nanoseconds. A handover must fit into --peer-timeout after its delay. */
+#define EXIT_DELAY UINT64_C(500000000)
+#define STOP_DELAY UINT64_C(250000000)
+
+bool
+durable_spares(struct agreement *a, unsigned index, uint64_t now)
+{
+	struct agreement_peer *peer = agreement_peer(a, topology_node(present(a), index)->id);
+
+	if (!durable_rules(a))
+		return false;
+	if (peer->leaving != a->voter.vote.map->incarnations[index])
+		return map_set_has(&a->voter.gone, index) && !peer->grace.fenced &&
+		    now < peer->ended + EXIT_DELAY;
+	if (peer->spared != peer->leaving)
+		peer->spared_until = now + STOP_DELAY;
+	peer->spared = peer->leaving;
+	return now < peer->spared_until;
+}
+
 enum mark { FAILED_OVER, AWAITED };
 
 /* A node that has failed over must not stand in for an awaited one: it may only have room for its own

@@ -34,6 +34,10 @@ bool durable_is_wanted(struct agreement *a, uint64_t now);
 bool durable_allows(struct agreement *a, const struct topology *next, bool job_runs, uint64_t now);
 bool durable_allows_nodes(struct agreement *a, const struct topology_node *nodes, uint64_t now);
 
+/* Whether the node INDEX has only just exited or begun to stop. If the others are about to follow, a
+ * failover would leave its ranges one complete copy, and the loss of that disk would block them. */
+bool durable_spares(struct agreement *a, unsigned index, uint64_t now);
+
 /* Marks as many of the nodes SILENT in NODES as is safe. False if it has changed nothing. */
 bool durable_fail_over(
     struct agreement *a, struct topology_node *nodes, const struct map_set *silent, uint64_t now);

@@ -264,7 +264,7 @@ is_awaited(struct agreement *a, const struct draft *d, unsigned index, uint64_t 
 	const uint64_t back = peer->started > peer->steady ? peer->started : peer->steady;
 	const uint64_t last_sign = peer->incarnation == peer->leaving ? peer->heard : back;
 
-	if (may_reconnect(a, index, now) ||
+	if (may_reconnect(a, index, now) || durable_spares(a, index, now) ||
 	    (d->durable ? !quorum_stays(a, now) : is_log_awaited(a, d, index, now)))
 		return true;
 	if (wait > 0 && !d->durable && is_leaving(a, index) &&
@@ -390,7 +390,7 @@ let_go(struct agreement *a, struct draft *d, uint64_t now)
 	for (unsigned i = 0; i < topology_count(t); i++) {
 		if (!topology_node(t, i)->eligible || d->nodes[i].witness || !is_leaving(a, i) ||
 		    d->form.incarnations[i] != a->voter.vote.map->incarnations[i] ||
-		    is_needed(a, d, i, now))
+		    durable_spares(a, i, now) || is_needed(a, d, i, now))
 			continue;
 		any |= set_eligible(a, d, i, false, now);
 	}

@@ -26,7 +26,7 @@ static const struct {
     [COPY_UNFINISHED] = {"unfinished",
 	"had not finished its copy, so any or ALL of their items are lost"},
     [COPY_DAMAGED] = {"damaged",
-	"has a damaged or outdated copy of unknown age, so items can be missing or stale"},
+	"has a damaged or outdated copy of unknown age, so ALL items can be missing or stale"},
     [COPY_OLD] = {"old", "has an old copy, so later writes and deletes are undone"},
     [COPY_COMPLETE] = {"complete", "has a complete copy"},
 };
@@ -528,5 +528,5 @@ print_promote(json_t *result)
 	(void)printf("all keys are served again (epoch %lld)\n", number_in(result, "epoch"));
 	if (json_is_true(json_object_get(result, "single_copy")))
 		(void)puts("Writes reach only one disk until a second node is up.");
-	(void)puts("Start the missing nodes with empty data directories, then run: ringctl wait");
+	(void)puts("Start any missing nodes with empty data directories, then run: ringctl wait");
 }

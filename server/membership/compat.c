@@ -7,6 +7,7 @@
 #include "server/core/compat.h"
 #include "server/membership/downgrade.h"
 #include "server/membership/impl.h"
+#include "server/membership/recovery.h"
 
 /* ---------------------------------------------------------------- the state */
 
@@ -187,9 +188,11 @@ void
 compat_review(struct membership_thread *t)
 {
 	struct cluster *cl = t->cluster;
-	/* Old releases cannot read a topology with hash tags or grouped databases. */
+	/* Old releases cannot read a topology with hash tags or grouped databases, or a durable one.
+	 * A node that is held executes nothing, and has a better error. */
 	const bool may_be_old = !(topology_kind(cl->topology) & RING_HASH_TAGS) &&
-	    topology_special_databases(cl->topology) == 0;
+	    topology_special_databases(cl->topology) == 0 && !topology_is_durable(cl->topology) &&
+	    !recovery_is_held(cl);
 	uint64_t old = 0, unknown = 0;
 
 	for (size_t i = topology_count(cl->topology); i-- > 0;) {

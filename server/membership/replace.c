@@ -215,9 +215,9 @@ log_wanted(const struct membership_thread *t, unsigned index)
 {
 	struct slice name = topology_node_name(t->cluster->topology, index);
 
-	log_warn(
-	    "re-replicating the keys of node %.*s early because writes are waiting for replicas",
-	    (int)name.len, name.ptr);
+	log_warn("re-replicating the keys of node %.*s early because %s", (int)name.len, name.ptr,
+	    topology_is_durable(t->cluster->topology) ? "the cluster is durable"
+						      : "writes are waiting for replicas");
 }
 
 /* If writes wait for a node without keys, it is replaced when the topology is this old (ms). */
@@ -317,7 +317,9 @@ replace_tick(struct membership_thread *t)
 	t->replace.next = now + LOOK_MS;
 	/* A primary that is down cannot fill a new replica, and the voters would take the empty
 	 * replica as a reason not to wait for that primary's memory file. */
-	wanted = __atomic_exchange_n(&t->cluster->replica_wanted, false, __ATOMIC_RELAXED) &&
+	wanted = (__atomic_exchange_n(&t->cluster->replica_wanted, false, __ATOMIC_RELAXED) ||
+		     (topology_is_durable(top) && !job_board_runs(&t->cluster->job) &&
+			 !is_failback_near(t))) &&
 	    votes_rule(t->cluster) &&
 	    (topology_is_durable(top) || !job_board_runs(&t->cluster->job)) &&
 	    thread_reaches_primaries(t);

@@ -11,6 +11,7 @@
  * With automatic failover there is a shortcut. If a write cannot get its replicas (wait, Psync,
  * --sync-replicas, --min-replicas), its node marks any node that has failed over or is drained. A
  * restart therefore costs a re-replication only if clients depend on replicas in the meantime.
+ * A durable cluster also does so without writes, if the node is down.
  *
  * Without voters, ringctl uses the mark to copy a node's items before their primary changes. The
  * node leaves such a mark alone while it is ineligible, or while ringctl keeps repeating its offer.

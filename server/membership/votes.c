@@ -532,6 +532,7 @@ on_follow(struct membership_thread *t, const struct keeper_message *m)
 		}
 		t->cluster->resumes_from = NULL;
 		recovery_on_published(t->cluster);
+		compat_review(t);
 	}
 	topology_free(&top);
 	/* Who reads that a job is done finds the list with which it has ended. */

@@ -266,6 +266,7 @@ mode_is_toggled(struct round *r)
 	for (unsigned turn = 0;
 	     turn < 2 && !r->all.options.sync_second && !r->all.options.no_eviction; turn++) {
 		r->all.options.turns_off = turn == 0;
+		r->judge.queues.are_void = true;
 		act_stop(r, node);
 		act_start(r, node, KEEP_FILES);
 		judge_settle(&r->judge);
@@ -275,14 +276,18 @@ mode_is_toggled(struct round *r)
 	}
 }
 
-/* Ends NODE alone, or cuts the power of all nodes. Returns whether it was alone. */
+/* Ends NODE alone, or all nodes within a moment. Returns whether it was alone. */
 static bool
 lose_node(struct round *r, unsigned node)
 {
 	const bool alone = maybe(r);
 
 	write_just_before(r);
-	act_kill(r, alone ? 1u << node : all_nodes(r), !alone || maybe(r));
+	act_kill(r, 1u << (alone ? node : any_node(r)), maybe(r));
+	if (!alone) {
+		judge_run(&r->judge, maybe(r) ? 0 : below(r, 400));
+		act_kill(r, all_nodes(r), maybe(r));
+	}
 	return alone;
 }
 
