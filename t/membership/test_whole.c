@@ -374,6 +374,7 @@ static void
 run_default(void)
 {
 	const struct plan everything = {0};
+	struct plan toggle = {0};
 
 	for (const struct scenario *s = scenarios; s->name != NULL; s++) {
 		struct plan p = {0};
@@ -387,6 +388,9 @@ run_default(void)
 		(void)plan_add(&p, rare[i].scenario);
 		run_rounds(&p, rare[i].seed, 1);
 	}
+	(void)plan_add(&toggle, "queues");
+	(void)plan_add(&toggle, "toggle");
+	run_rounds(&toggle, 19, 1); /* a gap is closed while the mode is off */
 	run_rounds(&everything, 1, ROUNDS);
 	run_rounds(&(struct plan){.always = 1u << QUEUES, .names = " queues"}, 1, QUEUE_ROUNDS);
 	run_rounds(&(struct plan){.always = 1u << STRUCTURES, .names = " structures"}, 1,

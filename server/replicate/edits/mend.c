@@ -15,7 +15,9 @@ mend_needs_round(const struct replica_session *session)
 
 	if (!w->placement.durable || !placement_is_eligible(w, session->node))
 		return false;
-	return load_acquire(&peer->mended_gaps) < load_relaxed(&peer->gaps) ||
+	/* A gap that was closed before the cluster became durable has had no mend. */
+	return (load_acquire(&peer->mended_gaps) < load_relaxed(&peer->gaps) &&
+		   lacks_has_gap(peer)) ||
 	    (w->placement.copies > 1 &&
 		load_acquire(&peer->mended_epoch) < placement_since(w, session->node) &&
 		peer->transport->clock() < load_relaxed(&w->replicate->mends_until));
