@@ -68,7 +68,7 @@ def old_nodes_return_with_their_disks(*options):
         cluster.expect(1, "repeat the command with --yes", "n1", "n2")
         cluster.expect(0, "ALL", "--dry-run", "n1,n2")
         keyboard, terminal = pty.openpty()
-        for answer, status, text in (b"no\n", 1, "nothing was changed"), (b"yes\n" * 5, 0, "Writes fail until"):
+        for answer, status, text in (b"no\n", 1, "nothing was changed"), (b"yes\n" * 5, 0, "only one disk"):
             assert voting.topology(a)[0] < 1000
             os.write(keyboard, answer)
             cluster.expect(status, text, "n1", "n2", stdin=terminal)
