@@ -167,7 +167,7 @@ take_map(struct agreement *a, const struct map *before, uint64_t now)
 	a->renews = false;
 	a->futile = 0;
 	a->since = now;
-	a->asked = 0;
+	a->asked = a->retry_at = 0;
 	a->wish = a->release = NULL;
 	a->released = a->first_ready = 0;
 	/* The last map that was voted on names no voters: all go by that. */

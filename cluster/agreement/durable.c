@@ -109,7 +109,19 @@ allows_without(struct agreement *a, const struct topology *next, bool job_runs,
 			map_set_add(&view.up, i);
 		view.reports[i] = grace_report_of(a, i, false, now);
 	}
-	return complete_allows(t, next, &view);
+	if (complete_allows(t, next, &view))
+		return true;
+	a->refused_at = now;
+	return false;
+}
+
+void
+durable_rest(struct agreement *a, uint64_t now)
+{
+	const bool is_large = topology_count(present(a)) > TOPOLOGY_NODES_SMALL;
+
+	if (durable_rules(a) && a->refused_at == now)
+		a->retry_at = now + a->options.lease / (is_large ? 2 : 8);
 }
 
 bool

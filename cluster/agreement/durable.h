@@ -53,6 +53,10 @@ void durable_note_unfit(struct agreement *a, uint64_t node, uint64_t now);
 /* Drains such nodes in NODES, as far as that is safe. False if it has changed nothing. */
 bool durable_drain_unfit(struct agreement *a, struct topology_node *nodes, uint64_t now);
 
+/* No map is due at NOW. Sets a->retry_at if that is because one was refused: each try builds a
+ * topology, the keeper has real-time priority, and a node can be awaited for days. */
+void durable_rest(struct agreement *a, uint64_t now);
+
 /* Adds to RELEASES the nodes that must finish their writes before NEXT is decided. */
 void durable_add_releases(
     const struct agreement *a, const struct topology *next, struct map_set *releases);

@@ -781,7 +781,12 @@ next_map_is_due(struct agreement *a, uint64_t now)
 {
 	struct draft d;
 
+	if (is_undecided(a) || a->renews || now < a->retry_at)
+		return is_undecided(a) || a->renews;
 	begin_draft(a, &d);
-	return is_undecided(a) || a->renews || drop_silent(a, &d, now) || wish_is_due(a, &d, now) ||
-	    plan(a, &d, now) || job_is_due(a, &d, now);
+	if (drop_silent(a, &d, now) || wish_is_due(a, &d, now) || plan(a, &d, now) ||
+	    job_is_due(a, &d, now))
+		return true;
+	durable_rest(a, now);
+	return false;
 }
