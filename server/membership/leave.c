@@ -93,7 +93,8 @@ is_needed(struct membership_thread *t, uint64_t begun)
 		return false;
 	if (monotonic_ms() - begun >= peer_wait(t)) {
 		log_warn(
-		    "shutting down before a restarted peer has loaded its keys, so items may be lost. Run ringctl wait between restarts");
+		    "shutting down before a restarted peer has loaded its keys, so items may be %s. Run ringctl wait between restarts",
+		    topology_is_durable(t->cluster->topology) ? "unavailable" : "lost");
 		return false;
 	}
 	if (!l->delayed)
