@@ -329,14 +329,14 @@ round_done(struct flush *flush)
 
 	if (flush->round == MARKS_FLAG_SWEEP) {
 		sweep_round(flush);
-	} else if (!flush_has_quorum(w) || (!w->cluster->votes && most_are_silent(flush))) {
+	} else if (!flush_has_quorum(w) || (!w->cluster->votes && most_are_silent(flush)) ||
+	    (flush->round == FLUSH_FLAG_ASK && all_have_answered(flush, true) &&
+		flush_is_ahead(w, flush->version))) {
 		start_again(flush, OUTCOME_NO_QUORUM);
 	} else if (!all_have_answered(flush, true)) {
 		start_again(flush, OUTCOME_PEER_SILENT);
 	} else if (flush->round != FLUSH_FLAG_ASK) {
 		(flush->request.slices > 0 ? sweep_all : finish)(flush);
-	} else if (flush_is_ahead(w, flush->version)) {
-		start_again(flush, OUTCOME_NO_QUORUM);
 	} else if (flush_is_outdated(flush->asked, flush->version) &&
 	    link_now(w) < flush->timeout) {
 		store_seqno_raise(w->store, flush->version);
