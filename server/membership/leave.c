@@ -6,6 +6,7 @@
 #include "base/atomics.h"
 #include "base/log.h"
 #include "server/core/server.h"
+#include "server/journal/journal.h"
 #include "server/membership/halt.h"
 #include "server/membership/impl.h"
 #include "server/membership/membership.h"
@@ -124,6 +125,13 @@ awaits_copy(const struct membership_thread *t, uint64_t begun)
 	return false;
 }
 
+/* Such a node gets no keys, so no peer should delay its stop for it. */
+static bool
+awaits_disk(const struct server *server)
+{
+	return server->settings->durable && journal_state(server->journal) >= JOURNAL_FULL;
+}
+
 void
 leave_tick(struct membership_thread *t)
 {
@@ -132,7 +140,7 @@ leave_tick(struct membership_thread *t)
 
 	ASSERT(membership_thread_is_own(t));
 	store_relaxed(&t->cluster->catching_up,
-	    begun == 0 && !t->room.is_awaited &&
+	    begun == 0 && !t->room.is_awaited && !awaits_disk(t->cluster->server) &&
 		(t->settle.state != SETTLE_DONE || t->settle.lost));
 	if (begun == 0 || l->done || (l->until == 0 && is_needed(t, begun)))
 		return;
