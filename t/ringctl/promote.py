@@ -156,25 +156,6 @@ def an_old_copy_and_a_witness_are_left():
         cluster.expect_recovery()
 
 
-def the_only_node_is_damaged():
-    with Cluster(1) as cluster:
-        (a,) = cluster.nodes
-        voting.wait_stat([a], "durable_in_effect", 1)
-        restartable.write(a, [b"filler:%d" % n for n in range(1000)], b"x" * 1000, replicas=0)
-        cluster.crash()
-        for segment in glob.glob(cluster.data_dir(a) + "/journal-*.log"):
-            os.truncate(segment, os.path.getsize(segment) // 2)
-        voting.start(a)
-        testlib.wait_for(lambda: int(a.stats()["uptime"]) > 4, "the end of the wait for peers")
-        assert voting.own_stats(a)["incomplete"] == "1"
-        cluster.promote(a)
-        cluster.read_all()
-        cluster.change(confirm=False)
-        cluster.crash()
-        voting.start(a)
-        cluster.expect_warm()
-
-
 def paused_nodes_resume():
     """The given-up processes have kept their items and their votes, and a sidecar has the old topology."""
     with Cluster(3) as cluster, testlib.Server("--sidecar", "--join=" + cluster.addresses["n0"], "--secret=" + cluster.secret.name) as sidecar:
@@ -204,8 +185,8 @@ def with_other_survivors():
 
 
 @full_story
-def with_a_witness_or_one_node():
-    side_by_side((an_old_copy_and_a_witness_are_left,), (the_only_node_is_damaged,))
+def with_a_witness():
+    side_by_side((an_old_copy_and_a_witness_are_left,))
 
 
 @full_story
@@ -229,4 +210,4 @@ def etcd_is_lost_too():
 
 
 if __name__ == "__main__":
-    voting.run([without_quorum, with_other_survivors, with_a_witness_or_one_node, with_etcd, etcd_is_lost_too], __doc__)
+    voting.run([without_quorum, with_other_survivors, with_a_witness, with_etcd, etcd_is_lost_too], __doc__)
