@@ -25,6 +25,7 @@ import re
 import signal
 import subprocess
 import sys
+import threading
 import time
 from concurrent.futures import FIRST_COMPLETED, ThreadPoolExecutor, wait
 from pathlib import Path
@@ -54,6 +55,7 @@ class Result:
     test: str  # a path below t/, optionally with variables before it and arguments after it
     outcome: str  # passed, skipped, failed or flaky
     seconds: float
+    cpu_seconds: float  # of the test, and of the processes that it has waited for
     notes: list[str]
     output: str  # of a flaky test's first run
     crashed: bool
@@ -98,20 +100,20 @@ def kill_group(group: int) -> None:
         os.killpg(group, signal.SIGKILL)
 
 
-def execute(test: str) -> int | None:
-    """Returns the test's exit status, or None if it ran into the time limit."""
+def execute(test: str) -> tuple[int | None, float]:
+    """Returns the test's exit status, or None if it ran into the time limit, and its CPU time."""
     log_of(test).parent.mkdir(parents=True, exist_ok=True)
     with log_of(test).open("wb") as log:
         process = subprocess.Popen(command_of(test), stdin=subprocess.DEVNULL, stdout=log, stderr=log, process_group=0)
-    running[process.pid] = test, time.monotonic()
-    try:
-        return process.wait(TIME_LIMIT)
-    except subprocess.TimeoutExpired:
-        kill_group(process.pid)
-        process.wait()
-        return None
-    finally:
-        del running[process.pid]
+    begin = time.monotonic()
+    running[process.pid] = test, begin
+    limit = threading.Timer(TIME_LIMIT, kill_group, [process.pid])
+    limit.start()
+    _, status, usage = os.wait4(process.pid, 0)
+    limit.cancel()
+    del running[process.pid]
+    process.returncode = os.waitstatus_to_exitcode(status)
+    return process.returncode if time.monotonic() - begin < TIME_LIMIT else None, usage.ru_utime + usage.ru_stime
 
 
 def skip_reasons(output: str) -> list[str]:
@@ -136,9 +138,9 @@ def judge(status: int | None, output: str) -> tuple[str, list[str]]:
 def run(test: str) -> Result:
     _, path, arguments = split(test)
     if arguments[:1] == ["--only"] and not re.search(rf"\b{re.escape(arguments[1])}\b", (SOURCE / path).read_text(encoding="utf-8")):
-        return Result(test, "failed", 0, ["the script has no such case"], "", False)
+        return Result(test, "failed", 0, 0, ["the script has no such case"], "", False)
     begin = time.monotonic()
-    status = execute(test)
+    status, cpu_seconds = execute(test)
     seconds = time.monotonic() - begin
     output = output_of(test)
     outcome, notes = judge(status, output)
@@ -146,12 +148,13 @@ def run(test: str) -> Result:
     # Failover can hide a node's crash from a script. Test programs provoke panics on purpose.
     if crashed and outcome != "failed" and path.endswith((".py", ".sh")):
         outcome, notes = "failed", ["a process crashed, or a sanitizer reported an error"]
-    return Result(test, outcome, seconds, notes, output, crashed)
+    return Result(test, outcome, seconds, cpu_seconds, notes, output, crashed)
 
 
 def show(position: str, result: Result) -> None:
     word = "FAILED" if result.outcome == "failed" else result.outcome
-    print(f"  [{position}] {word:7} {result.test}, {result.seconds:.0f} s" + "".join("; " + note for note in result.notes), flush=True)
+    times = f"{result.seconds:.0f} s ({result.cpu_seconds:.1f} s CPU)"
+    print(f"  [{position}] {word:7} {result.test}, {times}" + "".join("; " + note for note in result.notes), flush=True)
 
 
 def show_running() -> None:
