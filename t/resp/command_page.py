@@ -37,7 +37,7 @@ def read_rows():
     for path in sorted((TOP / "proto/resp/tbl").glob("*.h")):
         for text in re.findall(r'^RESP\((.*?")\)$', path.read_text(), re.M | re.S):
             row = Row(*columns_of(text))
-            if re.fullmatch(r"[a-z][a-z_|-]*", row.name) and "CMD_DEBUG" not in row.flags:
+            if re.fullmatch(r"[a-z][a-z_|-]*", row.name) and not re.search("CMD_DEBUG|RESP_INTERNAL", row.flags):
                 rows[row.name] = row
     return rows
 

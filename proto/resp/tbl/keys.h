@@ -35,7 +35,7 @@ RESP(PTTL, "pttl", GENERIC, 2, 1, 1, 1, CMD_READ | RESP_FAST, READ, OTHER, pttl,
     "key", "Returns the milliseconds until a key expires.")
 RESP(RESTORE, "restore", GENERIC, -4, 1, 1, 1, CMD_WRITE, WRITE, SET, restore,
     "key ttl payload [REPLACE] [ABSTTL] [IDLETIME seconds] [FREQ frequency]",
-    "Stores a string from the output of DUMP, also of Redis or Valkey.")
+    "Stores a value from the output of DUMP, also of Redis or Valkey.")
 RESP(TOUCH, "touch", GENERIC, -2, 1, -1, 1, CMD_READ | RESP_FAST, READ, OTHER, touch,
     "key [key ...]", "Counts a read of the keys for eviction, and returns how many exist.")
 RESP(TTL, "ttl", GENERIC, 2, 1, 1, 1, CMD_READ | RESP_FAST, READ, OTHER, ttl,

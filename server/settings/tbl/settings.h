@@ -370,8 +370,8 @@ SETTING(replicas, U32, OWN, ACTS, 0, "replicas", 1, 0, 8, "replicas", "replicas"
 SETTING(read_replicas, BOOL, OWN, ACTS, 0, "read-replicas", false, 0, 0, "", "read_replicas", NULL,
     "serve reads from local replicas instead of forwarding them to the primary; reads may be slightly stale")
 SETTING(hot_keys, BOOL, OWN, ACTS, 0, "hot-keys", false, 0, 0, "", "hot_keys", NULL,
-    "cache the keys that this node forwards most. Reads are never stale, because a write waits until the cached copies are invalidated. "
-    "Requires automatic failover, and makes a failover about 100 ms slower")
+    "cache the keys that this node forwards most. Cached copies are as fresh as the primary, because a write waits until they are invalidated. "
+    "Reads can still be stale during a failure. Requires automatic failover, and makes a failover about 100 ms slower")
 SETTING(hot_keys_rate, U32, OWN, ACTS, 0, "hot-keys-rate", 1000, 1, 1000000, "reads",
     "hot_keys_rate", NULL, "with --hot-keys, cache a key at this many forwarded reads per second")
 SETTING(hot_keys_memory, SIZE, OWN, ACTS, 0, "hot-keys-memory", 16 << 20, 1 * MIB, 65536 * MIB,
