@@ -54,15 +54,17 @@ runner.require("command -v stunnel", "stunnel")
 with runner.page("doc/security.md") as opened:
     opened.run(SETUP, 0, 3)
     wait_for_voters(opened)
+    opened.shell("ringctl hotkeys; ringctl bigkeys; ringctl backup secure.rcb")
+    opened.shell("mv ~/.config ~/remembered")  # The next checks give their own credentials.
     opened.run("Log in", 0, 2)
     opened.run("Stay logged in after a reconnect")
     refusals(opened)
     through_stunnel(opened)
     renew(opened)
     manage_users(opened)
-    opened.shell("ctl hotkeys")
+    opened.shell("mv ~/remembered ~/.config")
     opened.machines.stop(2)
     opened.run(SETUP, 3)
-    names = [node.split("=")[0] for node in opened.shell("ctl nodes list").split(",")]
+    names = [node.split("=")[0] for node in opened.shell("ringctl nodes list").split(",")]
     assert sorted(names) == ["a", "c", "d"], names
     assert opened.shell("ringctl -s 10.0.0.4 --ca=certs/ca.pem --user=ops.login get user:42").strip() == "Ada"
