@@ -3,6 +3,7 @@
 nobase_dist_doc_DATA = \
 	LICENSE \
 	bench/README.md \
+	doc/README.md \
 	doc/backup.md \
 	doc/changes.md \
 	doc/client-tracking.md \
