@@ -14,7 +14,7 @@ with runner.page("README.md") as page:
     page.run("Ringcache", 1)
 
 readme = (runner.TOP / "README.md").read_text(encoding="utf-8")
-section = re.search(r"(?ms)^## Performance\n(.*?)^## ", readme).group(1)
+section = re.search(r"(?ms)^## Performance\n(.*?)^## Limits", readme).group(1)
 measured = re.findall(r"\d+(?:\.\d+)*", (runner.TOP / "bench/README.md").read_text(encoding="utf-8"))
 # The README may round a result, or give the ratio 1.14 as 14 %.
 known = set(measured)
