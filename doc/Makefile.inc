@@ -18,6 +18,7 @@ nobase_dist_doc_DATA = \
 	doc/hot-keys.md \
 	doc/install.md \
 	doc/kubernetes.md \
+	doc/limits.md \
 	doc/memcached.md \
 	doc/migration.md \
 	doc/monitoring.md \
