@@ -27,6 +27,7 @@ nobase_dist_doc_DATA = \
 	doc/protocol.md \
 	doc/recipes.md \
 	doc/redis-commands.md \
+	doc/redis-differences.md \
 	doc/redis-types.md \
 	doc/redis.md \
 	doc/scripts.md \

@@ -230,10 +230,10 @@ def setting(story, arguments):
 
 
 def check_manual():
-    with open(os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "..", "doc", "redis.md"), encoding="utf-8") as page:
+    with open(os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "..", "doc", "redis-differences.md"), encoding="utf-8") as page:
         text = page.read()
     missing = [name for name in DIFFERENCES if "| %s |" % name not in text]
-    assert not missing, "doc/redis.md does not list these differences: %s" % missing
+    assert not missing, "doc/redis-differences.md does not list these differences: %s" % missing
 
 
 def main():

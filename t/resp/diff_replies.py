@@ -5,7 +5,8 @@ A reply is a pair of its type byte and its content: bytes, None, or a tuple of r
 
 from diff_structures import DECLARING
 
-# Every intended difference from the reference, and how the test treats it. doc/redis.md gives the reasons, under the same names.
+# Every intended difference from the reference, and how the test treats it. doc/redis-differences.md gives the reasons,
+# under the same names.
 DIFFERENCES = {
     "Distant expiry": "No expiry is more than 13 years away.",
     "Past expiry": "Rounds with transactions or notifications have no SET with a past time.",
