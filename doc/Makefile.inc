@@ -20,6 +20,7 @@ nobase_dist_doc_DATA = \
 	doc/kubernetes.md \
 	doc/limits.md \
 	doc/memcached.md \
+	doc/memory.md \
 	doc/migration.md \
 	doc/monitoring.md \
 	doc/persistence.md \
