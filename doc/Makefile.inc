@@ -25,6 +25,7 @@ nobase_dist_doc_DATA = \
 	doc/monitoring.md \
 	doc/persistence.md \
 	doc/pools.md \
+	doc/production.md \
 	doc/protocol.md \
 	doc/recipes.md \
 	doc/redis-commands.md \

@@ -15,6 +15,7 @@ SCRIPT_TESTS += \
 	t/manual/pages.py \
 	t/manual/persistence.py \
 	t/manual/pools.py \
+	t/manual/production.py \
 	t/manual/readme.py \
 	t/manual/recipes.py \
 	t/manual/redis_page.py \

@@ -10,7 +10,7 @@ LANGUAGES = {"sh", "console", "python", "memcache", "ini", "json", "text"}
 
 makefile = (runner.TOP / "t/manual/Makefile.inc").read_text(encoding="utf-8")
 scripts = "".join((runner.TOP / name).read_text(encoding="utf-8") for name in re.findall(r"t/manual/\w+\.py", makefile))
-tested = re.findall(r'"([^"]+)"', "".join(re.findall(r"with runner\.page\((.*?)\)", scripts)))
+tested = re.findall(r'"([^"]+)"', "".join(re.findall(r"\brunner\.page\((.*?)\)", scripts)))
 index = (runner.TOP / "doc/README.md").read_text(encoding="utf-8")
 for path in [runner.TOP / "README.md", *sorted((runner.TOP / "doc").glob("*.md"))]:
     name = str(path.relative_to(runner.TOP))
