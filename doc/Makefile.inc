@@ -27,14 +27,18 @@ nobase_dist_doc_DATA = \
 	doc/pools.md \
 	doc/production.md \
 	doc/protocol.md \
+	doc/pubsub.md \
+	doc/queues.md \
 	doc/recipes.md \
 	doc/redis-commands.md \
+	doc/redis-details.md \
 	doc/redis-differences.md \
 	doc/redis-types.md \
 	doc/redis.md \
 	doc/scripts.md \
 	doc/security.md \
 	doc/sidecar.md \
+	doc/transactions.md \
 	doc/upgrading.md
 doc_DATA = doc/installed/README.md
 EXTRA_DIST += README.md doc/architecture.md doc/decisions.md doc/testing.md

@@ -13,7 +13,7 @@ REDIS = "REDISCLI_AUTH=$(cat app.password) redis-cli -p 11211 --tls --cacert cer
 
 def prepare(page):
     """Installs the files of doc/security.md, but starts no node. Returns its ringctl settings."""
-    security = runner.Page("doc/security.md", page.machines)
+    security = runner.Page(page.machines, "doc/security.md")
     security.run(SETUP, 0, 2)
     page.shell("ringctl --users=users users add jobs read,write,script < app.password")
     page.shell(security.text(SETUP, 2).replace("systemctl restart ringcached", "true"))

@@ -1,5 +1,5 @@
 #!/usr/bin/python3
-"""doc/redis.md: all examples run in order on a three-node cluster.
+"""doc/redis.md, transactions.md and pubsub.md: all examples run in order on a three-node cluster.
 
 The name of this file must not hide the module redis.
 """
@@ -87,7 +87,7 @@ SECTIONS = {
 
 runner.require("command -v prometheus-redis-exporter && command -v curl", "prometheus-redis-exporter or curl")
 runner.require("/usr/bin/python3 -c 'import pymemcache, redis' && redis-cli --version", "pymemcache, redis-py or redis-cli")
-with runner.page("doc/redis.md") as page:
+with runner.page("doc/redis.md", "doc/transactions.md", "doc/pubsub.md") as page:
     (page.machines.etc(DESK) / "hosts").write_text("127.0.0.1 localhost cache1\n10.0.0.3 cache\n")
     page.shell("head -c 32 /dev/urandom | base64 >secret && chmod 600 secret")
     # The examples retry nothing, so a pause of a node must not cause a failover or a stale read.

@@ -57,10 +57,12 @@ def require(command, what):
 
 
 class Page:
-    def __init__(self, path, machines):
-        self.path = path
+    """One page, or several whose examples share their servers."""
+
+    def __init__(self, machines, *paths):
+        self.path = " or ".join(paths)
         self.machines = machines
-        self.blocks = read_blocks(path)
+        self.blocks = [block for path in paths for block in read_blocks(path)]
         self.unused = list(self.blocks)
 
     def take(self, title, first=0, last=None):
@@ -141,8 +143,8 @@ class Page:
 
 
 @contextlib.contextmanager
-def page(path):
-    """The page at PATH with fresh machines. Fails at the end if a block was left unchecked."""
+def page(*paths):
+    """The pages at PATHS with fresh machines. Fails at the end if a block was left unchecked."""
     reason = netlab.skip_reason()
     if reason:
         testlib.skip(reason)
@@ -150,7 +152,7 @@ def page(path):
             tempfile.TemporaryDirectory(prefix="ringcache-manual-", dir="/dev/shm") as tmpfs, \
             netlab.Lab(DESK, network="10.0.0.") as lab:
         machines = Machines(lab, directory, tmpfs)
-        opened = Page(path, machines)
+        opened = Page(machines, *paths)
         try:
             yield opened
         except BaseException:
@@ -160,11 +162,11 @@ def page(path):
         finally:
             machines.close()
     left = [block.title for block in opened.unused if block.language != "text"]
-    assert not left, f"{path}: unchecked blocks under {left}"
+    assert not left, f"{opened.path}: unchecked blocks under {left}"
 
 
 def start_cluster(opened):
     """Starts the cluster that doc/cluster.md sets up, which other pages refer to."""
-    Page("doc/cluster.md", opened.machines).run("Start a cluster", 0, 2)
+    Page(opened.machines, "doc/cluster.md").run("Start a cluster", 0, 2)
     opened.machines.wait_for_voters(a=1, b=2, c=3)
     opened.shell("ringctl -s 10.0.0.1 wait")
