@@ -7,6 +7,7 @@ nobase_dist_doc_DATA = \
 	doc/backup.md \
 	doc/changes.md \
 	doc/client-tracking.md \
+	doc/cluster-details.md \
 	doc/cluster.md \
 	doc/compression.md \
 	doc/configuration.md \
@@ -19,6 +20,7 @@ nobase_dist_doc_DATA = \
 	doc/install.md \
 	doc/kubernetes.md \
 	doc/limits.md \
+	doc/membership.md \
 	doc/memcached.md \
 	doc/memory.md \
 	doc/migration.md \
@@ -30,6 +32,7 @@ nobase_dist_doc_DATA = \
 	doc/pubsub.md \
 	doc/queues.md \
 	doc/recipes.md \
+	doc/recovery.md \
 	doc/redis-commands.md \
 	doc/redis-details.md \
 	doc/redis-differences.md \

@@ -1,5 +1,5 @@
 #!/usr/bin/python3
-"""doc/cluster.md: the tasks work one after another, and lose no item."""
+"""doc/cluster.md, membership.md and recovery.md: the tasks work one after another, and lose no item."""
 
 import runner
 from forms import FULL
@@ -125,7 +125,7 @@ def change_shares(page):
     page.machines.assert_filled(ITEMS)
 
 
-with runner.page("doc/cluster.md") as opened:
+with runner.page("doc/cluster.md", "doc/membership.md", "doc/recovery.md") as opened:
     for task in (start_and_restart, restart_all, grow_and_shrink, set_zones, rotate_secret, drain,
                  recover, replace, change_shares, lose_quorum):
         task(opened)
