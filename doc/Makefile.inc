@@ -18,6 +18,7 @@ nobase_dist_doc_DATA = \
 	doc/guarantees.md \
 	doc/hot-keys.md \
 	doc/install.md \
+	doc/journal.md \
 	doc/kubernetes.md \
 	doc/limits.md \
 	doc/membership.md \
