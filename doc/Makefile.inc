@@ -15,8 +15,10 @@ nobase_dist_doc_DATA = \
 	doc/dashboard.png \
 	doc/durable.md \
 	doc/formats.md \
+	doc/from-redis.md \
 	doc/guarantees.md \
 	doc/hot-keys.md \
+	doc/import.md \
 	doc/install.md \
 	doc/journal.md \
 	doc/kubernetes.md \

@@ -1,4 +1,4 @@
-/* ringctl/import/json_item.h: one line of a JSON Lines file, as doc/migration.md describes it.
+/* ringctl/import/json_item.h: one line of a JSON Lines file, as doc/import.md describes it.
  *
  *	{"key": "user:1", "value": "Ada", "flags": 0, "ttl": 3600}
  *

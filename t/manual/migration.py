@@ -1,5 +1,5 @@
 #!/usr/bin/python3
-"""doc/migration.md: the items of memcached, Redis and a file arrive in Ringcache."""
+"""doc/migration.md, import.md and from-redis.md: the items of memcached, Redis and a file arrive in Ringcache."""
 
 import tempfile
 
@@ -43,11 +43,13 @@ def warm(page, state_dir):
         page.converse("Resume warming", client)
 
 
-runner.require("command -v memcached redis-server", "memcached or redis-server")
-with runner.page("doc/migration.md") as page:
+runner.require("command -v memcached redis-server && redis-cli --version", "memcached, redis-server or redis-cli")
+with runner.page("doc/migration.md", "doc/import.md", "doc/from-redis.md") as page:
     page.background("ringcached -u root -t 1 -l 10.0.0.1", on=1)
     page.machines.wait_for_port(1, "10.0.0.1")
+    page.background("env RINGCACHE_OPT_USER=root " + page.text("Translate redis.conf"), on=2)
     start_old_caches(page)
+    runner.testlib.wait_for(lambda: page.shell("redis-cli -p 6379 PING || true", on=2) == "PONG\n", "Ringcache on Redis' port")
     page.run("Import a memcached pool")
     page.run("Import from Redis")
     page.run("Log in to the source")

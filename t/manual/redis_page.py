@@ -77,7 +77,6 @@ def log_in(page, title):
 
 # Sections that need more than running their blocks in order.
 SECTIONS = {
-    "Translate redis.conf": lambda page, title: start_server(page, title, 1),
     "Restrict a port to one protocol": lambda page, title: start_server(page, title, 2),
     "Publish and subscribe": publish,
     "Receive keyspace notifications": notify,
