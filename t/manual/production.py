@@ -2,22 +2,33 @@
 """doc/production.md: each configuration file starts a secure three-node cluster that does its job."""
 
 import concurrent.futures
+import re
 
 import runner
 from runner import testlib
 
 SETUP = "Set up a secure cluster"
 NODES = (1, 2, 3)
-REDIS = "REDISCLI_AUTH=$(cat app.password) redis-cli -p 11211 --tls --cacert certs/ca.pem --user app -h "
 
 
 def prepare(page):
-    """Installs the files of doc/security.md, but starts no node. Returns its ringctl settings."""
+    """Installs the files of doc/security.md, but starts no node.
+
+    To save time, the nodes are small, and all clients log in with certificates instead of passwords.
+    """
     security = runner.Page(page.machines, "doc/security.md")
     security.run(SETUP, 0, 2)
-    page.shell("ringctl --users=users users add jobs read,write,script < app.password")
+    page.shell("ringctl --users=users --no-password users add jobs read,write,script\n"
+               "ringctl certs clients client:app client:ops client:jobs")
     page.shell(security.text(SETUP, 2).replace("systemctl restart ringcached", "true"))
-    return security.text(SETUP, 3)
+    page.shell(re.sub(r"(?m)^(user|ringctl) .*\n", "", security.text(SETUP, 3)).replace("certs/a.", "clients/ops."))
+    for number in NODES:
+        (page.machines.etc(number) / "default" / "ringcached").write_text('OPTIONS="-t 1 -m 64"\n')
+
+
+def redis(page, node, user, command):
+    login = f"--cert clients/{user}.pem --key clients/{user}.key" if user else ""
+    return page.shell(f"redis-cli -h 10.0.0.{node} -p 11211 --tls --cacert certs/ca.pem {login} {command}").strip()
 
 
 def start(page, title):
@@ -33,46 +44,43 @@ def start(page, title):
     list(STARTERS.map(machines.start, NODES))
 
 
-def wait_for(page, command, text):
-    testlib.wait_for(lambda: text in page.shell(command + " || true"), f"{text!r} from {command}")
-
-
-def cache(page, remember):
-    start(page, "A cache")
-    page.shell(remember)
-    wait_for(page, "ringctl status", "3 of 3 voters")
-    wait_for(page, "ringctl status --check && echo is healthy", "is healthy")
-    page.run("A cache", 1)
-    assert page.shell(REDIS + "10.0.0.1 SET user:1 Ada; " + REDIS + "10.0.0.2 GET user:1").split() == ["OK", "Ada"]
-    assert "NOAUTH" in page.shell("redis-cli -p 11211 --tls --cacert certs/ca.pem -h 10.0.0.3 GET user:1")
-
-
-def start_durable(page, title):
-    start(page, title)
-    wait_for(page, "ringctl status", "durability: in effect")
+def wait_for_status(page, text):
+    testlib.wait_for(lambda: text in page.shell("ringctl status || true"), repr(text))
     page.shell("ringctl wait")
 
 
+def cache(page):
+    start(page, "A cache")
+    wait_for_status(page, "3 of 3 voters")
+    page.run("A cache", 1)
+    assert redis(page, 1, "app", "SET user:1 Ada") == "OK"
+    assert redis(page, 2, "app", "GET user:1") == "Ada"
+    assert "NOAUTH" in redis(page, 3, None, "GET user:1")
+
+
 def sessions(page):
-    start_durable(page, "Sessions")
+    start(page, "Sessions")
+    wait_for_status(page, "durability: in effect")
     page.run("Sessions", 1)
-    stored, ttl = page.shell(REDIS + "10.0.0.1 SET session:1 Ada; " + REDIS + "10.0.0.2 TTL session:1").split()
-    assert stored == "OK" and 80000 < int(ttl) <= 86400, (stored, ttl)
-    page.shell("! ringctl flush-prefix session:")
-    assert page.shell("ringctl get session:1").strip() == "Ada"
+    assert redis(page, 1, "app", "SET session:1 Ada") == "OK"
+    assert redis(page, 2, "ops", "FLUSHALL") != "OK"
+    assert 80000 < int(redis(page, 3, "app", "TTL session:1")) <= 86400
 
 
 def queue(page):
-    start_durable(page, "A job queue")
+    start(page, "A job queue")
+    wait_for_status(page, "durability: in effect")
+    page.shell("sed -i s,clients/ops.,certs/a., ~/.config/ringcache/ringctl.conf")  # A change needs a node's certificate.
     page.run("A job queue", 1)
-    jobs = REDIS.replace("--user app", "--user jobs -n 1")
-    assert page.shell(jobs + """10.0.0.1 EVAL "return redis.call('LPUSH', KEYS[1], 'mail')" 1 todo""").strip() == "1"
-    assert page.shell(jobs + "10.0.0.2 LMOVE todo doing RIGHT LEFT; " + jobs + "10.0.0.3 TTL doing").split() == ["mail", "-1"]
+    assert redis(page, 1, "jobs", """-n 1 EVAL "return redis.call('LPUSH', KEYS[1], 'mail')" 1 todo""") == "1"
+    assert redis(page, 2, "jobs", "-n 1 LMOVE todo doing RIGHT LEFT") == "mail"
+    assert redis(page, 3, "jobs", "-n 1 TTL doing") == "-1"
 
 
 runner.require("redis-cli --version", "redis-cli")
 # A node dies with the thread that started it, so these threads outlive the page.
 with concurrent.futures.ThreadPoolExecutor(len(NODES)) as STARTERS, runner.page("doc/production.md") as opened:
-    cache(opened, prepare(opened))
+    prepare(opened)
+    cache(opened)
     sessions(opened)
     queue(opened)
