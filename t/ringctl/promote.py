@@ -175,7 +175,7 @@ def side_by_side(*cases):
 
 
 def without_quorum():
-    side_by_side((old_nodes_return_with_their_disks,), (the_survivor_has_restarted, True), (paused_nodes_resume,))
+    side_by_side((old_nodes_return_with_their_disks,), (the_survivor_has_restarted, True))
 
 
 @full_story
@@ -210,4 +210,4 @@ def etcd_is_lost_too():
 
 
 if __name__ == "__main__":
-    voting.run([without_quorum, with_other_survivors, with_a_witness, with_etcd, etcd_is_lost_too], __doc__)
+    voting.run([without_quorum, paused_nodes_resume, with_other_survivors, with_a_witness, with_etcd, etcd_is_lost_too], __doc__)
