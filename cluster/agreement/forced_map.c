@@ -80,26 +80,27 @@ all_have_granted(const struct lease *l, uint64_t since)
 	return true;
 }
 
-bool
-forced_map_may_exist(struct forced_watch *w, const struct agreement *a, uint64_t now)
+uint64_t
+forced_map_doubted_epoch(struct forced_watch *w, const struct agreement *a, uint64_t now)
 {
 	const struct map *map = a->lease.map;
-	const uint64_t until = agreement_until(a, map_epoch(map));
+	const uint64_t epoch = map_epoch(map), until = agreement_until(a, epoch);
+	const bool after_gap = w->leased_until != 0 && now > w->leased_until + a->options.lease;
 
 	if (!durable_rules(a) || map_authority(map) != 0 || until == UINT64_MAX) {
-		*w = (struct forced_watch){0};
-		return false;
+		/* The server still follows an earlier map for a moment. */
+		*w = (struct forced_watch){.void_epoch = after_gap ? epoch - 1 : w->void_epoch};
+		return w->void_epoch;
 	}
-	if (w->leased_until != 0 && now > w->leased_until + a->options.lease &&
-	    !all_have_granted(&a->lease, w->leased_until)) {
+	if (after_gap && !all_have_granted(&a->lease, w->leased_until)) {
 		if (until <= now && now >= w->doubts_until)
 			w->doubts_until = 0;
 		else if (w->doubts_until == 0)
 			w->doubts_until = now + RECONNECT_LEASES * a->options.lease;
 		if (w->doubts_until == 0 || now < w->doubts_until)
-			return true;
+			return epoch;
 	}
 	if (until > now)
 		*w = (struct forced_watch){.leased_until = until};
-	return false;
+	return 0;
 }

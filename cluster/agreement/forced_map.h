@@ -33,11 +33,13 @@ void forced_map_decide(struct agreement *a, struct slice request, uint64_t now);
 struct forced_watch {
 	uint64_t leased_until; /* the end of the last lease that was used */
 	uint64_t doubts_until; /* 0 = no new lease is being held back */
+	uint64_t void_epoch;   /* the node lost its keys after this epoch, during such a wait */
 };
 
-/* Whether the node must not use its lease yet. Voters that were given up while they hung can grant
- * each other leases before they have reconnected to a survivor. So after a long gap, a durable node
- * waits a moment for the grants of all voters. Call it whenever the lease may have changed. */
-bool forced_map_may_exist(struct forced_watch *w, const struct agreement *a, uint64_t now);
+/* Returns the newest epoch whose lease the node must not use, or 0. Voters that were given up while
+ * they hung can grant each other leases before they have reconnected to a survivor. So after a long
+ * gap, a durable node waits a moment for the grants of all voters. If it loses its keys meanwhile,
+ * those leases are never used. Call it whenever the lease may have changed. */
+uint64_t forced_map_doubted_epoch(struct forced_watch *w, const struct agreement *a, uint64_t now);
 
 #endif

@@ -5,7 +5,8 @@
  * holds it has ended, however that came (pthread_mutexattr_setrobust(3)), and before it gives back the memory of the process.
  *
  * A lease belongs to the topology of one epoch. The keeper changes a place in this order: UNTIL = 0, EPOCH, UNTIL. So who
- * reads UNTIL first, and then finds its own epoch, has read the time that belongs to it. */
+ * reads UNTIL first, and then finds its own epoch, has read the time that belongs to it,
+ * because a place never returns to an earlier epoch. */
 #ifndef SERVER_KEEPER_PAGE_H
 #define SERVER_KEEPER_PAGE_H
 

@@ -102,16 +102,15 @@ void
 keeper_write_page(struct keeper_process *k)
 {
 	const struct agreement *a = &k->agreement;
-	const struct lease *leases[] = {&a->before, &a->lease};
-	const bool withholds =
-	    forced_map_may_exist(&k->forced, a, answer_clock()) || k->ended != 0 || k->stopping;
+	const uint64_t newest = map_epoch(a->lease.map);
+	const uint64_t before = a->before.map != NULL ? map_epoch(a->before.map) : newest;
+	const uint64_t doubted = forced_map_doubted_epoch(&k->forced, a, answer_clock());
+	const uint64_t withheld = k->ended != 0 || k->stopping ? newest : doubted;
 
-	for (unsigned i = 0; i < 2; i++) {
-		uint64_t epoch = leases[i]->map == NULL ? 0 : map_epoch(leases[i]->map);
-
-		if (epoch > 0)
-			write_lease(k->page, epoch, withholds ? 0 : lease_end(a, epoch));
-	}
+	/* If two epochs took turns in one place, a reader could pair one with the other's lease. */
+	if (keeper_lease(k->page, before) != keeper_lease(k->page, newest))
+		write_lease(k->page, before, before <= withheld ? 0 : lease_end(a, before));
+	write_lease(k->page, newest, newest <= withheld ? 0 : lease_end(a, newest));
 	store_relaxed(&k->page->rule,
 	    a->lease.map->voter_count > 0                ? KEEPER_VOTES
 		: !a->told || !agreement_goes_by_list(a) ? KEEPER_UNKNOWN

@@ -10,6 +10,7 @@ UNIT += t/agreement/test_stale
 endif
 CRITERION_UNIT += \
 	t/agreement/test_best_copy \
+	t/agreement/test_forced_map \
 	t/agreement/test_job \
 	t/agreement/test_map \
 	t/agreement/test_positions \
