@@ -16,7 +16,7 @@
 struct durability {
 	bool lacks_option[TOPOLOGY_NODES_MAX], incomplete[TOPOLOGY_NODES_MAX];
 	bool awaited[TOPOLOGY_NODES_MAX]; /* down or incomplete, and keys wait for it */
-	bool learns[TOPOLOGY_NODES_MAX];
+	bool learns[TOPOLOGY_NODES_MAX], replies_early[TOPOLOGY_NODES_MAX];
 	double waiting, underreplicated; /* shares of the keys */
 };
 
@@ -81,6 +81,8 @@ examine(const struct topology *t, json_t *stats)
 		d.lacks_option[i] = up && !has_flag(t, stats, i, "durable");
 		d.incomplete[i] = has_flag(t, stats, i, "incomplete");
 		d.awaited[i] = (!up || d.incomplete[i]) && (holds || all_wait);
+		d.replies_early[i] = !node->witness && has_flag(t, stats, i, "durable") &&
+		    !has_flag(t, stats, i, "sync_always");
 		d.learns[i] = has_flag(t, stats, i, "learning");
 		if (!all_wait && (d.awaited[i] || has_flag(t, stats, i, "withheld")))
 			d.waiting += (double)moves_irreplaceable(t, i, none) / (double)RING_SPACE;
@@ -159,8 +161,9 @@ status_add_durability(json_t *status, const struct topology *t, json_t *stats)
 		return;
 	d = examine(t, stats);
 	(void)json_object_set_new(status, "durability",
-	    json_pack("{s:b, s:o, s:o, s:o, s:o, s:f, s:f}", "in_effect", topology_is_durable(t),
-		"without_option", chosen_nodes(t, d.lacks_option), "awaited",
+	    json_pack("{s:b, s:o, s:o, s:o, s:o, s:o, s:f, s:f}", "in_effect",
+		topology_is_durable(t), "without_option", chosen_nodes(t, d.lacks_option),
+		"sync_second", chosen_nodes(t, d.replies_early), "awaited",
 		chosen_nodes(t, d.awaited), "incomplete", chosen_nodes(t, d.incomplete), "learners",
 		chosen_nodes(t, d.learns), "waiting", d.waiting, "underreplicated",
 		d.underreplicated));
@@ -190,6 +193,8 @@ status_print_durability(json_t *status)
 		? "in effect"
 		: "NOT in effect; it requires automatic failover, and all nodes up with --durable");
 	print_names(d, "without_option", "nodes without --durable: ");
+	print_names(d, "sync_second",
+	    "nodes with --sync=second, whose failure can undo the last writes to their keys: ");
 	if (few > 0)
 		(void)printf(
 		    "reduced redundancy: up to %.1f%% of the keys have too few complete copies\n",

@@ -99,8 +99,13 @@ def with_awaited_nodes():
         expect_ringctl(cluster, 3, "the backup failed", "backup", "--wait=1", cluster.folder.name + "/backup")
 
 
+def status_names_a_weaker_node():
+    with journaled.Nodes(3, ["--durable"], own_options={1: ["--sync=second"]}) as cluster:
+        assert cluster.ringctl("status")["durability"]["sync_second"] == ["n1"]
+
+
 def keys_wait():
-    restartable.side_by_side(lambda story: story(), [(without_quorum,), (with_awaited_nodes,)])
+    restartable.side_by_side(lambda story: story(), [(without_quorum,), (with_awaited_nodes,), (status_names_a_weaker_node,)])
 
 
 @full_story

@@ -65,6 +65,9 @@ NODE_STAT(ssl_cert_ends, GAUGE, "seconds", certificate_expiry(server),
     "Unix time at which the node's certificate expires; 0 without TLS")
 NODE_STAT(durable, GAUGE, "number", server->settings->durable,
     "1 if the node runs with --durable, otherwise 0")
+NODE_STAT(sync_always, GAUGE, "number",
+    server->settings->data_dir != NULL && server->settings->sync == JOURNAL_SYNC_ALWAYS,
+    "1 if the node runs with --sync=always")
 NODE_STAT(withheld, GAUGE, "number", load_relaxed(&server->cluster->withheld),
     "1 while the node serves no keys because it is recovering or incomplete, otherwise 0")
 NODE_STAT(incomplete, GAUGE, "number", load_relaxed(&server->cluster->incomplete),
