@@ -75,6 +75,9 @@ struct journal *journal_open(const struct journal_options *options, char error[J
 /* Whether journal_open found a log. */
 bool journal_exists(const struct journal *j);
 
+/* Before journal_load: the log shows that the node has peers, whatever journal_options.alone said. */
+void journal_expect_peers(struct journal *j);
+
 /* Is called after each block of a load, with bytes of the log. Returning false cancels the load. */
 typedef bool journal_progress(void *context, uint64_t done, uint64_t total);
 
@@ -102,6 +105,10 @@ struct journal_loaded {
 	uint64_t items, bytes, milliseconds;
 };
 const struct journal_loaded *journal_loaded(const struct journal *j);
+
+/* Between journal_load and journal_start: replaces the log by a snapshot of the store, and waits for
+ * that. If the disk does not allow it, the journal starts as failed. */
+void journal_rewrite(struct journal *j);
 
 /* Starts the threads. Returns 0 or a negative errno. */
 int journal_start(struct journal *j);

@@ -9,6 +9,12 @@ has_peers(const struct journal *j)
 	return j->options.clustered && !j->options.alone;
 }
 
+void
+journal_expect_peers(struct journal *j)
+{
+	j->options.alone = false;
+}
+
 static const char *
 way_to_accept(const struct journal *j)
 {

@@ -185,7 +185,7 @@ check_note(struct start *s, const struct saved *saved, bool complete)
 }
 
 static bool
-check_journal(struct start *s, const struct journal *journal)
+check_journal(struct start *s, struct journal *journal)
 {
 	struct buffer note = {0};
 	struct saved saved = {0};
@@ -203,14 +203,15 @@ check_journal(struct start *s, const struct journal *journal)
 	else
 		good = may_begin(s);
 	t = (struct topology *)(uintptr_t)saved.topology;
+	if (t != NULL && topology_count(t) > 1)
+		journal_expect_peers(journal);
 	topology_free(&t);
 	buffer_fini(&note);
 	return good;
 }
 
 bool
-vet_start(
-    const struct cluster *cl, const struct settings *s, const struct journal *journal, char *error)
+vet_start(const struct cluster *cl, const struct settings *s, struct journal *journal, char *error)
 {
 	const char *state_dir = s->state_dir != NULL ? s->state_dir : s->data_dir;
 	struct start start = {s, cl->topology, cl->node_id, error, true, false};

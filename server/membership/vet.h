@@ -17,7 +17,7 @@ struct topology;
 /* Compares the first topology of CL with the settings and the files. JOURNAL is open, or NULL. False
  * with the reason and the remedy in ERROR. For the main thread. */
 bool vet_start(
-    const struct cluster *cl, const struct settings *s, const struct journal *journal, char *error);
+    const struct cluster *cl, const struct settings *s, struct journal *journal, char *error);
 
 /* Whether a node must start with the topology SAVED in its journal, whatever --peers says. COMPLETE
  * is the result of logged_was_complete. */

@@ -223,6 +223,20 @@ def the_first_node_forgets_the_growth():
     restartable.side_by_side(lose_first_disk, [(False,), (True,)])
 
 
+def the_first_node_is_damaged_after_the_growth():
+    """Its --peers still lists only itself, but its journal shows that peers can refill it."""
+    with Nodes(1) as cluster:
+        a = cluster.nodes[0]
+        cluster.join(a)
+        cluster.join(a)
+        expect_grown(cluster)
+        cluster.wait_steady()
+        cluster.crash()
+        cluster.damage(a)
+        voting.start(*cluster.nodes)
+        cluster.expect_all()
+
+
 @full_story
 def growth_with_a_witness_or_etcd():
     with Nodes(1) as cluster:
@@ -235,7 +249,8 @@ def growth_with_a_witness_or_etcd():
 
 
 def one_of_each_kind():
-    restartable.side_by_side(lambda story: story(), [(wrong_directories,), (peers_gain_a_node,), (a_server_grows,), (the_only_journal_is_damaged,)])
+    restartable.side_by_side(lambda story: story(), [(wrong_directories,), (peers_gain_a_node,), (a_server_grows,), (the_only_journal_is_damaged,),
+                                                     (the_first_node_is_damaged_after_the_growth,)])
 
 
 if __name__ == "__main__":
