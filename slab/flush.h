@@ -119,6 +119,10 @@ char *store_flush_mark_encode(char *to, const struct store_flush_mark *mark);
 /* Takes a mark off the front of *BYTES; its prefix points into them. False if they hold none. */
 bool store_flush_mark_decode(struct store_flush_mark *mark, struct slice *bytes);
 
+/* Frees all flushed items, and then forgets every flush and mark, so that the store accepts items
+ * with any sequence number again. Returns whether there was one. No other thread may use the store. */
+bool store_forget_flushes(struct store *st);
+
 /* Drops the flush that store_flush has scheduled, if it is not due yet. */
 void store_flush_cancel(struct store *st);
 

@@ -462,6 +462,23 @@ store_keep_flush_marks(struct store *st, bool keep)
 	lock_release(&st->marks->lock);
 }
 
+bool
+store_forget_flushes(struct store *st)
+{
+	if (store_flushed(st) == 0 && store_flush_stats(st).marks == 0)
+		return false;
+	(void)store_sweep_begin(st, STORE_ALL_DATABASES);
+	store_release_flush_marks(st, store_flush_stats(st).serial);
+	store_sweep_all(st);
+	flush_marks_lock(st);
+	ASSERT(st->marks->held.total == 0);
+	store_relaxed(&st->flush_seqno, 0);
+	store_relaxed(&st->flush_horizon, 0);
+	store_relaxed(&st->marks->ever, 0);
+	lock_release(&st->marks->lock);
+	return true;
+}
+
 void
 store_release_flush_marks(struct store *st, uint64_t serial)
 {

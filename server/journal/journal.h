@@ -106,9 +106,9 @@ struct journal_loaded {
 };
 const struct journal_loaded *journal_loaded(const struct journal *j);
 
-/* Between journal_load and journal_start: replaces the log by a snapshot of the store, and waits for
- * that. If the disk does not allow it, the journal starts as failed. */
-void journal_rewrite(struct journal *j);
+/* Between journal_load and journal_start: store_forget_flushes, also for a delayed flush and for
+ * later loads. If that returns true, it waits for a snapshot, or the journal starts as failed. */
+bool journal_forget_flushes(struct journal *j);
 
 /* Starts the threads. Returns 0 or a negative errno. */
 int journal_start(struct journal *j);

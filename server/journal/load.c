@@ -15,6 +15,7 @@
 #include "server/journal/prefetch.h"
 #include "server/journal/reader.h"
 #include "server/journal/replay.h"
+#include "slab/flush.h"
 #include "slab/overdraft.h"
 
 /* Bounds on the store's clock, which has room for 17 years. Items that expired more than HISTORY
@@ -469,8 +470,38 @@ log_drops(struct load *l)
 	}
 }
 
-/* The log must match the store, and the ceiling be synced, before a client is served. If the disk
- * does not allow that, the journal starts as failed. */
+/* If the disk does not allow that, the journal starts as failed. */
+static void
+settle_or_fail(struct journal *j, bool needs_snapshot)
+{
+	const uint64_t snapshots = j->stats.snapshots;
+
+	j->snapshot_wanted = needs_snapshot;
+	journal_settle(j);
+	if (j->broken ||
+	    (j->syncer.run_synced && j->synced.position == journal_position(j) &&
+		(!needs_snapshot || j->stats.snapshots > snapshots)))
+		return;
+	journal_fail(j, "write", ENOSPC);
+	journal_settle(j);
+}
+
+/* A record of a dropped mark would set that mark again in the next load. */
+bool
+journal_forget_flushes(struct journal *j)
+{
+	bool had_any;
+
+	store_flush_cancel(j->store);
+	store_unobserve(j->store, journal_observe, j);
+	had_any = store_forget_flushes(j->store);
+	store_observe(j->store, journal_observe, j);
+	if (had_any)
+		settle_or_fail(j, true);
+	return had_any;
+}
+
+/* The log must match the store, and the ceiling be synced, before a client is served. */
 static void
 begin_logging(struct load *l)
 {
@@ -491,17 +522,10 @@ begin_logging(struct load *l)
 	j->note_is_doubtful = j->note_len > 0 && !is_clean(l);
 	/* Even before a snapshot: a crash during its clean-up leaves a tail of the old log. */
 	log_drops(l);
-	j->snapshot_wanted = needs_snapshot;
 	if (needs_snapshot)
 		log_notice(
 		    "journal: saving a snapshot, because the log has items that were not loaded");
-	journal_settle(j);
-	if (j->broken ||
-	    (j->syncer.run_synced && j->synced.position == journal_position(j) &&
-		(!needs_snapshot || j->stats.snapshots > 0)))
-		return;
-	journal_fail(j, "write", ENOSPC);
-	journal_settle(j);
+	settle_or_fail(j, needs_snapshot);
 }
 
 static int

@@ -367,6 +367,9 @@ replay_block(struct replay *r, const struct logfile_block *block)
 	struct slice bytes = block->payload;
 
 	overdraft_date(r->store, time);
+	/* The node has joined another cluster; see journal_forget_flushes. */
+	if (block->flushed < store_flushed(r->store))
+		(void)store_forget_flushes(r->store);
 	if (block->flushed > store_flushed(r->store))
 		store_flush_seqno(r->store, block->flushed, STORE_FROM_DISK);
 	if (store_flush_stats(r->store).marks > 2 * STORE_FLUSH_MARKS_MAX)

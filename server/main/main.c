@@ -272,8 +272,12 @@ static int
 attach_cluster(struct process *p)
 {
 	char error[SETTINGS_ERROR_MAX];
+	bool attached;
 
-	if (p->cluster == NULL || membership_attach(p->cluster, &p->server, error))
+	store_thread_join();
+	attached = p->cluster == NULL || membership_attach(p->cluster, &p->server, error);
+	store_thread_leave();
+	if (attached)
 		return 0;
 	log_error("%s", error);
 	return EX_OSERR;

@@ -201,6 +201,39 @@ is_from_standalone(const struct cluster *cl, struct slice section)
 	return section.len == 0 && epoch_of(store_seqno(cl->server->store)) == 0;
 }
 
+/* A node passes its flushes on to all peers. One from another cluster or from a standalone server
+ * would delete their items. Returns whether the node had any. */
+static bool
+forget_foreign_flushes(struct cluster *cl)
+{
+	unsigned self;
+
+	if (topology_count(cl->topology) == 1 && topology_find_id(cl->topology, cl->node_id, &self))
+		return false;
+	return cl->server->journal != NULL ? journal_forget_flushes(cl->server->journal)
+					   : store_forget_flushes(cl->server->store);
+}
+
+/* A memory file without a section may be this node's, from release 0.2.0 or earlier. */
+static void
+take_section(struct cluster *cl, struct slice section)
+{
+	struct recovery *r = cl->recovery;
+
+	if (!saved_decode(&r->saved, section)) {
+		if (r->logged != NULL || r->standalone)
+			(void)forget_foreign_flushes(cl);
+	} else if (is_ours(cl, &r->saved)) {
+		saved_resume_flush(cl, &r->saved, is_eligible(cl, r->saved.topology));
+	} else {
+		/* The items of a memory file may be kept, and must not outlive a delayed flush. */
+		if (r->saved.flush.order != 0 && r->logged == NULL)
+			(void)store_flush_now(cl->server->store, STORE_FROM_DISK);
+		forget_saved(r);
+		r->saved.forgetful = forget_foreign_flushes(cl);
+	}
+}
+
 bool
 recovery_load(struct cluster *cl)
 {
@@ -214,16 +247,14 @@ recovery_load(struct cluster *cl)
 	r->peers = topology_digest(first);
 	r->forgetful = true;
 	r->incomplete = !logged_was_complete(r->logged);
-	if (!has_loaded(cl, &section))
+	if (!has_loaded(cl, &section)) {
+		(void)forget_foreign_flushes(cl);
 		return true;
+	}
 	r->state = RECOVERY_PENDING;
 	r->loaded_version = store_seqno(st) > 0 ? store_seqno(st) : 1;
 	r->standalone = is_from_standalone(cl, section);
-	if (saved_decode(&r->saved, section)) {
-		saved_resume_flush(cl, &r->saved, is_eligible(cl, r->saved.topology));
-		if (!is_ours(cl, &r->saved))
-			forget_saved(r);
-	}
+	take_section(cl, section);
 	compat_load(cl, r->saved.compat, r->saved.topology != NULL && r->logged == NULL);
 	if (r->logged != NULL) {
 		logged_skip_lost_versions(r->logged);

@@ -240,7 +240,7 @@ class Nodes(testlib.Cluster):
     def stop(self):
         running = [node for node in self.nodes if node.alive()]
         stop(*running)
-        return max([node.process.returncode for node in running], key=abs)
+        return max([node.process.returncode for node in running], key=abs, default=0)
 
 
 def stop(*nodes):

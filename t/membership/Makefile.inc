@@ -24,6 +24,7 @@ SCRIPT_TESTS += \
 	t/membership/events.py \
 	t/membership/growing.py \
 	t/membership/health.py \
+	t/membership/foreign_files.py \
 	t/membership/lone.py \
 	t/membership/names.py \
 	t/membership/own_zone.py \
