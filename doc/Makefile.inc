@@ -42,10 +42,12 @@ nobase_dist_doc_DATA = \
 	doc/redis-types.md \
 	doc/redis.md \
 	doc/scripts.md \
+	doc/security-details.md \
 	doc/security.md \
 	doc/sidecar.md \
 	doc/transactions.md \
-	doc/upgrading.md
+	doc/upgrading.md \
+	doc/users.md
 doc_DATA = doc/installed/README.md
 EXTRA_DIST += README.md doc/architecture.md doc/decisions.md doc/testing.md
 CLEANFILES += doc/installed/README.md

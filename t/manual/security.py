@@ -1,5 +1,5 @@
 #!/usr/bin/python3
-"""doc/security.md: the secure cluster starts, admits its users and refuses everyone else."""
+"""doc/security.md and users.md: the secure cluster starts, admits its users and refuses everyone else."""
 
 import runner
 from runner import testlib
@@ -51,7 +51,7 @@ def wait_for_voters(page):
 
 runner.require("/usr/bin/python3 -c 'import pymemcache'", "pymemcache")
 runner.require("command -v stunnel", "stunnel")
-with runner.page("doc/security.md") as opened:
+with runner.page("doc/security.md", "doc/users.md") as opened:
     opened.run(SETUP, 0, 4)
     wait_for_voters(opened)
     opened.shell("ringctl hotkeys; ringctl backup secure.rcb")
