@@ -27,6 +27,7 @@ nobase_dist_doc_DATA = \
 	doc/memcached.md \
 	doc/memory.md \
 	doc/migration.md \
+	doc/monitoring-details.md \
 	doc/monitoring.md \
 	doc/persistence.md \
 	doc/pools.md \
@@ -41,11 +42,13 @@ nobase_dist_doc_DATA = \
 	doc/redis-differences.md \
 	doc/redis-types.md \
 	doc/redis.md \
+	doc/rest.md \
 	doc/scripts.md \
 	doc/security-details.md \
 	doc/security.md \
 	doc/sidecar.md \
 	doc/transactions.md \
+	doc/troubleshooting.md \
 	doc/upgrading.md \
 	doc/users.md
 doc_DATA = doc/installed/README.md

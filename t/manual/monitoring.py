@@ -1,5 +1,5 @@
 #!/usr/bin/python3
-"""doc/monitoring.md and contrib/prometheus/README.md: the commands print what the pages show."""
+"""The pages on monitoring, troubleshooting and REST, and contrib/prometheus/README.md: the commands print what the pages show."""
 
 import contextlib
 import socket
@@ -68,7 +68,7 @@ def check_through_tunnel(machines):
 
 
 runner.require("command -v promtool", "promtool")
-with runner.page("doc/monitoring.md") as opened:
+with runner.page("doc/monitoring.md", "doc/troubleshooting.md", "doc/monitoring-details.md", "doc/rest.md") as opened:
     runner.start_cluster(opened)
     for title in ("Check health", "Dashboard, metrics and probes", "REST API"):
         opened.run(title)
