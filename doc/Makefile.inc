@@ -43,6 +43,7 @@ nobase_dist_doc_DATA = \
 	doc/redis-types.md \
 	doc/redis.md \
 	doc/rest.md \
+	doc/restarts.md \
 	doc/scripts.md \
 	doc/security-details.md \
 	doc/security.md \

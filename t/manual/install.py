@@ -1,9 +1,9 @@
 #!/usr/bin/python3
-"""doc/install.md: the service starts, and -e keeps items only together with its .meta file."""
+"""doc/install.md and restarts.md: the service starts, and -e keeps items only together with its .meta file."""
 
 import runner
 
-with runner.page("doc/install.md") as page:
+with runner.page("doc/install.md", "doc/restarts.md") as page:
     page.cannot_run("Install", "it changes the system; t/package builds the package and the image")
     page.run("Run the service", on=1)
     page.run("Keep items across a restart", on=1)
