@@ -48,6 +48,7 @@ nobase_dist_doc_DATA = \
 	doc/security-details.md \
 	doc/security.md \
 	doc/sidecar.md \
+	doc/to-redis.md \
 	doc/transactions.md \
 	doc/troubleshooting.md \
 	doc/upgrading.md \
