@@ -29,6 +29,7 @@ nobase_dist_doc_DATA = \
 	doc/migration.md \
 	doc/monitoring-details.md \
 	doc/monitoring.md \
+	doc/options.md \
 	doc/persistence.md \
 	doc/pools.md \
 	doc/production.md \
@@ -62,9 +63,10 @@ doc/installed/README.md: README.md
 
 dist_man_MANS = doc/ringbench.1 doc/ringcached.1 doc/ringctl.1
 
-# Rewrites the manual pages from the tables of settings, options and commands.
+# Rewrites the manual pages and options.md from the tables of settings, options and commands.
 manual: t/cli/print_manual t/cli/print_ringbench_manual t/cli/print_ringctl_manual
 	./t/cli/print_manual > $(srcdir)/doc/ringcached.1
 	./t/cli/print_ringbench_manual > $(srcdir)/doc/ringbench.1
 	./t/cli/print_ringctl_manual > $(srcdir)/doc/ringctl.1
+	$(srcdir)/t/cli/options_page.py --write
 .PHONY: manual

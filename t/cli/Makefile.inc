@@ -1,6 +1,7 @@
 # The command line and the life of the process, with the real program.
 
 SCRIPT_TESTS += \
+	t/cli/options_page.py \
 	t/cli/test_audit.py \
 	t/cli/test_auth.py \
 	t/cli/test_config.py \
