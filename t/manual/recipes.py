@@ -19,6 +19,32 @@ assert [get_user(db, 1), get_user(db, 1), db.loads] == [b"Ada", b"Ada", 1]
 update_user(db, 1, b"Grace")
 assert [get_user(db, 1), db.loads] == [b"Grace", 2]
 """,
+    "Adaptive TTLs": """
+from redis import Redis
+class Database:
+    def load_with_time(self, age):
+        return b"text", time.time() - age
+for age, ttl in (6000, 600), (10 ** 8, 3600):
+    assert get_article(Database(), age) == get_article(None, age) == b"text"
+    assert ttl - 60 < Redis("127.0.0.1", 11211).ttl(f"article:{age}") <= ttl + 1
+assert get_article(Database(), 0) == b"text"
+assert Redis("127.0.0.1", 11211).ttl("article:0") in (-2, *range(12))
+""",
+    "Write-behind with a stream": """
+class Database(dict):
+    save = dict.__setitem__
+for user_id, value in (1, "Ada"), (2, "Alan"), (1, "Grace"):
+    save_user(user_id, value)
+assert store.get("{users}:value:1") == b"Grace"
+try:
+    write_batch(None)  # A worker that fails loses no entry.
+except AttributeError:
+    pass
+assert store.xlen("{users}:writes") == 3
+db = Database()
+write_batch(db)
+assert db == {1: b"Grace", 2: b"Alan"} and store.xlen("{users}:writes") == 0
+""",
     "Locks": """
 first = acquire("job", ttl=600)
 assert first and acquire("job") is None
@@ -57,7 +83,7 @@ def follow(page, on):
     keep_session(page, on)
 
 
-runner.require("/usr/bin/python3 -c 'import pymemcache'", "pymemcache")
+runner.require("/usr/bin/python3 -c 'import pymemcache, redis'", "pymemcache or redis-py")
 runner.require("php -m | grep -q memcached", "php-memcached")
 with runner.page("doc/recipes.md") as opened:
     opened.background("ringcached -u nobody -l 127.0.0.1")
