@@ -49,7 +49,8 @@ def row(lines, on_by_default):
     option, text, *rest = lines
     name = re.search(r"(?:--|^(?!-))([\w-]+)", option)[1]
     default = "`on`" if name in on_by_default else ""
-    if match := re.fullmatch(r"(.*) \(default: (.*)\)\.", text):
+    match = re.fullmatch(r"(.*) \(default: (.*)\)\.", text)
+    if match and name != "authority":  # That default is only a part of the value.
         text, default = match[1] + ".", markdown(match[2])
     parts = [markdown(text)]
     for line in rest:
