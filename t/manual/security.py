@@ -54,7 +54,7 @@ runner.require("command -v stunnel", "stunnel")
 with runner.page("doc/security.md", "doc/users.md") as opened:
     opened.run(SETUP, 0, 4)
     wait_for_voters(opened)
-    opened.shell("ringctl hotkeys; ringctl backup secure.rcb")
+    opened.shell("ringctl hotkeys; ringctl bigkeys; ringctl backup secure.rcb")
     opened.shell("mv ~/.config ~/remembered")  # The next checks give their own credentials.
     opened.run("Log in", 0, 2)
     opened.run("Stay logged in after a reconnect")
