@@ -16,8 +16,8 @@ SCRIPT_TESTS = \
 	t/replicate/gone.py \
 	t/keeper/authority.py \
 	t/keeper/etcd_faults.py
-# Scripts of SCRIPT_TESTS that have no short form, so that script/test leaves them to long.
-FULL_ONLY_TESTS =
+# Slow tests that have no short form, so that script/test leaves them to long.
+FULL_ONLY_TESTS = t/slab/test_quota_hits t/slab/test_stops
 # Programs that make check does not build.
 EXTRA_PROGRAMS = $(LONG_UNIT)
 
@@ -95,7 +95,7 @@ SH_LOG_COMPILER = $(SHELL)
 RC_TEST_ENVIRONMENT = \
 	RC_BUILDDIR='$(abs_top_builddir)'; export RC_BUILDDIR; \
 	RINGCACHED='$(abs_top_builddir)/ringcached'; export RINGCACHED; \
-	PYTHONDONTWRITEBYTECODE=1; export PYTHONDONTWRITEBYTECODE; \
+	test -n "$$PYTHONPYCACHEPREFIX" || { PYTHONDONTWRITEBYTECODE=1; export PYTHONDONTWRITEBYTECODE; }; \
 	CC='$(CC)'; export CC; \
 	RC_LIB_CFLAGS='$(LIBCRYPTO_CFLAGS) $(LIBEVENT_CFLAGS) $(URCU_CFLAGS) $(XXHASH_CFLAGS) $(ZSTD_CFLAGS) $(CMOCKA_CFLAGS) $(CRITERION_CFLAGS)'; \
 	export RC_LIB_CFLAGS;
@@ -148,11 +148,14 @@ only = TESTS='$(1)' check_PROGRAMS='$(filter $(1),$(check_PROGRAMS)) $(filter-ou
 
 # Of the programs only those that run are built.
 THREADS_STEP = $(filter-out $(FAULT_TESTS),$(THREAD_TESTS))
-THREADS_BUILD = check_PROGRAMS='$(filter-out %.py,$(THREAD_TESTS))'
+THREADS_REST = $(filter-out %_by_page $(filter %.py,$(PLAIN_INSTEAD)) t/memory/%,$(THREADS_STEP))
+threads = TESTS='$(1)' check_PROGRAMS='$(filter-out %.py,$(1))'
 check-threads:
-	$(MAKE) $(AM_MAKEFLAGS) $(CHECK) TESTS='$(THREADS_STEP)' $(THREADS_BUILD)
+	$(MAKE) $(AM_MAKEFLAGS) $(CHECK) $(call threads,$(THREADS_STEP))
+check-threads-rest:
+	$(MAKE) $(AM_MAKEFLAGS) $(CHECK) $(call threads,$(THREADS_REST))
 check-threads-faults:
-	$(MAKE) $(AM_MAKEFLAGS) $(CHECK) TESTS='$(filter $(FAULT_TESTS) $(SHORTENED),$(THREAD_TESTS))' $(THREADS_BUILD)
+	$(MAKE) $(AM_MAKEFLAGS) $(CHECK) $(call threads,$(filter-out $(filter-out $(SHORTENED),$(THREADS_REST)),$(THREAD_TESTS)))
 
 # Without the tests for which a sanitizer changes nothing: of the sources, of time, of other software, of pure tables.
 NOT_SANITIZED = t/house/% t/http/page.py t/upgrade/c% t/upgrade/rolling.py t/upgrade/zones.py t/slab/test_stops t/cluster/test_ring% t/agreement/test_rules \
@@ -167,13 +170,16 @@ check-sanitized-faults:
 
 # A whole run of script/test divides the tests among its builds. A script runs in the first of threads,
 # address and plain that has it, except for PLAIN_INSTEAD. These scripts check memory use, or require
-# gdb, mlockall or libsasl2, so they run in plain, also if threads has them:
+# gdb, mlockall or libsasl2, so they run in plain:
 PLAIN_INSTEAD = t/cli/test_auth.py t/cli/test_lifecycle.py t/exec/probes.py t/hostile/memory_out.py \
 	t/http/api.py t/http/metrics.py t/io/event.py t/memory/% t/slab/compressed_items.py
 # These tests generate load or measure hit ratios, which takes several times as long under a sanitizer:
 PLAIN_INSTEAD += t/agreement/test_grace t/bench/ringbench.py t/consistency/single_key.py t/slab/test_quota_hits \
 	t/slab/test_sampled t/slab/test_split t/stats/misses.py
-THREAD_SCRIPT_TESTS = $(filter %.py,$(THREADS_STEP))
+# These programs repeat the same few paths millions of times, and other tests take them under a sanitizer:
+PLAIN_INSTEAD += t/agreement/test_agreement t/agreement/test_authority t/agreement/test_job t/cluster/test_moves \
+	t/core/test_hotkeys t/core/test_outq t/replicate/test_heat t/resp/test_pubsub t/types/test_list
+THREAD_SCRIPT_TESTS = $(filter %.py,$(THREADS_REST))
 # These programs run in both plain and address: programs that ask which build they are in, threads that
 # race at full speed, and base, which has code of its own for sanitizers.
 BUILD_DEPENDENT = $(filter t/base/% $(THREAD_TESTS) $(call tests_with,__SANITIZE_ADDRESS__|UNLESS_SANITIZED|pthread_create),$(UNIT))
@@ -205,6 +211,6 @@ check-long:
 	TEST_FORM=full TEST_JOBS=1 TEST_LIMIT=$${TEST_LIMIT:-5400} PYTHONUNBUFFERED=1 $(MAKE) $(AM_MAKEFLAGS) $(CHECK:check=run-tests) \
 		TESTS='$(LONG_TESTS)' check_PROGRAMS='$(check_PROGRAMS) $(LONG_UNIT)'
 
-.PHONY: test-programs run-tests check-plain check-plain-rest check-quick check-threads check-threads-faults check-sanitized \
+.PHONY: test-programs run-tests check-plain check-plain-rest check-quick check-threads check-threads-rest check-threads-faults check-sanitized \
 	check-sanitized-rest check-plain-full check-sanitized-full check-old-releases \
 	check-sanitized-faults check-random check-timing check-unstable check-long

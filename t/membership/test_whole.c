@@ -373,6 +373,7 @@ static const struct {
 static void
 run_default(void)
 {
+	const size_t rare_count = sizeof(rare) / sizeof(rare[0]);
 	const struct plan everything = {0};
 	struct plan toggle = {0};
 
@@ -382,7 +383,7 @@ run_default(void)
 		(void)plan_add(&p, s->name);
 		run_rounds(&p, 1, SCENARIO_ROUNDS);
 	}
-	for (size_t i = 0; i < sizeof(rare) / sizeof(rare[0]); i++) {
+	for (size_t i = 0; i < UNLESS_SANITIZED(rare_count, SIZED(2, rare_count)); i++) {
 		struct plan p = {0};
 
 		(void)plan_add(&p, rare[i].scenario);
