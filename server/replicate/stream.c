@@ -361,6 +361,17 @@ write_present(struct frame_writer *f, const struct backlog_entry *e, const struc
 	return fits;
 }
 
+/* Whether the peer gets the key's present state for the delete E. A durable replica refuses a delete
+ * from an earlier epoch if it has a later item, because that may be a leftover (authority.h). */
+static bool
+is_old_delete(struct replicate_worker *w, const struct backlog_entry *e)
+{
+	return unlikely(w->placement.durable) && e->what == BACKLOG_DELETE &&
+	    e->seqno >> TOPOLOGY_EPOCH_SHIFT < w->placement.epoch &&
+	    !load_acquire(&w->replicate->suspended) &&
+	    placement_is_primary(w, slice_of(e->key, e->nkey), w->placement.self);
+}
+
 /* Sends the entry AT, which has KEY. False where the link takes nothing more: the stream then stands
  * before the entry. */
 static bool
@@ -373,7 +384,8 @@ entry_send(struct frame_writer *f, const struct batch_entry *at, const struct st
 	f->stream->sent = before;
 	if (!frame_reserve(f, need, e->time))
 		return false;
-	if (e->what == BACKLOG_DELETE || e->what >= BACKLOG_EVICT) {
+	if (e->what >= BACKLOG_EVICT ||
+	    (e->what == BACKLOG_DELETE && !is_old_delete(f->session->worker, e))) {
 		struct record record = {.key = slice_of(e->key, e->nkey), .seqno = e->seqno};
 
 		record.kind = e->what == BACKLOG_DELETE ? RECORD_DELETE : RECORD_EVICT;
@@ -487,7 +499,7 @@ stream_mark_refused(struct replica_session *session, uint64_t position, uint64_t
 	struct backlog_entry *e;
 
 	while (at < position && (e = backlog_next(b, &at)) != NULL)
-		if ((all || e->what == BACKLOG_SET ||
+		if ((all || e->what == BACKLOG_SET || is_old_delete(session->worker, e) ||
 			(e->what == BACKLOG_TOUCH && session->worker->placement.durable)) &&
 		    is_for_peer(session, e) && pool_set_has(pools, st, slice_of(e->key, e->nkey))) {
 			e->refused = true;

@@ -392,6 +392,23 @@ a_replica_with_a_leftover_confirms_no_touch(void **state)
 }
 
 static void
+a_delete_from_the_last_epoch_is_confirmed(void **state)
+{
+	const uint64_t since = replicate_position(enter(0));
+
+	(void)state;
+	put(&sim, 0, name, 1);
+	delete_at(0, name);
+	put(&sim, 0, name, 2);
+	sim_epoch++;
+	sim_take_topology(&sim, 0);
+	copy_to(&sim, 0, 1);
+	for (uint64_t position = since; position < replicate_position(enter(0));)
+		assert_false(backlog_next(&enter(0)->backlog, &position)->refused);
+	assert_int_equal(found_at(1).flags, 2);
+}
+
+static void
 a_lost_delete_stays_lost(void **state)
 {
 	(void)state;
@@ -459,6 +476,7 @@ main(void)
 	    TEST(a_new_process_gets_the_missed_transaction_whole),
 	    TEST(a_lost_write_does_not_undo_a_touch),
 	    TEST(a_replica_with_a_leftover_confirms_no_touch),
+	    TEST(a_delete_from_the_last_epoch_is_confirmed),
 	    TEST(a_lost_delete_stays_lost),
 	    TEST(a_round_with_a_lost_list_is_not_complete),
 	};
