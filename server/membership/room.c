@@ -94,22 +94,42 @@ room_refuses_keys(struct cluster *cl)
 	return is_drained(cl) && room_is_short(cl);
 }
 
-bool
-room_stops_job(struct cluster *cl)
+/* Returns the goal of the running job, or NULL. */
+static struct topology *
+read_goal(struct cluster *cl)
 {
 	enum map_job_state state;
 	struct topology *goal = NULL;
 	char *text;
-	bool stops;
 
-	if (!lacks_room(cl))
-		return false;
 	(void)job_board_read(&cl->job, &state, &text);
-	stops = text != NULL && topology_decode(&goal, slice_of_string(text)) == TOPOLOGY_OK &&
-	    job_burdens(cl->topology, goal, cl->node_id);
-	topology_free(&goal);
+	if (text != NULL)
+		(void)topology_decode(&goal, slice_of_string(text));
 	free(text);
+	return goal;
+}
+
+bool
+room_stops_job(struct cluster *cl)
+{
+	struct topology *goal = lacks_room(cl) ? read_goal(cl) : NULL;
+	const bool stops = goal != NULL && job_burdens(cl->topology, goal, cl->node_id);
+
+	topology_free(&goal);
 	return stops;
+}
+
+/* The voters of a durable cluster end a job only when all replicas are complete. A node can lack
+ * items after the last step if the node that was to be removed has died. */
+static bool
+delays_end_of_job(struct cluster *cl)
+{
+	struct topology *goal = topology_is_durable(cl->topology) ? read_goal(cl) : NULL;
+	const bool delays =
+	    goal != NULL && job_is_reached(cl->topology, goal) && !cl->thread->learner.has_regular;
+
+	topology_free(&goal);
+	return delays;
 }
 
 static uint64_t
@@ -172,7 +192,8 @@ room_tick(struct membership_thread *t)
 	r->look_at = now + LOOK_MS;
 	if ((reason = reasons[worst_shortfall(cl, cl->topology, false)]) != r->reason)
 		note_reason(r, reason, now);
-	if (reason == NULL || !lacks_room(cl) || (!is_drained(cl) && !room_stops_job(cl))) {
+	if (reason == NULL || !lacks_room(cl) ||
+	    (!is_drained(cl) && !room_stops_job(cl) && !delays_end_of_job(cl))) {
 		r->held_since = 0;
 		store_relaxed(&r->is_awaited, false);
 	} else if (r->held_since == 0) {

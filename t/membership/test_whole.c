@@ -392,6 +392,8 @@ run_default(void)
 	(void)plan_add(&toggle, "queues");
 	(void)plan_add(&toggle, "toggle");
 	run_rounds(&toggle, 19, 1); /* a gap is closed while the mode is off */
+	/* A node dies during its removal, and a full node cannot copy its items. */
+	run_rounds(&(struct plan){.always = 1u << DURABLE, .names = " durable"}, 11252, 1);
 	run_rounds(&everything, 1, ROUNDS);
 	run_rounds(&(struct plan){.always = 1u << QUEUES, .names = " queues"}, 1, QUEUE_ROUNDS);
 	run_rounds(&(struct plan){.always = 1u << STRUCTURES, .names = " structures"}, 1,
