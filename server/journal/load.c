@@ -496,6 +496,9 @@ journal_forget_flushes(struct journal *j)
 	store_unobserve(j->store, journal_observe, j);
 	had_any = store_forget_flushes(j->store);
 	store_observe(j->store, journal_observe, j);
+	/* Without its flushes, the log must not pass for that of the note's cluster. */
+	if (had_any && j->note_len > 0)
+		(void)journal_note(j, SLICE_LITERAL("?"));
 	if (had_any)
 		settle_or_fail(j, true);
 	return had_any;

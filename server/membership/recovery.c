@@ -226,11 +226,14 @@ take_section(struct cluster *cl, struct slice section)
 	} else if (is_ours(cl, &r->saved)) {
 		saved_resume_flush(cl, &r->saved, is_eligible(cl, r->saved.topology));
 	} else {
+		const bool was_forgetful = r->saved.forgetful;
+
 		/* The items of a memory file may be kept, and must not outlive a delayed flush. */
 		if (r->saved.flush.order != 0 && r->logged == NULL)
 			(void)store_flush_now(cl->server->store, STORE_FROM_DISK);
 		forget_saved(r);
-		r->saved.forgetful = forget_foreign_flushes(cl);
+		r->forgot_flushes = forget_foreign_flushes(cl);
+		r->saved.forgetful = was_forgetful || r->forgot_flushes;
 	}
 }
 
@@ -379,7 +382,8 @@ recovery_save(struct cluster *cl)
 		return SLICE_LITERAL("");
 	}
 	saved_purge(cl, replicate_discards(cl->replicate) || is_unconfirmable(cl));
-	if (r->state == RECOVERY_PENDING && !r->from_saved && topology_epoch(cl->topology) == 1)
+	if (r->state == RECOVERY_PENDING && !r->from_saved && !r->forgot_flushes &&
+	    topology_epoch(cl->topology) == 1)
 		return store_section(cl->server->store, STORE_SECTION_CLUSTER);
 	note_meetings(cl);
 	saved = (struct saved){cl->node_id, r->incarnation, r->peers, r->state == RECOVERY_PENDING,

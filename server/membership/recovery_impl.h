@@ -21,6 +21,7 @@ struct recovery {
 	bool from_saved;             /* the process has started with the saved topology */
 	bool source;                 /* see recovery_is_source */
 	bool forgetful;              /* see struct saved */
+	bool forgot_flushes;         /* so the loaded section must not be saved again */
 	uint64_t loaded_version;     /* for cl->loaded_version */
 	uint64_t begun;              /* as monotonic_ms */
 

@@ -74,9 +74,26 @@ def from_a_standalone_server():
         cluster.expect_warm()
 
 
+def after_a_mistyped_cluster_id():
+    """Node a has forgotten its flush, so it must not confirm the older file of b."""
+    with restartable.Nodes(2, [MEMORY_FILE, "--failover=off", "--recover-wait=2"]) as cluster:
+        a, b = cluster.nodes
+        restartable.write(a, KEYS, b"flushed")
+        restartable.stop(b)
+        restartable.flush(a)
+        restartable.stop(a)
+        a.options.append("--cluster-id=typo")
+        voting.start(a)
+        restartable.stop(a)
+        a.options.pop()
+        voting.start(a, b)
+        cluster.settle(KEYS, {None})
+
+
 def all_kinds():
     restartable.side_by_side(lambda story, *case: story(*case),
-                             [(from_another_cluster, DATA_DIR), (from_another_cluster, MEMORY_FILE), (from_a_standalone_server,)])
+                             [(from_another_cluster, DATA_DIR), (from_another_cluster, MEMORY_FILE), (from_a_standalone_server,),
+                              (after_a_mistyped_cluster_id,)])
 
 
 if __name__ == "__main__":
