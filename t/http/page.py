@@ -403,8 +403,8 @@ def main():
         timed(check_pools, page)
         if FULL:
             timed(check_token, page)
-            timed(check_sub_path, page)
             timed(check_near_caches, page)
+            timed(check_sub_path, page)
 
 
 if __name__ == "__main__":
