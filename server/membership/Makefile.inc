@@ -37,6 +37,7 @@ server_membership_libmembership_a_SOURCES = \
 	server/membership/recovery.c server/membership/recovery.h \
 	server/membership/recovery_durable.c \
 	server/membership/recovery_epoch.c server/membership/recovery_impl.h \
+	server/membership/recovery_load.c \
 	server/membership/recovery_query.c \
 	server/membership/regroup.c server/membership/regroup.h \
 	server/membership/release.c server/membership/release.h \

@@ -74,4 +74,7 @@ void recovery_tick_durable(struct membership_thread *t);
 /* At each tick: raises the epoch if the store has versions of a later one. */
 void recovery_raise_epoch(struct membership_thread *t, uint64_t now);
 
+/* Frees the saved topology, and clears R->saved. */
+void recovery_forget_saved(struct recovery *r);
+
 #endif
