@@ -1,6 +1,5 @@
 """t/house/test_rules.py: each house rule finds the mistake that it is for, and nothing in a tree without."""
 
-import os
 import subprocess
 import sys
 import tempfile
@@ -104,7 +103,6 @@ def run(rule, extra):
             capture_output=True,
             text=True,
             check=False,
-            env={**os.environ, "PYTHONDONTWRITEBYTECODE": "1"},
         )
     return result.returncode, result.stdout + result.stderr
 
