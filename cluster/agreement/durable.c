@@ -327,6 +327,19 @@ durable_report_unfit(struct agreement *a, uint64_t node, uint64_t now)
 	agreement_notify_all(a, VOTE_UNFIT, node);
 }
 
+bool
+durable_has_unfit_peer(struct agreement *a, unsigned index, uint64_t now)
+{
+	for (unsigned i = 0; i < topology_count(present(a)); i++) {
+		const struct topology_node *node = topology_node(present(a), i);
+
+		if (i != index && is_primary(node) &&
+		    now < agreement_peer(a, node->id)->unfit_until)
+			return true;
+	}
+	return false;
+}
+
 /* Half of the nodes stay. Fewer would only share the fate of the unfit ones, with fewer copies. */
 bool
 durable_drain_unfit(struct agreement *a, struct topology_node *nodes, uint64_t now)

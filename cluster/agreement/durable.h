@@ -50,6 +50,9 @@ bool durable_dismiss(struct agreement *a, struct topology_node *nodes, uint64_t 
 void durable_report_unfit(struct agreement *a, uint64_t node, uint64_t now);
 void durable_note_unfit(struct agreement *a, uint64_t node, uint64_t now);
 
+/* Whether such a node other than INDEX is still a primary, so that INDEX may never be able to hand over. */
+bool durable_has_unfit_peer(struct agreement *a, unsigned index, uint64_t now);
+
 /* Drains such nodes in NODES, as far as that is safe. False if it has changed nothing. */
 bool durable_drain_unfit(struct agreement *a, struct topology_node *nodes, uint64_t now);
 

@@ -373,6 +373,7 @@ static const struct {
 static void
 run_default(void)
 {
+	const struct plan second = {.always = 1u << DURABLE_SECOND, .names = " durable-second"};
 	const size_t rare_count = sizeof(rare) / sizeof(rare[0]);
 	const struct plan everything = {0};
 	struct plan toggle = {0};
@@ -394,6 +395,10 @@ run_default(void)
 	run_rounds(&toggle, 19, 1); /* a gap is closed while the mode is off */
 	/* A node dies during its removal, and a full node cannot copy its items. */
 	run_rounds(&(struct plan){.always = 1u << DURABLE, .names = " durable"}, 11252, 1);
+	/* A node stops while its disk and that of a replica fail. */
+	run_rounds(&second, 302341, 1);
+	/* A full replica succeeds a primary whose disk is lost. */
+	run_rounds(&second, 300606, 1);
 	run_rounds(&everything, 1, ROUNDS);
 	run_rounds(&(struct plan){.always = 1u << QUEUES, .names = " queues"}, 1, QUEUE_ROUNDS);
 	run_rounds(&(struct plan){.always = 1u << STRUCTURES, .names = " structures"}, 1,
@@ -402,8 +407,7 @@ run_default(void)
 	    &(struct plan){.always = 1u << HOT_KEYS, .names = " hot-keys"}, 1, HOT_KEY_ROUNDS);
 	run_rounds(&(struct plan){.always = 1u << JOURNAL, .names = " journal"}, 1, JOURNAL_ROUNDS);
 	run_rounds(&(struct plan){.always = 1u << DURABLE, .names = " durable"}, 1, DURABLE_ROUNDS);
-	run_rounds(&(struct plan){.always = 1u << DURABLE_SECOND, .names = " durable-second"},
-	    1 + DURABLE_ROUNDS, DURABLE_ROUNDS);
+	run_rounds(&second, 1 + DURABLE_ROUNDS, DURABLE_ROUNDS);
 }
 
 /* ---------------------------------------------------------------- the process */
