@@ -5,6 +5,7 @@
 
 #include "server/replicate/edits/capture.h"
 #include "server/replicate/placement.h"
+#include "server/replicate/pool_set.h"
 
 #define RESERVE_PART 8u /* of -m */
 #define RESERVE_MAX  (UINT64_C(64) << 20)
@@ -48,6 +49,16 @@ reserve_tick(struct replicate_worker *w)
 }
 
 static bool
+has_no_room_for(const struct replica_session *session, const struct store_key *key)
+{
+	const struct replicate *r = session->worker->replicate;
+
+	return session->is_full ||
+	    (session->is_short && !r->options.holds_writes &&
+		pool_set_has(session->refused_pools, r->store, slice_of(key->data, key->len)));
+}
+
+static bool
 has_full_holder(struct replicate_worker *w, const struct store_key *key)
 {
 	uint16_t holders[HOLDERS_MAX];
@@ -56,7 +67,8 @@ has_full_holder(struct replicate_worker *w, const struct store_key *key)
 	for (unsigned i = 0; i < n; i++) {
 		const struct replica_session *session = w->outgoing[holders[i]];
 
-		if (session != NULL && session->is_full && placement_is_eligible(w, holders[i]))
+		if (session != NULL && has_no_room_for(session, key) &&
+		    placement_is_eligible(w, holders[i]))
 			return true;
 	}
 	return load_relaxed(&w->replicate->is_full);

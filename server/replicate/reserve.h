@@ -4,6 +4,10 @@
  * Not even a pop could be confirmed then. So a node is *full* a little below its limit, and says so in
  * its ACKs. A primary refuses commands that add data while it or an eligible replica of the key is full.
  *
+ * If replies do not wait for the replicas, no client learns of a refusal, and a failover can undo the
+ * write at any later time. So a replica that has refused a write also counts as full for that write's
+ * pool, until it has copied what it lacks.
+ *
  * Only W's thread calls these functions.
  */
 #ifndef SERVER_REPLICATE_RESERVE_H

@@ -31,6 +31,7 @@ enum {
 	ACK_UNFIT = 2,   /* it would drop the items in a failover, so waits must not count it yet */
 	ACK_IGNORED = 4, /* with ACK_REFUSED: deletes and touches may not be applied either */
 	ACK_FULL = 8,    /* see reserve.h */
+	ACK_SHORT = 16,  /* it still lacks items that it has refused (shortfall.h) */
 };
 
 /* ---------------------------------------------------------------- making and freeing */
@@ -234,6 +235,18 @@ is_entry_end(const struct backlog *b, uint64_t from, uint64_t position)
 	return at == position || position < b->tail;
 }
 
+static void
+take_room(struct replica_session *session, unsigned flags, uint64_t pools)
+{
+	session->is_full = flags & ACK_FULL;
+	if (unlikely(flags & ACK_REFUSED)) {
+		session->refused_pools =
+		    session->is_short ? pool_set_union(session->refused_pools, pools) : pools;
+		session->is_short = true;
+	}
+	session->is_short &= (flags & ACK_SHORT) != 0;
+}
+
 /* The peer has applied all up to the position in frame->id. Where that is all that was sent, it
  * also has the entries behind it, which are not for it. */
 static bool
@@ -252,7 +265,7 @@ receive_ack(struct replica_session *session, const struct frame *frame)
 		(rest.len > 0 && !slice_take_u64(&rest, &pools)) || rest.len > 0))
 		return false;
 	session->sender.received = received;
-	session->is_full = frame->flags & ACK_FULL;
+	take_room(session, frame->flags, pools);
 	if (messages > session->sender.acked && frame->id <= s->acked)
 		count_delay(session, changed);
 	if (unlikely(session->unfit != ((frame->flags & ACK_UNFIT) != 0))) {
@@ -274,16 +287,22 @@ receive_ack(struct replica_session *session, const struct frame *frame)
 	return true;
 }
 
+static bool
+is_short(const struct replica_session *session)
+{
+	const struct replicate_worker *w = session->worker;
+
+	return unlikely(w->placement.durable) &&
+	    shortfall_of(w->replicate, session->peer->id, false) != SHORTFALL_NONE;
+}
+
 /* Writes are confirmed without an ineligible node. If it refuses one after it has asked for its keys,
  * only this keeps the primary from handing them over. */
 static bool
 is_fit(const struct replica_session *session)
 {
-	const struct replicate_worker *w = session->worker;
-
 	return lacks_is_fit(session->peer) &&
-	    (likely(w->eligible) || !w->placement.durable ||
-		shortfall_of(w->replicate, session->peer->id, false) == SHORTFALL_NONE);
+	    (likely(session->worker->eligible) || !is_short(session));
 }
 
 /* ACK stays due if the link has no room. Older peers send no messages, and get no count. A cluster
@@ -304,10 +323,12 @@ write_ack(struct replica_session *session, struct replica_ack *ack)
 	memcpy(body, words, sizeof(words));
 	session->ack_sent = true;
 	session->is_full = load_relaxed(&session->worker->replicate->is_full);
+	session->is_short = is_short(session);
 	session->ack_was_fit = !ack->unfit && is_fit(session);
 	transport->frame_end(session->link, FRAME_ACK,
 	    (ack->refuses ? ACK_REFUSED : 0) | (ack->ignores ? ACK_IGNORED : 0) |
-		(session->ack_was_fit ? 0 : ACK_UNFIT) | (session->is_full ? ACK_FULL : 0),
+		(session->ack_was_fit ? 0 : ACK_UNFIT) | (session->is_full ? ACK_FULL : 0) |
+		(session->is_short ? ACK_SHORT : 0),
 	    ack->position, body + count * sizeof(words[0]));
 	ack->due = ack->refuses = ack->ignores = false;
 }
@@ -359,6 +380,7 @@ replica_session_report_fit(struct replica_session *session)
 {
 	if (session->outgoing ||
 	    (session->ack_sent && session->ack_was_fit == is_fit(session) &&
+		session->is_short == is_short(session) &&
 		session->is_full == load_relaxed(&session->worker->replicate->is_full)))
 		return;
 	session->ack.due = true;

@@ -46,7 +46,8 @@
  *            leases after the write, and no replica that survived had confirmed the write. Writes
  *            that were acknowledged more than a moment before the fault began do not count, nor
  *            do writes after the failed nodes were drained. Such a write may also come back with
- *            its node, and then takes effect after later touches. */
+ *            its node, and then takes effect after later touches. With --durable --sync=second, a
+ *            write that a replica had no room for counts however old it is. */
 #define HISTORY_EXCEPTIONS(EXCEPTION)                                                              \
 	EXCEPTION(NO_QUORUM, "no-quorum")                                                          \
 	EXCEPTION(LOST_LINK, "lost-link")                                                          \
@@ -73,7 +74,7 @@ struct write {
 	unsigned copies; /* replicas that had it at the time CONFIRMED */
 
 	/* What has happened since it began. */
-	bool troubled, in_failover;
+	bool troubled, in_failover, refused;
 	unsigned failures; /* the most that came together */
 };
 
@@ -121,6 +122,9 @@ void write_history_votes_lost(struct write_history *h, unsigned failures);
 
 /* NODE fails or loses KEYS (a bit each), of which it was the primary. */
 void write_history_failover(struct write_history *h, unsigned node, uint32_t keys, uint64_t now);
+
+/* A replica has no room for KEY. */
+void write_history_refused(struct write_history *h, unsigned key, uint64_t now);
 
 /* A topology has drained every node that has failed. */
 void write_history_decided(struct write_history *h);

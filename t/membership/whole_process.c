@@ -6,6 +6,7 @@
 #include "cluster/node_list.h"
 #include "cluster/tombstone.h"
 #include "server/membership/membership.h"
+#include "server/replicate/shortfall.h"
 #include "server/replicate/state.h"
 #include "server/resp/resp.h"
 #include "t/membership/whole.h"
@@ -43,6 +44,14 @@ WRAP(void, mutation_observe, (void *context, const struct store_mutation *m))
 	if (m->event == STORE_EVENT_EVICT && world->evicted != NULL)
 		world->evicted(world->context, slice_of(m->key->data, m->key->len));
 	__real_mutation_observe(context, m);
+}
+
+WRAP(void, shortfall_note,
+    (struct replica_session * session, const struct store_key *key, enum structure_result why))
+{
+	if (world != NULL && world->refused != NULL)
+		world->refused(world->context, slice_of(key->data, key->len));
+	__real_shortfall_note(session, key, why);
 }
 
 WRAP(enum topology_status, node_list_parse,
