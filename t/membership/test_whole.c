@@ -285,6 +285,11 @@ run_rounds(const struct plan *p, uint64_t seed, uint64_t count)
 			    WIFEXITED(status) && WEXITSTATUS(status) == JUDGE_VIOLATION ? "failed"
 											: "crashed",
 			    totals->seed, p->names);
+			/* Earlier rounds change the addresses, of which some hashes are made. */
+			if (totals->seed != seed)
+				printf("    with its batch: SEED=%" PRIu64 " test_whole %" PRIu64
+				       "%s\n",
+				    seed, totals->seed + 1 - seed, p->names);
 		}
 		count -= totals->seed + 1 - seed;
 		seed = totals->seed + 1;
