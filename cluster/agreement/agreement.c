@@ -461,7 +461,7 @@ note_sender(struct agreement *a, uint64_t from, const struct vote_message *m, ui
 	if (m->type == VOTE_NOTED && m->epoch == 0 && m->digest == VOTE_DURABLE)
 		peer->durable = m->asked == DURABLE_ON ? DURABLE_ON : DURABLE_OFF;
 	if (m->type == VOTE_NOTED && m->epoch == 0 && m->digest == VOTE_UNFIT)
-		durable_note_unfit(a, m->asked, now);
+		durable_note_unfit(a, m->asked, peer->node, now);
 	if (m->type == VOTE_NOTED && m->epoch == map_epoch(map.map))
 		peer->confirmed = m->epoch;
 	if (m->type == VOTE_GONE)

@@ -79,23 +79,24 @@ struct agreement_peer {
 	uint64_t incarnation; /* the same */
 	/* The incarnation in which it has all items and asks for its keys; 0 = it does not. */
 	uint64_t ready;
-	uint64_t unfit_until; /* see durable_report_unfit */
-	uint64_t leaving;     /* the incarnation that is about to end; 0 = none is */
-	uint64_t whole;       /* the epoch of the last map of which it has had all */
-	uint64_t confirmed;   /* the last epoch for which it said that it has the same map */
-	uint64_t heard;       /* when something last came from it */
-	uint64_t leased;      /* when a voter last granted it a lease, as far as this node knows */
-	uint64_t ended;       /* when it last said that its server has ended; 0 = never */
-	uint64_t expected;    /* it is not taken for silent before */
-	bool resumed;         /* during a recovery, it has been heard as a process that has keys */
-	uint64_t started;     /* when its present process was first heard */
-	uint64_t steady;      /* since when it has been heard without a break */
-	uint64_t lost;        /* when it last lost its keys */
-	uint64_t back;        /* when it last got them */
-	uint64_t abstained;   /* when it last said that it cannot write its file; 0 = never */
-	uint64_t stalled;     /* when it last said that its server is paused */
-	uint64_t worked;      /* by that report, none of its workers has run since */
-	uint64_t unseated;    /* when it lost its seat as a voter although this node heard it */
+	uint64_t unfit_until;    /* see durable_report_unfit */
+	uint64_t bad_disk_until; /* the same, if the node has reported itself */
+	uint64_t leaving;        /* the incarnation that is about to end; 0 = none is */
+	uint64_t whole;          /* the epoch of the last map of which it has had all */
+	uint64_t confirmed;      /* the last epoch for which it said that it has the same map */
+	uint64_t heard;          /* when something last came from it */
+	uint64_t leased;    /* when a voter last granted it a lease, as far as this node knows */
+	uint64_t ended;     /* when it last said that its server has ended; 0 = never */
+	uint64_t expected;  /* it is not taken for silent before */
+	bool resumed;       /* during a recovery, it has been heard as a process that has keys */
+	uint64_t started;   /* when its present process was first heard */
+	uint64_t steady;    /* since when it has been heard without a break */
+	uint64_t lost;      /* when it last lost its keys */
+	uint64_t back;      /* when it last got them */
+	uint64_t abstained; /* when it last said that it cannot write its file; 0 = never */
+	uint64_t stalled;   /* when it last said that its server is paused */
+	uint64_t worked;    /* by that report, none of its workers has run since */
+	uint64_t unseated;  /* when it lost its seat as a voter although this node heard it */
 	uint64_t
 	    agrees; /* when it last said that it knows no newer map, and that none is to come from it */
 	unsigned flaps;     /* so many times it has lost them soon, one time after the other */

@@ -312,29 +312,32 @@ durable_dismiss(struct agreement *a, struct topology_node *nodes, uint64_t now)
 /* ---------------------------------------------------------------- nodes that block writes */
 
 void
-durable_note_unfit(struct agreement *a, uint64_t node, uint64_t now)
+durable_note_unfit(struct agreement *a, uint64_t node, uint64_t reporter, uint64_t now)
 {
 	unsigned index;
 
-	if (topology_find_id(present(a), node, &index))
-		agreement_peer(a, node)->unfit_until = now + a->options.lease;
+	if (!topology_find_id(present(a), node, &index))
+		return;
+	agreement_peer(a, node)->unfit_until = now + a->options.lease / 2;
+	if (reporter == node)
+		agreement_peer(a, node)->bad_disk_until = now + a->options.lease;
 }
 
 void
 durable_report_unfit(struct agreement *a, uint64_t node, uint64_t now)
 {
-	durable_note_unfit(a, node, now);
+	durable_note_unfit(a, node, a->options.node, now);
 	agreement_notify_all(a, VOTE_UNFIT, node);
 }
 
 bool
-durable_has_unfit_peer(struct agreement *a, unsigned index, uint64_t now)
+durable_has_bad_disk(struct agreement *a, unsigned index, uint64_t now)
 {
 	for (unsigned i = 0; i < topology_count(present(a)); i++) {
 		const struct topology_node *node = topology_node(present(a), i);
 
 		if (i != index && is_primary(node) &&
-		    now < agreement_peer(a, node->id)->unfit_until)
+		    now < agreement_peer(a, node->id)->bad_disk_until)
 			return true;
 	}
 	return false;

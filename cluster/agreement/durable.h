@@ -46,12 +46,13 @@ bool durable_fail_over(
 bool durable_dismiss(struct agreement *a, struct topology_node *nodes, uint64_t now);
 
 /* NODE is up, but blocks writes: its disk does not work, or it stays behind. The first function tells
- * all nodes, which call the second. A report counts for a lease. */
+ * all nodes, which call the second. A report counts for half a lease, so that a node that has recovered stays. */
 void durable_report_unfit(struct agreement *a, uint64_t node, uint64_t now);
-void durable_note_unfit(struct agreement *a, uint64_t node, uint64_t now);
+void durable_note_unfit(struct agreement *a, uint64_t node, uint64_t reporter, uint64_t now);
 
-/* Whether such a node other than INDEX is still a primary, so that INDEX may never be able to hand over. */
-bool durable_has_unfit_peer(struct agreement *a, unsigned index, uint64_t now);
+/* Whether a primary other than INDEX reports that its disk does not work. It could not be drained,
+ * and may never confirm a copy. */
+bool durable_has_bad_disk(struct agreement *a, unsigned index, uint64_t now);
 
 /* Drains such nodes in NODES, as far as that is safe. False if it has changed nothing. */
 bool durable_drain_unfit(struct agreement *a, struct topology_node *nodes, uint64_t now);

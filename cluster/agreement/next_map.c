@@ -771,7 +771,7 @@ next_map_awaits_handover(struct agreement *a, uint64_t now)
 
 		if (a->peers[i].leaving != 0 && topology_find_id(t, a->peers[i].node, &index) &&
 		    topology_node(t, index)->eligible && is_leaving(a, index) &&
-		    !durable_has_unfit_peer(a, index, now))
+		    !durable_has_bad_disk(a, index, now))
 			return a->options.save_wait > 0 ? quorum_stays(a, now) : any_stays(a, now);
 	}
 	return false;
