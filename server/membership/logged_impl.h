@@ -57,7 +57,8 @@ struct logged {
 	uint64_t asked_position; /* behind the first note with it; 0 = there is none yet */
 
 	struct note_state noted;
-	uint64_t noted_at, noted_version;
+	uint64_t noted_at, noted_version, noted_announcements;
+	uint64_t changed_at; /* of the last note that followed a write */
 	struct {
 		uint64_t position, time, version;
 	} unsynced;           /* a note whose time is yet to be announced; POSITION 0 = none */

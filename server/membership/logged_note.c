@@ -13,6 +13,8 @@
 #define NOTE_BUSY_MS 100u
 #define NOTE_IDLE_MS 500u
 
+#define RECENT_MS 200u /* see has_late_news */
+
 #define SYNC_WAIT_MS 1000u /* see logged_may_ask_for_keys */
 
 static bool
@@ -34,6 +36,17 @@ has_stale_items(struct logged *l)
 	return l->has_stale;
 }
 
+/* A durable node announces a write only after a note behind it is synced. If no other write follows,
+ * the announcement must still be made and saved soon: it exposes an old copy of that journal. */
+static bool
+has_late_news(const struct logged *l, uint64_t now)
+{
+	return is_exact(l) && topology_is_durable(l->cl->topology) &&
+	    now < l->changed_at + RECENT_MS &&
+	    (position_table_announcements(l->cl->replicate) != l->noted_announcements ||
+		(l->unsynced.position == 0 && l->unsynced.version != l->noted_version));
+}
+
 static bool
 is_due(const struct logged *l, const struct note_state *state, uint64_t now)
 {
@@ -47,7 +60,7 @@ is_due(const struct logged *l, const struct note_state *state, uint64_t now)
 	if (!changed && topology_is_durable(l->cl->topology) &&
 	    journal_state(l->journal) == JOURNAL_FULL)
 		return false;
-	return (changed && is_exact(l)) ||
+	return (changed && is_exact(l)) || has_late_news(l, now) ||
 	    now - l->noted_at >= (changed ? NOTE_BUSY_MS : NOTE_IDLE_MS);
 }
 
@@ -117,18 +130,23 @@ logged_write(struct logged *l, const struct saved *saved, unsigned flags)
 	    htole64(NOTE_FORMAT | (uint64_t)faults << 32), htole64(state.process)};
 	const uint64_t now = monotonic_ms();
 	size_t len = NOTE_HEAD;
-	uint64_t position;
+	uint64_t position, version;
+	bool hurries;
 
 	announce_synced(l);
 	if (!is_due(l, &state, now))
 		return;
-	l->noted_version = store_seqno(l->cl->server->store);
+	hurries = has_late_news(l, now) || memcmp(&state, &l->noted, sizeof(state)) != 0;
+	if ((version = store_seqno(l->cl->server->store)) != l->noted_version)
+		l->changed_at = now;
+	l->noted_version = version;
+	l->noted_announcements = position_table_announcements(l->cl->replicate);
 	memcpy(l->note, head, NOTE_HEAD);
 	len += positions_encode(present_positions(l, flags), l->note + len);
 	len += saved_encode(saved, l->note + len);
 	position = journal_note(l->journal, slice_of(l->note, len));
 	store_release(&l->cl->noted_flush, saved->flush.order);
-	if (memcmp(&state, &l->noted, sizeof(state)) != 0)
+	if (hurries)
 		journal_hurry(l->journal);
 	if (topology_is_durable(saved->topology) && !(flags & LOGGED_UNDECIDED) &&
 	    !recovery_is_held(l->cl))

@@ -17,6 +17,7 @@ struct position_table {
 
 	/* Atomic. */
 	bool serving;
+	uint64_t announcements; /* see position_table_announcements */
 
 	/* Worker 0 only: SERVING as last announced. */
 	bool announced;
@@ -224,6 +225,12 @@ position_table_idle_ms(struct replicate *r)
 	return now > served ? now - served : 0;
 }
 
+uint64_t
+position_table_announcements(struct replicate *r)
+{
+	return load_relaxed(&r->positions->announcements);
+}
+
 void
 position_table_known(struct replicate *r, struct positions *known)
 {
@@ -289,6 +296,7 @@ take_status(struct position *e, const struct replica_session *session, struct sl
 	if (time <= e->served || time >= POSITIONS_TIME_MAX)
 		return;
 	e->served = time;
+	(void)add_relaxed(&session->worker->replicate->positions->announcements, 1);
 	e->current &= !load_relaxed(&peer->freshness.lapsed);
 }
 

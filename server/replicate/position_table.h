@@ -59,6 +59,9 @@ uint64_t position_table_waited(struct replicate *r, bool restart);
  * thread. */
 uint64_t position_table_idle_ms(struct replicate *r);
 
+/* Counts the new log times that peers have announced. */
+uint64_t position_table_announcements(struct replicate *r);
+
 /* Fills KNOWN with the merge of the log's positions and all reports. */
 void position_table_known(struct replicate *r, struct positions *known);
 

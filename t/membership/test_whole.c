@@ -378,6 +378,7 @@ static const struct {
 static void
 run_default(void)
 {
+	const struct plan durable = {.always = 1u << DURABLE, .names = " durable"};
 	const struct plan second = {.always = 1u << DURABLE_SECOND, .names = " durable-second"};
 	const size_t rare_count = sizeof(rare) / sizeof(rare[0]);
 	const struct plan everything = {0};
@@ -399,7 +400,11 @@ run_default(void)
 	(void)plan_add(&toggle, "toggle");
 	run_rounds(&toggle, 19, 1); /* a gap is closed while the mode is off */
 	/* A node dies during its removal, and a full node cannot copy its items. */
-	run_rounds(&(struct plan){.always = 1u << DURABLE, .names = " durable"}, 11252, 1);
+	run_rounds(&durable, 11252, 1);
+	/* No write follows the last one that an old copy of a journal lacks. */
+	run_rounds(&durable, 206263, 1);
+	/* A replica is reported as behind, catches up, and then its primary's disk is lost. */
+	run_rounds(&durable, 205994, 1);
 	/* A node stops while its disk and that of a replica fail. */
 	run_rounds(&second, 302341, 1);
 	/* A full replica succeeds a primary whose disk is lost. */
@@ -411,7 +416,7 @@ run_default(void)
 	run_rounds(
 	    &(struct plan){.always = 1u << HOT_KEYS, .names = " hot-keys"}, 1, HOT_KEY_ROUNDS);
 	run_rounds(&(struct plan){.always = 1u << JOURNAL, .names = " journal"}, 1, JOURNAL_ROUNDS);
-	run_rounds(&(struct plan){.always = 1u << DURABLE, .names = " durable"}, 1, DURABLE_ROUNDS);
+	run_rounds(&durable, 1, DURABLE_ROUNDS);
 	run_rounds(&second, 1 + DURABLE_ROUNDS, DURABLE_ROUNDS);
 }
 
