@@ -55,7 +55,7 @@ has_no_room_for(const struct replica_session *session, const struct store_key *k
 
 	return session->is_full ||
 	    (session->is_short && !r->options.holds_writes &&
-		pool_set_has(session->refused_pools, r->store, slice_of(key->data, key->len)));
+		pool_set_has(session->short_pools, r->store, slice_of(key->data, key->len)));
 }
 
 static bool

@@ -31,7 +31,6 @@ enum {
 	ACK_UNFIT = 2,   /* it would drop the items in a failover, so waits must not count it yet */
 	ACK_IGNORED = 4, /* with ACK_REFUSED: deletes and touches may not be applied either */
 	ACK_FULL = 8,    /* see reserve.h */
-	ACK_SHORT = 16,  /* it still lacks items that it has refused (shortfall.h) */
 };
 
 /* ---------------------------------------------------------------- making and freeing */
@@ -235,18 +234,6 @@ is_entry_end(const struct backlog *b, uint64_t from, uint64_t position)
 	return at == position || position < b->tail;
 }
 
-static void
-take_room(struct replica_session *session, unsigned flags, uint64_t pools)
-{
-	session->is_full = flags & ACK_FULL;
-	if (unlikely(flags & ACK_REFUSED)) {
-		session->refused_pools =
-		    session->is_short ? pool_set_union(session->refused_pools, pools) : pools;
-		session->is_short = true;
-	}
-	session->is_short &= (flags & ACK_SHORT) != 0;
-}
-
 /* The peer has applied all up to the position in frame->id. Where that is all that was sent, it
  * also has the entries behind it, which are not for it. */
 static bool
@@ -255,6 +242,7 @@ receive_ack(struct replica_session *session, const struct frame *frame)
 	struct stream *s = &session->stream;
 	struct slice rest = frame->body;
 	uint64_t changed, messages = 0, received = 0, pools = POOL_SET_ALL;
+	bool is_short;
 
 	if (!session->outgoing || rest.len < sizeof(changed) || frame->id > s->framed)
 		return false;
@@ -262,10 +250,14 @@ receive_ack(struct replica_session *session, const struct frame *frame)
 	slice_advance(&rest, sizeof(changed));
 	if (rest.len > 0 &&
 	    (!slice_take_u64(&rest, &messages) || !slice_take_u64(&rest, &received) ||
-		(rest.len > 0 && !slice_take_u64(&rest, &pools)) || rest.len > 0))
+		(rest.len > 0 && !slice_take_u64(&rest, &pools))))
 		return false;
+	is_short = slice_take_u64(&rest, &session->short_pools);
+	if (rest.len > 0)
+		return false;
+	session->is_short = is_short;
 	session->sender.received = received;
-	take_room(session, frame->flags, pools);
+	session->is_full = frame->flags & ACK_FULL;
 	if (messages > session->sender.acked && frame->id <= s->acked)
 		count_delay(session, changed);
 	if (unlikely(session->unfit != ((frame->flags & ACK_UNFIT) != 0))) {
@@ -287,34 +279,30 @@ receive_ack(struct replica_session *session, const struct frame *frame)
 	return true;
 }
 
-static bool
-is_short(const struct replica_session *session)
-{
-	const struct replicate_worker *w = session->worker;
-
-	return unlikely(w->placement.durable) &&
-	    shortfall_of(w->replicate, session->peer->id, false) != SHORTFALL_NONE;
-}
-
 /* Writes are confirmed without an ineligible node. If it refuses one after it has asked for its keys,
  * only this keeps the primary from handing them over. */
 static bool
 is_fit(const struct replica_session *session)
 {
+	const struct replicate_worker *w = session->worker;
+
 	return lacks_is_fit(session->peer) &&
-	    (likely(session->worker->eligible) || !is_short(session));
+	    (likely(w->eligible) || !w->placement.durable ||
+		shortfall_of(w->replicate, session->peer->id, false) == SHORTFALL_NONE);
 }
 
 /* ACK stays due if the link has no room. Older peers send no messages, and get no count. A cluster
- * with such a peer has no pools. */
+ * with such a peer has no pools. Only a durable cluster has a fifth word: see shortfall_pools. */
 static void
 write_ack(struct replica_session *session, struct replica_ack *ack)
 {
 	const struct replicate_transport *transport = session->worker->replicate->transport;
-	const uint64_t words[] = {
-	    ack->time, htole64(ack->messages), htole64(ack->received), htole64(ack->pools)};
 	const bool has_pools = ack->refuses && !ack->ignores && ack->pools != POOL_SET_ALL;
-	const size_t count = has_pools ? 4 : ack->received != 0 ? 3 : 1;
+	uint64_t short_pools = POOL_SET_ALL;
+	const bool is_short = shortfall_pools(session, &short_pools);
+	const uint64_t words[] = {ack->time, htole64(ack->messages), htole64(ack->received),
+	    htole64(has_pools ? ack->pools : POOL_SET_ALL), htole64(short_pools)};
+	const size_t count = is_short ? 5 : has_pools ? 4 : ack->received != 0 ? 3 : 1;
 	char *body =
 	    edit_receiver_report(session) ? transport->frame(session->link, sizeof(words)) : NULL;
 
@@ -323,12 +311,12 @@ write_ack(struct replica_session *session, struct replica_ack *ack)
 	memcpy(body, words, sizeof(words));
 	session->ack_sent = true;
 	session->is_full = load_relaxed(&session->worker->replicate->is_full);
-	session->is_short = is_short(session);
+	session->is_short = is_short;
+	session->short_pools = short_pools;
 	session->ack_was_fit = !ack->unfit && is_fit(session);
 	transport->frame_end(session->link, FRAME_ACK,
 	    (ack->refuses ? ACK_REFUSED : 0) | (ack->ignores ? ACK_IGNORED : 0) |
-		(session->ack_was_fit ? 0 : ACK_UNFIT) | (session->is_full ? ACK_FULL : 0) |
-		(session->is_short ? ACK_SHORT : 0),
+		(session->ack_was_fit ? 0 : ACK_UNFIT) | (session->is_full ? ACK_FULL : 0),
 	    ack->position, body + count * sizeof(words[0]));
 	ack->due = ack->refuses = ack->ignores = false;
 }
@@ -375,13 +363,21 @@ replica_session_send_ack(struct replica_session *session)
 		write_ack(session, &session->ack);
 }
 
+static bool
+has_reported_room(const struct replica_session *session)
+{
+	uint64_t pools = POOL_SET_ALL;
+
+	return session->is_full == load_relaxed(&session->worker->replicate->is_full) &&
+	    session->is_short == shortfall_pools(session, &pools) && session->short_pools == pools;
+}
+
 void
 replica_session_report_fit(struct replica_session *session)
 {
 	if (session->outgoing ||
 	    (session->ack_sent && session->ack_was_fit == is_fit(session) &&
-		session->is_short == is_short(session) &&
-		session->is_full == load_relaxed(&session->worker->replicate->is_full)))
+		has_reported_room(session)))
 		return;
 	session->ack.due = true;
 	replica_session_send_ack(session);

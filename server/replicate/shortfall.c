@@ -7,6 +7,7 @@
 #include <assert.h>
 
 #include "base/atomics.h"
+#include "server/replicate/pool_set.h"
 #include "server/replicate/state.h"
 
 /* The bits below these stand for the slots of full pools. */
@@ -100,6 +101,34 @@ shortfall_of(struct replicate *r, uint64_t node_id, bool recent)
 		worst = one > worst ? one : worst;
 	}
 	return causes & ABOVE_ITEM_SIZE ? SHORTFALL_ITEM_SIZE : worst;
+}
+
+bool
+shortfall_pools(const struct replica_session *session, uint64_t *pools)
+{
+	struct store *st = session->worker->replicate->store;
+	const uint32_t causes = (uint32_t)load_relaxed(&session->peer->shortfall);
+	const struct quota_rules *rules;
+	uint32_t bits = 0;
+
+	if (likely(causes == 0) || !session->worker->placement.durable)
+		return false;
+	rules = quota_rules(st);
+	for (unsigned slot = 0; slot < QUOTA_SLOTS; slot++) {
+		if (!(causes >> slot & 1) || shortfall_of_slot(st, slot) == SHORTFALL_NONE)
+			continue;
+		if (rules == NULL)
+			bits = 1;
+		else if (rules->pools[slot] != NULL)
+			bits |= UINT32_C(1) << (rules->pools[slot] - rules->table.pools);
+	}
+	if (causes & (ABOVE_HALF_OF_MEMORY | ABOVE_ITEM_SIZE)) {
+		*pools = POOL_SET_ALL;
+		return true;
+	}
+	if (bits != 0)
+		*pools = rules != NULL ? pool_set_from(rules, bits) : POOL_SET_ALL;
+	return bits != 0;
 }
 
 bool

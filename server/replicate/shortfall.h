@@ -33,6 +33,10 @@ enum shortfall { SHORTFALL_NONE, SHORTFALL_POOL, SHORTFALL_MEMORY, SHORTFALL_ITE
  * With RECENT, only the refusals since the start of the last round count. Hold no lock of the store. */
 enum shortfall shortfall_of(struct replicate *r, uint64_t node_id, bool recent);
 
+/* Whether the cluster is durable and this node lacks items of SESSION's peer. If so, sets *POOLS to
+ * their pools (pool_set.h). */
+bool shortfall_pools(const struct replica_session *session, uint64_t *pools);
+
 /* Whether this node has just started, and may still leave its keys to their replicas. */
 bool shortfall_can_yield(const struct replicate *r);
 

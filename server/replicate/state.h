@@ -211,9 +211,9 @@ struct replica_session {
 	bool gathers;  /* what there is waits for more: see turn.c */
 	bool unfit;    /* the peer's last ACK had ACK_UNFIT */
 	bool is_full;  /* it had ACK_FULL; in an incoming session, the last one sent */
-	bool is_short; /* the same for ACK_SHORT, in an outgoing session only after a refusal */
+	bool is_short; /* the same for SHORT_POOLS, the result of shortfall_pools */
 	bool is_level; /* see level.h */
-	uint64_t refused_pools; /* while IS_SHORT: see reserve.h */
+	uint64_t short_pools;
 
 	/* Of what the peer sends. The pieces of its stream and those of anti-entropy mix, so there
 	 * is an assembly for each: [0] and [1]. */

@@ -119,6 +119,13 @@ write_history_refused(struct write_history *h, unsigned key, uint64_t now)
 }
 
 void
+write_history_copied(struct write_history *h)
+{
+	for (struct write *w = h->writes + 1; w < h->writes + h->count; w++)
+		w->refused = false;
+}
+
+void
 write_history_decided(struct write_history *h)
 {
 	h->undecided_since = NEVER;

@@ -47,7 +47,7 @@
  *            that were acknowledged more than a moment before the fault began do not count, nor
  *            do writes after the failed nodes were drained. Such a write may also come back with
  *            its node, and then takes effect after later touches. With --durable --sync=second, a
- *            write that a replica had no room for counts however old it is. */
+ *            write that a replica had no room for counts until it is copied. */
 #define HISTORY_EXCEPTIONS(EXCEPTION)                                                              \
 	EXCEPTION(NO_QUORUM, "no-quorum")                                                          \
 	EXCEPTION(LOST_LINK, "lost-link")                                                          \
@@ -123,8 +123,9 @@ void write_history_votes_lost(struct write_history *h, unsigned failures);
 /* NODE fails or loses KEYS (a bit each), of which it was the primary. */
 void write_history_failover(struct write_history *h, unsigned node, uint32_t keys, uint64_t now);
 
-/* A replica has no room for KEY. */
+/* A replica has no room for KEY; and no replica lacks anything any more. */
 void write_history_refused(struct write_history *h, unsigned key, uint64_t now);
+void write_history_copied(struct write_history *h);
 
 /* A topology has drained every node that has failed. */
 void write_history_decided(struct write_history *h);

@@ -124,10 +124,11 @@ def a_refusal_stops_producers_that_do_not_wait():
     options = [*DURABLE, "--sync=second", "-I", "4m"]
     with restartable.Nodes(3, options, {1: ["-I", "1m"]}) as cluster, Resp(cluster.nodes[0].port) as c:
         large, small = itertools.islice((key for key in restartable.KEYS if list(cluster.holders(key)[:2]) == ["n0", "n1"]), 2)
-        testlib.wait_for(lambda: c.call("SET", small, "1") == "OK", "a write")
-        assert c.call("SET", large, b"x" * (2 << 20)) == "OK"
-        testlib.wait_for(lambda: "OOM" in str(c.call("SET", small, "2")), "a refused write")
-        assert c.call("DEL", large) == 1
+        for command in ("SET", large), ("HSET", large, "field"):
+            testlib.wait_for(lambda: c.call("SET", small, "1") == "OK", "a write")
+            assert c.call(*command, b"x" * (2 << 20)) in ("OK", 1)
+            testlib.wait_for(lambda: "OOM" in str(c.call("SET", small, "2")), "a refused write")
+            assert c.call("DEL", large) == 1
         testlib.wait_for(lambda: c.call("SET", small, "3") == "OK", "a write after the delete")
 
 
