@@ -220,6 +220,30 @@ def a_node_restarts_standalone():
             restore_all(server)
 
 
+@full_story
+def peers_gain_a_node_while_all_are_stopped():
+    with journaled.Nodes(3) as cluster:
+        first = cluster.nodes[0]
+        restartable.write(first, KEYS, b"1")
+        cluster.wait_steady()
+        voting.stop(*cluster.nodes)
+        ports = testlib.free_ports(2)
+        cluster.addresses["n3"] = "127.0.0.1:%d/%d" % tuple(ports)
+        peers = ",".join("%s=%s" % entry for entry in cluster.addresses.items())
+        for node in cluster.nodes:
+            voting.set_option(node, "--peers", peers)
+        voting.start(*cluster.nodes)
+        options = [option for option in cluster.common if not option.startswith(("--peers", "--data-dir"))]
+        options += ["--peers=" + peers, "--node=n3", "--data-dir=%s/n3" % cluster.folder.name]
+        cluster.nodes.append(restartable.Node("n3", ports[0], options, None, None, 0).wait_serving())
+        cluster.settle()
+        lost = misses(first)
+        print("  %d lost: %s" % (lost, losses(first)))
+        if lost > 0:
+            testlib.wait_for(lambda: sum(losses(first).values()) >= lost // 2, lambda: losses(first))
+            restore_all(first)
+
+
 def a_replica_is_full():
     with restartable.Nodes(2, ["-M"], {1: ["-m", "2"]}) as cluster, cluster.nodes[0].connect() as c:
         restartable.pipeline(c, restartable.sets(KEYS[:600], LARGE))
@@ -258,4 +282,4 @@ def routine_work():
 if __name__ == "__main__":
     voting.run([a_load_does_not_fit, a_full_cache_restarts, a_damaged_journal, a_memory_file_does_not_match, an_overwrite_is_refused,
                 two_of_five_are_down, two_of_five_restart_empty, the_second_of_two_is_late, a_node_restarts_standalone, a_replica_is_full,
-                routine_work], __doc__)
+                peers_gain_a_node_while_all_are_stopped, routine_work], __doc__)
