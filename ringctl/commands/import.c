@@ -150,7 +150,8 @@ print_import(json_t *result)
 #include "ringctl/tbl/skips.h"
 #undef SKIP
 	print_count("deleted", number_in(result, "taken_back"),
-	    "changed in the source during the copy, or could not be checked");
+	    "changed in the source during the copy, or could not be checked. "
+	    "To copy them, stop the source's writers and import again");
 	print_count("kept", number_in(result, "rewritten"),
 	    "not deleted again, because a client of the target has written to the key");
 	print_count("unconfirmed", number_in(result, "unconfirmed"),

@@ -2,7 +2,7 @@
  *
  * SKIP(symbol, name, text)
  */
-SKIP(EXISTS,     "exists",      "already in the target")
+SKIP(EXISTS,     "exists",      "already in the target, whose value stays even if it differs")
 SKIP(GONE,       "gone",        "deleted, evicted or expired before it was read")
 SKIP(EXPIRED,    "expired",     "expired before it was stored")
 SKIP(CHANGED,    "changed",     "changed in the source after it was listed")
