@@ -228,7 +228,7 @@ man_range(FILE *out, enum setting_id id)
 		(void)fputs(".\n", out);
 	}
 	if (row->max > row->min && !is_size(row) && id != SETTING_item_size_max &&
-	    row->max < INT32_MAX) {
+	    id != SETTING_unix_mask && row->max < INT32_MAX) {
 		(void)fprintf(out, "%s ", row->min < 0 ? "From" : "Range:");
 		(void)snprintf(value, sizeof(value), "%.12g to %.12g", row->min, row->max);
 		man_text(out, value);
