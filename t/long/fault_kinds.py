@@ -192,13 +192,14 @@ def zone_outage(t):
 
 
 def restart_beside_failed_state_dir(t):
-    """Of three voters only one is left, so after a crash writes may fail until the node is back."""
+    """Of three voters only one is left, so after a crash writes may fail until the node is back.
+    A durable cluster also needs a vote after a stop, for a new replica."""
     broken, node = t.chance.sample(t.nodes, 2)
     how, crash = t.chance.choice(("full", "read-only")), t.chance.random() < 0.5
     t.note("the state directory of %d is %s" % (broken, how))
     with t.cluster.failed_state_dir(broken, how):
         (t.kill if crash else t.stop)(node)
-        if len(t.nodes) > 3 or not crash:
+        if len(t.nodes) > 3 or not (crash or t.setup.durable):
             work_without(t, node)
         t.start(node)
         t.settle()
