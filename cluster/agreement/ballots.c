@@ -289,7 +289,16 @@ give_up(struct agreement *a, uint64_t now)
 	a->plans += a->plans < PLANS_MAX;
 	a->plan_pause = now + a->plans * a->options.lease;
 	a->renews = any;
-	ballots_end(a, 0);
+	if (a->proposer.voted == NULL ||
+	    a->proposer.voted->digest != a->proposer.proposal->digest) {
+		ballots_end(a, 0);
+		return;
+	}
+	/* Late promises have shown that the map was not decided. The next ballot would be bound to it
+	 * again, so this one, which has not asked for votes yet, proposes another. */
+	a->proposer.proposal = NULL;
+	a->phase = AGREEMENT_PREPARES;
+	choose_map(a, now);
 }
 
 /* Asks for votes, this node's voter last: its vote may decide, and then the ballot is over. An authority decides at once, so that it is asked

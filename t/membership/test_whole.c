@@ -409,6 +409,8 @@ run_default(void)
 	run_rounds(&second, 302341, 1);
 	/* A full replica succeeds a primary whose disk is lost. */
 	run_rounds(&second, 300606, 1);
+	/* One voter has voted for a failback that a crashed primary can no longer release. */
+	run_rounds(&second, 2000534, 1);
 	run_rounds(&everything, 1, ROUNDS);
 	run_rounds(&(struct plan){.always = 1u << QUEUES, .names = " queues"}, 1, QUEUE_ROUNDS);
 	run_rounds(&(struct plan){.always = 1u << STRUCTURES, .names = " structures"}, 1,
