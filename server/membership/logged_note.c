@@ -36,7 +36,7 @@ has_stale_items(struct logged *l)
 	return l->has_stale;
 }
 
-/* A durable node announces a write only after a note behind it is synced. If no other write follows,
+/* A durable node announces a write only when a later note is synced. If no other write follows,
  * the announcement must still be made and saved soon: it exposes an old copy of that journal. */
 static bool
 has_late_news(const struct logged *l, uint64_t now)
