@@ -145,6 +145,13 @@ judge_check_held_keys(struct judge *j)
 
 /* ---------------------------------------------------------------- after faults */
 
+/* Just after a partition, the voters may still be deciding a failover. */
+static bool
+has_renewed_lease(const struct cluster *cl)
+{
+	return votes_figures(cl).lease_us * 1000 >= cl->lease / 4;
+}
+
 /* Whether all nodes are ready, and own keys by the same topology. */
 static bool
 is_calm(const struct whole *a)
@@ -159,7 +166,8 @@ is_calm(const struct whole *a)
 		    topology_epoch(t) != topology_epoch(first) ||
 		    topology_count(t) != a->options.count || !topology_node(t, i)->eligible ||
 		    (a->options.durable &&
-			(topology_replaced(t) > 0 || n->cluster->thread->settle.lost)) ||
+			(topology_replaced(t) > 0 || n->cluster->thread->settle.lost ||
+			    !has_renewed_lease(n->cluster))) ||
 		    !settle_has_caught_up(n->cluster->thread))
 			return false;
 	}

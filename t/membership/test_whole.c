@@ -405,6 +405,8 @@ run_default(void)
 	run_rounds(&durable, 206263, 1);
 	/* A replica is reported as behind, catches up, and then its primary's disk is lost. */
 	run_rounds(&durable, 205994, 1);
+	/* The voters are still deciding a failover when a partition ends. */
+	run_rounds(&durable, 1012438, 1);
 	/* A node stops while its disk and that of a replica fail. */
 	run_rounds(&second, 302341, 1);
 	/* A full replica succeeds a primary whose disk is lost. */
