@@ -189,7 +189,8 @@ class_random(struct slab_class *c)
 uint32_t
 pages_allowed(const struct store *st, enum page_reserve reserve)
 {
-	const uint32_t usable = st->pages_limit - st->pages_charged;
+	const uint32_t usable =
+	    st->pages_limit - st->pages_charged - write_reserve_pages_inside(st);
 	uint32_t kept = store_may_evict(st) ? st->pages_limit / RESERVE_SHARE : 0;
 
 	ASSERT(lock_is_held(&st->pages_lock));
@@ -304,6 +305,7 @@ page_pool_release(struct store *st, uint32_t page)
 	store_relaxed(&st->pages_held, st->pages_held - 1);
 	quota_charge(st, p->payer, -1);
 	store_relaxed(&st->limit_kept, st->pages_held >= pages_allowed(st, RESERVE_KEPT));
+	write_reserve_settle(st);
 	lock_release(&st->pages_lock);
 }
 
@@ -511,7 +513,7 @@ page_take(struct store *st, struct slab_class *c, uint32_t page) REQUIRES(c->loc
 }
 
 uint32_t
-chunk_take(struct store *st, struct slab_class *c)
+chunk_take_any(struct store *st, struct slab_class *c)
 {
 	uint32_t ref = 0;
 

@@ -6,6 +6,7 @@
 #include "slab/item.h"
 #include "slab/ref.h"
 #include "slab/state.h"
+#include "slab/write_reserve.h"
 
 #define HEAD_MIN  48u    /* bytes of the smallest chunk */
 #define CHUNK_TOP 65536u /* bytes of the largest chunk that any store has */
@@ -123,8 +124,9 @@ struct slab_class {
 	uint32_t chunk_size, per_page;
 	uint32_t ref_step; /* from the reference of a chunk to that of the next */
 
-	uint32_t roomy;  /* first page with free chunks */
-	uint32_t *pages; /* all pages of the class, in no order */
+	uint32_t roomy;    /* first page with free chunks */
+	bool has_borrowed; /* atomic; see write_reserve.h */
+	uint32_t *pages;   /* all pages of the class, in no order */
 	uint32_t npages, pages_room;
 	uint64_t used;              /* chunks in use */
 	uint32_t demand, served_by; /* atomic; see quota/subset.c */
@@ -327,7 +329,16 @@ page_chunk(const struct store *st, uint32_t page, const struct slab_class *c, ui
 
 /* Takes a free chunk of C, from its pages or from a new one; evicts nothing. The chunk is the
  * caller's; 0 = there is none. Takes the class's lock. */
-uint32_t chunk_take(struct store *st, struct slab_class *c);
+uint32_t chunk_take_any(struct store *st, struct slab_class *c);
+
+/* The same for new data, which must not fill borrowed pages. */
+static inline uint32_t
+chunk_take(struct store *st, struct slab_class *c)
+{
+	if (unlikely(load_relaxed(&c->has_borrowed)) && write_reserve_bars(st, c))
+		return 0;
+	return chunk_take_any(st, c);
+}
 
 /* Gives the chunk REF back to its class C. Nobody may find it by the index or a queue any more. */
 void chunk_free(struct store *st, uint32_t ref);
@@ -356,7 +367,7 @@ enum page_reserve {
 	RESERVE_KEPT,  /* not at all */
 	RESERVE_SOME,  /* half of them: for a class that has nothing */
 	RESERVE_ALL,   /* for a class that can have nothing else */
-	RESERVE_BEYOND /* past all limits: see overdraft.h */
+	RESERVE_BEYOND /* past all limits: see overdraft.h and write_reserve.h */
 };
 
 /* A free page for the caller to put into a class of SLOT; NONE = a limit is reached. The page

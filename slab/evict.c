@@ -469,6 +469,8 @@ chunk_last_resort(struct store *st, struct slab_class *c)
 		(void)evict_one(st, c, true);
 		ref = chunk_take(st, c);
 	}
+	if (ref == 0)
+		ref = write_reserve_alloc(st, c);
 	lock_take(&c->lock);
 	c->n.no_memory += ref == 0;
 	lock_release(&c->lock);

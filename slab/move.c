@@ -167,14 +167,14 @@ class_keeps_items(const struct store *st, const struct slab_class *c)
 static uint32_t
 copy_room(struct store *st, struct slab_class *c, unsigned worth)
 {
-	uint32_t ref = chunk_take(st, c);
+	uint32_t ref = chunk_take_any(st, c);
 
 	if (ref == 0 && class_can_merge(st, c))
-		ref = chunk_take(st, &st->classes[load_relaxed(&c->served_by)]);
+		ref = chunk_take_any(st, &st->classes[load_relaxed(&c->served_by)]);
 	if (class_keeps_items(st, c))
 		return ref;
 	for (; ref == 0 && worth > 0 && evict_one(st, c, st->mover.is_forced); worth--) {
-		ref = chunk_take(st, c);
+		ref = chunk_take_any(st, c);
 		thread_worked++;
 	}
 	return ref;

@@ -90,9 +90,9 @@ overdraft_of(uint64_t limit)
 
 /* A load trains another dictionary, which may compress less well. */
 static bool
-is_within_overdraft(const struct store *st, uint32_t pages, uint64_t limit)
+is_within_overdraft(const struct store *st, uint32_t pages, uint64_t limit, bool is_refusing)
 {
-	uint64_t most = limit + overdraft_of(limit);
+	uint64_t most = limit + overdraft_of(limit) + (is_refusing ? write_reserve_pages(st) : 0);
 
 	for (unsigned slot = 0; store_compresses(st) && slot < slots_made(st); slot++)
 		if (compressor_is_active(st, slot) && !eviction_takes_any(st->slots[slot].eviction))
@@ -117,13 +117,15 @@ compact_if_grown(struct store *st, unsigned slot)
 static bool
 take_page(struct store *st, struct slab_class *c)
 {
-	const uint32_t charged = eviction_takes_any(class_eviction(c)) ? 0 : st->pages_charged;
+	const bool is_refusing = !eviction_takes_any(class_eviction(c));
+	const uint32_t charged = is_refusing ? st->pages_charged : 0;
 	uint32_t page;
 	bool has_gained;
 
 	if (!is_within_overdraft(
-		st, st->pages_held, st->pages_limit - st->pages_charged + charged) ||
-	    !is_within_overdraft(st, c->pool->pages, (uint64_t)c->pool->ceiling + charged) ||
+		st, st->pages_held, st->pages_limit - st->pages_charged + charged, is_refusing) ||
+	    !is_within_overdraft(
+		st, c->pool->pages, (uint64_t)c->pool->ceiling + charged, is_refusing) ||
 	    (page = page_pool_take(st, c->slot, RESERVE_BEYOND)) == NONE)
 		return false;
 	lock_take(&c->lock);
@@ -188,6 +190,7 @@ overdraft_end(struct store *st)
 		free_spare_pages(st);
 	}
 	st->overdraft.is_open = false;
+	write_reserve_adopt(st);
 	/* These evictions belong to the load, whose observer counts them. */
 	for (uint64_t steps = (uint64_t)page_pool_excess(st) * STEPS_PER_PAGE;
 	     st->overdraft.has_failed && steps > 0 && page_pool_excess(st) > 0; steps--)

@@ -103,6 +103,10 @@ struct quota_slot {
 	char name[QUOTA_NAME_MAX + 1]; /* of the pool that had it last */
 	uint64_t generation;
 
+	/* Written under PAGES; see write_reserve.h. FULL_AT is 0, or the bytes in use when pages ran out. */
+	uint32_t borrowed;
+	uint64_t full_at;
+
 	uint32_t changes, sorted; /* atomic: changes of prefixes, and those that a walk has seen */
 	bool has_strays;          /* atomic */
 	uint32_t walks;           /* the maintenance thread's: since SORTED last changed */
@@ -196,13 +200,14 @@ struct store {
 	uint32_t pages_made;  /* pages below this number have been used at least once */
 	uint32_t free_page;   /* the first of the free pages, which form a list */
 	uint32_t free_pages;
-	uint32_t free_last;     /* the end of that list, unless it is empty */
-	uint32_t free_released; /* pages at the end of that list that have no memory */
-	uint32_t released_at;   /* when those pages were last released anew; see budget.c */
-	uint32_t pages_charged; /* pages of the limit that the tables use; see budget.h */
-	uint32_t pages_held;    /* pages in classes, or on their way from one to another */
-	bool limit_kept;        /* memory is full: a class gets no new page */
-	unsigned npools;        /* atomic: in the table */
+	uint32_t free_last;      /* the end of that list, unless it is empty */
+	uint32_t free_released;  /* pages at the end of that list that have no memory */
+	uint32_t released_at;    /* when those pages were last released anew; see budget.c */
+	uint32_t pages_charged;  /* pages of the limit that the tables use; see budget.h */
+	uint32_t pages_held;     /* pages in classes, or on their way from one to another */
+	uint32_t pages_borrowed; /* by all pools; see write_reserve.h */
+	bool limit_kept;         /* memory is full: a class gets no new page */
+	unsigned npools;         /* atomic: in the table */
 	uint64_t installs;
 	struct quota_rules *replaced; /* a list of tables that wait for their readers */
 
@@ -233,6 +238,7 @@ struct store {
 	uint64_t pages_moved, pages_moved_at_reset, retries_at_reset;
 	struct move_counters moves, moves_at_reset;
 	uint64_t expired_at_reset, flushed_at_reset;
+	uint64_t reserve_exhausted; /* atomic: admitted allocations that have failed */
 
 	bool huge_pages; /* the arena lies in explicit huge pages */
 

@@ -102,6 +102,10 @@ store_stats(struct store *st, struct store_stats *s)
 	lock_take(&st->pages_lock);
 	s->memory_limit = (uint64_t)st->pages_limit << st->page_shift;
 	s->memory_free = (uint64_t)st->free_pages << st->page_shift;
+	if (write_reserve_is_needed(st))
+		s->reserve_bytes = (uint64_t)write_reserve_pages(st) << st->page_shift;
+	s->reserve_used = (uint64_t)st->pages_borrowed << st->page_shift;
+	s->reserve_exhausted = load_relaxed(&st->reserve_exhausted);
 	lock_release(&st->pages_lock);
 	s->index_buckets = load_relaxed(&st->nbuckets);
 	lock_take(&st->overflow_lock);

@@ -86,6 +86,10 @@ resp_row(unsigned op)
  * RESP_OP_NONE. Case is ignored. RESP_OP_NONE if there is none. */
 unsigned resp_find(unsigned parent, struct slice word);
 
+/* Whether OP writes, and can leave more data than there was. Moves, acknowledgements and changes
+ * of an expiry do not count, and neither do scripts. */
+bool resp_adds_data(unsigned op);
+
 /* Whether ROW accepts ARGC words. */
 static inline bool
 resp_row_accepts(const struct resp_row *row, uint32_t argc)

@@ -5,6 +5,7 @@ server_command_libcommand_a_SOURCES = \
 	server/command/command.c server/command/command.h \
 	server/command/flush.c server/command/flush.h \
 	server/command/gate.c server/command/gate.h \
+	server/command/room.c server/command/room.h \
 	server/command/hold.c server/command/hold.h \
 	server/command/keys.c server/command/keys.h \
 	server/command/lifetime.c server/command/lifetime.h \

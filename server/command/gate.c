@@ -2,8 +2,8 @@
 #include "server/command/gate.h"
 
 #include "base/assert.h"
-#include "proto/resp/table.h"
 #include "server/command/await.h"
+#include "server/command/room.h"
 #include "server/command/routes.h"
 #include "server/journal/journal.h"
 
@@ -71,31 +71,16 @@ gate_refusal(struct worker *w, enum gate_change change, const struct store_key *
 	return disk_refusal(w);
 }
 
-/* Consumers must be able to drain a queue, so moves and reads of a stream's group are left out. */
+/* A durable cluster refuses what a replica might not store. */
 static bool
-adds_data(const struct command *cmd)
-{
-	static const uint16_t ops[] = {OP_RESP_APPEND, OP_RESP_BITFIELD, OP_RESP_BITOP,
-	    OP_RESP_COPY, OP_RESP_DECR, OP_RESP_DECRBY, OP_RESP_GETSET, OP_RESP_HINCRBY,
-	    OP_RESP_HINCRBYFLOAT, OP_RESP_HMSET, OP_RESP_HSET, OP_RESP_HSETNX, OP_RESP_INCR,
-	    OP_RESP_INCRBY, OP_RESP_INCRBYFLOAT, OP_RESP_LINSERT, OP_RESP_LPUSH, OP_RESP_LPUSHX,
-	    OP_RESP_LSET, OP_RESP_MSET, OP_RESP_MSETNX, OP_RESP_PSETEX, OP_RESP_RESTORE,
-	    OP_RESP_RPUSH, OP_RESP_RPUSHX, OP_RESP_SADD, OP_RESP_SET, OP_RESP_SETBIT, OP_RESP_SETEX,
-	    OP_RESP_SETNX, OP_RESP_SETRANGE, OP_RESP_XADD, OP_RESP_ZADD, OP_RESP_ZINCRBY};
-
-	for (size_t i = 0; i < sizeof(ops) / sizeof(ops[0]); i++)
-		if (ops[i] == cmd->op)
-			return true;
-	return command_infos[cmd->op].flags & CMD_VALUE;
-}
-
-bool
-gate_has_room(struct conn *c, const struct command *cmd, const struct store_key *key)
+has_room(struct conn *c, const struct command *cmd, const struct store_key *key)
 {
 	struct worker *w = c->worker;
+	enum pool_room room;
 
 	if (w->cluster == NULL || !w->server->settings->durable || key == NULL ||
-	    !command_routes(w)->lacks_room(w, key, adds_data(cmd)))
+	    (room = room_for_key(w, key, false)) == POOL_ROOM_FREE ||
+	    room_admits(room, write_kind_of(w, cmd, key)))
 		return true;
 	outcome_reply(c, command_reply_to(cmd), (struct outcome){.kind = OUTCOME_NO_MEMORY});
 	return false;
@@ -115,7 +100,7 @@ gate_passes(struct conn *c, const struct command *cmd, const struct store_key *k
 	}
 	refusal = gate_refusal(c->worker, flags & CMD_READ ? GATE_TOUCH : GATE_WRITE, key);
 	if (likely(refusal == OUTCOME_OK))
-		return gate_has_room(c, cmd, key);
+		return has_room(c, cmd, key);
 	if (refusal != OUTCOME_TOO_FEW_REPLICAS)
 		(void)add_relaxed(&c->worker->server->commits.refused, 1);
 	outcome_reply(c, command_reply_to(cmd), (struct outcome){.kind = refusal});

@@ -37,9 +37,6 @@ void gate_check(struct worker *w);
  * Commands that change nothing always pass. */
 bool gate_passes(struct conn *c, const struct command *cmd, const struct store_key *key);
 
-/* The part of that for the memory of a durable cluster (server/replicate/reserve.h). CMD writes. */
-bool gate_has_room(struct conn *c, const struct command *cmd, const struct store_key *key);
-
 /* Whether all writes pass at this moment and are answered at once, so that a run of sets need not ask for each key. */
 static inline bool
 gate_is_open(const struct worker *w)

@@ -12,6 +12,7 @@
 #include "proto/command.h"
 #include "server/core/worker.h"
 #include "server/settings/settings.h"
+#include "slab/write_reserve.h"
 
 struct command_call;
 struct key_plan;
@@ -84,8 +85,8 @@ struct command_routes {
 	/* Whether a write of KEY would reach too few replicas. */
 	bool (*lacks_replicas)(struct worker *w, const struct store_key *key);
 
-	/* See reserve_refuses in server/replicate/reserve.h. */
-	bool (*lacks_room)(struct worker *w, const struct store_key *key, bool adds);
+	/* See room_for_key in room.h. */
+	enum pool_room (*room)(struct worker *w, const struct store_key *key, bool anywhere);
 
 	/* With --durable: whether it should wait for its replicas. LACKS_REPLICAS is false then. */
 	bool (*awaits_replicas)(struct worker *w, const struct store_key *key);

@@ -198,10 +198,10 @@ lacks_replicas(struct worker *w, const struct store_key *key)
 	return true;
 }
 
-static bool
-lacks_room(struct worker *w, const struct store_key *key, bool adds)
+static enum pool_room
+room(struct worker *w, const struct store_key *key, bool anywhere)
 {
-	return reserve_refuses(w->cluster->replicate, key, adds);
+	return reserve_room(w->cluster->replicate, key, anywhere);
 }
 
 const struct command_routes forward_routes = {
@@ -217,7 +217,7 @@ const struct command_routes forward_routes = {
     .execute_cached = cached_execute,
     .read_cached = cached_read,
     .lacks_replicas = lacks_replicas,
-    .lacks_room = lacks_room,
+    .room = room,
     .awaits_replicas = awaits_replicas,
     .refused_silently = replicate_fail_conn,
     .execute_replicated = sync_execute,

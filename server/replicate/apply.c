@@ -568,6 +568,14 @@ is_authorised(struct apply_context *ctx, const struct frame *frame)
 	return true;
 }
 
+static __attribute__((noinline)) void
+apply_admitted(struct apply_context *ctx)
+{
+	write_reserve_access = ctx->record->reserve;
+	apply_record(ctx);
+	write_reserve_access = RESERVE_ACCESS_NONE;
+}
+
 /* Returns whether the record was authorised. */
 static inline bool
 apply_if_authorised(struct apply_context *ctx, const struct frame *frame)
@@ -577,7 +585,9 @@ apply_if_authorised(struct apply_context *ctx, const struct frame *frame)
 	ctx->deleted = 0;
 	replicate_remove_if_stale(ctx->session->worker, &ctx->key);
 	authorised = is_authorised(ctx, frame);
-	if (authorised)
+	if (unlikely(ctx->record->reserve != RESERVE_ACCESS_NONE) && authorised)
+		apply_admitted(ctx);
+	else if (authorised)
 		apply_record(ctx);
 	else
 		bump_relaxed(&ctx->session->counts.refused, 1);

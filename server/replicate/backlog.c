@@ -100,6 +100,7 @@ append(struct backlog *b, enum backlog_what what, struct slice key, uint64_t seq
 	entry->what = (uint8_t)what;
 	entry->nkey = (uint8_t)key.len;
 	entry->skips = 0;
+	entry->reserve = 0;
 	entry->has_point = false;
 	entry->refused = false;
 	entry->seqno = seqno;

@@ -37,13 +37,14 @@ enum backlog_what {
 	BACKLOG_EVICT_COPY     /* this node has evicted a copy: the primary is to evict the item */
 };
 
-#define BACKLOG_SKIP_BITS 14u
+#define BACKLOG_SKIP_BITS 12u
 
 struct backlog_entry {
 	uint32_t size;
 	uint8_t what; /* enum backlog_what */
 	uint8_t nkey;
 	unsigned skips : BACKLOG_SKIP_BITS; /* see placement_skips */
+	unsigned reserve : 2;               /* enum reserve_access of the write */
 	bool has_point : 1;                 /* POINT is known */
 	bool refused : 1; /* a replica could not store this change, or one sent with it */
 	uint64_t seqno;   /* of the item, or of its deletion; 0 = not known */

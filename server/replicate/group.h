@@ -21,7 +21,6 @@ struct replicate_group {
 	uint64_t logged;   /* a Bloom filter of the keys whose changes are for an edit log */
 	size_t prefaulted; /* bytes of CHANGES for which a log has memory ready */
 	uint32_t count;    /* of the changes */
-	bool lacks_room;   /* see reserve.h */
 	bool is_mixed;     /* they have several keys */
 	uint32_t writer;
 	struct journal_group on_disk;

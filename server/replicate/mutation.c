@@ -67,7 +67,7 @@ mutation_track(struct replicate_worker *w)
 	track_write(w);
 }
 
-void
+struct backlog_entry *
 mutation_append_own(
     struct replicate_worker *w, enum backlog_what what, const struct store_key *key, uint64_t seqno)
 {
@@ -76,7 +76,7 @@ mutation_append_own(
 	if (unlikely(!w->has_written) && what < BACKLOG_EVICT)
 		note_first_write(w);
 	track_write(w);
-	(void)backlog_append(&w->backlog, what, name, seqno, w->writer);
+	return backlog_append(&w->backlog, what, name, seqno, w->writer);
 }
 
 void
@@ -87,7 +87,7 @@ mutation_append(
 	struct slice name = slice_of(key->data, key->len);
 
 	if (w != NULL && w->replicate == r) {
-		mutation_append_own(w, what, key, seqno);
+		(void)mutation_append_own(w, what, key, seqno);
 		return;
 	}
 	lock_take(&r->lock);
@@ -137,7 +137,7 @@ observe_change(
 	else if (likely(capture_group == NULL &&
 		     !capture_is_ordered(w->placement.kind, m->key, m->view)) ||
 	    !capture_change(w, m))
-		mutation_append_own(w, what, m->key, seqno);
+		(void)mutation_append_own(w, what, m->key, seqno);
 }
 
 /* A touch or a mark does not change the sequence number of the item. It takes one from the store

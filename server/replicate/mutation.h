@@ -22,7 +22,7 @@ void mutation_append(
     struct replicate *r, enum backlog_what what, const struct store_key *key, uint64_t seqno);
 
 /* The same for a change of W's present writer. */
-void mutation_append_own(struct replicate_worker *w, enum backlog_what what,
+struct backlog_entry *mutation_append_own(struct replicate_worker *w, enum backlog_what what,
     const struct store_key *key, uint64_t seqno);
 
 /* The next entry of W's backlog is a change of its present writer. */

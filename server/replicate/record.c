@@ -11,6 +11,9 @@
 
 #define MARK_IN_MS 16u
 
+/* Release 0.3.0 takes these bits for hits, which does no harm. */
+#define RESERVE_SHIFT 6u
+
 struct record_head {
 	uint32_t length;
 	uint8_t kind, nkey, marks, warmth;
@@ -31,7 +34,7 @@ record_write(char *to, const struct record *r)
 	    .kind = (uint8_t)r->kind,
 	    .nkey = (uint8_t)r->key.len,
 	    .marks = (uint8_t)(r->marks | (r->in_ms ? MARK_IN_MS : 0)),
-	    .warmth = r->warmth,
+	    .warmth = (uint8_t)(r->warmth | r->reserve << RESERVE_SHIFT),
 	    .seqno = htole64(r->seqno),
 	    .stamp = htole64(r->stamp),
 	    .version = htole64(r->version),
@@ -84,7 +87,8 @@ record_read(struct slice *from, struct record *r)
 	    .marks = head.marks & (uint8_t)~MARK_IN_MS,
 	    .in_ms = head.marks & MARK_IN_MS,
 	    .sent = le32toh(head.sent),
-	    .warmth = head.warmth,
+	    .warmth = head.warmth & ((1u << RESERVE_SHIFT) - 1),
+	    .reserve = head.warmth >> RESERVE_SHIFT,
 	    .key = slice_of(from->ptr + sizeof(head), head.nkey),
 	    .seqno = le64toh(head.seqno),
 	    .stamp = le64toh(head.stamp),

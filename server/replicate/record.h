@@ -51,6 +51,7 @@ struct record {
 	uint8_t marks; /* STORE_STALE, STORE_WON, STORE_TAGGED */
 	uint8_t
 	    warmth; /* in a resync: see store_entry_warmth. Release 0.2.0 sends 0 and ignores it */
+	uint8_t reserve; /* enum reserve_access; the top two bits of WARM */
 	struct slice key;
 	uint64_t seqno;   /* of the item; RECORD_DELETE: of the last item that is deleted */
 	uint64_t stamp;   /* of two records with one SEQNO, the later one has the higher stamp */

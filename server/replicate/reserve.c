@@ -3,9 +3,9 @@
 
 #include <sys/param.h>
 
-#include "server/replicate/edits/capture.h"
 #include "server/replicate/placement.h"
 #include "server/replicate/pool_set.h"
+#include "server/replicate/session.h"
 
 #define RESERVE_PART 8u /* of -m */
 #define RESERVE_MAX  (UINT64_C(64) << 20)
@@ -48,39 +48,63 @@ reserve_tick(struct replicate_worker *w)
 			is_full(w->replicate->store));
 }
 
-static bool
-has_no_room_for(const struct replica_session *session, const struct store_key *key)
+struct room_report
+reserve_report(struct replicate *r)
 {
-	const struct replicate *r = session->worker->replicate;
+	struct room_report report = {.pools = POOL_SET_ALL};
+	const struct quota_rules *rules;
+	uint32_t slots, bits = 0;
 
-	return session->is_full ||
-	    (session->is_short && !r->options.holds_writes &&
-		pool_set_has(session->short_pools, r->store, slice_of(key->data, key->len)));
+	report.room = write_reserve_worst_room(r->store, &slots);
+	if (load_relaxed(&r->is_full)) {
+		report.room = MAX(report.room, POOL_ROOM_FULL);
+		return report;
+	}
+	if (likely(slots == 0) || (rules = quota_rules(r->store)) == NULL)
+		return report;
+	for (unsigned slot = 0; slot < QUOTA_SLOTS; slot++)
+		if ((slots >> slot & 1) && rules->pools[slot] != NULL)
+			bits |= UINT32_C(1) << (rules->pools[slot] - rules->table.pools);
+	report.room = bits != 0 ? report.room : POOL_ROOM_FREE;
+	report.pools = bits != 0 ? pool_set_from(rules, bits) : POOL_SET_ALL;
+	return report;
 }
 
-static bool
-has_full_holder(struct replicate_worker *w, const struct store_key *key)
+static enum pool_room
+room_of(struct replicate_worker *w, unsigned node, const struct store_key *key)
+{
+	const struct replica_session *session = w->outgoing[node];
+	const struct slice name = slice_of(key->data, key->len);
+	struct replicate *r = w->replicate;
+	enum pool_room room;
+
+	if (node == w->placement.self) {
+		room = write_reserve_room(r->store, quota_slot(r->store, key));
+		return load_relaxed(&r->is_full) ? MAX(room, POOL_ROOM_FULL) : room;
+	}
+	if (session == NULL || !session_is_up(session) || !placement_is_eligible(w, node))
+		return POOL_ROOM_FREE;
+	if (session->is_short && !r->options.holds_writes &&
+	    pool_set_has(session->short_pools, r->store, name))
+		return POOL_ROOM_LOW;
+	return session->report.room != POOL_ROOM_FREE &&
+		pool_set_has(session->report.pools, r->store, name)
+	    ? session->report.room
+	    : POOL_ROOM_FREE;
+}
+
+enum pool_room
+reserve_room(struct replicate_worker *w, const struct store_key *key, bool anywhere)
 {
 	uint16_t holders[HOLDERS_MAX];
-	const unsigned n = placement_holders(w, placement_point_cached(w, key), holders);
+	const unsigned n = anywhere ? w->placement.count
+				    : placement_holders(w, placement_point_cached(w, key), holders);
+	enum pool_room worst = POOL_ROOM_FREE;
 
 	for (unsigned i = 0; i < n; i++) {
-		const struct replica_session *session = w->outgoing[holders[i]];
+		const enum pool_room room = room_of(w, anywhere ? i : holders[i], key);
 
-		if (session != NULL && has_no_room_for(session, key) &&
-		    placement_is_eligible(w, holders[i]))
-			return true;
+		worst = MAX(worst, room);
 	}
-	return load_relaxed(&w->replicate->is_full);
-}
-
-bool
-reserve_refuses(struct replicate_worker *w, const struct store_key *key, bool adds)
-{
-	struct replicate_group *g = capture_group;
-
-	if (g == NULL)
-		return adds && has_full_holder(w, key);
-	g->lacks_room |= adds && g->count == 0 && has_full_holder(w, key);
-	return g->lacks_room;
+	return worst;
 }

@@ -1,11 +1,14 @@
-/* server/replicate/reserve.h: keeps memory free for replicated writes in a durable cluster.
+/* server/replicate/reserve.h: whether the holders of a key have memory for more data.
  *
- * A replica that refuses an edit needs a whole copy of the structure, and has no memory for that either.
- * Not even a pop could be confirmed then. So a node is *full* a little below its limit, and says so in
- * its ACKs. A primary refuses commands that add data while it or an eligible replica of the key is full.
+ * Each node reports its full pools (slab/write_reserve.h) in its ACKs, so that no transaction begins
+ * that a replica could not finish. A record carries the access to the reserve that its write had.
+ *
+ * In a durable cluster that covers single commands too. A replica that refuses an edit needs a whole
+ * copy of the structure, and has no memory for that either. Not even a pop could be confirmed then.
+ * So a durable node counts as full a little below its limit.
  *
  * If replies do not wait for the replicas, no client learns of a refusal, and a failover can undo the
- * write at any later time. So a replica that has refused a write also counts as full for that write's
+ * write at any later time. So a replica that has refused a write also has no room in that write's
  * pool, until it has copied what it lacks.
  *
  * Only W's thread calls these functions.
@@ -14,15 +17,26 @@
 #define SERVER_REPLICATE_RESERVE_H
 
 #include <stdbool.h>
+#include <stdint.h>
 
+#include "slab/write_reserve.h"
+
+struct replicate;
 struct replicate_worker;
 struct store_key;
+
+/* What a node reports. */
+struct room_report {
+	enum pool_room room;
+	uint64_t pools; /* a pool_set.h of those that are not free */
+};
 
 /* Every 20 ms. */
 void reserve_tick(struct replicate_worker *w);
 
-/* Whether a write to KEY, which ADDS data or not, must be refused. In a group (group.h) that holds
- * for all writes or none. */
-bool reserve_refuses(struct replicate_worker *w, const struct store_key *key, bool adds);
+struct room_report reserve_report(struct replicate *r);
+
+/* See room_for_key in server/command/room.h. */
+enum pool_room reserve_room(struct replicate_worker *w, const struct store_key *key, bool anywhere);
 
 #endif

@@ -30,7 +30,10 @@ enum {
 	ACK_REFUSED = 1, /* the replica could not store one of the items that it acknowledges */
 	ACK_UNFIT = 2,   /* it would drop the items in a failover, so waits must not count it yet */
 	ACK_IGNORED = 4, /* with ACK_REFUSED: deletes and touches may not be applied either */
-	ACK_FULL = 8,    /* see reserve.h */
+
+	/* A room_report. Its pools take the place of the refused ones, unless there are any. */
+	ACK_FULL = 8,
+	ACK_LOW = 16,
 };
 
 /* ---------------------------------------------------------------- making and freeing */
@@ -257,7 +260,11 @@ receive_ack(struct replica_session *session, const struct frame *frame)
 		return false;
 	session->is_short = is_short;
 	session->sender.received = received;
-	session->is_full = frame->flags & ACK_FULL;
+	if (likely(!(frame->flags & ACK_FULL)))
+		session->report.room = POOL_ROOM_FREE;
+	else if (!(frame->flags & ACK_REFUSED))
+		session->report = (struct room_report){
+		    frame->flags & ACK_LOW ? POOL_ROOM_LOW : POOL_ROOM_FULL, pools};
 	if (messages > session->sender.acked && frame->id <= s->acked)
 		count_delay(session, changed);
 	if (unlikely(session->unfit != ((frame->flags & ACK_UNFIT) != 0))) {
@@ -297,12 +304,17 @@ static void
 write_ack(struct replica_session *session, struct replica_ack *ack)
 {
 	const struct replicate_transport *transport = session->worker->replicate->transport;
-	const bool has_pools = ack->refuses && !ack->ignores && ack->pools != POOL_SET_ALL;
+	static const uint8_t room_flags[] = {
+	    [POOL_ROOM_FULL] = ACK_FULL, [POOL_ROOM_LOW] = ACK_FULL | ACK_LOW};
+	const struct room_report report = reserve_report(session->worker->replicate);
+	const uint64_t pools = !ack->refuses ? report.pools
+	    : ack->ignores                   ? POOL_SET_ALL
+					     : ack->pools;
 	uint64_t short_pools = POOL_SET_ALL;
 	const bool is_short = shortfall_pools(session, &short_pools);
 	const uint64_t words[] = {ack->time, htole64(ack->messages), htole64(ack->received),
-	    htole64(has_pools ? ack->pools : POOL_SET_ALL), htole64(short_pools)};
-	const size_t count = is_short ? 5 : has_pools ? 4 : ack->received != 0 ? 3 : 1;
+	    htole64(pools), htole64(short_pools)};
+	const size_t count = is_short ? 5 : pools != POOL_SET_ALL ? 4 : ack->received != 0 ? 3 : 1;
 	char *body =
 	    edit_receiver_report(session) ? transport->frame(session->link, sizeof(words)) : NULL;
 
@@ -310,13 +322,14 @@ write_ack(struct replica_session *session, struct replica_ack *ack)
 		return;
 	memcpy(body, words, sizeof(words));
 	session->ack_sent = true;
-	session->is_full = load_relaxed(&session->worker->replicate->is_full);
+	if (!ack->refuses || report.room == POOL_ROOM_FREE)
+		session->report = report;
 	session->is_short = is_short;
 	session->short_pools = short_pools;
 	session->ack_was_fit = !ack->unfit && is_fit(session);
 	transport->frame_end(session->link, FRAME_ACK,
 	    (ack->refuses ? ACK_REFUSED : 0) | (ack->ignores ? ACK_IGNORED : 0) |
-		(session->ack_was_fit ? 0 : ACK_UNFIT) | (session->is_full ? ACK_FULL : 0),
+		(session->ack_was_fit ? 0 : ACK_UNFIT) | room_flags[report.room],
 	    ack->position, body + count * sizeof(words[0]));
 	ack->due = ack->refuses = ack->ignores = false;
 }
@@ -366,9 +379,10 @@ replica_session_send_ack(struct replica_session *session)
 static bool
 has_reported_room(const struct replica_session *session)
 {
+	const struct room_report report = reserve_report(session->worker->replicate);
 	uint64_t pools = POOL_SET_ALL;
 
-	return session->is_full == load_relaxed(&session->worker->replicate->is_full) &&
+	return session->report.room == report.room && session->report.pools == report.pools &&
 	    session->is_short == shortfall_pools(session, &pools) && session->short_pools == pools;
 }
 

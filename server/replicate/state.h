@@ -30,6 +30,7 @@
 #include "server/replicate/reclaim.h"
 #include "server/replicate/refusals.h"
 #include "server/replicate/replicate.h"
+#include "server/replicate/reserve.h"
 #include "server/replicate/stream.h"
 #include "server/replicate/written_pools.h"
 #include "slab/quota.h"
@@ -210,10 +211,12 @@ struct replica_session {
 	bool replays;  /* the stream is before REPLAY_END, and counted in the peer's REPLAYS */
 	bool gathers;  /* what there is waits for more: see turn.c */
 	bool unfit;    /* the peer's last ACK had ACK_UNFIT */
-	bool is_full;  /* it had ACK_FULL; in an incoming session, the last one sent */
-	bool is_short; /* the same for SHORT_POOLS, the result of shortfall_pools */
 	bool is_level; /* see level.h */
+
+	/* From the peer's ACKs; in an incoming session, as last sent. */
+	bool is_short; /* the result of shortfall_pools, with SHORT_POOLS */
 	uint64_t short_pools;
+	struct room_report report;
 
 	/* Of what the peer sends. The pieces of its stream and those of anti-entropy mix, so there
 	 * is an assembly for each: [0] and [1]. */

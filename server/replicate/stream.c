@@ -271,6 +271,7 @@ write_item(
 	record.key = slice_of(e->key, e->nkey);
 	record.value = slice_of(NULL, 0);
 	record.in_ms = false;
+	record.reserve = (uint8_t)e->reserve;
 	record.sent = record.offset = 0;
 	describe_head(f->session->worker->replicate, &entry->view, &record);
 	record.warmth = f->anti_entropy || f->stream->sent < f->session->replay_end

@@ -115,7 +115,7 @@ flags_of(unsigned op)
 
 	add_if(&words, writes(op), "write");
 	add_if(&words, only_reads(op), "readonly");
-	add_if(&words, kind_of(op) == LATENCY_SET || kind_of(op) == LATENCY_COUNT, "denyoom");
+	add_if(&words, resp_adds_data(op), "denyoom");
 	add_if(&words, needs(op, USER_ADMINISTER), "admin");
 	add_if(&words, row->group == RESP_GROUP_PUBSUB, "pubsub");
 	add_if(&words, row->flags & RESP_BLOCKING, "blocking");

@@ -64,8 +64,8 @@ split(struct resp_plan *p, const struct planned *command)
 		const struct slice *key = &call->argv[resp_key_index(call, i)];
 		const unsigned n = call->row->step == 1 ? 2 : 3;
 		const struct slice words[] = {call->argv[0], key[0], key[n - 2]};
-		char *to = step_add_command(
-		    p->txn, part_of(p, command, i), command->dialect, words_size(words, n));
+		char *to = step_add_command(p->txn, part_of(p, command, i), command->dialect,
+		    words_size(words, n), command->op);
 
 		if (to != NULL)
 			write_words(to, words, n);
@@ -127,7 +127,7 @@ add_steps(struct resp_plan *p, struct planned *command)
 	command->is_whole = txn_is_guest(p->txn) || (!p->is_move && runs_whole(p, command));
 	if (command->is_whole) {
 		to = step_add_command(
-		    p->txn, part_of(p, command, 0), command->dialect, command->len);
+		    p->txn, part_of(p, command, 0), command->dialect, command->len, command->op);
 		if (to != NULL && p->is_staged)
 			txn_fill_step(p->txn, to, buffer_bytes(&p->bytes));
 		else if (to != NULL)
@@ -222,6 +222,14 @@ lacks_room_for_pops(const struct resp_plan *p)
 	    txn_budget_is_overdrawn(p->worker->server);
 }
 
+/* The primaries judge a first write that adds, and a script judges its own. */
+static bool
+lacks_room(const struct resp_plan *p)
+{
+	return lacks_room_for_pops(p) ||
+	    (p->updates_first && !txn_is_guest(p->txn) && txn_room(p->txn) == POOL_ROOM_LOW);
+}
+
 /* Whether a convoy should not begin its next program. Blocked clients come first. */
 static bool
 is_time_to_stop(struct resp_plan *p)
@@ -252,6 +260,8 @@ run_program(struct resp_plan *p, const struct planned *command)
 		return true;
 	}
 	if (p->frame == NULL) {
+		if (p->programs.is_convoy)
+			p->programs.access = RESERVE_ACCESS_NONE;
 		p->frame = frame_begin(&p->programs,
 		    slice_of(p->bytes.data + command->at, command->len), command->dialect);
 		p->frame_reply = buffer_begin_counted(&p->replies);
@@ -284,12 +294,13 @@ on_plan(void *context, unsigned round)
 		buffer_fini(&p->replies);
 		p->planned = p->joined = p->piece.len = p->elements = 0;
 		p->programs.effort = p->worker->effort;
+		p->programs.access = p->first_access;
 		frame_end(&p->frame);
 		txn_share_clear(&p->share);
 		if (unlikely(p->is_move))
 			txn_secure_next(p->txn, true);
 	}
-	if (p->bytes.failed || p->commands.failed || (round == 0 && lacks_room_for_pops(p))) {
+	if (p->bytes.failed || p->commands.failed || (round == 0 && lacks_room(p))) {
 		txn_lacks_memory(p->txn);
 		return true;
 	}
@@ -436,6 +447,25 @@ add_command(struct resp_plan *p, const struct resp_call *call, uint8_t dialect)
 	p->keys += command.keys;
 }
 
+/* CALL is the first write of P that is not a script. After a script it can only add a condition. */
+static void
+note_first_write(struct resp_plan *p, const struct resp_call *call, unsigned db)
+{
+	char buffer[STORE_KEY_MAX];
+	const struct slice name = stored_key_name(call, db, 0, buffer);
+	const struct store_key key = store_key(p->worker->store, name.ptr, name.len);
+	const enum write_kind kind = write_kind_of(p->worker, call->cmd, &key);
+
+	p->has_plain_write = true;
+	p->updates_first = kind == WRITE_UPDATES;
+	if (kind == WRITE_ADDS)
+		txn_require_room(p->txn);
+	if (kind != WRITE_REMOVES)
+		p->first_access = RESERVE_ACCESS_PART;
+	else if (!p->writes)
+		p->first_access = RESERVE_ACCESS_ALL;
+}
+
 void
 resp_plan_add(struct resp_plan *p, const struct resp_call *call, uint8_t dialect)
 {
@@ -454,6 +484,8 @@ resp_plan_add(struct resp_plan *p, const struct resp_call *call, uint8_t dialect
 		p->commands.failed |= !program_context_init(&p->programs, p->client, p->txn);
 	if (call->row->group == RESP_GROUP_SCRIPTING)
 		script_declare(call, p->txn, dialect & RESP_DIALECT_DB);
+	else if ((call->row->flags & CMD_WRITE) && !p->has_plain_write && call->key != NULL)
+		note_first_write(p, call, dialect & RESP_DIALECT_DB);
 	for (uint32_t i = 0; i < stored_key_count(call); i++)
 		txn_add_key(p->txn, stored_key_name(call, dialect & RESP_DIALECT_DB, i, name),
 		    resp_row_writes_key(call->row, i));

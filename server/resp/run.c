@@ -30,15 +30,28 @@ static resp_executor *const executors[RESP_OP_END - OP_RESP_INVALID] = {
 #include "proto/resp/tbl/commands.h"
 };
 
+static __attribute__((noinline)) void
+execute_with_reserve(struct conn *c, const struct command *cmd, const struct store_key *key)
+{
+	write_reserve_access = (uint8_t)room_for_command(c->worker, cmd, key);
+	executors[cmd->op - OP_RESP_INVALID](cmd->resp.call);
+	write_reserve_access = RESERVE_ACCESS_NONE;
+}
+
 static void
-execute(struct conn *c, const struct command *cmd, const struct store_key *key UNUSED)
+execute(struct conn *c, const struct command *cmd, const struct store_key *key)
 {
 	const struct resp_tally *all = resp_tally_of(c->worker);
 	struct resp_command_tally *tally = resp_tally_command(c->worker, cmd->op);
 	const uint64_t errors = all->all_errors, begun = latency_ticks();
 
 	ASSERT(cmd->resp.call != NULL && cmd->resp.call->conn == c);
-	executors[cmd->op - OP_RESP_INVALID](cmd->resp.call);
+	if ((cmd->resp.call->row->flags & CMD_WRITE) &&
+	    write_reserve_access == RESERVE_ACCESS_NONE &&
+	    write_reserve_is_needed(c->worker->store))
+		execute_with_reserve(c, cmd, key);
+	else
+		executors[cmd->op - OP_RESP_INVALID](cmd->resp.call);
 	resp_tally_calls(tally, !c->session->is_repeated, begun);
 	c->session->is_repeated = false;
 	if (unlikely(all->all_errors != errors))

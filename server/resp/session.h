@@ -143,6 +143,8 @@ enum {
 	RESP_DIALECT_NO_TOUCH = 32,
 	RESP_DIALECT_QUIET = 64,    /* a program has issued the command: see program.h */
 	RESP_DIALECT_ELEMENT = 128, /* this GET stands for one key of an MGET */
+	RESP_DIALECT_REMOVES =
+	    128, /* in a step that writes: its transaction began with a removal */
 };
 
 static inline unsigned

@@ -124,18 +124,21 @@ write_words(char *p, const struct slice *words, unsigned n)
 #define LOCKS_ON_STACK 32u
 #define COPIED_AT_ONCE ((size_t)2 << 20)
 
-/* Sets the hashes of LOCKS. False if a key is another node's. */
+/* Sets the hashes of LOCKS. False if a key is another node's, or has no room for CALL. */
 static bool
 hash_own_keys(const struct resp_call *call, struct store_lock *locks, uint32_t n)
 {
 	struct worker *w = call->conn->worker;
+	const bool needs_room = resp_adds_data(call->cmd->op) && write_reserve_is_needed(w->store);
 	char buffer[STORE_KEY_MAX];
 
 	for (uint32_t i = 0; i < n; i++) {
 		const struct slice name = stored_key_name(call, resp_db(call->conn), i, buffer);
 		const struct store_key key = store_key(w->store, name.ptr, name.len);
 
-		if (w->cluster != NULL && command_routes(w)->primary(w, &key, false) != ROUTE_LOCAL)
+		if ((w->cluster != NULL &&
+			command_routes(w)->primary(w, &key, false) != ROUTE_LOCAL) ||
+		    (needs_room && room_for_key(w, &key, false) != POOL_ROOM_FREE))
 			return false;
 		locks[i].note.hash = key.hash;
 	}
@@ -155,7 +158,10 @@ run_locked(const struct resp_call *call, struct store_lock *locks, uint32_t n)
 		struct replicate_group group = {0}, *outer_group = replicate_group_enter(&group);
 
 		store_claim_stop_expiry(&wait.claim, worker_clock_ms(w));
+		write_reserve_access =
+		    resp_adds_data(call->cmd->op) ? RESERVE_ACCESS_PART : RESERVE_ACCESS_ALL;
 		resp_execute(call);
+		write_reserve_access = RESERVE_ACCESS_NONE;
 		replicate_group_leave(outer_group);
 		replicate_group_end(&group);
 		store_claim_leave(outer);

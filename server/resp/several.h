@@ -101,7 +101,7 @@ struct txn;
 
 /* Adds a step to PART that executes a command of SIZE bytes. Returns where the caller writes it, or
  * NULL if memory is out. */
-char *step_add_command(struct txn *t, unsigned part, uint8_t dialect, size_t size);
+char *step_add_command(struct txn *t, unsigned part, uint8_t dialect, size_t size, unsigned op);
 
 /* Adds such a step for CALL, with the dialect of its connection. */
 void step_add_call(struct txn *t, unsigned part, const struct resp_call *call);

@@ -20,7 +20,6 @@
 
 #include "base/key_name.h"
 #include "cluster/key_encode.h"
-#include "server/command/gate.h"
 #include "server/core/logins.h"
 #include "server/push/notify.h"
 #include "server/resp/impl.h"
@@ -85,14 +84,17 @@ add_step(
 		p = mempcpy(p + 1, &writer, sizeof(writer));
 	}
 	p[0] = (char)kind;
+	if (!reads && !txn_is_guest(t) && plan->programs.access == RESERVE_ACCESS_ALL)
+		dialect |= RESP_DIALECT_REMOVES;
 	p[1] = (char)dialect;
 	return p + STEP_HEAD;
 }
 
 char *
-step_add_command(struct txn *t, unsigned part, uint8_t dialect, size_t size)
+step_add_command(struct txn *t, unsigned part, uint8_t dialect, size_t size, unsigned op)
 {
-	return add_step(t, part, STEP_COMMAND, dialect, size, false);
+	return add_step(t, part, STEP_COMMAND, dialect, size,
+	    !(resp_row(op)->flags & CMD_WRITE) && !txn_is_guest(t));
 }
 
 void
@@ -216,9 +218,7 @@ run_command(struct conn *c, struct slice bytes)
 	valid = !resp_is_program(&s.call) && can_be_planned(&s.call) && has_locked_keys(&s.call);
 	if (valid && (c->dialect & RESP_DIALECT_QUIET))
 		resp_execute_quietly(&s.call);
-	else if (valid &&
-	    (likely(!c->worker->gates_writes) || !(s.call.row->flags & CMD_WRITE) ||
-		gate_has_room(c, &s.cmd, s.call.key)))
+	else if (valid)
 		resp_execute(&s.call);
 	resp_call_fini(&s.call);
 	return valid;
@@ -292,7 +292,9 @@ run_step(struct conn *c, struct slice step)
 	ASSERT(c->inner);
 	if (step.len >= STEP_HEAD &&
 	    head[0] <= (conn_front(c)->for_sidecar ? STEP_COMMAND : STEP_CHANGE)) {
-		c->dialect = head[1];
+		c->dialect = head[1] & (uint8_t)~RESP_DIALECT_REMOVES;
+		write_reserve_access =
+		    head[1] & RESP_DIALECT_REMOVES ? RESERVE_ACCESS_ALL : RESERVE_ACCESS_PART;
 		if (kinds[head[0]](c, slice_of(step.ptr + STEP_HEAD, step.len - STEP_HEAD)))
 			return;
 	}

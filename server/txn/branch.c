@@ -288,6 +288,7 @@ run_slice(struct branch *b)
 	size_t bytes = 0;
 
 	b->has_run = true;
+	write_reserve_access = RESERVE_ACCESS_PART;
 	store_clock_hold(b->now_ms);
 	(void)worker_clock_ms(w);
 	for (unsigned n = 0; n < SLICE_STEPS && bytes < SLICE_BYTES && has_more(b); n++) {
@@ -297,6 +298,7 @@ run_slice(struct branch *b)
 			break;
 		bytes += REPLY_WEIGHT * continue_reply(b);
 	}
+	write_reserve_access = RESERVE_ACCESS_NONE;
 	store_clock_hold(0);
 	(void)worker_clock_ms(w);
 }

@@ -39,6 +39,7 @@ enum key_use {
 	USE_CHECK = 4,
 	USE_GUARD = 8,      /* see open.c */
 	USE_WIDE = 16,      /* the guard of a database */
+	USE_ADDS = 16,      /* without USE_GUARD: see txn_require_room. Release 0.3.0 ignores it */
 	USE_OPEN = 32,      /* the transaction may ask for further keys */
 	USE_GIVES_WAY = 64, /* it holds keys elsewhere, so it must not wait for an open one */
 	USE_CALLED = 128,   /* see txn_answer_call */

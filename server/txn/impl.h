@@ -144,7 +144,7 @@ struct txn {
 	size_t origin_len;
 
 	struct buffer names, keys; /* KEYS: an array of struct txn_key */
-	bool loose, tries_once;
+	bool loose, tries_once, needs_room;
 	bool secures; /* see txn_secure_next */
 	struct txn_watch *watch;
 	size_t watch_from;    /* the first key that is one of WATCH */

@@ -318,7 +318,8 @@ part_write_key(struct part *part, size_t number)
 	if (p == NULL)
 		return;
 	p[0] = (char)(key->use | (t->reach != TXN_CLOSED ? USE_OPEN : 0) |
-	    (t->gives_way ? USE_GIVES_WAY : 0));
+	    (t->gives_way ? USE_GIVES_WAY : 0) |
+	    (t->needs_room && t->round == 0 && (key->use & USE_WRITES) ? USE_ADDS : 0));
 	p[1] = (char)key->len;
 	memcpy(p + 2, t->names.data + key->at, key->len);
 	if (key->use & (USE_WATCH | USE_CHECK))

@@ -69,6 +69,12 @@ txn_loosen(struct txn *t)
 }
 
 void
+txn_require_room(struct txn *t)
+{
+	t->needs_room = true;
+}
+
+void
 txn_answer_call(struct txn *t)
 {
 	for (size_t i = 0; i < txn_key_count(t); i++)
@@ -124,6 +130,26 @@ unsigned
 txn_part_of(const struct txn *t, size_t key)
 {
 	return txn_key_at(t, key)->part;
+}
+
+enum pool_room
+txn_room(const struct txn *t)
+{
+	enum pool_room worst = POOL_ROOM_FREE;
+
+	if (!write_reserve_is_needed(t->worker->store))
+		return worst;
+	for (size_t i = 0; i < txn_key_count(t) && worst != POOL_ROOM_LOW; i++) {
+		const struct slice name = txn_key_name(t, i);
+		const struct store_key key = store_key(t->worker->store, name.ptr, name.len);
+		enum pool_room room;
+
+		if (!(txn_key_at(t, i)->use & USE_WRITES))
+			continue;
+		room = room_for_key(t->worker, &key, false);
+		worst = room > worst ? room : worst;
+	}
+	return worst;
 }
 
 bool

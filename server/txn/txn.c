@@ -401,19 +401,19 @@ note_peers(struct txn *t)
 	}
 }
 
-/* Whether T is likely to lock further keys on any node. WAIT could not follow a host there. */
-static bool
-may_spread(const struct txn *t)
+bool
+txn_may_spread(const struct txn *t)
 {
-	return t->reach == TXN_WIDE &&
+	return t->reach == TXN_WIDE && t->worker->cluster != NULL &&
 	    !ring_kind_groups(topology_kind(t->worker->cluster->topology), t->db);
 }
 
+/* WAIT could not follow a host to further nodes. */
 static bool
 suits_one_peer(const struct txn *t)
 {
 	return t->is_interactive && t->host == NULL && !t->stays && !t->was_declined &&
-	    t->part_count == 1 && !t->parts[0].is_here && !may_spread(t);
+	    t->part_count == 1 && !t->parts[0].is_here && !txn_may_spread(t);
 }
 
 static void
@@ -426,7 +426,7 @@ begin(struct txn *t)
 	txn_add_guards(t);
 	refusal = t->keys.failed ? OUTCOME_NO_MEMORY : parts_make(t, &retry);
 	if (refusal == OUTCOME_OK && t->host != NULL && !t->for_sidecar &&
-	    (txn_has_remote_part(t) || may_spread(t)))
+	    (txn_has_remote_part(t) || txn_may_spread(t)))
 		refusal = OUTCOME_PEER_CHANGING;
 	if (refusal != OUTCOME_OK) {
 		retry_or_fail(t, refusal, retry);

@@ -22,6 +22,7 @@
 
 #include "base/slice.h"
 #include "server/command/outcome.h"
+#include "server/command/room.h"
 
 struct conn;
 struct frame;
@@ -70,6 +71,10 @@ void txn_add_key(struct txn *t, struct slice name, bool writes);
 /* Lets each part lock, execute and unlock without regard to the others. T must not write. */
 void txn_loosen(struct txn *t);
 
+/* The first write of T adds data, so each primary refuses the locks unless it and its replicas have
+ * room (server/command/room.h). Steps get RESERVE_ACCESS_PART unless they raise that. */
+void txn_require_room(struct txn *t);
+
 /* T, which has its keys, is the command of a called sleeper (wake/wake.h), and passes reservations. */
 void txn_answer_call(struct txn *t);
 
@@ -89,6 +94,9 @@ void txn_start(struct txn *t);
 
 /* The part of key number KEY. */
 unsigned txn_part_of(const struct txn *t, size_t key);
+
+/* The worst room for the keys that T may write, as far as this node knows. */
+enum pool_room txn_room(const struct txn *t);
 
 /* Whether another node is the primary of a key. */
 bool txn_has_remote_part(const struct txn *t);
@@ -164,6 +172,9 @@ enum txn_reach { TXN_CLOSED, TXN_GROUP, TXN_WIDE };
  * after a write it goes on (deputy.c). txn_reach is what T has needed so far. */
 void txn_open(struct txn *t, enum txn_reach reach, unsigned db);
 enum txn_reach txn_reach(const struct txn *t);
+
+/* Whether T is likely to lock further keys on any node. */
+bool txn_may_spread(const struct txn *t);
 
 /* Before the start: T may write each of its keys, also one that is added for reading or watching. */
 void txn_write_all(struct txn *t);

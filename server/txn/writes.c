@@ -20,6 +20,20 @@ branch_is_delayed(const struct branch *b, struct key_wait *wait)
 	return false;
 }
 
+static bool
+lacks_room(const struct branch *b)
+{
+	struct branch_key k;
+
+	if (!(b->uses & USE_ADDS) || !write_reserve_is_needed(b->worker->store))
+		return false;
+	for (struct slice keys = b->wanted; branch_take_key(b, &keys, &k);)
+		if ((k.use & (USE_ADDS | USE_GUARD)) == USE_ADDS &&
+		    room_for_key(b->worker, &k.key, false) != POOL_ROOM_FREE)
+			return true;
+	return false;
+}
+
 enum verdict
 branch_gate_verdict(const struct branch *b)
 {
@@ -31,6 +45,10 @@ branch_gate_verdict(const struct branch *b)
 
 	if (b->writes && !compat_permits(b->worker, COMPAT_WRITES, why))
 		return VERDICT_REFUSED;
+	if (lacks_room(b)) {
+		counter_add(b->worker, store_no_memory, 1);
+		return VERDICT_NO_MEMORY;
+	}
 	if (!b->writes || gate_is_open(b->worker))
 		return VERDICT_OK;
 	while (refusal == OUTCOME_OK && branch_take_key(b, &keys, &k))

@@ -137,6 +137,7 @@ quota_limits_update(struct store *st)
 		store_relaxed(&s->guarantee, s->is_unused ? 0 : larger(min, least));
 	}
 	ceilings_update(st);
+	write_reserve_settle(st);
 }
 
 void

@@ -56,6 +56,16 @@ spare_nodes_free(struct structure *s)
 		chunk_free(s->store, spare_pop(s));
 }
 
+/* The bytes that a tree may have beyond MOST. A consumer must get rid of the element that it has
+ * popped, and a tree that is loaded may fill its nodes differently. */
+static uint64_t
+tolerance(const struct store *st, uint64_t most)
+{
+	if (unlikely(st->overdraft.is_open))
+		return most / 2;
+	return write_reserve_access == RESERVE_ACCESS_ALL ? most / 8 : 0;
+}
+
 static enum structure_result
 provide(struct tree *t, uint32_t nodes)
 {
@@ -66,8 +76,7 @@ provide(struct tree *t, uint32_t nodes)
 	const uint64_t most = quota_capacity(st, c->slot) / 2;
 	uint32_t ref;
 
-	/* A tree that is loaded may fill its nodes differently. */
-	if (bytes > most && (!st->overdraft.is_open || bytes > most + most / 2))
+	if (bytes > most + tolerance(st, most))
 		return STRUCTURE_TOO_LARGE;
 	if (unlikely(st->overdraft.is_open))
 		st->overdraft.nodes += nodes;

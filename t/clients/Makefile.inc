@@ -1,5 +1,6 @@
 SCRIPT_TESTS += \
 	t/clients/elasticache.py \
+	t/clients/full_server.py \
 	t/clients/memcache_client.py \
 	t/clients/nutcracker.py \
 	t/clients/perl_client.py \
@@ -14,6 +15,7 @@ SCRIPT_TESTS += \
 	t/clients/ruby_client.py
 
 EXTRA_DIST += \
+	t/clients/bullmq_drain.js \
 	t/clients/bullmq_jobs.js \
 	t/clients/client.py \
 	t/clients/laravel_cache.php \

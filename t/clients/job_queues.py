@@ -11,9 +11,7 @@ import tempfile
 
 import client
 import testlib
-from redis_setup import connect, need, run, run_applications
-
-BULLMQ = "bullmq@5.81.6"
+from redis_setup import BULLMQ, connect, need, run, run_applications
 
 
 def celery_tasks(ports, _):

@@ -2,6 +2,7 @@ t/types/%: LDADD = $(LIBS_MEMBERSHIP) $(TEST_LIBS)
 
 CRITERION_UNIT += t/types/test_list
 SCRIPT_TESTS += t/types/blocking.py
+SCRIPT_TESTS += t/types/full_queues.py
 
 CRITERION_UNIT += t/types/test_members
 CRITERION_UNIT += t/types/test_replies

@@ -28,6 +28,7 @@ struct grouped {
 	uint32_t point;
 	uint32_t size; /* of the record; 0 = the change is for the backlog */
 	uint16_t nkey;
+	uint8_t reserve; /* enum reserve_access */
 };
 
 _Thread_local struct replicate_group *capture_group;
@@ -71,6 +72,7 @@ describe_change(struct replicate_worker *w, const struct store_mutation *m, size
 		describe_without_value(d, RECORD_NOTICE);
 	if (pending + description_size(d) > edit_log_room(r))
 		describe_without_value(d, RECORD_NOTICE);
+	d->record.reserve = write_reserve_access;
 }
 
 static void
@@ -165,7 +167,8 @@ group_add(struct replicate_worker *w, const struct store_mutation *m, bool is_or
 	const uint64_t bit = UINT64_C(1) << (m->key->hash % 64);
 	struct grouped c = {.hash = m->key->hash,
 	    .seqno = m->event == STORE_EVENT_DELETE ? m->version : store_view_seqno(m->view),
-	    .nkey = m->key->len};
+	    .nkey = m->key->len,
+	    .reserve = write_reserve_access};
 	struct description d;
 	const size_t pending = g->changes.len;
 	bool replaces_all = false;
@@ -269,7 +272,8 @@ commit(struct replicate_worker *w, struct slice changes)
 		if (c.size != 0)
 			w->logged[edit_log_of(r, c.point)].grouped++;
 		else
-			mutation_append_own(w, BACKLOG_SET, &key, c.seqno);
+			mutation_append_own(w, BACKLOG_SET, &key, c.seqno)->reserve =
+			    c.reserve & 3u;
 	}
 	for (unsigned i = 0; i < r->options.workers; i++)
 		if (w->logged[i].grouped > 0)

@@ -23,7 +23,8 @@ struct program_context {
 	LIST_ENTRY(program_context) entry;
 	bool for_sidecar;              /* USER is this node's; the guest can only narrow it */
 	bool is_convoy;                /* see resp_plan_make_convoy */
-	struct tracking_tokens tokens; /* valid even without programs */
+	struct tracking_tokens tokens; /* valid even without programs, like ACCESS */
+	enum reserve_access access;    /* once the transaction is admitted: see command/room.h */
 
 	/* A copy, because the transaction can outlive its client. It has no name if there is no user. */
 	struct user user;

@@ -7,6 +7,7 @@
 #include "server/command/authorize.h"
 #include "server/core/logins.h"
 #include "server/resp/impl.h"
+#include "server/resp/item.h"
 #include "server/resp/plan.h"
 #include "server/resp/program/frame.h"
 #include "server/resp/script/script.h"
@@ -24,8 +25,9 @@ struct run {
 	enum txn_reach reach; /* of the transaction then */
 	bool has_asked;       /* other nodes, to fetch or to share the script */
 	bool has_written;
-	bool is_busy;   /* it counts in scripts.busy */
-	uint32_t kills; /* scripts.kills when it became busy */
+	bool is_removing; /* its last command decides whether it begins with a removal */
+	bool is_busy;     /* it counts in scripts.busy */
+	uint32_t kills;   /* scripts.kills when it became busy */
 };
 
 /* ---------------------------------------------------------------- who may run scripts */
@@ -172,6 +174,47 @@ answer_acl_check(const struct resp_call *call)
 		    call->conn, slice_of_string(resp_is_permitted(call) ? "#t\r\n" : "#f\r\n"));
 }
 
+/* A removal that finds nothing makes no room, as in a rate limiter that first drops old entries. */
+static void
+note_removal(struct run *r)
+{
+	static const char *const nothing[] = {":0\r\n", "$-1\r\n", "*-1\r\n", "*0\r\n", "_\r\n"};
+	const struct slice result = r->program->result;
+	bool is_nothing = result.len == 0 || result.ptr[0] == '-';
+
+	for (size_t i = 0; i < sizeof(nothing) / sizeof(nothing[0]); i++)
+		is_nothing |= slice_is(result, nothing[i]);
+	if (is_nothing)
+		frame_of(r->program)->context->access = RESERVE_ACCESS_NONE;
+	r->is_removing = false;
+}
+
+/* Whether there is room for the rest of the script, unless an earlier write has settled that. */
+static bool
+has_room(struct run *r, const struct resp_call *call)
+{
+	struct program_context *x = frame_of(r->program)->context;
+	enum pool_room room, own;
+	enum write_kind kind;
+
+	if (x->access != RESERVE_ACCESS_NONE || call->key == NULL ||
+	    !write_reserve_is_needed(x->worker->store))
+		return true;
+	if ((kind = write_kind_of(x->worker, call->cmd, call->key)) == WRITE_REMOVES) {
+		x->access = RESERVE_ACCESS_ALL;
+		r->is_removing = true;
+		return true;
+	}
+	room = txn_room(x->txn);
+	own = room_for_key(x->worker, call->key, txn_may_spread(x->txn));
+	if (!room_admits(own > room ? own : room, r->has_written ? WRITE_UPDATES : kind)) {
+		counter_add(x->worker, store_no_memory, 1);
+		return !item_reply_refusal(call->conn, STORE_NO_MEMORY);
+	}
+	x->access = RESERVE_ACCESS_PART;
+	return true;
+}
+
 /* program_frame.admit. A script's writes are replicated when it ends, so WAIT finds no replicas. */
 static bool
 admit(void *state, const struct resp_call *call)
@@ -198,6 +241,8 @@ admit(void *state, const struct resp_call *call)
 	if (writes && (r->script->shebang.no_writes || !(r->program->call->row->flags & CMD_WRITE)))
 		return resp_refuse(
 		    call, "ERR Write commands are not allowed from read-only scripts.");
+	if (writes && !has_room(r, call))
+		return false;
 	resp_audit(call);
 	if (!writes)
 		return true;
@@ -360,6 +405,8 @@ eval_resume(struct program *p, void *state)
 {
 	struct run *r = state;
 
+	if (r->is_removing)
+		note_removal(r);
 	if ((r->vm != NULL || prepare(p, r)) && run_some(r))
 		counter_add(p->conn->worker, scripts_run, 1);
 }

@@ -72,6 +72,11 @@ COUNTED_IF(server->settings->idle_timeout > 0, idle_kicks)
 COUNTED(bytes_read)
 COUNTED(bytes_written)
 STAT(limit_maxbytes, GAUGE, "bytes", store.memory_limit, "memory limit for items (-m)")
+STAT(reserve_bytes, GAUGE, "bytes", store.reserve_bytes,
+    "memory with which admitted transactions can finish in a full pool")
+STAT(reserve_used_bytes, GAUGE, "bytes", store.reserve_used, "the part of that reserve in use")
+STAT(reserve_exhausted, COUNTER, "writes", store.reserve_exhausted,
+    "writes of admitted transactions that failed because the reserve was used up")
 STAT(accepting_conns, GAUGE, "flag", listen.accepting, "1 while new connections are accepted")
 STAT(listen_disabled_num, COUNTER, "times", listen.disabled_num,
     "times the server stopped accepting connections because of the limit")

@@ -1,0 +1,75 @@
+/* server/command/room.c: see room.h. */
+#include "server/command/room.h"
+
+#include "proto/resp/table.h"
+#include "server/command/routes.h"
+#include "server/core/server.h"
+#include "server/core/worker.h"
+#include "server/settings/settings.h"
+#include "slab/quota.h"
+#include "slab/structure.h"
+
+#define UPDATE_BYTES 1024u
+
+static bool
+is_short_hash_write(const struct command *cmd)
+{
+	return cmd->op >= RESP_OP_FIRST && resp_row(cmd->op)->group == RESP_GROUP_HASH &&
+	    cmd->resp.bytes.len <= UPDATE_BYTES;
+}
+
+static bool
+may_be_small_hash(struct worker *w, const struct store_key *key)
+{
+	struct store_entry entry;
+	bool is_small;
+
+	if (w->cluster != NULL && command_routes(w)->primary(w, key, false) != ROUTE_LOCAL)
+		return !w->server->settings->sidecar;
+	store_enter(w->store, key, &entry);
+	is_small =
+	    entry.found && entry.view.type == STORE_HASH && !structure_view_is_tree(&entry.view);
+	store_leave(&entry);
+	return is_small;
+}
+
+static bool
+adds_data(const struct command *cmd)
+{
+	if (cmd->op >= RESP_OP_FIRST)
+		return resp_adds_data(cmd->op);
+	return command_infos[cmd->op].flags & CMD_VALUE;
+}
+
+enum write_kind
+write_kind_of(struct worker *w, const struct command *cmd, const struct store_key *key)
+{
+	if (!adds_data(cmd))
+		return WRITE_REMOVES;
+	return key != NULL && is_short_hash_write(cmd) && may_be_small_hash(w, key) ? WRITE_UPDATES
+										    : WRITE_ADDS;
+}
+
+enum pool_room
+room_for_key(struct worker *w, const struct store_key *key, bool anywhere)
+{
+	if (w->cluster == NULL)
+		return write_reserve_room(w->store, quota_slot(w->store, key));
+	return w->server->settings->sidecar ? POOL_ROOM_FREE
+					    : command_routes(w)->room(w, key, anywhere);
+}
+
+enum reserve_access
+room_for_command(struct worker *w, const struct command *cmd, const struct store_key *key)
+{
+	enum pool_room room;
+
+	if (!adds_data(cmd))
+		return RESERVE_ACCESS_ALL;
+	if (key == NULL || !is_short_hash_write(cmd))
+		return RESERVE_ACCESS_NONE;
+	room = room_for_key(w, key, false);
+	return room == POOL_ROOM_FREE || room_admits(room, write_kind_of(w, cmd, key))
+	    ? RESERVE_ACCESS_PART
+	    : RESERVE_ACCESS_NONE;
+}

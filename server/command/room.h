@@ -1,0 +1,48 @@
+/* server/command/room.h: decides before the first write whether memory suffices for a command, a
+ * transaction or a script. What is admitted finishes with the reserve (slab/write_reserve.h).
+ *
+ *	the first write   is admitted while the room is    and gets
+ *	WRITE_ADDS        FREE                             RESERVE_ACCESS_PART
+ *	WRITE_UPDATES     FREE or FULL                     RESERVE_ACCESS_PART
+ *	WRITE_REMOVES     anything                         RESERVE_ACCESS_ALL
+ *
+ * The worker W calls all functions.
+ */
+#ifndef SERVER_COMMAND_ROOM_H
+#define SERVER_COMMAND_ROOM_H
+
+#include <stdbool.h>
+
+#include "slab/write_reserve.h"
+
+struct command;
+struct store_key;
+struct worker;
+
+enum write_kind {
+	WRITE_ADDS,
+	WRITE_UPDATES, /* a short write to a small hash, such as the state of a job or a worker */
+	WRITE_REMOVES, /* also moves, acknowledgements and changes of an expiry */
+};
+
+/* CMD writes KEY, or has it as its first key. KEY may be NULL. A key that this node does not hold is
+ * assumed to exist. */
+enum write_kind write_kind_of(
+    struct worker *w, const struct command *cmd, const struct store_key *key);
+
+/* The worst room that the primary or a replica has for KEY. What other nodes have reported can be
+ * 20 ms old. With ANYWHERE, of all nodes. */
+enum pool_room room_for_key(struct worker *w, const struct store_key *key, bool anywhere);
+
+static inline bool
+room_admits(enum pool_room room, enum write_kind kind)
+{
+	return room == POOL_ROOM_FREE || kind == WRITE_REMOVES ||
+	    (kind == WRITE_UPDATES && room == POOL_ROOM_FULL);
+}
+
+/* The access for CMD as a single command. Without any, it is refused only if its allocation fails. */
+enum reserve_access room_for_command(
+    struct worker *w, const struct command *cmd, const struct store_key *key);
+
+#endif
