@@ -5,6 +5,7 @@ base_libbase_a_SOURCES = \
 	base/atomics.h \
 	base/banned.h \
 	base/buffer.c base/buffer.h \
+	base/progress.c base/progress.h \
 	base/closest.c base/closest.h \
 	base/config_file.c base/config_file.h \
 	base/config_line.c base/config_line.h \

@@ -8,6 +8,7 @@
 #include <string.h>
 
 #include "base/assert.h"
+#include "base/progress.h"
 
 #define CAPACITY_MIN 256u
 #define KEPT_MAX     4096u
@@ -41,6 +42,7 @@ make_room(struct buffer *b, size_t n)
 		capacity = b->len + n;
 	if ((data = realloc(b->data, capacity)) == NULL)
 		return false;
+	progress_add(capacity - b->capacity);
 	b->data = data;
 	b->capacity = capacity;
 	return true;

@@ -11,10 +11,13 @@
  */
 #include <sched.h>
 
+#include "base/progress.h"
 #include "slab/entry.h"
 #include "slab/expire.h"
 #include "slab/notes.h"
 #include "slab/thread.h"
+
+#define LOCK_WORK 64u /* as progress */
 
 /* In an announcement, below the bits of the stripe. */
 enum { ADMITTED_READ = 1, ADMITTED_WRITE = 2 };
@@ -161,8 +164,10 @@ store_claim_begin(struct store *st, struct store_claim *claim)
 	claim->since = 0;
 	claim->settled = claim->meets_open = claim->meets_holds = false;
 	lock_take(&st->claims_lock);
-	for (size_t i = 0; i < claim->count; i++)
+	for (size_t i = 0; i < claim->count; i++) {
 		lock_queue(st, claim, &claim->locks[i]);
+		progress_add(LOCK_WORK);
+	}
 	lock_release(&st->claims_lock);
 	return got_last_key(claim);
 }
@@ -200,6 +205,7 @@ lock_pass_on(struct store *st, struct store_lock *lock)
 	stripe_lock(s);
 	lock_remove(s, lock);
 	stripe_unlock(s);
+	progress_add(LOCK_WORK);
 }
 
 /* A claim that ends while it waits could get its last key just now. It is in no position to use it,

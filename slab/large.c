@@ -6,6 +6,7 @@
  * the item stands in the class of its pieces, because evicting it frees their memory.
  */
 #include "slab/large.h"
+#include "base/progress.h"
 #include "slab/evict.h"
 #include "slab/quota/slot.h"
 #include "slab/ref.h"
@@ -70,6 +71,7 @@ piece_new(struct store *st, struct store_pending *pending)
 	ASSERT(pending->written < pending->size && pending->ref != 0);
 	if (ref == 0)
 		return 0;
+	progress_add(size);
 	hold(st, pending, ref);
 	piece = piece_at(st, ref);
 	store_relaxed(&piece->next, 0u);

@@ -32,6 +32,7 @@
 #include <stdint.h>
 
 #include "base/buffer.h"
+#include "base/progress.h"
 #include "base/slice.h"
 #include "slab/store.h"
 
@@ -60,6 +61,8 @@ struct structure_stamp {
 };
 
 struct structure_state;
+
+#define STRUCTURE_WORK_PER_EFFORT 4u
 
 struct structure {
 	/* The caller reads these while the structure is open. */
@@ -230,5 +233,13 @@ struct slice structure_view_entries(const struct store_view *view);
 
 /* Appends the edits that build a tree from nothing. */
 void structure_view_edits(struct store *st, const struct store_view *view, struct buffer *to);
+
+/* Adds to the effort of S, and to the thread's progress. */
+static inline void
+structure_spend(struct structure *s, uint64_t effort)
+{
+	s->effort += effort;
+	progress_add(effort * STRUCTURE_WORK_PER_EFFORT);
+}
 
 #endif

@@ -178,4 +178,8 @@ json_t *config_differences(const struct options *o, const struct topology *t, js
 /* Returns the index of the node that owns KEY. Dies where none can. */
 unsigned owner_of(const struct topology *t, struct slice key);
 
+/* give.c: whether a node of T reports in STATS that a change waits for a transaction, or was just given
+ * up because of one. Prints each new report. */
+bool change_is_blocked(json_t *stats, const struct topology *t);
+
 #endif

@@ -117,6 +117,36 @@ has_topology(const struct options *o, const struct topology_node *node,
 	return has;
 }
 
+bool
+change_is_blocked(json_t *stats, const struct topology *t)
+{
+	static char told[256];
+
+	for (unsigned i = 0; stats != NULL && i < topology_count(t); i++) {
+		const struct slice name = topology_node_name(t, i);
+		const char *text = node_figure(stats, name, "change_blocked");
+
+		if (text == NULL)
+			continue;
+		if (strncmp(text, told, sizeof(told) - 1) != 0)
+			(void)fprintf(stderr, "ringctl: at %.*s, the change %s\n", (int)name.len,
+			    name.ptr, text);
+		(void)snprintf(told, sizeof(told), "%s", text);
+		return true;
+	}
+	return false;
+}
+
+static bool
+awaits_transaction(const struct options *o, const struct topology *t)
+{
+	json_t *stats = client_cluster_of(o, t);
+	const bool is_blocked = change_is_blocked(stats, t);
+
+	json_decref(stats);
+	return is_blocked;
+}
+
 /* Waits until the nodes of T have it; adds who has not in time to LATE. False where they have another one. */
 static bool
 wait_all(
@@ -129,7 +159,7 @@ wait_all(
 		enum has has;
 
 		while ((has = has_topology(o, topology_node(t, i), before, t)) == HAS_NOT &&
-		    monotonic_ms() < end)
+		    (monotonic_ms() < end || awaits_transaction(o, before)))
 			rest(POLL_MS);
 		if (has == HAS_ANOTHER)
 			return false;

@@ -12,6 +12,7 @@ server_core_libcore_a_SOURCES = \
 	server/core/endpoint.c server/core/endpoint.h \
 	server/core/errand.c server/core/errand.h \
 	server/core/health.c server/core/health.h \
+	server/core/busy.c server/core/busy.h \
 	server/core/hotkeys.c server/core/hotkeys.h \
 	server/core/idle.c server/core/idle.h \
 	server/core/input_budget.c server/core/input_budget.h \

@@ -7,6 +7,7 @@
 
 #include <stdlib.h>
 
+#include "base/progress.h"
 #include "server/core/segment.h"
 #include "slab/store.h"
 
@@ -172,8 +173,11 @@ outq_grow(struct outq *q, struct outq_source *src, size_t n)
 	char *block;
 
 	ASSERT((size_t)(q->end - q->at) < n);
-	if (q->block != NULL && !segment_from_open(q, src, true))
-		return NULL;
+	if (q->block != NULL) {
+		progress_add((size_t)(q->at - q->open));
+		if (!segment_from_open(q, src, true))
+			return NULL;
+	}
 	if (src->spare != NULL && n <= OUTQ_BLOCK)
 		return outq_take_spare(q, src);
 	block = pool_take(src->pool, n > OUTQ_BLOCK ? n : OUTQ_BLOCK, &capacity);

@@ -123,6 +123,9 @@ struct cluster_hooks {
 	/* W is in a long turn, but is not hung. */
 	void (*progress)(struct worker *w);
 
+	/* The same from another thread: see busy.h. */
+	void (*vouch)(struct worker *w);
+
 	/* For connections whose output has a blocked slot: the first tells whether C may get more of the reply, the
 	 * second asks the other node for it. */
 	bool (*conn_can_resume)(const struct conn *c);

@@ -174,16 +174,6 @@ worker_note_others(struct worker *w)
 	latency_note_counts(w->latencies, t, latency_bucket(latency_ticks() - t->begun));
 }
 
-/* With many connections, one expensive command each makes a turn longer than a lease. A failover
- * would only pass that load to the replica, and then lose both nodes' items. */
-void
-worker_add_effort(struct worker *w, uint64_t bytes)
-{
-	w->effort += bytes;
-	if (w->cluster != NULL && w->effort % WORKER_STEP_EFFORT < bytes)
-		w->server->cluster_hooks->progress(w);
-}
-
 void
 worker_queue_turn(struct worker *w, struct conn *c)
 {
@@ -280,6 +270,9 @@ worker_sweep(struct worker *w)
 /* With --sync=always: long enough for every held reply to be released or to fail. */
 #define DRAIN_SYNC_ROUNDS 10000u
 
+/* For transactions that have begun to write. A round may also run a script for a millisecond. */
+#define DRAIN_TXN_ROUNDS 4000u
+
 /* Whether W, which is to end, still waits for the disk, other nodes or the old pool. A round takes
  * a millisecond. */
 static bool
@@ -290,6 +283,8 @@ is_busy(struct worker *w, unsigned round)
 	commit_check(w);
 	if (w->cluster != NULL && round < 2 * w->server->settings->peer_timeout &&
 	    w->server->cluster_hooks->busy(w, round))
+		return true;
+	if (w->unfinished > 0 && round < DRAIN_TXN_ROUNDS)
 		return true;
 	return warms || (commit_is_pending(&w->commit) && round < DRAIN_SYNC_ROUNDS);
 }
@@ -322,7 +317,7 @@ worker_close_all(struct worker *w)
 
 	ASSERT(worker_is_own(w) && load_relaxed(&w->stopping));
 	worker_adopt(w);
-	if (load_relaxed(&w->draining)) {
+	if (load_relaxed(&w->draining) || w->unfinished > 0) {
 		drain(w);
 	} else if (w->cluster != NULL) {
 		/* What clients know to be stored still goes to the copies. */
@@ -514,6 +509,7 @@ worker_main(void *arg)
 	if (w->server->settings->pin)
 		pin_to_core(w);
 	store_thread_join();
+	busy_start(w);
 	w->awake = true;
 	w->server->front->runs(w, true);
 	w->driver->run(w);

@@ -15,9 +15,11 @@
 #include <stdint.h>
 
 #include "base/lock.h"
+#include "base/progress.h"
 #include "proto/classic.h"
 #include "proto/command.h"
 #include "server/core/alarm.h"
+#include "server/core/busy.h"
 #include "server/core/commit.h"
 #include "server/core/conn.h"
 #include "server/core/counters.h"
@@ -113,10 +115,6 @@ struct worker {
 	struct worker_alarms alarms;
 	struct yield yield;
 
-	/* Bytes of stored values that Redis commands have worked through. Their length and that of their
-	 * replies do not show this work, so it ends a turn or a transaction's slice too. */
-	uint64_t effort;
-
 	struct near_worker *near; /* server/near; NULL: this node keeps no cached copies */
 
 	struct program_worker *programs; /* server/resp/program; NULL until its first use */
@@ -127,10 +125,12 @@ struct worker {
 	_Alignas(64) struct counters counters; /* atomic */
 	struct latencies *latencies;
 	struct health_pulse pulse;
-	bool input_starved; /* atomic: a connection waits for the budget of input_budget.h */
-	bool input_due;     /* atomic: it is to look for stalled connections, see there */
-	bool input_lingers; /* atomic: it may have connections that linger, see there */
-	uint32_t id;        /* its index in server->workers */
+	struct busy busy;
+	uint32_t unfinished; /* atomic: transactions that have begun to write */
+	bool input_starved;  /* atomic: a connection waits for the budget of input_budget.h */
+	bool input_due;      /* atomic: it is to look for stalled connections, see there */
+	bool input_lingers;  /* atomic: it may have connections that linger, see there */
+	uint32_t id;         /* its index in server->workers */
 	pthread_t thread;
 	bool started; /* THREAD runs, or is to be joined */
 
@@ -183,11 +183,9 @@ struct worker *worker_new(struct server *server, uint32_t id);
 /* Frees a worker, which has no connections any more. */
 void worker_free(struct worker **worker);
 
-/* So much of worker.effort counts as one step of a turn (-R). */
-#define WORKER_STEP_EFFORT (UINT64_C(64) << 10)
-
-/* A command has worked through BYTES of stored values. */
-void worker_add_effort(struct worker *w, uint64_t bytes);
+/* So much of progress_count is one step of a turn (-R). The length of a command and of its reply
+ * do not show all of its work. */
+#define WORKER_STEP_WORK (UINT64_C(64) << 10)
 
 /* ---------------------------------------------------------------- latency */
 

@@ -127,6 +127,8 @@ struct cluster {
 	 * others may have them already. */
 	const struct topology *next;
 	bool given;
+	uint32_t release_patience; /* atomic: ms for transactions that have written; 0 = refuse */
+	uint64_t transactions_held_until; /* atomic, as monotonic_ms: see membership/blocker.h */
 
 	/* Atomic; the cluster's thread sets it before it publishes the topology of that epoch, which this node has made. */
 	uint64_t made;
@@ -224,6 +226,8 @@ struct cluster_worker {
 	/* Atomic: changes of the keys that this topology takes from this node wait for it; NULL = none wait. GIVEN: reads as well. */
 	const struct topology *next;
 	bool given;
+	bool refuses_release; /* atomic; BLOCKER then names the transaction */
+	char blocker[128];
 
 	uint64_t offered;     /* the last of CLUSTER->offered that this worker has sent */
 	uint32_t compat_told; /* atomic: the same of server->compat */

@@ -146,7 +146,7 @@ looks_ahead(struct link *l, const struct frame *frame)
 bool
 link_input(struct conn *c, struct slice *input)
 {
-	const uint64_t effort_limit = c->worker->effort + WORKER_STEP_EFFORT;
+	const uint64_t effort_limit = progress_count + WORKER_STEP_WORK;
 	struct link *l = c->link;
 	size_t unseen = input->len;
 
@@ -177,7 +177,7 @@ link_input(struct conn *c, struct slice *input)
 			return true;
 		}
 		slice_advance(input, used);
-		if (unlikely(conn_full(c) || c->worker->effort >= effort_limit))
+		if (unlikely(conn_full(c) || progress_count >= effort_limit))
 			return true;
 	}
 	return false;

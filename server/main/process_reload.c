@@ -96,6 +96,11 @@ apply_all(struct process *p, const struct settings *fresh)
 			waiting++;
 		}
 	}
+	/* These two mean something else when they are explicit, even with the default's value. */
+	store_relaxed(
+	    &p->settings.given[SETTING_script_timeout], fresh->given[SETTING_script_timeout]);
+	store_relaxed(
+	    &p->settings.given[SETTING_script_memory], fresh->given[SETTING_script_memory]);
 	store_relaxed(&p->settings.config_restart_needed, waiting);
 	log_notice("reloaded %s: %u changed, %u waiting for a restart", p->configuration.path,
 	    changed, waiting);

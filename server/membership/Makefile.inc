@@ -44,6 +44,7 @@ server_membership_libmembership_a_SOURCES = \
 	server/membership/replace.c server/membership/replace.h \
 	server/membership/requests.c \
 	server/membership/ring_names.c server/membership/ring_names.h \
+	server/membership/blocker.c server/membership/blocker.h \
 	server/membership/room.c server/membership/room.h \
 	server/membership/roster.c server/membership/roster.h \
 	server/membership/saved.c server/membership/saved.h \

@@ -5,6 +5,7 @@
 #include <stdio.h>
 
 #include "base/atomics.h"
+#include "server/core/busy.h"
 #include "server/core/server.h"
 #include "server/membership/impl.h"
 #include "server/membership/recovery.h"
@@ -294,6 +295,7 @@ diagnosis_tick(struct membership_thread *t)
 	uint64_t now = monotonic_ms();
 
 	bump_relaxed(&t->cluster->server->health.cluster_pulse.beats, 1);
+	busy_watch(t->cluster->server);
 	if (now < d->next)
 		return;
 	if (!examine(t, &r)) {

@@ -86,17 +86,19 @@ halt_on_request(struct link *l, struct slice step)
 	return true;
 }
 
-/* txn_lets_go holds new transactions back until it has returned true, so HALT_DRAINS always runs to
+/* txn_drain holds new transactions back while it waits, so HALT_DRAINS always runs to
  * its end. */
 static enum cluster_halt
 next_state(struct worker *w)
 {
 	const struct cluster_worker *cw = w->cluster;
+	char name[TXN_NAME_MAX];
 
 	if (cw->halt != HALT_DRAINS && !halt_is_paused(cw->cluster))
 		return HALT_NONE;
 	if (cw->halt < HALT_PAUSED)
-		return txn_lets_go(w) ? HALT_PAUSED : HALT_DRAINS;
+		return txn_drain(w, BLOCKER_WAIT_MS, name) == TXN_DRAIN_WAITS ? HALT_DRAINS
+									      : HALT_PAUSED;
 	return cw->halt == HALT_PAUSED && replicate_is_behind(cw->replicate) ? HALT_PAUSED
 									     : HALT_QUIET;
 }

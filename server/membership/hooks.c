@@ -352,12 +352,20 @@ static const struct stats_group stats_groups[] = {
     {.name = NULL},
 };
 
+static void
+vouch(struct worker *w)
+{
+	if (w->cluster->cluster->keeper.page != NULL)
+		keeper_beat(w->cluster->cluster->keeper.page, w->id);
+}
+
 static const struct cluster_hooks cluster_hooks = {
     .worker_init = membership_worker_init,
     .worker_fini = membership_worker_fini,
     .turn_begin = membership_turn_begin,
     .turn_end = membership_turn_end,
     .progress = membership_show_life,
+    .vouch = vouch,
     .busy = busy,
     .synced = synced,
     .adopt = link_adopt,

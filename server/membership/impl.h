@@ -22,6 +22,7 @@
 #include "server/link/cluster.h"
 #include "server/link/port.h"
 #include "server/membership/addresses.h"
+#include "server/membership/blocker.h"
 #include "server/membership/compat.h"
 #include "server/membership/detour.h"
 #include "server/membership/diagnosis.h"
@@ -115,6 +116,7 @@ struct membership_thread {
 	struct loaders loaders;
 	struct replace replace;
 	struct room room;
+	struct blocker blocker;
 	struct detours detours;
 	struct tunnels tunnels;
 	struct votes votes;

@@ -144,9 +144,9 @@ leave_tick(struct membership_thread *t)
 		(t->settle.state != SETTLE_DONE || t->settle.lost));
 	if (begun == 0 || l->done || (l->until == 0 && is_needed(t, begun)))
 		return;
-	if (l->until == 0 || awaits_copy(t, begun))
+	if (l->until == 0 || awaits_copy(t, begun) || blocker_delays(t))
 		l->until = monotonic_ms() + l->limit;
-	if (!l->delayed && l->until > begun + 2 * (uint64_t)l->limit) {
+	if (!l->delayed && !blocker_delays(t) && l->until > begun + 2 * (uint64_t)l->limit) {
 		log_info("delaying the shutdown until the replicas have copied this node's items");
 		l->delayed = true;
 	}

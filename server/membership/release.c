@@ -1,6 +1,7 @@
 /* server/membership/release.c: see release.h. */
 #include "server/membership/release.h"
 
+#include <assert.h>
 #include <string.h>
 #include <time.h>
 
@@ -23,6 +24,10 @@
 /* Other nodes get the same topology at the same time. None publishes it before the others have released their keys, if they are
  * not slower than this. */
 #define OVERLAP_MS 10u
+
+/* A change without a vote cannot be given up, and the cluster thread must not look hung. So it waits only this long for a
+ * transaction that has written. */
+#define WITHOUT_VOTES_MS 1500u
 
 static void
 rest(void)
@@ -86,12 +91,15 @@ call(struct worker *w)
 }
 
 /* Has all workers release what T takes, with GIVEN for reads as well, and waits until they have. A worker that clears its last
- * tick at the same moment may miss the call: so it is repeated. */
-static void
-call_workers(struct cluster *cl, const struct topology *t, bool given)
+ * tick at the same moment may miss the call: so it is repeated. With a PATIENCE of 0 a worker can refuse; it is returned. */
+static const struct cluster_worker *
+ask_workers(struct cluster *cl, const struct topology *t, bool given, uint32_t patience)
 {
 	struct server *server = cl->server;
 
+	for (uint32_t i = 0; i < server->worker_count; i++)
+		store_relaxed(&server->workers[i]->cluster->refuses_release, false);
+	store_relaxed(&cl->release_patience, patience);
 	store_relaxed(&cl->given, given);
 	store_release(&cl->next, t);
 	for (uint32_t i = 0; i < server->worker_count; i++)
@@ -100,10 +108,20 @@ call_workers(struct cluster *cl, const struct topology *t, bool given)
 		const struct cluster_worker *cw = server->workers[i]->cluster;
 
 		while (load_acquire(&cw->next) != t || load_relaxed(&cw->given) != given) {
+			if (patience == 0 && load_acquire(&cw->refuses_release))
+				return cw;
 			rest();
+			busy_watch(server);
 			call(server->workers[i]);
 		}
 	}
+	return NULL;
+}
+
+static void
+call_workers(struct cluster *cl, const struct topology *t, bool given)
+{
+	(void)ask_workers(cl, t, given, TXN_DRAIN_MS);
 }
 
 struct grant_barrier
@@ -169,7 +187,7 @@ release_keys(struct cluster *cl, const struct topology *t)
 	ASSERT(membership_thread_is_own(cl->thread) && cl->next == NULL);
 	if (!any_point(cl->thread, t, is_given))
 		return;
-	call_workers(cl, t, false);
+	(void)ask_workers(cl, t, false, WITHOUT_VOTES_MS);
 	invalidate_released(cl);
 	wait_for_others(cl, t, OVERLAP_MS);
 	store_release(&cl->next, (const struct topology *)NULL);
@@ -232,15 +250,21 @@ heirs_lack(struct cluster *cl, const struct topology *t, uint64_t milliseconds)
 	return false;
 }
 
-bool
+enum release_result
 release_for(struct cluster *cl, const struct topology *t)
 {
+	const struct cluster_worker *refuser;
+
 	ASSERT(membership_thread_is_own(cl->thread) && cl->next == NULL);
 	if (heirs_lack(cl, t, cl->server->settings->durable ? NEARLY_SYNCED_MS : NEARLY_MS))
-		return false;
-	call_workers(cl, t, false);
+		return RELEASE_LATER;
+	refuser = ask_workers(cl, t, false, any_point(cl->thread, t, is_given) ? 0 : TXN_DRAIN_MS);
+	if (refuser != NULL) {
+		blocker_note(cl->thread, t, refuser->blocker);
+		call_workers(cl, cl->topology, false);
+	}
 	store_release(&cl->next, (const struct topology *)NULL);
-	return true;
+	return refuser == NULL ? RELEASE_BEGUN : RELEASE_REFUSED;
 }
 
 void
@@ -290,6 +314,28 @@ release_is_done(struct cluster *cl, const struct topology *t, uint64_t since)
 	return true;
 }
 
+/* Whether the transactions of W allow the release for NEXT. */
+static bool
+has_drained(struct worker *w, const struct topology *next)
+{
+	struct cluster_worker *cw = w->cluster;
+	const uint32_t patience = load_relaxed(&cw->cluster->release_patience);
+	enum txn_drain state;
+
+	static_assert(sizeof(cw->blocker) == TXN_NAME_MAX, "it takes a transaction's name");
+	if (next == cw->topology) {
+		txn_drain_cancel(w);
+		return true;
+	}
+	if (patience == 0 && load_relaxed(&cw->refuses_release))
+		return false;
+	state = txn_drain(w, patience != 0 ? patience : TXN_DRAIN_MS, cw->blocker);
+	if (state != TXN_DRAIN_BLOCKED || patience != 0)
+		return state != TXN_DRAIN_WAITS;
+	store_release(&cw->refuses_release, true);
+	return false;
+}
+
 void
 release_take(struct worker *w)
 {
@@ -305,7 +351,7 @@ release_take(struct worker *w)
 	/* What was released stays so until the worker takes the topology, or is asked for keys that the present one takes: there are none. */
 	if (next == NULL && cw->next == cw->topology)
 		store_release(&cw->next, next);
-	if (next == NULL || (next == cw->next && given == cw->given) || !txn_lets_go(w))
+	if (next == NULL || (next == cw->next && given == cw->given) || !has_drained(w, next))
 		return;
 	if (given)
 		handover_announce(w, next);

@@ -8,7 +8,7 @@
  *	               the others have all changes
  *	publish_topology                              the changes that wait go to the next owner
  *
- * A worker first lets the transactions end that hold locks (txn_lets_go). It gives out no cached
+ * A worker first lets the transactions end that hold locks (txn_drain, blocker.h). It gives out no cached
  * copies while it has released keys (read_limit_allows), and the earlier ones are invalidated.
  *
  * Reads go on: nobody changes the keys meanwhile. Where keepers vote they end as well when voters may count on the release. It takes some milliseconds, and RELEASE_MS where another node is slow to take
@@ -38,9 +38,15 @@ struct grant_barrier release_copies(struct cluster *cl);
 /* Releases the keys that T, which is about to be published, takes from this node. The cluster's thread. */
 void release_keys(struct cluster *cl, const struct topology *t);
 
+enum release_result {
+	RELEASE_BEGUN,
+	RELEASE_LATER,   /* a node that gets keys lacks more than the last changes */
+	RELEASE_REFUSED, /* because of a transaction (blocker.h); an earlier release is undone too */
+};
+
 /* The same where T is to be voted on: the keys stay released until another topology is published. T must live until all workers have
- * taken that. False, and nothing is released, while a node that gets keys lacks more than the last changes. */
-bool release_for(struct cluster *cl, const struct topology *t);
+ * taken that, unless the release has not begun. */
+enum release_result release_for(struct cluster *cl, const struct topology *t);
 
 /* Has workers answer no reads of these keys either: from now on others may have them. */
 void release_give(struct cluster *cl, const struct topology *t);

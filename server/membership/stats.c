@@ -33,7 +33,7 @@
 #include "server/tls/tls.h"
 
 /* Room for the lines of one node. */
-#define FIGURES_MAX 2048u
+#define FIGURES_MAX 2560u
 
 /* ---------------------------------------------------------------- this node's figures */
 
@@ -115,6 +115,7 @@ write_figures(const struct worker *w, char text[FIGURES_MAX])
 #undef NODE_STAT
 	len += room_write_figures(
 	    server->cluster, w->cluster->topology, text + len, FIGURES_MAX - len);
+	len += blocker_write_figures(server->cluster, text + len, FIGURES_MAX - len);
 	len += write_journal_figures(server->journal, text + len, FIGURES_MAX - len);
 	len += (size_t)snprintf(text + len, FIGURES_MAX - len,
 	    "health %s\nhealth_reason %s\nrelease " PACKAGE_VERSION "\n", health_name(health.state),
@@ -293,6 +294,8 @@ static const struct stats_figure node_figures[] = {
     {"cannot_store", STATS_TEXT, "", "why the node lacks room for some of its items", false},
     {"awaits_room", STATS_GAUGE, "number",
 	"1 if a join, failback or job waits for that room, otherwise 0", false},
+    {"change_blocked", STATS_TEXT, "",
+	"the transaction for which a topology change waits, or was just given up", false},
     {"health", STATS_TEXT, "", "ok, or the name of the node's fault", false},
     {"health_reason", STATS_TEXT, "", "description of the fault, or none", false},
     {"release", STATS_TEXT, "", "Ringcache release", false},

@@ -398,12 +398,15 @@ release_next(struct membership_thread *t, const struct keeper_message *m)
 {
 	struct votes *v = &t->votes;
 	struct cluster *cl = t->cluster;
+	enum release_result result;
 	struct topology *next;
 
 	if (v->reported || m->epoch != topology_epoch(cl->topology) + 1 || !publish_is_taken(cl) ||
 	    topology_decode(&next, slice_of(m->text, m->length)) != TOPOLOGY_OK)
 		return false;
-	if (!release_for(cl, next)) {
+	if ((result = release_for(cl, next)) == RELEASE_REFUSED)
+		topology_free(&v->released);
+	if (result != RELEASE_BEGUN) {
 		topology_free(&next);
 		return false;
 	}
@@ -584,6 +587,7 @@ votes_tick(struct membership_thread *t)
 	}
 	tell_why_not(t);
 	tell_whole(t);
+	blocker_tick(t);
 	inherit_tell_keeper(t->cluster);
 	end_release(t);
 }

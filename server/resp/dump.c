@@ -294,10 +294,9 @@ rebuild_step(struct slices_task *task)
 
 	b->crc = dump_checksum(b->crc, slice_of(b->unchecked.ptr, n));
 	slice_advance(&b->unchecked, n);
+	progress_add(8 * n); /* for the checksum */
 	goes_on = b->unchecked.len > 0 ||
 	    (b->crc == 0 && object_build(&b->builder, &b->object, SLICE_EFFORT));
-	worker_add_effort(b->restore.target.conn->worker,
-	    (2 * n + b->builder.effort) * COLLECTION_BYTES_PER_EFFORT);
 	if (!goes_on)
 		finish_rebuild(b);
 	return goes_on;

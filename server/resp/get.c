@@ -97,5 +97,4 @@ resp_exec_mget(const struct resp_call *call)
 			copied += reply_element(call, i);
 		else
 			resp_error(call->conn, "ERR reply too large");
-	worker_add_effort(call->conn->worker, copied);
 }

@@ -165,7 +165,7 @@ snapshot_visit(const struct snapshot *s, const struct target *t, size_t offset, 
 	struct slice part;
 
 	ASSERT(offset + len <= s->view.size);
-	worker_add_effort(t->conn->worker, len);
+	progress_add(len);
 	if (s->view.pin == NULL)
 		return len == 0 || visit(context, slice_of(s->view.value + offset, len));
 	while (len > 0 && store_pin_next(t->store, s->view.pin, &cursor, &part.ptr, &part.len)) {

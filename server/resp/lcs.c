@@ -126,7 +126,7 @@ resp_gathered_lcs(const struct resp_call *call, struct resp_item *items, size_t 
 		resp_error(call->conn, "%s", error);
 	} else {
 		/* The table has a bit for each pair of bytes. */
-		worker_add_effort(call->conn->worker, items[0].value.len * items[1].value.len / 8);
+		progress_add(items[0].value.len * items[1].value.len / 8);
 		reply(call->conn, &lcs, &options, items[0].value);
 	}
 	lcs_fini(&lcs);

@@ -32,7 +32,7 @@ pace_free(struct conn_report *report)
 void
 resp_pace(struct conn *c, uint64_t effort)
 {
-	const uint64_t steps = effort / WORKER_STEP_EFFORT;
+	const uint64_t steps = effort / WORKER_STEP_WORK;
 	struct pace *pace;
 
 	ASSERT(steps > 0);

@@ -7,6 +7,7 @@
  */
 #include "server/resp/plan.h"
 
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -293,7 +294,7 @@ on_plan(void *context, unsigned round)
 		gathering_end(&p->gathering);
 		buffer_fini(&p->replies);
 		p->planned = p->joined = p->piece.len = p->elements = 0;
-		p->programs.effort = p->worker->effort;
+		p->programs.effort = progress_count;
 		p->programs.access = p->first_access;
 		frame_end(&p->frame);
 		txn_share_clear(&p->share);
@@ -367,10 +368,30 @@ on_done(void *context)
 		conn_wake(p->client);
 }
 
+static void
+describe(void *context, char name[TXN_NAME_MAX])
+{
+	const struct resp_plan *p = context;
+	const char *sha = p->frame != NULL ? script_sha_of(p->frame) : NULL;
+	char client[ENDPOINT_TEXT_MAX] = "that has left";
+
+	if (p->programs.worker != NULL || p->client != NULL)
+		endpoint_text(
+		    p->programs.worker != NULL ? &p->programs.client : &p->client->endpoint,
+		    client);
+	if (sha != NULL)
+		(void)snprintf(name, TXN_NAME_MAX, "the script %s of the client %s", sha, client);
+	else if (command_count(p) == 1)
+		(void)snprintf(name, TXN_NAME_MAX, "the command %s of the client %s",
+		    resp_row(command_at(p, 0)->op)->name, client);
+	else
+		(void)snprintf(name, TXN_NAME_MAX, "a transaction of the client %s", client);
+}
+
 struct resp_plan *
 resp_plan_new(struct conn *c)
 {
-	static const struct txn_ops ops = {.plan = on_plan, .done = on_done};
+	static const struct txn_ops ops = {.plan = on_plan, .done = on_done, .describe = describe};
 	struct resp_plan *p = calloc(1, sizeof(*p));
 
 	if (p == NULL || (p->txn = txn_new(c, &ops, p)) == NULL) {

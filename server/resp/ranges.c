@@ -90,7 +90,6 @@ run_edit(
 	for (unsigned i = 0; i < TRIES_MAX && result == STORE_EXISTS; i++)
 		result = try(edit);
 	notify_end();
-	worker_add_effort(c->worker, result == STORE_OK ? edit->size : 0);
 	item_count_change(&edit->target, result);
 	if (result == STORE_EXISTS)
 		resp_error(c, "TRYAGAIN other clients keep changing the key");

@@ -299,7 +299,7 @@ run_command(struct conn *c, const struct command_call *call)
 {
 	/* The command lies in the worker's batch, which is not constant. */
 	struct command *cmd = (struct command *)(uintptr_t)call->cmd;
-	const uint64_t effort = c->worker->effort;
+	const uint64_t effort = progress_count;
 	struct resp_call resp;
 	bool accepted;
 
@@ -313,8 +313,8 @@ run_command(struct conn *c, const struct command_call *call)
 	resp_call_fini(&resp);
 	if (unlikely((c->session->divert != NULL) != (c->session->queued > 0)))
 		store_relaxed(&c->session->queued, c->session->divert != NULL);
-	if (unlikely(c->worker->effort - effort >= WORKER_STEP_EFFORT))
-		resp_pace(c, c->worker->effort - effort);
+	if (unlikely(progress_count - effort >= WORKER_STEP_WORK))
+		resp_pace(c, progress_count - effort);
 	return accepted;
 }
 

@@ -13,6 +13,7 @@
 #include <stddef.h>
 #include <stdint.h>
 
+#include "base/atomics.h"
 #include "base/log.h"
 #include "cluster/ring.h"
 #include "server/journal/journal.h"
@@ -227,5 +228,13 @@ bool settings_equal(const struct settings *a, const struct settings *b, enum set
 /* Copies one value, but not its entry in GIVEN. Other threads may be reading a LIVE setting of TO.
  * False if memory is out. */
 bool settings_copy(struct settings *to, const struct settings *from, enum setting_id id);
+
+/* The bytes that all Lua scripts of a node may take together. Any thread. */
+static inline size_t
+settings_scripts_memory(const struct settings *s)
+{
+	return load_relaxed(&s->given[SETTING_script_memory]) ? 4 * load_relaxed(&s->script_memory)
+							      : (size_t)256 << 20;
+}
 
 #endif

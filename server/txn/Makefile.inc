@@ -5,6 +5,7 @@ server_txn_libtxn_a_SOURCES = \
 	server/txn/host.c \
 	server/txn/impl.h \
 	server/txn/deputy.c \
+	server/txn/drain.c \
 	server/txn/message.c \
 	server/txn/open.c \
 	server/txn/part.c \

@@ -141,11 +141,15 @@ owns_keys(struct branch *b)
 	if (worker_lease_has_ended(w))
 		return false;
 	now = view_of(w->cluster);
-	if (b->state != BRANCH_NEW && now.epoch == b->view.epoch && now.next == b->view.next &&
-	    now.standing == b->view.standing && now.given == b->view.given)
+	if (b->state != BRANCH_NEW && b->paused_at == 0 && now.epoch == b->view.epoch &&
+	    now.next == b->view.next && now.standing == b->view.standing &&
+	    now.given == b->view.given)
 		return true;
+	if (!are_local(b, b->keys))
+		return false;
 	b->view = now;
-	return are_local(b, b->keys);
+	b->paused_at = 0;
+	return true;
 }
 
 /* Begins to watch keys of B, or checks that they have not changed. */
@@ -263,7 +267,7 @@ may_secure(const struct branch *b)
 static size_t
 run_step(struct branch *b)
 {
-	const uint64_t effort = b->worker->effort;
+	const uint64_t effort = progress_count;
 	struct slice step = {0};
 
 	b->conn->slicing = SLICING_LOCKED;
@@ -278,7 +282,7 @@ run_step(struct branch *b)
 	}
 	if (b->conn->state != CONN_REPORT)
 		begin_reply(b);
-	return step.len + (size_t)(b->worker->effort - effort);
+	return step.len + (size_t)(progress_count - effort);
 }
 
 static void
@@ -317,33 +321,16 @@ make_conn(struct branch *b)
 	return true;
 }
 
-/* Whether B is only asked to take or keep its locks, while keys are about to move. */
-static bool
-delays_move(const struct branch *b)
-{
-	const struct cluster_worker *cw = b->worker->cluster;
-
-	return cw != NULL && cw->txn->draining != 0 && !(b->asked & (ASK_END | ASK_GROW)) &&
-	    !b->has_run && b->steps.len == 0;
-}
-
 /* A durable primary that loses its lease, or releases its keys, would keep and replicate a part of
  * the group. So a branch that has begun to write runs to its end, and then reports a failure. */
 static bool
 must_finish(struct branch *b)
 {
 	const struct cluster_worker *cw = b->worker->cluster;
-	struct branch_key k;
 
-	if (cw == NULL || b->group.count == 0 || !b->worker->server->settings->durable)
+	if (cw == NULL || b->group.count == 0 || !b->worker->server->settings->durable ||
+	    !branch_is_primary(b, cw->topology))
 		return false;
-	for (struct slice keys = b->keys; branch_take_key(b, &keys, &k);) {
-		uint16_t holders[TOPOLOGY_HOLDERS_MAX];
-
-		if (replicate_holders(cw->replicate, &k.key, holders) == 0 ||
-		    holders[0] != cw->self)
-			return false;
-	}
 	return b->has_lapsed = true;
 }
 
@@ -356,7 +343,7 @@ work(struct branch *b)
 
 	if (b->lingers)
 		return VERDICT_OK;
-	if ((!owns_keys(b) && !must_finish(b)) || delays_move(b) || b->is_unsecured)
+	if ((!owns_keys(b) && !must_finish(b)) || branch_delays_move(b) || b->is_unsecured)
 		return b->has_run ? VERDICT_CUT_SHORT : VERDICT_MOVED;
 	b->ops->running(b);
 	outer = store_claim_enter(b->worker->store, &b->wait.claim);
@@ -433,6 +420,11 @@ on_keys(struct key_wait *wait)
 
 	if (branch_is_delayed(b, wait))
 		return;
+	if (unlikely(!owns_keys(b)) && !b->has_lapsed && branch_awaits_vote(b)) {
+		b->state = BRANCH_RUNNING;
+		key_wait_delay(wait);
+		return;
+	}
 	if ((verdict = work(b)) == VERDICTS)
 		key_wait_yield(wait);
 	else if (verdict == VERDICT_OK && unlikely(b->secures) &&
@@ -552,7 +544,10 @@ on_old_pool(struct warm_wait *wait)
 static void
 begin(struct branch *b)
 {
-	if (!owns_keys(b) || (b->state != BRANCH_NEW && !are_local(b, b->wanted))) {
+	const bool is_usable = owns_keys(b) && (b->state == BRANCH_NEW || are_local(b, b->wanted));
+
+	/* Further keys may be locked while the branch is paused. */
+	if (!is_usable && (b->state == BRANCH_NEW || !branch_awaits_vote(b))) {
 		branch_answer(b, VERDICT_MOVED);
 		return;
 	}
@@ -611,6 +606,14 @@ branch_take(struct branch *b, unsigned asked, struct buffer *message)
 	return true;
 }
 
+/* A durable script that may have written does not give up on a key. Only a guard can deadlock. */
+static bool
+waits_for_good(const struct branch *b)
+{
+	return b->worker->server->settings->durable && (b->asked & ASK_GROW) &&
+	    !(b->uses & USE_GUARD) && b->ops->has_written(b);
+}
+
 /* A branch outwaits the locks of a silent coordinator. An answer can free other branches, so the
  * search begins again after each. */
 void
@@ -623,7 +626,7 @@ branches_tick(struct worker *w)
 		const bool gives_way = (b->uses & USE_GIVES_WAY) &&
 		    load_relaxed(&w->server->open_branches) > (uint32_t)b->is_open;
 
-		if (b->state != BRANCH_WAITING ||
+		if (b->state != BRANCH_WAITING || (!gives_way && waits_for_good(b)) ||
 		    link_now(w) - b->begun < (gives_way ? GIVE_WAY_MS : limit)) {
 			b = TAILQ_NEXT(b, entry);
 			continue;

@@ -28,6 +28,7 @@
 #include "server/forward/origin.h"
 #include "server/replicate/group.h"
 #include "server/txn/budget.h"
+#include "server/txn/txn.h"
 #include "server/warm/warm.h"
 
 /* No limit drops a reply of up to so many bytes, such as that of most writes. */
@@ -99,6 +100,10 @@ struct branch_ops {
 	/* Returns room for the next N bytes of replies, at most OUTQ_BLOCK. NULL if memory is out. */
 	char *(*extend)(struct branch *b, size_t n);
 
+	/* Whether ending B now could leave a part of its transaction; and what that transaction is. */
+	bool (*has_written)(const struct branch *b);
+	void (*describe)(const struct branch *b, char name[TXN_NAME_MAX]);
+
 	/* B has dealt with its message. The replies count only with VERDICT_OK. This may free B. */
 	void (*answered)(struct branch *b, enum verdict verdict);
 };
@@ -131,6 +136,7 @@ struct branch {
 	struct origin origin;
 	struct conn *conn; /* an inner one, for the steps */
 	uint64_t watch, begun, now_ms;
+	uint64_t paused_at; /* see branch_awaits_vote; as link_now, 0 = it is not paused */
 	struct txn_share *share;
 	size_t replied;            /* bytes, in all answers */
 	size_t served, lock_count; /* while it lingers: its place in its former locks */
@@ -172,6 +178,15 @@ enum verdict branch_gate_verdict(const struct branch *b);
 
 /* writes.c: see server/replicate/restate.h. */
 void branch_restate_keys(struct branch *b);
+
+/* drain.c: whether B is only asked to take or keep its locks, while keys are about to move. */
+bool branch_delays_move(const struct branch *b);
+
+/* drain.c: whether T makes this node the primary of all keys of B. */
+bool branch_is_primary(const struct branch *b, const struct topology *t);
+
+/* drain.c: B may not use its keys. Whether it should pause, because a vote changes only their replicas. */
+bool branch_awaits_vote(struct branch *b);
 
 /* rights.c: whether the user of B, whose coordinator is a sidecar, may lock b->wanted. */
 bool branch_may_lock(struct branch *b);

@@ -39,7 +39,7 @@ struct txn_worker {
 
 	/* As a primary. */
 	TAILQ_HEAD(, branch) branches;
-	uint64_t draining; /* since when txn_lets_go waits, as link_now; 0 = it does not */
+	uint64_t draining; /* since when txn_drain waits, as link_now; 0 = it does not */
 	LIST_HEAD(, peer_branch) all_peers;
 	LIST_HEAD(, peer_branch) peers[TXN_CHAINS];  /* by number */
 	LIST_HEAD(, peer_watch) watches[TXN_CHAINS]; /* likewise */
@@ -183,14 +183,16 @@ struct txn {
 	unsigned round;
 	unsigned pending; /* parts that are ASKED */
 	bool waits_in_order, has_confirmed, last_round, advancing;
-	bool locks_one_first; /* the other parts have not been asked for their keys */
-	bool gives_way;       /* see USE_GIVES_WAY */
-	bool changed;         /* a write may have been applied */
-	bool lapsed;          /* the primaries may have given up on it */
-	uint64_t deadline;    /* for another start, as link_now */
-	uint64_t begun;       /* when it asked for its first lock, on the system's clock */
-	uint64_t kept;        /* when the primaries last heard of it, likewise */
-	uint32_t tick;        /* the last one that has seen it */
+	bool locks_one_first;         /* the other parts have not been asked for their keys */
+	bool gives_way;               /* see USE_GIVES_WAY */
+	bool changed;                 /* a write may have been applied */
+	bool is_writing;              /* or is about to be; it counts in worker.unfinished */
+	bool lapsed;                  /* the primaries may have given up on it */
+	uint64_t deadline;            /* for another start, as link_now */
+	uint64_t begun;               /* when it asked for its first lock, on the system's clock */
+	uint64_t kept;                /* when the primaries last heard of it, likewise */
+	uint64_t asked_at, waited_us; /* see txn_waited_us; as monotonic_us, 0 = it does not wait */
+	uint32_t tick;                /* the last one that has seen it */
 	struct segment
 	    *delay; /* earlier replies wait in front of this slot, to leave in one send */
 

@@ -2,10 +2,12 @@
  * the branch, on this node or over a link. */
 #include <endian.h>
 #include <stddef.h>
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
 #include "base/assert.h"
+#include "base/monotonic.h"
 #include "server/forward/request.h"
 #include "server/forward/route.h"
 #include "server/forward/sync.h"
@@ -393,6 +395,10 @@ conclude(struct part *p, enum verdict verdict)
 	if (verdict == VERDICT_OK && !are_replies(p->replies, p->steps))
 		verdict = VERDICT_WRONG;
 	stop_asking(p);
+	if (p->txn->asked_at != 0 && p->txn->pending == 0) {
+		p->txn->waited_us += monotonic_us() - p->txn->asked_at;
+		p->txn->asked_at = 0;
+	}
 	p->verdict = verdict;
 	p->holds = verdict == VERDICT_OK && !(p->flags & ASK_END);
 	if (!p->holds && !p->is_here && verdict < VERDICT_UNSENT)
@@ -473,12 +479,30 @@ on_answered(struct branch *b, enum verdict verdict)
 		hold_wait(c, &p->sync);
 }
 
+static bool
+has_written(const struct branch *b)
+{
+	return ((const struct part *)b)->txn->is_writing;
+}
+
+static void
+describe(const struct branch *b, char name[TXN_NAME_MAX])
+{
+	const struct txn *t = ((const struct part *)b)->txn;
+
+	(void)snprintf(name, TXN_NAME_MAX, "a transaction");
+	if (t->ops->describe != NULL)
+		t->ops->describe(t->context, name);
+}
+
 static void
 ask_here(struct part *p)
 {
 	static const struct branch_ops ops = {.running = on_running,
 	    .watch = watch_here,
 	    .extend = extend_answer,
+	    .has_written = has_written,
+	    .describe = describe,
 	    .answered = on_answered};
 
 	if (p->flags & TXN_BEGINS)
@@ -626,6 +650,8 @@ ask_peer(struct part *p)
 
 	if ((p->flags & TXN_BEGINS) && (l = link_of(w, p->node_id)) != NULL)
 		p->generation = link_generation(l);
+	if (p->txn->is_interactive && !p->txn->is_guest && p->txn->asked_at == 0)
+		p->txn->asked_at = monotonic_us();
 	p->sent = 0;
 	p->is_sending = true;
 	TAILQ_INSERT_TAIL(&w->cluster->txn->sending, p, entry);

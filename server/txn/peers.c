@@ -4,6 +4,7 @@
  * timeout, and later messages get the verdict EXPIRED. A branch that has begun the steps of a message
  * executes them all.
  */
+#include <stdio.h>
 #include <stdlib.h>
 
 #include "base/assert.h"
@@ -209,6 +210,23 @@ extend_replies(struct branch *b, size_t n)
 	return p;
 }
 
+/* Other primaries may have written, even if this one has not. */
+static bool
+has_written(const struct branch *b)
+{
+	return b->writes;
+}
+
+static void
+describe(const struct branch *b, char name[TXN_NAME_MAX])
+{
+	const struct link *l = ((const struct peer_branch *)b)->link;
+	const struct slice node = txn_node_name(b->worker, l != NULL ? link_node_id(l) : 0);
+
+	(void)snprintf(name, TXN_NAME_MAX, "a transaction or script of %s%.*s",
+	    node.len > 0 ? "node " : "another node", (int)node.len, node.ptr);
+}
+
 static struct peer_branch *
 branch_new(struct link *l, uint64_t number)
 {
@@ -217,6 +235,8 @@ branch_new(struct link *l, uint64_t number)
 	    .hosted_watch = hosted_watch_of,
 	    .guest = guest_of,
 	    .extend = extend_replies,
+	    .has_written = has_written,
+	    .describe = describe,
 	    .answered = on_answered};
 	struct peer_branch *pb = answerer_make(l) != NULL ? calloc(1, sizeof(*pb)) : NULL;
 

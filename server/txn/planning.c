@@ -308,6 +308,18 @@ txn_resume(struct txn *t)
 	txn_on_verdict(t);
 }
 
+bool
+txn_has_written(const struct txn *t)
+{
+	return t->changed;
+}
+
+uint64_t
+txn_waited_us(const struct txn *t)
+{
+	return t->waited_us;
+}
+
 void
 txn_note_effect(struct txn *t)
 {

@@ -18,12 +18,9 @@
 #include "server/settings/settings.h"
 #include "server/txn/impl.h"
 
-/* How long a planned move of keys waits for the transactions that hold them. */
-#define DRAIN_MS 100u
-
-/* Locks that took longer to get are confirmed before the first step. The rest of DRAIN_MS is for the
+/* Locks that took longer to get are confirmed before the first step. The rest of TXN_DRAIN_MS is for the
  * rounds. */
-#define CONFIRM_MS (DRAIN_MS / 4)
+#define CONFIRM_MS (TXN_DRAIN_MS / 4)
 
 static const struct {
 	bool retry, ran;
@@ -47,6 +44,13 @@ end_delay(struct txn *t)
 }
 
 static void
+set_writing(struct txn *t, bool is_writing)
+{
+	store_relaxed(&t->worker->unfinished, t->worker->unfinished - t->is_writing + is_writing);
+	t->is_writing = is_writing;
+}
+
+static void
 finish(struct txn *t, enum txn_result result)
 {
 	struct worker *w = t->worker;
@@ -57,6 +61,7 @@ finish(struct txn *t, enum txn_result result)
 	if (w->cluster != NULL)
 		TAILQ_REMOVE(&w->cluster->txn->txns, t, entry);
 	(void)end_delay(t);
+	set_writing(t, false);
 	key_wait_end(&t->turn);
 	t->phase = PHASE_OVER;
 	t->result = result;
@@ -218,6 +223,8 @@ send_round(struct txn *t)
 		buffer_append_counted(&t->parts[i].message, SLICE_LITERAL(""));
 		t->secures = false;
 	}
+	for (unsigned i = 0; i < t->part_count && !t->is_writing; i++)
+		set_writing(t, t->parts[i].may_change);
 	for (int here = 0; here <= 1; here++)
 		for (struct part *p = t->parts; p < t->parts + t->part_count; p++)
 			if (p->is_here == here && (p->steps > 0 || t->last_round))
@@ -432,6 +439,7 @@ begin(struct txn *t)
 		retry_or_fail(t, refusal, retry);
 		return;
 	}
+	set_writing(t, false);
 	t->round = 0;
 	t->waits_in_order = t->has_confirmed = t->lapsed = false;
 	t->begun = t->kept = t->worker->cluster != NULL ? clock_of(t->worker) : 0;
@@ -624,21 +632,4 @@ txn_is_busy(const struct worker *w)
 {
 	return !TAILQ_EMPTY(&w->cluster->txn->txns) || !TAILQ_EMPTY(&w->cluster->txn->branches) ||
 	    remainders_are_fetched(w);
-}
-
-bool
-txn_lets_go(struct worker *w)
-{
-	struct txn_worker *tw = w->cluster->txn;
-	const struct branch *b;
-
-	if (tw->draining == 0)
-		tw->draining = link_now(w);
-	TAILQ_FOREACH(b, &tw->branches, entry)
-		if ((b->state == BRANCH_HOLDING || b->state == BRANCH_RUNNING ||
-			b->growths != NULL) &&
-		    link_now(w) - tw->draining < DRAIN_MS)
-			return false;
-	tw->draining = 0;
-	return true;
 }

@@ -39,6 +39,9 @@ struct worker;
 /* Bytes of a long step or reply that are copied in one turn. */
 #define TXN_COPIED_AT_ONCE ((size_t)256 << 10)
 
+#define TXN_DRAIN_MS 100u
+#define TXN_NAME_MAX 128u
+
 struct txn_ops {
 	/* Adds the steps of ROUND, and returns whether it is the last. It must be for a guest or a
 	 * loose transaction, and for one with a single part that is not interactive. While nothing can
@@ -47,6 +50,9 @@ struct txn_ops {
 
 	/* The transaction is over, and has no locks. This may be called from txn_start, and may free it. */
 	void (*done)(void *context);
+
+	/* Writes what the transaction is doing, for an operator. May be NULL. */
+	void (*describe)(void *context, char name[TXN_NAME_MAX]);
 };
 
 enum txn_result {
@@ -192,6 +198,12 @@ bool txn_start_again(struct txn *t);
 /* T may be over and freed after this. */
 void txn_resume(struct txn *t);
 
+/* Whether a write of T may have been applied. */
+bool txn_has_written(const struct txn *t);
+
+/* Microseconds for which T has waited for the answers of other nodes. */
+uint64_t txn_waited_us(const struct txn *t);
+
 /* T has had an effect that is not a step, so it must not start again. */
 void txn_note_effect(struct txn *t);
 
@@ -233,9 +245,13 @@ void txn_tick(struct worker *w);
 /* Whether W coordinates a transaction, or takes part in one. */
 bool txn_is_busy(const struct worker *w);
 
-/* Keys are about to move to other nodes. Returns false while transactions hold locks through W, for
- * at most 100 ms. New ones wait meanwhile. Call it until it returns true. */
-bool txn_lets_go(struct worker *w);
+enum txn_drain { TXN_DRAIN_WAITS, TXN_DRAIN_DONE, TXN_DRAIN_BLOCKED };
+
+/* Keys are about to move to other nodes. Waits while transactions hold locks through W: for at most
+ * TXN_DRAIN_MS, or PATIENCE_MS if one has written. If that one is still running then, NAME gets its
+ * description. New ones wait meanwhile. Call it until it no longer waits, or cancel it. */
+enum txn_drain txn_drain(struct worker *w, uint64_t patience_ms, char name[TXN_NAME_MAX]);
+void txn_drain_cancel(struct worker *w);
 
 /* The link_handler of FRAME_TXN. */
 bool txn_on_frame(struct link *l, const struct frame *frame);

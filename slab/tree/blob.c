@@ -41,7 +41,7 @@ blob_read(struct tree *t, struct entry e, uint32_t offset, uint32_t len, char *t
 		memcpy(to + done, blob_bytes(blob) + at % room, n);
 		done += n;
 	}
-	t->owner->effort += len / EFFORT_BYTES;
+	structure_spend(t->owner, len / EFFORT_BYTES);
 	return slice_of(to, len);
 }
 

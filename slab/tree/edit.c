@@ -32,7 +32,7 @@ structure_key(struct structure *s, uint32_t rank)
 {
 	const struct entry e = entry_of(s, rank);
 
-	s->effort += EFFORT_ENTRY + e.key_len / EFFORT_BYTES;
+	structure_spend(s, EFFORT_ENTRY + e.key_len / EFFORT_BYTES);
 	if (entry_spills(e) && s->is_tree)
 		return blob_read(&s->state->tree, e, 0, e.key_len, s->state->tree.key.data);
 	return slice_of(e.body, e.key_len);
@@ -43,7 +43,7 @@ structure_value(struct structure *s, uint32_t rank)
 {
 	const struct entry e = entry_of(s, rank);
 
-	s->effort += EFFORT_ENTRY + e.value_len / EFFORT_BYTES;
+	structure_spend(s, EFFORT_ENTRY + e.value_len / EFFORT_BYTES);
 	if (entry_spills(e) && s->is_tree)
 		return blob_read(
 		    &s->state->tree, e, e.key_len, e.value_len, s->state->tree.value.data);
@@ -61,7 +61,7 @@ structure_find(struct structure *s, struct slice prefix, struct slice key, uint3
 {
 	const struct sought sought = sought_of(prefix, key);
 
-	s->effort += EFFORT_EDIT;
+	structure_spend(s, EFFORT_EDIT);
 	if (s->is_tree)
 		return tree_find(&s->state->tree, &sought, rank);
 	return packed_find(&s->state->packed, &sought, rank);
@@ -84,7 +84,7 @@ bool
 structure_search(struct structure *s, struct slice key, uint32_t *rank)
 {
 	ASSERT(!s->is_tree);
-	s->effort += EFFORT_ENTRY + (uint64_t)s->count * 2;
+	structure_spend(s, EFFORT_ENTRY + (uint64_t)s->count * 2);
 	return packed_search(&s->state->packed, key, rank);
 }
 
@@ -112,7 +112,7 @@ edit_begin(struct structure *s, enum edit_kind kind, uint32_t rank, size_t n)
 		s->failure = STRUCTURE_NO_MEMORY;
 		return NULL;
 	}
-	s->effort += EFFORT_EDIT + n / EFFORT_BYTES;
+	structure_spend(s, EFFORT_EDIT + n / EFFORT_BYTES);
 	edits->data[edits->len] = (char)kind;
 	return varint_put(edits->data + edits->len + 1, rank);
 }
@@ -274,7 +274,7 @@ structure_remove(struct structure *s, uint32_t rank, uint32_t n)
 	if (to == NULL)
 		return;
 	ASSERT(n <= s->count - rank);
-	s->effort += (uint64_t)n * EFFORT_ENTRY;
+	structure_spend(s, (uint64_t)n * EFFORT_ENTRY);
 	if (s->is_tree)
 		tree_remove(&s->state->tree, rank, n);
 	else

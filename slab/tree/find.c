@@ -65,7 +65,7 @@ tree_descend(struct tree *t, uint32_t rank)
 	}
 	t->leaf = n;
 	t->base = rank - rest;
-	t->owner->effort += EFFORT_SEEK;
+	structure_spend(t->owner, EFFORT_SEEK);
 }
 
 /* Compares a large key blob by blob, because SOUGHT may lie in the tree's own buffers. */
@@ -113,7 +113,7 @@ begins_after(struct tree *t, struct node *n, uint32_t row, const struct sought *
 		return false;
 	for (; n->form == NODE_INNER; row = 0)
 		n = node_at(t->store, inner_refs(t->store, n)[row]);
-	t->owner->effort += EFFORT_EDIT;
+	structure_spend(t->owner, EFFORT_EDIT);
 	return compare_cell(t, leaf_cell(n, 0), sought) > 0;
 }
 
@@ -294,7 +294,7 @@ tree_find(struct tree *t, const struct sought *sought, uint32_t *rank)
 	}
 	t->leaf = n;
 	t->base = base;
-	t->owner->effort += EFFORT_SEEK;
+	structure_spend(t->owner, EFFORT_SEEK);
 	found = find_in_leaf(t, sought, guess, rank);
 	*rank += base;
 	return found;

@@ -196,7 +196,7 @@ node_drop(struct tree *t, struct node *n, uint32_t nodes)
 	NODE_SET(t, n->next, t->dropped);
 	t->dropped = ref_of(t->store, n);
 	t->head.nodes -= nodes;
-	t->owner->effort += (uint64_t)nodes * EFFORT_EDIT;
+	structure_spend(t->owner, (uint64_t)nodes * EFFORT_EDIT);
 }
 
 /* A parent must be restored in one access. */

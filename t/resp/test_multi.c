@@ -419,18 +419,26 @@ Test(multi, locks_end_when_the_coordinator_is_silent)
 	stop();
 }
 
+static bool
+lets_go(struct worker *w)
+{
+	char name[TXN_NAME_MAX];
+
+	return txn_drain(w, TXN_DRAIN_MS, name) != TXN_DRAIN_WAITS;
+}
+
 Test(multi, a_move_of_keys_waits_for_locks_but_not_for_ever)
 {
 	struct worker *w;
 
 	lock_first_key();
 	w = node_worker(&t->ns, 1);
-	cr_assert_not(txn_lets_go(w));
+	cr_assert_not(lets_go(w));
 	turns(110);
-	cr_assert(txn_lets_go(w));
+	cr_assert(lets_go(w));
 	t->ns.nodes[2].stands = false;
 	HEAR(me, OK);
-	cr_assert(txn_lets_go(w));
+	cr_assert(lets_go(w));
 	stop();
 }
 
@@ -464,14 +472,14 @@ Test(multi, a_slow_transaction_stays_whole_if_keys_move)
 		lock_first_key();
 		turns(60);
 		if (is_planned)
-			cr_assert_not(txn_lets_go(node_worker(&t->ns, 1)));
+			cr_assert_not(lets_go(node_worker(&t->ns, 1)));
 		else
 			set_standing(1, CLUSTER_WAITS);
 		t->ns.nodes[2].stands = false;
 		turns(100);
 		cr_assert_eq(me->received.len, 0);
 		TALK(other, "GET %c", NIL);
-		cr_assert(txn_lets_go(node_worker(&t->ns, 1)));
+		cr_assert(lets_go(node_worker(&t->ns, 1)));
 		set_standing(1, CLUSTER_ANSWERS);
 		HEAR(me, OK);
 		TALK(other, "MGET %b %c", "*2\r\n$1\r\n1\r\n$1\r\n1\r\n");

@@ -15,8 +15,8 @@ RESP(SCRIPT_FLUSH, "script|flush", SCRIPTING, -2, 0, 0, 0, 0, SCRIPT, OTHER, scr
     "[ASYNC|SYNC]", "Empties the script cache.")
 RESP(SCRIPT_HELP, "script|help", SCRIPTING, 2, 0, 0, 0, 0, NOTHING, OTHER, help,
     "", "Lists the subcommands.")
-RESP(SCRIPT_KILL, "script|kill", SCRIPTING, 2, 0, 0, 0, CMD_ADMIN, ADMINISTER, OTHER, script_kill,
-    "", "Stops the scripts that have run for 100 ms without writing.")
+RESP(SCRIPT_KILL, "script|kill", SCRIPTING, -2, 0, 0, 0, CMD_ADMIN, ADMINISTER, OTHER, script_kill,
+    "[FORCE]", "Stops the scripts that have run for 100 ms without writing; with FORCE, also the others.")
 RESP(SCRIPT_LOAD, "script|load", SCRIPTING, 3, 0, 0, 0, RESP_PROGRAM, SCRIPT, OTHER, script_load,
     "script", "Caches a script, and returns its SHA-1.")
 RESP(SHARE_SCRIPT, "share_script", SCRIPTING, 2, 0, 0, 0, RESP_INTERNAL, SCRIPT, OTHER, share_script,

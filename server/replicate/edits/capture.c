@@ -241,6 +241,7 @@ take_grouped(struct slice *changes, struct grouped *c, struct store_key *key)
 	*key =
 	    (struct store_key){.data = changes->ptr + sizeof(*c), .len = c->nkey, .hash = c->hash};
 	slice_advance(changes, sizeof(*c) + c->nkey + c->size);
+	progress_add(sizeof(*c) + c->nkey + c->size);
 	return true;
 }
 

@@ -66,7 +66,6 @@ take_source(struct program *p, struct bitop *b)
 		memset(added, b->logic == LOGIC_AND && b->asked == FIRST_SOURCE ? 0xff : 0, more);
 	}
 	combine(b->logic, &b->result, source);
-	worker_add_effort(p->conn->worker, b->result.len);
 	return true;
 }
 

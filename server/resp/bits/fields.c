@@ -175,7 +175,6 @@ operate_on_copy(struct fields *f, const struct snapshot *old)
 	if ((copy = calloc(1, size)) == NULL)
 		return STORE_NO_MEMORY;
 	snapshot_copy(old, t, copy);
-	worker_add_effort(t->conn->worker, size);
 	if (operate_all(
 		f, &(struct store_view){.value = copy, .size = (uint32_t)size}, NULL, copy) ||
 	    size > old->view.size) {

@@ -50,7 +50,7 @@ program_context_init(struct program_context *x, struct conn *c, struct txn *t)
 	x->txn = t;
 	x->for_sidecar = c->inner && conn_front(c)->for_sidecar;
 	x->client = c->endpoint;
-	x->effort = w->effort;
+	x->effort = progress_count;
 	LIST_INSERT_HEAD(&w->programs->contexts, x, entry);
 	if (user == NULL)
 		return true;

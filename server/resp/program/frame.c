@@ -152,7 +152,7 @@ on_turn(struct key_wait *wait)
 		return;
 	f->is_suspended = false;
 	x->work = 0;
-	x->effort = x->worker->effort;
+	x->effort = progress_count;
 	txn_resume(x->txn);
 }
 
@@ -353,7 +353,7 @@ resume(struct program_frame *f)
 {
 	const struct program_context *x = f->context;
 
-	if (x->work + (x->worker->effort - x->effort) >= TURN_WORK)
+	if (x->work + (progress_count - x->effort) >= TURN_WORK)
 		return yield(f);
 	forget_command(f);
 	f->ops->resume(&f->program, f->state.data);

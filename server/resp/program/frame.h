@@ -31,7 +31,7 @@ struct program_context {
 	struct buffer names, prefixes; /* counted, beginning with the user's; slices of them */
 	struct endpoint client;        /* for the audit log */
 
-	uint64_t effort; /* worker.effort when the present turn began */
+	uint64_t effort; /* progress_count when the present turn began */
 	size_t work;     /* since then, in the same unit */
 };
 

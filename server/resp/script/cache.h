@@ -45,7 +45,7 @@ struct scripts {
 	size_t memory;      /* of all interpreters */
 	uint32_t busy[2];   /* scripts that run for long, by whether they have written */
 	uint32_t busy_ms;   /* lua-time-limit: what "long" means. SCRIPT KILL spares the others */
-	uint32_t kills;     /* calls of SCRIPT KILL */
+	uint32_t kills[2];  /* calls of SCRIPT KILL, by whether they had FORCE */
 	bool has_logged[2]; /* a refusal, by whether scripts were enabled */
 };
 

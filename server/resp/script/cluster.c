@@ -4,7 +4,7 @@
  *	[FETCH][sha]           ['1' if it was loaded, or '0'][text], or nothing
  *	[STORE][text]          nothing
  *	[FLUSH]                nothing
- *	[KILL]                 [enum kill_result]
+ *	[KILL]["force", or nothing]  [enum kill_result]
  *
  * A node that misses a STORE fetches the script when it needs it.
  */
@@ -52,13 +52,13 @@ answer_fetch(struct scripts *all, struct slice sha, struct buffer *answer)
 }
 
 static void
-answer_kill(struct scripts *all, struct buffer *answer)
+answer_kill(struct scripts *all, bool is_forced, struct buffer *answer)
 {
 	char result = load_relaxed(&all->busy[true]) > 0 ? UNKILLABLE : NOT_BUSY;
 
-	if (load_relaxed(&all->busy[false]) > 0)
+	if (load_relaxed(&all->busy[false]) > 0 || (is_forced && result == UNKILLABLE))
 		result = KILLED;
-	(void)add_relaxed(&all->kills, 1);
+	(void)add_relaxed(&all->kills[is_forced], 1);
 	buffer_append(answer, slice_of(&result, 1));
 }
 
@@ -77,7 +77,7 @@ answer_question(struct worker *w, struct slice question, struct buffer *answer)
 	else if (question.ptr[0] == FLUSH)
 		scripts_flush(scripts_of(w));
 	else if (question.ptr[0] == KILL)
-		answer_kill(scripts_of(w), answer);
+		answer_kill(scripts_of(w), slice_is(rest, "force"), answer);
 	else
 		return false;
 	return true;
@@ -185,7 +185,7 @@ tell_step(struct survey *survey)
 		resp_error(survey->conn, "NOTBUSY No scripts in execution right now.");
 	else
 		resp_error(survey->conn,
-		    "UNKILLABLE The script has already written. It is stopped after --script-timeout.");
+		    "UNKILLABLE The script has already written. SCRIPT KILL FORCE stops it, and keeps its writes.");
 	return false;
 }
 
@@ -214,7 +214,12 @@ resp_exec_script_flush(const struct resp_call *call)
 void
 resp_exec_script_kill(const struct resp_call *call)
 {
-	tell_all(call, KILL, SLICE_LITERAL(""));
+	if (call->argc == 2)
+		tell_all(call, KILL, SLICE_LITERAL(""));
+	else if (call->argc == 3 && resp_word_is(call->argv[2], "force"))
+		tell_all(call, KILL, SLICE_LITERAL("force"));
+	else
+		resp_arity_error(call);
 }
 
 void

@@ -14,20 +14,24 @@
 #include "server/resp/script/vm.h"
 #include "server/settings/settings.h"
 
-/* A microsecond of Lua as worker.effort, so that many short scripts end a turn too. */
-#define EFFORT_PER_US 256u
+/* For the keys that a script locks one by one. Each takes about 300 bytes until the script ends. */
+#define SCRIPT_KEYS_MAX 2000000u
+
+/* Without an explicit --script-timeout, each key that a script has locked adds this much time. */
+#define KEY_US 10u
 
 struct run {
 	struct program *program;
 	struct script *script; /* NULL: other nodes are asked for it */
 	struct vm *vm;
 	uint64_t begun;       /* as monotonic_us */
+	uint64_t waited;      /* txn_waited_us then */
 	enum txn_reach reach; /* of the transaction then */
 	bool has_asked;       /* other nodes, to fetch or to share the script */
 	bool has_written;
-	bool is_removing; /* its last command decides whether it begins with a removal */
-	bool is_busy;     /* it counts in scripts.busy */
-	uint32_t kills;   /* scripts.kills when it became busy */
+	bool is_removing;  /* its last command decides whether it begins with a removal */
+	bool is_busy;      /* it counts in scripts.busy */
+	uint32_t kills[2]; /* scripts.kills when it became busy */
 };
 
 /* ---------------------------------------------------------------- who may run scripts */
@@ -138,8 +142,11 @@ is_permitted(const struct resp_call *call)
 static bool
 has_valid_keys(const struct resp_call *call, const struct txn *t)
 {
-	if (txn_key_count(t) + resp_key_count(call) > PLAN_KEYS_MAX)
-		return resp_refuse(call, "ERR a script can use at most %u keys", PLAN_KEYS_MAX);
+	if (resp_key_count(call) > PLAN_KEYS_MAX)
+		return resp_refuse(
+		    call, "ERR a command of a script can have at most %u keys", PLAN_KEYS_MAX);
+	if (txn_key_count(t) + resp_key_count(call) > SCRIPT_KEYS_MAX)
+		return resp_refuse(call, "ERR a script can use at most %u keys", SCRIPT_KEYS_MAX);
 	for (uint32_t i = 0; call->key != NULL && i < resp_key_count(call); i++)
 		if (call->argv[resp_key_index(call, i)].len > KEY_BYTES_MAX)
 			return resp_refuse(call, "ERR key is longer than %u bytes", KEY_BYTES_MAX);
@@ -160,7 +167,8 @@ set_busy(struct run *r, bool is_busy)
 	if (r->is_busy == is_busy)
 		return;
 	r->is_busy = is_busy;
-	r->kills = load_relaxed(&all->kills);
+	r->kills[false] = load_relaxed(&all->kills[false]);
+	r->kills[true] = load_relaxed(&all->kills[true]);
 	(void)add_relaxed(&all->busy[r->has_written], is_busy ? 1 : UINT32_MAX);
 }
 
@@ -265,6 +273,33 @@ stop(struct run *r, const char *error)
 	    r->has_written ? " Its earlier writes remain." : "", r->script->sha);
 }
 
+/* The error if R has to stop after ELAPSED microseconds, or NULL. */
+static const char *
+reason_to_stop(const struct run *r, uint64_t elapsed)
+{
+	const struct worker *w = r->program->conn->worker;
+	const struct settings *s = w->server->settings;
+	const uint32_t *kills = scripts_of(w)->kills;
+	const uint64_t timeout = load_relaxed(&s->script_timeout) * UINT64_C(1000);
+	const bool is_explicit = load_relaxed(&s->given[SETTING_script_timeout]);
+	uint64_t excused;
+
+	if (r->is_busy &&
+	    (r->kills[true] != load_relaxed(&kills[true]) ||
+		(!r->has_written && r->kills[false] != load_relaxed(&kills[false]))))
+		return "ERR Script killed by user with SCRIPT KILL...";
+	if (s->durable && txn_has_written(txn_of(r)))
+		return NULL;
+	if (elapsed / 1000 >= load_relaxed(&s->script_max_time) && !is_explicit)
+		return "ERR Script stopped: it has run for longer than --max-script-time.";
+	if (likely(elapsed < timeout))
+		return NULL;
+	excused = txn_waited_us(txn_of(r)) - r->waited + txn_key_count(txn_of(r)) * KEY_US;
+	return is_explicit || elapsed >= timeout + excused
+	    ? "ERR Script stopped: it has run for longer than --script-timeout."
+	    : NULL;
+}
+
 /* Returns whether the script has come to its end. */
 static bool
 run_some(struct run *r)
@@ -276,17 +311,17 @@ run_some(struct run *r)
 	struct worker *w = r->program->conn->worker;
 	const uint64_t now = monotonic_us();
 	enum vm_status status = VM_NO_MEMORY;
+	const char *reason;
 
-	r->begun = r->begun != 0 ? r->begun : now;
+	if (r->begun == 0) {
+		r->begun = now;
+		r->waited = txn_waited_us(txn_of(r));
+	}
 	set_busy(r, (now - r->begun) / 1000 >= load_relaxed(&scripts_of(w)->busy_ms));
-	if (r->is_busy && !r->has_written && r->kills != load_relaxed(&scripts_of(w)->kills))
-		stop(r, "ERR Script killed by user with SCRIPT KILL...");
-	else if ((now - r->begun) / 1000 >= load_relaxed(&w->server->settings->script_timeout))
-		stop(r, "ERR Script stopped: it has run for longer than --script-timeout.");
+	if ((reason = reason_to_stop(r, now - r->begun)) != NULL)
+		stop(r, reason);
 	else if (r->vm == NULL || (status = vm_resume(r->vm, now)) > VM_DONE)
 		stop(r, errors[status]);
-	if (status == VM_DONE)
-		worker_add_effort(w, vm_turn_us(r->vm) * EFFORT_PER_US);
 	return status == VM_DONE;
 }
 
@@ -409,6 +444,12 @@ eval_resume(struct program *p, void *state)
 		note_removal(r);
 	if ((r->vm != NULL || prepare(p, r)) && run_some(r))
 		counter_add(p->conn->worker, scripts_run, 1);
+}
+
+const char *
+script_sha_of(const struct program_frame *f)
+{
+	return f->admit == admit ? ((const struct run *)(void *)f->state.data)->script->sha : NULL;
 }
 
 void

@@ -8,6 +8,7 @@
 #include "server/forward/survey.h"
 #include "server/resp/script/source.h"
 
+struct program_frame;
 struct resp_call;
 struct txn;
 
@@ -26,6 +27,9 @@ void script_run(const struct resp_call *call);
 /* Before each step of any report of C. If script_run has begun it, scripts at the front of INPUT may
  * join it (convoy.c). */
 void script_take_followers(struct conn *c, struct slice *input);
+
+/* The SHA-1 of the script that F runs, or NULL if it is another program. */
+const char *script_sha_of(const struct program_frame *f);
 
 extern const struct survey_topic script_topic;
 

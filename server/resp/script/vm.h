@@ -30,9 +30,6 @@ struct vm *vm_begin(struct program *p, struct script *script, bool only_compiles
 /* Runs the script for a short time. NOW is monotonic_us. Only VM_PAUSED allows another call. */
 enum vm_status vm_resume(struct vm *vm, uint64_t now);
 
-/* Microseconds since the script last let other clients run, up to the length of a turn. */
-uint64_t vm_turn_us(const struct vm *vm);
-
 /* Whether the script only asks if its command is permitted, and expects a boolean. */
 bool vm_only_asks(const struct vm *vm);
 

@@ -148,7 +148,6 @@ run_slice(struct attempt *a, const void *state)
 		a->notes.len = noted;
 	}
 	structure_fini(&a->k.s);
-	worker_add_effort(c->worker, a->k.s.effort * COLLECTION_BYTES_PER_EFFORT);
 	return result;
 }
 

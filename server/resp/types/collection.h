@@ -27,9 +27,6 @@
 /* The work of a body for one element, besides that of the store. */
 #define COLLECTION_LOOP_EFFORT 20u
 
-/* Converts s.effort to worker.effort, which counts copied bytes. */
-#define COLLECTION_BYTES_PER_EFFORT 4u
-
 struct collection {
 	struct structure s;
 	const struct resp_call *call;
@@ -66,7 +63,8 @@ void collection_overrun(struct collection *k);
 static inline bool
 collection_pause(struct collection *k)
 {
-	if (unlikely((k->s.effort += COLLECTION_LOOP_EFFORT) > k->budget))
+	structure_spend(&k->s, COLLECTION_LOOP_EFFORT);
+	if (unlikely(k->s.effort > k->budget))
 		collection_overrun(k);
 	return k->has_paused || structure_has_failed(&k->s);
 }

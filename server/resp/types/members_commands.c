@@ -125,7 +125,7 @@ scan_compare(struct collection *k, struct scan *scan)
 
 		if (takes_all || glob_match_within(scan->pattern, member, &left))
 			buffer_append_u64(k->notes, scan->rank);
-		k->s.effort += steps - left;
+		structure_spend(&k->s, steps - left);
 		if (left == 0) {
 			resp_error(
 			    k->conn, "ERR comparing a member with this pattern takes too long");

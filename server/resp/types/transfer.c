@@ -26,7 +26,6 @@ transfer_read(const struct target *t, struct resp_item *item, char **copy)
 	piece->next = piece->next < s.count ? piece->next : 0;
 	structure_cancel(&s);
 	structure_fini(&s);
-	worker_add_effort(t->conn->worker, s.effort * COLLECTION_BYTES_PER_EFFORT);
 	*copy = entries.data;
 	item->value = buffer_bytes(&entries);
 	return !entries.failed;
@@ -97,7 +96,6 @@ add_piece(struct resp_session *s, const struct target *t, const struct resp_item
 		add_members(s->draft, item->value);
 	else
 		structure_import(s->draft, item->value);
-	worker_add_effort(t->conn->worker, s->draft->effort * COLLECTION_BYTES_PER_EFFORT);
 	return s->draft->failure;
 }
 

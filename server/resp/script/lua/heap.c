@@ -7,12 +7,12 @@
 #include <string.h>
 
 #include "server/resp/script/lua/impl.h"
+#include "server/settings/settings.h"
 
 #define SHARED_BLOCK ((size_t)32 << 10)
 
-/* All heaps together may have so many times the limit of one. That never stops a small one. */
-#define LIMITS_PER_NODE 4u
-#define ALWAYS_GRANTED  ((size_t)1 << 20)
+/* The limit for all heaps together never stops a small one. */
+#define ALWAYS_GRANTED ((size_t)1 << 20)
 
 struct heap_block {
 	_Alignas(HEAP_GRAIN) LIST_ENTRY(heap_block) entry;
@@ -26,7 +26,8 @@ vm_need(struct vm *vm, size_t n)
 	if (n > vm->limit || vm->heap.size > vm->limit - n)
 		vm_stop(vm, VM_OVER_LIMIT);
 	if (vm->heap.size + n > ALWAYS_GRANTED &&
-	    load_relaxed(&scripts_of(vm->worker)->memory) + n > LIMITS_PER_NODE * vm->limit)
+	    load_relaxed(&scripts_of(vm->worker)->memory) + n >
+		settings_scripts_memory(vm->worker->server->settings))
 		vm_stop(vm, VM_NO_MEMORY);
 }
 
@@ -116,6 +117,7 @@ heap_fini(struct vm *vm)
 	for (block = LIST_FIRST(&vm->heap.blocks); block != NULL; block = next) {
 		next = LIST_NEXT(block, entry);
 		free(block);
+		progress_add(HEAP_SMALL_MAX);
 	}
 	account(vm, -vm->heap.size);
 }

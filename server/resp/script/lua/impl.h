@@ -92,6 +92,9 @@ truncated(double x)
 void vm_pause(struct vm *vm);
 _Noreturn void vm_stop(struct vm *vm, enum vm_status status);
 
+/* Until the next check, library functions may work through BYTES without a pause (core/busy.h). */
+void vm_expect(struct vm *vm, size_t bytes);
+
 /* Yields if the turn is over, and stops if the stack is too deep. */
 void vm_check(struct vm *vm);
 

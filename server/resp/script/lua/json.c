@@ -28,6 +28,7 @@ call_cjson(lua_State *lua)
 	lua_pushvalue(lua, lua_upvalueindex(1));
 	lua_insert(lua, 1);
 	vm_of(lua)->is_in_cjson = true;
+	vm_expect(vm_of(lua), vm_of(lua)->limit);
 	status = lua_pcall(lua, lua_gettop(lua) - 1, LUA_MULTRET, 0);
 	leave_cjson(vm_of(lua));
 	return status == 0 ? lua_gettop(lua) : luaL_error(lua, "%s", lua_tostring(lua, -1));

@@ -23,6 +23,13 @@
 #define HOOK_PERIOD_LARGE 4
 #define LARGE_HEAP        ((size_t)1 << 20)
 
+/* As progress: the work between two checks, and that of a short script. */
+#define CHECK_WORK  64u
+#define SCRIPT_WORK 512u
+
+/* A function of LuaJIT or cjson needs less than a millisecond for so many bytes of the heap. */
+#define HEAP_PER_MS ((size_t)16 << 10)
+
 /* A worker keeps so many interpreters with their compiled scripts. Only the first may be large. */
 #define IDLE_MAX      16u
 #define IDLE_HEAP_MAX ((size_t)4 << 20)
@@ -55,11 +62,20 @@ on_hook(lua_State *lua, lua_Debug *where UNUSED)
 }
 
 void
+vm_expect(struct vm *vm, size_t bytes)
+{
+	busy_expect(vm->worker, (uint32_t)(bytes / HEAP_PER_MS));
+}
+
+void
 vm_check(struct vm *vm)
 {
 	const int period = vm->heap.size > LARGE_HEAP ? HOOK_PERIOD_LARGE : HOOK_PERIOD;
 
 	vm->work = 0;
+	progress_add(CHECK_WORK);
+	if (vm->heap.size > LARGE_HEAP)
+		vm_expect(vm, vm->heap.size);
 	if (vm->lua != NULL && lua_gethookcount(vm->lua) != period)
 		(void)lua_sethook(vm->lua, on_hook, LUA_MASKCOUNT, period);
 	if (fiber_depth(vm->fiber) > STACK_LIMIT && !vm->is_in_cjson)
@@ -272,6 +288,7 @@ vm_begin(struct program *p, struct script *script, bool only_compiles)
 	vm->limit = load_relaxed(&w->server->settings->script_memory);
 	vm->turn_ends = 0;
 	vm->line = 0;
+	progress_add(SCRIPT_WORK);
 	return vm;
 }
 
@@ -281,16 +298,12 @@ vm_resume(struct vm *vm, uint64_t now)
 	ASSERT(vm->status == VM_PAUSED);
 	if (vm->turn_ends == 0)
 		vm->turn_ends = now + TURN_US;
+	if (unlikely(vm->heap.size > LARGE_HEAP))
+		vm_expect(vm, vm->heap.size);
 	fiber_resume(vm->fiber);
+	if (unlikely(vm->worker->busy.call != 0))
+		vm_expect(vm, 0);
 	return vm->status;
-}
-
-uint64_t
-vm_turn_us(const struct vm *vm)
-{
-	const uint64_t now = monotonic_us();
-
-	return now < vm->turn_ends ? now + TURN_US - vm->turn_ends : TURN_US;
 }
 
 void

@@ -133,6 +133,7 @@ take_event(struct object_builder *b, const struct rdb_event *e)
 	if (b->draft == NULL || b->words.failed)
 		return STRUCTURE_NO_MEMORY;
 	fits = add_event(b, e);
+	progress_add((EVENT_EFFORT + b->reader.decoded) * STRUCTURE_WORK_PER_EFFORT);
 	b->effort += EVENT_EFFORT + b->draft->effort + b->reader.decoded;
 	b->draft->effort = b->reader.decoded = 0;
 	return fits || structure_has_failed(b->draft) ? b->draft->failure : STRUCTURE_INVALID;

@@ -153,8 +153,9 @@ restore(struct conn *c, const struct command *cmd, const struct store_key *key,
 		resp_raw(c, REPLY_PIECE_MISSING);
 		return;
 	}
+	effort = progress_count;
 	add_piece(u, cmd->value);
-	effort = u->builder.effort * COLLECTION_BYTES_PER_EFFORT;
+	effort = progress_count - effort;
 	if (has_more) {
 		alarm_set(c->worker, &u->alarm, worker_clock_ms(c->worker) + PATIENCE_MS);
 		resp_raw(c, SLICE_LITERAL("HD\r\n"));
@@ -164,9 +165,8 @@ restore(struct conn *c, const struct command *cmd, const struct store_key *key,
 		resp_raw(c, finish(u, head, cmd->meta.flags & META_FLAG('c') ? receipt : NULL));
 		abandon(c);
 	}
-	worker_add_effort(c->worker, effort);
 	/* A command that begins a report does not wait for the disk or the replicas. */
-	if (effort >= WORKER_STEP_EFFORT && (has_more || !c->worker->holds_writes))
+	if (effort >= WORKER_STEP_WORK && (has_more || !c->worker->holds_writes))
 		resp_pace(c, effort);
 }
 

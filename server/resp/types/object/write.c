@@ -111,7 +111,7 @@ pack_length(struct structure *s, struct object_ranks messages)
 	for (size_t bytes = 0;
 	     n < PACK_MESSAGES && bytes < PACK_BYTES && messages.next + n < messages.end; n++)
 		bytes += structure_value_len(s, messages.next + n);
-	s->effort += (uint64_t)n * STEP_EFFORT;
+	structure_spend(s, (uint64_t)n * STEP_EFFORT);
 	return n;
 }
 
@@ -261,7 +261,7 @@ object_write(struct object_cursor *at, struct structure *s, uint64_t budget, str
 		const size_t before = out->len;
 
 		at->stage = steps[at->stage](at, s, out);
-		s->effort += STEP_EFFORT + (out->len - before) * (at->is_for_dump ? 3 : 1);
+		structure_spend(s, STEP_EFFORT + (out->len - before) * (at->is_for_dump ? 3 : 1));
 	}
 	return at->stage == DONE;
 }

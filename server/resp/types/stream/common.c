@@ -188,7 +188,7 @@ stream_reply_message(struct collection *k, uint32_t rank)
 	resp_array(k->conn, stream_count_words(words));
 	while (stream_take_word(&words, &word)) {
 		resp_bulk(k->conn, word);
-		k->s.effort += COLLECTION_LOOP_EFFORT;
+		structure_spend(&k->s, COLLECTION_LOOP_EFFORT);
 	}
 }
 

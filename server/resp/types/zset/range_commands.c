@@ -37,7 +37,7 @@ reply_member(struct collection *k, const struct walk *w, uint32_t rank)
 		resp_array(k->conn, 2);
 	resp_bulk(k->conn, zset_at(&k->s, rank, &score));
 	resp_double(k->conn, score);
-	k->s.effort += SCORE_EFFORT;
+	structure_spend(&k->s, SCORE_EFFORT);
 }
 
 /* ---------------------------------------------------------------- ZRANGE and its older forms */

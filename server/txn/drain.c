@@ -1,0 +1,83 @@
+/* server/txn/drain.c: lets the transactions of a worker end before its keys move; see txn.h. */
+#include "base/monotonic.h"
+#include "cluster/ring.h"
+#include "server/txn/impl.h"
+
+/* Released keys that stay here are served again when the vote has ended. */
+#define PAUSE_MS 1500u
+
+static bool
+holds_keys(const struct branch *b)
+{
+	return b->state == BRANCH_HOLDING || b->state == BRANCH_RUNNING || b->growths != NULL;
+}
+
+enum txn_drain
+txn_drain(struct worker *w, uint64_t patience_ms, char name[TXN_NAME_MAX])
+{
+	struct txn_worker *tw = w->cluster->txn;
+	const struct branch *b, *writer = NULL;
+	bool any = false;
+
+	if (tw->draining == 0)
+		tw->draining = link_now(w);
+	TAILQ_FOREACH(b, &tw->branches, entry) {
+		any |= holds_keys(b);
+		if (writer == NULL && holds_keys(b) && b->ops->has_written(b))
+			writer = b;
+	}
+	if (any && link_now(w) - tw->draining < (writer != NULL ? patience_ms : TXN_DRAIN_MS))
+		return TXN_DRAIN_WAITS;
+	tw->draining = 0;
+	if (writer == NULL)
+		return TXN_DRAIN_DONE;
+	writer->ops->describe(writer, name);
+	return TXN_DRAIN_BLOCKED;
+}
+
+void
+txn_drain_cancel(struct worker *w)
+{
+	w->cluster->txn->draining = 0;
+}
+
+bool
+branch_delays_move(const struct branch *b)
+{
+	const struct cluster_worker *cw = b->worker->cluster;
+	uint64_t held_until;
+
+	if (cw == NULL || (b->asked & (ASK_END | ASK_GROW)) || b->has_run || b->steps.len > 0)
+		return false;
+	held_until = load_relaxed(&cw->cluster->transactions_held_until);
+	return cw->txn->draining != 0 || (unlikely(held_until != 0) && monotonic_ms() < held_until);
+}
+
+bool
+branch_is_primary(const struct branch *b, const struct topology *t)
+{
+	const struct cluster_worker *cw = b->worker->cluster;
+	struct slice keys = b->keys;
+	struct branch_key k;
+
+	while (branch_take_name(&keys, &k))
+		if (!cluster_owns(cw->cluster, t,
+			ring_hash_key(topology_kind(t), slice_of(k.key.data, k.key.len))))
+			return false;
+	return true;
+}
+
+bool
+branch_awaits_vote(struct branch *b)
+{
+	const struct cluster_worker *cw = b->worker->cluster;
+
+	if (b->state == BRANCH_WAITING || b->lingers || (cw->next == NULL && b->paused_at == 0) ||
+	    (b->paused_at != 0 && link_now(b->worker) - b->paused_at >= PAUSE_MS) ||
+	    !branch_is_primary(b, cw->topology) ||
+	    (cw->next != NULL && !branch_is_primary(b, cw->next)))
+		return false;
+	if (b->paused_at == 0)
+		b->paused_at = link_now(b->worker);
+	return true;
+}
