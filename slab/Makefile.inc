@@ -27,6 +27,7 @@ slab_libslab_a_SOURCES = \
 	slab/notes.c slab/notes.h \
 	slab/observe.c slab/observe.h \
 	slab/overdraft.c slab/overdraft.h \
+	slab/policy.c slab/policy.h \
 	slab/write_reserve.c slab/write_reserve.h \
 	slab/page_size.h \
 	slab/pending.c slab/pending.h \

@@ -26,9 +26,11 @@
 #include "slab/balance.h"
 #include "slab/compress/hooks.h"
 #include "slab/donor.h"
+#include "slab/evict.h"
 #include "slab/ghost.h"
 #include "slab/maintenance.h"
 #include "slab/move.h"
+#include "slab/policy.h"
 #include "slab/quota/slot.h"
 #include "slab/ref.h"
 #include "slab/split.h"
@@ -476,6 +478,18 @@ balance_claim_due(struct store *st, struct slab_class *c)
 	store_relaxed(&st->strays.left_room, came);
 	lock_release(&st->mover.lock);
 	return came;
+}
+
+bool
+balance_claim_by_policy(struct store *st, struct slab_class *c)
+{
+	struct victim own;
+
+	if (load_relaxed(&st->automove) == 0 || !evict_preview(st, c, &own) ||
+	    policy_donor(st, c) == 0 || !balance_claim(st, c, CLAIM_MUST))
+		return false;
+	store_relaxed(&c->until_comparison, 0u);
+	return true;
 }
 
 /* Classes with few items hand spare pages back and forth, so only growth is limited. */

@@ -25,6 +25,9 @@ bool balance_top_up(struct store *st, struct slab_class *c);
  * donor_for_share, or strays have left a page to spare. */
 bool balance_claim_due(struct store *st, struct slab_class *c);
 
+/* Like CLAIM_MUST, but only if C has a victim and there is a policy_donor. */
+bool balance_claim_by_policy(struct store *st, struct slab_class *c);
+
 /* A slice of balancing, for the maintenance thread; returns the milliseconds until the next is
  * due. */
 unsigned balance_maintenance(struct store *st);

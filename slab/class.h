@@ -132,15 +132,16 @@ struct slab_class {
 	uint32_t demand, served_by; /* atomic; see quota/subset.c */
 
 	struct queue small, main;
-	uint64_t bytes;          /* bytes that the queued items ask for */
-	uint64_t random;         /* state of class_random */
-	uint64_t sampled_victim; /* the seqno of a sampling policy's last victim, or 0; atomic */
-	uint32_t since_grant;    /* chunks evicted since the class last got a page; atomic */
-	uint32_t shields_until;  /* atomic: until then it has only shielded items; see evict.c */
-	uint32_t stray_rest;     /* see STRAY_REST in evict.c */
-	uint32_t stuck_until;    /* atomic: until then it has nothing that the policy may evict */
-	uint32_t gained;         /* the clock when it did */
-	uint32_t earliest;       /* no item of this class expires before; any thread lowers it */
+	uint64_t bytes;            /* bytes that the queued items ask for */
+	uint64_t random;           /* state of class_random */
+	uint64_t sampled_victim;   /* the seqno of a sampling policy's last victim, or 0; atomic */
+	uint32_t since_grant;      /* chunks evicted since the class last got a page; atomic */
+	uint32_t until_comparison; /* atomic: evictions; see policy.h */
+	uint32_t shields_until;    /* atomic: until then it has only shielded items; see evict.c */
+	uint32_t stray_rest;       /* see STRAY_REST in evict.c */
+	uint32_t stuck_until;      /* atomic: until then it has nothing that the policy may evict */
+	uint32_t gained;           /* the clock when it did */
+	uint32_t earliest;         /* no item of this class expires before; any thread lowers it */
 
 	/* Where allocations go on to look for expired items: a place in PAGES and a chunk there. */
 	uint32_t glance_slot, glance_chunk;

@@ -5,6 +5,7 @@
 #include "slab/donor.h"
 #include "slab/ghost.h"
 #include "slab/move.h"
+#include "slab/policy.h"
 #include "slab/quota/slot.h"
 #include "slab/thread.h"
 
@@ -178,7 +179,8 @@ donor_idle(struct store *st, struct slab_class *to) REQUIRES(st->mover.lock)
 		/* A sampling policy can keep TO's oldest item while it evicts all new items. */
 		if (age > 0 && victim < tail && class_writes(st, c) == c->window_sets)
 			mine = victim;
-		if (age > oldest && age > mine / AGE_RATIO_DEN * AGE_RATIO_NUM) {
+		if (age > oldest && age > mine / AGE_RATIO_DEN * AGE_RATIO_NUM &&
+		    !policy_protects(st, c, to)) {
 			oldest = age;
 			best = id;
 		}
@@ -262,6 +264,8 @@ donor_choose(struct store *st, struct slab_class *to, bool any)
 	if (!store_may_evict(st))
 		return 0;
 	from = donor_for_share(st, to);
+	if (from == 0 && any)
+		from = policy_donor(st, to);
 	if (from == 0)
 		from = donor_idle(st, to);
 	if (from == 0 && any)
@@ -291,8 +295,9 @@ donor_loose(struct store *st)
 uint32_t
 donor_for_limit(struct store *st)
 {
-	const struct slab_class *nobody = &st->classes[0];
+	struct slab_class *nobody = &st->classes[0];
 	const uint32_t spare = donor_with_spare(st, nobody);
+	uint32_t from;
 
 	/* Strays are about to leave as many pages as they have taken from the reserve. */
 	for (unsigned slot = 0; slot < slots_made(st); slot++)
@@ -304,6 +309,8 @@ donor_for_limit(struct store *st)
 	    (load_relaxed(&st->strays.left_room) ||
 		load_relaxed(&st->classes[spare].gained) != load_relaxed(&st->now)))
 		return spare;
+	if (!store_has_pools(st) && (from = policy_donor(st, nobody)) != 0)
+		return from;
 	return store_may_evict(st) ? donor_any(st, nobody) : 0;
 }
 
@@ -441,7 +448,8 @@ donor_pair(struct store *st, uint32_t *from, uint32_t *to)
 			const struct offer *g = b == t ? &b->inside : &b->outside;
 
 			if (g->giver == NULL || t->gain < g->loss * WORTH_RATIO ||
-			    t->gain - g->loss <= best || !may_evict_for(st, g->giver, t->taker))
+			    t->gain - g->loss <= best || !may_evict_for(st, g->giver, t->taker) ||
+			    policy_protects(st, g->giver, t->taker))
 				continue;
 			best = t->gain - g->loss;
 			*from = g->giver->id;

@@ -18,6 +18,7 @@
 #include "slab/compress/hooks.h"
 #include "slab/expire.h"
 #include "slab/overdraft.h"
+#include "slab/policy.h"
 #include "slab/queue.h"
 #include "slab/quota/slot.h"
 #include "slab/release.h"
@@ -352,6 +353,33 @@ evict_next(struct store *st, struct slab_class *c)
 }
 
 bool
+evict_preview(struct store *st, struct slab_class *c, struct victim *v)
+{
+	const uint32_t now = load_relaxed(&st->now);
+	uint64_t sampled;
+	uint32_t ref;
+
+	lock_take(&c->lock);
+	sampled = load_relaxed(&c->sampled_victim);
+	ref = sample_victim(st, c);
+	store_relaxed(&c->sampled_victim, sampled);
+	if (ref != 0 && is_shielded(st, c, item_at(st, ref)))
+		ref = 0;
+	if (ref != 0) {
+		const struct item *it = item_at(st, ref);
+		const unsigned heat = load_relaxed(&it->heat), hits = heat & HEAT_COUNT;
+
+		v->idle = (uint16_t)(now - load_relaxed(&it->atime));
+		v->remaining = item_expiry(it) > now ? item_expiry(it) - now : 0;
+		v->writes = load_relaxed(&st->seqno) - item_seqno(it);
+		v->hits = hits > v->idle / 60u ? hits - v->idle / 60u : 0;
+		v->is_fetched = heat & HEAT_FETCHED;
+	}
+	lock_release(&c->lock);
+	return ref != 0;
+}
+
+bool
 evict_one(struct store *st, struct slab_class *c, bool is_forced)
 {
 	uint32_t ref;
@@ -421,6 +449,9 @@ make_room(struct store *st, struct slab_class *c)
 		return expire_class(st, c) > 0 ||
 		    balance_claim(st, c, store_has_pools(st) ? CLAIM_NEED : CLAIM_WANT);
 	if (store_has_pools(st) && balance_claim_due(st, c))
+		return true;
+	if (unlikely(policy_ranks_items(class_eviction(c))) && policy_is_due(c) &&
+	    balance_claim_by_policy(st, c))
 		return true;
 	if (unlikely(load_relaxed(&c->may_top_up)) && balance_top_up(st, c))
 		return true;

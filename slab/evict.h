@@ -37,4 +37,8 @@ bool eviction_takes_any(enum store_eviction e);
  * its links. */
 bool evictable(const struct store *st, const struct item *it);
 
+/* Describes the item that C's sampling policy would evict. False if there is none. */
+struct victim;
+bool evict_preview(struct store *st, struct slab_class *c, struct victim *v);
+
 #endif

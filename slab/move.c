@@ -233,6 +233,8 @@ chunk_occupant(struct store *st, struct slab_class *c, uint32_t ref, bool mainte
 			o.worth = 0;
 		o.evictable = evictable(st, it) && (st->mover.is_forced || !is_awaited) &&
 		    (o.dead || !quota_is_owed(st, c));
+		if (o.worth == 0 && class_eviction(c) == STORE_EVICT_VOLATILE_TTL)
+			o.worth = 1;
 		if (!o.evictable || is_awaited)
 			o.worth = PART_WORTH;
 		if (!owned && !maintenance && pieces_many(st, it))

@@ -1,0 +1,77 @@
+/* slab/policy.c: see policy.h. */
+#include "slab/policy.h"
+
+#include "slab/evict.h"
+
+/* A class compares so often while it evicts a page's worth of items. */
+#define COMPARISONS 4u
+
+/* Seconds and hits are counted coarsely. */
+#define MARGIN 2u
+
+static bool
+goes_before(enum store_eviction e, const struct victim *a, const struct victim *b)
+{
+	if (e == STORE_EVICT_VOLATILE_TTL)
+		return a->remaining < b->remaining;
+	if (eviction_is_lfu(e))
+		return a->hits < b->hits;
+	return a->idle != b->idle ? a->idle > b->idle : a->writes > b->writes;
+}
+
+/* Within one second, only the order of writes is known. That says nothing about an item that was read. */
+static bool
+clearly_goes_before(enum store_eviction e, const struct victim *a, const struct victim *b)
+{
+	if (e == STORE_EVICT_VOLATILE_TTL)
+		return 2 * (uint64_t)a->remaining + MARGIN <= b->remaining;
+	if (eviction_is_lfu(e))
+		return a->hits + MARGIN <= b->hits;
+	return a->idle >= 2 * b->idle + MARGIN ||
+	    (!a->is_fetched && a->idle >= b->idle && a->writes > 2 * b->writes);
+}
+
+bool
+policy_is_due(struct slab_class *c)
+{
+	const uint32_t left = load_relaxed(&c->until_comparison);
+
+	store_relaxed(&c->until_comparison, left > 0 ? left - 1 : c->per_page / COMPARISONS);
+	return left == 0;
+}
+
+uint32_t
+policy_donor(struct store *st, struct slab_class *to)
+{
+	const enum store_eviction e = class_eviction(to);
+	struct victim own, best = {0}, other;
+	uint32_t donor = 0;
+
+	if (!policy_ranks_items(e))
+		return 0;
+	for (uint32_t n = 1; n <= st->nclasses; n++) {
+		struct slab_class *c = slot_class(st, to->slot, n);
+
+		/* Otherwise classes would take their only pages from each other. */
+		if (c == to || load_relaxed(&c->npages) < 2 || class_is_stuck(st, c) ||
+		    class_shields_items(st, c) || !evict_preview(st, c, &other))
+			continue;
+		if (donor == 0 || goes_before(e, &other, &best)) {
+			donor = c->id;
+			best = other;
+		}
+	}
+	if (donor == 0 || to->id == 0 || !evict_preview(st, to, &own))
+		return donor;
+	return clearly_goes_before(e, &best, &own) ? donor : 0;
+}
+
+bool
+policy_protects(struct store *st, struct slab_class *from, struct slab_class *to)
+{
+	struct victim theirs, own;
+
+	return class_eviction(to) == STORE_EVICT_VOLATILE_TTL && classes_share_pool(from, to) &&
+	    evict_preview(st, from, &theirs) && evict_preview(st, to, &own) &&
+	    goes_before(STORE_EVICT_VOLATILE_TTL, &own, &theirs);
+}
