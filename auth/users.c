@@ -75,12 +75,16 @@ is_quoted(struct slice text)
 		(unsigned char)text.ptr[2] >= 0x98 && (unsigned char)text.ptr[2] <= 0x9F);
 }
 
+#define NO_BCAST "no-bcast"
+
 /* Returns the bits of the group NAME; 0 where there is none. */
 static unsigned
 group_of(struct slice name)
 {
 	if (name.len == 3 && strncasecmp(name.ptr, "all", 3) == 0)
 		return USER_ALL;
+	if (name.len == strlen(NO_BCAST) && strncasecmp(name.ptr, NO_BCAST, name.len) == 0)
+		return USER_NO_BCAST;
 	for (unsigned i = 0; i < USER_GROUPS; i++)
 		if (name.len == strlen(groups[i].name) &&
 		    strncasecmp(name.ptr, groups[i].name, name.len) == 0)
@@ -101,12 +105,14 @@ user_groups_parse(struct slice text, unsigned *out)
 			return false;
 		*out |= group;
 	}
-	return *out != 0;
+	return (*out & USER_ALL) != 0;
 }
 
 const char *
 user_group_name(unsigned bits)
 {
+	if (bits == USER_NO_BCAST)
+		return NO_BCAST;
 	ASSERT(bits != 0 && (bits & ~USER_ALL) == 0);
 	return groups[__builtin_ctz(bits)].name;
 }

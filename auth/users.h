@@ -34,6 +34,9 @@ enum user_group {
 };
 #define USER_ALL ((1u << USER_GROUPS) - 1)
 
+/* The word no-bcast among the groups takes CLIENT TRACKING with BCAST away from `read`. */
+#define USER_NO_BCAST (1u << USER_GROUPS)
+
 /* A longer name or password, in bytes, is none. */
 #define USER_TEXT_MAX 255u
 

@@ -6,6 +6,8 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/mman.h>
+#include <unistd.h>
 
 #include "base/assert.h"
 #include "base/progress.h"
@@ -159,4 +161,16 @@ slice_take_counted(struct slice *from, struct slice *bytes)
 	*bytes = slice_of(from->ptr, le32toh(len));
 	slice_advance(from, bytes->len);
 	return true;
+}
+
+void
+buffer_release_pages(struct buffer *b, size_t from, size_t to)
+{
+	const size_t page = (size_t)sysconf(_SC_PAGESIZE);
+	const size_t skipped = -((uintptr_t)b->data + from) % page;
+
+	ASSERT(from <= to && to <= b->len);
+	if (to - from >= skipped + page)
+		(void)madvise(
+		    b->data + from + skipped, (to - from - skipped) / page * page, MADV_DONTNEED);
 }

@@ -52,4 +52,7 @@ buffer_bytes(const struct buffer *b)
 bool slice_take_u64(struct slice *from, uint64_t *number);
 bool slice_take_counted(struct slice *from, struct slice *bytes);
 
+/* Gives the memory of the bytes from FROM to TO back to the system. Their content is undefined then. */
+void buffer_release_pages(struct buffer *b, size_t from, size_t to);
+
 #endif

@@ -234,6 +234,9 @@ struct slice structure_view_entries(const struct store_view *view);
 /* Appends the edits that build a tree from nothing. */
 void structure_view_edits(struct store *st, const struct store_view *view, struct buffer *to);
 
+/* Whether the open S can most likely grow by BYTES of memory. */
+bool structure_has_room(const struct structure *s, uint64_t bytes);
+
 /* Adds to the effort of S, and to the thread's progress. */
 static inline void
 structure_spend(struct structure *s, uint64_t effort)

@@ -195,7 +195,7 @@ json_of_user(const struct user *user)
 {
 	json_t *groups = json_array(), *prefixes = json_array();
 
-	for (unsigned i = 0; i < USER_GROUPS; i++)
+	for (unsigned i = 0; 1u << i <= USER_NO_BCAST; i++)
 		if (user->groups & 1u << i)
 			(void)json_array_append_new(groups, json_string(user_group_name(1u << i)));
 	for (unsigned i = 0; i < user->prefix_count; i++)

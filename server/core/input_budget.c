@@ -48,7 +48,7 @@ input_budget_has_room(const struct server *server)
 {
 	const size_t held = __atomic_load_n(&server->input_held, __ATOMIC_SEQ_CST);
 
-	return held < INPUT_BUDGET_MIN || held < store_limit(server->store) / 4;
+	return held < peak_memory_budget(store_limit(server->store));
 }
 
 bool
@@ -96,6 +96,13 @@ check_lingering(struct conn *c)
 	worker_queue_turn(c->worker, c);
 }
 
+/* Clients can also hoard the memory for transactions, and that of other nodes. */
+static bool
+replies_are_held(const struct server *server)
+{
+	return load_relaxed(&server->txn_held) > 0 || load_relaxed(&server->shed_at) != 0;
+}
+
 static void
 check_stalls(struct worker *w)
 {
@@ -106,7 +113,7 @@ check_stalls(struct worker *w)
 	TAILQ_FOREACH(c, &w->conns, all) {
 		if (c->session != NULL && c->lingers > 0)
 			check_lingering(c);
-		else if (c->session != NULL && c->input_counted)
+		else if (c->session != NULL && (c->input_counted || replies_are_held(w->server)))
 			protocol_of(c)->check_stall(c);
 	}
 }
@@ -129,7 +136,8 @@ input_budget_wake(struct worker *w)
 static void
 request_check(void *context UNUSED, struct worker *w)
 {
-	if (load_relaxed(&w->server->input_held) == 0 && !load_relaxed(&w->input_lingers))
+	if (load_relaxed(&w->server->input_held) == 0 && !load_relaxed(&w->input_lingers) &&
+	    !replies_are_held(w->server))
 		return;
 	store_relaxed(&w->input_due, true);
 	if (w->wake_fd >= 0)

@@ -19,12 +19,11 @@
 #include <stdbool.h>
 #include <stddef.h>
 
+#include "server/settings/peak_memory.h" /* has the budget of all connections together */
+
 struct conn;
 struct server;
 struct worker;
-
-/* The budget of all connections together is a quarter of -m, but at least this. */
-#define INPUT_BUDGET_MIN ((size_t)256 << 20)
 
 /* A connection reads at most this far ahead; much less if its client has yet to authenticate. */
 #define INPUT_AHEAD_MAX          ((size_t)64 << 20)

@@ -14,7 +14,6 @@
 #include <stdlib.h>
 #include <string.h>
 #include <sys/eventfd.h>
-#include <sys/resource.h>
 
 #include "auth/auth_sasl.h"
 #include "auth/password.h"
@@ -25,7 +24,6 @@
 #include "server/core/user_changes.h"
 #include "server/core/worker.h"
 
-#define NICENESS  10   /* of the thread: nice(2) */
 #define LOOKED_AT 256u /* descriptors at once */
 
 /* The hash of no password, for files in which nobody has one. */
@@ -315,6 +313,7 @@ check(struct logins *l, struct login *login)
 	finish(l, login, &digest, answer == LOGIN_RIGHT);
 }
 
+/* It has the priority of the workers: a lower one would starve it on a busy machine. */
 static void *
 logins_main(void *logins)
 {
@@ -322,8 +321,6 @@ logins_main(void *logins)
 	struct login *login;
 
 	(void)pthread_setname_np(pthread_self(), "logins");
-	/* Of the calling thread, on Linux. */
-	(void)setpriority(PRIO_PROCESS, 0, NICENESS);
 	while (sem_wait(&l->wanted) == 0 || errno == EINTR) {
 		if (load_acquire(&l->stopping))
 			break;

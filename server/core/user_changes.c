@@ -28,7 +28,7 @@ static const char *
 describe_rights(const struct user *user, char text[RIGHTS_MAX])
 {
 	text[0] = '\0';
-	for (unsigned bit = 1; bit < USER_ALL; bit <<= 1)
+	for (unsigned bit = 1; bit <= USER_NO_BCAST; bit <<= 1)
 		if (user_has(user, bit))
 			append(text, ",", slice_of_string(user_group_name(bit)));
 	append(

@@ -372,6 +372,13 @@ on_reply(struct pending_call *call, uint8_t flags, struct slice body, bool last)
 		on_refusal(f);
 		return;
 	}
+	if (unlikely((flags & FORWARD_SHED) == FORWARD_SHED)) {
+		store_relaxed(&f->conn->worker->server->shed_at, f->conn->worker->now);
+		if (last && f->reads && f->resendable && !f->partial && f->received == 0) {
+			order_shed_read(f);
+			return;
+		}
+	}
 	if (last && !f->reads) {
 		const struct quota_rules *rules = quota_rules(f->conn->worker->store);
 

@@ -399,6 +399,7 @@ key_again(struct keys_request *r, unsigned index, struct segment *slot, struct k
 	one->head.refusals = r->head.refusals;
 	one->head.reads_primary = r->head.reads_primary;
 	one->head.late = r->head.late;
+	one->head.is_shed = r->head.is_shed;
 	one->head.follows_write = r->head.follows_write;
 	/* One key that has moved fails a whole frame. The primary may still write the other keys. */
 	one->head.declined = r->head.declined && r->count == 1;

@@ -66,6 +66,8 @@ may_follow(const struct forward *f, const struct forward *earlier)
 static bool
 must_await(struct forward *f, struct forward *earlier)
 {
+	if (unlikely(f->is_shed))
+		return true;
 	if (may_follow(f, earlier))
 		return false;
 	return (earlier->state == FORWARD_DEFERRED && !earlier->reads && !f->reads &&
@@ -255,9 +257,21 @@ order_repeat_read(struct forward *read)
 		forward_withdraw(l);
 		forward_rewind(l);
 		l->state = FORWARD_DEFERRED;
+		if (unlikely(read->is_shed)) {
+			l->is_shed = true;
+			l->deadline = 0;
+		}
 		TAILQ_INSERT_TAIL(&woken, l, retry);
 	}
 	TAILQ_CONCAT(&read->conn->worker->cluster->forward->woken, &woken, retry);
+}
+
+void
+order_shed_read(struct forward *read)
+{
+	read->is_shed = true;
+	read->state = FORWARD_ASKED;
+	order_repeat_read(read);
 }
 
 void

@@ -66,6 +66,9 @@ void order_recall_reads(struct forward *write);
  * shares a key with a repeated one, and could otherwise return the older value. */
 void order_repeat_read(struct forward *read);
 
+/* The same for READ, which has got FORWARD_SHED. Each of them waits for all earlier requests. */
+void order_shed_read(struct forward *read);
+
 /* WRITE may have been executed. Fails earlier writes of its key, whose retry would undo it. */
 void order_fail_overtaken(struct forward *write);
 

@@ -3,7 +3,7 @@
  * A remainder waits in one of two places: in the worker's list REMAINDERS while its link has too much to send, or in a
  * table of its link while the asker gives no credit (window.c). It leaves the table when a CREDIT frame gives more
  * credit or gives up the remainder, or until the link ends. Large values are pinned meanwhile; others are copies, whose
- * memory is bounded: beyond WAITING_MAX an answer that would wait is refused, unless it is that of a pop.
+ * memory is bounded: beyond WAITING_MAX only the next answer of each client may wait (FORWARD_SHED), or that of a pop.
  */
 #include <stdlib.h>
 #include <string.h>
@@ -16,8 +16,9 @@
 /* A link that has more unsent bytes than this takes no more of long answers. */
 #define UNSENT_MAX ((size_t)2 << 20)
 
-/* Bytes of memory of answers that wait for credit, of all workers together. */
-#define WAITING_MAX ((size_t)64 << 20)
+/* Bytes of memory of answers that wait for credit, of all workers together; the same with the next answer of each client. */
+#define WAITING_MAX      ((size_t)64 << 20)
+#define WAITING_NEXT_MAX ((size_t)256 << 20)
 
 /* What is still to be sent of a long answer. */
 struct remainder {
@@ -165,6 +166,19 @@ reply_missed(struct link *l, uint64_t id, struct conn *v)
 	return reply_short(l, id, FRAME_LAST | FORWARD_MISSED, &v->out, &v->worker->source);
 }
 
+/* A reply that only refers to large values takes one block. */
+static bool
+may_wait(const struct conn *v, uint16_t credit)
+{
+	const struct worker *w = v->worker;
+	const bool is_cheap =
+	    credit == FORWARD_CREDIT_NEXT || outq_memory(&v->out) <= (size_t)2 * OUTQ_BLOCK;
+
+	return v->out.is_kept || v->out.is_prompt ||
+	    w->cluster->forward->waiting <=
+	    (is_cheap ? WAITING_NEXT_MAX : WAITING_MAX) / w->server->worker_count;
+}
+
 void
 reply_from(struct link *l, uint64_t id, struct slice head, struct conn *v, uint16_t credit)
 {
@@ -175,10 +189,9 @@ reply_from(struct link *l, uint64_t id, struct slice head, struct conn *v, uint1
 	ASSERT(v->inner && !v->out.broken);
 	if (head.len == 0 && reply_short(l, id, FRAME_LAST, &v->out, &w->source))
 		return;
-	if (unlikely(outq_bytes(&v->out) > bytes) && !v->out.is_kept && !v->out.is_prompt &&
-	    w->cluster->forward->waiting > WAITING_MAX / w->server->worker_count) {
+	if (unlikely(outq_bytes(&v->out) > bytes) && !may_wait(v, credit)) {
 		outq_clear(&v->out, &w->source);
-		reply_flags(l, id, FORWARD_REFUSES);
+		reply_flags(l, id, credit == FORWARD_CREDIT_NEXT ? FORWARD_REFUSES : FORWARD_SHED);
 		return;
 	}
 	if (likely(reply_some(l, id, head, &v->out, &bytes)))

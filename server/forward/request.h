@@ -67,6 +67,13 @@ enum { FORWARD_FORBIDDEN = 64 };
  * It serves only the statistics of shared reads, and long replies lack it. */
 enum { FORWARD_MISSED = 128 };
 
+/* Both: the reply would have had to wait for credit, and too many do. A read is sent again when it is
+ * its connection's next request, with the credit FORWARD_CREDIT_NEXT. Release 0.3.0 sees a refusal. */
+enum { FORWARD_SHED = FORWARD_REFUSES | FORWARD_MISSED };
+
+/* Any other first credit is even. */
+#define FORWARD_CREDIT_NEXT 257u
+
 struct forward;
 struct forward_name;
 struct forward_worker;
@@ -161,6 +168,7 @@ struct forward {
 	bool reads;         /* it changes nothing */
 	bool reads_primary; /* conn.reads_primary when the client sent it */
 	bool follows_write; /* it is pipelined behind a write, which replicas may still lack */
+	bool is_shed;       /* see FORWARD_SHED */
 	bool declined;      /* it reads, and the owner of the key has just refused it */
 	bool late;          /* it reads, and its deadline has passed once: it has a last try */
 	bool idempotent;    /* it may be executed twice */
@@ -325,5 +333,8 @@ struct slice forward_name_text(const struct forward_name *name);
 
 /* F will be sent to NODE, which may bear a right (readers.h). Where there is no such node it cannot be reached. */
 void forward_to(struct forward *f, unsigned node);
+
+/* The bytes of C's answers that wait at other nodes until its client reads. */
+size_t forward_unfetched(const struct conn *c);
 
 #endif

@@ -104,6 +104,9 @@ void survey_fail(struct survey *s, enum outcome_kind error);
 unsigned survey_node_count(const struct worker *w);
 bool survey_needs(const struct worker *w, unsigned node);
 
+/* Sends QUESTION on the outgoing link L, and ignores the answer. False if L cannot take it. */
+bool survey_tell(struct link *l, const struct survey_topic *topic, struct slice question);
+
 /* Answers a SURVEY frame. TOPICS ends with NULL. False if the frame breaks the protocol. */
 bool survey_on_frame(
     struct link *l, const struct frame *frame, const struct survey_topic *const *topics);

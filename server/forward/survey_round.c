@@ -9,8 +9,10 @@
 #include "server/forward/survey_round.h"
 
 #include <assert.h>
+#include <endian.h>
 #include <stddef.h>
 #include <stdlib.h>
+#include <string.h>
 
 #include "base/assert.h"
 #include "server/forward/answer.h"
@@ -94,6 +96,21 @@ send_answer(struct link *l, uint64_t id, struct slice answer)
 		if (!link_write(l, FRAME_REPLY, answer.len == 0 ? FRAME_LAST : 0, id, part))
 			return;
 	} while (answer.len > 0);
+}
+
+bool
+survey_tell(struct link *l, const struct survey_topic *topic, struct slice question)
+{
+	const uint64_t head[] = {htole64(topic->id), 0};
+	char *p;
+
+	ASSERT(link_outgoing(l) && question.len <= SURVEY_QUESTION_MAX);
+	if (link_version(l) < FRAME_VERSION_REDIS ||
+	    (p = link_frame(l, sizeof(head) + question.len)) == NULL)
+		return false;
+	p = mempcpy(mempcpy(p, head, sizeof(head)), question.ptr, question.len);
+	link_frame_end(l, FRAME_SURVEY, 0, 0, p);
+	return true;
 }
 
 bool

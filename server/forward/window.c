@@ -87,6 +87,8 @@ forward_first_credit(const struct forward *f, unsigned n)
 	size_t credit = 2 * n * forward_weight(f->conn);
 	bool alone = LIST_FIRST(&f->conn->forwards) == f && LIST_NEXT(f, entry) == NULL;
 
+	if (unlikely(f->is_shed))
+		return FORWARD_CREDIT_NEXT;
 	return units(alone && credit < ALONE ? ALONE : credit);
 }
 
@@ -196,4 +198,15 @@ forward_resume(struct conn *c)
 	f->remainder = 0;
 	if (unlikely(!link_resume(&f->call, units(credit))))
 		forward_fail_later(f, OUTCOME_PEER_BUSY);
+}
+
+size_t
+forward_unfetched(const struct conn *c)
+{
+	const struct forward *f;
+	size_t bytes = 0;
+
+	LIST_FOREACH(f, &c->forwards, entry)
+		bytes += f->remainder;
+	return bytes;
 }

@@ -33,6 +33,9 @@ exposure_warn(const struct settings *s, const struct listener *sockets, size_t c
 	ASSERT(sockets != NULL || count == 0);
 	if (count == 0)
 		log_warn("not listening on any address");
+	if (!s->dump_enabled && !s->watch_enabled && s->tracking_bcast)
+		log_warn(
+		    "-X and -W hide key names, but Redis clients can still follow all writes with CLIENT TRACKING BCAST. Add --no-bcast to refuse that");
 	for (size_t i = 0; i < count && !asks; i++) {
 		if (is_certified(s, &sockets[i]) || !is_public(&sockets[i]))
 			continue;

@@ -12,6 +12,7 @@
 #include "server/main/daemon.h"
 #include "server/main/process.h"
 #include "server/membership/membership.h"
+#include "server/settings/peak_memory.h"
 
 static bool
 is_clustered(const struct settings *s)
@@ -87,7 +88,11 @@ check_directories(struct process *p)
 int
 report_valid(struct process *p)
 {
-	(void)p;
+	const struct peak_memory memory = peak_memory_of(&p->settings);
+
 	(void)printf("the configuration is valid\n");
+	(void)fflush(stdout);
+	(void)fprintf(stderr, "memory: %llu MiB when full, and at most %llu MiB at the peak\n",
+	    (unsigned long long)memory.steady >> 20, (unsigned long long)memory.peak >> 20);
 	return 0;
 }

@@ -51,6 +51,7 @@ greet_peer(struct link *l)
 	replicate_on_link_up(l);
 	forward_link_up(l);
 	fanout_link_up(l);
+	script_link_up(l);
 }
 
 static void

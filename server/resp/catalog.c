@@ -155,9 +155,63 @@ categories_of(unsigned op)
 	return words;
 }
 
+/* Redis' flags for each key of a row, where they do not follow from its columns. */
+static const struct {
+	struct words first, others; /* OTHERS: like FIRST if there are none */
+	const char *names;
+} key_flags[] = {
+    {{{"RO"}, 1}, {{0}, 0},
+	" exists touch type strlen hexists hlen hstrlen llen scard sismember zcard xlen watch "
+	"memory|usage object|encoding object|freq object|idletime object|refcount "},
+    {{{"RW", "access", "update"}, 3}, {{0}, 0},
+	" decr decrby incr incrby incrbyfloat hincrby hincrbyfloat eval evalsha "},
+    {{{"RW", "access", "delete"}, 3}, {{0}, 0},
+	" getdel lpop rpop lmpop blpop brpop blmpop spop zpopmax zpopmin zmpop bzmpop bzpopmax bzpopmin "},
+    {{{"RW", "insert"}, 2}, {{0}, 0},
+	" append hsetnx linsert lpush lpushx rpush rpushx sadd xgroup|create xgroup|createconsumer "},
+    {{{"RW", "update"}, 2}, {{0}, 0},
+	" setrange hset hmset lset zadd xadd xack xclaim xsetid xgroup|setid "},
+    {{{"RW", "delete"}, 2}, {{0}, 0},
+	" hdel lrem ltrim srem zrem zremrangebylex zremrangebyrank zremrangebyscore xautoclaim xdel "
+	"xtrim xgroup|delconsumer xgroup|destroy "},
+    {{{"OW", "insert"}, 2}, {{0}, 0}, " setnx msetnx "},
+    {{{"RO", "access"}, 2}, {{0}, 0}, " xreadgroup "},
+    {{{"RW", "access", "delete"}, 3}, {{"RW", "insert"}, 2},
+	" lmove blmove rpoplpush brpoplpush smove "},
+    {{{"RW", "access", "delete"}, 3}, {{"OW", "update"}, 2}, " rename "},
+    {{{"RW", "access", "delete"}, 3}, {{"OW", "insert"}, 2}, " renamenx "},
+    {{{"RO", "access"}, 2}, {{"OW", "update"}, 2}, " copy "},
+};
+
+/* The index in that table, or -1. */
+static int
+find_key_flags(unsigned op)
+{
+	char name[64];
+
+	(void)snprintf(name, sizeof(name), " %s ", resp_row(op)->name);
+	for (size_t i = 0; i < sizeof(key_flags) / sizeof(key_flags[0]); i++)
+		if (strstr(key_flags[i].names, name) != NULL)
+			return (int)i;
+	return -1;
+}
+
+static bool
+has_two_key_specs(unsigned op)
+{
+	const int i = find_key_flags(op);
+
+	return (resp_row(op)->flags & RESP_STORES) || (i >= 0 && key_flags[i].others.count > 0);
+}
+
 static struct words
 key_flags_of(unsigned op, uint32_t key)
 {
+	const int i = find_key_flags(op);
+
+	if (i >= 0)
+		return key > 0 && key_flags[i].others.count > 0 ? key_flags[i].others
+								: key_flags[i].first;
 	if (resp_row(op)->flags & RESP_CHANNELS)
 		return (struct words){{"not_key"}, 1};
 	if (!resp_row_writes_key(resp_row(op), key))
@@ -239,7 +293,7 @@ reply_key_specs(struct conn *c, unsigned op)
 	const struct resp_row *row = resp_row(op);
 	const bool is_counted = row->last == RESP_DEST_NUMKEYS;
 
-	if (is_counted || (row->flags & RESP_STORES)) {
+	if (is_counted || has_two_key_specs(op)) {
 		resp_set(c, 2);
 		reply_key_spec(c, op, 0, row->first, row->first);
 		reply_key_spec(
@@ -507,6 +561,7 @@ reply_keys(const struct resp_call *call, unsigned op)
 	const bool with_flags = call->cmd->op == OP_RESP_COMMAND_GETKEYSANDFLAGS;
 	const struct resp_row *row = resp_row(op);
 	const struct resp_keys keys = resp_row_keys(row, call->argv + 2, call->argc - 2);
+	const struct words flags[] = {key_flags_of(op, 0), key_flags_of(op, 1)};
 
 	if (keys.count == 0 && row->group != RESP_GROUP_SCRIPTING)
 		resp_error(call->conn, "ERR Invalid arguments specified for command");
@@ -517,7 +572,7 @@ reply_keys(const struct resp_call *call, unsigned op)
 			resp_array(call->conn, 2);
 		resp_bulk(call->conn, call->argv[2 + resp_keys_index(row, keys, i)]);
 		if (with_flags)
-			reply_words(call->conn, key_flags_of(op, i));
+			reply_words(call->conn, flags[i > 0]);
 	}
 }
 

@@ -28,13 +28,16 @@ enum queued { QUEUED_PLANNED, QUEUED_KEYLESS, QUEUED_DENIED, QUEUED_UNPAIRED };
 struct execution {
 	struct conn_report report; /* the first member */
 	struct resp_multi *multi;
-	struct slice rest;          /* the commands that have no reply yet */
-	size_t stretch;             /* so many of them are in the present stretch */
-	struct slice unplanned;     /* the commands behind those */
+	struct buffer
+	    stretch;       /* the present one: like the queue, without planned commands' bytes */
+	struct slice rest; /* of STRETCH: the commands that have no reply yet */
+	struct slice unplanned;     /* the commands behind it, in the queue */
+	size_t discarded;           /* bytes of the queue whose memory is released */
 	uint8_t dialect;            /* of the first of them */
 	bool is_planned;            /* the stretch has all of its commands */
 	struct resp_plan *plan;     /* of that stretch; NULL if it has no keys */
 	struct conn_report *nested; /* of a command without keys */
+	bool has_replied;           /* its replies have begun */
 	bool has_begun;             /* the head of the reply is written */
 	bool has_failed;            /* PLAN has: no more commands run */
 };
@@ -96,9 +99,9 @@ static void
 begin_stretch(const struct conn *c, struct execution *e)
 {
 	resp_plan_free(&e->plan);
-	e->unplanned = e->rest;
+	e->stretch.len = 0;
 	e->dialect = c->dialect;
-	e->is_planned = false;
+	e->is_planned = e->has_replied = false;
 }
 
 /* Adds ENTRY of the queue to the stretch. False if memory is out. */
@@ -113,7 +116,8 @@ plan_one(struct conn *c, struct execution *e, struct slice entry)
 		return false;
 	kind = kind_of(&s.call);
 	e->multi->queue.data[entry.ptr - e->multi->queue.data] = (char)kind;
-	e->stretch++;
+	buffer_append_counted(
+	    &e->stretch, slice_of(entry.ptr, kind == QUEUED_PLANNED ? 1 : entry.len));
 	if (unlikely(c->session->tracker != NULL) && kind != QUEUED_DENIED)
 		tracking_note(&s.call, e->dialect & RESP_DIALECT_DB);
 	if (kind == QUEUED_PLANNED && (good = make_plan(c, e)))
@@ -123,7 +127,19 @@ plan_one(struct conn *c, struct execution *e, struct slice entry)
 		e->is_planned = ends_stretch(&s.call);
 	}
 	resp_call_fini(&s.call);
-	return good;
+	return good && !e->stretch.failed;
+}
+
+/* The plan has a copy, and its primaries get another. */
+static void
+discard_planned(struct execution *e)
+{
+	const size_t planned = e->multi->queue.len - e->unplanned.len;
+
+	if (planned - e->discarded < BYTES_AT_ONCE)
+		return;
+	buffer_release_pages(&e->multi->queue, e->discarded, planned);
+	e->discarded = planned;
 }
 
 /* False if memory is out. */
@@ -139,6 +155,8 @@ plan_some(struct conn *c, struct execution *e)
 		if (!plan_one(c, e, entry))
 			return false;
 	e->is_planned |= e->unplanned.len == 0;
+	e->rest = buffer_bytes(&e->stretch);
+	discard_planned(e);
 	return !e->is_planned || add_watch(c, e);
 }
 
@@ -190,6 +208,7 @@ static bool
 begin_reply(struct conn *c, struct execution *e)
 {
 	e->has_failed = e->plan != NULL && resp_plan_has_failed(e->plan);
+	e->has_replied = true;
 	if (e->has_begun)
 		return true;
 	txn_watch_free(&e->multi->watch);
@@ -204,19 +223,20 @@ begin_reply(struct conn *c, struct execution *e)
 static enum report_result
 reply_some(struct conn *c, struct execution *e)
 {
-	struct slice rest = e->rest, entry;
+	for (unsigned i = 0; i < COMMANDS_AT_ONCE && e->nested == NULL && !conn_full(c); i++) {
+		struct slice *commands =
+		    e->rest.len == 0 && e->has_failed ? &e->unplanned : &e->rest;
+		struct slice rest = *commands, entry;
+		enum report_result result;
 
-	for (unsigned i = 0; i < COMMANDS_AT_ONCE && (e->stretch > 0 || e->has_failed) &&
-	     e->nested == NULL && !conn_full(c) && slice_take_counted(&rest, &entry);
-	     i++) {
-		const enum report_result result = reply_to(c, e, entry);
-
-		if (result != REPORT_DONE)
+		if (!slice_take_counted(&rest, &entry))
+			break;
+		if ((result = reply_to(c, e, entry)) != REPORT_DONE)
 			return result;
-		e->stretch -= e->stretch > 0;
-		e->rest = rest;
+		*commands = rest;
 	}
-	return e->rest.len > 0 || e->nested != NULL ? REPORT_MORE : REPORT_DONE;
+	return e->rest.len > 0 || e->unplanned.len > 0 || e->nested != NULL ? REPORT_MORE
+									    : REPORT_DONE;
 }
 
 static enum report_result
@@ -231,7 +251,7 @@ execution_more(struct conn *c, struct conn_report *report)
 			return result;
 		report_free(&e->nested);
 	}
-	if (e->stretch == 0 && e->has_begun && !e->has_failed)
+	if (e->rest.len == 0 && e->has_replied && !e->has_failed)
 		begin_stretch(c, e);
 	if (!e->is_planned && !plan_some(c, e))
 		return REPORT_CLOSE;
@@ -252,6 +272,7 @@ execution_free(struct conn_report *report)
 		report_free(&e->nested);
 	resp_plan_free(&e->plan);
 	resp_multi_free(&e->multi);
+	buffer_fini(&e->stretch);
 	free(e);
 }
 
@@ -267,7 +288,7 @@ resp_multi_execute(struct conn *c, struct resp_multi *multi)
 	}
 	*e = (struct execution){.report = {.more = execution_more, .free = execution_free},
 	    .multi = multi,
-	    .rest = buffer_bytes(&multi->queue)};
+	    .unplanned = buffer_bytes(&multi->queue)};
 	begin_stretch(c, e);
 	report_begin(c, &e->report);
 }

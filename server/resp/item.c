@@ -71,7 +71,7 @@ item_inspect(const struct target *t, unsigned how, struct store_view *view)
 	const bool found = item_peek(t, how, view);
 
 	note_keys(t->conn, &t->key, 1, HOTKEYS_READ, !found);
-	if (!found)
+	if (!found && !(t->conn->dialect & RESP_DIALECT_QUIET))
 		notify_miss(t->conn->worker, t->db, t->name);
 	return found;
 }

@@ -364,6 +364,8 @@ on_done(void *context)
 		    p->begun, 1);
 	p->unsent = buffer_bytes(&p->replies);
 	p->over = true;
+	if (p->client->session != NULL)
+		p->client->session->unread_replies = p->share.bytes + txn_held_bytes(p->txn);
 	if (p->client->paused)
 		conn_wake(p->client);
 }
@@ -427,6 +429,8 @@ resp_plan_free(struct resp_plan **plan)
 	*plan = NULL;
 	if (p == NULL)
 		return;
+	if (p->over && p->client->session != NULL)
+		p->client->session->unread_replies = 0;
 	p->client = NULL;
 	if (p->started && !p->over)
 		txn_abandon(p->txn);

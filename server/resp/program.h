@@ -61,6 +61,9 @@ void program_words(struct program *p, const struct slice *words, size_t n);
 	program_words(p, (const struct slice[]){__VA_ARGS__},                                      \
 	    sizeof((const struct slice[]){__VA_ARGS__}) / sizeof(struct slice))
 
+/* Whether some commands take a round trip. */
+bool program_is_spread(struct program *p);
+
 /* Lets other clients have their turn, with the keys locked. Between commands, that happens anyway. */
 void program_yield(struct program *p);
 

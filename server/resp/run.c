@@ -20,6 +20,7 @@
 #include "server/resp/several.h"
 #include "server/resp/tally.h"
 #include "server/resp/tracking.h"
+#include "server/resp/types/collection.h"
 #include "server/txn/txn.h"
 
 /* ---------------------------------------------------------------- executors */
@@ -222,18 +223,21 @@ is_diverted(const struct resp_call *call)
 	    call->session->divert(call);
 }
 
-/* Rebuilding a large structure can outlast --peer-timeout. A transaction sends heartbeats meanwhile,
- * and a forwarded command does not. */
+/* A command that rebuilds a large structure, or has very many arguments, can outlast --peer-timeout. A
+ * transaction sends heartbeats meanwhile, and a planned change waits for it. */
 static bool
-is_long_restore(const struct resp_call *call)
+is_long(const struct resp_call *call)
 {
-	return unlikely(call->cmd->op == OP_RESP_RESTORE) && !call->conn->inner &&
-	    call->argv[3].len > (size_t)64 << 10 && call->argv[3].ptr[0] != RDB_TYPE_STRING;
+	if (unlikely(call->cmd->op == OP_RESP_RESTORE))
+		return !call->conn->inner && call->argv[3].len > (size_t)64 << 10 &&
+		    call->argv[3].ptr[0] != RDB_TYPE_STRING;
+	return unlikely(call->argc > COLLECTION_MANY_ARGUMENTS) && call->key != NULL &&
+	    !call->conn->inner && !resp_needs_locks(call);
 }
 
 /* The plan needs a copy of CALL, which stays in the input until its last slice is copied. */
 static bool
-run_long_restore(const struct resp_call *call)
+run_long(const struct resp_call *call)
 {
 	struct buffer *staged = &call->session->staged;
 	struct slice rest = call->cmd->resp.bytes;
@@ -257,8 +261,7 @@ static __attribute__((noinline)) bool
 is_taken_by_tracking(const struct resp_call *call)
 {
 	tracking_note(call, resp_db(call->conn));
-	if (!tracking_needs_plan(call) || (call->row->flags & RESP_BLOCKING) ||
-	    is_long_restore(call))
+	if (!tracking_needs_plan(call) || (call->row->flags & RESP_BLOCKING) || is_long(call))
 		return false;
 	resp_run_several(call);
 	return true;
@@ -283,8 +286,8 @@ run(const struct resp_call *call, const struct command_call *steps)
 		return true;
 	if (unlikely(resp_needs_locks(call)))
 		resp_run_several(call);
-	else if (is_long_restore(call))
-		return run_long_restore(call);
+	else if (is_long(call))
+		return run_long(call);
 	else if (likely(call->key != NULL) || !resp_row_is_movable(call->row))
 		return command_dispatch(call->conn, steps);
 	else if (call->conn->inner)

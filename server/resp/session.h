@@ -76,6 +76,8 @@ struct resp_session {
 	struct upload upload;          /* of that command; its conn is NULL while it is short */
 	struct buffer staged;          /* a copy of its first bytes, for resp_plan_of */
 	struct resp_stall stall;
+	size_t
+	    unread_replies; /* what its plan holds of the budget for transactions while it replies */
 	uint64_t untracked; /* see wait.c */
 
 	/* While set, it gets each authorized command without RESP_UNQUEUED. True: it has taken it. */

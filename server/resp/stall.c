@@ -1,5 +1,5 @@
-/* server/resp/stall.c: closes connections whose clients hold a large input buffer, and neither send
- * nor read. See server/core/input_budget.h.
+/* server/resp/stall.c: closes connections whose clients hold much input or large replies, and
+ * neither send nor read. See server/core/input_budget.h.
  *
  * Progress is found by comparing two checks, so the drivers do not have to record it. Checks are
  * counted, not timed, so a pause of this process does not count against a client.
@@ -8,7 +8,14 @@
 #include <sys/ioctl.h>
 
 #include "server/core/input_budget.h"
+#include "server/forward/request.h"
 #include "server/resp/impl.h"
+#include "server/resp/multi.h"
+
+#define HOARD_MIN ((size_t)1 << 20)
+
+/* Replies at other nodes count for so long after one of those had no room for another. */
+#define SHED_SECONDS 15u
 
 #define NOT_EXECUTED "the remaining commands were not executed"
 
@@ -28,6 +35,8 @@ static bool
 waits_for_client(const struct conn *c)
 {
 	if (c->state == CONN_CLOSING || conn_is_blocked(c))
+		return true;
+	if (forward_unfetched(c) > 0 && outq_sendable(&c->out))
 		return true;
 	return conn_full(c) ? outq_sendable(&c->out) : c->waiting && !c->paused;
 }
@@ -54,13 +63,38 @@ refuse(struct conn *c, const char *error)
 	conn_give_up(c);
 }
 
+/* Whether C holds a part of a budget that other clients need, or soon will. */
+static bool
+hoards(const struct conn *c)
+{
+	struct server *server = c->worker->server;
+	const struct resp_multi *m = c->session->multi;
+	const uint32_t shed_at = load_relaxed(&server->shed_at);
+
+	if (c->input_counted && !input_budget_has_room(server))
+		return true;
+	if (shed_at != 0 && c->worker->now > shed_at + SHED_SECONDS)
+		store_relaxed(&server->shed_at, 0u);
+	else if (shed_at != 0 && forward_unfetched(c) > HOARD_MIN)
+		return true;
+	if (m != NULL && m->share.bytes > HOARD_MIN && !txn_budget_has_room(server))
+		return true;
+	return c->state == CONN_REPORT && c->session->unread_replies > HOARD_MIN &&
+	    txn_budget_is_tight(server);
+}
+
 void
 resp_check_stall(struct conn *c)
 {
-	if (!has_stalled(c))
+	const bool is_hoarding = hoards(c);
+
+	if (!is_hoarding && !c->input_counted)
+		c->session->stall.seconds = 0;
+	else if (!has_stalled(c))
 		return;
-	if ((conn_full(c) || conn_is_blocked(c)) && input_budget_is_at_limit(c))
+	else if (c->input_counted && (conn_full(c) || conn_is_blocked(c)) &&
+	    input_budget_is_at_limit(c))
 		refuse(c, "ERR the pipeline is too long: read replies while you send");
-	else if (!input_budget_has_room(c->worker->server))
+	else if (is_hoarding)
 		refuse(c, "OOM the client has stalled, and other clients are waiting for memory");
 }

@@ -5,6 +5,7 @@
 #include <stddef.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/param.h>
 
 #include "base/assert.h"
 #include "server/core/compat.h"
@@ -27,11 +28,13 @@
  * front of it may be waiting for that one. */
 #define GIVE_WAY_MS 15u
 
-/* The keys of one ASK_GROW. The branch's claim adopts them. */
+/* Locks for further keys, which the branch's claim adopts. */
+#define GROWTH_MIN 8u
+#define GROWTH_MAX 4096u
+
 struct growth {
-	struct key_wait wait; /* the first member */
-	struct branch *branch;
 	struct growth *next;
+	size_t count, room; /* COUNT: adopted */
 	struct store_lock locks[];
 };
 
@@ -65,11 +68,13 @@ unlock(struct branch *b)
 		warm_cancel(&b->warm);
 	write_waiter_cancel(&b->secured);
 	replicate_group_end(&b->group);
+	key_wait_end(&b->further);
 	while (b->growths != NULL) {
 		struct growth *g = b->growths;
 
 		b->growths = g->next;
-		key_wait_end(&g->wait);
+		store_claim_end(
+		    b->worker->store, &(struct store_claim){.locks = g->locks, .count = g->count});
 		free(g);
 	}
 	key_wait_end(&b->wait);
@@ -452,11 +457,14 @@ branch_hurry(struct branch *b)
 static void
 on_growth(struct key_wait *wait)
 {
-	struct branch *b = ((struct growth *)wait)->branch;
+	struct branch *b = (void *)((char *)wait - offsetof(struct branch, further));
 
 	if (branch_is_delayed(b, wait))
 		return;
 	store_claim_adopt(b->worker->store, &b->wait.claim, &wait->claim);
+	b->growths->count += wait->claim.count;
+	wait->claim.count = 0;
+	key_wait_end(wait);
 	branch_answer(b, b->is_gated ? VERDICT_OK : branch_gate_verdict(b));
 }
 
@@ -464,21 +472,24 @@ on_growth(struct key_wait *wait)
 static struct key_wait *
 make_wait(struct branch *b)
 {
-	const size_t size = (b->wanted_count + 1) * sizeof(struct store_lock);
-	struct growth *g;
+	struct growth *g = b->growths;
 
 	if (b->wait.claim.locks == NULL) {
 		b->wait.granted = on_keys;
-		b->wait.claim.locks = malloc(size);
+		b->wait.claim.locks = malloc((b->wanted_count + 1) * sizeof(struct store_lock));
 		return b->wait.claim.locks != NULL ? &b->wait : NULL;
 	}
-	if ((g = malloc(sizeof(*g) + size)) == NULL)
-		return NULL;
-	g->wait = (struct key_wait){.claim.locks = g->locks, .granted = on_growth};
-	g->branch = b;
-	g->next = b->growths;
-	b->growths = g;
-	return &g->wait;
+	if (g == NULL || g->room - g->count < b->wanted_count) {
+		const size_t room =
+		    MAX(b->wanted_count, g != NULL ? MIN(2 * g->room, GROWTH_MAX) : GROWTH_MIN);
+
+		if ((g = malloc(sizeof(*g) + room * sizeof(g->locks[0]))) == NULL)
+			return NULL;
+		*g = (struct growth){.next = b->growths, .room = room};
+		b->growths = g;
+	}
+	b->further = (struct key_wait){.claim.locks = g->locks + g->count, .granted = on_growth};
+	return &b->further;
 }
 
 /* The holder of a guard also passes those who wait for the guard. */

@@ -122,6 +122,7 @@ struct branch {
 	struct user *user;         /* this node's user for the sidecar's client; NULL = no limits */
 	TAILQ_ENTRY(branch) entry; /* in a cluster: in the worker's list */
 	struct growth *growths;    /* the newest first */
+	struct key_wait further;   /* for the keys of an ASK_GROW */
 	struct txn *hosted;
 	struct buffer all_keys; /* once it has grown, KEYS lie here */
 	struct slice wanted;    /* the keys of the last message that had any */

@@ -14,13 +14,19 @@ counted(size_t bytes)
 static bool
 fits(const struct server *server, size_t held)
 {
-	return held < TXN_BUDGET_MIN || held < store_limit(server->store) / 4;
+	return held < peak_memory_budget(store_limit(server->store));
 }
 
 bool
 txn_budget_has_room(const struct server *server)
 {
 	return fits(server, load_relaxed(&server->txn_held));
+}
+
+bool
+txn_budget_is_tight(const struct server *server)
+{
+	return !fits(server, 2 * load_relaxed(&server->txn_held));
 }
 
 bool

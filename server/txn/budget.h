@@ -2,7 +2,7 @@
  *
  * A client makes the node keep queued commands, watched keys and unread replies. Each holder of
  * such memory has a share. Small shares are not counted, so a client that hoards memory cannot make
- * ordinary transactions fail. One worker owns a share.
+ * ordinary transactions fail. One worker owns a share. peak_memory_budget has the size.
  */
 #ifndef SERVER_TXN_BUDGET_H
 #define SERVER_TXN_BUDGET_H
@@ -10,10 +10,9 @@
 #include <stdbool.h>
 #include <stddef.h>
 
-struct server;
+#include "server/settings/peak_memory.h"
 
-/* The budget is a quarter of -m, but at least this. */
-#define TXN_BUDGET_MIN ((size_t)256 << 20)
+struct server;
 
 /* The bytes of each share that are not counted. */
 #define TXN_SHARE_FREE ((size_t)256 << 10)
@@ -30,8 +29,9 @@ bool txn_share_grow(struct txn_share *share, struct server *server, size_t n);
 /* The same for the reply of a pop, which cannot be refused any more. */
 void txn_share_overdraw(struct txn_share *share, struct server *server, size_t n);
 
-/* Whether the budget is not used up; and whether twice the budget is. */
+/* Whether the budget is not used up; whether half of it is; and whether twice the budget is. */
 bool txn_budget_has_room(const struct server *server);
+bool txn_budget_is_tight(const struct server *server);
 bool txn_budget_is_overdrawn(const struct server *server);
 
 /* Takes up to N bytes, or all, off SHARE. */

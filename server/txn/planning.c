@@ -222,6 +222,12 @@ txn_next_reply(struct txn *t, unsigned part)
 	return reply;
 }
 
+size_t
+txn_held_bytes(const struct txn *t)
+{
+	return t->share.bytes;
+}
+
 void
 txn_forget_reply(struct txn *t, size_t n)
 {

@@ -128,6 +128,9 @@ void txn_lacks_memory(struct txn *t);
  * next round is planned; after the last round, as long as T. */
 struct slice txn_next_reply(struct txn *t, unsigned part);
 
+/* The bytes of replies that T keeps. */
+size_t txn_held_bytes(const struct txn *t);
+
 /* N bytes of earlier replies were not kept, and no longer count against the budget. */
 void txn_forget_reply(struct txn *t, size_t n);
 

@@ -7,6 +7,7 @@
 
 #include "slab/evict.h"
 #include "slab/quota/slot.h"
+#include "slab/tree/state.h"
 #include "slab/tree/tree.h"
 
 /* At each level, a step saves a few nodes and the parents of their children. */
@@ -88,6 +89,24 @@ provide(struct tree *t, uint32_t nodes)
 		return STRUCTURE_OK;
 	t->lacking = nodes - s->spare_count;
 	return t->is_draft ? STRUCTURE_NO_MEMORY : STRUCTURE_AGAIN;
+}
+
+bool
+structure_has_room(const struct structure *s, uint64_t bytes)
+{
+	const struct store *st = s->store;
+	const unsigned slot = quota_slot(st, s->key);
+	const struct quota_slot *pool = &st->slots[slot];
+	const uint64_t pages = (bytes >> st->page_shift) + 1;
+	const uint64_t size = s->is_tree ? (uint64_t)s->state->tree.head.nodes * st->node_size : 0;
+
+	if (size + bytes > quota_capacity(st, slot) / 2)
+		return false;
+	return eviction_takes_any(load_relaxed(&pool->eviction)) ||
+	    (load_relaxed(&pool->pages) + pages <= load_relaxed(&pool->ceiling) &&
+		load_relaxed(&st->pages_held) + load_relaxed(&st->pages_charged) + pages +
+			write_reserve_pages_inside(st) <=
+		    load_relaxed(&st->pages_limit));
 }
 
 bool

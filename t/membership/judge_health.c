@@ -145,16 +145,22 @@ judge_check_held_keys(struct judge *j)
 
 /* ---------------------------------------------------------------- after faults */
 
-/* Just after a partition, the voters may still be deciding a failover. */
+/* Just after a partition or a disk fault, the voters may still be about to fail N over. */
 static bool
-has_renewed_lease(const struct cluster *cl)
+may_fail_over(struct whole *a, const struct whole_node *n)
 {
-	return votes_figures(cl).lease_us * 1000 >= cl->lease / 4;
+	for (unsigned i = 0; i < a->options.count; i++) {
+		struct keeper_process *k = &a->nodes[i].keeper;
+
+		if (k->checked < agreement_peer(&k->agreement, n->id)->unfit_until)
+			return true;
+	}
+	return votes_figures(n->cluster).lease_us * 1000 < n->cluster->lease / 4;
 }
 
 /* Whether all nodes are ready, and own keys by the same topology. */
 static bool
-is_calm(const struct whole *a)
+is_calm(struct whole *a)
 {
 	const struct topology *first = a->nodes[0].cluster->topology;
 
@@ -167,7 +173,7 @@ is_calm(const struct whole *a)
 		    topology_count(t) != a->options.count || !topology_node(t, i)->eligible ||
 		    (a->options.durable &&
 			(topology_replaced(t) > 0 || n->cluster->thread->settle.lost ||
-			    !has_renewed_lease(n->cluster))) ||
+			    may_fail_over(a, n))) ||
 		    !settle_has_caught_up(n->cluster->thread))
 			return false;
 	}

@@ -33,3 +33,6 @@ CRITERION_UNIT += t/resp/test_scan t/resp/test_tools
 SCRIPT_TESTS += t/resp/command_page.py t/resp/pubsub.py t/resp/tools.py
 EXTRA_DIST += t/resp/redis_commands.txt t/resp/replies.h
 SCRIPT_TESTS += t/resp/items.py
+
+SCRIPT_TESTS += t/resp/largest.py t/resp/long_scripts.py t/resp/neighbours.py
+EXTRA_DIST += t/resp/largest_inputs.py

@@ -327,7 +327,7 @@ Test(connection, long_commands_take_turns_over_the_budget)
 	struct answer set = {0};
 
 	talk_encode(&set, (struct slice[]){TEXT("SET"), TEXT("k"), {large, 600000}}, 3);
-	m->server.input_held += INPUT_BUDGET_MIN;
+	m->server.input_held += MEMORY_BUDGET_MIN;
 	talk_send(stalled, slice_of(set.bytes, 300000));
 	cr_assert_eq(conn_want(stalled->c), CONN_WANT_INPUT);
 	cr_assert(!machine_receive(next->c, set.bytes, set.len));
@@ -339,7 +339,7 @@ Test(connection, long_commands_take_turns_over_the_budget)
 	HEAR(stalled, "-OOM the request has arrived too slowly");
 	cr_assert(talk_is_closed(stalled));
 	talk_hang_up(stalled);
-	cr_assert_eq(m->server.input_held, INPUT_BUDGET_MIN);
+	cr_assert_eq(m->server.input_held, MEMORY_BUDGET_MIN);
 	answer_free(&set);
 	talk_free(t);
 }
@@ -379,7 +379,7 @@ Test(connection, reading_ahead_is_bounded)
 	cr_assert(sent > INPUT_AHEAD_MAX - (1 << 20) && sent < INPUT_AHEAD_MAX + (1 << 20));
 	cr_assert(outq_bytes(&s->c->out) < 2 * CONN_OUTPUT_LIMIT);
 
-	server->input_held += INPUT_BUDGET_MIN - (1 << 20);
+	server->input_held += MEMORY_BUDGET_MIN - (1 << 20);
 	cr_assert(flood(starved, slice_of(echo.bytes, echo.len)) < 1 << 20);
 	talk_hang_up(s);
 	talk_wake(server->workers[0]);
@@ -452,7 +452,7 @@ Test(connection, a_stalled_client_keeps_its_memory_only_while_there_is_room)
 	talk_send(s, slice_of(set.bytes, 300000));
 	let_seconds_pass(t, 3 * INPUT_STALL_SECONDS);
 	cr_assert_not(talk_is_closed(s));
-	server->input_held += INPUT_BUDGET_MIN - 1;
+	server->input_held += MEMORY_BUDGET_MIN - 1;
 	let_seconds_pass(t, 1);
 	cr_assert(input_budget_has_room(server));
 	hear_last(s,

@@ -709,8 +709,8 @@ Test(multi, large_transactions_share_a_budget)
 	TALK(me, "MULTI", OK OK OK);
 	send_large(me, 0);
 	HEAR(me, QUEUED);
-	cr_assert(
-	    txn_share_grow(&hoard, &talk_machine(t, 0)->server, TXN_BUDGET_MIN + TXN_SHARE_FREE));
+	cr_assert(txn_share_grow(
+	    &hoard, &talk_machine(t, 0)->server, MEMORY_BUDGET_MIN + TXN_SHARE_FREE));
 	TALK(me, "PING;EXEC",
 	    "-OOM large transactions take too much memory on this node; try again later\r\n" ABORT);
 	TALK(me, "MULTI;GET %a;INCR %c;EXEC",

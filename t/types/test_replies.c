@@ -92,7 +92,7 @@ try_pop(const struct pop *pop, unsigned full_node, bool in_multi)
 	ask("XGROUP CREATE K g 0");
 	(void)drain();
 	cr_assert(txn_share_grow(
-	    &hoard, &talk_machine(t, full_node)->server, TXN_BUDGET_MIN + TXN_SHARE_FREE));
+	    &hoard, &talk_machine(t, full_node)->server, MEMORY_BUDGET_MIN + TXN_SHARE_FREE));
 	ask(in_multi ? "MULTI" : "ECHO x");
 	ask(pop->pop);
 	ask(in_multi ? "EXEC" : "ECHO x");

@@ -1,9 +1,9 @@
 /* server/resp/blocking/blocking.c: see ../blocking.h. The command is a report of its connection.
  *
- *	RESOLVES "$" --> TRIES --anything but a null--> REPLIES
- *	                 |   ^
- *	            null v   | called
- *	                SLEEPS --timeout, CLIENT UNBLOCK--> null or error
+ *	RESOLVES "$", or PROBES --> TRIES --anything but a null--> REPLIES
+ *	                   |        |   ^
+ *	     no key exists |   null v   | called; AWAITS_CALLS first, unless by its first key
+ *	                   '-----> SLEEPS --timeout, CLIENT UNBLOCK--> null or error
  */
 #include "server/resp/blocking.h"
 
@@ -21,7 +21,20 @@
 /* After its timeout, a command checks so often whether it can give up its attempt. */
 #define OVERTIME_MS 20u
 
-enum stage { STAGE_RESOLVES, STAGE_TRIES, STAGE_SLEEPS, STAGE_REPLIES };
+/* In a cluster, a pop with so many keys first looks for one that exists. */
+#define PROBED_MIN 2u
+
+/* A called pop waits so long for the primaries of its earlier keys, which may be hung. */
+#define CALLS_MS 50u
+
+enum stage {
+	STAGE_RESOLVES,
+	STAGE_PROBES,
+	STAGE_AWAITS_CALLS,
+	STAGE_TRIES,
+	STAGE_SLEEPS,
+	STAGE_REPLIES
+};
 
 struct blocked {
 	struct conn_report report; /* the first member */
@@ -34,9 +47,12 @@ struct blocked {
 	struct slice reply;      /* in PLAN, not written yet */
 	struct sleeper *sleeper; /* from the first null until the reply */
 	struct alarm alarm;
-	uint64_t deadline; /* as worker_clock_ms; 0 = none */
-	uint64_t begun;    /* the attempt, in latency ticks */
+	uint64_t deadline;  /* as worker_clock_ms; 0 = none */
+	uint64_t begun;     /* the attempt, in latency ticks */
+	uint64_t calls_end; /* of STAGE_AWAITS_CALLS, as worker_clock_ms */
+	uint32_t probed;    /* so many keys are in the probe */
 	uint16_t op;
+	bool has_probed_twice;
 	bool is_counted;     /* later attempts are left out of the statistics */
 	bool has_wrong_type; /* that was the reply to the last attempt */
 	bool is_last_try;
@@ -85,6 +101,8 @@ begin_wait(struct blocked *b, const struct resp_call *call)
 static void
 end_wait(struct blocked *b)
 {
+	if (b->sleeper != NULL)
+		b->conn->session->is_amid_reply = false;
 	set_blocked(b, false);
 	sleeper_free(&b->sleeper);
 	alarm_cancel(b->conn->worker, &b->alarm);
@@ -188,18 +206,88 @@ begin_attempt(struct blocked *b, const struct resp_call *call)
 }
 
 static enum report_result
-answer_call(struct blocked *b, const struct resp_call *call)
+attempt_some(struct blocked *b, const struct resp_call *call, const bool *chosen, uint32_t count)
 {
 	struct buffer narrow = {0};
 	enum report_result result;
 
-	block_request_narrow(call, &b->request, b->sleeper, &narrow);
-	if (narrow.len > 0 && !narrow.failed)
-		result = with_call(b, &narrow, begin_attempt);
-	else
-		result = begin_attempt(b, call);
+	if (b->request.kind > CONDITION_ZSET || count == 0 || count == b->request.keys)
+		return begin_attempt(b, call);
+	block_request_narrow(call, &b->request, chosen, count, &narrow);
+	result = narrow.failed ? begin_attempt(b, call) : with_call(b, &narrow, begin_attempt);
 	buffer_fini(&narrow);
 	return result;
+}
+
+/* Its other keys may have older waiters. */
+static enum report_result
+attempt_called(struct blocked *b, const struct resp_call *call)
+{
+	bool called[BLOCK_KEYS_MAX];
+
+	resp_plan_free(&b->plan);
+	if (b->calls_end != 0 && b->deadline != 0)
+		alarm_set(b->conn->worker, &b->alarm, b->deadline);
+	b->calls_end = 0;
+	(void)sleeper_take_call(b->sleeper);
+	b->conn->session->is_amid_reply = true; /* invalidations by this pop follow its reply */
+	return attempt_some(b, call, called, sleeper_list_calls(b->sleeper, called));
+}
+
+/* The transaction that has called may have pushed to an earlier key too. A probe waits for its lock
+ * there. If the probe finds an element, a second one arrives behind the call for that. */
+static enum report_result
+await_calls(struct blocked *b, const struct resp_call *call)
+{
+	bool called[BLOCK_KEYS_MAX];
+	const uint32_t calls = sleeper_list_calls(b->sleeper, called);
+
+	for (b->probed = 0; calls > 0 && !called[b->probed];)
+		b->probed++;
+	resp_plan_free(&b->plan);
+	if (b->request.kind > CONDITION_ZSET || b->probed == 0 ||
+	    (b->plan = probe_plan(call, b->probed)) == NULL)
+		return attempt_called(b, call);
+	txn_answer_call(resp_plan_txn(b->plan));
+	txn_try_once(resp_plan_txn(b->plan));
+	b->has_probed_twice = b->stage == STAGE_AWAITS_CALLS;
+	if (!b->has_probed_twice) {
+		b->calls_end = worker_clock_ms(b->conn->worker) + CALLS_MS;
+		alarm_set(b->conn->worker, &b->alarm, b->calls_end);
+	}
+	b->stage = STAGE_AWAITS_CALLS;
+	return REPORT_MORE;
+}
+
+static enum report_result
+continue_awaiting_calls(struct blocked *b)
+{
+	const bool is_over = resp_plan_run(b->plan);
+
+	if (!is_over && worker_clock_ms(b->conn->worker) < b->calls_end)
+		return REPORT_PAUSE;
+	if (!is_over || b->has_probed_twice || resp_plan_has_failed(b->plan) ||
+	    probe_first(b->plan, b->probed) == b->probed)
+		return with_call(b, &b->command, attempt_called);
+	sleeper_catch_up(b->sleeper);
+	return with_call(b, &b->command, await_calls);
+}
+
+/* Only the keys up to the first that exists are locked together. */
+static enum report_result
+end_probing(struct blocked *b, const struct resp_call *call)
+{
+	const uint32_t first = probe_first(b->plan, b->request.keys);
+	bool chosen[BLOCK_KEYS_MAX];
+
+	resp_plan_free(&b->plan);
+	for (uint32_t i = 0; i < b->request.keys; i++)
+		chosen[i] = i <= first;
+	if (first < b->request.keys)
+		return attempt_some(b, call, chosen, first + 1);
+	resp_tally_composed(b->conn->worker, b->op, b->begun, false);
+	b->is_counted = true;
+	return begin_wait(b, call);
 }
 
 static enum report_result
@@ -263,11 +351,13 @@ run_plan(struct blocked *b)
 		alarm_set(w, &b->alarm, worker_clock_ms(w) + OVERTIME_MS);
 		return REPORT_PAUSE;
 	}
-	if (!resp_plan_has_failed(b->plan))
-		return b->stage == STAGE_RESOLVES ? with_call(b, &b->command, end_resolving)
-						  : end_attempt(b);
-	resp_plan_reply_failure(b->plan, false);
-	return REPORT_DONE;
+	if (resp_plan_has_failed(b->plan)) {
+		resp_plan_reply_failure(b->plan, false);
+		return REPORT_DONE;
+	}
+	if (b->stage == STAGE_TRIES)
+		return end_attempt(b);
+	return with_call(b, &b->command, b->stage == STAGE_PROBES ? end_probing : end_resolving);
 }
 
 /* A worker that is stopping pops nothing that it might not deliver. */
@@ -276,6 +366,7 @@ sleep_or_try(struct blocked *b)
 {
 	struct conn *c = b->conn;
 
+	c->session->is_amid_reply = false;
 	if (c->input_ended || load_relaxed(&c->session->killed))
 		return REPORT_CLOSE;
 	if (is_interrupted(b) || b->is_last_try)
@@ -283,7 +374,7 @@ sleep_or_try(struct blocked *b)
 	b->is_last_try = has_timed_out(b);
 	if (!load_relaxed(&c->worker->stopping) && sleeper_take_call(b->sleeper)) {
 		counter_add(c->worker, blocked_wakeups, 1);
-		return has_left(c) ? REPORT_CLOSE : with_call(b, &b->command, answer_call);
+		return has_left(c) ? REPORT_CLOSE : with_call(b, &b->command, await_calls);
 	}
 	if (b->is_last_try)
 		return give_up(b);
@@ -313,7 +404,10 @@ blocked_more(struct conn *c, struct conn_report *report)
 
 	conn_pause(c, false);
 	while (result == REPORT_MORE && b->stage != STAGE_REPLIES)
-		result = b->stage == STAGE_SLEEPS ? sleep_or_try(b) : run_plan(b);
+		if (b->stage == STAGE_AWAITS_CALLS)
+			result = continue_awaiting_calls(b);
+		else
+			result = b->stage == STAGE_SLEEPS ? sleep_or_try(b) : run_plan(b);
 	return result == REPORT_MORE ? write_reply(b) : result;
 }
 
@@ -342,7 +436,11 @@ start(struct blocked *b, const struct resp_call *call)
 		return take_plan(b, dollars_plan(call), STAGE_RESOLVES);
 	if (block_request_would_overtake(call, &b->request))
 		return begin_wait(b, call);
-	return begin_attempt(b, call);
+	if (b->conn->worker->cluster == NULL || b->request.kind > CONDITION_ZSET ||
+	    b->request.keys < PROBED_MIN)
+		return begin_attempt(b, call);
+	b->begun = latency_ticks();
+	return take_plan(b, probe_plan(call, b->request.keys), STAGE_PROBES);
 }
 
 bool

@@ -9,9 +9,6 @@
 #include "server/resp/types/list/pop.h"
 #include "server/resp/types/stream/read.h"
 
-/* A command joins all of its queues in one turn. */
-#define KEYS_MAX 10000u
-
 /* A key's name, ticket and queue. */
 #define BYTES_PER_KEY 512u
 
@@ -95,8 +92,9 @@ block_request_parse(const struct resp_call *call, struct block_request *request)
 	    call->cmd->resp.bytes.len + request->keys * (BYTES_PER_KEY + read.group.len);
 	if (request->timeout_ms < 0)
 		return true;
-	if (request->keys > KEYS_MAX)
-		resp_error(call->conn, "ERR a command can wait for at most %u keys", KEYS_MAX);
+	if (request->keys > BLOCK_KEYS_MAX)
+		resp_error(
+		    call->conn, "ERR a command can wait for at most %u keys", BLOCK_KEYS_MAX);
 	else if (read.group.len >= WAKE_CONDITION_MAX)
 		resp_error(call->conn, "ERR BLOCK requires a group name of at most %u bytes",
 		    WAKE_CONDITION_MAX - 1);
@@ -173,22 +171,60 @@ append_word(struct buffer *to, struct slice word)
 
 void
 block_request_narrow(const struct resp_call *call, const struct block_request *request,
-    const struct sleeper *s, struct buffer *to)
+    const bool *chosen, uint32_t count, struct buffer *to)
 {
 	const uint32_t first = resp_key_index(call, 0), keys = request->keys;
 	char text[RESP_INTEGER_MAX];
-	bool called[KEYS_MAX];
-	const uint32_t calls = sleeper_list_calls(s, called);
 
-	if (request->kind > CONDITION_ZSET || calls == 0 || calls == keys)
-		return;
-	buffer_printf(to, "*%u\r\n", call->argc - keys + calls);
+	buffer_printf(to, "*%u\r\n", call->argc - keys + count);
 	for (uint32_t i = 0; i < call->argc; i++)
 		if (i + 1 == first && call->row->last == RESP_NUMKEYS)
 			append_word(
-			    to, slice_of(text, (size_t)(resp_format_integer(text, calls) - text)));
-		else if (i < first || i >= first + keys || called[i - first])
+			    to, slice_of(text, (size_t)(resp_format_integer(text, count) - text)));
+		else if (i < first || i >= first + keys || chosen[i - first])
 			append_word(to, call->argv[i]);
+}
+
+/* ---------------------------------------------------------------- probes */
+
+/* Adds the command with the HEAD and the key number I of CALL to *PLAN. Frees that if memory is out. */
+static void
+add_probe(struct resp_plan **plan, const struct resp_call *call, const char *head, uint32_t i)
+{
+	struct buffer bytes = {0};
+	struct stored_call probe;
+
+	buffer_append(&bytes, slice_of_string(head));
+	append_word(&bytes, call->argv[resp_key_index(call, i)]);
+	if (bytes.failed || !stored_call_init(&probe, call->conn, buffer_bytes(&bytes))) {
+		resp_plan_free(plan);
+	} else {
+		resp_plan_add(*plan, &probe.call, call->conn->dialect | RESP_DIALECT_QUIET);
+		resp_call_fini(&probe.call);
+	}
+	buffer_fini(&bytes);
+}
+
+struct resp_plan *
+probe_plan(const struct resp_call *call, uint32_t count)
+{
+	struct resp_plan *plan = resp_plan_new(call->conn);
+
+	for (uint32_t i = 0; plan != NULL && i < count; i++)
+		add_probe(&plan, call, "*2\r\n$6\r\nEXISTS\r\n", i);
+	if (plan != NULL)
+		txn_loosen(resp_plan_txn(plan));
+	return plan;
+}
+
+uint32_t
+probe_first(struct resp_plan *plan, uint32_t count)
+{
+	uint32_t i = 0;
+
+	while (i < count && slice_is(resp_plan_short_reply(plan), ":0\r\n"))
+		i++;
+	return i;
 }
 
 /* ---------------------------------------------------------------- "$" */
@@ -205,25 +241,11 @@ dollars_occur(const struct resp_call *call)
 struct resp_plan *
 dollars_plan(const struct resp_call *call)
 {
-	struct conn *c = call->conn;
-	struct resp_plan *plan = resp_plan_new(c);
-	struct buffer bytes = {0};
-	struct stored_call probe;
+	struct resp_plan *plan = resp_plan_new(call->conn);
 
-	for (uint32_t i = 0; plan != NULL && i < resp_key_count(call); i++) {
-		if (!slice_is(id_of(call, i), "$"))
-			continue;
-		bytes.len = 0;
-		buffer_append(&bytes, SLICE_LITERAL("*2\r\n$6\r\nXPROBE\r\n"));
-		append_word(&bytes, call->argv[resp_key_index(call, i)]);
-		if (bytes.failed || !stored_call_init(&probe, c, buffer_bytes(&bytes))) {
-			resp_plan_free(&plan);
-			break;
-		}
-		resp_plan_add(plan, &probe.call, c->dialect | RESP_DIALECT_QUIET);
-		resp_call_fini(&probe.call);
-	}
-	buffer_fini(&bytes);
+	for (uint32_t i = 0; plan != NULL && i < resp_key_count(call); i++)
+		if (slice_is(id_of(call, i), "$"))
+			add_probe(&plan, call, "*2\r\n$6\r\nXPROBE\r\n", i);
 	return plan;
 }
 

@@ -31,10 +31,17 @@ bool block_request_enlist(
 bool block_request_would_overtake(
     const struct resp_call *call, const struct block_request *request);
 
-/* Appends CALL to TO with only the keys that have called S, because the others may have older
- * waiters. Appends nothing if CALL is to run as it is. */
+/* The most keys that a command waits for. */
+#define BLOCK_KEYS_MAX 10000u
+
+/* Appends CALL, which is a pop, to TO with only the COUNT keys that are CHOSEN. */
 void block_request_narrow(const struct resp_call *call, const struct block_request *request,
-    const struct sleeper *s, struct buffer *to);
+    const bool *chosen, uint32_t count, struct buffer *to);
+
+/* A plan that asks whether the first COUNT keys of CALL exist, without locking them together. NULL if
+ * memory is out. probe_first returns the number of the first that does, or COUNT. */
+struct resp_plan *probe_plan(const struct resp_call *call, uint32_t count);
+uint32_t probe_first(struct resp_plan *plan, uint32_t count);
 
 /* Whether CALL is an XREAD with the ID "$". If so, dollars_plan asks for the last IDs (NULL if memory
  * is out), and dollars_replace appends the command with those IDs to TO. */

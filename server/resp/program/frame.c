@@ -10,6 +10,9 @@
 
 #define SPARE_FRAMES 8u
 
+/* What a further key takes until the transaction ends, besides three copies of its name. */
+#define KEY_BYTES 112u
+
 /* Other clients have their turn after so many bytes of commands, replies and effort. */
 #define TURN_WORK    ((size_t)128 << 10)
 #define COMMAND_WORK 512u
@@ -260,6 +263,8 @@ find_keys(struct program_frame *f, bool *is_whole)
 
 		if (!txn_find_key(t, name, &number)) {
 			txn_grow(t, name, f->own.call.row->flags & CMD_WRITE);
+			txn_share_overdraw(
+			    &f->share, f->context->worker->server, KEY_BYTES + 3 * name.len);
 			has_all = false;
 		} else if (i == 0) {
 			f->part = txn_part_of(t, number);

@@ -46,6 +46,12 @@ program_words(struct program *p, const struct slice *words, size_t n)
 		program_word(p, words[i]);
 }
 
+bool
+program_is_spread(struct program *p)
+{
+	return txn_has_remote_part(frame_of(p)->context->txn);
+}
+
 void
 program_yield(struct program *p)
 {

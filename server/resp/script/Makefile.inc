@@ -18,6 +18,7 @@ server_resp_libresp_a_SOURCES += \
 	server/resp/script/lua/msgpack.c \
 	server/resp/script/lua/pattern.c \
 	server/resp/script/lua/sandbox.c \
+	server/resp/script/lua/strings.c \
 	server/resp/script/lua/struct.c \
 	server/resp/script/lua/vm.c
 else

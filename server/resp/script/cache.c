@@ -147,3 +147,16 @@ scripts_flush(struct scripts *all)
 		drop_oldest(all);
 	lock_release(&all->lock);
 }
+
+void
+scripts_list_loaded(struct scripts *all, size_t longest, size_t bytes, struct buffer *to)
+{
+	const struct script *s;
+
+	lock_take(&all->lock);
+	for (s = TAILQ_LAST(&all->ages[true], script_list); s != NULL && to->len < bytes;
+	     s = TAILQ_PREV(s, script_list, age))
+		if (s->len < longest)
+			buffer_append_counted(to, slice_of(s->text, s->len));
+	lock_release(&all->lock);
+}

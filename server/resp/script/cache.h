@@ -8,6 +8,7 @@
 #include <stdint.h>
 #include <sys/queue.h>
 
+#include "base/buffer.h"
 #include "base/lock.h"
 #include "server/resp/script/source.h"
 
@@ -37,9 +38,9 @@ struct script {
 struct scripts {
 	struct lock lock;
 	LIST_HEAD(script_chain, script) chains[SCRIPT_CHAINS];
-	TAILQ_HEAD(, script) ages[2]; /* by is_loaded; the oldest first */
-	size_t count, bytes;          /* atomic */
-	size_t changes;               /* atomic: scripts that were added or dropped */
+	TAILQ_HEAD(script_list, script) ages[2]; /* by is_loaded; the oldest first */
+	size_t count, bytes;                     /* atomic */
+	size_t changes;                          /* atomic: scripts that were added or dropped */
 
 	/* Atomic. */
 	size_t memory;      /* of all interpreters */
@@ -52,6 +53,10 @@ struct scripts {
 /* NULL if memory is out. */
 struct scripts *scripts_new(void);
 void scripts_free(struct scripts **scripts);
+
+/* Appends the counted texts of the scripts from SCRIPT LOAD that are shorter than LONGEST to TO, the most
+ * recently used first, until they have BYTES. */
+void scripts_list_loaded(struct scripts *all, size_t longest, size_t bytes, struct buffer *to);
 
 /* Returns a reference to the script that compiles and has SHA, in either case, or NULL. */
 struct script *scripts_find(struct scripts *all, struct slice sha);

@@ -6,12 +6,16 @@
  *	[FLUSH]                nothing
  *	[KILL]["force", or nothing]  [enum kill_result]
  *
- * A node that misses a STORE fetches the script when it needs it.
+ * A node that misses a STORE fetches the script when it needs it. But in a rolling restart no node may
+ * need it before the last one that has it stops, so a new link repeats the STOREs.
  */
 #include "auth/users.h"
+#include "server/link/link.h"
 #include "server/resp/script/cache.h"
 #include "server/resp/script/script.h"
 #include "server/resp/script/vm.h"
+
+#define REPEATED_MAX ((size_t)4 << 20)
 
 enum question { FETCH, STORE, FLUSH, KILL };
 enum kill_result { NOT_BUSY, UNKILLABLE, KILLED };
@@ -90,6 +94,29 @@ script_question_needs(struct slice question)
 }
 
 const struct survey_topic script_topic = {SURVEY_SCRIPTS, answer_question};
+
+void
+script_link_up(struct link *l)
+{
+	const struct worker *w = link_worker(l);
+	struct buffer texts = {0}, question = {0};
+	const char kind = STORE;
+	struct slice text;
+
+	if (w->id != 0 || !link_outgoing(l) || w->server->resp == NULL)
+		return;
+	scripts_list_loaded(scripts_of(w), SURVEY_QUESTION_MAX, REPEATED_MAX, &texts);
+	for (struct slice rest = buffer_bytes(&texts);
+	     !texts.failed && slice_take_counted(&rest, &text);) {
+		question.len = 0;
+		buffer_append(&question, slice_of(&kind, 1));
+		buffer_append(&question, text);
+		if (question.failed || !survey_tell(l, &script_topic, buffer_bytes(&question)))
+			break;
+	}
+	buffer_fini(&question);
+	buffer_fini(&texts);
+}
 
 /* ---------------------------------------------------------------- at the client's node */
 

@@ -14,7 +14,6 @@
 #include "server/resp/script/vm.h"
 #include "server/settings/settings.h"
 
-/* For the keys that a script locks one by one. Each takes about 300 bytes until the script ends. */
 #define SCRIPT_KEYS_MAX 2000000u
 
 /* Without an explicit --script-timeout, each key that a script has locked adds this much time. */
@@ -147,6 +146,8 @@ has_valid_keys(const struct resp_call *call, const struct txn *t)
 		    call, "ERR a command of a script can have at most %u keys", PLAN_KEYS_MAX);
 	if (txn_key_count(t) + resp_key_count(call) > SCRIPT_KEYS_MAX)
 		return resp_refuse(call, "ERR a script can use at most %u keys", SCRIPT_KEYS_MAX);
+	if (txn_key_count(t) > PLAN_KEYS_MAX && txn_budget_is_overdrawn(call->conn->worker->server))
+		return resp_refuse(call, "OOM the keys of this script take too much memory");
 	for (uint32_t i = 0; call->key != NULL && i < resp_key_count(call); i++)
 		if (call->argv[resp_key_index(call, i)].len > KEY_BYTES_MAX)
 			return resp_refuse(call, "ERR key is longer than %u bytes", KEY_BYTES_MAX);

@@ -33,6 +33,9 @@ const char *script_sha_of(const struct program_frame *f);
 
 extern const struct survey_topic script_topic;
 
+/* L, a link to or from a peer, has come up. */
+void script_link_up(struct link *l);
+
 /* The permissions that a sidecar's user needs for a QUESTION of script_topic. */
 unsigned script_question_needs(struct slice question);
 

@@ -6,7 +6,9 @@
 #include <stdlib.h>
 
 #include "base/key_name.h"
+#include "server/core/logins.h"
 #include "server/resp/tracking/impl.h"
+#include "server/settings/settings.h"
 
 /* The bytes that a worker collects, that it sends at a time, and after which a message ends. */
 #define COLLECTED_MAX ((size_t)4 << 20)
@@ -226,4 +228,13 @@ broadcast_serve(struct tracking_worker *tw)
 				send_changes(l->follower, buffer_bytes(&changes));
 		buffer_fini(&changes);
 	}
+}
+
+bool
+broadcast_is_permitted(const struct conn *c)
+{
+	const struct user *user = conn_user(c);
+
+	return load_relaxed(&c->worker->server->settings->tracking_bcast) &&
+	    (user == NULL || !(user->groups & USER_NO_BCAST));
 }

@@ -2,12 +2,14 @@
 #include <stdlib.h>
 
 #include "base/key_name.h"
+#include "base/log.h"
 #include "server/command/authorize.h"
 #include "server/core/logins.h"
 #include "server/core/report.h"
 #include "server/resp/impl.h"
 #include "server/resp/tools.h"
 #include "server/resp/tracking/impl.h"
+#include "server/settings/settings.h"
 
 #define OPT_MODES (TRACKING_OPTIN | TRACKING_OPTOUT)
 
@@ -146,6 +148,26 @@ check_prefix(struct conn *c, struct slice prefix)
 	    refuse(c, "ERR too many different prefixes are tracked");
 }
 
+static bool
+check_bcast(struct conn *c)
+{
+	static bool has_warned;
+	const struct settings *s = c->worker->server->settings;
+
+	if (!load_relaxed(&s->tracking_bcast))
+		return refuse(c, "ERR BCAST is disabled by --no-bcast");
+	if (!broadcast_is_permitted(c)) {
+		authorize_note_refusal(
+		    c, resp_row(OP_RESP_CLIENT_TRACKING)->name, SLICE_LITERAL(""));
+		return refuse(c, "NOPERM this user may not track with BCAST");
+	}
+	if ((!load_relaxed(&s->dump_enabled) || !load_relaxed(&s->watch_enabled)) &&
+	    !__atomic_exchange_n(&has_warned, true, __ATOMIC_RELAXED))
+		log_warn(
+		    "a client learns the names of written keys with CLIENT TRACKING BCAST, which -X and -W do not prevent. Use --no-bcast to refuse it");
+	return true;
+}
+
 /* BCAST without PREFIX adds the empty prefix, which may overlap others. */
 static bool
 add_empty_prefix(struct conn *c, struct request *r)
@@ -189,7 +211,8 @@ apply(struct conn *c, struct request *r)
 			tracking_turn_off(c);
 		return true;
 	}
-	if (!check_modes(c, r) || ((r->flags & TRACKING_BCAST) && !check_prefixes(c, r)))
+	if (!check_modes(c, r) ||
+	    ((r->flags & TRACKING_BCAST) && (!check_bcast(c) || !check_prefixes(c, r))))
 		return false;
 	if (!r->prefixes.failed &&
 	    tracker_turn_on(c, r->flags, r->recipient, buffer_bytes(&r->prefixes)))

@@ -136,6 +136,8 @@ may_see(const struct tracker *t, struct slice keys)
 	const struct user *user = conn_user(t->conn);
 	struct slice key;
 
+	if (!broadcast_is_permitted(t->conn))
+		return false;
 	if (user == NULL)
 		return t->conn->authenticated;
 	while (slice_take_counted(&keys, &key))

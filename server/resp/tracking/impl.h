@@ -261,4 +261,7 @@ void tracking_send(
     struct link *l, enum tracking_op op, uint64_t id, uint64_t number, struct slice bytes);
 void tracking_send_begin(struct link *l, enum tracking_op op, const struct tracker *t);
 
+/* broadcast.c: whether the settings and the user of C allow BCAST. */
+bool broadcast_is_permitted(const struct conn *c);
+
 #endif

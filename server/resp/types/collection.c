@@ -44,7 +44,7 @@ prepare(struct attempt *a, const struct resp_call *call, uint32_t i, enum store_
 	a->k.conn = call->conn;
 	a->k.notes = &a->notes;
 	a->k.is_resumed = false;
-	a->k.may_pause = a->is_sliced = a->is_too_long = false;
+	a->k.may_pause = a->k.has_weighed = a->is_sliced = a->is_too_long = false;
 }
 
 void
@@ -62,6 +62,29 @@ collection_overrun(struct collection *k)
 		k->has_paused = true;
 	else
 		k->budget = k->s.effort + SLICE_EFFORT;
+}
+
+/* A sorted set stores each member twice, and nodes may be half empty. */
+static bool
+has_room_for_arguments(const struct collection *k)
+{
+	const struct resp_call *call = k->call;
+	const size_t longest = store_item_max(k->conn->worker->store) / 4;
+
+	for (uint32_t i = 2; i < call->argc; i++)
+		if (call->argv[i].len > longest)
+			return false;
+	return structure_has_room(
+	    &k->s, 3 * (uint64_t)call->cmd->resp.bytes.len + 32 * (uint64_t)call->argc);
+}
+
+bool
+collection_pause_many(struct collection *k, bool adds)
+{
+	if (adds && !k->has_weighed)
+		k->may_pause = k->may_pause && has_room_for_arguments(k);
+	k->has_weighed = true;
+	return collection_pause(k);
 }
 
 static enum structure_result

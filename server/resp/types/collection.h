@@ -39,6 +39,7 @@ struct collection {
 	/* collection.c's own. */
 	uint64_t budget; /* of this slice, in units of s.effort */
 	bool may_pause, has_paused, has_head;
+	bool has_weighed; /* collection_pause_many has set MAY_PAUSE */
 	struct outq_mark head;
 };
 
@@ -67,6 +68,19 @@ collection_pause(struct collection *k)
 	if (unlikely(k->s.effort > k->budget))
 		collection_overrun(k);
 	return k->has_paused || structure_has_failed(&k->s);
+}
+
+/* collection_pause for a body that writes its arguments one by one. It pauses only if there are many,
+ * and, if it ADDS them, only if none can be refused. */
+#define COLLECTION_MANY_ARGUMENTS 16384u
+
+bool collection_pause_many(struct collection *k, bool adds);
+
+static inline bool
+collection_pause_writes(struct collection *k, bool adds)
+{
+	return unlikely(k->call->argc > COLLECTION_MANY_ARGUMENTS) ? collection_pause_many(k, adds)
+								   : structure_has_failed(&k->s);
 }
 
 /* For a reply whose length or cursor is known only at its end. What the body writes after this call,

@@ -138,29 +138,33 @@ resp_exec_hrandfield(const struct resp_call *call)
 /* ---------------------------------------------------------------- writing */
 
 static void
-hset_body(struct collection *k, void *state UNUSED)
+hset_body(struct collection *k, void *state)
 {
 	const struct resp_call *call = k->call;
-	uint32_t added = 0;
+	struct members_progress *p = state;
 
-	for (uint32_t i = 2; i < call->argc && !structure_has_failed(&k->s); i += 2) {
-		if (prefetch_is_due(&k->s, i, 2))
-			prefetch_arguments(call, &k->s, i, 2);
-		added += members_put(&k->s, call->argv[i], call->argv[i + 1]);
+	for (; p->next < call->argc; p->next += 2) {
+		if (collection_pause_writes(k, true))
+			return;
+		if (prefetch_is_due(&k->s, p->next, 2))
+			prefetch_arguments(call, &k->s, p->next, 2);
+		p->counted += members_put(&k->s, call->argv[p->next], call->argv[p->next + 1]);
 	}
 	if (call->row == resp_row(OP_RESP_HMSET))
 		resp_ok(k->conn);
 	else
-		resp_integer(k->conn, added);
+		resp_integer(k->conn, p->counted);
 }
 
 void
 resp_exec_hset(const struct resp_call *call)
 {
+	const struct members_progress p = {.next = 2};
+
 	if (call->argc % 2 != 0)
 		resp_arity_error(call);
 	else
-		collection_write(call, STORE_HASH, NOTIFY_HSET, hset_body, NULL, 0);
+		collection_write(call, STORE_HASH, NOTIFY_HSET, hset_body, &p, sizeof(p));
 }
 
 static void
@@ -183,7 +187,7 @@ resp_exec_hsetnx(const struct resp_call *call)
 void
 resp_exec_hdel(const struct resp_call *call)
 {
-	collection_write(call, STORE_HASH, NOTIFY_HDEL, members_remove_body, NULL, 0);
+	members_exec_remove(call, STORE_HASH, NOTIFY_HDEL);
 }
 
 /* ---------------------------------------------------------------- counters */

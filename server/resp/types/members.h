@@ -18,6 +18,7 @@
 #include <stdint.h>
 
 #include "base/slice.h"
+#include "server/push/notify.h"
 #include "slab/structure.h"
 
 #define MEMBERS_SECTION 0
@@ -101,6 +102,12 @@ struct collection;
 /* Bodies without a state (collection.h): HLEN and SCARD, HEXISTS and SISMEMBER, HDEL and SREM. */
 void members_count_body(struct collection *k, void *state);
 void members_exists_body(struct collection *k, void *state);
-void members_remove_body(struct collection *k, void *state);
+void members_exec_remove(
+    const struct resp_call *call, enum store_type type, enum notify_change event);
+
+/* The state of a body that writes its arguments. */
+struct members_progress {
+	uint32_t next, counted;
+};
 
 #endif

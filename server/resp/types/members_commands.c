@@ -33,16 +33,29 @@ members_exists_body(struct collection *k, void *state UNUSED)
 	resp_integer(k->conn, members_find(&k->s, k->call->argv[2], &rank));
 }
 
-void
-members_remove_body(struct collection *k, void *state UNUSED)
+static void
+remove_body(struct collection *k, void *state)
 {
-	const uint32_t before = members_count(&k->s);
+	struct members_progress *p = state;
 	uint32_t rank;
 
-	for (uint32_t i = 2; i < k->call->argc && k->s.count > 0; i++)
-		if (members_find(&k->s, k->call->argv[i], &rank))
+	for (; p->next < k->call->argc && k->s.count > 0; p->next++) {
+		if (collection_pause_writes(k, false))
+			return;
+		if (members_find(&k->s, k->call->argv[p->next], &rank)) {
 			members_remove(&k->s, rank);
-	resp_integer(k->conn, before - members_count(&k->s));
+			p->counted++;
+		}
+	}
+	resp_integer(k->conn, p->counted);
+}
+
+void
+members_exec_remove(const struct resp_call *call, enum store_type type, enum notify_change event)
+{
+	const struct members_progress p = {.next = 2};
+
+	collection_write(call, type, event, remove_body, &p, sizeof(p));
 }
 
 /* ---------------------------------------------------------------- scans

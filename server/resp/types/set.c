@@ -69,28 +69,32 @@ resp_exec_srandmember(const struct resp_call *call)
 /* ---------------------------------------------------------------- writing */
 
 static void
-sadd_body(struct collection *k, void *state UNUSED)
+sadd_body(struct collection *k, void *state)
 {
-	uint32_t added = 0;
+	struct members_progress *p = state;
 
-	for (uint32_t i = 2; i < k->call->argc && !structure_has_failed(&k->s); i++) {
-		if (prefetch_is_due(&k->s, i, 1))
-			prefetch_arguments(k->call, &k->s, i, 1);
-		added += members_put(&k->s, k->call->argv[i], SLICE_LITERAL(""));
+	for (; p->next < k->call->argc; p->next++) {
+		if (collection_pause_writes(k, true))
+			return;
+		if (prefetch_is_due(&k->s, p->next, 1))
+			prefetch_arguments(k->call, &k->s, p->next, 1);
+		p->counted += members_put(&k->s, k->call->argv[p->next], SLICE_LITERAL(""));
 	}
-	resp_integer(k->conn, added);
+	resp_integer(k->conn, p->counted);
 }
 
 void
 resp_exec_sadd(const struct resp_call *call)
 {
-	collection_write(call, STORE_SET_TYPE, NOTIFY_SADD, sadd_body, NULL, 0);
+	const struct members_progress p = {.next = 2};
+
+	collection_write(call, STORE_SET_TYPE, NOTIFY_SADD, sadd_body, &p, sizeof(p));
 }
 
 void
 resp_exec_srem(const struct resp_call *call)
 {
-	collection_write(call, STORE_SET_TYPE, NOTIFY_SREM, members_remove_body, NULL, 0);
+	members_exec_remove(call, STORE_SET_TYPE, NOTIFY_SREM);
 }
 
 static void

@@ -84,6 +84,12 @@ sleeper_list_calls(const struct sleeper *s, bool *called)
 }
 
 void
+sleeper_catch_up(struct sleeper *s)
+{
+	tickets_serve(s->conn->worker);
+}
+
+void
 sleepers_rouse(struct worker *w)
 {
 	wake_signal(w, &wake_worker_of(w)->is_roused);

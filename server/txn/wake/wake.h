@@ -61,6 +61,9 @@ bool sleeper_take_call(struct sleeper *s);
 /* Sets CALLED[I] to whether the Ith target has called S since it last rested. Returns how many have. */
 uint32_t sleeper_list_calls(const struct sleeper *s, bool *called);
 
+/* Delivers the calls of this node that are due. */
+void sleeper_catch_up(struct sleeper *s);
+
 /* S has found nothing after its calls, and keeps its places. With RETEST, it is called again if a
  * condition holds, even if the key has not changed. */
 void sleeper_rest(struct sleeper *s, bool retest);

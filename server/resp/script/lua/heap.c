@@ -2,6 +2,9 @@
  *
  * Small objects are cut from shared blocks, and are reused only for their own size. A larger object
  * is a block.
+ *
+ * LuaJIT needs addresses below 2^47. Where malloc gives higher ones, as on arm64, the blocks come from
+ * LuaJIT's own allocator, which searches for low ones.
  */
 #include <stdlib.h>
 #include <string.h>
@@ -9,14 +12,39 @@
 #include "server/resp/script/lua/impl.h"
 #include "server/settings/settings.h"
 
+#define ADDRESS_BITS 47u
 #define SHARED_BLOCK ((size_t)32 << 10)
 
 /* The limit for all heaps together never stops a small one. */
 #define ALWAYS_GRANTED ((size_t)1 << 20)
 
 struct heap_block {
-	_Alignas(HEAP_GRAIN) LIST_ENTRY(heap_block) entry;
+	LIST_ENTRY(heap_block) entry;
 };
+
+/* Stacks and mappings lie at the top of the address space. */
+bool
+heap_init(struct vm *vm)
+{
+	if ((uint64_t)(uintptr_t)__builtin_frame_address(0) >> ADDRESS_BITS == 0)
+		return true;
+	return (vm->heap.arena = luaL_newstate()) != NULL;
+}
+
+/* Frees BLOCK if SIZE is 0, and otherwise returns a new one. */
+static void *
+ask_system(const struct heap *h, void *block, size_t size)
+{
+	void *context;
+	lua_Alloc allocate;
+
+	if (h->arena != NULL) {
+		allocate = lua_getallocf(h->arena, &context);
+		return allocate(context, block, 0, size);
+	}
+	free(block);
+	return size > 0 ? malloc(size) : NULL;
+}
 
 void
 vm_need(struct vm *vm, size_t n)
@@ -45,7 +73,7 @@ take_block(struct vm *vm, size_t size)
 	struct heap_block *block;
 
 	vm_need(vm, size);
-	if ((block = malloc(sizeof(*block) + size)) == NULL)
+	if ((block = ask_system(&vm->heap, NULL, sizeof(*block) + size)) == NULL)
 		vm_stop(vm, VM_NO_MEMORY);
 	LIST_INSERT_HEAD(&vm->heap.blocks, block, entry);
 	account(vm, size);
@@ -81,7 +109,7 @@ give_back(struct vm *vm, void *p, size_t size)
 		struct heap_block *block = (struct heap_block *)p - 1;
 
 		LIST_REMOVE(block, entry);
-		free(block);
+		(void)ask_system(&vm->heap, block, 0);
 		account(vm, -size);
 	} else {
 		*(void **)p = vm->heap.unused[size / HEAP_GRAIN];
@@ -116,10 +144,12 @@ heap_fini(struct vm *vm)
 
 	for (block = LIST_FIRST(&vm->heap.blocks); block != NULL; block = next) {
 		next = LIST_NEXT(block, entry);
-		free(block);
+		(void)ask_system(&vm->heap, block, 0);
 		progress_add(HEAP_SMALL_MAX);
 	}
 	account(vm, -vm->heap.size);
+	if (vm->heap.arena != NULL)
+		lua_close(vm->heap.arena);
 }
 
 char *

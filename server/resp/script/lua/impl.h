@@ -19,6 +19,7 @@
 #define HEAP_SMALL_MAX 512u
 
 struct heap {
+	lua_State *arena; /* only its allocator is used; NULL = malloc */
 	LIST_HEAD(, heap_block) blocks;
 	void *unused[HEAP_SMALL_MAX / HEAP_GRAIN + 1]; /* lists, by size */
 	char *rest;                                    /* of the newest block for small objects */
@@ -111,6 +112,9 @@ int vm_compile(lua_State *lua, struct slice text, const char *name);
 
 /* ---------------------------------------------------------------- heap.c */
 
+/* False if memory is out. */
+bool heap_init(struct vm *vm);
+
 /* lua_Alloc for a struct vm. It never fails: it stops the script. */
 void *heap_resize(void *context, void *old, size_t old_size, size_t size);
 void heap_fini(struct vm *vm);
@@ -156,6 +160,7 @@ int64_t sign_extended(uint64_t bits, size_t width);
 void open_sandbox(lua_State *lua);
 void open_redis(lua_State *lua);
 void open_patterns(lua_State *lua);
+void open_strings(lua_State *lua);
 void open_cjson(lua_State *lua);
 void open_cmsgpack(lua_State *lua);
 void open_struct(lua_State *lua);

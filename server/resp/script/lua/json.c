@@ -4,9 +4,13 @@
  * and then runs to its end.
  */
 #include "server/resp/script/lua/impl.h"
+#include "server/settings/settings.h"
 
 /* What a value is taken to need. This also limits the time of an encoding, which cannot pause. */
 #define VALUE_SIZE 64u
+
+/* For that reason, an encoding gets only so much of the default --script-memory. */
+#define ENCODING_MAX ((size_t)64 << 20)
 
 int luaopen_cjson(lua_State *lua);
 
@@ -54,6 +58,9 @@ measure(lua_State *lua, size_t *size, int depth) /* NOLINT(misc-no-recursion) */
 				last = lua_tonumber(lua, -2);
 	}
 	*size += sizeof("null") * (size_t)(last < INT32_MAX ? last : INT32_MAX);
+	if (*size > ENCODING_MAX &&
+	    !load_relaxed(&vm->worker->server->settings->given[SETTING_script_memory]))
+		vm_stop(vm, VM_OVER_LIMIT);
 	vm_need(vm, *size);
 	lua_pop(lua, 1);
 }

@@ -200,6 +200,7 @@ open_sandbox(lua_State *lua)
 	luaL_register(lua, "math", math);
 	luaL_register(lua, "table", table);
 	open_patterns(lua);
+	open_strings(lua);
 	open_redis(lua);
 	open_cjson(lua);
 	open_cmsgpack(lua);

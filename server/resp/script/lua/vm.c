@@ -219,7 +219,7 @@ serve(void *argument)
 {
 	struct vm *vm = argument;
 
-	if ((vm->lua = lua_newstate(heap_resize, vm)) == NULL ||
+	if (!heap_init(vm) || (vm->lua = lua_newstate(heap_resize, vm)) == NULL ||
 	    lua_cpcall(vm->lua, set_up, NULL) != 0)
 		vm_stop(vm, VM_NO_MEMORY);
 	for (;;) {

@@ -21,16 +21,19 @@ list_count_arg(
 
 struct push {
 	bool at_tail, needs_list;
+	uint32_t next;
 };
 
 static void
 push_body(struct collection *k, void *state)
 {
-	const struct push *push = state;
+	struct push *push = state;
 
-	if (k->s.found || !push->needs_list)
-		for (uint32_t i = 2; i < k->call->argc; i++)
-			list_insert(&k->s, push->at_tail ? k->s.count : 0, k->call->argv[i]);
+	for (; push->next < k->call->argc && (k->s.found || !push->needs_list); push->next++) {
+		if (collection_pause_writes(k, true))
+			return;
+		list_insert(&k->s, push->at_tail ? k->s.count : 0, k->call->argv[push->next]);
+	}
 	resp_integer(k->conn, k->s.count);
 }
 
@@ -39,7 +42,8 @@ resp_exec_list_push(const struct resp_call *call)
 {
 	const unsigned op = call->cmd->op;
 	const struct push push = {.at_tail = op == OP_RESP_RPUSH || op == OP_RESP_RPUSHX,
-	    .needs_list = op == OP_RESP_LPUSHX || op == OP_RESP_RPUSHX};
+	    .needs_list = op == OP_RESP_LPUSHX || op == OP_RESP_RPUSHX,
+	    .next = 2};
 
 	collection_write(call, STORE_LIST, push.at_tail ? NOTIFY_RPUSH : NOTIFY_LPUSH, push_body,
 	    &push, sizeof(push));

@@ -100,9 +100,12 @@ pop_parse(const struct resp_call *call, struct pop_args *args)
 
 /* ---------------------------------------------------------------- the program */
 
+#define PROBED_ABOVE 3u
+
 struct pop {
 	struct pop_args args;
-	uint32_t tried; /* keys */
+	uint32_t tried;              /* keys */
+	bool has_probed, is_probing; /* whether all keys but the last are missing */
 	bool has_found;
 	bool makes_pairs; /* ZPOPMIN has a flat reply in RESP2, and ZMPOP has not */
 };
@@ -169,6 +172,16 @@ continue_reply(struct program *p, const struct pop *pop)
 		program_yield(p);
 }
 
+/* Each pop from another node takes a round trip, but EXISTS asks all nodes at once. */
+static void
+begin_probe(struct program *p, struct pop *pop)
+{
+	pop->has_probed = pop->is_probing = true;
+	program_word(p, SLICE_LITERAL("EXISTS"));
+	for (uint32_t i = 0; i + 1 < pop->args.sources; i++)
+		program_word(p, p->call->argv[resp_key_index(p->call, i)]);
+}
+
 static void
 resume(struct program *p, void *state)
 {
@@ -176,12 +189,19 @@ resume(struct program *p, void *state)
 
 	if (!pop->has_found && program_passes_error(p))
 		return;
-	if (pop->has_found || begin_reply(p, pop))
-		continue_reply(p, pop);
-	else if (pop->tried < pop->args.sources)
+	if (!pop->has_probed && pop->args.sources > PROBED_ABOVE && program_is_spread(p)) {
+		begin_probe(p, pop);
+	} else if (pop->is_probing) {
+		pop->is_probing = false;
+		pop->tried = slice_is(p->result, ":0\r\n") ? pop->args.sources - 1 : 0;
 		try_next(p, pop);
-	else
+	} else if (pop->has_found || begin_reply(p, pop)) {
+		continue_reply(p, pop);
+	} else if (pop->tried < pop->args.sources) {
+		try_next(p, pop);
+	} else {
 		resp_null_array(p->conn);
+	}
 }
 
 void

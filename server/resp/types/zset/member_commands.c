@@ -21,6 +21,7 @@ struct add {
 	unsigned options;
 	uint32_t first; /* the index of the first score */
 	double score;   /* its value. Further scores are parsed again, which needs no memory. */
+	uint32_t done, counted; /* arguments behind FIRST; members */
 };
 
 static unsigned
@@ -96,21 +97,23 @@ add_body(struct collection *k, void *state)
 {
 	const struct slice *argv = k->call->argv;
 	struct add *a = state;
-	int64_t counted = 0;
 
-	for (uint32_t i = a->first; i < k->call->argc && !structure_has_failed(&k->s); i += 2) {
-		const struct zset_place place = zset_find(&k->s, argv[i + 1]);
+	for (uint32_t i; (i = a->first + a->done) < k->call->argc; a->done += 2) {
+		struct zset_place place;
 
+		if (collection_pause_writes(k, true))
+			return;
+		place = zset_find(&k->s, argv[i + 1]);
 		if (prefetch_is_due(&k->s, i, 2))
 			prefetch_additions(k, i);
 		if (i > a->first)
 			(void)resp_parse_double(argv[i], &a->score);
 		if (allows(a->options, place, a->score) && changes(place, a->score)) {
 			zset_put_at(&k->s, place, argv[i + 1], a->score);
-			counted += !place.found || (a->options & ADD_CH);
+			a->counted += !place.found || (a->options & ADD_CH);
 		}
 	}
-	resp_integer(k->conn, counted);
+	resp_integer(k->conn, a->counted);
 }
 
 static void

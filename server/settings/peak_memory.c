@@ -1,0 +1,40 @@
+/* server/settings/peak_memory.c: see peak_memory.h. */
+#include "server/settings/peak_memory.h"
+
+#include <sys/param.h>
+
+#include "server/settings/settings.h"
+#include "slab/write_reserve.h"
+
+#define MIB (UINT64_C(1) << 20)
+
+#define PROGRAM      (16 * MIB)
+#define THREAD       (4 * MIB)
+#define JOURNAL      (32 * MIB)
+#define CONNECTION   (MIB / 4)
+#define SCRIPT_CACHE (32 * MIB)
+#define FORWARDING   (288 * MIB) /* long replies on their way between nodes */
+
+uint64_t
+peak_memory_budget(uint64_t limit)
+{
+	return MAX(MEMORY_BUDGET_MIN, limit / 4);
+}
+
+/* Input has one budget. Transactions have another, and keep up to two copies of what it counts. */
+struct peak_memory
+peak_memory_of(const struct settings *s)
+{
+	const bool has_peers = s->peers != NULL || s->join != NULL;
+	const uint64_t limit = s->memory_limit;
+	const uint64_t tables = s->memory_file != NULL || s->large_pages ? limit / 3 : limit / 4;
+	struct peak_memory m = {.steady = limit + tables + PROGRAM + s->threads * THREAD};
+
+	m.steady += s->data_dir != NULL ? JOURNAL : 0;
+	m.steady += has_peers && !s->sidecar ? 2 * s->replication_backlog : 0;
+	m.peak = m.steady + write_reserve_size_for(limit) + s->conn_limit * CONNECTION +
+	    3 * peak_memory_budget(limit);
+	m.peak += has_peers ? FORWARDING : 0;
+	m.peak += s->scripts ? settings_scripts_memory(s) + SCRIPT_CACHE : 0;
+	return m;
+}

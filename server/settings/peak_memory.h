@@ -1,0 +1,23 @@
+/* server/settings/peak_memory.h: how much memory a node can need. The manual (doc/memory.md) and the
+ * Helm chart have the same formula. */
+#ifndef SERVER_SETTINGS_PEAK_MEMORY_H
+#define SERVER_SETTINGS_PEAK_MEMORY_H
+
+#include <stdint.h>
+
+struct settings;
+
+#define MEMORY_BUDGET_MIN (UINT64_C(256) << 20)
+
+/* In bytes. */
+struct peak_memory {
+	uint64_t steady; /* when it is full of items, and its clients send short commands */
+	uint64_t peak;   /* when they also use up every budget at once */
+};
+
+struct peak_memory peak_memory_of(const struct settings *s);
+
+/* The size of the budget for input, and of that for transactions, with the memory limit LIMIT. */
+uint64_t peak_memory_budget(uint64_t limit);
+
+#endif
