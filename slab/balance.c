@@ -485,6 +485,8 @@ balance_claim_by_policy(struct store *st, struct slab_class *c)
 {
 	struct victim own;
 
+	if (load_relaxed(&c->npages) == 0)
+		store_relaxed(&c->until_comparison, 0u);
 	if (load_relaxed(&st->automove) == 0 || !evict_preview(st, c, &own) ||
 	    policy_donor(st, c) == 0 || !balance_claim(st, c, CLAIM_MUST))
 		return false;

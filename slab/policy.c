@@ -27,8 +27,9 @@ clearly_goes_before(enum store_eviction e, const struct victim *a, const struct 
 		return 2 * (uint64_t)a->remaining + MARGIN <= b->remaining;
 	if (eviction_is_lfu(e))
 		return a->hits + MARGIN <= b->hits;
-	return a->idle >= 2 * b->idle + MARGIN ||
-	    (!a->is_fetched && a->idle >= b->idle && a->writes > 2 * b->writes);
+	if (a->is_fetched || a->writes <= b->writes)
+		return a->idle >= b->idle * 3 / 2 + MARGIN;
+	return a->idle > b->idle * 3 / 2 || (a->idle >= b->idle && a->writes > 2 * b->writes);
 }
 
 bool

@@ -1,6 +1,6 @@
 t/slab/%: LDADD = $(LIBS_SLAB) $(TEST_LIBS)
 
-SCRIPT_TESTS += t/slab/compressed_items.py t/slab/compressed_journal.py t/slab/sessions.py
+SCRIPT_TESTS += t/slab/compressed_items.py t/slab/compressed_journal.py t/slab/policies.py t/slab/sessions.py
 
 if HAVE_CMOCKA
 UNIT += \
