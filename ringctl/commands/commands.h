@@ -178,8 +178,10 @@ json_t *config_differences(const struct options *o, const struct topology *t, js
 /* Returns the index of the node that owns KEY. Dies where none can. */
 unsigned owner_of(const struct topology *t, struct slice key);
 
-/* give.c: whether a node of T reports in STATS that a change waits for a transaction, or was just given
- * up because of one. Prints each new report. */
-bool change_is_blocked(json_t *stats, const struct topology *t);
+/* give.c: whether a transaction holds up a change, by the STATS of the nodes of T or by asking them. Prints
+ * the name of each new one. */
+enum blockage { BLOCKAGE_NONE, BLOCKAGE_WAITS, BLOCKAGE_GIVEN_UP };
+enum blockage blockage_of(json_t *stats, const struct topology *t);
+enum blockage blockage_ask(const struct options *o, const struct topology *t);
 
 #endif

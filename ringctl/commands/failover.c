@@ -488,6 +488,13 @@ has_next(const struct table *table, struct seat *seat)
 	die(STATUS_REFUSED, LIST_OVERTAKEN, (unsigned long long)topology_epoch(seat->t));
 }
 
+/* The nodes bound the wait for a transaction themselves. */
+static bool
+goes_on(const struct table *table, uint64_t end)
+{
+	return monotonic_ms() < end || blockage_ask(&table->o, table->t) == BLOCKAGE_WAITS;
+}
+
 /* Waits until all nodes that answer have the next list; returns the names of the others. */
 static json_t *
 confirm(struct table *table)
@@ -500,7 +507,7 @@ confirm(struct table *table)
 		struct seat *seat = &table->seats[i];
 		bool has = false;
 
-		while (seat->op != NULL && !(has = has_next(table, seat)) && monotonic_ms() < end)
+		while (seat->op != NULL && !(has = has_next(table, seat)) && goes_on(table, end))
 			rest(POLL_MS);
 		have += has;
 		if (!has)
@@ -565,7 +572,7 @@ was_outvoted(struct table *table)
 {
 	uint64_t end = monotonic_ms() + (uint64_t)table->timeout;
 
-	while (nodes_vote(table) && monotonic_ms() < end) {
+	while (nodes_vote(table) && goes_on(table, end)) {
 		for (unsigned i = 0; i < topology_count(table->t); i++) {
 			struct seat *seat = &table->seats[i];
 
@@ -580,6 +587,14 @@ was_outvoted(struct table *table)
 		rest(POLL_MS);
 	}
 	return false;
+}
+
+/* While a transaction holds up the change, the voters renew the topology again and again. */
+static bool
+was_overtaken(const struct table *table)
+{
+	return table->seats[table->node].why != NULL && table->seats[table->node].op == NULL &&
+	    !nodes_vote(table) && blockage_ask(&table->o, table->t) != BLOCKAGE_NONE;
 }
 
 /* Asks no further question unless a node lacks room: clients may be waiting for this failover. */
@@ -602,6 +617,7 @@ static struct topology *
 change_mark(struct table *table, const char *name, bool back, json_t **others)
 {
 	for (unsigned tries = 1;; tries++) {
+		enum blockage blockage;
 		struct topology *next =
 		    marked_list(table->t, table->node, !back, topology_epoch(table->t) + 1);
 
@@ -609,11 +625,16 @@ change_mark(struct table *table, const char *name, bool back, json_t **others)
 		if (table->o.dry_run)
 			return next;
 		give_all(table, next, back);
-		if (tries == TRIES_MAX || !was_outvoted(table)) {
+		if (tries == TRIES_MAX || !(was_outvoted(table) || was_overtaken(table))) {
 			*others = confirm(table);
 			return next;
 		}
 		topology_free(&next);
+		blockage = blockage_ask(&table->o, table->t);
+		tries -= blockage == BLOCKAGE_WAITS && monotonic_ms() < table->wait_ends;
+		if (blockage == BLOCKAGE_GIVEN_UP)
+			die(STATUS_REFUSED,
+			    "nothing was changed: repeat the command when that transaction has ended, or stop a script with SCRIPT KILL FORCE");
 		gather(table, name, back);
 		if (!back)
 			check_heirs(table, name);

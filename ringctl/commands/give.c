@@ -117,8 +117,8 @@ has_topology(const struct options *o, const struct topology_node *node,
 	return has;
 }
 
-bool
-change_is_blocked(json_t *stats, const struct topology *t)
+enum blockage
+blockage_of(json_t *stats, const struct topology *t)
 {
 	static char told[256];
 
@@ -132,19 +132,20 @@ change_is_blocked(json_t *stats, const struct topology *t)
 			(void)fprintf(stderr, "ringctl: at %.*s, the change %s\n", (int)name.len,
 			    name.ptr, text);
 		(void)snprintf(told, sizeof(told), "%s", text);
-		return true;
+		return strncmp(text, "waits", strlen("waits")) == 0 ? BLOCKAGE_WAITS
+								    : BLOCKAGE_GIVEN_UP;
 	}
-	return false;
+	return BLOCKAGE_NONE;
 }
 
-static bool
-awaits_transaction(const struct options *o, const struct topology *t)
+enum blockage
+blockage_ask(const struct options *o, const struct topology *t)
 {
 	json_t *stats = client_cluster_of(o, t);
-	const bool is_blocked = change_is_blocked(stats, t);
+	const enum blockage blockage = blockage_of(stats, t);
 
 	json_decref(stats);
-	return is_blocked;
+	return blockage;
 }
 
 /* Waits until the nodes of T have it; adds who has not in time to LATE. False where they have another one. */
@@ -159,7 +160,7 @@ wait_all(
 		enum has has;
 
 		while ((has = has_topology(o, topology_node(t, i), before, t)) == HAS_NOT &&
-		    (monotonic_ms() < end || awaits_transaction(o, before)))
+		    (monotonic_ms() < end || blockage_ask(o, before) == BLOCKAGE_WAITS))
 			rest(POLL_MS);
 		if (has == HAS_ANOTHER)
 			return false;

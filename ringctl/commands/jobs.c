@@ -280,7 +280,7 @@ follow(const struct options *o, const struct topology *goal, unsigned long long 
 			continue;
 		running = goal_of(stats);
 		runs = job_runs(stats, &last);
-		(void)change_is_blocked(stats, now);
+		(void)blockage_of(stats, now);
 		if (last > id || (last == id && !runs))
 			state = strdup(last > id ? "done" : state_of(stats));
 		if (running != NULL && (before.at == 0 || monotonic_ms() >= tell)) {

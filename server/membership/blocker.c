@@ -18,6 +18,9 @@
 
 #define SHOWN_MS 3000u
 
+/* The voters pause for at most eight leases between attempts. */
+#define FORGOTTEN_MS 8000u
+
 static struct lock blocker_lock = LOCK_INITIALIZER(BLOCKER);
 
 static void
@@ -27,26 +30,6 @@ show(struct blocker *b, const char *what, const char *name, uint64_t until)
 	(void)snprintf(b->text, sizeof(b->text), "%s %s", what, name);
 	b->shown_until = until;
 	lock_release(&blocker_lock);
-}
-
-void
-blocker_note(struct membership_thread *t, const struct topology *next, const char *name)
-{
-	struct blocker *b = &t->blocker;
-	uint64_t *held_until = &t->cluster->transactions_held_until;
-
-	ASSERT(membership_thread_is_own(t));
-	b->refused_at = monotonic_ms();
-	if (b->refused_at >= *held_until + OPEN_MS)
-		store_relaxed(held_until, b->refused_at + HOLD_MS);
-	if (b->epoch != topology_epoch(next)) {
-		b->epoch = topology_epoch(next);
-		b->since = b->refused_at;
-		log_notice("a topology change waits for %s, which has written", name);
-	}
-	b->fails_back = changes_fail_back(t->cluster->topology, next);
-	(void)snprintf(b->name, sizeof(b->name), "%s", name);
-	show(b, "waits for", name, UINT64_MAX);
 }
 
 /* Any other topology of the next epoch ends an operator's request. */
@@ -69,44 +52,69 @@ withdraw(struct membership_thread *t)
 	topology_free(&same);
 }
 
-static bool
-is_any_running(const struct server *server)
+void
+blocker_end(struct membership_thread *t)
 {
-	for (uint32_t i = 0; i < server->worker_count; i++)
-		if (load_relaxed(&server->workers[i]->unfinished) > 0)
-			return true;
-	return false;
+	if (t->blocker.since == 0)
+		return;
+	t->blocker.since = 0;
+	store_relaxed(&t->cluster->transactions_held_until, UINT64_C(0));
+	show(&t->blocker, "", "", 0);
+}
+
+static void
+give_up(struct membership_thread *t, const char *name)
+{
+	log_warn(
+	    "gave up a topology change after waiting %u s for %s. Repeat the change when that has ended, or stop a script with SCRIPT KILL FORCE",
+	    BLOCKER_WAIT_MS / 1000, name);
+	blocker_end(t);
+	show(&t->blocker, "was given up because of", name, monotonic_ms() + SHOWN_MS);
+	if (load_relaxed(&t->leave.begun) == 0)
+		withdraw(t);
+}
+
+void
+blocker_note(struct membership_thread *t, const struct topology *next, const char *name)
+{
+	struct blocker *b = &t->blocker;
+	uint64_t *held_until = &t->cluster->transactions_held_until;
+	const uint64_t now = monotonic_ms();
+
+	ASSERT(membership_thread_is_own(t));
+	b->refused_at = now;
+	if (b->since == 0 && now < b->shown_until)
+		return; /* the voters have yet to hear that it was given up */
+	if (b->since == 0) {
+		b->since = now;
+		log_notice("a topology change waits for %s, which has written", name);
+	}
+	if (now - b->since >= BLOCKER_WAIT_MS && !changes_fail_back(t->cluster->topology, next)) {
+		give_up(t, name);
+		return;
+	}
+	if (now >= *held_until + OPEN_MS)
+		store_relaxed(held_until, now + HOLD_MS);
+	show(b, "waits for", name, UINT64_MAX);
+}
+
+bool
+blocker_is_fresh(const struct membership_thread *t)
+{
+	return t->blocker.refused_at != 0 && monotonic_ms() - t->blocker.refused_at < TXN_DRAIN_MS;
 }
 
 void
 blocker_tick(struct membership_thread *t)
 {
-	struct blocker *b = &t->blocker;
-	const uint64_t now = monotonic_ms();
-
-	if (b->epoch == 0)
-		return;
-	if (b->epoch <= topology_epoch(t->cluster->topology) ||
-	    now - b->refused_at >= BLOCKER_WAIT_MS) {
-		store_relaxed(&t->cluster->transactions_held_until, UINT64_C(0));
-		show(b, "", "", 0);
-		b->epoch = 0;
-	} else if (now - b->since >= BLOCKER_WAIT_MS && !b->fails_back &&
-	    is_any_running(t->cluster->server)) {
-		log_warn(
-		    "gave up a topology change after waiting %u s for %s. Repeat the change when that has ended, or stop a script with SCRIPT KILL FORCE",
-		    BLOCKER_WAIT_MS / 1000, b->name);
-		show(b, "was given up because of", b->name, now + SHOWN_MS);
-		b->epoch = 0;
-		if (load_relaxed(&t->leave.begun) == 0)
-			withdraw(t);
-	}
+	if (t->blocker.since != 0 && monotonic_ms() - t->blocker.refused_at >= FORGOTTEN_MS)
+		blocker_end(t);
 }
 
 bool
 blocker_delays(const struct membership_thread *t)
 {
-	return t->blocker.epoch != 0 && monotonic_ms() - t->blocker.since < BLOCKER_WAIT_MS;
+	return t->blocker.since != 0 && monotonic_ms() - t->blocker.since < BLOCKER_WAIT_MS;
 }
 
 size_t

@@ -1,7 +1,7 @@
 /* server/membership/blocker.h: a planned change waits for a transaction that has written.
  *
  * A worker refuses to release its keys while such a transaction holds some (txn_drain). The voters ask
- * again from time to time. After BLOCKER_WAIT_MS this node gives the change up: it cancels a job,
+ * again, possibly in a later epoch. After BLOCKER_WAIT_MS this node gives the change up: it cancels a job,
  * withdraws an operator's topology, or stops without a handover. A failback just keeps waiting.
  *
  * All functions but blocker_write_figures are for the cluster thread.
@@ -23,10 +23,7 @@ struct topology;
 
 /* Zeroed at first. Times are monotonic_ms. */
 struct blocker {
-	uint64_t epoch; /* of the topology that waits; 0 = none does */
-	uint64_t since, refused_at;
-	bool fails_back;
-	char name[TXN_NAME_MAX];
+	uint64_t since, refused_at; /* SINCE: 0 = no change waits */
 
 	/* A lock in blocker.c guards these. */
 	char text[TXN_NAME_MAX + 64];
@@ -36,7 +33,13 @@ struct blocker {
 /* The release for NEXT was refused because of the transaction NAME. */
 void blocker_note(struct membership_thread *t, const struct topology *next, const char *name);
 
-/* Ends the wait, or gives the change up. Every 100 ms. */
+/* Forgets a change that nobody asks for any more. Every 100 ms. */
+/* Whether that was just now. A refusal takes TXN_DRAIN_MS, and the voters repeat their request faster. */
+bool blocker_is_fresh(const struct membership_thread *t);
+
+/* The workers have released their keys. */
+void blocker_end(struct membership_thread *t);
+
 void blocker_tick(struct membership_thread *t);
 
 /* Whether a change is still waiting. */

@@ -256,12 +256,15 @@ release_for(struct cluster *cl, const struct topology *t)
 	const struct cluster_worker *refuser;
 
 	ASSERT(membership_thread_is_own(cl->thread) && cl->next == NULL);
-	if (heirs_lack(cl, t, cl->server->settings->durable ? NEARLY_SYNCED_MS : NEARLY_MS))
+	if (blocker_is_fresh(cl->thread) ||
+	    heirs_lack(cl, t, cl->server->settings->durable ? NEARLY_SYNCED_MS : NEARLY_MS))
 		return RELEASE_LATER;
 	refuser = ask_workers(cl, t, false, any_point(cl->thread, t, is_given) ? 0 : TXN_DRAIN_MS);
 	if (refuser != NULL) {
 		blocker_note(cl->thread, t, refuser->blocker);
 		call_workers(cl, cl->topology, false);
+	} else {
+		blocker_end(cl->thread);
 	}
 	store_release(&cl->next, (const struct topology *)NULL);
 	return refuser == NULL ? RELEASE_BEGUN : RELEASE_REFUSED;

@@ -136,7 +136,7 @@ def change_gives_up(cluster, *_):
         c.send("EVALSHA", sha, 2, "a", "b", 600000)
         testlib.wait_for(lambda: "UNKILLABLE" in str(other.call("SCRIPT", "KILL")), "the script")
         done = drain(cluster, primary)
-        assert done.returncode != 0 and f"was given up because of the script {sha} of the client 127.0.0.1:" in done.stderr, done.stderr
+        assert done.returncode != 0 and f"was given up because of the script {sha} of the client tcp:127.0.0.1:" in done.stderr, done.stderr
         assert other.call("SCRIPT", "KILL", "FORCE") == "OK" and "killed" in c.read()
     time.sleep(2)
     assert all(node["eligible"] for node in cluster.ringctl("nodes")["nodes"])
