@@ -60,7 +60,7 @@ AC_SUBST([RC_SAN_LDFLAGS])
 
 AC_ARG_ENABLE([debug-commands],
 	[AS_HELP_STRING([--enable-debug-commands],
-		[build in the debugtime and debugcompress commands (for tests)])])
+		[build in the debugtime, debugspin and debugcompress commands (for tests)])])
 AS_IF([test "x$enable_debug_commands" = xyes],
 	[AC_DEFINE([DEBUG_COMMANDS], [1], [Define to build in the commands for tests.])])
 

@@ -167,3 +167,23 @@ ring_key_is_tagged(enum ring_kind kind, struct slice key)
 	    (form != 0 && ring_kind_groups(kind, key_name_db(key))) ||
 	    (form != KEY_FORM_LONG && ring_hash_tag(key).len > 0);
 }
+
+static bool
+shows_its_tag(enum ring_kind kind, struct slice key)
+{
+	const unsigned form = key_name_form(key);
+
+	return form == 0 || (form == KEY_FORM_SHORT && !ring_kind_groups(kind, key_name_db(key)));
+}
+
+bool
+ring_keys_are_grouped(enum ring_kind kind, struct slice a, struct slice b)
+{
+	if (slice_equal(a, b))
+		return true;
+	if (!ring_key_is_tagged(kind, a) || !ring_key_is_tagged(kind, b))
+		return false;
+	if (shows_its_tag(kind, a) && shows_its_tag(kind, b))
+		return slice_equal(ring_hash_tag(a), ring_hash_tag(b));
+	return ring_hash_key(kind, a) == ring_hash_key(kind, b);
+}

@@ -17,6 +17,7 @@ struct durability {
 	bool lacks_option[TOPOLOGY_NODES_MAX], incomplete[TOPOLOGY_NODES_MAX];
 	bool awaited[TOPOLOGY_NODES_MAX]; /* down or incomplete, and keys wait for it */
 	bool learns[TOPOLOGY_NODES_MAX], replies_early[TOPOLOGY_NODES_MAX];
+	long long ungrouped;             /* transactions */
 	double waiting, underreplicated; /* shares of the keys */
 };
 
@@ -83,6 +84,8 @@ examine(const struct topology *t, json_t *stats)
 		d.awaited[i] = (!up || d.incomplete[i]) && (holds || all_wait);
 		d.replies_early[i] = !node->witness && has_flag(t, stats, i, "durable") &&
 		    !has_flag(t, stats, i, "sync_always");
+		d.ungrouped +=
+		    figure_number(node_figure(stats, topology_node_name(t, i), "txn_ungrouped"));
 		d.learns[i] = has_flag(t, stats, i, "learning");
 		if (!all_wait && (d.awaited[i] || has_flag(t, stats, i, "withheld")))
 			d.waiting += (double)moves_irreplaceable(t, i, none) / (double)RING_SPACE;
@@ -161,12 +164,12 @@ status_add_durability(json_t *status, const struct topology *t, json_t *stats)
 		return;
 	d = examine(t, stats);
 	(void)json_object_set_new(status, "durability",
-	    json_pack("{s:b, s:o, s:o, s:o, s:o, s:o, s:f, s:f}", "in_effect",
+	    json_pack("{s:b, s:o, s:o, s:o, s:o, s:o, s:f, s:f, s:I}", "in_effect",
 		topology_is_durable(t), "without_option", chosen_nodes(t, d.lacks_option),
 		"sync_second", chosen_nodes(t, d.replies_early), "awaited",
 		chosen_nodes(t, d.awaited), "incomplete", chosen_nodes(t, d.incomplete), "learners",
 		chosen_nodes(t, d.learns), "waiting", d.waiting, "underreplicated",
-		d.underreplicated));
+		d.underreplicated, "ungrouped_transactions", (json_int_t)d.ungrouped));
 }
 
 static void
@@ -185,6 +188,8 @@ status_print_durability(json_t *status)
 {
 	json_t *d = json_object_get(status, "durability");
 	const double few = json_real_value(json_object_get(d, "underreplicated"));
+	const json_int_t ungrouped =
+	    json_integer_value(json_object_get(d, "ungrouped_transactions"));
 
 	if (d == NULL)
 		return;
@@ -199,6 +204,11 @@ status_print_durability(json_t *status)
 		(void)printf(
 		    "reduced redundancy: up to %.1f%% of the keys have too few complete copies\n",
 		    100 * few);
+	if (ungrouped > 0)
+		(void)printf(
+		    "transactions across hash tags, of which a crash can leave a part: %lld so far; "
+		    "--no-ungrouped-transactions refuses them\n",
+		    (long long)ungrouped);
 	print_names(d, "learners", "nodes that have yet to copy items: ");
 	print_names(d, "awaited", "awaited nodes: ");
 	print_names(d, "incomplete", "incomplete nodes (empty, old or damaged data directory): ");

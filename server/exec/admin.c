@@ -8,6 +8,7 @@
 
 #include "base/assert.h"
 #include "base/log.h"
+#include "base/monotonic.h"
 #include "proto/reply.h"
 #include "server/command/flush.h"
 #include "server/command/outcome.h"
@@ -113,6 +114,18 @@ exec_debugcompress(struct conn *c, const struct command *cmd, const struct store
 	    (unsigned long long)store_compress_all(c->worker->store));
 
 	exec_reply_unless_quiet(c, cmd, slice_of(line, (size_t)n));
+#else
+	exec_reply_unless_quiet(c, cmd, REPLY_ERROR);
+#endif
+}
+
+void
+exec_debugspin(struct conn *c, const struct command *cmd, const struct store_key *key UNUSED)
+{
+#ifdef DEBUG_COMMANDS
+	for (const uint64_t end = monotonic_ms() + 5000; monotonic_ms() < end;)
+		continue;
+	exec_reply_unless_quiet(c, cmd, REPLY_OK);
 #else
 	exec_reply_unless_quiet(c, cmd, REPLY_ERROR);
 #endif

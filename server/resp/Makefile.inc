@@ -19,6 +19,7 @@ server_resp_libresp_a_SOURCES = \
 	server/resp/item.c server/resp/item.h \
 	server/resp/keys.c \
 	server/resp/lcs.c \
+	server/resp/lone_plan.c \
 	server/resp/mget.c \
 	server/resp/multi.c server/resp/multi.h \
 	server/resp/mute.c server/resp/mute.h \

@@ -505,6 +505,7 @@ resp_plan_add(struct resp_plan *p, const struct resp_call *call, uint8_t dialect
 		p->programs.tokens.writer = tokens.writer;
 	}
 	p->is_move = command_count(p) == 1 && moves_between_groups(call, dialect & RESP_DIALECT_DB);
+	txn_note_untearable(p->txn, p->is_move || (command_count(p) == 1 && pops_one_key(call)));
 	if ((resp_is_program(call) || p->is_move) && p->programs.worker == NULL)
 		p->commands.failed |= !program_context_init(&p->programs, p->client, p->txn);
 	if (call->row->group == RESP_GROUP_SCRIPTING)
@@ -713,7 +714,8 @@ resp_plan_has_skipped(struct resp_plan *p)
 	struct outcome why;
 
 	if (resp_plan_has_failed(p))
-		return !p->writes || txn_result(p->txn, &why) == TXN_REFUSED;
+		return !txn_has_lost_node(p->txn) &&
+		    (!p->writes || txn_result(p->txn, &why) == TXN_REFUSED);
 	p->piece = next_output(p);
 	return p->piece.len == 0;
 }

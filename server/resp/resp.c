@@ -178,6 +178,8 @@ code_of(enum outcome_kind kind)
 		return "-NOPERM ";
 	case OUTCOME_NO_MEMORY:
 		return "-OOM ";
+	case OUTCOME_UNGROUPED:
+		return "-CROSSSLOT ";
 	case OUTCOME_TOO_FEW_REPLICAS:
 		return "-NOREPLICAS ";
 	case OUTCOME_DISK_BEHIND:

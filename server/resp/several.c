@@ -193,58 +193,47 @@ copies_too_much(const struct resp_call *call)
 	return copied > COPIED_AT_ONCE;
 }
 
+/* As txn_may_tear describes. */
+static bool
+can_tear(const struct resp_call *call, uint32_t n)
+{
+	const struct cluster_worker *cw = call->conn->worker->cluster;
+	const unsigned db = resp_db(call->conn);
+	char one[STORE_KEY_MAX], other[STORE_KEY_MAX];
+	struct slice first = {0};
+
+	for (uint32_t i = 0; cw != NULL && (call->row->flags & CMD_WRITE) && i < n; i++) {
+		if (!resp_row_writes_key(call->row, i))
+			continue;
+		if (first.len == 0)
+			first = stored_key_name(call, db, i, one);
+		else if (!ring_keys_are_grouped(topology_kind(cw->topology), first,
+			     stored_key_name(call, db, i, other)))
+			return true;
+	}
+	return false;
+}
+
 static bool
 run_at_once(const struct resp_call *call)
 {
 	const struct conn *c = call->conn;
 	const uint32_t n = stored_key_count(call);
 	struct store_lock few[LOCKS_ON_STACK], *locks;
-	bool ran;
+	bool ran, tears;
 
 	if (resp_is_program(call) || n > PLAN_WHOLE_MAX || c->worker->server->warm != NULL ||
 	    ((call->row->flags & CMD_WRITE) && (!gate_is_open(c->worker) || !txn_may_start(c))))
+		return false;
+	if ((tears = can_tear(call, n)) && !txn_may_tear(c->worker))
 		return false;
 	locks = n <= LOCKS_ON_STACK ? few : malloc(n * sizeof(*locks));
 	ran = locks != NULL && hash_own_keys(call, locks, n) && !copies_too_much(call) &&
 	    run_locked(call, locks, n);
 	if (locks != few)
 		free(locks);
+	counter_add(c->worker, txn_ungrouped, ran && tears);
 	return ran;
-}
-
-/* ---------------------------------------------------------------- as a plan */
-
-struct planned_command {
-	struct conn_report report; /* the first member */
-	struct resp_plan *plan;
-};
-
-static enum report_result
-planned_more(struct conn *c UNUSED, struct conn_report *report)
-{
-	return resp_plan_report(((struct planned_command *)report)->plan);
-}
-
-static void
-planned_free(struct conn_report *report)
-{
-	resp_plan_free(&((struct planned_command *)report)->plan);
-	free(report);
-}
-
-void
-run_as_plan(const struct resp_call *call)
-{
-	struct conn *c = call->conn;
-	struct planned_command *r = malloc(sizeof(*r));
-
-	if (r == NULL || (r->plan = resp_plan_of(call)) == NULL) {
-		free(r);
-		resp_memory_error(c);
-		return;
-	}
-	r->report = (struct conn_report){.more = planned_more, .free = planned_free};
-	report_begin(c, &r->report);
 }
 
 /* ---------------------------------------------------------------- the choice */
@@ -292,10 +281,29 @@ moves_between_groups(const struct resp_call *call, unsigned db)
 	case OP_RESP_RENAMENX:
 	case OP_RESP_MOVE:
 		/* An untagged string bypasses the edit log, even if it has the point of the other key. */
-		return cw != NULL && topology_is_durable(cw->topology) &&
+		return cw != NULL &&
+		    (topology_is_durable(cw->topology) || call->conn->worker->holds_writes) &&
 		    !(is_one_group(call, db) &&
 			(resp_is_program(call) ||
 			    (is_tagged(call, db, 0) && is_tagged(call, db, 1))));
+	default:
+		return false;
+	}
+}
+
+bool
+pops_one_key(const struct resp_call *call)
+{
+	switch (call->cmd->op) {
+	case OP_RESP_BLPOP:
+	case OP_RESP_BRPOP:
+	case OP_RESP_LMPOP:
+	case OP_RESP_BLMPOP:
+	case OP_RESP_BZPOPMIN:
+	case OP_RESP_BZPOPMAX:
+	case OP_RESP_ZMPOP:
+	case OP_RESP_BZMPOP:
+		return true;
 	default:
 		return false;
 	}

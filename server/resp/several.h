@@ -31,9 +31,15 @@ void report_resume(struct conn *c, struct conn_report *report);
 /* Runs CALL, a command of a client, as a transaction of its own. */
 void run_as_plan(const struct resp_call *call);
 
-/* Whether CALL, in the database DB of a durable cluster, moves data between keys that are replicated
+/* The same for a read with a long reply. It first waits for room in the budget of txn/budget.h. */
+void run_long_read(const struct resp_call *call);
+
+/* Whether CALL, in the database DB of a cluster that confirms writes, moves data between keys that are replicated
  * separately. A failover could keep only the removal, unless the addition is confirmed first. */
 bool moves_between_groups(const struct resp_call *call, unsigned db);
+
+/* Whether CALL changes at most one of its keys, as BLPOP does. */
+bool pops_one_key(const struct resp_call *call);
 
 /* Whether every key of CALL has its value, as MSET requires. */
 bool has_whole_pairs(const struct resp_call *call);

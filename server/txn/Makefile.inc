@@ -12,6 +12,7 @@ server_txn_libtxn_a_SOURCES = \
 	server/txn/peers.c \
 	server/txn/planning.c \
 	server/txn/tbl/verdicts.h \
+	server/txn/tearing.c \
 	server/txn/writes.c \
 	server/txn/rights.c \
 	server/txn/txn.c server/txn/txn.h \

@@ -211,11 +211,12 @@ reply_refusal(struct branch *b)
 		return OUTCOME_NO_MEMORY;
 	if (size <= SHORT_REPLY_MAX)
 		return OUTCOME_OK;
-	if (b->conn->out.is_kept)
-		txn_share_overdraw(b->share, b->worker->server, size);
-	else if (b->replied + size > TXN_REPLIES_MAX + store_item_max(b->worker->store) ||
-	    !txn_share_grow(b->share, b->worker->server, size))
+	if (!b->conn->out.is_kept &&
+	    (b->replied + size > TXN_REPLIES_MAX + store_item_max(b->worker->store) ||
+		(b->share->bytes + size > TXN_SHARE_FREE &&
+		    txn_budget_is_overdrawn(b->worker->server))))
 		return OUTCOME_REPLY_TOO_LARGE;
+	txn_share_overdraw(b->share, b->worker->server, size);
 	return OUTCOME_OK;
 }
 
@@ -432,8 +433,7 @@ on_keys(struct key_wait *wait)
 	}
 	if ((verdict = work(b)) == VERDICTS)
 		key_wait_yield(wait);
-	else if (verdict == VERDICT_OK && unlikely(b->secures) &&
-	    b->worker->server->settings->durable)
+	else if (verdict == VERDICT_OK && unlikely(b->secures) && b->worker->gates_writes)
 		secure(b);
 	else if (verdict != VERDICT_OK || !(b->asked & ASK_END) || !linger(b))
 		branch_answer(b, verdict);

@@ -157,6 +157,10 @@ verdict_of(const struct txn *t)
 		return t->verdict;
 	if (t->why.kind == OUTCOME_NO_MEMORY)
 		return t->changed ? VERDICT_REPLY_LOST : VERDICT_NO_MEMORY;
+	if (t->why.kind == OUTCOME_UNGROUPED)
+		return t->changed ? VERDICT_STRAYED : VERDICT_UNGROUPED;
+	if (t->has_lost_node && !t->changed)
+		return VERDICT_DROPPED;
 	if (t->changed)
 		return t->verdict == VERDICT_BUSY ? VERDICT_STUCK : VERDICT_CUT_SHORT;
 	if (t->verdict == VERDICT_OK || t->verdict == VERDICT_CUT_SHORT ||

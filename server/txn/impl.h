@@ -120,6 +120,7 @@ struct part {
 
 	struct buffer message;
 	size_t steps;    /* in MESSAGE, or in the one that was answered last */
+	bool secures;    /* an empty step follows them */
 	bool may_change; /* not all of these only read */
 	struct buffer answer;
 	struct slice replies; /* in ANSWER, not taken yet */
@@ -151,9 +152,10 @@ struct txn {
 	uint64_t watch_place; /* its place there */
 
 	bool is_interactive;
-	bool is_guest, stays; /* another node hosts it; none may */
-	struct branch *host;  /* it is hosted here, for this branch's coordinator */
-	bool for_sidecar;     /* that is a sidecar, so the keys may be anywhere */
+	bool is_guest, stays;          /* another node hosts it; none may */
+	struct branch *host;           /* it is hosted here, for this branch's coordinator */
+	bool for_sidecar;              /* that is a sidecar, so the keys may be anywhere */
+	bool runs_once, has_lost_node; /* see txn_run_once */
 	bool was_declined, is_suspended, starts_again;
 
 	/* open.c. */
@@ -164,6 +166,10 @@ struct txn {
 	bool writes_all;        /* see txn_write_all */
 	uint32_t *index;
 	size_t slots, indexed;
+
+	/* tearing.c. */
+	size_t compared, first_written; /* so many keys; the number of a key plus 1, or 0 */
+	bool can_tear, is_untearable;
 
 	/* deputy.c. */
 	struct txn *deputy, *principal; /* each other's, until the deputy is dismissed */
@@ -301,5 +307,8 @@ void peer_branches_tick(struct worker *w);
 
 /* Frees the branches that have outlived their links. */
 void peer_branches_free(struct worker *w);
+
+/* tearing.c: looks at the new keys of T. False if T must be refused. */
+bool txn_check_groups(struct txn *t);
 
 #endif

@@ -392,7 +392,9 @@ conclude(struct part *p, enum verdict verdict)
 		    p->txn->conn); /* WAIT cannot ask the nodes that the host has used */
 	if (verdict == VERDICT_SPREAD)
 		verdict = VERDICT_OK;
-	if (verdict == VERDICT_OK && !are_replies(p->replies, p->steps))
+	/* Release 0.3.0 answers an empty step, with an error. */
+	if (verdict == VERDICT_OK && !are_replies(p->replies, p->steps) &&
+	    !(p->secures && are_replies(p->replies, p->steps + 1)))
 		verdict = VERDICT_WRONG;
 	stop_asking(p);
 	if (p->txn->asked_at != 0 && p->txn->pending == 0) {

@@ -93,6 +93,18 @@ txn_try_once(struct txn *t)
 	t->tries_once = true;
 }
 
+void
+txn_run_once(struct txn *t)
+{
+	t->runs_once = true;
+}
+
+bool
+txn_has_lost_node(const struct txn *t)
+{
+	return t->has_lost_node;
+}
+
 size_t
 txn_key_count(const struct txn *t)
 {

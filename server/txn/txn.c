@@ -22,6 +22,9 @@
  * rounds. */
 #define CONFIRM_MS (TXN_DRAIN_MS / 4)
 
+/* A shorter transaction cannot have used up a lease. */
+#define SUSPECT_MS 400u
+
 static const struct {
 	bool retry, ran;
 } verdicts[] = {
@@ -72,8 +75,32 @@ finish(struct txn *t, enum txn_result result)
 	if (t->is_deputy)
 		return;
 	counter_add(w, txn_commits, result == TXN_DONE);
+	if (unlikely(t->can_tear) && t->changed && !t->is_guest)
+		counter_add(w, txn_ungrouped, 1);
 	counter_add(w, txn_conflicts, result == TXN_CONFLICT);
 	counter_add(w, txn_failures, result != TXN_DONE && result != TXN_CONFLICT);
+}
+
+/* The system's clock, which also counts the time in which this worker did not run. */
+static uint64_t
+clock_of(struct worker *w)
+{
+	(void)link_now(w);
+	return w->cluster->clock;
+}
+
+/* Whether the node that was running T has failed: its host, or this node after a long time. */
+static bool
+has_lost_node(const struct txn *t)
+{
+	struct worker *w = t->worker;
+
+	if (w->cluster == NULL || t->round == 0)
+		return false;
+	if (t->is_guest)
+		return t->verdict == VERDICT_LOST || t->verdict == VERDICT_DROPPED;
+	return clock_of(w) - t->begun >= SUSPECT_MS &&
+	    (worker_lease_has_ended(w) || !cluster_has_keys(w->cluster));
 }
 
 /* Starts again at the next tick if that can help, or fails with ERROR. */
@@ -81,7 +108,8 @@ static void
 retry_or_fail(struct txn *t, enum outcome_kind error, bool retry)
 {
 	t->why.kind = error;
-	if (!retry || t->tries_once || t->changed || t->conn == NULL ||
+	t->has_lost_node = t->runs_once && has_lost_node(t);
+	if (!retry || t->tries_once || t->has_lost_node || t->changed || t->conn == NULL ||
 	    t->worker->cluster == NULL || link_now(t->worker) >= t->deadline ||
 	    unavailable_lasts(t->worker, t->why)) {
 		finish(t, t->changed ? TXN_INTERRUPTED : TXN_REFUSED);
@@ -153,14 +181,6 @@ txn_heartbeat_ms(const struct worker *w)
 	return w->server->settings->peer_timeout / 4;
 }
 
-/* The system's clock, which also counts the time in which this worker did not run. */
-static uint64_t
-clock_of(struct worker *w)
-{
-	(void)link_now(w);
-	return w->cluster->clock;
-}
-
 /* Tells the primaries of T that their locks are still needed, if that is due. */
 static void
 keep_locks(struct txn *t)
@@ -182,7 +202,7 @@ plan_round(struct txn *t)
 
 	for (unsigned i = 0; i < t->part_count; i++) {
 		t->parts[i].steps = 0;
-		t->parts[i].may_change = false;
+		t->parts[i].may_change = t->parts[i].secures = false;
 	}
 	if (t->is_interactive)
 		txn_share_clear(&t->share);
@@ -200,7 +220,9 @@ grow(struct txn *t)
 	bool retry = true;
 	enum outcome_kind refusal;
 
-	if (t->has_widened && txn_may_start_again(t))
+	if (!txn_check_groups(t))
+		retry_or_fail(t, OUTCOME_UNGROUPED, false);
+	else if (t->has_widened && txn_may_start_again(t))
 		start_again(t);
 	else if (txn_is_on_sidecar(t))
 		retry_or_fail(t, OUTCOME_NOT_PERMITTED, false);
@@ -221,6 +243,7 @@ send_round(struct txn *t)
 		if (!t->parts[i].may_change)
 			continue;
 		buffer_append_counted(&t->parts[i].message, SLICE_LITERAL(""));
+		t->parts[i].secures = true;
 		t->secures = false;
 	}
 	for (unsigned i = 0; i < t->part_count && !t->is_writing; i++)
@@ -431,7 +454,10 @@ begin(struct txn *t)
 	struct part *first;
 
 	txn_add_guards(t);
-	refusal = t->keys.failed ? OUTCOME_NO_MEMORY : parts_make(t, &retry);
+	if (t->keys.failed)
+		refusal = OUTCOME_NO_MEMORY;
+	else
+		refusal = txn_check_groups(t) ? parts_make(t, &retry) : OUTCOME_UNGROUPED;
 	if (refusal == OUTCOME_OK && t->host != NULL && !t->for_sidecar &&
 	    (txn_has_remote_part(t) || txn_may_spread(t)))
 		refusal = OUTCOME_PEER_CHANGING;

@@ -90,6 +90,15 @@ void txn_keep_replies(struct txn *t);
 /* T is refused where it would otherwise start again at a later tick. */
 void txn_try_once(struct txn *t);
 
+/* T has a script, which may be what makes its node fail. So it does not start again on another node. */
+void txn_run_once(struct txn *t);
+
+/* A failure can leave a part of a transaction that writes keys without a common hash tag. These are
+ * counted, and refused unless txn_may_tear. One that IS_UNTEARABLE is exempt: it writes only one of
+ * its keys, or uses txn_secure_next. */
+bool txn_may_tear(const struct worker *w);
+void txn_note_untearable(struct txn *t, bool is_untearable);
+
 /* Whether C may start a transaction: other nodes have answered its earlier commands. If not, C gets
  * a conn_wake when they have. */
 bool txn_may_start(const struct conn *c);
@@ -137,6 +146,9 @@ void txn_forget_reply(struct txn *t, size_t n);
 /* Sets *WHY, which is valid as long as T, unless the result is TXN_DONE or TXN_CONFLICT. */
 enum txn_result txn_result(const struct txn *t, struct outcome *why);
 
+/* Whether T has ended because of txn_run_once. */
+bool txn_has_lost_node(const struct txn *t);
+
 /* Whether T has sent no steps that could still be executed, so that abandoning it has no effect. */
 bool txn_is_idle(const struct txn *t);
 
@@ -166,7 +178,7 @@ void txn_stay(struct txn *t);
 void txn_note_several(struct txn *t);
 
 /* With SECURES, the next round that writes ends only when the disks of its primary and replicas have all
- * writes so far. The keys stay locked, but later writes form another group. Only in a durable cluster. */
+ * writes so far. The keys stay locked, but later writes form another group. Only where writes are confirmed. */
 void txn_secure_next(struct txn *t, bool secures);
 
 /* At that node, PLAN passes on a counted reply for each step, and DONE answers. */

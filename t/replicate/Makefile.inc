@@ -29,6 +29,7 @@ SCRIPT_TESTS += \
 	t/replicate/stops.py \
 	t/replicate/kept_writes.py \
 	t/replicate/missed.py \
+	t/replicate/moves.py \
 	t/replicate/old_memory_file.py \
 	t/replicate/replaced.py \
 	t/replicate/replication.py \

@@ -34,5 +34,5 @@ SCRIPT_TESTS += t/resp/command_page.py t/resp/pubsub.py t/resp/tools.py
 EXTRA_DIST += t/resp/redis_commands.txt t/resp/replies.h
 SCRIPT_TESTS += t/resp/items.py
 
-SCRIPT_TESTS += t/resp/largest.py t/resp/long_scripts.py t/resp/neighbours.py
+SCRIPT_TESTS += t/resp/busy.py t/resp/largest.py t/resp/long_scripts.py t/resp/neighbours.py
 EXTRA_DIST += t/resp/largest_inputs.py

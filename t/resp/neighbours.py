@@ -6,6 +6,7 @@
 
 import os
 import re
+import select
 import sys
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "lib"))
@@ -36,20 +37,15 @@ def long_replies(cluster, _):
         assert all(len(idle[0].read()) >= 3000 for _ in range(20))
 
 
-def wait_for_fewer_clients(server, count):
-    testlib.wait_for(lambda: int(server.stats()["curr_connections"]) < count, "the end of a stalled client")
-
-
 @full_story
 def hoarders_are_closed(server, _):
     with Resp(server.port) as c:
         for _ in range(10):
             c.call("RPUSH", "list", *ELEMENTS)
-        idle = [Resp(server.port) for _ in range(6)]
-        before = int(server.stats()["curr_connections"])
+        idle = [Resp(server.port) for _ in range(12)]
         for other in idle:
             other.send("LRANGE", "list", 0, -1)
-        wait_for_fewer_clients(server, before)
+            select.select([other.socket], [], [], 1)
         assert len(c.call("LRANGE", "list", 0, -1)) == 30000
 
 

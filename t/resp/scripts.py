@@ -54,6 +54,8 @@ local s = cmsgpack.pack(0.5, 0.1, 1/0, true, ('x'):rep(32), ('y'):rep(256), {[2]
 return {{cmsgpack.unpack_one('\1\2\3', 1)}, {cmsgpack.unpack_limit('\1\2\3', 5)}, (pcall(cmsgpack.unpack, '\146\1')), (pcall(cmsgpack.unpack, '\193'))}
 local f = '>bH<i3!4xldfsBc0' local s = struct.pack(f, -1, 513, -5, -2^40, 8, 16, 'hi', 3, 'abc') return {s, struct.size('!bdc3h'), struct.unpack(f, s)}
 return {(pcall(struct.unpack, 'i4', 'abc')), (pcall(struct.unpack, 'b', 'a', 9)), (pcall(struct.pack, 'i33', 1)), (pcall(struct.unpack, 's', 'a'))}
+return string.format('%.2f %.0f %.0f %5.1f %.3g %x %d', 10.625, 0.5, 2.5, 0.25, 1062.5, 2^40, 2^53)
+return {('abc'):sub(1, 9999999999), ('abc'):sub(-9999999999), ('abc'):byte(2, 9999999999)}
 """.strip().split("\n") + ["#!lua flags=no-writes\nredis.call('del', 'k')", "#!lua flags=odd\n", "#!sh\n", "#!lua x\n", "#!lua", "#!lua\n\nerror('third')"]
 
 PATTERNS = """

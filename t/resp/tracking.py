@@ -44,6 +44,16 @@ def bcast_obeys_permissions(server, _):
         assert app.file.read() == b""
 
 
+def bcast_can_be_denied(server, _):
+    with resp.Resp(server.port, version=3) as c:
+        assert c.call("AUTH", "blind", "pw") == "OK"
+        assert c.call("CLIENT", "TRACKING", "ON", "BCAST").startswith("NOPERM")
+        assert c.call("CLIENT", "TRACKING", "ON") == "OK"
+    for options, accepts in (["-X", "-W"], True), (["-X", "-W", "--no-bcast"], False):
+        with testlib.ringcached(options) as other, resp.Resp(other.port, version=3) as c:
+            assert (c.call("CLIENT", "TRACKING", "ON", "BCAST") == "OK") == accepts == ("Add --no-bcast" in other.output())
+
+
 def eviction_and_expiry_reach_another_worker(server, _):
     with resp.Resp(server.port, version=3) as recipient, tracking(server.port, "REDIRECT", recipient.call("CLIENT", "ID")) as client:
         value = b"v" * 100000
@@ -217,12 +227,12 @@ def setting(story):
             yield cluster
         return
     with tempfile.NamedTemporaryFile("w", prefix="ringcache-users-") as users:
-        users.write("* all\napp {0} read app:\nother {0} read other:\n".format(passwords.hashed("pw")))
+        users.write("* all\napp {0} read app:\nother {0} read other:\nblind {0} read,no-bcast\n".format(passwords.hashed("pw")))
         users.flush()
         with testlib.ringcached(["-t", "2", "-m", "8", "--eviction=lru", "--redis-version=7.4.1", "--users=" + users.name]) as server:
             yield server
 
 
 if __name__ == "__main__":
-    testlib.tell([bcast_obeys_permissions, eviction_and_expiry_reach_another_worker, all_observers_of_the_store_fit,
+    testlib.tell([bcast_obeys_permissions, bcast_can_be_denied, eviction_and_expiry_reach_another_worker, all_observers_of_the_store_fit,
                   a_primary_checks_a_sidecars_user, an_own_write_is_invalidated_with_its_reply, no_invalidation_is_missed], ARGUMENTS, setting)

@@ -88,12 +88,32 @@ def waiters_survive(cluster, *_):
     serve_all()
 
 
+def earlier_keys_come_first(cluster, *_):
+    with Resp(cluster.nodes[1].port) as producer:
+        for high, low in ((b"high:%d" % n, b"low:%d" % n) for n in range(20)):
+            with block(cluster.nodes[0], "BRPOP", high, low, 20) as c:
+                wait_blocked(cluster.nodes[0], 1)
+                assert producer.pipeline([("MULTI",), ("LPUSH", high, "h"), ("LPUSH", low, "l"), ("EXEC",)])[-1] == [1, 1]
+                assert c.read() == [high, b"h"]
+
+
+def invalidations_follow_the_reply(cluster, *_):
+    with Resp(cluster.nodes[0].port, version=3) as c, Resp(cluster.nodes[1].port) as producer:
+        assert c.call("CLIENT", "TRACKING", "ON") == "OK"
+        for source, target in ((b"from:%d" % n, b"to:%d" % n) for n in range(12)):
+            assert c.call("LLEN", target) == 0
+            c.send("BLMOVE", source, target, "LEFT", "LEFT", 0)
+            wait_blocked(cluster.nodes[0], 1)
+            assert producer.call("LPUSH", source, "job") == 1
+            assert [c.read(), c.read()] == [b"job", [b"invalidate", [target]]]
+
+
 def setting(story):
-    if story is waiters_survive:
+    if story in (waiters_survive, earlier_keys_come_first, invalidations_follow_the_reply):
         return testlib.Cluster(3, OPTIONS)
     return testlib.ringcached(OPTIONS + (["--io=event"] if story is with_libevent else ["-o", "idle_timeout=1", "--slow-threshold=3000000"]))
 
 
 if __name__ == "__main__":
     arguments = testlib.arguments_of(__doc__, waiters=300)
-    testlib.tell([standalone, with_libevent, waiters_survive], arguments, setting, arguments.waiters)
+    testlib.tell([standalone, with_libevent, waiters_survive, earlier_keys_come_first, invalidations_follow_the_reply], arguments, setting, arguments.waiters)

@@ -22,6 +22,7 @@ OUTCOME(NO_HOME,          false, "the sidecar cannot reach the cluster")
 OUTCOME(NOT_INVALIDATED,  false, "cannot invalidate the old pool: nothing was changed")
 OUTCOME(KEY_LOCKED,       false, "another transaction has locked a key for too long: nothing was changed")
 OUTCOME(LOCKS_EXPIRED,    false, "the transaction has lost its locks")
+OUTCOME(UNGROUPED,        false, "the keys need one hash tag, because of --no-ungrouped-transactions: nothing was changed")
 OUTCOME(REPLY_TOO_LARGE,  false, "the command was executed, but the replies of this transaction are too large")
 
 OUTCOME(PEER_SILENT,      true,  "did not answer")

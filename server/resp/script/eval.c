@@ -393,6 +393,7 @@ script_declare(const struct resp_call *call, struct txn *t, unsigned db)
 
 	if (call->cmd->op == OP_RESP_SCRIPT_LOAD || !program_worker_init(call->conn->worker))
 		return;
+	txn_run_once(t);
 	if (call->row->flags & CMD_WRITE)
 		txn_write_all(t);
 	if ((s = script_of(call, error)) != NULL) {

@@ -53,7 +53,7 @@ advance(struct job *j)
 	a->k.is_resumed = true;
 	memcpy(j->state, a->state, a->size);
 	j->shared += grown;
-	if (j->has_written)
+	if (j->has_written || !txn_budget_is_overdrawn(a->k.conn->worker->server))
 		txn_share_overdraw(&j->share, a->k.conn->worker->server, grown);
 	else
 		a->is_too_long = !txn_share_grow(&j->share, a->k.conn->worker->server, grown);
@@ -184,7 +184,7 @@ slices_begin(const struct attempt *a)
 
 	c->session->is_repeated = c->slicing != SLICING_LOCKED;
 	if (!c->inner)
-		run_as_plan(a->k.call);
+		(a->writes ? run_as_plan : run_long_read)(a->k.call);
 	else if (c->slicing == SLICING_UNLOCKED)
 		await_bar(c, a->k.call->key);
 	else

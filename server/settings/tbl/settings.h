@@ -444,6 +444,8 @@ SETTING(notify_keyspace_events, STRING, OWN, ACTS, 0, "notify-keyspace-events", 
 SETTING(subscriber_buffer, SIZE, OWN, LIVE, 0, "subscriber-buffer", 32 << 20, 64 << 10, 256 * MIB,
     "megabytes", "subscriber_buffer", NULL,
     "disconnect a Redis subscriber that has more unread messages than this")
+SETTING(ungrouped_transactions, BOOL, OWN, LIVE, 0, "ungrouped-transactions", true, 0, 0, "", NULL, NULL,
+    "in a cluster, accept Redis transactions, scripts and commands that write keys without a common hash tag. A failure can leave a part of those")
 SETTING(tracking_bcast, BOOL, OWN, LIVE, 0, "bcast", true, 0, 0, "", "bcast", NULL,
     "accept CLIENT TRACKING with BCAST, which shows a client the names of all keys that are written")
 SETTING(tracking_keys, U32, OWN, LIVE, 0, "tracking-table-max-keys", 1000000, 1, 1000000000, "keys",

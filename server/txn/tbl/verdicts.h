@@ -35,6 +35,11 @@ VERDICT(FORBIDDEN,        NOT_PERMITTED,    false, false)
 VERDICT(NOT_REPLICATED,   NOT_REPLICATED,   false, true)
 VERDICT(NOT_SYNCED,       NOT_SYNCED,       false, true)
 
+/* A host's, since release 0.4.0: see txn_may_tear, before and after a write; see txn_run_once. */
+VERDICT(UNGROUPED,        UNGROUPED,        false, false)
+VERDICT(STRAYED,          UNGROUPED,        false, true)
+VERDICT(DROPPED,          PEER_CHANGING,    false, false)
+
 /* The coordinator finds these itself. */
 VERDICT(UNSENT,           PEER_DOWN,        true,  false)
 VERDICT(LOST,             PEER_SILENT,      true,  true)
