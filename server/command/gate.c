@@ -80,7 +80,7 @@ has_room(struct conn *c, const struct command *cmd, const struct store_key *key)
 
 	if (w->cluster == NULL || !w->server->settings->durable || key == NULL ||
 	    (room = room_for_key(w, key, false)) == POOL_ROOM_FREE ||
-	    room_admits(room, write_kind_of(w, cmd, key)))
+	    room_admits(room, write_effect_of(w, cmd, key)))
 		return true;
 	outcome_reply(c, command_reply_to(cmd), (struct outcome){.kind = OUTCOME_NO_MEMORY});
 	return false;

@@ -41,8 +41,8 @@ adds_data(const struct command *cmd)
 	return command_infos[cmd->op].flags & CMD_VALUE;
 }
 
-enum write_kind
-write_kind_of(struct worker *w, const struct command *cmd, const struct store_key *key)
+enum write_effect
+write_effect_of(struct worker *w, const struct command *cmd, const struct store_key *key)
 {
 	if (!adds_data(cmd))
 		return WRITE_REMOVES;
@@ -69,7 +69,7 @@ room_for_command(struct worker *w, const struct command *cmd, const struct store
 	if (key == NULL || !is_short_hash_write(cmd))
 		return RESERVE_ACCESS_NONE;
 	room = room_for_key(w, key, false);
-	return room == POOL_ROOM_FREE || room_admits(room, write_kind_of(w, cmd, key))
+	return room == POOL_ROOM_FREE || room_admits(room, write_effect_of(w, cmd, key))
 	    ? RESERVE_ACCESS_PART
 	    : RESERVE_ACCESS_NONE;
 }

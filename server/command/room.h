@@ -19,7 +19,7 @@ struct command;
 struct store_key;
 struct worker;
 
-enum write_kind {
+enum write_effect {
 	WRITE_ADDS,
 	WRITE_UPDATES, /* a short write to a small hash, such as the state of a job or a worker */
 	WRITE_REMOVES, /* also moves, acknowledgements and changes of an expiry */
@@ -27,7 +27,7 @@ enum write_kind {
 
 /* CMD writes KEY, or has it as its first key. KEY may be NULL. A key that this node does not hold is
  * assumed to exist. */
-enum write_kind write_kind_of(
+enum write_effect write_effect_of(
     struct worker *w, const struct command *cmd, const struct store_key *key);
 
 /* The worst room that the primary or a replica has for KEY. What other nodes have reported can be
@@ -35,7 +35,7 @@ enum write_kind write_kind_of(
 enum pool_room room_for_key(struct worker *w, const struct store_key *key, bool anywhere);
 
 static inline bool
-room_admits(enum pool_room room, enum write_kind kind)
+room_admits(enum pool_room room, enum write_effect kind)
 {
 	return room == POOL_ROOM_FREE || kind == WRITE_REMOVES ||
 	    (kind == WRITE_UPDATES && room == POOL_ROOM_FULL);

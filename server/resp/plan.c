@@ -479,7 +479,7 @@ note_first_write(struct resp_plan *p, const struct resp_call *call, unsigned db)
 	char buffer[STORE_KEY_MAX];
 	const struct slice name = stored_key_name(call, db, 0, buffer);
 	const struct store_key key = store_key(p->worker->store, name.ptr, name.len);
-	const enum write_kind kind = write_kind_of(p->worker, call->cmd, &key);
+	const enum write_effect kind = write_effect_of(p->worker, call->cmd, &key);
 
 	p->has_plain_write = true;
 	p->updates_first = kind == WRITE_UPDATES;

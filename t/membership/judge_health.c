@@ -1,5 +1,6 @@
 /* t/membership/judge_health.c: what the cluster must be able to do during and after faults. See
  * judge.h. */
+#include "cluster/agreement/ballots.h"
 #include "server/replicate/state.h"
 #include "t/membership/judge.h"
 

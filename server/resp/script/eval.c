@@ -204,12 +204,12 @@ has_room(struct run *r, const struct resp_call *call)
 {
 	struct program_context *x = frame_of(r->program)->context;
 	enum pool_room room, own;
-	enum write_kind kind;
+	enum write_effect kind;
 
 	if (x->access != RESERVE_ACCESS_NONE || call->key == NULL ||
 	    !write_reserve_is_needed(x->worker->store))
 		return true;
-	if ((kind = write_kind_of(x->worker, call->cmd, call->key)) == WRITE_REMOVES) {
+	if ((kind = write_effect_of(x->worker, call->cmd, call->key)) == WRITE_REMOVES) {
 		x->access = RESERVE_ACCESS_ALL;
 		r->is_removing = true;
 		return true;
