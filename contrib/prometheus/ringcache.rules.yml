@@ -108,6 +108,14 @@ groups:
           summary: "{{ $labels.instance }} is rejecting writes for lack of memory"
           description: "Eviction is off (-M, --eviction=noeviction), or clients are sending many large values at once. Raise -m or enable eviction."
 
+      - alert: RingcacheReserveExhausted
+        expr: increase(ringcache_reserve_exhausted_total[1h]) > 0
+        labels:
+          severity: warning
+        annotations:
+          summary: "{{ $labels.instance }} ran out of memory in the middle of a transaction"
+          description: "A transaction or script used up the reserve, and may be half done. Check its keys, and raise -m or the pool's max."
+
       - alert: RingcachePoolRefusesWrites
         expr: sum by (job, pool) (rate(ringcache_pools_refused_writes_total{pool!="default"}[5m])) > 0
         for: 5m

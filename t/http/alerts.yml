@@ -379,6 +379,23 @@ tests:
           - labels: '{alertname="RingcacheWritesNotSynced", instance="b:9150"}'
             value: 1
 
+  - name: one write finds the reserve used up; the alert ends after an hour
+    interval: 1m
+    input_series:
+      - series: 'ringcache_reserve_exhausted_total{job="ringcache", instance="a:9150"}'
+        values: 0x10 1x80
+      - series: 'ringcache_reserve_exhausted_total{job="ringcache", instance="b:9150"}'
+        values: 7x90
+    promql_expr_test:
+      - expr: count by (alertname, instance) (ALERTS{alertstate="firing"})
+        eval_time: 15m
+        exp_samples:
+          - labels: '{alertname="RingcacheReserveExhausted", instance="a:9150"}'
+            value: 1
+      - expr: ALERTS
+        eval_time: 80m
+        exp_samples: []
+
   - name: a node loses items at startup, and restarts; the alert ends after an hour
     interval: 1m
     input_series:
