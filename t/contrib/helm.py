@@ -84,20 +84,31 @@ def value_of(arguments, option):
     return value
 
 
-def assert_taken(helm, objects, nodes):
-    """Each of the pods is in the list, and the server gets past all options: it refuses nothing but a name that the test adds."""
+def local_arguments(helm, objects):
+    """The command line of the first pod, with its files written to the test's directory."""
     files = {"secret": "a secret of 16 bytes or more", "users": "user:password", **parsed(objects, "ConfigMap")["data"]}
     for name, text in files.items():
         with open(os.path.join(helm.directory, name), "w", encoding="utf-8") as f:
             f.write(text.replace("/etc/ringcache", helm.directory).replace("/var/lib/ringcached", helm.directory))
         os.chmod(f.name, 0o600)
+    return [one.replace("/etc/ringcache", helm.directory).replace("*:9150", "127.0.0.1:0") for one in arguments_of(objects)]
+
+
+def memory_needed(*arguments):
+    """The steady and the peak figure of --check-config, in MiB."""
+    status, said = testlib.run(*arguments, "-u", "root", "--check-config")
+    assert status == 0, said
+    return map(int, re.search(r"memory: (\d+) MiB when full, and at most (\d+) MiB", said).groups())
+
+
+def assert_taken(helm, objects, nodes):
+    """Each of the pods is in the list, and the server gets past all options: it refuses nothing but a name that the test adds."""
     listed = value_of(arguments_of(objects), "--peers").split(",")
     assert len(listed) == nodes, listed
     for number, place in list(enumerate(listed))[::max(1, nodes // 5)]:
         name = value_of(arguments_of(objects, number), "--node")
         assert place == "%s=%s.%s.shop.svc:11211" % (name, name, re.search(r"(?m)^  serviceName: (\S+)$", objects["StatefulSet"]).group(1)), place
-    arguments = [one.replace("/etc/ringcache", helm.directory).replace("*:9150", "127.0.0.1:0") for one in arguments_of(objects)]
-    status, said = testlib.run(*arguments, "--node=nobody", "-u", "root", "-l", "127.0.0.1", "-p", "-1")
+    status, said = testlib.run(*local_arguments(helm, objects), "--node=nobody", "-u", "root", "-l", "127.0.0.1", "-p", "-1")
     assert status != 0 and said.strip().endswith("--node nobody is not listed in --peers"), (status, said)
 
 
@@ -110,7 +121,35 @@ def as_it_comes(helm, chance):
     assert "publishNotReadyAddresses: true" in objects["Service"] and "podManagementPolicy: Parallel" in objects["StatefulSet"]
     assert re.search(r"(?s)readinessProbe:.* ready;.*livenessProbe:", objects["StatefulSet"]), objects["StatefulSet"]
     assert not any(one.startswith("--http") for one in arguments_of(objects))
-    assert "memory: 1536Mi" in objects["StatefulSet"]
+    assert container_of(objects)["resources"] == {"requests": {"cpu": "500m", "memory": "1536Mi"}, "limits": {"memory": "2816Mi"}}
+
+
+def limit_is_the_peak(helm, chance):
+    journal = {"enabled": True, "items": True, "size": "64Gi"}
+    for values in ({}, {"memory": 16}, {"memory": 101, "threads": 1}, {"memory": 256, "scripts": True}, {"memory": 16777216},
+                   {"nodes": 1, "replicas": 0}, {"threads": 64, "persistence": journal}, {"image": {"tag": "0.2.0"}},
+                   {"memory": chance.randrange(64, 16384), "threads": chance.randrange(1, 65), "scripts": True, "persistence": journal},
+                   {"extraArgs": ["-c", "4096", "-t8", "--replication-backlog=1g", "-L"]},
+                   {"config": "CONN_LIMIT = '5000'  # -c 9\n# threads 9\nscripts yes\nscript-memory 100\r\n-m 1.5g"},
+                   {"config": "conn-limit 5000\nenable-largepages no", "extraArgs": ["--conn-limit", "301", "--scripts", "--script-memory=2048k"]},
+                   {"scripts": True, "extraArgs": ["--no-scripts", "-C", "--memory-file=" + os.path.join(helm.directory, "items")]},
+                   {"scripts": True, "config": "scripts off"}):
+        objects = helm.render(**values)
+        steady, peak = memory_needed(*local_arguments(helm, objects))
+        request = max(steady, values.get("memory", 1024) * 5 // 4 + 256)
+        resources = container_of(objects)["resources"]
+        assert (resources["requests"]["memory"], resources["limits"]["memory"]) == ("%dMi" % request, "%dMi" % peak), (values, resources, steady, peak)
+
+    # Kubernetes refuses a limit below the request.
+    resources = container_of(helm.render(memory=8192, extraArgs=["-m", "64"]))["resources"]
+    assert resources["limits"]["memory"] == resources["requests"]["memory"], resources
+    own = {"limits": {"memory": "1Gi"}}
+    assert container_of(helm.render(resources=own, scripts=True))["resources"] == own
+
+
+def scripts_keep_the_default_timeout(helm, chance):
+    """An explicit --script-timeout would count the time that a script waits for other nodes."""
+    assert not re.search("script.timeout", "".join(helm.render(scripts=True).values()))
 
 
 def all_that_can_be_said(helm, chance):
@@ -358,8 +397,9 @@ def sidecars(helm, chance):
         secret.write(full)
         assert testlib.run("-S", secret.name, "sidecar-secret", program=testlib.ringctl_path()) == (0, derived.decode() + "\n")
         arguments = [one.replace("$(NAMESPACE)", "shop") for one in pod["spec"]["initContainers"][0]["args"]]
-        status, text = testlib.run(*arguments, "--secret=" + secret.name, "--check-config")
-        assert status == 0, text
+        steady, peak = memory_needed(*arguments, "--secret=" + secret.name)
+    resources = pod["spec"]["initContainers"][0]["resources"]
+    assert resources["limits"]["memory"] == "%dMi" % peak and int(resources["requests"]["memory"].removesuffix("Mi")) >= steady, (resources, steady, peak)
     helm.refuse("sidecars.enabled", sidecars={"enabled": True}, passwords={"existingSecret": "passwords"})
 
 
@@ -384,7 +424,7 @@ def main():
         helm = Helm(directory)
         stories = [as_it_comes, all_that_can_be_said, metrics, pods_stay_as_they_are, wrong_values, no_complaints, secrets_are_kept,
                    as_a_dependency, digits_stay_text, pods_avoid_each_other, only_configuration_restarts_pods, cert_manager, zone_lookup,
-                   values_of_release_0_2, items_on_a_volume, durable, sidecars, pools]
+                   values_of_release_0_2, items_on_a_volume, durable, sidecars, pools, limit_is_the_peak, scripts_keep_the_default_timeout]
         testlib.tell(stories, arguments, lambda story: contextlib.nullcontext(helm))
 
 

@@ -112,7 +112,8 @@ networkPolicy:
   # With sidecars.enabled: more sources allowed to reach the peer port, such as other namespaces.
   sidecars: []
 
-# Resource requests and limits. If empty, they are derived from memory.
+# Resource requests and limits. If empty, the memory request covers a full node, and the limit is the
+# node's peak (doc/memory.md), which also follows from options in config and extraArgs.
 resources: {}
 # Time allowed for shutdown. A pod first waits for any recently restarted pod to catch up.
 terminationGracePeriodSeconds: 300

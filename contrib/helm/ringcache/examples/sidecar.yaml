@@ -39,8 +39,10 @@ spec:
             periodSeconds: 1
             failureThreshold: 120
           resources:
-            limits:
+            requests:
               memory: 128Mi  # --memory-limit, plus 64 for the program and its buffers
+            limits:
+              memory: 1428Mi  # the peak that `ringcached --check-config` prints for these args
           securityContext:
             allowPrivilegeEscalation: false
             readOnlyRootFilesystem: true

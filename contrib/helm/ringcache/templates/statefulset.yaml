@@ -243,13 +243,15 @@ spec:
             {{- if .Values.resources }}
             {{- toYaml .Values.resources | nindent 12 }}
             {{- else }}
-            # Beside the items there are their index, connections, and changes that are kept for nodes that are away.
+            # The request covers a full node. The limit is its peak, with every budget used up at once.
             {{- $memory := int64 .Values.memory }}
+            {{- $needed := include "ringcache.memory" . | fromYaml }}
+            {{- $request := max (add $memory (div $memory 4) 256) $needed.steady }}
             requests:
               cpu: 500m
-              memory: {{ add $memory (div $memory 4) 256 }}Mi
+              memory: {{ $request }}Mi
             limits:
-              memory: {{ add $memory (div $memory 4) 256 }}Mi
+              memory: {{ max $request $needed.peak }}Mi
             {{- end }}
           securityContext:
             allowPrivilegeEscalation: false
