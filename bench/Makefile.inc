@@ -57,6 +57,7 @@ EXTRA_DIST += \
 	bench/README.md \
 	bench/all \
 	bench/benchlib.py \
+	bench/blocking \
 	bench/capacity \
 	bench/chart \
 	bench/cluster \
