@@ -207,7 +207,7 @@ groups:
       - alert: RingcacheMemoryOverBudget
         expr: |
           memcached_process_resident_memory_bytes{job="ringcache"}
-            > on (job, instance) 1.2 * memcached_limit_bytes{job="ringcache"} + 192 * 1024 * 1024
+            > on (job, instance) 4 / 3 * memcached_limit_bytes{job="ringcache"} + 256 * 1024 * 1024
         for: 5m
         labels:
           severity: warning

@@ -124,5 +124,5 @@ COMMAND(DEBUGTIME, ADMIN, "debugtime", "<seconds>|p|r", clock, debugtime,
     CMD_ADMIN | CMD_DEBUG, ADMINISTER, OTHER, "move, stop (p) or restart (r) the server's clock")
 COMMAND(DEBUGCOMPRESS, ADMIN, "debugcompress", "", any, debugcompress,
     CMD_ADMIN | CMD_DEBUG, ADMINISTER, OTHER, "compress all items of this node now")
-COMMAND(DEBUGSPIN, ADMIN, "debugspin", "", any, debugspin,
-    CMD_ADMIN | CMD_DEBUG, ADMINISTER, OTHER, "make this worker spin for five seconds")
+COMMAND(DEBUGSPIN, ADMIN, "debugspin", "<seconds>", clock, debugspin,
+    CMD_ADMIN | CMD_DEBUG, ADMINISTER, OTHER, "make this worker spin, as if it were hung")

@@ -123,7 +123,8 @@ void
 exec_debugspin(struct conn *c, const struct command *cmd, const struct store_key *key UNUSED)
 {
 #ifdef DEBUG_COMMANDS
-	for (const uint64_t end = monotonic_ms() + 5000; monotonic_ms() < end;)
+	for (const uint64_t end = monotonic_ms() + 1000 * (uint64_t)cmd->admin.numbers[0];
+	     monotonic_ms() < end;)
 		continue;
 	exec_reply_unless_quiet(c, cmd, REPLY_OK);
 #else

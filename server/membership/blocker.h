@@ -33,13 +33,13 @@ struct blocker {
 /* The release for NEXT was refused because of the transaction NAME. */
 void blocker_note(struct membership_thread *t, const struct topology *next, const char *name);
 
-/* Forgets a change that nobody asks for any more. Every 100 ms. */
 /* Whether that was just now. A refusal takes TXN_DRAIN_MS, and the voters repeat their request faster. */
 bool blocker_is_fresh(const struct membership_thread *t);
 
 /* The workers have released their keys. */
 void blocker_end(struct membership_thread *t);
 
+/* Forgets a change that nobody asks for any more. Every 100 ms. */
 void blocker_tick(struct membership_thread *t);
 
 /* Whether a change is still waiting. */

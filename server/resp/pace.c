@@ -6,6 +6,7 @@
  */
 #include <stdlib.h>
 
+#include "server/command/await.h"
 #include "server/core/report.h"
 #include "server/resp/impl.h"
 
@@ -36,7 +37,8 @@ resp_pace(struct conn *c, uint64_t effort)
 	struct pace *pace;
 
 	ASSERT(steps > 0);
-	if (c->inner || c->state != CONN_COMMANDS || (pace = malloc(sizeof(*pace))) == NULL)
+	if (c->inner || c->state != CONN_COMMANDS || command_waits(c) ||
+	    (pace = malloc(sizeof(*pace))) == NULL)
 		return;
 	*pace = (struct pace){{pace_more, pace_free}, steps < STEPS_MAX ? steps : STEPS_MAX};
 	report_begin(c, &pace->report);

@@ -140,16 +140,14 @@ add_steps(struct resp_plan *p, struct planned *command)
 	}
 }
 
-/* Whether a whole or split command of the round that has ended still lacks its reply. */
-static bool
-has_pieces(const struct resp_plan *p)
+bool
+plan_has_pieces(const struct resp_plan *p)
 {
 	return p->joined + (p->gathering.stage != STAGE_NONE) < p->planned;
 }
 
-/* The next piece of that reply. It is the last one if p->elements is 0 afterwards. */
-static struct slice
-next_piece(struct resp_plan *p)
+struct slice
+plan_next_piece(struct resp_plan *p)
 {
 	const struct planned *command = command_at(p, p->joined);
 	struct slice piece;
@@ -169,13 +167,13 @@ next_piece(struct resp_plan *p)
 static bool
 join(struct resp_plan *p)
 {
-	for (size_t room = TXN_COPIED_AT_ONCE; p->piece.len > 0 || has_pieces(p);) {
+	for (size_t room = TXN_COPIED_AT_ONCE; p->piece.len > 0 || plan_has_pieces(p);) {
 		size_t n;
 
 		if (p->piece.len == 0 && p->elements == 0)
 			p->joining = buffer_begin_counted(&p->replies);
 		if (p->piece.len == 0)
-			p->piece = next_piece(p);
+			p->piece = plan_next_piece(p);
 		n = p->piece.len < room ? p->piece.len : room;
 		buffer_append(&p->replies, slice_of(p->piece.ptr, n));
 		slice_advance(&p->piece, n);
@@ -278,8 +276,8 @@ run_program(struct resp_plan *p, const struct planned *command)
 	if (p->pops)
 		txn_share_overdraw(&p->share, p->worker->server, p->replies.len - p->share.bytes);
 	else
-		p->replies.failed |=
-		    !txn_share_grow(&p->share, p->worker->server, p->replies.len - p->share.bytes);
+		p->replies.failed |= !txn_share_grow_reply(
+		    &p->share, p->worker->server, p->replies.len - p->share.bytes);
 	p->joined = ++p->planned;
 	return true;
 }
@@ -505,7 +503,7 @@ resp_plan_add(struct resp_plan *p, const struct resp_call *call, uint8_t dialect
 		p->programs.tokens.writer = tokens.writer;
 	}
 	p->is_move = command_count(p) == 1 && moves_between_groups(call, dialect & RESP_DIALECT_DB);
-	txn_note_untearable(p->txn, p->is_move || (command_count(p) == 1 && pops_one_key(call)));
+	txn_note_untearable(p->txn, p->is_move || (command_count(p) == 1 && writes_one_key(call)));
 	if ((resp_is_program(call) || p->is_move) && p->programs.worker == NULL)
 		p->commands.failed |= !program_context_init(&p->programs, p->client, p->txn);
 	if (call->row->group == RESP_GROUP_SCRIPTING)
@@ -615,113 +613,4 @@ resp_plan_advance(struct resp_plan *p, struct buffer *reply)
 	reply->failed |= p->replies.failed || !slice_take_counted(&p->unsent, &bytes);
 	buffer_append(reply, bytes);
 	return true;
-}
-
-/* ---------------------------------------------------------------- replies */
-
-bool
-resp_plan_has_failed(const struct resp_plan *p)
-{
-	struct outcome why;
-
-	return txn_result(p->txn, &why) != TXN_DONE || p->replies.failed;
-}
-
-/* An outcome may claim that nothing was changed, which holds only for the last portion. */
-static void
-reply_interrupted(struct conn *c, const struct outcome *why)
-{
-	static const char claim[] = ": nothing was changed";
-	char text[OUTCOME_TEXT_MAX];
-	const struct slice reason = outcome_text(why, text);
-	const char *end = memmem(reason.ptr, reason.len, claim, sizeof(claim) - 1);
-
-	resp_error(c, "ERR interrupted, and any of the writes may have been applied: %.*s",
-	    (int)(end != NULL ? (size_t)(end - reason.ptr) : reason.len), reason.ptr);
-}
-
-void
-resp_plan_reply_failure(struct resp_plan *p, bool is_portion)
-{
-	struct outcome why;
-	const enum txn_result result = txn_result(p->txn, &why);
-
-	if (result == TXN_DONE)
-		why.kind = OUTCOME_NO_MEMORY;
-	if (result != TXN_CONFLICT && p->client->session != NULL &&
-	    p->client->session->drops_output && outcome_loses_write(why.kind))
-		outcome_lose_write(p->client);
-	if (result == TXN_CONFLICT)
-		resp_null_array(p->client);
-	else if (!is_portion && (result == TXN_REFUSED || result == TXN_UNCONFIRMED))
-		outcome_reply(p->client, (struct reply_to){0}, why);
-	else
-		reply_interrupted(p->client, &why);
-}
-
-/* Earlier rounds come first, and a gathered command is the last of its round. */
-static struct slice
-next_output(struct resp_plan *p)
-{
-	struct slice piece = SLICE_LITERAL("");
-
-	if (p->unsent.len == 0 && has_pieces(p))
-		return next_piece(p);
-	if (p->unsent.len == 0) {
-		ASSERT(p->gathering.stage != STAGE_NONE);
-		buffer_fini(&p->replies);
-		gathering_advance(p);
-		p->unsent = buffer_bytes(&p->replies);
-	}
-	if (p->replies.failed || !slice_take_counted(&p->unsent, &piece))
-		p->client->out.broken = true;
-	return piece;
-}
-
-bool
-resp_plan_reply_next(struct resp_plan *p)
-{
-	do {
-		size_t n;
-
-		if (p->piece.len == 0)
-			p->piece = next_output(p);
-		n = p->piece.len < OUTQ_BLOCK ? p->piece.len : OUTQ_BLOCK;
-		resp_raw(p->client, slice_of(p->piece.ptr, n));
-		slice_advance(&p->piece, n);
-		if (p->piece.len == 0 && p->elements == 0)
-			return true;
-	} while (!conn_full(p->client));
-	p->worker->yield.is_due = true;
-	return false;
-}
-
-enum report_result
-resp_plan_report(struct resp_plan *p)
-{
-	if (!resp_plan_run(p))
-		return REPORT_PAUSE;
-	if (!resp_plan_has_failed(p))
-		return resp_plan_reply_next(p) ? REPORT_DONE : REPORT_MORE;
-	resp_plan_reply_failure(p, false);
-	return REPORT_DONE;
-}
-
-/* A skipped command has an empty reply. */
-bool
-resp_plan_has_skipped(struct resp_plan *p)
-{
-	struct outcome why;
-
-	if (resp_plan_has_failed(p))
-		return !txn_has_lost_node(p->txn) &&
-		    (!p->writes || txn_result(p->txn, &why) == TXN_REFUSED);
-	p->piece = next_output(p);
-	return p->piece.len == 0;
-}
-
-struct slice
-resp_plan_short_reply(struct resp_plan *p)
-{
-	return next_output(p);
 }

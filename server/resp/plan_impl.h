@@ -81,6 +81,11 @@ is_error(struct slice reply)
 /* If this fails, so does the transaction. */
 bool plan_parse(struct resp_plan *p, const struct planned *command, struct stored_call *parsed);
 
+/* Whether a whole or split command of the round that has ended still lacks its reply; and the next
+ * piece of that reply, which is the last one if p->elements is 0 afterwards. */
+bool plan_has_pieces(const struct resp_plan *p);
+struct slice plan_next_piece(struct resp_plan *p);
+
 void gathering_begin(struct resp_plan *p, const struct planned *command);
 
 /* Takes the replies of the last stage, and adds the steps of the next one, or ends the command. */

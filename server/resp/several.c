@@ -202,7 +202,9 @@ can_tear(const struct resp_call *call, uint32_t n)
 	char one[STORE_KEY_MAX], other[STORE_KEY_MAX];
 	struct slice first = {0};
 
-	for (uint32_t i = 0; cw != NULL && (call->row->flags & CMD_WRITE) && i < n; i++) {
+	if (cw == NULL || !(call->row->flags & CMD_WRITE) || writes_one_key(call))
+		return false;
+	for (uint32_t i = 0; i < n; i++) {
 		if (!resp_row_writes_key(call->row, i))
 			continue;
 		if (first.len == 0)
@@ -292,9 +294,10 @@ moves_between_groups(const struct resp_call *call, unsigned db)
 }
 
 bool
-pops_one_key(const struct resp_call *call)
+writes_one_key(const struct resp_call *call)
 {
 	switch (call->cmd->op) {
+	case OP_RESP_COPY:
 	case OP_RESP_BLPOP:
 	case OP_RESP_BRPOP:
 	case OP_RESP_LMPOP:

@@ -39,7 +39,7 @@ void run_long_read(const struct resp_call *call);
 bool moves_between_groups(const struct resp_call *call, unsigned db);
 
 /* Whether CALL changes at most one of its keys, as BLPOP does. */
-bool pops_one_key(const struct resp_call *call);
+bool writes_one_key(const struct resp_call *call);
 
 /* Whether every key of CALL has its value, as MSET requires. */
 bool has_whole_pairs(const struct resp_call *call);

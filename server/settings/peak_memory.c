@@ -35,6 +35,6 @@ peak_memory_of(const struct settings *s)
 	m.peak = m.steady + write_reserve_size_for(limit) + s->conn_limit * CONNECTION +
 	    3 * peak_memory_budget(limit);
 	m.peak += has_peers ? FORWARDING : 0;
-	m.peak += s->scripts ? settings_scripts_memory(s) + SCRIPT_CACHE : 0;
+	m.peak += s->scripts ? 4 * s->script_memory + SCRIPT_CACHE : 0;
 	return m;
 }

@@ -229,12 +229,4 @@ bool settings_equal(const struct settings *a, const struct settings *b, enum set
  * False if memory is out. */
 bool settings_copy(struct settings *to, const struct settings *from, enum setting_id id);
 
-/* The bytes that all Lua scripts of a node may take together. Any thread. */
-static inline size_t
-settings_scripts_memory(const struct settings *s)
-{
-	return load_relaxed(&s->given[SETTING_script_memory]) ? 4 * load_relaxed(&s->script_memory)
-							      : (size_t)256 << 20;
-}
-
 #endif

@@ -211,12 +211,11 @@ reply_refusal(struct branch *b)
 		return OUTCOME_NO_MEMORY;
 	if (size <= SHORT_REPLY_MAX)
 		return OUTCOME_OK;
-	if (!b->conn->out.is_kept &&
-	    (b->replied + size > TXN_REPLIES_MAX + store_item_max(b->worker->store) ||
-		(b->share->bytes + size > TXN_SHARE_FREE &&
-		    txn_budget_is_overdrawn(b->worker->server))))
+	if (b->conn->out.is_kept)
+		txn_share_overdraw(b->share, b->worker->server, size);
+	else if (b->replied + size > TXN_REPLIES_MAX + store_item_max(b->worker->store) ||
+	    !txn_share_grow_reply(b->share, b->worker->server, size))
 		return OUTCOME_REPLY_TOO_LARGE;
-	txn_share_overdraw(b->share, b->worker->server, size);
 	return OUTCOME_OK;
 }
 

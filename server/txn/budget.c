@@ -55,6 +55,15 @@ txn_share_grow(struct txn_share *share, struct server *server, size_t n)
 	return true;
 }
 
+bool
+txn_share_grow_reply(struct txn_share *share, struct server *server, size_t n)
+{
+	if (n > 0 && counted(share->bytes + n) > 0 && txn_budget_is_overdrawn(server))
+		return false;
+	txn_share_overdraw(share, server, n);
+	return true;
+}
+
 void
 txn_share_shrink(struct txn_share *share, size_t n)
 {

@@ -26,6 +26,10 @@ struct txn_share {
 /* Adds N bytes to SHARE. False if they would be counted, and the budget is used up already. */
 bool txn_share_grow(struct txn_share *share, struct server *server, size_t n);
 
+/* The same for the reply of a command that has begun. Those may use twice the budget, so that clients
+ * which have used it up do not make other clients fail before they are closed. */
+bool txn_share_grow_reply(struct txn_share *share, struct server *server, size_t n);
+
 /* The same for the reply of a pop, which cannot be refused any more. */
 void txn_share_overdraw(struct txn_share *share, struct server *server, size_t n);
 

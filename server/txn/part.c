@@ -542,7 +542,7 @@ has_room_for(struct part *p, size_t n)
 		txn_share_overdraw(&p->txn->share, p->txn->worker->server, n);
 	return p->txn->keeps_replies ||
 	    p->answer.len + n <= 1 + p->steps * (sizeof(uint32_t) + SHORT_REPLY_MAX) ||
-	    txn_share_grow(&p->txn->share, p->txn->worker->server, n);
+	    txn_share_grow_reply(&p->txn->share, p->txn->worker->server, n);
 }
 
 /* A script can write keys that this node does not know of. A program comes here in each round, so

@@ -11,6 +11,7 @@
 #include <stdlib.h>
 
 #include "base/assert.h"
+#include "base/monotonic.h"
 #include "cluster/ring.h"
 #include "server/forward/request.h"
 #include "server/forward/unavailable.h"
@@ -99,8 +100,9 @@ has_lost_node(const struct txn *t)
 		return false;
 	if (t->is_guest)
 		return t->verdict == VERDICT_LOST || t->verdict == VERDICT_DROPPED;
-	return clock_of(w) - t->begun >= SUSPECT_MS &&
-	    (worker_lease_has_ended(w) || !cluster_has_keys(w->cluster));
+	return monotonic_ms() - t->begun >= SUSPECT_MS &&
+	    (worker_lease_has_ended(w) || w->cluster->standing != CLUSTER_ANSWERS ||
+		!cluster_has_keys(w->cluster));
 }
 
 /* Starts again at the next tick if that can help, or fails with ERROR. */

@@ -111,7 +111,8 @@ class Config(unittest.TestCase):
 
     def test_check_needs_no_user(self):
         self.write("threads 2\n")
-        self.assertEqual(run(self.option, "--check-config"), (0, "the configuration is valid\n"))
+        self.assertEqual(run(self.option, "--check-config"),
+                         (0, "the configuration is valid\nmemory: 104 MiB when full, and at most 1144 MiB at the peak\n"))
         if IS_ROOT:
             self.write("threads 2\nuser nobdy\n")
             self.assertEqual(run(self.option, "--check-config"), (78, f'{self.path}:2: the user "nobdy" does not exist\n'))
@@ -121,7 +122,7 @@ class Config(unittest.TestCase):
         with Server() as server:
             text = f"listen 127.0.0.1\nport {server.port}\nhttp 127.0.0.1:{server.port}\nmemory-file items\npidfile pid\n" \
                 f"peers a=127.0.0.1/1\nsecret {secret.name}\n"
-            self.assertEqual(self.check(text), (0, "the configuration is valid\n"))
+            self.assertRegex("%d %s" % self.check(text), r"^0 the configuration is valid\nmemory: .*\n$")
         self.assertEqual(os.listdir(self.directory), ["main.conf"])
         (self.directory / "junk").write_text("junk\n")
         for line in ("users junk", "secret junk", "enable-ssl\nssl_chain_cert junk", "node b", "memory-file none/items"):

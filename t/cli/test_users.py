@@ -87,7 +87,7 @@ TEXT = {
     "WAIT": [("wait 0 1", "")],
     "BACKUP": [("backup", "dump read"), ("backup done", "dump read")],
     "DEBUGCOMPRESS": [("debugcompress", "administer")],
-    "DEBUGSPIN": [("debugspin", "administer")],
+    "DEBUGSPIN": [("debugspin 0", "administer")],
     "DEBUGTIME": [("debugtime 0", "administer")],
 }
 # The same of the binary protocol: opcode, extras, whether there is a key, value, groups.

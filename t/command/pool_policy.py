@@ -151,11 +151,13 @@ def one_node(_folder, _chance):
         assert set(replies.values()) == {STORED, NO_MEMORY}
         assert c.ask(b"ms f:other 4000\r\n%s\r\n" % value) == NO_MEMORY and binary(server, 1, "f:other", bytes(8), value) == 0x82
         assert web.ask(web.http_port(server), "/v1/cache/other", "PUT", value, X_Pool="full")[0] == 503
-        refused, stored = r.pipeline([("MULTI",), ("SET", "f:other", value), ("SET", "free", value), ("EXEC",)])[-1]
-        assert refused.startswith("OOM") and stored == "OK"
+        assert r.pipeline([("MULTI",), ("SET", "f:other", value), ("SET", "free", value), ("EXEC",)])[-1].startswith("OOM")
+        assert r.pipeline([("EXISTS", "free"), ("SET", "free", value)]) == [0, "OK"]
         r.call("RPUSH", "tree", *[value] * 200)
-        for command in ("RPUSH", "f:other", *[value] * 200), ("RENAME", "free", "f:other"), ("RENAME", "tree", "f:other"):
+        for command in ("RPUSH", "f:other", *[value] * 200), ("COPY", "free", "f:other"), ("COPY", "tree", "f:other"):
             assert r.call(*command).startswith("OOM"), command[:2]
+        for key in "free", "tree":  # a move is admitted
+            assert r.pipeline([("RENAME", key, "f:other"), ("RENAME", "f:other", key)]) == ["OK", "OK"]
         assert r.call("GET", "free") == value and r.call("LLEN", "tree") == 200
         assert r.pipeline([("RENAME", "tree", "t:tree"), ("LLEN", "t:tree"), ("EXISTS", "tree")]) == ["OK", 200, 0]
         assert r.call("EXISTS", *replies) == list(replies.values()).count(STORED)

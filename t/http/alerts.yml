@@ -187,9 +187,9 @@ tests:
     interval: 1m
     input_series:
       - series: 'memcached_process_resident_memory_bytes{job="ringcache", instance="bloated"}'
-        values: 1550000000x60
+        values: 1750000000x60
       - series: 'memcached_process_resident_memory_bytes{job="ringcache", instance="full"}'
-        values: 1280000000x60
+        values: 1550000000x60
       - series: 'memcached_limit_bytes{job="ringcache", instance="bloated"}'
         values: 1073741824x60
       - series: 'memcached_limit_bytes{job="ringcache", instance="full"}'

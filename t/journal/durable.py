@@ -85,13 +85,13 @@ def the_items_do_not_fit():
         with standalone(data, "--durable") as server:
             fill(Resp(server.port), KEYS)
             server.kill()
-        for option in "-m8", "-I10k", "--pool=items,prefix=item:,max=6m":
-            expect_refusal(data, ["--durable", option], "too small", "--durable=no")
+        for options in ["-m6"], ["-I10k"], ["-m16", "--pool=items,prefix=item:,max=2m"]:
+            expect_refusal(data, ["--durable", *options], "too small", "--durable=no")
         with standalone(data, "--durable", "-m16") as server:
             assert Resp(server.port).call("DBSIZE") == len(KEYS)
-        with standalone(data, "--durable=no", "-M", "-m8") as server:
+        with standalone(data, "--durable=no", "-M", "-m6") as server:
             server.wait_output("set aside")
-        with standalone(data, "--durable", "-m8") as server:
+        with standalone(data, "--durable", "-m6") as server:
             assert 0 < Resp(server.port).call("DBSIZE") < len(KEYS)
 
 

@@ -107,7 +107,7 @@ def a_load_does_not_fit():
                 restartable.write(server, KEYS + [b"deleted"], LARGE, replicas=0)
             restartable.delete(server, [b"deleted"], replicas=0)
             stored = int(server.stats()["curr_items"])
-        with standalone(data, "-m", "16", "-M") as server:
+        with standalone(data, "-m", "10", "-M") as server:
             lost = stored - int(server.stats()["curr_items"])
             assert lost > 0 and losses(server) == {"load_no_room": lost}, (lost, losses(server))
             path, = set_aside(server)

@@ -366,7 +366,7 @@ load_into_less_memory(enum store_eviction eviction)
 	rig.store_options.memory_limit = 1 << 20;
 	rig.store_options.eviction = eviction;
 	crash();
-	cr_assert(count(0, 2500, 1) == 0 && count(0, 2500, 2) > 500 && count(0, 2500, 0) > 1000);
+	cr_assert(count(0, 2500, 1) == 0 && count(0, 2500, 2) > 500 && count(0, 2500, 0) > 500);
 	delete_all_and_grow(2500);
 }
 

@@ -399,7 +399,7 @@ test_replies_wait_for_credit(void **state)
 static void
 test_blocked_replies_are_bounded(void **state)
 {
-	enum { SIZE = 15000, MOST = 64 << 20 };
+	enum { SIZE = 15000, MOST = 256 << 20 };
 	struct scene *s = scene_new();
 	struct conn *c = machine_conn(&s->ns.nodes[0].m);
 	size_t *waiting = &node_worker(&s->ns, 0)->cluster->forward->waiting;
@@ -411,7 +411,7 @@ test_blocked_replies_are_bounded(void **state)
 	for (uint64_t id = 1; id <= 2 * MOST / SIZE; id++) {
 		send_credit(s, &s->incoming, FRAME_COMMAND, 0, id, 1, slice_of(line, strlen(line)));
 		refused +=
-		    receive(s, &s->incoming, FRAME_REPLY).flags == (FRAME_LAST | FORWARD_REFUSES);
+		    receive(s, &s->incoming, FRAME_REPLY).flags == (FRAME_LAST | FORWARD_SHED);
 	}
 	assert_true(*waiting > MOST / 2 && *waiting < MOST + (MOST >> 4));
 	assert_true(refused > 0);

@@ -140,6 +140,7 @@ static const uint8_t admin_numbers[OP_COUNT] = {
     [OP_SHUTDOWN] = 1,
     [OP_WATCH] = 1,
     [OP_DEBUGTIME] = 1,
+    [OP_DEBUGSPIN] = 1,
 };
 
 static void

@@ -112,7 +112,7 @@ def a_full_replica_stops_producers_but_not_consumers():
                 break
         assert "OOM" in str(reply), reply
         results = c.pipeline([("MULTI",), ("RPUSH", key, job), ("DEL", key), ("EXEC",)])[-1]
-        assert all("OOM" in str(result) for result in results), results
+        assert results.startswith("OOM command not allowed"), results
         assert c.call("LMOVE", keys[0], keys[1], "LEFT", "RIGHT") == job
         for key in keys:
             assert c.call("LPOP", key, 50) == [job] * 50

@@ -24,7 +24,7 @@ def spinning_worker_fails_over(cluster, _):
     with Resp(cluster.nodes[0].port) as c, cluster.nodes[1].connect() as victim:
         if victim.ask(b"debugtime 0\r\n") == b"ERROR\r\n":
             testlib.skip("it requires --enable-debug-commands")
-        victim.send(b"debugspin\r\n")
+        victim.send(b"debugspin 4\r\n")
         testlib.wait_for(lambda: "n1 has failed over" in cluster.nodes[0].output(), "the failover")
         assert c.call("SET", key, 1) == "OK"
 
@@ -44,7 +44,7 @@ def script_is_not_rerun(cluster, entry):
             testlib.wait_for(lambda: "n1 has failed over" in cluster.nodes[0].output(), "the failover")
         with contextlib.suppress(EOFError):  # a node whose lease has ended closes the connection
             assert isinstance(c.read(), Error)
-        assert misses(cluster)[::2] == before[::2]
+        assert misses(cluster)[::2] == before[::2], (before, misses(cluster))
 
 
 def script_of_another_node(cluster, _):

@@ -43,9 +43,10 @@ def full_memory(server, chance):
         for command in ("SET", "old"), ("SETNX", "new"), ("APPEND", "log"):
             assert client.call(*command, "v" * 900000).startswith("OOM "), command
         assert client.call("MGET", "old", "new", "log") == [None, None, b"1"]
+        assert client.pipeline([("SET", "more%d" % n, "v" * 10000) for n in range(200)])[-1].startswith("OOM ")
         assert client.call("MSETNX", "first", "1", "second", "v" * 900000).startswith("OOM ")
         assert client.call("EXISTS", "first", "second") == 0
-        assert client.call("RENAME", "ttl", "renamed").startswith("OOM ")
+        assert client.pipeline([("RENAME", "ttl", "renamed"), ("RENAME", "renamed", "ttl")]) == ["OK", "OK"]
         assert client.call("EXPIRE", "ttl", 100000) == 1
         assert 0 < client.call("TTL", "ttl") <= 100001
 

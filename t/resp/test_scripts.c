@@ -442,7 +442,7 @@ Test(scripts, replies_of_earlier_rounds_count_against_the_budget)
 	start(3);
 	talk_ask(me, "SETRANGE %s 99999 x", keys[0]);
 	HEAR(me, ":100000\r\n");
-	talk_machine(t, 0)->server.txn_held = MEMORY_BUDGET_MIN - 1000000;
+	talk_machine(t, 0)->server.txn_held = 2 * MEMORY_BUDGET_MIN - 1000000;
 	SAY(me, "MULTI", OK);
 	SAY(me, "EVAL_RO return 0", "+QUEUED\r\n");
 	for (unsigned i = 0; i < 10; i++) {
@@ -455,7 +455,7 @@ Test(scripts, replies_of_earlier_rounds_count_against_the_budget)
 	HEAR(me, "*21\r\n");
 	turns(100);
 	cr_assert(me->received.len > 1000000 && me->received.len < 2000000);
-	cr_assert_eq(talk_machine(t, 0)->server.txn_held, MEMORY_BUDGET_MIN - 1000000);
+	cr_assert_eq(talk_machine(t, 0)->server.txn_held, 2 * MEMORY_BUDGET_MIN - 1000000);
 }
 
 /* The second key needs a wider guard, for which a transaction without writes starts again. */

@@ -83,7 +83,7 @@ program_reserve(struct program *p, size_t n)
 
 	if (f->keeps_reply)
 		txn_share_overdraw(&f->share, p->conn->worker->server, n);
-	if (f->keeps_reply || txn_share_grow(&f->share, p->conn->worker->server, n))
+	if (f->keeps_reply || txn_share_grow_reply(&f->share, p->conn->worker->server, n))
 		return true;
 	program_clear_reply(p);
 	resp_error(

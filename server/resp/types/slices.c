@@ -53,10 +53,10 @@ advance(struct job *j)
 	a->k.is_resumed = true;
 	memcpy(j->state, a->state, a->size);
 	j->shared += grown;
-	if (j->has_written || !txn_budget_is_overdrawn(a->k.conn->worker->server))
+	if (j->has_written)
 		txn_share_overdraw(&j->share, a->k.conn->worker->server, grown);
 	else
-		a->is_too_long = !txn_share_grow(&j->share, a->k.conn->worker->server, grown);
+		a->is_too_long = !txn_share_grow_reply(&j->share, a->k.conn->worker->server, grown);
 	return !a->is_too_long;
 }
 

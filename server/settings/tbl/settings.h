@@ -461,9 +461,10 @@ SETTING(script_timeout, U32, OWN, LIVE, 0, "script-timeout", 5000, 1, 3600000, "
     "stop a Lua script that runs for longer than this. The default excuses waits for other nodes, and 10 microseconds per key")
 SETTING(script_max_time, U32, OWN, LIVE, 0, "max-script-time", 600000, 1, 86400000, "milliseconds",
     "max_script_time", NULL, "without --script-timeout, stop a Lua script after this time in all")
-SETTING(script_memory, SIZE, OWN, LIVE, 0, "script-memory", 192 << 20, 1 * MIB, 1024 * MIB,
+SETTING(script_memory, SIZE, OWN, LIVE, 0, "script-memory", 64 << 20, 1 * MIB, 1024 * MIB,
     "megabytes", "script_memory", NULL,
-    "stop a Lua script that needs more memory than this. All scripts together may take four times as much in addition to -m, or 256 MB by default")
+    "stop a Lua script that needs more memory than this. All scripts together may take four times as much, in addition to -m. "
+    "The default also allows 128 MB for the replies of commands")
 SETTING(log_format, LOG, OWN, ACTS, 0, "log-format", LOG_FORMAT_TEXT, 0, 0, "format", "log_format",
     NULL, "format of the log on standard error")
 

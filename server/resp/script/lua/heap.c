@@ -55,7 +55,7 @@ vm_need(struct vm *vm, size_t n)
 		vm_stop(vm, VM_OVER_LIMIT);
 	if (vm->heap.size + n > ALWAYS_GRANTED &&
 	    load_relaxed(&scripts_of(vm->worker)->memory) + n >
-		settings_scripts_memory(vm->worker->server->settings))
+		4 * load_relaxed(&vm->worker->server->settings->script_memory))
 		vm_stop(vm, VM_NO_MEMORY);
 }
 

@@ -1,0 +1,116 @@
+/* server/resp/plan_replies.c: what the client of a plan gets when that is over: see plan.h. */
+#include <string.h>
+
+#include "server/command/command.h"
+#include "server/core/worker.h"
+#include "server/resp/item.h"
+#include "server/resp/plan_impl.h"
+
+bool
+resp_plan_has_failed(const struct resp_plan *p)
+{
+	struct outcome why;
+
+	return txn_result(p->txn, &why) != TXN_DONE || p->replies.failed;
+}
+
+/* An outcome may claim that nothing was changed, which holds only for the last portion. */
+static void
+reply_interrupted(struct conn *c, const struct outcome *why)
+{
+	static const char claim[] = ": nothing was changed";
+	char text[OUTCOME_TEXT_MAX];
+	const struct slice reason = outcome_text(why, text);
+	const char *end = memmem(reason.ptr, reason.len, claim, sizeof(claim) - 1);
+
+	resp_error(c, "ERR interrupted, and any of the writes may have been applied: %.*s",
+	    (int)(end != NULL ? (size_t)(end - reason.ptr) : reason.len), reason.ptr);
+}
+
+void
+resp_plan_reply_failure(struct resp_plan *p, bool is_portion)
+{
+	struct outcome why;
+	const enum txn_result result = txn_result(p->txn, &why);
+
+	if (result == TXN_DONE)
+		why.kind = OUTCOME_NO_MEMORY;
+	if (result != TXN_CONFLICT && p->client->session != NULL &&
+	    p->client->session->drops_output && outcome_loses_write(why.kind))
+		outcome_lose_write(p->client);
+	if (result == TXN_CONFLICT)
+		resp_null_array(p->client);
+	else if (!is_portion && result == TXN_REFUSED && why.kind == OUTCOME_NO_MEMORY && p->writes)
+		(void)item_reply_refusal(p->client, STORE_NO_MEMORY);
+	else if (!is_portion && (result == TXN_REFUSED || result == TXN_UNCONFIRMED))
+		outcome_reply(p->client, (struct reply_to){0}, why);
+	else
+		reply_interrupted(p->client, &why);
+}
+
+/* Earlier rounds come first, and a gathered command is the last of its round. */
+static struct slice
+next_output(struct resp_plan *p)
+{
+	struct slice piece = SLICE_LITERAL("");
+
+	if (p->unsent.len == 0 && plan_has_pieces(p))
+		return plan_next_piece(p);
+	if (p->unsent.len == 0) {
+		ASSERT(p->gathering.stage != STAGE_NONE);
+		buffer_fini(&p->replies);
+		gathering_advance(p);
+		p->unsent = buffer_bytes(&p->replies);
+	}
+	if (p->replies.failed || !slice_take_counted(&p->unsent, &piece))
+		p->client->out.broken = true;
+	return piece;
+}
+
+bool
+resp_plan_reply_next(struct resp_plan *p)
+{
+	do {
+		size_t n;
+
+		if (p->piece.len == 0)
+			p->piece = next_output(p);
+		n = p->piece.len < OUTQ_BLOCK ? p->piece.len : OUTQ_BLOCK;
+		resp_raw(p->client, slice_of(p->piece.ptr, n));
+		slice_advance(&p->piece, n);
+		if (p->piece.len == 0 && p->elements == 0)
+			return true;
+	} while (!conn_full(p->client));
+	p->worker->yield.is_due = true;
+	return false;
+}
+
+enum report_result
+resp_plan_report(struct resp_plan *p)
+{
+	if (!resp_plan_run(p))
+		return REPORT_PAUSE;
+	if (!resp_plan_has_failed(p))
+		return resp_plan_reply_next(p) ? REPORT_DONE : REPORT_MORE;
+	resp_plan_reply_failure(p, false);
+	return REPORT_DONE;
+}
+
+/* A skipped command has an empty reply. */
+bool
+resp_plan_has_skipped(struct resp_plan *p)
+{
+	struct outcome why;
+
+	if (resp_plan_has_failed(p))
+		return !txn_has_lost_node(p->txn) &&
+		    (!p->writes || txn_result(p->txn, &why) == TXN_REFUSED);
+	p->piece = next_output(p);
+	return p->piece.len == 0;
+}
+
+struct slice
+resp_plan_short_reply(struct resp_plan *p)
+{
+	return next_output(p);
+}
