@@ -3,6 +3,7 @@
 #include <inttypes.h>
 #include <strings.h>
 
+#include "base/assert.h"
 #include "base/closest.h"
 #include "base/config_line.h"
 #include "base/quantity.h"
@@ -157,6 +158,7 @@ quota_setting_parse(struct quota_pool *p, enum quota_setting setting, struct sli
 	struct quota_pool changed = *p;
 	char text[QUOTA_VALUE_SIZE] = "";
 
+	ASSERT(setting < QUOTA_SETTING_COUNT);
 	if (value.len > 0 && value.len < sizeof(text))
 		memcpy(text, value.ptr, value.len);
 	if (strlen(text) == value.len && parse_value(&changed, setting, text)) {
