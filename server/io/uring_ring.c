@@ -17,6 +17,10 @@
 #define PROBE_ENTRIES 8u
 #define PROBE_SIZE    4096u
 
+/* More than the probe fills. Linux 6.1 ends a multishot receive with ENOBUFS as soon as the last
+ * buffer is taken, even if no more data has arrived. */
+#define PROBE_BUFFERS 4u
+
 /* What completions there can be for each submission before the kernel must keep them aside. */
 #define COMPLETIONS 8u
 
@@ -242,7 +246,8 @@ probe_poll(struct uring_ring *r, int fd)
 int
 uring_probe(void)
 {
-	static const struct uring_size sizes[URING_GROUPS] = {{2, PROBE_SIZE}, {2, PROBE_SIZE}};
+	static const struct uring_size sizes[URING_GROUPS] = {
+	    {PROBE_BUFFERS, PROBE_SIZE}, {PROBE_BUFFERS, PROBE_SIZE}};
 	struct uring_ring r;
 	int pair[2], rc;
 
