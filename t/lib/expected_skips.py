@@ -145,6 +145,7 @@ EXPECTED = (
     (r"one core only", lambda: len(os.sched_getaffinity(0)) < 2),
     (r"too few descriptors are allowed|no more than \d+ descriptors are allowed", has_few_descriptors),
     (r"there is no helm", lambda: not shutil.which("helm")),  # Debian does not package it
+    (r"there is no apt-get to fetch arm64 packages", lambda: not shutil.which("apt-get")),
     (r"no history of the releases: .*", lacks_history),
     (r"built with libsasl2", lambda: is_configured_with("--enable-sasl")),
     (r"built without libsasl2", lambda: not is_configured_with("--enable-sasl")),

@@ -1,6 +1,7 @@
 include t/long/tests.inc
 
 EXTRA_DIST += \
+	t/long/arm64_guest.py \
 	t/long/fault_kinds.py \
 	t/long/fault_queues.py \
 	t/long/fault_trial.py \

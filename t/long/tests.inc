@@ -8,6 +8,7 @@ LONG_UNIT = \
 LONG_SCRIPT_TESTS = \
 	t/long/absences.py \
 	t/long/acknowledged.py \
+	t/long/arm64.py \
 	t/long/busy_worker.py \
 	t/long/compressed.py \
 	t/long/converge.py \
