@@ -289,6 +289,12 @@ store_claim_leave(struct store_claim *outer)
 	entered = outer;
 }
 
+bool
+store_claim_has_several(void)
+{
+	return entered != NULL && !entered->is_lone;
+}
+
 void
 store_claim_stop_expiry(struct store_claim *claim, uint64_t now)
 {

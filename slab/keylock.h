@@ -62,6 +62,7 @@ struct store_claim {
 
 	/* Unless it only reads, a claim also waits for the holds on its keys (slab/holds.h). */
 	bool only_reads;
+	bool is_lone;         /* its holder has one key, on all nodes together */
 	bool meets_holds;     /* store_claim_begin has found some */
 	const void *pipeline; /* see store_admit_read; may be NULL */
 
@@ -92,6 +93,9 @@ void store_claim_leave(struct store_claim *outer);
 /* Items under the keys of CLAIM, which is granted, do not expire after NOW, in milliseconds on the
  * store's clock, until CLAIM ends. */
 void store_claim_stop_expiry(struct store_claim *claim, uint64_t now);
+
+/* Whether the calling thread has entered a claim whose holder may have several keys. */
+bool store_claim_has_several(void);
 
 /* Whether the claim that the calling thread has entered has KEY. */
 bool store_claim_has(struct store *st, const struct store_key *key);

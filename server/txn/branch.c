@@ -507,6 +507,7 @@ lock_keys(struct branch *b)
 		wait->claim.locks[wait->claim.count++].note.hash = k.key.hash;
 	wait->claim.is_open = b->is_open;
 	wait->claim.only_reads = !b->writes;
+	wait->claim.is_lone = wait == &b->wait && (b->asked & ASK_END) && b->wanted_count == 1;
 	wait->claim.holds_others = b->uses & USE_GIVES_WAY;
 	wait->claim.rank = b->uses & USE_CALLED ? 1 : 0;
 	if (b->asked & ASK_GROW)

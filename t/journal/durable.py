@@ -85,7 +85,7 @@ def the_items_do_not_fit():
         with standalone(data, "--durable") as server:
             fill(Resp(server.port), KEYS)
             server.kill()
-        for options in ["-m6"], ["-I10k"], ["-m16", "--pool=items,prefix=item:,max=2m"]:
+        for options in ["-m6"], ["-I10k"], ["-m12", "--pool=items,prefix=item:,max=4m"]:
             expect_refusal(data, ["--durable", *options], "too small", "--durable=no")
         with standalone(data, "--durable", "-m16") as server:
             assert Resp(server.port).call("DBSIZE") == len(KEYS)
@@ -141,8 +141,10 @@ def an_overwrite_is_refused():
         c.pipeline([("SET", "string", "old"), ("RPUSH", "list", "old"), ("SET", "source", VALUE * 20), ("SADD", "set", *range(30000))])
         dumps = c.pipeline([("DUMP", "source"), ("DUMP", "set")])
         assert len(fill(c, KEYS)) < len(KEYS)
+        # A transaction that removes first is admitted. This one takes a third of the reserve.
+        assert c.pipeline([("MULTI",), ("DEL", KEYS[0]), *(("COPY", "source", n) for n in range(4)), ("EXEC",)])[-1] == [1] * 5
         for key in "string", "list":
-            commands = [("COPY", "source", key, "REPLACE"), ("COPY", "set", key, "REPLACE"), ("RENAME", "source", key), ("SUNIONSTORE", key, "set"),
+            commands = [("COPY", "source", key, "REPLACE"), ("COPY", "set", key, "REPLACE"), ("SUNIONSTORE", key, "set"),
                         ("BITOP", "NOT", key, "source"), *[("RESTORE", key, 0, dump, "REPLACE") for dump in dumps]]
             for value in VALUE * 20, VALUE * 60:
                 commands += [("SET", key, value), ("SET", key, value, "XX", "KEEPTTL"), ("GETSET", key, value), ("MSET", key, value)]

@@ -97,6 +97,21 @@ def earlier_keys_come_first(cluster, *_):
                 assert c.read() == [high, b"h"]
 
 
+def a_crowd_keeps_the_order_of_keys(cluster, *_):
+    node, keys = cluster.nodes[0], [b"queue:%d" % n for n in range(9)]
+    crowd = []
+    cluster.wait_recovered()
+    for count in range(1, 41):
+        crowd.append(block(node, "BRPOP", *keys, 0))
+        wait_blocked(node, count)
+    time.sleep(0.1)
+    with Resp(cluster.nodes[1].port) as producer:
+        for high, low in zip(keys, keys[1:]):
+            assert producer.call("LPUSH", low, "alone") == 1 and crowd.pop(0).read() == [low, b"alone"]
+            assert producer.pipeline([("MULTI",), ("LPUSH", low, "l"), ("LPUSH", high, "h"), ("EXEC",)])[-1] == [1, 1]
+            assert [crowd.pop(0).read(), crowd.pop(0).read()] == [[high, b"h"], [low, b"l"]]
+
+
 def invalidations_follow_the_reply(cluster, *_):
     with Resp(cluster.nodes[0].port, version=3) as c, Resp(cluster.nodes[1].port) as producer:
         assert c.call("CLIENT", "TRACKING", "ON") == "OK"
@@ -109,6 +124,8 @@ def invalidations_follow_the_reply(cluster, *_):
 
 
 def setting(story):
+    if story is a_crowd_keeps_the_order_of_keys:  # over one link, waiters arrive in their order
+        return testlib.Cluster(3, ["-t", "1"])
     if story in (waiters_survive, earlier_keys_come_first, invalidations_follow_the_reply):
         return testlib.Cluster(3, OPTIONS)
     return testlib.ringcached(OPTIONS + (["--io=event"] if story is with_libevent else ["-o", "idle_timeout=1", "--slow-threshold=3000000"]))
@@ -116,4 +133,5 @@ def setting(story):
 
 if __name__ == "__main__":
     arguments = testlib.arguments_of(__doc__, waiters=300)
-    testlib.tell([standalone, with_libevent, waiters_survive, earlier_keys_come_first, invalidations_follow_the_reply], arguments, setting, arguments.waiters)
+    testlib.tell([standalone, with_libevent, waiters_survive, earlier_keys_come_first, a_crowd_keeps_the_order_of_keys,
+                  invalidations_follow_the_reply], arguments, setting, arguments.waiters)

@@ -246,6 +246,7 @@ await_calls(struct blocked *b, const struct resp_call *call)
 		b->probed++;
 	resp_plan_free(&b->plan);
 	if (b->request.kind > CONDITION_ZSET || b->probed == 0 ||
+	    sleeper_has_plain_calls(b->sleeper, CALLS_MS) ||
 	    (b->plan = probe_plan(call, b->probed)) == NULL)
 		return attempt_called(b, call);
 	txn_answer_call(resp_plan_txn(b->plan));
@@ -273,6 +274,14 @@ continue_awaiting_calls(struct blocked *b)
 	return with_call(b, &b->command, await_calls);
 }
 
+static enum report_result
+wait_untried(struct blocked *b, const struct resp_call *call)
+{
+	resp_tally_composed(b->conn->worker, b->op, b->begun, false);
+	b->is_counted = true;
+	return begin_wait(b, call);
+}
+
 /* Only the keys up to the first that exists are locked together. */
 static enum report_result
 end_probing(struct blocked *b, const struct resp_call *call)
@@ -285,9 +294,7 @@ end_probing(struct blocked *b, const struct resp_call *call)
 		chosen[i] = i <= first;
 	if (first < b->request.keys)
 		return attempt_some(b, call, chosen, first + 1);
-	resp_tally_composed(b->conn->worker, b->op, b->begun, false);
-	b->is_counted = true;
-	return begin_wait(b, call);
+	return wait_untried(b, call);
 }
 
 static enum report_result
@@ -440,6 +447,8 @@ start(struct blocked *b, const struct resp_call *call)
 	    b->request.keys < PROBED_MIN)
 		return begin_attempt(b, call);
 	b->begun = latency_ticks();
+	if (block_request_meets_crowd(call, &b->request))
+		return wait_untried(b, call);
 	return take_plan(b, probe_plan(call, b->request.keys), STAGE_PROBES);
 }
 

@@ -9,6 +9,10 @@
 #include "server/resp/types/list/pop.h"
 #include "server/resp/types/stream/read.h"
 
+/* See block_request_meets_crowd. A shorter timeout could end before the primaries have called. */
+#define CROWD            8u
+#define CROWD_TIMEOUT_MS 1000
+
 /* A key's name, ticket and queue. */
 #define BYTES_PER_KEY 512u
 
@@ -159,6 +163,20 @@ block_request_would_overtake(const struct resp_call *call, const struct block_re
 		return false;
 	elements = supply(w, call->key, target.condition);
 	return elements > 0 && elements <= waiters;
+}
+
+bool
+block_request_meets_crowd(const struct resp_call *call, const struct block_request *request)
+{
+	char buffer[STORE_KEY_MAX];
+
+	if (request->timeout_ms > 0 && request->timeout_ms < CROWD_TIMEOUT_MS)
+		return false;
+	for (uint32_t i = 0; i < request->keys; i++)
+		if (wake_sleepers_of(call->conn->worker,
+			stored_key_name(call, resp_db(call->conn), i, buffer)) < CROWD)
+			return false;
+	return true;
 }
 
 static void

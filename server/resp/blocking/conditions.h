@@ -31,6 +31,9 @@ bool block_request_enlist(
 bool block_request_would_overtake(
     const struct resp_call *call, const struct block_request *request);
 
+/* Whether many clients of this node wait for each key of CALL, so that a probe would find nothing. */
+bool block_request_meets_crowd(const struct resp_call *call, const struct block_request *request);
+
 /* The most keys that a command waits for. */
 #define BLOCK_KEYS_MAX 10000u
 

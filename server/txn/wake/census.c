@@ -71,6 +71,21 @@ census_remove(struct worker *w, const struct wake_target *target, struct census_
 	lock_release(&node->table_lock);
 }
 
+uint32_t
+wake_sleepers_of(struct worker *w, struct slice name)
+{
+	const struct census_key wanted = {.hash = store_key(w->store, name.ptr, name.len).hash};
+	struct wake_node *node = w->server->wake;
+	struct census_key **found;
+	uint32_t count;
+
+	lock_take(&node->table_lock);
+	found = tfind(&wanted, &node->census_keys, compare_keys);
+	count = found != NULL ? (*found)->waits.all : 0;
+	lock_release(&node->table_lock);
+	return count;
+}
+
 struct wake_census
 wake_census(const struct server *server)
 {

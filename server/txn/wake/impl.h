@@ -8,9 +8,10 @@
 #include "server/link/link.h"
 #include "server/txn/wake/wake.h"
 
-/* The flags of FRAME_WAKE. Its id is a ticket's number, and only WAKE_JOIN has a body:
+/* The flags of FRAME_WAKE. Its id is a ticket's number, and two messages have a body:
  *
- *	[milliseconds waited 8][enum wake_use 1][length 1][name][condition]
+ *	WAKE_JOIN  [milliseconds waited 8][enum wake_use 1][length 1][name][condition]
+ *	WAKE_CALL  one byte if the ticket is_plain, which release 0.3.0 ignores
  */
 enum wake_message { WAKE_JOIN, WAKE_REST, WAKE_RETEST, WAKE_LEAVE, WAKE_CALL };
 #define WAKE_JOIN_HEAD 10u
@@ -31,6 +32,7 @@ struct ticket {
 	struct wake_queue *queue; /* NULL: it is in none */
 	enum wake_use use;
 	bool of_sidecar;
+	bool is_plain;                  /* see sleeper_has_plain_calls */
 	uint64_t called_at, overdue_at; /* as worker_clock_ms */
 
 	/* Under wake_node.lock. */
@@ -100,7 +102,7 @@ void census_remove(struct worker *w, const struct wake_target *target, struct ce
 /* ---------------------------------------------------------------- sleeper.c and peers.c */
 
 /* A peer calls W's ticket with NUMBER, which may have left. */
-void sleepers_on_call(struct worker *w, uint64_t number);
+void sleepers_on_call(struct worker *w, uint64_t number, bool is_plain);
 
 /* Sends a MESSAGE without a body. If L is full, it is broken, and its sleepers join again. */
 void wake_send(struct link *l, enum wake_message message, uint64_t number);

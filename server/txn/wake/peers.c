@@ -24,11 +24,17 @@ compare_tickets(const void *left, const void *right)
 	return (a->number > b->number) - (a->number < b->number);
 }
 
+static void
+send_body(struct link *l, enum wake_message message, uint64_t number, struct slice body)
+{
+	if (!link_write(l, FRAME_WAKE, (uint8_t)message, number, body) && link_up(l))
+		link_break(l, "the output is too full for a message about a blocked client");
+}
+
 void
 wake_send(struct link *l, enum wake_message message, uint64_t number)
 {
-	if (!link_write(l, FRAME_WAKE, (uint8_t)message, number, SLICE_LITERAL("")) && link_up(l))
-		link_break(l, "the output is too full for a message about a blocked client");
+	send_body(l, message, number, SLICE_LITERAL(""));
 }
 
 static void
@@ -36,7 +42,7 @@ on_call(struct ticket *ticket)
 {
 	const struct peer_ticket *pt = (struct peer_ticket *)ticket;
 
-	wake_send(pt->link, WAKE_CALL, pt->number);
+	send_body(pt->link, WAKE_CALL, pt->number, slice_of("\1", ticket->is_plain));
 }
 
 static void
@@ -103,7 +109,7 @@ wake_on_frame(struct link *l, const struct frame *frame)
 	    frame->flags > WAKE_CALL || link_outgoing(l) != (frame->flags == WAKE_CALL))
 		return false;
 	if (frame->flags == WAKE_CALL) {
-		sleepers_on_call(w, frame->id);
+		sleepers_on_call(w, frame->id, frame->body.len > 0);
 		return true;
 	}
 	found = tfind(&wanted, &wake_worker_of(w)->peer_tree, compare_tickets);

@@ -39,6 +39,7 @@ struct wake_queue {
 	/* Under wake_node.lock. */
 	TAILQ_HEAD(ticket_list, ticket) tickets;
 	uint64_t changes;
+	bool is_plain; /* since the key was last empty, no writer has had other keys too */
 	uint32_t overdue;
 	uint32_t active;  /* tickets that are due or called */
 	bool may_reserve; /* all workers look for locks */
@@ -167,6 +168,10 @@ on_changed(struct store_interest *interest, enum store_event event)
 
 	lock_take(&q->node->lock);
 	q->changes++;
+	if (event == STORE_EVENT_DELETE)
+		q->is_plain = true;
+	else
+		q->is_plain &= !store_claim_has_several();
 	if (event == STORE_EVENT_SET)
 		q->serving.is_on = true;
 	else if (event == STORE_EVENT_DELETE)
@@ -392,6 +397,7 @@ take_due(struct worker *w, uint32_t *grace_ms)
 	if ((t = TAILQ_FIRST(&wake_worker_of(w)->due)) != NULL) {
 		set_state(t, TICKET_CALLED);
 		t->tested = t->queue->changes;
+		t->is_plain = t->queue->is_plain;
 		*grace_ms = t->of_sidecar ? GRACE_SIDECAR_MS : GRACE_MS;
 		*grace_ms = t->queue->overdue < 32 ? *grace_ms >> t->queue->overdue : 0;
 	}

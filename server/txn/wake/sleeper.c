@@ -53,13 +53,15 @@ on_call(struct ticket *ticket)
 }
 
 void
-sleepers_on_call(struct worker *w, uint64_t number)
+sleepers_on_call(struct worker *w, uint64_t number, bool is_plain)
 {
 	const struct place wanted = {.number = number};
 	void **found = tfind(&wanted, &wake_worker_of(w)->places, compare_places);
 
-	if (found != NULL)
-		on_call(*found);
+	if (found == NULL)
+		return;
+	((struct ticket *)*found)->is_plain = is_plain;
+	on_call(*found);
 }
 
 bool
@@ -81,6 +83,15 @@ sleeper_list_calls(const struct sleeper *s, bool *called)
 		calls += p->is_called;
 	}
 	return calls;
+}
+
+bool
+sleeper_has_plain_calls(const struct sleeper *s, uint64_t age_ms)
+{
+	for (const struct place *p = s->places; p != NULL; p = p->next)
+		if (p->is_called && !p->ticket.is_plain)
+			return false;
+	return worker_clock_ms(s->conn->worker) >= s->since + age_ms;
 }
 
 void

@@ -61,6 +61,10 @@ bool sleeper_take_call(struct sleeper *s);
 /* Sets CALLED[I] to whether the Ith target has called S since it last rested. Returns how many have. */
 uint32_t sleeper_list_calls(const struct sleeper *s, bool *called);
 
+/* Whether S is AGE_MS old, and no transaction with several keys has caused its calls. Such a call is not one of
+ * several that are on their way. */
+bool sleeper_has_plain_calls(const struct sleeper *s, uint64_t age_ms);
+
 /* Delivers the calls of this node that are due. */
 void sleeper_catch_up(struct sleeper *s);
 
@@ -73,6 +77,9 @@ void sleepers_rouse(struct worker *w);
 
 /* The length of this node's queue for TARGET. */
 uint32_t wake_queue_length(struct worker *w, const struct wake_target *target);
+
+/* How many of this node's sleepers wait for the key with the stored NAME. */
+uint32_t wake_sleepers_of(struct worker *w, struct slice name);
 
 /* How many keys this node's sleepers wait for: in all, and with ends_with_key. Any thread. */
 struct wake_census {
