@@ -529,6 +529,8 @@ operator_drains(struct round *r)
 	endure(r);
 	end = r->all.now + JOB_TIMEOUT;
 	do {
+		if (r->all.options.durable)
+			judge_make_room(&r->judge);
 		if (may_fail_back(r, node))
 			whole_mark(&r->all, any_node(r), node, true);
 		judge_run(&r->judge, 100 + below(r, 200));

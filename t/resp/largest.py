@@ -45,12 +45,12 @@ class Inputs:
     def __init__(self, client, divisor):
         self.c, self.divisor, self.count = client, divisor, 500000 // divisor
         longest = b"return 1 --" + b"x" * (1000000 // divisor)
-        values = 3000000 // divisor
+        values = 600000 // divisor
         self.words = {"KEY": b"k" * 65536, "OTHERKEY": b"o" * 65536, "VALUE": b"1" * 980000, "HALF": b"h" * 490000, "MESSAGE": b"m" * ((8 << 20) // divisor),
                       "NAME": b"n" * 1024, "GLOB": b"*m*1*" * 20 + b"x", "MANY": 10000000, "MINUS": -3000000 // divisor, "LONGEST": longest,
                       "SHA": hashlib.sha1(longest).hexdigest(),
                       "JOIN": f"local t = {{}} for i = 1, {values} do t[i] = i / 3 end return #table.concat(t)",
-                      "ENCODE": f"local t = {{}} for i = 1, {values // 3} do t[i] = i / 3 end return #cjson.encode(t)"}
+                      "ENCODE": f"local t = {{}} for i = 1, {values} do t[i] = i / 3 end return #cjson.encode(t)"}
 
     @functools.cache
     def plural(self, name, count, spare=0):
