@@ -24,7 +24,7 @@ static bool
 clearly_goes_before(enum store_eviction e, const struct victim *a, const struct victim *b)
 {
 	if (e == STORE_EVICT_VOLATILE_TTL)
-		return 2 * (uint64_t)a->remaining + MARGIN <= b->remaining;
+		return (uint64_t)a->remaining + a->remaining / 8 + MARGIN <= b->remaining;
 	if (eviction_is_lfu(e))
 		return a->hits + MARGIN <= b->hits;
 	if (a->is_fetched || a->writes <= b->writes)

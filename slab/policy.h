@@ -2,7 +2,7 @@
  *
  * A class evicts only its own items. So before it does, it compares its victim with those of the other
  * classes from time to time, and takes a page from a class whose victim should clearly go first.
- * Samples are noisy, so "clearly" means 1.5 times the age, or half the remaining time. */
+ * Samples are noisy, so "clearly" means 1.5 times the age, or an eighth more time to live. */
 #ifndef SLAB_POLICY_H
 #define SLAB_POLICY_H
 

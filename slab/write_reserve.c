@@ -8,6 +8,7 @@
 #include "slab/release.h"
 
 #define LIMIT_PART  16u
+#define SMALL_PART  8u
 #define SMALL_BYTES (UINT64_C(16) << 20) /* or half of the limit, if that is less */
 #define TRIES       16
 #define FREED_MOST  65536u /* pieces of released values, before a pool counts as full */
@@ -26,6 +27,14 @@ may_refuse(const struct quota_slot *s)
 	return !eviction_takes_any(load_relaxed(&s->eviction));
 }
 
+/* The pages that a store keeps back if it cannot grow. */
+static uint32_t
+least_pages(const struct store *st, uint32_t limit)
+{
+	return MAX(
+	    limit / LIMIT_PART, MIN(limit / SMALL_PART, (uint32_t)(SMALL_BYTES >> st->page_shift)));
+}
+
 bool
 write_reserve_is_needed(const struct store *st)
 {
@@ -42,14 +51,14 @@ write_reserve_pages(const struct store *st)
 	const uint64_t wanted =
 	    write_reserve_size_for((uint64_t)limit << st->page_shift) >> st->page_shift;
 
-	return (uint32_t)MIN(wanted, MAX(limit / LIMIT_PART, st->pages_max - limit));
+	return (uint32_t)MIN(wanted, MAX(least_pages(st, limit), st->pages_max - limit));
 }
 
 uint32_t
 write_reserve_pages_inside(const struct store *st)
 {
 	const uint32_t outside = st->pages_max - st->pages_limit;
-	const uint32_t least = st->pages_limit / LIMIT_PART;
+	const uint32_t least = least_pages(st, st->pages_limit);
 
 	return outside < least && write_reserve_is_needed(st) ? least - outside : 0;
 }

@@ -33,7 +33,7 @@ enum pool_room { POOL_ROOM_FREE, POOL_ROOM_FULL, POOL_ROOM_LOW };
 extern _Thread_local uint8_t write_reserve_access;
 
 /* The size for a memory limit of LIMIT bytes. A store with a memory file or explicit huge pages
- * cannot grow, and keeps a sixteenth of its limit back instead. */
+ * cannot grow, and keeps it back from its limit instead, but at most an eighth. */
 uint64_t write_reserve_size_for(uint64_t limit);
 
 /* Whether any pool may have to refuse a write. */

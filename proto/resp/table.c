@@ -112,3 +112,19 @@ resp_adds_data(unsigned op)
 
 	return (resp_row(op)->flags & CMD_WRITE) && !adds_nothing[op];
 }
+
+bool
+resp_tidies(unsigned op)
+{
+	static const bool tidies[RESP_OP_END] = {
+#define ONE(symbol) [OP_RESP_##symbol] = true,
+	    /* clang-format off */
+	    ONE(DEL) ONE(UNLINK) ONE(GETEX) ONE(EXPIRE) ONE(EXPIREAT) ONE(PEXPIRE) ONE(PEXPIREAT)
+	    ONE(PERSIST) ONE(LTRIM) ONE(XTRIM) ONE(ZREMRANGEBYLEX) ONE(ZREMRANGEBYRANK)
+	    ONE(ZREMRANGEBYSCORE)
+	/* clang-format on */
+#undef ONE
+	};
+
+	return tidies[op];
+}

@@ -90,6 +90,9 @@ unsigned resp_find(unsigned parent, struct slice word);
  * of an expiry do not count, and neither do scripts. */
 bool resp_adds_data(unsigned op);
 
+/* Whether OP is one of the other writes, and is typical of producers that tidy up before they add. */
+bool resp_tidies(unsigned op);
+
 /* Whether ROW accepts ARGC words. */
 static inline bool
 resp_row_accepts(const struct resp_row *row, uint32_t argc)

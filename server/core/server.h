@@ -244,7 +244,8 @@ struct server {
 	struct wake_node *wake;   /* see server/txn/wake/wake.h */
 	uint32_t blocked_clients; /* atomic */
 	size_t txn_held;          /* atomic: bytes of large transactions, see server/txn/budget.h */
-	uint32_t shed_at; /* atomic, as worker.now: a peer had no room for a reply; 0 = never */
+	uint32_t
+	    shed_at; /* atomic, as worker.now: a budget for replies or transactions was short; 0 = never */
 
 	uint32_t stream_block; /* atomic: Redis' stream-node-max-entries; 0 = the default */
 

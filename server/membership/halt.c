@@ -9,6 +9,7 @@
 #include "server/journal/journal.h"
 #include "server/link/cluster.h"
 #include "server/link/link.h"
+#include "server/membership/blocker.h"
 #include "server/replicate/position_table.h"
 #include "server/replicate/replicate.h"
 #include "server/settings/settings.h"

@@ -18,6 +18,7 @@
 #include "server/exec/exec.h"
 #include "server/link/link.h"
 #include "server/link/sidecar.h"
+#include "server/membership/blocker.h"
 #include "server/membership/compat.h"
 #include "server/membership/coverage.h"
 #include "server/membership/downgrade.h"

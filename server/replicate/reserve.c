@@ -70,6 +70,17 @@ reserve_report(struct replicate *r)
 	return report;
 }
 
+enum reserve_access
+reserve_for_copy(struct replicate *r, const struct store_key *key)
+{
+	uint32_t slots;
+	const enum pool_room room = write_reserve_worst_room(r->store, &slots);
+
+	if (likely(slots == 0) || !(slots >> quota_slot(r->store, key) & 1))
+		return RESERVE_ACCESS_NONE;
+	return room == POOL_ROOM_LOW ? RESERVE_ACCESS_ALL : RESERVE_ACCESS_PART;
+}
+
 static enum pool_room
 room_of(struct replicate_worker *w, unsigned node, const struct store_key *key)
 {

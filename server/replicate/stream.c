@@ -22,6 +22,7 @@
 #include "server/replicate/lacks.h"
 #include "server/replicate/placement.h"
 #include "server/replicate/pool_set.h"
+#include "server/replicate/reserve.h"
 #include "server/replicate/state.h"
 #include "server/replicate/wall_clock.h"
 #include "slab/structure.h"
@@ -271,7 +272,9 @@ write_item(
 	record.key = slice_of(e->key, e->nkey);
 	record.value = slice_of(NULL, 0);
 	record.in_ms = false;
-	record.reserve = (uint8_t)e->reserve;
+	record.reserve = (uint8_t)(unlikely(f->anti_entropy)
+		? reserve_for_copy(f->session->worker->replicate, entry->key)
+		: e->reserve);
 	record.sent = record.offset = 0;
 	describe_head(f->session->worker->replicate, &entry->view, &record);
 	record.warmth = f->anti_entropy || f->stream->sent < f->session->replay_end
@@ -305,6 +308,7 @@ write_packed(struct frame_writer *f, struct store_entry *entry, size_t *need)
 
 	describe_item(r, entry->key, &entry->view, &d);
 	d.record.warmth = f->anti_entropy ? store_entry_warmth(entry) : STORE_WARMTH_UNKNOWN;
+	d.record.reserve = (uint8_t)reserve_for_copy(r, entry->key);
 	*need = description_size(&d);
 	if (*need > (size_t)(f->limit - f->at))
 		return false;

@@ -35,9 +35,11 @@ awaits_budget(struct lone_plan *l)
 
 	if (txn_budget_has_room(w->server) || worker_clock_ms(w) >= l->patience_ends)
 		l->patience_ends = 0;
-	else
-		alarm_set(w, &l->alarm, worker_clock_ms(w) + POLL_MS);
-	return l->patience_ends != 0;
+	if (l->patience_ends == 0)
+		return false;
+	txn_budget_note_shortage(w->server);
+	alarm_set(w, &l->alarm, worker_clock_ms(w) + POLL_MS);
+	return true;
 }
 
 static enum report_result

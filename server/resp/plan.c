@@ -298,6 +298,8 @@ on_plan(void *context, unsigned round)
 		txn_share_clear(&p->share);
 		if (unlikely(p->is_move))
 			txn_secure_next(p->txn, true);
+		if (p->programs.is_convoy)
+			txn_note_convoy(p->txn);
 	}
 	if (p->bytes.failed || p->commands.failed || (round == 0 && lacks_room(p))) {
 		txn_lacks_memory(p->txn);
@@ -481,12 +483,24 @@ note_first_write(struct resp_plan *p, const struct resp_call *call, unsigned db)
 
 	p->has_plain_write = true;
 	p->updates_first = kind == WRITE_UPDATES;
+	p->only_tidies = resp_tidies(call->cmd->op);
 	if (kind == WRITE_ADDS)
 		txn_require_room(p->txn);
 	if (kind != WRITE_REMOVES)
 		p->first_access = RESERVE_ACCESS_PART;
 	else if (!p->writes)
 		p->first_access = RESERVE_ACCESS_ALL;
+}
+
+/* What is tidied away may not exist, so a transaction that adds next counts as an update. */
+static void
+note_later_write(struct resp_plan *p, unsigned op)
+{
+	p->only_tidies = resp_tidies(op);
+	if (!resp_adds_data(op))
+		return;
+	p->updates_first = true;
+	p->first_access = RESERVE_ACCESS_PART;
 }
 
 void
@@ -510,6 +524,8 @@ resp_plan_add(struct resp_plan *p, const struct resp_call *call, uint8_t dialect
 		script_declare(call, p->txn, dialect & RESP_DIALECT_DB);
 	else if ((call->row->flags & CMD_WRITE) && !p->has_plain_write && call->key != NULL)
 		note_first_write(p, call, dialect & RESP_DIALECT_DB);
+	else if ((call->row->flags & CMD_WRITE) && p->only_tidies)
+		note_later_write(p, call->cmd->op);
 	for (uint32_t i = 0; i < stored_key_count(call); i++)
 		txn_add_key(p->txn, stored_key_name(call, dialect & RESP_DIALECT_DB, i, name),
 		    resp_row_writes_key(call->row, i));

@@ -36,7 +36,7 @@ struct resp_plan {
 	struct txn *txn;
 	uint64_t begun; /* in latency ticks */
 	bool started, over, writes, pops;
-	bool has_plain_write, updates_first; /* see note_first_write */
+	bool has_plain_write, updates_first, only_tidies; /* see note_first_write */
 	enum reserve_access first_access;
 	bool is_move;   /* its only command moves_between_groups */
 	bool is_staged; /* it has one long command, from resp_session.staged */

@@ -193,10 +193,10 @@ copies_too_much(const struct resp_call *call)
 	return copied > COPIED_AT_ONCE;
 }
 
-/* As txn_may_tear describes. */
-static bool
-can_tear(const struct resp_call *call, uint32_t n)
+bool
+can_tear(const struct resp_call *call)
 {
+	const uint32_t n = stored_key_count(call);
 	const struct cluster_worker *cw = call->conn->worker->cluster;
 	const unsigned db = resp_db(call->conn);
 	char one[STORE_KEY_MAX], other[STORE_KEY_MAX];
@@ -227,7 +227,7 @@ run_at_once(const struct resp_call *call)
 	if (resp_is_program(call) || n > PLAN_WHOLE_MAX || c->worker->server->warm != NULL ||
 	    ((call->row->flags & CMD_WRITE) && (!gate_is_open(c->worker) || !txn_may_start(c))))
 		return false;
-	if ((tears = can_tear(call, n)) && !txn_may_tear(c->worker))
+	if ((tears = can_tear(call)) && !txn_may_tear(c->worker))
 		return false;
 	locks = n <= LOCKS_ON_STACK ? few : malloc(n * sizeof(*locks));
 	ran = locks != NULL && hash_own_keys(call, locks, n) && !copies_too_much(call) &&

@@ -14,7 +14,7 @@
 
 #define HOARD_MIN ((size_t)1 << 20)
 
-/* Replies at other nodes count for so long after one of those had no room for another. */
+/* Hoarders are closed for so long after a budget was short, here or at a peer. */
 #define SHED_SECONDS 15u
 
 #define NOT_EXECUTED "the remaining commands were not executed"
@@ -73,14 +73,14 @@ hoards(const struct conn *c)
 
 	if (c->input_counted && !input_budget_has_room(server))
 		return true;
-	if (shed_at != 0 && c->worker->now > shed_at + SHED_SECONDS)
+	if (shed_at == 0)
+		return false;
+	if (c->worker->now > shed_at + SHED_SECONDS) {
 		store_relaxed(&server->shed_at, 0u);
-	else if (shed_at != 0 && forward_unfetched(c) > HOARD_MIN)
-		return true;
-	if (m != NULL && m->share.bytes > HOARD_MIN && !txn_budget_has_room(server))
-		return true;
-	return c->state == CONN_REPORT && c->session->unread_replies > HOARD_MIN &&
-	    txn_budget_is_tight(server);
+		return false;
+	}
+	return forward_unfetched(c) > HOARD_MIN || (m != NULL && m->share.bytes > HOARD_MIN) ||
+	    (c->state == CONN_REPORT && c->session->unread_replies > HOARD_MIN);
 }
 
 void

@@ -5,6 +5,8 @@
 #include "server/core/server.h"
 #include "slab/store.h"
 
+#define MODEST_BYTES ((size_t)16 << 20)
+
 static size_t
 counted(size_t bytes)
 {
@@ -23,10 +25,10 @@ txn_budget_has_room(const struct server *server)
 	return fits(server, load_relaxed(&server->txn_held));
 }
 
-bool
-txn_budget_is_tight(const struct server *server)
+void
+txn_budget_note_shortage(struct server *server)
 {
-	return !fits(server, 2 * load_relaxed(&server->txn_held));
+	store_relaxed(&server->shed_at, store_clock(server->store));
 }
 
 bool
@@ -47,21 +49,24 @@ txn_share_overdraw(struct txn_share *share, struct server *server, size_t n)
 }
 
 bool
-txn_share_grow(struct txn_share *share, struct server *server, size_t n)
+txn_share_grow_reply(struct txn_share *share, struct server *server, size_t n)
 {
-	if (n > 0 && counted(share->bytes + n) > 0 && !txn_budget_has_room(server))
-		return false;
+	if (n > 0 && counted(share->bytes + n) > 0 && !txn_budget_has_room(server)) {
+		txn_budget_note_shortage(server);
+		if (txn_budget_is_overdrawn(server))
+			return false;
+	}
 	txn_share_overdraw(share, server, n);
 	return true;
 }
 
 bool
-txn_share_grow_reply(struct txn_share *share, struct server *server, size_t n)
+txn_share_grow(struct txn_share *share, struct server *server, size_t n)
 {
-	if (n > 0 && counted(share->bytes + n) > 0 && txn_budget_is_overdrawn(server))
-		return false;
-	txn_share_overdraw(share, server, n);
-	return true;
+	if (n == 0 || share->bytes + n <= MODEST_BYTES || txn_budget_has_room(server))
+		return txn_share_grow_reply(share, server, n);
+	txn_budget_note_shortage(server);
+	return false;
 }
 
 void

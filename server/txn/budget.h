@@ -23,20 +23,22 @@ struct txn_share {
 	size_t bytes;
 };
 
-/* Adds N bytes to SHARE. False if they would be counted, and the budget is used up already. */
+/* Adds N bytes to SHARE. False if the budget is used up already. But a share of up to 16 MiB may use twice
+ * the budget, so that clients which hoard it do not make other clients fail before they are closed. */
 bool txn_share_grow(struct txn_share *share, struct server *server, size_t n);
 
-/* The same for the reply of a command that has begun. Those may use twice the budget, so that clients
- * which have used it up do not make other clients fail before they are closed. */
+/* The same for the reply of a command that has begun, which may always use twice the budget. */
 bool txn_share_grow_reply(struct txn_share *share, struct server *server, size_t n);
 
 /* The same for the reply of a pop, which cannot be refused any more. */
 void txn_share_overdraw(struct txn_share *share, struct server *server, size_t n);
 
-/* Whether the budget is not used up; whether half of it is; and whether twice the budget is. */
+/* Whether the budget is not used up; and whether twice the budget is. */
 bool txn_budget_has_room(const struct server *server);
-bool txn_budget_is_tight(const struct server *server);
 bool txn_budget_is_overdrawn(const struct server *server);
+
+/* A client needs more than is left, so stalled hoarders are to be closed (server/resp/stall.c). */
+void txn_budget_note_shortage(struct server *server);
 
 /* Takes up to N bytes, or all, off SHARE. */
 void txn_share_shrink(struct txn_share *share, size_t n);

@@ -169,7 +169,7 @@ struct txn {
 
 	/* tearing.c. */
 	size_t compared, first_written; /* so many keys; the number of a key plus 1, or 0 */
-	bool can_tear, is_untearable;
+	bool can_tear, is_untearable, is_convoy;
 
 	/* deputy.c. */
 	struct txn *deputy, *principal; /* each other's, until the deputy is dismissed */

@@ -13,6 +13,12 @@ txn_note_untearable(struct txn *t, bool is_untearable)
 	t->is_untearable = is_untearable;
 }
 
+void
+txn_note_convoy(struct txn *t)
+{
+	t->is_convoy = true;
+}
+
 bool
 txn_may_tear(const struct worker *w)
 {

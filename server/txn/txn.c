@@ -76,7 +76,7 @@ finish(struct txn *t, enum txn_result result)
 	if (t->is_deputy)
 		return;
 	counter_add(w, txn_commits, result == TXN_DONE);
-	if (unlikely(t->can_tear) && t->changed && !t->is_guest)
+	if (unlikely(t->can_tear) && t->changed && !t->is_guest && !t->is_convoy)
 		counter_add(w, txn_ungrouped, 1);
 	counter_add(w, txn_conflicts, result == TXN_CONFLICT);
 	counter_add(w, txn_failures, result != TXN_DONE && result != TXN_CONFLICT);

@@ -99,6 +99,9 @@ void txn_run_once(struct txn *t);
 bool txn_may_tear(const struct worker *w);
 void txn_note_untearable(struct txn *t, bool is_untearable);
 
+/* T consists of independent scripts, and is not counted. If it is refused, they run one by one. */
+void txn_note_convoy(struct txn *t);
+
 /* Whether C may start a transaction: other nodes have answered its earlier commands. If not, C gets
  * a conn_wake when they have. */
 bool txn_may_start(const struct conn *c);

@@ -57,14 +57,18 @@ spare_nodes_free(struct structure *s)
 		chunk_free(s->store, spare_pop(s));
 }
 
-/* The bytes that a tree may have beyond MOST. A consumer must get rid of the element that it has
+/* The bytes that a tree in SLOT may have beyond MOST. A consumer must get rid of the element that it has
  * popped, and a tree that is loaded may fill its nodes differently. */
 static uint64_t
-tolerance(const struct store *st, uint64_t most)
+tolerance(const struct store *st, unsigned slot, uint64_t most)
 {
+	const bool evicts = eviction_takes_any(load_relaxed(&st->slots[slot].eviction));
+
 	if (unlikely(st->overdraft.is_open))
-		return most / 2;
-	return write_reserve_access == RESERVE_ACCESS_ALL ? most / 8 : 0;
+		return evicts ? most / 2 : 2 * most;
+	if (write_reserve_access != RESERVE_ACCESS_ALL)
+		return 0;
+	return evicts ? most / 8 : 2 * most;
 }
 
 static enum structure_result
@@ -77,7 +81,7 @@ provide(struct tree *t, uint32_t nodes)
 	const uint64_t most = quota_capacity(st, c->slot) / 2;
 	uint32_t ref;
 
-	if (bytes > most + tolerance(st, most))
+	if (bytes > most && bytes > most + tolerance(st, c->slot, most))
 		return STRUCTURE_TOO_LARGE;
 	if (unlikely(st->overdraft.is_open))
 		st->overdraft.nodes += nodes;

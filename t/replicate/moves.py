@@ -97,6 +97,7 @@ def ungrouped(tag):
 def run_harmless(c):
     for commands in ungrouped("{tag}"):
         assert not isinstance(c.pipeline(commands)[-1], Error), commands
+    assert c.pipeline([("EVAL", "return redis.call('DEL', KEYS[1])", 1, key) for key in restartable.KEYS]) == [0] * len(restartable.KEYS)
     assert c.call("COPY", "missing", "copy") == 0
     assert c.pipeline([("SADD", "s", 1), ("SUNIONSTORE", "union", "s", "other"), ("RPUSH", "low", 1, 2), ("LMOVE", "low", "high", "LEFT", "LEFT"),
                        ("BLPOP", "high", "low", 0), ("MGET", "x", "y"), ("DEL", "s", "s"), ("DEL", "low")]) == [

@@ -146,6 +146,8 @@ def durable_script_has_no_timeout(server, *_):
     with Resp(server.port) as c, Resp(server.port) as other:
         assert "--script-timeout" in c.call("EVAL", "while true do end", 0)
         assert c.call("EVAL", TWICE, 2, "a", "b", 600) == 1
+        for _ in range(2):  # known scripts of a pipeline share their locks
+            assert "--script-timeout" in c.pipeline([("EVAL", "redis.call('INCR', KEYS[1])", 1, "c"), ("EVAL", "while true do end", 1, "c")])[1]
         c.send("EVAL", TWICE, 2, "a", "b", 600000)
         testlib.wait_for(lambda: "UNKILLABLE" in str(other.call("SCRIPT", "KILL")), "the script")
         assert isinstance(other.call("SCRIPT", "KILL", "NOW"), Error) and other.call("SCRIPT", "KILL", "FORCE") == "OK"

@@ -49,6 +49,16 @@ def hoarders_are_closed(server, _):
         assert len(c.call("LRANGE", "list", 0, -1)) == 30000
 
 
+@full_story
+def idle_transactions_are_closed(server, _):
+    idle = [Resp(server.port) for _ in range(3)]
+    for other in idle:
+        assert other.pipeline([("MULTI",), *[("SET", "k", b"v" * 1000000)] * 89])[-1] == "QUEUED"
+    with Resp(server.port) as c:
+        assert c.pipeline([("MULTI",), *[("SET", "k", b"v" * 1000000)] * 6, ("EXEC",)])[-1] == ["OK"] * 6
+    assert idle[0].read().startswith("OOM the client has stalled")
+
+
 def large_transaction(server, _):
     """576 MiB was the limit of the Helm chart for -m 256 in release 0.3.0."""
     with Resp(server.port) as c:
@@ -66,4 +76,4 @@ def setting(story):
 
 
 if __name__ == "__main__":
-    testlib.tell([long_replies, hoarders_are_closed, large_transaction], testlib.arguments_of(__doc__), setting)
+    testlib.tell([long_replies, hoarders_are_closed, idle_transactions_are_closed, large_transaction], testlib.arguments_of(__doc__), setting)

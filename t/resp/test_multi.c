@@ -710,17 +710,17 @@ Test(multi, large_transactions_share_a_budget)
 	send_large(me, 0);
 	HEAR(me, QUEUED);
 	cr_assert(txn_share_grow(
-	    &hoard, &talk_machine(t, 0)->server, MEMORY_BUDGET_MIN + TXN_SHARE_FREE));
+	    &hoard, &talk_machine(t, 0)->server, 2 * MEMORY_BUDGET_MIN + TXN_SHARE_FREE));
 	TALK(me, "PING;EXEC",
 	    "-OOM large transactions take too much memory on this node; try again later\r\n" ABORT);
-	TALK(me, "MULTI;GET %b;EXEC", OK QUEUED "*1\r\n");
-	hear_large(1);
-	txn_share_overdraw(&hoard, &talk_machine(t, 0)->server, MEMORY_BUDGET_MIN);
 	TALK(me, "MULTI;GET %a;INCR %c;EXEC",
 	    OK QUEUED QUEUED
 	    "*2\r\n"
 	    "-ERR the command was executed, but the replies of this transaction are too large\r\n:1\r\n");
 	TALK(me, "MULTI;GET %b;EXEC", OK QUEUED "-OOM out of memory\r\n");
+	txn_share_shrink(&hoard, MEMORY_BUDGET_MIN);
+	TALK(me, "MULTI;GET %b;EXEC", OK QUEUED "*1\r\n");
+	hear_large(1);
 	txn_share_clear(&hoard);
 	stop();
 }

@@ -35,6 +35,13 @@ def volatile_ttl_of_large_items(server, _):
         assert c.call("EXISTS", *lasting) == 500
 
 
+def volatile_ttl_of_similar_items(server, _):
+    with Resp(server.port) as c:
+        lasting = store(c, "lasting", 10000, 100, "EX", 3600)
+        store(c, "brief", 8000, 4096, "EX", 2400)
+        assert c.call("EXISTS", *lasting) == 10000
+
+
 def lru(server, _):
     with Resp(server.port) as c:
         pages = store(c, "page", 2000, 10000)
@@ -45,5 +52,5 @@ def lru(server, _):
 
 
 if __name__ == "__main__":
-    testlib.tell([volatile_ttl, volatile_ttl_of_large_items, lru], testlib.arguments_of(__doc__),
+    testlib.tell([volatile_ttl, volatile_ttl_of_large_items, volatile_ttl_of_similar_items, lru], testlib.arguments_of(__doc__),
                  lambda story: testlib.ringcached(["-m", "16", "--eviction=" + ("lru" if story is lru else "volatile-ttl")]))

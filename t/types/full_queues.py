@@ -5,6 +5,7 @@
 """
 
 import contextlib
+import itertools
 import os
 import sys
 import tempfile
@@ -66,15 +67,23 @@ def scripts_drain(server, *_):
         testlib.wait_for(lambda: server.stats()["reserve_used_bytes"] == "0", "the repayment")
 
 
+def a_long_queue_drains(server, *_):
+    """The sorted set needs more than half of -m."""
+    with Resp(server.port) as c:
+        c.call("RPUSH", "q", *map(job, range(6000)))
+        fill(c)
+        reserve_all(c, 6000)
+
+
 def with_memory_file(server, *_):
     with Resp(server.port) as c:
-        c.call("RPUSH", "q", *map(job, range(100)))
+        c.call("RPUSH", "q", *map(job, range(1000)))
         fill(c)
-        reserve_all(c, 100)
+        reserve_all(c, 1000)
     assert server.stop() == 0
     server.start()
     with Resp(server.port) as c:
-        assert c.call("ZCARD", "r") == 100
+        assert c.call("ZCARD", "r") == 1000
 
 
 def in_a_pool(server, *_):
@@ -93,6 +102,18 @@ def producers_leave_room(server, *_):
         assert any(map(is_oom, transact(c, *(("SET", f"big:{n}", b"b" * 5000) for n in range(6000)))))
         assert total([server], "reserve_exhausted") > 0
         assert all(map(is_oom, c.pipeline([("EVAL", limiter, 1, f"limit:{n}", b"l" * 3000) for n in range(2000)])))
+        reserve_all(c, 200)
+
+
+def tidy_producers_leave_room(server, *_):
+    trimmer = "redis.call('LTRIM', KEYS[1], 0, 9) return redis.call('RPUSH', KEYS[1], ARGV[1])"
+    with Resp(server.port) as c:
+        c.call("RPUSH", "q", *map(job, range(200)))
+        fill(c)
+        for n in range(1200):
+            replies = [transact(c, ("DEL", f"s{n}"), ("SET", f"s{n}", job(n, 3000))), c.call("EVAL", trimmer, 1, f"l{n}", job(n, 3000)),
+                       transact(c, ("ZREMRANGEBYSCORE", f"z{n}", 0, 1), ("ZADD", f"z{n}", 5, job(n, 3000)))]
+        assert all(map(is_oom, replies)) and total([server], "reserve_exhausted") == 0, replies
         reserve_all(c, 200)
 
 
@@ -157,14 +178,35 @@ def nothing_is_lost(setting, chance, steps):
     return model
 
 
+def fail_over(cluster, number):
+    testlib.wait_for(lambda: all(value == "0" for node in cluster.nodes for name, value in node.stats("replication").items()
+                                 if name.endswith(("lag_operations", "copies_pending"))), "the replicas")
+    cluster.nodes.pop(number).kill()
+    testlib.wait_for(lambda: sum(n["eligible"] for n in cluster.ringctl("nodes")["nodes"]) == 2, "the failover")
+
+
 def nor_in_a_failover(cluster, chance, steps):
     model = nothing_is_lost(cluster, chance, steps)
-    testlib.wait_for(lambda: all(value == "0" for node in cluster.nodes for name, value in node.stats("replication").items()
-                                 if name.endswith("lag_operations")), "the replicas")
-    cluster.nodes.pop(chance.randrange(3)).kill()
-    testlib.wait_for(lambda: sum(n["eligible"] for n in cluster.ringctl("nodes")["nodes"]) == 2, "the failover")
+    fail_over(cluster, chance.randrange(3))
     with Resp(cluster.nodes[0].port) as c:
         model.check(c)
+
+
+def copies_reach_a_full_replica(cluster, *_):
+    """A RENAME sends a whole copy, and so does the resync after a restart."""
+    cluster.wait_recovered()
+    source, renamed, queue, reserved = itertools.islice((key for key in (b"k%d" % n for n in range(99)) if cluster.holders(key) == ["n1", "n2"]), 4)
+    with Resp(cluster.nodes[0].port) as c:
+        c.pipeline([("RPUSH", key, *map(job, range(1000))) for key in (source, queue)])
+        fill(c)
+        assert c.pipeline([("EVAL", RESERVE, 2, queue, reserved)] * 1000) == list(map(job, range(1000)))
+        assert cluster.nodes[2].stop() == 0
+        cluster.nodes[2].start()
+        cluster.wait_recovered()
+        assert c.call("RENAME", source, renamed) == "OK"
+        c.call("WAIT", 1, 20000)  # it can report 0, because a full replica has refused some of the strings
+        fail_over(cluster, 1)
+        assert c.pipeline([("LLEN", renamed), ("ZCARD", reserved)]) == [1000, 1000]
 
 
 @contextlib.contextmanager
@@ -174,11 +216,11 @@ def setting(story):
         more = {with_memory_file: ["-e", directory + "/memory"], replay_finishes: ["--data-dir", directory + "/data", "--durable", "--sync=second"],
                 in_a_pool: ["-m", "64", "--eviction=lru", "--pool=jobs prefix=p: max=8m eviction=noeviction"]}.get(story, [])
         options = [option for option in OPTIONS if story is not in_a_pool or option != "-M"] + more
-        with testlib.Cluster(3, options) if story is nor_in_a_failover else testlib.ringcached(options) as made:
+        with testlib.Cluster(3, options) if story in (nor_in_a_failover, copies_reach_a_full_replica) else testlib.ringcached(options) as made:
             yield made
 
 
 if __name__ == "__main__":
     arguments = testlib.arguments_of(__doc__, steps=3000)
-    testlib.tell([scripts_drain, with_memory_file, in_a_pool, producers_leave_room, replay_finishes, nothing_is_lost, nor_in_a_failover],
-                 arguments, setting, arguments.steps)
+    testlib.tell([scripts_drain, a_long_queue_drains, with_memory_file, in_a_pool, producers_leave_room, tidy_producers_leave_room,
+                  replay_finishes, nothing_is_lost, nor_in_a_failover, copies_reach_a_full_replica], arguments, setting, arguments.steps)

@@ -17,6 +17,7 @@
 #include "server/replicate/lacks.h"
 #include "server/replicate/placement.h"
 #include "server/replicate/refill.h"
+#include "server/replicate/reserve.h"
 #include "slab/structure.h"
 
 #define SLICE_BYTES      ((size_t)16 << 10)
@@ -165,6 +166,10 @@ send_entry(struct copier *c, struct store_entry *entry, struct structure *s)
 		return send_missing(c);
 	describe_item(c->r, &job->key, &entry->view, &d);
 	d.record.warmth = store_entry_warmth(entry);
+	d.record.reserve = (uint8_t)reserve_for_copy(c->r, entry->key);
+	/* It stands for a write that was admitted, such as a RENAME. */
+	if (!job->terms.for_round && d.record.reserve == RESERVE_ACCESS_NONE)
+		d.record.reserve = RESERVE_ACCESS_PART;
 	if (d.record.kind == RECORD_SLICE) {
 		c->has_probed = job->terms.probes && c->is_primary && c->copy->seqno == 0;
 		if (!c->has_probed && c->class == JOB_URGENT && c->copy->seqno == 0 &&

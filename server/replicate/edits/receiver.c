@@ -15,6 +15,7 @@
 #include "server/replicate/session.h"
 #include "server/replicate/shortfall.h"
 #include "slab/structure.h"
+#include "slab/write_reserve.h"
 
 #define REPORT_HEAD  24u
 #define REPORTS_BODY ((size_t)16 << 10)
@@ -253,8 +254,10 @@ receive(struct replica_session *session, const struct frame *frame, struct messa
 		e->applied = e->messages;
 	}
 	e->messages++;
+	write_reserve_access = m->record.kind != 0 ? m->record.reserve : RESERVE_ACCESS_NONE;
 	if (!feed_drafts(session, m))
 		m->record.kind = 0;
+	write_reserve_access = RESERVE_ACCESS_NONE;
 	released = (struct released){.number = e->messages,
 	    .flags = m->flags,
 	    .epoch = m->epoch,

@@ -60,7 +60,8 @@ join(struct convoy *v, const struct resp_call *call)
 
 	if (call->row->group != RESP_GROUP_SCRIPTING || call->key == NULL ||
 	    ((call->row->flags & CMD_WRITE) != 0) != v->writes || !resp_is_permitted(call) ||
-	    (order = script_order_of(call)) == SCRIPT_ALONE || !find_primary(call, &node))
+	    (order = script_order_of(call)) == SCRIPT_ALONE || can_tear(call) ||
+	    !find_primary(call, &node))
 		return false;
 	while (i < v->plan_count && v->nodes[i] != node)
 		i++;

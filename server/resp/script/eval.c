@@ -28,9 +28,10 @@ struct run {
 	enum txn_reach reach; /* of the transaction then */
 	bool has_asked;       /* other nodes, to fetch or to share the script */
 	bool has_written;
-	bool is_removing;  /* its last command decides whether it begins with a removal */
-	bool is_busy;      /* it counts in scripts.busy */
-	uint32_t kills[2]; /* scripts.kills when it became busy */
+	bool is_removing;   /* its last command decides whether it begins with a removal */
+	bool frees_nothing; /* whatever its reply */
+	bool is_busy;       /* it counts in scripts.busy */
+	uint32_t kills[2];  /* scripts.kills when it became busy */
 };
 
 /* ---------------------------------------------------------------- who may run scripts */
@@ -183,13 +184,22 @@ answer_acl_check(const struct resp_call *call)
 		    call->conn, slice_of_string(resp_is_permitted(call) ? "#t\r\n" : "#f\r\n"));
 }
 
+/* The reply of LTRIM does not show whether it has removed anything. */
+static bool
+frees_nothing(unsigned op)
+{
+	return op == OP_RESP_LTRIM || op == OP_RESP_GETEX || op == OP_RESP_PERSIST ||
+	    op == OP_RESP_EXPIRE || op == OP_RESP_EXPIREAT || op == OP_RESP_PEXPIRE ||
+	    op == OP_RESP_PEXPIREAT;
+}
+
 /* A removal that finds nothing makes no room, as in a rate limiter that first drops old entries. */
 static void
 note_removal(struct run *r)
 {
 	static const char *const nothing[] = {":0\r\n", "$-1\r\n", "*-1\r\n", "*0\r\n", "_\r\n"};
 	const struct slice result = r->program->result;
-	bool is_nothing = result.len == 0 || result.ptr[0] == '-';
+	bool is_nothing = r->frees_nothing || result.len == 0 || result.ptr[0] == '-';
 
 	for (size_t i = 0; i < sizeof(nothing) / sizeof(nothing[0]); i++)
 		is_nothing |= slice_is(result, nothing[i]);
@@ -212,6 +222,7 @@ has_room(struct run *r, const struct resp_call *call)
 	if ((kind = write_effect_of(x->worker, call->cmd, call->key)) == WRITE_REMOVES) {
 		x->access = RESERVE_ACCESS_ALL;
 		r->is_removing = true;
+		r->frees_nothing = frees_nothing(call->cmd->op);
 		return true;
 	}
 	room = txn_room(x->txn);
@@ -289,7 +300,9 @@ reason_to_stop(const struct run *r, uint64_t elapsed)
 	    (r->kills[true] != load_relaxed(&kills[true]) ||
 		(!r->has_written && r->kills[false] != load_relaxed(&kills[false]))))
 		return "ERR Script killed by user with SCRIPT KILL...";
-	if (s->durable && txn_has_written(txn_of(r)))
+	if (s->durable &&
+	    (r->has_written ||
+		(txn_has_written(txn_of(r)) && !frame_of(r->program)->context->is_convoy)))
 		return NULL;
 	if (elapsed / 1000 >= load_relaxed(&s->script_max_time) && !is_explicit)
 		return "ERR Script stopped: it has run for longer than --max-script-time.";

@@ -70,12 +70,15 @@ has_room_for_arguments(const struct collection *k)
 {
 	const struct resp_call *call = k->call;
 	const size_t longest = store_item_max(k->conn->worker->store) / 4;
+	uint64_t bytes = 0, factor = call->cmd->op == OP_RESP_ZADD ? 3 : 2;
 
-	for (uint32_t i = 2; i < call->argc; i++)
+	for (uint32_t i = 2; i < call->argc; i++) {
 		if (call->argv[i].len > longest)
 			return false;
-	return structure_has_room(
-	    &k->s, 3 * (uint64_t)call->cmd->resp.bytes.len + 32 * (uint64_t)call->argc);
+		bytes += call->argv[i].len;
+	}
+	factor += bytes > 64 * (uint64_t)call->argc;
+	return structure_has_room(&k->s, factor * bytes + 12 * (uint64_t)call->argc);
 }
 
 bool
