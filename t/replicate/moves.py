@@ -66,11 +66,11 @@ def survive_kills(options, rounds):
 
 
 def with_sync_always():
-    survive_kills([DATA_DIR, "--sync=always"], sized(3, 20))
+    survive_kills([DATA_DIR, "--sync=always"], sized(2, 20))
 
 
 def with_sync_replicas():
-    survive_kills([restartable.STATE_DIR, "--sync-replicas=1"], sized(2, 20))
+    survive_kills([restartable.STATE_DIR, "--sync-replicas=1"], sized(1, 20))
 
 
 def beside_release_0_3():

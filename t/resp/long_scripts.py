@@ -194,6 +194,6 @@ def setting(story):
 
 if __name__ == "__main__":
     arguments = testlib.arguments_of(__doc__, keys=sized(10000, 1000000))
-    testlib.tell([invalidate, invalidate_on_three, more_keys_than_a_transaction, full_story(waiting_is_not_running), replica_restarts, primary_restarts,
-                  full_story(primary_is_drained), change_gives_up, durable_script_has_no_timeout, stop_waits_for_script, second_limit,
-                  survives_rolling_restart], arguments, setting, arguments.keys)
+    testlib.tell([invalidate, invalidate_on_three, more_keys_than_a_transaction, full_story(waiting_is_not_running), replica_restarts,
+                  full_story(primary_restarts), primary_is_drained, change_gives_up, durable_script_has_no_timeout, stop_waits_for_script,
+                  second_limit, survives_rolling_restart], arguments, setting, arguments.keys)

@@ -464,7 +464,7 @@ SETTING(script_max_time, U32, OWN, LIVE, 0, "max-script-time", 600000, 1, 864000
 SETTING(script_memory, SIZE, OWN, LIVE, 0, "script-memory", 64 << 20, 1 * MIB, 1024 * MIB,
     "megabytes", "script_memory", NULL,
     "stop a Lua script that needs more memory than this. All scripts together may take four times as much, in addition to -m. "
-    "The default also allows 128 MB for the replies of commands")
+    "The default also allows 128 MB for arguments and the replies of commands")
 SETTING(log_format, LOG, OWN, ACTS, 0, "log-format", LOG_FORMAT_TEXT, 0, 0, "format", "log_format",
     NULL, "format of the log on standard error")
 

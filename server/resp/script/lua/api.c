@@ -2,12 +2,10 @@
 #include <ctype.h>
 #include <stdio.h>
 #include <stdlib.h>
-#include <sys/param.h>
 
 #include "base/log.h"
 #include "base/monotonic.h"
 #include "server/resp/script/lua/impl.h"
-#include "server/settings/settings.h"
 
 #define VERSION_NUMBER 0x070204 /* RESP_REDIS_VERSION */
 
@@ -73,16 +71,6 @@ add_words(struct vm *vm, lua_State *lua)
 	return NULL;
 }
 
-/* With the default limit, a script can hold the names of a million keys that it is to delete. */
-static void
-allow_for_reply(struct vm *vm, size_t size)
-{
-	const struct settings *s = vm->worker->server->settings;
-
-	if (!load_relaxed(&s->given[SETTING_script_memory]))
-		vm->limit = MIN(vm->limit + 4 * size, 3 * load_relaxed(&s->script_memory));
-}
-
 /* Pushes the reply to the command in the arguments. False if it is an error. */
 static bool
 execute(lua_State *lua, bool only_asks)
@@ -99,7 +87,7 @@ execute(lua_State *lua, bool only_asks)
 	vm_pause(vm);
 	reply = vm->program->result;
 	lua_settop(lua, 0);
-	allow_for_reply(vm, reply.len);
+	vm_allow(vm, reply.len);
 	push_reply(lua, &reply);
 	return vm->program->result.ptr[0] != '-';
 }

@@ -8,6 +8,7 @@
  */
 #include <stdlib.h>
 #include <string.h>
+#include <sys/param.h>
 
 #include "server/resp/script/lua/impl.h"
 #include "server/settings/settings.h"
@@ -44,6 +45,15 @@ ask_system(const struct heap *h, void *block, size_t size)
 	}
 	free(block);
 	return size > 0 ? malloc(size) : NULL;
+}
+
+void
+vm_allow(struct vm *vm, size_t size)
+{
+	const struct settings *s = vm->worker->server->settings;
+
+	if (!load_relaxed(&s->given[SETTING_script_memory]))
+		vm->limit = MIN(vm->limit + 4 * size, 3 * load_relaxed(&s->script_memory));
 }
 
 void

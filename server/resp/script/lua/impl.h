@@ -122,6 +122,9 @@ void heap_fini(struct vm *vm);
 /* Stops the script unless it may have N bytes beside its heap. */
 void vm_need(struct vm *vm, size_t n);
 
+/* Raises the default limit for SIZE bytes of arguments or replies, such as a million keys to delete. */
+void vm_allow(struct vm *vm, size_t size);
+
 /* Appends N bytes to vm->scratch, for the caller to write. */
 char *scratch_extend(struct vm *vm, size_t n);
 

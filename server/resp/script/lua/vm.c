@@ -286,6 +286,7 @@ vm_begin(struct program *p, struct script *script, bool only_compiles)
 	vm->only_compiles = only_compiles;
 	vm->status = VM_PAUSED;
 	vm->limit = load_relaxed(&w->server->settings->script_memory);
+	vm_allow(vm, p->call->cmd->resp.bytes.len);
 	vm->turn_ends = 0;
 	vm->line = 0;
 	progress_add(SCRIPT_WORK);
