@@ -135,7 +135,8 @@ FAULT_PATTERNS = t/forward/% t/keeper/% t/link/% t/membership/% t/replicate/% t/
 	t/http/activity.py t/resp/items.py t/ringctl/backup_cluster.py t/ringctl/databases.py t/ringctl/test_jobs.py \
 	t/ringctl/shutdown.py t/ringctl/test_ringctl.py t/ringctl/test_top.py t/stats/slow.py t/tls/credentials.py t/tls/peers.py \
 	t/clients/pool_settings.py t/io/idle_timeout.py t/warm/faults.py t/warm/migration.py \
-	t/consistency/cached_copies.py t/command/pool_policy.py t/pools/cluster.py t/journal/losses.py
+	t/consistency/cached_copies.py t/command/pool_policy.py t/pools/cluster.py t/journal/losses.py \
+	t/resp/busy.py t/resp/largest.py t/resp/long_scripts.py
 ALWAYS_SANITIZED = t/forward/forward.py t/forward/graceful.py t/link/tls.py t/upgrade/memory_file.py
 FAULT_TESTS = $(filter-out $(ALWAYS_SANITIZED),$(filter $(FAULT_PATTERNS),$(SCRIPT_TESTS)))
 
@@ -172,10 +173,10 @@ check-sanitized-faults:
 # address and plain that has it, except for PLAIN_INSTEAD. These scripts check memory use, or require
 # gdb, mlockall or libsasl2, so they run in plain:
 PLAIN_INSTEAD = t/cli/test_auth.py t/cli/test_lifecycle.py t/exec/probes.py t/hostile/memory_out.py \
-	t/http/api.py t/http/metrics.py t/io/event.py t/memory/% t/slab/compressed_items.py
+	t/http/api.py t/http/metrics.py t/io/event.py t/memory/% t/slab/compressed_items.py t/resp/neighbours.py
 # These tests generate load or measure hit ratios, which takes several times as long under a sanitizer:
 PLAIN_INSTEAD += t/agreement/test_grace t/bench/ringbench.py t/consistency/single_key.py t/slab/test_quota_hits \
-	t/slab/test_sampled t/slab/test_split t/stats/misses.py
+	t/slab/test_sampled t/slab/test_split t/stats/misses.py t/clients/full_server.py
 # These programs repeat the same few paths millions of times, and other tests take them under a sanitizer:
 PLAIN_INSTEAD += t/agreement/test_agreement t/agreement/test_authority t/agreement/test_job t/cluster/test_moves \
 	t/core/test_hotkeys t/core/test_outq t/replicate/test_heat t/resp/test_pubsub t/types/test_list
