@@ -1,4 +1,4 @@
-/* base/progress.h: counts a thread's work, so that a busy thread can be told from a hung one.
+/* base/progress.h: counts a thread's work, to distinguish a busy thread from a hung one.
  *
  * The functions that all long work consists of add to the count: those that grow a buffer or a reply,
  * read or edit a structure, copy a large value, lock a key, or run Lua. So no command has to. A loop

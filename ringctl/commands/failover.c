@@ -39,6 +39,7 @@ struct table {
 	struct options o;   /* their timeout is that of a first word */
 	int timeout;        /* of all others, in ms */
 	uint64_t wait_ends; /* for items, as monotonic_ms */
+	bool was_held_up;   /* by a transaction */
 	struct topology *t; /* the latest list */
 	unsigned node;      /* that is to be marked, or is */
 	struct seat seats[TOPOLOGY_NODES_MAX];
@@ -488,11 +489,25 @@ has_next(const struct table *table, struct seat *seat)
 	die(STATUS_REFUSED, LIST_OVERTAKEN, (unsigned long long)topology_epoch(seat->t));
 }
 
-/* The nodes bound the wait for a transaction themselves. */
+/* Whether a node makes the change wait for a transaction. The node bounds that wait itself. */
 static bool
-goes_on(const struct table *table, uint64_t end)
+is_held_up(struct table *table)
 {
-	return monotonic_ms() < end || blockage_ask(&table->o, table->t) == BLOCKAGE_WAITS;
+	const enum blockage blockage = blockage_ask(&table->o, table->t);
+
+	if (blockage == BLOCKAGE_GIVEN_UP && table->was_held_up)
+		die(STATUS_REFUSED,
+		    "nothing was changed: repeat the command when that transaction has ended, or stop a script with SCRIPT KILL FORCE");
+	table->was_held_up |= blockage != BLOCKAGE_NONE;
+	return blockage == BLOCKAGE_WAITS;
+}
+
+static bool
+goes_on(struct table *table, uint64_t end)
+{
+	const bool is_in_time = monotonic_ms() < end;
+
+	return ((table->was_held_up || !is_in_time) && is_held_up(table)) || is_in_time;
 }
 
 /* Waits until all nodes that answer have the next list; returns the names of the others. */
@@ -589,12 +604,12 @@ was_outvoted(struct table *table)
 	return false;
 }
 
-/* While a transaction holds up the change, the voters renew the topology again and again. */
+/* While a transaction holds up the change, the voters renew the topology again and again, so the
+ * nodes may have refused table->next as outdated. */
 static bool
-was_overtaken(const struct table *table)
+was_overtaken(struct table *table)
 {
-	return table->seats[table->node].why != NULL && table->seats[table->node].op == NULL &&
-	    !nodes_vote(table) && blockage_ask(&table->o, table->t) != BLOCKAGE_NONE;
+	return table->was_held_up && table->seats[table->node].op == NULL && is_held_up(table);
 }
 
 /* Asks no further question unless a node lacks room: clients may be waiting for this failover. */
@@ -617,7 +632,6 @@ static struct topology *
 change_mark(struct table *table, const char *name, bool back, json_t **others)
 {
 	for (unsigned tries = 1;; tries++) {
-		enum blockage blockage;
 		struct topology *next =
 		    marked_list(table->t, table->node, !back, topology_epoch(table->t) + 1);
 
@@ -630,11 +644,7 @@ change_mark(struct table *table, const char *name, bool back, json_t **others)
 			return next;
 		}
 		topology_free(&next);
-		blockage = blockage_ask(&table->o, table->t);
-		tries -= blockage == BLOCKAGE_WAITS && monotonic_ms() < table->wait_ends;
-		if (blockage == BLOCKAGE_GIVEN_UP)
-			die(STATUS_REFUSED,
-			    "nothing was changed: repeat the command when that transaction has ended, or stop a script with SCRIPT KILL FORCE");
+		tries -= is_held_up(table) && monotonic_ms() < table->wait_ends;
 		gather(table, name, back);
 		if (!back)
 			check_heirs(table, name);

@@ -138,12 +138,22 @@ blockage_of(json_t *stats, const struct topology *t)
 	return BLOCKAGE_NONE;
 }
 
+/* The epoch of T may be over already. */
 enum blockage
 blockage_ask(const struct options *o, const struct topology *t)
 {
-	json_t *stats = client_cluster_of(o, t);
-	const enum blockage blockage = blockage_of(stats, t);
+	enum blockage blockage;
+	json_t *stats = NULL;
 
+	for (unsigned i = 0; stats == NULL && i < topology_count(t); i++) {
+		const struct address a = address_of(topology_node(t, i));
+		struct topology *theirs = NULL;
+		const char *why;
+
+		stats = client_cluster_at(o, &a, &theirs, &why);
+		topology_free(&theirs);
+	}
+	blockage = blockage_of(stats, t);
 	json_decref(stats);
 	return blockage;
 }

@@ -16,7 +16,8 @@
 #define HOLD_MS 1500u
 #define OPEN_MS 500u
 
-#define SHOWN_MS 3000u
+/* After giving up, the node releases nothing for so long: the request may have been repeated already. */
+#define SHOWN_MS 1500u
 
 /* The voters pause for at most eight leases between attempts. */
 #define FORGOTTEN_MS 8000u
@@ -83,8 +84,6 @@ blocker_note(struct membership_thread *t, const struct topology *next, const cha
 
 	ASSERT(membership_thread_is_own(t));
 	b->refused_at = now;
-	if (b->since == 0 && now < b->shown_until)
-		return; /* the voters have yet to hear that it was given up */
 	if (b->since == 0) {
 		b->since = now;
 		log_notice("a topology change waits for %s, which has written", name);
@@ -101,7 +100,10 @@ blocker_note(struct membership_thread *t, const struct topology *next, const cha
 bool
 blocker_is_fresh(const struct membership_thread *t)
 {
-	return t->blocker.refused_at != 0 && monotonic_ms() - t->blocker.refused_at < TXN_DRAIN_MS;
+	const struct blocker *b = &t->blocker;
+	const uint64_t now = monotonic_ms();
+
+	return b->since != 0 ? now - b->refused_at < TXN_DRAIN_MS : now < b->shown_until;
 }
 
 void

@@ -33,7 +33,7 @@ struct blocker {
 /* The release for NEXT was refused because of the transaction NAME. */
 void blocker_note(struct membership_thread *t, const struct topology *next, const char *name);
 
-/* Whether that was just now. A refusal takes TXN_DRAIN_MS, and the voters repeat their request faster. */
+/* Whether that was just now, or the change has just been given up. A refusal takes TXN_DRAIN_MS, and the voters repeat their request faster. */
 bool blocker_is_fresh(const struct membership_thread *t);
 
 /* The workers have released their keys. */

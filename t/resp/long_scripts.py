@@ -115,8 +115,8 @@ def primary_restarts(cluster, *_):
         cluster.wait_recovered()
 
 
-def drain(cluster, node):
-    return subprocess.run([testlib.ringctl_path(), "-s", f"127.0.0.1:{node.port}", "-S", cluster.secret.name, "failover",
+def drain(cluster, node, command=("failover",)):
+    return subprocess.run([testlib.ringctl_path(), "-s", f"127.0.0.1:{node.port}", "-S", cluster.secret.name, *command,
                            f"n{cluster.nodes.index(node)}"], capture_output=True, text=True, check=False)
 
 
@@ -129,7 +129,7 @@ def primary_is_drained(cluster, *_):
 
 @full_story
 def change_gives_up(cluster, *_):
-    primary, _, third = grouped(cluster)
+    primary, *_, third = grouped(cluster)
     with Resp(third.port) as c, Resp(third.port) as other:
         sha = c.call("SCRIPT", "LOAD", TWICE).decode()
         c.call("SELECT", 3)
@@ -139,7 +139,15 @@ def change_gives_up(cluster, *_):
         assert done.returncode != 0 and f"was given up because of the script {sha} of the client tcp:127.0.0.1:" in done.stderr, done.stderr
         assert other.call("SCRIPT", "KILL", "FORCE") == "OK" and "killed" in c.read()
     time.sleep(2)
-    assert all(node["eligible"] for node in cluster.ringctl("nodes")["nodes"])
+    assert [node["eligible"] for node in cluster.ringctl("nodes")["nodes"]] == [True] * len(cluster.nodes)
+
+
+@full_story
+def primary_is_removed(cluster, *_):
+    primary, *_, last = grouped(cluster)
+    with counting(last, 700):
+        done = drain(cluster, primary, ("nodes", "remove"))
+        assert done.returncode == 0, done.stderr
 
 
 def durable_script_has_no_timeout(server, *_):
@@ -188,12 +196,13 @@ def setting(story):
         alone = {invalidate: [], more_keys_than_a_transaction: [], second_limit: ["--max-script-time=100"],
                  durable_script_has_no_timeout: [*durable, "--script-timeout=200"], stop_waits_for_script: durable}
         more = {waiting_is_not_running: ["--failover=off", "--peer-timeout=60000"], change_gives_up: ["--script-timeout=600000"]}
-        with testlib.ringcached(OPTIONS + alone[story]) if story in alone else testlib.Cluster(3, OPTIONS + more.get(story, [])) as made:
+        count = 4 if story is primary_is_removed else 3
+        with testlib.ringcached(OPTIONS + alone[story]) if story in alone else testlib.Cluster(count, OPTIONS + more.get(story, [])) as made:
             yield made
 
 
 if __name__ == "__main__":
     arguments = testlib.arguments_of(__doc__, keys=sized(10000, 1000000))
     testlib.tell([invalidate, invalidate_on_three, more_keys_than_a_transaction, full_story(waiting_is_not_running), replica_restarts,
-                  full_story(primary_restarts), primary_is_drained, change_gives_up, durable_script_has_no_timeout, stop_waits_for_script,
-                  second_limit, survives_rolling_restart], arguments, setting, arguments.keys)
+                  full_story(primary_restarts), primary_is_drained, primary_is_removed, change_gives_up, durable_script_has_no_timeout,
+                  stop_waits_for_script, second_limit, survives_rolling_restart], arguments, setting, arguments.keys)
