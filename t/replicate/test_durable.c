@@ -1,6 +1,7 @@
 /* t/replicate/test_durable.c: a durable replica can be promoted at any moment. Node 0 is the primary,
  * and node 1 its successor. */
 #include "server/replicate/state.h"
+#include "slab/write_reserve.h"
 #include "t/replicate/structures.h"
 
 #define BIG     3000u /* entries: about 80 slices */
@@ -277,7 +278,9 @@ a_refused_copy_keeps_the_whole_tag(void **state)
 	shrink_successor();
 	make_tag();
 	before = tag_at(1);
+	write_reserve_access = RESERVE_ACCESS_ALL; /* or the copy would fit into the reserve */
 	fill_successor(true);
+	write_reserve_access = RESERVE_ACCESS_NONE;
 	change_tag(BIG);
 	assert_true(sim_settle(&sim));
 	assert_int_equal(tag_at(1), before);

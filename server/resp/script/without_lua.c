@@ -15,12 +15,6 @@ vm_resume(struct vm *vm UNUSED, uint64_t now UNUSED)
 	panic("a script runs without Lua");
 }
 
-uint64_t
-vm_turn_us(const struct vm *vm UNUSED)
-{
-	return 0;
-}
-
 bool
 vm_only_asks(const struct vm *vm UNUSED)
 {
