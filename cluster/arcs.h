@@ -7,7 +7,7 @@
 
 /* An arc is begun at BEGIN, and ends before END. */
 struct arcs {
-	const struct ring *rings[2];
+	const struct topology *topologies[2];
 	size_t at[2];
 	uint64_t begin, end;
 };
@@ -16,7 +16,7 @@ struct arcs {
 static inline struct arcs
 arcs_of(const struct topology *a, const struct topology *b)
 {
-	return (struct arcs){.rings = {topology_ring(a), topology_ring(b)}};
+	return (struct arcs){.topologies = {a, b}};
 }
 
 /* Takes the next arc; false behind the last one, which ends at RING_SPACE and belongs to the first point of the ring. */
@@ -28,13 +28,14 @@ arcs_next(struct arcs *arcs)
 	arcs->begin = arcs->end;
 	arcs->end = RING_SPACE;
 	for (unsigned i = 0; i < 2; i++) {
-		const struct ring *ring = arcs->rings[i];
+		const struct topology *t = arcs->topologies[i];
+		const size_t count = topology_range_count(t);
+		size_t *at = &arcs->at[i];
 
-		while (arcs->at[i] < ring_size(ring) && ring_point(ring, arcs->at[i]) < arcs->begin)
-			arcs->at[i]++;
-		if (arcs->at[i] < ring_size(ring) &&
-		    ring_point(ring, arcs->at[i]) + UINT64_C(1) < arcs->end)
-			arcs->end = ring_point(ring, arcs->at[i]) + UINT64_C(1);
+		while (*at < count && topology_range_last(t, *at) < arcs->begin)
+			++*at;
+		if (*at < count && topology_range_last(t, *at) + UINT64_C(1) < arcs->end)
+			arcs->end = topology_range_last(t, *at) + UINT64_C(1);
 	}
 	return true;
 }

@@ -38,6 +38,7 @@
 #include <stddef.h>
 #include <stdint.h>
 
+#include "base/key_name.h"
 #include "base/slice.h"
 #include "cluster/ring.h"
 
@@ -125,7 +126,11 @@ bool topology_settle_tie(struct topology **t, const struct topology *present);
 void topology_free(struct topology **t);
 
 /* Return what T was made of, valid as long as T. Nodes have the order of the list. */
-const struct topology_options *topology_options(const struct topology *t);
+static inline const struct topology_options *
+topology_options(const struct topology *t)
+{
+	return (const struct topology_options *)(const void *)t; /* its first member */
+}
 static inline uint64_t
 topology_epoch(const struct topology *t)
 {
@@ -134,7 +139,7 @@ topology_epoch(const struct topology *t)
 size_t topology_count(const struct topology *t);
 const struct topology_node *topology_node(const struct topology *t, unsigned index);
 const struct topology_node *topology_nodes(const struct topology *t);
-const struct ring *topology_ring(const struct topology *t);
+const struct ring *topology_ring(const struct topology *t); /* for cluster/ and tests */
 
 /* Makes *T a copy of OF with EPOCH and with NODES in place of its own: as many, whose strings may be those of OF. */
 static inline enum topology_status
@@ -151,8 +156,12 @@ topology_with_nodes(struct topology **t, const struct topology *of,
 enum topology_status topology_unmarked(
     struct topology **t, const struct topology *of, uint64_t epoch);
 
-/* Returns the kind for ring_hash_key: that of the options, and RING_GROUPED. */
-enum ring_kind topology_kind(const struct topology *t);
+/* Returns the kind of the options, and RING_GROUPED. With one kind, all keys have the same points. */
+static inline enum ring_kind
+topology_kind(const struct topology *t)
+{
+	return topology_options(t)->kind | topology_options(t)->grouped * RING_GROUPED;
+}
 
 /* Whether A and B give keys the same points, apart from topology_regrouped. */
 static inline bool
@@ -220,6 +229,44 @@ void topology_cluster_id(const struct topology *t, unsigned char id[TOPOLOGY_CLU
 /* Find the node with this name ("name" or "host:port"), or with this id; false where there is none. */
 bool topology_find(const struct topology *t, struct slice name, unsigned *index);
 bool topology_find_id(const struct topology *t, uint64_t id, unsigned *index);
+
+/* ---------------------------------------------------------------- keys, points and holders
+ *
+ * A key is a name as in base/key_name.h. The ring_ functions of ring.h have the details. */
+
+static inline uint32_t
+topology_point(const struct topology *t, struct slice key)
+{
+	return ring_hash_key(topology_kind(t), key);
+}
+
+/* The same for N KEYS, in a fraction of the time. */
+static inline void
+topology_points(const struct topology *t, const struct slice *keys, unsigned n, uint32_t *points)
+{
+	ring_hash_keys(topology_kind(t), keys, n, points);
+}
+
+/* Whether a hash tag or a grouped database decides the point of KEY. */
+static inline bool
+topology_is_tagged(const struct topology *t, struct slice key)
+{
+	return (unlikely(topology_options(t)->kind & RING_HASH_TAGS) || key_has_magic(key)) &&
+	    ring_key_is_tagged(topology_kind(t), key);
+}
+
+/* Whether A and B are one key, or have one hash tag or grouped database. */
+bool topology_are_grouped(const struct topology *t, struct slice a, struct slice b);
+
+/* Returns the hash tag that decides the point of KEY in the database DB, or an empty slice. KEY is
+ * as the client wrote it. */
+struct slice topology_tag(const struct topology *t, unsigned db, struct slice key);
+
+/* The ring has topology_range_count ranges, in each of which all keys have the same holders. A range
+ * ends with the point topology_range_last. Range 0 also has the points behind the last range. */
+size_t topology_range_count(const struct topology *t);
+size_t topology_range_of(const struct topology *t, uint32_t point);
+uint32_t topology_range_last(const struct topology *t, size_t range);
 
 /* Writes the nodes that have copies of the keys at POINT to HOLDERS, in the order in which they become the primary, whether
  * they are eligible or not. Returns how many. */

@@ -1,16 +1,13 @@
 /* cluster/topology_query.c: queries on a finished topology: its nodes, and the holders of a key.
  * See topology.h. Nothing here allocates memory or parses text. */
+#include <assert.h>
 #include <string.h>
 
 #include "base/assert.h"
 #include "cluster/holders.h"
 #include "cluster/topology_impl.h"
 
-const struct topology_options *
-topology_options(const struct topology *t)
-{
-	return &t->options;
-}
+static_assert(offsetof(struct topology, options) == 0, "see topology_options");
 
 size_t
 topology_count(const struct topology *t)
@@ -37,10 +34,37 @@ topology_ring(const struct topology *t)
 	return t->ring;
 }
 
-enum ring_kind
-topology_kind(const struct topology *t)
+bool
+topology_are_grouped(const struct topology *t, struct slice a, struct slice b)
 {
-	return t->options.kind | t->options.grouped * RING_GROUPED;
+	return ring_keys_are_grouped(topology_kind(t), a, b);
+}
+
+struct slice
+topology_tag(const struct topology *t, unsigned db, struct slice key)
+{
+	const bool has_tags =
+	    db == 0 ? t->options.kind & RING_HASH_TAGS : !ring_kind_groups(topology_kind(t), db);
+
+	return has_tags ? ring_hash_tag(key) : SLICE_LITERAL("");
+}
+
+size_t
+topology_range_count(const struct topology *t)
+{
+	return ring_size(t->ring);
+}
+
+size_t
+topology_range_of(const struct topology *t, uint32_t point)
+{
+	return ring_place(t->ring, point);
+}
+
+uint32_t
+topology_range_last(const struct topology *t, size_t range)
+{
+	return ring_point(t->ring, range);
 }
 
 unsigned

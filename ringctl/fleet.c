@@ -141,7 +141,7 @@ fleet_has_keys(const struct fleet *f, unsigned node)
 uint32_t
 fleet_point(const struct fleet *f, struct slice key)
 {
-	return f->topology != NULL ? ring_hash_key(topology_kind(f->topology), key) : 0;
+	return f->topology != NULL ? topology_point(f->topology, key) : 0;
 }
 
 bool

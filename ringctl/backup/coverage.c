@@ -5,72 +5,32 @@
 
 #include "cluster/arcs.h"
 
-/* The points from BEGIN up to, but not including, END. */
-struct range {
-	uint64_t begin, end;
-};
-
 /* ---------------------------------------------------------------- ranges */
 
-static size_t
-range_count(const struct coverage *c)
+static void
+add_range(struct ranges *set, struct ring_range range)
 {
-	return c->open.len / sizeof(struct range);
-}
-
-static struct range
-range_at(const struct coverage *c, size_t i)
-{
-	struct range range;
-
-	memcpy(&range, c->open.data + i * sizeof(range), sizeof(range));
-	return range;
-}
-
-/* Returns the index of the first open range that ends after POINT, or their count. */
-static size_t
-range_after(const struct coverage *c, uint64_t point)
-{
-	size_t low = 0, high = range_count(c);
-
-	while (low < high) {
-		const size_t middle = low + (high - low) / 2;
-
-		if (range_at(c, middle).end > point)
-			high = middle;
-		else
-			low = middle + 1;
-	}
-	return low;
-}
-
-/* Whether the arc overlaps the open range I. */
-static bool
-overlaps(const struct coverage *c, size_t i, const struct arcs *arc)
-{
-	return i < range_count(c) && range_at(c, i).begin < arc->end;
+	(void)allocated(ranges_add(set, range) ? set : NULL);
 }
 
 void
 coverage_init(struct coverage *c)
 {
-	const struct range ring = {0, RING_SPACE};
-
 	*c = (struct coverage){0};
-	buffer_append(&c->open, &ring, sizeof(ring));
+	add_range(&c->open, (struct ring_range){0, RING_SPACE});
 }
 
 void
 coverage_fini(struct coverage *c)
 {
-	buffer_fini(&c->open);
+	ranges_fini(&c->open);
 	free(c->saved);
 }
 
 bool
 coverage_is_complete(const struct coverage *c)
 {
-	return range_count(c) == 0;
+	return c->open.count == 0;
 }
 
 void
@@ -83,38 +43,29 @@ coverage_needs(const struct coverage *c, const struct fleet *f, bool needed[TOPO
 		return;
 	}
 	for (struct arcs arc = arcs_of(f->topology, f->topology); arcs_next(&arc);)
-		if (overlaps(c, range_after(c, arc.begin), &arc) &&
+		if (ranges_overlap(&c->open, (struct ring_range){arc.begin, arc.end}) &&
 		    fleet_primary(f, (uint32_t)arc.begin, &node))
 			needed[node] = true;
-}
-
-/* Appends the open parts of ARC to RANGES. */
-static void
-keep_open(const struct coverage *c, const struct arcs *arc, struct buffer *ranges)
-{
-	for (size_t i = range_after(c, arc->begin); overlaps(c, i, arc); i++) {
-		struct range part = range_at(c, i);
-
-		part.begin = part.begin > arc->begin ? part.begin : arc->begin;
-		part.end = part.end < arc->end ? part.end : arc->end;
-		buffer_append(ranges, &part, sizeof(part));
-	}
 }
 
 void
 coverage_close(struct coverage *c, const struct fleet *f, const bool finished[TOPOLOGY_NODES_MAX])
 {
-	struct buffer ranges = {0};
+	struct ranges ranges = {0};
 	unsigned node;
 
 	if (f->topology == NULL) {
-		c->open.len = finished[0] ? 0 : c->open.len;
+		c->open.count = finished[0] ? 0 : c->open.count;
 		return;
 	}
-	for (struct arcs arc = arcs_of(f->topology, f->topology); arcs_next(&arc);)
+	for (struct arcs arc = arcs_of(f->topology, f->topology); arcs_next(&arc);) {
+		struct ring_range rest = {arc.begin, arc.end}, part;
+
 		if (!fleet_primary(f, (uint32_t)arc.begin, &node) || !finished[node])
-			keep_open(c, &arc, &ranges);
-	buffer_fini(&c->open);
+			while (ranges_take(&c->open, &rest, &part))
+				add_range(&ranges, part);
+	}
+	ranges_fini(&c->open);
 	c->open = ranges;
 }
 
@@ -180,15 +131,13 @@ coverage_remember(struct coverage *c, const struct buffer *hashes)
 bool
 coverage_lacks(const struct coverage *c, const struct fleet *f, struct slice key)
 {
-	uint32_t point;
-	size_t i;
+	uint64_t point;
 
 	if (c->saved_count > 0 && *slot_of(c, hash_of(key)) != 0)
 		return false;
 	/* The first round needs no point, which costs an MD5. */
-	if (range_count(c) == 1 && range_at(c, 0).end - range_at(c, 0).begin == RING_SPACE)
+	if (c->open.count == 1 && c->open.at[0].end - c->open.at[0].begin == RING_SPACE)
 		return true;
 	point = fleet_point(f, key);
-	i = range_after(c, point);
-	return i < range_count(c) && range_at(c, i).begin <= point;
+	return ranges_overlap(&c->open, (struct ring_range){point, point + 1});
 }

@@ -9,12 +9,13 @@
 #ifndef RINGCTL_BACKUP_COVERAGE_H
 #define RINGCTL_BACKUP_COVERAGE_H
 
+#include "cluster/ranges.h"
 #include "ringctl/buffer.h"
 #include "ringctl/fleet.h"
 
 struct coverage {
-	struct buffer open; /* ranges of the ring, in order */
-	uint64_t *saved;    /* a hash table with linear probing; 0 = free */
+	struct ranges open;
+	uint64_t *saved; /* a hash table with linear probing; 0 = free */
 	size_t saved_count, saved_slots;
 };
 

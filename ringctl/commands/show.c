@@ -444,7 +444,7 @@ find_holders(const struct topology *t, struct slice key, uint32_t *point,
 {
 	unsigned n;
 
-	*point = ring_hash_key(topology_kind(t), key);
+	*point = topology_point(t, key);
 	n = topology_holders(t, *point, holders, TOPOLOGY_HOLDERS_MAX);
 	if (n == 0)
 		die(STATUS_REFUSED, "no node is currently available as a primary");

@@ -21,7 +21,7 @@ carried(const struct filled *f, const struct topology *t, uint32_t point)
 
 	if (f->states == NULL || f->epoch != topology_epoch(t))
 		return FILLED_NOT;
-	state = f->states[ring_place(topology_ring(t), point)];
+	state = f->states[topology_range_of(t, point)];
 	return state == FILLED_BRIEFLY && answer_clock() >= f->until ? FILLED_NOT : state;
 }
 
@@ -70,7 +70,6 @@ void
 filled_follow(struct worker *w, const struct topology *from)
 {
 	const struct topology *to = w->cluster->topology;
-	const struct ring *ring = topology_ring(to);
 	struct filled *f = &w->cluster->forward->filled;
 	struct filled next = {.epoch = topology_epoch(to), .until = f->until};
 	struct arcs arcs = arcs_of(from, to);
@@ -79,11 +78,11 @@ filled_follow(struct worker *w, const struct topology *from)
 	if (find_failed(from, to, &failed))
 		next.until = answer_clock() + BRIEF_LEASES * w->cluster->cluster->lease;
 	/* This node may not have held the range in a topology that the worker has skipped. */
-	if (topology_epoch(from) + 1 == next.epoch && ring_size(ring) > 0)
-		next.states = calloc(ring_size(ring), sizeof(*next.states));
+	if (topology_epoch(from) + 1 == next.epoch && topology_range_count(to) > 0)
+		next.states = calloc(topology_range_count(to), sizeof(*next.states));
 	while (next.states != NULL && arcs_next(&arcs)) {
 		const enum filled_state state = state_after(w, from, &failed, (uint32_t)arcs.begin);
-		uint8_t *worst = &next.states[ring_place(ring, (uint32_t)arcs.begin)];
+		uint8_t *worst = &next.states[topology_range_of(to, (uint32_t)arcs.begin)];
 
 		if (state > *worst)
 			*worst = (uint8_t)state;

@@ -23,7 +23,7 @@ enum filled_state { FILLED_KEPT, FILLED_BRIEFLY, FILLED_NOT };
 struct filled {
 	uint64_t epoch;  /* of the topology that STATES is for */
 	uint64_t until;  /* when FILLED_BRIEFLY ends, as answer_clock */
-	uint8_t *states; /* enum filled_state by ring_place; NULL = nothing was carried over */
+	uint8_t *states; /* enum filled_state by range; NULL = nothing was carried over */
 };
 
 /* W has taken the topology that follows FROM, and its replication has not yet. */

@@ -36,7 +36,6 @@ struct attempt {
 struct forward_worker {
 	/* Routes: see route.h. */
 	struct route_cache *routes;
-	enum ring_kind ring;
 	bool is_changing; /* keys may have been released, or a database is paused */
 	bool copies_lack; /* ROUTES has keys whose copies could not be believed yet */
 	struct filled filled;

@@ -119,7 +119,7 @@ is_own(const struct walk *walk, struct slice name, const struct store_view *view
 
 	if (cw == NULL || (walk->is_marked && !(view->marks & STORE_COPY)))
 		return true;
-	point = ring_hash_key(topology_kind(cw->topology), name);
+	point = topology_point(cw->topology, name);
 	return cluster_owns(cw->cluster, cw->topology, point) &&
 	    !stale_ownership_covers(cw->stale, point, store_view_seqno(view));
 }

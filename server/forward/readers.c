@@ -3,7 +3,6 @@
 
 #include "base/assert.h"
 #include "cluster/agreement/map.h"
-#include "cluster/ring.h"
 #include "cluster/topology.h"
 #include "server/core/worker.h"
 #include "server/forward/impl.h"
@@ -109,7 +108,7 @@ reader_trusts(struct worker *w, unsigned primary)
 static uint32_t
 point_of(const struct worker *w, const struct store_key *key)
 {
-	return ring_hash_key(w->cluster->forward->ring, slice_of(key->data, key->len));
+	return topology_point(w->cluster->topology, slice_of(key->data, key->len));
 }
 
 static bool

@@ -5,7 +5,6 @@
 #include <string.h>
 
 #include "base/key_name.h"
-#include "cluster/ring.h"
 #include "cluster/topology.h"
 #include "server/core/worker.h"
 #include "server/forward/impl.h"
@@ -114,7 +113,6 @@ route_follow(struct worker *w)
 {
 	const struct cluster_worker *cw = w->cluster;
 
-	cw->forward->ring = topology_kind(cw->topology);
 	cw->forward->is_changing = cw->next != NULL || topology_options(cw->topology)->paused != 0;
 }
 
@@ -140,7 +138,7 @@ find_slot(struct worker *w, const struct store_key *key)
 	}
 	if (!is_released && is_held(w, key))
 		return cw->self + 1u;
-	return ask_ring(w, key, ring_hash_key(cw->forward->ring, slice_of(key->data, key->len)));
+	return ask_ring(w, key, topology_point(cw->topology, slice_of(key->data, key->len)));
 }
 
 static inline struct route_set *
@@ -189,7 +187,7 @@ ask_ring_for_all(struct worker *w, const struct store_key *const *keys, unsigned
 
 	for (unsigned i = 0; i < n; i++)
 		names[i] = slice_of(keys[i]->data, keys[i]->len);
-	ring_hash_keys(cw->forward->ring, names, n, points);
+	topology_points(cw->topology, names, n, points);
 	if (unlikely(!is_plain)) {
 		for (unsigned i = 0; i < n; i++)
 			slots[i] = ask_ring(w, keys[i], points[i]);

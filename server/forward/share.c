@@ -76,8 +76,7 @@ share_has(const struct worker *w, const struct key_share *share, const struct st
     const struct store_view *view)
 {
 	const struct cluster_worker *cw = w->cluster;
-	const uint32_t point =
-	    ring_hash_key(topology_kind(share->topology), slice_of(key->data, key->len));
+	const uint32_t point = topology_point(share->topology, slice_of(key->data, key->len));
 
 	return cluster_owns(cw->cluster, share->topology, point) &&
 	    !stale_ownership_covers(cw->stale, point, store_view_seqno(view));

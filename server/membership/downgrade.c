@@ -28,8 +28,8 @@ struct finding {
 static bool
 is_primary(const struct cluster_worker *cw, const struct store_key *key)
 {
-	return cluster_owns(cw->cluster, cw->topology,
-	    ring_hash_key(topology_kind(cw->topology), slice_of(key->data, key->len)));
+	return cluster_owns(
+	    cw->cluster, cw->topology, topology_point(cw->topology, slice_of(key->data, key->len)));
 }
 
 static void

@@ -104,7 +104,7 @@ saved_resume_flush(struct cluster *cl, const struct saved *s, bool eligible)
 /* A visitor must not call the store, so each step of the walk finds one key to remove. */
 struct purge {
 	const struct stale_ownership *stale; /* NULL = every item goes */
-	enum ring_kind ring;
+	const struct topology *topology;
 	size_t len; /* of KEY; 0 = none was found */
 	char key[STORE_KEY_MAX];
 };
@@ -118,7 +118,8 @@ find_stale(void *context, const struct store_key *key, const struct store_view *
 	if (p->len > 0 ||
 	    (p->stale != NULL &&
 		!stale_ownership_covers(p->stale,
-		    ring_hash_key(p->ring, slice_of(key->data, key->len)), store_view_seqno(view))))
+		    topology_point(p->topology, slice_of(key->data, key->len)),
+		    store_view_seqno(view))))
 		return;
 	memcpy(p->key, key->data, key->len);
 	p->len = key->len;
@@ -128,8 +129,7 @@ void
 saved_purge(const struct cluster *cl, bool discards)
 {
 	struct store *st = cl->server->store;
-	struct purge p = {
-	    .stale = discards ? NULL : cl->stale, .ring = topology_kind(cl->topology)};
+	struct purge p = {.stale = discards ? NULL : cl->stale, .topology = cl->topology};
 	uint64_t cursor = 0;
 	bool more = discards || cl->stale != NULL;
 

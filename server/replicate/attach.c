@@ -203,6 +203,7 @@ replicate_on_topology(struct worker *w)
 	uint64_t ids[TOPOLOGY_NODES_MAX];
 	bool last[TOPOLOGY_NODES_MAX], some_last = false;
 	struct replicate_placement placement = {.topology = t,
+	    .context = t,
 	    .holders = holders,
 	    .is_drained = drained,
 	    .epoch = w->server->settings->sidecar ? 1 : topology_epoch(t), /* it must not go back */

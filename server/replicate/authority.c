@@ -87,8 +87,7 @@ judge_at_replica(const struct replicate_worker *w, const struct store_key *key, 
 {
 	/* The primary may edit the key before it sees the leftover, and a mend must not miss it. */
 	if (ours > theirs)
-		return capture_is_ordered(w->placement.kind, key, NULL) ? VERDICT_WANT
-									: VERDICT_NOTHING;
+		return capture_is_ordered(w, key, NULL) ? VERDICT_WANT : VERDICT_NOTHING;
 	/* The flush will reach the primary too. A higher version would escape it. */
 	if (theirs <= store_flushed_key(w->replicate->store, key))
 		return VERDICT_NOTHING;

@@ -33,8 +33,8 @@ enum backlog_what {
 	BACKLOG_TOUCH,
 	BACKLOG_LOGGED, /* a marker for a change in an edit log: see edits/log.h */
 	BACKLOG_EVICT, /* this node, the primary, has evicted the item: its replicas are to do so */
-	BACKLOG_EVICT_ORDERED, /* the same for an item whose changes go through an edit log */
-	BACKLOG_EVICT_COPY     /* this node has evicted a copy: the primary is to evict the item */
+	BACKLOG_EVICT_STRUCTURE, /* the same for an item that is no string */
+	BACKLOG_EVICT_COPY /* this node has evicted a copy: the primary is to evict the item */
 };
 
 #define BACKLOG_SKIP_BITS 12u

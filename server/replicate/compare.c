@@ -193,7 +193,7 @@ leaves_deletion_to_log(
 	const struct replicate_worker *w = session->worker;
 
 	if (!is_primary)
-		return capture_is_ordered(w->placement.kind, key, NULL) &&
+		return capture_is_ordered(w, key, NULL) &&
 		    placement_has_third_primary(session, slice_of(key->data, key->len));
 	if (!mend_covers(session, key) &&
 	    (!edit_logs_are_used(w->replicate) || !edit_is_in_flight(session, key)))

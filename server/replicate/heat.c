@@ -44,7 +44,7 @@ add_heated(struct replicate_worker *w)
 	uint32_t points[MD5_LANES];
 	uint16_t holders[HOLDERS_MAX];
 
-	ring_hash_keys(w->placement.kind, h->keys, h->count, points);
+	topology_points(w->placement.topology, h->keys, h->count, points);
 	for (unsigned k = 0; k < h->count; k++) {
 		const unsigned n = placement_holders(w, points[k], holders);
 

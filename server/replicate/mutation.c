@@ -111,10 +111,9 @@ observe_eviction(struct replicate *r, const struct store_mutation *m)
 
 	raise_relaxed(&r->vanished, seqno | EVICTED_GRAIN);
 	if (!(m->view->marks & STORE_COPY)) {
-		const bool is_ordered = capture_is_ordered(load_relaxed(&r->kind), m->key, m->view);
-
-		mutation_append(
-		    r, is_ordered ? BACKLOG_EVICT_ORDERED : BACKLOG_EVICT, m->key, seqno);
+		mutation_append(r,
+		    m->view->type == STORE_STRING ? BACKLOG_EVICT : BACKLOG_EVICT_STRUCTURE, m->key,
+		    seqno);
 		return;
 	}
 	/* A replica does not report an eviction back to the primary that ordered it. */
@@ -134,8 +133,7 @@ observe_change(
 
 	if (unlikely(w == NULL || w->replicate != r))
 		mutation_append(r, what, m->key, seqno);
-	else if (likely(capture_group == NULL &&
-		     !capture_is_ordered(w->placement.kind, m->key, m->view)) ||
+	else if (likely(capture_group == NULL && !capture_is_ordered(w, m->key, m->view)) ||
 	    !capture_change(w, m))
 		(void)mutation_append_own(w, what, m->key, seqno);
 }

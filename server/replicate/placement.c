@@ -17,7 +17,7 @@ placement_node(const struct replicate_worker *w, uint64_t id)
 uint32_t
 placement_point(struct replicate_worker *w, struct slice key)
 {
-	return ring_hash_key(w->placement.kind, key);
+	return topology_point(w->placement.topology, key);
 }
 
 uint32_t
@@ -76,7 +76,7 @@ placement_place_entries(struct replicate_worker *w, uint64_t position)
 	}
 	if (n == 0)
 		return;
-	ring_hash_keys(w->placement.kind, keys, n, points);
+	topology_points(w->placement.topology, keys, n, points);
 	for (unsigned i = 0; i < n; i++)
 		place_entry(w, entries[i], points[i]);
 }
@@ -86,7 +86,7 @@ placement_holders(const struct replicate_worker *w, uint32_t point, uint16_t *ho
 {
 	unsigned want = 1 + w->placement.copies + w->placement.replaced;
 	unsigned n = w->placement.holders(
-	    w->placement.topology, point, holders, want < HOLDERS_MAX ? want : HOLDERS_MAX);
+	    w->placement.context, point, holders, want < HOLDERS_MAX ? want : HOLDERS_MAX);
 
 	ASSERT(n <= HOLDERS_MAX);
 	return n;

@@ -54,7 +54,7 @@ placement_is_eligible(const struct replicate_worker *w, unsigned node)
 {
 	return node < w->placement.count &&
 	    (w->placement.is_drained == NULL ||
-		!w->placement.is_drained(w->placement.topology, node));
+		!w->placement.is_drained(w->placement.context, node));
 }
 
 /* Whether every node holds every key. Then nobody needs to ask the ring. */

@@ -36,7 +36,7 @@
 #include "base/slice.h"
 #include "cluster/agreement/source.h"
 #include "cluster/frame.h"
-#include "cluster/ring.h"
+#include "cluster/topology.h"
 #include "slab/store.h"
 
 struct replicate;
@@ -77,14 +77,15 @@ struct replicate_disk {
 
 /* Which nodes hold which keys, by the topology of one epoch. */
 struct replicate_placement {
-	const void *topology;
+	const struct topology *topology; /* gives keys their points */
+	const void *context;             /* for HOLDERS and IS_DRAINED */
 
 	/* Puts the indexes of up to WANT nodes that hold the keys at POINT into HOLDERS, the
 	 * primary first. Returns how many. */
-	unsigned (*holders)(const void *topology, uint32_t point, uint16_t *holders, unsigned want);
+	unsigned (*holders)(const void *context, uint32_t point, uint16_t *holders, unsigned want);
 
 	uint64_t epoch;
-	enum ring_kind kind;
+	enum ring_kind kind; /* of TOPOLOGY, to compare with the next one */
 	unsigned count;      /* of nodes */
 	unsigned self;       /* this node's index; COUNT or above = it is not in the topology */
 	unsigned copies;     /* replicas of each key */
@@ -97,7 +98,7 @@ struct replicate_placement {
 	const bool *last;
 
 	/* Whether NODE has no keys in TOPOLOGY. NULL: all nodes have keys. */
-	bool (*is_drained)(const void *topology, unsigned node);
+	bool (*is_drained)(const void *context, unsigned node);
 
 	/* The epochs since which nothing has changed in what this node holds, and in what it shares with each of the COUNT
 	 * nodes (cluster/changes.h). NULL: since EPOCH, and OWN_SINCE means nothing. */

@@ -40,7 +40,7 @@ shortfall_note_torn(struct replica_session *session, struct slice name)
 {
 	const struct replicate_placement *placement = &session->worker->placement;
 
-	if (placement->durable && ring_key_is_tagged(placement->kind, name))
+	if (placement->durable && topology_is_tagged(placement->topology, name))
 		(void)__atomic_fetch_or(
 		    &session->peer->shortfall, TORN | TORN << RECENT_SHIFT, __ATOMIC_SEQ_CST);
 }

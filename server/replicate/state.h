@@ -411,7 +411,6 @@ struct replicate {
 
 	/* Atomic; see edits/log.h. */
 	bool uses_logs;
-	enum ring_kind kind; /* of the latest placement, for threads that have none */
 	uint32_t *grouped;   /* by the key's hash: changes in groups that have not ended */
 	bool *awaiting;      /* by worker: wake it when LOG_ACKS changes */
 	uint64_t log_acks;   /* how often a peer has acknowledged */

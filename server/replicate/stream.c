@@ -328,7 +328,7 @@ leave_to_log(
 	const bool is_tree =
 	    view != NULL && view->type != STORE_STRING && structure_view_is_tree(view);
 
-	if (f->anti_entropy && capture_is_ordered(w->placement.kind, entry->key, view) &&
+	if (f->anti_entropy && capture_is_ordered(w, entry->key, view) &&
 	    placement_has_third_primary(session, slice_of(e->key, e->nkey)))
 		return true;
 	if (!is_tree && !(unlikely(w->placement.durable) && mend_covers(session, entry->key)) &&
@@ -395,7 +395,9 @@ entry_send(struct frame_writer *f, const struct batch_entry *at, const struct st
 
 		record.kind = e->what == BACKLOG_DELETE ? RECORD_DELETE : RECORD_EVICT;
 		record.flags = e->what == BACKLOG_EVICT_COPY ? EVICTED_BY_REPLICA : 0;
-		record.flags |= e->what == BACKLOG_EVICT_ORDERED ? EVICTED_ORDERED : 0;
+		if (e->what == BACKLOG_EVICT_STRUCTURE ||
+		    (e->what == BACKLOG_EVICT && capture_is_ordered(f->session->worker, key, NULL)))
+			record.flags = EVICTED_ORDERED;
 		f->at = record_write(f->at, &record);
 	} else {
 		while (!write_present(f, e, key, &need))

@@ -128,7 +128,6 @@ replicate_set_placement(struct replicate_worker *w, const struct replicate_place
 		memset(w->point_cache, 0, POINT_CACHE * sizeof(w->point_cache[0]));
 	w->has_placement = true;
 	w->is_quiet = false;
-	store_relaxed(&w->replicate->kind, placement->kind);
 	w->previous_epoch = w->placement.epoch;
 	w->placement = *placement;
 	memcpy(w->ids, placement->ids, placement->count * sizeof(*placement->ids));

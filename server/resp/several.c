@@ -11,7 +11,6 @@
 #include <stdlib.h>
 
 #include "cluster/key_encode.h"
-#include "cluster/ring.h"
 #include "proto/resp/write.h"
 #include "server/command/await.h"
 #include "server/command/gate.h"
@@ -209,8 +208,8 @@ can_tear(const struct resp_call *call)
 			continue;
 		if (first.len == 0)
 			first = stored_key_name(call, db, i, one);
-		else if (!ring_keys_are_grouped(topology_kind(cw->topology), first,
-			     stored_key_name(call, db, i, other)))
+		else if (!topology_are_grouped(
+			     cw->topology, first, stored_key_name(call, db, i, other)))
 			return true;
 	}
 	return false;
@@ -249,8 +248,8 @@ is_one_group(const struct resp_call *call, unsigned db)
 	uint32_t first = 0;
 
 	for (uint32_t i = 0; cw != NULL && i < stored_key_count(call); i++) {
-		const uint32_t point = ring_hash_key(
-		    topology_kind(cw->topology), stored_key_name(call, db, i, buffer));
+		const uint32_t point =
+		    topology_point(cw->topology, stored_key_name(call, db, i, buffer));
 
 		if (i > 0 && point != first)
 			return false;
@@ -264,8 +263,8 @@ is_tagged(const struct resp_call *call, unsigned db, uint32_t i)
 {
 	char buffer[STORE_KEY_MAX];
 
-	return ring_key_is_tagged(topology_kind(call->conn->worker->cluster->topology),
-	    stored_key_name(call, db, i, buffer));
+	return topology_is_tagged(
+	    call->conn->worker->cluster->topology, stored_key_name(call, db, i, buffer));
 }
 
 bool

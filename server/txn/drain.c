@@ -1,6 +1,5 @@
 /* server/txn/drain.c: lets the transactions of a worker end before its keys move; see txn.h. */
 #include "base/monotonic.h"
-#include "cluster/ring.h"
 #include "server/txn/impl.h"
 
 /* Released keys that stay here are served again when the vote has ended. */
@@ -61,8 +60,8 @@ branch_is_primary(const struct branch *b, const struct topology *t)
 	struct branch_key k;
 
 	while (branch_take_name(&keys, &k))
-		if (!cluster_owns(cw->cluster, t,
-			ring_hash_key(topology_kind(t), slice_of(k.key.data, k.key.len))))
+		if (!cluster_owns(
+			cw->cluster, t, topology_point(t, slice_of(k.key.data, k.key.len))))
 			return false;
 	return true;
 }

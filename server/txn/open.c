@@ -10,7 +10,6 @@
 
 #include "base/assert.h"
 #include "cluster/key_encode.h"
-#include "cluster/ring.h"
 #include "server/txn/impl.h"
 
 #define GUARD_NAME SLICE_LITERAL(TXN_GUARD_NAME)
@@ -105,11 +104,9 @@ static bool
 guard_key(struct txn *t, struct slice name)
 {
 	const struct key_parts key = key_name_parse(name);
-	const enum ring_kind kind = topology_kind(t->worker->cluster->topology);
-	struct slice tag = ring_hash_tag(key.head);
+	struct slice tag = topology_tag(t->worker->cluster->topology, key.db, key.head);
 
-	if (tag.len > KEY_HEAD_MAX || ring_kind_groups(kind, key.db) ||
-	    (key.db == 0 && !(kind & RING_HASH_TAGS)))
+	if (tag.len > KEY_HEAD_MAX)
 		tag.len = 0;
 	if (tag.len == 0)
 		t->reach = TXN_WIDE;

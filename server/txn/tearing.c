@@ -3,7 +3,6 @@
  * The rule looks at hash tags, not at primaries. Two keys of one primary can have different
  * replicas, and what is refused must not depend on the present members.
  */
-#include "cluster/ring.h"
 #include "server/settings/settings.h"
 #include "server/txn/impl.h"
 
@@ -38,7 +37,7 @@ txn_check_groups(struct txn *t)
 		if (t->first_written == 0)
 			t->first_written = t->compared + 1;
 		else
-			t->can_tear = !ring_keys_are_grouped(topology_kind(cw->topology),
+			t->can_tear = !topology_are_grouped(cw->topology,
 			    txn_key_name(t, t->first_written - 1), txn_key_name(t, t->compared));
 	}
 	return !t->can_tear || txn_may_tear(t->worker);

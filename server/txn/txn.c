@@ -12,7 +12,6 @@
 
 #include "base/assert.h"
 #include "base/monotonic.h"
-#include "cluster/ring.h"
 #include "server/forward/request.h"
 #include "server/forward/unavailable.h"
 #include "server/link/write_tracking.h"
@@ -437,7 +436,7 @@ bool
 txn_may_spread(const struct txn *t)
 {
 	return t->reach == TXN_WIDE && t->worker->cluster != NULL &&
-	    !ring_kind_groups(topology_kind(t->worker->cluster->topology), t->db);
+	    !(topology_options(t->worker->cluster->topology)->grouped >> t->db & 1);
 }
 
 /* WAIT could not follow a host to further nodes. */

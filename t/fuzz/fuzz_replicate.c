@@ -16,6 +16,7 @@
 #include "server/replicate/replicate.h"
 #include "slab/store.h"
 #include "slab/structure.h"
+#include "t/replicate/points.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 
@@ -175,7 +176,8 @@ LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 	    .workers = 1,
 	    .wall_clock = 1000000,
 	    .seed = 7};
-	const struct replicate_placement placement = {.holders = holders,
+	const struct replicate_placement placement = {.topology = points_of(RING_NATIVE),
+	    .holders = holders,
 	    .epoch = EPOCH,
 	    .kind = RING_NATIVE,
 	    .count = NODES,

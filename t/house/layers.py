@@ -3,7 +3,7 @@
 base <- slab, proto <- cluster <- cluster/agreement <- auth, net <- server; the rooms of server use each other in the order of house.ROOMS, from the bottom up. Inner
 headers stay in their folder: those that FACES does not name, and each impl.h. Includes are written from the top; slab, proto and
 cluster know no socket and read no clock, proto knows no thread. slab/look.h, the store's face for the fast path, is for the files
-of FAST alone: all others take slab/store.h."""
+of FAST alone: all others take slab/store.h. BYPASSES keeps callers from going around the module that does a job for all."""
 
 import re
 
@@ -43,6 +43,10 @@ NEUTRAL = {"link", "replicate", "forward", "txn", "stats"}
 FRONT_END = r"server/exec/.*|proto/(reply|classic|meta|binary|rest|text|plain_read)\.h"
 OF_A_PROTOCOL = re.compile(r"\b(PROTOCOL_(?!FIRST)|SURFACE_|OP_(?!COUNT))[A-Z]")
 CLOCKS = re.compile(r"\b(clock_gettime|clock_read_ns|monotonic_[mun]s|gettimeofday|time|clock_nanosleep|nanosleep|usleep)\s*\(")
+# The beginnings of paths, the names that those files must not use, and what they use instead.
+BYPASSES = [
+    (("server/", "ringctl/"), r"ring_hash_\w+|ring_key_is_tagged|ring_keys_are_grouped|ring_place|topology_ring", "cluster/topology.h"),
+]
 INCLUDE = re.compile(r'\s*#\s*include\s+(["<])([^">]+)[">]')
 
 
@@ -103,6 +107,10 @@ for path in house.files(house.CODE, {".c", ".h"}):
     for number, line in house.code_lines(path) if is_neutral else ():
         if OF_A_PROTOCOL.search(line):
             house.find(path, number, "names a protocol or one of its commands")
+    for paths, names, instead in BYPASSES:
+        for number, line in house.code_lines(path) if str(path).startswith(paths) else ():
+            if match := re.search(rf"\b({names})\b", line):
+                house.find(path, number, f"{match.group(1)} bypasses {instead}")
     if own in NOT_FOR:
         for number, line in house.code_lines(path):
             if CLOCKS.search(line):

@@ -61,6 +61,8 @@ CASES = [
     ("layers", "proto/mt.c", "#include <pthread.h>\n", "must not use pthread.h"),
     ("layers", "slab/now.c", "long t = time(NULL);\n", "must not read or wait for a clock"),
     ("layers", "slab/later.c", "uint32_t exptime(int x);\n", None),
+    ("layers", "ringctl/point.c", "int p = ring_hash_key(k, key);\n", "bypasses cluster/topology.h"),
+    ("layers", "cluster/point.c", "int p = ring_hash_key(k, key);\n", None),
     ("sizes", "slab/ok.c", SHORT, None),
     ("sizes", "slab/long.c", LONG, "long_one has 81 lines"),
     ("sizes", "t/slab/long.c", LONG, "long_one has 81 lines"),

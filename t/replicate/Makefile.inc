@@ -46,6 +46,7 @@ EXTRA_DIST += \
 	t/replicate/acknowledged.py \
 	t/replicate/failover_heat.py \
 	t/replicate/keys.h \
+	t/replicate/points.h \
 	t/replicate/sim.h \
 	t/replicate/steps.h \
 	t/replicate/structures.h

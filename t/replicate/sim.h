@@ -13,6 +13,7 @@
 #include "slab/store.h"
 #include "t/lib/random.h"
 #include "t/lib/unit.h"
+#include "t/replicate/points.h"
 
 #define SIM_NODES   3u
 #define SIM_WORKERS 2u
@@ -209,7 +210,8 @@ sim_node_start(struct sim *sim, unsigned i)
 	node->incarnation = ++sim->incarnations;
 	node->count = sim->count;
 	node->shift = sim->shift;
-	node->placement = (struct replicate_placement){.topology = node,
+	node->placement = (struct replicate_placement){.topology = points_of(RING_NATIVE),
+	    .context = node,
 	    .holders = sim_holders,
 	    .epoch = sim_epoch,
 	    .kind = RING_NATIVE,

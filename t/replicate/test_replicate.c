@@ -597,6 +597,7 @@ points_are_remembered(void **state)
 	replicate_worker_enter(w);
 	for (unsigned kind = 0; kind < 2; kind++) {
 		placement.kind = kind == 0 ? placement.kind : RING_KETAMA100;
+		placement.topology = points_of(placement.kind);
 		replicate_set_placement(w, &placement);
 		for (unsigned n = 0; n < 2 * MANY; n++) {
 			char text[NAME_ROOM];

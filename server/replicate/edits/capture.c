@@ -200,7 +200,7 @@ group_add(struct replicate_worker *w, const struct store_mutation *m, bool is_or
 bool
 capture_change(struct replicate_worker *w, const struct store_mutation *m)
 {
-	const bool is_ordered = capture_is_ordered(w->placement.kind, m->key, m->view);
+	const bool is_ordered = capture_is_ordered(w, m->key, m->view);
 
 	if (!w->has_placement)
 		return false;

@@ -13,13 +13,11 @@ extern _Thread_local struct replicate_group *capture_group;
 
 /* Whether every change of the item in VIEW, which may be NULL, goes through an edit log. */
 static inline bool
-capture_is_ordered(enum ring_kind kind, const struct store_key *key, const struct store_view *view)
+capture_is_ordered(
+    const struct replicate_worker *w, const struct store_key *key, const struct store_view *view)
 {
-	const struct slice name = slice_of(key->data, key->len);
-
 	return unlikely(view != NULL && view->type != STORE_STRING) ||
-	    ((unlikely(kind & RING_HASH_TAGS) || key_has_magic(name)) &&
-		ring_key_is_tagged(kind, name));
+	    topology_is_tagged(w->placement.topology, slice_of(key->data, key->len));
 }
 
 /* Takes a change that is ordered or made in a group. M->view may be NULL for a deletion. False if

@@ -103,8 +103,7 @@ hold_omit(struct replica_session *session, struct job *job)
 	edit_sender_put(
 	    session, message_for(MESSAGE_PARK, job->terms.point), job->terms.held.epoch, &d);
 	/* The successor's state is final (takeover.h), so no copy would fill the gap. */
-	if (!placement_is_eligible(w, w->placement.self) &&
-	    capture_is_ordered(w->placement.kind, &job->key, NULL))
+	if (!placement_is_eligible(w, w->placement.self) && capture_is_ordered(w, &job->key, NULL))
 		jobs_find_hold(jobs_of(session), job->terms.point)->is_void = true;
 	job_leave_hold(jobs_of(session), job);
 }

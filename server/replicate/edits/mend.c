@@ -57,7 +57,7 @@ bool
 mend_covers(const struct replica_session *session, const struct store_key *key)
 {
 	return session->worker->placement.durable &&
-	    capture_is_ordered(session->worker->placement.kind, key, NULL) &&
+	    capture_is_ordered(session->worker, key, NULL) &&
 	    (mend_is_due(session) || load_acquire(&session->peer->mend_jobs) > 0);
 }
 
@@ -91,6 +91,6 @@ mend_hold(struct replica_session *session, struct slice name, uint32_t point)
 {
 	const struct store_key key = {.data = name.ptr, .len = (uint16_t)name.len};
 
-	if (capture_is_ordered(session->worker->placement.kind, &key, NULL))
+	if (capture_is_ordered(session->worker, &key, NULL))
 		(void)jobs_begin_hold(&session->peer->followers[session->worker->id].jobs, point);
 }

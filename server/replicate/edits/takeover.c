@@ -117,7 +117,7 @@ takeover_overrules(struct replica_session *session, const struct store_key *key,
 			overrule(session, key, seqno);
 		return !placement_is_primary(w, name, session->node);
 	}
-	if (!is_from_before(session, seqno) || !capture_is_ordered(w->placement.kind, key, NULL) ||
+	if (!is_from_before(session, seqno) || !capture_is_ordered(w, key, NULL) ||
 	    !placement_is_primary(w, name, w->placement.self) || lacks_is_source(session, name))
 		return false;
 	replicate_remove_if_stale(w, key);

@@ -3,7 +3,6 @@
 #include <search.h>
 #include <stdlib.h>
 
-#include "cluster/ring.h"
 #include "server/link/cluster.h"
 #include "server/link/sidecar.h"
 #include "server/txn/wake/impl.h"
@@ -206,7 +205,7 @@ find_primary(const struct place *p, struct link **l)
 
 	if (cw == NULL)
 		return true;
-	point = ring_hash_key(topology_kind(cw->topology), p->target.name);
+	point = topology_point(cw->topology, p->target.name);
 	if (topology_holders(cw->topology, point, &node, 1) == 0)
 		return false;
 	found = link_to(p->ticket.worker, node);
