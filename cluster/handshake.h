@@ -71,7 +71,7 @@ struct hello {
 	uint8_t role;              /* enum handshake_role */
 	uint8_t refusal;           /* enum refusal: why it refuses the other side */
 	uint32_t
-	    started; /* see server/membership/discovery.h; 0 from nodes of version 0.1.0, which do not read it */
+	    started; /* see server/membership/status/discovery.h; 0 from nodes of version 0.1.0, which do not read it */
 	uint16_t worker; /* of a peer that is the asker: the worker that owns the link */
 };
 

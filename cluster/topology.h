@@ -84,7 +84,7 @@ struct topology_options {
 	unsigned points;     /* see struct ring_options */
 	unsigned replicas;   /* copies beside that of the primary */
 
-	/* Bit masks of the Redis databases 1 to 15; see server/membership/regroup.h. */
+	/* Bit masks of the Redis databases 1 to 15; see server/membership/changes/regroup.h. */
 	uint32_t grouped; /* all keys have one point */
 	uint32_t paused;  /* no key has a primary */
 

@@ -1,6 +1,6 @@
 /* ringctl/commands/databases.c: lists the grouped Redis databases, and groups or ungroups one.
  *
- * server/membership/regroup.h describes the three steps. Each follows from the topology that all
+ * server/membership/changes/regroup.h describes the three steps. Each follows from the topology that all
  * nodes have, and is valid only as the very next epoch. So a failover in between causes another
  * look at the nodes, and an interrupted command can be repeated. Resuming is safe after any step.
  */

@@ -1,5 +1,5 @@
 /* ringctl/commands/promote.c: `promote` gives up nodes of a durable cluster, and goes on with the best
- * copies that are left. server/membership/promotion.h has the steps.
+ * copies that are left. server/membership/changes/promotion.h has the steps.
  */
 #include <stdio.h>
 #include <stdlib.h>

@@ -1,5 +1,5 @@
 /* ringctl/commands/room.h: keeps changes from moving keys to a node that cannot store their items.
- * The nodes report that themselves (server/membership/room.h). */
+ * The nodes report that themselves (server/membership/repair/room.h). */
 #ifndef RINGCTL_COMMANDS_ROOM_H
 #define RINGCTL_COMMANDS_ROOM_H
 

@@ -1,5 +1,5 @@
 /* ringctl/commands/shutdown.c: `shutdown` stops all nodes without a handover or a failover.
- * server/membership/halt.h has the steps. A pause expires, so this program may die at any point.
+ * server/membership/changes/halt.h has the steps. A pause expires, so this program may die at any point.
  */
 #include <stdio.h>
 

@@ -19,7 +19,7 @@
 #include "ringctl/commands/room.h"
 
 #define POLL_MS     50
-#define OFFER_MS    2000u  /* between offers of one step: see server/membership/replace.h */
+#define OFFER_MS    2000u  /* between offers of one step: see server/membership/repair/replace.h */
 #define TELL_MS     5000u  /* between two lines about the progress */
 #define FOUNDING_MS 15000u /* nodes that can vote have begun to after this time */
 

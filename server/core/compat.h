@@ -1,5 +1,5 @@
 /* server/core/compat.h: may a command use what release 0.2.0 does not know? That is Redis data,
- * prefix marks, and the frames of FRAME_VERSION_REDIS. server/membership/compat.h has the rules.
+ * prefix marks, and the frames of FRAME_VERSION_REDIS. server/membership/upgrade/compat.h has the rules.
  */
 #ifndef SERVER_CORE_COMPAT_H
 #define SERVER_CORE_COMPAT_H

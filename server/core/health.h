@@ -2,7 +2,7 @@
  * service manager, statistics, metrics and ringctl all report what health_read returns.
  *
  * Three threads contribute: main reports the start and the stop, the cluster's thread reports its
- * diagnosis (server/membership/diagnosis.h), and the maintenance thread watches for hung threads.
+ * diagnosis (server/membership/status/diagnosis.h), and the maintenance thread watches for hung threads.
  * Any thread may call these functions. A zeroed struct health belongs to a node that is starting.
  */
 #ifndef SERVER_CORE_HEALTH_H

@@ -197,7 +197,8 @@ struct server {
 	/* membership sets these; NULL: the node is by itself. */
 	struct cluster *cluster;
 	const struct cluster_hooks *cluster_hooks;
-	uint32_t compat; /* atomic: see server/membership/compat.h; 0 on a standalone server */
+	uint32_t
+	    compat; /* atomic: see server/membership/upgrade/compat.h; 0 on a standalone server */
 
 	/* How connections take their input, by enum conn_state. Each room sets the handlers of its states. */
 	struct conn_handler handlers[CONN_STATES];

@@ -14,8 +14,8 @@
 #include "server/http/impl.h"
 #include "server/http/reply.h"
 #include "server/link/cluster.h"
+#include "server/membership/epochs/votes.h"
 #include "server/membership/thread.h"
-#include "server/membership/votes.h"
 
 /* So long a worker may take to tell the list. */
 #define PATIENCE_MS 500

@@ -106,7 +106,7 @@ struct keeper {
 	int fd;    /* the socket */
 	pid_t pid; /* of the other process */
 
-	/* Atomic; the cluster thread sets them (server/membership/supervise.h). */
+	/* Atomic; the cluster thread sets them (server/membership/epochs/supervise.h). */
 	bool down;   /* the keeper has exited or is hung */
 	bool failed; /* the server is stopping for that reason */
 };

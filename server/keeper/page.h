@@ -44,7 +44,7 @@ struct keeper_page {
 	uint64_t voter_nodes[MAP_VOTERS_MAX]; /* node ids; VOTERS of them are valid */
 	uint64_t lease_us;                    /* how long the present one lasts yet */
 
-	/* For server/membership/promotion.h. VOTER is 0 while it abstains. */
+	/* For server/membership/changes/promotion.h. VOTER is 0 while it abstains. */
 	uint64_t map_epoch, voter, incarnation, authority_id;
 
 	/* Nodes that have lost their keys because they were gone, as far as this one has seen: how many since it was started, and of the last
@@ -67,7 +67,7 @@ struct keeper_page {
 	_Alignas(64) uint32_t threads;  /* atomic: that there are */
 	uint32_t guarded;               /* atomic: that hold their guard */
 	uint64_t read_until;            /* atomic: see server/link/read_limit.h */
-	uint64_t halt_until;            /* atomic: see server/membership/halt.h */
+	uint64_t halt_until;            /* atomic: see server/membership/changes/halt.h */
 	uint64_t beats[KEEPER_THREADS]; /* atomic */
 	pthread_mutex_t guards[KEEPER_THREADS];
 };

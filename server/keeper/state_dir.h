@@ -2,7 +2,7 @@
  *
  *	voter-ID  the voter's file (cluster/agreement/vote.h); written as voter-ID.new, synced and renamed
  *	peers-ID  a digest of the --peers with which the voter's file was last written
- *	members-ID  see server/membership/roster.h; written like the voter's file, but by the server
+ *	members-ID  see server/membership/changes/roster.h; written like the voter's file, but by the server
  *	probe-ID  exists for a moment, to check that the directory is writable
  *
  * The functions that take ARG are disk jobs (disk.h) on a struct state_dir. */

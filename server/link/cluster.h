@@ -46,7 +46,7 @@ struct waiter;
 /* In server->compat: this node may have data that release 0.2.0 cannot hold, and keeps it out. */
 #define COMPAT_HOLDS (UINT32_C(1) << 31)
 
-/* The walk of server/membership/downgrade.h. Worker 0 writes it. */
+/* The walk of server/membership/upgrade/downgrade.h. Worker 0 writes it. */
 struct cluster_downgrade {
 	uint32_t state;         /* for which the walk runs */
 	uint64_t epoch, cursor; /* it begins again in a new epoch */
@@ -117,18 +117,19 @@ struct cluster {
 	 * the process while that does not run. */
 	struct secrets *secrets;
 
-	/* Written by the cluster's thread, read by the workers: see server/membership/publish.c. */
+	/* Written by the cluster's thread, read by the workers: see server/membership/epochs/publish.c. */
 	const struct topology *topology; /* atomic; never NULL */
 	struct stale_ownership *stale; /* see cluster/agreement/stale.h; NULL = nothing is stale */
 	struct stale_ownership *retired; /* to be freed once no worker reads it; NULL = none */
 	struct unchanged unchanged;      /* workers read it while they take TOPOLOGY */
 
-	/* Atomic: the topology that comes next and takes keys from this node (server/membership/release.h); NULL = none. And whether
+	/* Atomic: the topology that comes next and takes keys from this node (server/membership/epochs/release.h); NULL = none. And whether
 	 * others may have them already. */
 	const struct topology *next;
 	bool given;
 	uint32_t release_patience; /* atomic: ms for transactions that have written; 0 = refuse */
-	uint64_t transactions_held_until; /* atomic, as monotonic_ms: see membership/blocker.h */
+	uint64_t
+	    transactions_held_until; /* atomic, as monotonic_ms: see membership/epochs/blocker.h */
 
 	/* Atomic; the cluster's thread sets it before it publishes the topology of that epoch, which this node has made. */
 	uint64_t made;
@@ -137,7 +138,7 @@ struct cluster {
 	 * in HISTORY. 0 = there was none. */
 	uint64_t offered;
 
-	/* Atomic; the cluster's thread sets it: this node answers others. See server/membership/settle.h. */
+	/* Atomic; the cluster's thread sets it: this node answers others. See server/membership/repair/settle.h. */
 	bool settled;
 
 	/* Atomic; the cluster thread sets it: this node is loading its keys, and is not stopping. */
@@ -150,23 +151,23 @@ struct cluster {
 	bool replica_wanted;
 
 	/* Atomic; the cluster thread writes them: the ids of the peers that this node reaches through
-	 * a third node (server/membership/detour.h), in any order; 0 = none. */
+	 * a third node (server/membership/peers/detour.h), in any order; 0 = none. */
 	uint64_t relayed[TOPOLOGY_NODES_MAX];
 
 	/* Atomic; the cluster thread writes them: the id of a member that runs a release before 0.3.0,
-	 * and of one whose release is unknown; 0 = none. See server/membership/compat.h. */
+	 * and of one whose release is unknown; 0 = none. See server/membership/upgrade/compat.h. */
 	uint64_t old_member, unknown_member;
 	struct cluster_downgrade downgrade;
 	struct sidecar_state sidecars;
 
-	uint32_t unserved_points; /* atomic: see server/membership/coverage.h */
+	uint32_t unserved_points; /* atomic: see server/membership/status/coverage.h */
 
 	/* Atomic; the cluster's thread sets them where keepers vote: others own the keys of this node until it has all items; and the epoch
 	 * of which there are two lists, the voters' and one that this node goes by. */
 	bool returning;
 	uint64_t disputed;
 
-	/* See server/membership/recovery.h. */
+	/* See server/membership/restart/recovery.h. */
 	struct recovery *recovery; /* NULL in tests that attach no cluster */
 	uint64_t
 	    loaded_version; /* the last version of the loaded memory file; 0 = none was loaded */
@@ -185,7 +186,7 @@ struct cluster {
 	 * with release after the note, so the journal position of a reader covers the note. */
 	uint64_t noted_flush;
 
-	/* Atomic; workers set them. See server/membership/halt.h. */
+	/* Atomic; workers set them. See server/membership/changes/halt.h. */
 	uint64_t halt_until; /* the end of the pause, by answer_clock */
 	uint32_t quiet_workers;
 	bool halts_together; /* all nodes were quiet when this one was told to stop */
@@ -217,7 +218,7 @@ enum cluster_halt {
 struct cluster_worker {
 	struct cluster *cluster;
 
-	/* The cluster as it is in this turn: see server/membership/publish.c. */
+	/* The cluster as it is in this turn: see server/membership/epochs/publish.c. */
 	const struct topology *topology;
 	unsigned self;                /* this node's index in TOPOLOGY, or CLUSTER_NOT_LISTED */
 	const struct topology *taken; /* atomic: this worker uses no other topology */
@@ -233,7 +234,7 @@ struct cluster_worker {
 	uint32_t compat_told; /* atomic: the same of server->compat */
 
 	enum cluster_halt halt;
-	enum cluster_standing standing; /* see server/membership/standing.c */
+	enum cluster_standing standing; /* see server/membership/epochs/standing.c */
 	bool
 	    votes; /* keepers decide about the list: only the next owner of a key answers reads beside its owner */
 	uint64_t lapsed; /* since when this is not CLUSTER_ANSWERS, as link_now */

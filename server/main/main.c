@@ -25,7 +25,7 @@
 #include "server/main/maintenance.h"
 #include "server/main/process.h"
 #include "server/membership/membership.h"
-#include "server/membership/vet.h"
+#include "server/membership/restart/vet.h"
 #include "server/resp/resp.h"
 #include "server/tls/tls.h"
 

@@ -5,7 +5,7 @@
 #include "cluster/compat_state.h"
 #include "server/link/cluster.h"
 #include "server/main/process.h"
-#include "server/membership/compat.h"
+#include "server/membership/upgrade/compat.h"
 #include "server/pools/pools.h"
 
 int

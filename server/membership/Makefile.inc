@@ -1,65 +1,67 @@
 noinst_LIBRARIES += server/membership/libmembership.a
 server_membership_libmembership_a_SOURCES = \
-	server/membership/accept.c \
-	server/membership/activity.c server/membership/activity.h \
-	server/membership/addresses.c server/membership/addresses.h \
-	server/membership/admit.c \
 	server/membership/bootstrap.c server/membership/bootstrap.h \
-	server/membership/compat.c server/membership/compat.h \
-	server/membership/coverage.c server/membership/coverage.h \
-	server/membership/detour.c server/membership/detour.h \
-	server/membership/diagnosis.c server/membership/diagnosis.h \
-	server/membership/dial.c \
-	server/membership/discovery.c server/membership/discovery.h \
-	server/membership/downgrade.c server/membership/downgrade.h \
-	server/membership/events.c server/membership/events.h \
-	server/membership/growth.c server/membership/growth.h \
-	server/membership/halt.c server/membership/halt.h \
 	server/membership/hooks.c \
 	server/membership/idle.c server/membership/idle.h \
 	server/membership/impl.h \
-	server/membership/inherit.c server/membership/inherit.h \
-	server/membership/join.c server/membership/join.h \
-	server/membership/joining.c server/membership/joining.h \
-	server/membership/keeper_certs.c server/membership/keeper_certs.h \
-	server/membership/known.c server/membership/known.h \
-	server/membership/learner.c server/membership/learner.h \
-	server/membership/leave.c server/membership/leave.h \
-	server/membership/loaders.c server/membership/loaders.h \
-	server/membership/logged.c server/membership/logged.h \
-	server/membership/logged_impl.h server/membership/logged_note.c \
-	server/membership/lone.c server/membership/lone.h \
 	server/membership/membership.c server/membership/membership.h \
-	server/membership/notice.c server/membership/notice.h \
-	server/membership/peer_identity.c server/membership/peer_identity.h \
-	server/membership/promotion.c server/membership/promotion.h \
-	server/membership/publish.c server/membership/publish.h \
-	server/membership/recovery.c server/membership/recovery.h \
-	server/membership/recovery_durable.c \
-	server/membership/recovery_epoch.c server/membership/recovery_impl.h \
-	server/membership/recovery_load.c \
-	server/membership/recovery_query.c \
-	server/membership/regroup.c server/membership/regroup.h \
-	server/membership/release.c server/membership/release.h \
-	server/membership/replace.c server/membership/replace.h \
 	server/membership/requests.c \
 	server/membership/ring_names.c server/membership/ring_names.h \
-	server/membership/blocker.c server/membership/blocker.h \
-	server/membership/room.c server/membership/room.h \
-	server/membership/roster.c server/membership/roster.h \
-	server/membership/saved.c server/membership/saved.h \
-	server/membership/secret.c server/membership/secret.h \
-	server/membership/session.c server/membership/session.h \
-	server/membership/settle.c server/membership/settle.h \
-	server/membership/standing.c server/membership/standing.h \
-	server/membership/stats.c server/membership/stats.h \
-	server/membership/supervise.c server/membership/supervise.h \
 	server/membership/thread.c server/membership/thread.h \
-	server/membership/tunnel.c server/membership/tunnel.h \
-	server/membership/vet.c server/membership/vet.h \
-	server/membership/unfit.c server/membership/unfit.h \
-	server/membership/votes.c server/membership/votes.h \
 	server/membership/worker.c \
-	server/membership/zone.c server/membership/zone.h \
-	server/membership/tbl/node_stats.h
+	server/membership/changes/growth.c server/membership/changes/growth.h \
+	server/membership/changes/halt.c server/membership/changes/halt.h \
+	server/membership/changes/join.c server/membership/changes/join.h \
+	server/membership/changes/joining.c server/membership/changes/joining.h \
+	server/membership/changes/leave.c server/membership/changes/leave.h \
+	server/membership/changes/promotion.c server/membership/changes/promotion.h \
+	server/membership/changes/regroup.c server/membership/changes/regroup.h \
+	server/membership/changes/roster.c server/membership/changes/roster.h \
+	server/membership/changes/zone.c server/membership/changes/zone.h \
+	server/membership/epochs/blocker.c server/membership/epochs/blocker.h \
+	server/membership/epochs/publish.c server/membership/epochs/publish.h \
+	server/membership/epochs/release.c server/membership/epochs/release.h \
+	server/membership/epochs/standing.c server/membership/epochs/standing.h \
+	server/membership/epochs/supervise.c server/membership/epochs/supervise.h \
+	server/membership/epochs/votes.c server/membership/epochs/votes.h \
+	server/membership/peers/accept.c \
+	server/membership/peers/addresses.c server/membership/peers/addresses.h \
+	server/membership/peers/admit.c \
+	server/membership/peers/detour.c server/membership/peers/detour.h \
+	server/membership/peers/dial.c \
+	server/membership/peers/keeper_certs.c server/membership/peers/keeper_certs.h \
+	server/membership/peers/known.c server/membership/peers/known.h \
+	server/membership/peers/notice.c server/membership/peers/notice.h \
+	server/membership/peers/peer_identity.c server/membership/peers/peer_identity.h \
+	server/membership/peers/secret.c server/membership/peers/secret.h \
+	server/membership/peers/session.c server/membership/peers/session.h \
+	server/membership/peers/tunnel.c server/membership/peers/tunnel.h \
+	server/membership/repair/inherit.c server/membership/repair/inherit.h \
+	server/membership/repair/learner.c server/membership/repair/learner.h \
+	server/membership/repair/replace.c server/membership/repair/replace.h \
+	server/membership/repair/room.c server/membership/repair/room.h \
+	server/membership/repair/settle.c server/membership/repair/settle.h \
+	server/membership/repair/unfit.c server/membership/repair/unfit.h \
+	server/membership/restart/loaders.c server/membership/restart/loaders.h \
+	server/membership/restart/logged.c server/membership/restart/logged.h \
+	server/membership/restart/logged_impl.h \
+	server/membership/restart/logged_note.c \
+	server/membership/restart/lone.c server/membership/restart/lone.h \
+	server/membership/restart/recovery.c server/membership/restart/recovery.h \
+	server/membership/restart/recovery_durable.c \
+	server/membership/restart/recovery_epoch.c \
+	server/membership/restart/recovery_impl.h \
+	server/membership/restart/recovery_load.c \
+	server/membership/restart/recovery_query.c \
+	server/membership/restart/saved.c server/membership/restart/saved.h \
+	server/membership/restart/vet.c server/membership/restart/vet.h \
+	server/membership/status/activity.c server/membership/status/activity.h \
+	server/membership/status/coverage.c server/membership/status/coverage.h \
+	server/membership/status/diagnosis.c server/membership/status/diagnosis.h \
+	server/membership/status/discovery.c server/membership/status/discovery.h \
+	server/membership/status/events.c server/membership/status/events.h \
+	server/membership/status/stats.c server/membership/status/stats.h \
+	server/membership/tbl/node_stats.h \
+	server/membership/upgrade/compat.c server/membership/upgrade/compat.h \
+	server/membership/upgrade/downgrade.c server/membership/upgrade/downgrade.h
 EXTRA_DIST += server/membership/README.md

@@ -9,7 +9,7 @@
 #include "base/log.h"
 #include "cluster/secrets.h"
 #include "server/membership/impl.h"
-#include "server/membership/secret.h"
+#include "server/membership/peers/secret.h"
 
 enum request_kind { REQUEST_DIAL, REQUEST_OFFER, REQUEST_JOB, REQUEST_SECRET, REQUEST_NOTE };
 

@@ -1,13 +1,13 @@
 /* server/replicate/handover.h: what replication knows about a planned handover of keys.
  *
  * Before voters move keys away from a live primary, the primary stops writing them and waits until
- * its heirs have every write (server/membership/release.h). Three rules that assume a failure do
+ * its heirs have every write (server/membership/epochs/release.h). Three rules that assume a failure do
  * not apply to such a change:
  *
  *	A wait fails if its key gets another primary. After a handover the writes are safe, so the
  *	wait continues.
  *
- *	A node that becomes ineligible doubts its items (server/membership/inherit.h). After a
+ *	A node that becomes ineligible doubts its items (server/membership/repair/inherit.h). After a
  *	handover it has no write that its heirs lack, so a sole replica keeps its trust.
  *
  *	An ineligible node doubts its items when a link to their primary breaks (lacks.h). The primary

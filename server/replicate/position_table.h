@@ -6,7 +6,7 @@
  *	PING, FRAME_POSITIONS, [positions]   when a link comes up; the PONG has those of the peer
  *
  * A node that has loaded a log starts *frozen*: it reports the positions of the log, and collects
- * those of its peers, until server/membership/logged.h has judged the log.
+ * those of its peers, until server/membership/restart/logged.h has judged the log.
  */
 #ifndef SERVER_REPLICATE_POSITION_TABLE_H
 #define SERVER_REPLICATE_POSITION_TABLE_H

@@ -2,7 +2,7 @@
  *
  * A resync ends even if items were refused, and what a primary lacks is deleted. So a refusal is
  * remembered until this node has begun and completed a round with that peer without another one.
- * server/membership/room.h draws the consequences. Any thread may call these functions.
+ * server/membership/repair/room.h draws the consequences. Any thread may call these functions.
  */
 #ifndef SERVER_REPLICATE_SHORTFALL_H
 #define SERVER_REPLICATE_SHORTFALL_H

@@ -399,7 +399,7 @@ give_up_request(struct assembly_node *n)
 	agreement_answered(&n->agreement, NULL, n->clock);
 }
 
-/* The server has all that its map gives it. If it owns keys, the copies that others have in its place go (server/membership/replace.c). */
+/* The server has all that its map gives it. If it owns keys, the copies that others have in its place go (server/membership/repair/replace.c). */
 static void
 tell_whole(struct assembly_node *n)
 {

@@ -133,7 +133,7 @@ may_replace(const struct state *s, unsigned node)
 	    (memcmp(s->ranks, no_ranks, sizeof(no_ranks)) == 0 && mark_keeps_primaries(s, node));
 }
 
-/* As in server/membership/replace.c. */
+/* As in server/membership/repair/replace.c. */
 static bool
 may_count_again(const struct state *s, unsigned node)
 {

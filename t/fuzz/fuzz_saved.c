@@ -2,7 +2,7 @@
 #include <stdint.h>
 
 #include "base/assert.h"
-#include "server/membership/saved.h"
+#include "server/membership/restart/saved.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 

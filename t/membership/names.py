@@ -165,7 +165,7 @@ def discover(client):
 
 def told_alike(machines, nodes):
     """Waits until all tell NODES to clients, and returns the lowest and the highest version that they tell. Not all have seen the same losses: so
-    these differ, by less than a new list adds (server/membership/discovery.c)."""
+    these differ, by less than a new list adds (server/membership/status/discovery.c)."""
     def alike():
         told[:] = [discover(machine.connect()) for machine in machines]
         return all(one[1] == nodes for one in told) and max(told)[0] - min(told)[0] < 4

@@ -6,8 +6,8 @@
 #include <unistd.h>
 
 #include "cluster/agreement/stale.h"
+#include "server/membership/epochs/publish.h"
 #include "server/membership/impl.h"
-#include "server/membership/publish.h"
 #include "t/lib/nodes.h"
 #include "t/lib/unit.h"
 

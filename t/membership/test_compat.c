@@ -3,8 +3,8 @@
 #include <criterion/criterion.h>
 
 #include "server/core/compat.h"
-#include "server/membership/compat.h"
-#include "server/membership/downgrade.h"
+#include "server/membership/upgrade/compat.h"
+#include "server/membership/upgrade/downgrade.h"
 #include "t/lib/nodes.h"
 
 #define KEYS 40u

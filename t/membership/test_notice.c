@@ -1,5 +1,5 @@
 /* t/membership/test_notice.c: which losses of a node the log tells. */
-#include "server/membership/notice.h"
+#include "server/membership/peers/notice.h"
 
 #include "t/lib/unit.h"
 

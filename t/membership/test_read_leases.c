@@ -7,7 +7,7 @@
 #include "cluster/agreement/read_lease.h"
 #include "cluster/compat_state.h"
 #include "server/grant/grant.h"
-#include "server/membership/regroup.h"
+#include "server/membership/changes/regroup.h"
 #include "slab/flush.h"
 #include "t/lib/unit.h"
 #include "t/membership/whole.h"

@@ -7,7 +7,7 @@
 #include "t/membership/whole.h"
 #include "t/membership/whole_wrap.h"
 
-/* A handshake has this long in all (server/membership/session.h). */
+/* A handshake has this long in all (server/membership/peers/session.h). */
 #define TIMEOUT (2 * SECOND)
 
 /* A descriptor that no real system call accepts. */
@@ -219,7 +219,7 @@ answers_handshakes(const struct whole_node *n)
 	return whole_is_running(n) && n->part == WHOLE_WAITS && n->phase != WHOLE_DRAINS;
 }
 
-/* Whether RELAY has closed a tunnel to TO, or has not opened it (server/membership/tunnel.c). */
+/* Whether RELAY has closed a tunnel to TO, or has not opened it (server/membership/peers/tunnel.c). */
 static bool
 drops_tunnel(const struct whole_node *relay, const struct whole_node *to)
 {

@@ -9,7 +9,7 @@
 #include "server/forward/unavailable.h"
 #include "server/link/cluster.h"
 #include "server/link/write_tracking.h"
-#include "server/membership/votes.h"
+#include "server/membership/epochs/votes.h"
 #include "server/push/shared.h"
 #include "server/resp/sidecar/sidecar.h"
 #include "server/settings/settings.h"

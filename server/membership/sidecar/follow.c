@@ -11,9 +11,9 @@
 #include "base/log.h"
 #include "server/core/worker.h"
 #include "server/link/consult.h"
+#include "server/membership/changes/joining.h"
+#include "server/membership/epochs/publish.h"
 #include "server/membership/impl.h"
-#include "server/membership/joining.h"
-#include "server/membership/publish.h"
 #include "server/settings/settings.h"
 
 /* Milliseconds without an agreeing node before the search begins, and before the sidecar is unready. */

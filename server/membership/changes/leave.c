@@ -1,0 +1,165 @@
+/* server/membership/changes/leave.c: see leave.h. */
+#include "server/membership/changes/leave.h"
+
+#include <sys/eventfd.h>
+
+#include "base/atomics.h"
+#include "base/log.h"
+#include "server/core/server.h"
+#include "server/journal/journal.h"
+#include "server/membership/changes/halt.h"
+#include "server/membership/epochs/publish.h"
+#include "server/membership/impl.h"
+#include "server/membership/membership.h"
+#include "server/replicate/attach.h"
+#include "server/replicate/replicate.h"
+#include "server/settings/settings.h"
+
+/* Nobody waits longer for a node that ends. */
+#define LEAVE_MS 3000u
+
+/* Before that, it waits for a peer that is loading its keys. The short wait ends before Docker kills
+ * a container (10 s), and the long wait before the systemd unit and the Helm chart do (300 s). */
+#define PEER_WAIT_SHORT_MS 6000u
+#define PEER_WAIT_LONG_MS  240000u
+
+int
+leave_begin(struct membership_thread *t, unsigned milliseconds)
+{
+	if (!t->started || halt_is_stopping(t->cluster) ||
+	    (!votes_rule(t->cluster) && !replicate_peer_catches_up(t->cluster)))
+		return -1;
+	t->leave.limit = milliseconds < LEAVE_MS ? milliseconds : LEAVE_MS;
+	store_release(&t->leave.begun, monotonic_ms());
+	return t->leave.fd;
+}
+
+bool
+membership_needs_drain(const struct cluster *cluster)
+{
+	return cluster->replicate != NULL && replicate_uses_logs(cluster->replicate);
+}
+
+/* Whether this node has keys, or a worker that has not heard that it has none. */
+static bool
+has_keys(struct cluster *cl)
+{
+	const struct topology *top = cl->topology;
+	unsigned self;
+
+	return !publish_is_taken(cl) ||
+	    (topology_find_id(top, cl->node_id, &self) && topology_node(top, self)->eligible &&
+		!topology_node(top, self)->witness);
+}
+
+/* Whether others may take the keys: a node that owns some, and enough voters to decide it. When a whole cluster ends, the last nodes
+ * find none. */
+static bool
+has_heirs(const struct cluster *cl)
+{
+	struct votes_figures votes = votes_figures(cl);
+	const struct topology *top = cl->topology;
+	unsigned others = 0;
+
+	for (unsigned i = 0; i < topology_count(top); i++) {
+		const struct topology_node *node = topology_node(top, i);
+
+		others += node->id != cl->node_id && node->eligible && !node->witness;
+	}
+	return votes_rule(cl) && others > 0 && 2 * votes.voters_heard > votes.voters;
+}
+
+/* The wait is short if the peer may be unable to finish, or if a kill would cost the memory file. */
+static unsigned
+peer_wait(const struct membership_thread *t)
+{
+	const struct cluster *cl = t->cluster;
+	const struct votes_figures votes = votes_figures(cl);
+
+	if (cl->server->settings->memory_file != NULL ||
+	    (votes_rule(cl) && 2 * votes.voters_heard <= votes.voters) ||
+	    !thread_reaches_primaries(t) || topology_awaited(cl->topology) > 0)
+		return PEER_WAIT_SHORT_MS;
+	return PEER_WAIT_LONG_MS;
+}
+
+/* Whether this node must stay because a peer is loading its keys. Until that peer has them, this
+ * node may hold the only copy of some, and its vote may be needed for a quorum. */
+static bool
+is_needed(struct membership_thread *t, uint64_t begun)
+{
+	struct leave *l = &t->leave;
+
+	if (!has_keys(t->cluster) || t->settle.lost || !replicate_peer_catches_up(t->cluster))
+		return false;
+	if (monotonic_ms() - begun >= peer_wait(t)) {
+		log_warn(
+		    "shutting down before a restarted peer has loaded its keys, so items may be %s. Run ringctl wait between restarts",
+		    topology_is_durable(t->cluster->topology) ? "unavailable" : "lost");
+		return false;
+	}
+	if (!l->delayed)
+		log_info("delaying the shutdown until a restarted peer has loaded its keys");
+	l->delayed = true;
+	return true;
+}
+
+/* Whether the handover may only be waiting for a replica to copy this node's items. */
+static bool
+awaits_copy(const struct membership_thread *t, uint64_t begun)
+{
+	const struct cluster *cl = t->cluster;
+	const struct topology *top = cl->topology;
+
+	if (!votes_rule(cl) || !load_relaxed(&cl->keeper.page->handover) || t->settle.lost ||
+	    monotonic_ms() - begun >= peer_wait(t))
+		return false;
+	for (unsigned i = 0; i < topology_count(top); i++) {
+		const struct topology_node *node = topology_node(top, i);
+
+		if (node->id != cl->node_id && node->eligible && !node->witness &&
+		    replicate_lacks(cl->replicate, node->id, topology_epoch(top), true) ==
+			REPLICATE_LACKS)
+			return true;
+	}
+	return false;
+}
+
+/* Such a node gets no keys, so no peer should delay its stop for it. */
+static bool
+awaits_disk(const struct server *server)
+{
+	return server->settings->durable && journal_state(server->journal) >= JOURNAL_FULL;
+}
+
+void
+leave_tick(struct membership_thread *t)
+{
+	struct leave *l = &t->leave;
+	uint64_t begun = load_acquire(&l->begun);
+
+	ASSERT(membership_thread_is_own(t));
+	store_relaxed(&t->cluster->catching_up,
+	    begun == 0 && !t->room.is_awaited && !awaits_disk(t->cluster->server) &&
+		(t->settle.state != SETTLE_DONE || t->settle.lost));
+	if (begun == 0 || l->done || (l->until == 0 && is_needed(t, begun)))
+		return;
+	if (l->until == 0 || awaits_copy(t, begun) || blocker_delays(t))
+		l->until = monotonic_ms() + l->limit;
+	if (!l->delayed && !blocker_delays(t) && l->until > begun + 2 * (uint64_t)l->limit) {
+		log_info("delaying the shutdown until the replicas have copied this node's items");
+		l->delayed = true;
+	}
+	/* Without heirs the voters must know too, so that they wait for the memory file. */
+	if (has_keys(t->cluster) && votes_rule(t->cluster))
+		votes_leave(t);
+	if (has_keys(t->cluster) && has_heirs(t->cluster) && monotonic_ms() < l->until)
+		return;
+	if (has_keys(t->cluster))
+		log_info(
+		    "shutting down without a handover: no other node took over this node's keys");
+	else
+		log_info("handed this node's keys over to other nodes; shutting down");
+	l->done = true;
+	(void)eventfd_write(l->fd, 1);
+}

@@ -1,0 +1,426 @@
+/* server/membership/repair/settle.c: see settle.h. */
+#include "server/membership/repair/settle.h"
+
+#include <poll.h>
+#include <sys/eventfd.h>
+
+#include "base/atomics.h"
+#include "base/log.h"
+#include "cluster/changes.h"
+#include "server/membership/changes/joining.h"
+#include "server/membership/impl.h"
+#include "server/membership/restart/recovery.h"
+#include "server/replicate/replicate.h"
+
+/* A node that had no link for so many milliseconds is away, as at the start (main.c). */
+#define HEAR_MS 1000u
+
+/* After so many milliseconds a node that still lacks items has others own its keys. Most caches of a few thousand items
+ * are compared by then. */
+#define SETTLE_MS 300u
+
+/* For so many milliseconds a node sees whether the list stands by which it owns its keys again: others that return at the same
+ * time make lists of the same epoch, in which its mark is still there. */
+#define STAND_MS 1000u
+
+/* Nodes that have started at the same time do that one after the other, with so many milliseconds in between: so they make
+ * no two lists of one epoch. */
+#define TURN_MS 60u
+#define TURNS   8u
+
+void
+settle_wait(const struct membership_thread *t, unsigned milliseconds)
+{
+	struct pollfd done = {.fd = t->settle.fd, .events = POLLIN};
+
+	(void)poll(&done, 1, (int)milliseconds);
+}
+
+/* This node answers others from now on, for what it owns by the present list. */
+static void
+open_to_all(struct membership_thread *t, enum settle_state state)
+{
+	t->settle.state = state;
+	store_release(&t->cluster->settled, true);
+	(void)eventfd_write(t->settle.fd, 1);
+}
+
+/* Whether the node, to which there is no link, is not just about to get one. */
+static bool
+is_away(const struct membership_thread *t, uint64_t node_id)
+{
+	struct replicate_stats stats;
+
+	replicate_stats(t->cluster->replicate, node_id, &stats);
+	return stats.links == 0 &&
+	    (known_is_unreachable(&t->known, node_id) || stats.down_us > HEAR_MS * UINT64_C(1000));
+}
+
+/* ---------------------------------------------------------------- nodes that need not be waited for */
+
+static bool
+is_down(const void *thread, const struct topology_node *node)
+{
+	return is_away(thread, node->id);
+}
+
+/* By the source rule, an ineligible node has nothing that this one may take. */
+static bool
+is_ineligible(const void *thread, const struct topology_node *node)
+{
+	(void)thread;
+	return !node->eligible;
+}
+
+static bool
+is_ineligible_and_down(const void *thread, const struct topology_node *node)
+{
+	return !node->eligible && is_away(thread, node->id);
+}
+
+/* What this node lacks of the others, for rounds SINCE an epoch: see replicate_lacks_any. */
+static enum replicate_lack
+lacks(const struct membership_thread *t, uint64_t since, bool compared,
+    bool (*can_do_without)(const void *thread, const struct topology_node *node))
+{
+	const struct replicate_need need = {
+	    t->cluster->node_id, since, compared, can_do_without, t};
+
+	return replicate_lacks_any(t->cluster->replicate, t->cluster->topology, &need);
+}
+
+/* ---------------------------------------------------------------- without voters */
+
+/* What this node lacks of the items of the others that live, for comparisons since EPOCH. */
+static enum replicate_lack
+look_around(const struct membership_thread *t, uint64_t epoch)
+{
+	/* The list of the others is on its way. */
+	if (t->known.epoch > topology_epoch(t->cluster->topology) &&
+	    monotonic_ms() - t->settle.begun < HEAR_MS)
+		return REPLICATE_UNKNOWN;
+	return lacks(t, epoch, false, is_down);
+}
+
+/* The same for a node that joins. It must resync with every peer by the present topology: a peer
+ * that was empty when the link came up may have items by now, and the source rule deletes whatever
+ * a new primary lacks. */
+static enum replicate_lack
+lack_of_new_node(const struct membership_thread *t)
+{
+	const struct cluster *cl = t->cluster;
+	const uint64_t epoch = topology_epoch(cl->topology);
+
+	if (t->known.epoch > epoch || replicate_marked_epoch(cl->replicate) != epoch)
+		return REPLICATE_UNKNOWN;
+	return lacks(t, epoch, true, is_down);
+}
+
+void
+settle_join(struct membership_thread *t)
+{
+	ASSERT(membership_thread_is_own(t));
+	t->settle.marked = topology_epoch(t->cluster->topology);
+	t->settle.unmarked = 0;
+	t->settle.joins = true;
+	open_to_all(t, SETTLE_MARKED);
+}
+
+/* Gives the cluster a list in which this node, SELF, is eligible or not. */
+static bool
+publish_mark(struct membership_thread *t, unsigned self, bool eligible)
+{
+	struct topology *next;
+
+	if (topology_with_mark(&next, t->cluster->topology, self, eligible) != TOPOLOGY_OK)
+		return false;
+	thread_publish_own(t, next);
+	return true;
+}
+
+/* This node lacks items of keys that it owns: has the next holders own them, where there are any. */
+static void
+hand_over(struct membership_thread *t, unsigned self)
+{
+	const struct topology *top = t->cluster->topology;
+	bool away[TOPOLOGY_NODES_MAX];
+
+	for (unsigned i = 0; i < topology_count(top); i++)
+		away[i] = i != self && is_away(t, topology_node(top, i)->id);
+	if (changes_need(t->cluster->topology, self, away)) {
+		log_warn(
+		    "no other node can serve some of this node's keys; reads of them miss until the resync restores them");
+		open_to_all(t, SETTLE_DONE);
+	} else if (publish_mark(t, self, false)) {
+		log_info("other nodes serve this node's keys until it has caught up");
+		t->settle.marked = topology_epoch(t->cluster->topology);
+		open_to_all(t, SETTLE_MARKED);
+	}
+}
+
+/* The list had the mark before this process began: it may be an operator's. */
+static void
+stay_marked(struct membership_thread *t)
+{
+	log_notice(
+	    "this node is drained (~ in the topology); other nodes serve its keys until you run ringctl failover --back");
+	open_to_all(t, SETTLE_DONE);
+}
+
+/* This node has what the others have: owns its keys again. */
+static void
+take_back(struct membership_thread *t, unsigned self)
+{
+	if (t->settle.state != SETTLE_MARKED ||
+	    topology_node(t->cluster->topology, self)->eligible) {
+		open_to_all(t, SETTLE_DONE);
+	} else if (t->postponed == NULL && publish_mark(t, self, true)) {
+		log_info("this node has caught up and is the primary for its keys");
+		t->settle.unmarked = monotonic_ms();
+	}
+}
+
+void
+settle_heed(struct membership_thread *t, const struct topology *top)
+{
+	const struct topology *present = t->cluster->topology;
+	uint64_t id = t->cluster->node_id;
+	unsigned now, next;
+
+	ASSERT(membership_thread_is_own(t));
+	if (t->settle.state == SETTLE_DONE || topology_epoch(top) <= topology_epoch(present) ||
+	    !topology_find_id(present, id, &now) || !topology_find_id(top, id, &next) ||
+	    topology_node(top, next)->eligible)
+		return;
+	/* A mark that was there before, in another list, has come along with that. */
+	if (!topology_node(present, now)->eligible &&
+	    topology_digest(top) != topology_digest(present))
+		return;
+	log_info(
+	    "an operator has taken control of this node's failover; it will not fail back automatically");
+	open_to_all(t, SETTLE_DONE);
+}
+
+/* Compares with all other nodes. While this one was cut off it may have missed changes that are still on their way: that two nodes have
+ * compared before says nothing of those. */
+static void
+compare_all(const struct membership_thread *t)
+{
+	const struct topology *top = t->cluster->topology;
+
+	for (unsigned i = 0; i < topology_count(top); i++)
+		if (topology_node(top, i)->id != t->cluster->node_id)
+			replicate_compare(t->cluster->replicate, topology_node(top, i)->id);
+}
+
+/* Returns a number that tells apart which nodes own keys by T. */
+static uint64_t
+owners_of(const struct topology *t)
+{
+	uint64_t sum = 1;
+
+	for (unsigned i = 0; i < topology_count(t); i++)
+		sum += topology_node(t, i)->eligible ? topology_node(t, i)->id : 0;
+	return sum;
+}
+
+void
+settle_on_vote(struct membership_thread *t, bool lost)
+{
+	uint64_t owners = lost ? owners_of(t->cluster->topology) : 0;
+	struct settle *s = &t->settle;
+
+	ASSERT(membership_thread_is_own(t));
+	if (lost && !s->lost)
+		log_info("other nodes serve this node's keys until it has caught up");
+	else if (!lost && s->lost)
+		log_info("this node has caught up and is the primary for its keys");
+	/* A node that owns keys since a moment may have got items only after this one has compared with it, and those who had them
+	 * before need not keep them. */
+	if (lost && owners != s->owners) {
+		s->marked = topology_epoch(t->cluster->topology);
+		compare_all(t);
+	}
+	s->owners = owners;
+	s->lost = lost;
+}
+
+static bool
+is_eligible(const struct cluster *cl)
+{
+	unsigned self;
+
+	return topology_find_id(cl->topology, cl->node_id, &self) &&
+	    topology_node(cl->topology, self)->eligible;
+}
+
+/* Whether this node has what the eligible nodes have. One that waits for its keys has compared
+ * with each of them by the present list. It waits for its disk only while others serve its keys. */
+static bool
+has_all_items(const struct membership_thread *t)
+{
+	const struct cluster *cl = t->cluster;
+	const uint64_t epoch = topology_epoch(cl->topology);
+
+	if (recovery_is_source(cl))
+		return true;
+	if (!t->settle.lost)
+		return lacks(t, 1, false, is_ineligible) == REPLICATE_LACKS_NONE;
+	/* Until then items may go that have just come (server/replicate/mark.c). */
+	return replicate_marked_epoch(cl->replicate) == epoch &&
+	    !replicate_discards(cl->replicate) &&
+	    (t->learner.complete_in == epoch || is_eligible(cl)) &&
+	    lacks(t, epoch, true, is_ineligible) == REPLICATE_LACKS_NONE;
+}
+
+/* The same as settle_tick where keepers vote: who has lost its keys asks for them, and takes clients at once, since others answer for
+ * it. */
+static void
+settle_by_vote(struct membership_thread *t)
+{
+	struct settle *s = &t->settle;
+	bool has_all;
+
+	store_relaxed(&t->cluster->returning, s->lost || !votes_rule(t->cluster));
+	if (s->state == SETTLE_DONE && !s->lost)
+		return;
+	has_all = has_all_items(t);
+	if (has_all && s->lost && !room_refuses_keys(t->cluster) && !unfit_refuses_keys(t) &&
+	    recovery_may_ask_for_keys(t->cluster))
+		votes_ready(t);
+	if (s->state != SETTLE_DONE && (has_all || monotonic_ms() - s->begun >= SETTLE_MS))
+		open_to_all(t, SETTLE_DONE);
+}
+
+bool
+settle_has_caught_up(const struct membership_thread *t)
+{
+	const struct cluster *cl = t->cluster;
+	const uint64_t epoch = topology_epoch(cl->topology);
+
+	return replicate_marked_epoch(cl->replicate) == epoch &&
+	    lacks(t, epoch, true, is_ineligible_and_down) == REPLICATE_LACKS_NONE;
+}
+
+/* ---------------------------------------------------------------- word for the service manager */
+
+/* Between two calls that tell that it is not done yet. */
+#define TELL_MS 5000u
+
+/* Whether the keeper has still to tell who owns the keys of this node: the voters have made lists that it has not learned. */
+static bool
+is_to_hear(const struct membership_thread *t)
+{
+	uint64_t epoch = topology_epoch(t->cluster->topology);
+
+	if (votes_rule(t->cluster))
+		return !t->votes.followed;
+	return votes_may_rule(t->cluster) && (epoch > 1 || t->known.epoch > 1);
+}
+
+/* Whether this node can get no further before more nodes are started. It must not hold up whoever
+ * starts them one after the other. */
+static bool
+awaits_start_of_others(const struct membership_thread *t)
+{
+	const struct cluster *cl = t->cluster;
+	const struct topology *top = cl->topology;
+	const bool stuck = recovery_is_pending(cl) || recovery_is_held(cl) ||
+	    (votes_rule(cl) && load_relaxed(&cl->keeper.page->minority));
+	bool awaited = false;
+
+	for (unsigned i = 0; i < topology_count(top); i++) {
+		const struct topology_node *node = topology_node(top, i);
+
+		awaited |= node->id != cl->node_id && (stuck || node->eligible) &&
+		    !known_has_met(&t->known, node->id) && is_away(t, node->id);
+	}
+	return awaited &&
+	    (stuck || (t->settle.lost && lacks(t, 1, false, is_down) == REPLICATE_LACKS_NONE));
+}
+
+/* Whether this node has all that those which answer have of its keys, and owns these. */
+static bool
+is_whole(const struct membership_thread *t)
+{
+	const struct cluster *cl = t->cluster;
+	const struct topology *top = cl->topology;
+
+	if (awaits_start_of_others(t))
+		return true;
+	if (is_to_hear(t) || load_relaxed(&cl->withheld))
+		return false;
+	/* One that owns nothing by an operator's word gets no keys, and waits for nothing. */
+	if (t->settle.state != SETTLE_DONE || t->settle.lost || joining_goes_on(t) ||
+	    replicate_marked_epoch(cl->replicate) != topology_epoch(top))
+		return false;
+	return lacks(t, 1, false, is_down) == REPLICATE_LACKS_NONE;
+}
+
+void
+settle_tell(struct membership_thread *t)
+{
+	struct settle *s = &t->settle;
+	void (*tell)(struct server *, bool) = load_acquire(&s->whole);
+	uint64_t now = monotonic_ms();
+	bool whole;
+
+	ASSERT(membership_thread_is_own(t));
+	if (tell == NULL)
+		return;
+	whole = is_whole(t);
+	if (!whole && now - s->told < TELL_MS)
+		return;
+	s->told = now;
+	s->was_whole = whole;
+	tell(t->cluster->server, whole);
+	if (whole)
+		store_relaxed(&s->whole, (void (*)(struct server *, bool))NULL);
+}
+
+/* ---------------------------------------------------------------- ticks */
+
+void
+settle_tick(struct membership_thread *t)
+{
+	const struct topology *top = t->cluster->topology;
+	struct settle *s = &t->settle;
+	uint64_t now = monotonic_ms();
+	bool owns;
+	enum replicate_lack lack;
+	unsigned self;
+
+	ASSERT(membership_thread_is_own(t));
+	if (s->begun == 0)
+		s->begun = now;
+	if (votes_may_rule(t->cluster)) {
+		settle_by_vote(t);
+		return;
+	}
+	store_relaxed(&t->cluster->returning, false);
+	if (s->state == SETTLE_DONE || recovery_is_pending(t->cluster))
+		return;
+	if (!topology_find_id(top, t->cluster->node_id, &self) ||
+	    (!s->joins &&
+		(topology_options(top)->replicas == 0 ||
+		    (recovery_is_source(t->cluster) && topology_node(top, self)->eligible)))) {
+		open_to_all(t, SETTLE_DONE);
+		return;
+	}
+	owns = topology_node(top, self)->eligible;
+	if (owns && s->unmarked > 0) {
+		if (now - s->unmarked >= STAND_MS)
+			open_to_all(t, SETTLE_DONE);
+		return;
+	}
+	lack = s->joins ? lack_of_new_node(t) : look_around(t, s->marked > 0 ? s->marked : 1);
+	if (lack == REPLICATE_LACKS_NONE && room_is_short(t->cluster))
+		lack = REPLICATE_LACKS;
+	if (lack == REPLICATE_LACKS_NONE)
+		take_back(t, self);
+	else if (lack == REPLICATE_LACKS && !owns && s->state == SETTLE_LEARNS)
+		stay_marked(t);
+	else if (lack == REPLICATE_LACKS && owns &&
+	    (s->marked > 0 || now - s->begun >= SETTLE_MS + TURN_MS * (self % TURNS)))
+		hand_over(t, self);
+}

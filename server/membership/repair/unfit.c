@@ -1,0 +1,70 @@
+/* server/membership/repair/unfit.c: see unfit.h. */
+#include "server/membership/repair/unfit.h"
+
+#include "base/log.h"
+#include "server/core/server.h"
+#include "server/journal/journal.h"
+#include "server/membership/impl.h"
+#include "server/replicate/admission.h"
+
+#define LOOK_MS 100u
+#define LOG_MS  10000u
+#define BAD_MS  1000u /* a disk counts as bad, or as good again, after so long */
+
+static void
+report(struct membership_thread *t, uint64_t node_id, const char *why)
+{
+	const struct topology *top = t->cluster->topology;
+	struct unfit *u = &t->unfit;
+	struct slice name;
+	unsigned index;
+
+	if (!topology_find_id(top, node_id, &index) || !topology_node(top, index)->eligible ||
+	    topology_node(top, index)->witness)
+		return;
+	votes_report_unfit(t, node_id);
+	if (u->logged != 0 && u->looked < u->logged + LOG_MS)
+		return;
+	u->logged = u->looked;
+	name = topology_node_name(top, index);
+	log_warn(
+	    "node %.*s blocks writes because %s; asking the voters to drain it until it recovers",
+	    (int)name.len, name.ptr, why);
+}
+
+void
+unfit_tick(struct membership_thread *t)
+{
+	struct cluster *cl = t->cluster;
+	struct unfit *u = &t->unfit;
+
+	ASSERT(membership_thread_is_own(t));
+	if (!topology_is_durable(cl->topology) || !votes_rule(cl) || cl->server->journal == NULL ||
+	    monotonic_ms() < u->looked + LOOK_MS)
+		return;
+	u->looked = monotonic_ms();
+	if (journal_write_state(cl->server->journal) == JOURNAL_OK) {
+		u->bad_since = 0;
+		report(t, admission_take_blocker(cl->replicate),
+		    "its replication or its disk stays behind");
+		return;
+	}
+	(void)admission_take_blocker(cl->replicate);
+	if (u->bad_since == 0)
+		u->bad_since = u->looked;
+	u->bad_until = u->looked + BAD_MS;
+	if (u->looked >= u->bad_since + BAD_MS)
+		report(t, cl->node_id, "its disk is slow, full or failing");
+}
+
+/* Nobody else serves the keys of an eligible node, so it may as well serve reads. */
+bool
+unfit_refuses_keys(const struct membership_thread *t)
+{
+	const struct topology *top = t->cluster->topology;
+	unsigned self;
+
+	return t->unfit.looked < t->unfit.bad_until && topology_is_durable(top) &&
+	    topology_find_id(top, t->cluster->node_id, &self) &&
+	    !topology_node(top, self)->eligible;
+}

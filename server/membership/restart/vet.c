@@ -1,0 +1,256 @@
+/* server/membership/restart/vet.c: see vet.h. */
+#include "server/membership/restart/vet.h"
+
+#include <limits.h>
+#include <unistd.h>
+
+#include "base/atomics.h"
+#include "base/buffer.h"
+#include "base/log.h"
+#include "cluster/agreement/agreement.h"
+#include "cluster/agreement/job.h"
+#include "server/core/server.h"
+#include "server/journal/peek.h"
+#include "server/keeper/state_dir.h"
+#include "server/membership/impl.h"
+#include "server/membership/restart/logged.h"
+#include "server/membership/restart/saved.h"
+#include "server/settings/settings_error.h"
+
+#define LACKS_OPTION                                                                               \
+	"the cluster is durable, but this node lacks --durable; add that option and --data-dir, "  \
+	"or --no-durable to turn the mode off for the whole cluster"
+#define OWN_DIRECTORY "or give this node its own directory or an empty one"
+#define HOW_TO_GROW                                                                                \
+	"start it without --join and with only itself in --peers, and then the other nodes with "  \
+	"--join. If the cluster already has its items, empty the directory"
+
+struct start {
+	const struct settings *settings;
+	const struct topology *given; /* by --peers or --join */
+	uint64_t node;
+	char *error;
+	bool votes_fit;
+	bool has_moved; /* some file has none of the given addresses */
+};
+
+static bool
+lacks_option(const struct settings *s, const struct topology *t)
+{
+	return topology_is_durable(t) && !s->durable && !s->given[SETTING_durable] && !s->sidecar;
+}
+
+/* ---------------------------------------------------------------- whose files these are */
+
+static bool
+shares_address(const struct topology *a, const struct topology *b)
+{
+	for (unsigned i = 0, index; i < topology_count(a); i++) {
+		const struct topology_node *node = topology_node(a, i);
+
+		if (topology_find_id(b, node->id, &index) &&
+		    slice_equal(topology_node(b, index)->host, node->host) &&
+		    topology_node(b, index)->port == node->port)
+			return true;
+	}
+	return false;
+}
+
+/* The operator creates this file to confirm that all nodes have new addresses. */
+static const char *
+name_moved(const struct settings *s, char path[PATH_MAX])
+{
+	(void)snprintf(
+	    path, PATH_MAX, "%s/moved", s->data_dir != NULL ? s->data_dir : s->state_dir);
+	return path;
+}
+
+/* Clusters often have the default --cluster-id and the same node names, so addresses count too. */
+static bool
+is_same_cluster(struct start *s, const char *directory, const struct topology *saved)
+{
+	const struct topology_options *options = topology_options(saved);
+	char path[PATH_MAX];
+
+	if (lacks_option(s->settings, saved))
+		return fail(s->error, LACKS_OPTION);
+	if (!slice_equal(options->cluster, topology_options(s->given)->cluster))
+		return fail(s->error,
+		    "%s belongs to the cluster %.*s; restore --cluster-id, " OWN_DIRECTORY,
+		    directory, (int)options->cluster.len, options->cluster.ptr);
+	if (!topology_same_kind(saved, s->given))
+		return fail(s->error,
+		    "%s was written with the ring %s, and another ring would misplace its items; "
+		    "restore --ring and --hash-tags",
+		    directory, ring_kind_name(options->kind));
+	if (topology_count(saved) == 1 || shares_address(saved, s->given))
+		return true;
+	s->has_moved = true;
+	return access(name_moved(s->settings, path), F_OK) == 0 ||
+	    fail(s->error,
+		"%s belongs to a cluster at other addresses; if all nodes have moved, create the "
+		"file %s, " OWN_DIRECTORY,
+		directory, path);
+}
+
+static bool
+is_same_node(const struct start *s, const struct saved *saved)
+{
+	struct slice name = SLICE_LITERAL("no longer a member");
+	unsigned index;
+
+	if (topology_find_id(saved->topology, saved->node, &index))
+		name = topology_node_name(saved->topology, index);
+	return saved->node == s->node ||
+	    fail(s->error, "%s belongs to another node (%.*s); restore --node, " OWN_DIRECTORY,
+		s->settings->data_dir, (int)name.len, name.ptr);
+}
+
+/* A state_dir_visitor. Nodes may share a state directory. */
+static void
+check_votes(void *start, uint64_t node, const struct topology *t, bool is_voted)
+{
+	struct start *s = start;
+	const struct settings *settings = s->settings;
+
+	if (node == s->node && is_voted && (settings->durable || topology_is_durable(t)))
+		s->votes_fit &= is_same_cluster(
+		    s, settings->state_dir != NULL ? settings->state_dir : settings->data_dir, t);
+}
+
+/* ---------------------------------------------------------------- the members */
+
+static bool
+can_vote(const struct start *s, const struct topology *t)
+{
+	if (!s->settings->durable || topology_count(t) == 1 ||
+	    agreement_suits(t, s->settings->authority != NULL))
+		return true;
+	if (topology_options(t)->replicas == 0)
+		return fail(s->error,
+		    "--durable: the cluster has no replicas; run `ringctl replicas 1` first");
+	return fail(s->error,
+	    "--durable: two nodes cannot decide which of them has the last writes; add a third "
+	    "node, a --witness or --authority=etcd:URL first");
+}
+
+/* Beside a longer --peers, the files of a cluster of one may be an old copy (lone.h). */
+static bool
+may_resume(const struct start *s, const struct topology *saved)
+{
+	if (topology_count(saved) == 1 && topology_count(s->given) > 1)
+		return fail(s->error,
+		    "%s belongs to a cluster of one node; to grow it, " HOW_TO_GROW,
+		    s->settings->data_dir);
+	if (!can_vote(s, saved))
+		return false;
+	if (s->settings->peers != NULL &&
+	    (!job_is_reached(saved, s->given) ||
+		topology_options(saved)->points != topology_options(s->given)->points))
+		log_warn(
+		    "--peers, --replicas or --ring-points differs from the cluster's; starting with "
+		    "the saved topology of %zu nodes. Change a durable cluster with --join, "
+		    "`ringctl nodes` or `ringctl replicas`",
+		    topology_count(saved));
+	return true;
+}
+
+/* A node that joins a cluster of one waits for a third node (growth.h). */
+static bool
+may_begin(const struct start *s)
+{
+	return (s->settings->join != NULL && topology_options(s->given)->replicas > 0) ||
+	    can_vote(s, s->given);
+}
+
+/* Before a new cluster's first vote there are no items, and a mistake in --peers can be corrected. */
+bool
+vet_is_binding(const struct settings *s, const struct topology *saved, bool complete)
+{
+	return topology_is_durable(saved) ||
+	    (s->durable && (complete || topology_epoch(saved) > 1 || topology_count(saved) == 1));
+}
+
+static bool
+check_note(struct start *s, const struct saved *saved, bool complete)
+{
+	unsigned self;
+
+	if (!vet_is_binding(s->settings, saved->topology, complete))
+		return may_begin(s);
+	if (!is_same_cluster(s, s->settings->data_dir, saved->topology) || !is_same_node(s, saved))
+		return false;
+	return topology_find_id(saved->topology, s->node, &self) ? may_resume(s, saved->topology)
+								 : may_begin(s);
+}
+
+static bool
+check_journal(struct start *s, struct journal *journal)
+{
+	struct buffer note = {0};
+	struct saved saved = {0};
+	struct topology *t;
+	bool has_keys = false, complete = false, good;
+
+	if (journal != NULL && !journal_peek(journal, &note, &has_keys))
+		good = fail(s->error, "cannot read the journal: out of memory");
+	else if (logged_decode_saved(&saved, &complete, buffer_bytes(&note)))
+		good = check_note(s, &saved, complete);
+	else if (s->settings->durable && has_keys && topology_count(s->given) > 1)
+		good = fail(s->error,
+		    "%s has the items of a standalone server; to keep them, " HOW_TO_GROW,
+		    s->settings->data_dir);
+	else
+		good = may_begin(s);
+	t = (struct topology *)(uintptr_t)saved.topology;
+	if (t != NULL && topology_count(t) > 1)
+		journal_expect_peers(journal);
+	topology_free(&t);
+	buffer_fini(&note);
+	return good;
+}
+
+bool
+vet_start(const struct cluster *cl, const struct settings *s, struct journal *journal, char *error)
+{
+	const char *state_dir = s->state_dir != NULL ? s->state_dir : s->data_dir;
+	struct start start = {s, cl->topology, cl->node_id, error, true, false};
+	char path[PATH_MAX];
+
+	if (s->sidecar)
+		return true;
+	if (lacks_option(s, cl->topology))
+		return fail(error, LACKS_OPTION);
+	/* The journal itself stops a node that has lost the option, so a cache need not look. */
+	if (!check_journal(&start, s->given[SETTING_durable] ? journal : NULL))
+		return false;
+	if (state_dir != NULL)
+		state_dir_visit(state_dir, check_votes, &start);
+	if (s->durable && state_dir != NULL && start.votes_fit && !start.has_moved)
+		(void)unlink(name_moved(s, path));
+	return start.votes_fit;
+}
+
+/* ---------------------------------------------------------------- while running */
+
+bool
+vet_topology(struct membership_thread *t, const struct topology *top)
+{
+	const struct server *server = t->cluster->server;
+
+	if (!lacks_option(server->settings, top))
+		return true;
+	if (vet_has_refused(t->cluster))
+		return false;
+	log_error(LACKS_OPTION);
+	store_relaxed(&t->join.refused, true);
+	if (server->hooks.shutdown != NULL)
+		server->hooks.shutdown(server->hooks.context, false);
+	return false;
+}
+
+bool
+vet_has_refused(const struct cluster *cl)
+{
+	return load_relaxed(&cl->thread->join.refused);
+}

@@ -1,0 +1,33 @@
+/* server/membership/restart/vet.h: refuses a start or a join that would break the promise of --durable.
+ *
+ * The checks run before the keeper starts and the journal is loaded, so a refusal changes no file,
+ * and no peer learns a vote or a flush from the wrong directory.
+ */
+#ifndef SERVER_MEMBERSHIP_RESTART_VET_H
+#define SERVER_MEMBERSHIP_RESTART_VET_H
+
+#include <stdbool.h>
+
+struct cluster;
+struct journal;
+struct membership_thread;
+struct settings;
+struct topology;
+
+/* Compares the first topology of CL with the settings and the files. JOURNAL is open, or NULL. False
+ * with the reason and the remedy in ERROR. For the main thread. */
+bool vet_start(
+    const struct cluster *cl, const struct settings *s, struct journal *journal, char *error);
+
+/* Whether a node must start with the topology SAVED in its journal, whatever --peers says. COMPLETE
+ * is the result of logged_was_complete. */
+bool vet_is_binding(const struct settings *s, const struct topology *saved, bool complete);
+
+/* Whether this node may adopt TOP. If not, the server begins to exit: a node without files learns
+ * only from its peers that it lacks --durable. For the cluster thread. */
+bool vet_topology(struct membership_thread *t, const struct topology *top);
+
+/* Whether vet_topology has refused one. Any thread. */
+bool vet_has_refused(const struct cluster *cl);
+
+#endif

@@ -1,0 +1,544 @@
+/* server/membership/status/stats.c: see stats.h.
+ *
+ * Nodes tell each other figures as lines "<name> <value>\n". `stats cluster` asks every other node for them, and tells
+ * them when the last answer has come or failed.
+ */
+#include "server/membership/status/stats.h"
+
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "cluster/compat_state.h"
+#include "cluster/topology.h"
+#include "server/core/clock.h"
+#include "server/core/counters.h"
+#include "server/core/report.h"
+#include "server/core/worker.h"
+#include "server/exec/exec.h"
+#include "server/link/link.h"
+#include "server/link/sidecar.h"
+#include "server/membership/changes/halt.h"
+#include "server/membership/changes/promotion.h"
+#include "server/membership/changes/regroup.h"
+#include "server/membership/epochs/blocker.h"
+#include "server/membership/epochs/votes.h"
+#include "server/membership/membership.h"
+#include "server/membership/repair/room.h"
+#include "server/membership/status/coverage.h"
+#include "server/membership/upgrade/compat.h"
+#include "server/membership/upgrade/downgrade.h"
+#include "server/replicate/attach.h"
+#include "server/replicate/replicate.h"
+#include "server/stats/stats.h"
+#include "server/tls/tls.h"
+
+/* Room for the lines of one node. */
+#define FIGURES_MAX 2560u
+
+/* ---------------------------------------------------------------- this node's figures */
+
+/* Finds how far the node is behind that is furthest behind this one, and since when a comparison is due. */
+static struct replicate_stats
+worst_lag(const struct cluster_worker *cw)
+{
+	struct replicate_stats worst = {0}, one;
+
+	for (unsigned i = 0; cw->cluster->replicate != NULL && i < topology_count(cw->topology);
+	     i++) {
+		if (i == cw->self)
+			continue;
+		replicate_stats(cw->cluster->replicate, topology_node(cw->topology, i)->id, &one);
+		replicate_stats_hide_down(&one);
+		if (one.lag_operations > worst.lag_operations)
+			worst.lag_operations = one.lag_operations;
+		if (one.lag_us > worst.lag_us)
+			worst.lag_us = one.lag_us;
+		if (one.due_us > worst.due_us)
+			worst.due_us = one.due_us;
+	}
+	if (worst.due_us == 0 && load_relaxed(&cw->cluster->returning))
+		worst.due_us = 1;
+	return worst;
+}
+
+/* ALL - SOME. The two are counted one after the other, so SOME can be more for a moment. */
+static uint64_t
+less(uint64_t all, uint64_t some)
+{
+	return all > some ? all - some : 0;
+}
+
+static uint64_t
+certificate_expiry(const struct server *server)
+{
+	struct tls_figures tls = {0};
+
+	if (server->tls != NULL)
+		tls_figures(server->tls, &tls);
+	return tls.ends;
+}
+
+/* Writes the lines about JOURNAL, which may be NULL, to TEXT with SIZE bytes; returns their length. */
+static size_t
+write_journal_figures(struct journal *journal, char *text, size_t size)
+{
+	struct journal_stats s;
+
+	if (journal == NULL)
+		return 0;
+	journal_stats(journal, &s);
+	return (size_t)snprintf(text, size,
+	    "journal_state %s\njournal_behind_seconds %llu\njournal_bytes %llu\n",
+	    journal_state_name(s.state), (unsigned long long)s.behind_seconds,
+	    (unsigned long long)s.bytes);
+}
+
+/* Writes the lines of W's node; returns their length. */
+static size_t
+write_figures(const struct worker *w, char text[FIGURES_MAX])
+{
+	const struct server *server = w->server;
+	struct replicate_stats lag = worst_lag(w->cluster);
+	struct votes_figures votes = votes_figures(server->cluster);
+	const struct health_report health = health_read(w->server);
+	struct store_stats store;
+	struct counters sum;
+	size_t len = 0;
+
+	ASSERT(worker_is_own(w));
+	store_stats(server->store, &store);
+	counters_sum(server, &sum);
+#define NODE_STAT(name, kind, unit, value, help)                                                   \
+	len += (size_t)snprintf(                                                                   \
+	    text + len, FIGURES_MAX - len, #name " %llu\n", (unsigned long long)(value));
+#include "server/membership/tbl/node_stats.h"
+#undef NODE_STAT
+	len += room_write_figures(
+	    server->cluster, w->cluster->topology, text + len, FIGURES_MAX - len);
+	len += blocker_write_figures(server->cluster, text + len, FIGURES_MAX - len);
+	len += write_journal_figures(server->journal, text + len, FIGURES_MAX - len);
+	len += (size_t)snprintf(text + len, FIGURES_MAX - len,
+	    "health %s\nhealth_reason %s\nrelease " PACKAGE_VERSION "\n", health_name(health.state),
+	    health.state == HEALTH_OK ? "none" : health.reason);
+	ASSERT(len < FIGURES_MAX);
+	return len;
+}
+
+/* ---------------------------------------------------------------- jobs */
+
+static void
+tell_job(struct stats_sink *sink, struct job_board *board)
+{
+	const struct stats_label *label = NULL;
+	enum map_job_state state;
+	char *goal;
+	uint64_t id = job_board_read(board, &state, &goal);
+
+	STAT(job, GAUGE, "number", id, "ID of the latest membership change; 0 if there was none");
+	STAT_TEXT(job_state, TEXT, "", slice_of_string(job_state_name(state)),
+	    "state of that change: runs, done or cancelled");
+	STAT_TEXT(job_goal, TEXT, "", slice_of_string(goal != NULL ? goal : ""),
+	    "target topology of the running change");
+	free(goal);
+}
+
+/* ---------------------------------------------------------------- asked by another node, or by an operator */
+
+/* Takes figures as lines "<name> <value>\n" and sends them as replies to the request ID. */
+struct reply_sink {
+	struct stats_sink sink;
+	struct link *link;
+	uint64_t id;
+	size_t len;
+	char text[MAP_GOAL_MAX + 1024];
+};
+
+static void
+send_lines(struct reply_sink *r, uint8_t flags)
+{
+	(void)link_write(r->link, FRAME_REPLY, flags, r->id, slice_of(r->text, r->len));
+	r->len = 0;
+}
+
+static void
+send_text(struct stats_sink *sink, const struct stats_figure *figure,
+    const struct stats_label *label, struct slice value)
+{
+	struct reply_sink *r = (struct reply_sink *)sink;
+	size_t room = (label != NULL ? label->value.len : 0) + strlen(figure->name) + value.len + 4;
+
+	if (room > sizeof(r->text))
+		return;
+	if (room > sizeof(r->text) - r->len)
+		send_lines(r, 0);
+	r->len += (size_t)snprintf(r->text + r->len, sizeof(r->text) - r->len, "%.*s%s%s %.*s\n",
+	    label != NULL ? (int)label->value.len : 0, label != NULL ? label->value.ptr : "",
+	    label != NULL ? ":" : "", figure->name, (int)value.len, value.ptr);
+}
+
+static void tell_voters(struct stats_sink *sink, const struct cluster_worker *cw);
+
+/* Without a body the frame asks for the figures that `stats cluster` has of each node; that is what other nodes ask
+ * for. An operator may ask for "replication", "compat", "job" (which includes the voters), "latency",
+ * "hotkeys", "holders", "misses", "slow", "pools", "losses", "settings" or "config", which nodes that do not know them take for
+ * the same question. */
+bool
+membership_on_stats(struct link *l, const struct frame *frame)
+{
+	struct reply_sink r = {.sink = {.number = stats_number_as_text, .text = send_text},
+	    .link = l,
+	    .id = frame->id};
+
+	if (slice_is(frame->body, "replication")) {
+		replicate_tell_figures(link_worker(l), &r.sink);
+	} else if (slice_is(frame->body, "compat")) {
+		downgrade_tell(link_worker(l)->cluster->cluster, &r.sink);
+	} else if (slice_is(frame->body, "halt")) {
+		halt_tell(link_worker(l), &r.sink);
+	} else if (slice_is(frame->body, "promote")) {
+		promotion_tell(link_worker(l), &r.sink);
+	} else if (slice_is(frame->body, "regroup")) {
+		regroup_tell_progress(link_worker(l), &r.sink);
+	} else if (slice_is(frame->body, "job")) {
+		tell_job(&r.sink, &link_worker(l)->cluster->cluster->job);
+		tell_voters(&r.sink, link_worker(l)->cluster);
+	} else if (slice_is(frame->body, "latency") || slice_is(frame->body, "hotkeys") ||
+	    slice_is(frame->body, "misses") || slice_is(frame->body, "slow") ||
+	    slice_is(frame->body, "holders") || slice_is(frame->body, "settings") ||
+	    slice_is(frame->body, "config") || slice_is(frame->body, "pools") ||
+	    slice_is(frame->body, "losses")) {
+		(void)stats_group_tell(
+		    link_worker(l), stats_group_find(link_worker(l), frame->body), &r.sink);
+	} else {
+		r.len = write_figures(link_worker(l), r.text);
+	}
+	send_lines(&r, FRAME_LAST);
+	return true;
+}
+
+/* ---------------------------------------------------------------- asking all nodes */
+
+enum answer { ANSWER_AWAITED, ANSWER_HERE, ANSWER_NONE };
+
+struct node_answer {
+	struct pending_call pending_call;
+	uint64_t id; /* of the node */
+	struct nodes_cursor *cursor;
+	enum answer state;
+	size_t len;
+	char text[FIGURES_MAX];
+};
+
+/* The figures of all nodes, for CONN. Each node that was asked has a pending call, whose answer counts AWAITED down. */
+struct nodes_cursor {
+	struct stats_cursor base;
+	struct conn *conn;
+	unsigned count, awaited;
+	struct node_answer nodes[];
+};
+
+static void
+answered(struct node_answer *a, enum answer state)
+{
+	ASSERT(a->state == ANSWER_AWAITED && a->cursor->awaited > 0);
+	a->state = state;
+	if (--a->cursor->awaited == 0)
+		conn_wake(a->cursor->conn);
+}
+
+static void
+on_reply(struct pending_call *t, uint8_t flags, struct slice body, bool last)
+{
+	struct node_answer *a = (struct node_answer *)t;
+
+	if (body.len <= sizeof(a->text) - a->len) {
+		memcpy(a->text + a->len, body.ptr, body.len);
+		a->len += body.len;
+	}
+	if (last)
+		answered(a, flags == FRAME_LAST ? ANSWER_HERE : ANSWER_NONE);
+}
+
+static void
+on_fail(struct pending_call *t, enum link_failure why)
+{
+	(void)why;
+	answered((struct node_answer *)t, ANSWER_NONE);
+}
+
+static const struct pending_call_kind answers = {.reply = on_reply, .fail = on_fail};
+
+bool
+membership_ask_stats(struct link *l, struct pending_call *call, struct slice group)
+{
+	uint64_t id;
+
+	if (l == NULL || !link_up(l) || (id = link_expect(l, call)) == 0)
+		return false;
+	if (link_write(l, FRAME_STATS, 0, id, group))
+		return true;
+	link_cancel(call);
+	return false;
+}
+
+/* ---------------------------------------------------------------- telling their figures */
+
+static const struct stats_figure node_figures[] = {
+#define NODE_STAT(name, kind, unit, value, help) {#name, STATS_##kind, unit, help, false},
+#include "server/membership/tbl/node_stats.h"
+#undef NODE_STAT
+    {"journal_state", STATS_TEXT, "", "state of the journal: ok, behind, full or failed", false},
+    {"journal_behind_seconds", STATS_GAUGE, "seconds",
+	"age of the oldest write that the journal has not synced", false},
+    {"journal_bytes", STATS_GAUGE, "bytes", "size of the log in --data-dir", false},
+    {"cannot_store", STATS_TEXT, "", "why the node lacks room for some of its items", false},
+    {"awaits_room", STATS_GAUGE, "number",
+	"1 if a join, failback or job waits for that room, otherwise 0", false},
+    {"change_blocked", STATS_TEXT, "",
+	"the transaction for which a topology change waits, or was just given up", false},
+    {"health", STATS_TEXT, "", "ok, or the name of the node's fault", false},
+    {"health_reason", STATS_TEXT, "", "description of the fault, or none", false},
+    {"release", STATS_TEXT, "", "Ringcache release", false},
+};
+
+/* Tells one line of a node. A node of another version may have figures that this one does not know: these are told
+ * as texts. */
+static void
+tell_line(
+    struct stats_sink *sink, const struct stats_label *node, struct slice name, struct slice value)
+{
+	char text[64];
+	const struct stats_figure unknown = {
+	    text, STATS_TEXT, "", "statistic reported by a different version", false};
+	uint64_t number;
+
+	for (size_t i = 0; i < sizeof(node_figures) / sizeof(node_figures[0]); i++) {
+		if (slice_is(name, node_figures[i].name) && node_figures[i].kind == STATS_TEXT) {
+			stats_text(sink, &node_figures[i], node, value);
+			return;
+		}
+		if (slice_is(name, node_figures[i].name) && number_parse_u64(value, &number)) {
+			stats_number(sink, &node_figures[i], node, number);
+			return;
+		}
+	}
+	(void)snprintf(text, sizeof(text), "%.*s", (int)name.len, name.ptr);
+	stats_text(sink, &unknown, node, value);
+}
+
+bool
+membership_next_stat(struct slice *text, struct slice *name, struct slice *value)
+{
+	const char *end = text->len > 0 ? memchr(text->ptr, '\n', text->len) : NULL;
+	const char *space = end != NULL ? memchr(text->ptr, ' ', (size_t)(end - text->ptr)) : NULL;
+
+	if (space == NULL)
+		return false;
+	*name = slice_of(text->ptr, (size_t)(space - text->ptr));
+	*value = slice_of(space + 1, (size_t)(end - space - 1));
+	slice_advance(text, (size_t)(end + 1 - text->ptr));
+	return true;
+}
+
+/* Tells all lines, up to one that is none. */
+static void
+tell_lines(struct stats_sink *sink, const struct stats_label *node, struct slice text)
+{
+	struct slice name, value;
+
+	while (membership_next_stat(&text, &name, &value))
+		tell_line(sink, node, name, value);
+}
+
+static void
+tell_node(struct stats_sink *sink, const struct cluster_worker *cw, const struct node_answer *a,
+    unsigned index)
+{
+	static const char *const states[] = {
+	    [ANSWER_HERE] = "linked",
+	    [ANSWER_NONE] = "unreachable",
+	};
+	const struct stats_label node = {"node", topology_node_name(cw->topology, index)};
+	const struct stats_label *label = &node;
+	const char *state = index == cw->self ? "self" : states[a->state];
+	char id[17];
+
+	ASSERT(a->state != ANSWER_AWAITED);
+	(void)snprintf(
+	    id, sizeof(id), "%016llx", (unsigned long long)topology_node(cw->topology, index)->id);
+	STAT_TEXT(id, TEXT, "", slice_of_string(id), "the node's ID in the cluster");
+	STAT_TEXT(state, TEXT, "", slice_of_string(state),
+	    "self or linked if the node is up; unreachable if it is down, in which case it has no other statistics");
+	tell_lines(sink, label, slice_of(a->text, a->len));
+}
+
+/* Tells the list as tools of version 0.1.0 can read it, and as it is where they cannot. */
+static void
+tell_list(struct stats_sink *sink, const struct topology *t)
+{
+	const struct stats_label *label = NULL;
+	struct slice list = topology_encode(t), full = {NULL, 0};
+	char *text = topology_is_plain(t) ? NULL : malloc(TOPOLOGY_TEXT_MAX);
+
+	if (text != NULL) {
+		full = list;
+		list = slice_of(text, topology_write_plain(t, topology_epoch(t), text));
+	}
+	STAT_TEXT(topology, TEXT, "", list, "the topology, without zones and re-replication marks");
+	STAT_TEXT(full_topology, TEXT, "", full,
+	    "the full topology, if it has zones or re-replication marks");
+	free(text);
+}
+
+/* Returns the zone whose failure would end the quorum; empty if there is none, or only one zone. */
+static struct slice
+majority_zone(const struct topology *t, const struct map_set *voters, uint64_t count)
+{
+	unsigned seats[TOPOLOGY_NODES_MAX] = {0};
+
+	for (unsigned i = 0; i < topology_count(t) && topology_zones(t) > 1; i++) {
+		const struct topology_node *node = topology_node(t, i);
+
+		if (map_set_has(voters, i) && ++seats[node->zone_index] > count / 2)
+			return node->zone.len > 0 ? node->zone : SLICE_LITERAL("(none)");
+	}
+	return SLICE_LITERAL("");
+}
+
+static void
+tell_voters(struct stats_sink *sink, const struct cluster_worker *cw)
+{
+	const struct topology *t = cw->topology;
+	const struct map_set voters = votes_voters(cw->cluster, t);
+	const struct stats_label *label = NULL;
+	char names[MAP_VOTERS_MAX * (TOPOLOGY_NAME_MAX + sizeof(",[]:65535"))];
+	size_t len = 0;
+
+	for (unsigned i = 0; i < topology_count(t); i++) {
+		const struct slice name = topology_node_name(t, i);
+
+		if (map_set_has(&voters, i))
+			len += (size_t)snprintf(names + len, sizeof(names) - len, "%s%.*s",
+			    len > 0 ? "," : "", (int)name.len, name.ptr);
+	}
+	STAT_TEXT(
+	    voter_names, TEXT, "", slice_of(names, len), "nodes that vote, separated by commas");
+	STAT_TEXT(voter_majority_zone, TEXT, "",
+	    majority_zone(t, &voters, votes_figures(cw->cluster).voters),
+	    "zone that holds a majority of the voters, if any: its failure stops all writes");
+}
+
+static void
+tell_cluster(struct stats_sink *sink, const struct cluster_worker *cw)
+{
+	const struct topology *t = cw->topology;
+	const struct topology_options *o = topology_options(t);
+	const struct stats_label *label = NULL;
+	struct slice self = {NULL, 0};
+
+	if (cw->self != CLUSTER_NOT_LISTED)
+		self = topology_node_name(t, cw->self);
+	STAT_TEXT(cluster_id, TEXT, "", o->cluster, "cluster name");
+	STAT(epoch, GAUGE, "number", o->epoch, "topology epoch");
+	STAT_TEXT(
+	    ring, TEXT, "", slice_of_string(ring_kind_name(o->kind)), "consistent hashing scheme");
+	STAT(replicas, GAUGE, "copies", o->replicas,
+	    "replicas per item, in addition to the primary");
+	STAT(nodes, GAUGE, "nodes", topology_count(t), "nodes in the topology");
+	STAT_TEXT(self, TEXT, "", self, "this node's name, if it is in the topology");
+	tell_list(sink, t);
+	tell_job(sink, &cw->cluster->job);
+	tell_voters(sink, cw);
+	coverage_tell(sink, cw);
+	STAT_TEXT(upgrade_phase, TEXT, "",
+	    slice_of_string(compat_phase_name(compat_phase(compat_state(cw->cluster)))),
+	    "unmarked; marked once nodes of 0.2.0 are rejected; dropping or closed after ringctl downgrade");
+	regroup_tell_setting(t, sink);
+}
+
+void
+membership_tell_node(struct conn *c, struct stats_sink *sink)
+{
+	const struct cluster_worker *cw = c->worker->cluster;
+	struct stats_label node = {"node", {NULL, 0}};
+	char text[FIGURES_MAX];
+
+	tell_cluster(sink, cw);
+	if (cw->self == CLUSTER_NOT_LISTED)
+		return;
+	node.value = topology_node_name(cw->topology, cw->self);
+	tell_lines(sink, &node, slice_of(text, write_figures(c->worker, text)));
+}
+
+/* Returns the answer of the node with this id; NULL: it was not asked, since it is new in the list. */
+static const struct node_answer *
+answer_of(const struct nodes_cursor *cursor, uint64_t id)
+{
+	for (unsigned i = 0; i < cursor->count; i++)
+		if (cursor->nodes[i].id == id)
+			return &cursor->nodes[i];
+	return NULL;
+}
+
+static enum report_result
+nodes_more(struct stats_cursor *base, struct stats_sink *sink)
+{
+	struct nodes_cursor *cursor = (struct nodes_cursor *)base;
+	const struct cluster_worker *cw = cursor->conn->worker->cluster;
+
+	if (cursor->awaited > 0)
+		return REPORT_PAUSE;
+	tell_cluster(sink, cw);
+	/* The list of nodes may have changed meanwhile. */
+	for (unsigned i = 0; i < topology_count(cw->topology); i++) {
+		const struct node_answer *a = answer_of(cursor, topology_node(cw->topology, i)->id);
+
+		if (a != NULL)
+			tell_node(sink, cw, a, i);
+	}
+	return REPORT_DONE;
+}
+
+static void
+nodes_free(struct stats_cursor *base)
+{
+	struct nodes_cursor *cursor = (struct nodes_cursor *)base;
+
+	for (unsigned i = 0; i < cursor->count; i++)
+		link_cancel(&cursor->nodes[i].pending_call);
+	free(cursor);
+}
+
+struct stats_cursor *
+membership_stats(struct conn *c)
+{
+	struct worker *w = c->worker;
+	const struct topology *t = w->cluster->topology;
+	unsigned count = (unsigned)topology_count(t);
+	struct nodes_cursor *cursor;
+
+	if ((cursor = calloc(1, sizeof(*cursor) + count * sizeof(cursor->nodes[0]))) == NULL)
+		return NULL;
+	*cursor =
+	    (struct nodes_cursor){.base = {nodes_more, nodes_free}, .conn = c, .count = count};
+	for (unsigned i = 0; i < count; i++) {
+		struct node_answer *a = &cursor->nodes[i];
+
+		if (link_to(w, i) != NULL)
+			link_act_for(link_to(w, i), c);
+		a->cursor = cursor;
+		a->id = topology_node(t, i)->id;
+		a->pending_call.kind = &answers;
+		if (i == w->cluster->self) {
+			a->len = write_figures(w, a->text);
+			a->state = ANSWER_HERE;
+		} else if (membership_ask_stats(
+			       link_to(w, i), &a->pending_call, SLICE_LITERAL(""))) {
+			cursor->awaited++;
+		} else {
+			a->state = ANSWER_NONE;
+		}
+	}
+	return &cursor->base;
+}
