@@ -21,6 +21,7 @@ CLEANFILES =
 # What a program of each layer links.
 LIBS_BASE = base/libbase.a
 LIBS_SLAB = slab/libslab.a $(LIBS_BASE) $(URCU_LIBS) $(XXHASH_LIBS) $(ZSTD_LIBS) -lm
+LIBS_ITEMS = items/libitems.a $(LIBS_SLAB)
 LIBS_PROTO = proto/libproto.a $(LIBS_BASE)
 LIBS_CLUSTER = cluster/libcluster.a $(LIBS_BASE) $(LIBCRYPTO_LIBS) $(XXHASH_LIBS)
 LIBS_AGREEMENT = cluster/agreement/libagreement.a $(LIBS_CLUSTER)
@@ -28,10 +29,10 @@ LIBS_AUTH = auth/libauth.a $(LIBS_BASE) $(LIBCRYPTO_LIBS)
 LIBS_NET = net/libnet.a $(LIBS_CLUSTER)
 LIBS_IMPORT = ringctl/import/libparsers.a $(LIBS_BASE) $(JANSSON_LIBS) $(LIBCRYPTO_LIBS)
 # The rooms of the server, from the top down: each calls those behind it only.
-LIBS_JOURNAL = server/journal/libjournal.a cluster/libcluster.a $(LIBS_SLAB)
+LIBS_JOURNAL = server/journal/libjournal.a cluster/libcluster.a $(LIBS_ITEMS)
 LIBS_SETTINGS = server/settings/libsettings.a server/journal/libjournal.a \
 	net/libnet.a auth/libauth.a cluster/agreement/libagreement.a \
-	cluster/libcluster.a slab/libslab.a proto/libproto.a $(LIBS_BASE) \
+	cluster/libcluster.a items/libitems.a slab/libslab.a proto/libproto.a $(LIBS_BASE) \
 	$(LIBCRYPTO_LIBS) $(LIBEVENT_LIBS) $(LIBURING_LIBS) $(LUA_LIBS) $(SASL_LIBS) $(URCU_LIBS) $(XXHASH_LIBS) $(ZSTD_LIBS) -lm
 LIBS_CORE = server/core/libcore.a server/tls/libtls.a $(LIBS_SETTINGS)
 LIBS_IO = server/io/libio.a $(LIBS_CORE)
@@ -56,6 +57,7 @@ LIBS_SERVER = server/main/libmain.a $(LIBS_HTTP)
 
 include base/Makefile.inc
 include slab/Makefile.inc
+include items/Makefile.inc
 include proto/Makefile.inc
 include proto/resp/Makefile.inc
 include cluster/Makefile.inc

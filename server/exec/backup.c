@@ -2,11 +2,12 @@
  *
  * The reply is a report: the store is scanned a few buckets at a time, as fast as the client reads.
  * The scan counts no hit and changes no item. Large values are sent from the store without a copy.
- * A visitor cannot open a structure, so it notes the key, which is exported before the next step.
+ * A visitor cannot open a structure, so it defers the key, which is exported before the next step.
  */
 #include <stdlib.h>
 
 #include "base/number.h"
+#include "items/scan.h"
 #include "server/command/outcome.h"
 #include "server/command/routes.h"
 #include "server/core/report.h"
@@ -22,16 +23,12 @@
 struct backup {
 	struct conn_report report;
 	struct conn *conn;
-	struct store_scan scan;
+	struct item_scan scan;
 	const struct share_ops *ops; /* NULL on a standalone server */
 	struct key_share *share;
 	int64_t wall_zero; /* Unix time at which the store's clock was 0 */
 	int64_t epoch_ms;  /* the same in milliseconds */
-	bool is_scanned;
 
-	struct buffer noted; /* keys of structures, each with its length */
-	size_t noted_at;     /* of the next one */
-	char name[STORE_KEY_MAX];
 	struct object_export object;
 	bool is_exporting, has_leads;
 	size_t sent;     /* of object.bytes */
@@ -94,38 +91,20 @@ send_item(const struct backup *b, const struct store_key *key, const struct stor
 	}
 }
 
-static void
-visit(void *context, const struct store_key *key, const struct store_view *view,
-    int slab_class UNUSED)
+static bool
+visit(void *context, const struct store_key *key, const struct store_view *view)
 {
 	struct backup *b = context;
 
 	if (is_provisional(view) ||
 	    (b->ops != NULL && !b->ops->has(b->conn->worker, b->share, key, view)))
-		return;
+		return false;
 	if (view->type == STORE_STRING)
 		send_item(b, key, view);
-	else
-		buffer_append_counted(&b->noted, slice_of(key->data, key->len));
+	return view->type != STORE_STRING;
 }
 
 /* ---------------------------------------------------------------- structures */
-
-static void
-begin_export(struct backup *b)
-{
-	struct slice rest = buffer_bytes(&b->noted), name;
-
-	slice_advance(&rest, b->noted_at);
-	(void)slice_take_counted(&rest, &name);
-	export_begin(&b->object, b->conn,
-	    store_key(b->conn->worker->store, memcpy(b->name, name.ptr, name.len), name.len));
-	b->noted_at = b->noted.len - rest.len;
-	if (rest.len == 0)
-		b->noted.len = b->noted_at = 0;
-	b->is_exporting = true;
-	b->sent = 0;
-}
 
 static void
 send_lead(struct backup *b, struct slice bytes)
@@ -167,61 +146,68 @@ send_exported(struct backup *b)
 		b->sent = e->bytes.len = 0;
 }
 
-static void
-visit_again(struct backup *b)
+/* Returns whether the key has another structure by now. */
+static bool
+visit_again(struct backup *b, const struct store_key *key)
 {
 	struct store_entry entry;
+	bool defers;
 
 	void_leads(b);
-	store_enter_from(b->conn->worker->store, &b->object.key, &entry, STORE_FROM_SELF);
-	if (entry.found)
-		visit(b, &b->object.key, &entry.view, 0);
+	store_enter_from(b->conn->worker->store, key, &entry, STORE_FROM_SELF);
+	defers = entry.found && visit(b, key, &entry.view);
 	store_leave(&entry);
 	b->is_exporting = false;
+	return defers;
 }
 
-static enum report_result
-step_export(struct backup *b)
+/* Sends the next part of the structure under KEY. True after the last one. */
+static bool
+step_export(void *context, const struct store_key *key)
 {
+	struct backup *b = context;
 	struct object_export *e = &b->object;
 
-	if (!b->is_exporting)
-		begin_export(b);
+	if (!b->is_exporting) {
+		ASSERT(!b->has_leads);
+		export_begin(e, b->conn, *key);
+		b->is_exporting = true;
+		b->sent = 0;
+	}
 	if (e->state == EXPORT_UNLOCKED && e->bytes.len == 0)
 		b->effort += export_step(e, PIECE_EFFORT);
-	if (e->state == EXPORT_LOCKED) {
-		void_leads(b);
-		exec_reply(b->conn, SLICE_LITERAL("MORE\r\n"));
-		return REPORT_PAUSE;
-	}
 	if (e->state == EXPORT_GONE)
-		visit_again(b);
+		return !visit_again(b, key);
+	if (e->state == EXPORT_LOCKED)
+		void_leads(b);
 	else if (e->state != EXPORT_NO_MEMORY)
 		send_exported(b);
-	return REPORT_MORE;
+	return !b->is_exporting;
 }
+
+static const struct item_scan_ops backup_ops = {
+    .visit = visit, .take = step_export, .each_once = true};
 
 /* ---------------------------------------------------------------- the report */
 
 static enum report_result
 step(struct backup *b)
 {
-	struct conn *c = b->conn;
+	const uint64_t steps = b->scan.steps;
+	const enum item_scan_result result = item_scan_run(&b->scan, 1);
+	const bool waits = b->object.state == EXPORT_LOCKED;
 
-	if (b->noted.failed || b->object.state == EXPORT_NO_MEMORY) {
-		exec_reply(c, REPLY_NO_MEMORY_OTHER);
+	if (result == ITEM_SCAN_NO_MEMORY || b->object.state == EXPORT_NO_MEMORY) {
+		exec_reply(b->conn, REPLY_NO_MEMORY_OTHER);
 		return REPORT_DONE;
 	}
-	if (b->is_exporting || b->noted.len > 0)
-		return step_export(b);
-	if (b->is_scanned) {
-		exec_reply(c, REPLY_END);
+	if (result == ITEM_SCAN_DONE) {
+		exec_reply(b->conn, REPLY_END);
 		return REPORT_DONE;
 	}
-	b->is_scanned = !store_scan(c->worker->store, &b->scan, visit, b);
-	if (!b->is_scanned && b->scan.next % HEARTBEAT_STEPS == 0)
-		exec_reply(c, SLICE_LITERAL("MORE\r\n"));
-	return REPORT_MORE;
+	if (waits || (b->scan.steps != steps && b->scan.steps % HEARTBEAT_STEPS == 0))
+		exec_reply(b->conn, SLICE_LITERAL("MORE\r\n"));
+	return waits ? REPORT_PAUSE : REPORT_MORE;
 }
 
 static enum report_result
@@ -254,7 +240,7 @@ backup_free(struct conn_report *report)
 	if (b->ops != NULL)
 		b->ops->free(&b->share);
 	export_fini(&b->object);
-	buffer_fini(&b->noted);
+	item_scan_fini(&b->scan);
 	free(b);
 }
 
@@ -291,6 +277,7 @@ backup_begin(struct conn *c)
 		free(b);
 		return false;
 	}
+	item_scan_begin(&b->scan, w->store, &backup_ops, b);
 	reply_first_line(c, digest, node_id);
 	report_begin(c, &b->report);
 	return true;

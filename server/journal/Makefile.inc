@@ -8,7 +8,6 @@ server_journal_libjournal_a_SOURCES = \
 	server/journal/impl.h \
 	server/journal/journal.c server/journal/journal.h \
 	server/journal/kept.c server/journal/kept.h \
-	server/journal/key_list.c server/journal/key_list.h \
 	server/journal/large_string.c \
 	server/journal/load.c \
 	server/journal/lookahead.c server/journal/lookahead.h \

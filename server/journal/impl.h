@@ -13,12 +13,12 @@
 #include <sys/queue.h>
 
 #include "base/lock.h"
+#include "items/scan.h"
 #include "server/journal/bell.h"
 #include "server/journal/buffer.h"
 #include "server/journal/disk.h"
 #include "server/journal/group.h"
 #include "server/journal/journal.h"
-#include "server/journal/key_list.h"
 #include "server/journal/missing.h"
 #include "server/journal/unfinished.h"
 #include "slab/flush.h"
@@ -154,10 +154,9 @@ struct saver {
 	struct saved_tree saved[SAVED_TREES];
 
 	/* The snapshot. */
-	bool marks_saved, walked, paced;
+	bool marks_saved, paced;
 	uint64_t mark_serial; /* the flush marks up to this one are saved */
-	uint64_t cursor;
-	struct key_list postponed;
+	struct item_scan scan;
 	uint64_t first_position, bytes, items, items_expected;
 
 	uint64_t purge_serial, purge_cursor; /* see omit.c */

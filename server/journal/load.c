@@ -85,8 +85,8 @@ was_synced(struct load *l, const struct segment *s, uint32_t offset)
 static void
 forget(struct load *l)
 {
-	if (l->has_items && !replay_forget(&l->replay))
-		l->error = -ENOMEM;
+	if (l->has_items)
+		replay_forget(&l->replay);
 	l->has_items = l->replay.has_gap = false;
 	l->end = 0;
 }
@@ -142,7 +142,7 @@ limit_drops(struct load *l)
 	const struct key_list *drops = &l->replay.drops;
 	const uint64_t limit = DROPS_LEAST + l->journal->options.memory_limit / 64;
 
-	l->needs_snapshot |= drops->incomplete || drops->used > limit;
+	l->needs_snapshot |= drops->bytes.failed || drops->bytes.len > limit;
 	if (l->needs_snapshot)
 		key_list_fini(&l->replay.drops);
 }
@@ -284,8 +284,7 @@ forget_if_emptied(struct load *l)
 
 	if (l->last.base >= j->marker.empty_before || l->error != 0)
 		return false;
-	if (!replay_forget(&l->replay))
-		l->error = -ENOMEM;
+	replay_forget(&l->replay);
 	missing_fini(&j->missing);
 	j->note_len = note_len;
 	l->needs_snapshot = true;

@@ -383,34 +383,18 @@ replay_block(struct replay *r, const struct logfile_block *block)
 
 /* ---------------------------------------------------------------- starting over */
 
-static void
-collect(void *context, const struct store_key *key, const struct store_view *view, int slab_class)
+static bool
+remove_item(void *store, const struct store_key *key)
 {
-	(void)view;
-	(void)slab_class;
-	key_list_add(context, slice_of(key->data, key->len));
+	(void)store_delete(store, key);
+	return true;
 }
 
 /* A flush will not do: snapshots that follow have items with old sequence numbers. */
-bool
+void
 replay_forget(struct replay *r)
 {
-	struct key_list found = {0};
-	uint64_t cursor = 0;
-	bool more = true, complete;
-	struct slice name;
-
 	replay_fini(r);
 	r->journal->note_len = 0;
-	while (more) {
-		more = store_walk(r->store, &cursor, collect, &found);
-		while (key_list_take(&found, &name)) {
-			const struct store_key key = store_key(r->store, name.ptr, name.len);
-
-			(void)store_delete(r->store, &key);
-		}
-	}
-	complete = !found.incomplete;
-	key_list_fini(&found);
-	return complete;
+	(void)item_scan_all(r->store, &(struct item_scan_ops){.take = remove_item}, r->store);
 }

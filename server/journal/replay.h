@@ -57,8 +57,8 @@ void replay_end_run(struct replay *r);
 /* False if a record is malformed; the block is then applied in part. */
 bool replay_block(struct replay *r, const struct logfile_block *block);
 
-/* Removes all items and the note. False if memory is out. */
-bool replay_forget(struct replay *r);
+/* Removes all items and the note. */
+void replay_forget(struct replay *r);
 
 /* Removes the item under KEY, which a later record will replace. */
 void replay_postpone(struct replay *r, const struct store_key *key);

@@ -183,6 +183,7 @@ begin_item(struct journal *j, struct slice name)
 	struct store_key key;
 	bool is_wanted, has_begun = true;
 
+	ASSERT(!is_amid_item(s));
 	memcpy(s->key, name.ptr, name.len);
 	key = store_key(j->store, s->key, name.len);
 	store_enter_from(j->store, &key, &entry, STORE_FROM_SELF);
@@ -258,6 +259,32 @@ step_large(struct journal *j, struct deferred *next)
 	}
 	return true;
 }
+
+/* Logs the item for the snapshot, or defers it. */
+static bool
+visit(void *context, const struct store_key *key, const struct store_view *view)
+{
+	struct journal *j = context;
+	struct logfile_record put = journal_record_of(j, key, view, LOGFILE_BY_SNAPSHOT);
+	char room[STRUCTURE_PACKED_BYTES];
+
+	j->saver.items++;
+	if (omit_judge(j, key) != OMIT_NOTHING)
+		return false;
+	if (unlikely(omit_delays_copies(j) || !take_value(&put, key, view, room) ||
+		!buffer_put(&j->buffer, &put, j->buffer.size / 8 * 3)))
+		return true;
+	j->saver.bytes += logfile_record_size(&put);
+	return false;
+}
+
+static bool
+take_deferred(void *journal, const struct store_key *key)
+{
+	return begin_item(journal, slice_of(key->data, key->len));
+}
+
+static const struct item_scan_ops snapshot_ops = {.visit = visit, .take = take_deferred};
 
 /* ---------------------------------------------------------------- when a snapshot begins */
 
@@ -337,10 +364,10 @@ begin_snapshot(struct journal *j, const struct orders *o)
 	struct store_stats live;
 
 	store_stats(j->store, &live);
-	key_list_fini(&s->postponed);
-	s->marks_saved = s->walked = false;
+	item_scan_begin(&s->scan, j->store, &snapshot_ops, j);
+	s->marks_saved = false;
 	s->paced = !o->wanted && !(o->broken && journal_is_strict(j));
-	s->mark_serial = s->cursor = s->bytes = s->items = 0;
+	s->mark_serial = s->bytes = s->items = 0;
 	s->items_expected = live.items;
 	s->first_position = journal_position(j);
 	store_relaxed(&j->snapshot_percent, 0);
@@ -357,24 +384,6 @@ begin_snapshot(struct journal *j, const struct orders *o)
 }
 
 /* ---------------------------------------------------------------- the walk */
-
-static void
-visit(void *context, const struct store_key *key, const struct store_view *view, int slab_class)
-{
-	struct journal *j = context;
-	struct logfile_record put = journal_record_of(j, key, view, LOGFILE_BY_SNAPSHOT);
-	char room[STRUCTURE_PACKED_BYTES];
-
-	(void)slab_class;
-	j->saver.items++;
-	if (omit_judge(j, key) != OMIT_NOTHING)
-		return;
-	if (likely(!omit_delays_copies(j) && take_value(&put, key, view, room) &&
-		buffer_put(&j->buffer, &put, j->buffer.size / 8 * 3)))
-		j->saver.bytes += logfile_record_size(&put);
-	else
-		key_list_add(&j->saver.postponed, put.key);
-}
 
 static bool
 save_mark(void *context, const struct store_flush_mark *mark)
@@ -398,25 +407,10 @@ save_marks(struct journal *j)
 	bell_ring(&j->writer_bell);
 }
 
-static void
-walk(struct journal *j)
-{
-	struct saver *s = &j->saver;
-
-	for (int i = 0; i < WALK_CALLS && !s->walked && s->postponed.taken == s->postponed.used;
-	     i++)
-		s->walked = !store_walk(j->store, &s->cursor, visit, j);
-	store_relaxed(&j->snapshot_percent,
-	    s->items < s->items_expected ? 100 * s->items / s->items_expected : 99);
-	if (load_relaxed(&j->writer_asleep))
-		bell_ring(&j->writer_bell);
-}
-
 /* A snapshot that ran out of memory is dropped, and begins again. */
 static void
-end_snapshot(struct journal *j)
+end_snapshot(struct journal *j, bool complete)
 {
-	const bool complete = !j->saver.postponed.incomplete;
 	const uint64_t now = journal_now(j);
 
 	lock_take(&j->lock);
@@ -459,30 +453,26 @@ is_ahead(const struct journal *j, const struct orders *o)
 }
 
 static bool
-begin_postponed(struct journal *j, struct slice key)
-{
-	if (begin_item(j, key))
-		return true;
-	key_list_add(&j->saver.postponed, slice_of(j->saver.key, key.len));
-	return false;
-}
-
-static bool
 step_snapshot(struct journal *j, const struct orders *o)
 {
-	struct slice key;
+	struct saver *s = &j->saver;
+	enum item_scan_result result;
 
+	ASSERT(o->is_walking && !is_amid_item(s));
 	if (is_ahead(j, o) || o->space == SPACE_WAIT)
 		return false;
-	if (key_list_take(&j->saver.postponed, &key))
-		return begin_postponed(j, key);
-	if (!j->saver.marks_saved)
+	if (!s->marks_saved) {
 		save_marks(j);
-	else if (!j->saver.walked)
-		walk(j);
-	else
-		end_snapshot(j);
-	return true;
+		return true;
+	}
+	result = item_scan_run(&s->scan, WALK_CALLS);
+	store_relaxed(&j->snapshot_percent,
+	    s->items < s->items_expected ? 100 * s->items / s->items_expected : 99);
+	if (result == ITEM_SCAN_DONE || result == ITEM_SCAN_NO_MEMORY)
+		end_snapshot(j, result == ITEM_SCAN_DONE);
+	else if (load_relaxed(&j->writer_asleep))
+		bell_ring(&j->writer_bell);
+	return result != ITEM_SCAN_PAUSED;
 }
 
 /* ---------------------------------------------------------------- the step */
@@ -536,7 +526,7 @@ saver_fini(struct journal *j)
 	if (j->saver.pin != NULL)
 		store_unpin(j->store, j->saver.pin);
 	buffer_fini(&j->saver.slice);
-	key_list_fini(&j->saver.postponed);
+	item_scan_fini(&j->saver.scan);
 	while ((d = STAILQ_FIRST(&j->deferred)) != NULL) {
 		STAILQ_REMOVE_HEAD(&j->deferred, link);
 		free(d);

@@ -18,6 +18,7 @@
 #include "cluster/flush_plan.h"
 #include "cluster/history.h"
 #include "cluster/topology.h"
+#include "items/scan.h"
 #include "server/keeper/keeper.h"
 #include "server/tls/tls.h"
 
@@ -48,11 +49,12 @@ struct waiter;
 
 /* The walk of server/membership/upgrade/downgrade.h. Worker 0 writes it. */
 struct cluster_downgrade {
-	uint32_t state;         /* for which the walk runs */
-	uint64_t epoch, cursor; /* it begins again in a new epoch */
-	uint32_t done;          /* atomic: the last DROPPING state whose walk has ended */
-	uint64_t deleted;       /* atomic */
-	uint64_t barrier;       /* the number of its grant_barrier */
+	uint32_t state; /* for which the walk runs */
+	uint64_t epoch; /* it begins again in a new epoch */
+	struct item_scan scan;
+	uint32_t done;    /* atomic: the last DROPPING state whose walk has ended */
+	uint64_t deleted; /* atomic */
+	uint64_t barrier; /* the number of its grant_barrier */
 };
 
 /* What the workers share of pub/sub between nodes: see server/fanout/. */

@@ -202,5 +202,6 @@ membership_free(struct cluster **cluster)
 	flush_plan_fini(&cl->flush);
 	history_fini(&cl->history);
 	job_board_fini(&cl->job);
+	item_scan_fini(&cl->downgrade.scan);
 	free(cl);
 }

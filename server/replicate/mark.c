@@ -19,32 +19,25 @@
 #include "server/replicate/mark.h"
 
 #include <stdlib.h>
-#include <string.h>
 
 #include "base/assert.h"
 #include "base/atomics.h"
+#include "items/scan.h"
 #include "server/replicate/anti_entropy.h"
 #include "server/replicate/custody.h"
 #include "server/replicate/placement.h"
 #include "server/replicate/state.h"
 
 #define SLICE_US       300u
-#define SLICE_STALE_US 1000u               /* as long as items may be stale */
-#define KEYS_BYTES     ((size_t)128 << 10) /* for the keys that one step of the walk finds */
+#define SLICE_STALE_US 1000u /* as long as items may be stale */
 
 enum mark { MARK_PRIMARY, MARK_COPY, MARK_REMOVE, MARK_ANY };
 
-/* The visitor must not change items. It collects the keys whose items are not as they should be,
- * each behind its length in one byte. */
 struct mark_walk {
-	struct replicate_worker *worker;
 	uint64_t epoch;   /* of the placement that it is for */
 	uint64_t discard; /* the number of the replicate_discard that it carries out; 0 = none */
 	const struct replicate_ranges *ranges; /* that it discards; NULL = all */
-	uint64_t cursor;
-	bool repeat; /* there was no space for some keys: the walk goes round once more */
-	size_t size;
-	char keys[KEYS_BYTES];
+	struct item_scan scan;
 };
 
 uint64_t
@@ -114,58 +107,37 @@ wanted_mark(struct replicate_worker *w, struct slice key, uint64_t seqno)
 	return n == 0 || seqno >= next_epoch ? MARK_COPY : MARK_REMOVE;
 }
 
-static void
-visit(void *context, const struct store_key *key, const struct store_view *view, int id)
+static bool
+needs_change(void *worker, const struct store_key *key, const struct store_view *view)
 {
-	struct mark_walk *m = context;
-	enum mark mark =
-	    wanted_mark(m->worker, slice_of(key->data, key->len), store_view_seqno(view));
+	const enum mark mark =
+	    wanted_mark(worker, slice_of(key->data, key->len), store_view_seqno(view));
 
-	(void)id;
-	if (mark == MARK_ANY || mark == (view->marks & STORE_COPY ? MARK_COPY : MARK_PRIMARY))
-		return;
-	if (m->size + 1 + key->len > KEYS_BYTES) {
-		m->repeat = true;
-		return;
-	}
-	m->keys[m->size] = (char)key->len;
-	memcpy(m->keys + m->size + 1, key->data, key->len);
-	m->size += 1u + key->len;
+	return mark != MARK_ANY && mark != (view->marks & STORE_COPY ? MARK_COPY : MARK_PRIMARY);
 }
 
-/* Removes or marks the item in ENTRY, which is locked and found. */
-static void
-set_mark(struct replicate_worker *w, struct slice key, struct store_entry *entry)
+/* Removes or marks the item of KEY, which may have changed since it was visited. */
+static bool
+set_mark(void *worker, const struct store_key *key)
 {
-	enum mark mark = wanted_mark(w, key, store_view_seqno(&entry->view));
+	struct replicate_worker *w = worker;
+	const struct slice name = slice_of(key->data, key->len);
+	struct store_entry entry;
+	enum mark mark;
 
+	ASSERT(replicate_worker_is_own(w) && w->id == 0);
+	store_enter_from(w->replicate->store, key, &entry, STORE_FROM_SELF);
+	mark = entry.found ? wanted_mark(w, name, store_view_seqno(&entry.view)) : MARK_ANY;
 	if (mark == MARK_REMOVE)
-		drop(w, key, entry);
+		drop(w, name, &entry);
 	else if (mark != MARK_ANY)
-		store_entry_mark(entry, mark == MARK_COPY ? STORE_COPY : 0,
+		store_entry_mark(&entry, mark == MARK_COPY ? STORE_COPY : 0,
 		    mark == MARK_COPY ? 0 : STORE_COPY, 0);
+	store_leave(&entry);
+	return true;
 }
 
-/* Sets the marks of the keys that the visitor has collected. Their items may have changed since. */
-static void
-mark_collected(struct mark_walk *m)
-{
-	struct store *st = m->worker->replicate->store;
-
-	ASSERT(m->size <= KEYS_BYTES);
-	for (size_t at = 0; at < m->size;) {
-		size_t len = (unsigned char)m->keys[at];
-		struct store_key key = store_key(st, m->keys + at + 1, len);
-		struct store_entry entry;
-
-		store_enter_from(st, &key, &entry, STORE_FROM_SELF);
-		if (entry.found)
-			set_mark(m->worker, slice_of(key.data, len), &entry);
-		store_leave(&entry);
-		at += 1 + len;
-	}
-	m->size = 0;
-}
+static const struct item_scan_ops mark_ops = {.visit = needs_change, .take = set_mark};
 
 /* ---------------------------------------------------------------- the walk */
 
@@ -188,12 +160,10 @@ mark_begin(struct replicate_worker *w, uint64_t discard)
 {
 	if (w->mark_walk == NULL && (w->mark_walk = calloc(1, sizeof(*w->mark_walk))) == NULL)
 		return false;
-	w->mark_walk->worker = w;
 	w->mark_walk->epoch = w->placement.epoch;
 	w->mark_walk->discard = discard;
 	w->mark_walk->ranges = discard != 0 ? load_acquire(&w->replicate->discarded) : NULL;
-	w->mark_walk->cursor = 0;
-	w->mark_walk->repeat = false;
+	item_scan_begin(&w->mark_walk->scan, w->replicate->store, &mark_ops, w);
 	return true;
 }
 
@@ -219,27 +189,17 @@ mark_finish(struct replicate_worker *w)
 static void
 mark_continue(struct replicate_worker *w, uint64_t until)
 {
-	const struct replicate *r = w->replicate;
-	struct mark_walk *m = w->mark_walk;
-
-	do {
-		bool more = store_walk(r->store, &m->cursor, visit, m);
-
-		mark_collected(m);
-		if (more)
-			continue;
-		m->cursor = 0;
-		if (!m->repeat) {
-			mark_finish(w);
+	while (item_scan_run(&w->mark_walk->scan, 1) != ITEM_SCAN_DONE)
+		if (w->replicate->transport->clock() >= until)
 			return;
-		}
-		m->repeat = false;
-	} while (r->transport->clock() < until);
+	mark_finish(w);
 }
 
 void
 mark_free(struct replicate_worker *w)
 {
+	if (w->mark_walk != NULL)
+		item_scan_fini(&w->mark_walk->scan);
 	free(w->mark_walk);
 	w->mark_walk = NULL;
 }

@@ -1,7 +1,7 @@
 """t/house/layers.py: nothing points up, and what is a layer's own stays in it.
 
 base <- slab, proto <- cluster <- cluster/agreement <- auth, net <- server; the rooms of server use each other in the order of house.ROOMS, from the bottom up. Inner
-headers stay in their folder: those that FACES does not name, and each impl.h. Includes are written from the top; slab, proto and
+headers stay in their folder: those that FACES does not name, and each impl.h. Includes are written from the top; slab, items, proto and
 cluster know no socket and read no clock, proto knows no thread. slab/look.h, the store's face for the fast path, is for the files
 of FAST alone: all others take slab/store.h. BYPASSES keeps callers from going around the module that does a job for all."""
 
@@ -9,10 +9,11 @@ import re
 
 import house
 
-BELOW = {"base", "slab", "proto", "cluster", "agreement", "auth", "net"}
+BELOW = {"base", "slab", "items", "proto", "cluster", "agreement", "auth", "net"}
 MAY = {
     "base": {"base"},
     "slab": {"base", "slab"},
+    "items": {"base", "slab", "items"},
     "proto": {"base", "proto"},
     "cluster": {"base", "slab", "proto", "cluster"},
     "agreement": {"base", "slab", "proto", "cluster", "agreement"},
@@ -36,6 +37,7 @@ SOCKETS = r"(sys/socket|sys/epoll|netinet/.*|arpa/.*|netdb|event2/.*|event|libur
 NOT_FOR = {
     "slab": SOCKETS,
     "proto": SOCKETS + r"|pthread\.h|threads\.h|urcu.*|base/lock\.h",
+    "items": SOCKETS + r"|pthread\.h|threads\.h",
     "cluster": SOCKETS,
 }
 # These directories serve every protocol through its table (server/core/protocol.h).
@@ -46,6 +48,8 @@ CLOCKS = re.compile(r"\b(clock_gettime|clock_read_ns|monotonic_[mun]s|gettimeofd
 # The beginnings of paths, the names that those files must not use, and what they use instead.
 BYPASSES = [
     (("server/", "ringctl/"), r"ring_hash_\w+|ring_key_is_tagged|ring_keys_are_grouped|ring_place|topology_ring", "cluster/topology.h"),
+    (("server/replicate/mark.c", "server/membership/", "server/journal/saver.c", "server/journal/replay", "server/exec/backup.c"),
+     "store_walk|store_scan", "items/scan.h"),
 ]
 INCLUDE = re.compile(r'\s*#\s*include\s+(["<])([^">]+)[">]')
 

@@ -101,52 +101,30 @@ saved_resume_flush(struct cluster *cl, const struct saved *s, bool eligible)
 
 /* ---------------------------------------------------------------- stale items */
 
-/* A visitor must not call the store, so each step of the walk finds one key to remove. */
-struct purge {
-	const struct stale_ownership *stale; /* NULL = every item goes */
-	const struct topology *topology;
-	size_t len; /* of KEY; 0 = none was found */
-	char key[STORE_KEY_MAX];
-};
-
-static void
-find_stale(void *context, const struct store_key *key, const struct store_view *view, int id)
+static bool
+is_stale(void *cluster, const struct store_key *key, const struct store_view *view)
 {
-	struct purge *p = context;
+	const struct cluster *cl = cluster;
 
-	(void)id;
-	if (p->len > 0 ||
-	    (p->stale != NULL &&
-		!stale_ownership_covers(p->stale,
-		    topology_point(p->topology, slice_of(key->data, key->len)),
-		    store_view_seqno(view))))
-		return;
-	memcpy(p->key, key->data, key->len);
-	p->len = key->len;
+	return stale_ownership_covers(cl->stale,
+	    topology_point(cl->topology, slice_of(key->data, key->len)), store_view_seqno(view));
+}
+
+static bool
+evict(void *cluster, const struct store_key *key)
+{
+	(void)store_unlink_older(((struct cluster *)cluster)->server->store, key, STORE_SEQNO_MAX,
+	    STORE_EVENT_EVICT, STORE_FROM_SELF);
+	return true;
 }
 
 void
-saved_purge(const struct cluster *cl, bool discards)
+saved_purge(struct cluster *cl, bool discards)
 {
-	struct store *st = cl->server->store;
-	struct purge p = {.stale = discards ? NULL : cl->stale, .topology = cl->topology};
-	uint64_t cursor = 0;
-	bool more = discards || cl->stale != NULL;
+	const struct item_scan_ops ops = {.visit = discards ? NULL : is_stale, .take = evict};
 
-	while (more) {
-		uint64_t next = cursor;
-		struct store_key key;
-
-		p.len = 0;
-		more = store_walk(st, &next, find_stale, &p) || p.len > 0;
-		if (p.len == 0) {
-			cursor = next;
-			continue;
-		}
-		key = store_key(st, p.key, p.len);
-		(void)store_unlink_older(
-		    st, &key, STORE_SEQNO_MAX, STORE_EVENT_EVICT, STORE_FROM_SELF);
-	}
+	if (discards || cl->stale != NULL)
+		(void)item_scan_all(cl->server->store, &ops, cl);
 }
 
 /* ---------------------------------------------------------------- the voter's file */

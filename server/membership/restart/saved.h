@@ -55,7 +55,7 @@ void saved_resume_flush(struct cluster *cl, const struct saved *s, bool eligible
 
 /* Removes the items that a walk had yet to remove when the workers stopped: all with DISCARDS, else
  * the stale ones. The next process would not know them. No other thread may use the store. */
-void saved_purge(const struct cluster *cl, bool discards);
+void saved_purge(struct cluster *cl, bool discards);
 
 /* Returns the directory for the voter's file: --state-dir, --data-dir, or FILE.state beside the
  * memory file, which it creates in BUFFER. NULL if there is none of them. */

@@ -1,8 +1,6 @@
 /* server/membership/upgrade/downgrade.c: see downgrade.h. */
 #include "server/membership/upgrade/downgrade.h"
 
-#include <string.h>
-
 #include "base/monotonic.h"
 #include "server/core/compat.h"
 #include "server/grant/grant.h"
@@ -11,19 +9,7 @@
 #include "server/pools/pools.h"
 #include "server/stats/stats.h"
 
-#define SLICE_MS  2u /* of each tick */
-#define FOUND_MAX 32u
-
-/* A visitor must not call the store, so a step of the walk first collects its keys. */
-struct finding {
-	const struct cluster_worker *worker;
-	bool replicas_too;
-	unsigned count;
-	struct found_key {
-		uint8_t len;
-		char bytes[STORE_KEY_MAX];
-	} keys[FOUND_MAX];
-};
+#define SLICE_MS 2u /* of each tick */
 
 static bool
 is_primary(const struct cluster_worker *cw, const struct store_key *key)
@@ -32,72 +18,46 @@ is_primary(const struct cluster_worker *cw, const struct store_key *key)
 	    cw->cluster, cw->topology, topology_point(cw->topology, slice_of(key->data, key->len)));
 }
 
-static void
-find(void *context, const struct store_key *key, const struct store_view *view, int slab_class)
+static bool
+is_new(void *context UNUSED, const struct store_key *key UNUSED, const struct store_view *view)
 {
-	struct finding *f = context;
-
-	(void)slab_class;
-	if (f->count == FOUND_MAX || !store_view_is_extended(key, view) ||
-	    !(f->replicas_too || is_primary(f->worker, key)))
-		return;
-	memcpy(f->keys[f->count].bytes, key->data, key->len);
-	f->keys[f->count++].len = (uint8_t)key->len;
-}
-
-static void
-find_new(void *context, const struct store_key *key UNUSED, const struct store_view *view,
-    int slab_class UNUSED)
-{
-	*(bool *)context |= view->ms != 0 || view->type != STORE_STRING;
+	return view->ms != 0 || view->type != STORE_STRING;
 }
 
 bool
 downgrade_is_needed(struct store *st)
 {
-	uint64_t cursor = 0;
-	bool found = false;
-
-	while (store_walk(st, &cursor, find_new, &found) && !found)
-		continue;
-	return found;
+	return !item_scan_all(st, &(struct item_scan_ops){.visit = is_new}, NULL);
 }
 
-/* A memcached client may have replaced the item since the walk found it. */
-static void
-remove_found(struct worker *w, const struct found_key *found)
+static bool
+must_go(void *worker, const struct store_key *key, const struct store_view *view)
 {
-	const struct store_key key = store_key(w->store, found->bytes, found->len);
-	const bool primary = is_primary(w->cluster, &key);
+	const struct cluster_worker *cw = ((struct worker *)worker)->cluster;
+
+	return store_view_is_extended(key, view) &&
+	    (compat_phase(cw->cluster->downgrade.state) == COMPAT_CLOSED || is_primary(cw, key));
+}
+
+/* A memcached client may have replaced the item since the scan found it. */
+static bool
+remove_found(void *worker, const struct store_key *key)
+{
+	struct worker *w = worker;
+	const bool primary = is_primary(w->cluster, key);
 	struct store_entry entry;
 
-	store_enter_from(w->store, &key, &entry, primary ? STORE_FROM_CLIENT : STORE_FROM_SELF);
-	if (entry.found && store_view_is_extended(&key, &entry.view)) {
+	ASSERT(worker_is_own(w) && w->cluster->cluster->downgrade.barrier != 0);
+	store_enter_from(w->store, key, &entry, primary ? STORE_FROM_CLIENT : STORE_FROM_SELF);
+	if (entry.found && store_view_is_extended(key, &entry.view)) {
 		(primary ? store_entry_delete : store_entry_drop)(&entry);
 		bump_relaxed(&w->cluster->cluster->downgrade.deleted, primary);
 	}
 	store_leave(&entry);
+	return true;
 }
 
-/* Returns false at the end of the walk. A step that may have left keys out is repeated. */
-static bool
-step(struct worker *w, struct cluster_downgrade *d)
-{
-	uint64_t next = d->cursor;
-	struct finding f;
-	bool more;
-
-	f.worker = w->cluster;
-	f.replicas_too = compat_phase(d->state) == COMPAT_CLOSED;
-	f.count = 0;
-	more = store_walk(w->store, &next, find, &f);
-	for (unsigned i = 0; i < f.count; i++)
-		remove_found(w, &f.keys[i]);
-	if (f.count == FOUND_MAX)
-		return true;
-	d->cursor = next;
-	return more;
-}
+static const struct item_scan_ops removal = {.visit = must_go, .take = remove_found};
 
 /* Whether every worker has ended a turn with WORD, and so has no Redis write under way. */
 static bool
@@ -141,10 +101,10 @@ downgrade_tick(struct worker *w)
 	if (w->id != 0 || !may_walk(w, word))
 		return;
 	if (d->state != (word & ~COMPAT_HOLDS) || d->epoch != topology_epoch(w->cluster->topology))
-		d->cursor = 0;
+		item_scan_begin(&d->scan, w->store, &removal, w);
 	d->state = word & ~COMPAT_HOLDS;
 	d->epoch = topology_epoch(w->cluster->topology);
-	for (end = monotonic_ms() + SLICE_MS; step(w, d);)
+	for (end = monotonic_ms() + SLICE_MS; item_scan_run(&d->scan, 1) != ITEM_SCAN_DONE;)
 		if (monotonic_ms() >= end)
 			return;
 	if (compat_phase(word) == COMPAT_CLOSED)

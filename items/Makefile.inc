@@ -1,0 +1,5 @@
+noinst_LIBRARIES += items/libitems.a
+items_libitems_a_SOURCES = \
+	items/key_list.h \
+	items/scan.c items/scan.h
+EXTRA_DIST += items/README.md
