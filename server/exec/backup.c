@@ -44,21 +44,20 @@ put_number(char *p, uint64_t number)
 
 /* Writes the line of an item, and its key. */
 static char *
-put_head(
-    char *p, const struct backup *b, const struct store_key *key, const struct store_view *view)
+put_head(char *p, const struct backup *b, const struct item_record *item)
 {
-	p = put_number(reply_slice(p, SLICE_LITERAL("ITEM")), key->len);
-	p = put_number(p, view->flags);
-	p = put_number(p, view->exptime == 0 ? 0 : (uint64_t)(b->wall_zero + view->exptime));
-	p = put_number(p, view->size);
-	if (view->marks & STORE_TAGGED)
+	p = put_number(reply_slice(p, SLICE_LITERAL("ITEM")), item->key->len);
+	p = put_number(p, item->flags);
+	p = put_number(p, item->exptime == 0 ? 0 : (uint64_t)(b->wall_zero + item->exptime));
+	p = put_number(p, item->value.len);
+	if (item->marks & STORE_TAGGED)
 		p = reply_slice(p, SLICE_LITERAL(" b"));
-	if (view->type != STORE_STRING)
-		p = number_format_u64(reply_slice(p, SLICE_LITERAL(" t")), view->type);
-	if (view->ms != 0)
+	if (item->type != STORE_STRING)
+		p = number_format_u64(reply_slice(p, SLICE_LITERAL(" t")), item->type);
+	if (item->ms != 0)
 		p = number_format_u64(reply_slice(p, SLICE_LITERAL(" p")),
-		    (uint64_t)b->epoch_ms + store_view_expiry(view));
-	return reply_slice(reply_line_end(p), slice_of(key->data, key->len));
+		    (uint64_t)b->epoch_ms + item_record_expiry(item));
+	return reply_slice(reply_line_end(p), slice_of(item->key->data, item->key->len));
 }
 
 /* Whether the item was invalidated, or only reserves its key for a client that computes the value.
@@ -70,21 +69,21 @@ is_provisional(const struct store_view *view)
 }
 
 static void
-send_item(const struct backup *b, const struct store_key *key, const struct store_view *view)
+send_item(const struct backup *b, const struct item_record *item)
 {
 	struct conn *c = b->conn;
 	struct worker *w = c->worker;
-	const char *value = store_view_value(w->store, view);
-	const bool is_large = value == NULL && view->size > 0;
-	const size_t copied = is_large ? 0 : view->size;
+	const char *value = item_record_value(item);
+	const bool is_large = value == NULL && item->value.len > 0;
+	const size_t copied = is_large ? 0 : item->value.len;
 	char *p;
 
-	if ((p = outq_reserve(&c->out, &w->source, HEAD_MAX + key->len + copied + 2)) == NULL)
+	if ((p = outq_reserve(&c->out, &w->source, HEAD_MAX + item->key->len + copied + 2)) == NULL)
 		return;
-	p = put_head(p, b, key, view);
+	p = put_head(p, b, item);
 	if (is_large) {
 		outq_commit(&c->out, p);
-		outq_pin(&c->out, &w->source, store_view_pin(view), view->size);
+		outq_pin(&c->out, &w->source, store_view_pin(item->view), item->size);
 		exec_reply(c, SLICE_LITERAL("\r\n"));
 	} else {
 		outq_commit(&c->out, reply_line_end(reply_slice(p, slice_of(value, copied))));
@@ -95,13 +94,14 @@ static bool
 visit(void *context, const struct store_key *key, const struct store_view *view)
 {
 	struct backup *b = context;
+	const struct item_record item = item_record_of(b->conn->worker->store, key, view);
 
 	if (is_provisional(view) ||
 	    (b->ops != NULL && !b->ops->has(b->conn->worker, b->share, key, view)))
 		return false;
-	if (view->type == STORE_STRING)
-		send_item(b, key, view);
-	return view->type != STORE_STRING;
+	if (item.kind == ITEM_STRING)
+		send_item(b, &item);
+	return item.kind != ITEM_STRING;
 }
 
 /* ---------------------------------------------------------------- structures */
@@ -134,9 +134,8 @@ send_exported(struct backup *b)
 	const char *bytes = buffer_bytes(&e->bytes).ptr + b->sent;
 
 	if (e->state == EXPORT_COMPLETE && left <= STRUCTURE_PACKED_BYTES) {
-		e->view.value = bytes;
-		e->view.size = (uint32_t)len;
-		send_item(b, &e->key, &e->view);
+		e->item.value = slice_of(bytes, len);
+		send_item(b, &e->item);
 		b->is_exporting = b->has_leads = false;
 	} else {
 		send_lead(b, slice_of(bytes, len));

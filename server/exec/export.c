@@ -16,14 +16,12 @@ rewind_export(struct object_export *e)
 static void
 begin_object(struct object_export *e, const struct structure *s)
 {
-	const size_t len = key_name_parse(slice_of(e->key.data, e->key.len)).tail_len;
-	char *tail = len > 0 ? buffer_extend(&e->bytes, len) : NULL;
+	const struct item_record item = item_record_of(s->store, &e->key, &s->entry.view);
 
-	e->seqno = s->seqno;
-	e->view =
-	    (struct store_view){.type = s->type, .exptime = s->stamp.exptime, .ms = s->stamp.ms};
-	if (tail != NULL)
-		store_view_read(s->store, &s->entry.view, 0, tail, len);
+	e->seqno = item.seqno;
+	e->item = (struct item_record){
+	    .key = &e->key, .type = item.type, .exptime = item.exptime, .ms = item.ms};
+	item_record_append_tail(&item, &e->bytes);
 }
 
 /* Writes a slice of about *EFFORT, and leaves its real effort there. False if the structure has

@@ -6,6 +6,7 @@
 #ifndef SERVER_EXEC_EXPORT_H
 #define SERVER_EXEC_EXPORT_H
 
+#include "items/record.h"
 #include "server/command/await.h"
 #include "server/core/objects.h"
 
@@ -21,7 +22,7 @@ struct object_export {
 	struct key_wait wait; /* the first member */
 	enum export_state state;
 	struct buffer bytes; /* the tail of the key, then the object. The caller takes them out. */
-	struct store_view view; /* type and expiry */
+	struct item_record item; /* key, type and expiry */
 
 	/* export.c's own. */
 	struct conn *conn;

@@ -1,12 +1,12 @@
 /* server/grant/requests.c: answers the messages of a holder (cluster/near_wire.h). */
 #include "auth/users.h"
 #include "base/assert.h"
+#include "items/record.h"
 #include "server/command/await.h"
 #include "server/command/routes.h"
 #include "server/grant/impl.h"
 #include "server/link/read_limit.h"
 #include "server/link/sidecar.h"
-#include "slab/structure.h"
 
 /* A holder that has owed an acknowledgement for so long gets no longer lease. So all writes together
  * wait for it at most this time and one lease. */
@@ -35,22 +35,6 @@ fetch_refusal(
 	return meter_allows(s->owner, key) ? NEAR_REFUSALS : NEAR_REFUSED_WRITTEN;
 }
 
-static void
-send_with_value(struct grant_session *s, struct near_message *m, const struct store_view *view)
-{
-	const bool is_string = view->type == STORE_STRING;
-	const struct slice entries = is_string ? SLICE_LITERAL("") : structure_view_entries(view);
-	const size_t front = is_string ? view->size : key_name_parse(m->key).tail_len;
-	char *end;
-
-	m->value = (struct slice){NULL, front + entries.len};
-	if ((end = grant_session_send(s, m)) == NULL)
-		return;
-	if (front > 0)
-		store_view_read(s->owner->worker->store, view, 0, end - m->value.len, front);
-	memcpy(end - entries.len, entries.ptr, entries.len);
-}
-
 /* Sends the item of ENTRY and returns NEAR_REFUSALS, or returns why not. The clock's present
  * millisecond may be nearly over, so it is not counted as life. */
 static enum near_refusal
@@ -58,25 +42,29 @@ send_copy(struct grant_session *s, struct near_message m, struct store_entry *en
 {
 	struct worker *w = s->owner->worker;
 	const struct store_view *view = &entry->view;
+	const struct item_record item = item_record_of(w->store, entry->key, view);
 	const uint64_t expiry = store_view_expiry(view);
 	const uint64_t now = expiry != 0 ? store_clock_ms(w->store) : 0;
 	enum near_refusal why;
+	char *end;
 
 	if (expiry != 0 && expiry <= now)
 		return NEAR_REFUSED_MISSING;
-	if (view->size > NEAR_VALUE_MAX || (view->marks & (STORE_STALE | STORE_WON)) ||
-	    (view->type != STORE_STRING && structure_view_is_tree(view)))
+	if (item.size > NEAR_VALUE_MAX || (item.marks & (STORE_STALE | STORE_WON)) ||
+	    item.kind == ITEM_SLICE)
 		return NEAR_REFUSED_UNFIT;
 	if ((why = granted_add(s, entry)) != NEAR_REFUSALS)
 		return why;
 	m.kind = NEAR_COPY;
 	m.version = view->version;
 	m.ttl_ms = expiry - now;
-	m.flags = view->flags;
-	m.ms = view->ms;
-	m.type = view->type;
-	m.marks = view->marks & STORE_TAGGED;
-	send_with_value(s, &m, view);
+	m.flags = item.flags;
+	m.ms = item.ms;
+	m.type = item.type;
+	m.marks = item.marks & STORE_TAGGED;
+	m.value = slice_of(NULL, item_record_len(&item));
+	if ((end = grant_session_send(s, &m)) != NULL)
+		item_record_copy(&item, end - m.value.len);
 	counter_add(w, grant_copies, 1);
 	return NEAR_REFUSALS;
 }

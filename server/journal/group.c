@@ -85,13 +85,13 @@ journal_move_takes(struct journal *j, const struct store_mutation *m)
 }
 
 void
-journal_move_describe(const struct store_mutation *m, struct logfile_record *r, struct buffer *room)
+journal_move_describe(const struct item_record *tree, struct logfile_record *r, struct buffer *room)
 {
 	const struct journal_group *g = journal_current_group;
 
 	if (g == NULL || g->source_seqno == 0)
 		return;
-	journal_add_tail(g->journal->store, m->key, m->view, room);
+	item_record_append_tail(tree, room);
 	buffer_append(room, slice_of(g->source->data, g->source->len));
 	if (room->failed)
 		return;

@@ -13,6 +13,7 @@
 #include <sys/queue.h>
 
 #include "base/lock.h"
+#include "items/record.h"
 #include "items/scan.h"
 #include "server/journal/bell.h"
 #include "server/journal/buffer.h"
@@ -23,8 +24,6 @@
 #include "server/journal/unfinished.h"
 #include "slab/flush.h"
 #include "slab/quota.h"
-#include "slab/store.h"
-#include "slab/structure.h"
 
 #define SECOND_US UINT64_C(1000000)
 
@@ -113,13 +112,6 @@ struct syncer {
 	bool has_unused, run_synced;
 	uint64_t forgotten; /* the place up to which pages have left the cache */
 	uint64_t broken_at, retry_at, space_check_at;
-};
-
-/* How far a tree has been logged. The stripe of its key guards this. */
-struct tree_cursor {
-	uint64_t seqno; /* of the state to which RANK refers */
-	uint32_t rank;
-	size_t edited; /* bytes of edits since the last slice */
 };
 
 #define HASH_IN_USE (UINT64_C(1) << 63) /* does not choose the stripe */
@@ -242,7 +234,9 @@ struct journal {
 	uint64_t alone_since; /* see journal_take_clock */
 	uint32_t alone_clock;
 
+	/* How far a tree has been logged. The stripe of its key guards these. */
 	struct tree_cursor tree_cursor;
+	size_t tree_edited; /* bytes of edits since the last slice */
 
 	struct lock listener_lock;
 	journal_listener *listener GUARDED_BY(listener_lock);
@@ -367,38 +361,41 @@ journal_record_of_mark(
 	    .value = mark->prefix};
 }
 
-/* The PUT for an item. Its value is empty if the item is large. The stripe is locked. */
-static inline struct logfile_record
-journal_record_of(const struct journal *j, const struct store_key *key,
-    const struct store_view *view, enum logfile_cause cause)
+/* The PUT for ITEM, with the value if that is in one piece. It lacks the tail of a structure's key. */
+static ALWAYS_INLINE struct logfile_record
+journal_record_of(const struct journal *j, const struct item_record *item, enum logfile_cause cause)
 {
-	const uint64_t seqno = store_view_seqno(view);
-	const unsigned hits = store_view_hits(j->store, view);
-	const char *value = store_view_value(j->store, view);
+	const unsigned hits = store_view_hits(j->store, item->view);
+	const char *value = item_record_value(item);
 
 	return (struct logfile_record){
 	    .kind = LOGFILE_PUT,
 	    .cause = (uint8_t)cause,
-	    .type = view->type,
-	    .marks = view->marks,
+	    .type = item->type,
+	    .marks = item->marks,
 	    .warmth = (uint8_t)(hits < LOGFILE_WARMTH_MAX ? hits : LOGFILE_WARMTH_MAX),
-	    .expiry = journal_log_time(j, view->exptime),
-	    .ms = view->ms,
-	    .flags = view->flags,
-	    .seqno = seqno,
-	    .version = view->version != seqno ? view->version : 0,
-	    .key = slice_of(key->data, key->len),
-	    .value = slice_of(value, value != NULL ? view->size : 0),
+	    .expiry = journal_log_time(j, item->exptime),
+	    .ms = item->ms,
+	    .flags = item->flags,
+	    .seqno = item->seqno,
+	    .version = item->token,
+	    .key = slice_of(item->key->data, item->key->len),
+	    .value = slice_of(value, value != NULL ? item->value.len : 0),
 	};
 }
 
-/* The value of the PUT for a packed structure, which may be put together in ROOM. */
-struct slice journal_packed_value(
-    const struct store_key *key, const struct store_view *view, char room[STRUCTURE_PACKED_BYTES]);
-
-/* Appends the tail of a structure's KEY to TO. The stripe is locked. */
-void journal_add_tail(const struct store *st, const struct store_key *key,
-    const struct store_view *view, struct buffer *to);
+/* Gives PUT all bytes of ITEM, which may be put together in ROOM. False if they need several records. */
+static inline bool
+journal_complete_put(
+    struct logfile_record *put, const struct item_record *item, char room[STRUCTURE_PACKED_BYTES])
+{
+	if (item->kind == ITEM_PACKED && item->tail.len > 0) {
+		ASSERT(item_record_len(item) <= STRUCTURE_PACKED_BYTES);
+		item_record_copy(item, room);
+		put->value = slice_of(room, item_record_len(item));
+	}
+	return item->kind != ITEM_SLICE && put->value.len == item_record_len(item);
+}
 
 /* ---------------------------------------------------------------- large_string.c */
 
@@ -416,10 +413,10 @@ large_string_is_huge(const struct journal *j, const struct store_view *view)
 	return view->size > j->buffer.size / 4;
 }
 
-/* Appends PUT with the value of VIEW, unless that is huge or the buffer would then hold more than
+/* Appends PUT with the value of ITEM, unless that is huge or the buffer would then hold more than
  * LIMIT bytes. The stripe is locked. The caller of this function or the next wakes the writer. */
 bool large_string_put(struct journal *j, const struct logfile_record *put,
-    const struct store_view *view, size_t limit);
+    const struct item_record *item, size_t limit);
 
 /* For the observer: logs M, whose record PUT still lacks the value. It may change PUT. */
 void large_string_log(
@@ -435,9 +432,9 @@ uint32_t journal_group_join(struct journal *j, const struct store_mutation *m);
 /* True if M deletes the source of a move, which journal_move_end will log. The same condition. */
 bool journal_move_takes(struct journal *j, const struct store_mutation *m);
 
-/* If M stores the target of a move, names the source in R, whose value then lies in ROOM. */
+/* If TREE is the target of a move, names the source in R, whose value then lies in ROOM. */
 void journal_move_describe(
-    const struct store_mutation *m, struct logfile_record *r, struct buffer *room);
+    const struct item_record *tree, struct logfile_record *r, struct buffer *room);
 
 /* ---------------------------------------------------------------- omit.c */
 

@@ -12,49 +12,40 @@
 #include "server/journal/impl.h"
 #include "slab/string_edit.h"
 
-struct source {
-	const struct store *store;
-	const struct store_view *view;
-};
-
 static void
-read_value(const void *context, size_t offset, char *to, size_t n)
+read_value(const void *item, size_t offset, char *to, size_t n)
 {
-	const struct source *from = context;
-
-	store_view_read(from->store, from->view, offset, to, n);
+	item_record_read(item, offset, to, n);
 }
 
 bool
-large_string_put(struct journal *j, const struct logfile_record *put, const struct store_view *view,
-    size_t limit)
+large_string_put(struct journal *j, const struct logfile_record *put,
+    const struct item_record *item, size_t limit)
 {
-	const struct source from = {j->store, view};
 	struct logfile_record whole = *put;
 
-	ASSERT(put->kind == LOGFILE_PUT && view->type == STORE_STRING);
-	whole.size = view->size;
-	return !large_string_is_huge(j, view) &&
-	    buffer_put_read(&j->buffer, &whole, read_value, &from, limit);
+	ASSERT(put->kind == LOGFILE_PUT && item->kind == ITEM_STRING);
+	whole.size = item->size;
+	return !large_string_is_huge(j, item->view) &&
+	    buffer_put_read(&j->buffer, &whole, read_value, item, limit);
 }
 
 /* Edits can keep a huge value from being saved, because the saver needs many steps for it. */
 static bool
-log_edit(struct journal *j, const struct store_view *view, struct logfile_record r)
+log_edit(struct journal *j, const struct item_record *item, struct logfile_record r)
 {
 	const struct string_edit *edit = &string_edit_reported;
 	const struct logged_edit head = {
-	    htole64(r.version), htole32(view->size), htole32(edit->offset)};
+	    htole64(r.version), htole32(item->size), htole32(edit->offset)};
 	char bytes[sizeof(head) + BUFFER_RECORD_MAX / 2];
 
 	if (edit->before == 0 || edit->len > sizeof(bytes) - sizeof(head))
 		return false;
-	store_view_read(
-	    j->store, view, edit->offset, mempcpy(bytes, &head, sizeof(head)), edit->len);
+	item_record_read(item, edit->offset, mempcpy(bytes, &head, sizeof(head)), edit->len);
 	r.kind = LOGFILE_DEFERRED;
 	r.version = edit->before;
 	r.value = slice_of(bytes, sizeof(head) + edit->len);
-	r.warmth = large_string_is_huge(j, view) ? DEFERRED_IS_OWED : 0;
+	r.warmth = large_string_is_huge(j, item->view) ? DEFERRED_IS_OWED : 0;
 	return buffer_put(&j->buffer, &r, j->buffer.size / 2);
 }
 
@@ -63,12 +54,12 @@ log_edit(struct journal *j, const struct store_view *view, struct logfile_record
 void
 large_string_log(struct journal *j, const struct store_mutation *m, struct logfile_record *put)
 {
+	const struct item_record item = item_record_of(j->store, m->key, m->view);
 	const size_t share = load_relaxed(&j->put_limit) / 4;
 	const bool yields = m->created || load_relaxed(&j->snapshot_is_starved);
 
-	if ((string_edit_reported.has_copied && large_string_put(j, put, m->view, share)) ||
-	    log_edit(j, m->view, *put) ||
-	    large_string_put(j, put, m->view, yields ? share : 3 * share))
+	if ((string_edit_reported.has_copied && large_string_put(j, put, &item, share)) ||
+	    log_edit(j, &item, *put) || large_string_put(j, put, &item, yields ? share : 3 * share))
 		return;
 	put->kind = LOGFILE_DEFERRED;
 	put->version = 0;

@@ -82,7 +82,8 @@ log_large(struct journal *j, const struct store_mutation *m, struct logfile_reco
 static void
 log_item(struct journal *j, const struct store_mutation *m)
 {
-	struct logfile_record put = journal_record_of(j, m->key, m->view, cause_of(m));
+	const struct item_record item = item_record_of(j->store, m->key, m->view);
+	struct logfile_record put = journal_record_of(j, &item, cause_of(m));
 
 	put.group = group_of(j, m);
 	if (unlikely(put.value.len != m->view->size) && j->options.scope == JOURNAL_ALL)
@@ -101,37 +102,6 @@ log_item(struct journal *j, const struct store_mutation *m)
 #define SMALL_EDITS 256u
 
 #define SMALL_TREE ((uint64_t)256 << 10) /* bytes of memory */
-
-static size_t
-tail_len_of(const struct store_key *key)
-{
-	return key_name_parse(slice_of(key->data, key->len)).tail_len;
-}
-
-struct slice
-journal_packed_value(
-    const struct store_key *key, const struct store_view *view, char room[STRUCTURE_PACKED_BYTES])
-{
-	const struct slice entries = structure_view_entries(view);
-	const size_t len = tail_len_of(key);
-
-	if (len == 0)
-		return entries;
-	ASSERT(len + entries.len <= STRUCTURE_PACKED_BYTES);
-	memcpy(mempcpy(room, view->value, len), entries.ptr, entries.len);
-	return slice_of(room, len + entries.len);
-}
-
-void
-journal_add_tail(const struct store *st, const struct store_key *key, const struct store_view *view,
-    struct buffer *to)
-{
-	const size_t len = tail_len_of(key);
-	char *room = len > 0 ? buffer_extend(to, len) : NULL;
-
-	if (room != NULL)
-		store_view_read(st, view, 0, room, len);
-}
 
 static size_t
 limit_for(const struct journal *j, size_t bytes)
@@ -159,10 +129,10 @@ log_change(struct journal *j, const struct store_mutation *m, const struct logfi
 
 /* Edits do not have the tail of a long key, so they cannot create its item. */
 static bool
-has_usable_edits(const struct journal *j, const struct store_mutation *m)
+has_usable_edits(const struct journal *j, const struct store_mutation *m, size_t tail_len)
 {
 	return m->change != NULL && m->change->edits.len <= j->buffer.size / 4 &&
-	    (m->change->before != 0 || tail_len_of(m->key) == 0);
+	    (m->change->before != 0 || tail_len == 0);
 }
 
 /* A durable log confirms nothing while it owes a tree, and a resync can replace trees without a
@@ -175,7 +145,6 @@ log_small_tree(struct journal *j, const struct store_mutation *m, struct logfile
 	bool is_logged;
 
 	if (!j->options.durable || structure_view_bytes(m->view) > SMALL_TREE ||
-	    tail_len_of(m->key) > 0 ||
 	    (journal_current_group != NULL && journal_current_group->source_seqno != 0))
 		return false;
 	structure_view_edits(j->store, m->view, &edits);
@@ -189,15 +158,14 @@ log_small_tree(struct journal *j, const struct store_mutation *m, struct logfile
 }
 
 static void
-defer_tree(struct journal *j, const struct store_mutation *m, struct logfile_record *r)
+defer_tree(struct journal *j, const struct item_record *tree, bool is_new, struct logfile_record *r)
 {
 	struct buffer room = {0};
 
 	r->kind = LOGFILE_DEFERRED;
 	r->version = 0;
-	r->value.len = 0;
-	r->warmth = j->options.durable && !m->created ? DEFERRED_IS_OWED : 0;
-	journal_move_describe(m, r, &room);
+	r->warmth = j->options.durable && !is_new ? DEFERRED_IS_OWED : 0;
+	journal_move_describe(tree, r, &room);
 	journal_append(j, r);
 	buffer_fini(&room);
 }
@@ -205,22 +173,22 @@ defer_tree(struct journal *j, const struct store_mutation *m, struct logfile_rec
 static __attribute__((noinline)) void
 log_structure(struct journal *j, const struct store_mutation *m)
 {
-	struct logfile_record r = journal_record_of(j, m->key, m->view, cause_of(m));
+	const struct item_record item = item_record_of(j->store, m->key, m->view);
+	struct logfile_record r = journal_record_of(j, &item, cause_of(m));
 	char room[STRUCTURE_PACKED_BYTES];
 
 	r.group = group_of(j, m);
 	if (j->options.scope == JOURNAL_KEYS) {
 		log_hole(j, m);
-	} else if (has_usable_edits(j, m)) {
+	} else if (has_usable_edits(j, m, item.tail.len)) {
 		r.kind = LOGFILE_EDITS;
 		r.version = m->change->before;
 		r.value = m->change->edits;
 		log_change(j, m, &r);
-	} else if (!structure_view_is_tree(m->view)) {
-		r.value = journal_packed_value(m->key, m->view, room);
+	} else if (journal_complete_put(&r, &item, room)) {
 		log_change(j, m, &r);
-	} else if (!log_small_tree(j, m, r)) {
-		defer_tree(j, m, &r);
+	} else if (item.tail.len > 0 || !log_small_tree(j, m, r)) {
+		defer_tree(j, &item, m->created, &r);
 	}
 }
 

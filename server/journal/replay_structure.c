@@ -52,8 +52,11 @@ look_up(struct replay *r, const struct store_key *key)
 	r->tail.len = 0;
 	store_enter_from(r->store, key, &entry, STORE_FROM_DISK);
 	seqno = entry.found ? store_view_seqno(&entry.view) : 0;
-	if (entry.found && entry.view.type != STORE_STRING)
-		journal_add_tail(r->store, key, &entry.view, &r->tail);
+	if (entry.found) {
+		const struct item_record item = item_record_of(r->store, key, &entry.view);
+
+		item_record_append_tail(&item, &r->tail);
+	}
 	store_leave(&entry);
 	return seqno;
 }

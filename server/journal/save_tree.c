@@ -4,6 +4,7 @@
  * log while the stripe is locked, so the loader sees slices and edits in their true order. The rest
  * of a long slice follows in later steps, because one entry may be larger than the buffer. */
 #include <errno.h>
+#include <sys/param.h>
 #include <time.h>
 
 #include "server/journal/impl.h"
@@ -22,14 +23,9 @@
 void
 save_tree_follow(struct journal *j, const struct store_mutation *m)
 {
-	struct tree_cursor *c = &j->tree_cursor;
-
-	if (load_relaxed(&j->tree_hash) != (m->key->hash | HASH_IN_USE) ||
-	    m->change->before != c->seqno)
-		return;
-	c->rank = structure_edits_shift(m->change->edits, c->rank);
-	c->edited += m->change->edits.len;
-	c->seqno = store_view_seqno(m->view);
+	if (load_relaxed(&j->tree_hash) == (m->key->hash | HASH_IN_USE) &&
+	    tree_cursor_follow(&j->tree_cursor, m->change, store_view_seqno(m->view)))
+		j->tree_edited += m->change->edits.len;
 }
 
 /* A key that is replaced often has many entries in the queue, and one copy serves them all. */
@@ -44,6 +40,7 @@ save_tree_begin(struct journal *j, const struct store_entry *entry)
 		return;
 	*last = (struct saved_tree){entry->key->hash, journal_position(j)};
 	j->tree_cursor = (struct tree_cursor){.seqno = store_view_seqno(&entry->view)};
+	j->tree_edited = 0;
 	store_relaxed(&j->tree_hash, entry->key->hash | HASH_IN_USE);
 	s->piece = (struct logfile_record){.key = slice_of(s->key, entry->key->len)};
 	s->has_tree = true;
@@ -65,21 +62,19 @@ log_part(struct journal *j)
 static bool
 begin_slice(struct journal *j, struct structure *tree)
 {
-	const struct store_view *view = &tree->entry.view;
-	struct tree_cursor *c = &j->tree_cursor;
+	const struct item_record item = item_record_of(j->store, tree->key, &tree->entry.view);
 	struct saver *s = &j->saver;
-	const uint32_t rank = c->rank;
-	const size_t bytes = SLICE_BYTES + 2 * (c->edited < EDITED_MAX ? c->edited : EDITED_MAX) +
+	const uint32_t rank = j->tree_cursor.rank;
+	const size_t bytes = SLICE_BYTES + 2 * MIN(j->tree_edited, EDITED_MAX) +
 	    (s->delays_writes ? j->buffer.size / HURRIED_SHARE : 0);
 
-	c->edited = 0;
-	s->slice.len = 0;
+	ASSERT(s->has_tree && s->piece.offset == s->piece.size);
+	j->tree_edited = s->slice.len = 0;
 	if (rank == 0)
-		journal_add_tail(j->store, tree->key, view, &s->slice);
-	c->rank += structure_export(tree, rank, bytes, &s->slice);
-	if (s->slice.failed)
+		item_record_append_tail(&item, &s->slice);
+	if (!tree_cursor_next(&j->tree_cursor, tree, bytes, &s->slice))
 		return false;
-	s->piece = journal_record_of(j, tree->key, view, LOGFILE_BY_SNAPSHOT);
+	s->piece = journal_record_of(j, &item, LOGFILE_BY_SNAPSHOT);
 	s->piece.kind = LOGFILE_ENTRIES;
 	s->piece.flags = rank;
 	s->piece.version = tree->count;

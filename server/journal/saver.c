@@ -125,19 +125,6 @@ is_amid_item(const struct saver *s)
 	return s->pin != NULL || s->has_tree;
 }
 
-/* Gives PUT the whole value of the item, if that fits into one record. */
-static inline bool
-take_value(struct logfile_record *put, const struct store_key *key, const struct store_view *view,
-    char room[STRUCTURE_PACKED_BYTES])
-{
-	if (likely(view->type == STORE_STRING))
-		return put->value.len == view->size;
-	if (structure_view_is_tree(view))
-		return false;
-	put->value = journal_packed_value(key, view, room);
-	return true;
-}
-
 /* A later change has its own records. But an edit builds on the value that the saver owes. */
 static bool
 is_superseded(const struct journal *j, const struct store_view *view)
@@ -153,13 +140,14 @@ static bool
 begin_value(struct journal *j, struct store_entry *entry)
 {
 	struct saver *s = &j->saver;
+	const struct item_record item = item_record_of(j->store, entry->key, &entry->view);
 	char room[STRUCTURE_PACKED_BYTES];
 
-	s->piece = journal_record_of(j, entry->key, &entry->view, LOGFILE_BY_SNAPSHOT);
-	if (take_value(&s->piece, entry->key, &entry->view, room)) {
+	s->piece = journal_record_of(j, &item, LOGFILE_BY_SNAPSHOT);
+	if (journal_complete_put(&s->piece, &item, room)) {
 		saver_append(j, &s->piece);
 	} else if (!large_string_is_huge(j, &entry->view)) {
-		if (!large_string_put(j, &s->piece, &entry->view, j->buffer.size / 8 * 3))
+		if (!large_string_put(j, &s->piece, &item, j->buffer.size / 8 * 3))
 			return false;
 		s->bytes += s->source == NULL ? entry->view.size : 0;
 		bell_ring(&j->writer_bell);
@@ -209,8 +197,8 @@ end_item(struct journal *j)
 	store_enter_from(j->store, &key, &entry, STORE_FROM_SELF);
 	if (entry.found && entry.view.item == s->item &&
 	    store_view_seqno(&entry.view) == s->piece.seqno) {
-		struct logfile_record put =
-		    journal_record_of(j, &key, &entry.view, LOGFILE_BY_SNAPSHOT);
+		const struct item_record item = item_record_of(j->store, &key, &entry.view);
+		struct logfile_record put = journal_record_of(j, &item, LOGFILE_BY_SNAPSHOT);
 
 		put.in_parts = true;
 		put.size = put.offset = s->piece.size;
@@ -265,13 +253,14 @@ static bool
 visit(void *context, const struct store_key *key, const struct store_view *view)
 {
 	struct journal *j = context;
-	struct logfile_record put = journal_record_of(j, key, view, LOGFILE_BY_SNAPSHOT);
+	const struct item_record item = item_record_of(j->store, key, view);
+	struct logfile_record put = journal_record_of(j, &item, LOGFILE_BY_SNAPSHOT);
 	char room[STRUCTURE_PACKED_BYTES];
 
 	j->saver.items++;
 	if (omit_judge(j, key) != OMIT_NOTHING)
 		return false;
-	if (unlikely(omit_delays_copies(j) || !take_value(&put, key, view, room) ||
+	if (unlikely(omit_delays_copies(j) || !journal_complete_put(&put, &item, room) ||
 		!buffer_put(&j->buffer, &put, j->buffer.size / 8 * 3)))
 		return true;
 	j->saver.bytes += logfile_record_size(&put);

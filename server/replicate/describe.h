@@ -3,37 +3,33 @@
 #ifndef SERVER_REPLICATE_DESCRIBE_H
 #define SERVER_REPLICATE_DESCRIBE_H
 
+#include "items/record.h"
 #include "server/replicate/state.h"
 #include "server/replicate/wall_clock.h"
 #include "server/replicate/wins.h"
 
-/* Puts into RECORD what VIEW says of the item, but for the value. RECORD has its key. */
-static inline void
-describe_head(struct replicate *r, const struct store_view *view, struct record *record)
+/* Puts into RECORD all of ITEM but its key and its bytes. */
+static ALWAYS_INLINE void
+describe_head(struct replicate *r, const struct item_record *item, struct record *record)
 {
-	record->seqno = store_view_seqno(view);
+	record->seqno = item->seqno;
 	record->stamp = store_seqno(r->store);
-	record->version = view->version != record->seqno ? view->version : 0;
-	record->marks = view->marks & (STORE_STALE | STORE_WON | STORE_TAGGED);
-	if (unlikely(view->marks & STORE_WON)) {
-		const struct store_key key = store_key(r->store, record->key.ptr, record->key.len);
-
-		record->sent = wins_token(r, &key);
-	}
-	if (view->ms == 0)
-		record->expiry = expiry_to_wall(r, NULL, view->exptime);
+	record->version = item->token;
+	record->marks = item->marks & (STORE_STALE | STORE_WON | STORE_TAGGED);
+	if (unlikely(item->marks & STORE_WON))
+		record->sent = wins_token(r, item->key);
+	if (item->ms == 0)
+		record->expiry = expiry_to_wall(r, NULL, item->exptime);
 	else
-		expiry_ms_to_record(r, view, record);
-	record->flags = view->flags;
-	record->size = view->size;
+		expiry_ms_to_record(r, item->view, record);
+	record->flags = item->flags;
+	record->size = item->size;
 }
 
-/* A record whose value is the first STORED bytes of VIEW's value, followed by DATA. */
+/* RECORD is the head, and ITEM has the bytes. */
 struct description {
 	struct record record;
-	const struct store_view *view;
-	size_t stored;
-	struct slice data;
+	struct item_record item;
 };
 
 /* A RECORD_SET, a RECORD_PACKED, or a RECORD_SLICE without entries. */
@@ -42,15 +38,15 @@ void describe_item(struct replicate *r, const struct store_key *key, const struc
 void describe_deletion(const struct store_key *key, uint64_t seqno, struct description *d);
 
 /* These change the result of describe_item. */
-void describe_edits(struct description *d, uint64_t before, struct slice edits);
+void describe_edits(struct description *d, const struct structure_change *change);
 void describe_without_value(struct description *d, enum record_kind kind);
 
 static inline size_t
 description_size(const struct description *d)
 {
-	return RECORD_HEAD + d->record.key.len + d->stored + d->data.len;
+	return RECORD_HEAD + d->record.key.len + item_record_len(&d->item);
 }
 
-void description_write(const struct store *st, struct description *d, char *to);
+void description_write(struct description *d, char *to);
 
 #endif

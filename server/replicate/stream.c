@@ -262,6 +262,7 @@ static bool
 write_item(
     struct frame_writer *f, const struct backlog_entry *e, struct store_entry *entry, size_t *need)
 {
+	struct item_record item = item_record_of(entry->store, entry->key, &entry->view);
 	struct record record; /* an initializer would compile to a slow `rep stos` */
 	size_t room = (size_t)(f->limit - f->at), size;
 
@@ -276,21 +277,20 @@ write_item(
 		? reserve_for_copy(f->session->worker->replicate, entry->key)
 		: e->reserve);
 	record.sent = record.offset = 0;
-	describe_head(f->session->worker->replicate, &entry->view, &record);
+	describe_head(f->session->worker->replicate, &item, &record);
 	record.warmth = f->anti_entropy || f->stream->sent < f->session->replay_end
 	    ? store_entry_warmth(entry)
 	    : STORE_WARMTH_UNKNOWN;
 	size = record.kind == RECORD_SET ? record.size : 0;
 	*need = RECORD_HEAD + record.key.len + size;
-	if (unlikely(entry->view.value == NULL) && *need <= room && size > 0)
-		entry->view.value = store_view_value(entry->store, &entry->view);
-	if (*need > DATA_BODY_MAX || (*need <= room && entry->view.value == NULL && size > 0)) {
+	if (*need > DATA_BODY_MAX ||
+	    (*need <= room && size > 0 && (item.value.ptr = item_record_value(&item)) == NULL)) {
 		value_begin(&f->stream->value, &record, store_entry_pin(entry));
 		return true;
 	}
 	if (*need > room)
 		return false;
-	record.value = slice_of(entry->view.value, size);
+	record.value = slice_of(item.value.ptr, size);
 	f->at = record_write(f->at, &record);
 	if (size > 0)
 		store_copy(f->at, record.value.ptr, size);
@@ -312,7 +312,7 @@ write_packed(struct frame_writer *f, struct store_entry *entry, size_t *need)
 	*need = description_size(&d);
 	if (*need > (size_t)(f->limit - f->at))
 		return false;
-	description_write(r->store, &d, f->at);
+	description_write(&d, f->at);
 	f->at += *need;
 	return true;
 }

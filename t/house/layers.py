@@ -50,6 +50,8 @@ BYPASSES = [
     (("server/", "ringctl/"), r"ring_hash_\w+|ring_key_is_tagged|ring_keys_are_grouped|ring_place|topology_ring", "cluster/topology.h"),
     (("server/replicate/mark.c", "server/membership/", "server/journal/saver.c", "server/journal/replay", "server/exec/backup.c"),
      "store_walk|store_scan", "items/scan.h"),
+    (("server/journal/", "server/replicate/", "server/grant/", "server/exec/backup.c", "server/exec/export.c"),
+     "store_view_value|store_view_read|structure_view_entries|structure_export|structure_edits_shift", "items/record.h"),
 ]
 INCLUDE = re.compile(r'\s*#\s*include\s+(["<])([^">]+)[">]')
 

@@ -259,7 +259,7 @@ Test(trees, survive_a_rename_during_a_snapshot)
 		cr_assert(saver_step(rig.journal));
 	rename_in_group();
 	journal_group_end(&group);
-	rig.journal->saver.walked = true; /* wherever the new name lies in the index */
+	rig.journal->saver.scan.is_walked = true; /* wherever the new name lies in the index */
 	while (saver_step(rig.journal))
 		continue;
 	sync_without_saver();

@@ -64,7 +64,7 @@ describe_change(struct replicate_worker *w, const struct store_mutation *m, size
 	}
 	describe_item(r, m->key, m->view, d);
 	if (m->change != NULL)
-		describe_edits(d, m->change->before, m->change->edits);
+		describe_edits(d, m->change);
 	else if (m->view->type == STORE_STRING && m->event == STORE_EVENT_TOUCH)
 		describe_without_value(d, RECORD_TOUCH);
 	else if (d->record.kind == RECORD_SLICE ||
@@ -85,8 +85,8 @@ log_change(struct replicate_worker *w, const struct store_mutation *m)
 
 	describe_change(w, m, 0, &d);
 	lock_take(&log->lock);
-	description_write(r->store, &d,
-	    edit_log_append(w, m->key, point, d.record.seqno, description_size(&d), false));
+	description_write(
+	    &d, edit_log_append(w, m->key, point, d.record.seqno, description_size(&d), false));
 	lock_release(&log->lock);
 }
 
@@ -187,7 +187,7 @@ group_add(struct replicate_worker *w, const struct store_mutation *m, bool is_or
 		return false;
 	to = mempcpy(mempcpy(to, &c, sizeof(c)), m->key->data, c.nkey);
 	if (c.size != 0)
-		description_write(r->store, &d, to);
+		description_write(&d, to);
 	if (replaces_all)
 		keep_last(r, g, pending, c.hash);
 	else if (c.size != 0 && !g->is_mixed && pending >= g->prefaulted + PREFAULT_STEP)

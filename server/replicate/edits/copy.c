@@ -128,24 +128,21 @@ send_missing(const struct copier *c)
 static enum step
 send_slice(const struct copier *c, struct structure *s, struct description *d)
 {
-	struct tree_copy *copy = c->copy;
+	struct tree_cursor *cursor = &c->copy->cursor;
+	const bool is_first = cursor->seqno == 0;
 	struct buffer entries = {0};
-	const uint32_t n = structure_export(s, copy->count, SLICE_BYTES, &entries);
-	const bool failed = entries.failed;
+	enum step result = STEP_BLOCKED;
 
-	if (!failed) {
-		bump_relaxed(&c->session->counts.tree_copies, copy->seqno == 0);
-		d->record.offset = copy->count;
-		d->record.flags |= copy->count + n == s->count ? RECORD_LAST : 0;
-		d->data = buffer_bytes(&entries);
+	d->record.offset = cursor->rank;
+	if (tree_cursor_next(cursor, s, SLICE_BYTES, &entries)) {
+		result = cursor->rank == s->count ? STEP_SENT : STEP_MORE;
+		bump_relaxed(&c->session->counts.tree_copies, is_first);
+		d->record.flags |= result == STEP_SENT ? RECORD_LAST : 0;
+		d->item.value = buffer_bytes(&entries);
 		put(c, 0, d);
-		copy->count += n;
-		copy->seqno = s->seqno;
 	}
 	buffer_fini(&entries);
-	if (failed)
-		return STEP_BLOCKED;
-	return copy->count == s->count ? STEP_SENT : STEP_MORE;
+	return result;
 }
 
 /* S is the open structure of ENTRY, or NULL. */
@@ -159,8 +156,8 @@ send_entry(struct copier *c, struct store_entry *entry, struct structure *s)
 	    !edit_sender_take_log(c->session, LOCKED_LOG_BYTES))
 		return STEP_BLOCKED;
 	/* A replica's tree changes only while the primary is there to send it. */
-	if (c->copy->seqno != 0 &&
-	    (!entry->found || c->copy->seqno != store_view_seqno(&entry->view)))
+	if (c->copy->cursor.seqno != 0 &&
+	    (!entry->found || c->copy->cursor.seqno != store_view_seqno(&entry->view)))
 		return c->is_primary ? STEP_REPEAT : STEP_DROP;
 	if (!entry->found)
 		return send_missing(c);
@@ -171,13 +168,13 @@ send_entry(struct copier *c, struct store_entry *entry, struct structure *s)
 	if (!job->terms.for_round && d.record.reserve == RESERVE_ACCESS_NONE)
 		d.record.reserve = RESERVE_ACCESS_PART;
 	if (d.record.kind == RECORD_SLICE) {
-		c->has_probed = job->terms.probes && c->is_primary && c->copy->seqno == 0;
-		if (!c->has_probed && c->class == JOB_URGENT && c->copy->seqno == 0 &&
+		c->has_probed = job->terms.probes && c->is_primary && c->copy->cursor.seqno == 0;
+		if (!c->has_probed && c->class == JOB_URGENT && c->copy->cursor.seqno == 0 &&
 		    structure_view_bytes(&entry->view) > BULK_BYTES)
 			return STEP_BULK;
 		if (!c->has_probed)
 			return s != NULL ? send_slice(c, s, &d) : STEP_BLOCKED;
-		describe_edits(&d, d.record.seqno, SLICE_LITERAL(""));
+		describe_edits(&d, &(struct structure_change){d.record.seqno, SLICE_LITERAL("")});
 	}
 	put(c, 0, &d);
 	return STEP_SENT;
@@ -243,7 +240,7 @@ end_job(const struct copier *c, enum step result)
 {
 	struct job *job = c->copy->job;
 
-	if (result != STEP_SENT && c->copy->seqno != 0)
+	if (result != STEP_SENT && c->copy->cursor.seqno != 0)
 		put(c, MESSAGE_ABANDON, NULL);
 	if (result == STEP_DROP && job->terms.since != JOB_OWES_NOTHING)
 		edit_sender_refuse(c->session, &job->key, store_seqno(c->r->store));
@@ -286,7 +283,7 @@ send_class(struct replica_session *session, enum job_class class, size_t bytes)
 			break;
 		result = step(&c);
 		blocked += result == STEP_BLOCKED;
-		if (result == STEP_BLOCKED && c.copy->seqno != 0)
+		if (result == STEP_BLOCKED && c.copy->cursor.seqno != 0)
 			break;
 		if (result != STEP_MORE)
 			end_job(&c, result);
@@ -406,17 +403,15 @@ copy_send(struct replica_session *session, size_t bytes, uint64_t now)
 bool
 copy_follow(struct replica_session *session, const struct record *edit)
 {
+	const struct structure_change change = {edit->version, record_data(edit)};
 	bool follows = false;
 
 	for (unsigned i = 0; i < JOB_CLASSES; i++) {
 		struct tree_copy *copy = &session->sender.copies[i];
 
-		if (copy->seqno == 0 || copy->seqno != edit->version ||
-		    !slice_equal(edit->key, slice_of(copy->job->key.data, copy->job->key.len)))
-			continue;
-		copy->count = structure_edits_shift(record_data(edit), copy->count);
-		copy->seqno = edit->seqno;
-		follows = true;
+		if (copy->job != NULL &&
+		    slice_equal(edit->key, slice_of(copy->job->key.data, copy->job->key.len)))
+			follows |= tree_cursor_follow(&copy->cursor, &change, edit->seqno);
 	}
 	return follows;
 }

@@ -56,11 +56,10 @@ void
 edit_sender_put(
     struct replica_session *session, uint64_t flags, uint64_t epoch, struct description *d)
 {
-	const struct replicate_worker *w = session->worker;
 	char *to = begin_message(session, flags, epoch, d != NULL ? description_size(d) : 0);
 
 	if (to != NULL && d != NULL)
-		description_write(w->replicate->store, d, to);
+		description_write(d, to);
 }
 
 /* False if the link has not taken all messages. */

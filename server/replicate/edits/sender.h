@@ -4,6 +4,7 @@
 #define SERVER_REPLICATE_EDITS_SENDER_H
 
 #include "base/buffer.h"
+#include "items/record.h"
 #include "server/replicate/edits/job.h"
 
 struct backlog_entry;
@@ -14,12 +15,10 @@ struct replicate_worker;
 #define SENDER_CHECKPOINTS 64u
 #define SENDER_BATCHES     4u /* of a class of jobs that may be unacknowledged */
 
-/* The active job of a class. With SEQNO, the peer has a draft of the first COUNT entries of that
- * version of the tree, once it has read all messages so far. */
+/* The active job of a class. The peer is at CURSOR once it has read all messages so far. */
 struct tree_copy {
 	struct job *job;
-	uint64_t seqno;
-	uint32_t count;
+	struct tree_cursor cursor; /* zero until the first slice */
 };
 
 struct edit_sender {
