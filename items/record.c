@@ -2,9 +2,9 @@
 #include "items/record.h"
 
 void
-item_record_split(struct item_record *r, struct slice bytes)
+item_record_split(struct item_record *r, struct slice key, struct slice bytes)
 {
-	const size_t len = key_name_parse(slice_of(r->key->data, r->key->len)).tail_len;
+	const size_t len = key_name_parse(key).tail_len;
 
 	r->tail = slice_of(bytes.ptr, len <= bytes.len ? len : 0);
 	r->value = slice_of(bytes.ptr + r->tail.len, bytes.len - r->tail.len);

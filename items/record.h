@@ -13,6 +13,7 @@
 /* What the VALUE of a record is. slab/structure.h has the encodings of entries and edits. */
 enum item_kind {
 	ITEM_STRING, /* the bytes from OFFSET on, of a string that has SIZE bytes */
+	ITEM_PATCH, /* new bytes at OFFSET in the string with the sequence number BASE: see string_edit.h */
 	ITEM_PACKED, /* all entries of a packed structure */
 	ITEM_SLICE,  /* entries of a tree, from RANK on */
 	ITEM_EDITS,  /* edits that lead from the structure with the sequence number BASE to SEQNO */
@@ -66,6 +67,18 @@ item_record_of(const struct store *st, const struct store_key *key, const struct
 	return r;
 }
 
+/* What the store must know of a string before it gets the value. */
+static inline struct store_head
+item_record_head(const struct item_record *r)
+{
+	return (struct store_head){.flags = r->flags,
+	    .exptime = r->exptime,
+	    .ms = r->ms,
+	    .size = r->size,
+	    .versioned = r->token != 0,
+	    .tagged = r->marks & STORE_TAGGED};
+}
+
 /* The last millisecond of the item's life, as store_view_expiry. */
 static inline uint64_t
 item_record_expiry(const struct item_record *r)
@@ -84,7 +97,7 @@ item_record_set_change(struct item_record *r, const struct structure_change *cha
 
 /* For a decoder: sets the TAIL and the VALUE of a structure's record from BYTES. If those are too
  * short, the tail is empty, and the store refuses the record. */
-void item_record_split(struct item_record *r, struct slice bytes);
+void item_record_split(struct item_record *r, struct slice key, struct slice bytes);
 
 /* ---------------------------------------------------------------- the bytes */
 

@@ -2,7 +2,6 @@
 #include "server/journal/replay.h"
 
 #include "slab/overdraft.h"
-#include "slab/string_edit.h"
 
 #define BATCH 16u /* records whose keys are fetched together */
 
@@ -14,23 +13,18 @@
 void
 replay_init(struct replay *r, struct journal *j, struct lookahead *ahead)
 {
-	*r = (struct replay){
-	    .journal = j, .store = j->store, .ahead = ahead, .now = store_clock(j->store)};
-}
-
-static void
-abort_parts(struct replay *r, struct partial *p)
-{
-	if (p->key_len > 0)
-		store_abort(r->store, &p->pending);
-	p->key_len = 0;
+	*r = (struct replay){.journal = j,
+	    .store = j->store,
+	    .loader = {.store = j->store, .origin = STORE_FROM_DISK},
+	    .ahead = ahead,
+	    .now = store_clock(j->store)};
 }
 
 void
 replay_end_run(struct replay *r)
 {
-	abort_parts(r, &r->observed);
-	abort_parts(r, &r->saved);
+	store_abort(r->store, &r->observed.pending);
+	store_abort(r->store, &r->saved.pending);
 	replay_structure_fini(r);
 }
 
@@ -43,32 +37,11 @@ replay_fini(struct replay *r)
 
 /* ---------------------------------------------------------------- items */
 
-static struct store_head
-head_of(const struct replay *r, const struct logfile_record *record)
-{
-	return (struct store_head){
-	    .flags = record->flags,
-	    .exptime = journal_store_time(r->journal, record->expiry),
-	    .ms = record->ms,
-	    .size = record->size,
-	    .versioned = record->version != 0,
-	    .tagged = record->marks & LOGFILE_TAGGED,
-	};
-}
-
-static struct store_former
-former_of(const struct logfile_record *record)
-{
-	return (struct store_former){record->seqno, record->version,
-	    record->marks & (uint8_t)~LOGFILE_TAGGED, record->warmth};
-}
-
 static bool
-is_live(const struct replay *r, const struct store_key *key, const struct logfile_record *record,
-    uint32_t exptime)
+is_live(const struct replay *r, const struct item_record *item)
 {
-	return record->seqno > store_flushed_key(r->store, key) &&
-	    (exptime == 0 || exptime + (record->ms != 0) > r->now);
+	return item->seqno > store_flushed_key(r->store, item->key) &&
+	    (item->exptime == 0 || item->exptime + (item->ms != 0) > r->now);
 }
 
 void
@@ -87,70 +60,48 @@ replay_drop(struct replay *r, const struct store_key *key)
 	missing_add(&r->journal->missing, key, NULL, MISSING_REFUSED);
 }
 
-static inline enum store_result
-restore(struct replay *r, const struct store_key *key, const struct logfile_record *record,
-    const struct store_head *head)
-{
-	const struct store_former former = former_of(record);
-	struct store_pending pending;
-	const enum store_result result =
-	    store_offer(r->store, &pending, key, head, record->value.ptr);
-
-	return likely(result == STORE_OK) ? store_restore(r->store, key, &pending, &former)
-					  : result;
-}
-
 /* The server may have overwritten the value in place, without memory for both. */
 static void
-put(struct replay *r, const struct store_key *key, const struct logfile_record *record)
+put(struct replay *r, const struct item_record *item)
 {
-	const struct store_head head = head_of(r, record);
-
-	if (unlikely(!is_live(r, key, record, head.exptime)))
-		(void)store_delete(r->store, key);
-	else if (unlikely(restore(r, key, record, &head) != STORE_OK) &&
-	    (store_delete(r->store, key) != STORE_OK || restore(r, key, record, &head) != STORE_OK))
-		replay_drop(r, key);
+	if (unlikely(!is_live(r, item)))
+		(void)store_delete(r->store, item->key);
+	else if (unlikely(item_load(&r->loader, item) != ITEM_STORED) &&
+	    (store_delete(r->store, item->key) != STORE_OK ||
+		item_load(&r->loader, item) != ITEM_STORED))
+		replay_drop(r, item->key);
 }
 
 static void
-touch(struct replay *r, const struct store_key *key, const struct logfile_record *record)
+touch(struct replay *r, const struct item_record *item)
 {
 	struct store_entry entry;
 
-	store_enter_from(r->store, key, &entry, STORE_FROM_DISK);
-	if (entry.found && store_view_seqno(&entry.view) == record->seqno)
-		store_entry_touch_ms(
-		    &entry, journal_store_time(r->journal, record->expiry), record->ms);
+	store_enter_from(r->store, item->key, &entry, STORE_FROM_DISK);
+	if (entry.found && store_view_seqno(&entry.view) == item->seqno)
+		store_entry_touch_ms(&entry, item->exptime, item->ms);
 	store_leave(&entry);
 }
 
 /* Without the string that the edit builds on, the key is a miss until the saver's copy. */
 static void
-edit(struct replay *r, const struct store_key *key, const struct logfile_record *record)
+edit(struct replay *r, struct item_record item)
 {
-	struct string_edit change = {.before = record->version};
-	enum store_result result = STORE_NOT_FOUND;
-	struct logfile_record item = *record;
+	enum item_result result;
 	struct logged_edit logged;
-	struct store_former former;
-	struct store_head head;
 
 	memcpy(&logged, item.value.ptr, sizeof(logged));
 	slice_advance(&item.value, sizeof(logged));
-	change.offset = le32toh(logged.offset);
-	change.len = (uint32_t)item.value.len;
-	item.version = le64toh(logged.version);
+	item.kind = ITEM_PATCH;
+	item.base = item.token; /* the record's VERSION */
+	item.token = le64toh(logged.version);
+	item.offset = le32toh(logged.offset);
 	item.size = le32toh(logged.size);
-	head = head_of(r, &item);
-	former = former_of(&item);
-	if (is_live(r, key, &item, head.exptime))
-		result =
-		    string_edit_restore(r->store, key, &change, item.value.ptr, &head, &former);
-	if (result == STORE_NOT_FOUND)
-		(void)store_delete(r->store, key);
-	else if (result != STORE_OK)
-		replay_drop(r, key);
+	result = is_live(r, &item) ? item_load(&r->loader, &item) : ITEM_MISSING_BASE;
+	if (result == ITEM_MISSING_BASE)
+		(void)store_delete(r->store, item.key);
+	else if (result != ITEM_STORED)
+		replay_drop(r, item.key);
 }
 
 /* ---------------------------------------------------------------- values in parts */
@@ -167,79 +118,38 @@ has_item(struct replay *r, const struct store_key *key, uint64_t seqno)
 	return has;
 }
 
-/* A value that earlier records have stored needs no second copy. Two copies might not fit. */
 static void
-begin_parts(struct replay *r, struct partial *p, const struct store_key *key,
-    const struct logfile_record *record)
+end_parts(struct replay *r, struct item_parts *p, const struct item_record *item)
 {
-	struct store_head head = head_of(r, record);
-
-	abort_parts(r, p);
-	if (p == &r->saved && !r->has_gap && has_item(r, key, record->seqno)) {
-		store_warm(r->store, key, (uint8_t)(STORE_COLD + record->warmth));
-		return;
-	}
-	head.exptime = head.ms != 0 ? STORE_EXPTIME_MAX - 1 : 0; /* the PUT has the latest */
-	if (store_alloc(r->store, &p->pending, key, &head) != STORE_OK) {
-		replay_drop(r, key);
-		return;
-	}
-	memcpy(p->key, key->data, key->len);
-	p->key_len = key->len;
-	p->seqno = record->seqno;
-	p->versioned = head.versioned;
-}
-
-static bool
-continues(const struct partial *p, const struct logfile_record *record)
-{
-	return slice_equal(record->key, slice_of(p->key, p->key_len)) &&
-	    record->seqno == p->seqno && record->size == p->pending.size &&
-	    record->offset == p->pending.written && (record->version != 0) == p->versioned;
-}
-
-static void
-end_parts(struct replay *r, struct partial *p, const struct store_key *key,
-    const struct logfile_record *record)
-{
-	const struct store_former former = former_of(record);
-
-	if (!is_live(r, key, record, head_of(r, record).exptime))
-		(void)store_delete(r->store, key);
-	else if (store_restore(r->store, key, &p->pending, &former) == STORE_OK)
-		touch(r, key, record);
+	if (!is_live(r, item))
+		(void)store_delete(r->store, item->key);
+	else if (item_parts_store(&r->loader, p, item) == ITEM_STORED)
+		touch(r, item);
 	else
-		replay_drop(r, key);
-	abort_parts(r, p);
+		replay_drop(r, item->key);
+	store_abort(r->store, &p->pending);
 }
 
-/* Parts without their beginning change nothing. The log has no older value then. */
+/* Parts without their beginning change nothing. The log has no older value then. A value that earlier
+ * records have stored needs no second copy, and two copies might not fit. */
 static void
-add_part(struct replay *r, const struct store_key *key, const struct logfile_record *record)
+add_part(struct replay *r, const struct item_record *item, const struct logfile_record *record)
 {
-	struct partial *p = record->cause == LOGFILE_BY_SNAPSHOT ? &r->saved : &r->observed;
+	struct item_parts *p = record->cause == LOGFILE_BY_SNAPSHOT ? &r->saved : &r->observed;
+	struct item_record part = *item;
+	enum item_result result;
 
-	if (record->offset == 0)
-		begin_parts(r, p, key, record);
-	if (!continues(p, record))
+	if (part.offset == 0 && p == &r->saved && !r->has_gap &&
+	    has_item(r, part.key, part.seqno)) {
+		store_abort(r->store, &p->pending);
+		store_warm(r->store, part.key, (uint8_t)(STORE_COLD + part.hits));
 		return;
-	if (record->value.len > 0 &&
-	    store_pending_write(r->store, &p->pending, record->value.ptr, record->value.len) !=
-		STORE_OK) {
-		abort_parts(r, p);
-		replay_drop(r, key);
-	} else if (record->kind == LOGFILE_PUT) {
-		end_parts(r, p, key, record);
 	}
-}
-
-/* The saver does not end a value that was replaced or removed meanwhile. */
-static void
-abandon_saved(struct replay *r, const struct logfile_record *record)
-{
-	if (slice_equal(record->key, slice_of(r->saved.key, r->saved.key_len)) &&
-	    (record->kind == LOGFILE_REMOVE || record->seqno != r->saved.seqno))
-		abort_parts(r, &r->saved);
+	part.exptime = part.ms != 0 ? STORE_EXPTIME_MAX - 1 : 0; /* the PUT has the latest */
+	if ((result = item_parts_add(&r->loader, p, &part)) == ITEM_NO_MEMORY)
+		replay_drop(r, part.key);
+	else if (result == ITEM_STORED && record->kind == LOGFILE_PUT)
+		end_parts(r, p, item);
 }
 
 /* ---------------------------------------------------------------- blocks */
@@ -247,8 +157,12 @@ abandon_saved(struct replay *r, const struct logfile_record *record)
 static void
 apply(struct replay *r, const struct store_key *key, const struct logfile_record *record)
 {
-	if (unlikely(r->saved.key_len > 0))
-		abandon_saved(r, record);
+	const struct item_record item = replay_item_of(r, key, record);
+
+	/* The saver does not end a value that was replaced or removed meanwhile. */
+	if (unlikely(item_parts_have(&r->saved, key)) &&
+	    (record->kind == LOGFILE_REMOVE || record->seqno != r->saved.seqno))
+		store_abort(r->store, &r->saved.pending);
 	if (unlikely(record->type != LOGFILE_STRING)) {
 		replay_structure(r, key, record);
 		return;
@@ -256,14 +170,14 @@ apply(struct replay *r, const struct store_key *key, const struct logfile_record
 	if (unlikely(r->is_copying))
 		replay_abandon_tree(r, key);
 	if (unlikely(record->in_parts))
-		add_part(r, key, record);
+		add_part(r, &item, record);
 	else if (likely(record->kind == LOGFILE_PUT))
-		put(r, key, record);
+		put(r, &item);
 	else if (record->kind == LOGFILE_TOUCH)
-		touch(r, key, record);
+		touch(r, &item);
 	else if (record->kind == LOGFILE_DEFERRED &&
 	    record->value.len >= sizeof(struct logged_edit))
-		edit(r, key, record);
+		edit(r, item);
 	else
 		(void)store_delete(r->store, key);
 }

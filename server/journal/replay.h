@@ -3,6 +3,7 @@
 #ifndef SERVER_JOURNAL_REPLAY_H
 #define SERVER_JOURNAL_REPLAY_H
 
+#include "items/loader.h"
 #include "server/journal/lookahead.h"
 
 /* Edits or entries whose parts are arriving. */
@@ -12,18 +13,10 @@ struct joined {
 	struct buffer bytes;
 };
 
-/* A string whose parts are arriving, if KEY_LEN is above 0. */
-struct partial {
-	struct store_pending pending;
-	char key[STORE_KEY_MAX];
-	size_t key_len;
-	uint64_t seqno;
-	bool versioned;
-};
-
 struct replay {
 	struct journal *journal;
 	struct store *store;
+	struct item_loader loader;
 	struct lookahead *ahead;
 	uint32_t now;
 	uint32_t next_time; /* see follow_clock */
@@ -35,18 +28,37 @@ struct replay {
 	struct key_list drops;
 
 	/* An observer's parts can lie between the saver's. */
-	struct partial observed, saved;
+	struct item_parts observed, saved;
 
 	struct joined edits;
 	struct buffer tail;
 
 	/* The tree whose slices are arriving, if IS_COPYING. */
 	bool is_copying, is_amid_slice;
-	struct structure *draft;      /* NULL until the first slice is complete */
-	struct structure_stamp stamp; /* of its latest record */
+	struct structure *draft;   /* NULL until the first slice is complete */
+	struct item_record latest; /* its key and its bytes are no longer valid */
 	struct joined slice;
 	struct buffer held; /* edits that wait for the end of SLICE */
 };
+
+/* RECORD as a string's, for the loader. */
+static inline struct item_record
+replay_item_of(
+    const struct replay *r, const struct store_key *key, const struct logfile_record *record)
+{
+	return (struct item_record){.type = record->type,
+	    .marks = record->marks,
+	    .hits = record->warmth,
+	    .ms = record->ms,
+	    .exptime = journal_store_time(r->journal, record->expiry),
+	    .flags = record->flags,
+	    .size = record->size,
+	    .offset = record->offset,
+	    .seqno = record->seqno,
+	    .token = record->version,
+	    .key = key,
+	    .value = record->value};
+}
 
 void replay_init(struct replay *r, struct journal *j, struct lookahead *ahead);
 void replay_fini(struct replay *r);

@@ -4,25 +4,22 @@
  * that arrives in slices is a draft until its last entry, so no key ever has a part of one. */
 #include "server/journal/replay.h"
 
-static struct structure_stamp
-stamp_of(const struct replay *r, const struct logfile_record *record)
+/* RECORD, whose whole value is BYTES. Only a record that begins an item has the tail of its key. */
+static struct item_record
+item_of(const struct replay *r, const struct store_key *key, const struct logfile_record *record,
+    struct slice bytes)
 {
-	return (struct structure_stamp){.exptime = journal_store_time(r->journal, record->expiry),
-	    .ms = record->ms,
-	    .marks = record->marks & STORE_COPY,
-	    .seqno = record->seqno,
-	    .origin = STORE_FROM_DISK};
-}
+	struct item_record item = replay_item_of(r, key, record);
 
-/* A value that is too short yields a wrong tail, which the store refuses. */
-static struct slice
-take_tail(const struct logfile_record *record, struct slice *value)
-{
-	const size_t len = key_name_parse(record->key).tail_len;
-	const struct slice tail = slice_of(value->ptr, len <= value->len ? len : 0);
-
-	slice_advance(value, tail.len);
-	return tail;
+	item.kind = record->kind == LOGFILE_PUT ? ITEM_PACKED
+	    : record->kind == LOGFILE_EDITS     ? ITEM_EDITS
+						: ITEM_SLICE;
+	item.rank = record->kind == LOGFILE_ENTRIES ? record->flags : 0;
+	item.base = item.kind == ITEM_EDITS ? record->version : 0;
+	item.value = bytes;
+	if (item.rank == 0 && item.base == 0)
+		item_record_split(&item, record->key, bytes);
+	return item;
 }
 
 /* Collects the parts of a value. True once RECORD has completed it. */
@@ -63,14 +60,6 @@ look_up(struct replay *r, const struct store_key *key)
 
 /* ---------------------------------------------------------------- trees in slices */
 
-static bool
-has_draft(const struct replay *r, const struct store_key *key)
-{
-	return r->draft != NULL &&
-	    slice_equal(
-		slice_of(key->data, key->len), slice_of(r->draft->key->data, r->draft->key->len));
-}
-
 static void
 end_draft(struct replay *r)
 {
@@ -100,11 +89,11 @@ begin_slice(struct replay *r, const struct store_key *key, const struct logfile_
 	if (record->flags == 0) {
 		end_draft(r);
 		r->is_copying = look_up(r, key) != record->seqno;
-	} else if (!has_draft(r, key) || r->is_amid_slice || r->draft->count != record->flags ||
-	    r->stamp.seqno != record->seqno) {
+	} else if (r->is_amid_slice || !item_draft_is(r->draft, record->key, record->seqno) ||
+	    r->draft->count != record->flags) {
 		end_draft(r);
 	}
-	r->stamp = stamp_of(r, record);
+	r->latest = replay_item_of(r, key, record);
 	r->is_amid_slice = r->is_copying;
 }
 
@@ -112,26 +101,26 @@ begin_slice(struct replay *r, const struct store_key *key, const struct logfile_
 static bool
 end_slice(struct replay *r, const struct store_key *key, const struct logfile_record *record)
 {
-	struct slice entries = buffer_bytes(&r->slice.bytes);
-	enum structure_result result;
+	const struct item_record slice = item_of(r, key, record, buffer_bytes(&r->slice.bytes));
+	const struct item_record held = {.kind = ITEM_EDITS,
+	    .base = slice.seqno,
+	    .seqno = r->latest.seqno,
+	    .value = buffer_bytes(&r->held)};
+	bool is_complete, is_stored;
 
+	ASSERT(r->is_copying && r->is_amid_slice);
 	r->is_amid_slice = false;
-	if (r->draft == NULL)
-		r->draft = structure_draft_new(
-		    r->store, key, take_tail(record, &entries), record->type, true);
-	if (r->draft == NULL || r->slice.bytes.failed || r->held.failed)
+	if (r->slice.bytes.failed || r->held.failed ||
+	    item_draft_add(&r->loader, &r->draft, &slice) != ITEM_STORED)
 		return false;
-	structure_import(r->draft, entries);
-	if (r->draft->count != record->version) {
-		structure_apply_part(r->draft, buffer_bytes(&r->held));
-		r->held.len = 0;
+	is_complete = r->draft->count == record->version;
+	item_draft_edit(r->draft, &held, is_complete);
+	r->held.len = 0;
+	if (!is_complete)
 		return !structure_has_failed(r->draft);
-	}
-	structure_apply(r->draft, buffer_bytes(&r->held));
-	r->draft->stamp = r->stamp;
-	result = structure_draft_link(r->draft, NULL, NULL);
+	is_stored = item_draft_store(&r->loader, r->draft, &r->latest) == ITEM_STORED;
 	end_draft(r);
-	return result == STRUCTURE_OK;
+	return is_stored;
 }
 
 static void
@@ -144,87 +133,54 @@ add_entries(struct replay *r, const struct store_key *key, const struct logfile_
 }
 
 static void
-edit_draft(struct replay *r, const struct store_key *key, const struct logfile_record *record)
+edit_draft(struct replay *r, const struct item_record *edits)
 {
-	if (record->version != r->stamp.seqno) {
+	ASSERT(r->is_amid_slice || r->draft != NULL);
+	if (edits->base != r->latest.seqno) {
 		end_draft(r);
 		return;
 	}
-	r->stamp = stamp_of(r, record);
+	r->latest = *edits;
 	if (r->is_amid_slice)
-		buffer_append(&r->held, record->value);
+		buffer_append(&r->held, edits->value);
 	else
-		structure_apply_part(r->draft, record->value);
+		item_draft_edit(r->draft, edits, false);
 	if (r->draft != NULL && structure_has_failed(r->draft))
-		replay_drop(r, key);
+		replay_drop(r, edits->key);
 }
 
 /* ---------------------------------------------------------------- linked structures */
 
-/* Applies a PUT or EDITS. Unless IS_NEW, look_up has found the item that it builds on. */
+/* Applies a PUT or EDITS. Behind a gap, an item that the edits do not fit has the last acknowledged
+ * state, and stays. */
 static void
-change(
-    struct replay *r, const struct store_key *key, const struct logfile_record *record, bool is_new)
+apply_whole(struct replay *r, struct item_record item)
 {
-	struct slice value = record->value;
-	const struct slice tail = is_new ? take_tail(record, &value) : buffer_bytes(&r->tail);
-	const unsigned how = STRUCTURE_WRITE | (is_new ? STRUCTURE_REPLACE : 0);
-	enum structure_result result;
-	struct structure s;
+	uint64_t seqno = 0;
 
-	structure_init(&s, r->store, key, tail, record->type);
-	do {
-		if ((result = structure_open(&s, how)) != STRUCTURE_OK)
-			break;
-		if (!is_new && s.seqno != record->version)
-			s.failure = STRUCTURE_INVALID;
-		else if (record->kind == LOGFILE_PUT)
-			structure_import(&s, value);
-		else
-			structure_apply(&s, value);
-		/* The types lay out a tree differently. */
-		if (record->kind == LOGFILE_PUT && s.is_tree)
-			s.failure = STRUCTURE_INVALID;
-		s.stamp = stamp_of(r, record);
-	} while ((result = structure_close(&s)) == STRUCTURE_AGAIN);
-	structure_fini(&s);
-	if (result != STRUCTURE_OK)
-		replay_drop(r, key);
-	else if (record->kind == LOGFILE_PUT && record->warmth > 0)
-		store_warm(r->store, key, (uint8_t)(STORE_COLD + record->warmth));
-}
-
-/* Behind a gap, an item that the edits do not fit has the last acknowledged state, and stays. */
-static void
-apply_whole(struct replay *r, const struct store_key *key, const struct logfile_record *record)
-{
-	uint64_t seqno;
-
-	if (record->kind == LOGFILE_PUT || record->version == 0) {
-		replay_abandon_tree(r, key);
-		change(r, key, record, true);
-		return;
+	if (item.base == 0) {
+		replay_abandon_tree(r, item.key);
+	} else {
+		if (is_copying(r, item.key))
+			edit_draft(r, &item);
+		seqno = look_up(r, item.key);
+		item.tail = buffer_bytes(&r->tail);
 	}
-	if (is_copying(r, key))
-		edit_draft(r, key, record);
-	if ((seqno = look_up(r, key)) == record->version)
-		change(r, key, record, false);
-	else if (seqno != 0 && !r->has_gap)
-		(void)store_delete(r->store, key);
+	if (seqno == item.base && item_load(&r->loader, &item) != ITEM_STORED)
+		replay_drop(r, item.key);
+	else if (seqno != item.base && seqno != 0 && !r->has_gap)
+		(void)store_delete(r->store, item.key);
 }
 
 static void
 add_edits(struct replay *r, const struct store_key *key, const struct logfile_record *record)
 {
-	struct logfile_record whole = *record;
-
 	if (!join(&r->edits, key, record))
 		return;
-	whole.value = buffer_bytes(&r->edits.bytes);
 	if (r->edits.bytes.failed)
 		replay_drop(r, key);
 	else
-		apply_whole(r, key, &whole);
+		apply_whole(r, item_of(r, key, record, buffer_bytes(&r->edits.bytes)));
 	buffer_fini(&r->edits.bytes);
 }
 
@@ -232,21 +188,16 @@ add_edits(struct replay *r, const struct store_key *key, const struct logfile_re
 static void
 move_tree(struct replay *r, const struct store_key *key, const struct logfile_record *record)
 {
-	struct slice name = record->value;
-	struct structure *draft =
-	    structure_draft_new(r->store, key, take_tail(record, &name), record->type, true);
+	struct item_record item = item_of(r, key, record, record->value);
 	bool moved = false;
 
 	replay_abandon_tree(r, key);
-	if (draft != NULL && !structure_has_failed(draft) && name.len > 0 &&
-	    name.len <= STORE_KEY_MAX) {
-		const struct store_key source = store_key(r->store, name.ptr, name.len);
+	item.base = record->version;
+	if (item.value.len > 0 && item.value.len <= STORE_KEY_MAX) {
+		const struct store_key source = store_key(r->store, item.value.ptr, item.value.len);
 
-		draft->stamp = stamp_of(r, record);
-		moved = structure_draft_take(draft, &source, record->version) &&
-		    structure_draft_link(draft, NULL, NULL) == STRUCTURE_OK;
+		moved = item_load_moved(&r->loader, &item, &source) == ITEM_STORED;
 	}
-	structure_draft_free(&draft);
 	if (!moved && r->journal->options.durable)
 		replay_postpone(r, key);
 	else if (!moved)
@@ -268,7 +219,7 @@ replay_structure(struct replay *r, const struct store_key *key, const struct log
 		move_tree(r, key, record);
 	} else if (is_live && !record->in_parts &&
 	    (record->kind == LOGFILE_EDITS || record->kind == LOGFILE_PUT)) {
-		apply_whole(r, key, record);
+		apply_whole(r, item_of(r, key, record, record->value));
 	} else {
 		replay_abandon_tree(r, key);
 		(void)store_delete(r->store, key);
