@@ -28,7 +28,6 @@
 #include "server/replicate/session.h"
 #include "server/replicate/shortfall.h"
 #include "server/replicate/state.h"
-#include "server/replicate/wall_clock.h"
 #include "server/replicate/wins.h"
 #include "slab/flush.h"
 
@@ -83,31 +82,10 @@ apply_is_newer(void *context, const struct store_entry *entry)
 	return true;
 }
 
-struct store_head
-apply_head(const struct replica_session *session, const struct record *record)
-{
-	const struct replicate *r = session->worker->replicate;
-	struct store_head head = {.flags = record->flags,
-	    .size = record->size,
-	    .versioned = record->version != 0,
-	    .tagged = record->marks & STORE_TAGGED};
-
-	if (record->in_ms)
-		expiry_ms_from_record(r, session, record, &head);
-	else
-		head.exptime = expiry_from_wall(r, session, record->expiry);
-	return head;
-}
-
 static void
-count_result(struct replica_session *session, enum store_result result)
+count_result(struct replica_session *session, bool is_applied)
 {
-	if (result == STORE_OK)
-		bump_relaxed(&session->counts.applied, 1);
-	else if (result == STORE_EXISTS || result == STORE_NOT_FOUND)
-		bump_relaxed(&session->counts.stale, 1);
-	else
-		bump_relaxed(&session->counts.refused, 1);
+	bump_relaxed(is_applied ? &session->counts.applied : &session->counts.stale, 1);
 }
 
 static void
@@ -141,7 +119,7 @@ apply_note_refused(const struct apply_context *ctx, enum structure_result why)
 /* The item of a record cannot be stored. The value that it overwrites must not be served, and the
  * primary must not count this node as a replica that has the write. */
 static void
-refuse(const struct apply_context *ctx, enum store_result why)
+refuse(const struct apply_context *ctx, enum structure_result why)
 {
 	if (apply_makes_room(ctx)) {
 		(void)apply_delete(
@@ -149,8 +127,7 @@ refuse(const struct apply_context *ctx, enum store_result why)
 		if (ctx->session->worker->eligible)
 			losses_add(LOSS_COPY_REFUSED, 1);
 	}
-	apply_note_refused(
-	    ctx, why == STORE_TOO_LARGE ? STRUCTURE_ENTRY_TOO_LARGE : STRUCTURE_NO_MEMORY);
+	apply_note_refused(ctx, why);
 }
 
 /* Asks for a round of anti-entropy with the key's primary. One replica has got the item from
@@ -176,71 +153,48 @@ is_only_replica(const struct apply_context *ctx)
 }
 
 void
-apply_note_put(const struct apply_context *ctx, enum store_result result)
+apply_note_put(const struct apply_context *ctx, bool is_stored)
 {
 	struct store *st = ctx->session->worker->replicate->store;
 	const struct record *record = ctx->record;
 
-	count_result(ctx->session, result);
-	if (unlikely(record->warmth > STORE_COLD) && result == STORE_OK)
+	count_result(ctx->session, is_stored);
+	if (unlikely(record->warmth > STORE_COLD) && is_stored)
 		store_warm(st, &ctx->key, record->warmth);
 	if (unlikely(ctx->anti_entropy))
 		custody_note_fetch(ctx->session, record->seqno);
-	if (result == STORE_OK && ctx->anti_entropy &&
+	if (is_stored && ctx->anti_entropy &&
 	    (ctx->found ||
 		!headroom_may_have_evicted(ctx->session->worker->replicate, record->seqno)))
 		anti_entropy_repaired(ctx->session, record->seqno);
 	/* The peer does not know of the deletion: it has lost its tombstone. */
-	if (result == STORE_EXISTS && ctx->deleted >= record->seqno)
+	if (!is_stored && ctx->deleted >= record->seqno)
 		replica_session_send_gone(ctx->session, record->key, ctx->deleted, 0);
-	if (result == STORE_OK && !ctx->self_is_primary && !ctx->sender_is_primary)
+	if (is_stored && !ctx->self_is_primary && !ctx->sender_is_primary)
 		request_from_primary(ctx);
 	/* The primary has got back an item that it had lost. Its other
 	 * replicas may lack it, too; the one that sent it does not. */
-	if (result == STORE_OK && ctx->self_is_primary &&
-	    !(ctx->anti_entropy && is_only_replica(ctx)))
+	if (is_stored && ctx->self_is_primary && !(ctx->anti_entropy && is_only_replica(ctx)))
 		mutation_propagate(ctx->session->worker, BACKLOG_SET, record->key, record->seqno);
 }
 
-/* Stores PENDING, which has the whole value, if the record is newer than what this node has. */
-static void
-put(struct apply_context *ctx, struct store_pending *pending)
+static inline void
+conclude(const struct apply_context *ctx, const struct item_loader *loader, enum item_result result)
 {
-	struct store *st = ctx->session->worker->replicate->store;
-	const struct record *record = ctx->record;
-	struct store_newer newer = {.seqno = record->seqno,
-	    .or_equal = true,
-	    .guard = apply_is_newer,
-	    .guard_context = ctx,
-	    .origin = STORE_FROM_PEER};
-	struct store_put how = {.mode = STORE_SET,
-	    .newer = &newer,
-	    .version = record->version,
-	    .marks = (record->marks & MARKS_MUTABLE) | (ctx->self_is_primary ? 0 : STORE_COPY)};
-	uint64_t version;
-	enum store_result result = store_put(st, &ctx->key, pending, &how, &version);
-
-	if (result == STORE_NO_MEMORY || result == STORE_TOO_LARGE) {
-		refuse(ctx, result);
-		return;
-	}
-	apply_note_put(ctx, result);
+	if (unlikely(result == ITEM_NO_MEMORY))
+		refuse(ctx, loader->failure);
+	else
+		apply_note_put(ctx, result == ITEM_STORED);
 }
 
 /* Applies a set whose value is all in the record. */
 static void
 apply_set(struct apply_context *ctx)
 {
-	struct store *st = ctx->session->worker->replicate->store;
-	struct store_head head = apply_head(ctx->session, ctx->record);
-	struct store_pending pending;
-	enum store_result result =
-	    store_offer(st, &pending, &ctx->key, &head, ctx->record->value.ptr);
+	const struct item_record item = apply_item(ctx);
+	struct item_loader loader = apply_loader(ctx, apply_is_newer);
 
-	if (result == STORE_OK)
-		put(ctx, &pending);
-	else
-		refuse(ctx, result);
+	conclude(ctx, &loader, item_load(&loader, &item));
 }
 
 /* A durable primary sends a touch with its value, for which this node may have no memory. */
@@ -258,77 +212,34 @@ has_value(const struct apply_context *ctx)
 
 /* ---------------------------------------------------------------- long values */
 
-static void
-assembly_abort(struct replica_session *session, struct assembly *as)
-{
-	if (as->active)
-		store_abort(session->worker->replicate->store, &as->pending);
-	as->active = false;
-}
-
 void
 assemblies_abort(struct replica_session *session)
 {
 	for (unsigned i = 0; i < 2; i++)
-		assembly_abort(session, &session->assemblies[i]);
+		store_abort(
+		    session->worker->replicate->store, &session->assemblies[i].parts.pending);
 }
 
-/* Allocates the item that the first piece announces. Where the store has no memory, the pieces
- * that follow are ignored. */
-static void
-assembly_begin(struct apply_context *ctx, struct assembly *as)
-{
-	struct store *st = ctx->session->worker->replicate->store;
-	struct store_head head = apply_head(ctx->session, ctx->record);
-	enum store_result result = store_alloc(st, &as->pending, &ctx->key, &head);
-
-	as->active = result == STORE_OK;
-	as->refused = !as->active;
-	as->record = *ctx->record;
-	memcpy(as->key, ctx->key.data, ctx->key.len);
-	as->record.key.ptr = as->key;
-	if (!as->active)
-		refuse(ctx, result);
-}
-
-/* Whether RECORD is the next piece of the value that is under way. */
-static bool
-assembly_continues(const struct assembly *as, const struct record *record)
-{
-	return as->active && slice_equal(as->record.key, record->key) &&
-	    as->record.seqno == record->seqno && as->record.size == record->size &&
-	    as->pending.written == record->offset;
-}
-
-/* Applies a set whose record has a piece of the value. The item is stored with the last piece. */
+/* Applies a set whose record has a piece of the value. The item is stored with the last piece. Once
+ * the store has had no memory, the pieces that follow are ignored. */
 static void
 apply_set_piece(struct apply_context *ctx)
 {
-	struct store *st = ctx->session->worker->replicate->store;
 	struct assembly *as = &ctx->session->assemblies[ctx->anti_entropy];
-	const struct record *record = ctx->record;
+	const struct item_record item = apply_item(ctx);
+	struct item_loader loader = apply_loader(ctx, apply_is_newer);
+	const enum item_result result = item_parts_add(&loader, &as->parts, &item);
 
-	if (record->offset == 0) {
-		assembly_abort(ctx->session, as);
-		assembly_begin(ctx, as);
-	} else if (!assembly_continues(as, record)) {
-		assembly_abort(ctx->session, as);
-	}
-	/* Only the ACK for the last piece covers the write. */
-	if (!as->active) {
-		if (as->refused && as->record.seqno == record->seqno)
-			refuse_in_ack(ctx);
-		return;
-	}
-	if (store_pending_write(st, &as->pending, record->value.ptr, record->value.len) !=
-	    STORE_OK) {
-		as->active = false;
-		as->refused = true;
-		refuse(ctx, STORE_NO_MEMORY);
-	} else if (as->pending.written == as->pending.size) {
-		put(ctx, &as->pending);
-		as->active = false;
-	}
+	if (result == ITEM_MISSING_BASE)
+		store_abort(loader.store, &as->parts.pending);
+	else
+		as->refused = result == ITEM_NO_MEMORY;
+	if (result == ITEM_NO_MEMORY)
+		refuse(ctx, loader.failure);
+	else if (as->refused && as->parts.seqno == item.seqno)
+		refuse_in_ack(ctx); /* only the ACK for the last piece covers the write */
+	else if (result == ITEM_STORED && item.offset + item.value.len == item.size)
+		conclude(ctx, &loader, item_parts_store(&loader, &as->parts, &item));
 }
 
 /* ---------------------------------------------------------------- deletions, touches, evictions */
@@ -397,14 +308,14 @@ apply_touch(struct apply_context *ctx)
 	    entry.found ? store_view_seqno(&entry.view) : tombstone_find(r->deleted, ctx->key.hash);
 	touched = entry.found && present == record->seqno && apply_is_newer(ctx, &entry);
 	if (touched) {
-		const struct store_head head = apply_head(ctx->session, record);
+		const struct item_record item = apply_item(ctx);
 
-		store_entry_touch_ms(&entry, head.exptime, head.ms);
+		store_entry_touch_ms(&entry, item.exptime, item.ms);
 		store_entry_mark(&entry, record->marks & MARKS_MUTABLE,
 		    (uint8_t)~record->marks & MARKS_MUTABLE, 0);
 	}
 	store_leave(&entry);
-	count_result(ctx->session, touched ? STORE_OK : STORE_EXISTS);
+	count_result(ctx->session, touched);
 	if (touched && ctx->self_is_primary)
 		mutation_propagate(ctx->session->worker, BACKLOG_TOUCH, record->key, record->seqno);
 	if (present >= record->seqno || record->seqno <= store_flushed_key(r->store, &ctx->key))
@@ -418,7 +329,7 @@ apply_delete_record(struct apply_context *ctx)
 {
 	bool deleted = apply_delete(ctx->session->worker->replicate, &ctx->key, ctx->record->seqno);
 
-	count_result(ctx->session, deleted ? STORE_OK : STORE_EXISTS);
+	count_result(ctx->session, deleted);
 	if (deleted && ctx->self_is_primary)
 		mutation_propagate(
 		    ctx->session->worker, BACKLOG_DELETE, ctx->record->key, ctx->record->seqno);
@@ -432,7 +343,8 @@ decline(const struct apply_context *ctx)
 {
 	struct replicate_worker *w = ctx->session->worker;
 	const struct record *record = ctx->record;
-	const struct store_head head = apply_head(ctx->session, record);
+	const struct item_record item = apply_item(ctx);
+	const struct store_head head = item_record_head(&item);
 	struct store_entry entry;
 	bool declined;
 
@@ -470,7 +382,7 @@ apply_evict(const struct apply_context *ctx)
 		tombstone_put(w->replicate->deleted, ctx->key.hash, record->seqno);
 	result = store_unlink_older(w->replicate->store, &ctx->key,
 	    keeps ? record->seqno - 1 : record->seqno, STORE_EVENT_EVICT, STORE_FROM_PEER);
-	count_result(ctx->session, result);
+	count_result(ctx->session, result == STORE_OK);
 	if (keeps && result == STORE_EXISTS)
 		headroom_note_kept(ctx->session, &ctx->key);
 }

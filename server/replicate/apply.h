@@ -7,20 +7,16 @@
 #include <stdint.h>
 
 #include "cluster/frame.h"
+#include "items/loader.h"
 #include "server/replicate/record.h"
-#include "slab/store.h"
 
 struct replica_session;
 struct replicate;
-struct structure;
 
 /* A long value that arrives in pieces. */
 struct assembly {
-	bool active;                  /* PENDING is there */
-	bool refused;                 /* there was no memory for the value of RECORD */
-	struct store_pending pending; /* the pieces so far */
-	struct record record;         /* the first one */
-	char key[STORE_KEY_MAX];
+	struct item_parts parts;
+	bool refused; /* there was no memory for the last value that began */
 };
 
 /* A DATA frame (stream.h) has come. False where it breaks the protocol; the records before

@@ -4,7 +4,7 @@
 
 #include "server/replicate/custody.h"
 #include "server/replicate/state.h"
-#include "slab/structure.h"
+#include "server/replicate/wall_clock.h"
 
 /* One record on its way into the store. */
 struct apply_context {
@@ -44,11 +44,43 @@ apply_makes_room(const struct apply_context *ctx)
 /* The guard of a record; CONTEXT is its struct apply_context. */
 bool apply_is_newer(void *context, const struct store_entry *entry);
 
-/* What the store must know of the item before it gets the value. */
-struct store_head apply_head(const struct replica_session *session, const struct record *record);
+/* The record of CTX as a string's, for the loader. */
+static ALWAYS_INLINE struct item_record
+apply_item(const struct apply_context *ctx)
+{
+	const struct replicate *r = ctx->session->worker->replicate;
+	const struct record *record = ctx->record;
+	struct store_head head = {0};
+
+	if (record->in_ms)
+		expiry_ms_from_record(r, ctx->session, record, &head);
+	else
+		head.exptime = expiry_from_wall(r, ctx->session, record->expiry);
+	return (struct item_record){
+	    .marks = record->marks | (ctx->self_is_primary ? 0 : STORE_COPY),
+	    .ms = head.ms,
+	    .exptime = head.exptime,
+	    .flags = record->flags,
+	    .size = record->size,
+	    .offset = record->offset,
+	    .seqno = record->seqno,
+	    .token = record->version,
+	    .key = &ctx->key,
+	    .value = record->value};
+}
+
+static inline struct item_loader
+apply_loader(struct apply_context *ctx, store_guard *condition)
+{
+	return (struct item_loader){.store = ctx->session->worker->replicate->store,
+	    .origin = STORE_FROM_PEER,
+	    .condition = condition,
+	    .context = ctx,
+	    .counts_edits = true};
+}
 
 /* Count what has become of the record, and tell the nodes that must know. For WHY see shortfall_note. */
-void apply_note_put(const struct apply_context *ctx, enum store_result result);
+void apply_note_put(const struct apply_context *ctx, bool is_stored);
 void apply_note_refused(const struct apply_context *ctx, enum structure_result why);
 
 /* Applies a record of a kind from RECORD_PACKED on. */

@@ -5,24 +5,11 @@
 #include "server/replicate/mutation.h"
 #include "server/replicate/session.h"
 #include "slab/flush.h"
-#include "slab/structure.h"
 
 static struct replicate *
 replicate_of(const struct apply_context *ctx)
 {
 	return ctx->session->worker->replicate;
-}
-
-static struct structure_stamp
-stamp_of(const struct apply_context *ctx)
-{
-	const struct store_head head = apply_head(ctx->session, ctx->record);
-
-	return (struct structure_stamp){.exptime = head.exptime,
-	    .ms = head.ms,
-	    .marks = ctx->self_is_primary ? 0 : STORE_COPY,
-	    .seqno = ctx->record->seqno,
-	    .origin = STORE_FROM_PEER};
 }
 
 /* Unlike a string, a structure never changes without a new sequence number. */
@@ -75,58 +62,11 @@ refuse(struct apply_context *ctx, enum structure_result why)
 	apply_note_refused(ctx, why);
 }
 
+/* An edit that does not fit the key's item leaves the key to be copied. */
 static void
-conclude(struct apply_context *ctx, enum structure_result result)
+miss_edit(struct apply_context *ctx)
 {
-	if (result == STRUCTURE_OK || result == STRUCTURE_REFUSED)
-		apply_note_put(ctx, result == STRUCTURE_OK ? STORE_OK : STORE_EXISTS);
-	else
-		refuse(ctx, result);
-}
-
-/* Applies a RECORD_EDIT or RECORD_PACKED. STRUCTURE_REFUSED if it is not for the present item. */
-static enum structure_result
-write_record(struct apply_context *ctx)
-{
-	const struct record *record = ctx->record;
-	const uint64_t before = record->kind == RECORD_EDIT ? record->version : 0;
-	const struct structure_stamp stamp = stamp_of(ctx);
-	struct store *st = replicate_of(ctx)->store;
-	enum structure_result result;
-	struct structure s;
-
-	if (before == 0 && record->seqno <= store_flushed_key(st, &ctx->key))
-		return STRUCTURE_REFUSED;
-	structure_init(&s, st, &ctx->key, record_tail(record), record->flags & RECORD_TYPE);
-	do {
-		result = structure_open(
-		    &s, STRUCTURE_WRITE | (before == 0 ? STRUCTURE_REPLACE : STRUCTURE_COUNT));
-		if (result != STRUCTURE_OK)
-			break;
-		if ((before != 0 && s.seqno != before) || !may_replace(ctx, &s.entry)) {
-			structure_cancel(&s);
-			result = STRUCTURE_REFUSED;
-			break;
-		}
-		(record->kind == RECORD_EDIT ? structure_apply : structure_import)(
-		    &s, record_data(record));
-		s.stamp = stamp;
-	} while ((result = structure_close(&s)) == STRUCTURE_AGAIN);
-	ctx->session->receiver.applier.effort += s.effort;
-	structure_fini(&s);
-	return result == STRUCTURE_WRONG_TYPE ? STRUCTURE_REFUSED : result;
-}
-
-static void
-apply_edit(struct apply_context *ctx)
-{
-	const enum structure_result result = write_record(ctx);
-
-	if (result != STRUCTURE_REFUSED ||
-	    !drop_older(ctx, ctx->session->worker->placement.durable)) {
-		conclude(ctx, result);
-	} else if ((ctx->record->flags & RECORD_TREE) &&
-	    backoff_lasts(replicate_of(ctx), &ctx->key)) {
+	if ((ctx->record->flags & RECORD_TREE) && backoff_lasts(replicate_of(ctx), &ctx->key)) {
 		apply_note_refused(ctx, STRUCTURE_AGAIN);
 	} else {
 		ctx->is_missing = true;
@@ -134,19 +74,34 @@ apply_edit(struct apply_context *ctx)
 	}
 }
 
+static void
+load(struct apply_context *ctx)
+{
+	struct item_loader loader = apply_loader(ctx, may_replace);
+	struct item_record item = apply_item(ctx);
+	enum item_result result;
+
+	record_decode_structure(ctx->record, &item);
+	result = item.kind == ITEM_SLICE ? item_draft_store(&loader, ctx->draft, &item)
+					 : item_load(&loader, &item);
+	ctx->session->receiver.applier.effort += loader.effort;
+	if (result == ITEM_NO_MEMORY)
+		refuse(ctx, loader.failure);
+	else if (result != ITEM_STORED && item.kind == ITEM_EDITS &&
+	    drop_older(ctx, ctx->session->worker->placement.durable))
+		miss_edit(ctx);
+	else
+		apply_note_put(ctx, result == ITEM_STORED);
+}
+
 void
 apply_structure(struct apply_context *ctx)
 {
-	if (ctx->record->kind == RECORD_EDIT) {
-		apply_edit(ctx);
-	} else if (ctx->record->kind == RECORD_PACKED) {
-		conclude(ctx, write_record(ctx));
-	} else if (ctx->record->kind == RECORD_NOTICE) {
+	ASSERT(replicate_worker_is_own(ctx->session->worker) && ctx->record->kind >= RECORD_PACKED);
+	if (ctx->record->kind == RECORD_NOTICE)
 		(void)drop_older(ctx, !apply_makes_room(ctx));
-	} else if (ctx->draft == NULL) {
+	else if (ctx->record->kind == RECORD_SLICE && ctx->draft == NULL)
 		refuse(ctx, STRUCTURE_AGAIN);
-	} else {
-		ctx->draft->stamp = stamp_of(ctx);
-		conclude(ctx, structure_draft_link(ctx->draft, may_replace, ctx));
-	}
+	else
+		load(ctx);
 }

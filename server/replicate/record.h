@@ -19,8 +19,7 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-#include "base/key_name.h"
-#include "base/slice.h"
+#include "items/record.h"
 
 #define RECORD_HEAD 56u
 
@@ -80,20 +79,17 @@ record_kind_at(const char *bytes)
 	return (enum record_kind)bytes[4];
 }
 
-/* The two parts of the value in a structure's record. */
-static inline struct slice
-record_tail(const struct record *record)
+/* Sets the kind, type, base, rank, tail and value of ITEM from a structure's RECORD. */
+static inline void
+record_decode_structure(const struct record *record, struct item_record *item)
 {
-	return slice_of(record->value.ptr, key_name_parse(record->key).tail_len);
-}
-
-static inline struct slice
-record_data(const struct record *record)
-{
-	struct slice data = record->value;
-
-	slice_advance(&data, record_tail(record).len);
-	return data;
+	item->kind = record->kind == RECORD_PACKED ? ITEM_PACKED
+	    : record->kind == RECORD_EDIT          ? ITEM_EDITS
+						   : ITEM_SLICE;
+	item->type = record->flags & RECORD_TYPE;
+	item->base = item->kind == ITEM_EDITS ? record->version : 0;
+	item->rank = record->offset;
+	item_record_split(item, record->key, record->value);
 }
 
 #endif

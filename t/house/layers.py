@@ -52,6 +52,9 @@ BYPASSES = [
      "store_walk|store_scan", "items/scan.h"),
     (("server/journal/", "server/replicate/", "server/grant/", "server/exec/backup.c", "server/exec/export.c"),
      "store_view_value|store_view_read|structure_view_entries|structure_export|structure_edits_shift", "items/record.h"),
+    (("server/journal/", "server/replicate/"),
+     r"store_alloc|store_offer|store_put|store_restore|string_edit_restore|structure_import|structure_apply\w*|structure_draft_(new|link)",
+     "items/loader.h"),
 ]
 INCLUDE = re.compile(r'\s*#\s*include\s+(["<])([^">]+)[">]')
 

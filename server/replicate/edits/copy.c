@@ -403,15 +403,17 @@ copy_send(struct replica_session *session, size_t bytes, uint64_t now)
 bool
 copy_follow(struct replica_session *session, const struct record *edit)
 {
-	const struct structure_change change = {edit->version, record_data(edit)};
+	struct item_record item;
 	bool follows = false;
 
+	record_decode_structure(edit, &item);
 	for (unsigned i = 0; i < JOB_CLASSES; i++) {
 		struct tree_copy *copy = &session->sender.copies[i];
 
 		if (copy->job != NULL &&
 		    slice_equal(edit->key, slice_of(copy->job->key.data, copy->job->key.len)))
-			follows |= tree_cursor_follow(&copy->cursor, &change, edit->seqno);
+			follows |= tree_cursor_follow(&copy->cursor,
+			    &(struct structure_change){item.base, item.value}, edit->seqno);
 	}
 	return follows;
 }

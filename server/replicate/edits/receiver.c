@@ -14,7 +14,6 @@
 #include "server/replicate/edits/wire.h"
 #include "server/replicate/session.h"
 #include "server/replicate/shortfall.h"
-#include "slab/structure.h"
 #include "slab/write_reserve.h"
 
 #define REPORT_HEAD  24u
@@ -88,22 +87,16 @@ edit_receiver_report(struct replica_session *session)
 
 /* ---------------------------------------------------------------- drafts */
 
-static bool
-is_draft_of(const struct structure *draft, struct slice key, uint64_t seqno)
-{
-	return draft != NULL && draft->stamp.seqno == seqno &&
-	    slice_equal(slice_of(draft->key->data, draft->key->len), key);
-}
-
 static void
 take_edit(struct edit_receiver *e, const struct record *edit)
 {
-	for (unsigned i = 0; i < JOB_CLASSES; i++) {
-		if (!is_draft_of(e->drafts[i], edit->key, edit->version))
-			continue;
-		structure_apply_part(e->drafts[i], record_data(edit));
-		e->drafts[i]->stamp.seqno = edit->seqno;
-	}
+	for (unsigned i = 0; i < JOB_CLASSES; i++)
+		if (item_draft_is(e->drafts[i], edit->key, edit->version)) {
+			struct item_record item = {.seqno = edit->seqno};
+
+			record_decode_structure(edit, &item);
+			item_draft_edit(e->drafts[i], &item, false);
+		}
 }
 
 /* A copy that has failed is refused at once, so that the peer does not send the rest. */
@@ -111,27 +104,20 @@ static void
 take_slice(struct replica_session *session, struct structure **draft, const struct record *slice)
 {
 	struct replicate *r = session->worker->replicate;
-	struct edit_receiver *e = &session->receiver;
 	const struct store_key key = store_key(r->store, slice->key.ptr, slice->key.len);
+	struct item_loader loader = {.store = r->store, .failure = STRUCTURE_AGAIN};
+	struct item_record item = {.seqno = slice->seqno, .key = &key};
 
-	if (slice->offset == 0) {
-		structure_draft_free(draft);
-		if (!backoff_lasts(r, &key))
-			*draft = structure_draft_new(
-			    r->store, &key, record_tail(slice), slice->flags & RECORD_TYPE, true);
-		if (*draft != NULL)
-			(*draft)->stamp.seqno = slice->seqno;
-	}
-	if (is_draft_of(*draft, slice->key, slice->seqno) && (*draft)->count == slice->offset)
-		structure_import(*draft, record_data(slice));
-	else
-		structure_draft_free(draft);
-	if (*draft == NULL || structure_has_failed(*draft)) {
-		shortfall_note(session, &key, *draft != NULL ? (*draft)->failure : STRUCTURE_AGAIN);
-		structure_draft_free(draft);
-		backoff_begin(r, &key);
-		edit_receiver_add_report(e, APPLY_REFUSED, e->messages, slice);
-	}
+	ASSERT(replicate_worker_is_own(session->worker));
+	record_decode_structure(slice, &item);
+	if ((item.rank > 0 || !backoff_lasts(r, &key)) &&
+	    item_draft_add(&loader, draft, &item) == ITEM_STORED)
+		return;
+	structure_draft_free(draft);
+	shortfall_note(session, &key, loader.failure);
+	backoff_begin(r, &key);
+	edit_receiver_add_report(
+	    &session->receiver, APPLY_REFUSED, session->receiver.messages, slice);
 }
 
 static struct queued *
