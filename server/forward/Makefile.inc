@@ -4,6 +4,7 @@ server_forward_libforward_a_SOURCES = \
 	server/forward/answer_keys.c \
 	server/forward/ask.c \
 	server/forward/cached.c server/forward/cached.h \
+	server/forward/call_round.c server/forward/call_round.h \
 	server/forward/command.c \
 	server/forward/errors.c \
 	server/forward/filled.c server/forward/filled.h \

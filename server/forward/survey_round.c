@@ -11,11 +11,11 @@
 #include <assert.h>
 #include <endian.h>
 #include <stddef.h>
-#include <stdlib.h>
 #include <string.h>
 
 #include "base/assert.h"
 #include "server/forward/answer.h"
+#include "server/forward/call_round.h"
 #include "server/forward/impl.h"
 #include "server/forward/request.h"
 #include "server/link/sidecar.h"
@@ -24,17 +24,6 @@
 
 /* A flag of SURVEY frames: the mode is SURVEY_PRIMARIES. */
 enum { FLAG_PRIMARY = 1 };
-
-/* What one node is asked. */
-struct inquiry {
-	struct pending_call call;
-	struct survey_round *round;
-	struct buffer answer;
-	unsigned node; /* in the topology of the round's epoch */
-	const struct forward_name *name;
-	bool has_keys;           /* see survey_needs */
-	enum outcome_kind error; /* why there is no answer */
-};
 
 struct survey_round {
 	struct forward head;
@@ -46,16 +35,15 @@ struct survey_round {
 	uint64_t timeout;   /* as link_now; 0 until the first attempt */
 	struct buffer body; /* of the frame */
 
-	/* Those of the present attempt, of which OPEN are not over. */
-	struct inquiry *inquiries;
-	unsigned count, open;
+	/* Of the present attempt, in the topology of EPOCH. */
+	struct call_round calls;
+	bool has_keys[TOPOLOGY_NODES_MAX]; /* see survey_needs */
 
 	size_t question_len;
 	char question[];
 };
 
 static_assert(offsetof(struct survey_round, head) == 0, "a request begins with its head");
-static_assert(offsetof(struct inquiry, call) == 0, "an inquiry begins with its call");
 static_assert(HEAD_SIZE + SURVEY_QUESTION_MAX <= FRAME_BODY_MAX, "a question is one frame");
 
 static struct survey_round *
@@ -144,16 +132,12 @@ survey_on_frame(struct link *l, const struct frame *frame, const struct survey_t
 
 /* ---------------------------------------------------------------- the end of an attempt */
 
-static void
-inquiries_free(struct survey_round *r)
+static bool
+includes(const struct survey_round *r, unsigned node)
 {
-	for (unsigned i = 0; i < r->count; i++) {
-		link_cancel(&r->inquiries[i].call);
-		buffer_fini(&r->inquiries[i].answer);
-	}
-	free(r->inquiries);
-	r->inquiries = NULL;
-	r->count = r->open = 0;
+	if (r->node != SURVEY_EVERY_NODE)
+		return r->node == node;
+	return r->mode != SURVEY_PRIMARIES || r->has_keys[node];
 }
 
 static void
@@ -175,21 +159,21 @@ is_outdated(const struct survey_round *r)
 	return r->epoch != topology_epoch(r->head.conn->worker->cluster->topology);
 }
 
-/* Tries again at the next tick, or fails because of Q if the time is over. */
+/* Tries again at the next tick, or fails because of NODE if the time is over. */
 static void
-try_again(struct survey_round *r, const struct inquiry *q)
+try_again(struct survey_round *r, unsigned node)
 {
 	struct forward *f = &r->head;
 	struct worker *w = f->conn->worker;
-	const bool is_hopeless = q->error == OUTCOME_PEER_TOO_OLD ||
-	    q->error == OUTCOME_NOT_PERMITTED ||
-	    (q->error == OUTCOME_PEER_DOWN && !is_outdated(r) &&
-		forward_node_timed_out(w, q->node));
+	const enum outcome_kind error = r->calls.answers[node].error;
+	const bool is_hopeless = error == OUTCOME_PEER_TOO_OLD || error == OUTCOME_NOT_PERMITTED ||
+	    (error == OUTCOME_PEER_DOWN && !is_outdated(r) && forward_node_timed_out(w, node));
 
+	f->name = r->calls.answers[node].name;
 	if (is_hopeless || link_now(w) >= r->timeout)
-		forward_fail_later(f, q->error);
+		forward_fail_later(f, error);
 	else
-		forward_retry_later(f, q->error);
+		forward_retry_later(f, error);
 }
 
 static void
@@ -197,12 +181,12 @@ merge_all(struct survey_round *r)
 {
 	struct survey *s = r->survey;
 
-	for (unsigned i = 0; i < r->count; i++) {
-		const struct inquiry *q = &r->inquiries[i];
+	for (unsigned i = 0; i < r->calls.count; i++) {
+		const struct node_answer *a = &r->calls.answers[i];
 
-		s->missing += q->error != OUTCOME_OK && q->has_keys;
-		if (q->error == OUTCOME_OK && !s->ops->merge(s, buffer_bytes(&q->answer))) {
-			r->head.name = q->name;
+		s->missing += a->error != OUTCOME_OK && r->has_keys[i] && includes(r, i);
+		if (a->error == OUTCOME_OK && !s->ops->merge(s, buffer_bytes(&a->body))) {
+			r->head.name = a->name;
 			forward_fail_later(&r->head, OUTCOME_PEER_WRONG);
 			return;
 		}
@@ -211,12 +195,14 @@ merge_all(struct survey_round *r)
 }
 
 static void
-attempt_done(struct survey_round *r)
+attempt_done(struct call_round *calls)
 {
-	for (unsigned i = 0; i < r->count && r->mode == SURVEY_PRIMARIES; i++)
-		if (r->inquiries[i].error != OUTCOME_OK) {
-			r->head.name = r->inquiries[i].name;
-			try_again(r, &r->inquiries[i]);
+	struct survey_round *r = (void *)((char *)calls - offsetof(struct survey_round, calls));
+
+	ASSERT(r->head.state == FORWARD_IDLE && r->survey->round == r && calls->open == 0);
+	for (unsigned i = 0; i < calls->count && r->mode == SURVEY_PRIMARIES; i++)
+		if (calls->answers[i].error != OUTCOME_OK && includes(r, i)) {
+			try_again(r, i);
 			return;
 		}
 	merge_all(r);
@@ -225,108 +211,44 @@ attempt_done(struct survey_round *r)
 /* ---------------------------------------------------------------- asking */
 
 static void
-inquiry_done(struct inquiry *q, enum outcome_kind error)
-{
-	link_cancel(&q->call);
-	q->error = error;
-	if (--q->round->open == 0)
-		attempt_done(q->round);
-}
-
-static void
-on_reply(struct pending_call *call, uint8_t flags, struct slice body, bool last)
-{
-	struct inquiry *q = (void *)call;
-
-	buffer_append(&q->answer, body);
-	if (flags & FRAME_NOT_MINE)
-		inquiry_done(q, OUTCOME_PEER_UNSETTLED);
-	else if (flags & FORWARD_FORBIDDEN)
-		inquiry_done(q, OUTCOME_NOT_PERMITTED);
-	else if (flags & FORWARD_REFUSES)
-		inquiry_done(q, OUTCOME_PEER_REFUSED);
-	else if (q->answer.failed || q->answer.len > SURVEY_ANSWER_MAX)
-		inquiry_done(q, OUTCOME_PEER_MEMORY);
-	else if (last)
-		inquiry_done(q, OUTCOME_OK);
-}
-
-static void
-on_failure(struct pending_call *call, enum link_failure why UNUSED)
-{
-	inquiry_done((void *)call, OUTCOME_PEER_SILENT);
-}
-
-static void
-on_silence(struct pending_call *call)
-{
-	struct inquiry *q = (void *)call;
-
-	if (q->round->mode == SURVEY_RESPONSIVE)
-		inquiry_done(q, OUTCOME_PEER_SILENT);
-}
-
-static const struct pending_call_kind call_kind = {
-    .reply = on_reply, .fail = on_failure, .silent = on_silence};
-
-/* Returns OUTCOME_OK if Q has been sent. */
-static enum outcome_kind
-inquiry_send(struct survey_round *r, struct inquiry *q)
-{
-	struct link *l = link_to(r->head.conn->worker, q->node);
-	uint64_t id;
-
-	if (l == NULL || !link_up(l))
-		return OUTCOME_PEER_DOWN;
-	if (link_version(l) < FRAME_VERSION_REDIS)
-		return OUTCOME_PEER_TOO_OLD;
-	if (link_retires(l) || (r->mode != SURVEY_REACHABLE && !link_answers(l)))
-		return OUTCOME_PEER_SILENT;
-	link_act_for(l, r->head.conn);
-	q->call.kind = &call_kind;
-	id = link_expect(l, &q->call);
-	if (id == 0 ||
-	    !link_write(l, FRAME_SURVEY, r->mode == SURVEY_PRIMARIES ? FLAG_PRIMARY : 0, id,
-		buffer_bytes(&r->body))) {
-		link_cancel(&q->call);
-		return OUTCOME_PEER_BUSY;
-	}
-	r->open++;
-	return OUTCOME_OK;
-}
-
-static void
 inquire(struct survey_round *r, unsigned node)
 {
 	struct worker *w = r->head.conn->worker;
-	struct inquiry *q = &r->inquiries[r->count++];
+	struct node_answer *a = &r->calls.answers[node];
+	struct link *l = link_to(w, node);
+	const bool as_primary = r->mode == SURVEY_PRIMARIES;
 
-	q->round = r;
-	q->node = node;
-	q->name = forward_name_of(w, node);
-	q->has_keys = survey_needs(w, node);
-	if (node != w->cluster->self)
-		q->error = inquiry_send(r, q);
-	else
-		q->error = answer_here(w, r->topic, slice_of(r->question, r->question_len),
-		    r->mode == SURVEY_PRIMARIES, &q->answer);
+	if (node == w->cluster->self) {
+		a->error = answer_here(
+		    w, r->topic, slice_of(r->question, r->question_len), as_primary, &a->body);
+	} else if (l == NULL || !link_up(l)) {
+		a->error = OUTCOME_PEER_DOWN;
+	} else if (link_version(l) < FRAME_VERSION_REDIS) {
+		a->error = OUTCOME_PEER_TOO_OLD;
+	} else if (link_retires(l) || (r->mode != SURVEY_REACHABLE && !link_answers(l))) {
+		a->error = OUTCOME_PEER_SILENT;
+	} else {
+		link_act_for(l, r->head.conn);
+		if (!call_round_ask(
+			a, l, FRAME_SURVEY, as_primary ? FLAG_PRIMARY : 0, buffer_bytes(&r->body)))
+			a->error = OUTCOME_PEER_BUSY;
+	}
 }
 
 /* False if memory is out. */
 static bool
 attempt_prepare(struct survey_round *r)
 {
-	const struct topology *t = r->head.conn->worker->cluster->topology;
+	struct worker *w = r->head.conn->worker;
+	const struct topology *t = w->cluster->topology;
 
-	inquiries_free(r);
+	call_round_fini(&r->calls);
 	r->epoch = topology_epoch(t);
 	r->body.len = 0;
 	buffer_append_u64(&r->body, r->topic->id);
 	buffer_append_u64(&r->body, topology_digest(t));
 	buffer_append(&r->body, slice_of(r->question, r->question_len));
-	r->inquiries =
-	    calloc(r->node == SURVEY_EVERY_NODE ? topology_count(t) : 1, sizeof(*r->inquiries));
-	return r->inquiries != NULL && !r->body.failed;
+	return !r->body.failed && call_round_init(&r->calls, w);
 }
 
 /* F is the only request of its connection. */
@@ -336,6 +258,7 @@ attempt(struct forward *f)
 	struct survey_round *r = of(f);
 	struct worker *w = f->conn->worker;
 
+	ASSERT(worker_is_own(w) && f->state == FORWARD_IDLE && r->calls.open == 0);
 	if (r->timeout == 0)
 		r->timeout = link_now(w) + forward_patience(w);
 	if (r->node != SURVEY_EVERY_NODE && is_outdated(r)) {
@@ -346,13 +269,13 @@ attempt(struct forward *f)
 		forward_fail_later(f, OUTCOME_NO_MEMORY);
 		return;
 	}
-	for (unsigned i = 0; i < survey_node_count(w); i++)
-		if (r->node == i ||
-		    (r->node == SURVEY_EVERY_NODE &&
-			(r->mode != SURVEY_PRIMARIES || survey_needs(w, i))))
+	for (unsigned i = 0; i < r->calls.count; i++) {
+		r->has_keys[i] = survey_needs(w, i);
+		if (includes(r, i))
 			inquire(r, i);
-	if (r->open == 0)
-		attempt_done(r);
+	}
+	if (r->calls.open == 0)
+		attempt_done(&r->calls);
 }
 
 /* ---------------------------------------------------------------- the request */
@@ -369,7 +292,7 @@ round_free(struct forward *f)
 {
 	struct survey_round *r = of(f);
 
-	inquiries_free(r);
+	call_round_fini(&r->calls);
 	buffer_fini(&r->body);
 	r->survey->round = NULL;
 }
@@ -400,6 +323,9 @@ survey_round_begin(struct survey *s, const struct survey_topic *topic, struct sl
 	f->begins_alone = true;
 	f->deadline = UINT64_MAX; /* it ends by itself */
 	f->reply_to = s->reply_to;
+	r->calls = (struct call_round){.done = attempt_done,
+	    .answer_limit = SURVEY_ANSWER_MAX + 1,
+	    .skips_silent = mode == SURVEY_RESPONSIVE};
 	r->topic = topic;
 	r->mode = mode;
 	r->node = node;
