@@ -30,6 +30,7 @@
 #include "server/command/flush.h"
 #include "server/core/clock.h"
 #include "server/core/protocol.h"
+#include "server/forward/call_round.h"
 #include "server/forward/flush_news.h"
 #include "server/forward/impl.h"
 #include "server/forward/marks.h"
@@ -38,14 +39,8 @@
 #include "server/replicate/attach.h"
 #include "server/settings/settings.h"
 
-struct flush;
-
-/* What one other node is asked in a round. */
-struct flush_ask {
-	struct pending_call call;
-	struct flush *flush;
-	uint64_t node_id;
-	bool open;   /* its answer is still to come */
+/* What the rounds so far have shown about one node. */
+struct flush_node {
 	bool silent; /* it could not be asked, or did not answer */
 	bool swept;
 	uint64_t ticket; /* of its sweep; 0 = not begun */
@@ -66,14 +61,11 @@ struct flush {
 	uint8_t round;    /* the flag that was sent last; 0 = it has not begun */
 	uint64_t asked;   /* this node's highest version when the first round began */
 	uint64_t version; /* the highest that another node has answered */
-	unsigned open;    /* how many of ASKS are */
-	unsigned count;
-	struct flush_ask asks[];
+	struct call_round calls;
+	struct flush_node nodes[]; /* with the indexes of CALLS */
 };
 
 static_assert(offsetof(struct flush, head) == 0, "a request begins with its head");
-
-static const struct pending_call_kind call_kind;
 
 static struct flush *
 of(struct forward *f)
@@ -92,7 +84,7 @@ finish(struct flush *flush)
 	const char *end = protocol_of(c)->write_outcome(
 	    reply, &f->reply_to, &(struct outcome){.kind = OUTCOME_OK});
 
-	ASSERT(flush->open == 0 && f->state == FORWARD_IDLE);
+	ASSERT(flush->calls.open == 0 && f->state == FORWARD_IDLE);
 	if (end == reply || forward_fill(f, slice_of(reply, (size_t)(end - reply))))
 		sync_answer_flush(f);
 	else
@@ -101,18 +93,20 @@ finish(struct flush *flush)
 
 /* ---------------------------------------------------------------- rounds */
 
-/* The link to the node of ASK; NULL where it is down, or the node has left. */
+static void round_done(struct call_round *calls);
+
+/* The link to the node of A; NULL where it is down, or the node has left. */
 static struct link *
-link_of(const struct flush_ask *ask)
+link_of(const struct flush *flush, const struct node_answer *a)
 {
-	struct worker *w = ask->flush->head.conn->worker;
+	struct worker *w = flush->head.conn->worker;
 	struct link *l;
 	unsigned node;
 
-	if (!topology_find_id(w->cluster->topology, ask->node_id, &node))
+	if (!topology_find_id(w->cluster->topology, a->node_id, &node))
 		return NULL;
 	l = link_to(w, node);
-	if (ask->flush->request.by_mark)
+	if (flush->request.by_mark)
 		return marks_can_send(l) ? l : NULL;
 	return l != NULL && link_up(l) ? l : NULL;
 }
@@ -132,40 +126,33 @@ send_round(const struct flush *flush, struct link *l, uint64_t id, const struct 
 				      : flush_send(l, flush->round, id, news);
 }
 
-/* Sends one frame. False where no answer will come: where the link is up, it has to be made anew then, since the node hears of
- * the flush only with that. */
-static bool
-ask_send(struct flush_ask *ask, uint8_t flag, const struct flush_news *news)
+/* Sends one frame to node I. If the link is up and takes none, it has to be made anew, since the
+ * node hears of the flush only with that. */
+static void
+ask_one(struct flush *flush, unsigned i, const struct flush_news *news)
 {
-	struct link *l = link_of(ask);
-	uint64_t id;
+	struct node_answer *a = &flush->calls.answers[i];
+	struct link *l = link_of(flush, a);
 
-	ASSERT(!ask->open);
-	if (l == NULL)
-		return false;
-	ask->call.deadline = 0;
-	id = ask->silent ? 0 : link_expect(l, &ask->call);
-	if (send_round(ask->flush, l, id, news))
-		return id != 0;
-	link_cancel(&ask->call);
-	if (flag != FLUSH_FLAG_ASK)
+	if (l == NULL ||
+	    send_round(flush, l, flush->nodes[i].silent ? 0 : call_round_expect(a, l), news))
+		return;
+	call_round_withdraw(a);
+	if (flush->round != FLUSH_FLAG_ASK)
 		link_break(l, "no buffer space to send a flush");
-	return false;
 }
 
 /* Begins a round: FLAG says what is asked. A node that was silent in the first round is not waited for in the second. */
 static void
 ask_all(struct flush *flush, uint8_t flag, const struct flush_news *news)
 {
-	ASSERT(flush->open == 0 && flush->round < flag);
+	ASSERT(flush->round < flag);
 	flush->round = flag;
-	for (unsigned i = 0; i < flush->count; i++) {
-		struct flush_ask *ask = &flush->asks[i];
-
-		ask->open = ask_send(ask, flag, news);
-		ask->silent = !ask->open;
-		flush->open += ask->open;
-	}
+	call_round_clear(&flush->calls);
+	for (unsigned i = 0; i < flush->calls.count; i++)
+		ask_one(flush, i, news);
+	if (flush->calls.open == 0)
+		round_done(&flush->calls);
 }
 
 /* Starts FLUSH again at the next tick, or fails it with ERROR if its time is over. */
@@ -176,8 +163,8 @@ start_again(struct flush *flush, enum outcome_kind error)
 
 	flush_gate_leave(&flush->gate);
 	flush->round = 0;
-	for (unsigned i = 0; i < flush->count; i++)
-		flush->asks[i].silent = false;
+	for (unsigned i = 0; i < flush->calls.count; i++)
+		flush->nodes[i].silent = false;
 	if (link_now(f->conn->worker) < flush->timeout)
 		forward_retry_later(f, error);
 	else
@@ -188,10 +175,9 @@ start_again(struct flush *flush, enum outcome_kind error)
 static bool
 has_answered(const struct flush *flush, uint64_t node_id)
 {
-	for (unsigned i = 0; i < flush->count; i++)
-		if (flush->asks[i].node_id == node_id)
-			return !flush->asks[i].silent;
-	return false;
+	const struct node_answer *a = call_round_find(&flush->calls, node_id);
+
+	return a != NULL && a->error == OUTCOME_OK;
 }
 
 /* Whether every other node that has keys has answered the last round. If not, names one in the
@@ -231,19 +217,16 @@ most_are_silent(const struct flush *flush)
 
 /* ---------------------------------------------------------------- the sweep */
 
-static bool
-ask_to_sweep(struct flush_ask *ask)
+static void
+ask_to_sweep(struct flush *flush, unsigned i)
 {
-	struct link *l = link_of(ask);
-	uint64_t id;
+	struct node_answer *a = &flush->calls.answers[i];
+	struct link *l = link_of(flush, a);
+	const uint64_t id = marks_can_send(l) ? call_round_expect(a, l) : 0;
 
-	ask->call.deadline = 0;
-	if (ask->swept || !marks_can_send(l) || (id = link_expect(l, &ask->call)) == 0)
-		return false;
-	if (marks_send_sweep(l, id, ask->ticket, flush_databases(&ask->flush->request)))
-		return true;
-	link_cancel(&ask->call);
-	return false;
+	if (id != 0 &&
+	    !marks_send_sweep(l, id, flush->nodes[i].ticket, flush_databases(&flush->request)))
+		call_round_withdraw(a);
 }
 
 /* The peers' replies drive the rounds. So while this node is not done it asks them all the same. */
@@ -255,14 +238,15 @@ sweep_round(struct flush *flush)
 		finish(flush);
 		return;
 	}
-	for (struct flush_ask *ask = flush->asks; ask < flush->asks + flush->count; ask++) {
-		ask->swept &= flush->swept;
-		ask->open = !ask->silent && ask_to_sweep(ask);
-		flush->open += ask->open;
+	call_round_clear(&flush->calls);
+	for (unsigned i = 0; i < flush->calls.count; i++) {
+		flush->nodes[i].swept &= flush->swept;
+		if (!flush->nodes[i].silent && !flush->nodes[i].swept)
+			ask_to_sweep(flush, i);
 	}
-	if (flush->open == 0 && flush->swept)
+	if (flush->calls.open == 0 && flush->swept)
 		finish(flush);
-	else if (flush->open == 0)
+	else if (flush->calls.open == 0)
 		forward_retry_later(&flush->head, OUTCOME_PEER_SILENT);
 }
 
@@ -275,20 +259,21 @@ sweep_all(struct flush *flush)
 	sweep_round(flush);
 }
 
-/* BODY is the reply to a SWEEP. A ticket that is done stays done. */
+/* A is the answer to a SWEEP. A ticket that is done stays done. A sweep goes on while the link is up. */
 static void
-note_sweep(struct flush_ask *ask, struct slice body)
+note_sweep(struct flush_node *node, const struct node_answer *a)
 {
 	uint64_t ticket = 0;
 
-	flush_note_version(&ticket, body);
-	ask->swept = ticket == 0;
-	ask->ticket = ticket != 0 ? ticket : 1;
+	node->silent |= a->error == OUTCOME_PEER_REFUSED;
+	if (a->error != OUTCOME_OK)
+		return;
+	flush_note_version(&ticket, buffer_bytes(&a->body));
+	node->swept = ticket == 0;
+	node->ticket = ticket != 0 ? ticket : 1;
 }
 
 /* ---------------------------------------------------------------- the end of a round */
-
-static void round_done(struct flush *flush);
 
 /* Returns false if the flush has to start again. */
 static bool
@@ -317,16 +302,33 @@ tell_all(struct flush *flush, bool complete)
 	}
 	flush_gate_leave(&flush->gate);
 	ask_all(flush, FLUSH_FLAG_TELL, &news);
-	if (flush->open == 0)
-		round_done(flush);
+}
+
+/* A node refuses if it has flushed, but could not sync its log, or is in an earlier epoch. */
+static void
+note_answers(struct flush *flush)
+{
+	for (unsigned i = 0; i < flush->calls.count; i++) {
+		const struct node_answer *a = &flush->calls.answers[i];
+
+		if (flush->round == MARKS_FLAG_SWEEP) {
+			note_sweep(&flush->nodes[i], a);
+		} else {
+			flush->nodes[i].silent = a->error != OUTCOME_OK;
+			flush_note_version(&flush->version, buffer_bytes(&a->body));
+		}
+	}
 }
 
 /* All nodes have answered the round, or cannot. */
 static void
-round_done(struct flush *flush)
+round_done(struct call_round *calls)
 {
+	struct flush *flush = (void *)((char *)calls - offsetof(struct flush, calls));
 	struct worker *w = flush->head.conn->worker;
 
+	ASSERT(worker_is_own(w) && flush->head.state == FORWARD_IDLE && flush->round != 0);
+	note_answers(flush);
 	if (flush->round == MARKS_FLAG_SWEEP) {
 		sweep_round(flush);
 	} else if (!flush_has_quorum(w) || (!w->cluster->votes && most_are_silent(flush)) ||
@@ -345,52 +347,6 @@ round_done(struct flush *flush)
 		tell_all(flush, all_have_answered(flush, false));
 	}
 }
-
-static void
-answered(struct flush_ask *ask)
-{
-	struct flush *flush = ask->flush;
-
-	ASSERT(ask->open && flush->open > 0 && worker_is_own(flush->head.conn->worker));
-	ask->open = false;
-	flush->open--;
-	if (flush->open == 0)
-		round_done(flush);
-}
-
-static struct flush_ask *
-of_call(struct pending_call *call)
-{
-	return (void *)((char *)call - offsetof(struct flush_ask, call));
-}
-
-static void
-on_reply(struct pending_call *call, uint8_t flags, struct slice body, bool last)
-{
-	struct flush_ask *ask = of_call(call);
-
-	/* The node has flushed, but could not sync its log, or is in an earlier epoch. */
-	ask->silent |= (flags & FORWARD_REFUSES) != 0;
-	if (ask->flush->round == MARKS_FLAG_SWEEP)
-		note_sweep(ask, body);
-	else
-		flush_note_version(&ask->flush->version, body);
-	if (last)
-		answered(ask);
-}
-
-static void
-on_failure(struct pending_call *call, enum link_failure why)
-{
-	struct flush_ask *ask = of_call(call);
-
-	(void)why;
-	ask->silent |=
-	    ask->flush->round != MARKS_FLAG_SWEEP; /* a sweep goes on while the link is up */
-	answered(ask);
-}
-
-static const struct pending_call_kind call_kind = {.reply = on_reply, .fail = on_failure};
 
 /* ---------------------------------------------------------------- beginning */
 
@@ -469,16 +425,12 @@ flush_begin(struct forward *f)
 		news.order = store_seqno_take(w->store);
 		flush_hear(w, &news);
 		ask_all(flush, FLUSH_FLAG_TELL, &news);
-	} else if (!flush_gate_enter(w, &flush->gate, on_invalidated)) {
-		return;
-	} else {
+	} else if (flush_gate_enter(w, &flush->gate, on_invalidated)) {
 		news.version = flush->asked = flush->version = flush->request.by_mark
 		    ? marks_so_far(w, mark_of(flush, 0), STORE_FROM_CLIENT)
 		    : flush_so_far(w);
 		ask_all(flush, FLUSH_FLAG_ASK, &news);
 	}
-	if (flush->open == 0)
-		round_done(flush);
 }
 
 static void
@@ -496,9 +448,7 @@ flush_free(struct forward *f)
 	struct flush *flush = of(f);
 
 	flush_gate_leave(&flush->gate);
-	for (unsigned i = 0; i < flush->count; i++)
-		if (flush->asks[i].open)
-			link_cancel(&flush->asks[i].call);
+	call_round_fini(&flush->calls);
 }
 
 static const struct forward_ops flush_ops = {
@@ -510,10 +460,9 @@ static const struct forward_ops flush_ops = {
 static void
 begin_request(struct conn *c, struct reply_to to, const struct flush_request *request)
 {
-	const struct cluster_worker *cw = c->worker->cluster;
-	unsigned nodes = (unsigned)topology_count(cw->topology);
+	const size_t nodes = topology_count(c->worker->cluster->topology);
 	struct flush *flush =
-	    forward_new(c, &flush_ops, sizeof(*flush), nodes * sizeof(struct flush_ask));
+	    forward_new(c, &flush_ops, sizeof(*flush) + nodes * sizeof(struct flush_node), 0);
 	struct forward *f;
 
 	if (flush == NULL)
@@ -530,13 +479,13 @@ begin_request(struct conn *c, struct reply_to to, const struct flush_request *re
 	flush->request = *request;
 	flush->request.prefix.ptr = flush->prefix;
 	bytes_copy(flush->prefix, request->prefix.ptr, request->prefix.len);
-	for (unsigned i = 0; i < nodes; i++)
-		if (i != cw->self)
-			flush->asks[flush->count++] = (struct flush_ask){.call.kind = &call_kind,
-			    .flush = flush,
-			    .node_id = topology_node(cw->topology, i)->id};
-	if (LIST_NEXT(f, entry) == NULL)
+	flush->calls = (struct call_round){.done = round_done, .answer_limit = CALL_ROUND_SHORT};
+	if (!call_round_init(&flush->calls, c->worker)) {
+		c->out.broken = true;
+		forward_free(f);
+	} else if (LIST_NEXT(f, entry) == NULL) {
 		flush_begin(f);
+	}
 }
 
 /* No vote records a delayed flush, so a restarted node could repeat it, or miss its cancellation. */

@@ -19,6 +19,7 @@
 #include "base/assert.h"
 #include "base/log.h"
 #include "server/command/flush.h"
+#include "server/forward/call_round.h"
 #include "server/forward/flush_news.h"
 #include "server/forward/impl.h"
 #include "server/forward/sync.h"
@@ -258,19 +259,11 @@ forward_on_flush(struct link *l, const struct frame *frame)
 
 /* ---------------------------------------------------------------- a delayed flush_all that is due */
 
-struct due_ask {
-	struct pending_call call;
-	struct flush_due *due;
-};
-
 struct flush_due {
 	struct flush_gate gate;
 	struct worker *worker;
-	struct flush_news news; /* VERSION: the highest that was answered */
-	unsigned open;          /* answers that are still to come */
-	bool failed;            /* a node that was asked has not answered */
-	unsigned count;
-	struct due_ask asks[TOPOLOGY_NODES_MAX];
+	struct flush_news news; /* as sent in the first round */
+	struct call_round calls;
 };
 
 void
@@ -281,8 +274,7 @@ flush_due_free(struct worker *w)
 	if (due == NULL)
 		return;
 	flush_gate_leave(&due->gate);
-	for (unsigned i = 0; i < due->count; i++)
-		link_cancel(&due->asks[i].call);
+	call_round_fini(&due->calls);
 	free(due);
 	w->cluster->forward->due = NULL;
 }
@@ -294,8 +286,14 @@ due_done(struct flush_due *due)
 	struct worker *w = due->worker;
 	struct flush_news news = due->news;
 	unsigned node;
-	const bool complete = !due->failed && !flush_find_unreachable(w, &node);
+	bool complete = !flush_find_unreachable(w, &node);
 
+	for (unsigned i = 0; i < due->calls.count; i++) {
+		const struct node_answer *a = &due->calls.answers[i];
+
+		complete &= !a->was_asked || a->error == OUTCOME_OK;
+		flush_note_version(&news.version, buffer_bytes(&a->body));
+	}
 	/* A version that misses some primary would pass for the whole flush: try again. */
 	if (w->cluster->votes &&
 	    (!complete || !flush_has_quorum(w) || flush_is_ahead(w, news.version)))
@@ -307,41 +305,14 @@ due_done(struct flush_due *due)
 }
 
 static void
-due_answered(struct flush_due *due)
+due_answered(struct call_round *calls)
 {
-	ASSERT(due->open > 0 && due->worker->cluster->forward->due == due);
-	if (--due->open > 0)
-		return;
+	struct flush_due *due = calls->worker->cluster->forward->due;
+
+	ASSERT(worker_is_own(calls->worker) && calls == &due->calls && calls->open == 0);
 	due_done(due);
 	flush_due_free(due->worker);
 }
-
-static struct flush_due *
-of_call(struct pending_call *call)
-{
-	return ((struct due_ask *)(void *)call)->due;
-}
-
-static void
-on_reply(struct pending_call *call, uint8_t flags, struct slice body, bool last)
-{
-	struct flush_due *due = of_call(call);
-
-	(void)flags;
-	flush_note_version(&due->news.version, body);
-	if (last)
-		due_answered(due);
-}
-
-static void
-on_failure(struct pending_call *call, enum link_failure why)
-{
-	(void)why;
-	of_call(call)->failed = true;
-	due_answered(of_call(call));
-}
-
-static const struct pending_call_kind call_kind = {.reply = on_reply, .fail = on_failure};
 
 /* Begins the first round, unless the flush was done or replaced while the gate was shut. */
 static void
@@ -349,29 +320,23 @@ due_ask_all(struct flush_gate *gate)
 {
 	struct flush_due *due = (struct flush_due *)gate;
 	struct worker *w = due->worker;
-	unsigned nodes = (unsigned)topology_count(w->cluster->topology);
 
-	if (!flush_plan_due(&w->cluster->cluster->flush, clock_of(w), &due->news.order)) {
+	due->calls = (struct call_round){.done = due_answered, .answer_limit = CALL_ROUND_SHORT};
+	if (!flush_plan_due(&w->cluster->cluster->flush, clock_of(w), &due->news.order) ||
+	    !call_round_init(&due->calls, w)) {
 		flush_due_free(w);
 		return;
 	}
 	due->news.version = flush_so_far(w);
-	due->open = 1; /* until all were asked */
-	for (unsigned i = 0; i < nodes; i++) {
-		struct due_ask *one = &due->asks[due->count];
+	for (unsigned i = 0; i < due->calls.count; i++) {
 		struct link *l = link_to(w, i);
-		uint64_t id;
+		const uint64_t id = call_round_expect(&due->calls.answers[i], l);
 
-		*one = (struct due_ask){.call = {.kind = &call_kind}, .due = due};
-		if (l == NULL || !link_up(l) || (id = link_expect(l, &one->call)) == 0)
-			continue;
-		due->count++;
-		if (flush_send(l, FLUSH_FLAG_ASK, id, &due->news))
-			due->open++;
-		else
-			link_cancel(&one->call);
+		if (id != 0 && !flush_send(l, FLUSH_FLAG_ASK, id, &due->news))
+			call_round_withdraw(&due->calls.answers[i]);
 	}
-	due_answered(due);
+	if (due->calls.open == 0)
+		due_answered(&due->calls);
 }
 
 static void
