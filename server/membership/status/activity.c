@@ -12,6 +12,8 @@
 #include "cluster/topology.h"
 #include "server/core/report.h"
 #include "server/core/worker.h"
+#include "server/forward/call_round.h"
+#include "server/forward/request.h"
 #include "server/link/link.h"
 #include "server/membership/membership.h"
 #include "server/membership/status/stats.h"
@@ -36,96 +38,40 @@ enum group {
 static const char *const group_names[GROUPS] = {
     "hotkeys", "latency", "misses", "slow", "holders", "pools"};
 
-/* One group of one node, as lines "[<label>:]<name> <value>\n". */
-struct answer {
-	struct pending_call call;
-	struct activity_cursor *cursor;
-	char *text;
-	size_t len;
-	bool truncated;
-};
-
-struct node_activity {
-	char name[TOPOLOGY_NAME_MAX + sizeof("[]:65535")];
-	struct answer answers[GROUPS];
-};
-
 struct activity_cursor {
 	struct stats_cursor base;
-	struct conn *conn;
-	unsigned count, awaited;
 	unsigned next; /* the node to report next */
-	struct node_activity nodes[];
+
+	/* An answer is one group of one node, as lines "[<label>:]<name> <value>\n". */
+	struct call_round groups[GROUPS];
 };
 
 /* ---------------------------------------------------------------- collecting */
 
-static void
-append(struct answer *a, struct slice bytes)
-{
-	char *text;
-
-	if (a->truncated || bytes.len == 0)
-		return;
-	text = a->len < ANSWER_MAX ? realloc(a->text, a->len + bytes.len) : NULL;
-	a->truncated = text == NULL;
-	if (text == NULL)
-		return;
-	memcpy(text + a->len, bytes.ptr, bytes.len);
-	a->text = text;
-	a->len += bytes.len;
-}
-
-static void
-end_call(struct answer *a)
-{
-	ASSERT(a->cursor->awaited > 0);
-	if (--a->cursor->awaited == 0)
-		conn_wake(a->cursor->conn);
-}
-
-static void
-on_reply(struct pending_call *call, uint8_t flags, struct slice body, bool last)
-{
-	(void)flags;
-	append((struct answer *)call, body);
-	if (last)
-		end_call((struct answer *)call);
-}
-
-static void
-on_fail(struct pending_call *call, enum link_failure why)
-{
-	(void)why;
-	((struct answer *)call)->len = 0;
-	end_call((struct answer *)call);
-}
-
-static const struct pending_call_kind call_kind = {.reply = on_reply, .fail = on_fail};
-
 /* Writes this node's statistics as a peer would send them. */
 struct answer_sink {
 	struct stats_sink sink;
-	struct answer *answer;
+	struct buffer *answer;
 };
 
 static void
 take_text(struct stats_sink *sink, const struct stats_figure *figure,
     const struct stats_label *label, struct slice value)
 {
+	struct buffer *answer = ((struct answer_sink *)sink)->answer;
 	char line[2048];
 	const int n = snprintf(line, sizeof(line), "%.*s%s%s %.*s\n",
 	    label != NULL ? (int)label->value.len : 0, label != NULL ? label->value.ptr : "",
 	    label != NULL ? ":" : "", figure->name, (int)value.len, value.ptr);
 
-	if (n > 0 && n < (int)sizeof(line))
-		append(((struct answer_sink *)sink)->answer, slice_of(line, (size_t)n));
+	if (n > 0 && n < (int)sizeof(line) && answer->len < ANSWER_MAX)
+		buffer_append(answer, slice_of(line, (size_t)n));
 }
 
 static void
-ask_self(struct worker *w, struct answer *a, struct slice group)
+ask_self(struct worker *w, struct buffer *answer, struct slice group)
 {
-	struct answer_sink sink = {{.number = stats_number_as_text, .text = take_text}, a};
+	struct answer_sink sink = {{.number = stats_number_as_text, .text = take_text}, answer};
 
 	(void)stats_group_tell(w, stats_group_find(w, group), &sink.sink);
 }
@@ -171,9 +117,9 @@ report_line(struct stats_sink *sink, unsigned node, enum group group, struct sli
 }
 
 static void
-report_group(struct stats_sink *sink, unsigned node, enum group group, const struct answer *a)
+report_group(struct stats_sink *sink, unsigned node, enum group group, const struct node_answer *a)
 {
-	struct slice text = slice_of(a->text, a->len), name, value;
+	struct slice text = buffer_bytes(&a->body), name, value;
 
 	while (membership_next_stat(&text, &name, &value))
 		if (is_wanted(group, name))
@@ -184,17 +130,19 @@ static enum report_result
 activity_more(struct stats_cursor *base, struct stats_sink *sink)
 {
 	struct activity_cursor *cursor = (struct activity_cursor *)base;
-	const struct node_activity *node = &cursor->nodes[cursor->next];
+	const struct call_round *groups = cursor->groups;
 	char number[NUMBER_U64_MAX_LEN];
 	const struct stats_label index = stats_label_number("node", cursor->next, number);
 	const struct stats_label *label = &index;
 
-	if (cursor->awaited > 0)
-		return REPORT_PAUSE;
-	STAT_TEXT(name, TEXT, "", slice_of_string(node->name), "the node's name");
 	for (enum group group = 0; group < GROUPS; group++)
-		report_group(sink, cursor->next, group, &node->answers[group]);
-	return ++cursor->next < cursor->count ? REPORT_MORE : REPORT_DONE;
+		if (groups[group].open > 0)
+			return REPORT_PAUSE;
+	STAT_TEXT(name, TEXT, "", forward_name_text(groups->answers[cursor->next].name),
+	    "the node's name");
+	for (enum group group = 0; group < GROUPS; group++)
+		report_group(sink, cursor->next, group, &groups[group].answers[cursor->next]);
+	return ++cursor->next < groups->count ? REPORT_MORE : REPORT_DONE;
 }
 
 static void
@@ -202,12 +150,8 @@ activity_free(struct stats_cursor *base)
 {
 	struct activity_cursor *cursor = (struct activity_cursor *)base;
 
-	for (unsigned i = 0; i < cursor->count * GROUPS; i++) {
-		struct answer *a = &cursor->nodes[i / GROUPS].answers[i % GROUPS];
-
-		link_cancel(&a->call);
-		free(a->text);
-	}
+	for (enum group group = 0; group < GROUPS; group++)
+		call_round_fini(&cursor->groups[group]);
 	free(cursor);
 }
 
@@ -215,32 +159,27 @@ struct stats_cursor *
 membership_activity(struct conn *c)
 {
 	struct worker *w = c->worker;
-	const struct topology *t = w->cluster->topology;
-	const unsigned count = (unsigned)topology_count(t);
-	struct activity_cursor *cursor =
-	    calloc(1, sizeof(*cursor) + count * sizeof(cursor->nodes[0]));
+	struct activity_cursor *cursor = calloc(1, sizeof(*cursor));
 
-	ASSERT(count > 0);
 	if (cursor == NULL)
 		return NULL;
-	*cursor = (struct activity_cursor){
-	    .base = {activity_more, activity_free}, .conn = c, .count = count};
-	for (unsigned i = 0; i < count; i++) {
-		struct node_activity *node = &cursor->nodes[i];
-		const struct slice name = topology_node_name(t, i);
+	cursor->base = (struct stats_cursor){activity_more, activity_free};
+	for (enum group group = 0; group < GROUPS; group++) {
+		const struct slice name = slice_of_string(group_names[group]);
+		struct call_round *r = &cursor->groups[group];
 
-		(void)snprintf(node->name, sizeof(node->name), "%.*s", (int)name.len, name.ptr);
-		for (enum group group = 0; group < GROUPS; group++) {
-			struct answer *a = &node->answers[group];
-			const struct slice asked = slice_of_string(group_names[group]);
-
-			a->call.kind = &call_kind;
-			a->cursor = cursor;
-			if (i == w->cluster->self)
-				ask_self(w, a, asked);
-			else if (membership_ask_stats(link_to(w, i), &a->call, asked))
-				cursor->awaited++;
+		*r = (struct call_round){.conn = c, .answer_limit = ANSWER_MAX};
+		if (!call_round_init(r, w)) {
+			activity_free(&cursor->base);
+			return NULL;
 		}
+		ASSERT(r->count > 0);
+		for (unsigned i = 0; i < r->count; i++)
+			if (i == w->cluster->self)
+				ask_self(w, &r->answers[i].body, name);
+			else
+				(void)call_round_ask(
+				    &r->answers[i], link_to(w, i), FRAME_STATS, 0, name);
 	}
 	return &cursor->base;
 }

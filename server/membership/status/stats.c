@@ -16,6 +16,7 @@
 #include "server/core/report.h"
 #include "server/core/worker.h"
 #include "server/exec/exec.h"
+#include "server/forward/call_round.h"
 #include "server/link/link.h"
 #include "server/link/sidecar.h"
 #include "server/membership/changes/halt.h"
@@ -217,71 +218,6 @@ membership_on_stats(struct link *l, const struct frame *frame)
 	return true;
 }
 
-/* ---------------------------------------------------------------- asking all nodes */
-
-enum answer { ANSWER_AWAITED, ANSWER_HERE, ANSWER_NONE };
-
-struct node_answer {
-	struct pending_call pending_call;
-	uint64_t id; /* of the node */
-	struct nodes_cursor *cursor;
-	enum answer state;
-	size_t len;
-	char text[FIGURES_MAX];
-};
-
-/* The figures of all nodes, for CONN. Each node that was asked has a pending call, whose answer counts AWAITED down. */
-struct nodes_cursor {
-	struct stats_cursor base;
-	struct conn *conn;
-	unsigned count, awaited;
-	struct node_answer nodes[];
-};
-
-static void
-answered(struct node_answer *a, enum answer state)
-{
-	ASSERT(a->state == ANSWER_AWAITED && a->cursor->awaited > 0);
-	a->state = state;
-	if (--a->cursor->awaited == 0)
-		conn_wake(a->cursor->conn);
-}
-
-static void
-on_reply(struct pending_call *t, uint8_t flags, struct slice body, bool last)
-{
-	struct node_answer *a = (struct node_answer *)t;
-
-	if (body.len <= sizeof(a->text) - a->len) {
-		memcpy(a->text + a->len, body.ptr, body.len);
-		a->len += body.len;
-	}
-	if (last)
-		answered(a, flags == FRAME_LAST ? ANSWER_HERE : ANSWER_NONE);
-}
-
-static void
-on_fail(struct pending_call *t, enum link_failure why)
-{
-	(void)why;
-	answered((struct node_answer *)t, ANSWER_NONE);
-}
-
-static const struct pending_call_kind answers = {.reply = on_reply, .fail = on_fail};
-
-bool
-membership_ask_stats(struct link *l, struct pending_call *call, struct slice group)
-{
-	uint64_t id;
-
-	if (l == NULL || !link_up(l) || (id = link_expect(l, call)) == 0)
-		return false;
-	if (link_write(l, FRAME_STATS, 0, id, group))
-		return true;
-	link_cancel(call);
-	return false;
-}
-
 /* ---------------------------------------------------------------- telling their figures */
 
 static const struct stats_figure node_figures[] = {
@@ -355,22 +291,19 @@ static void
 tell_node(struct stats_sink *sink, const struct cluster_worker *cw, const struct node_answer *a,
     unsigned index)
 {
-	static const char *const states[] = {
-	    [ANSWER_HERE] = "linked",
-	    [ANSWER_NONE] = "unreachable",
-	};
 	const struct stats_label node = {"node", topology_node_name(cw->topology, index)};
 	const struct stats_label *label = &node;
-	const char *state = index == cw->self ? "self" : states[a->state];
+	const bool has_answered = a->error == OUTCOME_OK || a->error == OUTCOME_PEER_MEMORY;
+	const char *state = has_answered ? "linked" : "unreachable";
 	char id[17];
 
-	ASSERT(a->state != ANSWER_AWAITED);
 	(void)snprintf(
 	    id, sizeof(id), "%016llx", (unsigned long long)topology_node(cw->topology, index)->id);
 	STAT_TEXT(id, TEXT, "", slice_of_string(id), "the node's ID in the cluster");
-	STAT_TEXT(state, TEXT, "", slice_of_string(state),
+	STAT_TEXT(state, TEXT, "", slice_of_string(index == cw->self ? "self" : state),
 	    "self or linked if the node is up; unreachable if it is down, in which case it has no other statistics");
-	tell_lines(sink, label, slice_of(a->text, a->len));
+	if (a->error == OUTCOME_OK)
+		tell_lines(sink, label, buffer_bytes(&a->body));
 }
 
 /* Tells the list as tools of version 0.1.0 can read it, and as it is where they cannot. */
@@ -471,28 +404,25 @@ membership_tell_node(struct conn *c, struct stats_sink *sink)
 	tell_lines(sink, &node, slice_of(text, write_figures(c->worker, text)));
 }
 
-/* Returns the answer of the node with this id; NULL: it was not asked, since it is new in the list. */
-static const struct node_answer *
-answer_of(const struct nodes_cursor *cursor, uint64_t id)
-{
-	for (unsigned i = 0; i < cursor->count; i++)
-		if (cursor->nodes[i].id == id)
-			return &cursor->nodes[i];
-	return NULL;
-}
+/* The figures of all nodes. */
+struct nodes_cursor {
+	struct stats_cursor base;
+	struct call_round calls;
+};
 
 static enum report_result
 nodes_more(struct stats_cursor *base, struct stats_sink *sink)
 {
-	struct nodes_cursor *cursor = (struct nodes_cursor *)base;
-	const struct cluster_worker *cw = cursor->conn->worker->cluster;
+	const struct call_round *calls = &((struct nodes_cursor *)base)->calls;
+	const struct cluster_worker *cw = calls->worker->cluster;
 
-	if (cursor->awaited > 0)
+	if (calls->open > 0)
 		return REPORT_PAUSE;
 	tell_cluster(sink, cw);
 	/* The list of nodes may have changed meanwhile. */
 	for (unsigned i = 0; i < topology_count(cw->topology); i++) {
-		const struct node_answer *a = answer_of(cursor, topology_node(cw->topology, i)->id);
+		const struct node_answer *a =
+		    call_round_find(calls, topology_node(cw->topology, i)->id);
 
 		if (a != NULL)
 			tell_node(sink, cw, a, i);
@@ -503,41 +433,35 @@ nodes_more(struct stats_cursor *base, struct stats_sink *sink)
 static void
 nodes_free(struct stats_cursor *base)
 {
-	struct nodes_cursor *cursor = (struct nodes_cursor *)base;
-
-	for (unsigned i = 0; i < cursor->count; i++)
-		link_cancel(&cursor->nodes[i].pending_call);
-	free(cursor);
+	call_round_fini(&((struct nodes_cursor *)base)->calls);
+	free(base);
 }
 
 struct stats_cursor *
 membership_stats(struct conn *c)
 {
 	struct worker *w = c->worker;
-	const struct topology *t = w->cluster->topology;
-	unsigned count = (unsigned)topology_count(t);
-	struct nodes_cursor *cursor;
+	struct nodes_cursor *cursor = malloc(sizeof(*cursor));
+	char text[FIGURES_MAX];
 
-	if ((cursor = calloc(1, sizeof(*cursor) + count * sizeof(cursor->nodes[0]))) == NULL)
+	if (cursor == NULL)
 		return NULL;
-	*cursor =
-	    (struct nodes_cursor){.base = {nodes_more, nodes_free}, .conn = c, .count = count};
-	for (unsigned i = 0; i < count; i++) {
-		struct node_answer *a = &cursor->nodes[i];
+	*cursor = (struct nodes_cursor){.base = {nodes_more, nodes_free},
+	    .calls = {.conn = c, .answer_limit = FIGURES_MAX + 1}};
+	if (!call_round_init(&cursor->calls, w)) {
+		free(cursor);
+		return NULL;
+	}
+	for (unsigned i = 0; i < cursor->calls.count; i++) {
+		struct node_answer *a = &cursor->calls.answers[i];
+		struct link *l = link_to(w, i);
 
-		if (link_to(w, i) != NULL)
-			link_act_for(link_to(w, i), c);
-		a->cursor = cursor;
-		a->id = topology_node(t, i)->id;
-		a->pending_call.kind = &answers;
 		if (i == w->cluster->self) {
-			a->len = write_figures(w, a->text);
-			a->state = ANSWER_HERE;
-		} else if (membership_ask_stats(
-			       link_to(w, i), &a->pending_call, SLICE_LITERAL(""))) {
-			cursor->awaited++;
-		} else {
-			a->state = ANSWER_NONE;
+			buffer_append(&a->body, slice_of(text, write_figures(w, text)));
+			a->error = OUTCOME_OK;
+		} else if (l != NULL) {
+			link_act_for(l, c);
+			(void)call_round_ask(a, l, FRAME_STATS, 0, SLICE_LITERAL(""));
 		}
 	}
 	return &cursor->base;

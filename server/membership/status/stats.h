@@ -10,7 +10,6 @@
 struct conn;
 struct frame;
 struct link;
-struct pending_call;
 struct stats_cursor;
 struct stats_sink;
 
@@ -23,10 +22,6 @@ void membership_tell_node(struct conn *c, struct stats_sink *sink);
 
 /* Answers FRAME_STATS, by which another node or an operator asks for this node's figures. True: the link goes on. */
 bool membership_on_stats(struct link *l, const struct frame *frame);
-
-/* Sends FRAME_STATS for GROUP on L, which may be NULL; CALL gets the reply. False if the peer cannot
- * be asked, and CALL is not pending then. */
-bool membership_ask_stats(struct link *l, struct pending_call *call, struct slice group);
 
 /* Takes the next line "<name> <value>\n" off TEXT, a reply to FRAME_STATS. False if there is none. */
 bool membership_next_stat(struct slice *text, struct slice *name, struct slice *value);
