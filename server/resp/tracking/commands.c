@@ -21,7 +21,7 @@
 struct request {
 	struct conn_report report; /* the first member */
 	enum { REQUEST_SEARCHES, REQUEST_IS_READY, REQUEST_IS_APPLIED } stage;
-	struct roll_call *roll;
+	struct call_round roll;
 	uint8_t flags;
 	bool turns_off, redirects;
 	struct recipient recipient;
@@ -226,9 +226,9 @@ static bool
 take_recipient(struct conn *c, struct request *r)
 {
 	const unsigned here = recipient_find(c->worker->server, &r->recipient);
-	const unsigned elsewhere = roll_call_result(r->roll, &r->recipient);
+	const unsigned elsewhere = roll_call_result(&r->roll, &r->recipient);
 
-	roll_call_free(&r->roll);
+	call_round_fini(&r->roll);
 	r->stage = REQUEST_IS_READY;
 	return here + elsewhere == 1 ||
 	    refuse(c, "ERR The client ID you want redirect to does not exist");
@@ -240,7 +240,7 @@ request_more(struct conn *c, struct conn_report *report)
 	struct request *r = (struct request *)report;
 
 	if (r->stage == REQUEST_SEARCHES) {
-		if (!roll_call_is_over(r->roll))
+		if (r->roll.open > 0)
 			return REPORT_PAUSE;
 		if (!take_recipient(c, r))
 			return REPORT_DONE;
@@ -249,11 +249,10 @@ request_more(struct conn *c, struct conn_report *report)
 		if (!apply(c, r))
 			return REPORT_DONE;
 		r->stage = REQUEST_IS_APPLIED;
-		if ((c->session->tracking & TRACKING_BCAST) &&
-		    (r->roll = roll_call_new(c, 0)) == NULL)
+		if ((c->session->tracking & TRACKING_BCAST) && !roll_call_begin(&r->roll, c, 0))
 			return REPORT_CLOSE;
 	}
-	if (r->roll != NULL && !roll_call_is_over(r->roll))
+	if (r->roll.open > 0)
 		return REPORT_PAUSE;
 	resp_ok(c);
 	return REPORT_DONE;
@@ -264,7 +263,7 @@ request_free(struct conn_report *report)
 {
 	struct request *r = (struct request *)report;
 
-	roll_call_free(&r->roll);
+	call_round_fini(&r->roll);
 	buffer_fini(&r->prefixes);
 	free(r);
 }
@@ -283,7 +282,7 @@ resp_exec_client_tracking(const struct resp_call *call)
 	    .report = {.more = request_more, .free = request_free}, .flags = TRACKING_ON};
 	if (!resp_has_few_arguments(call) || !parse_options(call, r)) {
 		request_free(&r->report);
-	} else if (r->redirects && (r->roll = roll_call_new(c, r->recipient.id)) == NULL) {
+	} else if (r->redirects && !roll_call_begin(&r->roll, c, r->recipient.id)) {
 		request_free(&r->report);
 		resp_memory_error(c);
 	} else {

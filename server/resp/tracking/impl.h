@@ -9,6 +9,7 @@
 #include <search.h>
 
 #include "server/core/worker.h"
+#include "server/forward/call_round.h"
 #include "server/link/cluster.h"
 #include "server/push/push.h"
 #include "server/resp/call.h"
@@ -190,13 +191,11 @@ struct link *tracking_peer_link(struct tracking_worker *tw, unsigned node);
 void tracking_peers_end(struct tracker *t);
 
 /* Asks all peers that answer whether they have the client ID, and wakes C when they have replied,
- * which also shows that they have all earlier messages. NULL if memory is out. */
-struct roll_call *roll_call_new(struct conn *c, uint64_t id);
-bool roll_call_is_over(const struct roll_call *r);
+ * which also shows that they have all earlier messages. R has no nodes. False if memory is out. */
+bool roll_call_begin(struct call_round *r, struct conn *c, uint64_t id);
 
-/* How many peers have the client. If any has, sets *TO. */
-unsigned roll_call_result(const struct roll_call *r, struct recipient *to);
-void roll_call_free(struct roll_call **roll);
+/* How many peers have the client. If any has, sets the node and the worker of *TO. */
+unsigned roll_call_result(const struct call_round *r, struct recipient *to);
 
 /* ---------------------------------------------------------------- a primary */
 

@@ -10,24 +10,11 @@
 
 #define PROBE_MS 100u
 
-struct probe {
-	struct pending_call call; /* the first member */
-	struct roll_call *roll;   /* may be NULL */
-	uint64_t node_id;
-};
-
 struct tracking_peer {
 	uint64_t epoch;
 	uint32_t generation; /* of the link that has carried all trackers; 0 = it does not answer */
 	uint64_t probed;
-	struct probe probe;
-};
-
-struct roll_call {
-	struct conn *conn;
-	struct recipient found;
-	unsigned finds, missing, count;
-	struct probe probes[];
+	struct pending_call probe;
 };
 
 static unsigned
@@ -62,89 +49,65 @@ tracking_peer_link(struct tracking_worker *tw, unsigned node)
 
 /* ---------------------------------------------------------------- probes */
 
+/* The link itself notices whether a probe is answered. */
 static void
-probe_end(struct pending_call *call)
+on_reply(struct pending_call *call UNUSED, uint8_t flags UNUSED, struct slice body UNUSED,
+    bool last UNUSED)
 {
-	struct roll_call *r = ((struct probe *)call)->roll;
-
-	link_cancel(call);
-	if (r != NULL && --r->missing == 0)
-		conn_wake(r->conn);
 }
 
 static void
-on_reply(struct pending_call *call, uint8_t flags UNUSED, struct slice body, bool last)
+on_failure(struct pending_call *call UNUSED, enum link_failure why UNUSED)
 {
-	const struct probe *p = (struct probe *)call;
-	uint64_t worker;
-
-	if (!last)
-		return;
-	if (p->roll != NULL && slice_take_u64(&body, &worker)) {
-		p->roll->found.node_id = p->node_id;
-		p->roll->found.worker = (uint32_t)worker;
-		p->roll->finds++;
-	}
-	probe_end(call);
-}
-
-static void
-on_failure(struct pending_call *call, enum link_failure why UNUSED)
-{
-	probe_end(call);
 }
 
 static bool
-probe_send(struct probe *p, struct link *l, struct roll_call *roll)
+probe_send(struct pending_call *probe, struct link *l)
 {
 	static const struct pending_call_kind kind = {.reply = on_reply, .fail = on_failure};
 	uint64_t id;
 
-	*p = (struct probe){.call.kind = &kind, .roll = roll, .node_id = link_node_id(l)};
-	if ((id = link_expect(l, &p->call)) != 0)
-		tracking_send(
-		    l, TRACK_PROBE, id, roll != NULL ? roll->found.id : 0, SLICE_LITERAL(""));
+	*probe = (struct pending_call){.kind = &kind};
+	if ((id = link_expect(l, probe)) != 0)
+		tracking_send(l, TRACK_PROBE, id, 0, SLICE_LITERAL(""));
 	return id != 0;
 }
 
-struct roll_call *
-roll_call_new(struct conn *c, uint64_t id)
-{
-	const unsigned nodes = node_count(c->worker);
-	struct roll_call *r = calloc(1, sizeof(*r) + nodes * sizeof(struct probe));
-
-	if (r == NULL)
-		return NULL;
-	*r = (struct roll_call){.conn = c, .found.id = id, .count = nodes};
-	for (unsigned i = 0; i < nodes; i++) {
-		struct link *l = open_link(c->worker, i);
-
-		r->missing += generation_of(l) != 0 && probe_send(&r->probes[i], l, r);
-	}
-	return r;
-}
-
 bool
-roll_call_is_over(const struct roll_call *r)
+roll_call_begin(struct call_round *r, struct conn *c, uint64_t id)
 {
-	return r->missing == 0;
+	r->conn = c;
+	r->answer_limit = CALL_ROUND_SHORT;
+	if (c->worker->cluster != NULL && !call_round_init(r, c->worker))
+		return false;
+	for (unsigned i = 0; i < r->count; i++) {
+		struct link *l = open_link(c->worker, i);
+		const uint64_t call =
+		    generation_of(l) != 0 ? call_round_expect(&r->answers[i], l) : 0;
+
+		if (call != 0)
+			tracking_send(l, TRACK_PROBE, call, id, SLICE_LITERAL(""));
+	}
+	return true;
 }
 
 unsigned
-roll_call_result(const struct roll_call *r, struct recipient *to)
+roll_call_result(const struct call_round *r, struct recipient *to)
 {
-	if (r->finds > 0)
-		*to = r->found;
-	return r->finds;
-}
+	unsigned finds = 0;
 
-void
-roll_call_free(struct roll_call **roll)
-{
-	for (unsigned i = 0; *roll != NULL && i < (*roll)->count; i++)
-		link_cancel(&(*roll)->probes[i].call);
-	free(*roll);
-	*roll = NULL;
+	ASSERT(r->open == 0);
+	for (unsigned i = 0; i < r->count; i++) {
+		struct slice body = buffer_bytes(&r->answers[i].body);
+		uint64_t worker;
+
+		if (slice_take_u64(&body, &worker)) {
+			to->node_id = r->answers[i].node_id;
+			to->worker = (uint32_t)worker;
+			finds++;
+		}
+	}
+	return finds;
 }
 
 /* ---------------------------------------------------------------- peers */
@@ -174,13 +137,12 @@ follow(struct tracking_worker *tw, unsigned node)
 	p->epoch = epoch;
 	p->generation = generation_of(l);
 	if (has_changed)
-		link_cancel(&p->probe.call);
+		link_cancel(&p->probe);
 	if (p->generation == 0)
 		return has_changed;
 	if (has_changed)
 		announce_all(tw, l);
-	if (p->probe.call.link == NULL && now - p->probed >= PROBE_MS &&
-	    probe_send(&p->probe, l, NULL))
+	if (p->probe.link == NULL && now - p->probed >= PROBE_MS && probe_send(&p->probe, l))
 		p->probed = now;
 	return has_changed;
 }
@@ -209,7 +171,7 @@ void
 tracking_peers_free(struct tracking_worker *tw)
 {
 	for (unsigned i = 0; tw->peers != NULL && i < TOPOLOGY_NODES_MAX; i++)
-		link_cancel(&tw->peers[i].probe.call);
+		link_cancel(&tw->peers[i].probe);
 	free(tw->peers);
 	tw->peers = NULL;
 }
