@@ -129,17 +129,14 @@ static const struct forward_ops request_ops = {
 static struct fanout_request *
 request_new(struct conn *c, uint16_t op, size_t weight)
 {
-	struct fanout_request *r = forward_new(c, &request_ops, sizeof(*r), 0);
+	struct fanout_request *r = forward_open(c, &request_ops, sizeof(*r), 0, weight);
 
 	if (r == NULL)
 		return NULL;
 	r->head.reads = true;
 	r->head.reply_to.op = op;
 	r->head.node = CLUSTER_NOT_LISTED;
-	if ((r->head.slot = outq_slot(&c->out, &c->worker->source, weight)) != NULL)
-		return r;
-	forward_free(&r->head);
-	return NULL;
+	return r;
 }
 
 struct fanout_request *

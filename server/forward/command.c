@@ -123,18 +123,14 @@ forward_request(struct conn *c, struct slice key, unsigned node, struct slice by
 {
 	char origin[ORIGIN_MAX];
 	const size_t origin_len = origin_write(c, origin), size = origin_len + bytes.len;
-	struct command_request *r = forward_new(c, &command_ops, sizeof(*r), size + key.len);
+	struct command_request *r =
+	    forward_open(c, &command_ops, sizeof(*r), size + key.len, forward_weight(c));
 	struct forward *f;
 
 	ASSERT(size <= FRAME_BODY_MAX && key.len <= STORE_KEY_MAX);
 	if (r == NULL)
 		return;
 	f = &r->head;
-	f->slot = outq_slot(&c->out, &c->worker->source, forward_weight(c));
-	if (f->slot == NULL) {
-		forward_free(f);
-		return;
-	}
 	f->reply_to = how->reply_to;
 	f->idempotent = f->reads = how->reads;
 	f->only_wins = how->only_wins;

@@ -461,18 +461,13 @@ static void
 begin_request(struct conn *c, struct reply_to to, const struct flush_request *request)
 {
 	const size_t nodes = topology_count(c->worker->cluster->topology);
-	struct flush *flush =
-	    forward_new(c, &flush_ops, sizeof(*flush) + nodes * sizeof(struct flush_node), 0);
+	struct flush *flush = forward_open(
+	    c, &flush_ops, sizeof(*flush) + nodes * sizeof(struct flush_node), 0, FORWARD_BLOCKS);
 	struct forward *f;
 
 	if (flush == NULL)
 		return;
 	f = &flush->head;
-	f->slot = outq_slot(&c->out, &c->worker->source, FORWARD_BLOCKS);
-	if (f->slot == NULL) {
-		forward_free(f);
-		return;
-	}
 	f->begins_alone = true;
 	f->deadline = UINT64_MAX; /* it begins in any case, and ends by itself */
 	f->reply_to = to;

@@ -108,6 +108,18 @@ forward_new(struct conn *c, const struct forward_ops *ops, size_t fixed, size_t 
 	return f;
 }
 
+void *
+forward_open(
+    struct conn *c, const struct forward_ops *ops, size_t fixed, size_t more, size_t weight)
+{
+	struct forward *f = forward_new(c, ops, fixed, more);
+
+	if (f == NULL || (f->slot = outq_slot(&c->out, &c->worker->source, weight)) != NULL)
+		return f;
+	forward_free(f);
+	return NULL;
+}
+
 void
 forward_withdraw(struct forward *f)
 {

@@ -196,6 +196,10 @@ void forward_enlist(struct forward *f);
 /* forward_alloc, then forward_enlist. Where memory is out the output of C is broken, which ends C. */
 void *forward_new(struct conn *c, const struct forward_ops *ops, size_t fixed, size_t more);
 
+/* forward_new for a request with one reply slot, which it opens with WEIGHT. */
+void *forward_open(
+    struct conn *c, const struct forward_ops *ops, size_t fixed, size_t more, size_t weight);
+
 /* Takes F out of all lists and releases it. Its reply slot stays as it is. */
 void forward_free(struct forward *f);
 

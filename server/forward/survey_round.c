@@ -294,7 +294,8 @@ round_free(struct forward *f)
 
 	call_round_fini(&r->calls);
 	buffer_fini(&r->body);
-	r->survey->round = NULL;
+	if (r->survey != NULL)
+		r->survey->round = NULL;
 }
 
 static const struct forward_ops round_ops = {
@@ -308,7 +309,8 @@ survey_round_begin(struct survey *s, const struct survey_topic *topic, struct sl
     unsigned node, enum survey_mode mode)
 {
 	struct conn *c = s->conn;
-	struct survey_round *r = forward_new(c, &round_ops, sizeof(*r), question.len);
+	struct survey_round *r =
+	    forward_open(c, &round_ops, sizeof(*r), question.len, FORWARD_BLOCKS);
 	struct forward *f;
 
 	if (r == NULL)
@@ -316,10 +318,6 @@ survey_round_begin(struct survey *s, const struct survey_topic *topic, struct sl
 	f = &r->head;
 	r->survey = s;
 	s->round = r;
-	if ((f->slot = outq_slot(&c->out, &c->worker->source, FORWARD_BLOCKS)) == NULL) {
-		forward_free(f);
-		return;
-	}
 	f->begins_alone = true;
 	f->deadline = UINT64_MAX; /* it ends by itself */
 	f->reply_to = s->reply_to;

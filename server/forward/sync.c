@@ -204,15 +204,11 @@ static const struct forward_ops local_ops = {.fail = local_fail};
 static struct forward *
 sync_begin(struct conn *c, const struct command *cmd)
 {
-	struct forward *f = c->inner ? NULL : forward_new(c, &local_ops, sizeof(*f), 0);
+	struct forward *f =
+	    c->inner ? NULL : forward_open(c, &local_ops, sizeof(*f), 0, FORWARD_WEIGHT);
 
 	if (f == NULL)
 		return NULL;
-	f->slot = outq_slot(&c->out, &c->worker->source, FORWARD_WEIGHT);
-	if (f->slot == NULL) {
-		forward_free(f);
-		return NULL;
-	}
 	f->node = (uint16_t)c->worker->cluster->self;
 	f->reply_to = command_reply_to(cmd);
 	sync_mark(c->worker);

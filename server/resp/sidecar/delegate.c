@@ -160,7 +160,8 @@ static const struct forward_ops delegate_ops = {
 static struct delegate *
 delegate_new(struct conn *c, struct reply_to to, enum sidecar_message message, struct buffer *body)
 {
-	struct delegate *d = body->failed ? NULL : forward_new(c, &delegate_ops, sizeof(*d), 0);
+	struct delegate *d =
+	    body->failed ? NULL : forward_open(c, &delegate_ops, sizeof(*d), 0, FORWARD_BLOCKS);
 
 	if (d == NULL) {
 		c->out.broken = true;
@@ -172,10 +173,7 @@ delegate_new(struct conn *c, struct reply_to to, enum sidecar_message message, s
 	d->head.reads = message != SIDECAR_FLUSH;
 	d->head.reply_to = to;
 	d->head.node = CLUSTER_NOT_LISTED;
-	if ((d->head.slot = outq_slot(&c->out, &c->worker->source, FORWARD_BLOCKS)) != NULL)
-		return d;
-	forward_free(&d->head);
-	return NULL;
+	return d;
 }
 
 /* Whether D could overtake a write of its client, or a request that went to a previous home. */
