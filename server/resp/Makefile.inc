@@ -24,7 +24,7 @@ server_resp_libresp_a_SOURCES = \
 	server/resp/multi.c server/resp/multi.h \
 	server/resp/mute.c server/resp/mute.h \
 	server/resp/pace.c \
-	server/resp/plan.c server/resp/plan.h server/resp/plan_gather.c server/resp/plan_impl.h \
+	server/resp/plan.c server/resp/plan.h server/resp/plan_impl.h \
 	server/resp/portions.c \
 	server/resp/pubsub.c server/resp/pubsub.h server/resp/pubsub_info.c \
 	server/resp/ranges.c \

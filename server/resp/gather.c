@@ -1,10 +1,12 @@
-/* server/resp/gather.c: runs the commands of gathered.h: what plan.c needs of them, and their
- * executor for keys that are all on this node. */
+/* server/resp/gather.c: runs the commands of gathered.h: at once if all keys are on this node, and
+ * otherwise in the rounds of a plan (plan.h). */
 #include <stdlib.h>
 
 #include "server/core/worker.h"
 #include "server/resp/item.h"
+#include "server/resp/plan_impl.h"
 #include "server/resp/several.h"
+#include "server/resp/tally.h"
 #include "server/resp/types/transfer.h"
 
 #define VALUES_MAX 2u
@@ -27,13 +29,15 @@ is_gathered(unsigned op)
 	return commands[op].decide != NULL;
 }
 
-bool
+/* Whether the command OP needs the value of item I. */
+static bool
 gather_needs_value(unsigned op, uint32_t i)
 {
 	return i < commands[op].values;
 }
 
-struct resp_item *
+/* Returns the items of CALL with their names, for the caller to free. NULL if memory is out. */
+static struct resp_item *
 gather_items(const struct resp_call *call)
 {
 	const uint32_t n = stored_key_count(call);
@@ -47,8 +51,9 @@ gather_items(const struct resp_call *call)
 	return items;
 }
 
-/* The reply is kept out of the connection's output, because a write may yet fail. */
-void
+/* Calls the command's function for ITEMS, which have been read. Its reply goes to REPLY, not to the
+ * connection's output, because a write may yet fail. */
+static void
 gather_decide(const struct resp_call *call, struct resp_item *items, struct buffer *reply)
 {
 	struct conn *c = call->conn;
@@ -65,21 +70,23 @@ gather_decide(const struct resp_call *call, struct resp_item *items, struct buff
 	c->out = before;
 }
 
-void
-gather_next_piece(struct resp_item *items)
+/* Whether the N ITEMS put a piece of a structure that is not its last. */
+static bool
+gather_has_more(const struct resp_item *items, uint32_t n)
 {
-	items[0].piece.rank = items[0].piece.next;
-	items[1].change = ITEM_KEEP;
+	return n == 2 && items[1].change == ITEM_PUT && items[1].piece.next != 0;
 }
 
-/* The keys of MSETNX did not exist, so deleting them restores what was there. */
-bool
+/* Whether the command OP takes back its puts if one is refused. The keys of MSETNX did not exist, so
+ * deleting them restores what was there. */
+static bool
 gather_takes_back(unsigned op)
 {
 	return op == OP_RESP_MSETNX;
 }
 
-void
+/* A put was refused: replaces the changes of the N ITEMS by those that are still to be made. */
+static void
 gather_cancel(unsigned op, struct resp_item *items, uint32_t n)
 {
 	for (uint32_t i = 0; i < n; i++)
@@ -230,4 +237,127 @@ resp_exec_gathered(const struct resp_call *call)
 		    {long_copy_more, long_copy_free}, call->cmd->resp.bytes, rank};
 		report_begin(call->conn, &copy->report);
 	}
+}
+
+/* ---------------------------------------------------------------- in the rounds of a plan */
+
+void
+gathering_end(struct gathering *g)
+{
+	if (g->stage == STAGE_NONE)
+		return;
+	resp_call_fini(&g->parsed.call);
+	free(g->items);
+	buffer_fini(&g->reply);
+	g->stage = STAGE_NONE;
+}
+
+static void
+gathering_read(struct resp_plan *p)
+{
+	struct gathering *g = &p->gathering;
+
+	g->stage = STAGE_READ;
+	for (uint32_t i = 0; g->items != NULL && i < g->command->keys; i++)
+		step_add_read(p->txn, part_of(p, g->command, i), &g->items[i],
+		    gather_needs_value(g->command->op, i));
+}
+
+void
+gathering_begin(struct resp_plan *p, const struct planned *command)
+{
+	struct gathering *g = &p->gathering;
+
+	ASSERT(worker_is_own(p->worker) && g->stage == STAGE_NONE);
+	if (!plan_parse(p, command, &g->parsed))
+		return;
+	g->command = command;
+	g->failed = false;
+	if ((g->items = gather_items(&g->parsed.call)) == NULL)
+		txn_lacks_memory(p->txn);
+	gathering_read(p);
+}
+
+static void
+gathering_fail(struct gathering *g, struct slice reply)
+{
+	if (g->failed)
+		return;
+	g->failed = true;
+	buffer_fini(&g->reply);
+	buffer_append(&g->reply,
+	    is_error(reply) ? reply : SLICE_LITERAL("-ERR a peer sent an invalid reply\r\n"));
+}
+
+static bool
+has_step(const struct gathering *g, enum stage stage, uint32_t item)
+{
+	return stage == STAGE_READ ||
+	    g->items[item].change == (stage == STAGE_PUT ? ITEM_PUT : ITEM_DELETE);
+}
+
+/* The first stage after AFTER that has steps, or STAGE_NONE. */
+static enum stage
+next_stage(const struct gathering *g, enum stage after)
+{
+	for (unsigned stage = after + 1u; stage <= STAGE_DELETE; stage++)
+		for (uint32_t i = 0; i < g->command->keys; i++)
+			if (has_step(g, (enum stage)stage, i))
+				return (enum stage)stage;
+	return STAGE_NONE;
+}
+
+void
+gathering_advance(struct resp_plan *p)
+{
+	struct gathering *g = &p->gathering;
+	enum stage next;
+
+	ASSERT(worker_is_own(p->worker) && g->stage != STAGE_NONE);
+	for (uint32_t i = 0; i < g->command->keys; i++) {
+		struct slice reply;
+
+		if (!has_step(g, g->stage, i))
+			continue;
+		reply = txn_next_reply(p->txn, part_of(p, g->command, i));
+		if (g->stage == STAGE_READ ? !step_take_item(reply, &g->items[i]) : is_error(reply))
+			gathering_fail(g, reply);
+	}
+	if (g->stage == STAGE_READ && !g->failed)
+		gather_decide(&g->parsed.call, g->items, &g->reply);
+	if (g->stage == STAGE_PUT && g->failed)
+		gather_cancel(g->command->op, g->items, g->command->keys);
+	if (g->stage == STAGE_PUT && gather_has_more(g->items, g->command->keys)) {
+		txn_forget_reply(p->txn, g->items[0].value.len);
+		g->items[0].piece.rank = g->items[0].piece.next;
+		g->items[1].change = ITEM_KEEP;
+		gathering_read(p);
+		return;
+	}
+	if ((next = next_stage(g, g->stage)) == STAGE_NONE) {
+		buffer_append_counted(&p->replies, buffer_bytes(&g->reply));
+		p->replies.failed |= g->reply.failed;
+		p->joined++;
+		if (!(g->command->dialect & RESP_DIALECT_QUIET))
+			resp_tally_composed(
+			    p->worker, g->command->op, p->begun, is_error(buffer_bytes(&g->reply)));
+		gathering_end(g);
+		return;
+	}
+	g->stage = next;
+	if (p->is_move)
+		txn_secure_next(
+		    p->txn, next == STAGE_PUT && !gather_has_more(g->items, g->command->keys));
+	for (uint32_t i = 0; i < g->command->keys; i++)
+		if (has_step(g, next, i))
+			step_add_change(p->txn, part_of(p, g->command, i), &g->items[i]);
+}
+
+bool
+gathering_needs_round(const struct gathering *g)
+{
+	if (g->stage != STAGE_PUT)
+		return g->stage == STAGE_READ;
+	return gather_takes_back(g->command->op) || gather_has_more(g->items, g->command->keys) ||
+	    next_stage(g, g->stage) != STAGE_NONE;
 }

@@ -1,4 +1,4 @@
-/* server/resp/plan_impl.h: what plan.c and plan_gather.c share. */
+/* server/resp/plan_impl.h: what plan.c and gather.c share. */
 #ifndef SERVER_RESP_PLAN_IMPL_H
 #define SERVER_RESP_PLAN_IMPL_H
 

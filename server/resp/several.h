@@ -75,32 +75,6 @@ void run_in_portions(const struct resp_call *call);
 /* Whether the command OP is one of gathered.h. */
 bool is_gathered(unsigned op);
 
-/* Returns the items of CALL with their names, for the caller to free. NULL if memory is out. */
-struct resp_item *gather_items(const struct resp_call *call);
-
-/* Whether the command OP needs the value of item I. */
-bool gather_needs_value(unsigned op, uint32_t i);
-
-/* Calls the command's function for ITEMS, which have been read. Its reply goes to REPLY. */
-void gather_decide(const struct resp_call *call, struct resp_item *items, struct buffer *reply);
-
-/* Whether the N ITEMS put a piece of a structure that is not its last. */
-static inline bool
-gather_has_more(const struct resp_item *items, uint32_t n)
-{
-	return n == 2 && items[1].change == ITEM_PUT && items[1].piece.next != 0;
-}
-
-/* Prepares such ITEMS to be read again, for the next piece. */
-void gather_next_piece(struct resp_item *items);
-
-/* Whether the command OP takes back its puts if one is refused. */
-bool gather_takes_back(unsigned op);
-
-/* A put of the N ITEMS of the command OP was refused: replaces their changes by those that are still
- * to be made. */
-void gather_cancel(unsigned op, struct resp_item *items, uint32_t n);
-
 /* ---------------------------------------------------------------- step.c */
 
 /* protocol_ops.run_step. */
