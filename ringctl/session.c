@@ -65,7 +65,7 @@ receive(struct session *s)
 	in->len -= s->at;
 	s->at = 0;
 	if (in->len == 0)
-		buffer_clear(in, 8 * RECEIVE_BYTES);
+		buffer_reset(in, 8 * RECEIVE_BYTES);
 	do
 		n = channel_receive(&s->channel, buffer_reserve(in, RECEIVE_BYTES), RECEIVE_BYTES);
 	while (n < 0 && errno == EINTR);

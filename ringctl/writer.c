@@ -104,14 +104,14 @@ batch_entry(const struct batch *b, size_t i)
 static void
 batch_add(struct batch *b, const char *command, struct entry entry)
 {
-	buffer_append(&b->commands, command, entry.len);
-	buffer_append(&b->entries, &entry, sizeof(entry));
+	buffer_put(&b->commands, command, entry.len);
+	buffer_put(&b->entries, &entry, sizeof(entry));
 }
 
 static void
 batch_clear(struct batch *b)
 {
-	buffer_clear(&b->commands, 4 * BATCH_BYTES_MAX);
+	buffer_reset(&b->commands, 4 * BATCH_BYTES_MAX);
 	b->entries.len = 0;
 }
 
@@ -199,7 +199,7 @@ batch_add_item(struct batch *b, const struct writer_item *item, uint32_t point)
 	entry.len += add_command(b, item, offset, item->value.len - offset);
 	entry.flag_len = item->receipt != NULL;
 	entry.after_flag = item->value.len - offset + 4;
-	buffer_append(&b->entries, &entry, sizeof(entry));
+	buffer_put(&b->entries, &entry, sizeof(entry));
 }
 
 /* `md` would take a binary key only up to 186 bytes. */
@@ -258,7 +258,7 @@ pipe_open(struct writer_lane *lane, unsigned node)
 	struct pipe *p = &lane->pipes[node];
 	const struct address address = fleet_address(&lane->fleet, node);
 	const struct slice name = fleet_name(&lane->fleet, node);
-	struct slice first = buffer_slice(&p->sent.commands), line;
+	struct slice first = buffer_bytes(&p->sent.commands), line;
 	char probe[COMMAND_LINE_MAX], *end = put_slice(probe, SLICE_LITERAL("restore "));
 
 	slice_advance(&first, (size_t)(end - probe));
@@ -456,7 +456,7 @@ send_in_windows(struct pipe *p)
 {
 	const struct entry first = batch_entry(&p->sent, 0);
 	const size_t window = (size_t)WINDOW_PIECES * first.lead_len;
-	struct slice rest = buffer_slice(&p->sent.commands);
+	struct slice rest = buffer_bytes(&p->sent.commands);
 
 	for (uint32_t sent = 0; first.leads - sent > WINDOW_PIECES; sent += WINDOW_PIECES) {
 		if (!session_send(&p->session, slice_of(rest.ptr, window)))
@@ -489,7 +489,7 @@ pipe_send(struct writer_lane *lane, unsigned node)
 	p->has_sent = p->session.is_open;
 	p->waits = lane->replicas > 0 && monotonic_ms() >= p->wait_after;
 	if (p->waits)
-		buffer_append(&p->sent.commands, wait,
+		buffer_put(&p->sent.commands, wait,
 		    (size_t)snprintf(wait, sizeof(wait), "wait %u %d\r\n", lane->replicas, limit));
 	send_in_windows(p);
 }

@@ -112,7 +112,7 @@ coverage_hash(struct buffer *hashes, struct slice key)
 {
 	const uint64_t hash = hash_of(key);
 
-	buffer_append(hashes, &hash, sizeof(hash));
+	buffer_put(hashes, &hash, sizeof(hash));
 }
 
 void

@@ -198,7 +198,7 @@ static void
 write_block(struct output *out, struct buffer *records)
 {
 	const struct logfile_block block = {.position = out->position,
-	    .payload = buffer_slice(records),
+	    .payload = buffer_bytes(records),
 	    .wall = (uint32_t)time(NULL)};
 	char head[LOGFILE_BLOCK_HEAD];
 

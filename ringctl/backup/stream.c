@@ -147,7 +147,7 @@ read_between(struct stream *s, struct slice line, struct buffer *leads)
 		return false;
 	lead.value.len = (size_t)len;
 	if (read_bytes(s, &lead))
-		buffer_append(leads, lead.value.ptr, lead.value.len);
+		buffer_put(leads, lead.value.ptr, lead.value.len);
 	return true;
 }
 
@@ -157,7 +157,7 @@ next_item(struct stream *s, struct logfile_record *item, struct buffer *leads)
 {
 	struct slice line;
 
-	buffer_clear(leads, LOGFILE_PAYLOAD_MAX);
+	buffer_reset(leads, LOGFILE_PAYLOAD_MAX);
 	while (session_line(&s->session, &line)) {
 		if (parse_item(line, item)) {
 			if (read_bytes(s, item))
@@ -181,8 +181,8 @@ stream_copy(struct stream *s, const struct coverage *coverage, struct output *ou
 
 	while (next_item(s, &item, &leads)) {
 		if (leads.len > 0 && item.type != LOGFILE_STRING) {
-			buffer_append(&leads, item.value.ptr, item.value.len);
-			item.value = buffer_slice(&leads);
+			buffer_put(&leads, item.value.ptr, item.value.len);
+			item.value = buffer_bytes(&leads);
 		}
 		if (!coverage_lacks(coverage, s->fleet, item.key))
 			continue;

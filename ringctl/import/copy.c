@@ -331,8 +331,8 @@ make_sharding(const struct pool *p, const char *hash)
 	struct buffer list = {0};
 
 	for (unsigned i = 0; i < p->count; i++) {
-		buffer_append(&list, p->servers[i].name, strlen(p->servers[i].name));
-		buffer_append(&list, i + 1 < p->count ? "," : "", 1);
+		buffer_put(&list, p->servers[i].name, strlen(p->servers[i].name));
+		buffer_put(&list, i + 1 < p->count ? "," : "", 1);
 	}
 	if ((sharding = sharding_new(list.data, hash, error)) == NULL)
 		die(STATUS_USAGE, "--source-hash: %s", error);

@@ -103,9 +103,9 @@ put_with_tail(struct writer_lane *writer, struct writer_item stored, struct slic
 	struct buffer whole = {0};
 
 	if (tail.len > 0) {
-		buffer_append(&whole, tail.ptr, tail.len);
-		buffer_append(&whole, stored.value.ptr, stored.value.len);
-		stored.value = buffer_slice(&whole);
+		buffer_put(&whole, tail.ptr, tail.len);
+		buffer_put(&whole, stored.value.ptr, stored.value.len);
+		stored.value = buffer_bytes(&whole);
 	}
 	writer_put(writer, &stored);
 	buffer_fini(&whole);

@@ -114,7 +114,7 @@ upstream_fini(struct upstream *s)
 void
 upstream_write(struct upstream *s, struct slice bytes)
 {
-	buffer_append(&s->out, bytes.ptr, bytes.len);
+	buffer_put(&s->out, bytes.ptr, bytes.len);
 }
 
 void
@@ -143,7 +143,7 @@ drop_taken(struct upstream *s)
 static bool
 receive(struct upstream *s)
 {
-	const struct slice output = buffer_slice(&s->out);
+	const struct slice output = buffer_bytes(&s->out);
 	ssize_t n;
 
 	s->out.len = 0;
