@@ -4,7 +4,6 @@ ringctl_ringctl_SOURCES = \
 	ringctl/address.c \
 	ringctl/ask.c \
 	ringctl/buffer.h \
-	ringctl/client.c \
 	ringctl/fleet.c ringctl/fleet.h \
 	ringctl/key_text.c ringctl/key_text.h \
 	ringctl/main.c \

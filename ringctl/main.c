@@ -4,6 +4,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <time.h>
 #include <unistd.h>
 
 #include "base/key_name.h"
@@ -63,6 +64,14 @@ allocated(void *memory)
 	if (memory == NULL)
 		die(STATUS_USAGE, "out of memory");
 	return memory;
+}
+
+void
+rest(unsigned milliseconds)
+{
+	const struct timespec time = {milliseconds / 1000, (long)(milliseconds % 1000) * 1000000};
+
+	(void)nanosleep(&time, NULL);
 }
 
 /* Reads a length of time, in UNITs of MS milliseconds unless a unit stands behind it; returns it in these. */

@@ -8,7 +8,7 @@
 #include <string.h>
 
 #include "base/assert.h"
-#include "ringctl/ringctl.h"
+#include "ringctl/session.h"
 
 #define ANSWER_MAX ((size_t)1 << 30)
 #define WHOLE_MAX  1024u  /* bytes of a command that one frame has; longer ones have a value */
@@ -141,45 +141,34 @@ operator_close(struct peer_client **op)
 
 /* ---------------------------------------------------------------- frames */
 
-/* Collects the answer to the request ID, which is the caller's and ends with a zero. NULL, and why, where there is
- * none. */
-static char *
-collect(struct peer_client *op, uint64_t id, size_t *len, const char **why)
+/* Collects the answer to the request ID in ANSWER, which is empty. False, and why, where there is none. */
+static bool
+collect(struct peer_client *op, uint64_t id, struct buffer *answer, const char **why)
 {
 	struct frame frame = {0};
-	char *answer = NULL;
 
-	*len = 0;
+	ASSERT(answer->len == 0);
 	*why = broken;
 	while (!(frame.flags & FRAME_LAST)) {
-		char *more = NULL;
-
-		if (peer_client_receive(op, FRAME_REPLY, id, &frame) &&
-		    *len + frame.body.len < ANSWER_MAX)
-			more = realloc(answer, *len + frame.body.len + 1);
-		if (more == NULL) {
-			free(answer);
-			return NULL;
-		}
-		answer = more;
-		memcpy(answer + *len, frame.body.ptr, frame.body.len);
-		*len += frame.body.len;
-		answer[*len] = '\0';
+		if (!peer_client_receive(op, FRAME_REPLY, id, &frame) ||
+		    answer->len + frame.body.len >= ANSWER_MAX)
+			return false;
+		buffer_put(answer, frame.body.ptr, frame.body.len);
 	}
-	if (*len > 0)
-		return answer;
-	free(answer);
+	if (answer->len > 0)
+		return true;
 	*why = frame.flags & FRAME_NOT_MINE
 	    ? "the node is not the key's primary in its own topology"
 	    : "the node rejected the request";
-	return NULL;
+	return false;
 }
 
-static char *
-ask(struct peer_client *op, enum frame_type type, struct slice body, size_t *len, const char **why)
+static bool
+ask(struct peer_client *op, enum frame_type type, struct slice body, struct buffer *answer,
+    const char **why)
 {
 	*why = broken;
-	return peer_client_send(op, type, 1, body) ? collect(op, 1, len, why) : NULL;
+	return peer_client_send(op, type, 1, body) && collect(op, 1, answer, why);
 }
 
 /* Sends BODY as a part of the stream with the number 0, of which there is one on a connection. */
@@ -194,8 +183,8 @@ send_part(struct peer_client *op, enum frame_type type, struct slice body)
 }
 
 /* Has a command with a value executed, however long that is: its line, then the value in parts, then the end. */
-static char *
-ask_in_parts(struct peer_client *op, struct slice request, size_t *len, const char **why)
+static bool
+ask_in_parts(struct peer_client *op, struct slice request, struct buffer *answer, const char **why)
 {
 	const char *end = memchr(request.ptr, '\n', request.len);
 	size_t line = (size_t)(end + 1 - request.ptr);
@@ -209,8 +198,8 @@ ask_in_parts(struct peer_client *op, struct slice request, size_t *len, const ch
 		slice_advance(&request, part);
 	}
 	*why = broken;
-	return sent && send_part(op, FRAME_STREAM_END, SLICE_LITERAL("")) ? collect(op, 1, len, why)
-									  : NULL;
+	return sent && send_part(op, FRAME_STREAM_END, SLICE_LITERAL("")) &&
+	    collect(op, 1, answer, why);
 }
 
 /* ---------------------------------------------------------------- questions */
@@ -228,23 +217,36 @@ operator_topology(struct peer_client *op, const char **why)
 	return topology_decode(&t, text) == TOPOLOGY_OK ? t : NULL;
 }
 
-char *
-operator_figures(struct peer_client *op, struct slice group, size_t *len, const char **why)
+json_t *
+operator_group_on(struct peer_client *op, const char *group, const char **why)
 {
-	return ask(op, FRAME_STATS, group, len, why);
+	struct buffer answer = {0};
+	json_t *stats = NULL;
+
+	if (ask(op, FRAME_STATS, slice_of_string(group), &answer, why)) {
+		stats = json_object();
+		for (struct slice lines = buffer_bytes(&answer); lines.len > 0;)
+			stats_add_line(stats, slice_take_until(&lines, '\n'));
+	}
+	buffer_fini(&answer);
+	return stats;
 }
 
-char *
-operator_command(struct peer_client *op, struct slice request, size_t *len, const char **why)
+bool
+operator_ask(struct session *s, const struct options *o, const struct address *a,
+    enum frame_type type, struct slice request, struct slice *line)
 {
-	return request.len <= WHOLE_MAX ? ask(op, FRAME_COMMAND, request, len, why)
-					: ask_in_parts(op, request, len, why);
-}
+	struct peer_client *op;
+	bool answered;
 
-char *
-operator_pools(struct peer_client *op, struct slice line, size_t *len, const char **why)
-{
-	return ask(op, FRAME_POOLS, line, len, why);
+	ASSERT(!s->is_open && s->at == 0);
+	if ((op = operator_open(o, a, &s->why)) == NULL)
+		return false;
+	answered = type == FRAME_COMMAND && request.len > WHOLE_MAX
+	    ? ask_in_parts(op, request, &s->input, &s->why)
+	    : ask(op, type, request, &s->input, &s->why);
+	operator_close(&op);
+	return (answered && session_line(s, line)) || session_fail(s, s->why);
 }
 
 const char *

@@ -73,6 +73,9 @@ void on_die(void (*clean_up)(void));
 /* Returns MEMORY, the result of an allocation. Dies if it is NULL. */
 void *allocated(void *memory);
 
+/* Sleeps. */
+void rest(unsigned milliseconds);
+
 /* ---------------------------------------------------------------- address.c */
 
 /* Where a server takes connections. The slice points into the text that it was read from. */
@@ -131,21 +134,7 @@ const char *secure_blame_login(const char *why);
 /* Returns why the last call on S has failed, or OTHERWISE if TLS is not the cause. */
 const char *secure_failure(const struct channel *s, const char *otherwise);
 
-/* ---------------------------------------------------------------- client.c */
-
-/* Sends REQUEST to the server at A and reads until ENDS says that the answer of LEN bytes is whole; logs in first
- * where the server wants that and --user is there. The answer is the caller's, from malloc; NULL where there is
- * none, and *WHY says why. */
-typedef bool client_ends(const char *answer, size_t len);
-char *client_ask_at(const struct options *o, const struct address *a, struct slice request,
-    client_ends *ends, size_t *len, const char **why);
-
-/* Ends an answer of one line. */
-client_ends client_line_end;
-
-/* Writes the request that logs in as --user to TEXT. Send it only if the server requires it. */
-#define CLIENT_LOGIN_MAX (USER_MAX + 64)
-struct slice client_login(const struct options *o, char text[CLIENT_LOGIN_MAX]);
+/* ---------------------------------------------------------------- session.c */
 
 /* Whether a server that gave no answer for the reason WHY may give one to who has the secret. */
 bool client_needs_secret(const char *why);
@@ -157,10 +146,10 @@ bool client_is_refusal(const char *why);
 /* Ends the program: no server of the options answers. */
 _Noreturn void client_give_up(const struct options *o, const char *why);
 
-/* Sleeps. */
-void rest(unsigned milliseconds);
-
 /* ---------------------------------------------------------------- stats.c */
+
+/* Adds LINE, "name value", to STATS. Ignores a line without a space. */
+void stats_add_line(json_t *stats, struct slice line);
 
 /* BYTES as a JSON text; where they are not UTF-8, those above 127 as \xHH. NULL where memory is out. */
 json_t *json_of(struct slice bytes);
@@ -223,9 +212,6 @@ json_t *client_group_at(const struct options *o, const struct address *a, const 
 json_t *operator_group(
     const struct options *o, const struct address *a, const char *group, const char **why);
 
-/* The same on an open connection. */
-json_t *operator_group_on(struct peer_client *op, const char *group, const char **why);
-
 /* ---------------------------------------------------------------- ask.c */
 
 /* What all nodes, or a server by itself, tell of a GROUP of statistics. */
@@ -282,14 +268,15 @@ void operator_close(struct peer_client **op);
 /* Returns the list of nodes that the node has. */
 struct topology *operator_topology(struct peer_client *op, const char **why);
 
-/* Return what `stats cluster` has of the node, or, with the GROUP "replication", what `stats replication` has, as
- * lines "name value"; and the answer to a command of the text protocol that has one key and is no "get". Both from
- * malloc, with a zero behind the LEN bytes. */
-char *operator_figures(struct peer_client *op, struct slice group, size_t *len, const char **why);
-char *operator_command(struct peer_client *op, struct slice request, size_t *len, const char **why);
+/* Returns `stats GROUP` of the node, like operator_group. */
+json_t *operator_group_on(struct peer_client *op, const char *group, const char **why);
 
-/* The same for a `pools` command, whose LINE has no end. */
-char *operator_pools(struct peer_client *op, struct slice line, size_t *len, const char **why);
+/* Like session_ask, but on the peer port. S is closed before and after, and holds the whole reply
+ * until session_close. With FRAME_COMMAND, REQUEST is a command of the text protocol that has one
+ * key and is no "get". With FRAME_POOLS, it is a `pools` command without its line end. */
+struct session;
+bool operator_ask(struct session *s, const struct options *o, const struct address *a,
+    enum frame_type type, struct slice request, struct slice *line);
 
 /* Asks the node of OP for a job, by the body of a frame JOB (cluster/tbl/frames.h). NULL, or why not. */
 const char *operator_ask_for_job(struct peer_client *op, struct slice body);

@@ -4,10 +4,74 @@
 #include <errno.h>
 #include <netinet/in.h>
 #include <netinet/tcp.h>
+#include <stdio.h>
 
 #define RECEIVE_BYTES   ((size_t)256 << 10)
 #define REPLY_LINE_MAX  1024u
+#define ANSWER_MAX      ((size_t)1 << 30)
 #define DEFAULT_TIMEOUT 10000 /* milliseconds; a node that is loaded with bulk work may be slow */
+
+/* ---------------------------------------------------------------- reasons */
+
+const char client_no_member[] =
+    "the server is not part of a cluster (it was started without --peers or --join)";
+const char client_refused[] =
+    "authentication failed; check the user and password in the --user file";
+const char client_denied[] = "permission denied for the user in the --user file";
+static const char client_locked[] =
+    "authentication required; use --user=FILE with a NAME:PASSWORD line, or --secret=FILE with the cluster secret";
+static const char client_silent[] =
+    "the server closed the connection without a reply. If it uses TLS, add --tls. If it accepts only the binary protocol (-S), use "
+    "--secret=FILE with the cluster secret";
+
+bool
+client_needs_secret(const char *why)
+{
+	return why == client_locked || why == client_silent;
+}
+
+bool
+client_is_refusal(const char *why)
+{
+	return why == client_locked || why == client_refused || why == client_denied ||
+	    why == client_no_member;
+}
+
+void
+client_give_up(const struct options *o, const char *why)
+{
+	die(client_is_refusal(why) ? STATUS_REFUSED : STATUS_NO_SERVER, "%s: %s", o->server, why);
+}
+
+bool
+session_was_refused(const struct session *s)
+{
+	return client_is_refusal(s->why) || secure_is_refusal(s->why);
+}
+
+static const char *
+explain_long_work(struct session *s, int error)
+{
+	const bool timed_out = error == EAGAIN || error == ETIMEDOUT;
+
+	if (error == EMSGSIZE)
+		return "the reply is not in the memcached text protocol";
+	return secure_failure(
+	    &s->channel, timed_out ? "timed out" : "the server closed the connection");
+}
+
+static const char *
+explain_single_request(struct session *s, int error)
+{
+	return secure_failure(&s->channel,
+	    error == 0 && s->awaits_reply ? client_silent
+					  : "timed out waiting for a complete reply");
+}
+
+static const struct session_kind long_work = {REPLY_LINE_MAX, UINT64_MAX, explain_long_work};
+static const struct session_kind single_request = {ANSWER_MAX, ANSWER_MAX, explain_single_request};
+
+/* ---------------------------------------------------------------- sending and receiving */
 
 void
 session_close(struct session *s)
@@ -15,8 +79,7 @@ session_close(struct session *s)
 	if (s->is_open)
 		channel_close(&s->channel);
 	buffer_fini(&s->input);
-	s->at = 0;
-	s->is_open = false;
+	*s = (struct session){.why = s->why};
 }
 
 bool
@@ -27,21 +90,11 @@ session_fail(struct session *s, const char *why)
 	return false;
 }
 
-/* A call on the channel has failed with ERROR, or with 0 at the end of the input. */
 static bool
 fail_with(struct session *s, int error)
 {
-	const bool timed_out = error == EAGAIN || error == ETIMEDOUT;
-
-	return session_fail(s,
-	    secure_failure(
-		&s->channel, timed_out ? "timed out" : "the server closed the connection"));
-}
-
-bool
-session_was_refused(const struct session *s)
-{
-	return client_is_refusal(s->why) || secure_is_refusal(s->why);
+	ASSERT(s->is_open);
+	return session_fail(s, s->kind->explain(s, error));
 }
 
 bool
@@ -60,6 +113,9 @@ receive(struct session *s)
 
 	if (!s->is_open)
 		return false;
+	ASSERT(s->channel.fd >= 0 && s->at <= in->len);
+	if (s->received >= s->kind->input_max)
+		return fail_with(s, EMSGSIZE);
 	if (s->at > 0)
 		memmove(in->data, in->data + s->at, in->len - s->at);
 	in->len -= s->at;
@@ -72,16 +128,18 @@ receive(struct session *s)
 	if (n <= 0)
 		return fail_with(s, n == 0 ? 0 : errno);
 	in->len += (size_t)n;
+	s->received += (size_t)n;
+	s->awaits_reply = false;
 	return true;
 }
 
 bool
 session_line(struct session *s, struct slice *line)
 {
-	for (;;) {
+	for (size_t searched = 0;;) {
 		const size_t have = s->input.len - s->at;
 		const char *begin = have > 0 ? s->input.data + s->at : "";
-		const char *end = memchr(begin, '\n', have);
+		const char *end = memchr(begin + searched, '\n', have - searched);
 
 		if (end != NULL) {
 			s->at += (size_t)(end + 1 - begin);
@@ -89,10 +147,11 @@ session_line(struct session *s, struct slice *line)
 			    begin, (size_t)(end - begin) - (end > begin && end[-1] == '\r'));
 			return true;
 		}
-		if (have > REPLY_LINE_MAX)
-			return session_fail(s, "the reply is not in the memcached text protocol");
+		if (s->is_open && have > s->kind->line_max)
+			return fail_with(s, EMSGSIZE);
 		if (!receive(s))
 			return false;
+		searched = have;
 	}
 }
 
@@ -109,22 +168,23 @@ session_bytes(struct session *s, size_t n, struct slice *bytes)
 
 /* ---------------------------------------------------------------- opening */
 
-bool
-session_is_denied(struct slice line)
+/* Whether LINE refuses a command for lack of a login or a permission. */
+static bool
+is_denied(struct slice line)
 {
 	return slice_is(line, "CLIENT_ERROR unauthenticated") ||
 	    slice_is(line, "CLIENT_ERROR not permitted");
 }
 
 static bool
-connect_to(struct session *s, const struct options *o, const struct address *a)
+connect_to(struct session *s, const struct session_kind *kind, const struct options *o,
+    const struct address *a)
 {
-	struct options patient = *o;
 	const int on = 1;
 
 	session_close(s);
-	patient.timeout = o->has_timeout ? o->timeout : DEFAULT_TIMEOUT;
-	s->is_open = secure_open(&s->channel, &patient, a, &s->why);
+	s->kind = kind;
+	s->is_open = secure_open(&s->channel, o, a, &s->why);
 	/* Otherwise the end of a batch waits for a delayed ACK. A Unix socket refuses the option. */
 	if (s->is_open)
 		(void)setsockopt(s->channel.fd, IPPROTO_TCP, TCP_NODELAY, &on, sizeof(on));
@@ -134,23 +194,61 @@ connect_to(struct session *s, const struct options *o, const struct address *a)
 static bool
 ask(struct session *s, struct slice request, struct slice *line)
 {
-	return session_send(s, request) && session_line(s, line);
+	ASSERT(s->is_open && !s->awaits_reply);
+	s->awaits_reply = session_send(s, request);
+	return s->awaits_reply && session_line(s, line);
+}
+
+/* Connects again, with a login as --user. Only for a server that has asked for one.
+ *
+ * A login is a set. Where the server has none it would be stored: so it expires at once. The key
+ * matters where a server does something for clients that have not logged in. */
+static bool
+log_in(struct session *s, const struct options *o, const struct address *a)
+{
+	const char *user = user_of(o);
+	char login[USER_MAX + 64];
+	struct slice line;
+
+	ASSERT(s->is_open);
+	(void)snprintf(login, sizeof(login), "set auth 0 -1 %zu\r\n%s\r\n", strlen(user), user);
+	return connect_to(s, s->kind, o, a) && session_send(s, slice_of_string(login)) &&
+	    session_line(s, &line) && (slice_is(line, "STORED") || session_fail(s, client_refused));
 }
 
 bool
 session_open(struct session *s, const struct options *o, const struct address *a,
     struct slice request, struct slice *line)
 {
-	char login[CLIENT_LOGIN_MAX];
+	struct options patient = *o;
 
-	if (!connect_to(s, o, a) || !ask(s, request, line))
+	patient.timeout = o->has_timeout ? o->timeout : DEFAULT_TIMEOUT;
+	if (!connect_to(s, &long_work, &patient, a) || !ask(s, request, line))
 		return false;
-	if (!session_is_denied(*line) || o->user == NULL)
+	if (!is_denied(*line) || o->user == NULL)
 		return true;
-	if (!connect_to(s, o, a) || !ask(s, client_login(o, login), line))
-		return false;
-	return slice_is(*line, "STORED") ? ask(s, request, line) : session_fail(s, client_refused);
+	return log_in(s, &patient, a) && ask(s, request, line);
 }
+
+/* A server that wants a password takes any set for a login. So it is asked with another command first. */
+bool
+session_ask(struct session *s, const struct options *o, const struct address *a,
+    struct slice request, struct slice *line)
+{
+	const bool is_set = slice_has_prefix(request, "set ");
+	const struct slice first = is_set ? SLICE_LITERAL("version\r\n") : request;
+
+	if (!connect_to(s, &single_request, o, a) || !ask(s, first, line))
+		return false;
+	if (!is_denied(*line))
+		return !is_set || (connect_to(s, &single_request, o, a) && ask(s, request, line));
+	if (o->user == NULL)
+		return session_fail(s, client_locked);
+	return log_in(s, o, a) && ask(s, request, line) &&
+	    (!is_denied(*line) || session_fail(s, client_denied));
+}
+
+/* ---------------------------------------------------------------- unexpected replies */
 
 const char *
 session_quote(char text[SESSION_QUOTE_MAX], struct slice line)
@@ -175,7 +273,7 @@ session_reject(const struct options *o, struct slice server, const char *command
 		    "%.*s does not know the %s command: it is too old, or not a Ringcache server. "
 		    "Upgrade all nodes to the release of this ringctl",
 		    len, server.ptr, command);
-	if (session_is_denied(line))
+	if (is_denied(line))
 		die(STATUS_REFUSED, "%.*s: permission denied: %s needs %s%s", len, server.ptr,
 		    command, needs,
 		    o->user == NULL ? "; log in with --user=FILE, which has a NAME:PASSWORD line"

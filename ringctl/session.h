@@ -1,4 +1,4 @@
-/* ringctl/session.h: a connection to the client port that stays open, with buffered input.
+/* ringctl/session.h: a connection to the client port, with buffered input.
  *
  * One thread at a time uses a session. A function that returns false has closed the session, and
  * WHY holds the reason. A returned slice is valid until the next call.
@@ -11,18 +11,38 @@
 #include "ringctl/buffer.h"
 #include "ringctl/ringctl.h"
 
-/* A zeroed session is closed. */
-struct session {
-	bool is_open;
-	const char *why; /* static storage */
-	struct channel channel;
-	struct buffer input;
-	size_t at; /* bytes of INPUT that were taken */
+struct session;
+
+/* What differs between the uses of a session. */
+struct session_kind {
+	size_t line_max;    /* bytes */
+	uint64_t input_max; /* bytes of all replies on a connection */
+
+	/* Returns the reason for a failure, before S is closed. ERROR is an errno, 0 if the server
+	 * has closed the connection, and EMSGSIZE if it has exceeded a limit. */
+	const char *(*explain)(struct session *s, int error);
 };
 
-/* Connects to A, sends REQUEST and returns the first line of the reply. If that line asks for a
- * login and there is a --user, it starts again with a login. */
+/* A zeroed session is closed. */
+struct session {
+	const struct session_kind *kind;
+	bool is_open;
+	bool awaits_reply; /* no byte has arrived since the opening request was sent */
+	const char *why;   /* static storage */
+	struct channel channel;
+	struct buffer input;
+	size_t at;         /* bytes of INPUT that were taken */
+	uint64_t received; /* bytes on this connection */
+};
+
+/* Opens S for long work: connects to A, sends REQUEST and returns the first line of the reply. If
+ * that line asks for a login and there is a --user, it starts again with a login. */
 bool session_open(struct session *s, const struct options *o, const struct address *a,
+    struct slice request, struct slice *line);
+
+/* The same for a single request, with the usual --timeout and lines of any length. It fails if the
+ * server denies the request: see client_is_refusal and client_needs_secret. */
+bool session_ask(struct session *s, const struct options *o, const struct address *a,
     struct slice request, struct slice *line);
 
 /* Does nothing if S is closed. */
@@ -39,9 +59,6 @@ bool session_send(struct session *s, struct slice bytes);
 /* Read a line, without its CRLF, or exactly N bytes. */
 bool session_line(struct session *s, struct slice *line);
 bool session_bytes(struct session *s, size_t n, struct slice *bytes);
-
-/* Whether LINE refuses a command for lack of a login or a permission. */
-bool session_is_denied(struct slice line);
 
 /* Writes the beginning of LINE to TEXT, so that it is safe on a terminal. Returns TEXT. */
 #define SESSION_QUOTED    128u

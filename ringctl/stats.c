@@ -3,16 +3,18 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "ringctl/ringctl.h"
+#include "ringctl/session.h"
 
-static bool
-stats_end(const char *answer, size_t len)
+void
+stats_add_line(json_t *stats, struct slice line)
 {
-	static const char end[] = "END\r\n";
+	char *name = allocated(strndup(line.ptr, line.len)), *value = strchr(name, ' ');
 
-	if (len >= 5 && (memcmp(answer, "ERROR", 5) == 0))
-		return true;
-	return len >= 5 && memcmp(answer + len - 5, end, 5) == 0;
+	if (value != NULL) {
+		*value++ = '\0';
+		(void)json_object_set_new_nocheck(stats, name, json_string_nocheck(value));
+	}
+	free(name);
 }
 
 /* Sends REQUEST to the client port at A. Returns the "STAT name value" lines as an object, or NULL
@@ -20,25 +22,22 @@ stats_end(const char *answer, size_t len)
 static json_t *
 ask_stats(const struct options *o, const struct address *a, const char *request, const char **why)
 {
-	size_t len;
-	char *answer = client_ask_at(o, a, slice_of_string(request), stats_end, &len, why);
-	char *rest = NULL;
-	json_t *object;
+	json_t *stats = json_object();
+	struct session s = {0};
+	struct slice line;
+	bool whole = session_ask(&s, o, a, slice_of_string(request), &line);
 
-	if (answer == NULL)
-		return NULL;
-	object = json_object();
-	for (char *line = strtok_r(answer, "\r\n", &rest); line != NULL;
-	     line = strtok_r(NULL, "\r\n", &rest)) {
-		char *name = line + 5, *value = strchr(name, ' ');
-
-		if (strncmp(line, "STAT ", 5) != 0 || value == NULL)
-			continue;
-		*value++ = '\0';
-		(void)json_object_set_new_nocheck(object, name, json_string_nocheck(value));
-	}
-	free(answer);
-	return object;
+	/* A server that does not know the request has no such statistics. */
+	if (whole && !slice_has_prefix(line, "ERROR"))
+		for (; whole && !slice_is(line, "END"); whole = session_line(&s, &line))
+			if (slice_take_prefix(&line, "STAT "))
+				stats_add_line(stats, line);
+	session_close(&s);
+	*why = s.why;
+	if (whole)
+		return stats;
+	json_decref(stats);
+	return NULL;
 }
 
 json_t *
@@ -139,37 +138,19 @@ set_figure(json_t *stats, struct slice node, const char *name, const char *value
 	(void)json_object_set_new_nocheck(stats, full, json_string_nocheck(value));
 }
 
-/* Adds the lines "name value" of TEXT, which it frees, to STATS: as figures of NODE where that has a name. */
-static void
-read_lines(char *text, json_t *stats, struct slice node)
-{
-	char *rest = NULL;
-
-	for (char *line = strtok_r(text, "\n", &rest); line != NULL;
-	     line = strtok_r(NULL, "\n", &rest)) {
-		char *value = strchr(line, ' ');
-
-		if (value == NULL)
-			continue;
-		*value++ = '\0';
-		if (node.len > 0)
-			set_figure(stats, node, line, value);
-		else
-			(void)json_object_set_new_nocheck(stats, line, json_string_nocheck(value));
-	}
-	free(text);
-}
-
 /* Adds what OP's node says of itself to STATS, as `stats cluster` has it. */
 static bool
 add_figures(json_t *stats, struct slice node, struct peer_client *op, const char **why)
 {
-	size_t len;
-	char *text = operator_figures(op, SLICE_LITERAL(""), &len, why);
+	json_t *own = operator_group_on(op, "", why), *value;
+	const char *name;
 
-	if (text != NULL)
-		read_lines(text, stats, node);
-	return text != NULL;
+	if (own == NULL)
+		return false;
+	json_object_foreach(own, name, value)
+	    set_figure(stats, node, name, json_string_value(value));
+	json_decref(own);
+	return true;
 }
 
 /* Connects to the peer port after the client port has failed with *WHY. */
@@ -193,20 +174,6 @@ operator_group(
 	json_t *stats = op != NULL ? operator_group_on(op, group, why) : NULL;
 
 	operator_close(&op);
-	return stats;
-}
-
-json_t *
-operator_group_on(struct peer_client *op, const char *group, const char **why)
-{
-	size_t len;
-	char *text = operator_figures(op, slice_of_string(group), &len, why);
-	json_t *stats;
-
-	if (text == NULL)
-		return NULL;
-	stats = json_object();
-	read_lines(text, stats, SLICE_LITERAL(""));
 	return stats;
 }
 
@@ -248,8 +215,6 @@ operator_cluster(
 	json_t *stats = json_object();
 	unsigned self;
 	bool whole;
-	char *text;
-	size_t len;
 
 	*t = op == NULL ? NULL : operator_topology(op, why);
 	whole = *t != NULL;
@@ -260,8 +225,8 @@ operator_cluster(
 		set_figure(stats, name, "state", "self");
 		whole = add_figures(stats, name, op, why);
 	}
-	if (whole && (text = operator_figures(op, SLICE_LITERAL("job"), &len, why)) != NULL)
-		read_lines(text, stats, SLICE_LITERAL(""));
+	if (whole)
+		(void)json_object_update_new(stats, operator_group_on(op, "job", why));
 	operator_close(&op);
 	if (whole)
 		return stats;

@@ -130,11 +130,11 @@ tell_done(void *backup, unsigned node)
 {
 	const struct backup *b = backup;
 	const struct address address = fleet_address(&b->fleet, node);
-	const char *why;
-	size_t len;
+	struct session s = {0};
+	struct slice line;
 
-	free(client_ask_at(
-	    b->fleet.o, &address, SLICE_LITERAL("backup done\r\n"), client_line_end, &len, &why));
+	(void)session_ask(&s, b->fleet.o, &address, SLICE_LITERAL("backup done\r\n"), &line);
+	session_close(&s);
 }
 
 json_t *

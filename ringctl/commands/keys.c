@@ -5,6 +5,7 @@
 
 #include "base/number.h"
 #include "ringctl/commands/commands.h"
+#include "ringctl/session.h"
 
 #define KEY_MAX    250u
 #define PREFIX_MAX 200u
@@ -28,152 +29,140 @@ key_of(const struct arguments *a)
 }
 
 static bool
-is_error(const char *answer, size_t len)
+is_error(struct slice line)
 {
-	static const char *const errors[] = {"ERROR\r\n", "CLIENT_ERROR ", "SERVER_ERROR "};
-
-	for (size_t i = 0; i < 3; i++)
-		if (slice_has_prefix(slice_of(answer, len), errors[i]))
-			return answer[len - 1] == '\n';
-	return false;
+	return slice_is(line, "ERROR") || slice_has_prefix(line, "CLIENT_ERROR ") ||
+	    slice_has_prefix(line, "SERVER_ERROR ");
 }
 
 static void
-refuse_error(const char *answer, size_t len)
+refuse_error(struct slice line)
 {
-	if (is_error(answer, len))
-		die(STATUS_REFUSED, "the server replied: %.*s", (int)(len - 2), answer);
+	if (is_error(line))
+		die(STATUS_REFUSED, "the server replied: %.*s", (int)line.len, line.ptr);
 }
 
 /* ---------------------------------------------------------------- asking */
 
-/* The answer to `get KEY` that says the same as ANSWER to `mg KEY f v`: "VA <bytes> f<flags>\r\n<value>\r\n" or
- * "EN\r\n". Frees ANSWER, or returns it where there is no value in it. */
-static char *
-as_get(const char *key, char *answer, size_t *len)
-{
-	const char *line = memchr(answer, '\n', *len);
-	size_t size, head;
-	unsigned flags;
-	char *get;
+struct reply {
+	struct session session; /* owns TEXT */
+	bool is_value;
+	struct slice text; /* the value that a get has found, or else the first line */
+};
 
-	if (strcmp(answer, "EN\r\n") == 0)
-		return answer;
-	if (line == NULL || sscanf(answer, "VA %zu f%u", &size, &flags) != 2 ||
-	    size > *len - (size_t)(line + 1 - answer))
-		return answer;
-	if ((get = malloc(size + KEY_MAX + 64)) == NULL)
-		die(STATUS_USAGE, "out of memory for the value");
-	head = (size_t)snprintf(get, KEY_MAX + 64, "VALUE %s %u %zu\r\n", key, flags, size);
-	memcpy(get + head, line + 1, size);
-	*len = head + size;
-	get[*len] = '\0';
-	free(answer);
-	return get;
+static bool
+is_get(struct slice request)
+{
+	return slice_has_prefix(request, "get ");
+}
+
+/* If R has the line before a value, which begins with WORD and has the size after SKIPPED more
+ * words, reads the value and the TRAILER bytes after it. False if they do not arrive. */
+static bool
+receive_value(struct reply *r, const char *word, unsigned skipped, size_t trailer)
+{
+	struct slice line = r->text;
+	uint32_t size;
+
+	if (!slice_is(slice_take_until(&line, ' '), word))
+		return true;
+	while (skipped-- > 0)
+		(void)slice_take_until(&line, ' ');
+	if (!number_parse_u32(slice_take_until(&line, ' '), &size))
+		return true;
+	r->is_value = session_bytes(&r->session, (size_t)size + trailer, &r->text);
+	r->text.len = size;
+	return r->is_value;
+}
+
+/* Asks the client port at A. A value follows "VALUE <key> <flags> <bytes>". */
+static bool
+ask_server(struct reply *r, const struct options *o, const struct address *a, struct slice request)
+{
+	if (!session_ask(&r->session, o, a, request, &r->text))
+		return false;
+	if (!is_get(request) || is_error(r->text) || slice_is(r->text, "END"))
+		return true;
+	if (receive_value(r, "VALUE", 2, strlen("\r\nEND\r\n")) && r->is_value)
+		return true;
+	/* Any other reply never becomes complete. */
+	while (session_line(&r->session, &r->text))
+		;
+	return false;
 }
 
 /* Asks the owner of KEY over its peer port, which the list of the node at A tells. Nodes take no "get" there, but
- * "mg". */
-static char *
-ask_owner(const struct options *o, const struct address *a, const char *key, struct slice request,
-    size_t *len, const char **why)
+ * "mg", whose value follows "VA <bytes> f<flags>". */
+static bool
+ask_owner(struct reply *r, const struct options *o, const struct address *a, const char *key,
+    struct slice request)
 {
-	struct peer_client *op = operator_open(o, a, why);
-	struct topology *t = op == NULL ? NULL : operator_topology(op, why);
-	bool is_get = memcmp(request.ptr, "get ", 4) == 0;
-	char get[KEY_MAX + 16], *answer = NULL;
+	struct peer_client *op = operator_open(o, a, &r->session.why);
+	struct topology *t = op == NULL ? NULL : operator_topology(op, &r->session.why);
+	char get[KEY_MAX + 16];
 	struct address owner;
+	bool answered;
 
 	operator_close(&op);
 	if (t == NULL)
-		return NULL;
+		return false;
 	owner = address_of(topology_node(t, owner_of(t, slice_of_string(key))));
-	if ((op = operator_open(o, &owner, why)) != NULL) {
-		if (is_get)
-			request =
-			    slice_of(get, (size_t)snprintf(get, sizeof(get), "mg %s f v\r\n", key));
-		answer = operator_command(op, request, len, why);
-		if (is_get && answer != NULL)
-			answer = as_get(key, answer, len);
-		operator_close(&op);
-	}
+	if (is_get(request))
+		request = slice_of(get, (size_t)snprintf(get, sizeof(get), "mg %s f v\r\n", key));
+	answered = operator_ask(&r->session, o, &owner, FRAME_COMMAND, request, &r->text);
 	topology_free(&t);
-	return answer;
+	return answered && receive_value(r, "VA", 0, 0);
 }
 
-/* What the first server that answers says to REQUEST, which is about KEY, or about no one key if that is NULL. */
-static char *
-ask(const struct options *o, const char *key, struct slice request, client_ends *ends, size_t *len)
+/* What the first server that answers says to REQUEST, which is about KEY, or about no one key if that is NULL. The
+ * caller closes the session of R. */
+static void
+ask(struct reply *r, const struct options *o, const char *key, struct slice request)
 {
 	struct slice list = slice_of_string(o->server);
-	const char *why = "";
 	struct address a;
 
+	*r = (struct reply){.session.why = ""};
 	while (address_next(&list, &a)) {
-		char *answer = client_ask_at(o, &a, request, ends, len, &why);
-
-		if (answer == NULL && key != NULL && is_operator(o) && client_needs_secret(why))
-			answer = ask_owner(o, &a, key, request, len, &why);
-		if (answer != NULL)
-			return answer;
+		if (ask_server(r, o, &a, request))
+			return;
+		if (key != NULL && is_operator(o) && client_needs_secret(r->session.why) &&
+		    ask_owner(r, o, &a, key, request))
+			return;
 	}
-	client_give_up(o, why);
+	client_give_up(o, r->session.why);
 }
 
 /* ---------------------------------------------------------------- get */
-
-/* Where the value begins, and its length; false where ANSWER is not "VALUE <key> <flags> <bytes>\r\n". */
-static bool
-value_of(const char *answer, size_t len, size_t *at, size_t *size)
-{
-	const char *line = memchr(answer, '\n', len);
-	unsigned flags;
-
-	if (line == NULL || sscanf(answer, "VALUE %*[^ ] %u %zu", &flags, size) != 2)
-		return false;
-	*at = (size_t)(line + 1 - answer);
-	return true;
-}
-
-static bool
-value_end(const char *answer, size_t len)
-{
-	size_t at, size;
-
-	if (is_error(answer, len) || (len == 5 && memcmp(answer, "END\r\n", 5) == 0))
-		return true;
-	return value_of(answer, len, &at, &size) && len >= at + size + 7;
-}
 
 json_t *
 run_get(const struct options *o, const struct arguments *a, enum status *status)
 {
 	char request[KEY_MAX + 16];
-	size_t len, at, size;
-	char *answer;
+	struct reply r;
 	json_t *result;
 
 	check_key(a->words[0]);
 	(void)snprintf(request, sizeof(request), "get %s\r\n", a->words[0]);
-	answer = ask(o, a->words[0], slice_of_string(request), value_end, &len);
-	refuse_error(answer, len);
-	if (!value_of(answer, len, &at, &size)) {
+	ask(&r, o, a->words[0], slice_of_string(request));
+	if (!r.is_value) {
+		refuse_error(r.text);
 		*status = STATUS_REFUSED;
 		result = json_pack("{s:o, s:b}", "key", key_of(a), "found", 0);
 	} else {
-		json_t *value = json_stringn(answer + at, size);
+		json_t *value = json_stringn(r.text.ptr, r.text.len);
 
 		if (value == NULL && o->json)
 			die(STATUS_REFUSED,
 			    "the value is not valid text for JSON; try without --json");
 		result = json_pack("{s:o, s:b, s:i, s:o*}", "key", key_of(a), "found", 1, "bytes",
-		    (int)size, "value", value);
+		    (int)r.text.len, "value", value);
 		if (!o->json) {
-			(void)fwrite(answer + at, 1, size, stdout);
+			(void)fwrite(r.text.ptr, 1, r.text.len, stdout);
 			(void)putchar('\n');
 		}
 	}
-	free(answer);
+	session_close(&r.session);
 	return result;
 }
 
@@ -212,17 +201,16 @@ static json_t *
 result_of(const struct options *o, struct slice request, const char *key, const char *good,
     enum status *status)
 {
-	size_t len;
-	char *answer = ask(o, key, request, client_line_end, &len);
+	struct reply r;
 	json_t *result;
 
-	refuse_error(answer, len);
-	answer[strcspn(answer, "\r\n")] = '\0';
-	if (strcmp(answer, good) != 0)
+	ask(&r, o, key, request);
+	refuse_error(r.text);
+	if (!slice_is(r.text, good))
 		*status = STATUS_REFUSED;
-	result = json_pack("{s:o, s:o}", "key", json_of(slice_of_string(key)), "answer",
-	    json_of(slice_of_string(answer)));
-	free(answer);
+	result = json_pack(
+	    "{s:o, s:o}", "key", json_of(slice_of_string(key)), "answer", json_of(r.text));
+	session_close(&r.session);
 	return result;
 }
 
@@ -295,19 +283,19 @@ check_prefix(const struct options *o, const char *prefix)
 json_t *
 run_flush_prefix(const struct options *o, const struct arguments *a, enum status *status UNUSED)
 {
-	char request[PREFIX_MAX + 32], *answer;
-	size_t len;
+	char request[PREFIX_MAX + 32];
+	struct reply r;
 
 	check_prefix(o, a->words[0]);
 	(void)snprintf(request, sizeof(request), "flush_prefix %s\r\n", a->words[0]);
-	answer = ask(o, NULL, slice_of_string(request), client_line_end, &len);
-	if (strcmp(answer, "ERROR\r\n") == 0)
+	ask(&r, o, NULL, slice_of_string(request));
+	if (slice_is(r.text, "ERROR"))
 		die(STATUS_REFUSED,
 		    "the server does not know flush_prefix, which needs release 0.3.0");
-	refuse_error(answer, len);
-	if (strcmp(answer, "OK\r\n") != 0)
+	refuse_error(r.text);
+	if (!slice_is(r.text, "OK"))
 		die(STATUS_REFUSED, "the server's reply is not that of flush_prefix");
-	free(answer);
+	session_close(&r.session);
 	return json_pack("{s:o, s:s}", "prefix", key_of(a), "answer", "OK");
 }
 

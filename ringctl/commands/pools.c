@@ -60,53 +60,33 @@ find_target(const struct options *o)
 	client_give_up(o, why);
 }
 
-static bool
-reply_ends(const char *reply, size_t len)
-{
-	return slice_has_prefix(slice_of(reply, len), "POOL ") ? strstr(reply, "\nEND\r\n") != NULL
-							       : client_line_end(reply, len);
-}
-
 /* An operator uses the peer port if the client port requires a login or lacks the text protocol. */
-static char *
-exchange(const struct target *t, struct slice request)
-{
-	const char *why;
-	size_t len;
-	char *reply = client_ask_at(t->o, &t->address, request, reply_ends, &len, &why);
-
-	if (reply == NULL && t->is_member && is_operator(t->o) && client_needs_secret(why)) {
-		struct peer_client *op = operator_open(t->o, &t->address, &why);
-
-		request.len -= strlen("\r\n");
-		reply = op != NULL ? operator_pools(op, request, &len, &why) : NULL;
-		operator_close(&op);
-	}
-	if (reply == NULL && why == client_denied)
-		die(STATUS_REFUSED, "%s: %s; changing pools needs the administer permission",
-		    t->o->server, why);
-	if (reply == NULL)
-		client_give_up(t->o, why);
-	return reply;
-}
-
 static struct slice
-take_line(struct slice *rest)
+exchange(struct session *s, const struct target *t, struct slice request)
 {
-	struct slice line = slice_take_until(rest, '\n');
+	struct slice line;
+	bool answered = session_ask(s, t->o, &t->address, request, &line);
 
-	return slice_take_until(&line, '\r');
+	if (!answered && t->is_member && is_operator(t->o) && client_needs_secret(s->why)) {
+		request.len -= strlen("\r\n");
+		answered = operator_ask(s, t->o, &t->address, FRAME_POOLS, request, &line);
+	}
+	if (!answered && s->why == client_denied)
+		die(STATUS_REFUSED, "%s: %s; changing pools needs the administer permission",
+		    t->o->server, s->why);
+	if (!answered)
+		client_give_up(t->o, s->why);
+	return line;
 }
 
-/* Returns the reply, from malloc. Dies if that is an error. */
-static char *
-send_request(const struct target *t, struct slice request)
+/* Returns the first line of the reply, and S has the rest. Dies if the reply is an error. */
+static struct slice
+send_request(struct session *s, const struct target *t, struct slice request)
 {
-	char *reply = exchange(t, request);
-	struct slice rest = slice_of_string(reply), line = take_line(&rest);
+	struct slice line = exchange(s, t, request);
 
 	if (slice_is(line, "OK") || slice_has_prefix(line, "POOL "))
-		return reply;
+		return line;
 	if (slice_take_prefix(&line, "CLIENT_ERROR ") ||
 	    slice_take_prefix(&line, "SERVER_ERROR ")) {
 		line = printable_write(allocated(malloc(PRINTABLE_MAX(line.len))), line);
@@ -141,17 +121,18 @@ static json_t *
 read_table(const struct target *t)
 {
 	json_t *pools = json_array(), *result = json_pack("{s:o}", "pools", pools);
-	char *reply = send_request(t, SLICE_LITERAL("pools list\r\n"));
+	struct session s = {0};
+	struct slice line = send_request(&s, t, SLICE_LITERAL("pools list\r\n"));
 
-	for (struct slice rest = slice_of_string(reply); rest.len > 0;) {
-		struct slice line = take_line(&rest);
-
+	while (!slice_is(line, "END") && !slice_is(line, "OK")) {
 		if (slice_take_prefix(&line, "POOL "))
 			(void)json_array_append_new(pools, pool_of(line));
 		else if (slice_take_prefix(&line, "STORAGE "))
 			(void)json_object_set_new(result, "storage", json_of(line));
+		if (!session_line(&s, &line))
+			client_give_up(t->o, s.why);
 	}
-	free(reply);
+	session_close(&s);
 	return result;
 }
 
@@ -248,6 +229,7 @@ write_value(FILE *request, const char *setting, const char *value)
 static json_t *
 change_pool(const struct target *t, const char *action, const char *name)
 {
+	struct session s = {0};
 	json_t *table, *result;
 	char *text = NULL;
 	size_t len = 0;
@@ -259,7 +241,8 @@ change_pool(const struct target *t, const char *action, const char *name)
 			write_value(request, setting_name(i), t->o->pool[i]);
 	(void)fputs("\r\n", request);
 	(void)fclose(request);
-	free(send_request(t, slice_of(allocated(text), len)));
+	(void)send_request(&s, t, slice_of(allocated(text), len));
+	session_close(&s);
 	free(text);
 	table = read_table(t);
 	result = json_pack("{s:s, s:O?, s:s, s:b}", "name", name, "pool",
