@@ -78,6 +78,7 @@ session_close(struct session *s)
 {
 	if (s->is_open)
 		channel_close(&s->channel);
+	buffer_fini(&s->output);
 	buffer_fini(&s->input);
 	*s = (struct session){.why = s->why};
 }
@@ -100,18 +101,21 @@ fail_with(struct session *s, int error)
 bool
 session_send(struct session *s, struct slice bytes)
 {
+	ASSERT(s->output.len == 0);
 	errno = 0;
 	return s->is_open && (channel_send(&s->channel, bytes) || fail_with(s, errno));
 }
 
-/* Receives at least one more byte. The buffer grows with the bytes that arrive. */
+/* Sends OUTPUT, and receives at least one more byte. The buffer grows with the bytes that arrive. */
 static bool
 receive(struct session *s)
 {
+	const struct slice output = buffer_bytes(&s->output);
 	struct buffer *in = &s->input;
 	ssize_t n;
 
-	if (!s->is_open)
+	s->output.len = 0;
+	if (!session_send(s, output))
 		return false;
 	ASSERT(s->channel.fd >= 0 && s->at <= in->len);
 	if (s->received >= s->kind->input_max)
@@ -122,6 +126,7 @@ receive(struct session *s)
 	s->at = 0;
 	if (in->len == 0)
 		buffer_reset(in, 8 * RECEIVE_BYTES);
+	/* A socket with a timeout returns EINTR after the process was stopped and continued. */
 	do
 		n = channel_receive(&s->channel, buffer_reserve(in, RECEIVE_BYTES), RECEIVE_BYTES);
 	while (n < 0 && errno == EINTR);
@@ -166,6 +171,13 @@ session_bytes(struct session *s, size_t n, struct slice *bytes)
 	return true;
 }
 
+bool
+session_some(struct session *s, struct slice *bytes)
+{
+	return (s->at < s->input.len || receive(s)) &&
+	    session_bytes(s, s->input.len - s->at, bytes);
+}
+
 /* ---------------------------------------------------------------- opening */
 
 /* Whether LINE refuses a command for lack of a login or a permission. */
@@ -176,8 +188,8 @@ is_denied(struct slice line)
 	    slice_is(line, "CLIENT_ERROR not permitted");
 }
 
-static bool
-connect_to(struct session *s, const struct session_kind *kind, const struct options *o,
+bool
+session_connect(struct session *s, const struct session_kind *kind, const struct options *o,
     const struct address *a)
 {
 	const int on = 1;
@@ -212,7 +224,7 @@ log_in(struct session *s, const struct options *o, const struct address *a)
 
 	ASSERT(s->is_open);
 	(void)snprintf(login, sizeof(login), "set auth 0 -1 %zu\r\n%s\r\n", strlen(user), user);
-	return connect_to(s, s->kind, o, a) && session_send(s, slice_of_string(login)) &&
+	return session_connect(s, s->kind, o, a) && session_send(s, slice_of_string(login)) &&
 	    session_line(s, &line) && (slice_is(line, "STORED") || session_fail(s, client_refused));
 }
 
@@ -223,7 +235,7 @@ session_open(struct session *s, const struct options *o, const struct address *a
 	struct options patient = *o;
 
 	patient.timeout = o->has_timeout ? o->timeout : DEFAULT_TIMEOUT;
-	if (!connect_to(s, &long_work, &patient, a) || !ask(s, request, line))
+	if (!session_connect(s, &long_work, &patient, a) || !ask(s, request, line))
 		return false;
 	if (!is_denied(*line) || o->user == NULL)
 		return true;
@@ -238,10 +250,11 @@ session_ask(struct session *s, const struct options *o, const struct address *a,
 	const bool is_set = slice_has_prefix(request, "set ");
 	const struct slice first = is_set ? SLICE_LITERAL("version\r\n") : request;
 
-	if (!connect_to(s, &single_request, o, a) || !ask(s, first, line))
+	if (!session_connect(s, &single_request, o, a) || !ask(s, first, line))
 		return false;
 	if (!is_denied(*line))
-		return !is_set || (connect_to(s, &single_request, o, a) && ask(s, request, line));
+		return !is_set ||
+		    (session_connect(s, &single_request, o, a) && ask(s, request, line));
 	if (o->user == NULL)
 		return session_fail(s, client_locked);
 	return log_in(s, o, a) && ask(s, request, line) &&

@@ -1,4 +1,4 @@
-/* ringctl/session.h: a connection to the client port, with buffered input.
+/* ringctl/session.h: a buffered connection to the client port, or to the source of an import.
  *
  * One thread at a time uses a session. A function that returns false has closed the session, and
  * WHY holds the reason. A returned slice is valid until the next call.
@@ -28,12 +28,17 @@ struct session {
 	const struct session_kind *kind;
 	bool is_open;
 	bool awaits_reply; /* no byte has arrived since the opening request was sent */
-	const char *why;   /* static storage */
+	const char *why;   /* static storage, unless KIND supplies another */
 	struct channel channel;
+	struct buffer output; /* the caller's queue; it is sent before the next wait for input */
 	struct buffer input;
 	size_t at;         /* bytes of INPUT that were taken */
 	uint64_t received; /* bytes on this connection */
 };
+
+/* Closes S if it is open, and connects to A. Sends nothing. KIND must outlive the connection. */
+bool session_connect(struct session *s, const struct session_kind *kind, const struct options *o,
+    const struct address *a);
 
 /* Opens S for long work: connects to A, sends REQUEST and returns the first line of the reply. If
  * that line asks for a login and there is a --user, it starts again with a login. */
@@ -54,11 +59,13 @@ bool session_fail(struct session *s, const char *why);
 /* Whether S failed for a reason that another attempt cannot change, such as a wrong password. */
 bool session_was_refused(const struct session *s);
 
+/* Sends BYTES at once. OUTPUT must be empty. */
 bool session_send(struct session *s, struct slice bytes);
 
-/* Read a line, without its CRLF, or exactly N bytes. */
+/* Read a line without its CRLF or LF, exactly N bytes, or at least one byte. */
 bool session_line(struct session *s, struct slice *line);
 bool session_bytes(struct session *s, size_t n, struct slice *bytes);
+bool session_some(struct session *s, struct slice *bytes);
 
 /* Writes the beginning of LINE to TEXT, so that it is safe on a terminal. Returns TEXT. */
 #define SESSION_QUOTED    128u

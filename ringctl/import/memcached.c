@@ -31,7 +31,7 @@ answers_binary(const struct upstream *failed)
 	bool answers = upstream_init(&s, failed->settings, failed->server);
 
 	upstream_write(&s, slice_of(version, sizeof(version)));
-	answers = answers && upstream_exactly(&s, 1, &reply) && reply.ptr[0] == '\x81';
+	answers = answers && session_bytes(&s.session, 1, &reply) && reply.ptr[0] == '\x81';
 	upstream_fini(&s);
 	return answers;
 }
@@ -41,7 +41,7 @@ static bool
 ask_version(struct upstream *s, struct slice *line)
 {
 	upstream_printf(s, "%-*s\r\n", (int)BINARY_HEAD, "version");
-	if (upstream_line(s, line))
+	if (session_line(&s->session, line))
 		return true;
 	if (s->closed && answers_binary(s)) {
 		s->status = STATUS_OK;
@@ -67,7 +67,7 @@ log_in(struct upstream *s)
 		    "memcached requires a user name with the password, as in memcached://NAME@HOST");
 	upstream_printf(s, "set auth 0 -1 %zu\r\n%s %s\r\n",
 	    strlen(login->name) + 1 + strlen(login->password), login->name, login->password);
-	return upstream_line(s, &line) && (slice_is(line, "STORED") || upstream_deny(s));
+	return session_line(&s->session, &line) && (slice_is(line, "STORED") || upstream_deny(s));
 }
 
 static bool
@@ -86,7 +86,7 @@ enter(struct upstream *s)
 		    s, "listing keys requires memcached 1.5.4 or later; this server is", line);
 	/* The early `mg` of 1.5.19 to 1.5.22 has another format, and there `mn` answers EN. */
 	upstream_write(s, SLICE_LITERAL("mn\r\n"));
-	if (!upstream_line(s, &line))
+	if (!session_line(&s->session, &line))
 		return false;
 	s->has_meta = slice_is(line, "MN");
 	return true;
@@ -106,7 +106,7 @@ count(struct upstream *s, uint64_t *keys)
 
 	*keys = 0;
 	upstream_write(s, SLICE_LITERAL("stats\r\n"));
-	for (unsigned i = 0; i < STATS_MAX && upstream_line(s, &line); i++) {
+	for (unsigned i = 0; i < STATS_MAX && session_line(&s->session, &line); i++) {
 		if (!slice_take_prefix(&line, "STAT "))
 			return true;
 		if (slice_take_prefix(&line, "curr_items "))
@@ -126,7 +126,7 @@ dump(struct upstream *s, const char *mode, struct spool *spool)
 	struct slice line;
 
 	upstream_printf(s, "lru_crawler metadump %s\r\n", mode);
-	for (bool first = true; upstream_line(s, &line); first = false) {
+	for (bool first = true; session_line(&s->session, &line); first = false) {
 		const enum dump_line kind = dump_line_parse(line, buffer, &key);
 
 		if (kind == DUMP_KEY && !spool_add(spool, &key))
@@ -215,7 +215,7 @@ read_value(struct upstream *s, uint32_t size, struct slice *value)
 {
 	const struct slice end = slice_of_string(s->has_meta ? "\r\n" : "\r\nEND\r\n");
 
-	if (!upstream_exactly(s, size + end.len, value))
+	if (!session_bytes(&s->session, size + end.len, value))
 		return false;
 	value->len = size;
 	return slice_equal(slice_of(value->ptr + size, end.len), end) ||
@@ -248,7 +248,7 @@ read_item(struct upstream *s, const struct fetch *f, const struct listed_key *ke
 	enum value_line kind;
 	struct slice line;
 
-	if (!upstream_line(s, &line))
+	if (!session_line(&s->session, &line))
 		return false;
 	kind = s->has_meta ? meta_head_parse(line, head) : classic_head_parse(line, head);
 	if (kind == VALUE_MISS || kind == VALUE_REFUSED) {
@@ -280,7 +280,7 @@ skip_lines(struct upstream *s, size_t lines)
 	struct slice line;
 
 	while (lines-- > 0)
-		if (!upstream_line(s, &line))
+		if (!session_line(&s->session, &line))
 			return false;
 	return true;
 }

@@ -44,7 +44,7 @@ receive(struct upstream *s)
 
 	for (size_t size = 0; redisReaderGetReply(s->reader, &reply) == REDIS_OK;
 	     size += bytes.len) {
-		if (reply != NULL || !upstream_some(s, &bytes))
+		if (reply != NULL || !session_some(&s->session, &bytes))
 			return reply;
 		if (size > REPLY_MAX) {
 			(void)upstream_fail(s, STATUS_REFUSED, "a reply is larger than 1 GiB");

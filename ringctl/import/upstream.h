@@ -1,17 +1,15 @@
-/* ringctl/import/upstream.h: a blocking, buffered connection to a source server.
+/* ringctl/import/upstream.h: a connection to a source server.
  *
- * It differs from ringctl/session.h, the connection to our own nodes, in its TLS settings and its
- * advice, and in that a line may end with a bare LF, as those of a dump do.
+ * It is a session (ringctl/session.h) with the source's TLS settings and error messages. Read the
+ * replies from its SESSION; a line may have up to 8 KiB.
  * A function that returns false has recorded the cause in the connection; the first cause is kept.
  * One thread at a time uses a connection.
  */
 #ifndef RINGCTL_IMPORT_UPSTREAM_H
 #define RINGCTL_IMPORT_UPSTREAM_H
 
-#include "net/channel.h"
-#include "ringctl/buffer.h"
 #include "ringctl/import/url.h"
-#include "ringctl/ringctl.h"
+#include "ringctl/session.h"
 
 #define UPSTREAM_ERROR_MAX 1024u
 
@@ -24,6 +22,7 @@ struct upstream_settings {
 };
 
 struct upstream {
+	struct session session; /* first, so that its failure finds the upstream */
 	const struct upstream_settings *settings;
 	const struct url_server *server;
 	enum status status; /* STATUS_OK until something fails */
@@ -32,11 +31,6 @@ struct upstream {
 	bool has_meta;              /* memcached: the server has `mg` */
 	struct redisReader *reader; /* Redis */
 	struct redisReply *reply;   /* Redis: holds the value that was read last */
-	/* for upstream.c alone */
-	struct channel channel;
-	bool has_replied;
-	struct buffer in, out;
-	size_t taken; /* bytes of IN */
 };
 
 /* Connects to SERVER. Both arguments must outlive S, which needs upstream_fini in either case. */
@@ -48,12 +42,6 @@ void upstream_fini(struct upstream *s);
 void upstream_write(struct upstream *s, struct slice bytes);
 void upstream_printf(struct upstream *s, const char *format, ...)
     __attribute__((format(printf, 2, 3)));
-
-/* Receive a line of up to 8 KiB without its end, exactly LEN bytes, and at least one byte. The
- * result is valid until the next of these calls. */
-bool upstream_line(struct upstream *s, struct slice *line);
-bool upstream_exactly(struct upstream *s, size_t len, struct slice *bytes);
-bool upstream_some(struct upstream *s, struct slice *bytes);
 
 /* Record a failure, and return false. The second quotes the start of REPLY after TEXT. */
 bool upstream_fail(struct upstream *s, enum status status, const char *format, ...)
