@@ -116,6 +116,9 @@ const char *user_of(const struct options *o);
 
 /* ---------------------------------------------------------------- secure.c */
 
+/* Loads the TLS files, each of which may be NULL. Dies with "cannot load WHOSE ..." if that fails. */
+SSL_CTX *secure_context(const char *ca, const char *cert, const char *key, const char *whose);
+
 /* Connects to the server at A, with TLS where the options want it. False where that fails, and *WHY says why. The caller closes it. */
 bool secure_open(
     struct channel *s, const struct options *o, const struct address *a, const char **why);

@@ -31,23 +31,31 @@ static const char wants_login[] =
 
 /* ---------------------------------------------------------------- the files */
 
+SSL_CTX *
+secure_context(const char *ca, const char *cert, const char *key, const char *whose)
+{
+	const struct tls_client_options options = {
+	    .ca = ca, .cert = cert, .key = key, .may_prompt = true};
+	char error[PATH_MAX];
+	SSL_CTX *context = tls_client_context(&options, error, sizeof(error));
+
+	if (context == NULL)
+		die(STATUS_USAGE, "cannot load %s %s", whose, error);
+	/* OpenSSL writes to sockets as to files. */
+	(void)signal(SIGPIPE, SIG_IGN);
+	return context;
+}
+
 /* Returns what all connections begin with. */
 static SSL_CTX *
 context_of(const struct options *o)
 {
 	static pthread_mutex_t lock = PTHREAD_MUTEX_INITIALIZER;
 	static SSL_CTX *context;
-	const struct tls_client_options options = {
-	    .ca = o->ca, .cert = o->cert, .key = o->key, .may_prompt = true};
-	char error[PATH_MAX];
 
 	(void)pthread_mutex_lock(&lock);
-	if (context == NULL) {
-		/* OpenSSL writes to sockets as to files. */
-		(void)signal(SIGPIPE, SIG_IGN);
-		if ((context = tls_client_context(&options, error, sizeof(error))) == NULL)
-			die(STATUS_USAGE, "cannot load the %s", error);
-	}
+	if (context == NULL)
+		context = secure_context(o->ca, o->cert, o->key, "the");
 	(void)pthread_mutex_unlock(&lock);
 	return context;
 }

@@ -1,13 +1,10 @@
 /* ringctl/commands/import.c: `import`. The work is done in ringctl/import. */
-#include <limits.h>
 #include <openssl/ssl.h>
-#include <signal.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <sys/resource.h>
 
 #include "base/host_port.h"
-#include "net/tls_client.h"
 #include "ringctl/import/copy.h"
 #include "ringctl/import/file.h"
 #include "ringctl/progress.h"
@@ -32,20 +29,6 @@ choose_login(const struct import_options *o, struct login_file *login)
 	}
 }
 
-static SSL_CTX *
-make_tls(const struct import_options *o)
-{
-	const struct tls_client_options options = {
-	    .ca = o->ca, .cert = o->cert, .key = o->key, .may_prompt = true};
-	char error[PATH_MAX];
-	SSL_CTX *context = tls_client_context(&options, error, sizeof(error));
-
-	if (context == NULL)
-		die(STATUS_USAGE, "cannot load the source's %s", error);
-	(void)signal(SIGPIPE, SIG_IGN);
-	return context;
-}
-
 /* Overwrites the login in TEXT, an argument of the process, so that ps does not show it. */
 static void
 read_settings(const struct options *o, char *text, struct upstream_settings *settings)
@@ -65,7 +48,9 @@ read_settings(const struct options *o, char *text, struct upstream_settings *set
 		die(STATUS_USAGE, "--redis-db applies only to redis://");
 	url->has_database |= o->has_redis_db;
 	choose_login(&o->import, &url->login);
-	settings->tls = url->tls || o->import.tls ? make_tls(&o->import) : NULL;
+	settings->tls = url->tls || o->import.tls
+	    ? secure_context(o->import.ca, o->import.cert, o->import.key, "the source's")
+	    : NULL;
 	settings->timeout = o->has_timeout ? o->timeout : SOURCE_TIMEOUT_MS;
 	settings->busy_wait = o->wait;
 }
