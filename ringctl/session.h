@@ -50,7 +50,7 @@ bool session_open(struct session *s, const struct options *o, const struct addre
 bool session_ask(struct session *s, const struct options *o, const struct address *a,
     struct slice request, struct slice *line);
 
-/* Does nothing if S is closed. */
+/* Frees the buffers too. S may be closed already. */
 void session_close(struct session *s);
 
 /* Closes S for the reason WHY. Returns false. */

@@ -176,22 +176,21 @@ print_get(json_t *result)
 
 /* ---------------------------------------------------------------- set and del */
 
-static char *
-read_value(const char *word, size_t *len)
+/* The result has failed if the value is too large. */
+static struct buffer
+read_value(const char *word)
 {
-	size_t capacity = 65536, n;
-	char *value;
+	struct buffer value = {0};
+	char chunk[65536];
+	size_t n;
 
 	if (strcmp(word, "-") != 0) {
-		*len = strlen(word);
-		return strdup(word);
+		buffer_append(&value, slice_of_string(word));
+		return value;
 	}
-	value = malloc(capacity);
-	*len = 0;
-	while (value != NULL && (n = fread(value + *len, 1, capacity - *len, stdin)) > 0) {
-		*len += n;
-		if (*len == capacity)
-			value = capacity < VALUE_MAX ? realloc(value, capacity *= 2) : NULL;
+	while (!value.failed && (n = fread(chunk, 1, sizeof(chunk), stdin)) > 0) {
+		buffer_append(&value, slice_of(chunk, n));
+		value.failed |= value.len >= VALUE_MAX;
 	}
 	return value;
 }
@@ -218,8 +217,7 @@ json_t *
 run_set(const struct options *o, const struct arguments *a, enum status *status)
 {
 	const char *exptime = a->count == 3 ? a->words[2] : "0";
-	size_t size, head;
-	char *value, *request;
+	struct buffer value, request = {0};
 	json_t *result;
 	int32_t seconds;
 
@@ -227,17 +225,15 @@ run_set(const struct options *o, const struct arguments *a, enum status *status)
 	if (!number_parse_i32(slice_of_string(exptime), &seconds))
 		die(STATUS_USAGE, "EXPTIME must be a number of seconds or a Unix time, at most %d",
 		    INT32_MAX);
-	value = read_value(a->words[1], &size);
-	request = value == NULL ? NULL : malloc(size + KEY_MAX + 96);
-	if (request == NULL)
+	value = read_value(a->words[1]);
+	buffer_printf(&request, "set %s 0 %d %zu\r\n", a->words[0], seconds, value.len);
+	buffer_append(&request, buffer_bytes(&value));
+	buffer_append(&request, SLICE_LITERAL("\r\n"));
+	if (value.failed || request.failed)
 		die(STATUS_USAGE, "out of memory for the value");
-	head = (size_t)snprintf(
-	    request, KEY_MAX + 96, "set %s 0 %d %zu\r\n", a->words[0], seconds, size);
-	memcpy(request + head, value, size);
-	memcpy(request + head + size, "\r\n", 2);
-	result = result_of(o, slice_of(request, head + size + 2), a->words[0], "STORED", status);
-	free(request);
-	free(value);
+	result = result_of(o, buffer_bytes(&request), a->words[0], "STORED", status);
+	buffer_fini(&request);
+	buffer_fini(&value);
 	return result;
 }
 
