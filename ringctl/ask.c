@@ -94,6 +94,12 @@ figure_number(const char *text)
 	return text != NULL ? strtoll(text, NULL, 10) : 0;
 }
 
+uint64_t
+figure_unsigned(const char *text, uint64_t otherwise)
+{
+	return text != NULL ? strtoull(text, NULL, 10) : otherwise;
+}
+
 /* ---------------------------------------------------------------- the first of many */
 
 uint32_t

@@ -242,6 +242,9 @@ const char *answers_figure(const struct answers *all, unsigned i, unsigned rank,
 /* Returns the whole number that TEXT begins with, 0 where it is NULL. */
 long long figure_number(const char *text);
 
+/* The same for a number without a sign; OTHERWISE if TEXT is NULL. */
+uint64_t figure_unsigned(const char *text, uint64_t otherwise);
+
 /* Frees the answers; returns who has given none, and why. */
 json_t *answers_forget(struct answers *all);
 

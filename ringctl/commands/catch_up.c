@@ -95,7 +95,7 @@ forget_all(struct asked *a)
 static bool
 has_epoch(const struct asked *a, const char *text)
 {
-	return text == NULL || strtoull(text, NULL, 10) >= topology_epoch(a->t);
+	return figure_unsigned(text, UINT64_MAX) >= topology_epoch(a->t);
 }
 
 /* Whether node I waits for nothing; of the first that it waits for TEXT tells. */
@@ -118,7 +118,7 @@ is_through(const struct asked *a, unsigned i, char text[TEXT_MAX])
 		copies = node_figure(a->stats[i], other, "copies_pending");
 		if (j == i || a->stats[j] == NULL ||
 		    (has_epoch(a, node_figure(a->stats[i], other, "compared")) &&
-			(copies == NULL || strtoull(copies, NULL, 10) == 0)))
+			figure_unsigned(copies, 0) == 0))
 			continue;
 		(void)snprintf(text, TEXT_MAX, "%.*s to resync with %.*s", (int)name.len, name.ptr,
 		    (int)other.len, other.ptr);

@@ -54,19 +54,16 @@ struct table {
 static uint64_t
 figure(const struct seat *seat, const char *name)
 {
-	const char *text = text_in(seat->figures, name);
-
-	return text != NULL ? strtoull(text, NULL, 10) : 0;
+	return figure_unsigned(text_in(seat->figures, name), 0);
 }
 
 /* What node I says of node J. */
 static uint64_t
 figure_of(const struct table *table, unsigned i, unsigned j, const char *name, uint64_t otherwise)
 {
-	const char *text =
-	    node_figure(table->seats[i].replication, topology_node_name(table->t, j), name);
-
-	return text != NULL ? strtoull(text, NULL, 10) : otherwise;
+	return figure_unsigned(
+	    node_figure(table->seats[i].replication, topology_node_name(table->t, j), name),
+	    otherwise);
 }
 
 static void

@@ -42,17 +42,7 @@ struct health {
 static uint64_t
 figure(const struct health *h, json_t *stats, unsigned j, const char *name, uint64_t otherwise)
 {
-	const char *text = node_figure(stats, topology_node_name(h->t, j), name);
-
-	return text == NULL ? otherwise : strtoull(text, NULL, 10);
-}
-
-static uint64_t
-own_figure(json_t *stats, const char *name, uint64_t otherwise)
-{
-	const char *text = text_in(stats, name);
-
-	return text == NULL ? otherwise : strtoull(text, NULL, 10);
+	return figure_unsigned(node_figure(stats, topology_node_name(h->t, j), name), otherwise);
 }
 
 static bool
@@ -259,7 +249,7 @@ is_catching_up(struct health *h, unsigned i)
 		if (figure(h, h->nodes[i].replication, j, "due_us", 0) > us)
 			us = figure(h, h->nodes[i].replication, j, "due_us", 0);
 	}
-	if (due == 0 && own_figure(h->nodes[i].replication, "marked", epoch) == epoch)
+	if (due == 0 && figure_unsigned(text_in(h->nodes[i].replication, "marked"), epoch) == epoch)
 		return false;
 	add_progress(h, i, add(h, i, STATUS_CATCHING_UP, us, "is catching up"));
 	return true;

@@ -37,9 +37,7 @@ state_of(json_t *stats)
 bool
 job_runs(json_t *stats, unsigned long long *id)
 {
-	const char *text = text_in(stats, "job");
-
-	*id = text != NULL ? strtoull(text, NULL, 10) : 0;
+	*id = figure_unsigned(text_in(stats, "job"), 0);
 	return strcmp(state_of(stats), "runs") == 0;
 }
 

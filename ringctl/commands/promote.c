@@ -56,9 +56,7 @@ struct promote {
 static uint64_t
 stat_of(const struct member *m, const char *name)
 {
-	const char *text = text_in(m->stats, name);
-
-	return text != NULL ? strtoull(text, NULL, 10) : 0;
+	return figure_unsigned(text_in(m->stats, name), 0);
 }
 
 static uint64_t

@@ -46,8 +46,7 @@ static bool
 last_failover(const struct topology *t, json_t *stats, unsigned index, json_t **told)
 {
 	struct slice by = topology_node_name(t, index);
-	const char *text = node_figure(stats, by, "failover_node");
-	uint64_t id = text == NULL ? 0 : strtoull(text, NULL, 10);
+	uint64_t id = figure_unsigned(node_figure(stats, by, "failover_node"), 0);
 	unsigned node;
 
 	if (figure_or_0(stats, by, "failovers") == 0 || !topology_find_id(t, id, &node))
