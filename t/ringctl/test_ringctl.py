@@ -123,6 +123,20 @@ class Usage(unittest.TestCase):
                         _, err = process.communicate(timeout=testlib.PATIENCE)
                         self.assertIn(process.returncode, (1, 3), (answer, command, err))
 
+    def test_an_incomplete_value_is_read_from_the_next_server(self):
+        with testlib.ringcached(["-m", "64"]) as node:
+            self.assertEqual(ringctl(node.port, "set", "k", "whole")[0], 0)
+            for answer in (b"VALUE k 0 5\r\nha", b"VALUE k 0 4\r\nhalf\r\n", b"ERROR Too many open connections\r\n"):
+                with socket.create_server(("127.0.0.1", 0)) as server:
+                    server.settimeout(testlib.PATIENCE)
+                    servers = "127.0.0.1:%d,127.0.0.1:%d" % (server.getsockname()[1], node.port)
+                    with subprocess.Popen([PROGRAM, "-t", "10000", "-s", servers, "get", "k"], stdout=subprocess.PIPE) as process:
+                        with server.accept()[0] as c:
+                            c.recv(1000)
+                            c.sendall(answer)
+                        out, _ = process.communicate(timeout=testlib.PATIENCE)
+                        self.assertEqual((process.returncode, out), (0, b"whole\n"), answer)
+
     def test_what_server_may_say(self):
         """As people write it for other tools: a port, a host, brackets, several, a socket."""
         with tempfile.TemporaryDirectory() as directory, \
