@@ -1,5 +1,6 @@
 noinst_LIBRARIES += items/libitems.a
 items_libitems_a_SOURCES = \
+	items/group.c items/group.h \
 	items/key_list.h \
 	items/loader.c items/loader.h \
 	items/record.c items/record.h \

@@ -4,6 +4,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "items/group.h"
 #include "server/command/await.h"
 #include "server/core/logins.h"
 #include "server/core/report.h"
@@ -12,7 +13,6 @@
 #include "server/forward/request.h"
 #include "server/forward/sync.h"
 #include "server/link/cluster.h"
-#include "server/replicate/group.h"
 #include "server/replicate/replicate.h"
 #include "server/replicate/wait.h"
 #include "server/settings/settings.h"
@@ -37,8 +37,8 @@ struct locked {
 	bool is_delayed;       /* by the gate, in its last run */
 	struct key_wait place; /* in the line, for a write that does not wait for its turn */
 	struct store_lock place_lock;
-	struct replicate_group group; /* of its slices */
-	struct store_lock locks[];    /* of its keys and the line; then the body of FRAME */
+	struct change_group group; /* of its slices */
+	struct store_lock locks[]; /* of its keys and the line; then the body of FRAME */
 };
 
 static void
@@ -154,12 +154,12 @@ run(struct locked *r)
 	if (link_up(r->link))
 		replicate_track_link(r->link);
 	if (r->conn != NULL) {
-		struct replicate_group *group = replicate_group_enter(&r->group);
+		struct change_group *group = change_group_enter(&r->group);
 
 		report_advance(r->conn);
-		replicate_group_leave(group);
+		change_group_leave(group);
 		if (!is_unfinished(r))
-			replicate_group_end(&r->group);
+			change_group_end(&r->group);
 	} else {
 		r->position = before;
 		answerer_of(r->link)->granted = r;

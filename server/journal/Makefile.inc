@@ -4,7 +4,7 @@ server_journal_libjournal_a_SOURCES = \
 	server/journal/bell.h \
 	server/journal/buffer.c server/journal/buffer.h \
 	server/journal/disk.c server/journal/disk.h \
-	server/journal/group.c server/journal/group.h \
+	server/journal/group.c \
 	server/journal/impl.h \
 	server/journal/journal.c server/journal/journal.h \
 	server/journal/kept.c server/journal/kept.h \

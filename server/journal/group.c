@@ -1,31 +1,35 @@
-/* server/journal/group.c: see group.h.
+/* server/journal/group.c: the journal's part of a change_group (items/group.h).
  *
  * A group's records enter the log at once, like all others, and carry its id. A COMMIT ends it. */
 #include "server/journal/impl.h"
 
-_Thread_local struct journal_group *journal_current_group;
-
-struct journal_group *
-journal_group_enter(struct journal_group *group)
+static void
+end_part(struct journal_part *g)
 {
-	struct journal_group *outer = journal_current_group;
-
-	if (outer == NULL)
-		journal_current_group = group;
-	return outer;
+	ASSERT(g->source == NULL || g->source_seqno == 0);
+	if (g->journal != NULL) {
+		journal_append(
+		    g->journal, &(struct logfile_record){.kind = LOGFILE_COMMIT, .group = g->id});
+		(void)__atomic_sub_fetch(&g->journal->open_groups, 1, __ATOMIC_RELEASE);
+	}
+	if (unlikely(g->omitted != NULL))
+		(void)__atomic_sub_fetch(g->omitted, 1, __ATOMIC_RELEASE);
 }
 
-void
-journal_group_leave(struct journal_group *outer)
+struct journal_part *
+journal_current_part(void)
 {
-	journal_current_group = outer;
+	if (change_group_current == NULL)
+		return NULL;
+	change_group_current->journal.end = end_part;
+	return &change_group_current->journal;
 }
 
 /* The victim of an eviction is not locked, so its removal must count without the group. */
 uint32_t
 journal_group_join(struct journal *j, const struct store_mutation *m)
 {
-	struct journal_group *g = journal_current_group;
+	struct journal_part *g = journal_current_part();
 
 	if (m->event == STORE_EVENT_EVICT || m->event == STORE_EVENT_EXPIRE)
 		return 0;
@@ -37,31 +41,18 @@ journal_group_join(struct journal *j, const struct store_mutation *m)
 	return g->id;
 }
 
-void
-journal_group_end(struct journal_group *group)
-{
-	if (group->journal != NULL) {
-		journal_append(group->journal,
-		    &(struct logfile_record){.kind = LOGFILE_COMMIT, .group = group->id});
-		(void)__atomic_sub_fetch(&group->journal->open_groups, 1, __ATOMIC_RELEASE);
-	}
-	if (unlikely(group->omitted != NULL))
-		(void)__atomic_sub_fetch(group->omitted, 1, __ATOMIC_RELEASE);
-	*group = (struct journal_group){0};
-}
-
 /* ---------------------------------------------------------------- moves */
 
 void
 journal_move_begin(const struct store_key *source)
 {
-	if (journal_current_group != NULL)
-		journal_current_group->source = source;
+	if (change_group_current != NULL)
+		change_group_current->journal.source = source;
 }
 
 /* Logs the source of G. A TOUCH without a sequence number changes nothing. */
 static void
-log_source(const struct journal_group *g, enum logfile_kind kind)
+log_source(const struct journal_part *g, enum logfile_kind kind)
 {
 	journal_append(g->journal,
 	    &(struct logfile_record){.kind = (uint8_t)kind,
@@ -74,7 +65,7 @@ log_source(const struct journal_group *g, enum logfile_kind kind)
 bool
 journal_move_takes(struct journal *j, const struct store_mutation *m)
 {
-	struct journal_group *g = journal_current_group;
+	struct journal_part *g = &change_group_current->journal;
 
 	if (g->source == NULL || g->source->hash != m->key->hash)
 		return false;
@@ -87,7 +78,7 @@ journal_move_takes(struct journal *j, const struct store_mutation *m)
 void
 journal_move_describe(const struct item_record *tree, struct logfile_record *r, struct buffer *room)
 {
-	const struct journal_group *g = journal_current_group;
+	const struct journal_part *g = journal_current_part();
 
 	if (g == NULL || g->source_seqno == 0)
 		return;
@@ -102,7 +93,7 @@ journal_move_describe(const struct item_record *tree, struct logfile_record *r, 
 void
 journal_move_end(void)
 {
-	struct journal_group *g = journal_current_group;
+	struct journal_part *g = journal_current_part();
 
 	if (g == NULL)
 		return;

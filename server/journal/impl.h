@@ -13,12 +13,12 @@
 #include <sys/queue.h>
 
 #include "base/lock.h"
+#include "items/group.h"
 #include "items/record.h"
 #include "items/scan.h"
 #include "server/journal/bell.h"
 #include "server/journal/buffer.h"
 #include "server/journal/disk.h"
-#include "server/journal/group.h"
 #include "server/journal/journal.h"
 #include "server/journal/missing.h"
 #include "server/journal/unfinished.h"
@@ -424,7 +424,8 @@ void large_string_log(
 
 /* ---------------------------------------------------------------- group.c, for the observer */
 
-extern _Thread_local struct journal_group *journal_current_group;
+/* Of the thread's current group, or NULL. */
+struct journal_part *journal_current_part(void);
 
 /* The group for the record of M, or 0. Only if the thread has a current group. */
 uint32_t journal_group_join(struct journal *j, const struct store_mutation *m);

@@ -19,6 +19,7 @@
 struct journal;
 struct journal_disk;
 struct store;
+struct store_key;
 
 /* CHOICE(symbol, name, text): the values of --sync and --journal. */
 #define JOURNAL_SYNCS(CHOICE)                                                                      \
@@ -188,5 +189,10 @@ struct journal_stats {
 	uint64_t snapshot_percent, snapshots, snapshot_milliseconds, snapshot_time;
 };
 void journal_stats(struct journal *j, struct journal_stats *stats);
+
+/* Between these calls, the thread gives the tree under SOURCE to another key, so a load need not wait
+ * for a new copy. Outside a change_group, or without a journal, they have no effect. */
+void journal_move_begin(const struct store_key *source);
+void journal_move_end(void);
 
 #endif

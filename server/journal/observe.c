@@ -42,7 +42,7 @@ cause_of(const struct store_mutation *m)
 static inline uint32_t
 group_of(struct journal *j, const struct store_mutation *m)
 {
-	return unlikely(journal_current_group != NULL) ? journal_group_join(j, m) : 0;
+	return unlikely(change_group_current != NULL) ? journal_group_join(j, m) : 0;
 }
 
 static void
@@ -145,7 +145,7 @@ log_small_tree(struct journal *j, const struct store_mutation *m, struct logfile
 	bool is_logged;
 
 	if (!j->options.durable || structure_view_bytes(m->view) > SMALL_TREE ||
-	    (journal_current_group != NULL && journal_current_group->source_seqno != 0))
+	    (change_group_current != NULL && change_group_current->journal.source_seqno != 0))
 		return false;
 	structure_view_edits(j->store, m->view, &edits);
 	r.kind = LOGFILE_EDITS;
@@ -269,7 +269,7 @@ journal_observe(void *context, const struct store_mutation *m)
 			log_structure(j, m);
 		break;
 	case STORE_EVENT_DELETE:
-		if (likely(journal_current_group == NULL) || !journal_move_takes(j, m))
+		if (likely(change_group_current == NULL) || !journal_move_takes(j, m))
 			log_key(j, m, LOGFILE_REMOVE);
 		break;
 	case STORE_EVENT_EVICT:

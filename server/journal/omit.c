@@ -38,7 +38,7 @@ omit_judge_by(struct journal *j, const struct quota_rules *rules, const struct s
 void
 omit_write(struct journal *j)
 {
-	struct journal_group *g = journal_current_group;
+	struct journal_part *g = journal_current_part();
 
 	if (g != NULL && g->omitted == NULL) {
 		g->omitted = &j->omitted_groups;
@@ -46,7 +46,7 @@ omit_write(struct journal *j)
 	}
 }
 
-/* The load pairs with the release in journal_group_end, so a copy follows the group's COMMIT. */
+/* The load pairs with the release at the end of a group, so a copy follows the group's COMMIT. */
 bool
 omit_delays_copies(const struct journal *j)
 {

@@ -26,7 +26,6 @@ server_replicate_libreplicate_a_SOURCES = \
 	server/replicate/edits/turn.c server/replicate/edits/turn.h \
 	server/replicate/edits/wire.h \
 	server/replicate/freshness.c \
-	server/replicate/group.h \
 	server/replicate/handover.c server/replicate/handover.h \
 	server/replicate/headroom.c server/replicate/headroom.h \
 	server/replicate/heat.c server/replicate/heat.h \

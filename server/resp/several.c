@@ -11,6 +11,7 @@
 #include <stdlib.h>
 
 #include "cluster/key_encode.h"
+#include "items/group.h"
 #include "proto/resp/write.h"
 #include "server/command/await.h"
 #include "server/command/gate.h"
@@ -19,7 +20,6 @@
 #include "server/core/report.h"
 #include "server/forward/request.h"
 #include "server/link/cluster.h"
-#include "server/replicate/group.h"
 #include "server/replicate/wait.h"
 #include "server/resp/item.h"
 #include "server/resp/plan.h"
@@ -154,15 +154,15 @@ run_locked(const struct resp_call *call, struct store_lock *locks, uint32_t n)
 
 	if (granted) {
 		struct store_claim *outer = store_claim_enter(w->store, &wait.claim);
-		struct replicate_group group = {0}, *outer_group = replicate_group_enter(&group);
+		struct change_group group = {0}, *outer_group = change_group_enter(&group);
 
 		store_claim_stop_expiry(&wait.claim, worker_clock_ms(w));
 		write_reserve_access =
 		    resp_adds_data(call->cmd->op) ? RESERVE_ACCESS_PART : RESERVE_ACCESS_ALL;
 		resp_execute(call);
 		write_reserve_access = RESERVE_ACCESS_NONE;
-		replicate_group_leave(outer_group);
-		replicate_group_end(&group);
+		change_group_leave(outer_group);
+		change_group_end(&group);
 		store_claim_leave(outer);
 		counter_add(w, txn_commits, 1);
 	}

@@ -67,7 +67,7 @@ unlock(struct branch *b)
 	if (b->worker->server->warm != NULL)
 		warm_cancel(&b->warm);
 	write_waiter_cancel(&b->secured);
-	replicate_group_end(&b->group);
+	change_group_end(&b->group);
 	key_wait_end(&b->further);
 	while (b->growths != NULL) {
 		struct growth *g = b->growths;
@@ -333,8 +333,8 @@ must_finish(struct branch *b)
 {
 	const struct cluster_worker *cw = b->worker->cluster;
 
-	if (cw == NULL || b->group.count == 0 || !b->worker->server->settings->durable ||
-	    !branch_is_primary(b, cw->topology))
+	if (cw == NULL || b->group.replication.count == 0 ||
+	    !b->worker->server->settings->durable || !branch_is_primary(b, cw->topology))
 		return false;
 	return b->has_lapsed = true;
 }
@@ -356,10 +356,10 @@ work(struct branch *b)
 		verdict = make_conn(b) ? admit(b) : VERDICT_NO_MEMORY;
 	b->state = BRANCH_RUNNING;
 	if (verdict == VERDICT_OK && has_more(b)) {
-		struct replicate_group *group = replicate_group_enter(&b->group);
+		struct change_group *group = change_group_enter(&b->group);
 
 		run_slice(b);
-		replicate_group_leave(group);
+		change_group_leave(group);
 	}
 	if (verdict == VERDICT_OK && ((b->asked & ASK_END) || b->secures) &&
 	    b->worker->gates_writes && b->worker->cluster != NULL && !has_more(b))
@@ -413,7 +413,7 @@ secure(struct branch *b)
 {
 	b->secures = false;
 	b->secured.done = on_secured;
-	replicate_group_end(&b->group);
+	change_group_end(&b->group);
 	sync_wait(b->worker, b->position, &b->secured);
 }
 

@@ -22,11 +22,11 @@
 #include <sys/queue.h>
 
 #include "base/buffer.h"
+#include "items/group.h"
 #include "server/command/await.h"
 #include "server/command/hold.h"
 #include "server/command/outcome.h"
 #include "server/forward/origin.h"
-#include "server/replicate/group.h"
 #include "server/txn/budget.h"
 #include "server/txn/txn.h"
 #include "server/warm/warm.h"
@@ -128,7 +128,7 @@ struct branch {
 	struct slice wanted;    /* the keys of the last message that had any */
 	size_t wanted_count;
 	unsigned uses; /* of those */
-	struct replicate_group group;
+	struct change_group group;
 	struct write_waiter secured;
 	struct warm_wait warm;
 	struct warm_view view; /* by which its keys were last found to be this node's */

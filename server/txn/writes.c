@@ -62,11 +62,11 @@ branch_gate_verdict(const struct branch *b)
 void
 branch_restate_keys(struct branch *b)
 {
-	struct replicate_group *group = replicate_group_enter(&b->group);
+	struct change_group *group = change_group_enter(&b->group);
 	struct branch_key k;
 
 	for (struct slice keys = b->keys; branch_take_key(b, &keys, &k);)
 		if ((k.use & (USE_WRITES | USE_GUARD)) == USE_WRITES)
 			restate_unchanged(b->worker->cluster->replicate, &k.key, b->position);
-	replicate_group_leave(group);
+	change_group_leave(group);
 }

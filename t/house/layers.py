@@ -27,7 +27,7 @@ FACES = {
     "slab": {"slab/store.h", "slab/flush.h", "slab/look.h", "slab/keylock.h", "slab/holds.h", "slab/string_edit.h", "slab/overdraft.h",
              "slab/write_reserve.h", "slab/loan.h", "slab/compress/compressor.h", "slab/quota.h", "slab/quota_table.h", "slab/structure.h"},
     "replicate": {f"server/replicate/{name}.h"
-                  for name in ("admission", "attach", "custody", "group", "handover", "position_table", "replicate", "shortfall",
+                  for name in ("admission", "attach", "custody", "handover", "position_table", "replicate", "shortfall",
                                "reserve", "restate", "wait", "wait_disk", "wins", "written_pools")},
 }
 FAST = {"slab/look.h": {"server/exec/read_loop.h", "server/forward/route.c"}}
@@ -55,6 +55,7 @@ BYPASSES = [
     (("server/journal/", "server/replicate/"),
      r"store_alloc|store_offer|store_put|store_restore|string_edit_restore|structure_import|structure_apply\w*|structure_draft_(new|link)",
      "items/loader.h"),
+    (("server/",), "capture_group|journal_current_group", "items/group.h"),
 ]
 INCLUDE = re.compile(r'\s*#\s*include\s+(["<])([^">]+)[">]')
 

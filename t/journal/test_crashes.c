@@ -50,8 +50,8 @@ static struct run {
 	uint64_t last_version;
 	uint64_t flushed; /* the position of the last flush */
 
-	struct journal_group groups[GROUPS];
-	struct journal_group *locks[KEYS];
+	struct change_group groups[GROUPS];
+	struct change_group *locks[KEYS];
 	bool is_deferred[KEYS]; /* for the key's next state */
 
 	/* What open groups have stored so far. A disk fault can leave that without --sync=always. */
@@ -346,9 +346,9 @@ unlock(unsigned key)
 }
 
 static void
-end_group(struct journal_group *group)
+end_group(struct change_group *group)
 {
-	journal_group_end(group);
+	change_group_end(group);
 	for (unsigned key = 0; key < KEYS; key++)
 		if (run.locks[key] == group)
 			unlock(key);
@@ -363,9 +363,9 @@ random_key(void)
 }
 
 static void
-continue_group(struct journal_group *group, unsigned key)
+continue_group(struct change_group *group, unsigned key)
 {
-	struct journal_group *outer = journal_group_enter(group);
+	struct change_group *outer = change_group_enter(group);
 	const unsigned to = random_key();
 
 	run.locks[key] = group;
@@ -376,7 +376,7 @@ continue_group(struct journal_group *group, unsigned key)
 	} else {
 		change(key);
 	}
-	journal_group_leave(outer);
+	change_group_leave(outer);
 	run.interim[key][run.interim_counts[key]++] = state_of(rig_get(&run.rig, key), 0);
 	if (below(3) == 0 || run.interim_counts[key] == INTERIM_MAX)
 		end_group(group);

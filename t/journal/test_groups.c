@@ -5,7 +5,7 @@
 #include "t/journal/rig.h"
 
 static struct rig rig;
-static struct journal_group group;
+static struct change_group group;
 static struct random_state chance = {1};
 
 static void
@@ -53,10 +53,10 @@ open_group_without_snapshot(void)
 	rig_start(&rig);
 	set(0, 1);
 	set(1, 1);
-	(void)journal_group_enter(&group);
+	(void)change_group_enter(&group);
 	rig_delete(&rig, 0);
 	set(1, 2);
-	journal_group_leave(NULL);
+	change_group_leave(NULL);
 	for (uint32_t id = 1; id <= 40; id++)
 		set(2, id);
 }
@@ -84,7 +84,7 @@ Test(groups, let_a_snapshot_end_when_they_end)
 {
 	open_group();
 	cr_assert_eq(rig_stats(&rig).snapshots, 0);
-	journal_group_end(&group);
+	change_group_end(&group);
 	rig_sync(&rig);
 	cr_assert_eq(rig_stats(&rig).snapshots, 1);
 	rig_restart(&rig, RIG_POWER_LOSS);
@@ -96,10 +96,10 @@ Test(groups, do_not_bring_back_what_they_have_evicted)
 	struct rig_key k;
 
 	open_group();
-	(void)journal_group_enter(&group);
+	(void)change_group_enter(&group);
 	(void)store_unlink_older(
 	    rig.store, rig_key(&rig, &k, 2), STORE_SEQNO_MAX, STORE_EVENT_EVICT, STORE_FROM_SELF);
-	journal_group_leave(NULL);
+	change_group_leave(NULL);
 	rig_delete(&rig, 2);
 	rig_sync(&rig);
 	rig_restart(&rig, RIG_POWER_LOSS);
@@ -112,16 +112,16 @@ crash_after_copies_of_an_open_group(void)
 {
 	rig_start(&rig);
 	set(1, 1);
-	(void)journal_group_enter(&group);
+	(void)change_group_enter(&group);
 	set(0, 2);
 	set(1, 2);
-	journal_group_leave(NULL);
+	change_group_leave(NULL);
 	for (uint32_t id = 1; id <= 40; id++)
 		set(2, id);
 	journal_snapshot(rig.journal);
 	rig_sync(&rig);
 	rig_end(&rig, RIG_POWER_LOSS);
-	group = (struct journal_group){0};
+	group = (struct change_group){0};
 }
 
 Test(groups, stay_undone_when_a_full_disk_drops_their_segment)
@@ -168,12 +168,12 @@ open_group_and_turn_the_journal_on(void)
 	rig_start(&rig);
 	set_pools("a,prefix=1,journal=no");
 	set(0, 1);
-	(void)journal_group_enter(&group);
+	(void)change_group_enter(&group);
 	position = journal_position(rig.journal);
 	set(1, 2);
 	cr_assert_eq(journal_position(rig.journal), position);
 	set(0, 2);
-	journal_group_leave(NULL);
+	change_group_leave(NULL);
 	set_pools("a,prefix=1");
 }
 
@@ -187,7 +187,7 @@ Test(groups, stay_undone_when_their_pool_gets_the_journal)
 Test(groups, are_saved_after_their_end_when_their_pool_gets_the_journal)
 {
 	open_group_and_turn_the_journal_on();
-	journal_group_end(&group);
+	change_group_end(&group);
 	rig_sync(&rig);
 	rig_restart(&rig, RIG_POWER_LOSS);
 	cr_assert(id_of(0) == 2 && id_of(1) == 2);
@@ -206,7 +206,7 @@ Test(groups, are_not_undone_by_a_read_error)
 {
 	for (int reads = 0; reads_until_error <= 0; reads++) {
 		open_group_without_snapshot();
-		journal_group_end(&group);
+		change_group_end(&group);
 		rig_end(&rig, RIG_STOP);
 		working_disk = rig.disk.calls;
 		rig.disk.calls.read = read_with_one_error;
@@ -233,9 +233,9 @@ start_with_tree(enum journal_sync sync)
 static void
 rename_in_group(void)
 {
-	(void)journal_group_enter(&group);
+	(void)change_group_enter(&group);
 	cr_assert(rig_move(&rig, 0, 1));
-	journal_group_leave(NULL);
+	change_group_leave(NULL);
 }
 
 Test(trees, need_no_copy_to_survive_a_rename)
@@ -243,7 +243,7 @@ Test(trees, need_no_copy_to_survive_a_rename)
 	const uint32_t id = start_with_tree(JOURNAL_SYNC_SECOND);
 
 	rename_in_group();
-	journal_group_end(&group);
+	change_group_end(&group);
 	sync_without_saver();
 	rig_restart(&rig, RIG_POWER_LOSS);
 	cr_assert(id_of(0) == 0 && id_of(1) == id);
@@ -258,7 +258,7 @@ Test(trees, survive_a_rename_during_a_snapshot)
 	while (rig.journal->saver.items == 0)
 		cr_assert(saver_step(rig.journal));
 	rename_in_group();
-	journal_group_end(&group);
+	change_group_end(&group);
 	rig.journal->saver.scan.is_walked = true; /* wherever the new name lies in the index */
 	while (saver_step(rig.journal))
 		continue;
@@ -272,10 +272,10 @@ Test(trees, survive_a_snapshot_while_they_have_no_name)
 	const uint32_t id = start_with_tree(JOURNAL_SYNC_ALWAYS);
 	struct rig_key k;
 
-	(void)journal_group_enter(&group);
+	(void)change_group_enter(&group);
 	journal_move_begin(rig_key(&rig, &k, 0));
 	rig_delete(&rig, 0);
-	journal_group_leave(NULL);
+	change_group_leave(NULL);
 	journal_snapshot(rig.journal);
 	rig_sync(&rig);
 	rig_restart(&rig, RIG_POWER_LOSS);
@@ -289,7 +289,7 @@ Test(trees, survive_a_flush_of_their_previous_name)
 	const struct store_key *source = rig_key(&rig, &k, 0);
 
 	rename_in_group();
-	journal_group_end(&group);
+	change_group_end(&group);
 	(void)store_flush_prefix_now(
 	    rig.store, 0, slice_of(source->data, source->len), STORE_FROM_CLIENT);
 	cr_assert_eq(id_of(1), id);
@@ -308,7 +308,7 @@ Test(trees, delay_other_writes_only_until_their_group_ends)
 	set(2, 1);
 	position = journal_position(rig.journal);
 	cr_assert_lt(journal_synced(rig.journal), position);
-	journal_group_end(&group);
+	change_group_end(&group);
 	rig_run(&rig);
 	cr_assert_geq(journal_synced(rig.journal), position);
 }

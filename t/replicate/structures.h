@@ -2,7 +2,7 @@
 #ifndef T_REPLICATE_STRUCTURES_H
 #define T_REPLICATE_STRUCTURES_H
 
-#include "server/replicate/group.h"
+#include "items/group.h"
 #include "slab/structure.h"
 #include "t/replicate/steps.h"
 

@@ -44,7 +44,7 @@ static int
 start(void **state)
 {
 	static char room[NAME_ROOM];
-	struct replicate_group group = {0};
+	struct change_group group = {0};
 	uint64_t before, since;
 
 	(void)state;
@@ -57,11 +57,11 @@ start(void **state)
 	before = seqno_at(&sim, 1, name);
 
 	since = replicate_position(enter());
-	(void)replicate_group_enter(&group);
+	(void)change_group_enter(&group);
 	for (unsigned i = 0; i < EDITS; i++)
 		edit(&sim, 0, name, 0, 1);
-	replicate_group_leave(NULL);
-	replicate_group_end(&group);
+	change_group_leave(NULL);
+	change_group_end(&group);
 	replicate_wait_begin(enter(), &group_wait, 7, 1, since);
 	for (unsigned i = 0; i < 100 && seqno_at(&sim, 1, name) == before; i++)
 		exchange();
@@ -153,17 +153,17 @@ a_failover_waits_for_the_whole_group(void **state)
 static void
 churn(struct slice other)
 {
-	struct replicate_group group = {0};
+	struct change_group group = {0};
 
 	assert_true(sim_settle(&sim));
 	(void)enter();
-	(void)replicate_group_enter(&group);
+	(void)change_group_enter(&group);
 	if (other.len > 0)
 		edit(&sim, 0, other, 1, 0);
 	for (unsigned i = 0; i < 300; i++)
 		edit(&sim, 0, name, 10, 10);
-	replicate_group_leave(NULL);
-	replicate_group_end(&group);
+	change_group_leave(NULL);
+	change_group_end(&group);
 }
 
 static void

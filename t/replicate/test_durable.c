@@ -197,16 +197,16 @@ make_tag(void)
 static void
 change_tag(unsigned entries)
 {
-	struct replicate_group group = {0};
+	struct change_group group = {0};
 
 	(void)enter(0);
-	(void)replicate_group_enter(&group);
+	(void)change_group_enter(&group);
 	edit(&sim, 0, member(0), 0, 1);
 	delete_at(0, member(1));
 	put(&sim, 0, member(2), 1);
 	link_whole(&sim, 0, member(3), entries);
-	replicate_group_leave(NULL);
-	replicate_group_end(&group);
+	change_group_leave(NULL);
+	change_group_end(&group);
 }
 
 /* REPLICA gets the state of PRIMARY, with no other state in between. */

@@ -267,7 +267,7 @@ tag_at(unsigned node)
 static uint64_t
 begin_hold(void)
 {
-	struct replicate_group group = {0};
+	struct change_group group = {0};
 	uint64_t before;
 
 	(void)enter(0);
@@ -276,12 +276,12 @@ begin_hold(void)
 	assert_true(sim_settle(&sim));
 	before = tag_at(0);
 	(void)enter(1);
-	(void)replicate_group_enter(&group);
+	(void)change_group_enter(&group);
 	edit(&sim, 0, member(0, 0), 1, 0);
 	edit(&sim, 0, member(0, 1), 0, 20);
 	link_whole(&sim, 0, member(0, 2), 2 * BIG);
-	replicate_group_leave(NULL);
-	replicate_group_end(&group);
+	change_group_leave(NULL);
+	change_group_end(&group);
 	for (unsigned i = 0; i < 3; i++)
 		exchange();
 	return before;
@@ -628,16 +628,16 @@ long_tagged_strings_do_not_hold_a_log_for_ever(void **state)
 static void
 a_long_group_on_few_keys_overflows_nothing(void **state)
 {
-	struct replicate_group group = {0};
+	struct change_group group = {0};
 
 	(void)state;
 	(void)enter(0);
-	(void)replicate_group_enter(&group);
+	(void)change_group_enter(&group);
 	for (unsigned i = 0; i < 10000; i++)
 		edit(&sim, 0, name, 1, 1);
-	replicate_group_leave(NULL);
-	assert_in_range(group.changes.len, 1, sim.backlog / 4);
-	replicate_group_end(&group);
+	change_group_leave(NULL);
+	assert_in_range(group.replication.changes.len, 1, sim.backlog / 4);
+	change_group_end(&group);
 	assert_int_equal(waited_edit(), 1);
 	assert_same(&sim, 0, 1, name);
 	assert_int_equal(stats_of(&sim, 0, 1).overruns, 0);
@@ -651,7 +651,7 @@ a_successor_takes_no_part_of_a_lost_group(void **state)
 	char names[4][9] = {
 	    DATABASE_1 "{a}0", DATABASE_1 "{a}1", DATABASE_1 "{a}2", DATABASE_1 "{a}3"};
 	struct buffer before = {0}, after = {0};
-	struct replicate_group group = {0};
+	struct change_group group = {0};
 	struct slice keys[4];
 
 	(void)state;
@@ -666,11 +666,11 @@ a_successor_takes_no_part_of_a_lost_group(void **state)
 		dump(&sim, 1, keys[i], &before);
 
 	(void)enter(0);
-	(void)replicate_group_enter(&group);
+	(void)change_group_enter(&group);
 	for (unsigned i = 0; i < 4; i++)
 		edit(&sim, 0, keys[i], i != 2, i == 2);
-	replicate_group_leave(NULL);
-	replicate_group_end(&group);
+	change_group_leave(NULL);
+	change_group_end(&group);
 	sim_turn(&sim, 0, 0);
 	sim_turn(&sim, 0, 1);
 	fail_over();

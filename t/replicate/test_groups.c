@@ -13,7 +13,7 @@
 struct family {
 	unsigned node, worker; /* of the open group */
 	bool is_open;
-	struct replicate_group group;
+	struct change_group group;
 	uint64_t states[STEPS + 2][MEMBERS]; /* sequence numbers at the primary, oldest first */
 	unsigned last, waited;               /* in STATES; replicas must have WAITED or later */
 	unsigned waits_for;                  /* likewise; 0 = WAIT is not in use */
@@ -98,7 +98,7 @@ commit(unsigned n)
 	struct replicate_worker *w = sim.nodes[f->node].workers[f->worker];
 
 	replicate_worker_enter(w);
-	replicate_group_end(&f->group);
+	change_group_end(&f->group);
 	f->is_open = false;
 	read_state(n, f->node, f->states[f->last + 1]);
 	if (memcmp(f->states[f->last], f->states[f->last + 1], sizeof(f->states[0])) == 0)
@@ -116,7 +116,7 @@ static void
 command(unsigned n)
 {
 	struct family *f = &families[n];
-	struct replicate_group *outer;
+	struct change_group *outer;
 
 	if (!f->is_open) {
 		f->node = sim_primary(&sim, member(n, 0));
@@ -125,10 +125,10 @@ command(unsigned n)
 	}
 	replicate_worker_enter(sim.nodes[f->node].workers[f->worker]);
 	replicate_track_writer(sim.nodes[f->node].workers[f->worker], 1 + n);
-	outer = replicate_group_enter(f->is_open ? &f->group : NULL);
+	outer = change_group_enter(f->is_open ? &f->group : NULL);
 	for (unsigned i = 0; i <= f->is_open && sim_is_primary(&sim, member(n, 0), f->node); i++)
 		change(f->node, member(n, below(MEMBERS)));
-	replicate_group_leave(outer);
+	change_group_leave(outer);
 	if (!f->is_open || below(2) == 0)
 		commit(n);
 }

@@ -26,15 +26,15 @@ apply(struct replica_session *session, struct released *m)
 	    .flags = m->flags & MESSAGE_RESYNC ? DATA_ANTI_ENTROPY : 0,
 	    .epoch = m->epoch};
 	struct applier *a = &session->receiver.applier;
-	struct journal_group *outer;
+	struct change_group *outer;
 	enum apply_result result;
 
 	replica_session_check_epoch(session, &origin);
 	a->applying = m->group;
-	outer = journal_group_enter(m->group != 0 ? &a->on_disk : NULL);
+	outer = change_group_enter(m->group != 0 ? &a->group : NULL);
 	result =
 	    m->is_fenced ? APPLY_REFUSED : apply_logged(session, &origin, &m->record, m->draft);
-	journal_group_leave(outer);
+	change_group_leave(outer);
 	structure_draft_free(&m->draft);
 	if (result == APPLY_REFUSED && !m->is_fenced && m->group != 0)
 		shortfall_note_torn(session, m->record.key);
@@ -54,7 +54,7 @@ end_group_if_applied(struct applier *a)
 	const struct queued *next = STAILQ_FIRST(&a->queue);
 
 	if (a->applying != (next != NULL ? next->message.group : a->arriving))
-		journal_group_end(&a->on_disk);
+		change_group_end(&a->group);
 }
 
 void

@@ -11,7 +11,7 @@
 
 #include <sys/queue.h>
 
-#include "server/journal/group.h"
+#include "items/group.h"
 #include "server/replicate/record.h"
 
 struct replica_session;
@@ -53,7 +53,7 @@ struct applier {
 	/* Releases of several messages are numbered from 1, and are groups of the journal. */
 	uint64_t groups;
 	uint64_t arriving, applying; /* 0 = none */
-	struct journal_group on_disk;
+	struct change_group group;
 };
 
 static inline bool

@@ -1,4 +1,4 @@
-/* server/replicate/edits/capture.c: see capture.h and group.h.
+/* server/replicate/edits/capture.c: see capture.h and items/group.h.
  *
  * A string without a hash tag needs no log even in a group. The backlog gets its key when the group
  * ends, and the stream sends the final value in one record.
@@ -30,8 +30,6 @@ struct grouped {
 	uint16_t nkey;
 	uint8_t reserve; /* enum reserve_access */
 };
-
-_Thread_local struct replicate_group *capture_group;
 
 /* ---------------------------------------------------------------- records */
 
@@ -95,7 +93,7 @@ log_change(struct replicate_worker *w, const struct store_mutation *m)
 /* Returns where C goes, or NULL if memory is out. A full group gets no more data, so a change can
  * replace the key's previous one. A script's loop would otherwise overflow memory and the log. */
 static char *
-place_change(struct replicate *r, struct replicate_group *g, const struct grouped *c)
+place_change(struct replicate *r, struct replication_part *g, const struct grouped *c)
 {
 	struct grouped previous;
 	size_t at;
@@ -118,7 +116,7 @@ place_change(struct replicate *r, struct replicate_group *g, const struct groupe
 }
 
 static bool
-begins_with(const struct replicate_group *g, const struct store_key *key)
+begins_with(const struct replication_part *g, const struct store_key *key)
 {
 	struct grouped first;
 
@@ -130,7 +128,7 @@ begins_with(const struct replicate_group *g, const struct store_key *key)
 /* Whether G only edits the tree of M, and a copy would be shorter. A copy has about half as many
  * bytes as the tree. */
 static bool
-outweighs_tree(const struct replicate_group *g, const struct store_mutation *m)
+outweighs_tree(const struct replication_part *g, const struct store_mutation *m)
 {
 	return g->changes.len >= LARGE_GROUP && !g->is_mixed && m->event == STORE_EVENT_SET &&
 	    structure_view_is_tree(m->view) && structure_view_bytes(m->view) / 2 < g->changes.len;
@@ -138,7 +136,7 @@ outweighs_tree(const struct replicate_group *g, const struct store_mutation *m)
 
 /* Forgets all changes of G but the last, which begins at LAST and has the same key. */
 static void
-keep_last(struct replicate *r, struct replicate_group *g, size_t last, uint64_t hash)
+keep_last(struct replicate *r, struct replication_part *g, size_t last, uint64_t hash)
 {
 	g->changes.len -= last;
 	memmove(g->changes.data, g->changes.data + last, g->changes.len);
@@ -148,7 +146,7 @@ keep_last(struct replicate *r, struct replicate_group *g, size_t last, uint64_t 
 
 /* A group enters its log in one step, and page faults would take most of that time. */
 static void
-prefault_log(struct replicate *r, struct replicate_group *g, uint32_t point)
+prefault_log(struct replicate *r, struct replication_part *g, uint32_t point)
 {
 	struct edit_log *log = &r->logs[edit_log_of(r, point)];
 
@@ -156,79 +154,6 @@ prefault_log(struct replicate *r, struct replicate_group *g, uint32_t point)
 	backlog_prefault(&log->entries, log->entries.head + g->prefaulted, PREFAULT_STEP);
 	lock_release(&log->lock);
 	g->prefaulted += PREFAULT_STEP;
-}
-
-/* False if memory is out. The change then goes out alone, and replicas repair the wrong order. */
-static bool
-group_add(struct replicate_worker *w, const struct store_mutation *m, bool is_ordered)
-{
-	struct replicate_group *g = capture_group;
-	struct replicate *r = w->replicate;
-	const uint64_t bit = UINT64_C(1) << (m->key->hash % 64);
-	struct grouped c = {.hash = m->key->hash,
-	    .seqno = m->event == STORE_EVENT_DELETE ? m->version : store_view_seqno(m->view),
-	    .nkey = m->key->len,
-	    .reserve = write_reserve_access};
-	struct description d;
-	const size_t pending = g->changes.len;
-	bool replaces_all = false;
-	char *to;
-
-	g->is_mixed = g->is_mixed || (pending > 0 && !begins_with(g, m->key));
-	if (is_ordered || (g->logged & bit)) {
-		describe_change(w, m, pending, &d);
-		if ((replaces_all = pending < edit_log_room(r) && outweighs_tree(g, m)))
-			describe_without_value(&d, RECORD_NOTICE);
-		c.size = (uint32_t)description_size(&d);
-		c.point = placement_point_cached(w, m->key);
-		g->logged |= bit;
-	}
-	if ((to = place_change(r, g, &c)) == NULL)
-		return false;
-	to = mempcpy(mempcpy(to, &c, sizeof(c)), m->key->data, c.nkey);
-	if (c.size != 0)
-		description_write(&d, to);
-	if (replaces_all)
-		keep_last(r, g, pending, c.hash);
-	else if (c.size != 0 && !g->is_mixed && pending >= g->prefaulted + PREFAULT_STEP)
-		prefault_log(r, g, c.point);
-	g->worker = w;
-	g->writer = w->writer;
-	return true;
-}
-
-bool
-capture_change(struct replicate_worker *w, const struct store_mutation *m)
-{
-	const bool is_ordered = capture_is_ordered(w, m->key, m->view);
-
-	if (!w->has_placement)
-		return false;
-	edit_logs_use(w->replicate);
-	if (capture_group != NULL && group_add(w, m, is_ordered))
-		return true;
-	if (is_ordered)
-		log_change(w, m);
-	return is_ordered;
-}
-
-struct replicate_group *
-replicate_group_enter(struct replicate_group *group)
-{
-	struct replicate_group *outer = capture_group;
-
-	if (outer == NULL && group != NULL) {
-		capture_group = group;
-		(void)journal_group_enter(&group->on_disk);
-	}
-	return outer;
-}
-
-void
-replicate_group_leave(struct replicate_group *outer)
-{
-	capture_group = outer;
-	journal_group_leave(outer != NULL ? &outer->on_disk : NULL);
 }
 
 /* The record of C lies behind KEY. */
@@ -283,20 +208,71 @@ commit(struct replicate_worker *w, struct slice changes)
 		(void)__atomic_sub_fetch(&r->grouped[c.hash % GROUPED_KEYS], 1, __ATOMIC_RELEASE);
 }
 
-void
-replicate_group_end(struct replicate_group *group)
+static void
+end_part(struct replication_part *g)
 {
-	struct replicate_worker *w = group->worker;
+	struct replicate_worker *w = g->worker;
+	const uint32_t writer = w->writer;
 
-	journal_group_end(&group->on_disk);
-	if (w != NULL) {
-		const uint32_t writer = w->writer;
+	w->writer = g->writer;
+	commit(w, buffer_bytes(&g->changes));
+	w->writer = writer;
+	tombstones_free(&g->latest);
+	buffer_fini(&g->changes);
+}
 
-		w->writer = group->writer;
-		commit(w, buffer_bytes(&group->changes));
-		w->writer = writer;
-		tombstones_free(&group->latest);
+/* False if memory is out. The change then goes out alone, and replicas repair the wrong order. */
+static bool
+group_add(struct replicate_worker *w, const struct store_mutation *m, bool is_ordered)
+{
+	struct replication_part *g = &change_group_current->replication;
+	struct replicate *r = w->replicate;
+	const uint64_t bit = UINT64_C(1) << (m->key->hash % 64);
+	struct grouped c = {.hash = m->key->hash,
+	    .seqno = m->event == STORE_EVENT_DELETE ? m->version : store_view_seqno(m->view),
+	    .nkey = m->key->len,
+	    .reserve = write_reserve_access};
+	struct description d;
+	const size_t pending = g->changes.len;
+	bool replaces_all = false;
+	char *to;
+
+	ASSERT(replicate_worker_is_own(w) && (g->worker == NULL || g->worker == w));
+	g->end = end_part;
+	g->worker = w;
+	g->is_mixed = g->is_mixed || (pending > 0 && !begins_with(g, m->key));
+	if (is_ordered || (g->logged & bit)) {
+		describe_change(w, m, pending, &d);
+		if ((replaces_all = pending < edit_log_room(r) && outweighs_tree(g, m)))
+			describe_without_value(&d, RECORD_NOTICE);
+		c.size = (uint32_t)description_size(&d);
+		c.point = placement_point_cached(w, m->key);
+		g->logged |= bit;
 	}
-	buffer_fini(&group->changes);
-	*group = (struct replicate_group){0};
+	if ((to = place_change(r, g, &c)) == NULL)
+		return false;
+	to = mempcpy(mempcpy(to, &c, sizeof(c)), m->key->data, c.nkey);
+	if (c.size != 0)
+		description_write(&d, to);
+	if (replaces_all)
+		keep_last(r, g, pending, c.hash);
+	else if (c.size != 0 && !g->is_mixed && pending >= g->prefaulted + PREFAULT_STEP)
+		prefault_log(r, g, c.point);
+	g->writer = w->writer;
+	return true;
+}
+
+bool
+capture_change(struct replicate_worker *w, const struct store_mutation *m)
+{
+	const bool is_ordered = capture_is_ordered(w, m->key, m->view);
+
+	if (!w->has_placement)
+		return false;
+	edit_logs_use(w->replicate);
+	if (change_group_current != NULL && group_add(w, m, is_ordered))
+		return true;
+	if (is_ordered)
+		log_change(w, m);
+	return is_ordered;
 }

@@ -3,13 +3,10 @@
 #ifndef SERVER_REPLICATE_EDITS_CAPTURE_H
 #define SERVER_REPLICATE_EDITS_CAPTURE_H
 
-#include "server/replicate/group.h"
+#include "items/group.h"
 #include "server/replicate/state.h"
 
 #define GROUPED_KEYS 65536u /* counters in struct replicate */
-
-/* The group that this thread has entered, or NULL. */
-extern _Thread_local struct replicate_group *capture_group;
 
 /* Whether every change of the item in VIEW, which may be NULL, goes through an edit log. */
 static inline bool

@@ -2,7 +2,7 @@
 #include "server/resp/types/transfer.h"
 
 #include "server/exec/count.h"
-#include "server/journal/group.h"
+#include "server/journal/journal.h"
 #include "server/resp/item.h"
 #include "server/resp/types/collection.h"
 #include "server/resp/types/zset/zset.h"

@@ -1,0 +1,73 @@
+/* items/group.h: changes that belong together.
+ *
+ * A transaction, script or sliced command collects its changes in a group while it has its keys
+ * locked. So does a replica that applies such changes. The store's observers see the thread's current
+ * group, and each keeps its state in its own part:
+ *
+ *  - The journal loads all changes of a group or none. So no other write may depend on them until the
+ *    group ends, and every group must end.
+ *  - A replica applies those of one key, or of one hash tag, all or not at all.
+ *
+ * One thread makes all calls for a group. A zeroed group is empty.
+ */
+#ifndef ITEMS_GROUP_H
+#define ITEMS_GROUP_H
+
+#include "base/buffer.h"
+
+struct store_key;
+
+/* An observer sets the END of its part at the first change. */
+struct journal_part {
+	void (*end)(struct journal_part *part);
+	struct journal *journal; /* NULL until the first record */
+	uint32_t id;
+	uint32_t *omitted; /* the counter that has this group, once a change got no record */
+	const struct store_key *source; /* of the move in progress */
+	uint64_t source_seqno;          /* 0 until SOURCE is deleted */
+};
+
+struct replication_part {
+	void (*end)(struct replication_part *part);
+	struct replicate_worker *worker;
+	struct buffer changes;
+	struct tombstones *latest; /* once it is full: the offset of each key's last change */
+	uint64_t logged;   /* a Bloom filter of the keys whose changes are for an edit log */
+	size_t prefaulted; /* bytes of CHANGES for which a log has memory ready */
+	uint32_t count;    /* of the changes */
+	bool is_mixed;     /* they have several keys */
+	uint32_t writer;
+};
+
+struct change_group {
+	struct journal_part journal;
+	struct replication_part replication;
+};
+
+/* The group that this thread has entered, or NULL. For observers. */
+extern _Thread_local struct change_group *change_group_current;
+
+/* The thread's changes between these calls belong to GROUP, except evictions and flushes. Pass the
+ * result of the first to the second. If they nest, the outer group gets the changes. GROUP may be
+ * NULL. */
+static inline struct change_group *
+change_group_enter(struct change_group *group)
+{
+	struct change_group *outer = change_group_current;
+
+	if (outer == NULL)
+		change_group_current = group;
+	return outer;
+}
+
+static inline void
+change_group_leave(struct change_group *outer)
+{
+	change_group_current = outer;
+}
+
+/* Ends the journal's part and then replication's, and empties GROUP. Call it before a key is unlocked,
+ * and before waiting for the disk or for replicas. */
+void change_group_end(struct change_group *group);
+
+#endif
