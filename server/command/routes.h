@@ -42,7 +42,17 @@ struct share_ops {
 	    const struct store_key *key, const struct store_view *view);
 };
 
+/* All that decides which keys this node executes commands for. */
+struct route_view {
+	uint64_t epoch;
+	const void *next;
+	uint8_t standing;
+	bool given;
+};
+
 struct command_routes {
+	struct route_view (*view)(const struct worker *w);
+
 	/* Speeds up PRIMARY for up to WORKER_BATCH keys. */
 	void (*prepare)(struct worker *w, const struct store_key *keys, unsigned n);
 
@@ -116,6 +126,19 @@ static inline const struct command_routes *
 command_routes(const struct worker *w)
 {
 	return w->server->cluster_hooks->routes;
+}
+
+static inline struct route_view
+route_view_of(const struct worker *w)
+{
+	return w->cluster != NULL ? command_routes(w)->view(w) : (struct route_view){0};
+}
+
+static inline bool
+route_view_equal(struct route_view a, struct route_view b)
+{
+	return a.epoch == b.epoch && a.next == b.next && a.standing == b.standing &&
+	    a.given == b.given;
 }
 
 /* Call this in a cluster before routing several KEYS. */

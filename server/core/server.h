@@ -52,6 +52,7 @@ struct store;
 struct store_key;
 struct tls;
 struct uploads;
+struct item_source;
 struct warm;
 struct watchers;
 struct worker;
@@ -223,9 +224,10 @@ struct server {
 	struct recent *recent;     /* the prefixes that were read lately */
 	struct uploads *uploads;   /* long values that wait for memory */
 	struct slow_log *slow;
-	struct push *push;     /* pub/sub */
-	uint32_t notify_flags; /* atomic: see server/push/notify.h */
-	uint64_t last_backup;  /* atomic: Unix time of the last `backup done`; 0 = none */
+	const struct item_source *source; /* by exec_use_source; NULL: the store has all items */
+	struct push *push;                /* pub/sub */
+	uint32_t notify_flags;            /* atomic: see server/push/notify.h */
+	uint64_t last_backup; /* atomic: Unix time of the last `backup done`; 0 = none */
 
 	/* resp, by resp_init; NULL: Redis clients are not recognised. */
 	struct resp_server *resp;

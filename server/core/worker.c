@@ -102,6 +102,7 @@ worker_free(struct worker **worker)
 	outq_source_fini(&w->source);
 	pool_fini(&w->pool);
 	hotkeys_fini(&w->hotkeys);
+	free(w->fetch_clients);
 	free(w->receive);
 	free(w->latencies);
 	free(w->slow);

@@ -115,6 +115,9 @@ struct worker {
 	struct worker_alarms alarms;
 	struct yield yield;
 
+	struct fetch_client **fetch_clients; /* by descriptor; server/exec/fetch_ahead.c */
+	size_t fetch_slots;
+
 	struct near_worker *near; /* server/near; NULL: this node keeps no cached copies */
 
 	struct program_worker *programs; /* server/resp/program; NULL until its first use */

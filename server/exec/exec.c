@@ -10,6 +10,7 @@
 #include "proto/reply.h"
 #include "server/command/authorize.h"
 #include "server/command/await.h"
+#include "server/command/fetch.h"
 #include "server/command/hold.h"
 #include "server/core/errand.h"
 #include "server/core/input_budget.h"
@@ -44,11 +45,14 @@ woken(struct worker *w)
 		w->server->pools_hooks->woken(w);
 	if (w->server->protocols[PROTOCOL_RESP] != NULL)
 		w->server->protocols[PROTOCOL_RESP]->woken(w);
+	if (w->server->source != NULL)
+		w->server->source->woken(w);
 }
 
 static void
 closed(struct conn *c)
 {
+	fetch_ahead_closed(c);
 	watch_closed(c);
 	slow_closed(c);
 	await_conn_closed(c);

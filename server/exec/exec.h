@@ -27,6 +27,9 @@
 bool exec_init(struct server *server);
 void exec_fini(struct server *server);
 
+/* Makes commands wait for SOURCE (server/command/fetch.h). Call it before any client connects. */
+void exec_use_source(struct server *server, const struct item_source *source);
+
 /* A second has passed for SERVER, a struct server. Any thread may call this between the two. */
 void exec_second(void *server);
 

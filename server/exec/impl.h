@@ -156,4 +156,7 @@ void rest_refuse(struct conn *c, const struct command *cmd, bool too_large);
 void begin_login(
     struct conn *c, const struct command *cmd, struct slice name, struct slice password);
 
+/* fetch_ahead.c: C is about to be freed. */
+void fetch_ahead_closed(struct conn *c);
+
 #endif

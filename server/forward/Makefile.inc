@@ -35,7 +35,7 @@ server_forward_libforward_a_SOURCES = \
 	server/forward/survey_round.c server/forward/survey_round.h \
 	server/forward/sync.c server/forward/sync.h \
 	server/forward/unavailable.c server/forward/unavailable.h \
-	server/forward/warming.c server/forward/warming.h \
+	server/forward/fetching.c server/forward/fetching.h \
 	server/forward/window.c \
 	server/forward/worker.c
 EXTRA_DIST += server/forward/README.md

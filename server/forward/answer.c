@@ -15,12 +15,12 @@
 #include "server/core/logins.h"
 #include "server/core/protocol.h"
 #include "server/forward/answer.h"
+#include "server/forward/fetching.h"
 #include "server/forward/impl.h"
 #include "server/forward/locked.h"
 #include "server/forward/origin.h"
 #include "server/forward/request.h"
 #include "server/forward/sync.h"
-#include "server/forward/warming.h"
 #include "server/link/sidecar.h"
 #include "server/replicate/replicate.h"
 #include "server/replicate/wait.h"
@@ -74,7 +74,7 @@ forward_link_closed(struct link *l)
 
 	remainders_free(l);
 	sync_link_closed(l);
-	warming_link_closed(l);
+	fetching_link_closed(l);
 	locked_link_closed(l);
 	if (a == NULL)
 		return;

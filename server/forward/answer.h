@@ -29,7 +29,7 @@ struct answerer {
 	uint32_t stream_count;
 	LIST_HEAD(, remainder) waiting[ANSWERER_CHAINS]; /* for credit; by the id of the question */
 
-	/* Frames that wait for the old pool, oldest first (warming.c). */
+	/* Frames that wait for the item source, oldest first (fetching.c). */
 	struct parked *parked, *last_parked;
 	size_t parked_bytes;
 

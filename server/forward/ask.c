@@ -11,6 +11,7 @@
 #include "base/assert.h"
 #include "server/command/await.h"
 #include "server/core/logins.h"
+#include "server/forward/fetching.h"
 #include "server/forward/impl.h"
 #include "server/forward/order.h"
 #include "server/forward/readers.h"
@@ -18,7 +19,6 @@
 #include "server/forward/route.h"
 #include "server/forward/sync.h"
 #include "server/forward/unavailable.h"
-#include "server/forward/warming.h"
 #include "server/link/write_tracking.h"
 #include "server/replicate/wait.h"
 #include "server/replicate/written_pools.h"
@@ -242,7 +242,7 @@ forward_ask_owner(struct forward *f, struct slice key)
 		forward_ask(f);
 		return NULL;
 	}
-	if (w->server->warm != NULL && warming_delays(f, key))
+	if (w->server->source != NULL && fetching_delays(f, key))
 		return NULL;
 	v = forward_inner(w, (enum protocol)c->protocol);
 	if (v == NULL) {

@@ -16,6 +16,7 @@
 #include "server/command/command.h"
 #include "server/core/protocol.h"
 #include "server/forward/answer.h"
+#include "server/forward/fetching.h"
 #include "server/forward/impl.h"
 #include "server/forward/kinds.h"
 #include "server/forward/order.h"
@@ -25,7 +26,6 @@
 #include "server/forward/route.h"
 #include "server/forward/sync.h"
 #include "server/forward/unavailable.h"
-#include "server/forward/warming.h"
 #include "server/link/sidecar.h"
 #include "server/replicate/wait.h"
 
@@ -403,15 +403,15 @@ key_again(struct keys_request *r, unsigned index, struct segment *slot, struct k
 	one->head.follows_write = r->head.follows_write;
 	/* One key that has moved fails a whole frame. The primary may still write the other keys. */
 	one->head.declined = r->head.declined && r->count == 1;
-	one->head.warming = r->head.warming; /* only a request for one key has it */
-	r->head.warming = NULL;
+	one->head.fetching = r->head.fetching; /* only a request for one key has it */
+	r->head.fetching = NULL;
 	/* It takes the place of R among the requests of C. */
 	LIST_REMOVE(&one->head, entry);
 	LIST_INSERT_AFTER(&r->head, &one->head, entry);
 	node = one->head.reads ? reader_again(&one->head, &key) : route(c->worker, &key, false);
 	if (node == ROUTE_LOCAL) {
-		if (c->worker->server->warm == NULL ||
-		    !warming_delays(&one->head, slice_of(key.data, key.len)))
+		if (c->worker->server->source == NULL ||
+		    !fetching_delays(&one->head, slice_of(key.data, key.len)))
 			answer_here(&one->head, &key, &asked);
 		return;
 	}

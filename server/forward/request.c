@@ -6,11 +6,11 @@
 #include "base/assert.h"
 #include "base/probes.h"
 #include "server/core/protocol.h"
+#include "server/forward/fetching.h"
 #include "server/forward/impl.h"
 #include "server/forward/order.h"
 #include "server/forward/request.h"
 #include "server/forward/sync.h"
-#include "server/forward/warming.h"
 #include "server/stats/pools.h"
 #include "slab/quota.h"
 
@@ -74,8 +74,8 @@ forward_release(struct forward *f)
 		forward_unhold(f);
 	if (unlikely(f->sync != NULL))
 		sync_cancel(f);
-	if (unlikely(f->warming != NULL))
-		warming_cancel(f);
+	if (unlikely(f->fetching != NULL))
+		fetching_cancel(f);
 	if (f->ops->free != NULL)
 		f->ops->free(f);
 	pool_release(&f->conn->worker->pool, (char *)f, f->capacity);

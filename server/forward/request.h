@@ -79,7 +79,7 @@ struct forward_name;
 struct forward_worker;
 struct shared_read;
 struct sync_hold;
-struct warming;
+struct fetching;
 
 enum forward_state {
 	FORWARD_IDLE,         /* it is being made, answered or freed; a flush also while it asks */
@@ -154,7 +154,7 @@ struct forward {
 	struct reply_to reply_to; /* for an outcome in place of the answer */
 
 	struct sync_hold *sync;     /* its reply waits for replicas (sync.h); NULL otherwise */
-	struct warming *warming;    /* it has asked the old pool (warming.h); NULL otherwise */
+	struct fetching *fetching;  /* it has asked the item source (fetching.h); NULL otherwise */
 	struct shared_read *shared; /* it leads or follows (shared_read.h); NULL otherwise */
 
 	/* See order.h. */

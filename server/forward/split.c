@@ -204,7 +204,17 @@ room(struct worker *w, const struct store_key *key, bool anywhere)
 	return reserve_room(w->cluster->replicate, key, anywhere);
 }
 
+static struct route_view
+view_of(const struct worker *w)
+{
+	const struct cluster_worker *cw = w->cluster;
+
+	return (struct route_view){
+	    topology_epoch(cw->topology), cw->next, (uint8_t)cw->standing, cw->given};
+}
+
 const struct command_routes forward_routes = {
+    .view = view_of,
     .prepare = route_prepare,
     .primary = route,
     .reader = other_reader,

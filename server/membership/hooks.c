@@ -8,10 +8,10 @@
 #include "server/core/server.h"
 #include "server/core/worker.h"
 #include "server/fanout/fanout.h"
+#include "server/forward/fetching.h"
 #include "server/forward/forward.h"
 #include "server/forward/keyspace.h"
 #include "server/forward/survey.h"
-#include "server/forward/warming.h"
 #include "server/grant/grant.h"
 #include "server/link/link.h"
 #include "server/membership/changes/halt.h"
@@ -178,11 +178,11 @@ static const struct link_hooks link_hooks = {
 	{
 	    [FRAME_PING] = replicate_on_ping,
 	    [FRAME_PONG] = replicate_on_pong,
-	    [FRAME_COMMAND] = forward_on_command,
-	    [FRAME_KEYS] = forward_on_keys,
-	    [FRAME_STREAM_BEGIN] = forward_on_stream,
-	    [FRAME_STREAM_DATA] = forward_on_stream,
-	    [FRAME_STREAM_END] = forward_on_stream,
+	    [FRAME_COMMAND] = forward_on_request,
+	    [FRAME_KEYS] = forward_on_request,
+	    [FRAME_STREAM_BEGIN] = forward_on_request,
+	    [FRAME_STREAM_DATA] = forward_on_request,
+	    [FRAME_STREAM_END] = forward_on_request,
 	    [FRAME_REPLY] = link_on_reply,
 	    [FRAME_FLUSH] = forward_on_flush,
 	    [FRAME_FLUSH_MARKS] = forward_on_flush_marks,
@@ -196,7 +196,7 @@ static const struct link_hooks link_hooks = {
 	    [FRAME_WANT] = replicate_on_frame,
 	    [FRAME_GONE] = replicate_on_frame,
 	    [FRAME_COMPARED] = replicate_on_frame,
-	    [FRAME_WAIT] = replicate_on_wait,
+	    [FRAME_WAIT] = forward_on_request,
 	    [FRAME_TOPOLOGY] = on_topology,
 	    [FRAME_STATS] = membership_on_stats,
 	    [FRAME_CREDIT] = forward_on_credit,
@@ -223,20 +223,6 @@ static const struct link_hooks link_hooks = {
     .dial = dial,
     .offer = offer,
 };
-
-/* With --warm-from, clients' requests first wait for the old pool. */
-static const struct link_hooks *
-warming_hooks(void)
-{
-	static const enum frame_type requests[] = {FRAME_COMMAND, FRAME_KEYS, FRAME_STREAM_BEGIN,
-	    FRAME_STREAM_DATA, FRAME_STREAM_END, FRAME_WAIT};
-	static struct link_hooks hooks;
-
-	hooks = link_hooks;
-	for (size_t i = 0; i < sizeof(requests) / sizeof(requests[0]); i++)
-		hooks.frames[requests[i]] = warming_on_request;
-	return &hooks;
-}
 
 /* ---------------------------------------------------------------- the server */
 
@@ -392,7 +378,7 @@ membership_join(struct cluster *cl, struct server *server)
 	ASSERT(server->worker_count == 0 || server->workers[0]->cluster == NULL);
 	cl->server = server;
 	grant_init(cl);
-	cl->hooks = server->settings->warm_from != NULL ? warming_hooks() : &link_hooks;
+	cl->hooks = &link_hooks;
 	cl->lease = votes_lease(server->settings);
 	server->cluster = cl;
 	server->cluster_hooks = &cluster_hooks;

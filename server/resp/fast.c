@@ -315,7 +315,7 @@ run_mget(struct conn *c, struct slice *input, const char *at, unsigned count)
 	struct plain_mget m;
 
 	m.count = count;
-	if (count > MGET_KEYS_MAX || w->cluster != NULL || w->server->warm != NULL ||
+	if (count > MGET_KEYS_MAX || w->cluster != NULL || w->server->source != NULL ||
 	    (notify_flags(w->server) & NOTIFY_CLASS_MISS) ||
 	    (at = mget_cut_keys(&m, resp_db(c), at, end)) == NULL)
 		return false;

@@ -223,7 +223,7 @@ run_at_once(const struct resp_call *call)
 	struct store_lock few[LOCKS_ON_STACK], *locks;
 	bool ran, tears;
 
-	if (resp_is_program(call) || n > PLAN_WHOLE_MAX || c->worker->server->warm != NULL ||
+	if (resp_is_program(call) || n > PLAN_WHOLE_MAX || c->worker->server->source != NULL ||
 	    ((call->row->flags & CMD_WRITE) && (!gate_is_open(c->worker) || !txn_may_start(c))))
 		return false;
 	if ((tears = can_tear(call)) && !txn_may_tear(c->worker))
@@ -320,11 +320,11 @@ reads_under_watch(const struct resp_call *call)
 	    !(call->row->flags & CMD_WRITE);
 }
 
-/* Only a transaction asks the old pool of --warm-from for keys other than a command's first. */
+/* Only a transaction asks the item source for keys other than a command's first. */
 static bool
 goes_one_by_one(const struct resp_call *call)
 {
-	return call->cmd->op == OP_RESP_MGET && call->conn->worker->server->warm == NULL &&
+	return call->cmd->op == OP_RESP_MGET && call->conn->worker->server->source == NULL &&
 	    !reads_under_watch(call) &&
 	    (resp_key_count(call) > PLAN_WHOLE_MAX || !is_one_group(call, resp_db(call->conn)));
 }

@@ -64,8 +64,7 @@ branch_init(
 static void
 unlock(struct branch *b)
 {
-	if (b->worker->server->warm != NULL)
-		warm_cancel(&b->warm);
+	fetch_cancel(b->worker, &b->fetch);
 	write_waiter_cancel(&b->secured);
 	change_group_end(&b->group);
 	key_wait_end(&b->further);
@@ -113,15 +112,6 @@ branch_answer(struct branch *b, enum verdict verdict)
 
 /* ---------------------------------------------------------------- may it have its keys? */
 
-static struct warm_view
-view_of(const struct cluster_worker *cw)
-{
-	return (struct warm_view){.epoch = topology_epoch(cw->topology),
-	    .next = cw->next,
-	    .standing = (uint8_t)cw->standing,
-	    .given = cw->given};
-}
-
 static bool
 are_local(const struct branch *b, struct slice keys)
 {
@@ -139,16 +129,14 @@ static bool
 owns_keys(struct branch *b)
 {
 	struct worker *w = b->worker;
-	struct warm_view now;
+	struct route_view now;
 
 	if (w->cluster == NULL)
 		return true;
 	if (worker_lease_has_ended(w))
 		return false;
-	now = view_of(w->cluster);
-	if (b->state != BRANCH_NEW && b->paused_at == 0 && now.epoch == b->view.epoch &&
-	    now.next == b->view.next && now.standing == b->view.standing &&
-	    now.given == b->view.given)
+	now = route_view_of(w);
+	if (b->state != BRANCH_NEW && b->paused_at == 0 && route_view_equal(now, b->view))
 		return true;
 	if (!are_local(b, b->keys))
 		return false;
@@ -522,29 +510,29 @@ lock_keys(struct branch *b)
 		counter_add(b->worker, lock_waits, !wait->claim.meets_holds);
 }
 
-/* --warm-from: the old pool is asked before the keys are locked, as it is before any command. */
+/* The item source is asked before the keys are locked, as it is before any command. */
 static void
-ask_old_pool(struct branch *b)
+ask_source(struct branch *b)
 {
 	struct slice keys = b->wanted;
 	struct branch_key k;
 
-	warm_begin(b->worker, &b->warm);
+	fetch_begin(b->worker, &b->fetch);
 	while (branch_take_name(&keys, &k))
 		if (!(k.use & USE_GUARD))
-			warm_ask(b->worker, &b->warm, slice_of(k.key.data, k.key.len),
-			    k.use & USE_WRITES ? WARM_FETCH | WARM_DROP : WARM_FETCH);
-	warm_submit(b->worker);
+			fetch_ask(b->worker, &b->fetch, slice_of(k.key.data, k.key.len),
+			    k.use & USE_WRITES ? FETCH_ITEM | FETCH_DROP : FETCH_ITEM);
+	fetch_submit(b->worker);
 }
 
 static void
-on_old_pool(struct warm_wait *wait)
+on_source(struct fetch_wait *wait)
 {
-	struct branch *b = (void *)((char *)wait - offsetof(struct branch, warm));
+	struct branch *b = (void *)((char *)wait - offsetof(struct branch, fetch));
 
-	if (!warm_waits(wait) && !warm_is_current(b->worker, wait))
-		ask_old_pool(b);
-	if (warm_waits(wait))
+	if (!fetch_waits(wait) && !fetch_is_current(b->worker, wait))
+		ask_source(b);
+	if (fetch_waits(wait))
 		return;
 	if (wait->refused)
 		branch_answer(b, VERDICT_NOT_INVALIDATED);
@@ -568,13 +556,13 @@ begin(struct branch *b)
 	}
 	b->state = BRANCH_WAITING;
 	b->begun = b->worker->cluster != NULL ? link_now(b->worker) : 0;
-	if (b->worker->server->warm == NULL) {
+	if (b->worker->server->source == NULL) {
 		lock_keys(b);
 		return;
 	}
-	b->warm.done = on_old_pool;
-	ask_old_pool(b);
-	on_old_pool(&b->warm);
+	b->fetch.done = on_source;
+	ask_source(b);
+	on_source(&b->fetch);
 }
 
 static void

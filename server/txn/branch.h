@@ -24,12 +24,12 @@
 #include "base/buffer.h"
 #include "items/group.h"
 #include "server/command/await.h"
+#include "server/command/fetch.h"
 #include "server/command/hold.h"
 #include "server/command/outcome.h"
 #include "server/forward/origin.h"
 #include "server/txn/budget.h"
 #include "server/txn/txn.h"
-#include "server/warm/warm.h"
 
 /* No limit drops a reply of up to so many bytes, such as that of most writes. */
 #define SHORT_REPLY_MAX 128u
@@ -73,7 +73,7 @@ enum outcome_kind verdict_outcome(enum verdict verdict);
 
 enum branch_state {
 	BRANCH_NEW,
-	BRANCH_WAITING, /* for the old pool or its keys */
+	BRANCH_WAITING, /* for the item source or its keys */
 	BRANCH_HOLDING, /* it has its keys, and has answered */
 	BRANCH_RUNNING, /* it has its keys, and steps to execute */
 	BRANCH_HOSTING, /* it waits for the transaction that it hosts */
@@ -130,8 +130,8 @@ struct branch {
 	unsigned uses; /* of those */
 	struct change_group group;
 	struct write_waiter secured;
-	struct warm_wait warm;
-	struct warm_view view; /* by which its keys were last found to be this node's */
+	struct fetch_wait fetch;
+	struct route_view view; /* by which its keys were last found to be this node's */
 	struct buffer first, later;
 	struct slice keys, steps; /* in these two */
 	struct origin origin;

@@ -1,6 +1,5 @@
 noinst_LIBRARIES += server/warm/libwarm.a
 server_warm_libwarm_a_SOURCES = \
-	server/warm/clients.c \
 	server/warm/impl.h \
 	server/warm/peers.c \
 	server/warm/reply.c server/warm/reply.h \

@@ -10,7 +10,7 @@
 #include "base/lock.h"
 #include "cluster/sharding.h"
 #include "net/resolve.h"
-#include "server/core/server.h"
+#include "server/command/fetch.h"
 #include "server/warm/trust.h"
 #include "server/warm/warm.h"
 #include "slab/flush.h"
@@ -20,8 +20,8 @@ struct evbuffer;
 struct event;
 struct event_base;
 struct stats_sink;
-struct warm_client;
 struct warm_peers;
+struct warm_ticket;
 
 /* This key on an old server shows that Ringcache has been warming from it. */
 #define WARM_MARKER "ringcache:warm"
@@ -94,8 +94,6 @@ struct warm_worker {
 	/* For the worker alone. */
 	struct warm_ops outbox;
 	LIST_HEAD(, warm_ticket) held; /* until a stop is settled */
-	struct warm_client **clients;  /* by descriptor */
-	size_t client_slots;
 	size_t tickets;
 	bool drained; /* it is not counted in warm->undrained */
 
@@ -122,10 +120,7 @@ struct warm {
 	struct warm_source *sources;
 	struct warm_worker *workers;
 	unsigned count, worker_count;
-	char *state_file;                   /* NULL: there is none */
-	struct conn_handler commands, keys; /* what clients.c wraps */
-	const struct front_hooks *front;
-	struct front_hooks own_front;
+	char *state_file; /* NULL: there is none */
 
 	/* For the thread alone, while it runs. */
 	pthread_t thread;
@@ -155,6 +150,8 @@ void warm_wake(struct warm *warm, unsigned worker);
 const char *warm_reason_text(enum trust_reason reason);
 
 /* ---------------------------------------------------------------- ticket.c */
+
+extern const struct item_source warm_item_source;
 
 /* NULL if memory is out. */
 struct warm_op *warm_op_new(enum op_kind kind, struct slice key);
@@ -197,9 +194,7 @@ void warm_thread_fini(struct warm *warm);
 /* Wakes the thread. Any thread. */
 void warm_ring(struct warm *warm);
 
-/* ---------------------------------------------------------------- clients.c, peers.c, stats.c */
-
-void warm_clients_wrap(struct warm *warm);
+/* ---------------------------------------------------------------- peers.c, stats.c */
 
 struct warm_peers *warm_peers_new(void);
 void warm_peers_free(struct warm_peers **peers);

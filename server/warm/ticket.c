@@ -9,14 +9,13 @@
 #include "base/key_name.h"
 #include "base/monotonic.h"
 #include "proto/base64.h"
-#include "server/command/routes.h"
 #include "server/core/worker.h"
 #include "server/link/cluster.h"
 #include "server/warm/impl.h"
 
 /* The requests of one wait. It belongs to the worker that asks, and outlives a cancelled wait. */
 struct warm_ticket {
-	struct warm_wait *wait; /* NULL: cancelled */
+	struct fetch_wait *wait; /* NULL: cancelled */
 	unsigned pending;
 	struct warm_ops failed; /* invalidations whose stop is not settled */
 	LIST_ENTRY(warm_ticket) entry;
@@ -42,69 +41,6 @@ is_primary(struct worker *w, const struct store_key *key)
 
 /* ---------------------------------------------------------------- asking */
 
-static bool
-replaces_any_item(const struct command *cmd)
-{
-	const struct command_info *info = &command_infos[cmd->op];
-
-	if (!(info->flags & CMD_SET))
-		return false;
-	if (info->surface == SURFACE_META || info->surface == SURFACE_REST)
-		return cmd->meta.mode == 'S' && !(cmd->meta.flags & META_FLAG('C'));
-	return info->surface != SURFACE_BINARY || cmd->cas == 0;
-}
-
-unsigned
-warm_needs(enum parse_result result, const struct command *cmd, const struct parse_error *error)
-{
-	if (result == PARSE_ERROR)
-		return error->too_large && error->drop_key ? WARM_DROP : 0;
-	if (result == PARSE_MORE || !(command_infos[cmd->op].flags & (CMD_KEY | CMD_KEYS)))
-		return 0;
-	if (command_infos[cmd->op].surface == SURFACE_RESP &&
-	    (cmd->resp.queued || cmd->resp.keyless))
-		return 0;
-	if (command_only_reads(cmd))
-		return WARM_FETCH;
-	return replaces_any_item(cmd) ? WARM_DROP : WARM_FETCH | WARM_DROP;
-}
-
-static struct warm_view
-view_of(const struct worker *w)
-{
-	const struct cluster_worker *cw = w->cluster;
-
-	if (cw == NULL)
-		return (struct warm_view){.users = w->users};
-	return (struct warm_view){
-	    epoch_of(w), cw->next, w->users, (uint8_t)cw->standing, cw->given};
-}
-
-bool
-warm_is_current(const struct worker *w, const struct warm_wait *wait)
-{
-	const struct warm_view now = view_of(w), *then = &wait->view;
-
-	return now.epoch == then->epoch && now.next == then->next && now.users == then->users &&
-	    now.standing == then->standing && now.given == then->given;
-}
-
-void
-warm_cancel(struct warm_wait *wait)
-{
-	if (wait->ticket != NULL)
-		wait->ticket->wait = NULL;
-	wait->ticket = NULL;
-}
-
-void
-warm_begin(struct worker *w, struct warm_wait *wait)
-{
-	warm_cancel(wait);
-	wait->view = view_of(w);
-	wait->held = wait->refused = false;
-}
-
 struct warm_op *
 warm_op_new(enum op_kind kind, struct slice key)
 {
@@ -119,23 +55,23 @@ warm_op_new(enum op_kind kind, struct slice key)
 
 /* False if memory is out. */
 static bool
-queue(struct worker *w, struct warm_wait *wait, enum op_kind kind, const struct store_key *key,
+queue(struct worker *w, struct fetch_wait *wait, enum op_kind kind, const struct store_key *key,
     unsigned source)
 {
 	const struct warm *warm = w->server->warm;
 	struct warm_op *op = warm_op_new(kind, slice_of(key->data, key->len));
+	struct warm_ticket *t = wait->ticket;
 
-	if (op != NULL && wait->ticket == NULL &&
-	    (wait->ticket = calloc(1, sizeof(*wait->ticket))) != NULL) {
-		wait->ticket->wait = wait;
-		STAILQ_INIT(&wait->ticket->failed);
+	if (op != NULL && t == NULL && (t = wait->ticket = calloc(1, sizeof(*t))) != NULL) {
+		t->wait = wait;
+		STAILQ_INIT(&t->failed);
 		part_of(w)->tickets++;
 	}
-	if (op == NULL || wait->ticket == NULL) {
+	if (op == NULL || t == NULL) {
 		free(op);
 		return false;
 	}
-	op->ticket = wait->ticket;
+	op->ticket = t;
 	op->ticket->pending++;
 	op->source = source;
 	op->home = (uint32_t)(key->hash % warm->worker_count);
@@ -167,32 +103,29 @@ is_exempt(struct slice key)
 	    (BASE64_ENCODED_LEN(key.len) > PROTO_KEY_MAX && warm_key_is_binary(key));
 }
 
-void
-warm_ask(struct worker *w, struct warm_wait *wait, struct slice name, unsigned needs)
+static void
+ask(struct worker *w, struct fetch_wait *wait, const struct store_key *key, unsigned needs)
 {
+	const struct slice name = slice_of(key->data, key->len);
 	const struct warm *warm = w->server->warm;
 	const struct warm_source *s;
-	struct store_key key;
 
-	if (needs == 0 || is_exempt(name))
+	if (is_exempt(name))
 		return;
-	key = store_key(w->store, name.ptr, name.len);
-	if (!is_primary(w, &key))
-		return;
-	if ((needs & WARM_FETCH) && has_item(w, &key))
-		needs &= ~(unsigned)WARM_FETCH;
+	if ((needs & FETCH_ITEM) && has_item(w, key))
+		needs &= ~(unsigned)FETCH_ITEM;
 	if (needs == 0)
 		return;
 	s = &warm->sources[sharding_server(warm->pool, name)];
-	if ((needs & WARM_FETCH) && !load_relaxed(&s->down) &&
+	if ((needs & FETCH_ITEM) && !load_relaxed(&s->down) &&
 	    trust_phase(load_relaxed(&s->state)) != TRUST_STOPPED)
-		(void)queue(w, wait, OP_KIND_FETCH, &key, s->index);
-	if ((needs & WARM_DROP) && !queue(w, wait, OP_KIND_DROP, &key, s->index))
+		(void)queue(w, wait, OP_KIND_FETCH, key, s->index);
+	if ((needs & FETCH_DROP) && !queue(w, wait, OP_KIND_DROP, key, s->index))
 		wait->refused = true;
 }
 
-void
-warm_submit(struct worker *w)
+static void
+submit(struct worker *w)
 {
 	struct warm *warm = w->server->warm;
 	bool first;
@@ -206,6 +139,14 @@ warm_submit(struct worker *w)
 	if (first)
 		warm_ring(warm);
 }
+
+static void
+cancel(void *ticket)
+{
+	((struct warm_ticket *)ticket)->wait = NULL;
+}
+
+const struct item_source warm_item_source = {ask, submit, cancel, warm_tick};
 
 /* ---------------------------------------------------------------- storing a value */
 
@@ -294,12 +235,13 @@ ticket_free(struct warm_ticket *t)
 static void
 ticket_end(struct worker *w, struct warm_ticket *t)
 {
-	struct warm_wait *wait = t->wait;
+	struct fetch_wait *wait = t->wait;
 
 	part_of(w)->tickets--;
 	ticket_free(t);
 	if (wait == NULL)
 		return;
+	ASSERT(fetch_waits(wait));
 	wait->ticket = NULL;
 	wait->done(wait);
 }

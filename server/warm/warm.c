@@ -10,6 +10,7 @@
 #include "base/log.h"
 #include "base/monotonic.h"
 #include "server/core/worker.h"
+#include "server/exec/exec.h"
 #include "server/link/cluster.h"
 #include "server/warm/impl.h"
 
@@ -249,8 +250,6 @@ static void
 release(struct warm *warm)
 {
 	warm_tickets_fini(warm);
-	for (unsigned i = 0; i < warm->worker_count; i++)
-		free(warm->workers[i].clients);
 	warm_peers_free(&warm->peers);
 	sharding_free(&warm->pool);
 	free(warm->state_file);
@@ -281,7 +280,7 @@ warm_new(struct server *server, char error[SETTINGS_ERROR_MAX])
 	}
 	server->warm = warm;
 	server->warm_hooks = &hooks;
-	warm_clients_wrap(warm);
+	exec_use_source(server, &warm_item_source);
 	lock_take(&warm->lock);
 	warm_commit(warm);
 	return true;
@@ -321,9 +320,7 @@ warm_free(struct server *server)
 
 	warm_thread_fini(warm);
 	record_stop(warm);
-	server->front = warm->front;
-	server->handlers[CONN_COMMANDS] = warm->commands;
-	server->handlers[CONN_KEYS] = warm->keys;
+	server->source = NULL;
 	server->warm = NULL;
 	release(warm);
 }

@@ -114,6 +114,8 @@ for path in house.files(house.CODE, {".c", ".h"}):
             house.find(path, number, f"{own} must not use {name}")
         if is_neutral and re.fullmatch(FRONT_END, name):
             house.find(path, number, f'"{name}" belongs to one protocol')
+        if name == "server/warm/warm.h" and own == "server" and layer_of(path.parts) in ("forward", "txn", "resp"):
+            house.find(path, number, f'"{name}" bypasses server/command/fetch.h')
     for number, line in house.code_lines(path) if is_neutral else ():
         if OF_A_PROTOCOL.search(line):
             house.find(path, number, "names a protocol or one of its commands")

@@ -1,7 +1,8 @@
-/* server/forward/warming.c: see warming.h. */
-#include "server/forward/warming.h"
+/* server/forward/fetching.c: see fetching.h. */
+#include "server/forward/fetching.h"
 
 #include "base/assert.h"
+#include "server/command/fetch.h"
 #include "server/command/keys.h"
 #include "server/core/protocol.h"
 #include "server/forward/answer.h"
@@ -9,7 +10,6 @@
 #include "server/forward/origin.h"
 #include "server/forward/request.h"
 #include "server/replicate/wait.h"
-#include "server/warm/warm.h"
 
 /* A link is not read while its parked frames take more memory. The second limit applies while the
  * first frame waits for the peers' reports, because these arrive behind the peers' requests. */
@@ -17,15 +17,15 @@
 #define PARKED_HELD_MAX ((size_t)256 << 20)
 
 struct parked {
-	struct warm_wait wait; /* the first member */
+	struct fetch_wait wait; /* the first member */
 	struct parked *next;
 	struct link *link;
 	struct frame frame;
 	char body[];
 };
 
-struct warming {
-	struct warm_wait wait; /* the first member */
+struct fetching {
+	struct fetch_wait wait; /* the first member */
 	struct worker *worker;
 };
 
@@ -33,7 +33,7 @@ struct warming {
 
 /* A malformed frame needs nothing here: its handler rejects it. */
 static void
-ask_for_command(struct worker *w, struct warm_wait *wait, uint8_t flags, struct slice body)
+ask_for_command(struct worker *w, struct fetch_wait *wait, uint8_t flags, struct slice body)
 {
 	enum parse_result result;
 	struct parse_error error;
@@ -53,22 +53,22 @@ ask_for_command(struct worker *w, struct warm_wait *wait, uint8_t flags, struct 
 	if (result == PARSE_MORE && protocol_of(v)->parse_head != NULL &&
 	    protocol_of(v)->parse_head(v, body, &cmd))
 		result = PARSE_STREAM;
-	if ((needs = warm_needs(result, &cmd, &error)) != 0)
-		warm_ask(w, wait, cmd.key, needs);
+	if ((needs = fetch_needs(result, &cmd, &error)) != 0)
+		fetch_ask(w, wait, cmd.key, needs);
 }
 
 static void
-ask_for_keys(struct worker *w, struct warm_wait *wait, struct slice body)
+ask_for_keys(struct worker *w, struct fetch_wait *wait, struct slice body)
 {
 	struct keys_body keys;
-	unsigned needs = WARM_DROP;
+	unsigned needs = FETCH_DROP;
 
 	if (!keys_body_read(w, body, &keys))
 		return;
 	if (!keys.unlink)
-		needs = keys_only_read(keys.op) ? WARM_FETCH : WARM_FETCH | WARM_DROP;
+		needs = keys_only_read(keys.op) ? FETCH_ITEM : FETCH_ITEM | FETCH_DROP;
 	for (unsigned i = 0; i < keys.count; i++)
-		warm_ask(w, wait, keys_body_next(&keys), needs);
+		fetch_ask(w, wait, keys_body_next(&keys), needs);
 }
 
 static void
@@ -77,7 +77,7 @@ ask(struct parked *p)
 	struct worker *w = link_worker(p->link);
 	struct slice body = p->frame.body;
 
-	warm_begin(w, &p->wait);
+	fetch_begin(w, &p->wait);
 	if (p->frame.type == FRAME_KEYS) {
 		ask_for_keys(w, &p->wait, body);
 	} else if (p->frame.type == FRAME_COMMAND) {
@@ -86,7 +86,7 @@ ask(struct parked *p)
 		slice_advance(&body, sizeof(uint64_t));
 		ask_for_command(w, &p->wait, p->frame.flags, body);
 	}
-	warm_submit(w);
+	fetch_submit(w);
 }
 
 /* ---------------------------------------------------------------- parked frames */
@@ -97,25 +97,24 @@ conn_of(const struct link *l)
 	return (struct conn *)(uintptr_t)link_conn(l);
 }
 
+static ALWAYS_INLINE bool
+dispatch(struct link *l, const struct frame *frame)
+{
+	if (likely(frame->type == FRAME_COMMAND))
+		return forward_on_command(l, frame);
+	if (frame->type == FRAME_KEYS)
+		return forward_on_keys(l, frame);
+	return (frame->type == FRAME_WAIT ? replicate_on_wait : forward_on_stream)(l, frame);
+}
+
 /* A refused stream is not begun, so its last frame is refused. */
 static bool
 execute(const struct parked *p)
 {
-	if (p->wait.refused) {
-		if (p->frame.type != FRAME_STREAM_BEGIN)
-			reply_flags(p->link, p->frame.id, FORWARD_REFUSES);
-		return true;
-	}
-	switch (p->frame.type) {
-	case FRAME_COMMAND:
-		return forward_on_command(p->link, &p->frame);
-	case FRAME_KEYS:
-		return forward_on_keys(p->link, &p->frame);
-	case FRAME_WAIT:
-		return replicate_on_wait(p->link, &p->frame);
-	default:
-		return forward_on_stream(p->link, &p->frame);
-	}
+	ASSERT(!fetch_waits(&p->wait));
+	if (p->wait.refused && p->frame.type != FRAME_STREAM_BEGIN)
+		reply_flags(p->link, p->frame.id, FORWARD_REFUSES);
+	return p->wait.refused || dispatch(p->link, &p->frame);
 }
 
 static void
@@ -125,7 +124,7 @@ free_first(struct answerer *a)
 
 	a->parked = p->next;
 	a->parked_bytes -= sizeof(*p) + p->frame.body.len;
-	warm_cancel(&p->wait);
+	fetch_cancel(link_worker(p->link), &p->wait);
 	free(p);
 }
 
@@ -137,14 +136,14 @@ unpark(struct link *l)
 	struct worker *w = link_worker(l);
 	bool good = true;
 
-	while (good && a->parked != NULL && !warm_waits(&a->parked->wait)) {
-		if (warm_is_current(w, &a->parked->wait)) {
+	while (good && a->parked != NULL && !fetch_waits(&a->parked->wait)) {
+		if (fetch_is_current(w, &a->parked->wait)) {
 			good = execute(a->parked);
 			free_first(a);
 			continue;
 		}
 		for (struct parked *p = a->parked; p != NULL; p = p->next)
-			if (!warm_is_current(w, &p->wait))
+			if (!fetch_is_current(w, &p->wait))
 				ask(p);
 	}
 	conn_pause(conn_of(l),
@@ -154,7 +153,7 @@ unpark(struct link *l)
 }
 
 static void
-on_parked_done(struct warm_wait *wait)
+on_parked_done(struct fetch_wait *wait)
 {
 	struct link *l = ((struct parked *)wait)->link;
 
@@ -166,8 +165,8 @@ on_parked_done(struct warm_wait *wait)
 		link_break(l, "received an unexpected frame");
 }
 
-bool
-warming_on_request(struct link *l, const struct frame *frame)
+static __attribute__((noinline)) bool
+park(struct link *l, const struct frame *frame)
 {
 	struct answerer *a = answerer_make(l);
 	struct parked *p = a != NULL ? malloc(sizeof(*p) + frame->body.len) : NULL;
@@ -185,8 +184,14 @@ warming_on_request(struct link *l, const struct frame *frame)
 	return unpark(l);
 }
 
+bool
+forward_on_request(struct link *l, const struct frame *frame)
+{
+	return likely(link_worker(l)->server->source == NULL) ? dispatch(l, frame) : park(l, frame);
+}
+
 void
-warming_link_closed(struct link *l)
+fetching_link_closed(struct link *l)
 {
 	struct answerer *a = answerer_of(l);
 
@@ -197,9 +202,9 @@ warming_link_closed(struct link *l)
 /* ---------------------------------------------------------------- retries on this node */
 
 static void
-on_retry_done(struct warm_wait *wait)
+on_retry_done(struct fetch_wait *wait)
 {
-	forward_work_retries(((struct warming *)wait)->worker, true);
+	forward_work_retries(((struct fetching *)wait)->worker, true);
 }
 
 static void
@@ -207,40 +212,40 @@ ask_for_retry(struct forward *f, struct slice key)
 {
 	struct worker *w = f->conn->worker;
 
-	f->warming->worker = w;
-	f->warming->wait.done = on_retry_done;
-	warm_begin(w, &f->warming->wait);
-	warm_ask(w, &f->warming->wait, key, f->reads ? WARM_FETCH : WARM_FETCH | WARM_DROP);
-	warm_submit(w);
+	f->fetching->worker = w;
+	f->fetching->wait.done = on_retry_done;
+	fetch_begin(w, &f->fetching->wait);
+	fetch_ask(w, &f->fetching->wait, key, f->reads ? FETCH_ITEM : FETCH_ITEM | FETCH_DROP);
+	fetch_submit(w);
 }
 
 bool
-warming_delays(struct forward *f, struct slice key)
+fetching_delays(struct forward *f, struct slice key)
 {
 	struct worker *w = f->conn->worker;
-	const bool first = f->warming == NULL;
+	const bool first = f->fetching == NULL;
 
 	if (f->late)
 		return false;
-	if (first && (f->warming = calloc(1, sizeof(*f->warming))) == NULL) {
+	if (first && (f->fetching = calloc(1, sizeof(*f->fetching))) == NULL) {
 		forward_fail_later(f, OUTCOME_NO_MEMORY);
 		return true;
 	}
 	if (first)
 		f->deadline = link_now(w) + forward_patience(w);
-	if (first || !warm_is_current(w, &f->warming->wait))
+	if (first || !fetch_is_current(w, &f->fetching->wait))
 		ask_for_retry(f, key);
-	if (warm_waits(&f->warming->wait))
+	if (fetch_waits(&f->fetching->wait))
 		forward_retry_later(f, f->reads ? OUTCOME_PEER_SILENT : OUTCOME_NOT_INVALIDATED);
-	else if (f->warming->wait.refused)
+	else if (f->fetching->wait.refused)
 		forward_fail_later(f, OUTCOME_NOT_INVALIDATED);
 	return f->state != FORWARD_IDLE;
 }
 
 void
-warming_cancel(struct forward *f)
+fetching_cancel(struct forward *f)
 {
-	warm_cancel(&f->warming->wait);
-	free(f->warming);
-	f->warming = NULL;
+	fetch_cancel(f->fetching->worker, &f->fetching->wait);
+	free(f->fetching);
+	f->fetching = NULL;
 }

@@ -1,6 +1,6 @@
-/* server/warm/clients.c: delays a client's commands until the old pool has answered for their keys.
+/* server/exec/fetch_ahead.c: delays a client's commands until the item source has answered for their keys.
  *
- * It wraps the front end's handlers of CONN_COMMANDS and CONN_KEYS. It parses ahead and asks for
+ * It precedes the front end's handlers of CONN_COMMANDS and CONN_KEYS. It parses ahead and asks for
  * many keys at once, so a pipeline shares one round trip. The front end sees only cleared input:
  *
  *	set a 0 0 1\r\nx\r\nget b c d ... y z\r\nget e\r\n
@@ -13,19 +13,22 @@
 
 #include "base/assert.h"
 #include "server/command/authorize.h"
+#include "server/command/fetch.h"
 #include "server/command/outcome.h"
 #include "server/core/logins.h"
 #include "server/core/protocol.h"
 #include "server/core/worker.h"
-#include "server/warm/impl.h"
+#include "server/exec/exec.h"
+#include "server/exec/impl.h"
+#include "server/exec/step.h"
 
 /* One look ahead ends after this many keys. It asks for at most as many of one multi-get. */
 #define KEYS_AHEAD 128u
 
 static_assert(KEYS_AHEAD > WORKER_KEYS, "a step of a multi-get takes only keys that are asked for");
 
-struct warm_client {
-	struct warm_wait wait; /* the first member */
+struct fetch_client {
+	struct fetch_wait wait; /* the first member */
 	struct conn *conn;
 	size_t cleared, asked; /* bytes of the input */
 	bool invalid;          /* CLEARED stands for one request that is malformed or incomplete */
@@ -35,9 +38,9 @@ struct warm_client {
 /* ---------------------------------------------------------------- a connection's state */
 
 static void
-on_done(struct warm_wait *wait)
+on_done(struct fetch_wait *wait)
 {
-	struct conn *c = ((struct warm_client *)wait)->conn;
+	struct conn *c = ((struct fetch_client *)wait)->conn;
 
 	conn_pause(c, false);
 	if (c->state != CONN_CLOSING)
@@ -46,67 +49,65 @@ on_done(struct warm_wait *wait)
 }
 
 static bool
-make_room(struct warm_worker *ww, size_t slots)
+make_room(struct worker *w, size_t slots)
 {
-	struct warm_client **clients = reallocarray(ww->clients, slots, sizeof(void *));
+	struct fetch_client **clients = reallocarray(w->fetch_clients, slots, sizeof(void *));
 
 	if (clients == NULL)
 		return false;
-	memset(clients + ww->client_slots, 0, (slots - ww->client_slots) * sizeof(void *));
-	ww->clients = clients;
-	ww->client_slots = slots;
+	memset(clients + w->fetch_slots, 0, (slots - w->fetch_slots) * sizeof(void *));
+	w->fetch_clients = clients;
+	w->fetch_slots = slots;
 	return true;
 }
 
 /* If memory is out, closes C and returns NULL. */
-static struct warm_client *
+static struct fetch_client *
 client_of(struct conn *c)
 {
-	struct warm_worker *ww = &c->worker->server->warm->workers[c->worker->id];
+	struct worker *w = c->worker;
 	const size_t fd = (size_t)c->fd;
 
-	ASSERT(c->fd >= 0);
-	if ((fd >= ww->client_slots && !make_room(ww, 2 * fd + 1)) ||
-	    (ww->clients[fd] == NULL &&
-		(ww->clients[fd] = calloc(1, sizeof(struct warm_client))) == NULL)) {
+	ASSERT(worker_is_own(w) && c->fd >= 0);
+	if ((fd >= w->fetch_slots && !make_room(w, 2 * fd + 1)) ||
+	    (w->fetch_clients[fd] == NULL &&
+		(w->fetch_clients[fd] = calloc(1, sizeof(struct fetch_client))) == NULL)) {
 		conn_close(c, CONN_ERROR);
 		return NULL;
 	}
-	ww->clients[fd]->conn = c;
-	ww->clients[fd]->wait.done = on_done;
-	return ww->clients[fd];
+	w->fetch_clients[fd]->conn = c;
+	w->fetch_clients[fd]->wait.done = on_done;
+	return w->fetch_clients[fd];
 }
 
-static void
-on_closed(struct conn *c)
+void
+fetch_ahead_closed(struct conn *c)
 {
-	const struct warm *warm = c->worker->server->warm;
-	const struct warm_worker *ww = &warm->workers[c->worker->id];
+	struct worker *w = c->worker;
 	const size_t fd = (size_t)c->fd;
 
-	if (fd < ww->client_slots && ww->clients[fd] != NULL) {
-		warm_cancel(&ww->clients[fd]->wait);
-		free(ww->clients[fd]);
-		ww->clients[fd] = NULL;
+	if (fd < w->fetch_slots && w->fetch_clients[fd] != NULL) {
+		fetch_cancel(w, &w->fetch_clients[fd]->wait);
+		free(w->fetch_clients[fd]);
+		w->fetch_clients[fd] = NULL;
 	}
-	warm->front->closed(c);
 }
 
 /* ---------------------------------------------------------------- looking ahead */
 
-/* A client must not reach a key in the old pool that it may not reach here. */
+/* A client must not reach a key in the source that it may not reach here. */
 static void
-ask(struct warm_client *cl, struct slice key, unsigned needs, unsigned groups)
+ask(struct fetch_client *cl, struct slice key, unsigned needs, unsigned groups)
 {
 	const struct conn *c = cl->conn;
 
 	if (authorize_client(c, demand_of_key(groups, &key)).kind == AUTH_PERMITTED)
-		warm_ask(c->worker, &cl->wait, key, needs);
+		fetch_ask(c->worker, &cl->wait, key, needs);
 }
 
 /* Asks for the first of *KEYS and takes them off. Returns how many. */
 static unsigned
-ask_keys(struct warm_client *cl, struct slice *keys, unsigned needs, unsigned groups)
+ask_keys(struct fetch_client *cl, struct slice *keys, unsigned needs, unsigned groups)
 {
 	struct slice key;
 	unsigned n = 0;
@@ -119,14 +120,14 @@ ask_keys(struct warm_client *cl, struct slice *keys, unsigned needs, unsigned gr
 /* Clears the next command of INPUT. Returns how many keys it has, or KEYS_AHEAD if what follows
  * must not be looked at before the command has been executed. */
 static unsigned
-look_at_command(struct warm_client *cl, struct slice input)
+look_at_command(struct fetch_client *cl, struct slice input)
 {
 	struct conn *c = cl->conn;
 	struct parse_error error;
 	struct command cmd;
 	const enum parse_result result = protocol_of(c)->parse(
 	    c, slice_of(input.ptr + cl->cleared, input.len - cl->cleared), &cmd, &error);
-	const unsigned needs = warm_needs(result, &cmd, &error);
+	const unsigned needs = fetch_needs(result, &cmd, &error);
 	unsigned n = 1;
 
 	cl->invalid = cl->cleared == 0 && (result == PARSE_ERROR || result == PARSE_MORE);
@@ -146,18 +147,18 @@ look_at_command(struct warm_client *cl, struct slice input)
 }
 
 static void
-look_ahead(struct warm_client *cl, struct slice input)
+look_ahead(struct fetch_client *cl, struct slice input)
 {
-	warm_begin(cl->conn->worker, &cl->wait);
+	fetch_begin(cl->conn->worker, &cl->wait);
 	cl->cleared = 0;
 	for (unsigned keys = 0; keys < KEYS_AHEAD && cl->cleared < input.len;)
 		keys += look_at_command(cl, input);
-	warm_submit(cl->conn->worker);
+	fetch_submit(cl->conn->worker);
 }
 
 /* Asks for more of KEYS, the rest of a multi-get, if the next step would outrun the requests. */
 static void
-look_at_keys(struct warm_client *cl, struct slice keys)
+look_at_keys(struct fetch_client *cl, struct slice keys)
 {
 	const struct conn *c = cl->conn;
 	const bool writes = command_infos[c->keys.op].flags & CMD_WRITE;
@@ -169,22 +170,26 @@ look_at_keys(struct warm_client *cl, struct slice keys)
 	if (keys.len - rest.len <= cl->asked)
 		return;
 	rest = slice_of(keys.ptr + cl->asked, keys.len - cl->asked);
-	(void)ask_keys(cl, &rest, writes ? WARM_FETCH | WARM_DROP : WARM_FETCH, 0);
+	(void)ask_keys(cl, &rest, writes ? FETCH_ITEM | FETCH_DROP : FETCH_ITEM, 0);
 	cl->asked = keys.len - rest.len;
-	warm_submit(c->worker);
+	fetch_submit(c->worker);
 }
 
 /* ---------------------------------------------------------------- executing */
 
 /* Lets HANDLER take from the first LEN bytes of INPUT. */
 static bool
-run(struct warm_client *cl, const struct conn_handler *handler, struct slice *input, size_t len)
+run(struct fetch_client *cl, bool (*handler)(struct conn *, struct slice *), struct slice *input,
+    size_t len)
 {
 	struct conn *c = cl->conn;
 	struct slice window = {input->ptr, len};
-	const bool more = handler->input(c, &window);
-	const size_t used = len - window.len;
+	bool more;
+	size_t used;
 
+	ASSERT(!fetch_waits(&cl->wait) && len <= input->len);
+	more = handler(c, &window);
+	used = len - window.len;
 	slice_advance(input, used);
 	cl->cleared = used < cl->cleared && !cl->invalid ? cl->cleared - used : 0;
 	cl->asked = used < cl->asked ? cl->asked - used : 0;
@@ -201,7 +206,7 @@ reply_refusal(struct conn *c, struct reply_to to)
 
 /* Refuses the first command of INPUT, which is the only one that is cleared. */
 static bool
-refuse(struct warm_client *cl, struct slice *input)
+refuse(struct fetch_client *cl, struct slice *input)
 {
 	struct conn *c = cl->conn;
 	struct parse_error error;
@@ -218,24 +223,24 @@ refuse(struct warm_client *cl, struct slice *input)
 }
 
 static bool
-pauses(struct warm_client *cl)
+pauses(struct fetch_client *cl)
 {
-	if (warm_waits(&cl->wait))
+	if (fetch_waits(&cl->wait))
 		conn_pause(cl->conn, true);
-	return warm_waits(&cl->wait);
+	return fetch_waits(&cl->wait);
 }
 
 static bool
 step_commands(struct conn *c, struct slice *input)
 {
-	const struct conn_handler *handler = &c->worker->server->warm->commands;
-	struct warm_client *cl;
+	struct fetch_client *cl;
 
 	if (c->inner || input->len == 0)
-		return handler->input(c, input);
+		return exec_step_commands(c, input);
 	if ((cl = client_of(c)) == NULL)
 		return true;
-	if (!warm_waits(&cl->wait) && (cl->cleared == 0 || !warm_is_current(c->worker, &cl->wait)))
+	if (!fetch_waits(&cl->wait) &&
+	    (cl->cleared == 0 || !fetch_is_current(c->worker, &cl->wait)))
 		look_ahead(cl, *input);
 	if (pauses(cl))
 		return false;
@@ -247,23 +252,22 @@ step_commands(struct conn *c, struct slice *input)
 		return true;
 	}
 	cl->single = false;
-	return run(cl, handler, input, cl->invalid ? input->len : cl->cleared);
+	return run(cl, exec_step_commands, input, cl->invalid ? input->len : cl->cleared);
 }
 
 static bool
 step_keys(struct conn *c, struct slice *input)
 {
-	const struct conn_handler *handler = &c->worker->server->warm->keys;
-	struct warm_client *cl;
+	struct fetch_client *cl;
 
 	if (c->inner)
-		return handler->input(c, input);
+		return exec_step_keys(c, input);
 	if ((cl = client_of(c)) == NULL)
 		return true;
 	if (pauses(cl))
 		return false;
-	if (!warm_is_current(c->worker, &cl->wait)) {
-		warm_begin(c->worker, &cl->wait);
+	if (!fetch_is_current(c->worker, &cl->wait)) {
+		fetch_begin(c->worker, &cl->wait);
 		cl->cleared = cl->asked = 0;
 	}
 	if (!c->keys.failed && !cl->wait.refused)
@@ -274,29 +278,13 @@ step_keys(struct conn *c, struct slice *input)
 		reply_refusal(c, (struct reply_to){.op = c->keys.op});
 		c->keys.failed = true;
 	}
-	return run(cl, handler, input, input->len);
-}
-
-static void
-on_woken(struct worker *w)
-{
-	w->server->warm->front->woken(w);
-	warm_peers_turn(w);
-	warm_collect(w);
+	return run(cl, exec_step_keys, input, input->len);
 }
 
 void
-warm_clients_wrap(struct warm *warm)
+exec_use_source(struct server *server, const struct item_source *source)
 {
-	struct server *server = warm->server;
-
-	warm->commands = server->handlers[CONN_COMMANDS];
-	warm->keys = server->handlers[CONN_KEYS];
+	server->source = source;
 	server->handlers[CONN_COMMANDS].input = step_commands;
 	server->handlers[CONN_KEYS].input = step_keys;
-	warm->front = server->front;
-	warm->own_front = *server->front;
-	warm->own_front.closed = on_closed;
-	warm->own_front.woken = on_woken;
-	server->front = &warm->own_front;
 }
