@@ -43,6 +43,7 @@ include t/membership/Makefile.inc
 include t/replicate/Makefile.inc
 include t/grant/Makefile.inc
 include t/near/Makefile.inc
+include t/items/Makefile.inc
 include t/forward/Makefile.inc
 include t/resp/Makefile.inc
 include t/types/Makefile.inc
@@ -130,7 +131,7 @@ check-quick:
 
 # Scripts that kill, pause or partition nodes, or start many clusters. A sanitizer slows the nodes
 # enough to cause unplanned failovers, so only script/test long runs these under one.
-FAULT_PATTERNS = t/forward/% t/keeper/% t/link/% t/membership/% t/replicate/% t/upgrade/% \
+FAULT_PATTERNS = t/forward/% t/items/% t/keeper/% t/link/% t/membership/% t/replicate/% t/upgrade/% \
 	t/cli/test_audit.py t/clients/elasticache.py t/clients/ring_clients.py t/command/confirm.py t/command/sync_always.py \
 	t/http/activity.py t/resp/items.py t/ringctl/backup_cluster.py t/ringctl/databases.py t/ringctl/test_jobs.py \
 	t/ringctl/shutdown.py t/ringctl/test_ringctl.py t/ringctl/test_top.py t/stats/slow.py t/tls/credentials.py t/tls/peers.py \
