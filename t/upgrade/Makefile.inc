@@ -14,8 +14,10 @@ SCRIPT_TESTS += \
 	t/upgrade/rolling.py \
 	t/upgrade/rolling_failover.py \
 	t/upgrade/rolling_redis.py \
+	t/upgrade/samples.py \
 	t/upgrade/settings.py \
 	t/upgrade/sidecar.py \
+	t/upgrade/stored_samples.py \
 	t/upgrade/zones.py
 
 # These require release 0.1.0.
@@ -27,4 +29,5 @@ FULL_ONLY_TESTS += \
 EXTRA_DIST += \
 	t/upgrade/memory_file_4.xz \
 	t/upgrade/redis_items.py \
-	t/upgrade/release.py
+	t/upgrade/release.py \
+	t/upgrade/samples-0.3.0.tar.xz
