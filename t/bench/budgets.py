@@ -29,10 +29,11 @@ TUNABLES = "glibc.cpu.x86_rep_movsb_threshold=0x40000000:glibc.cpu.x86_rep_stosb
 
 def count(build, directory):
     counts = {}
-    for setup, protocol in itertools.product(("single", "forwarded"), ("text", "resp")):
+    for setup, protocol in itertools.product(("single", "forwarded", "journaled"), ("text", "resp")):
         command = ["valgrind", "-q", "--tool=callgrind", "--collect-atstart=no", f"--callgrind-out-file={directory}/dump",
                    f"{build}/t/bench/counted", setup, protocol]
-        subprocess.run(command, env={"PATH": os.environ["PATH"], "GLIBC_TUNABLES": TUNABLES}, check=True)
+        with tempfile.TemporaryDirectory() as data:
+            subprocess.run(command, cwd=data, env={"PATH": os.environ["PATH"], "GLIBC_TUNABLES": TUNABLES}, check=True)
         for dump in sorted(Path(directory).glob("dump.*")):
             text = dump.read_text(errors="replace")
             workload, keys = re.search(r"Client Request: (\S+) (\d+)", text).groups()
@@ -68,7 +69,7 @@ def main():
     if options.keep:
         os.makedirs(options.keep, exist_ok=True)
     with tempfile.TemporaryDirectory() as directory:
-        counts = count(options.build, options.keep or directory)
+        counts = count(os.path.abspath(options.build), os.path.abspath(options.keep or directory))
     if options.write:
         BUDGETS.write_text(HEADER + "".join(f"{name:32}{number:6.0f}\n" for name, number in counts.items()))
     compare(counts)

@@ -3,10 +3,14 @@
  * All nodes run in one thread, without sockets and on a virtual clock, so the batches are the same
  * on every machine. Each workload ends with a dump named "WORKLOAD KEYS". The count includes the
  * copies that stand in for sockets, but not the clients.
+ *
+ * The setup "journaled" writes its log to the directory "journal", and finally loads it. Its workloads
+ * include the steps of the writer and the syncer, but no snapshot.
  */
 #include <stdarg.h>
 #include <valgrind/callgrind.h>
 
+#include "server/journal/impl.h"
 #include "server/near/near.h"
 #include "server/resp/resp.h"
 #include "t/grant/leased.h"
@@ -21,17 +25,22 @@
 #define TICK_MS      20u
 #define SETTLE_TICKS 100u
 #define TURNS_MAX    1000u
+#define MEMORY       ((size_t)64 << 20)
 
 static const struct workload {
 	const char *name;
-	enum { GET, SET } kind;
+	enum { GET, SET, HSET, EXEC } kind;
 	unsigned depth, multi, value_size;
+	unsigned hashes; /* HSET divides KEYS fields among so many keys */
 } workloads[] = {
-    {"set-depth32", SET, 32, 1, 32}, /* the first one fills the cache */
-    {"get-depth32", GET, 32, 1, 32},
-    {"get-nopipe", GET, 1, 1, 32},
-    {"get-multi50", GET, 1, 50, 32},
-    {"set-1k-depth16", SET, 16, 1, 1024},
+    {"set-depth32", SET, 32, 1, 32, 0}, /* the first one fills the cache */
+    {"get-depth32", GET, 32, 1, 32, 0},
+    {"get-nopipe", GET, 1, 1, 32, 0},
+    {"get-multi50", GET, 1, 50, 32, 0},
+    {"set-1k-depth16", SET, 16, 1, 1024, 0},
+    {"hset-packed", HSET, 32, 1, 32, 384},
+    {"hset-tree", HSET, 32, 1, 32, 8},
+    {"multi-2-sets", EXEC, 1, 2, 32, 0},
 };
 
 struct client {
@@ -44,8 +53,11 @@ struct run {
 	struct nodes nodes; /* with a count of 0, the first machine is a standalone server */
 	struct client clients[CLIENTS];
 	bool resp, cached;
+	bool is_counting;        /* the workload has written each key once */
+	struct journal *journal; /* or NULL */
 	char keys[KEYS][KEY_SIZE + 1];
-	unsigned sent; /* keys */
+	unsigned sent;   /* keys */
+	unsigned writes; /* of all workloads */
 };
 
 /* Replaces the function of libc, because the sampling of hot keys depends on the time. */
@@ -58,6 +70,13 @@ clock_gettime(clockid_t clock, struct timespec *now)
 	now->tv_sec = START_TIME + (time_t)(us / 1000000);
 	now->tv_nsec = (long)(us % 1000000 * 1000);
 	return 0;
+}
+
+/* On another thread than its worker's, replication would copy a whole structure for each edit. */
+static void
+enter_worker(const struct worker *w)
+{
+	replicate_current = w->cluster != NULL ? w->cluster->replicate : NULL;
 }
 
 static void
@@ -81,11 +100,15 @@ deliver(struct wire *wire, struct conn *to)
 static void
 cluster_turn(struct nodes *ns)
 {
-	for (unsigned i = 0; i < ns->count; i++)
+	for (unsigned i = 0; i < ns->count; i++) {
+		enter_worker(node_worker(ns, i));
 		node_turn(ns, i);
+	}
 	for (struct wire *wire = ns->wires; wire < ns->wires + ns->wire_count; wire++) {
+		enter_worker(wire->from->worker);
 		while (conn_want(wire->from) & CONN_WANT_OUTPUT)
 			(void)machine_take(wire->from, &wire->bytes, SIZE_MAX);
+		enter_worker(wire->to->worker);
 		deliver(wire, wire->to);
 		memory_serve(wire->to);
 	}
@@ -94,13 +117,18 @@ cluster_turn(struct nodes *ns)
 static void
 serve(struct run *r)
 {
+	enter_worker(r->clients[0].conn->worker);
 	CALLGRIND_TOGGLE_COLLECT;
 	for (struct client *c = r->clients; c < r->clients + CLIENTS; c++)
 		deliver(&c->requests, c->conn);
 	cluster_turn(&r->nodes); /* the requests */
 	cluster_turn(&r->nodes); /* the answers */
+	enter_worker(r->clients[0].conn->worker);
 	for (struct client *c = r->clients; c < r->clients + CLIENTS; c++)
 		machine_settle(c->conn, &c->replies, SIZE_MAX);
+	while (r->journal != NULL && (writer_step(r->journal) || syncer_step(r->journal)))
+		continue;
+	replicate_current = NULL;
 	CALLGRIND_TOGGLE_COLLECT;
 }
 
@@ -171,6 +199,50 @@ add_resp(struct run *r, struct client *c, const struct workload *w)
 	}
 }
 
+/* Each write changes the value of its field. */
+static void
+add_hset(struct run *r, struct client *c, const struct workload *w)
+{
+	const unsigned number = r->sent;
+	const char *field = next_key(r);
+	const int size = (int)w->value_size;
+
+	add(&c->requests.bytes, "*4\r\n$4\r\nHSET\r\n$%u\r\n%s\r\n$%u\r\n%s\r\n$%d\r\n%*u\r\n",
+	    KEY_SIZE, r->keys[number % w->hashes], KEY_SIZE, field, size, size, r->writes + number);
+	add(&c->expected, ":%d\r\n", !r->is_counting);
+}
+
+static void
+add_transaction(struct run *r, struct client *c, const struct workload *w)
+{
+	const int size = (int)w->value_size;
+
+	add(&c->requests.bytes, "*1\r\n$5\r\nMULTI\r\n");
+	add(&c->expected, "+OK\r\n");
+	for (unsigned i = 0; i < w->multi; i++) {
+		const char *key = next_key(r);
+
+		add(&c->requests.bytes, "*3\r\n$3\r\nSET\r\n$%u\r\n%s\r\n$%d\r\n%*s\r\n", KEY_SIZE,
+		    key, size, size, key);
+		add(&c->expected, "+QUEUED\r\n");
+	}
+	add(&c->requests.bytes, "*1\r\n$4\r\nEXEC\r\n");
+	add(&c->expected, "*%u\r\n", w->multi);
+	for (unsigned i = 0; i < w->multi; i++)
+		add(&c->expected, "+OK\r\n");
+}
+
+static void
+add_request(struct run *r, struct client *c, const struct workload *w)
+{
+	if (w->kind == HSET)
+		add_hset(r, c, w);
+	else if (w->kind == EXEC)
+		add_transaction(r, c, w);
+	else
+		(r->resp ? add_resp : add_text)(r, c, w);
+}
+
 static void
 await_replies(struct run *r, struct client *c)
 {
@@ -189,7 +261,7 @@ load(struct run *r, const struct workload *w, unsigned keys)
 	for (r->sent = 0; r->sent < keys;) {
 		for (struct client *c = r->clients; c < r->clients + CLIENTS; c++)
 			for (unsigned i = 0; i < w->depth; i++)
-				(r->resp ? add_resp : add_text)(r, c, w);
+				add_request(r, c, w);
 		for (struct client *c = r->clients; c < r->clients + CLIENTS; c++)
 			await_replies(r, c);
 		/* Time passes, so that replication sends what it has gathered. */
@@ -198,21 +270,36 @@ load(struct run *r, const struct workload *w, unsigned keys)
 			near_tick(node_worker(&r->nodes, 0));
 		store_thread_quiescent();
 	}
+	r->writes += w->kind != GET ? r->sent : 0;
 }
 
-/* In a cluster, the clients' node is the primary of none of the keys. */
+/* In a cluster, the clients' node is the primary of none of the keys. If they ALTERNATE, two
+ * consecutive keys have different primaries. */
 static void
-choose_keys(struct run *r)
+choose_keys(struct run *r, char prefix, bool alternate)
 {
 	const struct topology *t = r->nodes.nodes[0].cluster.topology;
 
 	for (unsigned number = 0, count = 0; count < KEYS; number++) {
 		uint32_t point;
 
-		(void)snprintf(r->keys[count], KEY_SIZE + 1, "k%0*u", (int)KEY_SIZE - 1, number);
+		(void)snprintf(
+		    r->keys[count], KEY_SIZE + 1, "%c%0*u", prefix, (int)KEY_SIZE - 1, number);
 		point = ring_hash_key(RING_NATIVE, slice_of(r->keys[count], KEY_SIZE));
-		count += t == NULL || ring_owner(topology_ring(t), point) != 0;
+		if (t == NULL)
+			count++;
+		else if (alternate)
+			count += ring_owner(topology_ring(t), point) == 1 + count % 2;
+		else
+			count += ring_owner(topology_ring(t), point) != 0;
 	}
+}
+
+static void
+settle(struct run *r)
+{
+	for (unsigned i = 0; i < SETTLE_TICKS; i++)
+		nodes_turn(&r->nodes, TICK_MS);
 }
 
 static void
@@ -225,16 +312,15 @@ run_init(struct run *r, bool forwarded, bool resp)
 		r->nodes.replicas = 1;
 		nodes_init(&r->nodes, NODES, (struct random_state){1});
 	} else {
-		machine_init(first, (size_t)64 << 20);
+		machine_init(first, MEMORY);
 		first->worker->driver = &memory_driver;
 	}
 	for (unsigned i = 0; i == 0 || i < r->nodes.count; i++)
 		ASSERT(resp_init(&r->nodes.nodes[i].m.server));
-	for (unsigned i = 0; i < SETTLE_TICKS; i++)
-		nodes_turn(&r->nodes, TICK_MS);
+	settle(r);
 	for (struct client *c = r->clients; c < r->clients + CLIENTS; c++)
 		c->conn = machine_conn(first);
-	choose_keys(r);
+	choose_keys(r, 'k', false);
 }
 
 /* Fills the near cache of the clients' node with all keys. */
@@ -253,28 +339,101 @@ cache_keys(struct run *r)
 	load(r, &workloads[2], 2 * KEYS);
 }
 
+static struct journal *
+open_journal(void)
+{
+	const struct journal_options options = {.directory = "journal", .memory_limit = MEMORY};
+	char error[JOURNAL_ERROR_MAX];
+	struct journal *j = journal_open(&options, error);
+
+	if (j == NULL)
+		panic("%s", error);
+	return j;
+}
+
+static void
+start_journal(struct run *r)
+{
+	struct server *server = &r->nodes.nodes[0].m.server;
+
+	server->journal = r->journal = open_journal();
+	ASSERT(!journal_exists(r->journal));
+	ASSERT(journal_load(r->journal, server->store, NULL, NULL) == 0);
+}
+
+static void
+dump(const char *workload, unsigned keys)
+{
+	char name[64];
+
+	(void)snprintf(name, sizeof(name), "%s %u", workload, keys);
+	CALLGRIND_DUMP_STATS_AT(name);
+}
+
+/* Loads the log of all workloads into a new store. Each write counts as a key. */
+static void
+count_journal_load(struct run *r)
+{
+	static struct machine restarted;
+	int result;
+
+	ASSERT(journal_state(r->journal) == JOURNAL_OK);
+	journal_close(&r->journal);
+	store_thread_leave();
+	machine_init(&restarted, MEMORY);
+	r->journal = open_journal();
+	CALLGRIND_ZERO_STATS;
+	CALLGRIND_TOGGLE_COLLECT;
+	result = journal_load(r->journal, restarted.server.store, NULL, NULL);
+	CALLGRIND_TOGGLE_COLLECT;
+	ASSERT(result == 0 && journal_loaded(r->journal)->complete);
+	ASSERT(journal_loaded(r->journal)->items >= KEYS);
+	dump("load", r->writes);
+}
+
+static bool
+has_workload(const struct run *r, const struct workload *w)
+{
+	if (w->kind == GET)
+		return r->journal == NULL;
+	return !r->cached && (w->kind == SET || r->resp);
+}
+
 int
 main(int argc, char **argv)
 {
 	static struct run run;
+	bool journaled;
 
 	if (argc != 3) {
-		(void)fprintf(stderr, "usage: counted single|forwarded|cached text|resp\n");
+		(void)fprintf(
+		    stderr, "usage: counted single|journaled|forwarded|cached text|resp\n");
 		return 2;
 	}
-	run_init(&run, strcmp(argv[1], "single") != 0, strcmp(argv[2], "resp") == 0);
+	journaled = strcmp(argv[1], "journaled") == 0;
+	run_init(&run, !journaled && strcmp(argv[1], "single") != 0, strcmp(argv[2], "resp") == 0);
+	if (journaled)
+		start_journal(&run);
 	if ((run.cached = strcmp(argv[1], "cached") == 0))
 		cache_keys(&run);
 	for (size_t i = 0; i < sizeof(workloads) / sizeof(workloads[0]); i++) {
-		char name[64];
+		const struct workload *w = &workloads[i];
 
-		if (run.cached && workloads[i].kind == SET)
+		if (!has_workload(&run, w))
 			continue;
-		load(&run, &workloads[i], KEYS);
+		if (w->kind == HSET || w->kind == EXEC)
+			choose_keys(&run, (char)('A' + i), w->kind == EXEC);
+		run.is_counting = false;
+		load(&run, w, KEYS);
+		/* A replica gets edits only after its copy of the tree is complete. */
+		if (w->kind == HSET)
+			settle(&run);
+		run.is_counting = true;
 		CALLGRIND_ZERO_STATS;
-		load(&run, &workloads[i], COUNTED_KEYS);
-		(void)snprintf(name, sizeof(name), "%s %u", workloads[i].name, run.sent);
-		CALLGRIND_DUMP_STATS_AT(name);
+		load(&run, w, COUNTED_KEYS);
+		dump(w->name, run.sent);
 	}
+	if (journaled)
+		count_journal_load(&run);
 	return 0;
 }
