@@ -3,6 +3,7 @@ t/resp/%: LDADD = $(LIBS_MEMBERSHIP) $(TEST_LIBS)
 CRITERION_UNIT += \
 	t/resp/test_connection \
 	t/resp/test_notify \
+	t/resp/test_source \
 	t/resp/test_parse \
 	t/resp/test_pubsub
 
