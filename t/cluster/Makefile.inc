@@ -21,7 +21,8 @@ UNIT += t/cluster/test_ring_libmemcached
 endif
 endif
 
-CRITERION_UNIT += t/cluster/test_backup_reader t/cluster/test_key_encode t/cluster/test_md5_lanes
+CRITERION_UNIT += t/cluster/test_backup_reader t/cluster/test_key_encode t/cluster/test_md5_lanes \
+	t/cluster/test_ranges
 SCRIPT_TESTS += t/cluster/nutcracker.py
 
 EXTRA_DIST += t/cluster/nodes.h

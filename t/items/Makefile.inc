@@ -1,5 +1,9 @@
-# Sample items on every path between processes.
+t/items/%: LDADD = $(LIBS_ITEMS) $(TEST_LIBS)
 
+CRITERION_UNIT += t/items/test_scan
+t_items_test_scan_LDFLAGS = $(FAILURES_LDFLAGS)
+
+# Sample items on every path between processes.
 SCRIPT_TESTS += \
 	t/items/cached_base64.py \
 	t/items/samples.py

@@ -4,6 +4,7 @@ CRITERION_UNIT += \
 	t/journal/test_aside \
 	t/journal/test_crashes \
 	t/journal/test_durable \
+	t/journal/test_failures \
 	t/journal/test_full \
 	t/journal/test_groups \
 	t/journal/test_journal \
@@ -15,6 +16,8 @@ JOURNAL_RIG = t/journal/rig.c t/journal/rig.h t/journal/sim_disk.c t/journal/sim
 t_journal_test_aside_LDFLAGS = $(AM_LDFLAGS) -Wl,--wrap=fstatvfs
 t_journal_test_crashes_SOURCES = t/journal/test_crashes.c $(JOURNAL_RIG)
 t_journal_test_durable_SOURCES = t/journal/test_durable.c $(JOURNAL_RIG)
+t_journal_test_failures_SOURCES = t/journal/test_failures.c $(JOURNAL_RIG)
+t_journal_test_failures_LDFLAGS = $(FAILURES_LDFLAGS) -Wl,--wrap=replay_block
 t_journal_test_full_SOURCES = t/journal/test_full.c $(JOURNAL_RIG)
 t_journal_test_groups_SOURCES = t/journal/test_groups.c $(JOURNAL_RIG)
 t_journal_test_groups_LDFLAGS = $(AM_LDFLAGS) -Wl,--wrap=journal_append

@@ -45,3 +45,7 @@ EXTRA_DIST += \
 	t/lib/voting.py \
 	t/lib/votinglab.py \
 	t/lib/web.py
+
+EXTRA_DIST += t/lib/failures.h
+FAILURES_LDFLAGS = $(AM_LDFLAGS) \
+	-Wl,--wrap=malloc,--wrap=calloc,--wrap=realloc,--wrap=chunk_alloc,--wrap=chunk_alloc_node

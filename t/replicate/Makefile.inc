@@ -8,12 +8,14 @@ UNIT += \
 	t/replicate/test_converge \
 	t/replicate/test_durable \
 	t/replicate/test_edits \
+	t/replicate/test_failures \
 	t/replicate/test_groups \
 	t/replicate/test_heat \
 	t/replicate/test_pace \
 	t/replicate/test_record \
 	t/replicate/test_replicate \
 	t/replicate/test_tracking
+t_replicate_test_failures_LDFLAGS = $(FAILURES_LDFLAGS)
 endif
 
 # These scripts run real clusters.

@@ -1,0 +1,40 @@
+/* t/lib/failures.h: makes one allocation of the heap or of the store fail, or all from that one on.
+ * Link the test with $(FAILURES_LDFLAGS). One file of a program includes this header. */
+#ifndef T_LIB_FAILURES_H
+#define T_LIB_FAILURES_H
+
+#include <stdbool.h>
+#include <stdint.h>
+#include <stdlib.h>
+
+static struct {
+	bool is_armed;  /* only then do allocations count */
+	bool persists;  /* later ones fail too */
+	unsigned first; /* that fails, from 1 */
+	unsigned count; /* so far; below FIRST if nothing has failed */
+} failures;
+
+static inline bool
+allocation_fails(void)
+{
+	if (!failures.is_armed)
+		return false;
+	return ++failures.count == failures.first ||
+	    (failures.persists && failures.count > failures.first);
+}
+
+#define FAILING(type, name, parameters, arguments)                                                 \
+	type real_##name parameters __asm__("__real_" #name);                                      \
+	type wrap_##name parameters __asm__("__wrap_" #name);                                      \
+	type wrap_##name parameters                                                                \
+	{                                                                                          \
+		return allocation_fails() ? 0 : real_##name arguments;                             \
+	}
+
+FAILING(void *, malloc, (size_t n), (n))
+FAILING(void *, calloc, (size_t count, size_t n), (count, n))
+FAILING(void *, realloc, (void *old, size_t n), (old, n))
+FAILING(uint32_t, chunk_alloc, (void *st, uint32_t class, void *pending), (st, class, pending))
+FAILING(uint32_t, chunk_alloc_node, (void *st, unsigned slot), (st, slot))
+
+#endif
