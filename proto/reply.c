@@ -224,6 +224,7 @@ reply_plain_mg(char *p, struct slice key, struct slice flags, const struct meta_
 	const struct answer answer = {
 	    .tokens = flags,
 	    .key = key,
+	    .encoded = facts != NULL && facts->binary_key,
 	    .asked = facts == NULL ? ALWAYS_ANSWERED : answered_flags[OP_MG],
 	};
 

@@ -238,8 +238,6 @@ def check_copy(client, sample, name, token):
     table.expect(sample, "the value", value, sample.value)
     if sample.has_meta:
         found = from_copy(client, sample, table.meta, client, sample, name)
-        if sample.is_base64:
-            found.pop("is_base64", None)  # cached_base64.py checks this mark
         table.expect_meta(sample, found, token, sample.marks)
 
     def time_left():
