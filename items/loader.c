@@ -4,69 +4,17 @@
 #include "slab/flush.h"
 #include "slab/string_edit.h"
 
-static enum item_result
-fail(struct item_loader *l, enum structure_result failure)
-{
-	l->failure = failure;
-	return ITEM_NO_MEMORY;
-}
-
 /* ---------------------------------------------------------------- strings */
-
-static inline enum item_result
-result_of_string(struct item_loader *l, enum store_result result)
-{
-	if (likely(result == STORE_OK))
-		return ITEM_STORED;
-	if (result == STORE_NO_MEMORY || result == STORE_TOO_LARGE)
-		return fail(
-		    l, result == STORE_TOO_LARGE ? STRUCTURE_ENTRY_TOO_LARGE : STRUCTURE_NO_MEMORY);
-	return result == STORE_NOT_FOUND ? ITEM_MISSING_BASE : ITEM_OUTDATED;
-}
-
-static inline struct store_former
-former_of(const struct item_record *r)
-{
-	return (struct store_former){
-	    r->seqno, r->token, r->marks & (uint8_t)~STORE_TAGGED, r->hits};
-}
-
-static inline enum store_result
-put(struct item_loader *l, const struct item_record *r, struct store_pending *pending)
-{
-	const struct store_former former = former_of(r);
-	const struct store_newer newer = {r->seqno, true, l->condition, l->context, l->origin};
-	uint64_t version;
-
-	if (l->condition == NULL)
-		return store_restore(l->store, r->key, pending, &former);
-	return store_put(l->store, r->key, pending,
-	    &(struct store_put){
-		.mode = STORE_SET, .newer = &newer, .version = r->token, .marks = former.marks},
-	    &version);
-}
-
-static enum item_result
-load_string(struct item_loader *l, const struct item_record *r)
-{
-	const struct store_head head = item_record_head(r);
-	struct store_pending pending;
-	const enum store_result result =
-	    store_offer(l->store, &pending, r->key, &head, r->value.ptr);
-
-	ASSERT(r->offset == 0 && r->value.len == r->size);
-	return result_of_string(l, likely(result == STORE_OK) ? put(l, r, &pending) : result);
-}
 
 static enum item_result
 load_patch(struct item_loader *l, const struct item_record *r)
 {
 	const struct string_edit edit = {r->base, r->offset, (uint32_t)r->value.len, false};
 	const struct store_head head = item_record_head(r);
-	const struct store_former former = former_of(r);
+	const struct store_former former = item_former(r);
 
 	ASSERT(l->condition == NULL); /* no other thread may use the store */
-	return result_of_string(
+	return item_result_of(
 	    l, string_edit_restore(l->store, r->key, &edit, r->value.ptr, &head, &former));
 }
 
@@ -84,7 +32,7 @@ item_parts_add(struct item_loader *l, struct item_parts *p, const struct item_re
 		p->key_len = r->key->len;
 		memcpy(p->key, r->key->data, r->key->len);
 		if ((result = store_alloc(l->store, &p->pending, r->key, &head)) != STORE_OK)
-			return result_of_string(l, result);
+			return item_result_of(l, result);
 	}
 	if (!item_parts_have(p, r->key) || r->seqno != p->seqno ||
 	    (r->token != 0) != (p->token != 0) || r->size != p->pending.size ||
@@ -92,7 +40,7 @@ item_parts_add(struct item_loader *l, struct item_parts *p, const struct item_re
 		return ITEM_MISSING_BASE;
 	if (r->value.len == 0)
 		return ITEM_STORED;
-	return result_of_string(
+	return item_result_of(
 	    l, store_pending_write(l->store, &p->pending, r->value.ptr, r->value.len));
 }
 
@@ -102,9 +50,9 @@ item_parts_store(struct item_loader *l, struct item_parts *p, const struct item_
 	enum store_result result;
 
 	ASSERT(item_parts_have(p, r->key) && p->pending.written == p->pending.size);
-	result = put(l, r, &p->pending);
+	result = item_put(l, r, &p->pending);
 	store_abort(l->store, &p->pending);
-	return result_of_string(l, result);
+	return item_result_of(l, result);
 }
 
 /* ---------------------------------------------------------------- structures */
@@ -114,7 +62,7 @@ result_of_structure(struct item_loader *l, enum structure_result result)
 {
 	if (result == STRUCTURE_OK || result == STRUCTURE_REFUSED)
 		return result == STRUCTURE_OK ? ITEM_STORED : ITEM_OUTDATED;
-	return result == STRUCTURE_WRONG_TYPE ? ITEM_MISSING_BASE : fail(l, result);
+	return result == STRUCTURE_WRONG_TYPE ? ITEM_MISSING_BASE : item_fail(l, result);
 }
 
 static struct structure_stamp
@@ -170,8 +118,8 @@ load_structure(struct item_loader *l, const struct item_record *r)
 enum item_result
 item_load(struct item_loader *l, const struct item_record *r)
 {
-	if (likely(r->kind == ITEM_STRING))
-		return load_string(l, r);
+	if (r->kind == ITEM_STRING)
+		return item_load_string(l, r);
 	return r->kind == ITEM_PATCH ? load_patch(l, r) : load_structure(l, r);
 }
 
@@ -194,7 +142,7 @@ item_draft_add(struct item_loader *l, struct structure **draft, const struct ite
 		structure_draft_free(draft);
 		*draft = structure_draft_new(l->store, slice->key, slice->tail, slice->type, true);
 		if (*draft == NULL)
-			return fail(l, STRUCTURE_AGAIN);
+			return item_fail(l, STRUCTURE_AGAIN);
 		(*draft)->stamp.seqno = slice->seqno;
 	}
 	if (item_draft_is(*draft, slice_of(slice->key->data, slice->key->len), slice->seqno) &&
@@ -229,7 +177,7 @@ item_load_moved(struct item_loader *l, const struct item_record *r, const struct
 	enum item_result result = ITEM_MISSING_BASE;
 
 	if (draft == NULL || structure_has_failed(draft))
-		result = fail(l, draft != NULL ? draft->failure : STRUCTURE_AGAIN);
+		result = item_fail(l, draft != NULL ? draft->failure : STRUCTURE_AGAIN);
 	else if (structure_draft_take(draft, source, r->base))
 		result = item_draft_store(l, draft, r);
 	structure_draft_free(&draft);

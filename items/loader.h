@@ -86,4 +86,59 @@ enum item_result item_draft_store(
 enum item_result item_load_moved(
     struct item_loader *l, const struct item_record *r, const struct store_key *source);
 
+/* ---------------------------------------------------------------- the inline path for strings */
+
+static inline enum item_result
+item_fail(struct item_loader *l, enum structure_result failure)
+{
+	l->failure = failure;
+	return ITEM_NO_MEMORY;
+}
+
+static inline enum item_result
+item_result_of(struct item_loader *l, enum store_result result)
+{
+	if (likely(result == STORE_OK))
+		return ITEM_STORED;
+	if (result == STORE_NO_MEMORY || result == STORE_TOO_LARGE)
+		return item_fail(
+		    l, result == STORE_TOO_LARGE ? STRUCTURE_ENTRY_TOO_LARGE : STRUCTURE_NO_MEMORY);
+	return result == STORE_NOT_FOUND ? ITEM_MISSING_BASE : ITEM_OUTDATED;
+}
+
+static inline struct store_former
+item_former(const struct item_record *r)
+{
+	return (struct store_former){
+	    r->seqno, r->token, r->marks & (uint8_t)~STORE_TAGGED, r->hits};
+}
+
+static ALWAYS_INLINE enum store_result
+item_put(struct item_loader *l, const struct item_record *r, struct store_pending *pending)
+{
+	const struct store_former former = item_former(r);
+	const struct store_newer newer = {r->seqno, true, l->condition, l->context, l->origin};
+	uint64_t version;
+
+	if (l->condition == NULL)
+		return store_restore(l->store, r->key, pending, &former);
+	return store_put(l->store, r->key, pending,
+	    &(struct store_put){
+		.mode = STORE_SET, .newer = &newer, .version = r->token, .marks = former.marks},
+	    &version);
+}
+
+/* item_load for a whole string. */
+static ALWAYS_INLINE enum item_result
+item_load_string(struct item_loader *l, const struct item_record *r)
+{
+	const struct store_head head = item_record_head(r);
+	struct store_pending pending;
+	const enum store_result result =
+	    store_offer(l->store, &pending, r->key, &head, r->value.ptr);
+
+	ASSERT(r->offset == 0 && r->value.len == r->size);
+	return item_result_of(l, likely(result == STORE_OK) ? item_put(l, r, &pending) : result);
+}
+
 #endif

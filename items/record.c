@@ -2,15 +2,6 @@
 #include "items/record.h"
 
 void
-item_record_split(struct item_record *r, struct slice key, struct slice bytes)
-{
-	const size_t len = key_name_parse(key).tail_len;
-
-	r->tail = slice_of(bytes.ptr, len <= bytes.len ? len : 0);
-	r->value = slice_of(bytes.ptr + r->tail.len, bytes.len - r->tail.len);
-}
-
-void
 item_record_read(const struct item_record *r, size_t offset, char *to, size_t n)
 {
 	ASSERT(offset <= r->value.len && n <= r->value.len - offset);

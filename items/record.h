@@ -41,12 +41,22 @@ struct item_record {
 	const struct store_view *view; /* likewise */
 };
 
-/* The item in VIEW, whose stripe is locked. A tree yields a slice without entries: see tree_cursor. */
-static ALWAYS_INLINE struct item_record
-item_record_of(const struct store *st, const struct store_key *key, const struct store_view *view)
+static inline size_t
+item_tail_len(struct slice key)
 {
+	return likely(key.len != KEY_NAME_MAX) ? 0 : key_name_parse(key).tail_len;
+}
+
+/* The item in VIEW, whose stripe is locked. A tree yields a slice without entries: see tree_cursor.
+ * With CHANGE, which may be NULL, the record has the edits that have led to the item instead. */
+static ALWAYS_INLINE struct item_record
+item_record_of_change(const struct store *st, const struct store_key *key,
+    const struct store_view *view, const struct structure_change *change)
+{
+	const uint8_t type =
+	    view->type; /* before a call, so that a caller's test of it still counts */
 	const uint64_t seqno = store_view_seqno(view);
-	struct item_record r = {.type = view->type,
+	struct item_record r = {.type = type,
 	    .marks = view->marks,
 	    .ms = view->ms,
 	    .exptime = view->exptime,
@@ -61,10 +71,22 @@ item_record_of(const struct store *st, const struct store_key *key, const struct
 
 	if (likely(r.type == STORE_STRING))
 		return r;
-	r.kind = structure_view_is_tree(view) ? ITEM_SLICE : ITEM_PACKED;
-	r.tail = slice_of(view->value, key_name_parse(slice_of(key->data, key->len)).tail_len);
-	r.value = r.kind == ITEM_PACKED ? structure_view_entries(view) : SLICE_LITERAL("");
+	r.tail = slice_of(view->value, item_tail_len(slice_of(key->data, key->len)));
+	if (change != NULL) {
+		r.kind = ITEM_EDITS;
+		r.base = change->before;
+		r.value = change->edits;
+	} else {
+		r.kind = structure_view_is_tree(view) ? ITEM_SLICE : ITEM_PACKED;
+		r.value = r.kind == ITEM_PACKED ? structure_view_entries(view) : SLICE_LITERAL("");
+	}
 	return r;
+}
+
+static ALWAYS_INLINE struct item_record
+item_record_of(const struct store *st, const struct store_key *key, const struct store_view *view)
+{
+	return item_record_of_change(st, key, view, NULL);
 }
 
 /* What the store must know of a string before it gets the value. */
@@ -86,18 +108,14 @@ item_record_expiry(const struct item_record *r)
 	return store_view_expiry(&(struct store_view){.exptime = r->exptime, .ms = r->ms});
 }
 
-/* Makes the record of a structure describe the CHANGE that has led to it. */
-static inline void
-item_record_set_change(struct item_record *r, const struct structure_change *change)
-{
-	r->kind = ITEM_EDITS;
-	r->base = change->before;
-	r->value = change->edits;
-}
-
 /* For a decoder: sets the TAIL and the VALUE of a structure's record from BYTES. If those are too
  * short, the tail is empty, and the store refuses the record. */
-void item_record_split(struct item_record *r, struct slice key, struct slice bytes);
+static inline void
+item_record_split(struct item_record *r, struct slice key, struct slice bytes)
+{
+	r->tail = slice_of(bytes.ptr, item_tail_len(key) <= bytes.len ? item_tail_len(key) : 0);
+	r->value = slice_of(bytes.ptr + r->tail.len, bytes.len - r->tail.len);
+}
 
 /* ---------------------------------------------------------------- the bytes */
 

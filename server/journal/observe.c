@@ -129,10 +129,10 @@ log_change(struct journal *j, const struct store_mutation *m, const struct logfi
 
 /* Edits do not have the tail of a long key, so they cannot create its item. */
 static bool
-has_usable_edits(const struct journal *j, const struct store_mutation *m, size_t tail_len)
+has_usable_edits(const struct journal *j, const struct store_mutation *m)
 {
 	return m->change != NULL && m->change->edits.len <= j->buffer.size / 4 &&
-	    (m->change->before != 0 || tail_len == 0);
+	    (m->change->before != 0 || item_tail_len(slice_of(m->key->data, m->key->len)) == 0);
 }
 
 /* A durable log confirms nothing while it owes a tree, and a resync can replace trees without a
@@ -171,6 +171,18 @@ defer_tree(struct journal *j, const struct item_record *tree, bool is_new, struc
 }
 
 static __attribute__((noinline)) void
+log_edits(struct journal *j, const struct store_mutation *m)
+{
+	const struct item_record item = item_record_of_change(j->store, m->key, m->view, m->change);
+	struct logfile_record r = journal_record_of(j, &item, cause_of(m));
+
+	r.group = group_of(j, m);
+	r.kind = LOGFILE_EDITS;
+	r.version = item.base;
+	log_change(j, m, &r);
+}
+
+static __attribute__((noinline)) void
 log_structure(struct journal *j, const struct store_mutation *m)
 {
 	const struct item_record item = item_record_of(j->store, m->key, m->view);
@@ -178,18 +190,12 @@ log_structure(struct journal *j, const struct store_mutation *m)
 	char room[STRUCTURE_PACKED_BYTES];
 
 	r.group = group_of(j, m);
-	if (j->options.scope == JOURNAL_KEYS) {
+	if (j->options.scope == JOURNAL_KEYS)
 		log_hole(j, m);
-	} else if (has_usable_edits(j, m, item.tail.len)) {
-		r.kind = LOGFILE_EDITS;
-		r.version = m->change->before;
-		r.value = m->change->edits;
+	else if (journal_complete_put(&r, &item, room))
 		log_change(j, m, &r);
-	} else if (journal_complete_put(&r, &item, room)) {
-		log_change(j, m, &r);
-	} else if (item.tail.len > 0 || !log_small_tree(j, m, r)) {
+	else if (item.tail.len > 0 || !log_small_tree(j, m, r))
 		defer_tree(j, &item, m->created, &r);
-	}
 }
 
 /* ---------------------------------------------------------------- other events */
@@ -265,6 +271,8 @@ journal_observe(void *context, const struct store_mutation *m)
 	case STORE_EVENT_MARK:
 		if (likely(m->view->type == STORE_STRING))
 			log_item(j, m);
+		else if (j->options.scope != JOURNAL_KEYS && has_usable_edits(j, m))
+			log_edits(j, m);
 		else
 			log_structure(j, m);
 		break;

@@ -37,7 +37,7 @@ replay_fini(struct replay *r)
 
 /* ---------------------------------------------------------------- items */
 
-static bool
+static inline bool
 is_live(const struct replay *r, const struct item_record *item)
 {
 	return item->seqno > store_flushed_key(r->store, item->key) &&
@@ -62,14 +62,16 @@ replay_drop(struct replay *r, const struct store_key *key)
 
 /* The server may have overwritten the value in place, without memory for both. */
 static void
-put(struct replay *r, const struct item_record *item)
+put(struct replay *r, const struct store_key *key, const struct logfile_record *record)
 {
-	if (unlikely(!is_live(r, item)))
-		(void)store_delete(r->store, item->key);
-	else if (unlikely(item_load(&r->loader, item) != ITEM_STORED) &&
-	    (store_delete(r->store, item->key) != STORE_OK ||
-		item_load(&r->loader, item) != ITEM_STORED))
-		replay_drop(r, item->key);
+	const struct item_record item = replay_item_of(r, key, record);
+
+	if (unlikely(!is_live(r, &item)))
+		(void)store_delete(r->store, key);
+	else if (unlikely(item_load_string(&r->loader, &item) != ITEM_STORED) &&
+	    (store_delete(r->store, key) != STORE_OK ||
+		item_load_string(&r->loader, &item) != ITEM_STORED))
+		replay_drop(r, key);
 }
 
 static void
@@ -157,7 +159,7 @@ add_part(struct replay *r, const struct item_record *item, const struct logfile_
 static void
 apply(struct replay *r, const struct store_key *key, const struct logfile_record *record)
 {
-	const struct item_record item = replay_item_of(r, key, record);
+	struct item_record item;
 
 	/* The saver does not end a value that was replaced or removed meanwhile. */
 	if (unlikely(item_parts_have(&r->saved, key)) &&
@@ -169,10 +171,13 @@ apply(struct replay *r, const struct store_key *key, const struct logfile_record
 	}
 	if (unlikely(r->is_copying))
 		replay_abandon_tree(r, key);
-	if (unlikely(record->in_parts))
+	if (likely(record->kind == LOGFILE_PUT && !record->in_parts)) {
+		put(r, key, record);
+		return;
+	}
+	item = replay_item_of(r, key, record);
+	if (record->in_parts)
 		add_part(r, &item, record);
-	else if (likely(record->kind == LOGFILE_PUT))
-		put(r, &item);
 	else if (record->kind == LOGFILE_TOUCH)
 		touch(r, &item);
 	else if (record->kind == LOGFILE_DEFERRED &&

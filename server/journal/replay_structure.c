@@ -5,7 +5,7 @@
 #include "server/journal/replay.h"
 
 /* RECORD, whose whole value is BYTES. Only a record that begins an item has the tail of its key. */
-static struct item_record
+static ALWAYS_INLINE struct item_record
 item_of(const struct replay *r, const struct store_key *key, const struct logfile_record *record,
     struct slice bytes)
 {
@@ -49,7 +49,7 @@ look_up(struct replay *r, const struct store_key *key)
 	r->tail.len = 0;
 	store_enter_from(r->store, key, &entry, STORE_FROM_DISK);
 	seqno = entry.found ? store_view_seqno(&entry.view) : 0;
-	if (entry.found) {
+	if (entry.found && item_tail_len(slice_of(key->data, key->len)) > 0) {
 		const struct item_record item = item_record_of(r->store, key, &entry.view);
 
 		item_record_append_tail(&item, &r->tail);
@@ -154,8 +154,10 @@ edit_draft(struct replay *r, const struct item_record *edits)
 /* Applies a PUT or EDITS. Behind a gap, an item that the edits do not fit has the last acknowledged
  * state, and stays. */
 static void
-apply_whole(struct replay *r, struct item_record item)
+apply_whole(struct replay *r, const struct store_key *key, const struct logfile_record *record,
+    struct slice bytes)
 {
+	struct item_record item = item_of(r, key, record, bytes);
 	uint64_t seqno = 0;
 
 	if (item.base == 0) {
@@ -180,7 +182,7 @@ add_edits(struct replay *r, const struct store_key *key, const struct logfile_re
 	if (r->edits.bytes.failed)
 		replay_drop(r, key);
 	else
-		apply_whole(r, item_of(r, key, record, buffer_bytes(&r->edits.bytes)));
+		apply_whole(r, key, record, buffer_bytes(&r->edits.bytes));
 	buffer_fini(&r->edits.bytes);
 }
 
@@ -219,7 +221,7 @@ replay_structure(struct replay *r, const struct store_key *key, const struct log
 		move_tree(r, key, record);
 	} else if (is_live && !record->in_parts &&
 	    (record->kind == LOGFILE_EDITS || record->kind == LOGFILE_PUT)) {
-		apply_whole(r, item_of(r, key, record, record->value));
+		apply_whole(r, key, record, record->value);
 	} else {
 		replay_abandon_tree(r, key);
 		(void)store_delete(r->store, key);

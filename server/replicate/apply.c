@@ -194,7 +194,7 @@ apply_set(struct apply_context *ctx)
 	const struct item_record item = apply_item(ctx);
 	struct item_loader loader = apply_loader(ctx, apply_is_newer);
 
-	conclude(ctx, &loader, item_load(&loader, &item));
+	conclude(ctx, &loader, item_load_string(&loader, &item));
 }
 
 /* A durable primary sends a touch with its value, for which this node may have no memory. */

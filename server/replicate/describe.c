@@ -3,15 +3,21 @@
 
 void
 describe_item(struct replicate *r, const struct store_key *key, const struct store_view *view,
-    struct description *d)
+    const struct structure_change *change, struct description *d)
 {
-	d->item = item_record_of(r->store, key, view);
-	d->record = (struct record){.kind = RECORD_SET, .key = slice_of(key->data, key->len)};
+	static const enum record_kind kinds[] = {[ITEM_STRING] = RECORD_SET,
+	    [ITEM_PACKED] = RECORD_PACKED,
+	    [ITEM_SLICE] = RECORD_SLICE,
+	    [ITEM_EDITS] = RECORD_EDIT};
+
+	d->item = item_record_of_change(r->store, key, view, change);
+	d->record =
+	    (struct record){.kind = kinds[d->item.kind], .key = slice_of(key->data, key->len)};
 	describe_head(r, &d->item, &d->record);
-	if (d->item.kind == ITEM_STRING)
-		return;
-	d->record.kind = d->item.kind == ITEM_SLICE ? RECORD_SLICE : RECORD_PACKED;
-	d->record.flags = d->item.type | (d->item.kind == ITEM_SLICE ? RECORD_TREE : 0);
+	if (d->item.kind != ITEM_STRING)
+		d->record.flags = view->type | (structure_view_is_tree(view) ? RECORD_TREE : 0);
+	if (d->item.kind == ITEM_EDITS)
+		d->record.version = d->item.base;
 }
 
 void
@@ -20,14 +26,6 @@ describe_deletion(const struct store_key *key, uint64_t seqno, struct descriptio
 	*d = (struct description){
 	    .record = {
 		.kind = RECORD_DELETE, .key = slice_of(key->data, key->len), .seqno = seqno}};
-}
-
-void
-describe_edits(struct description *d, const struct structure_change *change)
-{
-	d->record.kind = RECORD_EDIT;
-	d->record.version = change->before;
-	item_record_set_change(&d->item, change);
 }
 
 void

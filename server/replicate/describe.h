@@ -32,13 +32,12 @@ struct description {
 	struct item_record item;
 };
 
-/* A RECORD_SET, a RECORD_PACKED, or a RECORD_SLICE without entries. */
+/* A RECORD_SET, a RECORD_PACKED, or a RECORD_SLICE without entries; with CHANGE, a RECORD_EDIT. */
 void describe_item(struct replicate *r, const struct store_key *key, const struct store_view *view,
-    struct description *d);
+    const struct structure_change *change, struct description *d);
 void describe_deletion(const struct store_key *key, uint64_t seqno, struct description *d);
 
-/* These change the result of describe_item. */
-void describe_edits(struct description *d, const struct structure_change *change);
+/* Changes the result of describe_item. */
 void describe_without_value(struct description *d, enum record_kind kind);
 
 static inline size_t

@@ -306,7 +306,7 @@ write_packed(struct frame_writer *f, struct store_entry *entry, size_t *need)
 	struct replicate *r = f->session->worker->replicate;
 	struct description d;
 
-	describe_item(r, entry->key, &entry->view, &d);
+	describe_item(r, entry->key, &entry->view, NULL, &d);
 	d.record.warmth = f->anti_entropy ? store_entry_warmth(entry) : STORE_WARMTH_UNKNOWN;
 	d.record.reserve = (uint8_t)reserve_for_copy(r, entry->key);
 	*need = description_size(&d);

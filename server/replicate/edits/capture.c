@@ -60,10 +60,8 @@ describe_change(struct replicate_worker *w, const struct store_mutation *m, size
 		describe_deletion(m->key, m->version, d);
 		return;
 	}
-	describe_item(r, m->key, m->view, d);
-	if (m->change != NULL)
-		describe_edits(d, m->change);
-	else if (m->view->type == STORE_STRING && m->event == STORE_EVENT_TOUCH)
+	describe_item(r, m->key, m->view, m->change, d);
+	if (m->view->type == STORE_STRING && m->event == STORE_EVENT_TOUCH)
 		describe_without_value(d, RECORD_TOUCH);
 	else if (d->record.kind == RECORD_SLICE ||
 	    (d->record.kind == RECORD_SET && !logs_string(w, m, pending)))

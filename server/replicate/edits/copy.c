@@ -161,7 +161,7 @@ send_entry(struct copier *c, struct store_entry *entry, struct structure *s)
 		return c->is_primary ? STEP_REPEAT : STEP_DROP;
 	if (!entry->found)
 		return send_missing(c);
-	describe_item(c->r, &job->key, &entry->view, &d);
+	describe_item(c->r, &job->key, &entry->view, NULL, &d);
 	d.record.warmth = store_entry_warmth(entry);
 	d.record.reserve = (uint8_t)reserve_for_copy(c->r, entry->key);
 	/* It stands for a write that was admitted, such as a RENAME. */
@@ -174,7 +174,8 @@ send_entry(struct copier *c, struct store_entry *entry, struct structure *s)
 			return STEP_BULK;
 		if (!c->has_probed)
 			return s != NULL ? send_slice(c, s, &d) : STEP_BLOCKED;
-		describe_edits(&d, &(struct structure_change){d.record.seqno, SLICE_LITERAL("")});
+		d.record.kind = RECORD_EDIT; /* an empty one, from this state to itself */
+		d.record.version = d.record.seqno;
 	}
 	put(c, 0, &d);
 	return STEP_SENT;
