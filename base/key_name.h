@@ -120,4 +120,11 @@ key_name_parse(struct slice name)
 	return parts;
 }
 
+/* The TAIL_LEN of key_name_parse. */
+static inline size_t
+key_name_tail_len(struct slice name)
+{
+	return likely(name.len != KEY_NAME_MAX) ? 0 : key_name_parse(name).tail_len;
+}
+
 #endif

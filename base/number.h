@@ -63,4 +63,22 @@ number_format_line(char *p, uint64_t v)
 /* Returns how many digits V has. */
 size_t number_length_u64(uint64_t v);
 
+/* For qsort and tsearch: orders objects that begin with a uint64_t. */
+static inline int
+number_compare_u64(const void *left, const void *right)
+{
+	const uint64_t *a = left, *b = right;
+
+	return (*a > *b) - (*a < *b);
+}
+
+/* The value of the hexadecimal digit C, or -1. */
+static inline int
+number_hex_digit(char c)
+{
+	if (c >= '0' && c <= '9')
+		return c - '0';
+	return (c | 0x20) >= 'a' && (c | 0x20) <= 'f' ? (c | 0x20) - 'a' + 10 : -1;
+}
+
 #endif

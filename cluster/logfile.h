@@ -122,12 +122,11 @@ enum logfile_result logfile_block_decode(
  * A value may come in parts: PIECEs in order and then a PUT, each with the same key, sequence number
  * and SIZE, and with the OFFSET of its bytes. The item exists only after the PUT, which may be empty. */
 
-#define LOGFILE_RECORD_HEAD     24u
-#define LOGFILE_RECORD_HEAD_MAX 46u
-#define LOGFILE_KEY_MAX         250u
-#define LOGFILE_VALUE_MAX       (1u << 30)
-#define LOGFILE_SEQNO_MAX       ((UINT64_C(1) << 61) - 1)
-#define LOGFILE_WARMTH_MAX      3u
+#define LOGFILE_RECORD_HEAD 24u
+#define LOGFILE_KEY_MAX     250u
+#define LOGFILE_VALUE_MAX   (1u << 30)
+#define LOGFILE_SEQNO_MAX   ((UINT64_C(1) << 61) - 1)
+#define LOGFILE_WARMTH_MAX  3u
 
 enum logfile_kind {
 	/* With a key. */

@@ -41,12 +41,6 @@ struct item_record {
 	const struct store_view *view; /* likewise */
 };
 
-static inline size_t
-item_tail_len(struct slice key)
-{
-	return likely(key.len != KEY_NAME_MAX) ? 0 : key_name_parse(key).tail_len;
-}
-
 /* The item in VIEW, whose stripe is locked. A tree yields a slice without entries: see tree_cursor.
  * With CHANGE, which may be NULL, the record has the edits that have led to the item instead. */
 static ALWAYS_INLINE struct item_record
@@ -71,7 +65,7 @@ item_record_of_change(const struct store *st, const struct store_key *key,
 
 	if (likely(r.type == STORE_STRING))
 		return r;
-	r.tail = slice_of(view->value, item_tail_len(slice_of(key->data, key->len)));
+	r.tail = slice_of(view->value, key_name_tail_len(slice_of(key->data, key->len)));
 	if (change != NULL) {
 		r.kind = ITEM_EDITS;
 		r.base = change->before;
@@ -113,7 +107,8 @@ item_record_expiry(const struct item_record *r)
 static inline void
 item_record_split(struct item_record *r, struct slice key, struct slice bytes)
 {
-	r->tail = slice_of(bytes.ptr, item_tail_len(key) <= bytes.len ? item_tail_len(key) : 0);
+	r->tail =
+	    slice_of(bytes.ptr, key_name_tail_len(key) <= bytes.len ? key_name_tail_len(key) : 0);
 	r->value = slice_of(bytes.ptr + r->tail.len, bytes.len - r->tail.len);
 }
 

@@ -1,5 +1,6 @@
 /* proto/escape.c: see escape.h. */
 #include "proto/escape.h"
+#include "base/number.h"
 
 /* Whether CH stands for itself: the unreserved characters of RFC 3986, section 2.3. */
 static bool
@@ -28,15 +29,6 @@ escape_key(char *p, struct slice key)
 	return p;
 }
 
-/* Returns -1 if C is not a hexadecimal digit. */
-static int
-hex_value(char c)
-{
-	if (c >= '0' && c <= '9')
-		return c - '0';
-	return (c | 0x20) >= 'a' && (c | 0x20) <= 'f' ? (c | 0x20) - 'a' + 10 : -1;
-}
-
 size_t
 unescape_key(char *key, size_t room, struct slice text)
 {
@@ -46,10 +38,12 @@ unescape_key(char *key, size_t room, struct slice text)
 		const bool escaped = text.ptr[0] == '%';
 
 		if (escaped &&
-		    (text.len < 3 || hex_value(text.ptr[1]) < 0 || hex_value(text.ptr[2]) < 0))
+		    (text.len < 3 || number_hex_digit(text.ptr[1]) < 0 ||
+			number_hex_digit(text.ptr[2]) < 0))
 			return 0;
-		key[len++] = escaped ? (char)(hex_value(text.ptr[1]) * 16 + hex_value(text.ptr[2]))
-				     : text.ptr[0];
+		key[len++] = escaped
+		    ? (char)(number_hex_digit(text.ptr[1]) * 16 + number_hex_digit(text.ptr[2]))
+		    : text.ptr[0];
 		slice_advance(&text, escaped ? 3 : 1);
 	}
 	return text.len == 0 ? len : 0;

@@ -57,7 +57,7 @@ value_write_at(const struct store *st, struct item *it, size_t offset, struct sl
 bool
 tail_skip(const struct store *st, struct item *it, uint32_t *cursor, const char **data, size_t *len)
 {
-	const size_t tail_len = key_name_parse(slice_of(it->data, it->nkey)).tail_len;
+	const size_t tail_len = key_name_tail_len(slice_of(it->data, it->nkey));
 	struct slice bytes;
 
 	if (tail_len >= stored_size(it))

@@ -169,14 +169,6 @@ check_array(struct slice window, const struct resp_limits *limits, struct resp_p
 
 /* ---------------------------------------------------------------- inline commands */
 
-static int
-hex_digit(char c)
-{
-	if (c >= '0' && c <= '9')
-		return c - '0';
-	return (c | 0x20) >= 'a' && (c | 0x20) <= 'f' ? (c | 0x20) - 'a' + 10 : -1;
-}
-
 /* Takes one byte of a string in QUOTE off REST, which is not empty, and decodes an escape. */
 static char
 take_quoted(struct slice *rest, char quote)
@@ -188,9 +180,10 @@ take_quoted(struct slice *rest, char quote)
 		slice_advance(rest, 1);
 		return p[0];
 	}
-	if (p[1] == 'x' && rest->len >= 4 && hex_digit(p[2]) >= 0 && hex_digit(p[3]) >= 0) {
+	if (p[1] == 'x' && rest->len >= 4 && number_hex_digit(p[2]) >= 0 &&
+	    number_hex_digit(p[3]) >= 0) {
 		slice_advance(rest, 4);
-		return (char)(hex_digit(p[2]) * 16 + hex_digit(p[3]));
+		return (char)(number_hex_digit(p[2]) * 16 + number_hex_digit(p[3]));
 	}
 	slice_advance(rest, 2);
 	letter = memchr(letters, p[1], sizeof(letters) - 1);

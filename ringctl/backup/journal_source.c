@@ -94,7 +94,7 @@ read_item(const struct journal_source *source, struct slice name, struct logfile
 		return false;
 	}
 	*item = describe(source, name, &entry.view);
-	len = item->type == STORE_STRING ? entry.view.size : key_name_parse(name).tail_len;
+	len = item->type == STORE_STRING ? entry.view.size : key_name_tail_len(name);
 	value->len = 0;
 	if (len > 0)
 		store_view_read(

@@ -24,14 +24,6 @@ static _Thread_local const struct conn *unserved; /* see await_take_served */
 static _Thread_local bool barred_reads;           /* see await_barred_reads */
 static _Thread_local bool was_delayed;
 
-/* Tests play workers that have no eventfd, and call await_wake in each turn. */
-static void
-wake(struct worker *w)
-{
-	if (w->wake_fd >= 0)
-		worker_wake(w);
-}
-
 /* ---------------------------------------------------------------- the first claim */
 
 static bool
@@ -52,7 +44,7 @@ look_for_locks(struct worker *w)
 	if (count != 1 && count != server->worker_count)
 		return;
 	for (uint32_t i = 0; i < server->worker_count; i++)
-		wake(server->workers[i]);
+		worker_wake(server->workers[i]);
 }
 
 bool
@@ -79,7 +71,7 @@ on_granted(struct store_claim *claim)
 	TAILQ_INSERT_TAIL(&a->grants, wait, entry);
 	lock_release(&a->lock);
 	if (asleep)
-		wake(wait->worker);
+		worker_wake(wait->worker);
 }
 
 static bool
@@ -200,7 +192,7 @@ next_grant(struct worker *w, bool enough)
 	}
 	lock_release(&a->lock);
 	if (wait != NULL && enough)
-		wake(w);
+		worker_wake(w);
 	return enough ? NULL : wait;
 }
 

@@ -21,7 +21,7 @@ wake_starved(const struct server *server)
 	for (uint32_t i = 0; i < server->worker_count; i++) {
 		struct worker *w = server->workers[i];
 
-		if (__atomic_load_n(&w->input_starved, __ATOMIC_SEQ_CST) && w->wake_fd >= 0)
+		if (__atomic_load_n(&w->input_starved, __ATOMIC_SEQ_CST))
 			worker_wake(w);
 	}
 }
@@ -140,8 +140,7 @@ request_check(void *context UNUSED, struct worker *w)
 	    !replies_are_held(w->server))
 		return;
 	store_relaxed(&w->input_due, true);
-	if (w->wake_fd >= 0)
-		worker_wake(w);
+	worker_wake(w);
 }
 
 void

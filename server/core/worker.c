@@ -371,9 +371,10 @@ void
 worker_wake(struct worker *w)
 {
 	uint64_t one = 1;
-	ssize_t n = write(w->wake_fd, &one, sizeof(one));
 
-	ASSERT(n == (ssize_t)sizeof(one) || errno == EAGAIN);
+	if (w->wake_fd >= 0) /* tests play workers that have none */
+		ASSERT(write(w->wake_fd, &one, sizeof(one)) == (ssize_t)sizeof(one) ||
+		    errno == EAGAIN);
 }
 
 /* Makes the connection of a client of HANDOFF. */

@@ -229,12 +229,6 @@ const struct survey_topic keyspace_scan_topic = {SURVEY_KEY_SCAN, answer_scan};
 
 /* ---------------------------------------------------------------- the node that asks */
 
-static uint64_t
-epoch_of(const struct worker *w)
-{
-	return w->cluster != NULL ? topology_epoch(w->cluster->topology) : 0;
-}
-
 static unsigned
 index_of(const struct keyspace_scan *scan, const struct worker *w)
 {
@@ -254,7 +248,7 @@ keyspace_scan_begin(struct keyspace_scan *scan, const struct worker *w, uint64_t
 {
 	struct keyspace_place *place = &scan->place;
 
-	place->epoch = epoch_of(w);
+	place->epoch = cluster_epoch_of(w);
 	place->position = (uint32_t)cursor & MASK(POSITION_BITS);
 	place->node = (uint32_t)(cursor >> POSITION_BITS) & MASK(NODE_BITS);
 	place->seal =
@@ -289,8 +283,8 @@ keyspace_scan_next(struct keyspace_scan *scan, const struct worker *w)
 {
 	struct keyspace_place *place = &scan->place;
 
-	if (place->epoch != epoch_of(w))
-		start_over(scan, epoch_of(w));
+	if (place->epoch != cluster_epoch_of(w))
+		start_over(scan, cluster_epoch_of(w));
 	while (place->node < survey_node_count(w) && !survey_needs(w, index_of(scan, w))) {
 		place->node++;
 		place->position = 0;

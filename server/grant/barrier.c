@@ -11,7 +11,7 @@ static void
 wake_all(const struct server *server)
 {
 	for (uint32_t i = 0; i < server->worker_count; i++)
-		grant_wake(server->workers[i]);
+		worker_wake(server->workers[i]);
 }
 
 void

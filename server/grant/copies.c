@@ -119,7 +119,7 @@ granted_recall(struct store_hold *hold)
 	while (!__atomic_compare_exchange_n(
 	    &gw->inbox, &top, g, false, __ATOMIC_RELEASE, __ATOMIC_RELAXED));
 	if (top == NULL)
-		grant_wake(gw->worker);
+		worker_wake(gw->worker);
 }
 
 static void

@@ -101,14 +101,6 @@ grant_node_of(const struct worker *w)
 	return &w->cluster->cluster->grant;
 }
 
-/* Any thread. Tests play workers that have no eventfd. */
-static inline void
-grant_wake(struct worker *w)
-{
-	if (w->wake_fd >= 0)
-		worker_wake(w);
-}
-
 /* ---------------------------------------------------------------- session.c */
 
 /* NAME may be empty. NULL if memory is out. */

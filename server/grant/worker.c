@@ -100,7 +100,7 @@ grant_turn_end(struct worker *w)
 	if (LIST_EMPTY(&gw->busy) && gw->recalled == NULL && load_relaxed(&gw->inbox) == NULL)
 		return;
 	if ((wait = advance_all(gw, answer_clock())) == 0)
-		grant_wake(w);
+		worker_wake(w);
 	else if (wait != UINT64_MAX)
 		alarm_set(w, &gw->alarm, worker_clock_ms(w) + wait / NS_PER_MS + 1);
 }

@@ -1,5 +1,6 @@
 /* server/journal/lookahead.c: see lookahead.h. */
 #include "server/journal/lookahead.h"
+#include "base/number.h"
 
 #include <search.h>
 #include <stdlib.h>
@@ -108,14 +109,6 @@ lookahead_judge(struct lookahead *a, const struct segment *s, const struct logfi
 
 /* ---------------------------------------------------------------- records */
 
-static int
-compare_hashes(const void *a, const void *b)
-{
-	const uint64_t *x = a, *y = b;
-
-	return (*x > *y) - (*x < *y);
-}
-
 static void
 withhold_key(struct lookahead *a, uint64_t hash)
 {
@@ -123,7 +116,7 @@ withhold_key(struct lookahead *a, uint64_t hash)
 
 	if (copy != NULL) {
 		*copy = hash;
-		if (tsearch(copy, &a->withheld, compare_hashes) != NULL)
+		if (tsearch(copy, &a->withheld, number_compare_u64) != NULL)
 			return;
 	}
 	free(copy);
@@ -134,7 +127,7 @@ withhold_key(struct lookahead *a, uint64_t hash)
 bool
 lookahead_withholds(struct lookahead *a, const struct logfile_record *record, uint64_t hash)
 {
-	const bool is_withheld = tfind(&hash, &a->withheld, compare_hashes) != NULL;
+	const bool is_withheld = tfind(&hash, &a->withheld, number_compare_u64) != NULL;
 
 	if (open_groups_find(&a->groups, record->group) == NULL)
 		return is_withheld && record->cause == LOGFILE_BY_SNAPSHOT;

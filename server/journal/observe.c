@@ -132,7 +132,7 @@ static bool
 has_usable_edits(const struct journal *j, const struct store_mutation *m)
 {
 	return m->change != NULL && m->change->edits.len <= j->buffer.size / 4 &&
-	    (m->change->before != 0 || item_tail_len(slice_of(m->key->data, m->key->len)) == 0);
+	    (m->change->before != 0 || key_name_tail_len(slice_of(m->key->data, m->key->len)) == 0);
 }
 
 /* A durable log confirms nothing while it owes a tree, and a resync can replace trees without a

@@ -49,7 +49,7 @@ look_up(struct replay *r, const struct store_key *key)
 	r->tail.len = 0;
 	store_enter_from(r->store, key, &entry, STORE_FROM_DISK);
 	seqno = entry.found ? store_view_seqno(&entry.view) : 0;
-	if (entry.found && item_tail_len(slice_of(key->data, key->len)) > 0) {
+	if (entry.found && key_name_tail_len(slice_of(key->data, key->len)) > 0) {
 		const struct item_record item = item_record_of(r->store, key, &entry.view);
 
 		item_record_append_tail(&item, &r->tail);

@@ -19,6 +19,7 @@
 #include "cluster/history.h"
 #include "cluster/topology.h"
 #include "items/scan.h"
+#include "server/core/worker.h"
 #include "server/keeper/keeper.h"
 #include "server/tls/tls.h"
 
@@ -318,6 +319,13 @@ cluster_has_keys(const struct cluster_worker *cw)
 {
 	return cw->self != CLUSTER_NOT_LISTED && topology_node(cw->topology, cw->self)->eligible &&
 	    !topology_node(cw->topology, cw->self)->witness;
+}
+
+/* The epoch of W's topology; 0 on a standalone server. */
+static inline uint64_t
+cluster_epoch_of(const struct worker *w)
+{
+	return w->cluster != NULL ? topology_epoch(w->cluster->topology) : 0;
 }
 
 #endif

@@ -77,14 +77,6 @@ link_attachment(struct link *l)
 	return &l->attachment;
 }
 
-int
-sidecar_compare_feeds(const void *left, const void *right)
-{
-	const uint64_t *a = left, *b = right;
-
-	return (*a > *b) - (*a < *b);
-}
-
 void
 link_end_feed(struct link *l, uint64_t feed)
 {

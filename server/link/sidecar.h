@@ -65,9 +65,6 @@ struct attachment {
 
 struct attachment *link_attachment(struct link *l);
 
-/* Orders the entries of attachment.feeds, which begin with their number. */
-int sidecar_compare_feeds(const void *left, const void *right);
-
 /* Sends SIDECAR_FEED_END, if L is up. */
 void link_end_feed(struct link *l, uint64_t feed);
 

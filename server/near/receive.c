@@ -49,7 +49,7 @@ take_asked(struct near_session *s, const struct near_message *m, uint64_t now)
 static bool
 is_item(const struct near_message *m, uint16_t *count)
 {
-	const size_t tail_len = key_name_parse(m->key).tail_len;
+	const size_t tail_len = key_name_tail_len(m->key);
 	struct slice entries = m->value, key, value;
 
 	*count = 0;

@@ -54,15 +54,10 @@ transport_requests(void)
 	return counters_requests(&worker_running->counters);
 }
 
-/* Tests play workers that have no eventfd. */
 static void
 transport_wake(void *context, unsigned id)
 {
-	const struct cluster *cl = context;
-	struct worker *w = cl->server->workers[id];
-
-	if (w->wake_fd >= 0)
-		worker_wake(w);
+	worker_wake(((const struct cluster *)context)->server->workers[id]);
 }
 
 static void

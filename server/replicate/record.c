@@ -64,7 +64,8 @@ is_valid(const struct record *r)
 		return false;
 	if (r->kind >= RECORD_PACKED && r->kind != RECORD_NOTICE)
 		return (r->flags & RECORD_TYPE) != STORE_STRING &&
-		    (r->flags & RECORD_TYPE) < STORE_TYPES && r->value.len >= item_tail_len(r->key);
+		    (r->flags & RECORD_TYPE) < STORE_TYPES &&
+		    r->value.len >= key_name_tail_len(r->key);
 	if (r->kind != RECORD_SET)
 		return r->value.len == 0;
 	return r->size <= STORE_VALUE_MAX && r->offset <= r->size &&

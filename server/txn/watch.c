@@ -20,12 +20,6 @@ struct watched {
 	uint64_t place;
 };
 
-static uint64_t
-epoch_of(const struct worker *w)
-{
-	return w->cluster != NULL ? topology_epoch(w->cluster->topology) : 0;
-}
-
 /* Any thread. The stripe's lock orders this before the check, which takes that lock too. */
 static void
 on_changed(struct store_interest *interest, enum store_event event)
@@ -43,7 +37,7 @@ watch_set_add(struct worker *w, struct watch_set *set, const struct store_key *k
 		return false;
 	*one = (struct watched){.interest.changed = on_changed, .set = set, .place = place};
 	if (set->first == NULL)
-		set->epoch = epoch_of(w);
+		set->epoch = cluster_epoch_of(w);
 	*(set->first == NULL ? &set->first : &set->last->next) = one;
 	set->last = one;
 	store_interest_add(w->store, key, &one->interest);
@@ -65,7 +59,7 @@ watch_set_find(struct watched **cursor, uint64_t place)
 bool
 watch_set_holds(const struct worker *w, const struct watch_set *set)
 {
-	return !load_relaxed(&set->changed) && set->epoch == epoch_of(w);
+	return !load_relaxed(&set->changed) && set->epoch == cluster_epoch_of(w);
 }
 
 void

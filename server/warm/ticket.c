@@ -27,12 +27,6 @@ part_of(const struct worker *w)
 	return &w->server->warm->workers[w->id];
 }
 
-static uint64_t
-epoch_of(const struct worker *w)
-{
-	return w->cluster != NULL ? topology_epoch(w->cluster->topology) : 0;
-}
-
 static bool
 is_primary(struct worker *w, const struct store_key *key)
 {
@@ -77,7 +71,7 @@ queue(struct worker *w, struct fetch_wait *wait, enum op_kind kind, const struct
 	op->home = (uint32_t)(key->hash % warm->worker_count);
 	op->asker = w->id;
 	op->state = load_relaxed(&warm->sources[source].state);
-	op->epoch = epoch_of(w);
+	op->epoch = cluster_epoch_of(w);
 	op->asked = w->now;
 	STAILQ_INSERT_TAIL(&part_of(w)->outbox, op, entry);
 	return true;
@@ -192,7 +186,7 @@ fill(struct worker *w, const struct warm_op *op)
 	struct store_entry entry;
 	uint64_t flushed;
 
-	if (op->epoch != epoch_of(w) || !is_primary(w, &key) ||
+	if (op->epoch != cluster_epoch_of(w) || !is_primary(w, &key) ||
 	    store_alloc(w->store, &pending, &key, &head) != STORE_OK ||
 	    store_pending_write(w->store, &pending, op->value, op->size) != STORE_OK)
 		return;

@@ -79,7 +79,7 @@ take_locked(struct store *st, uint32_t ref, struct copy *copy)
 		return false;
 	store_view_read(st, &view, 0, copy->value, view.size);
 	copy->ext = item_ext_kind(it) & EXT_SHARED;
-	copy->tail_len = compressed_tail_len(copy->name, item->key.len);
+	copy->tail_len = key_name_tail_len(slice_of(copy->name, item->key.len));
 	item->ref = ref;
 	item->value = slice_of(copy->value, view.size);
 	item->slot = quota_slot(st, &item->key);

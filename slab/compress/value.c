@@ -44,7 +44,7 @@ compressed_read(
 	if (is_torn(view))
 		return false;
 	d = decoder_mine();
-	decoder_fill(d, stored, compressed_tail_len(key->data, key->len));
+	decoder_fill(d, stored, key_name_tail_len(slice_of(key->data, key->len)));
 	if (is_torn(view))
 		return false;
 	frame_decompress(d, dictionary, view->size);
@@ -71,7 +71,7 @@ compressed_plain(const struct store *st, struct item *it, size_t n)
 	const struct slice stored = slice_of(item_value(it), it->vlen);
 	const struct codec_dictionary *dictionary =
 	    dictionary_at(st, compressed_dictionary(stored.ptr));
-	const size_t tail_len = compressed_tail_len(it->data, it->nkey);
+	const size_t tail_len = key_name_tail_len(slice_of(it->data, it->nkey));
 	struct decoder *d = decoder_mine();
 
 	if (n <= tail_len)
@@ -142,7 +142,7 @@ bool
 compressed_is_sound(const struct store *st, struct item *it)
 {
 	return !item_is_large(it) &&
-	    it->vlen > COMPRESSED_HEAD + compressed_tail_len(it->data, it->nkey) &&
+	    it->vlen > COMPRESSED_HEAD + key_name_tail_len(slice_of(it->data, it->nkey)) &&
 	    it->vlen < compressed_size(item_value(it)) && dictionary_of(st, it) != NULL;
 }
 

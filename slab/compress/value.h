@@ -33,12 +33,6 @@ compressed_dictionary(const char *stored)
 	return load_relaxed((const uint8_t *)stored);
 }
 
-static inline size_t
-compressed_tail_len(const char *name, size_t len)
-{
-	return likely(len != KEY_NAME_MAX) ? 0 : key_name_parse(slice_of(name, len)).tail_len;
-}
-
 /* Turns what view_fill has made of a compressed item into a string's view without VALUE. */
 static inline void
 compressed_show(struct store_view *view)

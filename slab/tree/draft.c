@@ -35,7 +35,7 @@ structure_draft_new(struct store *st, const struct store_key *key, struct slice 
 	s->how = STRUCTURE_WRITE;
 	d->state.tree.is_draft = true;
 	if (type == STORE_STRING || type >= STORE_TYPES ||
-	    tail.len != key_name_parse(slice_of(key->data, key->len)).tail_len)
+	    tail.len != key_name_tail_len(slice_of(key->data, key->len)))
 		s->failure = STRUCTURE_INVALID;
 	if (is_tree)
 		structure_grow(s);

@@ -75,12 +75,6 @@ structure_prefetch(const struct store *st, const struct store_key *key, bool wri
 	}
 }
 
-static size_t
-tail_len_of(const char *name, size_t len)
-{
-	return likely(len != KEY_NAME_MAX) ? 0 : key_name_parse(slice_of(name, len)).tail_len;
-}
-
 static bool
 has_wanted_type(const struct structure *s, const struct store_view *view)
 {
@@ -92,7 +86,7 @@ has_wanted_type(const struct structure *s, const struct store_view *view)
 static inline bool
 copy_packed(struct structure *s, const struct store_view *view)
 {
-	const size_t tail_len = tail_len_of(s->key->data, s->key->len);
+	const size_t tail_len = key_name_tail_len(slice_of(s->key->data, s->key->len));
 	const size_t len = view->size - tail_len - PACKED_HEADER;
 	struct packed *p = &s->state->packed;
 	uint16_t count;
@@ -189,7 +183,8 @@ structure_open(struct structure *s, unsigned how)
 	s->how = (uint8_t)how;
 	if (store_is_lent(s->key))
 		return open_lent(s);
-	if ((how & STRUCTURE_WRITE) && s->tail.len != tail_len_of(s->key->data, s->key->len))
+	if ((how & STRUCTURE_WRITE) &&
+	    s->tail.len != key_name_tail_len(slice_of(s->key->data, s->key->len)))
 		return STRUCTURE_INVALID;
 	if ((how & STRUCTURE_WRITE) && store_compresses(s->store))
 		compressor_keep_reserve(s->store);
@@ -278,7 +273,7 @@ struct slice
 structure_view_entries(const struct store_view *view)
 {
 	struct item *it = view->item;
-	const size_t skipped = tail_len_of(it->data, it->nkey) + PACKED_HEADER;
+	const size_t skipped = key_name_tail_len(slice_of(it->data, it->nkey)) + PACKED_HEADER;
 
 	ASSERT(item_type(it) != STORE_STRING && !item_is_large(it));
 	return slice_of(item_value(it) + skipped, it->vlen - skipped);

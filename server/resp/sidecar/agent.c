@@ -8,6 +8,7 @@
 #include <stdlib.h>
 
 #include "base/key_name.h"
+#include "base/number.h"
 #include "server/command/authorize.h"
 #include "server/command/await.h"
 #include "server/command/flush.h"
@@ -28,7 +29,7 @@
 #define LINK_BUSY ((size_t)1 << 20)
 
 struct agent {
-	uint64_t number; /* of its request or feed; the first member: see sidecar_compare_feeds */
+	uint64_t number; /* of its request or feed; the first member: see number_compare_u64 */
 	LIST_ENTRY(agent) entry;
 	struct link *link;
 	struct conn *conn;
@@ -46,7 +47,7 @@ agent_free(struct agent *a)
 	struct attachment *at = link_attachment(a->link);
 
 	if (a->subscriber != NULL)
-		(void)tdelete(a, &at->feeds, sidecar_compare_feeds);
+		(void)tdelete(a, &at->feeds, number_compare_u64);
 	subscriber_free(&a->subscriber);
 	if (a->conn != NULL)
 		conn_free(&a->conn);
@@ -245,7 +246,7 @@ send_changes(struct worker *w)
 static struct agent *
 find_feed(struct link *l, uint64_t number)
 {
-	struct agent **found = tfind(&number, &link_attachment(l)->feeds, sidecar_compare_feeds);
+	struct agent **found = tfind(&number, &link_attachment(l)->feeds, number_compare_u64);
 
 	return found != NULL ? *found : NULL;
 }
@@ -265,7 +266,7 @@ make_feed(struct link *l, uint64_t number)
 	if ((a = agent_new(l, number)) == NULL)
 		return NULL;
 	if ((a->subscriber = subscriber_new(a->conn, &ops)) != NULL &&
-	    tsearch(a, &link_attachment(l)->feeds, sidecar_compare_feeds) != NULL)
+	    tsearch(a, &link_attachment(l)->feeds, number_compare_u64) != NULL)
 		return a;
 	agent_free(a);
 	return NULL;

@@ -2,6 +2,7 @@
 #include <search.h>
 #include <stdlib.h>
 
+#include "base/number.h"
 #include "server/core/worker.h"
 #include "server/push/subscriber.h"
 #include "server/resp/session.h"
@@ -9,7 +10,7 @@
 #include "server/settings/settings.h"
 
 struct feed {
-	uint64_t number; /* the first member: see sidecar_compare_feeds */
+	uint64_t number; /* the first member: see number_compare_u64 */
 	struct conn *conn;
 	struct link *link;
 	struct buffer arriving; /* the beginning of a message */
@@ -30,8 +31,7 @@ feed_open(struct conn *c)
 	if ((feed = malloc(sizeof(*feed))) != NULL)
 		*feed =
 		    (struct feed){.number = ++link_attachment(l)->last_feed, .conn = c, .link = l};
-	if (feed == NULL ||
-	    tsearch(feed, &link_attachment(l)->feeds, sidecar_compare_feeds) == NULL) {
+	if (feed == NULL || tsearch(feed, &link_attachment(l)->feeds, number_compare_u64) == NULL) {
 		free(feed);
 		resp_memory_error(c);
 		return false;
@@ -45,7 +45,7 @@ feed_free(struct feed *feed)
 {
 	ASSERT(feed->conn->session->feed == feed);
 	feed->conn->session->feed = NULL;
-	(void)tdelete(feed, &link_attachment(feed->link)->feeds, sidecar_compare_feeds);
+	(void)tdelete(feed, &link_attachment(feed->link)->feeds, number_compare_u64);
 	buffer_fini(&feed->arriving);
 	free(feed);
 }
@@ -143,7 +143,7 @@ take_bytes(struct feed *feed, struct slice bytes)
 bool
 feed_on_frame(struct link *l, const struct frame *frame)
 {
-	struct feed **found = tfind(&frame->id, &link_attachment(l)->feeds, sidecar_compare_feeds);
+	struct feed **found = tfind(&frame->id, &link_attachment(l)->feeds, number_compare_u64);
 
 	if (found != NULL && (frame->flags != SIDECAR_FEED || !take_bytes(*found, frame->body)))
 		feed_lose(*found);

@@ -8,6 +8,7 @@
 #include <stdlib.h>
 
 #include "base/key_name.h"
+#include "base/number.h"
 #include "server/core/logins.h"
 #include "server/push/subscriber.h"
 #include "server/resp/tracking/impl.h"
@@ -18,7 +19,7 @@
 /* About what a message takes in the output, besides its keys. */
 #define MESSAGE_WEIGHT 32u
 
-static_assert(offsetof(struct resp_session, id) == 0, "recipients are found by tracking_compare");
+static_assert(offsetof(struct resp_session, id) == 0, "recipients are found by number_compare_u64");
 
 /* tracker.held has [kind 8][size 4][keys] for each message. */
 enum held_kind { HELD_OWN, HELD_REDIRECTED, HELD_BROKEN };
@@ -264,7 +265,7 @@ recipient_of(struct tracking_worker *tw, uint64_t id)
 		return NULL;
 	}
 	if ((t = tracker_of(c)) == NULL ||
-	    tsearch(c->session, &tw->recipients, tracking_compare) == NULL) {
+	    tsearch(c->session, &tw->recipients, number_compare_u64) == NULL) {
 		disconnect(c);
 		return NULL;
 	}

@@ -1,6 +1,7 @@
 /* server/resp/tracking/follower.c: the tracking clients of all nodes, as a primary knows them. */
 #include <stdlib.h>
 
+#include "base/number.h"
 #include "cluster/key_encode.h"
 #include "server/command/routes.h"
 #include "server/link/sidecar.h"
@@ -35,7 +36,7 @@ follower_new(struct tracking_worker *tw, uint64_t token)
 	if (f == NULL)
 		return NULL;
 	*f = (struct follower){.token = token, .home = tw};
-	if (tsearch(f, &tw->followers_by_token, tracking_compare) == NULL) {
+	if (tsearch(f, &tw->followers_by_token, number_compare_u64) == NULL) {
 		free(f);
 		return NULL;
 	}
@@ -69,7 +70,7 @@ follower_end(struct follower *f)
 
 	interests_drop(f);
 	broadcast_leave(f);
-	(void)tdelete(f, &tw->followers_by_token, tracking_compare);
+	(void)tdelete(f, &tw->followers_by_token, number_compare_u64);
 	LIST_REMOVE(f, entry);
 	buffer_fini(&f->user);
 	free(f);

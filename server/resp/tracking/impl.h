@@ -150,8 +150,6 @@ begins_with(struct slice key, struct slice prefix)
 
 /* ---------------------------------------------------------------- worker.c */
 
-/* For trees of structures that begin with a uint64_t. */
-int tracking_compare(const void *a, const void *b);
 void *tracking_find(void *const *tree, uint64_t number);
 
 /* Has TW's worker call tracking_serve. Any thread, also under a stripe. */

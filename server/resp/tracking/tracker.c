@@ -1,6 +1,7 @@
 /* server/resp/tracking/tracker.c: a tracking connection, and the interests that precede its reads. */
 #include <stdlib.h>
 
+#include "base/number.h"
 #include "cluster/key_encode.h"
 #include "server/command/await.h"
 #include "server/command/command.h"
@@ -33,7 +34,7 @@ tracking_release(struct conn *c)
 
 	ASSERT(t->token == 0);
 	if (t->is_recipient)
-		(void)tdelete(c->session, &tw->recipients, tracking_compare);
+		(void)tdelete(c->session, &tw->recipients, number_compare_u64);
 	tw->unread -= t->unread;
 	LIST_REMOVE(t, entry);
 	buffer_fini(&t->held);
@@ -66,7 +67,7 @@ tracker_turn_on(struct conn *c, uint8_t flags, struct recipient to, struct slice
 		TRACKING_COUNT(tw, clients, 1);
 	}
 	buffer_append(&t->prefixes, prefixes);
-	if (t->prefixes.failed || tsearch(t, &tw->trackers_by_token, tracking_compare) == NULL ||
+	if (t->prefixes.failed || tsearch(t, &tw->trackers_by_token, number_compare_u64) == NULL ||
 	    follower_begin(tw, NULL, t->token, prefixes) == NULL) {
 		tracking_turn_off(c);
 		return false;
@@ -88,7 +89,7 @@ tracking_turn_off(struct conn *c)
 	if (f != NULL)
 		follower_end(f);
 	tracking_peers_end(t);
-	(void)tdelete(t, &tw->trackers_by_token, tracking_compare);
+	(void)tdelete(t, &tw->trackers_by_token, number_compare_u64);
 	TRACKING_COUNT(tw, clients, -1);
 	t->token = 0;
 	buffer_fini(&t->prefixes);

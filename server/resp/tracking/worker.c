@@ -3,22 +3,15 @@
 #include <stdlib.h>
 #include <sys/random.h>
 
+#include "base/number.h"
 #include "server/resp/tracking/impl.h"
 
 _Thread_local uint64_t tracking_writer;
 
-int
-tracking_compare(const void *a, const void *b)
-{
-	const uint64_t *left = a, *right = b;
-
-	return (*left > *right) - (*left < *right);
-}
-
 void *
 tracking_find(void *const *tree, uint64_t number)
 {
-	void **found = tfind(&number, tree, tracking_compare);
+	void **found = tfind(&number, tree, number_compare_u64);
 
 	return found != NULL ? *found : NULL;
 }

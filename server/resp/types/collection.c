@@ -287,18 +287,3 @@ collection_write(const struct resp_call *call, enum store_type type, enum notify
 	prepare(&a, call, 0, type, event != NOTIFY_PLAIN ? event : NOTIFY_SILENT, body, size);
 	run(&a, state);
 }
-
-bool
-collection_visit(const struct resp_call *call, uint32_t i, enum store_type type,
-    enum notify_change event, collection_body *body, void *state, size_t size)
-{
-	enum structure_result result;
-	struct attempt a;
-
-	prepare(&a, call, i, type, event, body, size);
-	result = attempt_slice(&a, state);
-	attempt_finish(&a, result);
-	if (result == STRUCTURE_OK && size > 0)
-		memcpy(state, a.state, size);
-	return result == STRUCTURE_OK;
-}

@@ -92,11 +92,6 @@ collection_head(struct collection *k)
 	k->head = outq_mark(&k->conn->out);
 }
 
-/* Runs BODY on key I of CALL with STATE itself, in one slice, for commands with several keys. EVENT
- * is NOTIFY_PLAIN for a read. False if it has replied with an error. */
-bool collection_visit(const struct resp_call *call, uint32_t i, enum store_type type,
-    enum notify_change event, collection_body *body, void *state, size_t size);
-
 /* Unless RESULT is STRUCTURE_OK, replies with its error and returns true. */
 bool collection_reply_refusal(struct conn *c, enum structure_result result);
 

@@ -25,14 +25,6 @@ struct transfer_put {
 	struct slice entries; /* in their final order. A structure without any deletes the key. */
 };
 
-/* Appends an entry whose key is PREFIX followed by KEY. */
-static inline void
-transfer_add_entry(
-    struct buffer *entries, struct slice prefix, struct slice key, struct slice value)
-{
-	structure_encode_entry(entries, prefix, key, value);
-}
-
 /* Issues the command for one piece. Its result is OK or an error. */
 void transfer_put(struct program *p, struct slice key, const struct transfer_put *put);
 

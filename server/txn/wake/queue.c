@@ -86,7 +86,7 @@ wake_fini(struct server *server)
 void
 wake_signal(struct worker *w, bool *flag) /* NOLINT(readability-non-const-parameter) */
 {
-	if (!__atomic_exchange_n(flag, true, __ATOMIC_ACQ_REL) && w->wake_fd >= 0)
+	if (!__atomic_exchange_n(flag, true, __ATOMIC_ACQ_REL))
 		worker_wake(w);
 }
 

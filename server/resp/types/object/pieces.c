@@ -66,7 +66,7 @@ begin(struct conn *c, const struct store_key *key)
 {
 	struct object_upload *u = calloc(1, sizeof(*u));
 	struct store *st = c->worker->store;
-	const size_t tail_len = key_name_parse(slice_of(key->data, key->len)).tail_len;
+	const size_t tail_len = key_name_tail_len(slice_of(key->data, key->len));
 	struct store_entry entry;
 
 	abandon(c);
