@@ -95,6 +95,14 @@ item_record_head(const struct item_record *r)
 	    .tagged = r->marks & STORE_TAGGED};
 }
 
+/* Whether the item was invalidated, or only reserves its key for a client that computes the value.
+ * Without its marks, as in a backup, either would pass for a valid value. */
+static inline bool
+item_record_is_provisional(const struct item_record *r)
+{
+	return (r->marks & STORE_STALE) || ((r->marks & STORE_WON) && r->size == 0);
+}
+
 /* The last millisecond of the item's life, as store_view_expiry. */
 static inline uint64_t
 item_record_expiry(const struct item_record *r)

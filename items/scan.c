@@ -86,10 +86,9 @@ item_scan_all(struct store *st, const struct item_scan_ops *ops, void *context)
 	struct item_scan scan = {.ops = ops, .context = context, .store = st};
 	enum item_scan_result result;
 
-	ASSERT(!ops->each_once);
 	do
 		result = item_scan_run(&scan, UINT_MAX);
-	while (result == ITEM_SCAN_MORE || result == ITEM_SCAN_NO_MEMORY);
+	while (result == ITEM_SCAN_MORE || (result == ITEM_SCAN_NO_MEMORY && !ops->each_once));
 	item_scan_fini(&scan);
 	return result == ITEM_SCAN_DONE;
 }

@@ -59,7 +59,7 @@ void item_scan_fini(struct item_scan *scan);
  * buckets each. The caller holds no entry. */
 enum item_scan_result item_scan_run(struct item_scan *scan, unsigned steps);
 
-/* Runs a whole scan, which must not be EACH_ONCE. False if it has paused, which ends it. */
+/* Runs a whole scan. False if it has paused, or with EACH_ONCE if memory is out; either ends it. */
 bool item_scan_all(struct store *st, const struct item_scan_ops *ops, void *context);
 
 #endif

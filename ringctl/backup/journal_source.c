@@ -5,6 +5,8 @@
 
 #include "base/log.h"
 #include "base/losses.h"
+#include "items/record.h"
+#include "items/scan.h"
 #include "ringctl/ringctl.h"
 #include "server/journal/aside.h"
 #include "server/resp/types/object/object.h"
@@ -38,15 +40,6 @@ journal_source_fini(struct journal_source *source)
 	store_thread_leave();
 }
 
-/* As in a backup, invalidated items and placeholders are left out. */
-static void
-note_key(void *keys, const struct store_key *key, const struct store_view *view, int slab_class)
-{
-	(void)slab_class;
-	if (!(view->marks & STORE_STALE) && !((view->marks & STORE_WON) && view->size == 0))
-		buffer_append_counted(keys, slice_of(key->data, key->len));
-}
-
 static void
 append_object(struct store *st, const struct store_key *key, struct buffer *value)
 {
@@ -62,49 +55,58 @@ append_object(struct store *st, const struct store_key *key, struct buffer *valu
 	structure_fini(&s);
 }
 
-static struct logfile_record
-describe(const struct journal_source *source, struct slice name, const struct store_view *view)
-{
-	const uint64_t at = (uint64_t)source->epoch_ms + store_view_expiry(view);
-	struct logfile_record item = {.kind = LOGFILE_PUT,
-	    .type = view->type,
-	    .key = name,
-	    .marks = view->marks & STORE_TAGGED,
-	    .flags = view->type == STORE_STRING ? view->flags : 0};
+struct reading {
+	const struct journal_source *source;
+	journal_source_visitor *visit;
+	void *context;
+	struct buffer value; /* it begins with the tail of a long key */
+};
 
-	if (view->exptime != 0) {
-		item.expiry = (uint32_t)((at + (view->ms == 0)) / 1000);
-		item.ms = view->ms != 0 ? (uint16_t)(at % 1000 + 1) : 0;
+/* Returns the PUT for ITEM, and copies its bytes. Those of a structure are only the tail. */
+static struct logfile_record
+describe(struct reading *r, const struct item_record *item)
+{
+	const uint64_t at = (uint64_t)r->source->epoch_ms + item_record_expiry(item);
+	struct logfile_record put = {.kind = LOGFILE_PUT,
+	    .type = item->type,
+	    .key = slice_of(item->key->data, item->key->len),
+	    .marks = item->marks & STORE_TAGGED,
+	    .flags = item->kind == ITEM_STRING ? item->flags : 0};
+
+	if (item->exptime != 0) {
+		put.expiry = (uint32_t)((at + (item->ms == 0)) / 1000);
+		put.ms = item->ms != 0 ? (uint16_t)(at % 1000 + 1) : 0;
 	}
-	return item;
+	r->value.len = 0;
+	if (item->kind == ITEM_STRING)
+		item_record_copy(item, allocated(buffer_extend(&r->value, item->size)));
+	else
+		item_record_append_tail(item, &r->value);
+	return put;
 }
 
-/* The item's value, which begins with the tail of a long key, is put into VALUE. */
 static bool
-read_item(const struct journal_source *source, struct slice name, struct logfile_record *item,
-    struct buffer *value)
+read_item(void *reading, const struct store_key *key)
 {
-	const struct store_key key = store_key(source->store, name.ptr, name.len);
+	struct reading *r = reading;
+	struct logfile_record put = {0};
 	struct store_entry entry;
-	size_t len;
 
-	store_enter(source->store, &key, &entry);
-	if (!entry.found) {
-		store_leave(&entry);
-		return false;
+	store_enter(r->source->store, key, &entry);
+	if (entry.found) {
+		const struct item_record item = item_record_of(entry.store, key, &entry.view);
+
+		if (!item_record_is_provisional(&item))
+			put = describe(r, &item);
 	}
-	*item = describe(source, name, &entry.view);
-	len = item->type == STORE_STRING ? entry.view.size : key_name_tail_len(name);
-	value->len = 0;
-	if (len > 0)
-		store_view_read(
-		    source->store, &entry.view, 0, allocated(buffer_extend(value, len)), len);
 	store_leave(&entry);
-	if (item->type != STORE_STRING)
-		append_object(source->store, &key, value);
-	if (value->failed)
+	if (put.type != STORE_STRING)
+		append_object(r->source->store, key, &r->value);
+	if (r->value.failed)
 		die(STATUS_REFUSED, "out of memory");
-	item->value = buffer_bytes(value);
+	put.value = buffer_bytes(&r->value);
+	if (put.kind == LOGFILE_PUT)
+		r->visit(r->context, &put);
 	return true;
 }
 
@@ -112,19 +114,10 @@ void
 journal_source_each(
     const struct journal_source *source, journal_source_visitor *visit, void *context)
 {
-	struct buffer keys = {0}, value = {0};
-	struct store_scan scan = {0};
-	struct logfile_record item;
+	struct reading r = {.source = source, .visit = visit, .context = context};
 
-	for (bool more = true; more; keys.len = 0) {
-		more = store_scan(source->store, &scan, note_key, &keys);
-		if (keys.failed)
-			die(STATUS_REFUSED, "out of memory");
-		for (struct slice rest = buffer_bytes(&keys), name;
-		     slice_take_counted(&rest, &name);)
-			if (read_item(source, name, &item, &value))
-				visit(context, &item);
-	}
-	buffer_fini(&keys);
-	buffer_fini(&value);
+	if (!item_scan_all(
+		source->store, &(struct item_scan_ops){.take = read_item, .each_once = true}, &r))
+		die(STATUS_REFUSED, "out of memory");
+	buffer_fini(&r.value);
 }

@@ -60,14 +60,6 @@ put_head(char *p, const struct backup *b, const struct item_record *item)
 	return reply_slice(reply_line_end(p), slice_of(item->key->data, item->key->len));
 }
 
-/* Whether the item was invalidated, or only reserves its key for a client that computes the value.
- * Restored, either would pass for a valid value. */
-static bool
-is_provisional(const struct store_view *view)
-{
-	return (view->marks & STORE_STALE) || ((view->marks & STORE_WON) && view->size == 0);
-}
-
 static void
 send_item(const struct backup *b, const struct item_record *item)
 {
@@ -96,7 +88,7 @@ visit(void *context, const struct store_key *key, const struct store_view *view)
 	struct backup *b = context;
 	const struct item_record item = item_record_of(b->conn->worker->store, key, view);
 
-	if (is_provisional(view) ||
+	if (item_record_is_provisional(&item) ||
 	    (b->ops != NULL && !b->ops->has(b->conn->worker, b->share, key, view)))
 		return false;
 	if (item.kind == ITEM_STRING)

@@ -96,24 +96,20 @@ struct adding {
 	enum missing_cause cause;
 };
 
-static void
-add_visited(
-    void *context, const struct store_key *key, const struct store_view *view, int slab_class)
+static bool
+add_visited(void *context, const struct store_key *key, const struct store_view *view)
 {
 	const struct adding *a = context;
 
-	(void)slab_class;
 	missing_add(a->missing, key, view, a->cause);
+	return false;
 }
 
 void
 missing_add_all(struct journal *j, enum missing_cause cause)
 {
-	struct adding a = {&j->missing, cause};
-	uint64_t cursor = 0;
-
-	while (store_walk(j->store, &cursor, add_visited, &a))
-		;
+	(void)item_scan_all(j->store, &(struct item_scan_ops){.visit = add_visited},
+	    &(struct adding){&j->missing, cause});
 }
 
 void

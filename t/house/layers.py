@@ -32,7 +32,7 @@ FACES = {
 }
 FAST = {"slab/look.h": {"server/exec/read_loop.h", "server/forward/route.c"}}
 # Only the server's own code can replay a journal and encode its structures.
-BORROWED = {"ringctl/backup/journal_source.c": {"server/journal/aside.h", "server/resp/types/object/object.h"}}
+BORROWED = {"ringctl/backup/journal_source.c": {"items/record.h", "items/scan.h", "server/journal/aside.h", "server/resp/types/object/object.h"}}
 SOCKETS = r"(sys/socket|sys/epoll|netinet/.*|arpa/.*|netdb|event2/.*|event|liburing)\.h"
 NOT_FOR = {
     "slab": SOCKETS,
@@ -48,13 +48,15 @@ CLOCKS = re.compile(r"\b(clock_gettime|clock_read_ns|monotonic_[mun]s|gettimeofd
 # The beginnings of paths, the names that those files must not use, and what they use instead.
 BYPASSES = [
     (("server/", "ringctl/"), r"ring_hash_\w+|ring_key_is_tagged|ring_keys_are_grouped|ring_place|topology_ring", "cluster/topology.h"),
-    (("server/replicate/mark.c", "server/membership/", "server/journal/saver.c", "server/journal/replay", "server/exec/backup.c"),
+    (("server/replicate/mark.c", "server/membership/", "server/journal/saver.c", "server/journal/replay", "server/exec/backup.c",
+      "ringctl/"),
      "store_walk|store_scan", "items/scan.h"),
-    (("server/journal/", "server/replicate/", "server/grant/", "server/exec/backup.c", "server/exec/export.c"),
+    (("server/journal/", "server/replicate/", "server/grant/", "server/exec/backup.c", "server/exec/export.c", "ringctl/"),
      "store_view_value|store_view_read|structure_view_entries|structure_export|structure_edits_shift", "items/record.h"),
     (("server/journal/", "server/replicate/"),
      r"store_alloc|store_offer|store_put|store_restore|string_edit_restore|structure_import|structure_apply\w*|structure_draft_(new|link)",
      "items/loader.h"),
+    (("ringctl/backup/", "ringctl/commands/", "ringctl/import/"), "channel_send|channel_receive", "ringctl/session.h"),
     (("server/",), "capture_group|journal_current_group", "items/group.h"),
 ]
 INCLUDE = re.compile(r'\s*#\s*include\s+(["<])([^">]+)[">]')
