@@ -63,6 +63,7 @@ item_record_of_change(const struct store *st, const struct store_key *key,
 	    .store = st,
 	    .view = view};
 
+	ASSERT(view->locked && (change == NULL || type != STORE_STRING));
 	if (likely(r.type == STORE_STRING))
 		return r;
 	r.tail = slice_of(view->value, key_name_tail_len(slice_of(key->data, key->len)));

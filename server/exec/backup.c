@@ -125,6 +125,7 @@ send_exported(struct backup *b)
 	const size_t left = e->bytes.len - b->sent, len = left < LEAD_BYTES ? left : LEAD_BYTES;
 	const char *bytes = buffer_bytes(&e->bytes).ptr + b->sent;
 
+	ASSERT(b->is_exporting && b->sent <= e->bytes.len);
 	if (e->state == EXPORT_COMPLETE && left <= STRUCTURE_PACKED_BYTES) {
 		e->item.value = slice_of(bytes, len);
 		send_item(b, &e->item);

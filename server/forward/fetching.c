@@ -136,6 +136,7 @@ unpark(struct link *l)
 	struct worker *w = link_worker(l);
 	bool good = true;
 
+	ASSERT(worker_is_own(w) && (a->parked == NULL) == (a->parked_bytes == 0));
 	while (good && a->parked != NULL && !fetch_waits(&a->parked->wait)) {
 		if (fetch_is_current(w, &a->parked->wait)) {
 			good = execute(a->parked);

@@ -215,6 +215,7 @@ log_piece(struct journal *j)
 	struct saver *s = &j->saver;
 	struct slice *value = &s->piece.value;
 
+	ASSERT(s->piece.kind == LOGFILE_PIECE && s->piece.offset <= s->piece.size);
 	if (!store_pin_next(j->store, s->pin, &s->pin_cursor, &value->ptr, &value->len)) {
 		end_item(j);
 		return;

@@ -230,6 +230,7 @@ apply_set_piece(struct apply_context *ctx)
 	struct item_loader loader = apply_loader(ctx, apply_is_newer);
 	const enum item_result result = item_parts_add(&loader, &as->parts, &item);
 
+	ASSERT(replicate_worker_is_own(ctx->session->worker) && item.value.len < item.size);
 	if (result == ITEM_MISSING_BASE)
 		store_abort(loader.store, &as->parts.pending);
 	else

@@ -212,6 +212,7 @@ end_part(struct replication_part *g)
 	struct replicate_worker *w = g->worker;
 	const uint32_t writer = w->writer;
 
+	ASSERT(replicate_worker_is_own(w) && (g->count == 0) == (g->changes.len == 0));
 	w->writer = g->writer;
 	commit(w, buffer_bytes(&g->changes));
 	w->writer = writer;

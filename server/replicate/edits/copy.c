@@ -192,6 +192,7 @@ step(struct copier *c)
 	struct structure s;
 	enum step result;
 
+	ASSERT(replicate_worker_is_own(w) && job->state == JOB_ACTIVE);
 	c->has_probed = false;
 	c->is_primary = placement_is_primary(w, name, w->placement.self);
 	if (job->terms.epoch > w->placement.epoch)

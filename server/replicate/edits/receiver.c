@@ -182,6 +182,7 @@ apply_held(struct replica_session *session, struct released *last)
 	struct edit_receiver *e = &session->receiver;
 	const bool releases = last->flags & MESSAGE_RELEASE;
 
+	ASSERT(last->number == e->messages && e->applied < last->number);
 	applier_begin(&e->applier, e->applied, last->number > e->applied + 1 || releases);
 	for (struct queued *q; (q = take_held(e)) != NULL;) {
 		q->message.frame_epoch = last->frame_epoch;
