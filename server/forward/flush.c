@@ -62,7 +62,7 @@ struct flush {
 	uint64_t asked;   /* this node's highest version when the first round began */
 	uint64_t version; /* the highest that another node has answered */
 	struct call_round calls;
-	struct flush_node nodes[]; /* with the indexes of CALLS */
+	struct flush_node nodes[TOPOLOGY_NODES_MAX]; /* with the indexes of CALLS */
 };
 
 static_assert(offsetof(struct flush, head) == 0, "a request begins with its head");
@@ -163,8 +163,6 @@ start_again(struct flush *flush, enum outcome_kind error)
 
 	flush_gate_leave(&flush->gate);
 	flush->round = 0;
-	for (unsigned i = 0; i < flush->calls.count; i++)
-		flush->nodes[i].silent = false;
 	if (link_now(f->conn->worker) < flush->timeout)
 		forward_retry_later(f, error);
 	else
@@ -421,7 +419,12 @@ flush_begin(struct forward *f)
 		flush->timeout = link_now(w) + forward_patience(w);
 	if (is_postponed(flush))
 		return;
-	if (news.milliseconds > 0) {
+	/* Each attempt asks the nodes of the present topology. */
+	memset(flush->nodes, 0, sizeof(flush->nodes));
+	call_round_fini(&flush->calls);
+	if (!call_round_init(&flush->calls, w)) {
+		start_again(flush, OUTCOME_NO_MEMORY);
+	} else if (news.milliseconds > 0) {
 		news.order = store_seqno_take(w->store);
 		flush_hear(w, &news);
 		ask_all(flush, FLUSH_FLAG_TELL, &news);
@@ -460,9 +463,7 @@ static const struct forward_ops flush_ops = {
 static void
 begin_request(struct conn *c, struct reply_to to, const struct flush_request *request)
 {
-	const size_t nodes = topology_count(c->worker->cluster->topology);
-	struct flush *flush = forward_open(
-	    c, &flush_ops, sizeof(*flush) + nodes * sizeof(struct flush_node), 0, FORWARD_BLOCKS);
+	struct flush *flush = forward_open(c, &flush_ops, sizeof(*flush), 0, FORWARD_BLOCKS);
 	struct forward *f;
 
 	if (flush == NULL)
@@ -475,12 +476,8 @@ begin_request(struct conn *c, struct reply_to to, const struct flush_request *re
 	flush->request.prefix.ptr = flush->prefix;
 	bytes_copy(flush->prefix, request->prefix.ptr, request->prefix.len);
 	flush->calls = (struct call_round){.done = round_done, .answer_limit = CALL_ROUND_SHORT};
-	if (!call_round_init(&flush->calls, c->worker)) {
-		c->out.broken = true;
-		forward_free(f);
-	} else if (LIST_NEXT(f, entry) == NULL) {
+	if (LIST_NEXT(f, entry) == NULL)
 		flush_begin(f);
-	}
 }
 
 /* No vote records a delayed flush, so a restarted node could repeat it, or miss its cancellation. */

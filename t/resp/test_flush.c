@@ -424,3 +424,33 @@ Test(flush, does_not_end_on_a_node_in_an_earlier_epoch)
 	cr_assert(s->received.len == 0);
 	talk_free(t);
 }
+
+static void
+take_list(struct talk *t, unsigned node, uint64_t epoch, const char *list)
+{
+	const struct topology_options options = {.cluster = SLICE_LITERAL("test"), .epoch = epoch};
+	struct topology *next;
+
+	cr_assert_eq(topology_parse(&next, &options, slice_of_string(list)), TOPOLOGY_OK);
+	node_take(&t->ns, node, next);
+}
+
+Test(flush, asks_a_node_that_has_joined_since_it_began)
+{
+	struct talk *t = talk_new(3);
+	struct speaker *s = talk_client(t, 0);
+
+	talk_machine(t, 0)->settings.minority = MINORITY_REFUSE;
+	put(store_of(t, 2), "k");
+	take_list(t, 0, 2, "a=x:1,b=x:2");
+	t->ns.nodes[1].stands = true;
+	talk_ask(s, "FLUSHALL");
+	pass(t, 40);
+	for (unsigned i = 0; i < 3; i++)
+		take_list(t, i, 3, "a=x:1,b=x:2,c=x:3");
+	nodes_link(&t->ns, 0, 2);
+	t->ns.nodes[1].stands = false;
+	HEAR(s, OK);
+	cr_assert_not(holds(t, 2, "k"));
+	talk_free(t);
+}
