@@ -479,6 +479,7 @@ latest(struct round *r)
 			topology_epoch(cl->topology) > topology_epoch(found->topology)))
 			found = cl;
 	}
+	ASSERT(found != NULL);
 	return found;
 }
 
