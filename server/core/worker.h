@@ -115,8 +115,8 @@ struct worker {
 	struct worker_alarms alarms;
 	struct yield yield;
 
-	struct fetch_client **fetch_clients; /* by descriptor; server/exec/fetch_ahead.c */
-	size_t fetch_slots;
+	struct fetch_clients
+	    *fetch_clients; /* server/exec/fetch_ahead.c; one allocation, or NULL */
 
 	struct near_worker *near; /* server/near; NULL: this node keeps no cached copies */
 

@@ -35,6 +35,11 @@ struct fetch_client {
 	bool single;           /* a write was refused: look at one command at a time */
 };
 
+struct fetch_clients {
+	size_t slots;
+	struct fetch_client *at[]; /* by descriptor */
+};
+
 /* ---------------------------------------------------------------- a connection's state */
 
 static void
@@ -48,16 +53,24 @@ on_done(struct fetch_wait *wait)
 	worker_queue_turn(c->worker, c);
 }
 
+static size_t
+slots_of(const struct worker *w)
+{
+	return w->fetch_clients != NULL ? w->fetch_clients->slots : 0;
+}
+
 static bool
 make_room(struct worker *w, size_t slots)
 {
-	struct fetch_client **clients = reallocarray(w->fetch_clients, slots, sizeof(void *));
+	const size_t before = slots_of(w);
+	struct fetch_clients *all =
+	    realloc(w->fetch_clients, sizeof(*all) + slots * sizeof(void *));
 
-	if (clients == NULL)
+	if (all == NULL)
 		return false;
-	memset(clients + w->fetch_slots, 0, (slots - w->fetch_slots) * sizeof(void *));
-	w->fetch_clients = clients;
-	w->fetch_slots = slots;
+	memset(all->at + before, 0, (slots - before) * sizeof(void *));
+	all->slots = slots;
+	w->fetch_clients = all;
 	return true;
 }
 
@@ -67,29 +80,30 @@ client_of(struct conn *c)
 {
 	struct worker *w = c->worker;
 	const size_t fd = (size_t)c->fd;
+	struct fetch_client *cl = NULL;
 
 	ASSERT(worker_is_own(w) && c->fd >= 0);
-	if ((fd >= w->fetch_slots && !make_room(w, 2 * fd + 1)) ||
-	    (w->fetch_clients[fd] == NULL &&
-		(w->fetch_clients[fd] = calloc(1, sizeof(struct fetch_client))) == NULL)) {
+	if (fd < slots_of(w) && w->fetch_clients->at[fd] != NULL)
+		return w->fetch_clients->at[fd];
+	if ((fd < slots_of(w) || make_room(w, 2 * fd + 1)) && (cl = malloc(sizeof(*cl))) != NULL) {
+		*cl = (struct fetch_client){.wait.done = on_done, .conn = c};
+		w->fetch_clients->at[fd] = cl;
+	} else {
 		conn_close(c, CONN_ERROR);
-		return NULL;
 	}
-	w->fetch_clients[fd]->conn = c;
-	w->fetch_clients[fd]->wait.done = on_done;
-	return w->fetch_clients[fd];
+	return cl;
 }
 
 void
 fetch_ahead_closed(struct conn *c)
 {
-	struct worker *w = c->worker;
+	struct fetch_clients *all = c->worker->fetch_clients;
 	const size_t fd = (size_t)c->fd;
 
-	if (fd < w->fetch_slots && w->fetch_clients[fd] != NULL) {
-		fetch_cancel(w, &w->fetch_clients[fd]->wait);
-		free(w->fetch_clients[fd]);
-		w->fetch_clients[fd] = NULL;
+	if (all != NULL && fd < all->slots && all->at[fd] != NULL) {
+		fetch_cancel(c->worker, &all->at[fd]->wait);
+		free(all->at[fd]);
+		all->at[fd] = NULL;
 	}
 }
 

@@ -266,8 +266,7 @@ capture_change(struct replicate_worker *w, const struct store_mutation *m)
 {
 	const bool is_ordered = capture_is_ordered(w, m->key, m->view);
 
-	if (!w->has_placement)
-		return false;
+	ASSERT(replicate_worker_is_own(w) && w->has_placement);
 	edit_logs_use(w->replicate);
 	if (change_group_current != NULL && group_add(w, m, is_ordered))
 		return true;
