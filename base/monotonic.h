@@ -36,4 +36,11 @@ monotonic_ms(void)
 	return monotonic_ns() / 1000000;
 }
 
+/* Unix time, which can step. */
+static inline uint64_t
+realtime_ms(void)
+{
+	return clock_read_ns(CLOCK_REALTIME) / 1000000;
+}
+
 #endif

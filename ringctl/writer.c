@@ -624,8 +624,7 @@ writer_put(struct writer_lane *lane, const struct writer_item *item)
 	ASSERT(item->key.len > 0 && item->key.len <= KEY_MAX);
 	if (item->receipt != NULL)
 		*item->receipt = (struct writer_receipt){.fate = WRITER_NOT_STORED};
-	if (item->expires != 0 &&
-	    item->expires * 1000 + item->ms <= clock_read_ns(CLOCK_REALTIME) / 1000000) {
+	if (item->expires != 0 && item->expires * 1000 + item->ms <= realtime_ms()) {
 		lane->counts.expired++;
 		return;
 	}

@@ -107,7 +107,7 @@ static void
 check_item(void *context, size_t i, const struct reading *r)
 {
 	struct copier *c = context;
-	const uint64_t now = import_now_ms();
+	const uint64_t now = realtime_ms();
 
 	if (!is_unchanged(&c->as_read[i], r, now > c->asked_ms ? now - c->asked_ms : 0))
 		sink_take_back(&c->lane, &c->as_read[i].item, &c->receipts[i]);
@@ -117,7 +117,7 @@ check_item(void *context, size_t i, const struct reading *r)
 static bool
 fetch(struct copier *c, struct fetch f)
 {
-	f.asked_ms = c->asked_ms = import_now_ms();
+	f.asked_ms = c->asked_ms = realtime_ms();
 	f.context = c;
 	return c->job->pool->type->fetch(&c->upstream, &f);
 }

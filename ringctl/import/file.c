@@ -90,7 +90,7 @@ load_line(struct loader *l, struct slice line)
 {
 	struct json_item j;
 
-	if (json_item_init(&j, line, import_now_ms())) {
+	if (json_item_init(&j, line, realtime_ms())) {
 		put_item(l, &j.item);
 	} else {
 		sink_skip(l->lane.sink, SKIP_INVALID);

@@ -22,12 +22,6 @@ struct import_item {
 	bool is_structure; /* as in struct writer_item */
 };
 
-static inline uint64_t
-import_now_ms(void)
-{
-	return clock_read_ns(CLOCK_REALTIME) / 1000000;
-}
-
 enum skip {
 #define SKIP(symbol, name, text) SKIP_##symbol,
 #include "ringctl/tbl/skips.h"

@@ -417,7 +417,7 @@ fetch_structures(struct upstream *s, struct fetch f, const size_t *which, size_t
 		const size_t end = count - done < width ? count : done + width;
 		size_t bytes = 0;
 
-		f.asked_ms = import_now_ms();
+		f.asked_ms = realtime_ms();
 		for (size_t i = done; i < end; i++)
 			request_item(s, SLICE_LITERAL("DUMP"), f.keys[which[i]].key);
 		for (; done < end; done++) {

@@ -74,7 +74,7 @@ sink_lane_fini(struct sink_lane *lane)
 static bool
 set_expiry(struct writer_item *stored, const struct import_item *item, uint32_t max_ttl)
 {
-	const uint64_t now = import_now_ms(), latest = now + max_ttl * UINT64_C(1000);
+	const uint64_t now = realtime_ms(), latest = now + max_ttl * UINT64_C(1000);
 	uint64_t at = item->expires_ms;
 
 	if (max_ttl > 0 && (at == 0 || at > latest))

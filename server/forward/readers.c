@@ -18,14 +18,6 @@
 /* A replica that keeps up has a write within this many milliseconds. */
 #define REPLICATED_MS 40u
 
-static bool
-is_there(struct worker *w, unsigned node)
-{
-	const struct link *l = link_to(w, node);
-
-	return l != NULL && link_answers(l);
-}
-
 static int
 with_right(unsigned node, enum reader_right right)
 {
@@ -189,7 +181,7 @@ successor(struct worker *w, const struct store_key *key, int owner)
 
 	if (reads_as_replica(w, point, roles))
 		return ROUTE_LOCAL;
-	if (!is_there(w, roles.copy) || is_long_unheard(w, owner) ||
+	if (!link_node_answers(w, roles.copy) || is_long_unheard(w, owner) ||
 	    topology_node(w->cluster->topology, roles.owner)->awaited)
 		return owner;
 	return with_right(roles.copy, READER_COPIES);
@@ -227,7 +219,7 @@ next_holder(struct worker *w, const struct store_key *key, int owner, unsigned r
 		if (here && reader_has_copy(w, key))
 			return ROUTE_LOCAL;
 		if (!here &&
-		    (holders[i] == owner || !is_there(w, holders[i]) ||
+		    (holders[i] == owner || !link_node_answers(w, holders[i]) ||
 			link_version(link_to(w, holders[i])) < FRAME_VERSION_0_2))
 			continue;
 		if (!here && refusals-- == 0)
@@ -263,7 +255,7 @@ is_lost(struct worker *w, int node)
 static bool
 awaits_copy(struct worker *w, const struct store_key *key, unsigned primary)
 {
-	return !w->cluster->votes && is_there(w, primary) && !has_range(w, key);
+	return !w->cluster->votes && link_node_answers(w, primary) && !has_range(w, key);
 }
 
 /* Whether this node, the last that could answer for KEY, leaves the read to the primary after all:
@@ -301,7 +293,7 @@ reader_of(struct conn *c, struct store_key *key, int owner)
 	int reader;
 
 	ASSERT(worker_is_own(c->worker) && !c->inner && owner != ROUTE_LOCAL);
-	if (likely(is_there(c->worker, (unsigned)owner)) ||
+	if (likely(link_node_answers(c->worker, (unsigned)owner)) ||
 	    awaits_write(LIST_FIRST(&c->forwards), owner) || route_is_paused(c->worker, key))
 		return owner;
 	reader = next_holder(c->worker, key, owner, 0);
@@ -322,7 +314,7 @@ readers_of(struct conn *c, struct store_key *keys, unsigned n, int *nodes)
 
 		if (answering & bit)
 			continue;
-		if (likely(is_there(c->worker, (unsigned)nodes[i])))
+		if (likely(link_node_answers(c->worker, (unsigned)nodes[i])))
 			answering |= bit;
 		else
 			nodes[i] = reader_of(c, &keys[i], nodes[i]);
@@ -338,7 +330,7 @@ reader_again(struct forward *f, struct store_key *key)
 
 	ASSERT(f->reads && f->state == FORWARD_IDLE);
 	if (owner == ROUTE_LOCAL || f->reads_primary ||
-	    (is_there(w, (unsigned)owner) && !f->declined) || route_is_paused(w, key))
+	    (link_node_answers(w, (unsigned)owner) && !f->declined) || route_is_paused(w, key))
 		return owner;
 	f->declined = false;
 	if (awaits_write(LIST_NEXT(f, entry), owner)) {

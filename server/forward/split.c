@@ -162,14 +162,6 @@ dispatch_gets(struct conn *c, struct store_key *keys, unsigned n, const struct k
 
 /* ---------------------------------------------------------------- the table */
 
-static bool
-node_answers(struct worker *w, unsigned node)
-{
-	const struct link *l = link_to(w, node);
-
-	return l != NULL && link_answers(l);
-}
-
 /* Whether the replicas of a durable cluster block a write of KEY, FOR_TOO_LONG or not. */
 static bool
 is_blocked(struct worker *w, const struct store_key *key, bool for_too_long)
@@ -218,7 +210,7 @@ const struct command_routes forward_routes = {
     .prepare = route_prepare,
     .primary = route,
     .reader = other_reader,
-    .answers = node_answers,
+    .answers = link_node_answers,
     .is_marked = route_is_marked,
     .forward = forward_request,
     .forward_value = relay_begin,

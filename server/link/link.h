@@ -294,4 +294,13 @@ void link_conn_closed(struct conn *c);
 /* The handlers of frames that concern links themselves. */
 link_handler link_on_ping, link_on_pong, link_on_reply, link_on_topology;
 
+/* link_answers for W's link to NODE, if there is one. */
+static inline bool
+link_node_answers(struct worker *w, unsigned node)
+{
+	const struct link *l = link_to(w, node);
+
+	return l != NULL && link_answers(l);
+}
+
 #endif

@@ -77,7 +77,7 @@ position_table_new(struct replicate *r, const struct positions *start, uint64_t 
 	t->durable = (start->flags & POSITIONS_LOADED) && start->window == 0;
 	t->own = t->known = *start;
 	t->waits_since = monotonic_ms();
-	t->origin = clock_read_ns(CLOCK_REALTIME) / 1000000 - monotonic_ms();
+	t->origin = realtime_ms() - monotonic_ms();
 	leap_past(t, start->time);
 	return true;
 }

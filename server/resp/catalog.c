@@ -227,13 +227,6 @@ key_flags_of(unsigned op, uint32_t key)
 
 /* ---------------------------------------------------------------- COMMAND INFO */
 
-static void
-reply_number_field(struct conn *c, const char *name, int64_t n)
-{
-	resp_bulk_string(c, name);
-	resp_integer(c, n);
-}
-
 /* Begins a part of a key specification, whose "spec" has PAIRS fields. */
 static void
 begin_search(struct conn *c, const char *name, const char *type, size_t pairs)
@@ -269,22 +262,22 @@ reply_key_spec(struct conn *c, unsigned op, uint32_t key, int first, int last)
 	if (last == RESP_STREAMS) {
 		begin_search(c, "begin_search", "keyword", 2);
 		reply_field(c, "keyword", SLICE_LITERAL("STREAMS"));
-		reply_number_field(c, "startfrom", first);
+		resp_integer_field(c, "startfrom", first);
 	} else {
 		begin_search(c, "begin_search", "index", 1);
-		reply_number_field(c, "index", first - (last == RESP_NUMKEYS));
+		resp_integer_field(c, "index", first - (last == RESP_NUMKEYS));
 	}
 	if (last == RESP_NUMKEYS) {
 		begin_search(c, "find_keys", "keynum", 3);
-		reply_number_field(c, "keynumidx", 0);
-		reply_number_field(c, "firstkey", 1);
-		reply_number_field(c, "keystep", 1);
+		resp_integer_field(c, "keynumidx", 0);
+		resp_integer_field(c, "firstkey", 1);
+		resp_integer_field(c, "keystep", 1);
 		return;
 	}
 	begin_search(c, "find_keys", "range", 3);
-	reply_number_field(c, "lastkey", last == RESP_STREAMS ? -1 : last - (last < 0 ? 0 : first));
-	reply_number_field(c, "keystep", resp_row(op)->step);
-	reply_number_field(c, "limit", last == RESP_STREAMS ? 2 : 0);
+	resp_integer_field(c, "lastkey", last == RESP_STREAMS ? -1 : last - (last < 0 ? 0 : first));
+	resp_integer_field(c, "keystep", resp_row(op)->step);
+	resp_integer_field(c, "limit", last == RESP_STREAMS ? 2 : 0);
 }
 
 static void

@@ -56,4 +56,12 @@ void resp_bool(struct conn *c, bool b);
 /* A value as a bulk string, for server/exec/value.h. */
 extern const struct value_format resp_value_format;
 
+/* An entry of a map. */
+static inline void
+resp_integer_field(struct conn *c, const char *name, int64_t n)
+{
+	resp_bulk_string(c, name);
+	resp_integer(c, n);
+}
+
 #endif

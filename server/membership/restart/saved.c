@@ -62,19 +62,14 @@ saved_decode(struct saved *s, struct slice bytes)
 
 /* ---------------------------------------------------------------- a delayed flush */
 
-static uint64_t
-wall_ms(void)
-{
-	return clock_read_ns(CLOCK_REALTIME) / 1000000;
-}
-
 struct saved_flush
 saved_pending_flush(struct cluster *cl)
 {
 	uint64_t left;
 	const uint64_t order = flush_plan_last(&cl->flush, monotonic_ms(), &left);
 
-	return left > 0 ? (struct saved_flush){order, wall_ms() + left} : (struct saved_flush){0};
+	return left > 0 ? (struct saved_flush){order, realtime_ms() + left}
+			: (struct saved_flush){0};
 }
 
 /* A flush that is due is not scheduled: the peers may have carried it out, and a second one would
@@ -85,7 +80,7 @@ saved_resume_flush(struct cluster *cl, const struct saved *s, bool eligible)
 {
 	struct store *st = cl->server->store;
 	const struct saved_flush *flush = &s->flush;
-	const uint64_t now = wall_ms();
+	const uint64_t now = realtime_ms();
 
 	if (flush->order == 0 || cl->server->settings->durable)
 		return;

@@ -57,7 +57,7 @@ struct discovery {
 static uint32_t
 present(void)
 {
-	const uint64_t ms = clock_read_ns(CLOCK_REALTIME) / 1000000;
+	const uint64_t ms = realtime_ms();
 
 	return ms < BEGIN_MS ? 0 : (uint32_t)((ms - BEGIN_MS) / UNIT_MS);
 }

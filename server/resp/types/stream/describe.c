@@ -13,13 +13,6 @@ struct description {
 };
 
 static void
-integer_field(struct conn *c, const char *name, int64_t n)
-{
-	resp_bulk_string(c, name);
-	resp_integer(c, n);
-}
-
-static void
 optional_field(struct conn *c, const char *name, bool is_known, int64_t n)
 {
 	resp_bulk_string(c, name);
@@ -94,8 +87,9 @@ groups_body(struct collection *k, void *state)
 		const struct stream_group group = stream_group_at(&k->s, rank);
 
 		begin_named(k, 6, rank);
-		integer_field(k->conn, "consumers", stream_consumers(&k->s, group.number).count);
-		integer_field(
+		resp_integer_field(
+		    k->conn, "consumers", stream_consumers(&k->s, group.number).count);
+		resp_integer_field(
 		    k->conn, "pending", stream_pendings(&k->s, group.number, STREAM_ALL).count);
 		progress_fields(k->conn, &d->meta, &group);
 	}
@@ -124,10 +118,10 @@ consumers_body(struct collection *k, void *state)
 		const struct stream_consumer consumer = stream_consumer_at(&k->s, rank);
 
 		begin_named(k, 4, rank);
-		integer_field(
+		resp_integer_field(
 		    k->conn, "pending", stream_pendings(&k->s, consumer.number, STREAM_ALL).count);
-		integer_field(k->conn, "idle", stream_elapsed(consumer.seen_ms, now));
-		integer_field(k->conn, "inactive",
+		resp_integer_field(k->conn, "idle", stream_elapsed(consumer.seen_ms, now));
+		resp_integer_field(k->conn, "inactive",
 		    consumer.active_ms == STREAM_UNKNOWN ? -1
 							 : stream_elapsed(consumer.active_ms, now));
 	}
@@ -148,12 +142,12 @@ begin_stream(struct conn *c, size_t fields, const struct stream_meta *meta)
 	const uint32_t block = stream_block(c), blocks = (meta->length + block - 1) / block;
 
 	resp_map(c, fields);
-	integer_field(c, "length", meta->length);
-	integer_field(c, "radix-tree-keys", blocks);
-	integer_field(c, "radix-tree-nodes", blocks + 1);
+	resp_integer_field(c, "length", meta->length);
+	resp_integer_field(c, "radix-tree-keys", blocks);
+	resp_integer_field(c, "radix-tree-nodes", blocks + 1);
 	id_field(c, "last-generated-id", meta->last_id);
 	id_field(c, "max-deleted-entry-id", meta->max_deleted_id);
-	integer_field(c, "entries-added", (int64_t)meta->entries_added);
+	resp_integer_field(c, "entries-added", (int64_t)meta->entries_added);
 	id_field(c, "recorded-first-entry-id", meta->first_id);
 }
 
@@ -176,7 +170,7 @@ summary_body(struct collection *k, void *state)
 	if (!stream_must_exist(k))
 		return;
 	begin_stream(k->conn, 10, &meta);
-	integer_field(k->conn, "groups", stream_groups(&k->s).count);
+	resp_integer_field(k->conn, "groups", stream_groups(&k->s).count);
 	message_field(k, "first-entry", meta.length > 0, k->s.count - meta.length);
 	message_field(k, "last-entry", meta.length > 0, k->s.count - 1);
 }
@@ -186,7 +180,7 @@ pending_fields(struct collection *k, const struct description *d, uint64_t owner
 {
 	const struct stream_span all = stream_pendings(&k->s, owner, STREAM_ALL);
 
-	integer_field(k->conn, "pel-count", all.count);
+	resp_integer_field(k->conn, "pel-count", all.count);
 	return list_field(k->conn, "pending", stream_span_limit(all, d->limit));
 }
 
@@ -219,8 +213,8 @@ begin_consumer(struct collection *k, struct description *d, uint32_t rank)
 	const struct stream_consumer consumer = stream_consumer_at(&k->s, rank);
 
 	begin_named(k, 5, rank);
-	integer_field(k->conn, "seen-time", consumer.seen_ms);
-	integer_field(k->conn, "active-time", consumer.active_ms);
+	resp_integer_field(k->conn, "seen-time", consumer.seen_ms);
+	resp_integer_field(k->conn, "active-time", consumer.active_ms);
 	d->consumer_pending = pending_fields(k, d, consumer.number);
 }
 
