@@ -263,7 +263,7 @@ bool topology_are_grouped(const struct topology *t, struct slice a, struct slice
 struct slice topology_tag(const struct topology *t, unsigned db, struct slice key);
 
 /* The ring has topology_range_count ranges, in each of which all keys have the same holders. A range
- * ends with the point topology_range_last. Range 0 also has the points behind the last range. */
+ * ends with the point topology_range_last. Range 0 also has the points after the last range. */
 size_t topology_range_count(const struct topology *t);
 size_t topology_range_of(const struct topology *t, uint32_t point);
 uint32_t topology_range_last(const struct topology *t, size_t range);

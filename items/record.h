@@ -22,7 +22,7 @@ enum item_kind {
 struct item_record {
 	enum item_kind kind;
 	uint8_t type;     /* enum store_type */
-	uint8_t marks;    /* STORE_STALE and the others */
+	uint8_t marks;    /* as in struct store_view */
 	uint8_t hits;     /* for the loader: see store_view_hits */
 	uint16_t ms;      /* as in struct store_head */
 	uint32_t exptime; /* on the store's clock; 0 = never */

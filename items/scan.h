@@ -2,7 +2,7 @@
  *
  * A visitor runs with a stripe locked, so it can neither change an item nor open a structure. It
  * *defers* the key of such an item, and the scan hands that key over once no lock is held. The scan
- * goes on only after the deferred keys, so it holds just those of a few buckets.
+ * continues only after the deferred keys, so it holds just those of a few buckets.
  *
  * It visits every key that has an item during the whole scan. One thread uses a scan.
  */

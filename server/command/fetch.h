@@ -1,7 +1,7 @@
 /* server/command/fetch.h: waiting for an item source, which has items that the store lacks.
  *
  * A command waits for the source at its key's primary BEFORE it locks the key, and then runs as on a
- * node without a source. So no executor knows about sources. Whoever delays commands embeds a wait:
+ * node without a source. So no executor knows about sources. A module that delays commands embeds a wait:
  *
  *	fetch_begin, fetch_ask for each key, fetch_submit
  *	while fetch_waits: wait for the next call of DONE

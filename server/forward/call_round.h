@@ -1,10 +1,10 @@
 /* server/forward/call_round.h: at most one call to each node, and the answers when all have ended.
  *
  * A command that asks all nodes should be a survey (survey.h). This is the part below a survey, for
- * the questions that have a frame of their own, because older releases expect that frame.
+ * the questions that have a separate frame, because older releases expect that frame.
  *
  * The caller chooses the nodes and asks them all in one go. If no call is open after that, the
- * round is already over, and nobody is notified. A call ends with its reply, with its link, or after
+ * round is already over, and DONE is not called. A call ends with its reply, with its link, or after
  * --peer-timeout. The worker of the round calls all functions.
  */
 #ifndef SERVER_FORWARD_CALL_ROUND_H

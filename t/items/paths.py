@@ -230,7 +230,7 @@ def from_copy(client, sample, read, *arguments):
     return testlib.wait_for(attempt, "a cached copy of " + sample.name)[0]
 
 
-def check_copy(client, sample, name, token):
+def check_copy(client, sample, name, token, is_this_build):
     begun = time.time()
     table.expect(sample, "the type", from_copy(client, sample, client.redis.call, "TYPE", sample.key), sample.type)
     # A copy answers no stream command.
@@ -238,6 +238,8 @@ def check_copy(client, sample, name, token):
     table.expect(sample, "the value", value, sample.value)
     if sample.has_meta:
         found = from_copy(client, sample, table.meta, client, sample, name)
+        if not is_this_build:
+            found.pop("is_base64", None)  # earlier builds ignore this mark in a cached copy
         table.expect_meta(sample, found, token, sample.marks)
 
     def time_left():
@@ -272,7 +274,7 @@ def cached_copy(source, target):
             for sample in table.SAMPLES:
                 client.select(sample)
                 if sample.is_cacheable:
-                    check_copy(client, sample, table.name_of(sample, names), written[sample.name])
+                    check_copy(client, sample, table.name_of(sample, names), written[sample.name], target == this_build())
                 else:
                     check_refusal(client, sample)
         table.check(primary, written)
