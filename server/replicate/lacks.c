@@ -433,25 +433,31 @@ was_journaled(const struct quota_table *t, struct slice name)
 	return best->journal != QUOTA_OFF;
 }
 
+/* The source is the first eligible replica. But a node that fails back during the refill of a dropped
+ * range can come before the source. */
 const struct replicate_peer *
 lacks_source_of(struct replicate_worker *w, struct slice key)
 {
+	const struct replicate_ranges *dropped = load_acquire(&w->replicate->discarded);
+	const uint32_t point = placement_point(w, key);
 	uint16_t holders[HOLDERS_MAX];
-	const unsigned n = placement_holders(w, placement_point(w, key), holders);
-	const struct replicate_peer *peer;
-	enum replicate_source source;
-	unsigned first = 1;
+	const unsigned n = placement_holders(w, point, holders);
 
-	while (first < n && !placement_is_eligible(w, holders[first]))
-		first++;
-	if (first >= n || holders[0] != w->placement.self)
-		return NULL;
-	peer = peer_of(w, holders[first]);
-	source = peer != NULL ? load_acquire(&peer->source) : REPLICATE_NO_ITEMS;
-	if (source == REPLICATE_NO_ITEMS ||
-	    (source == REPLICATE_UNJOURNALED_ITEMS && was_journaled(w->replicate->log_pools, key)))
-		return NULL;
-	return peer;
+	for (unsigned i = 1; i < n && holders[0] == w->placement.self; i++) {
+		const struct replicate_peer *peer = peer_of(w, holders[i]);
+		const enum replicate_source source =
+		    peer != NULL ? load_acquire(&peer->source) : REPLICATE_NO_ITEMS;
+
+		if (!placement_is_eligible(w, holders[i]))
+			continue;
+		if (source == REPLICATE_ALL_ITEMS ||
+		    (source == REPLICATE_UNJOURNALED_ITEMS &&
+			!was_journaled(w->replicate->log_pools, key)))
+			return peer;
+		if (dropped == NULL || !dropped->has(dropped->context, point))
+			break;
+	}
+	return NULL;
 }
 
 bool

@@ -459,7 +459,7 @@ void replicate_suspend(struct replicate *r, bool suspended);
 void replicate_discard(struct replicate *r);
 bool replicate_discards(const struct replicate *r);
 
-/* Some ranges of the ring. Worker 0 calls HAS. */
+/* Some ranges of the ring. Any worker calls HAS. */
 struct replicate_ranges {
 	bool (*has)(const void *context, uint32_t point);
 	/* Whether no node can refill a POINT that it HAS. For the cluster thread. */

@@ -380,6 +380,8 @@ run_default(void)
 {
 	const struct plan durable = {.always = 1u << DURABLE, .names = " durable"};
 	const struct plan second = {.always = 1u << DURABLE_SECOND, .names = " durable-second"};
+	const struct plan refills = {
+	    .always = 1u << JOURNAL | 1u << SLOW_RESYNC, .names = " journal slow-resync"};
 	const size_t rare_count = sizeof(rare) / sizeof(rare[0]);
 	const struct plan everything = {0};
 	struct plan toggle = {0};
@@ -413,6 +415,9 @@ run_default(void)
 	run_rounds(&second, 300606, 1);
 	/* One voter has voted for a failback that a crashed primary can no longer release. */
 	run_rounds(&second, 2000534, 1);
+	/* While a restarted primary is refilled, another replica fails back; the primary fails over. */
+	run_rounds(&refills, 2895134059, 1);
+	run_rounds(&refills, 2895134419, 1);
 	run_rounds(&everything, 1, ROUNDS);
 	run_rounds(&(struct plan){.always = 1u << QUEUES, .names = " queues"}, 1, QUEUE_ROUNDS);
 	run_rounds(&(struct plan){.always = 1u << STRUCTURES, .names = " structures"}, 1,

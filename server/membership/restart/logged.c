@@ -13,6 +13,7 @@
 #include "cluster/arcs.h"
 #include "server/core/server.h"
 #include "server/journal/journal.h"
+#include "server/membership/epochs/publish.h"
 #include "server/membership/impl.h"
 #include "server/membership/repair/inherit.h"
 #include "server/membership/restart/logged_impl.h"
@@ -574,13 +575,16 @@ is_refilled(struct logged *l)
 }
 
 void
-logged_abandon(struct logged *l)
+logged_abandon(struct logged *l, uint64_t failover)
 {
 	if (!logged_is_busy(l))
 		return;
 	inherit_doubt_all(l->cl, l->topology, SOURCE_VOID);
 	inherit_doubt_all(l->cl, l->cl->topology, SOURCE_VOID);
-	end(l);
+	/* A worker that is still the primary would otherwise have the sources delete their items. */
+	l->failover = failover;
+	if (failover == 0 || l->state != LOGGED_REFILLS)
+		end(l);
 }
 
 const char *
@@ -594,7 +598,9 @@ logged_tick(struct logged *l, const struct membership_thread *t)
 		c = count_nodes(l, t);
 		return has_heard_enough(l, t, &c) ? judge(l, &c) : NULL;
 	}
-	if (!replicate_discards(l->cl->replicate) && is_refilled(l))
+	if (l->failover != 0
+		? topology_epoch(l->cl->topology) >= l->failover && publish_is_taken(l->cl)
+		: !replicate_discards(l->cl->replicate) && is_refilled(l))
 		end(l);
 	return NULL;
 }

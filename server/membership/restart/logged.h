@@ -69,8 +69,9 @@ bool logged_is_unconfirmed(const struct logged *l, const struct membership_threa
 /* Whether INCARNATION is the PROCESS of the loaded note. */
 bool logged_names(const struct logged *l, uint64_t incarnation);
 
-/* The node is the source of no range, so it stops judging its log and trusts no loaded replica. */
-void logged_abandon(struct logged *l);
+/* The node is the source of no range, so it stops judging its log and trusts no loaded replica.
+ * If FAILOVER is not 0, it is the epoch that takes the keys: a refill ends once all workers have it. */
+void logged_abandon(struct logged *l, uint64_t failover);
 
 /* Every 20 ms. Returns why all items must be discarded, or NULL. */
 const char *logged_tick(struct logged *l, const struct membership_thread *t);

@@ -41,7 +41,7 @@ struct logged {
 	const struct topology *topology;
 	unsigned self; /* this node's index in TOPOLOGY */
 
-	/* By index in TOPOLOGY. Worker 0 reads the last two after replicate_discard_ranges. */
+	/* By index in TOPOLOGY. Workers read the last two after replicate_discard_ranges. */
 	struct map_set vouched;  /* primaries whose replicas this node has kept so far */
 	struct map_set outdated; /* primaries whose replicas it drops */
 	struct map_set sources;  /* replicas that refill its own ranges */
@@ -49,6 +49,7 @@ struct logged {
 	struct map_set survivors; /* replicas that refill only the pools with journal=no */
 	struct quota_table pools; /* those that the log was written with */
 	bool has_survivors;
+	uint64_t failover; /* see logged_abandon */
 
 	uint64_t refilled_at; /* when a source last had a link, as monotonic_ms */
 

@@ -81,7 +81,7 @@ discard_items(struct cluster *cl, const char *why)
 	cl->recovery->source = false;
 	if (cl->recovery->logged != NULL)
 		cl->recovery->incarnation = 0;
-	logged_abandon(cl->recovery->logged);
+	logged_abandon(cl->recovery->logged, 0);
 	inherit_doubt_all(cl, cl->topology, SOURCE_VOID);
 	replicate_discard(cl->replicate);
 }
@@ -304,7 +304,7 @@ judge_by_map(struct cluster *cl, const struct keeper_message *m, const struct to
 
 	if (!is_eligible(cl, top)) {
 		r->state = RECOVERY_DONE;
-		logged_abandon(r->logged);
+		logged_abandon(r->logged, topology_epoch(top));
 	} else if (forgets_groups(r, top)) {
 		discard_items(cl, REGROUPED);
 	} else if (names_saved_process(cl, m)) {

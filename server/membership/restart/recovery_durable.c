@@ -33,7 +33,7 @@ recovery_distrust(struct cluster *cl, const char *why)
 	r->incomplete = r->distrusted = true;
 	r->incarnation = 0;
 	r->state = RECOVERY_DONE;
-	logged_abandon(r->logged);
+	logged_abandon(r->logged, 0);
 	inherit_doubt_all(cl, cl->topology, SOURCE_VOID);
 	learner_follow(cl, NULL, cl->topology);
 }
@@ -66,7 +66,7 @@ recovery_follow_durable(
 	}
 	r->unnamed = eligible && !is_named && !has_keys;
 	if (has_keys)
-		logged_abandon(r->logged);
+		logged_abandon(r->logged, 0);
 	if (r->state != RECOVERY_DONE)
 		r->state = eligible && !has_keys ? RECOVERY_RESUMES : RECOVERY_DONE;
 }
