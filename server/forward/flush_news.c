@@ -23,6 +23,7 @@
 #include "server/forward/flush_news.h"
 #include "server/forward/impl.h"
 #include "server/forward/sync.h"
+#include "server/journal/journal.h"
 #include "server/link/link.h"
 #include "server/replicate/attach.h"
 #include "server/settings/settings.h"
@@ -226,11 +227,13 @@ take_flush(struct link *l, const struct frame *frame)
 	const struct flush_news news = news_of(frame);
 	uint64_t version;
 	const struct slice reply = {(const char *)&version, sizeof(version)};
+	const bool ends_delayed = frame->flags == FLUSH_FLAG_DONE &&
+	    flush_plan_done(&w->cluster->cluster->flush, news.order);
 
-	if (frame->flags == FLUSH_FLAG_DONE)
-		(void)flush_plan_done(&w->cluster->cluster->flush, news.order);
 	if (frame->flags != FLUSH_FLAG_ASK)
 		flush_hear(w, &news);
+	if (ends_delayed)
+		journal_flush_done(w->server->journal, news.order);
 	version = htole64(frame->flags == FLUSH_FLAG_ASK ? answer_first_round(w, news.version)
 							 : store_seqno(w->store));
 	if (frame->flags != FLUSH_FLAG_TELL || !sync_defer_flush(l, frame, reply))
@@ -301,6 +304,7 @@ due_done(struct flush_due *due)
 	if (!flush_plan_done(&w->cluster->cluster->flush, news.order))
 		return;
 	store_flush_seqno(w->store, flush_version(w, news.version, complete), STORE_FROM_SELF);
+	journal_flush_done(w->server->journal, news.order);
 	pass_on_to_all(w);
 }
 

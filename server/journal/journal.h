@@ -103,6 +103,7 @@ struct journal_loaded {
 	/* With --sync=always: the last note among changes that were written, but neither
 	 * acknowledged nor loaded; or empty. It may be from an earlier process than NOTE. */
 	struct slice skipped_note;
+	uint64_t flush_done; /* the ORDER of the last journal_flush_done, or 0 */
 	uint64_t items, bytes, milliseconds;
 };
 const struct journal_loaded *journal_loaded(const struct journal *j);
@@ -152,6 +153,9 @@ void journal_listen(struct journal *j, journal_listener *listener, void *context
  * after the note. The last note outlives the deletion of segments, failures and restarts. The caller
  * holds no lock of the store. */
 uint64_t journal_note(struct journal *j, struct slice note);
+
+/* Logs that the cluster's delayed flush ORDER is complete, ahead of the next note. J may be NULL. */
+void journal_flush_done(struct journal *j, uint64_t order);
 
 /* Raises store_seqno and logs that, so that a load ends above the present version. */
 void journal_advance_version(struct journal *j);

@@ -543,6 +543,7 @@ report(const struct load *l, uint64_t began_at)
 	}
 	store_stats(j->store, &live);
 	j->loaded = (struct journal_loaded){
+	    .flush_done = l->replay.flush_done,
 	    .found = j->exists,
 	    .clean = is_clean(l) && l->end != 0,
 	    .complete =

@@ -203,6 +203,8 @@ apply_flush_mark(struct replay *r, const struct logfile_record *record)
 static bool
 apply_keyless(struct replay *r, const struct logfile_record *record)
 {
+	if (record->kind == LOGFILE_FLUSH && record->cause == LOGFILE_BY_PEER && record->seqno != 0)
+		r->flush_done = record->seqno;
 	if (record->kind != LOGFILE_NOTE)
 		return record->kind == LOGFILE_FLUSH || record->kind == LOGFILE_COMMIT;
 	if (record->value.len > JOURNAL_NOTE_MAX)

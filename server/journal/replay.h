@@ -21,6 +21,7 @@ struct replay {
 	uint32_t now;
 	uint32_t next_time; /* see follow_clock */
 	uint64_t bytes_since;
+	uint64_t flush_done;  /* see struct journal_loaded */
 	bool has_gap;         /* the items lack changes, none of which was acknowledged */
 	bool has_undone_copy; /* the saver has logged a value of an unfinished group */
 

@@ -66,6 +66,15 @@ journal_repeat_note(struct journal *j)
 			.kind = LOGFILE_NOTE, .value = slice_of(j->note, j->note_len)});
 }
 
+void
+journal_flush_done(struct journal *j, uint64_t order)
+{
+	if (j != NULL)
+		journal_append(j,
+		    &(struct logfile_record){
+			.kind = LOGFILE_FLUSH, .cause = LOGFILE_BY_PEER, .seqno = order});
+}
+
 uint64_t
 journal_note(struct journal *j, struct slice note)
 {

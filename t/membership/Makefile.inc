@@ -76,3 +76,6 @@ t_membership_test_whole_LDFLAGS = $(AM_LDFLAGS) $(WHOLE_WRAPPED:%=-Wl,--wrap=%)
 t_membership_test_read_leases_SOURCES = t/membership/test_read_leases.c $(WHOLE_FILES)
 t_membership_test_read_leases_LDADD = $(t_membership_test_whole_LDADD)
 t_membership_test_read_leases_LDFLAGS = $(t_membership_test_whole_LDFLAGS)
+
+CRITERION_UNIT += t/membership/test_delayed_flush
+t_membership_test_delayed_flush_SOURCES = t/membership/test_delayed_flush.c $(JOURNAL_RIG)

@@ -17,6 +17,7 @@
 #include "cluster/agreement/stale.h"
 #include "server/core/server.h"
 #include "server/forward/flush_news.h"
+#include "server/journal/journal.h"
 #include "server/link/cluster.h"
 #include "server/settings/settings.h"
 #include "slab/store.h"
@@ -84,6 +85,12 @@ saved_resume_flush(struct cluster *cl, const struct saved *s, bool eligible)
 
 	if (flush->order == 0 || cl->server->settings->durable)
 		return;
+	/* The note is a tick late. Repeating a complete flush would remove the writes since. */
+	if (cl->server->journal != NULL &&
+	    journal_loaded(cl->server->journal)->flush_done == flush->order) {
+		(void)flush_plan_learn(&cl->flush, flush->order, monotonic_ms(), 0);
+		return;
+	}
 	if (flush->due > now) {
 		(void)flush_plan_learn(&cl->flush, flush->order, monotonic_ms(),
 		    flush->due - now < FLUSH_DELAY_MAX ? flush->due - now : FLUSH_DELAY_MAX);
