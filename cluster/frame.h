@@ -43,6 +43,8 @@
  *	    so the answerer announces this version and later ones in its HELLO (cluster/handshake.h)
  *	6   WARM frames
  *	7   Redis data, prefix marks and their frames. Both ends learn it: see cluster/compat_state.h
+ *	8   what release 0.4.0 adds: edits of strings, expiry of hash fields, functions, and
+ *	    operators' commands for all nodes. Only the asker learns it
  */
 #define FRAME_VERSION          2u
 #define FRAME_VERSION_0_2      3u /* that of release 0.2.0 */
@@ -51,7 +53,8 @@
 #define FRAME_VERSION_ORIGIN   5u
 #define FRAME_VERSION_WARM     6u
 #define FRAME_VERSION_REDIS    7u
-#define FRAME_VERSION_ACCEPTED FRAME_VERSION_REDIS /* in a HELLO */
+#define FRAME_VERSION_0_4      8u
+#define FRAME_VERSION_ACCEPTED FRAME_VERSION_0_4 /* in a HELLO */
 
 #define FRAME_HEAD        32u
 #define FRAME_MAX         (128u << 10)

@@ -16,14 +16,19 @@ proto_libproto_a_SOURCES += \
 	proto/resp/tbl/connection.h \
 	proto/resp/tbl/flush.h \
 	proto/resp/tbl/keys.h \
+	proto/resp/tbl/sort.h \
 	proto/resp/tbl/pubsub.h \
 	proto/resp/tbl/bits.h \
+	proto/resp/tbl/hyperloglog.h \
 	proto/resp/tbl/hashes.h \
+	proto/resp/tbl/hash_expiry.h \
 	proto/resp/tbl/sets.h \
 	proto/resp/tbl/lists.h \
 	proto/resp/tbl/sorted_sets.h \
+	proto/resp/tbl/geo.h \
 	proto/resp/tbl/streams.h \
 	proto/resp/tbl/scripts.h \
+	proto/resp/tbl/functions.h \
 	proto/resp/tbl/strings.h \
 	proto/resp/tbl/tools.h \
 	proto/resp/tbl/transactions.h \

@@ -36,4 +36,13 @@ compat_permits(struct worker *w, enum compat_use use, char *why)
 	    w->server->cluster_hooks->permits(w, use == COMPAT_WRITES, why);
 }
 
+/* Returns whether every member can hold the forms of data that release 0.4.0 adds, such as the expiry
+ * of a hash field. Call it before the first change, on the node that executes the write. WHY is as
+ * above. */
+static inline bool
+compat_permits_0_4(struct worker *w, char *why)
+{
+	return w->server->cluster_hooks == NULL || w->server->cluster_hooks->permits_0_4(w, why);
+}
+
 #endif

@@ -366,6 +366,7 @@ static const struct cluster_hooks cluster_hooks = {
     .config = discovery_config,
     .delete_missing = delete_missing,
     .permits = compat_ask,
+    .permits_0_4 = compat_ask_0_4,
     .stats_groups = stats_groups,
     .routes = &forward_routes,
 };

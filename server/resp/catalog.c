@@ -131,6 +131,8 @@ categories_of(unsigned op)
 {
 	static const char *const types[RESP_GROUP_SCRIPTING + 1] = {[RESP_GROUP_STRING] = "@string",
 	    [RESP_GROUP_BITMAP] = "@bitmap",
+	    [RESP_GROUP_HYPERLOGLOG] = "@hyperloglog",
+	    [RESP_GROUP_GEO] = "@geo",
 	    [RESP_GROUP_HASH] = "@hash",
 	    [RESP_GROUP_SET] = "@set",
 	    [RESP_GROUP_LIST] = "@list",
@@ -412,6 +414,8 @@ begin_docs(struct conn *c, unsigned op, unsigned more)
 	    [RESP_GROUP_PUBSUB] = "pubsub",
 	    [RESP_GROUP_TRANSACTIONS] = "transactions",
 	    [RESP_GROUP_BITMAP] = "bitmap",
+	    [RESP_GROUP_HYPERLOGLOG] = "hyperloglog",
+	    [RESP_GROUP_GEO] = "geo",
 	    [RESP_GROUP_HASH] = "hash",
 	    [RESP_GROUP_SET] = "set",
 	    [RESP_GROUP_LIST] = "list",

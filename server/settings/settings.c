@@ -41,6 +41,8 @@ enum kind {
 	KIND_PEERTLS,
 	KIND_SYNC,
 	KIND_SCOPE,
+	KIND_PROFILE,
+	KIND_PLACEMENT,
 	KIND_MAX
 };
 
@@ -76,6 +78,8 @@ static const struct setting_choice log_formats[] = {SETTINGS_LOG_FORMATS(CHOICE)
 static const struct setting_choice peer_tls[] = {SETTINGS_PEER_TLS(CHOICE) END_OF_CHOICES};
 static const struct setting_choice syncs[] = {JOURNAL_SYNCS(CHOICE) END_OF_CHOICES};
 static const struct setting_choice scopes[] = {JOURNAL_SCOPES(CHOICE) END_OF_CHOICES};
+static const struct setting_choice profiles[] = {SETTINGS_PROFILES(CHOICE) END_OF_CHOICES};
+static const struct setting_choice placements[] = {SETTINGS_PLACEMENTS(CHOICE) END_OF_CHOICES};
 
 static const struct setting_choice *const choices_of[KIND_MAX] = {
     [KIND_PROTOCOL] = protocols,
@@ -90,6 +94,8 @@ static const struct setting_choice *const choices_of[KIND_MAX] = {
     [KIND_PEERTLS] = peer_tls,
     [KIND_SYNC] = syncs,
     [KIND_SCOPE] = scopes,
+    [KIND_PROFILE] = profiles,
+    [KIND_PLACEMENT] = placements,
 };
 
 const struct setting_row *

@@ -69,6 +69,15 @@
 	    "use TLS, but accept plaintext peers; for enabling TLS with a rolling restart")        \
 	CHOICE(PEER_TLS_REQUIRE, "require", "require TLS; --secret becomes optional")
 
+#define SETTINGS_PROFILES(CHOICE)                                                                  \
+	CHOICE(PROFILE_CACHE, "cache", "a cache, with the defaults of memcached")                  \
+	CHOICE(PROFILE_REDIS, "redis", "one Redis server, with failover built in")
+
+#define SETTINGS_PLACEMENTS(CHOICE)                                                                \
+	CHOICE(PLACEMENT_SHARDED, "sharded", "spread the keys over all nodes")                     \
+	CHOICE(PLACEMENT_SINGLE, "single",                                                         \
+	    "give all keys of all databases one primary; the capacity is that of one node")
+
 #define CHOICE(symbol, name, text) symbol,
 enum binding { SETTINGS_PROTOCOLS(CHOICE) };
 enum hash_name { SETTINGS_HASHES(CHOICE) };
@@ -77,33 +86,37 @@ enum failover_choice { SETTINGS_FAILOVERS(CHOICE) };
 enum minority_choice { SETTINGS_MINORITIES(CHOICE) };
 enum log_format { SETTINGS_LOG_FORMATS(CHOICE) };
 enum peer_tls { SETTINGS_PEER_TLS(CHOICE) };
+enum profile { SETTINGS_PROFILES(CHOICE) };
+enum placement_choice { SETTINGS_PLACEMENTS(CHOICE) };
 #undef CHOICE
 
 /* The C type of each kind of row. */
-#define SETTING_TYPE_BOOL     bool
-#define SETTING_TYPE_SWITCH   bool
-#define SETTING_TYPE_COUNT    uint32_t
-#define SETTING_TYPE_I32      int32_t
-#define SETTING_TYPE_U32      uint32_t
-#define SETTING_TYPE_OCTAL    uint32_t
-#define SETTING_TYPE_CHAR     char
-#define SETTING_TYPE_DOUBLE   double
-#define SETTING_TYPE_DOUBLE3  double
-#define SETTING_TYPE_SIZE     uint64_t
-#define SETTING_TYPE_STRING   char *
-#define SETTING_TYPE_LIST     char *
-#define SETTING_TYPE_PROTOCOL enum binding
-#define SETTING_TYPE_HASH     enum hash_name
-#define SETTING_TYPE_EVICTION enum store_eviction
-#define SETTING_TYPE_BALANCE  enum store_balance
-#define SETTING_TYPE_IO       enum io_choice
-#define SETTING_TYPE_RING     enum ring_kind
-#define SETTING_TYPE_FAILOVER enum failover_choice
-#define SETTING_TYPE_MINORITY enum minority_choice
-#define SETTING_TYPE_LOG      enum log_format
-#define SETTING_TYPE_PEERTLS  enum peer_tls
-#define SETTING_TYPE_SYNC     enum journal_sync
-#define SETTING_TYPE_SCOPE    enum journal_scope
+#define SETTING_TYPE_BOOL      bool
+#define SETTING_TYPE_SWITCH    bool
+#define SETTING_TYPE_COUNT     uint32_t
+#define SETTING_TYPE_I32       int32_t
+#define SETTING_TYPE_U32       uint32_t
+#define SETTING_TYPE_OCTAL     uint32_t
+#define SETTING_TYPE_CHAR      char
+#define SETTING_TYPE_DOUBLE    double
+#define SETTING_TYPE_DOUBLE3   double
+#define SETTING_TYPE_SIZE      uint64_t
+#define SETTING_TYPE_STRING    char *
+#define SETTING_TYPE_LIST      char *
+#define SETTING_TYPE_PROTOCOL  enum binding
+#define SETTING_TYPE_HASH      enum hash_name
+#define SETTING_TYPE_EVICTION  enum store_eviction
+#define SETTING_TYPE_BALANCE   enum store_balance
+#define SETTING_TYPE_IO        enum io_choice
+#define SETTING_TYPE_RING      enum ring_kind
+#define SETTING_TYPE_FAILOVER  enum failover_choice
+#define SETTING_TYPE_MINORITY  enum minority_choice
+#define SETTING_TYPE_LOG       enum log_format
+#define SETTING_TYPE_PEERTLS   enum peer_tls
+#define SETTING_TYPE_SYNC      enum journal_sync
+#define SETTING_TYPE_SCOPE     enum journal_scope
+#define SETTING_TYPE_PROFILE   enum profile
+#define SETTING_TYPE_PLACEMENT enum placement_choice
 
 enum setting_id {
 #define SETTING(symbol, ...) SETTING_##symbol,

@@ -135,6 +135,26 @@ compat_ask(struct worker *w, bool writes, char *why)
 	return false;
 }
 
+bool
+compat_ask_0_4(struct worker *w, char *why)
+{
+	const struct topology *top = w->cluster->topology;
+
+	for (unsigned node = 0; node < topology_count(top); node++) {
+		const struct link *l = link_to(w, node);
+		const struct slice name = topology_node_name(top, node);
+
+		if (l == NULL || link_version(l) == 0 || link_version(l) >= FRAME_VERSION_0_4)
+			continue;
+		(void)snprintf(why, COMPAT_WHY_MAX,
+		    "node %.*s runs a release before 0.4.0, which cannot do this: upgrade or remove "
+		    "the node",
+		    (int)name.len, name.ptr);
+		return false;
+	}
+	return true;
+}
+
 /* ---------------------------------------------------------------- between nodes */
 
 void

@@ -42,6 +42,7 @@ void compat_load(struct cluster *cl, uint32_t word, bool is_exact);
 
 /* Workers: the hook behind compat_permits. */
 bool compat_ask(struct worker *w, bool writes, char *why);
+bool compat_ask_0_4(struct worker *w, char *why);
 
 /* Workers: sends a changed state to all peers, at the end of a turn; sends it on a new link. */
 void compat_tell(struct worker *w);

@@ -266,6 +266,12 @@ SETTING(config, STRING, OWN, ACTS, 0, "config", NULL, 0, 0, "file", NULL, NULL,
     "command line overrides both. SIGHUP reloads the file")
 SETTING(check_config, BOOL, OWN, ACTS, 0, "check-config", false, 0, 0, "", NULL, NULL,
     "check the options and the files that they specify, and exit without opening a port or creating a file")
+SETTING(profile, PROFILE, OWN, ACTS, 0, "profile", PROFILE_CACHE, 0, 0, "name", "profile", NULL,
+    "choose a set of defaults, each of which an option overrides; --check-config shows the result")
+SETTING(redis_conf, STRING, OWN, ACTS, 0, "redis-conf", NULL, 0, 0, "file", NULL, NULL,
+    "read settings from this redis.conf or valkey.conf, which implies --profile=redis. All other options override the file")
+SETTING(protected_mode, BOOL, OWN, ACTS, 0, "protected-mode", false, 0, 0, "", "protected_mode", NULL,
+    "serve only clients on loopback addresses and Unix sockets while the server requires no password")
 SETTING(config_reloads, U32, STATE, ACTS, 0, NULL, 0, 0, UINT32_MAX, "times", NULL, NULL,
     "attempts to reload the file")
 SETTING(config_reload_failed, BOOL, STATE, ACTS, 0, NULL, false, 0, 0, "", NULL, NULL,
@@ -363,6 +369,8 @@ SETTING(ring, RING, OWN, ACTS, 0, "ring", RING_NATIVE, 0, 0, "kind", "ring", NUL
     "consistent hashing scheme. Match your client library so that client-side sharding reaches each key's primary directly")
 SETTING(ring_points, U32, OWN, ACTS, 0, "ring-points", 0, 0, 1000, "points", "ring_points", NULL,
     "virtual nodes per unit of weight on the native ring; 0 uses the built-in number")
+SETTING(placement, PLACEMENT, OWN, ACTS, 0, "placement", PLACEMENT_SHARDED, 0, 0, "mode", "placement", NULL,
+    "which nodes hold the keys. It cannot be changed after the cluster is bootstrapped")
 SETTING(hash_tags, BOOL, OWN, ACTS, 0, "hash-tags", false, 0, 0, "", "hash_tags", NULL,
     "keep keys with the same {tag} on one node, also in Redis database 0 and for memcached clients. It cannot be changed after the cluster is bootstrapped")
 SETTING(replicas, U32, OWN, ACTS, 0, "replicas", 1, 0, 8, "replicas", "replicas", NULL,

@@ -1,0 +1,1 @@
+/* proto/resp/tbl/functions.h: libraries of Lua functions. commands.h explains the columns. */

@@ -1,0 +1,1 @@
+/* proto/resp/tbl/geo.h: geospatial indexes. commands.h explains the columns. */

@@ -1,0 +1,1 @@
+/* proto/resp/tbl/hyperloglog.h: HyperLogLog. commands.h explains the columns. */
