@@ -40,7 +40,7 @@ stream_keys(struct words *w, uint32_t at)
 		const uint32_t rest = w->argc - at;
 
 		if (resp_word_is(word, "streams"))
-			return (struct resp_keys){at, rest % 2 == 0 ? rest / 2 : 0};
+			return (struct resp_keys){at, rest % 2 == 0 ? rest / 2 : 0, 0};
 		if (resp_word_is(word, "group"))
 			at += 2;
 		else if (resp_word_is(word, "count") || resp_word_is(word, "block"))
@@ -51,6 +51,25 @@ stream_keys(struct words *w, uint32_t at)
 	return (struct resp_keys){0};
 }
 
+/* For SORT and GEORADIUS. The options follow the words that ROW requires, and the last STORE wins.
+ * An option of the other command is a syntax error, so one list serves both. */
+static struct resp_keys
+store_option_keys(const struct resp_row *row, struct words *w)
+{
+	struct resp_keys keys = {row->first, 1, 0};
+
+	ASSERT(row->arity < 0 && row->step == 1);
+	for (uint32_t at = (uint32_t)-row->arity; at + 1 < w->argc; at++) {
+		const struct slice word = word_at(w, at);
+
+		if (resp_word_is(word, "store") || resp_word_is(word, "storedist"))
+			keys = (struct resp_keys){row->first, 2, at++ - row->first};
+		else if (resp_word_is(word, "by") || resp_word_is(word, "get"))
+			at++; /* a pattern may be "store"; the values of other options are numbers */
+	}
+	return keys;
+}
+
 static struct resp_keys
 find(const struct resp_row *row, struct words *w)
 {
@@ -58,11 +77,13 @@ find(const struct resp_row *row, struct words *w)
 
 	if (row->last == RESP_STREAMS)
 		return stream_keys(w, row->first);
+	if (row->last == RESP_STORE_OPTION)
+		return store_option_keys(row, w);
 	if (row->last == RESP_NUMKEYS)
-		return (struct resp_keys){row->first, number_at(w, row->first - 1u)};
+		return (struct resp_keys){row->first, number_at(w, row->first - 1u), 0};
 	ASSERT(row->last == RESP_DEST_NUMKEYS);
 	sources = number_at(w, row->first + 1u);
-	return (struct resp_keys){row->first, sources > 0 ? 1 + sources : 0};
+	return (struct resp_keys){row->first, sources > 0 ? 1 + sources : 0, 1};
 }
 
 struct resp_keys

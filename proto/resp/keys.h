@@ -12,6 +12,7 @@
 
 struct resp_keys {
 	uint32_t first, count;
+	uint32_t gap; /* words between the first two keys that the row's `step` does not cover */
 };
 
 static inline bool
@@ -37,24 +38,26 @@ resp_row_keys(const struct resp_row *row, const struct slice *argv, uint32_t arg
 	if (row->first == 0 || row->first >= argc)
 		return (struct resp_keys){0};
 	if (likely(last == row->first) && !resp_row_is_movable(row))
-		return (struct resp_keys){row->first, 1};
+		return (struct resp_keys){row->first, 1, 0};
 	if (resp_row_is_movable(row))
 		return resp_movable_keys_in(row, argv, argc);
 	return (struct resp_keys){
-	    row->first, last < row->first ? 0 : (uint32_t)(last - row->first) / row->step + 1};
+	    row->first, last < row->first ? 0 : (uint32_t)(last - row->first) / row->step + 1, 0};
 }
 
 /* The index among the words of key I. */
 static inline uint32_t
 resp_keys_index(const struct resp_row *row, struct resp_keys keys, uint32_t i)
 {
-	return keys.first + i * row->step + (i > 0 && row->last == RESP_DEST_NUMKEYS);
+	return keys.first + i * row->step + (i > 0 ? keys.gap : 0);
 }
 
 /* Whether the command may change key I. */
 static inline bool
 resp_row_writes_key(const struct resp_row *row, uint32_t i)
 {
+	if (row->last == RESP_STORE_OPTION)
+		return i == 1;
 	return (row->flags & CMD_WRITE) && (i == 0 || !(row->flags & RESP_STORES));
 }
 

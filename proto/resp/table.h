@@ -33,6 +33,8 @@ enum {
 	RESP_NUMKEYS = -100,      /* the word before `first` is the number of keys */
 	RESP_DEST_NUMKEYS = -101, /* `first` is a key; then come a number and so many keys */
 	RESP_STREAMS = -102,      /* from `first` on: options, STREAMS, keys, and as many ids */
+	RESP_STORE_OPTION =
+	    -103, /* `first` is only read; the key after STORE, if any, is replaced */
 };
 
 enum resp_group {

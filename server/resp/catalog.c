@@ -218,7 +218,7 @@ key_flags_of(unsigned op, uint32_t key)
 		return (struct words){{"not_key"}, 1};
 	if (!resp_row_writes_key(resp_row(op), key))
 		return (struct words){{"RO", "access"}, 2};
-	if (resp_row(op)->flags & RESP_STORES)
+	if ((resp_row(op)->flags & RESP_STORES) || resp_row(op)->last == RESP_STORE_OPTION)
 		return (struct words){{"OW", "update"}, 2};
 	if (needs(op, USER_READ))
 		return (struct words){{"RW", "access", "update"}, 3};
@@ -246,7 +246,7 @@ positions_of(unsigned op)
 {
 	const bool is_shard = op == OP_RESP_SPUBLISH || op == OP_RESP_SSUBSCRIBE;
 
-	if (resp_row(op)->last == RESP_DEST_NUMKEYS)
+	if (resp_row(op)->last == RESP_DEST_NUMKEYS || resp_row(op)->last == RESP_STORE_OPTION)
 		return (struct resp_row){.first = 1, .last = 1, .step = 1};
 	if (((resp_row(op)->flags & RESP_CHANNELS) && !is_shard) ||
 	    resp_row_is_movable(resp_row(op)))
@@ -282,13 +282,43 @@ reply_key_spec(struct conn *c, unsigned op, uint32_t key, int first, int last)
 	resp_integer_field(c, "limit", last == RESP_STREAMS ? 2 : 0);
 }
 
+/* The key after the option WORD, with the flags of key number KEY. If WORD is NULL, keys that a
+ * client cannot find. */
+static void
+reply_option_spec(struct conn *c, unsigned op, uint32_t key, const char *word)
+{
+	resp_map(c, 3);
+	resp_bulk_string(c, "flags");
+	reply_words(c, key_flags_of(op, key));
+	if (word == NULL) {
+		begin_search(c, "begin_search", "unknown", 0);
+		begin_search(c, "find_keys", "unknown", 0);
+		return;
+	}
+	begin_search(c, "begin_search", "keyword", 2);
+	reply_field(c, "keyword", slice_of_string(word));
+	resp_integer_field(c, "startfrom", -resp_row(op)->arity);
+	begin_search(c, "find_keys", "range", 3);
+	resp_integer_field(c, "lastkey", 0);
+	resp_integer_field(c, "keystep", 1);
+	resp_integer_field(c, "limit", 0);
+}
+
 static void
 reply_key_specs(struct conn *c, unsigned op)
 {
 	const struct resp_row *row = resp_row(op);
 	const bool is_counted = row->last == RESP_DEST_NUMKEYS;
 
-	if (is_counted || has_two_key_specs(op)) {
+	if (row->last == RESP_STORE_OPTION) {
+		const bool is_geo =
+		    row->group == RESP_GROUP_GEO; /* or SORT: patterns, then STORE */
+
+		resp_set(c, 3);
+		reply_key_spec(c, op, 0, row->first, row->first);
+		reply_option_spec(c, op, is_geo, is_geo ? "STORE" : NULL);
+		reply_option_spec(c, op, 1, is_geo ? "STOREDIST" : NULL);
+	} else if (is_counted || has_two_key_specs(op)) {
 		resp_set(c, 2);
 		reply_key_spec(c, op, 0, row->first, row->first);
 		reply_key_spec(

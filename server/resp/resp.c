@@ -47,7 +47,7 @@ first_key(struct command *cmd, char *text)
 {
 	struct resp_reader reader = resp_reader_of(cmd->resp.bytes, text);
 	const struct resp_row *row = resp_row(cmd->op);
-	struct resp_keys keys = {row->first, 1};
+	struct resp_keys keys = {row->first, 1, 0};
 
 	if (resp_row_is_movable(row))
 		keys = resp_movable_keys(row, reader, cmd->resp.argc);

@@ -183,12 +183,17 @@ Test(structures, movable_keys_are_found)
 	    {"XREADGROUP GROUP streams streams NOACK STREAMS a b 0 0", 1, RESP_STREAMS, 10, 2, 7},
 	    {"XREAD STREAMS a b 0", 1, RESP_STREAMS, 5, 0, 0},
 	    {"XREAD COUNT 1 GROUP", 1, RESP_STREAMS, 4, 0, 0},
+	    {"SORT store ALPHA", 1, RESP_STORE_OPTION, 3, 1, 1},
+	    {"SORT k STORE", 1, RESP_STORE_OPTION, 3, 1, 1},
+	    {"SORT k BY store GET store DESC", 1, RESP_STORE_OPTION, 7, 1, 1},
+	    {"SORT k STORE store DESC", 1, RESP_STORE_OPTION, 5, 2, 3},
+	    {"SORT k STORE a LIMIT 0 1 STOREDIST b", 1, RESP_STORE_OPTION, 9, 2, 8},
 	};
 	char text[128];
 
 	for (size_t i = 0; i < sizeof(cases) / sizeof(cases[0]); i++) {
 		const struct resp_row row = {
-		    .first = cases[i].first, .last = cases[i].last, .step = 1};
+		    .arity = -2, .first = cases[i].first, .last = cases[i].last, .step = 1};
 		const struct resp_keys found = resp_movable_keys(
 		    &row, resp_reader_of(slice_of_string(cases[i].line), text), cases[i].argc);
 

@@ -9,7 +9,7 @@
  *	arity      the number of words, with the name and a subcommand; -N means N or more
  *	first      the index of the first key; 0 if there is none
  *	last       the index of the last key; -1 is the last word. Or RESP_NUMKEYS,
- *	           RESP_DEST_NUMKEYS or RESP_STREAMS (table.h)
+ *	           RESP_DEST_NUMKEYS, RESP_STREAMS or RESP_STORE_OPTION (table.h)
  *	step       the distance between keys
  *	flags      of enum command_flag and enum resp_flag. CMD_KEY follows from FIRST. The gate lets
  *	           CMD_READ | CMD_WRITE pass as a touch, so INCR and GETSET have only CMD_WRITE
