@@ -22,6 +22,7 @@ base_libbase_a_SOURCES = \
 	base/log_queue.c base/log_queue.h \
 	base/long_options.c base/long_options.h \
 	base/losses.c base/losses.h base/tbl/losses.h \
+	base/machine.c base/machine.h \
 	base/monotonic.h \
 	base/number.c base/number.h \
 	base/panic.c \

@@ -284,7 +284,8 @@ void
 sampled_take_hit(const struct store *st, const struct item *it)
 {
 	uint64_t hash = item_key(st, it).hash;
-	struct sampled *s = store_samples(hash) && st->options.eviction == STORE_EVICT_S3FIFO
+	struct sampled *s =
+	    store_samples(hash) && load_relaxed(&st->options.eviction) == STORE_EVICT_S3FIFO
 	    ? enter(st, hash)
 	    : NULL;
 	const uint32_t id = item_class(st, it);
@@ -391,10 +392,12 @@ sampled_take_miss(const struct store *st, uint64_t hash)
 static bool
 can_advise(const struct store *st)
 {
+	const enum store_eviction eviction = load_relaxed(&st->options.eviction);
+
 	/* They know nothing of quotas, or of another policy than the node's. */
-	if (store_has_pools(st) || load_relaxed(&st->slots[0].eviction) != st->options.eviction)
+	if (store_has_pools(st) || load_relaxed(&st->slots[0].eviction) != eviction)
 		return false;
-	switch (st->options.eviction) {
+	switch (eviction) {
 	case STORE_EVICT_S3FIFO:
 	case STORE_EVICT_LRU:
 	case STORE_EVICT_LFU:

@@ -252,7 +252,7 @@ quota_stats(struct store *st, unsigned slot, struct quota_stats *s)
 	*s = (struct quota_stats){
 	    .pool.name = QUOTA_DEFAULT_NAME,
 	    .generation = load_relaxed(&st->slots[slot].generation),
-	    .eviction = st->slots[slot].eviction,
+	    .eviction = load_relaxed(&st->slots[slot].eviction),
 	    .min_bytes = (uint64_t)st->slots[slot].min << st->page_shift,
 	    .max_bytes = quota_capacity(st, slot),
 	    .memory = (uint64_t)st->slots[slot].pages << st->page_shift,

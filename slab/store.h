@@ -659,6 +659,9 @@ enum store_reassign {
 };
 enum store_reassign store_reassign(struct store *st, int from, int to);
 
+/* Changes the policy of all pools that have none of their own. */
+void store_eviction_set(struct store *st, enum store_eviction eviction);
+
 /* Level 0: the store moves no page by itself; 1: it does (the default). */
 void store_automove_set(struct store *st, unsigned level);
 

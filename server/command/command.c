@@ -315,7 +315,7 @@ command_unlink(struct conn *c, const struct command *cmd, const struct store_key
 {
 	const int node = c->inner ? ROUTE_LOCAL : primary_of(c->worker, key);
 
-	if (c->worker->server->settings->durable)
+	if (settings_keep_previous(c->worker->server->settings))
 		return;
 	if (node == ROUTE_LOCAL) {
 		command_unlink_here(c->worker, key);
@@ -328,8 +328,8 @@ command_unlink(struct conn *c, const struct command *cmd, const struct store_key
 void
 command_unlink_here(struct worker *w, const struct store_key *key)
 {
-	if (!w->server->settings->durable && gate_refusal(w, GATE_UNLINK, key) == OUTCOME_OK &&
-	    command_remove(w, key) == STORE_OK)
+	if (!settings_keep_previous(w->server->settings) &&
+	    gate_refusal(w, GATE_UNLINK, key) == OUTCOME_OK && command_remove(w, key) == STORE_OK)
 		losses_add(LOSS_OVERWRITE_REFUSED, 1);
 }
 

@@ -32,7 +32,7 @@ struct acceptor {
 	const struct settings *settings;
 	const struct listener *sockets;
 	size_t count;
-	uint32_t most;        /* connections */
+	uint32_t most;        /* atomic: connections */
 	struct pollfd *polls; /* the wake descriptor, then the sockets */
 
 	/* Atomic: the accepting thread writes, any thread reads. */
@@ -59,7 +59,7 @@ acceptor_new(const struct listen *listen, const struct settings *s, uint32_t mos
 void
 acceptor_set_limit(struct acceptor *a, uint32_t most)
 {
-	a->most = most;
+	store_relaxed(&a->most, most);
 }
 
 void
@@ -92,15 +92,24 @@ accept_again(struct acceptor *a)
 	store_relaxed(&a->disabled_since, (uint64_t)0);
 }
 
-/* Answers the client at FD, which has come to FROM, with an error and closes its connection. Reads what the client has sent
- * already: the kernel would reset the connection otherwise, and the client might never see the answer. */
-static void
-reject(struct acceptor *a, int fd, const struct listener *from)
+static bool
+expects_redis(const struct acceptor *a, const struct listener *from)
+{
+	return from->protocol == BINDING_RESP ||
+	    (a->settings->profile == PROFILE_REDIS &&
+		(from->protocol == BINDING_AUTO || from->with_resp));
+}
+
+/* Reads what the client has sent already: the kernel would reset the connection otherwise, and the client might never see the answer. */
+void
+acceptor_turn_away(struct acceptor *a, int fd, const struct listener *from, struct slice redis,
+    struct slice memcached)
 {
 	/* A record with the fatal alert internal_error, see RFC 8446, 5.1 and 6. It needs no handshake. */
 	static const char alert[] = {21, 3, 3, 0, 2, 2, 80};
-	const struct slice said = from->tls == TLS_OFF ? REPLY_TOO_MANY_CONNECTIONS
-						       : (struct slice){alert, sizeof(alert)};
+	const struct slice line = expects_redis(a, from) ? redis : memcached;
+	const struct slice said =
+	    from->tls == TLS_OFF ? line : (struct slice){alert, sizeof(alert)};
 	char ignored[4096];
 
 	bump_relaxed(&a->rejected, 1);
@@ -109,6 +118,13 @@ reject(struct acceptor *a, int fd, const struct listener *from)
 	for (int i = 0; i < 16 && recv(fd, ignored, sizeof(ignored), MSG_DONTWAIT) > 0; i++)
 		;
 	(void)close(fd);
+}
+
+static void
+reject(struct acceptor *a, int fd, const struct listener *from)
+{
+	acceptor_turn_away(a, fd, from, SLICE_LITERAL("-ERR max number of clients reached\r\n"),
+	    REPLY_TOO_MANY_CONNECTIONS);
 }
 
 /* Gives FD to SINK. Waits up to OFFERS milliseconds for workers that are behind, then closes the connection. */
@@ -127,7 +143,7 @@ hand_over(struct acceptor *a, const struct accept_sink *sink, int fd, const stru
 static bool
 is_full(const struct acceptor *a, const struct accept_sink *sink)
 {
-	return sink->count(sink->context) >= a->most;
+	return sink->count(sink->context) >= load_relaxed(&a->most);
 }
 
 /* Acts on ERROR of accept4: stops accepting where the system is out of something. True where the next call may succeed

@@ -10,6 +10,8 @@
 #include <stdbool.h>
 #include <stdint.h>
 
+#include "base/slice.h"
+
 struct acceptor;
 struct listen;
 struct listener;
@@ -28,7 +30,7 @@ struct accept_sink {
 };
 
 struct accept_stats {
-	uint64_t rejected;     /* connections that were closed at the limit */
+	uint64_t rejected;     /* connections that were turned away */
 	uint64_t disabled_num; /* times that accepting has stopped */
 	uint64_t disabled_us;  /* microseconds that it was stopped in all */
 	bool accepting;
@@ -39,8 +41,13 @@ struct accept_stats {
 struct acceptor *acceptor_new(const struct listen *listen, const struct settings *s, uint32_t most);
 void acceptor_free(struct acceptor **acceptor);
 
-/* Changes MOST. Open connections stay. Only for the thread that calls acceptor_run(). */
+/* Changes MOST. Open connections stay. Any thread. */
 void acceptor_set_limit(struct acceptor *a, uint32_t most);
+
+/* Sends an error line to the client at FD, which has come to FROM, and closes its connection. The client has not shown its
+ * protocol yet, so the options choose between the two lines. Only for the thread that calls acceptor_run(). */
+void acceptor_turn_away(struct acceptor *a, int fd, const struct listener *from, struct slice redis,
+    struct slice memcached);
 
 /* Accepts connections for SINK until WAKE_FD becomes readable. One thread at a time, which is no worker. */
 void acceptor_run(struct acceptor *a, const struct accept_sink *sink, int wake_fd);

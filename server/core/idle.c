@@ -55,7 +55,7 @@ waits_for_server(const struct conn *c)
 bool
 idle_check(struct conn *c)
 {
-	const uint32_t limit = c->worker->server->settings->idle_timeout;
+	const uint32_t limit = load_relaxed(&c->worker->server->settings->idle_timeout);
 
 	if (limit == 0)
 		return false;

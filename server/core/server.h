@@ -63,6 +63,9 @@ struct server_hooks {
 	/* Begins the end of the process, as SIGINT does; with GRACEFUL, as SIGUSR1 does. */
 	void (*shutdown)(void *context, bool graceful);
 
+	/* Raises the limit on open files. Returns for how many of the WANTED clients it suffices. */
+	uint32_t (*provide_clients)(void *context, uint32_t wanted);
+
 	void *context;
 };
 
@@ -192,7 +195,7 @@ struct server {
 	struct tls *tls;                 /* NULL: no socket wants TLS */
 	struct logins *logins;           /* NULL: no --users, -Y or -S */
 	const struct listen *listen;     /* NULL: `stats conns` shows no listening sockets */
-	const struct acceptor *acceptor; /* NULL: its statistics are 0 */
+	struct acceptor *acceptor; /* NULL: its statistics are 0 */
 	struct journal *journal;         /* NULL: no --data-dir */
 	struct server_hooks hooks;
 

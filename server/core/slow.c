@@ -7,6 +7,7 @@
 #include <stddef.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/param.h>
 
 #include "base/assert.h"
 #include "base/atomics.h"
@@ -16,37 +17,43 @@
 
 struct slow_log {
 	struct lock lock;
-	uint32_t length;                /* of ENTRIES */
-	uint32_t share;                 /* entries that a second may have */
-	uint32_t used GUARDED_BY(lock); /* entries of SECOND */
+	bool samples;
+	uint32_t length GUARDED_BY(lock); /* of ENTRIES */
+	uint32_t used GUARDED_BY(lock);   /* entries of SECOND, if the log samples */
 	uint64_t count GUARDED_BY(
 	    lock); /* entries that were ever added; the next one stands at COUNT modulo LENGTH */
 	uint64_t next_id GUARDED_BY(lock);
 	uint64_t second GUARDED_BY(lock); /* atomic */
 	uint64_t least GUARDED_BY(lock);  /* atomic: a request of SECOND must weigh more */
-	struct slow_entry entries[] GUARDED_BY(lock);
+	struct slow_entry *entries GUARDED_BY(lock);
 };
 
 struct slow_log *
-slow_log_new(uint32_t length)
+slow_log_new(uint32_t length, bool samples)
 {
-	struct slow_log *log = calloc(1, sizeof(*log) + (size_t)length * sizeof(struct slow_entry));
+	struct slow_log *log = calloc(1, sizeof(*log));
 
-	ASSERT(length > 0);
 	if (log == NULL)
 		return NULL;
 	lock_init(&log->lock, LOCK_SLOW);
-	log->length = length;
-	log->share = length < 2 * SLOW_SECONDS ? 1 : length / SLOW_SECONDS;
+	log->samples = samples;
+	if (!slow_log_resize(log, length))
+		slow_log_free(&log);
 	return log;
 }
 
 void
 slow_log_free(struct slow_log **log)
 {
-	if (*log != NULL)
-		lock_fini(&(*log)->lock);
-	free(*log);
+	struct slow_log *l = *log;
+
+	if (l == NULL)
+		return;
+	lock_take(&l->lock);
+	free(l->entries);
+	lock_release(&l->lock);
+	lock_fini(&l->lock);
+	free(l);
 	*log = NULL;
 }
 
@@ -100,6 +107,28 @@ put(struct slow_log *log, struct slow_entry *place, const struct slow_entry *e) 
 	place->id = log->next_id++;
 }
 
+static void
+append(struct slow_log *log, const struct slow_entry *e) REQUIRES(log->lock)
+{
+	log->count++;
+	put(log, entry_at(log, 1), e);
+}
+
+static void
+sample(struct slow_log *log, const struct slow_entry *e) REQUIRES(log->lock)
+{
+	const uint32_t share = MAX(1, log->length / SLOW_SECONDS);
+
+	if (log->used < share) {
+		log->used++;
+		append(log, e);
+	} else if (lightest(log)->weight < e->weight) {
+		put(log, lightest(log), e);
+	}
+	if (log->used == share)
+		store_relaxed(&log->least, lightest(log)->weight);
+}
+
 void
 slow_log_add(struct slow_log *log, const struct slow_entry *e)
 {
@@ -111,16 +140,33 @@ slow_log_add(struct slow_log *log, const struct slow_entry *e)
 		store_relaxed(&log->least, 0);
 		log->used = 0;
 	}
-	if (log->used < log->share) {
-		log->used++;
-		log->count++;
-		put(log, entry_at(log, 1), e);
-	} else if (lightest(log)->weight < e->weight) {
-		put(log, lightest(log), e);
-	}
-	if (log->used == log->share)
-		store_relaxed(&log->least, lightest(log)->weight);
+	if (log->length > 0 && log->samples)
+		sample(log, e);
+	else if (log->length > 0)
+		append(log, e);
 	lock_release(&log->lock);
+}
+
+bool
+slow_log_resize(struct slow_log *log, uint32_t length)
+{
+	struct slow_entry *entries = calloc(MAX(1, length), sizeof(*entries));
+	uint64_t kept;
+
+	if (entries == NULL)
+		return false;
+	lock_take(&log->lock);
+	kept = MIN(log->count, MIN(log->length, length));
+	for (uint64_t back = 1; back <= kept; back++)
+		entries[kept - back] = *entry_at(log, back);
+	free(log->entries);
+	log->entries = entries;
+	log->length = length;
+	log->count = kept;
+	log->used = 0;
+	store_relaxed(&log->least, 0);
+	lock_release(&log->lock);
+	return true;
 }
 
 /* ---------------------------------------------------------------- reading */

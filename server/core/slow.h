@@ -73,9 +73,12 @@ struct slow_worker {
 
 struct slow_log;
 
-/* An empty log for LENGTH entries, at least 1. NULL where memory is out. */
-struct slow_log *slow_log_new(uint32_t length);
+/* An empty log for LENGTH entries. If it SAMPLES, a second has only a part of them. NULL where memory is out. */
+struct slow_log *slow_log_new(uint32_t length, bool samples);
 void slow_log_free(struct slow_log **log);
+
+/* Keeps the newest entries that fit. False, and nothing is changed, if memory is out. */
+bool slow_log_resize(struct slow_log *log, uint32_t length);
 
 /* Whether the log takes a request that ends at ENDED, of such a WEIGHT: to be asked before an entry is made. The weight is the time that the
  * request has taken by itself; 0 where it only waited for others or for its client: of such requests the log has one a second, where there is no

@@ -232,7 +232,7 @@ worker_turn_end(struct worker *w)
 bool
 worker_sweeps(const struct worker *w)
 {
-	return w->server->settings->idle_timeout > 0 || w->server->tls != NULL ||
+	return load_relaxed(&w->server->settings->idle_timeout) > 0 || w->server->tls != NULL ||
 	    commit_is_on(w->server);
 }
 

@@ -92,7 +92,8 @@ exec_init(struct server *server)
 	server->recent = recent_new(server->settings->prefix_delimiter);
 	server->watchers = watchers_new(server->store, server->clock, &server->watched);
 	server->uploads = uploads_new();
-	server->slow = slow_log_new(server->settings->slow_length);
+	server->slow =
+	    slow_log_new(server->settings->slow_length, server->settings->sample_slow_log);
 	server->push = push_new(server);
 	if (good && server->push != NULL && server->prefixes != NULL && server->recent != NULL &&
 	    server->watchers != NULL && server->uploads != NULL && server->slow != NULL) {

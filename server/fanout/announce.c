@@ -57,6 +57,7 @@ announce_subscriptions(struct peer *p)
 		registry_cursor_close(&p->cursor);
 }
 
+/* A node of 0.3.0 reads the settings that it knows, and ignores the rest of the body. */
 static void
 announce_setting(struct peer *p)
 {

@@ -281,15 +281,16 @@ fanout_on_setting(struct link *l, const struct frame *frame)
 {
 	struct slice body = frame->body;
 	struct shared_setting setting;
-	uint64_t value;
 
 	if (announcer_of(l) == NULL)
 		return false;
 	for (enum shared_name name = 0; name < SHARED_NAMES; name++) {
-		if (!slice_take_u64(&body, &value) || !slice_take_u64(&body, &setting.stamp) ||
+		if (name == SHARED_TUNABLE && body.len == 0)
+			break; /* a node of 0.3.0 */
+		if (!slice_take_u64(&body, &setting.value) ||
+		    !slice_take_u64(&body, &setting.stamp) ||
 		    !slice_take_u64(&body, &setting.node_id))
 			return false;
-		setting.value = (uint32_t)value;
 		shared_setting_learn(link_worker(l)->server, name, &setting);
 	}
 	reply(l, frame->id, 0);

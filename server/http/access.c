@@ -21,6 +21,7 @@
 #include "server/command/authorize.h"
 #include "server/command/command.h"
 #include "server/core/logins.h"
+#include "server/core/protected.h"
 #include "server/core/server.h"
 #include "server/http/basic.h"
 #include "server/http/exchange.h"
@@ -62,6 +63,8 @@ refuse(struct evhttp_request *request, const char *why)
 static const char *
 anonymous_refusal(const struct http_site *site, struct evhttp_request *request, enum access access)
 {
+	if (origin_is_denied(request, site->server))
+		return PROTECTED_ERROR;
 	if (access == ACCESS_ADMIN && !origin_is_local(request))
 		return "without --http-token or a user login, this route accepts only local requests to a local address";
 	if (origin_is_rebound(request, site->server->settings->http_hosts))

@@ -15,6 +15,7 @@
 #include "base/slice.h"
 #include "base/text_file.h"
 #include "net/local.h"
+#include "server/core/protected.h"
 
 static const char *
 header(struct evhttp_request *request, const char *name)
@@ -147,6 +148,12 @@ origin_is_local(struct evhttp_request *request)
 	return is_fixed_host(header(request, "Host")) && !is_proxied(request) &&
 	    getpeername(socket_of(request), (struct sockaddr *)&from, &len) == 0 &&
 	    local_is_loopback((struct sockaddr *)&from);
+}
+
+bool
+origin_is_denied(struct evhttp_request *request, const struct server *server)
+{
+	return protected_refuses(server, socket_of(request));
 }
 
 bool

@@ -10,6 +10,8 @@
 #include <event2/http.h>
 #include <stdbool.h>
 
+struct server;
+
 /* Whether a page of another site made the browser send REQUEST. */
 bool origin_is_other_site(struct evhttp_request *request);
 
@@ -20,6 +22,9 @@ bool origin_is_rebound(struct evhttp_request *request, const char *names);
 /* Whether REQUEST comes from this machine, is addressed to an IP address or localhost, and shows no
  * trace of a proxy. A proxy that leaves no trace cannot be detected. */
 bool origin_is_local(struct evhttp_request *request);
+
+/* Whether --protected-mode refuses the sender of REQUEST. */
+bool origin_is_denied(struct evhttp_request *request, const struct server *server);
 
 /* Whether clients can reach the socket FD through a loopback address. */
 bool origin_listens_on_loopback(int fd);

@@ -309,6 +309,16 @@ on_ready(evutil_socket_t set, short what, void *arg)
 	}
 }
 
+/* CONFIG SET can begin an idle timeout, and wakes the workers then. */
+static bool
+start_sweeps(struct event_loop *loop, const struct worker *w)
+{
+	static const struct timeval second = {1, 0};
+
+	return !worker_sweeps(w) || evtimer_pending(&loop->sweep, NULL) ||
+	    event_add(&loop->sweep, &second) == 0;
+}
+
 static void
 on_wake(evutil_socket_t fd, short what, void *arg)
 {
@@ -319,6 +329,7 @@ on_wake(evutil_socket_t fd, short what, void *arg)
 	w->tally.begun = latency_ticks();
 	worker_turn_begin(w);
 	worker_adopt(w);
+	(void)start_sweeps(w->loop, w);
 }
 
 /* libevent's clock is coarse, so this may come early. */
@@ -372,8 +383,6 @@ base_new(void)
 static bool
 loop_watch(struct event_loop *loop, struct worker *w)
 {
-	static const struct timeval second = {1, 0};
-	const bool timed = worker_sweeps(w);
 	short what = EV_READ | EV_PERSIST;
 
 	return event_assign(&loop->wake, loop->base, w->wake_fd, what, on_wake, w) == 0 &&
@@ -381,7 +390,7 @@ loop_watch(struct event_loop *loop, struct worker *w)
 	    event_assign(&loop->sweep, loop->base, -1, EV_PERSIST, on_sweep, w) == 0 &&
 	    event_assign(&loop->alarm, loop->base, -1, 0, on_alarm, w) == 0 &&
 	    event_add(&loop->wake, NULL) == 0 && event_add(&loop->ready, NULL) == 0 &&
-	    (!timed || event_add(&loop->sweep, &second) == 0);
+	    start_sweeps(loop, w);
 }
 
 static void

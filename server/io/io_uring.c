@@ -515,6 +515,7 @@ on_completion(struct worker *w, const struct io_uring_cqe *cqe)
 		on_send(c, cqe->res);
 		break;
 	case URING_WAKE:
+		((struct uring_loop *)w->loop)->sweeps = worker_sweeps(w); /* after a CONFIG SET */
 		on_wake(w, cqe);
 		break;
 	case URING_ALARM:

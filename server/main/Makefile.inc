@@ -20,6 +20,7 @@ ringcached_SOURCES = \
 	server/main/process.h \
 	server/main/process_check.c \
 	server/main/process_journal.c \
+	server/main/process_limits.c \
 	server/main/process_pools.c \
 	server/main/process_reload.c \
 	server/main/process_store.c \

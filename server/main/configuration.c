@@ -158,6 +158,11 @@ load(struct configuration *c, struct settings *s, char *error)
 	status = read_sources(c, &sources, error);
 	if (status == 0 && !(complete_nodes(&sources.merged) && copy_all(s, &sources.merged)))
 		status = EX_OSERR;
+	for (unsigned id = 0; id < SETTING_COUNT; id++) {
+		free(c->origin[id]);
+		c->origin[id] = sources.origin[id];
+		sources.origin[id] = NULL;
+	}
 	sources_fini(&sources);
 	(void)fclose(notes);
 	return status;
@@ -229,6 +234,8 @@ configuration_fini(struct configuration *c)
 {
 	settings_fini(&c->command_line);
 	settings_fini(&c->applied);
+	for (unsigned id = 0; id < SETTING_COUNT; id++)
+		free(c->origin[id]);
 	free(c->path);
 	free(c->directory);
 	free(c->notes);

@@ -16,6 +16,7 @@ struct configuration {
 	char *path;      /* of the file, absolute; NULL if there is none */
 	char *directory; /* the working directory at the start, with a final slash; may be NULL */
 	char *notes;     /* lines for the log, from the last load */
+	char *origin[SETTING_COUNT]; /* where the last load found each option, or NULL */
 };
 
 /* Fills S, which has its defaults, and checks it. Returns false if the process should exit with

@@ -106,19 +106,26 @@ raise_descriptor_limit(rlim_t wanted)
 /* How many clients a node of a cluster accepts that has so many DESCRIPTORS. Its own stay free, so that another node which comes
  * back is linked again, whatever clients do. Where there are hardly more than these, a quarter of all is for clients. */
 static uint32_t
-clients_beside_links(const struct settings *s, rlim_t descriptors)
+clients_beside_links(const struct settings *s, uint32_t wanted, rlim_t descriptors)
 {
 	rlim_t own = own_descriptors(s), least = descriptors / 4 + 1;
 	rlim_t most = descriptors > own + least ? descriptors - own : least;
 
-	return most < s->conn_limit ? (uint32_t)most : s->conn_limit;
+	return most < wanted ? (uint32_t)most : wanted;
+}
+
+uint32_t
+daemon_provide_clients(const struct settings *s, uint32_t wanted)
+{
+	return clients_beside_links(s, wanted, raise_descriptor_limit(wanted + own_descriptors(s)));
 }
 
 static uint32_t
 provide_descriptors(const struct settings *s)
 {
-	rlim_t wanted = s->conn_limit + own_descriptors(s), got = raise_descriptor_limit(wanted);
-	uint32_t clients = s->conn_limit;
+	const uint32_t limit = load_relaxed(&s->conn_limit);
+	rlim_t wanted = limit + own_descriptors(s), got = raise_descriptor_limit(wanted);
+	uint32_t clients = limit;
 
 	/* A node refuses the sidecars for which it has no descriptors. */
 	if (got >= wanted && (s->peers != NULL || s->join != NULL) && !s->sidecar)
@@ -126,10 +133,10 @@ provide_descriptors(const struct settings *s)
 	if (got >= wanted)
 		return clients;
 	if (s->peers != NULL || s->join != NULL)
-		clients = clients_beside_links(s, got);
+		clients = clients_beside_links(s, clients, got);
 	log_warn("failed to set rlimit for open files to %llu: %s %u connections can be open. "
 		 "Try starting as root or requesting smaller maxconns value.",
-	    (unsigned long long)wanted, clients < s->conn_limit ? "only" : "fewer than", clients);
+	    (unsigned long long)wanted, clients < limit ? "only" : "fewer than", clients);
 	return clients;
 }
 

@@ -18,6 +18,9 @@ int daemon_open_standard(void);
  * need the rest. */
 int daemon_raise_limits(const struct settings *s, uint32_t *clients);
 
+/* Raises the limit on open files for WANTED clients, and returns how many fit. Any thread. */
+uint32_t daemon_provide_clients(const struct settings *s, uint32_t wanted);
+
 /* Refuses to run as root without -u, or with one that does not exist. */
 int daemon_check_user(const struct settings *s);
 

@@ -28,7 +28,7 @@ is_certified(const struct settings *s, const struct listener *socket)
 void
 exposure_warn(const struct settings *s, const struct listener *sockets, size_t count)
 {
-	const bool asks = s->users != NULL || s->auth_file != NULL || s->sasl;
+	const bool asks = settings_asks_password(s);
 
 	ASSERT(sockets != NULL || count == 0);
 	if (count == 0)
@@ -36,7 +36,7 @@ exposure_warn(const struct settings *s, const struct listener *sockets, size_t c
 	if (!s->dump_enabled && !s->watch_enabled && s->tracking_bcast)
 		log_warn(
 		    "-X and -W hide key names, but Redis clients can still follow all writes with CLIENT TRACKING BCAST. Add --no-bcast to refuse that");
-	for (size_t i = 0; i < count && !asks; i++) {
+	for (size_t i = 0; i < count && !asks && !s->protected_mode; i++) {
 		if (is_certified(s, &sockets[i]) || !is_public(&sockets[i]))
 			continue;
 		log_warn(

@@ -12,6 +12,7 @@
 #include "server/core/clock.h"
 #include "server/core/listen.h"
 #include "server/core/logins.h"
+#include "server/core/protected.h"
 #include "server/core/server.h"
 #include "server/core/worker.h"
 #include "server/exec/exec.h"
@@ -34,12 +35,6 @@ open_standard(struct process *p)
 {
 	(void)p;
 	return daemon_open_standard();
-}
-
-static int
-raise_limits(struct process *p)
-{
-	return daemon_raise_limits(&p->settings, &p->clients);
 }
 
 static int
@@ -251,7 +246,7 @@ make_server(struct process *p)
 	p->server.logins = p->logins;
 	p->server.listen = p->listen;
 	p->server.acceptor = p->acceptor;
-	p->server.hooks = (struct server_hooks){stop_by_command, p};
+	p->server.hooks = (struct server_hooks){stop_by_command, provide_clients, p};
 	if (exec_init(&p->server)) {
 		if (resp_init(&p->server))
 			return 0;
@@ -512,7 +507,7 @@ take_connection(void *context, int fd, const struct listener *from)
 	struct process *p = context;
 
 	ASSERT(fd > STDERR_FILENO);
-	return workers_hand_over(&p->server, fd, from);
+	return protected_turn_away(&p->server, fd, from) || workers_hand_over(&p->server, fd, from);
 }
 
 static uint32_t
@@ -622,6 +617,7 @@ static const struct step {
 
 /* With --check-config, the listeners have no sockets. */
 static const struct step check_steps[] = {
+    {check_limits, NULL},
     {check_given_user, NULL},
     {listen_http, listen_http_end},
     {listen_privileged, listen_end},

@@ -38,6 +38,13 @@ struct process {
 	bool drain; /* stop gracefully */
 };
 
+/* ---------------------------------------------------------------- process_limits.c */
+
+/* The step that sets CLIENTS, its form for --check-config, and server_hooks.provide_clients. */
+int raise_limits(struct process *p);
+int check_limits(struct process *p);
+uint32_t provide_clients(void *process, uint32_t wanted);
+
 /* ---------------------------------------------------------------- process_store.c */
 
 /* Creates the store, restores it from the memory file or the journal, and starts the clock.

@@ -13,6 +13,7 @@
 #include "server/main/process.h"
 #include "server/membership/membership.h"
 #include "server/settings/peak_memory.h"
+#include "server/settings/profile.h"
 
 static bool
 is_clustered(const struct settings *s)
@@ -85,12 +86,44 @@ check_directories(struct process *p)
 	    : EX_CONFIG;
 }
 
+static const char *
+origin_of(const struct process *p, enum setting_id id)
+{
+	if (p->settings.given[id])
+		return p->configuration.origin[id] != NULL ? p->configuration.origin[id]
+							   : "another option";
+	if (id == SETTING_sync && p->settings.given[SETTING_durable] && p->settings.durable)
+		return "--durable";
+	return id == SETTING_memory_limit ? "the profile, by the available memory" : "the profile";
+}
+
+/* Prints lines that a configuration file could have. */
+static void
+report_profile(const struct process *p)
+{
+	const struct settings *s = &p->settings;
+	char buffer[SETTINGS_ERROR_MAX];
+
+	for (unsigned id = 0; id < SETTING_COUNT; id++) {
+		const char *value = settings_spell(s, id, buffer);
+
+		if (!profile_covers(id) || (id == SETTING_sync && s->data_dir == NULL))
+			continue;
+		if (id == SETTING_redis_version && s->redis_version == NULL)
+			value = PROFILE_REDIS_VERSION;
+		(void)printf(
+		    "%-16s %-12s # from %s\n", settings_row(id)->name, value, origin_of(p, id));
+	}
+}
+
 int
 report_valid(struct process *p)
 {
 	const struct peak_memory memory = peak_memory_of(&p->settings);
 
 	(void)printf("the configuration is valid\n");
+	if (p->settings.profile == PROFILE_REDIS)
+		report_profile(p);
 	(void)fflush(stdout);
 	(void)fprintf(stderr, "memory: %llu MiB when full, and at most %llu MiB at the peak\n",
 	    (unsigned long long)memory.steady >> 20, (unsigned long long)memory.peak >> 20);

@@ -22,7 +22,10 @@
 static void
 suggest_durable(const struct settings *s)
 {
-	if (!s->given[SETTING_durable] && (s->sync == JOURNAL_SYNC_ALWAYS || !s->evictions))
+	if (s->durable && !s->given[SETTING_durable])
+		log_notice(
+		    "with --profile=redis, --data-dir implies --durable; pass --durable=no for a cache");
+	else if (!s->given[SETTING_durable] && (s->sync == JOURNAL_SYNC_ALWAYS || !s->evictions))
 		log_warn(
 		    "even with %s, this server is a cache and drops items after some faults; "
 		    "add --durable if they exist nowhere else, or --durable=no to silence this warning",

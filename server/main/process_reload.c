@@ -14,7 +14,18 @@
 #include "server/main/daemon.h"
 #include "server/main/process.h"
 #include "server/pools/pools.h"
+#include "server/settings/profile.h"
 #include "server/settings/settings_error.h"
+
+/* A profile's defaults depend on the machine, and on options that may be waiting for a restart. So
+ * a reload changes one only if the file has gained or lost that option. */
+static void
+keep_profile_defaults(const struct settings *applied, struct settings *fresh)
+{
+	for (unsigned id = 0; id < SETTING_COUNT; id++)
+		if (profile_covers(id) && !applied->given[id] && !fresh->given[id])
+			(void)settings_copy(fresh, applied, id);
+}
 
 /* The only change that can fail, so it comes before all others. */
 static bool
@@ -22,7 +33,8 @@ resize_store(struct process *p, uint64_t bytes, char *error)
 {
 	if (bytes == p->configuration.applied.memory_limit)
 		return true;
-	if (bytes / 2 < p->settings.item_size_max)
+	if (bytes / 2 < p->settings.item_size_max &&
+	    (p->settings.profile != PROFILE_REDIS || p->settings.given[SETTING_item_size_max]))
 		return fail(error,
 		    "memory-limit must be at least twice the max-item-size that the server started with");
 	return store_limit_set(p->store, bytes) ||
@@ -82,10 +94,12 @@ log_restart(const struct settings *running, const struct settings *fresh, enum s
 static void
 apply_all(struct process *p, const struct settings *fresh)
 {
-	const struct settings *applied = &p->configuration.applied;
+	struct settings *applied = &p->configuration.applied;
 	uint32_t changed = 0, waiting = 0;
 
 	for (unsigned id = 0; id < SETTING_COUNT; id++) {
+		if (settings_row(id)->effect == EFFECT_LIVE)
+			applied->given[id] = fresh->given[id];
 		if (settings_equal(applied, fresh, id))
 			continue;
 		if (settings_row(id)->effect == EFFECT_LIVE) {
@@ -125,8 +139,9 @@ reload_settings(struct process *p)
 	if (p->configuration.path == NULL)
 		return true;
 	settings_init(&fresh);
-	good = configuration_reload(&p->configuration, &fresh, error) &&
-	    (p->pools == NULL || pools_may_reload(p->pools, &fresh, error)) &&
+	if ((good = configuration_reload(&p->configuration, &fresh, error)))
+		keep_profile_defaults(&p->configuration.applied, &fresh);
+	good = good && (p->pools == NULL || pools_may_reload(p->pools, &fresh, error)) &&
 	    resize_store(p, fresh.memory_limit, error);
 	if (good) {
 		configuration_log_notes(&p->configuration);

@@ -1,23 +1,34 @@
 /* server/push/shared.c: see shared.h. */
+#include <inttypes.h>
+
 #include "base/log.h"
 #include "base/monotonic.h"
 #include "server/push/impl.h"
 
-static void
-apply(struct push *push, enum shared_name name, const struct shared_setting *setting)
-    REQUIRES(push->setting_lock)
+static bool
+apply(struct push *push, enum shared_name name, uint64_t value) REQUIRES(push->setting_lock)
 {
+	const uint32_t word = (uint32_t)value;
 	char text[NOTIFY_TEXT_MAX];
 
+	if (name >= SHARED_TUNABLE)
+		return tune(push->server, (enum tunable)(name - SHARED_TUNABLE), value);
+	if (name == SHARED_STREAM_BLOCK) {
+		store_relaxed(&push->server->stream_block, word);
+	} else if (word != notify_flags(push->server)) {
+		log_notice(
+		    "notify-keyspace-events is now \"%s\"", notify_flags_text(word, text).ptr);
+		notify_apply(push, word);
+	}
+	return true;
+}
+
+static void
+remember(struct push *push, enum shared_name name, const struct shared_setting *setting)
+    REQUIRES(push->setting_lock)
+{
 	push->settings[name] = *setting;
 	bump_relaxed(&push->setting_changes, 1);
-	if (name == SHARED_STREAM_BLOCK) {
-		store_relaxed(&push->server->stream_block, setting->value);
-	} else if (setting->value != notify_flags(push->server)) {
-		log_notice("notify-keyspace-events is now \"%s\"",
-		    notify_flags_text(setting->value, text).ptr);
-		notify_apply(push, setting->value);
-	}
 }
 
 struct shared_setting
@@ -39,18 +50,21 @@ shared_setting_changes(const struct server *server)
 }
 
 /* The wall clock orders changes that have not heard of each other. */
-void
+bool
 shared_setting_change(
-    struct server *server, enum shared_name name, uint32_t value, uint64_t node_id)
+    struct server *server, enum shared_name name, uint64_t value, uint64_t node_id)
 {
 	struct shared_setting setting = {value, clock_read_ns(CLOCK_REALTIME) / 1000, node_id};
 	struct push *push = server->push;
+	bool is_applied;
 
 	lock_take(&push->setting_lock);
 	if (setting.stamp <= push->settings[name].stamp)
 		setting.stamp = push->settings[name].stamp + 1;
-	apply(push, name, &setting);
+	if ((is_applied = apply(push, name, value)))
+		remember(push, name, &setting);
 	lock_release(&push->setting_lock);
+	return is_applied;
 }
 
 void
@@ -63,7 +77,12 @@ shared_setting_learn(
 	lock_take(&push->setting_lock);
 	own = push->settings[name];
 	if (setting->stamp > own.stamp ||
-	    (setting->stamp == own.stamp && setting->node_id > own.node_id))
-		apply(push, name, setting);
+	    (setting->stamp == own.stamp && setting->node_id > own.node_id)) {
+		if (!apply(push, name, setting->value))
+			log_warn("cannot follow another node's CONFIG SET %s %" PRIu64
+				 "; keeping the current value",
+			    tune_name((enum tunable)(name - SHARED_TUNABLE)), setting->value);
+		remember(push, name, setting);
+	}
 	lock_release(&push->setting_lock);
 }

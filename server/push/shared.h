@@ -1,18 +1,26 @@
 /* server/push/shared.h: the settings that CONFIG SET changes on all nodes, because a key's primary
- * applies them. server/fanout carries them. Any thread may call these functions. */
+ * applies them or --share-config asks for it.
+ * server/fanout carries them. Any thread may call these functions. */
 #ifndef SERVER_PUSH_SHARED_H
 #define SERVER_PUSH_SHARED_H
 
 #include <stdint.h>
 
+#include "server/core/tune.h"
+
 struct server;
 
-/* In their order on the wire. */
-enum shared_name { SHARED_NOTIFY_FLAGS, SHARED_STREAM_BLOCK, SHARED_NAMES };
+/* In their order on the wire. Sidecars and nodes of 0.3.0 know only those before SHARED_TUNABLE. */
+enum shared_name {
+	SHARED_NOTIFY_FLAGS,
+	SHARED_STREAM_BLOCK,
+	SHARED_TUNABLE, /* plus an enum tunable */
+	SHARED_NAMES = SHARED_TUNABLE + TUNABLES
+};
 
 /* Of two values the one with the higher stamp holds, and then the one of the higher node. */
 struct shared_setting {
-	uint32_t value;
+	uint64_t value;
 	uint64_t stamp; /* about the Unix time of the change, in microseconds; 0 = never changed */
 	uint64_t node_id; /* where it was changed */
 };
@@ -22,9 +30,10 @@ struct shared_setting shared_setting(struct server *server, enum shared_name nam
 /* How often a client or a peer has changed any of them. */
 uint64_t shared_setting_changes(const struct server *server);
 
-/* A client of this node, which is NODE_ID, has changed a setting. */
-void shared_setting_change(
-    struct server *server, enum shared_name name, uint32_t value, uint64_t node_id);
+/* A client of this node, which is NODE_ID, changes a setting. False, and nothing is changed, if
+ * tune() refuses VALUE. */
+bool shared_setting_change(
+    struct server *server, enum shared_name name, uint64_t value, uint64_t node_id);
 
 /* Takes a peer's SETTING if it is newer. */
 void shared_setting_learn(

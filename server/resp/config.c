@@ -1,10 +1,11 @@
 /* server/resp/config.c: CONFIG: the settings that have a counterpart in Redis, under Redis' names.
  *
- * CONFIG SET changes what memcached's commands can change, on this node; and the keyspace
- * notifications, on all nodes. Any other parameter accepts only its present value.
+ * CONFIG SET changes the tunables of server/core/tune.h on this node, or with --share-config on all
+ * nodes. A parameter that it cannot change accepts only its present value.
  */
 #include <inttypes.h>
 #include <stdio.h>
+#include <string.h>
 
 #include "base/glob.h"
 #include "base/key_name.h"
@@ -27,19 +28,26 @@
 #include "slab/structure.h"
 
 #define VALUE_MAX 64u
+#define WHY_MAX   128u
 
 /* PARAMETER(symbol, name) */
 #define PARAMETERS(PARAMETER)                                                                      \
+	PARAMETER(ACTIVE_DEFRAG, "activedefrag")                                                   \
 	PARAMETER(APPENDFSYNC, "appendfsync")                                                      \
 	PARAMETER(APPENDONLY, "appendonly")                                                        \
+	PARAMETER(BIND, "bind")                                                                    \
 	PARAMETER(BUSY_THRESHOLD, "busy-reply-threshold")                                          \
+	PARAMETER(OUTPUT_LIMITS, "client-output-buffer-limit")                                     \
 	PARAMETER(CLUSTER_ENABLED, "cluster-enabled")                                              \
+	PARAMETER(DAEMONIZE, "daemonize")                                                          \
 	PARAMETER(DATABASES, "databases")                                                          \
+	PARAMETER(DIR, "dir")                                                                      \
 	PARAMETER(HASH_ENTRIES, "hash-max-listpack-entries")                                       \
 	PARAMETER(IO_THREADS, "io-threads")                                                        \
 	PARAMETER(LATENCY_THRESHOLD, "latency-monitor-threshold")                                  \
 	PARAMETER(LIST_DEPTH, "list-compress-depth")                                               \
 	PARAMETER(LIST_SIZE, "list-max-listpack-size")                                             \
+	PARAMETER(LOGFILE, "logfile")                                                              \
 	PARAMETER(LOGLEVEL, "loglevel")                                                            \
 	PARAMETER(LUA_TIME, "lua-time-limit")                                                      \
 	PARAMETER(MAXCLIENTS, "maxclients")                                                        \
@@ -48,16 +56,22 @@
 	PARAMETER(SAMPLES, "maxmemory-samples")                                                    \
 	PARAMETER(MIN_REPLICAS, "min-replicas-to-write")                                           \
 	PARAMETER(NOTIFY, "notify-keyspace-events")                                                \
+	PARAMETER(PIDFILE, "pidfile")                                                              \
 	PARAMETER(PORT, "port")                                                                    \
+	PARAMETER(PROTECTED, "protected-mode")                                                     \
 	PARAMETER(BULK_MAX, "proto-max-bulk-len")                                                  \
+	PARAMETER(REPL_BACKLOG, "repl-backlog-size")                                               \
+	PARAMETER(REPLICAOF, "replicaof")                                                          \
 	PARAMETER(SAVE, "save")                                                                    \
 	PARAMETER(INTSET_ENTRIES, "set-max-intset-entries")                                        \
+	PARAMETER(SLAVEOF, "slaveof")                                                              \
 	PARAMETER(SLOW_THRESHOLD, "slowlog-log-slower-than")                                       \
 	PARAMETER(SLOW_LENGTH, "slowlog-max-len")                                                  \
 	PARAMETER(STREAM_BLOCK, "stream-node-max-entries")                                         \
 	PARAMETER(BACKLOG, "tcp-backlog")                                                          \
 	PARAMETER(TIMEOUT, "timeout")                                                              \
 	PARAMETER(TRACKING_KEYS, "tracking-table-max-keys")                                        \
+	PARAMETER(UNIX_SOCKET, "unixsocket")                                                       \
 	PARAMETER(ZSET_ENTRIES, "zset-max-listpack-entries")
 
 enum parameter {
@@ -71,6 +85,15 @@ static const char *const names[] = {
 #define PARAMETER(symbol, name) name,
     PARAMETERS(PARAMETER)
 #undef PARAMETER
+};
+
+static const enum parameter tuned[TUNABLES] = {
+    [TUNE_MEMORY] = PARAMETER_MAXMEMORY,
+    [TUNE_CLIENTS] = PARAMETER_MAXCLIENTS,
+    [TUNE_EVICTION] = PARAMETER_POLICY,
+    [TUNE_IDLE_TIMEOUT] = PARAMETER_TIMEOUT,
+    [TUNE_SLOW_THRESHOLD] = PARAMETER_SLOW_THRESHOLD,
+    [TUNE_SLOW_LENGTH] = PARAMETER_SLOW_LENGTH,
 };
 
 /* By verbosity. */
@@ -117,10 +140,13 @@ number_of(const struct conn *c, enum parameter parameter)
 		return local.port;
 	case PARAMETER_BULK_MAX:
 		return (int64_t)s->item_size_max;
+	case PARAMETER_REPL_BACKLOG:
+		return (int64_t)s->replication_backlog;
 	case PARAMETER_SLOW_THRESHOLD:
-		return slow > 0 ? slow : -1;
+		return slow == 0 || (slow == 1 && load_relaxed(&s->slow_logs_all)) ? slow - 1
+										   : slow;
 	case PARAMETER_SLOW_LENGTH:
-		return s->slow_length;
+		return load_relaxed(&s->slow_length);
 	case PARAMETER_STREAM_BLOCK:
 		return stream_block(c);
 	case PARAMETER_BACKLOG:
@@ -128,7 +154,7 @@ number_of(const struct conn *c, enum parameter parameter)
 	case PARAMETER_TRACKING_KEYS:
 		return load_relaxed(&s->tracking_keys);
 	case PARAMETER_TIMEOUT:
-		return s->idle_timeout;
+		return load_relaxed(&s->idle_timeout);
 	default:
 		panic("%s is not a number", names[parameter]);
 	}
@@ -142,28 +168,61 @@ fsync_of(const struct settings *s)
 	return s->sync == JOURNAL_SYNC_SECOND ? "everysec" : "no";
 }
 
+static struct slice
+text_or(const char *text, const char *otherwise)
+{
+	return slice_of_string(text != NULL ? text : otherwise);
+}
+
+static struct slice
+yes_or_no(bool is_on)
+{
+	return slice_of_string(is_on ? "yes" : "no");
+}
+
 /* The result may lie in TEXT. */
 static struct slice
 value_of(const struct conn *c, enum parameter parameter, char text[VALUE_MAX])
 {
 	const struct server *server = c->worker->server;
-	const uint32_t verbosity = load_relaxed(&server->settings->verbosity);
+	const struct settings *s = server->settings;
+	const uint32_t verbosity = load_relaxed(&s->verbosity);
 
 	static_assert(NOTIFY_TEXT_MAX <= VALUE_MAX, "the flags fit");
 	switch (parameter) {
 	case PARAMETER_APPENDFSYNC:
-		return slice_of_string(fsync_of(server->settings));
+		return slice_of_string(fsync_of(s));
 	case PARAMETER_APPENDONLY:
-		return slice_of_string(server->journal != NULL ? "yes" : "no");
+		return yes_or_no(server->journal != NULL);
+	case PARAMETER_BIND:
+		return text_or(s->listen, "* -::*");
+	case PARAMETER_OUTPUT_LIMITS:
+		(void)snprintf(text, VALUE_MAX, "normal 0 0 0 slave 0 0 0 pubsub %" PRIu64 " 0 0",
+		    load_relaxed(&s->subscriber_buffer));
+		return slice_of_string(text);
+	case PARAMETER_ACTIVE_DEFRAG:
 	case PARAMETER_CLUSTER_ENABLED:
-		return SLICE_LITERAL("no");
+		return yes_or_no(false);
+	case PARAMETER_DAEMONIZE:
+		return yes_or_no(s->daemonize);
+	case PARAMETER_DIR:
+		return text_or(s->data_dir, "");
 	case PARAMETER_LOGLEVEL:
 		return slice_of_string(log_levels[verbosity < 2 ? verbosity : 2]);
 	case PARAMETER_POLICY:
 		return slice_of_string(resp_eviction_policy(server));
 	case PARAMETER_NOTIFY:
 		return notify_flags_text(notify_flags(server), text);
+	case PARAMETER_PIDFILE:
+		return text_or(s->pid_file, "");
+	case PARAMETER_PROTECTED:
+		return yes_or_no(s->protected_mode);
+	case PARAMETER_UNIX_SOCKET:
+		return text_or(s->unix_socket, "");
+	case PARAMETER_LOGFILE:
+	case PARAMETER_REPLICAOF:
 	case PARAMETER_SAVE:
+	case PARAMETER_SLAVEOF:
 		return SLICE_LITERAL("");
 	default:
 		return slice_of(
@@ -199,8 +258,9 @@ resp_exec_config_get(const struct resp_call *call)
 /* All values are checked before the first is set. */
 struct config_changes {
 	bool named[PARAMETER_COUNT];
-	uint64_t memory;
-	uint32_t slow_threshold, verbosity, notify, busy_ms, stream_block, tracking_keys;
+	uint64_t tunables[TUNABLES];
+	uint32_t verbosity, notify, busy_ms, stream_block, tracking_keys;
+	char why[WHY_MAX];
 };
 
 /* In Redis, 1k is 1000 bytes and 1kb is 1024. */
@@ -225,19 +285,55 @@ parse_memory(struct slice value, uint64_t *bytes)
 	return "argument must be a memory value";
 }
 
+static const char *
+parse_between(struct slice value, int64_t least, int64_t most, uint64_t *n, char why[WHY_MAX])
+{
+	int64_t number;
+
+	if (!resp_parse_integer(value, &number))
+		return "argument couldn't be parsed into an integer";
+	*n = (uint64_t)number;
+	if (number >= least && number <= most)
+		return NULL;
+	(void)snprintf(why, WHY_MAX,
+	    "argument must be between %" PRId64 " and %" PRId64 " inclusive", least, most);
+	return why;
+}
+
 /* Redis logs every command with 0, and none with -1. */
 static const char *
-parse_threshold(struct slice value, uint32_t *microseconds)
+parse_threshold(struct slice value, uint64_t *tunable, char why[WHY_MAX])
 {
-	const int64_t most = (int64_t)settings_row(SETTING_slow_threshold)->max;
-	int64_t n;
+	const char *error = parse_between(value, -1, INT64_MAX, tunable, why);
 
-	if (!resp_parse_integer(value, &n))
-		return "argument couldn't be parsed into an integer";
-	if (n < -1)
-		return "argument must be between -1 and 9223372036854775807 inclusive";
-	*microseconds = n > 0 ? (uint32_t)(n < most ? n : most) : n == 0;
-	return NULL;
+	++*tunable;
+	return error;
+}
+
+static const char *
+parse_clients(const struct server *server, struct slice value, uint64_t *clients, char why[WHY_MAX])
+{
+	const char *error = parse_between(value, 1, UINT32_MAX, clients, why);
+	uint32_t possible;
+
+	if (error != NULL || *clients == load_relaxed(&server->settings->conn_limit))
+		return error;
+	if ((possible = tune_possible_clients(server, (uint32_t)*clients)) == *clients)
+		return NULL;
+	(void)snprintf(why, WHY_MAX,
+	    "The operating system is not able to handle the specified number of clients, try with %" PRIu32,
+	    possible);
+	return why;
+}
+
+static const char *
+parse_policy(struct slice value, uint64_t *eviction)
+{
+	for (*eviction = 0; *eviction <= STORE_EVICT_NONE; ++*eviction)
+		if (resp_word_is(value, resp_eviction_name((enum store_eviction) * eviction)))
+			return NULL;
+	return "argument(s) must be one of the following: volatile-lru, volatile-lfu, volatile-random, "
+	       "volatile-ttl, allkeys-lru, allkeys-lfu, allkeys-random, noeviction";
 }
 
 static const char *
@@ -301,6 +397,8 @@ static const char *
 parse_value(
     const struct conn *c, enum parameter p, struct slice value, struct config_changes *changes)
 {
+	uint64_t *tunables = changes->tunables;
+
 	if (changes->named[p])
 		return "duplicate parameter";
 	changes->named[p] = true;
@@ -309,9 +407,20 @@ parse_value(
 	case PARAMETER_LUA_TIME:
 		return parse_milliseconds(value, &changes->busy_ms);
 	case PARAMETER_MAXMEMORY:
-		return parse_memory(value, &changes->memory);
+		return parse_memory(value, &tunables[TUNE_MEMORY]);
+	case PARAMETER_MAXCLIENTS:
+		return parse_clients(
+		    c->worker->server, value, &tunables[TUNE_CLIENTS], changes->why);
+	case PARAMETER_POLICY:
+		return parse_policy(value, &tunables[TUNE_EVICTION]);
+	case PARAMETER_TIMEOUT:
+		return parse_between(
+		    value, 0, INT32_MAX, &tunables[TUNE_IDLE_TIMEOUT], changes->why);
 	case PARAMETER_SLOW_THRESHOLD:
-		return parse_threshold(value, &changes->slow_threshold);
+		return parse_threshold(value, &tunables[TUNE_SLOW_THRESHOLD], changes->why);
+	case PARAMETER_SLOW_LENGTH:
+		return parse_between(
+		    value, 0, INT64_MAX, &tunables[TUNE_SLOW_LENGTH], changes->why);
 	case PARAMETER_LOGLEVEL:
 		return parse_level(value, &changes->verbosity);
 	case PARAMETER_STREAM_BLOCK:
@@ -352,8 +461,12 @@ changes_cluster(const struct conn *c, const struct config_changes *changes)
 {
 	struct server *server = c->worker->server;
 
-	return (changes->named[PARAMETER_NOTIFY] &&
-		   changes->notify != shared_setting(server, SHARED_NOTIFY_FLAGS).value) ||
+	return (changes->named[PARAMETER_POLICY] &&
+		   strcmp(resp_eviction_policy(server),
+		       resp_eviction_name((enum store_eviction)changes->tunables[TUNE_EVICTION])) !=
+		       0) ||
+	    (changes->named[PARAMETER_NOTIFY] &&
+		changes->notify != shared_setting(server, SHARED_NOTIFY_FLAGS).value) ||
 	    (changes->named[PARAMETER_STREAM_BLOCK] &&
 		changes->stream_block != shared_setting(server, SHARED_STREAM_BLOCK).value);
 }
@@ -386,13 +499,41 @@ parse_change(const struct resp_call *call, uint32_t i, struct config_changes *ch
 	return why == NULL || refuse_value(call->conn, p, why);
 }
 
-static void
-share(const struct conn *c, enum shared_name name, uint32_t value)
+static bool
+share(const struct conn *c, enum shared_name name, uint64_t value)
 {
 	struct server *server = c->worker->server;
 
-	shared_setting_change(
+	return shared_setting_change(
 	    server, name, value, server->cluster != NULL ? server->cluster->node_id : 0);
+}
+
+/* The memory limit comes first: no check can promise that the store accepts it. The others have
+ * been checked, or fail only if memory is out. False if the client has an error. */
+static bool
+apply_tunables(struct conn *c, const struct config_changes *changes, bool *is_shared)
+{
+	const struct server *server = c->worker->server;
+	const bool shares =
+	    load_relaxed(&server->settings->share_config) && !server->settings->sidecar;
+
+	static_assert(TUNE_MEMORY == 0, "a refusal changes nothing");
+	for (enum tunable what = 0; what < TUNABLES; what++) {
+		const uint64_t value = changes->tunables[what];
+
+		if (!changes->named[tuned[what]])
+			continue;
+		*is_shared |= shares;
+		if (shares ? share(c, (enum shared_name)(SHARED_TUNABLE + (unsigned)what), value)
+			   : tune(server, what, value))
+			continue;
+		if (what == TUNE_MEMORY)
+			return refuse_value(c, PARAMETER_MAXMEMORY,
+			    "the limit must be at least 1mb, and within what the node has reserved");
+		if (what == TUNE_SLOW_LENGTH)
+			return refuse_value(c, PARAMETER_SLOW_LENGTH, "out of memory");
+	}
+	return true;
 }
 
 static void
@@ -400,30 +541,26 @@ apply(const struct resp_call *call, const struct config_changes *changes)
 {
 	struct conn *c = call->conn;
 	const struct server *server = c->worker->server;
+	bool is_shared = false;
 
-	if (changes->named[PARAMETER_MAXMEMORY] && !tune_memory_limit(server, changes->memory)) {
-		(void)refuse_value(c, PARAMETER_MAXMEMORY,
-		    "the limit must be at least 1mb, and within what the node has reserved");
+	if (!apply_tunables(c, changes, &is_shared))
 		return;
-	}
 	/* The permission depends on the parameter, so resp_authorize() cannot audit this command. */
 	for (unsigned p = 0; p < PARAMETER_COUNT; p++)
 		if (changes->named[p])
 			authorize_note_admin(
 			    c, call->cmd, call->row->name, slice_of_string(names[p]));
-	if (changes->named[PARAMETER_SLOW_THRESHOLD])
-		tune_slow_threshold(server, changes->slow_threshold);
 	if (changes->named[PARAMETER_TRACKING_KEYS])
 		tracking_set_limit(c->worker, changes->tracking_keys);
 	if (changes->named[PARAMETER_LOGLEVEL])
 		tune_verbosity(server, changes->verbosity);
 	if (changes->named[PARAMETER_STREAM_BLOCK])
-		share(c, SHARED_STREAM_BLOCK, changes->stream_block);
+		is_shared |= share(c, SHARED_STREAM_BLOCK, changes->stream_block);
 	if (changes->named[PARAMETER_BUSY_THRESHOLD] || changes->named[PARAMETER_LUA_TIME])
 		store_relaxed(&server->resp->scripts->busy_ms, changes->busy_ms);
 	if (changes->named[PARAMETER_NOTIFY])
-		share(c, SHARED_NOTIFY_FLAGS, changes->notify);
-	if (changes->named[PARAMETER_NOTIFY] || changes->named[PARAMETER_STREAM_BLOCK])
+		is_shared |= share(c, SHARED_NOTIFY_FLAGS, changes->notify);
+	if (is_shared)
 		resp_announce_settings(call);
 	else
 		resp_ok(c);

@@ -12,7 +12,7 @@
 #include "server/resp/pubsub.h"
 #include "server/resp/reply.h"
 #include "server/resp/tracking.h"
-#include "server/settings/settings.h"
+#include "server/settings/profile.h"
 #include "slab/structure.h"
 
 /* In a cluster, the low bits of a client's id are those of its node's id. The others count from a
@@ -83,9 +83,11 @@ resp_session_free(struct conn *c)
 const char *
 resp_reported_version(const struct conn *c)
 {
-	const char *version = c->worker->server->settings->redis_version;
+	const struct settings *s = c->worker->server->settings;
 
-	return version != NULL ? version : RESP_REDIS_VERSION;
+	if (s->redis_version != NULL)
+		return s->redis_version;
+	return s->profile == PROFILE_REDIS ? PROFILE_REDIS_VERSION : RESP_REDIS_VERSION;
 }
 
 struct slice

@@ -27,7 +27,7 @@ static struct entries *
 entries_new(struct conn *c)
 {
 	const struct server *server = c->worker->server;
-	const uint32_t length = server->settings->slow_length;
+	const uint32_t length = load_relaxed(&server->settings->slow_length);
 	struct entries *e = malloc(sizeof(*e) + length * sizeof(e->list[0]));
 
 	if (e == NULL)

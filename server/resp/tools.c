@@ -74,11 +74,9 @@ resp_last_save(const struct server *server)
 }
 
 const char *
-resp_eviction_policy(const struct server *server)
+resp_eviction_name(enum store_eviction eviction)
 {
-	const struct settings *s = server->settings;
-
-	switch (s->evictions ? s->eviction : STORE_EVICT_NONE) {
+	switch (eviction) {
 	case STORE_EVICT_S3FIFO:
 	case STORE_EVICT_LFU:
 		return "allkeys-lfu";
@@ -89,8 +87,14 @@ resp_eviction_policy(const struct server *server)
 	case STORE_EVICT_NONE:
 		return "noeviction";
 	default:
-		return store_eviction_name(s->eviction);
+		return store_eviction_name(eviction);
 	}
+}
+
+const char *
+resp_eviction_policy(const struct server *server)
+{
+	return resp_eviction_name(load_relaxed(&server->settings->eviction));
 }
 
 /* ---------------------------------------------------------------- this node */

@@ -41,5 +41,6 @@ uint64_t resp_last_save(const struct server *server);
 
 /* Redis' name for the eviction policy that is nearest to the server's. */
 const char *resp_eviction_policy(const struct server *server);
+const char *resp_eviction_name(enum store_eviction eviction);
 
 #endif

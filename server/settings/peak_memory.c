@@ -38,3 +38,29 @@ peak_memory_of(const struct settings *s)
 	m.peak += s->scripts ? 4 * s->script_memory + SCRIPT_CACHE : 0;
 	return m;
 }
+
+static bool
+fits(const struct settings *s, uint64_t limit, uint64_t memory)
+{
+	struct settings trial = *s;
+
+	trial.memory_limit = limit;
+	trial.replication_backlog = settings_backlog(&trial);
+	return peak_memory_of(&trial).steady + write_reserve_size_for(limit) <= memory - memory / 4;
+}
+
+/* There are eight steps from one power of two to the next, so the result rarely changes when a new
+ * kernel keeps a little more memory for itself. */
+uint64_t
+peak_memory_fit(const struct settings *s, uint64_t memory)
+{
+	const uint64_t most = (uint64_t)settings_row(SETTING_memory_limit)->max;
+	uint64_t limit = 8 * MIB, step = MIB;
+
+	while (limit < most && fits(s, limit + step, memory)) {
+		limit += step;
+		if (limit == 16 * step)
+			step *= 2;
+	}
+	return limit;
+}

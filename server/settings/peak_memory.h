@@ -17,6 +17,10 @@ struct peak_memory {
 
 struct peak_memory peak_memory_of(const struct settings *s);
 
+/* The largest memory limit, of at least 8 MiB, with which a full node and its reserve take three
+ * quarters of MEMORY. The last quarter is for the budgets. No LIVE setting of S matters. */
+uint64_t peak_memory_fit(const struct settings *s, uint64_t memory);
+
 /* The size of the budget for input, and of that for transactions, with the memory limit LIMIT. */
 uint64_t peak_memory_budget(uint64_t limit);
 

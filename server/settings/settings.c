@@ -567,7 +567,8 @@ settings_text(const struct settings *s, enum setting_id id, char *buffer)
 		return string != NULL ? string : none_text(id);
 	default:
 		if (choices_of[row->kind] != NULL)
-			return choice_name(choices_of[row->kind], (int)*(const unsigned *)field);
+			return choice_name(
+			    choices_of[row->kind], (int)load_relaxed((const unsigned *)field));
 		*number_format_u64(buffer, load_relaxed((const uint32_t *)field)) = '\0';
 		return buffer;
 	}

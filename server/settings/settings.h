@@ -2,7 +2,7 @@
  *
  * One struct, made from the rows of server/settings/tbl/settings.h. main() fills it before any thread is started; from then
  * on it does not move and its strings do not change. A few numbers and flags change while serving (verbosity,
- * memory_limit, detail_enabled, track_sizes, slow_threshold, oldest_live, those of slabs automove, lru and lru_crawler): these are read
+ * memory_limit, detail_enabled, track_sizes, slow_threshold, oldest_live, those of slabs automove, lru, lru_crawler and server/core/tune.h): these are read
  * by load_relaxed and written by store_relaxed by whoever executes the command. A reload changes the
  * LIVE rows in the same way.
  */
@@ -151,6 +151,30 @@ bool settings_unset(struct settings *s, enum setting_id id, char *error);
 /* What settings demand of each other, after all are set; fills in what follows from others. False with a message in
  * ERROR. */
 bool settings_check(struct settings *s, char *error);
+
+/* Whether no option conflicts with --durable. */
+bool settings_allow_durable(const struct settings *s);
+
+/* --replication-backlog, whose default depends on -m. */
+uint64_t settings_backlog(const struct settings *s);
+
+static inline bool
+settings_asks_password(const struct settings *s)
+{
+	return s->users != NULL || s->auth_file != NULL || s->sasl;
+}
+
+static inline bool
+settings_keep_previous(const struct settings *s)
+{
+	return s->durable || load_relaxed(&s->keep_previous);
+}
+
+static inline bool
+settings_finish_scripts(const struct settings *s)
+{
+	return s->durable || load_relaxed(&s->finish_scripts);
+}
 
 /* What is logged at this verbosity: warnings always, events of the process with -v, those of connections and commands
  * with -vv. */

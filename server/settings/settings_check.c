@@ -2,8 +2,10 @@
  * on other settings. Runs once, after all options are parsed. See settings.h. */
 #include <string.h>
 
+#include "base/machine.h"
 #include "cluster/topology.h"
 #include "server/settings/notify_flags.h"
+#include "server/settings/profile.h"
 #include "server/settings/settings.h"
 #include "server/settings/settings_error.h"
 
@@ -213,14 +215,15 @@ check_warming(const struct settings *s, char *error)
 }
 
 /* The default backlog is an eighth of -m, from 4 MiB up to the default in the table. */
-static void
-scale_backlog(struct settings *s)
+uint64_t
+settings_backlog(const struct settings *s)
 {
 	const uint64_t least = UINT64_C(4) << 20, share = s->memory_limit / 8;
 
 	if ((s->peers != NULL || s->join != NULL) && !s->given[SETTING_replication_backlog] &&
 	    share < s->replication_backlog)
-		s->replication_backlog = share > least ? share : least;
+		return share > least ? share : least;
+	return s->replication_backlog;
 }
 
 static bool
@@ -233,7 +236,7 @@ check_pools(const struct settings *s, char *error)
 }
 
 static bool
-check_durable(const struct settings *s, char *error)
+check_durable_conflicts(const struct settings *s, char *error)
 {
 	const struct {
 		bool applies;
@@ -252,17 +255,36 @@ check_durable(const struct settings *s, char *error)
 		"a partition would lose the writes of one side. Omit --minority"},
 	    {s->replace_after == 0, "--replace-after=0",
 		"a node that is down would get no stand-in, and writes need a replica. Use a time above 0"},
+	    {s->given[SETTING_keep_previous] && !s->keep_previous, "--no-keep-previous",
+		"a refused write would delete a value. Omit --no-keep-previous"},
+	    {s->given[SETTING_finish_scripts] && !s->finish_scripts, "--no-finish-scripts",
+		"a timeout would leave a part of a script. Omit --no-finish-scripts"},
 	};
 
-	if (!s->durable)
-		return true;
 	for (size_t i = 0; i < sizeof(conflicts) / sizeof(conflicts[0]); i++)
 		if (conflicts[i].applies)
 			return fail(error, "--durable and %s cannot be used together: %s",
 			    conflicts[i].option, conflicts[i].why);
-	return s->data_dir != NULL ||
-	    fail(error,
-		"--durable requires --data-dir=DIRECTORY, on a disk that survives a restart");
+	return true;
+}
+
+bool
+settings_allow_durable(const struct settings *s)
+{
+	char ignored[SETTINGS_ERROR_MAX];
+
+	return check_durable_conflicts(s, ignored);
+}
+
+static bool
+check_durable(const struct settings *s, char *error)
+{
+	if (!s->durable)
+		return true;
+	return check_durable_conflicts(s, error) &&
+	    (s->data_dir != NULL ||
+		fail(error,
+		    "--durable requires --data-dir=DIRECTORY, on a disk that survives a restart"));
 }
 
 static void
@@ -279,7 +301,9 @@ settings_check(struct settings *s, char *error)
 {
 	char buffer[SETTINGS_ERROR_MAX];
 
-	apply_durable_defaults(s);
+	apply_durable_defaults(s); /* first, because the profile's durability is the weaker form */
+	if (s->profile == PROFILE_REDIS)
+		profile_apply(s, machine_memory());
 	if (!check_durable(s, error) || !check_sidecar(s, error) || !check_sizes(s, error) ||
 	    !check_authentication(s, error) || !check_cluster(s, error) || !check_journal(s, error))
 		return false;
@@ -296,6 +320,7 @@ settings_check(struct settings *s, char *error)
 	if (!s->evictions)
 		s->eviction = STORE_EVICT_NONE;
 	s->evictions = s->eviction != STORE_EVICT_NONE;
-	scale_backlog(s);
+	s->first_eviction = s->eviction;
+	s->replication_backlog = settings_backlog(s);
 	return true;
 }

@@ -416,7 +416,7 @@ struct stats_cursor *
 stats_slow(struct conn *c)
 {
 	const struct server *server = c->worker->server;
-	uint32_t length = server->settings->slow_length;
+	uint32_t length = load_relaxed(&server->settings->slow_length);
 	struct slow_cursor *slow = malloc(sizeof(*slow) + length * sizeof(slow->entries[0]));
 
 	if (slow == NULL)

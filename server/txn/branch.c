@@ -605,11 +605,11 @@ branch_take(struct branch *b, unsigned asked, struct buffer *message)
 	return true;
 }
 
-/* A durable script that may have written does not give up on a key. Only a guard can deadlock. */
+/* A script that has to finish does not give up on a key after a write. Only a guard can deadlock. */
 static bool
 waits_for_good(const struct branch *b)
 {
-	return b->worker->server->settings->durable && (b->asked & ASK_GROW) &&
+	return settings_finish_scripts(b->worker->server->settings) && (b->asked & ASK_GROW) &&
 	    !(b->uses & USE_GUARD) && b->ops->has_written(b);
 }
 

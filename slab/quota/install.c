@@ -125,7 +125,7 @@ policies_set(struct store *st, const struct quota_rules *rules)
 {
 	bool lfu = false;
 
-	for (unsigned slot = 0; slot < st->nslots; slot++) {
+	for (unsigned slot = 0; slot < QUOTA_SLOTS; slot++) {
 		const struct quota_pool *p = pool_in(rules, slot);
 
 		if (p == NULL && slot != 0)
@@ -202,6 +202,18 @@ quota_install(struct store *st, const struct quota_table *table)
 	lock_release(&st->grow_lock);
 	(void)maintenance_wake(st);
 	return made;
+}
+
+void
+store_eviction_set(struct store *st, enum store_eviction eviction)
+{
+	ASSERT(eviction <= STORE_EVICT_NONE);
+	lock_take(&st->pages_lock);
+	store_relaxed(&st->options.eviction, eviction);
+	policies_set(st, st->rules);
+	quota_limits_update(st);
+	lock_release(&st->pages_lock);
+	(void)maintenance_wake(st);
 }
 
 uint64_t

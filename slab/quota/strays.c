@@ -52,7 +52,8 @@ stray_is_kept(const struct store *st, const struct item *it)
 	if (!st->options.keeps_strays || item_dead(st, it))
 		return false;
 	home = rules != NULL ? rules->pools[home_by(rules, it)] : NULL;
-	e = home != NULL && home->has_eviction ? home->eviction : st->options.eviction;
+	e = home != NULL && home->has_eviction ? home->eviction
+					       : load_relaxed(&st->options.eviction);
 	return e == STORE_EVICT_NONE || (!eviction_takes_any(e) && item_expiry(it) == 0);
 }
 

@@ -89,8 +89,8 @@ Test(tools, config_sets_all_or_nothing)
 	    CONFIG_FAILED("maxmemory", "argument must be a memory value"));
 	SAY(s, "CONFIG SET loglevel debug loglevel debug",
 	    CONFIG_FAILED("loglevel", "duplicate parameter"));
-	SAY(s, "CONFIG SET dir /",
-	    "-ERR Unknown option or number of arguments for CONFIG SET - 'dir'\r\n");
+	SAY(s, "CONFIG SET dbfilename x",
+	    "-ERR Unknown option or number of arguments for CONFIG SET - 'dbfilename'\r\n");
 	SAY(s, "CONFIG GET maxmemory", "*2\r\n$9\r\nmaxmemory\r\n$8\r\n33554432\r\n");
 	SAY(s, "CONFIG SET slowlog-log-slower-than -1", "+OK\r\n");
 	cr_assert_eq(talk_machine(talk, 0)->settings.slow_threshold, 0);

@@ -156,7 +156,7 @@ put(struct slow_log *log, uint64_t second, uint64_t weight)
 
 Test(slow, second_keeps_its_slowest)
 {
-	struct slow_log *log = slow_log_new(ENTRIES);
+	struct slow_log *log = slow_log_new(ENTRIES, true);
 	const uint64_t share = ENTRIES / SLOW_SECONDS;
 
 	for (uint64_t second = 1; second <= 2 * SLOW_SECONDS; second++)
@@ -174,7 +174,7 @@ Test(slow, second_keeps_its_slowest)
 
 Test(slow, who_only_waited_is_the_first_of_a_second)
 {
-	struct slow_log *log = slow_log_new(1);
+	struct slow_log *log = slow_log_new(1, true);
 
 	put(log, 1, 0);
 	put(log, 1, 0);

@@ -222,7 +222,7 @@ vet_start(const struct cluster *cl, const struct settings *s, struct journal *jo
 	if (lacks_option(s, cl->topology))
 		return fail(error, LACKS_OPTION);
 	/* The journal itself stops a node that has lost the option, so a cache need not look. */
-	if (!check_journal(&start, s->given[SETTING_durable] ? journal : NULL))
+	if (!check_journal(&start, s->durable || s->given[SETTING_durable] ? journal : NULL))
 		return false;
 	if (state_dir != NULL)
 		state_dir_visit(state_dir, check_votes, &start);

@@ -71,14 +71,14 @@ report_status(struct link *l)
 	    .setting_changes = shared_setting_changes(w->server),
 	    .pools_serial = rules != NULL ? rules->serial : 0,
 	    .pools_period = rules != NULL ? link_now(w) / POOLS_PERIOD_MS : 0};
-	uint64_t words[3 + SHARED_NAMES] = {
+	uint64_t words[3 + SHARED_TUNABLE] = {
 	    htole64(now.digest), htole64(now.has_quorum), htole64(now.is_manual)};
 	char body[sizeof(words) + QUOTA_TABLE_TEXT_SIZE];
 	size_t len = sizeof(words);
 
 	if (!link_is_first(l) || memcmp(&now, &link_attachment(l)->status, sizeof(now)) == 0)
 		return;
-	for (enum shared_name name = 0; name < SHARED_NAMES; name++)
+	for (enum shared_name name = 0; name < SHARED_TUNABLE; name++)
 		words[3 + name] = htole64(shared_setting(w->server, name).value);
 	memcpy(body, words, len);
 	if (rules != NULL)

@@ -47,9 +47,9 @@ on_status(struct link *l, const struct frame *frame)
 	if (!status->has_quorum)
 		return true;
 	store_relaxed(&server->cluster->sidecars.is_manual, status->is_manual != 0);
-	for (enum shared_name name = 0; name < SHARED_NAMES && slice_take_u64(&body, &value);
+	for (enum shared_name name = 0; name < SHARED_TUNABLE && slice_take_u64(&body, &value);
 	     name++)
-		shared_setting_change(server, name, (uint32_t)value, 0);
+		(void)shared_setting_change(server, name, value, 0);
 	take_pools(server->store, body);
 	(void)catch_up(l);
 	return true;

@@ -300,7 +300,7 @@ reason_to_stop(const struct run *r, uint64_t elapsed)
 	    (r->kills[true] != load_relaxed(&kills[true]) ||
 		(!r->has_written && r->kills[false] != load_relaxed(&kills[false]))))
 		return "ERR Script killed by user with SCRIPT KILL...";
-	if (s->durable &&
+	if (settings_finish_scripts(s) &&
 	    (r->has_written ||
 		(txn_has_written(txn_of(r)) && !frame_of(r->program)->context->is_convoy)))
 		return NULL;

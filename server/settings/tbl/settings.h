@@ -272,6 +272,8 @@ SETTING(redis_conf, STRING, OWN, ACTS, 0, "redis-conf", NULL, 0, 0, "file", NULL
     "read settings from this redis.conf or valkey.conf, which implies --profile=redis. All other options override the file")
 SETTING(protected_mode, BOOL, OWN, ACTS, 0, "protected-mode", false, 0, 0, "", "protected_mode", NULL,
     "serve only clients on loopback addresses and Unix sockets while the server requires no password")
+SETTING(share_config, BOOL, OWN, LIVE, 0, "share-config", false, 0, 0, "", NULL, NULL,
+    "apply CONFIG SET of maxmemory, maxmemory-policy, maxclients, timeout and the slow log to all nodes, not only to this one")
 SETTING(config_reloads, U32, STATE, ACTS, 0, NULL, 0, 0, UINT32_MAX, "times", NULL, NULL,
     "attempts to reload the file")
 SETTING(config_reload_failed, BOOL, STATE, ACTS, 0, NULL, false, 0, 0, "", NULL, NULL,
@@ -281,6 +283,12 @@ SETTING(config_restart_needed, U32, STATE, ACTS, 0, NULL, 0, 0, UINT32_MAX, "opt
 
 SETTING(eviction, EVICTION, OWN, ACTS, 0, "eviction", STORE_EVICT_S3FIFO, 0, 0, "policy",
     "eviction", NULL, "eviction policy when memory is full")
+SETTING(memory_fit, SIZE, STATE, ACTS, 0, NULL, 0, 0, 16.0 * MIB * MIB, "megabytes", NULL, NULL,
+    "with --profile=redis, the memory limit that fits the machine")
+SETTING(first_eviction, EVICTION, STATE, ACTS, 0, NULL, STORE_EVICT_S3FIFO, 0, 0, "policy", NULL, NULL,
+    "the policy before any CONFIG SET")
+SETTING(keep_previous, BOOL, OWN, LIVE, 0, "keep-previous", false, 0, 0, "", NULL, NULL,
+    "keep a key's previous value if an overwrite is refused, as Redis does; memcached deletes it. --durable always keeps it")
 SETTING(pool, LIST, OWN, LIVE, 0, "pool", NULL, 0, 0, "name,settings", NULL, NULL,
     "give the keys with a prefix their own quota and policies, as in sessions,prefix=sess:,min=20%,max=40%. The other settings are "
     "eviction, ttl, jitter, compress and journal. Repeat the option for up to 16 pools. The pool named default holds all other keys")
@@ -335,7 +343,7 @@ SETTING(journal, SCOPE, OWN, ACTS, 0, "journal", JOURNAL_ALL, 0, 0, "mode", "jou
     "what the journal in --data-dir records")
 SETTING(durable, BOOL, OWN, ACTS, 0, "durable", false, 0, 0, "", "durable", NULL,
     "keep every confirmed write: wait or refuse rather than lose data. Requires --data-dir, and changes the defaults to "
-    "--eviction=noeviction and --sync=always. Set it on every node. --durable=no turns a durable directory into a cache")
+    "--eviction=noeviction and --sync=always. With --profile=redis, --data-dir implies it, with --sync=second. Set it on every node. --durable=no turns a durable directory into a cache")
 
 SETTING(peers, LIST, OWN, ACTS, 0, "peers", NULL, 0, 0, "nodes", "peers", NULL,
     "form a cluster of these comma-separated nodes, including this one: [name=]host[:port][/peer-port][@zone][*weight]. The port defaults to that of -p. Use the same "
@@ -443,8 +451,12 @@ SETTING(slow_threshold, U32, OWN, LIVE, 0, "slow-threshold", 10000, 0, 60000000,
     "slow_threshold", NULL,
     "record requests that take longer than this in the slow log, shown by \"stats slow\"; 0 disables the log. The slow_threshold "
     "command changes it at run time")
-SETTING(slow_length, U32, OWN, ACTS, 0, "slow-length", 256, 1, 1024, "requests", "slow_length",
+SETTING(slow_logs_all, BOOL, STATE, ACTS, 0, NULL, false, 0, 0, "", NULL, NULL,
+    "whether a threshold of 1 stands for Redis' 0")
+SETTING(slow_length, U32, OWN, ACTS, 0, "slow-length", 256, 0, 16384, "requests", "slow_length",
     NULL, "maximum number of entries in the slow log")
+SETTING(sample_slow_log, BOOL, OWN, ACTS, 0, "sample-slow-log", true, 0, 0, "", NULL, NULL,
+    "keep only the slowest requests of each second in the slow log, so that it covers at least a minute")
 SETTING(notify_keyspace_events, STRING, OWN, ACTS, 0, "notify-keyspace-events", NULL, 0, 0,
     "letters", NULL, NULL,
     "publish keyspace notifications to Redis clients, with the letters of Redis: for example, Ex for expired keys or KEA for all events. "
@@ -461,7 +473,7 @@ SETTING(tracking_keys, U32, OWN, LIVE, 0, "tracking-table-max-keys", 1000000, 1,
     "remember at most this many keys for Redis clients with CLIENT TRACKING, and invalidate the oldest beyond that. "
     "A key counts once for each client, and takes about 150 bytes outside -m")
 SETTING(redis_version, STRING, OWN, ACTS, 0, "redis-version", NULL, 0, 0, "version", NULL, NULL,
-    "report this Redis version in HELLO and INFO. It changes no command; the client-side caches of redis-py and Jedis require 7.4.0 (default: 7.2.4)")
+    "report this Redis version in HELLO and INFO. It changes no command; the client-side caches of redis-py and Jedis require 7.4.0 (default: 7.2.4, or 7.4.0 with --profile=redis)")
 SETTING(scripts, BOOL, OWN, LIVE, 0, "scripts", false, 0, 0, "", "scripts", NULL,
     "let Redis clients run Lua scripts (EVAL). With --users, a user also needs the permission script")
 SETTING(script_timeout, U32, OWN, LIVE, 0, "script-timeout", 5000, 1, 3600000, "milliseconds",
@@ -469,6 +481,8 @@ SETTING(script_timeout, U32, OWN, LIVE, 0, "script-timeout", 5000, 1, 3600000, "
     "stop a Lua script that runs for longer than this. The default excuses waits for other nodes, and 10 microseconds per key")
 SETTING(script_max_time, U32, OWN, LIVE, 0, "max-script-time", 600000, 1, 86400000, "milliseconds",
     "max_script_time", NULL, "without --script-timeout, stop a Lua script after this time in all")
+SETTING(finish_scripts, BOOL, OWN, LIVE, 0, "finish-scripts", false, 0, 0, "", NULL, NULL,
+    "apply no time limit to a Lua script that has written, as in Redis; SCRIPT KILL FORCE still stops it. --durable always does this")
 SETTING(script_memory, SIZE, OWN, LIVE, 0, "script-memory", 64 << 20, 1 * MIB, 1024 * MIB,
     "megabytes", "script_memory", NULL,
     "stop a Lua script that needs more memory than this. All scripts together may take four times as much, in addition to -m. "

@@ -68,7 +68,7 @@ COUNTED(store_no_memory)
 COUNTED(auth_cmds)
 COUNTED(auth_errors)
 
-COUNTED_IF(server->settings->idle_timeout > 0, idle_kicks)
+COUNTED_IF(load_relaxed(&server->settings->idle_timeout) > 0, idle_kicks)
 COUNTED(bytes_read)
 COUNTED(bytes_written)
 STAT(limit_maxbytes, GAUGE, "bytes", store.memory_limit, "memory limit for items (-m)")

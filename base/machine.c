@@ -1,0 +1,103 @@
+/* base/machine.c: see machine.h. */
+#include "base/machine.h"
+
+#include <limits.h>
+#include <stdio.h>
+#include <string.h>
+#include <sys/param.h>
+#include <unistd.h>
+
+#include "base/number.h"
+
+/* A missing file and the word "max" both mean no limit. */
+static uint64_t
+read_limit(const char *directory, const char *name)
+{
+	char path[PATH_MAX], text[32];
+	uint64_t limit;
+	bool is_number;
+	FILE *f;
+
+	if (snprintf(path, sizeof(path), "%s/%s", directory, name) >= (int)sizeof(path) ||
+	    (f = fopen(path, "re")) == NULL)
+		return UINT64_MAX;
+	is_number = fgets(text, sizeof(text), f) != NULL &&
+	    number_parse_u64(slice_of(text, strcspn(text, "\n")), &limit);
+	(void)fclose(f);
+	return is_number ? limit : UINT64_MAX;
+}
+
+/* A container without a cgroup namespace sees the host's name of its group, but has the group
+ * itself at MOUNT. The walk ends there, so it finds that limit too. */
+static uint64_t
+lowest_limit(const char *root, const char *mount, const char *group, const char *name)
+{
+	const size_t top = strlen(root) + strlen(mount);
+	uint64_t lowest = UINT64_MAX;
+	char path[PATH_MAX], *slash;
+
+	if (snprintf(path, sizeof(path), "%s%s%s", root, mount, group) >= (int)sizeof(path))
+		return lowest;
+	do {
+		const uint64_t limit = read_limit(path, name);
+
+		lowest = MIN(lowest, limit);
+		if ((slash = strrchr(path + top, '/')) != NULL)
+			*slash = '\0';
+	} while (slash != NULL);
+	return lowest;
+}
+
+/* LINE is "number:controllers:group". Version 2 has no controllers there. */
+static uint64_t
+limit_of_line(const char *root, char *line)
+{
+	char *controllers;
+	uint64_t max, high;
+
+	line[strcspn(line, "\n")] = '\0';
+	(void)strsep(&line, ":");
+	controllers = strsep(&line, ":");
+	if (line == NULL)
+		return UINT64_MAX;
+	if (controllers[0] == '\0') {
+		/* Above memory.high the kernel throttles the process, which looks like a hang. */
+		max = lowest_limit(root, "/sys/fs/cgroup", line, "memory.max");
+		high = lowest_limit(root, "/sys/fs/cgroup", line, "memory.high");
+		return MIN(max, high);
+	}
+	while (controllers != NULL)
+		if (strcmp(strsep(&controllers, ","), "memory") == 0)
+			return lowest_limit(
+			    root, "/sys/fs/cgroup/memory", line, "memory.limit_in_bytes");
+	return UINT64_MAX;
+}
+
+uint64_t
+machine_cgroup_memory(const char *root)
+{
+	uint64_t lowest = UINT64_MAX;
+	char line[PATH_MAX];
+	FILE *f;
+
+	(void)snprintf(line, sizeof(line), "%s/proc/self/cgroup", root);
+	if ((f = fopen(line, "re")) == NULL)
+		return lowest;
+	while (fgets(line, sizeof(line), f) != NULL) {
+		const uint64_t limit = limit_of_line(root, line);
+
+		lowest = MIN(lowest, limit);
+	}
+	(void)fclose(f);
+	return lowest;
+}
+
+uint64_t
+machine_memory(void)
+{
+	const uint64_t physical =
+	    (uint64_t)sysconf(_SC_PHYS_PAGES) * (uint64_t)sysconf(_SC_PAGESIZE);
+	const uint64_t limit = machine_cgroup_memory("");
+
+	return MIN(physical, limit);
+}

@@ -1,0 +1,14 @@
+/* base/machine.h: what the machine, or the container, gives to this process. Any thread. */
+#ifndef BASE_MACHINE_H
+#define BASE_MACHINE_H
+
+#include <stdint.h>
+
+/* In bytes: the physical memory, or the limit of the process' cgroup if that is lower. */
+uint64_t machine_memory(void);
+
+/* The lowest memory limit of the process' cgroup and its ancestors, in version 1 or 2 (cgroups(7)),
+ * or UINT64_MAX. ROOT precedes /proc and /sys; it is empty except in tests. */
+uint64_t machine_cgroup_memory(const char *root);
+
+#endif

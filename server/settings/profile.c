@@ -1,0 +1,69 @@
+/* server/settings/profile.c: see profile.h. doc/redis-profile.md has the same table. */
+#include "server/settings/profile.h"
+
+#include <sys/param.h>
+
+#include "server/settings/peak_memory.h"
+
+#define MIB (UINT64_C(1) << 20)
+
+/* -I also counts the key, of up to 64 KiB, and the item's header. */
+#define ITEM_MAX (64 * MIB + (65 << 10))
+
+/* A sidecar shares its machine with an application. */
+#define SIDECAR_MEMORY (256 * MIB)
+
+#ifdef HAVE_LUA
+#define HAS_LUA true
+#else
+#define HAS_LUA false
+#endif
+
+/* DEFAULT(symbol, value). A value can depend on the rows above it. */
+#define DEFAULTS(DEFAULT)                                                                          \
+	DEFAULT(port, 6379)                                                                        \
+	DEFAULT(protected_mode, s->listen == NULL && !settings_asks_password(s))                   \
+	DEFAULT(conn_limit, 10000)                                                                 \
+	DEFAULT(memory_limit, s->memory_fit)                                                       \
+	DEFAULT(item_size_max, MIN(ITEM_MAX, s->memory_limit / 2))                                 \
+	DEFAULT(eviction, STORE_EVICT_NONE)                                                        \
+	DEFAULT(keep_previous, true)                                                               \
+	DEFAULT(scripts, HAS_LUA)                                                                  \
+	DEFAULT(finish_scripts, true)                                                              \
+	DEFAULT(script_memory, script_memory_for(s))                                               \
+	DEFAULT(sample_slow_log, false)                                                            \
+	DEFAULT(share_config, true)                                                                \
+	DEFAULT(placement, PLACEMENT_SINGLE)                                                       \
+	DEFAULT(durable, s->data_dir != NULL && settings_allow_durable(s))
+
+/* Redis has no such limit. All scripts together may take four times as much. */
+static uint64_t
+script_memory_for(const struct settings *s)
+{
+	const uint64_t most = (uint64_t)settings_row(SETTING_script_memory)->max;
+
+	return MAX(s->script_memory, MIN(s->memory_limit / 16 / MIB * MIB, most));
+}
+
+void
+profile_apply(struct settings *s, uint64_t memory)
+{
+	const uint64_t fit = peak_memory_fit(s, memory);
+
+	s->memory_fit = s->sidecar ? MIN(fit, SIDECAR_MEMORY) : fit;
+#define DEFAULT(symbol, value) s->symbol = s->given[SETTING_##symbol] ? s->symbol : (value);
+	DEFAULTS(DEFAULT)
+#undef DEFAULT
+}
+
+bool
+profile_covers(enum setting_id id)
+{
+	static const bool covered[SETTING_COUNT] = {
+#define DEFAULT(symbol, value) [SETTING_##symbol] = true,
+	    DEFAULTS(DEFAULT)
+#undef DEFAULT
+	};
+
+	return covered[id] || id == SETTING_redis_version || id == SETTING_sync;
+}

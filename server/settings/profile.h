@@ -1,0 +1,17 @@
+/* server/settings/profile.h: the defaults of --profile=redis. A profile changes only the settings
+ * that the operator has not given. */
+#ifndef SERVER_SETTINGS_PROFILE_H
+#define SERVER_SETTINGS_PROFILE_H
+
+#include "server/settings/settings.h"
+
+/* The default of --redis-version. The setting itself stays NULL, because it would own a string. */
+#define PROFILE_REDIS_VERSION "7.4.0"
+
+/* Fills in the defaults for a process that may use MEMORY bytes. It allocates nothing. */
+void profile_apply(struct settings *s, uint64_t memory);
+
+/* Whether the profile can choose the default of ID. */
+bool profile_covers(enum setting_id id);
+
+#endif
