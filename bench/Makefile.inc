@@ -77,7 +77,7 @@ EXTRA_DIST += \
 	bench/persistence \
 	bench/persistent.py \
 	bench/profiles.py \
-	bench/redis \
+	bench/redis bench/jobs.py bench/bullmq_load.js \
 	bench/setups.py \
 	bench/structures \
 	bench/scaling
