@@ -32,6 +32,7 @@ EXTRA_DIST += \
 	t/clients/ruby_client.rb \
 	t/clients/session_locking.php \
 	t/clients/sidekiq_jobs.rb \
+	t/clients/failover_bullmq.js t/clients/failover_celery.py t/clients/failover_sidekiq.rb \
 	t/clients/steady.php \
 	t/clients/steady.py \
 	t/clients/symfony_cache.php \

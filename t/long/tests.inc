@@ -49,5 +49,6 @@ LONG_SCRIPT_TESTS = \
 	t/long/tracking_failovers.py \
 	t/clients/client_caches.py \
 	t/clients/job_queues.py \
+	t/clients/queue_failover.py \
 	t/package/container.py \
 	t/package/debian_package.py
