@@ -12,7 +12,7 @@
  * libmemcached the first of the list; in spymemcached the last, which overwrites the others in its map; in nutcracker,
  * which sorts its servers by name, the one with the shorter name, or of two as long the first by bytes. The native kind
  * does the same as nutcracker, so that the order of the list does not matter. Both vnodes stay, so that the other node
- * inherits when one leaves.
+ * inherits when one leaves. RING_SINGLE consists of such a tie alone, ranked by the list.
  */
 #include "cluster/ring.h"
 
@@ -67,7 +67,7 @@ options_check(const struct ring_options *options, const struct ring_node *nodes,
 {
 	unsigned heaviest = options->kind == RING_NATIVE ? RING_WEIGHT_MAX : 1;
 
-	ASSERT(options->kind < RING_KINDS);
+	ASSERT(options->kind < RING_KINDS || options->kind == RING_SINGLE);
 	if (count_present(nodes, count) == 0)
 		return RING_NO_NODES;
 	if (count > RING_NODES_MAX)
@@ -350,8 +350,8 @@ ring_share(const struct ring *ring, size_t index)
 	uint32_t before = ring->vnodes[ring->size - 1].point;
 
 	ASSERT(index < ring->count);
-	if (ring->count == 1)
-		return RING_SPACE;
+	if (ring->vnodes[0].point == before)
+		return ring->vnodes[0].owner == index ? RING_SPACE : 0;
 	for (size_t i = 0; i < ring->size; i++) {
 		if (ring->vnodes[i].owner == index)
 			share += (uint32_t)(ring->vnodes[i].point - before);

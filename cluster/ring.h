@@ -36,6 +36,10 @@ enum ring_kind {
 #undef RING_KIND
 	RING_KINDS,
 
+	/* No consistent hashing: all keys have one point, and its holders are the nodes in the order of
+	 * the list. In a topology it always comes with RING_HASH_TAGS, and every key counts as tagged. */
+	RING_SINGLE = 0x40,
+
 	/* Added to the kind of a topology: database 0 honours hash tags too. It changes the points
 	 * of keys, so topologies that differ in it are of different kinds. */
 	RING_HASH_TAGS = 0x80,
@@ -51,6 +55,15 @@ ring_kind_base(enum ring_kind kind)
 {
 	return (enum ring_kind)(kind & (RING_HASH_TAGS - 1));
 }
+
+static inline bool
+ring_kind_is_single(enum ring_kind kind)
+{
+	return kind & RING_SINGLE;
+}
+
+/* With RING_SINGLE, the point of every key and the only vnode of every node. */
+#define RING_SINGLE_POINT UINT32_MAX
 
 static inline bool
 ring_kind_groups(enum ring_kind kind, unsigned db)

@@ -114,6 +114,8 @@ tagged_point(enum ring_kind kind, struct slice name)
 	const unsigned form = key_name_form(name);
 	struct slice tag;
 
+	if (ring_kind_is_single(kind))
+		return RING_SINGLE_POINT;
 	if (form != 0 && ring_kind_groups(kind, key_name_db(name)))
 		return ring_group_point(key_name_db(name));
 	if (form == KEY_FORM_LONG_TAGGED)
@@ -142,7 +144,8 @@ is_untagged(enum ring_kind kind, struct slice key)
 void
 ring_hash_keys(enum ring_kind kind, const struct slice *keys, unsigned n, uint32_t *points)
 {
-	const bool uses_md5 = hash_of((uint8_t)ring_kind_base(kind)) == RING_HASH_MD5;
+	const bool uses_md5 =
+	    !ring_kind_is_single(kind) && hash_of((uint8_t)ring_kind_base(kind)) == RING_HASH_MD5;
 	unsigned hashed = 0;
 
 	while (uses_md5 && n - hashed > 1) {
@@ -163,7 +166,7 @@ ring_key_is_tagged(enum ring_kind kind, struct slice key)
 
 	if (!(kind & RING_HASH_TAGS) && key_name_db(key) == 0)
 		return false;
-	return form == KEY_FORM_LONG_TAGGED ||
+	return ring_kind_is_single(kind) || form == KEY_FORM_LONG_TAGGED ||
 	    (form != 0 && ring_kind_groups(kind, key_name_db(key))) ||
 	    (form != KEY_FORM_LONG && ring_hash_tag(key).len > 0);
 }
@@ -179,7 +182,7 @@ shows_its_tag(enum ring_kind kind, struct slice key)
 bool
 ring_keys_are_grouped(enum ring_kind kind, struct slice a, struct slice b)
 {
-	if (slice_equal(a, b))
+	if (ring_kind_is_single(kind) || slice_equal(a, b))
 		return true;
 	if (!ring_key_is_tagged(kind, a) || !ring_key_is_tagged(kind, b))
 		return false;

@@ -3,6 +3,7 @@
 #include "cluster/ring.h"
 
 #define TAGS_SUFFIX "+hash-tags"
+#define SINGLE      "single"
 
 static const char *const names[][2] = {
 #define RING_KIND(symbol, name, points, text) [RING_##symbol] = {name, name TAGS_SUFFIX},
@@ -19,6 +20,8 @@ static const char *const statuses[] = {
 const char *
 ring_kind_name(enum ring_kind kind)
 {
+	if (ring_kind_is_single(kind))
+		return SINGLE;
 	ASSERT(ring_kind_base(kind) < RING_KINDS);
 	return names[ring_kind_base(kind)][(kind & RING_HASH_TAGS) != 0];
 }
@@ -26,6 +29,10 @@ ring_kind_name(enum ring_kind kind)
 bool
 ring_kind_find(struct slice name, enum ring_kind *kind)
 {
+	if (slice_is(name, SINGLE)) {
+		*kind = RING_SINGLE | RING_HASH_TAGS;
+		return true;
+	}
 	for (enum ring_kind k = 0; k < RING_KINDS; k++) {
 		const bool has_tags = slice_is(name, names[k][1]);
 

@@ -85,6 +85,7 @@ ring_label(enum ring_kind kind, const struct ring_node *node, char label[RING_LA
 		return false;
 	switch (kind) {
 	case RING_NATIVE:
+	case RING_SINGLE:
 		(void)label_write(label, name, none, node->port, named ? node->port : UINT32_MAX);
 		return true;
 	case RING_LIBMEMCACHED:
@@ -125,6 +126,8 @@ ring_points_of(const struct ring_options *options, const struct ring_node *node,
 	case RING_NATIVE:
 		return (size_t)node->weight *
 		    (options->points > 0 ? options->points : kind_points[RING_NATIVE]);
+	case RING_SINGLE:
+		return 1;
 	case RING_LIBMEMCACHED:
 	case RING_TWEMPROXY:
 		return points_by_share(kind_points[options->kind], count);
@@ -140,6 +143,10 @@ ring_points_make(enum ring_kind kind, const char *label, uint32_t *points, size_
 	uint32_t words[RING_DIGEST_POINTS];
 	char text[RING_LABEL_MAX + SUFFIX_MAX];
 
+	if (kind == RING_SINGLE) {
+		points[0] = RING_SINGLE_POINT;
+		return;
+	}
 	for (size_t i = 0; i * each < n; i++) {
 		int len = snprintf(text, sizeof(text), "%s-%zu", label, i);
 		size_t left = n - i * each;

@@ -163,6 +163,20 @@ topology_kind(const struct topology *t)
 	return topology_options(t)->kind | topology_options(t)->grouped * RING_GROUPED;
 }
 
+/* Whether all keys of all databases have one primary (--placement=single). */
+static inline bool
+topology_is_single(const struct topology *t)
+{
+	return ring_kind_is_single(topology_options(t)->kind);
+}
+
+/* Whether all keys of the database DB have one point. */
+static inline bool
+topology_groups(const struct topology *t, unsigned db)
+{
+	return topology_is_single(t) || ring_kind_groups(topology_kind(t), db);
+}
+
 /* Whether A and B give keys the same points, apart from topology_regrouped. */
 static inline bool
 topology_same_kind(const struct topology *a, const struct topology *b)

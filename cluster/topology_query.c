@@ -46,7 +46,7 @@ topology_tag(const struct topology *t, unsigned db, struct slice key)
 	const bool has_tags =
 	    db == 0 ? t->options.kind & RING_HASH_TAGS : !ring_kind_groups(topology_kind(t), db);
 
-	return has_tags ? ring_hash_tag(key) : SLICE_LITERAL("");
+	return has_tags && !topology_is_single(t) ? ring_hash_tag(key) : SLICE_LITERAL("");
 }
 
 size_t

@@ -299,7 +299,7 @@ check_cluster(json_t *stats, enum grouping goal)
 static json_t *
 describe(const struct topology *t, unsigned db)
 {
-	const bool grouped = topology_options(t)->grouped >> db & 1;
+	const bool grouped = topology_groups(t, db);
 	uint16_t holders[TOPOLOGY_HOLDERS_MAX];
 	const unsigned n =
 	    grouped ? topology_holders(t, ring_group_point(db), holders, TOPOLOGY_HOLDERS_MAX) : 0;
@@ -316,6 +316,8 @@ json_t *
 run_databases(const struct options *o, const struct arguments *a, enum status *status)
 {
 	uint32_t databases = a->count > 0 ? 1u << parse_database(a) : 0;
+	const enum grouping goal =
+	    a->count > 0 && strcmp(a->words[0], "group") == 0 ? GROUPING_ON : GROUPING_OFF;
 	struct topology *t;
 	json_t *stats = client_cluster_if_any(o, &t), *list, *result;
 
@@ -323,10 +325,12 @@ run_databases(const struct options *o, const struct arguments *a, enum status *s
 	if (stats == NULL)
 		die(STATUS_REFUSED,
 		    "databases applies only to a cluster; a standalone server keeps all keys together");
-	if (a->count > 0) {
-		const enum grouping goal =
-		    strcmp(a->words[0], "group") == 0 ? GROUPING_ON : GROUPING_OFF;
-
+	if (topology_is_single(t)) {
+		if (a->count > 0 && goal == GROUPING_OFF)
+			die(STATUS_REFUSED,
+			    "nothing was changed: with --placement=single, all keys have one primary");
+		databases = a->count > 0 ? databases : (1u << KEY_DATABASES) - 1;
+	} else if (a->count > 0) {
 		need_operator(o, "databases");
 		check_cluster(stats, goal);
 		durability_check_change(o, t, t);
@@ -335,7 +339,7 @@ run_databases(const struct options *o, const struct arguments *a, enum status *s
 		databases = topology_special_databases(t);
 	}
 	list = json_array();
-	for (unsigned db = 1; db < KEY_DATABASES; db++)
+	for (unsigned db = 0; db < KEY_DATABASES; db++)
 		if (databases >> db & 1)
 			(void)json_array_append_new(list, describe(t, db));
 	result = json_pack("{s:I, s:o}", "epoch", (json_int_t)topology_epoch(t), "databases", list);

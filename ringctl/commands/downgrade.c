@@ -169,7 +169,8 @@ run_downgrade(const struct options *o, const struct arguments *a, enum status *s
 		    "release 0.2.0 cannot be a member of a durable cluster; nothing was deleted. First restart each node with --no-durable");
 	if (topology_kind(s.t) & RING_HASH_TAGS)
 		die(STATUS_REFUSED,
-		    "release 0.2.0 cannot be a member of a cluster with --hash-tags; nothing was deleted");
+		    "release 0.2.0 cannot be a member of a cluster with %s; nothing was deleted",
+		    topology_is_single(s.t) ? "--placement=single" : "--hash-tags");
 	require_answers(&s, remedy);
 	require_no_pools(&s);
 	if (compat_phase(state) == COMPAT_MARKED || compat_phase(state) == COMPAT_DROPPING)

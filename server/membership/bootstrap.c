@@ -22,6 +22,14 @@
 /* The milliseconds for which the start waits for the addresses of the nodes, to find this one by its own. */
 #define LOOKUP_MS 5000u
 
+static enum ring_kind
+kind_of(const struct settings *s)
+{
+	if (s->placement == PLACEMENT_SINGLE)
+		return RING_SINGLE | RING_HASH_TAGS;
+	return s->hash_tags ? s->ring | RING_HASH_TAGS : s->ring;
+}
+
 static bool
 make_topology(struct topology **t, const struct settings *s, char *error)
 {
@@ -29,7 +37,7 @@ make_topology(struct topology **t, const struct settings *s, char *error)
 	struct topology_options options = {
 	    .cluster = slice_of(id, strlen(id)),
 	    .epoch = 1,
-	    .kind = s->hash_tags ? s->ring | RING_HASH_TAGS : s->ring,
+	    .kind = kind_of(s),
 	    .points = s->ring_points,
 	    .replicas = s->replicas,
 	};

@@ -3,7 +3,7 @@
  * A guard is a reserved key. An open transaction holds the guard of each of its keys: that of the
  * key's hash tag, or else that of its database. With two guards it also holds its database's, and is
  * *wide*. So of two open transactions, only a wide one can wait for the other. A standalone server
- * has no timeouts for locks, and therefore only one guard.
+ * has no timeouts for locks, and therefore only one guard. So has a cluster with a single primary.
  */
 #include <stdlib.h>
 #include <string.h>
@@ -116,7 +116,8 @@ guard_key(struct txn *t, struct slice name)
 void
 txn_add_guards(struct txn *t)
 {
-	const bool alone = t->worker->cluster == NULL;
+	const bool alone =
+	    t->worker->cluster == NULL || topology_is_single(t->worker->cluster->topology);
 
 	if (t->reach == TXN_CLOSED)
 		return;

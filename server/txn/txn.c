@@ -436,7 +436,7 @@ bool
 txn_may_spread(const struct txn *t)
 {
 	return t->reach == TXN_WIDE && t->worker->cluster != NULL &&
-	    !(topology_options(t->worker->cluster->topology)->grouped >> t->db & 1);
+	    !topology_groups(t->worker->cluster->topology, t->db);
 }
 
 /* WAIT could not follow a host to further nodes. */

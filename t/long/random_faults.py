@@ -38,7 +38,8 @@ FAULTS_PER_CLUSTER = 4
 EXAMPLES = 2  # violations of each kind that are printed for one fault
 SETUPS = {"nodes": (3, 3, 5), "replicas": (1, 1, 2), "threads": (1, 2), "memory_file": (False, True), "state_dir": (False, True),
           "minority": ("readonly", "refuse"), "zones": (False,), "features": (False, True),
-          "sync": (None, None, "second", "always"), "durable": (False, True), "etcd": (False, False, True), "structures": (False, True)}
+          "sync": (None, None, "second", "always"), "durable": (False, True), "etcd": (False, False, True), "structures": (False, True),
+          "single": (False, False, False, True)}
 
 
 def random_setup(chance, faults):

@@ -29,6 +29,7 @@ SCRIPT_TESTS += \
 	t/membership/names.py \
 	t/membership/own_zone.py \
 	t/membership/rejoins.py \
+	t/membership/single_primary.py \
 	t/membership/room.py \
 	t/membership/secret.py \
 	t/membership/sidecar.py \

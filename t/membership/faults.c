@@ -551,7 +551,7 @@ draw_goal(struct round *r, const struct topology *home, bool all)
 		if (!all && count - i + n > 3 && maybe(r))
 			continue;
 		nodes[n] = *topology_node(home, (first + i) % count);
-		nodes[n++].weight = all || maybe(r) ? 1 : 2;
+		nodes[n++].weight = all || r->all.options.single || maybe(r) ? 1 : 2;
 	}
 	options.epoch++;
 	ASSERT(topology_of_nodes(&goal, &options, nodes, n) == TOPOLOGY_OK);

@@ -314,18 +314,29 @@ check_replicas(const struct judge *j, unsigned n)
 	}
 }
 
+/* Whether each replica has KEY or OTHER, which must have the same replicas. */
 static bool
-is_on_replicas(const struct judge *j, unsigned n, const char *key)
+is_on_replicas(const struct judge *j, unsigned n, const char *key, const char *other)
 {
-	char room[2 * NAME_ROOM];
-	const struct slice name = stored_name(j, n, key, room);
+	char rooms[2][2 * NAME_ROOM];
+	const struct slice name = stored_name(j, n, key, rooms[0]);
 
 	for (const struct whole_node *node = j->all->nodes;
 	     node < j->all->nodes + j->all->options.count; node++)
 		if (node->phase == WHOLE_SERVES && may_succeed(j, node, name) &&
-		    ids_at(node, name) == 0)
+		    ids_at(node, name) == 0 &&
+		    ids_at(node, stored_name(j, n, other, rooms[1])) == 0)
 			return false;
 	return true;
+}
+
+/* With a single primary, one replica takes over both keys of a mover. */
+static bool
+survives_failover(const struct judge *j, unsigned n)
+{
+	if (j->all->options.single)
+		return is_on_replicas(j, n, ".0", ".1");
+	return is_on_replicas(j, n, ".0", ".0") || is_on_replicas(j, n, ".1", ".1");
 }
 
 /* ---------------------------------------------------------------- the judge's calls */
@@ -353,8 +364,7 @@ judge_queues_step(struct judge *j)
 			send_next(j, n);
 		if (n < JUDGE_QUEUES)
 			check_replicas(j, n);
-		else if (q->confirmed > 0 && !is_on_replicas(j, n, ".0") &&
-		    !is_on_replicas(j, n, ".1"))
+		else if (q->confirmed > 0 && !survives_failover(j, n))
 			judge_fail(j, JUDGE_KEYS, "unfit: replicas lack both keys of mover %u", n);
 	}
 }

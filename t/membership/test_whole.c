@@ -55,7 +55,8 @@ enum variant {
 	SLOW_RESYNC,
 	QUEUES,
 	DURABLE,
-	DURABLE_SECOND
+	DURABLE_SECOND,
+	SINGLE
 };
 
 static const struct {
@@ -77,6 +78,7 @@ static const struct {
     [QUEUES] = {"queues", 0},
     [DURABLE] = {"durable", 0},
     [DURABLE_SECOND] = {"durable-second", 0},
+    [SINGLE] = {"single", 0},
 };
 
 /* What the command line asks for. The sets have a bit for each row of their table. */
@@ -218,6 +220,7 @@ run_round(const struct plan *p, uint64_t seed)
 	o = p->scenario != NULL ? p->scenario->options : draw_options(p, &random);
 	/* Few points are quick, and give each round another ring. */
 	o.ring_points = 8 + (unsigned)random_below(&random, 16);
+	o.single = p->always >> SINGLE & 1;
 	o.directory = directory;
 	o.structures = p->always >> STRUCTURES & 1;
 	o.hot_keys = p->always >> HOT_KEYS & 1;
@@ -425,6 +428,8 @@ run_default(void)
 	run_rounds(
 	    &(struct plan){.always = 1u << HOT_KEYS, .names = " hot-keys"}, 1, HOT_KEY_ROUNDS);
 	run_rounds(&(struct plan){.always = 1u << JOURNAL, .names = " journal"}, 1, JOURNAL_ROUNDS);
+	run_rounds(&(struct plan){.always = 1u << SINGLE | 1u << QUEUES, .names = " single queues"},
+	    1, QUEUE_ROUNDS);
 	run_rounds(&durable, 1, DURABLE_ROUNDS);
 	run_rounds(&second, 1 + DURABLE_ROUNDS, DURABLE_ROUNDS);
 }

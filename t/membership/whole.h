@@ -49,6 +49,7 @@ struct whole_options {
 	bool structures;       /* some keys are hashes, and have Redis clients */
 	bool queues;           /* see judge_queues.h; with DURABLE and STRUCTURES */
 	bool hot_keys;         /* --hot-keys --hot-keys-rate=1 */
+	bool single;           /* --placement=single */
 	const char *directory; /* holds the memory files */
 };
 

@@ -94,7 +94,8 @@ choose_settings(struct whole_node *n)
 	s->node = n->name;
 	s->threads = 1;
 	s->hashpower = 8;
-	s->ring_points = o->ring_points;
+	s->ring_points = o->single ? 0 : o->ring_points;
+	s->placement = o->single ? PLACEMENT_SINGLE : PLACEMENT_SHARDED;
 	s->replication_backlog = BACKLOG;
 	s->memory_limit = n->memory;
 	s->item_size_max = 64 << 10;

@@ -40,6 +40,16 @@ lacks_option(const struct settings *s, const struct topology *t)
 	return topology_is_durable(t) && !s->durable && !s->given[SETTING_durable] && !s->sidecar;
 }
 
+static bool
+has_placement(const struct settings *s, const struct topology *t, char *error)
+{
+	return s->sidecar || topology_is_single(t) == (s->placement == PLACEMENT_SINGLE) ||
+	    fail(error,
+		"the cluster was bootstrapped with --placement=%s, and that cannot be changed; give "
+		"this node the same --profile and --placement as the other nodes",
+		topology_is_single(t) ? "single" : "sharded");
+}
+
 /* ---------------------------------------------------------------- whose files these are */
 
 static bool
@@ -81,7 +91,7 @@ is_same_cluster(struct start *s, const char *directory, const struct topology *s
 	if (!topology_same_kind(saved, s->given))
 		return fail(s->error,
 		    "%s was written with the ring %s, and another ring would misplace its items; "
-		    "restore --ring and --hash-tags",
+		    "restore --ring, --hash-tags, --placement and --profile",
 		    directory, ring_kind_name(options->kind));
 	if (topology_count(saved) == 1 || shares_address(saved, s->given))
 		return true;
@@ -219,6 +229,8 @@ vet_start(const struct cluster *cl, const struct settings *s, struct journal *jo
 
 	if (s->sidecar)
 		return true;
+	if (!has_placement(s, cl->topology, error))
+		return false;
 	if (lacks_option(s, cl->topology))
 		return fail(error, LACKS_OPTION);
 	/* The journal itself stops a node that has lost the option, so a cache need not look. */
@@ -237,12 +249,16 @@ bool
 vet_topology(struct membership_thread *t, const struct topology *top)
 {
 	const struct server *server = t->cluster->server;
+	char error[SETTINGS_ERROR_MAX] = LACKS_OPTION;
 
-	if (!lacks_option(server->settings, top))
+	/* A node that has followed a change is a member, and no stranger's topology may stop it. */
+	if ((topology_epoch(t->cluster->topology) > 1 ||
+		has_placement(server->settings, top, error)) &&
+	    !lacks_option(server->settings, top))
 		return true;
 	if (vet_has_refused(t->cluster))
 		return false;
-	log_error(LACKS_OPTION);
+	log_error("%s", error);
 	store_relaxed(&t->join.refused, true);
 	if (server->hooks.shutdown != NULL)
 		server->hooks.shutdown(server->hooks.context, false);
