@@ -165,7 +165,7 @@ enum { LOGFILE_STALE = 1, LOGFILE_WON = 2, LOGFILE_TAGGED = 4, LOGFILE_COPY = 8 
 
 /* The numbers of enum store_type. */
 #define LOGFILE_STRING 0u
-#define LOGFILE_TYPES  6u
+#define LOGFILE_TYPES  7u
 
 struct logfile_record {
 	uint8_t kind, cause, type, marks;

@@ -72,6 +72,15 @@ stamp_of(const struct item_loader *l, const struct item_record *r)
 	    r->exptime, r->ms, r->marks & STORE_COPY, r->seqno, l->origin};
 }
 
+/* A hash changes its type with its first deadline, and with its last. */
+static void
+follow_type(struct structure *s, const struct item_record *r)
+{
+	if (unlikely(s->type != r->type) &&
+	    store_type_family(s->type) == store_type_family(r->type))
+		s->type = r->type;
+}
+
 /* Makes the edits of R in S, which is open. A refusal is a failure of S, so closing undoes all. */
 static void
 edit(const struct item_loader *l, struct structure *s, const struct item_record *r)
@@ -87,6 +96,7 @@ edit(const struct item_loader *l, struct structure *s, const struct item_record 
 	/* The types lay out a tree differently. */
 	if (r->kind == ITEM_PACKED && s->is_tree && !structure_has_failed(s))
 		s->failure = STRUCTURE_INVALID;
+	follow_type(s, r);
 	s->stamp = stamp_of(l, r);
 }
 
@@ -148,6 +158,7 @@ item_draft_add(struct item_loader *l, struct structure **draft, const struct ite
 	if (item_draft_is(*draft, slice_of(slice->key->data, slice->key->len), slice->seqno) &&
 	    (*draft)->count == slice->rank) {
 		structure_import(*draft, slice->value);
+		follow_type(*draft, slice);
 		result = result_of_structure(l, (*draft)->failure);
 	}
 	if (result != ITEM_STORED)
@@ -160,6 +171,7 @@ item_draft_edit(struct structure *draft, const struct item_record *edits, bool i
 {
 	ASSERT(edits->kind == ITEM_EDITS && edits->base == draft->stamp.seqno);
 	(is_complete ? structure_apply : structure_apply_part)(draft, edits->value);
+	follow_type(draft, edits);
 	draft->stamp.seqno = edits->seqno;
 }
 

@@ -28,6 +28,7 @@ struct page {
 	uint32_t earliest;   /* no item of this page expires before; NONE = no item expires */
 	uint32_t walked;     /* the clock at the last walk over the page */
 	uint64_t flushed;    /* the store's FLUSHES at that walk */
+	uint64_t due;        /* atomic; see slab/tree/due.c */
 	enum page_state state;
 	bool roomy;    /* the class lists it among its pages with room */
 	uint8_t payer; /* PAGES: the slot that it is charged to, unless it is free */

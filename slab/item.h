@@ -34,7 +34,8 @@
  *	 +--------+------+------+------+--+--+-----+-----+-----+------+------+
  *
  * Which thread may write what:
- * - The holder of an item's stripe writes version, STALE, WON, expiry and value of the linked item.
+ * - The holder of an item's stripe writes version, STALE, WON, expiry, type and value of the linked
+ *   item.
  * - The holder of its class writes next, prev and the queue bit. So two threads may change life at
  *   a time, and both do it by compare and swap.
  * - Any reader writes heat and atime, without a lock, and even a moment after the chunk was freed.
@@ -406,6 +407,16 @@ item_type(const struct item *it)
 	const unsigned type = item_ext_kind(it) >> EXT_TYPE_SHIFT;
 
 	return type == TYPE_COMPRESSED ? STORE_STRING : type;
+}
+
+/* IT is a structure. The caller holds its stripe, or makes it. */
+static inline void
+item_set_type(struct item *it, unsigned type)
+{
+	unsigned char *ext = (unsigned char *)it->data + it->nkey;
+
+	store_relaxed(
+	    ext, (unsigned char)((load_relaxed(ext) & ~EXT_COMPRESSED) | type << EXT_TYPE_SHIFT));
 }
 
 static inline bool

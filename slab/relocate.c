@@ -7,6 +7,7 @@
 #include "slab/quota/slot.h"
 #include "slab/release.h"
 #include "slab/thread.h"
+#include "slab/tree/due.h"
 #include "slab/tree/node.h"
 
 #define WORK_COPY   2048u /* copied bytes that count as a unit of work */
@@ -68,6 +69,8 @@ item_transfer(struct store *st, uint32_t ref, uint32_t copy, struct slot slot, b
 	item_set_version(it, 0);
 	queue_attach(st, queue_class(st, new), copy);
 	item_note_expiry(st, copy);
+	if (item_type(new) == STORE_EXPIRING_HASH)
+		due_note(st, copy);
 }
 
 void

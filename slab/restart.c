@@ -25,12 +25,14 @@
 #include "slab/ref.h"
 #include "slab/relink.h"
 #include "slab/restart.h"
+#include "slab/tree/due.h"
 
 #define META_MAGIC "RCSTORE\n"
 
 /* A struct quota_saved for each set of classes, if there is more than one. */
 #define SECTION_DICTIONARIES (STORE_SECTION_REQUIRED | 3u)
 #define SECTION_POOLS        (STORE_SECTION_REQUIRED | 4u)
+#define SECTION_EXPIRING     (STORE_SECTION_REQUIRED | 5u) /* some item is an expiring hash */
 
 /* FILE.meta: a head, CLASSES classes (from 1), PAGES pages (from 0), in native byte order. With
  * another byte order FORMAT is wrong. In format 5, sections follow up to the end of the file: each
@@ -162,7 +164,8 @@ sections_load(struct store *st, const struct meta *m)
 	while (section_take(&rest, &section))
 		if ((section.type & STORE_SECTION_REQUIRED) &&
 		    section.type != STORE_SECTION_EPOCH && section.type != STORE_SECTION_TYPES &&
-		    section.type != SECTION_DICTIONARIES && section.type != SECTION_POOLS)
+		    section.type != SECTION_DICTIONARIES && section.type != SECTION_POOLS &&
+		    section.type != SECTION_EXPIRING)
 			return "the memory file uses a feature of a later release";
 	if (rest.len > 0)
 		return "the .meta file is corrupt";
@@ -302,6 +305,7 @@ save_with(struct store *st, uint64_t wall, const struct store_section *sections,
 	    {STORE_SECTION_EPOCH,
 		slice_of((const char *)&st->epoch_ms, bits & EXT_MS ? sizeof(st->epoch_ms) : 0)},
 	    {STORE_SECTION_TYPES, slice_of("\1", bits >> EXT_TYPE_SHIFT != 0)},
+	    {SECTION_EXPIRING, slice_of("\1", due_has_any(st))},
 	    {SECTION_POOLS, slice_of((const char *)pools, slots > 1 ? slots * sizeof(*pools) : 0)},
 	    {STORE_SECTION_FLUSH_MARKS, marks},
 	    {SECTION_DICTIONARIES, dictionaries},
@@ -541,6 +545,8 @@ restart_load(struct store *st, bool *broken)
 	if (error == NULL) {
 		clock_load(st, m.head, st->options.wall);
 		pages_load(st, &m);
+		if (section_find(st, SECTION_EXPIRING).len > 0)
+			due_note_all(st);
 		*broken = !dictionaries_load(st, section_find(st, SECTION_DICTIONARIES)) ||
 		    !items_load(st, &m);
 		if (*broken)

@@ -245,6 +245,8 @@ struct store {
 	int64_t epoch_ms; /* atomic; see store_epoch */
 	bool was_timed;   /* atomic: some item has had EXT_MS */
 
+	bool has_expiring_hashes; /* atomic: it has had one */
+
 	/* Whether the memory file was loaded, and why not. */
 	bool restarted;
 	char *sections; /* that were loaded, as FILE.meta has them; from malloc */

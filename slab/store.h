@@ -153,8 +153,23 @@ enum {
 
 /* What an item's value is. All but strings are structures (slab/structure.h). Files have these
  * numbers. */
-enum store_type { STORE_STRING, STORE_HASH, STORE_SET_TYPE, STORE_LIST, STORE_ZSET, STORE_STREAM };
-#define STORE_TYPES 6u
+enum store_type {
+	STORE_STRING,
+	STORE_HASH,
+	STORE_SET_TYPE,
+	STORE_LIST,
+	STORE_ZSET,
+	STORE_STREAM,
+	STORE_EXPIRING_HASH, /* a hash with a field that expires */
+};
+#define STORE_TYPES 7u
+
+/* The type that clients see. An edit may change an item's type to another of its family. */
+static inline unsigned
+store_type_family(unsigned type)
+{
+	return type == STORE_EXPIRING_HASH ? STORE_HASH : type;
+}
 
 struct store_pin;
 

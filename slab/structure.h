@@ -68,7 +68,8 @@ struct structure {
 	/* The caller reads these while the structure is open. */
 	bool found; /* the key had an item; if not, this is an empty packed structure */
 	bool is_tree;
-	uint8_t type;    /* enum store_type */
+	uint8_t
+	    type; /* enum store_type; with an edit, the caller may change it within its family */
 	uint32_t count;  /* entries */
 	uint64_t seqno;  /* of the item; 0 without one. After a change, the new one. */
 	uint64_t effort; /* since it was opened: about one unit per nanosecond of work */
@@ -77,6 +78,9 @@ struct structure {
 
 	/* The caller may change this before structure_close. */
 	struct structure_stamp stamp;
+
+	/* The caller's own, and 0 at first: fields with an earlier deadline are hidden. */
+	uint64_t expired_before;
 
 	/* The store's own. */
 	struct store *store;
@@ -87,8 +91,8 @@ struct structure {
 	uint8_t wanted_type, how, tries;
 };
 
-/* KEY and TAIL (see key_tail) must stay until structure_fini. The TYPE STORE_STRING accepts a
- * structure of any type, but cannot create one. */
+/* KEY and TAIL (see key_tail) must stay until structure_fini. TYPE accepts its whole family.
+ * STORE_STRING accepts a structure of any type, but cannot create one. */
 void structure_init(struct structure *s, struct store *st, const struct store_key *key,
     struct slice tail, enum store_type type);
 void structure_fini(struct structure *s);
@@ -236,6 +240,42 @@ void structure_view_edits(struct store *st, const struct store_view *view, struc
 
 /* Whether the open S can most likely grow by BYTES of memory. */
 bool structure_has_room(const struct structure *s, uint64_t bytes);
+
+/* ---------------------------------------------------------------- expiring hashes
+ *
+ * The value of the last entry of a STORE_EXPIRING_HASH has these Unix times in milliseconds, big
+ * endian. The store only helps to find the hashes that are *due*; it never removes a field. */
+
+struct structure_times {
+	uint64_t first; /* the hash is due after this time */
+	uint64_t last;  /* all fields have expired after this time; UINT64_MAX = never */
+};
+
+/* Whether VIEW, under its stripe's lock, is a hash without a living field. Visitors may call this. */
+bool structure_view_is_over(struct store *st, const struct store_view *view, uint64_t now);
+
+/* Whether the store has ever had an expiring hash. */
+bool structure_due_is_possible(const struct store *st);
+
+/* A walk begins zeroed. Walks of several threads share the work. */
+struct structure_walk {
+	struct store_key key; /* after STRUCTURE_STEP_FOUND */
+	uint64_t effort;      /* grows like that of a structure; the caller may reset it */
+
+	/* The store's own. */
+	uint32_t page, chunk;
+	bool has_page;
+	char name[STORE_KEY_MAX];
+};
+
+enum structure_step { STRUCTURE_STEP_MORE, STRUCTURE_STEP_FOUND, STRUCTURE_STEP_END };
+
+/* Searches for a few microseconds for a hash that is due at NOW. Later walks may miss a hash that was
+ * found, unless it changes, or structure_due_again is called before the next step. */
+enum structure_step structure_due_step(struct store *st, struct structure_walk *w, uint64_t now);
+void structure_due_again(struct store *st, const struct structure_walk *w, uint64_t at);
+
+/* ---------------------------------------------------------------- effort */
 
 /* Adds to the effort of S, and to the thread's progress. */
 static inline void

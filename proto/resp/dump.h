@@ -20,7 +20,7 @@
 #define DUMP_LENGTH_MAX 9u
 
 /* Redis accepts payloads up to its own RDB version. */
-enum dump_version { DUMP_FOR_REDIS_5 = 9, DUMP_FOR_REDIS_7 };
+enum dump_version { DUMP_FOR_REDIS_5 = 9, DUMP_FOR_REDIS_7, DUMP_FOR_VALKEY_9 = 80 };
 
 /* Continues the checksum CRC, which starts at 0, over BYTES. Over an intact payload it is 0. */
 uint64_t dump_checksum(uint64_t crc, struct slice bytes);

@@ -36,6 +36,9 @@ static const struct layout {
     [RDB_TYPE_STREAM_2] = {RDB_STREAM, RDB_LISTPACK, true},
     [RDB_TYPE_SET_LISTPACK] = {RDB_SET, RDB_LISTPACK, false},
     [RDB_TYPE_STREAM_3] = {RDB_STREAM, RDB_LISTPACK, true},
+    [RDB_TYPE_HASH_DEADLINES] = {RDB_HASH, RDB_UNPACKED, true},
+    [RDB_TYPE_HASH_OFFSETS] = {RDB_HASH, RDB_UNPACKED, true},
+    [RDB_TYPE_HASH_LISTPACK_DEADLINES] = {RDB_HASH, RDB_LISTPACK, false},
 };
 
 /* ---------------------------------------------------------------- strings */
@@ -100,15 +103,43 @@ take_score(const struct rdb_reader *r, struct rdb_input *in)
 	return parse_score(in, rdb_take(in, bits));
 }
 
+/* In an event, the deadline 0 means none. */
+static int64_t
+take_deadline(struct rdb_input *in)
+{
+	const int64_t deadline = rdb_take_signed(in, 8);
+
+	rdb_require(in, deadline >= -1, RDB_BAD);
+	return deadline > 0 ? deadline : deadline + 1;
+}
+
+static int64_t
+take_offset(const struct rdb_reader *r, struct rdb_input *in)
+{
+	const uint64_t offset = rdb_take_length(in);
+	int64_t deadline = 0;
+
+	if (offset > 0)
+		rdb_require(in,
+		    !__builtin_add_overflow(r->base_ms, offset - 1, &deadline) && deadline > 0,
+		    RDB_BAD);
+	return deadline;
+}
+
 static void
 read_member(struct rdb_reader *r, struct rdb_input *in, struct rdb_event *e)
 {
-	const struct dump_string name = rdb_take_string(in, r->string_max);
+	struct dump_string name;
 
+	if (r->type == RDB_TYPE_HASH_OFFSETS)
+		e->n.time_ms = take_offset(r, in);
+	name = rdb_take_string(in, r->string_max);
 	if (r->family == RDB_HASH)
 		e->value = decode(r, in, rdb_take_string(in, r->string_max), 1);
 	else if (r->family == RDB_ZSET)
 		e->n.score = take_score(r, in);
+	if (r->type == RDB_TYPE_HASH_DEADLINES)
+		e->n.time_ms = take_deadline(in);
 	e->name = decode(r, in, name, 0);
 	e->kind = RDB_MEMBER;
 }
@@ -122,6 +153,10 @@ unpack_member(struct rdb_reader *r, struct rdb_event *e)
 		e->value = rdb_pack_take(&r->pack, r->texts[1]);
 	else if (r->family == RDB_ZSET)
 		e->n.score = parse_score(&r->pack.in, rdb_pack_take(&r->pack, r->texts[1]));
+	if (r->type == RDB_TYPE_HASH_LISTPACK_DEADLINES) {
+		e->n.time_ms = rdb_pack_take_integer(&r->pack);
+		rdb_require(&r->pack.in, e->n.time_ms >= 0, RDB_BAD);
+	}
 }
 
 static void
@@ -287,6 +322,8 @@ read_type(struct rdb_reader *r, struct rdb_input *in, struct rdb_event *e UNUSED
 	r->type = type < RDB_TYPES ? (enum rdb_type)type : RDB_TYPE_STRING;
 	r->family = layouts[r->type].family;
 	rdb_require(in, r->family != RDB_OTHER, RDB_UNSUPPORTED);
+	if (r->type == RDB_TYPE_HASH_OFFSETS || r->type == RDB_TYPE_HASH_LISTPACK_DEADLINES)
+		r->base_ms = rdb_take_signed(in, 8);
 	r->at.left = layouts[r->type].has_count ? rdb_take_length(in) : 1;
 	r->at.stage = BODY;
 }

@@ -29,6 +29,11 @@ enum rdb_type {
 	RDB_TYPE_STREAM_2, /* Redis 7.0: with the counts for a group's lag */
 	RDB_TYPE_SET_LISTPACK,
 	RDB_TYPE_STREAM_3, /* Redis 7.2: with the time at which a consumer was active */
+
+	/* Hashes whose fields expire. Only release candidates of Redis have written their own 22 and 23. */
+	RDB_TYPE_HASH_DEADLINES,    /* Valkey 9.0: field, value, deadline or -1 */
+	RDB_TYPE_HASH_OFFSETS = 24, /* Redis 7.4: a base time; offset + 1 or 0, field, value */
+	RDB_TYPE_HASH_LISTPACK_DEADLINES, /* Redis 7.4: a base time; field, value, deadline or 0 */
 	RDB_TYPES,
 };
 
@@ -38,7 +43,7 @@ enum rdb_family { RDB_OTHER, RDB_HASH, RDB_SET, RDB_LIST, RDB_ZSET, RDB_STREAM }
 /* A stream is: (FIELD+ MESSAGE)* META (GROUP PENDING* (CONSUMER OWNED*)*)* */
 enum rdb_event_kind {
 	RDB_NOTHING,
-	RDB_MEMBER,   /* name; a hash has a value, and a sorted set a score */
+	RDB_MEMBER,   /* name; of a hash: value, time_ms (its deadline); of a sorted set: score */
 	RDB_FIELD,    /* name, value */
 	RDB_MESSAGE,  /* id */
 	RDB_META,     /* id: the last; deleted_id; count: of messages; added */
@@ -83,6 +88,7 @@ struct rdb_reader {
 	struct buffer strings[2];
 	char texts[2][RESP_INTEGER_MAX];
 	struct rdb_pack pack;
+	int64_t base_ms;
 
 	/* In a pack of a stream. */
 	struct rdb_id base, id;

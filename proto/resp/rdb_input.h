@@ -13,7 +13,7 @@ enum rdb_status {
 	RDB_END,
 	RDB_MORE, /* the bytes end too early */
 	RDB_BAD,
-	RDB_UNSUPPORTED, /* a module's type, or a hash whose fields expire */
+	RDB_UNSUPPORTED, /* a module's type, or an unknown one */
 	RDB_TOO_LARGE,
 	RDB_NO_MEMORY,
 };

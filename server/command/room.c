@@ -27,8 +27,8 @@ may_be_small_hash(struct worker *w, const struct store_key *key)
 	if (w->cluster != NULL && command_routes(w)->primary(w, key, false) != ROUTE_LOCAL)
 		return !w->server->settings->sidecar;
 	store_enter(w->store, key, &entry);
-	is_small =
-	    entry.found && entry.view.type == STORE_HASH && !structure_view_is_tree(&entry.view);
+	is_small = entry.found && store_type_family(entry.view.type) == STORE_HASH &&
+	    !structure_view_is_tree(&entry.view);
 	store_leave(&entry);
 	return is_small;
 }

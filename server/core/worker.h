@@ -122,6 +122,8 @@ struct worker {
 
 	struct program_worker *programs; /* server/resp/program; NULL until its first use */
 
+	struct reaper *reaper; /* server/resp/types/expiring; NULL until a hash field has a TTL */
+
 	LIST_HEAD(, object_upload) object_uploads; /* server/resp/types/object/pieces.c */
 
 	/* The worker's thread writes these, other threads read them. */

@@ -62,11 +62,20 @@ closed(struct conn *c)
 		holds_drop(c);
 }
 
+/* Workers begin to remove expired hash fields when they are woken. */
+static void
+runs(struct worker *w, bool does_run)
+{
+	push_worker_runs(w, does_run);
+	if (does_run && structure_due_is_possible(w->store))
+		worker_wake(w);
+}
+
 static const struct front_hooks hooks = {
     .opened = watch_opened,
     .closed = closed,
     .woken = woken,
-    .runs = push_worker_runs,
+    .runs = runs,
     .synced = holds_check,
     .slow = slow_served,
     .watch_stats = watch_stats,
@@ -127,6 +136,10 @@ exec_second(void *server)
 	uploads_second(s->uploads, store_clock(s->store));
 	input_budget_second(s);
 	pools_second(s);
+	/* A replica gets its first expiring hash without a command. */
+	for (uint32_t id = 0; structure_due_is_possible(s->store) && id < s->settings->threads;
+	     id++)
+		push_wake(s->push, id);
 	latency_second(s->latency);
 	if (s->tls != NULL)
 		tls_follow_files(s->tls);

@@ -15,9 +15,11 @@
 #include "base/assert.h"
 #include "base/glob.h"
 #include "cluster/agreement/stale.h"
+#include "server/core/clock.h"
 #include "server/core/worker.h"
 #include "server/forward/route.h"
 #include "server/link/cluster.h"
+#include "slab/structure.h"
 
 #define POSITION_BITS 30u
 #define NODE_BITS     8u
@@ -124,6 +126,15 @@ is_own(const struct walk *walk, struct slice name, const struct store_view *view
 	    !stale_ownership_covers(cw->stale, point, store_view_seqno(view));
 }
 
+/* Whether VIEW is a hash whose fields have all expired. */
+static bool
+is_over(const struct worker *w, const struct store_view *view)
+{
+	return view->type == STORE_EXPIRING_HASH &&
+	    structure_view_is_over(w->store, view,
+		store_clock_ms(w->store) + (uint64_t)clock_epoch_ms(w->server->clock));
+}
+
 /* A match may take long, so only the pattern's prefix is compared while the stripe is locked. */
 static void
 visit(void *context, const struct store_key *key, const struct store_view *view,
@@ -136,8 +147,10 @@ visit(void *context, const struct store_key *key, const struct store_view *view,
 	char *p;
 
 	walk->work += KEYSPACE_ITEM_WORK;
-	if (parts.db != walk->asked.db || (walk->asked.skipped >> view->type & 1) ||
-	    memcmp(parts.head.ptr, walk->pattern.ptr, common) != 0 || !is_own(walk, name, view))
+	if (parts.db != walk->asked.db ||
+	    (walk->asked.skipped >> store_type_family(view->type) & 1) ||
+	    memcmp(parts.head.ptr, walk->pattern.ptr, common) != 0 || !is_own(walk, name, view) ||
+	    is_over(walk->worker, view))
 		return;
 	if ((p = buffer_extend_counted(&walk->found, parts.head.len + parts.tail_len)) != NULL)
 		(void)store_view_key(walk->worker->store, key, view, p);

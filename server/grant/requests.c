@@ -51,7 +51,7 @@ send_copy(struct grant_session *s, struct near_message m, struct store_entry *en
 	if (expiry != 0 && expiry <= now)
 		return NEAR_REFUSED_MISSING;
 	if (item.size > NEAR_VALUE_MAX || (item.marks & (STORE_STALE | STORE_WON)) ||
-	    item.kind == ITEM_SLICE)
+	    item.kind == ITEM_SLICE || item.type == STORE_EXPIRING_HASH)
 		return NEAR_REFUSED_UNFIT;
 	if ((why = granted_add(s, entry)) != NEAR_REFUSALS)
 		return why;

@@ -172,7 +172,7 @@ static const struct {
     {{{"RW", "insert"}, 2}, {{0}, 0},
 	" append hsetnx linsert lpush lpushx rpush rpushx sadd xgroup|create xgroup|createconsumer "},
     {{{"RW", "update"}, 2}, {{0}, 0},
-	" setrange hset hmset lset zadd xadd xack xclaim xsetid xgroup|setid "},
+	" setrange hset hmset hsetex hexpire hexpireat hpexpire hpexpireat hpersist lset zadd xadd xack xclaim xsetid xgroup|setid "},
     {{{"RW", "delete"}, 2}, {{0}, 0},
 	" hdel lrem ltrim srem zrem zremrangebylex zremrangebyrank zremrangebyscore xautoclaim xdel "
 	"xtrim xgroup|delconsumer xgroup|destroy "},

@@ -3,6 +3,7 @@
 
 #include <stdlib.h>
 
+#include "server/core/compat.h"
 #include "server/core/conn.h"
 #include "server/push/notify.h"
 #include "server/resp/expiry.h"
@@ -52,6 +53,15 @@ struct dump {
 	uint64_t crc, len;
 };
 
+/* The oldest version that has the encoding. */
+static enum dump_version
+version_of(const struct structure *s)
+{
+	if (s->type == STORE_EXPIRING_HASH)
+		return DUMP_FOR_VALKEY_9;
+	return s->type == STORE_STREAM ? DUMP_FOR_REDIS_7 : DUMP_FOR_REDIS_5;
+}
+
 static void
 dump_structure(struct collection *k, void *state)
 {
@@ -72,8 +82,7 @@ dump_structure(struct collection *k, void *state)
 		resp_raw(k->conn, buffer_bytes(k->notes));
 		k->notes->len = 0;
 	}
-	(void)dump_write_tail(
-	    tail, k->s.type == STORE_STREAM ? DUMP_FOR_REDIS_7 : DUMP_FOR_REDIS_5, d->crc);
+	(void)dump_write_tail(tail, version_of(&k->s), d->crc);
 	resp_raw(k->conn, slice_of(tail, sizeof(tail)));
 	resp_raw(k->conn, SLICE_LITERAL("\r\n"));
 	collection_head(k);
@@ -270,9 +279,15 @@ link_structure(struct rebuild *b)
 static void
 finish_rebuild(struct rebuild *b)
 {
-	const enum structure_result result = link_structure(b);
 	struct conn *c = b->restore.target.conn;
+	enum structure_result result;
+	char why[COMPAT_WHY_MAX];
 
+	if (object_has_deadlines(&b->builder) && !compat_permits_0_4(c->worker, why)) {
+		resp_error(c, "ERR %s", why);
+		return;
+	}
+	result = link_structure(b);
 	if (b->crc != 0)
 		resp_error(c, BAD_CHECKSUM);
 	else if (b->builder.is_unsupported)

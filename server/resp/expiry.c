@@ -20,6 +20,12 @@ unix_ms_of(const struct worker *w, uint64_t deadline)
 }
 
 uint64_t
+expiry_unix_now(const struct worker *w)
+{
+	return (uint64_t)unix_ms_of(w, w->now_ms);
+}
+
+uint64_t
 deadline_at(const struct worker *w, int64_t unix_ms)
 {
 	const int64_t now = unix_ms_of(w, w->now_ms);
@@ -51,15 +57,21 @@ deadline_in_pool(const struct target *t, enum expiry_form form, uint64_t deadlin
 	return deadline;
 }
 
-/* False if the Unix time in milliseconds does not fit into 64 bits. */
-static bool
-deadline_of(const struct worker *w, enum expiry_form form, int64_t time, uint64_t *deadline)
+/* Makes *TIME a Unix time in milliseconds. False if that does not fit into 64 bits. */
+static inline bool
+to_unix_ms(const struct worker *w, enum expiry_form form, int64_t *time)
 {
 	const bool in_seconds = form == EXPIRY_EX || form == EXPIRY_EXAT;
 	const bool is_relative = form == EXPIRY_EX || form == EXPIRY_PX;
 
-	if (__builtin_mul_overflow(time, in_seconds ? 1000 : 1, &time) ||
-	    __builtin_add_overflow(time, is_relative ? unix_ms_of(w, w->now_ms) : 0, &time))
+	return !__builtin_mul_overflow(*time, in_seconds ? 1000 : 1, time) &&
+	    !__builtin_add_overflow(*time, is_relative ? unix_ms_of(w, w->now_ms) : 0, time);
+}
+
+static bool
+deadline_of(const struct worker *w, enum expiry_form form, int64_t time, uint64_t *deadline)
+{
+	if (!to_unix_ms(w, form, &time))
 		return false;
 	*deadline = deadline_at(w, time);
 	return true;
@@ -130,6 +142,24 @@ expiry_option_deadline(
 	return *deadline != DEADLINE_NEVER;
 }
 
+bool
+expiry_option_unix_ms(
+    const struct resp_call *call, const struct expiry_option *option, uint64_t *unix_ms)
+{
+	int64_t time;
+
+	*unix_ms = DEADLINE_NEVER;
+	if (!has_time(option->form))
+		return true;
+	if (!resp_parse_integer(option->time, &time))
+		resp_error(call->conn, RESP_NOT_AN_INTEGER);
+	else if (time < 0 || !to_unix_ms(call->conn->worker, option->form, &time))
+		reply_invalid_time(call);
+	else
+		*unix_ms = time > 0 ? (uint64_t)time : DEADLINE_PAST;
+	return *unix_ms != DEADLINE_NEVER;
+}
+
 /* ---------------------------------------------------------------- changing an expiry */
 
 enum { IF_NONE = 1u, IF_ANY = 2u, IF_LATER = 4u, IF_EARLIER = 8u }; /* NX, XX, GT and LT */
@@ -143,16 +173,13 @@ struct change {
 	bool found, made;
 };
 
-static bool
-is_allowed(const struct change *change, uint64_t present)
+bool
+expiry_is_allowed(unsigned conditions, uint64_t present, uint64_t deadline)
 {
-	const unsigned conditions = change->conditions;
-
 	if (present == DEADLINE_NEVER)
 		return !(conditions & (IF_ANY | IF_LATER));
-	return !(conditions & IF_NONE) &&
-	    (!(conditions & IF_LATER) || change->deadline > present) &&
-	    (!(conditions & IF_EARLIER) || change->deadline < present);
+	return !(conditions & IF_NONE) && (!(conditions & IF_LATER) || deadline > present) &&
+	    (!(conditions & IF_EARLIER) || deadline < present);
 }
 
 /* If other writers overtake the rewriting this often, the expiry is rounded up to a second. */
@@ -187,7 +214,7 @@ change_once(const struct target *t, struct change *change)
 		snapshot_take(change->value, t, &entry);
 	change->found = entry.found;
 	change->made = (change->value != NULL ? store_entry_has_string(&entry) : entry.found) &&
-	    is_allowed(change, store_view_expiry(&entry.view));
+	    expiry_is_allowed(change->conditions, store_view_expiry(&entry.view), change->deadline);
 	if (entry.found)
 		store_entry_count(&entry);
 	seqno = entry.found ? store_view_seqno(&entry.view) : 0;
@@ -233,13 +260,12 @@ condition_of(struct slice word)
 	return 0;
 }
 
-/* False after an error reply. */
-static bool
-parse_conditions(const struct resp_call *call, unsigned *conditions)
+bool
+expiry_parse_conditions(const struct resp_call *call, uint32_t end, unsigned *conditions)
 {
 	struct conn *c = call->conn;
 
-	for (uint32_t i = 3; i < call->argc; i++) {
+	for (uint32_t i = 3; i < end; i++) {
 		const struct slice word = call->argv[i];
 
 		if (condition_of(word) == 0) {
@@ -264,7 +290,8 @@ expire(const struct resp_call *call, enum expiry_form form)
 	struct change change = {.form = form};
 	int64_t time;
 
-	if (!parse_conditions(call, &change.conditions) || !resp_integer_arg(call, 2, &time))
+	if (!expiry_parse_conditions(call, call->argc, &change.conditions) ||
+	    !resp_integer_arg(call, 2, &time))
 		return;
 	if (deadline_of(call->conn->worker, form, time, &change.deadline))
 		reply_change(call, &change);

@@ -39,6 +39,19 @@ bool expiry_option_take(
 bool expiry_option_deadline(
     const struct resp_call *call, const struct expiry_option *option, uint64_t *deadline);
 
+/* The same as a Unix time in milliseconds, for the fields of a hash. A time of 0 is in the past. */
+bool expiry_option_unix_ms(
+    const struct resp_call *call, const struct expiry_option *option, uint64_t *unix_ms);
+
+/* The Unix time in milliseconds at w->now_ms. */
+uint64_t expiry_unix_now(const struct worker *w);
+
+/* Reads NX, XX, GT and LT from argv[3] up to argv[END]. False after an error reply. */
+bool expiry_parse_conditions(const struct resp_call *call, uint32_t end, unsigned *conditions);
+
+/* Whether those CONDITIONS let DEADLINE replace PRESENT. */
+bool expiry_is_allowed(unsigned conditions, uint64_t present, uint64_t deadline);
+
 /* The deadline at a Unix time in milliseconds, and the one that is MS from now. */
 uint64_t deadline_at(const struct worker *w, int64_t unix_ms);
 uint64_t deadline_in(const struct worker *w, uint64_t ms);

@@ -13,8 +13,10 @@
 #include "server/exec/count.h"
 #include "server/exec/watch.h"
 #include "server/push/notify.h"
+#include "server/resp/expiry.h"
 #include "server/resp/reply.h"
 #include "slab/loan.h"
+#include "slab/structure.h"
 
 /* Watchers see every write and removal under memcached's name for it. */
 static const struct command as_set = {.op = OP_SET}, as_delete = {.op = OP_DELETE};
@@ -53,6 +55,28 @@ target_of(struct target *t, const struct resp_call *call, uint32_t i)
 
 /* ---------------------------------------------------------------- reading */
 
+/* Like store_enter, but does not find a hash whose fields have all expired. Only for reading. */
+static void
+enter_living(const struct target *t, struct store_entry *entry)
+{
+	store_enter(t->store, &t->key, entry);
+	if (entry->found && unlikely(entry->view.type == STORE_EXPIRING_HASH))
+		entry->found = !structure_view_is_over(
+		    t->store, &entry->view, expiry_unix_now(t->conn->worker));
+}
+
+static bool
+is_living(const struct target *t)
+{
+	struct store_entry entry;
+	bool found;
+
+	enter_living(t, &entry);
+	found = entry.found;
+	store_leave(&entry);
+	return found;
+}
+
 bool
 item_peek(const struct target *t, unsigned how, struct store_view *view)
 {
@@ -62,7 +86,7 @@ item_peek(const struct target *t, unsigned how, struct store_view *view)
 			return false;
 	} while (!store_read_end(t->store, view));
 	*view = store_value_view(&t->key, view);
-	return true;
+	return likely(view->type != STORE_EXPIRING_HASH) || is_living(t);
 }
 
 bool
@@ -95,7 +119,7 @@ item_type_name(unsigned type)
 	    [STORE_STREAM] = "stream"};
 
 	ASSERT(type < STORE_TYPES);
-	return names[type];
+	return names[store_type_family(type)];
 }
 
 void
@@ -142,7 +166,7 @@ snapshot_read(struct snapshot *s, const struct target *t, unsigned how)
 		s->view.size = s->view.type == STORE_STRING ? s->view.size : 0;
 		return;
 	}
-	store_enter(t->store, &t->key, &entry);
+	enter_living(t, &entry);
 	if (entry.found && (how & STORE_READ_COUNT))
 		store_entry_count(&entry);
 	snapshot_take(s, t, &entry);

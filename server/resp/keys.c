@@ -93,7 +93,7 @@ describe(const struct resp_call *call, struct object *object)
 		    .stored = entry.view.size,
 		    .hits = store_view_hits(t.store, &entry.view),
 		    .slab_class = store_view_class(t.store, &entry.view),
-		    .type = entry.view.type,
+		    .type = store_type_family(entry.view.type),
 		    .tree_bytes =
 			structure_view_is_tree(&entry.view) ? structure_view_bytes(&entry.view) : 0,
 		};

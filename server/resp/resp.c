@@ -25,6 +25,7 @@
 #include "server/resp/tally.h"
 #include "server/resp/tools.h"
 #include "server/resp/tracking.h"
+#include "server/resp/types/expiring/reaper.h"
 #include "server/resp/types/object/object.h"
 #include "server/txn/wake/wake.h"
 
@@ -265,6 +266,7 @@ woken(struct worker *w)
 {
 	wake_serve(w);
 	tracking_serve(w);
+	reaper_woken(w);
 }
 
 static void
@@ -272,6 +274,7 @@ worker_fini(struct worker *w)
 {
 	program_worker_fini(w);
 	tracking_worker_fini(w);
+	reaper_free(w);
 }
 
 static void

@@ -21,6 +21,7 @@
 #include "server/resp/tally.h"
 #include "server/resp/tracking.h"
 #include "server/resp/types/collection.h"
+#include "server/resp/types/expiring/reaper.h"
 #include "server/txn/txn.h"
 
 /* ---------------------------------------------------------------- executors */
@@ -47,6 +48,8 @@ execute(struct conn *c, const struct command *cmd, const struct store_key *key)
 	const uint64_t errors = all->all_errors, begun = latency_ticks();
 
 	ASSERT(cmd->resp.call != NULL && cmd->resp.call->conn == c);
+	if (unlikely(c->worker->reaper != NULL) && (cmd->resp.call->row->flags & CMD_WRITE))
+		reaper_precede(cmd->resp.call);
 	if ((cmd->resp.call->row->flags & CMD_WRITE) &&
 	    write_reserve_access == RESERVE_ACCESS_NONE &&
 	    write_reserve_is_needed(c->worker->store))

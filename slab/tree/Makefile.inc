@@ -4,6 +4,7 @@ slab_libslab_a_SOURCES += \
 	slab/tree/check.c \
 	slab/tree/commit.c \
 	slab/tree/draft.c \
+	slab/tree/due.c slab/tree/due.h \
 	slab/tree/edit.c \
 	slab/tree/encoding.h \
 	slab/tree/find.c \

@@ -14,6 +14,7 @@
 #include "slab/sampled.h"
 #include "slab/seqno.h"
 #include "slab/thread.h"
+#include "slab/tree/due.h"
 #include "slab/tree/state.h"
 
 static uint32_t
@@ -42,8 +43,9 @@ item_fits(const struct structure *s, uint32_t ref)
 {
 	const struct item *it = item_at(s->store, ref);
 
-	return item_type(it) == s->type && item_is_large(it) == s->is_tree &&
-	    size_of(s) <= chunk_size_of(s->store, ref);
+	return (item_type(it) == s->type ||
+		   store_type_family(item_type(it)) == store_type_family(s->type)) &&
+	    item_is_large(it) == s->is_tree && size_of(s) <= chunk_size_of(s->store, ref);
 }
 
 /* ---------------------------------------------------------------- the spare item */
@@ -178,6 +180,8 @@ update_item(struct structure *s)
 	stripe_change(s->entry.view.stripe);
 	thread_count_set(s->store, c->id, resize(s, c, s->entry.view.ref));
 	write_item(s, s->entry.view.ref);
+	if (unlikely(s->entry.view.type != s->type))
+		item_set_type(s->entry.view.item, s->entry.view.type = s->type);
 	entry_restamp(&s->entry, s->seqno, s->stamp.exptime, s->stamp.ms, s->stamp.marks);
 }
 
@@ -188,6 +192,7 @@ link_spare_item(struct structure *s)
 
 	s->spare_item = 0;
 	write_item(s, pending.ref);
+	item_set_type(item_at(s->store, pending.ref), s->type);
 	item_set_expiry(item_at(s->store, pending.ref), s->stamp.exptime, s->stamp.ms);
 	/* The new nodes are the item's now, and are freed with it if the index has no room. */
 	s->state->tree.undo.len = 0;
@@ -246,6 +251,8 @@ structure_commit(struct structure *s, const struct structure_change *change)
 	else
 		result = link_spare_item(s);
 	thread_change = NULL;
+	if (unlikely(s->type == STORE_EXPIRING_HASH) && s->count > 0 && result == STRUCTURE_OK)
+		due_note(s->store, s->entry.view.ref);
 	return result;
 }
 

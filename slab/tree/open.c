@@ -38,6 +38,7 @@ structure_init(struct structure *s, struct store *st, const struct store_key *ke
 	s->wanted_type = (uint8_t)type;
 	s->spare_item = s->spare_nodes = s->spare_count = 0;
 	s->tries = 0;
+	s->expired_before = 0;
 }
 
 void
@@ -79,7 +80,8 @@ static bool
 has_wanted_type(const struct structure *s, const struct store_view *view)
 {
 	return view->type != STORE_STRING &&
-	    (view->type == s->wanted_type || s->wanted_type == STORE_STRING);
+	    (view->type == s->wanted_type || s->wanted_type == STORE_STRING ||
+		store_type_family(view->type) == store_type_family(s->wanted_type));
 }
 
 /* VIEW may be torn. False if it is not that of a packed structure. */

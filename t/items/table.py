@@ -46,6 +46,7 @@ class Sample:
     ms: int = None  # the expiry of a Redis client
     is_compressed: bool = False
     is_tree: bool = False
+    deadlines: dict = None  # of a hash's fields, which release 0.3.0 lacks
 
     def __post_init__(self):
         if self.key is None:
@@ -64,7 +65,7 @@ class Sample:
     @property
     def is_cacheable(self):
         """doc/hot-keys.md, "What is not cached"."""
-        return not (self.marks or self.is_tree or (self.type == "string" and len(self.value) > 64 << 10))
+        return not (self.marks or self.is_tree or self.deadlines or (self.type == "string" and len(self.value) > 64 << 10))
 
 
 # ---------------------------------------------------------------- strings
@@ -221,6 +222,26 @@ def structure(type_, form, count, is_edited=False, **more):
     return Sample("%s-%s" % (type_, form), type_, value, writes, edits, is_tree=count > PACKED, **more)
 
 
+def expiring_hash(form, count, is_late, **more):
+    """IS_LATE: the first deadline comes with the edits. Otherwise they remove the deadline of the second field."""
+    value, writes, _ = hash_of(count, False)
+    first, second, *_ = value
+    expire = [("HPEXPIREAT", KEY, EARLY_MS, "FIELDS", 2, first, second)]
+    edits = [("HPERSIST", KEY, "FIELDS", 1, second), ("HSETEX", KEY, "PXAT", LATE_MS, "FIELDS", 1, "added", "")]
+    writes, edits = (writes, expire + edits) if is_late else (writes + expire, edits)
+    return Sample("hash-expiring-" + form, "hash", {**value, b"added": b""}, writes, edits, is_tree=count > PACKED,
+                  deadlines={first: EARLY_MS, second: -1, b"added": LATE_MS}, **more)
+
+
+def expiring_hashes():
+    yield expiring_hash("packed", PACKED, True)
+    yield expiring_hash("long-key", PACKED, False, key=b"expiring" + LONG, database=3)
+    yield expiring_hash("tree", TREE, True)
+    yield expiring_hash("slices", SLICES, False)
+    yield Sample("hash-persisted", "hash", {b"a": b"1"}, [("HSETEX", KEY, "EX", 1000, "FIELDS", 1, "a", 1)], [("HPERSIST", KEY, "FIELDS", 1, "a")],
+                 deadlines={})
+
+
 def structures():
     for type_ in STRUCTURES:
         long_key = type_.encode() + LONG
@@ -245,8 +266,12 @@ def structures():
                  [("MULTI",), ("HSET", KEY, "b", 2), ("HDEL", KEY, "a"), ("EXEC",)])
 
 
-SAMPLES = [*strings(), *structures()]
+SAMPLES = [*strings(), *structures(), *expiring_hashes()]
 assert len({sample.name for sample in SAMPLES}) == len({(sample.database, sample.key) for sample in SAMPLES}) == len(SAMPLES)
+
+
+def keep_samples_of_0_3_0():
+    SAMPLES[:] = [sample for sample in SAMPLES if sample.deadlines is None]
 
 
 # ---------------------------------------------------------------- storing
@@ -398,3 +423,5 @@ def check(server, written, late_ms=0, samples=SAMPLES):
             expect(sample, "the type", client.redis.call("TYPE", sample.key), sample.type)
             expect(sample, "the value", content(client, sample), sample.value)
             expect_expiry(sample, client.redis.call("PEXPIRETIME", sample.key), late_ms)
+            for field, deadline in (sample.deadlines or {}).items():
+                expect(sample, "a field's deadline", client.redis.call("HPEXPIRETIME", sample.key, "FIELDS", 1, field), [deadline])

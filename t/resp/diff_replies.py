@@ -41,6 +41,12 @@ def same_time(unit):
     return same
 
 
+def same_times(unit):
+    same_one = same_time(unit)
+    return lambda command, theirs, ours, context: (
+        are_aggregates(theirs, ours) and all(a == b or same_one(command, a, b, context) for a, b in zip(theirs[1], ours[1])))
+
+
 def same_type(command, theirs, ours, context):
     return theirs[0] == ours[0] != b"-" and (theirs[1] is None) == (ours[1] is None)
 
@@ -125,6 +131,7 @@ RULES = {
     b"DUMP": same_type, b"MEMORY": same_type, b"RANDOMKEY": same_type, b"OBJECT": same_object,
     b"KEYS": same_members, b"PUBSUB": same_pubsub, b"HELLO": same_hello, b"GETEX": same_getex,
     **dict.fromkeys([b"HKEYS", b"HVALS", b"SMEMBERS", b"SPOP", b"SINTER", b"SUNION", b"SDIFF"], same_members),
+    b"HTTL": same_times(1), b"HEXPIRETIME": same_times(1), b"HPTTL": same_times(1000), b"HPEXPIRETIME": same_times(1000),
     b"HGETALL": same_pairs, b"HSCAN": same_scan(same_pairs), b"ZSCAN": same_scan(same_pairs), b"SSCAN": same_scan(same_members),
     b"HRANDFIELD": same_shape, b"SRANDMEMBER": same_shape, b"ZRANDMEMBER": same_shape,
     b"XINFO": same_timeless, b"XPENDING": same_timeless, b"EVAL": same_script, b"BITCOUNT": same_bit_search, b"BITPOS": same_bit_search,

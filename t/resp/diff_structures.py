@@ -4,6 +4,8 @@ No command may leave the servers in different states. So SPOP takes all members 
 trimmed exactly. Scores are binary fractions, so that the order of a sum does not matter and every Redis prints them alike.
 """
 
+from diff_field_expiry import field_expiry_command
+
 TYPES = ("hashes", "sets", "lists", "zsets", "streams", "bits")
 
 # The first declares its key, and the second does not. diff_replies.py compares their replies like those of the command inside.
@@ -101,6 +103,8 @@ class Structures:
     # ------------------------------------------------------------ hashes, sets and lists
 
     def of_hashes(self, key):
+        if self.is_valkey and self.maybe(0.4):
+            return field_expiry_command(self, key)
         return self.one([
             lambda: ("HSET", key, *(word for field in self.many() for word in (field, self.member()))),
             lambda: (self.one(["HSET", "HMSET", "HSETNX"]), key, self.member(), self.value()),

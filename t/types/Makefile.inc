@@ -5,6 +5,8 @@ SCRIPT_TESTS += t/types/blocking.py
 SCRIPT_TESTS += t/types/full_queues.py
 
 CRITERION_UNIT += t/types/test_members
+SCRIPT_TESTS += t/types/field_expiry.py
+EXTRA_DIST += t/resp/diff_field_expiry.py
 CRITERION_UNIT += t/types/test_replies
 
 CRITERION_UNIT += t/types/test_stream

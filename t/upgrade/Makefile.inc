@@ -4,6 +4,7 @@ SCRIPT_TESTS += \
 	t/upgrade/cluster.py \
 	t/upgrade/command_lines.py \
 	t/upgrade/drain.py \
+	t/upgrade/field_expiry.py \
 	t/upgrade/files.py \
 	t/upgrade/full_restart.py \
 	t/upgrade/journal.py \

@@ -14,6 +14,7 @@ sys.path[:0] = [os.path.join(os.path.dirname(os.path.abspath(__file__)), name) f
 
 import release
 import paths
+import table
 import testlib
 from forms import sized
 
@@ -28,6 +29,8 @@ def other_build():
 def main():
     arguments, this, other = testlib.arguments_of(__doc__), paths.this_build(), other_build()
     chosen = paths.ALL
+    if other.is_0_3_0:
+        table.keep_samples_of_0_3_0()
     if other.is_0_3_0 and not arguments.only:
         chosen = sized([paths.replication, paths.resync, paths.journal, paths.snapshot_and_edits, paths.backup], paths.ALL)
     print("from", other.server)

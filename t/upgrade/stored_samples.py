@@ -39,6 +39,8 @@ def without_owner(member):
 def make(version):
     programs = release.programs(version)
     build = paths.Build(programs + "/ringcached", programs + "/ringctl/ringctl", is_0_3_0=version == "0.3.0")
+    if build.is_0_3_0:
+        table.keep_samples_of_0_3_0()
     with paths.directory() as path, tarfile.open(archive_of(version), "w:xz", preset=9) as archive:
         Path(path, "tokens.json").write_text(json.dumps(paths.write_journal(build, path + "/journal", "before edits")))
         paths.write_backup(build, path + "/cache.rcb")

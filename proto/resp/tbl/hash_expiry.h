@@ -1,1 +1,34 @@
 /* proto/resp/tbl/hash_expiry.h: the expiry of hash fields. commands.h explains the columns. */
+
+/* The rows from HEXPIRE to HSETEX can give a field a deadline. */
+RESP(HEXPIRE, "hexpire", HASH, -6, 1, 1, 1, CMD_WRITE | RESP_FAST, WRITE, SET, hexpire,
+    "key seconds [NX | XX | GT | LT] FIELDS numfields field [field ...]",
+    "Sets the TTL of fields in seconds.")
+RESP(HEXPIREAT, "hexpireat", HASH, -6, 1, 1, 1, CMD_WRITE | RESP_FAST, WRITE, SET, hexpireat,
+    "key unix-time-seconds [NX | XX | GT | LT] FIELDS numfields field [field ...]",
+    "Sets the expiry of fields to a Unix time in seconds.")
+RESP(HPEXPIRE, "hpexpire", HASH, -6, 1, 1, 1, CMD_WRITE | RESP_FAST, WRITE, SET, hpexpire,
+    "key milliseconds [NX | XX | GT | LT] FIELDS numfields field [field ...]",
+    "Sets the TTL of fields in milliseconds.")
+RESP(HPEXPIREAT, "hpexpireat", HASH, -6, 1, 1, 1, CMD_WRITE | RESP_FAST, WRITE, SET, hpexpireat,
+    "key unix-time-milliseconds [NX | XX | GT | LT] FIELDS numfields field [field ...]",
+    "Sets the expiry of fields to a Unix time in milliseconds.")
+RESP(HGETEX, "hgetex", HASH, -5, 1, 1, 1, CMD_WRITE | RESP_FAST, WRITE, SET, hgetex,
+    "key [EX seconds | PX milliseconds | EXAT unix-time-seconds | PXAT unix-time-milliseconds | PERSIST] FIELDS numfields field [field ...]",
+    "Returns the values of fields, and sets or removes their expiry.")
+RESP(HSETEX, "hsetex", HASH, -6, 1, 1, 1, CMD_WRITE | RESP_FAST, WRITE, SET, hsetex,
+    "key [NX | XX] [FNX | FXX] [EX seconds | PX milliseconds | EXAT unix-time-seconds | PXAT unix-time-milliseconds | KEEPTTL] FIELDS numfields field value [field value ...]",
+    "Sets fields and their expiry.")
+
+RESP(HEXPIRETIME, "hexpiretime", HASH, -5, 1, 1, 1, CMD_READ | RESP_FAST, READ, GET_HIT, hexpiretime,
+    "key FIELDS numfields field [field ...]", "Returns the expiry of fields as a Unix time in seconds.")
+RESP(HGETDEL, "hgetdel", HASH, -5, 1, 1, 1, CMD_WRITE | RESP_FAST, WRITE, SET, hgetdel,
+    "key FIELDS numfields field [field ...]", "Returns the values of fields, and removes the fields.")
+RESP(HPERSIST, "hpersist", HASH, -5, 1, 1, 1, CMD_WRITE | RESP_FAST, WRITE, SET, hpersist,
+    "key FIELDS numfields field [field ...]", "Removes the expiry of fields.")
+RESP(HPEXPIRETIME, "hpexpiretime", HASH, -5, 1, 1, 1, CMD_READ | RESP_FAST, READ, GET_HIT, hpexpiretime,
+    "key FIELDS numfields field [field ...]", "Returns the expiry of fields as a Unix time in milliseconds.")
+RESP(HPTTL, "hpttl", HASH, -5, 1, 1, 1, CMD_READ | RESP_FAST, READ, GET_HIT, hpttl,
+    "key FIELDS numfields field [field ...]", "Returns the TTL of fields in milliseconds.")
+RESP(HTTL, "httl", HASH, -5, 1, 1, 1, CMD_READ | RESP_FAST, READ, GET_HIT, httl,
+    "key FIELDS numfields field [field ...]", "Returns the TTL of fields in seconds.")

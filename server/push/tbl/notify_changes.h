@@ -67,3 +67,7 @@ CHANGE(XGROUP_SETID,          STREAM, "xgroup-setid",          NULL)
 
 /* The later slices of a command whose event has been sent. */
 CHANGE(CONTINUED, NONE, "", NULL)
+
+CHANGE(HEXPIRE,  HASH, "hexpire",  NULL)
+CHANGE(HEXPIRED, HASH, "hexpired", NULL)
+CHANGE(HPERSIST, HASH, "hpersist", NULL)

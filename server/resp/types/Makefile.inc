@@ -9,6 +9,7 @@ server_resp_libresp_a_SOURCES += \
 	server/resp/types/hash.c server/resp/types/set.c \
 	server/resp/types/prefetch.c server/resp/types/prefetch.h \
 	server/resp/types/members.c server/resp/types/members.h server/resp/types/members_commands.c
+include server/resp/types/expiring/Makefile.inc
 include server/resp/types/object/Makefile.inc
 include server/resp/types/zset/Makefile.inc
 include server/resp/types/list/Makefile.inc

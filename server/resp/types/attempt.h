@@ -19,6 +19,7 @@ struct attempt {
 	bool is_sliced;   /* its key is locked, and a paused slice is kept */
 	bool is_too_long; /* its reply */
 	uint64_t seqno;   /* of the item after the last slice; 0 = there was none */
+	uint64_t now;     /* the Unix time at which it has first met an expiring hash, or 0 */
 	size_t size;
 	struct buffer notes;
 	struct outq_mark start; /* of the reply */

@@ -2,8 +2,10 @@
 #include "server/command/await.h"
 #include "server/command/command.h"
 #include "server/command/lifetime.h"
+#include "server/core/clock.h"
 #include "server/exec/count.h"
 #include "server/resp/types/attempt.h"
+#include "server/resp/types/members.h"
 #include "server/resp/types/prefetch.h"
 #include "server/txn/txn.h"
 
@@ -39,6 +41,7 @@ prepare(struct attempt *a, const struct resp_call *call, uint32_t i, enum store_
 	a->then = NOTIFY_PLAIN;
 	a->writes = event != NOTIFY_PLAIN;
 	a->size = size;
+	a->now = 0;
 	a->notes = (struct buffer){0};
 	a->k.call = call;
 	a->k.conn = call->conn;
@@ -64,12 +67,14 @@ collection_overrun(struct collection *k)
 		k->budget = k->s.effort + SLICE_EFFORT;
 }
 
-/* A sorted set stores each member twice, and nodes may be half empty. */
+/* A sorted set stores each member twice, a field with a deadline is stored three times, and nodes may be half empty. */
 static bool
 has_room_for_arguments(const struct collection *k)
 {
 	const struct resp_call *call = k->call;
 	const size_t longest = store_item_max(k->conn->worker->store) / 4;
+	const uint64_t copies =
+	    call->cmd->op >= OP_RESP_HEXPIRE && call->cmd->op <= OP_RESP_HSETEX ? 4 : 1;
 	uint64_t bytes = 0, factor = call->cmd->op == OP_RESP_ZADD ? 3 : 2;
 
 	for (uint32_t i = 2; i < call->argc; i++) {
@@ -78,7 +83,7 @@ has_room_for_arguments(const struct collection *k)
 		bytes += call->argv[i].len;
 	}
 	factor += bytes > 64 * (uint64_t)call->argc;
-	return structure_has_room(&k->s, factor * bytes + 12 * (uint64_t)call->argc);
+	return structure_has_room(&k->s, copies * (factor * bytes + 12 * (uint64_t)call->argc));
 }
 
 bool
@@ -107,6 +112,20 @@ give_default_ttl(struct collection *k)
 	k->s.stamp.ms = head.ms;
 }
 
+/* All slices of a command see the same fields. To a read, a hash without living fields is missing. */
+static __attribute__((noinline)) void
+hide_expired(struct attempt *a)
+{
+	struct structure *s = &a->k.s;
+
+	if (a->now == 0)
+		a->now = store_clock_ms(s->store) +
+		    (uint64_t)clock_epoch_ms(a->k.conn->worker->server->clock);
+	deadlines_hide(s, a->now);
+	if (!a->writes && members_have_expired(s) && deadlines_times(s).last < a->now)
+		s->found = false;
+}
+
 /* A replica may still have a key that was evicted here, with the member that the client removes. */
 static ALWAYS_INLINE enum structure_result
 close_written(struct collection *k)
@@ -115,6 +134,8 @@ close_written(struct collection *k)
 
 	if (unlikely(!k->s.found))
 		give_default_ttl(k);
+	if (deadlines_exist(&k->s))
+		deadlines_settle(&k->s);
 	notify_begin(k->event);
 	notify_then = k->then;
 	result = structure_close(&k->s);
@@ -145,6 +166,8 @@ try_once(struct attempt *a, const void *state)
 		memcpy(a->state, state, a->size);
 	k->event = a->event;
 	k->then = a->then;
+	if (deadlines_exist(&k->s))
+		hide_expired(a);
 	if (k->s.count >= PREFETCH_ENTRIES_MIN)
 		prefetch_members(k->call, &k->s);
 	a->body(k, a->state);

@@ -83,6 +83,14 @@ collection_pause_writes(struct collection *k, bool adds)
 								   : structure_has_failed(&k->s);
 }
 
+/* The same for a body that also replies with values. If the reply is too large, it fails. */
+static inline bool
+collection_pause_replies(struct collection *k, bool adds)
+{
+	k->may_pause &= k->call->argc > COLLECTION_MANY_ARGUMENTS;
+	return collection_pause_many(k, adds);
+}
+
 /* For a reply whose length or cursor is known only at its end. What the body writes after this call,
  * in its last slice, goes in front of all that it has written before. */
 static inline void

@@ -84,14 +84,17 @@ static void
 list_body(struct collection *k, void *state)
 {
 	const uint32_t count = members_count(&k->s);
+	const bool has_order = count < k->s.count && !deadlines_exist(&k->s);
 	struct listing *l = state;
 
 	if (!k->is_resumed)
-		(l->has_fields && l->has_values ? resp_map : resp_array)(k->conn, count);
+		(l->has_fields && l->has_values ? resp_map : resp_array)(
+		    k->conn, members_count_living(&k->s));
 	for (; l->done < count && !collection_pause(k); l->done++) {
-		const uint32_t rank =
-		    count < k->s.count ? members_rank_in_order(&k->s, l->done) : l->done;
+		const uint32_t rank = has_order ? members_rank_in_order(&k->s, l->done) : l->done;
 
+		if (members_is_expired(&k->s, rank))
+			continue;
 		if (l->has_fields)
 			resp_bulk(k->conn, members_at(&k->s, rank));
 		if (l->has_values)

@@ -32,6 +32,9 @@ members_find(struct structure *s, struct slice member, uint32_t *rank)
 {
 	char prefix[MEMBERS_PREFIX];
 
+	if (deadlines_exist(s))
+		return structure_find(s, members_prefix(prefix, member), member, rank) &&
+		    !members_is_expired(s, *rank);
 	if (!s->is_tree)
 		return structure_search(s, member, rank);
 	return structure_find(s, members_prefix(prefix, member), member, rank);
@@ -85,7 +88,9 @@ members_rank_in_order(struct structure *s, uint32_t i)
 void
 members_remove(struct structure *s, uint32_t rank)
 {
-	if (members_have_order(s)) {
+	if (deadlines_exist(s)) {
+		deadlines_clear(s, members_at(s, rank));
+	} else if (members_have_order(s)) {
 		char prefix[MEMBERS_PREFIX];
 		uint32_t at = s->count / 2;
 
@@ -172,7 +177,9 @@ members_insert(struct structure *s, uint32_t rank, struct slice member, struct s
 {
 	char prefix[MEMBERS_PREFIX];
 
-	if (!s->is_tree) {
+	if (members_have_expired(s) && deadlines_get(s, member) != 0)
+		members_remove(s, rank);
+	if (!s->is_tree && !deadlines_exist(s)) {
 		add_to_packed(s, member, value);
 		return;
 	}
@@ -184,7 +191,8 @@ members_insert(struct structure *s, uint32_t rank, struct slice member, struct s
 void
 members_set_value(struct structure *s, uint32_t rank, struct slice value)
 {
-	const size_t room = s->is_tree ? SIZE_MAX : structure_value_len(s, rank);
+	const size_t room =
+	    s->is_tree || deadlines_exist(s) ? SIZE_MAX : structure_value_len(s, rank);
 
 	if (value.len <= room || structure_stays_packed(s, value.len - room))
 		structure_set_value(s, rank, value);
@@ -203,5 +211,7 @@ members_put(struct structure *s, struct slice member, struct slice value)
 	}
 	if (s->type != STORE_SET_TYPE)
 		members_set_value(s, rank, value);
+	if (deadlines_exist(s))
+		deadlines_clear(s, member);
 	return false;
 }

@@ -10,6 +10,8 @@
  * exceeds MEMBERS_ORDERED_MAX fields: they have the key MEMBERS_ORDER_SECTION, and their values are
  * the fields' hashes in the order of insertion. Files and peers rely on this layout. The hash has no
  * seed, because colliding members cost a B-tree only log n.
+ *
+ * A hash whose fields expire has these keys even while it is packed: see expiring/deadlines.h.
  */
 #ifndef SERVER_RESP_TYPES_MEMBERS_H
 #define SERVER_RESP_TYPES_MEMBERS_H
@@ -19,6 +21,7 @@
 
 #include "base/slice.h"
 #include "server/push/notify.h"
+#include "server/resp/types/expiring/deadlines.h"
 #include "slab/structure.h"
 
 #define MEMBERS_SECTION 0
@@ -42,9 +45,12 @@ members_have_order(struct structure *s)
 	    structure_key(s, s->count - 1).len < MEMBERS_PREFIX;
 }
 
+/* The number of ranks that have members, including expired ones. */
 static inline uint32_t
 members_count(struct structure *s)
 {
+	if (deadlines_exist(s))
+		return deadlines_count_fields(s);
 	return s->is_tree && (s->type == STORE_ZSET || members_have_order(s)) ? s->count / 2
 									      : s->count;
 }
@@ -58,12 +64,37 @@ members_at(struct structure *s, uint32_t rank)
 {
 	const struct slice key = structure_key(s, rank);
 
-	if (!s->is_tree || unlikely(key.len < MEMBERS_PREFIX))
+	if ((!s->is_tree && !deadlines_exist(s)) || unlikely(key.len < MEMBERS_PREFIX))
 		return key;
 	return slice_of(key.ptr + MEMBERS_PREFIX, key.len - MEMBERS_PREFIX);
 }
 
-/* Sets *RANK to that of MEMBER. If it is missing, returns false with a rank for members_insert. */
+/* Whether S is a hash with expired fields that are not removed yet. */
+static inline bool
+members_have_expired(const struct structure *s)
+{
+	return deadlines_exist(s) && s->expired_before != 0;
+}
+
+static inline uint32_t
+members_count_living(struct structure *s)
+{
+	return members_count(s) - (members_have_expired(s) ? deadlines_count_expired(s) : 0);
+}
+
+/* Whether the member at RANK has expired. This calls structure_key. */
+static inline bool
+members_is_expired(struct structure *s, uint32_t rank)
+{
+	uint64_t deadline;
+
+	if (!members_have_expired(s))
+		return false;
+	deadline = deadlines_get(s, members_at(s, rank));
+	return deadline != 0 && deadline < s->expired_before;
+}
+
+/* Sets *RANK to that of MEMBER. If it is missing or expired, returns false with a rank for members_insert. */
 bool members_find(struct structure *s, struct slice member, uint32_t *rank);
 
 /* These edits turn a packed hash or set into a tree when it is full, which changes all ranks. A
@@ -74,7 +105,7 @@ void members_set_value(struct structure *s, uint32_t rank, struct slice value);
 /* Removes a member of a hash or set. */
 void members_remove(struct structure *s, uint32_t rank);
 
-/* Inserts MEMBER and returns true, or replaces its value. A set's VALUE is empty. */
+/* Inserts MEMBER and returns true, or replaces its value and removes its deadline. A set's VALUE is empty. */
 bool members_put(struct structure *s, struct slice member, struct slice value);
 
 /* ---------------------------------------------------------------- members_commands.c */

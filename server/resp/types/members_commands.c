@@ -22,7 +22,7 @@
 void
 members_count_body(struct collection *k, void *state UNUSED)
 {
-	resp_integer(k->conn, members_count(&k->s));
+	resp_integer(k->conn, members_count_living(&k->s));
 }
 
 void
@@ -136,7 +136,8 @@ scan_compare(struct collection *k, struct scan *scan)
 		const size_t steps = MATCH_STEPS + MATCH_STEPS_PER_BYTE * member.len;
 		size_t left = steps;
 
-		if (takes_all || glob_match_within(scan->pattern, member, &left))
+		if ((takes_all || glob_match_within(scan->pattern, member, &left)) &&
+		    !members_is_expired(&k->s, scan->rank))
 			buffer_append_u64(k->notes, scan->rank);
 		structure_spend(&k->s, steps - left);
 		if (left == 0) {
@@ -234,20 +235,10 @@ shuffled(uint64_t seed, uint32_t i, uint32_t n)
 struct picks {
 	members_value_writer *write; /* NULL = no values */
 	uint64_t count, seed;
-	uint32_t done;
+	uint32_t done, tries;
+	uint32_t sifted; /* ranks; k->notes has the living ones among them */
 	bool repeats;
 };
-
-static void
-pick_one_body(struct collection *k, void *state UNUSED)
-{
-	const uint32_t n = members_count(&k->s);
-
-	if (n == 0)
-		resp_null(k->conn);
-	else
-		resp_bulk(k->conn, members_at(&k->s, members_random_below(n)));
-}
 
 static void
 reply_pick(struct collection *k, const struct picks *p, uint32_t rank)
@@ -261,10 +252,60 @@ reply_pick(struct collection *k, const struct picks *p, uint32_t rank)
 		p->write(k->conn, structure_value(&k->s, rank));
 }
 
+/* Lists the ranks of the living members. False after a pause. */
+static bool
+sift(struct collection *k, struct picks *p, uint32_t count)
+{
+	for (; p->sifted < count && !collection_pause(k); p->sifted++)
+		if (!members_is_expired(&k->s, p->sifted))
+			buffer_append(
+			    k->notes, slice_of((const char *)&p->sifted, sizeof(p->sifted)));
+	return p->sifted == count;
+}
+
+/* A pick that has expired is skipped. That would take too long if most members have. */
+static void
+reply_picks(struct collection *k, struct picks *p, uint32_t living)
+{
+	const bool sifts = living < members_count(&k->s) / 2;
+	uint32_t n = members_count(&k->s);
+
+	if (sifts && !sift(k, p, n))
+		return;
+	n = sifts ? (uint32_t)(k->notes->len / sizeof(n)) : n;
+	for (; p->done < p->count && n > 0 && !collection_pause(k); p->tries++) {
+		uint32_t rank = p->tries;
+
+		if (p->repeats)
+			rank = members_random_below(n);
+		else if (p->count < living)
+			rank = shuffled(p->seed, p->tries, n);
+		if (sifts)
+			memcpy(&rank, k->notes->data + rank % n * sizeof(rank), sizeof(rank));
+		if (members_is_expired(&k->s, rank))
+			continue;
+		reply_pick(k, p, rank);
+		p->done++;
+	}
+}
+
+static void
+pick_one_body(struct collection *k, void *state)
+{
+	const uint32_t n = members_count_living(&k->s);
+
+	if (n == 0)
+		resp_null(k->conn);
+	else if (members_have_expired(&k->s))
+		reply_picks(k, state, n);
+	else
+		resp_bulk(k->conn, members_at(&k->s, members_random_below(n)));
+}
+
 static void
 pick_many_body(struct collection *k, void *state)
 {
-	const uint32_t n = members_count(&k->s);
+	const uint32_t n = members_count_living(&k->s);
 	struct picks *p = state;
 
 	if (n == 0 || (!p->repeats && p->count > n))
@@ -275,12 +316,8 @@ pick_many_body(struct collection *k, void *state)
 	}
 	if (!k->is_resumed)
 		resp_array(k->conn, p->count * (p->write != NULL && !resp_is_3(k->conn) ? 2 : 1));
-	for (; p->done < p->count && !collection_pause(k); p->done++) {
-		if (!p->repeats)
-			reply_pick(k, p, p->count == n ? p->done : shuffled(p->seed, p->done, n));
-		else
-			reply_pick(k, p, members_random_below(n));
-	}
+	if (p->count > 0)
+		reply_picks(k, p, n);
 }
 
 static void
@@ -310,8 +347,10 @@ void
 members_exec_random(const struct resp_call *call, enum store_type type, const char *option,
     members_value_writer *write)
 {
+	static const struct picks one = {.count = 1, .repeats = true};
+
 	if (call->argc == 2)
-		collection_read(call, type, pick_one_body, NULL, 0);
+		collection_read(call, type, pick_one_body, &one, sizeof(one));
 	else if (call->argc > 3 && option == NULL)
 		resp_syntax_error(call->conn);
 	else

@@ -21,6 +21,7 @@ transfer_read(const struct target *t, struct resp_item *item, char **copy)
 		return false;
 	item->found = s.found;
 	item->seqno = s.seqno;
+	piece->type = s.type;
 	piece->is_tree = s.is_tree;
 	piece->next = piece->rank + structure_export(&s, piece->rank, TRANSFER_PIECE, &entries);
 	piece->next = piece->next < s.count ? piece->next : 0;

@@ -87,6 +87,7 @@ COUNTED(conn_yields)
 STAT(blocked_clients, GAUGE, "connections", load_relaxed(&server->blocked_clients),
     "Redis clients that are waiting in a blocking command")
 COUNTED(blocked_wakeups)
+COUNTED(expired_fields)
 COUNTED(lock_waits)
 COUNTED(txn_commits)
 COUNTED(txn_conflicts)

@@ -43,9 +43,12 @@ add_member(struct structure *s, const struct rdb_event *e)
 {
 	if (s->type == STORE_ZSET)
 		return zset_put(s, e->name, e->n.score);
-	if (s->type != STORE_LIST)
-		return members_put(s, e->name, e->value);
-	list_insert(s, s->count, e->name);
+	if (s->type == STORE_LIST)
+		list_insert(s, s->count, e->name);
+	else if (!members_put(s, e->name, e->value))
+		return false;
+	if (e->n.time_ms != 0)
+		deadlines_set(s, e->name, (uint64_t)e->n.time_ms);
 	return true;
 }
 
@@ -146,6 +149,10 @@ take_status(struct object_builder *b, enum rdb_status status, struct slice rest)
 	b->is_unsupported = status == RDB_UNSUPPORTED;
 	b->is_complete = status == RDB_END && rest.len == 0 && b->draft->count > 0 &&
 	    (b->reader.family != RDB_STREAM || stream_build_is_complete(&b->stream));
+	if (b->is_complete && deadlines_exist(b->draft)) {
+		deadlines_settle(b->draft);
+		return b->draft->failure;
+	}
 	if (b->is_complete || status == RDB_MORE)
 		return STRUCTURE_OK;
 	if (status == RDB_TOO_LARGE)
@@ -174,6 +181,12 @@ enum structure_result
 object_verdict(const struct object_builder *b)
 {
 	return b->failure != STRUCTURE_OK || b->is_complete ? b->failure : STRUCTURE_INVALID;
+}
+
+bool
+object_has_deadlines(const struct object_builder *b)
+{
+	return object_verdict(b) == STRUCTURE_OK && deadlines_exist(b->draft);
 }
 
 static bool

@@ -41,6 +41,9 @@ bool object_build(struct object_builder *b, struct slice *input, uint64_t budget
 /* Whether the bytes so far are one whole object: STRUCTURE_OK, or the error. */
 enum structure_result object_verdict(const struct object_builder *b);
 
+/* Whether it is whole, and a hash that release 0.3.0 cannot hold. */
+bool object_has_deadlines(const struct object_builder *b);
+
 /* Stores a whole object with the expiry of HEAD. STRUCTURE_REFUSED if MODE is STORE_ADD and the key
  * has an item. */
 enum structure_result object_link(

@@ -6,6 +6,7 @@
 
 #include "proto/reply.h"
 #include "server/core/alarm.h"
+#include "server/core/compat.h"
 #include "server/exec/count.h"
 #include "server/resp/impl.h"
 #include "server/resp/item.h"
@@ -113,7 +114,11 @@ finish(struct object_upload *u, const struct store_head *head, char *receipt)
 {
 	struct worker *w = u->conn->worker;
 	enum structure_result result;
+	char why[COMPAT_WHY_MAX];
 
+	if (object_has_deadlines(&u->builder) && !compat_permits_0_4(w, why))
+		return SLICE_LITERAL(
+		    "SERVER_ERROR hash fields can expire only once all nodes run release 0.4.0\r\n");
 	note_lookup(u->conn, &u->key);
 	counter_add(w, cmd_set, 1);
 	notify_begin(NOTIFY_RESTORE);

@@ -54,14 +54,16 @@ write_head(struct object_cursor *at, struct structure *s, struct buffer *out)
 	    [STORE_SET_TYPE] = RDB_TYPE_SET,
 	    [STORE_LIST] = RDB_TYPE_LIST,
 	    [STORE_ZSET] = RDB_TYPE_ZSET,
-	    [STORE_STREAM] = at->is_for_dump ? RDB_TYPE_STREAM_2 : RDB_TYPE_STREAM_3};
+	    [STORE_STREAM] = at->is_for_dump ? RDB_TYPE_STREAM_2 : RDB_TYPE_STREAM_3,
+	    [STORE_EXPIRING_HASH] = RDB_TYPE_HASH_DEADLINES};
 
 	buffer_append(out, slice_of(&types[s->type], 1));
 	if (s->type == STORE_STREAM) {
 		at->members = ranks_of(stream_messages(s, STREAM_ALL));
 		return COUNTING;
 	}
-	at->members = announce(out, (struct stream_span){0, members_count(s)});
+	add_length(out, members_count_living(s));
+	at->members = (struct object_ranks){0, members_count(s)};
 	return MEMBERS;
 }
 
@@ -73,6 +75,8 @@ write_member(struct object_cursor *at, struct structure *s, struct buffer *out)
 	uint64_t bits;
 	double score;
 
+	if (members_is_expired(s, rank))
+		return is_over(at->members) ? DONE : MEMBERS;
 	if (s->type == STORE_ZSET) {
 		add_string(out, zset_at(s, rank, &score));
 		memcpy(&bits, &score, sizeof(bits));
@@ -81,8 +85,13 @@ write_member(struct object_cursor *at, struct structure *s, struct buffer *out)
 		add_string(
 		    out, s->type == STORE_LIST ? structure_key(s, rank) : members_at(s, rank));
 	}
-	if (s->type == STORE_HASH)
+	if (store_type_family(s->type) == STORE_HASH)
 		add_string(out, structure_value(s, rank));
+	if (deadlines_exist(s)) {
+		const uint64_t deadline = deadlines_get(s, members_at(s, rank));
+
+		buffer_append_u64(out, deadline != 0 ? deadline : UINT64_MAX);
+	}
 	return is_over(at->members) ? DONE : MEMBERS;
 }
 
