@@ -32,7 +32,12 @@ object refcount HASH, copy ZSET NEW, move HASH 1, rename LIST NEW, renamenx SET 
 
 hexists HASH VALUE, hget HASH VALUE, hgetall HASH, hincrby HASH VALUE 1, hincrbyfloat HASH KEY 1, hkeys HASH, hlen HASH, hmget HASH *members,
 hmset NEW *pairs, hrandfield HASH MINUS withvalues, hscan HASH 0 match GLOB count 100000000, hset NEW *pairs, hsetnx HASH KEY HALF, hstrlen HASH VALUE,
-hvals HASH, hdel HASH *members,
+hvals HASH, hsetex NEW ex 900 fields 250000 /250000:pairs, hgetex HASH ex 900 fields 250000 /250000:members,
+hexpire HASH 900 fields 250000 /250000:members, hpexpire HASH 900000 fields 250000 /250000:members,
+hexpireat HASH 2000000000 fields 250000 /250000:members, hpexpireat HASH 2000000000000 fields 250000 /250000:members,
+httl HASH fields 250000 /250000:members, hpttl HASH fields 250000 /250000:members, hexpiretime HASH fields 250000 /250000:members,
+hpexpiretime HASH fields 250000 /250000:members, hpersist HASH fields 250000 /250000:members, hgetdel HASH fields 250000 /250000:members,
+hdel HASH *members,
 
 lindex LIST -1, linsert LIST before missing VALUE, llen LIST, lpos LIST missing count 0, lpush NEW *members, lpushx LIST *members, lrange LIST 0 -1,
 lset LIST 0 VALUE, rpush NEW *members, rpushx LIST *members, lmove LIST NEW left left, rpoplpush LIST NEW, blmove LIST NEW left left 1,

@@ -37,10 +37,15 @@ def lengths(server):
         return client.pipeline([("HLEN", key) for key in [*SIZES, "plain"]])
 
 
+def save_snapshot(server):
+    assert server.connect().ask(b"snapshot\r\n") == b"OK\r\n"
+    testlib.wait_for(lambda: server.stats("journal")["snapshots"] != "0", "the snapshot")
+
+
 def journal(old, _):
     with paths.directory() as path:
         with paths.journaling(paths.this_build(), path) as server:
-            write(server, lambda: paths.save_snapshot(server, path))
+            write(server, lambda: save_snapshot(server))
             paths.crash(paths.this_build(), server)
         with paths.journaling(old, path) as server:
             assert lengths(server) == [0, 0, 2]
