@@ -158,7 +158,6 @@ item_draft_add(struct item_loader *l, struct structure **draft, const struct ite
 	if (item_draft_is(*draft, slice_of(slice->key->data, slice->key->len), slice->seqno) &&
 	    (*draft)->count == slice->rank) {
 		structure_import(*draft, slice->value);
-		follow_type(*draft, slice);
 		result = result_of_structure(l, (*draft)->failure);
 	}
 	if (result != ITEM_STORED)

@@ -251,8 +251,8 @@ struct structure_times {
 	uint64_t last;  /* all fields have expired after this time; UINT64_MAX = never */
 };
 
-/* Whether VIEW, under its stripe's lock, is a hash without a living field. Visitors may call this. */
-bool structure_view_is_over(struct store *st, const struct store_view *view, uint64_t now);
+/* For any VIEW under its stripe's lock; other types are never due. Visitors may call this. */
+struct structure_times structure_view_times(struct store *st, const struct store_view *view);
 
 /* Whether the store has ever had an expiring hash. */
 bool structure_due_is_possible(const struct store *st);

@@ -131,8 +131,8 @@ static bool
 is_over(const struct worker *w, const struct store_view *view)
 {
 	return view->type == STORE_EXPIRING_HASH &&
-	    structure_view_is_over(w->store, view,
-		store_clock_ms(w->store) + (uint64_t)clock_epoch_ms(w->server->clock));
+	    structure_view_times(w->store, view).last <
+	    store_clock_ms(w->store) + (uint64_t)clock_epoch_ms(w->server->clock);
 }
 
 /* A match may take long, so only the pattern's prefix is compared while the stripe is locked. */

@@ -61,8 +61,8 @@ enter_living(const struct target *t, struct store_entry *entry)
 {
 	store_enter(t->store, &t->key, entry);
 	if (entry->found && unlikely(entry->view.type == STORE_EXPIRING_HASH))
-		entry->found = !structure_view_is_over(
-		    t->store, &entry->view, expiry_unix_now(t->conn->worker));
+		entry->found = structure_view_times(t->store, &entry->view).last >=
+		    expiry_unix_now(t->conn->worker);
 }
 
 static bool

@@ -14,40 +14,38 @@
 #define STEP_PAGES   1024u
 #define EFFORT_CHUNK 20u
 
-static struct structure_times
-times_at(const char *bytes)
-{
-	struct structure_times times;
+static const struct structure_times never = {UINT64_MAX, UINT64_MAX};
 
-	chunk_read(&times, bytes, sizeof(times));
-	return (struct structure_times){be64toh(times.first), be64toh(times.last)};
+/* The last entry of the tree IT, or an empty one if that has a blob. */
+static struct slice
+last_entry(struct store *st, struct item *it)
+{
+	struct structure owner = {0};
+	struct tree t = {.store = st, .owner = &owner, .head = *item_tree(it)};
+	const struct entry last = tree_entry(&t, t.head.count - 1);
+
+	return slice_of(last.body, entry_spills(last) ? 0 : entry_len(last));
 }
 
 /* The caller holds the stripe, or the class of a packed item. In that case the result may be torn. */
 static struct structure_times
 item_times(struct store *st, struct item *it)
 {
-	const size_t size = sizeof(struct structure_times);
-	struct structure owner = {0};
-	struct tree t = {.store = st, .owner = &owner};
-	struct entry last = {0};
+	const struct slice bytes = item_is_large(it)
+	    ? last_entry(st, it)
+	    : slice_of(item_value(it), load_relaxed(&it->vlen));
+	struct structure_times times;
 
-	if (!item_is_large(it)) {
-		last = (struct entry){item_value(it), 0, load_relaxed(&it->vlen)};
-	} else if (item_tree(it)->count > 0) {
-		t.head = *item_tree(it);
-		last = tree_entry(&t, t.head.count - 1);
-		last.value_len = entry_spills(last) ? 0 : last.value_len;
-	}
-	if (last.value_len < size)
-		return (struct structure_times){UINT64_MAX, UINT64_MAX};
-	return times_at(last.body + entry_len(last) - size);
+	if (bytes.len < sizeof(times))
+		return never;
+	chunk_read(&times, bytes.ptr + bytes.len - sizeof(times), sizeof(times));
+	return (struct structure_times){be64toh(times.first), be64toh(times.last)};
 }
 
-bool
-structure_view_is_over(struct store *st, const struct store_view *view, uint64_t now)
+struct structure_times
+structure_view_times(struct store *st, const struct store_view *view)
 {
-	return view->type == STORE_EXPIRING_HASH && item_times(st, view->item).last < now;
+	return view->type == STORE_EXPIRING_HASH ? item_times(st, view->item) : never;
 }
 
 /* ---------------------------------------------------------------- pages */
@@ -178,8 +176,7 @@ is_due(struct store *st, struct structure_walk *w, uint64_t now)
 
 	w->effort += EFFORT_SEEK;
 	store_enter(st, &w->key, &entry);
-	if (entry.found && entry.view.type == STORE_EXPIRING_HASH &&
-	    (first = item_times(st, entry.view.item).first) >= now)
+	if (entry.found && (first = structure_view_times(st, &entry.view).first) >= now)
 		page_note(st, ref_page(st, entry.view.ref), first);
 	store_leave(&entry);
 	return first < now;

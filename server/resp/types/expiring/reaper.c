@@ -40,24 +40,26 @@ may_write(struct worker *w, const struct store_key *key)
 	    !gate_delays(w, key) && gate_refusal(w, GATE_WRITE, key) == OUTCOME_OK;
 }
 
-/* Deleting the item takes constant time, however many fields it has. */
+/* Deletes the hash if all its fields have expired, which takes constant time. Returns whether only
+ * some have, and then copies the client's key to WHOLE, unless that is NULL. */
 static bool
-delete_if_over(struct worker *w, const struct store_key *key, uint64_t now, char *whole)
+delete_or_select(struct worker *w, const struct store_key *key, uint64_t now, char *whole)
 {
+	struct structure_times times = {UINT64_MAX, UINT64_MAX};
 	struct store_entry entry;
-	bool is_over;
 
 	store_enter(w->store, key, &entry);
-	is_over = entry.found && structure_view_is_over(w->store, &entry.view, now);
-	if (is_over) {
+	if (entry.found)
+		times = structure_view_times(w->store, &entry.view);
+	if (times.last < now) {
 		/* A field has three entries. */
 		counter_add(w, expired_fields, structure_view_count(&entry.view) / 3);
 		store_entry_delete(&entry);
-	} else if (entry.found && whole != NULL) {
+	} else if (times.first < now && whole != NULL) {
 		(void)store_view_key(w->store, key, &entry.view, whole);
 	}
 	store_leave(&entry);
-	return is_over || !entry.found;
+	return times.first < now && now <= times.last;
 }
 
 /* Removes one slice of the expired fields. True if none is left. */
@@ -90,10 +92,9 @@ remove_fields(struct worker *w, struct structure *s, uint64_t now, uint64_t *eff
 
 /* The caller is admitted to KEY. True if that has no expired field any more. Adds to *EFFORT. */
 static bool
-reap(struct worker *w, const struct store_key *key, uint64_t *effort)
+reap(struct worker *w, const struct store_key *key, uint64_t now, uint64_t *effort)
 {
 	const struct key_parts parts = key_name_parse(slice_of(key->data, key->len));
-	const uint64_t now = expiry_unix_now(w);
 	struct slice tail = SLICE_LITERAL("");
 	char *whole = NULL;
 	struct structure s;
@@ -107,7 +108,7 @@ reap(struct worker *w, const struct store_key *key, uint64_t *effort)
 	}
 	structure_init(&s, w->store, key, tail, STORE_HASH);
 	notify_begin(NOTIFY_HEXPIRED);
-	is_done = delete_if_over(w, key, now, whole) || remove_fields(w, &s, now, effort);
+	is_done = !delete_or_select(w, key, now, whole) || remove_fields(w, &s, now, effort);
 	notify_end();
 	structure_fini(&s);
 	free(whole);
@@ -131,14 +132,15 @@ void
 reaper_precede(const struct resp_call *call)
 {
 	const bool is_admitted = resp_key_count(call) == 1 && !resp_is_program(call);
+	struct worker *w = call->conn->worker;
 	uint64_t effort = 0;
 	struct target t;
 
 	for (uint32_t i = 0; call->key != NULL && i < resp_key_count(call); i++) {
 		target_of(&t, call, i);
 		if (is_expiring_hash(&t) && (is_admitted || store_claim_has(t.store, &t.key)) &&
-		    may_write(t.conn->worker, &t.key))
-			(void)reap(t.conn->worker, &t.key, &effort);
+		    !store_is_barred(t.store, &t.key, false, NULL) && may_write(w, &t.key))
+			(void)reap(w, &t.key, expiry_unix_now(w), &effort);
 	}
 }
 
@@ -158,7 +160,7 @@ visit(struct reaper *r, uint64_t now, uint64_t *effort)
 	if (!may_write(w, key)) {
 		delay = OTHER_MS;
 	} else if (!must_ask || store_admit(w->store, key)) {
-		is_done = reap(w, key, effort);
+		is_done = reap(w, key, now, effort);
 		if (must_ask)
 			store_dismiss(w->store);
 	}
