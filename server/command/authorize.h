@@ -24,6 +24,7 @@ enum command_needs {
 	NEEDS_DUMP_READ = USER_DUMP | USER_READ, /* a user with DUMP has no key prefixes */
 	NEEDS_WATCH = USER_WATCH,
 	NEEDS_ADMINISTER = USER_ADMINISTER,
+	NEEDS_ADMINISTER_READ_WATCH = USER_ADMINISTER | USER_READ | USER_WATCH,
 	NEEDS_SCRIPT = USER_SCRIPT,
 	NEEDS_BY_GROUP = USER_ALL + 1, /* depends on the statistics group in command.rest */
 };

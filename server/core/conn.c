@@ -8,6 +8,7 @@
 #include "server/core/conn.h"
 
 #include <assert.h>
+#include <poll.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -592,6 +593,14 @@ conn_end_of_input(struct conn *c)
 		c->input_ended = true;
 	if (c->session == NULL || (c->waiting && !conn_full(c)))
 		conn_eof(c);
+}
+
+bool
+conn_has_left(const struct conn *c)
+{
+	struct pollfd socket = {.fd = c->fd, .events = POLLRDHUP};
+
+	return poll(&socket, 1, 0) > 0 && (socket.revents & (POLLRDHUP | POLLHUP | POLLERR));
 }
 
 /* ---------------------------------------------------------------- what comes next */

@@ -163,7 +163,7 @@ struct conn {
 	enum protocol protocol : 3;
 	enum conn_slicing slicing : 2; /* inner */
 	bool not_owner : 1;            /* inner: it was asked for a key of another node */
-	bool met_lock : 1;             /* inner: it was asked for a locked key; see await_admit */
+	bool met_lock : 1;             /* inner: see await_admit; otherwise see conn_is_held */
 	bool knows_classes : 1;        /* it has asked for `stats items` or `stats slabs` */
 	bool authenticated : 1;
 	bool reads_primary : 1; /* no replica may answer its reads */
@@ -232,6 +232,13 @@ conn_has_declined(const struct conn *c)
 	return c->not_owner || c->met_lock;
 }
 
+/* Whether C, which is no inner connection, waits for the end of a CLIENT PAUSE. */
+static inline bool
+conn_is_held(const struct conn *c)
+{
+	return c->met_lock;
+}
+
 /* Returns the part of C that belongs to the driver: IO_SIZE bytes behind the structure. */
 static inline void *
 conn_io(const struct conn *c)
@@ -280,6 +287,9 @@ void conn_eof(struct conn *c);
 /* The same where the driver has read the end of the input. If C has read ahead, it executes that first,
  * and then wants input again, so that the driver finds the end once more. */
 void conn_end_of_input(struct conn *c);
+
+/* Whether C's client has stopped sending. The kernel may know that before the driver has read up to it. */
+bool conn_has_left(const struct conn *c);
 
 /* Whether C waits for a key, as in BLPOP. It reads ahead, to notice if its client leaves. */
 static inline bool

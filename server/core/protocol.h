@@ -120,6 +120,9 @@ struct protocol_ops {
 	bool (*is_subscribed)(const struct conn *c);
 	void (*report_ended)(struct conn *c);
 
+	/* Whether CMD waits during CLIENT PAUSE (server/exec/pause.h). NULL: its row decides. */
+	bool (*is_paused)(struct conn *c, struct command *cmd, bool pauses_all);
+
 	/* Called each second while C, which has a session, has a large input buffer: input_budget.h. */
 	void (*check_stall)(struct conn *c);
 

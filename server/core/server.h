@@ -27,6 +27,7 @@
 
 struct acceptor;
 struct audited_keys;
+struct client_pause;
 struct clock;
 struct cluster;
 struct command;
@@ -192,11 +193,11 @@ struct server {
 	struct store *store;
 	struct settings *settings;
 	struct clock *clock;
-	struct tls *tls;                 /* NULL: no socket wants TLS */
-	struct logins *logins;           /* NULL: no --users, -Y or -S */
-	const struct listen *listen;     /* NULL: `stats conns` shows no listening sockets */
-	struct acceptor *acceptor; /* NULL: its statistics are 0 */
-	struct journal *journal;         /* NULL: no --data-dir */
+	struct tls *tls;             /* NULL: no socket wants TLS */
+	struct logins *logins;       /* NULL: no --users, -Y or -S */
+	const struct listen *listen; /* NULL: `stats conns` shows no listening sockets */
+	struct acceptor *acceptor;   /* NULL: its statistics are 0 */
+	struct journal *journal;     /* NULL: no --data-dir */
 	struct server_hooks hooks;
 
 	/* membership sets these; NULL: the node is by itself. */
@@ -255,6 +256,8 @@ struct server {
 	    shed_at; /* atomic, as worker.now: a budget for replies or transactions was short; 0 = never */
 
 	uint32_t stream_block; /* atomic: Redis' stream-node-max-entries; 0 = the default */
+
+	struct client_pause *pause; /* exec: see server/exec/pause.h */
 
 	struct commit_stats commits;
 	struct client_tracking_stats client_tracking;

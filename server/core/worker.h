@@ -126,6 +126,12 @@ struct worker {
 
 	LIST_HEAD(, object_upload) object_uploads; /* server/resp/types/object/pieces.c */
 
+	struct {                /* server/exec/pause.c */
+		bool holds;     /* connections may be held */
+		uint64_t stamp; /* of the pause that holds them */
+		struct alarm alarm;
+	} pause;
+
 	/* The worker's thread writes these, other threads read them. */
 	_Alignas(64) struct counters counters; /* atomic */
 	struct latencies *latencies;

@@ -15,6 +15,7 @@ server_exec_libexec_a_SOURCES = \
 	server/exec/login.c \
 	server/exec/meta.c \
 	server/exec/multiget.c \
+	server/exec/pause.c server/exec/pause.h \
 	server/exec/read_loop.h \
 	server/exec/rest.c \
 	server/exec/restore.c \

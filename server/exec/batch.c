@@ -12,6 +12,7 @@
 #include "server/command/await.h"
 #include "server/core/logins.h"
 #include "server/exec/impl.h"
+#include "server/exec/pause.h"
 #include "server/exec/step.h"
 #include "slab/holds.h"
 
@@ -79,6 +80,23 @@ batch_parse(struct conn *c, struct slice input, struct batch *batch)
 	}
 	w->batched = batch->count = n;
 	store_prepare(w->store, w->keys, keys);
+}
+
+/* During CLIENT PAUSE a batch is one command, because that command decides how the next is judged.
+ * Returns whether it has to wait. A set that is too large still deletes the previous value. */
+static __attribute__((noinline)) bool
+batch_is_paused(struct conn *c, struct batch *batch)
+{
+	if (batch->count > 0 && !c->inner) {
+		*batch = (struct batch){.count = 1, .result = PARSE_COMMAND};
+		c->worker->batched = 1;
+	}
+	if (batch->result == PARSE_MORE ||
+	    (batch->result == PARSE_ERROR && !batch->error.drop_key) ||
+	    !pause_stops(c, &c->worker->commands[0]))
+		return false;
+	pause_hold(c);
+	return true;
 }
 
 /* ---------------------------------------------------------------- executing */
@@ -225,6 +243,8 @@ batch_step(struct conn *c, struct slice *input)
 
 	ASSERT(worker_is_own(w) && c->state == CONN_COMMANDS && input->len > 0);
 	batch_parse(c, *input, &batch);
+	if (pause_is_likely(w) && batch_is_paused(c, &batch))
+		return false;
 	last = &w->commands[batch.count];
 	done = batch_execute(c, batch.count, *input, &all);
 	if (batch.multiget && all)

@@ -19,6 +19,7 @@
 #include "server/core/server.h"
 #include "server/core/worker.h"
 #include "server/exec/impl.h"
+#include "server/exec/pause.h"
 #include "server/exec/step.h"
 #include "server/exec/uploads.h"
 #include "server/exec/watch.h"
@@ -36,6 +37,7 @@ woken(struct worker *w)
 {
 	watch_wake(w);
 	uploads_wake(w);
+	pause_wake(w);
 	push_woken(w);
 	input_budget_wake(w);
 	errand_take(w);
@@ -55,6 +57,7 @@ closed(struct conn *c)
 	fetch_ahead_closed(c);
 	watch_closed(c);
 	slow_closed(c);
+	pause_closed(c);
 	await_conn_closed(c);
 	if (!LIST_EMPTY(&c->worker->object_uploads))
 		c->worker->server->objects->abandon(c);
@@ -104,8 +107,10 @@ exec_init(struct server *server)
 	server->slow =
 	    slow_log_new(server->settings->slow_length, server->settings->sample_slow_log);
 	server->push = push_new(server);
+	server->pause = pause_new();
 	if (good && server->push != NULL && server->prefixes != NULL && server->recent != NULL &&
-	    server->watchers != NULL && server->uploads != NULL && server->slow != NULL) {
+	    server->watchers != NULL && server->uploads != NULL && server->slow != NULL &&
+	    server->pause != NULL) {
 		latency_set_limit(server->latency, server->settings->slow_threshold);
 		return true;
 	}
@@ -116,6 +121,7 @@ exec_init(struct server *server)
 void
 exec_fini(struct server *server)
 {
+	pause_free(&server->pause);
 	push_free(&server->push);
 	slow_log_free(&server->slow);
 	uploads_free(&server->uploads);

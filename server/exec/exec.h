@@ -68,7 +68,7 @@ exec_fast_path(const struct conn *c)
 
 	return c->authenticated && !w->awaits.bars_all && load_relaxed(&settings->verbosity) <= 1 &&
 	    !load_relaxed(&settings->detail_enabled) &&
-	    !watch_wanted_any(w, 1u << WATCH_FETCHERS | 1u << WATCH_MUTATIONS | WATCHED_BY_AUDIT);
+	    !watch_wanted_any(w, 1u << WATCH_FETCHERS | 1u << WATCH_MUTATIONS | WATCHED_BY_OTHERS);
 }
 
 /* Answers up to N (at least 1) reads in a row. KEYS are prepared and lie in the requests. Returns how many are

@@ -4,6 +4,7 @@
  * it is copied, and the copy is parsed again, so that the slices of the command point into the copy. Behind the value
  * comes the protocol's trailer.
  */
+#include "server/exec/pause.h"
 #include "server/exec/step.h"
 
 #include <stddef.h>
@@ -172,5 +173,9 @@ exec_step_stream(struct conn *c, struct slice *input)
 	}
 	if (s->left > 0 || s->tail > 0)
 		return false;
+	if (pause_is_likely(c->worker) && pause_stops(c, &s->command)) {
+		pause_hold(c);
+		return false;
+	}
 	return stream_finish(c, s);
 }

@@ -409,13 +409,14 @@ watch_more(struct conn *c, struct conn_report *report)
 static void
 update_wanted(struct watchers *all)
 {
-	uint32_t wanted = load_relaxed(all->wanted) & WATCHED_BY_AUDIT;
+	uint32_t wanted = 0;
 	bool evictions;
 
 	ASSERT(lock_is_held(&all->lock));
 	for (uint32_t i = 0; i < all->count; i++)
 		wanted |= all->list[i]->streams;
-	store_relaxed(all->wanted, wanted);
+	(void)__atomic_fetch_or(all->wanted, wanted, __ATOMIC_RELAXED);
+	(void)__atomic_fetch_and(all->wanted, wanted | WATCHED_BY_OTHERS, __ATOMIC_RELAXED);
 	evictions = (wanted & (1u << WATCH_EVICTIONS)) != 0;
 	if (evictions && !all->observing)
 		store_observe(all->store, observe, all);

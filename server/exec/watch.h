@@ -25,6 +25,11 @@
 /* Stays set in server.watched under --audit-keys, so that exec_fast_path needs no test of its own. */
 #define WATCHED_BY_AUDIT (1u << WATCH_COUNT)
 
+/* The same while a Redis client is in MONITOR, and during CLIENT PAUSE. */
+#define WATCHED_BY_MONITOR (2u << WATCH_COUNT)
+#define WATCHED_BY_PAUSE   (4u << WATCH_COUNT)
+#define WATCHED_BY_OTHERS  (WATCHED_BY_AUDIT | WATCHED_BY_MONITOR | WATCHED_BY_PAUSE)
+
 struct clock;
 struct watchers;
 

@@ -1,6 +1,7 @@
 /* server/forward/survey.c: the report of a survey, and its rounds on a standalone server. */
 #include "server/forward/survey.h"
 
+#include <stddef.h>
 #include <stdlib.h>
 
 #include "base/assert.h"
@@ -18,7 +19,9 @@ survey_more(struct conn *c, struct conn_report *report)
 	ASSERT(worker_is_own(c->worker) && c == s->conn && s->round == NULL);
 	/* A client that waits for its reply is not idle. */
 	store_relaxed(&c->last_active, c->worker->now);
-	return !s->failed && s->ops->step(s) ? REPORT_MORE : REPORT_DONE;
+	if (!s->rests && (s->failed || !s->ops->step(s)))
+		return REPORT_DONE;
+	return s->rests ? REPORT_PAUSE : REPORT_MORE;
 }
 
 static void
@@ -26,6 +29,7 @@ survey_free(struct conn_report *report)
 {
 	struct survey *s = (struct survey *)report;
 
+	alarm_cancel(s->conn->worker, &s->alarm);
 	if (s->round != NULL)
 		survey_round_cancel(s);
 	if (s->ops->fini != NULL)
@@ -51,6 +55,25 @@ survey_begin(struct conn *c, struct reply_to to, const struct survey_ops *ops, s
 	};
 	report_begin(c, &s->report);
 	return s;
+}
+
+static void
+end_rest(struct alarm *alarm)
+{
+	struct survey *s = (void *)((char *)alarm - offsetof(struct survey, alarm));
+
+	s->rests = false;
+	conn_wake(s->conn);
+}
+
+void
+survey_rest(struct survey *s, unsigned milliseconds)
+{
+	struct worker *w = s->conn->worker;
+
+	s->rests = true;
+	s->alarm.ring = end_rest;
+	alarm_set(w, &s->alarm, worker_clock_ms(w) + milliseconds);
 }
 
 void

@@ -23,10 +23,12 @@
 #include "base/slice.h"
 #include "proto/command.h"
 #include "server/command/outcome.h"
+#include "server/core/alarm.h"
 #include "server/core/report.h"
 
 struct frame;
 struct link;
+struct node_answer;
 struct survey;
 struct survey_round;
 struct worker;
@@ -38,7 +40,16 @@ struct worker;
 #define SURVEY_EVERY_NODE UINT16_MAX
 
 /* These numbers are sent between nodes: append only. server/membership/hooks.c lists the topics. */
-enum survey_id { SURVEY_KEY_COUNTS, SURVEY_KEY_SCAN, SURVEY_SCRIPTS };
+enum survey_id {
+	SURVEY_KEY_COUNTS,
+	SURVEY_KEY_SCAN,
+	SURVEY_SCRIPTS,
+	SURVEY_MONITOR,
+	SURVEY_MONITOR_LINES,
+	SURVEY_PAUSE,
+	SURVEY_SAVE,
+	SURVEY_CLIENTS,
+};
 
 struct survey_topic {
 	enum survey_id id;
@@ -86,6 +97,8 @@ struct survey {
 	/* For survey.c and survey_round.c. */
 	struct survey_round *round; /* NULL: none is under way */
 	bool failed;                /* the client has an error in place of the reply */
+	bool rests;
+	struct alarm alarm; /* ends the rest */
 };
 
 /* Begins a survey for C, in a zeroed structure of SIZE bytes that C owns. The caller, an executor,
@@ -97,6 +110,9 @@ void *survey_begin(struct conn *c, struct reply_to to, const struct survey_ops *
 void survey_ask(struct survey *s, const struct survey_topic *topic, struct slice question,
     unsigned node, enum survey_mode mode);
 
+/* In place of survey_ask: survey_ops.step is called again after MILLISECONDS. */
+void survey_rest(struct survey *s, unsigned milliseconds);
+
 /* Replies with ERROR, for survey_ops.step, which is not called again. */
 void survey_fail(struct survey *s, enum outcome_kind error);
 
@@ -106,6 +122,10 @@ bool survey_needs(const struct worker *w, unsigned node);
 
 /* Sends QUESTION on the outgoing link L, and ignores the answer. False if L cannot take it. */
 bool survey_tell(struct link *l, const struct survey_topic *topic, struct slice question);
+
+/* The same outside a survey, for a caller that wants the answer in A (call_round.h). */
+bool survey_call(
+    struct node_answer *a, struct link *l, const struct survey_topic *topic, struct slice question);
 
 /* Answers a SURVEY frame. TOPICS ends with NULL. False if the frame breaks the protocol. */
 bool survey_on_frame(

@@ -86,8 +86,8 @@ send_answer(struct link *l, uint64_t id, struct slice answer)
 	} while (answer.len > 0);
 }
 
-bool
-survey_tell(struct link *l, const struct survey_topic *topic, struct slice question)
+static bool
+send_question(struct link *l, uint64_t id, const struct survey_topic *topic, struct slice question)
 {
 	const uint64_t head[] = {htole64(topic->id), 0};
 	char *p;
@@ -97,8 +97,25 @@ survey_tell(struct link *l, const struct survey_topic *topic, struct slice quest
 	    (p = link_frame(l, sizeof(head) + question.len)) == NULL)
 		return false;
 	p = mempcpy(mempcpy(p, head, sizeof(head)), question.ptr, question.len);
-	link_frame_end(l, FRAME_SURVEY, 0, 0, p);
+	link_frame_end(l, FRAME_SURVEY, 0, id, p);
 	return true;
+}
+
+bool
+survey_tell(struct link *l, const struct survey_topic *topic, struct slice question)
+{
+	return send_question(l, 0, topic, question);
+}
+
+bool
+survey_call(
+    struct node_answer *a, struct link *l, const struct survey_topic *topic, struct slice question)
+{
+	const uint64_t id = call_round_expect(a, l);
+
+	if (id != 0 && !send_question(l, id, topic, question))
+		call_round_withdraw(a);
+	return a->was_asked;
 }
 
 bool

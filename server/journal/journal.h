@@ -190,6 +190,7 @@ struct journal_stats {
 	uint64_t bytes, segments, written_bytes, syncs, sync_microseconds;
 	uint64_t errors, resets, dropped_segments, skipped_values;
 	bool snapshot_running;
+	bool snapshot_wanted; /* journal_snapshot has asked for one that has not begun */
 	uint64_t snapshot_percent, snapshots, snapshot_milliseconds, snapshot_time;
 };
 void journal_stats(struct journal *j, struct journal_stats *stats);

@@ -249,6 +249,7 @@ journal_stats(struct journal *j, struct journal_stats *stats)
 	stats->behind_seconds = seconds_behind(j, now);
 	stats->written_bytes = j->written.bytes;
 	stats->snapshot_running = j->stage != SNAPSHOT_NONE;
+	stats->snapshot_wanted = j->snapshot_wanted;
 	lock_release(&j->lock);
 	stats->state = journal_state(j);
 	if (stats->state == JOURNAL_OK &&

@@ -34,14 +34,17 @@ enum sidecar_message {
 	SIDECAR_UNCONFIRMED, /* a link that has carried writes of hosted transactions has broken */
 };
 
+/* If has_quorum is 1 in a SIDECAR_STATUS, these bits are added. Release 0.3.0 ignores them. */
+enum sidecar_order { SIDECAR_PAUSES_WRITES = 2, SIDECAR_PAUSES_ALL = 4, SIDECAR_MONITORS = 8 };
+
 #define SIDECAR_USERS_MAX   256u
 #define SIDECAR_LINKS_MAX   4096u /* of one node */
 #define SIDECAR_REQUEST_MAX ((size_t)20 << 20)
 
 struct sidecar_status {
 	uint64_t epoch, digest; /* of the node's topology */
-	uint64_t has_quorum;
-	uint64_t is_manual; /* the cluster has no automatic failover */
+	uint64_t has_quorum;    /* with enum sidecar_order */
+	uint64_t is_manual;     /* the cluster has no automatic failover */
 	uint64_t setting_changes;
 	uint64_t pools_serial, pools_period;
 };

@@ -29,6 +29,7 @@
 #include "server/replicate/attach.h"
 #include "server/replicate/replicate.h"
 #include "server/replicate/wait.h"
+#include "server/resp/admin/admin.h"
 #include "server/resp/script/script.h"
 #include "server/resp/sidecar/sidecar.h"
 #include "server/resp/tracking.h"
@@ -51,6 +52,7 @@ greet_peer(struct link *l)
 	replicate_on_link_up(l);
 	forward_link_up(l);
 	fanout_link_up(l);
+	pause_link_up(l);
 	script_link_up(l);
 }
 
@@ -147,6 +149,11 @@ on_survey(struct link *l, const struct frame *frame)
 	static const struct survey_topic *const topics[] = {
 	    &keyspace_counts_topic,
 	    &keyspace_scan_topic,
+	    &monitor_topic,
+	    &monitor_lines_topic,
+	    &pause_topic,
+	    &save_topic,
+	    &clients_topic,
 	    &script_topic,
 	    NULL,
 	};
@@ -292,7 +299,8 @@ busy(struct worker *w, unsigned round)
 	if (round >= SERVING_ROUNDS)
 		dismiss_clients(w, false);
 	TAILQ_FOREACH(c, &w->conns, all)
-		if (!LIST_EMPTY(&c->forwards) || (c->paused && !conn_is_blocked(c)))
+		if (!LIST_EMPTY(&c->forwards) ||
+		    (c->paused && !conn_is_blocked(c) && !conn_is_held(c)))
 			return true;
 	if (!LIST_EMPTY(&w->cluster->waiters) || forward_is_syncing(w) || txn_is_busy(w) ||
 	    replicate_is_far_behind(w->cluster->replicate))

@@ -47,6 +47,7 @@ server_resp_libresp_a_SOURCES = \
 EXTRA_DIST += server/resp/README.md
 include server/resp/types/Makefile.inc
 include server/resp/program/Makefile.inc
+include server/resp/admin/Makefile.inc
 include server/resp/blocking/Makefile.inc
 include server/resp/tracking/Makefile.inc
 include server/resp/script/Makefile.inc

@@ -1,17 +1,28 @@
-/* server/resp/clients.c: CLIENT, for the Redis connections of this node. mute.c has CLIENT REPLY.
+/* server/resp/clients.c: CLIENT, for Redis connections. mute.c has CLIENT REPLY.
  *
  * A connection of another worker is read under that worker's conns_lock, which keeps its session and
  * its descriptor alive. CLIENT KILL shuts its socket down, and its worker then closes it.
+ *
+ * LIST, KILL and UNBLOCK are a question to this node, or with --profile=redis to all nodes:
+ *
+ *	question   [enum action 8][the asker's id 8][size 4][its user, or nothing if it may see all]
+ *	           [filter]
+ *	answer     [clients 8][flags 8][the lines of LIST]
  */
+#include <endian.h>
 #include <inttypes.h>
 #include <sys/socket.h>
 
 #include "server/core/logins.h"
+#include "server/link/cluster.h"
 #include "server/push/push.h"
+#include "server/resp/admin/admin.h"
+#include "server/resp/admin/client_filter.h"
 #include "server/resp/blocking.h"
 #include "server/resp/impl.h"
 #include "server/resp/tools.h"
 #include "server/resp/tracking.h"
+#include "server/settings/settings.h"
 
 /* ---------------------------------------------------------------- this connection */
 
@@ -101,15 +112,20 @@ resp_exec_client_no_touch(const struct resp_call *call)
 
 /* ---------------------------------------------------------------- choosing connections */
 
-enum client_type { TYPE_ANY, TYPE_NORMAL, TYPE_PUBSUB, TYPE_REPLICATION };
+/* Nodes exchange these numbers. */
+enum action { ACTION_LIST, ACTION_KILL, ACTION_UNBLOCK, ACTION_UNBLOCK_WITH_ERROR };
+enum { HAS_KILLED_ASKER = 1, IS_TOO_LONG = 2 };
 
-/* A slice whose ptr is NULL matches all. */
-struct filter {
-	enum client_type type;
-	const struct slice *ids; /* valid integers */
-	uint32_t id_count;
-	struct slice address, local_address, user;
-	const struct conn *skipped;
+struct question {
+	uint64_t action;   /* enum action */
+	uint64_t asker;    /* a client's id */
+	struct slice user; /* the only name that the asker may see; empty: all */
+	struct client_filter filter;
+};
+
+struct result {
+	uint64_t count, flags;
+	struct buffer text;
 };
 
 static const char *
@@ -138,74 +154,42 @@ type_of(const struct conn *c)
 {
 	for (unsigned kind = 0; kind < PUSH_KINDS; kind++)
 		if (load_relaxed(&c->session->subscribed[kind]) > 0)
-			return TYPE_PUBSUB;
-	return TYPE_NORMAL;
+			return CLIENT_PUBSUB;
+	return CLIENT_NORMAL;
+}
+
+static uint32_t
+seconds_since(const struct worker *w, uint32_t then)
+{
+	return w->now > then ? w->now - then : 0;
 }
 
 static bool
-has_id(const struct filter *f, uint64_t id)
+has_id(const struct client_filter *f, uint64_t id)
 {
-	int64_t wanted;
+	uint64_t wanted;
 
-	for (uint32_t i = 0; i < f->id_count; i++)
-		if (resp_parse_integer(f->ids[i], &wanted) && (uint64_t)wanted == id)
+	for (struct slice ids = f->ids; slice_take_u64(&ids, &wanted);)
+		if (wanted == id)
 			return true;
-	return f->id_count == 0;
+	return f->ids.len == 0;
 }
 
 static bool
-is_chosen(const struct filter *f, const struct conn *c)
+is_chosen(const struct worker *w, const struct client_filter *f, const struct conn *c)
 {
+	const struct resp_session *s = c->session;
 	char text[ENDPOINT_TEXT_MAX];
 
-	return c->session != NULL && !load_relaxed(&c->session->killed) && c != f->skipped &&
-	    (f->type == TYPE_ANY || f->type == type_of(c)) && has_id(f, c->session->id) &&
-	    (f->user.ptr == NULL || slice_is(f->user, user_of(c))) &&
-	    (f->address.ptr == NULL || slice_is(f->address, resp_address(&c->endpoint, text))) &&
-	    (f->local_address.ptr == NULL || slice_is(f->local_address, local_address_of(c, text)));
+	return s != NULL && !load_relaxed(&s->killed) && s->id != f->skipped &&
+	    (f->type == CLIENT_ANY || f->type == type_of(c)) && has_id(f, s->id) &&
+	    seconds_since(w, s->created) >= f->min_age &&
+	    (f->user.len == 0 || slice_is(f->user, user_of(c))) &&
+	    (f->address.len == 0 || slice_is(f->address, resp_address(&c->endpoint, text))) &&
+	    (f->local_address.len == 0 || slice_is(f->local_address, local_address_of(c, text)));
 }
 
-/* Calls VISIT for each connection that F chooses, with its worker's conns_lock held. */
-static void
-visit_clients(const struct server *server, const struct filter *f,
-    void (*visit)(void *context, struct conn *c), void *context)
-{
-	for (uint32_t i = 0; i < server->worker_count; i++) {
-		struct worker *w = server->workers[i];
-		struct conn *c;
-
-		lock_take(&w->conns_lock);
-		TAILQ_FOREACH(c, &w->conns, all)
-			if (is_chosen(f, c))
-				visit(context, c);
-		lock_release(&w->conns_lock);
-	}
-}
-
-/* False if the client has an error. */
-static bool
-parse_type(struct conn *c, struct slice word, enum client_type *type)
-{
-	if (resp_word_is(word, "normal"))
-		*type = TYPE_NORMAL;
-	else if (resp_word_is(word, "pubsub"))
-		*type = TYPE_PUBSUB;
-	else if (resp_word_is(word, "master") || resp_word_is(word, "replica") ||
-	    resp_word_is(word, "slave"))
-		*type = TYPE_REPLICATION;
-	else {
-		resp_error(c, "ERR Unknown client type '%.*s'", resp_shown(word), word.ptr);
-		return false;
-	}
-	return true;
-}
-
-/* ---------------------------------------------------------------- CLIENT LIST and INFO */
-
-struct list {
-	struct buffer text;
-	const struct conn *asker;
-};
+/* ---------------------------------------------------------------- describing a connection */
 
 static const char *
 flags_of(const struct conn *c, char text[16])
@@ -213,7 +197,9 @@ flags_of(const struct conn *c, char text[16])
 	const unsigned tracking = load_relaxed(&c->session->tracking);
 	char *p = text;
 
-	if (type_of(c) == TYPE_PUBSUB)
+	if (load_relaxed(&c->session->monitor) != NULL)
+		*p++ = 'O';
+	if (type_of(c) == CLIENT_PUBSUB)
 		*p++ = 'P';
 	if (load_relaxed(&c->session->queued) > 0)
 		*p++ = 'x';
@@ -236,223 +222,256 @@ flags_of(const struct conn *c, char text[16])
 }
 
 /* `stats conns` shows addresses to anybody, but no command shows the names of other users. */
-static const char *
-shown_user(const struct conn *c, const struct conn *asker)
+static struct slice
+visible_user(const struct conn *asker)
 {
-	if (resp_has_permission(asker, USER_ADMINISTER) || strcmp(user_of(c), user_of(asker)) == 0)
-		return user_of(c);
-	return "";
-}
-
-static uint32_t
-seconds_since(const struct list *list, uint32_t then)
-{
-	const uint32_t now = list->asker->worker->now;
-
-	return now > then ? now - then : 0;
+	return resp_has_permission(asker, USER_ADMINISTER) ? SLICE_LITERAL("")
+							   : slice_of_string(user_of(asker));
 }
 
 /* Parsers in clients expect the fields about buffers, which only the connection's own worker could
  * read. */
 static void
-describe(void *context, struct conn *c)
+describe(const struct worker *w, const struct conn *c, struct slice visible, struct buffer *text)
 {
 	const struct resp_session *s = c->session;
 	const unsigned op = load_relaxed(&s->last_op);
 	char address[ENDPOINT_TEXT_MAX], local[ENDPOINT_TEXT_MAX], flags[16];
-	struct list *list = context;
+	const char *user = visible.len == 0 || slice_is(visible, user_of(c)) ? user_of(c) : "";
 
-	buffer_printf(&list->text,
+	buffer_printf(text,
 	    "id=%" PRIu64 " addr=%s laddr=%s fd=%d name=%s age=%" PRIu32 " idle=%" PRIu32
 	    " flags=%s db=%u",
 	    s->id, resp_address(&c->endpoint, address), local_address_of(c, local), c->fd,
-	    or_empty(s->name), seconds_since(list, s->created),
-	    seconds_since(list, load_relaxed(&c->last_active)), flags_of(c, flags), resp_db(c));
-	buffer_printf(&list->text,
-	    " sub=%" PRIu32 " psub=%" PRIu32 " ssub=%" PRIu32 " multi=%" PRId64,
+	    or_empty(s->name), seconds_since(w, s->created),
+	    seconds_since(w, load_relaxed(&c->last_active)), flags_of(c, flags), resp_db(c));
+	buffer_printf(text, " sub=%" PRIu32 " psub=%" PRIu32 " ssub=%" PRIu32 " multi=%" PRId64,
 	    load_relaxed(&s->subscribed[PUSH_CHANNEL]), load_relaxed(&s->subscribed[PUSH_PATTERN]),
 	    load_relaxed(&s->subscribed[PUSH_SHARD]), (int64_t)load_relaxed(&s->queued) - 1);
-	buffer_printf(&list->text,
+	buffer_printf(text,
 	    " qbuf=0 qbuf-free=0 argv-mem=0 multi-mem=0 rbs=0 rbp=0 obl=0 oll=0 omem=0 tot-mem=0"
 	    " events=r cmd=%s user=%s redir=%" PRId64 " resp=%d lib-name=%s lib-ver=%s\n",
-	    op >= RESP_OP_FIRST ? resp_row(op)->name : "NULL", shown_user(c, list->asker),
-	    resp_redirect_of(s), resp_is_3(c) ? 3 : 2, or_empty(s->library),
-	    or_empty(s->library_version));
+	    op >= RESP_OP_FIRST ? resp_row(op)->name : "NULL", user, resp_redirect_of(s),
+	    resp_is_3(c) ? 3 : 2, or_empty(s->library), or_empty(s->library_version));
 }
 
 void
 resp_exec_client_info(const struct resp_call *call)
 {
-	struct list list = {.asker = call->conn};
+	struct buffer text = {0};
 
-	describe(&list, call->conn);
-	resp_reply_text(call->conn, &list.text);
+	describe(call->conn->worker, call->conn, SLICE_LITERAL(""), &text);
+	resp_reply_text(call->conn, &text);
 }
 
-/* False if the client has an error. */
-static bool
-parse_list_filter(const struct resp_call *call, struct filter *f)
-{
-	int64_t id;
+/* ---------------------------------------------------------------- at each node */
 
-	if (call->argc == 2)
-		return true;
-	if (call->argc == 4 && resp_word_is(call->argv[2], "type"))
-		return parse_type(call->conn, call->argv[3], &f->type);
-	if (call->argc < 4 || !resp_word_is(call->argv[2], "id")) {
-		resp_syntax_error(call->conn);
+static void
+act_on(const struct worker *w, const struct question *q, struct conn *c, struct result *r)
+{
+	if (q->action == ACTION_LIST) {
+		describe(w, c, q->user, &r->text);
+	} else if (q->action != ACTION_KILL) {
+		r->count += blocking_interrupt(c, q->action == ACTION_UNBLOCK_WITH_ERROR);
+	} else {
+		r->count++;
+		store_relaxed(&c->session->killed, true);
+		if (c->session->id == q->asker)
+			r->flags |= HAS_KILLED_ASKER;
+		else
+			(void)shutdown(c->fd, SHUT_RDWR);
+	}
+}
+
+static void
+act(const struct worker *w, const struct question *q, struct result *r)
+{
+	for (uint32_t i = 0; i < w->server->worker_count; i++) {
+		struct worker *owner = w->server->workers[i];
+		struct conn *c;
+
+		lock_take(&owner->conns_lock);
+		TAILQ_FOREACH(c, &owner->conns, all)
+			if (is_chosen(w, &q->filter, c))
+				act_on(w, q, c, r);
+		lock_release(&owner->conns_lock);
+	}
+}
+
+static bool
+answer_question(struct worker *w, struct slice bytes, struct buffer *answer)
+{
+	struct result r = {0};
+	struct question q;
+
+	if (!slice_take_u64(&bytes, &q.action) || q.action > ACTION_UNBLOCK_WITH_ERROR ||
+	    !slice_take_u64(&bytes, &q.asker) || !slice_take_counted(&bytes, &q.user) ||
+	    !client_filter_take(&bytes, &q.filter))
+		return false;
+	act(w, &q, &r);
+	if (r.text.failed || r.text.len > SURVEY_ANSWER_MAX - 2 * sizeof(uint64_t))
+		r.flags |= IS_TOO_LONG;
+	buffer_append_u64(answer, r.count);
+	buffer_append_u64(answer, r.flags);
+	if (!(r.flags & IS_TOO_LONG))
+		buffer_append(answer, buffer_bytes(&r.text));
+	buffer_fini(&r.text);
+	return true;
+}
+
+const struct survey_topic clients_topic = {SURVEY_CLIENTS, answer_question};
+
+/* ---------------------------------------------------------------- at the asker's node */
+
+enum reply_form { REPLY_TEXT, REPLY_COUNT, REPLY_OK_IF_ANY };
+
+struct clients_survey {
+	struct survey survey; /* the first member */
+	struct buffer question;
+	struct result result;
+	enum reply_form form;
+	bool has_asked;
+};
+
+/* Within a report the reply may not be complete yet, so only the input ends. */
+static void
+reply(struct conn *c, enum reply_form form, struct result *r)
+{
+	if (r->flags & IS_TOO_LONG)
+		resp_error(c, "ERR the list of a node is too long: narrow it with TYPE or USER");
+	else if (form == REPLY_TEXT)
+		resp_reply_text(c, &r->text);
+	else if (form == REPLY_COUNT)
+		resp_integer(c, (int64_t)r->count);
+	else if (r->count > 0)
+		resp_ok(c);
+	else
+		resp_error(c, "ERR No such client");
+	if (!(r->flags & HAS_KILLED_ASKER))
+		return;
+	if (c->session->last_op == OP_RESP_CLIENT_KILL && c->state != CONN_REPORT)
+		conn_close(c, CONN_NORMAL);
+	else
+		(void)shutdown(c->fd, SHUT_RD);
+}
+
+static bool
+merge(struct survey *survey, struct slice answer)
+{
+	struct result *r = &((struct clients_survey *)survey)->result;
+	uint64_t count, flags;
+
+	if (!slice_take_u64(&answer, &count) || !slice_take_u64(&answer, &flags))
+		return false;
+	r->count += count;
+	r->flags |= flags;
+	buffer_append(&r->text, answer);
+	return true;
+}
+
+static bool
+step(struct survey *survey)
+{
+	struct clients_survey *s = (struct clients_survey *)survey;
+
+	if (s->has_asked) {
+		reply(survey->conn, s->form, &s->result);
 		return false;
 	}
-	f->ids = &call->argv[3];
-	while (f->id_count < call->argc - 3 && resp_parse_integer(f->ids[f->id_count], &id))
-		f->id_count++;
-	if (f->id_count < call->argc - 3)
-		resp_error(call->conn, "ERR Invalid client ID");
-	return f->id_count == call->argc - 3;
+	s->has_asked = true;
+	survey_ask(survey, &clients_topic, buffer_bytes(&s->question), SURVEY_EVERY_NODE,
+	    s->form == REPLY_TEXT ? SURVEY_RESPONSIVE : SURVEY_REACHABLE);
+	return true;
+}
+
+static void
+fini(struct survey *survey)
+{
+	buffer_fini(&((struct clients_survey *)survey)->question);
+	buffer_fini(&((struct clients_survey *)survey)->result.text);
+}
+
+static void
+ask_all_nodes(const struct resp_call *call, const struct question *q, enum reply_form form)
+{
+	static const struct survey_ops ops = {step, merge, fini};
+	struct clients_survey *s =
+	    survey_begin(call->conn, command_reply_to(call->cmd), &ops, sizeof(*s));
+
+	if (s == NULL)
+		return;
+	s->form = form;
+	buffer_append_u64(&s->question, q->action);
+	buffer_append_u64(&s->question, q->asker);
+	buffer_append_counted(&s->question, q->user);
+	client_filter_append(&s->question, &q->filter);
+	if (s->question.failed)
+		survey_fail(&s->survey, OUTCOME_NO_MEMORY);
+}
+
+/* A sidecar, or a node that is not a member, would not be asked itself. */
+static bool
+covers_all_nodes(const struct worker *w)
+{
+	return w->server->settings->profile == PROFILE_REDIS && w->cluster != NULL &&
+	    w->cluster->self != CLUSTER_NOT_LISTED;
+}
+
+static void
+ask(const struct resp_call *call, enum action action, const struct client_filter *f,
+    enum reply_form form)
+{
+	struct conn *c = call->conn;
+	const struct question q = {action, call->session->id, visible_user(c), *f};
+	struct result r = {0};
+
+	if (covers_all_nodes(c->worker)) {
+		ask_all_nodes(call, &q, form);
+		return;
+	}
+	act(c->worker, &q, &r);
+	reply(c, form, &r);
+}
+
+static void
+ask_with_options(const struct resp_call *call, enum action action, enum reply_form form)
+{
+	struct client_filter filter;
+	struct buffer ids = {0};
+
+	if (client_filter_parse(call, &filter, &ids))
+		ask(call, action, &filter, form);
+	buffer_fini(&ids);
 }
 
 void
 resp_exec_client_list(const struct resp_call *call)
 {
-	struct list list = {.asker = call->conn};
-	struct filter filter = {0};
-
-	if (!resp_has_few_arguments(call) || !parse_list_filter(call, &filter))
-		return;
-	visit_clients(call->conn->worker->server, &filter, describe, &list);
-	resp_reply_text(call->conn, &list.text);
-}
-
-/* ---------------------------------------------------------------- CLIENT KILL */
-
-struct kill {
-	const struct conn *asker;
-	int64_t count;
-	bool has_asker;
-};
-
-static void
-kill_one(void *context, struct conn *c)
-{
-	struct kill *kill = context;
-
-	kill->count++;
-	store_relaxed(&c->session->killed, true);
-	if (c == kill->asker)
-		kill->has_asker = true;
-	else
-		(void)shutdown(c->fd, SHUT_RDWR);
-}
-
-static bool
-parse_user(struct conn *c, struct slice name, struct filter *f)
-{
-	const struct user_list *list = c->worker->users;
-
-	f->user = name;
-	if (slice_is(name, "default") || (list != NULL && users_find(&list->users, name) != NULL))
-		return true;
-	resp_error(c, "ERR No such user '%.*s'", resp_shown(name), name.ptr);
-	return false;
-}
-
-/* Reads the option at I, and its value. False if the client has an error. */
-static bool
-parse_kill_option(const struct resp_call *call, uint32_t i, struct filter *f)
-{
-	const struct slice option = i + 1 < call->argc ? call->argv[i] : SLICE_LITERAL("");
-	const struct slice *value = &call->argv[i + 1];
-	int64_t id;
-
-	if (resp_word_is(option, "type"))
-		return parse_type(call->conn, *value, &f->type);
-	if (resp_word_is(option, "id")) {
-		f->ids = value;
-		f->id_count = resp_parse_integer(*value, &id) && id > 0;
-		if (f->id_count == 0)
-			resp_error(call->conn, "ERR client-id should be greater than 0");
-		return f->id_count > 0;
-	}
-	if (resp_word_is(option, "user"))
-		return parse_user(call->conn, *value, f);
-	if (resp_word_is(option, "addr"))
-		f->address = *value;
-	else if (resp_word_is(option, "laddr"))
-		f->local_address = *value;
-	else if (resp_word_is(option, "skipme") &&
-	    (resp_word_is(*value, "yes") || resp_word_is(*value, "no")))
-		f->skipped = resp_word_is(*value, "yes") ? call->conn : NULL;
-	else {
-		resp_syntax_error(call->conn);
-		return false;
-	}
-	return true;
-}
-
-/* Within EXEC the reply is not complete yet, so only the input ends. */
-static void
-close_after_reply(const struct resp_call *call)
-{
-	if (call->session->last_op == OP_RESP_CLIENT_KILL)
-		conn_close(call->conn, CONN_NORMAL);
-	else
-		(void)shutdown(call->conn->fd, SHUT_RD);
+	if (resp_has_few_arguments(call))
+		ask_with_options(call, ACTION_LIST, REPLY_TEXT);
 }
 
 void
 resp_exec_client_kill(const struct resp_call *call)
 {
-	struct conn *c = call->conn;
-	const bool has_options = call->argc > 3;
-	struct filter filter = {.skipped = c};
-	struct kill kill = {.asker = c};
-
-	if (!has_options)
-		filter = (struct filter){.address = call->argv[2]};
-	for (uint32_t i = 2; has_options && i < call->argc; i += 2)
-		if (!parse_kill_option(call, i, &filter))
-			return;
-	visit_clients(c->worker->server, &filter, kill_one, &kill);
-	if (has_options)
-		resp_integer(c, kill.count);
-	else if (kill.count > 0)
-		resp_ok(c);
-	else
-		resp_error(c, "ERR No such client");
-	if (kill.has_asker)
-		close_after_reply(call);
-}
-
-/* ---------------------------------------------------------------- CLIENT UNBLOCK */
-
-struct unblock {
-	bool with_error, was_blocked;
-};
-
-static void
-unblock_one(void *context, struct conn *c)
-{
-	struct unblock *unblock = context;
-
-	unblock->was_blocked = blocking_interrupt(c, unblock->with_error);
+	ask_with_options(call, ACTION_KILL, call->argc > 3 ? REPLY_COUNT : REPLY_OK_IF_ANY);
 }
 
 void
 resp_exec_client_unblock(const struct resp_call *call)
 {
 	const struct slice reason = call->argc > 3 ? call->argv[3] : SLICE_LITERAL("timeout");
-	const struct filter filter = {.ids = &call->argv[2], .id_count = 1};
-	struct unblock unblock = {.with_error = resp_word_is(reason, "error")};
+	const bool with_error = resp_word_is(reason, "error");
 	int64_t id;
 
 	if (call->argc > 4) {
-		resp_error(call->conn,
-		    "ERR unknown subcommand or wrong number of arguments for '%.*s'. Try CLIENT HELP.",
-		    resp_shown(call->argv[1]), call->argv[1].ptr);
-	} else if (!unblock.with_error && !resp_word_is(reason, "timeout")) {
+		resp_subcommand_error(call);
+	} else if (!with_error && !resp_word_is(reason, "timeout")) {
 		resp_error(call->conn, "ERR CLIENT UNBLOCK reason should be TIMEOUT or ERROR");
 	} else if (resp_integer_arg(call, 2, &id)) {
-		visit_clients(call->conn->worker->server, &filter, unblock_one, &unblock);
-		resp_integer(call->conn, unblock.was_blocked);
+		const uint64_t ids = htole64((uint64_t)id);
+
+		ask(call, with_error ? ACTION_UNBLOCK_WITH_ERROR : ACTION_UNBLOCK,
+		    &(struct client_filter){.ids = {(const char *)&ids, sizeof(ids)}}, REPLY_COUNT);
 	}
 }

@@ -12,6 +12,7 @@
 
 #include "server/core/report.h"
 #include "server/core/worker.h"
+#include "server/resp/admin/monitor.h"
 #include "server/resp/impl.h"
 #include "server/resp/multi.h"
 #include "server/resp/plan.h"
@@ -27,6 +28,7 @@ enum queued { QUEUED_PLANNED, QUEUED_KEYLESS, QUEUED_DENIED, QUEUED_UNPAIRED };
 
 struct execution {
 	struct conn_report report; /* the first member */
+	struct conn *conn;
 	struct resp_multi *multi;
 	struct buffer
 	    stretch;       /* the present one: like the queue, without planned commands' bytes */
@@ -126,6 +128,8 @@ plan_one(struct conn *c, struct execution *e, struct slice entry)
 		e->dialect = dialect_after(&s.call, e->dialect);
 		e->is_planned = ends_stretch(&s.call);
 	}
+	if (monitor_is_on(c->worker) && kind != QUEUED_DENIED)
+		monitor_note_queued(&s.call, e->dialect & RESP_DIALECT_DB);
 	resp_call_fini(&s.call);
 	return good && !e->stretch.failed;
 }
@@ -209,6 +213,8 @@ begin_reply(struct conn *c, struct execution *e)
 {
 	e->has_failed = e->plan != NULL && resp_plan_has_failed(e->plan);
 	e->has_replied = true;
+	if (unlikely(c->session->unlogged.len > 0))
+		monitor_end_queued(c, !e->has_failed);
 	if (e->has_begun)
 		return true;
 	txn_watch_free(&e->multi->watch);
@@ -270,6 +276,8 @@ execution_free(struct conn_report *report)
 
 	if (e->nested != NULL)
 		report_free(&e->nested);
+	if (monitor_is_on(e->conn->worker) || unlikely(e->conn->session->unlogged.len > 0))
+		monitor_note_exec(e->conn);
 	resp_plan_free(&e->plan);
 	resp_multi_free(&e->multi);
 	buffer_fini(&e->stretch);
@@ -287,6 +295,7 @@ resp_multi_execute(struct conn *c, struct resp_multi *multi)
 		return;
 	}
 	*e = (struct execution){.report = {.more = execution_more, .free = execution_free},
+	    .conn = c,
 	    .multi = multi,
 	    .unplanned = buffer_bytes(&multi->queue)};
 	begin_stretch(c, e);

@@ -155,8 +155,9 @@ section_persistence(struct info *info)
 	text(info, "rdb_last_bgsave_status", status);
 	number(info, "rdb_saves", journal.snapshots);
 	number(info, "aof_enabled", info->server->journal != NULL);
-	number(info, "aof_rewrite_in_progress", 0);
-	number(info, "aof_rewrite_scheduled", 0);
+	number(info, "aof_rewrite_in_progress", journal.snapshot_running);
+	number(info, "aof_rewrite_scheduled", journal.snapshot_wanted);
+	text(info, "aof_last_bgrewrite_status", status);
 	text(info, "aof_last_write_status", status);
 	if (info->server->journal != NULL)
 		number(info, "aof_current_size", journal.bytes);

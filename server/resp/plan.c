@@ -7,6 +7,7 @@
  */
 #include "server/resp/plan.h"
 
+#include <endian.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -16,6 +17,7 @@
 #include "server/command/command.h"
 #include "server/command/routes.h"
 #include "server/core/worker.h"
+#include "server/resp/admin/monitor.h"
 #include "server/resp/plan_impl.h"
 #include "server/resp/script/script.h"
 #include "server/resp/several.h"
@@ -195,14 +197,19 @@ is_hosted(const struct resp_plan *p)
 }
 
 /* Passes the next slice of the replies on, and returns whether it was the last. The first reply is that
- * to the step of program_context_add_step. */
+ * to the step of program_context_add_step, and has the lines for MONITOR. */
 static bool
 answer_guest(struct resp_plan *p)
 {
 	struct slice bytes = buffer_bytes(&p->replies);
 
-	if (p->passed == 0)
-		txn_host_reply(p->txn, SLICE_LITERAL("\0\0\0\0"));
+	if (p->passed == 0) {
+		const uint32_t size = htole32((uint32_t)p->programs.monitored.len);
+
+		txn_host_reply(p->txn, slice_of((const char *)&size, sizeof(size)));
+		txn_host_reply(p->txn, buffer_bytes(&p->programs.monitored));
+		p->programs.monitored.len = 0;
+	}
 	slice_advance(&bytes, p->passed);
 	bytes.len = bytes.len < TXN_COPIED_AT_ONCE ? bytes.len : TXN_COPIED_AT_ONCE;
 	txn_host_reply(p->txn, bytes);
@@ -292,6 +299,7 @@ on_plan(void *context, unsigned round)
 		gathering_end(&p->gathering);
 		buffer_fini(&p->replies);
 		p->planned = p->joined = p->piece.len = p->elements = 0;
+		p->programs.monitored.len = 0;
 		p->programs.effort = progress_count;
 		p->programs.access = p->first_access;
 		frame_end(&p->frame);
@@ -344,11 +352,19 @@ plan_free(struct resp_plan *p)
 }
 
 static void
+note_scripted(const struct resp_plan *p, struct slice lines)
+{
+	if (unlikely(lines.len > 0))
+		monitor_end_scripted(p->worker, p->client, lines);
+}
+
+static void
 on_done(void *context)
 {
 	struct resp_plan *p = context;
 
 	frame_end(&p->frame);
+	note_scripted(p, buffer_bytes(&p->programs.monitored));
 	if (txn_is_hosted(p->txn))
 		txn_host_answer(p->txn, p->replies.failed);
 	if (p->client == NULL) {
@@ -356,7 +372,7 @@ on_done(void *context)
 		return;
 	}
 	if (txn_is_guest(p->txn) && !resp_plan_has_failed(p))
-		(void)txn_next_reply(p->txn, 0);
+		note_scripted(p, txn_next_reply(p->txn, 0));
 	if (txn_has_remote_part(p->txn))
 		latency_note_late(p->worker->latencies,
 		    LATENCY_CLASS(LATENCY_RESP,

@@ -13,6 +13,7 @@
 #include "server/command/outcome.h"
 #include "server/core/input_budget.h"
 #include "server/core/logins.h"
+#include "server/resp/admin/admin.h"
 #include "server/resp/blocking.h"
 #include "server/resp/impl.h"
 #include "server/resp/mute.h"
@@ -267,6 +268,7 @@ woken(struct worker *w)
 	wake_serve(w);
 	tracking_serve(w);
 	reaper_woken(w);
+	pause_drain(w);
 }
 
 static void
@@ -311,6 +313,7 @@ static const struct protocol_ops resp_protocol = {
     .wake_scripted = wake_scripted,
     .worker_fini = worker_fini,
     .check_stall = resp_check_stall,
+    .is_paused = resp_is_paused,
     .woken = woken,
     .free_session = resp_session_free,
     .latency = LATENCY_RESP,
@@ -324,9 +327,11 @@ resp_init(struct server *server)
 	if ((server->resp = calloc(1, sizeof(*server->resp))) == NULL)
 		return false;
 	server->resp->tallies = resp_tallies_new(server);
+	server->resp->admin = admin_new();
 	server->resp->scripts = scripts_new();
-	if (server->resp->tallies == NULL || server->resp->scripts == NULL ||
-	    !tracking_init(server) || !wake_init(server, blocking_is_ready) ||
+	if (server->resp->tallies == NULL || server->resp->admin == NULL ||
+	    server->resp->scripts == NULL || !tracking_init(server) ||
+	    !wake_init(server, blocking_is_ready) ||
 	    !resp_random_digits(server->resp->run_id, sizeof(server->resp->run_id) - 1)) {
 		resp_fini(server);
 		return false;
@@ -345,6 +350,7 @@ resp_fini(struct server *server)
 	if (server->resp == NULL)
 		return;
 	tracking_fini(server);
+	admin_free(&server->resp->admin);
 	scripts_free(&server->resp->scripts);
 	free(server->resp->tallies);
 	free(server->resp);

@@ -11,6 +11,7 @@
 #include "proto/resp/rdb.h"
 #include "server/command/await.h"
 #include "server/core/compat.h"
+#include "server/resp/admin/monitor.h"
 #include "server/resp/blocking.h"
 #include "server/resp/impl.h"
 #include "server/resp/multi.h"
@@ -270,19 +271,9 @@ is_taken_by_tracking(const struct resp_call *call)
 	return true;
 }
 
-static bool
-run(const struct resp_call *call, const struct command_call *steps)
+static ALWAYS_INLINE bool
+route(const struct resp_call *call, const struct command_call *steps)
 {
-	if (unlikely(call->session->subscriptions > 0))
-		resp_catch_up(call->conn);
-	if (!admit(call)) {
-		buffer_fini(&call->session->staged);
-		return false;
-	}
-	if (is_diverted(call)) {
-		bump_relaxed(&call->session->queued, 1);
-		return true;
-	}
 	if (unlikely(call->session->tracker != NULL) && is_taken_by_tracking(call))
 		return true;
 	if (unlikely(call->row->flags & RESP_BLOCKING) && blocking_run(call))
@@ -298,6 +289,37 @@ run(const struct resp_call *call, const struct command_call *steps)
 	else
 		resp_execute(call);
 	return true;
+}
+
+/* A command that has to wait for a lock comes here again, and is logged only then. */
+static __attribute__((noinline)) bool
+route_monitored(const struct resp_call *call, const struct command_call *steps)
+{
+	bool accepted;
+
+	if (call->session->monitor != NULL && (call->row->flags & (CMD_READ | CMD_WRITE)))
+		return resp_refuse(call, "ERR Replica can't interact with the keyspace");
+	accepted = route(call, steps);
+	if (!call->conn->inner && !command_waits(call->conn))
+		monitor_note(call);
+	return accepted;
+}
+
+static bool
+run(const struct resp_call *call, const struct command_call *steps)
+{
+	if (unlikely(call->session->subscriptions > 0))
+		resp_catch_up(call->conn);
+	if (!admit(call)) {
+		buffer_fini(&call->session->staged);
+		return false;
+	}
+	if (is_diverted(call)) {
+		bump_relaxed(&call->session->queued, 1);
+		return true;
+	}
+	return monitor_is_on(call->conn->worker) ? route_monitored(call, steps)
+						 : route(call, steps);
 }
 
 static bool

@@ -8,6 +8,7 @@
 #include "server/core/logins.h"
 #include "server/core/worker.h"
 #include "server/link/cluster.h"
+#include "server/resp/admin/monitor.h"
 #include "server/resp/multi.h"
 #include "server/resp/pubsub.h"
 #include "server/resp/reply.h"
@@ -57,6 +58,7 @@ resp_session_clear(struct conn *c)
 	if (c->session->tracker != NULL)
 		tracking_turn_off(c);
 	resp_unsubscribe_all(c);
+	monitor_end(c);
 	(void)resp_session_set(c, &c->session->name, SLICE_LITERAL(""));
 	store_relaxed(&c->session->no_evict, false);
 	resp_set_no_touch(c, false);

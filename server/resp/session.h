@@ -24,7 +24,9 @@
 /* Bytes of a client's name, and of other strings that a session keeps. */
 #define RESP_NAME_MAX 1024u
 
+struct monitor;
 struct program_frame;
+struct resp_admin;
 struct resp_call;
 struct resp_multi;
 struct resp_tally;
@@ -41,6 +43,7 @@ struct resp_server {
 	uint64_t latency_since;  /* atomic: Unix time of the last LATENCY RESET, in microseconds */
 	struct scripts *scripts; /* see script/cache.h */
 	struct tracking_node *tracking; /* see tracking.h */
+	struct resp_admin *admin;       /* see admin/admin.h */
 	char run_id[41];                /* random hexadecimal digits */
 
 	/* tally.c: further error codes, such as those of scripts. */
@@ -95,6 +98,11 @@ struct resp_session {
 	struct structure *draft; /* of an inner connection: see types/transfer.h */
 	uint64_t draft_source;   /* the sequence number of the item that DRAFT copies, or 0 */
 	uint64_t draft_flushed;  /* store_flushed_key when DRAFT was begun */
+
+	/* See admin/monitor.h. */
+	struct monitor *monitor; /* atomic; NULL: the client is not in MONITOR */
+	struct buffer unlogged;  /* the lines of the transaction that is running */
+	char exec_word[4];       /* EXEC, as the client has spelled it */
 
 	/* Channels and patterns. With any, a RESP2 client may send only rows with RESP_SUBSCRIBED. */
 	uint32_t subscriptions;

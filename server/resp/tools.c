@@ -174,7 +174,10 @@ resp_exec_bgsave(const struct resp_call *call)
 		resp_error(c, "ERR this node saves no snapshots: start it with --data-dir");
 	} else {
 		journal_snapshot(journal);
-		resp_simple(c, "Background saving started");
+		resp_simple(c,
+		    call->cmd->op == OP_RESP_BGSAVE
+			? "Background saving started"
+			: "Background append only file rewriting started");
 	}
 }
 

@@ -83,7 +83,7 @@ def needs_of(row):
 def users_file():
     """The user "NAME" has only the permissions that it lists, and "no-NAME" all others. A prefix keeps a user off the fast path."""
     lines = ["* read"]
-    for name in [*PERMISSIONS, "read,write", "dump,read", "all"]:
+    for name in [*PERMISSIONS, "read,write", "dump,read", "administer,read,watch", "all"]:
         lines.append("%s %s %s%s" % (name.replace(",", "-"), passwords.hashed("pw"), name, " k" if name[0] == "r" or name == "write" else ""))
     lines += ["no-%s %s %s" % (name, passwords.hashed("pw"), ",".join(p for p in PERMISSIONS if p != name)) for name in PERMISSIONS]
     file = tempfile.NamedTemporaryFile("w", prefix="ringcache-users-")

@@ -21,7 +21,8 @@ Some commands [differ from Redis](redis-differences.md) in details.
 The permission is the one that a user of [`--users`](users.md) needs. A command that is not supported returns an error, and the connection stays open.
 """
 OWN = "Ringcache's own commands"
-PERMISSIONS = {"NOTHING": "none", "READ_WRITE": "`read`, `write`", "DUMP_READ": "`dump`, `read`"}
+PERMISSIONS = {"NOTHING": "none", "READ_WRITE": "`read`, `write`", "DUMP_READ": "`dump`, `read`",
+               "ADMINISTER_READ_WATCH": "`administer`, `read`, `watch`"}
 
 Row = collections.namedtuple("Row", "symbol name group arity first last step flags needs latency executor arguments help")
 

@@ -9,7 +9,8 @@ VALUE the largest value. A word with * stands for as many arguments as a command
 CONSTANT = """
 reset, select 0, swapdb 0 1, dbsize, randomkey, wait 1 1, waitaof 0 0 1, bgsave, lastsave, readonly, readwrite, role, time, quit,
 acl whoami, acl cat, acl genpass 4096, client caching yes, client getname, client getredir, client id, client info,
-client no-evict off, client no-touch off, client reply on, client trackinginfo, client unblock 1, command, command count,
+client no-evict off, client no-touch off, client reply on, client trackinginfo, client unblock 1,
+client capa redirect, client pause 0, client unpause, monitor, save, bgrewriteaof, command, command count,
 config resetstat, function flush, function list, latency doctor, latency latest, memory doctor, memory malloc-stats, memory purge,
 memory stats, module list, slowlog get -1, slowlog len, slowlog reset, multi, discard, unwatch, pubsub numpat, script kill, script flush
 """

@@ -15,6 +15,8 @@ RESP(WAITAOF, "waitaof", GENERIC, 4, 0, 0, 0, 0, NOTHING, OTHER, waitaof,
     "numlocal numreplicas timeout", "Waits until the connection's writes are synced to disk.")
 
 /* This node. */
+RESP(BGREWRITEAOF, "bgrewriteaof", SERVER, 1, 0, 0, 0, CMD_ADMIN, ADMINISTER, OTHER, bgsave,
+    "", "Compacts the journal of this node: the same as BGSAVE.")
 RESP(BGSAVE, "bgsave", SERVER, -1, 0, 0, 0, CMD_ADMIN, ADMINISTER, OTHER, bgsave,
     "[SCHEDULE]", "Begins a snapshot of this node. Requires --data-dir.")
 RESP(CLUSTER, "cluster", SERVER, -2, 0, 0, 0, 0, NOTHING, OTHER, cluster,
@@ -23,12 +25,16 @@ RESP(INFO, "info", SERVER, -1, 0, 0, 0, CMD_STATS, NOTHING, OTHER, info,
     "[section ...]", "Returns statistics of this node, and the number of keys on all nodes.")
 RESP(LASTSAVE, "lastsave", SERVER, 1, 0, 0, 0, RESP_FAST, NOTHING, OTHER, lastsave,
     "", "Returns the Unix time of this node's last snapshot, or of its start.")
+RESP(MONITOR, "monitor", SERVER, 1, 0, 0, 0, CMD_ADMIN | CMD_ENDLESS | RESP_NO_MULTI, ADMINISTER_READ_WATCH, OTHER, monitor,
+    "", "Streams the commands of the Redis clients of all nodes.")
 RESP(READONLY, "readonly", CONNECTION, 1, 0, 0, 0, RESP_FAST, NOTHING, OTHER, read_from,
     "", "Lets replicas answer the connection's reads where the node allows that. This is the default.")
 RESP(READWRITE, "readwrite", CONNECTION, 1, 0, 0, 0, RESP_FAST, NOTHING, OTHER, read_from,
     "", "Sends all reads of the connection to the key's primary.")
 RESP(ROLE, "role", SERVER, 1, 0, 0, 0, RESP_FAST, NOTHING, OTHER, role,
     "", "Returns the role master, because every node accepts writes.")
+RESP(SAVE, "save", SERVER, 1, 0, 0, 0, CMD_ADMIN | RESP_NO_MULTI, ADMINISTER, OTHER, save,
+    "", "Saves a snapshot on all nodes, and waits until they are on disk. Requires --data-dir.")
 RESP(TIME, "time", SERVER, 1, 0, 0, 0, RESP_FAST, NOTHING, OTHER, time,
     "", "Returns this node's Unix time, in seconds and microseconds.")
 
@@ -47,6 +53,8 @@ RESP(CLIENT, "client", CONNECTION, -2, 0, 0, 0, RESP_CONTAINER, NOTHING, OTHER, 
     "", "Commands about connections.")
 RESP(CLIENT_CACHING, "client|caching", CONNECTION, 3, 0, 0, 0, 0, NOTHING, OTHER, client_caching,
     "<YES | NO>", "Decides whether the keys of the next command or transaction are tracked.")
+RESP(CLIENT_CAPA, "client|capa", CONNECTION, -3, 0, 0, 0, 0, NOTHING, OTHER, no_effect,
+    "capability [capability ...]", "Has no effect, because clients are never redirected.")
 RESP(CLIENT_GETNAME, "client|getname", CONNECTION, 2, 0, 0, 0, 0, NOTHING, OTHER, client_getname,
     "", "Returns the connection's name.")
 RESP(CLIENT_GETREDIR, "client|getredir", CONNECTION, 2, 0, 0, 0, 0, NOTHING, OTHER, client_getredir,
@@ -58,14 +66,17 @@ RESP(CLIENT_ID, "client|id", CONNECTION, 2, 0, 0, 0, 0, NOTHING, OTHER, client_i
 RESP(CLIENT_INFO, "client|info", CONNECTION, 2, 0, 0, 0, 0, NOTHING, OTHER, client_info,
     "", "Describes the connection.")
 RESP(CLIENT_KILL, "client|kill", CONNECTION, -3, 0, 0, 0, CMD_ADMIN, ADMINISTER, OTHER, client_kill,
-    "<address | [ID id] [TYPE type] [USER user] [ADDR address] [LADDR address] [SKIPME <YES | NO>]>",
-    "Closes Redis connections of this node.")
+    "<address | [ID id [id ...]] [TYPE type] [USER user] [ADDR address] [LADDR address] [SKIPME <YES | NO>] [MAXAGE seconds]>",
+    "Closes Redis connections of this node; with --profile=redis, of all nodes.")
 RESP(CLIENT_LIST, "client|list", CONNECTION, -2, 0, 0, 0, 0, NOTHING, OTHER, client_list,
-    "[TYPE type | ID id [id ...]]", "Describes the Redis connections of this node.")
+    "[ID id [id ...]] [TYPE type] [USER user] [ADDR address] [LADDR address] [SKIPME <YES | NO>] [MAXAGE seconds]",
+    "Describes the Redis connections of this node; with --profile=redis, of all nodes.")
 RESP(CLIENT_NO_EVICT, "client|no-evict", CONNECTION, 3, 0, 0, 0, 0, NOTHING, OTHER, client_no_evict,
     "<ON | OFF>", "Only sets a flag, because clients are never evicted.")
 RESP(CLIENT_NO_TOUCH, "client|no-touch", CONNECTION, 3, 0, 0, 0, 0, NOTHING, OTHER, client_no_touch,
     "<ON | OFF>", "Keeps the connection's reads from counting as accesses for eviction.")
+RESP(CLIENT_PAUSE, "client|pause", CONNECTION, -3, 0, 0, 0, CMD_ADMIN, ADMINISTER, OTHER, client_pause,
+    "timeout [WRITE | ALL]", "Holds back the writes, or all commands, of the clients of all nodes.")
 RESP(CLIENT_REPLY, "client|reply", CONNECTION, 3, 0, 0, 0, RESP_NO_MULTI, NOTHING, OTHER, client_reply,
     "<ON | OFF | SKIP>", "Turns replies on or off, or skips the next reply.")
 RESP(CLIENT_SETINFO, "client|setinfo", CONNECTION, 4, 0, 0, 0, 0, NOTHING, OTHER, client_setinfo,
@@ -78,7 +89,9 @@ RESP(CLIENT_TRACKING, "client|tracking", CONNECTION, -3, 0, 0, 0, 0, READ, OTHER
 RESP(CLIENT_TRACKINGINFO, "client|trackinginfo", CONNECTION, 2, 0, 0, 0, 0, NOTHING, OTHER, client_trackinginfo,
     "", "Returns the connection's tracking options.")
 RESP(CLIENT_UNBLOCK, "client|unblock", CONNECTION, -3, 0, 0, 0, CMD_ADMIN, ADMINISTER, OTHER, client_unblock,
-    "id [TIMEOUT | ERROR]", "Ends the wait of a blocked client of this node.")
+    "id [TIMEOUT | ERROR]", "Ends the wait of a blocked client of this node; with --profile=redis, of any node.")
+RESP(CLIENT_UNPAUSE, "client|unpause", CONNECTION, 2, 0, 0, 0, CMD_ADMIN, ADMINISTER, OTHER, client_unpause,
+    "", "Ends a CLIENT PAUSE.")
 
 RESP(COMMAND, "command", SERVER, -1, 0, 0, 0, RESP_CONTAINER, NOTHING, OTHER, command_info,
     "", "Describes all commands.")

@@ -11,6 +11,7 @@
 #include "server/link/write_tracking.h"
 #include "server/membership/epochs/votes.h"
 #include "server/push/shared.h"
+#include "server/resp/admin/admin.h"
 #include "server/resp/sidecar/sidecar.h"
 #include "server/settings/settings.h"
 #include "server/stats/stats.h"
@@ -66,7 +67,7 @@ report_status(struct link *l)
 	const struct quota_rules *rules = quota_rules(w->store);
 	const struct sidecar_status now = {.epoch = topology_epoch(w->cluster->topology),
 	    .digest = topology_digest(w->cluster->topology),
-	    .has_quorum = attached_has_quorum(w),
+	    .has_quorum = attached_has_quorum(w) ? 1 | admin_status(w) : 0,
 	    .is_manual = !votes_may_rule(w->cluster->cluster) && !unavailable_is_error(w),
 	    .setting_changes = shared_setting_changes(w->server),
 	    .pools_serial = rules != NULL ? rules->serial : 0,

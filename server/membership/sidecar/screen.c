@@ -5,6 +5,7 @@
  */
 #include "auth/audit.h"
 #include "base/key_name.h"
+#include "server/command/authorize.h"
 #include "server/command/command.h"
 #include "server/forward/answer.h"
 #include "server/forward/request.h"
@@ -90,6 +91,16 @@ screen_survey(struct link *l, const struct frame *frame)
 		return actor_has(l, USER_DUMP) && load_relaxed(&s->dump_enabled)
 		    ? pass(l, frame)
 		    : forbid(l, frame, "scan");
+	case SURVEY_MONITOR:
+		return actor_has(l, NEEDS_ADMINISTER_READ_WATCH) ? pass(l, frame)
+								 : forbid(l, frame, "monitor");
+	case SURVEY_MONITOR_LINES:
+		return pass(l, frame);
+	case SURVEY_PAUSE:
+	case SURVEY_SAVE:
+		return actor_has(l, USER_ADMINISTER)
+		    ? pass(l, frame)
+		    : forbid(l, frame, topic == SURVEY_SAVE ? "save" : "client pause");
 	case SURVEY_SCRIPTS:
 		return actor_has(l, script_question_needs(question)) && load_relaxed(&s->scripts)
 		    ? pass(l, frame)

@@ -3,6 +3,7 @@
 #include "server/link/cluster.h"
 #include "server/membership/sidecar/follow.h"
 #include "server/push/shared.h"
+#include "server/resp/admin/admin.h"
 #include "server/resp/sidecar/sidecar.h"
 #include "server/settings/settings.h"
 #include "server/txn/txn.h"
@@ -75,11 +76,12 @@ uplinks_down(struct link *l)
 }
 
 static void
-count_nodes(struct worker *w)
+follow_nodes(struct worker *w)
 {
 	const struct topology *t = w->cluster->topology;
 	uint32_t reachable = 0, agreeing = 0;
 	bool has_asked = false;
+	uint64_t orders = 0;
 
 	for (unsigned i = 0; i < topology_count(t); i++) {
 		struct link *l = link_to(w, i);
@@ -90,12 +92,14 @@ count_nodes(struct worker *w)
 		status = &link_attachment(l)->status;
 		has_asked = has_asked || catch_up(l);
 		reachable++;
+		orders |= status->has_quorum;
 		agreeing += status->has_quorum &&
 		    (status->epoch == topology_epoch(t) ? status->digest == topology_digest(t)
 							: status->epoch > topology_epoch(t));
 	}
 	store_relaxed(&w->cluster->cluster->sidecars.reachable, reachable);
 	store_relaxed(&w->cluster->cluster->sidecars.agreeing, agreeing);
+	admin_follow(w, orders);
 }
 
 void
@@ -105,7 +109,7 @@ uplinks_tick(struct worker *w)
 
 	ASSERT(worker_is_own(w) && cw->self == CLUSTER_NOT_LISTED);
 	if (w->id == 0)
-		count_nodes(w);
+		follow_nodes(w);
 	for (unsigned i = 0; cw->proved_users != w->users && i < topology_count(cw->topology); i++)
 		if (link_to(w, i) != NULL && link_up(link_to(w, i)))
 			link_prove_users(link_to(w, i));

@@ -7,7 +7,6 @@
  */
 #include "server/resp/blocking.h"
 
-#include <poll.h>
 #include <stdlib.h>
 
 #include "proto/resp/take.h"
@@ -152,15 +151,6 @@ give_up(const struct blocked *b)
 		resp_null_array(b->conn);
 	}
 	return REPORT_DONE;
-}
-
-/* The kernel may know of the end before the driver has read up to it. */
-static bool
-has_left(const struct conn *c)
-{
-	struct pollfd socket = {.fd = c->fd, .events = POLLRDHUP};
-
-	return poll(&socket, 1, 0) > 0 && (socket.revents & (POLLRDHUP | POLLHUP | POLLERR));
 }
 
 /* ---------------------------------------------------------------- attempts */
@@ -381,7 +371,7 @@ sleep_or_try(struct blocked *b)
 	b->is_last_try = has_timed_out(b);
 	if (!load_relaxed(&c->worker->stopping) && sleeper_take_call(b->sleeper)) {
 		counter_add(c->worker, blocked_wakeups, 1);
-		return has_left(c) ? REPORT_CLOSE : with_call(b, &b->command, await_calls);
+		return conn_has_left(c) ? REPORT_CLOSE : with_call(b, &b->command, await_calls);
 	}
 	if (b->is_last_try)
 		return give_up(b);

@@ -67,6 +67,7 @@ program_context_fini(struct program_context *x)
 	if (x->worker == NULL)
 		return;
 	LIST_REMOVE(x, entry);
+	buffer_fini(&x->monitored);
 	buffer_fini(&x->names);
 	buffer_fini(&x->prefixes);
 }

@@ -4,6 +4,7 @@
 
 #include <stdlib.h>
 
+#include "server/resp/admin/monitor.h"
 #include "server/resp/impl.h"
 #include "server/resp/plan.h"
 #include "server/resp/tally.h"
@@ -340,6 +341,8 @@ issue(struct program_frame *f)
 	f->has_issued = resp_call_init(&s->call, c, &s->cmd, &s->key);
 	if (!f->has_issued || !admit(f))
 		return true;
+	if (monitor_is_on(c->worker) && f->admit != NULL)
+		monitor_note_scripted(&s->call, &f->context->monitored);
 	if (s->call.key != NULL || resp_is_program(&s->call)) {
 		f->stage = FRAME_LOCKS;
 		return true;

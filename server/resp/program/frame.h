@@ -31,6 +31,8 @@ struct program_context {
 	struct buffer names, prefixes; /* counted, beginning with the user's; slices of them */
 	struct endpoint client;        /* for the audit log */
 
+	struct buffer monitored; /* the commands of its scripts: see monitor_note_scripted */
+
 	uint64_t effort; /* progress_count when the present turn began */
 	size_t work;     /* since then, in the same unit */
 };

@@ -8,6 +8,7 @@
 
 #include "auth/users.h"
 #include "server/command/routes.h"
+#include "server/exec/watch.h"
 #include "server/resp/impl.h"
 #include "server/resp/plan.h"
 #include "server/resp/script/script.h"
@@ -175,7 +176,7 @@ convoy_free(struct conn_report *report)
 	free(v);
 }
 
-/* Muted, tracked and logged commands need the usual way from the input to their executor. */
+/* Muted, tracked, paused and logged commands need the usual way from the input to their executor. */
 void
 script_run(const struct resp_call *call)
 {
@@ -204,7 +205,8 @@ script_take_followers(struct conn *c, struct slice *input)
 	if (c->report->more != convoy_more || v->has_left || !txn_may_start(c))
 		return;
 	v->has_left = true;
-	if (room == 0 || take(c, v, next_command(v)) == 0)
+	if (room == 0 || watch_wanted_any(c->worker, WATCHED_BY_MONITOR | WATCHED_BY_PAUSE) ||
+	    take(c, v, next_command(v)) == 0)
 		return;
 	while (v->count < CONVOY_SCRIPTS && (n = take(c, v, slice_of(input->ptr, room))) > 0) {
 		slice_advance(input, n);

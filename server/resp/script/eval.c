@@ -396,6 +396,19 @@ script_order_of(const struct resp_call *call)
 	return s != NULL && load_relaxed(&s->reach) == TXN_CLOSED ? s->order : SCRIPT_ALONE;
 }
 
+bool
+script_has_no_writes(const struct resp_call *call)
+{
+	char error[SOURCE_ERROR_MAX];
+	const struct script *s =
+	    (call->cmd->op == OP_RESP_EVAL || call->cmd->op == OP_RESP_EVALSHA) &&
+		program_worker_init(call->conn->worker)
+	    ? script_of(call, error)
+	    : NULL;
+
+	return s != NULL && s->shebang.no_writes;
+}
+
 /* A node that lacks the script fetches it, and starts again with its reach. After other commands that
  * may be too late. */
 void

@@ -21,6 +21,9 @@ void script_declare(const struct resp_call *call, struct txn *t, unsigned db);
 /* SCRIPT_ALONE also if the script of CALL is unknown here, or may need undeclared keys. */
 enum script_order script_order_of(const struct resp_call *call);
 
+/* Whether the script of CALL is known here, and has the flag no-writes. */
+bool script_has_no_writes(const struct resp_call *call);
+
 /* Runs CALL, which is a client's and not in a MULTI, as the report of its connection. */
 void script_run(const struct resp_call *call);
 
