@@ -1,5 +1,6 @@
 noinst_LIBRARIES += auth/libauth.a
 auth_libauth_a_SOURCES = \
+	auth/acl.c auth/acl.h \
 	auth/audit.c auth/audit.h \
 	auth/audited_keys.c auth/audited_keys.h \
 	auth/auth_sasl.c auth/auth_sasl.h \

@@ -4,6 +4,7 @@
 #include <openssl/crypto.h>
 #include <openssl/evp.h>
 #include <openssl/rand.h>
+#include <openssl/sha.h>
 #include <stdint.h>
 #include <stdio.h>
 #include <string.h>
@@ -129,4 +130,73 @@ password_fits(struct slice password, struct slice hash)
 	ASSERT(password_is_hash(hash));
 	return parse(hash, &h) && derive(password, &h, digest) &&
 	    CRYPTO_memcmp(digest, h.digest, DIGEST) == 0;
+}
+
+/* ---------------------------------------------------------------- Redis' passwords */
+
+void
+password_sha256(struct slice password, char digest[PASSWORD_SHA256_LEN + 1])
+{
+	unsigned char bytes[SHA256_DIGEST_LENGTH];
+
+	ASSERT(SHA256((const void *)password.ptr, password.len, bytes) != NULL);
+	*write_hex(digest, bytes, sizeof(bytes)) = '\0';
+}
+
+unsigned
+password_list_count(struct slice list)
+{
+	return slice_has_prefix(list, "scrypt:") ? 0 : (unsigned)(list.len / PASSWORD_SHA256_LEN);
+}
+
+struct slice
+password_list_at(struct slice list, unsigned i)
+{
+	ASSERT(i < password_list_count(list));
+	return slice_of(list.ptr + (size_t)i * PASSWORD_SHA256_LEN, PASSWORD_SHA256_LEN);
+}
+
+/* Returns the offset of DIGEST in LIST, or that behind the last digest. */
+static size_t
+offset_of(struct slice list, const char *digest)
+{
+	unsigned i = 0;
+
+	while (i < password_list_count(list) &&
+	    CRYPTO_memcmp(password_list_at(list, i).ptr, digest, PASSWORD_SHA256_LEN) != 0)
+		i++;
+	return (size_t)i * PASSWORD_SHA256_LEN;
+}
+
+bool
+password_list_add(char list[PASSWORD_HASH_MAX], const char *digest)
+{
+	const size_t at = offset_of(slice_of_string(list), digest);
+
+	if (at + PASSWORD_SHA256_LEN >= PASSWORD_HASH_MAX)
+		return false;
+	if (at + PASSWORD_SHA256_LEN > strlen(list))
+		memcpy(list + at, digest, PASSWORD_SHA256_LEN + 1);
+	return true;
+}
+
+bool
+password_list_remove(char list[PASSWORD_HASH_MAX], const char *digest)
+{
+	const size_t len = strlen(list), at = offset_of(slice_of(list, len), digest);
+	const size_t end = at + PASSWORD_SHA256_LEN;
+
+	if (end <= len)
+		memmove(list + at, list + end, len - end + 1);
+	return end <= len;
+}
+
+bool
+password_list_fits(struct slice password, struct slice list)
+{
+	char digest[PASSWORD_SHA256_LEN + 1];
+
+	password_sha256(password, digest);
+	return offset_of(list, digest) + PASSWORD_SHA256_LEN <= list.len ||
+	    slice_is(list, PASSWORD_ANY);
 }

@@ -21,6 +21,7 @@
 /* Digests all have one length, so they can be compared in constant time. */
 struct password_entry {
 	unsigned char user[SHA256_DIGEST_LENGTH], password[SHA256_DIGEST_LENGTH];
+	char name[USER_TEXT_MAX + 1];
 };
 
 static void
@@ -67,6 +68,7 @@ parse_line(bool pwdb, struct slice line, struct password_entry *e)
 	if (user.len > USER_TEXT_MAX || password.len > USER_TEXT_MAX)
 		return "the user name or password is longer than 255 bytes";
 	entry_set(e, user, password);
+	(void)snprintf(e->name, sizeof(e->name), "%.*s", (int)user.len, user.ptr);
 	return NULL;
 }
 
@@ -183,4 +185,17 @@ password_file_check(const struct password_file *file, struct slice user, struct 
 	if (right)
 		return PASSWORD_RIGHT;
 	return exists ? PASSWORD_WRONG : PASSWORD_NO_USER;
+}
+
+void
+password_file_names(const struct password_file *file, struct buffer *names)
+{
+	for (unsigned i = 0; i < file->count; i++) {
+		unsigned first = 0;
+
+		while (strcmp(file->list[first].name, file->list[i].name) != 0)
+			first++;
+		if (first == i)
+			buffer_append_counted(names, slice_of_string(file->list[i].name));
+	}
 }

@@ -7,6 +7,7 @@
 #include <stdbool.h>
 #include <sys/types.h>
 
+#include "base/buffer.h"
 #include "base/slice.h"
 
 struct password_file {
@@ -25,5 +26,8 @@ void password_file_fini(struct password_file *file);
 /* The time taken reveals neither whether USER exists nor how much of PASSWORD is right. */
 enum password_match password_file_check(
     const struct password_file *file, struct slice user, struct slice password);
+
+/* Appends the name of each user to NAMES, counted and once. */
+void password_file_names(const struct password_file *file, struct buffer *names);
 
 #endif

@@ -9,6 +9,7 @@
 
 #include "auth/password.h"
 #include "base/assert.h"
+#include "base/glob.h"
 
 #define FILE_MAX ((size_t)1 << 20)
 
@@ -284,12 +285,18 @@ parse(struct users *users)
 	return wrong;
 }
 
+void
+users_sort(struct users *users)
+{
+	if (users->count > 0)
+		qsort(users->list, users->count, sizeof(users->list[0]), compare_users);
+}
+
 /* Sorts the users. Returns what is wrong with LINE, or NULL. */
 static const char *
 sort(struct users *users, unsigned *line)
 {
-	if (users->count > 0)
-		qsort(users->list, users->count, sizeof(users->list[0]), compare_users);
+	users_sort(users);
 	for (unsigned i = 1; i < users->count; i++) {
 		*line = users->list[i].line;
 		if (slice_equal(users->list[i - 1].name, users->list[i].name))
@@ -347,6 +354,7 @@ users_fini(struct users *users)
 	free(users->list);
 	free(users->prefixes);
 	text_file_fini(&users->file);
+	buffer_fini(&users->text);
 	*users = (struct users){0};
 }
 
@@ -380,7 +388,7 @@ users_anybody(const struct users *users)
 struct user *
 user_copy(const struct user *user)
 {
-	size_t size = sizeof(*user) + user->name.len;
+	size_t size = sizeof(*user) + user->name.len + user->rules.len;
 	struct slice *prefixes;
 	struct user *copy;
 	char *p;
@@ -394,8 +402,12 @@ user_copy(const struct user *user)
 	*copy = (struct user){.name = {p, user->name.len},
 	    .groups = user->groups,
 	    .prefix_count = user->prefix_count,
-	    .prefixes = prefixes};
+	    .prefixes = prefixes,
+	    .rules = {p + user->name.len, user->rules.len},
+	    .shared = user->shared};
 	p = mempcpy(p, user->name.ptr, user->name.len);
+	bytes_copy(p, user->rules.ptr, user->rules.len);
+	p += user->rules.len;
 	for (unsigned i = 0; i < user->prefix_count; i++) {
 		prefixes[i] = slice_of(p, user->prefixes[i].len);
 		p = mempcpy(p, user->prefixes[i].ptr, prefixes[i].len);
@@ -413,5 +425,21 @@ user_has_key(const struct user *user, struct slice key)
 		if (key.len >= prefix.len && memcmp(key.ptr, prefix.ptr, prefix.len) == 0)
 			return true;
 	}
-	return user->prefix_count == 0;
+	return user->prefix_count == 0 && !slice_has_prefix(user->rules, USER_NO_KEYS);
+}
+
+/* As in Redis, a client's pattern must be the very pattern of a rule. */
+bool
+user_has_channel(const struct user *user, struct slice name, bool is_pattern)
+{
+	ASSERT(user->rules.len > 0);
+	for (struct slice rules = user->rules; rules.len > 0;) {
+		struct slice rule = slice_take_until(&rules, ' ');
+
+		if (slice_take_prefix(&rule, "&") &&
+		    (slice_is(rule, "*") ||
+			(is_pattern ? slice_equal(rule, name) : glob_match(rule, name))))
+			return true;
+	}
+	return false;
 }

@@ -16,6 +16,7 @@
 
 #include <stdbool.h>
 
+#include "base/buffer.h"
 #include "base/slice.h"
 #include "base/text_file.h"
 
@@ -37,12 +38,22 @@ enum user_group {
 /* The word no-bcast among the groups takes CLIENT TRACKING with BCAST away from `read`. */
 #define USER_NO_BCAST (1u << USER_GROUPS)
 
+/* Only in user.shared: statistics, which need no permission otherwise. */
+#define USER_INFO (USER_NO_BCAST << 1)
+
 /* A longer name or password, in bytes, is none. */
 #define USER_TEXT_MAX 255u
 
 /* The name of clients that have not logged in. */
 #define USER_ANYBODY "*"
 
+/* The user of Redis' AUTH without a name. */
+#define USER_DEFAULT "default"
+
+/* The first word of user.rules if the user may use no key at all. */
+#define USER_NO_KEYS "resetkeys"
+
+#define USER_ACL_MAX    4096u /* users with Redis' rules */
 #define USERS_ERROR_MAX 512u
 
 struct user {
@@ -52,14 +63,23 @@ struct user {
 	unsigned line;     /* of the file */
 	unsigned prefix_count;
 	const struct slice *prefixes; /* NULL: all keys */
+
+	/* Of a user with Redis' ACL rules (acl.h), unless it may do everything. RULES has the
+	 * channels and then the commands, as in "resetchannels &news:* +@all -keys". GROUPS then has
+	 * what any of those commands needs, and only SHARED applies in the other protocols. */
+	struct slice rules;
+	unsigned shared;
+	bool is_disabled; /* it cannot log in, and has no GROUPS */
 };
 
 struct users {
 	struct user *list; /* in the order of their names */
 	unsigned count;
 	unsigned odd_line; /* the first line with a prefix that looks like a pattern; 0 = none */
-	/* for users.c alone */
+	bool is_acl; /* made by acl.h: hashes are quick to check, and certificates name no user */
+	/* for users.c and acl.c alone */
 	struct text_file file; /* which the slices point into */
+	struct buffer text;    /* the same, with IS_ACL */
 	struct slice *prefixes;
 };
 
@@ -67,6 +87,9 @@ struct users {
  * nothing is left. */
 bool users_init(struct users *users, const char *path, char error[USERS_ERROR_MAX]);
 void users_fini(struct users *users);
+
+/* Puts the list in the order that users_find needs. */
+void users_sort(struct users *users);
 
 /* Return the user NAME, and the line for those who have not logged in; NULL where there is none. */
 const struct user *users_find(const struct users *users, struct slice name);
@@ -85,6 +108,14 @@ user_has(const struct user *user, unsigned groups)
 	return (user->groups & groups) == groups;
 }
 
+/* The same for clients that do not speak Redis' protocol. GROUPS may include USER_INFO. */
+static inline bool
+user_shares(const struct user *user, unsigned groups)
+{
+	return user->rules.len > 0 ? (user->shared & groups) == groups
+				   : user_has(user, groups & ~USER_INFO);
+}
+
 /* Returns the name of the first of GROUPS, which is one at least. */
 const char *user_group_name(unsigned groups);
 
@@ -97,11 +128,14 @@ struct user *user_copy(const struct user *user);
 /* Whether USER may touch KEY at all. */
 bool user_has_key(const struct user *user, struct slice key);
 
+/* Whether the rules of USER, which has some, permit the channel or, with IS_PATTERN, the pattern NAME. */
+bool user_has_channel(const struct user *user, struct slice name, bool is_pattern);
+
 /* Whether USER may read and write all keys. */
 static inline bool
 user_is_free(const struct user *user)
 {
-	return user_has(user, USER_READ | USER_WRITE) && user->prefix_count == 0;
+	return user_shares(user, USER_READ | USER_WRITE) && user->prefix_count == 0;
 }
 
 #endif

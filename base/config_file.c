@@ -27,9 +27,9 @@ struct open_file {
 
 struct reader {
 	struct open_file stack[CONFIG_DEPTH_MAX];
-	unsigned depth, files, options;
+	unsigned depth, files;
 	size_t bytes;
-	config_visitor *visit;
+	config_text_visitor *visit;
 	void *context;
 	char problem[CONFIG_PROBLEM_MAX];
 };
@@ -178,21 +178,6 @@ list_includes(struct reader *r, struct open_file *f, const char *path)
 	return config_file_unreadable(path, stat(path, &info) != 0 ? errno : ENOENT, r->problem);
 }
 
-static bool
-begin_include(struct reader *r, struct open_file *f, const char *value)
-{
-	char *path;
-	bool good;
-
-	if (value == NULL || value[0] == '\0')
-		return refuse(r->problem, "include requires a file name");
-	forget_includes(f);
-	path = config_file_resolve(f->path, value);
-	good = path != NULL ? list_includes(r, f, path) : refuse(r->problem, "out of memory");
-	free(path);
-	return good;
-}
-
 /* ---------------------------------------------------------------- lines */
 
 /* A lone CR ends a line even in a file that also has LFs. Otherwise a comment could swallow the
@@ -209,27 +194,9 @@ next_line(struct open_file *f, struct slice *line)
 }
 
 static bool
-take_text(struct reader *r, struct open_file *f, char *text)
-{
-	struct config_line line;
-	const char *problem = config_line_parse(&line, text);
-
-	if (problem != NULL)
-		return refuse(r->problem, "%s", problem);
-	if (line.name == NULL && line.argc == 0)
-		return true;
-	if (++r->options > CONFIG_OPTIONS_MAX)
-		return refuse(
-		    r->problem, "the configuration has more than %u options", CONFIG_OPTIONS_MAX);
-	if (line.name != NULL && closest_same_name(line.name, "include"))
-		return begin_include(r, f, line.value);
-	return r->visit(r->context, &line, place_of(f), r->problem);
-}
-
-static bool
 take_line(struct reader *r, struct open_file *f, struct slice line)
 {
-	char *text;
+	char *text, *include = NULL;
 	bool good;
 
 	if (memchr(line.ptr, '\0', line.len) != NULL)
@@ -238,7 +205,12 @@ take_line(struct reader *r, struct open_file *f, struct slice line)
 	text = strndup(line.ptr, line.len);
 	if (text == NULL)
 		return refuse(r->problem, "out of memory");
-	good = take_text(r, f, text);
+	good = r->visit(r->context, text, place_of(f), &include, r->problem);
+	if (good && include != NULL) {
+		forget_includes(f);
+		good = list_includes(r, f, include);
+	}
+	free(include);
 	explicit_bzero(text, line.len);
 	free(text);
 	return good;
@@ -262,7 +234,7 @@ step(struct reader *r)
 }
 
 bool
-config_file_read(const char *path, config_visitor *visit, void *context, char *error)
+config_file_read_text(const char *path, config_text_visitor *visit, void *context, char *error)
 {
 	struct reader r = {.visit = visit, .context = context};
 	bool good = push(&r, path);
@@ -280,4 +252,42 @@ config_file_read(const char *path, config_visitor *visit, void *context, char *e
 	while (r.depth > 0)
 		pop(&r);
 	return good;
+}
+
+/* ---------------------------------------------------------------- the syntax of config_line.h */
+
+struct option_reader {
+	config_visitor *visit;
+	void *context;
+	unsigned options;
+};
+
+static bool
+take_option(void *context, char *text, struct config_place place, char **include, char *problem)
+{
+	struct option_reader *r = context;
+	struct config_line line;
+	const char *wrong = config_line_parse(&line, text);
+
+	if (wrong != NULL)
+		return refuse(problem, "%s", wrong);
+	if (line.name == NULL && line.argc == 0)
+		return true;
+	if (++r->options > CONFIG_OPTIONS_MAX)
+		return refuse(
+		    problem, "the configuration has more than %u options", CONFIG_OPTIONS_MAX);
+	if (line.name == NULL || !closest_same_name(line.name, "include"))
+		return r->visit(r->context, &line, place, problem);
+	if (line.value == NULL || line.value[0] == '\0')
+		return refuse(problem, "include requires a file name");
+	*include = config_file_resolve(place.path, line.value);
+	return *include != NULL || refuse(problem, "out of memory");
+}
+
+bool
+config_file_read(const char *path, config_visitor *visit, void *context, char *error)
+{
+	struct option_reader r = {visit, context, 0};
+
+	return config_file_read_text(path, take_option, &r, error);
 }

@@ -35,6 +35,13 @@ typedef bool config_visitor(
  * "FILE:LINE: reason" in ERROR. PATH itself may be a pipe; included files must be regular. */
 bool config_file_read(const char *path, config_visitor *visit, void *context, char *error);
 
+/* The same for another syntax: VISIT gets each line that is not blank as TEXT. To include files, it
+ * sets *INCLUDE to a path from malloc, which the reader frees. */
+typedef bool config_text_visitor(
+    void *context, char *text, struct config_place place, char **include, char *problem);
+bool config_file_read_text(
+    const char *path, config_text_visitor *visit, void *context, char *error);
+
 /* Returns PATH, which the configuration file FILE mentions, with FILE's directory in front if PATH
  * is relative. The caller frees the result. NULL if memory is out. */
 char *config_file_resolve(const char *file, const char *path);

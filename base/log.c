@@ -32,7 +32,7 @@ static const struct {
 };
 
 static const char *log_ident = "ringcache";
-static bool log_to_syslog, log_as_json;
+static bool log_to_syslog, log_as_json, log_with_time;
 static _Atomic enum log_level log_level_now = LOG_LEVEL_WARN;
 
 /* Atomic: the lines dropped by this process and by those that it forks after log_init, and the
@@ -67,6 +67,12 @@ void
 log_set_json(bool json)
 {
 	log_as_json = json;
+}
+
+void
+log_show_time(void)
+{
+	log_with_time = true;
 }
 
 void
@@ -115,6 +121,21 @@ line_build(char *line, size_t *head, enum log_level level, const char *fmt, va_l
 	return line_finish(line, len);
 }
 
+#define TIME_MAX 64
+
+static const char *
+time_build(char text[TIME_MAX])
+{
+	struct timespec now;
+	struct tm utc;
+	size_t len;
+
+	(void)clock_gettime(CLOCK_REALTIME, &now);
+	len = strftime(text, TIME_MAX / 2, "%Y-%m-%dT%H:%M:%S", gmtime_r(&now.tv_sec, &utc));
+	(void)snprintf(text + len, TIME_MAX / 2, ".%03ldZ", now.tv_nsec / 1000000);
+	return text;
+}
+
 /* ---------------------------------------------------------------- JSON */
 
 /* The most bytes of a line as JSON. */
@@ -124,14 +145,10 @@ line_build(char *line, size_t *head, enum log_level level, const char *fmt, va_l
 static size_t
 json_build(char *line, enum log_level level, const char *text, size_t n)
 {
-	char when[32], *p = line;
-	struct timespec now;
-	struct tm utc;
+	char when[TIME_MAX], *p = line;
 
-	(void)clock_gettime(CLOCK_REALTIME, &now);
-	(void)strftime(when, sizeof(when), "%Y-%m-%dT%H:%M:%S", gmtime_r(&now.tv_sec, &utc));
-	p += snprintf(line, JSON_MAX, "{\"time\":\"%s.%03ldZ\",\"level\":\"%s\",\"message\":\"",
-	    when, now.tv_nsec / 1000000, levels[level].name);
+	p += snprintf(line, JSON_MAX, "{\"time\":\"%s\",\"level\":\"%s\",\"message\":\"",
+	    time_build(when), levels[level].name);
 	p = json_text(p, slice_of(text, n));
 	memcpy(p, "\"}\n", 3);
 	return (size_t)(p + 3 - line);
@@ -152,8 +169,11 @@ record_build(char *out, enum log_level level, const char *fmt, va_list ap)
 	}
 	if (log_as_json)
 		return json_build(out, level, line + head, len - head - 1);
-	memcpy(out, line, len);
-	return len;
+	head = log_with_time ? strlen(time_build(out)) : 0;
+	if (head > 0)
+		out[head++] = ' ';
+	memcpy(out + head, line, len);
+	return head + len;
 }
 
 static size_t __attribute__((format(printf, 3, 4)))

@@ -28,6 +28,9 @@ void log_init(const char *ident, enum log_level level, bool to_syslog);
 /* Has lines on stderr be JSON objects with "time" (UTC), "level" and "message" from now on. The caller is the only thread. */
 void log_set_json(bool json);
 
+/* Has lines of text on stderr begin with the time (UTC) from now on. The caller is the only thread. */
+void log_show_time(void);
+
 /* From now on a thread writes the lines, so that no caller ever waits for the log. Lines that the
  * log cannot take are dropped, and reported when it works again. Call it after log_init, and again
  * in a forked child. False if the thread cannot start. */

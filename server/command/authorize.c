@@ -155,7 +155,10 @@ authorize_any(struct conn *c, const struct command *cmd, struct reply_to to)
 		conn_close(c, CONN_ERROR);
 		return false;
 	}
-	if (verdict.kind != AUTH_PERMITTED) {
+	if (verdict.kind != AUTH_PERMITTED ||
+	    (user != NULL &&
+		!user_shares(
+		    user, command_groups(cmd) | (info->flags & CMD_STATS ? USER_INFO : 0)))) {
 		refuse(c, to, verdict.key);
 		return false;
 	}

@@ -122,6 +122,8 @@ parse_prefixes(struct slice *text, struct address *out, char *error)
 		} else if (take_prefix(text, "tag", &inside)) {
 			if (!parse_tag(inside, out, error))
 				return false;
+		} else if (slice_take_prefix(text, "optional:")) {
+			out->is_optional = true;
 		} else if (!take_tls(text, out)) {
 			return true;
 		}

@@ -14,12 +14,13 @@
 
 /* An address as it was written:
  *
- *	{notls: | btls: | mtls: | proto[ascii|binary|memcached|resp|negotiating]: | tag[up to 8 bytes]:} host [:port]
+ *	{optional: | notls: | btls: | mtls: | proto[ascii|binary|memcached|resp|negotiating]: | tag[up to 8 bytes]:} host [:port]
  *
  * where host is a name, an IPv4 address, [IPv6 address] or *. An IPv6 address without a port needs no brackets; one that
  * is link-local bears its interface: fe80::1%eth0. */
 struct address {
 	char host[ADDRESS_HOST_MAX]; /* empty = all interfaces */
+	bool is_optional;            /* it is skipped if this machine lacks it */
 	bool port_given;
 	int32_t port; /* 0 = the system chooses */
 	bool protocol_given;

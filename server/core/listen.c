@@ -247,7 +247,7 @@ log_refusal(const struct address *address, int port, int error)
 }
 
 /* Opens a socket for each address that ADDRESS stands for. Those that this machine lacks do not matter where it has
- * another one. Zero; EAFNOSUPPORT, with a warning, where the system lacks their family; any other errno after it has
+ * another one. Zero; EAFNOSUPPORT, with a warning, where the system lacks their family or an optional address; any other errno after it has
  * logged the reason. */
 static int
 open_address(struct listen *l, const struct address *address, FILE *port_file)
@@ -273,6 +273,11 @@ open_address(struct listen *l, const struct address *address, FILE *port_file)
 	freeaddrinfo(list);
 	if (error == 0 || (any && is_absent(error)))
 		return 0;
+	if (address->is_optional && is_absent(error)) {
+		log_notice(
+		    "not listening on TCP port %d of %s: %s", port, address->host, strerror(error));
+		return EAFNOSUPPORT;
+	}
 	if (error == EAFNOSUPPORT)
 		log_warn("not listening on TCP port %d of %s: this system has no IPv6", port,
 		    address->host);
@@ -466,7 +471,7 @@ listen_new(struct listen **out, const struct settings *s)
 
 	if (result != 0)
 		return result;
-	if (s->unix_socket != NULL)
+	if (!listen_has_tcp(s))
 		good = open_unix(*out);
 	else if (s->port != 0)
 		good = s->check_config ? open_list(*out, NULL) : open_network(*out);
@@ -474,6 +479,13 @@ listen_new(struct listen **out, const struct settings *s)
 		return 0;
 	listen_free(out);
 	return EX_OSERR;
+}
+
+int
+listen_add_unix(struct listen *l)
+{
+	ASSERT(l->settings->unix_socket != NULL && l->settings->keep_tcp);
+	return open_unix(l) ? 0 : EX_OSERR;
 }
 
 int

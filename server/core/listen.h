@@ -31,7 +31,17 @@ struct listen;
  * With --check-config, TCP addresses are only parsed, and their listeners have the descriptor -1. */
 int listen_new(struct listen **out, const struct settings *s);
 
-/* The same for ADDRESSES alone, which are written as for -l and outlive it; PORT is that of addresses without one. */
+/* Whether listen_new opens TCP sockets, and not the Unix socket. */
+static inline bool
+listen_has_tcp(const struct settings *s)
+{
+	return s->unix_socket == NULL || s->keep_tcp;
+}
+
+/* With --keep-tcp, opens the Unix socket too. The result is as above. The listeners may move. */
+int listen_add_unix(struct listen *listen);
+
+/* Like listen_new, for ADDRESSES alone, which are written as for -l and outlive it; PORT is that of addresses without one. */
 int listen_new_at(
     struct listen **out, const struct settings *s, const char *addresses, int32_t port);
 

@@ -110,6 +110,36 @@ load_users(struct logins *l, char error[USERS_ERROR_MAX])
 	return true;
 }
 
+static bool
+take_over(struct logins *l, struct users *users)
+{
+	struct user_list *list = calloc(1, sizeof(*list));
+
+	if (list == NULL) {
+		log_error("cannot load the users of %s: out of memory", l->path);
+		return false;
+	}
+	list->users = *users;
+	*users = (struct users){0};
+	publish(l, list);
+	return true;
+}
+
+void
+logins_replace(struct logins *l, struct users *users)
+{
+	if (l->is_given && users->count > 0 && take_over(l, users))
+		log_notice("reloaded the users from %s", l->path);
+}
+
+void
+logins_names(struct logins *l, struct buffer *names)
+{
+	lock_take(&l->lock);
+	password_file_names(&l->passwords, names);
+	lock_release(&l->lock);
+}
+
 /* ---------------------------------------------------------------- loading */
 
 static bool
@@ -138,6 +168,8 @@ load(struct logins *l, bool starting)
 
 	lock_assert_held(&l->reload_lock);
 	file_watch_reset(&l->file, l->path);
+	if (l->is_given)
+		return true;
 	if (l->source == LOGINS_LIBSASL)
 		return starting && auth_sasl_init();
 	if (l->source != LOGINS_USERS)
@@ -214,6 +246,11 @@ logins_recall(struct logins *l, const struct user_list *list, struct slice name,
 	enum login_answer answer;
 	struct slice hash;
 
+	if (list->users.is_acl) {
+		*user = users_find(&list->users, name);
+		hash = *user != NULL && !(*user)->is_disabled ? (*user)->hash : SLICE_LITERAL("");
+		return password_list_fits(password, hash) ? LOGIN_RIGHT : LOGIN_WRONG;
+	}
 	if (name.len > USER_TEXT_MAX || password.len > USER_TEXT_MAX)
 		return LOGIN_WRONG;
 	*user = find(l, list, name, &hash);
@@ -473,8 +510,9 @@ logins_add_counters(const struct logins *l, struct counters *sum)
 
 /* ---------------------------------------------------------------- their life */
 
-bool
-logins_new(struct logins **out, enum login_source source, const char *path)
+/* GIVEN is NULL if the users are in the file PATH. */
+static bool
+make(struct logins **out, enum login_source source, const char *path, struct users *given)
 {
 	struct logins *l = calloc(1, sizeof(*l));
 	bool good;
@@ -486,6 +524,7 @@ logins_new(struct logins **out, enum login_source source, const char *path)
 	}
 	l->source = source;
 	l->path = path;
+	l->is_given = given != NULL;
 	lock_init(&l->reload_lock, LOCK_AUTH_RELOAD);
 	lock_init(&l->lock, LOCK_AUTH);
 	TAILQ_INIT(&l->queue);
@@ -493,11 +532,24 @@ logins_new(struct logins **out, enum login_source source, const char *path)
 	ASSERT(sem_init(&l->wanted, 0, 0) == 0);
 	*out = l;
 	lock_take(&l->reload_lock);
-	good = load(l, true);
+	good = given != NULL ? take_over(l, given) : load(l, true);
 	lock_release(&l->reload_lock);
 	if (!good)
 		logins_free(out);
 	return good;
+}
+
+bool
+logins_new(struct logins **out, enum login_source source, const char *path)
+{
+	return make(out, source, path, NULL);
+}
+
+bool
+logins_new_with(struct logins **out, struct users *users, const char *path)
+{
+	ASSERT(users->is_acl && users->count > 0);
+	return make(out, LOGINS_USERS, path, users);
 }
 
 void

@@ -47,6 +47,10 @@ enum login_source {
 
 /* PATH is the file of SOURCE, and outlives *OUT. On failure, logs why and returns false. */
 bool logins_new(struct logins **out, enum login_source source, const char *path);
+
+/* The same for USERS that no file of their own has (auth/acl.h). Takes them over, and leaves USERS
+ * empty. PATH is for the log. */
+bool logins_new_with(struct logins **out, struct users *users, const char *path);
 void logins_free(struct logins **logins);
 
 /* Starts the thread of --users, when SERVER has workers. Zero or an errno. It ends before they do. */
@@ -57,6 +61,13 @@ void logins_stop(struct logins *logins);
 
 /* Reads the file again. Where it is wrong that is logged, and the old list holds. */
 void logins_reload(struct logins *logins);
+
+/* Puts USERS in the place of those of logins_new_with, and leaves USERS empty. Other logins, and an
+ * empty USERS, change nothing. */
+void logins_replace(struct logins *logins, struct users *users);
+
+/* Appends the names in the file of -Y or -S to NAMES, counted. */
+void logins_names(struct logins *logins, struct buffer *names);
 
 /* For a call each second, by one thread. Does the same where the file has changed, and was left alone for a second since. Gives up logins that
  * have waited for a second or two and whose clients have hung up. */

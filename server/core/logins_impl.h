@@ -44,6 +44,7 @@ TAILQ_HEAD(login_queue, login);
 struct logins {
 	enum login_source source;
 	const char *path;
+	bool is_given; /* see logins_new_with */
 	pthread_t thread;
 	sem_t wanted;                    /* counts what was queued, and the wish to end */
 	bool stopping;                   /* atomic */

@@ -249,7 +249,7 @@ take_user(struct conn *c, const struct tls_session *t)
 {
 	char text[USER_TEXT_MAX];
 
-	if (c->worker->users != NULL)
+	if (c->worker->users != NULL && !c->worker->users->users.is_acl)
 		(void)conn_set_user(c, tls_client_name(t->ssl, text, sizeof(text)));
 }
 

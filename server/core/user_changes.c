@@ -28,11 +28,17 @@ static const char *
 describe_rights(const struct user *user, char text[RIGHTS_MAX])
 {
 	text[0] = '\0';
-	for (unsigned bit = 1; bit <= USER_NO_BCAST; bit <<= 1)
+	if (user->is_disabled)
+		return "none (off)";
+	if (user->rules.len > 0)
+		append(text, "", user->rules);
+	for (unsigned bit = 1; bit <= USER_NO_BCAST && user->rules.len == 0; bit <<= 1)
 		if (user_has(user, bit))
 			append(text, ",", slice_of_string(user_group_name(bit)));
-	append(
-	    text, " ", user->prefix_count > 0 ? SLICE_LITERAL("on") : SLICE_LITERAL("on all keys"));
+	if (user_has_key(user, SLICE_LITERAL("")))
+		append(text, " ", SLICE_LITERAL("on all keys"));
+	else if (user->prefix_count > 0)
+		append(text, " ", SLICE_LITERAL("on"));
 	for (unsigned i = 0; i < user->prefix_count; i++)
 		append(text, " ", user->prefixes[i]);
 	return text;
@@ -41,7 +47,8 @@ describe_rights(const struct user *user, char text[RIGHTS_MAX])
 static bool
 have_same_rights(const struct user *a, const struct user *b)
 {
-	if (a->groups != b->groups || a->prefix_count != b->prefix_count)
+	if (a->groups != b->groups || a->prefix_count != b->prefix_count ||
+	    !slice_equal(a->rules, b->rules))
 		return false;
 	for (unsigned i = 0; i < a->prefix_count; i++)
 		if (!slice_equal(a->prefixes[i], b->prefixes[i]))

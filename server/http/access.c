@@ -85,7 +85,7 @@ certificate_user(const struct users *users, struct evhttp_request *request)
 	const struct slice name =
 	    ssl != NULL ? tls_client_name(ssl, text, sizeof(text)) : slice_of("", 0);
 
-	return name.len > 0 ? users_find(users, name) : NULL;
+	return name.len > 0 && !users->is_acl ? users_find(users, name) : NULL;
 }
 
 /* Returns the groups that a user needs for REQUEST. */
@@ -293,11 +293,13 @@ user_may(struct http_site *site, struct evhttp_request *request, const struct us
 		return false;
 	}
 	needs = groups_of(request, access, rest);
-	if (!is_permitted(
+	if (!user_shares(user, needs != 0 ? needs : USER_INFO) ||
+	    !is_permitted(
 		user, needs, access == ACCESS_ITEM || access == ACCESS_PREFIX ? rest : NULL)) {
 		if (access != ACCESS_ITEM || !note_item(site, request, user->name, rest, true))
 			note(site, request, user->name, true);
-		refuse_user(site, request, user, needs & ~user->groups);
+		refuse_user(site, request, user,
+		    needs & ~(user->rules.len > 0 ? user->shared : user->groups));
 		return false;
 	}
 	refusal =
@@ -416,7 +418,7 @@ trusts_local_clients(const struct http_site *site)
 		return site->tokens == NULL && !site->server->auth_required;
 	list = logins_take(site->server->logins);
 	anybody = users_anybody(&list->users);
-	trusts = anybody != NULL && (anybody->groups & USER_ADMINISTER) != 0;
+	trusts = anybody != NULL && user_shares(anybody, USER_ADMINISTER);
 	logins_release(site->server->logins, &list);
 	return trusts;
 }
@@ -455,7 +457,7 @@ listing_by(struct http_site *site, struct evhttp_request *request, const struct 
 			note_failed_login(site, request, authorization(request));
 		user = users_anybody(&list->users);
 	}
-	return user != NULL && user_has(user, USER_DUMP) ? KEYS_SHOWN : KEYS_HIDDEN;
+	return user != NULL && user_shares(user, USER_DUMP) ? KEYS_SHOWN : KEYS_HIDDEN;
 }
 
 enum key_listing

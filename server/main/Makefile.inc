@@ -10,9 +10,15 @@ server_main_libmain_a_SOURCES = \
 	server/main/maintenance.c server/main/maintenance.h \
 	server/main/named_option.c server/main/named_option.h \
 	server/main/options.c server/main/options.h \
+	server/main/redis_conf/impl.h \
+	server/main/redis_conf/read.c \
+	server/main/redis_conf/redis_conf.h \
+	server/main/redis_conf/syntax.c server/main/redis_conf/syntax.h \
+	server/main/redis_conf/tbl/directives.h \
+	server/main/redis_conf/translate.c \
 	server/main/sources.c server/main/sources.h \
 	server/main/value.c server/main/value.h
-EXTRA_DIST += server/main/README.md
+EXTRA_DIST += server/main/README.md server/main/redis_conf/README.md
 
 bin_PROGRAMS += ringcached
 ringcached_SOURCES = \
@@ -21,6 +27,7 @@ ringcached_SOURCES = \
 	server/main/process_check.c \
 	server/main/process_journal.c \
 	server/main/process_limits.c \
+	server/main/process_log.c \
 	server/main/process_pools.c \
 	server/main/process_reload.c \
 	server/main/process_store.c \

@@ -124,13 +124,67 @@ anchor_data_dir(const struct configuration *c, struct settings *s, char *error)
 	return true;
 }
 
+static bool
+add_redis_conf(struct configuration *c, struct sources *sources, const char *path, char *error)
+{
+	struct redis_conf conf;
+	const bool good = redis_conf_init(&conf, path, c->directory, sources->notes, error) &&
+	    sources_add_redis_conf(sources, &conf, error);
+
+	if (good && sources->source[SETTING_users] == SOURCE_REDIS_CONF) {
+		c->users = conf.users;
+		conf.users = (struct users){0};
+	}
+	c->redis_data = conf.data_file;
+	conf.data_file = NULL;
+	redis_conf_fini(&conf);
+	return good;
+}
+
+static void
+forget_redis_conf(struct configuration *c)
+{
+	users_fini(&c->users);
+	free(c->redis_data);
+	c->redis_data = NULL;
+}
+
+/* Makes *PATH absolute, because -d changes the working directory before it is used again. */
+static bool
+anchor(const struct configuration *c, char **path, char *error)
+{
+	char *absolute;
+
+	if (*path == NULL || **path == '\0')
+		return true;
+	if (c->directory == NULL || (absolute = config_file_resolve(c->directory, *path)) == NULL)
+		return fail(
+		    error, "cannot resolve %.300s: the working directory is unknown", *path);
+	free(*path);
+	*path = absolute;
+	return true;
+}
+
+static bool
+read_redis_conf(struct configuration *c, struct sources *sources, char *error)
+{
+	char **path = &sources->merged.redis_conf;
+
+	forget_redis_conf(c);
+	if (*path != NULL && **path == '\0')
+		return fail(error, "--redis-conf requires a file");
+	return *path == NULL ||
+	    (anchor(c, path, error) && add_redis_conf(c, sources, *path, error));
+}
+
 /* Returns zero or the exit status. */
 static int
-read_sources(const struct configuration *c, struct sources *sources, char *error)
+read_sources(struct configuration *c, struct sources *sources, char *error)
 {
 	if ((c->path != NULL && !sources_add_file(sources, c->path, error)) ||
 	    !sources_add_environment(sources, environ, error) ||
 	    !sources_add_command_line(sources, &c->command_line, error) ||
+	    !read_redis_conf(c, sources, error) || !anchor(c, &sources->merged.log_file, error) ||
 	    !anchor_data_dir(c, &sources->merged, error) || !sources_check_files(sources, error))
 		return EX_CONFIG;
 	if (!sources_check_conflicts(sources, error))
@@ -236,19 +290,27 @@ configuration_fini(struct configuration *c)
 	settings_fini(&c->applied);
 	for (unsigned id = 0; id < SETTING_COUNT; id++)
 		free(c->origin[id]);
+	forget_redis_conf(c);
 	free(c->path);
 	free(c->directory);
 	free(c->notes);
 }
 
 /* A pipe could block the thread that accepts connections. */
-bool
-configuration_reload(struct configuration *c, struct settings *s, char *error)
+static bool
+can_reread(const char *path, char *error)
 {
 	struct stat info;
 
-	if (c->path != NULL && stat(c->path, &info) == 0 && !S_ISREG(info.st_mode))
-		return fail(error, "%.400s is not a regular file", c->path);
+	return path == NULL || stat(path, &info) != 0 || S_ISREG(info.st_mode) ||
+	    fail(error, "%.400s is not a regular file", path);
+}
+
+bool
+configuration_reload(struct configuration *c, struct settings *s, char *error)
+{
+	if (!can_reread(c->path, error) || !can_reread(c->applied.redis_conf, error))
+		return false;
 	if (load(c, s, error) == 0)
 		return true;
 	make_printable(error);

@@ -3,6 +3,7 @@
 #ifndef SERVER_MAIN_CONFIGURATION_H
 #define SERVER_MAIN_CONFIGURATION_H
 
+#include "auth/users.h"
 #include "base/config_file.h"
 #include "server/settings/settings.h"
 
@@ -16,6 +17,10 @@ struct configuration {
 	char *path;      /* of the file, absolute; NULL if there is none */
 	char *directory; /* the working directory at the start, with a final slash; may be NULL */
 	char *notes;     /* lines for the log, from the last load */
+
+	/* From the last load of --redis-conf. */
+	struct users users;          /* if they are in force, until the logins take them over */
+	char *redis_data;            /* an RDB or AOF file, or NULL */
 	char *origin[SETTING_COUNT]; /* where the last load found each option, or NULL */
 };
 

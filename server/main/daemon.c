@@ -276,10 +276,10 @@ daemon_ready(const struct settings *s, int ready_fd)
 	ASSERT(s->daemonize && ready_fd > STDERR_FILENO);
 	if (null >= 0) {
 		(void)dup2(null, STDIN_FILENO);
-		if (s->verbosity == 0) {
+		if (s->verbosity == 0 || daemon_has_log_file(s))
 			(void)dup2(null, STDOUT_FILENO);
+		if (s->verbosity == 0 && !daemon_has_log_file(s))
 			(void)dup2(null, STDERR_FILENO);
-		}
 		if (null > STDERR_FILENO)
 			(void)close(null);
 	}

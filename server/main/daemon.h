@@ -66,4 +66,11 @@ enum daemon_event daemon_next_event(int signal_fd);
 bool daemon_write_pid(const char *path);
 void daemon_remove_pid(const char *path);
 
+/* An empty --log-file means standard error. */
+static inline bool
+daemon_has_log_file(const struct settings *s)
+{
+	return s->log_file != NULL && s->log_file[0] != '\0';
+}
+
 #endif

@@ -76,7 +76,7 @@ release_signals(struct process *p)
 static int
 listen_privileged(struct process *p)
 {
-	return p->settings.unix_socket == NULL ? listen_new(&p->listen, &p->settings) : 0;
+	return listen_has_tcp(&p->settings) ? listen_new(&p->listen, &p->settings) : 0;
 }
 
 /* Before the client ports: a supervisor takes their port file as the sign that all ports are open. */
@@ -102,7 +102,10 @@ open_auth(struct process *p)
 	const char *pwdb = getenv("MEMCACHED_SASL_PWDB");
 	bool good = true;
 
-	if (p->settings.users != NULL && !logins_new(&p->logins, LOGINS_USERS, p->settings.users))
+	if (p->configuration.users.count > 0)
+		good = logins_new_with(&p->logins, &p->configuration.users, p->settings.users);
+	else if (p->settings.users != NULL &&
+	    !logins_new(&p->logins, LOGINS_USERS, p->settings.users))
 		return EX_CONFIG;
 	if (p->settings.auth_file != NULL)
 		good = logins_new(&p->logins, LOGINS_AUTH_FILE, p->settings.auth_file);
@@ -166,7 +169,8 @@ drop_privileges(struct process *p)
 static bool
 logs_to_syslog(const struct process *p)
 {
-	return p->settings.daemonize && p->settings.verbosity == 0;
+	return p->settings.daemonize && p->settings.verbosity == 0 &&
+	    !daemon_has_log_file(&p->settings);
 }
 
 static int
@@ -200,7 +204,10 @@ start_keeper(struct process *p)
 static int
 listen_unprivileged(struct process *p)
 {
-	return p->settings.unix_socket != NULL ? listen_new(&p->listen, &p->settings) : 0;
+	if (p->settings.unix_socket == NULL)
+		return 0;
+	return p->listen != NULL ? listen_add_unix(p->listen)
+				 : listen_new(&p->listen, &p->settings);
 }
 
 static void
@@ -535,6 +542,7 @@ leave_cluster(struct process *p, const struct accept_sink *sink)
 static void
 reload(struct process *p)
 {
+	(void)open_log_file(p);
 	if (!reload_settings(p))
 		return;
 	if (p->logins != NULL)
@@ -582,6 +590,7 @@ static const struct step {
     {raise_limits, NULL},
     {check_user, NULL},
     {check_warm, NULL},
+    {check_redis_data, NULL},
     {detach, NULL},
     {catch_signals, release_signals},
     {listen_http, listen_http_end},
@@ -592,6 +601,7 @@ static const struct step {
     {drop_privileges, NULL},
     {open_journal, close_journal},
     {vet_cluster, NULL},
+    {start_log_file, NULL},
     {start_keeper, NULL},
     {listen_unprivileged, listen_end},
     {open_store, close_store},
@@ -626,6 +636,7 @@ static const struct step check_steps[] = {
     {check_cluster, NULL},
     {check_warm, NULL},
     {check_directories, NULL},
+    {check_redis_data, NULL},
     {report_valid, NULL},
 };
 

@@ -85,6 +85,16 @@ void close_journal(struct process *p);
  * what a step returns. */
 int load_journal(struct process *p);
 
+/* The step that refuses to start empty beside the RDB or AOF file of --redis-conf. */
+int check_redis_data(struct process *p);
+
+/* ---------------------------------------------------------------- process_log.c */
+
+/* Put --log-file in the place of standard error: the step, and again after the file was rotated.
+ * They return 0, or the exit status after logging the error. */
+int start_log_file(struct process *p);
+int open_log_file(const struct process *p);
+
 /* ---------------------------------------------------------------- process_reload.c */
 
 /* Rereads the configuration file, applies the LIVE settings that changed in it, and logs the changes

@@ -1,4 +1,5 @@
 /* server/main/process_journal.c: opens, loads and starts the journal (--data-dir). See process.h. */
+#include <dirent.h>
 #include <errno.h>
 #include <signal.h>
 #include <stdio.h>
@@ -30,6 +31,47 @@ suggest_durable(const struct settings *s)
 		    "even with %s, this server is a cache and drops items after some faults; "
 		    "add --durable if they exist nowhere else, or --durable=no to silence this warning",
 		    s->sync == JOURNAL_SYNC_ALWAYS ? "--sync=always" : "noeviction and a journal");
+}
+
+static bool
+has_journal(const char *directory)
+{
+	DIR *list = directory != NULL ? opendir(directory) : NULL;
+	const struct dirent *entry = NULL;
+
+	if (list == NULL)
+		return false;
+	while ((entry = readdir(list)) != NULL && strncmp(entry->d_name, "journal-", 8) != 0)
+		continue;
+	(void)closedir(list);
+	return entry != NULL;
+}
+
+int
+check_redis_data(struct process *p)
+{
+	const char *file = p->configuration.redis_data;
+
+	if (file == NULL)
+		return 0;
+	if (p->settings.ignore_redis_data || has_journal(p->settings.data_dir)) {
+		log_warn(
+		    "not loading Redis' data in %s; move the file away once its keys are imported",
+		    file);
+		return 0;
+	}
+	if (access(file, F_OK) != 0)
+		log_error(
+		    "cannot look for Redis' data in %s: %s. Start as Redis' user, or add --ignore-redis-data",
+		    file, strerror(errno));
+	else
+		log_error(
+		    "refusing to start empty beside Redis' data in %s, which Ringcache cannot load. To keep the "
+		    "keys, run Redis on another port, start with --ignore-redis-data, and copy them with \"ringctl import "
+		    "redis://HOST:PORT\" (see from-redis.md and import.md in the manual). To go on without them, add "
+		    "--ignore-redis-data or move the file away",
+		    file);
+	return EX_CONFIG;
 }
 
 int

@@ -11,6 +11,7 @@
 #include "base/log.h"
 #include "server/core/accept.h"
 #include "server/core/latency.h"
+#include "server/core/logins.h"
 #include "server/main/daemon.h"
 #include "server/main/process.h"
 #include "server/pools/pools.h"
@@ -116,8 +117,9 @@ apply_all(struct process *p, const struct settings *fresh)
 	store_relaxed(
 	    &p->settings.given[SETTING_script_memory], fresh->given[SETTING_script_memory]);
 	store_relaxed(&p->settings.config_restart_needed, waiting);
-	log_notice("reloaded %s: %u changed, %u waiting for a restart", p->configuration.path,
-	    changed, waiting);
+	log_notice("reloaded %s: %u changed, %u waiting for a restart",
+	    p->configuration.path != NULL ? p->configuration.path : applied->redis_conf, changed,
+	    waiting);
 }
 
 static void
@@ -136,7 +138,7 @@ reload_settings(struct process *p)
 	struct settings fresh;
 	bool good;
 
-	if (p->configuration.path == NULL)
+	if (p->configuration.path == NULL && p->settings.redis_conf == NULL)
 		return true;
 	settings_init(&fresh);
 	if ((good = configuration_reload(&p->configuration, &fresh, error)))
@@ -146,6 +148,8 @@ reload_settings(struct process *p)
 	if (good) {
 		configuration_log_notes(&p->configuration);
 		apply_all(p, &fresh);
+		if (p->logins != NULL)
+			logins_replace(p->logins, &p->configuration.users);
 	} else {
 		log_failure(error);
 	}

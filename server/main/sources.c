@@ -8,9 +8,11 @@
 #include <pwd.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/param.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "base/key_name.h"
 #include "cluster/node_list.h"
 #include "cluster/sharding.h"
 #include "cluster/topology.h"
@@ -49,16 +51,17 @@ fail_at(char *error, const char *origin, const char *problem)
 
 /* ---------------------------------------------------------------- merging */
 
+/* The value of ID in HIGH, which comes from ORIGIN, overrides that in LOW from LOW_ORIGIN. */
 static void
-note_override(
-    const struct sources *s, const struct settings *layer, enum setting_id id, const char *origin)
+note_override(FILE *notes, enum setting_id id, const struct settings *high, const char *origin,
+    const struct settings *low, const char *low_origin)
 {
 	char new_value[SETTINGS_ERROR_MAX], old_value[SETTINGS_ERROR_MAX];
 
-	if (s->origin[id] != NULL && !settings_equal(&s->merged, layer, id))
-		(void)fprintf(s->notes, "%s %.200s from %s overrides %.200s from %s\n",
-		    settings_row(id)->name, settings_spell(layer, id, new_value), origin,
-		    settings_spell(&s->merged, id, old_value), s->origin[id]);
+	if (low_origin != NULL && !settings_equal(low, high, id))
+		(void)fprintf(notes, "%s %.200s from %s overrides %.200s from %s\n",
+		    settings_row(id)->name, settings_spell(high, id, new_value), origin,
+		    settings_spell(low, id, old_value), low_origin);
 }
 
 static bool
@@ -68,7 +71,7 @@ merge_given(struct sources *s, const struct settings *layer, enum setting_id id,
 	if (s->source[id] == source && settings_is_list(id))
 		return settings_set(&s->merged, id, settings_string(layer, id), problem);
 	if (s->source[id] != source || id != SETTING_verbosity)
-		note_override(s, layer, id, origin);
+		note_override(s->notes, id, layer, origin, &s->merged, s->origin[id]);
 	free(s->origin[id]);
 	s->origin[id] = strdup(origin);
 	s->source[id] = source;
@@ -322,12 +325,63 @@ sources_add_command_line(struct sources *s, const struct settings *given, char *
 	return merge(s, given, SOURCE_COMMAND_LINE, "the command line", error);
 }
 
+/* ---------------------------------------------------------------- redis.conf */
+
+/* Checks the option ID by itself, so that an error can name its line. */
+static bool
+check_alone(const struct settings *all, enum setting_id id, char *problem)
+{
+	struct settings layer;
+	bool good;
+
+	settings_init(&layer);
+	good = settings_copy(&layer, all, id) ? check_layer(&layer, problem)
+					      : fail(problem, "out of memory");
+	settings_fini(&layer);
+	return good;
+}
+
+/* proto-max-bulk-len limits a value alone, and Redis accepts one that exceeds the memory. */
+static void
+fit_item_size(struct settings *s)
+{
+	struct settings derived = *s;
+	char problem[SETTINGS_ERROR_MAX];
+
+	(void)settings_check(&derived, problem); /* for the profile's memory limit */
+	s->item_size_max = MIN(s->item_size_max + KEY_BYTES_MAX + 1024,
+	    MIN(derived.memory_limit / 2, STORE_VALUE_MAX));
+}
+
+bool
+sources_add_redis_conf(struct sources *s, const struct redis_conf *conf, char *error)
+{
+	const struct settings *layer = &conf->settings;
+	char problem[CONFIG_PROBLEM_MAX] = "out of memory";
+
+	for (unsigned id = 0; id < SETTING_COUNT; id++) {
+		if (!layer->given[id] || (id == SETTING_eviction && !s->merged.evictions))
+			continue;
+		if (s->source[id] != SOURCE_DEFAULT)
+			note_override(
+			    s->notes, id, &s->merged, s->origin[id], layer, conf->origin[id]);
+		else if (!check_alone(layer, id, problem) ||
+		    !merge_given(s, layer, id, SOURCE_REDIS_CONF, conf->origin[id], problem))
+			return fail_at(error, conf->origin[id], problem);
+	}
+	if (!s->merged.given[SETTING_profile])
+		s->merged.profile = PROFILE_REDIS;
+	if (s->source[SETTING_item_size_max] == SOURCE_REDIS_CONF)
+		fit_item_size(&s->merged);
+	return true;
+}
+
 /* ---------------------------------------------------------------- the merged settings */
 
 static bool
 has_place(const struct sources *s, enum setting_id id)
 {
-	return s->source[id] == SOURCE_FILE || s->source[id] == SOURCE_ENVIRONMENT;
+	return s->source[id] != SOURCE_DEFAULT && s->source[id] != SOURCE_COMMAND_LINE;
 }
 
 static bool
@@ -382,7 +436,7 @@ check_named(const struct settings *s, enum setting_id id, char *problem)
 		return true;
 	if (id == SETTING_data_dir)
 		return check_creatable(path, problem);
-	if (id == SETTING_unix_socket || id == SETTING_memory_file)
+	if (id == SETTING_unix_socket || id == SETTING_memory_file || id == SETTING_log_file)
 		return check_directory_of(path, problem);
 	return check_exists(path, problem);
 }

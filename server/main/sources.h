@@ -2,18 +2,26 @@
  *
  * Each line, each variable and the whole command line is parsed into settings of its own, which are
  * then laid over the result so far. A later value replaces an earlier one. Lists grow within one
- * source, and a later source replaces them. The main thread only. */
+ * source, and a later source replaces them. The file of --redis-conf has the lowest rank, but comes
+ * last, because each of the others can specify it. The main thread only. */
 #ifndef SERVER_MAIN_SOURCES_H
 #define SERVER_MAIN_SOURCES_H
 
 #include <stdio.h>
 
 #include "base/config_file.h"
+#include "server/main/redis_conf/redis_conf.h"
 #include "server/settings/settings.h"
 
 #define SOURCES_PREFIX "RINGCACHE_OPT_"
 
-enum source { SOURCE_DEFAULT, SOURCE_FILE, SOURCE_ENVIRONMENT, SOURCE_COMMAND_LINE };
+enum source {
+	SOURCE_DEFAULT,
+	SOURCE_REDIS_CONF,
+	SOURCE_FILE,
+	SOURCE_ENVIRONMENT,
+	SOURCE_COMMAND_LINE
+};
 
 struct sources {
 	struct settings merged;
@@ -31,6 +39,7 @@ void sources_fini(struct sources *s);
 bool sources_add_file(struct sources *s, const char *path, char *error);
 bool sources_add_environment(struct sources *s, char *const *variables, char *error);
 bool sources_add_command_line(struct sources *s, const struct settings *given, char *error);
+bool sources_add_redis_conf(struct sources *s, const struct redis_conf *conf, char *error);
 
 /* Checks that the files, directories and user exist which the file and the environment specify. */
 bool sources_check_files(const struct sources *s, char *error);

@@ -27,7 +27,7 @@ set_name(struct near *n)
 
 	(void)gethostname(host, sizeof(host) - 1);
 	(void)snprintf(n->name, sizeof(n->name), "%s:%d", host,
-	    s->port > 0 && s->unix_socket == NULL ? s->port : getpid());
+	    s->port > 0 && (s->unix_socket == NULL || s->keep_tcp) ? s->port : getpid());
 }
 
 bool

@@ -54,7 +54,10 @@ push_may_use(const struct conn *c, enum push_kind kind, struct slice name)
 	const struct slice start = fixed_part(kind, name);
 	const struct user *user = conn_user(c);
 
+	if (user != NULL && user->rules.len > 0 &&
+	    !user_has_channel(user, name, kind == PUSH_PATTERN))
+		return false;
 	if (slice_has_prefix(start, EVENTS_STEM) && push_covers_events(kind, name))
 		return push_may_watch(c);
-	return user != NULL ? user_has_key(user, start) : c->authenticated;
+	return user != NULL ? user->rules.len > 0 || user_has_key(user, start) : c->authenticated;
 }

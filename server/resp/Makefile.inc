@@ -1,5 +1,6 @@
 noinst_LIBRARIES += server/resp/libresp.a
 server_resp_libresp_a_SOURCES = \
+	server/resp/acl.h server/resp/acl_rules.c server/resp/acl_users.c \
 	server/resp/call.c server/resp/call.h \
 	server/resp/catalog.c \
 	server/resp/clients.c \

@@ -1,5 +1,5 @@
 /* server/resp/catalog.c: the commands that describe the command table: COMMAND, ACL CAT, and the
- * HELP of every container. Redis' flags and categories are derived from the columns of a row.
+ * HELP of every container. Redis' flags are derived from the columns of a row.
  */
 #include <ctype.h>
 
@@ -8,6 +8,7 @@
 #include "proto/resp/synopsis.h"
 #include "server/command/authorize.h"
 #include "server/command/command.h"
+#include "server/resp/acl.h"
 #include "server/resp/call.h"
 #include "server/resp/tools.h"
 
@@ -129,31 +130,10 @@ flags_of(unsigned op)
 static struct words
 categories_of(unsigned op)
 {
-	static const char *const types[RESP_GROUP_SCRIPTING + 1] = {[RESP_GROUP_STRING] = "@string",
-	    [RESP_GROUP_BITMAP] = "@bitmap",
-	    [RESP_GROUP_HYPERLOGLOG] = "@hyperloglog",
-	    [RESP_GROUP_GEO] = "@geo",
-	    [RESP_GROUP_HASH] = "@hash",
-	    [RESP_GROUP_SET] = "@set",
-	    [RESP_GROUP_LIST] = "@list",
-	    [RESP_GROUP_SORTED_SET] = "@sortedset",
-	    [RESP_GROUP_STREAM] = "@stream"};
-	const struct resp_row *row = resp_row(op);
-	const bool is_script = row->group == RESP_GROUP_SCRIPTING;
-	const bool is_about_keys = (writes(op) || only_reads(op)) && !is_script;
 	struct words words = {0};
 
-	add_if(&words, is_about_keys && types[row->group] == NULL, "@keyspace");
-	add_if(&words, is_about_keys, writes(op) ? "@write" : "@read");
-	add_if(&words, types[row->group] != NULL, types[row->group]);
-	add_if(&words, row->group == RESP_GROUP_PUBSUB, "@pubsub");
-	add_if(&words, needs(op, USER_ADMINISTER), "@admin");
-	add_if(&words, true, row->flags & RESP_FAST ? "@fast" : "@slow");
-	add_if(&words, row->flags & RESP_BLOCKING, "@blocking");
-	add_if(&words, needs(op, USER_ADMINISTER | USER_FLUSH | USER_DUMP), "@dangerous");
-	add_if(&words, row->group == RESP_GROUP_CONNECTION, "@connection");
-	add_if(&words, row->group == RESP_GROUP_TRANSACTIONS, "@transaction");
-	add_if(&words, is_script, "@scripting");
+	for (unsigned i = 0; i < RESP_CATEGORIES; i++)
+		add_if(&words, resp_category_has(i, op), resp_category_name(i));
 	return words;
 }
 
@@ -511,12 +491,7 @@ matches(unsigned op, struct slice pattern)
 static bool
 is_in_category(unsigned op, struct slice name)
 {
-	const struct words categories = categories_of(op);
-
-	for (unsigned i = 0; i < categories.count; i++)
-		if (resp_word_is(name, categories.list[i] + 1))
-			return true;
-	return false;
+	return resp_category_has(resp_category_find(name), op);
 }
 
 static void
@@ -556,24 +531,17 @@ resp_exec_command_list(const struct resp_call *call)
 void
 resp_exec_acl_cat(const struct resp_call *call)
 {
-	static const char *const all[] = {"keyspace", "read", "write", "set", "sortedset", "list",
-	    "hash", "string", "bitmap", "hyperloglog", "geo", "stream", "pubsub", "admin", "fast",
-	    "slow", "blocking", "dangerous", "connection", "transaction", "scripting"};
-	const size_t count = sizeof(all) / sizeof(all[0]);
 	struct conn *c = call->conn;
-	size_t i = 0;
 
 	if (call->argc == 2) {
-		resp_array(c, count);
-		while (i < count)
-			resp_bulk_string(c, all[i++]);
+		resp_array(c, RESP_CATEGORIES);
+		for (unsigned i = 0; i < RESP_CATEGORIES; i++)
+			resp_bulk_string(c, resp_category_name(i) + 1);
 		return;
 	}
-	while (i < count && !resp_word_is(call->argv[2], all[i]))
-		i++;
 	if (call->argc > 3)
 		resp_subcommand_error(call);
-	else if (i == count)
+	else if (resp_category_find(call->argv[2]) == RESP_CATEGORIES)
 		resp_error(
 		    c, "ERR Unknown category '%.*s'", resp_shown(call->argv[2]), call->argv[2].ptr);
 	else

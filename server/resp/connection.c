@@ -3,7 +3,7 @@
 #include "server/core/logins.h"
 #include "server/resp/impl.h"
 
-#define DEFAULT_USER SLICE_LITERAL("default")
+#define DEFAULT_USER SLICE_LITERAL(USER_DEFAULT)
 
 void
 resp_exec_ping(const struct resp_call *call)
@@ -91,6 +91,13 @@ log_in(struct conn *c, const struct slice login[2], login_reply *reply, const vo
 		conn_log_in(c, login[0], login[1], reply, request, size);
 }
 
+static bool
+default_has_no_password(const struct worker *w)
+{
+	return w->server->logins == NULL ||
+	    (w->users != NULL && w->users->users.is_acl && users_anybody(&w->users->users) != NULL);
+}
+
 void
 resp_exec_auth(const struct resp_call *call)
 {
@@ -100,7 +107,7 @@ resp_exec_auth(const struct resp_call *call)
 
 	if (call->argc > 3)
 		resp_syntax_error(c);
-	else if (call->argc == 2 && c->worker->server->logins == NULL)
+	else if (call->argc == 2 && default_has_no_password(c->worker))
 		resp_error(c,
 		    "ERR AUTH <password> called without any password configured for the default "
 		    "user. Are you sure your configuration is correct?");

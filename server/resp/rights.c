@@ -4,6 +4,7 @@
 #include "server/command/authorize.h"
 #include "server/command/await.h"
 #include "server/core/logins.h"
+#include "server/resp/acl.h"
 #include "server/resp/impl.h"
 
 static unsigned
@@ -32,13 +33,37 @@ flushed_prefix(const struct resp_call *call)
 	return call->cmd->op == OP_RESP_FLUSH_PREFIX ? &call->argv[1] : &everything;
 }
 
+/* In Redis' rules, key patterns restrict neither channels nor FLUSHDB and FLUSHALL. */
+static struct auth_verdict
+verdict_of_rules(const struct resp_call *call, const struct user *user, unsigned permissions)
+{
+	const unsigned op = call->cmd->op;
+
+	if (!user_has(user, permissions) || !resp_acl_permits(user->rules, op))
+		return (struct auth_verdict){AUTH_NO_PERMISSION, SLICE_LITERAL("")};
+	if (op == OP_RESP_FLUSH_PREFIX)
+		return authorize_user(user, demand_of_key(0, flushed_prefix(call)));
+	for (uint32_t i = 0, n = resp_key_count(call); i < n; i++) {
+		const struct slice name = call->argv[resp_key_index(call, i)];
+
+		if (call->row->flags & RESP_CHANNELS
+			? !user_has_channel(user, name, op == OP_RESP_PSUBSCRIBE)
+			: !user_has_key(user, name))
+			return (struct auth_verdict){AUTH_FOREIGN_KEY, name};
+	}
+	return (struct auth_verdict){AUTH_PERMITTED, SLICE_LITERAL("")};
+}
+
 /* The keys are checked as the client wrote them, without their database. */
 static struct auth_verdict
 verdict_on(const struct resp_call *call, unsigned permissions)
 {
+	const struct user *user = conn_user(call->conn);
 	const uint32_t count = resp_key_count(call);
 	struct auth_verdict verdict;
 
+	if (unlikely(user != NULL && user->rules.len > 0))
+		return verdict_of_rules(call, user, permissions);
 	if (count == 0)
 		return authorize_client(call->conn,
 		    demand_of_key(
@@ -75,7 +100,9 @@ resp_requires(const struct resp_call *call, unsigned permissions)
 	name = resp_user_name(call->conn);
 	return resp_refuse(call, "NOPERM User %.*s has no permissions to run the '%s' command%s",
 	    (int)name.len, name.ptr, call->row->name,
-	    permissions == USER_SCRIPT ? ": add the permission script in the file of --users" : "");
+	    permissions == USER_SCRIPT && conn_user(call->conn)->rules.len == 0
+		? ": add the permission script in the file of --users"
+		: "");
 }
 
 void

@@ -73,6 +73,10 @@ tls_set_options(SSL_CTX *context, const struct settings *s, char error[TLS_ERROR
 	if (s->ssl_ciphers != NULL && SSL_CTX_set_cipher_list(context, s->ssl_ciphers) != 1 &&
 	    SSL_CTX_set_ciphersuites(context, s->ssl_ciphers) != 1)
 		return refuse(error, "no known cipher in ssl_ciphers", s->ssl_ciphers);
+	if (s->ssl_ciphersuites != NULL &&
+	    SSL_CTX_set_ciphersuites(context, s->ssl_ciphersuites) != 1)
+		return refuse(
+		    error, "no known cipher suite in ssl_ciphersuites", s->ssl_ciphersuites);
 	(void)SSL_CTX_set_options(context,
 	    SSL_OP_NO_RENEGOTIATION | SSL_OP_CIPHER_SERVER_PREFERENCE |
 		SSL_OP_IGNORE_UNEXPECTED_EOF | (s->ssl_kernel_tls ? SSL_OP_ENABLE_KTLS : 0));
@@ -90,7 +94,7 @@ tls_check_values(const struct settings *s, char error[TLS_ERROR_MAX])
 
 	if (!tls_check_key_format(s, error))
 		return false;
-	if (s->ssl_min_version == NULL && s->ssl_ciphers == NULL)
+	if (s->ssl_min_version == NULL && s->ssl_ciphers == NULL && s->ssl_ciphersuites == NULL)
 		return true;
 	if ((context = SSL_CTX_new(TLS_method())) == NULL)
 		return refuse(error, "cannot initialize", "OpenSSL");

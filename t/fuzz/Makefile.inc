@@ -1,6 +1,7 @@
 # With --enable-fuzzers (and CC=clang) each target is a libFuzzer program: "make fuzz" runs them for FUZZ_SECONDS each.
 # Without, the same targets run over the corpus in make check.
 FUZZ_TARGETS = \
+	t/fuzz/fuzz_acl \
 	t/fuzz/fuzz_auth \
 	t/fuzz/fuzz_backup \
 	t/fuzz/fuzz_binary \
@@ -32,6 +33,7 @@ FUZZ_TARGETS = \
 	t/fuzz/fuzz_pem \
 	t/fuzz/fuzz_pools \
 	t/fuzz/fuzz_positions \
+	t/fuzz/fuzz_redis_conf \
 	t/fuzz/fuzz_replicate \
 	t/fuzz/fuzz_resp \
 	t/fuzz/fuzz_rest \
@@ -60,6 +62,7 @@ check_LIBRARIES = t/fuzz/libdriver.a
 t_fuzz_libdriver_a_SOURCES = t/fuzz/main.c
 EXTRA_DIST += t/corpus t/fuzz/parse.h
 
+t_fuzz_fuzz_acl_LDADD = $(FUZZ_MAIN) $(LIBS_SERVER)
 t_fuzz_fuzz_auth_LDADD = $(FUZZ_MAIN) $(LIBS_SERVER)
 t_fuzz_fuzz_backup_LDADD = $(FUZZ_MAIN) $(LIBS_CLUSTER)
 t_fuzz_fuzz_resp_LDADD = $(FUZZ_MAIN) $(LIBS_PROTO)
@@ -67,6 +70,7 @@ t_fuzz_fuzz_rest_LDADD = $(FUZZ_MAIN) $(LIBS_PROTO)
 t_fuzz_fuzz_binary_LDADD = $(FUZZ_MAIN) $(LIBS_PROTO)
 t_fuzz_fuzz_classic_LDADD = $(FUZZ_MAIN) $(LIBS_PROTO)
 t_fuzz_fuzz_config_LDADD = $(FUZZ_MAIN) $(LIBS_SERVER)
+t_fuzz_fuzz_redis_conf_LDADD = $(FUZZ_MAIN) $(LIBS_SERVER)
 t_fuzz_fuzz_conn_LDADD = $(FUZZ_MAIN) $(LIBS_SERVER)
 t_fuzz_fuzz_double_LDADD = $(FUZZ_MAIN) $(LIBS_PROTO)
 t_fuzz_fuzz_dump_LDADD = $(FUZZ_MAIN) $(LIBS_PROTO)

@@ -25,7 +25,7 @@ THREAD_TESTS += t/resp/transfers.py
 if HAVE_LUA
 CRITERION_UNIT += t/resp/test_scripts
 endif
-SCRIPT_TESTS += t/resp/scripts.py
+SCRIPT_TESTS += t/resp/acl.py t/resp/scripts.py
 
 CRITERION_UNIT += t/resp/test_flush
 SCRIPT_TESTS += t/resp/flush.py

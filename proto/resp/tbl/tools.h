@@ -39,13 +39,27 @@ RESP(TIME, "time", SERVER, 1, 0, 0, 0, RESP_FAST, NOTHING, OTHER, time,
     "", "Returns this node's Unix time, in seconds and microseconds.")
 
 RESP(ACL, "acl", SERVER, -2, 0, 0, 0, RESP_CONTAINER, NOTHING, OTHER, container,
-    "", "Commands about users. The file of --users defines them.")
+    "", "Commands about users. The files of --users or --redis-conf define them.")
 RESP(ACL_CAT, "acl|cat", SERVER, -2, 0, 0, 0, 0, NOTHING, OTHER, acl_cat,
     "[category]", "Lists Redis' categories of commands, or the commands in one.")
+RESP(ACL_DELUSER, "acl|deluser", SERVER, -3, 0, 0, 0, 0, ADMINISTER, OTHER, acl_change,
+    "username [username ...]", "Is not supported: the error says where users are defined.")
 RESP(ACL_GENPASS, "acl|genpass", SERVER, -2, 0, 0, 0, 0, NOTHING, OTHER, acl_genpass,
     "[bits]", "Returns a random password.")
+RESP(ACL_GETUSER, "acl|getuser", SERVER, 3, 0, 0, 0, CMD_ADMIN, ADMINISTER, OTHER, acl_getuser,
+    "username", "Returns the rules of one of this node's users.")
 RESP(ACL_HELP, "acl|help", SERVER, 2, 0, 0, 0, 0, NOTHING, OTHER, help,
     "", "Lists the subcommands.")
+RESP(ACL_LIST, "acl|list", SERVER, 2, 0, 0, 0, CMD_ADMIN, ADMINISTER, OTHER, acl_list,
+    "", "Returns this node's users with their rules.")
+RESP(ACL_LOAD, "acl|load", SERVER, 2, 0, 0, 0, 0, ADMINISTER, OTHER, acl_change,
+    "", "Is not supported: the error says where users are defined.")
+RESP(ACL_SAVE, "acl|save", SERVER, 2, 0, 0, 0, 0, ADMINISTER, OTHER, acl_change,
+    "", "Is not supported: the error says where users are defined.")
+RESP(ACL_SETUSER, "acl|setuser", SERVER, -3, 0, 0, 0, RESP_SECRET, ADMINISTER, OTHER, acl_change,
+    "username [rule [rule ...]]", "Is not supported: the error says where users are defined.")
+RESP(ACL_USERS, "acl|users", SERVER, 2, 0, 0, 0, CMD_ADMIN, ADMINISTER, OTHER, acl_list,
+    "", "Returns the names of this node's users.")
 RESP(ACL_WHOAMI, "acl|whoami", SERVER, 2, 0, 0, 0, 0, NOTHING, OTHER, acl_whoami,
     "", "Returns the connection's user.")
 

@@ -3,6 +3,7 @@
  *	a guest's first step   [reach 1][transport 1][port 2][address 16][convoy 1]
  *	                       [tracking tokens 16]
  *	                       [size 4][user name], and [size 4][prefix] for each
+ *	                       [0 4][user.rules], if there are any; release 0.3.0 refuses that
  */
 #include <endian.h>
 #include <stdlib.h>
@@ -20,15 +21,28 @@ read_names(struct program_context *x)
 
 	x->user.name.len = x->prefixes.len = 0;
 	(void)slice_take_counted(&names, &x->user.name);
+	x->user.rules = SLICE_LITERAL("");
 	while (slice_take_counted(&names, &prefix)) {
-		if (prefix.len == 0)
-			return false;
+		if (prefix.len == 0) {
+			x->user.rules = names;
+			names.len = 0;
+			break;
+		}
 		buffer_append(&x->prefixes, slice_of((const char *)&prefix, sizeof(prefix)));
 	}
 	x->user.prefixes = (void *)x->prefixes.data;
 	x->user.prefix_count = (unsigned)(x->prefixes.len / sizeof(prefix));
 	return !x->names.failed && !x->prefixes.failed && names.len == 0 &&
 	    x->user.name.len <= USER_TEXT_MAX;
+}
+
+static void
+append_rules(struct buffer *names, struct slice rules)
+{
+	if (rules.len == 0)
+		return;
+	buffer_append_counted(names, SLICE_LITERAL(""));
+	buffer_append(names, rules);
 }
 
 bool
@@ -58,6 +72,7 @@ program_context_init(struct program_context *x, struct conn *c, struct txn *t)
 	buffer_append_counted(&x->names, user->name);
 	for (unsigned i = 0; i < user->prefix_count; i++)
 		buffer_append_counted(&x->names, user->prefixes[i]);
+	append_rules(&x->names, user->rules);
 	return read_names(x);
 }
 
@@ -98,20 +113,25 @@ append_prefixes_within(struct buffer *names, const struct user *user, const stru
 			buffer_append_counted(names, user->prefixes[i]);
 }
 
-/* Limits the user of X to the keys that OTHER has too. */
+/* Limits the user of X to the keys and commands that OTHER has too. Two different sets of rules
+ * leave nothing. */
 static bool
-intersect_keys(struct program_context *x, const struct user *other)
+intersect(struct program_context *x, const struct user *other)
 {
+	const struct slice rules = x->user.rules.len > 0 ? x->user.rules : other->rules;
+	const bool has_prefixes = x->user.prefix_count > 0 || other->prefix_count > 0;
+	const bool rules_differ = other->rules.len > 0 && !slice_equal(rules, other->rules);
 	struct buffer names = {0};
 
 	buffer_append_counted(&names, x->user.name);
 	append_prefixes_within(&names, &x->user, other);
 	append_prefixes_within(&names, other, &x->user);
+	append_rules(&names, rules);
 	buffer_fini(&x->names);
 	x->names = names;
 	if (!read_names(x))
 		return false;
-	if (x->user.prefix_count == 0) /* that would mean all keys */
+	if (rules_differ || (has_prefixes && x->user.prefix_count == 0)) /* none means all keys */
 		x->user.groups = 0;
 	return true;
 }
@@ -124,8 +144,9 @@ narrow_user(struct program_context *x, struct slice names)
 	bool good;
 
 	buffer_append(&guest.names, names);
-	good =
-	    read_names(&guest) && (guest.user.prefix_count == 0 || intersect_keys(x, &guest.user));
+	good = read_names(&guest) &&
+	    ((guest.user.prefix_count == 0 && guest.user.rules.len == 0) ||
+		intersect(x, &guest.user));
 	buffer_fini(&guest.names);
 	buffer_fini(&guest.prefixes);
 	return good;

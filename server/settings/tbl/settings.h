@@ -41,7 +41,7 @@ SETTING(udp_port, I32, OPTION, ACTS, 'U', "udp-port", 0, -1, 65535, "port", "udp
     "UDP is not supported; a port other than 0 is ignored with a warning")
 SETTING(listen, LIST, OPTION, ACTS, 'l', "listen", NULL, 0, 0, "address", "inter", NULL,
     "comma-separated addresses to listen on: host, host:port or [v6]:port. Prefix an address with proto[ascii]:, proto[binary]:, "
-    "proto[memcached]:, proto[resp]: or proto[negotiating]: to set its protocol, or with tag[name]: to tag it (default: all interfaces)")
+    "proto[memcached]:, proto[resp]: or proto[negotiating]: to set its protocol, with tag[name]: to tag it, or with optional: to skip it if the machine lacks it (default: all interfaces)")
 SETTING(verbosity, COUNT, OPTION, LIVE, 'v', "verbose", 0, 0, 3, "level", "verbosity", NULL,
     "log more detail: -v adds events, -vv also adds connections, commands and replies")
 SETTING(oldest_live, U32, STATE, ACTS, 0, NULL, 0, 0, UINT32_MAX, "seconds", "oldest", NULL,
@@ -226,6 +226,8 @@ SETTING(ssl_keyformat, STRING, SUB, ACTS, 0, "ssl_keyformat", NULL, 0, 0, "forma
     "format of the key, PEM or DER (default: PEM)")
 SETTING(ssl_ciphers, STRING, SUB, ACTS, 0, "ssl_ciphers", NULL, 0, 0, "list", NULL, NULL,
     "allowed ciphers, in the format of openssl-ciphers(1)")
+SETTING(ssl_ciphersuites, STRING, OWNSUB, ACTS, 0, "ssl_ciphersuites", NULL, 0, 0, "list", NULL, NULL,
+    "allowed cipher suites of TLS 1.3, separated by colons")
 SETTING(ssl_ca_cert, STRING, SUB, ACTS, 0, "ssl_ca_cert", NULL, 0, 0, "file", NULL, NULL,
     "CA certificates for verifying clients and peers, with optional CRLs (PEM)")
 SETTING(ssl_wbuf_size, U32, SUB, COMPAT, 0, "ssl_wbuf_size", 16, 0, INT32_MAX, "kilobytes", NULL,
@@ -269,7 +271,11 @@ SETTING(check_config, BOOL, OWN, ACTS, 0, "check-config", false, 0, 0, "", NULL,
 SETTING(profile, PROFILE, OWN, ACTS, 0, "profile", PROFILE_CACHE, 0, 0, "name", "profile", NULL,
     "choose a set of defaults, each of which an option overrides; --check-config shows the result")
 SETTING(redis_conf, STRING, OWN, ACTS, 0, "redis-conf", NULL, 0, 0, "file", NULL, NULL,
-    "read settings from this redis.conf or valkey.conf, which implies --profile=redis. All other options override the file")
+    "read settings and users from this redis.conf or valkey.conf, which implies --profile=redis. All other options override the file. SIGHUP reloads it")
+SETTING(ignore_redis_data, BOOL, OWN, ACTS, 0, "ignore-redis-data", false, 0, 0, "", NULL, NULL,
+    "start empty even if the directory of --redis-conf has an RDB or AOF file; such files are never read or changed")
+SETTING(keep_tcp, BOOL, OWN, ACTS, 0, "keep-tcp", false, 0, 0, "", NULL, NULL,
+    "with -s, listen on TCP as well as on the Unix socket")
 SETTING(protected_mode, BOOL, OWN, ACTS, 0, "protected-mode", false, 0, 0, "", "protected_mode", NULL,
     "serve only clients on loopback addresses and Unix sockets while the server requires no password")
 SETTING(share_config, BOOL, OWN, LIVE, 0, "share-config", false, 0, 0, "", NULL, NULL,
@@ -487,6 +493,8 @@ SETTING(script_memory, SIZE, OWN, LIVE, 0, "script-memory", 64 << 20, 1 * MIB, 1
     "megabytes", "script_memory", NULL,
     "stop a Lua script that needs more memory than this. All scripts together may take four times as much, in addition to -m. "
     "The default also allows 128 MB for arguments and the replies of commands")
+SETTING(log_file, STRING, OWN, ACTS, 0, "log-file", NULL, 0, 0, "file", NULL, NULL,
+    "append the log to this file, as the -u user and with timestamps. SIGHUP reopens the file (default: standard error)")
 SETTING(log_format, LOG, OWN, ACTS, 0, "log-format", LOG_FORMAT_TEXT, 0, 0, "format", "log_format",
     NULL, "format of the log on standard error")
 

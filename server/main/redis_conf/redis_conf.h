@@ -1,0 +1,33 @@
+/* server/main/redis_conf/redis_conf.h: translates a redis.conf or valkey.conf into options and users.
+ *
+ * The whole file is read first, because the meaning of a directive depends on others: the last
+ * "dir" anchors all paths, and "bind", "port" and "tls-port" make one list of addresses.
+ * The main thread only. */
+#ifndef SERVER_MAIN_REDIS_CONF_REDIS_CONF_H
+#define SERVER_MAIN_REDIS_CONF_REDIS_CONF_H
+
+#include <stdio.h>
+
+#include "auth/users.h"
+#include "server/settings/settings.h"
+
+struct redis_conf {
+	struct settings settings; /* those that the file decides are marked as given */
+	char
+	    *origin[SETTING_COUNT]; /* "FILE:LINE" of each of these, or "FILE" for Redis' default */
+
+	/* There are none if every client may do everything. Otherwise settings.users is the file. */
+	struct users users;
+
+	char *data_file; /* an RDB or AOF file that Redis would load, or NULL */
+};
+
+/* Reads the file PATH. Relative paths in it start at DIRECTORY, which ends with a slash, until a
+ * "dir" line changes that. Writes a line to NOTES that lists the directives without effect. Returns
+ * false with "FILE:LINE: reason" in ERROR (CONFIG_ERROR_MAX bytes). CONF needs redis_conf_fini() in
+ * either case. */
+bool redis_conf_init(
+    struct redis_conf *conf, const char *path, const char *directory, FILE *notes, char *error);
+void redis_conf_fini(struct redis_conf *conf);
+
+#endif

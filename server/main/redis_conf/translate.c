@@ -1,0 +1,458 @@
+/* server/main/redis_conf/translate.c: turns the directives of a whole file into options and users.
+ * See redis_conf.h. After the first error, the functions here change nothing. */
+#include <errno.h>
+#include <inttypes.h>
+#include <limits.h>
+#include <strings.h>
+#include <unistd.h>
+
+#include "base/key_name.h"
+#include "server/main/redis_conf/impl.h"
+#include "server/resp/acl.h"
+#include "server/settings/settings_error.h"
+
+/* The journal gets a directory of its own within "dir". */
+#define DATA_DIRECTORY "ringcache"
+
+struct translation {
+	struct reading *reading;
+	const struct value *values;
+	struct redis_conf *conf;
+	char *error;
+	bool has_failed;
+};
+
+/* ---------------------------------------------------------------- one option */
+
+static const char *
+origin_of(const struct translation *t, enum directive d)
+{
+	return t->values[d].origin != NULL ? t->values[d].origin : t->reading->path;
+}
+
+/* Returns NULL if the directive is absent or empty. */
+static const char *
+text_of(const struct translation *t, enum directive d)
+{
+	const char *text = t->values[d].text;
+
+	return text != NULL && text[0] != '\0' ? text : NULL;
+}
+
+static void
+refuse(struct translation *t, enum directive d, const char *problem)
+{
+	if (!t->has_failed)
+		(void)snprintf(t->error, CONFIG_ERROR_MAX, "%.420s: %s: %.512s", origin_of(t, d),
+		    directive_name(d), problem);
+	t->has_failed = true;
+}
+
+static void
+mark_given(struct translation *t, enum setting_id id, enum directive d)
+{
+	ASSERT(t->conf->origin[id] == NULL);
+	t->conf->settings.given[id] = true;
+	if ((t->conf->origin[id] = strdup(origin_of(t, d))) == NULL)
+		refuse(t, d, "out of memory");
+}
+
+/* Sets the option ID because of the directive D. Without TEXT, the option keeps its default. */
+static void
+set_text(struct translation *t, enum setting_id id, enum directive d, const char *text)
+{
+	char problem[SETTINGS_ERROR_MAX];
+
+	if (text == NULL || t->has_failed)
+		return;
+	if (settings_set(&t->conf->settings, id, text, problem))
+		mark_given(t, id, d);
+	else
+		refuse(t, d, problem);
+}
+
+static void
+copy_text(struct translation *t, enum setting_id id, enum directive d)
+{
+	set_text(t, id, d, text_of(t, d));
+}
+
+static void
+set_flag(struct translation *t, enum setting_id id, enum directive d, bool on)
+{
+	ASSERT(settings_is_flag(id) && settings_row(id)->size == sizeof(on));
+	memcpy((char *)&t->conf->settings + settings_row(id)->offset, &on, sizeof(on));
+	mark_given(t, id, d);
+}
+
+/* NUMBER is moved into the range of the option. A size is rounded down to whole kilobytes. */
+static void
+set_number(struct translation *t, enum setting_id id, enum directive d, int64_t number)
+{
+	const int64_t least = (int64_t)settings_row(id)->min, most = (int64_t)settings_row(id)->max;
+	const bool is_size = settings_is_size(id);
+	char text[32];
+
+	number = number < least ? least : number;
+	number = number > most ? most : number;
+	(void)snprintf(text, sizeof(text), "%" PRId64 "%s", is_size ? number / 1024 : number,
+	    is_size ? "k" : "");
+	set_text(t, id, d, text);
+}
+
+static void
+copy_number(struct translation *t, enum setting_id id, enum directive d)
+{
+	if (t->values[d].text != NULL)
+		set_number(t, id, d, t->values[d].number);
+}
+
+/* For the limits in which 0 means none. */
+static void
+copy_limit(struct translation *t, enum setting_id id, enum directive d)
+{
+	if (t->values[d].number > 0)
+		copy_number(t, id, d);
+}
+
+/* Returns the path of NAME within "dir", from malloc; or NULL after an error. */
+static char *
+resolve(struct translation *t, const char *name)
+{
+	char *path = config_file_resolve(t->reading->directory, name);
+
+	if (path == NULL)
+		refuse(t, DIRECTIVE_DIR, "out of memory");
+	return path;
+}
+
+static void
+set_path(struct translation *t, enum setting_id id, enum directive d, const char *name)
+{
+	char *path = name != NULL ? resolve(t, name) : NULL;
+
+	set_text(t, id, d, path);
+	free(path);
+}
+
+static void
+copy_path(struct translation *t, enum setting_id id, enum directive d)
+{
+	set_path(t, id, d, text_of(t, d));
+}
+
+/* ---------------------------------------------------------------- addresses and TLS */
+
+/* Appends the addresses of "bind" as -l spells them: with PREFIX, and with PORT unless it is 0. */
+static void
+append_addresses(struct translation *t, struct buffer *list, const char *prefix, int64_t port)
+{
+	const char *bind = text_of(t, DIRECTIVE_BIND);
+
+	for (struct slice rest = slice_of_string(bind != NULL ? bind : "* -::*"); rest.len > 0;) {
+		struct slice host = slice_take_until(&rest, ' ');
+		const bool is_optional = slice_take_prefix(&host, "-");
+		bool is_ipv6;
+
+		if (slice_is(host, "*") || slice_is(host, "::*"))
+			host = slice_of_string(host.len == 1 ? "0.0.0.0" : "::");
+		is_ipv6 = host.len > 0 && memchr(host.ptr, ':', host.len) != NULL;
+		buffer_printf(list, "%s%s%s%s%.*s%s", list->len > 0 ? "," : "",
+		    is_optional ? "optional:" : "", prefix, is_ipv6 ? "[" : "", (int)host.len,
+		    host.ptr, is_ipv6 ? "]" : "");
+		if (port != 0)
+			buffer_printf(list, ":%" PRId64, port);
+	}
+}
+
+/* -p is "port" if there is one, and otherwise "tls-port". */
+static void
+translate_addresses(struct translation *t)
+{
+	const struct value *bind = &t->values[DIRECTIVE_BIND];
+	const int64_t port = t->values[DIRECTIVE_PORT].number;
+	const int64_t tls_port = t->values[DIRECTIVE_TLS_PORT].number;
+	const bool has_both = port != 0 && tls_port != 0;
+	const enum directive first =
+	    port == 0 && tls_port != 0 ? DIRECTIVE_TLS_PORT : DIRECTIVE_PORT;
+	struct buffer list = {0};
+
+	if (bind->text != NULL && bind->text[0] == '\0') {
+		set_number(t, SETTING_port, DIRECTIVE_BIND, 0);
+		return;
+	}
+	copy_number(t, SETTING_port, first);
+	if (has_both && port == tls_port)
+		refuse(t, DIRECTIVE_TLS_PORT,
+		    "it is the same as port; add \"port 0\" to accept only TLS");
+	if (bind->text == NULL && !has_both)
+		return;
+	append_addresses(t, &list, has_both ? "notls:" : "", 0);
+	if (has_both)
+		append_addresses(t, &list, "", tls_port);
+	buffer_append(&list, slice_of("", 1));
+	if (list.failed)
+		refuse(t, DIRECTIVE_BIND, "out of memory");
+	set_text(t, SETTING_listen, DIRECTIVE_BIND, list.data);
+	buffer_fini(&list);
+}
+
+static void
+translate_sockets(struct translation *t)
+{
+	const char *mode = text_of(t, DIRECTIVE_UNIXSOCKETPERM);
+
+	translate_addresses(t);
+	set_flag(t, SETTING_protected_mode, DIRECTIVE_PROTECTED_MODE,
+	    t->values[DIRECTIVE_PROTECTED_MODE].number != 0);
+	copy_number(t, SETTING_backlog, DIRECTIVE_TCP_BACKLOG);
+	copy_number(t, SETTING_conn_limit, DIRECTIVE_MAXCLIENTS);
+	copy_number(t, SETTING_idle_timeout, DIRECTIVE_TIMEOUT);
+	if (text_of(t, DIRECTIVE_UNIXSOCKET) == NULL)
+		return;
+	copy_path(t, SETTING_unix_socket, DIRECTIVE_UNIXSOCKET);
+	set_flag(t, SETTING_keep_tcp, DIRECTIVE_UNIXSOCKET, true);
+	if (mode != NULL && mode[strspn(mode, "0")] != '\0')
+		copy_text(t, SETTING_unix_mask, DIRECTIVE_UNIXSOCKETPERM);
+}
+
+/* The server has only a minimum version, so the list must reach up to TLS 1.3 without a gap. */
+static void
+translate_protocols(struct translation *t)
+{
+	static const char *const names[] = {"TLSv1", "TLSv1.1", "TLSv1.2", "TLSv1.3"};
+	static const char *const numbers[] = {"0", "1", "2", "3"};
+	const char *text = text_of(t, DIRECTIVE_TLS_PROTOCOLS);
+	unsigned versions = 0;
+
+	if (text == NULL)
+		return;
+	for (struct slice rest = slice_of_string(text); rest.len > 0;) {
+		const struct slice word = slice_take_until(&rest, ' ');
+		unsigned i = 0;
+
+		while (i < 4 &&
+		    (word.len != strlen(names[i]) ||
+			strncasecmp(word.ptr, names[i], word.len) != 0))
+			i++;
+		versions |= 1u << i;
+	}
+	for (unsigned oldest = 0; oldest < 4; oldest++) {
+		if (versions == 16 - (1u << oldest)) {
+			set_text(
+			    t, SETTING_ssl_min_version, DIRECTIVE_TLS_PROTOCOLS, numbers[oldest]);
+			return;
+		}
+	}
+	refuse(t, DIRECTIVE_TLS_PROTOCOLS,
+	    "only old versions can be turned off; write \"TLSv1.2 TLSv1.3\" or \"TLSv1.3\"");
+}
+
+static void
+translate_tls(struct translation *t)
+{
+	const bool for_clients = t->values[DIRECTIVE_TLS_PORT].number != 0;
+	const bool for_peers = t->values[DIRECTIVE_TLS_REPLICATION].number != 0;
+	const int64_t verify_mode = t->values[DIRECTIVE_TLS_AUTH_CLIENTS].number;
+	const enum directive cause = for_clients ? DIRECTIVE_TLS_PORT : DIRECTIVE_TLS_REPLICATION;
+
+	if (!for_clients && !for_peers)
+		return;
+	if (text_of(t, DIRECTIVE_TLS_CERT) == NULL)
+		refuse(t, cause, "it requires tls-cert-file and tls-key-file");
+	if (for_clients && verify_mode != 0 && text_of(t, DIRECTIVE_TLS_CA) == NULL)
+		refuse(t, cause, "it requires tls-ca-cert-file, or \"tls-auth-clients no\"");
+	if (for_clients)
+		set_flag(t, SETTING_ssl_enabled, cause, true);
+	if (for_peers)
+		set_text(t, SETTING_peer_tls, DIRECTIVE_TLS_REPLICATION, "require");
+	set_number(t, SETTING_ssl_verify_mode, DIRECTIVE_TLS_AUTH_CLIENTS, verify_mode);
+	copy_path(t, SETTING_ssl_chain_cert, DIRECTIVE_TLS_CERT);
+	copy_path(t, SETTING_ssl_key, DIRECTIVE_TLS_KEY);
+	copy_path(t, SETTING_ssl_ca_cert, DIRECTIVE_TLS_CA);
+	copy_text(t, SETTING_ssl_ciphers, DIRECTIVE_TLS_CIPHERS);
+	copy_text(t, SETTING_ssl_ciphersuites, DIRECTIVE_TLS_CIPHERSUITES);
+	translate_protocols(t);
+}
+
+/* ---------------------------------------------------------------- users */
+
+static void
+read_acl_file(struct translation *t)
+{
+	char problem[CONFIG_PROBLEM_MAX], *path;
+
+	if (t->values[DIRECTIVE_USER].text != NULL)
+		refuse(t, DIRECTIVE_USER,
+		    "it cannot be combined with aclfile; move the line to that file");
+	if (t->has_failed || (path = resolve(t, text_of(t, DIRECTIVE_ACLFILE))) == NULL)
+		return;
+	if (access(path, R_OK) != 0 && !config_file_unreadable(path, errno, problem))
+		refuse(t, DIRECTIVE_ACLFILE, problem);
+	else
+		t->has_failed = !reading_collect_acl_file(t->reading, path, t->error);
+	free(path);
+}
+
+/* Whether the only user is "default", which needs no password and may do everything. */
+static bool
+is_open(const struct users *users)
+{
+	const struct user *anybody = users_anybody(users);
+
+	return users->count == 2 && anybody != NULL && anybody->rules.len == 0;
+}
+
+static void
+translate_users(struct translation *t)
+{
+	static const enum directive causes[] = {
+	    DIRECTIVE_ACLFILE, DIRECTIVE_USER, DIRECTIVE_REQUIREPASS, DIRECTIVE_RENAME_COMMAND};
+	struct users *users = &t->conf->users;
+	struct acl *acl = &t->reading->acl;
+	size_t i = 0;
+
+	if (text_of(t, DIRECTIVE_ACLFILE) != NULL)
+		read_acl_file(t);
+	acl->has_all_channels = t->values[DIRECTIVE_ACL_PUBSUB].number != 0;
+	if (!acl_finish(acl, text_of(t, DIRECTIVE_REQUIREPASS), users))
+		refuse(t, DIRECTIVE_USER, "out of memory");
+	for (unsigned n = 0; n < users->count; n++)
+		resp_acl_grant(&users->list[n]);
+	while (i + 1 < sizeof(causes) / sizeof(causes[0]) && text_of(t, causes[i]) == NULL)
+		i++;
+	if (!is_open(users))
+		set_text(t, SETTING_users, causes[i], t->reading->path);
+}
+
+/* ---------------------------------------------------------------- data */
+
+static void
+translate_limits(struct translation *t)
+{
+	const char *policy = text_of(t, DIRECTIVE_POLICY);
+	const int64_t slow = t->values[DIRECTIVE_SLOWLOG_THRESHOLD].number;
+
+	copy_limit(t, SETTING_memory_limit, DIRECTIVE_MAXMEMORY);
+	if (policy != NULL && strncmp(policy, "allkeys-", 8) == 0)
+		policy += 8;
+	set_text(t, SETTING_eviction, DIRECTIVE_POLICY, policy);
+	copy_limit(t, SETTING_item_size_max, DIRECTIVE_MAX_BULK_LEN);
+	copy_limit(t, SETTING_tracking_keys, DIRECTIVE_TRACKING_KEYS);
+	copy_limit(t, SETTING_subscriber_buffer, DIRECTIVE_OUTPUT_LIMIT);
+	copy_text(t, SETTING_notify_keyspace_events, DIRECTIVE_NOTIFY);
+	copy_number(t, SETTING_slow_length, DIRECTIVE_SLOWLOG_LENGTH);
+	/* Redis logs everything at 0, and nothing below it. */
+	if (t->values[DIRECTIVE_SLOWLOG_THRESHOLD].text != NULL)
+		set_number(
+		    t, SETTING_slow_threshold, DIRECTIVE_SLOWLOG_THRESHOLD, slow == 0 ? 1 : slow);
+	if (t->values[DIRECTIVE_DATABASES].number > KEY_DATABASES)
+		refuse(t, DIRECTIVE_DATABASES,
+		    "there are 16 databases; write \"databases 16\" if no application uses more");
+	if (t->values[DIRECTIVE_DATABASES].number < KEY_DATABASES)
+		buffer_printf(&t->reading->ignored, ", databases");
+}
+
+/* A directory that cannot be searched may hold the file too. */
+static void
+look_for_data(struct translation *t, const char *name)
+{
+	char *path = t->conf->data_file == NULL ? resolve(t, name) : NULL;
+
+	if (path != NULL && (access(path, F_OK) == 0 || errno == EACCES))
+		t->conf->data_file = path;
+	else
+		free(path);
+}
+
+static void
+find_data_file(struct translation *t)
+{
+	const char *rdb = text_of(t, DIRECTIVE_DBFILENAME),
+		   *aof = text_of(t, DIRECTIVE_APPENDFILENAME);
+	const char *directory = text_of(t, DIRECTIVE_APPENDDIRNAME);
+	char manifest[PATH_MAX];
+
+	aof = aof != NULL ? aof : "appendonly.aof";
+	(void)snprintf(manifest, sizeof(manifest), "%s/%s.manifest",
+	    directory != NULL ? directory : "appendonlydir", aof);
+	look_for_data(t, manifest);
+	look_for_data(t, aof);
+	look_for_data(t, rdb != NULL ? rdb : "dump.rdb");
+}
+
+/* Without a "save" line, Redis saves snapshots. A sync in every second is at least as safe as
+ * snapshots or "appendfsync no". */
+static void
+translate_persistence(struct translation *t)
+{
+	const bool has_aof = t->values[DIRECTIVE_APPENDONLY].number != 0;
+	const char *fsync = text_of(t, DIRECTIVE_APPENDFSYNC);
+
+	if (has_aof || t->values[DIRECTIVE_SAVE].number != 0)
+		set_path(t, SETTING_data_dir, DIRECTIVE_DIR, DATA_DIRECTORY);
+	if (has_aof && fsync != NULL && strcmp(fsync, "always") == 0)
+		copy_text(t, SETTING_sync, DIRECTIVE_APPENDFSYNC);
+	if (t->values[DIRECTIVE_MIN_REPLICAS].number > 0)
+		copy_text(t, SETTING_min_replicas, DIRECTIVE_MIN_REPLICAS);
+	find_data_file(t);
+}
+
+/* -vv would log every command with its values, which no level of Redis does. */
+static void
+translate_process(struct translation *t)
+{
+	const char *level = text_of(t, DIRECTIVE_LOGLEVEL),
+		   *format = text_of(t, DIRECTIVE_LOG_FORMAT);
+
+	if (t->values[DIRECTIVE_DAEMONIZE].number != 0)
+		set_flag(t, SETTING_daemonize, DIRECTIVE_DAEMONIZE, true);
+	copy_path(t, SETTING_pid_file, DIRECTIVE_PIDFILE);
+	copy_path(t, SETTING_log_file, DIRECTIVE_LOGFILE);
+	if (format != NULL && strcmp(format, "json") == 0)
+		copy_text(t, SETTING_log_format, DIRECTIVE_LOG_FORMAT);
+	if (level != NULL && (strcmp(level, "verbose") == 0 || strcmp(level, "debug") == 0)) {
+		t->conf->settings.verbosity = 1;
+		mark_given(t, SETTING_verbosity, DIRECTIVE_LOGLEVEL);
+	}
+}
+
+/* ---------------------------------------------------------------- the file */
+
+bool
+redis_conf_init(
+    struct redis_conf *conf, const char *path, const char *directory, FILE *notes, char *error)
+{
+	struct reading r = {
+	    .path = path, .directory = strdup(directory), .acl.is_known = resp_acl_is_known};
+	struct translation t = {.reading = &r, .values = r.values, .conf = conf, .error = error};
+
+	*conf = (struct redis_conf){0};
+	settings_init(&conf->settings);
+	(void)fail(error, "out of memory");
+	t.has_failed = r.directory == NULL || !reading_collect(&r, error);
+	if (!t.has_failed) {
+		translate_sockets(&t);
+		translate_tls(&t);
+		translate_users(&t);
+		translate_limits(&t);
+		translate_persistence(&t);
+		translate_process(&t);
+	}
+	if (!t.has_failed && r.ignored.len > 0)
+		(void)fprintf(notes, "%s: these directives have no effect: %.*s\n", path,
+		    (int)r.ignored.len - 2, r.ignored.data + 2);
+	reading_fini(&r);
+	return !t.has_failed;
+}
+
+void
+redis_conf_fini(struct redis_conf *conf)
+{
+	for (unsigned id = 0; id < SETTING_COUNT; id++)
+		free(conf->origin[id]);
+	settings_fini(&conf->settings);
+	users_fini(&conf->users);
+	free(conf->data_file);
+	*conf = (struct redis_conf){0};
+}
