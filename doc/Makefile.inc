@@ -39,6 +39,7 @@ nobase_dist_doc_DATA = \
 	doc/recipes.md \
 	doc/recovery.md \
 	doc/redis-commands.md \
+	doc/redis-conf.md \
 	doc/redis-details.md \
 	doc/redis-differences.md \
 	doc/redis-types.md \

@@ -373,7 +373,7 @@ static const char man_tail[] =
     "Invalid configuration file, RINGCACHE_OPT_* variable, peer list, node name or secret.\n"
     "With \\-\\-durable, also a start that would lose items.\n"
     ".SH NOTES\n"
-    "The log goes to standard error, or to syslog if \\-d is given without \\-v.\n"
+    "Without \\-\\-log\\-file, the log goes to standard error, or to syslog if \\-d is given without \\-v.\n"
     "With \\-d, the command returns once the server is ready or has failed to start.\n"
     ".SH SEE ALSO\n"
     ".BR memcached (1),\n"

@@ -53,7 +53,7 @@ static const struct {
 /* Commands of Redis and Valkey that a rule may name even if this server lacks them. */
 #define OTHER_COMMANDS                                                                             \
 	"acl|dryrun acl|log asking bgrewriteaof client|capa client|import-source cluster "         \
-	"commandlog config|rewrite debug delifeq failover hgetdel hgetex hsetex latency|graph "    \
+	"clusterscan commandlog config|rewrite debug delifeq failover hgetdel hgetex hsetex latency|graph "    \
 	"lolwut migrate module|load module|loadex module|unload msetex pfdebug pfselftest psync "  \
 	"replconf replicaof restore-asking script|debug script|show sentinel shutdown slaveof sync"
 
@@ -67,7 +67,7 @@ static const struct {
     {USER_FLUSH, "flushall flushdb"},
     {USER_DUMP, "dump keys scan slowlog|get"},
     {USER_WATCH, "monitor"},
-    {USER_ADMINISTER, "bgsave client|kill config|resetstat config|set restore"},
+    {USER_ADMINISTER, "bgsave client|kill config|resetstat config|set"},
     {USER_INFO, "info"},
 };
 
