@@ -21,7 +21,7 @@
 /* Digests all have one length, so they can be compared in constant time. */
 struct password_entry {
 	unsigned char user[SHA256_DIGEST_LENGTH], password[SHA256_DIGEST_LENGTH];
-	char name[USER_TEXT_MAX + 1];
+	char name[USER_TEXT_MAX + 1]; /* only for listing; not compared */
 };
 
 static void
@@ -179,7 +179,8 @@ password_file_check(const struct password_file *file, struct slice user, struct 
 	entry_set(&asked, meant(user), meant(password));
 	for (unsigned i = 0; i < file->count; i++) {
 		exists |= CRYPTO_memcmp(file->list[i].user, asked.user, sizeof(asked.user)) == 0;
-		right |= CRYPTO_memcmp(&file->list[i], &asked, sizeof(asked)) == 0;
+		right |= CRYPTO_memcmp(
+			     &file->list[i], &asked, offsetof(struct password_entry, name)) == 0;
 	}
 	explicit_bzero(&asked, sizeof(asked));
 	if (right)

@@ -65,7 +65,8 @@ named_option_unknown(const char *name, char *error)
 	struct closest c;
 
 	if (counterpart != NULL)
-		return fail(error, "\"%.40s\" is a Redis option; see \"%s\" in ringcached --help, or use --redis-conf",
+		return fail(error,
+		    "\"%.40s\" is a Redis option; see \"%s\" in ringcached --help, or use --redis-conf",
 		    name, counterpart);
 	named_option_closest(&c, name);
 	if (closest_same_name(name, "include"))
