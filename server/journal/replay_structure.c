@@ -103,6 +103,7 @@ end_slice(struct replay *r, const struct store_key *key, const struct logfile_re
 {
 	const struct item_record slice = item_of(r, key, record, buffer_bytes(&r->slice.bytes));
 	const struct item_record held = {.kind = ITEM_EDITS,
+	    .type = r->latest.type,
 	    .base = slice.seqno,
 	    .seqno = r->latest.seqno,
 	    .value = buffer_bytes(&r->held)};

@@ -20,15 +20,15 @@ RESP(HSETEX, "hsetex", HASH, -6, 1, 1, 1, CMD_WRITE | RESP_FAST, WRITE, SET, hse
     "key [NX | XX] [FNX | FXX] [EX seconds | PX milliseconds | EXAT unix-time-seconds | PXAT unix-time-milliseconds | KEEPTTL] FIELDS numfields field value [field value ...]",
     "Sets fields and their expiry.")
 
-RESP(HEXPIRETIME, "hexpiretime", HASH, -5, 1, 1, 1, CMD_READ | RESP_FAST, READ, GET_HIT, hexpiretime,
+RESP(HEXPIRETIME, "hexpiretime", HASH, -5, 1, 1, 1, CMD_READ | RESP_FAST, READ, OTHER, hexpiretime,
     "key FIELDS numfields field [field ...]", "Returns the expiry of fields as a Unix time in seconds.")
 RESP(HGETDEL, "hgetdel", HASH, -5, 1, 1, 1, CMD_WRITE | RESP_FAST, WRITE, SET, hgetdel,
     "key FIELDS numfields field [field ...]", "Returns the values of fields, and removes the fields.")
 RESP(HPERSIST, "hpersist", HASH, -5, 1, 1, 1, CMD_WRITE | RESP_FAST, WRITE, SET, hpersist,
     "key FIELDS numfields field [field ...]", "Removes the expiry of fields.")
-RESP(HPEXPIRETIME, "hpexpiretime", HASH, -5, 1, 1, 1, CMD_READ | RESP_FAST, READ, GET_HIT, hpexpiretime,
+RESP(HPEXPIRETIME, "hpexpiretime", HASH, -5, 1, 1, 1, CMD_READ | RESP_FAST, READ, OTHER, hpexpiretime,
     "key FIELDS numfields field [field ...]", "Returns the expiry of fields as a Unix time in milliseconds.")
-RESP(HPTTL, "hpttl", HASH, -5, 1, 1, 1, CMD_READ | RESP_FAST, READ, GET_HIT, hpttl,
+RESP(HPTTL, "hpttl", HASH, -5, 1, 1, 1, CMD_READ | RESP_FAST, READ, OTHER, hpttl,
     "key FIELDS numfields field [field ...]", "Returns the TTL of fields in milliseconds.")
-RESP(HTTL, "httl", HASH, -5, 1, 1, 1, CMD_READ | RESP_FAST, READ, GET_HIT, httl,
+RESP(HTTL, "httl", HASH, -5, 1, 1, 1, CMD_READ | RESP_FAST, READ, OTHER, httl,
     "key FIELDS numfields field [field ...]", "Returns the TTL of fields in seconds.")
