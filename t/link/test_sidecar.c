@@ -290,7 +290,8 @@ test_malformed_structures(void **state UNUSED)
 	    {"ZADD", "1 a"}, {"ZPOPMIN", ""}, {"ZREMRANGEBYRANK", "0 0"}, {"XRANGE", "- +"},
 	    {"XINFO STREAM", "FULL"}, {"XADD", "* a b"}, {"XTRIM", "MAXLEN 0"},
 	    {"XREVRANGE", "+ -"}, {"XGROUP CREATE", "g 0"}, {"ZPOPMAX", "3"}, {"ZRANDMEMBER", "2"},
-	    {"ZREMRANGEBYSCORE", "-1 1"}, {"ZREMRANGEBYLEX", "- +"}, {"ZREM", "a"}, {"DUMP", ""}};
+	    {"ZREMRANGEBYSCORE", "-1 1"}, {"ZREMRANGEBYLEX", "- +"}, {"ZREM", "a"}, {"DUMP", ""},
+	    {"HSETEX", "EX 100 FIELDS 1 a b"}, {"HPERSIST", "FIELDS 1 a"}, {"HDEL", "a"}};
 	char step[64] = {0};
 
 	attach_as(HANDSHAKE_PEER);

@@ -18,6 +18,7 @@
 #define REPEATS_MAX 10000000u
 
 #define SHUFFLE_ROUNDS 16u
+#define SPARE_TRIES    1000u
 
 void
 members_count_body(struct collection *k, void *state UNUSED)
@@ -273,9 +274,14 @@ reply_picks(struct collection *k, struct picks *p, uint32_t living)
 	if (sifts && !sift(k, p, n))
 		return;
 	n = sifts ? (uint32_t)(k->notes->len / sizeof(n)) : n;
-	for (; p->done < p->count && n > 0 && !collection_pause(k); p->tries++) {
+	for (; p->done < p->count && !collection_pause(k); p->tries++) {
 		uint32_t rank = p->tries;
 
+		/* At least a third of the picks are living, unless the entries are malformed. */
+		if (n == 0 || p->tries > SPARE_TRIES + 8 * p->count) {
+			k->s.failure = STRUCTURE_INVALID;
+			return;
+		}
 		if (p->repeats)
 			rank = members_random_below(n);
 		else if (p->count < living)

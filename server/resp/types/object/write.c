@@ -64,7 +64,7 @@ write_head(struct object_cursor *at, struct structure *s, struct buffer *out)
 	}
 	add_length(out, members_count_living(s));
 	at->members = (struct object_ranks){0, members_count(s)};
-	return MEMBERS;
+	return is_over(at->members) ? DONE : MEMBERS;
 }
 
 static enum stage
