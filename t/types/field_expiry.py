@@ -251,14 +251,14 @@ def unasked(server, chance, arguments):
         writes = [("HSETEX", "k%d" % n, "EX", 1, *set_all({"a": 1})) for n in range(3000)]
         for key in ("part", LONG_KEY, "all"):
             writes.append(("HSETEX", key, "EX", 1, *set_all(values)))
-        writes += [("HSET", "part", "kept", 1), ("HSETEX", LONG_KEY, "EX", 5, *set_all({"later": 1}))]
+        writes += [("HSET", "part", "kept", 1), ("HSETEX", LONG_KEY, "EX", 600, *set_all({"later": 1}))]
         assert set(client.pipeline(writes)) == {1}
         clock.advance(2)
         clock.text.ask(b"debugtime r\r\n")
         testlib.wait_for(lambda: server.stats()["expired_fields"] == "18000", "the removal of the fields")
         assert server.stats()["curr_items"] == "2" and client.call("MEMORY", "USAGE", "part") < 10000
         expect(client, ("DUMP", "part"), payload(b"\x04\x01\x04kept\x011"))
-        clock.advance(5)
+        clock.advance(600)
         testlib.wait_for(lambda: server.stats()["curr_items"] == "1", "the removal of the last field")
 
 
