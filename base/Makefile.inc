@@ -30,6 +30,7 @@ base_libbase_a_SOURCES = \
 	base/probes.c base/probes.h \
 	base/quantity.c base/quantity.h \
 	base/slice.h \
+	base/replace_file.c base/replace_file.h \
 	base/text_file.c base/text_file.h \
 	base/utf8.c base/utf8.h \
 	base/tbl/locks.h \

@@ -167,6 +167,9 @@ enum { LOGFILE_STALE = 1, LOGFILE_WON = 2, LOGFILE_TAGGED = 4, LOGFILE_COPY = 8 
 #define LOGFILE_STRING 0u
 #define LOGFILE_TYPES  7u
 
+/* The type of an item of a backup that is no key, but the payload of FUNCTION DUMP. */
+#define LOGFILE_FUNCTIONS 255u
+
 struct logfile_record {
 	uint8_t kind, cause, type, marks;
 	uint8_t warmth; /* hits, up to LOGFILE_WARMTH_MAX */

@@ -3,6 +3,7 @@ ringctl_ringctl_SOURCES += \
 	ringctl/backup/backup.c \
 	ringctl/backup/coverage.c ringctl/backup/coverage.h \
 	ringctl/backup/journal_source.c ringctl/backup/journal_source.h \
+	ringctl/backup/libraries.c ringctl/backup/libraries.h \
 	ringctl/backup/output.c ringctl/backup/output.h \
 	ringctl/backup/restore.c \
 	ringctl/backup/stream.c ringctl/backup/stream.h

@@ -18,6 +18,8 @@ struct output {
 	uint64_t id;
 	uint32_t created; /* Unix time */
 
+	bool has_functions; /* atomic: a node has sent them */
+
 	pthread_mutex_t lock;
 	uint64_t position, flushed; /* bytes written, and those on their way to the disk */
 	struct backup_totals totals;

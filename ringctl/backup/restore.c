@@ -17,6 +17,8 @@
 
 #include "cluster/backup_reader.h"
 #include "ringctl/backup/journal_source.h"
+#include "ringctl/backup/libraries.h"
+#include "ringctl/buffer.h"
 #include "ringctl/fleet.h"
 #include "ringctl/progress.h"
 #include "ringctl/writer.h"
@@ -45,8 +47,10 @@ struct restore {
 	struct backup_reader reader;
 	uint64_t offset; /* bytes read so far */
 	enum backup_status status;
-	uint64_t unsupported; /* items of a type that this release does not know */
-	uint64_t expired;     /* by the last check */
+	uint64_t unsupported;    /* items of a type that this release does not know */
+	uint64_t expired;        /* by the last check */
+	bool has_functions;      /* atomic */
+	struct buffer functions; /* the payload of the backup's libraries */
 };
 
 /* ---------------------------------------------------------------- the file */
@@ -220,7 +224,7 @@ check_all(struct restore *r)
 	begin_pass(r, "check");
 	while (read_chunk(r, chunk))
 		while (r->o->dry_run && backup_chunk_next(chunk, &item)) {
-			r->unsupported += !is_supported(&item);
+			r->unsupported += !is_supported(&item) && item.type != LOGFILE_FUNCTIONS;
 			r->expired += is_supported(&item) && item.expiry != 0 &&
 			    (uint64_t)item.expiry + (item.ms != 0) <= now;
 		}
@@ -266,9 +270,9 @@ pass_journal(struct restore *r)
 	progress_end();
 }
 
-/* Returns how many items of CHUNK are not supported. */
+/* Returns how many items of CHUNK are not supported. The first item with libraries is kept for later. */
 static uint64_t
-send_chunk(struct writer_lane *lane, struct backup_chunk *chunk)
+send_chunk(struct restore *r, struct writer_lane *lane, struct backup_chunk *chunk)
 {
 	struct logfile_record item;
 	uint64_t unsupported = 0;
@@ -276,8 +280,10 @@ send_chunk(struct writer_lane *lane, struct backup_chunk *chunk)
 	while (backup_chunk_next(chunk, &item))
 		if (is_supported(&item))
 			send_item(lane, &item);
-		else
+		else if (item.type != LOGFILE_FUNCTIONS)
 			unsupported++;
+		else if (!__atomic_exchange_n(&r->has_functions, true, __ATOMIC_RELAXED))
+			buffer_put(&r->functions, item.value.ptr, item.value.len);
 	return unsupported;
 }
 
@@ -295,11 +301,11 @@ run_lane(void *restore, unsigned i)
 
 		/* A large value is in the reader's memory, so no other thread may read meanwhile. */
 		if (chunk->is_large) {
-			r->unsupported += send_chunk(lane, chunk);
+			r->unsupported += send_chunk(r, lane, chunk);
 			continue;
 		}
 		(void)pthread_mutex_unlock(&r->lock);
-		unsupported = send_chunk(lane, chunk);
+		unsupported = send_chunk(r, lane, chunk);
 		(void)pthread_mutex_lock(&r->lock);
 		r->unsupported += unsupported;
 	}
@@ -481,6 +487,7 @@ restore(struct restore *r, json_t *result)
 {
 	struct census census = {0};
 	struct writer_counts counts;
+	uint64_t refused = 0;
 
 	r->writer = writer_new(r->o);
 	fleet_init(&census.fleet, r->o);
@@ -490,6 +497,12 @@ restore(struct restore *r, json_t *result)
 		read_from_start(r);
 	}
 	counts = send_all(r);
+	if (r->has_functions) {
+		refused = restore_libraries(r->o, &census.fleet, buffer_bytes(&r->functions));
+		counts.stored += refused == 0;
+		put_count(result, "refused_libraries", refused);
+		buffer_fini(&r->functions);
+	}
 	put_count(result, "stored", counts.stored);
 	put_count(result, "existing", counts.existing);
 	put_count(result, "expired", counts.expired);
@@ -499,7 +512,7 @@ restore(struct restore *r, json_t *result)
 	put_count(result, "unconfirmed", counts.unconfirmed);
 	put_count(result, "evicted", evictions_since(&census));
 	fleet_fini(&census.fleet);
-	return counts.too_large + counts.no_memory + counts.invalid + r->unsupported > 0
+	return counts.too_large + counts.no_memory + counts.invalid + r->unsupported + refused > 0
 	    ? STATUS_REFUSED
 	    : STATUS_OK;
 }
@@ -545,6 +558,8 @@ print_exceptions(json_t *result)
 	    {"too_large", "refused as too large; raise the target's -I"},
 	    {"no_memory", "refused, because the target is full; raise its -m or the pool's max"},
 	    {"invalid", "refused as malformed structures"},
+	    {"refused_libraries",
+		"libraries of functions refused; the target needs --scripts, and the user the permission script"},
 	    {"unsupported", "of a type that only a newer ringctl can restore"},
 	    {"unconfirmed", "stored, but not confirmed by the replicas; check ringctl status"},
 	    {"evicted",

@@ -184,6 +184,11 @@ stream_copy(struct stream *s, const struct coverage *coverage, struct output *ou
 			buffer_put(&leads, item.value.ptr, item.value.len);
 			item.value = buffer_bytes(&leads);
 		}
+		if (item.type == LOGFILE_FUNCTIONS) {
+			if (!__atomic_exchange_n(&out->has_functions, true, __ATOMIC_RELAXED))
+				output_add(out, &batch, &item);
+			continue;
+		}
 		if (!coverage_lacks(coverage, s->fleet, item.key))
 			continue;
 		if (s->fleet->topology != NULL)

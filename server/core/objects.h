@@ -11,6 +11,7 @@
 #include "slab/structure.h"
 
 struct conn;
+struct worker;
 
 /* How far a structure has been written. It begins zeroed, except for IS_FOR_DUMP. */
 struct object_cursor {
@@ -38,6 +39,9 @@ struct object_ops {
 	/* What TYPE replies, and what HLEN, XLEN and their like do. */
 	const char *(*type_name)(unsigned type);
 	uint32_t (*length)(struct structure *s);
+
+	/* Makes the empty PAYLOAD that of FUNCTION DUMP, unless there are no libraries. */
+	void (*dump_functions)(const struct worker *w, struct buffer *payload);
 };
 
 /* Writes the reply to a `restore` with the flag c, which has stored an item with SEQNO. */

@@ -7,9 +7,11 @@
 #include <stdlib.h>
 
 #include "base/number.h"
+#include "cluster/logfile.h"
 #include "items/scan.h"
 #include "server/command/outcome.h"
 #include "server/command/routes.h"
+#include "server/core/objects.h"
 #include "server/core/report.h"
 #include "server/exec/export.h"
 #include "server/exec/impl.h"
@@ -248,6 +250,28 @@ reply_first_line(struct conn *c, uint64_t digest, uint64_t node_id)
 	exec_reply(c, slice_of(line, (size_t)(reply_line_end(p) - line)));
 }
 
+/* Every node has all libraries, and sends them as one item. */
+static void
+send_functions(struct conn *c)
+{
+	const struct object_ops *objects = c->worker->server->objects;
+	struct buffer payload = {0};
+	char line[HEAD_MAX], *p = reply_slice(line, SLICE_LITERAL("ITEM 9 0 0"));
+
+	if (objects != NULL)
+		objects->dump_functions(c->worker, &payload);
+	c->out.broken |= payload.failed;
+	if (payload.len > 0) {
+		p = reply_slice(put_number(p, payload.len), SLICE_LITERAL(" t"));
+		p = reply_line_end(number_format_u64(p, LOGFILE_FUNCTIONS));
+		exec_reply(c, slice_of(line, (size_t)(p - line)));
+		exec_reply(c, SLICE_LITERAL("functions"));
+		exec_reply(c, buffer_bytes(&payload));
+		exec_reply(c, SLICE_LITERAL("\r\n"));
+	}
+	buffer_fini(&payload);
+}
+
 /* Returns false if memory is out. */
 static bool
 backup_begin(struct conn *c)
@@ -271,6 +295,7 @@ backup_begin(struct conn *c)
 	}
 	item_scan_begin(&b->scan, w->store, &backup_ops, b);
 	reply_first_line(c, digest, node_id);
+	send_functions(c);
 	report_begin(c, &b->report);
 	return true;
 }

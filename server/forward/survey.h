@@ -49,6 +49,7 @@ enum survey_id {
 	SURVEY_PAUSE,
 	SURVEY_SAVE,
 	SURVEY_CLIENTS,
+	SURVEY_FUNCTIONS,
 };
 
 struct survey_topic {

@@ -27,6 +27,7 @@
 #include "server/main/process.h"
 #include "server/membership/membership.h"
 #include "server/membership/restart/vet.h"
+#include "server/resp/function/function.h"
 #include "server/resp/resp.h"
 #include "server/tls/tls.h"
 
@@ -261,6 +262,12 @@ make_server(struct process *p)
 	}
 	log_error("out of memory");
 	return EX_OSERR;
+}
+
+static int
+load_functions(struct process *p)
+{
+	return functions_load(&p->server) ? 0 : EX_DATAERR;
 }
 
 static void
@@ -609,6 +616,7 @@ static const struct step {
     {make_server, end_server},
     {attach_cluster, NULL},
     {attach_pools, NULL},
+    {load_functions, NULL},
     {open_warm, close_warm},
     {start_log, NULL},
     {start_maintenance, stop_maintenance},

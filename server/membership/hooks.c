@@ -30,6 +30,7 @@
 #include "server/replicate/replicate.h"
 #include "server/replicate/wait.h"
 #include "server/resp/admin/admin.h"
+#include "server/resp/function/function.h"
 #include "server/resp/script/script.h"
 #include "server/resp/sidecar/sidecar.h"
 #include "server/resp/tracking.h"
@@ -54,6 +55,7 @@ greet_peer(struct link *l)
 	fanout_link_up(l);
 	pause_link_up(l);
 	script_link_up(l);
+	functions_link_up(l);
 }
 
 static void
@@ -155,6 +157,7 @@ on_survey(struct link *l, const struct frame *frame)
 	    &save_topic,
 	    &clients_topic,
 	    &script_topic,
+	    &function_topic,
 	    NULL,
 	};
 

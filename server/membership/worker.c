@@ -27,6 +27,7 @@
 #include "server/replicate/attach.h"
 #include "server/replicate/replicate.h"
 #include "server/replicate/wait.h"
+#include "server/resp/function/function.h"
 #include "server/resp/tracking.h"
 #include "server/txn/txn.h"
 #include "server/txn/wake/wake.h"
@@ -145,6 +146,7 @@ membership_turn_begin(struct worker *w)
 		wake_tick(w);
 		downgrade_tick(w);
 		fanout_tick(w);
+		functions_tick(w);
 		(w->server->settings->sidecar ? uplinks_tick : attached_tick)(w);
 		tracking_tick(w);
 		grant_tick(w);

@@ -1,13 +1,12 @@
 /* server/pools/file.c: keeps the record in a file. Workers never touch the disk, so the first change
  * starts a thread for that. Helpers return 0 or an errno. */
 #include <errno.h>
-#include <fcntl.h>
 #include <inttypes.h>
-#include <libgen.h>
 #include <limits.h>
 #include <unistd.h>
 
 #include "base/log.h"
+#include "base/replace_file.h"
 #include "server/pools/impl.h"
 #include "server/settings/settings.h"
 
@@ -96,45 +95,6 @@ pools_file_fini(struct pools *p)
 }
 
 /* ---------------------------------------------------------------- saving */
-
-/* Opens PATH, writes BYTES, of which a directory gets none, and syncs it. */
-static int
-write_synced(const char *path, int flags, struct slice bytes)
-{
-	int fd = open(path, flags | O_CLOEXEC, 0600), error = 0;
-
-	if (fd < 0)
-		return errno;
-	while (bytes.len > 0 && error == 0) {
-		const ssize_t n = write(fd, bytes.ptr, bytes.len);
-
-		if (n > 0)
-			slice_advance(&bytes, (size_t)n);
-		else
-			error = n < 0 ? errno : EIO;
-	}
-	if (error == 0 && fsync(fd) != 0)
-		error = errno;
-	(void)close(fd);
-	return error;
-}
-
-static int
-replace_file(const char *path, struct slice bytes)
-{
-	char fresh[PATH_MAX];
-	int error;
-
-	if (snprintf(fresh, sizeof(fresh), "%s.new", path) >= (int)sizeof(fresh))
-		return ENAMETOOLONG;
-	(void)unlink(fresh);
-	error = write_synced(fresh, O_WRONLY | O_CREAT | O_EXCL, bytes);
-	if (error != 0)
-		return error;
-	if (rename(fresh, path) != 0)
-		return errno;
-	return write_synced(dirname(fresh), O_RDONLY | O_DIRECTORY, SLICE_LITERAL(""));
-}
 
 /* A node whose disk fails still votes, like one without a disk. */
 static void

@@ -52,3 +52,4 @@ include server/resp/admin/Makefile.inc
 include server/resp/blocking/Makefile.inc
 include server/resp/tracking/Makefile.inc
 include server/resp/script/Makefile.inc
+include server/resp/function/Makefile.inc

@@ -146,7 +146,7 @@ static const struct {
 	" exists touch type strlen hexists hlen hstrlen llen scard sismember zcard xlen watch "
 	"memory|usage object|encoding object|freq object|idletime object|refcount "},
     {{{"RW", "access", "update"}, 3}, {{0}, 0},
-	" decr decrby incr incrby incrbyfloat hincrby hincrbyfloat eval evalsha "},
+	" decr decrby incr incrby incrbyfloat hincrby hincrbyfloat eval evalsha fcall "},
     {{{"RW", "access", "delete"}, 3}, {{0}, 0},
 	" getdel lpop rpop lmpop blpop brpop blmpop spop zpopmax zpopmin zmpop bzmpop bzpopmax bzpopmin "},
     {{{"RW", "insert"}, 2}, {{0}, 0},

@@ -13,6 +13,7 @@
 #include "server/core/report.h"
 #include "server/core/worker.h"
 #include "server/resp/admin/monitor.h"
+#include "server/resp/function/function.h"
 #include "server/resp/impl.h"
 #include "server/resp/multi.h"
 #include "server/resp/plan.h"
@@ -74,7 +75,7 @@ kind_of(const struct resp_call *call)
 {
 	if (!resp_is_permitted(call))
 		return QUEUED_DENIED;
-	if (call->key == NULL && !resp_is_program(call))
+	if (call->key == NULL && (!resp_is_program(call) || function_is_inert(call)))
 		return QUEUED_KEYLESS;
 	return has_whole_pairs(call) ? QUEUED_PLANNED : QUEUED_UNPAIRED;
 }

@@ -15,6 +15,7 @@
 #include "server/core/logins.h"
 #include "server/resp/admin/admin.h"
 #include "server/resp/blocking.h"
+#include "server/resp/function/function.h"
 #include "server/resp/impl.h"
 #include "server/resp/mute.h"
 #include "server/resp/plan.h"
@@ -329,9 +330,10 @@ resp_init(struct server *server)
 	server->resp->tallies = resp_tallies_new(server);
 	server->resp->admin = admin_new();
 	server->resp->scripts = scripts_new();
+	server->resp->functions = functions_new();
 	if (server->resp->tallies == NULL || server->resp->admin == NULL ||
-	    server->resp->scripts == NULL || !tracking_init(server) ||
-	    !wake_init(server, blocking_is_ready) ||
+	    server->resp->scripts == NULL || server->resp->functions == NULL ||
+	    !tracking_init(server) || !wake_init(server, blocking_is_ready) ||
 	    !resp_random_digits(server->resp->run_id, sizeof(server->resp->run_id) - 1)) {
 		resp_fini(server);
 		return false;
@@ -351,6 +353,7 @@ resp_fini(struct server *server)
 		return;
 	tracking_fini(server);
 	admin_free(&server->resp->admin);
+	functions_free(&server->resp->functions);
 	scripts_free(&server->resp->scripts);
 	free(server->resp->tallies);
 	free(server->resp);

@@ -5,6 +5,7 @@
 #include "server/command/await.h"
 #include "server/core/logins.h"
 #include "server/resp/acl.h"
+#include "server/resp/function/function.h"
 #include "server/resp/impl.h"
 
 static unsigned
@@ -12,6 +13,8 @@ groups_of(const struct resp_call *call)
 {
 	unsigned groups = command_groups(call->cmd);
 
+	if (unlikely(function_is_subcommand(call)) && function_is_inert(call))
+		return 0;
 	for (uint32_t i = 3; (call->row->flags & RESP_GET_OPTION) && i < call->argc; i++)
 		if (resp_word_is(call->argv[i], "get"))
 			groups |= USER_READ;

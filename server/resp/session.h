@@ -42,6 +42,7 @@ struct resp_server {
 	struct resp_tally *tallies; /* see tally.h */
 	uint64_t latency_since;  /* atomic: Unix time of the last LATENCY RESET, in microseconds */
 	struct scripts *scripts; /* see script/cache.h */
+	struct functions *functions;    /* see function/function.h */
 	struct tracking_node *tracking; /* see tracking.h */
 	struct resp_admin *admin;       /* see admin/admin.h */
 	char run_id[41];                /* random hexadecimal digits */

@@ -124,19 +124,6 @@ resp_exec_empty_list(const struct resp_call *call)
 	resp_array(call->conn, 0);
 }
 
-/* Test fixtures send this with FLUSHALL to reset a server. */
-void
-resp_exec_function_flush(const struct resp_call *call)
-{
-	if (call->argc > 3)
-		resp_subcommand_error(call);
-	else if (call->argc == 2 || resp_word_is(call->argv[2], "sync") ||
-	    resp_word_is(call->argv[2], "async"))
-		resp_ok(call->conn);
-	else
-		resp_error(call->conn, "ERR FUNCTION FLUSH only supports SYNC|ASYNC option");
-}
-
 void
 resp_exec_role(const struct resp_call *call)
 {

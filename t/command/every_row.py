@@ -33,6 +33,7 @@ REQUESTS = {
     **dict.fromkeys(["blpop", "brpop", "bzpopmin", "bzpopmax"], "<key> 0.001"),
     **dict.fromkeys(["eval", "eval_ro"], "return 1 <key>"),
     **dict.fromkeys(["evalsha", "evalsha_ro"], hashlib.sha1(b"return").hexdigest() + " 1 <key>"),
+    **dict.fromkeys(["fcall", "fcall_ro"], "f 1 <key>"),
     **dict.fromkeys(["zlexcount", "zrangebylex", "zrevrangebylex"], "<key> - +"),
     "lmove": "<key> <key> LEFT LEFT",
     "blmove": "<key> <key> LEFT LEFT 0.001", "brpoplpush": "<key> <key> 0.001", "blmpop": "0.001 1 <key> LEFT", "bzmpop": "0.001 1 <key> MIN",

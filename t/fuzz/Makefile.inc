@@ -16,6 +16,7 @@ FUZZ_TARGETS = \
 	t/fuzz/fuzz_flush_marks \
 	t/fuzz/fuzz_admin \
 	t/fuzz/fuzz_fanout \
+	t/fuzz/fuzz_functions \
 	t/fuzz/fuzz_tracking \
 	t/fuzz/fuzz_frame \
 	t/fuzz/fuzz_handshake \
@@ -80,6 +81,7 @@ t_fuzz_fuzz_etcd_url_LDADD = $(FUZZ_MAIN) $(LIBS_KEEPER)
 t_fuzz_fuzz_flush_marks_LDADD = $(FUZZ_MAIN) $(LIBS_SLAB)
 t_fuzz_fuzz_admin_LDADD = $(FUZZ_MAIN) $(LIBS_MEMBERSHIP)
 t_fuzz_fuzz_fanout_LDADD = $(FUZZ_MAIN) $(LIBS_MEMBERSHIP)
+t_fuzz_fuzz_functions_LDADD = $(FUZZ_MAIN) $(LIBS_MEMBERSHIP)
 t_fuzz_fuzz_near_LDADD = $(FUZZ_MAIN) $(LIBS_MEMBERSHIP)
 t_fuzz_fuzz_tracking_LDADD = $(FUZZ_MAIN) $(LIBS_MEMBERSHIP)
 t_fuzz_fuzz_frame_LDADD = $(FUZZ_MAIN) $(LIBS_CLUSTER)

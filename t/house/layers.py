@@ -31,8 +31,9 @@ FACES = {
                                "reserve", "restate", "wait", "wait_disk", "wins", "written_pools")},
 }
 FAST = {"slab/look.h": {"server/exec/read_loop.h", "server/forward/route.c"}}
-# Only the server's own code can replay a journal and encode its structures.
-BORROWED = {"ringctl/backup/journal_source.c": {"items/record.h", "items/scan.h", "server/journal/aside.h", "server/resp/types/object/object.h"}}
+# Only the server's own code can replay a journal, encode its structures, and decode its libraries.
+BORROWED = {"ringctl/backup/journal_source.c": {"items/record.h", "items/scan.h", "server/journal/aside.h", "server/resp/types/object/object.h"},
+            "ringctl/backup/libraries.c": {"proto/resp/library.h"}}
 SOCKETS = r"(sys/socket|sys/epoll|netinet/.*|arpa/.*|netdb|event2/.*|event|liburing)\.h"
 NOT_FOR = {
     "slab": SOCKETS,

@@ -26,6 +26,9 @@ if HAVE_LUA
 CRITERION_UNIT += t/resp/test_scripts
 endif
 SCRIPT_TESTS += t/resp/acl.py t/resp/scripts.py
+SCRIPT_TESTS += t/resp/scripts.py
+SCRIPT_TESTS += t/resp/functions.py
+EXTRA_DIST += t/resp/diff_functions.py
 
 CRITERION_UNIT += t/resp/test_flush
 SCRIPT_TESTS += t/resp/flush.py

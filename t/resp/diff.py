@@ -20,7 +20,7 @@ from diff_replies import DIFFERENCES, Context, same, same_pushes
 from diff_structures import TYPES
 from forms import sized
 
-FAMILIES = "strings,keys,several,transactions,keyspace,channels,events,scripts," + ",".join(TYPES)
+FAMILIES = "strings,keys,several,transactions,keyspace,channels,events,scripts,functions," + ",".join(TYPES)
 OPTIONS = ["-t", "2", "-m", "256", "-I", "32m", "--scripts"]
 ROUND_COMMANDS = 150
 REDUCING_SECONDS = 20
@@ -111,7 +111,7 @@ class Run:
             client.close()
 
     def play(self, stream):
-        self.pipeline(0, [(b"CONFIG", b"SET", b"notify-keyspace-events", b""), (b"FLUSHALL",)])
+        self.pipeline(0, [(b"CONFIG", b"SET", b"notify-keyspace-events", b""), (b"FUNCTION", b"FLUSH"), (b"FLUSHALL",)])
         for (number, is_dialogue), steps in itertools.groupby(stream, lambda step: (step[0], step[1][0] in (SCAN_ALL, SWAP_DUMPS))):
             commands = [command for _, command in steps]
             testlib.compress_if_asked(self.ports)

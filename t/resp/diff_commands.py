@@ -7,6 +7,7 @@ at least 500 s apart, so that EXPIRE GT and LT have one right answer.
 import struct
 import time
 
+from diff_functions import Functions
 from diff_structures import Structures
 
 CLIENTS = 3
@@ -53,8 +54,10 @@ def encoded(word):
     return word if isinstance(word, bytes) else str(word).encode()
 
 
-class Round(Structures):
+class Round(Functions, Structures):
     """The commands between two FLUSHALLs. They share a few keys, so that most of them meet an item."""
+
+    payload = staticmethod(payload)
 
     def __init__(self, chance, families, reference, is_cluster):
         self.chance = chance
@@ -122,7 +125,7 @@ class Round(Structures):
 
     def command(self, key=None):
         """If KEY is given, the command is likely to use it."""
-        weights = {"strings": 10, "keys": 8, "several": 6, "keyspace": 1, "channels": 3}
+        weights = {"strings": 10, "keys": 8, "several": 6, "keyspace": 1, "functions": 8, "channels": 3}
         names = [name for name in self.families if name in weights]
         family = self.chance.choices(names, [weights[name] for name in names])[0]
         if self.types and self.maybe(0.8):

@@ -49,6 +49,7 @@ class Inputs:
         self.words = {"KEY": b"k" * 65536, "OTHERKEY": b"o" * 65536, "VALUE": b"1" * 980000, "HALF": b"h" * 490000, "MESSAGE": b"m" * ((8 << 20) // divisor),
                       "NAME": b"n" * 1024, "GLOB": b"*m*1*" * 20 + b"x", "MANY": 10000000, "MINUS": -3000000 // divisor, "LONGEST": longest,
                       "SHA": hashlib.sha1(longest).hexdigest(),
+                      "LIBRARY": b"#!lua name=large\nredis.register_function{function_name='f', callback=function() end, flags={'no-writes'}} " + longest,
                       "JOIN": f"local t = {{}} for i = 1, {values} do t[i] = i / 3 end return #table.concat(t)",
                       "ENCODE": f"local t = {{}} for i = 1, {values} do t[i] = i / 3 end return #cjson.encode(t)"}
 
@@ -95,6 +96,8 @@ class Inputs:
             if word == "DUMP":
                 self.prepare("ZSET")
                 command.append(self.c.call("DUMP", "ZSET"))
+            elif word == "FUNCTIONS":
+                command.append(self.c.call("FUNCTION", "DUMP"))
             elif len(word) > 1 and word[0] in "*/":
                 count, _, name = word[1:].rpartition(":")
                 command += self.plural(name, int(count or 0), len(words))

@@ -12,7 +12,7 @@ acl list, acl users, acl getuser x, acl setuser x, acl deluser x, acl load, acl 
 acl whoami, acl cat, acl genpass 4096, client caching yes, client getname, client getredir, client id, client info,
 client no-evict off, client no-touch off, client reply on, client trackinginfo, client unblock 1,
 client capa redirect, client pause 0, client unpause, monitor, save, bgrewriteaof, command, command count,
-config resetstat, function flush, function list, latency doctor, latency latest, memory doctor, memory malloc-stats, memory purge,
+config resetstat, function kill, function stats, latency doctor, latency latest, memory doctor, memory malloc-stats, memory purge,
 memory stats, module list, slowlog get -1, slowlog len, slowlog reset, multi, discard, unwatch, pubsub numpat, script kill, script flush
 """
 
@@ -67,6 +67,8 @@ subscribe /100000:members, ssubscribe /100000:members, psubscribe /10000:members
 publish KEY MESSAGE, spublish KEY MESSAGE, pubsub channels GLOB, pubsub shardchannels GLOB, pubsub numsub *members, pubsub shardnumsub *members,
 
 eval JOIN 0, eval_ro ENCODE 0, script load LONGEST, evalsha SHA 250000 /250000:members, evalsha_ro SHA 0 *members, script exists *members,
+function load LIBRARY, function list withcode, function dump, fcall f 250000 /250000:members, fcall_ro f 0 *members, function restore FUNCTIONS replace,
+function delete large, function flush,
 watch /100000:members, exec, flush_prefix m, flushdb, flushall
 """
 

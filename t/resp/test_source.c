@@ -230,10 +230,10 @@ Test(source, delays_every_memcached_command)
 /* Commands for which a 1 in every place will not do. */
 static const char *const redis_requests[] = {"blpop @ 0.001", "brpop @ 0.001", "bzpopmin @ 0.001",
     "bzpopmax @ 0.001", "eval return 1 @", "eval_ro return 1 @", "evalsha " RETURN_SHA " 1 @",
-    "evalsha_ro " RETURN_SHA " 1 @", "lmove @ @ LEFT LEFT", "blmove @ @ LEFT LEFT 0.001",
-    "brpoplpush @ @ 0.001", "lmpop 1 @ LEFT", "zmpop 1 @ MIN", "blmpop 0.001 1 @ LEFT",
-    "bzmpop 0.001 1 @ MIN", "xread STREAMS @ 0", "xreadgroup GROUP g c STREAMS @ 0",
-    "bitop NOT @ @"};
+    "evalsha_ro " RETURN_SHA " 1 @", "fcall f 1 @", "fcall_ro f 1 @", "lmove @ @ LEFT LEFT",
+    "blmove @ @ LEFT LEFT 0.001", "brpoplpush @ @ 0.001", "lmpop 1 @ LEFT", "zmpop 1 @ MIN",
+    "blmpop 0.001 1 @ LEFT", "bzmpop 0.001 1 @ MIN", "xread STREAMS @ 0",
+    "xreadgroup GROUP g c STREAMS @ 0", "bitop NOT @ @"};
 
 static void
 add_redis(struct answer *a, const struct resp_row *row, const char *key)

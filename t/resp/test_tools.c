@@ -110,7 +110,7 @@ Test(tools, there_are_no_functions_to_list_or_flush)
 	SAY(s, "FUNCTION FLUSH async", "+OK\r\n");
 	SAY(s, "FUNCTION FLUSH soon", "-ERR FUNCTION FLUSH only supports SYNC|ASYNC option\r\n");
 	SAY(s, "FUNCTION LIST", "*0\r\n");
-	SAY(s, "FUNCTION LOAD code", "-ERR unknown subcommand 'LOAD'. Try FUNCTION HELP.\r\n");
+	SAY(s, "FUNCTION other", "-ERR unknown subcommand 'other'. Try FUNCTION HELP.\r\n");
 }
 
 static void

@@ -1,1 +1,29 @@
 /* proto/resp/tbl/functions.h: libraries of Lua functions. commands.h explains the columns. */
+RESP(FCALL, "fcall", SCRIPTING, -3, 3, RESP_NUMKEYS, 1, CMD_WRITE | RESP_PROGRAM, SCRIPT, OTHER, eval,
+    "function numkeys [key [key ...]] [arg [arg ...]]", "Calls a function of a loaded library.")
+RESP(FCALL_RO, "fcall_ro", SCRIPTING, -3, 3, RESP_NUMKEYS, 1, CMD_READ | RESP_PROGRAM, SCRIPT, OTHER, eval,
+    "function numkeys [key [key ...]] [arg [arg ...]]", "Calls a function that has the flag no-writes.")
+RESP(FUNCTION, "function", SCRIPTING, -2, 0, 0, 0, RESP_CONTAINER, NOTHING, OTHER, container,
+    "", "Commands about the libraries of all nodes.")
+RESP(FUNCTION_DELETE, "function|delete", SCRIPTING, 3, 0, 0, 0, CMD_WRITE | RESP_PROGRAM, SCRIPT, OTHER, function_delete,
+    "library-name", "Deletes a library.")
+RESP(FUNCTION_DUMP, "function|dump", SCRIPTING, 2, 0, 0, 0, RESP_PROGRAM, SCRIPT, OTHER, function_dump,
+    "", "Returns all libraries in Redis' format.")
+RESP(FUNCTION_FLUSH, "function|flush", SCRIPTING, -2, 0, 0, 0, RESP_PROGRAM, SCRIPT, OTHER, function_flush,
+    "[ASYNC | SYNC]", "Deletes all libraries.")
+RESP(FUNCTION_HELP, "function|help", SCRIPTING, 2, 0, 0, 0, 0, NOTHING, OTHER, help,
+    "", "Lists the subcommands.")
+RESP(FUNCTION_KILL, "function|kill", SCRIPTING, -2, 0, 0, 0, CMD_ADMIN, ADMINISTER, OTHER, function_kill,
+    "[FORCE]", "Stops the functions that have run for 100 ms without writing; with FORCE, also the others.")
+RESP(FUNCTION_LIST, "function|list", SCRIPTING, -2, 0, 0, 0, RESP_PROGRAM, SCRIPT, OTHER, function_list,
+    "[LIBRARYNAME pattern] [WITHCODE]", "Lists the libraries and their functions.")
+RESP(FUNCTION_LOAD, "function|load", SCRIPTING, -3, 0, 0, 0, CMD_WRITE | RESP_PROGRAM, SCRIPT, OTHER, function_load,
+    "[REPLACE] function-code", "Loads a library on all nodes, and returns its name.")
+RESP(FUNCTION_RESTORE, "function|restore", SCRIPTING, -3, 0, 0, 0, CMD_WRITE | RESP_PROGRAM, SCRIPT, OTHER, function_restore,
+    "serialized-value [FLUSH | APPEND | REPLACE]", "Loads the libraries of a FUNCTION DUMP.")
+RESP(FUNCTION_STATS, "function|stats", SCRIPTING, 2, 0, 0, 0, 0, SCRIPT, OTHER, function_stats,
+    "", "Shows the function that has run longest on any node, and counts the libraries.")
+RESP(FETCH_FUNCTIONS, "fetch_functions", SCRIPTING, 1, 0, 0, 0, RESP_INTERNAL, SCRIPT, OTHER, fetch_functions,
+    "", "Gets the latest libraries from the other nodes.")
+RESP(SHARE_FUNCTIONS, "share_functions", SCRIPTING, 1, 0, 0, 0, RESP_INTERNAL, SCRIPT, OTHER, share_functions,
+    "", "Waits until all primaries have the latest libraries.")

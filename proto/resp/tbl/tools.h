@@ -136,15 +136,6 @@ RESP(CONFIG_SET, "config|set", SERVER, -4, 0, 0, 0, 0, NOTHING, OTHER, config_se
     "parameter value [parameter value ...]",
     "Changes settings. notify-keyspace-events requires the permission watch, and all others administer.")
 
-RESP(FUNCTION, "function", SERVER, -2, 0, 0, 0, RESP_CONTAINER, NOTHING, OTHER, container,
-    "", "Commands about functions, which cannot be loaded.")
-RESP(FUNCTION_FLUSH, "function|flush", SERVER, -2, 0, 0, 0, 0, NOTHING, OTHER, function_flush,
-    "[ASYNC | SYNC]", "Has no effect, because there are no functions.")
-RESP(FUNCTION_HELP, "function|help", SERVER, 2, 0, 0, 0, 0, NOTHING, OTHER, help,
-    "", "Lists the subcommands.")
-RESP(FUNCTION_LIST, "function|list", SERVER, -2, 0, 0, 0, 0, NOTHING, OTHER, empty_list,
-    "[LIBRARYNAME pattern] [WITHCODE]", "Returns an empty list.")
-
 RESP(LATENCY, "latency", SERVER, -2, 0, 0, 0, RESP_CONTAINER, NOTHING, OTHER, container,
     "", "Commands about latency spikes. The only event is command, taken from the slow log.")
 RESP(LATENCY_DOCTOR, "latency|doctor", SERVER, 2, 0, 0, 0, 0, NOTHING, OTHER, latency_doctor,

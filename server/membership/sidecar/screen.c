@@ -13,6 +13,7 @@
 #include "server/grant/grant.h"
 #include "server/link/cluster.h"
 #include "server/membership/sidecar/attached.h"
+#include "server/resp/function/function.h"
 #include "server/resp/script/script.h"
 #include "server/resp/sidecar/sidecar.h"
 #include "server/settings/settings.h"
@@ -105,6 +106,11 @@ screen_survey(struct link *l, const struct frame *frame)
 		return actor_has(l, script_question_needs(question)) && load_relaxed(&s->scripts)
 		    ? pass(l, frame)
 		    : forbid(l, frame, "script");
+	case SURVEY_FUNCTIONS:
+		return function_question_needs(question) != 0 &&
+			actor_has(l, function_question_needs(question)) && load_relaxed(&s->scripts)
+		    ? pass(l, frame)
+		    : forbid(l, frame, "function");
 	default:
 		return forbid(l, frame, "survey");
 	}

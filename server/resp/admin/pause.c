@@ -47,7 +47,7 @@ may_write(const struct resp_call *call)
 
 	if (call->row->flags & CMD_WRITE)
 		return call->row->group != RESP_GROUP_SCRIPTING || !script_has_no_writes(call);
-	return op == OP_RESP_PUBLISH || op == OP_RESP_SPUBLISH ||
+	return op == OP_RESP_PUBLISH || op == OP_RESP_SPUBLISH || op == OP_RESP_FUNCTION_FLUSH ||
 	    strcmp(call->row->name, "pfcount") == 0;
 }
 

@@ -15,6 +15,7 @@ server_resp_libresp_a_SOURCES += \
 	server/resp/script/lua/heap.c \
 	server/resp/script/lua/impl.h \
 	server/resp/script/lua/json.c \
+	server/resp/script/lua/library.c \
 	server/resp/script/lua/msgpack.c \
 	server/resp/script/lua/pattern.c \
 	server/resp/script/lua/sandbox.c \

@@ -39,9 +39,15 @@ scripts_free(struct scripts **scripts)
 void
 script_release(struct script **script)
 {
-	if (*script != NULL && __atomic_sub_fetch(&(*script)->references, 1, __ATOMIC_ACQ_REL) == 0)
-		free(*script);
+	struct script *s = *script;
+
 	*script = NULL;
+	while (s != NULL && __atomic_sub_fetch(&s->references, 1, __ATOMIC_ACQ_REL) == 0) {
+		struct script *library = s->library;
+
+		free(s);
+		s = library;
+	}
 }
 
 static struct script_chain *
@@ -145,6 +151,14 @@ scripts_flush(struct scripts *all)
 	lock_take(&all->lock);
 	while (all->count > 0)
 		drop_oldest(all);
+	lock_release(&all->lock);
+}
+
+void
+scripts_note_change(struct scripts *all)
+{
+	lock_take(&all->lock);
+	store_relaxed(&all->changes, all->changes + 1);
 	lock_release(&all->lock);
 }
 

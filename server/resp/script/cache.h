@@ -16,6 +16,7 @@
 #define SCRIPTS_BYTES_MAX ((size_t)32 << 20)
 #define SCRIPT_CHAINS     1024u
 
+/* Also a library, or a function of one (../function/libset.h). Those are not in the cache. */
 struct script {
 	uint32_t references; /* atomic */
 	uint8_t reach;       /* atomic: enum txn_reach, by its text and its runs so far */
@@ -27,6 +28,8 @@ struct script {
 	TAILQ_ENTRY(script) age;
 
 	/* Constant. */
+	struct script *library; /* a reference; if set, this is a function, and TEXT is its name */
+	bool allows_oom;
 	struct shebang shebang;
 	enum script_order order;
 	char sha[SHA_LEN + 1];
@@ -68,8 +71,18 @@ struct script *scripts_add(
 
 void scripts_flush(struct scripts *all);
 
+/* Raises all->changes, because the functions have changed. */
+void scripts_note_change(struct scripts *all);
+
 /* Takes NULL too. */
 void script_release(struct script **script);
+
+/* What errors call S. */
+static inline const char *
+script_name(const struct script *s)
+{
+	return s->library != NULL ? s->text : s->sha;
+}
 
 /* The text without its shebang. */
 static inline struct slice

@@ -9,6 +9,7 @@
 #include "auth/users.h"
 #include "server/command/routes.h"
 #include "server/exec/watch.h"
+#include "server/resp/function/function.h"
 #include "server/resp/impl.h"
 #include "server/resp/plan.h"
 #include "server/resp/script/script.h"
@@ -183,6 +184,10 @@ script_run(const struct resp_call *call)
 	struct conn *c = call->conn;
 	struct convoy *v;
 
+	if (call->key == NULL && function_is_inert(call)) {
+		resp_execute(call);
+		return;
+	}
 	if (call->key == NULL || call->cmd->used > CONVOY_BYTES || call->session->mutes != 0 ||
 	    conn_is_tracked(c) || worker_verbose(c->worker) || (v = malloc(sizeof(*v))) == NULL) {
 		run_as_plan(call);

@@ -4,8 +4,10 @@
 #include "base/key_name.h"
 #include "base/log.h"
 #include "base/monotonic.h"
+#include "proto/resp/number.h"
 #include "server/command/authorize.h"
 #include "server/core/logins.h"
+#include "server/resp/function/function.h"
 #include "server/resp/impl.h"
 #include "server/resp/item.h"
 #include "server/resp/plan.h"
@@ -28,10 +30,11 @@ struct run {
 	enum txn_reach reach; /* of the transaction then */
 	bool has_asked;       /* other nodes, to fetch or to share the script */
 	bool has_written;
-	bool is_removing;   /* its last command decides whether it begins with a removal */
-	bool frees_nothing; /* whatever its reply */
-	bool is_busy;       /* it counts in scripts.busy */
-	uint32_t kills[2];  /* scripts.kills when it became busy */
+	bool is_removing;            /* its last command decides whether it begins with a removal */
+	bool frees_nothing;          /* whatever its reply */
+	bool is_busy;                /* it counts in scripts.busy */
+	uint32_t kills[2];           /* scripts.kills when it became busy */
+	struct busy_function listed; /* in place of those two, for a function */
 };
 
 /* ---------------------------------------------------------------- who may run scripts */
@@ -65,12 +68,15 @@ bool
 script_authorize(const struct resp_call *call)
 {
 	const struct user *user = conn_user(call->conn);
+	const bool is_function = function_is_call(call) || function_is_subcommand(call);
 
-	if (!resp_is_program(call) && call->cmd->op != OP_RESP_SCRIPT_EXISTS)
+	if (is_function ? function_is_inert(call)
+			: !resp_is_program(call) && call->cmd->op != OP_RESP_SCRIPT_EXISTS)
 		return resp_authorize(call);
-	if (user != NULL && !user_has(user, USER_SCRIPT))
+	if (user != NULL && !user_has(user, USER_SCRIPT) && call->cmd->op != OP_RESP_FUNCTION_KILL)
 		note_refusal(call->conn->worker, true, "its user lacks the permission script");
-	return resp_authorize(call) && are_enabled(call);
+	return resp_authorize(call) && are_enabled(call) &&
+	    (!is_function || function_suits_members(call));
 }
 
 /* ---------------------------------------------------------------- the commands of a script */
@@ -169,6 +175,15 @@ set_busy(struct run *r, bool is_busy)
 	if (r->is_busy == is_busy)
 		return;
 	r->is_busy = is_busy;
+	if (r->script->library != NULL) {
+		if (is_busy)
+			r->listed = (struct busy_function){.call = r->program->call,
+			    .name = r->script->text,
+			    .begun = r->begun,
+			    .has_written = r->has_written};
+		functions_set_busy(r->program->conn->worker, &r->listed, is_busy);
+		return;
+	}
 	r->kills[false] = load_relaxed(&all->kills[false]);
 	r->kills[true] = load_relaxed(&all->kills[true]);
 	(void)add_relaxed(&all->busy[r->has_written], is_busy ? 1 : UINT32_MAX);
@@ -227,7 +242,8 @@ has_room(struct run *r, const struct resp_call *call)
 	}
 	room = txn_room(x->txn);
 	own = room_for_key(x->worker, call->key, txn_may_spread(x->txn));
-	if (!room_admits(own > room ? own : room, r->has_written ? WRITE_UPDATES : kind)) {
+	if (!r->script->allows_oom &&
+	    !room_admits(own > room ? own : room, r->has_written ? WRITE_UPDATES : kind)) {
 		counter_add(x->worker, store_no_memory, 1);
 		return !item_reply_refusal(call->conn, STORE_NO_MEMORY);
 	}
@@ -282,7 +298,7 @@ stop(struct run *r, const char *error)
 	counter_add(r->program->conn->worker, scripts_stopped, 1);
 	program_clear_reply(r->program);
 	resp_error(r->program->conn, "%s%s script: %s", error,
-	    r->has_written ? " Its earlier writes remain." : "", r->script->sha);
+	    r->has_written ? " Its earlier writes remain." : "", script_name(r->script));
 }
 
 /* The error if R has to stop after ELAPSED microseconds, or NULL. */
@@ -296,7 +312,9 @@ reason_to_stop(const struct run *r, uint64_t elapsed)
 	const bool is_explicit = load_relaxed(&s->given[SETTING_script_timeout]);
 	uint64_t excused;
 
-	if (r->is_busy &&
+	if (r->is_busy && load_relaxed(&r->listed.is_killed))
+		return "ERR Script killed by user with FUNCTION KILL...";
+	if (r->is_busy && r->script->library == NULL &&
 	    (r->kills[true] != load_relaxed(&kills[true]) ||
 		(!r->has_written && r->kills[false] != load_relaxed(&kills[false]))))
 		return "ERR Script killed by user with SCRIPT KILL...";
@@ -363,6 +381,8 @@ names_sha(const struct resp_call *call)
 static bool
 names_script(const struct resp_call *call, const struct script *s)
 {
+	if (function_is_call(call) != (s->library != NULL))
+		return false;
 	if (!names_sha(call))
 		return slice_equal(call->argv[1], slice_of(s->text, s->len));
 	return slice_equal(call->argv[1], slice_of(s->sha, SHA_LEN)) && load_relaxed(&s->compiles);
@@ -381,6 +401,8 @@ script_of(const struct resp_call *call, char error[SOURCE_ERROR_MAX])
 		return pw->recent;
 	script_release(&pw->recent);
 	pw->recent_changes = changes;
+	if (function_is_call(call))
+		return pw->recent = functions_find(call->conn->worker, call->argv[1]);
 	pw->recent = names_sha(call) ? scripts_find(all, call->argv[1])
 				     : scripts_add(all, call->argv[1], false, error);
 	return pw->recent;
@@ -401,7 +423,8 @@ script_has_no_writes(const struct resp_call *call)
 {
 	char error[SOURCE_ERROR_MAX];
 	const struct script *s =
-	    (call->cmd->op == OP_RESP_EVAL || call->cmd->op == OP_RESP_EVALSHA) &&
+	    (call->cmd->op == OP_RESP_EVAL || call->cmd->op == OP_RESP_EVALSHA ||
+		(function_is_call(call) && functions_are_current(call->conn->worker))) &&
 		program_worker_init(call->conn->worker)
 	    ? script_of(call, error)
 	    : NULL;
@@ -419,15 +442,53 @@ script_declare(const struct resp_call *call, struct txn *t, unsigned db)
 
 	if (call->cmd->op == OP_RESP_SCRIPT_LOAD || !program_worker_init(call->conn->worker))
 		return;
+	if (function_is_subcommand(call)) {
+		function_declare(call, t, db);
+		return;
+	}
 	txn_run_once(t);
 	if (call->row->flags & CMD_WRITE)
 		txn_write_all(t);
 	if ((s = script_of(call, error)) != NULL) {
 		txn_open(t, (enum txn_reach)load_relaxed(&s->reach), db);
+	} else if (function_is_call(call)) {
+		function_declare(call, t, db);
 	} else if (!call->conn->inner || conn_front(call->conn)->for_sidecar) {
 		txn_open(t, txn_key_count(t) > 0 ? TXN_GROUP : TXN_CLOSED, db);
 		txn_stay(t);
 	}
+}
+
+/* Whether the number of keys is valid. If not, replies. */
+static bool
+has_key_count(const struct resp_call *call)
+{
+	int64_t keys;
+
+	if (!resp_parse_integer(call->argv[2], &keys))
+		resp_error(call->conn, "%s",
+		    function_is_call(call) ? "ERR Bad number of keys provided"
+					   : RESP_NOT_AN_INTEGER);
+	else if (keys > call->argc - 3)
+		resp_error(call->conn, "ERR Number of keys can't be greater than number of args");
+	else if (keys < 0)
+		resp_error(call->conn, "ERR Number of keys can't be negative");
+	else
+		return true;
+	return false;
+}
+
+/* Whether this node has the latest functions. If not, the program fetches them, or has failed. */
+static bool
+has_functions(struct program *p, struct run *r)
+{
+	if (r->has_asked)
+		return !program_passes_error(p);
+	if (functions_are_current(p->conn->worker))
+		return true;
+	r->has_asked = true;
+	PROGRAM_CALL(p, SLICE_LITERAL("FETCH_FUNCTIONS"));
+	return false;
 }
 
 /* Whether the script is ready to run. */
@@ -437,21 +498,27 @@ prepare(struct program *p, struct run *r)
 	char error[SOURCE_ERROR_MAX];
 
 	r->program = p;
+	if (function_is_call(p->call) && !has_functions(p, r))
+		return false;
 	if ((r->script = script_of(p->call, error)) != NULL)
 		(void)add_relaxed(&r->script->references, 1);
-	if (r->script == NULL && !names_sha(p->call)) {
+	if (r->script == NULL && function_is_call(p->call)) {
+		resp_error(p->conn, "ERR Function not found");
+	} else if (r->script == NULL && !names_sha(p->call)) {
 		resp_error(p->conn, "ERR %s", error);
 	} else if (r->script == NULL && r->has_asked) {
 		resp_error(p->conn, "NOSCRIPT No matching script. Please use EVAL.");
 	} else if (r->script == NULL) {
 		r->has_asked = true;
 		PROGRAM_CALL(p, SLICE_LITERAL("SCRIPT"), SLICE_LITERAL("EXISTS"), p->call->argv[1]);
+	} else if (function_is_call(p->call) && !has_key_count(p->call)) {
+		return false;
 	} else if (txn_start_again(txn_of(r))) {
 		txn_open(
 		    txn_of(r), (enum txn_reach)load_relaxed(&r->script->reach), resp_db(p->conn));
 		frame_of(p)->is_dropped = true;
-	} else if (r->script->shebang.len > 0 && !r->script->shebang.no_writes &&
-	    !(p->call->row->flags & CMD_WRITE)) {
+	} else if ((r->script->shebang.len > 0 || r->script->library != NULL) &&
+	    !r->script->shebang.no_writes && !(p->call->row->flags & CMD_WRITE)) {
 		resp_error(
 		    p->conn, "ERR Can not execute a script with write flag using *_ro command.");
 	} else {
@@ -477,22 +544,16 @@ eval_resume(struct program *p, void *state)
 const char *
 script_sha_of(const struct program_frame *f)
 {
-	return f->admit == admit ? ((const struct run *)(void *)f->state.data)->script->sha : NULL;
+	return f->admit == admit ? script_name(((const struct run *)(void *)f->state.data)->script)
+				 : NULL;
 }
 
 void
 resp_exec_eval(const struct resp_call *call)
 {
 	static const struct program_ops ops = {eval_resume, fini};
-	int64_t keys;
 
-	if (!are_enabled(call) || !resp_integer_arg(call, 2, &keys))
-		return;
-	if (keys > call->argc - 3)
-		resp_error(call->conn, "ERR Number of keys can't be greater than number of args");
-	else if (keys < 0)
-		resp_error(call->conn, "ERR Number of keys can't be negative");
-	else
+	if (are_enabled(call) && (function_is_call(call) || has_key_count(call)))
 		program_start(call, &ops, &(struct run){0}, sizeof(struct run));
 }
 

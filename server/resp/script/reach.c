@@ -203,8 +203,19 @@ is_harmless(struct tokens *t, size_t i)
 	return is(t, i + 1, ".");
 }
 
-bool
-source_keeps_to_keys(struct slice text)
+/* Makes a library read like a script: a first parameter `keys` is KEYS, and is not a use of it. */
+static void
+rename_keys(struct tokens *t)
+{
+	for (size_t i = 0; i < t->count; i++)
+		if (is(t, i, "keys") || is(t, i, "KEYS"))
+			t->list[i] = is(t, i - 1, "(") && opens_parameters(t, i - 1)
+			    ? SLICE_LITERAL("_")
+			    : SLICE_LITERAL("KEYS");
+}
+
+static bool
+keeps_to_keys(struct slice text, bool is_library)
 {
 	struct tokens *t = malloc(sizeof(*t));
 	bool keeps = true;
@@ -214,11 +225,25 @@ source_keeps_to_keys(struct slice text)
 	t->count = t->looks = 0;
 	while (t->count < TOKENS_MAX && (t->list[t->count] = source_take_token(&text)).len > 0)
 		t->count++;
+	if (is_library)
+		rename_keys(t);
 	for (size_t i = 0; keeps && i < t->count; i++)
 		keeps = is_harmless(t, i);
 	keeps = keeps && t->count < TOKENS_MAX && t->looks < LOOKS_MAX;
 	free(t);
 	return keeps;
+}
+
+bool
+source_keeps_to_keys(struct slice text)
+{
+	return keeps_to_keys(text, false);
+}
+
+bool
+source_library_keeps_to_keys(struct slice text)
+{
+	return keeps_to_keys(text, true);
 }
 
 enum script_order

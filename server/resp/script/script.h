@@ -31,7 +31,7 @@ void script_run(const struct resp_call *call);
  * join it (convoy.c). */
 void script_take_followers(struct conn *c, struct slice *input);
 
-/* The SHA-1 of the script that F runs, or NULL if it is another program. */
+/* The SHA-1 of the script that F runs, or the name of the function; or NULL if it is another program. */
 const char *script_sha_of(const struct program_frame *f);
 
 extern const struct survey_topic script_topic;

@@ -32,6 +32,9 @@ char *source_translate(char *to, struct slice text);
  * answer may only choose how keys are locked. */
 bool source_keeps_to_keys(struct slice text);
 
+/* The same for the functions of a library, whose first parameter must be named keys or KEYS. */
+bool source_library_keeps_to_keys(struct slice text);
+
 /* What a script waits for in a pipeline. */
 enum script_order {
 	SCRIPT_UNORDERED, /* earlier scripts with one of its keys */

@@ -27,6 +27,10 @@ enum vm_status {
  * it does not run, and only an error is replied. NULL if memory is out. */
 struct vm *vm_begin(struct program *p, struct script *script, bool only_compiles);
 
+/* Takes an interpreter that runs the code of LIBRARY, and appends the functions that it registers to
+ * REGISTERED (../function/libset.h). Only an error is replied. */
+struct vm *vm_begin_library(struct program *p, struct script *library, struct buffer *registered);
+
 /* Runs the script for a short time. NOW is monotonic_us. Only VM_PAUSED allows another call. */
 enum vm_status vm_resume(struct vm *vm, uint64_t now);
 

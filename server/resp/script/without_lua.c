@@ -9,6 +9,13 @@ vm_begin(struct program *p UNUSED, struct script *script UNUSED, bool only_compi
 	return NULL;
 }
 
+struct vm *
+vm_begin_library(
+    struct program *p UNUSED, struct script *library UNUSED, struct buffer *registered UNUSED)
+{
+	return NULL;
+}
+
 enum vm_status
 vm_resume(struct vm *vm UNUSED, uint64_t now UNUSED)
 {

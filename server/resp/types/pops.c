@@ -35,6 +35,7 @@ pop_kind_of(const struct resp_call *call)
 	case OP_RESP_XREADGROUP:
 	case OP_RESP_EVAL:
 	case OP_RESP_EVALSHA:
+	case OP_RESP_FCALL:
 		return POPS_MANY;
 	default:
 		return POPS_NOTHING;

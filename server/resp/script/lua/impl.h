@@ -15,6 +15,8 @@
 /* The nesting of tables that is converted to or from another format. */
 #define VM_DEPTH_MAX 1000
 
+#define LIBRARY_CHUNK_NAME "@user_function"
+
 #define HEAP_GRAIN     16u
 #define HEAP_SMALL_MAX 512u
 
@@ -47,6 +49,8 @@ struct vm {
 	struct program *program;
 	struct script *script;
 	bool only_compiles, only_asks;
+	struct buffer *registered; /* set by vm_begin_library */
+	bool is_loading;           /* the code of a library runs, not one of its functions */
 	enum vm_status status;
 	size_t limit;       /* of the heap */
 	size_t work;        /* since the last look at the clock */
@@ -127,6 +131,15 @@ void vm_allow(struct vm *vm, size_t size);
 
 /* Appends N bytes to vm->scratch, for the caller to write. */
 char *scratch_extend(struct vm *vm, size_t n);
+
+/* ---------------------------------------------------------------- library.c */
+
+/* Runs vm->script, which is a library. */
+void load_library(struct vm *vm, lua_State *lua);
+
+/* Pushes some values, and last the callback of vm->script, which is a function. False after an error
+ * reply. */
+bool push_function(struct vm *vm, lua_State *lua);
 
 /* ---------------------------------------------------------------- fields.c */
 

@@ -136,15 +136,27 @@ push_script(struct vm *vm, lua_State *lua)
 }
 
 static void
-set_array(lua_State *lua, int upvalue, const struct slice *words, uint32_t n)
+push_array(lua_State *lua, const struct slice *words, uint32_t n)
 {
-	lua_pushvalue(lua, lua_upvalueindex(upvalue));
 	lua_createtable(lua, (int)n, 0);
 	for (uint32_t i = 0; i < n; i++) {
 		push_slice(lua, words[i]);
 		lua_rawseti(lua, -2, (int)i + 1);
 	}
+}
+
+static void
+set_array(lua_State *lua, int upvalue, const struct slice *words, uint32_t n)
+{
+	lua_pushvalue(lua, lua_upvalueindex(upvalue));
+	push_array(lua, words, n);
 	lua_rawset(lua, -3);
+}
+
+static const char *
+chunk_name(const struct vm *vm)
+{
+	return vm->script->library != NULL ? LIBRARY_CHUNK_NAME : CHUNK_NAME;
 }
 
 /* The error handler. A tail call leaves no frame, so the line may be unknown. */
@@ -155,9 +167,10 @@ note_line(lua_State *lua)
 	lua_Debug frame;
 
 	for (int level = 1; vm->line <= 0 && level < 8 && lua_getstack(lua, level, &frame); level++)
-		if (lua_getinfo(lua, "Sl", &frame) && strcmp(frame.source, CHUNK_NAME) == 0)
+		if (lua_getinfo(lua, "Sl", &frame) && strcmp(frame.source, chunk_name(vm)) == 0)
 			vm->line = frame.currentline;
-	if (vm->line <= 0 && memchr(vm->script->text, '\n', vm->script->len) == NULL)
+	if (vm->line <= 0 && vm->script->library == NULL &&
+	    memchr(vm->script->text, '\n', vm->script->len) == NULL)
 		vm->line = 1;
 	return 1;
 }
@@ -171,8 +184,34 @@ reply_error(const struct vm *vm, lua_State *lua)
 
 	if (vm->line > 0)
 		(void)snprintf(line, sizeof(line), "%d", vm->line);
-	resp_error(vm->program->conn, "%s%.900s script: %s, on " CHUNK_NAME ":%s.",
-	    has_code ? "" : "ERR ", text != NULL ? text : "unknown error", vm->script->sha, line);
+	resp_error(vm->program->conn, "%s%.900s script: %s, on %s:%s.", has_code ? "" : "ERR ",
+	    text != NULL ? text : "unknown error", script_name(vm->script), chunk_name(vm), line);
+}
+
+/* For run_script. The globals still have the arguments of the last script, which may be another user's. */
+static int
+run_function(struct vm *vm, lua_State *lua)
+{
+	const struct resp_call *call = vm->program->call;
+	const uint32_t keys = resp_key_count(call);
+
+	lua_rawgeti(lua, LUA_REGISTRYINDEX, vm->globals);
+	for (int upvalue = UP_KEYS; upvalue <= UP_ARGV; upvalue++) {
+		lua_pushvalue(lua, lua_upvalueindex(upvalue));
+		lua_pushnil(lua);
+		lua_rawset(lua, -3);
+	}
+	if (vm->registered != NULL) {
+		load_library(vm, lua);
+	} else if (push_function(vm, lua)) {
+		push_array(lua, call->argv + 3, keys);
+		push_array(lua, call->argv + 3 + keys, call->argc - 3 - keys);
+		if (lua_pcall(lua, 2, 1, 1) == 0)
+			reply_value(lua, 0);
+		else
+			reply_error(vm, lua);
+	}
+	return 0;
 }
 
 static int
@@ -183,6 +222,8 @@ run_script(lua_State *lua)
 	const uint32_t keys = resp_key_count(call);
 
 	lua_pushvalue(lua, lua_upvalueindex(UP_HANDLER));
+	if (vm->script->library != NULL || vm->registered != NULL)
+		return run_function(vm, lua);
 	if (!push_script(vm, lua))
 		return 0;
 	store_relaxed(&vm->script->compiles, true);
@@ -284,12 +325,23 @@ vm_begin(struct program *p, struct script *script, bool only_compiles)
 	vm->program = p;
 	vm->script = script;
 	vm->only_compiles = only_compiles;
+	vm->registered = NULL;
 	vm->status = VM_PAUSED;
 	vm->limit = load_relaxed(&w->server->settings->script_memory);
 	vm_allow(vm, p->call->cmd->resp.bytes.len);
 	vm->turn_ends = 0;
 	vm->line = 0;
 	progress_add(SCRIPT_WORK);
+	return vm;
+}
+
+struct vm *
+vm_begin_library(struct program *p, struct script *library, struct buffer *registered)
+{
+	struct vm *vm = vm_begin(p, library, false);
+
+	if (vm != NULL)
+		vm->registered = registered;
 	return vm;
 }
 

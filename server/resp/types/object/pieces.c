@@ -8,6 +8,7 @@
 #include "server/core/alarm.h"
 #include "server/core/compat.h"
 #include "server/exec/count.h"
+#include "server/resp/function/function.h"
 #include "server/resp/impl.h"
 #include "server/resp/item.h"
 #include "server/resp/types/collection.h"
@@ -182,4 +183,4 @@ length_of(struct structure *s)
 }
 
 const struct object_ops resp_object_ops = {
-    object_write, restore, abandon, item_type_name, length_of};
+    object_write, restore, abandon, item_type_name, length_of, functions_dump};

@@ -1,0 +1,11 @@
+/* base/replace_file.h: replaces a small file, so that a crash leaves the old or the new bytes. */
+#ifndef BASE_REPLACE_FILE_H
+#define BASE_REPLACE_FILE_H
+
+#include "base/slice.h"
+
+/* Writes BYTES to PATH.new with mode 0600, renames that to PATH, and syncs file and directory. Returns
+ * 0 or an errno. It blocks, so no worker may call it. */
+int replace_file(const char *path, struct slice bytes);
+
+#endif

@@ -1,0 +1,96 @@
+/* ringctl/backup/libraries.c: see libraries.h. */
+#include "ringctl/backup/libraries.h"
+
+#include <string.h>
+
+#include "proto/resp/library.h"
+#include "ringctl/progress.h"
+#include "ringctl/session.h"
+
+#define REPLY_MAX       4096u
+#define DEFAULT_TIMEOUT 30000 /* milliseconds: more than a node waits for the others */
+
+static const char *
+explain(struct session *s, int error UNUSED)
+{
+	return secure_failure(&s->channel, "the server did not answer a Redis command");
+}
+
+/* Sends a command of three words, and reads the first line of its reply. */
+static bool
+ask(struct session *s, const char *name, struct slice first, struct slice second,
+    struct slice *line)
+{
+	const struct slice words[] = {slice_of_string(name), first, second};
+	struct slice value;
+
+	buffer_printf(&s->output, "*3\r\n");
+	for (size_t i = 0; i < 3; i++) {
+		buffer_printf(&s->output, "$%zu\r\n", words[i].len);
+		buffer_put(&s->output, words[i].ptr, words[i].len);
+		buffer_printf(&s->output, "\r\n");
+	}
+	if (!session_line(s, line))
+		return false;
+	if (!slice_has_prefix(*line, "$"))
+		return true;
+	*line = SLICE_LITERAL("+OK");
+	return session_line(s, &value);
+}
+
+/* The reply to AUTH does not matter: a server may need no login, and otherwise refuses the libraries. */
+static bool
+connect_to(struct session *s, const struct options *o, const struct fleet *fleet, unsigned node)
+{
+	static const struct session_kind kind = {REPLY_MAX, UINT64_MAX, explain};
+	const struct address address = fleet_address(fleet, node);
+	struct options patient = *o;
+	struct slice password, name, line;
+
+	patient.timeout = o->has_timeout ? o->timeout : DEFAULT_TIMEOUT;
+	if (!session_connect(s, &kind, &patient, &address))
+		return false;
+	if (o->user == NULL)
+		return true;
+	password = slice_of_string(user_of(o));
+	name = slice_take_until(&password, ' ');
+	return ask(s, "AUTH", name, password, &line);
+}
+
+/* Returns NULL, or why the target lacks the library. That may be in TEXT. */
+static const char *
+load(struct session *s, struct slice code, char text[SESSION_QUOTE_MAX])
+{
+	struct slice line;
+
+	if (!s->is_open || !ask(s, "FUNCTION", SLICE_LITERAL("LOAD"), code, &line))
+		return s->why != NULL ? s->why : "no node has keys";
+	if (slice_is(line, "+OK") || slice_has_prefix(line, "-ERR Library '"))
+		return NULL;
+	return session_quote(text, line);
+}
+
+uint64_t
+restore_libraries(const struct options *o, const struct fleet *fleet, struct slice payload)
+{
+	char text[SESSION_QUOTE_MAX];
+	struct buffer code = {0};
+	struct session s = {0};
+	uint64_t failed = 0;
+	const char *why;
+
+	if (!library_restore_begin(&payload))
+		die(STATUS_REFUSED, "the libraries of functions in the backup are damaged");
+	for (unsigned node = 0; node < fleet_count(fleet) && !s.is_open; node++)
+		if (fleet_has_keys(fleet, node))
+			(void)connect_to(&s, o, fleet, node);
+	while (payload.len > 0) {
+		if ((why = library_restore(&payload, &code)) != NULL)
+			die(STATUS_REFUSED, "cannot read a library of functions: %s", why);
+		if ((why = load(&s, buffer_bytes(&code), text)) != NULL && failed++ == 0)
+			progress_note("a library of functions was not restored: %s", why);
+	}
+	session_close(&s);
+	buffer_fini(&code);
+	return failed;
+}

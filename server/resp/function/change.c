@@ -1,0 +1,353 @@
+/* server/resp/function/change.c: FUNCTION LOAD, RESTORE, DELETE and FLUSH, as one program.
+ *
+ *	lock a reserved key --> SHARE_FUNCTIONS --> run each new library --> install --> SHARE_FUNCTIONS
+ *
+ * The first SHARE_FUNCTIONS also completes an earlier change that has failed halfway.
+ */
+#include <sys/param.h>
+#include <time.h>
+
+#include "base/monotonic.h"
+#include "server/resp/function/impl.h"
+#include "server/resp/item.h"
+#include "server/resp/program/frame.h"
+#include "server/resp/script/vm.h"
+#include "server/resp/tools.h"
+
+#define LOCK_KEY                                                                                   \
+	"\n\xff"                                                                                   \
+	"functions"
+
+/* The time that the code of one library may run when it is loaded. */
+#define LOAD_US 500000u
+
+enum stage { LOCKS, FETCHES, BEGINS, LOADS, CONFIRMS };
+
+/* What happens to the present libraries. */
+enum policy { APPENDS, REPLACES, FLUSHES, DELETES };
+
+struct change {
+	enum stage stage;
+	enum policy policy;
+	struct slice payload; /* of RESTORE: the libraries that have not been run */
+	struct libset *base;  /* what it changes; in the end, the result */
+	struct buffer added;  /* libraries, as in a record */
+	size_t added_count;
+
+	/* The library that runs. */
+	struct library_head head;
+	struct script *script;
+	struct vm *vm;
+	struct buffer functions;
+	uint64_t spent_us;
+};
+
+static bool
+has_library(struct slice libraries, struct slice name)
+{
+	struct library library;
+
+	while (libset_take_library(&libraries, &library))
+		if (slice_equal(library.name, name))
+			return true;
+	return false;
+}
+
+/* ---------------------------------------------------------------- running a library */
+
+/* Functions of this section reply with an error if they return false. */
+static bool
+refuse(struct program *p, const char *why)
+{
+	resp_error(p->conn, "ERR %s", why);
+	return false;
+}
+
+static bool
+begin_library(struct program *p, struct change *ch, struct slice code)
+{
+	const bool is_load = p->call->cmd->op == OP_RESP_FUNCTION_LOAD;
+	char error[LIBRARY_ERROR_MAX];
+	struct slice name;
+
+	if ((ch->script = library_script_new(code, &ch->head, error)) == NULL)
+		return refuse(p, error);
+	name = slice_of_string(ch->head.name);
+	if (has_library(buffer_bytes(&ch->added), name) ||
+	    (is_load && ch->policy == APPENDS && has_library(ch->base->libraries, name))) {
+		resp_error(p->conn, "ERR Library '%s' already exists", ch->head.name);
+		return false;
+	}
+	if (ch->added.len > LIBSET_BYTES_MAX || ++ch->added_count > LIBRARIES_MAX)
+		return refuse(p, "there can be at most 1000 libraries, with 4 MiB together");
+	ch->functions.len = ch->spent_us = 0;
+	ch->vm = vm_begin_library(p, ch->script, &ch->functions);
+	return ch->vm != NULL || refuse(p, "out of memory");
+}
+
+static bool
+begin_next_library(struct program *p, struct change *ch)
+{
+	struct buffer code = {0};
+	const char *error = library_restore(&ch->payload, &code);
+	const bool good =
+	    error != NULL ? refuse(p, error) : begin_library(p, ch, buffer_bytes(&code));
+
+	buffer_fini(&code);
+	return good;
+}
+
+static bool
+end_library(struct program *p, struct change *ch)
+{
+	vm_end(&ch->vm);
+	if (outq_bytes(&p->conn->out) > 0)
+		return false;
+	if (ch->functions.len == 0 && !ch->functions.failed)
+		return refuse(p, "No functions registered");
+	libset_append_script(&ch->added, ch->head.name, ch->script, buffer_bytes(&ch->functions));
+	script_release(&ch->script);
+	return (!ch->functions.failed && !ch->added.failed) || refuse(p, "out of memory");
+}
+
+/* Only the thread's CPU time counts, so that a busy machine does not fail a valid library. */
+static bool
+run_library(struct program *p, struct change *ch)
+{
+	const uint64_t begun = clock_read_ns(CLOCK_THREAD_CPUTIME_ID);
+	enum vm_status status;
+
+	if (ch->spent_us >= LOAD_US)
+		return refuse(p, "Error registering functions: ERR FUNCTION LOAD timeout");
+	status = vm_resume(ch->vm, monotonic_us());
+	ch->spent_us += (clock_read_ns(CLOCK_THREAD_CPUTIME_ID) - begun) / 1000;
+	if (status == VM_PAUSED || status == VM_DONE)
+		return status == VM_PAUSED || end_library(p, ch);
+	return refuse(p,
+	    status == VM_TOO_DEEP ? "Error registering functions: ERR C stack overflow"
+				  : "Error registering functions: ERR not enough memory");
+}
+
+/* ---------------------------------------------------------------- the new libset */
+
+static bool
+collect_libraries(struct program *p, const struct change *ch, struct buffer *all)
+{
+	struct library old;
+
+	for (struct slice rest = ch->base->libraries;
+	     ch->policy != FLUSHES && libset_take_library(&rest, &old);) {
+		if (ch->policy == DELETES ? !slice_equal(old.name, p->call->argv[2])
+					  : !has_library(buffer_bytes(&ch->added), old.name)) {
+			libset_append_library(all, &old);
+		} else if (ch->policy == APPENDS) {
+			resp_error(p->conn, "ERR Library %.*s already exists", (int)old.name.len,
+			    old.name.ptr);
+			return false;
+		}
+	}
+	buffer_append(all, buffer_bytes(&ch->added));
+	return !all->failed || refuse(p, "out of memory");
+}
+
+/* The number follows the clock, so that it also exceeds that of a change which was never confirmed,
+ * and which only a node that is down has. */
+static bool
+install(struct program *p, struct change *ch, struct slice libraries)
+{
+	const uint64_t now = clock_read_ns(CLOCK_REALTIME) / 1000,
+		       next = ch->base->version.number + 1;
+	char error[LIBRARY_ERROR_MAX];
+	struct libset *r = libset_new(now > next ? now : next, libraries, error);
+
+	if (r == NULL)
+		return refuse(p, error);
+	txn_note_effect(frame_of(p)->context->txn);
+	functions_install(p->conn->worker, r);
+	libset_release(&ch->base);
+	ch->base = r;
+	return true;
+}
+
+static void
+reply_success(struct program *p, const struct change *ch)
+{
+	if (p->call->cmd->op == OP_RESP_FUNCTION_LOAD)
+		resp_bulk_string(p->conn, ch->head.name);
+	else
+		resp_ok(p->conn);
+}
+
+static void
+commit(struct program *p, struct change *ch)
+{
+	struct buffer all = {0};
+	const bool good = collect_libraries(p, ch, &all);
+
+	if (good && slice_equal(buffer_bytes(&all), ch->base->libraries)) {
+		reply_success(p, ch);
+	} else if (good && install(p, ch, buffer_bytes(&all))) {
+		ch->stage = CONFIRMS;
+		PROGRAM_CALL(p, SLICE_LITERAL("SHARE_FUNCTIONS"));
+	}
+	buffer_fini(&all);
+}
+
+/* Two changes overlap only if the node with the lock fails. */
+static void
+confirm(struct program *p, const struct change *ch)
+{
+	if (libset_compare(functions_version(functions_of(p->conn->worker)), ch->base->version) ==
+	    0)
+		reply_success(p, ch);
+	else
+		(void)refuse(p, "the libraries were changed at the same time; repeat the command");
+}
+
+/* ---------------------------------------------------------------- the program */
+
+static bool
+has_room(struct program *p)
+{
+	return !write_reserve_is_needed(p->conn->worker->store) ||
+	    room_admits(txn_room(frame_of(p)->context->txn), WRITE_ADDS) ||
+	    !item_reply_refusal(p->conn, STORE_NO_MEMORY);
+}
+
+static bool
+begin(struct program *p, struct change *ch)
+{
+	const struct resp_call *call = p->call;
+
+	ch->base = functions_libset(functions_of(p->conn->worker));
+	switch (call->cmd->op) {
+	case OP_RESP_FUNCTION_LOAD:
+		return has_room(p) && begin_library(p, ch, call->argv[call->argc - 1]);
+	case OP_RESP_FUNCTION_RESTORE:
+		return has_room(p);
+	case OP_RESP_FUNCTION_DELETE:
+		return has_library(ch->base->libraries, call->argv[2]) ||
+		    refuse(p, "Library not found");
+	default:
+		return true;
+	}
+}
+
+static void
+load(struct program *p, struct change *ch)
+{
+	if (ch->vm == NULL && ch->payload.len == 0)
+		commit(p, ch);
+	else if (ch->vm != NULL ? run_library(p, ch) : begin_next_library(p, ch))
+		program_yield(p);
+}
+
+static void
+change_resume(struct program *p, void *state)
+{
+	struct change *ch = state;
+
+	if (program_passes_error(p))
+		return;
+	switch (ch->stage) {
+	case LOCKS:
+		ch->stage = FETCHES;
+		p->dialect &= (uint8_t)~RESP_DIALECT_DB;
+		PROGRAM_CALL(p, SLICE_LITERAL("EXISTS"), SLICE_LITERAL(LOCK_KEY));
+		break;
+	case FETCHES:
+		ch->stage = BEGINS;
+		PROGRAM_CALL(p, SLICE_LITERAL("SHARE_FUNCTIONS"));
+		break;
+	case BEGINS:
+		ch->stage = LOADS;
+		if (begin(p, ch))
+			load(p, ch);
+		break;
+	case LOADS:
+		load(p, ch);
+		break;
+	case CONFIRMS:
+		confirm(p, ch);
+		break;
+	}
+}
+
+static void
+change_fini(void *state)
+{
+	struct change *ch = state;
+
+	vm_end(&ch->vm);
+	script_release(&ch->script);
+	libset_release(&ch->base);
+	buffer_fini(&ch->added);
+	buffer_fini(&ch->functions);
+}
+
+static void
+start(const struct resp_call *call, enum policy policy, struct slice payload)
+{
+	static const struct program_ops ops = {change_resume, change_fini};
+
+	if (function_suits_members(call))
+		program_start(call, &ops, &(struct change){.policy = policy, .payload = payload},
+		    sizeof(struct change));
+}
+
+/* ---------------------------------------------------------------- the commands */
+
+void
+resp_exec_function_load(const struct resp_call *call)
+{
+	for (uint32_t i = 2; i < call->argc - 1; i++) {
+		if (resp_word_is(call->argv[i], "replace"))
+			continue;
+		resp_error(call->conn, "ERR Unknown option given: %.*s",
+		    (int)MIN(call->argv[i].len, RESP_ERROR_MAX), call->argv[i].ptr);
+		return;
+	}
+	start(call, call->argc > 3 ? REPLACES : APPENDS, SLICE_LITERAL(""));
+}
+
+void
+resp_exec_function_restore(const struct resp_call *call)
+{
+	const struct slice policy = call->argc > 3 ? call->argv[3] : SLICE_LITERAL("append");
+	struct slice payload = call->argv[2];
+
+	if (call->argc > 4)
+		resp_subcommand_error(call);
+	else if (!resp_word_is(policy, "append") && !resp_word_is(policy, "replace") &&
+	    !resp_word_is(policy, "flush"))
+		resp_error(call->conn,
+		    "ERR Wrong restore policy given, value should be either FLUSH, APPEND or REPLACE.");
+	else if (payload.len > LIBSET_BYTES_MAX)
+		resp_error(call->conn, "ERR all libraries together can have at most 4 MiB");
+	else if (!library_restore_begin(&payload))
+		resp_error(call->conn, "ERR DUMP payload version or checksum are wrong");
+	else if (resp_word_is(policy, "flush"))
+		start(call, FLUSHES, payload);
+	else
+		start(call, resp_word_is(policy, "append") ? APPENDS : REPLACES, payload);
+}
+
+void
+resp_exec_function_delete(const struct resp_call *call)
+{
+	start(call, DELETES, SLICE_LITERAL(""));
+}
+
+void
+resp_exec_function_flush(const struct resp_call *call)
+{
+	if (call->argc > 3)
+		resp_subcommand_error(call);
+	else if (call->argc == 3 && !resp_word_is(call->argv[2], "sync") &&
+	    !resp_word_is(call->argv[2], "async"))
+		resp_error(call->conn, "ERR FUNCTION FLUSH only supports SYNC|ASYNC option");
+	else if (function_is_inert(call) || call->session->frame == NULL)
+		resp_ok(call->conn);
+	else
+		start(call, FLUSHES, SLICE_LITERAL(""));
+}

@@ -1,0 +1,331 @@
+/* server/resp/function/libset.c: see libset.h. */
+#include "server/resp/function/libset.h"
+
+#include <assert.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <strings.h>
+#include <xxhash.h>
+
+#include "base/atomics.h"
+#include "proto/resp/dump.h"
+#include "server/txn/txn.h"
+
+#define VERSION_SIZE 16u
+#define NUMBER_MAX   (UINT64_C(1) << 62) /* so that the next one cannot overflow */
+
+enum { AT_REACH = SHA_LEN, AT_ORDER, TRAITS_SIZE };
+
+static_assert(LIBRARY_CODE_MAX <= SOURCE_MAX, "a library is a script");
+
+const char *const function_flag_names[FUNCTION_FLAGS] = {
+    "no-writes", "allow-oom", "allow-stale", "no-cluster", "allow-cross-slot-keys"};
+
+/* ---------------------------------------------------------------- the record */
+
+bool
+libset_take_version(struct slice *from, struct libset_version *version)
+{
+	return slice_take_u64(from, &version->number) && slice_take_u64(from, &version->hash) &&
+	    version->number < NUMBER_MAX;
+}
+
+bool
+libset_take_library(struct slice *from, struct library *library)
+{
+	struct slice rest = *from, *bytes = &library->functions;
+
+	if (!slice_take_counted(&rest, bytes) || !slice_take_counted(bytes, &library->name) ||
+	    !slice_take_counted(bytes, &library->code) ||
+	    !slice_take_counted(bytes, &library->traits))
+		return false;
+	*from = rest;
+	return true;
+}
+
+bool
+libset_take_function(struct slice *from, struct function *function)
+{
+	struct slice rest = *from, *bytes = &function->description;
+
+	if (!slice_take_counted(&rest, bytes) || !slice_take_counted(bytes, &function->name) ||
+	    bytes->len == 0)
+		return false;
+	function->flags = (uint8_t)bytes->ptr[0];
+	slice_advance(bytes, 1);
+	*from = rest;
+	return true;
+}
+
+void
+libset_append_version(struct buffer *to, struct libset_version version)
+{
+	buffer_append_u64(to, version.number);
+	buffer_append_u64(to, version.hash);
+}
+
+void
+libset_append_library(struct buffer *to, const struct library *library)
+{
+	const size_t begin = buffer_begin_counted(to);
+
+	buffer_append_counted(to, library->name);
+	buffer_append_counted(to, library->code);
+	buffer_append_counted(to, library->traits);
+	buffer_append(to, library->functions);
+	buffer_end_counted(to, begin);
+}
+
+void
+libset_append_function(struct buffer *to, const struct function *function)
+{
+	const size_t begin = buffer_begin_counted(to);
+
+	buffer_append_counted(to, function->name);
+	buffer_append(to, slice_of((const char *)&function->flags, 1));
+	buffer_append(to, function->description);
+	buffer_end_counted(to, begin);
+}
+
+void
+libset_append_script(
+    struct buffer *to, const char *name, const struct script *script, struct slice functions)
+{
+	const bool is_closed = source_library_keeps_to_keys(script_body(script));
+	char traits[TRAITS_SIZE];
+
+	memcpy(traits, script->sha, SHA_LEN);
+	traits[AT_REACH] = (char)(is_closed ? TXN_CLOSED : TXN_GROUP);
+	traits[AT_ORDER] = (char)(is_closed ? source_order(script_body(script)) : SCRIPT_ALONE);
+	libset_append_library(to,
+	    &(struct library){slice_of_string(name), slice_of(script->text, script->len),
+		slice_of(traits, sizeof(traits)), functions});
+}
+
+int
+libset_compare(struct libset_version a, struct libset_version b)
+{
+	if (a.number != b.number)
+		return a.number < b.number ? -1 : 1;
+	return (a.hash > b.hash) - (a.hash < b.hash);
+}
+
+void
+libset_dump(const struct libset *r, struct buffer *payload)
+{
+	struct library library;
+
+	for (struct slice rest = r->libraries; libset_take_library(&rest, &library);)
+		library_dump(payload, library.code);
+	library_dump_end(payload);
+}
+
+/* ---------------------------------------------------------------- scripts */
+
+static bool
+fail(char error[LIBRARY_ERROR_MAX], const char *why)
+{
+	(void)snprintf(error, LIBRARY_ERROR_MAX, "%s", why);
+	return false;
+}
+
+/* The text gets a terminator. */
+static struct script *
+script_new(struct slice text, char error[LIBRARY_ERROR_MAX])
+{
+	struct script *s = calloc(1, sizeof(*s) + text.len + 1);
+
+	if (s == NULL) {
+		(void)fail(error, "out of memory");
+		return NULL;
+	}
+	s->references = 1;
+	s->len = text.len;
+	memcpy(s->text, text.ptr, text.len);
+	return s;
+}
+
+/* Without its SHA-1. */
+static struct script *
+parse_library(struct slice code, struct library_head *head, char error[LIBRARY_ERROR_MAX])
+{
+	struct script *s = library_parse_head(code, head, error) ? script_new(code, error) : NULL;
+
+	if (s != NULL)
+		s->shebang.len = head->len;
+	return s;
+}
+
+struct script *
+library_script_new(struct slice code, struct library_head *head, char error[LIBRARY_ERROR_MAX])
+{
+	struct script *s = parse_library(code, head, error);
+
+	if (s != NULL)
+		source_sha(code, s->sha);
+	return s;
+}
+
+static bool
+add_functions(struct libset *r, const struct library *library, char error[LIBRARY_ERROR_MAX])
+{
+	struct slice rest = library->functions;
+	struct library_head head;
+	struct script *code = parse_library(library->code, &head, error), *s;
+	struct function function;
+
+	if (code == NULL)
+		return false;
+	memcpy(code->sha, library->traits.ptr, SHA_LEN);
+	for (s = code; s != NULL && libset_take_function(&rest, &function);) {
+		if ((s = script_new(function.name, error)) == NULL)
+			break;
+		s->library = code;
+		code->references++;
+		s->reach = (uint8_t)library->traits.ptr[AT_REACH];
+		s->order = (enum script_order)library->traits.ptr[AT_ORDER];
+		s->shebang.no_writes = function.flags & FUNCTION_NO_WRITES;
+		s->allows_oom = function.flags & FUNCTION_ALLOWS_OOM;
+		memcpy(s->sha, code->sha, SHA_LEN);
+		r->functions[r->function_count++] = s;
+	}
+	script_release(&code);
+	return s != NULL;
+}
+
+/* ---------------------------------------------------------------- life */
+
+/* Checks LIBRARIES, and counts their functions. */
+static bool
+measure(struct slice libraries, size_t *functions, char error[LIBRARY_ERROR_MAX])
+{
+	struct library l;
+	struct function f;
+	size_t count = 0;
+
+	if (libraries.len > LIBSET_BYTES_MAX - VERSION_SIZE)
+		return fail(error, "all libraries together can have at most 4 MiB");
+	for (; libraries.len > 0; count++) {
+		if (!libset_take_library(&libraries, &l) || l.traits.len != TRAITS_SIZE ||
+		    (uint8_t)l.traits.ptr[AT_REACH] > TXN_WIDE ||
+		    (uint8_t)l.traits.ptr[AT_ORDER] > SCRIPT_ALONE)
+			return fail(error, "malformed library");
+		for (; l.functions.len > 0; ++*functions)
+			if (!libset_take_function(&l.functions, &f) ||
+			    !library_name_is_valid(f.name))
+				return fail(error, "malformed function");
+	}
+	return (count <= LIBRARIES_MAX && *functions <= FUNCTIONS_MAX) ||
+	    fail(error, "there can be at most 1000 libraries and 10000 functions");
+}
+
+static int
+compare_names(struct slice a, const struct script *b)
+{
+	if (a.len != b->len)
+		return a.len < b->len ? -1 : 1;
+	return strncasecmp(a.ptr, b->text, a.len);
+}
+
+static int
+compare_key(const void *name, const void *function)
+{
+	return compare_names(*(const struct slice *)name, *(struct script *const *)function);
+}
+
+static int
+compare_functions(const void *a, const void *b)
+{
+	const struct script *s = *(struct script *const *)a;
+
+	return compare_names(slice_of(s->text, s->len), *(struct script *const *)b);
+}
+
+static bool
+index_functions(struct libset *r, size_t count, char error[LIBRARY_ERROR_MAX])
+{
+	struct library library;
+
+	if ((r->functions = calloc(count + 1, sizeof(struct script *))) == NULL)
+		return fail(error, "out of memory");
+	for (struct slice rest = r->libraries; libset_take_library(&rest, &library);
+	     r->library_count++)
+		if (!add_functions(r, &library, error))
+			return false;
+	ASSERT(r->function_count == count);
+	qsort(r->functions, count, sizeof(struct script *), compare_functions);
+	for (size_t i = 1; i < count; i++) {
+		if (compare_functions(&r->functions[i - 1], &r->functions[i]) != 0)
+			continue;
+		(void)snprintf(error, LIBRARY_ERROR_MAX, "Function %.200s already exists",
+		    r->functions[i]->text);
+		return false;
+	}
+	return true;
+}
+
+struct libset *
+libset_new(uint64_t number, struct slice libraries, char error[LIBRARY_ERROR_MAX])
+{
+	struct libset *r;
+	size_t functions = 0;
+	char *p;
+
+	if (!measure(libraries, &functions, error))
+		return NULL;
+	if ((r = malloc(sizeof(*r) + VERSION_SIZE + libraries.len)) == NULL) {
+		(void)fail(error, "out of memory");
+		return NULL;
+	}
+	*r = (struct libset){.references = 1,
+	    .version = {number, XXH3_64bits_withSeed(libraries.ptr, libraries.len, number)},
+	    .record = slice_of(r->bytes, VERSION_SIZE + libraries.len),
+	    .libraries = slice_of(r->bytes + VERSION_SIZE, libraries.len)};
+	p = dump_write_little(dump_write_little(r->bytes, number, 8), r->version.hash, 8);
+	memcpy(p, libraries.ptr, libraries.len);
+	if (!index_functions(r, functions, error))
+		libset_release(&r);
+	return r;
+}
+
+struct libset *
+libset_of_record(struct slice record)
+{
+	char error[LIBRARY_ERROR_MAX];
+	struct libset_version version;
+	struct libset *r = NULL;
+
+	if (libset_take_version(&record, &version))
+		r = libset_new(version.number, record, error);
+	if (r != NULL && r->version.hash != version.hash)
+		libset_release(&r);
+	return r;
+}
+
+/* Acquire and release: the last holder frees it after all others have read it. */
+void
+libset_release(struct libset **libset)
+{
+	struct libset *r = *libset;
+
+	*libset = NULL;
+	if (r == NULL || __atomic_sub_fetch(&r->references, 1, __ATOMIC_ACQ_REL) > 0)
+		return;
+	for (size_t i = 0; i < r->function_count; i++)
+		script_release(&r->functions[i]);
+	free(r->functions);
+	free(r);
+}
+
+struct script *
+libset_find(const struct libset *r, struct slice name)
+{
+	struct script **found =
+	    bsearch(&name, r->functions, r->function_count, sizeof(struct script *), compare_key);
+
+	if (found == NULL)
+		return NULL;
+	(void)add_relaxed(&(*found)->references, 1);
+	return *found;
+}
