@@ -278,6 +278,17 @@ def observers(server, chance, arguments):
         assert [subscriber.read()[2] for _ in wanted] == wanted
 
 
+def paused(server, chance, arguments):
+    with Resp(server.port) as client:
+        assert client.pipeline([("HSETEX", "h", "PX", 100, *set_all({"a": 1})), ("CLIENT", "PAUSE", 600000, "WRITE")]) == [1, "OK"]
+        before = server.stats()["expired_fields"]
+        testlib.wait_for(lambda: client.call("EXISTS", "h") == 0, "the deadline")
+        time.sleep(0.3)  # for some walks
+        assert server.stats()["expired_fields"] == before
+        expect(client, ("CLIENT", "UNPAUSE"), "OK")
+        testlib.wait_for(lambda: server.stats()["expired_fields"] == "1", "the removal after the pause")
+
+
 # ---------------------------------------------------------------- payloads
 
 def payloads(server, chance, arguments):
@@ -369,7 +380,7 @@ def setting(story):
 
 def main():
     arguments = testlib.arguments_of(__doc__, steps=sized(600, 20000))
-    testlib.tell([model, before_the_removal, unasked, observers, payloads, restarts, failover], arguments, setting, arguments)
+    testlib.tell([model, before_the_removal, unasked, observers, paused, payloads, restarts, failover], arguments, setting, arguments)
 
 
 if __name__ == "__main__":

@@ -6,6 +6,7 @@
 #include "server/command/await.h"
 #include "server/command/gate.h"
 #include "server/command/routes.h"
+#include "server/exec/pause.h"
 #include "server/push/notify.h"
 #include "server/push/push.h"
 #include "server/resp/expiry.h"
@@ -146,6 +147,13 @@ reaper_precede(const struct resp_call *call)
 
 /* ---------------------------------------------------------------- walks */
 
+/* CLIENT PAUSE promises that the data stays as it is. */
+static bool
+is_paused(struct worker *w)
+{
+	return pause_is_likely(w) && pause_state(w->server).mode != PAUSE_NONE;
+}
+
 /* Reaps a slice of the walk's key, or leaves that key to a later walk. */
 static void
 visit(struct reaper *r, uint64_t now, uint64_t *effort)
@@ -157,7 +165,7 @@ visit(struct reaper *r, uint64_t now, uint64_t *effort)
 	uint64_t delay = WALK_MS;
 	bool is_done = false;
 
-	if (!may_write(w, key)) {
+	if (!may_write(w, key) || is_paused(w)) {
 		delay = OTHER_MS;
 	} else if (!must_ask || store_admit(w->store, key)) {
 		is_done = reap(w, key, now, effort);
