@@ -156,13 +156,19 @@ def pause_holds_writes(cluster):
 
 
 def pause_follows_earlier_writes(cluster):
-    admin, writer = connect(cluster.nodes[0]), connect(cluster.nodes[1])
-    keys = ["count:%d" % i for i in range(20)]
-    writer.socket.sendall(b"".join(encode("INCR", key) for key in keys) * 100)
-    assert writer.read() == 1 and admin.call("CLIENT", "PAUSE", FOREVER, "WRITE") == "OK"
-    before = admin.call("MGET", *keys)
-    assert all(admin.call("MGET", *keys) == before for _ in range(50)) and admin.call("CLIENT", "UNPAUSE") == "OK"
-    assert [writer.read() for _ in range(1999)][-1] == 100
+    admin, writer, observer = connect(cluster.nodes[0]), connect(cluster.nodes[1]), connect(cluster.nodes[1])
+    if not has_scripts(cluster.nodes[0]):
+        return
+    script = """local function now() local t = redis.call('time') return t[1] * 1e6 + t[2] end
+                local last = now() + 300000
+                while now() < last do end
+                redis.call('set', KEYS[1], 1)
+                return last"""
+    number = writer.call("CLIENT", "ID")
+    writer.send("EVAL", script, 1, "k")
+    testlib.wait_for(lambda: b" cmd=eval " in observer.call("CLIENT", "LIST", "ID", number), "the script")
+    paused, now, resumed = admin.pipeline([["CLIENT", "PAUSE", FOREVER, "WRITE"], ["TIME"], ["CLIENT", "UNPAUSE"]])
+    assert paused == resumed == "OK" and int(now[0]) * 10 ** 6 + int(now[1]) >= writer.read()
 
 
 def pause_of_all_commands(cluster):
