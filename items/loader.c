@@ -9,13 +9,14 @@
 static enum item_result
 load_patch(struct item_loader *l, const struct item_record *r)
 {
-	const struct string_edit edit = {r->base, r->offset, (uint32_t)r->value.len, false};
+	const struct structure_change change = {r->base, r->value};
 	const struct store_head head = item_record_head(r);
 	const struct store_former former = item_former(r);
+	const struct store_newer newer = {r->seqno, false, l->condition, l->context, l->origin};
 
-	ASSERT(l->condition == NULL); /* no other thread may use the store */
-	return item_result_of(
-	    l, string_edit_restore(l->store, r->key, &edit, r->value.ptr, &head, &former));
+	return item_result_of(l,
+	    string_edit_restore(l->store, r->key, &change, &head, &former,
+		l->condition != NULL ? &newer : NULL, &l->effort));
 }
 
 enum item_result

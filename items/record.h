@@ -13,7 +13,7 @@
 /* What the VALUE of a record is. slab/structure.h has the encodings of entries and edits. */
 enum item_kind {
 	ITEM_STRING, /* the bytes from OFFSET on, of a string that has SIZE bytes */
-	ITEM_PATCH, /* new bytes at OFFSET in the string with the sequence number BASE: see string_edit.h */
+	ITEM_PATCH,  /* a patch (slab/string_edit.h) of the string with the sequence number BASE */
 	ITEM_PACKED, /* all entries of a packed structure */
 	ITEM_SLICE,  /* entries of a tree, from RANK on */
 	ITEM_EDITS,  /* edits that lead from the structure with the sequence number BASE to SEQNO */
@@ -63,12 +63,13 @@ item_record_of_change(const struct store *st, const struct store_key *key,
 	    .store = st,
 	    .view = view};
 
-	ASSERT(view->locked && (change == NULL || type != STORE_STRING));
-	if (likely(r.type == STORE_STRING))
+	ASSERT(view->locked);
+	if (likely(r.type == STORE_STRING && change == NULL))
 		return r;
-	r.tail = slice_of(view->value, key_name_tail_len(slice_of(key->data, key->len)));
+	if (r.type != STORE_STRING)
+		r.tail = slice_of(view->value, key_name_tail_len(slice_of(key->data, key->len)));
 	if (change != NULL) {
-		r.kind = ITEM_EDITS;
+		r.kind = r.type == STORE_STRING ? ITEM_PATCH : ITEM_EDITS;
 		r.base = change->before;
 		r.value = change->edits;
 	} else {

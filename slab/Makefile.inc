@@ -47,7 +47,7 @@ slab_libslab_a_SOURCES = \
 	slab/state.h \
 	slab/stats.c slab/stats.h \
 	slab/store.c slab/store.h slab/store_options.h slab/store_stats.h \
-	slab/string_edit.h \
+	slab/string_edit.c slab/string_edit.h slab/string_restore.c slab/patch.h \
 	slab/tail.c slab/tail.h \
 	slab/thread.c slab/thread.h \
 	slab/timed.c \

@@ -8,22 +8,14 @@
  */
 #include "slab/concat.h"
 #include "slab/entry.h"
+#include "slab/patch.h"
 #include "slab/ref.h"
 #include "slab/seqno.h"
-#include "slab/string_edit.h"
-#include "slab/tail.h"
 #include "slab/thread.h"
 
 #define CONCAT_TRIES 100
 
-/* The value to be extended: pinned or copied. */
-struct old_value {
-	struct store_view view;
-	uint64_t seqno;
-	char copy[STORE_COMPRESSED_MAX];
-};
-
-static enum store_result
+enum store_result
 old_value_take(struct store *st, const struct store_key *key, const struct store_put *put,
     struct old_value *old)
 {
@@ -49,7 +41,7 @@ old_value_take(struct store *st, const struct store_key *key, const struct store
 	return result;
 }
 
-static void
+void
 old_value_release(struct store *st, struct old_value *old)
 {
 	if (old->view.pin != NULL)
@@ -71,8 +63,8 @@ write_pinned(struct store *st, struct store_pending *to, struct store_pin *pin)
 	return result;
 }
 
-static enum store_result
-write_old(struct store *st, struct store_pending *to, const struct old_value *old)
+enum store_result
+old_value_write(struct store *st, struct store_pending *to, const struct old_value *old)
 {
 	if (old->view.pin != NULL)
 		return write_pinned(st, to, old->view.pin);
@@ -87,9 +79,10 @@ write_joined(struct store *st, struct store_pending *to, const struct old_value 
 	enum store_result result;
 
 	ASSERT(added->written == added->size);
-	result = mode == STORE_APPEND ? write_old(st, to, old) : write_pinned(st, to, pin);
+	result = mode == STORE_APPEND ? old_value_write(st, to, old) : write_pinned(st, to, pin);
 	if (result == STORE_OK)
-		result = mode == STORE_APPEND ? write_pinned(st, to, pin) : write_old(st, to, old);
+		result =
+		    mode == STORE_APPEND ? write_pinned(st, to, pin) : old_value_write(st, to, old);
 	return result;
 }
 
@@ -98,13 +91,12 @@ static bool
 put_edited(struct store_entry *entry, struct store_pending *copy, uint32_t offset, uint64_t version,
     uint8_t marks)
 {
-	bool is_put;
+	struct string_edit edit;
 
-	string_edit_reported = (struct string_edit){
-	    store_view_seqno(&entry->view), offset, copy->size - entry->view.size, true};
-	is_put = store_entry_put(entry, copy, version, marks);
-	string_edit_reported = (struct string_edit){0};
-	return is_put;
+	string_edit_init(&edit, store_view_seqno(&entry->view));
+	edit.grows_at_front = offset == 0;
+	string_edit_add(&edit, offset, copy->size - entry->view.size);
+	return string_edit_put(entry, copy, &edit, version, marks);
 }
 
 /* Links the joined value if the item is still the one that was extended; false = try again. The
@@ -201,7 +193,7 @@ copy_make(struct store *st, const struct store_key *key, const struct store_head
 {
 	thread_protected = old->view.ref;
 	if (store_alloc(st, copy, key, head) == STORE_OK)
-		(void)write_old(st, copy, old);
+		(void)old_value_write(st, copy, old);
 	thread_protected = 0;
 }
 
@@ -246,67 +238,4 @@ store_expire(struct store *st, const struct store_key *key, uint64_t seqno, uint
 	store_abort(st, &copy);
 	old_value_release(st, &old);
 	return result;
-}
-
-/* ---------------------------------------------------------------- repeating an edit */
-
-static bool
-edit_fits(const struct string_edit *edit, const struct store_entry *entry, size_t size)
-{
-	if (!store_entry_has_string(entry) || store_view_seqno(&entry->view) != edit->before)
-		return false;
-	if (size == entry->view.size)
-		return (size_t)edit->offset + edit->len <= size;
-	return size == (size_t)entry->view.size + edit->len &&
-	    (edit->offset == 0 || edit->offset == entry->view.size);
-}
-
-/* Makes COPY of the string under KEY, with BYTES at OFFSET. */
-static enum store_result
-copy_edited(struct store *st, const struct store_key *key, const struct store_head *head,
-    uint32_t offset, struct slice bytes, struct store_pending *copy)
-{
-	struct old_value old;
-	enum store_result result;
-
-	if (old_value_take(st, key, &(struct store_put){0}, &old) != STORE_OK)
-		return STORE_NOT_FOUND;
-	thread_protected = old.view.ref;
-	result = store_alloc(st, copy, key, head);
-	if (result == STORE_OK && offset == 0)
-		result = store_pending_write(st, copy, bytes.ptr, head->size - old.view.size);
-	if (result == STORE_OK)
-		result = write_old(st, copy, &old);
-	if (result == STORE_OK)
-		result = store_pending_write(st, copy, bytes.ptr, copy->size - copy->written);
-	if (result == STORE_OK && head->size == old.view.size)
-		value_write_at(st, item_at(st, copy->ref), offset, bytes);
-	thread_protected = 0;
-	old_value_release(st, &old);
-	return result;
-}
-
-enum store_result
-string_edit_restore(struct store *st, const struct store_key *key, const struct string_edit *edit,
-    const char *bytes, const struct store_head *head, const struct store_former *former)
-{
-	const unsigned room = (head->ms != 0 ? EXT_MS : 0u) | (head->versioned ? EXT_SEQNO : 0u);
-	struct store_pending copy;
-	struct store_entry entry;
-	enum store_result result;
-	bool fits, is_in_place;
-
-	store_enter_from(st, key, &entry, STORE_FROM_DISK);
-	fits = edit_fits(edit, &entry, head->size);
-	is_in_place = fits && head->size == entry.view.size && store_entry_may_patch(&entry) &&
-	    (item_ext_kind(entry.view.item) & room) == room;
-	if (is_in_place) {
-		value_write_at(st, entry.view.item, edit->offset, slice_of(bytes, edit->len));
-		entry_restore(&entry, head, former);
-	}
-	store_leave(&entry);
-	if (!fits || is_in_place)
-		return fits ? STORE_OK : STORE_NOT_FOUND;
-	result = copy_edited(st, key, head, edit->offset, slice_of(bytes, edit->len), &copy);
-	return result == STORE_OK ? store_restore(st, key, &copy, former) : result;
 }

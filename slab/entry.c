@@ -13,17 +13,18 @@
 #include "slab/keyspace.h"
 #include "slab/large.h"
 #include "slab/observe.h"
+#include "slab/patch.h"
 #include "slab/queue.h"
 #include "slab/quota/slot.h"
 #include "slab/release.h"
 #include "slab/sampled.h"
 #include "slab/seqno.h"
-#include "slab/string_edit.h"
 #include "slab/structure.h"
 #include "slab/tail.h"
 #include "slab/unlink.h"
 
-_Thread_local struct string_edit string_edit_reported;
+/* What store_entry_patch has changed since the last store_entry_patched. */
+static _Thread_local struct string_edit patches;
 
 /* ---------------------------------------------------------------- entering */
 
@@ -235,7 +236,7 @@ store_entry_mark(struct store_entry *entry, uint8_t set, uint8_t clear, uint64_t
 {
 	struct item *it = item_at(entry->store, entry->view.ref);
 	uint32_t life_set = life_marks(set), life_clear = life_marks(clear);
-	const uint64_t before = item_seqno(it);
+	const struct structure_change change = {item_seqno(it), SLICE_LITERAL("")};
 	bool copy = item_is_copy(it);
 
 	ASSERT(entry->found);
@@ -251,9 +252,10 @@ store_entry_mark(struct store_entry *entry, uint8_t set, uint8_t clear, uint64_t
 	}
 	entry->view.version = item_version(it);
 	if ((set | clear) & (uint8_t)~STORE_COPY) {
-		string_edit_reported.before = before;
+		if (entry->view.type == STORE_STRING && entry->view.size >= STRING_EDIT_SIZE_MIN)
+			thread_change = &change;
 		entry_tell(entry, STORE_EVENT_MARK, entry->view.version);
-		string_edit_reported.before = 0;
+		thread_change = NULL;
 	}
 }
 
@@ -294,39 +296,52 @@ store_entry_may_patch(const struct store_entry *entry)
 void
 store_entry_patch(struct store_entry *entry, size_t offset, const char *bytes, size_t n)
 {
-	struct string_edit *all = &string_edit_reported;
-	const size_t end = all->offset + all->len;
-
 	ASSERT(store_entry_may_patch(entry) && offset + n <= entry->view.size);
-	if (all->len == 0 || offset < all->offset)
-		all->offset = (uint32_t)offset;
-	all->len = (uint32_t)(offset + n > end ? offset + n : end) - all->offset;
+	string_edit_add(&patches, offset, n);
 	stripe_change(entry->view.stripe);
 	value_write_at(entry->store, entry->view.item, offset, slice_of(bytes, n));
+}
+
+static __attribute__((noinline)) void
+renew_reported(struct store_entry *entry)
+{
+	struct item *it = entry->view.item;
+	struct patch patch;
+
+	thread_change = patch_encode(&patch, entry->store, it, entry->view.size, &patches);
+	entry_renew(entry, it, 0);
+	thread_change = NULL;
 }
 
 void
 store_entry_patched(struct store_entry *entry)
 {
-	string_edit_reported.before = item_seqno(entry->view.item);
-	entry_renew(entry, entry->view.item, 0);
-	string_edit_reported = (struct string_edit){0};
+	patches.before = item_seqno(entry->view.item);
+	if (string_edit_is_reported(entry->store, &patches, entry->view.size))
+		renew_reported(entry);
+	else
+		entry_renew(entry, entry->view.item, 0);
+	string_edit_init(&patches, 0);
 }
 
+/* item_set_version may clear STORE_COPY, so that mark is off meanwhile. */
 void
 entry_restore(
     struct store_entry *entry, const struct store_head *head, const struct store_former *former)
 {
 	struct item *it = entry->view.item;
 
-	store_entry_mark(entry, 0, STORE_STALE | STORE_WON | STORE_COPY, 0);
-	entry_set_expiry(entry, head->exptime, head->ms);
-	seqno_raise(entry->store, former->seqno);
+	store_entry_mark(entry, 0, STORE_COPY, 0);
+	if (head->exptime != entry->view.exptime || head->ms != entry->view.ms)
+		entry_set_expiry(entry, head->exptime, head->ms);
+	item_life_change(it, LIFE_STALE | LIFE_WON, life_marks(former->marks));
 	item_set_seqno(it, former->seqno);
 	item_set_version(it,
 	    former->version == 0 ? former->seqno
 				 : version_choose(entry->store, it, former->version));
-	store_entry_mark(entry, former->marks, 0, 0);
+	store_entry_mark(entry, former->marks & STORE_COPY, 0, 0);
+	item_view(entry->store, entry->view.ref, &entry->view);
+	entry_tell(entry, STORE_EVENT_SET, entry->view.version);
 }
 
 /* ---------------------------------------------------------------- unlinking */

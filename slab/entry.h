@@ -18,9 +18,13 @@ bool entry_put(struct store_entry *entry, struct store_pending *pending, uint64_
 void entry_restamp(
     struct store_entry *entry, uint64_t seqno, uint32_t exptime, uint16_t ms, uint8_t marks);
 
-/* Completes a patch of a string, which becomes as HEAD and FORMER say. It has room for both. */
+/* Completes a patch of a string, which becomes as HEAD and FORMER say, and reports it as a new item.
+ * It has room for both. */
 void entry_restore(
     struct store_entry *entry, const struct store_head *head, const struct store_former *former);
+
+/* Whether the change of another node may be stored (write.c). If so, later numbers are above its. */
+bool entry_admits(const struct store_entry *entry, const struct store_newer *newer);
 
 /* store_entry_delete; observers are told VERSION, or the next number where that is 0. */
 void entry_delete(struct store_entry *entry, uint64_t version);

@@ -41,7 +41,8 @@
  * - Any reader writes heat and atime, without a lock, and even a moment after the chunk was freed.
  *   So pieces and free chunks leave those bytes alone, and a page is cut anew only after a grace
  *   period.
- * - The size of a linked structure (vlen, or tree_head.nodes) changes under both locks.
+ * - The size of a linked structure (vlen, or tree_head.nodes) changes under both locks. So do the
+ *   size and the last piece of a large string that nobody has pinned (string_restore.c).
  * - All other fields stay as they are while the item is linked.
  *
  * Readers look at chunks without a lock, so each access to a field is a relaxed atomic one; the
@@ -455,7 +456,7 @@ item_asks(struct item *it)
 	if (item_is_tree(it))
 		bytes += (uint64_t)load_relaxed(&item_tree(it)->nodes) *
 		    load_relaxed(&item_tree(it)->node_size);
-	return bytes + item_aux(it)->size;
+	return bytes + load_relaxed(&item_aux(it)->size);
 }
 
 /* Sets the sequence number of an item that keeps one beside its version; else the version is the

@@ -8,6 +8,8 @@
 #include "slab/large.h"
 #include "base/progress.h"
 #include "slab/evict.h"
+#include "slab/index.h"
+#include "slab/queue.h"
 #include "slab/quota/slot.h"
 #include "slab/ref.h"
 #include "slab/thread.h"
@@ -121,6 +123,54 @@ pieces_write(struct store *st, struct store_pending *pending, const char *data, 
 		n -= part;
 	}
 	return STORE_OK;
+}
+
+/* Returns the place that has the reference of the last piece of IT. */
+static uint32_t *
+link_to_last(const struct store *st, struct item *it)
+{
+	uint32_t *link = &item_aux(it)->piece;
+
+	while (load_relaxed(&piece_at(st, *link)->next) != 0)
+		link = &piece_at(st, *link)->next;
+	return link;
+}
+
+enum store_result
+pieces_copy_last(struct store *st, struct store_pending *pending, struct item *it)
+{
+	const struct piece *last = piece_at(st, *link_to_last(st, it));
+
+	ASSERT(pending->written == 0 && pending->size >= item_aux(it)->size);
+	pending->written = item_aux(it)->size - last->used;
+	return pieces_write(st, pending, last->data, last->used);
+}
+
+void
+pieces_swap_last(struct store_entry *entry, struct store_pending *pending)
+{
+	struct store *st = entry->store;
+	struct item *it = entry->view.item;
+	struct slab_class *c = queue_class(st, it);
+	uint32_t *link = link_to_last(st, it), *other = &item_aux(item_at(st, pending->ref))->piece;
+	const uint32_t last = *link, first = *other, growth = pending->size - entry->view.size;
+
+	ASSERT(store_entry_may_patch(entry) && pending->written == pending->size);
+	stripe_change(entry->view.stripe);
+	for (uint32_t p = first; p != 0; p = load_relaxed(&piece_at(st, p)->next))
+		store_relaxed(&piece_at(st, p)->owner, entry->view.ref);
+	store_relaxed(&piece_at(st, first)->prev, load_relaxed(&piece_at(st, last)->prev));
+	store_relaxed(&piece_at(st, last)->prev, 0u);
+	store_relaxed(&piece_at(st, last)->owner, pending->ref);
+	store_relaxed(other, last);
+	lock_take(&c->lock);
+	store_relaxed(link, first);
+	store_relaxed(&item_aux(it)->size, pending->size);
+	c->bytes += item_detached(entry->view.ref, it) ? 0 : growth;
+	lock_release(&c->lock);
+	entry->view.size = pending->size;
+	if (item_is_copy(it))
+		(void)add_relaxed(&st->copy_bytes, growth);
 }
 
 unsigned

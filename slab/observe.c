@@ -100,7 +100,8 @@ tell_entry(const struct store_entry *entry, enum store_event event, uint64_t ver
 		.version = version,
 		.slab_class = (int)queue_class(entry->store, entry->view.item)->number,
 		.created = created,
-		.change = event == STORE_EVENT_SET ? thread_change : NULL});
+		.change =
+		    event == STORE_EVENT_SET || event == STORE_EVENT_MARK ? thread_change : NULL});
 }
 
 void

@@ -103,7 +103,8 @@ item_pinned(struct item *it, bool told)
 bool
 pieces_many(const struct store *st, struct item *it)
 {
-	return item_is_large(it) && item_aux(it)->size / st->chunk_max >= PIECES_MANY;
+	return item_is_large(it) &&
+	    load_relaxed(&item_aux(it)->size) / st->chunk_max >= PIECES_MANY;
 }
 
 /* Tells the pieces of the detached item REF, with no lock held, that COPY will be its head; false =

@@ -1,27 +1,54 @@
-/* slab/string_edit.h: changes that keep most of a string, so that a log need not repeat its value.
+/* slab/string_edit.h: changes that keep most of a string, so that nobody has to repeat its value.
  *
- * These are a new expiry, new marks, patches, append and prepend. */
+ * Observers get such a change of a large string in store_mutation.change, with STORE_EVENT_SET or
+ * STORE_EVENT_MARK. Its edits are a *patch*, which is empty if only the expiry or the marks are new:
+ *
+ *	patch   [front 1] span...
+ *	span    [skip varint][length varint][new bytes]
+ *
+ * The string first grows to its new size with zeros: at the front if FRONT is 1, and else at the
+ * end. Each span then overwrites some bytes, SKIP bytes behind the previous span. Offsets count the
+ * tail of a long key. A varint is as in slab/tree/encoding.h.
+ */
 #ifndef SLAB_STRING_EDIT_H
 #define SLAB_STRING_EDIT_H
 
-#include "slab/store.h"
+#include "slab/structure.h"
 
-/* The LEN bytes at OFFSET are new. They have replaced as many bytes if the value has kept its size.
- * Otherwise they were added at one end. */
+#define STRING_EDIT_SIZE_MIN  4096u  /* a shorter string is reported whole */
+#define STRING_EDIT_BYTES_MAX 65536u /* so is one with more new bytes, or if over half are new */
+#define STRING_EDIT_SPANS     64u
+#define STRING_PATCH_MAX      (1 + STRING_EDIT_SPANS * 10 + STRING_EDIT_BYTES_MAX)
+
+/* Where a new value differs from the string with the sequence number BEFORE. */
 struct string_edit {
-	uint64_t before; /* the item's previous sequence number; 0 = the change is no edit */
-	uint32_t offset, len;
-	bool has_copied; /* the store has made a new item, in time proportional to its size */
+	uint64_t before; /* 0 = the change is no edit */
+	bool grows_at_front;
+	uint32_t bytes; /* in all spans */
+	uint32_t count;
+	struct string_span {
+		uint32_t begin, end;
+	} spans[STRING_EDIT_SPANS + 1]; /* in order, and apart */
 };
 
-/* For observers: describes the STORE_EVENT_SET or STORE_EVENT_MARK that they are told. */
-extern _Thread_local struct string_edit string_edit_reported;
+/* Compares the complete PENDING with the string under KEY. The caller holds no entry. */
+void string_edit_find(struct store *st, const struct store_key *key,
+    const struct store_pending *pending, struct string_edit *edit);
 
-/* Repeats EDIT, whose new bytes are at BYTES, so that the item is as HEAD and FORMER say. Returns
- * STORE_NOT_FOUND if the key has no string that the edit fits; else as store_alloc. After an error
- * the item is unchanged. No other thread may use the store. */
+/* store_entry_put. Observers get EDIT if ENTRY still has the string that it builds on. */
+bool string_edit_put(struct store_entry *entry, struct store_pending *pending,
+    const struct string_edit *edit, uint64_t version, uint8_t marks);
+
+/* Writes a patch with one span at TO, which has STRING_PATCH_MAX bytes. */
+struct slice string_patch_of(char *to, bool grows_at_front, uint32_t offset, struct slice bytes);
+
+/* Repeats CHANGE, which may be malformed, so that the item is as HEAD and FORMER say. Observers get
+ * CHANGE too. NEWER is the condition for another node's change, or NULL for a change from a
+ * file. Returns STORE_NOT_FOUND if the key has no string that CHANGE fits, and STORE_EXISTS if
+ * NEWER refuses it; else as store_alloc. After an error the item is unchanged. A copy adds to
+ * *EFFORT, as in struct structure. */
 enum store_result string_edit_restore(struct store *st, const struct store_key *key,
-    const struct string_edit *edit, const char *bytes, const struct store_head *head,
-    const struct store_former *former);
+    const struct structure_change *change, const struct store_head *head,
+    const struct store_former *former, const struct store_newer *newer, uint64_t *effort);
 
 #endif

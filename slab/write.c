@@ -36,6 +36,12 @@ newer_condition(const struct store_entry *entry, const struct store_newer *newer
 	return STORE_OK;
 }
 
+bool
+entry_admits(const struct store_entry *entry, const struct store_newer *newer)
+{
+	return newer_condition(entry, newer) == STORE_OK;
+}
+
 /* store_entry_has_string needs the view, which entry_open does not fill. */
 static bool
 has_string(const struct store_entry *entry)

@@ -85,6 +85,7 @@ struct segment {
 struct deferred {
 	STAILQ_ENTRY(deferred) link;
 	uint64_t position; /* of its LOGFILE_DEFERRED */
+	uint64_t behind;   /* the position behind that record */
 	uint64_t end;      /* the position behind its PUT; 0 until then */
 	uint64_t seqno;
 	bool is_edit;
@@ -180,6 +181,19 @@ struct omissions {
 	uint32_t purged_at; /* on the store's clock */
 };
 
+/* See large_string.c. All fields are atomic. A key's hash chooses its slot. */
+#define STRING_SLOTS 8192u
+
+struct large_strings {
+	uint64_t pinned;      /* the hash of the key that the saver is copying, with HASH_IN_USE */
+	uint64_t saved_until; /* the saver has dealt with each DEFERRED before this position */
+	uint64_t whole_until; /* a snapshot has followed each edit that ends before this position */
+	struct string_slot {
+		uint64_t deferred,
+		    edited; /* behind the last DEFERRED for the saver; the last edit */
+	} * slots;
+};
+
 struct journal {
 	/* Set before the store is observed. */
 	struct journal_options options;
@@ -208,6 +222,7 @@ struct journal {
 	bool stopping;
 	enum journal_state state;
 	uint64_t tree_hash; /* of the key of TREE_CURSOR, with HASH_IN_USE; 0 = none */
+	struct large_strings strings;
 	struct omissions omissions;
 	uint32_t dead_before; /* the earlier segments have no item that is alive: see space.c */
 	uint64_t empty_at;    /* the position at which that was found */
@@ -399,7 +414,9 @@ journal_complete_put(
 
 /* ---------------------------------------------------------------- large_string.c */
 
-/* Precedes the new bytes in the DEFERRED of an edit. Little endian. */
+/* Precedes the patch in the DEFERRED of an edit. Little endian. Unless OFFSET is EDIT_IS_PATCH, only new
+ * bytes follow, which belong there. */
+#define EDIT_IS_PATCH UINT32_MAX
 struct logged_edit {
 	uint64_t version; /* as in a PUT */
 	uint32_t size, offset;
@@ -414,13 +431,23 @@ large_string_is_huge(const struct journal *j, const struct store_view *view)
 }
 
 /* Appends PUT with the value of ITEM, unless that is huge or the buffer would then hold more than
- * LIMIT bytes. The stripe is locked. The caller of this function or the next wakes the writer. */
+ * LIMIT bytes. The stripe is locked. The caller of this function or the next two wakes the writer. */
 bool large_string_put(struct journal *j, const struct logfile_record *put,
     const struct item_record *item, size_t limit);
 
 /* For the observer: logs M, whose record PUT still lacks the value. It may change PUT. */
 void large_string_log(
     struct journal *j, const struct store_mutation *m, struct logfile_record *put);
+
+/* The same for an M that has a change. False if it has to be logged like any other. */
+bool large_string_log_edit(
+    struct journal *j, const struct store_mutation *m, const struct logfile_record *put);
+
+/* The log has an edit of KEY that ends at POSITION, which is 1 for an earlier process. */
+void large_string_note_edit(struct journal *j, const struct store_key *key, uint64_t position);
+
+/* At a clean stop, without threads: logs the whole values of edited strings. */
+void large_string_save_edited(struct journal *j);
 
 /* ---------------------------------------------------------------- group.c, for the observer */
 

@@ -51,6 +51,7 @@ journal_free(struct journal *j)
 	free(j->loaded_note);
 	buffer_fini(&j->skipped_note);
 	free(j->note);
+	free(j->strings.slots);
 	free(j);
 }
 
@@ -69,7 +70,8 @@ journal_new(const struct journal_options *options)
 	lock_init(&j->lock, LOCK_JOURNAL);
 	lock_init(&j->listener_lock, LOCK_JOURNAL_LISTENER);
 	STAILQ_INIT(&j->deferred);
-	if ((j->note = malloc(JOURNAL_NOTE_MAX)) != NULL)
+	j->strings.slots = calloc(STRING_SLOTS, sizeof(j->strings.slots[0]));
+	if (j->strings.slots != NULL && (j->note = malloc(JOURNAL_NOTE_MAX)) != NULL)
 		return j;
 	journal_free(j);
 	return NULL;
@@ -333,6 +335,7 @@ static void
 finish(struct journal *j)
 {
 	save_the_rest(j);
+	large_string_save_edited(j);
 	writer_finish(j);
 	journal_settle(j);
 	if (j->synced.position != journal_position(j) && !journal_is_strict(j))

@@ -1,4 +1,4 @@
-/* server/journal/large_string.c: logs strings that do not fit into one record.
+/* server/journal/large_string.c: logs edits of strings, and strings that do not fit into one record.
  *
  * A change takes one of three forms. Only the last removes the previous value
  * before the log has the next one.
@@ -7,10 +7,32 @@
  *  2. The whole value, in consecutive parts, if the buffer has room.
  *  3. A plain DEFERRED. With --sync=always, a load ignores it until the saver has logged the value.
  *
- * The saver follows up on an edit too, unless the item has changed again: release 0.3.0 reads every
- * DEFERRED of a string as a removal. */
+ * An edit is of no use without its base. So the saver also follows up on the edit of a string that it
+ * owes or is copying. A slot remembers that; keys that share one are only saved more often.
+ *
+ * Release 0.3.0 reads every DEFERRED of a string as a removal. So that a rollback keeps the edited
+ * strings, a clean stop logs them whole. */
+#include <assert.h>
+#include <sys/statvfs.h>
+
+#include "base/log.h"
 #include "server/journal/impl.h"
 #include "slab/string_edit.h"
+
+/* A stop saves edited strings in batches, and for a limited time. */
+#define STOP_BATCH_BYTES ((uint64_t)8 << 20)
+#define STOP_US          (5 * SECOND_US)
+
+static_assert(sizeof(struct logged_edit) + STRING_PATCH_MAX < BUFFER_RECORD_MAX / 4 * 3,
+    "an edit is one record");
+
+static struct string_slot *
+slot_of(const struct journal *j, const struct store_key *key)
+{
+	return &j->strings.slots[key->hash % STRING_SLOTS];
+}
+
+/* ---------------------------------------------------------------- logging */
 
 static void
 read_value(const void *item, size_t offset, char *to, size_t n)
@@ -30,27 +52,70 @@ large_string_put(struct journal *j, const struct logfile_record *put,
 	    buffer_put_read(&j->buffer, &whole, read_value, item, limit);
 }
 
-/* Edits can keep a huge value from being saved, because the saver needs many steps for it. */
+/* Whether the saver owes the value of KEY, or is copying it. The key's stripe orders the accesses that
+ * matter: an outdated SAVED_UNTIL only causes a needless copy. */
 static bool
-log_edit(struct journal *j, const struct item_record *item, struct logfile_record r)
+may_lack_base(const struct journal *j, const struct store_key *key)
 {
-	const struct string_edit *edit = &string_edit_reported;
-	const struct logged_edit head = {
-	    htole64(r.version), htole32(item->size), htole32(edit->offset)};
-	char bytes[sizeof(head) + BUFFER_RECORD_MAX / 2];
+	return load_relaxed(&slot_of(j, key)->deferred) > load_relaxed(&j->strings.saved_until) ||
+	    load_relaxed(&j->strings.pinned) == (key->hash | HASH_IN_USE);
+}
 
-	if (edit->before == 0 || edit->len > sizeof(bytes) - sizeof(head))
-		return false;
-	item_record_read(item, edit->offset, mempcpy(bytes, &head, sizeof(head)), edit->len);
+static void
+note_deferred(struct journal *j, const struct store_key *key)
+{
+	raise_relaxed(&slot_of(j, key)->deferred, journal_position(j));
+}
+
+void
+large_string_note_edit(struct journal *j, const struct store_key *key, uint64_t position)
+{
+	raise_relaxed(&slot_of(j, key)->edited, position);
+}
+
+/* Appends CHANGE of a string with SIZE bytes, whose PUT would be R. */
+static bool
+put_edit(struct journal *j, struct logfile_record r, const struct structure_change *change,
+    uint32_t size, uint8_t warmth)
+{
+	const struct logged_edit head = {htole64(r.version), htole32(size), EDIT_IS_PATCH};
+	char bytes[sizeof(head) + STRING_PATCH_MAX];
+
+	ASSERT(change->before != 0 && change->edits.len <= STRING_PATCH_MAX);
+	memcpy(mempcpy(bytes, &head, sizeof(head)), change->edits.ptr, change->edits.len);
 	r.kind = LOGFILE_DEFERRED;
-	r.version = edit->before;
-	r.value = slice_of(bytes, sizeof(head) + edit->len);
-	r.warmth = large_string_is_huge(j, item->view) ? DEFERRED_IS_OWED : 0;
+	r.version = change->before;
+	r.value = slice_of(bytes, sizeof(head) + change->edits.len);
+	r.warmth = warmth;
 	return buffer_put(&j->buffer, &r, j->buffer.size / 2);
 }
 
-/* Only a change that could lose a value takes the saver's part of the buffer. A load is faster with
- * the whole value than with a long series of edits that each copy it. */
+/* Edits can keep a huge value from being saved, because the saver needs many steps for it. */
+bool
+large_string_log_edit(
+    struct journal *j, const struct store_mutation *m, const struct logfile_record *put)
+{
+	const struct item_record item = item_record_of(j->store, m->key, m->view);
+	const bool has_base = !may_lack_base(j, m->key);
+	uint8_t warmth = DEFERRED_HAS_BASE;
+
+	if (j->options.scope != JOURNAL_ALL || (!has_base && put->value.len == item.size))
+		return false;
+	if (!has_base) {
+		if (large_string_put(j, put, &item, load_relaxed(&j->put_limit) / 4))
+			return true;
+		warmth = large_string_is_huge(j, m->view) ? DEFERRED_IS_OWED : 0;
+	}
+	if (!put_edit(j, *put, m->change, item.size, warmth))
+		return false;
+	if (has_base)
+		large_string_note_edit(j, m->key, journal_position(j));
+	else
+		note_deferred(j, m->key);
+	return true;
+}
+
+/* Only a change that could lose a value takes the saver's part of the buffer. */
 void
 large_string_log(struct journal *j, const struct store_mutation *m, struct logfile_record *put)
 {
@@ -58,8 +123,7 @@ large_string_log(struct journal *j, const struct store_mutation *m, struct logfi
 	const size_t share = load_relaxed(&j->put_limit) / 4;
 	const bool yields = m->created || load_relaxed(&j->snapshot_is_starved);
 
-	if ((string_edit_reported.has_copied && large_string_put(j, put, &item, share)) ||
-	    log_edit(j, &item, *put) || large_string_put(j, put, &item, yields ? share : 3 * share))
+	if (large_string_put(j, put, &item, yields ? share : 3 * share))
 		return;
 	put->kind = LOGFILE_DEFERRED;
 	put->version = 0;
@@ -67,4 +131,85 @@ large_string_log(struct journal *j, const struct store_mutation *m, struct logfi
 	    ? DEFERRED_IS_OWED
 	    : 0;
 	journal_append(j, put);
+	note_deferred(j, m->key);
+}
+
+/* ---------------------------------------------------------------- a clean stop */
+
+struct stop {
+	struct journal *journal;
+	uint64_t until;
+	uint64_t bytes; /* of the batch */
+};
+
+static bool
+is_edited(const struct journal *j, const struct string_slot *slot)
+{
+	return slot->edited != 0 && slot->edited >= j->strings.whole_until;
+}
+
+static bool
+visit(void *context, const struct store_key *key, const struct store_view *view)
+{
+	struct journal *j = ((struct stop *)context)->journal;
+
+	return view->type == STORE_STRING && view->size >= STRING_EDIT_SIZE_MIN &&
+	    is_edited(j, slot_of(j, key)) && omit_judge(j, key) == OMIT_NOTHING;
+}
+
+/* A full disk would cost the log its oldest segments. */
+static bool
+has_room(const struct journal *j, uint64_t bytes)
+{
+	struct statvfs space;
+
+	if (j->phase != PHASE_RUNNING || j->broken || j->no_space || j->write_full)
+		return false;
+	return statvfs(j->options.directory, &space) == 0 &&
+	    (uint64_t)space.f_bavail * space.f_frsize >
+	    bytes + 2 * (uint64_t)j->options.segment_size;
+}
+
+/* An empty edit makes the saver log the value. */
+static bool
+take(void *context, const struct store_key *key)
+{
+	struct stop *stop = context;
+	struct journal *j = stop->journal;
+	struct store_entry entry;
+	bool goes_on = journal_now(j) < stop->until;
+
+	store_enter_from(j->store, key, &entry, STORE_FROM_SELF);
+	if (goes_on && entry.found) {
+		const struct item_record item = item_record_of(j->store, key, &entry.view);
+		const struct structure_change nothing = {item.seqno, SLICE_LITERAL("")};
+
+		stop->bytes += item.size;
+		goes_on = has_room(j, stop->bytes) &&
+		    put_edit(j, journal_record_of(j, &item, LOGFILE_BY_EVICTION), &nothing,
+			item.size, 0);
+	}
+	store_leave(&entry);
+	if (stop->bytes >= STOP_BATCH_BYTES || buffer_used(&j->buffer) > j->buffer.size / 8) {
+		journal_settle(j);
+		stop->bytes = 0;
+	}
+	return goes_on;
+}
+
+void
+large_string_save_edited(struct journal *j)
+{
+	struct stop stop = {.journal = j, .until = journal_now(j) + STOP_US};
+	bool has_edits = false;
+
+	for (unsigned i = 0; i < STRING_SLOTS; i++)
+		has_edits |= is_edited(j, &j->strings.slots[i]);
+	if (!has_edits || j->own_disk == NULL || j->options.scope != JOURNAL_ALL)
+		return;
+	if (!item_scan_all(j->store, &(struct item_scan_ops){.visit = visit, .take = take}, &stop))
+		log_notice("journal: release 0.3.0 would not load some large strings in %s; before "
+			   "a rollback, save a snapshot while no client writes",
+		    j->options.directory);
+	journal_settle(j);
 }

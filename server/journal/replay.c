@@ -2,6 +2,7 @@
 #include "server/journal/replay.h"
 
 #include "slab/overdraft.h"
+#include "slab/string_edit.h"
 
 #define BATCH 16u /* records whose keys are fetched together */
 
@@ -86,9 +87,10 @@ touch(struct replay *r, const struct item_record *item)
 }
 
 /* Without the string that the edit builds on, the key is a miss until the saver's copy. */
-static void
+static __attribute__((noinline)) void
 edit(struct replay *r, struct item_record item)
 {
+	char patch[STRING_PATCH_MAX];
 	enum item_result result;
 	struct logged_edit logged;
 
@@ -99,6 +101,11 @@ edit(struct replay *r, struct item_record item)
 	item.token = le64toh(logged.version);
 	item.offset = le32toh(logged.offset);
 	item.size = le32toh(logged.size);
+	if (item.offset != EDIT_IS_PATCH && item.value.len <= STRING_EDIT_BYTES_MAX)
+		item.value = string_patch_of(patch, item.offset == 0, item.offset, item.value);
+	else if (item.offset != EDIT_IS_PATCH)
+		item.base = 0;
+	large_string_note_edit(r->journal, item.key, 1);
 	result = is_live(r, &item) ? item_load(&r->loader, &item) : ITEM_MISSING_BASE;
 	if (result == ITEM_MISSING_BASE)
 		(void)store_delete(r->store, item.key);

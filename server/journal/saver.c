@@ -36,6 +36,7 @@ enqueue(struct journal *j, const struct logfile_record *r, uint64_t position)
 	if (d == NULL)
 		return false;
 	*d = (struct deferred){.position = position,
+	    .behind = position + logfile_record_size(r),
 	    .seqno = r->seqno,
 	    .is_edit = r->version != 0,
 	    .len = (uint8_t)r->key.len};
@@ -67,12 +68,17 @@ saver_defer(struct journal *j, struct slice records, uint64_t position)
 {
 	const uint64_t end = position + records.len;
 	struct logfile_record r;
+	bool has_work = false;
 
 	for (; logfile_record_decode(&r, &records) == LOGFILE_OK; position = end - records.len) {
-		if (r.kind == LOGFILE_DEFERRED && !enqueue(j, &r, position))
+		if (r.kind != LOGFILE_DEFERRED || r.warmth == DEFERRED_HAS_BASE)
+			continue;
+		has_work = true;
+		if (!enqueue(j, &r, position))
 			saver_skip(j, "keep up with large values", ENOBUFS);
 	}
-	bell_ring(&j->saver_bell);
+	if (has_work)
+		bell_ring(&j->saver_bell);
 }
 
 uint64_t
@@ -94,6 +100,7 @@ saver_confirm(struct journal *j, uint64_t synced)
 static void
 finish_deferred(struct journal *j, struct deferred *d)
 {
+	store_relaxed(&j->strings.saved_until, d->behind);
 	lock_take(&j->lock);
 	journal_append(j,
 	    &(struct logfile_record){.kind = LOGFILE_FLUSH,
@@ -158,6 +165,7 @@ begin_value(struct journal *j, struct store_entry *entry)
 		s->item = entry->view.item;
 		s->pin = store_entry_pin(entry);
 		s->pin_cursor = 0;
+		store_relaxed(&j->strings.pinned, entry->key->hash | HASH_IN_USE);
 	}
 	return true;
 }
@@ -204,6 +212,7 @@ end_item(struct journal *j)
 		put.size = put.offset = s->piece.size;
 		saver_append(j, &put);
 	}
+	store_relaxed(&j->strings.pinned, 0);
 	store_leave(&entry);
 	store_unpin(j->store, s->pin);
 	s->pin = NULL;
@@ -409,6 +418,8 @@ end_snapshot(struct journal *j, bool complete)
 		j->snapshot_wanted |= !complete && !j->settling;
 		j->snapshot_walked_at = now;
 		j->snapshot_end = journal_position(j);
+		if (complete)
+			store_relaxed(&j->strings.whole_until, j->saver.first_position + 2);
 	}
 	lock_release(&j->lock);
 	bell_ring(&j->writer_bell);

@@ -7,8 +7,9 @@
 #include "cluster/logfile.h"
 #include "server/journal/open_groups.h"
 
-/* The warmth in the DEFERRED of an item, if the key may lose a value until the saver is done. */
-enum { DEFERRED_IS_OWED = 1 };
+/* The warmth in the DEFERRED of an item, if the key may lose a value until the saver is done; or if it
+ * is an edit whose base the log has, so that the saver has nothing to do. */
+enum { DEFERRED_IS_OWED = 1, DEFERRED_HAS_BASE };
 
 struct unfinished {
 	struct open_groups groups;

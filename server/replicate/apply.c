@@ -197,6 +197,25 @@ apply_set(struct apply_context *ctx)
 	conclude(ctx, &loader, item_load_string(&loader, &item));
 }
 
+static __attribute__((noinline)) void
+apply_patch(struct apply_context *ctx)
+{
+	struct item_record item = apply_item(ctx);
+	struct item_loader loader = apply_loader(ctx, apply_is_newer);
+	enum item_result result;
+
+	item.kind = ITEM_PATCH;
+	item.base = ctx->record->version;
+	item.token = 0;
+	result = item_load(&loader, &item);
+	ctx->session->receiver.applier.effort += loader.effort;
+	ctx->session->receiver.applier.copying += loader.effort;
+	if (result == ITEM_MISSING_BASE)
+		apply_miss_patch(ctx);
+	else
+		conclude(ctx, &loader, result);
+}
+
 /* A durable primary sends a touch with its value, for which this node may have no memory. */
 static __attribute__((noinline)) bool
 has_value(const struct apply_context *ctx)
@@ -413,6 +432,9 @@ apply_record(struct apply_context *ctx)
 	case RECORD_EVICT:
 		apply_evict(ctx);
 		break;
+	case RECORD_PATCH:
+		apply_patch(ctx);
+		break;
 	default:
 		if (record->kind != RECORD_PACKED || record->warmth != STORE_COLD || !decline(ctx))
 			apply_structure(ctx);
@@ -536,7 +558,9 @@ apply_logged(struct replica_session *session, const struct frame *origin,
 		return APPLY_OUTDATED;
 	if (ack.refuses)
 		return APPLY_REFUSED;
-	return ctx.is_missing ? APPLY_MISSING : APPLY_DONE;
+	if (!ctx.is_missing)
+		return APPLY_DONE;
+	return ctx.is_behind ? APPLY_BEHIND : APPLY_MISSING;
 }
 
 /* Takes up to APPLIED_TOGETHER records off REST, and has what their keys will touch fetched into the cache. Returns how

@@ -19,6 +19,7 @@ struct apply_context {
 	bool found;             /* the key had an item, where the guard has looked */
 	uint64_t deleted;       /* the tombstone of the key, where the guard has looked */
 	bool is_missing;        /* an edit did not fit, so the item has to be copied */
+	bool is_behind;         /* with IS_MISSING: see APPLY_BEHIND */
 	struct replica_ack *ack; /* where refusals are noted */
 	struct structure *draft; /* of a RECORD_SLICE; NULL if the copy has failed */
 };
@@ -83,7 +84,10 @@ apply_loader(struct apply_context *ctx, store_guard *condition)
 void apply_note_put(const struct apply_context *ctx, bool is_stored);
 void apply_note_refused(const struct apply_context *ctx, enum structure_result why);
 
-/* Applies a record of a kind from RECORD_PACKED on. */
+/* The key does not have the string that the RECORD_PATCH of CTX builds on. */
+void apply_miss_patch(struct apply_context *ctx);
+
+/* Applies a record of a kind from RECORD_PACKED to RECORD_NOTICE. */
 void apply_structure(struct apply_context *ctx);
 
 #endif

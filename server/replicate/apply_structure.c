@@ -1,7 +1,9 @@
-/* server/replicate/apply_structure.c: applies the records of structures; see apply_context.h. */
+/* server/replicate/apply_structure.c: applies the records of structures, and handles edits that do not
+ * fit; see apply_context.h. */
 #include "base/losses.h"
 #include "server/replicate/apply_context.h"
 #include "server/replicate/edits/backoff.h"
+#include "server/replicate/edits/capture.h"
 #include "server/replicate/mutation.h"
 #include "server/replicate/session.h"
 #include "slab/flush.h"
@@ -39,7 +41,7 @@ drop_older(struct apply_context *ctx, bool keeps)
 	drops = is_missing && entry.found && !keeps;
 	if (drops)
 		store_entry_drop(&entry);
-	if (is_missing && ctx->sender_is_primary)
+	if (is_missing && ctx->sender_is_primary && !ctx->is_behind)
 		tombstone_put(r->stamps, ctx->key.hash, ctx->record->stamp);
 	if (drops && ctx->self_is_primary)
 		tombstone_put(r->deleted, ctx->key.hash, seqno - 1);
@@ -72,6 +74,22 @@ miss_edit(struct apply_context *ctx)
 		ctx->is_missing = true;
 		bump_relaxed(&ctx->session->counts.edits_missed, 1);
 	}
+}
+
+/* Without a hash tag, the patch may only have overtaken its base, which comes by the backlog. That
+ * write and earlier ones can be confirmed, so the replica neither drops its item nor keeps them out. */
+void
+apply_miss_patch(struct apply_context *ctx)
+{
+	const struct replicate_worker *w = ctx->session->worker;
+
+	ctx->is_behind =
+	    !capture_is_ordered(w, &ctx->key, NULL) && !ctx->late && !ctx->self_is_primary;
+	ctx->is_missing = drop_older(ctx, ctx->is_behind || w->placement.durable);
+	if (ctx->is_missing)
+		bump_relaxed(&ctx->session->counts.edits_missed, 1);
+	else
+		apply_note_put(ctx, false);
 }
 
 static void

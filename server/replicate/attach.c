@@ -330,6 +330,8 @@ replicate_on_link_up(struct link *l)
 		transport_fail(l);
 	else if (link_version(l) < FRAME_VERSION_0_2)
 		replica_session_compares_always(*session);
+	if (*session != NULL)
+		(*session)->is_before_0_4 = link_version(l) < FRAME_VERSION_0_4;
 	position_table_on_link_up(l);
 	replicate_ask_status(w);
 }

@@ -26,7 +26,8 @@ is_hidden_by_leftover(const struct apply_context *ctx, const struct frame *frame
 	bool hides;
 
 	if (record->seqno >= first ||
-	    (record->kind > RECORD_TOUCH && record->kind != RECORD_EDIT) ||
+	    (record->kind > RECORD_TOUCH && record->kind != RECORD_EDIT &&
+		record->kind != RECORD_PATCH) ||
 	    (!ctx->ahead && replicate_has_resynced(w, ctx->session->node)))
 		return false;
 	store_enter(w->replicate->store, &ctx->key, &entry);

@@ -6,6 +6,7 @@ describe_item(struct replicate *r, const struct store_key *key, const struct sto
     const struct structure_change *change, struct description *d)
 {
 	static const enum record_kind kinds[] = {[ITEM_STRING] = RECORD_SET,
+	    [ITEM_PATCH] = RECORD_PATCH,
 	    [ITEM_PACKED] = RECORD_PACKED,
 	    [ITEM_SLICE] = RECORD_SLICE,
 	    [ITEM_EDITS] = RECORD_EDIT};
@@ -14,9 +15,9 @@ describe_item(struct replicate *r, const struct store_key *key, const struct sto
 	d->record =
 	    (struct record){.kind = kinds[d->item.kind], .key = slice_of(key->data, key->len)};
 	describe_head(r, &d->item, &d->record);
-	if (d->item.kind != ITEM_STRING)
+	if (view->type != STORE_STRING)
 		d->record.flags = view->type | (structure_view_is_tree(view) ? RECORD_TREE : 0);
-	if (d->item.kind == ITEM_EDITS)
+	if (change != NULL)
 		d->record.version = d->item.base;
 }
 

@@ -32,7 +32,8 @@ struct description {
 	struct item_record item;
 };
 
-/* A RECORD_SET, a RECORD_PACKED, or a RECORD_SLICE without entries; with CHANGE, a RECORD_EDIT. */
+/* A RECORD_SET, a RECORD_PACKED, or a RECORD_SLICE without entries. With CHANGE, a RECORD_EDIT or a
+ * RECORD_PATCH, which has no room for a version that a client has chosen. */
 void describe_item(struct replicate *r, const struct store_key *key, const struct store_view *view,
     const struct structure_change *change, struct description *d);
 void describe_deletion(const struct store_key *key, uint64_t seqno, struct description *d);

@@ -133,7 +133,8 @@ observe_change(
 
 	if (unlikely(w == NULL || w->replicate != r))
 		mutation_append(r, what, m->key, seqno);
-	else if (likely(change_group_current == NULL && !capture_is_ordered(w, m->key, m->view)) ||
+	else if (likely(change_group_current == NULL && m->change == NULL &&
+		     what != BACKLOG_TOUCH && !capture_is_ordered(w, m->key, m->view)) ||
 	    !capture_change(w, m))
 		(void)mutation_append_own(w, what, m->key, seqno);
 }

@@ -11,7 +11,8 @@
  * Without IN_MS, SENT of an item with STORE_WON is the winner's token (wins.h), which 0.2.0 ignores.
  *
  * The VALUE of a structure's record is the tail of its key, followed by encoded entries or edits
- * (slab/structure.h). Its FLAGS have the type.
+ * (slab/structure.h). Its FLAGS have the type. The VALUE of a RECORD_PATCH is a patch
+ * (slab/string_edit.h).
  */
 #ifndef SERVER_REPLICATE_RECORD_H
 #define SERVER_REPLICATE_RECORD_H
@@ -43,6 +44,7 @@ enum record_kind {
 	RECORD_EDIT, /* edits that lead from the sequence number VERSION, or from nothing, to SEQNO */
 	RECORD_SLICE,  /* entries of a tree, from the rank OFFSET on */
 	RECORD_NOTICE, /* the item was replaced, and a job will send it */
+	RECORD_PATCH,  /* as RECORD_EDIT, for a string of SIZE bytes; from FRAME_VERSION_0_4 on */
 };
 
 struct record {

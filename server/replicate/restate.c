@@ -4,7 +4,7 @@
 #include "base/assert.h"
 #include "server/replicate/mutation.h"
 #include "server/replicate/state.h"
-#include "slab/structure.h"
+#include "slab/string_edit.h"
 
 void
 restate_observe(void *context, const struct store_mutation *m)
@@ -41,9 +41,11 @@ restate_unchanged(struct replicate_worker *w, const struct store_key *key, uint6
 	store_enter(w->replicate->store, key, &entry);
 	if (entry.found) {
 		nothing.before = store_view_seqno(&entry.view);
-		m.event = STORE_EVENT_MARK;
 		m.view = &entry.view;
 		m.change = entry.view.type != STORE_STRING ? &nothing : NULL;
+		m.event = m.change == NULL && entry.view.size >= STRING_EDIT_SIZE_MIN
+		    ? STORE_EVENT_TOUCH
+		    : STORE_EVENT_MARK;
 	} else {
 		m.event = STORE_EVENT_DELETE;
 		m.version = store_seqno_take(w->replicate->store);

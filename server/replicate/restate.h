@@ -3,7 +3,8 @@
  * SADD of a present member confirms that member, although the write that added it may be
  * unconfirmed, refused by a replica, or inherited from a failed primary. So the key's state is
  * replicated again as a change of the present writer, and waits cover it like any other write.
- * A structure goes as an empty edit. Neither the store nor this node's journal changes.
+ * A structure goes as an empty edit, and a large string as a touch. Neither the store nor this
+ * node's journal changes.
  *
  * The worker's thread calls these functions.
  */

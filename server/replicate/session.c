@@ -166,6 +166,7 @@ replica_session_up(struct replicate_worker *w, void *link, unsigned node, uint64
 	session->link = link;
 	w->is_quiet = false;
 	session->peer_incarnation = incarnation;
+	session->is_before_0_4 = false;
 	store_relaxed(&session->counts.links, outgoing);
 	edit_followers_meet(w->replicate, session->peer, incarnation);
 	if (outgoing) {

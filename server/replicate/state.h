@@ -208,10 +208,11 @@ struct replica_session {
 	uint64_t sent_at;      /* when changes last went out, by the transport's clock */
 	uint64_t replay_end;   /* the backlog's head when the link came up */
 	bool replay_limited;   /* see refill.h */
-	bool replays;  /* the stream is before REPLAY_END, and counted in the peer's REPLAYS */
-	bool gathers;  /* what there is waits for more: see turn.c */
-	bool unfit;    /* the peer's last ACK had ACK_UNFIT */
-	bool is_level; /* see level.h */
+	bool replays;       /* the stream is before REPLAY_END, and counted in the peer's REPLAYS */
+	bool gathers;       /* what there is waits for more: see turn.c */
+	bool unfit;         /* the peer's last ACK had ACK_UNFIT */
+	bool is_level;      /* see level.h */
+	bool is_before_0_4; /* the peer on the last link knows no RECORD_PATCH */
 
 	/* From the peer's ACKs; in an incoming session, as last sent. */
 	bool is_short; /* the result of shortfall_pools, with SHORT_POOLS */

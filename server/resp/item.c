@@ -16,6 +16,7 @@
 #include "server/resp/expiry.h"
 #include "server/resp/reply.h"
 #include "slab/loan.h"
+#include "slab/string_edit.h"
 #include "slab/structure.h"
 
 /* Watchers see every write and removal under memcached's name for it. */
@@ -349,10 +350,12 @@ item_replace(const struct target *t, const struct snapshot *old, struct store_pe
 {
 	enum store_result result = STORE_EXISTS;
 	struct store_entry entry;
+	struct string_edit edit;
 
+	string_edit_find(t->store, &t->key, pending, &edit);
 	store_enter(t->store, &t->key, &entry);
 	if (is_unchanged(old, &entry))
-		result = store_entry_put(&entry, pending, 0, 0) ? STORE_OK : STORE_NO_MEMORY;
+		result = string_edit_put(&entry, pending, &edit, 0, 0) ? STORE_OK : STORE_NO_MEMORY;
 	store_leave(&entry);
 	store_abort(t->store, pending);
 	return result;

@@ -1,9 +1,10 @@
 /* t/fuzz/fuzz_edits.c: any bytes as the entries of a draft, and then as edits of that structure.
  * The first byte says how often the rest is repeated, so that short inputs make trees.
+ * The rest is also a patch of a string, whose size and growth follow from the first byte.
  */
 #include <stdint.h>
 
-#include "slab/structure.h"
+#include "slab/string_edit.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 
@@ -37,6 +38,31 @@ edit(struct store *st, const struct store_key *key, struct slice bytes, bool is_
 	structure_fini(&s);
 }
 
+/* A patch that is refused changes nothing. */
+static void
+patch(struct store *st, const struct store_key *key, struct slice bytes, unsigned how)
+{
+	static const char zeros[40000];
+	const size_t size = (size_t)(how / 16) * 2500, growth = how % 4 * (how & 4 ? 7001u : 1u);
+	const struct store_head head = {.size = size + growth, .ms = (how & 8) != 0, .exptime = 99};
+	struct structure_change change = {.edits = bytes};
+	struct store_entry entry;
+	enum store_result result;
+	uint64_t effort = 0;
+
+	if (store_set(st, key, &(struct store_head){.size = size}, zeros) != STORE_OK)
+		return;
+	change.before = store_seqno(st);
+	result = string_edit_restore(st, key, &change, &head,
+	    &(struct store_former){.seqno = change.before + 1}, NULL, &effort);
+	store_enter(st, key, &entry);
+	ASSERT(result != STORE_OK || entry.found);
+	ASSERT(!entry.found ||
+	    (entry.view.size == (result == STORE_OK ? head.size : size) &&
+		store_view_seqno(&entry.view) == change.before + (result == STORE_OK)));
+	store_leave(&entry);
+}
+
 int
 LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
@@ -55,6 +81,8 @@ LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 	build(st, &key, bytes, data[0]);
 	for (unsigned i = 0; i < data[0]; i++)
 		edit(st, &key, bytes, i % 4 == 3);
+	store_check(st);
+	patch(st, &key, bytes, data[0]);
 	store_check(st);
 	store_free(&st);
 	store_thread_leave();

@@ -151,12 +151,12 @@ Test(large, strings_survive_a_snapshot_while_they_keep_changing)
 
 	start_with_value(JOURNAL_SYNC_SECOND, LARGE);
 	journal_snapshot(rig.journal);
-	for (int i = 0; i < 2000; i++) {
+	for (int i = 0; i < 6000; i++) {
 		execute(i % 2 ? PATCH : EXPIRE, LARGE);
 		(void)saver_step(rig.journal);
 		while (writer_step(rig.journal) || syncer_step(rig.journal))
 			continue;
-		if (i == 1500)
+		if (i == 4500)
 			journal_snapshot(rig.journal);
 	}
 	cr_assert_gt(sim_disk_nth(&rig.disk, 0)->number, 1);
@@ -165,6 +165,93 @@ Test(large, strings_survive_a_snapshot_while_they_keep_changing)
 	rig_restart(&rig, RIG_KILL);
 	cr_assert_eq(digest(), last);
 	rig_fini(&rig);
+}
+
+Test(large, edits_are_not_followed_by_the_value)
+{
+	static const uint32_t sizes[] = {8400, LARGE, HUGE_VALUE};
+
+	for (size_t i = 0; i < sizeof(sizes) / sizeof(sizes[0]); i++) {
+		uint64_t before, last;
+
+		start_with_value(JOURNAL_SYNC_ALWAYS, sizes[i]);
+		before = rig_stats(&rig).written_bytes;
+		for (enum command command = 0; command < OVERWRITE; command++) {
+			execute(command, sizes[i]);
+			rig_sync(&rig);
+		}
+		cr_assert_lt(rig_stats(&rig).written_bytes - before, 2000);
+		last = digest();
+		rig_restart(&rig, RIG_POWER_LOSS);
+		cr_assert_eq(digest(), last);
+		rig_fini(&rig);
+	}
+}
+
+/* The edit comes at each step of the saver, which copies the value for a write or for a snapshot. */
+Test(large, an_edit_does_not_lose_the_value_that_is_being_saved)
+{
+	for (unsigned steps = 0; steps < 80; steps++) {
+		uint64_t last;
+
+		start_with_value(JOURNAL_SYNC_SECOND, HUGE_VALUE);
+		for (int i = 0; steps % 2 == 0 && i < 8; i++) {
+			execute(OVERWRITE, HUGE_VALUE);
+			rig_sync(&rig);
+		}
+		if (steps % 2 == 0)
+			journal_snapshot(rig.journal);
+		else
+			execute(OVERWRITE, HUGE_VALUE);
+		while (steps % 2 == 0 && rig.journal->saver.pin == NULL)
+			cr_assert(step());
+		for (unsigned i = 0; i < steps / 2; i++)
+			(void)step();
+		execute(APPEND, HUGE_VALUE);
+		execute(EXPIRE, HUGE_VALUE);
+		rig_sync(&rig);
+		last = digest();
+		rig_restart(&rig, RIG_KILL);
+		cr_assert_eq(digest(), last, "%u steps", steps);
+		rig_fini(&rig);
+	}
+}
+
+/* The bytes overwrite others, are appended, or are prepended. */
+Test(large, an_edit_without_a_patch_loads)
+{
+	static const uint32_t offsets[] = {100, LARGE, 0};
+	static char expected[LARGE + 3], loaded[LARGE + 3];
+
+	for (size_t i = 0; i < sizeof(offsets) / sizeof(offsets[0]); i++) {
+		const uint32_t size = i == 0 ? LARGE : LARGE + 3;
+		const struct logged_edit head = {0, htole32(size), htole32(offsets[i])};
+		char bytes[sizeof(head) + 3];
+		struct store_entry entry;
+		struct rig_key k;
+
+		start_with_value(JOURNAL_SYNC_SECOND, LARGE);
+		store_enter(rig.store, rig_key(&rig, &k, 0), &entry);
+		store_view_read(
+		    rig.store, &entry.view, 0, expected + (offsets[i] == 0 ? 3 : 0), LARGE);
+		store_leave(&entry);
+		memcpy(mempcpy(bytes, &head, sizeof(head)), "new", 3);
+		memcpy(expected + offsets[i], bytes + sizeof(head), 3);
+		journal_append(rig.journal,
+		    &(struct logfile_record){.kind = LOGFILE_DEFERRED,
+			.version = entry.view.version,
+			.seqno = store_seqno_take(rig.store),
+			.key = {k.key.data, k.key.len},
+			.value = {bytes, sizeof(bytes)}});
+		rig_sync(&rig);
+		rig_restart(&rig, RIG_KILL);
+		store_enter(rig.store, rig_key(&rig, &k, 0), &entry);
+		cr_assert(entry.found && entry.view.size == size);
+		store_view_read(rig.store, &entry.view, 0, loaded, size);
+		store_leave(&entry);
+		cr_assert_arr_eq(loaded, expected, size);
+		rig_fini(&rig);
+	}
 }
 
 /* Clients fill the buffer again after each block. */

@@ -12,6 +12,7 @@ UNIT += \
 	t/replicate/test_groups \
 	t/replicate/test_heat \
 	t/replicate/test_pace \
+	t/replicate/test_patches \
 	t/replicate/test_record \
 	t/replicate/test_replicate \
 	t/replicate/test_tracking
@@ -38,6 +39,7 @@ SCRIPT_TESTS += \
 	t/replicate/returning.py \
 	t/replicate/source_rule.py \
 	t/replicate/stale_replicas.py \
+	t/replicate/string_edits.py \
 	t/replicate/structures.py \
 	t/replicate/sync_replicas.py \
 	t/replicate/unequal_memory.py \

@@ -66,7 +66,7 @@ struct sim {
 	unsigned count, copies;
 	size_t memory, backlog;
 	unsigned min_replicas;
-	bool durable;
+	bool durable, compresses;
 	const struct replicate_disk *disk;
 	struct sim_node nodes[SIM_NODES];
 	struct sim_link links[SIM_LINKS];
@@ -187,6 +187,7 @@ sim_node_start(struct sim *sim, unsigned i)
 	struct store_options options = {.memory_limit = sim->memory,
 	    .index_power = 8,
 	    .item_size_max = 1u << 20,
+	    .compress = sim->compresses,
 	    .hash_seed = 100 + i};
 	struct replicate_options how = {.transport = &sim_transport,
 	    .backlog = sim->backlog,

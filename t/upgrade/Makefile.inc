@@ -20,6 +20,7 @@ SCRIPT_TESTS += \
 	t/upgrade/settings.py \
 	t/upgrade/sidecar.py \
 	t/upgrade/stored_samples.py \
+	t/upgrade/string_edits.py \
 	t/upgrade/zones.py
 
 # These require release 0.1.0.

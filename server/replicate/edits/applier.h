@@ -49,6 +49,8 @@ struct applier {
 	uint64_t fence;    /* of takeover_enter, which lasts while there is a queue */
 	uint64_t position; /* of the last applier_begin */
 	uint64_t effort;   /* of this slice, as in struct structure; apply_structure adds to it */
+	uint64_t
+	    copying; /* the effort of this frame's patches, which are short and can take long */
 
 	/* Releases of several messages are numbered from 1, and are groups of the journal. */
 	uint64_t groups;
@@ -68,7 +70,7 @@ applier_begin(struct applier *a, uint64_t position, bool is_group)
 {
 	a->arriving = is_group ? ++a->groups : 0;
 	a->position = position;
-	a->effort = 0;
+	a->effort = a->copying;
 }
 
 /* Call this after them. */

@@ -2,6 +2,9 @@
  *
  * A string without a hash tag needs no log even in a group. The backlog gets its key when the group
  * ends, and the stream sends the final value in one record.
+ *
+ * A small change of a large string is logged even without a hash tag, because patches need order.
+ * Its whole values still take the backlog, so a patch can overtake its base: see apply_structure.c.
  */
 #include "server/replicate/edits/capture.h"
 
@@ -11,7 +14,7 @@
 #include "server/replicate/edits/log.h"
 #include "server/replicate/mutation.h"
 #include "server/replicate/placement.h"
-#include "slab/structure.h"
+#include "slab/string_edit.h"
 
 /* Strings between these sizes are logged only while the log has room to spare. */
 #define SHORT_STRING 4096u
@@ -30,6 +33,40 @@ struct grouped {
 	uint16_t nkey;
 	uint8_t reserve; /* enum reserve_access */
 };
+
+/* ---------------------------------------------------------------- strings */
+
+/* A member that turns out to be older gets a copy instead: see edit_sender_read. */
+static bool
+members_take_patches(const struct replicate_worker *w)
+{
+	for (unsigned i = 0; i < w->placement.count; i++)
+		if (w->outgoing[i] != NULL && w->outgoing[i]->is_before_0_4)
+			return false;
+	return true;
+}
+
+/* Whether M, which changes a string, becomes a RECORD_PATCH. A new mark does not, because it also
+ * serves to overwrite another version (takeover.h). */
+static bool
+is_patch(const struct replicate_worker *w, const struct store_mutation *m)
+{
+	return m->change != NULL && m->event == STORE_EVENT_SET &&
+	    m->view->version == store_view_seqno(m->view) && members_take_patches(w);
+}
+
+/* Whether only the log saves sending the string of M whole. The backlog does that for a touch in a
+ * durable cluster, and for one that has a patch in flight. */
+static bool
+spares_value(const struct replicate_worker *w, const struct store_mutation *m)
+{
+	if (w->placement.copies == 0)
+		return false;
+	if (m->event != STORE_EVENT_TOUCH)
+		return is_patch(w, m);
+	return m->view->size >= STRING_EDIT_SIZE_MIN &&
+	    (w->placement.durable || edit_logs_are_used(w->replicate)) && members_take_patches(w);
+}
 
 /* ---------------------------------------------------------------- records */
 
@@ -60,7 +97,8 @@ describe_change(struct replicate_worker *w, const struct store_mutation *m, size
 		describe_deletion(m->key, m->version, d);
 		return;
 	}
-	describe_item(r, m->key, m->view, m->change, d);
+	describe_item(r, m->key, m->view,
+	    m->view->type != STORE_STRING || is_patch(w, m) ? m->change : NULL, d);
 	if (m->view->type == STORE_STRING && m->event == STORE_EVENT_TOUCH)
 		describe_without_value(d, RECORD_TOUCH);
 	else if (d->record.kind == RECORD_SLICE ||
@@ -264,8 +302,10 @@ group_add(struct replicate_worker *w, const struct store_mutation *m, bool is_or
 bool
 capture_change(struct replicate_worker *w, const struct store_mutation *m)
 {
-	const bool is_ordered = capture_is_ordered(w, m->key, m->view);
+	const bool is_ordered = capture_is_ordered(w, m->key, m->view) || spares_value(w, m);
 
+	if (!is_ordered && change_group_current == NULL)
+		return false;
 	ASSERT(replicate_worker_is_own(w) && w->has_placement);
 	edit_logs_use(w->replicate);
 	if (change_group_current != NULL && group_add(w, m, is_ordered))

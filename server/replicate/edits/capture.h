@@ -17,8 +17,8 @@ capture_is_ordered(
 	    topology_is_tagged(w->placement.topology, slice_of(key->data, key->len));
 }
 
-/* Takes a change that is ordered or made in a group. M->view may be NULL for a deletion. False if
- * it belongs into the backlog after all. */
+/* Takes a change that is ordered, is made in a group, or keeps most of a large string. M->view may be
+ * NULL for a deletion. False if it belongs into the backlog after all. */
 bool capture_change(struct replicate_worker *w, const struct store_mutation *m);
 
 /* Whether KEY may have changes in a group that has not ended. Its item must not be sent then. The

@@ -72,8 +72,8 @@ holds_begin(struct replica_session *session, uint64_t position)
 		uint32_t point;
 
 		e = backlog_next(&w->replicate->logs[w->id].entries, &position);
-		if (record_kind_at(e->key) == RECORD_NOTICE &&
-		    edit_sender_read(session, e, &record, &point))
+		if ((record_kind_at(e->key) == RECORD_NOTICE || unlikely(session->is_before_0_4)) &&
+		    edit_sender_read(session, e, &record, &point) && record.kind == RECORD_NOTICE)
 			begin(session, point, &record, e->seqno);
 	} while (e->writer != 0);
 }

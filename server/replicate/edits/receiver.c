@@ -269,6 +269,7 @@ edit_receiver_take(struct replica_session *session, const struct frame *frame)
 	if (e->in.failed)
 		return false;
 	rest = buffer_bytes(&e->in);
+	e->applier.copying = 0;
 	e->fence = takeover_enter(session->peer);
 	while (is_valid && take_message(&rest, &m))
 		is_valid = receive(session, frame, &m);

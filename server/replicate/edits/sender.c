@@ -105,6 +105,10 @@ edit_sender_read(struct replica_session *session, const struct backlog_entry *e,
 		lacks_gap(session->peer);
 		return false;
 	}
+	if (unlikely(session->is_before_0_4) && record->kind == RECORD_PATCH) {
+		record->kind = RECORD_NOTICE;
+		record->value.len = 0;
+	}
 	return true;
 }
 
@@ -259,10 +263,11 @@ edit_sender_refuse(struct replica_session *session, const struct store_key *key,
 	edit_logs_tell_writers(session->worker);
 }
 
-/* A peer in a resync lacks many keys, and the busy ones must obey --refill-rate too. */
+/* A peer in a resync lacks many keys, and the busy ones must obey --refill-rate too. That does not
+ * hold if the peer still serves an older value. */
 static void
-note_missing(
-    struct replica_session *session, const struct store_key *key, uint64_t ticket, bool probes)
+note_missing(struct replica_session *session, const struct store_key *key, uint64_t ticket,
+    enum apply_result result)
 {
 	struct edit_follower *f = follower_of(session);
 	const bool for_round = load_relaxed(&session->peer->rounds) > 0;
@@ -270,9 +275,9 @@ note_missing(
 	lock_take(&log_of(session)->lock);
 	jobs_note_missing(&f->jobs, key, ticket,
 	    (struct job_terms){.epoch = session->worker->placement.epoch,
-		.is_urgent = f->fit && !for_round,
+		.is_urgent = result == APPLY_BEHIND || (f->fit && !for_round),
 		.for_round = for_round,
-		.probes = probes});
+		.probes = result == APPLY_OUTDATED});
 	lock_release(&log_of(session)->lock);
 }
 
@@ -287,14 +292,14 @@ edit_sender_take_reports(struct replica_session *session, struct slice reports)
 		if (!slice_take_u64(&reports, &result) || !slice_take_u64(&reports, &ticket) ||
 		    !slice_take_u64(&reports, &seqno) || !slice_take_counted(&reports, &name) ||
 		    name.len == 0 || name.len > STORE_KEY_MAX || result == APPLY_DONE ||
-		    result > APPLY_REFUSED || ticket == 0 || ticket > session->sender.messages)
+		    result > APPLY_BEHIND || ticket == 0 || ticket > session->sender.messages)
 			return false;
 		key = store_key(session->worker->replicate->store, name.ptr, name.len);
 		if (result == APPLY_REFUSED) {
 			edit_sender_refuse(session, &key, seqno);
 			copy_cancel(session, &key);
 		} else {
-			note_missing(session, &key, ticket, result == APPLY_OUTDATED);
+			note_missing(session, &key, ticket, (enum apply_result)result);
 		}
 	}
 	return true;

@@ -61,7 +61,8 @@ bool edit_sender_take_reports(struct replica_session *session, struct slice repo
 
 /* ---------------------------------------------------------------- for copy.c and hold.c */
 
-/* Reads the log's entry E, and returns whether the peer is to get it. */
+/* Reads the log's entry E, and returns whether the peer is to get it. For a peer that knows no
+ * patches, a patch is a notice. */
 bool edit_sender_read(struct replica_session *session, const struct backlog_entry *e,
     struct record *record, uint32_t *point);
 

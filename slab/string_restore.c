@@ -1,0 +1,247 @@
+/* slab/string_restore.c: repeats the edit of a string; see string_edit.h.
+ *
+ * A patch is written in place if it can be. Otherwise the thread copies the string without the lock,
+ * and links the copy if the key still has the same string.
+ *
+ * A log or a link can bring thousands of appends to one string at once. So a string in pieces that
+ * grows at its end stays too, and only its last piece is copied.
+ */
+#include "slab/concat.h"
+#include "slab/entry.h"
+#include "slab/large.h"
+#include "slab/observe.h"
+#include "slab/quota/slot.h"
+#include "slab/ref.h"
+#include "slab/seqno.h"
+#include "slab/string_edit.h"
+#include "slab/tail.h"
+#include "slab/thread.h"
+#include "slab/tree/encoding.h"
+
+#define BYTES_AN_EFFORT 8u /* that are copied */
+
+struct restore {
+	struct store *store;
+	const struct store_key *key;
+	const struct structure_change *change;
+	const struct store_head *head;
+	const struct store_former *former;
+	const struct store_newer *newer;
+	bool grows_at_front;
+	struct slice spans;
+};
+
+/* ---------------------------------------------------------------- spans */
+
+static bool
+take_varint(struct slice *from, uint64_t *n)
+{
+	*n = 0;
+	for (unsigned i = 0; i < VARINT_MAX && i < from->len; i++) {
+		*n |= (uint64_t)(from->ptr[i] & 0x7f) << 7 * i;
+		if (!(from->ptr[i] & 0x80)) {
+			slice_advance(from, i + 1);
+			return true;
+		}
+	}
+	return false;
+}
+
+/* Writes SPANS into IT, or only checks them if that is NULL. False if they are malformed, or do not
+ * fit into SIZE bytes. */
+static bool
+write_spans(const struct store *st, struct item *it, struct slice spans, size_t size)
+{
+	uint64_t at = 0, skip, len;
+
+	while (spans.len > 0) {
+		if (!take_varint(&spans, &skip) || !take_varint(&spans, &len) || len > spans.len ||
+		    at + skip + len > size)
+			return false;
+		if (it != NULL)
+			value_write_at(
+			    st, it, (size_t)(at + skip), slice_of(spans.ptr, (size_t)len));
+		slice_advance(&spans, (size_t)len);
+		at += skip + len;
+	}
+	return true;
+}
+
+/* ---------------------------------------------------------------- under the lock */
+
+/* Returns STORE_OK if ENTRY has the string that the edit builds on. */
+static enum store_result
+enter(const struct restore *r, struct store_entry *entry)
+{
+	store_enter_from(
+	    r->store, r->key, entry, r->newer != NULL ? r->newer->origin : STORE_FROM_DISK);
+	return store_entry_has_string(entry) &&
+		store_view_seqno(&entry->view) == r->change->before &&
+		entry->view.size <= r->head->size
+	    ? STORE_OK
+	    : STORE_NOT_FOUND;
+}
+
+/* The last question before the item changes. */
+static bool
+is_wanted(const struct restore *r, const struct store_entry *entry)
+{
+	if (r->newer != NULL)
+		return entry_admits(entry, r->newer);
+	seqno_raise(r->store, r->former->seqno);
+	return true;
+}
+
+/* Whether the item of ENTRY can take all that the edit changes, but for a new size. */
+static bool
+can_stay(const struct restore *r, const struct store_entry *entry)
+{
+	const struct store_head *head = r->head;
+	const unsigned room = (head->ms != 0 ? EXT_MS : 0u) | (head->versioned ? EXT_SEQNO : 0u);
+
+	return (item_ext_kind(entry->view.item) & room) == room &&
+	    entry->view.flags == head->flags &&
+	    ((entry->view.marks & STORE_TAGGED) != 0) == head->tagged &&
+	    (store_entry_may_patch(entry) || (r->spans.len == 0 && head->size == entry->view.size));
+}
+
+static void
+patch_in_place(const struct restore *r, struct store_entry *entry)
+{
+	ASSERT(entry->view.size == r->head->size);
+	stripe_change(entry->view.stripe);
+	(void)write_spans(r->store, entry->view.item, r->spans, r->head->size);
+	thread_change = r->change;
+	entry_restore(entry, r->head, r->former);
+	thread_change = NULL;
+}
+
+static enum store_result
+link_copy(const struct restore *r, struct store_entry *entry, struct store_pending *copy)
+{
+	bool is_put;
+
+	if (!is_wanted(r, entry))
+		return STORE_EXISTS;
+	thread_change = r->change;
+	is_put = entry_put(entry, copy, r->former->seqno, r->former->version, r->former->marks);
+	thread_change = NULL;
+	return is_put ? STORE_OK : STORE_NO_MEMORY;
+}
+
+static enum store_result
+link_tail(const struct restore *r, struct store_entry *entry, struct store_pending *tail)
+{
+	if (!can_stay(r, entry) || !store_entry_may_patch(entry) ||
+	    !item_is_large(entry->view.item))
+		return STORE_BUSY;
+	if (!is_wanted(r, entry))
+		return STORE_EXISTS;
+	pieces_swap_last(entry, tail);
+	patch_in_place(r, entry);
+	return STORE_OK;
+}
+
+/* ---------------------------------------------------------------- copies */
+
+static enum store_result
+write_zeros(struct store *st, struct store_pending *to, size_t n)
+{
+	static const char zeros[4096];
+	enum store_result result = STORE_OK;
+
+	for (size_t part; n > 0 && result == STORE_OK; n -= part) {
+		part = n < sizeof(zeros) ? n : sizeof(zeros);
+		result = store_pending_write(st, to, zeros, part);
+	}
+	return result;
+}
+
+/* Fills COPY with OLD at its new size. With *IS_TAIL, COPY begins at the last piece of OLD; that
+ * becomes false unless both are in pieces, and in one pool. */
+static enum store_result
+fill(
+    const struct restore *r, const struct old_value *old, struct store_pending *copy, bool *is_tail)
+{
+	struct store *st = r->store;
+	enum store_result result = STORE_OK;
+
+	*is_tail = *is_tail && item_is_large(old->view.item) &&
+	    item_is_large(item_at(st, copy->ref)) &&
+	    ref_slot(st, old->view.ref) == ref_slot(st, copy->ref);
+	if (r->grows_at_front)
+		result = write_zeros(st, copy, copy->size - old->view.size);
+	if (result == STORE_OK)
+		result = *is_tail ? pieces_copy_last(st, copy, old->view.item)
+				  : old_value_write(st, copy, old);
+	return result == STORE_OK ? write_zeros(st, copy, copy->size - copy->written) : result;
+}
+
+static enum store_result
+make_copy(const struct restore *r, struct store_pending *copy, bool *is_tail)
+{
+	enum store_result result = STORE_NOT_FOUND;
+	struct old_value old;
+
+	if (old_value_take(r->store, r->key, &(struct store_put){0}, &old) != STORE_OK)
+		return result;
+	thread_protected = old.view.ref;
+	if (old.seqno == r->change->before && old.view.size <= r->head->size)
+		result = store_alloc(r->store, copy, r->key, r->head);
+	if (result == STORE_OK)
+		result = fill(r, &old, copy, is_tail);
+	thread_protected = 0;
+	old_value_release(r->store, &old);
+	if (result == STORE_OK && !*is_tail)
+		(void)write_spans(r->store, item_at(r->store, copy->ref), r->spans, copy->size);
+	return result;
+}
+
+/* STORE_BUSY if a reader has pinned the string meanwhile, so that it cannot take a tail. */
+static __attribute__((noinline)) enum store_result
+patch_copy(const struct restore *r, bool is_tail, uint64_t *effort)
+{
+	struct store_pending copy = {0};
+	enum store_result result = make_copy(r, &copy, &is_tail);
+	struct store_entry entry;
+
+	if (result == STORE_OK) {
+		*effort += is_tail ? 0 : copy.size / BYTES_AN_EFFORT;
+		if ((result = enter(r, &entry)) == STORE_OK)
+			result = (is_tail ? link_tail : link_copy)(r, &entry, &copy);
+		store_leave(&entry);
+	}
+	store_abort(r->store, &copy);
+	return result;
+}
+
+enum store_result
+string_edit_restore(struct store *st, const struct store_key *key,
+    const struct structure_change *change, const struct store_head *head,
+    const struct store_former *former, const struct store_newer *newer, uint64_t *effort)
+{
+	struct restore r = {st, key, change, head, former, newer, false, change->edits};
+	struct store_entry entry;
+	enum store_result result;
+	bool stays, is_in_place;
+
+	if (r.spans.len > 0) {
+		r.grows_at_front = r.spans.ptr[0] == 1;
+		slice_advance(&r.spans, 1);
+	}
+	if (change->edits.len > STRING_PATCH_MAX || !write_spans(st, NULL, r.spans, head->size) ||
+	    (change->edits.len > 0 && (unsigned char)change->edits.ptr[0] > 1))
+		return STORE_NOT_FOUND;
+	result = enter(&r, &entry);
+	stays = result == STORE_OK && can_stay(&r, &entry);
+	is_in_place = stays && entry.view.size == head->size;
+	if (is_in_place && is_wanted(&r, &entry))
+		patch_in_place(&r, &entry);
+	else if (is_in_place)
+		result = STORE_EXISTS;
+	store_leave(&entry);
+	if (result != STORE_OK || is_in_place)
+		return result;
+	result = patch_copy(&r, stays && !r.grows_at_front, effort);
+	return result == STORE_BUSY ? patch_copy(&r, false, effort) : result;
+}
