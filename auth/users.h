@@ -35,7 +35,8 @@ enum user_group {
 };
 #define USER_ALL ((1u << USER_GROUPS) - 1)
 
-/* The word no-bcast among the groups takes CLIENT TRACKING with BCAST away from `read`. */
+/* The word no-bcast among the groups takes the names of keys away from `read`: CLIENT TRACKING
+ * with BCAST, and user_lists_own_keys. */
 #define USER_NO_BCAST (1u << USER_GROUPS)
 
 /* Only in user.shared: statistics, which need no permission otherwise. */
@@ -130,6 +131,15 @@ bool user_has_key(const struct user *user, struct slice key);
 
 /* Whether the rules of USER, which has some, permit the channel or, with IS_PATTERN, the pattern NAME. */
 bool user_has_channel(const struct user *user, struct slice name, bool is_pattern);
+
+/* Whether USER has key prefixes, and may list the keys within them without `dump`. CLIENT TRACKING
+ * with BCAST shows a reader the same names. Redis' rules have to name the commands instead. */
+static inline bool
+user_lists_own_keys(const struct user *user)
+{
+	return user->prefix_count > 0 && user->rules.len == 0 && user_has(user, USER_READ) &&
+	    !user_has(user, USER_NO_BCAST);
+}
 
 /* Whether USER may read and write all keys. */
 static inline bool

@@ -107,6 +107,18 @@ store_view_hits(const struct store *st, const struct store_view *view)
 	return hits;
 }
 
+bool
+store_view_frequency(const struct store *st, const struct store_view *view, unsigned *hits)
+{
+	const unsigned faded = view->age / 60;
+
+	*hits = store_view_hits(st, view);
+	if (!item_is_lfu(st, view->item))
+		return *hits < HITS_MAX;
+	*hits -= *hits < faded ? *hits : faded;
+	return true;
+}
+
 void
 item_view(const struct store *st, uint32_t ref, struct store_view *view)
 {

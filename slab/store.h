@@ -424,6 +424,10 @@ uint64_t store_view_seqno(const struct store_view *view);
  * the same views. Like store_view_seqno, observers and visitors may call it. */
 unsigned store_view_hits(const struct store *st, const struct store_view *view);
 
+/* The same for comparing items, with the fading of an LFU counter. False if the counter of another
+ * policy is full: the item may then have had any number of hits. */
+bool store_view_frequency(const struct store *st, const struct store_view *view, unsigned *hits);
+
 /* ---------------------------------------------------------------- reading and writing under the lock */
 
 /* An entry is a key whose stripe this thread has locked. Between store_enter and store_leave, which

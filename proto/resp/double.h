@@ -13,7 +13,7 @@
 bool resp_parse_double(struct slice s, double *out);
 
 /* The same for the end of a range, where Redis is lenient: S may be empty, begin with spaces, be out
- * of range, or end at a zero byte. */
+ * of range, which sets errno to ERANGE, or end at a zero byte. */
 bool resp_parse_double_bound(struct slice s, double *out);
 
 /* Writes a text that parses as V at P, which has RESP_DOUBLE_MAX bytes, and returns the end. */

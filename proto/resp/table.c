@@ -97,6 +97,7 @@ resp_adds_data(unsigned op)
 	static const bool adds_nothing[RESP_OP_END] = {
 #define ONE(symbol) [OP_RESP_##symbol] = true,
 	    /* clang-format off */
+	    ONE(DELIFEQ)
 	    ONE(DEL) ONE(UNLINK) ONE(GETDEL) ONE(GETEX) ONE(EXPIRE) ONE(EXPIREAT) ONE(PEXPIRE)
 	    ONE(PEXPIREAT) ONE(PERSIST) ONE(MOVE) ONE(RENAME) ONE(RENAMENX) ONE(FLUSHDB)
 	    ONE(FLUSHALL) ONE(FLUSH_PREFIX) ONE(SWAPDB) ONE(HDEL) ONE(SPOP) ONE(SREM) ONE(SMOVE)

@@ -22,7 +22,7 @@ enum resp_flag {
 	RESP_NO_MULTI = 1u << 24,   /* it is refused inside MULTI */
 	RESP_CHANNELS = 1u << 25,   /* its keys are channels: they are authorized, but not routed */
 	RESP_SECRET = 1u << 26,     /* its arguments are never logged */
-	RESP_GET_OPTION = 1u << 27, /* with the option GET it also needs the permission `read` */
+	RESP_GET_OPTION = 1u << 27, /* with GET or IFEQ it also needs the permission `read` */
 	RESP_ORDERED = 1u << 28,    /* it waits for the connection's writes to other nodes */
 	RESP_PROGRAM = 1u << 29,    /* it is made of other commands: server/resp/program.h */
 	RESP_INTERNAL = 1u << 30,   /* only programs issue it; to clients it is unknown */

@@ -2,6 +2,7 @@
  *
  *	counts   nothing                                 -->  [is estimate], for each database: [keys][expiring]
  *	scan     the fields of struct request, pattern   -->  counted keys, [position][seal][work]
+ *	own scan the counted prefixes, and a scan        -->  the same
  *
  *	cursor   [check 15][node 8][position 30]     check = epoch + seal
  *
@@ -99,7 +100,7 @@ struct request {
 struct walk {
 	struct worker *worker;
 	struct request asked;
-	struct slice pattern;
+	struct slice pattern, prefixes;
 	size_t prefix;       /* see glob_prefix */
 	bool is_marked;      /* see route_is_marked */
 	struct buffer found; /* in one step, before they are matched */
@@ -156,7 +157,20 @@ visit(void *context, const struct store_key *key, const struct store_view *view,
 		(void)store_view_key(walk->worker->store, key, view, p);
 }
 
-/* False if a key takes too many steps. */
+static bool
+is_within_prefixes(struct walk *walk, struct slice key)
+{
+	struct slice rest = walk->prefixes, prefix;
+
+	walk->work += rest.len / BYTES_PER_WORK;
+	while (slice_take_counted(&rest, &prefix))
+		if (key.len >= prefix.len && memcmp(key.ptr, prefix.ptr, prefix.len) == 0)
+			return true;
+	return walk->prefixes.len == 0;
+}
+
+/* False if a key takes too many steps. The pattern never meets a key outside the prefixes, so neither
+ * that error nor the cursor reveals anything of its name. */
 static bool
 match_found(struct walk *walk, struct buffer *answer)
 {
@@ -166,8 +180,11 @@ match_found(struct walk *walk, struct buffer *answer)
 	answer->failed |= walk->found.failed;
 	while (slice_take_counted(&found, &key)) {
 		size_t budget = MATCH_STEPS_MAX;
-		const bool matches = takes_all || glob_match_within(walk->pattern, key, &budget);
+		bool matches;
 
+		if (!is_within_prefixes(walk, key))
+			continue;
+		matches = takes_all || glob_match_within(walk->pattern, key, &budget);
 		if (budget == 0)
 			return false;
 		walk->work += key.len * walk->pattern.len / BYTES_PER_WORK;
@@ -223,14 +240,16 @@ request_read(struct slice *from, struct request *r)
 }
 
 static bool
-answer_scan(struct worker *w, struct slice question, struct buffer *answer)
+answer_within(struct worker *w, struct slice prefixes, struct slice question, struct buffer *answer)
 {
-	struct walk walk = {.worker = w, .is_marked = w->cluster != NULL && route_is_marked(w)};
+	struct walk walk = {.worker = w,
+	    .prefixes = prefixes,
+	    .is_marked = w->cluster != NULL && route_is_marked(w)};
 
 	if (!request_read(&question, &walk.asked))
 		return false;
 	walk.pattern = question;
-	walk.prefix = glob_prefix(question);
+	walk.prefix = prefixes.len == 0 ? glob_prefix(question) : 0;
 	buffer_append_u64(answer, walk_from_position(&walk, answer));
 	buffer_append_u64(answer, seal_of(w->store));
 	buffer_append_u64(answer, walk.work);
@@ -238,7 +257,47 @@ answer_scan(struct worker *w, struct slice question, struct buffer *answer)
 	return true;
 }
 
+static bool
+answer_scan(struct worker *w, struct slice question, struct buffer *answer)
+{
+	return answer_within(w, SLICE_LITERAL(""), question, answer);
+}
+
+static bool
+take_prefixes(struct slice *question, struct slice *prefixes)
+{
+	return slice_take_counted(question, prefixes) && prefixes->len > 0 &&
+	    prefixes->len <= KEYSPACE_PREFIXES_MAX;
+}
+
+static bool
+answer_own_scan(struct worker *w, struct slice question, struct buffer *answer)
+{
+	struct slice prefixes;
+
+	return take_prefixes(&question, &prefixes) && answer_within(w, prefixes, question, answer);
+}
+
+/* A node that does not know the second topic refuses it, and so never shows too much. */
 const struct survey_topic keyspace_scan_topic = {SURVEY_KEY_SCAN, answer_scan};
+const struct survey_topic keyspace_own_scan_topic = {SURVEY_OWN_KEY_SCAN, answer_own_scan};
+
+bool
+keyspace_scan_suits(enum survey_id topic, struct slice question, const struct user *user)
+{
+	struct slice prefixes, prefix;
+
+	if (!user_has(user, USER_DUMP) && !user_lists_own_keys(user))
+		return false;
+	if (topic == SURVEY_KEY_SCAN)
+		return user_has_key(user, SLICE_LITERAL(""));
+	if (!take_prefixes(&question, &prefixes))
+		return false;
+	while (slice_take_counted(&prefixes, &prefix))
+		if (!user_has_key(user, prefix))
+			return false;
+	return true;
+}
 
 /* ---------------------------------------------------------------- the node that asks */
 
@@ -276,6 +335,7 @@ void
 keyspace_scan_fini(struct keyspace_scan *scan)
 {
 	buffer_fini(&scan->pattern);
+	buffer_fini(&scan->prefixes);
 	buffer_fini(&scan->keys);
 }
 
@@ -311,8 +371,11 @@ keyspace_ask_slice(struct survey *s, const struct keyspace_scan *scan)
 	const struct worker *w = s->conn->worker;
 	const unsigned node = index_of(scan, w);
 	const bool is_local = w->cluster == NULL || node == w->cluster->self;
+	const bool has_prefixes = scan->prefixes.len > 0;
 	struct buffer question = {0};
 
+	if (has_prefixes)
+		buffer_append_counted(&question, buffer_bytes(&scan->prefixes));
 	buffer_append_u64(&question, scan->db);
 	buffer_append_u64(&question, scan->skipped);
 	buffer_append_u64(&question, scan->place.position);
@@ -321,11 +384,11 @@ keyspace_ask_slice(struct survey *s, const struct keyspace_scan *scan)
 	buffer_append_u64(&question, scan->wanted > scan->count ? scan->wanted - scan->count : 1);
 	buffer_append_u64(&question, is_local ? SLICE_WORK_LOCAL : SLICE_WORK);
 	buffer_append(&question, buffer_bytes(&scan->pattern));
-	if (question.failed || scan->pattern.failed || scan->keys.failed)
+	if (question.failed || scan->pattern.failed || scan->prefixes.failed || scan->keys.failed)
 		survey_fail(s, OUTCOME_NO_MEMORY);
 	else
-		survey_ask(
-		    s, &keyspace_scan_topic, buffer_bytes(&question), node, SURVEY_PRIMARIES);
+		survey_ask(s, has_prefixes ? &keyspace_own_scan_topic : &keyspace_scan_topic,
+		    buffer_bytes(&question), node, SURVEY_PRIMARIES);
 	buffer_fini(&question);
 }
 

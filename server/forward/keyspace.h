@@ -12,13 +12,15 @@
 #include <stdbool.h>
 #include <stdint.h>
 
+#include "auth/users.h"
 #include "base/buffer.h"
 #include "base/key_name.h"
 #include "base/slice.h"
 #include "server/forward/survey.h"
 #include "slab/store.h"
 
-extern const struct survey_topic keyspace_counts_topic, keyspace_scan_topic;
+extern const struct survey_topic keyspace_counts_topic, keyspace_scan_topic,
+    keyspace_own_scan_topic;
 
 /* ---------------------------------------------------------------- counts */
 
@@ -41,6 +43,9 @@ bool keyspace_merge_counts(struct keyspace_counts *sum, struct slice answer);
 /* The time of a match grows with the length of the pattern times that of the key. */
 #define KEYSPACE_PATTERN_MAX 4096u
 
+/* Bytes of keyspace_scan.prefixes. */
+#define KEYSPACE_PREFIXES_MAX ((size_t)64 << 10)
+
 /* A bucket of the hash table is one unit of work, and an item is this many. */
 #define KEYSPACE_ITEM_WORK 4u
 
@@ -54,11 +59,12 @@ struct keyspace_place {
 /* Zero it, fill in the first part, and call keyspace_scan_begin. */
 struct keyspace_scan {
 	unsigned db;
-	unsigned skipped;      /* a bit for each enum store_type that is left out */
-	struct buffer pattern; /* a glob, of at most KEYSPACE_PATTERN_MAX bytes */
-	uint64_t wanted;       /* a slice ends soon after COUNT has reached this */
-	uint64_t rotation;     /* chooses the first node, and the first bucket on each node */
-	bool is_exact;         /* drop the keys found if the scan starts over */
+	unsigned skipped;       /* a bit for each enum store_type that is left out */
+	struct buffer pattern;  /* a glob, of at most KEYSPACE_PATTERN_MAX bytes */
+	struct buffer prefixes; /* counted; if there are any, other keys are left out */
+	uint64_t wanted;        /* a slice ends soon after COUNT has reached this */
+	uint64_t rotation;      /* chooses the first node, and the first bucket on each node */
+	bool is_exact;          /* drop the keys found if the scan starts over */
 
 	struct buffer keys; /* those found: see slice_take_counted */
 	uint64_t count;     /* of KEYS */
@@ -81,5 +87,8 @@ uint64_t keyspace_scan_cursor(const struct keyspace_scan *scan);
 /* Begins the round for the next slice, and takes its answer. */
 void keyspace_ask_slice(struct survey *s, const struct keyspace_scan *scan);
 bool keyspace_merge_slice(struct keyspace_scan *scan, struct slice answer);
+
+/* Whether USER may see all keys that QUESTION can find. TOPIC is one of the two scans. */
+bool keyspace_scan_suits(enum survey_id topic, struct slice question, const struct user *user);
 
 #endif

@@ -50,6 +50,7 @@ enum survey_id {
 	SURVEY_SAVE,
 	SURVEY_CLIENTS,
 	SURVEY_FUNCTIONS,
+	SURVEY_OWN_KEY_SCAN,
 };
 
 struct survey_topic {

@@ -156,6 +156,7 @@ on_survey(struct link *l, const struct frame *frame)
 	    &pause_topic,
 	    &save_topic,
 	    &clients_topic,
+	    &keyspace_own_scan_topic,
 	    &script_topic,
 	    &function_topic,
 	    NULL,

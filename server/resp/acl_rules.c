@@ -53,9 +53,9 @@ static const struct {
 /* Commands of Redis and Valkey that a rule may name even if this server lacks them. */
 #define OTHER_COMMANDS                                                                                      \
 	"acl|dryrun acl|log asking bgrewriteaof client|capa client|import-source cluster "                  \
-	"clusterscan commandlog config|rewrite debug delifeq failover hgetdel hgetex hsetex latency|graph " \
+	"clusterscan commandlog config|rewrite debug failover hgetdel hgetex hsetex latency|graph " \
 	"lolwut migrate module|load module|loadex module|unload msetex pfdebug pfselftest psync "           \
-	"replconf replicaof restore-asking script|debug script|show sentinel shutdown slaveof sync"
+	"replconf replicaof restore-asking script|debug sentinel shutdown slaveof sync"
 
 /* A permission applies in the other protocols if the user may run all of these commands. */
 static const struct {

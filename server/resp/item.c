@@ -216,6 +216,24 @@ copy_part(void *context, struct slice part)
 	return true;
 }
 
+static bool
+take_equal_part(void *context, struct slice part)
+{
+	struct slice *rest = context;
+
+	if (memcmp(rest->ptr, part.ptr, part.len) != 0)
+		return false;
+	slice_advance(rest, part.len);
+	return true;
+}
+
+bool
+snapshot_equals(const struct snapshot *s, const struct target *t, struct slice bytes)
+{
+	return s->found && s->view.type == STORE_STRING && s->view.size == bytes.len &&
+	    snapshot_visit(s, t, 0, bytes.len, take_equal_part, &bytes);
+}
+
 void
 snapshot_copy(const struct snapshot *s, const struct target *t, char *to)
 {
@@ -362,24 +380,27 @@ item_replace(const struct target *t, const struct snapshot *old, struct store_pe
 }
 
 static bool
-take_away(const struct target *t, struct snapshot *last)
+take_away(const struct target *t, struct snapshot *last, const struct slice *expected)
 {
 	struct store_entry entry;
+	bool takes;
 
 	do {
 		store_enter(t->store, &t->key, &entry);
 		snapshot_take(last, t, &entry);
-		if (store_entry_has_string(&entry)) {
+		takes = store_entry_has_string(&entry) &&
+		    (expected == NULL || snapshot_equals(last, t, *expected));
+		if (takes) {
 			store_entry_count(&entry);
 			store_entry_delete(&entry);
 		}
 		store_leave(&entry);
 	} while (!last->found && !command_remove_missing(t->conn->worker, &t->key));
-	return last->found && last->view.type == STORE_STRING;
+	return takes;
 }
 
 bool
-item_delete(const struct target *t, struct snapshot *last)
+item_delete_if(const struct target *t, struct snapshot *last, const struct slice *expected)
 {
 	struct conn *c = t->conn;
 	struct watch_item item;
@@ -387,10 +408,17 @@ item_delete(const struct target *t, struct snapshot *last)
 
 	note_lookup(c, &t->key);
 	note_item(c, &t->key, &item);
-	found = last != NULL ? take_away(t, last) : command_remove(c->worker, &t->key) == STORE_OK;
+	found = last != NULL ? take_away(t, last, expected)
+			     : command_remove(c->worker, &t->key) == STORE_OK;
 	count_delete(c->worker, found);
 	note_delete(c, &as_delete, &t->key, found, &item);
 	return found;
+}
+
+bool
+item_delete(const struct target *t, struct snapshot *last)
+{
+	return item_delete_if(t, last, NULL);
 }
 
 bool

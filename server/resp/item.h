@@ -82,6 +82,9 @@ typedef bool snapshot_visitor(void *context, struct slice part);
 bool snapshot_visit(const struct snapshot *s, const struct target *t, size_t offset, size_t len,
     snapshot_visitor *visit, void *context);
 
+/* Whether S has a string with exactly these BYTES. */
+bool snapshot_equals(const struct snapshot *s, const struct target *t, struct slice bytes);
+
 /* Copies the whole value to TO. */
 void snapshot_copy(const struct snapshot *s, const struct target *t, char *to);
 
@@ -122,6 +125,9 @@ enum store_result item_replace(
 /* Deletes the item and counts that. False if there was none. Unless LAST is NULL, it receives the
  * item, and a structure is not deleted. */
 bool item_delete(const struct target *t, struct snapshot *last);
+
+/* The same with LAST, but only a string that equals *EXPECTED is deleted. NULL expects any. */
+bool item_delete_if(const struct target *t, struct snapshot *last, const struct slice *expected);
 
 static inline bool
 item_is_refused(enum store_result result)

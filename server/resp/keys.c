@@ -33,6 +33,20 @@ resp_exec_getdel(const struct resp_call *call)
 	snapshot_reply(&last, &t);
 }
 
+void
+resp_exec_delifeq(const struct resp_call *call)
+{
+	struct snapshot last;
+	struct target t;
+	bool deleted;
+
+	target_of(&t, call, 0);
+	deleted = item_delete_if(&t, &last, &call->argv[2]);
+	snapshot_release(&last, &t);
+	if (!item_reply_wrong_type(t.conn, last.view.type))
+		resp_integer(t.conn, deleted);
+}
+
 static void
 reply_present(const struct resp_call *call, unsigned how)
 {
@@ -74,7 +88,7 @@ resp_exec_type(const struct resp_call *call)
 struct object {
 	uint32_t idle_seconds;
 	uint32_t stored; /* bytes of the value, with the tail of a long key */
-	unsigned hits, slab_class, type;
+	unsigned slab_class, type;
 	uint64_t tree_bytes; /* 0 unless it is a tree */
 };
 
@@ -91,7 +105,6 @@ describe(const struct resp_call *call, struct object *object)
 		*object = (struct object){
 		    .idle_seconds = entry.view.age,
 		    .stored = entry.view.size,
-		    .hits = store_view_hits(t.store, &entry.view),
 		    .slab_class = store_view_class(t.store, &entry.view),
 		    .type = store_type_family(entry.view.type),
 		    .tree_bytes =
@@ -164,13 +177,28 @@ resp_exec_object_idletime(const struct resp_call *call)
 		resp_integer(call->conn, object.idle_seconds);
 }
 
+/* A full counter gets Redis' error. With its value, `redis-cli --hotkeys` would name any key that was
+ * read three times. */
 void
 resp_exec_object_freq(const struct resp_call *call)
 {
-	struct object object;
+	struct store_entry entry;
+	unsigned hits = 0;
+	struct target t;
+	bool is_known;
 
-	if (describe(call, &object))
-		resp_integer(call->conn, object.hits);
+	target_of(&t, call, 0);
+	store_enter(t.store, &t.key, &entry);
+	is_known = entry.found && store_view_frequency(t.store, &entry.view, &hits);
+	store_leave(&entry);
+	if (!entry.found)
+		resp_null(t.conn);
+	else if (is_known)
+		resp_integer(t.conn, hits);
+	else
+		resp_error(t.conn,
+		    "ERR An LFU maxmemory policy is not selected, access frequency not tracked. "
+		    "Use `ringctl hotkeys`, or start the server with --eviction=lfu.");
 }
 
 /* The size is exact, so SAMPLES is only checked. False after an error reply. */

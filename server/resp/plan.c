@@ -22,6 +22,7 @@
 #include "server/resp/script/script.h"
 #include "server/resp/several.h"
 #include "server/resp/types/pops.h"
+#include "server/resp/types/sort/sort.h"
 
 /* A convoy begins no further program after this time. */
 #define CONVOY_US 5000u
@@ -77,7 +78,7 @@ split(struct resp_plan *p, const struct planned *command)
 }
 
 /* The head of the array, and then its elements. Each step has answered with an array of one element,
- * or an error. */
+ * with the element alone, or with an error. */
 static struct slice
 next_element(struct resp_plan *p, const struct planned *command)
 {
@@ -119,7 +120,7 @@ runs_whole(const struct resp_plan *p, const struct planned *command)
 	for (uint32_t i = 1; i < command->keys; i++)
 		if (part_of(p, command, i) != part_of(p, command, 0))
 			return false;
-	return command->keys <= PLAN_WHOLE_MAX || is_gathered(command->op);
+	return command->keys <= plan_whole_max(command->op) || is_gathered(command->op);
 }
 
 static void
@@ -156,7 +157,7 @@ plan_next_piece(struct resp_plan *p)
 
 	if (command->is_whole)
 		piece = txn_next_reply(p->txn, part_of(p, command, 0));
-	else if (command->op == OP_RESP_MGET)
+	else if (command->op == OP_RESP_MGET || command->op == OP_RESP_LOOKUP)
 		piece = next_element(p, command);
 	else
 		piece = join_counts(p, command);
@@ -536,6 +537,8 @@ resp_plan_add(struct resp_plan *p, const struct resp_call *call, uint8_t dialect
 	txn_note_untearable(p->txn, p->is_move || (command_count(p) == 1 && writes_one_key(call)));
 	if ((resp_is_program(call) || p->is_move) && p->programs.worker == NULL)
 		p->commands.failed |= !program_context_init(&p->programs, p->client, p->txn);
+	if (call->cmd->op == OP_RESP_SORT || call->cmd->op == OP_RESP_SORT_RO)
+		sort_declare(call, p->txn, dialect & RESP_DIALECT_DB);
 	if (call->row->group == RESP_GROUP_SCRIPTING)
 		script_declare(call, p->txn, dialect & RESP_DIALECT_DB);
 	else if ((call->row->flags & CMD_WRITE) && !p->has_plain_write && call->key != NULL)

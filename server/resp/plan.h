@@ -3,7 +3,7 @@
  * A plan turns its commands into steps for their keys' primaries, and joins the replies:
  *
  *	whole      all keys of the command have one primary, which executes it as it is
- *	split      MGET, MSET, DEL, UNLINK, EXISTS, TOUCH: the same command for each key on its own
+ *	split      MGET, MSET, DEL, UNLINK, EXISTS, TOUCH, _lookup: the same command for each key on its own
  *	gathered   the others (gathered.h): a round each to read the items, to put, and to delete
  *	programs   program.h: a round for each command that they issue
  *
@@ -21,6 +21,13 @@
 
 /* A command with more keys is split even at one primary, so that other clients get their turns. */
 #define PLAN_WHOLE_MAX 4096u
+
+/* The same for the command OP. The executor of _lookup takes only one key. */
+static inline uint32_t
+plan_whole_max(unsigned op)
+{
+	return op == OP_RESP_LOOKUP ? 1 : PLAN_WHOLE_MAX;
+}
 
 /* The keys of one plan. They are routed in one turn, and locked in one. */
 #define PLAN_KEYS_MAX 250000u

@@ -27,6 +27,9 @@
 #include "proto/resp/take.h"
 #include "server/resp/call.h"
 
+/* The keys of a transaction, with those that its programs lock as they go. */
+#define PROGRAM_KEYS_MAX 2000000u
+
 struct program {
 	const struct resp_call *call; /* valid, with its arguments, until the program is over */
 	struct conn *conn;            /* has the client's database and version of RESP */
@@ -50,9 +53,9 @@ void program_start(
 
 /* Appends a copy of a word to the command that is executed when RESUME returns.
  *
- * The command may be any that has only keys of the program, also another program, or a row with
- * RESP_INTERNAL. It never blocks. It is left out of command statistics and permission checks, but
- * sends its keyspace events. If memory is out, the transaction fails. */
+ * The command may be any that has only keys of the program or of program_may_read, also another
+ * program, or a row with RESP_INTERNAL. It never blocks. It is left out of command statistics and
+ * permission checks, but sends its keyspace events. If memory is out, the transaction fails. */
 void program_word(struct program *p, struct slice word);
 void program_integer(struct program *p, int64_t n);
 void program_words(struct program *p, const struct slice *words, size_t n);
@@ -60,6 +63,11 @@ void program_words(struct program *p, const struct slice *words, size_t n);
 #define PROGRAM_CALL(p, ...)                                                                       \
 	program_words(p, (const struct slice[]){__VA_ARGS__},                                      \
 	    sizeof((const struct slice[]){__VA_ARGS__}) / sizeof(struct slice))
+
+/* Whether the next command may read KEY, which is not a key of the program and has at most
+ * KEY_BYTES_MAX bytes. That command locks it, so the transaction should be open (txn_open). If the
+ * user lacks the permission or the keys are too many, replaces the reply by an error. */
+bool program_may_read(struct program *p, struct slice key);
 
 /* Whether some commands take a round trip. */
 bool program_is_spread(struct program *p);

@@ -8,6 +8,15 @@
 #include "server/resp/function/function.h"
 #include "server/resp/impl.h"
 
+static bool
+lists_own_keys(const struct resp_call *call)
+{
+	const unsigned op = call->cmd->op;
+
+	return (op == OP_RESP_SCAN || op == OP_RESP_KEYS || op == OP_RESP_RANDOMKEY) &&
+	    conn_user(call->conn) != NULL && user_lists_own_keys(conn_user(call->conn));
+}
+
 static unsigned
 groups_of(const struct resp_call *call)
 {
@@ -15,8 +24,10 @@ groups_of(const struct resp_call *call)
 
 	if (unlikely(function_is_subcommand(call)) && function_is_inert(call))
 		return 0;
+	if (unlikely(groups == USER_DUMP) && lists_own_keys(call))
+		return USER_READ;
 	for (uint32_t i = 3; (call->row->flags & RESP_GET_OPTION) && i < call->argc; i++)
-		if (resp_word_is(call->argv[i], "get"))
+		if (resp_word_is(call->argv[i], "get") || resp_word_is(call->argv[i], "ifeq"))
 			groups |= USER_READ;
 	/* ZADD INCR returns a score. Its options are all words before the last two. */
 	for (uint32_t i = 2; call->cmd->op == OP_RESP_ZADD && i + 2 < call->argc; i++) {

@@ -1,6 +1,6 @@
 /* server/resp/scan.c: SCAN, KEYS, RANDOMKEY and DBSIZE, over all nodes (server/forward/keyspace.h).
  *
- * A user with the permission `dump` cannot have key prefixes (auth/users.c), so no key is hidden.
+ * A user with key prefixes sees only the keys within them, but DBSIZE counts all.
  */
 #include "base/number.h"
 #include "server/core/logins.h"
@@ -8,9 +8,11 @@
 #include "server/resp/call.h"
 #include "server/resp/item.h"
 #include "server/resp/reply.h"
+#include "server/resp/types/members.h"
 #include "server/settings/settings.h"
 
 #define DEFAULT_COUNT 10
+#define ALL_TYPES ((1u << STORE_TYPES) - 1)
 
 /* One SCAN looks for keys until it has done this much work, and some more for each key of COUNT:
  * about 65,000 items, or the empty tables of 32 nodes. */
@@ -52,6 +54,16 @@ listing_fini(struct survey *s)
 	keyspace_scan_fini(&listing_of(s)->scan);
 }
 
+static size_t
+size_of_prefixes(const struct user *user)
+{
+	size_t size = 0;
+
+	for (unsigned i = 0; user != NULL && i < user->prefix_count; i++)
+		size += sizeof(uint32_t) + user->prefixes[i].len;
+	return size;
+}
+
 static bool
 may_list(struct conn *c, struct slice pattern)
 {
@@ -59,6 +71,9 @@ may_list(struct conn *c, struct slice pattern)
 		resp_error(c, "ERR listing keys is disabled on this server (--disable-dumping)");
 	else if (pattern.len > KEYSPACE_PATTERN_MAX)
 		resp_error(c, "ERR the pattern is longer than %u bytes", KEYSPACE_PATTERN_MAX);
+	else if (size_of_prefixes(conn_user(c)) > KEYSPACE_PREFIXES_MAX)
+		resp_error(c, "ERR cannot list keys: the user's key prefixes exceed %zu bytes",
+		    KEYSPACE_PREFIXES_MAX);
 	else
 		return true;
 	return false;
@@ -70,6 +85,7 @@ listing_begin(const struct resp_call *call, const struct survey_ops *ops, struct
     uint64_t cursor)
 {
 	struct conn *c = call->conn;
+	const struct user *user = conn_user(c);
 	struct listing *l;
 
 	if (!may_list(c, pattern) ||
@@ -77,6 +93,10 @@ listing_begin(const struct resp_call *call, const struct survey_ops *ops, struct
 		return NULL;
 	l->scan.db = resp_db(c);
 	buffer_append(&l->scan.pattern, pattern);
+	for (unsigned i = 0; user != NULL && i < user->prefix_count; i++)
+		buffer_append_counted(&l->scan.prefixes, user->prefixes[i]);
+	if (user != NULL && user->prefix_count == 0 && !user_has_key(user, SLICE_LITERAL("")))
+		l->scan.skipped = ALL_TYPES; /* Redis' rules can leave a user no key at all */
 	keyspace_scan_begin(&l->scan, c->worker, cursor);
 	return l;
 }
@@ -168,7 +188,8 @@ parse_scan_options(const struct resp_call *call, struct scan_options *o)
 	}
 	if (i == call->argc && o->count > 0)
 		return true;
-	resp_syntax_error(call->conn);
+	resp_error(call->conn, "%s",
+	    o->count > 0 ? members_refuse_scan_option(call->argv[i]) : RESP_SYNTAX_ERROR);
 	return false;
 }
 
@@ -207,10 +228,10 @@ resp_exec_scan(const struct resp_call *call)
 	}
 	if (!parse_scan_options(call, &o))
 		return;
-	if (other_types(o.type) == (1u << STORE_TYPES) - 1) {
+	if (other_types(o.type) == ALL_TYPES) {
 		scan_other_type(call->conn, o.pattern);
 	} else if ((l = listing_begin(call, &scan_ops, o.pattern, cursor)) != NULL) {
-		l->scan.skipped = other_types(o.type);
+		l->scan.skipped |= other_types(o.type);
 		l->scan.wanted = o.count < UINT32_MAX ? (uint64_t)o.count : UINT32_MAX;
 		l->work_max = SCAN_WORK + SCAN_WORK_PER_KEY * l->scan.wanted;
 		/* One audit line for a whole iteration. */

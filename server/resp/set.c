@@ -9,7 +9,8 @@
 
 struct set {
 	struct slice value;
-	enum store_mode mode; /* NX is STORE_ADD, and XX is STORE_REPLACE */
+	enum store_mode mode;         /* NX is STORE_ADD; XX and IFEQ are STORE_REPLACE */
+	const struct slice *expected; /* of IFEQ, or NULL */
 	struct expiry_option expiry;
 	bool get;
 
@@ -51,11 +52,12 @@ exchange_locked(struct store_entry *entry, struct set *set, struct store_pending
 	if (set->expiry.form == EXPIRY_KEEPTTL && is_allowed(set, entry) &&
 	    !adopt_expiry(set, entry->found ? &entry->view : NULL))
 		return STORE_EXISTS;
-	if (set->get)
+	if (set->get || set->expected != NULL)
 		snapshot_take(old, t, entry);
 	if (set->get && !entry->found)
 		notify_miss(t->conn->worker, t->db, t->name);
-	if (!is_allowed(set, entry))
+	if (!is_allowed(set, entry) ||
+	    (set->expected != NULL && !snapshot_equals(old, t, *set->expected)))
 		return STORE_NOT_STORED;
 	if (set->deadline != DEADLINE_PAST)
 		return store_entry_put(entry, pending, 0, 0) ? STORE_OK : STORE_NO_MEMORY;
@@ -85,7 +87,8 @@ exchange_once(const struct target *t, struct set *set, struct snapshot *old)
 	return command_remove_missing(t->conn->worker, &t->key) ? STORE_OK : STORE_EXISTS;
 }
 
-/* For the forms that need the previous item. With GET, OLD receives it. */
+/* For the forms that need the previous item. With GET or IFEQ, OLD receives it.
+ * A refused IFEQ keeps that item, which may be another client's lock. */
 static enum store_result
 exchange(const struct target *t, struct set *set, struct snapshot *old)
 {
@@ -101,7 +104,10 @@ exchange(const struct target *t, struct set *set, struct snapshot *old)
 		result = exchange_once(t, set, old);
 	} while (result == STORE_EXISTS);
 	notify_end();
-	item_count_set(t, set->mode, result);
+	if (set->expected != NULL)
+		item_count_change(t, result);
+	else
+		item_count_set(t, set->mode, result);
 	return result;
 }
 
@@ -119,15 +125,20 @@ run_set(const struct resp_call *call, struct set *set)
 	set->head.size = set->value.len;
 	store_head_expire(&set->head, set->deadline);
 	old.view.pin = NULL;
-	if (set->get || set->expiry.form == EXPIRY_KEEPTTL || set->deadline == DEADLINE_PAST)
+	old.view.type = STORE_STRING;
+	if (set->get || set->expected != NULL || set->expiry.form == EXPIRY_KEEPTTL ||
+	    set->deadline == DEADLINE_PAST)
 		result = exchange(&t, set, &old);
 	else
 		result = item_set(&t, &set->head, set->value.ptr, set->mode);
-	if (item_reply_refusal(t.conn, result))
-		snapshot_release(&old, &t);
-	else if (set->get)
+	if (set->get && !item_is_refused(result)) {
 		snapshot_reply(&old, &t);
-	else if (result == STORE_OK)
+		return;
+	}
+	snapshot_release(&old, &t);
+	if (item_reply_refusal(t.conn, result) || item_reply_wrong_type(t.conn, old.view.type))
+		return;
+	if (result == STORE_OK)
 		resp_ok(t.conn);
 	else
 		resp_null(t.conn);
@@ -138,9 +149,14 @@ take_option(const struct resp_call *call, uint32_t *i, struct set *set)
 {
 	const struct slice word = call->argv[*i];
 
+	if (resp_word_is(word, "ifeq") && set->mode == STORE_SET && *i + 1 < call->argc) {
+		set->mode = STORE_REPLACE;
+		set->expected = &call->argv[++*i];
+		return true;
+	}
 	if (resp_word_is(word, "nx") && set->mode != STORE_REPLACE)
 		set->mode = STORE_ADD;
-	else if (resp_word_is(word, "xx") && set->mode != STORE_ADD)
+	else if (resp_word_is(word, "xx") && set->mode != STORE_ADD && set->expected == NULL)
 		set->mode = STORE_REPLACE;
 	else if (resp_word_is(word, "get"))
 		set->get = true;

@@ -27,7 +27,7 @@ branch_may_lock(struct branch *b)
 	while (b->user != NULL && branch_take_name(&keys, &k))
 		if (!may_lock(b->user, &k))
 			return false;
-	if (b->user != NULL)
-		b->user->groups &= b->origin.user.groups; /* the sidecar's file may grant less */
+	if (b->user != NULL) /* the sidecar's file may grant less */
+		b->user->groups &= b->origin.user.groups | USER_NO_BCAST;
 	return true;
 }

@@ -41,6 +41,7 @@ FUZZ_TARGETS = \
 	t/fuzz/fuzz_saved \
 	t/fuzz/fuzz_script \
 	t/fuzz/fuzz_settings \
+	t/fuzz/fuzz_sort \
 	t/fuzz/fuzz_stream \
 	t/fuzz/fuzz_topology \
 	t/fuzz/fuzz_users \
@@ -102,6 +103,7 @@ t_fuzz_fuzz_replicate_LDADD = $(FUZZ_MAIN) $(LIBS_SERVER)
 t_fuzz_fuzz_saved_LDADD = $(FUZZ_MAIN) $(LIBS_SERVER)
 t_fuzz_fuzz_script_LDADD = $(FUZZ_MAIN) $(LIBS_MEMBERSHIP)
 t_fuzz_fuzz_settings_LDADD = $(FUZZ_MAIN) $(LIBS_SERVER)
+t_fuzz_fuzz_sort_LDADD = $(FUZZ_MAIN) $(LIBS_MEMBERSHIP)
 t_fuzz_fuzz_stream_LDADD = $(FUZZ_MAIN) $(LIBS_MEMBERSHIP)
 t_fuzz_fuzz_topology_LDADD = $(FUZZ_MAIN) $(LIBS_CLUSTER)
 t_fuzz_fuzz_users_LDADD = $(FUZZ_MAIN) $(LIBS_SERVER)

@@ -722,6 +722,13 @@ def listens(port):
 
 # ---------------------------------------------------------------- stories
 
+def sidecar_of(cluster, *options):
+    """A sidecar that has its links to all nodes of CLUSTER."""
+    sidecar = Server("--sidecar", "--join=" + cluster.list[0].split("=")[1], "--secret=" + cluster.secret.name, "-t", "1", *options)
+    wait_for(lambda: int(sidecar.stats("sidecar")["reachable_nodes"]) == len(cluster.nodes), "the sidecar's links")
+    return sidecar
+
+
 def arguments_of(description, **numbers):
     """The command line of a test: --seed, --only for those that tell() runs, and NUMBERS with their defaults, which
     $<name of the file>_<name> changes. Prints the seed; .chance comes from it."""

@@ -33,6 +33,9 @@ EXTRA_DIST += t/resp/diff_functions.py
 CRITERION_UNIT += t/resp/test_flush
 SCRIPT_TESTS += t/resp/flush.py
 
+SCRIPT_TESTS += t/resp/sort.py t/resp/finding_keys.py t/resp/valkey_options.py
+EXTRA_DIST += t/resp/diff_sort.py
+
 CRITERION_UNIT += t/resp/test_scan t/resp/test_tools
 SCRIPT_TESTS += t/resp/command_page.py t/resp/pubsub.py t/resp/tools.py
 EXTRA_DIST += t/resp/redis_commands.txt t/resp/replies.h

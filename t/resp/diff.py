@@ -20,7 +20,7 @@ from diff_replies import DIFFERENCES, Context, same, same_pushes
 from diff_structures import TYPES
 from forms import sized
 
-FAMILIES = "strings,keys,several,transactions,keyspace,channels,events,scripts,functions," + ",".join(TYPES)
+FAMILIES = "strings,keys,several,sort,transactions,keyspace,channels,events,scripts,functions," + ",".join(TYPES)
 OPTIONS = ["-t", "2", "-m", "256", "-I", "32m", "--scripts"]
 ROUND_COMMANDS = 150
 REDUCING_SECONDS = 20

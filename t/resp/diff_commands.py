@@ -8,6 +8,7 @@ import struct
 import time
 
 from diff_functions import Functions
+from diff_sort import Sorting
 from diff_structures import Structures
 
 CLIENTS = 3
@@ -54,7 +55,7 @@ def encoded(word):
     return word if isinstance(word, bytes) else str(word).encode()
 
 
-class Round(Functions, Structures):
+class Round(Functions, Sorting, Structures):
     """The commands between two FLUSHALLs. They share a few keys, so that most of them meet an item."""
 
     payload = staticmethod(payload)
@@ -93,6 +94,8 @@ class Round(Functions, Structures):
             return self.transaction(client)
         if "channels" in self.families and self.maybe(0.1):
             return [(SUBSCRIBER, self.subscription())]
+        if "sort" in self.families and self.maybe(0.05):
+            return [(client, command) for command in (self.valkey_episode() if self.is_valkey and self.maybe() else self.sort_episode())]
         if self.maybe(0.02):
             return [(client, (SWAP_DUMPS, self.key(), self.key()))]
         if "keyspace" in self.families and self.maybe(0.02):

@@ -71,7 +71,7 @@ def same_pubsub(command, theirs, ours, context):
 def same_object(command, theirs, ours, context):
     subcommand = command[1].upper() if command[1:] else b""
     if subcommand == b"FREQ" and theirs[0] == b"-" and b"policy is not selected" in theirs[1]:
-        return ours[0] == b":"
+        return ours[0] == b":" or b"policy is not selected" in ours[1]
     if subcommand == b"ENCODING" and theirs[1] == b"int":
         return False
     return same_type(command, theirs, ours, context)
@@ -84,8 +84,8 @@ def same_getex(command, theirs, ours, context):
 
 
 def same_bit_search(command, theirs, ours, context):
-    """Valkey 9 checks the range before it looks for the key, and its BITCOUNT needs no end."""
-    return context.is_valkey and (theirs[1].startswith(b"ERR") or len(command) == 3 and ours[1] == b"ERR syntax error")
+    """Redis 7 looks for the key before it checks the range, and its BITCOUNT needs an end."""
+    return not context.is_valkey and (ours[1].startswith(b"ERR") or len(command) == 3 and theirs[1] == b"ERR syntax error")
 
 
 def same_hello(command, theirs, ours, context):
@@ -97,8 +97,10 @@ def same_pairs(command, theirs, ours, context):
 
 
 def same_scan(same_elements):
-    return lambda command, theirs, ours, context: (
-        are_aggregates(theirs, ours) and theirs[1][0] == ours[1][0] and same_elements(command, theirs[1][1], ours[1][1], context))
+    def same(command, theirs, ours, context):
+        rule = same_members if {b"NOVALUES", b"NOSCORES"} & set(map(bytes.upper, command[3:])) else same_elements
+        return are_aggregates(theirs, ours) and theirs[1][0] == ours[1][0] and rule(command, theirs[1][1], ours[1][1], context)
+    return same
 
 
 def same_shape(command, theirs, ours, context):

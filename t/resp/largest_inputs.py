@@ -24,13 +24,14 @@ config get /1000:members, config set *pairs, latency histogram /1000:gets, laten
 
 bitcount TEXT, bitfield TEXT *bitsets, bitfield_ro TEXT *bitgets, bitop xor NEW /1000:texts, bitpos TEXT 0, getbit TEXT 8000000, setbit TEXT 8000000 1,
 get TEXT, set OTHERKEY VALUE get, append NEW VALUE, decr KEY, decrby KEY 1, getdel TEXT, getex TEXT px 900000, getrange TEXT 1 -1, getset TEXT VALUE,
-incr KEY, incrby KEY 1, incrbyfloat NEW VALUE, mget *members, mset *pairs, psetex OTHERKEY 900000 VALUE, setex OTHERKEY 900 VALUE, setnx NEW VALUE,
+delifeq OTHERKEY VALUE, incr KEY, incrby KEY 1, incrbyfloat NEW VALUE, mget *members, mset *pairs, psetex OTHERKEY 900000 VALUE, setex OTHERKEY 900 VALUE, setnx NEW VALUE,
 setrange TEXT 1 VALUE, strlen TEXT, substr TEXT 1 -1, lcs LEFTS RIGHTS idx, msetnx /250000:newpairs,
 
 exists *members, touch *members, keys GLOB, scan 0 match GLOB count 100000000, del *members, unlink HASH SET LIST ZSET STREAM,
 dump ZSET, restore NEW 0 DUMP, expire HASH 900, expireat HASH 2000000000, expiretime HASH, persist HASH, pexpire TEXT 900000,
 pexpireat TEXT 2000000000000, pexpiretime HASH, pttl HASH, ttl HASH, type HASH, object encoding HASH, object freq HASH, object idletime HASH,
 object refcount HASH, copy ZSET NEW, move HASH 1, rename LIST NEW, renamenx SET NEW,
+sort SET alpha store NEW, sort_ro ZSET by w* limit 0 10 get h*->f,
 
 hexists HASH VALUE, hget HASH VALUE, hgetall HASH, hincrby HASH VALUE 1, hincrbyfloat HASH KEY 1, hkeys HASH, hlen HASH, hmget HASH *members,
 hmset NEW *pairs, hrandfield HASH MINUS withvalues, hscan HASH 0 match GLOB count 100000000, hset NEW *pairs, hsetnx HASH KEY HALF, hstrlen HASH VALUE,
@@ -68,7 +69,7 @@ publish KEY MESSAGE, spublish KEY MESSAGE, pubsub channels GLOB, pubsub shardcha
 
 eval JOIN 0, eval_ro ENCODE 0, script load LONGEST, evalsha SHA 250000 /250000:members, evalsha_ro SHA 0 *members, script exists *members,
 function load LIBRARY, function list withcode, function dump, fcall f 250000 /250000:members, fcall_ro f 0 *members, function restore FUNCTIONS replace,
-function delete large, function flush,
+function delete large, function flush, script show SHA,
 watch /100000:members, exec, flush_prefix m, flushdb, flushall
 """
 

@@ -194,7 +194,7 @@ def users_keep_to_their_rights(cluster, chance, rounds):
             assert c.call("AUTH", "app", "pw") == "OK" and c.call("SELECT", 1) == "OK"
             call = ("EVAL", "return redis.pcall(unpack(ARGV))", 1, "app:{t}")
             assert c.call(*call, "SET", "app:{t}2", 1) == "OK"
-            for command in ("GET", "other:{t}"), ("RENAME", "app:{t}2", "other:{t}"), ("KEYS", "*"), ("FLUSHALL",), ("PUBLISH", "other", 1):
+            for command in ("GET", "other:{t}"), ("RENAME", "app:{t}2", "other:{t}"), ("FLUSHALL",), ("PUBLISH", "other", 1):
                 assert c.call(*call, *command).startswith("ERR ACL failure in script"), command
             assert c.call("EVAL", "return {redis.acl_check_cmd('get', 'app:'), redis.acl_check_cmd('get', 'x')}", 1, "app:{t}") == [1, None]
             replies = c.pipeline([("EVAL", "return 1", 1, key) for key in ("app:1", "app:2", "other", "app:3")])

@@ -173,11 +173,12 @@ Test(scripts, recursion_ends_with_an_error)
 Test(scripts, see_only_their_libraries)
 {
 	start(0);
-	ALL_GIVE("nonexistent global", "return os", "return io", "return debug", "return package",
+	ALL_GIVE("nonexistent global", "return io", "return debug", "return package",
 	    "return require", "return ffi", "return jit", "return loadfile", "return dofile",
 	    "return newproxy", "return getfenv", "return setfenv",
-	    "return loadstring('return os')()");
-	ALL_GIVE(NIL, "return loadstring(string.dump(function() end)) ~= nil",
+	    "return loadstring('return io')()");
+	ALL_GIVE(NIL, "return os.execute or os.exit or os.getenv or os.remove or os.time",
+	    "return loadstring(string.dump(function() end)) ~= nil",
 	    "return loadstring('return 1LL') ~= nil", "return loadstring('return 2.e+1i') ~= nil",
 	    "return cjson.new ~= nil");
 }

@@ -123,10 +123,10 @@ def logged_in(node, user):
 
 def permissions_are_those_of_memcached(node):
     with logged_in(node, "app") as app, resp.Resp(node.port) as admin:
-        for line in ("SCAN 0", "KEYS app:*", "RANDOMKEY", "SLOWLOG GET", "SLOWLOG RESET", "LATENCY RESET", "CLIENT KILL ID 1", "BGSAVE",
+        for line in ("SLOWLOG GET", "SLOWLOG RESET", "LATENCY RESET", "CLIENT KILL ID 1", "BGSAVE",
                      "CONFIG RESETSTAT", "CONFIG SET maxmemory 32mb", "CONFIG SET notify-keyspace-events KEA"):
             assert app.call(*line.split()).startswith("NOPERM "), line
-        for line in ("INFO", "DBSIZE", "CONFIG GET *", "COMMAND COUNT", "LATENCY LATEST"):
+        for line in ("SCAN 0", "KEYS app:*", "RANDOMKEY", "INFO", "DBSIZE", "CONFIG GET *", "COMMAND COUNT", "LATENCY LATEST"):
             assert not isinstance(app.call(*line.split()), resp.Error), line
         assert app.call("ACL", "WHOAMI") == b"app" and admin.call("ACL", "WHOAMI") == b"default"
         assert b" user=app " in admin.call("CLIENT", "LIST") and b" user=default " not in app.call("CLIENT", "LIST")

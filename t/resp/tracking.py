@@ -65,18 +65,12 @@ def eviction_and_expiry_reach_another_worker(server, _):
         assert recipient.read() == [b"invalidate", [b"old"]]
 
 
-def sidecar_of(cluster, *options):
-    sidecar = testlib.Server("--sidecar", "--join=" + cluster.list[0].split("=")[1], "--secret=" + cluster.secret.name, "-t", "1", *options)
-    testlib.wait_for(lambda: int(sidecar.stats("sidecar")["reachable_nodes"]) == len(cluster.nodes), "the sidecar's links")
-    return sidecar
-
-
 def a_primary_checks_a_sidecars_user(_, __):
     """The sidecar has no users, so it permits any prefix."""
     with tempfile.NamedTemporaryFile("w", prefix="ringcache-users-") as users:
         users.write("* read open:\nadmin %s all\n" % passwords.hashed("pw"))
         users.flush()
-        with testlib.Cluster(1, ["--users=" + users.name]) as cluster, sidecar_of(cluster) as sidecar, resp.Resp(cluster.port) as admin, \
+        with testlib.Cluster(1, ["--users=" + users.name]) as cluster, testlib.sidecar_of(cluster) as sidecar, resp.Resp(cluster.port) as admin, \
                 tracking(sidecar.port, "BCAST", "PREFIX", "open:", "PREFIX", "secret:") as client:
             assert admin.call("AUTH", "admin", "pw") == "OK"
             for _ in range(2):
@@ -195,7 +189,7 @@ def killed(node):
 
 def no_invalidation_is_missed(cluster, chance):
     cluster.wait_recovered()
-    with sidecar_of(cluster, "--scripts") as sidecar:
+    with testlib.sidecar_of(cluster, "--scripts") as sidecar:
         fail_over(cluster, chance, [Cache(node, options) for node in [*cluster.nodes, sidecar] for options in ([], ["BCAST"])])
 
 

@@ -1,6 +1,6 @@
 /* proto/resp/tbl/bits.h: bit operations on strings. commands.h explains the columns. */
 RESP(BITCOUNT, "bitcount", BITMAP, -2, 1, 1, 1, CMD_READ, READ, GET_HIT, bitcount,
-    "key [start end [BYTE | BIT]]", "Counts the bits that are set.")
+    "key [start [end [BYTE | BIT]]]", "Counts the bits that are set.")
 RESP(BITFIELD, "bitfield", BITMAP, -2, 1, 1, 1, CMD_WRITE, READ_WRITE, SET, bitfield,
     "key [GET encoding offset | SET encoding offset value | INCRBY encoding offset increment | OVERFLOW mode ...]",
     "Reads and changes integers of any width in a string. The mode is WRAP, SAT or FAIL.")

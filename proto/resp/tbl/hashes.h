@@ -22,7 +22,7 @@ RESP(HMSET, "hmset", HASH, -4, 1, 1, 1, CMD_WRITE | RESP_FAST, WRITE, SET, hset,
 RESP(HRANDFIELD, "hrandfield", HASH, -2, 1, 1, 1, CMD_READ, READ, GET_HIT, hrandfield,
     "key [count [WITHVALUES]]", "Returns random fields. A negative count allows repeats.")
 RESP(HSCAN, "hscan", HASH, -3, 1, 1, 1, CMD_READ, READ, GET_HIT, hscan,
-    "key cursor [MATCH pattern] [COUNT count]", "Iterates over the fields and values of a hash.")
+    "key cursor [MATCH pattern] [COUNT count] [NOVALUES]", "Iterates over the fields and values of a hash.")
 RESP(HSET, "hset", HASH, -4, 1, 1, 1, CMD_WRITE | RESP_FAST, WRITE, SET, hset,
     "key field value [field value ...]", "Sets fields of a hash, and returns how many are new.")
 RESP(HSETNX, "hsetnx", HASH, 4, 1, 1, 1, CMD_WRITE | RESP_FAST, WRITE, SET, hsetnx,

@@ -9,7 +9,7 @@ RESP(EVALSHA_RO, "evalsha_ro", SCRIPTING, -3, 3, RESP_NUMKEYS, 1, CMD_READ | RES
     "sha1 numkeys [key [key ...]] [arg [arg ...]]", "Runs a cached script that may only read.")
 RESP(SCRIPT, "script", SCRIPTING, -2, 0, 0, 0, RESP_CONTAINER, NOTHING, OTHER, container,
     "", "Commands about the scripts of all nodes.")
-RESP(SCRIPT_EXISTS, "script|exists", SCRIPTING, -3, 0, 0, 0, 0, SCRIPT, OTHER, script_exists,
+RESP(SCRIPT_EXISTS, "script|exists", SCRIPTING, -3, 0, 0, 0, 0, SCRIPT, OTHER, script_find,
     "sha1 [sha1 ...]", "Reports which scripts are cached.")
 RESP(SCRIPT_FLUSH, "script|flush", SCRIPTING, -2, 0, 0, 0, 0, SCRIPT, OTHER, script_flush,
     "[ASYNC|SYNC]", "Empties the script cache.")
@@ -19,5 +19,7 @@ RESP(SCRIPT_KILL, "script|kill", SCRIPTING, -2, 0, 0, 0, CMD_ADMIN, ADMINISTER, 
     "[FORCE]", "Stops the scripts that have run for 100 ms without writing; with FORCE, also the others.")
 RESP(SCRIPT_LOAD, "script|load", SCRIPTING, 3, 0, 0, 0, RESP_PROGRAM, SCRIPT, OTHER, script_load,
     "script", "Caches a script, and returns its SHA-1.")
+RESP(SCRIPT_SHOW, "script|show", SCRIPTING, 3, 0, 0, 0, 0, SCRIPT, OTHER, script_find,
+    "sha1", "Returns the text of a cached script.")
 RESP(SHARE_SCRIPT, "share_script", SCRIPTING, 2, 0, 0, 0, RESP_INTERNAL, SCRIPT, OTHER, share_script,
     "script", "Sends a script that compiles to all nodes.")

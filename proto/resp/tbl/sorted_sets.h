@@ -50,7 +50,7 @@ RESP(ZREVRANGEBYSCORE, "zrevrangebyscore", SORTED_SET, -4, 1, 1, 1,
 RESP(ZREVRANK, "zrevrank", SORTED_SET, -3, 1, 1, 1, CMD_READ | RESP_FAST, READ, GET_HIT, zrank,
     "key member [WITHSCORE]", "Returns a member's rank, counted from the highest score.")
 RESP(ZSCAN, "zscan", SORTED_SET, -3, 1, 1, 1, CMD_READ, READ, GET_HIT, zscan,
-    "key cursor [MATCH pattern] [COUNT count]", "Iterates over members and their scores.")
+    "key cursor [MATCH pattern] [COUNT count] [NOSCORES]", "Iterates over members and their scores.")
 RESP(ZSCORE, "zscore", SORTED_SET, 3, 1, 1, 1, CMD_READ | RESP_FAST, READ, GET_HIT, zscore,
     "key member", "Returns a member's score.")
 

@@ -2,7 +2,7 @@
 RESP(GET, "get", STRING, 2, 1, 1, 1, CMD_READ | RESP_FAST, READ, GET_HIT, get,
     "key", "Returns the value of a key.")
 RESP(SET, "set", STRING, -3, 1, 1, 1, CMD_WRITE | RESP_GET_OPTION, WRITE, SET, set,
-    "key value [NX | XX] [GET] [EX seconds | PX milliseconds | EXAT unix-seconds | PXAT unix-milliseconds | KEEPTTL]",
+    "key value [NX | XX | IFEQ comparison-value] [GET] [EX seconds | PX milliseconds | EXAT unix-seconds | PXAT unix-milliseconds | KEEPTTL]",
     "Sets the value of a key.")
 RESP(APPEND, "append", STRING, 3, 1, 1, 1, CMD_WRITE | RESP_FAST, WRITE, SET, append,
     "key value", "Appends to a value, and returns its new length.")
@@ -10,6 +10,8 @@ RESP(DECR, "decr", STRING, 2, 1, 1, 1, CMD_WRITE | RESP_FAST, WRITE, COUNT, decr
     "key", "Subtracts 1 from an integer. A missing key counts as 0.")
 RESP(DECRBY, "decrby", STRING, 3, 1, 1, 1, CMD_WRITE | RESP_FAST, WRITE, COUNT, decrby,
     "key decrement", "Subtracts from an integer. A missing key counts as 0.")
+RESP(DELIFEQ, "delifeq", STRING, 3, 1, 1, 1, CMD_WRITE | RESP_FAST, READ_WRITE, DELETE, delifeq,
+    "key value", "Deletes a key if it has this value.")
 RESP(GETDEL, "getdel", STRING, 2, 1, 1, 1, CMD_WRITE | RESP_FAST, READ_WRITE, GET_HIT, getdel,
     "key", "Deletes a key, and returns its value.")
 RESP(GETEX, "getex", STRING, -2, 1, 1, 1, CMD_READ | CMD_WRITE | RESP_FAST, READ_WRITE, GET_HIT, getex,

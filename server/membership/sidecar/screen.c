@@ -8,6 +8,7 @@
 #include "server/command/authorize.h"
 #include "server/command/command.h"
 #include "server/forward/answer.h"
+#include "server/forward/keyspace.h"
 #include "server/forward/request.h"
 #include "server/forward/survey.h"
 #include "server/grant/grant.h"
@@ -77,6 +78,14 @@ screen_keys(struct link *l, const struct frame *frame)
 }
 
 static bool
+actor_may_scan(const struct link *l, enum survey_id topic, struct slice question)
+{
+	const struct user *user = link_user(l, link_actor(l));
+
+	return user == NULL || keyspace_scan_suits(topic, question, user);
+}
+
+static bool
 screen_survey(struct link *l, const struct frame *frame)
 {
 	const struct settings *s = link_worker(l)->server->settings;
@@ -89,7 +98,8 @@ screen_survey(struct link *l, const struct frame *frame)
 	case SURVEY_KEY_COUNTS:
 		return actor_has(l, 0) ? pass(l, frame) : forbid(l, frame, "dbsize");
 	case SURVEY_KEY_SCAN:
-		return actor_has(l, USER_DUMP) && load_relaxed(&s->dump_enabled)
+	case SURVEY_OWN_KEY_SCAN:
+		return actor_may_scan(l, (enum survey_id)topic, question) && load_relaxed(&s->dump_enabled)
 		    ? pass(l, frame)
 		    : forbid(l, frame, "scan");
 	case SURVEY_MONITOR:

@@ -12,6 +12,7 @@ struct search {
 	int64_t at;    /* the first bit of the next part */
 	uint64_t flip; /* all ones in a search for a 0 */
 	int64_t result;
+	bool has_end;
 };
 
 static bool
@@ -105,49 +106,40 @@ find_in_part(void *context, struct slice part)
 }
 
 static void
-reply_count(const struct resp_call *call, const struct snapshot *value, const struct target *t)
+count_bits(const struct snapshot *value, const struct target *t, struct search *s)
 {
-	struct search s = {.last = INT64_MAX, .unit = 8};
-
-	if (call->argc == 3 || call->argc > 5) {
-		resp_syntax_error(call->conn);
-		return;
-	}
-	if (call->argc > 2 &&
-	    (!resp_integer_arg(call, 2, &s.first) || !resp_integer_arg(call, 3, &s.last)))
-		return;
-	if (s.first >= 0 || s.first <= s.last) {
-		if (!parse_unit(call, 4, &s))
-			return;
-		(void)visit_range(value, t, &s, count_part);
-	}
-	resp_integer(call->conn, s.result);
+	if (s->first >= 0 || s->first <= s->last)
+		(void)visit_range(value, t, s, count_part);
 }
 
+/* Without an end, the value continues with zeros. */
 static void
-reply_position(const struct resp_call *call, const struct snapshot *value, const struct target *t)
+find_bit(const struct snapshot *value, const struct target *t, struct search *s)
 {
-	const bool seeks_zero = slice_is(call->argv[2], "0"), has_end = call->argc > 4;
-	struct search s = {
-	    .last = INT64_MAX, .unit = 8, .flip = seeks_zero ? UINT64_MAX : 0, .result = -1};
-
-	if (call->argc > 6) {
-		resp_syntax_error(call->conn);
-		return;
-	}
-	if ((call->argc > 3 && !resp_integer_arg(call, 3, &s.first)) || !parse_unit(call, 5, &s) ||
-	    (has_end && !resp_integer_arg(call, 4, &s.last)))
-		return;
-	/* Without an end, the value continues with zeros. */
-	if (visit_range(value, t, &s, find_in_part) && s.result < 0 && seeks_zero && !has_end)
-		s.result = s.last + 1;
-	resp_integer(call->conn, s.result);
+	s->result = -1;
+	if (visit_range(value, t, s, find_in_part) && s->result < 0 && s->flip != 0 && !s->has_end)
+		s->result = s->last + 1;
 }
 
-/* Redis 7.2 ignores the range of a missing key. */
+/* Parses [start [end [unit]]] from word I on. False after an error reply. */
+static bool
+parse_range(const struct resp_call *call, uint32_t i, struct search *s)
+{
+	s->last = INT64_MAX;
+	s->unit = 8;
+	s->has_end = call->argc > i + 1;
+	if (call->argc > i + 3) {
+		resp_syntax_error(call->conn);
+		return false;
+	}
+	return (call->argc <= i || resp_integer_arg(call, i, &s->first)) &&
+	    parse_unit(call, i + 2, s) && (!s->has_end || resp_integer_arg(call, i + 1, &s->last));
+}
+
+/* S has the result for a missing key. */
 static void
-search(const struct resp_call *call, int64_t if_missing,
-    void (*reply)(const struct resp_call *, const struct snapshot *, const struct target *))
+search(const struct resp_call *call, struct search *s,
+    void (*run)(const struct snapshot *, const struct target *, struct search *))
 {
 	struct snapshot value;
 	struct target t;
@@ -155,28 +147,35 @@ search(const struct resp_call *call, int64_t if_missing,
 	target_of(&t, call, 0);
 	snapshot_read(&value, &t, target_access(&t));
 	item_count_read(&t, value.found);
-	if (!value.found)
-		resp_integer(call->conn, if_missing);
-	else if (!item_reply_wrong_type(call->conn, value.view.type))
-		reply(call, &value, &t);
+	if (!item_reply_wrong_type(call->conn, value.view.type)) {
+		if (value.found)
+			run(&value, &t, s);
+		resp_integer(call->conn, s->result);
+	}
 	snapshot_release(&value, &t);
 }
 
 void
 resp_exec_bitcount(const struct resp_call *call)
 {
-	search(call, 0, reply_count);
+	struct search s = {0};
+
+	if (parse_range(call, 2, &s))
+		search(call, &s, count_bits);
 }
 
 void
 resp_exec_bitpos(const struct resp_call *call)
 {
+	struct search s = {0};
 	int64_t bit;
 
 	if (!resp_integer_arg(call, 2, &bit))
 		return;
-	if (bit == 0 || bit == 1)
-		search(call, bit == 1 ? -1 : 0, reply_position);
-	else
+	s.flip = bit == 0 ? UINT64_MAX : 0;
+	s.result = bit == 0 ? 0 : -1;
+	if (bit != 0 && bit != 1)
 		resp_error(call->conn, "ERR The bit argument must be 1 or 0.");
+	else if (parse_range(call, 3, &s))
+		search(call, &s, find_bit);
 }

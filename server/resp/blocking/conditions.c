@@ -35,6 +35,8 @@ supply_of(struct structure *s, struct slice condition)
 
 	if (condition.ptr[0] == CONDITION_GROUP)
 		return !stream_find_group(s, detail, &group) || has_entry_after(s, group.last_id);
+	if (condition.ptr[0] == CONDITION_ENTRY && slice_is(detail, "+"))
+		return has_entry_after(s, (struct stream_id){0});
 	if (condition.ptr[0] == CONDITION_ENTRY)
 		return stream_parse_id(detail, 0, &id) && has_entry_after(s, id);
 	return s->count;

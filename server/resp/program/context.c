@@ -123,6 +123,8 @@ intersect(struct program_context *x, const struct user *other)
 	const bool rules_differ = other->rules.len > 0 && !slice_equal(rules, other->rules);
 	struct buffer names = {0};
 
+	if (x->user.prefix_count == 0) /* new prefixes must not grant user_lists_own_keys */
+		x->user.groups |= USER_NO_BCAST;
 	buffer_append_counted(&names, x->user.name);
 	append_prefixes_within(&names, &x->user, other);
 	append_prefixes_within(&names, other, &x->user);

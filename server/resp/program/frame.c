@@ -258,12 +258,12 @@ find_keys(struct program_frame *f, bool *is_whole)
 	bool has_all = true;
 	size_t number;
 
-	*is_whole = stored_key_count(call) <= PLAN_WHOLE_MAX;
+	*is_whole = stored_key_count(call) <= plan_whole_max(call->cmd->op);
 	for (uint32_t i = 0; i < stored_key_count(call); i++) {
 		const struct slice name = stored_key_name(call, resp_db(f->aside), i, buffer);
 
 		if (!txn_find_key(t, name, &number)) {
-			txn_grow(t, name, f->own.call.row->flags & CMD_WRITE);
+			txn_grow(t, name, f->admit != NULL && (f->own.call.row->flags & CMD_WRITE));
 			txn_share_overdraw(
 			    &f->share, f->context->worker->server, KEY_BYTES + 3 * name.len);
 			has_all = false;

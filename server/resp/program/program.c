@@ -1,5 +1,7 @@
 /* server/resp/program/program.c: see ../program.h. */
 #include "proto/resp/number.h"
+#include "server/command/authorize.h"
+#include "server/core/logins.h"
 #include "server/core/worker.h"
 #include "server/resp/program/frame.h"
 
@@ -44,6 +46,31 @@ program_words(struct program *p, const struct slice *words, size_t n)
 {
 	for (size_t i = 0; i < n; i++)
 		program_word(p, words[i]);
+}
+
+/* ASIDE has the client's address for the audit log. */
+bool
+program_may_read(struct program *p, struct slice key)
+{
+	const struct program_frame *f = frame_of(p);
+	const struct user *user = conn_user(f->aside);
+	const char *name = p->call->row->name;
+
+	if (user != NULL &&
+	    authorize_user(user, demand_of_key(USER_READ, &key)).kind != AUTH_PERMITTED) {
+		authorize_note_refusal(f->aside, name, key);
+		program_clear_reply(p);
+		resp_error(p->conn, "NOPERM No permissions to access a key");
+		return false;
+	}
+	if (txn_key_count(f->context->txn) >= PROGRAM_KEYS_MAX) {
+		program_clear_reply(p);
+		resp_error(p->conn, "ERR '%s' can use at most %u keys", name, PROGRAM_KEYS_MAX);
+		return false;
+	}
+	if (unlikely(p->conn->worker->server->audited != NULL))
+		(void)conn_audit_key(f->aside, name, key, false);
+	return true;
 }
 
 bool

@@ -161,7 +161,7 @@ fini(struct survey *survey)
 }
 
 static bool
-exists_step(struct survey *survey)
+find_step(struct survey *survey)
 {
 	struct script_survey *s = (struct script_survey *)survey;
 	struct slice rest = s->rest, sha;
@@ -174,7 +174,12 @@ exists_step(struct survey *survey)
 		set_question(s, FETCH, sha);
 		return ask(s);
 	}
-	resp_integer(survey->conn, script != NULL);
+	if (survey->reply_to.op == OP_RESP_SCRIPT_EXISTS)
+		resp_integer(survey->conn, script != NULL);
+	else if (script != NULL)
+		resp_bulk(survey->conn, slice_of(script->text, script->len));
+	else
+		resp_error(survey->conn, "NOSCRIPT No matching script.");
 	script_release(&script);
 	s->has_asked = false;
 	s->rest = rest;
@@ -182,9 +187,9 @@ exists_step(struct survey *survey)
 }
 
 void
-resp_exec_script_exists(const struct resp_call *call)
+resp_exec_script_find(const struct resp_call *call)
 {
-	static const struct survey_ops ops = {exists_step, merge, fini};
+	static const struct survey_ops ops = {find_step, merge, fini};
 	struct script_survey *s =
 	    survey_begin(call->conn, command_reply_to(call->cmd), &ops, sizeof(*s));
 
@@ -195,7 +200,7 @@ resp_exec_script_exists(const struct resp_call *call)
 	s->rest = buffer_bytes(&s->shas);
 	if (s->shas.failed)
 		survey_fail(&s->survey, OUTCOME_NO_MEMORY);
-	else
+	else if (call->cmd->op == OP_RESP_SCRIPT_EXISTS)
 		resp_array(call->conn, call->argc - 2);
 }
 

@@ -16,8 +16,6 @@
 #include "server/resp/script/vm.h"
 #include "server/settings/settings.h"
 
-#define SCRIPT_KEYS_MAX 2000000u
-
 /* Without an explicit --script-timeout, each key that a script has locked adds this much time. */
 #define KEY_US 10u
 
@@ -71,7 +69,8 @@ script_authorize(const struct resp_call *call)
 	const bool is_function = function_is_call(call) || function_is_subcommand(call);
 
 	if (is_function ? function_is_inert(call)
-			: !resp_is_program(call) && call->cmd->op != OP_RESP_SCRIPT_EXISTS)
+			: !resp_is_program(call) && call->cmd->op != OP_RESP_SCRIPT_EXISTS &&
+		    call->cmd->op != OP_RESP_SCRIPT_SHOW)
 		return resp_authorize(call);
 	if (user != NULL && !user_has(user, USER_SCRIPT) && call->cmd->op != OP_RESP_FUNCTION_KILL)
 		note_refusal(call->conn->worker, true, "its user lacks the permission script");
@@ -151,8 +150,8 @@ has_valid_keys(const struct resp_call *call, const struct txn *t)
 	if (resp_key_count(call) > PLAN_KEYS_MAX)
 		return resp_refuse(
 		    call, "ERR a command of a script can have at most %u keys", PLAN_KEYS_MAX);
-	if (txn_key_count(t) + resp_key_count(call) > SCRIPT_KEYS_MAX)
-		return resp_refuse(call, "ERR a script can use at most %u keys", SCRIPT_KEYS_MAX);
+	if (txn_key_count(t) + resp_key_count(call) > PROGRAM_KEYS_MAX)
+		return resp_refuse(call, "ERR a script can use at most %u keys", PROGRAM_KEYS_MAX);
 	if (txn_key_count(t) > PLAN_KEYS_MAX && txn_budget_is_overdrawn(call->conn->worker->server))
 		return resp_refuse(call, "OOM the keys of this script take too much memory");
 	for (uint32_t i = 0; call->key != NULL && i < resp_key_count(call); i++)

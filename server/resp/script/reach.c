@@ -159,7 +159,7 @@ row_at(struct tokens *t, size_t i)
 	const unsigned op = is_one_of(t, i + 1, ",)") ? op_named(at(t, i)) : RESP_OP_NONE;
 
 	if (op == RESP_OP_NONE || op == OP_RESP_SELECT || op == OP_RESP_MOVE ||
-	    op == OP_RESP_COPY || (resp_row(op)->flags & RESP_CONTAINER) ||
+	    op == OP_RESP_COPY || op == OP_RESP_SORT_RO || (resp_row(op)->flags & RESP_CONTAINER) ||
 	    resp_row_is_movable(resp_row(op)))
 		return NULL;
 	return resp_row(op);

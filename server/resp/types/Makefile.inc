@@ -13,5 +13,6 @@ include server/resp/types/expiring/Makefile.inc
 include server/resp/types/object/Makefile.inc
 include server/resp/types/zset/Makefile.inc
 include server/resp/types/list/Makefile.inc
+include server/resp/types/sort/Makefile.inc
 include server/resp/types/algebra/Makefile.inc
 EXTRA_DIST += server/resp/types/README.md

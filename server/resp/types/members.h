@@ -141,4 +141,7 @@ struct members_progress {
 	uint32_t next, counted;
 };
 
+/* The error for WORD, which is no option of the scan command that has it. */
+const char *members_refuse_scan_option(struct slice word);
+
 #endif

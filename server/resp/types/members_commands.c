@@ -85,21 +85,34 @@ rank_of_hash(struct structure *s, uint64_t hash)
 	return rank < count ? rank : count;
 }
 
+const char *
+members_refuse_scan_option(struct slice word)
+{
+	if (resp_word_is(word, "novalues"))
+		return "ERR NOVALUES option can only be used in HSCAN";
+	if (resp_word_is(word, "noscores"))
+		return "ERR NOSCORES option can only be used in ZSCAN";
+	return RESP_SYNTAX_ERROR;
+}
+
 /* Returns an error, or NULL. */
 static const char *
-parse_scan_options(const struct resp_call *call, struct slice *pattern, int64_t *count)
+parse_scan_options(const struct resp_call *call, struct scan *scan, int64_t *count)
 {
-	uint32_t i;
+	for (uint32_t i = 3; i<call->argc && * count> 0; i++) {
+		const struct slice word = call->argv[i];
 
-	for (i = 3; i + 1 < call->argc && *count > 0; i += 2) {
-		if (resp_word_is(call->argv[i], "match"))
-			*pattern = call->argv[i + 1];
-		else if (!resp_word_is(call->argv[i], "count"))
-			break;
-		else if (!resp_parse_integer(call->argv[i + 1], count))
+		if ((call->cmd->op == OP_RESP_HSCAN && resp_word_is(word, "novalues")) ||
+		    (call->cmd->op == OP_RESP_ZSCAN && resp_word_is(word, "noscores")))
+			scan->write = NULL;
+		else if (i + 1 < call->argc && resp_word_is(word, "match"))
+			scan->pattern = call->argv[++i];
+		else if (i + 1 == call->argc || !resp_word_is(word, "count"))
+			return members_refuse_scan_option(word);
+		else if (!resp_parse_integer(call->argv[++i], count))
 			return RESP_NOT_AN_INTEGER;
 	}
-	return i == call->argc && *count > 0 ? NULL : RESP_SYNTAX_ERROR;
+	return *count > 0 ? NULL : RESP_SYNTAX_ERROR;
 }
 
 /* Chooses the ranks to return, and the next cursor. Redis ignores the options of a missing key.
@@ -109,7 +122,7 @@ scan_begin(struct collection *k, struct scan *scan)
 {
 	struct structure *s = &k->s;
 	int64_t count = SCAN_DEFAULT_COUNT;
-	const char *error = s->found ? parse_scan_options(k->call, &scan->pattern, &count) : NULL;
+	const char *error = s->found ? parse_scan_options(k->call, scan, &count) : NULL;
 
 	if (error != NULL) {
 		resp_error(k->conn, "%s", error);

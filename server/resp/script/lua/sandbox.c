@@ -6,6 +6,7 @@
 #include <luajit-2.1/lualib.h>
 #include <math.h>
 #include <stdlib.h>
+#include <time.h>
 
 #include "server/resp/script/lua/impl.h"
 
@@ -174,6 +175,17 @@ math_randomseed(lua_State *lua)
 	return 0;
 }
 
+/* A script stays on one worker, so other threads' CPU time does not count. */
+static int
+os_clock(lua_State *lua)
+{
+	struct timespec t = {0};
+
+	(void)clock_gettime(CLOCK_THREAD_CPUTIME_ID, &t);
+	lua_pushnumber(lua, (double)t.tv_sec + (double)t.tv_nsec / 1e9);
+	return 1;
+}
+
 static void
 run(lua_State *lua, const char *text)
 {
@@ -191,6 +203,7 @@ open_sandbox(lua_State *lua)
 	static const luaL_Reg math[] = {
 	    {"random", math_random}, {"randomseed", math_randomseed}, {0}};
 	static const luaL_Reg table[] = {{"insert", table_insert}, {0}};
+	static const luaL_Reg os[] = {{"clock", os_clock}, {0}};
 
 	for (const lua_CFunction *library = libraries; *library != NULL; library++) {
 		lua_pushcfunction(lua, *library);
@@ -199,6 +212,7 @@ open_sandbox(lua_State *lua)
 	lua_register(lua, "loadstring", load_string);
 	luaL_register(lua, "math", math);
 	luaL_register(lua, "table", table);
+	luaL_register(lua, "os", os);
 	open_patterns(lua);
 	open_strings(lua);
 	open_redis(lua);

@@ -25,10 +25,13 @@ stream_check_start(struct conn *c, const struct stream_read *read, struct slice 
 {
 	struct stream_id id;
 
-	if (slice_is(text, "$"))
-		return !read->has_group ||
-		    stream_refuse(c,
-			"ERR The $ ID is meaningless in the context of XREADGROUP: you want to read the history of this consumer by specifying a proper ID, or use the > ID to get new messages. The $ ID would just return an empty result set.");
+	if (slice_is(text, "$") || slice_is(text, "+")) {
+		if (read->has_group)
+			resp_error(c,
+			    "ERR The %c ID is meaningless in the context of XREADGROUP: you want to read the history of this consumer by specifying a proper ID, or use the > ID to get new messages. The %c ID would just return an empty result set.",
+			    text.ptr[0], text.ptr[0]);
+		return !read->has_group;
+	}
 	if (slice_is(text, ">"))
 		return read->has_group ||
 		    stream_refuse(c,
@@ -52,6 +55,11 @@ select_after(struct collection *k, struct delivery *d, struct slice start)
 {
 	struct stream_range range = STREAM_ALL;
 
+	if (slice_is(start, "+")) {
+		const struct stream_span all = stream_messages(&k->s, range);
+
+		return all.count > 0 ? (struct stream_span){all.rank + all.count - 1, 1} : all;
+	}
 	/* "$" and ">" both count as the highest ID. */
 	if (!stream_parse_id(start, 0, &range.from))
 		range.from = STREAM_ID_MAX;

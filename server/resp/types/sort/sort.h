@@ -1,0 +1,12 @@
+/* server/resp/types/sort/sort.h: what a plan has to know of SORT and SORT_RO. */
+#ifndef SERVER_RESP_TYPES_SORT_SORT_H
+#define SERVER_RESP_TYPES_SORT_SORT_H
+
+#include "server/resp/call.h"
+#include "server/txn/txn.h"
+
+/* Opens T, which has not started, as far as the patterns of CALL can reach in the database DB. After a
+ * write of T it would be too late for that. */
+void sort_declare(const struct resp_call *call, struct txn *t, unsigned db);
+
+#endif
