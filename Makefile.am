@@ -85,6 +85,7 @@ include server/txn/Makefile.inc
 include server/fanout/Makefile.inc
 include server/resp/Makefile.inc
 include server/resp/bits/Makefile.inc
+include server/resp/hll/Makefile.inc
 include server/resp/sidecar/Makefile.inc
 include server/resp/types/stream/Makefile.inc
 include server/membership/Makefile.inc

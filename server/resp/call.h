@@ -70,10 +70,15 @@ resp_key_index(const struct resp_call *call, uint32_t i)
 static inline bool
 resp_is_program(const struct resp_call *call)
 {
-	/* A read of one stream is an ordinary command. */
-	if (call->row->last == RESP_STREAMS)
+	const struct resp_row *row = call->row;
+
+	if (likely(!(row->flags & RESP_PROGRAM)))
+		return false;
+	/* With one key, these are ordinary commands. */
+	if (row->last == RESP_STREAMS || row->group == RESP_GROUP_GEO ||
+	    call->cmd->op == OP_RESP_PFCOUNT)
 		return resp_key_count(call) > 1;
-	return call->row->flags & RESP_PROGRAM;
+	return true;
 }
 
 /* A key as the store knows it. KEY points into NAME or into the client's key. */

@@ -235,9 +235,15 @@ snapshot_equals(const struct snapshot *s, const struct target *t, struct slice b
 }
 
 void
+snapshot_copy_start(const struct snapshot *s, const struct target *t, char *to, size_t len)
+{
+	(void)snapshot_visit(s, t, 0, len, copy_part, &to);
+}
+
+void
 snapshot_copy(const struct snapshot *s, const struct target *t, char *to)
 {
-	(void)snapshot_visit(s, t, 0, s->view.size, copy_part, &to);
+	snapshot_copy_start(s, t, to, s->view.size);
 }
 
 static bool

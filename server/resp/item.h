@@ -88,6 +88,9 @@ bool snapshot_equals(const struct snapshot *s, const struct target *t, struct sl
 /* Copies the whole value to TO. */
 void snapshot_copy(const struct snapshot *s, const struct target *t, char *to);
 
+/* Copies only its first LEN bytes. */
+void snapshot_copy_start(const struct snapshot *s, const struct target *t, char *to, size_t len);
+
 /* Replies with LEN bytes of the value from OFFSET on, or with WRONGTYPE, and releases S. */
 void snapshot_reply_range(struct snapshot *s, const struct target *t, size_t offset, size_t len);
 

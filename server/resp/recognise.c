@@ -43,14 +43,6 @@ is_upper_case(struct slice word)
 	return true;
 }
 
-/* Whether WORD commonly begins a file for `redis-cli --pipe` that loads an unsupported type.
- * The client then gets an error that it can show. */
-static bool
-loads_other_type(struct slice word)
-{
-	return slice_is(word, "PFADD") || slice_is(word, "GEOADD");
-}
-
 /* Both protocols have SET, APPEND, INCR and DECR. In memcached's, three numbers follow the key, or
  * one if the command IS_COUNTER. REST is the window behind the command's name. */
 static enum recognition
@@ -96,7 +88,7 @@ resp_recognise(struct slice window)
 		return recognise_arguments(window, false);
 	if (slice_is(word, "INCR") || slice_is(word, "DECR"))
 		return recognise_arguments(window, true);
-	if (is_greeting(word) || loads_other_type(word) ||
+	if (is_greeting(word) ||
 	    (is_upper_case(word) && resp_find(RESP_OP_NONE, word) != RESP_OP_NONE &&
 		!is_memcached_word(word)))
 		return RECOGNITION_YES;

@@ -20,6 +20,7 @@ FUZZ_TARGETS = \
 	t/fuzz/fuzz_tracking \
 	t/fuzz/fuzz_frame \
 	t/fuzz/fuzz_handshake \
+	t/fuzz/fuzz_hll \
 	t/fuzz/fuzz_host_port \
 	t/fuzz/fuzz_http_basic \
 	t/fuzz/fuzz_http_framing \
@@ -86,6 +87,7 @@ t_fuzz_fuzz_functions_LDADD = $(FUZZ_MAIN) $(LIBS_MEMBERSHIP)
 t_fuzz_fuzz_near_LDADD = $(FUZZ_MAIN) $(LIBS_MEMBERSHIP)
 t_fuzz_fuzz_tracking_LDADD = $(FUZZ_MAIN) $(LIBS_MEMBERSHIP)
 t_fuzz_fuzz_frame_LDADD = $(FUZZ_MAIN) $(LIBS_CLUSTER)
+t_fuzz_fuzz_hll_LDADD = $(FUZZ_MAIN) $(LIBS_MEMBERSHIP)
 t_fuzz_fuzz_handshake_LDADD = $(FUZZ_MAIN) $(LIBS_CLUSTER)
 t_fuzz_fuzz_host_port_LDADD = $(FUZZ_MAIN) $(LIBS_BASE)
 t_fuzz_fuzz_http_basic_LDADD = $(FUZZ_MAIN) $(LIBS_HTTP)

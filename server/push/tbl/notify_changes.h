@@ -72,3 +72,7 @@ CHANGE(HEXPIRE,  HASH, "hexpire",  NULL)
 CHANGE(HEXPIRED, HASH, "hexpired", NULL)
 CHANGE(HPERSIST, HASH, "hpersist", NULL)
 CHANGE(SORTSTORE, LIST, "sortstore", "del")
+
+CHANGE(PFADD,          STRING, "pfadd",          "del")
+CHANGE(GEORADIUSSTORE, ZSET,   "georadiusstore", "del")
+CHANGE(GEOSEARCHSTORE, ZSET,   "geosearchstore", "del")

@@ -12,6 +12,7 @@ server_resp_libresp_a_SOURCES += \
 include server/resp/types/expiring/Makefile.inc
 include server/resp/types/object/Makefile.inc
 include server/resp/types/zset/Makefile.inc
+include server/resp/types/geo/Makefile.inc
 include server/resp/types/list/Makefile.inc
 include server/resp/types/sort/Makefile.inc
 include server/resp/types/algebra/Makefile.inc

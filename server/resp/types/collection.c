@@ -75,7 +75,7 @@ has_room_for_arguments(const struct collection *k)
 	const size_t longest = store_item_max(k->conn->worker->store) / 4;
 	const uint64_t copies =
 	    call->cmd->op >= OP_RESP_HEXPIRE && call->cmd->op <= OP_RESP_HSETEX ? 4 : 1;
-	uint64_t bytes = 0, factor = call->cmd->op == OP_RESP_ZADD ? 3 : 2;
+	uint64_t bytes = 0, factor = k->s.type == STORE_ZSET ? 3 : 2;
 
 	for (uint32_t i = 2; i < call->argc; i++) {
 		if (call->argv[i].len > longest)

@@ -1,0 +1,149 @@
+/* server/resp/hll/pfcount.c: PFCOUNT of one key, and the union of keys for PFCOUNT and PFMERGE. */
+#include <endian.h>
+
+#include "server/command/gate.h"
+#include "server/command/routes.h"
+#include "server/core/conn.h"
+#include "server/push/notify.h"
+#include "server/resp/hll/value.h"
+#include "server/resp/program.h"
+#include "slab/keylock.h"
+
+/* ---------------------------------------------------------------- one key */
+
+/* A read may run on a replica, and a transaction may have locked its key only to read it. */
+static bool
+may_write(const struct target *t)
+{
+	struct worker *w = t->conn->worker;
+
+	return gate_is_open(w) && !store_claim_has(t->store, &t->key) &&
+	    (w->cluster == NULL || command_routes(w)->primary(w, &t->key, false) == ROUTE_LOCAL);
+}
+
+/* Stores COUNT in the value, if that still has SEQNO. The command was admitted as a read, so it asks
+ * again as a write. It has nothing more to read. */
+static void
+cache_count(const struct target *t, uint64_t seqno, int64_t count)
+{
+	const uint64_t bytes = htole64((uint64_t)count);
+	struct store_entry entry;
+
+	if (!may_write(t))
+		return;
+	store_dismiss(t->store);
+	if (!store_admit(t->store, &t->key))
+		return;
+	store_enter(t->store, &t->key, &entry);
+	if (store_entry_may_patch(&entry) && store_view_seqno(&entry.view) == seqno) {
+		notify_begin(NOTIFY_SILENT);
+		store_entry_patch(
+		    &entry, t->tail.len + HLL_COUNT_AT, (const char *)&bytes, sizeof(bytes));
+		store_entry_patched(&entry);
+		notify_end();
+	}
+	store_leave(&entry);
+	store_dismiss(t->store);
+}
+
+static void
+count_registers(const struct target *t, const struct hll *h, uint64_t seqno)
+{
+	uint8_t registers[HLL_REGISTERS] = {0};
+	int64_t count;
+
+	if (!hll_unite(registers, slice_of((const char *)h->bytes, h->size))) {
+		resp_error(t->conn, HLL_CORRUPT_ERROR);
+		return;
+	}
+	count = hll_estimate(registers);
+	cache_count(t, seqno, count);
+	resp_integer(t->conn, count);
+}
+
+static void
+count_one(const struct resp_call *call)
+{
+	const char *error;
+	struct snapshot s;
+	struct target t;
+	uint64_t cached;
+	struct hll h;
+
+	target_of(&t, call, 0);
+	snapshot_read(&s, &t, target_access(&t));
+	item_count_read(&t, s.found);
+	if (!s.found) {
+		resp_integer(t.conn, 0);
+		return;
+	}
+	error = hll_load(&h, &s, &t);
+	snapshot_release(&s, &t);
+	if (error != NULL) {
+		resp_error(t.conn, "%s", error);
+	} else if (h.bytes[HLL_STALE_AT] & HLL_STALE) {
+		count_registers(&t, &h, s.seqno);
+	} else {
+		memcpy(&cached, h.bytes + HLL_COUNT_AT, sizeof(cached));
+		resp_integer(t.conn, (int64_t)le64toh(cached));
+	}
+}
+
+/* ---------------------------------------------------------------- a union */
+
+struct uniting {
+	uint32_t asked; /* the index of the key that was read last; argc after the write */
+	bool has_dense;
+	uint8_t registers[HLL_REGISTERS];
+};
+
+/* False after an error reply. */
+static bool
+take_value(struct program *p, struct uniting *u)
+{
+	enum hll_encoding encoding;
+	struct resp_element e;
+
+	if (!resp_take(&p->result, &e) || e.type != '$')
+		return true;
+	encoding = hll_encoding_of(e.text.ptr, e.text.len);
+	u->has_dense |= encoding == HLL_DENSE;
+	if (encoding != HLL_FOREIGN && hll_unite(u->registers, e.text))
+		return true;
+	resp_error(p->conn, encoding == HLL_FOREIGN ? HLL_FOREIGN_ERROR : HLL_CORRUPT_ERROR);
+	return false;
+}
+
+static void
+unite(struct program *p, void *state)
+{
+	const struct resp_call *call = p->call;
+	struct uniting *u = state;
+
+	if (program_passes_error(p) || (u->asked < call->argc && !take_value(p, u)))
+		return;
+	if (++u->asked < call->argc)
+		PROGRAM_CALL(p, SLICE_LITERAL("GET"), call->argv[u->asked]);
+	else if (call->cmd->op == OP_RESP_PFCOUNT)
+		resp_integer(p->conn, hll_estimate(u->registers));
+	else if (u->asked == call->argc)
+		PROGRAM_CALL(p, SLICE_LITERAL("_pfraise"), call->argv[1],
+		    slice_of_string(u->has_dense ? "dense" : "any"),
+		    slice_of((const char *)u->registers, HLL_REGISTERS));
+	else
+		resp_ok(p->conn);
+}
+
+void
+resp_exec_pfmerge(const struct resp_call *call)
+{
+	static const struct program_ops ops = {.resume = unite};
+
+	program_start(call, &ops, &(struct uniting){0}, sizeof(struct uniting));
+}
+
+void
+resp_exec_pfcount(const struct resp_call *call)
+{
+	(resp_is_program(call) ? resp_exec_pfmerge : count_one)(call);
+}

@@ -1,0 +1,191 @@
+/* server/resp/types/geo/search.c: finds the members in an area, sorts them, and replies.
+ *
+ * The body's notes have a heap_item for each *hit*, whose id is the member's rank. If the hits are to
+ * be sorted, they are a heap with the worst on top, which is then sorted in place. That is safe because
+ * only a write repeats a slice.
+ *
+ * store.c asks with an internal command, which has the client's words after the source key:
+ *
+ *	_geofind key command argument ...    an array of members, each followed by its zset_value
+ */
+#include "server/resp/types/algebra/heap.h"
+#include "server/resp/types/geo/geo.h"
+
+#define SORTED      (GEO_ASCENDING | GEO_DESCENDING)
+#define HEAP_EFFORT 200u /* of one operation, in units of structure.effort */
+
+enum stage { PARSES, COLLECTS, SORTS, REPLIES };
+
+struct search {
+	struct geo_query query;
+	enum stage stage;
+	unsigned cell;      /* the next one to open */
+	uint32_t rank, end; /* what is left of the open cell */
+	size_t left;        /* hits to sort or to reply */
+};
+
+static struct heap_item *
+hits_of(const struct collection *k)
+{
+	return (struct heap_item *)(void *)k->notes->data;
+}
+
+static size_t
+hit_count(const struct collection *k)
+{
+	return k->notes->len / sizeof(struct heap_item);
+}
+
+/* ---------------------------------------------------------------- collecting and sorting */
+
+static bool
+is_later(const void *context UNUSED, size_t a, size_t b)
+{
+	return a > b;
+}
+
+static void
+keep(struct collection *k, const struct geo_query *q, uint32_t rank, double distance)
+{
+	struct heap h = {.items = *k->notes, .precedes = is_later};
+	const uint64_t order = zset_order(q->options & GEO_ASCENDING ? -distance : distance);
+
+	if (!(q->options & SORTED)) {
+		buffer_append(k->notes,
+		    slice_of((const char *)&(struct heap_item){0, rank}, sizeof(struct heap_item)));
+		return;
+	}
+	if (q->count > 0 && heap_count(&h) == (uint64_t)q->count && order < hits_of(k)->order)
+		return;
+	heap_push(&h, order, rank);
+	if (q->count > 0 && heap_count(&h) > (uint64_t)q->count)
+		(void)heap_pop(&h);
+	*k->notes = h.items;
+	structure_spend(&k->s, HEAP_EFFORT);
+}
+
+static uint32_t
+rank_of(struct collection *k, double score)
+{
+	return zset_count_before(&k->s, zset_order(score), SLICE_LITERAL(""));
+}
+
+/* This and the next function return false if they have paused. */
+static bool
+collect(struct collection *k, struct search *s)
+{
+	const struct geo_query *q = &s->query;
+	struct geo_cell cells[GEO_CELLS_MAX];
+	const unsigned cell_count = geo_area_cells(&q->area, cells);
+	double score, distance;
+
+	while (!((q->options & GEO_ANY) && hit_count(k) == (uint64_t)q->count)) {
+		if (collection_pause(k))
+			return false;
+		if (s->rank < s->end) {
+			(void)zset_at(&k->s, s->rank, &score);
+			structure_spend(&k->s, GEO_DISTANCE_EFFORT);
+			if (geo_area_has(&q->area, geo_point_of(score), &distance))
+				keep(k, q, s->rank, distance);
+			s->rank++;
+		} else if (s->cell < cell_count) {
+			s->rank = rank_of(k, cells[s->cell].min);
+			s->end = rank_of(k, cells[s->cell++].end);
+		} else {
+			break;
+		}
+	}
+	return true;
+}
+
+static bool
+sort(struct collection *k, struct search *s)
+{
+	struct heap h = {.items = *k->notes, .precedes = is_later};
+
+	h.items.len = s->left * sizeof(struct heap_item);
+	while (s->left > 0) {
+		size_t worst;
+
+		if (collection_pause(k))
+			return false;
+		worst = heap_pop(&h);
+		hits_of(k)[--s->left].id = worst;
+		structure_spend(&k->s, HEAP_EFFORT);
+	}
+	return true;
+}
+
+/* ---------------------------------------------------------------- replying */
+
+static void
+reply_hit(struct collection *k, const struct geo_query *q, uint32_t rank)
+{
+	char value[ZSET_VALUE_MAX];
+	double score, distance = 0;
+	const struct slice member = zset_at(&k->s, rank, &score);
+
+	if (q->options & (GEO_WITH_DISTANCE | GEO_STORES_DISTANCE))
+		distance = geo_distance(q->area.centre, geo_point_of(score)) / q->unit;
+	if (q->options & GEO_WITH)
+		resp_array(k->conn, 1 + (size_t)__builtin_popcount(q->options & GEO_WITH));
+	resp_bulk(k->conn, member);
+	if (q->stores)
+		resp_bulk(k->conn,
+		    zset_value(value, q->options & GEO_STORES_DISTANCE ? distance : score));
+	if (q->options & GEO_WITH_DISTANCE)
+		geo_reply_distance(k, distance);
+	if (q->options & GEO_WITH_SCORE)
+		resp_integer(k->conn, (int64_t)score);
+	if (q->options & GEO_WITH_POINT)
+		geo_reply_point(k, geo_point_of(score));
+	structure_spend(&k->s, GEO_DISTANCE_EFFORT);
+}
+
+static void
+search_body(struct collection *k, void *state)
+{
+	struct search *s = state;
+	struct geo_query *q = &s->query;
+
+	if (s->stage == PARSES && geo_query_parse(q, k))
+		s->stage = COLLECTS;
+	if (s->stage == COLLECTS && collect(k, s)) {
+		s->left = q->options & SORTED ? hit_count(k) : 0;
+		s->stage = SORTS;
+	}
+	if (s->stage == SORTS && sort(k, s)) {
+		s->left = hit_count(k);
+		s->stage = REPLIES;
+		resp_array(k->conn, q->stores ? 2 * s->left : s->left);
+	}
+	while (s->stage == REPLIES && s->left > 0 && !collection_pause(k))
+		reply_hit(k, q, (uint32_t)hits_of(k)[hit_count(k) - s->left--].id);
+}
+
+/* ---------------------------------------------------------------- commands */
+
+void
+resp_exec_geosearch(const struct resp_call *call)
+{
+	const struct search s = {.query = {.op = call->cmd->op, .name = call->argv[0], .next = 2}};
+
+	if (resp_is_program(call))
+		geo_store(call);
+	else
+		collection_read(call, STORE_ZSET, search_body, &s, sizeof(s));
+}
+
+void
+resp_exec_geofind(const struct resp_call *call)
+{
+	const unsigned op = resp_find(RESP_OP_NONE, call->argv[2]);
+	const struct search s = {
+	    .query = {.op = op, .name = call->argv[2], .next = 3, .stores = true}};
+
+	if (op == OP_RESP_GEOSEARCHSTORE || op == OP_RESP_GEORADIUSBYMEMBER ||
+	    (op == OP_RESP_GEORADIUS && resp_row_accepts(resp_row(op), call->argc - 1)))
+		collection_read(call, STORE_ZSET, search_body, &s, sizeof(s));
+	else
+		resp_syntax_error(call->conn);
+}
