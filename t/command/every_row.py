@@ -35,13 +35,14 @@ REQUESTS = {
     **dict.fromkeys(["evalsha", "evalsha_ro"], hashlib.sha1(b"return").hexdigest() + " 1 <key>"),
     **dict.fromkeys(["fcall", "fcall_ro"], "f 1 <key>"),
     **dict.fromkeys(["zlexcount", "zrangebylex", "zrevrangebylex"], "<key> - +"),
+    **dict.fromkeys(["georadius", "georadius_ro"], "<key> 1 1 1 m"), "geosearchstore": "<key> <key> FROMMEMBER a BYRADIUS 1 m",
     "lmove": "<key> <key> LEFT LEFT",
     "blmove": "<key> <key> LEFT LEFT 0.001", "brpoplpush": "<key> <key> 0.001", "blmpop": "0.001 1 <key> LEFT", "bzmpop": "0.001 1 <key> MIN",
     **dict.fromkeys(["sdiffstore", "sinterstore", "sunionstore"], "<key> <key>"),
     "xread": "STREAMS <key> 0", "xreadgroup": "GROUP g c STREAMS <key> 0", "bitop": "NOT <key> <key>",
 }
 # These executors also count the lookup of their source key as a get.
-READ_A_SOURCE = ("algebra", "bitop", "lmove", "smove")
+READ_A_SOURCE = ("algebra", "bitop", "lmove", "pfmerge", "smove")
 
 Row = collections.namedtuple("Row", "symbol surface name arguments grammar executor flags needs latency")
 
@@ -241,7 +242,7 @@ def walk(client, entry, primary):
             # A blocking pop can take several attempts, so its client's node counts it.
             is_blocking_pop = "RESP_BLOCKING" in row.flags and not row.name.startswith("xread")
             expected[entry if is_blocking_pop else primary][class_of(row)] += 1
-            expected[primary]["resp:get_miss"] += row.executor in READ_A_SOURCE
+            expected[primary]["resp:get_miss"] += row.executor in READ_A_SOURCE or row.name == "geosearchstore"
             if forwarded or (row.needs == "FLUSH" and row.name != "swapdb" and entry[0].is_node):
                 protocol = "text" if client is Rest else client.name
                 expected[entry]["%s:forwarded_%s" % (protocol, "change" if "CMD_WRITE" in row.flags else "read")] += 1

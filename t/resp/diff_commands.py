@@ -8,6 +8,7 @@ import struct
 import time
 
 from diff_functions import Functions
+from diff_hll_geo import HllAndGeo
 from diff_sort import Sorting
 from diff_structures import Structures
 
@@ -55,7 +56,7 @@ def encoded(word):
     return word if isinstance(word, bytes) else str(word).encode()
 
 
-class Round(Functions, Sorting, Structures):
+class Round(Functions, HllAndGeo, Sorting, Structures):
     """The commands between two FLUSHALLs. They share a few keys, so that most of them meet an item."""
 
     payload = staticmethod(payload)
@@ -74,6 +75,7 @@ class Round(Functions, Sorting, Structures):
         self.has_large_values = self.maybe()
         self.sizes = [size for size in SIZES if self.has_large_values or size < 1000]
         self.choose_types(families)
+        self.choose_region()
 
     def commands(self, count):
         """Pairs of a connection's number and a command. Adjacent commands of a connection are pipelined."""

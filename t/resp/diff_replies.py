@@ -4,6 +4,7 @@ A reply is a pair of its type byte and its content: bytes, None, or a tuple of r
 """
 
 from diff_functions import same_function
+from diff_hll_geo import HLL_GEO_RULES
 from diff_structures import DECLARING
 
 # Every intended difference from the reference, and how the test treats it. doc/redis-differences.md gives the reasons,
@@ -137,6 +138,7 @@ RULES = {
     b"HTTL": same_times(1), b"HEXPIRETIME": same_times(1), b"HPTTL": same_times(1000), b"HPEXPIRETIME": same_times(1000),
     b"FUNCTION": same_function,
     b"HGETALL": same_pairs, b"HSCAN": same_scan(same_pairs), b"ZSCAN": same_scan(same_pairs), b"SSCAN": same_scan(same_members),
+    **HLL_GEO_RULES,
     b"HRANDFIELD": same_shape, b"SRANDMEMBER": same_shape, b"ZRANDMEMBER": same_shape,
     b"XINFO": same_timeless, b"XPENDING": same_timeless, b"EVAL": same_script, b"BITCOUNT": same_bit_search, b"BITPOS": same_bit_search,
 }

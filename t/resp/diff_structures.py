@@ -5,8 +5,9 @@ trimmed exactly. Scores are binary fractions, so that the order of a sum does no
 """
 
 from diff_field_expiry import field_expiry_command
+from diff_hll_geo import OWN_KEYS
 
-TYPES = ("hashes", "sets", "lists", "zsets", "streams", "bits")
+TYPES = ("hashes", "sets", "lists", "zsets", "streams", "bits", *OWN_KEYS)
 
 # The first declares its key, and the second does not. diff_replies.py compares their replies like those of the command inside.
 DECLARING = b"return redis.pcall(ARGV[1], KEYS[1], unpack(ARGV, 2))"
@@ -32,7 +33,7 @@ class Structures:
         wanted = [name for name in TYPES if name in families]
         self.types = self.chance.sample(wanted, min(len(wanted), self.one([1, 1, 2])))
         shuffled = self.chance.sample(self.keys, len(self.keys))
-        self.homes = {name: shuffled[3 * n:3 * n + 3] for n, name in enumerate(self.types)}
+        self.homes = {name: OWN_KEYS.get(name, shuffled[3 * n:3 * n + 3]) for n, name in enumerate(self.types)}
         self.members = self.chance.sample(MEMBERS, 7) if self.maybe(0.8) else list(range(-2, 9))
         if self.maybe(0.4):
             self.members += [b"L" * size + end for size in self.chance.sample(MEMBER_SIZES, 2) for end in (b"a", b"b")]
@@ -55,7 +56,7 @@ class Structures:
         """Commands that read all that the round has left."""
         reads = {"hashes": ["HGETALL"], "sets": ["SMEMBERS"], "lists": ["LRANGE", 0, -1], "zsets": ["ZRANGE", 0, -1, "WITHSCORES"],
                  "streams": ["XRANGE", "-", "+"], "bits": ["GET"]}
-        return [(reads[name][0], key, *reads[name][1:]) for name in self.types for key in self.keys]
+        return [(reads[name][0], key, *reads[name][1:]) for name in self.types if name in reads for key in self.keys] + self.own_contents()
 
     # ------------------------------------------------------------ arguments
 

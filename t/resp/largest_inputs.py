@@ -59,6 +59,11 @@ zrangestore NEW ZSET 0 -1, zpopmax ZSET MANY, zpopmin ZSET MANY, zrem ZSET *memb
 zremrangebyscore ZSET -inf +inf, zmpop 10000 /9999:members ZSET min count MANY, bzmpop 1 10000 /9999:members ZSET min count MANY,
 bzpopmax /9999:members ZSET 1, bzpopmin /9999:members ZSET 1,
 
+pfadd NEW *members, pfcount /250000:members, pfmerge NEW /9999:members,
+geoadd NEW *places, geodist ZSET VALUE VALUE, geohash ZSET *members, geopos ZSET *members, georadius ZSET 0 0 inf km storedist NEW,
+georadius_ro ZSET 0 0 inf km withcoord withdist desc, georadiusbymember ZSET m1 inf km store NEW, georadiusbymember_ro ZSET m1 inf km count 1000,
+geosearch ZSET bybox inf inf km *origins, geosearchstore NEW ZSET frommember m1 bybox inf inf km asc,
+
 xadd NEW * /40000:pairs, xinfo consumers STREAM g, xinfo groups STREAM, xinfo stream STREAM full count 0, xlen STREAM, xpending STREAM g - + MANY,
 xrange STREAM - +, xrevrange STREAM + -, xread streams STREAM 0, xreadgroup group g c streams STREAM 0, xautoclaim STREAM g d 0 0 count MANY,
 xclaim STREAM g c 0 *ids, xgroup create STREAM KEY 0, xgroup createconsumer STREAM g KEY, xgroup setid STREAM g $, xsetid STREAM 99999999-0,
@@ -87,6 +92,8 @@ PLURALS = {
     "pairs": lambda n: [b"m%d" % n, n],
     "newpairs": lambda n: [b"n%d" % n, n],
     "scores": lambda n: [n * 7919 % 1000003, b"m%d" % n],
+    "places": lambda n: [n * 7919 % 36000 / 100 - 180, n % 17000 / 100 - 85, b"m%d" % n],
+    "origins": lambda n: [b"frommember", b"m%d" % (n % 1000)],
     "bitsets": lambda n: [b"set", b"u8", n * 7919 % 8000000, 255],
     "bitgets": lambda n: [b"get", b"u8", n * 7919 % 8000000],
 }

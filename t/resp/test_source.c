@@ -233,7 +233,8 @@ static const char *const redis_requests[] = {"blpop @ 0.001", "brpop @ 0.001", "
     "evalsha_ro " RETURN_SHA " 1 @", "fcall f 1 @", "fcall_ro f 1 @", "lmove @ @ LEFT LEFT",
     "blmove @ @ LEFT LEFT 0.001", "brpoplpush @ @ 0.001", "lmpop 1 @ LEFT", "zmpop 1 @ MIN",
     "blmpop 0.001 1 @ LEFT", "bzmpop 0.001 1 @ MIN", "xread STREAMS @ 0",
-    "xreadgroup GROUP g c STREAMS @ 0", "bitop NOT @ @"};
+    "xreadgroup GROUP g c STREAMS @ 0", "bitop NOT @ @",
+    "geosearchstore @ @ FROMMEMBER a BYRADIUS 1 m"};
 
 static void
 add_redis(struct answer *a, const struct resp_row *row, const char *key)

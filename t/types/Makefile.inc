@@ -4,6 +4,8 @@ CRITERION_UNIT += t/types/test_list
 SCRIPT_TESTS += t/types/blocking.py
 SCRIPT_TESTS += t/types/full_queues.py
 
+SCRIPT_TESTS += t/types/geo.py t/types/hll.py
+
 CRITERION_UNIT += t/types/test_members
 SCRIPT_TESTS += t/types/field_expiry.py
 EXTRA_DIST += t/resp/diff_field_expiry.py
