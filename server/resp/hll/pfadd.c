@@ -27,9 +27,7 @@ struct update {
 static void
 patch(struct update *u, struct store_entry *entry, struct hll_span span, const unsigned char *bytes)
 {
-	notify_begin(u->has_changed ? NOTIFY_CONTINUED : NOTIFY_PFADD);
 	store_entry_patch(entry, u->target.tail.len + span.at, (const char *)bytes, span.len);
-	store_entry_patched(entry);
 	u->has_changed = true;
 }
 
@@ -48,13 +46,13 @@ add_in_place(struct update *u, struct store_entry *entry)
 		const struct hll_span span = hll_dense_span(u->marks[i].index);
 
 		store_view_read(u->target.store, &view, span.at, (char *)bytes, span.len);
-		if (!hll_dense_raise(bytes, u->marks[i]))
-			continue;
-		if (!(head[HLL_STALE_AT] & HLL_STALE)) {
-			head[HLL_STALE_AT] |= HLL_STALE;
-			patch(u, entry, (struct hll_span){HLL_STALE_AT, 1}, &head[HLL_STALE_AT]);
-		}
-		patch(u, entry, span, bytes);
+		if (hll_dense_raise(bytes, u->marks[i]))
+			patch(u, entry, span, bytes);
+	}
+	if (u->has_changed) {
+		head[HLL_STALE_AT] |= HLL_STALE;
+		patch(u, entry, (struct hll_span){HLL_STALE_AT, 1}, &head[HLL_STALE_AT]);
+		store_entry_patched(entry);
 	}
 	return true;
 }
@@ -115,7 +113,6 @@ add_to_copy(struct update *u, const struct snapshot *old)
 		return STORE_OK;
 	h.bytes[HLL_STALE_AT] |= HLL_STALE;
 	head = item_head_like(t, old, h.size);
-	notify_begin(NOTIFY_PFADD);
 	if ((result = item_make(t, &head, (const char *)h.bytes, &pending)) == STORE_OK)
 		result = item_replace(t, old, &pending);
 	u->has_changed = result == STORE_OK;
@@ -156,6 +153,7 @@ run(struct update *u)
 
 	target_of(&u->target, u->call, 0);
 	note_lookup(c, &u->target.key);
+	notify_begin(NOTIFY_PFADD);
 	for (unsigned i = 0; i < TRIES_MAX && result == STORE_EXISTS; i++)
 		result = try_once(u);
 	notify_end();
