@@ -4,6 +4,7 @@
 #include "server/command/gate.h"
 #include "server/command/routes.h"
 #include "server/core/conn.h"
+#include "server/exec/pause.h"
 #include "server/push/notify.h"
 #include "server/resp/hll/value.h"
 #include "server/resp/program.h"
@@ -17,7 +18,7 @@ may_write(const struct target *t)
 {
 	struct worker *w = t->conn->worker;
 
-	return gate_is_open(w) && !store_claim_has(t->store, &t->key) &&
+	return gate_is_open(w) && !pause_is_likely(w) && !store_claim_has(t->store, &t->key) &&
 	    (w->cluster == NULL || command_routes(w)->primary(w, &t->key, false) == ROUTE_LOCAL);
 }
 
