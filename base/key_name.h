@@ -35,6 +35,9 @@
 /* No text protocol can send the line feed, and UTF-8 has neither of the other two bytes. */
 #define KEY_MAGIC "\xf5\n\xc1"
 
+/* Begins the names of the server's own items, which Redis clients do not see among the keys. */
+#define KEY_HIDDEN KEY_MAGIC "\xb0hidden:"
+
 enum {
 	KEY_AT_FORM = sizeof(KEY_MAGIC) - 1,
 	KEY_AT_HEAD,
@@ -62,6 +65,12 @@ key_has_magic(struct slice key)
 {
 	return unlikely(key.len >= KEY_AT_FORM && key.ptr[0] == KEY_MAGIC[0]) &&
 	    key.ptr[1] == KEY_MAGIC[1] && key.ptr[2] == KEY_MAGIC[2];
+}
+
+static inline bool
+key_name_is_hidden(struct slice name)
+{
+	return key_has_magic(name) && slice_has_prefix(name, KEY_HIDDEN);
 }
 
 /* Returns the KEY_FORM_ of NAME without the database, or 0 if NAME is not encoded. */

@@ -48,7 +48,7 @@ def start_peer(bench: benchlib.Bench, name: str, stack: contextlib.ExitStack) ->
 def start_ringcache(bench: benchlib.Bench, place: clusters.Place, memory: int, stack: contextlib.ExitStack) -> list[Setup]:
     """The same cluster, reached through its primary and through its replica."""
     directory = stack.enter_context(tempfile.TemporaryDirectory())
-    cluster = clusters.Ringcache(place, directory, bench.build, ["--profile=redis", "--placement=single", "--scripts", "-M", "-t", "4", "-m", str(memory)])
+    cluster = clusters.Ringcache(place, directory, bench.build, ["--profile=redis", "-t", "4", "-m", str(memory)])
     stack.callback(cluster.stop)
     for node in cluster.nodes:
         cluster.start(node)

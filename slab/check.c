@@ -129,6 +129,8 @@ census_add(struct census *census, struct item *it)
 		census->copies++;
 		census->copy_bytes += item_asks(it);
 	}
+	if (key_name_is_hidden(slice_of(it->data, it->nkey)))
+		return;
 	db->keys += item_tally(it) != TALLY_NONE;
 	db->expiring += item_tally(it) == TALLY_EXPIRING;
 }

@@ -31,7 +31,7 @@ keyspace_count(const struct store *st, const struct item *it, enum tally before,
 {
 	struct store_keyspace *mine;
 
-	if (likely(before == after))
+	if (likely(before == after) || key_name_is_hidden(slice_of(it->data, it->nkey)))
 		return;
 	mine = &thread_counters(st)->keyspace[key_name_db(slice_of(it->data, it->nkey))];
 	bump_relaxed(&mine->keys, (uint64_t)((after != TALLY_NONE) - (before != TALLY_NONE)));

@@ -36,6 +36,9 @@ struct slice outcome_text(const struct outcome *outcome, char text[OUTCOME_TEXT_
 /* Whether a write that ends with KIND may not have been executed, through no fault of its client. */
 bool outcome_loses_write(enum outcome_kind kind);
 
+/* Whether KIND results from a failure or a change of the cluster, and so is likely to pass. */
+bool outcome_is_outage(enum outcome_kind kind);
+
 /* Appends the reply for OUTCOME to C's output. If a lost write has no reply, C's next `wait` fails. */
 void outcome_reply(struct conn *c, struct reply_to to, struct outcome outcome);
 

@@ -148,7 +148,7 @@ visit(void *context, const struct store_key *key, const struct store_view *view,
 	char *p;
 
 	walk->work += KEYSPACE_ITEM_WORK;
-	if (parts.db != walk->asked.db ||
+	if (parts.db != walk->asked.db || key_name_is_hidden(name) ||
 	    (walk->asked.skipped >> store_type_family(view->type) & 1) ||
 	    memcmp(parts.head.ptr, walk->pattern.ptr, common) != 0 || !is_own(walk, name, view) ||
 	    is_over(walk->worker, view))

@@ -200,7 +200,8 @@ observe(void *push, const struct store_mutation *m)
 	struct key_parts parts;
 	struct subject s;
 
-	if (m->key == NULL || m->event == STORE_EVENT_MARK)
+	if (m->key == NULL || m->event == STORE_EVENT_MARK ||
+	    key_name_is_hidden(slice_of(m->key->data, m->key->len)))
 		return;
 	parts = key_name_parse(slice_of(m->key->data, m->key->len));
 	s = (struct subject){push, parts.db, parts.head, parts.tail_len, m};

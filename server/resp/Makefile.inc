@@ -29,6 +29,7 @@ server_resp_libresp_a_SOURCES = \
 	server/resp/portions.c \
 	server/resp/pubsub.c server/resp/pubsub.h server/resp/pubsub_info.c \
 	server/resp/ranges.c \
+	server/resp/receipt.c server/resp/receipt.h \
 	server/resp/recognise.c \
 	server/resp/reply.c server/resp/reply.h \
 	server/resp/resp.c server/resp/resp.h \

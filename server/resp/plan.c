@@ -33,12 +33,6 @@ command_count(const struct resp_plan *p)
 	return p->commands.len / sizeof(struct planned);
 }
 
-static struct planned *
-command_at(const struct resp_plan *p, size_t i)
-{
-	return (struct planned *)(void *)p->commands.data + i;
-}
-
 bool
 plan_parse(struct resp_plan *p, const struct planned *command, struct stored_call *parsed)
 {
@@ -152,7 +146,7 @@ plan_has_pieces(const struct resp_plan *p)
 struct slice
 plan_next_piece(struct resp_plan *p)
 {
-	const struct planned *command = command_at(p, p->joined);
+	const struct planned *command = plan_command_at(p, p->joined);
 	struct slice piece;
 
 	if (command->is_whole)
@@ -225,7 +219,8 @@ answer_guest(struct resp_plan *p)
 static bool
 lacks_room_for_pops(const struct resp_plan *p)
 {
-	return p->pops && (command_count(p) > 1 || command_at(p, 0)->pops == POPS_MANY) &&
+	return p->pops &&
+	    (plan_client_commands(p) > 1 || plan_command_at(p, 0)->pops == POPS_MANY) &&
 	    txn_budget_is_overdrawn(p->worker->server);
 }
 
@@ -290,30 +285,39 @@ run_program(struct resp_plan *p, const struct planned *command)
 	return true;
 }
 
+/* False if P cannot run. */
+static bool
+begin_rounds(struct resp_plan *p)
+{
+	gathering_end(&p->gathering);
+	buffer_fini(&p->replies);
+	p->planned = p->joined = p->piece.len = p->elements = 0;
+	p->programs.monitored.len = 0;
+	p->programs.effort = progress_count;
+	p->programs.access = p->first_access;
+	frame_end(&p->frame);
+	txn_share_clear(&p->share);
+	if (unlikely(p->is_move))
+		txn_secure_next(p->txn, true);
+	if (p->programs.is_convoy)
+		txn_note_convoy(p->txn);
+	return !lacks_room(p) && (likely(p->receipt.stage == RECEIPT_NONE) || receipt_begin(p));
+}
+
 static bool
 on_plan(void *context, unsigned round)
 {
 	struct resp_plan *p = context;
 	const struct gathering *g = &p->gathering;
+	const bool has_receipt =
+	    unlikely(p->receipt.stage != RECEIPT_NONE) && !txn_is_guest(p->txn);
 
-	if (round == 0) {
-		gathering_end(&p->gathering);
-		buffer_fini(&p->replies);
-		p->planned = p->joined = p->piece.len = p->elements = 0;
-		p->programs.monitored.len = 0;
-		p->programs.effort = progress_count;
-		p->programs.access = p->first_access;
-		frame_end(&p->frame);
-		txn_share_clear(&p->share);
-		if (unlikely(p->is_move))
-			txn_secure_next(p->txn, true);
-		if (p->programs.is_convoy)
-			txn_note_convoy(p->txn);
-	}
-	if (p->bytes.failed || p->commands.failed || (round == 0 && lacks_room(p))) {
+	if (p->bytes.failed || p->commands.failed || (round == 0 && !begin_rounds(p))) {
 		txn_lacks_memory(p->txn);
 		return true;
 	}
+	if (has_receipt && !receipt_read(p))
+		return false;
 	if (!join(p)) {
 		txn_yield(p->txn);
 		return false;
@@ -323,11 +327,13 @@ on_plan(void *context, unsigned round)
 		txn_share_overdraw(&p->share, p->worker->server, p->replies.len - p->share.bytes);
 	if (txn_is_guest(p->txn))
 		program_context_add_step(&p->programs);
-	while (g->stage == STAGE_NONE && p->planned < command_count(p))
-		if (!command_at(p, p->planned)->is_program || txn_is_guest(p->txn))
-			add_steps(p, command_at(p, p->planned++));
-		else if (!run_program(p, command_at(p, p->planned)))
+	while (g->stage == STAGE_NONE && p->planned < command_count(p) - has_receipt)
+		if (!plan_command_at(p, p->planned)->is_program || txn_is_guest(p->txn))
+			add_steps(p, plan_command_at(p, p->planned++));
+		else if (!run_program(p, plan_command_at(p, p->planned)))
 			return false;
+	if (has_receipt && !receipt_write(p))
+		return false;
 	if (is_hosted(p))
 		return p->joined == command_count(p) && answer_guest(p);
 	return p->planned == command_count(p) && !gathering_needs_round(g);
@@ -339,6 +345,7 @@ static void
 plan_free(struct resp_plan *p)
 {
 	gathering_end(&p->gathering);
+	receipt_release(p);
 	program_context_fini(&p->programs);
 	txn_share_clear(&p->share);
 	if (p->parts == NULL)
@@ -400,9 +407,9 @@ describe(void *context, char name[TXN_NAME_MAX])
 		    client);
 	if (sha != NULL)
 		(void)snprintf(name, TXN_NAME_MAX, "the script %s of the client %s", sha, client);
-	else if (command_count(p) == 1)
+	else if (plan_client_commands(p) == 1)
 		(void)snprintf(name, TXN_NAME_MAX, "the command %s of the client %s",
-		    resp_row(command_at(p, 0)->op)->name, client);
+		    resp_row(plan_command_at(p, 0)->op)->name, client);
 	else
 		(void)snprintf(name, TXN_NAME_MAX, "a transaction of the client %s", client);
 }
@@ -523,6 +530,7 @@ note_later_write(struct resp_plan *p, unsigned op)
 void
 resp_plan_add(struct resp_plan *p, const struct resp_call *call, uint8_t dialect)
 {
+	const bool is_receipt = call->cmd->op == OP_RESP_RECEIPT_PUT;
 	char name[STORE_KEY_MAX];
 
 	add_command(p, call, dialect);
@@ -535,11 +543,13 @@ resp_plan_add(struct resp_plan *p, const struct resp_call *call, uint8_t dialect
 	}
 	p->is_move = command_count(p) == 1 && moves_between_groups(call, dialect & RESP_DIALECT_DB);
 	txn_note_untearable(p->txn, p->is_move || (command_count(p) == 1 && writes_one_key(call)));
-	if ((resp_is_program(call) || p->is_move) && p->programs.worker == NULL)
+	if ((resp_is_program(call) || p->is_move || is_receipt) && p->programs.worker == NULL)
 		p->commands.failed |= !program_context_init(&p->programs, p->client, p->txn);
 	if (call->cmd->op == OP_RESP_SORT || call->cmd->op == OP_RESP_SORT_RO)
 		sort_declare(call, p->txn, dialect & RESP_DIALECT_DB);
-	if (call->row->group == RESP_GROUP_SCRIPTING)
+	if (unlikely(is_receipt))
+		p->receipt.stage = RECEIPT_UNREAD;
+	else if (call->row->group == RESP_GROUP_SCRIPTING)
 		script_declare(call, p->txn, dialect & RESP_DIALECT_DB);
 	else if ((call->row->flags & CMD_WRITE) && !p->has_plain_write && call->key != NULL)
 		note_first_write(p, call, dialect & RESP_DIALECT_DB);
@@ -562,6 +572,8 @@ bool
 resp_plan_run(struct resp_plan *p)
 {
 	if (!p->started && txn_may_start(p->client)) {
+		if (unlikely(p->worker->holds_writes))
+			receipt_add(p);
 		p->started = true;
 		if (command_count(p) > 1)
 			txn_note_several(p->txn);
@@ -580,7 +592,7 @@ track_reads(struct resp_plan *p)
 	struct stored_call s;
 
 	for (size_t i = 0; p->programs.tokens.reader != 0 && i < command_count(p); i++) {
-		const struct planned *command = command_at(p, i);
+		const struct planned *command = plan_command_at(p, i);
 
 		p->client->dialect = command->dialect;
 		if (p->bytes.failed ||

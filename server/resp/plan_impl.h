@@ -45,6 +45,7 @@ struct resp_plan {
 	size_t keys;
 	size_t planned, joined; /* commands that have steps; that have a reply */
 	struct gathering gathering;
+	struct receipt receipt;
 
 	struct program_context programs;
 	struct program_frame *frame; /* of the command PLANNED */
@@ -62,6 +63,19 @@ struct resp_plan {
 	size_t joining;        /* where the reply that is being joined begins in REPLIES */
 	size_t passed;         /* bytes of REPLIES that a host has passed on */
 };
+
+static inline struct planned *
+plan_command_at(const struct resp_plan *p, size_t i)
+{
+	return (struct planned *)(void *)p->commands.data + i;
+}
+
+/* The commands of P without that of its receipt. */
+static inline size_t
+plan_client_commands(const struct resp_plan *p)
+{
+	return p->commands.len / sizeof(struct planned) - (p->receipt.stage != RECEIPT_NONE);
+}
 
 /* A guest has one part, its host, which also gets the programs that have no keys. */
 static inline unsigned

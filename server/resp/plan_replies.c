@@ -5,6 +5,7 @@
 #include "server/core/worker.h"
 #include "server/resp/item.h"
 #include "server/resp/plan_impl.h"
+#include "server/settings/settings.h"
 
 bool
 resp_plan_has_failed(const struct resp_plan *p)
@@ -23,7 +24,10 @@ reply_interrupted(struct conn *c, const struct outcome *why)
 	const struct slice reason = outcome_text(why, text);
 	const char *end = memmem(reason.ptr, reason.len, claim, sizeof(claim) - 1);
 
-	resp_error(c, "ERR interrupted, and any of the writes may have been applied: %.*s",
+	resp_error(c, "%s interrupted, and any of the writes may have been applied: %.*s",
+	    c->worker->server->settings->retryable_errors && outcome_is_outage(why->kind)
+		? "LOADING"
+		: "ERR",
 	    (int)(end != NULL ? (size_t)(end - reason.ptr) : reason.len), reason.ptr);
 }
 

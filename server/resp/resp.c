@@ -29,6 +29,7 @@
 #include "server/resp/tracking.h"
 #include "server/resp/types/expiring/reaper.h"
 #include "server/resp/types/object/object.h"
+#include "server/settings/settings.h"
 #include "server/txn/wake/wake.h"
 
 /* Progress is kept only for a command that is too long to leave its connection's own buffer. */
@@ -174,7 +175,7 @@ release_commands(struct conn *c)
 
 /* Clients act on an error's first word, so it is Redis' word if Redis has one. */
 static const char *
-code_of(enum outcome_kind kind)
+code_of(enum outcome_kind kind, bool is_retryable)
 {
 	switch (kind) {
 	case OUTCOME_NOT_PERMITTED:
@@ -190,12 +191,12 @@ code_of(enum outcome_kind kind)
 	case OUTCOME_DISK_FAILED:
 		return "-MISCONF ";
 	default:
-		return "-ERR ";
+		return is_retryable && outcome_is_outage(kind) ? "-LOADING " : "-ERR ";
 	}
 }
 
 static char *
-write_outcome(char *p, const struct reply_to *to UNUSED, const struct outcome *outcome)
+write_coded(char *p, const struct outcome *outcome, bool is_retryable)
 {
 	char text[OUTCOME_TEXT_MAX];
 
@@ -203,9 +204,21 @@ write_outcome(char *p, const struct reply_to *to UNUSED, const struct outcome *o
 		return resp_write_raw(p, RESP_OK);
 	if (outcome->kind == OUTCOME_REPLICAS)
 		return resp_write_integer(p, outcome->replicas);
-	p = resp_write_raw(p, slice_of_string(code_of(outcome->kind)));
+	p = resp_write_raw(p, slice_of_string(code_of(outcome->kind, is_retryable)));
 	p = resp_write_text(p, outcome_text(outcome, text));
 	return resp_write_raw(p, SLICE_LITERAL("\r\n"));
+}
+
+static char *
+write_outcome(char *p, const struct reply_to *to UNUSED, const struct outcome *outcome)
+{
+	return write_coded(p, outcome, false);
+}
+
+static char *
+write_retryable_outcome(char *p, const struct reply_to *to UNUSED, const struct outcome *outcome)
+{
+	return write_coded(p, outcome, true);
 }
 
 /* ---------------------------------------------------------------- the log of -vv */
@@ -325,6 +338,8 @@ static const struct protocol_ops resp_protocol = {
 bool
 resp_init(struct server *server)
 {
+	static struct protocol_ops retryable_protocol;
+
 	if ((server->resp = calloc(1, sizeof(*server->resp))) == NULL)
 		return false;
 	server->resp->tallies = resp_tallies_new(server);
@@ -339,7 +354,10 @@ resp_init(struct server *server)
 		return false;
 	}
 	server->handlers[CONN_REPORT].input = resp_report_step;
-	server->protocols[PROTOCOL_RESP] = &resp_protocol;
+	retryable_protocol = resp_protocol;
+	retryable_protocol.write_outcome = write_retryable_outcome;
+	server->protocols[PROTOCOL_RESP] =
+	    server->settings->retryable_errors ? &retryable_protocol : &resp_protocol;
 	server->objects = &resp_object_ops;
 	server->handlers[CONN_COMMANDS].release = release_commands;
 	return true;

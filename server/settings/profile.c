@@ -33,7 +33,10 @@
 	DEFAULT(script_memory, script_memory_for(s))                                               \
 	DEFAULT(sample_slow_log, false)                                                            \
 	DEFAULT(share_config, true)                                                                \
-	DEFAULT(placement, PLACEMENT_SINGLE)                                                       \
+	DEFAULT(retryable_errors, true)                                                            \
+	DEFAULT(placement,                                                                         \
+	    s->given[SETTING_ring] || s->given[SETTING_ring_points] ? PLACEMENT_SHARDED            \
+								    : PLACEMENT_SINGLE)            \
 	DEFAULT(durable, s->data_dir != NULL && settings_allow_durable(s))
 
 /* Redis has no such limit. All scripts together may take four times as much. */

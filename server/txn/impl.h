@@ -189,12 +189,13 @@ struct txn {
 	unsigned round;
 	unsigned pending; /* parts that are ASKED */
 	bool waits_in_order, has_confirmed, last_round, advancing;
-	bool locks_one_first;         /* the other parts have not been asked for their keys */
-	bool gives_way;               /* see USE_GIVES_WAY */
-	bool changed;                 /* a write may have been applied */
-	bool is_writing;              /* or is about to be; it counts in worker.unfinished */
-	bool lapsed;                  /* the primaries may have given up on it */
-	uint64_t deadline;            /* for another start, as link_now */
+	bool locks_one_first;            /* the other parts have not been asked for their keys */
+	bool gives_way;                  /* see USE_GIVES_WAY */
+	bool changed;                    /* a write may have been applied */
+	bool is_repeatable, is_repeated; /* see txn_allow_repetition */
+	bool is_writing;                 /* or is about to be; it counts in worker.unfinished */
+	bool lapsed;                     /* the primaries may have given up on it */
+	uint64_t deadline;               /* for another start, as link_now */
 	uint64_t begun;               /* when it asked for its first lock, on the system's clock */
 	uint64_t kept;                /* when the primaries last heard of it, likewise */
 	uint64_t asked_at, waited_us; /* see txn_waited_us; as monotonic_us, 0 = it does not wait */

@@ -100,6 +100,25 @@ txn_run_once(struct txn *t)
 }
 
 bool
+txn_may_repeat(const struct txn *t)
+{
+	return !t->runs_once && !t->tries_once && !t->stays && t->watch == NULL;
+}
+
+void
+txn_allow_repetition(struct txn *t)
+{
+	ASSERT(t->phase == PHASE_NEW && txn_may_repeat(t));
+	t->is_repeatable = true;
+}
+
+bool
+txn_is_repeated(const struct txn *t)
+{
+	return t->is_repeated;
+}
+
+bool
 txn_has_lost_node(const struct txn *t)
 {
 	return t->has_lost_node;

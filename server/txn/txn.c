@@ -67,7 +67,7 @@ finish(struct txn *t, enum txn_result result)
 	set_writing(t, false);
 	key_wait_end(&t->turn);
 	t->phase = PHASE_OVER;
-	t->result = result;
+	t->result = result == TXN_REFUSED && t->is_repeated ? TXN_INTERRUPTED : result;
 	if (t->watch != NULL && t->loose) {
 		t->watch->broken |= result != TXN_DONE;
 		return;
@@ -298,6 +298,23 @@ has_lapsed(struct txn *t)
 	return t->lapsed;
 }
 
+/* A host runs a guest to its end, even if their link breaks. */
+static bool
+has_run_whole_or_not(const struct txn *t, const struct part *p)
+{
+	return t->part_count == 1 && t->last_round &&
+	    (is_unconfirmed(p->verdict) || (p->verdict == VERDICT_LOST && t->is_guest));
+}
+
+static void
+repeat(struct txn *t, const struct part *p)
+{
+	t->is_repeated = true;
+	t->changed = false;
+	t->why.peer = txn_node_name(t->worker, p->node_id);
+	retry_or_fail(t, verdict_outcome(p->verdict), true);
+}
+
 static void
 after_round(struct txn *t)
 {
@@ -305,7 +322,9 @@ after_round(struct txn *t)
 
 	for (const struct part *p = t->parts; p < t->parts + t->part_count; p++)
 		t->changed |= p->may_change && verdicts[p->verdict].ran;
-	if (worst->verdict != VERDICT_OK)
+	if (unlikely(t->is_repeatable) && has_run_whole_or_not(t, worst))
+		repeat(t, worst);
+	else if (worst->verdict != VERDICT_OK)
 		fail_for(t, worst);
 	else if (t->last_round)
 		finish(t, TXN_DONE);
@@ -547,7 +566,8 @@ txn_start(struct txn *t)
 bool
 txn_is_idle(const struct txn *t)
 {
-	return t->phase == PHASE_NEW || t->phase == PHASE_PAUSED || t->phase == PHASE_LOCK;
+	return !t->is_repeated &&
+	    (t->phase == PHASE_NEW || t->phase == PHASE_PAUSED || t->phase == PHASE_LOCK);
 }
 
 void

@@ -93,6 +93,13 @@ void txn_try_once(struct txn *t);
 /* T has a script, which may be what makes its node fail. So it does not start again on another node. */
 void txn_run_once(struct txn *t);
 
+/* T, which has a single part, recognizes that it has been executed. So it starts again even after it
+ * has lost that answer, or was not confirmed in time. If it then fails, it counts as interrupted.
+ * txn_may_repeat is false if T has a script or a watch. */
+bool txn_may_repeat(const struct txn *t);
+void txn_allow_repetition(struct txn *t);
+bool txn_is_repeated(const struct txn *t);
+
 /* A failure can leave a part of a transaction that writes keys without a common hash tag. These are
  * counted, and refused unless txn_may_tear. One that IS_UNTEARABLE is exempt: it writes only one of
  * its keys, or uses txn_secure_next. */

@@ -9,3 +9,9 @@ RESP(WATCH, "watch", TRANSACTIONS, -2, 1, -1, 1, CMD_READ | RESP_FAST | RESP_UNQ
     "key [key ...]", "Makes the next EXEC do nothing if one of the keys changes before it.")
 RESP(UNWATCH, "unwatch", TRANSACTIONS, 1, 0, 0, 0, RESP_FAST, NOTHING, OTHER, unwatch,
     "", "Ends all watches.")
+
+/* See server/resp/receipt.h. */
+RESP(RECEIPT_GET, "receipt_get", TRANSACTIONS, 4, 1, 1, 1, CMD_READ | RESP_INTERNAL, READ, OTHER, receipt_get,
+    "key serial repeated", "Returns the replies of a transaction that has been executed.")
+RESP(RECEIPT_PUT, "receipt_put", TRANSACTIONS, -4, 1, 1, 1, CMD_WRITE | RESP_INTERNAL, WRITE, OTHER, receipt_put,
+    "key serial repeated [replies]", "Stores the replies of a transaction.")

@@ -48,6 +48,7 @@ COUNTER(scripts_stopped,   "scripts",     "Lua scripts stopped by a limit or by 
 COUNTER(scripts_refused,   "commands",    "script commands refused because scripts are disabled, or the user lacks the permission")
 CLUSTER_COUNTER(txn_expired,    "transactions", "transactions whose locks on this node ended because their coordinator was silent or disconnected")
 CLUSTER_COUNTER(txn_ungrouped,  "transactions", "transactions that wrote keys without a common hash tag, so that a failure could have left a part")
+CLUSTER_COUNTER(txn_replays,    "transactions", "transactions that were sent again after a failure, and answered without a second execution")
 CLUSTER_COUNTER(forwarded_out,  "requests", "commands and get keys forwarded to other nodes")
 CLUSTER_COUNTER(forwarded_in,   "requests", "commands and get keys received from other nodes")
 CLUSTER_COUNTER(shared_reads,   "requests", "commands and get keys answered by the forwarded request of another client")

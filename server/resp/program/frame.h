@@ -11,6 +11,7 @@
 #include "proto/resp/write.h"
 #include "server/command/await.h"
 #include "server/resp/program.h"
+#include "server/resp/receipt.h"
 #include "server/resp/several.h"
 #include "server/resp/tracking.h"
 #include "server/txn/budget.h"
@@ -46,6 +47,7 @@ struct program_worker {
 	unsigned idle_count;
 	struct script *recent; /* a reference to the script that was last looked up, or NULL */
 	size_t recent_changes; /* scripts.changes before that */
+	struct receipt_slots receipts;
 };
 
 enum frame_stage {

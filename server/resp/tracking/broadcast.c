@@ -165,7 +165,8 @@ broadcast_note(struct tracking_worker *tw, const struct store_mutation *m)
 	struct tracked_prefix *p;
 	bool matches = false;
 
-	if (!is_news(tw->server->store, m))
+	if (!is_news(tw->server->store, m) ||
+	    key_name_is_hidden(slice_of(m->key->data, m->key->len)))
 		return;
 	lock_take(&tw->lock);
 	LIST_FOREACH(p, &tw->prefixes, entry)

@@ -467,6 +467,8 @@ SETTING(notify_keyspace_events, STRING, OWN, ACTS, 0, "notify-keyspace-events", 
     "letters", NULL, NULL,
     "publish keyspace notifications to Redis clients, with the letters of Redis: for example, Ex for expired keys or KEA for all events. "
     "CONFIG SET changes it on all nodes (default: none)")
+SETTING(retryable_errors, BOOL, OWN, ACTS, 0, "retryable-errors", false, 0, 0, "", NULL, NULL,
+    "begin the errors that a failover causes with LOADING instead of ERR, so that Redis clients treat them like a lost connection")
 SETTING(subscriber_buffer, SIZE, OWN, LIVE, 0, "subscriber-buffer", 32 << 20, 64 << 10, 256 * MIB,
     "megabytes", "subscriber_buffer", NULL,
     "disconnect a Redis subscriber that has more unread messages than this")

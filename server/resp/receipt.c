@@ -1,0 +1,259 @@
+/* server/resp/receipt.c: see receipt.h.
+ *
+ *	RECEIPT_PUT name serial is_repeated [replies]    as a plan's last command, it lacks the replies
+ *	RECEIPT_GET name serial is_repeated              the replies, null to go on, or an error
+ */
+#include "server/resp/receipt.h"
+
+#include <endian.h>
+#include <inttypes.h>
+#include <stdio.h>
+
+#include "base/monotonic.h"
+#include "server/core/worker.h"
+#include "server/link/cluster.h"
+#include "server/resp/impl.h"
+#include "server/resp/item.h"
+#include "server/resp/plan_impl.h"
+#include "server/settings/settings.h"
+
+/* A receipt expires after LIFE_MS, and a transaction is repeated only in the first half of that. */
+#define LIFE_MS 60000u
+
+#define SERIAL_SIZE sizeof(uint64_t)
+#define REPLIES_MAX ((size_t)1 << 20)
+
+enum { NAME = 1, SERIAL, IS_REPEATED, REPLIES };
+
+/* ---------------------------------------------------------------- at the client's node */
+
+bool
+receipt_is_due(const struct conn *c)
+{
+	const struct worker *w = c->worker;
+	const struct cluster_worker *cw = w->cluster;
+
+	return w->holds_writes && cw != NULL && !c->inner && topology_is_single(cw->topology) &&
+	    topology_is_durable(cw->topology) &&
+	    load_relaxed(&w->server->settings->eviction) == STORE_EVICT_NONE &&
+	    !cluster_owns(cw->cluster, cw->topology, RING_SINGLE_POINT);
+}
+
+static bool
+take_slot(struct receipt_slots *slots, unsigned *slot)
+{
+	for (unsigned i = 0; i < RECEIPT_SLOTS / 64; i++) {
+		if (slots->used[i] == UINT64_MAX)
+			continue;
+		*slot = 64 * i + (unsigned)__builtin_ctzll(~slots->used[i]);
+		slots->used[i] |= UINT64_C(1) << *slot % 64;
+		return true;
+	}
+	return false;
+}
+
+static void
+add_command(struct resp_plan *p, unsigned slot, uint64_t serial)
+{
+	const uint64_t bytes = htole64(serial);
+	char name[64], command[256];
+	const int len = snprintf(name, sizeof(name), KEY_HIDDEN "receipt:%.16s:%" PRIu32 ":%u",
+	    p->worker->server->resp->run_id, p->worker->id, slot);
+	const struct slice words[] = {SLICE_LITERAL("RECEIPT_PUT"), slice_of(name, (size_t)len),
+	    slice_of((const char *)&bytes, SERIAL_SIZE), SLICE_LITERAL("0")};
+	const size_t size = words_size(words, REPLIES);
+	const uint8_t dialect = p->client->dialect;
+	struct stored_call s;
+
+	ASSERT((size_t)len < sizeof(name) && size <= sizeof(command));
+	write_words(command, words, REPLIES);
+	p->client->dialect = 0;
+	if (stored_call_init(&s, p->client, slice_of(command, size))) {
+		resp_plan_add(p, &s.call, RESP_DIALECT_QUIET);
+		resp_call_fini(&s.call);
+	}
+	p->client->dialect = dialect;
+}
+
+void
+receipt_add(struct resp_plan *p)
+{
+	struct worker *w = p->worker;
+	unsigned slot;
+
+	if (!p->writes || p->is_staged || !receipt_is_due(p->client) || !txn_may_repeat(p->txn) ||
+	    !program_worker_init(w) || !take_slot(&w->programs->receipts, &slot))
+		return;
+	p->receipt.slot = slot + 1;
+	p->receipt.begun = monotonic_ms();
+	add_command(p, slot, ++w->programs->receipts.serial);
+	if (p->receipt.stage != RECEIPT_NONE)
+		txn_allow_repetition(p->txn);
+}
+
+void
+receipt_release(struct resp_plan *p)
+{
+	const unsigned slot = p->receipt.slot - 1;
+
+	if (p->receipt.slot != 0)
+		p->worker->programs->receipts.used[slot / 64] &= ~(UINT64_C(1) << slot % 64);
+}
+
+bool
+receipt_begin(struct resp_plan *p)
+{
+	p->receipt.stage = RECEIPT_UNREAD;
+	if (!txn_is_repeated(p->txn))
+		return true;
+	ASSERT(slice_has_prefix(slice_of(p->bytes.data + p->bytes.len - 7, 4), "$1\r\n"));
+	p->bytes.data[p->bytes.len - 3] = '1'; /* IS_REPEATED is the last word of the plan */
+	return monotonic_ms() - p->receipt.begun < LIFE_MS / 2;
+}
+
+/* ---------------------------------------------------------------- the plan at the primary */
+
+static void
+add_step(struct resp_plan *p, unsigned op, struct slice replies)
+{
+	struct planned *command = plan_command_at(p, plan_client_commands(p));
+	const unsigned n = op == OP_RESP_RECEIPT_PUT ? REPLIES + 1 : REPLIES;
+	struct slice words[REPLIES + 1] = {
+	    slice_of_string(resp_row(op)->name), [REPLIES] = replies};
+	struct stored_call parsed;
+	char *to;
+
+	if (!plan_parse(p, command, &parsed))
+		return;
+	for (unsigned i = NAME; i < REPLIES; i++)
+		words[i] = parsed.call.argv[i];
+	command->is_whole = true;
+	to = step_add_command(p->txn, part_of(p, command, 0),
+	    RESP_DIALECT_QUIET | RESP_DIALECT_REMOVES, words_size(words, n), op);
+	if (to != NULL)
+		write_words(to, words, n);
+	resp_call_fini(&parsed.call);
+}
+
+bool
+receipt_read(struct resp_plan *p)
+{
+	struct resp_element found;
+	struct slice reply;
+
+	if (p->receipt.stage > RECEIPT_ASKED)
+		return true;
+	if (p->receipt.stage++ == RECEIPT_UNREAD) {
+		add_step(p, OP_RESP_RECEIPT_GET, SLICE_LITERAL(""));
+		return false;
+	}
+	reply = txn_next_reply(p->txn, part_of(p, plan_command_at(p, plan_client_commands(p)), 0));
+	if (!resp_take(&reply, &found) || found.type == '-') {
+		txn_lacks_memory(p->txn);
+		return false;
+	}
+	if (found.type == '_')
+		return true;
+	counter_add(p->worker, txn_replays, 1);
+	buffer_append(&p->replies, found.text);
+	p->planned = p->joined = plan_client_commands(p);
+	return true;
+}
+
+/* An idle consumer would otherwise cause a write with each attempt. */
+static bool
+has_popped_nothing(const struct resp_plan *p)
+{
+	struct slice replies = buffer_bytes(&p->replies), reply;
+	struct resp_element head;
+
+	return plan_client_commands(p) == 1 && p->pops && plan_command_at(p, 0)->is_program &&
+	    slice_take_counted(&replies, &reply) && resp_take(&reply, &head) && head.type == '_';
+}
+
+/* A receipt that was found is written again, so that the answer waits until it is confirmed. */
+bool
+receipt_write(struct resp_plan *p)
+{
+	if (p->receipt.stage == RECEIPT_WRITTEN)
+		return true;
+	if (p->joined < plan_client_commands(p))
+		return false;
+	p->receipt.stage = RECEIPT_WRITTEN;
+	p->planned++;
+	if (has_popped_nothing(p)) {
+		buffer_append_counted(&p->replies, RESP_OK);
+		p->joined++;
+	} else {
+		add_step(p, OP_RESP_RECEIPT_PUT,
+		    p->replies.len <= REPLIES_MAX && !p->replies.failed ? buffer_bytes(&p->replies)
+									: SLICE_LITERAL(""));
+	}
+	return true;
+}
+
+/* ---------------------------------------------------------------- the steps */
+
+static bool
+take_serial(void *serial, struct slice part)
+{
+	char **to = serial;
+
+	*to = mempcpy(*to, part.ptr, part.len);
+	return true;
+}
+
+/* On a node without room, a missing receipt may be one that could not be stored. */
+void
+resp_exec_receipt_get(const struct resp_call *call)
+{
+	struct slice word = call->argv[SERIAL];
+	uint64_t serial = 0, stored = 0;
+	char *to = (char *)&stored;
+	struct snapshot s;
+	struct target t;
+
+	target_of(&t, call, 0);
+	snapshot_read(&s, &t, 0);
+	if (slice_take_u64(&word, &serial) && s.view.size >= SERIAL_SIZE)
+		(void)snapshot_visit(&s, &t, 0, SERIAL_SIZE, take_serial, &to);
+	stored = le64toh(stored);
+	if (stored == serial && s.view.size > SERIAL_SIZE) {
+		snapshot_reply_range(&s, &t, SERIAL_SIZE, s.view.size - SERIAL_SIZE);
+		return;
+	}
+	snapshot_release(&s, &t);
+	if (stored < serial &&
+	    (slice_is(call->argv[IS_REPEATED], "0") ||
+		room_for_key(call->conn->worker, call->key, false) != POOL_ROOM_LOW))
+		resp_null(call->conn);
+	else
+		resp_error(call->conn, "ERR the transaction may have been executed");
+}
+
+static bool
+store_receipt(const struct resp_call *call, struct slice replies)
+{
+	const struct slice serial = call->argv[SERIAL];
+	struct store_head head = {.size = serial.len + replies.len};
+	struct store_pending pending;
+	uint64_t version;
+	struct target t;
+
+	target_of(&t, call, 0);
+	store_head_expire(&head, call->conn->worker->now_ms + LIFE_MS);
+	return store_alloc_value(t.store, &pending, &t.key, &head, t.tail) == STORE_OK &&
+	    store_pending_write(t.store, &pending, serial.ptr, serial.len) == STORE_OK &&
+	    store_pending_write(t.store, &pending, replies.ptr, replies.len) == STORE_OK &&
+	    store_put(t.store, &t.key, &pending,
+		&(struct store_put){.mode = STORE_SET, .any_type = true}, &version) == STORE_OK;
+}
+
+/* The serial alone prevents a second execution. */
+void
+resp_exec_receipt_put(const struct resp_call *call)
+{
+	if (call->argc <= REPLIES || !store_receipt(call, call->argv[REPLIES]))
+		(void)store_receipt(call, SLICE_LITERAL(""));
+	resp_ok(call->conn);
+}
