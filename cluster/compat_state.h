@@ -26,6 +26,9 @@ enum compat_phase {
 #define COMPAT_STATE_FIRST 3u
 #define COMPAT_STATE_MAX   (UINT32_C(1) << 24)
 
+/* Added to the state once all members were found to run release 0.4.0. Release 0.3.0 just passes it on. */
+#define COMPAT_ALL_0_4 (UINT32_C(1) << 20)
+
 static inline enum compat_phase
 compat_phase(uint32_t state)
 {

@@ -44,7 +44,7 @@
  *	6   WARM frames
  *	7   Redis data, prefix marks and their frames. Both ends learn it: see cluster/compat_state.h
  *	8   what release 0.4.0 adds: edits of strings, expiry of hash fields, functions, and
- *	    operators' commands for all nodes. Only the asker learns it
+ *	    operators' commands for all nodes. Both ends learn it
  */
 #define FRAME_VERSION          2u
 #define FRAME_VERSION_0_2      3u /* that of release 0.2.0 */

@@ -15,6 +15,7 @@
 #define MAGIC "ringpeer"
 
 static const char knows_sidecars[] = {'s', 'i', 'd', 'e'};
+static const char knows_0_4[sizeof(knows_sidecars)] = {'0', '.', '4', '+'};
 #define KNOWS_AT (HANDSHAKE_NONCE - sizeof(knows_sidecars))
 
 struct wire_hello {
@@ -147,8 +148,8 @@ send_greet(struct handshake *h, const unsigned char *nonce)
 	    .highest = htole32(highest(h))};
 
 	memcpy(greet.nonce, nonce, HANDSHAKE_NONCE);
-	if (!h->asks)
-		memcpy(greet.nonce + KNOWS_AT, knows_sidecars, sizeof(knows_sidecars));
+	memcpy(
+	    greet.nonce + KNOWS_AT, h->asks ? knows_0_4 : knows_sidecars, sizeof(knows_sidecars));
 	memcpy(output_reserve(h, sizeof(greet)), &greet, sizeof(greet));
 	transcript_add(h, &greet, sizeof(greet));
 }
@@ -259,6 +260,8 @@ take_greet(struct handshake *h, const unsigned char *bytes)
 		fail(h, REFUSAL_TOO_OLD, true);
 		return;
 	}
+	h->asker_knows_0_4 =
+	    h->asks || memcmp(greet.nonce + KNOWS_AT, knows_0_4, sizeof(knows_0_4)) == 0;
 	h->version = common_version(h, le32toh(greet.highest));
 	h->step = STEP_PROVE;
 	if (h->asks && !send_prove(h))

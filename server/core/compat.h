@@ -42,7 +42,16 @@ compat_permits(struct worker *w, enum compat_use use, char *why)
 static inline bool
 compat_permits_0_4(struct worker *w, char *why)
 {
-	return w->server->cluster_hooks == NULL || w->server->cluster_hooks->permits_0_4(w, why);
+	return w->server->cluster_hooks == NULL ||
+	    w->server->cluster_hooks->permits_0_4(w, true, why);
+}
+
+/* The same for a command that only sends frames of that release, to the members that are up. */
+static inline bool
+compat_permits_frames_0_4(struct worker *w, char *why)
+{
+	return w->server->cluster_hooks == NULL ||
+	    w->server->cluster_hooks->permits_0_4(w, false, why);
 }
 
 #endif

@@ -147,7 +147,7 @@ struct cluster_hooks {
 
 	/* See compat_permits in compat.h. */
 	bool (*permits)(struct worker *w, bool writes, char *why);
-	bool (*permits_0_4)(struct worker *w, char *why);
+	bool (*permits_0_4)(struct worker *w, bool writes, char *why);
 
 	/* Groups of statistics (server/stats/stats.h), up to one whose name is NULL. */
 	const struct stats_group *stats_groups;

@@ -16,12 +16,14 @@
 #include "cluster/agreement/serve.h"
 #include "cluster/changes.h"
 #include "cluster/flush_plan.h"
+#include "cluster/frame.h"
 #include "cluster/history.h"
 #include "cluster/topology.h"
 #include "items/scan.h"
 #include "server/core/worker.h"
 #include "server/keeper/keeper.h"
 #include "server/tls/tls.h"
+#include "slab/structure.h"
 
 struct announcer;
 struct discovery;
@@ -47,6 +49,15 @@ struct waiter;
 
 /* In server->compat: this node may have data that release 0.2.0 cannot hold, and keeps it out. */
 #define COMPAT_HOLDS (UINT32_C(1) << 31)
+
+/* The version of frames that a peer needs, to hold what this node may have. Any thread. */
+static inline uint32_t
+cluster_oldest_version(const struct server *server)
+{
+	if (structure_due_is_possible(server->store))
+		return FRAME_VERSION_0_4;
+	return load_relaxed(&server->compat) & COMPAT_HOLDS ? FRAME_VERSION_REDIS : FRAME_VERSION;
+}
 
 /* The walk of server/membership/upgrade/downgrade.h. Worker 0 writes it. */
 struct cluster_downgrade {

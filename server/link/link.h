@@ -111,8 +111,8 @@ enum handshake_role link_role(const struct link *l); /* of the other end */
 /* Whether the other node had an older topology than this one when it last sent a frame. */
 bool link_is_behind(const struct link *l);
 
-/* The version of frames that the other end accepts: up to FRAME_VERSION_ACCEPTED on an outgoing link, and up to
- * FRAME_VERSION_REDIS on an incoming one. What a later version has added is not sent. 0 before the first connection; while the link is down, that of the last one. */
+/* The version of frames that the other end accepts. What a later version has added is not sent.
+ * 0 before the first connection; while the link is down, that of the last one. */
 uint32_t link_version(const struct link *l);
 
 /* The number of the link's connection, from 1 on; 0 while it is down. Where the number has changed, frames that were

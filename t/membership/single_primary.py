@@ -95,7 +95,7 @@ def refusal(node):
 
 
 def other_placement_is_refused():
-    for ours, theirs in ("single", "sharded"), ("sharded", "single"):
+    for ours, theirs in [("single", "sharded"), ("sharded", "single")][:sized(1, 2)]:
         with restartable.Nodes(3, ["--placement=" + ours, DATA_DIR, "--durable"]) as cluster:
             a, _, c = cluster.nodes
             voting.stop(c)

@@ -13,11 +13,15 @@ sys.path[:0] = [os.path.join(os.path.dirname(os.path.abspath(__file__)), name) f
 
 import release
 import paths
+import restartable
 import table
 import testlib
+import voting
+from forms import sized
 from resp import Error, Resp
 
 SIZES = {"packed": table.PACKED, "tree": table.SLICES}
+HASHES = restartable.KEYS[:20]
 FIELD = ("FIELDS", 1, table.members(1)[0])
 
 
@@ -88,10 +92,54 @@ def mixed_cluster(old, _):
         assert client.pipeline([("HTTL", "h", *FIELD), ("HGETDEL", "h", *FIELD)]) == [[-1], [b"1"]]
 
 
+def refusal(node):
+    with Resp(node.port) as client:
+        replies = [client.pipeline([("HSET", key, "field", 1), ("HEXPIRE", key, 1000, "FIELDS", 1, "field")])[1] for key in HASHES]
+    return next((reply for reply in replies if isinstance(reply, Error) and "0.4.0" in reply), None)
+
+
+def restart_without_last(cluster):
+    a, b, c = cluster.nodes
+    voting.stop(c)
+    for node in a, b:
+        voting.stop(node)
+        voting.start(node)
+    voting.wait_writable([a, b])
+
+
+def member_that_is_down(_, __):
+    """Only the first TTL needs every member."""
+    with restartable.Nodes(3, [restartable.STATE_DIR, restartable.MEMORY_FILE, "--recover-wait=0"]) as cluster:
+        a, _, c = cluster.nodes
+        with Resp(a.port) as client:
+            assert client.call("SET", "marks", "the cluster") == "OK"
+        restart_without_last(cluster)
+        assert "node n2 has not been reached" in refusal(a)
+        voting.start(c)
+        cluster.settle()
+        assert refusal(a) is None
+        restart_without_last(cluster)
+        assert refusal(a) is None
+
+
+def unprepared_rollback(old, _):
+    with restartable.Nodes(3, [restartable.STATE_DIR]) as cluster:
+        a, b, c = cluster.nodes
+        assert refusal(a) is None
+        voting.stop(c)
+        c.program = old.server
+        voting.start(c)
+        for node in a, b:
+            node.wait_output("runs release 0.3.0, and the cluster may hold hash fields with a TTL")
+        assert restartable.drained(a) == {c.name}
+        with Resp(a.port) as client:
+            assert client.pipeline([("HPERSIST", key, "FIELDS", 1, "field") for key in HASHES]) == [[1]] * len(HASHES)
+
+
 def main():
     directory = release.programs("0.3.0")
     old = paths.Build(directory + "/ringcached", directory + "/ringctl/ringctl", is_0_3_0=True)
-    testlib.tell([journal, memory_file, backup, mixed_cluster], testlib.arguments_of(__doc__), lambda _: contextlib.nullcontext(old))
+    testlib.tell([journal, memory_file, backup, mixed_cluster, unprepared_rollback, *sized([], [member_that_is_down])], testlib.arguments_of(__doc__), lambda _: contextlib.nullcontext(old))
 
 
 if __name__ == "__main__":

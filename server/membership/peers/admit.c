@@ -52,6 +52,17 @@ admit_socket(const struct membership_thread *t, int fd)
 
 /* ---------------------------------------------------------------- the decision */
 
+/* The version of frames that the other end accepts. */
+static uint32_t
+accepted_version(const struct handshake *h, const struct hello *theirs)
+{
+	if (h->asks)
+		return theirs->worker > h->version ? theirs->worker : h->version;
+	if (!compat_is_signed(theirs->incarnation))
+		return h->version;
+	return h->asker_knows_0_4 ? FRAME_VERSION_0_4 : FRAME_VERSION_REDIS;
+}
+
 /* Admits also a node that this node's topology does not list: it may have been taken out and not know. It gets the
  * topology over the link then, and goes on serving its clients by asking the nodes of that list. */
 enum refusal
@@ -72,8 +83,7 @@ session_judge(void *context, const struct hello *theirs)
 	if (theirs->node_id == cl->node_id)
 		return REFUSAL_SELF;
 	/* See compat.h. Older releases have a text for this refusal, and none for a new one. */
-	if (!compat_is_signed(theirs->incarnation) &&
-	    (load_relaxed(&cl->server->compat) & COMPAT_HOLDS))
+	if (accepted_version(&s->handshake, theirs) < cluster_oldest_version(cl->server))
 		return REFUSAL_PROTOCOL;
 	if (theirs->epoch == topology_epoch(cl->topology) &&
 	    theirs->digest != topology_digest(cl->topology))
@@ -149,15 +159,6 @@ is_for_keeper(const struct session *s)
 	    (s->dial != NULL ? s->dial->worker : s->handshake.theirs.worker) == KEEPER_WORKER;
 }
 
-/* The version of frames that the other end accepts. */
-static uint32_t
-accepted_version(const struct handshake *h)
-{
-	if (h->asks)
-		return h->theirs.worker > h->version ? h->theirs.worker : h->version;
-	return compat_is_signed(h->theirs.incarnation) ? FRAME_VERSION_REDIS : h->version;
-}
-
 static bool
 hand_over(struct membership_thread *t, struct session *s)
 {
@@ -179,7 +180,7 @@ hand_over(struct membership_thread *t, struct session *s)
 	    .worker = h->theirs.worker,
 	    .key_out = h->key_out,
 	    .key_in = h->key_in,
-	    .version = accepted_version(h),
+	    .version = accepted_version(h, &h->theirs),
 	    .ssl = s->ssl,
 	};
 	/* The worker may close the socket before worker_hand_over_link returns: this thread's events on it end first. */

@@ -136,22 +136,30 @@ compat_ask(struct worker *w, bool writes, char *why)
 }
 
 bool
-compat_ask_0_4(struct worker *w, char *why)
+compat_ask_0_4(struct worker *w, bool writes, char *why)
 {
 	const struct topology *top = w->cluster->topology;
+	struct cluster *cl = w->cluster->cluster;
+	const uint32_t state = compat_state(cl);
+	/* Release 0.3.0 cannot read these topologies. The nodes decide for a sidecar. */
+	const bool needs_all = writes && !(state & COMPAT_ALL_0_4) && !topology_is_single(top) &&
+	    !topology_is_durable(top) && !w->server->settings->sidecar;
 
 	for (unsigned node = 0; node < topology_count(top); node++) {
 		const struct link *l = link_to(w, node);
 		const struct slice name = topology_node_name(top, node);
 
-		if (l == NULL || link_version(l) == 0 || link_version(l) >= FRAME_VERSION_0_4)
+		if (l == NULL || link_version(l) >= FRAME_VERSION_0_4 ||
+		    (link_version(l) == 0 && !needs_all))
 			continue;
-		(void)snprintf(why, COMPAT_WHY_MAX,
-		    "node %.*s runs a release before 0.4.0, which cannot do this: upgrade or remove "
-		    "the node",
-		    (int)name.len, name.ptr);
+		(void)snprintf(why, COMPAT_WHY_MAX, "node %.*s %s", (int)name.len, name.ptr,
+		    link_version(l) != 0
+			? "runs a release before 0.4.0, which cannot do this: upgrade or remove the node"
+			: "has not been reached, and may run a release before 0.4.0: start or remove the node");
 		return false;
 	}
+	if (needs_all && compat_phase(state) == COMPAT_MARKED)
+		compat_raise(cl, state | COMPAT_ALL_0_4);
 	return true;
 }
 
@@ -253,7 +261,8 @@ compat_tick(struct membership_thread *t)
 {
 	const uint32_t state = compat_state(t->cluster);
 
-	if (state != COMPAT_STATE_FIRST && state != t->compat.logged)
+	if (state != COMPAT_STATE_FIRST &&
+	    (state & ~COMPAT_ALL_0_4) != (t->compat.logged & ~COMPAT_ALL_0_4))
 		log_state(state);
 	t->compat.logged = state;
 }

@@ -8,6 +8,9 @@
  * No vote is needed, because each node protects its own data. An old node that slips in at a peer
  * which has not heard of the mark yet cannot resync with the marked node, so it gets no keys.
  *
+ * The data of release 0.4.0 is refused while a member is known to be older. The first such write also
+ * needs a link to every member, and then sets COMPAT_ALL_0_4, so that later ones do not.
+ *
  * server->compat is the state, and COMPAT_HOLDS while this node may have such data.
  */
 #ifndef SERVER_MEMBERSHIP_UPGRADE_COMPAT_H
@@ -42,7 +45,7 @@ void compat_load(struct cluster *cl, uint32_t word, bool is_exact);
 
 /* Workers: the hook behind compat_permits. */
 bool compat_ask(struct worker *w, bool writes, char *why);
-bool compat_ask_0_4(struct worker *w, char *why);
+bool compat_ask_0_4(struct worker *w, bool writes, char *why);
 
 /* Workers: sends a changed state to all peers, at the end of a turn; sends it on a new link. */
 void compat_tell(struct worker *w);

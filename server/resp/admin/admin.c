@@ -30,7 +30,7 @@ admin_suits_members(const struct resp_call *call)
 {
 	char why[COMPAT_WHY_MAX];
 
-	if (compat_permits_0_4(call->conn->worker, why))
+	if (compat_permits_frames_0_4(call->conn->worker, why))
 		return true;
 	resp_error(call->conn, "ERR %s", why);
 	return false;

@@ -142,7 +142,7 @@ function_is_inert(const struct resp_call *call)
 		return false;
 	if (!vm_is_available || !load_relaxed(&w->server->settings->scripts))
 		return true;
-	return !compat_permits_0_4(w, why) && functions_version(functions_of(w)).number == 0;
+	return !compat_permits_frames_0_4(w, why) && functions_version(functions_of(w)).number == 0;
 }
 
 /* A change locks a key that is not among its arguments. A sidecar has no libraries: it needs some key,
@@ -162,7 +162,10 @@ function_declare(const struct resp_call *call, struct txn *t, unsigned db)
 bool
 function_suits_members(const struct resp_call *call)
 {
+	const bool changes = function_is_subcommand(call) && (call->row->flags & CMD_WRITE);
+	struct worker *w = call->conn->worker;
 	char why[COMPAT_WHY_MAX];
 
-	return compat_permits_0_4(call->conn->worker, why) || resp_refuse(call, "ERR %s", why);
+	return (changes ? compat_permits_0_4(w, why) : compat_permits_frames_0_4(w, why)) ||
+	    resp_refuse(call, "ERR %s", why);
 }
