@@ -133,6 +133,8 @@ def pause_holds_writes(cluster):
     writers = [connect(node) for _ in range(4)]
     memcached = [STACK.enter_context(node.connect()) for _ in range(4)]
     assert writers[0].pipeline([["FLUSHALL"], ["SET", "k", "old"], ["MULTI"], ["INCR", "n"]])[-1] == "QUEUED"
+    library = "#!lua name=l\nredis.register_function{function_name='one', callback=function() return 1 end, flags={'no-writes'}}"
+    has_library = has_scripts(node) and admin.call("FUNCTION", "LOAD", library) == b"l"
     own = cluster.keys_of(node)[0]
     memcached[0].send(b"set %s 0 0 50000\r\n" % own + b"x" * 30000)
     assert admin.call("CLIENT", "PAUSE", FOREVER, "WRITE") == "OK" and admin.call("CLIENT", "PAUSE", 1, "WRITE") == "OK"
@@ -146,8 +148,8 @@ def pause_holds_writes(cluster):
     wait_held(node, 7)
     assert reader.pipeline([["MULTI"], ["MGET", "k", "n", "m", own], ["EXEC"]])[-1] == [[b"old", None, None, None]]
     assert reader.call("SET", "k").startswith("ERR wrong number") and node.connect().get(b"k") == b"old"
-    if not isinstance(reader.call("SCRIPT", "EXISTS", "0"), Error):
-        assert reader.call("EVAL", "#!lua flags=no-writes\nreturn 1", 0) == 1
+    if has_library:
+        assert reader.pipeline([["EVAL", "#!lua flags=no-writes\nreturn 1", 0], ["FCALL", "one", 0]]) == [1, 1]
     assert reader.call("CLIENT", "UNPAUSE") == "OK"
     assert [client.read() for client in writers] == [[1], "OK", 0]
     assert [client.line() for client in memcached[:3]] == [b"STORED\r\n", b"STORED\r\n", b"END\r\n"]

@@ -417,14 +417,13 @@ script_order_of(const struct resp_call *call)
 	return s != NULL && load_relaxed(&s->reach) == TXN_CLOSED ? s->order : SCRIPT_ALONE;
 }
 
+/* The libraries need not be known to be current: a peer sends changes on the link that brings a pause. */
 bool
 script_has_no_writes(const struct resp_call *call)
 {
 	char error[SOURCE_ERROR_MAX];
 	const struct script *s =
-	    (call->cmd->op == OP_RESP_EVAL || call->cmd->op == OP_RESP_EVALSHA ||
-		(function_is_call(call) && functions_are_current(call->conn->worker))) &&
-		program_worker_init(call->conn->worker)
+	    call->row->last == RESP_NUMKEYS && program_worker_init(call->conn->worker)
 	    ? script_of(call, error)
 	    : NULL;
 
