@@ -699,7 +699,7 @@ struct store_mutation {
 	uint64_t version;
 	int slab_class;
 	bool created;                          /* STORE_EVENT_SET: the key had no item */
-	const struct structure_change *change; /* see slab/structure.h; NULL for strings */
+	const struct structure_change *change; /* see slab/structure.h and slab/string_edit.h */
 };
 
 /* Called for each mutation with the stripe locked: it must not block, and of the store it may call

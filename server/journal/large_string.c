@@ -21,6 +21,7 @@
 
 /* A stop saves edited strings in batches, and for a limited time. */
 #define STOP_BATCH_BYTES ((uint64_t)8 << 20)
+#define STOP_SCAN_STEPS  64u
 #define STOP_US          (5 * SECOND_US)
 
 static_assert(sizeof(struct logged_edit) + STRING_PATCH_MAX < BUFFER_RECORD_MAX / 4 * 3,
@@ -138,7 +139,6 @@ large_string_log(struct journal *j, const struct store_mutation *m, struct logfi
 
 struct stop {
 	struct journal *journal;
-	uint64_t until;
 	uint64_t bytes; /* of the batch */
 };
 
@@ -177,10 +177,10 @@ take(void *context, const struct store_key *key)
 	struct stop *stop = context;
 	struct journal *j = stop->journal;
 	struct store_entry entry;
-	bool goes_on = journal_now(j) < stop->until;
+	bool goes_on = true;
 
 	store_enter_from(j->store, key, &entry, STORE_FROM_SELF);
-	if (goes_on && entry.found) {
+	if (entry.found) {
 		const struct item_record item = item_record_of(j->store, key, &entry.view);
 		const struct structure_change nothing = {item.seqno, SLICE_LITERAL("")};
 
@@ -200,15 +200,23 @@ take(void *context, const struct store_key *key)
 void
 large_string_save_edited(struct journal *j)
 {
-	struct stop stop = {.journal = j, .until = journal_now(j) + STOP_US};
+	static const struct item_scan_ops ops = {.visit = visit, .take = take};
+	const uint64_t until = journal_now(j) + STOP_US;
+	enum item_scan_result result = ITEM_SCAN_MORE;
+	struct stop stop = {.journal = j};
+	struct item_scan scan = {0};
 	bool has_edits = false;
 
 	for (unsigned i = 0; i < STRING_SLOTS; i++)
 		has_edits |= is_edited(j, &j->strings.slots[i]);
 	if (!has_edits || j->own_disk == NULL || j->options.scope != JOURNAL_ALL)
 		return;
-	if (!item_scan_all(j->store, &(struct item_scan_ops){.visit = visit, .take = take}, &stop))
-		log_notice("journal: release 0.3.0 would not load some large strings in %s; before "
+	item_scan_begin(&scan, j->store, &ops, &stop);
+	while (result == ITEM_SCAN_MORE && journal_now(j) < until)
+		result = item_scan_run(&scan, STOP_SCAN_STEPS);
+	item_scan_fini(&scan);
+	if (result != ITEM_SCAN_DONE)
+		log_notice("journal: release 0.3.0 may not load some large strings in %s; before "
 			   "a rollback, save a snapshot while no client writes",
 		    j->options.directory);
 	journal_settle(j);

@@ -54,7 +54,7 @@ def totals(primary, replica):
 def costs(cluster, action):
     before = totals(*cluster.nodes[:2])
     action()
-    return [(now - then) / TIMES for now, then in zip(totals(*cluster.nodes[:2]), before)]
+    return [(after - first) / TIMES for after, first in zip(totals(*cluster.nodes[:2]), before)]
 
 
 def count_bytes(cluster, key, wrap=list):
@@ -66,6 +66,14 @@ def count_bytes(cluster, key, wrap=list):
             sent, *logged = costs(cluster, lambda commands=commands: run(c, wrap(commands)))
             print("%-16s %4.0f bytes sent, %4.0f and %4.0f logged; the command has %d" % (name, sent, *logged, len(encode(*commands[-1]))))
             assert 0 < sent < 110 and max(logged) < 250, name
+
+
+def count_pfadd_bytes(cluster, key):
+    with Resp(cluster.nodes[0].port) as c:
+        run(c, [("PFADD", key, *range(5000))])
+        assert c.call("STRLEN", key) == 12304
+        sent, *logged = costs(cluster, lambda: run(c, [command for n in range(TIMES) for command in (("PFADD", key, -n), ("PFCOUNT", key))]))
+        assert 0 < sent < 220 and max(logged) < 400, (sent, logged)
 
 
 def count_memcached_bytes(cluster, key):
@@ -98,10 +106,11 @@ def expect_after(cluster, keys, loss, witness):
 
 def edit_all(cluster):
     cluster.wait_recovered()
-    keys = [key_of(cluster, pattern, ["n0", "n1"]) for pattern in (b"k%d", b"{%d}")]
+    keys = [key_of(cluster, pattern, ["n0", "n1"]) for pattern in (b"k%d", b"{%d}", b"hll%d")]
     count_bytes(cluster, keys[0])
     count_bytes(cluster, keys[1], lambda commands: [("MULTI",), *commands, ("EXEC",)])
     count_memcached_bytes(cluster, keys[0])
+    count_pfadd_bytes(cluster, keys[2])
     return keys
 
 
