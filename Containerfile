@@ -1,5 +1,6 @@
 # podman build -t ringcached .        (or docker build -f Containerfile)
 # podman run -p 11211:11211 ringcached -m 1024
+# podman run -p 127.0.0.1:6379:6379 ringcached --profile=redis --no-protected-mode
 #
 # Put options after the image name. For a warm restart, mount a tmpfs from the host and use -e:
 # podman run -v /dev/shm/ringcached:/items ringcached -m 1024 -e /items/items
@@ -13,6 +14,6 @@ FROM debian:12-slim
 RUN apt-get update && apt-get install -y --no-install-recommends libevent-2.1-7 libevent-core-2.1-7 libevent-extra-2.1-7 libevent-openssl-2.1-7 libhiredis0.14 libjansson4 libluajit-5.1-2 libssl3 liburcu8 liburing2 libxxhash0 lua-cjson libzstd1 && rm -rf /var/lib/apt/lists/*
 COPY --from=build /out/usr/bin /usr/bin
 USER 11211:11211
-EXPOSE 11211 21211
+EXPOSE 11211 21211 6379 16379
 STOPSIGNAL SIGTERM
 ENTRYPOINT ["ringcached"]

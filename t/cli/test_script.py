@@ -72,7 +72,9 @@ class Server(Tree):
         process.wait(PATIENCE)
 
     def test_it_says_where_it_listens(self):
-        for arguments, said in (([], BOTH), (["--cluster", "2"], "a cluster of 2 nodes on 127.0.0.1, ports 11211 to 11212")):
+        for arguments, said in (([], BOTH), (["--cluster", "2"], "a cluster of 2 nodes on 127.0.0.1, ports 11211 to 11212"),
+                                (["--profile=redis"], "port 6379"), (["--cluster 3 --profile redis"], "ports 6379 to 6381"),
+                                (["--cluster 1 --profile=redis -p 7000"], "ports 7000 to 7000")):
             with self.subTest(arguments=arguments):
                 process = self.start("", *arguments)
                 wait_for(lambda: said in self.read("said") or process.poll() is not None, "its greeting")

@@ -101,13 +101,13 @@ def memory_needed(*arguments):
     return map(int, re.search(r"memory: (\d+) MiB when full, and at most (\d+) MiB", said).groups())
 
 
-def assert_taken(helm, objects, nodes):
+def assert_taken(helm, objects, nodes, port=11211):
     """Each of the pods is in the list, and the server gets past all options: it refuses nothing but a name that the test adds."""
     listed = value_of(arguments_of(objects), "--peers").split(",")
     assert len(listed) == nodes, listed
     for number, place in list(enumerate(listed))[::max(1, nodes // 5)]:
         name = value_of(arguments_of(objects, number), "--node")
-        assert place == "%s=%s.%s.shop.svc:11211" % (name, name, re.search(r"(?m)^  serviceName: (\S+)$", objects["StatefulSet"]).group(1)), place
+        assert place == "%s=%s.%s.shop.svc:%d" % (name, name, parsed(objects, "StatefulSet")["spec"]["serviceName"], port), place
     status, said = testlib.run(*local_arguments(helm, objects), "--node=nobody", "-u", "root", "-l", "127.0.0.1", "-p", "-1")
     assert status != 0 and said.strip().endswith("--node nobody is not listed in --peers"), (status, said)
 
@@ -133,7 +133,8 @@ def limit_is_the_peak(helm, chance):
                    {"config": "CONN_LIMIT = '5000'  # -c 9\n# threads 9\nscripts yes\nscript-memory 100\r\n-m 1.5g"},
                    {"config": "conn-limit 5000\nenable-largepages no", "extraArgs": ["--conn-limit", "301", "--scripts", "--script-memory=2048k"]},
                    {"scripts": True, "extraArgs": ["--no-scripts", "-C", "--memory-file=" + os.path.join(helm.directory, "items")]},
-                   {"scripts": True, "config": "scripts off"}):
+                   {"scripts": True, "config": "scripts off"}, {"profile": "redis", "memory": 5000, "config": "conn-limit 500"},
+                   {"profile": "redis", "persistence": journal, "extraArgs": ["--no-scripts", "-c", "500"]}):
         objects = helm.render(**values)
         steady, peak = memory_needed(*local_arguments(helm, objects))
         request = max(steady, values.get("memory", 1024) * 5 // 4 + 256)
@@ -416,6 +417,20 @@ def pools(helm, chance):
     helm.refuse("0.3.0", compress=True, image={"tag": "0.2.0"})
 
 
+def redis_profile(helm, chance):
+    volume = {"enabled": True, "items": True, "size": "8Gi"}
+    objects = helm.render(profile="redis", persistence=volume, sidecars={"enabled": True})
+    assert_taken(helm, objects, 3, 6379)
+    assert not re.search(r"(?<!User: )(?<!Group: )\b[12]1211\b|memcached", "".join(objects.values())), objects
+    assert [one["containerPort"] for one in container_of(objects)["ports"]] == [6379, 16379]
+    assert {"name": "RINGCTL_SERVER", "value": "$(POD_NAME):6379"} in container_of(objects)["env"]
+    said = testlib.run(*local_arguments(helm, objects), "--check-config")[1]
+    for line in ("port 6379", "protected-mode no", "durable yes", "sync second", "memory-limit 1024"):
+        assert line + " #" in " ".join(said.split()), said
+    helm.refuse("two nodes", profile="redis", nodes=2, persistence=volume)
+    helm.refuse("0.4.0", profile="redis", image={"tag": "0.3.0"})
+
+
 def main():
     arguments = testlib.arguments_of(__doc__)
     if shutil.which("helm") is None:
@@ -424,7 +439,8 @@ def main():
         helm = Helm(directory)
         stories = [as_it_comes, all_that_can_be_said, metrics, pods_stay_as_they_are, wrong_values, no_complaints, secrets_are_kept,
                    as_a_dependency, digits_stay_text, pods_avoid_each_other, only_configuration_restarts_pods, cert_manager, zone_lookup,
-                   values_of_release_0_2, items_on_a_volume, durable, sidecars, pools, limit_is_the_peak, scripts_keep_the_default_timeout]
+                   values_of_release_0_2, items_on_a_volume, durable, sidecars, pools, limit_is_the_peak, scripts_keep_the_default_timeout,
+                   redis_profile]
         testlib.tell(stories, arguments, lambda story: contextlib.nullcontext(helm))
 
 

@@ -122,7 +122,8 @@ def main():
         stage = build(at, source)
         more = ["-p", str(PORT), "-l", "127.0.0.1"]
         assert serve(stage, stage.arguments + more, b"set fruit 7 0 5\r\napple\r\n") == b"STORED\r\n"
-        assert serve(stage, ["--scripts", *more], debian.EVAL) == debian.EVAL_REPLY
+        for option in ("--scripts", "--profile=redis"):
+            assert serve(stage, [option, *more], debian.EVAL) == debian.EVAL_REPLY
 
         items = stage.root + "/items"
         os.mkdir(items)

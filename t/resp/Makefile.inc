@@ -8,6 +8,7 @@ CRITERION_UNIT += \
 	t/resp/test_pubsub
 
 SCRIPT_TESTS += t/resp/front.py
+SCRIPT_TESTS += t/resp/profile_defaults.py
 
 EXTRA_DIST += t/resp/dialogue.h t/resp/pubsub.h
 

@@ -205,7 +205,7 @@ test_choices(void **state)
 		assert_refused(id, "auto auto");
 		assert_refused(id, NULL);
 	}
-	assert_int_equal(tried, 5 + 3 + 9 + 3 + 3 + 3 + 5 + 3 + 3 + 2 + 3 + 2);
+	assert_int_equal(tried, 5 + 3 + 9 + 3 + 3 + 3 + 5 + 3 + 3 + 2 + 3 + 2 + 2 + 9 + 2);
 }
 
 static void
@@ -449,12 +449,12 @@ test_stats(void **state)
 	    "warm_lru_pct 40\nhot_max_factor 0.20\nwarm_max_factor 2.00\ntemp_lru no\ntemporary_ttl 61\n"
 	    "idle_timeout 0\nwatcher_logbuf_size 262144\nworker_logbuf_size 65536\nread_buf_mem_limit 0\n"
 	    "track_sizes no\ninline_ascii_response no\nslab_automove_freeratio 0.010\nssl_enabled no\n"
-	    "num_napi_ids 0\nmemory_file (null)\n"
+	    "num_napi_ids 0\nmemory_file (null)\nprofile cache\nprotected_mode no\n"
 	    "eviction s3fifo\neviction_samples 5\ncompress no\nbalance hits\npromote_hits 1\npin yes\nio auto\nhttp NULL\nhttp_token NULL\nhttp_hosts NULL\n"
 	    "warm_from NULL\nwarm_hash NULL\nwarm_timeout 400\nwarm_max_ttl 0\nusers NULL\n"
 	    "data_dir NULL\nsync second\njournal all\ndurable no\n"
 	    "peers NULL\njoin NULL\nsidecar no\nnode NULL\nzone NULL\nsecret NULL\nwatch_secret no\npeer_tls off\npeer_ca NULL\npeer_names NULL\n"
-	    "cluster_id NULL\nring native\nring_points 0\nhash_tags no\nreplicas 1\nread_replicas no\n"
+	    "cluster_id NULL\nring native\nring_points 0\nplacement sharded\nhash_tags no\nreplicas 1\nread_replicas no\n"
 	    "hot_keys no\nhot_keys_rate 1000\nhot_keys_memory 16777216\n"
 	    "share_reads yes\n"
 	    "min_replicas 0\nsync_replicas 0\nreplication_backlog 67108864\nrefill_rate 0\npeer_timeout 1000\nfailover_wait 2000\nfailover_grace 3000\nfailover auto\n"

@@ -1,3 +1,6 @@
+# "redis" replaces a Redis server (doc/redis-profile.md): port 6379, scripts, no eviction, and one
+# primary for all keys. It cannot be changed after the installation.
+profile: cache
 # Number of nodes (pods). Automatic failover requires at least three.
 nodes: 3
 # Item memory per node in megabytes, including replicas.
@@ -9,6 +12,7 @@ threads: 4
 # More lines for the configuration file, such as "conn-limit 4096". A change restarts the pods.
 config: ""
 # Let Redis clients run Lua scripts. Their memory is in addition to that of the items.
+# The profile redis turns them on in any case, unless config has the line no-scripts.
 scripts: false
 # Compress items that have not been read lately (--compress).
 compress: false
@@ -103,9 +107,9 @@ service:
   annotations: {}
 
 networkPolicy:
-  # Allow only this release's pods and sidecars to reach the peer port (21211).
+  # Allow only this release's pods and sidecars to reach the peer port.
   enabled: true
-  # Sources allowed to reach port 11211, as in a NetworkPolicy's "from". If empty, all are allowed.
+  # Sources allowed to reach the client port, as in a NetworkPolicy's "from". If empty, all are allowed.
   clients: []
   # Sources allowed to reach the metrics port, in the same format.
   scrapers: []

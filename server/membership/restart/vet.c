@@ -141,7 +141,7 @@ can_vote(const struct start *s, const struct topology *t)
 		    "--durable: the cluster has no replicas; run `ringctl replicas 1` first");
 	return fail(s->error,
 	    "--durable: two nodes cannot decide which of them has the last writes; add a third "
-	    "node, a --witness or --authority=etcd:URL first");
+	    "node, a --witness or --authority=etcd:URL first, or pass --durable=no");
 }
 
 /* Beside a longer --peers, the files of a cluster of one may be an old copy (lone.h). */

@@ -9,6 +9,10 @@ no-pin
 replicas {{ int .Values.replicas }}
 secret /etc/ringcache/secret
 state-dir /var/lib/ringcached
+{{- if include "ringcache.isRedis" . }}
+profile redis
+no-protected-mode
+{{- end }}
 {{- if .Values.scripts }}
 scripts
 {{- end }}

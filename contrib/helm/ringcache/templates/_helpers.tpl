@@ -27,6 +27,23 @@ app.kubernetes.io/managed-by: {{ .Release.Service | quote }}
 helm.sh/chart: {{ printf "%s-%s" .Chart.Name .Chart.Version | quote }}
 {{- end }}
 
+{{/* Not empty with --profile=redis. */}}
+{{- define "ringcache.isRedis" -}}
+{{- if eq (.Values.profile | default "cache") "redis" }}true{{ end -}}
+{{- end }}
+
+{{- define "ringcache.port" -}}
+{{- if include "ringcache.isRedis" . }}6379{{ else }}11211{{ end -}}
+{{- end }}
+
+{{- define "ringcache.portName" -}}
+{{- if include "ringcache.isRedis" . }}redis{{ else }}memcached{{ end -}}
+{{- end }}
+
+{{- define "ringcache.peerPort" -}}
+{{- add 10000 (include "ringcache.port" .) -}}
+{{- end }}
+
 {{/* The value of --peers. A host has at most 127 bytes there. */}}
 {{- define "ringcache.peers" -}}
 {{- $peers := list -}}
@@ -36,7 +53,7 @@ helm.sh/chart: {{ printf "%s-%s" .Chart.Name .Chart.Version | quote }}
 {{- if gt (len $host) 127 -}}
 {{- fail (printf "the name %s is too long for a node; set a shorter fullnameOverride" $host) -}}
 {{- end -}}
-{{- $peers = append $peers (printf "%s=%s:11211" $pod $host) -}}
+{{- $peers = append $peers (printf "%s=%s:%s" $pod $host (include "ringcache.port" $)) -}}
 {{- end -}}
 {{- join "," $peers -}}
 {{- end }}
@@ -99,9 +116,22 @@ HTTP
 {{- if has .Values.persistence.durable (list "always" "second") }}{{ .Values.persistence.durable }}{{ end -}}
 {{- end }}
 
+{{/* Not empty for two nodes without etcd. */}}
+{{- define "ringcache.cannotVote" -}}
+{{- $more := print (join "\n" (.Values.extraArgs | default list)) "\n" (.Values.config | default "") -}}
+{{- if and (eq (int .Values.nodes) 2) (not (regexMatch "(?m)^\\s*(--)?authority([=\\s]|$)" $more)) }}true{{ end -}}
+{{- end }}
+
+{{- define "ringcache.checkRedis" -}}
+{{- if regexMatch "^v?0\\.[123]($|[^0-9])" (include "ringcache.tag" .) -}}
+{{- fail (printf "profile=redis requires image.tag 0.4.0 or later, not %s" (include "ringcache.tag" .)) -}}
+{{- else if and .Values.persistence.items (not .Values.persistence.durable) (include "ringcache.cannotVote" .) -}}
+{{- fail "with profile=redis, persistence.items is durable, which cannot work with two nodes; set nodes=3, or persistence.durable=disabled" -}}
+{{- end -}}
+{{- end }}
+
 {{- define "ringcache.checkDurable" -}}
 {{- $durable := include "ringcache.durable" . -}}
-{{- $more := print (join "\n" (.Values.extraArgs | default list)) "\n" (.Values.config | default "") -}}
 {{- if not .Values.persistence.items -}}
 {{- fail "persistence.durable requires persistence.items=true" -}}
 {{- else if regexMatch "^v?0\\.[123]($|[^0-9])" (include "ringcache.tag" .) -}}
@@ -111,7 +141,7 @@ HTTP
 {{- fail (printf "persistence.durable=%s replaces persistence.sync; remove persistence.sync" $durable) -}}
 {{- else if eq (int .Values.replicas) 0 -}}
 {{- fail "persistence.durable requires replicas of 1 or more" -}}
-{{- else if and (eq (int .Values.nodes) 2) (not (regexMatch "(?m)^\\s*(--)?authority([=\\s]|$)" $more)) -}}
+{{- else if include "ringcache.cannotVote" . -}}
 {{- fail "persistence.durable cannot work with two nodes; set nodes=3, or add --authority to extraArgs" -}}
 {{- end -}}
 {{- end }}
@@ -119,6 +149,7 @@ HTTP
 {{/* Refuses values that conflict. */}}
 {{- define "ringcache.check" -}}
 {{- if .Values.persistence.durable }}{{ include "ringcache.checkDurable" . }}{{ end -}}
+{{- if include "ringcache.isRedis" . }}{{ include "ringcache.checkRedis" . }}{{ end -}}
 {{- $tls := .Values.tls | default dict -}}
 {{- $issuer := (($tls.certManager).issuerRef).name -}}
 {{- if and $tls.enabled (eq (empty $tls.existingSecret) (empty $issuer)) -}}

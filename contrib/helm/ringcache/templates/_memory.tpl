@@ -4,6 +4,7 @@ The node's memory formula, as in server/settings/peak_memory.c. t/contrib/helm.p
 
 {{/* The node's options, one per line. A later line overrides an earlier one. */}}
 {{- define "ringcache.options" -}}
+{{ if include "ringcache.isRedis" . }}conn-limit 10000{{ "\n" }}scripts{{ end }}
 {{ include "ringcache.config" . }}
 {{ regexReplaceAll "(?m)(^|\\s)#.*" (.Values.config | default "") "" }}
 {{ join "\n" (.Values.extraArgs | default list) }}
@@ -55,7 +56,8 @@ The node's memory formula, as in server/settings/peak_memory.c. t/contrib/helm.p
 {{- $forwarding := mul 288 $MiB -}}
 {{- $peak := add $steady $reserve (mul $connections (div $MiB 4)) (mul 3 $budget) $forwarding -}}
 {{- if include "ringcache.isOn" (list $options "scripts" "") -}}
-{{- $script := include "ringcache.bytes" (list $options "script-memory" "") | default (mul 64 $MiB) -}}
+{{- $scriptMiB := ternary 64 (max 64 (min 1024 (div $limit (mul 16 $MiB)))) (empty (include "ringcache.isRedis" .)) -}}
+{{- $script := include "ringcache.bytes" (list $options "script-memory" "") | default (mul $scriptMiB $MiB) -}}
 {{- $peak = add $peak (mul 4 $script) (mul 32 $MiB) -}}
 {{- end -}}
 steady: {{ div $steady $MiB }}

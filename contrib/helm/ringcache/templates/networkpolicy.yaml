@@ -18,17 +18,17 @@ spec:
             matchLabels:
               {{- include "ringcache.selector" . | nindent 14 }}
       ports:
-        - port: 11211
-        - port: 21211
+        - port: {{ include "ringcache.port" $ }}
+        - port: {{ include "ringcache.peerPort" $ }}
     - ports:
-        - port: 11211
+        - port: {{ include "ringcache.port" $ }}
       {{- with .Values.networkPolicy.clients }}
       from:
         {{- toYaml . | nindent 8 }}
       {{- end }}
     {{- if (.Values.sidecars).enabled }}
     - ports:
-        - port: 21211
+        - port: {{ include "ringcache.peerPort" $ }}
       from:
         - podSelector:
             matchLabels:

@@ -15,9 +15,9 @@ spec:
   selector:
     {{- include "ringcache.selector" . | nindent 4 }}
   ports:
-    - name: memcached
-      port: 11211
-      targetPort: memcached
+    - name: {{ include "ringcache.portName" $ }}
+      port: {{ include "ringcache.port" $ }}
+      targetPort: {{ include "ringcache.portName" $ }}
 ---
 # For the nodes: they look for each other before they are ready.
 apiVersion: v1
@@ -33,9 +33,9 @@ spec:
   selector:
     {{- include "ringcache.selector" . | nindent 4 }}
   ports:
-    - name: memcached
-      port: 11211
-      targetPort: memcached
+    - name: {{ include "ringcache.portName" $ }}
+      port: {{ include "ringcache.port" $ }}
+      targetPort: {{ include "ringcache.portName" $ }}
     - name: peers
-      port: 21211
+      port: {{ include "ringcache.peerPort" $ }}
       targetPort: peers

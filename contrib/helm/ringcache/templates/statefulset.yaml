@@ -134,7 +134,7 @@ spec:
             # The peer port, which ringctl needs if logins are required, may listen on the pod's
             # address alone. This name is in the pod's /etc/hosts, so probes do not depend on DNS.
             - name: RINGCTL_SERVER
-              value: "$(POD_NAME){{ if $tls }}.{{ $nodes }}.{{ .Release.Namespace }}.svc.{{ include "ringcache.domain" . }}{{ end }}"
+              value: "$(POD_NAME){{ if $tls }}.{{ $nodes }}.{{ .Release.Namespace }}.svc.{{ include "ringcache.domain" . }}{{ end }}{{ if include "ringcache.isRedis" . }}:{{ include "ringcache.port" . }}{{ end }}"
             {{- if $tls }}
             - name: RINGCTL_CA
               value: /etc/ringcache/ca.crt
@@ -154,7 +154,7 @@ spec:
             - "--node=$(POD_NAME)"
             - "--peers=$(PEERS)"
             # A pod that comes later has itself added to the cluster that runs.
-            - "--join={{ $nodes }}.{{ .Release.Namespace }}.svc:11211"
+            - "--join={{ $nodes }}.{{ .Release.Namespace }}.svc:{{ include "ringcache.port" $ }}"
             {{- if include "ringcache.oldImage" . }}
             {{- range splitList "\n" (include "ringcache.config" .) }}
             - "--{{ replace " " "=" . }}"
@@ -172,10 +172,10 @@ spec:
             - {{ . | toJson }}
             {{- end }}
           ports:
-            - name: memcached
-              containerPort: 11211
+            - name: {{ include "ringcache.portName" $ }}
+              containerPort: {{ include "ringcache.port" $ }}
             - name: peers
-              containerPort: 21211
+              containerPort: {{ include "ringcache.peerPort" $ }}
             {{- if .Values.metrics.enabled }}
             - name: metrics
               containerPort: 9150
@@ -189,13 +189,13 @@ spec:
               command:
                 - "bash"
                 - "-c"
-                - "exec 3<>/dev/tcp/127.0.0.1/11211 && echo version >&3 && { read -t 1 -n 1 <&3; [ $? -le 128 ]; }"
+                - "exec 3<>/dev/tcp/127.0.0.1/{{ include "ringcache.port" $ }} && echo version >&3 && { read -t 1 -n 1 <&3; [ $? -le 128 ]; }"
             timeoutSeconds: 5
             periodSeconds: 2
             failureThreshold: {{ div (add1 (int (.Values.persistence.loadTimeoutSeconds | default 900))) 2 }}
             {{- else }}
             tcpSocket:
-              port: memcached
+              port: {{ include "ringcache.portName" $ }}
             periodSeconds: 1
             failureThreshold: 120
             {{- end }}
@@ -212,7 +212,7 @@ spec:
               command:
                 - "bash"
                 - "-c"
-                - "ringctl -S /etc/ringcache/secret -t 2000 ready; [ $? != 8 ] && : </dev/tcp/127.0.0.1/11211"
+                - "ringctl -S /etc/ringcache/secret -t 2000 ready; [ $? != 8 ] && : </dev/tcp/127.0.0.1/{{ include "ringcache.port" $ }}"
             {{- end }}
             timeoutSeconds: 5
             periodSeconds: 5
@@ -224,7 +224,7 @@ spec:
               scheme: {{ $scheme }}
             {{- else }}
             tcpSocket:
-              port: memcached
+              port: {{ include "ringcache.portName" $ }}
             {{- end }}
             periodSeconds: 10
             timeoutSeconds: 5

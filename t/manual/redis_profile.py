@@ -1,0 +1,73 @@
+#!/usr/bin/python3
+"""doc/redis-profile.md: one server and three nodes on the default ports, and protected mode."""
+
+import runner
+from machines import testlib
+
+PORT = 6379
+
+
+def ask(page, source, address, request, port=PORT):
+    """The first line that ADDRESS answers to a REQUEST from the machine SOURCE."""
+    with testlib.Connection(page.machines.lab.connect(source, address, port)) as client:
+        return client.ask(request)
+
+
+def wait_for_server(page, number, port):
+    def serves():
+        try:
+            return ask(page, number, "127.0.0.1", b"version\r\n", port)
+        except (OSError, EOFError):
+            return False
+    testlib.wait_for(serves, f"port {port} of machine {number}")
+
+
+def start(page, port, options):
+    page.background(f"ringcached --profile=redis -u ringcached -t 1 -p {port} {options}", on=4)
+    wait_for_server(page, 4, port)
+
+
+def one_server(page):
+    page.start("Start one server", on=4)
+    wait_for_server(page, 4, PORT)
+    page.run("Start one server", 1, on=4)
+    page.run("Defaults", on=4)
+
+
+def protected_mode(page):
+    for request in (b"*1\r\n$8\r\nFLUSHALL\r\n", b"flush_all\r\n", b"\x80\x08" + bytes(22)):
+        reply = ask(page, 1, "10.0.0.4", request)
+        assert reply.startswith(b"-DENIED ") and b"--users" in reply, reply
+    assert ask(page, 4, "127.0.0.1", b"*2\r\n$6\r\nEXISTS\r\n$8\r\ngreeting\r\n") == b":1\r\n"
+
+    start(page, 7000, "-B ascii --http=10.0.0.4:9150")
+    assert ask(page, 1, "10.0.0.4", b"version\r\n", 7000).startswith(b"SERVER_ERROR DENIED ")
+    for path, expected in ((b"/v1/stats", b"DENIED"), (b"/metrics", b" 200 OK")):
+        with testlib.Connection(page.machines.lab.connect(1, "10.0.0.4", 9150)) as client:
+            client.send(b"GET %s HTTP/1.0\r\n\r\n" % path)
+            assert expected in client.rest(), path
+
+    page.shell("echo default:secret >passwords")
+    for port, options, expected in ((7001, "--no-protected-mode", b"+PONG"), (7002, "-l 0.0.0.0", b"+PONG"),
+                                    (7003, "-l 0.0.0.0 --protected-mode", b"-DENIED"),
+                                    (7004, "-Y passwords --protected-mode", b"-NOAUTH")):
+        start(page, port, options)
+        assert ask(page, 1, "10.0.0.4", b"*1\r\n$4\r\nPING\r\n", port).startswith(expected), options
+
+
+def peers_ignore_protected_mode(page):
+    for number in (4, 5):
+        page.background("ringcached --profile=redis -u root -t 1 -p 7005 --peers=10.0.0.4,10.0.0.5 --secret=ringcached.secret", on=number)
+    for number in (4, 5):
+        wait_for_server(page, number, 7005)
+    testlib.wait_for(lambda: ask(page, 4, "127.0.0.1", b"set a 0 0 1\r\n1\r\n", 7005) == b"STORED\r\n", "a write")
+    testlib.wait_for(lambda: ask(page, 5, "127.0.0.1", b"get a\r\n", 7005).startswith(b"VALUE a"), "a read on the other node")
+    assert ask(page, 5, "10.0.0.4", b"get a\r\n", 7005).startswith(b"-DENIED ")
+
+
+with runner.page("doc/redis-profile.md") as opened:
+    one_server(opened)
+    protected_mode(opened)
+    opened.run("Start three nodes")
+    opened.run("Change settings at run time")
+    peers_ignore_protected_mode(opened)

@@ -1,0 +1,114 @@
+/* t/settings/test_profile.c: the memory limit of --profile=redis, and the cgroup files behind it. */
+#include <criterion/criterion.h>
+#include <ftw.h>
+#include <limits.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/stat.h>
+
+#include "base/machine.h"
+#include "server/settings/peak_memory.h"
+#include "server/settings/profile.h"
+
+#define MIB (UINT64_C(1) << 20)
+
+static char root[] = "/tmp/ringcache-XXXXXX";
+
+static void
+make_root(void)
+{
+	cr_assert_not_null(mkdtemp(root));
+}
+
+static int
+remove_one(const char *path, const struct stat *info, int type, struct FTW *walk)
+{
+	(void)info;
+	(void)type;
+	(void)walk;
+	return remove(path);
+}
+
+static void
+remove_root(void)
+{
+	(void)nftw(root, remove_one, 8, FTW_DEPTH | FTW_PHYS);
+}
+
+static void
+put(const char *name, const char *text)
+{
+	char path[PATH_MAX];
+	FILE *f;
+
+	(void)snprintf(path, sizeof(path), "%s%s", root, name);
+	for (char *p = path + strlen(root); (p = strchr(p + 1, '/')) != NULL; *p = '/') {
+		*p = '\0';
+		(void)mkdir(path, 0700);
+	}
+	f = fopen(path, "we");
+	cr_assert_not_null(f);
+	cr_assert_geq(fputs(text, f), 0);
+	cr_assert_eq(fclose(f), 0);
+}
+
+TestSuite(cgroup, .init = make_root, .fini = remove_root);
+
+Test(cgroup, version_2_takes_the_lowest_limit_of_all_ancestors)
+{
+	cr_assert_eq(machine_cgroup_memory(root), UINT64_MAX);
+	put("/proc/self/cgroup", "0::/slice/unit\n");
+	put("/sys/fs/cgroup/slice/unit/memory.max", "max\n");
+	put("/sys/fs/cgroup/slice/other/memory.max", "1\n");
+	cr_assert_eq(machine_cgroup_memory(root), UINT64_MAX);
+	put("/sys/fs/cgroup/slice/memory.max", "3000\n");
+	cr_assert_eq(machine_cgroup_memory(root), 3000);
+	put("/sys/fs/cgroup/slice/unit/memory.high", "2000\n");
+	cr_assert_eq(machine_cgroup_memory(root), 2000);
+}
+
+Test(cgroup, version_1_in_a_container_that_sees_the_name_of_the_host)
+{
+	put("/proc/self/cgroup", "nonsense\n5:cpu:/a\n4:blkio,memory:/docker/a:b\n0::/\n");
+	put("/sys/fs/cgroup/memory/a/memory.limit_in_bytes", "1\n");
+	put("/sys/fs/cgroup/memory/memory.limit_in_bytes", "5000\n");
+	cr_assert_eq(machine_cgroup_memory(root), 5000);
+	put("/sys/fs/cgroup/memory/docker/a:b/memory.limit_in_bytes", "4000\n");
+	cr_assert_eq(machine_cgroup_memory(root), 4000);
+}
+
+static uint64_t
+limit_for(uint64_t memory)
+{
+	struct settings s;
+
+	settings_init(&s);
+	profile_apply(&s, memory);
+	return s.memory_limit;
+}
+
+Test(profile, the_memory_limits_are_those_of_the_manual)
+{
+	cr_assert_eq(limit_for(512 * MIB), 256 * MIB);
+	cr_assert_eq(limit_for(4096 * MIB), 2304 * MIB);
+	cr_assert_eq(limit_for(65536 * MIB), 36864 * MIB);
+	cr_assert_eq(limit_for(65530 * MIB), 36864 * MIB);
+	cr_assert_eq(limit_for(0), 8 * MIB);
+}
+
+Test(profile, a_full_durable_node_leaves_a_quarter_of_the_memory)
+{
+	for (uint64_t memory = 128 * MIB; memory < MIB * MIB; memory += memory / 7) {
+		char text[] = "x";
+		struct settings s;
+
+		settings_init(&s);
+		s.peers = s.data_dir = text;
+		profile_apply(&s, memory);
+		s.replication_backlog = settings_backlog(&s);
+		cr_assert_leq(peak_memory_of(&s).steady, memory - memory / 4);
+		cr_assert_geq(peak_memory_of(&s).steady, memory / 2);
+		cr_assert_leq(s.item_size_max, s.memory_limit / 2);
+	}
+}
