@@ -196,6 +196,16 @@ suits_all_members(const struct resp_call *call)
 	    resp_refuse(call, "ERR %s", why);
 }
 
+/* Any node may have to run a part of SORT, and release 0.3.0 knows none of it. */
+static bool
+suits_sort(const struct resp_call *call)
+{
+	char why[COMPAT_WHY_MAX];
+
+	return (call->cmd->op != OP_RESP_SORT && call->cmd->op != OP_RESP_SORT_RO) ||
+	    compat_permits_0_4(call->conn->worker, why) || resp_refuse(call, "ERR %s", why);
+}
+
 /* Whether CALL may be executed or queued. If not, replies. The order of the checks is Redis'. */
 static bool
 admit(const struct resp_call *call)
@@ -208,7 +218,7 @@ admit(const struct resp_call *call)
 	if (unlikely(call->row->group == RESP_GROUP_SCRIPTING) ? !script_authorize(call)
 							       : !resp_authorize(call))
 		return false;
-	if (!has_valid_keys(call))
+	if (!has_valid_keys(call) || (unlikely(flags & RESP_PROGRAM) && !suits_sort(call)))
 		return false;
 	if (unlikely(call->session->divert != NULL) && (flags & RESP_NO_MULTI))
 		return resp_refuse(call, "ERR Command not allowed inside a transaction");

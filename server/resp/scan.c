@@ -3,6 +3,7 @@
  * A user with key prefixes sees only the keys within them, but DBSIZE counts all.
  */
 #include "base/number.h"
+#include "server/core/compat.h"
 #include "server/core/logins.h"
 #include "server/forward/keyspace.h"
 #include "server/resp/call.h"
@@ -12,7 +13,7 @@
 #include "server/settings/settings.h"
 
 #define DEFAULT_COUNT 10
-#define ALL_TYPES ((1u << STORE_TYPES) - 1)
+#define ALL_TYPES     ((1u << STORE_TYPES) - 1)
 
 /* One SCAN looks for keys until it has done this much work, and some more for each key of COUNT:
  * about 65,000 items, or the empty tables of 32 nodes. */
@@ -67,11 +68,16 @@ size_of_prefixes(const struct user *user)
 static bool
 may_list(struct conn *c, struct slice pattern)
 {
+	const size_t prefixes = size_of_prefixes(conn_user(c));
+	char why[COMPAT_WHY_MAX];
+
 	if (!load_relaxed(&c->worker->server->settings->dump_enabled))
 		resp_error(c, "ERR listing keys is disabled on this server (--disable-dumping)");
 	else if (pattern.len > KEYSPACE_PATTERN_MAX)
 		resp_error(c, "ERR the pattern is longer than %u bytes", KEYSPACE_PATTERN_MAX);
-	else if (size_of_prefixes(conn_user(c)) > KEYSPACE_PREFIXES_MAX)
+	else if (prefixes > 0 && !compat_permits_0_4(c->worker, why))
+		resp_error(c, "ERR %s", why);
+	else if (prefixes > KEYSPACE_PREFIXES_MAX)
 		resp_error(c, "ERR cannot list keys: the user's key prefixes exceed %zu bytes",
 		    KEYSPACE_PREFIXES_MAX);
 	else
