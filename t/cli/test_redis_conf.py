@@ -114,6 +114,7 @@ class RedisConf(unittest.TestCase):
                               ("rename-command config hunter2", "new name"), ('rename-command confg ""', "no command"),
                               ("user a on hunter2", "rule 2"), ("user a ~a*b", "prefixes"), ("user a ~a", "prefixes"), ("user a %R~*", "+@read"),
                               ("user a (+get ~*)", "selectors"), ("user a -flushal", "no command"), ("user a +select|0", "no command"),
+                              ("user a +@all &*\u00a0-keys", "no-break"),
                               ("user a #abc", "64"), ("user a <hunter2", "does not have"), ("user *", "user name"), ("aclfile none", "cannot read"),
                               ("tls-port 1", "tls-cert-file"), ("tls-ca-cert-dir /", "one file"), ("unixsocketgroup g", "setgid"),
                               ("min-replicas-to-write 1", "cluster"), ("databases 17", "16 databases"), ("bind [x", "address"),

@@ -32,6 +32,8 @@ take_word(char **cursor, bool has_quotes)
 	char *to = *cursor, *from = to + strcspn(to, has_quotes ? SPACES "\"'" : SPACES);
 	const char quote = *from;
 
+	if (memmem(to, (size_t)(from - to), "\xC2\xA0", 2) != NULL)
+		return "the line has a no-break space, as text from web pages does; use ordinary spaces";
 	to = from;
 	if (quote == '"' || quote == '\'') {
 		for (from++; *from != quote;) {
