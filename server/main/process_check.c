@@ -107,7 +107,9 @@ report_profile(const struct process *p)
 	for (unsigned id = 0; id < SETTING_COUNT; id++) {
 		const char *value = settings_spell(s, id, buffer);
 
-		if (!profile_covers(id) || (id == SETTING_sync && s->data_dir == NULL))
+		if (!(profile_covers(id) ||
+			(s->redis_conf != NULL && s->given[id] && !settings_is_action(id))) ||
+		    (id == SETTING_sync && s->data_dir == NULL))
 			continue;
 		if (id == SETTING_redis_version && s->redis_version == NULL)
 			value = PROFILE_REDIS_VERSION;

@@ -171,7 +171,7 @@ class RedisConf(unittest.TestCase):
                 with self.serve(text):
                     self.assertEqual(self.call(*words), reply)
         self.assertRegex(self.check("appendonly yes\nappendfsync always\n")[1], "sync +always ")
-        self.assertRegex(self.check("appendfsync always\n")[1], "sync +second ")
+        self.assertRegex(self.check("appendfsync always\n")[1], f"data-dir +{self.directory}/ringcache .*\nsync +second ")
 
     def test_data_of_redis_is_not_ignored(self):
         (self.directory / "appendonlydir").mkdir()
