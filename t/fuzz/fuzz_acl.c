@@ -42,7 +42,8 @@ LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 	for (char *rest = text; rest != NULL;) {
 		struct redis_words words;
 
-		if (redis_words_split(&words, strsep(&rest, "\n"), size % 3 == 0) == NULL && words.count > 0)
+		if (redis_words_split(&words, strsep(&rest, "\n"), size % 3 == 0) == NULL &&
+		    words.count > 0)
 			(void)acl_add(&acl, words.list, words.count, problem);
 		free(words.list);
 	}

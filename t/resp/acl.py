@@ -31,13 +31,15 @@ ACL = "".join(f"user {name} on >pw {rules}\n" for name, rules in USERS.items())
 COMMANDS = [line.split() for line in """PING, GET app:s, GET x, SET app:s 1, SET x 1 GET, INCR app:n, MGET app:s x, MSET app:1 1 app:2 2 app:3 3,
     DEL app:1 job:2 app:3, LPUSH app:l 1, LMOVE app:l app:m LEFT LEFT, RENAME app:none x, HGETALL app:h, ZADD app:z INCR 1 a, TTL x, DBSIZE, INFO, SCAN 0,
     KEYS app:*, FLUSHDB, FLUSHALL, CONFIG GET timeout, CONFIG SET timeout 0, CLIENT LIST, CLIENT ID, CLIENT SETNAME a, SLOWLOG GET, ACL LIST,
-    ACL WHOAMI, SELECT 0, PUBLISH app:c m, PUBLISH news m, PUBLISH x m, PUBSUB CHANNELS, WATCH app:s, UNWATCH, ROLE, TIME""".split(",")]
-COMMANDS += [["EVAL", "return redis.call(unpack(ARGV))", 1, "app:s", *words.split()] for words in ("GET app:s", "SET app:s 1", "PUBLISH x m", "PUBLISH app:c m")]
+    ACL WHOAMI, SELECT 0, PUBLISH app:c m, PUBLISH news m, PUBLISH x m, PUBSUB CHANNELS, WATCH app:s, UNWATCH, ROLE, TIME,
+    SORT app:m, SORT app:m BY x* GET x*, FUNCTION LIST, FUNCTION FLUSH""".split(",")]
+COMMANDS += [["EVAL", "return redis.call(unpack(ARGV))", 1, "app:s", *words.split()]
+             for words in ("GET app:s", "SET app:s 1", "PUBLISH x m", "PUBLISH app:c m")]
 SUBSCRIPTIONS = [line.split() for line in "SUBSCRIBE news,SUBSCRIBE app:c,PSUBSCRIBE app:*,PSUBSCRIBE app:c*,SUBSCRIBE __keyevent@0__:del".split(",")]
 
 
 def is_refusal(reply):
-    return isinstance(reply, Error) and any(words in reply for words in ("NOPERM", "ACL failure", "executing the script can"))
+    return isinstance(reply, Error) and any(words in reply for words in ("NOPERM", "ACL failure", "executing the script can", "denied due"))
 
 
 def logged_in(port, name, password="pw"):
