@@ -92,20 +92,21 @@ conn_new(struct worker *w, int fd, const struct listener *from, size_t io_size)
 struct conn *
 conn_inner_new(struct worker *w, enum protocol protocol)
 {
-	struct conn_front *front = calloc(1, sizeof(*front) + sizeof(struct conn));
+	struct conn_front *front = malloc(sizeof(*front) + sizeof(struct conn));
 	struct conn *c;
 
 	ASSERT(worker_is_own(w));
 	if (front == NULL)
 		return NULL;
+	*front = (struct conn_front){0};
 	c = (void *)(front + 1);
-	c->worker = w;
-	c->fd = -1;
-	c->protocol = protocol;
-	c->last_active = w->now;
-	c->waiting = true;
-	c->authenticated = true;
-	c->inner = true;
+	*c = (struct conn){.worker = w,
+	    .fd = -1,
+	    .protocol = protocol,
+	    .last_active = w->now,
+	    .waiting = true,
+	    .authenticated = true,
+	    .inner = true};
 	outq_init(&c->out);
 	return c;
 }

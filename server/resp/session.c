@@ -39,11 +39,10 @@ resp_session_of(struct conn *c)
 	struct worker *w = c->worker;
 	struct resp_session *s = c->session;
 
-	if (likely(s != NULL) || (s = calloc(1, sizeof(*s))) == NULL)
+	if (likely(s != NULL) || (s = malloc(sizeof(*s))) == NULL)
 		return s;
-	s->id = c->inner ? 0 : next_id(w);
-	s->created = w->now;
-	s->last_op = OP_RESP_EMPTY;
+	*s = (struct resp_session){
+	    .id = c->inner ? 0 : next_id(w), .created = w->now, .last_op = OP_RESP_EMPTY};
 	lock_take(&w->conns_lock);
 	c->session = s;
 	lock_release(&w->conns_lock);

@@ -10,15 +10,12 @@
 struct txn *
 txn_new(struct conn *c, const struct txn_ops *ops, void *context)
 {
-	struct txn *t = calloc(1, sizeof(*t));
+	struct txn *t = malloc(sizeof(*t)); /* calloc bypasses the thread's cache in glibc */
 
 	ASSERT(worker_is_own(c->worker));
 	if (t == NULL)
 		return NULL;
-	t->worker = c->worker;
-	t->conn = c;
-	t->ops = ops;
-	t->context = context;
+	*t = (struct txn){.worker = c->worker, .conn = c, .ops = ops, .context = context};
 	t->origin_len = origin_write(c, t->origin);
 	return t;
 }
