@@ -51,10 +51,10 @@ static const struct {
 };
 
 /* Commands of Redis and Valkey that a rule may name even if this server lacks them. */
-#define OTHER_COMMANDS                                                                                      \
-	"acl|dryrun acl|log asking bgrewriteaof client|capa client|import-source cluster "                  \
+#define OTHER_COMMANDS                                                                              \
+	"acl|dryrun acl|log asking bgrewriteaof client|capa client|import-source cluster "          \
 	"clusterscan commandlog config|rewrite debug failover hgetdel hgetex hsetex latency|graph " \
-	"lolwut migrate module|load module|loadex module|unload msetex pfdebug pfselftest psync "           \
+	"lolwut migrate module|load module|loadex module|unload msetex pfdebug pfselftest psync "   \
 	"replconf replicaof restore-asking script|debug sentinel shutdown slaveof sync"
 
 /* A permission applies in the other protocols if the user may run all of these commands. */

@@ -17,8 +17,11 @@ check_pattern(const struct sort_pattern *p)
 	if (p->kind != SORT_KEY)
 		return;
 	ASSERT(memchr(p->prefix.ptr, '*', p->prefix.len) == NULL);
-	ASSERT(p->prefix.ptr[p->prefix.len] == '*' && p->suffix.ptr == p->prefix.ptr + p->prefix.len + 1);
-	ASSERT(p->field.len == 0 || (p->field.ptr == p->suffix.ptr + p->suffix.len + 2 && memcmp(p->field.ptr - 2, "->", 2) == 0));
+	ASSERT(p->prefix.ptr[p->prefix.len] == '*' &&
+	    p->suffix.ptr == p->prefix.ptr + p->prefix.len + 1);
+	ASSERT(p->field.len == 0 ||
+	    (p->field.ptr == p->suffix.ptr + p->suffix.len + 2 &&
+		memcmp(p->field.ptr - 2, "->", 2) == 0));
 }
 
 static void

@@ -99,7 +99,8 @@ screen_survey(struct link *l, const struct frame *frame)
 		return actor_has(l, 0) ? pass(l, frame) : forbid(l, frame, "dbsize");
 	case SURVEY_KEY_SCAN:
 	case SURVEY_OWN_KEY_SCAN:
-		return actor_may_scan(l, (enum survey_id)topic, question) && load_relaxed(&s->dump_enabled)
+		return actor_may_scan(l, (enum survey_id)topic, question) &&
+			load_relaxed(&s->dump_enabled)
 		    ? pass(l, frame)
 		    : forbid(l, frame, "scan");
 	case SURVEY_MONITOR:
