@@ -114,14 +114,16 @@ def edit_all(cluster):
     return keys
 
 
-def with_a_failover(cluster, _):
-    keys = edit_all(cluster)
-
+def expect_after_a_failover(cluster, keys):
     def fail_over():
         cluster.nodes[0].kill()
         testlib.wait_for(lambda: all(cluster.holders(key)[0] == "n1" for key in keys), "a failover")
 
     expect_after(cluster, keys, fail_over, cluster.nodes[1])
+
+
+def with_a_failover(cluster, _):
+    expect_after_a_failover(cluster, edit_all(cluster))
 
 
 def durable_from_the_journal_of_the_replica(cluster, _):
@@ -140,13 +142,21 @@ def durable_from_the_journal_of_the_replica(cluster, _):
     expect_after(cluster, keys, crash, cluster.nodes[1])
 
 
+def with_a_single_primary(cluster, _):
+    """Every key takes the edit log, also with its whole values."""
+    cluster.wait_recovered()
+    count_bytes(cluster, b"k")
+    expect_after_a_failover(cluster, [b"k"])
+
+
 @contextlib.contextmanager
 def setting(story):
-    with tempfile.TemporaryDirectory() as directory, testlib.Cluster(3, ["-m", "64", "-t", "2", "--hash-tags"]) as cluster:
+    placement = "--placement=single" if story is with_a_single_primary else "--hash-tags"
+    with tempfile.TemporaryDirectory() as directory, testlib.Cluster(3, ["-m", "64", "-t", "2", placement]) as cluster:
         os.chmod(directory, 0o777)
         assert cluster.stop() == 0
         for node in cluster.nodes:
-            node.options += ["--data-dir=%s/%d" % (directory, node.port), *([] if story is with_a_failover else ["--durable"])]
+            node.options += ["--data-dir=%s/%d" % (directory, node.port), *["--durable"] * (story is durable_from_the_journal_of_the_replica)]
             node.launch()
         cluster.wait()
         testlib.wait_for(lambda: all(node.votes() for node in cluster.nodes), "nodes that vote")
@@ -156,4 +166,4 @@ def setting(story):
 
 
 if __name__ == "__main__":
-    testlib.tell([with_a_failover, durable_from_the_journal_of_the_replica], testlib.arguments_of(__doc__), setting)
+    testlib.tell([with_a_failover, with_a_single_primary, durable_from_the_journal_of_the_replica], testlib.arguments_of(__doc__), setting)
