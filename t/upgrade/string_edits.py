@@ -81,6 +81,20 @@ def rollback_after_a_clean_stop(directory, _, old):
             assert server.stop() == 0
 
 
+def rollback_after_a_crash(directory, _, old):
+    """An edited string is a miss, and never has its earlier value."""
+    options = ("-m", "64", "--data-dir=" + directory, "--sync=always")
+    with testlib.Server(*options).wait_ready() as server, Resp(server.port) as c:
+        fill(c)
+        assert c.call("SET", "unchanged", bytes(max(SIZES))) == "OK"
+        edit(c, 1)
+        server.kill()
+        server.program = old
+        server.start()
+        with Resp(server.port) as after:
+            assert read(after) == [None] * len(KEYS) and after.call("STRLEN", "unchanged") == max(SIZES)
+
+
 @contextlib.contextmanager
 def scratch(_):
     with tempfile.TemporaryDirectory() as directory:
@@ -89,4 +103,4 @@ def scratch(_):
 
 
 if __name__ == "__main__":
-    testlib.tell([rollback_after_a_clean_stop, beside_an_old_replica], testlib.arguments_of(__doc__), scratch, release.server("0.3.0"))
+    testlib.tell([rollback_after_a_clean_stop, rollback_after_a_crash, beside_an_old_replica], testlib.arguments_of(__doc__), scratch, release.server("0.3.0"))
