@@ -10,6 +10,7 @@
 #include "server/resp/item.h"
 #include "server/resp/reply.h"
 #include "server/resp/types/attempt.h"
+#include "server/resp/types/expiring/reaper.h"
 #include "server/resp/types/object/object.h"
 
 #define BUSY_KEY     "BUSYKEY Target key name already exists."
@@ -283,9 +284,12 @@ finish_rebuild(struct rebuild *b)
 	enum structure_result result;
 	char why[COMPAT_WHY_MAX];
 
-	if (object_has_deadlines(&b->builder) && !compat_permits_0_4(c->worker, why)) {
-		resp_error(c, "ERR %s", why);
-		return;
+	if (object_has_deadlines(&b->builder)) {
+		if (!compat_permits_0_4(c->worker, why)) {
+			resp_error(c, "ERR %s", why);
+			return;
+		}
+		reapers_start(c->worker);
 	}
 	result = link_structure(b);
 	if (b->crc != 0)

@@ -242,6 +242,14 @@ def before_the_removal(server, chance, arguments):
         assert replies == [reply for _, reply in steps], replies
 
 
+def written_at_once(server, chance, arguments):
+    """The server's first hash with deadlines has expired when it arrives."""
+    dead = payload(b"\x16\x01\x01a\x011" + struct.pack("<q", 5))
+    with Resp(server.port) as client:
+        for command, reply in ((("SETRANGE", "k", 0, "x"), 1), (("APPEND", "k", "x"), 1), (("SETBIT", "k", 0, 1), 0)):
+            assert client.pipeline([("RESTORE", "k", 0, dead, "REPLACE"), command]) == ["OK", reply], command
+
+
 # ---------------------------------------------------------------- in the background
 
 def unasked(server, chance, arguments):
@@ -380,7 +388,7 @@ def setting(story):
 
 def main():
     arguments = testlib.arguments_of(__doc__, steps=sized(600, 20000))
-    testlib.tell([model, before_the_removal, unasked, observers, paused, payloads, restarts, failover], arguments, setting, arguments)
+    testlib.tell([model, before_the_removal, written_at_once, unasked, observers, paused, payloads, restarts, failover], arguments, setting, arguments)
 
 
 if __name__ == "__main__":
