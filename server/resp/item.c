@@ -56,9 +56,8 @@ target_of(struct target *t, const struct resp_call *call, uint32_t i)
 
 /* ---------------------------------------------------------------- reading */
 
-/* Like store_enter, but does not find a hash whose fields have all expired. Only for reading. */
-static void
-enter_living(const struct target *t, struct store_entry *entry)
+void
+item_enter_living(const struct target *t, struct store_entry *entry)
 {
 	store_enter(t->store, &t->key, entry);
 	if (entry->found && unlikely(entry->view.type == STORE_EXPIRING_HASH))
@@ -72,7 +71,7 @@ is_living(const struct target *t)
 	struct store_entry entry;
 	bool found;
 
-	enter_living(t, &entry);
+	item_enter_living(t, &entry);
 	found = entry.found;
 	store_leave(&entry);
 	return found;
@@ -167,7 +166,7 @@ snapshot_read(struct snapshot *s, const struct target *t, unsigned how)
 		s->view.size = s->view.type == STORE_STRING ? s->view.size : 0;
 		return;
 	}
-	enter_living(t, &entry);
+	item_enter_living(t, &entry);
 	if (entry.found && (how & STORE_READ_COUNT))
 		store_entry_count(&entry);
 	snapshot_take(s, t, &entry);

@@ -69,6 +69,10 @@ struct snapshot {
 	char copy[STORE_COMPRESSED_MAX];
 };
 
+/* Like store_enter, but does not find a hash whose fields have all expired. Without an item, ENTRY is
+ * only for store_leave and snapshot_take. */
+void item_enter_living(const struct target *t, struct store_entry *entry);
+
 /* Copies or pins the value of ENTRY, if it has one. Call snapshot_release after store_leave. */
 void snapshot_take(struct snapshot *s, const struct target *t, struct store_entry *entry);
 

@@ -287,10 +287,15 @@ def observers(server, chance, arguments):
 
 
 def paused(server, chance, arguments):
+    """A hash without living fields stays, but is missing to the reads of all types."""
     with Resp(server.port) as client:
         assert client.pipeline([("HSETEX", "h", "PX", 100, *set_all({"a": 1})), ("CLIENT", "PAUSE", 600000, "WRITE")]) == [1, "OK"]
         before = server.stats()["expired_fields"]
         testlib.wait_for(lambda: client.call("EXISTS", "h") == 0, "the deadline")
+        for command, reply in ((("LLEN", "h"), 0), (("SMEMBERS", "h"), []), (("ZSCORE", "h", "a"), None), (("XLEN", "h"), 0),
+                               (("SUNION", "h", "other"), []), (("ZUNION", 2, "h", "other"), []), (("SORT_RO", "h"), []),
+                               (("GETBIT", "h", 0), 0), (("STRLEN", "h"), 0), (("HMGET", "h", *range(30000)), [None] * 30000)):
+            expect(client, command, reply)
         time.sleep(0.3)  # for some walks
         assert server.stats()["expired_fields"] == before
         expect(client, ("CLIENT", "UNPAUSE"), "OK")

@@ -205,7 +205,7 @@ try_once(struct fields *f)
 		return STORE_OK;
 	}
 	notify_begin(NOTIFY_SETBIT);
-	store_enter(t->store, &t->key, &entry);
+	item_enter_living(t, &entry);
 	f->type = entry.found ? entry.view.type : STORE_STRING;
 	if (entry.found && target_access(t) != 0)
 		store_entry_count(&entry);

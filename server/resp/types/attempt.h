@@ -12,6 +12,7 @@
 struct attempt {
 	struct collection k; /* the first member */
 	struct target target;
+	struct store_key hidden; /* stands for the key of a hash without living fields */
 	collection_body *body;
 	enum store_type type;
 	enum notify_change event, then; /* at the start of a slice */

@@ -112,18 +112,36 @@ give_default_ttl(struct collection *k)
 	k->s.stamp.ms = head.ms;
 }
 
-/* All slices of a command see the same fields. To a read, a hash without living fields is missing. */
-static __attribute__((noinline)) void
-hide_expired(struct attempt *a)
+/* Opens the structure of a read as if its key had no item. */
+static enum structure_result
+open_missing(struct attempt *a)
+{
+	a->hidden = a->target.key;
+	store_key_hide(&a->hidden);
+	structure_init(&a->k.s, a->target.store, &a->hidden, a->target.tail, a->type);
+	return structure_open(&a->k.s, 0);
+}
+
+/* Amends the RESULT of structure_open. All slices of a command see the same fields. To a read of any
+ * type, a hash without living fields is missing. */
+static __attribute__((noinline)) enum structure_result
+hide_expired(struct attempt *a, enum structure_result result)
 {
 	struct structure *s = &a->k.s;
+	struct store_view view;
 
+	if (result == STRUCTURE_WRONG_TYPE && !a->writes && !item_peek(&a->target, 0, &view))
+		return open_missing(a);
+	if (result != STRUCTURE_OK)
+		return result;
 	if (a->now == 0)
 		a->now = store_clock_ms(s->store) +
 		    (uint64_t)clock_epoch_ms(a->k.conn->worker->server->clock);
 	deadlines_hide(s, a->now);
-	if (!a->writes && members_have_expired(s) && deadlines_times(s).last < a->now)
-		s->found = false;
+	if (a->writes || !members_have_expired(s) || deadlines_times(s).last >= a->now)
+		return STRUCTURE_OK;
+	structure_cancel(s);
+	return open_missing(a);
 }
 
 /* A replica may still have a key that was evicted here, with the member that the client removes. */
@@ -153,10 +171,11 @@ try_once(struct attempt *a, const void *state)
 	struct collection *k = &a->k;
 	const unsigned how =
 	    (a->writes ? STRUCTURE_WRITE : 0) | (resp_is_no_touch(k->conn) ? 0 : STRUCTURE_COUNT);
-	const enum structure_result result = structure_open(&k->s, how);
+	enum structure_result result = structure_open(&k->s, how);
 
 	k->has_paused = k->has_head = false;
-	if (unlikely(result != STRUCTURE_OK))
+	if ((unlikely(result != STRUCTURE_OK) || deadlines_exist(&k->s)) &&
+	    (result = hide_expired(a, result)) != STRUCTURE_OK)
 		return result;
 	if (unlikely(k->is_resumed) && k->s.seqno != a->seqno)
 		return cancel(k, STRUCTURE_REFUSED);
@@ -166,8 +185,6 @@ try_once(struct attempt *a, const void *state)
 		memcpy(a->state, state, a->size);
 	k->event = a->event;
 	k->then = a->then;
-	if (deadlines_exist(&k->s))
-		hide_expired(a);
 	if (k->s.count >= PREFETCH_ENTRIES_MIN)
 		prefetch_members(k->call, &k->s);
 	a->body(k, a->state);
