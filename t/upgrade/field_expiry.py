@@ -139,7 +139,8 @@ def unprepared_rollback(old, _):
 def main():
     directory = release.programs("0.3.0")
     old = paths.Build(directory + "/ringcached", directory + "/ringctl/ringctl", is_0_3_0=True)
-    testlib.tell([journal, memory_file, backup, mixed_cluster, unprepared_rollback, *sized([], [member_that_is_down])], testlib.arguments_of(__doc__), lambda _: contextlib.nullcontext(old))
+    testlib.tell([journal, memory_file, backup, mixed_cluster, unprepared_rollback, *sized([], [member_that_is_down])],
+                 testlib.arguments_of(__doc__), lambda _: contextlib.nullcontext(old))
 
 
 if __name__ == "__main__":
