@@ -40,7 +40,7 @@ Test(connection, recognition)
 	expect_first("INCR c\r\nDEL c\r\n", ":1\r\n:1\r\n", false);
 	expect_first("DECR c \r\nDEL c\r\n", ":-1\r\n:1\r\n", false);
 	expect_first("APPEND k ab\r\nDEL k\r\n", ":2\r\n:1\r\n", false);
-	expect_first("PFADD h\r\nPING\r\n", ":1\r\n+PONG\r\n", false);
+	expect_first("PFADD h\r\nDEL h\r\n", ":1\r\n:1\r\n", false);
 	expect_first("INCR c 1\r\nmn\r\n", "ERROR\r\nMN\r\n", false);
 	expect_first("INCR \r\nmn\r\n", "ERROR\r\nMN\r\n", false);
 	expect_first("APPEND k 0 0 1\r\nmn\r\n", "ERROR\r\nMN\r\n", false);
