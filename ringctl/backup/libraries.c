@@ -80,7 +80,7 @@ restore_libraries(const struct options *o, const struct fleet *fleet, struct sli
 	const char *why;
 
 	if (!library_restore_begin(&payload))
-		die(STATUS_REFUSED, "the libraries of functions in the backup are damaged");
+		die(STATUS_REFUSED, "the libraries of functions are damaged");
 	for (unsigned node = 0; node < fleet_count(fleet) && !s.is_open; node++)
 		if (fleet_has_keys(fleet, node))
 			(void)connect_to(&s, o, fleet, node);

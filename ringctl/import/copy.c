@@ -1,12 +1,14 @@
 /* ringctl/import/copy.c: see copy.h. */
 #include "ringctl/import/copy.h"
 
+#include <inttypes.h>
 #include <pthread.h>
 #include <stdatomic.h>
 #include <stdio.h>
 #include <stdlib.h>
 
 #include "cluster/sharding.h"
+#include "ringctl/backup/libraries.h"
 #include "ringctl/import/interrupt.h"
 #include "ringctl/import/source.h"
 #include "ringctl/progress.h"
@@ -355,6 +357,39 @@ count_keys(const struct pool *p)
 	return total;
 }
 
+/* The servers of a Redis Cluster have the same libraries. */
+static void
+read_libraries(const struct pool *p, struct buffer *payload)
+{
+	struct upstream s;
+
+	if (p->type->libraries == NULL)
+		return;
+	if (!open_upstream(p, &p->servers[0], &s) || !p->type->libraries(&s, payload))
+		refuse_server(&s);
+	close_upstream(p, &s);
+}
+
+static void
+load_libraries(const struct options *o, struct sink *sink, struct slice payload)
+{
+	struct fleet fleet;
+	uint64_t refused;
+
+	if (o->dry_run) {
+		progress_note(
+		    "the source has libraries of functions, so the target needs --scripts");
+		return;
+	}
+	fleet_init(&fleet, o);
+	if ((refused = restore_libraries(o, &fleet, payload)) > 0)
+		sink_fail(sink, STATUS_REFUSED,
+		    "the target has refused libraries of functions: %" PRIu64
+		    "; it needs --scripts, and the user the permission script",
+		    refused);
+	fleet_fini(&fleet);
+}
+
 /* A second import would find these items in the target and keep them. */
 static void
 warn_of_unchecked_items(void)
@@ -382,6 +417,7 @@ void
 copy_servers(const struct options *o, const struct upstream_settings *settings, struct sink *sink)
 {
 	struct pool *p = allocated(calloc(1, sizeof(*p)));
+	struct buffer libraries = {0};
 	uint64_t total;
 
 	p->settings = settings;
@@ -395,6 +431,7 @@ copy_servers(const struct options *o, const struct upstream_settings *settings, 
 	if (o->import.hash != NULL)
 		p->sharding = make_sharding(p, o->import.hash);
 	total = count_keys(p);
+	read_libraries(p, &libraries);
 	interrupt_defer();
 	progress_begin("import");
 	progress_expect(PROGRESS_ITEMS, total);
@@ -402,6 +439,9 @@ copy_servers(const struct options *o, const struct upstream_settings *settings, 
 	if (interrupt_pending())
 		sink_fail(sink, STATUS_REFUSED, "interrupted; run the import again to finish it");
 	progress_end();
+	if (libraries.len > 0 && !interrupt_pending())
+		load_libraries(o, sink, buffer_bytes(&libraries));
+	buffer_fini(&libraries);
 	if (p->sharding != NULL)
 		sharding_free(&p->sharding);
 	free(p);

@@ -12,6 +12,7 @@
 #include "base/host_port.h"
 #include "base/number.h"
 #include "cluster/object_digest.h"
+#include "ringctl/buffer.h"
 #include "ringctl/import/interrupt.h"
 #include "ringctl/import/source.h"
 #include "ringctl/progress.h"
@@ -21,6 +22,8 @@
 #define DUMPS_MAX  64u
 #define CURSOR_MAX 64u
 #define REPLY_MAX  ((size_t)IMPORT_VALUE_MAX + (1u << 20))
+
+#define EMPTY_DUMP_SIZE 10u /* a version and a checksum */
 
 /* ---------------------------------------------------------------- requests and replies */
 
@@ -268,6 +271,26 @@ discover(struct upstream *s, server_visitor *visit, void *context)
 	return confirm_standalone(s) && visit_databases(s, visit, context);
 }
 
+/* ---------------------------------------------------------------- functions */
+
+/* A server without functions answers with ERR. */
+static bool
+libraries(struct upstream *s, struct buffer *payload)
+{
+	const redisReply *reply = ASK(s, "FUNCTION", "DUMP");
+
+	if (reply == NULL)
+		return false;
+	if (reply->type == REDIS_REPLY_STRING && reply->len > EMPTY_DUMP_SIZE)
+		buffer_put(payload, reply->str, reply->len);
+	else if (is_error(reply, "") && !is_error(reply, "ERR"))
+		progress_note(
+		    "%s refuses FUNCTION DUMP, so no libraries of functions are imported; "
+		    "grant the user +function|dump",
+		    s->server->name);
+	return true;
+}
+
 /* ---------------------------------------------------------------- listing keys */
 
 static bool
@@ -458,5 +481,6 @@ const struct source_type redis_source = {.key_max = KEY_BYTES_MAX,
     .leave = leave,
     .discover = discover,
     .count = count,
+    .libraries = libraries,
     .list = list,
     .fetch = fetch};

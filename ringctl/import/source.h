@@ -45,6 +45,9 @@ struct source_type {
 	/* Estimates the number of keys; 0 if the server does not report it. */
 	bool (*count)(struct upstream *s, uint64_t *keys);
 
+	/* Appends the payload of FUNCTION DUMP if the server has libraries of functions. May be NULL. */
+	bool (*libraries)(struct upstream *s, struct buffer *payload);
+
 	/* Adds all keys to SPOOL, and reports to SINK those that cannot be added. Also returns
 	 * false, without failing the connection, if the spool is aborted or the import interrupted. */
 	bool (*list)(struct upstream *s, struct spool *spool, struct sink *sink);

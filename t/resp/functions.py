@@ -197,6 +197,22 @@ def redis_reads_the_payload_and_back(server, chance, folder):
         expect([server, reference], "ours", 2)
 
 
+def an_import_copies_them(server, chance, folder):
+    with Reference(shutil.which("redis-server")) as reference, testlib.ringcached() as without_scripts:
+        source = "redis://127.0.0.1:%d" % reference.port
+        for name in "f", "g":
+            load(reference, name, 1)
+        load(server, "f", 2)
+        assert call(reference, "SET", "k", "v") == "OK"
+        assert "needs --scripts" in ringctl(server, "import", "--dry-run", source)[1] and call(server, "FCALL", "g", 0) == NOT_FOUND
+        assert (result := ringctl(server, "import", source))[0] == 0, result
+        assert [call(server, "FCALL", name, 0) for name in "fg"] == [2, 1]
+        assert (result := ringctl(without_scripts, "import", source))[0] == 1 and "libraries of functions: 2" in result[1], result
+        assert call(without_scripts, "GET", "k") == b"v"
+        assert call(reference, "ACL", "SETUSER", "default", "-function") == "OK"
+        assert (result := ringctl(server, "import", source))[0] == 0 and "refuses FUNCTION DUMP" in result[1], result
+
+
 def limits_change_nothing(server, chance, folder):
     for name in "abcd":
         load(server, name, 1, 1000000)
@@ -246,7 +262,7 @@ def any_node_shows_and_kills_a_long_call(cluster, chance, folder):
 
 
 def setting(story):
-    if story in (redis_reads_the_payload_and_back, limits_change_nothing):
+    if story in (redis_reads_the_payload_and_back, an_import_copies_them, limits_change_nothing):
         return testlib.ringcached(SCRIPTS)
     if story.__code__.co_varnames[0] == "_":
         return contextlib.nullcontext()
@@ -260,7 +276,8 @@ def main():
     with testlib.ringcached([]) as server:
         if "LuaJIT" in call(server, "EVAL", "", 0):
             testlib.skip("the server was built without Lua")
-    for story in (redis_reads_the_payload_and_back, limits_change_nothing, users_share_no_state, a_server_keeps_them_in_its_file, a_failed_write_is_reported,
+    for story in (redis_reads_the_payload_and_back, an_import_copies_them, limits_change_nothing, users_share_no_state,
+                  a_server_keeps_them_in_its_file, a_failed_write_is_reported,
                   every_node_runs_the_latest_code, concurrent_changes_are_all_kept, any_node_shows_and_kills_a_long_call, a_backup_has_them,
                   a_full_server_admits_by_flag, a_durable_cluster_keeps_them_through_a_crash, a_node_that_was_away_runs_no_old_code):
         with tempfile.TemporaryDirectory() as folder:

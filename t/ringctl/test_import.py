@@ -503,7 +503,7 @@ class RedisSource(Case):
         def change(request):
             source.call(("RPOPLPUSH", "rotated", "rotated"))
             return request
-        result = self.through("redis", source, before_second(b"DUMP", change))
+        result = self.through("redis", source, before_second(b"DUMP\r\n$", change))
         self.assertEqual((result["taken_back"], self.items()), (1, 0))
 
     def test_never_takes_back_the_keys_of_the_target(self):
