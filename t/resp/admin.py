@@ -79,6 +79,15 @@ def monitor_shows_each_command_once(cluster):
     assert [monitors[0].read().split()[-1] for _ in range(30)] == ['"%d"' % i for i in range(30)]
 
 
+def monitor_keeps_the_order_of_a_backlog(cluster):
+    """The lines of one node are too long for one read."""
+    clients, monitor = [connect(node) for node in cluster.nodes[1:]], monitor_of(cluster.nodes[0])
+    for i in range(200):
+        clients[0].call("EXISTS", 2 * i, b"\0" * 15000)
+        clients[1].call("EXISTS", 2 * i + 1)
+    assert [monitor.read().split(" ", 5)[4] for _ in range(400)] == ['"%d"' % i for i in range(400)]
+
+
 def monitor_has_the_format_of_redis(cluster):
     client, other, monitor = connect(cluster.nodes[1]), connect(cluster.nodes[2]), monitor_of(cluster.nodes[0])
     client.pipeline([["select", 3], ["set", b'a"\\', b"\r\n\t\a\b\0\xff ~"], ["nonsense"], ["GET"], ["CONFIG", "SET", "requirepass", "secret"],
@@ -281,9 +290,11 @@ def standalone_server():
 def main():
     arguments = testlib.arguments_of(__doc__)
     scripts = ["--scripts"] if testlib.run("--check-config", "--scripts")[0] == 0 else []
-    sharded = [monitor_shows_each_command_once, monitor_has_the_format_of_redis, monitor_shows_scripts, slow_monitor_is_disconnected, pause_holds_writes,
-               pause_follows_earlier_writes, pause_of_all_commands, save_covers_all_nodes, sidecars_follow, restarted_node_joins_in]
-    for options, stories in ((scripts, sharded), (["--profile=redis"], [monitor_shows_scripts, save_covers_all_nodes, clients_of_all_nodes])):
+    sharded = [monitor_shows_each_command_once, monitor_keeps_the_order_of_a_backlog, monitor_has_the_format_of_redis, monitor_shows_scripts,
+               slow_monitor_is_disconnected, pause_holds_writes, pause_follows_earlier_writes, pause_of_all_commands, save_covers_all_nodes,
+               sidecars_follow, restarted_node_joins_in]
+    single = [monitor_shows_scripts, save_covers_all_nodes, clients_of_all_nodes, sidecars_follow]
+    for options, stories in ((scripts, sharded), (["--profile=redis"], single)):
         with restartable.Nodes(3, ["--data-dir={directory}", "-m", "64", *options]) as cluster:
             for story in (story for story in stories if testlib.is_selected(story, arguments)):
                 with STACK:

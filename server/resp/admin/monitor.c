@@ -35,7 +35,9 @@
 struct source {
 	uint64_t node_id, incarnation;
 	uint64_t position; /* 0: it has not answered yet */
+	uint64_t time;     /* of its last answer, on its own clock */
 	struct slice rest; /* of its answer in this round */
+	bool is_cut;       /* that answer has filled its room */
 };
 
 enum stage { STAGE_BEGINS, STAGE_REFUSED, STAGE_READY, STAGE_STREAMS };
@@ -90,7 +92,7 @@ stop_refused(struct monitor *m, uint64_t node_id)
 
 /* Leaves the lines of each answer in its source's REST. False if M has stopped. */
 static bool
-open_answers(struct monitor *m, bool takes_lines)
+open_answers(struct monitor *m)
 {
 	uint64_t next;
 
@@ -99,6 +101,7 @@ open_answers(struct monitor *m, bool takes_lines)
 		struct source *s = &m->sources[i];
 
 		s->rest = SLICE_LITERAL("");
+		s->is_cut = false;
 		if (a != NULL && (a->error == OUTCOME_PEER_DOWN || a->error == OUTCOME_PEER_SILENT))
 			continue;
 		if (a != NULL && a->error != OUTCOME_OK) {
@@ -106,18 +109,19 @@ open_answers(struct monitor *m, bool takes_lines)
 			return false;
 		}
 		s->rest = buffer_bytes(a != NULL ? &a->body : &m->own);
-		if (!slice_take_u64(&s->rest, &next) || next == 0) {
+		if (!slice_take_u64(&s->rest, &next) || next == 0 ||
+		    !slice_take_u64(&s->rest, &s->time)) {
 			stop(m,
 			    "it has missed commands, because it reads too slowly or a node was cut off");
 			return false;
 		}
-		if (takes_lines || s->position == 0)
-			s->position = next;
+		s->position = next - s->rest.len;
+		s->is_cut = s->rest.len >= MONITOR_READ_MAX;
 	}
 	return true;
 }
 
-/* The source with the oldest line, or NULL. */
+/* The source with the oldest line. NULL if there is none, or if that line may not have been read. */
 static struct source *
 next_source(struct monitor *m)
 {
@@ -127,6 +131,8 @@ next_source(struct monitor *m)
 	for (struct source *s = m->sources; s < m->sources + m->count; s++) {
 		struct slice rest = s->rest;
 
+		if (s->is_cut && rest.len == 0)
+			return NULL;
 		if (slice_take_u64(&rest, &time) && time < oldest) {
 			oldest = time;
 			found = s;
@@ -151,6 +157,7 @@ write_lines(struct monitor *m)
 		resp_raw(c, slice_of_string(head));
 		resp_raw(c, text);
 		resp_raw(c, SLICE_LITERAL("\r\n"));
+		s->position += MONITOR_LINE_HEAD + text.len;
 	}
 	if (outq_bytes(&c->out) > 0)
 		worker_queue_turn(c->worker, c);
@@ -165,12 +172,11 @@ can_take_lines(const struct monitor *m)
 static void
 end_round(struct monitor *m)
 {
-	const bool takes_lines = can_take_lines(m);
 	struct conn *c = m->conn;
 
-	if (!open_answers(m, takes_lines))
+	if (!open_answers(m))
 		return;
-	if (takes_lines)
+	if (can_take_lines(m))
 		write_lines(m);
 	if (m->ready_at == 0)
 		m->ready_at = worker_clock_ms(c->worker) + admin_sidecar_delay(c->worker);
@@ -207,9 +213,10 @@ follow_topology(struct monitor *m)
 	}
 }
 
-/* The first round waits for slow nodes, so that they log all commands after the reply. */
+/* The first round waits for slow nodes, so that they log all commands after the reply. If a node's
+ * clock is ahead of NOW, its lines wait for only one round. */
 static void
-ask_peer(struct monitor *m, unsigned node, uint64_t question[3])
+ask_peer(struct monitor *m, unsigned node, uint64_t now, uint64_t question[3])
 {
 	struct node_answer *a = &m->calls.answers[node];
 	struct link *l = link_to(m->conn->worker, node);
@@ -224,6 +231,7 @@ ask_peer(struct monitor *m, unsigned node, uint64_t question[3])
 	if (s->incarnation != link_incarnation(l))
 		*s = (struct source){.node_id = s->node_id, .incarnation = link_incarnation(l)};
 	question[0] = htole64(s->position);
+	question[1] = htole64(s->time > now ? s->time : now);
 	link_act_for(l, m->conn);
 	(void)survey_call(a, l, &monitor_topic, slice_of((char *)question, 3 * sizeof(uint64_t)));
 }
@@ -235,9 +243,9 @@ begin_round(struct alarm *alarm)
 {
 	struct monitor *m = (void *)((char *)alarm - offsetof(struct monitor, alarm));
 	struct worker *w = m->conn->worker;
+	const uint64_t now = clock_read_ns(CLOCK_REALTIME) / 1000;
 	uint64_t question[] = {htole64(w->server->settings->sidecar ? 0 : m->sources[0].position),
-	    htole64(clock_read_ns(CLOCK_REALTIME) / 1000),
-	    htole64(can_take_lines(m) ? MONITOR_READ_MAX : 0)};
+	    htole64(now), htole64(can_take_lines(m) ? MONITOR_READ_MAX : 0)};
 
 	store_relaxed(&m->conn->last_active, w->now);
 	if (!resp_has_permission(m->conn, NEEDS_ADMINISTER_READ_WATCH) ||
@@ -256,7 +264,7 @@ begin_round(struct alarm *alarm)
 	m->calls.skips_silent = m->ready_at != 0;
 	for (unsigned node = 0; node < m->calls.count; node++)
 		if (node != w->cluster->self)
-			ask_peer(m, node, question);
+			ask_peer(m, node, now, question);
 	if (m->calls.open == 0)
 		end_round(m);
 }

@@ -13,11 +13,6 @@
 #include "server/resp/admin/admin.h"
 #include "server/settings/settings.h"
 
-#define LINE_HEAD (sizeof(uint64_t) + sizeof(uint32_t))
-
-/* A line waits at most so long for a reader whose clock is behind. */
-#define SKEW_US 50000u
-
 /* A read keeps the log open so long, plus the longest time that a round of reads can take. */
 #define LEASE_MS 2000u
 
@@ -176,12 +171,12 @@ keep_open(struct worker *w, struct monitor_log *log)
 /* ---------------------------------------------------------------- reading */
 
 /* Where a read from FROM ends, or 0 if no line begins there. Lines after UNTIL are left to the next
- * read, because other nodes may have answered before they logged an earlier command. */
+ * read, because other nodes may have answered before they logged an earlier command. Lines after NOW
+ * are from before the clock was set back. */
 static uint64_t
-end_of_read(const struct monitor_log *log, uint64_t from, uint64_t until, uint64_t room)
-    REQUIRES(log->lock)
+end_of_read(const struct monitor_log *log, uint64_t from, uint64_t until, uint64_t now,
+    uint64_t room) REQUIRES(log->lock)
 {
-	const uint64_t now = clock_read_ns(CLOCK_REALTIME) / 1000;
 	uint64_t at = from, time;
 	uint32_t size;
 
@@ -192,9 +187,9 @@ end_of_read(const struct monitor_log *log, uint64_t from, uint64_t until, uint64
 		get(log, at + sizeof(time), &size, sizeof(size));
 		if (le32toh(size) > MONITOR_LINE_MAX)
 			return 0;
-		if (le64toh(time) > until && now - le64toh(time) < SKEW_US)
+		if (le64toh(time) > until && le64toh(time) <= now)
 			break;
-		at += LINE_HEAD + le32toh(size);
+		at += MONITOR_LINE_HEAD + le32toh(size);
 	}
 	return at <= log->end ? at : 0;
 }
@@ -202,7 +197,7 @@ end_of_read(const struct monitor_log *log, uint64_t from, uint64_t until, uint64
 static bool
 answer_read(struct worker *w, struct slice question, struct buffer *answer)
 {
-	uint64_t from, until, room, to;
+	uint64_t from, until, room, now, to;
 	struct monitor_log *log;
 	char *p;
 
@@ -214,8 +209,10 @@ answer_read(struct worker *w, struct slice question, struct buffer *answer)
 		return false;
 	lock_take(&log->lock);
 	from = from != 0 ? from : log->end;
-	to = end_of_read(log, from, until, room);
+	now = clock_read_ns(CLOCK_REALTIME) / 1000;
+	to = end_of_read(log, from, until, now, room);
 	buffer_append_u64(answer, to);
+	buffer_append_u64(answer, now);
 	if (to > from && (p = buffer_extend(answer, to - from)) != NULL)
 		get(log, from, p, to - from);
 	lock_release(&log->lock);

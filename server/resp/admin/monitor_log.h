@@ -4,7 +4,7 @@
  * few seconds. A closed log has no memory, takes no lines and leaves the fast path on.
  *
  *	question   [position 8][until 8][room 8]
- *	answer     [next position 8], and for each line [time 8][size 4][text]
+ *	answer     [next position 8][the node's time 8], and for each line [time 8][size 4][text]
  *
  * Position 0 asks for the end of the log. In an answer it means that lines were lost. Times are Unix
  * times in microseconds. Any worker calls these functions.
@@ -18,6 +18,7 @@
 #include "base/buffer.h"
 
 #define MONITOR_LOG_SIZE         ((size_t)16 << 20)
+#define MONITOR_LINE_HEAD        (sizeof(uint64_t) + sizeof(uint32_t))
 #define MONITOR_LINE_MAX         ((size_t)256 << 10)
 #define MONITOR_SIDECAR_LINE_MAX ((size_t)64 << 10)
 #define MONITOR_READ_MAX         ((size_t)1 << 20) /* the largest room; one more line may follow */

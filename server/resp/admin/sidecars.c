@@ -82,6 +82,7 @@ relay_some(struct worker *w, struct link *home)
 	    !answer.failed) {
 		rest = buffer_bytes(&answer);
 		(void)slice_take_u64(&rest, &next);
+		(void)slice_take_u64(&rest, &time);
 		while (slice_take_u64(&rest, &time) && slice_take_counted(&rest, &line))
 			buffer_append_counted(&lines,
 			    slice_of(line.ptr,
