@@ -210,6 +210,8 @@ def sidecars_follow(cluster):
     client.send("SET", "k", "new")
     wait_held(sidecar, 1)
     assert admin.call("GET", "k") == b"old" and connect(sidecar).call("CLIENT", "UNPAUSE") == "OK" and client.read() == "OK"
+    assert admin.pipeline([["CLIENT", "PAUSE", FOREVER], ["CLIENT", "UNPAUSE"], ["CLIENT", "PAUSE", FOREVER, "WRITE"]]) == ["OK"] * 3
+    assert client.call("GET", "k") == b"new" and admin.call("CLIENT", "UNPAUSE") == "OK"
 
 
 # ---------------------------------------------------------------- SAVE and CLIENT

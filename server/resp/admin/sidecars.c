@@ -99,6 +99,19 @@ relay_some(struct worker *w, struct link *home)
 	return has_sent;
 }
 
+/* The nodes' mode replaces the sidecar's, even if that was stricter. */
+static void
+follow_pause(struct worker *w, uint64_t status)
+{
+	const enum pause_mode mode = status & SIDECAR_PAUSES_ALL ? PAUSE_ALL
+	    : status & SIDECAR_PAUSES_WRITES                     ? PAUSE_WRITE
+								 : PAUSE_NONE;
+
+	if (mode != PAUSE_NONE || pause_is_likely(w))
+		pause_learn(w->server,
+		    (struct pause_state){mode, PAUSE_MS, pause_state(w->server).stamp + 1});
+}
+
 void
 admin_follow(struct worker *w, uint64_t status)
 {
@@ -106,12 +119,7 @@ admin_follow(struct worker *w, uint64_t status)
 
 	if (w->server->resp == NULL)
 		return;
-	if (status & (SIDECAR_PAUSES_WRITES | SIDECAR_PAUSES_ALL))
-		pause_change(w->server,
-		    (struct pause_state){
-			status & SIDECAR_PAUSES_ALL ? PAUSE_ALL : PAUSE_WRITE, PAUSE_MS, 0});
-	else if (pause_is_likely(w))
-		pause_change(w->server, (struct pause_state){0});
+	follow_pause(w, status);
 	if (!(status & SIDECAR_MONITORS))
 		admin_of(w)->relayed = 0;
 	for (unsigned i = 0; (status & SIDECAR_MONITORS) && i < READS_AT_ONCE; i++)
