@@ -82,6 +82,7 @@ struct fanout_node {
 struct sidecar_state {
 	/* On a node. */
 	uint32_t count, links; /* of the sidecars that are attached */
+	uint32_t old_links;    /* those of LINKS from releases before 0.4.0 */
 	uint32_t secret_drops; /* how often the node has stopped accepting a secret */
 	uint64_t violations;   /* links that were closed for a frame that sidecars must not send */
 

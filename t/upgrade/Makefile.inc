@@ -1,6 +1,7 @@
 # Earlier releases next to this build.
 
 SCRIPT_TESTS += \
+	t/upgrade/admin.py \
 	t/upgrade/cluster.py \
 	t/upgrade/command_lines.py \
 	t/upgrade/drain.py \

@@ -99,6 +99,7 @@ void
 attached_link_up(struct link *l)
 {
 	(void)add_relaxed(&state_of(l)->links, 1);
+	(void)add_relaxed(&state_of(l)->old_links, link_version(l) < FRAME_VERSION_0_4);
 	(void)add_relaxed(&state_of(l)->count, link_is_first(l));
 	link_attachment(l)->secret_drops = load_relaxed(&state_of(l)->secret_drops);
 	report_status(l);
@@ -108,6 +109,7 @@ void
 attached_link_closed(struct link *l)
 {
 	(void)sub_relaxed(&state_of(l)->links, 1);
+	(void)sub_relaxed(&state_of(l)->old_links, link_version(l) < FRAME_VERSION_0_4);
 	(void)sub_relaxed(&state_of(l)->count, link_is_first(l));
 	agents_link_closed(l);
 }

@@ -62,6 +62,9 @@ uint64_t admin_status(struct worker *w);
 /* In each tick of a sidecar's first worker, with those bits of all nodes that answer. */
 void admin_follow(struct worker *w, uint64_t status);
 
+/* Whether all sidecars of this node run a release that knows those bits. If not, replies. */
+bool admin_suits_sidecars(const struct resp_call *call);
+
 /* The milliseconds that sidecars need to follow such a change; 0 if there are none. */
 unsigned admin_sidecar_delay(const struct worker *w);
 

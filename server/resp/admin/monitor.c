@@ -344,6 +344,6 @@ resp_exec_monitor(const struct resp_call *call)
 		resp_error(c, "ERR MONITOR is disabled, because this node runs with -W or -X");
 	else if (call->session->monitor != NULL)
 		resp_ok(c);
-	else if (admin_suits_members(call))
+	else if (admin_suits_members(call) && admin_suits_sidecars(call))
 		monitor_begin(c);
 }

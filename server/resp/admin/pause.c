@@ -295,7 +295,7 @@ resp_exec_client_pause(const struct resp_call *call)
 		resp_error(c, "ERR timeout is negative");
 	else if (timeout > INT64_MAX - (int64_t)realtime_ms())
 		resp_error(c, "ERR timeout is out of range");
-	else if (admin_suits_members(call))
+	else if (admin_suits_members(call) && admin_suits_sidecars(call))
 		change_everywhere(
 		    call, resp_word_is(mode, "all") ? PAUSE_ALL : PAUSE_WRITE, (uint64_t)timeout);
 }

@@ -34,6 +34,18 @@ admin_status(struct worker *w)
 	    (monitor_is_on(w) ? SIDECAR_MONITORS : 0u);
 }
 
+bool
+admin_suits_sidecars(const struct resp_call *call)
+{
+	const struct cluster_worker *cw = call->conn->worker->cluster;
+
+	if (cw == NULL || load_relaxed(&cw->cluster->sidecars.old_links) == 0)
+		return true;
+	resp_error(call->conn,
+	    "ERR a sidecar runs a release before 0.4.0, which cannot do this: upgrade or stop the sidecar");
+	return false;
+}
+
 unsigned
 admin_sidecar_delay(const struct worker *w)
 {
