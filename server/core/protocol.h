@@ -20,6 +20,7 @@
 struct command_call;
 struct key_plan;
 struct outcome;
+struct slow_entry;
 struct txn;
 
 /* Executes CMD and writes the reply into C's output. KEY is its key, hashed, if it has one. An
@@ -74,6 +75,11 @@ struct protocol_ops {
 	void (*log_invalid)(
 	    const struct conn *c, struct slice bytes, const struct parse_error *error);
 	void (*log_reply)(const struct conn *c, struct slice bytes);
+
+	/* For --slow-arguments: sets the words of E to those of CMD, and its client's name to that
+	 * of C. Both may be NULL. */
+	void (*quote_command)(const struct command *cmd, struct slow_entry *e);
+	void (*quote_client)(const struct conn *c, struct slow_entry *e);
 
 	/* If CMD is a login in the guise of another command, handles it and returns true. Called
 	 * while conn_may_log_in. NULL if the protocol has commands for logging in. */

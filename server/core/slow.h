@@ -25,6 +25,10 @@ enum slow_place {
 /* Of a longer key the log has so many bytes: half of them from its begin, half from its end. */
 #define SLOW_KEY_MAX 64u
 
+/* With --slow-arguments, an entry has so many bytes for a command, and for its client's name. */
+#define SLOW_WORDS_SIZE 384u
+#define SLOW_NAME_MAX   63u
+
 /* Of all entries a second may have such a part, and at least one. */
 #define SLOW_SECONDS 64u
 
@@ -43,6 +47,11 @@ struct slow_entry {
 
 	/* The name of the node for which it waited; "" where that is none, or not known. */
 	char node[TOPOLOGY_NAME_MAX + 1];
+
+	/* With --slow-arguments. Each of the words is a byte with its length, and its bytes. */
+	char client_name[SLOW_NAME_MAX + 1];
+	uint8_t word_count; /* 0: only OP and KEY are known */
+	char words[SLOW_WORDS_SIZE];
 };
 
 /* Notes KEY, or what there is room for, in E. */

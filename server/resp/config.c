@@ -6,6 +6,7 @@
 #include <inttypes.h>
 #include <stdio.h>
 #include <string.h>
+#include <sys/param.h>
 
 #include "base/glob.h"
 #include "base/key_name.h"
@@ -106,6 +107,7 @@ number_of(const struct conn *c, enum parameter parameter)
 {
 	const struct settings *s = c->worker->server->settings;
 	const int64_t slow = load_relaxed(&s->slow_threshold);
+	const int64_t spike = load_relaxed(&s->latency_threshold);
 	struct endpoint local;
 
 	switch (parameter) {
@@ -126,7 +128,7 @@ number_of(const struct conn *c, enum parameter parameter)
 	case PARAMETER_IO_THREADS:
 		return s->threads;
 	case PARAMETER_LATENCY_THRESHOLD:
-		return (slow + 999) / 1000;
+		return slow == 0 || spike == 0 ? 0 : MAX(spike, (slow + 999) / 1000);
 	case PARAMETER_MAXCLIENTS:
 		return load_relaxed(&s->conn_limit);
 	case PARAMETER_MAXMEMORY:
@@ -259,7 +261,7 @@ resp_exec_config_get(const struct resp_call *call)
 struct config_changes {
 	bool named[PARAMETER_COUNT];
 	uint64_t tunables[TUNABLES];
-	uint32_t verbosity, notify, busy_ms, stream_block, tracking_keys;
+	uint32_t verbosity, notify, busy_ms, spike_ms, stream_block, tracking_keys;
 	char why[WHY_MAX];
 };
 
@@ -406,6 +408,8 @@ parse_value(
 	case PARAMETER_BUSY_THRESHOLD:
 	case PARAMETER_LUA_TIME:
 		return parse_milliseconds(value, &changes->busy_ms);
+	case PARAMETER_LATENCY_THRESHOLD:
+		return parse_milliseconds(value, &changes->spike_ms);
 	case PARAMETER_MAXMEMORY:
 		return parse_memory(value, &tunables[TUNE_MEMORY]);
 	case PARAMETER_MAXCLIENTS:
@@ -558,6 +562,8 @@ apply(const struct resp_call *call, const struct config_changes *changes)
 		is_shared |= share(c, SHARED_STREAM_BLOCK, changes->stream_block);
 	if (changes->named[PARAMETER_BUSY_THRESHOLD] || changes->named[PARAMETER_LUA_TIME])
 		store_relaxed(&server->resp->scripts->busy_ms, changes->busy_ms);
+	if (changes->named[PARAMETER_LATENCY_THRESHOLD])
+		store_relaxed(&server->settings->latency_threshold, changes->spike_ms);
 	if (changes->named[PARAMETER_NOTIFY])
 		is_shared |= share(c, SHARED_NOTIFY_FLAGS, changes->notify);
 	if (is_shared)

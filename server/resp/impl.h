@@ -45,6 +45,13 @@ extern exec_function *const resp_executors[RESP_OP_END];
 bool resp_refuse(const struct resp_call *call, const char *format, ...)
     __attribute__((format(printf, 2, 3)));
 
+/* ---------------------------------------------------------------- slowlog.c */
+
+/* protocol_ops.quote_command and protocol_ops.quote_client. */
+struct slow_entry;
+void resp_quote_command(const struct command *cmd, struct slow_entry *e);
+void resp_quote_client(const struct conn *c, struct slow_entry *e);
+
 /* ---------------------------------------------------------------- rights.c */
 
 /* Whether C's client has PERMISSIONS (enum user_group). resp_requires also refuses CALL if not. */

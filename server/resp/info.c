@@ -4,6 +4,7 @@
  * never fails or waits because of another node: it leaves that node's keys out, and reports that.
  */
 #include <inttypes.h>
+#include <sys/param.h>
 #include <sys/resource.h>
 #include <sys/utsname.h>
 #include <unistd.h>
@@ -12,6 +13,7 @@
 #include "server/core/clock.h"
 #include "server/forward/keyspace.h"
 #include "server/link/cluster.h"
+#include "server/link/link.h"
 #include "server/push/push.h"
 #include "server/resp/script/cache.h"
 #include "server/resp/tally.h"
@@ -192,12 +194,27 @@ section_stats(struct info *info)
 	number(info, "acl_access_denied_auth", sum.auth_errors);
 }
 
-/* Clients would connect to the replicas that this section lists. */
+/* Only if all keys have one primary do they have the same replicas. Applications pass this count to
+ * WAIT, and monitoring alerts on it. */
+static unsigned
+connected_replicas(struct worker *w)
+{
+	const struct cluster_worker *cw = w->cluster;
+	unsigned holders = 0;
+
+	if (cw == NULL || w->server->settings->placement != PLACEMENT_SINGLE)
+		return 0;
+	for (unsigned i = 0; i < topology_count(cw->topology); i++)
+		holders += survey_needs(w, i) && (i == cw->self || link_node_answers(w, i));
+	return holders > 0 ? MIN(holders - 1, topology_options(cw->topology)->replicas) : 0;
+}
+
+/* The replicas are not listed, because clients would connect to them. */
 static void
 section_replication(struct info *info)
 {
 	text(info, "role", "master");
-	number(info, "connected_slaves", 0);
+	number(info, "connected_slaves", connected_replicas(info->conn->worker));
 	text(info, "master_failover_state", "no-failover");
 	text(info, "master_replid", info->server->resp->run_id);
 	number(info, "master_repl_offset", 0);

@@ -1,12 +1,17 @@
 /* server/resp/slowlog.c: SLOWLOG and LATENCY. All but LATENCY HISTOGRAM show the slow log
  * (server/core/slow.h). */
+#include <assert.h>
+#include <ctype.h>
 #include <inttypes.h>
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <strings.h>
+#include <sys/param.h>
 
 #include "base/key_name.h"
 #include "server/core/slow.h"
+#include "server/resp/impl.h"
 #include "server/resp/tally.h"
 #include "server/resp/tools.h"
 #include "server/settings/settings.h"
@@ -15,6 +20,11 @@
 #define DEFAULT_COUNT 10
 #define MICROSECONDS  1000000u
 #define EVENT         "command"
+
+/* As in Redis, an entry has at most so many words of so many bytes, and says what is left out. */
+#define WORDS_MAX  32u
+#define WORD_MAX   128u
+#define REMARK_MAX 40u
 
 /* A copy of the log, the newest entry first. */
 struct entries {
@@ -47,6 +57,72 @@ duration_of(const struct slow_entry *e)
 	return sum;
 }
 
+/* ---------------------------------------------------------------- --slow-arguments */
+
+/* Writes a word of an entry at P: SHOWN, and a remark if LEFT_OUT is not 0. Returns its end. */
+static char *
+write_word(char *p, struct slice shown, size_t left_out, const char *unit)
+{
+	char *end = mempcpy(p + 1, shown.ptr, shown.len);
+
+	static_assert(WORD_MAX + REMARK_MAX <= UINT8_MAX, "a byte has the length");
+	if (left_out > 0)
+		end += snprintf(end, REMARK_MAX, "... (%zu more %s)", left_out, unit);
+	*p = (char)(end - p - 1);
+	return end;
+}
+
+static void
+quote_words(struct resp_reader reader, uint32_t count, struct slow_entry *e)
+{
+	/* Behind it is room for the remarks on a word and on the words that follow. */
+	const char *limit = e->words + sizeof(e->words) - (size_t)2 * (1 + REMARK_MAX);
+	const uint32_t most = count <= WORDS_MAX ? count : WORDS_MAX - 1;
+	char *p = e->words;
+	uint32_t i;
+
+	for (i = 0; i < most && p < limit; i++) {
+		const struct slice word = resp_read(&reader);
+		const size_t shown = MIN(word.len, MIN(WORD_MAX, (size_t)(limit - p)));
+
+		p = write_word(p, slice_of(word.ptr, shown), word.len - shown, "bytes");
+	}
+	if (i < count)
+		p = write_word(p, SLICE_LITERAL(""), count - i, "arguments");
+	ASSERT(p <= e->words + sizeof(e->words));
+	e->word_count = (uint8_t)(i + (i < count));
+}
+
+/* Not inlined, because of its large stack frame. */
+static __attribute__((noinline)) void
+quote_inline(const struct resp_request *request, struct slow_entry *e)
+{
+	char text[RESP_INLINE_MAX];
+
+	quote_words(resp_reader_of(request->bytes, text), request->argc, e);
+}
+
+/* An unknown command may be a mistyped AUTH, and CONFIG SET may try to set a password. */
+void
+resp_quote_command(const struct command *cmd, struct slow_entry *e)
+{
+	if (cmd->op < RESP_OP_FIRST || cmd->op == OP_RESP_CONFIG_SET ||
+	    (resp_row(cmd->op)->flags & RESP_SECRET))
+		e->word_count = 0;
+	else if (resp_is_inline(cmd->resp.bytes))
+		quote_inline(&cmd->resp, e);
+	else
+		quote_words(resp_reader_of(cmd->resp.bytes, NULL), cmd->resp.argc, e);
+}
+
+void
+resp_quote_client(const struct conn *c, struct slow_entry *e)
+{
+	if (c->session != NULL && c->session->name != NULL)
+		(void)snprintf(e->client_name, sizeof(e->client_name), "%.*s", (int)SLOW_NAME_MAX,
+		    c->session->name);
+}
+
 /* ---------------------------------------------------------------- SLOWLOG */
 
 /* The log has the two ends of a long name, and "..." stands for the rest. */
@@ -65,18 +141,41 @@ reply_key(struct conn *c, const struct slow_entry *e)
 	resp_bulk(c, slice_of(text, (size_t)(p - text)));
 }
 
+/* Among quoted commands, one whose spelling is lost is in upper case, as clients send it. */
 static void
-reply_arguments(struct conn *c, const struct slow_entry *e)
+reply_name(struct conn *c, const struct slow_entry *e, struct slice name)
 {
-	const bool with_key =
-	    e->keys > 0 && load_relaxed(&c->worker->server->settings->dump_enabled);
+	char upper[WORD_MAX];
+
+	if (c->worker->server->settings->slow_arguments && e->op >= RESP_OP_FIRST) {
+		ASSERT(name.len <= sizeof(upper));
+		for (size_t i = 0; i < name.len; i++)
+			upper[i] = (char)toupper((unsigned char)name.ptr[i]);
+		name.ptr = upper;
+	}
+	resp_bulk(c, name);
+}
+
+static void
+reply_words(struct conn *c, const struct slow_entry *e)
+{
+	const char *p = e->words;
+
+	resp_array(c, e->word_count);
+	for (unsigned i = 0; i < e->word_count; i++, p += 1 + (uint8_t)*p)
+		resp_bulk(c, slice_of(p + 1, (uint8_t)*p));
+}
+
+static void
+reply_name_and_key(struct conn *c, const struct slow_entry *e, bool with_key)
+{
 	struct slice second = slice_of_string(slow_command_name(e));
 	const struct slice first = slice_take_until(&second, '|');
 
 	resp_array(c, 1u + (second.len > 0) + with_key);
-	resp_bulk(c, first);
+	reply_name(c, e, first);
 	if (second.len > 0)
-		resp_bulk(c, second);
+		reply_name(c, e, second);
 	if (with_key)
 		reply_key(c, e);
 }
@@ -84,15 +183,19 @@ reply_arguments(struct conn *c, const struct slow_entry *e)
 static void
 reply_entry(struct conn *c, const struct slow_entry *e)
 {
+	const bool shows_keys = load_relaxed(&c->worker->server->settings->dump_enabled);
 	char address[ENDPOINT_TEXT_MAX];
 
 	resp_array(c, 6);
 	resp_integer(c, (int64_t)e->id);
 	resp_integer(c, (int64_t)(e->ended / MICROSECONDS));
 	resp_integer(c, (int64_t)duration_of(e));
-	reply_arguments(c, e);
+	if (shows_keys && e->word_count > 0)
+		reply_words(c, e);
+	else
+		reply_name_and_key(c, e, shows_keys && e->keys > 0);
 	resp_bulk_string(c, resp_address(&e->client, address));
-	resp_bulk_string(c, ""); /* the client's name */
+	resp_bulk_string(c, e->client_name);
 }
 
 void
@@ -134,17 +237,20 @@ resp_exec_slowlog_reset(const struct resp_call *call)
 
 /* ---------------------------------------------------------------- LATENCY */
 
-/* Like entries_new, with only the slowest entry of each second since LATENCY RESET. */
+/* Like entries_new, with only the slowest entry of each second since LATENCY RESET, if it has reached --latency-threshold. */
 static struct entries *
 spikes_new(struct conn *c)
 {
 	const uint64_t since = load_relaxed(&c->worker->server->resp->latency_since);
+	const uint32_t threshold = load_relaxed(&c->worker->server->settings->latency_threshold);
 	struct entries *e = entries_new(c);
 	uint32_t n = 0;
 
 	if (e == NULL)
 		return NULL;
 	for (uint32_t i = 0; i < e->count && e->list[i].ended > since; i++) {
+		if (threshold == 0 || duration_of(&e->list[i]) / 1000 < threshold)
+			continue;
 		if (n == 0 ||
 		    e->list[i].ended / MICROSECONDS != e->list[n - 1].ended / MICROSECONDS)
 			e->list[n++] = e->list[i];
@@ -261,6 +367,9 @@ resp_exec_latency_doctor(const struct resp_call *call)
 		describe_spikes(&text, e);
 	else if (load_relaxed(&c->worker->server->settings->slow_threshold) == 0)
 		buffer_printf(&text, "The slow log is off. Set --slow-threshold to turn it on.\n");
+	else if (load_relaxed(&c->worker->server->settings->latency_threshold) == 0)
+		buffer_printf(&text,
+		    "Latency monitoring is off. Turn it on with CONFIG SET latency-monitor-threshold <milliseconds>.\n");
 	else
 		buffer_printf(&text, "No request has taken longer than --slow-threshold.\n");
 	resp_reply_text(c, &text);

@@ -144,6 +144,20 @@ resp_exec_time(const struct resp_call *call)
 }
 
 void
+resp_exec_lolwut(const struct resp_call *call)
+{
+	struct buffer text = {0};
+	int64_t version;
+
+	if (call->argc >= 3 && resp_word_is(call->argv[1], "version") &&
+	    !resp_integer_arg(call, 2, &version))
+		return;
+	buffer_printf(&text, "Ringcache %s, in place of Redis ver. %s\n", PACKAGE_VERSION,
+	    resp_reported_version(call->conn));
+	resp_reply_text(call->conn, &text);
+}
+
+void
 resp_exec_lastsave(const struct resp_call *call)
 {
 	resp_integer(call->conn, (int64_t)resp_last_save(call->conn->worker->server));

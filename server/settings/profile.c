@@ -32,6 +32,8 @@
 	DEFAULT(finish_scripts, true)                                                              \
 	DEFAULT(script_memory, script_memory_for(s))                                               \
 	DEFAULT(sample_slow_log, false)                                                            \
+	DEFAULT(slow_arguments, true)                                                              \
+	DEFAULT(latency_threshold, 0)                                                              \
 	DEFAULT(share_config, true)                                                                \
 	DEFAULT(retryable_errors, true)                                                            \
 	DEFAULT(placement,                                                                         \

@@ -78,31 +78,42 @@ describe_one(struct slow_entry *e, const struct command *cmd)
 	e->bytes = command_infos[cmd->op].flags & CMD_VALUE ? cmd->size : 0;
 }
 
-void
+static bool
+is_quoted(const struct conn *c)
+{
+	return c->worker->server->settings->slow_arguments && !c->linked &&
+	    protocol_of(c)->quote_command != NULL;
+}
+
+unsigned
 slow_describe(struct conn *c, struct slice bytes, struct slow_entry *e)
 {
 	enum parse_result result = PARSE_COMMAND;
 	struct parse_error error;
 	struct command cmd;
 	uint64_t most = 0;
+	unsigned i;
 
 	e->op = OP_COUNT;
 	/* A link has frames, and who logs in tells a password. */
 	if (c->linked || conn_may_log_in(c))
-		return;
-	for (unsigned i = 0; i < LOOKS && bytes.len > 0 && result == PARSE_COMMAND; i++) {
+		return 0;
+	for (i = 0; i < LOOKS && bytes.len > 0 && result == PARSE_COMMAND; i++) {
 		result = protocol_of(c)->parse(c, bytes, &cmd, &error);
 		if (i == 0 && result == PARSE_MORE && protocol_of(c)->parse_head != NULL &&
 		    protocol_of(c)->parse_head(c, bytes, &cmd))
 			describe_one(e, &cmd);
 		if (result != PARSE_COMMAND && result != PARSE_STREAM)
-			return;
+			break;
 		if (i == 0 || effort_of(&cmd) > most) {
 			describe_one(e, &cmd);
 			most = effort_of(&cmd);
+			if (is_quoted(c))
+				protocol_of(c)->quote_command(&cmd, e);
 		}
 		slice_advance(&bytes, cmd.used);
 	}
+	return i;
 }
 
 /* ---------------------------------------------------------------- the log */
@@ -130,6 +141,8 @@ add(const struct conn *c, struct slow_entry *e)
 		e->spent[i] = latency_microseconds(server->latency, e->spent[i]);
 	e->client = c->endpoint;
 	e->of_node = c->linked || c->inner;
+	if (is_quoted(c))
+		protocol_of(c)->quote_client(c, e);
 	slow_log_add(server->slow, e);
 }
 
@@ -254,6 +267,9 @@ tell_turn(struct conn *c, struct slice input, uint64_t from, uint64_t now)
 
 	if (slow->told == w->tally.begun && slow->culprit == c)
 		return;
+	/* Redis' threshold of 0 asks for all commands, which the frames of peers would push out. */
+	if (c->linked && load_relaxed(&w->server->settings->slow_logs_all))
+		return;
 	if (waited)
 		counter_add(w, slow_waits, 1);
 	if (waited && slow->told == w->tally.begun)
@@ -263,7 +279,10 @@ tell_turn(struct conn *c, struct slice input, uint64_t from, uint64_t now)
 	e.spent[SLOW_WORK] = now - from;
 	if (!weigh(w, &e))
 		return;
-	slow_describe(c, input, &e);
+	/* A forwarded command is logged when it is answered, and SLOWLOG should not list it twice. */
+	if (slow_describe(c, input, &e) == 1 && e.keys > 0 && is_quoted(c) &&
+	    !LIST_EMPTY(&c->forwards))
+		return;
 	add(c, &e);
 }
 

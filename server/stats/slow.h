@@ -24,8 +24,9 @@ const char *slow_command_name(const struct slow_entry *e);
 
 /* ---------------------------------------------------------------- for requests that other nodes answer */
 
-/* Notes in E what the requests in BYTES, in the protocol of C, ask for: the one that has most to do. */
-void slow_describe(struct conn *c, struct slice bytes, struct slow_entry *e);
+/* Notes in E what the requests in BYTES, in the protocol of C, ask for: the one that has most to do.
+ * Returns how many whole requests it has looked at. */
+unsigned slow_describe(struct conn *c, struct slice bytes, struct slow_entry *e);
 
 /* Whether the time from BEGUN to the begin of this turn, both in ticks, makes a request slow. */
 static inline bool

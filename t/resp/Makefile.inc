@@ -9,6 +9,7 @@ CRITERION_UNIT += \
 
 SCRIPT_TESTS += t/resp/front.py
 SCRIPT_TESTS += t/resp/profile_defaults.py
+SCRIPT_TESTS += t/resp/profile_reports.py
 
 EXTRA_DIST += t/resp/dialogue.h t/resp/pubsub.h
 

@@ -25,6 +25,8 @@ RESP(INFO, "info", SERVER, -1, 0, 0, 0, CMD_STATS, NOTHING, OTHER, info,
     "[section ...]", "Returns statistics of this node, and the number of keys on all nodes.")
 RESP(LASTSAVE, "lastsave", SERVER, 1, 0, 0, 0, RESP_FAST, NOTHING, OTHER, lastsave,
     "", "Returns the Unix time of this node's last snapshot, or of its start.")
+RESP(LOLWUT, "lolwut", SERVER, -1, 0, 0, 0, CMD_READ | RESP_FAST, NOTHING, OTHER, lolwut,
+    "[VERSION version]", "Returns the release, and the Redis version that it reports. There is no picture.")
 RESP(MONITOR, "monitor", SERVER, 1, 0, 0, 0, CMD_ADMIN | CMD_ENDLESS | RESP_NO_MULTI, ADMINISTER_READ_WATCH, OTHER, monitor,
     "", "Streams the commands of the Redis clients of all nodes.")
 RESP(READONLY, "readonly", CONNECTION, 1, 0, 0, 0, RESP_FAST, NOTHING, OTHER, read_from,
@@ -176,7 +178,7 @@ RESP(MODULE_LIST, "module|list", SERVER, 2, 0, 0, 0, 0, NOTHING, OTHER, empty_li
 RESP(SLOWLOG, "slowlog", SERVER, -2, 0, 0, 0, RESP_CONTAINER, NOTHING, OTHER, container,
     "", "Commands about this node's slow log, which covers all protocols.")
 RESP(SLOWLOG_GET, "slowlog|get", SERVER, -2, 0, 0, 0, 0, DUMP, OTHER, slowlog_get,
-    "[count]", "Returns the newest slow requests, each with its command and its first key.")
+    "[count]", "Returns the newest slow requests, each with its command and its first key, or with --slow-arguments its arguments.")
 RESP(SLOWLOG_HELP, "slowlog|help", SERVER, 2, 0, 0, 0, 0, NOTHING, OTHER, help,
     "", "Lists the subcommands.")
 RESP(SLOWLOG_LEN, "slowlog|len", SERVER, 2, 0, 0, 0, 0, NOTHING, OTHER, slowlog_len,

@@ -342,6 +342,7 @@ translate_limits(struct translation *t)
 	copy_limit(t, SETTING_subscriber_buffer, DIRECTIVE_OUTPUT_LIMIT);
 	copy_text(t, SETTING_notify_keyspace_events, DIRECTIVE_NOTIFY);
 	copy_number(t, SETTING_slow_length, DIRECTIVE_SLOWLOG_LENGTH);
+	copy_number(t, SETTING_latency_threshold, DIRECTIVE_LATENCY_THRESHOLD);
 	/* Redis logs everything at 0, and nothing below it. */
 	if (t->values[DIRECTIVE_SLOWLOG_THRESHOLD].text != NULL)
 		set_number(

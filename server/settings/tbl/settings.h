@@ -463,6 +463,10 @@ SETTING(slow_length, U32, OWN, ACTS, 0, "slow-length", 256, 0, 16384, "requests"
     NULL, "maximum number of entries in the slow log")
 SETTING(sample_slow_log, BOOL, OWN, ACTS, 0, "sample-slow-log", true, 0, 0, "", NULL, NULL,
     "keep only the slowest requests of each second in the slow log, so that it covers at least a minute")
+SETTING(slow_arguments, BOOL, OWN, ACTS, 0, "slow-arguments", false, 0, 0, "", NULL, NULL,
+    "show the arguments of a command, including values, and the client's name in SLOWLOG GET")
+SETTING(latency_threshold, U32, OWN, LIVE, 0, "latency-threshold", 1, 0, UINT32_MAX, "milliseconds", NULL, NULL,
+    "LATENCY reports the entries of the slow log that took at least this long; 0 reports none")
 SETTING(notify_keyspace_events, STRING, OWN, ACTS, 0, "notify-keyspace-events", NULL, 0, 0,
     "letters", NULL, NULL,
     "publish keyspace notifications to Redis clients, with the letters of Redis: for example, Ex for expired keys or KEA for all events. "
