@@ -10,6 +10,7 @@
 #include <sys/param.h>
 
 #include "base/key_name.h"
+#include "server/command/authorize.h"
 #include "server/core/slow.h"
 #include "server/resp/impl.h"
 #include "server/resp/tally.h"
@@ -190,7 +191,7 @@ reply_entry(struct conn *c, const struct slow_entry *e)
 	resp_integer(c, (int64_t)e->id);
 	resp_integer(c, (int64_t)(e->ended / MICROSECONDS));
 	resp_integer(c, (int64_t)duration_of(e));
-	if (shows_keys && e->word_count > 0)
+	if (shows_keys && e->word_count > 0 && resp_has_permission(c, USER_READ))
 		reply_words(c, e);
 	else
 		reply_name_and_key(c, e, shows_keys && e->keys > 0);

@@ -4,8 +4,10 @@
 import contextlib
 import os
 import sys
+import tempfile
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "lib"))
+import passwords
 import testlib
 from resp import Resp
 
@@ -46,6 +48,16 @@ def the_slow_log_keeps_secrets(_, chance):
             assert shown in [entry[3] for entry in c.call("SLOWLOG", "GET")]
 
 
+def the_slow_log_shows_values_only_to_readers(_, chance):
+    with tempfile.NamedTemporaryFile("w", prefix="ringcache-users-") as users:
+        print("default {0} all\nlister {0} dump".format(passwords.hashed("pw")), file=users, flush=True)
+        os.chmod(users.name, 0o644)
+        with testlib.ringcached([*PROFILE, "--users=" + users.name]) as node, Resp(node.port) as c:
+            assert c.call("AUTH", "pw") == "OK" and logged(c, "SET", "k", "v") == [([b"SET", b"k", b"v"], b"")]
+            assert c.call("AUTH", "lister", "pw") == "OK"
+            assert [entry[3] for entry in c.call("SLOWLOG", "GET") if entry[3][0] == b"SET"] == [[b"SET", b"k"]]
+
+
 def latency_has_its_own_threshold(_, chance):
     with testlib.ringcached(PROFILE) as node, Resp(node.port) as c:
         c.call("EVAL", SPIN, 0)
@@ -72,8 +84,8 @@ def lolwut_names_both_versions(_, chance):
 
 
 def main():
-    stories = [the_slow_log_quotes_commands, the_slow_log_keeps_secrets, latency_has_its_own_threshold, info_counts_the_replicas_that_are_up,
-               lolwut_names_both_versions]
+    stories = [the_slow_log_quotes_commands, the_slow_log_keeps_secrets, the_slow_log_shows_values_only_to_readers,
+               latency_has_its_own_threshold, info_counts_the_replicas_that_are_up, lolwut_names_both_versions]
     testlib.tell(stories, testlib.arguments_of(__doc__), lambda story: contextlib.nullcontext())
 
 
