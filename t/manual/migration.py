@@ -66,7 +66,7 @@ def warm(page, state_dir):
 runner.require("command -v memcached redis-server && redis-cli --version", "memcached, redis-server or redis-cli")
 runner.require("/usr/bin/python3 -c 'import redis'", "redis-py")
 with runner.page("doc/migration.md", "doc/import.md", "doc/from-redis.md", "doc/to-redis.md") as page:
-    page.background("ringcached -u root -t 1 -l 10.0.0.1", on=1)
+    page.background("ringcached -u root -t 1 -l 10.0.0.1:11211,10.0.0.1:6379", on=1)
     page.machines.wait_for_port(1, "10.0.0.1")
     page.background("env RINGCACHE_OPT_USER=root " + page.text("Translate redis.conf"), on=2)
     start_old_caches(page)

@@ -27,9 +27,9 @@ def prepare(page):
         (page.machines.etc(number) / "default" / "ringcached").write_text('OPTIONS="-t 1 -m 64"\n')
 
 
-def redis(page, node, user, command):
+def redis(page, node, user, command, port=6379):
     login = f"--cert clients/{user}.pem --key clients/{user}.key" if user else ""
-    return page.shell(f"redis-cli -h 10.0.0.{node} -p 11211 --tls --cacert certs/ca.pem {login} {command}").strip()
+    return page.shell(f"redis-cli -h 10.0.0.{node} -p {port} --tls --cacert certs/ca.pem {login} {command}").strip()
 
 
 def install(page, title):
@@ -53,11 +53,12 @@ def start(page, title, status):
 def cache(page):
     start(page, "A cache", "3 of 3 voters")
     page.run("A cache", 1)
-    assert redis(page, 1, "app", "SET user:1 Ada") == "OK"
-    assert "NOAUTH" in redis(page, 2, None, "GET user:1")
+    assert redis(page, 1, "app", "SET user:1 Ada", 11211) == "OK"
+    assert "NOAUTH" in redis(page, 2, None, "GET user:1", 11211)
 
 
 def sessions(page):
+    page.shell(r"sed -i '/^server/s/10[.0-9]*/&:6379/g' ~/.config/ringcache/ringctl.conf")
     start(page, "Sessions", "durability: in effect")
     page.run("Sessions", 1)
     assert redis(page, 1, "app", "SET session:1 Ada") == "OK"
@@ -72,10 +73,9 @@ def queue(page):
         node.send_signal(signal.SIGHUP)
     for line in "changed, 0 waiting for a restart", "pools in effect: none":
         testlib.wait_for(lambda: all(line in page.machines.log(number) for number in NODES), repr(line))
-    page.shell("sed -i s,clients/ops.,certs/a., ~/.config/ringcache/ringctl.conf")  # A change needs a node's certificate.
     page.run("A job queue", 1)
-    assert redis(page, 1, "jobs", """-n 1 EVAL "return redis.call('LPUSH', KEYS[1], 'mail')" 1 todo""") == "1"
-    assert redis(page, 2, "jobs", "-n 1 LMOVE todo doing RIGHT LEFT") == "mail"
+    assert redis(page, 1, "jobs", """EVAL "return redis.call('LPUSH', KEYS[1], 'mail')" 1 todo""") == "1"
+    assert redis(page, 2, "jobs", "LMOVE todo doing RIGHT LEFT") == "mail"
 
 
 runner.require("redis-cli --version", "redis-cli")

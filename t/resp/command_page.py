@@ -16,7 +16,7 @@ INTRODUCTION = """\
 
 <!-- Generated from proto/resp/tbl by `t/resp/command_page.py --write`. -->
 
-This page shows the status of every command of Redis 7.2. [Redis clients](redis.md) explains how to use them.
+This page shows the status of every command of Redis 7.2, and the later commands that Ringcache has. [Redis clients](redis.md) explains how to use them.
 Some commands [differ from Redis](redis-differences.md) in details.
 The permission is the one that a user of [`--users`](users.md) needs. A command that is not supported returns an error, and the connection stays open.
 """
