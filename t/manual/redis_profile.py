@@ -1,5 +1,5 @@
 #!/usr/bin/python3
-"""doc/redis-profile.md: one server and three nodes on the default ports, and protected mode."""
+"""doc/redis-profile.md and redis-conf.md: one server and three nodes on the default ports, protected mode, and a redis.conf."""
 
 import runner
 from machines import testlib
@@ -65,9 +65,23 @@ def peers_ignore_protected_mode(page):
     assert ask(page, 5, "10.0.0.4", b"get a\r\n", 7005).startswith(b"-DENIED ")
 
 
-with runner.page("doc/redis-profile.md") as opened:
+def redis_conf(page):
+    """The file has the page's users. The server's user is the package's, because Redis may not be installed."""
+    path = page.machines.etc(5) / "redis" / "redis.conf"
+    path.parent.mkdir()
+    path.write_text('save ""\nmaxmemory 64mb\n' + page.text("Users and ACL rules"))
+    check, serve = page.text("Use your redis.conf").replace("-u redis", "-u ringcached").splitlines()
+    assert "/etc/redis/redis.conf:2" in page.shell(check, on=5)
+    page.background(serve, on=5)
+    wait_for_server(page, 5, PORT)
+    for key, expected in ("app:1", "OK"), ("other", "NOPERM"):
+        assert page.shell(f"redis-cli --no-auth-warning --user app --pass secret SET {key} 1", on=5).startswith(expected)
+
+
+with runner.page("doc/redis-profile.md", "doc/redis-conf.md") as opened:
     one_server(opened)
     protected_mode(opened)
     opened.run("Start three nodes")
     opened.run("Change settings at run time")
     peers_ignore_protected_mode(opened)
+    redis_conf(opened)
