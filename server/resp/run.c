@@ -203,7 +203,7 @@ suits_sort(const struct resp_call *call)
 	char why[COMPAT_WHY_MAX];
 
 	return (call->cmd->op != OP_RESP_SORT && call->cmd->op != OP_RESP_SORT_RO) ||
-	    compat_permits_0_4(call->conn->worker, why) || resp_refuse(call, "ERR %s", why);
+	    compat_permits_frames_0_4(call->conn->worker, why) || resp_refuse(call, "ERR %s", why);
 }
 
 /* Whether CALL may be executed or queued. If not, replies. The order of the checks is Redis'. */

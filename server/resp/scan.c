@@ -75,7 +75,7 @@ may_list(struct conn *c, struct slice pattern)
 		resp_error(c, "ERR listing keys is disabled on this server (--disable-dumping)");
 	else if (pattern.len > KEYSPACE_PATTERN_MAX)
 		resp_error(c, "ERR the pattern is longer than %u bytes", KEYSPACE_PATTERN_MAX);
-	else if (prefixes > 0 && !compat_permits_0_4(c->worker, why))
+	else if (prefixes > 0 && !compat_permits_frames_0_4(c->worker, why))
 		resp_error(c, "ERR %s", why);
 	else if (prefixes > KEYSPACE_PREFIXES_MAX)
 		resp_error(c, "ERR cannot list keys: the user's key prefixes exceed %zu bytes",

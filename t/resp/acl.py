@@ -122,6 +122,20 @@ class Acl(unittest.TestCase):
                 replies = [c.call("EVAL", "return redis.call(ARGV[1], KEYS[1])", 1, "none", command) for command in ("GET", "DEL")]
                 self.assertEqual([is_refusal(reply) for reply in replies], [False, True], replies)
 
+    def test_sort_and_listings_need_no_node_that_is_down(self):
+        option = "--redis-conf=" + self.conf("user own on >pw ~app:* +@all\n")
+        with Cluster(3, [option, "-t", "1", "--placement=sharded", "--failover=off", "--failover-wait=0"]) as cluster:  # no voter is needed
+            first, second, third = cluster.nodes
+            with logged_in(second.port, "own") as c:
+                wait_for(lambda: c.call("SADD", "app:s", 1) in (0, 1), "the first Redis data")
+            third.stop()
+            first.stop()
+            first.start()
+            with logged_in(first.port, "own") as c:
+                wait_for(lambda: any(reply == 0 for reply in c.pipeline([["SCARD", f"app:{n}"] for n in range(20)])), "a read")
+                self.assertIn([], c.pipeline([["SORT_RO", f"app:{n}"] for n in range(20)]))
+                self.assertNotIn("0.4.0", c.call("KEYS", "*"))
+
     def test_passwords(self):
         text = (f'requirepass "{"long" * 100} \\"x\\n"\nuser two on >a >b >c <b #{DIGEST} +@all\nuser off off >pw +@all\nuser none on +@all\n'
                 "user any on >pw nopass +@all\n")
