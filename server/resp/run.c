@@ -11,6 +11,7 @@
 #include "proto/resp/rdb.h"
 #include "server/command/await.h"
 #include "server/core/compat.h"
+#include "server/core/logins.h"
 #include "server/resp/admin/monitor.h"
 #include "server/resp/blocking.h"
 #include "server/resp/impl.h"
@@ -196,13 +197,15 @@ suits_all_members(const struct resp_call *call)
 	    resp_refuse(call, "ERR %s", why);
 }
 
-/* Any node may have to run a part of SORT, and release 0.3.0 knows none of it. */
+/* Any node may have to run a program, and release 0.3.0 knows neither SORT nor Redis' ACL rules. */
 static bool
-suits_sort(const struct resp_call *call)
+suits_hosts(const struct resp_call *call)
 {
+	const struct user *user = conn_user(call->conn);
 	char why[COMPAT_WHY_MAX];
 
-	return (call->cmd->op != OP_RESP_SORT && call->cmd->op != OP_RESP_SORT_RO) ||
+	return (call->cmd->op != OP_RESP_SORT && call->cmd->op != OP_RESP_SORT_RO &&
+		   (user == NULL || user->rules.len == 0)) ||
 	    compat_permits_frames_0_4(call->conn->worker, why) || resp_refuse(call, "ERR %s", why);
 }
 
@@ -218,7 +221,7 @@ admit(const struct resp_call *call)
 	if (unlikely(call->row->group == RESP_GROUP_SCRIPTING) ? !script_authorize(call)
 							       : !resp_authorize(call))
 		return false;
-	if (!has_valid_keys(call) || (unlikely(flags & RESP_PROGRAM) && !suits_sort(call)))
+	if (!has_valid_keys(call) || (unlikely(flags & RESP_PROGRAM) && !suits_hosts(call)))
 		return false;
 	if (unlikely(call->session->divert != NULL) && (flags & RESP_NO_MULTI))
 		return resp_refuse(call, "ERR Command not allowed inside a transaction");

@@ -8,6 +8,7 @@ SCRIPT_TESTS += \
 	t/upgrade/field_expiry.py \
 	t/upgrade/files.py \
 	t/upgrade/full_restart.py \
+	t/upgrade/acl_rules.py \
 	t/upgrade/functions.py \
 	t/upgrade/journal.py \
 	t/upgrade/memory_file.py \
