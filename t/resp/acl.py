@@ -20,6 +20,7 @@ USERS = {
     "all": "allkeys allchannels allcommands",
     "app": "~app:* ~job:* &app:* +@all -@dangerous",
     "ops": "~* &* +@all -@admin -FLUSHALL +config|get",
+    "sorter": "~app:* +sort",
     "reader": "~* +@read +ping",
     "writer": "~* +@write -@list +lmove",
     "list": "~app:* +get +mset +publish +multi +exec &news &a?p:*",
@@ -32,7 +33,8 @@ COMMANDS = [line.split() for line in """PING, GET app:s, GET x, SET app:s 1, SET
     DEL app:1 job:2 app:3, LPUSH app:l 1, LMOVE app:l app:m LEFT LEFT, RENAME app:none x, HGETALL app:h, ZADD app:z INCR 1 a, TTL x, DBSIZE, INFO, SCAN 0,
     KEYS app:*, FLUSHDB, FLUSHALL, CONFIG GET timeout, CONFIG SET timeout 0, CLIENT LIST, CLIENT ID, CLIENT SETNAME a, SLOWLOG GET, ACL LIST,
     ACL WHOAMI, SELECT 0, PUBLISH app:c m, PUBLISH news m, PUBLISH x m, PUBSUB CHANNELS, WATCH app:s, UNWATCH, ROLE, TIME,
-    SORT app:m, SORT app:m BY x* GET x*, FUNCTION LIST, FUNCTION FLUSH""".split(",")]
+    SORT app:m, SORT app:m BY x* GET x*, SORT app:m BY app:*, SORT app:m GET app:*, SORT app:m BY nosort,
+    SORT app:m STORE x, GEORADIUS app:g 0 0 1 m STORE x, FUNCTION LIST, FUNCTION FLUSH""".split(",")]
 COMMANDS += [["EVAL", "return redis.call(unpack(ARGV))", 1, "app:s", *words.split()]
              for words in ("GET app:s", "SET app:s 1", "PUBLISH x m", "PUBLISH app:c m")]
 SUBSCRIPTIONS = [line.split() for line in "SUBSCRIBE news,SUBSCRIBE app:c,PSUBSCRIBE app:*,PSUBSCRIBE app:c*,SUBSCRIBE __keyevent@0__:del".split(",")]

@@ -15,6 +15,7 @@
 
 #include "base/key_name.h"
 #include "proto/resp/double.h"
+#include "server/core/logins.h"
 #include "server/resp/program.h"
 #include "server/resp/types/algebra/heap.h"
 #include "server/resp/types/algebra/source.h"
@@ -484,11 +485,27 @@ plan(struct sort *s)
 	return go(s, read_elements);
 }
 
+/* In Redis' ACL rules, only a user with all keys may look up others. Returns an error or NULL. */
+static const char *
+check_patterns(const struct sort_options *o, const struct user *user)
+{
+	if (user == NULL || user->rules.len == 0 || user_has_key(user, SLICE_LITERAL("")))
+		return NULL;
+	if (o->by.kind == SORT_KEY)
+		return "ERR BY option of SORT denied due to insufficient ACL permissions.";
+	for (size_t i = 0; i < sort_get_count(o); i++)
+		if (sort_get_at(o, i)->kind == SORT_KEY)
+			return "ERR GET option of SORT denied due to insufficient ACL permissions.";
+	return NULL;
+}
+
 static bool
 start(struct sort *s)
 {
 	const char *error = sort_options_parse(&s->options, s->program->call);
 
+	if (error == NULL)
+		error = check_patterns(&s->options, conn_user(s->program->conn));
 	s->heap = (struct heap){.precedes = precedes, .context = s};
 	return error != NULL ? fail(s, slice_of_string(error)) : issue_read(s, 0, plan);
 }
