@@ -85,7 +85,7 @@ void close_journal(struct process *p);
  * what a step returns. */
 int load_journal(struct process *p);
 
-/* The step that refuses to start empty beside the RDB or AOF file of --redis-conf. */
+/* The step that refuses to start empty beside an RDB or AOF file of --redis-conf or --data-dir. */
 int check_redis_data(struct process *p);
 
 /* ---------------------------------------------------------------- process_log.c */

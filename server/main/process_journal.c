@@ -1,6 +1,7 @@
 /* server/main/process_journal.c: opens, loads and starts the journal (--data-dir). See process.h. */
 #include <dirent.h>
 #include <errno.h>
+#include <limits.h>
 #include <signal.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -47,10 +48,28 @@ has_journal(const char *directory)
 	return entry != NULL;
 }
 
+/* A container often gets the volume that Redis had. The result is PATH or NULL. */
+static const char *
+find_redis_data(const struct settings *s, char path[PATH_MAX])
+{
+	static const char *const names[] = {"appendonlydir", "appendonly.aof", "dump.rdb"};
+
+	if (s->profile != PROFILE_REDIS || s->data_dir == NULL)
+		return NULL;
+	for (size_t i = 0; i < sizeof(names) / sizeof(names[0]); i++)
+		if (snprintf(path, PATH_MAX, "%s/%s", s->data_dir, names[i]) < PATH_MAX &&
+		    access(path, F_OK) == 0)
+			return path;
+	return NULL;
+}
+
 int
 check_redis_data(struct process *p)
 {
-	const char *file = p->configuration.redis_data;
+	char path[PATH_MAX];
+	const char *file = p->configuration.redis_data != NULL
+	    ? p->configuration.redis_data
+	    : find_redis_data(&p->settings, path);
 
 	if (file == NULL)
 		return 0;
