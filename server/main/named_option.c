@@ -58,6 +58,20 @@ redis_counterpart(const char *name)
 	return NULL;
 }
 
+static bool
+is_redis_directive(const char *name)
+{
+	static const char *const names[] = {
+#define DIRECTIVE(symbol, text, ...) text,
+#include "server/main/redis_conf/tbl/directives.h"
+	};
+
+	for (size_t i = 0; i < sizeof(names) / sizeof(names[0]); i++)
+		if (closest_same_name(name, names[i]))
+			return true;
+	return false;
+}
+
 bool
 named_option_unknown(const char *name, char *error)
 {
@@ -72,6 +86,10 @@ named_option_unknown(const char *name, char *error)
 	if (closest_same_name(name, "include"))
 		return fail(error, "include works only in a file, as \"include PATH\"");
 	closest_offer(&c, "include");
+	if (is_redis_directive(name))
+		return fail(error,
+		    "\"%.40s\" is a Redis option; use --redis-conf for a file of Redis. The closest name is \"%s\"",
+		    name, c.name);
 	if (closest_is_near(&c))
 		return fail(error, "unknown option \"%.40s\"; did you mean \"%s\"?", name, c.name);
 	return fail(error,

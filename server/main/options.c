@@ -343,6 +343,22 @@ print_and_end(const struct settings *s)
 	return true;
 }
 
+/* memcached ignores such a WORD. redis-server reads it as its file, which may have a password, so
+ * with the profile the result is false. */
+static bool
+ignore_argument(const struct settings *s, const char *word)
+{
+	const bool is_ignored = s->profile != PROFILE_REDIS;
+
+	(void)fprintf(stderr, "%s the argument \"%s\"",
+	    is_ignored ? "WARNING: ignoring" : "cannot use", word);
+	if (strstr(word, ".conf") != NULL)
+		(void)fprintf(stderr, "; write --redis-conf=%s for a file of Redis, or --config=%s",
+		    word, word);
+	(void)fputc('\n', stderr);
+	return is_ignored;
+}
+
 bool
 options_parse(struct settings *s, int argc, char **argv, int *status)
 {
@@ -366,8 +382,9 @@ options_parse(struct settings *s, int argc, char **argv, int *status)
 			return false;
 	}
 	for (int i = optind; i < argc; i++)
-		(void)fprintf(stderr, "WARNING: ignoring the argument \"%s\"\n", argv[i]);
-	return true;
+		if (!ignore_argument(s, argv[i]))
+			*status = EX_USAGE;
+	return *status == 0;
 }
 
 /* Explains why getopt_long() has returned '?'. */

@@ -98,6 +98,14 @@ class RedisConf(unittest.TestCase):
             self.assert_config({**EXPECTED, "maxclients": "60", "maxmemory": str(80 << 20), "maxmemory-policy": "noeviction"})
             self.assertRegex(server.output(), r"conn-limit 60 from .*own.conf:2 overrides 50 from .*redis.conf:8")
 
+    def test_other_ways_to_give_the_file_get_advice(self):
+        for line in ("tcp-backlog 511", "daemonize yes", "save 60 1", "tls-port 1"):
+            self.write(line)
+            self.assertRegex(run(f"--config={self.path}", "--check-config")[1], "redis.conf:1: .*--redis-conf")
+        for options, status in (([], 0), (["--profile=redis"], 64)):
+            result = run(str(self.path), "--check-config", *options)
+            self.assertEqual((result[0], self.option in result[1]), (status, True), result)
+
     def test_includes(self):
         self.write("maxclients 40\ntimeout 5\n", "a.part")
         self.write("maxclients 41\n", "b.part")
