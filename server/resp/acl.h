@@ -23,6 +23,9 @@ bool resp_category_has(unsigned category, unsigned op);
  * subcommand that this server or Redis has. */
 bool resp_acl_is_known(struct slice name);
 
+/* Whether NAME is a command, such as AUTH, that no rule can take away. */
+bool resp_acl_is_exempt(struct slice name);
+
 /* Whether RULES permit the command OP. The last rule that applies to OP decides. */
 bool resp_acl_permits(struct slice rules, unsigned op);
 

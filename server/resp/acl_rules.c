@@ -177,6 +177,14 @@ resp_acl_is_known(struct slice name)
 	return find_command(name) != RESP_OP_NONE || is_listed(OTHER_COMMANDS, name);
 }
 
+bool
+resp_acl_is_exempt(struct slice name)
+{
+	const unsigned op = find_command(name);
+
+	return op != RESP_OP_NONE && (resp_row(op)->flags & CMD_UNAUTHENTICATED);
+}
+
 /* FLUSH_PREFIX, which Redis lacks, can do all that FLUSHDB does. */
 static bool
 applies(struct slice name, unsigned op)

@@ -120,6 +120,7 @@ class RedisConf(unittest.TestCase):
                               ("requirepass a hunter2", "quotes"), ('requirepass "hunter2', "closing quote"), ("port 1 # x", "own line"),
                               ("port 65536", "0 to 65535"), ("maxmemory 1tb", "a size"), ("appendonly on", "no yes"), ("save 60", "pairs"),
                               ("rename-command config hunter2", "new name"), ('rename-command confg ""', "no command"),
+                              ('rename-command HELLO ""', "cannot be disabled"),
                               ("user a on hunter2", "rule 2"), ("user a ~a*b", "prefixes"), ("user a ~a", "prefixes"), ("user a %R~*", "+@read"),
                               ("user a (+get ~*)", "selectors"), ("user a -flushal", "no command"), ("user a +select|0", "no command"),
                               ("user a +@all &*\u00a0-keys", "no-break"),
@@ -137,6 +138,11 @@ class RedisConf(unittest.TestCase):
         self.assertIn("users.acl:2: the user \"a\" is already defined", self.check("aclfile users.acl\n")[1])
         self.assertIn("redis.conf:2: user: it cannot be combined", self.check("aclfile users.acl\nuser b\n")[1])
         self.assertEqual(self.check("cluster-enabled no\nreplicaof no one\nmin-replicas-to-write 0\n")[0], 0)
+
+    def test_requirepass_without_effect_is_listed(self):
+        for rules, is_listed in (("on nopass ~* +@all", True), ("on >other", True), ("on >pw", False)):
+            said = self.check(f"requirepass pw\nuser default {rules}\n")[1]
+            self.assertEqual("no effect: requirepass" in said, is_listed, said)
 
     def test_protected_mode_is_on_even_with_bind(self):
         for text, value in (("bind *\n", "yes"), ("protected-mode no\n", "no")):

@@ -10,6 +10,7 @@
 #include "base/number.h"
 #include "server/main/redis_conf/impl.h"
 #include "server/main/redis_conf/syntax.h"
+#include "server/resp/acl.h"
 #include "server/settings/settings_error.h"
 
 static_assert(ACL_PROBLEM_MAX <= CONFIG_PROBLEM_MAX && SETTINGS_ERROR_MAX <= CONFIG_PROBLEM_MAX,
@@ -238,6 +239,8 @@ parse_rename(struct line *l)
 		return fail(l->problem,
 		    "a command cannot get a new name; disable it with rename-command %s \"\", or take it from some users with the rule -%s",
 		    l->words[0], l->words[0]);
+	if (resp_acl_is_exempt(slice_of_string(l->words[0])))
+		return fail(l->problem, "%s cannot be disabled; remove the line", l->words[0]);
 	buffer_printf(&acl->disabled, " -%s", l->words[0]);
 	return true;
 }

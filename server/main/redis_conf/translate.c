@@ -6,6 +6,7 @@
 #include <strings.h>
 #include <unistd.h>
 
+#include "auth/password.h"
 #include "base/key_name.h"
 #include "server/main/redis_conf/impl.h"
 #include "server/resp/acl.h"
@@ -303,6 +304,20 @@ is_open(const struct users *users)
 	return users->count == 2 && anybody != NULL && anybody->rules.len == 0;
 }
 
+/* As in Redis, a line for the user "default" overrides requirepass. */
+static void
+note_unused_password(struct translation *t)
+{
+	const struct user *user = users_find(&t->conf->users, SLICE_LITERAL(USER_DEFAULT));
+	const char *password = text_of(t, DIRECTIVE_REQUIREPASS);
+
+	if (password != NULL && user != NULL &&
+	    (slice_is(user->hash, PASSWORD_ANY) ||
+		!password_list_fits(slice_of_string(password), user->hash)))
+		buffer_printf(
+		    &t->reading->ignored, ", requirepass (the user default overrides it)");
+}
+
 static void
 translate_users(struct translation *t)
 {
@@ -319,6 +334,7 @@ translate_users(struct translation *t)
 		refuse(t, DIRECTIVE_USER, "out of memory");
 	for (unsigned n = 0; n < users->count; n++)
 		resp_acl_grant(&users->list[n]);
+	note_unused_password(t);
 	while (i + 1 < sizeof(causes) / sizeof(causes[0]) && text_of(t, causes[i]) == NULL)
 		i++;
 	if (!is_open(users))
