@@ -222,6 +222,7 @@ value_of(const struct conn *c, enum parameter parameter, char text[VALUE_MAX])
 	case PARAMETER_UNIX_SOCKET:
 		return text_or(s->unix_socket, "");
 	case PARAMETER_LOGFILE:
+		return text_or(s->log_file, "");
 	case PARAMETER_REPLICAOF:
 	case PARAMETER_SAVE:
 	case PARAMETER_SLAVEOF:

@@ -78,6 +78,7 @@ class RedisConf(unittest.TestCase):
         pid = int((self.directory / "pid").read_text())
         try:
             self.assertEqual(self.call("INCR", "n"), 1)
+            self.assert_config({"logfile": str(self.directory / "log")})
             self.assertRegex((self.directory / "log").read_text(), r"(?m)^\d{4}-.*Z ringcached: notice: started release")
             (self.directory / "log").rename(self.directory / "log.1")
             os.kill(pid, signal.SIGHUP)
