@@ -33,6 +33,7 @@ static const struct {
 	"put the certificates into one file, and specify it with tls-ca-cert-file"},
     {"tls-key-file-pass", "", "decrypt the key with \"openssl pkey\", and remove the line"},
     {"tls-auth-clients-user", "off", "remove the line, and let clients log in with passwords"},
+    {"gopher-enabled", "no", "remove the line"},
     {"rdma-port", "0", "remove the line, and let clients use TCP"},
 };
 
