@@ -1,6 +1,7 @@
 # Earlier releases next to this build.
 
 SCRIPT_TESTS += \
+	t/upgrade/acl_rules.py \
 	t/upgrade/admin.py \
 	t/upgrade/cluster.py \
 	t/upgrade/command_lines.py \
@@ -8,7 +9,6 @@ SCRIPT_TESTS += \
 	t/upgrade/field_expiry.py \
 	t/upgrade/files.py \
 	t/upgrade/full_restart.py \
-	t/upgrade/acl_rules.py \
 	t/upgrade/functions.py \
 	t/upgrade/journal.py \
 	t/upgrade/memory_file.py \
