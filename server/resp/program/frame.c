@@ -254,6 +254,9 @@ find_keys(struct program_frame *f, bool *is_whole)
 {
 	const struct resp_call *call = &f->issued.call;
 	struct txn *t = f->context->txn;
+	/* SORT only reads its further keys. */
+	const bool writes =
+	    f->own.call.row->group == RESP_GROUP_SCRIPTING && (f->own.call.row->flags & CMD_WRITE);
 	char buffer[STORE_KEY_MAX];
 	bool has_all = true;
 	size_t number;
@@ -263,7 +266,7 @@ find_keys(struct program_frame *f, bool *is_whole)
 		const struct slice name = stored_key_name(call, resp_db(f->aside), i, buffer);
 
 		if (!txn_find_key(t, name, &number)) {
-			txn_grow(t, name, f->admit != NULL && (f->own.call.row->flags & CMD_WRITE));
+			txn_grow(t, name, writes);
 			txn_share_overdraw(
 			    &f->share, f->context->worker->server, KEY_BYTES + 3 * name.len);
 			has_all = false;
