@@ -49,8 +49,7 @@ bool
 outcome_is_outage(enum outcome_kind kind)
 {
 	return (outcomes[kind].of_peer && kind != OUTCOME_PEER_TOO_OLD) ||
-	    kind == OUTCOME_KEY_MOVED || kind == OUTCOME_NOT_REPLICATED ||
-	    kind == OUTCOME_NOT_SYNCED || kind == OUTCOME_NO_QUORUM || kind == OUTCOME_NO_NODE ||
+	    kind == OUTCOME_KEY_MOVED || kind == OUTCOME_NO_QUORUM || kind == OUTCOME_NO_NODE ||
 	    kind == OUTCOME_NO_HOME || kind == OUTCOME_KEY_LOCKED || kind == OUTCOME_LOCKS_EXPIRED;
 }
 

@@ -36,7 +36,8 @@ struct slice outcome_text(const struct outcome *outcome, char text[OUTCOME_TEXT_
 /* Whether a write that ends with KIND may not have been executed, through no fault of its client. */
 bool outcome_loses_write(enum outcome_kind kind);
 
-/* Whether KIND results from a failure or a change of the cluster, and so is likely to pass. */
+/* Whether KIND results from a failure or a change of the cluster, and so is likely to pass. False if the
+ * write is known to be applied, because a retry would repeat it. */
 bool outcome_is_outage(enum outcome_kind kind);
 
 /* Appends the reply for OUTCOME to C's output. If a lost write has no reply, C's next `wait` fails. */
