@@ -176,7 +176,12 @@ def check_restore(build, path, samples=table.SAMPLES):
 
 def through_journal(source, target, snapshot):
     with directory() as path:
-        check_journal(target, path, write_journal(source, path, snapshot))
+        written = write_journal(source, path, snapshot)
+        if target.is_0_3_0 and not source.is_0_3_0:
+            # As doc/upgrading.md requires after a crash: only a clean stop logs edited strings in a form that 0.3.0 reads.
+            with journaling(source, path):
+                pass
+        check_journal(target, path, written)
 
 
 def journal(source, target):
