@@ -40,6 +40,7 @@ nobase_dist_doc_DATA = \
 	doc/recovery.md \
 	doc/redis-commands.md \
 	doc/redis-conf.md \
+	doc/redis-profile.md \
 	doc/redis-details.md \
 	doc/redis-differences.md \
 	doc/redis-types.md \

@@ -9,7 +9,7 @@
  *           SOME        applies to COMMANDS, a space-separated list
  */
 OPTION('s', "server", "HOST:PORT", REMEMBERED, "",
-    "any node, or a comma-separated list of nodes to try in order (default: 127.0.0.1:11211); a server with --profile=redis needs -s 6379 or -s HOST:6379")
+    "any node, or a comma-separated list of nodes to try in order (default: 127.0.0.1:11211)")
 OPTION('S', "secret", "FILE", REMEMBERED, "",
     "cluster secret; required to change the topology, and to query nodes that require SASL")
 OPTION('u', "user", "FILE", REMEMBERED, "",

@@ -43,7 +43,7 @@ def config_of_the_chart():
     """The lines of the configuration file that every pod of this release has."""
     with open(os.path.join(CHART, "templates", "_config.tpl"), encoding="utf-8") as f:
         text = f.read()
-    return re.sub(r"(?m)^{{-.*\n", "", text[text.index("{{- define"):text.index("{{- if .Values.")])
+    return re.sub(r"(?m)^{{-.*\n", "", text[text.index("{{- define"):text.index('{{- if include "ringcache.isRedis"')])
 
 
 class Pods:
@@ -74,7 +74,8 @@ class Pods:
         """Those of the chart, with a list of COUNT pods."""
         peers = ",".join("cache-%d=cache-%d.cache-nodes.shop.svc:%d" % (n, n, PORT) for n in range(count))
         known = {"{{ int64 .Values.memory }}": "64", "{{ int .Values.threads }}": "2", "{{ int .Values.replicas }}": "1",
-                 "{{ $nodes }}.{{ .Release.Namespace }}": "cache-nodes.shop", "$(POD_NAME)": "cache-%d" % pod, "$(PEERS)": peers,
+                 "{{ $nodes }}.{{ .Release.Namespace }}": "cache-nodes.shop", '{{ include "ringcache.port" $ }}': str(PORT),
+                 "$(POD_NAME)": "cache-%d" % pod, "$(PEERS)": peers,
                  "/etc/ringcache/secret": self.secret.name, "/var/lib/ringcached": self.path("state%d" % self.free[0])}
         options = [config_of_the_chart(), *lines_of_the_chart("args")]
         for text, value in known.items():
