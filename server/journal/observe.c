@@ -86,9 +86,11 @@ log_item(struct journal *j, const struct store_mutation *m)
 	struct logfile_record put = journal_record_of(j, &item, cause_of(m));
 
 	put.group = group_of(j, m);
-	if (unlikely(m->change != NULL) && large_string_log_edit(j, m, &put))
+	if (unlikely(m->change != NULL) && large_string_log_edit(j, m, &put)) {
 		wake_writer(j);
-	else if (unlikely(put.value.len != m->view->size) && j->options.scope == JOURNAL_ALL)
+		return;
+	}
+	if (unlikely(put.value.len != m->view->size) && j->options.scope == JOURNAL_ALL)
 		log_large(j, m, &put);
 	else if (likely(buffer_put(&j->buffer, &put, load_relaxed(&j->put_limit))))
 		wake_writer(j);
