@@ -366,6 +366,7 @@ struct replicate_worker {
 	uint64_t log_acks;    /* that of the process, as last seen */
 	uint32_t edits_rest;  /* the last result of edits_turn_end */
 	bool awaits_logs;     /* a peer had yet to acknowledge an entry or a job then */
+	bool is_awaited;      /* and a client or a round has waited since */
 	bool is_finished;     /* see replicate_finish */
 
 	/* The worker writes; others read HEAD and TAIL. */

@@ -36,6 +36,7 @@ struct edit_log {
 
 	/* The log's worker only. */
 	uint64_t sent_at, reclaim_at, reclaim_head;
+	bool is_busy;
 };
 
 /* One peer's state in one log. */

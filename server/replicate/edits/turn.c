@@ -1,10 +1,13 @@
 /* server/replicate/edits/turn.c: see turn.h. */
 #include "server/replicate/edits/turn.h"
 
+#include <sys/param.h>
+
 #include "server/replicate/edits/log.h"
 
 /* A busy log is sent in batches, like the backlog. */
 #define GATHER_US    1000u
+#define BUSY_US      2000u /* between two batches of a busy log */
 #define GATHER_BYTES ((uint64_t)16 << 10)
 
 /* Writers do not slow down for a peer that has owed an acknowledgement for so long. */
@@ -65,20 +68,29 @@ lowers(bool *flag)
 	return load_relaxed(flag) && __atomic_exchange_n(flag, false, __ATOMIC_ACQ_REL);
 }
 
+/* A busy log stays signalled, so its writers wake nobody, and its worker wakes once for each batch. */
 static uint32_t
 send_log(struct replicate_worker *w)
 {
 	struct edit_log *log = &w->replicate->logs[w->id];
 	const uint64_t now = w->replicate->transport->clock();
 	const uint64_t unsent = load_relaxed(&log->entries.head) - load_relaxed(&log->taken);
+	const bool hurries = lowers(&log->hurries) || w->hurries,
+		   gathers = now < log->sent_at + GATHER_US;
+	uint32_t rest;
 
-	if (!lowers(&log->hurries) && !w->hurries && w->edits_rest != 0 && unsent > 0 &&
-	    unsent < GATHER_BYTES && now < log->sent_at + GATHER_US)
+	if (!hurries && w->edits_rest != 0 && unsent > 0 && unsent < GATHER_BYTES && gathers)
 		return (uint32_t)(log->sent_at + GATHER_US - now);
-	(void)lowers(&log->signalled);
-	if (unsent > 0)
+	if (unsent > 0) {
+		log->is_busy = !hurries && now < log->sent_at + BUSY_US;
 		log->sent_at = now;
-	return send_to_all(w, log, now);
+	} else if (!gathers) {
+		log->is_busy = false;
+	}
+	if (!log->is_busy)
+		(void)lowers(&log->signalled);
+	rest = send_to_all(w, log, now);
+	return log->is_busy ? MIN(rest, (uint32_t)(log->sent_at + GATHER_US - now)) : rest;
 }
 
 /* Returns whether W waits for a peer to acknowledge an entry or a job. */
@@ -95,13 +107,14 @@ settle(struct replicate_worker *w)
 			continue;
 		awaits |= session->outgoing &&
 		    (session->settled < w->marked || load_relaxed(&session->peer->owed_jobs) > 0);
-		awaits |=
-		    session->anti_entropy != NULL && load_relaxed(&session->peer->round_jobs) > 0;
+		if (session->anti_entropy != NULL && load_relaxed(&session->peer->round_jobs) > 0)
+			awaits = w->is_awaited = true;
 	}
 	return awaits;
 }
 
-/* Either W sees a new acknowledgement after it has set its flag, or the sender sees the flag. */
+/* Either W sees a new acknowledgement after it has set its flag, or the sender sees the flag. If
+ * nobody waits for its writes, W sets no flag, and sees the acknowledgement in its next turn or tick. */
 uint32_t
 edits_turn_end(struct replicate_worker *w)
 {
@@ -114,7 +127,8 @@ edits_turn_end(struct replicate_worker *w)
 	rest = send_log(w);
 	acks = load_acquire(&r->log_acks);
 	awaits = settle(w);
-	if (awaits) {
+	w->is_awaited = awaits && (w->is_awaited || w->hurries);
+	if (w->is_awaited) {
 		__atomic_store_n(&r->awaiting[w->id], true, __ATOMIC_SEQ_CST);
 		if (__atomic_load_n(&r->log_acks, __ATOMIC_SEQ_CST) != acks)
 			rest = 0;
