@@ -16,6 +16,7 @@ from resp import Error, Resp, encode
 
 SIZE = 900000
 TIMES = 50
+LOGGED_MAX = 2000  # bytes per edit: more on a slow machine, but far less than one whole value among TIMES edits
 AT = 2145916800123  # in January 2038
 
 
@@ -58,14 +59,14 @@ def costs(cluster, action):
 
 
 def count_bytes(cluster, key, wrap=list):
-    """Redis sends and logs the command itself. A journal's blocks have heads, which few writes share here."""
+    """Redis sends and logs the command itself. A journal also has the heads of its blocks, and periodic records."""
     with Resp(cluster.nodes[0].port) as c:
         run(c, [("SET", key, bytes(SIZE))])
         for name, make in changes(key):
             commands = [make(n) for n in range(TIMES)]
             sent, *logged = costs(cluster, lambda commands=commands: run(c, wrap(commands)))
             print("%-16s %4.0f bytes sent, %4.0f and %4.0f logged; the command has %d" % (name, sent, *logged, len(encode(*commands[-1]))))
-            assert 0 < sent < 110 and max(logged) < 250, name
+            assert 0 < sent < 110 and max(logged) < LOGGED_MAX, name
 
 
 def count_pfadd_bytes(cluster, key):
@@ -73,7 +74,7 @@ def count_pfadd_bytes(cluster, key):
         run(c, [("PFADD", key, *range(5000))])
         assert c.call("STRLEN", key) == 12304
         sent, *logged = costs(cluster, lambda: run(c, [command for n in range(TIMES) for command in (("PFADD", key, -n), ("PFCOUNT", key))]))
-        assert 0 < sent < 220 and max(logged) < 400, (sent, logged)
+        assert 0 < sent < 220 and max(logged) < LOGGED_MAX, (sent, logged)
 
 
 def count_memcached_bytes(cluster, key):
@@ -85,7 +86,7 @@ def count_memcached_bytes(cluster, key):
         for request, reply in ((b"append %s 0 0 3\r\nend\r\n", b"STORED\r\n"), (b"prepend %s 0 0 5\r\nfront\r\n", b"STORED\r\n"),
                                (b"touch %s 100000\r\n", b"TOUCHED\r\n")):
             sent, *logged = costs(cluster, lambda request=request, reply=reply: repeat(request % key, reply))
-            assert 0 < sent < 110 and max(logged) < 400, (request, sent, logged)
+            assert 0 < sent < 110 and max(logged) < LOGGED_MAX, (request, sent, logged)
 
 
 def read(node, keys):

@@ -1,6 +1,7 @@
 #!/usr/bin/python3
 """With --profile=redis and --sync=always, clients of the surviving nodes get each pop and transaction executed once, without an error."""
 
+import collections
 import concurrent.futures
 import os
 import sys
@@ -43,7 +44,9 @@ def consume(node, take, taken, over):
 def pops_survive_kills():
     with restartable.Nodes(3, OPTIONS) as cluster, Resp(cluster.nodes[2].port) as c, Resp(cluster.nodes[2].port) as events:
         primary, *others = cluster.nodes
-        c.pipeline([("SET", "x", 1), *(("LPUSH", "jobs", *range(at, at + 1000)) for at in range(0, JOBS, 1000))])
+        assert c.call("SET", "x", 1) == "OK"
+        for at in range(0, JOBS, 1000):
+            assert c.call("LPUSH", "jobs", *range(at, at + 1000)) == at + 1000
         assert c.call("CONFIG", "SET", "notify-keyspace-events", "E$") == "OK"
         events.call("SUBSCRIBE", "__keyevent@0__:set")
         taken, over, kills = [], threading.Event(), 0
@@ -69,7 +72,8 @@ def pops_survive_kills():
                 over.set()
         for client in clients:
             client.result()
-        assert sorted(taken) == list(range(JOBS - c.call("LLEN", "jobs")))
+        counts, popped = collections.Counter(taken), collections.Counter(range(JOBS - c.call("LLEN", "jobs")))
+        assert counts == popped, "lost: %s; repeated or still queued: %s" % (list(popped - counts), list(counts - popped))
 
         assert int(primary.stats()["curr_items"]) > 2, "there are no receipts"
         assert sorted(c.call("KEYS", "*")) == [b"jobs", b"x"] and c.call("DBSIZE") == 2
