@@ -30,6 +30,7 @@ cluster_libcluster_a_SOURCES = \
 	cluster/secrets.c cluster/secrets.h \
 	cluster/sharding.c cluster/sharding.h \
 	cluster/sidecar_secret.c cluster/sidecar_secret.h \
+	cluster/slot.c cluster/slot.h \
 	cluster/tombstone.c cluster/tombstone.h \
 	cluster/topology.c cluster/topology.h \
 	cluster/topology_impl.h \

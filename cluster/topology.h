@@ -41,6 +41,7 @@
 #include "base/key_name.h"
 #include "base/slice.h"
 #include "cluster/ring.h"
+#include "cluster/slot.h"
 
 #define TOPOLOGY_NODES_MAX    256u
 #define TOPOLOGY_NODES_SMALL  8u /* in a larger cluster, idle nodes wake up less often */
@@ -292,6 +293,17 @@ unsigned topology_copies(
  * because they have copies. */
 unsigned topology_holders(
     const struct topology *t, uint32_t point, uint16_t *holders, unsigned want);
+
+/* Returns the node to which Redis Cluster clients send the keys of SLOT, or TOPOLOGY_NODES_MAX if
+ * there is none. Only with RING_SLOTS and RING_SINGLE is that node the primary of those keys. */
+static inline unsigned
+topology_slot_primary(const struct topology *t, unsigned slot)
+{
+	uint16_t primary;
+
+	return topology_holders(t, slot_point(slot), &primary, 1) > 0 ? primary
+								      : TOPOLOGY_NODES_MAX;
+}
 
 /* The first holder of each of N POINTS, or TOPOLOGY_NODES_MAX if a point has none. */
 void topology_primaries(

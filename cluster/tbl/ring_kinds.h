@@ -5,3 +5,4 @@ RING_KIND(LIBMEMCACHED, "libmemcached", 160, "libmemcached's KETAMA_WEIGHTED wit
 RING_KIND(KETAMA100,    "ketama100",    100, "libmemcached's KETAMA: one-at-a-time hash")
 RING_KIND(SPYMEMCACHED, "spymemcached", 160, "spymemcached's KetamaNodeLocator with KETAMA_HASH")
 RING_KIND(TWEMPROXY,    "twemproxy",    160, "nutcracker with distribution ketama and hash fnv1a_64")
+RING_KIND(SLOTS,        "slots",        150, "the native ring over the 16,384 slots of Redis Cluster, so that its clients reach the primary directly")

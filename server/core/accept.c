@@ -96,7 +96,7 @@ static bool
 expects_redis(const struct acceptor *a, const struct listener *from)
 {
 	return from->protocol == BINDING_RESP ||
-	    (a->settings->profile == PROFILE_REDIS &&
+	    (settings_replace_redis(a->settings) &&
 		(from->protocol == BINDING_AUTO || from->with_resp));
 }
 

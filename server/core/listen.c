@@ -16,13 +16,15 @@
 #include <arpa/inet.h>
 
 #include "base/assert.h"
+#include "base/host_port.h"
 #include "base/log.h"
 #include "server/core/address.h"
 
 struct listen {
 	const struct settings *settings;
 	const char *addresses; /* as -l takes them */
-	int32_t port; /* of those without one of their own; 0 or less: the system chooses */
+	int32_t port;        /* of those without one of their own; 0 or less: the system chooses */
+	enum port_role role; /* of the sockets that are being opened */
 	struct listener *sockets;
 	size_t count;
 
@@ -45,7 +47,11 @@ add_listener(struct listen *l, int fd)
 	l->sockets = all;
 	all[l->count] = (struct listener){.fd = fd,
 	    .protocol = l->settings->protocol,
-	    .with_resp = !l->settings->given[SETTING_protocol]};
+	    .with_resp = !l->settings->given[SETTING_protocol],
+	    .role = (uint8_t)l->role,
+	    .is_extra = l->role != PORT_CLIENT};
+	if (l->role != PORT_CLIENT)
+		all[l->count].protocol = BINDING_RESP;
 	return &all[l->count++];
 }
 
@@ -366,6 +372,36 @@ open_network(struct listen *l)
 	return good;
 }
 
+/* Opens the port of ROLE at each host of -l, with the TLS mode of that host's first address. */
+static bool
+open_role(struct listen *l, enum port_role role)
+{
+	const uint16_t port = redis_port(l->settings, role);
+	struct slice list = slice_of_string(l->addresses), one;
+	char error[SETTINGS_ERROR_MAX];
+	struct address address;
+	int result = 0;
+
+	l->role = role;
+	while (port != 0 && (result == 0 || result == EAFNOSUPPORT) && address_next(&list, &one)) {
+		if (!address_parse(one, &address, error)) {
+			log_error("%s", error);
+			return false;
+		}
+		address.port_given = true;
+		address.port = port;
+		address.protocol_given = false;
+		result = l->settings->check_config ? plan_address(l, &address)
+						   : open_address(l, &address, NULL);
+	}
+	l->role = PORT_CLIENT;
+	if (result == 0 || result == EAFNOSUPPORT)
+		return true;
+	log_error(
+	    "port %u is that of %s, which can specify another", port, redis_port_option(role));
+	return false;
+}
+
 /* ---------------------------------------------------------------- Unix */
 
 /* Tells whether a server listens at ADDRESS. */
@@ -475,6 +511,8 @@ listen_new(struct listen **out, const struct settings *s)
 		good = open_unix(*out);
 	else if (s->port != 0)
 		good = s->check_config ? open_list(*out, NULL) : open_network(*out);
+	for (enum port_role role = PORT_CLIENT + 1; good && role < PORT_ROLES; role++)
+		good = open_role(*out, role);
 	if (good)
 		return 0;
 	listen_free(out);
@@ -517,6 +555,18 @@ listen_free(struct listen **listen)
 	}
 	free(l->sockets);
 	free(l);
+}
+
+uint16_t
+listen_client_port(const struct listen *l)
+{
+	uint16_t port = 0;
+
+	for (size_t i = 0; l != NULL && i < l->count && port == 0; i++)
+		if (!l->sockets[i].local && !l->sockets[i].is_extra)
+			(void)host_port_number(
+			    host_port_split(slice_of_string(l->sockets[i].name)).port, &port);
+	return port;
 }
 
 const struct listener *

@@ -6,6 +6,7 @@
 #include <stddef.h>
 #include <stdint.h>
 
+#include "server/settings/redis_ports.h"
 #include "server/settings/settings.h"
 #include "server/tls/tls.h"
 
@@ -15,6 +16,8 @@ struct listener {
 	enum binding protocol; /* what its clients speak: -B, or the proto[] prefix of -l */
 	bool with_resp;        /* Redis clients are accepted even if -S or -Y has forced PROTOCOL */
 	bool local;            /* a Unix socket */
+	uint8_t role;          /* enum port_role: what the node appears as to Redis clients */
+	bool is_extra;         /* it is not a socket of -p, -l or -s, so it is in no topology */
 	enum tls_mode tls;
 	bool
 	    trusted; /* its clients need not log in: they are parts of this process, which have asked who they act for */
@@ -44,6 +47,9 @@ int listen_add_unix(struct listen *listen);
 /* Like listen_new, for ADDRESSES alone, which are written as for -l and outlive it; PORT is that of addresses without one. */
 int listen_new_at(
     struct listen **out, const struct settings *s, const char *addresses, int32_t port);
+
+/* Returns the port of the first TCP socket of -p or -l; 0 if there is none, or LISTEN is NULL. */
+uint16_t listen_client_port(const struct listen *listen);
 
 /* Closes the sockets and removes the file of the Unix socket, where it is still the one that listen_new made. */
 void listen_free(struct listen **listen);

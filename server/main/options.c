@@ -348,7 +348,7 @@ print_and_end(const struct settings *s)
 static bool
 ignore_argument(const struct settings *s, const char *word)
 {
-	const bool is_ignored = s->profile != PROFILE_REDIS;
+	const bool is_ignored = !settings_replace_redis(s);
 
 	(void)fprintf(stderr, "%s the argument \"%s\"",
 	    is_ignored ? "WARNING: ignoring" : "cannot use", word);

@@ -124,7 +124,7 @@ report_valid(struct process *p)
 	const struct peak_memory memory = peak_memory_of(&p->settings);
 
 	(void)printf("the configuration is valid\n");
-	if (p->settings.profile == PROFILE_REDIS)
+	if (settings_replace_redis(&p->settings))
 		report_profile(p);
 	(void)fflush(stdout);
 	(void)fprintf(stderr, "memory: %llu MiB when full, and at most %llu MiB at the peak\n",

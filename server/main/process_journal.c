@@ -54,7 +54,7 @@ find_redis_data(const struct settings *s, char path[PATH_MAX])
 {
 	static const char *const names[] = {"appendonlydir", "appendonly.aof", "dump.rdb"};
 
-	if (s->profile != PROFILE_REDIS || s->data_dir == NULL)
+	if (!settings_replace_redis(s) || s->data_dir == NULL)
 		return NULL;
 	for (size_t i = 0; i < sizeof(names) / sizeof(names[0]); i++)
 		if (snprintf(path, PATH_MAX, "%s/%s", s->data_dir, names[i]) < PATH_MAX &&

@@ -10,7 +10,7 @@ raise_limits(struct process *p)
 {
 	struct settings *s = &p->settings;
 
-	if (s->profile == PROFILE_REDIS && !s->given[SETTING_conn_limit]) {
+	if (settings_replace_redis(s) && !s->given[SETTING_conn_limit]) {
 		const uint32_t clients = daemon_provide_clients(s, s->conn_limit);
 
 		if (clients < s->conn_limit)
@@ -25,7 +25,7 @@ raise_limits(struct process *p)
 int
 check_limits(struct process *p)
 {
-	return p->settings.profile == PROFILE_REDIS ? raise_limits(p) : 0;
+	return settings_replace_redis(&p->settings) ? raise_limits(p) : 0;
 }
 
 uint32_t

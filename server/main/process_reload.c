@@ -35,7 +35,7 @@ resize_store(struct process *p, uint64_t bytes, char *error)
 	if (bytes == p->configuration.applied.memory_limit)
 		return true;
 	if (bytes / 2 < p->settings.item_size_max &&
-	    (p->settings.profile != PROFILE_REDIS || p->settings.given[SETTING_item_size_max]))
+	    (!settings_replace_redis(&p->settings) || p->settings.given[SETTING_item_size_max]))
 		return fail(error,
 		    "memory-limit must be at least twice the max-item-size that the server started with");
 	return store_limit_set(p->store, bytes) ||

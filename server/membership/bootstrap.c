@@ -61,7 +61,8 @@ listens_at(const struct listen *listen, uint16_t port)
 		const struct host_port parts = host_port_split(slice_of_string(sockets[i].name));
 		uint16_t number;
 
-		if (!sockets[i].local && host_port_number(parts.port, &number) && number == port)
+		if (!sockets[i].local && !sockets[i].is_extra &&
+		    host_port_number(parts.port, &number) && number == port)
 			return true;
 	}
 	return false;

@@ -30,6 +30,7 @@
 #include "server/replicate/replicate.h"
 #include "server/replicate/wait.h"
 #include "server/resp/admin/admin.h"
+#include "server/resp/announce.h"
 #include "server/resp/function/function.h"
 #include "server/resp/script/script.h"
 #include "server/resp/sidecar/sidecar.h"
@@ -49,6 +50,7 @@ greet_peer(struct link *l)
 {
 	compat_link_up(l);
 	pools_link_up(l);
+	announce_link_up(l);
 	forward_send_marks(l);
 	replicate_on_link_up(l);
 	forward_link_up(l);
@@ -225,6 +227,7 @@ static const struct link_hooks link_hooks = {
 	    [FRAME_SIDECAR] = uplinks_on_frame,
 	    [FRAME_TRACKING] = tracking_on_frame,
 	    [FRAME_POOLS] = pools_on_frame,
+	    [FRAME_ANNOUNCE] = announce_on_frame,
 	},
     .from_sidecar = screen_frame,
     .look_ahead = forward_look_ahead,

@@ -1,6 +1,7 @@
 noinst_LIBRARIES += server/resp/libresp.a
 server_resp_libresp_a_SOURCES = \
 	server/resp/acl.h server/resp/acl_rules.c server/resp/acl_users.c \
+	server/resp/announce.c server/resp/announce.h \
 	server/resp/call.c server/resp/call.h \
 	server/resp/catalog.c \
 	server/resp/clients.c \
@@ -50,6 +51,7 @@ EXTRA_DIST += server/resp/README.md
 include server/resp/types/Makefile.inc
 include server/resp/program/Makefile.inc
 include server/resp/admin/Makefile.inc
+include server/resp/slots/Makefile.inc
 include server/resp/blocking/Makefile.inc
 include server/resp/tracking/Makefile.inc
 include server/resp/script/Makefile.inc

@@ -413,7 +413,7 @@ ask_all_nodes(const struct resp_call *call, const struct question *q, enum reply
 static bool
 covers_all_nodes(const struct worker *w)
 {
-	return w->server->settings->profile == PROFILE_REDIS && w->cluster != NULL &&
+	return settings_replace_redis(w->server->settings) && w->cluster != NULL &&
 	    w->cluster->self != CLUSTER_NOT_LISTED;
 }
 

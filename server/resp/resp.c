@@ -14,6 +14,7 @@
 #include "server/core/input_budget.h"
 #include "server/core/logins.h"
 #include "server/resp/admin/admin.h"
+#include "server/resp/announce.h"
 #include "server/resp/blocking.h"
 #include "server/resp/function/function.h"
 #include "server/resp/impl.h"
@@ -346,11 +347,13 @@ resp_init(struct server *server)
 		return false;
 	server->resp->tallies = resp_tallies_new(server);
 	server->resp->admin = admin_new();
+	server->resp->announcements = announcements_new();
 	server->resp->scripts = scripts_new();
 	server->resp->functions = functions_new();
 	if (server->resp->tallies == NULL || server->resp->admin == NULL ||
-	    server->resp->scripts == NULL || server->resp->functions == NULL ||
-	    !tracking_init(server) || !wake_init(server, blocking_is_ready) ||
+	    server->resp->announcements == NULL || server->resp->scripts == NULL ||
+	    server->resp->functions == NULL || !tracking_init(server) ||
+	    !wake_init(server, blocking_is_ready) ||
 	    !resp_random_digits(server->resp->run_id, sizeof(server->resp->run_id) - 1)) {
 		resp_fini(server);
 		return false;
@@ -372,6 +375,7 @@ resp_fini(struct server *server)
 	if (server->resp == NULL)
 		return;
 	tracking_fini(server);
+	announcements_free(&server->resp->announcements);
 	admin_free(&server->resp->admin);
 	functions_free(&server->resp->functions);
 	scripts_free(&server->resp->scripts);

@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "proto/resp/table.h"
+#include "server/core/listen.h"
 #include "server/core/logins.h"
 #include "server/core/worker.h"
 #include "server/link/cluster.h"
@@ -43,6 +44,8 @@ resp_session_of(struct conn *c)
 		return s;
 	*s = (struct resp_session){
 	    .id = c->inner ? 0 : next_id(w), .created = w->now, .last_op = OP_RESP_EMPTY};
+	if (!c->inner && c->from != NULL)
+		s->port = c->from->role;
 	lock_take(&w->conns_lock);
 	c->session = s;
 	lock_release(&w->conns_lock);
@@ -88,7 +91,7 @@ resp_reported_version(const struct conn *c)
 
 	if (s->redis_version != NULL)
 		return s->redis_version;
-	return s->profile == PROFILE_REDIS ? PROFILE_REDIS_VERSION : RESP_REDIS_VERSION;
+	return settings_replace_redis(s) ? PROFILE_REDIS_VERSION : RESP_REDIS_VERSION;
 }
 
 struct slice

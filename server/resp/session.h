@@ -17,6 +17,7 @@
 #include "server/core/conn.h"
 #include "server/exec/uploads.h"
 #include "server/push/message.h"
+#include "server/settings/redis_ports.h"
 
 /* The release of Redis whose replies the server gives. Clients choose their commands by it. */
 #define RESP_REDIS_VERSION "7.2.4"
@@ -42,10 +43,13 @@ struct resp_server {
 	struct resp_tally *tallies; /* see tally.h */
 	uint64_t latency_since;  /* atomic: Unix time of the last LATENCY RESET, in microseconds */
 	struct scripts *scripts; /* see script/cache.h */
-	struct functions *functions;    /* see function/function.h */
-	struct tracking_node *tracking; /* see tracking.h */
-	struct resp_admin *admin;       /* see admin/admin.h */
-	char run_id[41];                /* random hexadecimal digits */
+	struct functions *functions;         /* see function/function.h */
+	struct tracking_node *tracking;      /* see tracking.h */
+	struct resp_admin *admin;            /* see admin/admin.h */
+	struct announcements *announcements; /* see announce.h */
+	struct slot_maps *slot_maps;         /* see slots/README.md */
+	struct sentinel *sentinel;           /* see sentinel/README.md */
+	char run_id[41];                     /* random hexadecimal digits */
 
 	/* tally.c: further error codes, such as those of scripts. */
 	struct resp_error_code {
@@ -64,6 +68,7 @@ struct resp_session {
 	uint64_t id;      /* 0 for an inner connection */
 	uint32_t created; /* on the store's clock */
 	uint16_t last_op; /* atomic */
+	uint8_t port;     /* enum port_role; PORT_CLIENT for an inner connection */
 	char *name;       /* NULL: none */
 
 	/* For CLIENT. The strings are NULL if they are empty. */
@@ -193,6 +198,13 @@ resp_set_no_touch(struct conn *c, bool on)
 }
 
 /* ---------------------------------------------------------------- modes */
+
+/* Whether C's client is connected to the cluster port or the replica port. */
+static inline bool
+resp_is_cluster_client(const struct conn *c)
+{
+	return c->session->port == PORT_CLUSTER || c->session->port == PORT_REPLICA;
+}
 
 /* The reply to CLIENT GETREDIR. */
 static inline int64_t

@@ -4,6 +4,7 @@ server_settings_libsettings_a_SOURCES = \
 	server/settings/settings.c server/settings/settings.h \
 	server/settings/peak_memory.c server/settings/peak_memory.h \
 	server/settings/profile.c server/settings/profile.h \
+	server/settings/redis_ports.c server/settings/redis_ports.h \
 	server/settings/settings_check.c \
 	server/settings/settings_error.h \
 	server/settings/settings_values.c \

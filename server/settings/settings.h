@@ -71,7 +71,9 @@
 
 #define SETTINGS_PROFILES(CHOICE)                                                                  \
 	CHOICE(PROFILE_CACHE, "cache", "a cache, with the defaults of memcached")                  \
-	CHOICE(PROFILE_REDIS, "redis", "one Redis server, with failover built in")
+	CHOICE(PROFILE_REDIS, "redis", "one Redis server, with failover built in")                 \
+	CHOICE(PROFILE_REDIS_CLUSTER, "redis-cluster",                                             \
+	    "a Redis Cluster: like redis, but sharded by slots")
 
 #define SETTINGS_PLACEMENTS(CHOICE)                                                                \
 	CHOICE(PLACEMENT_SHARDED, "sharded", "spread the keys over all nodes")                     \
@@ -131,6 +133,13 @@ struct settings {
 #undef SETTING
 	bool given[SETTING_COUNT]; /* set by the operator, not by default */
 };
+
+/* Whether S has the defaults of --profile=redis, which --profile=redis-cluster shares. */
+static inline bool
+settings_replace_redis(const struct settings *s)
+{
+	return s->profile != PROFILE_CACHE;
+}
 
 /* All defaults. */
 void settings_init(struct settings *s);

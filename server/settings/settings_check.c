@@ -6,6 +6,7 @@
 #include "cluster/topology.h"
 #include "server/settings/notify_flags.h"
 #include "server/settings/profile.h"
+#include "server/settings/redis_ports.h"
 #include "server/settings/settings.h"
 #include "server/settings/settings_error.h"
 
@@ -302,13 +303,14 @@ settings_check(struct settings *s, char *error)
 	char buffer[SETTINGS_ERROR_MAX];
 
 	apply_durable_defaults(s); /* first, because the profile's durability is the weaker form */
-	if (s->profile == PROFILE_REDIS)
+	if (settings_replace_redis(s))
 		profile_apply(s, machine_memory());
 	if (!check_durable(s, error) || !check_sidecar(s, error) || !check_sizes(s, error) ||
 	    !check_authentication(s, error) || !check_cluster(s, error) || !check_journal(s, error))
 		return false;
 	if (!check_warming(s, error) || !check_notifications(s, error) ||
-	    !check_redis_version(s, error) || !check_pools(s, error))
+	    !check_redis_version(s, error) || !check_pools(s, error) ||
+	    !redis_ports_check(s, error))
 		return false;
 	if (s->hot_lru_pct + s->warm_lru_pct > 80)
 		return fail(error, "hot_lru_pct + warm_lru_pct cannot be more than 80%% combined");

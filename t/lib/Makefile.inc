@@ -33,6 +33,7 @@ EXTRA_DIST += \
 	t/lib/port_blocks.py \
 	t/lib/preload.py \
 	t/lib/random.h \
+	t/lib/redis_nodes.py \
 	t/lib/resp.py \
 	t/lib/restartable.py \
 	t/lib/rounds.h \

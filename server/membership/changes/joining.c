@@ -79,7 +79,7 @@ own_place(const struct listen *listen, const struct topology_node *node, char te
 	struct host_port own;
 	const char *place;
 
-	while (i < count && sockets[i].local)
+	while (i < count && (sockets[i].local || sockets[i].is_extra))
 		i++;
 	if (i == count || (place = strchr(sockets[i].name, ':')) == NULL)
 		return false;

@@ -484,6 +484,16 @@ SETTING(tracking_keys, U32, OWN, LIVE, 0, "tracking-table-max-keys", 1000000, 1,
     NULL, NULL,
     "remember at most this many keys for Redis clients with CLIENT TRACKING, and invalidate the oldest beyond that. "
     "A key counts once for each client, and takes about 150 bytes outside -m")
+SETTING(redis_cluster_port, U32, OWN, ACTS, 0, "redis-cluster-port", 0, 0, 65535, "port", "redis_cluster_port", NULL,
+    "TCP port for Redis Cluster clients, on which this node appears as a primary. Set it on all nodes; 0 disables it")
+SETTING(redis_replica_port, U32, OWN, ACTS, 0, "redis-replica-port", 0, 0, 65535, "port", "redis_replica_port", NULL,
+    "TCP port on which this node appears to Redis Cluster clients as its own replica; 0 uses the port after --redis-cluster-port")
+SETTING(sentinel_port, U32, OWN, ACTS, 0, "sentinel-port", 0, 0, 65535, "port", "sentinel_port", NULL,
+    "TCP port for Redis Sentinel clients, on which this node appears as a sentinel; 0 disables it")
+SETTING(sentinel_names, LIST, OWN, ACTS, 0, "sentinel-names", NULL, 0, 0, "names", "sentinel_names", NULL,
+    "comma-separated master names that the sentinel port knows (default: mymaster)")
+SETTING(announce, STRING, OWN, ACTS, 0, "announce", NULL, 0, 0, "host[:offset]", "announce", NULL,
+    "the host that Redis Cluster and Sentinel clients are told for this node, and a number to add to each of its ports, for NAT (default: the host in the topology)")
 SETTING(redis_version, STRING, OWN, ACTS, 0, "redis-version", NULL, 0, 0, "version", NULL, NULL,
     "report this Redis version in HELLO and INFO. It changes no command; the client-side caches of redis-py and Jedis require 7.4.0 (default: 7.2.4, or 7.4.0 with --profile=redis)")
 SETTING(scripts, BOOL, OWN, LIVE, 0, "scripts", false, 0, 0, "", "scripts", NULL,

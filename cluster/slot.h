@@ -1,0 +1,23 @@
+/* cluster/slot.h: the hash slots of Redis Cluster, as in "Key distribution model" of its
+ * specification, and their place on the ring. Any thread. */
+#ifndef CLUSTER_SLOT_H
+#define CLUSTER_SLOT_H
+
+#include <stdint.h>
+
+#include "base/slice.h"
+
+#define SLOT_COUNT 16384u
+#define SLOT_SHIFT 18u /* a slot is the top of a point, above so many bits */
+
+/* Returns the slot of KEY, which is as the client wrote it. */
+unsigned slot_of_key(struct slice key);
+
+/* Returns the first point of SLOT. */
+static inline uint32_t
+slot_point(unsigned slot)
+{
+	return (uint32_t)slot << SLOT_SHIFT;
+}
+
+#endif

@@ -1,0 +1,1 @@
+EXTRA_DIST += server/resp/slots/README.md

@@ -1,0 +1,135 @@
+/* server/settings/redis_ports.c: see redis_ports.h. */
+#include "server/settings/redis_ports.h"
+
+#include <ctype.h>
+
+#include "base/assert.h"
+#include "base/host_port.h"
+#include "base/number.h"
+#include "base/text_file.h"
+#include "server/settings/settings.h"
+#include "server/settings/settings_error.h"
+
+static int64_t
+port_of(const struct settings *s, enum port_role role)
+{
+	const int64_t ports[PORT_ROLES] = {
+	    s->port, s->redis_cluster_port, s->redis_replica_port, s->sentinel_port};
+
+	return ports[role];
+}
+
+uint16_t
+redis_port(const struct settings *s, enum port_role role)
+{
+	ASSERT(role > PORT_CLIENT && role < PORT_ROLES);
+	return (uint16_t)port_of(s, role);
+}
+
+const char *
+redis_port_option(enum port_role role)
+{
+	static const char *const options[PORT_ROLES] = {
+	    "--port", "--redis-cluster-port", "--redis-replica-port", "--sentinel-port"};
+
+	return options[role];
+}
+
+/* ---------------------------------------------------------------- --announce */
+
+bool
+redis_is_announced_host(struct slice host)
+{
+	if (host_is_address(host))
+		return !slice_is(host, "0.0.0.0") && !slice_is(host, "::");
+	for (size_t i = 0; i < host.len; i++)
+		if (!isalnum((unsigned char)host.ptr[i]) && memchr("-._", host.ptr[i], 3) == NULL)
+			return false;
+	return host.len > 0 && host.len <= ANNOUNCE_HOST_MAX;
+}
+
+static bool
+parse_announce(const char *text, struct announce_option *out)
+{
+	const struct slice whole = text_trimmed(slice_of_string(text != NULL ? text : ""));
+	struct host_port parts = host_port_split(whole);
+	bool is_negative;
+	uint64_t offset;
+
+	*out = (struct announce_option){.host = host_is_ipv6(whole) ? whole : parts.host};
+	if (out->host.len > 0 && !redis_is_announced_host(out->host))
+		return false;
+	if (host_is_ipv6(whole) || !parts.has_port)
+		return true;
+	is_negative = !slice_take_prefix(&parts.port, "+") && slice_take_prefix(&parts.port, "-");
+	if (parts.form == HOST_AMBIGUOUS || !number_parse_u64(parts.port, &offset) ||
+	    offset > UINT16_MAX)
+		return false;
+	out->offset = is_negative ? -(int32_t)offset : (int32_t)offset;
+	return true;
+}
+
+struct announce_option
+redis_announce_option(const struct settings *s)
+{
+	struct announce_option option;
+
+	ASSERT(parse_announce(s->announce, &option));
+	return option;
+}
+
+/* Sentinels tell clients the client port too. */
+static bool
+check_announce(const struct settings *s, char *error)
+{
+	struct announce_option option;
+
+	if (!parse_announce(s->announce, &option))
+		return fail(error,
+		    "--announce requires a host name or an IP address, and optionally a number to add to each port, as in cache-1.example.com:10000 or [2001:db8::1]:10000");
+	for (enum port_role role = s->sentinel_port != 0 ? PORT_CLIENT : PORT_CLUSTER;
+	     role < PORT_ROLES; role++) {
+		const int64_t port = port_of(s, role), told = port + option.offset;
+
+		if (port > 0 && (told < 1 || told > UINT16_MAX))
+			return fail(error,
+			    "--announce adds %d to each port, which turns %s=%d into %d. The number after the colon is an offset, not a port",
+			    (int)option.offset, redis_port_option(role), (int)port, (int)told);
+	}
+	return true;
+}
+
+/* ---------------------------------------------------------------- the ports */
+
+static bool
+check_port(const struct settings *s, enum port_role role, char *error)
+{
+	const char *option = redis_port_option(role);
+
+	if (port_of(s, role) == 0)
+		return true;
+	if (s->sidecar)
+		return fail(error, "%s cannot be used with --sidecar: set it on the nodes", option);
+	if (s->unix_socket != NULL && !s->keep_tcp)
+		return fail(error, "%s requires TCP, which -s turns off: add --keep-tcp", option);
+	for (enum port_role other = PORT_CLIENT; other < role; other++)
+		if (port_of(s, other) == port_of(s, role))
+			return fail(error, "%s and %s are both %d, but must be different ports",
+			    redis_port_option(other), option, (int)port_of(s, role));
+	return true;
+}
+
+bool
+redis_ports_check(struct settings *s, char *error)
+{
+	if (s->redis_cluster_port == 0 && s->redis_replica_port != 0)
+		return fail(error, "--redis-replica-port requires --redis-cluster-port");
+	if (s->redis_cluster_port == UINT16_MAX && s->redis_replica_port == 0)
+		return fail(error, "--redis-cluster-port=65535 requires --redis-replica-port");
+	if (s->redis_cluster_port != 0 && s->redis_replica_port == 0)
+		s->redis_replica_port = s->redis_cluster_port + 1;
+	for (enum port_role role = PORT_CLUSTER; role < PORT_ROLES; role++)
+		if (!check_port(s, role, error))
+			return false;
+	return check_announce(s, error);
+}
