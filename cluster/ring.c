@@ -13,6 +13,9 @@
  * which sorts its servers by name, the one with the shorter name, or of two as long the first by bytes. The native kind
  * does the same as nutcracker, so that the order of the list does not matter. Both vnodes stay, so that the other node
  * inherits when one leaves. RING_SINGLE consists of such a tie alone, ranked by the list.
+ *
+ * RING_SLOTS is the native ring with each vnode moved to the end of its slot, so that every arc is a range of slots.
+ * The vnodes are sorted before they move. If ranks broke the many ties, the first names would win them all.
  */
 #include "cluster/ring.h"
 
@@ -21,6 +24,7 @@
 
 #include "base/assert.h"
 #include "cluster/ring_impl.h"
+#include "cluster/slot.h"
 
 struct vnode {
 	uint32_t point;
@@ -65,14 +69,14 @@ count_present(const struct ring_node *nodes, size_t count)
 static enum ring_status
 options_check(const struct ring_options *options, const struct ring_node *nodes, size_t count)
 {
-	unsigned heaviest = options->kind == RING_NATIVE ? RING_WEIGHT_MAX : 1;
+	unsigned heaviest = ring_kind_is_weighted(options->kind) ? RING_WEIGHT_MAX : 1;
 
 	ASSERT(options->kind < RING_KINDS || options->kind == RING_SINGLE);
 	if (count_present(nodes, count) == 0)
 		return RING_NO_NODES;
 	if (count > RING_NODES_MAX)
 		return RING_MANY_NODES;
-	if (options->points > (options->kind == RING_NATIVE ? RING_NODE_POINTS_MAX : 0))
+	if (options->points > (ring_kind_is_weighted(options->kind) ? RING_NODE_POINTS_MAX : 0))
 		return RING_BAD_POINTS;
 	for (size_t i = 0; i < count; i++) {
 		if (nodes[i].weight < 1 || nodes[i].weight > heaviest)
@@ -115,6 +119,7 @@ node_rank(const struct build *b, size_t node)
 
 	switch (b->options->kind) {
 	case RING_NATIVE:
+	case RING_SLOTS:
 	case RING_TWEMPROXY:
 		place = bsearch(&label, b->sorted, b->count, sizeof(b->sorted[0]), compare_labels);
 		ASSERT(place >= b->sorted && place < b->sorted + b->count);
@@ -195,6 +200,7 @@ jump_fill(struct ring *r)
 static enum ring_status
 vnodes_make(struct ring *r, const struct build *b)
 {
+	const uint32_t rounding = b->options->kind == RING_SLOTS ? SLOT_LOW_BITS : 0;
 	unsigned bits = 1;
 
 	while (UINT64_C(1) << bits < b->size)
@@ -206,7 +212,7 @@ vnodes_make(struct ring *r, const struct build *b)
 	if (r->vnodes == NULL || r->jump == NULL)
 		return RING_NO_MEMORY;
 	for (size_t i = 0; i < r->size; i++) {
-		r->vnodes[i].point = (uint32_t)(b->points[i] >> 32);
+		r->vnodes[i].point = (uint32_t)(b->points[i] >> 32) | rounding;
 		r->vnodes[i].owner = (uint16_t)b->points[i];
 	}
 	heirs_link(r);

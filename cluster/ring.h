@@ -3,7 +3,7 @@
  * Each node has many points on the ring, a key has one. The owner of a key is the node of the first point at or behind
  * that of the key, wrapping around; its replicas are the next other nodes from there on. When a node leaves, the first
  * replica of each of its keys becomes the owner, and no other key moves, as long as the points of the other nodes stay.
- * They do in the kinds native, ketama100 and spymemcached. In libmemcached and twemproxy they do only between numbers
+ * They do in the kinds native, slots, ketama100 and spymemcached. In libmemcached and twemproxy they do only between numbers
  * of nodes for which the original gives each node equally many points (see ring_size).
  *
  * A ring is made from a list of nodes, names them by their index in it, and never changes: any number of threads may
@@ -41,7 +41,7 @@ enum ring_kind {
 	RING_SINGLE = 0x40,
 
 	/* Added to the kind of a topology: database 0 honours hash tags too. It changes the points
-	 * of keys, so topologies that differ in it are of different kinds. */
+	 * of keys, so topologies that differ in it are of different kinds. RING_SLOTS always has it. */
 	RING_HASH_TAGS = 0x80,
 
 	/* Shifted left by the number of a database from 1 to 15: all of its keys have one point.
@@ -54,6 +54,13 @@ static inline enum ring_kind
 ring_kind_base(enum ring_kind kind)
 {
 	return (enum ring_kind)(kind & (RING_HASH_TAGS - 1));
+}
+
+/* Whether KIND has the vnodes of the native ring, and so supports weights and a number of points. */
+static inline bool
+ring_kind_is_weighted(enum ring_kind kind)
+{
+	return ring_kind_base(kind) == RING_NATIVE || ring_kind_base(kind) == RING_SLOTS;
 }
 
 static inline bool
@@ -87,7 +94,7 @@ enum ring_status {
 /* A node as clients name it. NAME is what clients have in their configuration, without the port; an empty one stands
  * for HOST. The points of a node are hashes of this text, each with "-<number>" behind it:
  *
- *	native          NAME; without one HOST:PORT
+ *	native, slots   NAME; without one HOST:PORT
  *	libmemcached    NAME:PORT, NAME alone where the port is 11211
  *	ketama100       as libmemcached
  *	spymemcached    NAME/HOST:PORT, HOST:PORT where NAME is HOST or empty. That is how Java prints a resolved name; a NAME
@@ -99,18 +106,19 @@ enum ring_status {
 struct ring_node {
 	struct slice name, host;
 	uint16_t port;
-	unsigned weight; /* 1 to RING_WEIGHT_MAX; 1 in all kinds but native */
+	unsigned weight; /* 1 to RING_WEIGHT_MAX; 1 in all kinds but native and slots */
 	bool absent;     /* the node has no points, as if it was not there */
 };
 
 struct ring_options {
 	enum ring_kind kind;
-	unsigned points; /* points of a node of weight 1, for RING_NATIVE only; 0 = its default */
+	unsigned points; /* points of a node of weight 1, for native and slots; 0 = the default */
 };
 
 struct ring;
 
-/* Returns the name of a kind, as settings have it, and with "+hash-tags" for RING_HASH_TAGS. */
+/* Returns the name of a kind, as settings have it, and with "+hash-tags" for a RING_HASH_TAGS
+ * that the kind does not imply. */
 const char *ring_kind_name(enum ring_kind kind);
 
 /* Finds the kind called NAME; false where there is none. */
@@ -134,7 +142,8 @@ const struct ring_node *ring_node(const struct ring *ring, size_t index);
  * a node, more keys move than the share of the node that came or went. */
 size_t ring_size(const struct ring *ring);
 
-/* Returns a point of the ring: all of them with INDEX from 0 to ring_size - 1, none lower than the one before. */
+/* Returns a point of the ring: all of them with INDEX from 0 to ring_size - 1, none lower than the one before.
+ * On RING_SLOTS each is the last point of a slot, and neighbours are often equal. */
 uint32_t ring_point(const struct ring *ring, size_t index);
 
 /* Returns how much of RING_SPACE the node INDEX owns. It walks over the ring. */
@@ -161,7 +170,10 @@ struct slice ring_hash_tag(struct slice key);
 
 /* Returns the point of KEY, a name as in base/key_name.h, on every ring of KIND. Keys with the same
  * hash tag have one point in databases 1 to 15, and with RING_HASH_TAGS in all. The kinds that hash
- * keys by MD5 take about 130 ns, nearly all of it in OpenSSL. */
+ * keys by MD5 take about 130 ns, nearly all of it in OpenSSL.
+ *
+ * On RING_SLOTS the point is in the key's slot, with two exceptions: a grouped database, and a long
+ * key whose head has no whole tag. Such a key has its point of the native ring with RING_HASH_TAGS. */
 uint32_t ring_hash_key(enum ring_kind kind, struct slice key);
 
 /* The same for N KEYS, in a fraction of the time. */

@@ -11,6 +11,7 @@
 #include "base/key_name.h"
 #include "cluster/md5_lanes.h"
 #include "cluster/ring_impl.h"
+#include "cluster/slot.h"
 
 static_assert(MD5_DIGEST_LENGTH == RING_DIGEST_POINTS * sizeof(uint32_t), "four numbers");
 
@@ -125,10 +126,29 @@ tagged_point(enum ring_kind kind, struct slice name)
 	return ring_hash(hash, tag.len > 0 ? tag : name);
 }
 
+/* The point of NAME on RING_SLOTS. The name of a long key has no CRC, so it shows the slot only if
+ * its head has the whole tag. */
+static __attribute__((noinline)) uint32_t
+slotted_point(enum ring_kind kind, struct slice name)
+{
+	struct key_parts key;
+
+	if (likely(key_name_form(name) == 0))
+		return slot_point_of_key(name);
+	key = key_name_parse(name);
+	if (ring_kind_groups(kind, key.db) ||
+	    (key_name_form(name) != KEY_FORM_SHORT && ring_hash_tag(key.head).len == 0))
+		return tagged_point(kind, name);
+	return slot_point_of_key(key.head);
+}
+
 uint32_t
 ring_hash_key(enum ring_kind kind, struct slice key)
 {
-	if (unlikely(kind & RING_HASH_TAGS) || key_name_db(key) != 0)
+	if (unlikely(kind & RING_HASH_TAGS))
+		return ring_kind_base(kind) == RING_SLOTS ? slotted_point(kind, key)
+							  : tagged_point(kind, key);
+	if (key_name_db(key) != 0)
 		return tagged_point(kind, key);
 	return ring_hash(hash_of((uint8_t)kind), key);
 }
@@ -144,8 +164,9 @@ is_untagged(enum ring_kind kind, struct slice key)
 void
 ring_hash_keys(enum ring_kind kind, const struct slice *keys, unsigned n, uint32_t *points)
 {
+	const enum ring_kind base = ring_kind_base(kind);
 	const bool uses_md5 =
-	    !ring_kind_is_single(kind) && hash_of((uint8_t)ring_kind_base(kind)) == RING_HASH_MD5;
+	    likely(base == RING_NATIVE) || base == RING_LIBMEMCACHED || base == RING_SPYMEMCACHED;
 	unsigned hashed = 0;
 
 	while (uses_md5 && n - hashed > 1) {

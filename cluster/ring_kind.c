@@ -20,10 +20,12 @@ static const char *const statuses[] = {
 const char *
 ring_kind_name(enum ring_kind kind)
 {
+	const enum ring_kind base = ring_kind_base(kind);
+
 	if (ring_kind_is_single(kind))
 		return SINGLE;
-	ASSERT(ring_kind_base(kind) < RING_KINDS);
-	return names[ring_kind_base(kind)][(kind & RING_HASH_TAGS) != 0];
+	ASSERT(base < RING_KINDS);
+	return names[base][base != RING_SLOTS && (kind & RING_HASH_TAGS)];
 }
 
 bool
@@ -37,7 +39,7 @@ ring_kind_find(struct slice name, enum ring_kind *kind)
 		const bool has_tags = slice_is(name, names[k][1]);
 
 		if (has_tags || slice_is(name, names[k][0])) {
-			*kind = has_tags ? k | RING_HASH_TAGS : k;
+			*kind = has_tags || k == RING_SLOTS ? k | RING_HASH_TAGS : k;
 			return true;
 		}
 	}

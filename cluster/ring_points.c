@@ -85,6 +85,7 @@ ring_label(enum ring_kind kind, const struct ring_node *node, char label[RING_LA
 		return false;
 	switch (kind) {
 	case RING_NATIVE:
+	case RING_SLOTS:
 	case RING_SINGLE:
 		(void)label_write(label, name, none, node->port, named ? node->port : UINT32_MAX);
 		return true;
@@ -124,8 +125,9 @@ ring_points_of(const struct ring_options *options, const struct ring_node *node,
 		return 0;
 	switch (options->kind) {
 	case RING_NATIVE:
+	case RING_SLOTS:
 		return (size_t)node->weight *
-		    (options->points > 0 ? options->points : kind_points[RING_NATIVE]);
+		    (options->points > 0 ? options->points : kind_points[options->kind]);
 	case RING_SINGLE:
 		return 1;
 	case RING_LIBMEMCACHED:

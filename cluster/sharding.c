@@ -210,8 +210,8 @@ make_ring(struct sharding *pool, char *error)
 		    .host = slice_of_string(pool->servers[i].host),
 		    .port = pool->servers[i].port,
 		    .weight = 1};
-	status = ring_new(
-	    &pool->ring, &(struct ring_options){.kind = pool->ring_kind}, nodes, pool->count);
+	status = ring_new(&pool->ring,
+	    &(struct ring_options){.kind = ring_kind_base(pool->ring_kind)}, nodes, pool->count);
 	free(nodes);
 	return status == RING_OK || fail(error, "%s", ring_status_text(status));
 }
@@ -244,10 +244,11 @@ choose_kind(struct sharding *pool, const char *hash, char *error)
 		closest_offer(&closest, names[pool->kind]);
 	}
 	pool->kind = SHARDING_RING;
-	for (pool->ring_kind = 0; pool->ring_kind < RING_KINDS; pool->ring_kind++) {
-		if (strcasecmp(hash, ring_kind_name(pool->ring_kind)) == 0)
-			return true;
-		closest_offer(&closest, ring_kind_name(pool->ring_kind));
+	for (enum ring_kind kind = 0; kind < RING_KINDS; kind++) {
+		if (strcasecmp(hash, ring_kind_name(kind)) == 0)
+			return ring_kind_find(
+			    slice_of_string(ring_kind_name(kind)), &pool->ring_kind);
+		closest_offer(&closest, ring_kind_name(kind));
 	}
 	if (closest_is_near(&closest))
 		return fail(

@@ -7,11 +7,16 @@
 
 #include "base/slice.h"
 
-#define SLOT_COUNT 16384u
-#define SLOT_SHIFT 18u /* a slot is the top of a point, above so many bits */
+#define SLOT_COUNT    16384u
+#define SLOT_SHIFT    18u /* a slot is the top of a point, above so many bits */
+#define SLOT_LOW_BITS ((UINT32_C(1) << SLOT_SHIFT) - 1)
 
 /* Returns the slot of KEY, which is as the client wrote it. */
 unsigned slot_of_key(struct slice key);
+
+/* Returns the point of KEY on RING_SLOTS: its slot, above the low bits of the XXH3 of the same bytes.
+ * Those bits spread the keys over edit logs and hold buckets, which look at nothing else. */
+uint32_t slot_point_of_key(struct slice key);
 
 /* Returns the first point of SLOT. */
 static inline uint32_t

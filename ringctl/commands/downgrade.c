@@ -170,7 +170,9 @@ run_downgrade(const struct options *o, const struct arguments *a, enum status *s
 	if (topology_kind(s.t) & RING_HASH_TAGS)
 		die(STATUS_REFUSED,
 		    "release 0.2.0 cannot be a member of a cluster with %s; nothing was deleted",
-		    topology_is_single(s.t) ? "--placement=single" : "--hash-tags");
+		    topology_is_single(s.t)                                ? "--placement=single"
+			: ring_kind_base(topology_kind(s.t)) == RING_SLOTS ? "--ring=slots"
+									   : "--hash-tags");
 	require_answers(&s, remedy);
 	require_no_pools(&s);
 	if (compat_phase(state) == COMPAT_MARKED || compat_phase(state) == COMPAT_DROPPING)

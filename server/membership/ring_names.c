@@ -57,7 +57,7 @@ ring_names_check(const struct topology *t)
 {
 	enum ring_kind kind = ring_kind_base(topology_kind(t));
 
-	if (kind == RING_NATIVE || kind == RING_TWEMPROXY || kind == RING_SINGLE)
+	if (ring_kind_is_weighted(kind) || kind == RING_TWEMPROXY || kind == RING_SINGLE)
 		return;
 	for (unsigned i = 0; i < topology_count(t); i++) {
 		const struct topology_node *node = topology_node(t, i);
