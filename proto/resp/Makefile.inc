@@ -13,6 +13,7 @@ proto_libproto_a_SOURCES += \
 	proto/resp/synopsis.c proto/resp/synopsis.h \
 	proto/resp/table.c proto/resp/table.h \
 	proto/resp/take.c proto/resp/take.h \
+	proto/resp/tbl/cluster.h \
 	proto/resp/tbl/commands.h \
 	proto/resp/tbl/connection.h \
 	proto/resp/tbl/flush.h \

@@ -32,6 +32,7 @@ server_resp_libresp_a_SOURCES = \
 	server/resp/ranges.c \
 	server/resp/receipt.c server/resp/receipt.h \
 	server/resp/recognise.c \
+	server/resp/replication.c server/resp/replication.h \
 	server/resp/reply.c server/resp/reply.h \
 	server/resp/resp.c server/resp/resp.h \
 	server/resp/rights.c \

@@ -37,10 +37,11 @@ static const struct {
     {IN_ADMIN | IN_DANGEROUS, 0,
 	"client|list client|no-evict config lastsave latency module monitor pfdebug pfselftest role "
 	"slowlog"},
+    {IN_ADMIN | IN_DANGEROUS, 0, "cluster|count-failure-reports cluster|replicas cluster|slaves"},
     {IN_DANGEROUS, 0, "flushall flushdb flush_prefix info keys restore sort sort_ro swapdb"},
     {IN_KEYSPACE, 0, "dbsize flushall flushdb flush_prefix swapdb"},
     {IN_SET | IN_SORTED_SET | IN_LIST, IN_KEYSPACE, "sort sort_ro"},
-    {IN_CONNECTION, IN_KEYSPACE, "command wait waitaof"},
+    {IN_CONNECTION, IN_KEYSPACE, "asking command wait waitaof"},
     {IN_FAST, IN_SLOW, "swapdb"},
     {IN_SCRIPTING, IN_ADMIN | IN_DANGEROUS | IN_READ | IN_WRITE,
 	"eval eval_ro evalsha evalsha_ro fcall fcall_ro function script"},
@@ -52,7 +53,7 @@ static const struct {
 
 /* Commands of Redis and Valkey that a rule may name even if this server lacks them. */
 #define OTHER_COMMANDS                                                                              \
-	"acl|dryrun acl|log asking client|capa client|import-source cluster "                       \
+	"acl|dryrun acl|log client|capa client|import-source cluster "                       \
 	"clusterscan commandlog config|rewrite debug failover hgetdel hgetex hsetex latency|graph " \
 	"migrate module|load module|loadex module|unload msetex pfdebug pfselftest psync "          \
 	"replconf replicaof restore-asking script|debug sentinel shutdown slaveof sync"

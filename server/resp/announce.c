@@ -129,6 +129,12 @@ learn(struct worker *w, const struct entry *e, bool is_first_hand)
 
 /* ---------------------------------------------------------------- for clients */
 
+unsigned
+announced_self(const struct worker *w)
+{
+	return w->cluster != NULL ? w->cluster->self : 0;
+}
+
 static struct entry
 entry_of(const struct worker *w, unsigned node)
 {
@@ -136,7 +142,7 @@ entry_of(const struct worker *w, unsigned node)
 	struct entry e = {0};
 	const struct entry *known;
 
-	if (w->cluster == NULL || node == w->cluster->self)
+	if (node == announced_self(w))
 		return own_entry(w);
 	lock_take(&a->lock);
 	if ((known = find(a, topology_node(w->cluster->topology, node)->id)) != NULL)
@@ -152,7 +158,7 @@ announced_node(const struct conn *c, unsigned node, struct announced *out)
 	const struct entry e = entry_of(w, node);
 
 	*out = e.said;
-	if (w->cluster != NULL) {
+	if (w->cluster != NULL && node != CLUSTER_NOT_LISTED) {
 		const struct topology_node *listed = topology_node(w->cluster->topology, node);
 
 		out->ports[PORT_CLIENT] = listed->port;
@@ -176,13 +182,20 @@ announced_node(const struct conn *c, unsigned node, struct announced *out)
 }
 
 /* A standalone server has no id of its own. Its port stands in, because a host name may change. */
+static uint64_t
+id_of(const struct worker *w, unsigned node)
+{
+	if (w->cluster == NULL)
+		return w->server->settings->redis_cluster_port;
+	return node == w->cluster->self ? w->cluster->cluster->node_id
+					: topology_node(w->cluster->topology, node)->id;
+}
+
 void
 announced_id(
     const struct worker *w, unsigned node, enum port_role role, char id[ANNOUNCED_ID_DIGITS + 1])
 {
-	const uint64_t node_id =
-	    htole64(w->cluster != NULL ? topology_node(w->cluster->topology, node)->id
-				       : w->server->settings->redis_cluster_port);
+	const uint64_t node_id = htole64(id_of(w, node));
 	const XXH128_hash_t head = XXH3_128bits_withSeed(&node_id, sizeof(node_id), role);
 
 	(void)snprintf(id, ANNOUNCED_ID_DIGITS + 1, "%016llx%016llx%08x",

@@ -34,8 +34,12 @@ struct announced {
 struct announcements *announcements_new(void);
 void announcements_free(struct announcements **announcements);
 
+/* Returns the index of W's own node. The next two functions accept it even if it is
+ * CLUSTER_NOT_LISTED. */
+unsigned announced_self(const struct worker *w);
+
 /* Fills in *OUT for the node with the index NODE in the topology of C's worker. It takes a lock.
- * A standalone server without --announce has the host at which C's client has reached it. */
+ * Without --announce, a node in no topology has the host at which C's client has reached it. */
 void announced_node(const struct conn *c, unsigned node, struct announced *out);
 
 /* Writes the id of that node's port of ROLE. All nodes compute the same id, also after a restart. */

@@ -45,16 +45,23 @@ reply_field(struct conn *c, const char *name, struct slice text)
 
 /* ---------------------------------------------------------------- rows */
 
+static bool
+is_listed(const struct conn *c, unsigned op)
+{
+	return resp_is_public(op) &&
+	    (resp_row(op)->group != RESP_GROUP_CLUSTER || resp_is_cluster_client(c));
+}
+
 /* Returns the command NAME, such as "get" or "client|id", or RESP_OP_NONE. */
 static unsigned
-find(struct slice name)
+find(const struct conn *c, struct slice name)
 {
 	const bool has_two_words = name.len > 0 && memchr(name.ptr, '|', name.len) != NULL;
 	unsigned op = resp_find(RESP_OP_NONE, slice_take_until(&name, '|'));
 
 	if (op != RESP_OP_NONE && has_two_words)
 		op = resp_find(op, name);
-	return op != RESP_OP_NONE && resp_is_public(op) ? op : RESP_OP_NONE;
+	return op != RESP_OP_NONE && is_listed(c, op) ? op : RESP_OP_NONE;
 }
 
 /* RESP_OP_NONE unless OP is a subcommand. */
@@ -74,13 +81,13 @@ struct children {
 };
 
 static void
-children_of(unsigned parent, struct children *children)
+children_of(const struct conn *c, unsigned parent, struct children *children)
 {
 	children->count = 0;
 	if (parent != RESP_OP_NONE && !(resp_row(parent)->flags & RESP_CONTAINER))
 		return;
 	for (unsigned op = RESP_OP_FIRST; op < RESP_OP_END; op++)
-		if (resp_is_public(op) && parent_of(op) == parent)
+		if (is_listed(c, op) && parent_of(op) == parent)
 			children->ops[children->count++] = (uint16_t)op;
 }
 
@@ -314,6 +321,34 @@ reply_key_specs(struct conn *c, unsigned op)
 	}
 }
 
+/* Tells cluster clients to which nodes a command without keys goes, and how to join the replies.
+ * Commands that any node runs for the whole cluster, such as FLUSHDB, need no tips. */
+static struct words
+tips_of(unsigned op)
+{
+	switch (op) {
+	case OP_RESP_DBSIZE:
+		return (struct words){{"request_policy:all_shards", "response_policy:agg_sum"}, 2};
+	case OP_RESP_KEYS:
+		return (struct words){{"request_policy:all_shards"}, 1};
+	case OP_RESP_INFO:
+	case OP_RESP_RANDOMKEY:
+		return (struct words){{"request_policy:all_shards", "response_policy:special"}, 2};
+	case OP_RESP_SCAN:
+		return (struct words){{"request_policy:special", "response_policy:special"}, 2};
+	case OP_RESP_WAIT:
+	case OP_RESP_WAITAOF:
+		return (struct words){{"request_policy:all_shards", "response_policy:agg_min"}, 2};
+	case OP_RESP_CONFIG_RESETSTAT:
+	case OP_RESP_CONFIG_SET:
+	case OP_RESP_SLOWLOG_RESET:
+		return (struct words){
+		    {"request_policy:all_shards", "response_policy:all_succeeded"}, 2};
+	default:
+		return (struct words){0};
+	}
+}
+
 /* All elements but the last, which lists the subcommands. */
 static void
 begin_info(struct conn *c, unsigned op)
@@ -329,7 +364,7 @@ begin_info(struct conn *c, unsigned op)
 	resp_integer(c, keys.last);
 	resp_integer(c, keys.step);
 	reply_words(c, categories_of(op));
-	resp_set(c, 0); /* tips, for cluster clients */
+	reply_words(c, resp_is_cluster_client(c) ? tips_of(op) : (struct words){0});
 	reply_key_specs(c, op);
 }
 
@@ -342,7 +377,7 @@ reply_info(struct conn *c, unsigned op)
 		resp_null(c);
 		return;
 	}
-	children_of(op, &children);
+	children_of(c, op, &children);
 	begin_info(c, op);
 	(children.count > 0 ? resp_array : resp_set)(c, children.count);
 	for (unsigned i = 0; i < children.count; i++) {
@@ -358,10 +393,10 @@ resp_exec_command_info(const struct resp_call *call)
 
 	if (!resp_has_few_arguments(call))
 		return;
-	children_of(RESP_OP_NONE, &all);
+	children_of(call->conn, RESP_OP_NONE, &all);
 	resp_array(call->conn, call->argc > 2 ? call->argc - 2 : all.count);
 	for (uint32_t i = 2; i < call->argc; i++)
-		reply_info(call->conn, find(call->argv[i]));
+		reply_info(call->conn, find(call->conn, call->argv[i]));
 	for (unsigned i = 0; i < all.count && call->argc <= 2; i++)
 		reply_info(call->conn, all.ops[i]);
 }
@@ -371,7 +406,7 @@ resp_exec_command_count(const struct resp_call *call)
 {
 	struct children all;
 
-	children_of(RESP_OP_NONE, &all);
+	children_of(call->conn, RESP_OP_NONE, &all);
 	resp_integer(call->conn, all.count);
 }
 
@@ -424,6 +459,7 @@ begin_docs(struct conn *c, unsigned op, unsigned more)
 	    [RESP_GROUP_GENERIC] = "generic",
 	    [RESP_GROUP_CONNECTION] = "connection",
 	    [RESP_GROUP_SERVER] = "server",
+	    [RESP_GROUP_CLUSTER] = "cluster",
 	    [RESP_GROUP_PUBSUB] = "pubsub",
 	    [RESP_GROUP_TRANSACTIONS] = "transactions",
 	    [RESP_GROUP_BITMAP] = "bitmap",
@@ -452,7 +488,7 @@ reply_docs(struct conn *c, unsigned op)
 {
 	struct children children;
 
-	children_of(op, &children);
+	children_of(c, op, &children);
 	begin_docs(c, op, children.count > 0);
 	if (children.count == 0)
 		return;
@@ -470,13 +506,13 @@ resp_exec_command_docs(const struct resp_call *call)
 
 	if (!resp_has_few_arguments(call))
 		return;
-	children_of(RESP_OP_NONE, &all);
+	children_of(call->conn, RESP_OP_NONE, &all);
 	for (uint32_t i = 2; i < call->argc; i++)
-		known += find(call->argv[i]) != RESP_OP_NONE;
+		known += find(call->conn, call->argv[i]) != RESP_OP_NONE;
 	resp_map(call->conn, call->argc > 2 ? known : all.count);
 	for (uint32_t i = 2; i < call->argc; i++)
-		if (find(call->argv[i]) != RESP_OP_NONE)
-			reply_docs(call->conn, find(call->argv[i]));
+		if (find(call->conn, call->argv[i]) != RESP_OP_NONE)
+			reply_docs(call->conn, find(call->conn, call->argv[i]));
 	for (unsigned i = 0; i < all.count && call->argc == 2; i++)
 		reply_docs(call->conn, all.ops[i]);
 }
@@ -503,7 +539,7 @@ reply_names(struct conn *c, row_filter *filter, struct slice argument)
 	struct children found = {0};
 
 	for (unsigned op = RESP_OP_FIRST; op < RESP_OP_END; op++)
-		if (resp_is_public(op) && filter(op, argument))
+		if (is_listed(c, op) && filter(op, argument))
 			found.ops[found.count++] = (uint16_t)op;
 	resp_array(c, found.count);
 	for (unsigned i = 0; i < found.count; i++)
@@ -579,9 +615,10 @@ resp_exec_command_getkeys(const struct resp_call *call)
 {
 	unsigned op = resp_find(RESP_OP_NONE, call->argv[2]);
 
-	if (op != RESP_OP_NONE && (resp_row(op)->flags & RESP_CONTAINER) && call->argc > 3)
+	if (op != RESP_OP_NONE && op != OP_RESP_CLUSTER && (resp_row(op)->flags & RESP_CONTAINER) &&
+	    call->argc > 3)
 		op = resp_find(op, call->argv[3]);
-	if (op == RESP_OP_NONE || !resp_is_public(op))
+	if (op == RESP_OP_NONE || !is_listed(call->conn, op))
 		resp_error(call->conn, "ERR Invalid command specified");
 	else if (!(resp_row(op)->flags & CMD_KEY))
 		resp_error(call->conn, "ERR The command has no key arguments");
@@ -616,7 +653,7 @@ resp_exec_help(const struct resp_call *call)
 	struct children children;
 	char name[NAME_MAX_BYTES];
 
-	children_of(parent, &children);
+	children_of(call->conn, parent, &children);
 	buffer_printf(&lines, "+%s <subcommand> [<arg> [value] [opt] ...]. Subcommands are:\r\n",
 	    capitals_of(parent, name));
 	for (unsigned i = 0; i < children.count; i++) {

@@ -39,7 +39,11 @@
 	PARAMETER(BIND, "bind")                                                                    \
 	PARAMETER(BUSY_THRESHOLD, "busy-reply-threshold")                                          \
 	PARAMETER(OUTPUT_LIMITS, "client-output-buffer-limit")                                     \
-	PARAMETER(CLUSTER_ENABLED, "cluster-enabled")                                              \
+	PARAMETER(CLUSTER_READS, "cluster-allow-reads-when-down") \
+	PARAMETER(CLUSTER_DATABASES, "cluster-databases") \
+	PARAMETER(CLUSTER_ENABLED, "cluster-enabled") \
+	PARAMETER(CLUSTER_TIMEOUT, "cluster-node-timeout") \
+	PARAMETER(CLUSTER_COVERAGE, "cluster-require-full-coverage")                                              \
 	PARAMETER(DAEMONIZE, "daemonize")                                                          \
 	PARAMETER(DATABASES, "databases")                                                          \
 	PARAMETER(DIR, "dir")                                                                      \
@@ -114,6 +118,9 @@ number_of(const struct conn *c, enum parameter parameter)
 	case PARAMETER_BUSY_THRESHOLD:
 	case PARAMETER_LUA_TIME:
 		return load_relaxed(&c->worker->server->resp->scripts->busy_ms);
+	case PARAMETER_CLUSTER_TIMEOUT:
+		return s->peer_timeout;
+	case PARAMETER_CLUSTER_DATABASES:
 	case PARAMETER_DATABASES:
 		return KEY_DATABASES;
 	case PARAMETER_HASH_ENTRIES:
@@ -203,8 +210,12 @@ value_of(const struct conn *c, enum parameter parameter, char text[VALUE_MAX])
 		    load_relaxed(&s->subscriber_buffer));
 		return slice_of_string(text);
 	case PARAMETER_ACTIVE_DEFRAG:
-	case PARAMETER_CLUSTER_ENABLED:
+	case PARAMETER_CLUSTER_COVERAGE:
 		return yes_or_no(false);
+	case PARAMETER_CLUSTER_ENABLED:
+		return yes_or_no(resp_is_cluster_client(c));
+	case PARAMETER_CLUSTER_READS:
+		return yes_or_no(s->minority != MINORITY_REFUSE);
 	case PARAMETER_DAEMONIZE:
 		return yes_or_no(s->daemonize);
 	case PARAMETER_DIR:
@@ -233,6 +244,14 @@ value_of(const struct conn *c, enum parameter parameter, char text[VALUE_MAX])
 	}
 }
 
+/* The client port is no part of a Redis Cluster. */
+static bool
+is_known(const struct conn *c, unsigned parameter)
+{
+	return resp_is_cluster_client(c) || parameter == PARAMETER_CLUSTER_ENABLED ||
+	    !slice_has_prefix(slice_of_string(names[parameter]), "cluster-");
+}
+
 void
 resp_exec_config_get(const struct resp_call *call)
 {
@@ -243,7 +262,7 @@ resp_exec_config_get(const struct resp_call *call)
 	if (!resp_has_few_arguments(call))
 		return;
 	for (unsigned p = 0; p < PARAMETER_COUNT; p++) {
-		for (uint32_t i = 2; i < call->argc; i++)
+		for (uint32_t i = 2; i < call->argc && is_known(call->conn, p); i++)
 			wanted[p] |= glob_match_nocase(call->argv[i], slice_of_string(names[p]));
 		count += wanted[p];
 	}
@@ -491,7 +510,7 @@ parse_change(const struct resp_call *call, uint32_t i, struct config_changes *ch
 		return false;
 	if (tunes_encoding(name))
 		return true;
-	if (p == PARAMETER_COUNT) {
+	if (p == PARAMETER_COUNT || !is_known(call->conn, p)) {
 		resp_error(call->conn,
 		    "ERR Unknown option or number of arguments for CONFIG SET - '%.*s'",
 		    resp_shown(name), name.ptr);

@@ -137,9 +137,9 @@ describe_server(struct conn *c)
 	resp_bulk_string(c, "id");
 	resp_integer(c, (int64_t)c->session->id);
 	resp_bulk_string(c, "mode");
-	resp_bulk_string(c, "standalone");
+	resp_bulk_string(c, resp_is_cluster_client(c) ? "cluster" : "standalone");
 	resp_bulk_string(c, "role");
-	resp_bulk_string(c, "master");
+	resp_bulk_string(c, c->session->port == PORT_REPLICA ? "replica" : "master");
 	resp_bulk_string(c, "modules");
 	resp_array(c, 0);
 }

@@ -4,7 +4,6 @@
  * never fails or waits because of another node: it leaves that node's keys out, and reports that.
  */
 #include <inttypes.h>
-#include <sys/param.h>
 #include <sys/resource.h>
 #include <sys/utsname.h>
 #include <unistd.h>
@@ -13,8 +12,8 @@
 #include "server/core/clock.h"
 #include "server/forward/keyspace.h"
 #include "server/link/cluster.h"
-#include "server/link/link.h"
 #include "server/push/push.h"
+#include "server/resp/replication.h"
 #include "server/resp/script/cache.h"
 #include "server/resp/tally.h"
 #include "server/resp/tools.h"
@@ -90,7 +89,7 @@ section_server(struct info *info)
 	text(info, "ringcache_version", PACKAGE_VERSION);
 	text(info, "redis_git_sha1", "00000000");
 	number(info, "redis_git_dirty", 0);
-	text(info, "redis_mode", "standalone");
+	text(info, "redis_mode", resp_is_cluster_client(info->conn) ? "cluster" : "standalone");
 	buffer_printf(
 	    &info->text, "os:%s %s %s\r\n", system.sysname, system.release, system.machine);
 	number(info, "arch_bits", 8 * sizeof(void *));
@@ -194,30 +193,10 @@ section_stats(struct info *info)
 	number(info, "acl_access_denied_auth", sum.auth_errors);
 }
 
-/* Only if all keys have one primary do they have the same replicas. Applications pass this count to
- * WAIT, and monitoring alerts on it. */
-static unsigned
-connected_replicas(struct worker *w)
-{
-	const struct cluster_worker *cw = w->cluster;
-	unsigned holders = 0;
-
-	if (cw == NULL || w->server->settings->placement != PLACEMENT_SINGLE)
-		return 0;
-	for (unsigned i = 0; i < topology_count(cw->topology); i++)
-		holders += survey_needs(w, i) && (i == cw->self || link_node_answers(w, i));
-	return holders > 0 ? MIN(holders - 1, topology_options(cw->topology)->replicas) : 0;
-}
-
-/* The replicas are not listed, because clients would connect to them. */
 static void
 section_replication(struct info *info)
 {
-	text(info, "role", "master");
-	number(info, "connected_slaves", connected_replicas(info->conn->worker));
-	text(info, "master_failover_state", "no-failover");
-	text(info, "master_replid", info->server->resp->run_id);
-	number(info, "master_repl_offset", 0);
+	resp_write_replication(&info->text, info->conn);
 }
 
 static void
@@ -289,7 +268,7 @@ section_latencystats(struct info *info)
 static void
 section_cluster(struct info *info)
 {
-	number(info, "cluster_enabled", 0);
+	number(info, "cluster_enabled", resp_is_cluster_client(info->conn));
 }
 
 static void

@@ -25,6 +25,7 @@
 #include "server/resp/script/cache.h"
 #include "server/resp/several.h"
 #include "server/resp/sidecar/sidecar.h"
+#include "server/resp/slots/map.h"
 #include "server/resp/tally.h"
 #include "server/resp/tools.h"
 #include "server/resp/tracking.h"
@@ -84,6 +85,23 @@ progress_of(const struct conn *c, struct slice window)
 	return &c->session->progress;
 }
 
+/* On the other ports ASKING is unknown, and CLUSTER is one command whatever follows it. On these, a
+ * subcommand without a row is also left to the executor of CLUSTER. */
+static void
+identify_for_port(const struct conn *c, struct command *cmd)
+{
+	const unsigned named = cmd->resp.named;
+
+	if (named == RESP_OP_NONE)
+		return;
+	if (resp_row(named)->group == RESP_GROUP_CLUSTER && !resp_is_cluster_client(c)) {
+		cmd->resp.named = named == OP_RESP_ASKING ? RESP_OP_NONE : OP_RESP_CLUSTER;
+		cmd->op = OP_RESP_INVALID;
+	}
+	if (cmd->resp.named == OP_RESP_CLUSTER && cmd->resp.argc > 1)
+		cmd->op = OP_RESP_CLUSTER;
+}
+
 static enum parse_result
 parse(struct conn *c, struct slice window, struct command *cmd, struct parse_error *error)
 {
@@ -100,8 +118,12 @@ parse(struct conn *c, struct slice window, struct command *cmd, struct parse_err
 	cmd->resp.queued = c->session->divert != NULL;
 	cmd->resp.prefetched = cmd->resp.keyless = false;
 	row = resp_row(cmd->op);
-	if (result != PARSE_COMMAND || !(row->flags & CMD_KEY))
+	if (result != PARSE_COMMAND)
 		return result;
+	if (!(row->flags & CMD_KEY)) {
+		identify_for_port(c, cmd);
+		return result;
+	}
 	if (likely(row->first < cmd->resp.kept) &&
 	    (likely(!resp_row_is_movable(row)) ||
 		(row->last == RESP_NUMKEYS &&
@@ -348,10 +370,11 @@ resp_init(struct server *server)
 	server->resp->tallies = resp_tallies_new(server);
 	server->resp->admin = admin_new();
 	server->resp->announcements = announcements_new();
+	server->resp->slot_maps = slot_maps_new();
 	server->resp->scripts = scripts_new();
 	server->resp->functions = functions_new();
 	if (server->resp->tallies == NULL || server->resp->admin == NULL ||
-	    server->resp->announcements == NULL || server->resp->scripts == NULL ||
+	    server->resp->announcements == NULL || server->resp->slot_maps == NULL || server->resp->scripts == NULL ||
 	    server->resp->functions == NULL || !tracking_init(server) ||
 	    !wake_init(server, blocking_is_ready) ||
 	    !resp_random_digits(server->resp->run_id, sizeof(server->resp->run_id) - 1)) {
@@ -375,6 +398,7 @@ resp_fini(struct server *server)
 	if (server->resp == NULL)
 		return;
 	tracking_fini(server);
+	slot_maps_free(&server->resp->slot_maps);
 	announcements_free(&server->resp->announcements);
 	admin_free(&server->resp->admin);
 	functions_free(&server->resp->functions);

@@ -113,23 +113,8 @@ resp_exec_read_from(const struct resp_call *call)
 }
 
 void
-resp_exec_cluster(const struct resp_call *call)
-{
-	resp_error(call->conn, "ERR This instance has cluster support disabled");
-}
-
-void
 resp_exec_empty_list(const struct resp_call *call)
 {
-	resp_array(call->conn, 0);
-}
-
-void
-resp_exec_role(const struct resp_call *call)
-{
-	resp_array(call->conn, 3);
-	resp_bulk_string(call->conn, "master");
-	resp_integer(call->conn, 0);
 	resp_array(call->conn, 0);
 }
 

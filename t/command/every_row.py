@@ -65,6 +65,8 @@ def redis_rows():
         # The permission of CONFIG SET depends on its parameter; t/resp/front.py tests it.
         if executor in ("container", "config_set") or "RESP_INTERNAL" in flags:
             continue
+        if name == "asking" or name.startswith("cluster|"):  # not on the client port
+            continue
         grammar = "credentials" if "RESP_SECRET" in flags or name == "reset" else ""
         yield Row(symbol, "RESP", name, words, grammar, executor, flags, needs, latency)
 

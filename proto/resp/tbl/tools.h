@@ -19,8 +19,6 @@ RESP(BGREWRITEAOF, "bgrewriteaof", SERVER, 1, 0, 0, 0, CMD_ADMIN, ADMINISTER, OT
     "", "Compacts the journal of this node: the same as BGSAVE.")
 RESP(BGSAVE, "bgsave", SERVER, -1, 0, 0, 0, CMD_ADMIN, ADMINISTER, OTHER, bgsave,
     "[SCHEDULE]", "Begins a snapshot of this node. Requires --data-dir.")
-RESP(CLUSTER, "cluster", SERVER, -2, 0, 0, 0, 0, NOTHING, OTHER, cluster,
-    "subcommand [argument ...]", "Not supported: use a standalone client, which reaches all keys through any node.")
 RESP(INFO, "info", SERVER, -1, 0, 0, 0, CMD_STATS, NOTHING, OTHER, info,
     "[section ...]", "Returns statistics of this node, and the number of keys on all nodes.")
 RESP(LASTSAVE, "lastsave", SERVER, 1, 0, 0, 0, RESP_FAST, NOTHING, OTHER, lastsave,
@@ -34,7 +32,7 @@ RESP(READONLY, "readonly", CONNECTION, 1, 0, 0, 0, RESP_FAST, NOTHING, OTHER, re
 RESP(READWRITE, "readwrite", CONNECTION, 1, 0, 0, 0, RESP_FAST, NOTHING, OTHER, read_from,
     "", "Sends all reads of the connection to the key's primary.")
 RESP(ROLE, "role", SERVER, 1, 0, 0, 0, RESP_FAST, NOTHING, OTHER, role,
-    "", "Returns the role master, because every node accepts writes.")
+    "", "Returns the role master, because every node accepts writes; on --redis-replica-port, slave.")
 RESP(SAVE, "save", SERVER, 1, 0, 0, 0, CMD_ADMIN | RESP_NO_MULTI, ADMINISTER, OTHER, save,
     "", "Saves a snapshot on all nodes, and waits until they are on disk. Requires --data-dir.")
 RESP(TIME, "time", SERVER, 1, 0, 0, 0, RESP_FAST, NOTHING, OTHER, time,
@@ -70,7 +68,7 @@ RESP(CLIENT, "client", CONNECTION, -2, 0, 0, 0, RESP_CONTAINER, NOTHING, OTHER, 
 RESP(CLIENT_CACHING, "client|caching", CONNECTION, 3, 0, 0, 0, 0, NOTHING, OTHER, client_caching,
     "<YES | NO>", "Decides whether the keys of the next command or transaction are tracked.")
 RESP(CLIENT_CAPA, "client|capa", CONNECTION, -3, 0, 0, 0, 0, NOTHING, OTHER, no_effect,
-    "capability [capability ...]", "Has no effect, because clients are never redirected.")
+    "capability [capability ...]", "Has no effect, because no reply is REDIRECT.")
 RESP(CLIENT_GETNAME, "client|getname", CONNECTION, 2, 0, 0, 0, 0, NOTHING, OTHER, client_getname,
     "", "Returns the connection's name.")
 RESP(CLIENT_GETREDIR, "client|getredir", CONNECTION, 2, 0, 0, 0, 0, NOTHING, OTHER, client_getredir,

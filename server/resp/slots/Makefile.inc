@@ -1,1 +1,4 @@
+server_resp_libresp_a_SOURCES += \
+	server/resp/slots/cluster.c \
+	server/resp/slots/map.c server/resp/slots/map.h
 EXTRA_DIST += server/resp/slots/README.md

@@ -1,0 +1,309 @@
+/* server/resp/slots/cluster.c: CLUSTER. */
+#include <inttypes.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/param.h>
+
+#include "server/core/report.h"
+#include "server/link/cluster.h"
+#include "server/link/link.h"
+#include "server/resp/slots/map.h"
+#include "server/resp/tools.h"
+
+/* One step of a long reply copies so many bytes. */
+#define PIECE_BYTES ((size_t)64 << 10)
+
+/* ---------------------------------------------------------------- the state of the cluster */
+
+/* The rest of the cluster may have a later topology then. */
+static bool
+lacks_quorum(const struct worker *w)
+{
+	const struct keeper_page *page = w->cluster != NULL ? w->cluster->cluster->keeper.page : NULL;
+
+	return page != NULL && load_relaxed(&page->rule) != KEEPER_NONE &&
+	    load_relaxed(&page->minority);
+}
+
+static bool
+is_usable(const struct worker *w, const struct slot_map *map)
+{
+	return !lacks_quorum(w) && map->count > 0 && map->unannounced == NULL;
+}
+
+static void
+refuse(struct conn *c, const struct slot_map *map)
+{
+	struct slice name;
+
+	if (lacks_quorum(c->worker) || map->unannounced == NULL) {
+		resp_error(c, "CLUSTERDOWN The cluster is down");
+		return;
+	}
+	name = topology_node_name(c->worker->cluster->topology, map->unannounced->node);
+	resp_error(c,
+	    "CLUSTERDOWN node %.*s has announced no cluster port: start it with --redis-cluster-port",
+	    (int)name.len, name.ptr);
+}
+
+/* Returns the map, which the caller releases. If clients must not have it, replies and returns NULL. */
+static struct slot_map *
+take_map(struct conn *c)
+{
+	struct slot_map *map = slot_map_take(c);
+
+	if (map == NULL) {
+		resp_memory_error(c);
+	} else if (!is_usable(c->worker, map)) {
+		refuse(c, map);
+		slot_map_release(&map);
+	}
+	return map;
+}
+
+static bool
+is_connected(struct worker *w, const struct slot_shard *shard)
+{
+	const struct link *l;
+
+	if (shard->node == announced_self(w))
+		return true;
+	l = link_to(w, shard->node);
+	return l != NULL && link_up(l);
+}
+
+/* Fills in *SELF and returns true if MAP does not have this node. */
+static bool
+lacks_self(const struct conn *c, const struct slot_map *map, struct slot_shard *self)
+{
+	const unsigned node = announced_self(c->worker);
+
+	for (unsigned i = 0; i < map->count; i++)
+		if (map->shards[i].node == node)
+			return false;
+	slot_shard_init(self, c, node);
+	return true;
+}
+
+/* The state is ok although slots have failed, as in Redis without cluster-require-full-coverage. */
+void
+resp_exec_cluster_info(const struct resp_call *call)
+{
+	struct conn *c = call->conn;
+	struct slot_map *map = slot_map_take(c);
+	struct buffer text = {0};
+	struct slot_shard self;
+	unsigned suspected = 0, failed;
+
+	if (map == NULL) {
+		resp_memory_error(c);
+		return;
+	}
+	failed = map->unserved;
+	for (const struct slot_shard *s = map->shards; s < map->shards + map->count; s++) {
+		if (s->is_awaited)
+			failed += s->slots;
+		else if (!is_connected(c->worker, s))
+			suspected += s->slots;
+	}
+	buffer_printf(&text,
+	    "cluster_state:%s\r\ncluster_slots_assigned:%u\r\ncluster_slots_ok:%u\r\n"
+	    "cluster_slots_pfail:%u\r\ncluster_slots_fail:%u\r\n"
+	    "cluster_known_nodes:%u\r\ncluster_size:%u\r\n"
+	    "cluster_current_epoch:%" PRIu64 "\r\ncluster_my_epoch:%" PRIu64 "\r\n",
+	    is_usable(c->worker, map) ? "ok" : "fail", SLOT_COUNT, SLOT_COUNT - suspected - failed,
+	    suspected, failed, 2 * (map->count + lacks_self(c, map, &self)), map->count, map->epoch,
+	    map->epoch);
+	slot_map_release(&map);
+	resp_reply_text(c, &text);
+}
+
+/* ---------------------------------------------------------------- SLOTS and SHARDS */
+
+/* A client that reads slowly holds the shared map, and not a copy of it. */
+struct map_report {
+	struct conn_report report; /* the first member */
+	struct slot_map *map;
+	struct slice rest; /* of a reply in MAP */
+};
+
+static enum report_result
+map_report_more(struct conn *c, struct conn_report *report)
+{
+	struct map_report *r = (struct map_report *)report;
+	const size_t n = MIN(r->rest.len, PIECE_BYTES);
+
+	resp_raw(c, slice_of(r->rest.ptr, n));
+	slice_advance(&r->rest, n);
+	return r->rest.len > 0 ? REPORT_MORE : REPORT_DONE;
+}
+
+static void
+map_report_free(struct conn_report *report)
+{
+	struct map_report *r = (struct map_report *)report;
+
+	slot_map_release(&r->map);
+	free(r);
+}
+
+void
+resp_exec_cluster_map(const struct resp_call *call)
+{
+	struct conn *c = call->conn;
+	struct slot_map *map = take_map(c);
+	const struct buffer *replies;
+	struct map_report *r;
+
+	if (map == NULL)
+		return;
+	if ((r = malloc(sizeof(*r))) == NULL) {
+		slot_map_release(&map);
+		resp_memory_error(c);
+		return;
+	}
+	replies = call->cmd->op == OP_RESP_CLUSTER_SLOTS ? map->slots_reply : map->shards_reply;
+	*r = (struct map_report){
+	    {map_report_more, map_report_free}, map, buffer_bytes(&replies[resp_is_3(c)])};
+	report_begin(c, &r->report);
+}
+
+/* ---------------------------------------------------------------- NODES and REPLICAS */
+
+/* Writes the line of the port ROLE, without its end. Redis writes IPv6 addresses without brackets. */
+static void
+write_line(struct buffer *text, struct conn *c, const struct slot_shard *shard, enum port_role role)
+{
+	const bool is_primary = role == PORT_CLUSTER, is_up = is_connected(c->worker, shard);
+	const bool is_myself = shard->node == announced_self(c->worker) && role == c->session->port;
+	const char *failure = is_up ? "" : ",fail?";
+
+	buffer_printf(text, "%s %s:%u@%u %s%s%s %s 0 0 %" PRIu64 " %s",
+	    is_primary ? shard->primary_id : shard->replica_id, shard->address.host,
+	    shard->address.ports[role], shard->peer_port, is_myself ? "myself," : "",
+	    is_primary ? "master" : "slave", shard->is_awaited ? ",fail" : failure,
+	    is_primary ? "-" : shard->primary_id, cluster_epoch_of(c->worker),
+	    is_up ? "connected" : "disconnected");
+	if (is_primary)
+		buffer_append(text, buffer_bytes(&shard->ranges));
+}
+
+static void
+write_lines(struct buffer *text, struct conn *c, const struct slot_shard *shard)
+{
+	for (enum port_role role = PORT_CLUSTER; role <= PORT_REPLICA; role++) {
+		write_line(text, c, shard, role);
+		buffer_append(text, SLICE_LITERAL("\n"));
+	}
+}
+
+void
+resp_exec_cluster_nodes(const struct resp_call *call)
+{
+	struct conn *c = call->conn;
+	struct slot_map *map = take_map(c);
+	struct buffer text = {0};
+	struct slot_shard self;
+
+	if (map == NULL)
+		return;
+	for (unsigned i = 0; i < map->count; i++)
+		write_lines(&text, c, &map->shards[i]);
+	if (lacks_self(c, map, &self))
+		write_lines(&text, c, &self);
+	slot_map_release(&map);
+	resp_reply_text(c, &text);
+}
+
+static bool
+has_id(const struct slot_shard *shard, struct slice id)
+{
+	return slice_equal(id, slice_of_string(shard->primary_id)) ||
+	    slice_equal(id, slice_of_string(shard->replica_id));
+}
+
+/* Copies the shard that has the id in CALL to *SHARD, without its ranges. Replies to an error. */
+static bool
+find_shard(const struct resp_call *call, struct slot_shard *shard)
+{
+	const struct slice id = call->argv[2];
+	struct slot_map *map = take_map(call->conn);
+
+	if (map == NULL)
+		return false;
+	slot_shard_init(shard, call->conn, announced_self(call->conn->worker));
+	for (unsigned i = 0; i < map->count; i++)
+		if (has_id(&map->shards[i], id))
+			slot_shard_init(shard, call->conn, map->shards[i].node);
+	slot_map_release(&map);
+	if (!has_id(shard, id))
+		resp_error(call->conn, "ERR Unknown node %.*s", resp_shown(id), id.ptr);
+	return has_id(shard, id);
+}
+
+void
+resp_exec_cluster_replicas(const struct resp_call *call)
+{
+	struct conn *c = call->conn;
+	struct buffer line = {0};
+	struct slot_shard shard;
+
+	if (!find_shard(call, &shard))
+		return;
+	write_line(&line, c, &shard, PORT_REPLICA);
+	if (!slice_equal(call->argv[2], slice_of_string(shard.primary_id))) {
+		resp_error(c, "ERR The specified node is not a master");
+	} else if (line.failed) {
+		resp_memory_error(c);
+	} else {
+		resp_array(c, 1);
+		resp_bulk(c, buffer_bytes(&line));
+	}
+	buffer_fini(&line);
+}
+
+void
+resp_exec_cluster_failure_reports(const struct resp_call *call)
+{
+	struct slot_shard shard;
+
+	if (find_shard(call, &shard))
+		resp_integer(call->conn, 0);
+}
+
+/* ---------------------------------------------------------------- the others */
+
+void
+resp_exec_cluster_myid(const struct resp_call *call)
+{
+	const struct worker *w = call->conn->worker;
+	char id[ANNOUNCED_ID_DIGITS + 1];
+
+	announced_id(w, announced_self(w),
+	    call->cmd->op == OP_RESP_CLUSTER_MYID ? call->session->port : PORT_CLIENT, id);
+	resp_bulk_string(call->conn, id);
+}
+
+void
+resp_exec_cluster_keyslot(const struct resp_call *call)
+{
+	resp_integer(call->conn, slot_of_key(call->argv[2]));
+}
+
+/* Any subcommand on the other ports, and one without a row on these. */
+void
+resp_exec_cluster(const struct resp_call *call)
+{
+	const struct slice name = call->argv[1];
+	struct conn *c = call->conn;
+
+	if (!resp_is_cluster_client(c))
+		resp_error(c, "ERR This instance has cluster support disabled");
+	else if (resp_word_is(name, "countkeysinslot") || resp_word_is(name, "getkeysinslot"))
+		resp_error(c,
+		    "ERR keys are not indexed by slot: use SCAN, or ringctl ring KEY to locate a key");
+	else
+		resp_error(c,
+		    "ERR unknown subcommand '%.*s'. Try CLUSTER HELP, or use ringctl to manage the cluster.",
+		    resp_shown(name), name.ptr);
+}

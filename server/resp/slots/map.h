@@ -1,0 +1,59 @@
+/* server/resp/slots/map.h: which node Redis Cluster clients are told for each slot.
+ *
+ * A map follows from a topology and the announced addresses, so all nodes have the same one. It
+ * contains the long replies, and never changes. The first request after a change builds it, and the
+ * workers share it until the last reply that uses it has been written.
+ */
+#ifndef SERVER_RESP_SLOTS_MAP_H
+#define SERVER_RESP_SLOTS_MAP_H
+
+#include <stdbool.h>
+#include <stdint.h>
+
+#include "base/buffer.h"
+#include "server/resp/announce.h"
+
+struct slot_maps;
+
+/* The replication offset of both ports, which share one store. Lettuce does not read from a replica
+ * whose offset is 0. */
+#define SLOT_MAP_OFFSET 1
+
+/* A node, which clients take for a primary and its replica. */
+struct slot_shard {
+	struct announced address;
+	char primary_id[ANNOUNCED_ID_DIGITS + 1], replica_id[ANNOUNCED_ID_DIGITS + 1];
+	unsigned node;        /* its index in the topology, or CLUSTER_NOT_LISTED */
+	uint16_t peer_port;   /* 0 without a topology that lists the node */
+	bool is_awaited;      /* see cluster/topology.h */
+	unsigned slots;       /* how many it is the primary of */
+	struct buffer ranges; /* as in CLUSTER NODES: " 0-41 77" */
+};
+
+struct slot_map {
+	uint32_t references;             /* atomic */
+	uint64_t epoch, digest, version; /* of the topology, and of the announcements */
+
+	unsigned unserved;                    /* slots without a primary */
+	const struct slot_shard *unannounced; /* one without a cluster port, or NULL */
+
+	/* The replies to CLUSTER SLOTS and SHARDS, by resp_is_3. */
+	struct buffer slots_reply[2], shards_reply[2];
+
+	unsigned count;
+	struct slot_shard shards[]; /* the nodes with slots, in the order of the topology */
+};
+
+/* NULL if memory is out. */
+struct slot_maps *slot_maps_new(void);
+void slot_maps_free(struct slot_maps **maps);
+
+/* Returns the map for the topology of C's worker, or NULL if memory is out. The caller releases it.
+ * After a change this takes a few milliseconds. */
+struct slot_map *slot_map_take(const struct conn *c);
+void slot_map_release(struct slot_map **map);
+
+/* Describes the node with the index NODE in the topology of C's worker, without any slots. */
+void slot_shard_init(struct slot_shard *shard, const struct conn *c, unsigned node);
+
+#endif
