@@ -209,6 +209,7 @@ struct resp_request {
 	bool prefetched;               /* its member has been fetched into the CPU's cache */
 	bool queued;                   /* it is inside MULTI, and touches no key yet */
 	bool keyless;                  /* its row has CMD_KEY, but these arguments name no key */
+	bool is_last;                  /* no input had arrived behind it */
 	const struct resp_call *call;  /* while the command runs */
 	char key_bytes[PROTO_KEY_MAX]; /* command.key, if it differs from the client's key */
 };

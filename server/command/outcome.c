@@ -77,8 +77,10 @@ void
 outcome_reply(struct conn *c, struct reply_to to, struct outcome outcome)
 {
 	char reply[OUTCOME_REPLY_MAX];
-	const char *end = protocol_of(c)->write_outcome(reply, &to, &outcome);
+	const char *end;
 
+	outcome.client = c;
+	end = protocol_of(c)->write_outcome(reply, &to, &outcome);
 	if (end > reply)
 		outq_append_slice(
 		    &c->out, &c->worker->source, slice_of(reply, (size_t)(end - reply)));

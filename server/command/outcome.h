@@ -24,6 +24,9 @@ struct outcome {
 	struct slice peer; /* OUTCOME_PEER_...: the node's name; empty if the key has no node */
 	struct slice why;  /* OUTCOME_REFUSED: the message */
 	unsigned replicas; /* OUTCOME_REPLICAS: how many have the connection's writes */
+
+	/* Whose command ends. Only the errors of outcome_is_outage need it; otherwise it may be NULL. */
+	const struct conn *client;
 };
 
 /* A longer message is cut. */

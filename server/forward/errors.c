@@ -30,7 +30,8 @@ struct outcome
 forward_outcome(const struct forward *f, enum outcome_kind error)
 {
 	return (struct outcome){.kind = error,
-	    .peer = f->name != NULL ? forward_name_text(f->name) : SLICE_LITERAL("")};
+	    .peer = f->name != NULL ? forward_name_text(f->name) : SLICE_LITERAL(""),
+	    .client = f->conn};
 }
 
 void

@@ -279,5 +279,5 @@ order_fail_overtaken(struct forward *write)
 {
 	for (struct forward *e = LIST_NEXT(write, entry); e != NULL; e = LIST_NEXT(e, entry))
 		if (e->state == FORWARD_AWAITS_RETRY && !e->failing && write_one_key(e, write))
-			forward_fail_later(e, OUTCOME_PEER_CHANGING);
+			forward_fail_later(e, OUTCOME_PEER_OVERTAKEN);
 }

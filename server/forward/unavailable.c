@@ -85,5 +85,6 @@ unavailable_explain(struct worker *w, struct outcome error)
 		missing[primary] = true;
 	return (struct outcome){.kind = OUTCOME_NO_NODE,
 	    .peer = slice_of_string(
-		node_names(w->cluster->forward->awaited, w->cluster->topology, missing))};
+		node_names(w->cluster->forward->awaited, w->cluster->topology, missing)),
+	    .client = error.client};
 }

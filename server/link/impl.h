@@ -59,6 +59,7 @@ struct link {
 	uint64_t dialed;  /* when the cluster's thread was last asked again for a connection */
 	uint64_t heard;   /* when bytes last arrived */
 	uint64_t pinged;  /* when the last PING was sent; 0 = none was */
+	uint64_t sounded; /* outgoing: when link_confirms_epoch last sent one */
 	uint64_t silence; /* outgoing: how long a silent node had owed an answer at the last tick */
 	bool silent;      /* outgoing: see link_answers */
 	bool probed;      /* outgoing: pinged for its silence, and nothing has come since */

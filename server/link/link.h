@@ -111,6 +111,11 @@ enum handshake_role link_role(const struct link *l); /* of the other end */
 /* Whether the other node had an older topology than this one when it last sent a frame. */
 bool link_is_behind(const struct link *l);
 
+/* Whether the other node of the outgoing link L answers, and had this node's epoch when it last did.
+ * The caller relies on that node without asking it anything, so a quiet node is pinged, and then owes
+ * an answer. */
+bool link_confirms_epoch(struct link *l);
+
 /* The version of frames that the other end accepts. What a later version has added is not sent.
  * 0 before the first connection; while the link is down, that of the last one. */
 uint32_t link_version(const struct link *l);

@@ -290,6 +290,36 @@ ping_interval(const struct link *l, uint64_t timeout)
 	return load_relaxed(&l->worker->cluster->idle) ? SILENCE_MAX * timeout / 2 : timeout / 2;
 }
 
+/* A restarted peer may have gone back to an earlier epoch, so only this connection counts. */
+static bool
+has_same_epoch(const struct link *l)
+{
+	return l->in.number > 0 && l->epoch_heard == topology_epoch(l->worker->cluster->topology);
+}
+
+bool
+link_confirms_epoch(struct link *l)
+{
+	const uint64_t now = link_now(l->worker);
+
+	ASSERT(worker_is_own(l->worker) && l->outgoing);
+	if (!link_answers(l))
+		return false;
+	if (now - l->heard >= SILENCE / 2 && l->sounded <= l->heard) {
+		l->sounded = now;
+		(void)link_write(l, FRAME_PING, 0, 0, SLICE_LITERAL(""));
+	}
+	return has_same_epoch(l);
+}
+
+/* A node that redirects clients asks at each tick whether a peer has caught up. */
+static bool
+is_ping_due(const struct link *l, uint64_t now, uint64_t timeout)
+{
+	return now - l->heard > ping_interval(l, timeout) ||
+	    (l->worker->server->settings->redis_cluster_port != 0 && !has_same_epoch(l));
+}
+
 /* Pings the other node of L where nothing has come for half a peer timeout; ends L where no sign of life follows.
  * Incoming links are not pinged: the other node does that. */
 static void
@@ -313,8 +343,7 @@ watch(struct link *l, uint64_t now)
 	}
 	if (l->pinged != 0 && l->heard < l->pinged && now - l->pinged > timeout) {
 		link_break(l, "the peer is not responding");
-	} else if (now - l->heard > ping_interval(l, timeout) &&
-	    (l->pinged == 0 || l->heard >= l->pinged)) {
+	} else if (is_ping_due(l, now, timeout) && (l->pinged == 0 || l->heard >= l->pinged)) {
 		l->pinged = now;
 		(void)link_write(l, FRAME_PING, 0, 0, SLICE_LITERAL(""));
 	}
@@ -329,6 +358,8 @@ listen_to(struct link *l, uint64_t now)
 	uint64_t owed = link_calls_wait(l, now), quiet = now - l->heard;
 	uint64_t before = l->silence;
 
+	if (l->sounded > l->heard && now - l->sounded > owed)
+		owed = now - l->sounded;
 	l->silence = owed < quiet ? owed : quiet;
 	if (likely(l->silence < SILENCE / 2) || l->silent)
 		return;

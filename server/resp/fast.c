@@ -15,6 +15,7 @@
 #include "server/exec/step.h"
 #include "server/push/notify.h"
 #include "server/resp/impl.h"
+#include "server/resp/slots/redirect.h"
 #include "server/resp/tally.h"
 
 static ALWAYS_INLINE bool
@@ -176,9 +177,9 @@ routed_gets(struct conn *c, unsigned n)
 	return 1;
 }
 
-/* Answers the plain GETs that INPUT begins with. Returns how many. */
-static unsigned
-run_gets(struct conn *c, struct slice input)
+/* Prepares the keys of the plain GETs that INPUT begins with. Returns how many. */
+static ALWAYS_INLINE unsigned
+cut_gets(struct conn *c, struct slice input)
 {
 	const char *at = input.ptr, *end = at + input.len;
 	const unsigned db = resp_db(c);
@@ -196,6 +197,18 @@ run_gets(struct conn *c, struct slice input)
 		store_prepare_one(w->store, w->keys);
 	else
 		store_prepare(w->store, w->keys, n);
+	return n;
+}
+
+/* Answers those GETs. Returns how many. */
+static unsigned
+run_gets(struct conn *c, struct slice input)
+{
+	struct worker *w = c->worker;
+	const unsigned n = cut_gets(c, input);
+
+	if (n == 0)
+		return 0;
 	if (unlikely(w->cluster != NULL))
 		return routed_gets(c, n);
 	return n == 1 ? get_here(c, w->keys) : gets_here(c, w->keys, n, NULL, false);
@@ -378,12 +391,11 @@ routed_resp_sets(struct conn *c, const struct resp_plain_set *sets, unsigned n, 
 	return routed_sets_with(c, sets_from, sets, n, input, &how);
 }
 
-/* Executes the plain SETs that INPUT begins with. Returns how many. */
-static unsigned
-run_sets(struct conn *c, struct slice input)
+/* Fills in SETS with the plain SETs that INPUT begins with, and prepares their keys. Returns how many. */
+static ALWAYS_INLINE unsigned
+cut_sets(struct conn *c, struct slice input, struct resp_plain_set sets[WORKER_BATCH])
 {
 	const char *at = input.ptr, *end = at + input.len;
-	struct resp_plain_set sets[WORKER_BATCH];
 	const unsigned db = resp_db(c);
 	struct worker *w = c->worker;
 	uint64_t any_ttl = 0;
@@ -401,20 +413,79 @@ run_sets(struct conn *c, struct slice input)
 	if (any_ttl != 0)
 		(void)worker_clock_ms(w);
 	store_prepare(w->store, w->keys, n);
+	return n;
+}
+
+/* Executes those SETs. Returns how many. */
+static unsigned
+run_sets(struct conn *c, struct slice input)
+{
+	struct resp_plain_set sets[WORKER_BATCH];
+	struct worker *w = c->worker;
+	const unsigned n = cut_sets(c, input, sets);
+
+	if (n == 0)
+		return 0;
 	return likely(w->cluster == NULL) ? sets_here(c, sets, w->keys, n)
 					  : routed_resp_sets(c, sets, n, input);
 }
 
+/* ---------------------------------------------------------------- the cluster port
+ *
+ * A run ends before the first command that may have to be redirected, which is left to the parser. */
+
+/* How many of the first N KEYS have this node as their primary. */
+static ALWAYS_INLINE unsigned
+count_own(struct worker *w, const struct store_key *keys, unsigned n)
+{
+	unsigned own = 0;
+
+	command_prepare_routes(w, keys, n);
+	while (own < n && command_routes(w)->primary(w, &keys[own], false) == ROUTE_LOCAL)
+		own++;
+	return own;
+}
+
+static unsigned
+run_slot_gets(struct conn *c, struct slice input)
+{
+	struct worker *w = c->worker;
+	unsigned n = cut_gets(c, input), done = 0;
+
+	if (!redirect_follows_routes(c))
+		return (n = redirect_count_staying(c, w->keys, n)) > 0 ? routed_gets(c, n) : 0;
+	if (n == 1)
+		return count_own(w, w->keys, 1) > 0 && runs_read_one(c, 0, w->keys);
+	if (n > 0 && command_routes(w)->is_marked(w))
+		done = runs_reads_own(c, 0, w->keys, n);
+	if (done == n || conn_full(c) || (n = count_own(w, w->keys + done, n - done)) == 0)
+		return done;
+	return done + runs_reads(c, 0, w->keys + done, n);
+}
+
+static unsigned
+run_slot_sets(struct conn *c, struct slice input)
+{
+	struct resp_plain_set sets[WORKER_BATCH];
+	struct worker *w = c->worker;
+	unsigned n = cut_sets(c, input, sets);
+
+	if (redirect_follows_routes(c))
+		return (n = count_own(w, w->keys, n)) > 0 ? sets_here(c, sets, w->keys, n) : 0;
+	n = redirect_count_staying(c, w->keys, n);
+	return n > 0 ? routed_resp_sets(c, sets, n, input) : 0;
+}
+
 /* ---------------------------------------------------------------- the entry */
 
-/* Whether the commands of C need none of the checks of run.c. */
-static bool
+/* Whether the commands of C, which has a session, need none of the checks of run.c, apart from those
+ * for session.special. */
+static ALWAYS_INLINE bool
 is_plain(const struct conn *c)
 {
 	const struct resp_session *s = c->session;
 
-	return s != NULL && s->multi == NULL && s->subscriptions == 0 && s->mutes == 0 &&
-	    s->tracker == NULL && !resp_is_no_touch(c);
+	return s->multi == NULL && s->mutes == 0 && s->tracker == NULL && !resp_is_no_touch(c);
 }
 
 /* Only a write marks a cluster, and its Redis clients may never write. */
@@ -426,16 +497,37 @@ unmarked_may_read(struct worker *w)
 	return compat_permits(w, COMPAT_READS, why);
 }
 
+static __attribute__((noinline)) bool
+run_slot_commands(struct conn *c, struct slice *input)
+{
+	unsigned n;
+
+	if (c->session->moved != NULL)
+		return false;
+	n = input->ptr[1] == '2' ? run_slot_gets(c, *input) : run_slot_sets(c, *input);
+	if (n == 0)
+		return false;
+	redirect_end_wait(c);
+	slice_advance(input, c->worker->ends[n - 1]);
+	return true;
+}
+
 bool
 resp_fast_path(struct conn *c, struct slice *input)
 {
 	unsigned n;
 
-	if (input->len < RESP_PLAIN_MIN || unlikely(!is_plain(c)))
+	if (input->len < RESP_PLAIN_MIN || unlikely(c->session == NULL || !is_plain(c)))
 		return false;
 	if (unlikely(!compat_is_settled(c->worker->server)) &&
 	    (input->ptr[1] != '2' || !unmarked_may_read(c->worker)))
 		return false;
+	if (unlikely(c->session->special != 0)) {
+		if (c->session->subscriptions > 0 || !resp_is_cluster_client(c))
+			return false;
+		if (c->worker->cluster != NULL)
+			return run_slot_commands(c, input);
+	}
 	n = input->ptr[1] == '2' ? run_gets(c, *input) : run_sets(c, *input);
 	if (n == 0) {
 		unsigned count;

@@ -22,6 +22,10 @@ struct resp_multi {
 	size_t commands, keys;
 	struct txn_watch *watch; /* NULL: no key is watched */
 	struct txn_share share;  /* for both */
+
+	/* On the cluster port: a command with a key has come; it got MOVED for SLOT. */
+	bool has_key, has_moved;
+	uint16_t slot;
 };
 
 /* Takes NULL too. */

@@ -116,6 +116,7 @@ parse(struct conn *c, struct slice window, struct command *cmd, struct parse_err
 	}
 	result = resp_parse(window, &limits, progress_of(c, window), cmd, error);
 	cmd->resp.queued = c->session->divert != NULL;
+	cmd->resp.is_last = cmd->used == window.len;
 	cmd->resp.prefetched = cmd->resp.keyless = false;
 	row = resp_row(cmd->op);
 	if (result != PARSE_COMMAND)
@@ -196,17 +197,50 @@ release_commands(struct conn *c)
 
 /* ---------------------------------------------------------------- replies */
 
-/* Clients act on an error's first word, so it is Redis' word if Redis has one. */
+/* The code of an outage on the cluster port, or NULL for that of the client port. Clients repeat a
+ * command after CLUSTERDOWN and TRYAGAIN, so both are only for commands that have changed nothing,
+ * or may run twice. CLUSTERDOWN also makes them ask another node for the map. */
 static const char *
-code_of(enum outcome_kind kind, bool is_retryable)
+cluster_code_of(enum outcome_kind kind, bool only_reads)
 {
 	switch (kind) {
+	case OUTCOME_NO_QUORUM:
+	case OUTCOME_NO_NODE:
+	case OUTCOME_PEER_DOWN:
+	case OUTCOME_PEER_CROWDED:
+	case OUTCOME_PEER_CUT:
+	case OUTCOME_PEER_CHANGING:
+	case OUTCOME_PEER_UNSETTLED:
+		return "-CLUSTERDOWN ";
+	case OUTCOME_KEY_MOVED:
+	case OUTCOME_KEY_LOCKED:
+	case OUTCOME_LOCKS_EXPIRED:
+	case OUTCOME_PEER_REFUSED:
+		return "-TRYAGAIN ";
+	case OUTCOME_PEER_SILENT:
+		return only_reads ? "-CLUSTERDOWN " : NULL;
+	default: /* a write may be known to be applied, or a retry would undo a later one */
+		return only_reads ? "-TRYAGAIN " : "-ERR ";
+	}
+}
+
+/* Clients act on an error's first word, so it is Redis' word if Redis has one. A transaction has no
+ * op in TO, and counts as a read: it ends with an outage only if it has changed nothing. */
+static const char *
+code_of(const struct outcome *outcome, const struct reply_to *to)
+{
+	const struct conn *c = outcome->client;
+	const bool is_slotted = c != NULL && c->session != NULL && resp_is_cluster_client(c);
+	const bool only_reads = !(command_infos[to->op].flags & CMD_WRITE);
+	const char *code;
+
+	switch (outcome->kind) {
 	case OUTCOME_NOT_PERMITTED:
 		return "-NOPERM ";
 	case OUTCOME_NO_MEMORY:
 		return "-OOM ";
 	case OUTCOME_UNGROUPED:
-		return "-CROSSSLOT ";
+		return is_slotted ? "-ERR " : "-CROSSSLOT ";
 	case OUTCOME_TOO_FEW_REPLICAS:
 		return "-NOREPLICAS ";
 	case OUTCOME_DISK_BEHIND:
@@ -214,12 +248,17 @@ code_of(enum outcome_kind kind, bool is_retryable)
 	case OUTCOME_DISK_FAILED:
 		return "-MISCONF ";
 	default:
-		return is_retryable && outcome_is_outage(kind) ? "-LOADING " : "-ERR ";
+		break;
 	}
+	if (c == NULL || !outcome_is_outage(outcome->kind))
+		return "-ERR ";
+	if (is_slotted && (code = cluster_code_of(outcome->kind, only_reads)) != NULL)
+		return code;
+	return c->worker->server->settings->retryable_errors ? "-LOADING " : "-ERR ";
 }
 
 static char *
-write_coded(char *p, const struct outcome *outcome, bool is_retryable)
+write_outcome(char *p, const struct reply_to *to, const struct outcome *outcome)
 {
 	char text[OUTCOME_TEXT_MAX];
 
@@ -227,21 +266,9 @@ write_coded(char *p, const struct outcome *outcome, bool is_retryable)
 		return resp_write_raw(p, RESP_OK);
 	if (outcome->kind == OUTCOME_REPLICAS)
 		return resp_write_integer(p, outcome->replicas);
-	p = resp_write_raw(p, slice_of_string(code_of(outcome->kind, is_retryable)));
+	p = resp_write_raw(p, slice_of_string(code_of(outcome, to)));
 	p = resp_write_text(p, outcome_text(outcome, text));
 	return resp_write_raw(p, SLICE_LITERAL("\r\n"));
-}
-
-static char *
-write_outcome(char *p, const struct reply_to *to UNUSED, const struct outcome *outcome)
-{
-	return write_coded(p, outcome, false);
-}
-
-static char *
-write_retryable_outcome(char *p, const struct reply_to *to UNUSED, const struct outcome *outcome)
-{
-	return write_coded(p, outcome, true);
 }
 
 /* ---------------------------------------------------------------- the log of -vv */
@@ -363,8 +390,6 @@ static const struct protocol_ops resp_protocol = {
 bool
 resp_init(struct server *server)
 {
-	static struct protocol_ops retryable_protocol;
-
 	if ((server->resp = calloc(1, sizeof(*server->resp))) == NULL)
 		return false;
 	server->resp->tallies = resp_tallies_new(server);
@@ -382,10 +407,7 @@ resp_init(struct server *server)
 		return false;
 	}
 	server->handlers[CONN_REPORT].input = resp_report_step;
-	retryable_protocol = resp_protocol;
-	retryable_protocol.write_outcome = write_retryable_outcome;
-	server->protocols[PROTOCOL_RESP] =
-	    server->settings->retryable_errors ? &retryable_protocol : &resp_protocol;
+	server->protocols[PROTOCOL_RESP] = &resp_protocol;
 	server->objects = &resp_object_ops;
 	server->handlers[CONN_COMMANDS].release = release_commands;
 	return true;

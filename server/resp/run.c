@@ -1,7 +1,7 @@
 /* server/resp/run.c: takes a Redis command to the steps of server/command.
  *
- *	admit --> authorize --> session.divert --+--> command_dispatch     no key, or one
- *	                        (MULTI)          '--> resp_run_several     more keys
+ *	authorize --> redirect --> session.divert --+--> command_dispatch     no key, or one
+ *	              (MOVED)      (MULTI)          '--> resp_run_several     more keys
  */
 #include <ctype.h>
 #include <stdarg.h>
@@ -21,6 +21,7 @@
 #include "server/resp/receipt.h"
 #include "server/resp/script/script.h"
 #include "server/resp/several.h"
+#include "server/resp/slots/redirect.h"
 #include "server/resp/tally.h"
 #include "server/resp/tracking.h"
 #include "server/resp/types/collection.h"
@@ -210,8 +211,8 @@ suits_hosts(const struct resp_call *call)
 }
 
 /* Whether CALL may be executed or queued. If not, replies. The order of the checks is Redis'. */
-static bool
-admit(const struct resp_call *call)
+static ALWAYS_INLINE bool
+admit(const struct resp_call *call, bool is_special)
 {
 	const unsigned flags = call->row->flags;
 
@@ -225,12 +226,23 @@ admit(const struct resp_call *call)
 		return false;
 	if (unlikely(call->session->divert != NULL) && (flags & RESP_NO_MULTI))
 		return resp_refuse(call, "ERR Command not allowed inside a transaction");
-	if (unlikely(resp_is_subscriber(call->conn)) && !(flags & RESP_SUBSCRIBED))
+	if (is_special && resp_is_cluster_client(call->conn) && !redirect_admit(call))
+		return false;
+	if (is_special && resp_is_subscriber(call->conn) && !(flags & RESP_SUBSCRIBED))
 		return resp_refuse(call,
 		    "ERR Can't execute '%s': only (P|S)SUBSCRIBE / (P|S)UNSUBSCRIBE / PING / QUIT / "
 		    "RESET are allowed in this context",
 		    call->row->name);
 	return likely(compat_is_settled(call->conn->worker->server)) || suits_all_members(call);
+}
+
+/* For subscribers, and for the clients of other ports than the client port. */
+static __attribute__((noinline)) bool
+admit_special(const struct resp_call *call)
+{
+	if (call->session->subscriptions > 0)
+		resp_catch_up(call->conn);
+	return admit(call, true);
 }
 
 /* ---------------------------------------------------------------- running */
@@ -332,9 +344,7 @@ route_monitored(const struct resp_call *call, const struct command_call *steps)
 static bool
 run(const struct resp_call *call, const struct command_call *steps)
 {
-	if (unlikely(call->session->subscriptions > 0))
-		resp_catch_up(call->conn);
-	if (!admit(call)) {
+	if (unlikely(call->session->special != 0) ? !admit_special(call) : !admit(call, false)) {
 		buffer_fini(&call->session->staged);
 		return false;
 	}

@@ -77,6 +77,7 @@ resp_session_free(struct conn *c)
 		tracking_release(c);
 	buffer_fini(&c->session->staged);
 	structure_draft_free(&c->session->draft);
+	free(c->session->moved);
 	free(c->session->library);
 	free(c->session->library_version);
 	free(c->session->user);

@@ -68,7 +68,6 @@ struct resp_session {
 	uint64_t id;      /* 0 for an inner connection */
 	uint32_t created; /* on the store's clock */
 	uint16_t last_op; /* atomic */
-	uint8_t port;     /* enum port_role; PORT_CLIENT for an inner connection */
 	char *name;       /* NULL: none */
 
 	/* For CLIENT. The strings are NULL if they are empty. */
@@ -110,8 +109,20 @@ struct resp_session {
 	struct buffer unlogged;  /* the lines of the transaction that is running */
 	char exec_word[4];       /* EXEC, as the client has spelled it */
 
-	/* Channels and patterns. With any, a RESP2 client may send only rows with RESP_SUBSCRIBED. */
-	uint32_t subscriptions;
+	/* See slots/redirect.c. */
+	struct moved_slots *moved; /* from malloc; NULL: none */
+	bool was_paused;           /* the next command has waited for the end of a CLIENT PAUSE */
+
+	union {
+		struct {
+			uint32_t port; /* enum port_role; PORT_CLIENT for an inner connection */
+
+			/* Channels and patterns. With any, a RESP2 client may send only rows with
+			 * RESP_SUBSCRIBED. */
+			uint32_t subscriptions;
+		};
+		uint64_t special; /* 0 for an ordinary client, who pays one comparison for both */
+	};
 	uint32_t subscribed[PUSH_KINDS]; /* atomic: the same by enum push_kind */
 	struct subscriber *subscriber;   /* NULL until the first subscription */
 

@@ -33,6 +33,8 @@ SCRIPT_TESTS += t/resp/scripts.py
 SCRIPT_TESTS += t/resp/functions.py
 EXTRA_DIST += t/resp/diff_functions.py
 
+SCRIPT_TESTS += t/resp/redirects.py
+
 CRITERION_UNIT += t/resp/test_flush
 SCRIPT_TESTS += t/resp/flush.py
 

@@ -31,6 +31,7 @@ OUTCOME(PEER_CROWDED,     true,  "cannot be reached, and too many writes wait fo
 OUTCOME(PEER_CUT,         true,  "was lost in the middle of this value: nothing was stored")
 OUTCOME(PEER_BUSY,        true,  "is busy")
 OUTCOME(PEER_CHANGING,    true,  "does not own this key: the cluster is changing")
+OUTCOME(PEER_OVERTAKEN,   true,  "does not own this key: the cluster is changing") /* and has executed a later write of it */
 OUTCOME(PEER_UNSETTLED,   true,  "cannot answer for its keys now: the cluster is changing")
 OUTCOME(PEER_WRONG,       true,  "gave a wrong answer")
 OUTCOME(PEER_REFUSED,     true,  "could not take this command")

@@ -60,6 +60,7 @@ CLUSTER_COUNTER(sync_writes,    "requests", "writes whose reply waited for repli
 CLUSTER_COUNTER(sync_failures,  "requests", "writes that failed because too few replicas acknowledged them in time (--sync-replicas, --sync=always)")
 CLUSTER_COUNTER(stale_replica_misses, "requests", "reads answered with a miss because the primary was unreachable and the replica may be stale")
 CLUSTER_COUNTER(forward_errors, "requests", "forwarded commands that failed on this node")
+CLUSTER_COUNTER(redirects,      "commands", "commands of Redis Cluster clients that were answered with MOVED")
 CLUSTER_COUNTER(route_misses,   "keys",     "key lookups that missed the routing cache and used the ring")
 CLUSTER_COUNTER(grant_copies,   "keys",     "cached copies sent to sidecars and to nodes with --hot-keys")
 CLUSTER_COUNTER(grant_refusals, "keys",     "requests for a cached copy that this node refused")

@@ -19,6 +19,7 @@
 #include "server/resp/multi.h"
 #include "server/resp/script/script.h"
 #include "server/resp/several.h"
+#include "server/resp/slots/redirect.h"
 #include "server/resp/tools.h"
 
 /* CLIENT PAUSE waits at most so long for earlier writes, and asks so often. */
@@ -103,6 +104,8 @@ resp_is_paused(struct conn *c, struct command *cmd, bool pauses_all)
 	waits = resp_is_permitted(&call) &&
 	    (pauses_all || may_write(&call) ||
 		(cmd->op == OP_RESP_EXEC && c->session->divert != NULL && queue_may_write(c)));
+	if (waits && resp_is_cluster_client(c))
+		waits = c->session->was_paused = redirect_would_admit(&call);
 	resp_call_fini(&call);
 	return waits;
 }

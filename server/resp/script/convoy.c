@@ -14,6 +14,7 @@
 #include "server/resp/plan.h"
 #include "server/resp/script/script.h"
 #include "server/resp/several.h"
+#include "server/resp/slots/redirect.h"
 
 #define CONVOY_SCRIPTS 64u
 
@@ -52,6 +53,14 @@ find_primary(const struct resp_call *call, int *node)
 	return true;
 }
 
+/* Whether CALL, a follower, needs none of the effects of redirect_admit. */
+static bool
+stays_here(const struct resp_call *call)
+{
+	return !resp_is_cluster_client(call->conn) ||
+	    (call->session->moved == NULL && redirect_would_admit(call));
+}
+
 /* Adds CALL to the plan of its primary, if it may go with the scripts before it. */
 static bool
 join(struct convoy *v, const struct resp_call *call)
@@ -63,7 +72,7 @@ join(struct convoy *v, const struct resp_call *call)
 	if (call->row->group != RESP_GROUP_SCRIPTING || call->key == NULL ||
 	    ((call->row->flags & CMD_WRITE) != 0) != v->writes || !resp_is_permitted(call) ||
 	    (order = script_order_of(call)) == SCRIPT_ALONE || can_tear(call) ||
-	    !find_primary(call, &node))
+	    (v->count > 0 && !stays_here(call)) || !find_primary(call, &node))
 		return false;
 	while (i < v->plan_count && v->nodes[i] != node)
 		i++;

@@ -1,4 +1,5 @@
 server_resp_libresp_a_SOURCES += \
 	server/resp/slots/cluster.c \
 	server/resp/slots/map.c server/resp/slots/map.h
+server_resp_libresp_a_SOURCES += server/resp/slots/redirect.c server/resp/slots/redirect.h
 EXTRA_DIST += server/resp/slots/README.md

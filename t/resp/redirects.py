@@ -1,0 +1,205 @@
+#!/usr/bin/python3
+"""MOVED and CLUSTERDOWN with real processes. With --ring=slots, a client with the current map causes no request between nodes."""
+
+import binascii
+import contextlib
+import itertools
+import os
+import signal
+import sys
+import threading
+
+sys.path[:0] = [os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", name) for name in ("lib", "command")]
+import every_row  # noqa: E402
+import testlib  # noqa: E402
+import voting  # noqa: E402
+from redis_nodes import RedisNodes  # noqa: E402
+from resp import Error, Resp  # noqa: E402
+
+LIBRARY = "#!lua name=l\nredis.register_function{function_name='f', callback=function(k) return redis.call('EXISTS', k[1]) end, flags={'no-writes'}}"
+BETWEEN_NODES = ("forwarded_out", "forwarded_in", "shared_reads")
+
+
+def slot_of(tag):
+    return binascii.crc_hqx(tag.encode(), 0) % 16384
+
+
+def tag_of(cluster, node):
+    """A hash tag whose slot the map gives to NODE."""
+    port = cluster.redis_ports[node].cluster
+    with Resp(port) as c:
+        ranges = [(first, last) for first, last, primary, *_ in c.call("CLUSTER", "SLOTS") if primary[1] == port]
+    return next(tag for tag in map("t%d".__mod__, range(1000)) if any(first <= slot_of(tag) <= last for first, last in ranges))
+
+
+def moved(cluster, tag, node):
+    return "MOVED %d 127.0.0.1:%d" % (slot_of(tag), cluster.redis_ports[node].cluster)
+
+
+def ask(port, *words):
+    with Resp(port) as c:
+        return c.call(*words)
+
+
+def wait_moved(cluster, asked, tag, node):
+    testlib.wait_for_reply(lambda: ask(cluster.redis_ports[asked].cluster, "TYPE", tag), moved(cluster, tag, node), "a redirect")
+
+
+def count(cluster, *names):
+    return [{name: int(stats[name]) for name in names} for stats in (node.stats() for node in cluster.nodes)]
+
+
+def waits_for_peers(node):
+    """How many Redis commands and transactions of NODE have needed another node. These statistics are up to a second old."""
+    def counts():
+        return {name: int(n) for name, n in node.stats("latency").items() if name.endswith(":count")}
+    before = counts().get("meta:other:count", 0)
+    with node.connect() as c:
+        assert c.ask(b"mn\r\n") == b"MN\r\n"
+    testlib.wait_for(lambda: counts().get("meta:other:count", 0) > before, "current statistics")
+    return sum(n for name, n in counts().items() if name.startswith("resp:forwarded"))
+
+
+def keyed_requests(tag):
+    """The shortest request of each row that has keys."""
+    for row in every_row.redis_rows():
+        if "CMD_KEY" in row.flags or row.name == "watch":
+            keys = ("{%s}%s:%d" % (tag, row.name, n) for n in itertools.count())
+            yield [next(keys) if word == "<key>" else word for word in row.arguments]
+
+
+def use_one_slot(c, other, tag):
+    """C and OTHER are connected to the primary of TAG."""
+    a, b = "{%s}a" % tag, "{%s}b" % tag
+    for words in keyed_requests(tag):
+        replies = c.pipeline([words, ["UNWATCH"], ["MULTI"], words, ["EXEC"]])
+        assert not any(isinstance(r, Error) and r.startswith(("MOVED", "TRYAGAIN", "CLUSTERDOWN", "CROSSSLOT")) for r in replies), (words, replies)
+    assert c.pipeline([["SET", a, n] for n in range(100)] + [["GET", a], ["GET", b]] * 50) == ["OK"] * 100 + [b"99", None] * 50
+    assert c.pipeline([["WATCH", a], ["GET", a], ["MULTI"], ["RENAME", a, b], ["EXEC"]]) == ["OK", b"99", "OK", "QUEUED", ["OK"]]
+    assert c.pipeline([["EVAL", "return redis.call('INCR', KEYS[1])", 1, b]] * 3 + [["FCALL", "f", 1, b]]) == [100, 101, 102, 1]
+    c.send("BLMOVE", a, a + "2", "LEFT", "LEFT", 0)
+    testlib.wait_for(lambda: b"blocked_clients:1" in other.call("INFO", "clients"), "a blocked client")
+    assert other.call("LPUSH", a, "job") == 1 and c.read() == b"job"
+    assert c.pipeline([["SET", a, "x" * 300000], ["STRLEN", a], ["DEL", a, a + "2", b]]) == ["OK", 300000, 3]
+
+
+def check_nothing_is_forwarded(cluster, node):
+    tag, ports = tag_of(cluster, node), cluster.redis_ports[node]
+    before = count(cluster, *BETWEEN_NODES, "redirects")
+    waits = waits_for_peers(cluster.nodes[node])
+    for port, version in ((ports.cluster, 2), (ports.replica, 3)):
+        with Resp(port, version=version) as c, Resp(ports.cluster) as other:
+            use_one_slot(c, other, tag)
+    assert count(cluster, *BETWEEN_NODES, "redirects") == before
+    assert ask(ports.cluster, "MSET", "{%s}m" % tag, 1, "{%s}m" % tag_of(cluster, (node + 1) % 3), 1) == "OK"
+    assert waits_for_peers(cluster.nodes[node]) == waits + 1, "only the transaction across nodes"
+
+
+def check_every_row_is_redirected(cluster, asked, node):
+    tag = tag_of(cluster, node)
+    wait_moved(cluster, asked, tag, node)
+    requests = [*keyed_requests(tag), ["SET", tag, "x" * 300000]]
+    before = count(cluster, *BETWEEN_NODES), count(cluster, "redirects")[asked]["redirects"]
+    for port in cluster.redis_ports[asked][:2]:
+        with Resp(port) as c:
+            assert c.call("READONLY") == "OK"
+            for words, reply in zip(requests, c.pipeline(requests)):
+                assert reply == moved(cluster, tag, node), (words[:5], reply)
+    assert (count(cluster, *BETWEEN_NODES), count(cluster, "redirects")[asked]["redirects"] - 2 * len(requests)) == before
+    assert ask(cluster.nodes[asked].port, "TYPE", tag) == "none", "the client port forwards"
+
+
+class Follower(threading.Thread):
+    """Increments keys, begins each command at the node PORT, and follows its redirects."""
+
+    def __init__(self, port):
+        super().__init__(daemon=True)
+        self.port, self.stops, self.longest, self.rounds, self.errors = port, False, 0, 0, []
+        self.connections = {}
+
+    def call(self, port, *words):
+        if port not in self.connections:
+            self.connections[port] = Resp(port)
+        return self.connections[port].call(*words)
+
+    def increment(self, key):
+        port = self.port
+        for hops in range(20):
+            self.longest = max(self.longest, hops)
+            reply = self.call(port, "INCR", key)
+            if not (isinstance(reply, Error) and reply.startswith("MOVED")):
+                return reply
+            port = int(reply.rsplit(":", 1)[1])
+        return reply
+
+    def run(self):
+        while not self.stops:
+            self.errors += [reply for reply in map(self.increment, voting.KEYS[:20]) if reply != self.rounds + 1]
+            self.rounds += 1
+        for c in self.connections.values():
+            c.close()
+
+    def wait_round(self):
+        begun = self.rounds
+        testlib.wait_for(lambda: self.rounds > begun + 1, "a round of writes")
+
+
+@contextlib.contextmanager
+def following(cluster, asked):
+    assert ask(cluster.nodes[asked].port, "DEL", *voting.KEYS) >= 0
+    follower = Follower(cluster.redis_ports[asked].cluster)
+    follower.start()
+    try:
+        follower.wait_round()
+        yield follower
+        follower.wait_round()
+    finally:
+        follower.stops = True
+        follower.join()
+    assert not follower.errors and 1 <= follower.longest <= 2, (follower.errors[:5], follower.longest)
+
+
+def a_current_map_saves_every_hop():
+    with RedisNodes(3, ["--ring=slots", "--scripts", "--read-replicas", "--hot-keys", "--hot-keys-rate=1", "-t", "2"]) as cluster:
+        assert ask(cluster.nodes[0].port, "FUNCTION", "LOAD", LIBRARY) == b"l"
+        tag = tag_of(cluster, 1)
+        check_every_row_is_redirected(cluster, 0, 1)
+        check_nothing_is_forwarded(cluster, 0)
+
+        voting.stop(cluster.nodes[1], how=signal.SIGKILL)
+        for asked in (0, 2):
+            reply = ask(cluster.redis_ports[asked].cluster, "SET", tag, "v")
+            assert reply in ("OK", moved(cluster, tag, 2 - asked)), reply
+        voting.start(cluster.nodes[1])
+        voting.wait_healthy(cluster.nodes)
+        assert ask(cluster.nodes[1].port, "DEL", tag) in (0, 1)
+        check_every_row_is_redirected(cluster, 2, 1)
+        check_nothing_is_forwarded(cluster, 1)
+
+
+def clients_are_not_bounced_while_slots_move():
+    with RedisNodes(3, ["--ring=slots", "-t", "2"]) as cluster:
+        wait_moved(cluster, 0, tag_of(cluster, 1), 1)
+        with following(cluster, 0) as follower:
+            for name in ("n1", "n0", "n2"):
+                cluster.ringctl("failover", name)
+                follower.wait_round()
+                cluster.ringctl("failover", "--back", name)
+                follower.wait_round()
+
+
+def a_node_without_quorum_sends_clients_away():
+    """Short timeouts, because the commands first wait for a failover."""
+    with RedisNodes(3, ["--ring=slots", "--minority=refuse", "--failover-wait=300", "--peer-timeout=500"]) as cluster:
+        own, foreign = tag_of(cluster, 0), tag_of(cluster, 1)
+        voting.power_off(*cluster.nodes[1:])
+        with Resp(cluster.redis_ports[0].cluster) as c:
+            testlib.wait_for(lambda: isinstance(c.call("SET", own, "v"), Error), "the end of the lease")
+            for words in (["SET", own, "v"], ["INCR", own], ["SET", foreign, "v"], ["MSET", own, 1, foreign, 1], ["FLUSHALL"]):
+                reply = c.call(*words)
+                assert reply.startswith("CLUSTERDOWN "), (words, reply)
+        assert ask(cluster.nodes[0].port, "SET", own, "v").startswith("ERR ")
+
+
+if __name__ == "__main__":
+    voting.run([a_current_map_saves_every_hop, clients_are_not_bounced_while_slots_move, a_node_without_quorum_sends_clients_away], __doc__)
