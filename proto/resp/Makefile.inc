@@ -20,6 +20,7 @@ proto_libproto_a_SOURCES += \
 	proto/resp/tbl/keys.h \
 	proto/resp/tbl/sort.h \
 	proto/resp/tbl/pubsub.h \
+	proto/resp/tbl/sentinel.h \
 	proto/resp/tbl/bits.h \
 	proto/resp/tbl/hyperloglog.h \
 	proto/resp/tbl/hashes.h \

@@ -28,6 +28,7 @@
 #include "server/replicate/replicate.h"
 #include "server/replicate/wait.h"
 #include "server/resp/function/function.h"
+#include "server/resp/sentinel/sentinel.h"
 #include "server/resp/tracking.h"
 #include "server/txn/txn.h"
 #include "server/txn/wake/wake.h"
@@ -122,6 +123,7 @@ membership_turn_begin(struct worker *w)
 		take_topology(w);
 		standing_look(w);
 		attached_tick(w);
+		sentinel_tick(w);
 	}
 	if (unlikely(worker_lease_has_ended(w)) || unlikely(cw->standing != CLUSTER_ANSWERS))
 		standing_look(w);
@@ -149,6 +151,7 @@ membership_turn_begin(struct worker *w)
 		functions_tick(w);
 		(w->server->settings->sidecar ? uplinks_tick : attached_tick)(w);
 		tracking_tick(w);
+		sentinel_tick(w);
 		grant_tick(w);
 		if (w->server->warm != NULL)
 			warm_tick(w);

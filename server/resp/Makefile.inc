@@ -53,6 +53,7 @@ include server/resp/types/Makefile.inc
 include server/resp/program/Makefile.inc
 include server/resp/admin/Makefile.inc
 include server/resp/slots/Makefile.inc
+include server/resp/sentinel/Makefile.inc
 include server/resp/blocking/Makefile.inc
 include server/resp/tracking/Makefile.inc
 include server/resp/script/Makefile.inc

@@ -10,6 +10,7 @@
 #include "server/command/command.h"
 #include "server/resp/acl.h"
 #include "server/resp/call.h"
+#include "server/resp/sentinel/sentinel.h"
 #include "server/resp/tools.h"
 
 #define WORDS_MAX 8u
@@ -48,6 +49,8 @@ reply_field(struct conn *c, const char *name, struct slice text)
 static bool
 is_listed(const struct conn *c, unsigned op)
 {
+	if (c->session->port == PORT_SENTINEL)
+		return sentinel_offers(op);
 	return resp_is_public(op) &&
 	    (resp_row(op)->group != RESP_GROUP_CLUSTER || resp_is_cluster_client(c));
 }
@@ -465,6 +468,7 @@ begin_docs(struct conn *c, unsigned op, unsigned more)
 	    [RESP_GROUP_BITMAP] = "bitmap",
 	    [RESP_GROUP_HYPERLOGLOG] = "hyperloglog",
 	    [RESP_GROUP_GEO] = "geo",
+	    [RESP_GROUP_SENTINEL] = "sentinel",
 	    [RESP_GROUP_HASH] = "hash",
 	    [RESP_GROUP_SET] = "set",
 	    [RESP_GROUP_LIST] = "list",

@@ -127,7 +127,9 @@ struct hello {
 static void
 describe_server(struct conn *c)
 {
-	resp_map(c, 7);
+	const bool has_role = c->session->port != PORT_SENTINEL;
+
+	resp_map(c, 6u + has_role);
 	resp_bulk_string(c, "server");
 	resp_bulk_string(c, "redis");
 	resp_bulk_string(c, "version");
@@ -137,9 +139,11 @@ describe_server(struct conn *c)
 	resp_bulk_string(c, "id");
 	resp_integer(c, (int64_t)c->session->id);
 	resp_bulk_string(c, "mode");
-	resp_bulk_string(c, resp_is_cluster_client(c) ? "cluster" : "standalone");
-	resp_bulk_string(c, "role");
-	resp_bulk_string(c, c->session->port == PORT_REPLICA ? "replica" : "master");
+	resp_bulk_string(c, resp_mode(c));
+	if (has_role) {
+		resp_bulk_string(c, "role");
+		resp_bulk_string(c, c->session->port == PORT_REPLICA ? "replica" : "master");
+	}
 	resp_bulk_string(c, "modules");
 	resp_array(c, 0);
 }

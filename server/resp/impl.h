@@ -45,6 +45,12 @@ extern exec_function *const resp_executors[RESP_OP_END];
 bool resp_refuse(const struct resp_call *call, const char *format, ...)
     __attribute__((format(printf, 2, 3)));
 
+/* The same with Redis' errors for an unknown command, for an unknown subcommand of CONTAINER, and
+ * for a command that a RESP2 subscriber must not send. */
+bool resp_refuse_unknown(const struct resp_call *call);
+bool resp_refuse_subcommand(const struct resp_call *call, const char *container);
+bool resp_refuse_subscriber(const struct resp_call *call);
+
 /* ---------------------------------------------------------------- slowlog.c */
 
 /* protocol_ops.quote_command and protocol_ops.quote_client. */

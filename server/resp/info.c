@@ -15,6 +15,7 @@
 #include "server/push/push.h"
 #include "server/resp/replication.h"
 #include "server/resp/script/cache.h"
+#include "server/resp/sentinel/sentinel.h"
 #include "server/resp/tally.h"
 #include "server/resp/tools.h"
 #include "server/settings/settings.h"
@@ -89,7 +90,7 @@ section_server(struct info *info)
 	text(info, "ringcache_version", PACKAGE_VERSION);
 	text(info, "redis_git_sha1", "00000000");
 	number(info, "redis_git_dirty", 0);
-	text(info, "redis_mode", resp_is_cluster_client(info->conn) ? "cluster" : "standalone");
+	text(info, "redis_mode", resp_mode(info->conn));
 	buffer_printf(
 	    &info->text, "os:%s %s %s\r\n", system.sysname, system.release, system.machine);
 	number(info, "arch_bits", 8 * sizeof(void *));
@@ -295,19 +296,26 @@ section_keyspace(struct info *info)
 			    info->keyspace[db].keys, info->keyspace[db].expiring);
 }
 
+static void
+section_sentinel(struct info *info)
+{
+	sentinel_write_info(&info->text, info->conn);
+}
+
 static const struct section {
 	const char *name, *heading;
 	void (*write)(struct info *info);
 	bool only_in_all;
 	bool asks_nodes;
+	enum { NOT_ON_SENTINEL, ALSO_ON_SENTINEL, ONLY_ON_SENTINEL } where;
 } sections[] = {
-    {"server", "Server", .write = section_server},
-    {"clients", "Clients", .write = section_clients},
+    {"server", "Server", section_server, .where = ALSO_ON_SENTINEL},
+    {"clients", "Clients", section_clients, .where = ALSO_ON_SENTINEL},
     {"memory", "Memory", .write = section_memory},
     {"persistence", "Persistence", section_persistence, .asks_nodes = true},
-    {"stats", "Stats", .write = section_stats},
+    {"stats", "Stats", section_stats, .where = ALSO_ON_SENTINEL},
     {"replication", "Replication", .write = section_replication},
-    {"cpu", "CPU", .write = section_cpu},
+    {"cpu", "CPU", section_cpu, .where = ALSO_ON_SENTINEL},
     {"modules", "Modules", .write = section_modules},
     {"commandstats", "Commandstats", section_commandstats, .only_in_all = true},
     {"errorstats", "Errorstats", .write = section_errorstats},
@@ -315,6 +323,7 @@ static const struct section {
     {"cluster", "Cluster", .write = section_cluster},
     {"ringcache", "Ringcache", section_ringcache, .asks_nodes = true},
     {"keyspace", "Keyspace", section_keyspace, .asks_nodes = true},
+    {"sentinel", "Sentinel", section_sentinel, .where = ONLY_ON_SENTINEL},
 };
 
 #define SECTIONS (sizeof(sections) / sizeof(sections[0]))
@@ -376,8 +385,11 @@ want(struct info_survey *s, struct slice word)
 {
 	const bool all = resp_word_is(word, "all") || resp_word_is(word, "everything");
 	const bool usual = resp_word_is(word, "default");
+	const bool is_sentinel = s->survey.conn->session->port == PORT_SENTINEL;
 
 	for (size_t i = 0; i < SECTIONS; i++) {
+		if (sections[i].where == (is_sentinel ? NOT_ON_SENTINEL : ONLY_ON_SENTINEL))
+			continue;
 		s->wanted[i] |= all || (usual && !sections[i].only_in_all) ||
 		    resp_word_is(word, sections[i].name);
 		s->must_ask |= s->wanted[i] && sections[i].asks_nodes;

@@ -23,6 +23,7 @@
 #include "server/resp/program/frame.h"
 #include "server/resp/pubsub.h"
 #include "server/resp/script/cache.h"
+#include "server/resp/sentinel/sentinel.h"
 #include "server/resp/several.h"
 #include "server/resp/sidecar/sidecar.h"
 #include "server/resp/slots/map.h"
@@ -398,9 +399,11 @@ resp_init(struct server *server)
 	server->resp->slot_maps = slot_maps_new();
 	server->resp->scripts = scripts_new();
 	server->resp->functions = functions_new();
+	server->resp->sentinel = sentinel_new();
 	if (server->resp->tallies == NULL || server->resp->admin == NULL ||
-	    server->resp->announcements == NULL || server->resp->slot_maps == NULL || server->resp->scripts == NULL ||
-	    server->resp->functions == NULL || !tracking_init(server) ||
+	    server->resp->announcements == NULL || server->resp->slot_maps == NULL ||
+	    server->resp->scripts == NULL || server->resp->functions == NULL ||
+	    server->resp->sentinel == NULL || !tracking_init(server) ||
 	    !wake_init(server, blocking_is_ready) ||
 	    !resp_random_digits(server->resp->run_id, sizeof(server->resp->run_id) - 1)) {
 		resp_fini(server);
@@ -423,6 +426,7 @@ resp_fini(struct server *server)
 	slot_maps_free(&server->resp->slot_maps);
 	announcements_free(&server->resp->announcements);
 	admin_free(&server->resp->admin);
+	sentinel_free(&server->resp->sentinel);
 	functions_free(&server->resp->functions);
 	scripts_free(&server->resp->scripts);
 	free(server->resp->tallies);

@@ -20,6 +20,7 @@
 #include "server/resp/pubsub.h"
 #include "server/resp/receipt.h"
 #include "server/resp/script/script.h"
+#include "server/resp/sentinel/sentinel.h"
 #include "server/resp/several.h"
 #include "server/resp/slots/redirect.h"
 #include "server/resp/tally.h"
@@ -131,8 +132,8 @@ resp_refuse(const struct resp_call *call, const char *format, ...)
 }
 
 /* Redis quotes about 128 bytes of the arguments. */
-static bool
-refuse_unknown(const struct resp_call *call)
+bool
+resp_refuse_unknown(const struct resp_call *call)
 {
 	char shown[128 + 4] = "";
 	int n = 0;
@@ -147,8 +148,8 @@ refuse_unknown(const struct resp_call *call)
 	    resp_shown(call->argv[0]), call->argv[0].ptr, shown);
 }
 
-static bool
-refuse_subcommand(const struct resp_call *call, const char *container)
+bool
+resp_refuse_subcommand(const struct resp_call *call, const char *container)
 {
 	char upper[64] = "";
 
@@ -164,11 +165,20 @@ refuse_invalid(const struct resp_call *call)
 	const unsigned named = call->cmd->resp.named;
 
 	if (named == RESP_OP_NONE || (resp_row(named)->flags & RESP_INTERNAL))
-		return refuse_unknown(call);
+		return resp_refuse_unknown(call);
 	if ((resp_row(named)->flags & RESP_CONTAINER) && call->argc > 1)
-		return refuse_subcommand(call, resp_row(named)->name);
+		return resp_refuse_subcommand(call, resp_row(named)->name);
 	return resp_refuse(
 	    call, "ERR wrong number of arguments for '%s' command", resp_row(named)->name);
+}
+
+bool
+resp_refuse_subscriber(const struct resp_call *call)
+{
+	return resp_refuse(call,
+	    "ERR Can't execute '%s': only (P|S)SUBSCRIBE / (P|S)UNSUBSCRIBE / PING / QUIT / "
+	    "RESET are allowed in this context",
+	    call->row->name);
 }
 
 static bool
@@ -229,17 +239,19 @@ admit(const struct resp_call *call, bool is_special)
 	if (is_special && resp_is_cluster_client(call->conn) && !redirect_admit(call))
 		return false;
 	if (is_special && resp_is_subscriber(call->conn) && !(flags & RESP_SUBSCRIBED))
-		return resp_refuse(call,
-		    "ERR Can't execute '%s': only (P|S)SUBSCRIBE / (P|S)UNSUBSCRIBE / PING / QUIT / "
-		    "RESET are allowed in this context",
-		    call->row->name);
+		return resp_refuse_subscriber(call);
 	return likely(compat_is_settled(call->conn->worker->server)) || suits_all_members(call);
 }
 
-/* For subscribers, and for the clients of other ports than the client port. */
+/* For subscribers, and for the clients of other ports than the client port. The sentinel port
+ * executes its own commands, and admits none to the further steps. */
 static __attribute__((noinline)) bool
 admit_special(const struct resp_call *call)
 {
+	if (call->session->port == PORT_SENTINEL) {
+		sentinel_run(call);
+		return false;
+	}
 	if (call->session->subscriptions > 0)
 		resp_catch_up(call->conn);
 	return admit(call, true);

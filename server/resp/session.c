@@ -13,6 +13,7 @@
 #include "server/resp/multi.h"
 #include "server/resp/pubsub.h"
 #include "server/resp/reply.h"
+#include "server/resp/sentinel/sentinel.h"
 #include "server/resp/tracking.h"
 #include "server/settings/profile.h"
 #include "slab/structure.h"
@@ -60,6 +61,7 @@ resp_session_clear(struct conn *c)
 	if (c->session->tracker != NULL)
 		tracking_turn_off(c);
 	resp_unsubscribe_all(c);
+	sentinel_unsubscribe_all(c);
 	monitor_end(c);
 	(void)resp_session_set(c, &c->session->name, SLICE_LITERAL(""));
 	store_relaxed(&c->session->no_evict, false);

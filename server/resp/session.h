@@ -123,8 +123,9 @@ struct resp_session {
 		};
 		uint64_t special; /* 0 for an ordinary client, who pays one comparison for both */
 	};
-	uint32_t subscribed[PUSH_KINDS]; /* atomic: the same by enum push_kind */
-	struct subscriber *subscriber;   /* NULL until the first subscription */
+	uint32_t subscribed[PUSH_KINDS];                 /* atomic: the same by enum push_kind */
+	struct subscriber *subscriber;                   /* NULL until the first subscription */
+	struct sentinel_subscriber *sentinel_subscriber; /* in its place on the sentinel port */
 
 	/* See tracking.h. */
 	struct tracker
@@ -215,6 +216,15 @@ static inline bool
 resp_is_cluster_client(const struct conn *c)
 {
 	return c->session->port == PORT_CLUSTER || c->session->port == PORT_REPLICA;
+}
+
+/* The mode in HELLO and INFO. */
+static inline const char *
+resp_mode(const struct conn *c)
+{
+	if (c->session->port == PORT_SENTINEL)
+		return "sentinel";
+	return resp_is_cluster_client(c) ? "cluster" : "standalone";
 }
 
 /* The reply to CLIENT GETREDIR. */

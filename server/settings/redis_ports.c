@@ -7,6 +7,7 @@
 #include "base/host_port.h"
 #include "base/number.h"
 #include "base/text_file.h"
+#include "server/settings/sentinel_names.h"
 #include "server/settings/settings.h"
 #include "server/settings/settings_error.h"
 
@@ -131,5 +132,5 @@ redis_ports_check(struct settings *s, char *error)
 	for (enum port_role role = PORT_CLUSTER; role < PORT_ROLES; role++)
 		if (!check_port(s, role, error))
 			return false;
-	return check_announce(s, error);
+	return sentinel_names_check(s, error) && check_announce(s, error);
 }

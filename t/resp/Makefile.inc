@@ -38,6 +38,8 @@ SCRIPT_TESTS += t/resp/redirects.py
 CRITERION_UNIT += t/resp/test_flush
 SCRIPT_TESTS += t/resp/flush.py
 
+SCRIPT_TESTS += t/resp/sentinel_faults.py t/resp/sentinel_replies.py
+
 SCRIPT_TESTS += t/resp/sort.py t/resp/finding_keys.py t/resp/valkey_options.py
 EXTRA_DIST += t/resp/diff_sort.py
 

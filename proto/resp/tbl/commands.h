@@ -37,6 +37,7 @@ RESP(EMPTY, "(empty)", CONNECTION, 0, 0, 0, 0, CMD_FENCE, NOTHING, OTHER, contai
 #include "proto/resp/tbl/pubsub.h"
 #include "proto/resp/tbl/tools.h"
 #include "proto/resp/tbl/cluster.h"
+#include "proto/resp/tbl/sentinel.h"
 #include "proto/resp/tbl/bits.h"
 #include "proto/resp/tbl/hyperloglog.h"
 #include "proto/resp/tbl/hashes.h"

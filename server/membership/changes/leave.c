@@ -13,6 +13,7 @@
 #include "server/membership/membership.h"
 #include "server/replicate/attach.h"
 #include "server/replicate/replicate.h"
+#include "server/resp/sentinel/sentinel.h"
 #include "server/settings/settings.h"
 
 /* Nobody waits longer for a node that ends. */
@@ -22,6 +23,9 @@
  * a container (10 s), and the long wait before the systemd unit and the Helm chart do (300 s). */
 #define PEER_WAIT_SHORT_MS 6000u
 #define PEER_WAIT_LONG_MS  240000u
+
+/* Sentinel clients that follow no events, such as Redisson, ask for the master every second. */
+#define CLIENTS_MOVE_MS 1200u
 
 int
 leave_begin(struct membership_thread *t, unsigned milliseconds)
@@ -132,6 +136,19 @@ awaits_disk(const struct server *server)
 	return server->settings->durable && journal_state(server->journal) >= JOURNAL_FULL;
 }
 
+/* Whether Sentinel clients may still be moving to the next master. This node forwards meanwhile. */
+static bool
+awaits_clients(struct membership_thread *t)
+{
+	struct leave *l = &t->leave;
+
+	if (!l->was_master || has_keys(t->cluster))
+		return false;
+	if (l->clients_until == 0)
+		l->clients_until = monotonic_ms() + CLIENTS_MOVE_MS;
+	return monotonic_ms() < l->clients_until && workers_connections(t->cluster->server) > 0;
+}
+
 void
 leave_tick(struct membership_thread *t)
 {
@@ -143,6 +160,10 @@ leave_tick(struct membership_thread *t)
 	    begun == 0 && !t->room.is_awaited && !awaits_disk(t->cluster->server) &&
 		(t->settle.state != SETTLE_DONE || t->settle.lost));
 	if (begun == 0 || l->done || (l->until == 0 && is_needed(t, begun)))
+		return;
+	l->was_master |= sentinel_is_master(
+	    t->cluster->server->settings, t->cluster->topology, t->cluster->node_id);
+	if (awaits_clients(t))
 		return;
 	if (l->until == 0 || awaits_copy(t, begun) || blocker_delays(t))
 		l->until = monotonic_ms() + l->limit;

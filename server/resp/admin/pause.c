@@ -95,7 +95,7 @@ resp_is_paused(struct conn *c, struct command *cmd, bool pauses_all)
 	bool waits;
 
 	resp_upload_end(c);
-	if (is_exempt(cmd->op))
+	if (is_exempt(cmd->op) || c->session->port == PORT_SENTINEL)
 		return false;
 	if (!resp_call_init(&call, c, cmd, &key)) {
 		c->out.broken = true;

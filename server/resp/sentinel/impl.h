@@ -1,0 +1,41 @@
+/* server/resp/sentinel/impl.h: what the files of this directory share. */
+#ifndef SERVER_RESP_SENTINEL_IMPL_H
+#define SERVER_RESP_SENTINEL_IMPL_H
+
+#include "base/buffer.h"
+#include "server/resp/call.h"
+#include "server/resp/sentinel/sentinel.h"
+#include "server/resp/sentinel/view.h"
+
+#define SENTINEL_WORKERS_MAX 256u
+
+/* server->resp->sentinel. */
+struct sentinel {
+	uint32_t unknown_names; /* atomic: how often clients have asked for one */
+
+	/* Each is for its worker alone, and NULL while that worker has no subscriber. */
+	struct audience *audiences[SENTINEL_WORKERS_MAX];
+};
+
+/* ---------------------------------------------------------------- events.c */
+
+enum sentinel_event {
+	EVENT_SWITCH_MASTER,
+	EVENT_DOWN,
+	EVENT_UP,
+	EVENT_NEW_REPLICA,
+	EVENT_NEW_SENTINEL,
+	SENTINEL_EVENTS
+};
+
+extern const char *const sentinel_channels[SENTINEL_EVENTS];
+
+/* Appends the events that lead from BEFORE to AFTER to LOG, and sets view_node.is_new in AFTER.
+ * Each is counted (base/buffer.h): one byte of enum sentinel_event, and the message. */
+void sentinel_compare(const struct view *before, struct view *after, struct buffer *log);
+
+/* ---------------------------------------------------------------- executors of this port alone */
+
+resp_executor sentinel_exec_role, sentinel_exec_subscribe, sentinel_exec_unsubscribe;
+
+#endif

@@ -1,0 +1,41 @@
+/* server/resp/sentinel/sentinel.h: the sentinel port, as the rest of the server sees it.
+ *
+ * The worker that is named, or that owns the connection, calls a function unless it says otherwise.
+ */
+#ifndef SERVER_RESP_SENTINEL_SENTINEL_H
+#define SERVER_RESP_SENTINEL_SENTINEL_H
+
+#include <stdbool.h>
+#include <stdint.h>
+
+struct buffer;
+struct conn;
+struct resp_call;
+struct sentinel;
+struct settings;
+struct topology;
+struct worker;
+
+/* NULL if memory is out. Free it after all connections. */
+struct sentinel *sentinel_new(void);
+void sentinel_free(struct sentinel **sentinel);
+
+/* Whether the sentinel port has the command OP. Any thread. */
+bool sentinel_offers(unsigned op);
+
+/* Executes or refuses CALL, which has arrived on the sentinel port. */
+void sentinel_run(const struct resp_call *call);
+
+/* Appends the lines of `INFO sentinel` to TEXT. */
+void sentinel_write_info(struct buffer *text, struct conn *c);
+
+/* Ends C's subscriptions to events, if it has any, without a reply. */
+void sentinel_unsubscribe_all(struct conn *c);
+
+/* Tells W's subscribers what has changed. Call it at each tick, and after a change of topology. */
+void sentinel_tick(struct worker *w);
+
+/* Whether, by T, sentinels with the settings S send any clients to the node NODE_ID. Any thread. */
+bool sentinel_is_master(const struct settings *s, const struct topology *t, uint64_t node_id);
+
+#endif
