@@ -19,6 +19,7 @@
 #include "base/host_port.h"
 #include "base/log.h"
 #include "server/core/address.h"
+#include "server/settings/settings_error.h"
 
 struct listen {
 	const struct settings *settings;
@@ -49,8 +50,9 @@ add_listener(struct listen *l, int fd)
 	    .protocol = l->settings->protocol,
 	    .with_resp = !l->settings->given[SETTING_protocol],
 	    .role = (uint8_t)l->role,
-	    .is_extra = l->role != PORT_CLIENT};
-	if (l->role != PORT_CLIENT)
+	    .is_extra =
+		l->role > (redis_lacks_client_port(l->settings) ? PORT_CLUSTER : PORT_CLIENT)};
+	if (all[l->count].is_extra)
 		all[l->count].protocol = BINDING_RESP;
 	return &all[l->count++];
 }
@@ -292,6 +294,12 @@ open_address(struct listen *l, const struct address *address, FILE *port_file)
 	return error;
 }
 
+static int32_t
+port_of(const struct address *address, int32_t default_port)
+{
+	return address->port_given ? address->port : default_port;
+}
+
 /* For --check-config: adds a listener without a socket. Zero or an errno. */
 static int
 plan_address(struct listen *l, const struct address *address)
@@ -302,15 +310,33 @@ plan_address(struct listen *l, const struct address *address)
 		return ENOMEM;
 	added->tls = tls_mode_of(l, address);
 	(void)snprintf(added->name, sizeof(added->name), "tcp:%.100s:%d",
-	    address->host[0] != '\0' ? address->host : "*",
-	    address->port_given ? address->port : l->port);
+	    address->host[0] != '\0' ? address->host : "*", port_of(address, l->port));
 	return 0;
 }
 
+/* Opens or plans ADDRESS for clients of ROLE. The result is that of open_address. */
+static int
+add_address(struct listen *l, const struct address *address, enum port_role role, FILE *port_file)
+{
+	int result;
+
+	l->role = role;
+	result = l->settings->check_config ? plan_address(l, address)
+					   : open_address(l, address, port_file);
+	l->role = PORT_CLIENT;
+	if (result == EADDRINUSE && role != PORT_CLIENT)
+		log_error("port %d is that of %s, which can specify another%s",
+		    port_of(address, l->port), redis_port_option(role),
+		    role == PORT_SENTINEL
+			? ""
+			: ". Each node on a machine needs a cluster port and a replica port, which by default is the cluster port + 1");
+	return result;
+}
+
 /* Opens the addresses of L, in their order. Command lines name IPv6 addresses on systems that
- * have no IPv6 as well: these are left out where there is any other. */
+ * have no IPv6 as well: these are left out where there is any other. Those with L's port get ROLE. */
 static bool
-open_list(struct listen *l, FILE *port_file)
+open_list(struct listen *l, enum port_role role, FILE *port_file)
 {
 	struct slice list = slice_of_string(l->addresses);
 	char error[SETTINGS_ERROR_MAX];
@@ -325,8 +351,8 @@ open_list(struct listen *l, FILE *port_file)
 			log_error("%s", error);
 			return false;
 		}
-		result = l->settings->check_config ? plan_address(l, &address)
-						   : open_address(l, &address, port_file);
+		result = add_address(l, &address,
+		    port_of(&address, l->port) == l->port ? role : PORT_CLIENT, port_file);
 		if (result != 0 && result != EAFNOSUPPORT)
 			return false;
 		lacking = lacking || result != 0;
@@ -361,45 +387,97 @@ end_port_file(FILE *f, const char *final, char *temporary)
 	free(temporary);
 }
 
-static bool
-open_network(struct listen *l)
-{
-	char *final, *temporary;
-	FILE *port_file = begin_port_file(&final, &temporary);
-	bool good = open_list(l, port_file);
+/* ---------------------------------------------------------------- the ports of redis_ports.h */
 
-	end_port_file(port_file, final, temporary);
-	return good;
+/* Takes the next valid address off *LIST. open_list reports the others. */
+static bool
+next_address(struct slice *list, struct address *address)
+{
+	char ignored[SETTINGS_ERROR_MAX];
+	struct slice one;
+
+	while (address_next(list, &one))
+		if (address_parse(one, address, ignored))
+			return true;
+	return false;
 }
 
-/* Opens the port of ROLE at each host of -l, with the TLS mode of that host's first address. */
+/* Returns the port of -p if an address has it, and otherwise that of the first address. */
+static int32_t
+main_port(const struct listen *l)
+{
+	struct slice list = slice_of_string(l->addresses);
+	struct address address;
+	int32_t port = l->port;
+
+	for (bool is_first = true; next_address(&list, &address); is_first = false)
+		if (is_first || port_of(&address, l->port) == l->port)
+			port = port_of(&address, l->port);
+	return port;
+}
+
+/* Opens the port of ROLE beside each address that has the main port, with that address's TLS mode. */
 static bool
 open_role(struct listen *l, enum port_role role)
 {
-	const uint16_t port = redis_port(l->settings, role);
-	struct slice list = slice_of_string(l->addresses), one;
-	char error[SETTINGS_ERROR_MAX];
+	const int32_t port = redis_port(l->settings, role), beside = main_port(l);
+	struct slice list = slice_of_string(l->addresses);
 	struct address address;
 	int result = 0;
 
-	l->role = role;
-	while (port != 0 && (result == 0 || result == EAFNOSUPPORT) && address_next(&list, &one)) {
-		if (!address_parse(one, &address, error)) {
-			log_error("%s", error);
-			return false;
-		}
+	if (port == 0 || port == beside)
+		return true;
+	while ((result == 0 || result == EAFNOSUPPORT) && next_address(&list, &address)) {
+		if (port_of(&address, l->port) != beside)
+			continue;
 		address.port_given = true;
 		address.port = port;
 		address.protocol_given = false;
-		result = l->settings->check_config ? plan_address(l, &address)
-						   : open_address(l, &address, NULL);
+		result = add_address(l, &address, role, NULL);
 	}
-	l->role = PORT_CLIENT;
-	if (result == 0 || result == EAFNOSUPPORT)
-		return true;
-	log_error(
-	    "port %u is that of %s, which can specify another", port, redis_port_option(role));
-	return false;
+	return result == 0 || result == EAFNOSUPPORT;
+}
+
+/* Whether the addresses of L, which OPTION specifies, leave the ports of all roles to these. */
+static bool
+check_roles(const struct listen *l, const char *option, char *error)
+{
+	const struct settings *s = l->settings;
+	struct slice list = slice_of_string(l->addresses);
+	struct address address;
+
+	while (next_address(&list, &address)) {
+		const int32_t port = port_of(&address, l->port);
+		const bool is_cluster_port = redis_lacks_client_port(s) && port == s->port;
+		const enum port_role role = redis_role_of_port(s, port);
+
+		if (role != PORT_CLIENT)
+			return redis_port_clashes(s, role, option, error);
+		if (is_cluster_port && l->addresses == s->http)
+			return redis_port_clashes(s, PORT_CLUSTER, option, error);
+		if (is_cluster_port && address.protocol_given && address.protocol != BINDING_AUTO &&
+		    address.protocol != BINDING_RESP)
+			return fail(error,
+			    "proto[] in -l would keep Redis clients from the cluster port: give that address another port");
+	}
+	return true;
+}
+
+/* The port file appears when all ports are open, but lists only those of -p and -l. */
+static bool
+open_network(struct listen *l)
+{
+	const struct settings *s = l->settings;
+	char *final = NULL, *temporary = NULL;
+	FILE *port_file =
+	    s->port != 0 && !s->check_config ? begin_port_file(&final, &temporary) : NULL;
+	bool good = s->port == 0 ||
+	    open_list(l, redis_lacks_client_port(s) ? PORT_CLUSTER : PORT_CLIENT, port_file);
+
+	for (enum port_role role = PORT_CLUSTER; good && role < PORT_ROLES; role++)
+		good = open_role(l, role);
+	end_port_file(port_file, final, temporary);
+	return good;
 }
 
 /* ---------------------------------------------------------------- Unix */
@@ -486,35 +564,35 @@ open_unix(struct listen *l)
 static int
 make(struct listen **out, const struct settings *s, const char *addresses, int32_t port)
 {
-	*out = calloc(1, sizeof(**out));
+	const struct listen empty = {.settings = s, .addresses = addresses, .port = port};
+	char error[SETTINGS_ERROR_MAX];
+
+	*out = NULL;
+	if (!check_roles(
+		&empty, addresses == s->http ? "the port of --http" : "a port of -l", error)) {
+		log_error("%s", error);
+		return EX_USAGE;
+	}
+	*out = malloc(sizeof(**out));
 	if (*out == NULL) {
 		log_error("out of memory");
 		return EX_OSERR;
 	}
-	**out = (struct listen){.settings = s, .addresses = addresses, .port = port};
+	**out = empty;
 	return 0;
 }
 
 int
 listen_new(struct listen **out, const struct settings *s)
 {
-	int result = make(out, s,
+	const int result = make(out, s,
 	    s->listen != NULL ? s->listen
 		: s->sidecar  ? "127.0.0.1"
 			      : "*",
 	    s->port);
-	bool good = true;
 
-	if (result != 0)
+	if (result != 0 || (listen_has_tcp(s) ? open_network(*out) : open_unix(*out)))
 		return result;
-	if (!listen_has_tcp(s))
-		good = open_unix(*out);
-	else if (s->port != 0)
-		good = s->check_config ? open_list(*out, NULL) : open_network(*out);
-	for (enum port_role role = PORT_CLIENT + 1; good && role < PORT_ROLES; role++)
-		good = open_role(*out, role);
-	if (good)
-		return 0;
 	listen_free(out);
 	return EX_OSERR;
 }
@@ -531,7 +609,7 @@ listen_new_at(struct listen **out, const struct settings *s, const char *address
 {
 	int result = make(out, s, addresses, port);
 
-	if (result != 0 || open_list(*out, NULL))
+	if (result != 0 || open_list(*out, PORT_CLIENT, NULL))
 		return result;
 	listen_free(out);
 	return EX_OSERR;

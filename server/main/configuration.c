@@ -128,7 +128,8 @@ static bool
 add_redis_conf(struct configuration *c, struct sources *sources, const char *path, char *error)
 {
 	struct redis_conf conf;
-	const bool good = redis_conf_init(&conf, path, c->directory, sources->notes, error) &&
+	const bool good =
+	    redis_conf_init(&conf, path, c->directory, &sources->merged, sources->notes, error) &&
 	    sources_add_redis_conf(sources, &conf, error);
 
 	if (good && sources->source[SETTING_users] == SOURCE_REDIS_CONF) {

@@ -14,6 +14,7 @@
 #include "server/membership/membership.h"
 #include "server/settings/peak_memory.h"
 #include "server/settings/profile.h"
+#include "server/settings/redis_ports.h"
 
 static bool
 is_clustered(const struct settings *s)
@@ -94,6 +95,8 @@ origin_of(const struct process *p, enum setting_id id)
 							   : "another option";
 	if (id == SETTING_sync && p->settings.given[SETTING_durable] && p->settings.durable)
 		return "--durable";
+	if (id == SETTING_redis_replica_port)
+		return "redis-cluster-port";
 	return id == SETTING_memory_limit ? "the profile, by the available memory" : "the profile";
 }
 
@@ -107,9 +110,10 @@ report_profile(const struct process *p)
 	for (unsigned id = 0; id < SETTING_COUNT; id++) {
 		const char *value = settings_spell(s, id, buffer);
 
-		if (!(profile_covers(id) ||
+		if (!(profile_covers(s, id) ||
 			(s->redis_conf != NULL && s->given[id] && !settings_is_action(id))) ||
-		    (id == SETTING_sync && s->data_dir == NULL))
+		    (id == SETTING_sync && s->data_dir == NULL) ||
+		    (id == SETTING_port && redis_lacks_client_port(s)))
 			continue;
 		if (id == SETTING_redis_version && s->redis_version == NULL)
 			value = PROFILE_REDIS_VERSION;

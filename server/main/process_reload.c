@@ -24,7 +24,7 @@ static void
 keep_profile_defaults(const struct settings *applied, struct settings *fresh)
 {
 	for (unsigned id = 0; id < SETTING_COUNT; id++)
-		if (profile_covers(id) && !applied->given[id] && !fresh->given[id])
+		if (profile_covers(applied, id) && !applied->given[id] && !fresh->given[id])
 			(void)settings_copy(fresh, applied, id);
 }
 

@@ -227,11 +227,38 @@ choose_self(struct cluster *cl, const struct settings *s, const struct listen *l
 	return true;
 }
 
+/* Whether the ports for Redis clients differ from those that T gives to the host of SELF. With
+ * --announce, other nodes may share that host only behind NAT. */
+static bool
+check_redis_ports(const struct topology *t, unsigned self, const struct settings *s, char *error)
+{
+	for (unsigned i = 0; i < topology_count(t); i++) {
+		const struct topology_node *node = topology_node(t, i);
+		const enum port_role as_peer = redis_role_of_port(s, node->peer_port);
+		const enum port_role role = as_peer != PORT_CLIENT || i == self
+		    ? as_peer
+		    : redis_role_of_port(s, node->port);
+		const struct slice name = node->name.len > 0 ? node->name : node->host;
+		char other[TOPOLOGY_NAME_MAX + 32];
+
+		if (role == PORT_CLIENT ||
+		    (i != self &&
+			(s->announce != NULL ||
+			    !slice_equal(node->host, topology_node(t, self)->host))))
+			continue;
+		(void)snprintf(other, sizeof(other), "the %sport of node %.*s",
+		    as_peer != PORT_CLIENT ? "peer " : "", (int)name.len, name.ptr);
+		return redis_port_clashes(s, role, other, error);
+	}
+	return true;
+}
+
 bool
 bootstrap_topology(
     struct cluster *cl, const struct settings *settings, const struct listen *listen, char *error)
 {
 	struct topology *t;
+	unsigned self;
 
 	ASSERT(cl->topology == NULL && cl->thread == NULL);
 	if (!make_topology(&t, settings, error))
@@ -240,7 +267,8 @@ bootstrap_topology(
 	if (!choose_self(cl, settings, listen, error))
 		return false;
 	ring_names_check(cl->topology);
-	return true;
+	ASSERT(topology_find_id(t, cl->node_id, &self));
+	return check_redis_ports(t, self, settings, error);
 }
 
 bool
@@ -252,7 +280,8 @@ bootstrap_check(const struct settings *settings, char *error)
 
 	if (!make_topology(&t, settings, error))
 		return false;
-	good = settings->node == NULL || find_named(t, settings, &self, error);
+	good = settings->node == NULL ||
+	    (find_named(t, settings, &self, error) && check_redis_ports(t, self, settings, error));
 	topology_free(&t);
 	return good;
 }

@@ -5,6 +5,8 @@
 
 #include "server/settings/peak_memory.h"
 
+#define REDIS_PORT 6379
+
 #define MIB (UINT64_C(1) << 20)
 
 /* -I also counts the key, of up to 64 KiB, and the item's header. */
@@ -19,9 +21,14 @@
 #define HAS_LUA false
 #endif
 
-/* DEFAULT(symbol, value). A value can depend on the rows above it. */
+/* DEFAULT(symbol, value). A value can depend on the rows above it. These rows come first, and are
+ * only for redis-cluster. */
+#define CLUSTER_DEFAULTS(DEFAULT)                                                                  \
+	DEFAULT(ring, RING_SLOTS)                                                                  \
+	DEFAULT(redis_cluster_port, s->sidecar ? 0 : REDIS_PORT)
+
 #define DEFAULTS(DEFAULT)                                                                          \
-	DEFAULT(port, 6379)                                                                        \
+	DEFAULT(port, port_for(s))                                                                 \
 	DEFAULT(protected_mode, s->listen == NULL && !settings_asks_password(s))                   \
 	DEFAULT(conn_limit, 10000)                                                                 \
 	DEFAULT(memory_limit, s->memory_fit)                                                       \
@@ -36,10 +43,26 @@
 	DEFAULT(latency_threshold, 0)                                                              \
 	DEFAULT(share_config, true)                                                                \
 	DEFAULT(retryable_errors, true)                                                            \
-	DEFAULT(placement,                                                                         \
-	    s->given[SETTING_ring] || s->given[SETTING_ring_points] ? PLACEMENT_SHARDED            \
-								    : PLACEMENT_SINGLE)            \
+	DEFAULT(placement, placement_for(s))                                                       \
 	DEFAULT(durable, s->data_dir != NULL && settings_allow_durable(s))
+
+/* Under redis-cluster, the cluster port stands in for the client port. */
+static int32_t
+port_for(const struct settings *s)
+{
+	return s->profile == PROFILE_REDIS_CLUSTER && s->redis_cluster_port != 0
+	    ? (int32_t)s->redis_cluster_port
+	    : REDIS_PORT;
+}
+
+static enum placement_choice
+placement_for(const struct settings *s)
+{
+	return s->profile == PROFILE_REDIS_CLUSTER || s->given[SETTING_ring] ||
+		s->given[SETTING_ring_points]
+	    ? PLACEMENT_SHARDED
+	    : PLACEMENT_SINGLE;
+}
 
 /* Redis has no such limit. All scripts together may take four times as much. */
 static uint64_t
@@ -57,18 +80,22 @@ profile_apply(struct settings *s, uint64_t memory)
 
 	s->memory_fit = s->sidecar ? MIN(fit, SIDECAR_MEMORY) : fit;
 #define DEFAULT(symbol, value) s->symbol = s->given[SETTING_##symbol] ? s->symbol : (value);
+	if (s->profile == PROFILE_REDIS_CLUSTER) {
+		CLUSTER_DEFAULTS(DEFAULT)
+	}
 	DEFAULTS(DEFAULT)
 #undef DEFAULT
 }
 
 bool
-profile_covers(enum setting_id id)
+profile_covers(const struct settings *s, enum setting_id id)
 {
-	static const bool covered[SETTING_COUNT] = {
 #define DEFAULT(symbol, value) [SETTING_##symbol] = true,
-	    DEFAULTS(DEFAULT)
+	static const bool covered[SETTING_COUNT] = {DEFAULTS(DEFAULT)};
+	static const bool for_cluster[SETTING_COUNT] = {CLUSTER_DEFAULTS(DEFAULT)};
 #undef DEFAULT
-	};
 
+	if (for_cluster[id] || id == SETTING_redis_replica_port)
+		return s->profile == PROFILE_REDIS_CLUSTER;
 	return covered[id] || id == SETTING_redis_version || id == SETTING_sync;
 }

@@ -1,5 +1,5 @@
-/* server/settings/profile.h: the defaults of --profile=redis. A profile changes only the settings
- * that the operator has not given. */
+/* server/settings/profile.h: the defaults of --profile=redis and redis-cluster. A profile changes
+ * only the settings that the operator has not given. */
 #ifndef SERVER_SETTINGS_PROFILE_H
 #define SERVER_SETTINGS_PROFILE_H
 
@@ -11,7 +11,7 @@
 /* Fills in the defaults for a process that may use MEMORY bytes. It allocates nothing. */
 void profile_apply(struct settings *s, uint64_t memory);
 
-/* Whether the profile can choose the default of ID. */
-bool profile_covers(enum setting_id id);
+/* Whether the default of ID can depend on the profile of S. */
+bool profile_covers(const struct settings *s, enum setting_id id);
 
 #endif

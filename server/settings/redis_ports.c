@@ -36,6 +36,39 @@ redis_port_option(enum port_role role)
 	return options[role];
 }
 
+bool
+redis_lacks_client_port(const struct settings *s)
+{
+	return s->profile == PROFILE_REDIS_CLUSTER && !s->given[SETTING_port] &&
+	    s->redis_cluster_port != 0;
+}
+
+enum port_role
+redis_role_of_port(const struct settings *s, int32_t port)
+{
+	for (enum port_role role = PORT_CLUSTER; port > 0 && role < PORT_ROLES; role++)
+		if (port_of(s, role) == port &&
+		    !(role == PORT_CLUSTER && redis_lacks_client_port(s)))
+			return role;
+	return PORT_CLIENT;
+}
+
+bool
+redis_port_clashes(const struct settings *s, enum port_role role, const char *other, char *error)
+{
+	const char *advice = "";
+
+	if (role == PORT_REPLICA && !s->given[SETTING_redis_replica_port])
+		advice =
+		    ". The replica port is the cluster port + 1, unless you set --redis-replica-port";
+	else if (role == PORT_CLUSTER && s->profile == PROFILE_REDIS_CLUSTER &&
+	    s->port == port_of(s, role))
+		advice =
+		    ". Without -p, --profile=redis-cluster serves all clients on the cluster port";
+	return fail(error, "%s and %s are both %d, but must be different ports%s", other,
+	    redis_port_option(role), (int)port_of(s, role), advice);
+}
+
 /* ---------------------------------------------------------------- --announce */
 
 bool
@@ -113,10 +146,23 @@ check_port(const struct settings *s, enum port_role role, char *error)
 		return fail(error, "%s cannot be used with --sidecar: set it on the nodes", option);
 	if (s->unix_socket != NULL && !s->keep_tcp)
 		return fail(error, "%s requires TCP, which -s turns off: add --keep-tcp", option);
-	for (enum port_role other = PORT_CLIENT; other < role; other++)
+	for (enum port_role other = redis_lacks_client_port(s) ? PORT_CLUSTER : PORT_CLIENT;
+	     other < role; other++)
 		if (port_of(s, other) == port_of(s, role))
-			return fail(error, "%s and %s are both %d, but must be different ports",
-			    redis_port_option(other), option, (int)port_of(s, role));
+			return redis_port_clashes(s, role, redis_port_option(other), error);
+	return true;
+}
+
+static bool
+check_without_client_port(const struct settings *s, char *error)
+{
+	if (s->sentinel_port != 0)
+		return fail(error,
+		    "--sentinel-port sends clients to the client port, and --profile=redis-cluster opens none by default: add -p with a free port, and use that port in --peers");
+	if (s->given[SETTING_protocol] && s->protocol != BINDING_AUTO &&
+	    s->protocol != BINDING_RESP)
+		return fail(error,
+		    "-B would keep Redis clients from the cluster port: add -p with a separate port for memcached clients");
 	return true;
 }
 
@@ -132,5 +178,7 @@ redis_ports_check(struct settings *s, char *error)
 	for (enum port_role role = PORT_CLUSTER; role < PORT_ROLES; role++)
 		if (!check_port(s, role, error))
 			return false;
+	if (redis_lacks_client_port(s) && !check_without_client_port(s, error))
+		return false;
 	return sentinel_names_check(s, error) && check_announce(s, error);
 }

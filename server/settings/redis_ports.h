@@ -29,6 +29,17 @@ struct announce_option {
 /* Returns the port of ROLE, which is not PORT_CLIENT, or 0 if it is off. S has been checked. */
 uint16_t redis_port(const struct settings *s, enum port_role role);
 
+/* Whether the cluster port stands in for the client port, as under --profile=redis-cluster without
+ * -p. It is then the node's port in the topology, and also speaks the memcached protocols. */
+bool redis_lacks_client_port(const struct settings *s);
+
+/* Returns the role that has PORT to itself, or PORT_CLIENT if there is none. S has been checked. */
+enum port_role redis_role_of_port(const struct settings *s, int32_t port);
+
+/* Writes that OTHER, such as "--http", has the port of ROLE too, and what to do. Returns false. */
+bool redis_port_clashes(
+    const struct settings *s, enum port_role role, const char *other, char *error);
+
 /* Returns the option that sets the port of ROLE, with its dashes. */
 const char *redis_port_option(enum port_role role);
 

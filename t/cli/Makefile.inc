@@ -12,6 +12,7 @@ SCRIPT_TESTS += \
 	t/cli/test_limits.py \
 	t/cli/test_listen.py \
 	t/cli/test_manual.sh \
+	t/cli/test_redis_cluster_profile.py \
 	t/cli/test_redis_conf.py \
 	t/cli/test_redis_conf_samples.py \
 	t/cli/test_restart.py \

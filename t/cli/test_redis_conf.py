@@ -116,7 +116,8 @@ class RedisConf(unittest.TestCase):
         self.assertIn("b.part:2: include loop", self.check("include *.part\n")[1])
 
     def test_errors_name_the_line(self):
-        for line, message in (("replicaof 127.0.0.1 1", "--peers"), ("loadmodule x.so", "remove the line"), ("cluster-enabled yes", "--peers"),
+        for line, message in (("replicaof 127.0.0.1 1", "--peers"), ("loadmodule x.so", "remove the line"), ("cluster-enabled on", "no yes"),
+                              ("sentinel monitor a 127.0.0.1 6379 2", "--sentinel-port=26379 and --sentinel-names"),
                               ("requirpass hunter2", 'did you mean "requirepass"'), ("hunter2", "does not start with a directive"),
                               ("requirepass a hunter2", "quotes"), ('requirepass "hunter2', "closing quote"), ("port 1 # x", "own line"),
                               ("port 65536", "0 to 65535"), ("maxmemory 1tb", "a size"), ("appendonly on", "no yes"), ("save 60", "pairs"),

@@ -43,13 +43,19 @@ LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 	char path[64], error[CONFIG_ERROR_MAX];
 	FILE *notes = fopen("/dev/null", "we");
 	bool names_a_file = false;
+	char peers[] = "a=127.0.0.1:6379/7379";
+	struct settings above;
 	struct redis_conf conf;
 
+	/* Some directives have an effect only beside these options. */
+	settings_init(&above);
+	above.peers = size % 2 == 0 ? peers : NULL;
+	above.sentinel_port = size % 4 < 2 ? 26379 : 0;
 	ASSERT(fd >= 0 && notes != NULL && write(fd, data, size) == (ssize_t)size);
 	(void)snprintf(path, sizeof(path), "/proc/self/fd/%d", fd);
 	(void)config_file_read_text(path, find_other_file, &names_a_file, error);
 	if (!names_a_file) {
-		if (redis_conf_init(&conf, path, "/nonexistent/", notes, error))
+		if (redis_conf_init(&conf, path, "/nonexistent/", &above, notes, error))
 			look(&conf);
 		else
 			ASSERT(strstr(error, path) != NULL);

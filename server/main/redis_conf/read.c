@@ -22,9 +22,8 @@ static const struct {
 } refusals[] = {
     {"replicaof", "no", "remove the line, and give every node --peers or --join"},
     {"slaveof", "no", "remove the line, and give every node --peers or --join"},
-    {"cluster-enabled", "no",
-	"remove the line, and give every node --peers or --join; clients then use any node as a standalone server"},
-    {"sentinel", NULL, "give the redis.conf of a server instead; failover needs no Sentinel"},
+    {"sentinel", NULL,
+	"give the redis.conf of a server instead, and make every node a sentinel with --sentinel-port=26379 and --sentinel-names=MASTER"},
     {"loadmodule", NULL, "remove the line if no application uses the module"},
     {"unixsocketgroup", "",
 	"remove the line, and give the socket's directory that group and the setgid bit"},
@@ -41,7 +40,8 @@ static const struct {
 static const char ignorable[] =
     "acllog-max-len active-* activedefrag activerehashing always-show-logo aof-* auto-aof-* "
     "availability-zone bind-source-addr busy-reply-threshold client-default-resp "
-    "client-query-buffer-limit cluster-* commandlog-* crash-* debug-context disable-thp "
+    "client-query-buffer-limit cluster-announce-bus-port cluster-config-file cluster-node-timeout "
+    "cluster-require-full-coverage cluster-* commandlog-* crash-* debug-context disable-thp "
     "dual-channel-* dynamic-hz enable-* events-per-io-thread extended-redis-compatibility "
     "hash-seed hide-user-data-from-log hll-sparse-max-bytes hz ignore-warnings import-mode "
     "io-threads* jemalloc-bg-thread key-load-delay latency-* lazyexpire-* lazyfree-* lfu-* "
@@ -51,9 +51,18 @@ static const char ignorable[] =
     "primaryauth primaryuser proc-title-template propagation-error-behavior rdb* rdma-* repl-* "
     "replica-* req-res-logfile sanitize-dump-payload set-proc-title shutdown-* slave-* "
     "slot-migration-* stop-writes-on-bgsave-error stream-node-* supervised syslog-* tcp-keepalive "
-    "tls-auto-reload-interval tls-client-* tls-cluster tls-dh-params-file "
+    "tls-auto-reload-interval tls-client-* tls-dh-params-file "
     "tls-prefer-server-ciphers tls-session-* use-exit-on-panic watchdog-period *-max-intset-* "
     "*-max-listpack-* *-max-ziplist-* *cpulist";
+
+static const struct {
+	const char *name;
+	enum directive directive;
+} old_names[] = {
+    {"min-slaves-to-write", DIRECTIVE_MIN_REPLICAS},
+    {"slave-announce-ip", DIRECTIVE_REPLICA_IP},
+    {"slave-announce-port", DIRECTIVE_REPLICA_PORT},
+};
 
 struct line {
 	struct reading *reading;
@@ -347,8 +356,9 @@ take_line(struct line *l, struct config_place place, char **include)
 		return parse_text(l) &&
 		    ((*include = config_file_resolve(l->reading->directory, l->words[0])) != NULL ||
 			fail(l->problem, "out of memory"));
-	if (strcmp(l->name, "min-slaves-to-write") == 0)
-		return take_directive(l, DIRECTIVE_MIN_REPLICAS, place);
+	for (size_t i = 0; i < sizeof(old_names) / sizeof(old_names[0]); i++)
+		if (strcmp(l->name, old_names[i].name) == 0)
+			return take_directive(l, old_names[i].directive, place);
 	for (unsigned d = 0; d < DIRECTIVE_COUNT; d++)
 		if (strcmp(l->name, directives[d].name) == 0)
 			return take_directive(l, d, place);

@@ -23,11 +23,12 @@ struct redis_conf {
 };
 
 /* Reads the file PATH. Relative paths in it start at DIRECTORY, which ends with a slash, until a
- * "dir" line changes that. Writes a line to NOTES that lists the directives without effect. Returns
+ * "dir" line changes that. ABOVE has the options that override the file, such as the profile, which
+ * decides what "port" means. Writes a line to NOTES that lists the directives without effect. Returns
  * false with "FILE:LINE: reason" in ERROR (CONFIG_ERROR_MAX bytes). CONF needs redis_conf_fini() in
  * either case. */
-bool redis_conf_init(
-    struct redis_conf *conf, const char *path, const char *directory, FILE *notes, char *error);
+bool redis_conf_init(struct redis_conf *conf, const char *path, const char *directory,
+    const struct settings *above, FILE *notes, char *error);
 void redis_conf_fini(struct redis_conf *conf);
 
 #endif

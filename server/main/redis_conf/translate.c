@@ -8,8 +8,10 @@
 
 #include "auth/password.h"
 #include "base/key_name.h"
+#include "cluster/topology.h"
 #include "server/main/redis_conf/impl.h"
 #include "server/resp/acl.h"
+#include "server/settings/redis_ports.h"
 #include "server/settings/settings_error.h"
 
 /* The journal gets a directory of its own within "dir". */
@@ -18,8 +20,10 @@
 struct translation {
 	struct reading *reading;
 	const struct value *values;
+	const struct settings *above;
 	struct redis_conf *conf;
 	char *error;
+	bool is_cluster; /* "port" or "tls-port" is the cluster port */
 	bool has_failed;
 };
 
@@ -166,7 +170,25 @@ append_addresses(struct translation *t, struct buffer *list, const char *prefix,
 	}
 }
 
-/* -p is "port" if there is one, and otherwise "tls-port". */
+/* Without a cluster port, the profile would open a client port in its place. */
+static void
+set_port(struct translation *t, enum directive d, int64_t port)
+{
+	if (t->is_cluster)
+		set_number(t, SETTING_redis_cluster_port, d, port);
+	if (!t->is_cluster || port == 0)
+		set_number(t, SETTING_port, d, port);
+}
+
+/* Returns "port" if there is one, and otherwise "tls-port". */
+static enum directive
+first_port(const struct translation *t)
+{
+	return t->values[DIRECTIVE_PORT].number == 0 && t->values[DIRECTIVE_TLS_PORT].number != 0
+	    ? DIRECTIVE_TLS_PORT
+	    : DIRECTIVE_PORT;
+}
+
 static void
 translate_addresses(struct translation *t)
 {
@@ -174,15 +196,18 @@ translate_addresses(struct translation *t)
 	const int64_t port = t->values[DIRECTIVE_PORT].number;
 	const int64_t tls_port = t->values[DIRECTIVE_TLS_PORT].number;
 	const bool has_both = port != 0 && tls_port != 0;
-	const enum directive first =
-	    port == 0 && tls_port != 0 ? DIRECTIVE_TLS_PORT : DIRECTIVE_PORT;
+	const enum directive first = first_port(t);
 	struct buffer list = {0};
 
 	if (bind->text != NULL && bind->text[0] == '\0') {
-		set_number(t, SETTING_port, DIRECTIVE_BIND, 0);
+		set_port(t, DIRECTIVE_BIND, 0);
 		return;
 	}
-	copy_number(t, SETTING_port, first);
+	if (t->values[first].text != NULL)
+		set_port(t, first, t->values[first].number);
+	if (has_both && t->is_cluster)
+		refuse(t, DIRECTIVE_TLS_PORT,
+		    "a node has only one port for cluster clients; add \"port 0\" to accept only TLS, or remove the line");
 	if (has_both && port == tls_port)
 		refuse(t, DIRECTIVE_TLS_PORT,
 		    "it is the same as port; add \"port 0\" to accept only TLS");
@@ -253,9 +278,12 @@ static void
 translate_tls(struct translation *t)
 {
 	const bool for_clients = t->values[DIRECTIVE_TLS_PORT].number != 0;
-	const bool for_peers = t->values[DIRECTIVE_TLS_REPLICATION].number != 0;
+	const enum directive peers = t->is_cluster && t->values[DIRECTIVE_TLS_CLUSTER].number != 0
+	    ? DIRECTIVE_TLS_CLUSTER
+	    : DIRECTIVE_TLS_REPLICATION;
+	const bool for_peers = t->values[peers].number != 0;
 	const int64_t verify_mode = t->values[DIRECTIVE_TLS_AUTH_CLIENTS].number;
-	const enum directive cause = for_clients ? DIRECTIVE_TLS_PORT : DIRECTIVE_TLS_REPLICATION;
+	const enum directive cause = for_clients ? DIRECTIVE_TLS_PORT : peers;
 
 	if (!for_clients && !for_peers)
 		return;
@@ -266,7 +294,7 @@ translate_tls(struct translation *t)
 	if (for_clients)
 		set_flag(t, SETTING_ssl_enabled, cause, true);
 	if (for_peers)
-		set_text(t, SETTING_peer_tls, DIRECTIVE_TLS_REPLICATION, "require");
+		set_text(t, SETTING_peer_tls, peers, "require");
 	set_number(t, SETTING_ssl_verify_mode, DIRECTIVE_TLS_AUTH_CLIENTS, verify_mode);
 	copy_path(t, SETTING_ssl_chain_cert, DIRECTIVE_TLS_CERT);
 	copy_path(t, SETTING_ssl_key, DIRECTIVE_TLS_KEY);
@@ -274,6 +302,128 @@ translate_tls(struct translation *t)
 	copy_text(t, SETTING_ssl_ciphers, DIRECTIVE_TLS_CIPHERS);
 	copy_text(t, SETTING_ssl_ciphersuites, DIRECTIVE_TLS_CIPHERSUITES);
 	translate_protocols(t);
+}
+
+/* ---------------------------------------------------------------- Redis Cluster and Sentinel */
+
+static void
+note_unused(struct translation *t, enum directive d)
+{
+	if (t->values[d].text != NULL)
+		buffer_printf(&t->reading->ignored, ", %s", directive_name(d));
+}
+
+static void
+translate_profile(struct translation *t)
+{
+	const bool is_enabled = t->values[DIRECTIVE_CLUSTER].number != 0;
+
+	if (is_enabled)
+		set_text(t, SETTING_profile, DIRECTIVE_CLUSTER, "redis-cluster");
+	t->is_cluster = !t->above->sidecar &&
+	    (t->above->given[SETTING_profile] ? t->above->profile == PROFILE_REDIS_CLUSTER
+					      : is_enabled);
+}
+
+/* Returns PREFERRED if it has a value other than "" and 0, and otherwise OTHER. */
+static enum directive
+either(const struct translation *t, enum directive preferred, enum directive other)
+{
+	const char *text = text_of(t, preferred);
+
+	return text != NULL && strcmp(text, "0") != 0 ? preferred : other;
+}
+
+/* Clients are told the host of the directive HOST, and the port of PORT in place of OWN_PORT. */
+static void
+set_announce(struct translation *t, enum directive host, enum directive port, int64_t own_port)
+{
+	const char *name = text_of(t, host) != NULL ? text_of(t, host) : "";
+	const bool is_ipv6 = strchr(name, ':') != NULL;
+	const int64_t told = t->values[port].number;
+	char text[ANNOUNCE_HOST_MAX + 32];
+
+	if (name[0] != '\0' && !redis_is_announced_host(slice_of_string(name)))
+		refuse(t, host, "it requires a host name or an IP address that clients can reach");
+	if (told == 0 || told == own_port) {
+		copy_text(t, SETTING_announce, host);
+		return;
+	}
+	(void)snprintf(text, sizeof(text), "%s%s%s:%" PRId64, is_ipv6 ? "[" : "", name,
+	    is_ipv6 ? "]" : "", told - own_port);
+	set_text(t, SETTING_announce, port, text);
+}
+
+static void
+translate_endpoint(struct translation *t, int64_t own_port)
+{
+	const char *type = text_of(t, DIRECTIVE_ENDPOINT_TYPE);
+	enum directive host = either(
+	    t, DIRECTIVE_CLIENT_IPV4, either(t, DIRECTIVE_CLIENT_IPV6, DIRECTIVE_ANNOUNCE_IP));
+	enum directive port = either(t, DIRECTIVE_CLIENT_PORT, DIRECTIVE_ANNOUNCE_PORT);
+
+	if (type != NULL && strcmp(type, "unknown-endpoint") == 0)
+		refuse(t, DIRECTIVE_ENDPOINT_TYPE,
+		    "clients are always told a host; write \"hostname\", and specify the shared name with cluster-announce-hostname");
+	if (type != NULL && strcmp(type, "hostname") == 0)
+		host = either(t, DIRECTIVE_ANNOUNCE_HOSTNAME, host);
+	else
+		note_unused(t, DIRECTIVE_ANNOUNCE_HOSTNAME);
+	if (first_port(t) == DIRECTIVE_TLS_PORT)
+		port = either(
+		    t, DIRECTIVE_CLIENT_TLS_PORT, either(t, DIRECTIVE_ANNOUNCE_TLS_PORT, port));
+	set_announce(t, host, port, own_port);
+}
+
+/* All nodes must know a peer port, so it is a part of the node's entry and no option of its own. */
+static void
+check_bus_port(struct translation *t, int64_t own_port)
+{
+	const char *entries = t->above->peers != NULL ? t->above->peers : t->above->node;
+	const int64_t port = t->values[DIRECTIVE_BUS_PORT].number;
+	char suffix[32], problem[SETTINGS_ERROR_MAX];
+
+	(void)snprintf(suffix, sizeof(suffix), "/%" PRId64, port);
+	if (port == 0 || port == own_port + TOPOLOGY_PEER_PORT ||
+	    (entries != NULL && strstr(entries, suffix) != NULL))
+		return;
+	(void)fail(problem,
+	    "write this peer port into the node's entry in --peers or --node, as in a=10.0.0.1:%" PRId64
+	    "%s, or remove the line",
+	    own_port, suffix);
+	refuse(t, DIRECTIVE_BUS_PORT, problem);
+}
+
+static void
+translate_cluster(struct translation *t)
+{
+	const struct settings *above = t->above;
+	const int64_t port = t->values[first_port(t)].number;
+	const int64_t client_port = above->given[SETTING_port] ? above->port : port;
+	const int64_t cluster_port =
+	    above->given[SETTING_redis_cluster_port] ? above->redis_cluster_port : port;
+
+	if (!t->is_cluster && above->sentinel_port != 0) {
+		set_announce(t, DIRECTIVE_REPLICA_IP, DIRECTIVE_REPLICA_PORT, client_port);
+	} else {
+		note_unused(t, DIRECTIVE_REPLICA_IP);
+		note_unused(t, DIRECTIVE_REPLICA_PORT);
+	}
+	if (!t->is_cluster) {
+		for (enum directive d = DIRECTIVE_BUS_PORT; d <= DIRECTIVE_READS_WHEN_DOWN; d++)
+			note_unused(t, d);
+		return;
+	}
+	translate_endpoint(t, cluster_port);
+	if (above->peers == NULL && above->join == NULL) {
+		note_unused(t, DIRECTIVE_BUS_PORT);
+		note_unused(t, DIRECTIVE_READS_WHEN_DOWN);
+		return;
+	}
+	check_bus_port(t, above->given[SETTING_port] ? client_port : cluster_port);
+	if (t->values[DIRECTIVE_READS_WHEN_DOWN].text != NULL)
+		set_text(t, SETTING_minority, DIRECTIVE_READS_WHEN_DOWN,
+		    t->values[DIRECTIVE_READS_WHEN_DOWN].number != 0 ? "readonly" : "refuse");
 }
 
 /* ---------------------------------------------------------------- users */
@@ -437,19 +587,22 @@ translate_process(struct translation *t)
 /* ---------------------------------------------------------------- the file */
 
 bool
-redis_conf_init(
-    struct redis_conf *conf, const char *path, const char *directory, FILE *notes, char *error)
+redis_conf_init(struct redis_conf *conf, const char *path, const char *directory,
+    const struct settings *above, FILE *notes, char *error)
 {
 	struct reading r = {
 	    .path = path, .directory = strdup(directory), .acl.is_known = resp_acl_is_known};
-	struct translation t = {.reading = &r, .values = r.values, .conf = conf, .error = error};
+	struct translation t = {
+	    .reading = &r, .values = r.values, .above = above, .conf = conf, .error = error};
 
 	*conf = (struct redis_conf){0};
 	settings_init(&conf->settings);
 	(void)fail(error, "out of memory");
 	t.has_failed = r.directory == NULL || !reading_collect(&r, error);
 	if (!t.has_failed) {
+		translate_profile(&t);
 		translate_sockets(&t);
+		translate_cluster(&t);
 		translate_tls(&t);
 		translate_users(&t);
 		translate_limits(&t);

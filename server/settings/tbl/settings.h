@@ -271,7 +271,7 @@ SETTING(check_config, BOOL, OWN, ACTS, 0, "check-config", false, 0, 0, "", NULL,
 SETTING(profile, PROFILE, OWN, ACTS, 0, "profile", PROFILE_CACHE, 0, 0, "name", "profile", NULL,
     "choose a set of defaults, each of which an option overrides; --check-config shows the result")
 SETTING(redis_conf, STRING, OWN, ACTS, 0, "redis-conf", NULL, 0, 0, "file", NULL, NULL,
-    "read settings and users from this redis.conf or valkey.conf, which implies --profile=redis. All other options override the file. SIGHUP reloads it")
+    "read settings and users from this redis.conf or valkey.conf, which implies --profile=redis, or redis-cluster if it has cluster-enabled yes. All other options override the file. SIGHUP reloads it")
 SETTING(ignore_redis_data, BOOL, OWN, ACTS, 0, "ignore-redis-data", false, 0, 0, "", NULL, NULL,
     "start empty even if --data-dir or the directory of --redis-conf has an RDB or AOF file; such files are never read or changed")
 SETTING(keep_tcp, BOOL, OWN, ACTS, 0, "keep-tcp", false, 0, 0, "", NULL, NULL,
@@ -485,7 +485,7 @@ SETTING(tracking_keys, U32, OWN, LIVE, 0, "tracking-table-max-keys", 1000000, 1,
     "remember at most this many keys for Redis clients with CLIENT TRACKING, and invalidate the oldest beyond that. "
     "A key counts once for each client, and takes about 150 bytes outside -m")
 SETTING(redis_cluster_port, U32, OWN, ACTS, 0, "redis-cluster-port", 0, 0, 65535, "port", "redis_cluster_port", NULL,
-    "TCP port for Redis Cluster clients, on which this node appears as a primary. Set it on all nodes; 0 disables it")
+    "TCP port for Redis Cluster clients, on which this node appears as a primary. Set it on all nodes; 0 disables it. With --profile=redis-cluster it is 6379, and replaces the client port unless -p is given")
 SETTING(redis_replica_port, U32, OWN, ACTS, 0, "redis-replica-port", 0, 0, 65535, "port", "redis_replica_port", NULL,
     "TCP port on which this node appears to Redis Cluster clients as its own replica; 0 uses the port after --redis-cluster-port")
 SETTING(sentinel_port, U32, OWN, ACTS, 0, "sentinel-port", 0, 0, 65535, "port", "sentinel_port", NULL,
