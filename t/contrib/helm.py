@@ -74,7 +74,7 @@ def container_of(objects):
 def arguments_of(objects, number=0, zone=""):
     """The command line of pod NUMBER, as Kubernetes makes it."""
     known = {"POD_NAME": "%s-%d" % (parsed(objects, "StatefulSet")["metadata"]["name"], number),
-             "PEERS": parsed(objects, "ConfigMap")["data"]["peers"], "ZONE": zone}
+             "PEERS": parsed(objects, "ConfigMap")["data"]["peers"], "ZONE": zone, "POD_IP": "2001:db8::1"}
     defined = {one["name"] for one in container_of(objects)["env"]}
     return [re.sub(r"\$\((\w+)\)", lambda m: known[m[1]] if m[1] in defined else m[0], one) for one in container_of(objects)["args"]]
 
@@ -431,6 +431,55 @@ def redis_profile(helm, chance):
     helm.refuse("0.4.0", profile="redis", image={"tag": "0.3.0"})
 
 
+def services_of(objects):
+    return [yaml.safe_load("apiVersion:" + text) for text in objects["Service"].split("\napiVersion:")[1:]]
+
+
+def assert_exposed(objects, own, others):
+    """The pod, all Services and the policy for clients have the node's port OWN and the OTHERS."""
+    named = {one["name"]: one["containerPort"] for one in container_of(objects)["ports"]}
+    assert sorted(named.values()) == sorted([own, own + 10000, *others]), named
+    for service in services_of(objects):
+        assert all(named[one["targetPort"]] == one["port"] for one in service["spec"]["ports"]), service
+        assert {one["port"] for one in service["spec"]["ports"]} - {own + 10000} == {own, *others}, service
+    assert [one["port"] for one in parsed(objects, "NetworkPolicy")["spec"]["ingress"][1]["ports"]] == [own, *others]
+
+
+def assert_settings(helm, objects, *lines):
+    said = testlib.run(*local_arguments(helm, objects), "--check-config")[1]
+    for line in lines:
+        assert line + " #" in " ".join(said.split()), said
+
+
+def redis_cluster_profile(helm, chance):
+    objects = helm.render(profile="redis-cluster", announce={"podIP": True})
+    assert_taken(helm, objects, 3, 6379)
+    assert_exposed(objects, 6379, [6380])
+    assert_settings(helm, objects, "ring slots", "redis-cluster-port 6379", "redis-replica-port 6380", "protected-mode no")
+    assert value_of(arguments_of(objects), "--announce") == "2001:db8::1"
+    helm.refuse("profile=redis,", profile="redis-cluster", sentinel={"enabled": True})
+    helm.refuse("6379", profile="redis-cluster", redisCluster={"port": 7777})
+    helm.refuse("only names", profile="redis-cluster", announce={"podIP": True}, tls={"enabled": True, "existingSecret": "mine"})
+
+
+def redis_ports(helm, chance):
+    objects = helm.render(profile="redis", ring="slots", redisCluster={"enabled": True}, sentinel={"enabled": True, "names": ["a", "b"]},
+                          announce={"domain": "example.com"})
+    assert_exposed(objects, 6379, [7000, 7001, 26379])
+    assert_settings(helm, objects, "port 6379", "placement sharded")
+    config = parsed(objects, "ConfigMap")["data"]["ringcached.conf"].splitlines()
+    assert {"ring slots", "redis-cluster-port 7000", "sentinel-port 26379", "sentinel-names a,b"} <= set(config), config
+    assert len(services_of(objects)) == 5
+    for number, service in enumerate(services_of(objects)[2:]):
+        arguments = arguments_of(objects, number)
+        assert service["spec"]["selector"]["statefulset.kubernetes.io/pod-name"] == value_of(arguments, "--node")
+        assert list(service["metadata"]["annotations"].values()) == [value_of(arguments, "--announce")]
+    assert_exposed(helm.render(redisCluster={"enabled": True, "port": 6379}), 11211, [6379, 6380])
+    helm.refuse("another port", profile="redis", redisCluster={"enabled": True, "port": 6378})
+    helm.refuse("0.4.0", sentinel={"enabled": True}, image={"tag": "0.3.0"})
+    helm.refuse("no effect", announce={"domain": "example.com"})
+
+
 def main():
     arguments = testlib.arguments_of(__doc__)
     if shutil.which("helm") is None:
@@ -440,7 +489,7 @@ def main():
         stories = [as_it_comes, all_that_can_be_said, metrics, pods_stay_as_they_are, wrong_values, no_complaints, secrets_are_kept,
                    as_a_dependency, digits_stay_text, pods_avoid_each_other, only_configuration_restarts_pods, cert_manager, zone_lookup,
                    values_of_release_0_2, items_on_a_volume, durable, sidecars, pools, limit_is_the_peak, scripts_keep_the_default_timeout,
-                   redis_profile]
+                   redis_profile, redis_cluster_profile, redis_ports]
         testlib.tell(stories, arguments, lambda story: contextlib.nullcontext(helm))
 
 

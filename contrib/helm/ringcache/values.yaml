@@ -1,6 +1,10 @@
 # "redis" replaces a Redis server (doc/redis-profile.md): port 6379, scripts, no eviction, and one
-# primary for all keys. It cannot be changed after the installation.
+# primary for all keys. "redis-cluster" replaces a Redis Cluster: the same, but sharded by slots, and
+# for cluster clients on ports 6379 and 6380. It cannot be changed after the installation.
 profile: cache
+# "slots" shards the keys by Redis' slots, so that cluster clients reach a key's primary directly.
+# If empty, the profile decides. It cannot be changed after the installation.
+ring: ""
 # Number of nodes (pods). Automatic failover requires at least three.
 nodes: 3
 # Item memory per node in megabytes, including replicas.
@@ -100,6 +104,30 @@ sidecars:
   # label ringcache/sidecar-of=NAME, and creates the Secret NAME-sidecar unless clusterSecret is set.
   enabled: false
 
+redisCluster:
+  # Accept Redis Cluster clients on a port of their own. The profile redis-cluster needs neither value.
+  enabled: false
+  # The cluster port. The replica port is the next one.
+  port: 7000
+
+sentinel:
+  # Accept Redis Sentinel clients on port 26379. Not with the profile redis-cluster.
+  enabled: false
+  # The master names that clients ask for. If empty, mymaster.
+  names: []
+
+# Cluster and Sentinel clients are told an address for each pod, by default its name in Kubernetes' DNS.
+announce:
+  # Tell them the pod's IP address instead, for clients that cannot resolve those names. Not with tls.
+  podIP: false
+  # For clients outside Kubernetes: tell all clients POD.DOMAIN, and give each pod a Service of its own,
+  # with an annotation from which external-dns creates that name.
+  domain: ""
+  # Type of those Services: LoadBalancer or ClusterIP.
+  serviceType: LoadBalancer
+  # More annotations for those Services.
+  annotations: {}
+
 service:
   # ClusterIP, NodePort or LoadBalancer.
   type: ClusterIP
@@ -109,7 +137,8 @@ service:
 networkPolicy:
   # Allow only this release's pods and sidecars to reach the peer port.
   enabled: true
-  # Sources allowed to reach the client port, as in a NetworkPolicy's "from". If empty, all are allowed.
+  # Sources allowed to reach the client, cluster and sentinel ports, as in a NetworkPolicy's "from".
+  # If empty, all are allowed.
   clients: []
   # Sources allowed to reach the metrics port, in the same format.
   scrapers: []

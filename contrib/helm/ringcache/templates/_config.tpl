@@ -10,8 +10,20 @@ replicas {{ int .Values.replicas }}
 secret /etc/ringcache/secret
 state-dir /var/lib/ringcached
 {{- if include "ringcache.isRedis" . }}
-profile redis
+profile {{ .Values.profile }}
 no-protected-mode
+{{- end }}
+{{- with .Values.ring }}
+ring {{ . }}
+{{- end }}
+{{- with get (include "ringcache.redisPorts" . | fromYaml) "redis-cluster" }}
+redis-cluster-port {{ . }}
+{{- end }}
+{{- with include "ringcache.sentinelPort" . }}
+sentinel-port {{ . }}
+{{- end }}
+{{- with (.Values.sentinel).names }}
+sentinel-names {{ join "," . }}
 {{- end }}
 {{- if .Values.scripts }}
 scripts

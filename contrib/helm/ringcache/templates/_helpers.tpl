@@ -27,9 +27,9 @@ app.kubernetes.io/managed-by: {{ .Release.Service | quote }}
 helm.sh/chart: {{ printf "%s-%s" .Chart.Name .Chart.Version | quote }}
 {{- end }}
 
-{{/* Not empty with --profile=redis. */}}
+{{/* Not empty with --profile=redis or redis-cluster. */}}
 {{- define "ringcache.isRedis" -}}
-{{- if eq (.Values.profile | default "cache") "redis" }}true{{ end -}}
+{{- if ne (.Values.profile | default "cache") "cache" }}true{{ end -}}
 {{- end }}
 
 {{- define "ringcache.port" -}}
@@ -124,9 +124,9 @@ HTTP
 
 {{- define "ringcache.checkRedis" -}}
 {{- if regexMatch "^v?0\\.[123]($|[^0-9])" (include "ringcache.tag" .) -}}
-{{- fail (printf "profile=redis requires image.tag 0.4.0 or later, not %s" (include "ringcache.tag" .)) -}}
+{{- fail (printf "profile=%s requires image.tag 0.4.0 or later, not %s" .Values.profile (include "ringcache.tag" .)) -}}
 {{- else if and .Values.persistence.items (not .Values.persistence.durable) (include "ringcache.cannotVote" .) -}}
-{{- fail "with profile=redis, persistence.items is durable, which cannot work with two nodes; set nodes=3, or persistence.durable=disabled" -}}
+{{- fail (printf "with profile=%s, persistence.items is durable, which cannot work with two nodes; set nodes=3, or persistence.durable=disabled" .Values.profile) -}}
 {{- end -}}
 {{- end }}
 
@@ -150,6 +150,7 @@ HTTP
 {{- define "ringcache.check" -}}
 {{- if .Values.persistence.durable }}{{ include "ringcache.checkDurable" . }}{{ end -}}
 {{- if include "ringcache.isRedis" . }}{{ include "ringcache.checkRedis" . }}{{ end -}}
+{{- include "ringcache.checkRedisPorts" . -}}
 {{- $tls := .Values.tls | default dict -}}
 {{- $issuer := (($tls.certManager).issuerRef).name -}}
 {{- if and $tls.enabled (eq (empty $tls.existingSecret) (empty $issuer)) -}}

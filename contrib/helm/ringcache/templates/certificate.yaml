@@ -24,6 +24,9 @@ spec:
     - "{{ $nodes }}.{{ $namespace }}.svc"
     - "*.{{ $nodes }}.{{ $namespace }}.svc"
     - "*.{{ $nodes }}.{{ $namespace }}.svc.{{ include "ringcache.domain" . }}"
+    {{- with (.Values.announce).domain }}
+    - "*.{{ . }}"
+    {{- end }}
     {{- range $manager.dnsNames }}
     - {{ . | quote }}
     {{- end }}

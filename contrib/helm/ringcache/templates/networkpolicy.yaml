@@ -20,8 +20,14 @@ spec:
       ports:
         - port: {{ include "ringcache.port" $ }}
         - port: {{ include "ringcache.peerPort" $ }}
+        {{- range include "ringcache.redisPorts" . | fromYaml }}
+        - port: {{ . }}
+        {{- end }}
     - ports:
         - port: {{ include "ringcache.port" $ }}
+        {{- range include "ringcache.redisPorts" . | fromYaml }}
+        - port: {{ . }}
+        {{- end }}
       {{- with .Values.networkPolicy.clients }}
       from:
         {{- toYaml . | nindent 8 }}

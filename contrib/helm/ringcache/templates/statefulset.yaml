@@ -149,6 +149,12 @@ spec:
                 fieldRef:
                   fieldPath: metadata.labels['topology.kubernetes.io/zone']
             {{- end }}
+            {{- if (.Values.announce).podIP }}
+            - name: POD_IP
+              valueFrom:
+                fieldRef:
+                  fieldPath: status.podIP
+            {{- end }}
           # Lists stay on the command line, where extraArgs adds to them instead of replacing them.
           args:
             - "--node=$(POD_NAME)"
@@ -168,6 +174,11 @@ spec:
             {{- if .Values.metrics.enabled }}
             - "--http=*:9150"
             {{- end }}
+            {{- if (.Values.announce).podIP }}
+            - "--announce=$(POD_IP)"
+            {{- else if (.Values.announce).domain }}
+            - "--announce=$(POD_NAME).{{ .Values.announce.domain }}"
+            {{- end }}
             {{- range .Values.extraArgs }}
             - {{ . | toJson }}
             {{- end }}
@@ -176,6 +187,10 @@ spec:
               containerPort: {{ include "ringcache.port" $ }}
             - name: peers
               containerPort: {{ include "ringcache.peerPort" $ }}
+            {{- range $portName, $port := include "ringcache.redisPorts" . | fromYaml }}
+            - name: {{ $portName }}
+              containerPort: {{ $port }}
+            {{- end }}
             {{- if .Values.metrics.enabled }}
             - name: metrics
               containerPort: 9150
