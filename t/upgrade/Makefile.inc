@@ -21,6 +21,7 @@ SCRIPT_TESTS += \
 	t/upgrade/samples.py \
 	t/upgrade/settings.py \
 	t/upgrade/sidecar.py \
+	t/upgrade/slots.py \
 	t/upgrade/stored_samples.py \
 	t/upgrade/string_edits.py \
 	t/upgrade/zones.py

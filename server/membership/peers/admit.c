@@ -82,6 +82,10 @@ session_judge(void *context, const struct hello *theirs)
 		return s->dial->node_id == theirs->node_id ? REFUSAL_NONE : REFUSAL_NODE;
 	if (theirs->node_id == cl->node_id)
 		return REFUSAL_SELF;
+	/* An earlier release cannot read this topology, and would go on with its own ring. */
+	if (ring_kind_base(topology_kind(cl->topology)) == RING_SLOTS &&
+	    accepted_version(&s->handshake, theirs) < FRAME_VERSION_0_4)
+		return REFUSAL_RING;
 	/* See compat.h. Older releases have a text for this refusal, and none for a new one. */
 	if (accepted_version(&s->handshake, theirs) < cluster_oldest_version(cl->server))
 		return REFUSAL_PROTOCOL;
