@@ -5,6 +5,7 @@
 #include <time.h>
 
 #include "cluster/key_encode.h"
+#include "cluster/slot.h"
 #include "ringctl/commands/commands.h"
 #include "ringctl/commands/durability.h"
 #include "ringctl/commands/losses.h"
@@ -183,15 +184,41 @@ small_nodes(const struct topology *t, json_t *nodes)
 	return names;
 }
 
+/* Sets "forwarded_share" in TO, or null without requests. */
+static void
+set_forwarded_share(json_t *to, long long forwards, long long requests)
+{
+	(void)json_object_set_new(to, "forwarded_share",
+	    requests > 0 ? json_real((double)forwards / (double)requests) : json_null());
+}
+
+static void
+add_forwarded_shares(json_t *result, json_t *nodes)
+{
+	long long all_forwards = 0, all_requests = 0;
+
+	for (size_t i = 0; i < json_array_size(nodes); i++) {
+		json_t *node = json_array_get(nodes, i);
+		const long long forwards = number_in(node, "client_forwards_10s");
+		const long long requests = number_in(node, "client_requests_10s");
+
+		set_forwarded_share(node, forwards, requests);
+		all_forwards += forwards;
+		all_requests += requests;
+	}
+	set_forwarded_share(result, all_forwards, all_requests);
+}
+
 static json_t *
 look(const struct options *o, bool is_full, enum status *status)
 {
 	static const char *const names[] = {"id", "state", "epoch", "uptime", "threads",
 	    "curr_connections", "curr_items", "bytes", "own_items", "own_bytes", "copy_items",
 	    "copy_bytes", "limit_maxbytes", "evictions", "cmd_set", "get_hits", "get_misses",
-	    "forwarded_out", "forwarded_in", "forward_errors", "lag_operations", "lag_us", "voters",
-	    "voters_heard", "authority", "lease_us", "failovers", "keeper_down", "state_dir_failed",
-	    "ready", "health"};
+	    "forwarded_out", "forwarded_in", "forward_errors", "client_requests_10s",
+	    "client_forwards_10s", "lag_operations", "lag_us", "voters", "voters_heard",
+	    "authority", "lease_us", "failovers", "keeper_down", "state_dir_failed", "ready",
+	    "health"};
 	struct topology *t;
 	json_t *stats = client_cluster_if_any(o, &t), *result, *nodes, *troubles;
 	unsigned long long job;
@@ -228,6 +255,7 @@ look(const struct options *o, bool is_full, enum status *status)
 		(void)json_array_append_new(nodes, one);
 	}
 	(void)json_object_set_new(result, "nodes", nodes);
+	add_forwarded_shares(result, nodes);
 	(void)json_object_set_new(result, "small_nodes", small_nodes(t, nodes));
 	(void)json_object_set_new(result, "votes", votes_of(t, stats));
 	status_add_durability(result, t, stats);
@@ -365,10 +393,42 @@ print_small_nodes(json_t *names)
 		    json_string_value(json_array_get(names, i)));
 }
 
+static void
+print_nodes_table(json_t *nodes)
+{
+	json_t *one;
+	size_t i;
+
+	(void)printf("%-20s %-12s %6s %8s %6s %10s %10s %8s %7s %8s %9s %9s  %s\n", "node", "state",
+	    "epoch", "uptime", "conns", "primary", "replica", "used MB", "max MB", "lag ms",
+	    "hit ratio", "forwarded", "release");
+	json_array_foreach(nodes, i, one)
+	{
+		const long long forwards = number_in(one, "client_forwards_10s");
+		char ratio[HIT_RATIO_MAX], share[HIT_RATIO_MAX];
+
+		if (json_object_get(one, "epoch") == NULL) {
+			(void)printf("%-20s %-12s\n", string_in(one, "name"), node_state(one));
+			continue;
+		}
+		(void)printf(
+		    "%-20s %-12s %6lld %8lld %6lld %10lld %10lld %8lld %7lld %8.1f %9s %9s  %s\n",
+		    string_in(one, "name"), node_state(one), number_in(one, "epoch"),
+		    number_in(one, "uptime"), number_in(one, "curr_connections"),
+		    number_in(one, "own_items"), number_in(one, "copy_items"),
+		    number_in(one, "bytes") >> 20, number_in(one, "limit_maxbytes") >> 20,
+		    (double)number_in(one, "lag_us") / 1000,
+		    hit_ratio(ratio, number_in(one, "get_hits"), number_in(one, "get_misses")),
+		    hit_ratio(share, forwards, number_in(one, "client_requests_10s") - forwards),
+		    string_in(one, "release"));
+	}
+}
+
 void
 print_status(json_t *result)
 {
 	json_t *nodes = json_object_get(result, "nodes"), *one;
+	json_t *share = json_object_get(result, "forwarded_share");
 	size_t i;
 
 	if (json_is_true(json_object_get(result, "standalone"))) {
@@ -382,27 +442,10 @@ print_status(json_t *result)
 		(void)printf(" in %lld zones", number_in(result, "zones"));
 	(void)printf(", ring %s, %lld replica%s\n\n", string_in(result, "ring"),
 	    number_in(result, "replicas"), number_in(result, "replicas") == 1 ? "" : "s");
-	(void)printf("%-20s %-12s %6s %8s %6s %10s %10s %8s %7s %8s %9s  %s\n", "node", "state",
-	    "epoch", "uptime", "conns", "primary", "replica", "used MB", "max MB", "lag ms",
-	    "hit ratio", "release");
-	json_array_foreach(nodes, i, one)
-	{
-		char ratio[HIT_RATIO_MAX];
-
-		if (json_object_get(one, "epoch") == NULL) {
-			(void)printf("%-20s %-12s\n", string_in(one, "name"), node_state(one));
-			continue;
-		}
-		(void)printf(
-		    "%-20s %-12s %6lld %8lld %6lld %10lld %10lld %8lld %7lld %8.1f %9s  %s\n",
-		    string_in(one, "name"), node_state(one), number_in(one, "epoch"),
-		    number_in(one, "uptime"), number_in(one, "curr_connections"),
-		    number_in(one, "own_items"), number_in(one, "copy_items"),
-		    number_in(one, "bytes") >> 20, number_in(one, "limit_maxbytes") >> 20,
-		    (double)number_in(one, "lag_us") / 1000,
-		    hit_ratio(ratio, number_in(one, "get_hits"), number_in(one, "get_misses")),
-		    string_in(one, "release"));
-	}
+	print_nodes_table(nodes);
+	if (json_is_real(share))
+		(void)printf("\n%.2f%% of the requests in the last 10 s were forwarded\n",
+		    100 * json_real_value(share));
 	print_votes(json_object_get(result, "votes"));
 	status_print_durability(result);
 	if (json_object_get(result, "job") != NULL)
@@ -474,9 +517,9 @@ holders_of(const struct topology *t, unsigned db, const char *key)
 	n = find_holders(t, key_encode(name, db, slice_of_string(key)), &point, holders);
 	for (unsigned i = 1; i < n; i++)
 		(void)json_array_append_new(copies, json_of(topology_node_name(t, holders[i])));
-	return json_pack("{s:o, s:I, s:o, s:o}", "key", json_of(slice_of_string(key)), "point",
-	    (json_int_t)point, "owner", json_of(topology_node_name(t, holders[0])), "copies",
-	    copies);
+	return json_pack("{s:o, s:i, s:I, s:o, s:o}", "key", json_of(slice_of_string(key)), "slot",
+	    (int)slot_of_key(slice_of_string(key)), "point", (json_int_t)point, "owner",
+	    json_of(topology_node_name(t, holders[0])), "copies", copies);
 }
 
 json_t *
@@ -505,6 +548,7 @@ print_ring(json_t *result)
 		(void)printf("primary  %s\n", string_in(result, "owner"));
 		json_array_foreach(json_object_get(result, "copies"), i, one)(void)
 		    printf("replica  %s\n", json_string_value(one));
+		(void)printf("slot     %lld\n", number_in(result, "slot"));
 		return;
 	}
 	(void)printf("%-20s %7s %8s\n", "node", "weight", "share");

@@ -29,7 +29,7 @@ COMMAND(pools,     "pools",  "set NAME",                0, 999, "create a pool f
 COMMAND(pools,     "pools",  "remove NAME",             0, 999, "remove a pool; its items stay in the cache if they fit")
 COMMAND(downgrade, "downgrade", "",                     0, 0, "prepare a rollback to 0.2.0: refuse Redis commands, and delete items it cannot hold")
 COMMAND(upgrade,   "upgrade", "",                       0, 0, "accept Redis commands again after downgrade, and reject nodes of 0.2.0")
-COMMAND(ring,      "ring",   "[KEY]",                   0, 1, "show each node's share of the keys, or the primary and replicas of KEY")
+COMMAND(ring,      "ring",   "[KEY]",                   0, 1, "show each node's share of the keys, or the primary, replicas and slot of KEY")
 COMMAND(top,       "top",    "",                        0, 0, "show a live view of nodes, requests and hot keys; prints once if not on a terminal")
 COMMAND(latency,   "latency", "",                       0, 0, "show latency percentiles by node and request type")
 COMMAND(hotkeys,   "hotkeys", "",                       0, 0, "show the most requested keys in the cluster")

@@ -10,16 +10,19 @@
 
 #include "base/assert.h"
 #include "server/core/accept.h"
+#include "server/core/client_share.h"
 #include "server/core/logins.h"
 #include "server/core/server.h"
 #include "server/core/worker.h"
 #include "server/journal/journal.h"
+#include "server/settings/settings.h"
 
 struct counter_baseline {
 	struct counters counters;
 	struct accept_stats accept;
 	uint64_t saved; /* atomic: the changes at the last snapshot */
 	uint64_t snapshots;
+	struct client_share client_share;
 };
 
 struct counter_baseline *
@@ -70,6 +73,7 @@ counters_reset(struct server *server)
 #define COUNTER(name, unit, text) store_release(&base->name, now.name);
 #include "server/core/tbl/counters.h"
 #undef COUNTER
+	client_share_reset(&server->baseline->client_share);
 	if (server->acceptor == NULL)
 		return;
 	acceptor_stats(server->acceptor, &accept_now);
@@ -99,6 +103,37 @@ counters_unsaved(const struct server *server)
 	return (int64_t)sum > 0 ? sum : 0;
 }
 
+static void
+add_requests(void *context, struct worker *w)
+{
+	struct counters *sum = context;
+
+	sum->surplus += load_relaxed(&w->counters.surplus);
+	sum->planned_here += load_relaxed(&w->counters.planned_here);
+	sum->planned_away += load_relaxed(&w->counters.planned_away);
+	sum->forwarded_in += load_relaxed(&w->counters.forwarded_in);
+	sum->forwarded_out += load_relaxed(&w->counters.forwarded_out);
+	sum->shared_reads += load_relaxed(&w->counters.shared_reads);
+}
+
+static void
+update_client_share(struct server *server)
+{
+	struct counters sum = {0};
+	uint32_t number = 0;
+
+	while (latency_with_worker(server->latency, number, add_requests, &sum))
+		number++;
+	if (number == server->settings->threads)
+		client_share_second(&server->baseline->client_share, server->latency, &sum);
+}
+
+const struct client_share *
+counters_client_share(const struct server *server)
+{
+	return &server->baseline->client_share;
+}
+
 /* The caller's thread outlives the workers. */
 void
 counters_second(struct server *server)
@@ -107,6 +142,7 @@ counters_second(struct server *server)
 	uint32_t number = 0;
 	uint64_t sum = 0;
 
+	update_client_share(server);
 	if (server->journal != NULL)
 		journal_stats(server->journal, &journal);
 	if (journal.snapshots == server->baseline->snapshots)

@@ -17,12 +17,18 @@ struct counters {
 
 	uint64_t unchanged; /* writes in cmd_set that counters_unsaved leaves out */
 	uint64_t created;   /* Redis counters, which count as misses */
+
+	/* For client_share.h. */
+	uint64_t
+	    surplus; /* in the latency histograms, but no request: a step, a PING, a second count */
+	uint64_t planned_here, planned_away; /* clients' commands that ran as transactions */
 };
 
 /* Adds N to the counter NAME of WORKER. The thread of WORKER. */
 #define counter_add(worker, name, n) bump_relaxed(&(worker)->counters.name, (uint64_t)(n))
 
 struct accept_stats;
+struct client_share;
 struct counter_baseline;
 struct server;
 
@@ -34,9 +40,12 @@ struct counter_baseline *counter_baseline_new(void);
 void counters_sum(const struct server *server, struct counters *sum);
 
 /* The changes that clients have made since the journal's last snapshot, or since the start. Any
- * thread. counters_second, which one thread calls, notices a new snapshot. */
+ * thread. counters_second, which one thread calls after latency_second, notices a new snapshot. */
 uint64_t counters_unsaved(const struct server *server);
 void counters_second(struct server *server);
+
+/* Any thread. counters_second keeps it current. */
+const struct client_share *counters_client_share(const struct server *server);
 
 /* Sets *STATS to those of the acceptor, counted from the last `stats reset`; zeros where the server has none. Any
  * thread. */

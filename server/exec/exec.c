@@ -138,7 +138,6 @@ exec_second(void *server)
 
 	health_second(s);
 	losses_log(LOSSES_LOG_PAUSE);
-	counters_second(s);
 	uploads_second(s->uploads, store_clock(s->store));
 	input_budget_second(s);
 	pools_second(s);
@@ -147,6 +146,7 @@ exec_second(void *server)
 	     id++)
 		push_wake(s->push, id);
 	latency_second(s->latency);
+	counters_second(s);
 	if (s->tls != NULL)
 		tls_follow_files(s->tls);
 	if (s->logins != NULL)

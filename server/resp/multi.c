@@ -199,6 +199,10 @@ watching_more(struct conn *c, struct conn_report *report)
 	}
 	if (!r->over)
 		return REPORT_PAUSE;
+	if (txn_has_remote_part(r->txn)) {
+		counter_add(c->worker, planned_away, 1);
+		counter_add(c->worker, surplus, 1); /* WATCH has counted as executed here */
+	}
 	if (txn_result(r->txn, &why) == TXN_DONE)
 		resp_ok(c);
 	else

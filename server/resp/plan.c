@@ -367,6 +367,20 @@ note_scripted(const struct resp_plan *p, struct slice lines)
 }
 
 static void
+count_plan(const struct resp_plan *p)
+{
+	if (!txn_has_remote_part(p->txn)) {
+		counter_add(p->worker, planned_here, plan_client_commands(p));
+		return;
+	}
+	counter_add(p->worker, planned_away, plan_client_commands(p));
+	latency_note_late(p->worker->latencies,
+	    LATENCY_CLASS(
+		LATENCY_RESP, p->writes ? LATENCY_FORWARDED_CHANGE : LATENCY_FORWARDED_READ),
+	    p->begun, 1);
+}
+
+static void
 on_done(void *context)
 {
 	struct resp_plan *p = context;
@@ -381,11 +395,7 @@ on_done(void *context)
 	}
 	if (txn_is_guest(p->txn) && !resp_plan_has_failed(p))
 		note_scripted(p, txn_next_reply(p->txn, 0));
-	if (txn_has_remote_part(p->txn))
-		latency_note_late(p->worker->latencies,
-		    LATENCY_CLASS(LATENCY_RESP,
-			p->writes ? LATENCY_FORWARDED_CHANGE : LATENCY_FORWARDED_READ),
-		    p->begun, 1);
+	count_plan(p);
 	p->unsent = buffer_bytes(&p->replies);
 	p->over = true;
 	if (p->client->session != NULL)

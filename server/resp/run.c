@@ -52,6 +52,7 @@ execute(struct conn *c, const struct command *cmd, const struct store_key *key)
 	const struct resp_tally *all = resp_tally_of(c->worker);
 	struct resp_command_tally *tally = resp_tally_command(c->worker, cmd->op);
 	const uint64_t errors = all->all_errors, begun = latency_ticks();
+	const uint64_t reads = resp_tally_reads(c->worker);
 
 	ASSERT(cmd->resp.call != NULL && cmd->resp.call->conn == c);
 	if (unlikely(c->worker->reaper != NULL) && (cmd->resp.call->row->flags & CMD_WRITE))
@@ -63,6 +64,9 @@ execute(struct conn *c, const struct command *cmd, const struct store_key *key)
 	else
 		executors[cmd->op - OP_RESP_INVALID](cmd->resp.call);
 	resp_tally_calls(tally, !c->session->is_repeated, begun);
+	if (!resp_tally_is_get(cmd->op))
+		counter_add(c->worker, surplus,
+		    resp_tally_reads(c->worker) - reads + (cmd->resp.call->key == NULL || c->session->is_repeated));
 	c->session->is_repeated = false;
 	if (unlikely(all->all_errors != errors))
 		bump_relaxed(&tally->failed, 1);

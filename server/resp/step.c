@@ -26,6 +26,7 @@
 #include "server/resp/item.h"
 #include "server/resp/plan_impl.h"
 #include "server/resp/several.h"
+#include "server/resp/tally.h"
 #include "server/settings/settings.h"
 #include "server/txn/txn.h"
 #include "slab/keylock.h"
@@ -207,6 +208,25 @@ has_locked_keys(const struct resp_call *call)
 	return true;
 }
 
+/* The plan counts the client's request, so all that a step adds to the histograms is surplus. */
+static void
+execute_step(const struct resp_call *call)
+{
+	struct worker *w = call->conn->worker;
+	const uint64_t before = resp_tally_reads(w);
+
+	if (call->conn->dialect & RESP_DIALECT_QUIET) {
+		resp_execute_quietly(call);
+		counter_add(w, surplus, resp_tally_reads(w) - before);
+	} else {
+		resp_execute(call);
+		counter_add(w, surplus,
+		    resp_tally_is_get(call->cmd->op) && resp_tally_reads(w) > before
+			? resp_tally_reads(w) - before
+			: 1);
+	}
+}
+
 static bool
 run_command(struct conn *c, struct slice bytes)
 {
@@ -216,10 +236,8 @@ run_command(struct conn *c, struct slice bytes)
 	if (!stored_call_init(&s, c, bytes))
 		return true;
 	valid = !resp_is_program(&s.call) && can_be_planned(&s.call) && has_locked_keys(&s.call);
-	if (valid && (c->dialect & RESP_DIALECT_QUIET))
-		resp_execute_quietly(&s.call);
-	else if (valid)
-		resp_execute(&s.call);
+	if (valid)
+		execute_step(&s.call);
 	resp_call_fini(&s.call);
 	return valid;
 }

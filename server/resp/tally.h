@@ -10,6 +10,7 @@
 #include <stdint.h>
 
 #include "proto/resp/table.h"
+#include "server/command/command.h"
 #include "server/core/worker.h"
 #include "server/resp/session.h"
 #include "server/settings/settings.h"
@@ -67,6 +68,20 @@ resp_tally_calls(struct resp_command_tally *tally, uint64_t n, uint64_t begun)
 	bump_relaxed(&tally->calls, n);
 	bump_relaxed(&tally->ticks, ticks);
 	bump_relaxed(&tally->histogram[bucket < RESP_BUCKETS ? bucket : RESP_BUCKETS - 1], n);
+}
+
+/* The keys that W has read so far. The latency histograms count each of them. */
+static inline uint64_t
+resp_tally_reads(const struct worker *w)
+{
+	return load_relaxed(&w->counters.get_hits) + load_relaxed(&w->counters.get_misses);
+}
+
+/* Whether the histograms count the command OP by those keys alone (command_execute). */
+static inline bool
+resp_tally_is_get(unsigned op)
+{
+	return command_rows[op].latency == LATENCY_CLASS(LATENCY_RESP, LATENCY_GET_HIT);
 }
 
 /* Counts the command OP, which W has composed of steps since BEGUN. */

@@ -11,6 +11,7 @@
 
 #include "cluster/compat_state.h"
 #include "cluster/topology.h"
+#include "server/core/client_share.h"
 #include "server/core/clock.h"
 #include "server/core/counters.h"
 #include "server/core/report.h"
@@ -35,7 +36,7 @@
 #include "server/tls/tls.h"
 
 /* Room for the lines of one node. */
-#define FIGURES_MAX 2560u
+#define FIGURES_MAX 2816u
 
 /* ---------------------------------------------------------------- this node's figures */
 
@@ -103,6 +104,8 @@ write_figures(const struct worker *w, char text[FIGURES_MAX])
 	struct replicate_stats lag = worst_lag(w->cluster);
 	struct votes_figures votes = votes_figures(server->cluster);
 	const struct health_report health = health_read(w->server);
+	const struct client_count clients = client_share_total(counters_client_share(server));
+	const struct client_count recent = client_share_recent(counters_client_share(server));
 	struct store_stats store;
 	struct counters sum;
 	size_t len = 0;

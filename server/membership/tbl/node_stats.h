@@ -2,7 +2,7 @@
  *
  * NODE_STAT(name, kind, unit, value, text): kind and unit as in server/stats/stats.h. VALUE is a number, an expression
  * over W, SERVER, SUM (struct counters), STORE (struct store_stats), LAG (struct replicate_stats: the worst of all
- * nodes that have copies of the node's items) and VOTES (struct votes_figures).
+ * nodes that have copies of the node's items), VOTES (struct votes_figures), and CLIENTS and RECENT (struct client_count).
  */
 NODE_STAT(epoch, GAUGE, "number", topology_epoch(load_acquire(&server->cluster->topology)),
     "topology epoch")
@@ -29,6 +29,14 @@ NODE_STAT(forwarded_in, COUNTER, "requests", sum.forwarded_in,
     "commands and get keys received from other nodes")
 NODE_STAT(forward_errors, COUNTER, "requests", sum.forward_errors,
     "forwarded commands that failed on this node")
+NODE_STAT(client_requests, COUNTER, "requests", clients.local + clients.forwarded,
+    "requests with keys from the node's own clients")
+NODE_STAT(client_forwards, COUNTER, "requests", clients.forwarded,
+    "requests from the node's own clients that needed another node, including transactions and scripts")
+NODE_STAT(client_requests_10s, GAUGE, "requests", recent.local + recent.forwarded,
+    "client_requests in the last 10 seconds")
+NODE_STAT(client_forwards_10s, GAUGE, "requests", recent.forwarded,
+    "client_forwards in the last 10 seconds")
 NODE_STAT(lag_operations, GAUGE, "changes", lag.lag_operations,
     "writes not yet acknowledged by the slowest replica")
 NODE_STAT(lag_us, GAUGE, "microseconds", lag.lag_us,
