@@ -177,7 +177,7 @@ PLAIN_INSTEAD = t/cli/test_auth.py t/cli/test_lifecycle.py t/exec/probes.py t/ho
 	t/http/api.py t/http/metrics.py t/io/event.py t/memory/% t/slab/compressed_items.py t/resp/neighbours.py
 # These tests generate load or measure hit ratios, which takes several times as long under a sanitizer:
 PLAIN_INSTEAD += t/agreement/test_grace t/bench/ringbench.py t/consistency/single_key.py t/slab/test_quota_hits \
-	t/slab/test_sampled t/slab/test_split t/stats/misses.py t/clients/full_server.py
+	t/slab/test_sampled t/slab/test_split t/stats/misses.py t/clients/full_server.py t/items/other_ring.py
 # These programs repeat the same few paths millions of times, and other tests take them under a sanitizer:
 PLAIN_INSTEAD += t/agreement/test_agreement t/agreement/test_authority t/agreement/test_job t/cluster/test_moves \
 	t/core/test_hotkeys t/core/test_outq t/replicate/test_heat t/resp/test_pubsub t/types/test_list

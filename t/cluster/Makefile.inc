@@ -22,8 +22,8 @@ endif
 endif
 
 CRITERION_UNIT += t/cluster/test_backup_reader t/cluster/test_key_encode t/cluster/test_md5_lanes \
-	t/cluster/test_ranges
-SCRIPT_TESTS += t/cluster/nutcracker.py
+	t/cluster/test_ranges t/cluster/test_slot
+SCRIPT_TESTS += t/cluster/nutcracker.py t/cluster/slots.py
 
 EXTRA_DIST += t/cluster/nodes.h
 

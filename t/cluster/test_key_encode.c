@@ -82,6 +82,8 @@ Test(key_encode, hash_tags_choose_the_point)
 		const struct slice tag = slice_of_string(cases[i / RING_KINDS][1]);
 		const bool has_tag = !slice_equal(text, tag);
 
+		if (kind == RING_SLOTS)
+			continue; /* see test_slot.c */
 		cr_assert_eq(point_of(kind | RING_HASH_TAGS, 0, text), ring_hash_key(kind, tag));
 		cr_assert_eq(point_of(kind, 7, text) == ring_hash_key(kind, tag), has_tag);
 		cr_assert_eq(point_of(kind, 0, text) != ring_hash_key(kind, tag), has_tag);

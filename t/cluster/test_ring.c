@@ -321,7 +321,7 @@ find_tie(enum ring_kind kind, size_t *first, size_t *second)
 {
 	static uint64_t all[CANDIDATES * 160];
 	static struct node_list l;
-	size_t n = 0, each = kind == RING_NATIVE ? 150 : kind == RING_KETAMA100 ? 100 : 160;
+	size_t n = 0, each = ring_kind_is_weighted(kind) ? 150 : kind == RING_KETAMA100 ? 100 : 160;
 	uint32_t points[160];
 
 	for (size_t i = 0; i < CANDIDATES; i++) {
@@ -353,6 +353,7 @@ tie_owner(enum ring_kind kind, const char *one, const char *other)
 
 	switch (kind) {
 	case RING_NATIVE:
+	case RING_SLOTS:
 	case RING_TWEMPROXY:
 		return a > b || (a == b && strcmp(one, other) > 0);
 	case RING_SPYMEMCACHED:
@@ -655,7 +656,8 @@ kinds_by_name(void **state)
 	for (enum ring_kind kind = 0; kind < RING_KINDS; kind++) {
 		const char *name = ring_kind_name(kind);
 
-		assert_true(ring_kind_find(slice_of(name, strlen(name)), &found) && found == kind);
+		assert_true(ring_kind_find(slice_of(name, strlen(name)), &found) &&
+		    ring_kind_base(found) == kind);
 	}
 	assert_false(ring_kind_find(SLICE_LITERAL("ketama"), &found));
 	assert_false(ring_kind_find(SLICE_LITERAL(""), &found));

@@ -14,7 +14,7 @@
 #define KEYS   (1u << 17) /* that are hashed for time */
 
 /* The kinds in which the points of a node do not depend on the number of nodes. */
-static const enum ring_kind steady[] = {RING_NATIVE, RING_KETAMA100, RING_SPYMEMCACHED};
+static const enum ring_kind steady[] = {RING_NATIVE, RING_SLOTS, RING_KETAMA100, RING_SPYMEMCACHED};
 
 #define STEADY (sizeof(steady) / sizeof(steady[0]))
 
@@ -226,7 +226,8 @@ imbalance_of_keys(const struct ring *ring, enum ring_kind kind)
 	for (unsigned i = 0; i < POINTS; i++) {
 		char key[NAME_ROOM];
 		int len = snprintf(key, sizeof(key), "user:%u:profile", i);
-		unsigned owner = ring_owner(ring, ring_hash_key(kind, slice_of(key, (size_t)len)));
+		unsigned owner = ring_owner(
+		    ring, ring_hash_key(kind | RING_HASH_TAGS, slice_of(key, (size_t)len)));
 
 		loads[owner]++;
 		most = loads[owner] > most ? loads[owner] : most;
@@ -356,7 +357,8 @@ cost(void **state)
 
 		for (unsigned i = 0; i < KEYS; i++) {
 			key[5] = (char)('a' + i % 26);
-			sum += ring_hash_key(kind, SLICE_LITERAL(key));
+			sum += ring_hash_key(
+			    kind == RING_SLOTS ? kind | RING_HASH_TAGS : kind, SLICE_LITERAL(key));
 		}
 		sink = sum;
 		(void)printf(

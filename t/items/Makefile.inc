@@ -4,7 +4,7 @@ CRITERION_UNIT += t/items/test_scan
 t_items_test_scan_LDFLAGS = $(FAILURES_LDFLAGS)
 
 # Sample items on every path between processes.
-SCRIPT_TESTS += t/items/samples.py
+SCRIPT_TESTS += t/items/other_ring.py t/items/samples.py
 
 EXTRA_DIST += \
 	t/items/paths.py \

@@ -25,8 +25,8 @@ OPTIONS = ["-p", str(PORT), "-u", "root", "-v", "-m", str(MEMORY_MB), "--replica
 FEATURES = ["--hot-keys", "--hot-keys-rate=1", "--compress"]
 
 # SYNC is that of the journal, or None without --data-dir.
-Setup = collections.namedtuple("Setup", "nodes replicas threads memory_file state_dir minority zones features sync durable etcd structures single",
-                               defaults=[False, None, False, False, False, False])
+Setup = collections.namedtuple("Setup", "nodes replicas threads memory_file state_dir minority zones features sync durable etcd structures single slots",
+                               defaults=[False, None, False, False, False, False, False])
 
 
 class FaultCluster:
@@ -91,7 +91,7 @@ class FaultCluster:
         command += ["--durable"] if setup.durable else []
         command += [self.etcd_option] if setup.etcd else []
         command += ["--hash-tags"] if setup.structures else []  # Only keys of one primary fail together.
-        command += ["--placement=single"] if setup.single else []
+        command += ["--placement=single"] if setup.single else ["--ring=slots"] if setup.slots else []
         command += FEATURES if setup.features else []
         with open(os.path.join(self.directory, "n%d.log" % node), "ab") as log:
             self._end_log_reader(node)

@@ -9,7 +9,7 @@ import time
 import simulations
 
 SEEDS = 1000
-FORMS = ["durable"], ["durable-second"], ["queues"], ["queues", "durable-second"], ["queues", "single"]
+FORMS = ["durable"], ["durable-second"], ["queues"], ["queues", "durable-second"], ["queues", "single"], ["queues", "slots"]
 
 first = int(os.environ.get("SEED") or time.time())
 failed = sum(simulations.run_whole(argparse.Namespace(first=first, seeds=SEEDS, jobs=1, names=names)) for names in FORMS)

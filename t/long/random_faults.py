@@ -4,7 +4,7 @@
     random_faults.py [--seconds S] [--seed N] [--only FAULT[,FAULT...]] [--setup FIELD=VALUE[,...]]
 
 Each cluster has a random setup (size, zones, replicas, -e, --state-dir, --minority, --data-dir, --durable
-with either --sync, etcd, structures), of which --setup fixes fields, as in durable=True. It goes through a few
+with either --sync, etcd, structures, ring), of which --setup fixes fields, as in durable=True. It goes through a few
 faults of fault_kinds.py under a light load. Half of the clusters also cache hot keys, compress their
 items, and change their pools during the faults. The checks:
 
@@ -39,7 +39,7 @@ EXAMPLES = 2  # violations of each kind that are printed for one fault
 SETUPS = {"nodes": (3, 3, 5), "replicas": (1, 1, 2), "threads": (1, 2), "memory_file": (False, True), "state_dir": (False, True),
           "minority": ("readonly", "refuse"), "zones": (False,), "features": (False, True),
           "sync": (None, None, "second", "always"), "durable": (False, True), "etcd": (False, False, True), "structures": (False, True),
-          "single": (False, False, False, True)}
+          "single": (False, False, False, True), "slots": (False, False, True)}
 
 
 def random_setup(chance, faults):

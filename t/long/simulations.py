@@ -62,7 +62,7 @@ def main():
         status = subprocess.run([program("t/agreement/test_agreement"), str(AGREEMENT_ROUNDS)], check=False).returncode
         if status != 0:
             sys.exit(status)
-        for names in ["structures"], ["structures", "single"], ["journal", "slow-resync"]:
+        for names in ["structures"], ["structures", "single"], ["structures", "slots"], ["journal", "slow-resync"]:
             if run_whole(argparse.Namespace(**{**vars(arguments), "seeds": arguments.seeds // 5, "names": names})) > 0:
                 sys.exit(1)
     sys.exit(1 if run_whole(arguments) > 0 else 0)

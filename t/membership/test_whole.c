@@ -32,6 +32,7 @@
 #define JOURNAL_ROUNDS   UNLESS_SANITIZED(15u, SIZED(3u, 10u))
 #define QUEUE_ROUNDS     UNLESS_SANITIZED(SIZED(4u, 20u), SIZED(1u, 4u))
 #define DURABLE_ROUNDS   UNLESS_SANITIZED(20u, SIZED(2u, 10u))
+#define SLOTS_ROUNDS     UNLESS_SANITIZED(SIZED(6u, 20u), SIZED(1u, 4u))
 #define SCENARIO_ROUNDS  UNLESS_SANITIZED(4u, SIZED(1u, 2u))
 
 /* Rounds that share a process. A failure ends the process, and the next one goes on behind it. */
@@ -56,7 +57,8 @@ enum variant {
 	QUEUES,
 	DURABLE,
 	DURABLE_SECOND,
-	SINGLE
+	SINGLE,
+	SLOTS
 };
 
 static const struct {
@@ -79,6 +81,7 @@ static const struct {
     [DURABLE] = {"durable", 0},
     [DURABLE_SECOND] = {"durable-second", 0},
     [SINGLE] = {"single", 0},
+    [SLOTS] = {"slots", 0},
 };
 
 /* What the command line asks for. The sets have a bit for each row of their table. */
@@ -221,6 +224,7 @@ run_round(const struct plan *p, uint64_t seed)
 	/* Few points are quick, and give each round another ring. */
 	o.ring_points = 8 + (unsigned)random_below(&random, 16);
 	o.single = p->always >> SINGLE & 1;
+	o.slots = p->always >> SLOTS & 1;
 	o.directory = directory;
 	o.structures = p->always >> STRUCTURES & 1;
 	o.hot_keys = p->always >> HOT_KEYS & 1;
@@ -430,6 +434,9 @@ run_default(void)
 	run_rounds(&(struct plan){.always = 1u << JOURNAL, .names = " journal"}, 1, JOURNAL_ROUNDS);
 	run_rounds(&(struct plan){.always = 1u << SINGLE | 1u << QUEUES, .names = " single queues"},
 	    1, QUEUE_ROUNDS);
+	run_rounds(
+	    &(struct plan){.always = 1u << SLOTS | 1u << STRUCTURES, .names = " slots structures"},
+	    1, SLOTS_ROUNDS);
 	run_rounds(&durable, 1, DURABLE_ROUNDS);
 	run_rounds(&second, 1 + DURABLE_ROUNDS, DURABLE_ROUNDS);
 }

@@ -50,6 +50,7 @@ struct whole_options {
 	bool queues;           /* see judge_queues.h; with DURABLE and STRUCTURES */
 	bool hot_keys;         /* --hot-keys --hot-keys-rate=1 */
 	bool single;           /* --placement=single */
+	bool slots;            /* --ring=slots, unless SINGLE */
 	const char *directory; /* holds the memory files */
 };
 

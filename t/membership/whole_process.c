@@ -95,6 +95,7 @@ choose_settings(struct whole_node *n)
 	s->threads = 1;
 	s->hashpower = 8;
 	s->ring_points = o->single ? 0 : o->ring_points;
+	s->ring = o->slots && !o->single ? RING_SLOTS : RING_NATIVE;
 	s->placement = o->single ? PLACEMENT_SINGLE : PLACEMENT_SHARDED;
 	s->replication_backlog = BACKLOG;
 	s->memory_limit = n->memory;
