@@ -128,9 +128,10 @@ def check_figures(page, cluster):
     rows = page.rows("#rows")
     assert [row[:2] for row in rows] == [["n%d" % i, "up"] for i in range(3)], rows
     for row in rows:
-        assert row[7:9] == [told["%s:%s_items" % (row[0], kind)] for kind in ("own", "copy")], (row, told)
-        assert row[6].endswith(" of 64 MB") and row[9].endswith(" of 1.0 k"), row
+        assert row[8:10] == [told["%s:%s_items" % (row[0], kind)] for kind in ("own", "copy")], (row, told)
+        assert row[7].endswith(" of 64 MB") and row[10].endswith(" of 1.0 k"), row
     assert abs(sum(float(row[2].rstrip("%")) for row in rows) - 100) < 0.5, rows
+    testlib.wait_for(lambda: 0 < float(page.rows("#rows")[0][5].rstrip("%\u2013") or 0) < 100, "a share of forwarded requests")
     assert abs(float(page.figure("Hit ratio").split("%")[0]) - 100 * HIT_RATIO) < 5
     assert page.text("#count") == "3 of 3 up" and page.figure("Items").split() == "300 and 300 replicas".split()
     assert page.run("return [...document.querySelectorAll('#figures svg')].filter(chart => /^0.*[0-9].* agonow$/.test(chart.textContent)).length") == 8
@@ -208,11 +209,11 @@ def check_warnings(page):
     """An expiring certificate and a nearly exhausted connection limit on another node reach the headline."""
     assert page.run("return document.querySelector('#persistence').hidden")
     page.run(DISGUISE, "if (now.nodes[2].stats) window.alter?.(now.nodes[2].stats, now.time);")
-    for change, headline, column, text in (("s.ssl_cert_ends = time + 3.5 * 86400", "The certificate of n2 expires in 3\u00a0days", 10, "in 3 days"),
-                                           ("s.ssl_cert_ends = time - 1", "The certificate of n2 has expired", 10, "expired"),
-                                           ("s.curr_connections = 950", "Few connections are left on n2", 9, "950 of 1.0 k"),
+    for change, headline, column, text in (("s.ssl_cert_ends = time + 3.5 * 86400", "The certificate of n2 expires in 3\u00a0days", 11, "in 3 days"),
+                                           ("s.ssl_cert_ends = time - 1", "The certificate of n2 has expired", 11, "expired"),
+                                           ("s.curr_connections = 950", "Few connections are left on n2", 10, "950 of 1.0 k"),
                                            ("s.journal_state = 'failed'", "The journal is behind on n2", 1, "up"),
-                                           ("s.ssl_cert_ends = time + 90.5 * 86400", "The cluster is healthy", 10, "in 90 days")):
+                                           ("s.ssl_cert_ends = time + 90.5 * 86400", "The cluster is healthy", 11, "in 90 days")):
         page.run("window.alter = (s, time) => { %s };" % change)
         page.wait_headline(headline)
         assert page.rows("#rows")[2][column] == text, page.rows("#rows")
