@@ -66,7 +66,8 @@ execute(struct conn *c, const struct command *cmd, const struct store_key *key)
 	resp_tally_calls(tally, !c->session->is_repeated, begun);
 	if (!resp_tally_is_get(cmd->op))
 		counter_add(c->worker, surplus,
-		    resp_tally_reads(c->worker) - reads + (cmd->resp.call->key == NULL || c->session->is_repeated));
+		    resp_tally_reads(c->worker) - reads +
+			(cmd->resp.call->key == NULL || c->session->is_repeated));
 	c->session->is_repeated = false;
 	if (unlikely(all->all_errors != errors))
 		bump_relaxed(&tally->failed, 1);

@@ -97,7 +97,7 @@ def reset_counts(cluster):
     def uptimes():
         return [int(voting.own_stats(node)["uptime"]) for node in cluster.nodes]
     before = uptimes()
-    testlib.wait_for(lambda: all(now >= then + 2 for now, then in zip(uptimes(), before)), "two more seconds of uptime")
+    testlib.wait_for(lambda: all(new >= old + 2 for new, old in zip(uptimes(), before)), "two more seconds of uptime")
     for node in cluster.nodes:
         assert node.connect().ask(b"stats reset\r\n") == b"RESET\r\n"
 
