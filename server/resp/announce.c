@@ -37,6 +37,7 @@ struct announcements {
 	    version; /* atomic; raised under LOCK, so a reader who sees it waits for the change */
 	struct lock lock;
 	unsigned count GUARDED_BY(lock);
+	unsigned hand GUARDED_BY(lock); /* the entry that was reused last */
 	struct entry entries[ENTRIES_MAX] GUARDED_BY(lock);
 };
 
@@ -90,19 +91,19 @@ find(struct announcements *a, uint64_t node_id) REQUIRES(a->lock)
 	return NULL;
 }
 
-/* A full table gives up the entry of a node that T does not list. */
+/* A full table gives up the entry of a node that T does not list. It goes round, because the latest
+ * such entry may belong to a node that is about to join. */
 static struct entry *
 free_entry(struct announcements *a, const struct topology *t) REQUIRES(a->lock)
 {
-	unsigned i = 0, index;
+	unsigned index;
 
 	if (a->count < ENTRIES_MAX)
 		return &a->entries[a->count++];
-	while (topology_find_id(t, a->entries[i].node_id, &index)) {
-		i++;
-		ASSERT(i < ENTRIES_MAX);
-	}
-	return &a->entries[i];
+	do
+		a->hand = (a->hand + 1) % ENTRIES_MAX;
+	while (topology_find_id(t, a->entries[a->hand].node_id, &index));
+	return &a->entries[a->hand];
 }
 
 static bool

@@ -2,6 +2,7 @@
 # Without, the same targets run over the corpus in make check.
 FUZZ_TARGETS = \
 	t/fuzz/fuzz_acl \
+	t/fuzz/fuzz_announce \
 	t/fuzz/fuzz_auth \
 	t/fuzz/fuzz_backup \
 	t/fuzz/fuzz_binary \
@@ -66,6 +67,7 @@ t_fuzz_libdriver_a_SOURCES = t/fuzz/main.c
 EXTRA_DIST += t/corpus t/fuzz/parse.h
 
 t_fuzz_fuzz_acl_LDADD = $(FUZZ_MAIN) $(LIBS_SERVER)
+t_fuzz_fuzz_announce_LDADD = $(FUZZ_MAIN) $(LIBS_MEMBERSHIP)
 t_fuzz_fuzz_auth_LDADD = $(FUZZ_MAIN) $(LIBS_SERVER)
 t_fuzz_fuzz_backup_LDADD = $(FUZZ_MAIN) $(LIBS_CLUSTER)
 t_fuzz_fuzz_resp_LDADD = $(FUZZ_MAIN) $(LIBS_PROTO)

@@ -28,6 +28,7 @@ EXTRA_DIST += \
 	t/lib/ledger_client.py \
 	t/lib/machine.h \
 	t/lib/mail.h \
+	t/lib/announcing.h \
 	t/lib/nodes.h \
 	t/lib/passwords.py \
 	t/lib/port_blocks.py \

@@ -14,6 +14,7 @@
 #include "server/forward/route.h"
 #include "server/io/drivers.h"
 #include "server/replicate/replicate.h"
+#include "t/lib/announcing.h"
 #include "t/lib/nodes.h"
 
 /* The test's end of a link of the node. */
@@ -300,6 +301,36 @@ test_bad_origins(void **state)
 
 		send_frame(s, &s->incoming, FRAME_COMMAND, FORWARD_FLAG_ORIGIN, 1, origins[i]);
 		assert_null(s->incoming.conn);
+		scene_free(s);
+	}
+}
+
+static void
+test_bad_announcements(void **state)
+{
+	static const struct {
+		unsigned node;
+		int64_t offset;
+		uint64_t port;
+		const char *host;
+		size_t cut;
+	} cases[] = {{1, -1, 7000, "::1", 0}, /* the only good one */
+	    {0, 0, 7000, "", 0}, {1, 65536, 7000, "", 0}, {1, INT64_MIN, 7000, "", 0},
+	    {1, 0, 65535, "", 0}, {1, 0, 7000, "a b", 0}, {1, 0, 7000, "a\r\n", 0},
+	    {1, 0, 7000, "host", 1}, {1, 0, 7000, "", 5}};
+
+	(void)state;
+	for (unsigned i = 0; i < sizeof(cases) / sizeof(cases[0]); i++) {
+		struct scene *s = scene_new();
+		struct buffer body = {0};
+
+		announcement_append(&body,
+		    topology_node(s->ns.nodes[0].cluster.topology, cases[i].node)->id,
+		    cases[i].offset, cases[i].port, cases[i].host);
+		send_frame(s, &s->incoming, FRAME_ANNOUNCE, 0, 0,
+		    slice_of(body.data, body.len - cases[i].cut));
+		assert_int_equal(s->incoming.conn != NULL, i == 0);
+		buffer_fini(&body);
 		scene_free(s);
 	}
 }
@@ -597,6 +628,7 @@ main(void)
 	    cmocka_unit_test(test_acknowledgement_of_half_an_entry),
 	    cmocka_unit_test(test_commands_of_no_key),
 	    cmocka_unit_test(test_bad_origins),
+	    cmocka_unit_test(test_bad_announcements),
 	    cmocka_unit_test(test_requests_on_an_outgoing_link),
 	    cmocka_unit_test(test_replies_wait_for_credit),
 	    cmocka_unit_test(test_blocked_replies_are_bounded),

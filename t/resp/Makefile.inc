@@ -47,6 +47,7 @@ CRITERION_UNIT += t/resp/test_scan t/resp/test_tools
 SCRIPT_TESTS += t/resp/command_page.py t/resp/pubsub.py t/resp/tools.py
 EXTRA_DIST += t/resp/redis_commands.txt t/resp/replies.h
 SCRIPT_TESTS += t/resp/admin.py
+CRITERION_UNIT += t/resp/test_slot_map
 SCRIPT_TESTS += t/resp/slot_map.py
 SCRIPT_TESTS += t/resp/items.py
 
