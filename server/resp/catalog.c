@@ -352,12 +352,15 @@ tips_of(unsigned op)
 	}
 }
 
-/* All elements but the last, which lists the subcommands. */
+/* All elements but the last, which lists the subcommands. A cluster client must send SUNSUBSCRIBE to
+ * the node that got its SSUBSCRIBE. */
 static void
 begin_info(struct conn *c, unsigned op)
 {
 	const struct resp_row *row = resp_row(op);
-	const struct resp_row keys = positions_of(op);
+	const unsigned keyed =
+	    op == OP_RESP_SUNSUBSCRIBE && resp_is_cluster_client(c) ? OP_RESP_SSUBSCRIBE : op;
+	const struct resp_row keys = positions_of(keyed);
 
 	resp_array(c, 10);
 	resp_bulk_string(c, row->name);
@@ -368,7 +371,7 @@ begin_info(struct conn *c, unsigned op)
 	resp_integer(c, keys.step);
 	reply_words(c, categories_of(op));
 	reply_words(c, resp_is_cluster_client(c) ? tips_of(op) : (struct words){0});
-	reply_key_specs(c, op);
+	reply_key_specs(c, keyed);
 }
 
 static void

@@ -213,7 +213,8 @@ def a_standalone_server_has_all_slots():
         assert "SLOTS" in c.call("CLUSTER", "HELP")
         assert fields_of(c.call("INFO"))["connected_slaves"] == "0", "WAIT could not reach a replica"
         assert as_map(c.call("CONFIG", "GET", "cluster-*")).items() >= {b"cluster-enabled": b"yes", b"cluster-require-full-coverage": b"no"}.items()
-        dbsize, cluster = c.call("COMMAND", "INFO", "dbsize", "cluster")
+        dbsize, cluster, sunsubscribe = c.call("COMMAND", "INFO", "dbsize", "cluster", "sunsubscribe")
+        assert sunsubscribe[3:6] == [1, -1, 1]
         assert dbsize[7] == ["request_policy:all_shards", "response_policy:agg_sum"] and b"cluster|slots" in [entry[0] for entry in cluster[9]]
 
 

@@ -165,7 +165,7 @@ Test(slot_map, only_a_node_itself_changes_its_address)
 	take(SLICE_LITERAL("a=x:1,b=x:2,c=x:3"), 1);
 	announce(1, 7000);
 	SAY(s, "CLUSTER NODES",
-	    "-CLUSTERDOWN node c has announced no cluster port: start it with --redis-cluster-port\r\n");
+	    "-CLUSTERDOWN node c has announced no cluster port: it is unreachable\r\n");
 	announce(2, 7000);
 	announce(2, 8000);
 	cr_assert(port_of(1) == 8000 && port_of(2) == 7000);

@@ -19,7 +19,8 @@
 static bool
 lacks_quorum(const struct worker *w)
 {
-	const struct keeper_page *page = w->cluster != NULL ? w->cluster->cluster->keeper.page : NULL;
+	const struct keeper_page *page =
+	    w->cluster != NULL ? w->cluster->cluster->keeper.page : NULL;
 
 	return page != NULL && load_relaxed(&page->rule) != KEEPER_NONE &&
 	    load_relaxed(&page->minority);
@@ -29,6 +30,17 @@ static bool
 is_usable(const struct worker *w, const struct slot_map *map)
 {
 	return !lacks_quorum(w) && map->count > 0 && map->unannounced == NULL;
+}
+
+static bool
+is_connected(struct worker *w, const struct slot_shard *shard)
+{
+	const struct link *l;
+
+	if (shard->node == announced_self(w))
+		return true;
+	l = link_to(w, shard->node);
+	return l != NULL && link_up(l);
 }
 
 static void
@@ -41,9 +53,10 @@ refuse(struct conn *c, const struct slot_map *map)
 		return;
 	}
 	name = topology_node_name(c->worker->cluster->topology, map->unannounced->node);
-	resp_error(c,
-	    "CLUSTERDOWN node %.*s has announced no cluster port: start it with --redis-cluster-port",
-	    (int)name.len, name.ptr);
+	resp_error(c, "CLUSTERDOWN node %.*s has announced no cluster port: %s", (int)name.len,
+	    name.ptr,
+	    is_connected(c->worker, map->unannounced) ? "start it with --redis-cluster-port"
+						      : "it is unreachable");
 }
 
 /* Returns the map, which the caller releases. If clients must not have it, replies and returns NULL. */
@@ -59,17 +72,6 @@ take_map(struct conn *c)
 		slot_map_release(&map);
 	}
 	return map;
-}
-
-static bool
-is_connected(struct worker *w, const struct slot_shard *shard)
-{
-	const struct link *l;
-
-	if (shard->node == announced_self(w))
-		return true;
-	l = link_to(w, shard->node);
-	return l != NULL && link_up(l);
 }
 
 /* Fills in *SELF and returns true if MAP does not have this node. */
