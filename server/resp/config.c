@@ -40,7 +40,6 @@
 	PARAMETER(BUSY_THRESHOLD, "busy-reply-threshold")                                          \
 	PARAMETER(OUTPUT_LIMITS, "client-output-buffer-limit")                                     \
 	PARAMETER(CLUSTER_READS, "cluster-allow-reads-when-down") \
-	PARAMETER(CLUSTER_DATABASES, "cluster-databases") \
 	PARAMETER(CLUSTER_ENABLED, "cluster-enabled") \
 	PARAMETER(CLUSTER_TIMEOUT, "cluster-node-timeout") \
 	PARAMETER(CLUSTER_COVERAGE, "cluster-require-full-coverage")                                              \
@@ -120,7 +119,6 @@ number_of(const struct conn *c, enum parameter parameter)
 		return load_relaxed(&c->worker->server->resp->scripts->busy_ms);
 	case PARAMETER_CLUSTER_TIMEOUT:
 		return s->peer_timeout;
-	case PARAMETER_CLUSTER_DATABASES:
 	case PARAMETER_DATABASES:
 		return KEY_DATABASES;
 	case PARAMETER_HASH_ENTRIES:
