@@ -53,7 +53,7 @@ static const struct {
 
 /* Commands of Redis and Valkey that a rule may name even if this server lacks them. */
 #define OTHER_COMMANDS                                                                              \
-	"acl|dryrun acl|log client|capa client|import-source cluster "                       \
+	"acl|dryrun acl|log client|capa client|import-source cluster "                              \
 	"clusterscan commandlog config|rewrite debug failover hgetdel hgetex hsetex latency|graph " \
 	"migrate module|load module|loadex module|unload msetex pfdebug pfselftest psync "          \
 	"replconf replicaof restore-asking script|debug sentinel shutdown slaveof sync"

@@ -39,10 +39,10 @@
 	PARAMETER(BIND, "bind")                                                                    \
 	PARAMETER(BUSY_THRESHOLD, "busy-reply-threshold")                                          \
 	PARAMETER(OUTPUT_LIMITS, "client-output-buffer-limit")                                     \
-	PARAMETER(CLUSTER_READS, "cluster-allow-reads-when-down") \
-	PARAMETER(CLUSTER_ENABLED, "cluster-enabled") \
-	PARAMETER(CLUSTER_TIMEOUT, "cluster-node-timeout") \
-	PARAMETER(CLUSTER_COVERAGE, "cluster-require-full-coverage")                                              \
+	PARAMETER(CLUSTER_READS, "cluster-allow-reads-when-down")                                  \
+	PARAMETER(CLUSTER_ENABLED, "cluster-enabled")                                              \
+	PARAMETER(CLUSTER_TIMEOUT, "cluster-node-timeout")                                         \
+	PARAMETER(CLUSTER_COVERAGE, "cluster-require-full-coverage")                               \
 	PARAMETER(DAEMONIZE, "daemonize")                                                          \
 	PARAMETER(DATABASES, "databases")                                                          \
 	PARAMETER(DIR, "dir")                                                                      \

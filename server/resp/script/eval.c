@@ -110,7 +110,8 @@ is_valid(const struct resp_call *call)
 	const unsigned named = call->cmd->resp.named;
 
 	if (named == RESP_OP_NONE || (resp_row(named)->flags & RESP_INTERNAL) ||
-	    (call->cmd->op == OP_RESP_INVALID && (resp_row(named)->flags & RESP_CONTAINER) && call->argc > 1))
+	    (call->cmd->op == OP_RESP_INVALID && (resp_row(named)->flags & RESP_CONTAINER) &&
+		call->argc > 1))
 		return resp_refuse(call, "ERR Unknown Redis command called from script");
 	if (call->cmd->op == OP_RESP_INVALID)
 		return resp_refuse(
