@@ -32,6 +32,7 @@ def start_and_restart(page):
     page.machines.wait_for_voters(**THREE)
     page.machines.fill(ITEMS)
     check(page, **THREE)
+    page.machines.wait_for_stats(1, lambda stats: all(stats[name + ":client_requests_10s"] != "0" for name in THREE), "counted requests")
     page.run("Start a cluster", 2)
     assert "3 of 3 nodes compared: 0 settings differ" in page.run("Remember the connection")
     before = dict(page.machines.nodes)
